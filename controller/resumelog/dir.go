@@ -27,6 +27,8 @@ type Run struct {
 	Size    int64
 	Changed time.Time // when it was last written
 	Err     error     // why the file cannot be read
+
+	Unconfirmed bool // a host reverts the run (--revert-on-lockout), so it cannot be resumed
 }
 
 // RunID makes the id of a run that begins now. Names begin with the second and go on with the
@@ -96,6 +98,7 @@ func read(path, name string, key ed25519.PrivateKey) *Run {
 		return r
 	}
 	r.Header, r.End, r.Results = p.Header, p.End, p.Results()
+	r.Unconfirmed = len(p.armed) > 0
 	return r
 }
 

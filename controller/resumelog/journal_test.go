@@ -483,3 +483,22 @@ func BenchmarkPut(b *testing.B) {
 	})
 	_ = w.Close()
 }
+
+func TestListReportsUnconfirmedHosts(t *testing.T) {
+	key := newKey(t)
+	path := written(t, key, 1)
+	for _, confirmed := range []bool{false, true} {
+		_, w, err := Resume(path, key, "b1", 1)
+		if err != nil {
+			t.Fatal(err)
+		}
+		w.Put(&Armed{Host: "h", Confirmed: confirmed})
+		if err := errors.Join(w.Commit(), w.Close()); err != nil {
+			t.Fatal(err)
+		}
+		runs, err := List(filepath.Dir(path), key)
+		if err != nil || len(runs) != 1 || runs[0].Unconfirmed == confirmed {
+			t.Errorf("expected one run with Unconfirmed %t, got %+v, %v", !confirmed, runs, err)
+		}
+	}
+}

@@ -205,6 +205,8 @@ func TestLockoutsWithFaults(t *testing.T) {
 			start := time.Now()
 			out, code := g.Run(time.Minute, "volant", "playbook", "--resume", "last")
 			g.Want(out, code, 1, "cannot be resumed")
+			out, code = g.Run(time.Minute, "volant", "runs", "list", "--json")
+			g.Want(out, code, 0, `"resumable": false`)
 			out, code = g.Run(time.Minute, "volant", "runs", "show", "last")
 			g.Want(out, code, 0, "not confirmed")
 			g.wantReverted(start)

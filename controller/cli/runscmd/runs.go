@@ -150,7 +150,7 @@ func reportOf(p *cli.Session, r *resumelog.Run) *runReport {
 		out.Ended, out.Code, out.Hosts, out.Failures = at(r.End.Time), &r.End.Code, r.End.Hosts, r.End.Failures
 	}
 	if r.End == nil || r.End.Interrupted {
-		out.Tasks, out.Resumable = r.Results, !r.Running
+		out.Tasks, out.Resumable = r.Results, !r.Running && !r.Unconfirmed
 	}
 	return out
 }
