@@ -195,8 +195,8 @@ func (s *Server) Write(w io.Writer, now *ServerState) error {
 			jobHosts(j.Name, is).Set(float64(n))
 		}
 	}
-	gauge("volant_server_held_hosts", "Hosts on which a job is held after an undo, counted for each job.").WithLabelValues().Set(float64(now.Held))
-	held := jobGauge("volant_server_job_held_hosts", "Hosts on which a job is held after an undo.")
+	gauge("volant_server_held_hosts", "Hosts on which a job is held after an undo or a lockout, counted for each job.").WithLabelValues().Set(float64(now.Held))
+	held := jobGauge("volant_server_job_held_hosts", "Hosts on which a job is held after an undo or a lockout.")
 	for job, n := range now.HeldByJob {
 		held(job).Set(float64(n))
 	}

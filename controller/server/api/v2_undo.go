@@ -59,7 +59,7 @@ type Reversal struct {
 	Hosts    List[string] `json:"hosts"`
 }
 
-// Hold keeps a job from changing hosts after an undo.
+// Hold keeps a job from changing hosts after an undo or a lockout.
 type Hold struct {
 	ID      int64        `json:"id"`
 	Project string       `json:"project"`
@@ -67,7 +67,7 @@ type Hold struct {
 	Hosts   List[string] `json:"hosts"`
 	Run     string       `json:"run_id" doc:"The run that was undone"`
 	Request int64        `json:"request_id,omitempty" doc:"The undo"`
-	User    string       `json:"held_by"`
+	User    string       `json:"held_by,omitempty" doc:"Absent after a lockout"`
 	Since   time.Time    `json:"held_at"`
 }
 

@@ -55,7 +55,7 @@ func (e *Executor) command(ctx context.Context, s model.RunSpec, p *projects.Pro
 	}
 	env = append(env, jobenv.PublicVariables+"="+strings.Join(publicVariables(&d), "\n"))
 	if len(s.Options.Held) > 0 {
-		env = append(env, jobenv.HeldHosts+"=After an undo, the job is held on these hosts, so this run leaves them out: "+record.Cell(hostList(s.Options.Held)))
+		env = append(env, jobenv.HeldHosts+"=After an undo or a lockout, the job is held on these hosts, so this run leaves them out: "+record.Cell(hostList(s.Options.Held)))
 	}
 	if s.Rules.StrictCheck {
 		env = append(env, "VOLANT_STRICT_CHECK=true")

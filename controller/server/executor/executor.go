@@ -180,7 +180,7 @@ func (e *Executor) pass(ctx context.Context) (next time.Duration, err error) {
 		e.listForApprover(ctx, q)
 		if q.State == model.RequestQueued {
 			queued = append(queued, q)
-		} else if q.State == model.RequestRunning && !exited {
+		} else if q.State == model.RequestRunning && (!exited || mayLockOut(q)) {
 			running = append(running, q)
 		}
 		next = pollInterval

@@ -122,10 +122,19 @@ func (e *Executor) finish(ctx context.Context, q *model.Request, p *store.Reques
 		event, lost = queue.Fail, "Its server stopped answering before a record arrived. The run may have started."
 	}
 	endLost := incomplete(p) && e.localOf(q).mayHaveFinished
-	err := e.commit(ctx, q, func(tx *store.Tx) (*model.Request, error) {
+	hold, err := e.lockoutHold(ctx, q)
+	if err != nil {
+		return err
+	}
+	err = e.commit(ctx, q, func(tx *store.Tx) (*model.Request, error) {
 		now, err := tx.Request(ctx, q.ID)
 		if now == nil {
 			return nil, cmp.Or(err, store.ErrRequestChanged)
+		}
+		if hold != nil {
+			if err := hold(tx); err != nil {
+				return nil, err
+			}
 		}
 		retry := now.Retry
 		if incomplete(p) && !endLost && now.Interrupts == 0 && now.MayRetry && retry == 0 && now.Attempt < maxAttempts && !now.Unsupported {

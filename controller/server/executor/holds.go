@@ -35,7 +35,7 @@ func (e *Executor) Hold(ctx context.Context, run string, hosts []string) error {
 		return userError("A hold requires a job and at least one host.")
 	}
 	h := &model.Hold{Project: before.Project, Job: before.Job, Hosts: slices.Compact(slices.Sorted(slices.Values(hosts))), Run: run, User: auth.From(ctx).Name}
-	add, err := e.newHold(ctx, h)
+	add, err := e.newHold(ctx, e.Projects.Get(h.Project), h)
 	if err == nil {
 		defer e.changed()
 		err = e.DB.Update(ctx, add)
@@ -43,9 +43,8 @@ func (e *Executor) Hold(ctx context.Context, run string, hosts []string) error {
 	return err
 }
 
-// newHold completes a hold with the job as it is now, and returns the function that stores it.
-func (e *Executor) newHold(ctx context.Context, h *model.Hold) (func(*store.Tx) error, error) {
-	p := e.Projects.Get(h.Project)
+// newHold completes a hold with the job as it is in p, and returns the function that stores it.
+func (e *Executor) newHold(ctx context.Context, p *projects.Project, h *model.Hold) (func(*store.Tx) error, error) {
 	j, err := p.Job(h.Job)
 	if err != nil {
 		return nil, err
@@ -58,6 +57,9 @@ func (e *Executor) newHold(ctx context.Context, h *model.Hold) (func(*store.Tx) 
 	return func(tx *store.Tx) error {
 		if err := tx.AddHold(ctx, h, files); err != nil {
 			return err
+		}
+		if h.User == "" {
+			return auth.Audit(ctx, tx, "job held", h.FullName(), "lockout in run "+h.Run+": on "+hostList(h.Hosts))
 		}
 		return auth.Audit(auth.With(ctx, &model.User{Name: h.User}), tx, "job held", h.FullName(), "undo of run "+h.Run+": on "+hostList(h.Hosts))
 	}, err
@@ -85,7 +87,7 @@ func (e *Executor) holdStep(ctx context.Context, q *model.Request, held []string
 		if err != nil {
 			return nil, err
 		}
-		return e.newHold(ctx, &model.Hold{Project: q.Project, Job: q.Job, Hosts: hosts, Run: o.Undo.Run, Request: q.ID, User: q.Requester.Name})
+		return e.newHold(ctx, e.Projects.Get(q.Project), &model.Hold{Project: q.Project, Job: q.Job, Hosts: hosts, Run: o.Undo.Run, Request: q.ID, User: q.Requester.Name})
 	}
 	return func(tx *store.Tx) error {
 		now, err := tx.HeldHosts(ctx, q.Project, q.Job)
@@ -204,7 +206,7 @@ func (e *Executor) skipIfHeld(ctx context.Context, q *model.Request, held []stri
 	if len(hosts) == 0 || len(held) == 0 || len(without(hosts, held)) > 0 {
 		return false, nil
 	}
-	err := e.apply(ctx, q, queue.Cancel, because(model.CauseHeld, "Skipped: after an undo, the job is held on all hosts of this run ("+hostList(hosts)+")."))
+	err := e.apply(ctx, q, queue.Cancel, because(model.CauseHeld, "Skipped: after an undo or a lockout, the job is held on all hosts of this run ("+hostList(hosts)+")."))
 	if err == nil {
 		e.Access.Log(ctx, "run not started", q.FullName(), "requested by "+q.Requester.Name+": "+q.Error)
 	}

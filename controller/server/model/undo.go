@@ -13,14 +13,14 @@ type Undo struct {
 // Adhoc reports whether a request is an ad hoc command, or undoes one.
 func (o Options) Adhoc() bool { return o.Command != nil || o.Undo != nil && o.Undo.Adhoc }
 
-// Hold keeps a job from changing hosts on which one of its runs was undone.
+// Hold keeps a job from changing hosts on which one of its runs was undone, or reverted after a lockout.
 type Hold struct {
 	ID           int64
 	Project, Job string
 	Hosts        []string // sorted, never empty
 	Run          string   // that was undone
 	Request      int64    // of the undo; 0 for none
-	User         string
+	User         string   // "" after a lockout
 	Since        time.Time
 	// Digest covers the job's definition and the files that it reads, as they were at Since.
 	Digest string
