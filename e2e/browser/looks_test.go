@@ -2,6 +2,7 @@ package browser
 
 import (
 	_ "embed"
+	"errors"
 	"flag"
 	"fmt"
 	"os"
@@ -15,7 +16,9 @@ import (
 	"github.com/chromedp/chromedp"
 
 	"volant/controller/record"
+	"volant/controller/server/model"
 	"volant/controller/server/sample"
+	"volant/controller/server/store"
 	"volant/e2e/harness"
 	"volant/wire"
 )
@@ -67,6 +70,7 @@ func TestEveryPage(t *testing.T) {
 	invitation := harness.ServerInvitation(s.evaluate(`document.querySelector("input[readonly]").value`))
 	check("/access/invitations")
 
+	s.addHolds(fleet.Failed)
 	pages, reached := s.crawl(2, "/runs/"+fleet.Failed, "/runs/"+s.addUndo(fleet.Failed), "/runs/"+fleet.DriftCheck, "/", "/hosts/web1", "/hosts/db1", "/search?q=nginx", invitation)
 	for _, path := range append(pages, "/no-such-page") {
 		if only.MatchString(path) {
@@ -112,6 +116,28 @@ func (s *Site) addUndo(run string) string {
 		s.t.Fatal(err)
 	}
 	return id
+}
+
+// addHolds stores a hold of each kind. Their job is not in the project, so no change of its files ends them.
+func (s *Site) addHolds(run string) {
+	s.t.Helper()
+	ctx := s.t.Context()
+	db, err := store.Open(ctx, filepath.Join(filepath.Dir(s.Records), "volant.db"))
+	if err != nil {
+		s.t.Fatal(err)
+	}
+	err = db.Update(ctx, func(tx *store.Tx) error {
+		undo := model.Hold{Project: "infra", Job: "harden", Hosts: []string{"web1", "web2"}, Run: run, Request: 1, User: "ana", Since: time.Now()}
+		lockout := model.Hold{Project: "infra", Job: "harden", Hosts: []string{"db1"}, Run: run, Since: time.Now()}
+		return errors.Join(tx.AddHold(ctx, &undo, nil), tx.AddHold(ctx, &lockout, nil))
+	})
+	if err = errors.Join(err, db.Close()); err != nil {
+		s.t.Fatal(err)
+	}
+	s.Open("/")
+	s.says("ana undid")
+	s.Open("/hosts/db1")
+	s.says("caused a lockout")
 }
 
 // checkPage checks the open page in both sizes and color schemes, as loaded and with everything unfolded.
