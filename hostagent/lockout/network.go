@@ -59,12 +59,13 @@ func parseAddresses(text string) (list []setting) {
 		if len(words) < 6 || leased && words[2] == "inet6" { // router advertisements bring those back
 			continue
 		}
-		address := words[3]
+		parts := []string{words[3]}
 		for _, key := range []string{"peer", "brd"} {
 			if i := slices.Index(words[:len(words)-1], key); i > 0 {
-				address += " " + key + " " + words[i+1]
+				parts = append(parts, key, words[i+1])
 			}
 		}
+		address := strings.Join(parts, " ")
 		s := setting{Add: "address add " + address + " dev " + words[1]}
 		if !leased {
 			s.Delete = "address del " + address + " dev " + words[1]

@@ -75,7 +75,7 @@ func (a *audit) describe(c resource.Change) {
 func (a *audit) covers(path string, content bool) bool {
 	return slices.ContainsFunc(a.changes, func(c resource.Change) bool {
 		same := c.Name == path || a.inodes[path] != 0 && a.inodes[path] == a.inodes[c.Name]
-		return c.Kind == wire.ChangeFile && (same || c.Tree && strings.HasPrefix(path, c.Name+"/")) && !(content && c.Metadata)
+		return c.Kind == wire.ChangeFile && (same || c.Tree && strings.HasPrefix(path, c.Name+"/")) && (!content || !c.Metadata)
 	})
 }
 

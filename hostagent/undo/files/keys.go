@@ -25,7 +25,7 @@ func keyOf(line string) string {
 		return ""
 	}
 	quoted, typed := false, false
-	for _, word := range strings.Fields(line) {
+	for word := range strings.FieldsSeq(line) {
 		if typed {
 			return word
 		}

@@ -92,7 +92,7 @@ func (x *restorer) open(ctx context.Context, r resource.Restoration) (err error)
 		dir = x.to.parent(x.name)
 	}
 	now := filepath.Dir(Resolve(x.name))
-	if now != dir && !(r.Check && anyGone(r.Gone, dir)) {
+	if now != dir && (!r.Check || !anyGone(r.Gone, dir)) {
 		return fmt.Errorf("%w: a link leads to %s instead of %s", resource.ErrConflict, now, dir)
 	}
 	x.dir, err = holdDir(dir)

@@ -86,7 +86,7 @@ func (w *watch) judge() {
 	if a.last.program && now.writes == a.last.writes && now.written == a.last.written {
 		others = slices.DeleteFunc(slices.Collect(maps.Keys(a.changed)), func(path string) bool {
 			return slices.ContainsFunc(helperPaths, func(prefix string) bool { return strings.HasPrefix(path, prefix) }) ||
-				now != a.last && !(a.changed[path] && neededWrite(path))
+				now != a.last && (!a.changed[path] || !neededWrite(path))
 		})
 	}
 	if w.drain() { // those changes may be older than the sample

@@ -189,8 +189,7 @@ func (t *tree) read(path string, e *entry, st *syscall.Stat_t, err error) {
 		e.content, e.size = unique.Make(string(packed)), len(packed)
 	}
 	if err != nil {
-		var cause syscall.Errno
-		if errors.As(err, &cause) {
+		if cause, ok := errors.AsType[syscall.Errno](err); ok {
 			err = cause
 		}
 		e.unread, e.names = "it cannot be read: "+err.Error(), nil

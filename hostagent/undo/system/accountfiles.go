@@ -64,7 +64,7 @@ func compareAttributes(before, after snapshot) (list []resource.Observation) {
 	for _, file := range accountFiles {
 		for _, name := range []string{file, file + "-"} {
 			a, b := before[name], after[name]
-			rewritten := name != file && b.Exists && !(bytes.Equal(a.Data, b.Data) && bytes.Equal(before[file].Data, after[file].Data))
+			rewritten := name != file && b.Exists && (!bytes.Equal(a.Data, b.Data) || !bytes.Equal(before[file].Data, after[file].Data))
 			if !rewritten && !a.attributes.Equal(b.attributes) {
 				list = append(list, resource.Observation{Kind: wire.ChangeFile, Name: name, Before: a.attributes, After: b.attributes})
 			}
