@@ -47,18 +47,19 @@ func TestPreviewUndoAndRedo(t *testing.T) {
 	elsewhere := *l
 	elsewhere.Home = t.TempDir() // the working directory
 	elsewhere.File("limit", "h1\n")
-	wantVolant(&elsewhere, "undo last --limit @limit", 0, "Hosts: 1 undone.", "run 'volant undo "+run+"'")
+	wantVolant(&elsewhere, "undo last --limit @limit", 0, "Hosts: 1 undone.")
 	undo := newRun(l, before)
 	wantFile(t, root+"/h1/conf", "port 1\n")
 	wantFile(t, root+"/h1/new", absent)
 	wantFile(t, root+"/h2/new", "new\n")
 
-	results := undoResults(l, 2, run)
+	results := undoResults(l, 2, "last") // continues the limited undo
 	if results["h1"].State != record.HostUndone || results["h2"].State != record.HostConflict {
 		t.Errorf("expected h1 to stay undone and h2 to have a conflict, got %+v", results)
 	}
 	wantFile(t, root+"/h2/conf", "port 3\n")
 	wantFile(t, root+"/h2/new", absent)
+	wantVolant(l, "undo last --check", 2, run, "conflict: h2") // and the partial one
 
 	if out := wantVolant(l, "runs changes "+undo, 0, root+"/h1/conf"); strings.Contains(out, "<adhoc") {
 		t.Errorf("expected no file for the task of an undo:\n%s", out)

@@ -44,7 +44,8 @@ type hostPlan struct {
 func (h *hostPlan) changed() bool { return len(h.steps) > 0 || h.unsure && len(h.logins) > 0 }
 
 // Find loads the run with an ID, a unique prefix or the path of a record. "last" is the latest
-// run other than check runs and undos that changed nothing, so that a failed undo can be repeated.
+// run other than check runs and undos that were incomplete or changed nothing: repeating such an
+// undo must continue it, and not apply the changes again.
 func Find(dir record.Dir, name string) (*Plan, error) {
 	switch {
 	case name == "":
@@ -79,7 +80,7 @@ func last(dir record.Dir) (*Plan, error) {
 		if err != nil {
 			return nil, fmt.Errorf("run %s: %w", id, err)
 		}
-		if s.Hosts != nil && s.Check {
+		if s.Hosts != nil && s.Check || s.Command == Command && !complete(s) {
 			continue
 		}
 		if p, err := load(s); err != nil || s.Command != Command || p.Changed() {
@@ -102,6 +103,11 @@ func UndoOf(dir record.Dir, run string) string {
 		}
 	}
 	return ""
+}
+
+// complete reports whether an undo has fully reversed its run on all hosts.
+func complete(s *record.Summary) bool {
+	return s.End != nil && s.End.Code == 0 && s.Hosts != nil && s.Limit == ""
 }
 
 func load(s *record.Summary) (*Plan, error) {

@@ -13,7 +13,7 @@ var Command = &cli.Command{
 		Summary: "reverse the changes of a recorded run",
 		Text: []string{
 			"Restores what a run changed, from the undo data that the agents keep, and then repeats the run's restarts and reloads. Anything that has changed since the run is reported as a conflict and left as it is. Each host ends as undone, partly undone, conflict, not undoable or failed. docs/undo.md lists what is and is not reversed.",
-			"RUN is a run ID, a prefix of one, last, or the path of a record file. last is the latest run other than check runs and undos that changed nothing. Failed and interrupted runs can be undone. An undo is itself a recorded run that can be undone.",
+			"RUN is a run ID, a prefix of one, last, or the path of a record file. last is the latest run other than check runs and undos that were partial, had a limit or changed nothing. Failed and interrupted runs can be undone. An undo is itself a recorded run that can be undone.",
 			"The run's directory, configuration file, inventory, logins and become users are used, unless options override them. Records have no secrets, so passwords and -e values must be given again.",
 		},
 		Environment: cli.ConfigEnvironment, Files: cli.RunFiles,

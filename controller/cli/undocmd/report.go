@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"encoding/json"
 	"fmt"
-	"slices"
 	"strings"
 	"time"
 
@@ -39,15 +38,7 @@ func show(j *cli.Session, opt *undoOptions, id, own string, results []*record.Un
 		return printJSON(j, id, own, results, opt.Check)
 	}
 	printReport(j, results, opt.Check)
-	incomplete := opt.Limit != nil || slices.ContainsFunc(results, func(r *record.Undone) bool { return r.State != record.HostUndone })
-	if incomplete && opt.Run == "last" && own != "" && !opt.Check && slices.ContainsFunc(results, restoredAny) {
-		say(j, opt, "To continue or repeat this undo, run 'volant undo %s'. 'volant undo last' would now reverse the undo.", id)
-	}
 	return nil
-}
-
-func restoredAny(r *record.Undone) bool {
-	return slices.ContainsFunc(r.Items, func(it wire.UndoItem) bool { return it.Status == wire.UndoRestored })
 }
 
 // printReport shows the results. Hosts with equal ones are grouped.

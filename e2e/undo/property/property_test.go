@@ -145,6 +145,7 @@ func (r *trial) play() {
 // report is the output of volant undo.
 type report struct {
 	Run   string
+	Own   string `json:"undo_run"`
 	Hosts []record.Undone
 	code  int
 	files snapshot // afterward
@@ -196,8 +197,9 @@ func (r *trial) complete(when string, want snapshot, got *report) {
 func (r *trial) plain() {
 	r.play()
 	r.complete("after the preview", r.after, r.undo(r.id, r.before, "--check", "--diff"))
-	r.complete("after the undo", r.before, r.undo(r.id, r.before))
-	r.complete("after the undo of the undo", r.after, r.undo("last", r.after))
+	undone := r.undo(r.id, r.before)
+	r.complete("after the undo", r.before, undone)
+	r.complete("after the undo of the undo", r.after, r.undo(undone.Own, r.after))
 }
 
 // edit changes a file that the run changed. It must stay, and the others must be restored.
