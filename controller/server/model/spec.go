@@ -55,6 +55,13 @@ type Definition struct {
 	// CoreBehavior is empty for the default, so that earlier approvals keep their digest.
 	CoreBehavior    string        `json:"core_behavior,omitempty" doc:"The ansible-core version that the run behaves like. Default: 2.19"`
 	RevertOnLockout time.Duration `json:"revert_on_lockout,omitempty" doc:"In nanoseconds. It does not apply in check mode"`
+
+	Plan      bool     `json:"plan,omitempty" doc:"A run that changes hosts is held to a plan"`
+	Rollout   *Rollout `json:"rollout,omitempty"`
+	Steps     []Step   `json:"steps,omitempty"`
+	OnFailure string   `json:"on_failure,omitempty" doc:"The job that runs after a step has failed"`
+	Slices    int      `json:"slices,omitempty"`
+
 	// ExtraVars are Vars and Prompts as the run gets them. They are not stored: in those two, values
 	// whose names suggest a secret are masked. Content and Options determine them.
 	ExtraVars map[string]any `json:"-"`
@@ -124,6 +131,11 @@ type Options struct {
 	Force   bool     `json:"anyway,omitempty"`
 	Command *Command `json:"command,omitempty"`
 	Undo    *Undo    `json:"undo,omitempty"`
+
+	// Only the server sets these.
+	PlanFor int64    `json:"plan_for,omitempty" doc:"The request whose plan this check run makes"`
+	Plan    *PlanRef `json:"plan,omitempty"`
+	Parent  *Parent  `json:"parent,omitempty"`
 
 	// The launch options. The job must allow each one that is set.
 	Ref       string   `json:"ref,omitempty" doc:"A branch or tag in place of the project's"`

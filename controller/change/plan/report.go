@@ -1,0 +1,79 @@
+// Package plan saves the changes that a check run found, and holds a later run to them.
+package plan
+
+import "time"
+
+// Class says how well check mode could evaluate a task, and so what binds it at apply.
+type Class string
+
+// The classes of entries.
+const (
+	ClassChange      Class = "change"         // check mode found the change; apply allows exactly that
+	ClassUnevaluated Class = "not_evaluated"  // such as a command; apply allows the same arguments
+	ClassAtApply     Class = "known_at_apply" // it depends on earlier changes; apply allows the same task and module
+)
+
+// Report is the part of a plan that people and programs read. It has no secrets.
+// Its texts come from playbooks and hosts.
+type Report struct {
+	Run       string    `json:"run"` // the ID of the check run
+	Created   time.Time `json:"created"`
+	Playbooks []string  `json:"playbooks"`
+	Commit    string    `json:"commit,omitempty"`
+	Hosts     []string  `json:"hosts"` // all that the plays name, in the order of the inventory
+	// Entries are in the order of the tasks. Hosts on which a task does the same share an entry.
+	Entries []Entry `json:"entries"`
+	// Failures are the hosts that could not be planned. Apply changes nothing on them.
+	Failures []Failure `json:"failures,omitempty"`
+}
+
+// Task identifies a task of a plan.
+type Task struct {
+	// ID is the same in every run of the same project and options, whichever hosts the run has.
+	ID      string `json:"id"`
+	Play    string `json:"play,omitempty"`
+	Name    string `json:"name"`
+	Module  string `json:"module"`
+	Path    string `json:"path,omitempty"` // FILE:LINE in the project
+	Handler bool   `json:"handler,omitempty"`
+}
+
+// Entry is one distinct thing that apply may do.
+type Entry struct {
+	Class Class    `json:"class"`
+	Task  Task     `json:"task"`
+	Hosts []string `json:"hosts"`
+	// Delegate is the host on which the task acts, if that is another one.
+	Delegate string `json:"delegate_to,omitempty"`
+	Item     string `json:"item,omitempty"`      // the label of a loop's item
+	Args     string `json:"arguments,omitempty"` // rendered, on one line
+	Diff     string `json:"diff,omitempty"`      // a unified diff, without color
+	// Reason says why the class is not ClassChange, or why the diff is not shown.
+	Reason string `json:"reason,omitempty"`
+	// ReadsOnly says that the task is declared never to change anything, as with changed_when: false.
+	ReadsOnly bool `json:"reads_only,omitempty"`
+}
+
+// Failure is an error that ended the plan of some hosts.
+type Failure struct {
+	Task        Task     `json:"task"`
+	Hosts       []string `json:"hosts"`
+	Message     string   `json:"message"`
+	Unreachable bool     `json:"unreachable,omitempty"`
+}
+
+// Changed returns the IDs of the tasks that would or may change each host. Other hosts are missing.
+func (r *Report) Changed() map[string][]string {
+	tasks := map[string][]string{}
+	for _, e := range r.Entries {
+		if e.ReadsOnly {
+			continue
+		}
+		for _, host := range e.Hosts {
+			if list := tasks[host]; len(list) == 0 || list[len(list)-1] != e.Task.ID {
+				tasks[host] = append(list, e.Task.ID)
+			}
+		}
+	}
+	return tasks
+}

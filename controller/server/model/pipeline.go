@@ -1,0 +1,122 @@
+package model
+
+import "time"
+
+// Pipeline is the progress of a request that is carried out by other requests: a rollout, steps or slices.
+// Its request has no process, and is running until the pipeline has ended.
+type Pipeline struct {
+	ID           int64 // of its request
+	Project, Job string
+	Kind         PipelineKind
+	State        PipelineState
+	Message      string // for users: why it waits or has ended
+	Stages       []Stage
+
+	Started, Finished time.Time
+	Version           int64 // for compare-and-set
+}
+
+// PipelineKind is the key of the job that makes it a pipeline.
+type PipelineKind string
+
+// The kinds of pipelines. These values and those below are stored and are part of the API.
+const (
+	PipelineRollout PipelineKind = "rollout"
+	PipelineSteps   PipelineKind = "steps"
+	PipelineSlices  PipelineKind = "slices"
+)
+
+// PipelineState is the state of a pipeline.
+type PipelineState string
+
+// The states of a pipeline.
+const (
+	PipelineRunning          PipelineState = "running"
+	PipelineAwaitingApproval PipelineState = "awaiting_approval"
+	PipelinePaused           PipelineState = "paused" // by a user, or by an inconclusive gate
+	PipelineHalted           PipelineState = "halted" // a rollout has failed, and waits for Resume, Cancel or Undo
+	PipelineUndoing          PipelineState = "undoing"
+
+	PipelineSucceeded    PipelineState = "succeeded"
+	PipelineFailed       PipelineState = "failed" // steps and slices can be resumed from here
+	PipelineCanceled     PipelineState = "canceled"
+	PipelineUndone       PipelineState = "undone"
+	PipelinePartlyUndone PipelineState = "partly_undone"
+)
+
+// Open reports whether the pipeline has not ended.
+func (s PipelineState) Open() bool {
+	return s == PipelineRunning || s == PipelineAwaitingApproval || s == PipelinePaused || s == PipelineHalted || s == PipelineUndoing
+}
+
+// PipelineAction is what a user can do to a pipeline.
+type PipelineAction string
+
+// The actions.
+const (
+	PipelinePause   PipelineAction = "pause"  // running stages finish
+	PipelineResume  PipelineAction = "resume" // repeats what failed or was inconclusive
+	PipelineSkip    PipelineAction = "skip"   // continues past a gate that did not pass; it needs a reason
+	PipelineCancel  PipelineAction = "cancel"
+	PipelineUndo    PipelineAction = "undo"
+	PipelineApprove PipelineAction = "approve"
+	PipelineReject  PipelineAction = "reject"
+)
+
+// StageKind says what a stage does.
+type StageKind string
+
+// The kinds of stages. All but StageApproval are a request. Slices run side by side, the others in order.
+const (
+	StageWave      StageKind = "wave"
+	StageSlice     StageKind = "slice"
+	StageStep      StageKind = "step"
+	StageOnFailure StageKind = "on_failure" // a step that runs only after another has failed
+	StageApproval  StageKind = "approval"
+	StageUndo      StageKind = "undo" // of an earlier stage; these are added when the undo starts
+)
+
+// StageState is the state of a stage.
+type StageState string
+
+// The states of a stage.
+const (
+	StageNotStarted StageState = "not_started"
+	StageRunning    StageState = "running" // its request is open, or it awaits approval
+	StageBaking     StageState = "baking"  // its run has ended, and its gates have not passed
+	StageSucceeded  StageState = "succeeded"
+	StageFailed     StageState = "failed"
+	StageCanceled   StageState = "canceled"
+)
+
+// Stage is one part of a pipeline.
+type Stage struct {
+	Kind  StageKind  `json:"kind"`
+	Name  string     `json:"name"`
+	State StageState `json:"state"`
+	Job   string     `json:"job,omitempty"`
+	Hosts []string   `json:"hosts,omitempty" doc:"Of a wave, a slice or their undo"`
+	// Attempts has an entry for each request, since Resume repeats a failed stage.
+	Attempts []Attempt `json:"attempts,omitempty"`
+	// Gates has the latest result of each gate.
+	Gates     []GateResult `json:"gates,omitempty"`
+	BakeUntil time.Time    `json:"bake_until,omitzero"`
+	Team      string       `json:"team,omitempty" doc:"That approves"`
+	User      string       `json:"user,omitempty" doc:"Who approved, rejected or skipped"`
+	Message   string       `json:"message,omitempty"`
+	Started   time.Time    `json:"started,omitzero"`
+	Finished  time.Time    `json:"finished,omitzero"`
+}
+
+// Attempt is a request of a stage. If its job is a pipeline, Request is that pipeline's ID.
+type Attempt struct {
+	Request int64    `json:"request"`
+	Run     string   `json:"run,omitempty"`
+	Failed  []string `json:"failed,omitempty" doc:"Hosts that failed or were unreachable"`
+}
+
+// Parent names the stage that a request carries out.
+type Parent struct {
+	Pipeline int64 `json:"pipeline"`
+	Stage    int   `json:"stage" doc:"Its position, starting at 0"`
+}
