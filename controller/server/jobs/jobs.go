@@ -70,6 +70,12 @@ type Job struct {
 	Concurrent      bool              `yaml:"concurrent" doc:"Runs of this job whose limits select no common host may run at the same time"`
 	ApprovalTimeout yamlfile.Duration `yaml:"approval_timeout" doc:"A request expires if it is not approved within this time; default: 7d"`
 	RevertOnLockout Lockout           `yaml:"revert_on_lockout" doc:"Each host undoes a run if no new login succeeds for this long, such as 90s"`
+
+	Plan      bool                `yaml:"plan" doc:"Make a plan before each run that changes hosts, show it to the approver, and hold the run to it"`
+	Rollout   *Rollout            `yaml:"rollout" doc:"Apply the plan in waves"`
+	Steps     []yamlfile.At[Step] `yaml:"steps" doc:"In place of playbook: jobs to run in sequence, and approvals as {approve: TEAM}"`
+	OnFailure yamlfile.At[string] `yaml:"on_failure" doc:"The job that runs after a step has failed"`
+	Slices    int                 `yaml:"slices" doc:"Split the hosts into this many runs, which servers execute side by side"`
 }
 
 // file is all that volant.yml may have.
@@ -189,8 +195,14 @@ func (j *Job) check(f *yamlfile.File, dir string, n *yaml.Node) {
 	wrong := func(format string, args ...any) {
 		f.Wrong(n.Line, n.Column, "The job "+j.Name+" "+format, args...)
 	}
-	if len(j.Playbook) == 0 && j.Adhoc == nil {
+	if len(j.Playbook) == 0 && j.Adhoc == nil && j.Steps == nil {
 		wrong("has no playbook.")
+	}
+	if j.Steps != nil {
+		j.Playbook, j.Plan, j.Rollout, j.Slices = nil, false, nil, 0
+	}
+	if j.Rollout != nil {
+		j.checkRollout(f)
 	}
 	for kind, list := range map[string][]yamlfile.At[string]{"playbook": j.Playbook, "inventory": slices.Concat(j.Inventory, j.Launch.Inventories)} {
 		for _, p := range list {

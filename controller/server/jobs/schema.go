@@ -38,8 +38,19 @@ var patterns = map[string]map[string]any{
 	"Window":   {"type": "string", "pattern": "^([a-zA-Z,-]+ +)?[0-9]{1,2}:[0-9]{2}-[0-9]{1,2}:[0-9]{2} +[^ ]+$"},
 	"Kind":     {"enum": kinds},
 	"Days":     {"enum": []Days{DaysAny, DaysBoth}},
+	"Reaction": {"enum": []string{"halt", "undo"}},
+	"Wave":     orApproval(map[string]any{"type": []string{"string", "integer"}, "pattern": "^(canary|[0-9.]+%?)$", "minimum": 1}),
+	"Step":     orApproval(map[string]any{"type": []string{"string", "number"}}),
 	"Missed":   {"enum": []string{"skip", "once"}},
 	"Overlap":  {"enum": []string{"skip", "queue", "cancel"}},
+}
+
+// orApproval is the schema of an entry of waves or steps.
+func orApproval(other map[string]any) map[string]any {
+	return map[string]any{"anyOf": []any{other, map[string]any{
+		"type": "object", "additionalProperties": false, "required": []string{"approve"},
+		"properties": map[string]any{"approve": map[string]any{"type": "string", "description": "The team that must approve before the job continues"}},
+	}}}
 }
 
 func schemaOf(t reflect.Type) map[string]any {
@@ -49,8 +60,8 @@ func schemaOf(t reflect.Type) map[string]any {
 	if t == reflect.TypeFor[Launch]() {
 		return launchSchema()
 	}
-	if reflect.PointerTo(t).Implements(reflect.TypeFor[encoding.TextUnmarshaler]()) {
-		return patterns[t.Name()]
+	if p, ok := patterns[t.Name()]; ok || reflect.PointerTo(t).Implements(reflect.TypeFor[encoding.TextUnmarshaler]()) {
+		return p
 	}
 	switch t.Kind() {
 	case reflect.Struct:
