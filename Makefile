@@ -45,7 +45,7 @@ every-agent: needs ## like native, with all release agents: amd64, arm64 and arm
 demo: native ## start some hosts, run a playbook on them twice, show the metrics, remove them
 	@scripts/demo.sh
 
-test: native test-needs ## unit and end-to-end tests, in under 10 minutes; passes without root
+test: native test-needs ## unit and end-to-end tests, in under 10 minutes; passes without root (FULL=1 adds the slow comparisons with ansible-core)
 	@scripts/isolate.sh scripts/test.sh default conformance
 
 test-system: system-needs native ## OpenSSH, sudo, systemd hosts, Prometheus, PostgreSQL, the race detector, the newest ansible-core (root)
@@ -181,7 +181,7 @@ collections: native ## integration targets of community.general, ansible.posix a
 	@scripts/collection_targets.sh --targets "$(TARGETS)" $(COLLECTIONS)
 
 cover: ## make test with coverage, end-to-end tests included; the report is dist/cover.html
-	@scripts/cover.sh $(MAKE) --no-print-directory test
+	@scripts/cover.sh $(MAKE) --no-print-directory test FULL=1
 	$(GO) tool cover -html=$(CACHE)/results/cover.out -o dist/cover.html
 
 needs:

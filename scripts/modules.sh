@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # modules.sh REFERENCE NEWEST COLLECTIONS [GO_TEST_FLAG...]: compare the native modules and facts with their Python originals
-# in both installations of ansible-core. It runs the cases of make test and make test-system, and VOLANT_TEST_FUZZ (40) random
+# in both installations of ansible-core. It runs the cases of make test FULL=1 and make test-system, and VOLANT_TEST_FUZZ (40) random
 # argument sets for each file module.
 set -euo pipefail
 export VOLANT_TEST_NEWEST_CORE=$2 VOLANT_TEST_COLLECTIONS=$3 VOLANT_SYSTEMD_LAB=1 VOLANT_TEST_FUZZ=${VOLANT_TEST_FUZZ:-40}

@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # test.sh SUITE...: runs suites of tests, keeps their results in .cache/results and prints a summary.
-#   default      every package
+#   default      every package; the slow comparisons with ansible-core only if FULL is set
 #   conformance  the fast targets of ansible-core's integration suite
 #   newest       the same for the newest ansible-core
 #   hosts        the tests that scripts/skips.txt lists as "system"
@@ -53,9 +53,20 @@ portable() {
   VOLANT_BIN=$bin VOLANT_TEST_COVER="" go_test portable -tags portable ./e2e/portable ./internal/{platform,atomicfile,unixsock} ./controller/resumelog
 }
 
+# default: the longest packages come first.
+default() {
+  if [ -n "${FULL-}" ]; then
+    go_test default ./hostagent/modules ./e2e/{jobruns,extensions,diff} ./...
+    return
+  fi
+  echo "Left out: e2e/extensions, e2e/diff and the tests named *IsThePythonModule. make test FULL=1 runs them, as CI does."
+  # shellcheck disable=SC2046 # a list of words
+  go_test default -skip 'IsThePythonModule$' ./e2e/jobruns $(go list ./... | grep -vxE 'volant/e2e/(extensions|diff)')
+}
+
 suite() {
   case $1 in
-  default) go_test default ./hostagent/modules ./e2e/{jobruns,extensions,diff} ./... ;; # the longest first
+  default) default ;;
   conformance) CORE="" scripts/conformance.sh "" --fast ;;
   newest) CORE=latest scripts/conformance.sh "" --fast ;;
   # The longest first. The other packages of e2e then start their hosts after those of e2e/agent are down.
