@@ -148,6 +148,7 @@ func (m *Task) AppendBody(b []byte) ([]byte, error) {
 		f.key(25)
 		f.B = m.UndoRequest.append(f.B)
 	}
+	f.Bool(26, m.NoChange)
 	return f.B, nil
 }
 
@@ -232,6 +233,8 @@ func (m *Task) ParseBody(b []byte) error {
 			}
 			m.UndoRequest = new(UndoRequest)
 			return m.UndoRequest.parse(p)
+		case 26:
+			return p.Bool(&m.NoChange)
 		}
 		return p.Skip()
 	})

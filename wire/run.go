@@ -47,6 +47,8 @@ type Task struct {
 	Undo *UndoScope `cbor:"24,keyasint,omitempty"`
 	// UndoRequest is the argument of UndoModule.
 	UndoRequest *UndoRequest `cbor:"25,keyasint,omitempty"`
+	// NoChange ends the sub-task with FaultWouldAct where it would change the host. It needs FeatureNoChange.
+	NoChange bool `cbor:"26,keyasint,omitempty"`
 }
 
 // Session says whether the programs that a native module starts have the agent's terminal.
@@ -322,7 +324,7 @@ const (
 	FaultLost        FaultCode = 10 // it may or may not have completed: never to be run again
 	FaultWithdrawn   FaultCode = 11 // the link was lost before anything was done: to be sent again
 	FaultSilent      FaultCode = 12 // becoming the user brought neither prompt nor success in time: the host counts as unreachable
-	FaultWouldAct    FaultCode = 13 // the sub-task was to read only, and would have changed something; never sent to a controller
+	FaultWouldAct    FaultCode = 13 // the sub-task was to read only, and would have changed something; a controller gets it only for Task.NoChange
 	FaultNoWorker    FaultCode = 14 // the become user cannot run the agent's program from any directory
 )
 

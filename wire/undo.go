@@ -6,8 +6,9 @@ type Feature uint64
 
 // Optional parts of the protocol.
 const (
-	FeatureUndo    Feature = 1 << iota // Task.Undo and UndoModule
-	FeatureLockout                     // LockoutModule
+	FeatureUndo     Feature = 1 << iota // Task.Undo and UndoModule
+	FeatureLockout                      // LockoutModule
+	FeatureNoChange                     // Task.NoChange
 )
 
 // UndoScope asks the agent to describe what a sub-task changes, and to keep the old state.

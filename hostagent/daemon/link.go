@@ -294,10 +294,10 @@ func (a *Agent) hello() *wire.Hello {
 // features are the optional parts of the protocol that this agent serves.
 func (a *Agent) features() wire.Feature {
 	if a.cfg.UndoDir == "" {
-		return 0
+		return wire.FeatureNoChange
 	}
 	if a.resident() {
-		return wire.FeatureUndo | wire.FeatureLockout
+		return wire.FeatureNoChange | wire.FeatureUndo | wire.FeatureLockout
 	}
-	return wire.FeatureUndo
+	return wire.FeatureNoChange | wire.FeatureUndo
 }

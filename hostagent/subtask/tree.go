@@ -219,7 +219,7 @@ func (t *tree) run(ctx context.Context, runner Runner, env *Env, task *wire.Task
 			return nil, err
 		}
 		if f := out.Fault; f != nil {
-			if f.Started {
+			if f.Started || f.Code == wire.FaultWouldAct {
 				return out, nil
 			}
 			left = f.Text

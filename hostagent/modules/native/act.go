@@ -25,7 +25,7 @@ func (e *Env) Act(c resource.Change) error {
 	if e.Abandoned != nil && e.Abandoned() {
 		return subtask.ErrAbandoned
 	}
-	if e.ReadOnly {
+	if e.ReadOnly || e.NoChange && definite(c) {
 		e.Refused = true
 		return ErrWouldAct
 	}
@@ -35,6 +35,12 @@ func (e *Env) Act(c resource.Change) error {
 	}
 	e.describe(c)
 	return e.Act(resource.Scratch()) // saving the old state may have blocked
+}
+
+// definite reports whether a module would report c as a change. A program may only read, and
+// systemd's daemon-reload does not count.
+func definite(c resource.Change) bool {
+	return c.Kind != "" && c.Kind != wire.ChangeProgram && c.Kind != wire.ChangeReload && !c.Tentative
 }
 
 // describe passes a change on. A file gets its resolved path, and is left out if an earlier

@@ -77,6 +77,7 @@ type Env struct {
 	IgnoreUnknown   bool          // unknown arguments are ignored
 	Invocation      bool          // the result has `invocation` with every version of ansible-core
 	ReadOnly        bool          // the module ends where it would change anything, see Act
+	NoChange        bool          // the module may run programs, but ends at a change that it describes
 	LogOnly         bool          // the module does no more than leave its line in the host's log
 	Cache           string        // private directory of this user's that outlives tasks; empty: there is none
 	Python          string        // interpreter that a hand-back would use, when known

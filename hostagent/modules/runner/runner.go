@@ -93,6 +93,13 @@ func builtin(name string) string {
 // Run runs the module of a sub-task: the one in Go if there is one that covers the case,
 // else the one in Python.
 func (r *runner) Run(ctx context.Context, henv *subtask.Env, t *wire.Task) (*wire.Outcome, error) {
+	if t.NoChange && !t.Check && t.Mode == wire.ModeRun {
+		return r.runUnchanged(ctx, henv, t)
+	}
+	return r.run(ctx, henv, t)
+}
+
+func (r *runner) run(ctx context.Context, henv *subtask.Env, t *wire.Task) (*wire.Outcome, error) {
 	if t.Mode != wire.ModeRun && !readsAhead(t) {
 		return wouldAct(), nil
 	}
@@ -170,7 +177,7 @@ func taskOption(t *wire.Task, name string) any {
 func (r *runner) env(henv *subtask.Env, t *wire.Task, environ []string) *native.Env {
 	e := &native.Env{
 		Name: builtin(t.Module), Check: t.Check, Diff: t.Diff, Environ: environ, Cwd: henv.Cwd, Umask: henv.Umask, Tmpdir: henv.Staging,
-		Forked: henv.Forked, Cache: henv.Cache, ReadOnly: t.Mode == wire.ModeRead, LogOnly: t.Mode == wire.ModeLog, Brief: henv.Brief,
+		Forked: henv.Forked, Cache: henv.Cache, ReadOnly: t.Mode == wire.ModeRead, LogOnly: t.Mode == wire.ModeLog, Brief: henv.Brief, NoChange: t.NoChange && !t.Check,
 		Describe: henv.Describe, OnLog: henv.Logged, Abandoned: henv.Abandoned, NoFastPaths: t.NoFastPaths, NoPython: t.Python == nil || t.Python.File == "",
 	}
 	if henv.Output != nil {
