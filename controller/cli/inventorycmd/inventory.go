@@ -35,6 +35,7 @@ func inventoryMain(ctx context.Context, p *cli.Process, args []string) error {
 		Vars        bool     `help:"With --graph: also show variables."`
 		Export      bool     `help:"With --list: format the output for reuse as an inventory."`
 		Output      string   `help:"With --list: write to this file."`
+		Domains     string   `placeholder:"NAME" help:"With --list: show only the failure domains that a rollout finds for by: NAME."`
 		Version     bool     `help:"Show the version."`
 		Group       string   `arg:"" optional:"" help:"The group to show with --graph."`
 	}
@@ -73,6 +74,9 @@ func inventoryMain(ctx context.Context, p *cli.Process, args []string) error {
 		inv: j.Inventory, store: vars.New(store), dirs: store.Dirs,
 		dir: dir, basedir: basedir, export: opt.Export || j.Config.Bool("INVENTORY_EXPORT"),
 		vars: opt.Vars, merge: j.Config.String("DEFAULT_HASH_BEHAVIOUR") == "merge",
+	}
+	if opt.Domains != "" {
+		return r.domains(ctx, p.Stdout, j.Engine, opt.Domains)
 	}
 	text, err := r.text(opt.Host, opt.Graph, opt.Group, opt.Limit, opt.Yaml, opt.Toml)
 	if err != nil {

@@ -154,9 +154,13 @@ func (e *Executor) readInventory(ctx context.Context, p *projects.Project, j *jo
 }
 
 func (e *Executor) inventoryOutput(ctx context.Context, p *projects.Project, j *jobs.Job, args ...string) (string, error) {
-	d := accessOf(j)
+	return e.listOutput(ctx, p, *accessOf(j), playbookDir(j), args...)
+}
+
+// listOutput returns the output of a command that reads the inventories of d. dir is the playbook directory.
+func (e *Executor) listOutput(ctx context.Context, p *projects.Project, d model.Definition, dir string, args ...string) (string, error) {
 	d.SSHKey = ""
-	cmd, files, err := e.hostCommand(ctx, p, d, args, "--playbook-dir="+playbookDir(j))
+	cmd, files, err := e.hostCommand(ctx, p, &d, args, "--playbook-dir="+dir)
 	if err != nil {
 		return "", err
 	}

@@ -1,0 +1,157 @@
+package waves
+
+import (
+	"fmt"
+	"maps"
+	"math/rand/v2"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/google/go-cmp/cmp"
+
+	"volant/controller/server/model"
+)
+
+func percent(p float64) model.WaveSize { return model.WaveSize{Amount: model.Amount{Percent: p}} }
+func count(n int) model.WaveSize       { return model.WaveSize{Amount: model.Amount{Hosts: n}} }
+
+func TestSplit(t *testing.T) {
+	canary, approve, all := model.WaveSize{Canary: true}, model.WaveSize{Approve: "leads"}, percent(100)
+	changed := map[string][]string{"a1": {"x"}, "a2": {"x", "y"}, "a10": {"x"}, "b1": {"x"}, "b2": {"z"}, "b3": {"x"}, "c1": {"x"}, "n1": {"x"}}
+	domain := map[string]string{"a1": "a", "a2": "a", "a10": "a", "b1": "b", "b2": "b", "b3": "b", "c1": "zone_c"}
+	for _, tt := range []struct {
+		name string
+		r    model.Rollout
+		want string
+	}{
+		{"one wave", model.Rollout{Waves: []model.WaveSize{all}}, "All hosts: a1 a2 a10 b1 b2 b3 c1 n1"},
+		{
+			"cumulative sizes",
+			model.Rollout{Waves: []model.WaveSize{percent(1), count(3), percent(50), all}},
+			"1%: a1|First 3 hosts: a2 a10|50%: b1|Remaining hosts: b2 b3 c1 n1",
+		},
+		{
+			"no empty waves or repeated approvals",
+			model.Rollout{Waves: []model.WaveSize{canary, approve, percent(10), approve, count(99), approve, all}},
+			"Canary: a2 b2|Approval by leads:|First 99 hosts: a1 a10 b1 b3 c1 n1",
+		},
+		{
+			"bounded canaries",
+			model.Rollout{Waves: []model.WaveSize{canary, all}, MaxCanaries: 1},
+			"Canary: a2 The canaries do not cover 1 of 3 changed tasks, because max_canaries is 1.|Remaining hosts: a1 a10 b1 b2 b3 c1 n1",
+		},
+		{
+			"one domain at a time",
+			model.Rollout{Waves: []model.WaveSize{canary, percent(40), all}, By: "zone"},
+			"Canary, zone a: a2|Canary, zone b: b2|Zone a, 40%: a1|Zone a: a10|Zone b: b1 b3|Zone_c: c1|No zone: n1",
+		},
+		{
+			"two of each domain",
+			model.Rollout{Waves: []model.WaveSize{count(1), all}, By: "zone", MaxPerDomain: 2},
+			"First host: a1|Remaining hosts, part 1 of 2: a2 a10 b1 b2 c1 n1|Remaining hosts, part 2 of 2: b3",
+		},
+		{"incomplete", model.Rollout{Waves: []model.WaveSize{count(1)}}, "The waves do not reach all hosts. They must end with 100%."},
+	} {
+		stages, err := Split(tt.r, changed, domain)
+		var got []string
+		for _, s := range stages {
+			got = append(got, strings.TrimSpace(s.Name+": "+strings.Join(s.Hosts, " ")+" "+s.Message))
+		}
+		if err != nil {
+			got = append(got, err.Error())
+		}
+		if diff := cmp.Diff(strings.Split(tt.want, "|"), got); diff != "" {
+			t.Errorf("%s (-want +got):\n%s", tt.name, diff)
+		}
+	}
+	r := model.Rollout{Waves: []model.WaveSize{approve, canary, all}, By: "zone"}
+	if stages, err := Split(r, nil, nil); stages != nil || err != nil {
+		t.Errorf("without changes: got %v, %v, want no stages", stages, err)
+	}
+	if _, err := Split(r, changed, nil); err == nil {
+		t.Error("without domains: got no error, want one")
+	}
+}
+
+func TestSplitProperties(t *testing.T) {
+	for seed := range uint64(300) {
+		rnd := rand.New(rand.NewPCG(seed, 0))
+		changed, domain := map[string][]string{}, map[string]string{"other": "0"}
+		for i := range 1 + rnd.IntN(60) {
+			h := fmt.Sprint("h", i)
+			for range 1 + rnd.IntN(3) {
+				changed[h] = append(changed[h], fmt.Sprint(rnd.IntN(8)))
+			}
+			if rnd.IntN(10) > 0 {
+				domain[h] = fmt.Sprint(rnd.IntN(4))
+			}
+		}
+		share := 1 + rnd.IntN(99)
+		r := model.Rollout{MaxCanaries: 1 + rnd.IntN(8), Waves: []model.WaveSize{{Canary: true}, {Approve: "a"}, percent(float64(share)), {Approve: "b"}, percent(100)}}
+		if rnd.IntN(3) > 0 {
+			r.By, r.MaxPerDomain = "zone", rnd.IntN(4)
+		}
+		stages, err := Split(r, changed, domain)
+		again, _ := Split(r, changed, domain)
+		expect := func(ok bool, what string) {
+			if !ok {
+				t.Fatalf("seed %d: want %s, got %+v, %v", seed, what, stages, err)
+			}
+		}
+		expect(err == nil && cmp.Equal(stages, again), "the same stages twice")
+		expect(stages[len(stages)-1].Kind == model.StageWave, "a wave at the end")
+		var done, first []string
+		for _, s := range stages {
+			if s.Team == "b" {
+				expect(len(done) == max(len(first), share*len(changed)/100), "the share before the second approval")
+			}
+			expect((len(s.Hosts) > 0) == (s.Kind == model.StageWave), "hosts in waves only")
+			if done = append(done, s.Hosts...); strings.HasPrefix(s.Name, "Canary") {
+				first = append(first, s.Hosts...)
+			}
+			per := map[string]int{}
+			for _, h := range s.Hosts {
+				per[domain[h]]++
+				expect(r.By == "" || r.MaxPerDomain == 0 && len(per) == 1 || per[domain[h]] <= r.MaxPerDomain, "waves within the limits of domains")
+			}
+		}
+		slices.Sort(done)
+		expect(slices.Equal(done, slices.Sorted(maps.Keys(changed))), "each changing host once")
+		tasksOf := func(hosts []string) (tasks []string) {
+			for _, h := range hosts {
+				tasks = append(tasks, changed[h]...)
+			}
+			slices.Sort(tasks)
+			return slices.Compact(tasks)
+		}
+		covered := slices.Equal(tasksOf(first), tasksOf(done))
+		expect(covered == (stages[0].Message == ""), "a message exactly if a task is not covered")
+		expect(covered && len(first) <= r.MaxCanaries || len(first) == r.MaxCanaries, "canaries that cover every task or reach their limit")
+	}
+}
+
+func TestSplitLargeFleet(t *testing.T) {
+	changed, domain := map[string][]string{}, map[string]string{}
+	for i := range 100_000 {
+		h := fmt.Sprint("h", i)
+		changed[h], domain[h] = []string{"all", fmt.Sprint(i % 500)}, fmt.Sprint(i%10)
+	}
+	r := model.Rollout{Waves: []model.WaveSize{{Canary: true}, percent(100)}, MaxCanaries: 100, By: "zone", MaxPerDomain: 100}
+	if stages, err := Split(r, changed, domain); len(stages) != 101 {
+		t.Errorf("got %d stages, %v, want 101", len(stages), err)
+	}
+	r.MaxPerDomain = 1
+	if _, err := Split(r, changed, domain); err == nil {
+		t.Errorf("got no error, want one for more than %d stages", MaxStages)
+	}
+}
+
+func TestDomains(t *testing.T) {
+	listed := map[string][]string{"one": {"a"}, "two": {"a", "b"}, "odd": {"a\x1b[2J"}}
+	for hosts, want := range map[string]string{"one none": "map[one:a]", "none": "none of its hosts", "one two": "several failure domains", "odd": "printable"} {
+		if got := fmt.Sprint(Domains("zone", listed, strings.Fields(hosts))); !strings.Contains(got, want) {
+			t.Errorf("%s: got %s, want %s", hosts, got, want)
+		}
+	}
+}
