@@ -9,7 +9,7 @@ import (
 )
 
 // reloadable are the keys that parts read through Current. All others need a restart.
-var reloadable = []string{"projects", "secrets", "groups", "teams", "notify", "smtp", "retention", "max_concurrent_runs"}
+var reloadable = []string{"projects", "secrets", "groups", "teams", "notify", "smtp", "prometheus", "retention", "max_concurrent_runs"}
 
 // Reloaded prepares next to replace s. The keys that need a restart get their values from s, and
 // restart lists those that differed. changed lists the other keys that differ.

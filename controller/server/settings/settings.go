@@ -56,6 +56,8 @@ type Settings struct {
 
 	Relay Relay `yaml:"relay"`
 
+	Prometheus PrometheusServers `yaml:"prometheus"`
+
 	text     []byte                   // of the file
 	replaced atomic.Pointer[Settings] // see Current
 }
@@ -162,6 +164,7 @@ func Parse(dir string, text []byte) (*Settings, error) {
 		}
 		s.LDAP.Stands(0, 0) // a section that only moved has not changed
 	}
+	s.checkPrometheus(&f, dir)
 	if s.checkAccess(&f); len(f.Mistakes()) > 0 {
 		return nil, f.Mistakes()[0]
 	}

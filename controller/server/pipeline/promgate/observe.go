@@ -1,0 +1,123 @@
+package promgate
+
+import (
+	"context"
+	"fmt"
+	"math"
+	"regexp"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	v1 "github.com/prometheus/client_golang/api/prometheus/v1"
+	prom "github.com/prometheus/common/model"
+)
+
+// maxAge is the age at which a sample is too old even if it is newer than the wave.
+// It allows for a scrape interval of two minutes.
+const maxAge = 150 * time.Second
+
+// series is a result of the gate's query for a host of the wave.
+type series struct {
+	host  string
+	value float64
+	old   bool // it is from before the end of the wave, or older than maxAge
+	down  bool // the last scrape of its target failed
+}
+
+// observe returns the series of the wave's hosts, and how many series the query has in all.
+//
+// timestamp() gives the time of a sample only for a plain selector. For other expressions, lookback_delta
+// drops old samples from Prometheus 2.43 on. Neither sees through a range or a recording rule, which have
+// a value for minutes after a target has gone, so the target's series "up" is consulted too.
+func (e *evaluation) observe(ctx context.Context, finished time.Time) (found []series, total int, err error) {
+	values, err := e.instant(ctx, e.gate.Query)
+	if err != nil {
+		return nil, 0, err
+	}
+	var labels []string
+	for _, s := range values {
+		if e.hostOf(s.Metric) != "" {
+			labels = append(labels, regexp.QuoteMeta(string(s.Metric[e.label])))
+		}
+	}
+	if len(labels) == 0 {
+		return nil, len(values), nil
+	}
+	slices.Sort(labels)
+	name := string(e.label)
+	if !prom.LegacyValidation.IsValidLabelName(name) {
+		name = strconv.Quote(name)
+	}
+	up := fmt.Sprintf("up{%s=~%q}", name, strings.Join(slices.Compact(labels), "|"))
+	scraped, err := e.recent(ctx, up, finished)
+	if err != nil {
+		return nil, 0, err
+	}
+	sampled, err := e.recent(ctx, e.gate.Query, finished)
+	if err != nil {
+		return nil, 0, err
+	}
+	ups, err := e.instant(ctx, up)
+	if err != nil {
+		return nil, 0, err
+	}
+	// The values are read again, so that they are at least as new as their timestamps.
+	if values, err = e.instant(ctx, e.gate.Query); err != nil {
+		return nil, 0, err
+	}
+	targets := map[prom.LabelValue]prom.Vector{}
+	for _, t := range ups {
+		targets[t.Metric[e.label]] = append(targets[t.Metric[e.label]], t)
+	}
+	for _, s := range values {
+		host := e.hostOf(s.Metric)
+		if host == "" {
+			continue
+		}
+		known, fresh, alive := false, false, false
+		for _, t := range targets[s.Metric[e.label]] {
+			if sameTarget(s.Metric, t.Metric) {
+				recent := scraped[identity(t.Metric)]
+				known, fresh, alive = true, fresh || recent, alive || recent && t.Value != 0
+			}
+		}
+		if s.Histogram != nil {
+			s.Value = prom.SampleValue(math.NaN())
+		}
+		found = append(found, series{host: host, value: float64(s.Value), old: !sampled[identity(s.Metric)] || known && !fresh, down: fresh && !alive})
+	}
+	return found, len(values), nil
+}
+
+// recent returns the series of a query whose samples are newer than finished and maxAge.
+// It compares ages, so the clock of Prometheus need not agree with this server's.
+func (e *evaluation) recent(ctx context.Context, query string, finished time.Time) (map[prom.Fingerprint]bool, error) {
+	window := min(time.Since(finished), maxAge)
+	lookback := max(window.Truncate(time.Second), time.Millisecond) // Prometheus rejects "1.5s"
+	// The newline ends a comment in the query.
+	stamps, err := e.instant(ctx, "timestamp("+query+"\n)", v1.WithLookbackDelta(lookback))
+	recent := map[prom.Fingerprint]bool{}
+	for _, s := range stamps {
+		recent[identity(s.Metric)] = float64(s.Timestamp)/1000-float64(s.Value) <= window.Seconds()
+	}
+	return recent, err
+}
+
+// identity identifies a series without its metric name, which timestamp() drops.
+func identity(m prom.Metric) prom.Fingerprint {
+	m = m.Clone()
+	delete(m, prom.MetricNameLabel)
+	return m.Fingerprint()
+}
+
+// sameTarget reports whether a series can be from a target: no label that both have differs.
+func sameTarget(m, target prom.Metric) bool {
+	for name, value := range target {
+		if own, ok := m[name]; ok && own != value && name != prom.MetricNameLabel {
+			return false
+		}
+	}
+	return true
+}
