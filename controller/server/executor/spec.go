@@ -27,6 +27,9 @@ const (
 // that nothing in the database can choose the code that runs.
 func (e *Executor) buildSpec(s model.RunSpec, p *projects.Project, j *jobs.Job, content model.Content) (model.RunSpec, error) {
 	j, scheduleErr := withSchedule(&s, j)
+	if scheduleErr == nil {
+		j, scheduleErr = asStep(j, p, s.Options.Step)
+	}
 	if scheduleErr != nil {
 		return s, scheduleErr
 	}
@@ -46,6 +49,7 @@ func (e *Executor) buildSpec(s model.RunSpec, p *projects.Project, j *jobs.Job, 
 	if err := addPrompts(d, s.Options, j); err != nil {
 		return s, err
 	}
+	s.Options.Step = addInputs(d, s.Options.Step)
 	if s.Definition = d; s.Options.Undo != nil {
 		return e.asUndo(s)
 	}

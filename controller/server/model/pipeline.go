@@ -106,6 +106,8 @@ type Stage struct {
 	Message   string       `json:"message,omitempty"`
 	Started   time.Time    `json:"started,omitzero"`
 	Finished  time.Time    `json:"finished,omitzero"`
+
+	Results // of a step
 }
 
 // Attempt is a request of a stage. If its job is a pipeline, Request is that pipeline's ID.

@@ -1,0 +1,160 @@
+package executor
+
+import (
+	"cmp"
+	"context"
+	"maps"
+	"slices"
+
+	"volant/controller/server/jobs"
+	"volant/controller/server/model"
+	"volant/controller/server/projects"
+	"volant/controller/server/queue"
+)
+
+// A step is an ordinary request for its own job by the requester of the pipeline, so all rules of
+// that job apply to it.
+
+// stepStages returns the stages of a job with steps. A check run has no approvals.
+func stepStages(s model.RunSpec) (stages []model.Stage) {
+	for _, step := range s.Definition.Steps {
+		if step.Job != "" {
+			stages = append(stages, model.Stage{Kind: model.StageStep, Name: step.Job, Job: step.Job, State: model.StageNotStarted})
+		} else if !s.Options.Check {
+			stages = append(stages, model.Stage{Kind: model.StageApproval, Name: "Approval", Team: step.Approve, State: model.StageNotStarted})
+		}
+	}
+	if job := s.Definition.OnFailure; job != "" {
+		stages = append(stages, model.Stage{Kind: model.StageOnFailure, Name: job, Job: job, State: model.StageNotStarted})
+	}
+	return stages
+}
+
+// asStep returns a job with the prompts and variables of the job whose step it is.
+func asStep(j *jobs.Job, p *projects.Project, in *model.StepInputs) (*jobs.Job, error) {
+	if in == nil {
+		return j, nil
+	}
+	parent, err := p.Job(in.Of)
+	if err == nil {
+		parent, err = withSchedule(&model.RunSpec{Options: model.Options{Schedule: in.Schedule}}, parent)
+	}
+	if err != nil {
+		return nil, err
+	}
+	out := *j.With(&jobs.Schedule{Vars: parent.Vars})
+	maps.Copy(out.Vars, j.Vars)
+	if out.Prompts == nil {
+		out.Prompts = map[string]jobs.Prompt{}
+	}
+	for name, prompt := range parent.Prompts {
+		if own, ok := j.Prompts[name]; ok {
+			if prompt.Type == jobs.Secret && own.Type != jobs.Secret {
+				return nil, userError("The prompt %s is secret in the job %s, but not in %s.", name, parent.Name, j.Name)
+			}
+			if prompt.Default != nil {
+				own.Default = prompt.Default
+			}
+			prompt = own
+		}
+		out.Prompts[name] = prompt
+		delete(out.Vars, name)
+	}
+	for name := range j.Secrets {
+		delete(out.Vars, name)
+		delete(out.Prompts, name)
+	}
+	return &out, nil
+}
+
+// stepSpec returns the spec and the secrets of a step of a request. p is the project at its commit.
+func (e *Executor) stepSpec(parent model.RunSpec, secrets map[string]string, p *projects.Project, job string, in model.StepInputs) (s model.RunSpec, _ map[string]string, err error) {
+	in.Of, in.Schedule = parent.Job, parent.Options.Schedule
+	j, err := p.Job(job)
+	if err != nil {
+		return s, nil, err
+	}
+	prompted, err := asStep(j, p, &in)
+	if err != nil {
+		return s, nil, err
+	}
+	o := parent.Options
+	o.Schedule, o.Step, o.Answers, o.Held = "", &in, map[string]string{}, nil
+	for name := range prompted.Prompts {
+		if text, ok := parent.Options.Answers[name]; ok {
+			o.Answers[name] = text
+		} else if slices.Contains(o.SecretAnswers, name) {
+			if o.Answers[name], ok = secrets[name]; !ok {
+				return s, nil, userError("The value of the secret prompt %s is not stored after a restart or a failure. Request the job again.", name)
+			}
+		}
+	}
+	if o.Limit, err = within(parent.Definition.Limit, o.Limit); err != nil {
+		return s, nil, err
+	}
+	s = model.RunSpec{Project: parent.Project, Job: job, Requester: parent.Requester, Reason: parent.Reason}
+	if s.Options, secrets, err = splitSecrets(o, prompted); err == nil {
+		s, err = e.buildSpec(s, p, j, parent.Content)
+	}
+	return s, secrets, err
+}
+
+// checkSteps refuses a new request if one of its steps would be refused, so that it does not fail
+// halfway. user is nil for a trigger.
+func (e *Executor) checkSteps(q *model.Request, secrets map[string]string, p *projects.Project, user *model.User) error {
+	for _, stage := range stepStages(q.RunSpec) {
+		if stage.Job == "" {
+			continue
+		}
+		s, _, err := e.stepSpec(q.RunSpec, secrets, p, stage.Job, model.StepInputs{})
+		text := refusal(err)
+		if err == nil { // with a state, closed windows are a reason to wait
+			step := &model.Request{RunSpec: s, State: model.RequestAwaitingApproval}
+			text = queue.Admit(step, queue.Conditions{Now: q.Requested, Rules: &s.Rules, Content: s.Content, Policy: e.policy(), Requester: user}).Refusal
+		}
+		if text != "" {
+			return userError("The step %s cannot run. %s", stage.Job, text)
+		} else if err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// stepRequest returns the request for a step or for on_failure, which is not stored yet. It may
+// await approval. An error with a refusal fails the stage.
+func (e *Executor) stepRequest(ctx context.Context, parent *model.Request, pl *model.Pipeline, stage int) (*model.Request, error) {
+	in := model.StepInputs{Results: pl.ResultsBefore(stage)}
+	if i := slices.IndexFunc(pl.Stages[:stage], func(s model.Stage) bool { return s.State == model.StageFailed }); i >= 0 {
+		if in.FailedStep = pl.Stages[i].Name; len(pl.Stages[i].Attempts) > 0 {
+			in.FailedRequest = pl.Stages[i].Attempts[len(pl.Stages[i].Attempts)-1].Request
+		}
+	}
+	p, err := e.requestedProject(parent, e.Projects.Get(parent.Project))
+	if err != nil {
+		return nil, err
+	}
+	s, secrets, err := e.stepSpec(parent.RunSpec, e.unseal(parent), p, pl.Stages[stage].Job, in)
+	if err != nil {
+		return nil, err
+	}
+	s.Options.Parent = &model.Parent{Pipeline: pl.ID, Stage: stage}
+	q := &model.Request{RunSpec: s, State: model.RequestQueued, Requested: e.Now(), Server: e.Cluster.ID, Attempt: 1}
+	c := e.conditions(q)
+	if queue.Admit(q, c).NeedsApproval {
+		// The approval directly before a step counts, unless the approver must see the step's plan.
+		var approver *model.User
+		if before := pl.Stages[max(0, stage-1)]; before.Kind == model.StageApproval && before.State == model.StageSucceeded && pl.Stages[stage].Kind == model.StageStep &&
+			len(pl.Stages[stage].Attempts) == 0 && !s.Definition.Plan && slices.Equal(queue.ApproverGroups(q, c), []string{before.Team}) {
+			approver, err = e.activeUser(ctx, before.User)
+		}
+		if queue.RefuseApprover(q, approver, c) == "" {
+			q.Approver, q.ApprovedDigest = approver.Name, q.Digest()
+		} else {
+			q.State, q.AwaitingSince = model.RequestAwaitingApproval, q.Requested
+		}
+	}
+	sealed, sealErr := e.seal(s, secrets)
+	q.Sealed = sealed
+	return q, cmp.Or(err, sealErr)
+}
