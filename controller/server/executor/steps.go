@@ -3,7 +3,6 @@ package executor
 import (
 	"cmp"
 	"context"
-	"maps"
 	"slices"
 
 	"volant/controller/server/jobs"
@@ -30,20 +29,22 @@ func stepStages(s model.RunSpec) (stages []model.Stage) {
 	return stages
 }
 
-// asStep returns a job with the prompts and variables of the job whose step it is.
+// asStep returns a job with the prompts, and the variables of a schedule, of the jobs whose step it is.
 func asStep(j *jobs.Job, p *projects.Project, in *model.StepInputs) (*jobs.Job, error) {
-	if in == nil {
+	if in == nil || len(in.Of) == 0 {
 		return j, nil
 	}
-	parent, err := p.Job(in.Of)
-	if err == nil {
+	last := len(in.Of) - 1
+	parent, err := p.Job(in.Of[last])
+	if err == nil && last == 0 {
 		parent, err = withSchedule(&model.RunSpec{Options: model.Options{Schedule: in.Schedule}}, parent)
+	} else if err == nil {
+		parent, err = asStep(parent, p, &model.StepInputs{Of: in.Of[:last], Schedule: in.Schedule})
 	}
 	if err != nil {
 		return nil, err
 	}
 	out := *j.With(&jobs.Schedule{Vars: parent.Vars})
-	maps.Copy(out.Vars, j.Vars)
 	if out.Prompts == nil {
 		out.Prompts = map[string]jobs.Prompt{}
 	}
@@ -69,7 +70,8 @@ func asStep(j *jobs.Job, p *projects.Project, in *model.StepInputs) (*jobs.Job, 
 
 // stepSpec returns the spec and the secrets of a step of a request. p is the project at its commit.
 func (e *Executor) stepSpec(parent model.RunSpec, secrets map[string]string, p *projects.Project, job string, in model.StepInputs) (s model.RunSpec, _ map[string]string, err error) {
-	in.Of, in.Schedule = parent.Job, parent.Options.Schedule
+	outer := cmp.Or(parent.Options.Step, &model.StepInputs{Schedule: parent.Options.Schedule})
+	in.Of, in.Schedule = append(slices.Clone(outer.Of), parent.Job), outer.Schedule
 	j, err := p.Job(job)
 	if err != nil {
 		return s, nil, err
@@ -89,9 +91,6 @@ func (e *Executor) stepSpec(parent model.RunSpec, secrets map[string]string, p *
 			}
 		}
 	}
-	if o.Limit, err = within(parent.Definition.Limit, o.Limit); err != nil {
-		return s, nil, err
-	}
 	s = model.RunSpec{Project: parent.Project, Job: job, Requester: parent.Requester, Reason: parent.Reason}
 	if s.Options, secrets, err = splitSecrets(o, prompted); err == nil {
 		s, err = e.buildSpec(s, p, j, parent.Content)
@@ -106,10 +105,13 @@ func (e *Executor) checkSteps(q *model.Request, secrets map[string]string, p *pr
 		if stage.Job == "" {
 			continue
 		}
-		s, _, err := e.stepSpec(q.RunSpec, secrets, p, stage.Job, model.StepInputs{})
+		s, own, err := e.stepSpec(q.RunSpec, secrets, p, stage.Job, model.StepInputs{})
+		step := &model.Request{RunSpec: s, Requested: q.Requested, State: model.RequestAwaitingApproval} // with a state, it waits for closed windows
+		if err == nil {
+			err = e.checkSteps(step, own, p, user)
+		}
 		text := refusal(err)
-		if err == nil { // with a state, closed windows are a reason to wait
-			step := &model.Request{RunSpec: s, State: model.RequestAwaitingApproval}
+		if err == nil {
 			text = queue.Admit(step, queue.Conditions{Now: q.Requested, Rules: &s.Rules, Content: s.Content, Policy: e.policy(), Requester: user}).Refusal
 		}
 		if text != "" {
@@ -124,9 +126,12 @@ func (e *Executor) checkSteps(q *model.Request, secrets map[string]string, p *pr
 // stepRequest returns the request for a step or for on_failure, which is not stored yet. It may
 // await approval. An error with a refusal fails the stage.
 func (e *Executor) stepRequest(ctx context.Context, parent *model.Request, pl *model.Pipeline, stage int) (*model.Request, error) {
-	in := model.StepInputs{Results: pl.ResultsBefore(stage)}
+	outer := cmp.Or(parent.Options.Step, &model.StepInputs{})
+	in := model.StepInputs{FailedStep: outer.FailedStep, FailedRequest: outer.FailedRequest}
+	in.Add(outer.Results)
+	in.Add(pl.ResultsBefore(stage))
 	if i := slices.IndexFunc(pl.Stages[:stage], func(s model.Stage) bool { return s.State == model.StageFailed }); i >= 0 {
-		if in.FailedStep = pl.Stages[i].Name; len(pl.Stages[i].Attempts) > 0 {
+		if in.FailedStep, in.FailedRequest = pl.Stages[i].Name, 0; len(pl.Stages[i].Attempts) > 0 {
 			in.FailedRequest = pl.Stages[i].Attempts[len(pl.Stages[i].Attempts)-1].Request
 		}
 	}

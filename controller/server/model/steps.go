@@ -9,8 +9,8 @@ import (
 
 // StepInputs are what a run gets as a step of another job.
 type StepInputs struct {
-	Of       string `json:"of" doc:"The job with the steps, whose variables and prompts the run also has"`
-	Schedule string `json:"schedule,omitempty" doc:"The schedule of that job whose variables the run has"`
+	Of       []string `json:"of" doc:"The jobs with steps that lead to this one, the requested one first. The run also has their prompts"`
+	Schedule string   `json:"schedule,omitempty" doc:"The schedule of the requested job, whose variables the run has"`
 	Results
 	FailedStep    string `json:"failed_step,omitempty" doc:"For on_failure: the job that failed"`
 	FailedRequest int64  `json:"failed_request,omitempty"`
