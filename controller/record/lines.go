@@ -424,6 +424,8 @@ func newLine(kind string) Line {
 		return new(Undone)
 	case typeLockout:
 		return new(Lockout)
+	case typePlan:
+		return new(Plan)
 	case typeEnd:
 		return new(End)
 	}

@@ -34,6 +34,9 @@ func (f *inputFiles) add(hash [32]byte) { f.sum.Add(binary.LittleEndian.Uint64(h
 
 // addSource notes a file that an action sends. content is nil for one that is not in memory.
 func (it *item) addSource(hash [32]byte, content []byte) {
+	if it.planned != nil {
+		it.planned.AddFile(hash, content)
+	}
 	if in := it.runner.opt.Inputs; in != nil {
 		it.used.add(hash)
 		it.used.source.Store(true)

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"volant/actions"
+	"volant/controller/change/plan"
 	"volant/controller/compat"
 	"volant/controller/events"
 	"volant/controller/lang/playbook"
@@ -43,7 +44,8 @@ type item struct {
 	reach     *reach.Host // how the host is reached; see reached
 	used      inputFiles
 	changes   itemChanges
-	foreign   bool // the action is a plugin in Python
+	foreign   bool       // the action is a plugin in Python
+	planned   *plan.Item // nil without Shared.Plan
 }
 
 // runItem runs one item of the task's loop, or the task itself if it has none. It
@@ -54,6 +56,7 @@ func (x *HostTask) runItem(ctx context.Context, v *vars.Context, at *loopItem) *
 		it.index, it.untrusted = uint32(at.index+1), at.untrusted
 	}
 	it.takeRawKeywords()
+	it.planned = x.planItem()
 	begin := time.Now()
 	x.progress.running = true
 	res, err := it.run(ctx)
@@ -80,6 +83,7 @@ func (x *HostTask) runItem(ctx context.Context, v *vars.Context, at *loopItem) *
 	x.putWarnings(o)
 	o.Status = x.statusOf(res)
 	it.recordChanges(res, o.Status)
+	it.afterPlanned()
 	o.UntrustedArgs = it.args.Marked
 	o.Untrusted, o.UntrustedAnswer = it.marked(), it.untrustedAnswer
 	if in := x.runner.opt.Inputs; in != nil && o.Status == events.OK {
@@ -184,6 +188,9 @@ func (it *item) run(ctx context.Context) (*value.Dict, error) {
 	}
 	if it.out.NotEvaluated {
 		return it.notEvaluated(), nil
+	}
+	if err := it.beforePlanned(); err != nil {
+		return nil, err
 	}
 	switch it.Task.Include {
 	case playbook.IncludeTasks:

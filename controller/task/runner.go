@@ -8,6 +8,7 @@ import (
 	"volant/actions"
 	"volant/controller/ahead"
 	"volant/controller/change"
+	"volant/controller/change/plan"
 	"volant/controller/compat"
 	"volant/controller/config"
 	"volant/controller/confirmation"
@@ -68,6 +69,8 @@ type Shared struct {
 	Inputs *Inputs
 	// Changes, unless nil, asks agents for undo data and records what tasks change.
 	Changes *change.Tracker
+	// Plan, unless nil, sees each item, to make a plan or to hold the run to one.
+	Plan plan.Hook
 	// Lockout arms hosts for --revert-on-lockout and reports earlier reverts; may be nil.
 	Lockout *confirmation.Keeper
 	// Read is told of the controller's files that actions read; may be nil.
@@ -131,6 +134,7 @@ type Runner struct {
 	hashes        fileHashes // of controller files
 	registered    sync.Map   // names of registered variables -> *playbook.Task that set them last
 	loginKeywords sync.Map   // names of armed hosts -> reach.Keywords of their last sub-task
+	identities    sync.Map   // *playbook.Task -> plan.Identity
 	noFastPaths   bool
 	strictCheck   bool
 }

@@ -231,6 +231,16 @@ func (t *Task) IncludeParams() (vars []*value.Dict, parents []*Role) {
 	return vars, parents
 }
 
+// Includes are the include and import statements around the task, outermost first.
+func (t *Task) Includes() (statements []*Task) {
+	for p := t.Parent; p != nil && !isNil(p); p = p.up() {
+		if statement, ok := p.(*Task); ok {
+			statements = append([]*Task{statement}, statements...)
+		}
+	}
+	return statements
+}
+
 // DepChain are the roles that lead to the task, outermost first, its own last.
 func (t *Task) DepChain() []*Role { return depChain(t.Parent) }
 

@@ -1,0 +1,82 @@
+package plan
+
+import (
+	"bytes"
+	"crypto/hmac"
+	"crypto/rand"
+	"crypto/sha256"
+	"encoding/base64"
+	"errors"
+	"slices"
+	"strings"
+	"sync"
+
+	"golang.org/x/crypto/argon2"
+)
+
+// Key makes the digests of a plan. It depends on the plan's salt and the vault passwords, and on
+// nothing that only one controller has. Without a vault password anybody can derive it, so
+// the digest of a text that may hold a secret then goes through Argon2id.
+// It is safe for concurrent use.
+type Key struct {
+	salt, key []byte
+	secret    bool // it needs a vault password
+
+	mu   sync.Mutex // guards slow, and bounds the memory of Argon2id
+	slow map[string]string
+}
+
+// slowMark begins a digest that went through Argon2id.
+const slowMark = "$"
+
+// NewKey returns the key of a new plan.
+func NewKey(vaultPasswords [][]byte) *Key {
+	salt := make([]byte, 16)
+	_, _ = rand.Read(salt) // never fails, see crypto/rand
+	return deriveKey(salt, vaultPasswords)
+}
+
+// Key returns the key of the plan's digests. It fails if the plan was made with other vault passwords.
+func (p *Plan) Key(vaultPasswords [][]byte) (*Key, error) {
+	for _, passwords := range [][][]byte{nil, vaultPasswords} {
+		if k := deriveKey(p.Salt, passwords); k.Matches(p.KeyCheck, nil) {
+			return k, nil
+		}
+	}
+	return nil, errors.New("the vault passwords differ from those that the plan was made with")
+}
+
+func deriveKey(salt []byte, passwords [][]byte) *Key {
+	k := &Key{salt: salt, key: salt, secret: len(passwords) > 0, slow: map[string]string{}}
+	if k.secret {
+		sorted := slices.CompactFunc(slices.SortedFunc(slices.Values(passwords), bytes.Compare), bytes.Equal)
+		k.key = k.stretch(bytes.Join(sorted, []byte{0}))
+	}
+	return k
+}
+
+// stretch has the parameters that OWASP recommends for passwords.
+func (k *Key) stretch(text []byte) []byte { return argon2.IDKey(text, k.salt, 2, 19<<10, 1, 32) }
+
+// Digest returns the digest of text. sensitive says that text may hold a secret.
+func (k *Key) Digest(text []byte, sensitive bool) string {
+	mac := hmac.New(sha256.New, k.key)
+	mac.Write(text)
+	sum := mac.Sum(nil)
+	if !sensitive || k.secret {
+		return base64.RawURLEncoding.EncodeToString(sum[:16])
+	}
+	k.mu.Lock()
+	defer k.mu.Unlock()
+	digest, ok := k.slow[string(sum)]
+	if !ok {
+		digest = slowMark + base64.RawURLEncoding.EncodeToString(k.stretch(sum)[:16])
+		k.slow[string(sum)] = digest
+	}
+	return digest
+}
+
+// Matches reports whether digest is that of text.
+func (k *Key) Matches(digest string, text []byte) bool {
+	return digest == k.Digest(text, strings.HasPrefix(digest, slowMark))
+}

@@ -1,0 +1,41 @@
+package run
+
+import (
+	"os"
+	"path/filepath"
+
+	"volant/controller/change/plan"
+)
+
+// PlanProject says where the project is, for plans.
+func (p *Project) PlanProject() plan.Project {
+	where := plan.Project{Dir: p.Dir}
+	for dir := p.Dir; dir != filepath.Dir(dir) && where.Checkout == ""; dir = filepath.Dir(dir) {
+		if _, err := os.Stat(filepath.Join(dir, ".git")); err == nil {
+			where.Checkout = dir
+		}
+	}
+	for _, setting := range []string{"DEFAULT_ROLES_PATH", "COLLECTIONS_PATHS"} {
+		for _, dir := range p.Config.Strings(setting) {
+			where.Roots = append(where.Roots, p.Absolute(dir))
+		}
+	}
+	return where
+}
+
+// VaultPasswords returns the passwords from which the key of a plan is derived. Call Secrets before.
+func (p *Project) VaultPasswords() (passwords [][]byte) {
+	for _, s := range p.Vault.Secrets() {
+		passwords = append(passwords, s.Key)
+	}
+	return passwords
+}
+
+// PlanSources returns what the run is made from. Tasks may change it, so use it before Run.
+func (r *Prepared) PlanSources() *plan.Sources {
+	p := r.project
+	return &plan.Sources{
+		Project: p.PlanProject(), PlaybookDir: p.PlaybookDirs(r.request.Playbooks), Inventory: p.Inventory, Extra: p.Extra,
+		Behavior: p.Config.Behavior.String(), Release: p.Release,
+	}
+}
