@@ -37,6 +37,9 @@ func checkFile(ctx context.Context, j *cli.Session, dir string, opt *serveOption
 	if err == nil && set.LDAP != nil {
 		err = set.LDAP.CheckFiles()
 	}
+	if err == nil {
+		err = set.CheckPrometheusFiles(filepath.Dir(path))
+	}
 	if err != nil {
 		_, _ = fmt.Fprintln(j.Stdout, jobs.Line(err)) // the exit code reports it too
 		return &cli.Exit{Code: run.CodeOptions}

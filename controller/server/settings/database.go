@@ -39,9 +39,10 @@ func isDatabaseURL(text string) bool {
 	})
 }
 
-// withoutPassword keeps an error from showing lines of a file that may have the URL of a database.
+// withoutPassword keeps an error from showing lines of a file that may have the URL of a database,
+// or credentials for Prometheus.
 func withoutPassword(file []byte, err error) error {
-	if e, ok := errors.AsType[*usererr.Error](err); ok && databaseURL.MatchString(string(file)) {
+	if e, ok := errors.AsType[*usererr.Error](err); ok && (databaseURL.MatchString(string(file)) || strings.Contains(string(file), "prometheus:")) {
 		e.Redacted = true
 		e.Msg = databaseURL.ReplaceAllString(e.Msg, "postgres://...")
 	}

@@ -19,6 +19,7 @@ import (
 	"go.yaml.in/yaml/v4"
 
 	"volant/controller/server/yamlfile"
+	"volant/internal/source"
 	"volant/internal/suggest"
 )
 
@@ -137,6 +138,40 @@ func (p *Prometheus) check() error {
 		return CheckSecretName(secret)
 	}
 	return nil
+}
+
+// CheckPrometheusFiles reports the first file of prometheus that cannot be used. dir is the data directory.
+func (s *Settings) CheckPrometheusFiles(dir string) error {
+	f := yamlfile.File{Path: filepath.Join(dir, Name)}
+	for _, name := range slices.Sorted(maps.Keys(s.Prometheus)) {
+		at := s.Prometheus[name]
+		_, err := at.Value.TLSConfig()
+		if err == nil {
+			_, err = at.Value.FileCredential()
+		}
+		if err != nil {
+			f.Wrong(at.Line, at.Column, "prometheus: %s.", err)
+			return f.Mistakes()[0]
+		}
+	}
+	return nil
+}
+
+// FileCredential returns the content of password_file or token_file, or "" if neither is set.
+func (p *Prometheus) FileCredential() (string, error) {
+	file := p.PasswordFile + p.TokenFile
+	if file == "" {
+		return "", nil
+	}
+	if st, err := os.Stat(file); err == nil && (!st.Mode().IsRegular() || st.Size() > maxSize) {
+		return "", errors.New(file + " is not a regular file or is too large")
+	}
+	text, err := os.ReadFile(file)
+	credential := strings.TrimRight(string(source.UTF8(text)), "\r\n")
+	if err == nil && strings.TrimSpace(credential) == "" {
+		err = errors.New(file + " is empty")
+	}
+	return credential, err
 }
 
 // TLSConfig reads the certificate files.

@@ -166,7 +166,7 @@ func Parse(dir string, text []byte) (*Settings, error) {
 	}
 	s.checkPrometheus(&f, dir)
 	if s.checkAccess(&f); len(f.Mistakes()) > 0 {
-		return nil, f.Mistakes()[0]
+		return nil, withoutPassword(source.UTF8(text), f.Mistakes()[0])
 	}
 	names := []*string{&s.TLS.Certificate, &s.TLS.Key}
 	if s.OIDC != nil {

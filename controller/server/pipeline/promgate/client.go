@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"net/http"
 	"net/url"
-	"os"
 	"strings"
 	"time"
 	"unicode"
@@ -17,7 +16,6 @@ import (
 	prom "github.com/prometheus/common/model"
 
 	"volant/controller/server/settings"
-	"volant/internal/source"
 )
 
 const (
@@ -46,15 +44,9 @@ func newClient(ctx context.Context, p settings.Prometheus, secret func(context.C
 	for name, value := range p.Headers {
 		c.header.Set(name, value)
 	}
-	var credential string
+	credential, err := p.FileCredential()
 	if name := p.PasswordSecret + p.TokenSecret; name != "" {
 		credential, err = secret(ctx, name)
-	} else if file := p.PasswordFile + p.TokenFile; file != "" {
-		var text []byte
-		text, err = os.ReadFile(file)
-		if credential = strings.TrimRight(string(source.UTF8(text)), "\r\n"); credential == "" && err == nil {
-			err = fmt.Errorf("%s is empty", file)
-		}
 	}
 	switch {
 	case err != nil:
