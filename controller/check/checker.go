@@ -70,7 +70,7 @@ func Project(ctx context.Context, loader *callbacks.Loader, in Input) (*Report, 
 			return nil, err
 		}
 	}
-	c.inert = inertVariables{c, map[*value.Dict]bool{}}
+	c.inert = variableWalker{c, map[*value.Dict]bool{}, c.warnInert}
 	c.inert.project(ctx)
 	c.preflight()
 	if h := c.Python(); h != nil {
@@ -96,7 +96,7 @@ type checker struct {
 	mode    compile.CheckMode
 	plays   []*playbook.Play
 	report  Report
-	inert   inertVariables
+	inert   variableWalker
 	seen    map[string]bool
 	tasks   map[string]*Module
 

@@ -42,6 +42,13 @@ func Scan(ctx context.Context, dir string, scan jobs.Scan, open func() (*run.Pro
 	for _, path := range paths {
 		c.load(path, false)
 	}
+	if scan.Split {
+		s.variables = &variableWalker{c, map[*value.Dict]bool{}, func(d *value.Dict) { s.hostvars(d) }}
+		s.variables.project(ctx, scan.Inventories...)
+		for _, p := range c.plays {
+			s.splitPlay(p)
+		}
+	}
 	compile.Preflight(c.compile(compile.Options{
 		Tags: run.TagList(c.Config.Strings("TAGS_RUN"), scan.Tags), SkipTags: run.TagList(c.Config.Strings("TAGS_SKIP"), scan.SkipTags),
 	}), s)
@@ -55,6 +62,9 @@ func Scan(ctx context.Context, dir string, scan jobs.Scan, open func() (*run.Pro
 type scanner struct {
 	c      *checker
 	result jobs.ScanResult
+
+	variables *variableWalker // nil unless the job is split
+	dirs      []string        // where the templates of the current task may be
 }
 
 var _ compile.Watcher = (*scanner)(nil)
@@ -73,6 +83,9 @@ func (*scanner) Plugin(string, string, []string) (string, bool) { return "", tru
 
 // Step implements compile.Watcher.
 func (s *scanner) Step(t *playbook.Task, kw playbook.Keywords) {
+	if s.variables != nil {
+		s.splitTask(t, kw)
+	}
 	escapes, always := compile.EscapesCheckMode(t, kw)
 	if !escapes {
 		return

@@ -12,28 +12,32 @@ import (
 	"volant/internal/py/value"
 )
 
-// inertVariables passes on the warnings about variables without effect, once each.
-type inertVariables struct {
+// variableWalker visits each mapping that sets variables once.
+type variableWalker struct {
 	c      *checker
 	looked map[*value.Dict]bool
+	visit  func(*value.Dict)
 }
 
-// in warns about the variables that a mapping sets.
-func (w *inertVariables) in(d *value.Dict) {
-	if d.Len() == 0 || w.looked[d] {
-		return
+func (w *variableWalker) in(d *value.Dict) {
+	if d.Len() > 0 && !w.looked[d] {
+		w.looked[d] = true
+		w.visit(d)
 	}
-	w.looked[d] = true
+}
+
+// warnInert warns about the variables of a mapping that have no effect.
+func (c *checker) warnInert(d *value.Dict) {
 	for k, v := range d.All() {
 		name, _ := value.Text(k)
-		if text := config.VariableWarning(name, v); text != "" && !w.c.twice(Fault{Text: name}) {
-			w.c.warn(text, d.KeyPos(name))
+		if text := config.VariableWarning(name, v); text != "" && !c.twice(Fault{Text: name}) {
+			c.warn(text, d.KeyPos(name))
 		}
 	}
 }
 
 // task looks at the variables of a task, of its blocks and of its role.
-func (w *inertVariables) task(t *playbook.Task) {
+func (w *variableWalker) task(t *playbook.Task) {
 	for _, d := range t.Chain() {
 		w.in(d)
 	}
@@ -47,8 +51,8 @@ func (w *inertVariables) task(t *playbook.Task) {
 	}
 }
 
-// project looks at the settings, the extra variables, the plays and the configured inventory.
-func (w *inertVariables) project(ctx context.Context) {
+// project looks at the settings, the extra variables, the plays and the inventories, by default the configured one.
+func (w *variableWalker) project(ctx context.Context, inventories ...string) {
 	c := w.c
 	for _, text := range c.Config.Warnings() {
 		c.warn(text, value.Pos{})
@@ -56,10 +60,13 @@ func (w *inertVariables) project(ctx context.Context) {
 	so := c.StoreOptions(ctx, c.Dir, nil)
 	so.Sink = usererr.Discard
 	w.in(so.Extra)
-	if c.Config.IsSet("DEFAULT_HOST_LIST") {
+	if inventories == nil && c.Config.IsSet("DEFAULT_HOST_LIST") {
+		inventories = c.Config.Strings("DEFAULT_HOST_LIST")
+	}
+	if inventories != nil {
 		o := c.InventoryOptions(ctx)
 		o.Sink, o.Static = nil, true
-		if inv, err := inventory.Load(ctx, c.Config.Strings("DEFAULT_HOST_LIST"), o); err == nil {
+		if inv, err := inventory.Load(ctx, inventories, o); err == nil {
 			so.Inventory = inv
 		}
 	}

@@ -31,7 +31,7 @@ func checkFile(ctx context.Context, j *cli.Session, dir string, opt *serveOption
 		path = filepath.Join(path, settings.Name)
 	}
 	if st, err := os.Stat(path); err != nil || st.IsDir() || filepath.Base(path) != settings.Name {
-		return checkJobs(ctx, j, dir, opt)
+		return checkProject(ctx, j, opt, func(f *jobs.File) []error { return checkReferences(f, dir, opt.Dir != "") })
 	}
 	set, err := settings.Read(filepath.Dir(path))
 	if err == nil && set.LDAP != nil {
@@ -44,11 +44,55 @@ func checkFile(ctx context.Context, j *cli.Session, dir string, opt *serveOption
 		_, _ = fmt.Fprintln(j.Stdout, jobs.Line(err)) // the exit code reports it too
 		return &cli.Exit{Code: run.CodeOptions}
 	}
+	failed := false
+	for _, name := range slices.Sorted(maps.Keys(set.Projects)) {
+		if f, errs, err := jobs.Read(set.Projects[name].Path); set.Projects[name].Path != "" && err == nil && len(errs) == 0 {
+			for _, err := range referenceErrors(set, name, f) {
+				_, _ = fmt.Fprintln(j.Stdout, err) // the exit code reports it too
+				failed = true
+			}
+		}
+	}
+	if failed {
+		return &cli.Exit{Code: run.CodeOptions}
+	}
 	for _, text := range accessWarnings(set) {
 		_, _ = fmt.Fprintf(j.Stdout, "%s: warning: %s\n", path, record.Cell(text)) // the next write reports a failure
 	}
 	_, err = fmt.Fprintf(j.Stdout, "%s: no errors\n", path)
 	return err
+}
+
+// checkReferences compares a project with the server.yml beside it or in the data directory. The
+// latter must list the project's directory, unless the user has chosen it.
+func checkReferences(f *jobs.File, dataDir string, chosen bool) []error {
+	dir := filepath.Dir(f.Path)
+	if _, err := os.Stat(filepath.Join(dir, settings.Name)); err == nil && !chosen {
+		dataDir, chosen = dir, true
+	}
+	set, err := settings.Read(dataDir)
+	if err != nil { // checking that file reports it
+		return nil
+	}
+	names := slices.Sorted(maps.Keys(set.Projects))
+	if i := slices.IndexFunc(names, func(name string) bool { return filepath.Clean(set.Projects[name].Path) == dir }); i >= 0 {
+		return referenceErrors(set, names[i], f)
+	}
+	if !chosen {
+		return nil
+	}
+	if slices.ContainsFunc(names, func(name string) bool { return referenceErrors(set, name, f) == nil }) { // it may be a checkout of any of them
+		return nil
+	}
+	return referenceErrors(set, filepath.Base(dir), f)
+}
+
+func referenceErrors(set *settings.Settings, project string, f *jobs.File) (errs []error) {
+	for _, r := range projects.UnknownReferences(set, project, f.Jobs) {
+		r.File = f.Path
+		errs = append(errs, fmt.Errorf("%s: %s", r.Position(), r.Text))
+	}
+	return errs
 }
 
 // accessWarnings compares grants with jobs only for directory projects, since it fetches nothing.

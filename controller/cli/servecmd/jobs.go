@@ -16,9 +16,9 @@ import (
 	"volant/controller/server/jobs"
 )
 
-// checkJobs prints every error in a project's volant.yml, one per line. If there is none, it
-// prints warnings, which do not affect the exit code.
-func checkJobs(ctx context.Context, j *cli.Session, _ string, opt *serveOptions) error {
+// checkProject prints every error in a project's volant.yml, one per line. If there is none, it
+// prints warnings, which do not affect the exit code. more, unless nil, finds further errors in a valid file.
+func checkProject(ctx context.Context, j *cli.Session, opt *serveOptions, more func(*jobs.File) []error) error {
 	dir := j.Dir
 	if len(opt.Files) > 0 {
 		dir = j.Absolute(opt.Files[0])
@@ -29,6 +29,9 @@ func checkJobs(ctx context.Context, j *cli.Session, _ string, opt *serveOptions)
 	}
 	if err != nil {
 		return err
+	}
+	if len(mistakes) == 0 && more != nil {
+		mistakes = more(f)
 	}
 	for _, m := range mistakes {
 		_, _ = fmt.Fprintln(j.Stdout, jobs.Line(m)) // the exit code says that there are some
@@ -47,7 +50,7 @@ func checkJobs(ctx context.Context, j *cli.Session, _ string, opt *serveOptions)
 	return err
 }
 
-// jobWarnings describes doubtful schedules, and what check runs of guarded jobs can change.
+// jobWarnings describes doubtful schedules, what waves and slices affect, and what check runs of guarded jobs can change.
 func jobWarnings(ctx context.Context, p cli.Process, f *jobs.File) string {
 	var b strings.Builder
 	p.Dir = filepath.Dir(f.Path)
@@ -58,7 +61,7 @@ func jobWarnings(ctx context.Context, p cli.Process, f *jobs.File) string {
 				fmt.Fprintf(&b, "%s:%d:%d: warning: job %s: %s\n", f.Path, s.Line, s.Column, j.Name, text)
 			}
 		}
-		if !j.Guarded() {
+		if !j.Guarded() && !j.Split() {
 			continue
 		}
 		key, _ := json.Marshal(j.Scan()) // jobs.Read has checked the variables
@@ -73,7 +76,23 @@ func jobWarnings(ctx context.Context, p cli.Process, f *jobs.File) string {
 				fmt.Fprintf(&b, "  %s\n", record.Cell(strings.TrimPrefix(r.Position()+": "+r.Text, ": ")))
 			}
 		}
-		if found := scans[string(key)]; j.StrictCheck {
+		found := scans[string(key)]
+		for _, r := range found.Split {
+			if r.File == "" { // in the job's variables
+				r.File, r.Line, r.Column = jobs.Name, j.Line, 1
+			}
+			if !filepath.IsAbs(r.File) {
+				r.File = filepath.Join(p.Dir, r.File)
+			}
+			fmt.Fprintf(&b, "%s: warning: job %s: %s\n", record.Cell(r.Position()), j.Name, r.Text)
+		}
+		if j.Split() {
+			list(found.Gaps, "warning: job %s: these parts could not be searched for run_once, serial and hostvars:")
+		}
+		if !j.Guarded() {
+			continue
+		}
+		if j.StrictCheck {
 			list(found.Tasks, "note: job %s: check runs skip these tasks and report them as not evaluated:")
 		} else {
 			list(found.Tasks, "warning: job %s: check runs need no approval or open window, but these tasks have check_mode: false and run for real. Set strict_check: true to skip them:")

@@ -38,3 +38,8 @@ func serveMain(ctx context.Context, p *cli.Process, args []string) error {
 	}
 	return action.do(ctx, j, "", &opt)
 }
+
+// checkJobs is checkProject without a server.yml.
+func checkJobs(ctx context.Context, j *cli.Session, _ string, opt *serveOptions) error {
+	return checkProject(ctx, j, opt, nil)
+}

@@ -33,6 +33,9 @@ func (e *Executor) AskHosts(ctx context.Context, project, job, question string) 
 	if err != nil {
 		return nil, err
 	}
+	if j.Steps != nil {
+		return nil, model.UserError(noOwnHosts)
+	}
 	q, err := questions.Parse(question)
 	if err != nil {
 		return nil, userError("Invalid query: %s.", err)

@@ -26,6 +26,8 @@ const (
 	// inventoryAge bounds the age of an inventory whose content is unchanged, since it may be dynamic.
 	inventoryAge      = 5 * time.Minute
 	inventoryErrorAge = 30 * time.Second
+
+	noOwnHosts = "A job with steps has no hosts of its own. Use the job of a step."
 )
 
 // inventoryCache holds the inventories of jobs. Jobs with the same sources and limit share one.
@@ -53,6 +55,9 @@ func (e *Executor) Inventory(ctx context.Context, project, job string) (model.In
 	j, err := e.Projects.VisibleJob(ctx, project, job)
 	if err != nil {
 		return model.Inventory{}, err
+	}
+	if j.Steps != nil {
+		return model.Inventory{Error: noOwnHosts}, nil
 	}
 	p, c := e.Projects.Get(project), &e.inventories
 	key := fmt.Sprintf("%q %q %q %q %q %q %#v", project, p.Path, values(j.Inventory), j.Limit, playbookDir(j), j.Vault, EnvOf(j))

@@ -5,7 +5,7 @@ import "fmt"
 // Guarded reports whether the job restricts runs that change hosts. Check runs are exempt from
 // these restrictions.
 func (j *Job) Guarded() bool {
-	return j.Adhoc == nil && (j.Approve != "" || len(j.Windows) > 0 || j.Check)
+	return j.Adhoc == nil && j.Steps == nil && (j.Approve != "" || len(j.Approvals()) > 0 || len(j.Windows) > 0 || j.Check)
 }
 
 // Scan is the part of a job that determines which tasks it has. It is the input of the hidden
@@ -13,6 +13,9 @@ func (j *Job) Guarded() bool {
 type Scan struct {
 	Playbooks, Tags, SkipTags []string
 	Vars                      map[string]any
+	// Split asks for ScanResult.Split. It covers the variables of Inventories too.
+	Split       bool     `json:",omitempty"`
+	Inventories []string `json:",omitempty"`
 }
 
 // Scan returns the input for a scan of the job's playbooks.
@@ -20,6 +23,11 @@ func (j *Job) Scan() Scan {
 	s := Scan{Tags: j.Tags, SkipTags: j.SkipTags, Vars: j.Vars}
 	for _, p := range j.Playbook {
 		s.Playbooks = append(s.Playbooks, p.Value)
+	}
+	if s.Split = j.Split(); s.Split {
+		for _, p := range j.Inventory {
+			s.Inventories = append(s.Inventories, p.Value)
+		}
 	}
 	return s
 }
@@ -30,6 +38,8 @@ type ScanResult struct {
 	Tasks []Remark
 	// Gaps are the parts of the playbooks that could not be scanned.
 	Gaps []Remark
+	// Split are the uses of run_once, serial and hostvars, which see only one wave or slice.
+	Split []Remark `json:",omitempty"`
 }
 
 // Remark is a text about a line of a project's file.

@@ -152,6 +152,9 @@ func Parse(dir string, text []byte) (_ *File, mistakes []error) {
 		out.Jobs = append(out.Jobs, readAdhoc(f, dir, &top))
 		slices.SortFunc(out.Jobs, func(a, b *Job) int { return strings.Compare(a.Name, b.Name) })
 	}
+	if len(f.Mistakes()) == 0 {
+		checkSteps(f, out.Jobs)
+	}
 	mistakes = f.Mistakes()
 	slices.SortStableFunc(mistakes, byPlace)
 	return out, mistakes
@@ -198,12 +201,7 @@ func (j *Job) check(f *yamlfile.File, dir string, n *yaml.Node) {
 	if len(j.Playbook) == 0 && j.Adhoc == nil && j.Steps == nil {
 		wrong("has no playbook.")
 	}
-	if j.Steps != nil {
-		j.Playbook, j.Plan, j.Rollout, j.Slices = nil, false, nil, 0
-	}
-	if j.Rollout != nil {
-		j.checkRollout(f)
-	}
+	j.checkPipeline(f, n)
 	for kind, list := range map[string][]yamlfile.At[string]{"playbook": j.Playbook, "inventory": slices.Concat(j.Inventory, j.Launch.Inventories)} {
 		for _, p := range list {
 			if kind == "inventory" && (strings.Contains(p.Value, ",") || p.Value == Enrolled) { // a list of hosts

@@ -38,7 +38,7 @@ func (m *Manager) VisibleJob(ctx context.Context, project, name string) (*jobs.J
 	return m.Job(project, name)
 }
 
-// accessWarnings says where the access of a project does not do what it seems to.
+// accessWarnings says where the access of a project does not do what it seems to, and what the settings lack for its jobs.
 func (m *Manager) accessWarnings(p *Project) (out []string) {
 	set := m.Settings.Current()
 	if text := set.NotIsolated(p.Name); text != "" {
@@ -46,6 +46,9 @@ func (m *Manager) accessWarnings(p *Project) (out []string) {
 	}
 	if len(p.Jobs) > 0 { // otherwise they are not known
 		out = append(out, GrantWarnings(set.Policy(), p.Name, p.Jobs)...)
+	}
+	for _, r := range UnknownReferences(set, p.Name, p.Jobs) {
+		out = append(out, r.Position()+": "+r.Text)
 	}
 	return out
 }
@@ -64,8 +67,12 @@ func GrantWarnings(policy model.Policy, project string, list []*jobs.Job) (out [
 	for _, j := range list {
 		delete(unknown, j.Name)
 		approves := func(g model.Grant) bool { return g.Rights == model.RightApprove && (g.Job == "" || g.Job == j.Name) }
-		if j.Approve != "" && !slices.ContainsFunc(grants, approves) {
-			out = append(out, fmt.Sprintf("Only administrators in the team %s can approve runs of %s/%s: access grants approve to no team.", j.Approve, project, j.Name))
+		team := j.Approve
+		if teams := j.Approvals(); team == "" && teams != nil {
+			team = teams[0].Value
+		}
+		if team != "" && !slices.ContainsFunc(grants, approves) {
+			out = append(out, fmt.Sprintf("Only administrators in the team %s can approve runs of %s/%s: access grants approve to no team.", team, project, j.Name))
 		}
 	}
 	for _, job := range slices.Sorted(maps.Keys(unknown)) {

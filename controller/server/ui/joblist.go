@@ -53,11 +53,14 @@ type listedJob struct {
 	MayRun            bool
 }
 
-// Playbooks returns the playbooks of the job, separated by commas.
+// Playbooks returns the playbooks or steps of the job, separated by commas.
 func (j *listedJob) Playbooks() string {
 	var names []string
 	for _, at := range j.Playbook {
 		names = append(names, at.Value)
+	}
+	for _, at := range j.Steps {
+		names = append(names, cmp.Or(at.Value.Job, "approval"))
 	}
 	return strings.Join(names, ", ")
 }

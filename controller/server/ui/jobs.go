@@ -137,7 +137,9 @@ func (p *Pages) showJob(w http.ResponseWriter, r *http.Request, status int, page
 		p.requestError(w, r, err)
 		return
 	}
-	page.Project = project
+	if page.Project = project; page.Job.Steps != nil {
+		page.Inventory = nil
+	}
 	if err := p.repeats(r.Context(), page); err != nil {
 		p.requestError(w, r, err)
 		return

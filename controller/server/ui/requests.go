@@ -221,6 +221,7 @@ func specRows(s model.RunSpec) (rows [][2]string) {
 		return rows
 	}
 	add("Playbooks", d.Playbooks...)
+	addPipelineRows(d, add)
 	add("Behaves like ansible-core", d.CoreBehavior)
 	addIf(o.Inventory == "", "Inventories", strings.Join(d.Inventories, ", "))
 	add("Job limit", d.Limit)

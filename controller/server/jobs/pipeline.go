@@ -1,0 +1,79 @@
+package jobs
+
+import (
+	"cmp"
+	"fmt"
+
+	"go.yaml.in/yaml/v4"
+
+	"volant/controller/server/yamlfile"
+)
+
+// MaxSlices bounds the key slices.
+const MaxSlices = 100
+
+// Split reports whether the hosts of the job are divided among several runs.
+func (j *Job) Split() bool { return j.Rollout != nil || j.Slices > 0 }
+
+// Approvals returns the teams that approve between the waves or steps of the job.
+func (j *Job) Approvals() (teams []yamlfile.At[string]) {
+	add := func(team string, line, column int) {
+		if team != "" {
+			teams = append(teams, yamlfile.At[string]{Value: team, Line: line, Column: column})
+		}
+	}
+	for _, s := range j.Steps {
+		add(s.Value.Approve, s.Line, s.Column)
+	}
+	for _, w := range cmp.Or(j.Rollout, &Rollout{}).Waves {
+		add(w.Value.Approve, w.Line, w.Column)
+	}
+	return teams
+}
+
+// checkPipeline checks plan, rollout, steps, on_failure and slices, and drops the defaults that do
+// not apply to the job. n is the job's node.
+func (j *Job) checkPipeline(f *yamlfile.File, n *yaml.Node) {
+	own := map[string]*yaml.Node{}
+	for key := range entries(n) {
+		own[key.Value] = key
+	}
+	wrong := func(key, why string) {
+		at := cmp.Or(own[key], n)
+		f.Wrong(at.Line, at.Column, "Job %s: %s %s.", j.Name, key, why)
+	}
+	if r := j.Rollout; r != nil && r.scalar != nil && r.scalar.Value == "false" {
+		j.Rollout = nil
+	}
+	if j.Steps != nil {
+		j.keepStepsKeys(f, own)
+		return
+	}
+	if j.OnFailure = (yamlfile.At[string]{}); own["on_failure"] != nil {
+		wrong("on_failure", "requires steps. To halt or undo a rollout, set it under rollout")
+	}
+	if j.Check {
+		for key, set := range map[string]bool{"plan": j.Plan, "rollout": j.Rollout != nil} {
+			if set && own[key] != nil {
+				wrong(key, "cannot be combined with check: true, which changes no host")
+			}
+		}
+		j.Plan, j.Rollout = false, nil
+	}
+	if j.Slices == 1 {
+		j.Slices = 0
+	}
+	switch {
+	case j.Slices < 0 || j.Slices > MaxSlices:
+		wrong("slices", fmt.Sprintf("must be from 1 to %d", MaxSlices))
+	case j.Slices > 0 && j.Rollout != nil:
+		wrong("slices", "cannot be combined with rollout. To turn off a default, set slices: 1 or rollout: false")
+	case j.Rollout != nil && !j.Plan && own["plan"] != nil:
+		wrong("plan", "cannot be false, because a rollout needs a plan")
+	case j.Split() && j.Concurrent && own["concurrent"] != nil:
+		wrong("concurrent", "cannot be combined with rollout or slices")
+	}
+	if j.Concurrent = j.Concurrent && !j.Split(); j.Rollout != nil {
+		j.checkRollout(f)
+	}
+}
