@@ -6,6 +6,7 @@ import (
 	"strings"
 	"time"
 
+	"volant/controller/server/jobs"
 	"volant/controller/server/settings"
 )
 
@@ -228,7 +229,6 @@ var awxReasons = map[string]string{
 	"execution_environment":    "Execution environments are not supported. Playbooks use the server's Python and collections.",
 	"verbosity":                "It has a fixed verbosity. With verbosity under launch, the requester can choose one.",
 	"use_fact_cache":           "It used the fact cache. Set fact_caching in ansible.cfg.",
-	"job_slice_count":          "",
 	"host_config_key":          "Provisioning callbacks are not supported. Start the job through the API with a token; see docs/jobs.md.",
 	"webhook_service":          "It was triggered by a webhook. Set a branch under push, and a secret under webhook in server.yml.",
 	"webhook_credential":       "",
@@ -256,9 +256,6 @@ func (a *awx) template(t *object) {
 		j.lack("Its variables were omitted: %s.", err)
 	} else {
 		a.setVars(p, j, vars)
-	}
-	if t.number("job_slice_count") > 1 {
-		j.note("Job slicing is not supported. One run covers all hosts.")
 	}
 	if t.text("start_at_task") != "" {
 		j.lack("Starting at a specific task is not supported.")
@@ -347,6 +344,9 @@ func (a *awx) launch(p *project, j *job, o *object, usual string) {
 		j.check = false
 	}
 	j.diff = j.diff || o.flag("diff_mode")
+	if n := o.number("job_slice_count"); n > 1 || n == 1 && j.slices > 0 {
+		j.slices = min(n, jobs.MaxSlices)
+	}
 	if n := o.number("forks"); n > 0 {
 		j.forks = n
 	}

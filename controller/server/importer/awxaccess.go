@@ -1,6 +1,7 @@
 package importer
 
 import (
+	"cmp"
 	"maps"
 	"slices"
 )
@@ -180,8 +181,8 @@ func (a *awx) grant(p *project) {
 				give(j.name, "run", t)
 			}
 		}
-		if j.approve != "" {
-			give(j.name, "approve", &team{name: j.approve})
+		if name := cmp.Or(j.approve, j.stepApprovers); name != "" {
+			give(j.name, "approve", &team{name: name})
 		}
 	}
 }

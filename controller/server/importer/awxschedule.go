@@ -46,6 +46,9 @@ func (a *awx) schedule(s *object, id string) {
 	for _, k := range s.object("related").objects("credentials") {
 		a.login(p, with, k, false)
 	}
+	if _, _, ok := j.overrides(with); !ok && j.steps != nil {
+		with.lack("The schedule %s changes options that only the jobs of the steps can have.", name)
+	}
 	s.text("description")
 	times, why := fromRules(s.text("rrule"), a.now)
 	if on, ok := s.get("enabled").(bool); ok && !on {

@@ -219,7 +219,11 @@ type job struct {
 	approvalSeconds int
 	kind, id        string // of its AWX template
 	overridable     bool   // its AWX project allows other branches
-	scheduled       bool   // it was made for a schedule
+	scheduled       bool   // it was made for a schedule or a step
+
+	steps                    []any // names of jobs, and approvals
+	onFailure, stepApprovers string
+	slices                   int
 }
 
 // stop counts a job. It tells whether there is no use in going on.

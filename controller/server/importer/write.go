@@ -124,6 +124,11 @@ func (j *job) node() *mapping {
 	m := newMapping()
 	m.text("description", j.description)
 	m.some("playbook", j.playbook)
+	if j.steps != nil {
+		m.add("steps", j.steps)
+		m.Content[len(m.Content)-1].Style = yaml.FlowStyle
+	}
+	m.text("on_failure", j.onFailure)
 	m.some("inventory", j.inventory)
 	m.text("limit", j.limit)
 	m.some("tags", j.tags)
@@ -177,7 +182,9 @@ func (j *job) node() *mapping {
 	}
 	m.section("env", env)
 	m.some("notify", j.notify)
-	if j.concurrent {
+	if j.slices > 1 {
+		m.add("slices", j.slices)
+	} else if j.concurrent {
 		m.add("concurrent", true)
 	}
 	m.text("push", j.push)

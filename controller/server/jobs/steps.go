@@ -15,14 +15,16 @@ import (
 	"volant/internal/suggest"
 )
 
+// MaxSteps bounds the steps of a job.
+const MaxSteps = 50
+
 const (
-	maxSteps     = 50
 	maxStepDepth = 5
 	maxStepRuns  = 500
 )
 
 // stepsKeys are the keys of a job with steps. The others describe the run of a playbook.
-var stepsKeys = strings.Fields("description steps on_failure prompts check push schedules windows approve approval_timeout notify")
+var stepsKeys = strings.Fields("description steps on_failure vars prompts check push schedules windows approve approval_timeout notify")
 
 // Step is an entry of Job.Steps.
 type Step model.Step
@@ -67,8 +69,8 @@ func (j *Job) keepStepsKeys(f *yamlfile.File, own map[string]*yaml.Node) {
 	switch n, key := len(j.Steps), own["steps"]; {
 	case key == nil:
 		f.WrongOnce(j.Line, 1, "The job %s has the steps of the defaults. Set steps on single jobs.", j.Name)
-	case n == 0 || n > maxSteps:
-		f.Wrong(key.Line, key.Column, "Job %s: steps must have from 1 to %d entries.", j.Name, maxSteps)
+	case n == 0 || n > MaxSteps:
+		f.Wrong(key.Line, key.Column, "Job %s: steps must have from 1 to %d entries.", j.Name, MaxSteps)
 	case j.Steps[n-1].Value.Job == "":
 		f.Wrong(j.Steps[n-1].Line, j.Steps[n-1].Column, "Job %s: an approval must be followed by a job.", j.Name)
 	}
@@ -137,10 +139,12 @@ func (c *stepChecker) visit(j *Job, path []string) (size stepSize) {
 // supplies says why a job cannot give a value to a prompt of one of its steps, or returns "".
 func (j *Job) supplies(name string, p Prompt) string {
 	own, asked := j.Prompts[name]
-	if asked && (own.Type == Secret) != (p.Type == Secret) {
-		return "must be a secret in both jobs or in neither"
+	if own.Type == Secret && p.Type != Secret {
+		return "must be a secret too"
 	}
-	if _, err := p.Value(p.DefaultText()); err != nil && !asked {
+	_, set := j.Vars[name]
+	set = set || slices.ContainsFunc(j.Schedules, func(s Schedule) bool { return s.Vars[name] != nil })
+	if _, err := p.Value(p.DefaultText()); err != nil && !asked && (!set || p.Type == Secret) {
 		return "needs a value. Give it a default, or add it to the prompts of " + j.Name
 	}
 	return ""
