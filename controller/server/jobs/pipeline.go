@@ -47,6 +47,12 @@ func (j *Job) checkPipeline(f *yamlfile.File, n *yaml.Node) {
 	}
 	if j.Steps != nil {
 		j.keepStepsKeys(f, own)
+		j.Vars = nil // they override those of the steps, which the defaults must not do
+		for key, vars := range entries(n) {
+			if key.Value == "vars" {
+				f.ReadNode(vars, &j.Vars, "vars")
+			}
+		}
 		return
 	}
 	if j.OnFailure = (yamlfile.At[string]{}); own["on_failure"] != nil {

@@ -31,7 +31,7 @@ func parsePipelines(t *testing.T, text string) (map[string]*Job, string) {
 
 func TestPipelineKeys(t *testing.T) {
 	got, errs := parsePipelines(t, `
-defaults: {playbook: p.yml, ssh_key: deploy, approve: leads, concurrent: true, rollout: {waves: 100%, bake: 1h}}
+defaults: {playbook: p.yml, ssh_key: deploy, vars: {a: 1}, approve: leads, concurrent: true, rollout: {waves: 100%, bake: 1h}}
 jobs:
   site:
     rollout:
@@ -43,7 +43,7 @@ jobs:
   inherits: {}
   audit: {check: true}
   sliced: {rollout: false, slices: 4}
-  release: {steps: [sliced, {approve: ops}, site], on_failure: audit}
+  release: {steps: [sliced, {approve: ops}, site], on_failure: audit, vars: {b: 2}}
 `)
 	if errs != "" {
 		t.Fatal(errs)
@@ -61,7 +61,7 @@ jobs:
 	if got["audit"].Rollout != nil || got["sliced"].Rollout != nil || got["sliced"].Slices != 4 {
 		t.Errorf("got %+v and %+v, want no rollouts and 4 slices", got["audit"], got["sliced"])
 	}
-	if j := got["release"]; j.Playbook != nil || j.SSHKey != "" || j.Rollout != nil || j.Approve != "leads" || len(j.StepJobs()) != 3 || j.Guarded() {
+	if j := got["release"]; j.Playbook != nil || j.SSHKey != "" || j.Rollout != nil || j.Approve != "leads" || len(j.StepJobs()) != 3 || j.Guarded() || len(j.Vars) != 1 {
 		t.Errorf("got %+v, want three step jobs, and only approve of the defaults", j)
 	}
 }
@@ -121,7 +121,7 @@ adhoc:
 		"steps: b, on_failure: a":                        "cycle: a, a",
 		"steps: n1":                                      "at most 5 levels",
 		"steps: asks":                                    "needs a value",
-		"steps: asks, prompts: {v: {type: secret}}":      "secret in both jobs",
+		"steps: asks, prompts: {v: {type: secret}}":      "must be a secret too",
 	} {
 		_, got := parsePipelines(t, "jobs:\n  a: {"+job+"}"+others)
 		if !strings.HasPrefix(got, "2:") || !strings.Contains(got, want) || strings.Count(got, "\n") != 1 {

@@ -1,0 +1,110 @@
+package main
+
+import (
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"github.com/google/go-cmp/cmp"
+)
+
+func writeTree(t *testing.T, files map[string]string) string {
+	t.Helper()
+	dir := t.TempDir()
+	for name, text := range files {
+		path := filepath.Join(dir, name)
+		if err := os.MkdirAll(filepath.Dir(path), 0o700); err != nil {
+			t.Fatal(err)
+		}
+		if err := os.WriteFile(path, []byte(text), 0o600); err != nil {
+			t.Fatal(err)
+		}
+	}
+	return dir
+}
+
+func TestCheckWarnsAboutSplitJobs(t *testing.T) {
+	dir := writeTree(t, map[string]string{
+		"volant.yml": "defaults: {playbook: site.yml, inventory: inv/hosts}\njobs:\n  whole: {}\n  sliced: {slices: 2}\n",
+		"site.yml": `- hosts: all
+  serial: 2
+  roles: [web]
+  tasks:
+    - {ping: {}, run_once: true}
+    - {ping: {}, run_once: false, name: hostvars}
+    - {ping: {}, when: "hostvars.db.ready"}
+    - debug: {msg: "{{ hostvars[inventory_hostname].x }} hostvars"}
+      when: false
+`,
+		"inv/hosts":                     "web1\n",
+		"inv/group_vars/all.yml":        "peers: '{{ hostvars.values() }}'\n",
+		"roles/web/tasks/main.yml":      "- template: src=a.j2 dest=/a\n",
+		"roles/web/defaults/main.yml":   "own: '{{ hostvars[inventory_hostname].x }}'\ndb: '{{ hostvars.db.x }}'\n",
+		"roles/web/templates/a.j2":      "{% include 'b.j2' %}\n",
+		"roles/web/templates/b.j2":      "{% include 'a.j2' %}\n{{ hostvars.db.x }}\n",
+		"roles/web/templates/unused.j2": "{{ hostvars }}\n",
+	})
+	out, code := called(t, "serve", "check", dir)
+	var got []string
+	for line := range strings.Lines(strings.ReplaceAll(out, dir+"/", "")) {
+		if place, text, ok := strings.Cut(line, ": warning: job sliced: "); ok {
+			got = append(got, place+" "+strings.Fields(text)[0])
+		}
+	}
+	want := []string{
+		"inv/group_vars/all.yml:1:8 hostvars", "site.yml:2:11 serial", "roles/web/defaults/main.yml:2:5 hostvars",
+		"roles/web/templates/b.j2:2:4 hostvars", "site.yml:5:28 run_once", "site.yml:7:24 hostvars",
+	}
+	if diff := cmp.Diff(want, got); code != 0 || diff != "" || strings.Contains(out, "whole") {
+		t.Errorf("exit code %d, want 0 and warnings only for the sliced job (-want +got):\n%s\n%s", code, diff, out)
+	}
+}
+
+func TestCheckComparesRolloutsWithSettings(t *testing.T) {
+	project := writeTree(t, map[string]string{"site.yml": "- hosts: all\n", "volant.yml": `jobs:
+  site:
+    playbook: site.yml
+    rollout:
+      waves: [1, {approve: leads}, 100%]
+      gates: [{name: up, query: up, min: 1}]
+`})
+	for settings, want := range map[string][]string{
+		"": {`volant.yml:5:18: Job site: the team "leads"`, `volant.yml:6:15: Job site: gate "up"`},
+		"groups: {leads: [ana]}\nprometheus: https://prometheus.example.com\n": nil,
+	} {
+		data := writeTree(t, map[string]string{"server.yml": settings + "projects: {p: {path: " + project + "}}\n"})
+		for _, args := range [][]string{{data}, {project, "--dir", data}} {
+			out, code := called(t, append([]string{"serve", "check"}, args...)...)
+			if (code == 5) != (want != nil) || want == nil && code != 0 {
+				t.Errorf("%q: exit code %d, want errors %q:\n%s", args, code, want, out)
+			}
+			for _, text := range want {
+				if !strings.Contains(out, text) {
+					t.Errorf("%q: got %q, want %q", args, out, text)
+				}
+			}
+		}
+	}
+}
+
+func TestInventoryDomains(t *testing.T) {
+	dir := writeTree(t, map[string]string{"hosts": `[a]
+web1 rack=7
+[b1]
+web2 rack="{{ inventory_hostname }}-rack"
+web1
+[b:children]
+b1
+[zone:children]
+a
+b
+[other]
+web3
+`})
+	for by, want := range map[string]string{"rack": `{"web1":["7"],"web2":["web2-rack"]}`, "zone": `{"web1":["a","b"],"web2":["b"]}`, "other": "{}"} {
+		if out, code := called(t, "inventory", "-i", filepath.Join(dir, "hosts"), "--list", "--domains", by); code != 0 || strings.TrimSpace(out) != want {
+			t.Errorf("%s: got %s, exit code %d, want %s", by, out, code, want)
+		}
+	}
+}
