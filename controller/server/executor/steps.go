@@ -100,7 +100,7 @@ func (e *Executor) stepSpec(parent model.RunSpec, secrets map[string]string, p *
 
 // checkSteps refuses a new request if one of its steps would be refused, so that it does not fail
 // halfway. user is nil for a trigger.
-func (e *Executor) checkSteps(q *model.Request, secrets map[string]string, p *projects.Project, user *model.User) error {
+func (e *Executor) checkSteps(q *model.Request, secrets map[string]string, p *projects.Project, policy model.Policy, user *model.User) error {
 	for _, stage := range stepStages(q.RunSpec) {
 		if stage.Job == "" {
 			continue
@@ -108,11 +108,11 @@ func (e *Executor) checkSteps(q *model.Request, secrets map[string]string, p *pr
 		s, own, err := e.stepSpec(q.RunSpec, secrets, p, stage.Job, model.StepInputs{})
 		step := &model.Request{RunSpec: s, Requested: q.Requested, State: model.RequestAwaitingApproval} // with a state, it waits for closed windows
 		if err == nil {
-			err = e.checkSteps(step, own, p, user)
+			err = e.checkSteps(step, own, p, policy, user)
 		}
 		text := refusal(err)
 		if err == nil {
-			text = queue.Admit(step, queue.Conditions{Now: q.Requested, Rules: &s.Rules, Content: s.Content, Policy: e.policy(), Requester: user}).Refusal
+			text = queue.Admit(step, queue.Conditions{Now: q.Requested, Rules: &s.Rules, Content: s.Content, Policy: policy, Requester: user}).Refusal
 		}
 		if text != "" {
 			return userError("The step %s cannot run. %s", stage.Job, text)

@@ -112,7 +112,7 @@ func (e *Executor) newRequest(s model.RunSpec, user *model.User) (*model.Request
 	if q.RunSpec, err = e.buildSpec(s, p, j, content); err != nil {
 		return q, err
 	}
-	if err := e.checkSteps(q, secrets, p, user); err != nil {
+	if err := e.checkSteps(q, secrets, p, e.policy(), user); err != nil {
 		return q, err
 	}
 	d := queue.Admit(q, queue.Conditions{Now: q.Requested, Rules: &q.Rules, Content: content, Policy: e.policy(), Requester: user})
