@@ -142,6 +142,7 @@ type Keep struct {
 	Results time.Duration // what happened on hosts
 	Size    int64         // bytes of all records that have results
 	Runs    time.Duration // who ran what, when and with which outcome
+	Needed  []string      // runs whose records stay whole
 }
 
 // Clean forgets what is too old or too much. Runs that go on are left alone.
@@ -160,6 +161,7 @@ func (d Dir) Clean(keep Keep, now time.Time) error {
 		age := now.Sub(st.ModTime())
 		sum += st.Size()
 		switch {
+		case slices.Contains(keep.Needed, id):
 		case age > keep.Runs:
 			err = d.Remove(id)
 		case (age > keep.Results || sum > keep.Size) && st.Mode().Perm() != stripped:

@@ -17,6 +17,7 @@ import (
 	"volant/controller/server/auth"
 	"volant/controller/server/damage"
 	"volant/controller/server/model"
+	"volant/controller/server/runindex"
 )
 
 // report calls view with the report of a run. That of a run in progress is valid only during the call.
@@ -71,6 +72,9 @@ func (a *API) deleteRun(ctx context.Context, in *RunInput) error {
 		return a.failed(err)
 	}
 	err := a.History.Forget(ctx, in.Run)
+	if errors.Is(err, runindex.ErrPlanNeeded) {
+		return huma.Error409Conflict("An open request needs the plan of this run. Cancel the request first.")
+	}
 	if errors.Is(err, record.ErrRunning) {
 		return huma.Error409Conflict("This run is still in progress.")
 	}

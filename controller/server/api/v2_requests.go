@@ -37,6 +37,10 @@ type Request struct {
 	Answers     map[string]json.RawMessage `json:"answers" doc:"The values of its prompts, including defaults; secrets are masked"`
 	Review      *Review                    `json:"review,omitempty" doc:"While it awaits approval; not in lists"`
 	Digest      string                     `json:"digest" doc:"Identifies the specification; an approval must include it"`
+
+	PlanRequest int64  `json:"plan_request_id,omitempty" doc:"The check request that makes its plan"`
+	PlanRun     string `json:"plan_run_id,omitempty" doc:"The check run that has made its plan. It is absent until the plan is ready"`
+	PlanFor     int64  `json:"plan_for_id,omitempty" doc:"The request whose plan this one makes"`
 }
 
 // Review is what an approver sees besides the request.
@@ -85,6 +89,8 @@ func (v *v2) listedRequest(ctx context.Context, q *model.Request) Request {
 		MayApprove: q.State == model.RequestAwaitingApproval && v.Executor.MayDecide(ctx, q),
 		Content:    q.Content, Definition: q.Definition, Rules: rulesOf(q.Rules), Answers: answersOf(q.RunSpec), Digest: q.Digest(),
 		Options: ChosenOptions{o.Check, o.Force, o.Limit, o.Hosts, o.Ref, o.Tags, o.SkipTags, o.Verbosity, o.Inventory, o.Schedule, (*Command)(o.Command), (*ChosenUndo)(o.Undo)},
+
+		PlanRequest: o.PlanRequest, PlanRun: cmp.Or(o.Plan, &model.PlanRef{}).Run, PlanFor: o.PlanFor,
 	}
 }
 
@@ -121,6 +127,7 @@ func answersOf(s model.RunSpec) map[string]json.RawMessage {
 }
 
 func (v *v2) requests() {
+	v.plans()
 	respond(v, op("GET /requests", "list-requests", "List requests, by default the newest first"), v.listRequests)
 	respond(v, op("GET /queue", "list-queue", "List the requests that are pending or running, oldest first"), func(ctx context.Context, in *struct {
 		Paging

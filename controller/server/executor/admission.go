@@ -121,6 +121,7 @@ func (e *Executor) admit(ctx context.Context, q *model.Request) (spec model.RunS
 	if err != nil {
 		return spec, nil, err
 	}
+	current := j
 	at, err := e.requestedProject(q, p)
 	if err == nil && at != p {
 		if content = q.Content; q.Options.Ref == "" && q.Options.Undo == nil {
@@ -136,6 +137,9 @@ func (e *Executor) admit(ctx context.Context, q *model.Request) (spec model.RunS
 	}
 	if q.Options.Undo != nil { // Admit has applied the current ones too
 		spec.Rules = q.Rules
+	}
+	if err := refuseUnplanned(q, spec, current); err != nil {
+		return spec, nil, err
 	}
 	if text := queue.Revise(q, spec); text != "" {
 		return spec, nil, model.UserError(text)
@@ -176,6 +180,9 @@ func withSecretAnswers(q *model.Request, j *jobs.Job) model.RunSpec {
 
 // Waits says what a pending request waits for. It is "" if the request is about to start.
 func (e *Executor) Waits(ctx context.Context, q *model.Request) (string, error) {
+	if q.State.Pending() && q.NeedsPlan() && (q.Options.PlanRequest != 0 || q.State == model.RequestAwaitingApproval) {
+		return e.planWait(ctx, q)
+	}
 	if q.State == model.RequestAwaitingApproval {
 		approvers, err := e.approvers(ctx, q)
 		return cmp.Or(e.Outdated(q), approvers), err

@@ -15,7 +15,7 @@ import (
 var errDecided = model.Conflict("This run is no longer awaiting approval.")
 
 // Approve queues a request for the user of ctx. digest is that of the spec the user saw. It may be
-// "", because a spec does not change while it awaits approval.
+// "", because a spec does not change once it can be approved.
 func (e *Executor) Approve(ctx context.Context, id int64, digest string) error {
 	q, err := e.Request(ctx, id)
 	if err != nil {
@@ -30,6 +30,9 @@ func (e *Executor) Approve(ctx context.Context, id int64, digest string) error {
 	}
 	if text := e.Outdated(q); text != "" {
 		return model.Conflict(text)
+	}
+	if q.NeedsPlan() {
+		return model.Conflict("The plan of this run is not ready. Review it before you approve.")
 	}
 	if err := reviewable(q.Options, e.unseal(q)); err != nil { // a5dd2967 may have stored it
 		return err
@@ -88,7 +91,7 @@ func (e *Executor) mayDecide(user *model.User, q *model.Request) error {
 
 // MayDecide reports whether the user of ctx may approve or reject a request.
 func (e *Executor) MayDecide(ctx context.Context, q *model.Request) bool {
-	return e.mayDecide(auth.From(ctx), q) == nil
+	return !q.NeedsPlan() && e.mayDecide(auth.From(ctx), q) == nil
 }
 
 // AwaitingUser returns the requests that the user of ctx may approve, without outdated ones.

@@ -40,13 +40,21 @@ func (e *Executor) command(ctx context.Context, s model.RunSpec, p *projects.Pro
 	if s.Options.Undo != nil {
 		args = undoArgs(s.Options.Undo)
 	}
+	selection := s.Options
+	if s.Options.PlanFor != 0 {
+		args[0] = "plan"
+	} else if s.Options.Plan != nil {
+		if args, err = e.applyArgs(ctx, &d, &selection, files); err != nil {
+			return nil, nil, err
+		}
+	}
 	add := func(name, value string) {
 		if value != "" {
 			args = append(args, name, value)
 		}
 	}
 	args = append(args, e.inventoryArgs(s.Project, &d)...)
-	limit, names, err := limitOf(d.Limit, s.Options, files)
+	limit, names, err := limitOf(d.Limit, selection, files)
 	if err != nil {
 		return nil, nil, err
 	}

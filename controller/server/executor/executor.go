@@ -11,6 +11,7 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -180,11 +181,15 @@ func (e *Executor) pass(ctx context.Context) (next time.Duration, err error) {
 		e.listForApprover(ctx, q)
 		if q.State == model.RequestQueued {
 			queued = append(queued, q)
-		} else if q.State == model.RequestRunning && (!exited || mayLockOut(q)) {
+		} else if q.State == model.RequestRunning && (!exited || mayLockOut(q) || q.Options.PlanFor != 0) {
 			running = append(running, q)
 		}
 		next = pollInterval
 	}
+	if err := e.advancePlans(ctx, open); err != nil {
+		return 0, err
+	}
+	queued = slices.DeleteFunc(queued, func(q *model.Request) bool { return q.State != model.RequestQueued })
 	if holds, err := e.releaseChanged(ctx, "", ""); err != nil {
 		return 0, err
 	} else if holds { // the files of a directory change unannounced

@@ -175,6 +175,7 @@ func (e *Executor) retryOf(q *model.Request) *model.Request {
 	if q.ApprovedDigest != "" {
 		next.ApprovedDigest = next.Digest()
 	}
+	replan(next, next.Requested)
 	return next
 }
 

@@ -98,7 +98,7 @@ func (e *Executor) holdStep(ctx context.Context, q *model.Request, held []string
 	}, nil
 }
 
-func obeysHolds(o model.Options) bool { return !o.Check && o.Undo == nil && o.Command == nil }
+func obeysHolds(o model.Options) bool { return o.RunsJob() || o.PlanFor != 0 }
 
 // Release ends a hold for the user of ctx, on some of its hosts or, if hosts is nil, on all.
 func (e *Executor) Release(ctx context.Context, id int64, hosts []string) error {

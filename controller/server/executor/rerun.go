@@ -38,7 +38,7 @@ func (e *Executor) Rerun(ctx context.Context, run string, which Which, only []st
 	if before.FullName() != s.Job || !before.HasRun(run, s.Begun) { // a repaired or restored database reuses request numbers
 		return nil, o, userError("This run cannot be rerun, because this server did not start it.")
 	}
-	o = before.Options
+	o = before.Options.Requestable()
 	o.Force = false
 	if (which == All || which == "") && only == nil {
 		return before, o, nil

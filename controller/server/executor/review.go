@@ -24,6 +24,9 @@ func (e *Executor) Review(ctx context.Context, q *model.Request) (*model.Review,
 	if q.Listing != nil {
 		r.Hosts, r.HostsError = q.Listing.Hosts, q.Listing.Error
 	}
+	if p, err := e.PlanOf(ctx, q); err == nil { // the page shows an error
+		r.Plan = p.Summary().String()
+	}
 	if q.Options.Undo != nil {
 		var err error
 		r.LastCheck, err = e.lastPreview(ctx, q.Options.Undo.Run)

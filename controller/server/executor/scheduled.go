@@ -61,6 +61,7 @@ func resolveOverlap(ctx context.Context, tx *store.Tx, run model.ScheduledRun, q
 		same := old.State.Pending() && old.Requester == q.Requester && old.Options.Check == q.Options.Check && len(old.Options.Hosts) == 0
 		switch {
 		case old.ID == q.ID || err != nil:
+		case old.Options.PlanFor != 0: // the request that it plans counts
 		case old.Options.Schedule != q.Options.Schedule && !run.CatchUp: // it does other work
 		case same && !run.CatchUp && old.Content != q.Content && needsApproval(old): // it can never run
 			err = supersede(ctx, tx, old, q)

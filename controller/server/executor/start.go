@@ -54,6 +54,9 @@ func (e *Executor) start(ctx context.Context, q *model.Request, running []*model
 	if skipped, err := e.skipIfHeld(ctx, q, held); skipped {
 		return err
 	}
+	if spec.NeedsPlan() || q.NeedsPlan() {
+		return e.requestPlan(ctx, q, spec)
+	}
 	if spec.Options.Held = held; datadir.Full(e.Dir) {
 		return fail(queue.Refuse, model.CauseStartFailed, userError("The run was not started because the server's disk is full."))
 	}
@@ -117,7 +120,7 @@ func (e *Executor) claim(ctx context.Context, q *model.Request, spec model.RunSp
 				return nil, err
 			}
 		}
-		if q.Requester.Kind == model.ByPush { // an older commit must not run after this one
+		if q.Requester.Kind == model.ByPush && q.Options.PlanFor == 0 { // an older commit must not run after this one
 			if err := supersedePushes(ctx, tx, q, func(*model.Request) bool { return true }); err != nil {
 				return nil, err
 			}

@@ -38,7 +38,7 @@ func (e *Executor) SubmitOnce(ctx context.Context, project, job string, o model.
 		for _, first := range recent {
 			age := q.Requested.Sub(first.Requested).Abs()
 			if (first.State.Open() && age < doubleClickWithin || first.State == model.RequestFinished && age < finishedClickWithin) &&
-				first.Digest() == q.Digest() && maps.Equal(e.unseal(first), e.unseal(q)) {
+				first.WithoutPlan().Digest() == q.Digest() && maps.Equal(e.unseal(first), e.unseal(q)) {
 				return first, nil
 			}
 		}
@@ -51,7 +51,7 @@ func (e *Executor) submit(ctx context.Context, project, job string, o model.Opti
 	if user == nil {
 		return nil, userError("This requires a user.")
 	}
-	if o.Undo != nil {
+	if o = o.Requestable(); o.Undo != nil {
 		o.Undo = &model.Undo{Run: o.Undo.Run, Credentials: o.Undo.Credentials, Handlers: o.Undo.Handlers, Adhoc: job == jobs.AdhocName}
 	}
 	if err := e.requireOnJob(ctx, queue.RightToRequest(o), project, job); err != nil {

@@ -35,6 +35,7 @@ const (
 	CauseStopped     Cause = "stopped"      // by the job's timeout or stop_above
 	CauseServerLost  Cause = "server_lost"  // its server lost its lease
 	CauseHeld        Cause = "held"         // the job is held on all its hosts
+	CausePlanFailed  Cause = "plan_failed"  // its plan could not be made
 )
 
 // Request is a RunSpec and its progress.
@@ -92,6 +93,7 @@ type Review struct {
 	Subject, Author string
 	Prompts         map[string]string // secrets are masked
 	LastCheck       *Run              // the job's latest check run, or the latest preview of an undo, or nil
+	Plan            string            // the summary of its plan, if it has one
 }
 
 // HasRun reports whether a record that names this request belongs to it. An imported record may

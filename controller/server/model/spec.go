@@ -137,6 +137,8 @@ type Options struct {
 	Plan    *PlanRef `json:"plan,omitempty"`
 	Parent  *Parent  `json:"parent,omitempty"`
 
+	PlanRequest int64 `json:"plan_request,omitempty" doc:"The request that makes its plan. Only the server sets it"`
+
 	Step *StepInputs `json:"step,omitempty"` // only the server sets it
 
 	// The launch options. The job must allow each one that is set.

@@ -36,6 +36,8 @@ func (n *Notifier) evaluateApprovals(ctx context.Context) error {
 func (n *Notifier) evaluateApproval(ctx context.Context, q *model.Request) (err error) {
 	stage, outcome := store.ApprovalClosed, ""
 	switch {
+	case q.State == model.RequestAwaitingApproval && q.NeedsPlan():
+		return nil
 	case q.State == model.RequestAwaitingApproval && q.Listing == nil && n.Now().Sub(q.AwaitingSince).Abs() < awaitHosts:
 		return nil
 	case q.State == model.RequestAwaitingApproval:
@@ -93,6 +95,7 @@ func (n *Notifier) describeApproval(q *model.Request, r *model.Review, outcome s
 	} else if outcome == settings.OnApproval {
 		add("Hosts: ", cmp.Or(some(r.Hosts), "none"))
 	}
+	add("", r.Plan)
 	add("Commit: ", fmt.Sprintf("%.12s %s", q.Content.Commit, r.Subject))
 	add("Author: ", r.Author)
 	for _, name := range slices.Sorted(maps.Keys(r.Prompts)) {

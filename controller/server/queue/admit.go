@@ -39,6 +39,9 @@ type Decision struct {
 	Wait          string // why it cannot start yet
 }
 
+// Planning is the wait of a request whose plan is not ready.
+const Planning = "Its plan is being made."
+
 // Admit decides whether a request may run. It is called when the request is made, with an empty
 // State, and again before it starts. The rules in its spec and the current rules must both allow it.
 func Admit(q *model.Request, c Conditions) Decision {
@@ -76,6 +79,8 @@ func Admit(q *model.Request, c Conditions) Decision {
 	case p != nil && (!q.Options.Force || !q.Requested.After(p.Since)):
 		d.Wait = fmt.Sprintf("%s has paused all runs: %s", p.Who, p.Reason)
 	case c.Rules == nil:
+	case q.Options.PlanRequest != 0 && q.NeedsPlan():
+		d.Wait = Planning
 	case closed && c.Rules.InWindow(c.Now):
 		d.Wait = "The maintenance windows that applied when this run was requested are closed. A new request would use the current ones."
 	case closed:

@@ -4,7 +4,9 @@ import "volant/controller/server/model"
 
 // SameRun reports whether two specs run the same command for the same requester. They may differ
 // in the project's content, and in what does not reach the run: the rules and the reason.
+// Each may have its own plan.
 func SameRun(a, b model.RunSpec) bool {
+	a, b = a.WithoutPlan(), b.WithoutPlan()
 	a.Content, a.Rules, a.Reason = b.Content, b.Rules, b.Reason
 	return a.Encode() == b.Encode()
 }
@@ -12,9 +14,9 @@ func SameRun(a, b model.RunSpec) bool {
 // Follows reports whether a request runs the project as it is at the start. A schedule does, so
 // that a correction made during a pause takes effect. So do the retry of a push, which may come
 // after a later push, and a request of a5dd2967, which names no content. An approval always fixes
-// the content.
+// the content, and so does a plan.
 func Follows(q *model.Request) bool {
-	return q.Approver == "" && (q.Requester.Kind == model.BySchedule || q.Requester.Kind == model.ByPush && q.Attempt > 1 || q.Definition == nil)
+	return q.Approver == "" && !q.Options.Planned() && (q.Requester.Kind == model.BySchedule || q.Requester.Kind == model.ByPush && q.Attempt > 1 || q.Definition == nil)
 }
 
 // Revise checks the spec that a request's options yield at the start, and says why the request

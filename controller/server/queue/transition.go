@@ -27,6 +27,9 @@ const (
 	Interrupt Event = "interrupt" // an interrupt is requested or sent
 	Finish    Event = "finish"    // its run has ended
 	Fail      Event = "fail"      // it has ended without a record
+
+	FailPlan  Event = "fail plan"  // its plan could not be made
+	EmptyPlan Event = "empty plan" // its plan has no changes
 )
 
 // Next returns the state that follows an event. ok is false if the event cannot happen in the state.
@@ -47,8 +50,10 @@ func Next(s model.RequestState, e Event) (next model.RequestState, ok bool) {
 		return model.RequestRunning, true
 	case s == model.RequestQueued && e == Refuse, running && e == Fail:
 		return model.RequestFailed, true
-	case running && e == Finish:
+	case running && e == Finish, s.Pending() && e == EmptyPlan:
 		return model.RequestFinished, true
+	case s.Pending() && e == FailPlan:
+		return model.RequestFailed, true
 	}
 	return s, false
 }

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"io/fs"
 	"os"
+	"slices"
 	"time"
 
 	"volant/controller/record"
@@ -57,7 +58,7 @@ func (a *Archive) Clean(ctx context.Context, keep record.Keep, now time.Time) er
 		return fmt.Errorf("listing old records: %w", err)
 	}
 	var failed error
-	for _, id := range ids {
+	for _, id := range slices.DeleteFunc(ids, func(id string) bool { return slices.Contains(keep.Needed, id) }) {
 		if err := a.strip(ctx, id); ctx.Err() != nil {
 			return ctx.Err()
 		} else if err != nil && !errors.Is(err, errRaced) && !errors.Is(err, errReplaced) && !record.IsDamaged(err) {

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"os"
+	"slices"
 	"time"
 
 	"volant/controller/record"
@@ -12,6 +13,10 @@ import (
 
 // Clean removes records and their rows of the index, as far as keep says.
 func (h *History) Clean(ctx context.Context, keep record.Keep, now time.Time) error {
+	keep, err := h.withPlans(ctx, keep, now)
+	if err != nil {
+		return err
+	}
 	if err := h.cleanRecords(ctx, keep, now); err != nil {
 		return err
 	}
@@ -48,6 +53,11 @@ func (h *History) cleanRecords(ctx context.Context, keep record.Keep, now time.T
 
 // Forget removes the record of a run and what the index has of it.
 func (h *History) Forget(ctx context.Context, id string) error {
+	if keep, err := h.withPlans(ctx, record.Keep{}, time.Time{}); err != nil {
+		return err
+	} else if slices.Contains(keep.Needed, id) {
+		return ErrPlanNeeded
+	}
 	unlist := func(tx *store.Tx) error { return tx.DeleteRun(ctx, id) }
 	if h.archive != nil {
 		defer h.Changes.Add()

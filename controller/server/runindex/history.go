@@ -23,6 +23,7 @@ type History struct {
 	projects Projects
 	fleet    fleetCache
 	changes  changeCache
+	plans    planCache
 }
 
 // Projects is what the index needs from the projects of a server.

@@ -108,6 +108,7 @@ func (p *Pages) Register(root *http.ServeMux) {
 	mux.HandleFunc("GET /runs/{run}/log", p.runLog)
 	mux.HandleFunc("GET /runs/{run}/hosts", p.runHosts)
 	mux.HandleFunc("GET /runs/{run}/changes", p.runChanges)
+	mux.HandleFunc("GET /runs/{run}/plan", p.runPlan)
 	mux.HandleFunc("GET /runs/{run}/timing", p.runTiming)
 	mux.HandleFunc("GET /runs/{run}/parameters", p.runParameters)
 	mux.HandleFunc("GET /runs/{run}/text", p.text)

@@ -97,6 +97,7 @@ func (p *Pages) pause(w http.ResponseWriter, r *http.Request) {
 type requestPage struct {
 	*model.Request
 	Review               *model.Review
+	Plan                 *planView
 	Waits, Outdated      string
 	Closed               bool // its windows
 	MayDecide, MayCancel bool
@@ -130,6 +131,12 @@ func (p *Pages) request(w http.ResponseWriter, r *http.Request) {
 	if err != nil {
 		p.requestError(w, r, err)
 		return
+	}
+	if q.Options.Plan != nil {
+		report, err := p.Executor.PlanOf(ctx, q)
+		if page.Plan = newPlanView(r, report, err); p.badList(w, r, page.Plan.List) {
+			return
+		}
 	}
 	p.Render(w, r, http.StatusOK, "request", &Page{Title: q.Job, Section: "jobs", Live: "/live", Version: version, Data: page})
 }
@@ -206,6 +213,9 @@ func specRows(s model.RunSpec) (rows [][2]string) {
 		addIf(c.Forks > 0, "Requested forks", c.Forks)
 		addIf(c.Timeout > 0, "Task timeout in seconds", c.Timeout)
 		addIf(c.OneLine, "Output", "one line per host")
+	}
+	if o.Plan != nil {
+		add("Plan digest", o.Plan.Digest)
 	}
 	add("Schedule", o.Schedule)
 	add("Requested limit", o.Limit)

@@ -103,6 +103,8 @@ func outcomeLabel(result any, check bool) statusLabel {
 
 func requestStatus(q *model.Request) statusLabel {
 	switch {
+	case q.State.Pending() && q.Options.PlanRequest != 0 && q.NeedsPlan():
+		return statusLabel{"going", "Planning"}
 	case q.State == model.RequestAwaitingApproval:
 		return statusLabel{"waits", "Awaiting approval"}
 	case q.State == model.RequestQueued:

@@ -1,0 +1,25 @@
+package model
+
+// NeedsPlan reports whether the run must be held to a plan that it does not have yet.
+func (s RunSpec) NeedsPlan() bool {
+	o := s.Options
+	return o.Plan == nil && (o.PlanRequest != 0 || s.Definition != nil && s.Definition.Plan && o.RunsJob())
+}
+
+// RunsJob reports whether the options run a job's playbooks to change hosts.
+func (o Options) RunsJob() bool { return !o.Check && o.Undo == nil && o.Command == nil }
+
+// Planned reports whether a request makes a plan, or has requested or got one.
+func (o Options) Planned() bool { return o.PlanFor != 0 || o.PlanRequest != 0 || o.Plan != nil }
+
+// WithoutPlan returns the spec as it was before its plan was requested.
+func (s RunSpec) WithoutPlan() RunSpec {
+	s.Options.PlanRequest, s.Options.Plan = 0, nil
+	return s
+}
+
+// Requestable returns the options without those that only the server sets.
+func (o Options) Requestable() Options {
+	o.PlanFor, o.PlanRequest, o.Plan, o.Parent, o.Step = 0, 0, nil, nil, nil
+	return o
+}
