@@ -34,6 +34,11 @@ type Job struct {
 	Notify       List[string]            `json:"notify"`
 	AdhocModules List[string]            `json:"adhoc_modules" doc:"The modules that ad hoc commands may use"`
 	Prompts      List[Prompt]            `json:"prompts" doc:"In file order"`
+	Plan         bool                    `json:"plan" doc:"A run that changes hosts is held to a plan"`
+	Rollout      *model.Rollout          `json:"rollout,omitempty"`
+	Steps        []model.Step            `json:"steps,omitempty"`
+	OnFailure    string                  `json:"on_failure,omitempty" doc:"The job that runs after a step has failed"`
+	Slices       int                     `json:"slices,omitempty"`
 	Launch       AllowedOptions          `json:"launch" doc:"What a requester may choose"`
 	Rules        Rules                   `json:"rules"`
 	Schedules    List[Schedule]          `json:"schedules"`
@@ -181,6 +186,8 @@ func definitionOf(project string, j *jobs.Job) Job {
 		Tags: j.Tags, SkipTags: j.SkipTags, Diff: j.Diff, Forks: j.Forks, Vars: executor.Masked("", j.Vars), SSHKey: j.SSHKey, Vault: j.Vault,
 		Secrets: j.Secrets, Env: executor.EnvOf(j), Push: j.Push, Notify: j.Notify, Rules: rulesOf(executor.RulesOf(j)),
 		Launch: AllowedOptions{j.Launch.Ref, j.Launch.Tags, j.Launch.SkipTags, j.Launch.Verbosity, paths(j.Launch.Inventories)},
+		Plan:   j.Plan, Rollout: j.Rollout.Model(), OnFailure: j.OnFailure.Value, Slices: j.Slices,
+		Steps: each(j.Steps, func(at yamlfile.At[jobs.Step]) model.Step { return model.Step(at.Value) }),
 	}
 	if j.Adhoc != nil {
 		out.AdhocModules = slices.Concat(j.Adhoc.Modules, jobs.OnHosts())

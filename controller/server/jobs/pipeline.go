@@ -80,6 +80,7 @@ func (j *Job) checkPipeline(f *yamlfile.File, n *yaml.Node) {
 		wrong("concurrent", "cannot be combined with rollout or slices")
 	}
 	if j.Concurrent = j.Concurrent && !j.Split(); j.Rollout != nil {
+		j.Plan = true
 		j.checkRollout(f)
 	}
 }

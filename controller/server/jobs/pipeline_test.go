@@ -55,8 +55,8 @@ jobs:
 	if diff := cmp.Diff(want, got["site"].Rollout.Model()); diff != "" {
 		t.Errorf("rollout (-want +got):\n%s", diff)
 	}
-	if j := got["inherits"]; j.Rollout.Model().Bake != time.Hour || j.Concurrent {
-		t.Errorf("got %+v, want the default rollout without concurrent", j)
+	if j := got["inherits"]; j.Rollout.Model().Bake != time.Hour || j.Concurrent || !j.Plan {
+		t.Errorf("got %+v, want the default rollout with a plan and without concurrent", j)
 	}
 	if got["audit"].Rollout != nil || got["sliced"].Rollout != nil || got["sliced"].Slices != 4 {
 		t.Errorf("got %+v and %+v, want no rollouts and 4 slices", got["audit"], got["sliced"])

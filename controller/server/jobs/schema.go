@@ -83,6 +83,9 @@ func schemaOf(t reflect.Type) map[string]any {
 		if reflect.PointerTo(t).Implements(reflect.TypeFor[yamlfile.Short]()) {
 			schema["type"] = []string{"object", "string", "number", "boolean"}
 		}
+		if t == reflect.TypeFor[Rollout]() {
+			schema["type"], schema["required"], schema["not"] = []string{"object", "boolean"}, []string{"waves"}, map[string]any{"const": true}
+		}
 		if len(exclusive) > 0 {
 			schema["dependencies"] = exclusive
 		}
