@@ -45,6 +45,9 @@ func (e *Executor) waitReason(ctx context.Context, q *model.Request, pause *mode
 	if wait := queue.Admit(q, c).Wait; wait != "" { // before the queries that overlap needs
 		return wait, nil
 	}
+	if wait, err := pipelineWait(ctx, e.DB.Reader, q); wait != "" || err != nil {
+		return wait, err
+	}
 	if q.Unsupported {
 		return "This request was created by a newer release of Volant and is waiting for a server of that release.", nil
 	}
@@ -113,9 +116,10 @@ func (e *Executor) admit(ctx context.Context, q *model.Request) (spec model.RunS
 		}
 		return spec, nil, model.UserError(text)
 	}
-	if pinnedUndo(q) {
+	if pinned(q) {
 		err = e.Projects.Restore(ctx, p, baseCommit(q))
-	} else {
+	}
+	if err == nil && (q.Options.Undo == nil || !pinned(q)) {
 		err = validate(q.RunSpec, j) // the current list of ad hoc modules applies too
 	}
 	if err != nil {
@@ -123,7 +127,7 @@ func (e *Executor) admit(ctx context.Context, q *model.Request) (spec model.RunS
 	}
 	current := j
 	at, err := e.requestedProject(q, p)
-	if err == nil && at != p {
+	if err == nil && (at != p || pinned(q)) {
 		if content = q.Content; q.Options.Ref == "" && q.Options.Undo == nil {
 			content.Branches = e.Projects.Branches(at)
 		}
@@ -135,7 +139,7 @@ func (e *Executor) admit(ctx context.Context, q *model.Request) (spec model.RunS
 	if err != nil {
 		return spec, nil, err
 	}
-	if q.Options.Undo != nil { // Admit has applied the current ones too
+	if q.Options.Undo != nil || q.Options.Parent != nil { // Admit has applied the current ones too
 		spec.Rules = q.Rules
 	}
 	if err := refuseUnplanned(q, spec, current); err != nil {

@@ -22,6 +22,9 @@ func (e *Executor) Cancel(ctx context.Context, id int64) error {
 	if err := e.mayCancel(ctx, q); err != nil {
 		return err
 	}
+	if q.Delegated {
+		return e.Act(ctx, id, model.PipelineCancel, "")
+	}
 	user := auth.From(ctx)
 	switch message := "Canceled by " + user.Name + "."; {
 	case q.State.Pending():

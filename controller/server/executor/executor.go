@@ -20,6 +20,7 @@ import (
 	"volant/controller/server/cluster"
 	"volant/controller/server/live"
 	"volant/controller/server/model"
+	"volant/controller/server/pipeline/promgate"
 	"volant/controller/server/projects"
 	"volant/controller/server/runindex"
 	"volant/controller/server/settings"
@@ -40,6 +41,9 @@ type Config struct {
 	Log      *slog.Logger
 	Projects *projects.Manager
 	Now      func() time.Time
+	// PipelineChanged is optional. It is called in the transaction in which a pipeline starts (before
+	// is nil), changes its state, or goes from one approval to the next.
+	PipelineChanged func(ctx context.Context, tx *store.Tx, before, after *model.Pipeline) error
 }
 
 // Executor runs requests. It is safe for concurrent use.
@@ -55,6 +59,7 @@ type Executor struct {
 	listings    atomic.Int32              // requests whose hosts are being listed
 	inventories inventoryCache
 	holdChecks  map[int64]holdCheck // by hold
+	evaluate    func(context.Context, promgate.Config, string, model.Gate, []string, time.Time, time.Time) model.GateResult
 
 	mu    sync.Mutex
 	local map[int64]*local // by open request
@@ -63,7 +68,7 @@ type Executor struct {
 // New returns an Executor, which starts nothing until Run is called.
 func New(c Config) (_ *Executor, err error) {
 	e := &Executor{
-		Config: c, sealer: c.Cluster.Sealer, local: map[int64]*local{}, holdChecks: map[int64]holdCheck{},
+		Config: c, sealer: c.Cluster.Sealer, local: map[int64]*local{}, holdChecks: map[int64]holdCheck{}, evaluate: promgate.Evaluate,
 		wakeups: make(chan struct{}, 1), revocations: make(chan struct{}, 1), done: make(chan struct{}),
 	}
 	e.inventories.entries, e.inventories.wanted = map[string]*cachedInventory{}, make(chan inventoryRequest, maxInventories)
@@ -168,9 +173,15 @@ func (e *Executor) pass(ctx context.Context) (next time.Duration, err error) {
 	}
 	e.forgetClosed(open)
 	var queued, running []*model.Request
+	soonest := pollInterval
 	for _, q := range open {
 		exited := false
-		if q.State == model.RequestRunning {
+		if q.Delegated {
+			var deadline time.Time
+			if deadline, err = e.drive(ctx, q); deadline.After(e.Now()) {
+				soonest = min(soonest, max(time.Millisecond, deadline.Sub(e.Now())))
+			}
+		} else if q.State == model.RequestRunning {
 			exited, err = e.supervise(ctx, q)
 		} else if err = e.bind(ctx, q); err == nil {
 			err = errors.Join(e.cancelNeedlessRetry(ctx, q), e.expire(ctx, q))
@@ -201,7 +212,7 @@ func (e *Executor) pass(ctx context.Context) (next time.Duration, err error) {
 	} else if e.DB.Shared() { // a server that dies sends no notification
 		next = pollInterval
 	}
-	return next, err
+	return min(next, soonest), err
 }
 
 // Forget deletes requests that finished long ago.

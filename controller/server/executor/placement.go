@@ -35,7 +35,7 @@ func (e *Executor) startQueued(ctx context.Context, queued, running []*model.Req
 		var fresh *model.Listing
 		e.update(q, func(l *local) { l.yielding, fresh, l.fresh = time.Time{}, l.fresh, nil })
 		q.Listing = cmp.Or(fresh, q.Listing)
-		if e.owned(running) >= e.Settings.Current().RunsAtOnce {
+		if e.owned(running) >= e.Settings.Current().RunsAtOnce && q.PipelineKind() == "" {
 			continue
 		}
 		wait, err := e.waitReason(ctx, q, pause, running)
@@ -71,7 +71,7 @@ func (e *Executor) startQueued(ctx context.Context, queued, running []*model.Req
 // owned counts the requests of this server.
 func (e *Executor) owned(list []*model.Request) (n int) {
 	for _, q := range list {
-		if e.Cluster.Is(q.Server) {
+		if e.Cluster.Is(q.Server) && !q.Delegated {
 			n++
 		}
 	}

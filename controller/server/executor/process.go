@@ -33,6 +33,12 @@ type local struct {
 	// mayHaveFinished is set if a record without an end does not show that the run was cut short:
 	// the child exited by itself, or the disk was full while an adopted process ran.
 	mayHaveFinished bool
+
+	pipeline     *model.Pipeline // as last read; it is never modified
+	stopWork     func()          // while inBackground works for it
+	workVersion  int64
+	awaited      int64 // the request of a stage whose record is incomplete here
+	awaitedSince time.Time
 }
 
 // interruptedCode is the exit code of a run that was interrupted or lost its lease.
@@ -65,7 +71,12 @@ func (e *Executor) forgetClosed(open []*model.Request) {
 	}
 	e.mu.Lock()
 	defer e.mu.Unlock()
-	maps.DeleteFunc(e.local, func(id int64, l *local) bool { return !keep[id] && l.child == nil })
+	maps.DeleteFunc(e.local, func(id int64, l *local) bool {
+		if !keep[id] && l.stopWork != nil {
+			l.stopWork()
+		}
+		return !keep[id] && l.child == nil
+	})
 }
 
 // exited records that the process of a request is gone.

@@ -53,7 +53,7 @@ func (e *Executor) SubmitPush(ctx context.Context, project, branch string, recor
 // a5dd2967 makes none while another is pending, because it expects that one to run the newest commit.
 // recoverPush returns store.ErrRequestChanged if q must not start now.
 func (e *Executor) recoverPush(ctx context.Context, q *model.Request) error {
-	if q.Requester.Kind != model.ByPush || q.Definition == nil || q.Approver != "" || q.Attempt > 1 || q.Options.Planned() || q.Content.Commit == e.Projects.Commit(q.Project) {
+	if q.Requester.Kind != model.ByPush || q.Definition == nil || q.Approver != "" || q.Attempt > 1 || q.Options.Parent != nil || q.Options.Planned() || q.Content.Commit == e.Projects.Commit(q.Project) {
 		return nil
 	}
 	if !e.followsSameBranch(q) {
@@ -102,7 +102,7 @@ func (e *Executor) followsSameBranch(q *model.Request) bool {
 func supersedePushes(ctx context.Context, tx *store.Tx, q *model.Request, replaces func(*model.Request) bool) error {
 	open, err := tx.OpenRequestsOfJob(ctx, q.Project, q.Job)
 	for _, older := range open {
-		if err == nil && older.ID < q.ID && older.State.Pending() && older.Requester.Kind == model.ByPush && replaces(older) {
+		if err == nil && older.ID < q.ID && older.State.Pending() && older.Options.Parent == nil && older.Requester.Kind == model.ByPush && replaces(older) {
 			err = supersede(ctx, tx, older, q)
 		}
 	}

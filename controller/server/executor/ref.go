@@ -39,7 +39,7 @@ func (e *Executor) pinRef(ctx context.Context, q *model.Request) error {
 // contentFor returns the content that a request would have if it were made now. The commit of
 // another ref stays pinned. newest is as in projects.Manager.Content.
 func (e *Executor) contentFor(q *model.Request, p *projects.Project) (c model.Content, newest string, err error) {
-	if pinnedUndo(q) {
+	if pinned(q) {
 		return q.Content, "", nil
 	}
 	if c, newest, err = e.Projects.Content(p); q.Options.Ref != "" {

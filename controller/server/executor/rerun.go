@@ -38,6 +38,9 @@ func (e *Executor) Rerun(ctx context.Context, run string, which Which, only []st
 	if before.FullName() != s.Job || !before.HasRun(run, s.Begun) { // a repaired or restored database reuses request numbers
 		return nil, o, userError("This run cannot be rerun, because this server did not start it.")
 	}
+	if before.Options.Parent != nil {
+		return nil, o, errStage(before)
+	}
 	o = before.Options.Requestable()
 	o.Force = false
 	if (which == All || which == "") && only == nil {

@@ -61,6 +61,7 @@ func resolveOverlap(ctx context.Context, tx *store.Tx, run model.ScheduledRun, q
 		same := old.State.Pending() && old.Requester == q.Requester && old.Options.Check == q.Options.Check && len(old.Options.Hosts) == 0
 		switch {
 		case old.ID == q.ID || err != nil:
+		case old.Options.Parent != nil, old.Delegated && q.Options.Check && !old.Options.Check: // the queue keeps them apart
 		case old.Options.PlanFor != 0: // the request that it plans counts
 		case old.Options.Schedule != q.Options.Schedule && !run.CatchUp: // it does other work
 		case same && !run.CatchUp && old.Content != q.Content && needsApproval(old): // it can never run
@@ -68,7 +69,7 @@ func resolveOverlap(ctx context.Context, tx *store.Tx, run model.ScheduledRun, q
 		case same || old.State.Pending() && run.CatchUp:
 			err = model.UserError("The previous run is still queued.")
 		case old.State.Pending(): // a different run
-		case run.Overlap == "cancel" && old.Options.Undo != nil: // an undo is never cut short
+		case run.Overlap == "cancel" && (old.Options.Undo != nil || old.Delegated): // these are never cut short
 		case run.Overlap == "cancel":
 			replaced = append(replaced, old)
 		case run.Overlap != "queue":

@@ -57,6 +57,9 @@ func (e *Executor) start(ctx context.Context, q *model.Request, running []*model
 	if spec.NeedsPlan() || q.NeedsPlan() {
 		return e.requestPlan(ctx, q, spec)
 	}
+	if spec.PipelineKind() != "" {
+		return e.startPipeline(ctx, q, spec, running)
+	}
 	if spec.Options.Held = held; datadir.Full(e.Dir) {
 		return fail(queue.Refuse, model.CauseStartFailed, userError("The run was not started because the server's disk is full."))
 	}
@@ -105,14 +108,17 @@ func (e *Executor) claim(ctx context.Context, q *model.Request, spec model.RunSp
 		}
 		// Another server may just have started a run on the same hosts.
 		unknown := slices.ContainsFunc(running, func(r *model.Request) bool {
-			return !e.Cluster.Is(r.Server) && !slices.ContainsFunc(known, func(k *model.Request) bool { return k.ID == r.ID })
+			return (r.Delegated || !e.Cluster.Is(r.Server)) && !slices.ContainsFunc(known, func(k *model.Request) bool { return k.ID == r.ID })
 		})
 		for _, r := range running { // one that was left to another server has started with the hosts that it listed
-			if queue.Concurrent(q, c) && r.FullName() == q.FullName() && slices.ContainsFunc(known, func(k *model.Request) bool { return k.ID == r.ID }) {
+			if r.Delegated || queue.Concurrent(q, c) && r.FullName() == q.FullName() && slices.ContainsFunc(known, func(k *model.Request) bool { return k.ID == r.ID }) {
 				c.Running = append(c.Running, queue.Neighbor{Request: r})
 			}
 		}
 		if err != nil || fence == nil || unknown || queue.Admit(q, c).Wait != "" {
+			return nil, cmp.Or(err, store.ErrRequestChanged)
+		}
+		if wait, err := pipelineWait(ctx, tx.Reader, q); wait != "" || err != nil {
 			return nil, cmp.Or(err, store.ErrRequestChanged)
 		}
 		for _, step := range steps {
@@ -120,7 +126,7 @@ func (e *Executor) claim(ctx context.Context, q *model.Request, spec model.RunSp
 				return nil, err
 			}
 		}
-		if q.Requester.Kind == model.ByPush && q.Options.PlanFor == 0 { // an older commit must not run after this one
+		if q.Requester.Kind == model.ByPush && q.Options.PlanFor == 0 && q.Options.Parent == nil { // an older commit must not run after this one
 			if err := supersedePushes(ctx, tx, q, func(*model.Request) bool { return true }); err != nil {
 				return nil, err
 			}
@@ -128,7 +134,10 @@ func (e *Executor) claim(ctx context.Context, q *model.Request, spec model.RunSp
 		return transition(ctx, tx, q, queue.Start, func(next *model.Request) {
 			next.RunSpec, next.Started, next.Server, next.Lease, next.Load = spec, c.Now, e.Cluster.ID, fence.Number, q.Load
 			next.Listing = q.Listing
-			next.MayRetry = spec.Rules.Retry && c.Rules != nil && c.Rules.Retry
+			next.MayRetry = spec.Rules.Retry && c.Rules != nil && c.Rules.Retry && q.Options.Parent == nil
+			if next.Delegated = spec.PipelineKind() != ""; next.Delegated {
+				next.Server, next.Load, next.Listing = "", 0, nil
+			}
 		})
 	})
 	return fence, err

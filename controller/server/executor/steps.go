@@ -143,7 +143,7 @@ func (e *Executor) stepRequest(ctx context.Context, parent *model.Request, pl *m
 	if err != nil {
 		return nil, err
 	}
-	s.Options.Parent = &model.Parent{Pipeline: pl.ID, Stage: stage}
+	s.Options.Parent = &model.Parent{Pipeline: pl.ID, Stage: stage, Kind: pl.Stages[stage].Kind}
 	q := &model.Request{RunSpec: s, State: model.RequestQueued, Requested: e.Now(), Server: e.Cluster.ID, Attempt: 1}
 	c := e.conditions(q)
 	if queue.Admit(q, c).NeedsApproval {

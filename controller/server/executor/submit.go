@@ -93,7 +93,7 @@ func (e *Executor) newRequest(s model.RunSpec, user *model.User) (*model.Request
 		return q, err
 	}
 	content, _, contentErr := e.Projects.Content(p)
-	if pinnedUndo(q) {
+	if pinned(q) {
 		if p, err = e.Projects.At(p, baseCommit(q)); err == nil {
 			content = q.Content
 			j, err = p.Job(q.Job)
@@ -113,6 +113,10 @@ func (e *Executor) newRequest(s model.RunSpec, user *model.User) (*model.Request
 		return q, err
 	}
 	if err := e.checkSteps(q, secrets, p, e.policy(), user); err != nil {
+		return q, err
+	}
+	if s.Options.Parent != nil { // childOf completes it
+		q.Sealed, err = e.seal(q.RunSpec, secrets)
 		return q, err
 	}
 	d := queue.Admit(q, queue.Conditions{Now: q.Requested, Rules: &q.Rules, Content: content, Policy: e.policy(), Requester: user})

@@ -38,7 +38,7 @@ func transition(ctx context.Context, tx *store.Tx, q *model.Request, event queue
 	}
 	set(&after)
 	if !after.State.Open() {
-		after.Sealed, after.Listing = "", nil
+		after.Sealed, after.Listing, after.Delegated = "", nil, false
 	}
 	return &after, tx.UpdateRequest(ctx, before, &after)
 }

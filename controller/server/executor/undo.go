@@ -132,8 +132,11 @@ func (e *Executor) completeUndo(ctx context.Context, s model.RunSpec) (model.Run
 	return s, err
 }
 
-// pinnedUndo reports whether a request is an undo at the commit of its run.
-func pinnedUndo(q *model.Request) bool { return q.Options.Undo != nil && q.Content.Commit != "" }
+// pinned reports whether a request keeps its commit when the project moves on: an undo has that of
+// its run, and a stage that of its pipeline.
+func pinned(q *model.Request) bool {
+	return (q.Options.Undo != nil || q.Options.Parent != nil) && q.Content.Commit != ""
+}
 
 // undoneJob returns the job of a request at the commit that defined it.
 func (e *Executor) undoneJob(ctx context.Context, q *model.Request, current *projects.Project) (*jobs.Job, error) {
@@ -173,7 +176,8 @@ func undoArgs(u *model.Undo) []string {
 
 // needsIdentity reports whether a run depends on undo data.
 func needsIdentity(s model.RunSpec) bool {
-	return s.Options.Undo != nil || s.Definition != nil && s.Definition.RevertOnLockout > 0 && !s.Options.Check
+	return s.Options.Undo != nil || s.Definition != nil && !s.Options.Check &&
+		(s.Definition.RevertOnLockout > 0 || s.Definition.Rollout != nil && s.Definition.Rollout.Undo)
 }
 
 // lacksIdentity reports whether a run needs an identity that this server cannot decrypt.

@@ -10,10 +10,65 @@ type Pipeline struct {
 	Kind         PipelineKind
 	State        PipelineState
 	Message      string // for users: why it waits or has ended
+	Cause        Cause  // of its request, once it has ended
 	Stages       []Stage
+
+	// These are fixed when it starts or is prepared.
+	ApprovalTimeout, Bake time.Duration
+	Gated, UndoOnFailure  bool
+	MaxFailures           int // hosts
+	Unplanned             int // hosts, which count as failed
+
+	Canceling  string               // the message of a cancellation that waits for running stages
+	Undo       *PipelineUndoRequest // while an undo awaits approval or runs
+	LastAction PipelineAct
 
 	Started, Finished time.Time
 	Version           int64 // for compare-and-set
+}
+
+// PipelineUndoRequest is an undo of the waves of a rollout.
+type PipelineUndoRequest struct {
+	User, Reason string // "" after a failure with on_failure: undo
+	Message      string
+	First        int // the position of its first stage
+	// The pipeline returns to these if the undo is not approved.
+	Before        PipelineState
+	BeforeCause   Cause
+	BeforeMessage string
+}
+
+// PipelineAct is an action that a user has taken.
+type PipelineAct struct {
+	Action PipelineAction
+	User   string
+	Time   time.Time
+}
+
+// PipelineQuery selects pipelines. Zero fields do not filter.
+type PipelineQuery struct {
+	Project string
+	Job     string // PROJECT/JOB or JOB
+	Kind    PipelineKind
+	State   PipelineState
+	Open    bool
+	Before  int64 // pipelines with a lower ID
+	Offset  int
+	Limit   int // required
+}
+
+// PipelineKind returns the kind of pipeline that carries out a spec, or "" if a process does.
+func (s RunSpec) PipelineKind() PipelineKind {
+	switch d, o := s.Definition, s.Options; {
+	case d == nil || o.Undo != nil || o.PlanFor != 0 || o.Parent != nil && (o.Parent.Kind == StageWave || o.Parent.Kind == StageSlice):
+	case len(d.Steps) > 0:
+		return PipelineSteps
+	case d.Rollout != nil && !o.Check:
+		return PipelineRollout
+	case d.Slices > 1:
+		return PipelineSlices
+	}
+	return ""
 }
 
 // PipelineKind is the key of the job that makes it a pipeline.
@@ -103,6 +158,8 @@ type Stage struct {
 	BakeUntil time.Time    `json:"bake_until,omitzero"`
 	Team      string       `json:"team,omitempty" doc:"That approves"`
 	User      string       `json:"user,omitempty" doc:"Who approved, rejected or skipped"`
+	Undoes    int64        `json:"undoes,omitempty" doc:"The request of the wave that it undoes"`
+	OfUndo    bool         `json:"of_undo,omitempty" doc:"It is an undo, or the approval of one"`
 	Message   string       `json:"message,omitempty"`
 	Started   time.Time    `json:"started,omitzero"`
 	Finished  time.Time    `json:"finished,omitzero"`
@@ -115,10 +172,13 @@ type Attempt struct {
 	Request int64    `json:"request"`
 	Run     string   `json:"run,omitempty"`
 	Failed  []string `json:"failed,omitempty" doc:"Hosts that failed or were unreachable"`
+	NotRun  bool     `json:"not_run,omitempty" doc:"The request was refused or canceled before it started"`
 }
 
 // Parent names the stage that a request carries out.
 type Parent struct {
-	Pipeline int64 `json:"pipeline"`
-	Stage    int   `json:"stage" doc:"Its position, starting at 0"`
+	Pipeline  int64     `json:"pipeline"`
+	Stage     int       `json:"stage" doc:"Its position, starting at 0"`
+	Kind      StageKind `json:"kind"`
+	Automatic bool      `json:"automatic,omitempty" doc:"An undo for on_failure: undo, which needs no approval and no window"`
 }

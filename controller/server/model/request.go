@@ -10,9 +10,9 @@ const (
 	RequestAwaitingApproval RequestState = "asked"
 	RequestQueued           RequestState = "waiting"
 	RequestRunning          RequestState = "running"
-	RequestFinished         RequestState = "over"      // its run has the outcome
+	RequestFinished         RequestState = "over"      // its run has the outcome, or its pipeline has succeeded
 	RequestCanceled         RequestState = "withdrawn" // canceled, rejected by an approver, expired or superseded
-	RequestFailed           RequestState = "broken"    // not admitted, or there is no record of a run
+	RequestFailed           RequestState = "broken"    // not admitted, or there is no record of a run, or its pipeline has not succeeded
 )
 
 // Pending reports whether the run has yet to start.
@@ -36,6 +36,9 @@ const (
 	CauseServerLost  Cause = "server_lost"  // its server lost its lease
 	CauseHeld        Cause = "held"         // the job is held on all its hosts
 	CausePlanFailed  Cause = "plan_failed"  // its plan could not be made
+
+	CausePipelineFailed Cause = "pipeline_failed" // a stage of its pipeline failed, or an undo is incomplete
+	CauseUndone         Cause = "undone"          // its rollout was undone
 )
 
 // Request is a RunSpec and its progress.
@@ -50,6 +53,8 @@ type Request struct {
 	State RequestState
 	Cause Cause
 	Error string
+	// Delegated is set while it runs as a Pipeline. It then has no process and no server.
+	Delegated bool
 
 	Requested, Started time.Time
 	Approver           string

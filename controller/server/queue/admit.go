@@ -47,11 +47,12 @@ const Planning = "Its plan is being made."
 func Admit(q *model.Request, c Conditions) Decision {
 	rules := c.rulesOf(q)
 	changes := !q.Options.Check
-	closed := changes && !q.Options.Force && slices.ContainsFunc(rules, func(r model.Rules) bool { return !r.InWindow(c.Now) })
+	automatic := q.Options.Parent != nil && q.Options.Parent.Automatic // the admitted rollout includes its undo
+	closed := changes && !automatic && !q.Options.Force && slices.ContainsFunc(rules, func(r model.Rules) bool { return !r.InWindow(c.Now) })
 	groups := ApproverGroups(q, c)
 	// Check mode does not restrain code that nobody has reviewed.
 	unreviewed := q.Options.Ref != "" && slices.ContainsFunc(rules, func(r model.Rules) bool { return r.Approve != "" || len(r.Windows) > 0 || r.CheckOnly })
-	d := Decision{Refusal: c.refuseRequester(q, rules), NeedsApproval: (changes || unreviewed) && len(groups) > 0 && q.Approver == ""}
+	d := Decision{Refusal: c.refuseRequester(q, rules), NeedsApproval: (changes || unreviewed) && len(groups) > 0 && q.Approver == "" && !automatic}
 
 	switch {
 	case d.Refusal != "":
@@ -59,6 +60,8 @@ func Admit(q *model.Request, c Conditions) Decision {
 		d.Refusal = fmt.Sprintf("There is no job %s.", q.FullName())
 	case q.Interrupts > 0:
 		d.Refusal = "The run was canceled before it started."
+	case q.Options.Parent != nil && q.Options.Undo == nil && q.Content.Directory != c.Content.Directory:
+		d.Refusal = "The project has changed since the pipeline started. Restore it and resume the pipeline, or request the job again."
 	case changes && slices.ContainsFunc(rules, func(r model.Rules) bool { return r.CheckOnly }):
 		d.Refusal = "The job has been restricted to check mode since this run was requested."
 	case !changes && c.Rules.StrictCheck && !q.Rules.StrictCheck && !Follows(q):

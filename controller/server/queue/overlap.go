@@ -7,9 +7,9 @@ import (
 	"volant/controller/server/model"
 )
 
-// Concurrent reports whether the rules let a request run beside others of its job.
+// Concurrent reports whether the rules let a request run beside others of its job. Pipelines and their stages never do.
 func Concurrent(q *model.Request, c Conditions) bool {
-	return c.Rules != nil && !slices.ContainsFunc(c.rulesOf(q), func(r model.Rules) bool { return !r.Concurrent })
+	return c.Rules != nil && q.Options.Parent == nil && q.PipelineKind() == "" && !slices.ContainsFunc(c.rulesOf(q), func(r model.Rules) bool { return !r.Concurrent })
 }
 
 // hostsOf returns the sorted hosts that a request is confined to, or nil if they are unknown.
@@ -34,19 +34,38 @@ func otherHosts(a, b *model.Request) bool {
 	return a.Options.OtherHosts() || b.Options.OtherHosts()
 }
 
+// overtakes reports whether a request must wait for the end of a pipeline: one that changes hosts or
+// plans to, and belongs to the same job or was triggered for one of its steps.
+func overtakes(q, parent *model.Request) bool {
+	o := q.Options
+	switch {
+	case q.Project != parent.Project, parent.Options.Check, o.Check && o.PlanFor == 0, o.Parent != nil && o.Parent.Pipeline == parent.ID:
+		return false
+	case q.Job == parent.Job:
+		return true
+	}
+	return q.Requester.Kind != model.ByUser && o.Parent == nil && !o.Check && parent.Definition != nil &&
+		slices.ContainsFunc(parent.Definition.Steps, func(s model.Step) bool { return s.Job == q.Job })
+}
+
 // overlap names a run that may be on the same hosts. Ad hoc commands neither wait nor block.
 func (c Conditions) overlap(q *model.Request, parallel bool) string {
-	concurrent, joins := Concurrent(q, c), false
+	concurrent, joins, behindPipeline := Concurrent(q, c), false, false
 	for _, n := range c.Running {
 		switch {
 		case n.ID == q.ID, q.Options.Command != nil, n.Options.Command != nil:
+		case n.Delegated:
+			if behindPipeline = behindPipeline || n.FullName() == q.FullName(); overtakes(q, n.Request) {
+				return fmt.Sprintf("%s has a pipeline in progress (request %d).", n.FullName(), n.ID)
+			}
+		case q.Options.Parent != nil && n.Options.Parent != nil && q.Options.Parent.Pipeline == n.Options.Parent.Pipeline: // slices
 		case n.FullName() == q.FullName() && !concurrent:
 			return "Another run of this job is in progress."
 		case n.FullName() == q.FullName():
 			if joins = true; !disjoint(q, n.Request) {
 				return "Another run of this job is in progress, possibly on the same hosts."
 			}
-		case parallel:
+		case parallel, q.PipelineKind() != "": // its stages wait
 		case otherHosts(q, n.Request):
 			return n.FullName() + " is running, possibly on the same hosts."
 		case n.HostsShared:
@@ -58,7 +77,7 @@ func (c Conditions) overlap(q *model.Request, parallel bool) string {
 	// Runs that keep joining each other must not hold up an earlier request forever.
 	for _, n := range c.Ahead {
 		sameJob := n.FullName() == q.FullName()
-		if concurrent && n.Options.Command == nil &&
+		if concurrent && !behindPipeline && n.Options.Command == nil &&
 			(sameJob && !disjoint(q, n.Request) || !sameJob && joins && !n.Rules.Parallel && (n.HostsShared || !n.HostsKnown || otherHosts(q, n.Request))) {
 			return fmt.Sprintf("Request %d was made earlier, possibly for the same hosts.", n.ID)
 		}

@@ -9,14 +9,14 @@ import (
 )
 
 func TestNextForEveryStateAndEvent(t *testing.T) {
-	events := []Event{Bind, List, Expire, Approve, Reject, Cancel, Refuse, Start, Spawn, Requeue, Link, Interrupt, Finish, Fail, FailPlan, EmptyPlan}
+	events := []Event{Bind, List, Expire, Approve, Reject, Cancel, Refuse, Start, Spawn, Requeue, Link, Interrupt, Finish, Fail, FailPlan, EmptyPlan, Abort, Reopen}
 	for state, want := range map[model.RequestState]map[Event]model.RequestState{
 		"asked":     {Bind: "asked", List: "asked", Expire: "withdrawn", Approve: "waiting", Reject: "withdrawn", Cancel: "withdrawn", FailPlan: "broken", EmptyPlan: "over"},
 		"waiting":   {Bind: "waiting", List: "waiting", Cancel: "withdrawn", Refuse: "broken", Start: "running", FailPlan: "broken", EmptyPlan: "over"},
-		"running":   {Spawn: "running", Link: "running", Interrupt: "running", Requeue: "waiting", Finish: "over", Fail: "broken"},
-		"broken":    {Link: "running"},
-		"over":      {},
-		"withdrawn": {},
+		"running":   {Spawn: "running", Link: "running", Interrupt: "running", Requeue: "waiting", Finish: "over", Fail: "broken", Abort: "withdrawn"},
+		"broken":    {Link: "running", Reopen: "running"},
+		"over":      {Reopen: "running"},
+		"withdrawn": {Reopen: "running"},
 		"unknown":   {},
 	} {
 		for _, event := range events {

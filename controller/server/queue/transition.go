@@ -27,6 +27,8 @@ const (
 	Interrupt Event = "interrupt" // an interrupt is requested or sent
 	Finish    Event = "finish"    // its run has ended
 	Fail      Event = "fail"      // it has ended without a record
+	Abort     Event = "abort"     // its pipeline was canceled
+	Reopen    Event = "reopen"    // its pipeline is resumed or undone after its end
 
 	FailPlan  Event = "fail plan"  // its plan could not be made
 	EmptyPlan Event = "empty plan" // its plan has no changes
@@ -44,9 +46,11 @@ func Next(s model.RequestState, e Event) (next model.RequestState, ok bool) {
 		return s, true
 	case s == model.RequestAwaitingApproval && e == Approve, running && e == Requeue:
 		return model.RequestQueued, true
-	case s == model.RequestAwaitingApproval && (e == Reject || e == Expire), s.Pending() && e == Cancel:
+	case s == model.RequestAwaitingApproval && (e == Reject || e == Expire), s.Pending() && e == Cancel, running && e == Abort:
 		return model.RequestCanceled, true
 	case s == model.RequestQueued && e == Start, s == model.RequestFailed && e == Link: // a record may arrive late
+		return model.RequestRunning, true
+	case e == Reopen && slices.Contains([]model.RequestState{model.RequestFinished, model.RequestCanceled, model.RequestFailed}, s):
 		return model.RequestRunning, true
 	case s == model.RequestQueued && e == Refuse, running && e == Fail:
 		return model.RequestFailed, true

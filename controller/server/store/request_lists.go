@@ -37,7 +37,11 @@ func (r Reader) requestFilter(q model.RequestQuery) (f filter) {
 	f.addIf("project = ?", q.Project)
 	f.addIf("? IN (job, project || '/' || job)", q.Job)
 	f.addIf("who = ?", q.Requester)
-	f.addIf("state = ?", string(q.State))
+	if q.State == model.RequestRunning {
+		f.add("state IN ('running', 'pipeline')")
+	} else {
+		f.addIf("state = ?", string(q.State))
+	}
 	f.addIf(r.matches("project || '/' || job || ' ' || who || ' ' || reason", "?"), containing(q.Text))
 	return f
 }

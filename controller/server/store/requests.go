@@ -14,8 +14,19 @@ import (
 // ErrRequestChanged reports that another writer has changed a request since it was read.
 var ErrRequestChanged = errors.New("the request has changed")
 
-// requestIsOpen is the condition of the index requests_open. Without it, SQLite reads all requests.
-const requestIsOpen = "state IN ('asked', 'waiting', 'running')"
+// requestIsOpen is the condition of the index requests_open_all. Without it, SQLite reads all requests.
+const requestIsOpen = "state IN ('asked', 'waiting', 'running', 'pipeline')"
+
+// stateDelegated is the stored state of a request that runs as a pipeline. To a5dd2967, 'running'
+// without a live server would be an orphan.
+const stateDelegated = "pipeline"
+
+func storedState(q *model.Request) string {
+	if q.Delegated {
+		return stateDelegated
+	}
+	return string(q.State)
+}
 
 const selectRequests = `SELECT id, project, job, who, reason, options, spec, sealed, state, cause, error, asked, begun, approved, approved_digest,
 	server, lease, hosts, process, run, stop, stopped, attempt, may_retry, retry, awaiting_since, listing,
@@ -35,6 +46,9 @@ func scanRequest(rows *sql.Rows, into **model.Request) error {
 	}
 	if err != nil {
 		return err
+	}
+	if q.Delegated = q.State == stateDelegated; q.Delegated {
+		q.State = model.RequestRunning
 	}
 	q.Cause = RequestCause(q.State, q.Cause, q.Error)
 	if spec != "" {
@@ -79,7 +93,7 @@ func (r Reader) OpenRequests(ctx context.Context) ([]*model.Request, error) {
 
 // RunningRequests returns the running requests, oldest first.
 func (r Reader) RunningRequests(ctx context.Context) ([]*model.Request, error) {
-	return selectAll(ctx, r, scanRequest, selectRequests+requestIsOpen+" AND state = 'running' ORDER BY id")
+	return selectAll(ctx, r, scanRequest, selectRequests+requestIsOpen+" AND state IN ('running', 'pipeline') ORDER BY id")
 }
 
 // Concatenation keeps SQLite from choosing requests_job, which has the job's whole history.
@@ -128,16 +142,19 @@ func (tx *Tx) UpdateRequest(ctx context.Context, before, after *model.Request) e
 		approved = $7, approved_digest = $8, server = $9, lease = $10, hosts = $11, process = $12, run = $13, stop = $14, stopped = $15, may_retry = $16, retry = $17,
 		awaiting_since = $21, listing = $22
 		WHERE id = $18 AND state = $19 AND run = $20`,
-		spec, after.Sealed, string(after.State), string(after.Cause), after.Error, millisOrZero(after.Started),
+		spec, after.Sealed, storedState(after), string(after.Cause), after.Error, millisOrZero(after.Started),
 		after.Approver, after.ApprovedDigest, after.Server, after.Lease, after.Load, after.Process, after.Run, after.Interrupts, after.InterruptsSent, after.MayRetry, after.Retry,
-		before.ID, string(before.State), before.Run, millisOrZero(after.AwaitingSince), string(listing))
+		before.ID, storedState(before), before.Run, millisOrZero(after.AwaitingSince), string(listing))
 	if updated || err != nil {
 		return err
 	}
 	return ErrRequestChanged
 }
 
-// DeleteRequests deletes the closed requests that were made before a time.
+// DeleteRequests deletes the closed requests that were made before a time, and their pipelines.
 func (tx *Tx) DeleteRequests(ctx context.Context, before time.Time) error {
-	return tx.execute(ctx, "DELETE FROM requests WHERE asked < $1 AND NOT "+requestIsOpen, before.UnixMilli())
+	if err := tx.execute(ctx, "DELETE FROM requests WHERE asked < $1 AND NOT "+requestIsOpen, before.UnixMilli()); err != nil {
+		return err
+	}
+	return tx.deletePipelines(ctx, "NOT IN (SELECT id FROM requests)")
 }

@@ -67,8 +67,10 @@ func (v view) of(table string) string {
 	switch table {
 	case "runs", "jobs", "notices", "host_owners", "inventory_owners":
 		where = v.visible("owner")
-	case "requests", "failures", "schedule_pauses", "holds":
+	case "requests", "failures", "schedule_pauses", "holds", "pipelines":
 		where = v.visible("project || '/' || job")
+	case "pipeline_stages":
+		where = "pipeline IN (SELECT id FROM " + v.schema + "pipelines WHERE " + v.visible("project || '/' || job") + ")"
 	case "callers", "enrolments":
 		where = v.visible("CASE WHEN project = '' THEN '' ELSE project || '/' END")
 	case "findings":

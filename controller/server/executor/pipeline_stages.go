@@ -1,0 +1,190 @@
+package executor
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"strings"
+	"time"
+
+	"volant/controller/record"
+	"volant/controller/server/model"
+	"volant/controller/server/pipeline"
+	"volant/controller/server/store"
+)
+
+// startStage adds the request of the stage that is due.
+func (e *Executor) startStage(ctx context.Context, q *model.Request, p *model.Pipeline, i int) (*model.Pipeline, error) {
+	var child *model.Request
+	var err error
+	switch s := p.Stages[i]; s.Kind {
+	case model.StageUndo:
+		child, err = e.undoRequest(ctx, q, p, i)
+	case model.StageStep, model.StageOnFailure:
+		if err = e.restoreCommit(ctx, q); err == nil {
+			child, err = e.stepRequest(ctx, q, p, i)
+		}
+		if err == nil && child.Options.Force { // as in childOf
+			child.Requested = q.Requested
+		}
+	default:
+		spec := q.RunSpec
+		spec.Options.Hosts = pipeline.Hosts(s)
+		if child = e.childOf(q, p, i, spec); len(spec.Options.Hosts) == 0 { // it would run on all
+			err = userError("The stage has no hosts.")
+		} else {
+			child.Sealed, err = e.seal(child.RunSpec, e.unseal(q))
+		}
+	}
+	switch {
+	case transient(err):
+		return nil, err
+	case err != nil:
+		return e.happen(ctx, q, p, pipeline.Ended{Stage: i, Outcome: pipeline.NotRun, Message: err.Error()})
+	case child == nil:
+		return e.happen(ctx, q, p, pipeline.Ended{Stage: i, Message: "The run changed no host."})
+	}
+	return e.change(ctx, q, p, func(tx *store.Tx) (pipeline.Event, error) {
+		err := tx.AddRequest(ctx, child)
+		return pipeline.Started{Stage: i, Request: child.ID}, err
+	})
+}
+
+// restoreCommit checks out the commit of a request if this server lacks it.
+func (e *Executor) restoreCommit(ctx context.Context, q *model.Request) error {
+	p, _, err := e.currentJob(q)
+	if err != nil {
+		return err
+	}
+	return e.Projects.Restore(ctx, p, baseCommit(q))
+}
+
+// childOf returns the queued request of a stage, without secrets. It has the approval of its parent q,
+// and is admitted when it starts.
+func (e *Executor) childOf(q *model.Request, p *model.Pipeline, i int, spec model.RunSpec) *model.Request {
+	spec.Options.Parent = &model.Parent{Pipeline: q.ID, Stage: i, Kind: p.Stages[i].Kind, Automatic: p.Undo != nil && p.Undo.User == ""}
+	child := &model.Request{RunSpec: spec, State: model.RequestQueued, Requested: e.Now(), Server: e.Cluster.ID, Attempt: 1}
+	if spec.Options.Force { // it overrides only a pause from before the request
+		child.Requested = q.Requested
+	}
+	approveAs(child, q.Approver)
+	return child
+}
+
+// approveAs gives a request whose spec is complete the approval of a user, or none for "".
+func approveAs(q *model.Request, approver string) {
+	if q.Approver, q.ApprovedDigest = approver, ""; approver != "" {
+		q.ApprovedDigest = q.Digest()
+	}
+}
+
+// probeOf returns a request like those of the waves or slices of q, but on all hosts.
+// It is for admit and listHosts, and is never stored.
+func probeOf(q *model.Request) *model.Request {
+	probe := *q
+	probe.State, probe.Delegated = model.RequestQueued, false
+	probe.Options.Parent = &model.Parent{Pipeline: q.ID, Kind: model.StageSlice}
+	approveAs(&probe, q.Approver)
+	return &probe
+}
+
+// syncWithin is how long the end of a record may take to reach this server.
+const syncWithin = time.Minute
+
+// outcomeOf returns how the request of a stage has ended, or nil if it has not.
+func (e *Executor) outcomeOf(ctx context.Context, s model.Stage) (*pipeline.Ended, error) {
+	id := s.Attempts[len(s.Attempts)-1].Request
+	q, err := e.DB.Request(ctx, id)
+	switch {
+	case err != nil || q != nil && q.State.Open():
+		return nil, err
+	case q == nil:
+		return &pipeline.Ended{Outcome: pipeline.Failed, Message: fmt.Sprintf("Request %d is missing from the database.", id)}, nil
+	}
+	ended := &pipeline.Ended{Outcome: pipeline.Failed, Run: q.Run, Message: q.Error}
+	switch {
+	case q.Cause == model.CauseHeld, q.Run == "" && q.State == model.RequestFinished: // the latter is a pipeline
+		ended.Outcome = pipeline.Succeeded
+	case q.Started.IsZero():
+		ended.Outcome = pipeline.NotRun
+	case q.Run != "":
+		r, err := e.History.Report(ctx, q.Run)
+		if errors.Is(err, store.ErrUnavailable) || ctx.Err() != nil {
+			return nil, cmp.Or(err, ctx.Err())
+		}
+		if (err != nil || r.State == record.StateRunning) && q.Cause != model.CauseServerLost && e.awaitsRecord(q) {
+			return nil, nil
+		}
+		if err != nil {
+			ended.Message = cmp.Or(q.Error, "The record of the run cannot be read.")
+		} else {
+			judgeRun(ended, r, s)
+		}
+	}
+	if s.Kind == model.StageStep && ended.Outcome != pipeline.NotRun {
+		if ended.Results, err = e.stepResults(ctx, q); transient(err) {
+			return nil, err
+		} else if err != nil && ended.Outcome == pipeline.Succeeded { // later steps must not run without them
+			ended.Outcome, ended.Message = pipeline.Failed, "The results of set_stats cannot be read: "+err.Error()
+		}
+		ended.Message = strings.TrimSpace(ended.Message + " " + ended.Results.Warning())
+	}
+	return ended, nil
+}
+
+// stepResults returns what the request of a step passes on.
+func (e *Executor) stepResults(ctx context.Context, q *model.Request) (r model.Results, _ error) {
+	if q.Run != "" {
+		return e.resultsOf(ctx, q.Run)
+	}
+	p, err := e.DB.Pipeline(ctx, q.ID)
+	if p == nil {
+		return r, err
+	}
+	if p.Kind == model.PipelineSteps {
+		return passable(p.ResultsBefore(len(p.Stages)), nil), nil
+	}
+	var runs []string
+	for _, s := range p.Stages {
+		for _, a := range s.Attempts {
+			if a.Run != "" && !s.OfUndo {
+				runs = append(runs, a.Run)
+			}
+		}
+	}
+	return e.resultsOf(ctx, runs...)
+}
+
+// awaitsRecord reports whether the end of the record of a finished request may still arrive from another server.
+func (e *Executor) awaitsRecord(q *model.Request) (waits bool) {
+	e.update(&model.Request{ID: q.Options.Parent.Pipeline}, func(l *local) {
+		if l.awaited != q.ID {
+			l.awaited, l.awaitedSince = q.ID, e.Now()
+		}
+		waits = e.DB.Shared() && e.Now().Sub(l.awaitedSince) < syncWithin
+	})
+	return waits
+}
+
+// judgeRun completes the outcome of a stage from the record of its run.
+func judgeRun(ended *pipeline.Ended, r *record.Report, s model.Stage) {
+	for _, h := range r.Recaps() {
+		if h.Failed+h.Unreachable > 0 {
+			ended.Failed = append(ended.Failed, h.Host)
+		}
+	}
+	switch {
+	case r.End == nil || r.State == record.StateInterrupted || r.State == record.StateCancelled:
+		ended.Message = cmp.Or(ended.Message, "The run was interrupted.")
+	case len(ended.Failed) > 0 && r.End.Error == "":
+		ended.Outcome, ended.Message = pipeline.HostsFailed, "The run failed on "+hostList(ended.Failed)+"."
+		if s.Kind == model.StageUndo {
+			ended.Message = "Not fully undone: " + hostList(ended.Failed) + "."
+		}
+	case r.State == record.StateOK || r.State == record.StateChanged || r.State == record.StateNoHosts && len(s.Hosts) == 0:
+		ended.Outcome = pipeline.Succeeded
+	default:
+		ended.Message = strings.TrimSpace(fmt.Sprintf("The run ended with the status %q. %.1000s", r.State, r.End.Error))
+	}
+}

@@ -1,0 +1,104 @@
+package executor
+
+import (
+	"context"
+	"fmt"
+	"maps"
+	"slices"
+	"sync"
+
+	"volant/controller/server/model"
+	"volant/controller/server/pipeline"
+	"volant/controller/server/pipeline/promgate"
+	"volant/controller/server/pipeline/waves"
+)
+
+// prepareRollout divides the hosts that the plan of a request would change into waves. Held hosts do not count.
+func (e *Executor) prepareRollout(ctx context.Context, q *model.Request) (prepared pipeline.Prepared, _ error) {
+	spec, project, err := e.admit(ctx, probeOf(q))
+	if err != nil {
+		return prepared, err
+	}
+	report, err := e.PlanOf(ctx, q)
+	if err != nil {
+		return prepared, err
+	}
+	held, err := e.DB.HeldHosts(ctx, q.Project, q.Job)
+	if err != nil {
+		return prepared, err
+	}
+	var unplanned []string
+	for _, f := range report.Failures {
+		unplanned = append(unplanned, without(f.Hosts, held)...)
+	}
+	slices.Sort(unplanned)
+	r, changed, unplanned := *q.Definition.Rollout, report.Changed(), slices.Compact(unplanned)
+	for _, host := range slices.Concat(unplanned, held) {
+		delete(changed, host)
+	}
+	prepared.Unplanned = len(unplanned)
+	prepared.MaxFailures = r.MaxFailures.Hosts + int(r.MaxFailures.Percent*float64(len(changed)+len(unplanned))/100)
+	if len(unplanned) > prepared.MaxFailures {
+		return prepared, userError("These hosts could not be planned, and max_failures allows %d: %s. Nothing was changed.", prepared.MaxFailures, hostList(unplanned))
+	}
+	hosts := slices.Sorted(maps.Keys(changed))
+	if r.Undo && len(hosts) > 0 {
+		if _, err := e.Projects.UndoIdentity(q.Project); err != nil {
+			return prepared, fmt.Errorf("on_failure: undo requires the project's key for undo data: %w", err)
+		}
+	}
+	domains, err := e.domains(ctx, spec, project, hosts)
+	if err == nil {
+		prepared.Stages, err = waves.Split(r, changed, domains)
+	}
+	return prepared, err
+}
+
+// evaluateGates evaluates all gates for a wave. Hosts whose failure was within the budget need no
+// series, unless the wave has no others.
+func (e *Executor) evaluateGates(ctx context.Context, q *model.Request, s model.Stage) pipeline.Event {
+	hosts := without(s.Hosts, slices.Sorted(slices.Values(s.Attempts[len(s.Attempts)-1].Failed)))
+	if len(hosts) == 0 {
+		hosts = s.Hosts
+	}
+	config, gates := promgate.Config{Settings: e.Settings.Current(), Secret: e.Projects.OwnSecret}, q.Definition.Rollout.Gates
+	results := make([]model.GateResult, len(gates))
+	var all sync.WaitGroup
+	for i, g := range gates {
+		all.Go(func() { results[i] = e.evaluate(ctx, config, q.Project, g, hosts, s.Started, s.Finished) })
+	}
+	all.Wait()
+	return pipeline.Evaluated{Results: results}
+}
+
+// undoRequest returns the request that undoes an attempt of a wave, or nil if that changed no host.
+func (e *Executor) undoRequest(ctx context.Context, q *model.Request, p *model.Pipeline, i int) (*model.Request, error) {
+	wave, err := e.DB.Request(ctx, p.Stages[i].Undoes)
+	if err != nil {
+		return nil, err
+	}
+	if wave == nil || wave.Run == "" {
+		return nil, userError("The run has no record, so its changes are unknown.")
+	}
+	if hosts, err := e.UndoHosts(ctx, wave.Run); len(hosts) == 0 {
+		return nil, err
+	}
+	s, approver := model.RunSpec{Project: q.Project, Job: q.Job, Requester: q.Requester, Reason: p.Undo.Message}, ""
+	if p.Undo.User != "" {
+		s.Requester, approver = model.Requester{Kind: model.ByUser, Name: p.Undo.User}, p.Stages[p.Undo.First].User
+	}
+	s.Options.Undo, s.Options.Answers = &model.Undo{Run: wave.Run}, e.unseal(q)
+	maps.DeleteFunc(s.Options.Answers, func(_, text string) bool { return text == "" })
+	if s, err = e.completeUndo(ctx, s); err != nil {
+		return nil, err
+	}
+	s.Options.Parent = &model.Parent{}
+	draft, err := e.newRequest(s, nil)
+	if err != nil {
+		return nil, err
+	}
+	child := e.childOf(q, p, i, draft.RunSpec)
+	child.Sealed = draft.Sealed
+	approveAs(child, approver)
+	return child, nil
+}

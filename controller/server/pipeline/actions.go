@@ -1,0 +1,139 @@
+package pipeline
+
+import (
+	"slices"
+	"strings"
+	"time"
+
+	"volant/controller/server/model"
+)
+
+// Action is an action of a user, whose rights the caller has checked.
+type Action struct {
+	Action       model.PipelineAction
+	User, Reason string
+	Team         string // that must approve an undo, or ""
+}
+
+// Allows reports whether the state of a pipeline allows an action.
+func Allows(p *model.Pipeline, action model.PipelineAction) bool {
+	stopped := p.State == model.PipelinePaused || p.State == model.PipelineHalted
+	switch action {
+	case model.PipelinePause:
+		return p.State == model.PipelineRunning && p.Canceling == ""
+	case model.PipelineResume:
+		return stopped && p.Canceling == "" || p.State == model.PipelineFailed && p.Kind != model.PipelineRollout
+	case model.PipelineSkip:
+		i := Current(p)
+		return stopped && i >= 0 && len(p.Stages[i].Gates) > 0
+	case model.PipelineCancel:
+		return p.State.Open() && p.Canceling == ""
+	case model.PipelineUndo:
+		return p.Undo == nil && !slices.ContainsFunc(p.Stages, HasRequest) && len(undoStages(p)) > 0
+	case model.PipelineApprove, model.PipelineReject:
+		return p.State == model.PipelineAwaitingApproval
+	}
+	return false
+}
+
+func (e Action) apply(m *machine) bool {
+	if !Allows(&m.Pipeline, e.Action) {
+		return false
+	}
+	by := func(done string) string { return strings.TrimSpace(done + " by " + e.User + ". " + e.Reason) }
+	m.LastAction = model.PipelineAct{Action: e.Action, User: e.User, Time: m.now}
+	switch i := Current(&m.Pipeline); e.Action {
+	case model.PipelinePause:
+		m.State, m.Message = model.PipelinePaused, by("Paused")
+	case model.PipelineResume:
+		m.resume()
+	case model.PipelineSkip:
+		m.State, m.Message = model.PipelineRunning, ""
+		m.Stages[i].State, m.Stages[i].User, m.Stages[i].Message = model.StageSucceeded, e.User, by("Gates skipped")
+	case model.PipelineCancel:
+		m.Canceling = by("Canceled")
+		m.Message = m.Canceling
+	case model.PipelineUndo:
+		m.startUndo(model.PipelineUndoRequest{User: e.User, Reason: e.Reason, Message: by("Undo requested")}, e.Team)
+	case model.PipelineApprove:
+		m.Stages[i].State, m.Stages[i].User, m.Stages[i].Message, m.Stages[i].Finished = model.StageSucceeded, e.User, e.Reason, m.now
+		if m.State, m.Message = model.PipelineRunning, ""; m.Undo != nil {
+			m.State, m.Message = model.PipelineUndoing, m.Undo.Message
+		}
+	case model.PipelineReject:
+		m.Stages[i].User = e.User
+		m.deny(model.CauseRejected, by("Rejected"))
+	}
+	return true
+}
+
+// resume repeats what failed. While steps are only paused, a failure still leads to their end.
+func (m *machine) resume() {
+	for i := range m.Stages {
+		switch s := &m.Stages[i]; {
+		case m.State == model.PipelinePaused:
+		case failed(*s) && len(s.Gates) > 0:
+			s.State = model.StageBaking
+		case failed(*s), s.Kind == model.StageOnFailure:
+			s.State, s.Message, s.Results, s.Finished = model.StageNotStarted, "", model.Results{}, time.Time{}
+		}
+	}
+	m.State, m.Cause, m.Message, m.Finished = model.PipelineRunning, "", "", time.Time{}
+}
+
+// undoStages returns a stage for each attempt of a wave that ran and is not undone, the latest first.
+func undoStages(p *model.Pipeline) (stages []model.Stage) {
+	undone := map[int64]bool{}
+	for _, s := range slices.Backward(p.Stages) {
+		if s.Kind == model.StageUndo && s.State == model.StageSucceeded {
+			undone[s.Undoes] = true
+		}
+		for n, a := range slices.Backward(s.Attempts) {
+			if s.Kind == model.StageWave && !a.NotRun && !undone[a.Request] {
+				stages = append(stages, model.Stage{
+					Kind: model.StageUndo, Name: "Undo of " + s.Name, State: model.StageNotStarted, Job: s.Job, Undoes: a.Request, OfUndo: true,
+					Hosts: Hosts(model.Stage{Hosts: s.Hosts, Attempts: s.Attempts[:n]}),
+				})
+			}
+		}
+	}
+	return stages
+}
+
+// startUndo adds the stages of an undo, after an approval by team unless that is "".
+func (m *machine) startUndo(u model.PipelineUndoRequest, team string) {
+	u.First, u.Before, u.BeforeCause, u.BeforeMessage = len(m.Stages), m.State, m.Cause, m.Message
+	stages := undoStages(&m.Pipeline)
+	if team != "" {
+		stages = slices.Insert(stages, 0, model.Stage{Kind: model.StageApproval, Name: "Approval of the undo", State: model.StageNotStarted, Team: team, OfUndo: true})
+	}
+	m.Undo, m.Stages = &u, append(m.Stages, stages...)
+	m.State, m.Cause, m.Message, m.Finished = model.PipelineUndoing, "", u.Message, time.Time{}
+}
+
+// deny ends the approval that a pipeline awaits. After that of an undo, an ended rollout is as it
+// was before, and an open one waits for a user.
+func (m *machine) deny(cause model.Cause, message string) {
+	s := &m.Stages[Current(&m.Pipeline)]
+	s.State, s.Message, s.Finished = model.StageCanceled, message, m.now
+	u := m.Undo
+	if u == nil {
+		m.end(model.PipelineCanceled, cause, message)
+		return
+	}
+	if m.closeUndo(); !u.Before.Open() {
+		m.end(u.Before, u.BeforeCause, u.BeforeMessage)
+	} else if m.State, m.Message = model.PipelinePaused, "The undo did not start. "+message; u.Before == model.PipelineHalted {
+		m.State, m.Message = u.Before, u.BeforeMessage
+	}
+}
+
+// closeUndo cancels the stages of the undo that have not started.
+func (m *machine) closeUndo() {
+	for i := m.Undo.First; i < len(m.Stages); i++ {
+		if m.Stages[i].State == model.StageNotStarted {
+			m.Stages[i].State = model.StageCanceled
+		}
+	}
+	m.Undo = nil
+}

@@ -1,0 +1,144 @@
+package pipeline
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	"volant/controller/server/model"
+)
+
+// Prepared gives a new pipeline its stages, or says why it must not start.
+type Prepared struct {
+	Stages                 []model.Stage
+	Unplanned, MaxFailures int
+	Refusal                string
+}
+
+func (e Prepared) apply(m *machine) bool {
+	if !Preparing(&m.Pipeline) {
+		return false
+	}
+	m.Stages, m.Unplanned, m.MaxFailures = slices.Clone(e.Stages), e.Unplanned, e.MaxFailures
+	for i := range m.Stages {
+		m.Stages[i].State = model.StageNotStarted
+	}
+	if e.Refusal != "" {
+		m.end(model.PipelineFailed, model.CauseNotAdmitted, e.Refusal)
+	} else if len(m.Stages) == 0 {
+		m.end(model.PipelineSucceeded, "", strings.TrimSpace("No host would change. "+m.tolerated()))
+	}
+	return true
+}
+
+// Started says that the request of the stage that is due has been added.
+type Started struct {
+	Stage   int
+	Request int64
+}
+
+func (e Started) apply(m *machine) bool {
+	if e.Stage < 0 || e.Stage != Due(&m.Pipeline) {
+		return false
+	}
+	s := &m.Stages[e.Stage]
+	s.State, s.Started, s.Attempts = model.StageRunning, m.now, append(slices.Clip(s.Attempts), model.Attempt{Request: e.Request})
+	return true
+}
+
+// Outcome is how the request of a stage ended.
+type Outcome int
+
+// The outcomes.
+const (
+	Succeeded   Outcome = iota // or there was nothing to do
+	HostsFailed                // the run completed on all other hosts
+	Failed                     // the run did not complete, or may not have
+	NotRun                     // it was refused or canceled before it started
+)
+
+// Ended says that the request of a stage has ended, or that the stage that is due needs or gets none.
+type Ended struct {
+	Stage   int
+	Outcome Outcome
+	Run     string
+	Failed  []string // with HostsFailed
+	Message string
+	Results model.Results // of a step
+}
+
+func (e Ended) apply(m *machine) bool {
+	if e.Stage < 0 || e.Stage >= len(m.Stages) || !HasRequest(m.Stages[e.Stage]) && e.Stage != Due(&m.Pipeline) {
+		return false
+	}
+	s := &m.Stages[e.Stage]
+	if HasRequest(*s) {
+		if e.Outcome == Failed {
+			e.Failed = Hosts(*s)
+		}
+		s.Attempts = slices.Clone(s.Attempts)
+		last := &s.Attempts[len(s.Attempts)-1]
+		last.Run, last.Failed, last.NotRun = e.Run, e.Failed, e.Outcome == NotRun
+	}
+	s.State, s.Message, s.Results, s.Finished = model.StageFailed, e.Message, e.Results, m.now
+	switch wave := s.Kind == model.StageWave; {
+	case e.Outcome == Succeeded && !wave:
+		s.State = model.StageSucceeded
+	case wave && (e.Outcome == Succeeded || e.Outcome == HostsFailed && Failures(&m.Pipeline) <= m.MaxFailures):
+		s.State, s.BakeUntil = model.StageBaking, m.now.Add(m.Bake)
+	case m.Canceling != "":
+		s.State = model.StageCanceled
+	case wave && e.Outcome == NotRun: // nothing says that the change is at fault
+		m.State, m.Message = model.PipelineHalted, s.Name+" did not start. "+e.Message
+	case wave && e.Outcome == HostsFailed:
+		m.fail(fmt.Sprintf("%s failed. %s The rollout has %s, and max_failures allows %d.", s.Name, e.Message, count(Failures(&m.Pipeline), "failed host"), m.MaxFailures))
+	case wave:
+		m.fail(s.Name + " failed. " + e.Message)
+	}
+	return true
+}
+
+// Evaluated has the result of each gate for the wave that GatesDue names.
+type Evaluated struct{ Results []model.GateResult }
+
+func (e Evaluated) apply(m *machine) bool {
+	i := GatesDue(&m.Pipeline, m.now)
+	if i < 0 || len(e.Results) == 0 {
+		return false
+	}
+	s := &m.Stages[i]
+	s.Gates = e.Results
+	describe := func(g int, verdict string) string {
+		return strings.TrimSpace(fmt.Sprintf("The gate %q %s after %s. %s", s.Gates[g].Name, verdict, s.Name, s.Gates[g].Message))
+	}
+	if g := slices.IndexFunc(s.Gates, func(r model.GateResult) bool { return r.Verdict == model.GateFailed }); g >= 0 {
+		s.State = model.StageFailed
+		m.fail(describe(g, "failed"))
+	} else if g := slices.IndexFunc(s.Gates, func(r model.GateResult) bool { return r.Verdict != model.GatePassed }); g >= 0 {
+		m.State, m.Message = model.PipelinePaused, describe(g, "is inconclusive")
+	} else {
+		s.State = model.StageSucceeded
+	}
+	return true
+}
+
+// Tick says that the Deadline has passed. It does not apply to a wave that has gates.
+type Tick struct{}
+
+func (Tick) apply(m *machine) bool {
+	at := Deadline(&m.Pipeline)
+	if at.IsZero() || m.now.Before(at) || GatesDue(&m.Pipeline, m.now) >= 0 {
+		return false
+	}
+	if m.State == model.PipelineAwaitingApproval {
+		m.deny(model.CauseExpired, "The approval expired at "+at.UTC().Format("2006-01-02 15:04:05")+" UTC.")
+	}
+	return true
+}
+
+func count(n int, noun string) string {
+	if n == 1 {
+		return "1 " + noun
+	}
+	return fmt.Sprintf("%d %ss", n, noun)
+}

@@ -1,0 +1,97 @@
+package pipeline
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	"volant/controller/server/model"
+)
+
+// settle makes the transitions that need no further event.
+func (m *machine) settle() {
+	if m.Canceling != "" {
+		if !slices.ContainsFunc(m.Stages, HasRequest) {
+			m.cancel()
+		}
+		return
+	}
+	for m.State == model.PipelineRunning || m.State == model.PipelineUndoing {
+		i := Current(&m.Pipeline)
+		if i < 0 {
+			if len(m.Stages) > 0 {
+				m.finish()
+			}
+			return
+		}
+		switch s := &m.Stages[i]; {
+		case s.Kind == model.StageApproval:
+			if s.State == model.StageNotStarted { // a pause does not extend its timeout
+				s.State, s.Started = model.StageRunning, m.now
+			}
+			m.State, m.Message = model.PipelineAwaitingApproval, "Approval is required from a member of the team "+s.Team+"."
+		case s.State == model.StageBaking && !m.Gated && (!m.now.Before(s.BakeUntil) || i == len(m.Stages)-1):
+			s.State = model.StageSucceeded
+		default:
+			return
+		}
+	}
+}
+
+// cancel ends a pipeline whose requests have all ended.
+func (m *machine) cancel() {
+	message := m.Canceling
+	m.Canceling = ""
+	switch {
+	case m.Undo != nil && m.State == model.PipelineAwaitingApproval:
+		if m.deny(model.CauseCanceled, message); !m.State.Open() {
+			return
+		}
+	case m.Undo != nil:
+		m.Undo.Message += " " + message
+		m.finish()
+		return
+	}
+	m.end(model.PipelineCanceled, model.CauseCanceled, message)
+}
+
+// finish ends a pipeline that has no stage left.
+func (m *machine) finish() {
+	if u := m.Undo; u != nil {
+		m.closeUndo()
+		if i := slices.IndexFunc(m.Stages[u.First:], func(s model.Stage) bool { return s.State != model.StageSucceeded }); i >= 0 {
+			s := m.Stages[u.First+i]
+			m.end(model.PipelinePartlyUndone, model.CausePipelineFailed, strings.TrimSpace(u.Message+" "+s.Name+" is incomplete. "+s.Message))
+		} else {
+			m.end(model.PipelineUndone, model.CauseUndone, u.Message+" All changes were undone.")
+		}
+	} else if i := slices.IndexFunc(m.Stages, failed); i >= 0 {
+		m.end(model.PipelineFailed, model.CausePipelineFailed, strings.TrimSpace(m.Stages[i].Name+" failed. "+m.Stages[i].Message))
+	} else {
+		m.end(model.PipelineSucceeded, "", m.tolerated())
+	}
+}
+
+// tolerated mentions the failures that were within the budget.
+func (m *machine) tolerated() string {
+	if n := Failures(&m.Pipeline); n > 0 {
+		return fmt.Sprintf("%s failed, and max_failures allows %d.", count(n, "host"), m.MaxFailures)
+	}
+	return ""
+}
+
+// fail halts a rollout or undoes it.
+func (m *machine) fail(message string) {
+	if m.State, m.Message = model.PipelineHalted, strings.TrimSpace(message); m.UndoOnFailure {
+		m.startUndo(model.PipelineUndoRequest{Message: m.Message}, "")
+	}
+}
+
+func (m *machine) end(state model.PipelineState, cause model.Cause, message string) {
+	m.State, m.Cause, m.Message, m.Finished = state, cause, message, m.now
+	for i := range m.Stages {
+		if s := &m.Stages[i]; s.State == model.StageRunning || s.State == model.StageBaking {
+			s.State = model.StageCanceled
+		}
+	}
+}
