@@ -83,6 +83,9 @@ type (
 		PlaybookDir string `json:"playbook_dir,omitempty"`
 		// Undo is "on" or "off". It is empty if the release did not record changes.
 		Undo string `json:"undo,omitempty"`
+		// Plan is the ID of the run that made the plan that this run applies, and PlanDigest that plan's digest.
+		Plan       string `json:"plan,omitempty"`
+		PlanDigest string `json:"plan_digest,omitempty"`
 		// Shown is how the terminal showed the run.
 		Shown Shown `json:"shown"`
 		// Variables is a digest of those given by -e, made with a key of this controller.

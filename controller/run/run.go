@@ -45,6 +45,7 @@ type Request struct {
 	Inputs        *Inputs         // nil: outcomes carry no digest of their input
 	Changes       *change.Tracker // nil: changes are not recorded and cannot be undone
 	Plan          plan.Hook       // nil: the run neither makes nor applies a plan
+	Hold          *plan.Hold      // nil: the run applies no plan
 	Unsupported   string          // what to do about statements that cannot run: refuse, warn or "" as configured
 
 	// RevertOnLockout is how long a changed host waits for a new login before it undoes the run; 0: it does not.
@@ -193,7 +194,7 @@ func (r *Prepared) drive(ctx context.Context, bus *events.Bus, dir string, load 
 			Config: p.Config, Store: r.store, Engine: p.Engine, Loader: r.Loader, Names: r.Names, Actions: p.foreignAction, Elsewhere: p.elsewhere(), Files: p.Files,
 			Bus: bus, Transport: tr, Fallbacks: tr.fleet, Lease: p.Lease, Modules: modulesOf(r.modules), Login: *r.login, Becomes: Becomes, Log: p.debugLog(),
 			Check: q.Check, Diff: q.Diff || p.Config.Bool("DIFF_ALWAYS"), Verbosity: p.Display.Verbosity, Keys: p.Ask.Keys, Home: p.Home, Masker: p.Masker, Read: p.Read, Explain: q.Explain,
-			Inputs: q.Inputs, Changes: q.Changes, Plan: q.Plan, Behavior: p.Config.Behavior,
+			Inputs: q.Inputs, Changes: q.Changes, Plan: q.Plan, Hold: q.Hold, Behavior: p.Config.Behavior,
 		},
 		Resume:  resume.Options{Journal: j.w, Past: j.past, Unpack: resumelog.Unpacker{Decrypt: p.Vault.DecryptString}, BootID: stage.BootID(), Masker: p.Masker},
 		Compile: r.Compile, FewHosts: p.FewHosts, WaitForRoom: tr.fleet.WaitForRoom, ExpectHosts: tr.fleet.Expect,

@@ -21,7 +21,7 @@ import (
 // complete ends a task on a host. redo is true if the operator wants it to run again,
 // which the task debugger asks.
 func (b *batch) complete(ctx context.Context, j *running, o *task.Outcome) (redo bool, err error) {
-	if o.Fatal == nil && !o.Resumed && b.wantsDebugger(j, o) {
+	if o.Fatal == nil && !o.Resumed && !o.Refused() && b.wantsDebugger(j, o) {
 		return b.completeWithDebugger(ctx, j, o)
 	}
 	return false, b.apply(j, o)
@@ -46,6 +46,12 @@ func (b *batch) apply(j *running, o *task.Outcome) error {
 		if !o.Announced {
 			b.runner.opt.Bus.Event(result)
 		}
+	}
+	if o.Refused() {
+		b.abort(j, o)
+		n.Failed++
+		show()
+		return nil
 	}
 	switch o.Status {
 	case events.Failed:
@@ -129,6 +135,16 @@ func (b *batch) applyFailure(j *running, o *task.Outcome, n *events.Counts) {
 	b.hostsChanged = true
 	b.runner.opt.Store.SetFact(h.name, "ansible_failed_task", b.failedTask(j, o), len(o.UntrustedArgs) > 0)
 	b.runner.opt.Store.SetFact(h.name, "ansible_failed_result", b.runner.tasks.FailedResult(o), o.Untrusted)
+}
+
+// abort ends the run of the host on which a plan refused a task, or of all that it ran for.
+func (b *batch) abort(j *running, o *task.Outcome) {
+	o.Status, o.IgnoreErrors = events.Failed, false
+	for _, name := range b.targets(j, o) {
+		b.byName[name].cursor.Abort()
+		b.runner.failed[name], b.runner.aborted[name] = true, true
+		b.remove(name)
+	}
 }
 
 // failedTask is the variable ansible_failed_task, for the rescue section of a block.

@@ -66,6 +66,9 @@ func clearFacts(_ context.Context, m *metaTask) (bool, error) {
 
 func clearHostErrors(_ context.Context, m *metaTask) (bool, error) {
 	for _, h := range m.b.hosts {
+		if m.b.runner.aborted[h.name] {
+			continue
+		}
 		delete(m.b.runner.failed, h.name)
 		delete(m.b.runner.unreachable, h.name)
 		h.cursor.ClearErrors()

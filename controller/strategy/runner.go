@@ -37,6 +37,7 @@ type Runner struct {
 	stats       *events.Stats
 	failed      map[string]bool // of the play before, carried over
 	unreachable map[string]bool
+	aborted     map[string]bool // failed for the rest of the run
 	startDone   bool
 	tasks       *task.Runner
 	resume      *resume.Run
@@ -47,7 +48,7 @@ type Runner struct {
 // New returns a Runner.
 func New(opt Options) *Runner {
 	return &Runner{
-		opt: opt, stats: events.NewStats(), failed: map[string]bool{}, unreachable: map[string]bool{}, named: taskNames{},
+		opt: opt, stats: events.NewStats(), failed: map[string]bool{}, unreachable: map[string]bool{}, aborted: map[string]bool{}, named: taskNames{},
 		checkMode: compile.CheckMode{Names: opt.Names, Strict: opt.Config.Bool("VOLANT_STRICT_CHECK")}, tasks: task.NewRunner(opt.Shared), resume: resume.New(opt.Resume, opt.Bus, opt.Behavior),
 	}
 }

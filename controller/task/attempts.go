@@ -66,7 +66,7 @@ func (it *item) attempts(ctx context.Context) (*value.Dict, error) {
 // askFailedWhen asks failed_when of an action that ended in an error. What it does not
 // forgive stays the error.
 func (it *item) askFailedWhen(ctx context.Context, err error) (*value.Dict, error) {
-	if len(it.conditionsOf(playbook.FailedWhen)) == 0 || isCancel(ctx, err) || it.runner.opt.Behavior.Has(compat.TemplateReturnsMissingSource) ||
+	if len(it.conditionsOf(playbook.FailedWhen)) == 0 || it.out.refused || isCancel(ctx, err) || it.runner.opt.Behavior.Has(compat.TemplateReturnsMissingSource) ||
 		errors.As(err, new(*actions.Skip)) || errors.As(err, new(*actions.Unreachable)) || errors.As(err, new(*timedOut)) {
 		return nil, err
 	}
@@ -323,7 +323,7 @@ func (it *item) act(ctx context.Context) (*value.Dict, error) {
 		}
 	}
 	it.warnDeprecatedConnection(tctx)
-	res, onAgent, err := it.start(tctx, run)
+	res, onAgent, err := it.startHeld(tctx, run)
 	if _, own := actions.Lookup(it.resolved); (own || run.Spec != nil) && !throughHost[actions.Short(it.resolved)] {
 		it.runner.opt.Ahead.Acted()
 	}

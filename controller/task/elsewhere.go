@@ -52,6 +52,9 @@ func (it *item) inExecutor(ctx context.Context, task actions.Run, e *actions.Els
 	run := spec.Run
 	spec.Run = func(ctx context.Context, r *actions.Run) (actions.Result, error) {
 		var err error
+		if !e.Reset && it.runner.opt.Hold != nil {
+			return nil, it.refuseHost("tasks on " + it.targetName() + " would run without an agent")
+		}
 		if !e.Reset && it.needsGuard(ctx) {
 			return nil, it.runner.opt.Lockout.Refuse(it.targetName(), "the task would run without an agent")
 		}

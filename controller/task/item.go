@@ -46,6 +46,7 @@ type item struct {
 	changes   itemChanges
 	foreign   bool       // the action is a plugin in Python
 	planned   *plan.Item // nil without Shared.Plan
+	held      held
 }
 
 // runItem runs one item of the task's loop, or the task itself if it has none. It
@@ -191,6 +192,9 @@ func (it *item) run(ctx context.Context) (*value.Dict, error) {
 	}
 	if err := it.beforePlanned(); err != nil {
 		return nil, err
+	}
+	if res := it.plannedElsewhere(ctx); res != nil {
+		return res, nil
 	}
 	switch it.Task.Include {
 	case playbook.IncludeTasks:

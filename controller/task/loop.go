@@ -169,13 +169,13 @@ func (x *HostTask) loop(ctx context.Context, items []any) *Outcome {
 		list.Items = append(list.Items, io.Value)
 		o.Items = append(o.Items, io)
 		stop := len(lv.breakWhen) > 0 && value.Truth(io.Value.Lookup("break_when_result"))
-		if !x.has(compat.ConditionResults) {
+		if !x.has(compat.ConditionResults) && !io.refused {
 			if stop, err = x.Conditions(ctx, v, lv.breakWhen); err != nil {
 				return x.broken(ctx, err)
 			}
 			stop = stop && len(lv.breakWhen) > 0
 		}
-		if stop || ctx.Err() != nil {
+		if stop || io.refused || ctx.Err() != nil {
 			break
 		}
 	}

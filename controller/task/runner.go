@@ -71,6 +71,8 @@ type Shared struct {
 	Changes *change.Tracker
 	// Plan, unless nil, sees each item, to make a plan or to hold the run to one.
 	Plan plan.Hook
+	// Hold, unless nil, holds the run to a plan, and needs Plan. In a check run it only learns of the items and hosts.
+	Hold *plan.Hold
 	// Lockout arms hosts for --revert-on-lockout and reports earlier reverts; may be nil.
 	Lockout *confirmation.Keeper
 	// Read is told of the controller's files that actions read; may be nil.

@@ -93,6 +93,9 @@ func (h *managedHost) exchange(ctx context.Context, req *fleet.Request) (*fleet.
 		return nil, err
 	}
 	login.Wait(ctx)
+	if err := h.holdSubTask(&req.Task); err != nil {
+		return nil, err
+	}
 	h.askForUndo(&req.Task)
 	if err := h.admit(ctx, &req.Task); err != nil {
 		return nil, err
@@ -140,6 +143,9 @@ func (h *managedHost) sendError(ctx context.Context, err error) error {
 	case errors.As(err, &f):
 		if f.Code == wire.FaultLost {
 			return actions.ErrLost
+		}
+		if f.Code == wire.FaultWouldAct && h.held.why != "" {
+			return h.refuseChange()
 		}
 		if f.Code == wire.FaultSilent {
 			return &actions.Unreachable{Err: errors.New(f.Text)}

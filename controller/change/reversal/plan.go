@@ -80,7 +80,8 @@ func last(dir record.Dir) (*Plan, error) {
 		if err != nil {
 			return nil, fmt.Errorf("run %s: %w", id, err)
 		}
-		if s.Hosts != nil && s.Check || s.Command == Command && !complete(s) {
+		stale := s.Command == "apply" && s.End != nil && s.End.Tasks == 0
+		if s.Hosts != nil && s.Check || stale || s.Command == Command && !complete(s) {
 			continue
 		}
 		if p, err := load(s); err != nil || s.Command != Command || p.Changed() {

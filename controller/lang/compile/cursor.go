@@ -152,6 +152,9 @@ func (c *Cursor) Fail() {
 	}
 }
 
+// Abort fails the host and ends the play for it, whatever rescue or always lists there are.
+func (c *Cursor) Abort() { c.frames, c.done, c.failed = nil, true, true }
+
 // Failed reports whether the host counts as failed where it stands: something
 // failed that no rescue list catches or has caught.
 func (c *Cursor) Failed() bool {

@@ -1,0 +1,154 @@
+package plan
+
+import (
+	"cmp"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+)
+
+// difference is how a task on a host departs from the plan.
+type difference struct {
+	task, text string
+	// explained says that changes of the plan that are already made could be the cause.
+	explained bool
+}
+
+const (
+	otherEffect = "would make another change than planned"
+	notNeeded   = "has a planned change that is already made or not needed"
+	notReached  = "is in the plan, but would not run"
+)
+
+// Differences compares the plan with now, a new one for the hosts of the run, and returns sentences
+// without a final period. partial says that a part of the plan may have been applied.
+func (h *Hold) Differences(now *Plan, partial bool) (sentences []string) {
+	tasks := map[string]Task{}
+	for _, e := range slices.Concat(h.Plan.Report.Entries, now.Report.Entries) {
+		tasks[e.Task.ID] = e.Task
+	}
+	var order []string
+	hosts := map[string][]string{} // by text, in which \x00 stands for them
+	add := func(host, text string) {
+		if list := hosts[text]; len(list) == 0 {
+			order = append(order, text)
+		} else if list[len(list)-1] == host {
+			return
+		}
+		hosts[text] = append(hosts[text], host)
+	}
+	failed := maps.Clone(h.failed)
+	for _, host := range slices.Sorted(maps.Keys(h.unfit)) {
+		if !failed[host] {
+			add(host, "\x00 cannot be held to a plan: "+h.unfit[host])
+		}
+		failed[host] = true
+	}
+	for _, f := range now.Report.Failures {
+		for _, host := range f.Hosts {
+			if !failed[host] {
+				add(host, fmt.Sprintf("on \x00, %s cannot be checked: %s", describeTask(f.Task), strings.TrimSuffix(f.Message, ".")))
+			}
+			failed[host] = true
+		}
+	}
+	current := now.ByHost()
+	for _, host := range slices.Concat(h.Plan.Report.Hosts, now.Report.Hosts) {
+		if failed[host] || !h.Covers(host) {
+			continue
+		}
+		failed[host] = true // most hosts are in both lists
+		for _, d := range h.unexplained(host, h.compare(host, current[host]), partial) {
+			add(host, fmt.Sprintf("on \x00, %s %s", describeTask(tasks[d.task]), d.text))
+		}
+	}
+	for _, text := range order {
+		sentences = append(sentences, strings.Replace(text, "\x00", strings.Join(hosts[text], ", "), 1))
+	}
+	return sentences
+}
+
+func describeTask(t Task) string {
+	if t.Name+t.Module == "" {
+		return "the play"
+	}
+	text := fmt.Sprintf("task %q", cmp.Or(t.Name, t.Module))
+	if t.Path != "" {
+		text += " (" + t.Path + ")"
+	}
+	return text
+}
+
+// compare returns how the bindings that a host has now differ from the plan's.
+func (h *Hold) compare(host string, now map[string][]*Binding) (found []difference) {
+	planned := h.bindings[host]
+	ids := slices.AppendSeq(slices.Collect(maps.Keys(planned)), maps.Keys(now))
+	slices.Sort(ids)
+	for _, task := range slices.Compact(ids) {
+		if h.borrowed[[2]string{host, task}] {
+			continue
+		}
+		before, matched := len(found), map[*Binding]bool{}
+		for _, b := range now[task] {
+			match, d := closest(planned[task], b)
+			matched[match] = true
+			if d.task = task; d.text != "" && (match != nil || h.atApply(host, task, b.Module, h.within[task]) == nil) {
+				found = append(found, d)
+			}
+		}
+		for _, b := range planned[task] {
+			switch {
+			case matched[b] || b.Class == ClassAtApply || len(found) > before:
+			case b.Class == ClassChange:
+				found = append(found, difference{task, notNeeded, true})
+			default:
+				found = append(found, difference{task, notReached, true})
+			}
+		}
+	}
+	return found
+}
+
+// closest returns the planned binding that is most like b, if any, and how b differs from it.
+func closest(planned []*Binding, b *Binding) (match *Binding, d difference) {
+	switch {
+	case b.Class == ClassAtApply:
+		return nil, difference{text: "may make a change that the plan does not list", explained: true}
+	case len(planned) > 0:
+		d.text = "has other arguments or items than planned"
+	case b.Class == ClassChange:
+		d.text = "would make a change that the plan does not list"
+	default:
+		d.text = "would run, but is not in the plan"
+	}
+	for _, p := range planned {
+		switch {
+		case p.Class == ClassAtApply || p.Args != b.Args:
+		case p.Class == b.Class && p.Content != b.Content:
+			if match == nil {
+				match, d = p, difference{text: "has other content than planned"}
+			}
+		case p.Class != b.Class || p.Effect != b.Effect:
+			match, d = p, difference{text: otherEffect, explained: true}
+		case p.Count != b.Count:
+			return p, difference{text: fmt.Sprintf("would act %d times instead of %d", b.Count, p.Count), explained: b.Count < p.Count}
+		default:
+			return p, difference{}
+		}
+	}
+	return match, d
+}
+
+// unexplained drops the differences that an earlier part of the same plan accounts for: one on the
+// host itself if partial is set, or that of another wave on a host that tasks are delegated to.
+func (h *Hold) unexplained(host string, found []difference, partial bool) []difference {
+	waves, started := h.selected != nil, false
+	for _, d := range found {
+		started = started || d.explained && d.text != otherEffect && (partial || waves && h.shared[d.task])
+	}
+	for _, bindings := range h.bindings[host] { // a command leaves no sign of having run
+		started = started || partial && slices.ContainsFunc(bindings, func(b *Binding) bool { return b.Class != ClassChange && !b.ReadsOnly })
+	}
+	return slices.DeleteFunc(found, func(d difference) bool { return d.explained && (started || waves && h.shared[d.task]) })
+}

@@ -1,0 +1,185 @@
+package plan
+
+import (
+	"fmt"
+	"slices"
+	"sync"
+)
+
+// Hold decides which items of a run the plan allows to change a host. Package task enforces that.
+// It is safe for concurrent use.
+type Hold struct {
+	Plan *Plan
+
+	key      *Key
+	project  Project
+	bindings map[string]map[string][]*Binding // by host and task
+	selected map[string]bool                  // nil: all hosts of the plan
+	failed   map[string]bool                  // hosts that could not be planned
+	outside  map[string]string                // by task: a host that is not selected and has bindings of it
+
+	mu   sync.Mutex // guards the fields below
+	used map[use]int
+	// These are noted for Differences.
+	within   map[string][]string // Identity.Within by task
+	shared   map[string]bool     // tasks that act on another host than their own
+	borrowed map[[2]string]bool  // host and task for which RunOnce has answered
+	unfit    map[string]string   // why a host cannot be held to the plan
+}
+
+type use struct {
+	host    string
+	binding *Binding
+}
+
+// NewHold returns the Hold of a run on the selected hosts of a plan, or on all if selected is nil.
+func NewHold(p *Plan, k *Key, project Project, selected []string) *Hold {
+	h := &Hold{
+		Plan: p, key: k, project: project, bindings: p.ByHost(), failed: map[string]bool{}, outside: map[string]string{}, used: map[use]int{},
+		within: map[string][]string{}, shared: map[string]bool{}, borrowed: map[[2]string]bool{}, unfit: map[string]string{},
+	}
+	for _, f := range p.Report.Failures {
+		for _, host := range f.Hosts {
+			h.failed[host], h.bindings[host] = true, nil
+		}
+	}
+	if selected == nil {
+		return h
+	}
+	h.selected = map[string]bool{}
+	for _, host := range selected {
+		h.selected[host] = true
+	}
+	for _, host := range slices.Backward(p.Report.Hosts) {
+		for task := range h.bindings[host] {
+			if !h.selected[host] {
+				h.outside[task] = host
+			}
+		}
+	}
+	return h
+}
+
+// Project implements Hook.
+func (h *Hold) Project() Project { return h.project }
+
+// Before implements Hook.
+func (*Hold) Before(*Item) error { return nil }
+
+// After implements Hook.
+func (*Hold) After(*Item) {}
+
+// Covers reports whether the run may act on a host.
+func (h *Hold) Covers(host string) bool { return h.selected == nil || h.selected[host] }
+
+// Note tells Differences about an item of the check. local says that it acts on the controller.
+func (h *Hold) Note(it *Item, local bool) {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	h.within[it.ID] = it.Within
+	if local || it.Delegate != "" && it.Delegate != it.Host {
+		h.shared[it.ID] = true
+	}
+}
+
+// Unfit notes that a host cannot be held to the plan.
+func (h *Hold) Unfit(host, why string) {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	h.unfit[host] = why
+}
+
+// RunOnce is called for an item with run_once. A limit can give it to another host than the plan
+// did. It then returns the plan's host if the item is to be skipped, so that it acts only once over
+// all runs. An item that only reads is allowed again, and a delegated change must be made already.
+func (h *Hold) RunOnce(it *Item) (plannedOn string) {
+	other := h.outside[it.ID]
+	if other == "" || len(h.bindings[it.Host][it.ID]) > 0 {
+		return ""
+	}
+	planned := h.bindings[other][it.ID]
+	if it.Delegate != "" && !slices.ContainsFunc(planned, func(b *Binding) bool { return b.Class != ClassChange }) {
+		return ""
+	}
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	h.borrowed[[2]string{it.Host, it.ID}] = true
+	if slices.ContainsFunc(planned, func(b *Binding) bool { return !b.ReadsOnly }) {
+		return other
+	}
+	return ""
+}
+
+// atApply returns the binding that allows a task whatever its arguments, or nil.
+func (h *Hold) atApply(host, task, module string, within []string) *Binding {
+	for _, id := range append([]string{task}, within...) {
+		for _, b := range h.bindings[host][id] {
+			if b.Class == ClassAtApply && (id != task || b.Module == "" || b.Module == module) {
+				return b
+			}
+		}
+	}
+	return nil
+}
+
+// sameArguments returns the bindings of the item's task that have its arguments.
+func (h *Hold) sameArguments(it *Item) (found []*Binding) {
+	h.mu.Lock()
+	host := it.Host
+	if h.borrowed[[2]string{host, it.ID}] {
+		host = h.outside[it.ID]
+	}
+	h.mu.Unlock()
+	all := h.bindings[host][it.ID]
+	if len(all) == 0 {
+		return nil
+	}
+	args := it.Arguments()
+	for _, b := range all {
+		if b.Class != ClassAtApply && h.key.Matches(b.Args, args) {
+			found = append(found, b)
+		}
+	}
+	return found
+}
+
+// HasContent reports whether a binding holds an item to the files that it sends.
+func (h *Hold) HasContent(b *Binding) bool { return b.Content != "" && !h.key.Matches(b.Content, nil) }
+
+// SameContent reports whether the item has read exactly the files of a binding.
+func (h *Hold) SameContent(b *Binding, it *Item) bool { return h.key.Matches(b.Content, it.Content()) }
+
+// Allow returns the binding that lets an item change its host, and counts it as used. Without one,
+// why completes the sentence "The task would make a change, but". readContent is called at most
+// once, to have the action read or render its files without changing anything.
+func (h *Hold) Allow(it *Item, readContent func()) (b *Binding, why string) {
+	if b := h.atApply(it.Host, it.ID, it.Module, it.Within); b != nil {
+		return b, ""
+	}
+	found := h.sameArguments(it)
+	switch {
+	case h.failed[it.Host]:
+		return nil, fmt.Sprintf("%s could not be planned", it.Host)
+	case len(h.bindings[it.Host][it.ID]) == 0 && len(found) == 0:
+		return nil, "the plan lists none"
+	case len(found) == 0:
+		return nil, "the plan does not list it with these arguments"
+	case slices.ContainsFunc(found, h.HasContent):
+		readContent()
+		if found = slices.DeleteFunc(found, func(b *Binding) bool { return h.HasContent(b) && !h.SameContent(b, it) }); len(found) == 0 {
+			return nil, OtherContent
+		}
+	}
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	for _, b := range found {
+		if u := (use{it.Host, b}); h.used[u] < b.Count {
+			h.used[u]++
+			return b, ""
+		}
+	}
+	return nil, "it has already run as often as the plan lists it"
+}
+
+// OtherContent is the reason of Allow for an item whose files differ from the plan's.
+const OtherContent = "its content differs from the plan"

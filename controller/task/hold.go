@@ -1,0 +1,140 @@
+package task
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"slices"
+
+	"volant/actions"
+	"volant/controller/change/plan"
+	"volant/controller/events"
+	"volant/controller/lang/compile"
+	"volant/controller/lang/playbook"
+	"volant/internal/py/value"
+	"volant/wire"
+)
+
+// held is what Shared.Hold allows an item.
+type held struct {
+	decided bool
+	binding *plan.Binding // nil: it must not change anything, unless free
+	free    bool          // it cannot change anything
+	why     string        // see plan.Hold.Allow
+	refusal error
+}
+
+// alwaysActs are the actions that make their change without a module that could refuse it.
+var alwaysActs = map[string]bool{"fetch": true, "raw": true, "reboot": true}
+
+// Refused reports whether a plan refused the task or one of its items. That ends the host's run.
+func (o *Outcome) Refused() bool {
+	return o.refused || slices.ContainsFunc(o.Items, (*Outcome).Refused)
+}
+
+// refuse fails the item for good, whatever its action makes of the error.
+func (it *item) refuse(text string) error {
+	if it.held.refusal == nil {
+		it.held.refusal = actions.Fail("Refused by the plan: %s.", text)
+		it.out.refused, it.out.IgnoreErrors = true, false
+	}
+	return it.held.refusal
+}
+
+func (it *item) refuseChange() error {
+	return it.refuse("the task would make a change, but " + it.held.why)
+}
+
+// refuseHost refuses an item on a host that cannot be held to a plan.
+func (it *item) refuseHost(why string) error {
+	it.runner.opt.Hold.Unfit(it.Host, why)
+	return it.refuse(why)
+}
+
+// plannedElsewhere returns the result of an item with run_once that belongs to a host outside the limit, or nil.
+func (it *item) plannedElsewhere(ctx context.Context) *value.Dict {
+	hold := it.runner.opt.Hold
+	if hold == nil {
+		return nil
+	}
+	if it.runner.opt.Check {
+		hold.Note(it.planned, it.useKeywords().Local(ctx) && it.Step.Keywords.Has(playbook.Connection))
+	}
+	if readOnly, _ := compile.ReadOnly(it.Task); readOnly || !it.keywords.runOnce {
+		return nil
+	}
+	host := hold.RunOnce(it.planned)
+	if host == "" {
+		return nil
+	}
+	reason := "The plan runs this run_once task on " + host + ", which is outside the limit."
+	it.warn(events.Warning{Msg: "Skipping " + value.Repr(it.Shown.Name) + ". " + reason})
+	return value.DictOf("changed", false, "skipped", true, "skip_reason", reason)
+}
+
+// startHeld is start for a run that may be held to a plan. An item without a binding runs too, since
+// it may change nothing: its sub-tasks then have NoChange.
+func (it *item) startHeld(ctx context.Context, run *actions.Run) (res actions.Result, onAgent bool, err error) {
+	hold, h := it.runner.opt.Hold, &it.held
+	if hold == nil {
+		return it.start(ctx, run)
+	}
+	if !h.decided {
+		readOnly, certain := compile.ReadOnly(it.Task)
+		h.decided, h.free = true, it.runner.opt.Check || it.keywords.check || readOnly && certain && !it.foreign
+		if !h.free {
+			h.binding, h.why = hold.Allow(it.planned, func() { _, _ = it.trial(ctx, run) }) // the real run reports errors
+		}
+	}
+	barred := !h.free && h.binding == nil
+	switch {
+	case barred && it.foreign:
+		res, err = it.trial(ctx, run)
+		if errors.As(err, new(*actions.Skip)) || err == nil && (IsChanged(res) || value.Truth(res.Lookup("skipped"))) {
+			return nil, false, it.refuseChange()
+		}
+		if err != nil || value.Truth(res.Lookup("failed")) {
+			return res, false, cmp.Or(h.refusal, err)
+		}
+	case barred && alwaysActs[actions.Short(it.resolved)]:
+		return nil, false, it.refuseChange()
+	}
+	res, onAgent, err = it.start(ctx, run)
+	if barred && err == nil && IsChanged(res) {
+		err = it.refuse("the task made a change that check mode did not predict, and " + h.why)
+	}
+	return res, onAgent, cmp.Or(h.refusal, err)
+}
+
+// trial runs the item's action in check mode.
+func (it *item) trial(ctx context.Context, run *actions.Run) (actions.Result, error) {
+	actual, keywords, task, check := it.keywords, *it.keywords, *run.Task, *run
+	defer func() { it.keywords = actual }()
+	keywords.check, keywords.diff, task.Check, task.Diff, task.Args = true, false, true, false, task.Args.Clone()
+	it.keywords, check.Task = &keywords, &task
+	res, _, err := it.start(ctx, &check)
+	if res == nil {
+		res = value.NewDict(0)
+	}
+	return res, err
+}
+
+// holdSubTask keeps a sub-task within the plan. h is connected.
+func (h *managedHost) holdSubTask(t *wire.Task) error {
+	hold := h.runner.opt.Hold
+	if hold == nil || h.held.refusal != nil {
+		return h.held.refusal
+	}
+	if link, ok := h.transport.(interface{ Info() wire.Hello }); !ok || link.Info().Features&wire.FeatureNoChange == 0 {
+		return h.refuseHost("the agent of " + h.targetName() + " is too old; run `volant agent upgrade`")
+	}
+	switch b := h.held.binding; {
+	case h.held.free || h.keywords.check || t.Native && inspects(t):
+	case t.Module == rawModule && (h.foreign || actions.Short(h.resolved) != "script"): // for a home or temporary directory
+	case b == nil:
+		t.NoChange = true
+	case !h.foreign && hold.HasContent(b) && !hold.SameContent(b, h.planned): // it changed after the trial
+		t.NoChange, h.held.why = true, plan.OtherContent
+	}
+	return nil
+}
