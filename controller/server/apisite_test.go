@@ -15,6 +15,7 @@ import (
 	"testing"
 	"time"
 
+	"volant/controller/change/plan"
 	"volant/controller/record"
 	"volant/controller/server/sample"
 	"volant/controller/server/settings"
@@ -77,9 +78,11 @@ func newAPISite(t *testing.T) *apiSite {
 	o.Settings.Relay.Listen, o.Settings.Relay.Address = freeport.Address(t).String(), "127.0.0.1:1"
 	o.Settings.Projects, o.Settings.Groups = map[string]settings.Project{"infra": {Path: project}}, map[string][]string{"ops": {"ana", "ben"}}
 	hosts := []string{"web1", "web2", "web10"}
+	planned, _ := sample.Plan(plan.Report{Hosts: hosts, Entries: []plan.Entry{{Class: plan.ClassChange}}})
 	for i, outcomes := range []string{"ccc", "ooo", "ccf"} {
 		id, err := sample.Write(o.Dir+"/records", sample.Run{
 			Begun: time.Now().Add(time.Duration(i-5) * time.Minute), Job: "infra/site", Check: i == 2, Hosts: hosts, Groups: map[string][]string{"web": hosts},
+			Lines:    planned,
 			Facts:    func(string) map[string]string { return map[string]string{"kernel": "6.12"} },
 			Packages: func(string) map[string]string { return map[string]string{"nginx": "1.26"} },
 			Tasks: []sample.Task{{Name: "Install nginx", Took: 1500 * time.Millisecond, On: func(host string) sample.Outcome {

@@ -89,7 +89,7 @@ func TestAPIConventions(t *testing.T) {
 	names := strings.NewReplacer("{run}", s.runs[2], "{other}", s.runs[0], "{host}", "web1", "{number}", "1", "{project}", "infra", "{job}", "site", "/search", "/search?q=web")
 	unconventional := regexp.MustCompile(`"[a-z_]+":null|"([a-z]+[A-Z-]|[A-Z][a-z]|ID)[a-zA-Z]*":|0001-01-01`)
 	for path, item := range doc.Paths {
-		if item.Get == nil || regexp.MustCompile(`/(events|record|output|scan|enrolled-hosts/\{id\})$`).MatchString(path) {
+		if item.Get == nil || regexp.MustCompile(`/(events|record|output|markdown|scan|requests/\{id\}/plan|enrolled-hosts/\{id\})$`).MatchString(path) {
 			continue // not JSON, or it needs a program
 		}
 		path = names.Replace(path)

@@ -14,7 +14,9 @@ import (
 	"testing"
 	"time"
 
+	"volant/controller/change/plan"
 	"volant/controller/record"
+	"volant/controller/server/model"
 	"volant/controller/server/sample"
 	"volant/controller/server/settings"
 	"volant/controller/server/store"
@@ -182,7 +184,10 @@ func (s *teamSite) fill() {
 	adhoc := s.sampleRun(hidden+"/adhoc", hidden)
 	adhoc.Hosts[0], adhoc.Hosts[1] = hidden+"-adhoc", hidden+"-offline"
 	s.write(adhoc)
-	s.finished = s.write(s.sampleRun(job, hidden))
+	finished, planned := s.sampleRun(job, hidden), &model.PlanRef{}
+	finished.Lines, planned.Digest = sample.Plan(plan.Report{Entries: []plan.Entry{{Class: plan.ClassChange, Diff: hidden + "-plan"}}})
+	s.finished = s.write(finished)
+	planned.Run = s.finished
 
 	owner := s.users["owner"]
 	reported := s.sampleRun("shop/deploy", hidden) // it claims the job of the other team
@@ -214,6 +219,15 @@ func (s *teamSite) fill() {
 	s.want(http.StatusCreated, "POST /api/v1/findings/marks", `{"state": "silent", "reason": "`+hidden+`-admin"}`)
 	s.send("POST /pause", "hold=1&reason=test", "Content-Type", formType)
 	owner.want(http.StatusAccepted, "POST /api/v1/jobs/"+job+"/runs", `{"reason": "`+hidden+`-reason"}`)
+	check(s.t, s.db.Update(s.t.Context(), func(tx *store.Tx) error {
+		q, err := tx.Request(s.t.Context(), 1)
+		if err != nil {
+			return err
+		}
+		next := *q
+		next.Options.PlanRequest, next.Options.Plan = 2, planned
+		return tx.UpdateRequest(s.t.Context(), q, &next)
+	}))
 	s.want(http.StatusCreated, "POST /api/v1/access/callers", `{"hosts": 1, "days": 1, "project": "`+hidden+`"}`)
 	for _, statement := range []string{
 		`INSERT INTO notices (target, way, state, at, due, body, owner) VALUES ('ops', 'mail', 'sent', 9000000000000, 0, '{"title": "%s-notification"}', '%[1]s/%[1]s-job')`,

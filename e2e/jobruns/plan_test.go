@@ -1,0 +1,94 @@
+package jobruns_test
+
+import (
+	"fmt"
+	"net/url"
+	"strings"
+	"testing"
+
+	"volant/controller/server/store/storetest"
+	"volant/e2e/harness"
+)
+
+// TestApproverSeesThePlan follows a job with plan: true through a stale plan, a second commit, an
+// approved run, a plan without changes and a plan with an error.
+func TestApproverSeesThePlan(t *testing.T) {
+	harness.ReleaseTier(t)
+	const keys = "plan: true, approve: leads, prompts: {token: {type: secret}}"
+	s := newUndoSite(t, "", keys)
+	_, body := s.post("ana", "/access/invitations", url.Values{"name": {"ben"}, "role": {"operator"}})
+	s.join("ben", harness.ServerInvitation(body))
+	request := func(path string) string {
+		t.Helper()
+		var q struct{ ID int64 }
+		if err := s.people["ana"].Call(s.address+"/api/v2"+path, `{"answers": {"token": "hunter22"}}`, &q); err != nil {
+			t.Fatal(err)
+		}
+		return fmt.Sprint("/requests/", q.ID)
+	}
+	approve := func(at string) {
+		t.Helper()
+		_, page := s.get("ben", at)
+		form, offered := harness.ServerApprovalForm(page)
+		if !offered {
+			t.Fatalf("expected an approval form:\n%s", page)
+		}
+		s.post("ben", at+"/approve", form)
+	}
+	const launch = "/jobs/infra/site/launch"
+
+	at := request(launch)
+	s.says(at, "Awaiting approval", "2 to change", "Write the greeting", "-old", "&#43;bad")
+	s.says("/api/v2"+at+"/plan", `"changed_host_count":2`)
+	s.says("/api/v2"+at+"/plan/markdown", "```diff", "+bad")
+	s.says("/api/v2/hosts/h1", `"status":"drifted"`)
+	s.expectFiles("after the plan", "old old")
+	writeTree(t, s.root, map[string]string{"h1": "edited\n"})
+	approve(at)
+	stale := s.until(at, "Failed")
+	s.says("/runs/"+stale, "stale", "h1")
+	s.expectFiles("after a stale plan", "edited old")
+
+	at = request("/runs/" + stale + "/rerun")
+	s.says(at, "Awaiting approval", "-edited")
+	s.commit(keys, map[string]string{"motd.j2": "good\n"})
+	if _, page := s.post("ben", at+"/approve", nil); !strings.Contains(page, "The project has changed") {
+		t.Errorf("expected no approval after a second commit:\n%s", page)
+	}
+
+	at = request(launch)
+	s.says(at, "Awaiting approval", "&#43;good")
+	approve(at)
+	run := s.until(at, "2 hosts changed")
+	s.says("/runs/"+run+"/plan", "-edited", "&#43;good")
+	s.expectFiles("after the approved run", "good good")
+	s.says("/api/v2/hosts/h1", `"status":"in_sync"`)
+
+	at = request(launch)
+	s.says("/runs/"+s.until(at, "2 hosts ok")+"/plan", "No changes.")
+	s.says("/api/v2"+at, `"status":"finished"`)
+
+	s.commit(keys, map[string]string{"site.yml": "- hosts: all\n  roles: [missing]\n"})
+	s.says(request(launch), "The plan failed", "missing")
+}
+
+// TestPlanOnAnotherServer lets one server make a plan and another apply it, for --on.
+func TestPlanOnAnotherServer(t *testing.T) {
+	harness.ReleaseTier(t)
+	s := newUndoSite(t, storetest.URL(t), "plan: true, approve: leads")
+	_, body := s.post("ana", "/access/invitations", url.Values{"name": {"ben"}, "role": {"operator"}})
+	s.join("ben", harness.ServerInvitation(body))
+	s.serve(s.dirs[1], "drain")
+	cmd := s.laptop()("playbook", "infra/site", "--limit", "h1")
+	shown := startShowing(t, cmd, "Approval is required")
+	s.serve(s.dirs[1], "undrain")
+	s.serve(s.dirs[0], "drain")
+	s.post("ben", "/requests/1/approve", nil)
+	if err := cmd.Wait(); err != nil || !strings.Contains(shown(), "changed=1") {
+		t.Fatalf("expected a run with one change, got %v:\n%s", err, shown())
+	}
+	s.expectFiles("after the run", "bad old")
+	if _, list := s.get("ana", "/api/v2/requests"); strings.Count(list, `"plan_for_id":1`) != 1 {
+		t.Errorf("expected one request for the plan:\n%s", list)
+	}
+}
