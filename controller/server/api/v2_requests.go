@@ -41,6 +41,8 @@ type Request struct {
 	PlanRequest int64  `json:"plan_request_id,omitempty" doc:"The check request that makes its plan"`
 	PlanRun     string `json:"plan_run_id,omitempty" doc:"The check run that has made its plan. It is absent until the plan is ready"`
 	PlanFor     int64  `json:"plan_for_id,omitempty" doc:"The request whose plan this one makes"`
+
+	Step *model.StepInputs `json:"step,omitempty" doc:"What it gets as a step of another job"`
 }
 
 // Review is what an approver sees besides the request.
@@ -90,7 +92,7 @@ func (v *v2) listedRequest(ctx context.Context, q *model.Request) Request {
 		Content:    q.Content, Definition: q.Definition, Rules: rulesOf(q.Rules), Answers: answersOf(q.RunSpec), Digest: q.Digest(),
 		Options: ChosenOptions{o.Check, o.Force, o.Limit, o.Hosts, o.Ref, o.Tags, o.SkipTags, o.Verbosity, o.Inventory, o.Schedule, (*Command)(o.Command), (*ChosenUndo)(o.Undo)},
 
-		PlanRequest: o.PlanRequest, PlanRun: cmp.Or(o.Plan, &model.PlanRef{}).Run, PlanFor: o.PlanFor,
+		PlanRequest: o.PlanRequest, PlanRun: cmp.Or(o.Plan, &model.PlanRef{}).Run, PlanFor: o.PlanFor, Step: o.Step,
 	}
 }
 

@@ -91,9 +91,9 @@ func (e *Executor) enforceLimits(ctx context.Context, q *model.Request) {
 	if q.Run == "" {
 		return
 	}
-	why := e.exceeded(q, q.Rules)
+	why := e.exceeded(ctx, q, q.Rules)
 	if current := e.conditions(q).Rules; why == "" && current != nil {
-		why = e.exceeded(q, *current)
+		why = e.exceeded(ctx, q, *current)
 	}
 	switch last := e.localOf(q).interrupted; {
 	case why == "" || e.Now().Sub(last) < stopWithin:
@@ -109,13 +109,16 @@ func (e *Executor) enforceLimits(ctx context.Context, q *model.Request) {
 }
 
 // exceeded names the limit of r that a run has exceeded, or returns "".
-func (e *Executor) exceeded(q *model.Request, r model.Rules) (why string) {
+func (e *Executor) exceeded(ctx context.Context, q *model.Request, r model.Rules) (why string) {
 	started := q.Started
 	if l := e.localOf(q); !l.started.IsZero() {
 		started = l.started
 	}
 	if r.Timeout > 0 && e.Now().Sub(started) > r.Timeout {
 		return "it exceeded the timeout of " + r.Timeout.String()
+	}
+	if p := q.Options.Parent; p != nil && p.Kind == model.StageSlice {
+		return e.slicesExceeded(ctx, q, r)
 	}
 	if run := e.Live.Get(q.Run); run != nil && q.Options.Undo == nil && (r.StopAboveHosts > 0 || r.StopAbovePercent > 0) {
 		run.View(func(report *record.Report, _ uint64) {
@@ -124,7 +127,7 @@ func (e *Executor) exceeded(q *model.Request, r model.Rules) (why string) {
 				all = len(report.Tasks[0].Play.Hosts)
 			}
 			bad := c.Failed + c.Unreachable
-			if r.StopAboveHosts > 0 && bad > r.StopAboveHosts || r.StopAbovePercent > 0 && all > 0 && 100*float64(bad)/float64(all) > r.StopAbovePercent {
+			if tooManyFailed(r, bad, all) {
 				if why = fmt.Sprintf("it failed on %d hosts", bad); bad == 1 {
 					why = "it failed on 1 host"
 				}
@@ -132,4 +135,8 @@ func (e *Executor) exceeded(q *model.Request, r model.Rules) (why string) {
 		})
 	}
 	return why
+}
+
+func tooManyFailed(r model.Rules, bad, all int) bool {
+	return r.StopAboveHosts > 0 && bad > r.StopAboveHosts || r.StopAbovePercent > 0 && all > 0 && 100*float64(bad)/float64(all) > r.StopAbovePercent
 }

@@ -126,6 +126,9 @@ func (e *Executor) listHosts(ctx context.Context, q *model.Request, complete boo
 	if q.Options.Undo != nil {
 		return e.hostsOfUndo(ctx, q.Options)
 	}
+	if q.PipelineKind() == model.PipelineSteps {
+		return nil, userError("Each step has the hosts of its own job.")
+	}
 	spec, p, err := e.listable(ctx, q)
 	if err != nil {
 		return nil, err

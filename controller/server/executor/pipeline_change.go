@@ -59,6 +59,9 @@ func (e *Executor) change(ctx context.Context, q *model.Request, p *model.Pipeli
 		}
 		switch {
 		case p.State.Open() && !next.State.Open():
+			if err := countAsOneRun(ctx, tx, q, next); err != nil {
+				return nil, err
+			}
 			return transition(ctx, tx, q, closingEvent(next.State), func(r *model.Request) {
 				if r.Cause, r.Error = next.Cause, ""; next.Cause != "" {
 					r.Error = next.Message

@@ -152,7 +152,7 @@ func (e *Executor) prepare(ctx context.Context, q *model.Request) (_ pipeline.Ev
 	case model.PipelineSteps:
 		prepared.Stages = stepStages(q.RunSpec)
 	case model.PipelineSlices:
-		prepared.Stages, err = e.prepareSlices(ctx, q)
+		prepared, err = e.prepareSlices(ctx, q)
 	}
 	if err != nil && !transient(err) {
 		return pipeline.Prepared{Refusal: err.Error()}, nil

@@ -103,6 +103,7 @@ func (e *Executor) outcomeOf(ctx context.Context, s model.Stage) (*pipeline.Ende
 		return &pipeline.Ended{Outcome: pipeline.Failed, Message: fmt.Sprintf("Request %d is missing from the database.", id)}, nil
 	}
 	ended := &pipeline.Ended{Outcome: pipeline.Failed, Run: q.Run, Message: q.Error}
+	var state record.State
 	switch {
 	case q.Cause == model.CauseHeld, q.Run == "" && q.State == model.RequestFinished: // the latter is a pipeline
 		ended.Outcome = pipeline.Succeeded
@@ -120,7 +121,11 @@ func (e *Executor) outcomeOf(ctx context.Context, s model.Stage) (*pipeline.Ende
 			ended.Message = cmp.Or(q.Error, "The record of the run cannot be read.")
 		} else {
 			judgeRun(ended, r, s)
+			state = r.State
 		}
+	}
+	if s.Kind == model.StageStep {
+		judgeStep(ended, q, state)
 	}
 	if s.Kind == model.StageStep && ended.Outcome != pipeline.NotRun {
 		if ended.Results, err = e.stepResults(ctx, q); transient(err) {

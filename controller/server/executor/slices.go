@@ -5,33 +5,78 @@ import (
 	"fmt"
 	"slices"
 
+	"volant/controller/record"
 	"volant/controller/server/model"
+	"volant/controller/server/pipeline"
 	"volant/controller/server/runindex"
+	"volant/controller/server/store"
 )
 
-// prepareSlices divides the hosts that the plays of a request name, or that its plan has.
-func (e *Executor) prepareSlices(ctx context.Context, q *model.Request) ([]model.Stage, error) {
-	hosts, err := e.listHosts(ctx, probeOf(q), false)
-	if err != nil {
-		return nil, err
-	}
-	if q.Options.Plan != nil {
-		report, err := e.PlanOf(ctx, q)
-		if err != nil {
-			return nil, err
-		}
+// prepareSlices divides the hosts that the plan of a request has, or that its plays name.
+func (e *Executor) prepareSlices(ctx context.Context, q *model.Request) (prepared pipeline.Prepared, err error) {
+	var hosts, held []string
+	if q.Options.Plan == nil {
+		hosts, err = e.listHosts(ctx, probeOf(q), false)
+	} else if report, planErr := e.PlanOf(ctx, q); planErr == nil {
 		hosts = report.Hosts
+	} else {
+		err = planErr
 	}
-	if obeysHolds(q.Options) {
-		held, err := e.DB.HeldHosts(ctx, q.Project, q.Job)
-		if hosts = without(hosts, held); err != nil {
-			return nil, err
+	if err == nil && obeysHolds(q.Options) {
+		held, err = e.DB.HeldHosts(ctx, q.Project, q.Job)
+	}
+	prepared.Stages = sliceStages(without(hosts, held), q.Definition.Slices)
+	prepared.Complete = len(held) == 0 && q.Definition.Limit == "" && !q.Options.Partial()
+	switch {
+	case err != nil || len(prepared.Stages) > 0:
+	case len(hosts) > 0:
+		err = userError("After an undo or a lockout, the job is held on all hosts of this run (%s).", hostList(hosts))
+	case !limitedStep(q):
+		err = userError("The plays match no host.")
+	}
+	return prepared, err
+}
+
+// countAsOneRun records what a successful run on all hosts of a job would: the job's last success,
+// and that other hosts have left the job.
+func countAsOneRun(ctx context.Context, tx *store.Tx, q *model.Request, p *model.Pipeline) (err error) {
+	if p.State != model.PipelineSucceeded || q.Options.Partial() {
+		return nil
+	}
+	if !q.Options.Check {
+		err = tx.SetPipelineSuccess(ctx, p)
+	}
+	if err == nil && p.Complete {
+		err = tx.SaveCompleteSlices(ctx, p)
+	}
+	return err
+}
+
+// slicesExceeded says why a slice must stop or not start if max_failures is counted over all slices, or returns "".
+func (e *Executor) slicesExceeded(ctx context.Context, q *model.Request, r model.Rules) string {
+	if q.Options.Parent == nil || q.Options.Parent.Kind != model.StageSlice || r.StopAboveHosts == 0 && r.StopAbovePercent == 0 {
+		return ""
+	}
+	p, _ := e.DB.Pipeline(ctx, q.Options.Parent.Pipeline) // after an error, the next pass counts again
+	if p == nil {
+		return ""
+	}
+	runs, _ := e.DB.SliceRuns(ctx, p)
+	bad, all := 0, 0
+	for _, s := range p.Stages {
+		all += len(s.Hosts)
+	}
+	for _, run := range runs {
+		c := run.Counts
+		if going := e.Live.Get(run.ID); going != nil {
+			going.View(func(report *record.Report, _ uint64) { c = record.Count(report.Recaps()) })
 		}
+		bad += c.Failed + c.Unreachable
 	}
-	if len(hosts) == 0 {
-		return nil, userError("The plays match no host that is not held.")
+	if !tooManyFailed(r, bad, all) {
+		return ""
 	}
-	return sliceStages(hosts, q.Definition.Slices), nil
+	return fmt.Sprintf("the slices failed on %d of %d hosts", bad, all)
 }
 
 // sliceStages deals hosts, in the order of their names, to at most n slices. hosts are those that

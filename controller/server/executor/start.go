@@ -54,6 +54,9 @@ func (e *Executor) start(ctx context.Context, q *model.Request, running []*model
 	if skipped, err := e.skipIfHeld(ctx, q, held); skipped {
 		return err
 	}
+	if why := e.slicesExceeded(ctx, q, spec.Rules); why != "" {
+		return fail(queue.Refuse, model.CauseStopped, userError("It did not start: %s.", why))
+	}
 	if spec.NeedsPlan() || q.NeedsPlan() {
 		return e.requestPlan(ctx, q, spec)
 	}

@@ -5,8 +5,10 @@ import (
 	"context"
 	"slices"
 
+	"volant/controller/record"
 	"volant/controller/server/jobs"
 	"volant/controller/server/model"
+	"volant/controller/server/pipeline"
 	"volant/controller/server/projects"
 	"volant/controller/server/queue"
 )
@@ -135,7 +137,7 @@ func (e *Executor) stepRequest(ctx context.Context, parent *model.Request, pl *m
 			in.FailedRequest = pl.Stages[i].Attempts[len(pl.Stages[i].Attempts)-1].Request
 		}
 	}
-	p, err := e.requestedProject(parent, e.Projects.Get(parent.Project))
+	_, p, err := e.admit(ctx, probeOf(parent)) // at its commit
 	if err != nil {
 		return nil, err
 	}
@@ -145,6 +147,9 @@ func (e *Executor) stepRequest(ctx context.Context, parent *model.Request, pl *m
 	}
 	s.Options.Parent = &model.Parent{Pipeline: pl.ID, Stage: stage, Kind: pl.Stages[stage].Kind}
 	q := &model.Request{RunSpec: s, State: model.RequestQueued, Requested: e.Now(), Server: e.Cluster.ID, Attempt: 1}
+	if s.Options.Force { // it overrides only a pause from before the request
+		q.Requested = parent.Requested
+	}
 	c := e.conditions(q)
 	if queue.Admit(q, c).NeedsApproval {
 		// The approval directly before a step counts, unless the approver must see the step's plan.
@@ -154,12 +159,28 @@ func (e *Executor) stepRequest(ctx context.Context, parent *model.Request, pl *m
 			approver, err = e.activeUser(ctx, before.User)
 		}
 		if queue.RefuseApprover(q, approver, c) == "" {
-			q.Approver, q.ApprovedDigest = approver.Name, q.Digest()
+			approveAs(q, approver.Name)
 		} else {
-			q.State, q.AwaitingSince = model.RequestAwaitingApproval, q.Requested
+			q.State, q.AwaitingSince = model.RequestAwaitingApproval, e.Now()
 		}
 	}
 	sealed, sealErr := e.seal(s, secrets)
 	q.Sealed = sealed
 	return q, cmp.Or(err, sealErr)
+}
+
+// limitedStep reports whether a request is a step that its requester's limit may leave without hosts.
+func limitedStep(q *model.Request) bool { return q.Options.Step != nil && q.Options.Limited() }
+
+// judgeStep fails a step that did nothing by accident, because later steps rely on it.
+func judgeStep(ended *pipeline.Ended, q *model.Request, state record.State) {
+	switch {
+	case q.Cause == model.CauseHeld:
+		ended.Outcome = pipeline.NotRun
+	case state != record.StateNoHosts:
+	case limitedStep(q):
+		ended.Message = "Skipped: its plays match no host within the limit."
+	default:
+		ended.Outcome, ended.Message = pipeline.Failed, "The plays match no host."
+	}
 }

@@ -16,8 +16,9 @@ type Pipeline struct {
 	// These are fixed when it starts or is prepared.
 	ApprovalTimeout, Bake time.Duration
 	Gated, UndoOnFailure  bool
-	MaxFailures           int // hosts
-	Unplanned             int // hosts, which count as failed
+	MaxFailures           int  // hosts
+	Unplanned             int  // hosts, which count as failed
+	Complete              bool // its slices have all hosts of the job
 
 	Canceling  string               // the message of a cancellation that waits for running stages
 	Undo       *PipelineUndoRequest // while an undo awaits approval or runs

@@ -13,13 +13,14 @@ type Prepared struct {
 	Stages                 []model.Stage
 	Unplanned, MaxFailures int
 	Refusal                string
+	Complete               bool
 }
 
 func (e Prepared) apply(m *machine) bool {
 	if !Preparing(&m.Pipeline) {
 		return false
 	}
-	m.Stages, m.Unplanned, m.MaxFailures = slices.Clone(e.Stages), e.Unplanned, e.MaxFailures
+	m.Stages, m.Unplanned, m.MaxFailures, m.Complete = slices.Clone(e.Stages), e.Unplanned, e.MaxFailures, e.Complete
 	for i := range m.Stages {
 		m.Stages[i].State = model.StageNotStarted
 	}

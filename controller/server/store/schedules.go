@@ -108,8 +108,9 @@ func (r Reader) JobProgress(ctx context.Context, limits map[string]string) (map[
 	out := map[string]JobProgress{}
 	scan := func(rows *sql.Rows) error {
 		var name string
-		var first, last sql.NullInt64
-		err := rows.Scan(&name, &first, &last)
+		var first, last, pipeline sql.NullInt64
+		err := rows.Scan(&name, &first, &last, &pipeline)
+		last.Int64 = max(last.Int64, pipeline.Int64)
 		var p JobProgress
 		if first.Int64 > 0 {
 			p.FirstRun = time.UnixMilli(first.Int64)
@@ -130,9 +131,11 @@ func (r Reader) JobProgress(ctx context.Context, limits map[string]string) (map[
 			continue
 		}
 		err := eachRow(ctx, r.q, scan, `WITH wanted (name, limited) AS (VALUES `+strings.Join(values, ", ")+`)
-			SELECT j.name, (SELECT r.begun FROM runs r WHERE r.job = j.id ORDER BY r.id LIMIT 1),
-				(SELECT r.ended FROM runs r WHERE r.job = j.id AND r.state IN ('ok', 'changed') AND NOT r.checked AND r.command <> 'undo' AND r.limited = w.limited ORDER BY r.id DESC LIMIT 1)
-			FROM wanted w JOIN jobs j ON j.name = w.name`, args...)
+			SELECT w.name, coalesce((SELECT r.begun FROM runs r WHERE r.job = j.id ORDER BY r.id LIMIT 1),
+				(SELECT min(q.asked) FROM pipelines p JOIN requests q ON q.id = p.id WHERE p.project || '/' || p.job = w.name)),
+				(SELECT r.ended FROM runs r WHERE r.job = j.id AND r.state IN ('ok', 'changed') AND NOT r.checked AND r.command <> 'undo' AND r.limited = w.limited ORDER BY r.id DESC LIMIT 1),
+				(SELECT max(p.succeeded) FROM pipelines p WHERE p.project || '/' || p.job = w.name)
+			FROM wanted w LEFT JOIN jobs j ON j.name = w.name`, args...)
 		if err != nil {
 			return nil, fmt.Errorf("reading the last success of jobs: %w", err)
 		}

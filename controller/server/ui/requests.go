@@ -217,6 +217,13 @@ func specRows(s model.RunSpec) (rows [][2]string) {
 	if o.Plan != nil {
 		add("Plan digest", o.Plan.Digest)
 	}
+	if in := o.Step; in != nil {
+		add("Step of", in.Of...)
+		add("Failed step", in.FailedStep)
+		for _, result := range in.List() {
+			add("Result "+result[0], result[1])
+		}
+	}
 	add("Schedule", o.Schedule)
 	add("Requested limit", o.Limit)
 	add("Requested hosts", o.Hosts...)

@@ -8,8 +8,10 @@ CREATE TABLE pipelines (
   kind TEXT NOT NULL,
   state TEXT NOT NULL,
   version BIGINT NOT NULL,
+  succeeded BIGINT NOT NULL DEFAULT 0,  -- when it ended, if it applied its job to all hosts
   body TEXT NOT NULL                    -- without the stages, as JSON
 );
+CREATE INDEX pipelines_job ON pipelines ((project || '/' || job), succeeded);
 CREATE TABLE pipeline_stages (
   pipeline BIGINT NOT NULL,
   place BIGINT NOT NULL,

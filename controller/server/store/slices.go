@@ -1,0 +1,40 @@
+package store
+
+import (
+	"context"
+	"fmt"
+	"strings"
+
+	"volant/controller/server/model"
+)
+
+// requestsOf returns the request of one attempt of each stage, as a list for SQL.
+func requestsOf(p *model.Pipeline, attempt func([]model.Attempt) model.Attempt) string {
+	ids := []string{"0"}
+	for _, s := range p.Stages {
+		if len(s.Attempts) > 0 {
+			ids = append(ids, fmt.Sprint(attempt(s.Attempts).Request))
+		}
+	}
+	return "(" + strings.Join(ids, ", ") + ")"
+}
+
+// SliceRuns returns the run of the latest attempt of each slice that has one.
+func (r Reader) SliceRuns(ctx context.Context, p *model.Pipeline) ([]*model.Run, error) {
+	ids := requestsOf(p, func(a []model.Attempt) model.Attempt { return a[len(a)-1] })
+	return r.selectRuns(ctx, " WHERE r.id IN (SELECT run FROM requests WHERE id IN "+ids+") ORDER BY r.id")
+}
+
+// SaveCompleteSlices is SaveCompleteRun for slices that together had all hosts of their job. It
+// does nothing unless the first attempt of each has a run.
+func (tx *Tx) SaveCompleteSlices(ctx context.Context, p *model.Pipeline) error {
+	ids := requestsOf(p, func(a []model.Attempt) model.Attempt { return a[0] })
+	return tx.execute(ctx, `INSERT INTO job_inventories (job, inventory, whole) SELECT job, inventory, min(begun) FROM runs
+		WHERE job IS NOT NULL AND id IN (SELECT run FROM requests WHERE id IN `+ids+`) GROUP BY job, inventory HAVING count(*) = $1
+		ON CONFLICT (job, inventory) DO UPDATE SET whole = excluded.whole WHERE job_inventories.whole < excluded.whole`, len(p.Stages))
+}
+
+// SetPipelineSuccess makes a pipeline count for JobProgress.LastSuccess.
+func (tx *Tx) SetPipelineSuccess(ctx context.Context, p *model.Pipeline) error {
+	return tx.execute(ctx, "UPDATE pipelines SET succeeded = $1 WHERE id = $2", p.Finished.UnixMilli(), p.ID)
+}
