@@ -29,6 +29,8 @@ type Report struct {
 	// stopped; Silent are those that did not answer.
 	Stopping, Silent []string
 	Interrupted      int // how many were at work then
+	// Aborted says that a play ended with no host left, as after an error with any_errors_fatal.
+	Aborted bool
 	// Cut says that the run was too long for a report, which has the beginning alone.
 	Cut bool
 	// Weight is about how many bytes of memory the report takes.
@@ -216,6 +218,7 @@ func (b *Builder) Line(l Line) {
 	case *Undone, *Lockout:
 		b.reversal(l)
 	case *NoHosts:
+		b.out.Aborted = b.out.Aborted || l.Left
 		if !l.Left && b.play != nil && b.play.Pattern != "" && len(b.out.patterns) < maxEarlyWarnings {
 			b.out.patterns = append(b.out.patterns, clip(b.play.Pattern))
 		}

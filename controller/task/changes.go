@@ -1,6 +1,7 @@
 package task
 
 import (
+	"cmp"
 	"context"
 	"errors"
 
@@ -131,7 +132,9 @@ func (h *managedHost) noteChanges(ctx context.Context, req *fleet.Request, ans *
 		return
 	}
 	task, c := &req.Task, &h.changes
-	c.ran = true
+	if c.ran = true; h.planned != nil && req.SentTo != nil && h.target != nil {
+		h.notePlannedUndo(ctx, cmp.Or(h.noUndoData(h.target), change.Unsupported(req.SentTo)))
+	}
 	var out wire.Outcome
 	if ans != nil && ans.Outcome != nil {
 		out = *ans.Outcome
@@ -174,6 +177,7 @@ func (h *managedHost) becomeUser(ctx context.Context) string {
 // noteExecutor notes that ansible-core's executor is about to run the item.
 func (it *item) noteExecutor(ctx context.Context) {
 	tracker := it.runner.opt.Changes
+	it.notePlannedUndo(ctx, change.ReasonAgentless)
 	if it.changes.ran = true; tracker == nil || it.keywords.check || inspecting[actions.Short(it.resolved)] {
 		return
 	}

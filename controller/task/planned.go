@@ -1,9 +1,12 @@
 package task
 
 import (
+	"context"
 	"fmt"
 
 	"volant/controller/change/plan"
+	"volant/controller/lang/playbook"
+	"volant/controller/record"
 )
 
 // planItem returns what Shared.Plan sees of an item of the task; nil if there is no plan.
@@ -36,6 +39,17 @@ func (it *item) beforePlanned() error {
 		p.Context += "\x00become " + k.BecomeUser
 	}
 	return it.runner.opt.Plan.Before(p)
+}
+
+// notePlannedUndo records, in the run that makes a plan, why the item's own host would keep no undo
+// data. A rollout that undoes its waves must know that before the first.
+func (it *item) notePlannedUndo(ctx context.Context, reason string) {
+	opt := &it.runner.opt
+	if reason == "" || it.planned == nil || opt.Changes == nil || opt.Hold != nil || it.delegate != "" || it.Task.Keywords.Has(playbook.Connection) {
+		return
+	}
+	key := record.LoginKey{Host: it.Host, Login: record.Login{NotUndoable: reason}}
+	opt.Changes.Recorder().Login(key, func(*record.LoginKey) {}).Wait(ctx)
 }
 
 // afterPlanned shows the plan how an item ended.

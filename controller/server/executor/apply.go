@@ -27,5 +27,9 @@ func (e *Executor) applyArgs(ctx context.Context, d *model.Definition, o *model.
 	} else {
 		o.Held = nil
 	}
-	return []string{"apply", files.Add(string(p.Encode()))}, nil
+	args := []string{"apply", files.Add(string(p.Encode()))}
+	if o.Parent != nil && o.Parent.Repeat {
+		args = append(args, "--continue")
+	}
+	return args, nil
 }

@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 	"time"
 
@@ -64,6 +65,7 @@ func (e *Executor) restoreCommit(ctx context.Context, q *model.Request) error {
 // and is admitted when it starts.
 func (e *Executor) childOf(q *model.Request, p *model.Pipeline, i int, spec model.RunSpec) *model.Request {
 	spec.Options.Parent = &model.Parent{Pipeline: q.ID, Stage: i, Kind: p.Stages[i].Kind, Automatic: p.Undo != nil && p.Undo.User == ""}
+	spec.Options.Parent.Repeat = slices.ContainsFunc(p.Stages[i].Attempts, func(a model.Attempt) bool { return !a.NotRun })
 	child := &model.Request{RunSpec: spec, State: model.RequestQueued, Requested: e.Now(), Server: e.Cluster.ID, Attempt: 1}
 	if spec.Options.Force { // it overrides only a pause from before the request
 		child.Requested = q.Requested
@@ -182,6 +184,8 @@ func judgeRun(ended *pipeline.Ended, r *record.Report, s model.Stage) {
 	switch {
 	case r.End == nil || r.State == record.StateInterrupted || r.State == record.StateCancelled:
 		ended.Message = cmp.Or(ended.Message, "The run was interrupted.")
+	case len(ended.Failed) > 0 && len(ended.Failed) < len(pipeline.Hosts(s)) && r.Aborted:
+		ended.Message = "The run failed on " + hostList(ended.Failed) + ", which ended the play for the other hosts."
 	case len(ended.Failed) > 0 && r.End.Error == "":
 		ended.Outcome, ended.Message = pipeline.HostsFailed, "The run failed on "+hostList(ended.Failed)+"."
 		if s.Kind == model.StageUndo {

@@ -1,12 +1,14 @@
 package executor
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"maps"
 	"slices"
 	"sync"
 
+	"volant/controller/change"
 	"volant/controller/server/model"
 	"volant/controller/server/pipeline"
 	"volant/controller/server/pipeline/promgate"
@@ -43,8 +45,8 @@ func (e *Executor) prepareRollout(ctx context.Context, q *model.Request) (prepar
 	}
 	hosts := slices.Sorted(maps.Keys(changed))
 	if r.Undo && len(hosts) > 0 {
-		if _, err := e.Projects.UndoIdentity(q.Project); err != nil {
-			return prepared, fmt.Errorf("on_failure: undo requires the project's key for undo data: %w", err)
+		if err := e.requireUndoData(ctx, q, changed); err != nil {
+			return prepared, err
 		}
 	}
 	domains, err := e.domains(ctx, spec, project, hosts)
@@ -52,6 +54,28 @@ func (e *Executor) prepareRollout(ctx context.Context, q *model.Request) (prepar
 		prepared.Stages, err = waves.Split(r, changed, domains)
 	}
 	return prepared, err
+}
+
+// requireUndoData fails if the plan of a request shows that a changing host would keep no undo data.
+func (e *Executor) requireUndoData(ctx context.Context, q *model.Request, changed map[string][]string) error {
+	if _, err := e.Projects.UndoIdentity(q.Project); err != nil {
+		return fmt.Errorf("on_failure: undo requires the project's key for undo data: %w", err)
+	}
+	planned, err := e.History.ChangesOf(ctx, q.Options.Plan.Run)
+	if err != nil {
+		return err
+	}
+	var hosts []string
+	var reason string
+	for _, h := range planned.Hosts {
+		if i := slices.IndexFunc(h.Logins, func(l change.Login) bool { return l.NotUndoable != "" }); i >= 0 && changed[h.Name] != nil {
+			hosts, reason = append(hosts, h.Name), cmp.Or(reason, h.Name+": "+h.Logins[i].NotUndoable)
+		}
+	}
+	if hosts != nil {
+		return userError("The rollout has on_failure: undo, but these hosts would keep no undo data: %s (%s). Nothing was changed.", hostList(hosts), reason)
+	}
+	return nil
 }
 
 // evaluateGates evaluates all gates for a wave. Hosts whose failure was within the budget need no

@@ -181,5 +181,6 @@ type Parent struct {
 	Pipeline  int64     `json:"pipeline"`
 	Stage     int       `json:"stage" doc:"Its position, starting at 0"`
 	Kind      StageKind `json:"kind"`
+	Repeat    bool      `json:"repeat,omitempty" doc:"An earlier attempt of the stage may have made some of its changes"`
 	Automatic bool      `json:"automatic,omitempty" doc:"An undo for on_failure: undo, which needs no approval and no window"`
 }

@@ -48,6 +48,7 @@ func (m *machine) cancel() {
 			return
 		}
 	case m.Undo != nil:
+		m.Undo = new(*m.Undo)
 		m.Undo.Message += " " + message
 		m.finish()
 		return
