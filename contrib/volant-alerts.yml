@@ -60,6 +60,12 @@ groups:
         for: 12h
         annotations:
           summary: "All runs are paused. The Jobs page shows who paused them and why."
+      # With a token, volant_server_job_pipelines names the job.
+      - alert: VolantPipelineStalled
+        expr: volant_server_pipelines{state=~"paused|halted"} > 0
+        for: 1h
+        annotations:
+          summary: "{{ $value }} pipelines are {{ $labels.state }}, and other runs of their jobs wait. See the Pipelines page."
       # Requires a token with the viewer role, because the metric contains job names.
       - alert: VolantJobNotSucceeded
         expr: volant_server_job_missed_times >= 3

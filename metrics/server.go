@@ -74,6 +74,8 @@ type ServerState struct {
 	Held             int            // pairs of a job and a host on which it is held
 	Undone, Lockouts map[string]int // hosts of recorded runs, by state
 
+	Pipelines map[string]int // by state
+
 	ReloadFailed    bool // server.yml is not in effect
 	RestartRequired bool // it has changes that need a restart
 
@@ -82,7 +84,12 @@ type ServerState struct {
 	Failures  []Failure
 	HeldByJob map[string]int
 	LastSeen  map[string]time.Time // by host; the zero time for one that never answered
+
+	JobPipelines, JobStages, JobGates map[JobCount]int
 }
+
+// JobCount has the labels of a count of pipelines, stages or gate results. Only the last has a Gate.
+type JobCount struct{ Job, State, Gate string }
 
 // Failure is a current failure. Job is PROJECT/JOB, or "" for the whole project.
 type Failure struct{ Project, Job, Kind string }
@@ -207,6 +214,22 @@ func (s *Server) Write(w io.Writer, now *ServerState) error {
 	lockouts := gauge("volant_server_lockout_hosts", "Hosts of recorded runs whose lockout timer was left armed, was not confirmed, or reverted a run.", "state")
 	for _, is := range []string{"armed", "unconfirmed", "reverted"} {
 		lockouts.WithLabelValues(is).Set(float64(now.Lockouts[is]))
+	}
+	pipelines := gauge("volant_server_pipelines", "Stored rollouts, steps and slices by state.", "state")
+	for is, n := range now.Pipelines {
+		pipelines.WithLabelValues(label(is)).Set(float64(n))
+	}
+	jobPipelines := jobGauge("volant_server_job_pipelines", "Stored pipelines of a job by state.", "state")
+	for k, n := range now.JobPipelines {
+		jobPipelines(k.Job, label(k.State)).Add(float64(n))
+	}
+	stages := jobGauge("volant_server_job_pipeline_stages", "Stages of a job's latest pipeline by state.", "state")
+	for k, n := range now.JobStages {
+		stages(k.Job, label(k.State)).Add(float64(n))
+	}
+	gates := jobGauge("volant_server_job_gate_verdicts", "Waves of a job's latest rollout by the verdict of a gate.", "gate", "verdict")
+	for k, n := range now.JobGates {
+		gates(k.Job, label(k.Gate), label(k.State)).Add(float64(n))
 	}
 	seen := gauge("volant_server_host_last_seen_timestamp_seconds", "Time at which a host last responded in a run; 0 if it never has.", "host")
 	for host, at := range now.LastSeen {

@@ -28,6 +28,7 @@ import (
 	"volant/controller/cli/doccmd"
 	"volant/controller/cli/helpcmd"
 	"volant/controller/cli/inventorycmd"
+	"volant/controller/cli/pipelinecmd"
 	"volant/controller/cli/playbookcmd"
 	"volant/controller/cli/pullcmd"
 	"volant/controller/cli/runscmd"
@@ -58,6 +59,7 @@ var commands = map[string]*cli.Command{
 	"blame":      undocmd.BlameCommand,
 	"agent":      agentcmd.Command,
 	"serve":      servecmd.Command,
+	"pipeline":   pipelinecmd.Command,
 	"inventory":  inventorycmd.Command,
 	"vault":      vaultcmd.Command,
 	"config":     configcmd.Command,

@@ -17,6 +17,7 @@ import (
 
 	"volant/controller/change/plan"
 	"volant/controller/record"
+	"volant/controller/server"
 	"volant/controller/server/sample"
 	"volant/controller/server/settings"
 	"volant/controller/server/store/storetest"
@@ -51,6 +52,7 @@ type apiSite struct {
 	ana     apiCaller // the administrator's session
 	token   apiCaller // her 3-day token
 	runs    []string  // oldest first
+	options server.Options
 }
 
 type apiCaller struct {
@@ -94,6 +96,7 @@ func newAPISite(t *testing.T) *apiSite {
 			t.Fatal(err)
 		}
 	}
+	s.options = o
 	address, server := started(t, o)
 	s.address, s.ana = address, apiCaller{s, administrator(t, address, server), ""}
 	s.token = apiCaller{s, http.DefaultClient, s.ana.call(201, "POST /account/tokens", `{"name": "CI", "scope": "admin", "days": 3}`).at("secret")}

@@ -7,6 +7,9 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"volant/controller/server/model"
+	"volant/controller/server/sample"
 )
 
 func TestAPIReads(t *testing.T) {
@@ -77,6 +80,15 @@ func TestAPIConventions(t *testing.T) {
 	}
 	s.ana.call(202, "POST /jobs/infra/site/launch", "{}")
 	s.ana.call(202, "POST /projects/infra/adhoc", `{"pattern": "web", "args": "uptime"}`)
+	db := openDatabase(t, s.options)
+	for _, job := range []string{"site", "other"} {
+		check(t, sample.AddPipeline(t.Context(), db, sample.Rollout("infra", job, 2, 1, 1), model.RunSpec{Requester: model.Requester{Kind: model.ByUser, Name: "ben"}}))
+	}
+	s.ana.call(200, "GET /pipelines/3", "").has(t, "status", `"halted"`, "stage", "1", "stages.0.gates.0.verdict", `"failed"`, "stages.0.gates.0.chart", "")
+	s.ana.call(200, "GET /pipelines/3?charts=true", "").has(t, "stages.0.gates.0.chart.0.wave", "0.001")
+	s.ana.call(409, "POST /pipelines/3/cancel", `{"stage": 2}`)
+	s.ana.call(204, "POST /pipelines/3/cancel", `{"stage": 1}`)
+	s.ana.call(200, "GET /requests/3", "").has(t, "status", `"canceled"`, "pipeline_status", `"canceled"`)
 	var doc struct {
 		Paths map[string]struct {
 			Get *struct{ Parameters []struct{ Name string } }

@@ -125,13 +125,20 @@ func (s *Server) state(ctx context.Context) (metrics.ServerState, error) {
 	holds, herr := s.db.Holds(ctx, "", "")
 	undone, uerr := s.db.ReversalCounts(ctx, false)
 	lockouts, lerr := s.db.ReversalCounts(ctx, true)
-	if err = errors.Join(err, herr, uerr, lerr, flerr, ferr, terr, perr, nerr, serr); err != nil {
+	pipelines, plerr := s.db.PipelineCounts(ctx)
+	if err = errors.Join(err, plerr, herr, uerr, lerr, flerr, ferr, terr, perr, nerr, serr); err != nil {
 		return metrics.ServerState{}, err
 	}
 	s.sums.state = metrics.ServerState{
 		Runs: runs, Hosts: fleet.ByState(), IndexDelay: s.live.Delay(now), ScheduleDelay: s.scheduleDelay(), DatabaseBytes: s.db.Size(ctx), Expires: map[string]time.Time{},
 		Findings: fleet.Open(), Paused: paused != nil, Undelivered: undelivered, Servers: servers, OwnRuns: ownRuns,
-		Undone: undone, Lockouts: lockouts,
+		Undone: undone, Lockouts: lockouts, Pipelines: map[string]int{},
+	}
+	for _, state := range model.PipelineStates {
+		s.sums.state.Pipelines[string(state)] = 0
+	}
+	for _, c := range pipelines {
+		s.sums.state.Pipelines[string(c.State)] += c.Count
 	}
 	for _, h := range holds {
 		s.sums.state.Held += len(h.Hosts)
@@ -217,5 +224,5 @@ func (s *Server) named(ctx context.Context, state *metrics.ServerState) error {
 		state.HeldByJob[h.FullName()] += len(h.Hosts)
 	}
 	state.LastSeen, err = s.db.HostsLastSeen(ctx)
-	return err
+	return errors.Join(err, s.addJobPipelines(ctx, state))
 }

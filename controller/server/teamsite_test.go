@@ -16,6 +16,7 @@ import (
 
 	"volant/controller/change/plan"
 	"volant/controller/record"
+	"volant/controller/server"
 	"volant/controller/server/model"
 	"volant/controller/server/sample"
 	"volant/controller/server/settings"
@@ -74,17 +75,23 @@ projects:
 	}
 	address, server := started(t, o)
 	s := &teamSite{routeSite: &routeSite{t: t, address: address, session: administrator(t, address, server)}, dir: o.Dir, settings: o.Settings, users: map[string]*routeSite{}, started: time.Now().Add(-time.Hour)}
-	if storetest.OnPostgres() {
-		s.db = storetest.Connect(t, o.Settings.Database)
-	} else {
-		s.db, err = store.Open(t.Context(), filepath.Join(o.Dir, "volant.db"))
-		check(t, err)
-		t.Cleanup(func() { check(t, s.db.Close()) })
-	}
+	s.db = openDatabase(t, o)
 	for _, u := range [][2]string{{"owner", "member"}, {"member", "member"}, {"operator", "operator"}, {"guest", "member"}} { // the owner gets the ID 1
 		s.users[u[0]] = s.invite(u[0], u[1])
 	}
 	return s
+}
+
+// openDatabase opens the database of a running server.
+func openDatabase(t *testing.T, o server.Options) *store.DB {
+	t.Helper()
+	if storetest.OnPostgres() {
+		return storetest.Connect(t, o.Settings.Database)
+	}
+	db, err := store.Open(t.Context(), filepath.Join(o.Dir, "volant.db"))
+	check(t, err)
+	t.Cleanup(func() { check(t, db.Close()) })
+	return db
 }
 
 // invite returns a new user with a session and a token.

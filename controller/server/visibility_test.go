@@ -17,6 +17,7 @@ import (
 
 	"volant/controller/server/datadir"
 	"volant/controller/server/model"
+	"volant/controller/server/sample"
 	"volant/controller/server/store"
 	"volant/controller/server/store/storetest"
 	"volant/internal/testwait"
@@ -27,7 +28,7 @@ type probe struct{ pattern, route, kind, body string }
 
 // twin returns the same request for objects that do not exist.
 func (p probe) twin() probe {
-	p.route = regexp.MustCompile(`/(requests|marks|findings|holds)/[0-9a-f]+\b`).ReplaceAllString(strings.ReplaceAll(p.route, hidden, absent), "/$1/999")
+	p.route = regexp.MustCompile(`/(requests|marks|findings|holds|pipelines)/[0-9a-f]+\b`).ReplaceAllString(strings.ReplaceAll(p.route, hidden, absent), "/$1/999")
 	p.body = strings.ReplaceAll(p.body, hidden, absent)
 	return p
 }
@@ -57,13 +58,14 @@ func (s *teamSite) probes() (all []probe) {
 	var findings struct{ Items []struct{ ID, Job string } }
 	check(s.t, json.Unmarshal([]byte(s.users["owner"].want(http.StatusOK, "GET /api/v2/findings?status=failed", "")), &findings))
 	finding := findings.Items[slices.IndexFunc(findings.Items, func(f struct{ ID, Job string }) bool { return strings.HasSuffix(f.Job, job) })].ID
+	pipeline := fmt.Sprint(storetest.Value[int](s.t, s.db, "SELECT id FROM pipelines"))
 	ids := map[string]string{ // by the collection
-		"projects": hidden, "findings": finding, "requests": "1", "marks": "1", "holds": "1", "enrollments": "1", "enrolled-hosts": hidden + "-host", "users": "owner", "teams": "owners",
+		"projects": hidden, "findings": finding, "requests": "1", "pipelines": pipeline, "marks": "1", "holds": "1", "enrollments": "1", "enrolled-hosts": hidden + "-host", "users": "owner", "teams": "owners",
 		"tokens": "1", "sessions": "1", "invitations": "1", "servers": "local", "notification-targets": "ops",
 	}
 	wildcards := map[string][]string{
 		"run": {s.finished, s.running, s.reported}, "other": {s.finished}, "host": {hidden + "-host", "shared"}, "project": {hidden}, "job": {job},
-		"task": {"3"}, "number": {"3"}, "request": {"1"}, "mark": {"1"}, "hold": {"1"}, "which": {"failed"}, "action": {"approve", "reject", "cancel"},
+		"task": {"3"}, "number": {"3"}, "request": {"1", pipeline}, "mark": {"1"}, "hold": {"1"}, "which": {"failed"}, "action": {"approve", "reject", "cancel", "resume", "skip", "undo"},
 		"name": {"owner"}, "user": {"owner"}, "server": {"local"}, "schedule": {hidden + "-schedule"}, "secret": {"x"}, "$": {""},
 	}
 	queries := url.Values{
@@ -169,7 +171,7 @@ func (s *teamSite) pagePatterns() (all []string) {
 // state returns what other teams must not be able to change.
 func (s *teamSite) state() (rows []string) {
 	for _, query := range []string{
-		"SELECT state || stop || approved || error FROM requests", "SELECT reason FROM marks", "SELECT names FROM holds", "SELECT who FROM schedule_pauses", "SELECT id || owner FROM runs", "SELECT name || project FROM callers",
+		"SELECT state || stop || approved || error FROM requests", "SELECT body FROM pipelines", "SELECT reason FROM marks", "SELECT names FROM holds", "SELECT who FROM schedule_pauses", "SELECT id || owner FROM runs", "SELECT name || project FROM callers",
 		"SELECT project || hosts FROM enrolments", "SELECT name || role FROM people", "SELECT name FROM tokens WHERE project <> ''",
 		"SELECT who || action FROM audit WHERE target || detail LIKE '%" + hidden + "%'",
 	} {
@@ -188,6 +190,9 @@ func TestOtherTeamsSeeNothing(t *testing.T) {
 			tx.AddHold(t.Context(), &model.Hold{Project: hidden, Job: hidden + "-removed", Hosts: []string{"shared"}, Run: s.finished, User: hidden + "-holder"}, nil),
 			tx.SaveReversal(t.Context(), model.Reversal{Run: s.reported, Target: s.finished, State: "undone", Hosts: []string{hidden + "-host"}}))
 	}))
+	rollout := sample.Rollout(hidden, hidden+"-job", 2, 1, 1)
+	rollout.Message, rollout.Stages[0].Gates[0].Name = hidden+"-pipeline", hidden+"-gate"
+	check(t, sample.AddPipeline(t.Context(), s.db, rollout, model.RunSpec{Requester: model.Requester{Kind: model.ByUser, Name: "owner"}}))
 	probes := s.probes()
 
 	// The owner goes first, which fills the caches.
@@ -200,12 +205,13 @@ func TestOtherTeamsSeeNothing(t *testing.T) {
 		if !strings.Contains(p.route, "?") || !strings.Contains(p.route, hidden) {
 			seen.WriteString(text)
 		}
-		named := strings.Contains(p.route, s.finished) && !strings.Contains(p.route, "?") || strings.Contains(p.route, hidden+"-job") || strings.Contains(p.route, "/requests/1")
+		named := strings.Contains(p.route, s.finished) && !strings.Contains(p.route, "?") || strings.Contains(p.route, hidden+"-job") ||
+			strings.Contains(p.route, "/requests/1") || strings.Contains(p.route, "/pipelines/")
 		if status >= http.StatusInternalServerError || named && p.pattern != "" && status >= http.StatusBadRequest && status != http.StatusConflict {
 			t.Errorf("%s for the owner: status %d, want success: %.1000s", p.route, status, text)
 		}
 	}
-	for marker := range strings.FieldsSeq("job host new adhoc reported group user task error diff fact kernel package live mark offline schedule reason notification failure token holder plan") {
+	for marker := range strings.FieldsSeq("job host new adhoc reported group user task error diff fact kernel package live mark offline schedule reason notification failure token holder plan pipeline gate") {
 		if !strings.Contains(seen.String(), hidden+"-"+marker) {
 			t.Errorf("the owner does not see %s-%s on any route", hidden, marker)
 		}

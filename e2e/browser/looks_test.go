@@ -71,7 +71,7 @@ func TestEveryPage(t *testing.T) {
 	check("/access/invitations")
 
 	s.addHolds(fleet.Failed)
-	pages, reached := s.crawl(2, "/runs/"+fleet.Failed, "/runs/"+s.addUndo(fleet.Failed), "/runs/"+fleet.DriftCheck, "/", "/hosts/web1", "/hosts/db1", "/search?q=nginx", invitation)
+	pages, reached := s.crawl(2, "/runs/"+fleet.Failed, "/runs/"+s.addUndo(fleet.Failed), "/runs/"+fleet.DriftCheck, "/", "/hosts/web1", "/hosts/db1", "/search?q=nginx", s.addRollout(fleet), invitation)
 	for _, path := range append(pages, "/no-such-page") {
 		if only.MatchString(path) {
 			s.Open(path)

@@ -15,6 +15,7 @@ import (
 	"volant/controller/cli"
 	"volant/controller/cli/runscmd"
 	"volant/controller/record"
+	"volant/controller/run"
 	"volant/controller/server/client"
 	"volant/controller/usererr"
 	"volant/internal/py/value"
@@ -47,11 +48,11 @@ func (p *runner) onServer(ctx context.Context, address string, launch func(*clie
 			p.Display.Note("Cannot cancel the run: %s", err)
 		}
 	})()
-	id, err := c.Await(own, r, func(text string) { p.tellOf("%s", text) })
-	if err != nil {
-		return err
+	err = p.showRequest(own, c, r)
+	if err != nil && r.Pipeline != "" && ctx.Err() != nil {
+		return &cli.Exit{Code: run.CodeInterrupted}
 	}
-	return p.showRemote(own, c, id)
+	return err
 }
 
 const pollEvery = 100 * time.Millisecond

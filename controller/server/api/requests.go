@@ -1,6 +1,7 @@
 package api
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"maps"
@@ -11,6 +12,7 @@ import (
 
 	"volant/controller/server/executor"
 	"volant/controller/server/model"
+	"volant/controller/server/pipeline"
 	"volant/controller/server/projects"
 )
 
@@ -32,6 +34,8 @@ type request struct {
 	Answers  map[string]string  `json:"answers,omitempty" doc:"The values of its prompts, including defaults; secrets are masked"`
 	Spec     model.RunSpec      `json:"spec" doc:"The specification of the run"`
 	Digest   string             `json:"digest" doc:"Identifies the specification; an approval must include it"`
+
+	Pipeline PipelineStatus `json:"pipeline,omitempty" doc:"The status of its rollout, steps or slices. It then has a run, the last one, only after it has succeeded"`
 }
 
 // requestOf is the response for the result of a call to the executor.
@@ -46,6 +50,19 @@ func (a *API) requestOf(ctx context.Context, q *model.Request, err error) (*answ
 	out := request{
 		ID: q.ID, Project: q.Project, Job: q.Job, State: q.State, Who: q.Requester.Name, Asked: q.Requested, Approver: q.Approver, Run: q.Run,
 		Cause: q.Cause, Error: q.Error, Waits: waits, Server: q.Server, Retry: q.Retry, Answers: executor.PromptValues(q.RunSpec), Spec: q.RunSpec, Digest: q.Digest(),
+	}
+	if q.Pipeline != "" {
+		p, err := a.Executor.Pipeline(ctx, q.ID)
+		if err != nil {
+			return nil, a.requestError(err)
+		}
+		// Released clients take the outcome of the run for that of the request.
+		out.Pipeline = PipelineStatus(q.Pipeline)
+		if n := pipeline.StageNumber(p); n > 0 && q.State == model.RequestFinished {
+			out.Run = p.Stages[n-1].LastRun()
+		} else if q.State.Open() {
+			out.Waits = cmp.Or(p.Message, "The "+p.Kind.Noun()+" is running.")
+		}
 	}
 	out.Spec.Options.Answers = map[string]string{}
 	for name := range q.Options.Answers {

@@ -42,7 +42,9 @@ type Request struct {
 	PlanRun     string `json:"plan_run_id,omitempty" doc:"The check run that has made its plan. It is absent until the plan is ready"`
 	PlanFor     int64  `json:"plan_for_id,omitempty" doc:"The request whose plan this one makes"`
 
-	Step *model.StepInputs `json:"step,omitempty" doc:"What it gets as a step of another job"`
+	Step           *model.StepInputs `json:"step,omitempty" doc:"What it gets as a step of another job"`
+	PipelineStatus PipelineStatus    `json:"pipeline_status,omitempty" doc:"Present once it has started as a pipeline, which has the same ID"`
+	Parent         int64             `json:"pipeline_id,omitempty" doc:"The pipeline of which it is a stage"`
 }
 
 // Review is what an approver sees besides the request.
@@ -93,6 +95,7 @@ func (v *v2) listedRequest(ctx context.Context, q *model.Request) Request {
 		Options: ChosenOptions{o.Check, o.Force, o.Limit, o.Hosts, o.Ref, o.Tags, o.SkipTags, o.Verbosity, o.Inventory, o.Schedule, (*Command)(o.Command), (*ChosenUndo)(o.Undo)},
 
 		PlanRequest: o.PlanRequest, PlanRun: cmp.Or(o.Plan, &model.PlanRef{}).Run, PlanFor: o.PlanFor, Step: o.Step,
+		PipelineStatus: PipelineStatus(q.Pipeline), Parent: cmp.Or(o.Parent, &model.Parent{}).Pipeline,
 	}
 }
 
@@ -194,6 +197,8 @@ func (v *v2) listRequests(ctx context.Context, in *struct {
 	q.Order, q.Ascending = sortOrder(in.Sort)
 	if keysOf(canceledStatuses, in.Status) != nil {
 		q.State = model.RequestCanceled
+	} else if keysOf(failedStatuses, in.Status) != nil {
+		q.State = model.RequestFailed
 	}
 	return pageFrom(in.Paging, func(q Request) int64 { return q.ID }, func(after int64, n int) (out []Request, err error) {
 		for q.After, q.Limit = after, n; len(out) < n; {

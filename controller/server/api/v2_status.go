@@ -92,13 +92,16 @@ var requestStatuses = map[model.RequestState]RequestStatus{
 // canceledStatuses has the causes of a canceled request that are statuses of their own.
 var canceledStatuses = map[model.Cause]RequestStatus{model.CauseRejected: "rejected", model.CauseExpired: "expired"}
 
+// failedStatuses has the same for a pipeline that did not succeed.
+var failedStatuses = map[model.Cause]RequestStatus{model.CausePipelineFailed: "failed", model.CauseUndone: "undone"}
+
 // Schema implements huma.SchemaProvider.
 func (RequestStatus) Schema(huma.Registry) *huma.Schema {
-	return enum(requestStatuses, slices.Collect(maps.Values(canceledStatuses))...)
+	return enum(requestStatuses, slices.AppendSeq(slices.Collect(maps.Values(canceledStatuses)), maps.Values(failedStatuses))...)
 }
 
 func requestStatusOf(q *model.Request) RequestStatus {
-	return cmp.Or(canceledStatuses[q.Cause], requestStatuses[q.State])
+	return cmp.Or(canceledStatuses[q.Cause], failedStatuses[q.Cause], requestStatuses[q.State])
 }
 
 // DeliveryStatus is the status of a notification.

@@ -86,6 +86,7 @@ var rules = []rule{
 	{"/jobs", model.Member, granted, tokensWrite},
 	{"/notices", model.Viewer, model.Operator, tokensWrite},
 	{"/pause", model.Viewer, model.Operator, tokensWrite},
+	{"/pipelines", model.Member, granted, tokensWrite},
 	{"/requests", model.Member, granted, tokensWrite},
 	{"/runs", model.Member, granted, tokensWrite},
 }

@@ -63,6 +63,14 @@ type Request struct {
 	Run   string `json:"run"` // empty until it has started
 	Error string `json:"error"`
 	Waits string `json:"waits"` // why it has not started
+
+	Pipeline string `json:"pipeline"` // its status, once a pipeline has started
+	Spec     struct {
+		Options struct {
+			Plan   *struct{ Run string }
+			Parent *struct{}
+		}
+	} `json:"spec"`
 }
 
 // Ended reports whether the request is in a final state.

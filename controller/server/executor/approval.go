@@ -94,11 +94,11 @@ func (e *Executor) MayDecide(ctx context.Context, q *model.Request) bool {
 	return !q.NeedsPlan() && e.mayDecide(auth.From(ctx), q) == nil
 }
 
-// AwaitingUser returns the requests that the user of ctx may approve, without outdated ones.
+// AwaitingUser returns the requests and pipelines that the user of ctx may approve, without outdated ones.
 func (e *Executor) AwaitingUser(ctx context.Context) ([]*model.Request, error) {
 	open, err := e.DB.OpenRequests(ctx)
 	return slices.DeleteFunc(open, func(q *model.Request) bool {
-		return q.State != model.RequestAwaitingApproval || !e.MayDecide(ctx, q) || e.Outdated(q) != ""
+		return (q.State != model.RequestAwaitingApproval || !e.MayDecide(ctx, q) || e.Outdated(q) != "") && !e.awaitsDecision(ctx, q)
 	}), err
 }
 

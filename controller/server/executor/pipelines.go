@@ -44,6 +44,11 @@ func (e *Executor) Actions(ctx context.Context, p *model.Pipeline) []model.Pipel
 
 // Act takes an action for the user of ctx. A double click counts once.
 func (e *Executor) Act(ctx context.Context, id int64, action model.PipelineAction, reason string) error {
+	return e.ActAt(ctx, id, action, reason, 0)
+}
+
+// ActAt is Act for the stage that the user has seen, as pipeline.StageNumber counts it, or for any if that is 0.
+func (e *Executor) ActAt(ctx context.Context, id int64, action model.PipelineAction, reason string, stage int) error {
 	p, err := e.Pipeline(ctx, id)
 	if err != nil {
 		return err
@@ -62,11 +67,14 @@ func (e *Executor) Act(ctx context.Context, id int64, action model.PipelineActio
 		return userError("Unknown action %.100q.", action)
 	}
 	if last := p.LastAction; last.Action == action && last.User == user.Name && e.Now().Sub(last.Time).Abs() < doubleClickWithin &&
-		(action == model.PipelineApprove || !pipeline.Allows(p, action)) { // it would approve the next stage
+		(action == model.PipelineApprove && stage != pipeline.StageNumber(p) || !pipeline.Allows(p, action)) { // it would approve the next stage
 		return nil
 	}
 	if err := e.mayAct(ctx, q, p, action); err != nil {
 		return err
+	}
+	if stage != 0 && stage != pipeline.StageNumber(p) {
+		return model.Conflict(fmt.Sprintf("The pipeline is not at stage %d. Review it again.", stage))
 	}
 	if action == model.PipelineSkip && reason == "" {
 		return userError("Enter a reason for skipping the gates. It is recorded in the audit log.")
@@ -80,7 +88,7 @@ func (e *Executor) Act(ctx context.Context, id int64, action model.PipelineActio
 	})
 	if errors.Is(err, store.ErrRequestChanged) {
 		if version, _ := e.DB.PipelineVersion(ctx, id); version != p.Version {
-			return e.Act(ctx, id, action, reason)
+			return e.ActAt(ctx, id, action, reason, stage)
 		}
 	}
 	return err

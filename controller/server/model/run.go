@@ -35,6 +35,8 @@ type Run struct {
 	Reason          string `json:"-"` // of its request
 	OwnedBy         Owner  `json:"-"`
 	Undo            bool   `json:"-"` // it undoes another run
+	// Parent is set by store.Reader.SetParents.
+	Parent *Parent `json:"-"`
 	// Host is the outcome on the host that the query named.
 	Host record.State `json:"host,omitempty"`
 }

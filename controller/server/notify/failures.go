@@ -99,12 +99,12 @@ func recordFailures(ctx context.Context, tx *store.Tx, o store.RequestResult, in
 	}
 	if rejectedPush(o) {
 		update(model.FailurePush, line(o.Error))
-	} else if o.Run != "" && !o.Options.Partial() && (!o.Options.Check || o.Requester.Kind == model.ByPush) {
+	} else if (o.Run != "" || o.Pipeline != "") && !o.Options.Partial() && (!o.Options.Check || o.Requester.Kind == model.ByPush) {
 		update(model.FailurePush, "")
 	}
 	return changed, err
 }
 
 func rejectedPush(o store.RequestResult) bool {
-	return o.Requester.Kind == model.ByPush && o.Cause == model.CauseNotAdmitted
+	return o.Requester.Kind == model.ByPush && o.Cause == model.CauseNotAdmitted && o.Pipeline == "" && o.Options.Parent == nil
 }

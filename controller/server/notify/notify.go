@@ -75,6 +75,8 @@ type Notification struct {
 	Prompts  map[string]string `json:"prompts,omitempty"` // secrets are masked
 	Approver string            `json:"approver,omitempty"`
 	Expires  time.Time         `json:"expires,omitzero"`
+	// Pipeline is the kind of the pipeline whose state is the outcome.
+	Pipeline model.PipelineKind `json:"pipeline,omitempty"`
 	// Done are the mail recipients that a retry leaves out: they have it, or were rejected permanently.
 	Done []string `json:"recipients_done,omitempty"`
 }

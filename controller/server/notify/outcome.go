@@ -53,7 +53,7 @@ func (n *Notifier) leaveToOthers(o store.RequestResult) bool {
 
 // reportable reports whether a request stands for its job, or for a schedule with its own limit.
 func reportable(o store.RequestResult) bool {
-	return o.Options.Command == nil && (!o.Options.Partial() || limitedSchedule(o))
+	return o.Options.Command == nil && (!o.Options.Partial() || limitedSchedule(o) || scheduledSlice(o))
 }
 
 func limitedSchedule(o store.RequestResult) bool {
@@ -63,6 +63,9 @@ func limitedSchedule(o store.RequestResult) bool {
 // subjectOf returns the subject under which an outcome is tracked. Each limit of a schedule has its
 // own, so that a success on some hosts does not end a failure on others.
 func subjectOf(o store.RequestResult) string {
+	if scheduledSlice(o) {
+		return fmt.Sprintf("%s@%.8x#%d", o.FullName(), sha256.Sum256([]byte(o.Options.Limit)), o.Options.Parent.Stage)
+	}
 	if limitedSchedule(o) {
 		return fmt.Sprintf("%s@%.8x", o.FullName(), sha256.Sum256([]byte(o.Options.Limit)))
 	}
@@ -74,7 +77,7 @@ func subjectOf(o store.RequestResult) string {
 func outcomeOf(o store.RequestResult) string {
 	state := record.State(o.RunState)
 	switch {
-	case !reportable(o), rejectedPush(o): // which is a failure with its own notification
+	case !reportable(o), rejectedPush(o), o.Pipeline != "": // the last two have their own notifications
 		return ""
 	case o.Cause == model.CauseServerLost:
 		return string(record.StateInterrupted)
@@ -173,11 +176,15 @@ func (n *Notifier) evaluateRequest(ctx context.Context, o store.RequestResult) e
 			outcome = ""
 		}
 	}
+	outer, err := n.parentTargets(ctx, n.DB.Reader, o.Request)
+	if err != nil {
+		return err
+	}
 	var changes []change
 	described := map[string]Notification{}
 	for _, target := range n.Wants(o.Project, o.Job) {
 		to, ok := n.Settings.Current().Notify[target]
-		if !ok || outcome == "" {
+		if !ok || outcome == "" || slices.Contains(outer, target) {
 			continue
 		}
 		c := change{Notified: store.Notified{Subject: subjectOf(o), Check: o.Options.Check, Target: target}}

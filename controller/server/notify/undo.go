@@ -45,7 +45,7 @@ func (n *Notifier) undoEvents(ctx context.Context, o store.RequestResult) (event
 		}
 		events = append(events, event{out, true})
 	}
-	if o.Options.Undo == nil || o.Options.Check {
+	if o.Options.Undo == nil || o.Options.Check || o.Options.Parent != nil { // a pipeline reports its undo
 		return events, err
 	}
 	state := record.State(o.RunState)

@@ -41,14 +41,17 @@ const OnApproval = "approval"
 // OnUndo selects the notifications about undos, and about hosts that revert a run after a lockout.
 const OnUndo = "undo"
 
+// OnPipeline selects the notifications about every state of rollouts, steps and slices.
+const OnPipeline = "pipeline"
+
 // Outcomes are those of jobs that there can be notices of.
-var Outcomes = []string{"ok", "changed", "drifted", "unreachable", "failed", "interrupted", "no hosts", "unknown", OnApproval, OnUndo}
+var Outcomes = []string{"ok", "changed", "drifted", "unreachable", "failed", "interrupted", "no hosts", "unknown", OnApproval, OnUndo, OnPipeline}
 
 // outcomeAliases are other names that the key on accepts.
 var outcomeAliases = map[string]string{"recovered": "ok", "no_hosts": "no hosts"}
 
 // DefaultOutcomes are told where the settings name none.
-var DefaultOutcomes = []string{"ok", "drifted", "unreachable", "failed", "interrupted", "no hosts", OnApproval, OnUndo}
+var DefaultOutcomes = []string{"ok", "drifted", "unreachable", "failed", "interrupted", "no hosts", OnApproval, OnUndo, OnPipeline}
 
 // NoNotify are those of some names that are no place where notices go.
 func (s *Settings) NoNotify(names []string) string {

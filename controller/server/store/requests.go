@@ -30,6 +30,7 @@ func storedState(q *model.Request) string {
 
 const selectRequests = `SELECT id, project, job, who, reason, options, spec, sealed, state, cause, error, asked, begun, approved, approved_digest,
 	server, lease, hosts, process, run, stop, stopped, attempt, may_retry, retry, awaiting_since, listing,
+	coalesce((SELECT p.state FROM pipelines p WHERE p.id = requests.id AND p.project = requests.project AND p.job = requests.job), ''),
 	spec = '' AND EXISTS (SELECT 1 FROM people WHERE name = requests.who) FROM requests WHERE `
 
 func scanRequest(rows *sql.Rows, into **model.Request) error {
@@ -40,7 +41,7 @@ func scanRequest(rows *sql.Rows, into **model.Request) error {
 	err := rows.Scan(&q.ID, &q.Project, &q.Job, &q.Requester.Name, &q.Reason, &options, &spec, &q.Sealed, &q.State, &q.Cause, &q.Error,
 		unixMillis{&q.Requested}, unixMillis{&q.Started}, &q.Approver, &q.ApprovedDigest,
 		&q.Server, &q.Lease, &q.Load, &q.Process, &q.Run, &q.Interrupts, &q.InterruptsSent, &q.Attempt, &q.MayRetry, &q.Retry,
-		unixMillis{&q.AwaitingSince}, &listing, &isUser)
+		unixMillis{&q.AwaitingSince}, &listing, &q.Pipeline, &isUser)
 	if err == nil && listing != "" {
 		err = json.Unmarshal([]byte(listing), &q.Listing)
 	}

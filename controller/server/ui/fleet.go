@@ -23,7 +23,8 @@ type fleetPage struct {
 	Running     []*goingRun
 	Changes     []model.Change
 	MoreChanges int
-	ForMe       []*model.Request // runs that wait for the reader's approval
+	ForMe       []*model.Request  // runs that wait for the reader's approval
+	Pipelines   []*model.Pipeline // that have not ended
 	Grid        *grid
 	Lines       []jobLine
 	may         *model.Permissions
@@ -104,6 +105,9 @@ func (p *Pages) fleet(w http.ResponseWriter, r *http.Request) {
 	}
 	if err == nil && p.Executor != nil {
 		page.ForMe, err = p.Executor.AwaitingUser(ctx)
+	}
+	if err == nil && p.Executor != nil {
+		page.Pipelines, err = p.Executor.Pipelines(ctx, model.PipelineQuery{Open: true, Limit: shownFleetJobs})
 	}
 	if err == nil && p.Executor != nil {
 		page.Failures, err = p.Executor.Projects.Failures(ctx)

@@ -47,8 +47,9 @@ type projectLine struct {
 type listedJob struct {
 	*jobs.Job
 	Project, FullName string
-	Last              *model.Run // nil for none
-	Next              time.Time  // by its schedules, zero for none
+	Last              *model.Run      // nil for none
+	Next              time.Time       // by its schedules, zero for none
+	Pipeline          *model.Pipeline // see leading
 	Strip             *strip
 	MayRun            bool
 }
@@ -69,6 +70,9 @@ func (j *listedJob) Playbooks() string {
 var jobStatuses = []string{"failed", "lost", "none", "changed", "going", "ok", "never"}
 
 func (j *listedJob) status() string {
+	if j.Pipeline != nil {
+		return strings.Replace(pipelineLabels[j.Pipeline.State].Class, "waits", "going", 1)
+	}
 	if j.Last == nil {
 		return "never"
 	}
@@ -101,6 +105,7 @@ func (p *Pages) jobs(w http.ResponseWriter, r *http.Request) {
 func (p *Pages) listJobs(ctx context.Context, page *jobsPage, visible []*projects.Project) error {
 	last, lastErr := p.History.Index.LatestRuns(ctx)
 	next, nextErr := p.Scheduler.NextTimes(ctx)
+	pipelines, pipelinesErr := p.Executor.DB.LatestPipelines(ctx)
 	var names []string
 	for _, project := range visible {
 		names, page.AllJobs = append(names, project.Name), page.AllJobs+len(project.Jobs)
@@ -114,7 +119,7 @@ func (p *Pages) listJobs(ctx context.Context, page *jobsPage, visible []*project
 	for _, project := range visible {
 		for _, j := range project.Jobs {
 			name := project.Name + "/" + j.Name
-			line := &listedJob{Job: j, Project: project.Name, FullName: name, Last: last[name], Next: next[name]}
+			line := &listedJob{Job: j, Project: project.Name, FullName: name, Last: last[name], Next: next[name], Pipeline: leading(pipelines[name], last[name])}
 			if (only == "" || only == project.Name) && (status == "" || status == line.status() && j.Adhoc == nil) {
 				lines = append(lines, line)
 			}
@@ -143,7 +148,7 @@ func (p *Pages) listJobs(ctx context.Context, page *jobsPage, visible []*project
 	for _, j := range page.Jobs {
 		j.Strip, j.MayRun = newStrip(recent[j.FullName]), p.Executor.MayRun(ctx, j.Project, j.Name)
 	}
-	return errors.Join(lastErr, nextErr, err)
+	return errors.Join(lastErr, nextErr, pipelinesErr, err)
 }
 
 func (p *Pages) listQueue(ctx context.Context, page *jobsPage) error {

@@ -1,6 +1,7 @@
 package ui
 
 import (
+	"cmp"
 	"context"
 	"net/http"
 	"net/url"
@@ -22,6 +23,9 @@ func (p *Pages) registerJobs(mux *http.ServeMux) {
 	mux.HandleFunc("POST /jobs", p.previewSelection)
 	mux.HandleFunc("POST /jobs/{project}/{job}/hosts", p.submitSelection)
 	mux.HandleFunc("GET /requests", p.requests)
+	mux.HandleFunc("GET /pipelines", p.pipelines)
+	mux.HandleFunc("GET /pipelines/{request}", p.pipeline)
+	mux.HandleFunc("POST /pipelines/{request}/{action}", p.actOnPipeline)
 	mux.HandleFunc("GET /runs/{run}/again", p.again)
 	mux.HandleFunc("POST /runs/{run}/again", p.marked)
 	mux.HandleFunc("GET /runs/{run}/again/{which}", p.againOn)
@@ -76,9 +80,11 @@ type jobPage struct {
 	May        bool // the reader may run it
 	Admin      bool
 
-	Selection *selection   // nil unless the hosts were selected in their list
-	Last      *model.Run   // nil for none
-	Commit    model.Commit // of the project
+	Selection *selection        // nil unless the hosts were selected in their list
+	Last      *model.Run        // nil for none
+	Commit    model.Commit      // of the project
+	Pipelines []*model.Pipeline // the latest
+	Leading   *model.Pipeline   // see leading
 	Strip     *strip
 	Durations *durationChart
 	Inventory *inventoryView // nil if the hosts of the run are given
@@ -221,7 +227,11 @@ func (p *Pages) addJobHistory(ctx context.Context, page *jobPage) (err error) {
 	}
 	p.describeRuns(ctx, page.Runs...)
 	page.Commit = p.commitOf(ctx, page.Project, p.Executor.Projects.Commit(page.Project))
-	return err
+	if err == nil {
+		page.Pipelines, err = p.Executor.Pipelines(ctx, model.PipelineQuery{Project: page.Project, Job: page.Job.Name, Limit: 5})
+		page.Leading = leading(cmp.Or(page.Pipelines...), page.Last)
+	}
+	return cmp.Or(err, p.History.Index.SetParents(ctx, page.Runs))
 }
 
 // Preselected reports whether the hosts come from an earlier run or from their list, not from the form.

@@ -10,7 +10,7 @@ import (
 // requestStates are the options of a filter by state. The first four are for the queue.
 var requestStates = []string{
 	"", "All statuses", string(model.RequestAwaitingApproval), "Awaiting approval", string(model.RequestQueued), "Queued", string(model.RequestRunning), "Running",
-	string(model.RequestFinished), "Finished", string(model.RequestCanceled), "Canceled or rejected", string(model.RequestFailed), "Error",
+	string(model.RequestFinished), "Finished", string(model.RequestCanceled), "Canceled or rejected", string(model.RequestFailed), "Error, failed or undone",
 }
 
 // requestsPage lists all requests, also those that never got a run.

@@ -117,6 +117,10 @@ func (p *Pages) request(w http.ResponseWriter, r *http.Request) {
 		p.requestError(w, r, err)
 		return
 	}
+	if q.Pipeline != "" {
+		http.Redirect(w, r, fmt.Sprintf("/pipelines/%d", q.ID), http.StatusSeeOther)
+		return
+	}
 	if q.Run != "" {
 		http.Redirect(w, r, "/runs/"+url.PathEscape(q.Run), http.StatusSeeOther)
 		return

@@ -22,6 +22,7 @@ type runsPage struct {
 	// Hidden counts the scheduled drift checks that match but are not listed, and HiddenFailed those that did not succeed.
 	Hidden, HiddenFailed int
 	CSV                  string
+	Pipelines            bool // the server has their page
 }
 
 type runLine struct {
@@ -101,7 +102,7 @@ func (p *Pages) runs(w http.ResponseWriter, r *http.Request) {
 	if p.badList(w, r, l) {
 		return
 	}
-	page := &runsPage{List: l, CSV: l.With()}
+	page := &runsPage{List: l, CSV: l.With(), Pipelines: p.Executor != nil}
 	if l.Value("check") == "" && q.User != string(model.BySchedule) {
 		hidden := q
 		hidden.Drift, q.Drift, page.CSV = "yes", "no", l.With("check", withoutDriftChecks)
@@ -115,7 +116,7 @@ func (p *Pages) runs(w http.ResponseWriter, r *http.Request) {
 	l.setTotal(total)
 	q.Offset, q.Limit = l.Offset(), l.Size
 	list, err := index.Runs(ctx, q)
-	if err = errors.Join(err, countErr, errors.Join(errs[:]...)); err != nil {
+	if err = errors.Join(err, countErr, index.SetParents(ctx, list), errors.Join(errs[:]...)); err != nil {
 		p.Error(w, r, http.StatusInternalServerError, err)
 		return
 	}

@@ -47,7 +47,33 @@ var deliveryLabels = map[model.DeliveryState]statusLabel{
 	model.DeliveryDropped: {"failed", "Dropped"},
 }
 
-// statusOf returns the label of a host status, run, request, server or notification.
+var pipelineLabels = map[model.PipelineState]statusLabel{
+	model.PipelineRunning:          {"going", "Running"},
+	model.PipelineAwaitingApproval: {"waits", "Awaiting approval"},
+	model.PipelinePaused:           {"waits", "Paused"},
+	model.PipelineHalted:           {"failed", "Halted"},
+	model.PipelineUndoing:          {"going", "Undoing"},
+	model.PipelineSucceeded:        {"ok", "Succeeded"},
+	model.PipelineFailed:           {"failed", "Failed"},
+	model.PipelineCanceled:         {"none", "Canceled"},
+	model.PipelineUndone:           {"changed", "Undone"},
+	model.PipelinePartlyUndone:     {"failed", "Partly undone"},
+}
+
+var stageLabels = map[model.StageState]statusLabel{
+	model.StageNotStarted: {"none", "Not started"},
+	model.StageRunning:    {"going", "Running"},
+	model.StageBaking:     {"waits", "Baking"},
+	model.StageSucceeded:  {"ok", "Succeeded"},
+	model.StageFailed:     {"failed", "Failed"},
+	model.StageCanceled:   {"none", "Canceled"},
+}
+
+var verdictLabels = map[model.Verdict]statusLabel{
+	model.GatePassed: {"ok", "Passed"}, model.GateFailed: {"failed", "Failed"}, model.GateInconclusive: {"lost", "Inconclusive"},
+}
+
+// statusOf returns the label of a host status, run, request, server, notification, pipeline, stage or gate.
 func statusOf(v any) (statusLabel, error) {
 	switch v := v.(type) {
 	case model.HostStatus:
@@ -62,6 +88,15 @@ func statusOf(v any) (statusLabel, error) {
 		return serverLabel(v), nil
 	case *model.Request:
 		return requestStatus(v), nil
+	case model.PipelineState:
+		return cmp.Or(pipelineLabels[v], statusLabel{"none", string(v)}), nil
+	case *model.Stage:
+		if v.Kind == model.StageApproval && v.State == model.StageRunning {
+			return pipelineLabels[model.PipelineAwaitingApproval], nil
+		}
+		return stageLabels[v.State], nil
+	case model.Verdict:
+		return verdictLabels[v], nil
 	}
 	return statusLabel{}, fmt.Errorf("a value of type %T has no status", v)
 }
@@ -105,6 +140,8 @@ func requestStatus(q *model.Request) statusLabel {
 	switch {
 	case q.State.Pending() && q.Options.PlanRequest != 0 && q.NeedsPlan():
 		return statusLabel{"going", "Planning"}
+	case q.Pipeline != "":
+		return cmp.Or(pipelineLabels[q.Pipeline], statusLabel{"none", string(q.Pipeline)})
 	case q.State == model.RequestAwaitingApproval:
 		return statusLabel{"waits", "Awaiting approval"}
 	case q.State == model.RequestQueued:

@@ -1,0 +1,116 @@
+package playbookcmd
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"net/url"
+	"time"
+
+	"volant/controller/cli"
+	"volant/controller/server/client"
+	"volant/controller/server/model"
+)
+
+const (
+	pollPipelineEvery = 300 * time.Millisecond
+	// serverReturnsWithin is how long a pipeline is followed without a response. It survives a restart.
+	serverReturnsWithin = 2 * time.Minute
+	// codeUnsuccessful is the exit code of a pipeline that did not succeed, as for failed hosts.
+	codeUnsuccessful = 2
+)
+
+// errHalted ends the command when a rollout halts, also if it is a step of another pipeline.
+var errHalted = &cli.Exit{Code: codeUnsuccessful}
+
+// showRequest shows the run or the pipeline of a request until it ends.
+func (p *runner) showRequest(ctx context.Context, c *client.Client, r *client.Request) error {
+	id, err := c.Await(ctx, r, func(text string) { p.tellOf("%s", text) })
+	if err != nil {
+		return err
+	}
+	if o := r.Spec.Options; o.Plan != nil && o.Parent == nil {
+		p.tellOf("Plan: %s/runs/%s/plan", c.URL, url.PathEscape(o.Plan.Run))
+	}
+	if r.Pipeline != "" {
+		return p.showPipeline(ctx, c, r.ID)
+	}
+	return p.showRemote(ctx, c, id)
+}
+
+// showPipeline shows the stages of a pipeline and their runs, one after another, until it has ended
+// or halted. It waits through pauses and approvals.
+func (p *runner) showPipeline(ctx context.Context, c *client.Client, id int64) error {
+	p.tellOf("Pipeline: %s/pipelines/%d", c.URL, id)
+	printed, shown := map[int]string{}, map[int64]bool{}
+	update := func(stage int, text string) { // 0 is the pipeline itself
+		if printed[stage] != text {
+			printed[stage] = text
+			p.tellOf("%s", text)
+		}
+	}
+	for ; ; time.Sleep(pollPipelineEvery) { // the API does not announce which pipeline has changed
+		pipeline, err := p.fetchPipeline(ctx, c, id)
+		if err != nil {
+			return err
+		}
+		outdated := false
+		for _, s := range pipeline.Stages {
+			if s.Status == string(model.StageNotStarted) && len(s.Attempts) == 0 {
+				continue
+			}
+			update(s.Number, s.Summary())
+			for _, a := range s.Attempts {
+				if !shown[a.Request] {
+					shown[a.Request], outdated = true, true
+					if err := p.showRequest(ctx, c, &client.Request{ID: a.Request}); errors.Is(err, errHalted) {
+						return err
+					} else if err != nil && !errors.As(err, new(*cli.Exit)) {
+						p.tellOf("%s", err) // the pipeline decides what follows
+					}
+				}
+			}
+		}
+		switch {
+		case outdated:
+		case pipeline.Status.Open() && pipeline.Status != model.PipelineHalted:
+			if text := pipeline.Summary(); pipeline.Status != model.PipelineRunning {
+				update(0, text)
+			} else {
+				delete(printed, 0)
+			}
+		default:
+			return p.endPipeline(pipeline)
+		}
+	}
+}
+
+func (p *runner) fetchPipeline(ctx context.Context, c *client.Client, id int64) (*client.Pipeline, error) {
+	for since, first := time.Now(), true; ; first = false {
+		pipeline := &client.Pipeline{}
+		err := c.Pipeline(ctx, id, pipeline)
+		if err == nil {
+			return pipeline, nil
+		} else if time.Since(since) > serverReturnsWithin {
+			return nil, fmt.Errorf("pipeline %d continues on the server, but cannot be followed: %w", id, err)
+		} else if first {
+			p.tellOf("Retrying: %s", err)
+		}
+		time.Sleep(time.Second) // between retries
+	}
+}
+
+func (p *runner) endPipeline(pipeline *client.Pipeline) error {
+	if hosts := pipeline.HostSummary(); hosts != "" {
+		p.tellOf("%s", hosts)
+	}
+	p.tellOf("%s", pipeline.Summary())
+	if pipeline.Status == model.PipelineHalted {
+		p.tellOf("Other runs of the job wait until it is resumed, canceled or undone: see volant pipeline --help.")
+		return errHalted
+	}
+	if pipeline.Status != model.PipelineSucceeded {
+		return &cli.Exit{Code: codeUnsuccessful}
+	}
+	return nil
+}

@@ -1,0 +1,142 @@
+package api
+
+import (
+	"cmp"
+	"context"
+	"slices"
+	"time"
+
+	"github.com/danielgtaylor/huma/v2"
+
+	"volant/controller/record"
+	"volant/controller/server/model"
+	"volant/controller/server/pipeline"
+)
+
+// PipelineStatus is the status of a pipeline.
+type PipelineStatus string
+
+// Schema implements huma.SchemaProvider.
+func (PipelineStatus) Schema(huma.Registry) *huma.Schema {
+	return enum[string](nil, slices.Clone(model.PipelineStates)...)
+}
+
+// Pipeline is a rollout, a job's steps or its slices.
+type Pipeline struct {
+	ID         int64              `json:"id" doc:"Also the ID of its request"`
+	Project    string             `json:"project"`
+	Job        string             `json:"job"`
+	Kind       model.PipelineKind `json:"kind" enum:"rollout,steps,slices"`
+	Status     PipelineStatus     `json:"status"`
+	Message    string             `json:"message,omitempty" doc:"Why it waits or has ended"`
+	StartedAt  time.Time          `json:"started_at"`
+	FinishedAt time.Time          `json:"finished_at,omitzero"`
+}
+
+// PipelineDetail is a pipeline with its stages.
+type PipelineDetail struct {
+	Pipeline
+	Hosts      record.Counts              `json:"host_counts" doc:"The combined results of its waves or slices"`
+	Stage      int                        `json:"stage,omitempty" doc:"The number of the stage that it is at"`
+	WaitingFor string                     `json:"waiting_for,omitempty" doc:"Why the request of that stage has not started"`
+	Actions    List[model.PipelineAction] `json:"actions" doc:"Those that the caller may take now"`
+	Stages     List[PipelineStage]        `json:"stages"`
+}
+
+// PipelineStage is a wave, a slice, a step, an approval or an undo.
+type PipelineStage struct {
+	Number     int                    `json:"number" doc:"Starting at 1"`
+	Kind       model.StageKind        `json:"kind" enum:"wave,slice,step,on_failure,approval,undo"`
+	Name       string                 `json:"name"`
+	Status     model.StageState       `json:"status" enum:"not_started,running,baking,succeeded,failed,canceled"`
+	Message    string                 `json:"message,omitempty"`
+	Job        string                 `json:"job,omitempty"`
+	Hosts      List[string]           `json:"hosts" doc:"Of a wave, a slice or their undo"`
+	Attempts   List[StageAttempt]     `json:"attempts" doc:"Resuming a failed stage adds one"`
+	Gates      List[model.GateResult] `json:"gates" doc:"The latest result of each gate"`
+	BakeUntil  time.Time              `json:"bake_until,omitzero"`
+	Team       string                 `json:"team,omitempty" doc:"That approves"`
+	User       string                 `json:"decided_by,omitempty" doc:"Who approved, rejected or skipped"`
+	StartedAt  time.Time              `json:"started_at,omitzero"`
+	FinishedAt time.Time              `json:"finished_at,omitzero"`
+}
+
+// StageAttempt is a request of a stage.
+type StageAttempt struct {
+	Request int64        `json:"request_id" doc:"If the stage's job is a pipeline, also the ID of that"`
+	Run     string       `json:"run_id,omitempty"`
+	Failed  List[string] `json:"failed_hosts" doc:"Including unreachable ones"`
+}
+
+// PipelineDecision is the input of an action on a pipeline.
+type PipelineDecision struct {
+	Reason string `json:"reason,omitempty" maxLength:"1000" doc:"Required for skip"`
+	Stage  int    `json:"stage,omitempty" minimum:"1" doc:"Answer 409 unless the pipeline is at this stage"`
+}
+
+func pipelineOf(p *model.Pipeline) Pipeline {
+	return Pipeline{p.ID, p.Project, p.Job, p.Kind, PipelineStatus(p.State), p.Message, p.Started, p.Finished}
+}
+
+func (v *v2) pipelines() {
+	respond(v, op("GET /pipelines", "list-pipelines", "List rollouts, steps and slices, the newest first"), func(ctx context.Context, in *struct {
+		Paging
+		OfJob
+		Status PipelineStatus `query:"status"`
+	},
+	) (Page[Pipeline], error) {
+		return pageFrom(in.Paging, func(p Pipeline) int64 { return p.ID }, func(after int64, n int) ([]Pipeline, error) {
+			list, err := v.Executor.Pipelines(ctx, model.PipelineQuery{Project: in.Project, Job: in.Job, State: model.PipelineState(in.Status), Before: after, Limit: n})
+			return each(list, pipelineOf), err
+		})
+	})
+	respond(v, op("GET /pipelines/{id}", "get-pipeline", "Get a pipeline with its stages and gates"), v.getPipeline)
+	for action, summary := range map[model.PipelineAction]string{
+		model.PipelinePause:   "Let running stages finish, and start no others",
+		model.PipelineResume:  "Continue a pipeline, and repeat what failed or was inconclusive",
+		model.PipelineSkip:    "Continue past a gate that did not pass",
+		model.PipelineCancel:  "End a pipeline, and interrupt its runs",
+		model.PipelineUndo:    "Undo the runs of a pipeline",
+		model.PipelineApprove: "Approve the manual gate of a pipeline",
+		model.PipelineReject:  "Reject the manual gate of a pipeline",
+	} {
+		act(v, op("POST /pipelines/{id}/"+string(action), string(action)+"-pipeline", summary), func(ctx context.Context, in *struct {
+			ByID[int64]
+			Body *PipelineDecision
+		},
+		) error {
+			body := cmp.Or(in.Body, &PipelineDecision{})
+			return v.Executor.ActAt(ctx, in.ID, action, body.Reason, body.Stage)
+		})
+	}
+}
+
+func (v *v2) getPipeline(ctx context.Context, in *struct {
+	ByID[int64]
+	Charts bool `query:"charts" doc:"Include the series of each gate"`
+},
+) (*PipelineDetail, error) {
+	p, err := v.Executor.Pipeline(ctx, in.ID)
+	if err != nil {
+		return nil, err
+	}
+	results, err := v.Executor.PipelineResults(ctx, p)
+	if err != nil {
+		return nil, err
+	}
+	out := &PipelineDetail{Pipeline: pipelineOf(p), Hosts: results.Counts, Stage: pipeline.StageNumber(p), WaitingFor: results.Waits, Actions: v.Executor.Actions(ctx, p)}
+	for i, s := range p.Stages {
+		gates := each(s.Gates, func(g model.GateResult) model.GateResult {
+			if !in.Charts {
+				g.Chart = nil
+			}
+			return g
+		})
+		out.Stages = append(out.Stages, PipelineStage{
+			Number: i + 1, Kind: s.Kind, Name: s.Name, Status: s.State, Message: s.Message, Job: s.Job, Hosts: s.Hosts, Gates: gates,
+			Attempts:  each(s.Attempts, func(a model.Attempt) StageAttempt { return StageAttempt{a.Request, a.Run, a.Failed} }),
+			BakeUntil: s.BakeUntil, Team: s.Team, User: s.User, StartedAt: s.Started, FinishedAt: s.Finished,
+		})
+	}
+	return out, nil
+}

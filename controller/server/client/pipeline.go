@@ -1,0 +1,95 @@
+package client
+
+import (
+	"context"
+	"fmt"
+	"net/http"
+	"net/url"
+	"strings"
+	"time"
+
+	"volant/controller/record"
+	"volant/controller/server/model"
+)
+
+const pipelines = "/api/v2/pipelines"
+
+// Pipeline is a rollout, a job's steps or its slices. Lists have no stages and no actions.
+type Pipeline struct {
+	ID        int64               `json:"id"`
+	Project   string              `json:"project"`
+	Job       string              `json:"job"`
+	Kind      string              `json:"kind"`
+	Status    model.PipelineState `json:"status"`
+	Message   string              `json:"message"`
+	StartedAt time.Time           `json:"started_at"`
+	Hosts     record.Counts       `json:"host_counts"`
+	Actions   []string            `json:"actions"`
+	Stages    []Stage             `json:"stages"`
+}
+
+// Stage is a part of a pipeline.
+type Stage struct {
+	Number   int      `json:"number"`
+	Name     string   `json:"name"`
+	Status   string   `json:"status"`
+	Message  string   `json:"message"`
+	Hosts    []string `json:"hosts"`
+	Attempts []struct {
+		Request int64  `json:"request_id"`
+		Run     string `json:"run_id"`
+	} `json:"attempts"`
+	Gates []struct{ Name, Verdict, Message string } `json:"gates"`
+}
+
+// Summary describes the state of the pipeline in one line, which is safe for a terminal.
+func (p *Pipeline) Summary() string {
+	return record.Cell(fmt.Sprintf("%s/%s %s %d: %s", p.Project, p.Job, p.Kind, p.ID, stateAndMessage(string(p.Status), p.Message)))
+}
+
+// Summary describes the stage in one line and each gate in another. They are safe for a terminal.
+func (s *Stage) Summary() string {
+	text := fmt.Sprintf("Stage %d, %s", s.Number, s.Name)
+	if n := len(s.Hosts); n == 1 {
+		text += " (1 host)"
+	} else if n > 1 {
+		text += fmt.Sprintf(" (%d hosts)", n)
+	}
+	text = record.Cell(text + ": " + stateAndMessage(s.Status, s.Message))
+	for _, g := range s.Gates {
+		text += "\n  " + record.Cell("Gate "+g.Name+": "+stateAndMessage(g.Verdict, g.Message))
+	}
+	return text
+}
+
+// HostSummary describes the combined results of the stages, or returns "" if there are none.
+func (p *Pipeline) HostSummary() string {
+	c := p.Hosts
+	if c.Hosts() == 0 {
+		return ""
+	}
+	return fmt.Sprintf("Hosts: %d ok, %d changed, %d failed, %d unreachable.", c.OK, c.Changed, c.Failed, c.Unreachable)
+}
+
+func stateAndMessage(state, message string) string {
+	return strings.TrimSpace(strings.ReplaceAll(state, "_", " ") + ". " + message)
+}
+
+// Pipeline decodes a pipeline into out.
+func (c *Client) Pipeline(ctx context.Context, id int64, out any) error {
+	return c.callPath(ctx, http.MethodGet, fmt.Sprintf("%s/%d", pipelines, id), nil, out)
+}
+
+// Pipelines decodes a page of pipelines, the newest first, into out.
+func (c *Client) Pipelines(ctx context.Context, query url.Values, out any) error {
+	return c.callPath(ctx, http.MethodGet, pipelines+"?"+query.Encode(), nil, out)
+}
+
+// Act takes an action on a pipeline. Unless stage is 0, the pipeline must be at that stage.
+func (c *Client) Act(ctx context.Context, id int64, action, reason string, stage int) error {
+	body := struct {
+		Reason string `json:"reason,omitempty"`
+		Stage  int    `json:"stage,omitempty"`
+	}{reason, stage}
+	return c.callPath(ctx, http.MethodPost, fmt.Sprintf("%s/%d/%s", pipelines, id, url.PathEscape(action)), body, nil)
+}

@@ -1,0 +1,33 @@
+package model
+
+import "slices"
+
+// PipelineStates lists the states of a pipeline.
+var PipelineStates = []PipelineState{
+	PipelineRunning, PipelineAwaitingApproval, PipelinePaused, PipelineHalted, PipelineUndoing,
+	PipelineSucceeded, PipelineFailed, PipelineCanceled, PipelineUndone, PipelinePartlyUndone,
+}
+
+// PipelineActions lists the actions.
+var PipelineActions = []PipelineAction{PipelinePause, PipelineResume, PipelineSkip, PipelineCancel, PipelineUndo, PipelineApprove, PipelineReject}
+
+// Noun is what users call a pipeline of this kind.
+func (k PipelineKind) Noun() string {
+	if k == PipelineRollout {
+		return "rollout"
+	}
+	return "pipeline"
+}
+
+// Number returns the position of the stage, starting at 1.
+func (p Parent) Number() int { return p.Stage + 1 }
+
+// LastRun returns the run of the stage's latest attempt that has one, or "".
+func (s *Stage) LastRun() string {
+	for _, a := range slices.Backward(s.Attempts) {
+		if a.Run != "" {
+			return a.Run
+		}
+	}
+	return ""
+}

@@ -1,0 +1,130 @@
+package notify
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+
+	"volant/controller/server/model"
+	"volant/controller/server/pipeline"
+	"volant/controller/server/settings"
+	"volant/controller/server/store"
+)
+
+// pipelineEvents has the title of each state that is notified, and the values of the key on that
+// select it besides settings.OnPipeline.
+var pipelineEvents = map[model.PipelineState]struct {
+	title string
+	on    []string
+}{
+	model.PipelineAwaitingApproval: {"is awaiting approval", []string{settings.OnApproval}},
+	model.PipelinePaused:           {"is paused", []string{"interrupted", "unknown"}},
+	model.PipelineHalted:           {"has halted", []string{"failed"}},
+	model.PipelineUndoing:          {"is being undone", []string{settings.OnUndo, "failed"}},
+	model.PipelineSucceeded:        {"succeeded", []string{"ok", "changed"}},
+	model.PipelineFailed:           {"failed", []string{"failed"}},
+	model.PipelineCanceled:         {"was canceled", []string{"interrupted"}},
+	model.PipelineUndone:           {"was undone", []string{settings.OnUndo}},
+	model.PipelinePartlyUndone:     {"was partly undone", []string{settings.OnUndo, "failed"}},
+}
+
+// PipelineChanged stores the notifications about a pipeline's new state, in the transaction that
+// changes it. In check mode there are none: the runs report drift as other check runs do.
+func (n *Notifier) PipelineChanged(ctx context.Context, tx *store.Tx, before, p *model.Pipeline) error {
+	event, ok := pipelineEvents[p.State]
+	if !ok || before != nil && before.Undo != nil && before.Undo.Before == p.State && p.Undo == nil { // its undo was not approved
+		return nil
+	}
+	q, err := tx.Request(ctx, p.ID)
+	if q == nil || q.Options.Check {
+		return err
+	}
+	outer, err := n.parentTargets(ctx, tx.Reader, q)
+	if err != nil {
+		return err
+	}
+	out := n.describePipeline(q, p, event.title)
+	for _, target := range n.Wants(q.Project, q.Job) {
+		to, ok := n.Settings.Current().Notify[target]
+		if !ok || p.State == model.PipelineSucceeded && slices.Contains(outer, target) {
+			continue
+		}
+		repeated, err := trackPipeline(ctx, tx, q, p, target)
+		if err == nil && !repeated && (wants(to.On, settings.OnPipeline) || slices.ContainsFunc(event.on, func(on string) bool { return wants(to.On, on) })) {
+			err = n.add(ctx, tx, target, out)
+		}
+		if err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// trackPipeline records the outcome of a job for a target. It reports whether a schedule has only
+// repeated the last one, which is not notified for any job. A rollout that had waves is never a repeat.
+func trackPipeline(ctx context.Context, tx *store.Tx, q *model.Request, p *model.Pipeline, target string) (repeated bool, err error) {
+	o := store.RequestResult{Request: q}
+	outcome := map[model.PipelineState]string{
+		model.PipelineSucceeded: "ok", model.PipelineFailed: "failed", model.PipelineHalted: "failed", model.PipelineUndoing: "failed",
+	}[p.State]
+	if outcome == "" || !reportable(o) {
+		return false, nil
+	}
+	last, err := tx.NotifiedOutcome(ctx, subjectOf(o), false, target)
+	if err != nil {
+		return false, err
+	}
+	routine := q.Requester.Kind == model.BySchedule && !p.State.Open() && (p.Kind != model.PipelineRollout || len(p.Stages) == 0)
+	return routine && cmp.Or(last, "ok") == outcome, tx.SetNotified(ctx, store.Notified{Subject: subjectOf(o), Target: target, Outcome: outcome})
+}
+
+func (n *Notifier) describePipeline(q *model.Request, p *model.Pipeline, title string) *Notification {
+	out := &Notification{
+		Title: fmt.Sprintf("%s: %s %d %s", q.FullName(), p.Kind.Noun(), p.ID, title), URL: fmt.Sprintf("%s/pipelines/%d", n.Address, p.ID),
+		Project: q.Project, Job: q.FullName(), Outcome: string(p.State), Pipeline: p.Kind, Who: q.Requester.Name, Ended: p.Finished,
+		Request: q.ID, Reason: line(q.Reason), Commit: q.Content.Commit, Approver: q.Approver,
+	}
+	var lines []string
+	add := func(label, text string) {
+		if text = line(text); text != "" {
+			lines = append(lines, label+text)
+		}
+	}
+	add("", p.Message)
+	if number := pipeline.StageNumber(p); number > 0 && p.State != model.PipelineSucceeded {
+		s := &p.Stages[number-1]
+		add("Stage: ", s.Name)
+		add("Hosts: ", some(s.Hosts))
+		out.Run, out.Number = s.LastRun(), len(s.Hosts)
+		for _, host := range s.Hosts[:min(len(s.Hosts), maxHosts)] {
+			out.Hosts = append(out.Hosts, line(host))
+		}
+		if n := len(s.Attempts); n > 0 {
+			add("Failed or unreachable: ", some(s.Attempts[n-1].Failed))
+		}
+	}
+	add("Requested by: ", q.Requester.Name)
+	add("Reason: ", q.Reason)
+	out.Text = strings.Join(lines, "\n")
+	return out
+}
+
+// parentTargets returns the targets that learn the result of a stage from its pipeline.
+func (n *Notifier) parentTargets(ctx context.Context, db store.Reader, q *model.Request) ([]string, error) {
+	if q.Options.Parent == nil || q.Options.Check {
+		return nil, nil
+	}
+	parent, err := db.Request(ctx, q.Options.Parent.Pipeline)
+	if parent == nil {
+		return nil, err
+	}
+	return n.Wants(parent.Project, parent.Job), nil
+}
+
+// scheduledSlice reports whether a request is a slice of a scheduled check, which reports its own drift.
+func scheduledSlice(o store.RequestResult) bool {
+	parent := o.Options.Parent
+	return parent != nil && parent.Kind == model.StageSlice && o.Options.Check && o.Requester.Kind == model.BySchedule && !o.Options.Variant()
+}

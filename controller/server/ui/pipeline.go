@@ -1,0 +1,177 @@
+package ui
+
+import (
+	"cmp"
+	"fmt"
+	"html/template"
+	"net/http"
+	"slices"
+	"strconv"
+	"strings"
+
+	"volant/controller/server/executor"
+	"volant/controller/server/model"
+	"volant/controller/server/pipeline"
+)
+
+// pipelinePage shows a rollout, steps or slices.
+type pipelinePage struct {
+	*model.Pipeline
+	*executor.PipelineResults
+	Request  *model.Request
+	Plan     string // its summary, if that can be read
+	Bar      template.HTML
+	Actions  []pipelineButton
+	Confirm  *pipelineButton // the action that the reader has chosen, or nil
+	List     *List
+	Rows     []stageRow
+	Selected *stageRow // its details are shown; nil for none
+	Gates    []gateView
+}
+
+// pipelineButton is an action. Without Effect, it is taken at once.
+type pipelineButton struct {
+	Action        model.PipelineAction
+	Label, Effect string
+	Class         string
+}
+
+var pipelineButtons = []pipelineButton{
+	{model.PipelineApprove, "Approve", "", "main"},
+	{model.PipelineReject, "Reject", "The stages that await this approval do not run. Changes that were made stay in place.", "danger"},
+	{model.PipelinePause, "Pause", "", ""},
+	{model.PipelineResume, "Resume", "The pipeline continues, and repeats what failed or was inconclusive.", ""},
+	{model.PipelineSkip, "Skip", "The rollout continues although a gate has not passed.", ""},
+	{model.PipelineCancel, "Cancel", "Running stages are interrupted, and no others start. Changes that were made stay in place.", "danger"},
+	{model.PipelineUndo, "Undo", "The waves that have run are undone, the latest first, and the job is held on their hosts.", "danger"},
+}
+
+type stageRow struct {
+	*model.Stage
+	Number int
+	Run    *model.Run // the latest; nil if there is none in the index
+	URL    string     // selects the stage
+}
+
+type gateView struct {
+	model.GateResult
+	Drawing *gateChart
+}
+
+// Violates reports whether a value is outside the bounds of the gate.
+func (g gateView) Violates(v float64) bool {
+	return g.Min != nil && v < *g.Min || g.Max != nil && v > *g.Max
+}
+
+func (p *Pages) pipeline(w http.ResponseWriter, r *http.Request) {
+	ctx := r.Context()
+	version, _ := p.History.Changes.Value()
+	q, err := p.Executor.Request(ctx, requestID(r))
+	if err == nil && q.Pipeline == "" { // it has yet to start
+		http.Redirect(w, r, fmt.Sprintf("/requests/%d", q.ID), http.StatusSeeOther)
+		return
+	}
+	page := &pipelinePage{Request: q, List: newList(r, "", "Filter by stage or host")}
+	if err == nil {
+		page.Pipeline, err = p.Executor.Pipeline(ctx, q.ID)
+	}
+	if err == nil {
+		page.PipelineResults, err = p.Executor.PipelineResults(ctx, page.Pipeline)
+	}
+	if err != nil {
+		p.requestError(w, r, err)
+		return
+	}
+	if page.addStages(); p.badList(w, r, page.List) {
+		return
+	}
+	live := "/live"
+	if page.addActions(p.Executor.Actions(ctx, page.Pipeline)); page.Confirm != nil {
+		live = "" // the form is about the state that the reader sees
+	}
+	if report, err := p.Executor.PlanOf(ctx, q); err == nil { // its own page shows an error
+		page.Plan = report.Summary().String()
+	}
+	page.Bar = runBar(page.Counts)
+	p.Render(w, r, http.StatusOK, "pipeline", &Page{Title: fmt.Sprint(q.Job, " ", page.Kind.Noun(), " ", q.ID), Section: "runs", Live: live, Version: version, Data: page})
+}
+
+// addStages adds a page of stages, and the details of the one that the address or the pipeline is at.
+func (page *pipelinePage) addStages() {
+	const shownStages = 25
+	l, rows := page.List, make([]stageRow, len(page.Stages))
+	for i := range page.Stages {
+		rows[i] = stageRow{Stage: &page.Stages[i], Number: i + 1, Run: page.Runs[page.Stages[i].LastRun()]}
+	}
+	l.Size = shownStages
+	page.Rows = pageOf(l, rows, func(s stageRow) string { return s.Name + " " + strings.Join(s.Hosts, " ") })
+	for i, s := range page.Rows {
+		page.Rows[i].URL = l.With("stage", strconv.Itoa(s.Number), "page", l.Value("page"), "action", "") + "#stage"
+	}
+	number := page.StageNumber()
+	for i, s := range page.Stages { // the last wave and its gates explain the state better than an undo or an approval
+		if s.Kind == model.StageWave && len(s.Attempts) > 0 {
+			number = i + 1
+		}
+	}
+	if text := l.parameter("stage"); text != "" {
+		if number, _ = strconv.Atoi(text); number < 1 || number > len(rows) {
+			l.fail("The pipeline has no such stage.")
+			return
+		}
+	}
+	if number > 0 {
+		page.Selected = &rows[number-1]
+		for _, g := range page.Selected.Gates {
+			page.Gates = append(page.Gates, gateView{g, newGateChart(g, page.Selected.Started)})
+		}
+	}
+}
+
+func (page *pipelinePage) addActions(allowed []model.PipelineAction) {
+	for _, b := range pipelineButtons {
+		if !slices.Contains(allowed, b.Action) {
+			continue
+		}
+		if b.Action == model.PipelineUndo {
+			b.Label += " " + count(pipeline.HostsToUndo(page.Pipeline), "host")
+		}
+		if page.Actions = append(page.Actions, b); b.Effect != "" && string(b.Action) == page.List.Value("action") {
+			page.Confirm = &b
+		}
+	}
+}
+
+// StageNumber returns the stage that the pipeline is at.
+func (page *pipelinePage) StageNumber() int { return pipeline.StageNumber(page.Pipeline) }
+
+// Progress says how many stages have succeeded.
+func (page *pipelinePage) Progress() string {
+	done, all := 0, 0
+	for _, s := range page.Stages {
+		if !s.OfUndo && s.Kind != model.StageOnFailure {
+			if all++; s.State == model.StageSucceeded {
+				done++
+			}
+		}
+	}
+	return fmt.Sprintf("%d of %s succeeded", done, count(all, "stage"))
+}
+
+func (p *Pages) actOnPipeline(w http.ResponseWriter, r *http.Request) {
+	id, action := requestID(r), model.PipelineAction(r.PathValue("action"))
+	stage, err := strconv.Atoi(cmp.Or(r.PostForm.Get("stage"), "0"))
+	switch {
+	case !slices.Contains(model.PipelineActions, action):
+		err = model.NotFoundError("There is no page at this address.")
+	case err != nil:
+		err = model.UserError("The stage is not a number.")
+	default:
+		err = p.Executor.ActAt(r.Context(), id, action, r.PostForm.Get("reason"), stage)
+	}
+	if err != nil {
+		p.requestError(w, r, err)
+		return
+	}
+	http.Redirect(w, r, fmt.Sprintf("/pipelines/%d", id), http.StatusSeeOther)
+}

@@ -1,0 +1,59 @@
+package ui_test
+
+import (
+	"math"
+	"net/http"
+	"strings"
+	"testing"
+	"time"
+
+	"volant/controller/server/model"
+	"volant/controller/server/sample"
+)
+
+func (s *site) addPipeline(p *model.Pipeline) {
+	s.t.Helper()
+	if err := sample.AddPipeline(s.t.Context(), s.executor.DB, p, model.RunSpec{Requester: model.Requester{Kind: model.ByUser, Name: "ben"}}); err != nil {
+		s.t.Fatal(err)
+	}
+}
+
+func TestLargeRolloutHasASmallPage(t *testing.T) {
+	s := newSite(t, projectWith(t, "jobs: {site: {playbook: site.yml}}"))
+	p := sample.Rollout("infra", "site", 400, 25, 300)
+	gate := &p.Stages[299].Gates[0]
+	gate.Message, gate.Query, gate.Values[0].Host = "<i>message", "<i>query", "<i>host"
+	gate.Chart[0].Wave, gate.Chart[1].Wave, gate.Chart[2].Wave = new(math.MaxFloat64), nil, new(-math.MaxFloat64)
+	s.addPipeline(p)
+	s.expect("/pipelines/1", "Halted", "299 of 400 stages succeeded", `class="anywhere">Wave 300</h2>`, "0.024, out of bounds", "max 0.01</text>", "&lt;i&gt;query")
+	page := s.get("/pipelines/1", http.StatusOK)
+	if len(page) > 60<<10 || strings.Contains(page, "<i>") || strings.Contains(page, "NaN") || strings.Contains(page, "Inf") {
+		t.Errorf("expected a small page with escaped text and finite numbers, got %d bytes:\n%s", len(page), page)
+	}
+	s.expectRows(`#stage">(.*?)</a>`, map[string]string{"/pipelines/1?text=web10000": "Wave 400"})
+	s.expect("/pipelines/1?stage=2", "web26", "Passed")
+	s.get("/pipelines/1?stage=401", http.StatusBadRequest)
+	s.get("/pipelines/2", http.StatusNotFound)
+	s.get("/requests/1", http.StatusSeeOther)
+	for _, path := range []string{"/pipelines?state=halted&job=infra/site", "/jobs", "/jobs/infra/site"} {
+		s.expect(path, `href="/pipelines/1"`, "Halted")
+	}
+}
+
+func TestSlicesCountEachHostOnce(t *testing.T) {
+	s := newSite(t, projectWith(t, "jobs: {site: {playbook: site.yml}}"))
+	started := time.Now().Add(-time.Hour)
+	attempt := func(failed string, hosts ...string) model.Attempt {
+		started = started.Add(time.Minute)
+		return model.Attempt{Run: s.add(sample.Run{Begun: started, Job: "infra/site", Hosts: hosts, Tasks: failOn(failed)}), Failed: strings.Fields(failed)}
+	}
+	interrupted := attempt("", "e", "f")
+	interrupted.Failed = []string{"e", "f"}
+	s.addPipeline(&model.Pipeline{Project: "infra", Job: "site", Kind: model.PipelineSlices, State: model.PipelineFailed, Stages: []model.Stage{
+		{Kind: model.StageSlice, State: model.StageSucceeded, Attempts: []model.Attempt{attempt("b", "a", "b"), attempt("", "b")}},
+		{Kind: model.StageSlice, State: model.StageFailed, Attempts: []model.Attempt{attempt("d", "c", "d")}},
+		{Kind: model.StageSlice, State: model.StageSucceeded, Attempts: []model.Attempt{interrupted, attempt("", "e", "f")}},
+	}})
+	s.expect("/pipelines/1", `aria-label="5 ok, 1 failed"`)
+	s.expectRows(`<td class="short"><span class="state \w+">(\w+)`, map[string]string{"/requests": "Failed"})
+}

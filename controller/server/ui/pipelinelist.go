@@ -1,0 +1,56 @@
+package ui
+
+import (
+	"net/http"
+	"slices"
+
+	"volant/controller/server/model"
+)
+
+// pipelinesPage lists rollouts, steps and slices, the newest first.
+type pipelinesPage struct {
+	List      *List
+	Pipelines []*model.Pipeline
+}
+
+func (p *Pages) pipelines(w http.ResponseWriter, r *http.Request) {
+	ctx := r.Context()
+	version, _ := p.History.Changes.Value()
+	counts, err := p.Executor.DB.PipelineCounts(ctx)
+	names, states := []string{}, []string{"", "All statuses"}
+	for _, c := range counts {
+		names = append(names, c.Job)
+	}
+	for _, s := range model.PipelineStates {
+		states = append(states, string(s), pipelineLabels[s].Word)
+	}
+	l := newList(r, "", "")
+	q := model.PipelineQuery{Job: l.chooseName("job", "Job", "All jobs", slices.Compact(names)), State: model.PipelineState(l.choose("state", "Status", states...))}
+	if p.badList(w, r, l) {
+		return
+	}
+	total := 0
+	for _, c := range counts {
+		if (q.Job == "" || q.Job == c.Job) && (q.State == "" || q.State == c.State) {
+			total += c.Count
+		}
+	}
+	l.setTotal(total)
+	page := &pipelinesPage{List: l}
+	if q.Offset, q.Limit = l.Offset(), l.Size; err == nil && total > 0 {
+		page.Pipelines, err = p.Executor.Pipelines(ctx, q)
+	}
+	if err != nil {
+		p.Error(w, r, http.StatusInternalServerError, err)
+		return
+	}
+	p.Render(w, r, http.StatusOK, "pipelines", &Page{Title: "Pipelines", Section: "runs", Live: "/live", Version: version, Data: page})
+}
+
+// leading returns a job's latest pipeline if it stands for the job's status, or nil if a later run does.
+func leading(p *model.Pipeline, last *model.Run) *model.Pipeline {
+	if p != nil && !p.State.Open() && last != nil && last.Started.After(p.Finished) {
+		return nil
+	}
+	return p
+}
