@@ -49,6 +49,7 @@ var version = ""
 // commands are the subcommands of volant.
 var commands = map[string]*cli.Command{
 	"playbook":   playbookcmd.Command,
+	"plan":       playbookcmd.PlanCommand,
 	"adhoc":      playbookcmd.AdhocCommand,
 	"console":    playbookcmd.ConsoleCommand,
 	"pull":       pullcmd.Command(fullName),
@@ -81,7 +82,7 @@ func newApp() *cli.App {
 }
 
 // drives are the commands that work on hosts.
-var drives = map[string]bool{"playbook": true, "adhoc": true, "ask": true, "console": true, "undo": true, "blame": true}
+var drives = map[string]bool{"playbook": true, "plan": true, "adhoc": true, "ask": true, "console": true, "undo": true, "blame": true}
 
 func main() {
 	if !ranAsAgent() {

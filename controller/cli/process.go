@@ -46,6 +46,8 @@ type Process struct {
 	display  *events.Display
 	Observer Observer     // nil for commands that run no tasks
 	Lease    *lease.Lease // of a run that one of several servers started
+	// ExitCode, unless nil, converts the exit code after the observer has seen it.
+	ExitCode func(code int) int
 	// TTY opens the terminal that the process belongs to; nil for none.
 	TTY       func() (*os.File, error)
 	passwords *Passwords      // made by Passwords
@@ -60,6 +62,9 @@ func (p *Process) Finish(ctx context.Context, err error) int {
 	code := p.ShowResult(ctx, err)
 	if p.Observer != nil {
 		p.Observer.End(p, code, err)
+	}
+	if p.ExitCode != nil {
+		return p.ExitCode(code)
 	}
 	return code
 }

@@ -5,6 +5,7 @@ import (
 	"path/filepath"
 
 	"volant/controller/change/plan"
+	"volant/internal/py/value"
 )
 
 // PlanProject says where the project is, for plans.
@@ -34,8 +35,12 @@ func (p *Project) VaultPasswords() (passwords [][]byte) {
 // PlanSources returns what the run is made from. Tasks may change it, so use it before Run.
 func (r *Prepared) PlanSources() *plan.Sources {
 	p := r.project
+	var request []string
+	for name := range p.jobVars.All() {
+		request = append(request, value.Str(name))
+	}
 	return &plan.Sources{
 		Project: p.PlanProject(), PlaybookDir: p.PlaybookDirs(r.request.Playbooks), Inventory: p.Inventory, Extra: p.Extra,
-		Behavior: p.Config.Behavior.String(), Release: p.Release,
+		Behavior: p.Config.Behavior.String(), Release: p.Release, RequestVariables: request,
 	}
 }

@@ -161,8 +161,10 @@ func (r *Prepared) Check(ctx context.Context) error { return r.preflight(ctx) }
 // events.
 func (r *Prepared) Run(ctx context.Context, listen func(*events.Bus) error) (*Summary, error) {
 	playbooks := r.request.Playbooks
-	if err := r.journal.begin(r.project, playbooks); err != nil {
-		return nil, err
+	if r.request.Plan == nil { // a resumed run would neither make nor follow the plan
+		if err := r.journal.begin(r.project, playbooks); err != nil {
+			return nil, err
+		}
 	}
 	bus, end := r.project.newBus()
 	defer end()

@@ -96,6 +96,13 @@ func (b *batch) apply(j *running, o *task.Outcome) error {
 		}
 		show()
 	}
+	if b.runner.tasks.Collector() != nil {
+		for _, it := range append([]*task.Outcome{o}, o.Items...) {
+			if err := b.notify(h, it.MayNotify); err != nil {
+				return err
+			}
+		}
+	}
 	b.register(j, o)
 	if t.Role != nil && ran {
 		mark(b.startedRoles, b.play.CachedRole(t.Role), h.name)

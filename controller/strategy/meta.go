@@ -51,8 +51,7 @@ func (b *batch) metaStep(ctx context.Context, step *compile.Step, group []*host)
 
 // conditionHolds evaluates the step's condition for h.
 func (b *batch) conditionHolds(ctx context.Context, step *compile.Step, h *host) (bool, error) {
-	list := step.Keywords.Conditions()
-	if len(list) == 0 {
+	if len(step.Keywords.Conditions()) == 0 && b.runner.tasks.Collector() == nil {
 		return true, nil
 	}
 	if b.hostsChanged {
@@ -63,7 +62,7 @@ func (b *batch) conditionHolds(ctx context.Context, step *compile.Step, h *host)
 	if err != nil {
 		return false, err
 	}
-	ok, err := x.Conditions(ctx, v, list)
+	ok, err := x.MetaCondition(ctx, v)
 	x.TellWarnings()
 	return ok, err
 }

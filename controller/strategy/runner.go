@@ -70,6 +70,9 @@ func (r *Runner) Run(ctx context.Context, load func(i int) (*playbook.Playbook, 
 			return code, err
 		}
 		if code != CodeOK {
+			if i < n-1 {
+				r.tasks.Collector().Stop()
+			}
 			break
 		}
 	}
@@ -84,12 +87,15 @@ func (r *Runner) playbook(ctx context.Context, book *playbook.Playbook) (code in
 	if r.opt.Excerpt == "" { // not of an ad hoc task
 		r.tasks.Report().Verbose(2, fmt.Sprintf("%d plays in %s", len(book.Plays), book.Path))
 	}
-	for _, p := range book.Plays {
+	for i, p := range book.Plays {
 		var stop bool
 		if stop, code, err = r.play(ctx, p, code); err != nil {
 			return code, err
 		}
 		if stop {
+			if i < len(book.Plays)-1 {
+				r.tasks.Collector().Stop()
+			}
 			break
 		}
 	}
@@ -134,7 +140,7 @@ func (r *Runner) play(ctx context.Context, p *playbook.Play, last int) (stop boo
 		r.opt.Bus.Event(events.NoHostsMatched{})
 	}
 	wasFailed, wasUnreachable := len(r.failed), len(r.unreachable)
-	for _, hosts := range batches {
+	for i, hosts := range batches {
 		var ended bool
 		code, ended, err = r.batch(ctx, p, v, hosts)
 		if err != nil {
@@ -152,9 +158,13 @@ func (r *Runner) play(ctx context.Context, p *playbook.Play, last int) (stop boo
 		}
 		if code&failedBreak != 0 {
 			code, stop = CodeFailed, true
+			r.tasks.Collector().Stop(hosts...)
 		}
 		if len(r.failed)+len(r.unreachable)-wasFailed-wasUnreachable == len(hosts) {
 			stop = true
+			for _, rest := range batches[i+1:] {
+				r.tasks.Collector().Stop(rest...)
+			}
 			break
 		}
 		wasFailed, wasUnreachable = len(r.failed), len(r.unreachable)

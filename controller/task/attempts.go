@@ -37,6 +37,9 @@ func (it *item) attempts(ctx context.Context) (*value.Dict, error) {
 		if res, err = it.act(ctx); err != nil {
 			return it.askFailedWhen(ctx, err)
 		}
+		if it.tried(res) {
+			retries = 1
+		}
 		if done, err := it.evaluate(ctx, res, attempt, retries, until); err != nil || done {
 			return res, err
 		}

@@ -47,6 +47,7 @@ type item struct {
 	foreign   bool       // the action is a plugin in Python
 	planned   *plan.Item // nil without Shared.Plan
 	held      held
+	try       *plan.Trial // nil unless the run makes a plan
 }
 
 // runItem runs one item of the task's loop, or the task itself if it has none. It
@@ -58,6 +59,7 @@ func (x *HostTask) runItem(ctx context.Context, v *vars.Context, at *loopItem) *
 	}
 	it.takeRawKeywords()
 	it.planned = x.planItem()
+	it.try = it.newTrial()
 	begin := time.Now()
 	x.progress.running = true
 	res, err := it.run(ctx)
@@ -72,6 +74,7 @@ func (x *HostTask) runItem(ctx context.Context, v *vars.Context, at *loopItem) *
 		res, it.out.Err = x.failedDict(err)
 		x.takeWarnings(res)
 	}
+	res = it.judge(ctx, res)
 	o := it.out
 	if x.has(compat.UniformResults) {
 		completeKeys(res)
@@ -166,7 +169,7 @@ func (it *item) run(ctx context.Context) (*value.Dict, error) {
 		return nil, err
 	}
 	it.addConnectionVars(ctx)
-	ok, at, err := it.when(ctx, it.vars, it.Step.Keywords.Conditions())
+	ok, at, err := it.condition(ctx)
 	if err != nil && it.has(compat.ConditionResults) && !isCancel(ctx, err) {
 		err = conditionError("when", err)
 	}
@@ -194,6 +197,9 @@ func (it *item) run(ctx context.Context) (*value.Dict, error) {
 		return nil, err
 	}
 	if res := it.plannedElsewhere(ctx); res != nil {
+		return res, nil
+	}
+	if res := it.startTrial(); res != nil {
 		return res, nil
 	}
 	switch it.Task.Include {

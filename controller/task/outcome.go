@@ -28,6 +28,7 @@ type Outcome struct {
 	Delegate          string // rendered delegate_to, empty when not delegated
 	DelegateFacts     bool
 	Notify            []string
+	MayNotify         []string // while a plan is made: the handlers that it may notify at apply
 	RunOnce           bool
 	Announced         bool // the callbacks have seen it
 	Resumed           bool // taken from the journal of an interrupted run

@@ -23,6 +23,9 @@ func (x *HostTask) scopeIn(ctx context.Context, v *vars.Context, search []string
 	opt := x.runner.opt.Store.ScopeOptions(v, search)
 	opt.Sink, opt.Subdir, opt.Detached = x, subdir(x.Task), true
 	opt.Trust, opt.Source = x.trusted(), x.sourceOf
+	if x.runner.Collector() != nil {
+		opt.Reads = x.watch
+	}
 	if x.Task.Role != nil {
 		opt.RolePath = x.Task.Role.Path
 	}

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"path/filepath"
 
+	"volant/controller/change/plan"
 	"volant/controller/events"
 	"volant/controller/lang/compile"
 	"volant/controller/lang/playbook"
@@ -13,6 +14,12 @@ import (
 // enforceCheckMode applies strict_check to an item whose keywords turn check mode off. It
 // returns true if the item must not run.
 func (it *item) enforceCheckMode(f *keywords) (skip bool) {
+	if t := it.try; t != nil { // startTrial decides
+		t.Forced, f.check = !f.check, true
+		if it.doubt.Level == plan.CheckMode { // as in ignore_errors
+			it.takeDoubt()
+		}
+	}
 	if f.check || !it.runner.strictCheck {
 		return false
 	}

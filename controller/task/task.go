@@ -29,6 +29,7 @@ import (
 	"runtime/debug"
 	"time"
 
+	"volant/controller/change/plan"
 	"volant/controller/compat"
 	"volant/controller/events"
 	"volant/controller/lang/compile"
@@ -65,6 +66,8 @@ type HostTask struct {
 	search   []string // directories that files are looked for in
 	loopErr  error    // an undefined loop, raised once the task was not skipped
 	warnings []events.Warning
+
+	doubt, loopDoubt plan.Doubt // while a plan is made: about what was read last, and by the loop
 
 	accumulator     accumulator
 	progress        progress
@@ -128,7 +131,9 @@ func (x *HostTask) safely(ctx context.Context, begin time.Time) (o *Outcome) {
 
 // run is the whole task: its loop, or its only item.
 func (x *HostTask) run(ctx context.Context) *Outcome {
+	x.takeDoubt()
 	items, loop, err := x.items(ctx)
+	err = x.doubtLoop(items, loop, err)
 	switch {
 	case err != nil && usererr.Is(err, usererr.Undefined):
 		x.loopErr = err

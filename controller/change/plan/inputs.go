@@ -41,6 +41,8 @@ type Sources struct {
 	Extra       *value.Dict
 	Behavior    string
 	Release     string
+	// RequestVariables are the names of the variables in which a server describes the request.
+	RequestVariables []string
 }
 
 // Each extra variable may be a secret, whose digest is slow. More than namedVariables share one.
@@ -96,7 +98,7 @@ func (s *Sources) variables(vars *value.Dict) (plain, secret string) {
 			continue
 		}
 		line, kind := name+"="+events.Dump(v, -1, true)+"\n", 0
-		if record.SecretName(name) || assignsSecret.MatchString(line) {
+		if record.SecretName(name) || mayAssignSecret(line) {
 			kind = 1
 		}
 		lines[kind] = append(lines[kind], string(s.Project.portable([]byte(line))))
@@ -108,6 +110,17 @@ func (s *Sources) variables(vars *value.Dict) (plain, secret string) {
 
 // assignsSecret matches a text in which something that is named like a secret gets a literal value.
 var assignsSecret = lazyregexp.New(`(?i)(pass|pwd|_pw|secret|token|credential|(api|private|access|auth)_?key)\w*["']?[ \t]*[:=][ \t]*["']?[^\s{"']|://[^/\s]*:[^/\s]*@`)
+
+// mayAssignSecret applies assignsSecret, which is slow, only to the lines that have one of its words.
+func mayAssignSecret(text string) bool {
+	for line := range strings.Lines(strings.ToLower(text)) {
+		has := func(word string) bool { return strings.Contains(line, word) }
+		if slices.ContainsFunc([]string{"pass", "pw", "secret", "token", "credential", "key", "@"}, has) && assignsSecret.MatchString(line) {
+			return true
+		}
+	}
+	return false
+}
 
 // listing returns the names of the files below dir.
 func listing(dir string) (names []byte) {
@@ -139,7 +152,7 @@ func hashFile(path string) (hash []byte, sensitive bool, err error) {
 	_, _ = h.Write(head) // never fails
 	rest, err := io.Copy(h, f)
 	oneWord := len(strings.Fields(string(head))) == 1
-	return h.Sum(nil), rest == 0 && (oneWord || assignsSecret.MatchString(string(head))), err
+	return h.Sum(nil), rest == 0 && (oneWord || mayAssignSecret(string(head))), err
 }
 
 // Stale names the inputs of the plan that differ in s, in sentences without a final period.

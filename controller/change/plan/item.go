@@ -85,8 +85,9 @@ type Item struct {
 	// State belongs to the Hook.
 	State any
 
-	mu    sync.Mutex // guards files: actions read files concurrently
+	mu    sync.Mutex // guards what follows: actions read files concurrently
 	files [][32]byte
+	texts [][]byte // of those in memory
 }
 
 // AddFile notes content that the action has read or rendered. content is nil for a file that is not in memory.
@@ -96,7 +97,7 @@ func (it *Item) AddFile(hash [32]byte, content []byte) {
 	}
 	it.mu.Lock()
 	defer it.mu.Unlock()
-	it.files = append(it.files, hash)
+	it.files, it.texts = append(it.files, hash), append(it.texts, content)
 }
 
 // Arguments is the text of which Binding.Args is the digest.

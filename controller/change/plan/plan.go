@@ -27,6 +27,11 @@ type Options struct {
 	ForceHandlers bool     `json:"force_handlers,omitempty"`
 	ModulePath    []string `json:"module_path,omitempty"`
 	Unsupported   string   `json:"unsupported,omitempty"`
+	User          string   `json:"user,omitempty"`
+	Connection    string   `json:"connection,omitempty"`
+	Become        bool     `json:"become,omitempty"`
+	BecomeMethod  string   `json:"become_method,omitempty"`
+	BecomeUser    string   `json:"become_user,omitempty"`
 	// ExtraVars are the options -e @FILE. Other extra variables may be secrets, and are given again.
 	ExtraVars []string `json:"extra_vars,omitempty"`
 }
@@ -47,7 +52,7 @@ type Binding struct {
 	// Args is the digest of Item.Arguments; "" with ClassAtApply.
 	Args string `json:"args,omitempty"`
 	// Content is the digest of Item.Content after the action, and Effect that of Item.Effect.
-	// Only ClassChange has them.
+	// Only ClassChange has them, and Effect only if no earlier change may alter the diff.
 	Content string `json:"content,omitempty"`
 	Effect  string `json:"effect,omitempty"`
 	// ReadsOnly is Entry.ReadsOnly.

@@ -78,19 +78,27 @@ func playbookMain(ctx context.Context, p *cli.Process, args []string) error {
 	if err := opt.alone(); err != nil {
 		return err
 	}
-	if err := j.forksGiven(opt.RunOptions); err != nil {
+	if err := j.begin(&opt); err != nil {
 		return err
 	}
-	if err := j.recording.Report(j.Project, opt.Report); err != nil {
+	return j.playbooks(ctx, &opt, &run.Journal{Args: args, Command: p.Name, Begun: t.recording.Begun, Run: t.recording.RunID, Request: recording.ServerRequest(j.Surroundings)})
+}
+
+// begin checks the options of a local run, and starts to send its record.
+func (p *runner) begin(opt *playbookOptions) error {
+	if err := p.forksGiven(opt.RunOptions); err != nil {
 		return err
 	}
-	j.Greet()
+	if err := p.recording.Report(p.Project, opt.Report); err != nil {
+		return err
+	}
+	p.Greet()
 	for _, f := range opt.Playbook {
-		if err := findPlaybook(j, f); err != nil {
+		if err := findPlaybook(p, f); err != nil {
 			return err
 		}
 	}
-	return j.playbooks(ctx, &opt, &run.Journal{Args: args, Command: p.Name, Begun: t.recording.Begun, Run: t.recording.RunID, Request: recording.ServerRequest(j.Surroundings)})
+	return nil
 }
 
 // findPlaybook refuses what is no file and no playbook of a collection.
@@ -120,14 +128,12 @@ func (o *playbookOptions) request() run.Request {
 	return r
 }
 
-// playbooks lists or runs the playbooks, as the options say. log describes the run for
-// its journal.
-func (p *runner) playbooks(ctx context.Context, opt *playbookOptions, log *run.Journal) error {
+// prepare loads the secrets, the inventory and the variables of a request. The caller closes the result.
+func (p *runner) prepare(ctx context.Context, opt *playbookOptions, r run.Request, log *run.Journal) (*run.Prepared, error) {
 	u, err := setupcmd.FindModules(ctx, p.Session, !opt.listing(), opt.ModulePath, p.PlaybookDirs(opt.Playbook)...)
 	if err != nil {
-		return err
+		return nil, err
 	}
-	r := opt.request()
 	// Whoever reads the record of a server wants to know.
 	_, asked := p.Getenv("VOLANT_JOB")
 	if asked || opt.Report != "" || p.Config.String("VOLANT_REPORT") != "" {
@@ -136,21 +142,28 @@ func (p *runner) playbooks(ctx context.Context, opt *playbookOptions, log *run.J
 	if opt.listing() {
 		log = nil
 	} else if err := p.AskPasswords(ctx, &r.Login, opt.ConnectOptions, opt.BecomeOptions); err != nil {
-		return err
+		return nil, err
 	}
 	if err := p.RegisterInputSecrets(ctx); err != nil {
-		return err
+		return nil, err
 	}
 	if err := p.LoadSecrets(ctx, opt.VaultOptions); err != nil {
-		return err
+		return nil, err
 	}
 	if r.Changes, err = p.recording.Changes(p.Project); err != nil {
-		return err
+		return nil, err
 	}
 	prepared, err := p.Prepare(ctx, u, r, log)
 	if p.Inventory != nil { // also after an error, so that the record has the run's mode and limit
 		p.recording.Hosts(p.Project, u, &r, callbacks.ShortName(p.Config.String("DEFAULT_STDOUT_CALLBACK")))
 	}
+	return prepared, err
+}
+
+// playbooks lists or runs the playbooks, as the options say. log describes the run for
+// its journal.
+func (p *runner) playbooks(ctx context.Context, opt *playbookOptions, log *run.Journal) error {
+	prepared, err := p.prepare(ctx, opt, opt.request(), log)
 	if err != nil {
 		return err
 	}

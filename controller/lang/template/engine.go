@@ -167,6 +167,9 @@ type ScopeOptions struct {
 	// Source says where a variable that a managed host sent came from, in words
 	// that follow its name; "" when nobody knows. May be nil.
 	Source func(variable string) string
+	// Reads is told of each variable that is read: of another host, or of the scope's own if host
+	// is "". A fact has the prefix ansible_. May be nil.
+	Reads func(host, name string)
 }
 
 // Scope renders for one task on one host. It is used by one goroutine at a
@@ -181,7 +184,8 @@ type Scope struct {
 
 	done    map[templateKey]*rendered
 	state   *scopeState
-	ofHost  bool // it is read through hostvars, and has no hostvars itself
+	ofHost  bool   // it is read through hostvars, and has no hostvars itself
+	host    string // whose variables hostvars reads in it; "" for the task's own
 	secrets map[*value.Vault]any
 	origins map[textID]origin
 	// mark says that the render in progress read what a managed host sent.

@@ -2,6 +2,7 @@ package template
 
 import (
 	"slices"
+	"strings"
 
 	"volant/controller/lang/jinja"
 	"volant/internal/py/value"
@@ -28,6 +29,9 @@ func (*factVars) TypeName() string { return "dict" }
 
 // Item implements jinja.Indexer.
 func (v *factVars) Item(_ *jinja.Context, key any) (any, bool, error) {
+	if v.s.opt.Reads != nil {
+		v.s.reads("ansible_" + strings.TrimPrefix(value.Str(key), "ansible_"))
+	}
 	out, ok := v.f.Dict.Get(key)
 	if !ok {
 		return nil, false, nil

@@ -77,7 +77,7 @@ func (l layered) Names() iter.Seq[string] {
 // with is a scope of its own with more variables; what it renders is kept
 // apart from what this one renders.
 func (s *Scope) with(top *value.Dict) *Scope {
-	return &Scope{e: s.e, ctx: s.ctx, vars: layered{s.vars, top}, opt: s.opt, state: s.state, depth: s.depth, ofHost: s.ofHost}
+	return &Scope{e: s.e, ctx: s.ctx, vars: layered{s.vars, top}, opt: s.opt, state: s.state, depth: s.depth, ofHost: s.ofHost, host: s.host}
 }
 
 // TemplateFile renders the template at path, found already, as the template

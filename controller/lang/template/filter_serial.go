@@ -428,6 +428,8 @@ func vaultFilter(c *jinja.Context, a []any) (any, error) {
 			return nil, err
 		}
 		salt = []byte(s)
+	} else {
+		unrepeatable(c)
 	}
 	id, err := oldVaultID(c, "do_vault", a[3], a[5])
 	if err != nil {

@@ -24,6 +24,9 @@ func strftimeFilter(c *jinja.Context, a []any) (any, error) {
 		s.state.volatile++
 		t = s.e.opt.Now()
 	}
+	if a[1] == nil {
+		unrepeatable(c)
+	}
 	if a[1] != nil {
 		var f float64
 		var err error

@@ -65,7 +65,7 @@ func (s *Scope) other(host string) (*Scope, error) {
 	if err != nil || vars == nil {
 		return nil, err
 	}
-	sub := &Scope{e: s.e, ctx: s.ctx, vars: vars, opt: s.opt, state: s.state, depth: s.depth, ofHost: !s.state.nestedHostvars}
+	sub := &Scope{e: s.e, ctx: s.ctx, vars: vars, opt: s.opt, state: s.state, depth: s.depth, ofHost: !s.state.nestedHostvars, host: host}
 	if s.state.others == nil {
 		s.state.others = map[string]*Scope{}
 	}

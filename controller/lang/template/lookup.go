@@ -68,6 +68,7 @@ func nowGlobal(c *jinja.Context, a jinja.Args) (any, error) {
 		return nil, errNoScope
 	}
 	s.state.volatile++
+	s.reads(Unrepeatable)
 	t := s.e.opt.Now().Local()
 	if truth(c, v[0]) {
 		t = t.UTC()
@@ -214,6 +215,7 @@ func (s *Scope) lookup(l *LookupCall) (any, error) {
 
 	s.mark = s.mark || l.Untrusted
 	results, err := s.runLookup(p, l)
+	s.watchLookup(l)
 	if s.e.opt.Acted != nil && s.e.mayAct(l.Name) {
 		s.e.opt.Acted()
 	}

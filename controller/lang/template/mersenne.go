@@ -205,6 +205,7 @@ var randomFilters = map[string]*jinja.Plugin{
 func randomFilter(c *jinja.Context, a []any) (any, error) {
 	if a[len(a)-1] == nil { // no seed
 		volatile(c)
+		unrepeatable(c)
 	}
 	r, err := newRandom(a[3])
 	if err != nil {
@@ -274,6 +275,7 @@ func randRange(c *jinja.Context, r *random, start, end, step any) (any, error) {
 func shuffleFilter(c *jinja.Context, a []any) (any, error) {
 	if a[len(a)-1] == nil { // no seed
 		volatile(c)
+		unrepeatable(c)
 	}
 	items, err := iterate(c, a[0])
 	if err != nil {

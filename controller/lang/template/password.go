@@ -52,6 +52,9 @@ func passwordHash(c *jinja.Context, a []any) (any, error) {
 
 // hashPassword hashes secret as libxcrypt or passlib does; salt, size, rounds and ident may be nil.
 func hashPassword(c *jinja.Context, libxcrypt bool, kind string, secret, salt, size, rounds, ident any) (any, error) {
+	if salt == nil {
+		unrepeatable(c)
+	}
 	s := schemes[kind]
 	if libxcrypt || kind == "yescrypt" { // which passlib does not have
 		return cryptPassword(c, s, secret, salt, size, rounds, ident)

@@ -47,6 +47,7 @@ func (s *Scope) Resolve(name string) (any, bool, error) {
 
 // resolve is Resolve without the warnings about `vars` and injected facts.
 func (s *Scope) resolve(name string) (any, bool, error) {
+	s.reads(name)
 	v, marked, ok := s.vars.Lookup(name)
 	if !ok {
 		switch {

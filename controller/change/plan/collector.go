@@ -1,0 +1,189 @@
+package plan
+
+import (
+	"cmp"
+	"maps"
+	"slices"
+	"sync"
+	"sync/atomic"
+
+	"volant/controller/events"
+	"volant/controller/lang/playbook"
+	"volant/controller/record"
+)
+
+// Collector makes a plan of a check run. It is the run's Hook and one of its callbacks.
+type Collector struct {
+	secrets *record.Secrets
+	key     *Key
+	files   files
+
+	// Begin sets these.
+	sources *Sources
+	inputs  Inputs
+	places  map[string]int // in the inventory
+	always  map[string]Doubt
+
+	doubted atomic.Bool // a host has doubts
+
+	mu       sync.RWMutex // guards what follows, and the hosts
+	hosts    map[string]*host
+	play     *playbook.Play
+	batch    []*host
+	local    bool           // a change is pending on the controller
+	order    map[string]int // of task IDs, as they were first seen
+	entries  map[entryKey]*entryHosts
+	bindings map[Binding]map[*host]int // how often each host has it
+}
+
+// host is what a Collector knows of a host.
+type host struct {
+	name     string
+	named    bool // by a play, rather than only by delegate_to
+	place    int  // in Report.Hosts
+	play     string
+	pending  pending
+	doubts   map[string]Doubt // about its variables
+	assumed  map[string]Doubt // by the ID of an include, or by play
+	notified []string         // the handlers that changes have notified
+	last     *Failure         // its last error, which rescue may have handled
+	failure  *Failure
+}
+
+type entryHosts struct {
+	order int
+	hosts map[*host]bool
+}
+
+// NewCollector returns a Collector whose texts hide secrets.
+func NewCollector(secrets *record.Secrets) *Collector {
+	return &Collector{
+		secrets: secrets, hosts: map[string]*host{}, order: map[string]int{}, entries: map[entryKey]*entryHosts{}, bindings: map[Binding]map[*host]int{},
+	}
+}
+
+// Begin notes the inputs of the run, before its first task.
+func (c *Collector) Begin(key *Key, s *Sources) {
+	c.key, c.sources, c.inputs, c.always, c.places = key, s, s.inputs(key), initialDoubts(s.RequestVariables), map[string]int{}
+	for i, h := range s.Inventory.Hosts() {
+		c.places[h.Name] = i + 1
+	}
+}
+
+// Project implements Hook.
+func (c *Collector) Project() Project { return c.sources.Project }
+
+// Before implements Hook.
+func (*Collector) Before(*Item) error { return nil }
+
+// After implements Hook. Package task calls Judge instead, which can still alter the result.
+func (*Collector) After(*Item) {}
+
+// host returns the state of a host. c.mu is held.
+func (c *Collector) host(name string) *host {
+	h := c.hosts[name]
+	if h == nil {
+		h = &host{name: name, doubts: map[string]Doubt{}, assumed: map[string]Doubt{}}
+		c.hosts[name] = h
+	}
+	return h
+}
+
+// Event implements events.Callback.
+func (c *Collector) Event(e events.Event) {
+	switch e := e.(type) {
+	case events.PlayStart:
+		c.mu.Lock()
+		defer c.mu.Unlock()
+		c.play, _ = e.Play.Source.(*playbook.Play)
+		c.batch = nil
+		id := c.sources.Project.HandlersID(c.play)
+		for _, name := range e.Play.Hosts {
+			h := c.host(name)
+			h.named, h.play, h.notified = true, id, nil
+			c.batch = append(c.batch, h)
+		}
+	case events.Result:
+		if e.Status == events.Failed && !e.IgnoreErrors || e.Status == events.Unreachable && !e.Task.IgnoreUnreachable {
+			f := c.failure(e)
+			c.mu.Lock()
+			defer c.mu.Unlock()
+			c.host(e.Host).last = f
+		}
+	}
+}
+
+// Stop notes that errors on other hosts have ended the run before these hosts were through. Without
+// names, it stands for all hosts so far. c may be nil.
+func (c *Collector) Stop(names ...string) {
+	if c == nil {
+		return
+	}
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if names == nil {
+		names = slices.Collect(maps.Keys(c.hosts))
+	} else {
+		for _, name := range names {
+			c.host(name).named = true
+		}
+	}
+	for _, name := range names {
+		c.host(name).failure = &Failure{Message: "Errors on other hosts ended the run before this host was finished."}
+	}
+}
+
+// Finish returns the plan of a run that has ended. It completes report, which says what the run is.
+func (c *Collector) Finish(report Report, opt Options, recap *events.Stats) *Plan {
+	var hosts []*host
+	for _, h := range c.hosts {
+		if h.named {
+			hosts = append(hosts, h)
+		}
+	}
+	place := func(h *host) int { return cmp.Or(c.places[h.name], len(c.places)+1) }
+	slices.SortFunc(hosts, func(a, b *host) int { return cmp.Or(place(a)-place(b), cmp.Compare(a.name, b.name)) })
+	same := map[[2]string]int{} // places in report.Failures
+	for i, h := range hosts {
+		h.place, report.Hosts = i, append(report.Hosts, h.name)
+		if n := recap.Host(h.name); n.Failed+n.Unreachable > 0 {
+			h.failure = cmp.Or(h.last, &Failure{Message: "The host failed."})
+		}
+		if f := h.failure; f != nil {
+			key := [2]string{f.Task.ID, f.Message}
+			if _, known := same[key]; !known {
+				same[key] = len(report.Failures)
+				report.Failures = append(report.Failures, Failure{Task: c.hideTask(f.Task), Message: c.secrets.Hide(f.Message), Unreachable: f.Unreachable})
+			}
+			report.Failures[same[key]].Hosts = append(report.Failures[same[key]].Hosts, h.name)
+		}
+	}
+	report.Entries = c.report(report.Hosts)
+	c.files.digests(c.key, c.sources, c.inputs.Files)
+	return &Plan{
+		Report: report, Salt: c.key.salt, KeyCheck: c.key.Digest(nil, false), Options: opt, Inputs: c.inputs, Bindings: c.sortedBindings(),
+	}
+}
+
+func (c *Collector) sortedBindings() []Binding {
+	var bindings []Binding
+	for b, counts := range c.bindings {
+		places := map[int][]int{} // by count
+		for h, n := range counts {
+			if b.Class == ClassAtApply {
+				n = 0
+			}
+			if h.failure == nil {
+				places[n] = append(places[n], h.place)
+			}
+		}
+		for n, list := range places {
+			b.Count, b.Hosts = n, record.Ranges(list)
+			bindings = append(bindings, b)
+		}
+	}
+	slices.SortFunc(bindings, func(a, b Binding) int {
+		return cmp.Or(c.order[a.Task]-c.order[b.Task], cmp.Compare(a.Hosts, b.Hosts), cmp.Compare(a.Args, b.Args))
+	})
+	return bindings
+}

@@ -1,0 +1,157 @@
+package plan
+
+import (
+	"slices"
+	"strings"
+
+	"volant/controller/lang/playbook"
+	"volant/controller/lang/template"
+	"volant/internal/lazyregexp"
+	"volant/internal/py/value"
+)
+
+// Level says how much a value may differ at apply.
+type Level uint8
+
+// The levels, in ascending order.
+const (
+	Certain   Level = iota
+	CheckMode       // it is made of ansible_check_mode
+	Volatile        // it is made of the time, random numbers or the request
+	Predicted       // it is the result of a pending change: "changed" is right, the rest may not be
+	Unknown         // it is the result of a task that was not evaluated, or that earlier changes affect
+)
+
+// Doubt is why a value may differ at apply.
+type Doubt struct {
+	Level  Level
+	Reason string // a sentence
+}
+
+// Or returns the greater doubt.
+func (d Doubt) Or(other Doubt) Doubt {
+	if other.Level > d.Level {
+		return other
+	}
+	return d
+}
+
+// volatileNames are the variables that differ between any two runs.
+var volatileNames = []string{
+	template.Unrepeatable, "ansible_date_time", "ansible_uptime_seconds", "ansible_loadavg", "ansible_memfree_mb", "ansible_memory_mb", "ansible_swapfree_mb",
+	"ansible_diff_mode", "ansible_limit", "template_run_date", "template_mtime", "template_host", "template_uid",
+}
+
+// initialDoubts returns the doubts that hold on every host.
+func initialDoubts(requestVariables []string) map[string]Doubt {
+	doubts := map[string]Doubt{"ansible_check_mode": {CheckMode, "It depends on ansible_check_mode."}}
+	for _, name := range slices.Concat(volatileNames, requestVariables) {
+		doubts[name] = Doubt{Volatile, "It uses " + name + ", which differs between runs."}
+	}
+	doubts[template.Unrepeatable] = Doubt{Volatile, "It uses the time or a random value."}
+	return doubts
+}
+
+// Read returns the doubt about a variable of a host. A fact is named ansible_NAME.
+func (c *Collector) Read(host, name string) Doubt {
+	if d, ok := c.always[name]; ok || !c.doubted.Load() {
+		return d
+	}
+	c.mu.RLock()
+	defer c.mu.RUnlock()
+	if h := c.hosts[host]; h != nil {
+		return h.doubts[name]
+	}
+	return Doubt{}
+}
+
+// testsStatus matches a condition that asks how another task ended.
+var testsStatus = lazyregexp.New(`(\.|\bis\s+(not\s+)?|["'])(changed?|failed|failure|skipped|succeeded|success(ful)?)\b`)
+
+// Settles reports whether the value of a condition that was read with the doubt holds at apply.
+func (d Doubt) Settles(condition any) bool {
+	text, _ := value.Text(condition)
+	return d.Level < Predicted || d.Level == Predicted && testsStatus.MatchString(text)
+}
+
+// Around returns the doubt whether the host reaches an item at all: the plan may have assumed the
+// condition of an include around it, or passed over the end of the play.
+func (c *Collector) Around(it *Item) Doubt {
+	if !c.doubted.Load() {
+		return Doubt{}
+	}
+	c.mu.RLock()
+	defer c.mu.RUnlock()
+	h := c.hosts[it.Host]
+	if h == nil {
+		return Doubt{}
+	}
+	d := h.assumed[h.play]
+	for _, id := range it.Within {
+		if id != h.play {
+			d = d.Or(h.assumed[id])
+		}
+	}
+	return d
+}
+
+// PassOver notes that the plan continues on a host where the play may end at apply.
+func (c *Collector) PassOver(host string) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	h := c.host(host)
+	h.assumed[h.play] = Doubt{Unknown, "It follows a meta task whose condition is not known."}
+	c.doubted.Store(true)
+}
+
+// produced returns the names of the variables that an item sets.
+func produced(it *Item, result *value.Dict) []string {
+	names := slices.Clone(it.Task.RegisteredNames())
+	facts, _ := result.Lookup("ansible_facts").(*value.Dict)
+	switch module := it.short(); {
+	case module == "setup" || module == "gather_facts": // tasks seldom change the others
+		return append(names, "ansible_local")
+	case module == "set_fact" && facts == nil:
+		facts = it.Task.Args
+	case facts == nil:
+		return append(names, factsOf[module]...)
+	}
+	for k := range facts.All() {
+		if name := value.Str(k); !strings.HasPrefix(name, "discovered_") {
+			names = append(names, name, "ansible_"+name)
+		}
+	}
+	return names
+}
+
+// factsOf are the facts of modules, for those that were not run.
+var factsOf = map[string][]string{"package_facts": {"packages", "ansible_packages"}, "service_facts": {"services", "ansible_services"}}
+
+// doubt notes the doubt about the variables that an item sets. c.mu is held.
+func (c *Collector) doubt(h *host, it *Item, t *Trial, result *value.Dict, d Doubt) {
+	if d.Level == Certain && len(h.doubts) == 0 {
+		return
+	}
+	hosts := []*host{h}
+	if t.RunOnce {
+		hosts = c.batch
+	}
+	names := produced(it, result)
+	if !t.Started && d.Level == Certain { // a skipped set_fact leaves its variables as they are
+		names = it.Task.RegisteredNames()
+	}
+	for _, name := range names {
+		own := d
+		if d.Level >= Predicted {
+			own.Reason = "It depends on " + name + "."
+		}
+		for _, h := range hosts {
+			if d.Level > Certain {
+				h.doubts[name] = h.doubts[name].Or(own)
+				c.doubted.Store(true)
+			} else if it.Task.Keywords.Value(playbook.Loop) == nil { // else an earlier item may be in doubt
+				delete(h.doubts, name)
+			}
+		}
+	}
+}

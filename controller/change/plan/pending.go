@@ -1,0 +1,200 @@
+package plan
+
+import (
+	"path"
+	"slices"
+	"strings"
+
+	"volant/controller/lang/playbook"
+	"volant/internal/py/value"
+)
+
+// pending is what earlier tasks will or may have done to a host at apply.
+//
+// A package or a program can do anything. Taking that literally would allow every later task, so
+// they are taken to affect what their arguments name, and the tasks that converge by finding
+// nothing. If they affect another task, apply refuses its change.
+type pending struct {
+	any     bool
+	broad   bool              // a package or a program
+	removal bool              // of a package
+	paths   map[string]reach  // what happens to files
+	names   map[string]string // of users, services and the like -> the module; "" for any
+}
+
+// reach is how far a change of a path goes.
+type reach uint8
+
+const (
+	attributes reach = iota + 1
+	lines
+	content
+	tree
+)
+
+var (
+	packageModules = []string{"apt", "dnf", "dnf5", "yum", "package", "apk", "pacman", "zypper", "pip", "snap", "gem", "npm", "apt_repository", "deb822_repository", "yum_repository"}
+	editors        = []string{"lineinfile", "blockinfile", "replace", "ini_file", "xml", "pamd", "pam_limits", "sysctl"}
+)
+
+// base is the name of the module without its collection.
+func (it *Item) base() string {
+	name := it.short()
+	name = name[strings.LastIndexByte(name, '.')+1:]
+	if name == "systemd" || name == "systemd_service" {
+		return "service"
+	}
+	return name
+}
+
+// subjects returns the paths and the other names in some arguments.
+func (it *Item) subjects(args ...string) (paths, names []string) {
+	for _, arg := range args {
+		for _, text := range playbook.TextList(it.Args.Lookup(arg)) {
+			if strings.HasPrefix(text, "/") || strings.HasPrefix(text, "~") {
+				paths = append(paths, path.Clean(text))
+			} else if text != "" {
+				names = append(names, strings.TrimSuffix(text, ".service"))
+			}
+		}
+	}
+	return paths, names
+}
+
+// words is subjects for a command line, without its program.
+func (it *Item) words() (paths, names []string) {
+	words := strings.FieldsFunc(it.commandLine(), func(r rune) bool { return strings.ContainsRune(" \t\n'\";&|<>()=", r) })
+	for _, word := range words[min(1, len(words)):] {
+		if word = strings.TrimSuffix(word, "/*"); strings.HasPrefix(word, "/") && len(word) > 1 {
+			paths = append(paths, path.Clean(word))
+		} else {
+			names = append(names, strings.TrimSuffix(word, ".service"))
+		}
+	}
+	return paths, names
+}
+
+func (it *Item) state() string { return value.Str(it.Args.Lookup("state")) }
+
+// reach returns how far the item's change goes.
+func (it *Item) reach() reach {
+	switch module := it.base(); {
+	case slices.Contains(editors, module):
+		return lines
+	case module == "template", module == "copy" && it.Args.Has("content"), module == "file" && it.state() == "link":
+		return content
+	case module == "file" && it.state() != "absent" && !value.Truth(it.Args.Lookup("recurse")):
+		return attributes
+	}
+	return tree
+}
+
+// add notes an item that will or may change the host.
+func (p *pending) add(it *Item) {
+	if p.paths == nil {
+		p.paths, p.names = map[string]reach{}, map[string]string{}
+	}
+	module := it.base()
+	paths, names := it.subjects("dest", "path", "name", "pkg", "creates", "removes")
+	p.any = true
+	switch {
+	case it.Task.Include != playbook.NotInclude:
+		p.broad = true
+	case commands[module]:
+		more, words := it.words()
+		p.broad, paths, names, module = true, append(paths, more...), words, ""
+	case slices.Contains(packageModules, module):
+		if it.Args == nil || slices.ContainsFunc([]string{"name", "pkg", "package", "deb", "upgrade", "repo", "requirements"}, func(arg string) bool { return it.Args.Has(arg) }) {
+			p.broad, p.removal = true, p.removal || it.state() == "absent"
+		}
+		names, module = append(names, "latest"), ""
+	}
+	for _, name := range paths {
+		p.paths[name] = max(p.paths[name], it.reach())
+	}
+	for _, name := range names {
+		if earlier, ok := p.names[name]; !ok || earlier != "" {
+			p.names[name] = module
+		}
+	}
+}
+
+// touches returns how earlier tasks change the paths. With inside, changes below them count, too.
+func (p *pending) touches(paths []string, inside bool) (r reach) {
+	for _, name := range paths {
+		r = max(r, p.paths[name])
+		for dir := path.Dir(name); len(dir) > 1; dir = path.Dir(dir) {
+			if p.paths[dir] == tree {
+				return tree
+			}
+		}
+		if !inside {
+			continue
+		}
+		for other := range p.paths {
+			if strings.HasPrefix(other, name+"/") {
+				return tree
+			}
+		}
+	}
+	return r
+}
+
+func (p *pending) hasName(names []string, module string) bool {
+	return slices.ContainsFunc(names, func(name string) bool {
+		earlier, ok := p.names[name]
+		return ok && (earlier == "" || module == "" || earlier == module)
+	})
+}
+
+// affectsReader reports whether a task that only reads may find something else at apply.
+func (p *pending) affectsReader(it *Item) bool {
+	if !p.any || p.broad {
+		return p.any
+	}
+	paths, names := it.subjects("path", "paths", "src", "name", "key")
+	switch module := it.base(); {
+	case module == "setup" || module == "gather_facts":
+		return p.touches([]string{"/etc/ansible/facts.d"}, true) > 0
+	case commands[module]:
+		paths, names = it.words()
+	case len(paths)+len(names) == 0:
+		return len(p.names) > 0
+	}
+	return p.touches(paths, it.base() != "stat") > 0 || p.hasName(names, "")
+}
+
+// affects reports whether earlier changes may alter what a task does, beyond the state that it starts from.
+// changed says that check mode found a change.
+func (p *pending) affects(it *Item, changed bool) bool {
+	if !p.any {
+		return false
+	}
+	module, own := it.base(), it.reach()
+	paths, names := it.subjects("dest", "path", "name", "creates", "removes")
+	var sources []string
+	if value.Truth(it.Args.Lookup("remote_src")) || module == "assemble" {
+		sources, _ = it.subjects("src")
+	}
+	earlier := p.touches(paths, own == tree && module == "file")
+	switch {
+	case p.touches(sources, true) > 0, own == lines && (p.broad || earlier >= content):
+		return true
+	case changed:
+		return false
+	case p.removal, earlier >= content, earlier == lines && (own >= content || module == "replace"), earlier == attributes && own != lines:
+		return true
+	}
+	if it.state() == "latest" || it.Args.Has("upgrade") {
+		names = append(names, "latest")
+	}
+	enabled, given := playbook.ToBool(it.Args.Lookup("enabled"))
+	findsNothing := it.state() == "absent" || it.state() == "stopped" || given && !enabled || it.Args.Has("removes") || value.Truth(it.Args.Lookup("recurse"))
+	return p.broad && findsNothing || p.hasName(names, module)
+}
+
+// moves reports whether earlier changes may alter the state that a task starts from.
+func (p *pending) moves(it *Item) bool {
+	paths, names := it.subjects("dest", "path", "name")
+	return p.any && (p.broad || len(paths) == 0 && len(p.names) > 0 || p.touches(paths, true) > 0 || p.hasName(names, ""))
+}

@@ -1,0 +1,174 @@
+package task
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"slices"
+	"strings"
+
+	"volant/controller/change/plan"
+	"volant/controller/events"
+	"volant/controller/lang/playbook"
+	"volant/controller/lang/vars"
+	"volant/internal/py/value"
+)
+
+// This file has what a task does differently while it makes a plan: it tracks which of the values
+// that it reads may differ at apply, and continues where check mode cannot know.
+
+// Collector returns the collector of the plan that the run makes; nil if it makes none.
+func (r *Runner) Collector() *plan.Collector {
+	c, _ := r.opt.Plan.(*plan.Collector)
+	return c
+}
+
+// watch notes that a template has read a variable. host is "" for the task's own.
+func (x *HostTask) watch(host, name string) {
+	x.doubt = x.doubt.Or(x.runner.Collector().Read(cmp.Or(host, x.Host), name))
+}
+
+// takeDoubt returns the doubt about what was read since the last call.
+func (x *HostTask) takeDoubt() plan.Doubt {
+	d := x.doubt
+	x.doubt = plan.Doubt{}
+	return d
+}
+
+var errUnknownLoop = errors.New("the items of the loop are known only at apply")
+
+// doubtLoop makes a single item of a loop that has no items yet, or cannot be rendered yet.
+func (x *HostTask) doubtLoop(items []any, loop bool, err error) error {
+	if x.loopDoubt = x.takeDoubt(); loop && x.loopDoubt.Level >= plan.Predicted && (err != nil || len(items) == 0) {
+		x.loopErr, err = errUnknownLoop, nil
+	}
+	return err
+}
+
+// newTrial returns nil unless the run makes a plan.
+func (it *item) newTrial() *plan.Trial {
+	c := it.runner.Collector()
+	if c == nil {
+		return nil
+	}
+	it.takeDoubt()
+	t := &plan.Trial{Loop: it.loopDoubt, When: c.Around(it.planned), Step: it.Step, Strict: it.runner.strictCheck}
+	t.Assumed = t.When.Level > plan.Certain
+	return t
+}
+
+// condition evaluates `when`, and returns the expression that is false.
+func (it *item) condition(ctx context.Context) (ok bool, at any, err error) {
+	if it.try == nil {
+		return it.when(ctx, it.vars, it.Step.Keywords.Conditions())
+	}
+	it.try.Args = it.takeDoubt() // of delegate_to
+	return it.tryConditions(ctx, it.vars, it.Step.Keywords.Conditions(), it.try)
+}
+
+// tryConditions is when for a plan: it takes an expression to hold if it may hold at apply.
+func (x *HostTask) tryConditions(ctx context.Context, v *vars.Context, list []any, t *plan.Trial) (ok bool, at any, err error) {
+	for i, condition := range list {
+		ok, _, err = x.when(ctx, v, list[i:i+1])
+		doubt := x.takeDoubt()
+		if !ok && doubt.Level > plan.Certain && strings.Contains(value.Str(condition), "ansible_check_mode") || !ok && doubt.Level == plan.CheckMode {
+			real := v.Clone()
+			real.Set("ansible_check_mode", false, false)
+			ok, _, err = x.when(ctx, real, list[i:i+1])
+			doubt, t.Guarded = doubt.Or(x.takeDoubt()), true
+		}
+		if x.loopErr != nil && err != nil || t.Loop.Level >= plan.Predicted && !ok && x.loopErr == nil { // it may be about the item
+			doubt = doubt.Or(t.Loop)
+		}
+		switch settled := doubt.Settles(condition); {
+		case ctx.Err() != nil:
+			return false, condition, ctx.Err()
+		case ok && settled:
+		case ok, !settled, err != nil && (doubt.Level == plan.Predicted || t.Assumed):
+			doubt.Level = plan.Unknown
+			t.When, t.Assumed = t.When.Or(doubt), t.Assumed || !ok
+		default:
+			return false, condition, err
+		}
+	}
+	return true, nil, nil
+}
+
+// MetaCondition evaluates the condition of a meta task. A plan does not end a play, role or host
+// unless it is certain to end at apply.
+func (x *HostTask) MetaCondition(ctx context.Context, v *vars.Context) (bool, error) {
+	list, c := x.Step.Keywords.Conditions(), x.runner.Collector()
+	if c == nil {
+		return x.Conditions(ctx, v, list)
+	}
+	t := &plan.Trial{When: c.Around(x.planItem())}
+	ok, _, err := x.tryConditions(ctx, v, list, t)
+	if !ok || t.When.Level == plan.Certain || !strings.HasPrefix(x.Task.Meta(), "end_") {
+		return ok, err
+	}
+	if !t.Assumed {
+		c.PassOver(x.Host)
+	}
+	return false, nil
+}
+
+// startTrial decides how a plan runs an item whose arguments are rendered. It returns the result
+// of one that does not run.
+func (it *item) startTrial() *value.Dict {
+	t, k := it.try, it.keywords
+	if t == nil {
+		return nil
+	}
+	t.Started, t.Async, t.Args = true, k.async > 0, t.Args.Or(it.takeDoubt())
+	if it.runner.opt.Actions != nil {
+		_, t.Plugin = it.runner.opt.Actions(it.resolved)
+	}
+	switch t.Mode = plan.Decide(it.planned, t); t.Mode {
+	case plan.NotAtAll:
+		return value.DictOf("changed", false, "skipped", true, "skip_reason", "Not evaluated in a plan.")
+	case plan.ForReal:
+		k.check = false
+	}
+	return nil
+}
+
+// tried notes what the action said. It reports whether further attempts would be useless.
+func (it *item) tried(res *value.Dict) bool {
+	t := it.try
+	if t == nil {
+		return false
+	}
+	t.Args, t.Changed, t.Skipped = t.Args.Or(it.takeDoubt()), res.Bool("changed"), res.Bool("skipped")
+	return it.runner.Collector().Unsettled(it.planned, t)
+}
+
+// judge has the plan classify an item, and returns its result: a skip if its failure is excused.
+func (it *item) judge(ctx context.Context, res *value.Dict) *value.Dict {
+	t, p, o := it.try, it.planned, it.out
+	if t == nil || ctx.Err() != nil {
+		return res
+	}
+	status := it.statusOf(res)
+	if late := it.takeDoubt(); status == events.Failed { // else it is of changed_when and the like
+		t.Args = t.Args.Or(late)
+	}
+	t.RunOnce, t.Ignored, t.Reached = o.RunOnce, o.IgnoreErrors, it.host != nil && (it.host.sent > 0 || it.changes.ran)
+	if k := it.keywords; k != nil {
+		t.Notify, t.NoLog = k.notify, k.noLog
+	} else if status == events.Failed {
+		t.Notify = slices.DeleteFunc(playbook.TextList(it.Step.Keywords.Value(playbook.Notify)), func(name string) bool { return strings.Contains(name, "{{") })
+	}
+	if at := it.position; at != nil && t.Started && (t.Changed || t.Skipped) {
+		if t.Label = at.value; at.opt.label != nil {
+			t.Label, _, _ = it.Scope(ctx, it.vars).Render(at.opt.label) // label reports the error
+		}
+	}
+	p.Delegate, p.Shown = it.delegate, o.Shown
+	p.Outcome = &events.Outcome{Status: status, Value: res, Args: it.args.Dict, Files: o.Files}
+	v := it.runner.Collector().Judge(p, t)
+	if o.MayNotify = v.Notify; v.Excused == "" {
+		return res
+	}
+	o.Err = nil
+	return value.DictOf("changed", false, "skipped", true, "skip_reason", v.Excused)
+}
