@@ -68,7 +68,7 @@ func (e *Executor) advance(ctx context.Context, q *model.Request, p *model.Pipel
 		if !pipeline.HasRequest(s) {
 			continue
 		}
-		ended, err := e.outcomeOf(ctx, s)
+		ended, err := e.outcomeOf(ctx, q, s)
 		if err != nil {
 			return nil, err
 		}
@@ -106,8 +106,14 @@ func (e *Executor) happen(ctx context.Context, q *model.Request, p *model.Pipeli
 
 // ableToDrive reports whether this server can build the requests of a pipeline now, or no other can.
 func (e *Executor) ableToDrive(ctx context.Context, q *model.Request) (bool, error) {
-	if _, _, err := e.currentJob(q); errors.As(err, new(projects.NotReadyError)) {
+	p, _, err := e.currentJob(q)
+	if errors.As(err, new(projects.NotReadyError)) {
 		return false, nil
+	}
+	if err == nil && q.Options.Ref == "" {
+		if p, err := e.requestedProject(q, p); err == nil && !e.Projects.Ready(p, q.Requested) {
+			return false, nil
+		}
 	}
 	if behind, err := e.Projects.Behind(ctx, q.Project); behind || err != nil {
 		return false, err

@@ -95,7 +95,7 @@ func probeOf(q *model.Request) *model.Request {
 const syncWithin = time.Minute
 
 // outcomeOf returns how the request of a stage has ended, or nil if it has not.
-func (e *Executor) outcomeOf(ctx context.Context, s model.Stage) (*pipeline.Ended, error) {
+func (e *Executor) outcomeOf(ctx context.Context, parent *model.Request, s model.Stage) (*pipeline.Ended, error) {
 	id := s.Attempts[len(s.Attempts)-1].Request
 	q, err := e.DB.Request(ctx, id)
 	switch {
@@ -116,7 +116,7 @@ func (e *Executor) outcomeOf(ctx context.Context, s model.Stage) (*pipeline.Ende
 		if errors.Is(err, store.ErrUnavailable) || ctx.Err() != nil {
 			return nil, cmp.Or(err, ctx.Err())
 		}
-		if (err != nil || r.State == record.StateRunning) && q.Cause != model.CauseServerLost && e.awaitsRecord(q) {
+		if (err != nil || r.State == record.StateRunning) && q.Cause != model.CauseServerLost && e.awaitsRecord(parent, q) {
 			return nil, nil
 		}
 		if err != nil {
@@ -164,15 +164,19 @@ func (e *Executor) stepResults(ctx context.Context, q *model.Request) (r model.R
 }
 
 // awaitsRecord reports whether the end of the record of a finished request may still arrive from another server.
-func (e *Executor) awaitsRecord(q *model.Request) (waits bool) {
-	e.update(&model.Request{ID: q.Options.Parent.Pipeline}, func(l *local) {
-		if l.awaited != q.ID {
-			l.awaited, l.awaitedSince = q.ID, e.Now()
+func (e *Executor) awaitsRecord(parent, q *model.Request) (waits bool) {
+	e.update(parent, func(l *local) {
+		if l.awaited == nil {
+			l.awaited = map[int64]time.Time{}
 		}
-		waits = e.DB.Shared() && e.Now().Sub(l.awaitedSince) < syncWithin
+		l.awaited[q.ID] = cmp.Or(l.awaited[q.ID], e.Now())
+		waits = e.DB.Shared() && e.Now().Sub(l.awaited[q.ID]) < syncWithin
 	})
 	return waits
 }
+
+// staleCode is the exit code of an apply that changed nothing because its plan is stale.
+const staleCode = 6
 
 // judgeRun completes the outcome of a stage from the record of its run.
 func judgeRun(ended *pipeline.Ended, r *record.Report, s model.Stage) {
@@ -184,6 +188,8 @@ func judgeRun(ended *pipeline.Ended, r *record.Report, s model.Stage) {
 	switch {
 	case r.End == nil || r.State == record.StateInterrupted || r.State == record.StateCancelled:
 		ended.Message = cmp.Or(ended.Message, "The run was interrupted.")
+	case r.End.Code == staleCode && r.End.Error != "" && s.Kind == model.StageWave:
+		ended.Outcome, ended.Failed, ended.Message = pipeline.NotRun, nil, fmt.Sprintf("%.1000s", r.End.Error)
 	case len(ended.Failed) > 0 && len(ended.Failed) < len(pipeline.Hosts(s)) && r.Aborted:
 		ended.Message = "The run failed on " + hostList(ended.Failed) + ", which ended the play for the other hosts."
 	case len(ended.Failed) > 0 && r.End.Error == "":

@@ -146,6 +146,40 @@ func TestFailureBudgetCountsAllWaves(t *testing.T) {
 	r.is(id, model.PipelineSucceeded, "2 hosts failed")
 }
 
+func TestInterruptedWaveIsAFailure(t *testing.T) {
+	r, ana, id := rollingOut(t, "retry: true, rollout: {waves: [2, 100%], max_failures: 100%}")
+	r.plan(nil)
+	wave := r.running()
+	must(t, r.finish(ana, wave, &store.RequestRun{Orphaned: true}))
+	r.is(id, model.PipelineHalted, "Its server stopped answering")
+	if retry := r.stateOf(t, wave.ID).Retry; retry != 0 {
+		t.Errorf("expected no retry of a wave, got request %d", retry)
+	}
+	must(t, r.Act(ana, id, model.PipelineResume, ""))
+	r.wave("web1 web2")
+}
+
+func TestUnfinishedHostsDoNotCountAsApplied(t *testing.T) {
+	failed := []*record.HostRecap{{Host: "a", Failed: 1}, {Host: "b"}}
+	for name, c := range map[string]struct {
+		end     record.End
+		aborted bool
+		want    pipeline.Outcome
+	}{
+		"one host failed":  {record.End{Code: 2, State: record.StateSomeFailed, Hosts: failed}, false, pipeline.HostsFailed},
+		"any_errors_fatal": {record.End{Code: 2, State: record.StateSomeFailed, Hosts: failed}, true, pipeline.Failed},
+		"error":            {record.End{Code: 1, State: record.StateFailed, Hosts: failed, Error: "No."}, false, pipeline.Failed},
+		"no hosts":         {record.End{State: record.StateNoHosts}, false, pipeline.Failed},
+		"stale":            {record.End{Code: staleCode, State: record.StateFailed, Error: "Stale."}, false, pipeline.NotRun},
+	} {
+		ended := &pipeline.Ended{Outcome: pipeline.Failed}
+		judgeRun(ended, &record.Report{Summary: &record.Summary{Run: &record.Run{}, End: &c.end, State: c.end.State}, Aborted: c.aborted}, model.Stage{Kind: model.StageWave, Hosts: []string{"a", "b"}})
+		if ended.Outcome != c.want {
+			t.Errorf("%s: expected the outcome %d, got %+v", name, c.want, ended)
+		}
+	}
+}
+
 func TestRolloutIsRefusedBeforeAnyChange(t *testing.T) {
 	r, ana, id := rollingOut(t, "rollout: {waves: [1, 100%], on_failure: undo}")
 	r.plan([]string{"web4"})
@@ -208,6 +242,7 @@ func TestStageStartsOnceOnSeveralServers(t *testing.T) {
 		_, err := e.startStage(ana, q, p, 1)
 		must(t, ignoring(err, store.ErrRequestChanged))
 	}
+	storetest.Exec(t, r.DB, "UPDATE servers SET draining = TRUE WHERE id <> '"+r.Cluster.ID+"'") // it makes no passes
 	if n := storetest.Value[int](t, r.DB, "SELECT count(*) FROM requests"); n != 4 {
 		t.Errorf("expected the request, its plan and two waves, got %d requests", n)
 	}

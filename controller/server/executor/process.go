@@ -34,11 +34,10 @@ type local struct {
 	// the child exited by itself, or the disk was full while an adopted process ran.
 	mayHaveFinished bool
 
-	pipeline     *model.Pipeline // as last read; it is never modified
-	stopWork     func()          // while inBackground works for it
-	workVersion  int64
-	awaited      int64 // the request of a stage whose record is incomplete here
-	awaitedSince time.Time
+	pipeline    *model.Pipeline // as last read; it is never modified
+	stopWork    func()          // while inBackground works for it
+	workVersion int64
+	awaited     map[int64]time.Time // since when the records of its stages are incomplete here, by request
 }
 
 // interruptedCode is the exit code of a run that was interrupted or lost its lease.

@@ -9,10 +9,13 @@ import (
 	"sync"
 
 	"volant/controller/change"
+	"volant/controller/record"
+	"volant/controller/server/jobs"
 	"volant/controller/server/model"
 	"volant/controller/server/pipeline"
 	"volant/controller/server/pipeline/promgate"
 	"volant/controller/server/pipeline/waves"
+	"volant/controller/server/store"
 )
 
 // prepareRollout divides the hosts that the plan of a request would change into waves. Held hosts do not count.
@@ -104,6 +107,9 @@ func (e *Executor) undoRequest(ctx context.Context, q *model.Request, p *model.P
 	if wave == nil || wave.Run == "" {
 		return nil, userError("The run has no record, so its changes are unknown.")
 	}
+	if _, run, err := e.History.Summary(ctx, wave.Run); err == nil && run.State == record.StateRunning { // it has lost its lease, and is stopping
+		return nil, store.ErrRequestChanged
+	}
 	if hosts, err := e.UndoHosts(ctx, wave.Run); len(hosts) == 0 {
 		return nil, err
 	}
@@ -112,7 +118,14 @@ func (e *Executor) undoRequest(ctx context.Context, q *model.Request, p *model.P
 		s.Requester, approver = model.Requester{Kind: model.ByUser, Name: p.Undo.User}, p.Stages[p.Undo.First].User
 	}
 	s.Options.Undo, s.Options.Answers = &model.Undo{Run: wave.Run}, e.unseal(q)
-	maps.DeleteFunc(s.Options.Answers, func(_, text string) bool { return text == "" })
+	project, j, err := e.currentJob(q)
+	if err == nil && q.Content.Commit != "" {
+		j, err = e.undoneJob(ctx, q, project)
+	}
+	if err != nil {
+		return nil, err
+	}
+	maps.DeleteFunc(s.Options.Answers, func(name, text string) bool { return text == "" || j.Prompts[name].Type != jobs.Secret }) // a step has further ones
 	if s, err = e.completeUndo(ctx, s); err != nil {
 		return nil, err
 	}

@@ -173,7 +173,7 @@ type Attempt struct {
 	Request int64    `json:"request"`
 	Run     string   `json:"run,omitempty"`
 	Failed  []string `json:"failed,omitempty" doc:"Hosts that failed or were unreachable"`
-	NotRun  bool     `json:"not_run,omitempty" doc:"The request was refused or canceled before it started"`
+	NotRun  bool     `json:"not_run,omitempty" doc:"The request was refused or canceled before it could change a host"`
 }
 
 // Parent names the stage that a request carries out.

@@ -55,7 +55,7 @@ const (
 	Succeeded   Outcome = iota // or there was nothing to do
 	HostsFailed                // the run completed on all other hosts
 	Failed                     // the run did not complete, or may not have
-	NotRun                     // it was refused or canceled before it started
+	NotRun                     // it was refused or canceled before it could change a host
 )
 
 // Ended says that the request of a stage has ended, or that the stage that is due needs or gets none.
