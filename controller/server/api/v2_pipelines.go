@@ -59,6 +59,8 @@ type PipelineStage struct {
 	User       string                 `json:"decided_by,omitempty" doc:"Who approved, rejected or skipped"`
 	StartedAt  time.Time              `json:"started_at,omitzero"`
 	FinishedAt time.Time              `json:"finished_at,omitzero"`
+
+	model.Results
 }
 
 // StageAttempt is a request of a stage.
@@ -135,7 +137,7 @@ func (v *v2) getPipeline(ctx context.Context, in *struct {
 		out.Stages = append(out.Stages, PipelineStage{
 			Number: i + 1, Kind: s.Kind, Name: s.Name, Status: s.State, Message: s.Message, Job: s.Job, Hosts: s.Hosts, Gates: gates,
 			Attempts:  each(s.Attempts, func(a model.Attempt) StageAttempt { return StageAttempt{a.Request, a.Run, a.Failed} }),
-			BakeUntil: s.BakeUntil, Team: s.Team, User: s.User, StartedAt: s.Started, FinishedAt: s.Finished,
+			BakeUntil: s.BakeUntil, Team: s.Team, User: s.User, StartedAt: s.Started, FinishedAt: s.Finished, Results: s.Results,
 		})
 	}
 	return out, nil

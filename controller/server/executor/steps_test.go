@@ -9,6 +9,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"volant/controller/server/model"
+	"volant/controller/server/store"
 )
 
 const stepJobs = `defaults: {playbook: site.yml}
@@ -103,5 +104,20 @@ func TestSlicesAreDisjointAndNotEmpty(t *testing.T) {
 		if diff := cmp.Diff(want, got); diff != "" {
 			t.Errorf("%d slices (-want +got):\n%s", n, diff)
 		}
+	}
+}
+
+func TestScheduledStepsKeepTheirCommit(t *testing.T) {
+	jobs := func(word string) string {
+		return "vars: {word: " + word + "}}\n  release: {steps: [site]"
+	}
+	e, _, _, push := inGit(t, jobs("old"))
+	_, err := e.SubmitScheduled(t.Context(), model.ScheduledRun{Project: "infra", Job: "release"}, func(*store.Tx, int64) error { return nil })
+	must(t, err)
+	parent := e.stateOf(t, 1)
+	push(jobs("new"))
+	q := stepOf(t, e, parent, 0, model.Results{})
+	if spec, _, err := e.admit(t.Context(), q); err != nil || spec.Content != parent.Content || spec.Definition.ExtraVars["word"] != "old" {
+		t.Errorf("expected the step at the commit of its pipeline, got %s, %v", spec.Encode(), err)
 	}
 }

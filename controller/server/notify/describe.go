@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"net/url"
+	"slices"
 	"strings"
 
 	"volant/controller/record"
@@ -40,26 +41,31 @@ func (n *Notifier) describe(ctx context.Context, o store.RequestResult, outcome 
 	if outcome == "ok" {
 		return out
 	}
-	r, err := n.History.Report(ctx, o.Run)
-	if err != nil {
-		n.Log.Warn("A notification has no details because the record cannot be read", "run", o.Run, "error", err)
-		return out
-	}
-	findings := r.Wrong
-	switch outcome {
-	case "changed":
-		findings = r.Changed
-	case "drifted":
-		if findings = n.drift(ctx, o.Run); findings == nil { // a later run has replaced the results
-			findings = r.Changed
-		}
+	if o.Slices != nil {
+		out.URL = fmt.Sprintf("%s/pipelines/%d", n.Address, o.ID)
 	}
 	var lines []string
 	if o.Error != "" {
 		lines = append(lines, line(o.Error))
 	}
-	if cause := r.Cause(); cause != "" {
-		lines = append(lines, line(cause))
+	var findings, changed []*record.Finding
+	for _, run := range runsOf(o) {
+		r, err := n.History.Report(ctx, run)
+		if err != nil {
+			n.Log.Warn("A notification has no details because the record cannot be read", "run", run, "error", err)
+			return out
+		}
+		if changed = append(changed, r.Changed...); outcome == "drifted" {
+			findings = append(findings, n.drift(ctx, run)...)
+		} else if outcome != "changed" {
+			findings = append(findings, r.Wrong...)
+		}
+		if cause := line(r.Cause()); cause != "" && (o.Slices == nil || !slices.Contains(lines, cause)) {
+			lines = append(lines, cause)
+		}
+	}
+	if outcome == "changed" || outcome == "drifted" && findings == nil { // a later run may have replaced the results
+		findings = changed
 	}
 	seen := map[string]bool{}
 	for i, f := range findings {

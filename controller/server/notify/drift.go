@@ -20,7 +20,7 @@ func (n *Notifier) maskedDrift(ctx context.Context, o store.RequestResult, chang
 	}
 	job, outcome := subjectOf(o), "ok"
 	if o.Drifted > 0 {
-		if len(n.drift(ctx, o.Run)) == 0 { // it is silenced
+		if !slices.ContainsFunc(runsOf(o), func(run string) bool { return len(n.drift(ctx, run)) > 0 }) { // it is silenced
 			return nil, nil
 		}
 		outcome = "drifted"

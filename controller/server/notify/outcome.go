@@ -53,7 +53,7 @@ func (n *Notifier) leaveToOthers(o store.RequestResult) bool {
 
 // reportable reports whether a request stands for its job, or for a schedule with its own limit.
 func reportable(o store.RequestResult) bool {
-	return o.Options.Command == nil && (!o.Options.Partial() || limitedSchedule(o) || scheduledSlice(o))
+	return o.Options.Command == nil && (!o.Options.Partial() || limitedSchedule(o))
 }
 
 func limitedSchedule(o store.RequestResult) bool {
@@ -63,9 +63,6 @@ func limitedSchedule(o store.RequestResult) bool {
 // subjectOf returns the subject under which an outcome is tracked. Each limit of a schedule has its
 // own, so that a success on some hosts does not end a failure on others.
 func subjectOf(o store.RequestResult) string {
-	if scheduledSlice(o) {
-		return fmt.Sprintf("%s@%.8x#%d", o.FullName(), sha256.Sum256([]byte(o.Options.Limit)), o.Options.Parent.Stage)
-	}
 	if limitedSchedule(o) {
 		return fmt.Sprintf("%s@%.8x", o.FullName(), sha256.Sum256([]byte(o.Options.Limit)))
 	}
@@ -165,6 +162,10 @@ func (n *Notifier) apply(ctx context.Context, tx *store.Tx, changes []change) (e
 
 // evaluateRequest creates the notifications for a request, and marks it as evaluated.
 func (n *Notifier) evaluateRequest(ctx context.Context, o store.RequestResult) error {
+	o, err := n.combineSlices(ctx, o)
+	if err != nil {
+		return err
+	}
 	outcome, inventory := outcomeOf(o), n.inventoryError(ctx, o)
 	if inventory != "" && outcome != "no hosts" && reportable(o) {
 		outcome = "failed"

@@ -31,7 +31,7 @@ var pipelineEvents = map[model.PipelineState]struct {
 }
 
 // PipelineChanged stores the notifications about a pipeline's new state, in the transaction that
-// changes it. In check mode there are none: the runs report drift as other check runs do.
+// changes it. In check mode there are none: its steps, or its slices together, are reported like other check runs.
 func (n *Notifier) PipelineChanged(ctx context.Context, tx *store.Tx, before, p *model.Pipeline) error {
 	event, ok := pipelineEvents[p.State]
 	if !ok || before != nil && before.Undo != nil && before.Undo.Before == p.State && p.Undo == nil { // its undo was not approved
@@ -121,10 +121,4 @@ func (n *Notifier) parentTargets(ctx context.Context, db store.Reader, q *model.
 		return nil, err
 	}
 	return n.Wants(parent.Project, parent.Job), nil
-}
-
-// scheduledSlice reports whether a request is a slice of a scheduled check, which reports its own drift.
-func scheduledSlice(o store.RequestResult) bool {
-	parent := o.Options.Parent
-	return parent != nil && parent.Kind == model.StageSlice && o.Options.Check && o.Requester.Kind == model.BySchedule && !o.Options.Variant()
 }

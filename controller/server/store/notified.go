@@ -41,6 +41,7 @@ type RequestResult struct {
 	Finished           time.Time
 	// Numbers of hosts. Drifted leaves out those with pending changes.
 	Hosts, Failed, Unreachable, Drifted int
+	Slices                              []string // the runs that it sums up, if there are several
 }
 
 // UnevaluatedRequests returns closed requests for which no server has created notifications yet.

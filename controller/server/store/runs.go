@@ -61,12 +61,15 @@ func (r Reader) selectRuns(ctx context.Context, clauses string, args ...any) ([]
 	return selectAll(ctx, r, scan, "SELECT "+runColumns+runsWithJobs+clauses, args...)
 }
 
-// LatestRuns returns the last run of each job, by the job's name.
+// LatestRuns returns the last run of each job, by the job's name. Of slices, it is the one with the worst result.
 func (r Reader) LatestRuns(ctx context.Context) (map[string]*model.Run, error) {
 	runs, err := r.selectRuns(ctx, " WHERE r.id IN (SELECT (SELECT max(id) FROM runs WHERE job = jobs.id) FROM jobs)")
 	byJob := make(map[string]*model.Run, len(runs))
 	for _, run := range runs {
 		byJob[run.Job] = run
+	}
+	if err == nil {
+		err = r.worstSlices(ctx, byJob)
 	}
 	return byJob, err
 }

@@ -3,8 +3,10 @@ package store
 import (
 	"context"
 	"fmt"
+	"slices"
 	"strings"
 
+	"volant/controller/record"
 	"volant/controller/server/model"
 )
 
@@ -23,6 +25,34 @@ func requestsOf(p *model.Pipeline, attempt func([]model.Attempt) model.Attempt) 
 func (r Reader) SliceRuns(ctx context.Context, p *model.Pipeline) ([]*model.Run, error) {
 	ids := requestsOf(p, func(a []model.Attempt) model.Attempt { return a[len(a)-1] })
 	return r.selectRuns(ctx, " WHERE r.id IN (SELECT run FROM requests WHERE id IN "+ids+") ORDER BY r.id")
+}
+
+// worstSlices replaces each run that is a slice of its job's latest pipeline with the slice that stands for all.
+func (r Reader) worstSlices(ctx context.Context, byJob map[string]*model.Run) error {
+	latest, err := r.LatestPipelines(ctx)
+	for job, p := range latest {
+		last := byJob[job]
+		if last == nil || p.Kind != model.PipelineSlices {
+			continue
+		}
+		if p, err = r.Pipeline(ctx, p.ID); p == nil {
+			return err
+		}
+		runs, err := r.SliceRuns(ctx, p)
+		if err != nil {
+			return err
+		}
+		if slices.ContainsFunc(runs, func(run *model.Run) bool { return run.ID == last.ID }) {
+			byJob[job] = slices.MaxFunc(runs, func(a, b *model.Run) int { return severity(a.State) - severity(b.State) })
+		}
+	}
+	return err
+}
+
+func severity(s record.State) int {
+	return slices.Index([]record.State{
+		record.StateOK, record.StateChanged, record.StateSomeUnreachable, record.StateSomeFailed, record.StateFailed, record.StateCancelled, record.StateInterrupted, record.StateRunning,
+	}, s)
 }
 
 // SaveCompleteSlices is SaveCompleteRun for slices that together had all hosts of their job. It

@@ -145,6 +145,22 @@ func (page *pipelinePage) addActions(allowed []model.PipelineAction) {
 // StageNumber returns the stage that the pipeline is at.
 func (page *pipelinePage) StageNumber() int { return pipeline.StageNumber(page.Pipeline) }
 
+// StepResults returns what the steps have passed on so far, as name and value.
+func (page *pipelinePage) StepResults() [][2]string {
+	var all model.Results
+	if in := page.Request.Options.Step; in != nil && page.Kind == model.PipelineSteps {
+		all.Add(in.Results)
+	}
+	all.Add(page.ResultsBefore(len(page.Stages)))
+	list := all.List()
+	for i, result := range list {
+		if !model.Legible(result[1]) {
+			list[i][1] = model.Quote(result[1])
+		}
+	}
+	return list
+}
+
 // Progress says how many stages have succeeded.
 func (page *pipelinePage) Progress() string {
 	done, all := 0, 0

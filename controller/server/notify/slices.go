@@ -1,0 +1,65 @@
+package notify
+
+import (
+	"context"
+
+	"volant/controller/record"
+	"volant/controller/server/model"
+	"volant/controller/server/store"
+)
+
+// combineSlices returns a check that ran in slices as if it were one run. Its Run is a slice with
+// something to report, if there is one. Other requests are returned as they are.
+func (n *Notifier) combineSlices(ctx context.Context, o store.RequestResult) (store.RequestResult, error) {
+	if o.Pipeline == "" || !o.Options.Check || o.PipelineKind() != model.PipelineSlices {
+		return o, nil
+	}
+	p, err := n.DB.Pipeline(ctx, o.ID)
+	if p == nil {
+		return o, err
+	}
+	runs, err := n.DB.SliceRuns(ctx, p)
+	if err != nil {
+		return o, err
+	}
+	if o.Pipeline, o.Cause, o.Finished = "", "", p.Finished; len(runs) == 0 || len(runs) < len(p.Stages) { // a slice did not start
+		return o, nil
+	}
+	state, counts := model.Combine(runs)
+	o.State, o.Error, o.RunState = model.RequestFinished, "", string(state)
+	o.Hosts, o.Failed, o.Unreachable = counts.Hosts(), counts.Failed, counts.Unreachable
+	highest := -1
+	for _, run := range runs {
+		results, err := n.DB.HostJobs(ctx, store.HostJobQuery{Run: run.ID, OutOfSync: true})
+		if err != nil {
+			return o, err
+		}
+		before, rank := o.Drifted, 0
+		for _, r := range results {
+			if r.Status == model.HostDrifted {
+				o.Drifted++
+			}
+		}
+		if o.Drifted > before || run.State != record.StateOK && run.State != record.StateChanged {
+			quiet, err := n.History.Quiet(ctx, run.ID, n.Now())
+			if err != nil {
+				return o, err
+			}
+			if rank = 2; quiet {
+				rank = 1
+			}
+		}
+		if o.Slices = append(o.Slices, run.ID); rank > highest {
+			o.Run, highest = run.ID, rank
+		}
+	}
+	return o, nil
+}
+
+// runsOf returns the runs that have the findings of a request.
+func runsOf(o store.RequestResult) []string {
+	if o.Slices != nil {
+		return o.Slices
+	}
+	return []string{o.Run}
+}
