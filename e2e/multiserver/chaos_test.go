@@ -41,6 +41,8 @@ type chaos struct {
 	violations int
 	hits       []hit
 	clicked    []int64 // requests that a server has accepted
+	pipelines  []pipeline
+	tags       int
 }
 
 // hit is a fault that may cost a server its runs.
@@ -64,11 +66,12 @@ func TestChaos(t *testing.T) {
 		}
 		summary = fmt.Sprintf("%d runs, %d faults, %d violations\n", total, c.faults, c.violations)
 	})
-	jobs := ""
+	jobs := pipelineJobs
 	for i := range chaosJobs {
 		jobs += fmt.Sprintf("  j%d: {limit: h%d, retry: %t, vars: {pause: %.1f}, schedules: [{every: 1m, spread: 1m, missed: once, overlap: queue}]}\n", i, i%chaosHosts+1, i%2 == 0, []float64{0.1, 3, 1}[i%3])
 	}
-	c.Site = NewSite(t, chaosHosts, schedules.ReplaceAllString(jobs, ""))
+	c.Site = NewSite(t, chaosHosts+3, schedules.ReplaceAllString(jobs, ""))
+	c.writeStagePlaybook()
 	c.write(c.work, "hurry", "")
 	for range 3 {
 		c.Add()
@@ -76,6 +79,8 @@ func TestChaos(t *testing.T) {
 	for i := range chaosJobs { // the hosts of each job are known afterwards
 		c.Ends(c.Nodes[i%3].Ask(fmt.Sprint("j", i)), "changed")
 	}
+	c.tendPipelines(c.Nodes[0], true)
+	testwait.Until(c.t, "the first pipelines to end", func() bool { return c.tendPipelines(c.Nodes[0], false) })
 	c.must(os.Remove(filepath.Join(c.work, "hurry")))
 	c.setJobs(jobs)
 	testwait.Until(c.t, "the schedules to be known", func() bool {
@@ -107,6 +112,7 @@ func (c *chaos) round(faults, clicks *rand.Rand) {
 			time.Sleep(every) // paces the load
 		}
 	}
+	c.tendPipelines(c.Nodes[clicks.IntN(len(c.Nodes))], true)
 	clickFor(time.Second, 200*time.Millisecond)
 	time.Sleep(time.Duration(faults.IntN(500)) * time.Millisecond) // the random time of the fault
 	lasts := []time.Duration{0, 2, 6, 8, 12, 12}[faults.IntN(6)] * time.Second
@@ -167,6 +173,7 @@ func (c *chaos) settle(jobs string) time.Time {
 	c.setJobs(schedules.ReplaceAllString(jobs, ""))
 	c.write(c.work, "hurry", "")
 	time.Sleep(time.Second) // proves that no schedule fires after its removal
+	testwait.Until(c.t, "all pipelines to end", func() bool { return c.tendPipelines(c.Nodes[0], false) })
 	testwait.Until(c.t, "all runs to end", func() bool { return len(c.requests("q.state IN ('waiting', 'running') OR r.state = 'running'")) == 0 })
 	return end
 }

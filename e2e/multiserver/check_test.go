@@ -34,7 +34,11 @@ func (c *chaos) check(end time.Time) int {
 	}
 	all, outcomes := c.requests("TRUE"), map[string]int{}
 	for _, q := range all {
-		c.checkRequest(q, records[q.id])
+		if q.job[0] == 'j' {
+			c.checkRequest(q, records[q.id])
+		} else if len(records[q.id]) > 1 {
+			c.violation("%d records of %+v", len(records[q.id]), q)
+		}
 		outcomes[q.outcome]++
 	}
 	for _, id := range c.clicked {
@@ -48,7 +52,11 @@ func (c *chaos) check(end time.Time) int {
 	for i := range chaosHosts {
 		c.checkHost(fmt.Sprint("h", i+1))
 	}
-	firings := 0
+	firings, repeats := 0, 0
+	for _, p := range c.pipelines {
+		repeats += c.checkPipeline(p)
+	}
+	fmt.Printf("seed %d: %d pipelines; %d stages were repeated after a fault\n", *seed, len(c.pipelines), repeats)
 	for i := range chaosJobs {
 		firings += c.checkFirings(fmt.Sprint("j", i), end)
 	}
@@ -61,10 +69,6 @@ func (c *chaos) check(end time.Time) int {
 func (c *chaos) checkRequest(q Request, records []*record.Summary) {
 	job := int(q.job[1] - '0')
 	done, finished := c.Done(fmt.Sprint("h", job%chaosHosts+1), q.id), q.outcome == "changed"
-	begun := time.UnixMilli(q.begun)
-	wasHit := slices.ContainsFunc(c.hits, func(h hit) bool {
-		return h.server == q.Server && begun.Before(h.to.Add(time.Second)) && !slices.ContainsFunc(h.closed, func(o Request) bool { return o.id == q.id })
-	})
 	switch {
 	case len(records) > 1 || !strings.HasPrefix("123", done):
 		c.violation("%d records and the steps %q of %+v", len(records), done, q)
@@ -75,13 +79,21 @@ func (c *chaos) checkRequest(q Request, records []*record.Summary) {
 	case q.state == "withdrawn" && len(c.requests("q.retry = $1 AND r.state = 'changed'", q.id)) == 1: // a retry that was not needed
 	case !finished && q.outcome != "interrupted" && q.state != "broken":
 		c.violation("neither finished nor interrupted: %+v", q)
-	case (!finished || q.Retry != 0) && !wasHit:
+	case (!finished || q.Retry != 0) && !c.wasHit(q):
 		c.violation("interrupted without a fault of its server: %+v", q)
 	case job%2 == 0 && !finished && q.Retry == 0 && q.attempt < 3:
 		c.violation("not retried: %+v", q)
 	case job%2 == 1 && q.Retry != 0:
 		c.violation("retried without retry: %+v", q)
 	}
+}
+
+// wasHit reports whether a fault of its server can explain the end of a request.
+func (c *chaos) wasHit(q Request) bool {
+	begun := time.UnixMilli(q.begun)
+	return slices.ContainsFunc(c.hits, func(h hit) bool {
+		return h.server == q.Server && begun.Before(h.to.Add(time.Second)) && !slices.ContainsFunc(h.closed, func(o Request) bool { return o.id == q.id })
+	})
 }
 
 // checkHost: once another run has begun on a host, the one before does nothing more there.
