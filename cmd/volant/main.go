@@ -50,6 +50,7 @@ var version = ""
 var commands = map[string]*cli.Command{
 	"playbook":   playbookcmd.Command,
 	"plan":       playbookcmd.PlanCommand,
+	"apply":      playbookcmd.ApplyCommand,
 	"adhoc":      playbookcmd.AdhocCommand,
 	"console":    playbookcmd.ConsoleCommand,
 	"pull":       pullcmd.Command(fullName),
@@ -82,7 +83,7 @@ func newApp() *cli.App {
 }
 
 // drives are the commands that work on hosts.
-var drives = map[string]bool{"playbook": true, "plan": true, "adhoc": true, "ask": true, "console": true, "undo": true, "blame": true}
+var drives = map[string]bool{"playbook": true, "plan": true, "apply": true, "adhoc": true, "ask": true, "console": true, "undo": true, "blame": true}
 
 func main() {
 	if !ranAsAgent() {

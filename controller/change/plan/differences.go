@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"fmt"
 	"maps"
+	"path"
 	"slices"
 	"strings"
 )
@@ -53,6 +54,12 @@ func (h *Hold) Differences(now *Plan, partial bool) (sentences []string) {
 			failed[host] = true
 		}
 	}
+	for _, name := range slices.Sorted(maps.Keys(now.Inputs.Files)) {
+		// Tasks of another wave may have written other files, and those of a partial run may include more.
+		if h.Plan.Inputs.Files[name] == "" && !partial && slices.Contains([]string{".yml", ".yaml", ".j2"}, path.Ext(name)) {
+			sentences = append(sentences, "file "+name+" is new")
+		}
+	}
 	current := now.ByHost()
 	for _, host := range slices.Concat(h.Plan.Report.Hosts, now.Report.Hosts) {
 		if failed[host] || !h.Covers(host) {
@@ -86,7 +93,8 @@ func (h *Hold) compare(host string, now map[string][]*Binding) (found []differen
 	ids := slices.AppendSeq(slices.Collect(maps.Keys(planned)), maps.Keys(now))
 	slices.Sort(ids)
 	for _, task := range slices.Compact(ids) {
-		if h.borrowed[[2]string{host, task}] {
+		unknown := slices.ContainsFunc(now[task], func(b *Binding) bool { return b.Class == ClassAtApply })
+		if h.borrowed[[2]string{host, task}] || unknown && len(planned[task]) > 0 { // the run decides
 			continue
 		}
 		before, matched := len(found), map[*Binding]bool{}
@@ -129,7 +137,7 @@ func closest(planned []*Binding, b *Binding) (match *Binding, d difference) {
 			if match == nil {
 				match, d = p, difference{text: "has other content than planned"}
 			}
-		case p.Class != b.Class || p.Effect != b.Effect:
+		case p.Class != b.Class || p.Effect != b.Effect && p.Effect != "" && b.Effect != "":
 			match, d = p, difference{text: otherEffect, explained: true}
 		case p.Count != b.Count:
 			return p, difference{text: fmt.Sprintf("would act %d times instead of %d", b.Count, p.Count), explained: b.Count < p.Count}

@@ -32,8 +32,8 @@ type use struct {
 	binding *Binding
 }
 
-// NewHold returns the Hold of a run on the selected hosts of a plan, or on all if selected is nil.
-func NewHold(p *Plan, k *Key, project Project, selected []string) *Hold {
+// NewHold returns the Hold of one run.
+func NewHold(p *Plan, k *Key, project Project) *Hold {
 	h := &Hold{
 		Plan: p, key: k, project: project, bindings: p.ByHost(), failed: map[string]bool{}, outside: map[string]string{}, used: map[use]int{},
 		within: map[string][]string{}, shared: map[string]bool{}, borrowed: map[[2]string]bool{}, unfit: map[string]string{},
@@ -43,21 +43,25 @@ func NewHold(p *Plan, k *Key, project Project, selected []string) *Hold {
 			h.failed[host], h.bindings[host] = true, nil
 		}
 	}
-	if selected == nil {
-		return h
+	return h
+}
+
+// Select says, before the run, that it has only these hosts of the plan.
+func (h *Hold) Select(hosts []string) {
+	if len(hosts) == len(h.Plan.Report.Hosts) {
+		return
 	}
 	h.selected = map[string]bool{}
-	for _, host := range selected {
+	for _, host := range hosts {
 		h.selected[host] = true
 	}
-	for _, host := range slices.Backward(p.Report.Hosts) {
+	for _, host := range slices.Backward(h.Plan.Report.Hosts) {
 		for task := range h.bindings[host] {
 			if !h.selected[host] {
 				h.outside[task] = host
 			}
 		}
 	}
-	return h
 }
 
 // Project implements Hook.

@@ -20,6 +20,9 @@ type pending struct {
 	removal bool              // of a package
 	paths   map[string]reach  // what happens to files
 	names   map[string]string // of users, services and the like -> the module; "" for any
+	// foreseen leaves out the commands that run every time. A converged file has survived them so far,
+	// so a change to it is drift.
+	foreseen *pending
 }
 
 // reach is how far a change of a path goes.
@@ -91,6 +94,16 @@ func (it *Item) reach() reach {
 
 // add notes an item that will or may change the host.
 func (p *pending) add(it *Item) {
+	if p.foreseen == nil {
+		p.foreseen = &pending{}
+	}
+	if !commands[it.base()] || it.Args.Has("creates") || it.Args.Has("removes") || it.Task.Handler {
+		p.foreseen.note(it)
+	}
+	p.note(it)
+}
+
+func (p *pending) note(it *Item) {
 	if p.paths == nil {
 		p.paths, p.names = map[string]reach{}, map[string]string{}
 	}
@@ -176,9 +189,13 @@ func (p *pending) affects(it *Item, changed bool) bool {
 	if value.Truth(it.Args.Lookup("remote_src")) || module == "assemble" {
 		sources, _ = it.subjects("src")
 	}
-	earlier := p.touches(paths, own == tree && module == "file")
+	files := p.foreseen
+	if changed {
+		files = p
+	}
+	earlier := files.touches(paths, own == tree && module == "file")
 	switch {
-	case p.touches(sources, true) > 0, own == lines && (p.broad || earlier >= content):
+	case p.touches(sources, true) > 0, own == lines && (files.broad || earlier >= content):
 		return true
 	case changed:
 		return false

@@ -142,13 +142,7 @@ func (p *runner) plan(ctx context.Context, opt *planOptions) (*plan.Plan, error)
 	if err := p.begin(book); err != nil {
 		return nil, err
 	}
-	c := plan.NewCollector(p.recording.Secrets())
-	others := p.Read
-	p.Read = func(path string, digest func() [32]byte) {
-		if c.FileRead(path); others != nil {
-			others(path, digest)
-		}
-	}
+	c := p.newCollector()
 	r := book.request()
 	r.Plan = c
 	prepared, err := p.prepare(ctx, book, r, &run.Journal{})
@@ -181,6 +175,18 @@ func (p *runner) plan(ctx context.Context, opt *planOptions) (*plan.Plan, error)
 		return s, err
 	})
 	return made, err
+}
+
+// newCollector returns a collector that learns of the files that the project reads from now on.
+func (p *runner) newCollector() *plan.Collector {
+	c := plan.NewCollector(p.recording.Secrets())
+	others := p.Read
+	p.Read = func(path string, digest func() [32]byte) {
+		if c.FileRead(path); others != nil {
+			others(path, digest)
+		}
+	}
+	return c
 }
 
 // planCallbacks shows the tasks only on request, since diffs of private files and the like would

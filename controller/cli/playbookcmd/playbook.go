@@ -153,7 +153,11 @@ func (p *runner) prepare(ctx context.Context, opt *playbookOptions, r run.Reques
 	if r.Changes, err = p.recording.Changes(p.Project); err != nil {
 		return nil, err
 	}
-	prepared, err := p.Prepare(ctx, u, r, log)
+	prepare := p.Prepare
+	if p.applying != nil {
+		prepare = p.prepareApply
+	}
+	prepared, err := prepare(ctx, u, r, log)
 	if p.Inventory != nil { // also after an error, so that the record has the run's mode and limit
 		p.recording.Hosts(p.Project, u, &r, callbacks.ShortName(p.Config.String("DEFAULT_STDOUT_CALLBACK")))
 	}

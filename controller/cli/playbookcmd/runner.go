@@ -62,6 +62,7 @@ type runner struct {
 	meter     *meter.Meter
 	recording *recording.Recording
 	python    *callbacks.Python
+	applying  *application // nil unless the command is apply
 }
 
 // runner loads the configuration.

@@ -172,7 +172,7 @@ func recorded(s *record.Summary, kept *runReport) *runReport {
 	}
 	if h := s.Hosts; h != nil {
 		r.Playbooks, r.Inventory, r.Limit, r.Check, r.Module, r.Pattern = h.Playbooks, h.Inventory, h.Limit, h.Check, h.Module, h.Pattern
-		if s.Command == undoCommand {
+		if r.Plan = h.Plan; s.Command == undoCommand {
 			r.Undoes, r.Module, r.Pattern = h.Pattern, "", ""
 		}
 		if h.Core != "" {

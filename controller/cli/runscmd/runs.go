@@ -24,6 +24,7 @@ type runReport struct {
 	Module    string               `json:"module,omitempty"` // of an ad-hoc command
 	Pattern   string               `json:"pattern,omitempty"`
 	Undoes    string               `json:"undoes,omitempty"`    // the run that this one undid
+	Plan      string               `json:"plan,omitempty"`      // the run whose plan this one applied
 	UndoneBy  []laterUndo          `json:"undone_by,omitempty"` // only show has it
 	Resumable bool                 `json:"resumable"`
 	Error     string               `json:"error,omitempty"` // why nothing more is known

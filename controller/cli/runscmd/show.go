@@ -102,6 +102,9 @@ func (r *runReport) printHead(w io.Writer, source *record.Source) error {
 	if len(r.Inventory) > 0 {
 		_, _ = fmt.Fprintf(t, "inventory\t%s\n", record.Cell(strings.Join(r.Inventory, ", ")))
 	}
+	if r.Plan != "" {
+		_, _ = fmt.Fprintf(t, "applies plan\t%s\n", record.Cell(r.Plan))
+	}
 	if r.Behavior != "" {
 		_, _ = fmt.Fprintf(t, "behavior\t%s\n", r.Behavior)
 	}

@@ -37,23 +37,24 @@ import (
 // exit code. A command that fails before its first playbook has one, too. It is nil for
 // other commands.
 type Recording struct {
-	Begun   time.Time
-	RunID   wire.RunID
-	r       *record.Recorder
-	secrets *record.Secrets
-	keep    record.Keep
-	dir     record.Dir // "" before the configuration is known
-	off     bool
-	lent    *os.File // of a server, which has made it for this run; nil: the run makes its own
-	recap   *events.Stats
-	git     context.CancelFunc // ends the look at the project's repository
-	gitDone chan struct{}
-	head    atomic.Pointer[string] // the project's commit
-	user    string                 // who started the run
-	sending *sending               // nil: to nobody
-	content content
-	key     []byte   // of digests; nil before the inventory is known
-	sources []string // of the inventory
+	Begun            time.Time
+	RunID            wire.RunID
+	r                *record.Recorder
+	secrets          *record.Secrets
+	keep             record.Keep
+	dir              record.Dir // "" before the configuration is known
+	off              bool
+	lent             *os.File // of a server, which has made it for this run; nil: the run makes its own
+	recap            *events.Stats
+	git              context.CancelFunc // ends the look at the project's repository
+	gitDone          chan struct{}
+	head             atomic.Pointer[string] // the project's commit
+	user             string                 // who started the run
+	sending          *sending               // nil: to nobody
+	content          content
+	key              []byte   // of digests; nil before the inventory is known
+	sources          []string // of the inventory
+	plan, planDigest string   // see Applies
 	// early returns what was said before the run started. It is nil once a bus delivers that.
 	early func() []events.Message
 }
@@ -123,6 +124,9 @@ func (c *Recording) HideArguments(module, args string) {
 		c.secrets.AddShort(record.MaskArguments(module, args).Secrets...)
 	}
 }
+
+// Applies notes the plan that the run is held to: the run that made it, and its digest. Call it before Hosts.
+func (c *Recording) Applies(planRun, digest string) { c.plan, c.planDigest = planRun, digest }
 
 // Watch has a project tell the recording of each file that it reads.
 func (c *Recording) Watch(j *run.Project) {
@@ -242,7 +246,7 @@ func (c *Recording) Hosts(j *run.Project, u *union.Union, r *run.Request, callba
 	} else if len(r.Playbooks) > 0 {
 		l.PlaybookDir = filepath.Dir(j.Absolute(r.Playbooks[0]))
 	}
-	l.Config = j.Config.File
+	l.Config, l.Plan, l.PlanDigest = j.Config.File, c.plan, c.planDigest
 	c.r.KeepAll = l.Shown.Verbosity > 0 || j.Config.String("VOLANT_RECORD_RESULTS") == "all" ||
 		l.Shown.Callback != "default" && l.Shown.Callback != "yaml" && l.Shown.Callback != "debug"
 	c.r.Args = j.Config.Bool("DISPLAY_ARGS_TO_STDOUT")

@@ -1,0 +1,150 @@
+package playbookcmd
+
+import (
+	"context"
+	"fmt"
+	"path/filepath"
+	"slices"
+	"strings"
+	"time"
+
+	"volant/controller/change/plan"
+	"volant/controller/change/reversal"
+	"volant/controller/cli"
+	"volant/controller/events"
+	"volant/controller/record"
+	"volant/controller/run"
+	"volant/controller/union"
+	"volant/controller/usererr"
+)
+
+// codeStale is the exit code of an apply that did not start.
+const codeStale = 6
+
+// prepareApply is Prepare for volant apply. It first checks the hosts, and fails if the plan is stale.
+func (p *runner) prepareApply(ctx context.Context, u *union.Union, r run.Request, log *run.Journal) (*run.Prepared, error) {
+	key, err := p.applying.plan.Key(p.VaultPasswords())
+	if err != nil {
+		return nil, stale(err.Error())
+	}
+	if err := p.checkAgain(ctx, u, r, key); err != nil {
+		return nil, err
+	}
+	// Tasks have changed the inventory and the variables, so the run starts from the sources again.
+	r.Hold = plan.NewHold(p.applying.plan, key, p.PlanProject())
+	r.Plan = r.Hold
+	return p.prepareHeld(ctx, u, &r, log, key)
+}
+
+// checkAgain plans the selected hosts again, and compares the result.
+func (p *runner) checkAgain(ctx context.Context, u *union.Union, r run.Request, key *plan.Key) error {
+	a := p.applying
+	r.Plan, r.Hold = a.check, plan.NewHold(a.plan, key, p.PlanProject())
+	r.Check, r.Diff, r.Changes, r.Inputs = true, true, nil, nil
+	prepared, err := p.prepareHeld(ctx, u, &r, nil, key)
+	if err != nil {
+		return err
+	}
+	defer prepared.Close()
+	if runs := p.alreadyApplied(r.Hold); len(runs) > 0 {
+		return stale(runs...)
+	}
+	if err := prepared.Check(ctx); err != nil {
+		return err
+	}
+	p.Display.Print("Checking the hosts against the plan of run "+record.Cell(a.plan.Report.Run)+".", "")
+	a.check.Begin(key, prepared.PlanSources())
+	s, err := prepared.Run(ctx, func(bus *events.Bus) error {
+		bus.Add(a.check)
+		return nil
+	})
+	if err != nil {
+		return err
+	}
+	if differences := r.Hold.Differences(a.check.Finish(plan.Report{}, a.plan.Options, s.Stats), a.partial); len(differences) > 0 {
+		return stale(differences...)
+	}
+	return nil
+}
+
+// prepareHeld prepares a run on the selected hosts of the plan, and compares its inputs.
+func (p *runner) prepareHeld(ctx context.Context, u *union.Union, r *run.Request, log *run.Journal, key *plan.Key) (*run.Prepared, error) {
+	saved := p.applying.plan
+	prepared, err := p.Prepare(ctx, u, *r, log)
+	if err != nil {
+		return nil, err
+	}
+	switch differences := saved.Stale(key, prepared.PlanSources()); {
+	case len(differences) > 0:
+		err = stale(differences...)
+	case p.applying.limited:
+		err = p.selectPlanned(r.Hold)
+	case r.Limit != "":
+		p.Inventory.Only(saved.Report.Hosts)
+	}
+	if err != nil {
+		prepared.Close()
+		return nil, err
+	}
+	return prepared, nil
+}
+
+// selectPlanned narrows the limit to the hosts of the plan.
+func (p *runner) selectPlanned(hold *plan.Hold) error {
+	hosts, err := p.Inventory.Select("all", "localhost")
+	if err != nil {
+		return err
+	}
+	var names []string
+	planned := slices.Sorted(slices.Values(hold.Plan.Report.Hosts))
+	for _, h := range hosts {
+		if _, ok := slices.BinarySearch(planned, h.Name); ok {
+			names = append(names, h.Name)
+		}
+	}
+	if len(names) == 0 || p.Inventory.EmptyLimit() {
+		return &usererr.Error{Msg: "--limit matches no host of the plan."}
+	}
+	p.Inventory.Only(names)
+	hold.Select(names)
+	return nil
+}
+
+// alreadyApplied names the recorded runs that have applied the plan to selected hosts. The state of a
+// host does not show that for commands.
+func (p *runner) alreadyApplied(hold *plan.Hold) (differences []string) {
+	if p.applying.partial {
+		return nil
+	}
+	const clockSkew = 24 * time.Hour
+	dir, digest := record.Dir(filepath.Join(p.StateDir(), "records")), hold.Plan.Digest()
+	ids, _ := dir.IDs() // the check of the hosts does not depend on records
+	for _, id := range ids {
+		s, err := dir.Summary(id)
+		if err == nil && record.IsID(id) && s.Begun.Before(hold.Plan.Report.Created.Add(-clockSkew)) {
+			break
+		}
+		if err != nil || s.Hosts == nil || s.PlanDigest != digest || s.End == nil {
+			continue
+		}
+		var hosts []string
+		for _, h := range s.End.Hosts {
+			if h.Changed > 0 && hold.Covers(h.Host) {
+				hosts = append(hosts, h.Host)
+			}
+		}
+		if len(hosts) > 0 && reversal.UndoOf(dir, id) == "" {
+			differences = append(differences, fmt.Sprintf("run %s has already applied it to %s; use --continue if that run failed", id, strings.Join(hosts, ", ")))
+		}
+	}
+	return differences
+}
+
+// stale returns the error of a plan that is not applied.
+func stale(differences ...string) error {
+	text := "The plan is stale, so nothing was changed:"
+	for _, d := range differences {
+		text += "\n  - " + record.Cell(d)
+	}
+	return &cli.Exit{Code: codeStale, Err: &usererr.Error{Msg: text + "\nMake a new plan.", AsIs: true}}
+}
