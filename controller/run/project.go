@@ -113,6 +113,13 @@ func (p *Project) Secrets(ctx context.Context, wanted vault.Wanted, ask vault.Te
 	case "ignore":
 		p.Files.Duplicates = yaml.DuplicatesIgnore
 	}
+	p.NewEngine()
+	return nil
+}
+
+// NewEngine replaces the template engine. An engine keeps the Python plugins of its first run, which
+// end with that run, so call it before another Prepare.
+func (p *Project) NewEngine() {
 	p.Engine = template.New(template.Options{
 		Behavior: p.Config.Behavior,
 		Vault:    p.Vault, Dir: p.Dir, Stderr: p.Stderr, Sink: p.tell(), Getenv: p.Getenv,
@@ -130,7 +137,6 @@ func (p *Project) Secrets(ctx context.Context, wanted vault.Wanted, ask vault.Te
 		Overrides:               latePlugins{p}.overrides,
 		Lookups:                 latePlugins{p}.lookup,
 	})
-	return nil
 }
 
 // Variables reads the options -e.

@@ -161,7 +161,7 @@ func TestWaves(t *testing.T) {
     - copy: {dest: "{{ dir }}/conf", content: new}
 `)
 	s.volant("apply site.plan --limit h2", 6, staleText) // the artifact is the change of h1
-	s.volant("apply site.plan --limit localhost", 1, "no host of the plan")
+	s.volant("apply site.plan --limit h3", 1)
 	s.volant("apply site.plan --limit h1", 0)
 	s.has("h1/conf", "new", "h2/conf", "old\n")
 	s.volant("apply site.plan --limit h2", 0, "run_once task on h1")

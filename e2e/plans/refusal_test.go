@@ -64,7 +64,7 @@ func TestRefusals(t *testing.T) {
 		"copy":           `copy: {dest: "{{ dir }}/conf", content: "old\n"}`,
 		"tree":           `copy: {src: tree/, dest: "{{ dir }}/"}`,
 		"lineinfile":     `lineinfile: {path: "{{ dir }}/conf", line: old}`,
-		"python module":  `community.general.ini_file: {path: "{{ dir }}/conf", option: edited, state: absent, allow_no_value: true}`,
+		"python module":  `community.general.ini_file: {path: "{{ dir }}/conf", option: old, allow_no_value: true}`,
 		"python action":  `remove_edited: {path: "{{ dir }}/conf"}`,
 		"delegated":      `lineinfile: {path: "{{ dir }}/conf", line: old}, delegate_to: localhost`,
 		"other content":  `template: {src: conf.j2, dest: "{{ dir }}/new"}`,

@@ -27,12 +27,11 @@ type Verdict struct {
 
 // finding is the classification of an item.
 type finding struct {
-	class     Class // "": the plan has nothing about it
-	reason    string
-	result    Doubt // about the variables that it sets
-	unlisted  bool  // it needs a binding, but no entry
-	unsettled bool  // earlier changes alter its diff
-	excused   bool
+	class    Class // "": the plan has nothing about it
+	reason   string
+	result   Doubt // about the variables that it sets
+	unlisted bool  // it needs a binding, but no entry
+	excused  bool
 }
 
 // Unsettled reports whether the result of an item may differ at apply, so that waiting for it is useless.
@@ -123,7 +122,7 @@ func (c *Collector) classify(h *host, it *Item, t *Trial, readsOnly bool) findin
 	case input.Level >= Predicted:
 		return open(input.Reason)
 	}
-	unevaluated := t.Mode != InCheckMode || t.Skipped && !strings.HasPrefix(value.Str(it.Outcome.Value.Lookup("msg")), "skipped, since") || t.Changed && commands[it.short()]
+	unevaluated := t.Mode != InCheckMode || t.Skipped && !alreadyDone(it) || t.Changed && commands[it.short()]
 	switch {
 	case !unevaluated && !t.Changed && p.affects(it, false):
 		return open(reasonFollows)
@@ -146,11 +145,17 @@ func (c *Collector) classify(h *host, it *Item, t *Trial, readsOnly bool) findin
 	case p.affects(it, true):
 		return open(reasonFollows)
 	}
-	f := finding{class: ClassChange, result: Doubt{Level: Predicted}, unsettled: p.moves(it)}
+	f := finding{class: ClassChange, result: Doubt{Level: Predicted}}
 	if readsOnly && len(it.Effect(it.Outcome.Value)) == 0 { // such as an update of a package cache
 		f.class, f.result = ClassUnevaluated, Doubt{}
 	}
 	return f
+}
+
+// alreadyDone reports whether creates or removes has skipped an item.
+func alreadyDone(it *Item) bool {
+	msg := value.Str(it.Outcome.Value.Lookup("msg"))
+	return strings.HasPrefix(msg, "skipped, since") || it.short() == "script" && strings.Contains(msg, ", matching ")
 }
 
 // missing reports whether an item failed for want of a file on the controller.

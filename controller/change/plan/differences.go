@@ -137,7 +137,7 @@ func closest(planned []*Binding, b *Binding) (match *Binding, d difference) {
 			if match == nil {
 				match, d = p, difference{text: "has other content than planned"}
 			}
-		case p.Class != b.Class || p.Effect != b.Effect && p.Effect != "" && b.Effect != "":
+		case p.Class != b.Class || p.Effect != b.Effect:
 			match, d = p, difference{text: otherEffect, explained: true}
 		case p.Count != b.Count:
 			return p, difference{text: fmt.Sprintf("would act %d times instead of %d", b.Count, p.Count), explained: b.Count < p.Count}

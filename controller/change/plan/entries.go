@@ -48,9 +48,7 @@ func (c *Collector) list(it *Item, t *Trial, f finding, readsOnly bool) {
 		if f.class == ClassChange {
 			effect := it.Effect(it.Outcome.Value)
 			hidden = hidden || slices.ContainsFunc(it.texts, func(text []byte) bool { return c.holdsSecret(it.Host, text) })
-			if b.Content = c.key.Digest(it.Content(), hidden && len(it.files) > 0); !f.unsettled {
-				b.Effect = c.digest(it.Host, effect, hidden)
-			}
+			b.Content, b.Effect = c.key.Digest(it.Content(), hidden && len(it.files) > 0), c.digest(it.Host, effect, hidden)
 		}
 	}
 	if f.class != ClassChange {

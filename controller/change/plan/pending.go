@@ -209,9 +209,3 @@ func (p *pending) affects(it *Item, changed bool) bool {
 	findsNothing := it.state() == "absent" || it.state() == "stopped" || given && !enabled || it.Args.Has("removes") || value.Truth(it.Args.Lookup("recurse"))
 	return p.broad && findsNothing || p.hasName(names, module)
 }
-
-// moves reports whether earlier changes may alter the state that a task starts from.
-func (p *pending) moves(it *Item) bool {
-	paths, names := it.subjects("dest", "path", "name")
-	return p.any && (p.broad || len(paths) == 0 && len(p.names) > 0 || p.touches(paths, true) > 0 || p.hasName(names, ""))
-}

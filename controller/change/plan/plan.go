@@ -52,7 +52,7 @@ type Binding struct {
 	// Args is the digest of Item.Arguments; "" with ClassAtApply.
 	Args string `json:"args,omitempty"`
 	// Content is the digest of Item.Content after the action, and Effect that of Item.Effect.
-	// Only ClassChange has them, and Effect only if no earlier change may alter the diff.
+	// Only ClassChange has them. Effect is compared only before the run, since earlier changes alter a diff.
 	Content string `json:"content,omitempty"`
 	Effect  string `json:"effect,omitempty"`
 	// ReadsOnly is Entry.ReadsOnly.

@@ -31,6 +31,7 @@ func (p *runner) prepareApply(ctx context.Context, u *union.Union, r run.Request
 		return nil, err
 	}
 	// Tasks have changed the inventory and the variables, so the run starts from the sources again.
+	p.NewEngine()
 	r.Hold = plan.NewHold(p.applying.plan, key, p.PlanProject())
 	r.Plan = r.Hold
 	return p.prepareHeld(ctx, u, &r, log, key)
