@@ -15,6 +15,7 @@ import (
 
 	"github.com/chromedp/chromedp"
 
+	"volant/controller/change/plan"
 	"volant/controller/record"
 	"volant/controller/server/model"
 	"volant/controller/server/sample"
@@ -71,7 +72,7 @@ func TestEveryPage(t *testing.T) {
 	check("/access/invitations")
 
 	s.addHolds(fleet.Failed)
-	pages, reached := s.crawl(2, "/runs/"+fleet.Failed, "/runs/"+s.addUndo(fleet.Failed), "/runs/"+fleet.DriftCheck, "/", "/hosts/web1", "/hosts/db1", "/search?q=nginx", s.addRollout(fleet), invitation)
+	pages, reached := s.crawl(2, "/runs/"+fleet.Failed, "/runs/"+s.addUndo(fleet.Failed), "/runs/"+fleet.DriftCheck, s.addPlan(), "/", "/hosts/web1", "/hosts/db1", "/search?q=nginx", s.addRollout(fleet), invitation)
 	for _, path := range append(pages, "/no-such-page") {
 		if only.MatchString(path) {
 			s.Open(path)
@@ -97,6 +98,25 @@ func TestEveryPage(t *testing.T) {
 	for _, p := range s.problems {
 		t.Error(p)
 	}
+}
+
+// addPlan adds the record of a plan, and returns the address of its tab.
+func (s *Site) addPlan() string {
+	s.t.Helper()
+	hosts := []string{"web1", "web2"}
+	lines, _ := sample.Plan(plan.Report{
+		Hosts: append(hosts, "db1"), Failures: []plan.Failure{{Hosts: []string{"db1"}, Message: "no route to host", Unreachable: true}},
+		Entries: []plan.Entry{
+			{Class: plan.ClassChange, Task: plan.Task{Name: "Write nginx.conf", Module: "template", Path: "site.yml:9"}, Hosts: hosts, Diff: "-worker_processes 2;\n+worker_processes 4;\n"},
+			{Class: plan.ClassUnevaluated, Task: plan.Task{Name: "Test it", Module: "command", Path: "site.yml:14"}, Hosts: hosts, Args: "cmd=nginx -t"},
+			{Class: plan.ClassAtApply, Task: plan.Task{Name: "Reload nginx", Module: "service", Path: "site.yml:20", Handler: true}, Hosts: hosts},
+		},
+	})
+	id, err := sample.Write(s.Records, sample.Run{Command: "plan", Job: "infra/site", Check: true, Hosts: hosts, Tasks: []sample.Task{{Name: "Write nginx.conf"}}, Lines: lines})
+	if err != nil {
+		s.t.Fatal(err)
+	}
+	return "/runs/" + id + "/plan"
 }
 
 // addUndo adds the record of an undo of a run, since the hosts are gone, and returns its ID.

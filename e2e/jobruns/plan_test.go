@@ -37,6 +37,11 @@ func TestApproverSeesThePlan(t *testing.T) {
 	}
 	const launch = "/jobs/infra/site/launch"
 
+	cmd := s.laptop()("plan", "infra/site", "-e", "token=hunter22", "--limit", "h2", "--format", "markdown", "--detailed-exitcode")
+	if out, _ := cmd.Output(); cmd.ProcessState.ExitCode() != 2 || !strings.Contains(string(out), "+bad") || !strings.Contains(string(out), "1 host: 1 to change") {
+		t.Errorf("expected exit code 2 and the plan of h2 from --on, got %d:\n%s", cmd.ProcessState.ExitCode(), out)
+	}
+
 	at := request(launch)
 	s.says(at, "Awaiting approval", "2 to change", "Write the greeting", "-old", "&#43;bad")
 	s.says("/api/v2"+at+"/plan", `"changed_host_count":2`)

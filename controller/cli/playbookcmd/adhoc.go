@@ -59,7 +59,7 @@ func adhocMain(ctx context.Context, p *cli.Process, args []string) error {
 		return err
 	}
 	if p.Gave("--on") {
-		return j.onServer(ctx, opt.On, func(*client.Client) (*client.Launch, error) { return j.adhocLaunch(&opt) })
+		return j.onServer(ctx, opt.On, func(*client.Client) (*client.Launch, error) { return j.adhocLaunch(&opt) }, j.showRequest)
 	}
 	if err := opt.alone(); err != nil {
 		return err

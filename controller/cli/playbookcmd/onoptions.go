@@ -22,6 +22,9 @@ import (
 // applies to the local display (but see launchOptions); the rest are sent to the server.
 var withOn = map[string][]string{
 	"playbook": {"--on", "--reason", "--ignore-windows", "--verbose", "--limit", "--check", "--diff", "--extra-vars", "--tags", "--skip-tags", "--inventory", "--ref"},
+	"plan": {
+		"--on", "--reason", "--verbose", "--limit", "--check", "--diff", "--extra-vars", "--tags", "--skip-tags", "--inventory", "--ref", "--format", "--detailed-exitcode",
+	},
 	"adhoc": {
 		"--on", "--reason", "--ignore-windows", "--verbose", "--limit", "--check", "--diff",
 		"--module-name", "--args", "--become", "--become-user", "--forks", "--task-timeout", "--one-line",

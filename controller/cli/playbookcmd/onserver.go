@@ -23,8 +23,8 @@ import (
 
 // onServer has a server run what launch returns, and shows the run as if it were local: the same
 // output, exit code and Ctrl-C. The output is rendered from the record, which the server sends as
-// it grows.
-func (p *runner) onServer(ctx context.Context, address string, launch func(*client.Client) (*client.Launch, error)) error {
+// it grows, by show.
+func (p *runner) onServer(ctx context.Context, address string, launch func(*client.Client) (*client.Launch, error), show func(context.Context, *client.Client, *client.Request) error) error {
 	p.Display.Filter = record.Printable
 	c := &client.Client{Server: record.Server{TokenFile: p.Config.String("VOLANT_REPORT_TOKEN_FILE")}}
 	if err := c.Parse(address); err != nil {
@@ -48,7 +48,7 @@ func (p *runner) onServer(ctx context.Context, address string, launch func(*clie
 			p.Display.Note("Cannot cancel the run: %s", err)
 		}
 	})()
-	err = p.showRequest(own, c, r)
+	err = show(own, c, r)
 	if err != nil && r.Pipeline != "" && ctx.Err() != nil {
 		return &cli.Exit{Code: run.CodeInterrupted}
 	}

@@ -62,6 +62,9 @@ type planOptions struct {
 	SkipTags      []string `sep:"none" help:"Only plan plays and tasks without these tags."`
 	ForceHandlers bool     `help:"Run handlers even if a task fails."`
 	StartAtTask   string   `help:"Start at the task with this name."`
+	On            string   `placeholder:"URL" help:"Plan a job on this server. Specify PROJECT/JOB instead of a playbook. The plan is only shown; a run of the job makes its own."`
+	Ref           string   `placeholder:"REF" help:"With --on: plan this branch or tag of the project, if the job allows it."`
+	Reason        string   `placeholder:"TEXT" help:"With --on: reason for the run, recorded in the audit log."`
 	Playbook      []string `arg:"" optional:"" help:"Playbooks to plan, in order."`
 }
 
@@ -116,7 +119,9 @@ func planMain(ctx context.Context, p *cli.Process, args []string) error {
 	if len(file) > plan.MaxFile {
 		return fmt.Errorf("the plan is larger than %d MiB; plan fewer hosts with --limit", plan.MaxFile>>20)
 	}
-	j.recording.Plan(file)
+	if !p.Gave("--on") {
+		j.recording.Plan(file)
+	}
 	if err := renderers[opt.Format](stdout, &made.Report); err != nil {
 		return err
 	}
@@ -128,17 +133,30 @@ func planMain(ctx context.Context, p *cli.Process, args []string) error {
 	return err
 }
 
-// plan makes the check run. It returns a plan also if hosts have failed.
-func (p *runner) plan(ctx context.Context, opt *planOptions) (*plan.Plan, error) {
-	if p.Gave("--out") && (opt.Out == "" || opt.Out == "-") {
-		return nil, cli.UsageError("--out requires the name of a file")
-	}
+// playbook returns the options of the check run.
+func (opt *planOptions) playbook() *playbookOptions {
 	book := &playbookOptions{
 		VerbosityOptions: opt.VerbosityOptions, InventoryOptions: opt.InventoryOptions, RunOptions: opt.RunOptions, VaultOptions: opt.VaultOptions,
 		ConnectOptions: opt.ConnectOptions, BecomeOptions: opt.BecomeOptions, ownOptions: opt.ownOptions,
-		Tags: opt.Tags, SkipTags: opt.SkipTags, ForceHandlers: opt.ForceHandlers, StartAtTask: opt.StartAtTask, Playbook: opt.Playbook,
+		Tags: opt.Tags, SkipTags: opt.SkipTags, ForceHandlers: opt.ForceHandlers, StartAtTask: opt.StartAtTask, Playbook: opt.Playbook, Ref: opt.Ref,
+		onOptions: onOptions{Reason: opt.Reason},
 	}
 	book.Check, book.Diff = true, true
+	return book
+}
+
+// plan makes the check run. It returns a plan also if hosts have failed.
+func (p *runner) plan(ctx context.Context, opt *planOptions) (*plan.Plan, error) {
+	if p.Gave("--on") {
+		return p.planOnServer(ctx, opt)
+	}
+	if p.Gave("--out") && (opt.Out == "" || opt.Out == "-") {
+		return nil, cli.UsageError("--out requires the name of a file")
+	}
+	if p.Gave("--ref") || p.Gave("--reason") {
+		return nil, cli.UsageError("--ref and --reason require --on")
+	}
+	book := opt.playbook()
 	if err := p.begin(book); err != nil {
 		return nil, err
 	}

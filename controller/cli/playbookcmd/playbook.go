@@ -70,7 +70,7 @@ func playbookMain(ctx context.Context, p *cli.Process, args []string) error {
 		return err
 	}
 	if p.Gave("--on") {
-		return j.onServer(ctx, opt.On, func(c *client.Client) (*client.Launch, error) { return j.playbookLaunch(ctx, c, &opt) })
+		return j.onServer(ctx, opt.On, func(c *client.Client) (*client.Launch, error) { return j.playbookLaunch(ctx, c, &opt) }, j.showRequest)
 	}
 	if p.Gave("--ref") {
 		return cli.UsageError("--ref requires --on")

@@ -112,6 +112,7 @@ type runInput struct {
 	Limit   string            `json:"limit,omitempty" doc:"Limit the run to these hosts or groups"`
 	Hosts   []string          `json:"hosts,omitempty" maxItems:"100000" doc:"Limit the run to these hosts: exact names, not groups or patterns. An empty list is an error"`
 	Check   bool              `json:"check,omitempty" doc:"Run in check mode"`
+	Plan    bool              `json:"plan,omitempty" doc:"Make a plan to look at. It implies check"`
 	Answers map[string]string `json:"answers,omitempty" doc:"The values of the job's prompts"`
 	Reason  string            `json:"reason,omitempty" doc:"Recorded in the audit log"`
 	Anyway  bool              `json:"anyway,omitempty" doc:"Ignore maintenance windows and a pause; for administrators, with a reason"`
@@ -161,7 +162,7 @@ func (a *API) requests() {
 	) (*answer[request], error) {
 		b := in.Body
 		q, err := a.Executor.Submit(ctx, in.Project, in.Job, model.Options{
-			Limit: b.Limit, Hosts: b.Hosts, Check: b.Check, Answers: b.Answers, Force: b.Anyway, Command: b.Command,
+			Limit: b.Limit, Hosts: b.Hosts, Check: b.Check || b.Plan, PlanOnly: b.Plan, Answers: b.Answers, Force: b.Anyway, Command: b.Command,
 			Ref: b.Ref, Tags: b.Tags, SkipTags: b.SkipTags, Verbosity: b.Verbosity, Inventory: b.Inventory,
 		}, b.Reason)
 		return a.requestOf(ctx, q, err)

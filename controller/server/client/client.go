@@ -31,6 +31,7 @@ type Launch struct {
 	Job     string            `json:"-"`
 	Limit   string            `json:"limit,omitempty"`
 	Check   bool              `json:"check,omitempty"`
+	Plan    bool              `json:"plan,omitempty"`
 	Prompts map[string]string `json:"answers,omitempty"`
 	Reason  string            `json:"reason,omitempty"`
 	Anyway  bool              `json:"anyway,omitempty"`

@@ -3,6 +3,7 @@ package executor
 import (
 	"context"
 	"slices"
+	"strings"
 
 	"volant/controller/server/model"
 	"volant/controller/server/osuser"
@@ -22,7 +23,7 @@ func (e *Executor) applyArgs(ctx context.Context, d *model.Definition, o *model.
 		if len(o.Hosts) == 0 {
 			return nil, userError("The plan has none of the hosts of this run.")
 		}
-	} else if len(without(planned, o.Held)) < len(planned) { // a hold from after the plan
+	} else if len(without(planned, o.Held)) < len(planned) || strings.Contains(p.Options.Limit, "@") { // a later hold, or a file that is gone
 		o.Hosts = planned
 	} else {
 		o.Held = nil

@@ -41,7 +41,7 @@ func (e *Executor) command(ctx context.Context, s model.RunSpec, p *projects.Pro
 		args = undoArgs(s.Options.Undo)
 	}
 	selection := s.Options
-	if s.Options.PlanFor != 0 {
+	if s.Options.MakesPlan() {
 		args[0] = "plan"
 	} else if s.Options.Plan != nil {
 		if args, err = e.applyArgs(ctx, &d, &selection, files); err != nil {

@@ -133,7 +133,8 @@ func (e *Executor) listHosts(ctx context.Context, q *model.Request, complete boo
 	if err != nil {
 		return nil, err
 	}
-	spec.Options.Verbosity, spec.Definition.RevertOnLockout, spec.Options.PlanFor, spec.Options.Plan = 0, 0, 0, nil
+	spec.Options.Verbosity, spec.Definition.RevertOnLockout = 0, 0
+	spec.Options.PlanFor, spec.Options.PlanOnly, spec.Options.Plan = 0, false, nil
 	cmd, files, err := e.command(ctx, spec, p, e.unseal(q))
 	if err != nil {
 		return nil, err

@@ -37,7 +37,7 @@ func (e *Executor) planOf(ctx context.Context, q *model.Request) (*runindex.RunP
 	run, held := q.Run, q.Options.Plan
 	if held != nil {
 		run = held.Run
-	} else if q.Options.PlanFor == 0 || run == "" {
+	} else if !q.Options.MakesPlan() || run == "" {
 		return nil, model.NotFoundError(fmt.Sprintf("Request %d has no plan.", q.ID))
 	}
 	p, err := e.History.PlanOf(ctx, run)

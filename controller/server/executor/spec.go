@@ -140,6 +140,8 @@ func validate(s model.RunSpec, j *jobs.Job) error {
 	switch {
 	case (j.Adhoc != nil) != o.Adhoc():
 		return userError("A command is required for the job %s, and is not allowed for other jobs.", jobs.AdhocName)
+	case o.PlanOnly && len(j.Steps) > 0:
+		return userError("A job with steps has no plan. Plan the job of a step.")
 	case len(pattern) > maxPattern:
 		return userError("The host pattern has %d characters; the maximum is %d. List the hosts, or name groups.", len(pattern), maxPattern)
 	case strings.Contains(pattern, "\x00") || !utf8.ValidString(pattern):

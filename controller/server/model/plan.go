@@ -9,6 +9,9 @@ func (s RunSpec) NeedsPlan() bool {
 // RunsJob reports whether the options run a job's playbooks to change hosts.
 func (o Options) RunsJob() bool { return !o.Check && o.Undo == nil && o.Command == nil }
 
+// MakesPlan reports whether the run is volant plan.
+func (o Options) MakesPlan() bool { return o.PlanFor != 0 || o.PlanOnly }
+
 // Planned reports whether a request makes a plan, or has requested or got one.
 func (o Options) Planned() bool { return o.PlanFor != 0 || o.PlanRequest != 0 || o.Plan != nil }
 
@@ -18,8 +21,9 @@ func (s RunSpec) WithoutPlan() RunSpec {
 	return s
 }
 
-// Requestable returns the options without those that only the server sets.
+// Requestable returns the options without those that only the server sets, or that do not apply.
 func (o Options) Requestable() Options {
 	o.PlanFor, o.PlanRequest, o.Plan, o.Parent, o.Step = 0, 0, nil, nil, nil
+	o.PlanOnly = o.PlanOnly && o.Check && o.Command == nil && o.Undo == nil
 	return o
 }

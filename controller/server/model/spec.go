@@ -138,6 +138,7 @@ type Options struct {
 	Parent  *Parent  `json:"parent,omitempty"`
 
 	PlanRequest int64 `json:"plan_request,omitempty" doc:"The request that makes its plan. Only the server sets it"`
+	PlanOnly    bool  `json:"plan_only,omitempty" doc:"The check run makes a plan that no run is held to"`
 
 	Step *StepInputs `json:"step,omitempty"` // only the server sets it
 

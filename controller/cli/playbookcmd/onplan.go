@@ -1,0 +1,63 @@
+package playbookcmd
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"net/url"
+	"os"
+
+	"volant/controller/change/plan"
+	"volant/controller/cli"
+	"volant/controller/record"
+	"volant/controller/server/client"
+	"volant/controller/usererr"
+)
+
+// planOnServer has a server plan a job. It returns a plan also if hosts have failed.
+func (p *runner) planOnServer(ctx context.Context, opt *planOptions) (made *plan.Plan, err error) {
+	launch := func(c *client.Client) (*client.Launch, error) {
+		l, err := p.playbookLaunch(ctx, c, opt.playbook())
+		if err == nil {
+			l.Plan = true
+		}
+		return l, err
+	}
+	err = p.onServer(ctx, opt.On, launch, func(ctx context.Context, c *client.Client, r *client.Request) error {
+		id, err := c.Await(ctx, r, func(text string) { p.tellOf("%s", text) })
+		if err == nil {
+			p.tellOf("Plan: %s/runs/%s/plan", c.URL, url.PathEscape(id))
+			made, err = fetchPlan(ctx, c, id)
+		}
+		return err
+	})
+	return made, err
+}
+
+// fetchPlan waits for the end of a run, and returns its plan and its error.
+func fetchPlan(ctx context.Context, c *client.Client, id string) (*plan.Plan, error) {
+	f, err := os.CreateTemp("", "volant-on-*"+record.Suffix)
+	if err != nil {
+		return nil, err
+	}
+	defer os.Remove(f.Name()) //nolint:errcheck // it is in the directory for such files
+	if err := errors.Join(c.Follow(ctx, id, f), f.Close()); err != nil {
+		return nil, err
+	}
+	s, err := record.Summarize(f.Name())
+	if err != nil {
+		return nil, err
+	}
+	if s.End == nil {
+		return nil, &usererr.Error{Msg: "The run " + id + " was interrupted on the server."}
+	}
+	made, err := plan.FromRecord(f.Name())
+	if err != nil {
+		err = fmt.Errorf("run %s: %s", id, record.Printable(cmp.Or(s.End.Error, err.Error())))
+	}
+	if s.End.Code != 0 {
+		err = &cli.Exit{Code: s.End.Code, Err: err}
+	}
+	return made, err
+}
