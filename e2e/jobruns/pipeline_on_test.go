@@ -5,6 +5,7 @@ import (
 	"io"
 	"net/http"
 	"net/http/httptest"
+	"net/url"
 	"regexp"
 	"slices"
 	"strings"
@@ -106,6 +107,45 @@ func TestPipelinesFromTheCommandLine(t *testing.T) {
 		return slices.Equal(got, want)
 	}) {
 		t.Errorf("expected the notifications %q, got %q", want, got)
+	}
+}
+
+// TestRolloutIsApprovedAndUndone takes a rollout through a manual gate on its page, until it halts,
+// and undoes it from the command line.
+func TestRolloutIsApprovedAndUndone(t *testing.T) {
+	harness.ReleaseTier(t)
+	s := newUndoSite(t, "", "diff: true")
+	s.commit("rollout: {waves: [1, {approve: leads}, 100%]}", map[string]string{
+		"site.yml": undoPlaybook + "    - {name: Verify, command: 'test {{ inventory_hostname }} = h1'}\n",
+	})
+	_, body := s.post("ana", "/access/invitations", url.Values{"name": {"ben"}, "role": {"operator"}})
+	s.join("ben", harness.ServerInvitation(body))
+	laptop := s.laptop()
+	cmd := laptop("playbook", "infra/site")
+	shown := startShowing(t, cmd, "Approval is required")
+	id := pipelineID(shown())
+	page := "/pipelines/" + id
+	s.expectFiles("at the manual gate", "bad old")
+	for who, may := range map[string]bool{"ana": false, "ben": true} {
+		_, fleet := s.get(who, "/")
+		if _, body := s.get(who, page); strings.Contains(body, page+"/approve") != may || strings.Contains(fleet, "Awaiting your approval") != may {
+			t.Errorf("expected the approval to be offered to %s: %v, got:\n%s", who, may, body)
+		}
+	}
+	if _, body := s.post("ben", page+"/approve", url.Values{"stage": {"1"}}); !strings.Contains(body, "not at stage 1") {
+		t.Fatalf("expected an outdated form to be refused, got:\n%s", body)
+	}
+	s.post("ben", page+"/approve", url.Values{"stage": {"2"}})
+	if err := cmd.Wait(); cmd.ProcessState.ExitCode() != 2 || !strings.Contains(shown(), ": halted.") {
+		t.Fatalf("expected exit code 2 after the halt, got %v:\n%s", err, shown())
+	}
+	if out, err := laptop("pipeline", "undo", id).CombinedOutput(); err != nil {
+		t.Fatalf("expected the undo to start, got %v:\n%s", err, out)
+	}
+	s.says("/api/v2/pipelines/"+id, `"status":"partly_undone"`) // a command cannot be undone
+	s.expectFiles("after the undo", "old old")
+	if _, body := s.get("ana", "/api/v1/requests/"+id); strings.Contains(body, `Z","run":`) || !strings.Contains(body, `"error":"Undo requested by ana.`) {
+		t.Errorf("expected version 1 to report an error and no run, got %s", body)
 	}
 }
 

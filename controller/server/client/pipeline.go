@@ -31,6 +31,7 @@ type Pipeline struct {
 // Stage is a part of a pipeline.
 type Stage struct {
 	Number   int      `json:"number"`
+	Kind     string   `json:"kind"`
 	Name     string   `json:"name"`
 	Status   string   `json:"status"`
 	Message  string   `json:"message"`
@@ -55,7 +56,11 @@ func (s *Stage) Summary() string {
 	} else if n > 1 {
 		text += fmt.Sprintf(" (%d hosts)", n)
 	}
-	text = record.Cell(text + ": " + stateAndMessage(s.Status, s.Message))
+	status := s.Status
+	if s.Kind == string(model.StageApproval) && status == string(model.StageRunning) {
+		status = string(model.PipelineAwaitingApproval)
+	}
+	text = record.Cell(text + ": " + stateAndMessage(status, s.Message))
 	for _, g := range s.Gates {
 		text += "\n  " + record.Cell("Gate "+g.Name+": "+stateAndMessage(g.Verdict, g.Message))
 	}

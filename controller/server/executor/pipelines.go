@@ -17,6 +17,9 @@ import (
 func (e *Executor) Pipeline(ctx context.Context, id int64) (*model.Pipeline, error) {
 	p, err := e.DB.Pipeline(ctx, id)
 	if err == nil && p == nil {
+		if q, _ := e.Request(ctx, id); q != nil && q.State.Pending() && q.PipelineKind() != "" { // an error only loses the hint
+			return nil, model.NotFoundError(fmt.Sprintf("Pipeline %d has not started. Approve or cancel its request, at /requests/%[1]d.", id))
+		}
 		return nil, model.NotFoundError(fmt.Sprintf("There is no pipeline %d.", id))
 	}
 	return p, err
