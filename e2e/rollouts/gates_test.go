@@ -1,0 +1,104 @@
+package rollouts
+
+import (
+	"io"
+	"net/http"
+	"os"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"testing"
+	"time"
+
+	"volant/controller/server/model"
+	"volant/e2e/harness"
+)
+
+const nginxPlaybook = `- hosts: all
+  gather_facts: false
+  become: true
+  tasks:
+    - name: Configure the site
+      template: {src: app.j2, dest: /etc/nginx/conf.d/app.conf, mode: "0644"}
+      notify: Reload nginx
+  handlers:
+    - name: Reload nginx
+      service: {name: nginx, state: reloaded}
+`
+
+func TestNginx(t *testing.T) {
+	harness.ReleaseTier(t)
+	l := harness.NewLab(t, "systemd", "3")
+	serving := func(text string) string { return "server { listen 8080; return 200 " + text + "; }\n" }
+	l.File("app.j2", serving("v1"))
+	out, code := l.Playbook(`- hosts: all
+  gather_facts: false
+  become: true
+  tasks:
+    - apt: {name: nginx, update_cache: true, install_recommends: false}
+    - service: {name: nginx, state: started}
+` + nginxPlaybook)
+	l.Want(out, code, 0)
+	addresses := map[string]string{}
+	for _, m := range regexp.MustCompile(`(\S+) ansible_host=(\S+)`).FindAllStringSubmatch(read(t, l.Inventory()), -1) {
+		addresses[m[1]] = m[2]
+	}
+	web := &http.Client{Timeout: 5 * time.Second, Transport: &http.Transport{DisableKeepAlives: true}}
+	s := newSite(l, map[string]string{"site.yml": nginxPlaybook}, func(host string) string {
+		resp, err := web.Get("http://" + addresses[host] + ":8080/")
+		if err != nil {
+			return "error"
+		}
+		defer resp.Body.Close() //nolint:errcheck // only read
+		body, err := io.ReadAll(resp.Body)
+		if err != nil || resp.StatusCode != http.StatusOK {
+			return "error"
+		}
+		return string(body)
+	})
+	s.startPrometheus()
+	// A write changes the file's inode or change time, and a reload replaces the workers.
+	state := func(host string) string {
+		return l.MustExec(host, "stat -c '%i %z' /etc/nginx/conf.d/app.conf; cat /proc/$(cat /run/nginx.pid)/task/*/children")
+	}
+	before := map[string]string{}
+	for _, host := range hosts {
+		before[host] = state(host)
+	}
+
+	// nginx accepts this configuration, and answers 500 because the page does not exist.
+	p := s.expectUndone("server { listen 8080; root /srv/missing; try_files $uri /index.html; }\n", "v1")
+	for _, host := range hosts {
+		if touched := state(host) != before[host]; touched != slices.Contains(p.Stages[0].Hosts, host) {
+			t.Errorf("expected only the canary to be touched; %s: %t", host, touched)
+		}
+	}
+
+	p, _ = s.await(s.rollOut(serving("v2")), model.PipelineSucceeded)
+	s.expectServed(p, "v2", "v2")
+
+	s.prometheus.Stop()
+	s.expectPause(serving("v3"), "v2", "v3")
+}
+
+// TestFiles is TestNginx on process hosts, where the probe reads a file.
+func TestFiles(t *testing.T) {
+	harness.SystemTier(t)
+	l := harness.NewLab(t, "process", "3")
+	root := filepath.Join(l.Home, "hosts")
+	for _, host := range hosts {
+		l.File("hosts/"+host, "v1")
+	}
+	s := newSite(l, map[string]string{
+		"ansible.cfg": "[volant]\nundo_tracked = " + root + "\n",
+		"site.yml":    "- hosts: all\n  gather_facts: false\n  tasks:\n    - template: {src: app.j2, dest: '" + root + "/{{ inventory_hostname }}'}\n",
+	}, func(host string) string {
+		text, err := os.ReadFile(filepath.Join(root, host))
+		if err != nil {
+			return "error"
+		}
+		return string(text)
+	})
+	s.expectPause("v2", "v1", "v2")
+	s.expectUndone("error", "v2")
+}
