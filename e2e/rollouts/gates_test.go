@@ -44,7 +44,7 @@ func TestNginx(t *testing.T) {
 		addresses[m[1]] = m[2]
 	}
 	web := &http.Client{Timeout: 5 * time.Second, Transport: &http.Transport{DisableKeepAlives: true}}
-	s := newSite(l, map[string]string{"site.yml": nginxPlaybook}, func(host string) string {
+	s := newSite(l, map[string]string{"site.yml": nginxPlaybook}, map[string]string{"h3": addresses["h3"]}, func(host string) string {
 		resp, err := web.Get("http://" + addresses[host] + ":8080/")
 		if err != nil {
 			return "error"
@@ -92,7 +92,7 @@ func TestFiles(t *testing.T) {
 	s := newSite(l, map[string]string{
 		"ansible.cfg": "[volant]\nundo_tracked = " + root + "\n",
 		"site.yml":    "- hosts: all\n  gather_facts: false\n  tasks:\n    - template: {src: app.j2, dest: '" + root + "/{{ inventory_hostname }}'}\n",
-	}, func(host string) string {
+	}, nil, func(host string) string {
 		text, err := os.ReadFile(filepath.Join(root, host))
 		if err != nil {
 			return "error"

@@ -2,6 +2,7 @@
 package rollouts
 
 import (
+	"cmp"
 	"encoding/json"
 	"fmt"
 	"net/http"
@@ -40,11 +41,7 @@ const jobs = `jobs:
 const probes = `global: {scrape_interval: 1s}
 scrape_configs:
   - job_name: probe
-    static_configs: [{targets: [%s]}]
-    relabel_configs:
-      - {source_labels: [__address__], target_label: __param_host}
-      - {source_labels: [__address__], target_label: instance, replacement: "$1:8080"}
-      - {target_label: __address__, replacement: %q}
+    static_configs:
 `
 
 // site is a server with the job site, whose gate has the error ratio of probes of each host.
@@ -58,7 +55,8 @@ type site struct {
 	fetch func(host string) string
 }
 
-func newSite(l *harness.Lab, files map[string]string, fetch func(host string) string) *site {
+// newSite starts the server. The label instance of a host has its name, unless labels has another value.
+func newSite(l *harness.Lab, files, labels map[string]string, fetch func(host string) string) *site {
 	t := l.T
 	t.Helper()
 	prober := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
@@ -73,7 +71,11 @@ func newSite(l *harness.Lab, files map[string]string, fetch func(host string) st
 		_, _ = fmt.Fprintln(w, "probe_error_ratio", failed/requests) // Prometheus asks again
 	}))
 	t.Cleanup(prober.Close)
-	s := &site{t: t, git: gittest.New(t), fetch: fetch, prometheus: promtest.New(t, fmt.Sprintf(probes, strings.Join(hosts, ", "), prober.Listener.Addr()), "")}
+	scrapes := probes
+	for _, host := range hosts {
+		scrapes += fmt.Sprintf("      - {targets: [%q], labels: {__param_host: %s, instance: '%s:8080'}}\n", prober.Listener.Addr(), host, cmp.Or(labels[host], host))
+	}
+	s := &site{t: t, git: gittest.New(t), fetch: fetch, prometheus: promtest.New(t, scrapes, "")}
 	files["hosts"], files["volant.yml"] = read(t, l.Inventory()), jobs
 	s.commit(files)
 	config := l.File("server/server.yml", fmt.Sprintf("listen: 127.0.0.1:0\nprojects: {infra: {git: %q, poll: 1s}}\nprometheus: {url: 'http://%s'}\n", s.git.Dir, s.prometheus.Address))

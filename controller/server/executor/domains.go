@@ -18,9 +18,39 @@ func (e *Executor) domains(ctx context.Context, spec model.RunSpec, p *projects.
 	if d.Rollout == nil || d.Rollout.By == "" || len(hosts) == 0 {
 		return map[string]string{}, nil
 	}
+	listed, err := e.listDomains(ctx, spec, p, d.Rollout.By)
+	if err != nil {
+		return nil, err
+	}
+	return waves.Domains(d.Rollout.By, listed, hosts)
+}
+
+// addresses returns the ansible_host of the hosts in the inventory of a rollout, or nil if listing them fails.
+func (e *Executor) addresses(ctx context.Context, q *model.Request) map[string]string {
+	var listed map[string][]string
+	spec, p, err := e.admit(ctx, probeOf(q))
+	if err == nil {
+		listed, err = e.listDomains(ctx, spec, p, "ansible_host")
+	}
+	if err != nil {
+		e.Log.Warn("Listing the addresses of hosts for a gate failed", "pipeline", q.ID, "error", err)
+		return nil
+	}
+	addresses := map[string]string{}
+	for host, values := range listed {
+		if len(values) == 1 {
+			addresses[host] = values[0]
+		}
+	}
+	return addresses
+}
+
+// listDomains returns the output of `volant inventory --domains`.
+func (e *Executor) listDomains(ctx context.Context, spec model.RunSpec, p *projects.Project, by string) (map[string][]string, error) {
+	d := launched(spec)
 	ctx, cancel := context.WithTimeout(ctx, listingTimeout)
 	defer cancel()
-	text, err := e.listOutput(ctx, p.WithBranches(spec.Content.Branches), d, filepath.Dir(d.Playbooks[0]), "inventory", "--list", "--domains="+d.Rollout.By)
+	text, err := e.listOutput(ctx, p.WithBranches(spec.Content.Branches), d, filepath.Dir(d.Playbooks[0]), "inventory", "--list", "--domains="+by)
 	if err != nil {
 		return nil, err
 	}
@@ -28,5 +58,5 @@ func (e *Executor) domains(ctx context.Context, spec model.RunSpec, p *projects.
 	if err := json.Unmarshal([]byte(text), &listed); err != nil {
 		return nil, fmt.Errorf("reading the failure domains: %w", err)
 	}
-	return waves.Domains(d.Rollout.By, listed, hosts)
+	return listed, nil
 }

@@ -90,9 +90,18 @@ func (e *Executor) evaluateGates(ctx context.Context, q *model.Request, s model.
 	}
 	config, gates := promgate.Config{Settings: e.Settings.Current(), Secret: e.Projects.OwnSecret}, q.Definition.Rollout.Gates
 	results := make([]model.GateResult, len(gates))
+	addresses := sync.OnceValue(func() map[string]string { return e.addresses(ctx, q) })
 	var all sync.WaitGroup
 	for i, g := range gates {
-		all.Go(func() { results[i] = e.evaluate(ctx, config, q.Project, g, hosts, s.Started, s.Finished) })
+		all.Go(func() {
+			r := e.evaluate(ctx, config, q.Project, g, hosts, s.Started, s.Finished)
+			// The label may have addresses instead of names. They cost a listing of the inventory.
+			if c := config; r.Verdict == model.GateInconclusive && len(r.Missing) > 0 && len(addresses()) > 0 {
+				c.Addresses = addresses()
+				r = e.evaluate(ctx, c, q.Project, g, hosts, s.Started, s.Finished)
+			}
+			results[i] = r
+		})
 	}
 	all.Wait()
 	return pipeline.Evaluated{Results: results}
