@@ -110,6 +110,7 @@ up{instance="unscraped:9100",job="node"} 1 110
 		{"(errors)", "badbefore", "inconclusive: badbefore has no recent sample"},
 		{"errors * 1", "unscraped", "inconclusive: unscraped has no recent sample"},
 		{"rate(errors[5m])", "down", "inconclusive: down has stopped reporting"},
+		{"errors * 1 and on (instance) (time() - timestamp(errors) < 100)", "before", "inconclusive: before has no series"},
 		{"sum(errors)", "web1", "inconclusive: web1 has no series"},
 		{"nothing", "web1", "inconclusive: The query returned no series."},
 		{"0", "web1", "inconclusive: Querying Prometheus failed: the result is not an instant vector"},
