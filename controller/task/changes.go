@@ -6,6 +6,7 @@ import (
 	"errors"
 
 	"volant/actions"
+	"volant/bootstrap/enrol"
 	"volant/controller/change"
 	"volant/controller/events"
 	"volant/controller/fleet"
@@ -133,7 +134,11 @@ func (h *managedHost) noteChanges(ctx context.Context, req *fleet.Request, ans *
 	}
 	task, c := &req.Task, &h.changes
 	if c.ran = true; h.planned != nil && req.SentTo != nil && h.target != nil {
-		h.notePlannedUndo(ctx, cmp.Or(h.noUndoData(h.target), change.Unsupported(req.SentTo)))
+		agent := *req.SentTo
+		if h.target.Fleet.Transient == enrol.TransientAbsent { // a check run installs no agent, but applying the plan does
+			agent.Transient = false
+		}
+		h.notePlannedUndo(ctx, cmp.Or(h.noUndoData(h.target), change.Unsupported(&agent)))
 	}
 	var out wire.Outcome
 	if ans != nil && ans.Outcome != nil {
