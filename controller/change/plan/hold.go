@@ -98,7 +98,7 @@ func (h *Hold) Unfit(host, why string) {
 // all runs. An item that only reads is allowed again, and a delegated change must be made already.
 func (h *Hold) RunOnce(it *Item) (plannedOn string) {
 	other := h.outside[it.ID]
-	if other == "" || len(h.bindings[it.Host][it.ID]) > 0 {
+	if other == "" || h.failed[it.Host] || len(h.bindings[it.Host][it.ID]) > 0 {
 		return ""
 	}
 	planned := h.bindings[other][it.ID]
@@ -127,13 +127,7 @@ func (h *Hold) atApply(host, task, module string, within []string) *Binding {
 }
 
 // sameArguments returns the bindings of the item's task that have its arguments.
-func (h *Hold) sameArguments(it *Item) (found []*Binding) {
-	h.mu.Lock()
-	host := it.Host
-	if h.borrowed[[2]string{host, it.ID}] {
-		host = h.outside[it.ID]
-	}
-	h.mu.Unlock()
+func (h *Hold) sameArguments(host string, it *Item) (found []*Binding) {
 	all := h.bindings[host][it.ID]
 	if len(all) == 0 {
 		return nil
@@ -157,14 +151,20 @@ func (h *Hold) SameContent(b *Binding, it *Item) bool { return h.key.Matches(b.C
 // why completes the sentence "The task would make a change, but". readContent is called at most
 // once, to have the action read or render its files without changing anything.
 func (h *Hold) Allow(it *Item, readContent func()) (b *Binding, why string) {
-	if b := h.atApply(it.Host, it.ID, it.Module, it.Within); b != nil {
+	host := it.Host
+	h.mu.Lock()
+	if h.borrowed[[2]string{host, it.ID}] {
+		host = h.outside[it.ID]
+	}
+	h.mu.Unlock()
+	if b := h.atApply(host, it.ID, it.Module, it.Within); b != nil {
 		return b, ""
 	}
-	found := h.sameArguments(it)
+	found := h.sameArguments(host, it)
 	switch {
 	case h.failed[it.Host]:
 		return nil, fmt.Sprintf("%s could not be planned", it.Host)
-	case len(h.bindings[it.Host][it.ID]) == 0 && len(found) == 0:
+	case len(h.bindings[host][it.ID]) == 0:
 		return nil, "the plan lists none"
 	case len(found) == 0:
 		return nil, "the plan does not list it with these arguments"

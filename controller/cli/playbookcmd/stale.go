@@ -147,5 +147,5 @@ func stale(differences ...string) error {
 	for _, d := range differences {
 		text += "\n  - " + record.Cell(d)
 	}
-	return &cli.Exit{Code: codeStale, Err: &usererr.Error{Msg: text + "\nMake a new plan.", AsIs: true}}
+	return &cli.Exit{Code: codeStale, Err: &usererr.Error{Msg: text + "\nResolve this, or make a new plan.", AsIs: true}}
 }
