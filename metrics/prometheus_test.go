@@ -154,6 +154,7 @@ func TestAlerts(t *testing.T) {
 		"VolantJobNotSucceeded   ",
 		"VolantNoSuccess backup.yml prod backup",
 		"VolantNoticesLost   ",
+		"VolantPipelineStalled   ",
 		"VolantProjectFailure   ",
 		"VolantRunFailed backup.yml prod backup",
 		"VolantRunFailed site.yml staging staging",

@@ -100,7 +100,7 @@ func TestEveryPage(t *testing.T) {
 	}
 }
 
-// addPlan adds the record of a plan, and returns the address of its tab.
+// addPlan adds the record of a plan, and returns the address of its tab. As a check of infra/site, it would replace the drift.
 func (s *Site) addPlan() string {
 	s.t.Helper()
 	hosts := []string{"web1", "web2"}
@@ -112,7 +112,7 @@ func (s *Site) addPlan() string {
 			{Class: plan.ClassAtApply, Task: plan.Task{Name: "Reload nginx", Module: "service", Path: "site.yml:20", Handler: true}, Hosts: hosts},
 		},
 	})
-	id, err := sample.Write(s.Records, sample.Run{Command: "plan", Job: "infra/site", Check: true, Hosts: hosts, Tasks: []sample.Task{{Name: "Write nginx.conf"}}, Lines: lines})
+	id, err := sample.Write(s.Records, sample.Run{Command: "plan", Job: "infra/deploy", Check: true, Hosts: hosts, Tasks: []sample.Task{{Name: "Write nginx.conf"}}, Lines: lines})
 	if err != nil {
 		s.t.Fatal(err)
 	}
