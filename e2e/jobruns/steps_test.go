@@ -156,7 +156,7 @@ jobs:
 	var p pipelineView
 	testwait.Until(t, "the request of the step", func() bool { s.api("ana", fmt.Sprint("/pipelines/", id), "", &p); return len(p.Stages[2].Attempts) > 0 })
 	step := fmt.Sprint("/requests/", p.Stages[2].Attempts[0].Request)
-	s.says(step, "echo planned h1 app", "Result artifact")
+	s.says(step, "Plan digest", "app &gt;&gt;", "Result artifact")
 	s.expectLog()
 	var q struct{ Digest string }
 	s.api("ben", step, "", &q)

@@ -2,8 +2,6 @@ package multiserver
 
 import (
 	"fmt"
-	"os"
-	"path/filepath"
 	"slices"
 	"strings"
 	"testing"
@@ -110,19 +108,14 @@ func (c *chaos) checkPipeline(p pipeline) (repeats int) {
 
 func TestSlicesSpreadOverServers(t *testing.T) {
 	slow(t)
-	s := NewSite(t, 2, "  site: {slices: 2}\n")
+	s := NewSite(t, 2, "  site: {slices: 2, playbook: meet.yml}\n")
+	s.write(s.project, "meet.yml", "- hosts: all\n  gather_facts: false\n  tasks:\n    - shell: cd "+s.work+
+		"; echo ran >> {{ inventory_hostname }}; while test -d "+s.work+" && ! test -e h1 -a -e h2; do sleep 0.1; done\n")
 	a := s.Add()
 	s.Add()
-	for _, hold := range []string{"hold-2-1", "hold-3-1"} {
-		s.write(s.work, hold, "")
-	}
 	id := a.Ask("site")
-	testwait.Until(t, "both slices to be in their first task", func() bool { return s.Done("h1", 2) == "1" && s.Done("h2", 3) == "1" })
-	for _, hold := range []string{"hold-2-1", "hold-3-1"} {
-		s.must(os.Remove(filepath.Join(s.work, hold)))
-	}
-	testwait.Until(t, "the pipeline to succeed", func() bool { return s.pipelineState(id) == "succeeded" })
-	if q := s.stageRequests(id, "%"); len(q) != 2 || q[0].Server == q[1].Server || s.Done("h1", 2)+s.Done("h2", 3) != "123123" || s.Done("h1", 3)+s.Done("h2", 2) != "" {
+	testwait.Until(t, "the slices to meet and succeed", func() bool { return s.pipelineState(id) == "succeeded" })
+	if q := s.stageRequests(id, "%"); len(q) != 2 || q[0].Server == q[1].Server || s.read(s.work, "h1")+s.read(s.work, "h2") != "ran\nran\n" {
 		t.Errorf("expected two slices with one host each on two servers, got %+v", q)
 	}
 }
