@@ -168,12 +168,12 @@ func (c *chaos) inject(target, kind int, closed []Request) (name string, undo fu
 
 // settle ends the schedules and waits until nothing runs. It returns up to when they had to fire.
 func (c *chaos) settle(jobs string) time.Time {
+	c.write(c.work, "hurry", "")
+	testwait.Until(c.t, "all pipelines to end", func() bool { return c.tendPipelines(c.Nodes[0], false) }) // a change of the project would stop them
 	end := time.Now()
 	time.Sleep(10 * time.Second) // how late a schedule may fire
 	c.setJobs(schedules.ReplaceAllString(jobs, ""))
-	c.write(c.work, "hurry", "")
 	time.Sleep(time.Second) // proves that no schedule fires after its removal
-	testwait.Until(c.t, "all pipelines to end", func() bool { return c.tendPipelines(c.Nodes[0], false) })
 	testwait.Until(c.t, "all runs to end", func() bool { return len(c.requests("q.state IN ('waiting', 'running') OR r.state = 'running'")) == 0 })
 	return end
 }

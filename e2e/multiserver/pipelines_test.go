@@ -12,10 +12,10 @@ import (
 // pipelineJobs run on the hosts h6 to h8. Each stage writes "TAG NAME" to pipelines.log when it
 // starts and when it ends. NAME is the host, or the step and the result of the step before it.
 const pipelineJobs = `  waves: {playbook: stage.yml, limit: "h6,h7,h8", parallel: true, prompts: {tag: {}}, rollout: {waves: [1, 2, 100%], bake: 1s}}
-  slices: {playbook: stage.yml, limit: "h6,h7,h8", parallel: true, prompts: {tag: {}}, slices: 3, retry: true}
+  slices: {playbook: stage.yml, limit: "h6,h7,h8", parallel: true, prompts: {tag: {}}, slices: 3}
   steps: {prompts: {tag: {}}, steps: [a, b, c]}
   a: {playbook: stage.yml, limit: h6, parallel: true, vars: {step: a}}
-  b: {playbook: stage.yml, limit: h7, parallel: true, vars: {step: b}, retry: true}
+  b: {playbook: stage.yml, limit: h7, parallel: true, vars: {step: b}}
   c: {playbook: stage.yml, limit: h8, parallel: true, vars: {step: c}}
 `
 
@@ -56,10 +56,10 @@ func (c *chaos) tendPipelines(n *Node, more bool) (ended bool) {
 	busy := map[string]bool{}
 	for _, p := range c.pipelines {
 		switch state := c.pipelineState(p.id); {
-		case state == "failed" || state == "halted" || state == "paused":
+		case state == "failed" && p.job != "waves" || state == "halted" || state == "paused":
 			_ = n.call(fmt.Sprintf("/api/v2/pipelines/%d/resume", p.id), "{}", nil) // the next call tries again
 			busy[p.job] = true
-		case state != "succeeded" && slices.Contains([]string{"waiting", "running"}, c.Request(p.id).state):
+		case state != "succeeded" && slices.Contains([]string{"waiting", "pipeline"}, c.Request(p.id).state):
 			busy[p.job] = true
 		}
 	}
@@ -96,7 +96,7 @@ func (c *chaos) checkPipeline(p pipeline) (repeats int) {
 		return 0
 	}
 	for i, name := range names {
-		requests := slices.DeleteFunc(c.stageRequests(p.id, fmt.Sprint(i)), func(q Request) bool { return q.state == "withdrawn" && q.attempt > 1 })
+		requests := c.stageRequests(p.id, fmt.Sprint(i))
 		if ends[name] == 0 || starts[name] > len(requests) || !slices.ContainsFunc(requests, func(q Request) bool { return q.outcome == "changed" }) {
 			c.violation("%+v: %s started %d times and ended %d times in %+v", p, name, starts[name], ends[name], requests)
 		} else if repeats += len(requests) - 1; slices.ContainsFunc(requests[:len(requests)-1], func(q Request) bool { return !c.wasHit(q) }) {
