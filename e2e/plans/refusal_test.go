@@ -91,6 +91,19 @@ func TestRefusals(t *testing.T) {
 	}
 }
 
+func TestUnpredictedChangeEndsTheHost(t *testing.T) {
+	harness.ReleaseTier(t)
+	s := localSite(t)
+	s.File("library/wrong.py", `#!/usr/bin/python
+from ansible.module_utils.basic import AnsibleModule
+module = AnsibleModule({}, supports_check_mode=True)
+module.exit_json(changed=not module.check_mode)
+`)
+	s.plan(`[{hosts: all, tasks: [{wrong: {}, run_once: true, ignore_errors: true}, copy: {dest: "{{ dir }}/conf", content: new}]}]`)
+	s.volant("apply site.plan", 2, refusedText, "did not predict")
+	s.has("h1/conf", "old\n", "h2/conf", "old\n")
+}
+
 func TestListedTasksRun(t *testing.T) {
 	harness.ReleaseTier(t)
 	s := newSite(t, "1")
