@@ -44,7 +44,7 @@ func TestNginx(t *testing.T) {
 		addresses[m[1]] = m[2]
 	}
 	web := &http.Client{Timeout: 5 * time.Second, Transport: &http.Transport{DisableKeepAlives: true}}
-	s := newSite(l, map[string]string{"site.yml": nginxPlaybook}, map[string]string{"h3": addresses["h3"]}, func(host string) string {
+	s := newSite(l, map[string]string{"volant.yml": jobs("3s"), "site.yml": nginxPlaybook}, map[string]string{"h3": addresses["h3"]}, func(host string) string {
 		resp, err := web.Get("http://" + addresses[host] + ":8080/")
 		if err != nil {
 			return "error"
@@ -90,6 +90,7 @@ func TestFiles(t *testing.T) {
 		l.File("hosts/"+host, "v1")
 	}
 	s := newSite(l, map[string]string{
+		"volant.yml":  jobs("1s"),
 		"ansible.cfg": "[volant]\nundo_tracked = " + root + "\n",
 		"site.yml":    "- hosts: all\n  gather_facts: false\n  tasks:\n    - template: {src: app.j2, dest: '" + root + "/{{ inventory_hostname }}'}\n",
 	}, nil, func(host string) string {

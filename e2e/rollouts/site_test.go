@@ -25,17 +25,19 @@ func TestMain(m *testing.M) { harness.Main(m) }
 
 var hosts = []string{"h1", "h2", "h3"}
 
-const jobs = `jobs:
+func jobs(bake string) string {
+	return `jobs:
   site:
     playbook: site.yml
     inventory: hosts
     rollout:
       waves: [canary, 100%]
-      bake: 1s
+      bake: ` + bake + `
       gates:
         - {name: error rate, query: probe_error_ratio, host_label: instance, max: 0.01}
       on_failure: undo
 `
+}
 
 // probes makes Prometheus ask the prober about each host, as with the blackbox exporter.
 const probes = `global: {scrape_interval: 1s}
@@ -76,7 +78,7 @@ func newSite(l *harness.Lab, files, labels map[string]string, fetch func(host st
 		scrapes += fmt.Sprintf("      - {targets: [%q], labels: {__param_host: %s, instance: '%s:8080'}}\n", prober.Listener.Addr(), host, cmp.Or(labels[host], host))
 	}
 	s := &site{t: t, git: gittest.New(t), fetch: fetch, prometheus: promtest.New(t, scrapes, "")}
-	files["hosts"], files["volant.yml"] = read(t, l.Inventory()), jobs
+	files["hosts"] = read(t, l.Inventory())
 	s.commit(files)
 	config := l.File("server/server.yml", fmt.Sprintf("listen: 127.0.0.1:0\nprojects: {infra: {git: %q, poll: 1s}}\nprometheus: {url: 'http://%s'}\n", s.git.Dir, s.prometheus.Address))
 	cmd := harness.ServerCommand(filepath.Dir(config))
@@ -123,7 +125,7 @@ func (s *site) rollOut(template string) string {
 func (s *site) await(path string, want model.PipelineState) (p client.Pipeline, body string) {
 	s.t.Helper()
 	testwait.Poll(3*time.Minute, func() bool {
-		r := s.user.Get(s.url + path)
+		r := s.user.Get(s.url + path + "?charts=true")
 		if p, body = (client.Pipeline{}), r.Body; r.Err() != nil { // it has not started
 			body = s.user.Get(s.url + strings.Replace(path, "pipelines", "requests", 1)).Body
 			return false
