@@ -134,11 +134,11 @@ func (h *managedHost) noteChanges(ctx context.Context, req *fleet.Request, ans *
 	}
 	task, c := &req.Task, &h.changes
 	if c.ran = true; h.planned != nil && req.SentTo != nil && h.target != nil {
-		agent := *req.SentTo
-		if h.target.Fleet.Transient == enrol.TransientAbsent { // a check run installs no agent, but applying the plan does
-			agent.Transient = false
+		reason := change.Unsupported(req.SentTo)
+		if req.SentTo.Transient && h.target.Fleet.Transient == enrol.TransientAbsent {
+			reason = "" // a check run installs no agent, but applying the plan does
 		}
-		h.notePlannedUndo(ctx, cmp.Or(h.noUndoData(h.target), change.Unsupported(&agent)))
+		h.notePlannedUndo(ctx, cmp.Or(h.noUndoData(h.target), reason))
 	}
 	var out wire.Outcome
 	if ans != nil && ans.Outcome != nil {
