@@ -81,9 +81,9 @@ func TestNginx(t *testing.T) {
 	s.expectPause(serving("v3"), "v2", "v3")
 }
 
-// TestFiles is TestNginx on process hosts, where the probe reads a file.
+// TestFiles is TestNginx on process hosts that have no agent yet. The probe reads a file.
 func TestFiles(t *testing.T) {
-	harness.SystemTier(t)
+	harness.ReleaseTier(t)
 	l := harness.NewLab(t, "process", "3")
 	root := filepath.Join(l.Home, "hosts")
 	for _, host := range hosts {
