@@ -28,6 +28,10 @@ bench-links: build ## connects, memory a link, reconnect storm with 1,000 and 10
 bench-undo: build reference ## a converged and a changing run with and without undo data, on a systemd host (root; RUNS=n)
 	@VOLANT_ANSIBLE_CORE=$(REFERENCE) bench/undo.sh
 
+.PHONY: bench-plan
+bench-plan: build reference ## a plan beside a check run on 1,000 simulated hosts (HOSTS=n RUNS=n)
+	@VOLANT_ANSIBLE_CORE=$(REFERENCE) bench/plan.sh
+
 bench-pages: build ## pages of `volant serve` with a year of runs, in time and memory (RUNS=n of 500 hosts each, POSTGRES=1)
 	@VOLANT_TEST_POSTGRES=$(POSTGRES) VOLANT_BIN=$(CURDIR)/bin $(GO) test ./bench/pages -run 'TestMeasure|TestDrawn' -count=1 -timeout 60m -v -measure -runs $(or $(RUNS),2000)
 

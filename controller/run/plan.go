@@ -11,6 +11,7 @@ import (
 // PlanProject says where the project is, for plans.
 func (p *Project) PlanProject() plan.Project {
 	where := plan.Project{Dir: p.Dir}
+	where.RealDir, _ = filepath.EvalSymlinks(p.Dir) // "" after an error
 	for dir := p.Dir; dir != filepath.Dir(dir) && where.Checkout == ""; dir = filepath.Dir(dir) {
 		if _, err := os.Stat(filepath.Join(dir, ".git")); err == nil {
 			where.Checkout = dir
@@ -19,6 +20,9 @@ func (p *Project) PlanProject() plan.Project {
 	for _, setting := range []string{"DEFAULT_ROLES_PATH", "COLLECTIONS_PATHS"} {
 		for _, dir := range p.Config.Strings(setting) {
 			where.Roots = append(where.Roots, p.Absolute(dir))
+			if resolved, err := filepath.EvalSymlinks(p.Absolute(dir)); err == nil && resolved != p.Absolute(dir) {
+				where.Roots = append(where.Roots, resolved)
+			}
 		}
 	}
 	return where

@@ -162,7 +162,7 @@ func (r *Runner) play(ctx context.Context, p *playbook.Play, last int) (stop boo
 		}
 		if len(r.failed)+len(r.unreachable)-wasFailed-wasUnreachable == len(hosts) {
 			stop = true
-			for _, rest := range batches[i+1:] {
+			for _, rest := range batches[i:] {
 				r.tasks.Collector().Stop(rest...)
 			}
 			break

@@ -81,7 +81,7 @@ func (it *item) startHeld(ctx context.Context, run *actions.Run) (res actions.Re
 	}
 	if !h.decided {
 		readOnly, certain := compile.ReadOnly(it.Task)
-		h.decided, h.free = true, it.runner.opt.Check || it.keywords.check || readOnly && certain && !it.foreign
+		h.decided, h.free = true, it.runner.opt.Check || it.keywords.check || (readOnly && certain || actions.Short(it.resolved) == "async_status") && !it.foreign
 		if !h.free {
 			h.binding, h.why = hold.Allow(it.planned, func() { _, _ = it.trial(ctx, run) }) // the real run reports errors
 		}

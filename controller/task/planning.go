@@ -150,7 +150,7 @@ func (it *item) judge(ctx context.Context, res *value.Dict) *value.Dict {
 	}
 	status := it.statusOf(res)
 	t.Skipped = t.Skipped || t.Started && t.Mode != plan.NotAtAll && status == events.Skipped // an action may skip with an error
-	if late := it.takeDoubt(); status == events.Failed { // else it is of changed_when and the like
+	if late := it.takeDoubt(); status == events.Failed {                                      // else it is of changed_when and the like
 		t.Args = t.Args.Or(late)
 	}
 	t.RunOnce, t.Ignored, t.Reached = o.RunOnce, o.IgnoreErrors, it.host != nil && (it.host.sent > 0 || it.changes.ran)

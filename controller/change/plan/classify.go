@@ -60,8 +60,8 @@ func (c *Collector) Judge(it *Item, t *Trial) (v Verdict) {
 		c.host(it.target()).pending.add(it)
 		c.local = c.local || it.short() == "fetch" || it.target() == "localhost" || it.target() == "127.0.0.1" || it.Keywords.Text(playbook.Connection) == "local"
 	}
-	if it.Task.Include != playbook.NotInclude && t.Assumed {
-		h.assumed[it.ID] = t.When
+	if d := t.When.Or(t.Loop); it.Task.Include != playbook.NotInclude && t.Started && d.Level >= Predicted {
+		h.assumed[it.ID] = Doubt{Unknown, d.Reason}
 		c.doubted.Store(true)
 	}
 	if f.class != ClassAtApply && it.Outcome.Status == events.OK && it.Outcome.Value.Bool("changed") {

@@ -54,6 +54,9 @@ func (it *Item) base() string {
 func (it *Item) subjects(args ...string) (paths, names []string) {
 	for _, arg := range args {
 		for _, text := range playbook.TextList(it.Args.Lookup(arg)) {
+			if src, _ := it.Args.Str("src"); arg == "dest" && strings.HasSuffix(text, "/") && !strings.HasSuffix(src, "/") && it.base() != "unarchive" {
+				text += path.Base(src)
+			}
 			if strings.HasPrefix(text, "/") || strings.HasPrefix(text, "~") {
 				paths = append(paths, path.Clean(text))
 			} else if text != "" {
@@ -113,6 +116,10 @@ func (p *pending) note(it *Item) {
 	switch {
 	case it.Task.Include != playbook.NotInclude:
 		p.broad = true
+	case commands[module] && it.Task.Handler: // most only reload a service
+		paths, _ = it.words()
+	case module == "service" && (it.state() == "restarted" || it.state() == "reloaded"):
+		names = nil
 	case commands[module]:
 		more, words := it.words()
 		p.broad, paths, names, module = true, append(paths, more...), words, ""

@@ -13,6 +13,7 @@ import (
 // Project is where a project is, which differs between checkouts and controllers.
 type Project struct {
 	Dir      string   // the working directory
+	RealDir  string   // Dir without symbolic links; may be ""
 	Checkout string   // the repository around Dir; may be ""
 	Roots    []string // the directories in which roles and collections are installed
 }
@@ -27,8 +28,10 @@ func below(dir, path string) (string, bool) {
 
 // Name is the name of a file in every checkout, wherever roles and collections are installed.
 func (p Project) Name(path string) string {
-	if rest, ok := below(p.Dir, path); ok {
-		return rest
+	for _, dir := range []string{p.Dir, p.RealDir} {
+		if rest, ok := below(dir, path); ok {
+			return rest
+		}
 	}
 	for _, root := range p.Roots {
 		if rest, ok := below(root, path); ok {
@@ -60,7 +63,7 @@ func (p Project) locate(name string) string {
 
 // portable removes the directories of the project from a text.
 func (p Project) portable(text []byte) []byte {
-	for _, dirs := range [][]string{{p.Dir}, p.Roots, {p.Checkout}} {
+	for _, dirs := range [][]string{{p.Dir, p.RealDir}, p.Roots, {p.Checkout}} {
 		for _, dir := range dirs {
 			if len(dir) > 1 && bytes.Contains(text, []byte(dir)) {
 				text = bytes.ReplaceAll(text, []byte(dir), []byte("\x00"))

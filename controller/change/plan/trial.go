@@ -8,7 +8,6 @@ import (
 	"volant/actions"
 	"volant/controller/lang/compile"
 	"volant/controller/lang/playbook"
-	"volant/internal/lazyregexp"
 	"volant/internal/py/value"
 )
 
@@ -48,9 +47,6 @@ const (
 	NotAtAll
 )
 
-// commands run programs.
-var commands = map[string]bool{"command": true, "shell": true, "raw": true, "script": true, "expect": true}
-
 func (it *Item) short() string { return actions.Short(cmp.Or(it.Module, it.Task.Resolved)) }
 
 // onController reports whether the action needs no host.
@@ -76,49 +72,13 @@ func (it *Item) readsOnly() bool {
 		return false
 	}
 	changed, ok := playbook.ToBool(list[0])
-	return ok && !changed && !(commands[it.short()] && writes.MatchString(harmless.ReplaceAllString(it.commandLine(), "")))
+	return ok && !changed && !(commands[it.short()] && writes(it.commandLine()))
 }
 
 // isRequest reports whether the arguments of uri only ask for a page.
 func (it *Item) isRequest() bool {
 	method := strings.ToUpper(value.Str(cmp.Or(it.Args.Lookup("method"), "GET")))
 	return (method == "GET" || method == "HEAD") && !it.Args.Has("dest")
-}
-
-func (it *Item) commandLine() string {
-	var words []string
-	for _, name := range []string{"_raw_params", "cmd", "argv", "command"} {
-		if v := it.Args.Lookup(name); v != nil {
-			words = append(words, playbook.TextList(v)...)
-		}
-	}
-	return strings.Join(words, " ")
-}
-
-var (
-	// harmless matches the parts of a command line that only look like writing or like another command.
-	harmless = lazyregexp.New(`\d?>&\d|[\d&]?>\s*/dev/null|set [-+]\w*o pipefail|set -\w+`)
-	// singleQuoted matches text that the shell passes on as it is.
-	singleQuoted = lazyregexp.New(`'[^'>]*'`)
-	// writes matches a command line that evidently writes, whatever changed_when says.
-	writes = lazyregexp.New(`^[^'"]*(?:(?:'[^']*'|"[^"]*")[^'"]*)*>|(^|[;&|(\n]|\bsudo|\bxargs|-c ['"])\s*(\S*/)?(touch|rm|rmdir|mv|cp|ln|mkdir|mktemp|chmod|chown|tee|dd|truncate|kill|pkill|reboot|sed\s+-i\S*)(\s|$)`)
-	// separator divides a command line into commands.
-	separator = lazyregexp.New("[;&|()`\n]")
-	// reader matches a command that is known to change nothing.
-	reader = lazyregexp.New(`^(\S*/)?(` +
-		`(cat|echo|printf|true|false|exit|test|\[|e?grep|head|tail|cut|tr|wc|ls|stat|readlink|realpath|basename|dirname|which|command -v|type|id|whoami|getent|uname|` +
-		`nproc|df|du|free|findmnt|lsblk|lsmod|pgrep|ps|cmp|diff|(md5|sha\d+)sum|dpkg-query|dpkg (-[lsL]|--print-architecture)|rpm -q\w*|apt-cache|lsb_release|getenforce|` +
-		`sysctl -n|systemctl (is-\w+|status|show)|git (rev-parse|describe))(\s.*)?` +
-		`|hostname( -[fsdiI])?|date( \+\S+)?|\S+ (--version|-V)|(nginx|apache2|httpd|php|node) -v)$`)
-)
-
-// onlyReads reports whether a command line consists of commands that are known to change nothing.
-func onlyReads(line string) bool {
-	line = singleQuoted.ReplaceAllString(harmless.ReplaceAllString(line, ""), "x")
-	return !slices.ContainsFunc(separator.Regexp().Split(line, -1), func(command string) bool {
-		command = strings.TrimSpace(command)
-		return command != "" && !reader.MatchString(command)
-	})
 }
 
 // Decide returns how to run an item whose arguments are rendered.
@@ -130,7 +90,7 @@ func Decide(it *Item, t *Trial) Mode {
 	switch {
 	case it.Task.Include != playbook.NotInclude:
 		recursive := slices.ContainsFunc(it.Task.Includes(), func(outer *playbook.Task) bool { return outer.Pos == it.Task.Pos })
-		if t.Args.Level == Unknown && t.Assumed || t.When.Or(t.Args).Level >= Predicted && recursive {
+		if t.Args.Level >= Predicted && t.Loop.Level < Predicted || t.When.Or(t.Loop).Level >= Predicted && recursive {
 			return NotAtAll
 		}
 	case module == "pause", t.Async, t.Guarded && t.Plugin:
@@ -139,13 +99,13 @@ func Decide(it *Item, t *Trial) Mode {
 		if t.Assumed && module != "include_vars" {
 			return NotAtAll
 		}
-	case t.Assumed || t.Guarded || t.Loop.Or(t.Args).Level >= Predicted:
+	case t.Assumed || t.Loop.Or(t.Args).Level >= Predicted:
 	case neverChanges(it.Task, it.Keywords):
 		if _, certain := compile.ReadOnly(it.Task); certain && t.Forced {
 			return ForReal
 		}
 	case t.Strict || !it.readsOnly() || len(it.Task.RegisteredNames()) == 0:
-	case t.Forced && (commands[module] || module == "uri"), commands[module] && module != "script" && module != "expect" && onlyReads(it.commandLine()):
+	case t.Forced && !t.Guarded && (commands[module] || module == "uri"), commands[module] && module != "script" && module != "expect" && onlyReads(it.commandLine()):
 		return ForReal
 	}
 	return InCheckMode

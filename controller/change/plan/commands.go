@@ -1,0 +1,65 @@
+package plan
+
+import (
+	"slices"
+	"strings"
+
+	"volant/controller/lang/playbook"
+	"volant/internal/lazyregexp"
+)
+
+// commands run programs.
+var commands = map[string]bool{"command": true, "shell": true, "raw": true, "script": true, "expect": true}
+
+func (it *Item) commandLine() string {
+	var words []string
+	for _, name := range []string{"_raw_params", "cmd", "argv", "command"} {
+		words = append(words, playbook.TextList(it.Args.Lookup(name))...)
+	}
+	return strings.Join(words, " ")
+}
+
+var (
+	// harmless matches the parts of a command line that only look like writing or like another command.
+	harmless = lazyregexp.New(`\d?>&\d|[\d&]?>\s*/dev/null|\bset [-+]\w*o pipefail|\bset -\w+`)
+	quoted   = lazyregexp.New(`"(?:[^"\\]|\\.)*"|'[^']*'|\\.`)
+	// separator divides a command line into commands.
+	separator = lazyregexp.New("[;&|()`\n]")
+	keyword   = lazyregexp.New(`^\s*((if|then|else|elif|fi|!)(\s+|$))*`)
+	writer    = lazyregexp.New(`>|^((sudo|xargs)\s+)*(\S*/)?(touch|rm|rmdir|mv|cp|ln|mkdir|mktemp|chmod|chown|tee|dd|truncate|kill|pkill|reboot|sed\s+-i\S*)(\s|$)`)
+	reader    = lazyregexp.New(`^(((/usr)?/s?bin/)?(` +
+		`(cat|echo|printf|true|false|exit|cd|pwd|test|\[|e?grep|head|tail|cut|tr|wc|ls|stat|readlink|realpath|basename|dirname|which|command -v|type|id|whoami|getent|` +
+		`uname|nproc|df|du|free|findmnt|lsblk|lsmod|pgrep|ps|cmp|diff|(md5|sha\d+)sum|dpkg-query|dpkg (-[lsL]|--print-architecture)|rpm -q\w*|apt-cache (policy|show|madison)|` +
+		`lsb_release|getenforce|systemctl (is-\w+|status|show)|git (rev-parse|describe))(\s.*)?` +
+		`|(sort|uniq)( -[cnruV]+)*|(awk|sed( -[nEr]+)*) [^\x00-]*|sysctl -n [\w.]+|hostname( -[fsdiI])?|date( \+\S+)?|(nginx|apache2|httpd|php|node) -v)` +
+		`|\S+ (--version|-V))$`)
+)
+
+// split returns the commands of a command line. Quoted text becomes "x", or "\x00" if it could make
+// awk write. A substitution in double quotes stays.
+func split(line string) []string {
+	line = quoted.Regexp().ReplaceAllStringFunc(line, func(text string) string {
+		switch {
+		case text[0] == '"' && (strings.Contains(text, "$(") || strings.Contains(text, "`")):
+			return text
+		case strings.ContainsAny(text, ">|") || strings.Contains(text, "system"):
+			return "\x00"
+		}
+		return "x"
+	})
+	list := separator.Regexp().Split(harmless.ReplaceAllString(line, ""), -1)
+	for i, command := range list {
+		list[i] = strings.TrimSpace(keyword.ReplaceAllString(command, ""))
+	}
+	return list
+}
+
+// writes reports whether a command line evidently writes, whatever changed_when says.
+func writes(line string) bool { return slices.ContainsFunc(split(line), writer.MatchString) }
+
+// onlyReads reports whether a command line consists of commands that are known to change nothing.
+func onlyReads(line string) bool {
+	return !slices.ContainsFunc(split(line), func(command string) bool {
+		return command != "" && (writer.MatchString(command) || !reader.MatchString(command))
+	})
+}

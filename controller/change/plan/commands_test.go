@@ -1,0 +1,44 @@
+package plan
+
+import "testing"
+
+func TestCommandLinesAreClassifiedConservatively(t *testing.T) {
+	const reads, unknown, evidentlyWrites = "reads", "unknown", "writes"
+	for line, want := range map[string]string{
+		"cat /etc/hostname": reads,
+		"/bin/true":         reads,
+		"/opt/app/bin/app --version 2>&1 | head -1":        reads,
+		"set -o pipefail; grep -q 'a|b>' f 2>/dev/null":    reads,
+		"if test -f /x; then echo yes; else echo no; fi":   reads,
+		"dpkg -l | awk '{print $2}' | sed 's/a/b/' | sort": reads,
+		"/opt/app/migrate":                  unknown,
+		"./test":                            unknown,
+		"cat x | /opt/load":                 unknown,
+		`echo "$(/opt/migrate)"`:            unknown,
+		`echo "'"; /opt/migrate; echo "'"`:  unknown,
+		`awk '{system("x")}' f`:             unknown,
+		"sed -n x -i f":                     unknown,
+		"hostname other":                    unknown,
+		"systemctl daemon-reload":           unknown,
+		"echo ran >> /tmp/log":              evidentlyWrites,
+		"cat a && /usr/bin/touch b":         evidentlyWrites,
+		"if true; then sed -i s/a/b/ f; fi": evidentlyWrites,
+		"echo x | sudo tee /etc/x":          evidentlyWrites,
+	} {
+		got := unknown
+		if onlyReads(line) {
+			got = reads
+		} else if writes(line) {
+			got = evidentlyWrites
+		}
+		if got != want {
+			t.Errorf("%s: expected %s, got %s", line, want, got)
+		}
+	}
+}
+
+func TestOnlyWholeHostNamesAreReplaced(t *testing.T) {
+	if got, want := replaceWord("h1 h10 xh1 h1.example h1", "h1", "H"), "H h10 xh1 H.example H"; got != want {
+		t.Errorf("expected %q, got %q", want, got)
+	}
+}
