@@ -54,7 +54,7 @@ oidc: {issuer: "https://sso.example.com", client_id: volant, client_secret_file:
 	if len(s.Proxies) != 2 || s.Proxies[0].String() != "10.0.0.5/32" || s.Proxies[1].String() != "10.1.0.0/16" {
 		t.Errorf("proxies: %v", s.Proxies)
 	}
-	if got := s.Keep.Records(); got != (record.Keep{Results: 30 * day, Size: 500 << 20, Runs: 400 * day}) {
+	if got := s.Keep.Records(); !cmp.Equal(got, record.Keep{Results: 30 * day, Size: 500 << 20, Runs: 400 * day}) {
 		t.Errorf("keep: %+v", got)
 	}
 	for _, text := range []string{"", "# nothing yet\n", "---\n"} {
