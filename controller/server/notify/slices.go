@@ -25,7 +25,7 @@ func (n *Notifier) combineSlices(ctx context.Context, o store.RequestResult) (st
 	if o.Pipeline, o.Cause, o.Finished = "", "", p.Finished; len(runs) == 0 || len(runs) < len(p.Stages) { // a slice did not start
 		return o, nil
 	}
-	state, counts := model.Combine(runs)
+	state, counts := combine(runs)
 	o.State, o.Error, o.RunState = model.RequestFinished, "", string(state)
 	o.Hosts, o.Failed, o.Unreachable = counts.Hosts(), counts.Failed, counts.Unreachable
 	highest := -1

@@ -1,23 +1,24 @@
-package model
+package notify
 
 import (
 	"slices"
 
 	"volant/controller/record"
+	"volant/controller/server/model"
 )
 
-// Combine returns the result of runs on disjoint hosts, such as slices, as if they were one run.
-func Combine(runs []*Run) (record.State, record.Counts) {
+// combine returns the result of runs on disjoint hosts, such as slices, as if they were one run.
+func combine(runs []*model.Run) (record.State, record.Counts) {
 	var c record.Counts
 	for _, r := range runs {
 		c = record.Counts{OK: c.OK + r.OK, Changed: c.Changed + r.Changed, Failed: c.Failed + r.Failed, Unreachable: c.Unreachable + r.Unreachable}
 	}
 	for _, state := range []record.State{record.StateRunning, record.StateInterrupted, record.StateCancelled} {
-		if slices.ContainsFunc(runs, func(r *Run) bool { return r.State == state }) {
+		if slices.ContainsFunc(runs, func(r *model.Run) bool { return r.State == state }) {
 			return state, c
 		}
 	}
-	broken := slices.ContainsFunc(runs, func(r *Run) bool { return r.State == record.StateFailed && r.Failed+r.Unreachable == 0 })
+	broken := slices.ContainsFunc(runs, func(r *model.Run) bool { return r.State == record.StateFailed && r.Failed+r.Unreachable == 0 })
 	switch bad := c.Failed + c.Unreachable; {
 	case broken, bad > 0 && c.OK+c.Changed == 0:
 		return record.StateFailed, c
