@@ -115,7 +115,7 @@ chaos: ## random faults against real agents: every sub-task ran once or is repor
 	@scripts/chaos.sh "$(SEED)" "$(RUNS)"
 
 .PHONY: chaos-servers e2e-servers
-chaos-servers: build ## three servers on PostgreSQL, killed, frozen and cut off at random: nothing lost, nothing twice (SEED=n RUNS=n)
+chaos-servers: build ## three servers on PostgreSQL, killed, frozen and cut off at random: no run or stage of a pipeline lost or repeated (SEED=n RUNS=n)
 	@$(GO) test -c -o bin/servers.test ./e2e/multiserver
 	@VOLANT_BIN=$(CURDIR)/bin bin/servers.test -test.run TestChaos -servers.seed $(or $(SEED),1) -servers.runs $(or $(RUNS),100)
 

@@ -39,7 +39,9 @@ func (c *chaos) check(end time.Time) int {
 		} else if len(records[q.id]) > 1 {
 			c.violation("%d records of %+v", len(records[q.id]), q)
 		}
-		outcomes[q.outcome]++
+		if c.pipelineState(q.id) == "" { // a pipeline has no run
+			outcomes[q.outcome]++
+		}
 	}
 	for _, id := range c.clicked {
 		if !slices.ContainsFunc(all, func(q Request) bool { return q.id == id }) {
