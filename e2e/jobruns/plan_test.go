@@ -37,16 +37,16 @@ func TestApproverSeesThePlan(t *testing.T) {
 	}
 	const launch = "/jobs/infra/site/launch"
 
-	cmd := s.laptop()("plan", "infra/site", "-e", "token=hunter22", "--limit", "h2", "--format", "markdown", "--detailed-exitcode")
+	cmd := s.laptop()("plan", "infra/site", "-e", "token=hunter22", "--limit", "h1", "--format", "markdown", "--detailed-exitcode")
 	if out, _ := cmd.Output(); cmd.ProcessState.ExitCode() != 2 || !strings.Contains(string(out), "+bad") || !strings.Contains(string(out), "1 host: 1 to change") {
-		t.Errorf("expected exit code 2 and the plan of h2 from --on, got %d:\n%s", cmd.ProcessState.ExitCode(), out)
+		t.Errorf("expected exit code 2 and the plan of h1 from --on, got %d:\n%s", cmd.ProcessState.ExitCode(), out)
 	}
 
 	at := request(launch)
 	s.says(at, "Awaiting approval", "2 to change", "Write the greeting", "-old", "&#43;bad")
 	s.says("/api/v2"+at+"/plan", `"changed_host_count":2`)
 	s.says("/api/v2"+at+"/plan/markdown", "```diff", "+bad")
-	s.says("/api/v2/hosts/h1", `"status":"drifted"`)
+	s.says("/api/v2/hosts/h1", `"task":"Write the greeting"`) // a finding
 	s.expectFiles("after the plan", "old old")
 	writeTree(t, s.root, map[string]string{"h1": "edited\n"})
 	approve(at)
@@ -96,4 +96,26 @@ func TestPlanOnAnotherServer(t *testing.T) {
 	if _, list := s.get("ana", "/api/v2/requests"); strings.Count(list, `"plan_for_id":1`) != 1 {
 		t.Errorf("expected one request for the plan:\n%s", list)
 	}
+}
+
+// TestPlanWithoutApproval pushes to a job with plan: true, with a held host and with one that fails.
+func TestPlanWithoutApproval(t *testing.T) {
+	harness.ReleaseTier(t)
+	const keys = "plan: true, push: main"
+	s := newUndoSite(t, "", "plan: true")
+	at, _ := s.post("ana", "/jobs/infra/site", url.Values{"what": {"run"}})
+	run := s.until(at, "2 hosts changed")
+	if err := s.people["ana"].Call(s.address+"/api/v2/runs/"+run+"/undo", `{"hosts": ["h1"]}`, new(struct{})); err != nil {
+		t.Fatal(err)
+	}
+	s.until("/requests/3", "Undone: 1 host")
+	writeTree(t, s.root, map[string]string{"h2": "edited\n"})
+	s.commit(keys, map[string]string{})
+	s.says("/runs/"+s.until("/requests/4", "1 host changed")+"/plan", "1 host: 1 to change")
+	s.expectFiles("while h1 is held", "old bad")
+
+	s.commit(keys, map[string]string{"motd.j2": "{{ missing if inventory_hostname == 'h2' else 'good' }}\n"})
+	run = s.until("/requests/6", "1 of 2 hosts failed")
+	s.says("/runs/"+run+"/plan", "1 could not be planned", "missing")
+	s.expectFiles("after h2 could not be planned", "good bad")
 }
