@@ -65,5 +65,9 @@ const ConfinedLimit = "VOLANT_CONFINED_LIMIT"
 // run may be of another server, so the undo uses its own directory and options in place of the recorded ones.
 const UndoRecord = "VOLANT_UNDO_RECORD"
 
+// PartOfPlan is the environment variable that is set for a wave or a slice. There, a host that cannot
+// be reached fails by itself, and does not make the plan stale for the others.
+const PartOfPlan = "VOLANT_PART_OF_PLAN"
+
 // HeldHosts is the environment variable with a warning about the hosts that a server leaves out of a run.
 const HeldHosts = "VOLANT_HELD_HOSTS"

@@ -48,7 +48,7 @@ func (h *Hold) Differences(now *Plan, partial bool) (sentences []string) {
 	}
 	for _, f := range now.Report.Failures {
 		for _, host := range f.Hosts {
-			if !failed[host] {
+			if !failed[host] && (!f.Unreachable || !h.IgnoreUnreachable) {
 				add(host, fmt.Sprintf("on \x00, %s cannot be checked: %s", describeTask(f.Task), strings.TrimSuffix(f.Message, ".")))
 			}
 			failed[host] = true

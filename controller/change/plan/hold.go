@@ -10,6 +10,8 @@ import (
 // It is safe for concurrent use.
 type Hold struct {
 	Plan *Plan
+	// IgnoreUnreachable keeps Differences from naming hosts that cannot be reached.
+	IgnoreUnreachable bool
 
 	key      *Key
 	project  Project

@@ -16,6 +16,7 @@ import (
 	"volant/controller/run"
 	"volant/controller/union"
 	"volant/controller/usererr"
+	"volant/internal/jobenv"
 )
 
 // codeStale is the exit code of an apply that did not start.
@@ -41,6 +42,7 @@ func (p *runner) prepareApply(ctx context.Context, u *union.Union, r run.Request
 func (p *runner) checkAgain(ctx context.Context, u *union.Union, r run.Request, key *plan.Key) error {
 	a := p.applying
 	r.Plan, r.Hold = a.check, plan.NewHold(a.plan, key, p.PlanProject())
+	_, r.Hold.IgnoreUnreachable = p.Getenv(jobenv.PartOfPlan)
 	r.Check, r.Diff, r.Changes, r.Inputs = true, true, nil, nil
 	prepared, err := p.prepareHeld(ctx, u, &r, nil, key)
 	if err != nil {

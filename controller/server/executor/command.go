@@ -65,6 +65,9 @@ func (e *Executor) command(ctx context.Context, s model.RunSpec, p *projects.Pro
 	if len(s.Options.Held) > 0 {
 		env = append(env, jobenv.HeldHosts+"=After an undo or a lockout, the job is held on these hosts, so this run leaves them out: "+record.Cell(hostList(s.Options.Held)))
 	}
+	if in := s.Options.Parent; in != nil && s.Options.Plan != nil && (in.Kind == model.StageWave || in.Kind == model.StageSlice) {
+		env = append(env, jobenv.PartOfPlan+"=true")
+	}
 	if s.Rules.StrictCheck {
 		env = append(env, "VOLANT_STRICT_CHECK=true")
 	}
