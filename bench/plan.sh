@@ -38,7 +38,7 @@ timed() {
   local name=$1 begin
   shift
   begin=$(date +%s%3N)
-  "$bin/volant" "$@" > "$name.out" 2>&1 || { tail -n 20 "$name.out"; exit 1; }
+  "$bin/volant" "$@" > "$name.out" 2>&1 || { grep -m 5 "^fatal:" "$name.out" || tail -n 20 "$name.out"; exit 1; }
   echo $(($(date +%s%3N) - begin)) >> "$name.ms"
 }
 median() { sort -n "$1.ms" | awk '{ v[NR] = $1 } END { print v[int((NR + 1) / 2)] }'; }
