@@ -307,5 +307,13 @@ func (h *Host) next(agent string) []int {
 	return out
 }
 
-// places are those of a reading's guesses.
-func (h *Host) places(r *fleet.Reading) []int { return h.next(string(r.Agent))[:len(r.Tasks)] }
+// places are those of a reading's guesses. Unlike next it ignores acts, which may have been set since the guess.
+func (h *Host) places(r *fleet.Reading) []int {
+	out := make([]int, 0, len(r.Tasks))
+	for i := h.at; i < len(h.last) && len(out) < len(r.Tasks); i++ {
+		if h.last[i].agent == string(r.Agent) {
+			out = append(out, i)
+		}
+	}
+	return out
+}
