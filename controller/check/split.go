@@ -32,7 +32,7 @@ func (s *scanner) splitPlay(p *playbook.Play) {
 func (s *scanner) splitTask(t *playbook.Task, kw playbook.Keywords) {
 	if v := kw.Value(playbook.RunOnce); v != nil {
 		if once, _ := playbook.ToBool(v); once || playbook.MaybeTemplate(v) {
-			s.add(&s.result.Split, "run_once runs once in each wave or slice", kw.PosOf(playbook.RunOnce))
+			s.add(&s.result.Split, "run_once runs once in each wave or slice; with a plan, it makes changes only on the planned host", kw.PosOf(playbook.RunOnce))
 		}
 	}
 	s.dirs = []string{filepath.Dir(t.Pos.File)}

@@ -146,6 +146,16 @@ func TestInterruptedApply(t *testing.T) {
 	s.has("h1/conf", "old\nfirst\nsecond\n")
 }
 
+func TestLimitThatDividesABatch(t *testing.T) {
+	harness.ReleaseTier(t)
+	s := newSite(t, "3")
+	s.plan(`[{hosts: all, serial: 2, gather_facts: false, tasks: [{shell: "echo {{ inventory_hostname }} >> {{ root }}/log", run_once: true}]}]`)
+	s.volant("apply site.plan --limit h2,h3", 6, "on h3", "the limit divides the batches of serial")
+	s.volant("apply site.plan --limit h1,h2", 0)
+	s.volant("apply site.plan --limit h3", 0)
+	s.has("log", "h1\nh3\n")
+}
+
 func TestWaves(t *testing.T) {
 	harness.ReleaseTier(t)
 	s := newSite(t, "2")

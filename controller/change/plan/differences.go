@@ -20,6 +20,7 @@ const (
 	otherEffect = "would make another change than planned"
 	notNeeded   = "has a planned change that is already made or not needed"
 	notReached  = "is in the plan, but would not run"
+	otherBatch  = "has run_once, and would not run because the limit divides the batches of serial differently from the plan"
 )
 
 // Differences compares the plan with now, a new one for the hosts of the run, and returns sentences
@@ -108,6 +109,8 @@ func (h *Hold) compare(host string, now map[string][]*Binding) (found []differen
 		for _, b := range planned[task] {
 			switch {
 			case matched[b] || b.Class == ClassAtApply || len(found) > before:
+			case len(now[task]) == 0 && h.moved(task):
+				found = append(found, difference{task, otherBatch, true})
 			case b.Class == ClassChange:
 				found = append(found, difference{task, notNeeded, true})
 			default:
@@ -116,6 +119,16 @@ func (h *Hold) compare(host string, now map[string][]*Binding) (found []differen
 		}
 	}
 	return found
+}
+
+// moved reports whether the limit has given a task with run_once to another host than the plan did.
+func (h *Hold) moved(task string) bool {
+	for key := range h.borrowed {
+		if key[1] == task {
+			return true
+		}
+	}
+	return false
 }
 
 // closest returns the planned binding that is most like b, if any, and how b differs from it.
