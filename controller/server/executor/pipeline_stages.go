@@ -178,6 +178,11 @@ func (e *Executor) awaitsRecord(parent, q *model.Request) (waits bool) {
 // staleCode is the exit code of an apply that changed nothing because its plan is stale.
 const staleCode = 6
 
+// oneLine turns the list in the error of a stale plan into a sentence.
+func oneLine(text string) string {
+	return strings.NewReplacer(":\n  - ", ": ", "\n  - ", "; ", "\n", ". ").Replace(text)
+}
+
 // judgeRun completes the outcome of a stage from the record of its run.
 func judgeRun(ended *pipeline.Ended, r *record.Report, s model.Stage) {
 	for _, h := range r.Recaps() {
@@ -189,7 +194,7 @@ func judgeRun(ended *pipeline.Ended, r *record.Report, s model.Stage) {
 	case r.End == nil || r.State == record.StateInterrupted || r.State == record.StateCancelled:
 		ended.Message = cmp.Or(ended.Message, "The run was interrupted.")
 	case r.End.Code == staleCode && r.End.Error != "" && s.Kind == model.StageWave:
-		ended.Outcome, ended.Failed, ended.Message = pipeline.NotRun, nil, fmt.Sprintf("%.1000s", r.End.Error)
+		ended.Outcome, ended.Failed, ended.Message = pipeline.NotRun, nil, fmt.Sprintf("%.1000s", oneLine(r.End.Error))
 	case len(ended.Failed) > 0 && len(ended.Failed) < len(pipeline.Hosts(s)) && r.Aborted:
 		ended.Message = "The run failed on " + hostList(ended.Failed) + ", which ended the play for the other hosts."
 	case len(ended.Failed) > 0 && r.End.Error == "":

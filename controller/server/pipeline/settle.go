@@ -60,9 +60,12 @@ func (m *machine) cancel() {
 func (m *machine) finish() {
 	if u := m.Undo; u != nil {
 		m.closeUndo()
-		if i := slices.IndexFunc(m.Stages[u.First:], func(s model.Stage) bool { return s.State != model.StageSucceeded }); i >= 0 {
-			s := m.Stages[u.First+i]
-			m.end(model.PipelinePartlyUndone, model.CausePipelineFailed, strings.TrimSpace(u.Message+" "+s.Name+" is incomplete. "+s.Message))
+		if left := slices.DeleteFunc(slices.Clone(m.Stages[u.First:]), func(s model.Stage) bool { return s.State == model.StageSucceeded }); len(left) > 0 {
+			message := strings.TrimSpace(u.Message + " " + left[0].Name + " is incomplete. " + left[0].Message)
+			if len(left) > 1 {
+				message += " The undo is also incomplete in " + count(len(left)-1, "other stage") + "."
+			}
+			m.end(model.PipelinePartlyUndone, model.CausePipelineFailed, message)
 		} else {
 			m.end(model.PipelineUndone, model.CauseUndone, u.Message+" All changes were undone.")
 		}
