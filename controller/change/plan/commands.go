@@ -19,10 +19,17 @@ func (it *Item) commandLine() string {
 	return strings.Join(words, " ")
 }
 
+const (
+	sedText   = `(\\[^'"]|[^/\\'"\x60\n])*/`
+	sedScript = `((s/` + sedText + sedText + `[gpI\d]*|(\d+(,\d+)?|\$|/` + sedText + `)[pdq])(; ?)?)+`
+)
+
 var (
 	// harmless matches the parts of a command line that only look like writing or like another command.
 	harmless = lazyregexp.New(`\d?>&\d|[\d&]?>\s*/dev/null|\bset [-+]\w*o pipefail|\bset -\w+`)
-	quoted   = lazyregexp.New(`"(?:[^"\\]|\\.)*"|'[^']*'|\\.`)
+	quoted   = lazyregexp.New(`"(?:[^"\\]|\\.)*"|'[^']*'|\\.|\s#.*`)
+	// plainSed matches sed with a script that only substitutes or selects lines. Others can write files and run commands.
+	plainSed = lazyregexp.New(`\bsed( -[nEr]+)* ('` + sedScript + `'|"` + sedScript + `"|\d+[pdq])(?P<end>[\s|;)]|$)`)
 	// separator divides a command line into commands.
 	separator = lazyregexp.New("[;&|()`\n]")
 	keyword   = lazyregexp.New(`^\s*((if|then|else|elif|fi|!)(\s+|$))*`)
@@ -31,18 +38,20 @@ var (
 		`(cat|echo|printf|true|false|exit|cd|pwd|test|\[|e?grep|head|tail|cut|tr|wc|ls|stat|readlink|realpath|basename|dirname|which|command -v|type|id|whoami|getent|` +
 		`uname|nproc|df|du|free|findmnt|lsblk|lsmod|pgrep|ps|cmp|diff|(md5|sha\d+)sum|dpkg-query|dpkg (-[lsL]|--print-architecture)|rpm -q\w*|apt-cache (policy|show|madison)|` +
 		`lsb_release|getenforce|systemctl (is-\w+|status|show)|git (rev-parse|describe))(\s.*)?` +
-		`|(sort|uniq)( -[cnruV]+)*|(awk|sed( -[nEr]+)*) [^\x00-]*|sysctl -n [\w.]+|hostname( -[fsdiI])?|date( \+\S+)?|(nginx|apache2|httpd|php|node) -v)` +
+		`|(sort|uniq)( -[cnruV]+)*|(awk |sed \x01)[^\x00-]*|sysctl -n [\w.]+|hostname( -[fsdiI])?|date( \+\S+)?|(nginx|apache2|httpd|php|node) -v)` +
 		`|\S+ (--version|-V))$`)
 )
 
-// split returns the commands of a command line. Quoted text becomes "x", or "\x00" if it could make
-// awk write. A substitution in double quotes stays.
+// split returns the commands of a command line. Quoted text becomes "x", or "\x00" if it could be an
+// option or make awk write. A substitution in double quotes stays, and a comment becomes the command "#".
 func split(line string) []string {
 	line = quoted.Regexp().ReplaceAllStringFunc(line, func(text string) string {
 		switch {
+		case !strings.ContainsAny(text[:1], `"'\`):
+			return ";#"
 		case text[0] == '"' && (strings.Contains(text, "$(") || strings.Contains(text, "`")):
 			return text
-		case strings.ContainsAny(text, ">|") || strings.Contains(text, "system"):
+		case text[1] == '-' || strings.ContainsAny(text, ">|") || strings.Contains(text, "system"):
 			return "\x00"
 		}
 		return "x"
@@ -59,6 +68,9 @@ func writes(line string) bool { return slices.ContainsFunc(split(line), writer.M
 
 // onlyReads reports whether a command line consists of commands that are known to change nothing.
 func onlyReads(line string) bool {
+	if !strings.Contains(line, "$(") { // the script could hide it
+		line = plainSed.ReplaceAllString(line, "sed \x01${end}")
+	}
 	return !slices.ContainsFunc(split(line), func(command string) bool {
 		return command != "" && (writer.MatchString(command) || !reader.MatchString(command))
 	})
