@@ -133,6 +133,7 @@ func TestPlanReportsRealErrors(t *testing.T) {
 	s.lists(s.report(1, "-e", "n=3"), "failure needed h1", "failure typo h2")
 	s.volant("plan site.yml -e n=2", 2, "Could not be planned")
 	s.volant("plan site.yml --detailed-exitcode --step", 1, "--step")
+	s.volant("plan site.yml -e n=1 --detailed-exitcode -i missing.ini", 1, "match no host")
 	s.volant("plan site.yml --list-hosts", 2, "cannot be used")
 }
 

@@ -14,6 +14,7 @@ import (
 	"volant/controller/events"
 	"volant/controller/record/recording"
 	"volant/controller/run"
+	"volant/controller/usererr"
 	"volant/internal/atomicfile"
 	"volant/internal/manual"
 	"volant/internal/py/argparse"
@@ -113,6 +114,9 @@ func planMain(ctx context.Context, p *cli.Process, args []string) error {
 	made, err := j.plan(ctx, &opt)
 	if made == nil {
 		return err
+	}
+	if err == nil && opt.DetailedExitcode && len(made.Report.Hosts) == 0 { // 0 would say that the hosts are converged
+		return &usererr.Error{Msg: "The plays match no host."}
 	}
 	changes = len(made.Report.Changed()) > 0
 	file := made.Encode()
