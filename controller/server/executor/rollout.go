@@ -113,6 +113,9 @@ func (e *Executor) undoRequest(ctx context.Context, q *model.Request, p *model.P
 	if err != nil {
 		return nil, err
 	}
+	if wave != nil && wave.Run == "" && wave.Cause == model.CauseHeld {
+		return nil, nil
+	}
 	if wave == nil || wave.Run == "" {
 		return nil, userError("The run has no record, so its changes are unknown.")
 	}
