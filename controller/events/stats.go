@@ -14,6 +14,9 @@ type Counts struct {
 
 // Stats is the recap of a run. It is owned by the coordinator.
 type Stats struct {
+	// Aborted says that failures ended the run before its last batch, play or playbook.
+	Aborted bool
+
 	hosts  map[string]*Counts
 	custom *value.Dict        // host, or "_run" -> dict
 	noLog  map[[2]string]bool // the hosts and keys that tasks with no_log have set

@@ -316,6 +316,8 @@ type (
 		Source *Source      `json:"source,omitempty"`
 		Hosts  []*HostRecap `json:"hosts"`
 		Tasks  int          `json:"tasks"`
+		// Aborted says that failures ended the run before its last batch, play or playbook.
+		Aborted bool `json:"aborted,omitempty"`
 		// Stats are the results of set_stats; nil for none.
 		Stats *Stats `json:"stats,omitempty"`
 		// Lost counts the lines that could not be written, and LostCause says why.

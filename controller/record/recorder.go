@@ -239,7 +239,7 @@ func (r *Recorder) Close(code int, recap *events.Stats, err error, state State) 
 	// The end is reckoned from the beginning: the clock may have been set since.
 	end := &End{Ended: r.begun.Add(r.elapsed()), Code: code, State: state, Hosts: []*HostRecap{}, Tasks: r.tasks}
 	if recap != nil {
-		end.Hosts = recapOf(recap)
+		end.Hosts, end.Aborted = recapOf(recap), recap.Aborted
 		if recap.Custom().Len() > 0 {
 			end.Stats = boundedStats(r.Secrets.stats(recap))
 		}

@@ -71,6 +71,7 @@ func (r *Runner) Run(ctx context.Context, load func(i int) (*playbook.Playbook, 
 		}
 		if code != CodeOK {
 			if i < n-1 {
+				r.stats.Aborted = true
 				r.tasks.Collector().Stop()
 			}
 			break
@@ -94,6 +95,7 @@ func (r *Runner) playbook(ctx context.Context, book *playbook.Playbook) (code in
 		}
 		if stop {
 			if i < len(book.Plays)-1 {
+				r.stats.Aborted = true
 				r.tasks.Collector().Stop()
 			}
 			break
@@ -149,6 +151,7 @@ func (r *Runner) play(ctx context.Context, p *playbook.Play, last int) (stop boo
 		if len(v.Serial) > 0 {
 			confirmed, lockedOut := r.confirmLogins(ctx, code)
 			if lockedOut {
+				r.stats.Aborted = i < len(batches)-1
 				return true, confirmed, nil
 			}
 			code = cmp.Or(code, confirmed)
@@ -161,7 +164,7 @@ func (r *Runner) play(ctx context.Context, p *playbook.Play, last int) (stop boo
 			r.tasks.Collector().Stop(hosts...)
 		}
 		if len(r.failed)+len(r.unreachable)-wasFailed-wasUnreachable == len(hosts) {
-			stop = true
+			stop, r.stats.Aborted = true, i < len(batches)-1
 			for _, rest := range batches[i:] {
 				r.tasks.Collector().Stop(rest...)
 			}

@@ -195,7 +195,7 @@ func judgeRun(ended *pipeline.Ended, r *record.Report, s model.Stage) {
 		ended.Message = cmp.Or(ended.Message, "The run was interrupted.")
 	case r.End.Code == staleCode && r.End.Error != "" && s.Kind == model.StageWave:
 		ended.Outcome, ended.Failed, ended.Message = pipeline.NotRun, nil, fmt.Sprintf("%.1000s", oneLine(r.End.Error))
-	case len(ended.Failed) > 0 && len(ended.Failed) < len(pipeline.Hosts(s)) && r.Aborted:
+	case len(ended.Failed) > 0 && len(ended.Failed) < len(pipeline.Hosts(s)) && (r.Aborted || r.End.Aborted):
 		ended.Message = "The run failed on " + hostList(ended.Failed) + ", which ended the play for the other hosts."
 	case len(ended.Failed) > 0 && r.End.Error == "":
 		ended.Outcome, ended.Message = pipeline.HostsFailed, "The run failed on "+hostList(ended.Failed)+"."

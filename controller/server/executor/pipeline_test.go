@@ -168,6 +168,7 @@ func TestUnfinishedHostsDoNotCountAsApplied(t *testing.T) {
 	}{
 		"one host failed":  {record.End{Code: 2, State: record.StateSomeFailed, Hosts: failed}, false, pipeline.HostsFailed},
 		"any_errors_fatal": {record.End{Code: 2, State: record.StateSomeFailed, Hosts: failed}, true, pipeline.Failed},
+		"serial":           {record.End{Code: 2, State: record.StateFailed, Hosts: failed[:1], Aborted: true}, false, pipeline.Failed},
 		"error":            {record.End{Code: 1, State: record.StateFailed, Hosts: failed, Error: "No."}, false, pipeline.Failed},
 		"no hosts":         {record.End{State: record.StateNoHosts}, false, pipeline.Failed},
 		"stale":            {record.End{Code: staleCode, State: record.StateFailed, Error: "Stale."}, false, pipeline.NotRun},
