@@ -86,6 +86,12 @@ func TestAPIConventions(t *testing.T) {
 	}
 	s.ana.call(200, "GET /pipelines/3", "").has(t, "status", `"halted"`, "stage", "1", "stages.0.gates.0.verdict", `"failed"`, "stages.0.gates.0.chart", "")
 	s.ana.call(200, "GET /pipelines/3?charts=true", "").has(t, "stages.0.gates.0.chart.0.wave", "0.001")
+	for _, body := range []string{`{"stage": -1}`, `{"stage": "1"}`, `{"parent": 1}`, `[]`, `{"reason": "` + strings.Repeat("x", 1001) + `"}`} {
+		s.ana.call(422, "POST /pipelines/3/cancel", body)
+	}
+	for route, status := range map[string]int{"0/cancel": 404, "-3/cancel": 404, "1/cancel": 404, "x/cancel": 422, "99999999999999999999/cancel": 422, "3/approve": 409, "3/pause": 409} {
+		s.ana.call(status, "POST /pipelines/"+route, "{}")
+	}
 	s.ana.call(409, "POST /pipelines/3/cancel", `{"stage": 2}`)
 	s.ana.call(204, "POST /pipelines/3/cancel", `{"stage": 1}`)
 	s.ana.call(200, "GET /requests/3", "").has(t, "status", `"canceled"`, "pipeline_status", `"canceled"`)
