@@ -118,7 +118,7 @@ func (f *files) digests(k *Key, s *Sources, out map[string]string) {
 		_, inProject := below(s.Project.Dir, path)
 		if slices.ContainsFunc(skipped, func(source string) bool {
 			rest, ok := below(strings.TrimSuffix(source, "/"), path)
-			return path == source || ok && !strings.Contains(rest, "_vars/") && !(inProject && source == "/dev")
+			return path == source || ok && !strings.Contains(rest, "_vars/") && (!inProject || source != "/dev")
 		}) {
 			continue
 		}

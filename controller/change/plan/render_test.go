@@ -104,7 +104,7 @@ func TestTextOfHostsStaysText(t *testing.T) {
 			fence = ""
 		case fence != "":
 		case strings.HasPrefix(line, "```"):
-			fence = strings.TrimRight(line, "difftext")
+			fence = strings.TrimSuffix(strings.TrimSuffix(line, "diff"), "text")
 		default:
 			for i, part := range strings.Split(line, "`") {
 				if i%2 == 0 && (strings.Contains(part, "@") || strings.Contains(part, "<img")) {

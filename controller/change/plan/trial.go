@@ -72,7 +72,7 @@ func (it *Item) readsOnly() bool {
 		return false
 	}
 	changed, ok := playbook.ToBool(list[0])
-	return ok && !changed && !(commands[it.short()] && writes(it.commandLine()))
+	return ok && !changed && (!commands[it.short()] || !writes(it.commandLine()))
 }
 
 // isRequest reports whether the arguments of uri only ask for a page.

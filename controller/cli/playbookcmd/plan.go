@@ -102,7 +102,7 @@ func planMain(ctx context.Context, p *cli.Process, args []string) error {
 	}
 	for _, name := range []string{"--list-hosts", "--revert-on-lockout"} {
 		if p.Gave(name) {
-			return cli.UsageError(name + " cannot be used with volant plan")
+			return cli.UsageError("%s cannot be used with volant plan", name)
 		}
 	}
 	stdout := p.Stdout

@@ -145,9 +145,10 @@ func (p *runner) alreadyApplied(hold *plan.Hold) (differences []string) {
 
 // stale returns the error of a plan that is not applied.
 func stale(differences ...string) error {
-	text := "The plan is stale, so nothing was changed:"
+	lines := []string{"The plan is stale, so nothing was changed:"}
 	for _, d := range differences {
-		text += "\n  - " + record.Cell(d)
+		lines = append(lines, "  - "+record.Cell(d))
 	}
-	return &cli.Exit{Code: codeStale, Err: &usererr.Error{Msg: text + "\nResolve this, or make a new plan.", AsIs: true}}
+	lines = append(lines, "Resolve this, or make a new plan.")
+	return &cli.Exit{Code: codeStale, Err: &usererr.Error{Msg: strings.Join(lines, "\n"), AsIs: true}}
 }

@@ -5,6 +5,7 @@ import (
 	"encoding/base64"
 	"errors"
 	"fmt"
+	"maps"
 	"net/http"
 	"net/url"
 	"strings"
@@ -68,9 +69,7 @@ var errRedirect = errors.New("the server answered with a redirect; configure the
 // RoundTrip adds the headers, bounds the response, and refuses redirects, which would pass the credentials on.
 func (c *client) RoundTrip(r *http.Request) (*http.Response, error) {
 	r = r.Clone(r.Context())
-	for name, values := range c.header {
-		r.Header[name] = values
-	}
+	maps.Copy(r.Header, c.header)
 	resp, err := c.transport.RoundTrip(r)
 	if err != nil {
 		return nil, err

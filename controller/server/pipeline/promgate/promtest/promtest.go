@@ -4,7 +4,7 @@ package promtest
 import (
 	"bytes"
 	"os"
-	"os/exec"
+	"os/exec" //nolint:depguard // only tests import this package
 	"path/filepath"
 	"syscall"
 	"testing"
