@@ -135,6 +135,7 @@ func TestPlanReportsRealErrors(t *testing.T) {
 	s.volant("plan site.yml --detailed-exitcode --step", 1, "--step")
 	s.volant("plan site.yml -e n=1 --detailed-exitcode -i missing.ini", 1, "match no host")
 	s.volant("plan site.yml --list-hosts", 2, "cannot be used")
+	s.volant("plan site.yml --limit=", 2, "--limit is empty")
 }
 
 func TestPlanHasNoSecrets(t *testing.T) {
