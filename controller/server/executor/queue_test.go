@@ -114,6 +114,8 @@ func TestStillStarting(t *testing.T) {
 		_ = cmd.Process.Kill()
 		_ = cmd.Wait() // it was killed
 	}()
+	// Start returns before the kernel has set up the environment of the new program.
+	testwait.Until(t, "the process to have its environment", func() bool { return r.hasProcess(q.ID) })
 	steps(t, r)
 	if got := r.stateOf(t, q.ID); got.State != model.RequestRunning || got.Process != 0 {
 		t.Errorf("expected the run not to start twice, got %+v", got)
