@@ -105,6 +105,8 @@ func (r *Recorder) Describe(ctx context.Context, c resource.Change) {
 	switch {
 	case c.Kind == wire.ChangeProgram:
 		r.program(ctx, c)
+	case c.Kind == wire.ChangePackage:
+		r.survey(ctx)
 	case c.Kind == wire.ChangeExternal:
 		r.report(c, "it is never reversed")
 	case c.Kind != wire.ChangeFile:

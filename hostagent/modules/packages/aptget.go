@@ -18,9 +18,6 @@ import (
 // aptNothing is in what apt-get says when an upgrade has nothing to do.
 const aptNothing = "\n0 upgraded, 0 newly installed, 0 to remove"
 
-// byDatabase describes a command that changes packages: undo finds them by comparing the package database.
-var byDatabase = native.NoLastingChange
-
 // install is the module for the states other than absent.
 func (m *aptTask) install() (native.Result, error) {
 	a := m.a
@@ -96,7 +93,7 @@ func (m *aptTask) get(line string) (*native.Ran, error) {
 	if err != nil {
 		return nil, err
 	}
-	r, err := m.Run(m.ctx, &native.Command{Argv: argv, Env: m.env, Changes: byDatabase})
+	r, err := m.Run(m.ctx, &native.Command{Argv: argv, Env: m.env, Changes: []resource.Change{resource.Packages()}})
 	if err2 := restore(); err2 != nil && err == nil {
 		err = err2
 	}
