@@ -236,7 +236,7 @@ func (m *aptTask) cacheChanges() []resource.Change {
 	if m.nothingMore() {
 		return nil
 	}
-	return native.NoLastingChange
+	return []resource.Change{resource.Packages()}
 }
 
 // clean empties the archive of packages, in check mode too, as the module does.

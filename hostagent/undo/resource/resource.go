@@ -55,7 +55,7 @@ func Program(name string) Change { return Change{Kind: wire.ChangeProgram, Name:
 // Tool is a program, such as systemctl, whose effects the module has described.
 func Tool(name string) Change { return Change{Kind: wire.ChangeProgram, Name: name, Described: true} }
 
-// Packages is a change of packages that are not known beforehand. Undo finds them by comparing the package database.
+// Packages is a change by the package manager. Undo finds the packages by comparing its database, and leaves its caches.
 func Packages() Change { return Change{Kind: wire.ChangePackage} }
 
 // Named is a change of another kind.
