@@ -98,6 +98,8 @@ func TestEveryOptionWithOn(t *testing.T) {
 				case o.Kind != argparse.Value:
 				case o.Int:
 					args = append(args, "7")
+				case long == "--revert-on-lockout":
+					args = append(args, "90s")
 				case len(o.Choices) > 0:
 					args = append(args, o.Choices[0])
 				default:
