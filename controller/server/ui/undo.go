@@ -24,7 +24,7 @@ type undoPage struct {
 	Options   model.Options
 	Rules     model.Rules
 	Reason    string
-	Mistake   string
+	Refusal   string
 	Paused    *model.Pause
 
 	May, Open, Admin bool
@@ -40,7 +40,7 @@ func (p *Pages) undoPageOf(r *http.Request, from string) (*undoPage, error) {
 	page := &undoPage{ID: id, Title: runindex.Title(s), From: from, Options: model.Options{Undo: &model.Undo{Run: id}}}
 	of, err := p.Executor.Undoable(ctx, id)
 	if errors.As(err, new(model.UserError)) {
-		page.Mistake = err.Error()
+		page.Refusal = err.Error()
 		return page, nil
 	} else if err != nil {
 		return nil, err
@@ -48,7 +48,7 @@ func (p *Pages) undoPageOf(r *http.Request, from string) (*undoPage, error) {
 	if page.Hosts, err = p.Executor.UndoHosts(ctx, id); err != nil {
 		return nil, err
 	} else if len(page.Hosts) == 0 {
-		page.Mistake = "The run changed no host, so there is nothing to undo."
+		page.Refusal = "The run changed no host, so there is nothing to undo."
 		return page, nil
 	}
 	if from != "" {
@@ -86,13 +86,13 @@ func (p *Pages) undo(w http.ResponseWriter, r *http.Request) {
 	}
 	var q *model.Request
 	if page.Of == nil {
-		err = model.UserError(page.Mistake)
+		err = model.UserError(page.Refusal)
 	} else if err = page.read(r.PostForm); err == nil {
 		q, err = p.Executor.SubmitOnce(r.Context(), page.Of.Project, page.Of.Job, page.Options, page.Reason)
 	}
 	switch {
 	case errors.As(err, new(model.UserError)):
-		page.Mistake = err.Error()
+		page.Refusal = err.Error()
 		p.Render(w, r, http.StatusUnprocessableEntity, "undo", &Page{Title: "Undo " + page.Title, Section: "runs", Data: page})
 	case err != nil:
 		p.requestError(w, r, err)
