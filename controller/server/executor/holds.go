@@ -22,27 +22,6 @@ import (
 // A hold keeps every run of a job that is not a check off some hosts, whoever requests it. Holds
 // apply when a run starts, so they are not part of its spec.
 
-// Hold holds the job of a run on some hosts, for the user of ctx. An undo does so by itself.
-func (e *Executor) Hold(ctx context.Context, run string, hosts []string) error {
-	before, err := e.Undoable(ctx, run)
-	if err == nil {
-		err = e.require(ctx, model.RightRun, before.Project, before.Job)
-	}
-	if err != nil {
-		return err
-	}
-	if len(hosts) == 0 || before.Options.Adhoc() {
-		return userError("A hold requires a job and at least one host.")
-	}
-	h := &model.Hold{Project: before.Project, Job: before.Job, Hosts: slices.Compact(slices.Sorted(slices.Values(hosts))), Run: run, User: auth.From(ctx).Name}
-	add, err := e.newHold(ctx, e.Projects.Get(h.Project), h)
-	if err == nil {
-		defer e.changed()
-		err = e.DB.Update(ctx, add)
-	}
-	return err
-}
-
 // newHold completes a hold with the job as it is in p, and returns the function that stores it.
 func (e *Executor) newHold(ctx context.Context, p *projects.Project, h *model.Hold) (func(*store.Tx) error, error) {
 	j, err := p.Job(h.Job)

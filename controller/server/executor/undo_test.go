@@ -14,6 +14,16 @@ import (
 	"volant/controller/server/store/storetest"
 )
 
+// holdHosts holds the job of a run on some sorted hosts, as the start of its undo does.
+func holdHosts(ctx context.Context, t *testing.T, e *Executor, run string, hosts ...string) {
+	t.Helper()
+	q, err := e.Undoable(ctx, run)
+	must(t, err)
+	add, err := e.newHold(ctx, e.Projects.Get(q.Project), &model.Hold{Project: q.Project, Job: q.Job, Hosts: hosts, Run: run, User: q.Requester.Name})
+	must(t, err)
+	must(t, e.DB.Update(ctx, add))
+}
+
 // finishedRun requests the job site, and gives the request a run that changed web1 and web2 of three hosts.
 func finishedRun(ctx context.Context, t *testing.T, e *Executor, o model.Options) string {
 	t.Helper()
@@ -115,7 +125,7 @@ func TestHoldEndsByReleaseOrWithTheFilesOfItsJob(t *testing.T) {
 	e, ana, _ := inDirectory(t, job)
 	e.edit(t, "motd.j2", "one")
 	run := finishedRun(ana, t, e, model.Options{})
-	must(t, e.Hold(ana, run, []string{"web2", "web1"}))
+	holdHosts(ana, t, e, run, "web1", "web2")
 
 	all, check := ask(ana, t, e, model.Options{Hosts: []string{"web1"}}), ask(ana, t, e, model.Options{Hosts: []string{"web1"}, Check: true})
 	steps(t, e)
@@ -133,7 +143,7 @@ func TestHoldEndsByReleaseOrWithTheFilesOfItsJob(t *testing.T) {
 	must(t, e.Release(ana, 1, []string{}), e.Release(ana, 1, []string{"web1"}))
 	e.expectHeld(t, "after the release of web1", "web2")
 	for name, text := range map[string]string{"motd.j2": "two", "site.yml": "- hosts: web\n", "volant.yml": "jobs:\n  site: {playbook: site.yml, vars: {a: 1}}\n"} {
-		must(t, e.Hold(ana, run, []string{"web2"}))
+		holdHosts(ana, t, e, run, "web2")
 		e.expectHeld(t, "before a change of "+name, "web2")
 		e.edit(t, name, text)
 		e.expectHeld(t, "after a change of "+name)
