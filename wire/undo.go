@@ -9,6 +9,7 @@ const (
 	FeatureUndo     Feature = 1 << iota // Task.Undo and UndoModule
 	FeatureLockout                      // LockoutModule
 	FeatureNoChange                     // Task.NoChange
+	FeatureWatch                        // WatchModule and Hint
 )
 
 // UndoScope asks the agent to describe what a sub-task changes, and to keep the old state.

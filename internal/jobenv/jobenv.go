@@ -71,3 +71,10 @@ const PartOfPlan = "VOLANT_PART_OF_PLAN"
 
 // HeldHosts is the environment variable with a warning about the hosts that a server leaves out of a run.
 const HeldHosts = "VOLANT_HELD_HOSTS"
+
+// Watch is the environment variable with the scope under which a run leaves its hosts watching what it
+// managed: see wire.WatchKey. WatchAsRoot is set if the run installs the root watcher.
+const (
+	Watch       = "VOLANT_WATCH"
+	WatchAsRoot = "VOLANT_WATCH_ROOT"
+)

@@ -62,6 +62,8 @@ type Definition struct {
 	OnFailure string   `json:"on_failure,omitempty" doc:"The job that runs after a step has failed"`
 	Slices    int      `json:"slices,omitempty"`
 
+	Watch *Watch `json:"watch,omitempty"`
+
 	// ExtraVars are Vars and Prompts as the run gets them. They are not stored: in those two, values
 	// whose names suggest a secret are masked. Content and Options determine them.
 	ExtraVars map[string]any `json:"-"`
@@ -225,15 +227,19 @@ const (
 	ByUser     RequesterKind = "user"
 	BySchedule RequesterKind = "schedule"
 	ByPush     RequesterKind = "push"
+	// ByWatch requests the check that follows a hint.
+	ByWatch       RequesterKind = "watch"
+	ByRemediation RequesterKind = "remediation"
+	ByAlert       RequesterKind = "alert"
 )
 
 // Requester is who or what requested a run. The name of a trigger is its kind.
 type Requester struct {
-	Kind RequesterKind `json:"kind" enum:"user,schedule,push"`
+	Kind RequesterKind `json:"kind" enum:"user,schedule,push,watch,remediation,alert"`
 	Name string        `json:"name"`
 }
 
-// Trigger returns the requester for a schedule or a push.
+// Trigger returns the requester for one of the server's own triggers.
 func Trigger(kind RequesterKind) Requester { return Requester{kind, string(kind)} }
 
 // Is reports whether the requester is the user with this name.

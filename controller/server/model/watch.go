@@ -1,0 +1,43 @@
+package model
+
+import "time"
+
+// Watch says that the runs of a job leave their hosts watching what they managed. It is part of a Definition.
+type Watch struct {
+	Root bool `json:"root,omitempty" doc:"Runs install a watcher that can read what only root can"`
+}
+
+// WatchStatus is what is known about the watching of one job on one host.
+type WatchStatus struct {
+	Project string `json:"project"`
+	Job     string `json:"job"`
+	Host    string `json:"host"`
+	// Problem says why no hint can arrive, such as an unreachable host or an old agent. It is empty otherwise.
+	Problem    string      `json:"problem,omitempty"`
+	Root       bool        `json:"root,omitempty"`
+	Watched    int         `json:"watched"`
+	NotWatched int         `json:"not_watched"`
+	Unwatched  []Unwatched `json:"unwatched,omitempty" doc:"The first of the resources that are not watched"`
+	Updated    time.Time   `json:"updated"`
+}
+
+// Unwatched is a resource whose changes only a scheduled check finds.
+type Unwatched struct {
+	Kind   string `json:"kind"`
+	Name   string `json:"name"`
+	Reason string `json:"reason"`
+}
+
+// RemediationStatus is what automatic remediation does about the drift of one job on one host.
+type RemediationStatus struct {
+	Project string `json:"project"`
+	Job     string `json:"job"`
+	Host    string `json:"host" doc:"Empty if it is about all hosts of the job"`
+	// Due is when the grace period ends.
+	Due     time.Time `json:"due,omitzero"`
+	Request int64     `json:"request,omitempty"`
+	// Reason says why nothing is applied, such as an acknowledgment or a pending commit.
+	Reason string `json:"reason,omitempty"`
+	// Stopped says that a user has to resume remediation.
+	Stopped bool `json:"stopped,omitempty"`
+}
