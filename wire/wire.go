@@ -46,6 +46,9 @@ const (
 	KindReset    Kind = 31 // controller, control stream
 	KindAhead    Kind = 32 // agent, slot: after a Result, before the next Pull
 	KindUsed     Kind = 33 // controller, slot and control stream; only after an Ahead
+
+	KindSubscribe Kind = 34 // controller, control stream
+	KindHint      Kind = 35 // agent, control stream; only after a Subscribe
 )
 
 // Message is one message of the protocol; always a pointer to a struct.
@@ -79,6 +82,9 @@ var messages = map[Kind]func() Message{
 	KindReset:    func() Message { return new(Reset) },
 	KindAhead:    func() Message { return new(Ahead) },
 	KindUsed:     func() Message { return new(Used) },
+
+	KindSubscribe: func() Message { return new(Subscribe) },
+	KindHint:      func() Message { return new(Hint) },
 }
 
 // New returns an empty message of kind k, or nil when the kind is unknown.

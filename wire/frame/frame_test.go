@@ -49,6 +49,11 @@ func samples() []wire.Message {
 		&wire.NoBlob{Hash: h, Text: "gone", Lost: true}, &wire.FileDone{Size: 3, Hash: h, Text: "t"},
 		&wire.Reset{},
 		&wire.Ahead{N: 2, Data: []byte("abc")}, &wire.Used{ID: id, N: []uint32{0, 2}},
+		&wire.Subscribe{Keys: []string{"job\nweb1"}},
+		&wire.Hint{
+			Key: "job\nweb1", Registered: true, Serial: 1 << 63, Changed: []wire.Resource{{Kind: wire.ChangeFile, Name: "/etc/\xff"}}, Watched: 3,
+			NotWatched: 1, Unwatched: []wire.Unwatched{{Resource: wire.Resource{Kind: wire.ChangeMount, Name: "/srv"}, Reason: "r"}}, Root: true,
+		},
 	}
 }
 
