@@ -25,7 +25,7 @@ func isInputError(err error) bool {
 }
 
 // reservedNames stand for the server, or for no user, in runs and in the audit log.
-var reservedNames = []string{"schedule", "scheduler", "push", "webhook", "retry", "system", "somebody", "anonymous"}
+var reservedNames = []string{"schedule", "scheduler", "push", "watch", "remediation", "alert", "webhook", "retry", "system", "somebody", "anonymous"}
 
 // checkNewName refuses a name that only existing users may have.
 func checkNewName(name string) error {

@@ -90,7 +90,9 @@ func (e *Executor) requestEnviron(q *model.Request) []string {
 		awx["user_name"] = q.Requester.Name
 	case model.BySchedule:
 		awx["job_launch_type"], awx["schedule_name"] = "scheduled", cmp.Or(e.scheduleName(q), q.Job)
-	case model.ByPush:
+	case model.ByWatch, model.ByRemediation:
+		awx["job_launch_type"] = "callback"
+	case model.ByPush, model.ByAlert:
 		awx["job_launch_type"] = "webhook"
 	}
 	if q.Attempt > 1 {

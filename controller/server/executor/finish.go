@@ -155,7 +155,7 @@ func (e *Executor) finish(ctx context.Context, q *model.Request, p *store.Reques
 			}
 		})
 	})
-	if err == nil && q.Run != "" {
+	if err == nil && q.Run != "" && q.Requester.Kind != model.ByWatch {
 		e.auditStats(ctx, q)
 	}
 	if err == nil && q.Cause == model.CauseServerLost {

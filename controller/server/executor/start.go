@@ -70,6 +70,10 @@ func (e *Executor) start(ctx context.Context, q *model.Request, running []*model
 	if err == nil {
 		err = e.passUndoData(ctx, spec, cmd, files)
 	}
+	var watch []string
+	if err == nil {
+		watch, err = e.watchEnviron(ctx, spec)
+	}
 	var holds func(*store.Tx) error
 	if err == nil {
 		holds, err = e.holdStep(ctx, q, held)
@@ -80,7 +84,7 @@ func (e *Executor) start(ctx context.Context, q *model.Request, running []*model
 	if err != nil {
 		return fail(queue.Refuse, model.CauseStartFailed, err)
 	}
-	cmd.Env = append(cmd.Env, record.RefVariable+"="+p.Ref)
+	cmd.Env = slices.Concat(cmd.Env, watch, []string{record.RefVariable + "=" + p.Ref})
 	if i := slices.Index(cmd.Args, "--limit"); i > 0 && len(spec.Options.Hosts) == 0 { // any file of hosts in it is from confine
 		cmd.Env = append(cmd.Env, jobenv.ConfinedLimit+"="+cmd.Args[i+1])
 	}

@@ -76,6 +76,8 @@ type Job struct {
 	Steps     []yamlfile.At[Step] `yaml:"steps" doc:"In place of playbook: jobs to run in sequence, and approvals as {approve: TEAM}"`
 	OnFailure yamlfile.At[string] `yaml:"on_failure" doc:"The job that runs after a step has failed"`
 	Slices    int                 `yaml:"slices" doc:"Split the hosts into this many runs, which servers execute side by side"`
+
+	Watch Watch `yaml:"watch" doc:"Agents watch what the last run managed, and a change starts a check: true, or {root: true}"`
 }
 
 // file is all that volant.yml may have.

@@ -86,6 +86,9 @@ func schemaOf(t reflect.Type) map[string]any {
 		if t == reflect.TypeFor[Rollout]() {
 			schema["type"], schema["required"], schema["not"] = []string{"object", "boolean"}, []string{"waves"}, map[string]any{"const": true}
 		}
+		if t == reflect.TypeFor[Watch]() {
+			schema["type"] = []string{"object", "boolean"}
+		}
 		if len(exclusive) > 0 {
 			schema["dependencies"] = exclusive
 		}

@@ -81,7 +81,7 @@ type RunQuery struct {
 	Adhoc   bool   // Job, with or without its project, is that of ad hoc commands
 	Search  string // in the title, the reason or the recorded subject of the commit
 	NoUndo  bool   // leave out undos and their previews
-	Drift   string // "yes" for only scheduled runs in check mode, or "no" for all others
+	Drift   string // "yes" for only the checks of schedules and of watching, or "no" for all others
 
 	Order     string // "title", "user", "status" or "duration"; otherwise by start
 	Ascending bool

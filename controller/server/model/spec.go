@@ -233,6 +233,19 @@ const (
 	ByAlert       RequesterKind = "alert"
 )
 
+// IsTrigger reports whether the kind is one of the server's own triggers.
+func (k RequesterKind) IsTrigger() bool {
+	return slices.Contains([]RequesterKind{BySchedule, ByPush, ByWatch, ByRemediation, ByAlert}, k)
+}
+
+// Noun names a trigger after the word "by".
+func (k RequesterKind) Noun() string {
+	if k == ByAlert {
+		return "an alert"
+	}
+	return "a " + string(k)
+}
+
 // Requester is who or what requested a run. The name of a trigger is its kind.
 type Requester struct {
 	Kind RequesterKind `json:"kind" enum:"user,schedule,push,watch,remediation,alert"`

@@ -73,7 +73,7 @@ func decodeLegacySpec(s *model.RunSpec, options string, isUser bool) error {
 		o.Limit = *o.RealLimit
 	}
 	s.Options, s.Content.Commit, s.Requester.Kind = o.Options, o.Commit, model.ByUser
-	if kind := model.RequesterKind(s.Requester.Name); !isUser && (kind == model.BySchedule || kind == model.ByPush) {
+	if kind := model.RequesterKind(s.Requester.Name); !isUser && kind.IsTrigger() {
 		s.Requester.Kind = kind
 	}
 	return err

@@ -13,8 +13,8 @@ import (
 )
 
 const (
-	// runIsDriftCheck is the condition of the index runs_drift_checks.
-	runIsDriftCheck = "(r.checked AND r.who = 'schedule')"
+	// runIsDriftCheck is the condition of the index runs_automatic_checks.
+	runIsDriftCheck = "(r.checked AND (r.who = 'schedule' OR r.who = 'watch'))"
 	runReason       = "coalesce((SELECT q.reason FROM requests q WHERE q.id = r.request AND q.run = r.id), '')"
 	runInGroup      = "r.host_set IN (SELECT s.host_set FROM host_groups g JOIN set_hosts s ON s.host = g.host WHERE g.name = ?)"
 	runsWithHosts   = " JOIN set_hosts s ON s.host_set = r.host_set"

@@ -103,7 +103,7 @@ func (p *Pages) runs(w http.ResponseWriter, r *http.Request) {
 		return
 	}
 	page := &runsPage{List: l, CSV: l.With(), Pipelines: p.Executor != nil}
-	if l.Value("check") == "" && q.User != string(model.BySchedule) {
+	if l.Value("check") == "" && q.User != string(model.BySchedule) && q.User != string(model.ByWatch) {
 		hidden := q
 		hidden.Drift, q.Drift, page.CSV = "yes", "no", l.With("check", withoutDriftChecks)
 		if page.Hidden, errs[3] = index.CountRuns(ctx, hidden); page.Hidden > 0 && q.State == "" && q.States == nil {

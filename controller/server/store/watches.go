@@ -1,0 +1,77 @@
+package store
+
+import (
+	"context"
+	"crypto/rand"
+	"database/sql"
+	"encoding/json"
+
+	"volant/controller/server/model"
+)
+
+// Installation returns a random name that is the same for all servers of the database.
+func (d *DB) Installation(ctx context.Context) (string, error) {
+	const query = "SELECT name FROM installation"
+	name, err := selectValue[string](ctx, d.Reader, query)
+	if name != "" || err != nil {
+		return name, err
+	}
+	err = d.Update(ctx, func(tx *Tx) error {
+		err := tx.execute(ctx, "INSERT INTO installation (id, name) VALUES (1, $1) ON CONFLICT (id) DO NOTHING", rand.Text())
+		if err == nil {
+			name, err = selectValue[string](ctx, tx.Reader, query)
+		}
+		return err
+	})
+	return name, err
+}
+
+// WatchStatuses returns the stored statuses by project, job and host. Empty arguments do not filter.
+func (r Reader) WatchStatuses(ctx context.Context, project, job, host string) ([]model.WatchStatus, error) {
+	var f filter
+	f.addIf("project = ?", project)
+	f.addIf("job = ?", job)
+	f.addIf("host = ?", host)
+	return selectAll(ctx, r, func(rows *sql.Rows, s *model.WatchStatus) error {
+		var body []byte
+		if err := rows.Scan(&body); err != nil {
+			return err
+		}
+		return json.Unmarshal(body, s)
+	}, "SELECT body FROM watches"+f.where()+" ORDER BY project, job, host", f.args...)
+}
+
+// WatchedJobs returns the project and the name of each job that has a status.
+func (r Reader) WatchedJobs(ctx context.Context) ([][2]string, error) {
+	return selectAll(ctx, r, func(rows *sql.Rows, j *[2]string) error { return rows.Scan(&j[0], &j[1]) }, "SELECT DISTINCT project, job FROM watches")
+}
+
+// LastRequests returns the hosts of PROJECT/JOB, each with the request of its last run there, or 0.
+func (r Reader) LastRequests(ctx context.Context, job string) (map[string]int64, error) {
+	return selectMap[string, int64](ctx, r, `SELECT o.name, coalesce((SELECT request FROM runs WHERE id = h.run), 0)`+hostJobsWithInventories+`
+		JOIN hosts o ON o.id = h.host WHERE h.job = (SELECT id FROM jobs WHERE name = $1) AND h.at >= coalesce(i.whole, 0)`, job)
+}
+
+// JobHasDrift reports whether PROJECT/JOB has drifted on any host.
+func (r Reader) JobHasDrift(ctx context.Context, job string) (bool, error) {
+	return selectValue[bool](ctx, r, "SELECT EXISTS (SELECT 1"+hostJobsWithInventories+`
+		WHERE h.job = (SELECT id FROM jobs WHERE name = $1) AND h.state = $2 AND h.at >= coalesce(i.whole, 0))`, job, string(model.HostDrifted))
+}
+
+// PutWatchStatus adds or replaces a status.
+func (tx *Tx) PutWatchStatus(ctx context.Context, s *model.WatchStatus) error {
+	body, err := json.Marshal(s)
+	if err != nil {
+		return err
+	}
+	return tx.execute(ctx, "INSERT INTO watches (project, job, host, body) VALUES ($1, $2, $3, $4) ON CONFLICT (project, job, host) DO UPDATE SET body = excluded.body",
+		s.Project, s.Job, s.Host, string(body))
+}
+
+// DeleteWatchStatuses deletes the status of a job on a host or, if host is "", on all hosts.
+func (tx *Tx) DeleteWatchStatuses(ctx context.Context, project, job, host string) error {
+	var f filter
+	f.add("project = ? AND job = ?", project, job)
+	f.addIf("host = ?", host)
+	return tx.execute(ctx, "DELETE FROM watches"+f.where(), f.args...)
+}
