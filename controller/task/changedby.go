@@ -1,7 +1,9 @@
 package task
 
 import (
+	"cmp"
 	"context"
+	"slices"
 	"strings"
 	"time"
 
@@ -52,17 +54,48 @@ func (it *item) changedThing(res *value.Dict) (kind, name string) {
 			return "file", path
 		}
 	}
-	names := it.args.Dict.Lookup("name")
-	if list, ok := names.(*value.List); ok && len(list.Items) > 0 {
-		names = list.Items[0]
+	var names []string
+	for _, key := range []string{"name", "pkg", "package", "service", "unit"} {
+		given := []any{it.args.Dict.Lookup(key)}
+		if list, ok := given[0].(*value.List); ok {
+			given = list.Items
+		}
+		for _, v := range given {
+			if text, _ := value.Text(v); text != "" {
+				names = append(names, text)
+			}
+		}
 	}
-	name, _ = value.Text(names)
+	if len(names) == 0 {
+		return "", ""
+	}
 	switch actions.Short(it.resolved) {
 	case "service", "systemd", "systemd_service", "sysvinit":
-		return "unit", name
+		if state, enabled := events.UnitDiff(res); state == "" && enabled != "" { // the time of its last start or stop says nothing
+			return "name", names[0]
+		}
+		return "unit", names[0]
 	case "apt", "dnf", "dnf5", "package", "yum":
-		name, _, _ = strings.Cut(name, "=")
-		return "package", name
+		return "package", changedPackage(names, res)
 	}
-	return "name", name
+	return "name", names[0]
+}
+
+// changedPackage returns the first of a task's packages that its result mentions, or else the first.
+func changedPackage(names []string, res *value.Dict) string {
+	stdout, _ := res.Str("stdout")
+	_, stdout, _ = strings.Cut(stdout, " not upgraded.") // apt's actions follow its summary
+	words := strings.Fields(stdout + " " + events.PackageDiff(res))
+	first := ""
+	for name := range strings.SplitSeq(strings.Join(names, ","), ",") {
+		name, _, _ = strings.Cut(strings.TrimSpace(name), "=")
+		if slices.ContainsFunc(words, func(word string) bool {
+			version, ok := strings.CutPrefix(word, name+"-") // as dnf lists it
+			return word == name || ok && version != "" && '0' <= version[0] && version[0] <= '9'
+		}) {
+			return name
+		}
+		first = cmp.Or(first, name)
+	}
+	return first
 }

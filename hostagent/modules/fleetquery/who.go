@@ -2,14 +2,12 @@ package fleetquery
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"encoding/hex"
-	"encoding/json"
-	"fmt"
 	"io"
 	"os"
 	"path/filepath"
-	"slices"
 	"strconv"
 	"strings"
 	"syscall"
@@ -43,6 +41,8 @@ const (
 	sessionBefore = 12 * time.Hour
 	// nearBy is how long before a change a command ran that may have made it.
 	nearBy = 10 * time.Minute
+	// instant is how long a command takes to write a file or to begin stopping a unit.
+	instant = 5 * time.Second
 	// after is how far the clocks of logs and file systems are apart.
 	after = 2 * time.Second
 	// maxLog bounds what is read of the end of a log.
@@ -53,16 +53,19 @@ const (
 func Who(ctx context.Context, c *native.Call, a *whoArgs) (native.Result, error) {
 	ctx, cancel := context.WithTimeout(ctx, 3*time.Second)
 	defer cancel()
-	at := changedAt(a.Kind, a.Name)
+	at, took := changedAt(a.Kind, a.Name, c.Zone())
 	var found *change
 	if a.Kind == "file" {
 		found = audited(logEnd("/var/log/audit/audit.log"), a.Name)
+		if found != nil && (at.Sub(found.at) > took || !at.IsZero() && found.at.Sub(at) > after) { // it was another access
+			found = nil
+		}
 	}
 	if found == nil && (a.Kind == "package" || a.Kind == "file" && !at.IsZero()) {
 		found = aptHistory(logEnd("/var/log/apt/history.log"), a.Kind, a.Name, at, c.Zone())
 	}
 	if found == nil {
-		found = commanded(loggedCommands(ctx, c, at), a.Name, at)
+		found = commanded(loggedCommands(ctx, c, at), a.Name, at, took)
 	}
 	if found == nil {
 		found = &change{at: at}
@@ -74,26 +77,47 @@ func Who(ctx context.Context, c *native.Call, a *whoArgs) (native.Result, error)
 	return out, nil
 }
 
-// changedAt is when it was changed last, the zero time where that is not known.
-func changedAt(kind, name string) time.Time {
+// changedAt is when it was changed last, the zero time where that is not known. The command
+// that changed it, unless it is an editor, started at most took before.
+func changedAt(kind, name string, zone *time.Location) (at time.Time, took time.Duration) {
 	switch kind {
 	case "file":
 		var st syscall.Stat_t
-		if syscall.Lstat(name, &st) != nil && syscall.Lstat(filepath.Dir(name), &st) != nil { // of one that is gone its directory tells
-			return time.Time{}
+		if syscall.Lstat(name, &st) == nil {
+			return time.Unix(st.Ctim.Unix()), instant
 		}
-		return time.Unix(st.Ctim.Unix())
+		if syscall.Lstat(filepath.Dir(name), &st) == nil { // it was gone by then
+			return time.Unix(st.Ctim.Unix()), sessionBefore
+		}
+	case "package":
+		return dpkgChange(logEnd("/var/log/dpkg.log"), name, zone), nearBy
 	case "unit":
 		if !services.UnitSuffixes[filepath.Ext(name)] {
 			name += ".service"
 		}
 		if p, err := dbus.Unit(name); err == nil {
-			if n, ok := services.Counted(p["StateChangeTimestamp"]); ok && n > 0 {
-				return time.UnixMicro(int64(n)) //nolint:gosec // a time
+			started, _ := services.Counted(p["InactiveExitTimestamp"])
+			stopped, _ := services.Counted(p["ActiveExitTimestamp"])
+			if n := max(started, stopped); n > 0 {
+				return time.UnixMicro(int64(n)), instant //nolint:gosec // a time
 			}
 		}
 	}
-	return time.Time{}
+	return time.Time{}, 0
+}
+
+// dpkgChange returns the time of the last action on a package in dpkg's log, or the zero time.
+func dpkgChange(log []byte, name string, zone *time.Location) (at time.Time) {
+	needle := []byte(" " + name + ":")
+	for line := range bytes.Lines(log) {
+		if !bytes.Contains(line, needle) {
+			continue
+		}
+		if f := strings.Fields(string(line)); len(f) > 3 && (f[2] == "install" || f[2] == "upgrade" || f[2] == "remove" || f[2] == "purge") {
+			at, _ = time.ParseInLocation(time.DateTime, f[0]+" "+f[1], zone)
+		}
+	}
+	return at
 }
 
 // logEnd reads the end of a log, nothing where there is none.
@@ -170,14 +194,14 @@ func audited(log []byte, path string) *change {
 			out.command = title
 		}
 	}
-	if out.who == "" {
+	if out.who == "" || automated(out.command) {
 		return nil
 	}
 	return out
 }
 
-// aptHistory finds the last transaction of apt that had the package, or that ran when a
-// file was changed.
+// aptHistory finds the last transaction of apt that ran at the time of a change, if that is known,
+// and had the package. It leaves out those of playbooks.
 func aptHistory(log []byte, kind, name string, at time.Time, zone *time.Location) *change {
 	var found *change
 	for entry := range strings.SplitSeq(string(log), "\n\n") {
@@ -206,151 +230,13 @@ func aptHistory(log []byte, kind, name string, at time.Time, zone *time.Location
 				has = has || strings.Contains(", "+text, ", "+name+":")
 			}
 		}
-		if kind == "file" {
-			has = !one.at.IsZero() && !at.Before(one.at) && !at.After(end.Add(after))
-			one.guess = true
-		}
-		if has {
-			if one.who == "" {
-				one.who = "root"
+		during := !one.at.IsZero() && !at.Before(one.at) && !at.After(cmp.Or(end, one.at.Add(nearBy)).Add(after)) // it may not have ended
+		if one.guess = kind == "file"; one.guess && during || has && !one.guess && (during || at.IsZero()) {
+			one.who, found = cmp.Or(one.who, "root"), one
+			if strings.Contains(one.command, "-o Dpkg::Options::=--force-confdef -o Dpkg::Options::=--force-confold") {
+				found = nil // the options of the module apt; sudo's log has a user who typed them
 			}
-			found = one
 		}
 	}
 	return found
-}
-
-// command of somebody who worked on the host.
-type ranBy struct {
-	at            time.Time
-	who, line     string
-	session, root bool // no command: a login
-}
-
-// loggedCommands are what sudo and logins left in the journal before a time, or in the log of
-// hosts without one.
-func loggedCommands(ctx context.Context, c *native.Call, at time.Time) []ranBy {
-	until := at
-	if at.IsZero() {
-		until = c.LocalNow()
-	}
-	var out []ranBy
-	if bin, ok := c.BinPath("journalctl"); ok {
-		argv := []string{
-			bin, "-q", "--no-pager", "-o", "json", "--output-fields=MESSAGE,SYSLOG_IDENTIFIER", "-n", "2000",
-			fmt.Sprintf("--since=@%d", until.Add(-sessionBefore).Unix()), fmt.Sprintf("--until=@%d", until.Add(after).Unix()),
-			"SYSLOG_IDENTIFIER=sudo", "SYSLOG_IDENTIFIER=sshd", "SYSLOG_IDENTIFIER=sshd-session",
-		}
-		if r, err := c.Run(ctx, &native.Command{Argv: argv, Reads: true}); err == nil && r.RC == 0 {
-			for line := range bytes.Lines(r.Stdout) {
-				var e struct {
-					Time    string `json:"__REALTIME_TIMESTAMP"`
-					Message any    `json:"MESSAGE"`
-				}
-				if json.Unmarshal(line, &e) != nil {
-					continue
-				}
-				text, _ := e.Message.(string)
-				micros, _ := strconv.ParseInt(e.Time, 10, 64)
-				if one, ok := ranOf(text, time.UnixMicro(micros)); ok {
-					out = append(out, one)
-				}
-			}
-		}
-	}
-	if len(out) > 0 {
-		return out
-	}
-	for _, file := range []string{"/var/log/auth.log", "/var/log/secure"} {
-		for line := range bytes.Lines(logEnd(file)) {
-			stamp, text, ok := loggedAt(string(line), until, c.Zone())
-			if !ok || stamp.Before(until.Add(-sessionBefore)) || stamp.After(until.Add(after)) {
-				continue
-			}
-			if _, message, ok := strings.Cut(text, ": "); ok {
-				if one, ok := ranOf(message, stamp); ok {
-					out = append(out, one)
-				}
-			}
-		}
-	}
-	return out
-}
-
-// loggedAt reads the time that a line of a log begins with, in either form that there is.
-func loggedAt(line string, about time.Time, zone *time.Location) (time.Time, string, bool) {
-	if stamp, rest, ok := strings.Cut(line, " "); ok {
-		if t, err := time.Parse(time.RFC3339Nano, stamp); err == nil {
-			return t, rest, true
-		}
-	}
-	if len(line) < len(time.Stamp) {
-		return time.Time{}, "", false
-	}
-	t, err := time.ParseInLocation("2006 "+time.Stamp, about.Format("2006 ")+line[:len(time.Stamp)], zone)
-	return t, line[len(time.Stamp):], err == nil
-}
-
-// ranOf reads a message of sudo, such as "ana : TTY=pts/0 ; PWD=/ ; USER=root ; COMMAND=/usr/bin/vim x",
-// or of sshd about a login.
-func ranOf(message string, at time.Time) (ranBy, bool) {
-	if rest, ok := strings.CutPrefix(message, "Accepted "); ok {
-		_, rest, _ = strings.Cut(rest, " for ")
-		name, from, _ := strings.Cut(rest, " from ")
-		from, _, _ = strings.Cut(from, " ")
-		return ranBy{at: at, who: name, line: "ssh from " + from, session: true, root: name == "root"}, name != ""
-	}
-	name, rest, ok := strings.Cut(strings.TrimSpace(message), " : ")
-	_, line, command := strings.Cut(rest, "COMMAND=")
-	// What Ansible runs as another user says so.
-	if !ok || !command || strings.Contains(line, "BECOME-SUCCESS") || strings.Contains(line, "volant-agent") {
-		return ranBy{}, false
-	}
-	program, args, _ := strings.Cut(strings.TrimSpace(line), " ")
-	return ranBy{at: at, who: name, line: strings.TrimSpace("sudo " + filepath.Base(program) + " " + args)}, true
-}
-
-// shells begin a session in which other commands run that nobody logs.
-var shells = map[string]bool{"-i": true, "-s": true, "su": true, "bash": true, "sh": true, "zsh": true, "fish": true}
-
-// commanded finds the command that changed something of a name: the last that names it, else
-// one that ran at that time, else who was logged in as root.
-func commanded(list []ranBy, name string, at time.Time) *change {
-	var near, open *change
-	base := strings.TrimSuffix(filepath.Base(name), ".service")
-	for _, r := range slices.Backward(list) {
-		one := &change{who: r.who, command: r.line, at: r.at}
-		if !r.session && mentions(r.line, name, base) {
-			return one
-		}
-		if at.IsZero() {
-			continue
-		}
-		one.guess = true
-		program, _, _ := strings.Cut(strings.TrimPrefix(r.line, "sudo "), " ")
-		switch {
-		case !r.session && near == nil && at.Sub(r.at) < nearBy:
-			near = one
-		case open == nil && (r.root || !r.session && shells[program]):
-			open = one
-		}
-	}
-	if near == nil {
-		near = open
-	}
-	if near != nil {
-		near.at = at
-	}
-	return near
-}
-
-// mentions tells whether a command line names something: as a word, or as the end of a path.
-func mentions(line, name, base string) bool {
-	for _, w := range strings.Fields(line)[1:] {
-		w = strings.Trim(w, `"'`)
-		if w == name || strings.TrimSuffix(filepath.Base(w), ".service") == base {
-			return true
-		}
-	}
-	return false
 }

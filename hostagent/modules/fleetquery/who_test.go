@@ -21,6 +21,9 @@ func TestCommanded(t *testing.T) {
 	if _, ok := ranOf("deploy : PWD=/ ; USER=root ; COMMAND=/bin/sh -c echo BECOME-SUCCESS-x ; /usr/bin/python3", at); ok {
 		t.Error("what Ansible runs counts for somebody's command")
 	}
+	if _, ok := ranOf("eve : user NOT in sudoers ; PWD=/ ; USER=root ; COMMAND=/usr/bin/vim /etc/motd", at); ok {
+		t.Error("expected a command that sudo refused not to count")
+	}
 	for _, c := range []struct {
 		name  string
 		list  []ranBy
@@ -30,13 +33,16 @@ func TestCommanded(t *testing.T) {
 	}{
 		{"it names the file", []ranBy{sudo(time.Hour, "ana", "/usr/bin/vim /etc/ssh/sshd_config"), sudo(time.Minute, "ben", "/usr/bin/apt update")}, "/etc/ssh/sshd_config", "ana sudo vim /etc/ssh/sshd_config", false},
 		{"in its directory", []ranBy{sudo(time.Minute, "ana", "/usr/bin/vim sshd_config")}, "/etc/ssh/sshd_config", "ana sudo vim sshd_config", false},
-		{"a unit", []ranBy{sudo(time.Minute, "ana", "/usr/bin/systemctl stop nginx")}, "nginx.service", "ana sudo systemctl stop nginx", false},
+		{"a unit", []ranBy{sudo(time.Second, "ana", "/usr/bin/systemctl stop nginx"), sudo(0, "ben", "/usr/bin/systemctl -l status nginx")}, "nginx.service", "ana sudo systemctl stop nginx", false},
+		{"a reader", []ranBy{sudo(time.Second, "ana", "/usr/bin/sed -i s/a/b/ /etc/motd"), sudo(0, "ben", "/usr/bin/cat /etc/motd")}, "/etc/motd", "ana sudo sed -i s/a/b/ /etc/motd", false},
+		{"an earlier edit", []ranBy{sudo(time.Hour, "ana", "/usr/bin/sed -i s/a/b/ /etc/motd")}, "/etc/motd", "", false},
+		{"a slow edit", []ranBy{sudo(time.Minute, "ana", "/usr/bin/tee /etc/motd"), sudo(0, "ben", "/usr/bin/sync")}, "/etc/motd", "ana sudo tee /etc/motd", true},
 		{"at that time", []ranBy{login, sudo(time.Minute, "ben", "/usr/bin/tee x")}, "/etc/motd", "ben sudo tee x", true},
 		{"a shell of root", []ranBy{sudo(2*time.Hour, "ben", "/usr/bin/bash"), sudo(3*time.Hour, "ana", "/usr/bin/ls")}, "/etc/motd", "ben sudo bash", true},
 		{"logged in", []ranBy{login}, "/etc/motd", "root ssh from 10.0.0.5", true},
 		{"nobody", nil, "/etc/motd", "", false},
 	} {
-		got := commanded(c.list, c.what, at)
+		got := commanded(c.list, c.what, at, instant)
 		if got == nil {
 			got = &change{}
 		}
@@ -83,5 +89,40 @@ End-Date: 2026-03-01  14:00:05
 	got = aptHistory(log, "file", "/etc/nginx/nginx.conf", time.Date(2026, 3, 1, 14, 0, 3, 0, time.UTC), time.UTC)
 	if got == nil || !got.guess {
 		t.Errorf("a file: %+v", got)
+	}
+}
+
+func TestAptHistoryBlamesNeitherPlaybooksNorEarlierTransactions(t *testing.T) {
+	log := []byte(`
+Start-Date: 2026-03-01  13:00:00
+Commandline: apt install tree
+Requested-By: ana (1000)
+Install: tree:amd64 (2.2.1-1)
+End-Date: 2026-03-01  13:00:05
+
+Start-Date: 2026-03-01  14:00:00
+Commandline: /usr/bin/apt-get -y -o Dpkg::Options::=--force-confdef -o Dpkg::Options::=--force-confold install nginx=1.26.3-3
+Requested-By: deploy (1001)
+Install: nginx:amd64 (1.26.3-3)
+End-Date: 2026-03-01  14:00:05
+
+Start-Date: 2026-03-01  16:00:00
+Commandline: apt remove jq
+Requested-By: ben (1002)
+Remove: jq:amd64 (1.7.1-6)
+`)
+	dpkg := []byte(`2026-03-01 13:00:01 install tree:amd64 <none> 2.2.1-1
+2026-03-01 15:00:00 remove tree:amd64 2.2.1-1 <none>
+2026-03-01 16:00:02 remove jq:amd64 1.7.1-6 <none>
+2026-03-01 17:00:00 trigproc jq:amd64 1.7.1-6 <none>
+`)
+	for name, want := range map[string]string{"tree": "", "nginx": "", "jq": "ben"} {
+		got := ""
+		if found := aptHistory(log, "package", name, dpkgChange(dpkg, name, time.UTC), time.UTC); found != nil {
+			got = found.who
+		}
+		if got != want {
+			t.Errorf("%s: expected the user %q, got %q", name, want, got)
+		}
 	}
 }
