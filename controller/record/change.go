@@ -7,10 +7,29 @@ import (
 
 	"volant/controller/events"
 	"volant/internal/lazyregexp"
+	"volant/internal/py/value"
 )
 
 // localTmp matches the directory that a diff shows for a rendered template. Its name is random.
 var localTmp = lazyregexp.New(`[^\s"]*/\.ansible/tmp/ansible-local-\w+/tmp\w+/`)
+
+// impliedDiff returns a diff for the results of systemd and dnf, which have none, or nil.
+func impliedDiff(result []byte) json.RawMessage {
+	if !bytes.Contains(result, []byte(`"ActiveState"`)) && !bytes.Contains(result, []byte(`"Installed: `)) && !bytes.Contains(result, []byte(`"Removed: `)) {
+		return nil
+	}
+	res, ok := decode(result).(*value.Dict)
+	if !ok {
+		return nil
+	}
+	state, enabled := events.UnitDiff(res)
+	text := state + enabled + events.PackageDiff(res)
+	if text == "" {
+		return nil
+	}
+	diff, _ := json.Marshal(map[string]string{"prepared": text}) // strings always encode
+	return diff
+}
 
 // change adds to a finding what its task changed on one host. results are those of the items of
 // a loop, if any, and that of the task.
@@ -34,8 +53,13 @@ func (b *Builder) change(f *Finding, results []*Result) {
 		var body struct {
 			Diff json.RawMessage `json:"diff"`
 		}
-		if f.Varied || json.Unmarshal(l.Result, &body) != nil || len(body.Diff) == 0 {
+		if f.Varied || json.Unmarshal(l.Result, &body) != nil {
 			continue
+		}
+		if len(body.Diff) == 0 {
+			if body.Diff = impliedDiff(l.Result); body.Diff == nil {
+				continue
+			}
 		}
 		if bytes.Contains(body.Diff, []byte("/ansible-local-")) {
 			body.Diff = []byte(localTmp.ReplaceAllString(string(body.Diff), ""))
