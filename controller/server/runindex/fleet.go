@@ -99,6 +99,7 @@ type fleetCache struct {
 	mu          sync.Mutex
 	version     uint64
 	made, until time.Time
+	reminder    time.Time // the until at which readers of a stale result hear of a change
 	byGroup     map[fleetKey]*Fleet
 }
 
@@ -122,6 +123,9 @@ func (h *History) cachedFleet(ctx context.Context, group string) (*Fleet, error)
 	expired := h.archive != nil && started.Sub(c.made) > sharedFleetAge
 	if v, _ := h.Changes.Value(); c.byGroup == nil || expired || v != c.version && started.After(c.until) {
 		c.version, c.made, c.byGroup = v, started, map[fleetKey]*Fleet{}
+	} else if v != c.version && !c.reminder.Equal(c.until) { // or an open page would keep this result until the next change
+		c.reminder = c.until
+		time.AfterFunc(time.Until(c.until), h.Changes.count)
 	}
 	key := fleetKey{model.PermissionsFrom(ctx).Key(), group}
 	if f := c.byGroup[key]; f != nil {
