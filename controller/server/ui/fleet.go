@@ -3,6 +3,7 @@ package ui
 import (
 	"cmp"
 	"context"
+	"fmt"
 	"html/template"
 	"net/http"
 	"time"
@@ -41,6 +42,7 @@ type tile struct {
 type fleetFinding struct {
 	*runindex.Finding
 	Remediate string // see Pages.remediation
+	Anchor    string // identifies it across live updates, also if its diff changes
 }
 
 // May reports whether the reader may acknowledge and silence a finding.
@@ -88,9 +90,12 @@ func (p *Pages) fleet(w http.ResponseWriter, r *http.Request) {
 		return
 	}
 	page := &fleetPage{Fleet: f, Group: group, Tiles: tiles(f), Grid: newGrid(f.Columns), Running: p.running(ctx)}
+	seen := map[string]int{}
 	for i, finding := range f.Findings {
 		if i < shownFleetFindings || query.Has("all") {
-			page.Shown = append(page.Shown, fleetFinding{finding, p.remediation(ctx, finding, group)})
+			task := (&runindex.Finding{State: finding.State, Job: finding.Job, Task: finding.Task}).ID()
+			seen[task]++
+			page.Shown = append(page.Shown, fleetFinding{finding, p.remediation(ctx, finding, group), fmt.Sprint(task, "-", seen[task])})
 		}
 	}
 	if err = p.addHistory(ctx, page, period); err == nil {

@@ -49,7 +49,7 @@ func functions() template.FuncMap {
 		"took":         took,
 		"word":         record.Word,
 
-		"marked": func(id int, l *runindex.Finding, may bool) map[string]any {
+		"marked": func(id string, l *runindex.Finding, may bool) map[string]any {
 			return dict("May", may, "ID", id, "Mark", l.Mark, "State", l.State, "Job", l.Job, "Task", l.Task)
 		},
 	}

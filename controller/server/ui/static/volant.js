@@ -46,7 +46,51 @@ function nameCells(event) {
   tip.style.top = event.clientY - frame.top + 14 + "px"
 }
 
-// What a reader opened stays open, and the element with the focus keeps it.
+// A form that the reader is using stays as it is, including the hidden fields that say what was reviewed.
+function inUse(form) {
+  const edited = e => e.options ? e.selectedIndex !== Math.max(0, [...e.options].findIndex(o => o.defaultSelected))
+    : e.checked !== e.defaultChecked || e.value !== e.defaultValue && !e.matches("[type=checkbox], [type=radio]")
+  return document.activeElement?.form === form || [...form.querySelectorAll("input, select, textarea")].some(edited)
+}
+
+function mergeNode(shown, fresh) {
+  if (shown.isEqualNode(fresh) || shown.nodeName === "FORM" && inUse(shown)) return
+  if (!shown.attributes) {
+    shown.nodeValue = fresh.nodeValue
+    return
+  }
+  for (const name of new Set([...shown.getAttributeNames(), ...fresh.getAttributeNames()])) {
+    const value = fresh.getAttribute(name)
+    if (name === "open" || value === shown.getAttribute(name)) continue
+    if (value === null) shown.removeAttribute(name)
+    else shown.setAttribute(name, value)
+  }
+  mergeChildren(shown, fresh)
+}
+
+// Nodes that are still there are kept, and with them the focus, typed text and what the reader opened.
+function mergeChildren(shown, fresh) {
+  const key = n => !n.attributes ? n.nodeName : n.nodeName + " " +
+    (n.getAttribute("id") || n.getAttribute("href") || (n.nodeName === "FORM" ? n : n.querySelector("form"))?.getAttribute("action") || "")
+  const unused = new Map()
+  for (const n of [...shown.childNodes].reverse()) (unused.get(key(n)) || unused.set(key(n), []).get(key(n))).push(n)
+  const nodes = [...fresh.childNodes].map(n => {
+    const kept = unused.get(key(n))?.pop()
+    if (kept) mergeNode(kept, n)
+    return kept || n
+  })
+  for (const n of [...unused.values()].flat()) n.remove()
+  let at = shown.firstChild
+  for (const n of nodes) {
+    while (at !== n && n.contains(document.activeElement)) { // moving it would take the focus, so the others move
+      at = at.nextSibling
+      at.previousSibling.remove()
+    }
+    if (at === n) at = n.nextSibling
+    else shown.insertBefore(n, at)
+  }
+}
+
 async function refresh() {
   const answer = await fetch(location.href, { headers: { "Volant-Part": "main" }, cache: "no-store" })
   if (answer.status === 401) location.reload()
@@ -54,14 +98,11 @@ async function refresh() {
   if (!answer.ok && !answer.headers.has("Volant-Outage") || answer.redirected) return
   const text = await answer.text()
   if (!main.dispatchEvent(new CustomEvent("refresh", { detail: text, cancelable: true }))) return // the page has updated itself
-  const open = new Set([...main.querySelectorAll("details[open][id]")].map(d => d.id))
-  const focus = document.activeElement && main.contains(document.activeElement) ? document.activeElement.id : ""
-  if (document.activeElement && document.activeElement.matches("main input, main select, main textarea")) return
-  if (main.querySelector("#selection input:checked")) return // selected hosts stay where they are
-  main.innerHTML = text // made by the server as this page was, with all texts escaped
-  for (const d of main.querySelectorAll("details[id]")) if (open.has(d.id)) d.open = true
-  if (focus) document.getElementById(focus)?.focus()
-  localTimes(main)
+  const fresh = document.createElement("div")
+  fresh.innerHTML = text // made by the server as this page was, with all texts escaped
+  localTimes(fresh)
+  mergeChildren(main, fresh)
+  for (const grid of main.querySelectorAll(".grid")) grid.names = null
 }
 
 // Events tell that the page has changed. Where none arrive, since a proxy holds them back, the page asks.
