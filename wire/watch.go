@@ -31,6 +31,9 @@ type Managed struct {
 	Skip string `cbor:"4,keyasint,omitempty"`
 	// Private says that hints leave out the name, because the task has no_log or the name has a secret.
 	Private bool `cbor:"5,keyasint,omitempty"`
+	// Shallow says that tasks manage only part of it: the existence, type, owner, mode and link target of a
+	// file, but not its content or times; whether a unit is enabled, but not whether it runs.
+	Shallow bool `cbor:"6,keyasint,omitempty"`
 }
 
 // WatchSet is what a run of a job managed on a host. Registering it takes the present states as the

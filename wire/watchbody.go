@@ -122,6 +122,7 @@ func (m *Managed) append(b []byte) []byte {
 	f.Int(3, int64(m.Age))
 	f.Text(4, m.Skip)
 	f.Bool(5, m.Private)
+	f.Bool(6, m.Shallow)
 	return f.B
 }
 
@@ -140,6 +141,8 @@ func (m *Managed) parse(p *Parser) error {
 			return shortText(p, &m.Skip)
 		case 5:
 			return p.Bool(&m.Private)
+		case 6:
+			return p.Bool(&m.Shallow)
 		}
 		return p.Skip()
 	})
