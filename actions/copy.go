@@ -206,6 +206,7 @@ func (c *copier) copyFile(ctx context.Context, source opener, name string) (Resu
 			return nil, err
 		}
 	}
+	c.manages(destFile)
 	if have.exists && !force {
 		return nil, nil
 	}

@@ -7,6 +7,7 @@ import (
 	"os"
 	"path"
 	"path/filepath"
+	"slices"
 	"strings"
 
 	"volant/internal/py/value"
@@ -33,6 +34,9 @@ func (c *copier) copyTree(ctx context.Context, top string, slash bool) (Result, 
 	}
 	if c.dest, err = expandUser(ctx, c.Run, c.dest); err != nil {
 		return nil, err
+	}
+	for _, e := range slices.Concat(t.files, t.dirs, t.links) {
+		c.manages(c.dest + e.to)
 	}
 	c.follow = len(t.dirs) == 0 && option(c.args, "follow", false)
 	last, failed, changed, err := c.batcher(t).run(ctx)

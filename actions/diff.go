@@ -31,6 +31,18 @@ type ModeHost interface {
 	PreservesMode(mode uint32)
 }
 
+// WatchedHost is a Host that wants to know the destinations of a copy, which results do not always have.
+type WatchedHost interface {
+	// Manages reports the path of one file, directory or link.
+	Manages(path string)
+}
+
+func (c *copier) manages(path string) {
+	if host, ok := c.Host.(WatchedHost); ok {
+		host.Manages(path)
+	}
+}
+
 // fileDiff compares dest on the host with src. after names the new side in
 // the diff's header: dest itself for content given inline.
 func fileDiff(ctx context.Context, r *Run, dest string, src Source, after string) (*value.Dict, error) {

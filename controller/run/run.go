@@ -217,8 +217,10 @@ func (r *Prepared) drive(ctx context.Context, bus *events.Bus, dir string, load 
 	}
 	opt.Lockout = r.keeper(tr.fleet)
 	saveRequests := r.readAhead(&opt)
+	register := r.watch(&opt)
 	runner := strategy.New(opt)
 	code, err := runner.Run(ctx, load, n)
+	register(ctx, runner, err)
 	j.w.Sync() // before agents are told to forget
 	release()
 	saveRequests()

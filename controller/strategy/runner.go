@@ -38,6 +38,7 @@ type Runner struct {
 	failed      map[string]bool // of the play before, carried over
 	unreachable map[string]bool
 	aborted     map[string]bool // failed for the rest of the run
+	broken      bool            // failures have ended a play for all its hosts
 	startDone   bool
 	tasks       *task.Runner
 	resume      *resume.Run
@@ -55,6 +56,11 @@ func New(opt Options) *Runner {
 
 // Stats are the numbers so far.
 func (r *Runner) Stats() *events.Stats { return r.stats }
+
+// Completed reports whether a host has run to the end of the playbooks without failing.
+func (r *Runner) Completed(host string) bool {
+	return !r.stats.Aborted && !r.broken && !r.failed[host] && !r.unreachable[host] && !r.aborted[host]
+}
 
 // Run runs playbooks one after the other, and stops after one that fails. code is the
 // exit code of the command, unless err is set.
@@ -160,7 +166,7 @@ func (r *Runner) play(ctx context.Context, p *playbook.Play, last int) (stop boo
 			break
 		}
 		if code&failedBreak != 0 {
-			code, stop = CodeFailed, true
+			code, stop, r.broken = CodeFailed, true, true
 			r.tasks.Collector().Stop(hosts...)
 		}
 		if len(r.failed)+len(r.unreachable)-wasFailed-wasUnreachable == len(hosts) {

@@ -38,6 +38,8 @@ type managedHost struct {
 	readAhead  bool            // the last answer was read ahead
 	noUndo     string          // why the sub-tasks keep no undo data; "" if they do
 	noTree     bool            // directories are copied entry by entry
+	// destinations are the files that a copy manages, if the run tracks them.
+	destinations []string
 	// resolving is the time that finding the modules of the next sub-task took.
 	resolving time.Duration
 	// connecting is the time that the sub-task waited for the first link to its host.

@@ -87,6 +87,9 @@ func (x *HostTask) runItem(ctx context.Context, v *vars.Context, at *loopItem) *
 	x.putWarnings(o)
 	o.Status = x.statusOf(res)
 	it.recordChanges(res, o.Status)
+	if tracker := x.runner.opt.Managed; tracker != nil && it.host != nil {
+		it.noteManaged(ctx, tracker, res, o.Status)
+	}
 	it.afterPlanned()
 	o.UntrustedArgs = it.args.Marked
 	o.Untrusted, o.UntrustedAnswer = it.marked(), it.untrustedAnswer

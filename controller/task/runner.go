@@ -21,6 +21,7 @@ import (
 	"volant/controller/lang/vars"
 	"volant/controller/lang/yaml"
 	"volant/controller/lease"
+	"volant/controller/managed"
 	"volant/controller/reach"
 	"volant/controller/union"
 	"volant/internal/masking"
@@ -69,6 +70,8 @@ type Shared struct {
 	Inputs *Inputs
 	// Changes, unless nil, asks agents for undo data and records what tasks change.
 	Changes *change.Tracker
+	// Managed, unless nil, collects the resources that tasks manage.
+	Managed *managed.Tracker
 	// Plan, unless nil, sees each item, to make a plan or to hold the run to one.
 	Plan plan.Hook
 	// Hold, unless nil, holds the run to a plan, and needs Plan. In a check run it only learns of the items and hosts.

@@ -1,0 +1,29 @@
+package run
+
+import (
+	"context"
+
+	"volant/controller/managed"
+	"volant/controller/strategy"
+	"volant/internal/jobenv"
+)
+
+// watch makes the run track what it manages, if it is the run of a job with `watch`. The caller
+// calls register after the last task, with the run's error.
+func (r *Prepared) watch(opt *strategy.Options) (register func(context.Context, *strategy.Runner, error)) {
+	p, q := r.project, &r.request
+	scope, _ := p.Getenv(jobenv.Watch)
+	if scope == "" || r.task != nil {
+		return func(context.Context, *strategy.Runner, error) {}
+	}
+	tracker := managed.New()
+	opt.Managed = tracker
+	// A resumed run does not repeat the tasks that had ended.
+	whole := !q.Check && r.journal.past == nil && q.StartAt == "" && !q.Step && len(q.Tags)+len(q.SkipTags) == 0
+	return func(ctx context.Context, runner *strategy.Runner, err error) {
+		tracker.Register(ctx, managed.Options{
+			Scope: scope, Masker: p.Masker, Log: p.debugLog(),
+			Complete: func(host string) bool { return whole && err == nil && runner.Completed(host) },
+		})
+	}
+}

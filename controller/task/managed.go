@@ -1,0 +1,59 @@
+package task
+
+import (
+	"context"
+	"strings"
+
+	"volant/actions"
+	"volant/controller/events"
+	"volant/controller/fleet"
+	"volant/controller/lang/compile"
+	"volant/controller/lang/playbook"
+	"volant/controller/managed"
+	"volant/internal/py/value"
+	"volant/wire"
+)
+
+// noteManaged tells the tracker what an item whose action ran manages, and how its host was reached.
+func (it *item) noteManaged(ctx context.Context, tracker *managed.Tracker, res *value.Dict, status events.Status) {
+	h, own := it.host, it.targetName() == it.Host
+	if status == events.Unreachable {
+		if own {
+			tracker.Lost(it.Host)
+		}
+		return
+	}
+	m := &managed.Item{Module: it.resolved, Args: it.args.Dict, Result: res, Files: h.destinations, NoLog: it.keywords.noLog}
+	switch t := h.target; {
+	case !own:
+		m.Elsewhere = "the task is delegated to another host"
+	case t == nil:
+	case t.Local:
+		m.Elsewhere = "the task runs on the controller"
+	default:
+		if m.User = t.Fleet.SSH.User; t.Become != nil {
+			m.User = t.Become.User
+		}
+		if link, ok := h.transport.(fleet.Link); ok && !h.agentless {
+			tracker.Reached(it.Host, link, func() *wire.Become {
+				if root, err := it.reached(ctx).RootTarget(ctx); err == nil {
+					return root.Become
+				}
+				return nil
+			})
+		}
+	}
+	if readOnly, _ := compile.ReadOnly(&playbook.Task{Resolved: it.resolved}); readOnly || strings.HasPrefix(it.resolved, "volant.fleet.") {
+		return
+	}
+	m.Task, m.Facts = it.trackedTask().Name, h.Facts()
+	m.Acted = !it.keywords.check && (IsChanged(res) || status == events.Failed || alwaysChanged[actions.Short(it.resolved)])
+	tracker.Note(it.Host, m)
+}
+
+// Manages implements actions.WatchedHost.
+func (h *managedHost) Manages(path string) {
+	if h.runner.opt.Managed != nil {
+		h.destinations = append(h.destinations, path)
+	}
+}
