@@ -48,7 +48,7 @@ type Options struct {
 	// Complete reports whether the run has applied the whole job on a host.
 	Complete func(host string) bool
 	Masker   *masking.Masker // may be nil
-	Log      *slog.Logger
+	Log      *slog.Logger    // may be nil
 }
 
 // Register sends each reached host its set, after the last task has ended. A failure is only
@@ -70,7 +70,7 @@ func (t *Tracker) Register(ctx context.Context, opt Options) {
 				masker := opt.Masker.For(name)
 				secret := func(text string) bool { return masker.Hide(text) != text }
 				set := wire.WatchSet{Key: wire.WatchKey(opt.Scope, name), Resources: t.managed(h, secret), Partial: partial}
-				if _, err := fleet.Register(ctx, l.link.Run, set); err != nil {
+				if _, err := fleet.Register(ctx, l.link.Run, set); err != nil && opt.Log != nil {
 					opt.Log.Debug("Cannot register watched resources", "host", name, "err", err)
 				}
 				return nil
