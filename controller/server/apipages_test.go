@@ -16,7 +16,7 @@ var pageOperations = map[string]string{
 	"GET /live/{run}":           "follow-run",
 	"GET /search":               "search",
 	"GET /hosts":                "list-hosts",
-	"GET /hosts/{host}":         "get-host list-host-history get-facts list-packages list-runs",
+	"GET /hosts/{host}":         "get-host list-host-history get-facts list-packages list-runs list-host-watches",
 	"POST /findings":            "acknowledge-finding silence-finding",
 	"POST /findings/{mark}/end": "delete-mark",
 
@@ -45,7 +45,7 @@ var pageOperations = map[string]string{
 	"POST /jobs":                          "list-hosts list-job-inventory",
 	"POST /jobs/{project}/{job}/hosts":    "launch-job run-adhoc-command",
 	"POST /jobs/{project}":                "sync-project",
-	"GET /jobs/{project}/{job}":           "get-job list-job-inventory list-job-findings scan-job list-skipped-times list-requests",
+	"GET /jobs/{project}/{job}":           "get-job list-job-inventory list-job-findings scan-job list-skipped-times list-requests list-job-watches",
 	"POST /jobs/{project}/{job}":          "launch-job run-adhoc-command rerun remediate-finding",
 	"GET /jobs/{project}/{job}/remediate": "list-job-findings",
 	"POST /jobs/{project}/{job}/schedules/{schedule}/pause":  "pause-schedule",

@@ -169,8 +169,6 @@ func TestWatchAndRemediate(t *testing.T) {
 	w := newWatchSite(t)
 	w.b.run(`{}`, record.StateChanged)
 	w.Open("/hosts/h1")
-	w.says("not watched")
-	w.click("infra/site: ")
 	w.says("/etc/private/key")
 	w.says("watch: {root: true}")
 	w.reloadUntil("/jobs/infra/site", "2 hosts watched")

@@ -39,6 +39,7 @@ type Job struct {
 	Steps        []model.Step            `json:"steps,omitempty"`
 	OnFailure    string                  `json:"on_failure,omitempty" doc:"The job that runs after a step has failed"`
 	Slices       int                     `json:"slices,omitempty"`
+	Watch        *model.Watch            `json:"watch,omitempty" doc:"Absent if the job is not watched"`
 	Launch       AllowedOptions          `json:"launch" doc:"What a requester may choose"`
 	Rules        Rules                   `json:"rules"`
 	Schedules    List[Schedule]          `json:"schedules"`
@@ -186,7 +187,7 @@ func definitionOf(project string, j *jobs.Job) Job {
 		Tags: j.Tags, SkipTags: j.SkipTags, Diff: j.Diff, Forks: j.Forks, Vars: executor.Masked("", j.Vars), SSHKey: j.SSHKey, Vault: j.Vault,
 		Secrets: j.Secrets, Env: executor.EnvOf(j), Push: j.Push, Notify: j.Notify, Rules: rulesOf(executor.RulesOf(j)),
 		Launch: AllowedOptions{j.Launch.Ref, j.Launch.Tags, j.Launch.SkipTags, j.Launch.Verbosity, paths(j.Launch.Inventories)},
-		Plan:   j.Plan, Rollout: j.Rollout.Model(), OnFailure: j.OnFailure.Value, Slices: j.Slices,
+		Plan:   j.Plan, Rollout: j.Rollout.Model(), OnFailure: j.OnFailure.Value, Slices: j.Slices, Watch: j.Watch.Model(),
 		Steps: each(j.Steps, func(at yamlfile.At[jobs.Step]) model.Step { return model.Step(at.Value) }),
 	}
 	if j.Adhoc != nil {

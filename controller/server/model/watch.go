@@ -21,6 +21,13 @@ type WatchStatus struct {
 	Updated    time.Time   `json:"updated"`
 }
 
+// WatchCounts counts the hosts of a job.
+type WatchCounts struct {
+	Watched  int `json:"watched"`
+	Partly   int `json:"partly_watched" doc:"Watched hosts on which some resources are not watched"`
+	Problems int `json:"with_problem"`
+}
+
 // Unwatched is a resource whose changes only a scheduled check finds.
 type Unwatched struct {
 	Kind   string `json:"kind"`

@@ -32,13 +32,15 @@ func (r Reader) WatchStatuses(ctx context.Context, project, job, host string) ([
 	f.addIf("project = ?", project)
 	f.addIf("job = ?", job)
 	f.addIf("host = ?", host)
-	return selectAll(ctx, r, func(rows *sql.Rows, s *model.WatchStatus) error {
-		var body []byte
-		if err := rows.Scan(&body); err != nil {
-			return err
-		}
-		return json.Unmarshal(body, s)
-	}, "SELECT body FROM watches"+f.where()+" ORDER BY project, job, host", f.args...)
+	return selectAll(ctx, r, scanWatchStatus, "SELECT body FROM watches"+f.where()+" ORDER BY project, job, host", f.args...)
+}
+
+func scanWatchStatus(rows *sql.Rows, s *model.WatchStatus) error {
+	var body []byte
+	if err := rows.Scan(&body); err != nil {
+		return err
+	}
+	return json.Unmarshal(body, s)
 }
 
 // WatchedJobs returns the project and the name of each job that has a status.
@@ -64,8 +66,9 @@ func (tx *Tx) PutWatchStatus(ctx context.Context, s *model.WatchStatus) error {
 	if err != nil {
 		return err
 	}
-	return tx.execute(ctx, "INSERT INTO watches (project, job, host, body) VALUES ($1, $2, $3, $4) ON CONFLICT (project, job, host) DO UPDATE SET body = excluded.body",
-		s.Project, s.Job, s.Host, string(body))
+	return tx.execute(ctx, `INSERT INTO watches (project, job, host, body, problem, partly) VALUES ($1, $2, $3, $4, $5, $6)
+		ON CONFLICT (project, job, host) DO UPDATE SET body = excluded.body, problem = excluded.problem, partly = excluded.partly`,
+		s.Project, s.Job, s.Host, string(body), s.Problem != "", s.NotWatched > 0)
 }
 
 // DeleteWatchStatuses deletes the status of a job on a host or, if host is "", on all hosts.

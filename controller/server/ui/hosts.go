@@ -21,6 +21,7 @@ type hostPage struct {
 	FactCount int
 	Timeline  *timeline
 	Holds     []holdView
+	Watching  hostWatching
 	Remediate map[string]string // addresses by job
 }
 
@@ -56,6 +57,9 @@ func (p *Pages) host(w http.ResponseWriter, r *http.Request) {
 	}
 	if page.Runs, err = p.hostRuns(r.Context(), name); err == nil {
 		page.Holds, err = p.holds(r.Context(), "", "", name, hostURL(name))
+	}
+	if err == nil {
+		page.Watching, err = p.hostWatching(r.Context(), h)
 	}
 	if err != nil {
 		p.Error(w, r, http.StatusInternalServerError, err)

@@ -87,6 +87,7 @@ type jobPage struct {
 	Leading   *model.Pipeline   // see leading
 	Strip     *strip
 	Durations *durationChart
+	Watching  *jobWatching
 	Inventory *inventoryView // nil if the hosts of the run are given
 }
 
@@ -191,6 +192,9 @@ func (p *Pages) showJob(w http.ResponseWriter, r *http.Request, status int, page
 	}
 	if err == nil {
 		page.Holds, err = p.holds(r.Context(), project, name, "", "/jobs/"+url.PathEscape(project)+"/"+url.PathEscape(name))
+	}
+	if err == nil {
+		page.Watching, err = p.jobWatching(r.Context(), page)
 	}
 	if err == nil && page.Preselected() && page.Job.Adhoc == nil {
 		page.Expected, err = p.expect(r.Context(), full, page.Chosen.Hosts, executor.VariantOf(page.Launch))

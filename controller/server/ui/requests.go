@@ -260,6 +260,9 @@ func specRows(s model.RunSpec) (rows [][2]string) {
 		add("Environment variable "+name, d.Env[name].String())
 	}
 	addIf(d.RevertOnLockout > 0, "Revert on lockout", d.RevertOnLockout)
+	if d.Watch != nil {
+		add("Watch", map[bool]string{false: "yes", true: "yes, and runs install a root watcher"}[d.Watch.Root])
+	}
 	add("SSH key", d.SSHKey)
 	add("Vault passwords", d.Vault...)
 	add("Approving team", r.Approve)

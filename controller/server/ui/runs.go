@@ -7,6 +7,7 @@ import (
 	"html/template"
 	"net/http"
 	"net/url"
+	"slices"
 	"strings"
 	"time"
 
@@ -19,10 +20,11 @@ import (
 type runsPage struct {
 	List *List
 	Runs []runLine
-	// Hidden counts the scheduled drift checks that match but are not listed, and HiddenFailed those that did not succeed.
+	// Hidden counts the checks of schedules and of watching that match but are not listed, and HiddenFailed those that did not succeed.
 	Hidden, HiddenFailed int
 	CSV                  string
 	Pipelines            bool // the server has their page
+	Watching             bool // watching has started checks
 }
 
 type runLine struct {
@@ -102,7 +104,7 @@ func (p *Pages) runs(w http.ResponseWriter, r *http.Request) {
 	if p.badList(w, r, l) {
 		return
 	}
-	page := &runsPage{List: l, CSV: l.With(), Pipelines: p.Executor != nil}
+	page := &runsPage{List: l, CSV: l.With(), Pipelines: p.Executor != nil, Watching: slices.Contains(names.users, string(model.ByWatch))}
 	if l.Value("check") == "" && q.User != string(model.BySchedule) && q.User != string(model.ByWatch) {
 		hidden := q
 		hidden.Drift, q.Drift, page.CSV = "yes", "no", l.With("check", withoutDriftChecks)

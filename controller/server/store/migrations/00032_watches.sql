@@ -6,6 +6,8 @@ CREATE TABLE watches (
   job TEXT NOT NULL,
   host TEXT NOT NULL,
   body TEXT NOT NULL,                   -- JSON
+  problem BOOLEAN NOT NULL,             -- these two repeat the body, for counting
+  partly BOOLEAN NOT NULL,
   PRIMARY KEY (project, job, host)
 );
 CREATE INDEX watches_host ON watches (host);

@@ -1,0 +1,63 @@
+package api
+
+import (
+	"context"
+	"time"
+
+	"volant/controller/server/model"
+)
+
+// Watch is the watching of one job on one host.
+type Watch struct {
+	Project    string                `json:"project"`
+	Job        string                `json:"job"`
+	Host       string                `json:"host"`
+	Problem    string                `json:"problem,omitempty" doc:"Why the host is not watched"`
+	Root       bool                  `json:"root" doc:"A root watcher takes part"`
+	Watched    int                   `json:"watched_count"`
+	NotWatched int                   `json:"unwatched_count"`
+	Unwatched  List[model.Unwatched] `json:"unwatched" doc:"The first of the resources that are not watched"`
+	UpdatedAt  time.Time             `json:"updated_at"`
+}
+
+// JobWatches is a page of the hosts of a job, with the counts of all its hosts.
+type JobWatches struct {
+	Page[Watch]
+	Counts model.WatchCounts `json:"host_counts"`
+}
+
+func watchOf(s model.WatchStatus) Watch {
+	return Watch{s.Project, s.Job, s.Host, s.Problem, s.Root, s.Watched, s.NotWatched, s.Unwatched, s.Updated}
+}
+
+func (v *v2) watches() {
+	respond(v, op("GET /hosts/{host}/watches", "list-host-watches", "List what each job watches on a host, and what it does not"), func(ctx context.Context, in *struct {
+		HostInput
+		Paging
+	},
+	) (Page[Watch], error) {
+		list, err := v.Executor.WatchStatuses(ctx, "", "", in.Host)
+		if err != nil {
+			return Page[Watch]{}, err
+		}
+		return pageByKey(in.Paging, each(list, watchOf), func(w Watch) string { return w.Project + "/" + w.Job })
+	})
+	respond(v, op("GET /jobs/{project}/{job}/watches", "list-job-watches", "List the hosts that a job watches"), func(ctx context.Context, in *struct {
+		JobInput
+		Paging
+		Problems bool `query:"problems" doc:"Only hosts with a problem"`
+	},
+	) (out JobWatches, err error) {
+		if j, err := v.job(ctx, in.JobInput); err != nil || !j.Watch.On {
+			return out, err
+		}
+		if out.Counts, err = v.History.Index.WatchCounts(ctx, in.Project, in.Job); err != nil {
+			return out, err
+		}
+		out.Page, err = pageFrom(in.Paging, func(w Watch) string { return w.Host }, func(after string, n int) ([]Watch, error) {
+			list, err := v.History.Index.WatchPage(ctx, in.Project, in.Job, in.Problems, after, n)
+			return each(list, watchOf), err
+		})
+		return out, err
+	})
+}
