@@ -7,8 +7,8 @@ import (
 	"volant/controller/server/model"
 )
 
-// Watch is the watching of one job on one host.
-type Watch struct {
+// HostWatch is the watching of one job on one host.
+type HostWatch struct {
 	Project    string                `json:"project"`
 	Job        string                `json:"job"`
 	Host       string                `json:"host"`
@@ -22,12 +22,12 @@ type Watch struct {
 
 // JobWatches is a page of the hosts of a job, with the counts of all its hosts.
 type JobWatches struct {
-	Page[Watch]
+	Page[HostWatch]
 	Counts model.WatchCounts `json:"host_counts"`
 }
 
-func watchOf(s model.WatchStatus) Watch {
-	return Watch{s.Project, s.Job, s.Host, s.Problem, s.Root, s.Watched, s.NotWatched, s.Unwatched, s.Updated}
+func watchOf(s model.WatchStatus) HostWatch {
+	return HostWatch{s.Project, s.Job, s.Host, s.Problem, s.Root, s.Watched, s.NotWatched, s.Unwatched, s.Updated}
 }
 
 func (v *v2) watches() {
@@ -35,12 +35,12 @@ func (v *v2) watches() {
 		HostInput
 		Paging
 	},
-	) (Page[Watch], error) {
+	) (Page[HostWatch], error) {
 		list, err := v.Executor.WatchStatuses(ctx, "", "", in.Host)
 		if err != nil {
-			return Page[Watch]{}, err
+			return Page[HostWatch]{}, err
 		}
-		return pageByKey(in.Paging, each(list, watchOf), func(w Watch) string { return w.Project + "/" + w.Job })
+		return pageByKey(in.Paging, each(list, watchOf), func(w HostWatch) string { return w.Project + "/" + w.Job })
 	})
 	respond(v, op("GET /jobs/{project}/{job}/watches", "list-job-watches", "List the hosts that a job watches"), func(ctx context.Context, in *struct {
 		JobInput
@@ -54,7 +54,7 @@ func (v *v2) watches() {
 		if out.Counts, err = v.History.Index.WatchCounts(ctx, in.Project, in.Job); err != nil {
 			return out, err
 		}
-		out.Page, err = pageFrom(in.Paging, func(w Watch) string { return w.Host }, func(after string, n int) ([]Watch, error) {
+		out.Page, err = pageFrom(in.Paging, func(w HostWatch) string { return w.Host }, func(after string, n int) ([]HostWatch, error) {
 			list, err := v.History.Index.WatchPage(ctx, in.Project, in.Job, in.Problems, after, n)
 			return each(list, watchOf), err
 		})
