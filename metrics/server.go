@@ -17,6 +17,8 @@ type Server struct {
 	requests *prometheus.CounterVec
 	seconds  *prometheus.HistogramVec
 	received prometheus.Counter
+
+	Watch *Watch
 }
 
 // NewServer returns the metrics of a server of the given version.
@@ -36,6 +38,7 @@ func NewServer(version string) *Server {
 	info := prometheus.NewGaugeVec(prometheus.GaugeOpts{Name: "volant_server_info", Help: "Version of the server; the value is 1."}, []string{"version"})
 	info.WithLabelValues(version).Set(1)
 	s.registry.MustRegister(s.requests, s.seconds, s.received, info, collectors.NewProcessCollector(collectors.ProcessCollectorOpts{}))
+	s.Watch = newWatch(s.registry)
 	return s
 }
 

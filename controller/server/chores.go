@@ -26,6 +26,7 @@ func (s *Server) chores() []chore {
 			return s.history.Clean(ctx, s.Settings.Current().Keep.Records(), now)
 		}},
 		{"deleting old requests", day, s.executor.Forget},
+		{"deleting the statuses of unwatched jobs", time.Hour, s.executor.ForgetWatches},
 		{"deleting old firings", day, s.scheduler.Prune},
 		{"deleting old servers", day, s.cluster.Forget},
 		{"deleting old notifications", day, s.notifier.Forget},

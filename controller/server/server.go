@@ -42,6 +42,7 @@ import (
 	"volant/controller/server/cluster"
 	"volant/controller/server/datadir"
 	"volant/controller/server/executor"
+	"volant/controller/server/hints"
 	"volant/controller/server/live"
 	"volant/controller/server/model"
 	"volant/controller/server/notify"
@@ -238,6 +239,7 @@ func (s *Server) Serve(ctx context.Context, l net.Listener) error {
 	startIndexed(s.projects.Run)
 	startIndexed(s.executor.Run)
 	startIndexed(s.scheduler.Run)
+	startIndexed(hints.New(hints.Config{DB: s.db, Jobs: s.executor, Changes: &s.history.Changes, Metrics: s.metrics.Watch, Log: s.Log}).Run)
 	for _, c := range s.chores() {
 		startIndexed(func(ctx context.Context) error { return c.run(ctx, s.Log) })
 	}

@@ -207,5 +207,5 @@ func (e *Executor) Waits(ctx context.Context, q *model.Request) (string, error) 
 	if wait, err := e.waitReason(ctx, q, pause, running); wait != "" || err != nil {
 		return withoutHiddenJob(wait, running, may), err
 	}
-	return e.noServer(ctx, q.Project, running)
+	return e.noServer(ctx, q, running)
 }

@@ -1,6 +1,7 @@
 package executor
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -113,6 +114,9 @@ func (e *Executor) exceeded(ctx context.Context, q *model.Request, r model.Rules
 	started := q.Started
 	if l := e.localOf(q); !l.started.IsZero() {
 		started = l.started
+	}
+	if queue.Yields(q) {
+		r.Timeout = cmp.Or(r.Timeout, watchTimeout)
 	}
 	if r.Timeout > 0 && e.Now().Sub(started) > r.Timeout {
 		return "it exceeded the timeout of " + r.Timeout.String()

@@ -207,7 +207,7 @@ func (e *Executor) ahead(ctx context.Context, q *model.Request, pause *model.Pau
 		return nil, err
 	}
 	return e.neighbors(ctx, q, slices.DeleteFunc(open, func(other *model.Request) bool {
-		if other.ID >= q.ID || other.State != model.RequestQueued || other.Unsupported {
+		if other.ID >= q.ID || other.State != model.RequestQueued || other.Unsupported || queue.Yields(other) {
 			return true
 		}
 		c := e.conditions(other)

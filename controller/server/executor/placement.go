@@ -9,6 +9,7 @@ import (
 
 	"volant/controller/server/cluster"
 	"volant/controller/server/model"
+	"volant/controller/server/queue"
 	"volant/controller/server/store"
 )
 
@@ -30,12 +31,13 @@ func (e *Executor) startQueued(ctx context.Context, queued, running []*model.Req
 	if err := errors.Join(perr, err); err != nil || cluster.ByID(servers, e.Cluster.ID).Draining {
 		return false, err
 	}
-	for _, q := range queued {
+	checks := slices.DeleteFunc(slices.Clone(queued), func(q *model.Request) bool { return !queue.Yields(q) })
+	for _, q := range append(slices.DeleteFunc(queued, queue.Yields), checks...) {
 		since := cmp.Or(e.localOf(q).yielding, time.Now())
 		var fresh *model.Listing
 		e.update(q, func(l *local) { l.yielding, fresh, l.fresh = time.Time{}, l.fresh, nil })
 		q.Listing = cmp.Or(fresh, q.Listing)
-		if e.owned(running) >= e.Settings.Current().RunsAtOnce && q.PipelineKind() == "" {
+		if e.full(q, running) && q.PipelineKind() == "" {
 			continue
 		}
 		wait, err := e.waitReason(ctx, q, pause, running)
@@ -68,14 +70,19 @@ func (e *Executor) startQueued(ctx context.Context, queued, running []*model.Req
 	return yielded, nil
 }
 
-// owned counts the requests of this server.
-func (e *Executor) owned(list []*model.Request) (n int) {
-	for _, q := range list {
-		if e.Cluster.Is(q.Server) && !q.Delegated {
-			n++
+// full reports whether this server has no slot for a request. The checks of hints take none from
+// other requests, and leave the last one free unless it is the only one.
+func (e *Executor) full(q *model.Request, running []*model.Request) bool {
+	free := e.Settings.Current().RunsAtOnce
+	if queue.Yields(q) {
+		free = max(1, free-1)
+	}
+	for _, r := range running {
+		if e.Cluster.Is(r.Server) && !r.Delegated && (queue.Yields(q) || !queue.Yields(r)) {
+			free--
 		}
 	}
-	return n
+	return free <= 0
 }
 
 // leastLoaded is the id of the server that should take the next run; "" if none can. Of equal
@@ -85,7 +92,7 @@ func leastLoaded(servers []model.Server, running []*model.Request, asked string)
 	for _, s := range servers {
 		s.Runs, s.Hosts = 0, 0
 		for _, q := range running {
-			if q.Server == s.ID {
+			if q.Server == s.ID && !queue.Yields(q) {
 				s.Runs, s.Hosts = s.Runs+1, s.Hosts+q.Load
 			}
 		}
@@ -118,8 +125,8 @@ func (e *Executor) forOthers(q *model.Request, servers []model.Server) bool {
 	return !origin.Draining && (err != nil || e.Outdated(q) != "")
 }
 
-// noServer says why no server takes another run of a project; "" if one does.
-func (e *Executor) noServer(ctx context.Context, project string, running []*model.Request) (string, error) {
+// noServer says why no server takes a request; "" if one does.
+func (e *Executor) noServer(ctx context.Context, q *model.Request, running []*model.Request) (string, error) {
 	servers, err := e.DB.Servers(ctx)
 	servers = slices.DeleteFunc(servers, func(s model.Server) bool { return !s.Up() })
 	switch {
@@ -127,9 +134,9 @@ func (e *Executor) noServer(ctx context.Context, project string, running []*mode
 		return "", err
 	case len(servers) > 0 && !slices.ContainsFunc(servers, func(s model.Server) bool { return !s.Draining }):
 		return "All servers are drained. Run volant serve undrain to let one start runs again.", nil
-	case len(servers) > 1 && !slices.ContainsFunc(servers, func(s model.Server) bool { return !s.Draining && !e.Cluster.LacksProject(s.ID, project) }):
+	case len(servers) > 1 && !slices.ContainsFunc(servers, func(s model.Server) bool { return !s.Draining && !e.Cluster.LacksProject(s.ID, q.Project) }):
 		return "Every server that has this project is drained or down.", nil
-	case len(servers) <= 1 && e.owned(running) >= e.Settings.Current().RunsAtOnce:
+	case len(servers) <= 1 && e.full(q, running):
 		return "The server has reached max_concurrent_runs.", nil
 	case len(servers) > 1 && !slices.ContainsFunc(servers, model.Server.TakesRuns):
 		return "All servers have reached max_concurrent_runs.", nil

@@ -115,7 +115,7 @@ func (e *Executor) claim(ctx context.Context, q *model.Request, spec model.RunSp
 		}
 		// Another server may just have started a run on the same hosts.
 		unknown := slices.ContainsFunc(running, func(r *model.Request) bool {
-			return (r.Delegated || !e.Cluster.Is(r.Server)) && !slices.ContainsFunc(known, func(k *model.Request) bool { return k.ID == r.ID })
+			return (r.Delegated || !e.Cluster.Is(r.Server)) && !queue.Yields(r) && !slices.ContainsFunc(known, func(k *model.Request) bool { return k.ID == r.ID })
 		})
 		for _, r := range running { // one that was left to another server has started with the hosts that it listed
 			if r.Delegated || queue.Concurrent(q, c) && r.FullName() == q.FullName() && slices.ContainsFunc(known, func(k *model.Request) bool { return k.ID == r.ID }) {

@@ -140,9 +140,6 @@ func (e *Executor) newRequest(s model.RunSpec, user *model.User) (*model.Request
 // announce follows the commit of a new request.
 func (e *Executor) announce(ctx context.Context, q *model.Request) {
 	e.changed() // before the audit log, which may wait for the database
-	if q.Requester.Kind == model.ByWatch { // hosts cause these, and must not fill the audit log
-		return
-	}
 	if q.Requester.Kind != model.ByUser {
 		ctx = auth.With(ctx, &model.User{Name: q.Requester.Name})
 	}

@@ -61,7 +61,7 @@ type PipelineQuery struct {
 // PipelineKind returns the kind of pipeline that carries out a spec, or "" if a process does.
 func (s RunSpec) PipelineKind() PipelineKind {
 	switch d, o := s.Definition, s.Options; {
-	case d == nil || o.Undo != nil || o.MakesPlan() || o.Parent != nil && (o.Parent.Kind == StageWave || o.Parent.Kind == StageSlice):
+	case d == nil || s.Requester.Kind == ByWatch || o.Undo != nil || o.MakesPlan() || o.Parent != nil && (o.Parent.Kind == StageWave || o.Parent.Kind == StageSlice):
 	case len(d.Steps) > 0:
 		return PipelineSteps
 	case d.Rollout != nil && !o.Check:

@@ -208,7 +208,11 @@ func (n *Notifier) evaluateRequest(ctx context.Context, o store.RequestResult) e
 	if err != nil {
 		return err
 	}
-	changes = append(changes, drift...)
+	watched, err := n.watchedDrift(ctx, o)
+	if err != nil {
+		return err
+	}
+	changes = slices.Concat(changes, drift, watched)
 	events, err := n.undoEvents(ctx, o)
 	if err != nil {
 		return err

@@ -7,9 +7,12 @@ import (
 	"volant/controller/server/model"
 )
 
+// Yields reports whether a request is the check of a hint. It starts after all others, and none waits for it.
+func Yields(q *model.Request) bool { return q.Requester.Kind == model.ByWatch }
+
 // Concurrent reports whether the rules let a request run beside others of its job. Pipelines and their stages never do.
 func Concurrent(q *model.Request, c Conditions) bool {
-	return c.Rules != nil && q.Options.Parent == nil && q.PipelineKind() == "" && !slices.ContainsFunc(c.rulesOf(q), func(r model.Rules) bool { return !r.Concurrent })
+	return c.Rules != nil && !Yields(q) && q.Options.Parent == nil && q.PipelineKind() == "" && !slices.ContainsFunc(c.rulesOf(q), func(r model.Rules) bool { return !r.Concurrent })
 }
 
 // hostsOf returns the sorted hosts that a request is confined to, or nil if they are unknown.
@@ -53,7 +56,11 @@ func (c Conditions) overlap(q *model.Request, parallel bool) string {
 	concurrent, joins, behindPipeline := Concurrent(q, c), false, false
 	for _, n := range c.Running {
 		switch {
-		case n.ID == q.ID, q.Options.Command != nil, n.Options.Command != nil:
+		case n.ID == q.ID, q.Options.Command != nil, n.Options.Command != nil, Yields(n.Request):
+		case Yields(q): // it leaves out the hosts of earlier runs, but would find a later one half done
+			if n.FullName() == q.FullName() && !n.Delegated && !n.Started.Before(q.Requested) {
+				return "Another run of this job is in progress."
+			}
 		case n.Delegated:
 			if behindPipeline = behindPipeline || n.FullName() == q.FullName(); overtakes(q, n.Request) {
 				return fmt.Sprintf("%s has a pipeline in progress (request %d).", n.FullName(), n.ID)
