@@ -83,8 +83,7 @@ func (e *Executor) Listen(ctx context.Context, project, job string, talk func(io
 	if err != nil {
 		return err
 	}
-	stderr := &limited{most: 4096}
-	cmd.Args, cmd.Stderr, cmd.SysProcAttr = append(cmd.Args, vars...), stderr, cmp.Or(cmd.SysProcAttr, &syscall.SysProcAttr{})
+	cmd.Args, cmd.SysProcAttr = append(cmd.Args, vars...), cmp.Or(cmd.SysProcAttr, &syscall.SysProcAttr{})
 	cmd.SysProcAttr.Setsid = true
 	cmd.Cancel = func() error { return files.User.Signal(-cmd.Process.Pid, syscall.SIGKILL) } // with its ssh clients
 	requests, inErr := cmd.StdinPipe()
@@ -99,10 +98,8 @@ func (e *Executor) Listen(ctx context.Context, project, job string, talk func(io
 	if err = talk(requests, lines); err != nil {
 		cancel()
 	}
-	if err = cmp.Or(err, cmd.Wait(), io.EOF); stderr.buf.Len() > 0 && ctx.Err() == nil {
-		err = fmt.Errorf("%w: %s", err, strings.TrimSpace(e.hideSecrets(ctx, project, d, stderr.buf.String())))
-	}
-	return err
+	// Its messages may hold secrets, which only the record of a run masks.
+	return fmt.Errorf("its listener ended (%w). The inventory may have an error; preview the job to see the details", cmp.Or(err, cmd.Wait(), io.EOF))
 }
 
 func listenArgs(j *jobs.Job, scope string) []string {
@@ -111,18 +108,6 @@ func listenArgs(j *jobs.Job, scope string) []string {
 		args = append(args, "--limit="+j.Limit)
 	}
 	return args
-}
-
-// hideSecrets is hideEnv for a command that also has the secret variables of its job.
-func (e *Executor) hideSecrets(ctx context.Context, project string, d *model.Definition, text string) string {
-	all := &model.Definition{Env: map[string]model.EnvVar{}}
-	for _, v := range d.Env {
-		all.Env[v.Secret] = v
-	}
-	for _, name := range d.Secrets {
-		all.Env[name] = model.EnvVar{Secret: name}
-	}
-	return e.hideEnv(ctx, project, all, text)
 }
 
 // WatchStatuses returns what is known about watching, as far as the caller may view it. Empty arguments do not filter.

@@ -2,8 +2,8 @@ package hints
 
 import (
 	"context"
-	"fmt"
 	"maps"
+	"strings"
 	"time"
 )
 
@@ -110,7 +110,7 @@ func (s *Service) supervise(ctx context.Context, j *job, now time.Time) {
 			if j.restart = now.Add(j.pause); j.failure == "" {
 				s.Log.Warn("The listener of a watched job failed", "project", j.Project, "job", j.Job, "error", l.err)
 			}
-			j.failure = fmt.Sprintf("The server cannot listen to the hosts of the job: %v", l.err)
+			j.failure = "The server cannot listen to the hosts of the job: " + strings.TrimSuffix(l.err.Error(), ".") + "."
 		case j.outdated(age):
 			l.stop()
 		default:
