@@ -12,6 +12,9 @@ import (
 // anew for each connection, but it also queues every signal for it.
 const keepFor = 500 * time.Millisecond
 
+// ErrRejected is an error reply, such as that for a unit without a file.
+var ErrRejected = errors.New("systemd rejected the request")
+
 // conn is an authenticated connection.
 type conn struct {
 	net.Conn
@@ -46,7 +49,7 @@ func request(socket, destination string, question []byte) (*decoder, error) {
 		_ = c.Close()
 	}
 	if m.kind != methodReturn {
-		return nil, errors.New("systemd rejected the request")
+		return nil, ErrRejected
 	}
 	return &decoder{b: m.body}, nil
 }

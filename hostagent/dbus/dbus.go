@@ -35,12 +35,15 @@ type Properties map[string]string
 // Unit returns the properties of a unit as `systemctl show` has them. It fails when systemd
 // does not answer in time.
 func Unit(name string) (Properties, error) {
-	path := "/org/freedesktop/systemd1/unit/" + escape(name)
+	path := UnitPath(name)
 	if os.Geteuid() == 0 {
 		return ask(privateSocket, "", path)
 	}
 	return ask(systemSocket, manager, path)
 }
+
+// UnitPath returns the object path of a unit.
+func UnitPath(name string) string { return "/org/freedesktop/systemd1/unit/" + escape(name) }
 
 // FileState is what `systemctl is-enabled` says of a unit. systemd reads it from the
 // disk, whereas the property of that name is as old as the last daemon-reload.
@@ -110,6 +113,7 @@ func escape(name string) string {
 const (
 	methodCall   = 1
 	methodReturn = 2
+	errorReply   = 3
 
 	fieldPath        = 1
 	fieldInterface   = 2
@@ -167,6 +171,8 @@ type message struct {
 	kind    byte
 	replyTo uint32
 	body    []byte
+	// path and member are those of a signal.
+	path, member string
 }
 
 func read(r io.Reader) (*message, error) {
@@ -193,11 +199,16 @@ func read(r io.Reader) (*message, error) {
 		d.align(8)
 		code := d.byte()
 		sig := d.signature()
-		if code == fieldReplySerial && sig == "u" {
+		switch {
+		case code == fieldReplySerial && sig == "u":
 			m.replyTo = d.uint32()
-			continue
+		case code == fieldPath && sig == "o":
+			m.path = d.text(d.uint32())
+		case code == fieldMember && sig == "s":
+			m.member = d.text(d.uint32())
+		default:
+			d.skip(sig)
 		}
-		d.skip(sig)
 	}
 	return m, d.err
 }
