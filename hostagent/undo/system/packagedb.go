@@ -176,6 +176,23 @@ func readRPM(ctx context.Context) (packageList, error) {
 	})
 }
 
+// InstalledPackages describes the packages of dpkg and rpm, by NAME or NAME:ARCH. A description starts
+// with the version. Nothing of dpkg's database stays in memory.
+func InstalledPackages(ctx context.Context) (map[string]string, error) {
+	status, errDpkg := readSmall(dpkgStatus)
+	rpm, errRPM := readRPM(ctx)
+	all := map[string]string{}
+	for _, list := range []packageList{parseDpkg(string(status.Data)), rpm} {
+		for name, p := range list {
+			if i := strings.LastIndexByte(name, '.'); p.RPM && i > 0 {
+				name = name[:i] + ":" + name[i+1:]
+			}
+			all[name] = fmt.Sprintf("%s %s %t", p.Version, p.Status, p.Held)
+		}
+	}
+	return all, errors.Join(errDpkg, errRPM)
+}
+
 func surveyPackages(ctx context.Context) (changed func() []resource.Observation, release func()) {
 	if os.Geteuid() != 0 { // what changes is somebody else's doing
 		return func() []resource.Observation { return nil }, func() {}
