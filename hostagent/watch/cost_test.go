@@ -1,0 +1,58 @@
+package watch
+
+import (
+	"fmt"
+	"os"
+	"path/filepath"
+	"runtime/debug"
+	"strings"
+	"testing"
+
+	"volant/hostagent/modules/sandbox"
+	"volant/wire"
+)
+
+// resident returns the anonymous memory of the process in kB, after a garbage collection.
+func resident(t *testing.T) (kB int) {
+	t.Helper()
+	debug.FreeOSMemory()
+	status, err := os.ReadFile("/proc/self/status")
+	must(t, err)
+	_, rest, _ := strings.Cut(string(status), "RssAnon:")
+	_, err = fmt.Sscan(rest, &kB)
+	must(t, err)
+	return kB
+}
+
+func TestMemoryAndIdleCPU(t *testing.T) {
+	releaseTier(t)
+	sandbox.New(t) // no other process causes events in its /srv
+	for _, count := range []int{2000, wire.MaxWatched} {
+		t.Run(fmt.Sprint(count), func(t *testing.T) {
+			f := &fixture{t: t, root: fmt.Sprint("/srv/", count)}
+			name := func(i int) string { return fmt.Sprintf("application-%d/conf.d/file-%d.conf", i/10, i) }
+			for i := range count {
+				must(t, os.MkdirAll(filepath.Dir(f.path(name(i)).Resource.Name), 0o755))
+				must(t, os.WriteFile(f.path(name(i)).Resource.Name, make([]byte, 2000), 0o644))
+			}
+			before := resident(t)
+			f.open(t.TempDir(), defaultTiming)
+			for range 3 {
+				var list []wire.Managed
+				for i := range count {
+					list = append(list, f.path(name(i)))
+				}
+				if hint := f.watch(list...); hint.Watched != count {
+					t.Fatalf("expected %d watched files, got %d", count, hint.Watched)
+				}
+			}
+			f.shell("echo >" + name(7))
+			f.expect("file-7.conf")
+			grown := resident(t) - before
+			if t.Logf("%d kB more", grown); grown > 5000*count/2000 {
+				t.Error("expected at most 5 MB more for each 2,000 files")
+			}
+			expectIdle(t, f)
+		})
+	}
+}
