@@ -270,7 +270,7 @@ func TestModelAndQueueDoNoIO(t *testing.T) {
 			}
 			return true
 		})
-	}, "controller/server/model", "controller/server/queue")
+	}, "controller/server/model", "controller/server/queue", "controller/server/remediation")
 }
 
 // mayFamily lists the families of commands that a family may import. Others import none.

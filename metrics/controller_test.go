@@ -107,7 +107,8 @@ func served(t *testing.T) string {
 	var b strings.Builder
 	err := s.Write(&b, &ServerState{
 		Pipelines: map[string]int{"succeeded": 1, "halted": 1}, JobPipelines: map[JobCount]int{{"infra/site", "succeeded", ""}: 1},
-		JobStages: map[JobCount]int{{"infra/site", "succeeded", ""}: 2}, JobGates: map[JobCount]int{{"infra/site", "passed", "error rate"}: 2},
+		JobRemediations: map[JobCount]int{{"infra/site", "stopped", ""}: 1},
+		JobStages:       map[JobCount]int{{"infra/site", "succeeded", ""}: 2}, JobGates: map[JobCount]int{{"infra/site", "passed", "error rate"}: 2},
 		HeldByJob: map[string]int{"infra/site": 1},
 		Runs:      map[string]int{"ok": 7}, Hosts: map[string]int{"failing": 2}, IndexDelay: 3 * time.Second, DatabaseBytes: 4096,
 		Expires: map[string]time.Time{"certificate": time.Unix(2000, 0)}, ScheduleDelay: 2 * time.Minute, Servers: map[string]int{"up": 1}, Findings: map[string]int{"drifted": 3, "silent": 1, "failing": 2}, Paused: true, Undelivered: 1,

@@ -79,6 +79,8 @@ type ServerState struct {
 
 	Pipelines map[string]int // by state
 
+	RemediationStops int // of jobs and hosts
+
 	ReloadFailed    bool // server.yml is not in effect
 	RestartRequired bool // it has changes that need a restart
 
@@ -88,7 +90,7 @@ type ServerState struct {
 	HeldByJob map[string]int
 	LastSeen  map[string]time.Time // by host; the zero time for one that never answered
 
-	JobPipelines, JobStages, JobGates map[JobCount]int
+	JobPipelines, JobStages, JobGates, JobRemediations map[JobCount]int
 }
 
 // JobCount has the labels of a count of pipelines, stages or gate results. Only the last has a Gate.
@@ -233,6 +235,11 @@ func (s *Server) Write(w io.Writer, now *ServerState) error {
 	gates := jobGauge("volant_server_job_gate_verdicts", "Waves of a job's latest rollout by the verdict of a gate.", "gate", "verdict")
 	for k, n := range now.JobGates {
 		gates(k.Job, label(k.Gate), label(k.State)).Add(float64(n))
+	}
+	gauge("volant_server_remediation_stops", "Jobs and hosts whose automatic remediation is stopped until a user resumes it.").WithLabelValues().Set(float64(now.RemediationStops))
+	remediations := jobGauge("volant_server_job_remediation_hosts", "Hosts of a job by the state of automatic remediation: waiting, requested, suspended, stopped. A stop of the job counts as one.", "state")
+	for k, n := range now.JobRemediations {
+		remediations(k.Job, k.State).Set(float64(n))
 	}
 	seen := gauge("volant_server_host_last_seen_timestamp_seconds", "Time at which a host last responded in a run; 0 if it never has.", "host")
 	for host, at := range now.LastSeen {

@@ -126,13 +126,14 @@ func (s *Server) state(ctx context.Context) (metrics.ServerState, error) {
 	undone, uerr := s.db.ReversalCounts(ctx, false)
 	lockouts, lerr := s.db.ReversalCounts(ctx, true)
 	pipelines, plerr := s.db.PipelineCounts(ctx)
-	if err = errors.Join(err, plerr, herr, uerr, lerr, flerr, ferr, terr, perr, nerr, serr); err != nil {
+	_, stops, rerr := s.remediationCounts(ctx)
+	if err = errors.Join(err, rerr, plerr, herr, uerr, lerr, flerr, ferr, terr, perr, nerr, serr); err != nil {
 		return metrics.ServerState{}, err
 	}
 	s.sums.state = metrics.ServerState{
 		Runs: runs, Hosts: fleet.ByState(), IndexDelay: s.live.Delay(now), ScheduleDelay: s.scheduleDelay(), DatabaseBytes: s.db.Size(ctx), Expires: map[string]time.Time{},
 		Findings: fleet.Open(), Paused: paused != nil, Undelivered: undelivered, Servers: servers, OwnRuns: ownRuns,
-		Undone: undone, Lockouts: lockouts, Pipelines: map[string]int{},
+		Undone: undone, Lockouts: lockouts, Pipelines: map[string]int{}, RemediationStops: stops,
 	}
 	for _, state := range model.PipelineStates {
 		s.sums.state.Pipelines[string(state)] = 0
@@ -222,6 +223,9 @@ func (s *Server) named(ctx context.Context, state *metrics.ServerState) error {
 	state.HeldByJob = map[string]int{}
 	for _, h := range holds {
 		state.HeldByJob[h.FullName()] += len(h.Hosts)
+	}
+	if state.JobRemediations, _, err = s.remediationCounts(ctx); err != nil {
+		return err
 	}
 	state.LastSeen, err = s.db.HostsLastSeen(ctx)
 	return errors.Join(err, s.addJobPipelines(ctx, state))

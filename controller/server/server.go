@@ -142,6 +142,9 @@ func Open(ctx context.Context, o Options) (*Server, error) {
 		PipelineChanged: func(ctx context.Context, tx *store.Tx, before, after *model.Pipeline) error {
 			return s.notifier.PipelineChanged(ctx, tx, before, after)
 		},
+		RemediationStopped: func(ctx context.Context, tx *store.Tx, project, job string, hosts []string, reason string) error {
+			return s.notifier.RemediationStopped(ctx, tx, project, job, hosts, reason)
+		},
 	}); err != nil {
 		return nil, errors.Join(err, s.Close())
 	}
@@ -238,6 +241,7 @@ func (s *Server) Serve(ctx context.Context, l net.Listener) error {
 	start(s.notifier.Run)
 	startIndexed(s.projects.Run)
 	startIndexed(s.executor.Run)
+	startIndexed(s.executor.RunRemediation)
 	startIndexed(s.scheduler.Run)
 	startIndexed(hints.New(hints.Config{DB: s.db, Jobs: s.executor, Changes: &s.history.Changes, Metrics: s.metrics.Watch, Log: s.Log}).Run)
 	for _, c := range s.chores() {

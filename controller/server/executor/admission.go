@@ -48,6 +48,9 @@ func (e *Executor) waitReason(ctx context.Context, q *model.Request, pause *mode
 	if wait, err := pipelineWait(ctx, e.DB.Reader, q); wait != "" || err != nil {
 		return wait, err
 	}
+	if wait, err := e.remediationWait(ctx, q); wait != "" || err != nil {
+		return wait, err
+	}
 	if q.Unsupported {
 		return "This request was created by a newer release of Volant and is waiting for a server of that release.", nil
 	}
@@ -128,7 +131,7 @@ func (e *Executor) admit(ctx context.Context, q *model.Request) (spec model.RunS
 	current := j
 	at, err := e.requestedProject(q, p)
 	if err == nil && (at != p || pinned(q)) {
-		if content = q.Content; q.Options.Ref == "" && q.Options.Undo == nil {
+		if content = q.Content; q.Options.Ref == "" && q.Options.Undo == nil && q.Options.Remediation == nil {
 			content.Branches = e.Projects.Branches(at)
 		}
 		j, err = at.Job(q.Job)
@@ -139,7 +142,7 @@ func (e *Executor) admit(ctx context.Context, q *model.Request) (spec model.RunS
 	if err != nil {
 		return spec, nil, err
 	}
-	if q.Options.Undo != nil || q.Options.Parent != nil { // Admit has applied the current ones too
+	if q.Options.Undo != nil || q.Options.Remediation != nil || q.Options.Parent != nil { // Admit has applied the current ones too
 		spec.Rules = q.Rules
 	}
 	if err := refuseUnplanned(q, spec, current); err != nil {

@@ -44,6 +44,9 @@ type Config struct {
 	// PipelineChanged is optional. It is called in the transaction in which a pipeline starts (before
 	// is nil), changes its state, or goes from one approval to the next.
 	PipelineChanged func(ctx context.Context, tx *store.Tx, before, after *model.Pipeline) error
+	// RemediationStopped is optional. It is called in the transaction in which remediation stops on some
+	// hosts or, without hosts, for a job.
+	RemediationStopped func(ctx context.Context, tx *store.Tx, project, job string, hosts []string, reason string) error
 }
 
 // Executor runs requests. It is safe for concurrent use.

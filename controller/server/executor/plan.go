@@ -54,7 +54,7 @@ func (e *Executor) planOf(ctx context.Context, q *model.Request) (*runindex.RunP
 func refuseUnplanned(q *model.Request, spec model.RunSpec, now *jobs.Job) error {
 	switch o, d := spec.Options, spec.Definition; {
 	case !o.RunsJob():
-	case o.Parent == nil && now.Rollout != nil && d.Rollout == nil:
+	case o.Parent == nil && o.Remediation == nil && now.Rollout != nil && d.Rollout == nil:
 		return userError("The job has been given a rollout since this run was requested. Request it again.")
 	case o.Plan == nil && !d.Plan && (now.Plan || now.Rollout != nil):
 		return userError("The job now requires a plan, and this run has none. Request it again.")

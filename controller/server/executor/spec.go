@@ -53,6 +53,9 @@ func (e *Executor) buildSpec(s model.RunSpec, p *projects.Project, j *jobs.Job, 
 	if s.Definition = d; s.Options.Undo != nil {
 		return e.asUndo(s)
 	}
+	if s.Options.Remediation != nil {
+		return e.asRemediation(s)
+	}
 	return s, nil
 }
 

@@ -44,6 +44,9 @@ func (e *Executor) start(ctx context.Context, q *model.Request, running []*model
 	if err := e.recoverPush(ctx, q); err != nil {
 		return err
 	}
+	if err := e.confirmRepair(ctx, q); err != nil {
+		return err
+	}
 	spec, p, err := e.admit(ctx, q)
 	if refusal(err) != "" {
 		return fail(queue.Refuse, model.CauseNotAdmitted, err)

@@ -77,7 +77,8 @@ type Job struct {
 	OnFailure yamlfile.At[string] `yaml:"on_failure" doc:"The job that runs after a step has failed"`
 	Slices    int                 `yaml:"slices" doc:"Split the hosts into this many runs, which servers execute side by side"`
 
-	Watch Watch `yaml:"watch" doc:"Agents watch what the last run managed, and a change starts a check: true, or {root: true}"`
+	Watch     Watch     `yaml:"watch" doc:"Agents watch what the last run managed, and a change starts a check: true, or {root: true}"`
+	Remediate Remediate `yaml:"remediate" doc:"Repair drift with the commit that was last applied to the host: true, or options such as {grace: 10m}"`
 }
 
 // file is all that volant.yml may have.

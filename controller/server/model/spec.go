@@ -144,6 +144,8 @@ type Options struct {
 
 	Step *StepInputs `json:"step,omitempty"` // only the server sets it
 
+	Remediation *Remediation `json:"remediation,omitempty" doc:"Only the server sets it"`
+
 	// The launch options. The job must allow each one that is set.
 	Ref       string   `json:"ref,omitempty" doc:"A branch or tag in place of the project's"`
 	Tags      []string `json:"tags,omitempty" doc:"Run only tasks with one of these tags"`

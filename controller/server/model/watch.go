@@ -35,6 +35,12 @@ type Unwatched struct {
 	Reason string `json:"reason"`
 }
 
+// Remediation makes a request repair drift with the content of an earlier run of its job.
+type Remediation struct {
+	Run     string   `json:"run" doc:"The run that last applied the job to the hosts"`
+	Pending []string `json:"pending,omitempty" doc:"The hosts that have pending changes too, which are not applied"`
+}
+
 // RemediationStatus is what automatic remediation does about the drift of one job on one host.
 type RemediationStatus struct {
 	Project string `json:"project"`

@@ -63,7 +63,7 @@ func (n *Notifier) undoEvents(ctx context.Context, o store.RequestResult) (event
 func (n *Notifier) addEvents(ctx context.Context, tx *store.Tx, events []event) error {
 	for _, e := range events {
 		for _, target := range n.Wants(e.Project, strings.TrimPrefix(e.Job, e.Project+"/")) {
-			if to, ok := n.Settings.Current().Notify[target]; ok && (wants(to.On, settings.OnUndo) || e.failed && wants(to.On, "failed")) {
+			if to, ok := n.Settings.Current().Notify[target]; ok && (wants(to.On, e.Outcome) || e.failed && wants(to.On, "failed")) {
 				if err := n.add(ctx, tx, target, e.Notification); err != nil {
 					return err
 				}

@@ -74,7 +74,7 @@ func Admit(q *model.Request, c Conditions) Decision {
 		d.Refusal = "The job now requires approval, and this run was not approved. Request it again."
 	case d.NeedsApproval && c.Policy.Teams[groups[0]].Empty():
 		d.Refusal = fmt.Sprintf("This run cannot be approved: the group %s has no members in server.yml.", groups[0])
-	case closed && q.State == "" && q.Requester.Kind != model.ByPush: // a push cannot be repeated, so it waits
+	case closed && q.State == "" && q.Options.Remediation == nil && q.Requester.Kind != model.ByPush: // a push cannot be repeated, so it waits
 		d.Refusal = "The job is outside its maintenance windows and cannot change hosts now. Check mode is allowed at any time."
 	}
 
@@ -98,7 +98,7 @@ func Admit(q *model.Request, c Conditions) Decision {
 func (c Conditions) rulesOf(q *model.Request) (rules []model.Rules) {
 	if q.Definition != nil {
 		old := q.Rules
-		if Follows(q) {
+		if Follows(q) || q.Options.Remediation != nil {
 			old.Windows = nil // or a change of windows could block the schedule forever
 		}
 		rules = append(rules, old)

@@ -199,6 +199,9 @@ func specRows(s model.RunSpec) (rows [][2]string) {
 		add("Restores revoked credentials", yesNo[u.Credentials])
 		add("Repeats command handlers", yesNo[u.Handlers])
 	}
+	if o.Remediation != nil {
+		add("Repeats run", o.Remediation.Run)
+	}
 	add("Commit", s.Content.Commit)
 	add("Job defined by commit", s.Content.Base)
 	add("Directory in the repository", s.Content.Path)

@@ -1,0 +1,215 @@
+package executor
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+
+	"volant/controller/server/jobs"
+	"volant/controller/server/model"
+	"volant/controller/server/queue"
+	"volant/controller/server/remediation"
+	"volant/controller/server/store"
+)
+
+// A remediation is a request with Options.Remediation. It has the content and the variables of the
+// run that last applied the job to its hosts, and the job's current rules and SSH key.
+
+// maxExamined bounds the hosts that one pass examines without adding them to a request.
+const maxExamined = 100
+
+// nextRepair returns the request for the first hosts that are due and have the same run, or nil.
+// It blocks those that cannot be remediated in d.State.
+func (e *Executor) nextRepair(ctx context.Context, project, job string, d remediation.Decision, f remediation.Facts) (q *model.Request, err error) {
+	var spec model.RunSpec
+	block := func(err error, hosts ...string) error {
+		if refusal(err) == "" {
+			return err
+		}
+		for _, host := range hosts {
+			h := d.State[host]
+			h.Block(refusal(err), f.Findings[host].Run, f.Now)
+			d.State[host] = h
+		}
+		return nil
+	}
+	for i, host := range d.Due {
+		if n := len(spec.Options.Hosts); n == f.Rules.HostsAtATime || i-n == maxExamined {
+			break
+		}
+		s, err := e.repairOf(ctx, project, job, host, f.Findings[host])
+		switch o := &spec.Options; {
+		case err != nil:
+			if err := block(err, host); err != nil {
+				return nil, err
+			}
+		case o.Remediation == nil:
+			spec = s
+		case o.Remediation.Run == s.Options.Remediation.Run:
+			o.Hosts, o.Remediation.Pending = append(o.Hosts, host), append(o.Remediation.Pending, s.Options.Remediation.Pending...)
+		}
+	}
+	if spec.Options.Remediation == nil {
+		return nil, nil
+	}
+	if q, err = e.newRequest(spec, nil); err != nil {
+		return nil, block(err, spec.Options.Hosts...)
+	}
+	return q, nil
+}
+
+// repairOf returns the spec that repeats on a drifted host what was last applied there. If that is
+// not possible, the error has a refusal.
+func (e *Executor) repairOf(ctx context.Context, project, job, host string, drift remediation.Finding) (s model.RunSpec, _ error) {
+	s = model.RunSpec{Project: project, Job: job, Requester: model.Trigger(model.ByRemediation)}
+	p, j, err := e.currentJob(&model.Request{RunSpec: s})
+	if err != nil {
+		return s, err
+	}
+	last, err := e.History.LastApplied(ctx, s.FullName(), host, drift.Run)
+	if err != nil {
+		return s, err
+	}
+	refuse := func(why string) (model.RunSpec, error) {
+		return s, userError("%s. Run the job on this host to make remediation possible.", why)
+	}
+	if last == nil || last.Check && j.Rollout != nil { // its gates have not seen that commit
+		return refuse("No run on record has applied the job here")
+	}
+	was, err := e.DB.Request(ctx, last.Request)
+	if err != nil {
+		return s, err
+	}
+	if was == nil || last.Sender != "" || was.FullName() != s.FullName() || was.Run != last.ID || was.Definition == nil || was.Unsupported {
+		return refuse("The server does not have the request of the last run here")
+	}
+	o := was.Options
+	switch {
+	case last.Undone || o.Undo != nil:
+		return refuse("The last run here was undone")
+	case last.Incomplete && o.Remediation == nil:
+		return refuse("The last run here failed or did not finish")
+	case o.Variant():
+		return refuse("The last run here had other tags, another inventory or another ref")
+	case len(o.SecretAnswers) > 0:
+		return refuse("The last run here had secret answers, which are not stored")
+	case last.Overtaken:
+		return refuse("The host was changed to match a commit that no run has applied here")
+	case was.Definition.Limit != j.Limit || !slices.Equal(was.Definition.Inventories, values(j.Inventory)):
+		return refuse("The job's inventory or limit has changed since the last run here")
+	case was.Content.Commit == "" || p.Commit == "" || was.Content.Path != p.Directory:
+		if content, _, err := e.Projects.Content(p); err != nil || content != was.Content {
+			return refuse("The project's directory has changed since the last run here")
+		}
+	default:
+		if err = e.Projects.Restore(ctx, p, was.Content.Commit); err == nil {
+			p, err = e.Projects.At(p, was.Content.Commit)
+		}
+		if err != nil {
+			return refuse(fmt.Sprintf("The commit %.12s of the last run here is not available", was.Content.Commit))
+		}
+	}
+	if _, err := e.Projects.RunEnviron(p.WithBranches(was.Content.Branches)); err != nil {
+		return refuse("The roles and collections of the last run here are not installed")
+	}
+	if drift.Pending && last.OtherVariables && !e.Projects.StaticInventory(p, strings.Fields(last.Inventory)) {
+		return refuse("The host has pending changes from a dynamic inventory")
+	}
+	s.Content, s.Reason = was.Content, "Drift was found. This repeats run "+last.ID+"."
+	s.Options = model.Options{Hosts: []string{host}, Answers: o.Answers, Schedule: o.Schedule, Step: o.Step, Remediation: &model.Remediation{Run: last.ID}}
+	if drift.Pending {
+		s.Options.Remediation.Pending = []string{host}
+	}
+	return s, nil
+}
+
+// asRemediation gives the spec of an earlier commit the job's current rules. Its hosts have had that
+// commit, so it needs no waves.
+func (e *Executor) asRemediation(s model.RunSpec) (model.RunSpec, error) {
+	j, err := e.Projects.Job(s.Project, s.Job)
+	if err != nil {
+		return s, err
+	}
+	now, err := DefinitionOf(j)
+	if err != nil {
+		return s, err
+	}
+	d := s.Definition
+	d.SSHKey, d.RevertOnLockout, d.Plan, d.Watch, d.Rollout, d.Slices = now.SSHKey, now.RevertOnLockout, now.Plan, now.Watch, nil, 0
+	s.Rules = RulesOf(j)
+	s.Rules.Retry = false
+	return s, nil
+}
+
+// verification returns the check of the current project that follows a remediation, or nil if the
+// job admits none.
+func (e *Executor) verification(repair *model.Request, j *jobs.Job, hosts []string) *model.Request {
+	s := model.RunSpec{
+		Project: repair.Project, Job: repair.Job, Requester: repair.Requester, Reason: fmt.Sprintf("Check after request %d.", repair.ID),
+		Options: model.Options{Check: true, Hosts: hosts},
+	}
+	if repair.Options.Schedule != "" && j.Schedule(repair.Options.Schedule) != nil {
+		s.Options.Schedule = repair.Options.Schedule
+	}
+	q, err := e.newRequest(s, nil)
+	if err != nil {
+		e.Log.Warn("Requesting the check after a remediation failed", "project", s.Project, "job", s.Job, "error", err)
+		return nil
+	}
+	return q
+}
+
+func isRepair(q *model.Request) bool { return q.Options.Remediation != nil && !q.Options.Check }
+
+// remediationWait keeps a remediation from starting before the job's other runs are indexed, because
+// they may have applied a newer commit.
+func (e *Executor) remediationWait(ctx context.Context, q *model.Request) (string, error) {
+	if !isRepair(q) {
+		return "", nil
+	}
+	open, err := e.DB.OpenRequestsOfJob(ctx, q.Project, q.Job)
+	if slices.ContainsFunc(open, func(r *model.Request) bool { return r.State == model.RequestRunning && !r.Options.Check }) {
+		return "Another run of this job is in progress.", err
+	}
+	return "", err
+}
+
+// confirmRepair repeats the decision for a remediation that is about to start, since it may have
+// waited. If the request must not start, it is canceled, and the result is store.ErrRequestChanged.
+func (e *Executor) confirmRepair(ctx context.Context, q *model.Request) error {
+	if !isRepair(q) {
+		return nil
+	}
+	if _, _, err := e.currentJob(q); err != nil || !e.Projects.Runnable()[q.Project] {
+		return nil //nolint:nilerr // the start fails
+	}
+	if _, err := e.remediate(ctx, q.FullName()); err != nil {
+		return err
+	}
+	state, err := e.DB.Remediation(ctx, q.FullName())
+	if err != nil {
+		return err
+	}
+	findings, err := e.History.Unresolved(ctx, q.FullName(), e.Now())
+	if err != nil {
+		return err
+	}
+	for _, host := range q.Options.Hosts {
+		s, err := e.repairOf(ctx, q.Project, q.Job, host, findings[host])
+		why := refusal(err)
+		switch {
+		case err != nil && why == "":
+			return err
+		case err == nil && state[host].Request == q.ID && s.Content == q.Content && s.Options.Remediation.Run == q.Options.Remediation.Run:
+			continue
+		case err == nil:
+			why = "Another run has come first."
+		}
+		if err := e.apply(ctx, q, queue.Cancel, because(model.CauseSuperseded, host+": "+why)); err != nil {
+			return err
+		}
+		return store.ErrRequestChanged
+	}
+	return nil
+}

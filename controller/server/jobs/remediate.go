@@ -1,0 +1,46 @@
+package jobs
+
+import (
+	"time"
+
+	"go.yaml.in/yaml/v4"
+
+	"volant/controller/server/model"
+	"volant/controller/server/remediation"
+	"volant/controller/server/yamlfile"
+)
+
+// Remediate is the value of the key remediate. That of a job replaces that of the defaults.
+type Remediate struct {
+	On           bool              `yaml:"-"`
+	Grace        yamlfile.Duration `yaml:"grace" doc:"How long drift is left alone, such as 30s; default: 5m"`
+	HostsAtATime int               `yaml:"hosts_at_a_time" doc:"The number of hosts that one run repairs; default: 1"`
+	MaxHosts     Share             `yaml:"max_hosts" doc:"Stop when more than this number or percentage of hosts have drifted; default: 10%, but from 2 to 20 hosts"`
+	MaxRepeats   int               `yaml:"max_repeats" doc:"Stop on a host when a task drifts again after this many repairs within 24 hours; default: 3"`
+}
+
+// ReadYAML implements yamlfile.Reader.
+func (r *Remediate) ReadYAML(f *yamlfile.File, n *yaml.Node, name string) {
+	type options Remediate // without this method
+	on, unset := n.Kind == yaml.MappingNode, Share{Hosts: -1}
+	if !on && n.Decode(&on) != nil {
+		f.Wrong(n.Line, n.Column, "%s must be true, false or a mapping such as {grace: 10m}.", name)
+	}
+	if *r = (Remediate{}); !on {
+		return
+	}
+	if *r = (Remediate{On: true, Grace: yamlfile.Duration(5 * time.Minute), HostsAtATime: 1, MaxHosts: unset, MaxRepeats: 3}); n.Kind == yaml.MappingNode {
+		f.ReadNode(n, (*options)(r), name)
+	}
+	if r.HostsAtATime < 1 || r.MaxRepeats < 1 || r.MaxHosts == (Share{}) || max(r.HostsAtATime, r.MaxHosts.Hosts) > maxCount {
+		f.Wrong(n.Line, n.Column, "%s: hosts_at_a_time, max_hosts and max_repeats must be above 0, and numbers of hosts at most %d.", name, maxCount)
+	}
+	if r.MaxHosts == unset {
+		r.MaxHosts = Share{}
+	}
+}
+
+// Rules returns the options with their defaults.
+func (r Remediate) Rules() remediation.Rules {
+	return remediation.Rules{Grace: time.Duration(r.Grace), HostsAtATime: r.HostsAtATime, MaxHosts: model.Amount(r.MaxHosts), MaxRepeats: r.MaxRepeats}
+}

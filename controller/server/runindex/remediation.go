@@ -1,0 +1,173 @@
+package runindex
+
+import (
+	"context"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"volant/controller/record"
+	"volant/controller/server/model"
+	"volant/controller/server/remediation"
+	"volant/controller/server/store"
+)
+
+// maxDriftedTasks bounds the tasks that identify the drift of a host.
+const maxDriftedTasks = 50
+
+// Unresolved returns the hosts on which PROJECT/JOB has found drift or cannot tell, by name.
+func (h *History) Unresolved(ctx context.Context, job string, now time.Time) (map[string]remediation.Finding, error) {
+	id, err := h.db.JobID(ctx, job)
+	if id == 0 {
+		return nil, err
+	}
+	results, err := h.db.HostJobs(ctx, store.HostJobQuery{Job: id, OutOfSync: true})
+	results = slices.DeleteFunc(results, func(r store.HostJob) bool { return r.Status == model.HostPending || r.Status == model.HostNew })
+	if len(results) == 0 || err != nil {
+		return nil, err
+	}
+	rows, err := h.db.FindingsBehind(ctx, results)
+	if err != nil {
+		return nil, err
+	}
+	changes := map[string][]*findingRow{}
+	for _, row := range rows {
+		if row.State == record.StateChanged && !row.Incidental {
+			changes[row.Run] = append(changes[row.Run], newFindingRow(row))
+		}
+	}
+	marks, err := h.db.Marks(ctx, now)
+	if err != nil {
+		return nil, err
+	}
+	marked := map[string][]model.Mark{}
+	for _, m := range marks {
+		for i := 0; m.Key.Job == job && m.Key.State.Differs() && i < len(m.Key.Hosts); i++ {
+			marked[m.Key.Hosts[i]] = append(marked[m.Key.Hosts[i]], m)
+		}
+	}
+	names, err := h.db.HostNames(ctx, "")
+	found := map[string]remediation.Finding{}
+	for _, r := range results {
+		f, tasks := remediation.Finding{Status: r.Status, Since: r.Since, Run: r.Run}, []string{}
+		for i := 0; r.Status == model.HostDrifted && i < len(changes[r.Run]); i++ {
+			row := changes[r.Run][i]
+			if !row.members.has(int(r.Host)) {
+				continue
+			}
+			if tasks = append(tasks, row.Task); row.pending.has(int(r.Host)) {
+				f.Pending = true
+			} else if len(f.Tasks) < maxDriftedTasks {
+				f.Tasks = append(f.Tasks, row.Task)
+			}
+		}
+		// The findings of an old check may have been deleted.
+		f.Marks = slices.DeleteFunc(marked[names[r.Host]], func(m model.Mark) bool { return len(tasks) > 0 && !slices.Contains(tasks, m.Key.Task) })
+		found[names[r.Host]] = f
+	}
+	return found, err
+}
+
+// Applied is the run whose content a host has.
+type Applied struct {
+	*store.HostRun
+	// Incomplete means that the run failed on the host, or ended before it was done there.
+	Incomplete bool
+	Undone     bool
+	// Overtaken means that a later check found the host in sync with other input for one of its tasks.
+	Overtaken bool
+	// OtherVariables means that the inventory has other variables or groups for the host now.
+	OtherVariables bool
+}
+
+// LastApplied returns the last run that applied PROJECT/JOB to a host or, without one, the last
+// check that found the host in sync. It is nil if there is neither. check is the host's latest check.
+func (h *History) LastApplied(ctx context.Context, job, host, check string) (*Applied, error) {
+	id, err := h.db.JobID(ctx, job)
+	if id == 0 {
+		return nil, err
+	}
+	a := &Applied{}
+	a.HostRun, err = h.db.LatestHostRun(ctx, id, host, false, func(run *store.HostRun) bool {
+		if a.Incomplete = run.State != record.StateOK && run.State != record.StateChanged; !a.Incomplete {
+			return true
+		}
+		r, err := h.Report(ctx, run.ID)
+		if err != nil {
+			return true
+		}
+		if run.Outcome == record.Unreachable { // it counts unless it left the host as it was
+			return slices.ContainsFunc(r.Recaps(), func(c *record.HostRecap) bool { return c.Host == host && c.Changed > 0 })
+		}
+		ended := r.End != nil && r.End.Error == "" && !r.End.Aborted && !r.Aborted && r.State != record.StateInterrupted && r.State != record.StateCancelled
+		a.Incomplete = !ended || run.Outcome == record.Failed
+		return true
+	})
+	if err != nil {
+		return nil, err
+	}
+	inSync, err := h.db.LatestHostRun(ctx, id, host, true, func(run *store.HostRun) bool {
+		return a.HostRun != nil && run.ID < a.ID || run.Outcome == record.OK
+	})
+	if a.HostRun == nil {
+		a.HostRun, a.Incomplete = inSync, false
+	}
+	if a.HostRun == nil || err != nil {
+		return nil, err
+	}
+	undone, err := h.db.UndoneHosts(ctx, id, "~")
+	if a.Undone = undone[host] >= a.ID; err != nil {
+		return nil, err
+	}
+	was, err := h.db.Content(ctx, a.Inputs)
+	if err != nil {
+		return nil, err
+	}
+	if inSync != nil && inSync.ID > a.ID && inSync.Commit != a.Commit {
+		later, err := h.db.Content(ctx, inSync.Inputs)
+		if a.Overtaken = hasOtherInput(was, later, host) && hasOtherInput(later, was, host); err != nil {
+			return nil, err
+		}
+	}
+	now, err := h.db.RunInputs(ctx, check)
+	_, before, _ := strings.Cut(was[hostPrefix+host], " ")
+	_, after, _ := strings.Cut(now[hostPrefix+host], " ")
+	a.OtherVariables = before != after
+	return a, err
+}
+
+// hasOtherInput reports whether the inputs of a run have more digests for a host that those of
+// another run lack than additional tasks explain.
+func hasOtherInput(run, other map[string]string, host string) bool {
+	const nameLength, digestLength = 8, 16 // a longer digest depends on the checkout
+	has := func(inputs map[string]string, key string) bool {
+		text, _, _ := strings.Cut(inputs[hostPrefix+host], " ")
+		place, err := strconv.Atoi(text)
+		return err == nil && parseRanges(inputs[key]).has(place)
+	}
+	count := map[int]int{}
+	for key := range run {
+		if !strings.HasPrefix(key, hostPrefix) && has(run, key) && !has(other, key) {
+			count[len(key)]++
+		}
+	}
+	return count[digestLength] > count[nameLength]
+}
+
+// keepPending leaves the hosts of a remediation with their pending changes, which it has not applied.
+func (x *indexer) keepPending(ctx context.Context) error {
+	if x.results == nil || x.run.Sender != "" || x.run.User != string(model.ByRemediation) {
+		return nil
+	}
+	q, err := x.tx.Request(ctx, x.run.Request)
+	if q == nil || q.Options.Remediation == nil {
+		return err
+	}
+	for _, host := range q.Options.Remediation.Pending {
+		if r := x.results[host]; r != nil && r.Status == model.HostInSync {
+			r.Status = model.HostPending
+		}
+	}
+	return nil
+}
