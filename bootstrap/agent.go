@@ -35,6 +35,21 @@ func (c *Client) Agent(ctx context.Context, args ...string) (Output, error) {
 	return c.agent(ctx, "report", nil, args...)
 }
 
+// enrolInstalled is EnsureAgent with the program that is installed; ErrNoAgent when there is none.
+func (c *Client) enrolInstalled(ctx context.Context, e Enrolment) (AgentInfo, error) {
+	info := AgentInfo{HostKey: c.hostKey, HostKeyOK: c.verified, Route: c.route}
+	e.LoginKey = c.loginKey
+	request, err := json.Marshal(e)
+	if err != nil {
+		return info, hostError(KindConfig, err, "encoding the enrollment: %v", err)
+	}
+	out, err := c.agent(ctx, "report", append(request, '\n'), "enrol")
+	if err == nil {
+		err = c.accept(&info, out)
+	}
+	return info, err
+}
+
 // Uninstall removes the agent, also one that is blocked. The password of become, which may be
 // nil, lets the agent remove the caches of other users.
 func (c *Client) Uninstall(ctx context.Context, become *wire.Become) error {
@@ -69,17 +84,17 @@ func (c *Client) RemoveRootCache(ctx context.Context, e Enrolment) error {
 	return nil
 }
 
-// agent runs agent.sh. onBlocked is one of its functions; credential is for standard input.
-func (c *Client) agent(ctx context.Context, onBlocked string, credential []byte, args ...string) (Output, error) {
+// agent runs agent.sh. onBlocked is one of its functions; input is for standard input.
+func (c *Client) agent(ctx context.Context, onBlocked string, input []byte, args ...string) (Output, error) {
 	words := make([]string, len(args))
 	for i, a := range args {
 		words[i] = shlex.Quote(a)
 	}
 	script := strings.NewReplacer("ARGUMENTS", strings.Join(words, " "), "ON_BLOCKED", onBlocked).Replace(shellscript.Line(agentScript))
-	if credential != nil {
+	if input != nil && onBlocked == "remove" {
 		script = "export " + agenthome.CredentialFollows + "=1; " + script
 	}
-	out, err := c.script(ctx, probeWithin, script, bytes.NewReader(credential))
+	out, err := c.script(ctx, probeWithin, script, bytes.NewReader(input))
 	if err != nil {
 		return out, err
 	}

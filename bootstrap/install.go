@@ -36,6 +36,9 @@ const (
 // upload and enrol. Where another agent makes way it takes two: probe, and then upload and
 // enrol.
 func (c *Client) EnsureAgent(ctx context.Context, bins Binaries, e Enrolment) (info AgentInfo, err error) {
+	if e.Passive {
+		return c.enrolInstalled(ctx, e)
+	}
 	err = c.place(ctx, bins, e, func(skip []string) (err error) {
 		info, err = c.ensureAgent(ctx, bins, e, skip)
 		return err

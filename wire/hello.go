@@ -40,6 +40,8 @@ type Welcome struct {
 	KeepBecome uint32 `cbor:"9,keyasint,omitempty"` // seconds for which a worker that needed a password may serve later sessions
 	// Connection is SSH_CONNECTION of the last login to the address that this link stands for. May be empty.
 	Connection string `cbor:"10,keyasint,omitempty"`
+	// Listener says that the link only carries Subscribe and Hint. An agent with FeatureWatch opens no session for it.
+	Listener bool `cbor:"11,keyasint,omitempty"`
 
 	// Only runs of servers that share a fleet have these.
 	Fence   *Fence   `cbor:"20,keyasint,omitempty"`

@@ -4,7 +4,9 @@ import (
 	"errors"
 	"fmt"
 	"math"
+	"strings"
 	"time"
+	"unicode"
 
 	"volant/internal/py/value"
 )
@@ -14,6 +16,8 @@ const (
 	MaxWatchKey  = 512      // bytes of WatchSet.Key
 	maxSetBytes  = 12 << 20 // of an encoded WatchSet, which leaves room in its frame
 	managedBytes = 32       // of an encoded Managed without its texts, at most
+	maxHintKind  = 32       // bytes of a kind in a printable Hint
+	maxHintText  = 512      // bytes of a name or reason there
 )
 
 // Subscribe asks for the Hint of each key, at once and after every change. It replaces the link's earlier subscription.
@@ -67,6 +71,35 @@ func HintOf(out *Outcome) (h Hint, err error) {
 		return Hint{}, errors.New("the host's reply is not valid")
 	}
 	return h, nil
+}
+
+// Printable returns h with its lists and texts cut to the limits of a hint, and without control characters.
+func (h Hint) Printable() Hint {
+	short := func(r Resource) Resource {
+		return Resource{Kind: ChangeKind(PrintableText(string(r.Kind), maxHintKind)), Name: PrintableText(r.Name, maxHintText)}
+	}
+	changed, unwatched := h.Changed, h.Unwatched
+	h.Changed, h.Unwatched = nil, nil
+	for _, r := range changed[:min(len(changed), MaxHintChanged)] {
+		h.Changed = append(h.Changed, short(r))
+	}
+	for _, u := range unwatched[:min(len(unwatched), MaxHintExcluded)] {
+		h.Unwatched = append(h.Unwatched, Unwatched{Resource: short(u.Resource), Reason: PrintableText(u.Reason, maxHintText)})
+	}
+	return h
+}
+
+// PrintableText cuts s to limit bytes, and replaces control characters and invalid UTF-8 by question marks.
+func PrintableText(s string, limit int) string {
+	if len(s) > limit {
+		s = s[:limit-len("...")] + "..."
+	}
+	return strings.Map(func(r rune) rune {
+		if r == unicode.ReplacementChar || !unicode.IsGraphic(r) {
+			return '?'
+		}
+		return r
+	}, s)
 }
 
 func bytesOf(d Dict, name string) (b []byte) {

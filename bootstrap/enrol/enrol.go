@@ -55,6 +55,9 @@ type Request struct {
 	LoginKey string `json:"login_key,omitempty"`
 	// Call is a server that the agent is to call from now on, as hostagent/home.Call has it.
 	Call json.RawMessage `json:"call,omitempty"`
+	// Passive is for a controller that only listens. It installs and upgrades nothing, and
+	// leaves it to systemd to start an agent that has a unit.
+	Passive bool `json:"passive,omitempty"`
 	// Met tells where this run has met the agent before. It is not sent. An agent that has
 	// disappeared since was uninstalled and is not installed again.
 	Met Met `json:"-"`

@@ -5,6 +5,7 @@
 package daemon
 
 import (
+	"cmp"
 	"context"
 	"crypto/ed25519"
 	"errors"
@@ -46,6 +47,10 @@ type Config struct {
 	Start  become.Starter
 	Become become.Config
 	Log    *slog.Logger // nil discards
+	// Watcher is nil for an agent that does not outlive the run.
+	Watcher Watcher
+	// HintInterval is the least time between two hints of a set; 0: a second.
+	HintInterval time.Duration
 }
 
 // Agent serves links: sessions, their sub-tasks and workers.
@@ -70,6 +75,8 @@ type Agent struct {
 	// shutOut revokes keys of controllers; nil for an agent without a home.
 	shutOut func([]ed25519.PublicKey) error
 	fences  fences
+	// watchChanges wakes the links of listeners.
+	watchChanges broadcast
 
 	mu         sync.Mutex // guards what follows
 	sessions   map[sessionKey]*agentSession
@@ -86,6 +93,7 @@ func New(cfg Config) (*Agent, error) {
 	if a.log == nil {
 		a.log = slog.New(slog.DiscardHandler)
 	}
+	a.cfg.HintInterval = cmp.Or(cfg.HintInterval, time.Second)
 	a.bootID = stage.BootID()
 	if u, err := user.Current(); err == nil {
 		a.user = u.Username

@@ -67,6 +67,11 @@ func (a *Agent) ServeConn(ctx context.Context, conn session.Conn) error {
 		_ = conn.Close(session.CodeProtocol, err.Error())
 		return err
 	}
+	if w.Listener && a.cfg.Watcher != nil {
+		a.revokeKeys(w.Revoked)
+		l.serveListener(ctx, r)
+		return nil
+	}
 	sess, err := a.admit(w, l)
 	if errors.Is(err, errFenced) {
 		_ = conn.Close(session.CodeFenced, err.Error())
@@ -293,11 +298,15 @@ func (a *Agent) hello() *wire.Hello {
 
 // features are the optional parts of the protocol that this agent serves.
 func (a *Agent) features() wire.Feature {
-	if a.cfg.UndoDir == "" {
-		return wire.FeatureNoChange
+	f := wire.FeatureNoChange
+	if a.cfg.UndoDir != "" {
+		f |= wire.FeatureUndo
 	}
-	if a.resident() {
-		return wire.FeatureNoChange | wire.FeatureUndo | wire.FeatureLockout
+	if a.cfg.UndoDir != "" && a.resident() {
+		f |= wire.FeatureLockout
 	}
-	return wire.FeatureNoChange | wire.FeatureUndo
+	if a.cfg.Watcher != nil {
+		f |= wire.FeatureWatch
+	}
+	return f
 }

@@ -72,18 +72,27 @@ func Serve(ctx context.Context, h home.Home, cfg Config, opt ServeOptions) error
 	if _, err := dedup.Sweep(cfg.JournalDir, nil); err != nil {
 		return err
 	}
+	watcher := &homeWatcher{dir: h.Path("watch")}
+	if !cfg.Transient {
+		cfg.Watcher = watcher
+	}
 	a, err := New(cfg)
 	if err != nil {
 		return err
 	}
 	defer a.Close() //nolint:errcheck // nothing was written
+	watcher.changed = a.WatchChanged
+	defer watcher.close()
+	if err := watcher.resume(); err != nil {
+		a.log.Warn("Cannot watch the stored resources", "err", err)
+	}
 	if err := a.busy.open(h.Path(idle.BusyFile)); err != nil {
 		return err
 	}
 	defer a.busy.close()
 	s := home.Serving{
 		PID: os.Getpid(), Start: stage.ProcessStart(os.Getpid()), Version: cfg.Version, Protocol: wire.Version,
-		Agent: id.Public(), Listen: opt.Listen, Since: time.Now().UTC().Truncate(time.Second), Unit: opt.Unit,
+		Agent: id.Public(), Listen: opt.Listen, Since: time.Now().UTC().Truncate(time.Second), Unit: opt.Unit, Boot: a.bootID,
 	}
 	s.Exe, _ = proc.Executable()
 	s.Scope = home.CurrentScope()
@@ -127,6 +136,7 @@ func Serve(ctx context.Context, h home.Home, cfg Config, opt ServeOptions) error
 	}
 	conns.Go(func() { caller.Run(ctx) }) // ends with ctx
 	in.accept(ctx, a, id, g, &conns)
+	watcher.close()
 	_ = lock.Close() // a successor may start now
 	a.log.Info("Agent stopping", "running", a.Running())
 	select {

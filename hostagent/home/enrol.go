@@ -16,6 +16,7 @@ import (
 	"syscall"
 	"time"
 
+	"volant/stage"
 	"volant/wire"
 )
 
@@ -35,6 +36,7 @@ type Enrolment struct {
 	// as it knows; else empty.
 	LoginKey string
 	Local    bool // the request comes from the host itself, not over SSH
+	Passive  bool // leave an agent stopped that has a systemd unit
 }
 
 // Enrol makes sure that an agent serves the home and the controller. It starts one from
@@ -82,6 +84,9 @@ func (h Home) Enrol(ctx context.Context, exe, version string, e Enrolment) (s *S
 		return nil, false, err
 	}
 	if s = h.Serving(); s == nil {
+		if last := h.lastServing(); e.Passive && last != nil && last.Unit != "" && last.Boot == stage.BootID() {
+			return nil, false, errors.New("its systemd service is stopped")
+		}
 		h.endOrphans(ctx)
 	}
 	e.Restart = e.Restart || moves || login.Context != before.Context || s != nil && !e.Local && s.hasOldLimits(before, login)

@@ -27,6 +27,7 @@ type Serving struct {
 	Agent    []byte    `json:"agent"` // its public key
 	Since    time.Time `json:"since"`
 	Unit     string    `json:"unit,omitempty"` // kind of systemd unit that restarts it, "system" or "user"
+	Boot     string    `json:"boot,omitempty"` // the host's boot ID; empty from earlier releases
 	Scope    *Scope    `json:"scope,omitempty"`
 }
 
@@ -65,14 +66,19 @@ func (h Home) SaveServing(s Serving) error {
 	return writeFile(h.Path("agent.json"), b)
 }
 
-// Serving returns the agent that serves the home now, or nil.
-func (h Home) Serving() *Serving {
-	b, err := os.ReadFile(h.Path("agent.json"))
-	if err != nil {
+// lastServing returns the agent that started last, or nil.
+func (h Home) lastServing() *Serving {
+	s := new(Serving)
+	if b, err := os.ReadFile(h.Path("agent.json")); err != nil || json.Unmarshal(b, s) != nil {
 		return nil
 	}
-	s := new(Serving)
-	if json.Unmarshal(b, s) != nil || !stage.Alive(s.PID, s.Start) {
+	return s
+}
+
+// Serving returns the agent that serves the home now, or nil.
+func (h Home) Serving() *Serving {
+	s := h.lastServing()
+	if s == nil || !stage.Alive(s.PID, s.Start) {
 		return nil
 	}
 	f, err := os.OpenFile(h.Path("lock"), os.O_RDWR, 0) // NFS locks only what is open for writing

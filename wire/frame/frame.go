@@ -178,6 +178,9 @@ type Reader struct {
 // NewReader returns a Reader on r.
 func NewReader(r io.Reader) *Reader { return &Reader{r: r, max: wire.MaxFrame} }
 
+// Limit lowers the bytes of a frame below wire.MaxFrame.
+func (r *Reader) Limit(n int) { r.max = min(n, wire.MaxFrame) }
+
 // ReadRaw returns the next frame's kind and body, which is valid until the
 // next call. io.EOF means that the stream ended between frames.
 func (r *Reader) ReadRaw() (wire.Kind, []byte, error) {
