@@ -42,7 +42,9 @@ func (simulateCmd) Help() string {
 	return `Runs until interrupted. Writes DIR/inventory.ini, and the agents' pinned keys to DIR/state:
   VOLANT_STATE_DIR=DIR/state volant playbook -i DIR/inventory.ini pings.yml
 The agents accept any controller and listen on loopback only. If they exceed the
-file descriptor limit of one process, they are spread over several.`
+file descriptor limit of one process, they are spread over several.
+Hosts that match a pattern in the file DIR/drift, such as * or s0000[1-5], drift: they send a hint,
+and checks report a change until a run repairs it or the pattern is removed. Those in DIR/flood send hints without a pause.`
 }
 
 // Run implements the command. Agents that this process has no room for are those
@@ -96,11 +98,13 @@ func (c *simulateCmd) Run(ctx context.Context) error {
 		return err
 	}
 	defer s.Close()
+	go followPatterns(ctx, filepath.Join(c.Dir, "drift"), s.Agents, first, (*sim.Agent).SetDrifted)  // ends with ctx
+	go followPatterns(ctx, filepath.Join(c.Dir, "flood"), s.Agents, first, (*sim.Agent).SetFlooding) // ends with ctx
 	state := filepath.Join(c.Dir, "state")
 	var hosts strings.Builder
 	for i, a := range s.Agents {
 		// The port stands for an SSH server's, and makes each a host of its own.
-		fmt.Fprintf(&hosts, "s%05d ansible_host=127.0.0.1 ansible_port=%d ansible_user=sim\n", first+i, a.Addr.Port)
+		fmt.Fprintf(&hosts, "%s ansible_host=127.0.0.1 ansible_port=%d ansible_user=sim\n", simHost(first+i), a.Addr.Port)
 		if err := fleet.SavePin(state, "127.0.0.1", a.Addr.Port, "sim", a.Key, a.Addr.String()); err != nil {
 			return err
 		}

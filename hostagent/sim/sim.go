@@ -1,6 +1,6 @@
 // Package sim runs many agents in one process over real UDP, for tests and for
 // measuring the controller: each has its own key and socket, all share a
-// trivial runner.
+// trivial runner. They accept watched sets; Agent.SetDrifted and Agent.SetFlooding cause hints.
 package sim
 
 import (
@@ -53,6 +53,7 @@ type Agent struct {
 	Addr  *net.UDPAddr
 	Agent *daemon.Agent
 	ep    *session.Endpoint
+	host  *host
 }
 
 // Start starts the agents on loopback. Close ends them.
@@ -83,9 +84,10 @@ func (s *Sim) start(ctx context.Context, i int, opt Options) error {
 		return err
 	}
 	dir := filepath.Join(opt.Dir, fmt.Sprintf("agent%d", i))
+	h := &host{Runner: opt.Runner, sets: map[string]wire.Hint{}}
 	cfg := daemon.Config{
-		Runner: opt.Runner, Version: wire.Release(), CacheDir: filepath.Join(dir, "cache"), StagingDir: filepath.Join(dir, "staging"),
-		Log: opt.Log,
+		Runner: h, Version: wire.Release(), CacheDir: filepath.Join(dir, "cache"), StagingDir: filepath.Join(dir, "staging"),
+		Log: opt.Log, Watcher: h, HintInterval: time.Millisecond, // lets a test flood
 	}
 	if !opt.Memory {
 		cfg.JournalDir, cfg.UndoDir = filepath.Join(dir, "journal"), filepath.Join(dir, "undo")
@@ -94,6 +96,7 @@ func (s *Sim) start(ctx context.Context, i int, opt Options) error {
 	if err != nil {
 		return err
 	}
+	h.changed = a.WatchChanged
 	addr := &net.UDPAddr{IP: net.IPv4(127, 0, 0, 1)}
 	if opt.Ports != 0 {
 		addr.Port = opt.Ports + i
@@ -108,7 +111,7 @@ func (s *Sim) start(ctx context.Context, i int, opt Options) error {
 	if err != nil {
 		return errors.Join(err, ep.Close(), a.Close())
 	}
-	s.Agents = append(s.Agents, &Agent{Key: id.Public(), Addr: ep.Addr(), Agent: a, ep: ep})
+	s.Agents = append(s.Agents, &Agent{Key: id.Public(), Addr: ep.Addr(), Agent: a, ep: ep, host: h})
 	s.wg.Go(func() { // ends with ctx
 		for {
 			conn, err := l.Accept(ctx)
