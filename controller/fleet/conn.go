@@ -33,9 +33,10 @@ type conn struct {
 	f      *Fleet
 	quic   session.Conn
 	hello  *wire.Hello
-	owner  *hostLink    // set before any sub-task uses it
-	udp    *net.UDPAddr // where the agent was called; nil for every other way
-	pooled bool         // it came from the pool
+	owner  *hostLink     // set before any sub-task uses it
+	udp    *net.UDPAddr  // where the agent was called; nil for every other way
+	pooled bool          // it came from the pool
+	hints  *frame.Reader // the control stream of a listener, which reads it itself
 
 	ctlMu sync.Mutex // guards ctl
 	ctl   *frame.Writer
@@ -109,10 +110,14 @@ func (f *Fleet) handshake(ctx context.Context, quic session.Conn, sshConnection 
 		Clock: time.Now().UnixNano(), MaxResult: f.cfg.MaxResult, MaxFile: f.cfg.MaxFile,
 		KeepBecome: uint32(f.cfg.KeepBecome / time.Second),
 		Compressed: quic.Peer() != nil, // not within this process
-		Connection: sshConnection,
+		Connection: sshConnection, Listener: f.cfg.Listener,
 	}
 	w.Fence, w.Revoked = f.cfg.Lease.Fence(), f.revoked
 	c.welcome(w, suspected == nil && f.large())
+	if f.cfg.Listener {
+		c.hints = r
+		return c, nil
+	}
 	if h.Clock != 0 {
 		f.cfg.Metrics.Skew(time.Since(time.Unix(0, h.Clock)))
 	}

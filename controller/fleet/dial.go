@@ -38,10 +38,11 @@ const (
 //	                                                v
 //	                                              bridge --> up, remembered
 type dialer struct {
-	f      *Fleet
-	target Target
-	key    linkKey
-	to     bootstrap.Destination
+	f       *Fleet
+	target  Target
+	key     linkKey
+	to      bootstrap.Destination
+	noLogin bool // SSH must not be used
 
 	once sync.Once // loads pin
 	// These are atomic: a dial that was too slow may still write them while the next
@@ -248,6 +249,9 @@ func (d *dialer) storePin(info bootstrap.AgentInfo) {
 	old := d.pin.Load()
 	if old != nil && old.Address == p.Address {
 		p.Way, p.Called, p.Warned = old.Way, old.Called, old.Warned
+	}
+	if old != nil && d.target.Enrol.Passive && old.Version == p.Version { // such a login does not tell the build
+		p.Build = old.Build
 	}
 	if old != nil && !old.Agent.Equal(p.Agent) && !info.HostKeyOK {
 		d.f.log.Warn("Agent's key changed and the SSH host key was not checked", "host", d.target.Name)

@@ -57,6 +57,8 @@ type Config struct {
 	Pooling *Pooling
 	// NoFastPaths has each link confirmed by a login, and ssh asked about each host.
 	NoFastPaths bool
+	// Listener makes a fleet for Listen, whose links run no sub-tasks.
+	Listener bool
 	// Dial logs in over SSH; nil: bootstrap.Dial.
 	Dial func(ctx context.Context, o bootstrap.Options) (bootstrap.Session, error)
 	// Local starts the local session and returns the controller's end of its
@@ -187,7 +189,9 @@ func New(cfg Config) (*Fleet, error) {
 		_, _ = rand.Read(f.key[:]) // never fails, see crypto/rand
 	}
 	f.ctx, f.cancel = context.WithCancel(context.Background())
-	f.wg.Go(f.watch) // ends with ctx
+	if !cfg.Listener {
+		f.wg.Go(f.watch) // ends with ctx
+	}
 	return f, nil
 }
 

@@ -38,6 +38,9 @@ func (d *dialer) enrolment() bootstrap.Enrolment {
 // bootstrap gets an agent running over SSH and pins its key. The SSH connection
 // is the caller's.
 func (d *dialer) bootstrap(ctx context.Context, callErr error) (ssh bootstrap.Session, info bootstrap.AgentInfo, err error) {
+	if d.noLogin {
+		return nil, info, errNoLogin
+	}
 	release, err := acquire(ctx, d.f.ssh)
 	if err != nil {
 		return nil, info, err

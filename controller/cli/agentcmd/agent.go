@@ -41,7 +41,8 @@ type agentOptions struct {
 	JSON      bool     `help:"Print JSON."`
 	Revoke    string   `placeholder:"KEY" help:"With keys: revoke the controller with this fingerprint or name, or all."`
 	Rotate    bool     `help:"With keys: generate a new controller key and replace the old one on every host."`
-	Action    string   `arg:"" enum:"status,upgrade,keys,uninstall,enroll,enrol" help:"status, upgrade, keys, uninstall or enroll."`
+	Scope     string   `help:"With listen: the scope under which the runs of a job register what agents watch."`
+	Action    string   `arg:"" enum:"status,upgrade,keys,uninstall,enroll,enrol,listen" help:"status, upgrade, keys, uninstall, enroll or listen."`
 	Pattern   string   `arg:"" optional:"" help:"Host pattern. Default: all."`
 
 	enrolOptions `group:"Enrollment options"`
@@ -80,6 +81,12 @@ func agentMain(ctx context.Context, p *cli.Process, args []string) error {
 	}
 	if (opt.Revoke != "" || opt.Rotate) && opt.Action != "keys" {
 		return &cli.Exit{Code: run.CodeUsage, Err: errors.New("--revoke and --rotate can only be used with volant agent keys")}
+	}
+	if (opt.Scope != "") != (opt.Action == "listen") {
+		return &cli.Exit{Code: run.CodeUsage, Err: errors.New("volant agent listen requires --scope, which no other action accepts")}
+	}
+	if opt.Action == "listen" {
+		return listenMain(ctx, p, &opt)
 	}
 	j, err := cli.Configure(p, opt.Verbose)
 	if err != nil {
@@ -190,6 +197,14 @@ func agentTargets(ctx context.Context, p *cli.Session, opt *agentOptions) (targe
 					targets = append(targets, t.Fleet)
 				}
 			}
+			continue
+		}
+		if opt.Action == "listen" && (err != nil || t.Local) { // it reports every host, and one does not stop the others
+			s := agentState{Host: h.Name}
+			if err != nil {
+				s.Error = p.Masker.Mask(err.Error())
+			}
+			agentless = append(agentless, s)
 			continue
 		}
 		if err != nil {

@@ -18,6 +18,7 @@ var Command = &cli.Command{
 			"keys lists the authorized controllers and when their leases expire. --revoke removes one immediately, and --rotate replaces this controller's key.",
 			"uninstall stops the agent and its tasks and removes all its files. Without a host pattern, it applies to the whole inventory and asks for confirmation on a terminal.",
 			"enroll prints a command that installs an outbound agent, for hosts that accept no inbound connections. Run enroll on the server. enrol is an alias.",
+			"listen stays connected to the agents and prints a line of JSON when the resources that they watch change, until standard input closes. It installs no agent. The server runs it for jobs with watch.",
 		},
 		Environment: cli.ConfigEnvironment, Files: cli.RunFiles,
 		Exit: []manual.Item{
