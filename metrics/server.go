@@ -17,6 +17,7 @@ type Server struct {
 	requests *prometheus.CounterVec
 	seconds  *prometheus.HistogramVec
 	received prometheus.Counter
+	alerts   *prometheus.CounterVec
 
 	Watch *Watch
 }
@@ -34,10 +35,13 @@ func NewServer(version string) *Server {
 		received: prometheus.NewCounter(prometheus.CounterOpts{
 			Name: "volant_server_records_received_total", Help: "Uploads of run records started by other controllers.",
 		}),
+		alerts: prometheus.NewCounterVec(prometheus.CounterOpts{
+			Name: "volant_server_alerts_total", Help: "Alerts from Alertmanager by result, counted for each notification and matching job.",
+		}, []string{"result"}),
 	}
 	info := prometheus.NewGaugeVec(prometheus.GaugeOpts{Name: "volant_server_info", Help: "Version of the server; the value is 1."}, []string{"version"})
 	info.WithLabelValues(version).Set(1)
-	s.registry.MustRegister(s.requests, s.seconds, s.received, info, collectors.NewProcessCollector(collectors.ProcessCollectorOpts{}))
+	s.registry.MustRegister(s.requests, s.seconds, s.received, s.alerts, info, collectors.NewProcessCollector(collectors.ProcessCollectorOpts{}))
 	s.Watch = newWatch(s.registry)
 	return s
 }
@@ -55,6 +59,9 @@ func (s *Server) Request(kind string, status int, took time.Duration) {
 
 // Received counts a record that begins to come.
 func (s *Server) Received() { s.received.Inc() }
+
+// Alerts counts alerts with a result.
+func (s *Server) Alerts(result string, n int) { s.alerts.WithLabelValues(result).Add(float64(n)) }
 
 // ServerState is what a server knows when it is asked.
 type ServerState struct {

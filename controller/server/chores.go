@@ -27,6 +27,7 @@ func (s *Server) chores() []chore {
 		}},
 		{"deleting old requests", day, s.executor.Forget},
 		{"deleting the statuses of unwatched jobs", time.Hour, s.executor.ForgetWatches},
+		{"deleting old alerts", day, s.executor.ForgetAlerts},
 		{"deleting old firings", day, s.scheduler.Prune},
 		{"deleting old servers", day, s.cluster.Forget},
 		{"deleting old notifications", day, s.notifier.Forget},

@@ -145,6 +145,9 @@ func Open(ctx context.Context, o Options) (*Server, error) {
 		RemediationStopped: func(ctx context.Context, tx *store.Tx, project, job string, hosts []string, reason string) error {
 			return s.notifier.RemediationStopped(ctx, tx, project, job, hosts, reason)
 		},
+		AlertsRefused: func(ctx context.Context, tx *store.Tx, project, job, why string, hosts []string) error {
+			return s.notifier.AlertsRefused(ctx, tx, project, job, why, hosts)
+		},
 	}); err != nil {
 		return nil, errors.Join(err, s.Close())
 	}
@@ -166,9 +169,12 @@ func Open(ctx context.Context, o Options) (*Server, error) {
 	if err != nil {
 		return nil, errors.Join(err, s.Close())
 	}
+	for _, result := range model.AlertResults { // so that the first alert is an increase
+		s.metrics.Alerts(string(result), 0)
+	}
 	mux := http.NewServeMux()
 	p.Register(mux)
-	api.Register(mux, api.Options{Reload: s.reloadStatus, Executor: s.executor, Scheduler: s.scheduler, Relay: s.relay, Notifier: s.notifier, Access: s.access, History: s.history, Live: s.live, Receiver: s.receiver, Log: o.Log, Release: o.Release, BasePath: o.Settings.BasePath()})
+	api.Register(mux, api.Options{Reload: s.reloadStatus, Executor: s.executor, Scheduler: s.scheduler, Relay: s.relay, Notifier: s.notifier, Access: s.access, History: s.history, Live: s.live, Receiver: s.receiver, Log: o.Log, Release: o.Release, BasePath: o.Settings.BasePath(), CountAlerts: s.metrics.Alerts})
 	mux.HandleFunc("GET /healthz", s.healthy)
 	mux.HandleFunc("GET /metrics", s.measured)
 	s.handler = compressed(mounted(o.Settings.BasePath(), s.counted(hardened(s.recovered(s.forwarded(s.access.Guard(mux)))))))

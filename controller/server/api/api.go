@@ -40,6 +40,8 @@ type Options struct {
 	Release   string
 	Reload    func() model.ReloadStatus
 	BasePath  string // such as /volant; "" at the root
+
+	CountAlerts func(result string, n int)
 }
 
 // API answers programs.

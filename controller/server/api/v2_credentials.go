@@ -21,8 +21,8 @@ type Token struct {
 	ID          int64       `json:"id"`
 	Name        string      `json:"name"`
 	User        string      `json:"user"`
-	Scope       model.Scope `json:"scope" enum:"read,report,admin"`
-	Project     string      `json:"project,omitempty" doc:"The project that runs reported with this token belong to"`
+	Scope       model.Scope `json:"scope" enum:"read,report,alert,admin"`
+	Project     string      `json:"project,omitempty" doc:"The project that runs reported with this token belong to, or to which it may send alerts"`
 	MaxRole     model.Role  `json:"max_role,omitempty" doc:"The lowest role that its user was demoted to"`
 	CreatedAt   time.Time   `json:"created_at"`
 	ExpiresAt   time.Time   `json:"expires_at,omitzero"`
@@ -34,8 +34,8 @@ type Token struct {
 // NewToken is the input of create-token.
 type NewToken struct {
 	Name    string      `json:"name"`
-	Scope   model.Scope `json:"scope" enum:"read,report,admin"`
-	Project string      `json:"project,omitempty" doc:"Only with the scope report: the project that its runs belong to"`
+	Scope   model.Scope `json:"scope" enum:"read,report,alert,admin"`
+	Project string      `json:"project,omitempty" doc:"With the scope report: the project that its runs belong to. With alert: the only project to which it may send"`
 	Days    *int        `json:"days,omitempty" doc:"How long the token is valid; default: 90. Administrators can use 0 for no expiry"`
 }
 

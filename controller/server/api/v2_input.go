@@ -25,7 +25,7 @@ func checkInput(ctx huma.Context, next func(huma.Context)) {
 		return
 	}
 	problem := queryProblem(query)
-	if problem == "" && r.Method != http.MethodGet && r.Method != http.MethodHead {
+	if problem == "" && r.Method != http.MethodGet && r.Method != http.MethodHead && ctx.Operation().Metadata[foreignBody] == nil {
 		body, _ := io.ReadAll(r.Body) // it is in memory
 		r.Body = io.NopCloser(bytes.NewReader(body))
 		problem = bodyProblem(body, ctx.Operation().RequestBody != nil)

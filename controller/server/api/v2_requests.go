@@ -43,6 +43,7 @@ type Request struct {
 	PlanFor     int64  `json:"plan_for_id,omitempty" doc:"The request whose plan this one makes"`
 
 	Step           *model.StepInputs `json:"step,omitempty" doc:"What it gets as a step of another job"`
+	Alerts         []model.Alert     `json:"alerts,omitempty" doc:"The value of the variable volant_alerts"`
 	PipelineStatus PipelineStatus    `json:"pipeline_status,omitempty" doc:"Present once it has started as a pipeline, which has the same ID"`
 	Parent         int64             `json:"pipeline_id,omitempty" doc:"The pipeline of which it is a stage"`
 }
@@ -94,7 +95,7 @@ func (v *v2) listedRequest(ctx context.Context, q *model.Request) Request {
 		Content:    q.Content, Definition: q.Definition, Rules: rulesOf(q.Rules), Answers: answersOf(q.RunSpec), Digest: q.Digest(),
 		Options: ChosenOptions{o.Check, o.Force, o.Limit, o.Hosts, o.Ref, o.Tags, o.SkipTags, o.Verbosity, o.Inventory, o.Schedule, (*Command)(o.Command), (*ChosenUndo)(o.Undo)},
 
-		PlanRequest: o.PlanRequest, PlanRun: cmp.Or(o.Plan, &model.PlanRef{}).Run, PlanFor: o.PlanFor, Step: o.Step,
+		PlanRequest: o.PlanRequest, PlanRun: cmp.Or(o.Plan, &model.PlanRef{}).Run, PlanFor: o.PlanFor, Step: o.Step, Alerts: o.Alerts,
 		PipelineStatus: PipelineStatus(q.Pipeline), Parent: cmp.Or(o.Parent, &model.Parent{}).Pipeline,
 	}
 }

@@ -35,6 +35,7 @@ const (
 	tokensNever
 	tokensWrite
 	tokensReport // tokensWrite, also for tokens that only send records
+	tokensAlert  // tokensWrite, also for tokens that only send alerts
 )
 
 const errToken = InputError("This requires a logged-in user and cannot be done with a token.")
@@ -71,6 +72,7 @@ var rules = []rule{
 	{"/api/v2/pause", model.Member, model.Administrator, tokensWrite},
 	{"/api/v2/audit-log", model.Administrator, model.Administrator, tokensRead},
 	{"/api/v2/servers", model.Viewer, model.Administrator, tokensWrite},
+	{"/api/v2/projects/*/alerts", model.Member, granted, tokensAlert},
 	{"/api/v2", model.Member, granted, tokensWrite},
 	{"/account", model.Member, model.Member, tokensNever},
 	{"/logout", model.Member, model.Member, tokensNever},
@@ -154,7 +156,7 @@ func (a *Access) Guard(next http.Handler) http.Handler {
 			a.log.Error("Authenticating a request failed", "error", err)
 			a.refuse(w, r, http.StatusServiceUnavailable, databaseError{err})
 			return
-		case l != nil && (l.Scope != model.ScopeReport || !isOpen(path)): // which only sends records, and sees what everybody sees
+		case l != nil && (l.Scope != model.ScopeReport && l.Scope != model.ScopeAlert || !isOpen(path)): // these only send, and see what everybody sees
 			r = r.WithContext(context.WithValue(With(r.Context(), &l.User), sessionKey{}, l.session))
 		}
 		permissions := a.Policy().Permissions(From(r.Context()))
@@ -197,6 +199,8 @@ func allowed(l *login, permissions *model.Permissions, r rule, method string) er
 		return errToken
 	case l.Scope == model.ScopeReport && r.tokens != tokensReport:
 		return inputErrorf("This token can only report runs.")
+	case l.Scope == model.ScopeAlert && r.tokens != tokensAlert:
+		return inputErrorf("This token can only send alerts.")
 	case !p.Role.May(needs) && p.Token != "":
 		return inputErrorf("This requires the role %s, but the token has the role %s.", needs, p.Role)
 	case !p.Role.May(needs):

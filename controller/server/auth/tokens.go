@@ -65,7 +65,7 @@ func (a *Access) ReportProjects(ctx context.Context) []string {
 	return slices.DeleteFunc(all, func(project string) bool { return !model.PermissionsFrom(ctx).May(model.RightRun, project, "") })
 }
 
-// NewProjectToken is NewToken with the project that the runs of a report token belong to, or "".
+// NewProjectToken is NewToken with the project that a report or alert token is for, or "".
 func (a *Access) NewProjectToken(ctx context.Context, name string, scope model.Scope, project string, days int) (secret string, err error) {
 	p := From(ctx)
 	name = strings.TrimSpace(name)
@@ -76,8 +76,8 @@ func (a *Access) NewProjectToken(ctx context.Context, name string, scope model.S
 		return "", inputErrorf("Enter a token name of at most %d characters, such as the name of the program that will use it.", maxTokenName)
 	case scope.Role() == "":
 		return "", inputErrorf("Choose a scope for the token.")
-	case project != "" && scope != model.ScopeReport:
-		return "", inputErrorf("Only a token with the scope report can have a project.")
+	case project != "" && scope != model.ScopeReport && scope != model.ScopeAlert:
+		return "", inputErrorf("Only a token with the scope report or alert can have a project.")
 	case project != "" && !slices.Contains(a.ReportProjects(ctx), project):
 		return "", inputErrorf("Choose a project whose jobs you can run.")
 	case project == "" && scope == model.ScopeReport && !p.Role.May(model.Operator):

@@ -36,6 +36,10 @@ func (e *Executor) addresses(ctx context.Context, q *model.Request) map[string]s
 		e.Log.Warn("Listing the addresses of hosts for a gate failed", "pipeline", q.ID, "error", err)
 		return nil
 	}
+	return singleValues(listed)
+}
+
+func singleValues(listed map[string][]string) map[string]string {
 	addresses := map[string]string{}
 	for host, values := range listed {
 		if len(values) == 1 {
@@ -45,12 +49,17 @@ func (e *Executor) addresses(ctx context.Context, q *model.Request) map[string]s
 	return addresses
 }
 
-// listDomains returns the output of `volant inventory --domains`.
+// listDomains is domainsOf for the inventory of a run.
 func (e *Executor) listDomains(ctx context.Context, spec model.RunSpec, p *projects.Project, by string) (map[string][]string, error) {
 	d := launched(spec)
+	return e.domainsOf(ctx, p.WithBranches(spec.Content.Branches), d, filepath.Dir(d.Playbooks[0]), by)
+}
+
+// domainsOf returns the output of `volant inventory --domains`. dir is the playbook directory.
+func (e *Executor) domainsOf(ctx context.Context, p *projects.Project, d model.Definition, dir, by string) (map[string][]string, error) {
 	ctx, cancel := context.WithTimeout(ctx, listingTimeout)
 	defer cancel()
-	text, err := e.listOutput(ctx, p.WithBranches(spec.Content.Branches), d, filepath.Dir(d.Playbooks[0]), "inventory", "--list", "--domains="+by)
+	text, err := e.listOutput(ctx, p, d, dir, "inventory", "--list", "--domains="+by)
 	if err != nil {
 		return nil, err
 	}

@@ -47,6 +47,8 @@ type Config struct {
 	// RemediationStopped is optional. It is called in the transaction in which remediation stops on some
 	// hosts or, without hosts, for a job.
 	RemediationStopped func(ctx context.Context, tx *store.Tx, project, job string, hosts []string, reason string) error
+	// AlertsRefused is optional. It is called in the transaction that stores the refusal.
+	AlertsRefused func(ctx context.Context, tx *store.Tx, project, job, why string, hosts []string) error
 }
 
 // Executor runs requests. It is safe for concurrent use.

@@ -60,7 +60,7 @@ func (e *Executor) Inventory(ctx context.Context, project, job string) (model.In
 		return model.Inventory{Error: noOwnHosts}, nil
 	}
 	p, c := e.Projects.Get(project), &e.inventories
-	key := fmt.Sprintf("%q %q %q %q %q %q %#v", project, p.Path, values(j.Inventory), j.Limit, playbookDir(j), j.Vault, EnvOf(j))
+	key := fmt.Sprintf("%q %q %q %q %q %q %#v %t", project, p.Path, values(j.Inventory), j.Limit, playbookDir(j), j.Vault, EnvOf(j), j.Alerts != nil)
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	entry := c.entries[key]
@@ -111,7 +111,14 @@ func (e *Executor) refreshInventory(ctx context.Context, r inventoryRequest, ent
 		return
 	}
 	hosts, err := e.readInventory(ctx, r.project, r.job)
-	entry.content, entry.Inventory = content, model.Inventory{Hosts: hosts, Listed: time.Now()}
+	var addresses map[string]string
+	if err == nil && r.job.Alerts != nil {
+		listed, err := e.domainsOf(ctx, r.project, *accessOf(r.job), playbookDir(r.job), "ansible_host")
+		if addresses = singleValues(listed); err != nil { // names still match
+			e.Log.Warn("Listing the addresses of hosts for alerts failed", "project", r.project.Name, "job", r.job.Name, "error", err)
+		}
+	}
+	entry.content, entry.Inventory = content, model.Inventory{Hosts: hosts, Addresses: addresses, Listed: time.Now()}
 	if err != nil {
 		if entry.Error = refusal(err); entry.Error == "" {
 			entry.Error = "The inventory could not be listed. See the server log."

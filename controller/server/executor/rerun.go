@@ -63,6 +63,7 @@ func (e *Executor) Rerun(ctx context.Context, run string, which Which, only []st
 	if len(o.Hosts) == 0 {
 		return nil, o, userError("No hosts of that run match the selection.")
 	}
+	o.Alerts = slices.DeleteFunc(slices.Clone(o.Alerts), func(a model.Alert) bool { return !slices.Contains(o.Hosts, a.Host) })
 	return before, o, nil
 }
 

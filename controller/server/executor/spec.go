@@ -49,6 +49,7 @@ func (e *Executor) buildSpec(s model.RunSpec, p *projects.Project, j *jobs.Job, 
 	if err := addPrompts(d, s.Options, j); err != nil {
 		return s, err
 	}
+	addAlerts(d, s.Options.Alerts, j)
 	s.Options.Step = addInputs(d, s.Options.Step)
 	if s.Definition = d; s.Options.Undo != nil {
 		return e.asUndo(s)

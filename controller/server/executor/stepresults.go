@@ -101,15 +101,20 @@ func addInputs(d *model.Definition, in *model.StepInputs) *model.StepInputs {
 	out := *in
 	out.Results = passable(in.Results, d)
 	for name, v := range out.Values {
-		d.ExtraVars[name] = json.RawMessage(jsonString.ReplaceAllStringFunc(string(v), func(text string) string {
-			if strings.HasSuffix(text, ":") { // keys are never templates
-				return text
-			}
-			return `{"__ansible_unsafe":` + text + "}" // as literal does
-		}))
+		d.ExtraVars[name] = literalJSON(v)
 	}
 	if in.FailedStep != "" {
 		d.ExtraVars["volant_failed_step"], d.ExtraVars["volant_failed_request"] = literal(in.FailedStep), in.FailedRequest
 	}
 	return &out
+}
+
+// literalJSON applies literal to every string of a value in compact JSON.
+func literalJSON(v json.RawMessage) json.RawMessage {
+	return json.RawMessage(jsonString.ReplaceAllStringFunc(string(v), func(text string) string {
+		if strings.HasSuffix(text, ":") { // keys are never templates
+			return text
+		}
+		return `{"__ansible_unsafe":` + text + "}"
+	}))
 }

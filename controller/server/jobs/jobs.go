@@ -79,6 +79,7 @@ type Job struct {
 
 	Watch     Watch     `yaml:"watch" doc:"Agents watch what the last run managed, and a change starts a check: true, or {root: true}"`
 	Remediate Remediate `yaml:"remediate" doc:"Repair drift with the commit that was last applied to the host: true, or options such as {grace: 10m}"`
+	Alerts    *Alerts   `yaml:"alerts" doc:"Run the job on the hosts of matching alerts from Alertmanager"`
 }
 
 // file is all that volant.yml may have.
@@ -232,6 +233,7 @@ func (j *Job) check(f *yamlfile.File, dir string, n *yaml.Node) {
 		wrong("has a negative number of forks.")
 	}
 	j.checkSchedules(f)
+	j.checkAlerts(f, n)
 }
 
 // inside says why a path cannot be used: it has to be there, within the project.

@@ -9,6 +9,7 @@ type Scope string
 const (
 	ScopeRead   Scope = "read"   // sees everything
 	ScopeReport Scope = "report" // only sends records of runs
+	ScopeAlert  Scope = "alert"  // only sends alerts
 	ScopeAdmin  Scope = "admin"  // has the role of its user
 )
 
@@ -17,7 +18,7 @@ func (s Scope) Role() Role {
 	switch s {
 	case ScopeRead:
 		return Viewer
-	case ScopeReport:
+	case ScopeReport, ScopeAlert:
 		return Operator
 	case ScopeAdmin:
 		return Administrator
@@ -40,7 +41,7 @@ type Token struct {
 	User    string
 	Name    string
 	Scope   Scope
-	Project string // that the runs of a report token belong to, or ""
+	Project string // that a report or alert token is for, or ""
 	MaxRole Role   // the lowest role that its user was demoted to, or ""
 	Created time.Time
 	Expires time.Time // zero for never

@@ -2,12 +2,14 @@ package model
 
 import "time"
 
-// Inventory is the hosts of a job's inventory that are within its limit. It has no variables.
+// Inventory is the hosts of a job's inventory that are within its limit. It has no variables but Addresses.
 type Inventory struct {
 	Hosts   []InventoryHost // sorted by name; shared, so do not modify them
 	Error   string          // why the hosts are unknown
 	Listed  time.Time       // zero until there are Hosts or an Error
 	Pending bool            // it is being listed, or compared with the project
+	// Addresses has the ansible_host of all hosts of the inventory, for a job with alerts. It is shared.
+	Addresses map[string]string
 }
 
 // InventoryHost is a host with its groups, including their parents.

@@ -145,6 +145,7 @@ type Options struct {
 	Step *StepInputs `json:"step,omitempty"` // only the server sets it
 
 	Remediation *Remediation `json:"remediation,omitempty" doc:"Only the server sets it"`
+	Alerts      []Alert      `json:"alerts,omitempty" doc:"The alerts that caused the run, or the run that it repeats"`
 
 	// The launch options. The job must allow each one that is set.
 	Ref       string   `json:"ref,omitempty" doc:"A branch or tag in place of the project's"`
@@ -252,13 +253,17 @@ func (k RequesterKind) Noun() string {
 type Requester struct {
 	Kind RequesterKind `json:"kind" enum:"user,schedule,push,watch,remediation,alert"`
 	Name string        `json:"name"`
+	// Sender is set for ByAlert.
+	Sender string `json:"sender,omitempty" doc:"The user whose token sent the alert, who cannot approve the run"`
 }
 
 // Trigger returns the requester for one of the server's own triggers.
-func Trigger(kind RequesterKind) Requester { return Requester{kind, string(kind)} }
+func Trigger(kind RequesterKind) Requester { return Requester{Kind: kind, Name: string(kind)} }
 
-// Is reports whether the requester is the user with this name.
-func (r Requester) Is(user string) bool { return r.Kind == ByUser && r.Name == user }
+// Is reports whether the requester is the user with this name, or acts with that user's token.
+func (r Requester) Is(user string) bool {
+	return r.Kind == ByUser && r.Name == user || r.Sender != "" && r.Sender == user
+}
 
 // FullName returns PROJECT/JOB.
 func (s RunSpec) FullName() string { return s.Project + "/" + s.Job }

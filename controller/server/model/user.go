@@ -47,7 +47,7 @@ type User struct {
 	// Scope and FullRole are set for a token. FullRole is Role before the scope limits it.
 	Scope    Scope
 	FullRole Role
-	// TokenProject is the project that the runs of a report token belong to, or "".
+	// TokenProject is the project that a report or alert token is for, or "".
 	TokenProject string
 	// Provider is ProviderOIDC, ProviderLDAP or "". Groups are those that it sent at the last login.
 	Provider string

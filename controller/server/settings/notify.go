@@ -44,17 +44,20 @@ const OnUndo = "undo"
 // OnPipeline selects the notifications about every state of rollouts, steps and slices.
 const OnPipeline = "pipeline"
 
+// OnAlert selects the notifications about refused alerts, and about failed runs that alerts requested.
+const OnAlert = "alert"
+
 // OnRemediation selects the notifications about stops of automatic remediation.
 const OnRemediation = "remediation"
 
 // Outcomes are those of jobs that there can be notices of.
-var Outcomes = []string{"ok", "changed", "drifted", "unreachable", "failed", "interrupted", "no hosts", "unknown", OnApproval, OnUndo, OnPipeline, OnRemediation}
+var Outcomes = []string{"ok", "changed", "drifted", "unreachable", "failed", "interrupted", "no hosts", "unknown", OnApproval, OnUndo, OnPipeline, OnRemediation, OnAlert}
 
 // outcomeAliases are other names that the key on accepts.
 var outcomeAliases = map[string]string{"recovered": "ok", "no_hosts": "no hosts"}
 
 // DefaultOutcomes are told where the settings name none.
-var DefaultOutcomes = []string{"ok", "drifted", "unreachable", "failed", "interrupted", "no hosts", OnApproval, OnUndo, OnPipeline, OnRemediation}
+var DefaultOutcomes = []string{"ok", "drifted", "unreachable", "failed", "interrupted", "no hosts", OnApproval, OnUndo, OnPipeline, OnRemediation, OnAlert}
 
 // NoNotify are those of some names that are no place where notices go.
 func (s *Settings) NoNotify(names []string) string {

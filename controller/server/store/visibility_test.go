@@ -18,6 +18,8 @@ func TestEveryTableIsClassified(t *testing.T) {
 		"schedules", "firings",
 		// Read only on behalf of the server. runindex.Visible guards records.
 		"project_commits", "project_files", "records", "record_chunks",
+		// Read only in transactions.
+		"alerts",
 	}
 	tables, _, err := schema(t.Context())
 	if err != nil {

@@ -238,9 +238,11 @@ func (p *Pages) accept(w http.ResponseWriter, r *http.Request) {
 func scopes(r model.Role, may *model.Permissions) []choice {
 	all := []choice{
 		{string(model.ScopeReport), "report: upload runs"}, {string(model.ScopeRead), "read: view only"}, {string(model.ScopeAdmin), "admin: full access"},
+		{string(model.ScopeAlert), "alert: send alerts"},
 	}
 	return slices.DeleteFunc(all, func(c choice) bool {
-		granted := c.Value == string(model.ScopeAdmin) && may.MayAnywhere(model.AllRights&^model.RightView)
+		granted := c.Value == string(model.ScopeAdmin) && may.MayAnywhere(model.AllRights&^model.RightView) ||
+			c.Value == string(model.ScopeAlert) && may.MayAnywhere(model.RightRun)
 		return !r.May(model.Operator) && c.Value != string(model.ScopeRead) && !granted
 	})
 }

@@ -231,6 +231,7 @@ func specRows(s model.RunSpec) (rows [][2]string) {
 			add("Result "+result[0], result[1])
 		}
 	}
+	addAlertRows(o.Alerts, add)
 	add("Schedule", o.Schedule)
 	add("Requested limit", o.Limit)
 	add("Requested hosts", o.Hosts...)

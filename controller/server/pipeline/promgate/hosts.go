@@ -13,6 +13,11 @@ type matcher struct {
 	aliases map[string]string // normalized name or address: its host, or "" if several hosts have it
 }
 
+// HostMatcher returns a function that finds the one of hosts that a label value refers to, as gates do, or "".
+func HostMatcher(hosts []string, addresses map[string]string) func(label string) string {
+	return newMatcher(hosts, addresses).host
+}
+
 // newMatcher takes the hosts of the wave, and the addresses of any hosts of the inventory.
 func newMatcher(hosts []string, addresses map[string]string) matcher {
 	m := matcher{exact: map[string]bool{}, aliases: map[string]string{}}
