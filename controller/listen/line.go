@@ -1,6 +1,6 @@
 // Package listen holds links to the agents of an inventory and reports their hints. A server runs it as
 //
-//	volant agent listen --scope=SCOPE [-i INVENTORY] [--limit PATTERN] [-e VARS] [vault and connection options]
+//	volant agent listen --scope=SCOPE [-i INVENTORY] [--limit PATTERN] [--playbook-dir DIR] [-e VARS] [vault and connection options]
 //
 // SCOPE is the value of jobenv.Watch in the job's runs. The command writes one Line of JSON per change to
 // standard output, reads one Request of JSON per line from standard input, and exits with 0 when that ends.

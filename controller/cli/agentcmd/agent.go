@@ -36,14 +36,15 @@ type agentOptions struct {
 	cli.ConnectOptions `group:"Connection options"`
 	cli.BecomeOptions  `group:"Privilege escalation options"`
 
-	ExtraVars []string `short:"e" sep:"none" help:"Set variables as key=value, YAML, JSON or @FILE. Can be repeated."`
-	Forks     int      `short:"f" default:"16" help:"Number of hosts to process in parallel."`
-	JSON      bool     `help:"Print JSON."`
-	Revoke    string   `placeholder:"KEY" help:"With keys: revoke the controller with this fingerprint or name, or all."`
-	Rotate    bool     `help:"With keys: generate a new controller key and replace the old one on every host."`
-	Scope     string   `help:"With listen: the scope under which the runs of a job register what agents watch."`
-	Action    string   `arg:"" enum:"status,upgrade,keys,uninstall,enroll,enrol,listen" help:"status, upgrade, keys, uninstall, enroll or listen."`
-	Pattern   string   `arg:"" optional:"" help:"Host pattern. Default: all."`
+	ExtraVars   []string `short:"e" sep:"none" help:"Set variables as key=value, YAML, JSON or @FILE. Can be repeated."`
+	Forks       int      `short:"f" default:"16" help:"Number of hosts to process in parallel."`
+	JSON        bool     `help:"Print JSON."`
+	Revoke      string   `placeholder:"KEY" help:"With keys: revoke the controller with this fingerprint or name, or all."`
+	Rotate      bool     `help:"With keys: generate a new controller key and replace the old one on every host."`
+	Scope       string   `help:"With listen: the scope under which the runs of a job register what agents watch."`
+	PlaybookDir string   `help:"Use this directory as the playbook directory, for its group_vars, host_vars and inventory plugins."`
+	Action      string   `arg:"" enum:"status,upgrade,keys,uninstall,enroll,enrol,listen" help:"status, upgrade, keys, uninstall, enroll or listen."`
+	Pattern     string   `arg:"" optional:"" help:"Host pattern. Default: all."`
 
 	enrolOptions `group:"Enrollment options"`
 }
@@ -168,13 +169,18 @@ func agentTargets(ctx context.Context, p *cli.Session, opt *agentOptions) (targe
 	if err := p.Variables(opt.ExtraVars); err != nil {
 		return nil, nil, err
 	}
-	if err := p.Load(ctx, opt.Inventory, "", false); err != nil {
+	playbookDir := ""
+	if opt.PlaybookDir != "" {
+		playbookDir = p.Absolute(opt.PlaybookDir)
+	}
+	dir := cmp.Or(playbookDir, p.Dir)
+	if err := p.Load(ctx, opt.Inventory, playbookDir, false); err != nil {
 		return nil, nil, err
 	}
 	if err := p.Limit(opt.Limit, opt.Pattern); err != nil {
 		return nil, nil, err
 	}
-	store := p.Store(ctx, filepath.Clean(p.Dir), p.RunVars(&run.Request{Limit: opt.Limit}))
+	store := p.Store(ctx, filepath.Clean(dir), p.RunVars(&run.Request{Limit: opt.Limit}))
 	hosts, err := p.Inventory.Select(opt.Pattern)
 	if err != nil {
 		return nil, nil, err
@@ -182,12 +188,12 @@ func agentTargets(ctx context.Context, p *cli.Session, opt *agentOptions) (targe
 	settings := &reach.Settings{Login: *p.Login(how), Config: p.Config, IgnoreNone: opt.Action == "uninstall" || opt.Action == "keys"}
 	despiteNone := &reach.Settings{Login: settings.Login, Config: p.Config, IgnoreNone: true}
 	for _, h := range hosts {
-		v, err := store.Host(h.Name, p.Dir)
+		v, err := store.Host(h.Name, dir)
 		if err != nil {
 			return nil, nil, err
 		}
 		k := settings.Login.Keywords()
-		variables := &agentVars{v, p.Engine.Scope(ctx, v, store.ScopeOptions(v, []string{p.Dir}))}
+		variables := &agentVars{v, p.Engine.Scope(ctx, v, store.ScopeOptions(v, []string{dir}))}
 		t, err := settings.Host(h.Name, &k, variables).Target(ctx)
 		if errors.As(err, new(*reach.NotBuiltIn)) {
 			agentless = append(agentless, agentState{Host: h.Name, State: "agentless", Cause: "as configured"})
