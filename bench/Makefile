@@ -1,7 +1,7 @@
 # The benchmark targets. The Makefile of the repository includes this file: run make there.
 comma := ,
 
-.PHONY: bench bench-all bench-data bench-public bench-links bench-pages bench-serve bench-relay bench-servers bench-templates bench-language
+.PHONY: bench bench-all bench-data bench-public bench-links bench-pages bench-serve bench-watch bench-relay bench-servers bench-templates bench-language
 
 bench: build reference ## whole runs beside ansible-core with pipelining, on two systemd hosts (root)
 	@bench/runs.sh
@@ -38,6 +38,9 @@ bench-pages: build ## pages of `volant serve` with a year of runs, in time and m
 bench-serve: T := $(if $(filter command line environment,$(origin T)),$(T),5m)
 bench-serve: build ## schedules of `volant serve` on 500 simulated hosts for T (5m), 2,000 runs an hour, the server killed every minute: none late, lost or doubled (SEED=n; SERVERS=n on PostgreSQL)
 	@bench/measure.sh ./bench/schedules TestSchedules -serve.time $(T) -serve.seed $(or $(SEED),1) -serve.servers $(or $(SERVERS),0)
+
+bench-watch: build ## 1,000 simulated hosts of a watched job drift at once while one floods: all are shown within 60 s, and no schedule is late (WATCHED=n)
+	@bench/measure.sh ./bench/schedules TestWatch -serve.watch $(or $(WATCHED),1000)
 
 bench-relay: build ## 1,000 and 10,000 simulated agents that call `volant serve`, which is killed and started again (AGENTS_CALLING=n for one number)
 	@bench/measure.sh ./bench/reconnect TestComeBack -relay.agents $(or $(AGENTS_CALLING),1000$(comma)10000)

@@ -118,7 +118,7 @@ func (s *Service) supervise(ctx context.Context, j *job, now time.Time) {
 		}
 		j.listener = nil
 	}
-	if now.Before(j.restart) {
+	if now.Before(j.restart) && len(j.added) == 0 { // it may have failed for lack of hosts
 		return
 	}
 	maps.DeleteFunc(j.hosts, func(_ string, h *host) bool { return !h.known && !h.heard && h.stored == nil })
