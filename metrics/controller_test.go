@@ -104,6 +104,7 @@ func served(t *testing.T) string {
 	s.Request("page", 200, 3*time.Millisecond)
 	s.Request(KindLive, 200, time.Hour)
 	s.Received()
+	s.Alerts("requested", 1)
 	var b strings.Builder
 	err := s.Write(&b, &ServerState{
 		Pipelines: map[string]int{"succeeded": 1, "halted": 1}, JobPipelines: map[JobCount]int{{"infra/site", "succeeded", ""}: 1},
