@@ -86,6 +86,7 @@ func (inv *Inventory) add(a *Addition) error {
 		}
 		for k, v := range h.Vars.All() {
 			inv.hosts[h.Name].Vars.Set(k, v)
+			inv.traceVariable(inv.hosts[h.Name].Vars, h.Name, k, v, value.Pos{})
 		}
 	}
 	names := make([]string, len(a.Groups))
@@ -97,6 +98,7 @@ func (inv *Inventory) add(a *Addition) error {
 		names[i] = name
 		for k, v := range g.Vars.All() {
 			inv.groups[name].Vars.Set(k, v)
+			inv.traceVariable(inv.groups[name].Vars, name, k, v, value.Pos{})
 		}
 		inv.groups[name].Priority = g.Priority
 	}

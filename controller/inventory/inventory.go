@@ -44,6 +44,8 @@ type Options struct {
 	// Python is ansible_python_interpreter of the implicit localhost; "": python3
 	// is looked for.
 	Python string
+	// Trace records where variables were written. It is nil in runs.
+	Trace *Trace
 }
 
 // Templar evaluates the expressions and templates of the plugins constructed and
@@ -350,6 +352,7 @@ func (inv *Inventory) addHost(name, group string, port int) error {
 		h = &Host{Name: name, Vars: value.NewDict(4)}
 		if port != 0 {
 			h.Vars.Set("ansible_port", int64(port))
+			inv.traceVariable(h.Vars, name, "ansible_port", int64(port), value.Pos{})
 		}
 		var file, dir any
 		if inv.source != "" {
@@ -420,9 +423,9 @@ func (inv *Inventory) setVariable(entity string, key, v any, pos value.Pos) erro
 	if ok {
 		key = name
 	}
-	v = own(v)
 	if g == nil {
-		setVar(h.Vars, key, v, pos, inv.merge)
+		inv.traceVariable(h.Vars, entity, key, v, pos)
+		setVar(h.Vars, key, own(v), pos, inv.merge)
 		return nil
 	}
 	if name == "ansible_group_priority" {
@@ -437,7 +440,8 @@ func (inv *Inventory) setVariable(entity string, key, v any, pos value.Pos) erro
 		}
 		return nil
 	}
-	setVar(g.Vars, key, v, pos, inv.merge)
+	inv.traceVariable(g.Vars, entity, key, v, pos)
+	setVar(g.Vars, key, own(v), pos, inv.merge)
 	return nil
 }
 

@@ -83,7 +83,7 @@ func (inv *Inventory) varsAtStart() error {
 	add := func(to **value.Dict, base string, h *Host, groups ...*Group) error {
 		found, err := dirs.Vars(base, h, groups...)
 		for _, d := range found {
-			*to = CombineVars(*to, d, inv.merge)
+			*to = inv.opt.Trace.Combine(*to, d, inv.merge)
 		}
 		return err
 	}

@@ -32,6 +32,9 @@ func parseToml(_ context.Context, inv *Inventory, source string) error {
 	case value.Truth(d.Lookup("plugin")):
 		return parserError("Plugin configuration TOML file, not TOML inventory")
 	}
+	if inv.opt.Trace != nil {
+		tomlOrder(text).place(d, source, lineStarts(text))
+	}
 	for k, v := range d.All() {
 		if err := inv.tomlGroup(value.Str(k), v); err != nil {
 			return err
@@ -59,7 +62,7 @@ func (inv *Inventory) tomlGroup(name string, data any) error {
 				return parserError(`Invalid "vars" entry for "%s" group, requires a dict, found "%s" instead.`, group, class(v))
 			}
 			for name, v := range d.All() {
-				if err := inv.setVariable(group, name, v, value.Pos{}); err != nil {
+				if err := inv.setVariable(group, name, v, d.KeyPos(value.Str(name))); err != nil {
 					return err
 				}
 			}
@@ -112,17 +115,19 @@ func readToml(text []byte, pos value.Pos) (*value.Dict, error) {
 // keyOrder is the keys of a table in the order written, with those of the
 // tables below.
 type keyOrder struct {
-	names []string
-	below map[string]*keyOrder
+	names  []string
+	below  map[string]*keyOrder
+	offset int // of its key in the document
 }
 
-func (k *keyOrder) at(name string) *keyOrder {
+func (k *keyOrder) at(key *unstable.Node) *keyOrder {
+	name := string(key.Data)
 	if k.below == nil {
 		k.below = map[string]*keyOrder{}
 	}
 	sub := k.below[name]
 	if sub == nil {
-		sub = &keyOrder{}
+		sub = &keyOrder{offset: int(key.Raw.Offset)}
 		k.below[name] = sub
 		k.names = append(k.names, name)
 	}
@@ -140,7 +145,7 @@ func tomlOrder(text []byte) *keyOrder {
 		case unstable.Table, unstable.ArrayTable:
 			table = root
 			for it := e.Key(); it.Next(); {
-				table = table.at(string(it.Node().Data))
+				table = table.at(it.Node())
 			}
 		case unstable.KeyValue:
 			table.keyValue(e)
@@ -152,7 +157,7 @@ func tomlOrder(text []byte) *keyOrder {
 func (k *keyOrder) keyValue(e *unstable.Node) {
 	at := k
 	for it := e.Key(); it.Next(); {
-		at = at.at(string(it.Node().Data))
+		at = at.at(it.Node())
 	}
 	if v := e.Value(); v.Valid() && v.Kind == unstable.InlineTable {
 		for it := v.Children(); it.Next(); {

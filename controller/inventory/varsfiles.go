@@ -24,6 +24,7 @@ type VarsDirs struct {
 	sink  usererr.Sink
 	merge bool
 	quiet bool // what there is to be said of a file is left to the next reader
+	trace *Trace
 
 	plugins VarsPlugins // may be nil
 	stage   string
@@ -53,7 +54,7 @@ func NewVarsDirs(opt Options, stage string) *VarsDirs {
 	set := settingsOf(opt.Config)
 	d := &VarsDirs{
 		off: set.noVarsFiles || !filesRunAt(opt.Config, stage), files: opt.Files, exts: set.varsExts, sink: opt.Sink, merge: set.merge,
-		plugins: opt.VarsPlugins, stage: stage, answers: map[string]*answer{},
+		plugins: opt.VarsPlugins, stage: stage, trace: opt.Trace, answers: map[string]*answer{},
 		dirs: map[[2]string]*varsDir{},
 	}
 	if d.sink == nil {
@@ -121,7 +122,7 @@ func (d *VarsDirs) load(base, kind, name string) (*value.Dict, error) {
 					"Could not process %s: failed to combine variables, expected dicts but got a 'dict' and a '%s'.",
 					value.Repr(file), value.TaggedName(v))
 			} else {
-				r.vars = CombineVars(r.vars, vars, d.merge)
+				r.vars = d.trace.Combine(r.vars, vars, d.merge)
 			}
 		}
 		if err != nil {

@@ -103,6 +103,7 @@ func (d *VarsDirs) ask(q VarsQuery) ([]*value.Dict, error) {
 	d.mu.Unlock()
 	defer close(a.done)
 	a.said, a.err = d.plugins.Vars(q)
+	d.trace.fromPlugins(a.said, q.Path)
 	return a.said, a.err
 }
 

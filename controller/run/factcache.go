@@ -33,6 +33,9 @@ func (p *Project) cache() vars.Cache {
 			return nil
 		}
 		dir = p.Absolute(dir)
+		if _, err := os.Stat(dir); err != nil && p.Trace != nil { // inspecting creates nothing
+			return nil
+		}
 		if text := cacheDirFault(dir); text != "" {
 			p.tell().Note("%s", text)
 			return nil
@@ -48,7 +51,7 @@ func (p *Project) cache() vars.Cache {
 		}
 		return &vars.JSONFiles{
 			Plain: persist.Value == false, HashNames: p.Config.Behavior.Has(compat.CacheKeysHashed),
-			Dir: dir, Prefix: prefix, Sink: p.tell(),
+			Dir: dir, Prefix: prefix, Sink: p.tell(), KeepCorrupt: p.Trace != nil,
 			Timeout: time.Duration(p.Config.Int("CACHE_PLUGIN_TIMEOUT")) * time.Second,
 		}
 	}

@@ -9,7 +9,6 @@ import (
 	"slices"
 	"strings"
 
-	"volant/controller/inventory"
 	"volant/controller/lang/compile"
 	"volant/controller/lang/playbook"
 	"volant/controller/lang/vars"
@@ -38,7 +37,10 @@ func (p *Project) Loader(ctx context.Context, store *vars.Store, names *compile.
 	cfg := playbook.Config{
 		RolesPath: p.Config.Strings("DEFAULT_ROLES_PATH"), InvalidTaskAttrFailed: p.Config.Bool("INVALID_TASK_ATTRIBUTE_FAILED"),
 		Extensions: p.Config.Strings("YAML_FILENAME_EXTENSIONS"),
-		Combine:    func(a, b *value.Dict) *value.Dict { return inventory.CombineVars(a, b, p.mergeHashes()) },
+		Combine:    func(a, b *value.Dict) *value.Dict { return p.Trace.Combine(a, b, p.mergeHashes()) },
+	}
+	if p.Trace != nil {
+		cfg.Derived = p.Trace.Derive
 	}
 	if p.Config.IsSet("DEFAULT_PRIVATE_ROLE_VARS") {
 		b := p.Config.Bool("DEFAULT_PRIVATE_ROLE_VARS")

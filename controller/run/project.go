@@ -78,6 +78,11 @@ type Project struct {
 	Extra     *value.Dict         // variables of -e
 	Metrics   *metrics.Controller // nil: not measured
 
+	// Trace and Withheld are set by a command that only inspects variables, and nil in runs. See
+	// inventory.Options and template.Options.
+	Trace    *inventory.Trace
+	Withheld func(plugin string)
+
 	plugins *plugins.Helper // nil before it is known where they are
 	late    *lateSources    // stands in for them until then; may be nil
 
@@ -133,6 +138,7 @@ func (p *Project) NewEngine() {
 		Masker:                  p.Masker,
 		Read:                    p.Read,
 		Acted:                   func() { p.ahead.Acted() },
+		Withheld:                p.Withheld,
 		Plugins:                 latePlugins{p},
 		Overrides:               latePlugins{p}.overrides,
 		Lookups:                 latePlugins{p}.lookup,
@@ -169,7 +175,7 @@ func (p *Project) Variables(opts []string) error {
 		if !ok {
 			return usererr.New(usererr.Options, value.Pos{}, "Invalid extra vars data supplied. '%s' could not be made into a dictionary", shown)
 		}
-		p.Extra = inventory.CombineVars(p.Extra, d, p.mergeHashes())
+		p.Extra = p.Trace.Combine(p.Extra, d, p.mergeHashes())
 		for name, v := range d.All() {
 			if text == "" || !slices.Contains(public, value.Str(name)) {
 				p.Masker.AddValue(v)
@@ -239,7 +245,7 @@ func (p *Project) Load(ctx context.Context, sources []string, playbookDir string
 func (p *Project) InventoryOptions(ctx context.Context) inventory.Options {
 	return inventory.Options{
 		Config: p.Config, Files: p.Files, Sink: p.tell(), Dir: p.Dir, Templar: templar{p.Engine}, Extra: p.Extra,
-		VarsPlugins: newVarsPlugins(ctx, p),
+		VarsPlugins: newVarsPlugins(ctx, p), Trace: p.Trace,
 	}
 }
 

@@ -58,6 +58,8 @@ type Config struct {
 	Extensions            []string // YAML_FILENAME_EXTENSIONS, nil when default
 	// Combine joins variables by the hash_behaviour setting; nil replaces.
 	Combine func(a, b *value.Dict) *value.Dict
+	// Derived is told of variables that were copied from others, of which later ones win. May be nil.
+	Derived func(out *value.Dict, from ...*value.Dict)
 }
 
 // Loader reads playbooks, roles and task files. It is used by one goroutine at

@@ -87,6 +87,9 @@ func (l *Loader) includedRole(t *Task, p *Play, name string, pos value.Pos, from
 		return nil, nil, err
 	}
 	u.vars = t.Vars.Clone()
+	if l.Config.Derived != nil {
+		l.Config.Derived(u.vars, t.Vars)
+	}
 	r, err := l.loadRole(u, p, opt)
 	if err != nil {
 		return nil, nil, err

@@ -85,6 +85,9 @@ type Options struct {
 	// Acted is told that a lookup ran which may have changed something, such as one that
 	// runs a program. May be nil.
 	Acted func()
+	// Withheld, unless nil, keeps plugins from running that act or read secrets. It is told of each
+	// call, whose result is undefined.
+	Withheld func(plugin string)
 	// Now is the clock; nil is time.Now.
 	Now func() time.Time
 	// Dir is the working directory, which relative paths begin at.

@@ -469,6 +469,9 @@ func unvaultFilter(c *jinja.Context, a []any) (any, error) {
 	if err != nil {
 		return nil, err
 	}
+	if s := of(c); s != nil && s.e.opt.Withheld != nil {
+		return s.withhold("the 'unvault' filter"), nil
+	}
 	masker(c).Discover(string(secret))
 	if !vault.IsEncrypted(data) {
 		masker(c).Discover(string(data))

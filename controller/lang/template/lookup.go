@@ -207,6 +207,9 @@ func (s *Scope) lookup(l *LookupCall) (any, error) {
 			}
 		}
 	}
+	if s.e.opt.Withheld != nil && (s.e.mayAct(l.Name) || readsSecrets(l)) {
+		return s.withhold("the " + l.what()), nil
+	}
 	wantlist := truth(l.C, l.Opts.Lookup("wantlist"))
 	onError, _ := value.Text(l.Opts.Lookup("errors"))
 	l.tolerant = onError == "warn" || onError == "ignore"

@@ -13,6 +13,12 @@ var secretStores = lazyregexp.New(`(?i)(^|[._])(password|unvault|passwordstore|r
 // secretVariable matches names of environment variables that hold secrets.
 var secretVariable = lazyregexp.New(`(?i)(pass|passwd|password|passphrase|secret|token|credentials?|api_?key|private_?key|secret_?key|access_?key)$`)
 
+// withhold is the result of a plugin that Options.Withheld keeps from running.
+func (s *Scope) withhold(plugin string) *value.Undefined {
+	s.e.opt.Withheld(plugin)
+	return &value.Undefined{Hint: plugin + " was not run"}
+}
+
 // readsSecrets tells whether what a lookup gives is not for everybody.
 func readsSecrets(l *LookupCall) bool {
 	if base := l.Name[strings.LastIndexByte(l.Name, '.')+1:]; base == "env" {

@@ -33,6 +33,8 @@ type JSONFiles struct {
 	Plain bool
 	// HashNames replaces a name that is unsafe as a file name with its hash.
 	HashNames bool
+	// KeepCorrupt leaves a file that cannot be decoded in place.
+	KeepCorrupt bool
 }
 
 var _ Cache = (*JSONFiles)(nil)
@@ -79,6 +81,10 @@ func (c *JSONFiles) Get(host string) *value.Dict {
 		return nil
 	}
 	v, err := decodeFacts(b, c.Plain)
+	if err != nil && c.KeepCorrupt {
+		usererr.Warn(c.Sink, "The cached facts in %s cannot be read: %s", path, err)
+		return nil
+	}
 	if err != nil {
 		usererr.Warn(c.Sink, "error in 'jsonfile' cache plugin while trying to read %s : b%s. Most likely a corrupt file, so erasing and failing.", path, value.Repr(err.Error()))
 		_ = os.Remove(path)

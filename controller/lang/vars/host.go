@@ -1,7 +1,6 @@
 package vars
 
 import (
-	"slices"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -68,7 +67,7 @@ func (s *Store) layersOf(h *hostState, basedir string) (*hostLayers, error) {
 	if l := current(); l != nil {
 		return l, nil
 	}
-	l, err := s.buildHost(h.name, basedir)
+	l, err := s.buildHost(h.name, basedir, nil)
 	if err != nil {
 		return nil, err
 	}
@@ -82,7 +81,8 @@ var precedenceDefault = []string{
 	"all_plugins_play", "groups_plugins_inventory", "groups_plugins_play",
 }
 
-func (s *Store) buildHost(name, basedir string) (*hostLayers, error) {
+// buildHost stacks the inventory variables of a host. levels, unless nil, gets the level of each layer.
+func (s *Store) buildHost(name, basedir string, levels map[*value.Dict]Level) (*hostLayers, error) {
 	s.invMu.RLock()
 	defer s.invMu.RUnlock()
 	inv := s.opt.Inventory
@@ -96,10 +96,14 @@ func (s *Store) buildHost(name, basedir string) (*hostLayers, error) {
 	}
 	// up collects from the bottom; dicts is its reverse.
 	var up []*value.Dict
+	var level Level
 	add := func(d *value.Dict, err error) error {
 		if err == nil && d.Len() > 0 {
 			s.noteReserved(d)
 			up = append(up, d)
+			if levels != nil {
+				levels[d] = level
+			}
 		}
 		return err
 	}
@@ -144,6 +148,7 @@ func (s *Store) buildHost(name, basedir string) (*hostLayers, error) {
 	}
 	for _, step := range order {
 		var err error
+		level = groupLevels[step]
 		switch step {
 		case "all_inventory":
 			for _, g := range all {
@@ -166,6 +171,7 @@ func (s *Store) buildHost(name, basedir string) (*hostLayers, error) {
 			return nil, err
 		}
 	}
+	level = InventoryHost
 	if host != nil {
 		if err := add(host.Vars, nil); err != nil {
 			return nil, err
@@ -174,7 +180,12 @@ func (s *Store) buildHost(name, basedir string) (*hostLayers, error) {
 	if host == nil {
 		host = &inventory.Host{Name: name, Vars: value.NewDict(0)}
 	}
-	if err := files(append(slices.Clip(bases), play...), host); err != nil {
+	level = InventoryHostVars
+	if err := files(bases, host); err != nil {
+		return nil, err
+	}
+	level = PlaybookHostVars
+	if err := files(play, host); err != nil {
 		return nil, err
 	}
 	for i := len(up) - 1; i >= 0; i-- {
