@@ -26,6 +26,7 @@ import (
 	"volant/controller/cli/checkcmd"
 	"volant/controller/cli/configcmd"
 	"volant/controller/cli/doccmd"
+	"volant/controller/cli/explaincmd"
 	"volant/controller/cli/helpcmd"
 	"volant/controller/cli/inventorycmd"
 	"volant/controller/cli/pipelinecmd"
@@ -56,6 +57,7 @@ var commands = map[string]*cli.Command{
 	"pull":       pullcmd.Command(fullName),
 	"ask":        askcmd.Command,
 	"check":      checkcmd.Command,
+	"explain":    explaincmd.Command,
 	"runs":       runscmd.Command,
 	"undo":       undocmd.Command,
 	"blame":      undocmd.BlameCommand,

@@ -146,7 +146,7 @@ func bashCompletion(w io.Writer, list []*manual.Command) {
 		[[ " $children " = *" ${COMP_WORDS[i]} "* ]] && children=""
 	done
 	case $previous,$cur in
-	-l,* | --limit,*) COMPREPLY=($(compgen -W "$(_volant_hosts)" -- "$cur")) ;;
+	-l,* | --limit,* | --host,*) COMPREPLY=($(compgen -W "$(_volant_hosts)" -- "$cur")) ;;
 	*,-*) COMPREPLY=($(compgen -W "$options" -- "$cur")) ;;
 	*)
 		if [[ " $valued " = *" $previous "* ]]; then
