@@ -47,7 +47,7 @@ func (l *link) hold(ctx context.Context) {
 		}
 		problem, kind := classify(err)
 		// A lost link is no problem until every route has failed: the agent may be restarting.
-		if kind == misbehaved || errors.Is(err, fleet.ErrCannotWatch) || mayLogIn && (up.IsZero() || b.flaps(up)) {
+		if kind == misbehaved || errors.Is(err, fleet.ErrCannotWatch) || mayLogIn && up.IsZero() || b.flaps(up) {
 			for _, host := range l.hosts {
 				l.lines.put(Line{Host: host, Problem: problem})
 			}
@@ -59,7 +59,7 @@ func (l *link) hold(ctx context.Context) {
 		select {
 		case <-time.After(b.next(kind, mayLogIn, up)):
 		case <-retry:
-			b.loginAt = time.Time{}
+			b.attempts, b.loginAt = 0, time.Time{}
 		case <-ctx.Done():
 			return
 		}

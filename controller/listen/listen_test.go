@@ -1,0 +1,72 @@
+package listen
+
+import (
+	"context"
+	"strings"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"volant/bootstrap"
+	"volant/wire"
+)
+
+func TestLoginsAreRare(t *testing.T) {
+	for _, c := range []struct {
+		kind          bootstrap.Kind
+		connects      bool
+		within        time.Duration
+		least, atMost int
+	}{
+		{bootstrap.KindAuth, false, 10 * time.Minute, 3, 3},
+		{bootstrap.KindHostKey, false, time.Hour, 5, 7},
+		{bootstrap.KindConnect, false, time.Minute, 4, 7}, // a reboot
+		{bootstrap.KindConnect, true, time.Hour, 15, 40},  // a link that never lasts
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			var b backoff
+			_, kind := classify(&bootstrap.Error{Kind: c.kind})
+			logins := 0
+			for start := time.Now(); time.Since(start) < c.within; {
+				var up time.Time
+				if c.connects {
+					up = time.Now()
+				}
+				mayLogIn := b.mayLogIn()
+				if mayLogIn {
+					logins++
+				}
+				<-time.After(b.next(kind, mayLogIn, up))
+			}
+			if logins < c.least || logins > c.atMost {
+				t.Errorf("%+v: got %d logins", c, logins)
+			}
+			up := time.Now().Add(-stableAfter)
+			if pause := b.next(temporary, false, up); pause > time.Second || b.mayLogIn() {
+				t.Errorf("expected a quick attempt without a login after a stable link, got a pause of %v", pause)
+			}
+		})
+	}
+}
+
+func TestOutputKeepsTheLatestLine(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		o := newOutput()
+		for serial := range uint64(1000) {
+			o.put(Line{Host: "a", Hint: &wire.Hint{Key: "k", Serial: serial}})
+			o.put(Line{Host: "b", Problem: "Down."})
+		}
+		var out strings.Builder
+		ctx, stop := context.WithCancel(t.Context())
+		done := make(chan error)
+		go func() { done <- o.write(ctx, &out) }()
+		synctest.Wait()
+		o.put(Line{Host: "b", Problem: "Down."})
+		synctest.Wait()
+		stop()
+		const want = `{"host":"a","hint":{"key":"k","serial":999}}` + "\n" + `{"host":"b","problem":"Down."}` + "\n"
+		if err := <-done; err != nil || out.String() != want {
+			t.Errorf("expected\n%sgot\n%s%v", want, out.String(), err)
+		}
+	})
+}
