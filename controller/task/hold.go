@@ -110,6 +110,7 @@ func (it *item) startHeld(ctx context.Context, run *actions.Run) (res actions.Re
 func (it *item) trial(ctx context.Context, run *actions.Run) (actions.Result, error) {
 	actual, keywords, task, check := it.keywords, *it.keywords, *run.Task, *run
 	defer func() { it.keywords = actual }()
+	defer it.used.sum.Store(it.used.sum.Load()) // the real run adds the same files
 	keywords.check, keywords.diff, task.Check, task.Diff, task.Args = true, false, true, false, task.Args.Clone()
 	it.keywords, check.Task = &keywords, &task
 	res, _, err := it.start(ctx, &check)
