@@ -11,7 +11,7 @@ import (
 
 // pageOperations has the operations of /api/v2 that do what each route of the pages does.
 var pageOperations = map[string]string{
-	"GET /{$}":                  "get-fleet get-fleet-history list-findings list-changes list-groups list-marks list-queue",
+	"GET /{$}":                  "get-fleet get-fleet-history list-findings list-changes list-groups list-marks list-queue list-remediations",
 	"GET /live":                 "follow-updates",
 	"GET /live/{run}":           "follow-run",
 	"GET /search":               "search",
@@ -50,6 +50,7 @@ var pageOperations = map[string]string{
 	"GET /jobs/{project}/{job}/remediate": "list-job-findings",
 	"POST /jobs/{project}/{job}/schedules/{schedule}/pause":  "pause-schedule",
 	"POST /jobs/{project}/{job}/schedules/{schedule}/resume": "resume-schedule",
+	"POST /jobs/{project}/{job}/remediation/resume":          "resume-remediation resume-host-remediation",
 
 	"GET /ask":                           "list-jobs",
 	"POST /ask":                          "ask-hosts",

@@ -17,6 +17,7 @@ import (
 
 	"volant/controller/server/datadir"
 	"volant/controller/server/model"
+	"volant/controller/server/remediation"
 	"volant/controller/server/sample"
 	"volant/controller/server/store"
 	"volant/controller/server/store/storetest"
@@ -186,7 +187,9 @@ func TestOtherTeamsSeeNothing(t *testing.T) {
 	s := newTeamSite(t)
 	s.fill()
 	check(t, s.db.Update(t.Context(), func(tx *store.Tx) error {
-		return cmp.Or(
+		before, err := tx.Remediation(t.Context(), hidden+"/"+hidden+"-job")
+		return cmp.Or(err,
+			tx.UpdateRemediation(t.Context(), hidden+"/"+hidden+"-job", before, remediation.State{"shared": {Stopped: hidden + "-stop"}}),
 			tx.AddHold(t.Context(), &model.Hold{Project: hidden, Job: hidden + "-removed", Hosts: []string{"shared"}, Run: s.finished, User: hidden + "-holder"}, nil),
 			tx.SaveReversal(t.Context(), model.Reversal{Run: s.reported, Target: s.finished, State: "undone", Hosts: []string{hidden + "-host"}}))
 	}))
@@ -211,7 +214,7 @@ func TestOtherTeamsSeeNothing(t *testing.T) {
 			t.Errorf("%s for the owner: status %d, want success: %.1000s", p.route, status, text)
 		}
 	}
-	for marker := range strings.FieldsSeq("job host new adhoc reported group user task error diff fact kernel package live mark offline schedule reason notification failure token holder plan pipeline gate") {
+	for marker := range strings.FieldsSeq("job host new adhoc reported group user task error diff fact kernel package live mark offline schedule reason notification failure token holder stop plan pipeline gate") {
 		if !strings.Contains(seen.String(), hidden+"-"+marker) {
 			t.Errorf("the owner does not see %s-%s on any route", hidden, marker)
 		}

@@ -196,7 +196,6 @@ func TestWatchAndRemediate(t *testing.T) {
 			if delay > findingLimit {
 				t.Errorf("%s on %s: expected the finding within %v, got it after %v", c.name, host, findingLimit, delay)
 			}
-			w.settle() // a host's checks are rate-limited
 		}
 	}
 

@@ -40,6 +40,8 @@ type Job struct {
 	OnFailure    string                  `json:"on_failure,omitempty" doc:"The job that runs after a step has failed"`
 	Slices       int                     `json:"slices,omitempty"`
 	Watch        *model.Watch            `json:"watch,omitempty" doc:"Absent if the job is not watched"`
+	Remediate    *RemediateOptions       `json:"remediate,omitempty"`
+	Alerts       *AlertOptions           `json:"alerts,omitempty"`
 	Launch       AllowedOptions          `json:"launch" doc:"What a requester may choose"`
 	Rules        Rules                   `json:"rules"`
 	Schedules    List[Schedule]          `json:"schedules"`
@@ -190,6 +192,7 @@ func definitionOf(project string, j *jobs.Job) Job {
 		Plan:   j.Plan, Rollout: j.Rollout.Model(), OnFailure: j.OnFailure.Value, Slices: j.Slices, Watch: j.Watch.Model(),
 		Steps: each(j.Steps, func(at yamlfile.At[jobs.Step]) model.Step { return model.Step(at.Value) }),
 	}
+	out.setTriggers(j)
 	if j.Adhoc != nil {
 		out.AdhocModules = slices.Concat(j.Adhoc.Modules, jobs.OnHosts())
 	}

@@ -31,6 +31,7 @@ type fleetPage struct {
 	may         *model.Permissions
 	Failures    []model.Failure
 	Holds       []holdView
+	Automatic   remediations
 }
 
 // tile counts the hosts that have a status.
@@ -42,6 +43,7 @@ type tile struct {
 type fleetFinding struct {
 	*runindex.Finding
 	Remediate string // see Pages.remediation
+	Notes     []remediationNote
 	Anchor    string // identifies it across live updates, also if its diff changes
 }
 
@@ -95,7 +97,7 @@ func (p *Pages) fleet(w http.ResponseWriter, r *http.Request) {
 		if i < shownFleetFindings || query.Has("all") {
 			task := (&runindex.Finding{State: finding.State, Job: finding.Job, Task: finding.Task}).ID()
 			seen[task]++
-			page.Shown = append(page.Shown, fleetFinding{finding, p.remediation(ctx, finding, group), fmt.Sprint(task, "-", seen[task])})
+			page.Shown = append(page.Shown, fleetFinding{finding, p.remediation(ctx, finding, group), nil, fmt.Sprint(task, "-", seen[task])})
 		}
 	}
 	if err = p.addHistory(ctx, page, period); err == nil {
@@ -107,6 +109,12 @@ func (p *Pages) fleet(w http.ResponseWriter, r *http.Request) {
 	}
 	if err == nil {
 		page.Holds, err = p.holds(ctx, "", "", "", "/")
+	}
+	if err == nil {
+		page.Automatic, err = p.remediations(ctx, "", "", "", "/")
+	}
+	for i, f := range page.Shown {
+		page.Shown[i].Notes = page.Automatic.Of(f.Finding)
 	}
 	if err == nil && p.Executor != nil {
 		page.ForMe, err = p.Executor.AwaitingUser(ctx)

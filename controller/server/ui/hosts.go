@@ -22,6 +22,7 @@ type hostPage struct {
 	Timeline  *timeline
 	Holds     []holdView
 	Watching  hostWatching
+	Automatic remediations
 	Remediate map[string]string // addresses by job
 }
 
@@ -57,6 +58,9 @@ func (p *Pages) host(w http.ResponseWriter, r *http.Request) {
 	}
 	if page.Runs, err = p.hostRuns(r.Context(), name); err == nil {
 		page.Holds, err = p.holds(r.Context(), "", "", name, hostURL(name))
+	}
+	if err == nil {
+		page.Automatic, err = p.remediations(r.Context(), "", "", name, hostURL(name))
 	}
 	if err == nil {
 		page.Watching, err = p.hostWatching(r.Context(), h)

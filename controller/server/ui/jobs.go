@@ -37,6 +37,7 @@ func (p *Pages) registerJobs(mux *http.ServeMux) {
 	mux.HandleFunc("GET /jobs/{project}/{job}/remediate", p.remediate)
 	mux.HandleFunc("POST /jobs/{project}/{job}/schedules/{schedule}/pause", p.pauseSchedule)
 	mux.HandleFunc("POST /jobs/{project}/{job}/schedules/{schedule}/resume", p.resumeSchedule)
+	mux.HandleFunc("POST /jobs/{project}/{job}/remediation/resume", p.resumeRemediation)
 	mux.HandleFunc("POST /jobs/{project}", p.syncProject)
 	mux.HandleFunc("GET /servers", p.servers)
 	mux.HandleFunc("POST /servers/{server}/drain", p.drain(true))
@@ -88,6 +89,7 @@ type jobPage struct {
 	Strip     *strip
 	Durations *durationChart
 	Watching  *jobWatching
+	Automatic remediations
 	Inventory *inventoryView // nil if the hosts of the run are given
 }
 
@@ -190,8 +192,12 @@ func (p *Pages) showJob(w http.ResponseWriter, r *http.Request, status int, page
 	if err == nil {
 		page.Paused, err = p.Executor.DB.Pause(r.Context())
 	}
+	address := "/jobs/" + url.PathEscape(project) + "/" + url.PathEscape(name)
 	if err == nil {
-		page.Holds, err = p.holds(r.Context(), project, name, "", "/jobs/"+url.PathEscape(project)+"/"+url.PathEscape(name))
+		page.Holds, err = p.holds(r.Context(), project, name, "", address)
+	}
+	if err == nil {
+		page.Automatic, err = p.remediations(r.Context(), project, name, "", address)
 	}
 	if err == nil {
 		page.Watching, err = p.jobWatching(r.Context(), page)
@@ -244,6 +250,7 @@ func (page *jobPage) Preselected() bool { return page.Again != "" || page.Select
 // Definition returns how the job is defined, as label and value.
 func (page *jobPage) Definition() ([][2]string, error) {
 	rows, err := jobRows(page.Job)
+	rows = append(rows, triggerRows(page.Job)...)
 	if names := page.Job.PromptNames(); len(names) > 0 {
 		rows = append(rows, [2]string{"Prompts", strings.Join(names, ", ")})
 	}

@@ -3,10 +3,14 @@ package ui_test
 import (
 	"net/http"
 	"net/http/httptest"
+	"net/url"
 	"strings"
 	"testing"
+	"time"
 
+	"volant/controller/record"
 	"volant/controller/server/model"
+	"volant/controller/server/remediation"
 	"volant/controller/server/sample"
 	"volant/controller/server/store"
 )
@@ -42,5 +46,43 @@ func TestPagesSayWhatIsNotWatched(t *testing.T) {
 	s.ServeHTTP(w, httptest.NewRequestWithContext(model.WithPermissions(t.Context(), guest), http.MethodGet, "/hosts/web1", nil))
 	if page := w.Body.String(); !strings.Contains(page, "infra/plain") || strings.Contains(page, "infra/site") || strings.Contains(page, "/root/") {
 		t.Errorf("expected only the job that the reader may view:\n%s", page)
+	}
+}
+
+func TestFindingsSayWhatRemediationDoes(t *testing.T) {
+	s := newSite(t, projectWith(t, "jobs:\n  site: {playbook: site.yml, remediate: {grace: 10m}, alerts: {match: {alertname: DiskFull}}}\n"))
+	run := sample.Run{Begun: time.Now().Add(-time.Hour), Job: "infra/site", Request: 1, Hosts: []string{"a", "b", "c", "d", "<e>"}, Tasks: []sample.Task{{Name: "Configure"}}}
+	s.add(run)
+	run.Begun, run.Check, run.Tasks[0].On = time.Now(), true, func(string) sample.Outcome { return sample.Outcome{Is: record.Changed} }
+	s.add(run)
+	due := remediation.Drift{Since: run.Begun, Due: time.Now().Add(time.Hour)}
+	if err := s.executor.DB.Update(t.Context(), func(tx *store.Tx) error {
+		return tx.UpdateRemediation(t.Context(), "infra/site", nil, remediation.State{
+			"a": {Drift: due}, "b": {Drift: due}, "c": {Drift: due, Request: 7},
+			"d": {Drift: remediation.Drift{Since: run.Begun, Suspended: "It is <held>."}}, "<e>": {Drift: due, Stopped: "It keeps returning."},
+		})
+	}); err != nil {
+		t.Fatal(err)
+	}
+	const stopped = "Automatic remediation has stopped</h2>"
+	for _, path := range []string{"/", "/jobs/infra/site"} {
+		s.expect(path, "on a, b applies the job from <time", `on c has <a href="/requests/7">`, "on d does not apply. It is &lt;held&gt;.", stopped, "on &lt;e&gt;<br>It keeps returning.")
+	}
+	s.expect("/jobs/infra/site", "after 10 min, on 1 host at a time", "DiskFull")
+	if page := s.expect("/hosts/a", "Automatic remediation applies the job from"); strings.Contains(page, stopped) {
+		t.Error("expected no stop of another host")
+	}
+	for _, c := range []struct {
+		form url.Values
+		want int
+	}{{url.Values{}, http.StatusUnprocessableEntity}, {url.Values{"host": {"%3Ce%3E"}}, http.StatusSeeOther}} {
+		r, w := httptest.NewRequest(http.MethodPost, "/jobs/infra/site/remediation/resume", strings.NewReader(c.form.Encode())), httptest.NewRecorder()
+		r.Header.Set("Content-Type", "application/x-www-form-urlencoded")
+		if s.ServeHTTP(w, r); w.Code != c.want {
+			t.Errorf("resuming with %v: expected status %d, got %d: %s", c.form, c.want, w.Code, w.Body)
+		}
+	}
+	if strings.Contains(s.expect("/"), stopped) {
+		t.Error("expected no stop after it was resumed")
 	}
 }
