@@ -2,7 +2,6 @@ package browser
 
 import (
 	"fmt"
-	"log/slog"
 	"net/http"
 	"os"
 	"path/filepath"
@@ -14,11 +13,8 @@ import (
 	"github.com/chromedp/chromedp"
 
 	"volant/controller/record"
-	"volant/controller/server"
 	"volant/controller/server/projects/gittest"
-	"volant/controller/server/settings"
 	"volant/e2e/harness"
-	"volant/e2e/harness/inprocess"
 	"volant/internal/freeport"
 	"volant/internal/testwait"
 )
@@ -85,14 +81,10 @@ func newWatchSite(t *testing.T) *watchSite {
 	relay := fmt.Sprintf("%s:%d", strings.Fields(lab.MustExec("h2", "getent hosts controller"))[0], freeport.Address(t).Port)
 	text := fmt.Sprintf("listen: 127.0.0.1:0\nrelay: {listen: '%s', address: '%[1]s'}\nprojects: {infra: {git: %q}}\n", relay, remote)
 	writeFiles(t, data, map[string]string{"server.yml": text})
-	set, err := settings.Parse(data, []byte(text))
-	if err != nil {
-		t.Fatal(err)
-	}
-	log := slog.New(slog.NewTextHandler(t.Output(), &slog.HandlerOptions{Level: slog.LevelWarn}))
-	served := inprocess.Start(t, server.Options{Dir: data, Log: log, Settings: set, Environ: harness.ServerEnviron(t.TempDir())})
-	t.Cleanup(served.Stop)
-	b.url, b.ana = served.URL, harness.ServerLogin(t, &http.Client{}, served.URL+served.FirstLink, "ana")
+	cmd := harness.ServerCommand(data) // only a program has the agents to hand out
+	cmd.Env = harness.ServerEnviron(t.TempDir())
+	served := harness.StartServer(t, cmd)
+	b.url, b.ana = served.URL, harness.ServerLogin(t, &http.Client{}, served.URL+served.FirstLink(), "ana")
 
 	out, code := lab.Run(time.Minute, "volant", "agent", "enroll", "--server-dir", data)
 	lab.Want(out, code, 0, "| sudo sh")
