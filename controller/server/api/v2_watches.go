@@ -1,6 +1,7 @@
 package api
 
 import (
+	"cmp"
 	"context"
 	"time"
 
@@ -51,11 +52,14 @@ func (v *v2) watches() {
 		if j, err := v.job(ctx, in.JobInput); err != nil || !j.Watch.On {
 			return out, err
 		}
-		if out.Counts, err = v.History.Index.WatchCounts(ctx, in.Project, in.Job); err != nil {
+		if out.Counts, err = v.Executor.WatchCounts(ctx, in.Project, in.Job); err != nil {
 			return out, err
 		}
 		out.Page, err = pageFrom(in.Paging, func(w HostWatch) string { return w.Host }, func(after string, n int) ([]HostWatch, error) {
-			list, err := v.History.Index.WatchPage(ctx, in.Project, in.Job, in.Problems, after, n)
+			list, err := v.History.Index.WatchPage(ctx, in.Project, in.Job, in.Problems && out.Counts.Outage == "", after, n)
+			for i := range list {
+				list[i].Problem = cmp.Or(out.Counts.Outage, list[i].Problem)
+			}
 			return each(list, watchOf), err
 		})
 		return out, err

@@ -126,10 +126,22 @@ func (e *Executor) WatchStatuses(ctx context.Context, project, job, host string)
 	list = slices.DeleteFunc(list, func(s model.WatchStatus) bool { return !watched[s.Project+"/"+s.Job] })
 	for i, s := range list {
 		if !listening[s.Project] {
-			list[i].Problem = "No server listens to the host: all that have the project are drained or down."
+			list[i].Problem = noListener
 		}
 	}
 	return list, err
+}
+
+const noListener = "No server listens: all that have the project are drained or down."
+
+// WatchCounts counts the hosts of a watched job.
+func (e *Executor) WatchCounts(ctx context.Context, project, job string) (model.WatchCounts, error) {
+	c, err := e.DB.WatchCounts(ctx, project, job)
+	servers, serversErr := e.DB.Servers(ctx)
+	if e.listeningServer(servers, project) == "" {
+		c = model.WatchCounts{Problems: c.Watched + c.Problems, Outage: noListener}
+	}
+	return c, cmp.Or(err, serversErr)
 }
 
 // ForgetWatches deletes the statuses of jobs that are not watched.

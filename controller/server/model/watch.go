@@ -23,9 +23,10 @@ type WatchStatus struct {
 
 // WatchCounts counts the hosts of a job.
 type WatchCounts struct {
-	Watched  int `json:"watched"`
-	Partly   int `json:"partly_watched" doc:"Watched hosts on which some resources are not watched"`
-	Problems int `json:"with_problem"`
+	Watched  int    `json:"watched"`
+	Partly   int    `json:"partly_watched" doc:"Watched hosts on which some resources are not watched"`
+	Problems int    `json:"with_problem"`
+	Outage   string `json:"outage,omitempty" doc:"Why no host is watched"`
 }
 
 // Unwatched is a resource whose changes only a scheduled check finds.

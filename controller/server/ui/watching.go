@@ -66,7 +66,7 @@ func (p *Pages) jobWatching(ctx context.Context, page *jobPage) (out *jobWatchin
 		return nil, nil
 	}
 	out = &jobWatching{}
-	if out.WatchCounts, err = p.History.Index.WatchCounts(ctx, page.Project, page.Job.Name); out.Problems > 0 {
+	if out.WatchCounts, err = p.Executor.WatchCounts(ctx, page.Project, page.Job.Name); out.Problems > 0 {
 		out.Shown, err = p.History.Index.WatchPage(ctx, page.Project, page.Job.Name, true, "", shownWatchProblems)
 	}
 	return out, err

@@ -33,6 +33,13 @@ func TestPagesSayWhatIsNotWatched(t *testing.T) {
 	}); err != nil {
 		t.Fatal(err)
 	}
+	s.expect("/jobs/infra/site", "No server listens", "26 with a problem")
+	if err := s.executor.DB.Update(t.Context(), func(tx *store.Tx) error {
+		_, err := tx.RegisterServer(t.Context(), model.Server{ID: s.executor.Cluster.ID})
+		return err
+	}); err != nil {
+		t.Fatal(err)
+	}
 	s.expect("/hosts/web1", "7 resources watched", "3 resources not watched", "/root/&lt;b&gt;", "and 2 more", "<code>watch: {root: true}</code>",
 		"The agent has not reported yet.", "is not set: infra/plain")
 	page := s.expect("/jobs/infra/site", "1 host watched", "1 of them partly", "25 with a problem", "5 more hosts")
