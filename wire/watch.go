@@ -2,7 +2,7 @@ package wire
 
 import "time"
 
-// WatchModule registers a WatchSet. Like any module, it runs as the user of its sub-task.
+// WatchModule registers a WatchSet. The agent serves it itself, also if the sub-task has Become.
 const WatchModule = "volant.watch"
 
 // Limits of watching.
@@ -48,7 +48,20 @@ type WatchSet struct {
 	Remove bool `cbor:"4,keyasint,omitempty"`
 	// Omitted counts the resources beyond MaxWatched.
 	Omitted int `cbor:"5,keyasint,omitempty"`
+	// Root says what becomes of the set in the root watcher. The task's Become then says how to become root.
+	Root RootWatch `cbor:"6,keyasint,omitempty"`
 }
+
+// RootWatch is what a registration asks of the root watcher, which watches what the agent's user cannot read.
+type RootWatch int
+
+// The values of RootWatch.
+const (
+	RootNone    RootWatch = iota
+	RootUpdate            // register with it if it is installed
+	RootInstall           // install or upgrade it if needed, and register
+	RootRemove            // remove the set from it
+)
 
 // Unwatched is a resource whose changes only a scheduled check finds.
 type Unwatched struct {

@@ -188,6 +188,7 @@ func (s *WatchSet) append(b []byte) []byte {
 	f.Bool(3, s.Partial)
 	f.Bool(4, s.Remove)
 	f.Int(5, int64(s.Omitted))
+	f.Int(6, int64(s.Root))
 	return f.B
 }
 
@@ -203,6 +204,8 @@ func (s *WatchSet) field(p *Parser, key uint64) error {
 		return p.Bool(&s.Remove)
 	case 5:
 		return p.count(&s.Omitted)
+	case 6:
+		return p.count((*int)(&s.Root))
 	}
 	return p.Skip()
 }

@@ -43,6 +43,7 @@ type cli struct {
 	Bridge    bridgeCmd    `cmd:"" hidden:"" help:"Forward datagrams between standard input and output and the agent."`
 	Job       jobCmd       `cmd:"" hidden:"" help:"Run the background job described on standard input."`
 	Lockout   lockoutCmd   `cmd:"" hidden:"" help:"Arm, confirm or revert a run that uses --revert-on-lockout."`
+	RootWatch rootWatchCmd `cmd:"" hidden:"" help:"Watch what only root can read."`
 	Release   releaseCmd   `cmd:"" hidden:"" help:"Stop idle agent processes that would block a command."`
 	Sweep     sweepCmd     `cmd:"" hidden:"" help:"Remove the directories of transient agents that have exited."`
 	Manual    manualCmd    `cmd:"" hidden:"" help:"Generate the man pages."`

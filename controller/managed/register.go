@@ -2,8 +2,11 @@ package managed
 
 import (
 	"context"
+	"fmt"
 	"log/slog"
+	"maps"
 	"slices"
+	"sync"
 	"time"
 
 	"golang.org/x/sync/errgroup"
@@ -16,7 +19,7 @@ import (
 // Bounds of registering.
 const (
 	hostsAtOnce = 512
-	hostTimeout = 20 * time.Second
+	hostTimeout = 30 * time.Second
 	allTimeout  = 2 * time.Minute
 )
 
@@ -44,18 +47,22 @@ func (t *Tracker) Lost(name string) {
 
 // Options say how Register registers.
 type Options struct {
-	Scope string // see wire.WatchKey
+	Scope string         // see wire.WatchKey
+	Root  wire.RootWatch // RootNone removes the job's set from a root watcher that has it
 	// Complete reports whether the run has applied the whole job on a host.
 	Complete func(host string) bool
 	Masker   *masking.Masker // may be nil
 	Log      *slog.Logger    // may be nil
 }
 
-// Register sends each reached host its set, after the last task has ended. A failure is only
-// logged: the host keeps its earlier set, and the server shows a host that has none.
-func (t *Tracker) Register(ctx context.Context, opt Options) {
+// Register sends each reached host its set, after the last task has ended. It returns a warning
+// about root watchers. Other failures are only logged: the host keeps its earlier set, and the server
+// shows a host that has none.
+func (t *Tracker) Register(ctx context.Context, opt Options) (warning error) {
 	ctx, cancel := context.WithTimeout(ctx, allTimeout)
 	defer cancel()
+	var mu sync.Mutex // guards failed
+	failed := map[string]error{}
 	var group errgroup.Group
 	group.SetLimit(hostsAtOnce)
 	for name, h := range t.hosts {
@@ -70,7 +77,12 @@ func (t *Tracker) Register(ctx context.Context, opt Options) {
 				masker := opt.Masker.For(name)
 				secret := func(text string) bool { return masker.Hide(text) != text }
 				set := wire.WatchSet{Key: wire.WatchKey(opt.Scope, name), Resources: t.managed(h, secret), Partial: partial}
-				if _, err := fleet.Register(ctx, l.link.Run, set); err != nil && opt.Log != nil {
+				switch root, err := l.register(ctx, set, opt.Root); {
+				case err != nil && root:
+					mu.Lock()
+					defer mu.Unlock()
+					failed[name] = err
+				case err != nil && opt.Log != nil:
 					opt.Log.Debug("Cannot register watched resources", "host", name, "err", err)
 				}
 				return nil
@@ -78,4 +90,29 @@ func (t *Tracker) Register(ctx context.Context, opt Options) {
 		}
 	}
 	_ = group.Wait() // no goroutine fails
+	if len(failed) == 0 {
+		return nil
+	}
+	first := slices.Min(slices.Collect(maps.Keys(failed)))
+	where := first
+	if len(failed) > 1 {
+		where = fmt.Sprintf("%s and %d more", first, len(failed)-1)
+	}
+	return fmt.Errorf("Cannot update the root watcher on %s: %w", where, failed[first]) //nolint:staticcheck // shown to users
+}
+
+// register sends a set. The become settings go along only if the root watcher is involved, which root reports.
+func (l login) register(ctx context.Context, set wire.WatchSet, mode wire.RootWatch) (root bool, err error) {
+	if mode == wire.RootNone {
+		if hint, err := fleet.Register(ctx, l.link.Run, set); err != nil || !hint.Root {
+			return false, err
+		}
+		mode = wire.RootRemove
+	}
+	set.Root = mode
+	_, err = fleet.Register(ctx, func(ctx context.Context, r *fleet.Request) (*fleet.Answer, error) {
+		r.Task.Become = l.root
+		return l.link.Run(ctx, r)
+	}, set)
+	return true, err
 }

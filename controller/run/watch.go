@@ -6,6 +6,7 @@ import (
 	"volant/controller/managed"
 	"volant/controller/strategy"
 	"volant/internal/jobenv"
+	"volant/wire"
 )
 
 // watch makes the run track what it manages, if it is the run of a job with `watch`. The caller
@@ -18,12 +19,22 @@ func (r *Prepared) watch(opt *strategy.Options) (register func(context.Context, 
 	}
 	tracker := managed.New()
 	opt.Managed = tracker
+	_, ownTags := p.Getenv(jobenv.WatchOwnTags)
 	// A resumed run does not repeat the tasks that had ended.
-	whole := !q.Check && r.journal.past == nil && q.StartAt == "" && !q.Step && len(q.Tags)+len(q.SkipTags) == 0
+	whole := !q.Check && r.journal.past == nil && q.StartAt == "" && !q.Step && (ownTags || len(q.Tags)+len(q.SkipTags) == 0)
+	root := wire.RootNone
+	if asked, _ := p.Getenv(jobenv.WatchAsRoot); asked != "" && q.Check {
+		root = wire.RootUpdate
+	} else if asked != "" {
+		root = wire.RootInstall
+	}
 	return func(ctx context.Context, runner *strategy.Runner, err error) {
-		tracker.Register(ctx, managed.Options{
-			Scope: scope, Masker: p.Masker, Log: p.debugLog(),
+		warning := tracker.Register(ctx, managed.Options{
+			Scope: scope, Root: root, Masker: p.Masker, Log: p.debugLog(),
 			Complete: func(host string) bool { return whole && err == nil && runner.Completed(host) },
 		})
+		if warning != nil && ctx.Err() == nil {
+			p.tell().Warning(warning)
+		}
 	}
 }

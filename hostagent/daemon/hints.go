@@ -60,6 +60,11 @@ func (a *Agent) register(ctx context.Context, t *subtask.Conversation, task *wir
 	}
 	t.Started(0)
 	hint, err := a.cfg.Watcher.Register(ctx, set)
+	if own, ok := a.cfg.Watcher.(*homeWatcher); ok && err == nil && set.Root != wire.RootNone {
+		cfg := a.cfg.Become
+		cfg.Env = a.shell.Login().Environ
+		err = own.registerAsRoot(ctx, cfg, task.Become, set)
+	}
 	if err != nil {
 		return subtask.Fault(wire.FaultInternal, true, err)
 	}

@@ -16,6 +16,7 @@ import (
 	"volant/hostagent/home"
 	"volant/hostagent/idle"
 	"volant/hostagent/proc"
+	"volant/hostagent/rootwatch"
 	"volant/stage"
 	"volant/wire"
 	"volant/wire/session"
@@ -72,7 +73,7 @@ func Serve(ctx context.Context, h home.Home, cfg Config, opt ServeOptions) error
 	if _, err := dedup.Sweep(cfg.JournalDir, nil); err != nil {
 		return err
 	}
-	watcher := &homeWatcher{dir: h.Path("watch")}
+	watcher := &homeWatcher{dir: h.Path("watch"), root: rootwatch.NewClient()}
 	if !cfg.Transient {
 		cfg.Watcher = watcher
 	}

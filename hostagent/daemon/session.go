@@ -237,7 +237,7 @@ func (s *agentSession) run(t *subtask.Conversation, task *wire.Task, sshConnecti
 // execute runs a sub-task as the user that it asks for. body is the outcome as the worker
 // encoded it, nil where none did; out then lacks the result.
 func (s *agentSession) execute(ctx context.Context, t *subtask.Conversation, task *wire.Task, sshConnection string, h subtask.Hooks) (out *wire.Outcome, body []byte) {
-	if task.Module == wire.WatchModule && task.Become == nil {
+	if task.Module == wire.WatchModule {
 		return s.agent.register(ctx, t, task, h), nil
 	}
 	s.agent.refreshLogin(ctx, s.client.Session, task)

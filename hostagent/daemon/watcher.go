@@ -5,6 +5,8 @@ import (
 	"errors"
 	"sync"
 
+	"volant/hostagent/become"
+	"volant/hostagent/rootwatch"
 	"volant/hostagent/watch"
 	"volant/wire"
 )
@@ -14,6 +16,7 @@ import (
 type homeWatcher struct {
 	dir     string
 	changed func()
+	root    *rootwatch.Client
 
 	mu      sync.Mutex     // guards what follows
 	watcher *watch.Watcher // nil until it is needed
@@ -47,6 +50,7 @@ func (w *homeWatcher) open() (*watch.Watcher, error) {
 	ctx, cancel := context.WithCancel(context.Background())
 	var running sync.WaitGroup
 	running.Go(func() { watcher.Run(ctx) }) // ends with close
+	running.Go(func() { w.root.Run(ctx, w.changed) }) // likewise
 	w.watcher, w.stop = watcher, func() { cancel(); running.Wait() }
 	return watcher, nil
 }
@@ -66,7 +70,17 @@ func (w *homeWatcher) Register(ctx context.Context, set wire.WatchSet) (wire.Hin
 	if err != nil {
 		return wire.Hint{}, err
 	}
-	return watcher.Register(ctx, set)
+	hint, err := watcher.Register(ctx, set)
+	return w.root.Merge(hint, watcher.Denied), err
+}
+
+// registerAsRoot follows Register, and does what set.Root asks for.
+func (w *homeWatcher) registerAsRoot(ctx context.Context, cfg become.Config, b *wire.Become, set wire.WatchSet) error {
+	watcher, err := w.open()
+	if err != nil {
+		return err
+	}
+	return w.root.Register(ctx, cfg, b, set, watcher.Denied(set.Key))
 }
 
 // Status implements Watcher.
@@ -77,5 +91,5 @@ func (w *homeWatcher) Status(key string) wire.Hint {
 	if watcher == nil {
 		return wire.Hint{Key: key}
 	}
-	return watcher.Status(key)
+	return w.root.Merge(watcher.Status(key), watcher.Denied)
 }

@@ -9,9 +9,9 @@ import (
 	"path/filepath"
 
 	"filippo.io/age"
-	"golang.org/x/sys/unix"
 
 	"volant/hostagent/lockout/gate"
+	"volant/internal/rootcopy"
 	"volant/wire"
 )
 
@@ -103,8 +103,8 @@ func serve(ctx context.Context, r wire.LockoutRequest) (*wire.LockoutReply, erro
 // makeRoot makes a guard's directory. Another guard that ends may remove the parent meanwhile.
 func makeRoot(dir string) (err error) {
 	for range 3 {
-		if err = makeDir(gate.Root); err == nil {
-			err = makeDir(dir)
+		if err = rootcopy.MakeDir(gate.Root); err == nil {
+			err = rootcopy.MakeDir(dir)
 		}
 		if err == nil {
 			break
@@ -157,19 +157,7 @@ func (g *guard) copyProgram() error {
 	if err != nil {
 		return err
 	}
-	for _, g.Program = range g.programs() {
-		var st unix.Stat_t
-		if err = unix.Stat(filepath.Dir(g.Program), &st); err == nil && (st.Uid != 0 || st.Mode&0o022 != 0) {
-			continue
-		}
-		if err = write(g.Program, program, 0o755); err == nil {
-			err = unix.Access(g.Program, unix.X_OK) // fails on a noexec mount
-		}
-		if err == nil {
-			return nil
-		}
-		_ = os.Remove(g.Program)
-	}
+	g.Program, err = rootcopy.Place(program, g.programs()...)
 	return err
 }
 

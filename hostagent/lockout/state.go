@@ -120,18 +120,3 @@ func syncDir(dir string) error {
 	defer f.Close() //nolint:errcheck // only read
 	return f.Sync()
 }
-
-// makeDir makes a directory of root that others can pass through but not open.
-func makeDir(dir string) error {
-	if err := os.Mkdir(dir, 0o711); err != nil && !os.IsExist(err) {
-		return err
-	}
-	var st unix.Stat_t
-	if err := unix.Lstat(dir, &st); err != nil || st.Uid != 0 || st.Mode&unix.S_IFMT != unix.S_IFDIR {
-		return fmt.Errorf("%s is not a directory that root owns", dir)
-	}
-	if err := os.Chmod(dir, 0o711); err != nil {
-		return err
-	}
-	return syncDir(filepath.Dir(dir))
-}

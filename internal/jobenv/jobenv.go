@@ -73,8 +73,10 @@ const PartOfPlan = "VOLANT_PART_OF_PLAN"
 const HeldHosts = "VOLANT_HELD_HOSTS"
 
 // Watch is the environment variable with the scope under which a run leaves its hosts watching what it
-// managed: see wire.WatchKey. WatchAsRoot is set if the run installs the root watcher.
+// managed: see wire.WatchKey. WatchAsRoot is set if the run installs the root watcher, and WatchOwnTags
+// if its tags are those of the job, so that it leaves out none of the job's tasks.
 const (
-	Watch       = "VOLANT_WATCH"
-	WatchAsRoot = "VOLANT_WATCH_ROOT"
+	Watch        = "VOLANT_WATCH"
+	WatchAsRoot  = "VOLANT_WATCH_ROOT"
+	WatchOwnTags = "VOLANT_WATCH_OWN_TAGS"
 )

@@ -31,6 +31,9 @@ func (e *Executor) watchEnviron(ctx context.Context, s model.RunSpec) ([]string,
 	if w.Root {
 		environ = append(environ, jobenv.WatchAsRoot+"=true")
 	}
+	if d := s.Definition; len(d.Tags)+len(d.SkipTags) > 0 && !o.Variant() && o.Plan == nil { // a plan has its own tags
+		environ = append(environ, jobenv.WatchOwnTags+"=true")
+	}
 	return environ, err
 }
 
