@@ -49,7 +49,7 @@ func (w *homeWatcher) open() (*watch.Watcher, error) {
 	watcher.Subscribe(func(string) { w.changed() })
 	ctx, cancel := context.WithCancel(context.Background())
 	var running sync.WaitGroup
-	running.Go(func() { watcher.Run(ctx) }) // ends with close
+	running.Go(func() { watcher.Run(ctx) })           // ends with close
 	running.Go(func() { w.root.Run(ctx, w.changed) }) // likewise
 	w.watcher, w.stop = watcher, func() { cancel(); running.Wait() }
 	return watcher, nil

@@ -32,6 +32,7 @@ type fileReading struct {
 	*pass
 	r       *reading
 	states  []byte
+	kinds   []string // the attributes of the files in a shallow tree
 	count   int
 	shallow bool
 }
@@ -65,7 +66,8 @@ func (p *pass) readFile(ctx context.Context, r *reading, e *entry) error {
 		err = nil
 	}
 	if err == nil {
-		r.state = sum(f.states)
+		slices.Sort(f.kinds)
+		r.state = sum(append(f.states, strings.Join(slices.Compact(f.kinds), "\n")...))
 	}
 	return err
 }
@@ -151,7 +153,13 @@ func (f *fileReading) addBelow(ctx context.Context, dir string) error {
 			continue
 		}
 		n, err := f.child(f.r, dir, name)
-		if err == nil && n.info != nil {
+		switch {
+		case err != nil || n.info == nil:
+		case f.shallow: // files come and go in a directory whose owner a task sets
+			start := len(f.states)
+			f.addAttributes(n)
+			f.kinds, f.states = append(f.kinds, string(f.states[start:])), f.states[:start]
+		default:
 			f.states = append(append(f.states, name...), 0)
 			err = f.add(ctx, n)
 		}
@@ -162,7 +170,9 @@ func (f *fileReading) addBelow(ctx context.Context, dir string) error {
 			return err
 		}
 	}
-	f.states = append(f.states, '/')
+	if !f.shallow {
+		f.states = append(f.states, '/')
+	}
 	return ctx.Err()
 }
 

@@ -42,7 +42,7 @@ func TestFiles(t *testing.T) {
 		{name: "tree", path: "d", tree: true, harmless: "touch d/e/f d/e/.f.swp", change: "echo b >d/e/f", back: "echo a >d/e/f"},
 		{name: "new in tree", path: "d", tree: true, change: "mkdir d/e/g", back: "rmdir d/e/g"},
 		{name: "shallow", path: "d/e/f", shallow: true, harmless: "echo b >d/e/f", change: "chmod 600 d/e/f", back: "chmod 644 d/e/f"},
-		{name: "shallow tree", path: "d", tree: true, shallow: true, harmless: "echo b >d/e/f", change: "chmod 600 d/e/f", back: "chmod 644 d/e/f"},
+		{name: "shallow tree", path: "d", tree: true, shallow: true, harmless: "echo b >d/e/f; cp -p d/e/f d/new; mkdir d/e/g", change: "chmod 600 d/e/f", back: "chmod 644 d/e/f"},
 	} {
 		for _, scarce := range []bool{false, true} {
 			if scarce && c.name != "write" && c.name != "editor" {
