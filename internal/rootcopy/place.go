@@ -33,12 +33,17 @@ func Place(program []byte, paths ...string) (path string, err error) {
 
 // MakeDir makes a directory of root that others can pass through but not open.
 func MakeDir(dir string) error {
-	if err := os.Mkdir(dir, 0o711); err != nil && !os.IsExist(err) {
+	err := os.Mkdir(dir, 0o711)
+	existed := os.IsExist(err)
+	if err != nil && !existed {
 		return err
 	}
 	var st unix.Stat_t
 	if err := unix.Lstat(dir, &st); err != nil || st.Uid != 0 || st.Mode&unix.S_IFMT != unix.S_IFDIR {
 		return fmt.Errorf("%s is not a directory that root owns", dir)
+	}
+	if existed && st.Mode&0o7777 == 0o711 {
+		return nil
 	}
 	if err := os.Chmod(dir, 0o711); err != nil {
 		return err
