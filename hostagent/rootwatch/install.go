@@ -214,6 +214,7 @@ func Clean(uid int) error {
 	if watch.Stored(s.sets()) {
 		return nil
 	}
+	_ = unix.Unmount(s.state(), unix.MNT_DETACH) // ReadWritePaths makes it a mount point in the unit's own namespace
 	var errs []error
 	for _, path := range []string{filepath.Join(wantsDir, s.unit()), filepath.Join(unitDir, s.unit()), s.programs()[0], s.dir} {
 		errs = append(errs, os.RemoveAll(path))
