@@ -75,7 +75,7 @@ func (e *Executor) repairOf(ctx context.Context, project, job, host string, drif
 		return s, userError("%s. Run the job on this host to make remediation possible.", why)
 	}
 	if last == nil || last.Check && j.Rollout != nil { // its gates have not seen that commit
-		return refuse("No run on record has applied the job here")
+		return refuse("No recorded run has applied the job here")
 	}
 	was, err := e.DB.Request(ctx, last.Request)
 	if err != nil {
@@ -117,7 +117,9 @@ func (e *Executor) repairOf(ctx context.Context, project, job, host string, drif
 		return refuse("The host has pending changes from a dynamic inventory")
 	}
 	s.Content, s.Reason = was.Content, "Drift was found. This repeats run "+last.ID+"."
-	s.Options = model.Options{Hosts: []string{host}, Answers: o.Answers, Schedule: o.Schedule, Step: o.Step, Remediation: &model.Remediation{Run: last.ID}}
+	s.Options = model.Options{
+		Hosts: []string{host}, Answers: o.Answers, Schedule: o.Schedule, Step: o.Step, Alerts: o.Alerts, Remediation: &model.Remediation{Run: last.ID},
+	}
 	if drift.Pending {
 		s.Options.Remediation.Pending = []string{host}
 	}

@@ -20,7 +20,8 @@ import (
 const remediated = "remediate: {grace: 1m}, "
 
 // ends closes a request with a run on web1 and web2, or on its own hosts. is are the outcomes on
-// web1 of the tasks motd and sshd; P is a change with new input. The inventory has the variables vars.
+// web1 of the tasks motd and sshd; P is a change with new input, and C a change on both hosts.
+// The inventory has the variables vars.
 func (e *Executor) ends(t *testing.T, q *model.Request, is, vars string) {
 	t.Helper()
 	run := sample.Run{
@@ -33,13 +34,13 @@ func (e *Executor) ends(t *testing.T, q *model.Request, is, vars string) {
 	}
 	for i, task := range []string{"motd", "sshd"} {
 		name, digest := strings.Repeat(task, 2), strings.Repeat(task, 4)
-		outcome := map[byte]byte{'c': record.Changed, 'P': record.Changed, 'f': record.Failed, 'u': record.Unreachable}[is[i]]
+		outcome := map[byte]byte{'c': record.Changed, 'C': record.Changed, 'P': record.Changed, 'f': record.Failed, 'u': record.Unreachable}[is[i]]
 		if is[i] == 'P' || is[i] == 'N' { // N: it has new input and changes nothing
 			digest = strings.ToUpper(digest)
 		}
 		run.Inputs[name], run.Inputs[digest] = "0-1", "0-1"
 		run.Tasks = append(run.Tasks, sample.Task{Name: task, On: func(host string) sample.Outcome {
-			return sample.Outcome{Is: map[string]byte{"web1": outcome}[host], Input: name + "/" + digest}
+			return sample.Outcome{Is: map[bool]byte{true: outcome}[host == "web1" || is[i] == 'C'], Input: name + "/" + digest}
 		}})
 	}
 	id, err := sample.Write(string(e.History.Records()), run)
@@ -56,7 +57,7 @@ func (e *Executor) runs(t *testing.T, o model.Options, is string) {
 	e.ends(t, q, is, "1")
 }
 
-var check = model.Options{Check: true}
+var checkOnly = model.Options{Check: true}
 
 // remediates lets the grace period pass, and returns the open request or nil, and the status of web1.
 func (e *Executor) remediates(t *testing.T, now *time.Time) (q *model.Request, s model.RemediationStatus) {
@@ -88,10 +89,10 @@ func TestRemediationRepeatsTheAppliedCommitUnderCurrentRules(t *testing.T) {
 	applied := e.Projects.Commit("infra")
 	e.runs(t, model.Options{Answers: map[string]string{"version": "2"}}, "cc")
 	push(keys + "tags: other")
-	e.runs(t, check, "..") // it does not make that commit the host's
+	e.runs(t, checkOnly, "..") // it does not make that commit the host's
 	e.runs(t, model.Options{}, "uu")
 	newest := push(keys + `tags: new, approve: leads, windows: ["sat 03:00-05:00 UTC"]`)
-	e.runs(t, check, "cP")
+	e.runs(t, checkOnly, "cP")
 
 	q, _ := e.remediates(t, now)
 	e.expect(t, q.ID, model.RequestAwaitingApproval, "")
@@ -128,25 +129,25 @@ func TestRemediationRefusesWhatItCannotReproduce(t *testing.T) {
 			must(t, e.Cancel(ana, q.ID))
 		}
 	}
-	e.runs(t, check, "..")
-	e.runs(t, check, "c.")
+	e.runs(t, checkOnly, "..")
+	e.runs(t, checkOnly, "c.")
 	expect("") // a check that found it in sync counts
 	for reason, o := range map[string]model.Options{"other tags": {Tags: []string{"a"}}, "secret answers": {Answers: map[string]string{"word": "wardrobe"}}, "failed": {}} {
 		e.runs(t, model.Options{}, "..")
 		e.runs(t, o, map[bool]string{true: "cf", false: "cc"}[reason == "failed"])
-		e.runs(t, check, "c.")
+		e.runs(t, checkOnly, "c.")
 		expect(reason)
 	}
 	e.runs(t, model.Options{}, "..")
-	e.ends(t, ask(ana, t, e, check), "cP", "2")
+	e.ends(t, ask(ana, t, e, checkOnly), "cP", "2")
 	expect("dynamic inventory")
 	push(keys)
-	e.runs(t, check, ".N")
-	e.runs(t, check, "cN")
+	e.runs(t, checkOnly, ".N")
+	e.runs(t, checkOnly, "cN")
 	expect("match a commit")
 	e.runs(t, model.Options{}, "..")
 	push(keys + "limit: db")
-	e.runs(t, check, "c.")
+	e.runs(t, checkOnly, "c.")
 	expect("inventory or limit")
 }
 
@@ -155,14 +156,14 @@ func TestRemediationIsDecidedAgainAtItsStart(t *testing.T) {
 		"acknowledged by ana": func(ana context.Context, e *Executor) {
 			must(t, e.History.Mark(ana, &model.Mark{Key: model.FindingKey{State: model.HostDrifted, Job: "infra/site", Task: "motd"}}))
 		},
-		"not drifted":           func(_ context.Context, e *Executor) { e.runs(t, check, "..") },
+		"not drifted":           func(_ context.Context, e *Executor) { e.runs(t, checkOnly, "..") },
 		"directory has changed": func(_ context.Context, e *Executor) { e.edit(t, "site.yml", "- hosts: web\n") },
 		"held on this host":     func(ana context.Context, e *Executor) { holdHosts(ana, t, e, e.stateOf(t, 1).Run, "web1") },
 		"turned off":            func(_ context.Context, e *Executor) { e.edit(t, "volant.yml", "jobs:\n  site: {playbook: site.yml}\n") },
 	} {
 		e, ana, now := inDirectory(t, "jobs:\n  site: {"+remediated+"playbook: site.yml}\n")
 		e.runs(t, model.Options{}, "cc")
-		e.runs(t, check, "c.")
+		e.runs(t, checkOnly, "c.")
 		q, _ := e.remediates(t, now)
 		happen(ana, e)
 		*now = now.Add(time.Minute)
@@ -179,10 +180,10 @@ func TestFailedRemediationStopsUntilItIsResumed(t *testing.T) {
 		return nil
 	}
 	e.runs(t, model.Options{}, "cc")
-	e.runs(t, check, "c.")
+	e.runs(t, checkOnly, "c.")
 	q, _ := e.remediates(t, now)
 	e.ends(t, q, "f.", "1")
-	e.runs(t, check, "c.")
+	e.runs(t, checkOnly, "c.")
 	if q, s := e.remediates(t, now); q != nil || !s.Stopped || !slices.Equal(notified, []string{"web1"}) {
 		t.Fatalf("expected one stop of web1, got %+v, %+v and %q", q, s, notified)
 	}
@@ -195,6 +196,21 @@ func TestFailedRemediationStopsUntilItIsResumed(t *testing.T) {
 	}
 	if n := storetest.Value[int](t, e.DB, "SELECT count(*) FROM audit WHERE action IN ('remediation stopped', 'remediation resumed')"); n != 2 {
 		t.Errorf("expected both in the audit log, got %d entries", n)
+	}
+}
+
+func TestRemediationWaitsForPipelinesAndGroupsHosts(t *testing.T) {
+	e, ana, now := inDirectory(t, "jobs:\n  site: {playbook: site.yml, slices: 2, remediate: {grace: 1m, hosts_at_a_time: 2}}\n")
+	e.runs(t, model.Options{}, "CC")
+	e.runs(t, checkOnly, "C.")
+	open := ask(ana, t, e, model.Options{})
+	storetest.Exec(t, e.DB, "UPDATE requests SET state = 'pipeline' WHERE id = $1", open.ID)
+	if q, s := e.remediates(t, now); q.ID != open.ID || !strings.Contains(s.Reason, "pipeline of the job is open") {
+		t.Errorf("expected a suspension, got %+v", s)
+	}
+	storetest.Exec(t, e.DB, "UPDATE requests SET state = 'withdrawn' WHERE id = $1", open.ID)
+	if q, _ := e.remediates(t, now); q == nil || q.Options.Where() != "web1, web2" || q.PipelineKind() != "" {
+		t.Errorf("expected one plain run on both hosts, got %+v", q)
 	}
 }
 
@@ -216,7 +232,7 @@ func TestTwoServersRequestOneRemediation(t *testing.T) {
 	single, _, _ := inDirectory(t, "jobs:\n  site: {playbook: site.yml, remediate: {grace: 0s}}\n")
 	a, b := pair(t, single.Settings)
 	a.runs(t, model.Options{}, "cc")
-	a.runs(t, check, "c.")
+	a.runs(t, checkOnly, "c.")
 	var passes sync.WaitGroup
 	for _, e := range []*Executor{a, b, a, b} {
 		passes.Go(func() {

@@ -214,8 +214,12 @@ func TestManyDriftedHostsStopTheJob(t *testing.T) {
 		total, allowed int
 		limit          model.Amount
 	}{
-		{3, 2, model.Amount{}}, {50, 5, model.Amount{}}, {10_000, 20, model.Amount{}},
-		{2, 1, model.Amount{Percent: 10}}, {1000, 25, model.Amount{Percent: 2.5}}, {100, 1, model.Amount{Hosts: 1}},
+		{3, 2, model.Amount{}},
+		{50, 5, model.Amount{}},
+		{10_000, 20, model.Amount{}},
+		{2, 1, model.Amount{Percent: 10}},
+		{1000, 25, model.Amount{Percent: 2.5}},
+		{100, 1, model.Amount{Hosts: 1}},
 	} {
 		w := newWorld(t)
 		w.Total, w.Rules.MaxHosts = c.total, c.limit
