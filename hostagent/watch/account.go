@@ -11,6 +11,8 @@ import (
 	"volant/wire"
 )
 
+const shadow = "/etc/shadow"
+
 const maxDatabase = 256 << 20 // bytes of an account file or a list of packages
 
 // readDatabase returns the text of a file, which is empty if the file is absent.
@@ -36,12 +38,12 @@ func (p *pass) readAccounts(r *reading) error {
 	add := func(kind wire.ChangeKind, name, line string) {
 		p.accounts[wire.Resource{Kind: kind, Name: name}] += line + "\n"
 	}
-	for _, path := range []string{"/etc/passwd", "/etc/shadow", "/etc/group"} {
+	for _, path := range []string{"/etc/passwd", shadow, "/etc/group"} {
 		if err := p.markFiles(r, path); err != nil {
 			return err
 		}
 		text, err := readDatabase(path)
-		if err != nil && (path != "/etc/shadow" || !errors.Is(err, fs.ErrPermission)) {
+		if err != nil && (path != shadow || !errors.Is(err, fs.ErrPermission)) {
 			return err
 		}
 		for line := range strings.SplitSeq(text, "\n") {

@@ -7,6 +7,9 @@ import (
 	"runtime/debug"
 	"strings"
 	"testing"
+	"time"
+
+	"golang.org/x/sys/unix"
 
 	"volant/hostagent/modules/sandbox"
 	"volant/wire"
@@ -54,5 +57,25 @@ func TestMemoryAndIdleCPU(t *testing.T) {
 			}
 			expectIdle(t, f)
 		})
+	}
+}
+
+// expectIdle checks that the watcher, once it has settled, stays asleep.
+func expectIdle(t *testing.T, f *fixture) {
+	t.Helper()
+	usage := func() (wakeups int, cpu time.Duration) {
+		var u unix.Rusage
+		must(t, unix.Getrusage(unix.RUSAGE_SELF, &u))
+		f.locked(func() { wakeups = f.wakeups })
+		return wakeups, time.Duration(u.Utime.Nano() + u.Stime.Nano())
+	}
+	f.settled()
+	time.Sleep(3 * time.Second) // for late signals, and the runtime's work after a collection
+	wakeups, cpu := usage()
+	time.Sleep(10 * time.Second) // the measurement
+	laterWakeups, laterCPU := usage()
+	wakeups, cpu = laterWakeups-wakeups, laterCPU-cpu
+	if t.Logf("10 idle seconds: %d wakeups, %v of CPU", wakeups, cpu); wakeups > 0 || cpu > 10*time.Millisecond {
+		t.Error("expected no wakeup, and at most 10 ms for the runtime and the test")
 	}
 }

@@ -20,9 +20,14 @@ import (
 	"volant/internal/fileid"
 )
 
+const maxTree = 10000 // files and directories
+
+// Bounds of hashing, in bytes. Beyond the first two, size and modification time stand for the content.
 const (
-	maxHashed = 64 << 20 // bytes; the size and modification time of a larger file stand for its content
-	maxTree   = 10000    // files and directories
+	maxHashed     = 64 << 20  // of a file
+	maxTreeHashed = 256 << 20 // of a resource
+	maxPassHashed = 256 << 20 // the next pass continues, so that other resources and the registration need not wait
+	smallFile     = 64 << 10  // never left to the next pass
 )
 
 var errLargeTree = unwatched("the directory has more than " + strconv.Itoa(maxTree) + " files")
@@ -34,6 +39,7 @@ type fileReading struct {
 	states  []byte
 	kinds   []string // the attributes of the files in a shallow tree
 	count   int
+	size    int64 // of the hashed files
 	shallow bool
 }
 
@@ -91,7 +97,18 @@ func (f *fileReading) add(ctx context.Context, n node) error {
 	if ctime := time.Unix(0, id.Ctime); !n.is(fs.ModeDir) && ctime.After(f.r.ctime) { // that of a directory follows its entries
 		f.r.ctime = ctime
 	}
+	if n.is(0) {
+		if id.Size > min(maxHashed, maxTreeHashed-f.size) {
+			f.addAttributes(n)
+			f.states = fmt.Appendf(f.states, " %d %d", id.Size, id.Mtime)
+			return nil
+		}
+		f.size += id.Size
+	}
 	if n.mark.id != id {
+		if id.Size > smallFile && f.hashed-f.hashedBefore >= maxPassHashed {
+			return errBusy
+		}
 		key := id.Key()
 		state, err := f.stateOf(ctx, n)
 		if err != nil {
@@ -119,10 +136,6 @@ func (f *fileReading) addAttributes(n node) {
 }
 
 func (f *fileReading) stateOf(ctx context.Context, n node) (digest, error) {
-	if n.is(0) && n.info.Size() > maxHashed {
-		state, err := files.Kind{Metadata: true}.Read(ctx, n.path, nil)
-		return sum(state.Outline), errors.Join(err, unix.Access(n.path, unix.R_OK))
-	}
 	content := limitedWriter{left: 2 * maxHashed}
 	state, err := files.Kind{}.Read(ctx, n.path, &content)
 	f.hashed += 2*maxHashed - content.left
@@ -149,7 +162,7 @@ func (f *fileReading) addBelow(ctx context.Context, dir string) error {
 		return errLargeTree
 	}
 	for _, name := range names {
-		if path := filepath.Join(dir, name); path == f.dir || swapFile(name) {
+		if ignored(name) || filepath.Join(dir, name) == f.dir {
 			continue
 		}
 		n, err := f.child(f.r, dir, name)
@@ -176,9 +189,9 @@ func (f *fileReading) addBelow(ctx context.Context, dir string) error {
 	return ctx.Err()
 }
 
-// swapFile reports whether an editor keeps a file of this name while another is open.
-func swapFile(name string) bool {
-	return strings.HasPrefix(name, ".#") || name[0] == '.' && strings.HasSuffix(name, ".swp")
+// ignored reports whether a name in a tree is an editor's swap file, or a directory that every check writes to.
+func ignored(name string) bool {
+	return strings.HasPrefix(name, ".#") || name[0] == '.' && strings.HasSuffix(name, ".swp") || name == "volant-agent" || name == ".ansible"
 }
 
 // list marks all entries of a directory, and returns up to maxTree+1 of their names in order.

@@ -150,13 +150,39 @@ func TestUnchangedSetIsNeitherHashedNorWritten(t *testing.T) {
 	f.expect("large")
 }
 
+func TestHashingIsBounded(t *testing.T) {
+	releaseTier(t)
+	f := start(t, "mkdir d; truncate -s 64M a b c e f d/1 d/2 d/3 d/4 d/5; echo a >small")
+	testwait.Until(t, "settled files", fileid.Stat(f.root+"/small").Settled)
+	tree := f.path("d")
+	tree.Tree = true
+	f.locked(func() {
+		must(t, f.register(t.Context(), wire.WatchSet{Key: key, Resources: []wire.Managed{f.path("a"), f.path("b"), f.path("c"), f.path("e"), f.path("f"), tree, f.path("small")}}))
+		if f.hashed != maxPassHashed+2 {
+			t.Errorf("expected the registration to hash four large files and the small one, got %d bytes", f.hashed)
+		}
+	})
+	f.expect("")
+	f.locked(func() {
+		if f.hashed != 5*maxHashed+maxTreeHashed+2 {
+			t.Errorf("expected each file to be hashed once, except the last of the tree, got %d bytes", f.hashed)
+		}
+	})
+	f.shell("echo x 1<>f; echo x 1<>d/5")
+	f.expect("d f")
+}
+
 func TestBusyFileBacksOffAlone(t *testing.T) {
 	f := start(t, "touch log f")
 	f.locked(func() { f.timing.cost, f.timing.burst = time.Minute, time.Minute })
 	f.watch(f.path("log"), f.path("f"))
 	serials := map[uint64]bool{}
+	log, err := os.OpenFile(f.root+"/log", os.O_WRONLY, 0)
+	must(t, err)
+	defer func() { must(t, log.Close()) }()
 	write := func() {
-		must(t, os.WriteFile(f.root+"/log", []byte(time.Now().String()), 0o644))
+		_, err := log.WriteString("x")
+		must(t, err)
 		serials[f.Status(key).Serial] = true
 	}
 	for end := time.Now().Add(5 * fast.longest); time.Now().Before(end) || len(serials) < 2; {
@@ -181,7 +207,7 @@ func TestSchedule(t *testing.T) {
 			s.first = time.Time{}
 		}
 	}
-	if n := len(readings); readings[0] != defaultTiming.longest || n > 50 || readings[n-1]-readings[n-2] != maxBackoff {
+	if n := len(readings); readings[0] != defaultTiming.longest || n > 100 || readings[n-1]-readings[n-2] != maxBackoff {
 		t.Errorf("expected continuous events to be read after 2 s, and in the end every 10 minutes, got %v", readings)
 	}
 	s.first = time.Time{}

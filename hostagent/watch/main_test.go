@@ -14,7 +14,13 @@ import (
 	"volant/wire"
 )
 
+// homeVariable keeps the home directory that the sandbox replaces.
+const homeVariable = "VOLANT_TEST_WATCH_HOME"
+
 func TestMain(m *testing.M) {
+	if os.Getenv(homeVariable) == "" {
+		_ = os.Setenv(homeVariable, os.Getenv("HOME")) // the name is valid
+	}
 	if os.Getenv(onHostVariable) != "" {
 		os.Exit(m.Run())
 	}

@@ -21,7 +21,7 @@ type failure string
 
 func (f failure) Error() string { return string(f) }
 
-// errBusy says that a resource is on its way to another state.
+// errBusy says that a resource cannot be compared yet.
 var errBusy = errors.New("busy")
 
 // maxBusy is how long a unit's job or a package transaction defers a comparison.
@@ -30,16 +30,20 @@ const maxBusy = 5 * time.Minute
 // pass reads several resources, and keeps what they have in common. Whatever changes meanwhile causes an event.
 type pass struct {
 	*Watcher
-	registering bool
-	remote      mounts.Remote
-	dirs        map[string]*source // by path
-	common      map[wire.ChangeKind]*reading
-	accounts    map[wire.Resource]string
-	installed   map[string]string
+	registering  bool
+	hashedBefore int64
+	remote       mounts.Remote
+	dirs         map[string]*source // by path
+	common       map[wire.ChangeKind]*reading
+	accounts     map[wire.Resource]string
+	installed    map[string]string
 }
 
 func (w *Watcher) newPass(registering bool) *pass {
-	return &pass{Watcher: w, registering: registering, remote: mounts.Current(), dirs: map[string]*source{}, common: map[wire.ChangeKind]*reading{}}
+	return &pass{
+		Watcher: w, registering: registering, hashedBefore: w.hashed, remote: mounts.Current(),
+		dirs: map[string]*source{}, common: map[wire.ChangeKind]*reading{},
+	}
 }
 
 // reading is the result of reading a resource. Its marks were in place before its state was read.

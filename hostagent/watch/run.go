@@ -22,7 +22,7 @@ type timing struct {
 
 var defaultTiming = timing{
 	quiet: 500 * time.Millisecond, longest: 2 * time.Second, gather: 100 * time.Millisecond,
-	cost: 10 * time.Second, burst: 200 * time.Second,
+	cost: 5 * time.Second, burst: 200 * time.Second,
 }
 
 const maxBackoff = 10 * time.Minute
@@ -81,7 +81,7 @@ func (w *Watcher) Run(ctx context.Context) {
 	}()
 	defer context.AfterFunc(ctx, w.interrupt)()
 	for mounted := true; ctx.Err() == nil && w.lock(ctx) == nil; {
-		if mounted {
+		if w.wakeups++; mounted {
 			w.notifier.readMounts()
 		}
 		events := w.collect()

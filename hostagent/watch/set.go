@@ -2,8 +2,11 @@ package watch
 
 import (
 	"crypto/sha256"
+	"errors"
 	"math/rand/v2"
 	"slices"
+
+	"golang.org/x/sys/unix"
 
 	"volant/internal/fileid"
 	"volant/wire"
@@ -60,6 +63,7 @@ func (s *set) renumber(further bool) {
 func (s *set) status() *status {
 	st := &status{hint: wire.Hint{Key: s.Key, Registered: true, Serial: s.Serial, NotWatched: s.Omitted}}
 	h := &st.hint
+	passwordsHidden := errors.Is(unix.Access(shadow, unix.R_OK), unix.EACCES)
 	for _, e := range s.Entries {
 		shown := e.Resource
 		if e.Private {
@@ -68,6 +72,9 @@ func (s *set) status() *status {
 		if e.differs() && len(h.Changed) < wire.MaxHintChanged {
 			h.Changed = append(h.Changed, shown)
 		}
+		if e.Reason == ReasonDenied || passwordsHidden && e.Resource.Kind == wire.ChangeUser && e.Reason == "" {
+			st.denied = append(st.denied, e.Resource)
+		}
 		if e.Reason == "" {
 			h.Watched++
 			continue
@@ -75,9 +82,6 @@ func (s *set) status() *status {
 		h.NotWatched++
 		if len(h.Unwatched) < wire.MaxHintExcluded {
 			h.Unwatched = append(h.Unwatched, wire.Unwatched{Resource: shown, Reason: e.Reason})
-		}
-		if e.Reason == ReasonDenied {
-			st.denied = append(st.denied, e.Resource)
 		}
 	}
 	return st

@@ -36,6 +36,7 @@ type Watcher struct {
 	store    *mark // of dir
 	packages packageMemo
 	hashed   int64 // bytes of content, in total
+	wakeups  int   // of Run
 
 	mu          sync.Mutex // guards the following fields; never held while a resource is read
 	statuses    map[string]*status
@@ -107,6 +108,7 @@ func (w *Watcher) Keys() []string {
 }
 
 // Denied returns all resources of a set that are not watched for ReasonDenied, with their real names.
+// It also returns the users if their passwords cannot be read, although they count as watched.
 func (w *Watcher) Denied(key string) []wire.Resource {
 	w.mu.Lock()
 	defer w.mu.Unlock()
