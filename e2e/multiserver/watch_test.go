@@ -6,7 +6,9 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+	"time"
 
+	"volant/controller/server/datadir"
 	"volant/e2e/harness"
 	"volant/internal/testwait"
 )
@@ -24,11 +26,21 @@ func TestWatch(t *testing.T) {
 	b := s.Add()
 	b.awaitSharing()
 	b.enrolCaller()
+	testwait.Until(t, "both servers to list the enrolled host", func() bool {
+		return strings.Contains(s.read(a.dir, datadir.Enrolled), "ansible_") && strings.Contains(s.read(b.dir, datadir.Enrolled), "ansible_")
+	})
 	s.Ends(b.Ask("outbound"), "changed")
 	count := func(query string) (n int) {
 		s.must(s.db.QueryRow("SELECT count(*) FROM " + query).Scan(&n))
 		return n
 	}
+	t.Cleanup(func() {
+		if t.Failed() {
+			var hosts string
+			err := s.db.QueryRow("SELECT (SELECT string_agg(state, ' ') FROM host_jobs) || (SELECT string_agg(body, ' ') FROM watches)").Scan(&hosts)
+			t.Logf("requests: %+v\nhosts: %s (%v)", s.requests("true"), hosts, err)
+		}
+	})
 	testwait.Until(t, "both hosts to be watched", func() bool {
 		return count(`watches WHERE body NOT LIKE '%"problem"%' AND body LIKE '%"watched":1,%'`) == 2
 	})
@@ -39,7 +51,7 @@ func TestWatch(t *testing.T) {
 		t.Helper()
 		s.write(s.work, "dialed", text)
 		s.write(s.work, "outbound", text)
-		testwait.Until(t, fmt.Sprintf("%d drifted hosts after writing %q", drifted, text), func() bool {
+		testwait.Within(t, 25*time.Second, fmt.Sprintf("%d drifted hosts after writing %q", drifted, text), func() bool {
 			return count("host_jobs WHERE state = 'drifted'") == drifted && count("host_jobs WHERE state = 'ok'") == 2-drifted && len(s.requests("q.state <> 'over'")) == 0
 		})
 	}
