@@ -42,7 +42,7 @@ var mayInside = map[string]string{
 	"hostagent/selinux":  "",
 	"hostagent/workers":  "become home hostenv idle subtask",
 	"hostagent/callhome": "home",
-	"hostagent/daemon":   "become callhome dedup home idle lockout proc subtask watch workers",
+	"hostagent/daemon":   "become callhome dedup home idle lockout proc rootwatch subtask watch workers",
 }
 
 // only lists packages that few may import: a task does not know its strategy, nor the
