@@ -86,7 +86,11 @@ func (c *Client) Merge(own wire.Hint, denied func(key string) []wire.Resource) w
 	if !root.Registered || !own.Registered {
 		return own
 	}
-	return merge(own, root, len(denied(own.Key)))
+	// Both watch a user, the service with the password, and it counts once.
+	list := denied(own.Key)
+	others := len(slices.DeleteFunc(slices.Clone(list), func(r wire.Resource) bool { return r.Kind == wire.ChangeUser }))
+	root.Watched = max(root.Watched-(len(list)-others), 0)
+	return merge(own, root, others)
 }
 
 func merge(own, root wire.Hint, denied int) wire.Hint {

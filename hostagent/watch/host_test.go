@@ -53,8 +53,9 @@ func testUnits(t *testing.T) {
 	f := &fixture{t: t, root: t.TempDir()}
 	f.open(t.TempDir(), defaultTiming)
 	f.locked(func() { f.timing.cost = 0 })
-	f.shell(`printf '[Service]\nExecStartPre=sleep 1\nExecStart=sleep 1d\n[Install]\nWantedBy=multi-user.target\nAlias=alias.service\n' >lab.service
-sudo cp lab.service /etc/systemd/system; sudo systemctl daemon-reload; sudo systemctl enable --now lab`)
+	f.shell(`printf '[Unit]\nAfter=slow.service\n[Service]\nExecStart=sleep 1d\n[Install]\nWantedBy=multi-user.target\nAlias=alias.service\n' >lab.service
+printf '[Service]\nExecStartPre=sleep 2\nExecStart=sleep 1d\n' >slow.service
+sudo cp lab.service slow.service /etc/systemd/system; sudo systemctl daemon-reload; sudo systemctl enable --now lab`)
 	shallow := managed(wire.ChangeUnit, "lab.service")
 	shallow.Shallow = true
 	hint := f.watch(managed(wire.ChangeUnit, "lab"), managed(wire.ChangeUnit, "alias"), shallow, managed(wire.ChangeUnit, "missing"), managed(wire.ChangeUnit, "getty@"))
@@ -63,7 +64,8 @@ sudo cp lab.service /etc/systemd/system; sudo systemctl daemon-reload; sudo syst
 	}
 	var calls atomic.Int32
 	f.Subscribe(func(string) { calls.Add(1) })
-	f.shell("sudo systemctl restart lab; sudo systemctl daemon-reload")
+	// As during a boot, the unit is inactive while it waits for another.
+	f.shell("sudo systemctl restart slow lab; sudo systemctl daemon-reload")
 	if f.expect(""); calls.Load() != 0 {
 		t.Error("expected no hint for a restart")
 	}
