@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"volant/controller/server/model"
+	"volant/internal/lazyregexp"
 )
 
 // maxRuns bounds a list of runs.
@@ -91,6 +92,9 @@ func (r Reader) PreviousRun(ctx context.Context, id string) (string, error) {
 		WHERE r.id = $1 ORDER BY b.id DESC LIMIT 1`, id)
 }
 
+// enrolledPath finds the file behind volant.enrolled among the inventories of a run.
+var enrolledPath = lazyregexp.New(`(^| )/\S+/enrolled\.yml`)
+
 // FinishedRunsBefore returns earlier runs with hosts of a job and inventory, the latest first:
 // either check runs in which a host was in sync, or runs that applied the job. It fills in
 // only what a comparison of content needs.
@@ -99,12 +103,16 @@ func (r Reader) FinishedRunsBefore(ctx context.Context, id string, job int64, in
 	if check {
 		mode = "checked AND ok > 0"
 	}
+	same := "inventory = $3"
+	if pattern := containing(inventory); enrolledPath.MatchString(inventory) { // each server has the file in its own data directory
+		same, inventory = `inventory LIKE $3 ESCAPE '\'`, enrolledPath.ReplaceAllString(pattern[1:len(pattern)-1], "${1}/%/enrolled.yml")
+	}
 	return selectAll(ctx, r, func(rows *sql.Rows, run *IndexedRun) error {
 		run.Check = check
 		return rows.Scan(&run.ID, &run.HostSet, &run.Outcomes, &run.Directory, &run.Commit, &run.Dirty,
 			&run.Controller, &run.Variables, &run.Files, &run.HostVariables, &run.Inputs)
 	}, `SELECT id, host_set, states, directory, commit_id, dirty, controller, variables, files, host_variables, inputs FROM runs
-		WHERE job = $1 AND id < $2 AND inventory = $3 AND `+mode+` AND ended > 0 AND host_set > 0 ORDER BY id DESC LIMIT $4`, job, id, inventory, limit)
+		WHERE job = $1 AND id < $2 AND `+same+` AND `+mode+` AND ended > 0 AND host_set > 0 ORDER BY id DESC LIMIT $4`, job, id, inventory, limit)
 }
 
 // RunUsers returns the users who started runs.
