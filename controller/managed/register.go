@@ -42,7 +42,8 @@ func (t *Tracker) Reached(name string, link fleet.Link, root func() *wire.Become
 func (t *Tracker) Lost(name string) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	t.host(name).logins = nil
+	h := t.host(name)
+	h.logins, h.lost = nil, true
 }
 
 // Options say how Register registers.
@@ -66,7 +67,7 @@ func (t *Tracker) Register(ctx context.Context, opt Options) (warning error) {
 	var group errgroup.Group
 	group.SetLimit(hostsAtOnce)
 	for name, h := range t.hosts {
-		partial := !opt.Complete(name)
+		partial := h.lost || !opt.Complete(name)
 		for _, l := range h.logins {
 			if agent := l.link.Info(); agent.Features&wire.FeatureWatch == 0 || agent.Transient || ctx.Err() != nil {
 				continue

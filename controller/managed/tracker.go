@@ -30,6 +30,7 @@ type host struct {
 	log       []byte
 	index, at int64 // of the last entry; times are milliseconds since Tracker.start
 	acted     int64 // when the run last changed the host
+	lost      bool  // a task did not reach it, even if the play went on
 	logins    []login
 }
 
