@@ -55,7 +55,7 @@ func derive(it *Item) []resource {
 	switch known := modules[d.short]; {
 	case known != nil:
 		known(d)
-	case strings.HasPrefix(d.arg("dest", "path"), "/"), strings.HasPrefix(d.arg("dest", "path"), "~"):
+	case rooted(d.arg("dest", "path")):
 		d.file(d.pathOf("dest", "path"))
 	default:
 		d.opaque()
@@ -94,7 +94,10 @@ func (d *deriver) named(kind wire.ChangeKind, name string) *resource {
 }
 
 func (d *deriver) file(name string) *resource {
-	if strings.HasPrefix(name, "/") && !strings.Contains(name, "$") {
+	if name == "~" || strings.HasPrefix(name, "~/") { // the agent knows the homes, but not the task's user
+		name = "~" + d.User + name[1:]
+	}
+	if rooted(name) && !strings.Contains(name, "$") {
 		return d.named(wire.ChangeFile, path.Clean(name))
 	}
 	r := d.named(wire.ChangeFile, name)
@@ -107,7 +110,7 @@ var sharedDirs = []string{"/usr/local", "/usr/share", "/usr/lib", "/usr/bin", "/
 
 // tree adds a directory that the task fills with files whose names are unknown.
 func (d *deriver) tree(name string) {
-	if dir := path.Clean(name); path.Dir(dir) == "/" || path.Dir(dir) == "/home" || slices.Contains(sharedDirs, dir) {
+	if dir := path.Clean(name); slices.Contains([]string{"/", "/home", "."}, path.Dir(dir)) || slices.Contains(sharedDirs, dir) {
 		d.task("the names of its files are unknown, and they share a directory with others")
 		return
 	}
@@ -135,9 +138,11 @@ func (d *deriver) pathOf(keys ...string) string {
 	return name
 }
 
+func rooted(name string) bool { return strings.HasPrefix(name, "/") || strings.HasPrefix(name, "~") }
+
 // below resolves a relative name in dir.
 func below(dir, name string) string {
-	if strings.HasPrefix(name, "/") || strings.HasPrefix(name, "~") {
+	if rooted(name) {
 		return name
 	}
 	return path.Join(dir, name)

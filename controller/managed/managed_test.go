@@ -58,6 +58,7 @@ func TestResourcesOfTasks(t *testing.T) {
 		{task("file", "name", "/srv/a/", "recurse", "yes"), "file /srv/a tree shallow"},
 		{task("file", "path", "~/a", "state", "touch").gives("dest", "/root/a"), "file /root/a shallow"},
 		{task("lineinfile", "destfile", "~/a").gives("diff", value.ListOf(value.DictOf("before_header", "/root/a (content)"))), "file /root/a"},
+		{task("replace", "path", "~/a"), "file ~root/a"},
 		{task("replace", "path", "a"), "file a skip"},
 		{task("get_url", "dest", "/opt").gives("dest", "/opt/a.tgz"), "file /opt/a.tgz"},
 		{task("unarchive", "dest", "/opt/app"), "file /opt/app tree"},

@@ -169,6 +169,7 @@ func TestRunRegistersWhatItManages(t *testing.T) {
   - lineinfile: {path: "~/{{ item }}", line: x, create: true}
     loop: [one, two]
     become: false
+  - replace: {path: ~deploy/two, regexp: absent}
   - tempfile: {}
     register: tmp
   - stat: {path: /etc/passwd}

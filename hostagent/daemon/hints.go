@@ -1,13 +1,16 @@
 package daemon
 
 import (
+	"cmp"
 	"context"
 	"errors"
+	"os/user"
 	"reflect"
 	"sync"
 	"time"
 
 	"volant/hostagent/subtask"
+	"volant/internal/py"
 	"volant/wire"
 	"volant/wire/frame"
 	"volant/wire/session"
@@ -59,6 +62,7 @@ func (a *Agent) register(ctx context.Context, t *subtask.Conversation, task *wir
 		return subtask.Fault(wire.FaultInternal, false, err)
 	}
 	t.Started(0)
+	expandHomes(set.Resources, a.user)
 	hint, err := a.cfg.Watcher.Register(ctx, set)
 	if own, ok := a.cfg.Watcher.(*homeWatcher); ok && err == nil && set.Root != wire.RootNone {
 		cfg := a.cfg.Become
@@ -70,6 +74,22 @@ func (a *Agent) register(ctx context.Context, t *subtask.Conversation, task *wir
 	}
 	a.WatchChanged()
 	return wire.WatchOutcome(hint.Printable())
+}
+
+// expandHomes resolves "~" in paths, which the results of some modules leave to the host.
+func expandHomes(resources []wire.Managed, login string) {
+	home := func(name string) (string, bool) {
+		u, err := user.Lookup(cmp.Or(name, login))
+		if err != nil {
+			return "", false
+		}
+		return u.HomeDir, true
+	}
+	for i := range resources {
+		if r := &resources[i].Resource; r.Kind == wire.ChangeFile {
+			r.Name = py.ExpandUser(r.Name, home)
+		}
+	}
 }
 
 // serveListener sends hints until the link or ctx ends. The link has no session, and its slots are never served.
