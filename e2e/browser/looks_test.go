@@ -49,19 +49,25 @@ var notPages = map[string]string{
 	"/first/{secret}": "the same page as /invite/{secret}",
 }
 
-// TestEveryPage expects every page, with real runs, to have no serious accessibility finding and no
-// layout fault, on a desktop and a phone, light and dark. A new route must be reachable by links.
-func TestEveryPage(t *testing.T) {
-	harness.SystemTier(t)
+func axeSource(t *testing.T) string {
+	t.Helper()
 	axe, err := os.ReadFile(filepath.Join(harness.Root(t), ".cache", "axe", "axe.min.js"))
 	if err != nil {
 		t.Skipf("axe-core is missing (scripts/axe.sh .cache/axe): %v", err)
 	}
+	return string(axe)
+}
+
+// TestEveryPage expects every page, with real runs, to have no serious accessibility finding and no
+// layout fault, on a desktop and a phone, light and dark. A new route must be reachable by links.
+func TestEveryPage(t *testing.T) {
+	harness.SystemTier(t)
+	axe := axeSource(t)
 	s, fleet := NewFleetSite(t)
 	only := regexp.MustCompile(*onlyPages)
 	check := func(name string) {
 		if only.MatchString(name) {
-			s.checkPage(name, string(axe))
+			s.checkPage(name, axe)
 		}
 	}
 
@@ -83,7 +89,7 @@ func TestEveryPage(t *testing.T) {
 	check("/login")
 	reached["/login"] = true
 
-	s.evaluate(string(axe) + `;document.querySelector("h1").style.color = getComputedStyle(document.querySelector("header")).borderBottomColor`)
+	s.evaluate(axe + `;document.querySelector("h1").style.color = getComputedStyle(document.querySelector("header")).borderBottomColor`)
 	if found := s.await(axeScript); !strings.Contains(found, "color-contrast") {
 		t.Errorf("expected axe-core to find a heading without contrast, got %q", found)
 	}

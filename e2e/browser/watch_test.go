@@ -35,7 +35,7 @@ const watchedPlaybook = `- hosts: all
     - {name: Install packages, apt: {name: [sudo, tree]}}
 `
 
-const watchedJobs = "jobs:\n  site: {playbook: site.yml, inventory: [hosts.ini, volant.enrolled], watch: true, remediate: {grace: %s}}\n"
+const watchedJobs = "jobs:\n  site: {playbook: site.yml, inventory: [hosts.ini, volant.enrolled], watch: true, remediate: {grace: %s, max_repeats: 1}}\n"
 
 // findingLimit is how long after a change its finding may appear.
 const findingLimit = 5 * time.Second
@@ -130,10 +130,10 @@ func (w *watchSite) finds(texts ...string) time.Time {
 	return time.UnixMilli(ms)
 }
 
-// runsBy counts the runs of a requester.
-func (w *watchSite) runsBy(user string) (n int) {
+// runsBy counts the checks or the real runs of a requester.
+func (w *watchSite) runsBy(user string, check bool) (n int) {
 	for _, run := range w.b.runs() {
-		if run.User == user {
+		if run.User == user && run.Check == check {
 			n++
 		}
 	}
@@ -158,7 +158,7 @@ func (w *watchSite) settle() {
 // TestWatchAndRemediate follows manual changes to the open fleet page, and on to their remediation.
 func TestWatchAndRemediate(t *testing.T) {
 	harness.ReleaseTier(t)
-	w := newWatchSite(t)
+	axe, w := axeSource(t), newWatchSite(t)
 	w.b.run(`{}`, record.StateChanged)
 	w.Open("/hosts/h1")
 	w.says("/etc/private/key")
@@ -173,7 +173,7 @@ func TestWatchAndRemediate(t *testing.T) {
 		w.sudo(host, "touch /etc/greeting")
 		w.sudo(host, `sh -c "cp -p /etc/greeting /etc/greeting.new; mv /etc/greeting.new /etc/greeting"`)
 	}
-	if w.settle(); w.runsBy("watch") > 0 {
+	if w.settle(); w.runsBy("watch", true) > 0 {
 		t.Errorf("expected no check after the job's own changes, a touch and a rename, got %+v", w.b.runs())
 	}
 
@@ -198,7 +198,7 @@ func TestWatchAndRemediate(t *testing.T) {
 	w.finds(edit.task+" on h2", edit.diff, "Changed by kim")
 	w.sudo("h2", edit.revert)
 	w.says("All hosts are in sync")
-	if n := w.runsBy("remediation"); n > 0 {
+	if n := w.runsBy("remediation", false); n > 0 {
 		t.Errorf("expected no remediation within the grace period, got %d", n)
 	}
 
@@ -214,10 +214,21 @@ func TestWatchAndRemediate(t *testing.T) {
 			t.Logf("%s on %s: remediated after %.2f s, with a grace period of 5 s", c.name, host, time.Since(changed).Seconds())
 		}
 	}
-	if w.settle(); w.runsBy("remediation") != 2*len(handChanges) {
+	if w.settle(); w.runsBy("remediation", false) != 2*len(handChanges) {
 		t.Errorf("expected one remediation for each change, got %+v", w.b.runs())
 	}
+
+	w.sudo("h1", edit.command)
+	w.says("Automatic remediation has stopped")
 	w.holds("the page not to be reloaded", "window.loaded")
+	for _, path := range []string{"/hosts/h1", "/jobs/infra/site", "/"} {
+		w.Open(path)
+		w.says("The same drift keeps returning")
+		w.checkPage(path, axe)
+	}
+	w.click("Resume")
+	w.lab.Eventually("h1", edit.intact+" && echo restored", "restored", time.Minute)
+	w.says("All hosts are in sync")
 	w.Open("/runs")
 	w.says("remediation")
 	w.says("drift checks are hidden")
