@@ -230,7 +230,10 @@ func (p *Pages) addJobHistory(ctx context.Context, page *jobPage) (err error) {
 	if len(recent) > 0 {
 		page.Last, page.Strip, page.Durations = recent[0], newStrip(recent), newDurationChart(recent)
 	}
-	for _, run := range recent[:min(len(recent), 10)] {
+	whole := slices.DeleteFunc(slices.Clone(recent), func(run *model.Run) bool { // these are for single hosts
+		return slices.Contains([]model.RequesterKind{model.ByWatch, model.ByRemediation, model.ByAlert}, model.RequesterKind(run.User))
+	})
+	for _, run := range whole[:min(len(whole), 10)] {
 		if len(page.Job.Launch.Inventories) == 0 { // else the number depends on the choice
 			page.Hosts = max(page.Hosts, run.Hosts())
 		}
