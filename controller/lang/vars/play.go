@@ -107,6 +107,7 @@ func (p *Play) varsFiles(ctx context.Context, c *Context) ([]*value.Dict, error)
 				if d.Len() > 0 {
 					p.store.noteReserved(d)
 					out = append([]*value.Dict{d}, out...)
+					c.files = out // the names of later files may use its variables
 				}
 			}
 			break
