@@ -134,23 +134,27 @@ remote: "{{ hostvars.h2.pin + 1 }}"
 read: "{{ lookup('file', 'secret.txt') }}"
 plain: 1
 `,
-		"inv/host_vars/h2.yml": encrypt("pin: 7391\n"),
-		"secret.txt":           encrypt("zq"),
-		"secret.ini":           encrypt("h1 pin=7391\n"),
-		"secret.json":          encrypt(`{"pin": 7391, "flags": {"zq": true}}`),
-		"site.yml":             "- hosts: h1\n  gather_facts: false\n  tasks:\n    - include_vars: secret.json\n",
+		"inv/host_vars/h2.yml":     encrypt("pin: 7391\n"),
+		"locked.yml":               "locked: !vault |\n  " + strings.ReplaceAll(encrypt("zq"), "\n", "\n  "),
+		"plugin/sec.yml":           encrypt("pin: 7391\n"),
+		"plugin/vars_plugins/p.py": varsPlugin("        out = loader.load_from_file(path + '/sec.yml') if path.endswith('plugin') else {}"),
+		"secret.txt":               encrypt("zq"),
+		"secret.ini":               encrypt("h1 pin=7391\n"),
+		"secret.json":              encrypt(`{"pin": 7391, "flags": {"zq": true}}`),
+		"site.yml":                 "- hosts: h1\n  gather_facts: false\n  tasks:\n    - include_vars: secret.json\n",
 	})
 	var cases []explainCase
 	for _, args := range []string{
 		"user", "user.pw", "encoded", "dumped", "remote", "read", "pin -i secret.ini", "pin -e @secret.json -e pin=1", "flags -e @secret.json", "pin site.yml",
 	} {
 		for _, form := range []string{"", " --json"} {
-			cases = append(cases, explainCase{args + " -i inv/hosts --vault-password-file key" + form, 0, []string{"********", "!zq", "!enE", "!739", "!ANSIBLE_VAULT"}})
+			cases = append(cases, explainCase{args + " -i inv/hosts --vault-password-file key" + form, 0, []string{"********", "!zq", "!enE", "!: 739", "!= 739", "!ANSIBLE_VAULT"}})
 		}
 	}
 	checkExplain(t, dir, append(cases, []explainCase{
 		{"user -i inv/hosts --vault-password-file key", 0, []string{`user = {"name": "bob", "pw": "********"}`}},
 		{"broken -i inv/hosts --vault-password-file key", 1, []string{"hidden", "!zq"}},
+		{"plain -i inv/hosts -e @locked.yml", 0, []string{"plain = 1"}},
 		{"user.name -i inv/hosts", 0, []string{`= "bob"`}},
 		{"encoded -i inv/hosts", 1, []string{"cannot read the encrypted value at DIR/inv/group_vars/all.yml:3", "defined: inv/group_vars/all.yml"}},
 		{"read -i inv/hosts", 1, []string{"cannot read the encrypted file DIR/secret.txt"}},
@@ -158,6 +162,12 @@ plain: 1
 		{"plain -i secret.ini", 4, []string{"cannot read the encrypted file DIR/secret.ini"}},
 		{"plain -i inv/hosts site.yml", 0, []string{"plain = 1", "only a run can know", "cannot read the encrypted file DIR/secret.json"}},
 	}...))
+	t.Run("vars plugin", func(t *testing.T) {
+		if os.Getenv("VOLANT_ANSIBLE_CORE") == "" {
+			t.Skip("no ansible-core: set VOLANT_ANSIBLE_CORE")
+		}
+		checkExplain(t, dir, []explainCase{{"pin -i inv/hosts --playbook-dir plugin --vault-password-file key", 0, []string{"********", "plugin/sec.yml:1", "!: 739", "!= 739"}}})
+	})
 }
 
 func TestExplainPlaybook(t *testing.T) {
@@ -168,6 +178,7 @@ func TestExplainPlaybook(t *testing.T) {
 		"group_vars/os_Debian.yml":     "zone: debian\n",
 		"group_vars/prod.yml":          "stage: prod\n",
 		"vars/prod.yml":                "file: prod\n",
+		"vars/after-prod.yml":          "chained: 1\n",
 		"vars/os-Debian.yml":           "by_os: 1\n",
 		"roles/a/meta/main.yml":        "dependencies:\n  - {role: dep, r: 1}\n",
 		"roles/a/defaults/main/1.yml":  "r: 2\n",
@@ -182,7 +193,7 @@ func TestExplainPlaybook(t *testing.T) {
 		"inner.yml": `- name: Main
   hosts: h1
   vars: {imported: 2}
-  vars_files: ["{{ env }}.yml", "os-{{ ansible_os_family }}.yml"]
+  vars_files: ["{{ env }}.yml", "os-{{ ansible_os_family }}.yml", "after-{{ file }}.yml"]
   roles: [a]
   tasks:
     - {import_role: {name: b}, vars: {r: 4}}
@@ -194,6 +205,7 @@ func TestExplainPlaybook(t *testing.T) {
     - group_by: {key: "{{ env }}"}
     - {include_role: {name: open, public: true}, when: late.rc == 0}
     - add_host: {name: h1, added: 1}
+    - {include_role: {name: "{{ item }}", apply: {tags: ["{{ item }}"]}}, loop: [b], vars: {looped: 1}}
 - {name: Debian, hosts: os_Debian, gather_facts: false}
 `,
 	})
@@ -201,6 +213,8 @@ func TestExplainPlaybook(t *testing.T) {
 		{"r site.yml", 0, []string{"Play 2: Main (inner.yml:1)", "r = 3", "main/2.yml:1", "main/1.yml:1", "dep : in dep", "r = 1", "level 20", "r = 4", "inner.yml:7", "r = 5", "inner.yml:8, level 20", "!Play 1"}},
 		{"imported site.yml", 0, []string{"imported = 1", "defined: site.yml:7, level 12", "overrides: inner.yml:3"}},
 		{"file site.yml", 0, []string{`file = "prod"`, "vars/prod.yml:1, level 14"}},
+		{"chained site.yml", 0, []string{"chained = 1"}},
+		{"looped site.yml", 0, []string{"looped = 1", "inner.yml:16, level 20"}},
 		{"by_os site.yml", 0, []string{"only a run", "vars_files at inner.yml:4", "vars/os-Debian.yml:1"}},
 		{"sum site.yml", 0, []string{"sum = 0", "only a run", "late may be set by register: inner.yml:9"}},
 		{"borrowed site.yml", 0, []string{"theirs may be set by set_fact: site.yml:4", "!borrowed = "}},

@@ -135,6 +135,7 @@ func TestExplainAgreesWithAnsibleCoreAtEveryLevel(t *testing.T) {
 // peelLevels removes the top level one at a time, and compares explain with debug in a run.
 func peelLevels(t *testing.T, playbook func(dir string, args []string) string) {
 	marker := regexp.MustCompile(`LEVEL(\d+)`)
+	cache := t.TempDir() // shared, so that ansible-core is probed once
 	for top := 22; top >= 1; top-- {
 		files, places := map[string]string{}, map[int]explain.Location{}
 		for name, text := range levelFiles {
@@ -151,6 +152,7 @@ func peelLevels(t *testing.T, playbook func(dir string, args []string) string) {
 				files[name] = strings.Join(kept, "")
 			}
 		}
+		files["ansible.cfg"] += "[volant]\ncache_dir=" + cache + "\n"
 		places[11] = explain.Location{File: "<fact cache>"}
 		dir, args := explainProject(t, files), []string{"site.yml", "-e", "@extra.yml", "-u", "LEVEL1"}
 		want := fmt.Sprintf("LEVEL%d", top)
@@ -214,7 +216,8 @@ func TestExplainKubespray(t *testing.T) {
 	}
 	const inventory = "inventory/sample/inventory.ini"
 	edit(inventory, strings.NewReplacer("# node", "node", "95.54.0.", "192.0.2.").Replace) // its hosts are comments
-	edit("ansible.cfg", strings.NewReplacer("= /tmp", "= facts", "callbacks_enabled", "#").Replace)
+	collections := "collections_path = " + os.Getenv("VOLANT_TEST_COLLECTIONS") + "\n#"    // for the filters of ansible.utils
+	edit("ansible.cfg", strings.NewReplacer("= /tmp", "= facts", "callbacks_enabled", collections).Replace)
 	var names []string
 	for _, pattern := range []string{"inventory/sample/group_vars/*/*.yml", "roles/kubespray_defaults/defaults/main/main.yml"} {
 		files, _ := filepath.Glob(filepath.Join(dir, pattern))

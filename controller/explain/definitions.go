@@ -2,7 +2,6 @@ package explain
 
 import (
 	"cmp"
-	"os"
 	"slices"
 	"strconv"
 	"strings"
@@ -78,10 +77,10 @@ func (e *explainer) expand(layer *value.Dict, name string, level vars.Level) []*
 		d := &definition{raw: part.Vars.Lookup(name), from: part.Vars, level: level}
 		own := part.Vars.KeyPos(name)
 		d.pos = cmp.Or(part.Pos, own, value.PosOf(d.raw))
-		if d.pos.Line == 0 && own.Line > 0 { // a vars plugin loaded a file
+		if d.pos.Line == 0 && !part.Vars.EntryPos(name).IsZero() { // a vars plugin loaded a file
 			d.pos = own
 		}
-		d.secret = e.secrets.encrypted(d.pos.File) || e.computedFromSecrets(part)
+		d.secret = e.secrets.encrypted(d.pos.File) || e.secrets.encrypted(value.PosOf(d.raw).File) || e.computedFromSecrets(part)
 		switch {
 		case level == vars.InventoryGroup:
 			d.group = part.Owner
@@ -171,7 +170,7 @@ func contributing(defs []*definition) []*definition {
 }
 
 // shown masks and encodes a definition of name.
-func (e *explainer) shown(d *definition, name string) *Definition {
+func (d *definition) shown(name string) *Definition {
 	out := &Definition{Location: locate(d.pos), LevelName: d.level.String(), Group: d.group, Merged: d.merged, Whole: d.whole}
 	if d.level != vars.Magic {
 		out.Level = int(d.level)
@@ -180,18 +179,14 @@ func (e *explainer) shown(d *definition, name string) *Definition {
 		out.Written = written(d.raw, d.secret)
 	}
 	if places := d.from.Pos(); out.Line == 0 && places.File == out.File && strings.HasPrefix(out.File, "/") {
-		out.Line = e.lineInJSON(out.File, name)
+		out.Line = lineInJSON(out.File, name)
 	}
 	return out
 }
 
 // lineInJSON returns the line of a key in a JSON file, or 0. Only the YAML parser keeps lines.
-func (e *explainer) lineInJSON(file, key string) int {
-	if info, err := os.Stat(file); err != nil || !info.Mode().IsRegular() {
-		return 0
-	}
-	data, _, _ := e.project.Files.Read(file) // nil after an error
-	v, _ := yaml.LoadYAML(data, yaml.Options{File: file})
+func lineInJSON(file, key string) int {
+	v, _ := yaml.LoadYAML(readRegular(file), yaml.Options{File: file}) // nil after an error
 	d, _ := v.(*value.Dict)
 	if !d.Has(key) {
 		return 0

@@ -72,14 +72,14 @@ func (t *tree) variable(ctx context.Context, r read, keys []string, ev *evaluati
 	defs := t.definitions(r, keys)
 	t.outcome(ctx, v, r, keys, ev)
 	if len(defs) > 0 && (defs[0].level != vars.CommandLine || v.Status != Undefined) {
-		v.Definition = t.shown(defs[0], r.name)
+		v.Definition = defs[0].shown(r.name)
 	}
 	if open, seen := t.open[r]; seen {
 		v.Omitted = map[bool]string{true: "cycle", false: "repeated"}[open]
 		return v
 	}
 	for i := 1; i < len(defs); i++ {
-		v.Overrides = append(v.Overrides, t.shown(defs[i], r.name))
+		v.Overrides = append(v.Overrides, defs[i].shown(r.name))
 	}
 	t.open[r] = true
 	defer func() { t.open[r] = false }()

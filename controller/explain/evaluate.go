@@ -84,6 +84,7 @@ func (s *site) evaluate(ctx context.Context, f func(*template.Scope) (any, error
 	own := &watchedVars{Context: s.vars.Clone(), ev: ev}
 	own.scope = s.project.Engine.Scope(ctx, own, opt)
 	own.Fallback = s.connectionVariables(ctx, own)
+	_ = s.secrets.lockedValue() // what failed earlier does not concern this value
 	used := s.secrets.used()
 	s.current = ev
 	ev.value, ev.err = f(own.scope)

@@ -97,6 +97,7 @@ func (e *explainer) explain(ctx context.Context, r Request) error {
 	}
 	names, end := p.Names(modules, dirs...)
 	defer end()
+	names.Sink = usererr.Discard // no module runs
 	for _, dir := range dirs {
 		names.AddDir(dir)
 	}

@@ -149,7 +149,7 @@ func (w *walk) include(ctx context.Context, s *site, step *compile.Step, runs ch
 	}
 	done := map[string]bool{}
 	splice := func(inc compile.Inclusion, runs chance, guessed bool) {
-		if key := fmt.Sprint(inc.File, inc.Role, inc.From); !done[key] {
+		if key := fmt.Sprint(inc.File, inc.Role, inc.From, runs); !done[key] {
 			done[key] = true
 			inc.At, inc.Hosts = step, w.hosts
 			w.splice(inc, runs, guessed, like)
@@ -159,7 +159,7 @@ func (w *walk) include(ctx context.Context, s *site, step *compile.Step, runs ch
 		inc, ok := w.inclusion(ctx, item, step)
 		switch {
 		case ok:
-			splice(inc, runs, w.guessed[step.Splice])
+			splice(inc, max(runs, item.condition(ctx)), w.guessed[step.Splice])
 		case w.guessed[step.Splice]:
 			w.unread(like.reason+": only a run knows the name", t.Pos)
 		default:
@@ -187,6 +187,9 @@ func (w *walk) inclusion(ctx context.Context, s *site, step *compile.Step) (inc 
 	if !ok || !ev.known() {
 		return inc, false
 	}
+	if item, _, ok := s.vars.Own(loopVariable(t)); ok && t.Args.Has("apply") { // its tags may need the item
+		inc.Vars = value.DictOf(loopVariable(t), item)
+	}
 	if t.Include == playbook.IncludeTasks {
 		inc.File = w.plan.Locate(step, value.Str(args.Lookup("_raw_params")), func(raw any) (any, error) {
 			ev := s.render(ctx, raw)
@@ -210,6 +213,8 @@ func (w *walk) splice(inc compile.Inclusion, runs chance, guessed bool, like set
 	sp, err := w.plan.Include(inc)
 	if locked := w.secrets.lockedFile(); locked != nil {
 		w.note("%s", locked)
+		w.define(like, "*")
+	} else if usererr.Is(err, usererr.Undefined) && !guessed {
 		w.define(like, "*")
 	} else if err != nil && !guessed {
 		w.unread(like.reason+": "+w.project.Masker.Mask(usererr.Brief(err)), like.def.pos)

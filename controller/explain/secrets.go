@@ -3,6 +3,7 @@ package explain
 import (
 	"encoding/json"
 	"errors"
+	"os"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -12,6 +13,7 @@ import (
 	"volant/controller/run"
 	"volant/controller/usererr"
 	"volant/internal/py/value"
+	"volant/internal/source"
 )
 
 // mask replaces vault content.
@@ -26,7 +28,7 @@ type secrets struct {
 	inInventory bool         // inventory plugins may have seen vault content
 
 	mu     sync.Mutex      // guards what follows: the loader reads files concurrently
-	files  map[string]bool // encrypted ones
+	files  map[string]bool // whether each is encrypted
 	locked error           // about the last file that could not be decrypted
 	failed error           // about the last such value
 }
@@ -87,10 +89,25 @@ func (s *secrets) take(from *error) error {
 	return err
 }
 
+// encrypted reports whether a file is vault content. Vars plugins decrypt files on their own.
 func (s *secrets) encrypted(file string) bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	return s.files[file]
+	is, known := s.files[file]
+	if !known {
+		is = yaml.IsEncrypted(readRegular(file))
+		s.files[file] = is
+	}
+	return is
+}
+
+// readRegular returns the content of a regular file, or nil. A pipe cannot be read again.
+func readRegular(file string) []byte {
+	if info, err := os.Stat(file); err != nil || !info.Mode().IsRegular() {
+		return nil
+	}
+	data, _ := source.Read(nil, file, yaml.MaxSize) // nil after an error
+	return data
 }
 
 // written encodes an unrendered value without its vault content.

@@ -76,7 +76,7 @@ func (s *site) causes(r read, defs []*definition) []Cause {
 	case lowest.level == vars.Magic && slices.Contains(volatile, r.name):
 		return []Cause{{Reason: "it depends on batches, failures or the identity of the run", Variable: r.name}}
 	case s.loader == nil && s.mayBeFact(r.name) && (len(defs) == 0 || r.name == "ansible_facts" && s.store.Facts(host).Len() == 0):
-		return []Cause{{Reason: "gathering facts", Variable: r.name, Definition: *s.shown(&definition{level: vars.HostFacts}, r.name)}}
+		return []Cause{{Reason: "gathering facts", Variable: r.name, Definition: *(&definition{level: vars.HostFacts}).shown(r.name)}}
 	}
 	list := slices.Concat(s.setters.named[r.name], s.setters.patterns)
 	if r.name == anyName {
@@ -93,7 +93,7 @@ func (s *site) causes(r read, defs []*definition) []Cause {
 		if set.def.level < lowest.level || set.hosts != nil && !set.hosts[host] || host != "" && set.except == host {
 			continue
 		}
-		if set.def.level <= vars.RoleVars && set.def.from != nil && set.def.from == lowest.from && set.reason == publicRole {
+		if set.reason == publicRole && set.def.from == lowest.from {
 			continue // inside the role
 		}
 		matches, _ := path.Match(set.name, r.name)
@@ -101,7 +101,7 @@ func (s *site) causes(r read, defs []*definition) []Cause {
 			matches, gathered = !gathered && s.mayBeFact(r.name), true
 		}
 		if matches && (set.name == r.name || !slices.Contains(globals, r.name)) || r.name == anyName {
-			out = append(out, Cause{Reason: set.reason, Variable: r.name, Definition: *s.shown(&set.def, r.name)})
+			out = append(out, Cause{Reason: set.reason, Variable: r.name, Definition: *set.def.shown(r.name)})
 		}
 	}
 	return out

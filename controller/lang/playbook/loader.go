@@ -62,6 +62,12 @@ type Config struct {
 	Derived func(out *value.Dict, from ...*value.Dict)
 }
 
+func (c *Config) derived(out, from *value.Dict, over ...*value.Dict) {
+	if c.Derived != nil {
+		c.Derived(out, append([]*value.Dict{from}, over...)...)
+	}
+}
+
 // Loader reads playbooks, roles and task files. It is used by one goroutine at
 // a time.
 type Loader struct {

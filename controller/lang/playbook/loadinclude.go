@@ -87,9 +87,7 @@ func (l *Loader) includedRole(t *Task, p *Play, name string, pos value.Pos, from
 		return nil, nil, err
 	}
 	u.vars = t.Vars.Clone()
-	if l.Config.Derived != nil {
-		l.Config.Derived(u.vars, t.Vars)
-	}
+	l.Config.derived(u.vars, t.Vars)
 	r, err := l.loadRole(u, p, opt)
 	if err != nil {
 		return nil, nil, err
@@ -149,7 +147,7 @@ func (l *Loader) LoadTasks(t *Task, p *Play, path string, vars *value.Dict) (*In
 	if err != nil {
 		return nil, l.includeError(err, path)
 	}
-	inc := &Included{Statement: withVars(t, vars)}
+	inc := &Included{Statement: l.withVars(t, vars)}
 	if data == nil {
 		return inc, nil
 	}
@@ -187,7 +185,7 @@ func (l *Loader) includeError(err error, path string) error {
 func (l *Loader) LoadRole(t *Task, p *Play, name string, from map[string]string, options, vars *value.Dict) (*Included, error) {
 	l.play, l.basedir, l.depth = p, p.Dir, 0
 	l.defaultCollection = p.Collection
-	c := withVars(t, vars)
+	c := l.withVars(t, vars)
 	args := *c.RoleArgs
 	args.Name = name
 	c.RoleArgs = &args
@@ -204,11 +202,12 @@ func (l *Loader) LoadRole(t *Task, p *Play, name string, from map[string]string,
 }
 
 // withVars is a copy of an include statement with vars on top of its own.
-func withVars(t *Task, vars *value.Dict) *Task {
+func (l *Loader) withVars(t *Task, vars *value.Dict) *Task {
 	c := *t
 	if vars.Len() > 0 {
 		c.Vars = t.Vars.Clone()
 		c.Vars.Update(vars)
+		l.Config.derived(c.Vars, t.Vars, vars)
 	}
 	return &c
 }

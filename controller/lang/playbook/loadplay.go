@@ -173,9 +173,7 @@ func (l *Loader) adopt(p *Play, kw Keywords, vars *value.Dict, file string) {
 			}
 		}
 	}
-	if l.Config.Derived != nil {
-		l.Config.Derived(merged, p.Vars, vars)
-	}
+	l.Config.derived(merged, p.Vars, vars)
 	p.Vars = merged
 	if len(tags) > 0 {
 		p.Keywords.Set(Tags, extend(p.Keywords.Value(Tags), value.ListOf(tags...), false), p.Keywords.PosOf(Tags))
