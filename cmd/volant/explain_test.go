@@ -171,6 +171,7 @@ plain: 1
 }
 
 func TestExplainPlaybook(t *testing.T) {
+	t.Setenv("VOLANT_ANSIBLE_CORE", "") // explain does not need it
 	dir := explainProject(t, map[string]string{
 		"ansible.cfg":                  "[defaults]\ninventory=hosts\n",
 		"hosts":                        "h1 env=prod\nh2\n[idle]\nh3\n",
