@@ -138,6 +138,9 @@ plain: 1
 		"locked.yml":               "locked: !vault |\n  " + strings.ReplaceAll(encrypt("zq"), "\n", "\n  "),
 		"plugin/sec.yml":           encrypt("pin: 7391\n"),
 		"plugin/vars_plugins/p.py": varsPlugin("        out = loader.load_from_file(path + '/sec.yml') if path.endswith('plugin') else {}"),
+		"outer.yml":                "- import_playbook: sub/play.yml\n",
+		"sub/play.yml":             "- {hosts: h1, gather_facts: false, vars: {mixed: '{{ pin + hostvars.h1.plain }}'}}\n",
+		"sub/group_vars/all.yml":   encrypt("pin: 7391\n"),
 		"secret.txt":               encrypt("zq"),
 		"secret.ini":               encrypt("h1 pin=7391\n"),
 		"secret.json":              encrypt(`{"pin": 7391, "flags": {"zq": true}}`),
@@ -145,7 +148,7 @@ plain: 1
 	})
 	var cases []explainCase
 	for _, args := range []string{
-		"user", "user.pw", "encoded", "dumped", "remote", "read", "pin -i secret.ini", "pin -e @secret.json -e pin=1", "flags -e @secret.json", "pin site.yml",
+		"user", "user.pw", "encoded", "dumped", "remote", "read", "pin -i secret.ini", "pin -e @secret.json -e pin=1", "flags -e @secret.json", "pin site.yml", "mixed outer.yml",
 	} {
 		for _, form := range []string{"", " --json"} {
 			cases = append(cases, explainCase{args + " -i inv/hosts --vault-password-file key" + form, 0, []string{"********", "!zq", "!enE", "!: 739", "!= 739", "!ANSIBLE_VAULT"}})
@@ -194,7 +197,7 @@ func TestExplainPlaybook(t *testing.T) {
 		"inner.yml": `- name: Main
   hosts: h1
   vars: {imported: 2}
-  vars_files: ["{{ env }}.yml", "os-{{ ansible_os_family }}.yml", "after-{{ file }}.yml"]
+  vars_files: ["{{ env }}.yml", "os-{{ ansible_os_family }}.yml", "after-{{ file }}.yml", "{{ unset }}.yml"]
   roles: [a]
   tasks:
     - {import_role: {name: b}, vars: {r: 4}}
@@ -214,7 +217,7 @@ func TestExplainPlaybook(t *testing.T) {
 		{"r site.yml", 0, []string{"Play 2: Main (inner.yml:1)", "r = 3", "main/2.yml:1", "main/1.yml:1", "dep : in dep", "r = 1", "level 20", "r = 4", "inner.yml:7", "r = 5", "inner.yml:8, level 20", "!Play 1"}},
 		{"imported site.yml", 0, []string{"imported = 1", "defined: site.yml:7, level 12", "overrides: inner.yml:3"}},
 		{"file site.yml", 0, []string{`file = "prod"`, "vars/prod.yml:1, level 14"}},
-		{"chained site.yml", 0, []string{"chained = 1"}},
+		{"chained site.yml", 0, []string{"chained = 1", "inner.yml:4: vars_files: skipped"}},
 		{"looped site.yml", 0, []string{"looped = 1", "inner.yml:16, level 20"}},
 		{"by_os site.yml", 0, []string{"only a run", "vars_files at inner.yml:4", "vars/os-Debian.yml:1"}},
 		{"sum site.yml", 0, []string{"sum = 0", "only a run", "late may be set by register: inner.yml:9"}},

@@ -15,6 +15,9 @@ import (
 	"volant/internal/py/value"
 )
 
+// factCache is the source of cached facts.
+const factCache = "<fact cache>"
+
 // definition is a Definition before it is masked and encoded.
 type definition struct {
 	raw    any
@@ -32,7 +35,7 @@ func (s *site) context(host string) *vars.Context {
 	if host == "" {
 		return s.vars
 	}
-	c, err := s.store.Host(host, s.store.Basedir())
+	c, err := s.store.Host(host, s.basedir)
 	if err != nil {
 		return nil
 	}
@@ -51,7 +54,10 @@ func (s *site) definitions(r read, keys []string) []*definition {
 	for _, layer := range c.Definitions(r.name) {
 		found := []*definition{{raw: layer.Value, level: layer.Level}}
 		if facts, ok := layer.Value.(*template.Facts); ok {
-			found[0].raw, found[0].level = facts.Dict, vars.HostFacts
+			if facts.Dict.Len() == 0 {
+				continue
+			}
+			found[0] = &definition{raw: facts.Dict, level: vars.HostFacts, pos: value.Pos{File: factCache}}
 		} else if layer.From != nil {
 			found = s.expand(layer.From, r.name, layer.Level)
 		}
@@ -85,7 +91,7 @@ func (e *explainer) expand(layer *value.Dict, name string, level vars.Level) []*
 		case level == vars.InventoryGroup:
 			d.group = part.Owner
 		case level == vars.HostFacts:
-			d.pos = value.Pos{File: "<fact cache>"}
+			d.pos = value.Pos{File: factCache}
 		case level == vars.ExtraVars && d.pos.IsZero():
 			d.pos.File = "<CLI option '-e'>"
 		case level == vars.InventoryHost && part.Pos.IsZero() && own.IsZero(): // such as inventory_dir

@@ -51,6 +51,7 @@ type explainer struct {
 	reach   *reach.Settings
 	secrets *secrets
 	merge   bool
+	basedir string // whose group_vars and host_vars count outside of plays
 	report  *Report
 	path    []string // the name of the variable, and the keys below it
 
@@ -118,7 +119,7 @@ func (e *explainer) explain(ctx context.Context, r Request) error {
 	}
 	opt := p.StoreOptions(ctx, basedir, p.RunVars(&run.Request{}))
 	opt.Sink = usererr.Discard
-	e.store, e.dirs = vars.New(opt), opt.Dirs
+	e.store, e.dirs, e.basedir = vars.New(opt), opt.Dirs, basedir
 	for _, plugin := range e.withheld {
 		e.note("The inventory uses %s, which was not run. Its hosts, groups and variables may differ in a run.", plugin)
 	}
@@ -130,9 +131,9 @@ func (e *explainer) explain(ctx context.Context, r Request) error {
 		}
 		e.note("No play targets %s. This is what other hosts see in hostvars after the playbook.", r.Host)
 	} else if bases := p.Inventory.Bases(); len(dirs) == 0 && len(bases) == 1 && filepath.Clean(bases[0]) == filepath.Clean(basedir) {
-		basedir = "" // its group_vars and host_vars are those of the inventory
+		e.basedir = "" // its group_vars and host_vars are those of the inventory
 	}
-	c, err := e.store.Host(r.Host, basedir)
+	c, err := e.store.Host(r.Host, e.basedir)
 	if err != nil {
 		return err
 	}
@@ -159,7 +160,7 @@ func (e *explainer) note(format string, args ...any) {
 // unread reports a statement whose file is not known or cannot be read.
 func (e *explainer) unread(reason string, pos value.Pos) {
 	at := locate(pos)
-	if !slices.ContainsFunc(e.report.Unread, func(c Cause) bool { return c.Location == at }) {
+	if !slices.ContainsFunc(e.report.Unread, func(c Cause) bool { return c.Location == at && c.Reason == reason }) {
 		e.report.Unread = append(e.report.Unread, Cause{Reason: reason, Definition: Definition{Location: at}})
 	}
 }

@@ -9,7 +9,6 @@ import (
 
 	"volant/controller/lang/compile"
 	"volant/controller/lang/playbook"
-	"volant/controller/lang/template"
 	"volant/controller/lang/vars"
 	"volant/controller/run"
 	"volant/controller/usererr"
@@ -76,8 +75,8 @@ func (e *explainer) play(ctx context.Context, play *playbook.Play, number int) e
 		return err
 	}
 	if slices.Contains(w.hosts, w.host) {
-		w.shown = &Play{Number: number, Name: cmp.Or(play.Keywords.Text(playbook.Name), strings.Join(playbook.TextList(play.Keywords.Value(playbook.Hosts)), ",")),
-			Location: locate(play.Pos), Uncertain: w.chance == maybe}
+		title := cmp.Or(play.Keywords.Text(playbook.Name), strings.Join(playbook.TextList(play.Keywords.Value(playbook.Hosts)), ","))
+		w.shown = &Play{Number: number, Name: title, Location: locate(play.Pos), Uncertain: w.chance == maybe}
 	} else {
 		w.host = w.hosts[0]
 	}
@@ -223,8 +222,9 @@ func (s *site) varsFileSetters(ctx context.Context, entry any) (out []*setter) {
 	}
 	uncertain := false // an alternative that only a run knows may come first
 	for _, name := range names {
-		if _, constant := template.Constant(name); !constant && len(s.render(ctx, name).causes) > 0 {
-			uncertain = true
+		ev := s.render(ctx, name)
+		if uncertain = uncertain || len(ev.causes) > 0; !uncertain && ev.err != nil {
+			s.unread("vars_files: skipped, because its name uses an undefined variable", value.PosOf(name))
 		}
 		if uncertain {
 			like := setter{reason: "vars_files", def: definition{level: vars.PlayFiles, pos: value.PosOf(name)}}

@@ -75,7 +75,7 @@ func (s *site) causes(r read, defs []*definition) []Cause {
 	switch {
 	case lowest.level == vars.Magic && slices.Contains(volatile, r.name):
 		return []Cause{{Reason: "it depends on batches, failures or the identity of the run", Variable: r.name}}
-	case s.loader == nil && s.mayBeFact(r.name) && (len(defs) == 0 || r.name == "ansible_facts" && s.store.Facts(host).Len() == 0):
+	case s.loader == nil && s.mayBeFact(r.name) && len(defs) == 0:
 		return []Cause{{Reason: "gathering facts", Variable: r.name, Definition: *(&definition{level: vars.HostFacts}).shown(r.name)}}
 	}
 	list := slices.Concat(s.setters.named[r.name], s.setters.patterns)

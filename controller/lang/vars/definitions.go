@@ -1,6 +1,7 @@
 package vars
 
 import (
+	"cmp"
 	"slices"
 
 	"volant/controller/lang/playbook"
@@ -59,7 +60,7 @@ var groupLevels = map[string]Level{
 type Definition struct {
 	Value any
 	Level Level
-	From  *value.Dict // nil for Magic
+	From  *value.Dict // nil for a value that is computed
 }
 
 // Definitions returns the layers that define a variable, the winner first. It is meant for a
@@ -83,11 +84,7 @@ func (c *Context) Definitions(name string) []Definition {
 				levels[from] = RoleParams
 			}
 		}
-		if level := levels[from]; level != 0 {
-			out = append(out, Definition{v, level, from})
-		} else {
-			out = append(out, Definition{Value: v, Level: Magic})
-		}
+		out = append(out, Definition{v, cmp.Or(levels[from], Magic), from})
 		return true
 	})
 	return out
@@ -103,7 +100,7 @@ func (c *Context) levels() map[*value.Dict]Level {
 	}
 	label(RoleDefaults, c.step.below...)
 	if c.state != nil {
-		_, _ = c.store.buildHost(c.host, c.state.built.Load().basedir, levels) // bind has reported errors
+		_, _ = c.store.buildHost(c.host, c.layer.basedir, levels) // bind has reported errors
 	}
 	label(HostFacts, c.facts.top)
 	if c.play != nil {

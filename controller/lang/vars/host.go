@@ -29,8 +29,7 @@ type hostState struct {
 
 // builtLayers are a host's layers with what they hold for.
 type builtLayers struct {
-	gen     [2]uint64 // of the inventory and of the vars plugins
-	basedir string
+	gen [2]uint64 // of the inventory and of the vars plugins
 	*hostLayers
 }
 
@@ -47,7 +46,8 @@ func (h *hostState) marked(name string) bool {
 type hostLayers struct {
 	dicts      []*value.Dict // from the top: host_vars, the host's, groups'
 	groupNames *value.List
-	known      bool // the inventory has the host
+	basedir    string // of the plays that they hold for
+	known      bool   // the inventory has the host
 }
 
 // layersOf returns the host's layers for plays in basedir.
@@ -71,7 +71,7 @@ func (s *Store) layersOf(h *hostState, basedir string) (*hostLayers, error) {
 	if err != nil {
 		return nil, err
 	}
-	h.built.Store(&builtLayers{gen, basedir, l})
+	h.built.Store(&builtLayers{gen, l})
 	return l, nil
 }
 
@@ -86,7 +86,7 @@ func (s *Store) buildHost(name, basedir string, levels map[*value.Dict]Level) (*
 	s.invMu.RLock()
 	defer s.invMu.RUnlock()
 	inv := s.opt.Inventory
-	l := &hostLayers{groupNames: value.ListOf()}
+	l := &hostLayers{groupNames: value.ListOf(), basedir: basedir}
 	if inv == nil {
 		return l, nil
 	}
