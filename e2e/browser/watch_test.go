@@ -35,7 +35,7 @@ const watchedPlaybook = `- hosts: all
     - {name: Install packages, apt: {name: [sudo, tree]}}
 `
 
-const watchedJobs = "jobs:\n  site: {playbook: site.yml, inventory: [hosts.ini, volant.enrolled], watch: true, remediate: {grace: %s, max_repeats: 1}}\n"
+const watchedJobs = "jobs:\n  site: {playbook: site.yml, inventory: [hosts.ini, volant.enrolled], watch: %s, remediate: {grace: %s, max_repeats: 1}}\n"
 
 // findingLimit is how long after a change its finding may appear.
 const findingLimit = 5 * time.Second
@@ -76,7 +76,7 @@ func newWatchSite(t *testing.T) *watchSite {
 	b.repo.Git("init", "-q", "--bare", "-b", "main", remote)
 	b.repo.Git("remote", "add", "origin", remote)
 	b.commit("Watch the hosts", map[string]string{
-		"hosts.ini": strings.Replace(string(inventory), "\nh2 ", "\n#h2 ", 1), "site.yml": fmt.Sprintf(watchedPlaybook, "there"), "volant.yml": fmt.Sprintf(watchedJobs, "1h"),
+		"hosts.ini": strings.Replace(string(inventory), "\nh2 ", "\n#h2 ", 1), "site.yml": fmt.Sprintf(watchedPlaybook, "there"), "volant.yml": fmt.Sprintf(watchedJobs, "true", "1h"),
 	})
 	relay := fmt.Sprintf("%s:%d", strings.Fields(lab.MustExec("h2", "getent hosts controller"))[0], freeport.Address(t).Port)
 	text := fmt.Sprintf("listen: 127.0.0.1:0\nrelay: {listen: '%s', address: '%[1]s'}\nprojects: {infra: {git: %q}}\n", relay, remote)
@@ -203,7 +203,7 @@ func TestWatchAndRemediate(t *testing.T) {
 	}
 
 	w.settle()
-	w.b.commit("Remediate sooner", map[string]string{"volant.yml": fmt.Sprintf(watchedJobs, "5s")})
+	w.b.commit("Remediate sooner, and watch as root", map[string]string{"volant.yml": fmt.Sprintf(watchedJobs, "{root: true}", "5s")})
 	w.b.run(`{}`, record.StateOK)
 	for _, c := range handChanges {
 		for _, host := range []string{"h1", "h2"} {
@@ -218,7 +218,14 @@ func TestWatchAndRemediate(t *testing.T) {
 		t.Errorf("expected one remediation for each change, got %+v", w.b.runs())
 	}
 
+	w.sudo("h1", "sed -i s/key/other/ /etc/private/key")
+	w.finds("Write a private file on h1", "private file, digest", "Changed by kim")
+	w.says("All hosts are in sync")
+
+	w.settle()
+	w.lab.MustExec("h1", "systemctl --user -M deploy@ stop volant-agent")
 	w.sudo("h1", edit.command)
+	w.lab.MustExec("h1", "systemctl --user -M deploy@ start volant-agent")
 	w.says("Automatic remediation has stopped")
 	w.holds("the page not to be reloaded", "window.loaded")
 	for _, path := range []string{"/hosts/h1", "/jobs/infra/site", "/"} {
