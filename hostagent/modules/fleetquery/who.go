@@ -64,8 +64,8 @@ func Who(ctx context.Context, c *native.Call, a *whoArgs) (native.Result, error)
 	if found == nil && (a.Kind == "package" || a.Kind == "file" && !at.IsZero()) {
 		found = aptHistory(logEnd("/var/log/apt/history.log"), a.Kind, a.Name, at, c.Zone())
 	}
-	if found == nil {
-		found = commanded(loggedCommands(ctx, c, at), a.Name, at, took)
+	if found == nil || found.guess {
+		found = likelier(found, commanded(loggedCommands(ctx, c, at), a.Name, at, took), at)
 	}
 	if found == nil {
 		found = &change{at: at}
@@ -75,6 +75,14 @@ func Who(ctx context.Context, c *native.Call, a *whoArgs) (native.Result, error)
 		out.Set("at", found.at.Unix())
 	}
 	return out, nil
+}
+
+// likelier prefers a transaction of apt that ran at the time of a change, unless a command named it just then. Either may be nil.
+func likelier(transaction, command *change, at time.Time) *change {
+	if transaction == nil || command != nil && !command.guess && at.Sub(command.at) <= instant {
+		return command
+	}
+	return transaction
 }
 
 // changedAt is when it was changed last, the zero time where that is not known. The command

@@ -126,3 +126,11 @@ Remove: jq:amd64 (1.7.1-6)
 		}
 	}
 }
+
+func TestAFreshEditOutranksAptAtTheSameTime(t *testing.T) {
+	at := time.Now()
+	apt, sed, vim := &change{who: "ana", guess: true}, &change{who: "ben", at: at}, &change{who: "cy", at: at.Add(-time.Hour)}
+	if likelier(apt, sed, at) != sed || likelier(apt, vim, at) != apt || likelier(nil, vim, at) != vim {
+		t.Error("expected a fresh edit before apt, and apt before an editor that started earlier")
+	}
+}
