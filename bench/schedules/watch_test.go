@@ -22,7 +22,7 @@ const (
 	// shownWithin is how long the drift of all hosts may take to be shown.
 	shownWithin = time.Minute
 	// A schedule fires every 5 seconds on average. One is that of the watched job.
-	watchJobs = "defaults: {inventory: hosts, playbook: site.yml, parallel: true}\njobs:\n  j00: {watch: true, schedules: [{every: 1m, spread: 1m, check: true, limit: s00001}]}\n"
+	watchJobs = "defaults: {inventory: hosts, playbook: site.yml, parallel: true}\njobs:\n  j00: {watch: true, schedules: [{every: 1m, spread: 1m, check: true, limit: s00002}]}\n"
 	otherJob  = "  j%02d: {playbook: ping.yml, limit: g%02[1]d, schedules: [{every: 1m, spread: 1m, check: true}]}\n"
 	otherJobs = 11
 )
@@ -62,7 +62,7 @@ func TestWatch(t *testing.T) {
 		jobs += fmt.Sprintf(otherJob, i+1)
 	}
 	b.put(b.project, "volant.yml", jobs)
-	b.put(filepath.Dir(b.dir), "flood", "s00000")
+	b.put(filepath.Dir(b.dir), "flood", "s00001")
 	testwait.Until(t, "schedules to fire", func() bool { return count("firings") > 0 })
 	drifted := time.Now()
 	b.put(filepath.Dir(b.dir), "drift", "*")
@@ -91,8 +91,12 @@ func TestWatch(t *testing.T) {
 			}
 		}
 	}
+	checks := count("requests WHERE who = 'watch'")
+	if checks < 8 || checks > 20 {
+		t.Errorf("got %d checks, want the flood to reach the limit of its host and stay within it", checks)
+	}
 	fmt.Printf("%d hosts were shown as drifted after %s, with %d checks in all; %d of %d scheduled runs were late, and the latest started after %s; server %d MB\n",
-		*watched, shown.Round(100*time.Millisecond), count("requests WHERE who = 'watch'"), late, runs, worst.Round(time.Millisecond), b.server.Memory()>>20)
+		*watched, shown.Round(100*time.Millisecond), checks, late, runs, worst.Round(time.Millisecond), b.server.Memory()>>20)
 	if shown > shownWithin || late > 0 || runs <= otherJobs {
 		t.Errorf("want all hosts within %s, and a run of each schedule within %s of its time", shownWithin, lateAfter)
 	}

@@ -56,9 +56,18 @@ func (e *Executor) WatchedHere(ctx context.Context) (_ map[hints.Name]string, er
 }
 
 // WatchedContent implements hints.Jobs.
-func (e *Executor) WatchedContent(project string) model.Content {
-	content, _, _ := e.Projects.Content(e.Projects.Get(project)) // without a digest, listeners are replaced by age
-	return content
+func (e *Executor) WatchedContent(ctx context.Context, project, job string) (string, error) {
+	p := e.Projects.Get(project)
+	content, _, _ := e.Projects.Content(p) // without a digest, listeners are replaced by age
+	texts := []string{fmt.Sprint(content)}
+	if j, _ := p.Job(job); j == nil || !slices.Contains(values(j.Inventory), jobs.Enrolled) {
+		return texts[0], nil
+	}
+	hosts, err := e.DB.EnrolledHosts(ctx)
+	for _, h := range hosts {
+		texts = append(texts, h.Name, string(h.Agent)) // a host that enrolls again has another key
+	}
+	return store.Digest(texts...), err
 }
 
 // Listen implements hints.Jobs. The process ends with its standard input, and so with the server.

@@ -30,14 +30,15 @@ func (n Name) String() string { return n.Project + "/" + n.Job }
 // Version is what a listener depends on.
 type Version struct {
 	Access  string // how the job reaches its hosts
-	Content model.Content
+	Content string // the files of its project, and its enrolled hosts
 }
 
 // Jobs is what the service needs of the executor.
 type Jobs interface {
 	// WatchedHere returns the watched jobs that this server is to listen for, each with Version.Access.
 	WatchedHere(ctx context.Context) (map[Name]string, error)
-	WatchedContent(project string) model.Content
+	// WatchedContent returns Version.Content.
+	WatchedContent(ctx context.Context, project, job string) (string, error)
 	// Listen runs the listener of a job until ctx ends or talk returns, and says why it has ended.
 	Listen(ctx context.Context, project, job string, talk func(requests io.Writer, lines io.Reader) error) error
 	// SubmitCheck requests a check of the first host and of those others that can share it, and

@@ -28,7 +28,7 @@ type fixture struct {
 	t       *testing.T
 	now     time.Time
 	here    map[Name]string
-	content model.Content
+	content string
 	refusal error
 	checks  []string // the hosts of each, separated by spaces
 	fail    chan error
@@ -62,7 +62,9 @@ func (f *fixture) ranOn(hosts ...string) {
 
 func (f *fixture) WatchedHere(context.Context) (map[Name]string, error) { return f.here, nil }
 
-func (f *fixture) WatchedContent(string) model.Content { return f.content }
+func (f *fixture) WatchedContent(context.Context, string, string) (string, error) {
+	return f.content, nil
+}
 
 func (f *fixture) Listen(ctx context.Context, _, _ string, _ func(io.Writer, io.Reader) error) error {
 	if ctx.Err() != nil { // a replaced listener must not take the failure of the next
@@ -266,7 +268,7 @@ func TestListenerIsReplaced(t *testing.T) {
 			t.Fatalf("%s: got replaced = %v, want %v", why, !want, want)
 		}
 	}
-	f.content.Commit = "b"
+	f.content = "b"
 	replaced("soon after a commit", refreshAfter, false)
 	replaced("later", ageForNewContent, true)
 	f.here[site] = "b"

@@ -57,7 +57,11 @@ func (s *Service) refresh(ctx context.Context, j *job, now time.Time) error {
 	if err != nil {
 		return err
 	}
-	j.version.Content, j.refreshed = s.Jobs.WatchedContent(j.Project), now
+	content, err := s.Jobs.WatchedContent(ctx, j.Project, j.Job)
+	if err != nil {
+		return err
+	}
+	j.version.Content, j.refreshed = content, now
 	for name := range known {
 		if j.hosts[name] == nil {
 			j.hosts[name] = &host{}

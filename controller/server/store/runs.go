@@ -101,7 +101,8 @@ var enrolledPath = lazyregexp.New(`(^| )/\S+/enrolled\.yml`)
 func (r Reader) FinishedRunsBefore(ctx context.Context, id string, job int64, inventory string, check bool, limit int) ([]IndexedRun, error) {
 	mode := "NOT checked"
 	if check {
-		mode = "checked AND ok > 0"
+		// The checks of hints have few hosts, so they must not crowd out the others.
+		mode = "checked AND ok > 0 AND (who <> 'watch' OR id IN (SELECT id FROM runs WHERE job = $1 AND id < $2 AND who = 'watch' ORDER BY id DESC LIMIT 100))"
 	}
 	same := "inventory = $3"
 	if pattern := containing(inventory); enrolledPath.MatchString(inventory) { // each server has the file in its own data directory
