@@ -15,10 +15,9 @@ import (
 	"volant/wire"
 )
 
-// resident returns the anonymous memory of the process in kB, after a garbage collection.
+// resident returns the anonymous memory of the process in kB.
 func resident(t *testing.T) (kB int) {
 	t.Helper()
-	debug.FreeOSMemory()
 	status, err := os.ReadFile("/proc/self/status")
 	must(t, err)
 	_, rest, _ := strings.Cut(string(status), "RssAnon:")
@@ -38,6 +37,7 @@ func TestMemoryAndIdleCPU(t *testing.T) {
 				must(t, os.MkdirAll(filepath.Dir(f.path(name(i)).Resource.Name), 0o755))
 				must(t, os.WriteFile(f.path(name(i)).Resource.Name, make([]byte, 2000), 0o644))
 			}
+			debug.FreeOSMemory()
 			before := resident(t)
 			f.open(t.TempDir(), defaultTiming)
 			for range 3 {
@@ -51,11 +51,11 @@ func TestMemoryAndIdleCPU(t *testing.T) {
 			}
 			f.shell("echo >" + name(7))
 			f.expect("file-7.conf")
+			expectIdle(t, f)
 			grown := resident(t) - before
 			if t.Logf("%d kB more", grown); grown > 5000*count/2000 {
 				t.Error("expected at most 5 MB more for each 2,000 files")
 			}
-			expectIdle(t, f)
 		})
 	}
 }

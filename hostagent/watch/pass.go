@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"io/fs"
+	"runtime/debug"
 	"slices"
 	"time"
 
@@ -31,6 +32,7 @@ const maxBusy = 5 * time.Minute
 type pass struct {
 	*Watcher
 	registering  bool
+	compared     int
 	hashedBefore int64
 	remote       mounts.Remote
 	dirs         map[string]*source // by path
@@ -43,6 +45,13 @@ func (w *Watcher) newPass(registering bool) *pass {
 	return &pass{
 		Watcher: w, registering: registering, hashedBefore: w.hashed, remote: mounts.Current(),
 		dirs: map[string]*source{}, common: map[wire.ChangeKind]*reading{},
+	}
+}
+
+// end returns the garbage of a large pass to the system. An idle process would keep it for minutes.
+func (p *pass) end() {
+	if p.compared >= 500 {
+		time.AfterFunc(time.Second, debug.FreeOSMemory)
 	}
 }
 
@@ -90,6 +99,7 @@ func (p *pass) read(ctx context.Context, e *entry) (r reading) {
 
 // compare reads an entry, and updates its state, marks and schedule.
 func (p *pass) compare(ctx context.Context, e *entry) reading {
+	p.compared++
 	hashed := p.hashed
 	r := p.read(ctx, e)
 	now := time.Now()

@@ -56,6 +56,7 @@ func (w *Watcher) register(ctx context.Context, request wire.WatchSet) error {
 	s := &set{Key: request.Key, Serial: old.Serial, Omitted: min(max(request.Omitted, 0), 1<<30), id: old.id, stored: old.stored}
 	list, youngest := merge(request.Resources)
 	p := w.newPass(true)
+	defer p.end()
 	late := false
 	for _, m := range list {
 		e := &entry{Resource: m.Resource, Tree: m.Tree, Shallow: m.Shallow, Private: m.Private, Skip: fmt.Sprintf("%.*s", maxReason, m.Skip)}

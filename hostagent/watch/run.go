@@ -183,6 +183,7 @@ func (w *Watcher) compareDue(ctx context.Context) (next time.Time) {
 		}
 	}
 	if p != nil {
+		p.end()
 		w.expire()
 		w.sweep()
 	}
