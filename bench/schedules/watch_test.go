@@ -62,14 +62,16 @@ func TestWatch(t *testing.T) {
 		jobs += fmt.Sprintf(otherJob, i+1)
 	}
 	b.put(b.project, "volant.yml", jobs)
-	b.put(filepath.Dir(b.dir), "flood", "s00001")
 	testwait.Until(t, "schedules to fire", func() bool { return count("firings") > 0 })
 	drifted := time.Now()
+	b.put(filepath.Dir(b.dir), "flood", "s00001") // it is ignored for a while, so its own drift is not awaited
 	b.put(filepath.Dir(b.dir), "drift", "*")
 	testwait.Within(t, 5*time.Minute, "all hosts to be shown as drifted", func() bool {
-		return count("host_jobs WHERE state = 'drifted' AND job = (SELECT id FROM jobs WHERE name = 'bench/j00')") == *watched
+		return count("host_jobs WHERE state = 'drifted' AND job = (SELECT id FROM jobs WHERE name = 'bench/j00')"+
+			" AND host <> (SELECT id FROM hosts WHERE name = 's00001')") == *watched-1
 	})
 	shown := time.Since(drifted)
+	testwait.Until(t, "the flood to be shown", func() bool { return count("watches WHERE body LIKE '%too many hints%'") == 1 })
 	time.Sleep(time.Until(drifted.Add(time.Minute))) // every schedule fires once
 	until := time.Now()
 	testwait.Until(t, "scheduled runs to end", func() bool {
@@ -92,11 +94,11 @@ func TestWatch(t *testing.T) {
 		}
 	}
 	checks := count("requests WHERE who = 'watch'")
-	if checks < 8 || checks > 20 {
-		t.Errorf("got %d checks, want the flood to reach the limit of its host and stay within it", checks)
+	if checks > 20 {
+		t.Errorf("got %d checks, want at most 20", checks)
 	}
-	fmt.Printf("%d hosts were shown as drifted after %s, with %d checks in all; %d of %d scheduled runs were late, and the latest started after %s; server %d MB\n",
-		*watched, shown.Round(100*time.Millisecond), checks, late, runs, worst.Round(time.Millisecond), b.server.Memory()>>20)
+	fmt.Printf("beside a host that floods, %d were shown as drifted after %s, with %d checks in all; %d of %d scheduled runs were late, and the latest started after %s; server %d MB\n",
+		*watched-1, shown.Round(100*time.Millisecond), checks, late, runs, worst.Round(time.Millisecond), b.server.Memory()>>20)
 	if shown > shownWithin || late > 0 || runs <= otherJobs {
 		t.Errorf("want all hosts within %s, and a run of each schedule within %s of its time", shownWithin, lateAfter)
 	}
