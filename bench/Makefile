@@ -12,7 +12,7 @@ bench-all: ## bench, bench-links, bench-language, loops and small files, one aft
 bench-data: build reference ## large directories and files beside ansible-core on a systemd host (root; FILES=n SCALE=x ONLY=regexp)
 	@bench/data.sh
 
-bench-public: build reference ## roles of k3s-ansible, devsec.hardening and DebOps beside ansible-core on systemd hosts (root; K3S=dir HARDENING=dir DEBOPS=dir)
+bench-public: build ## public projects beside ansible-core with pipelining and Mitogen on systemd hosts (root; CHECKOUTS=dir ONLY=names SIDES=names)
 	@bench/public.sh
 
 .PHONY: bench-selinux

@@ -1,8 +1,10 @@
 #!/usr/bin/env bash
-# collections.sh REFERENCE DIR: extracts the collections that tests use from the community package into DIR, once.
+# collections.sh REFERENCE DIR [NAMESPACE/NAME...]: extracts collections from the community package into DIR, once.
+# The default is those that tests use.
 set -euo pipefail
 reference=$1 dir=$2 version=12.3.0
-collections="ansible/posix ansible/utils community/general containers/podman"
+shift 2
+collections=${*:-ansible/posix ansible/utils community/general containers/podman}
 [ "$(cat "$dir/contents" 2>/dev/null)" != "$version $collections" ] || exit 0
 echo "collections: installing $collections of ansible $version in $dir"
 download=$(mktemp -d)

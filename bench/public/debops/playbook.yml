@@ -1,4 +1,3 @@
-# Roles of DebOps' common playbook that need no network and leave the kernel alone.
 - hosts: all
   become: true
   collections: [debops.debops]

@@ -1,4 +1,3 @@
-# The first play of k3s-ansible's site.yml. The other plays download k3s and start it, which loads kernel modules.
 - hosts: all
   become: true
   vars:

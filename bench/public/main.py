@@ -1,0 +1,132 @@
+"""Runs the benchmark of public projects. Start it with bench/public.sh; README.md describes the variables."""
+import dataclasses
+import json
+import os
+import resource
+import signal
+import subprocess
+import sys
+import time
+from pathlib import Path
+
+from bench.public import lab, table
+from bench.public.project import Project, UsageError, load_projects
+
+SIDES = ('volant', 'pipelining', 'mitogen')
+PASS_LIMIT = 1800  # seconds
+
+
+def say(text: str) -> None:
+    print(f'bench-public: {text}', file=sys.stderr, flush=True)
+
+
+def selected(variable: str, known: list[str]) -> list[str]:
+    """Returns the names that a variable lists, in the order of known, or all if it is not set."""
+    names = os.environ.get(variable, ','.join(known)).replace('ansible-core', 'pipelining').replace(',', ' ').split()
+    if not names or not set(names) <= set(known):
+        raise UsageError(f'{variable} takes one or more of {", ".join(known)}, not "{os.environ[variable]}"')
+    return [name for name in known if name in names]
+
+
+def checkouts(projects: dict[str, Project]) -> dict[str, Path]:
+    """Returns the checkout of each selected project."""
+    found = {}
+    for name in selected('ONLY', list(projects)):
+        project = projects[name]
+        if path := os.environ.get(project.variable) or (os.environ.get('CHECKOUTS') and f'{os.environ["CHECKOUTS"]}/{name}'):
+            found[name] = Path(path).resolve()
+            project.check(found[name])
+        elif 'ONLY' in os.environ:
+            raise UsageError(f'{name} has no checkout: set CHECKOUTS or {project.variable}')
+    if not found:
+        raise UsageError(f'set CHECKOUTS, or some of {", ".join(p.variable for p in projects.values())}; see bench/public/README.md')
+    return found
+
+
+def program_seconds(errors: str, file: Path) -> float | None:
+    """Saves the profile that ends Volant's standard error, and returns the time of the host's programs."""
+    try:
+        profile, _ = json.JSONDecoder().raw_decode(errors[('\n' + errors).rindex('\n{'):])
+    except ValueError:
+        return None
+    file.write_text(json.dumps(profile, indent=1))
+    seconds: float | None = profile.get('programs')
+    return seconds
+
+
+def cpu_seconds() -> float:
+    usage = resource.getrusage(resource.RUSAGE_CHILDREN)
+    return usage.ru_utime + usage.ru_stime
+
+
+def run_pass(work: Path, side: str, stem: Path) -> table.Run:
+    """Runs the playbook once, with its output in stem.out and stem.err."""
+    out, err = Path(f'{stem}.out'), Path(f'{stem}.err')
+    argv = ['timeout', '-k', '10', str(PASS_LIMIT), str(work / side), *(['--profile=json'] if side == 'volant' else [])]
+    with out.open('w') as stdout, err.open('w') as stderr:
+        cpu, start = cpu_seconds(), time.monotonic()
+        code = subprocess.run(argv, stdin=subprocess.DEVNULL, stdout=stdout, stderr=stderr).returncode
+        wall, cpu = time.monotonic() - start, cpu_seconds() - cpu
+    say(f'{stem.parent.name}: {stem.name}: exit code {code}, {wall:.2f} s, controller CPU {cpu:.2f} s')
+    programs = program_seconds(err.read_text(errors='replace'), Path(f'{stem}.profile.json')) if side == 'volant' else None
+    return table.Run(code, wall, cpu, os.getloadavg()[0], programs, table.STATUS.findall(out.read_text(errors='replace')))
+
+
+def run_side(project: Project, checkout: Path, side: str, out: Path, repeats: int, retry: bool = True) -> None:
+    """Runs both passes on a new host and writes out/SIDE.json."""
+    out.mkdir(parents=True, exist_ok=True)
+    for file in out.glob(f'{side}.*'):
+        file.unlink()
+    hold = os.environ.get('HOLD') == '1'
+    with lab.prepared(project, checkout) as work:
+        start = time.time()
+        first = run_pass(work, side, out / f'{side}.first')
+        if hold or first.code or not retry or not lab.downloaded(work, start):
+            second = [run_pass(work, side, out / f'{side}.second') if not first.code else first]
+            for number in range(2, repeats + 1 if side == 'volant' and not second[0].code else 0):
+                run = run_pass(work, side, out / f'{side}.second-{number}')
+                if run.code or run.statuses == second[0].statuses:
+                    second.append(run)
+                else:
+                    say(f'{project.name}: repetition {number} is left out of the median: its statuses are not those of the second pass')
+            results = {'first': [dataclasses.asdict(first)], 'second': [dataclasses.asdict(run) for run in second]}
+            (out / f'{side}.json').write_text(json.dumps(results))
+            if hold:
+                say(f'holding the host: {work}/{side} runs another pass; end process {os.getpid()} to remove it')
+                signal.pause()
+            return
+    say(f'{project.name}: the first pass downloaded packages; starting again with a warm cache')
+    run_side(project, checkout, side, out, repeats, retry=False)
+
+
+def main() -> int:
+    for number in lab.SIGNALS:
+        signal.signal(number, lambda received, _: sys.exit(128 + received))
+    projects = load_projects()
+    found, sides, repeats = checkouts(projects), selected('SIDES', [*SIDES, 'none']), os.environ.get('RUNS', '5')
+    if not repeats.isdecimal() or int(repeats) < 1:
+        raise UsageError(f'RUNS takes a positive number, not "{repeats}"')
+    out = Path(os.environ.get('OUT') or lab.ROOT / 'dist/bench-public').resolve()
+    lines, code = [table.HEADER], 0
+    for name, checkout in found.items():
+        for side in (side for side in sides if side != 'none'):
+            try:
+                run_side(projects[name], checkout, side, out / name, int(repeats))
+            except subprocess.CalledProcessError as error:
+                say(f'{name}: preparing the host for {side} failed with exit code {error.returncode}')
+                code = 1
+        for which in table.PASSES:
+            line, good = table.row(projects[name].title, out / name, which)
+            lines.append(line)
+            code |= not good
+    print('\n'.join(lines))
+    say(f'the output of each pass is in {out}')
+    return code
+
+
+if __name__ == '__main__':
+    try:
+        sys.exit(main())
+    except UsageError as problem:
+        say(str(problem))
+        sys.exit(2)
