@@ -25,6 +25,7 @@ class Project:
     variable: str
     collection: str = ''
     collection_directory: str = '.'
+    roles: str = ''
     directory: str = '{project}'
     arguments: list[str] = dataclasses.field(default_factory=lambda: ['{project}/playbook.yml'])
     environment: dict[str, str] = dataclasses.field(default_factory=dict)
@@ -34,6 +35,8 @@ class Project:
         """Fails if the checkout is missing, and warns if it is at another commit."""
         if not checkout.is_dir():
             raise UsageError(f'{checkout} is not a directory: expected a checkout of {self.repository} at {self.commit}')
+        if self.roles and not (checkout.parent / self.roles).is_dir():
+            raise UsageError(f'{checkout.parent / self.roles} is not a directory: expected the roles of bench/public/{self.name}/roles.txt')
         if (checkout / '.git').exists():
             head = subprocess.run(['git', '-C', checkout, 'rev-parse', 'HEAD'], capture_output=True, text=True).stdout.strip()
             if head != self.commit:
@@ -43,6 +46,8 @@ class Project:
         """Creates work/project, work/checkout with tasks switched off, and work/ansible_collections."""
         shutil.copytree(Path(__file__).parent / self.name, work / 'project')
         copy = shutil.copytree(checkout, work / 'checkout', symlinks=True, ignore=shutil.ignore_patterns('.git'))
+        if self.roles:
+            shutil.copytree(checkout.parent / self.roles, copy / self.roles, ignore=shutil.ignore_patterns('.git'), dirs_exist_ok=True)
         for file, names in self.leave_out.items():
             switch_off(copy / file, names)
         if self.collection:
