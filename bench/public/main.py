@@ -69,7 +69,8 @@ def run_pass(work: Path, side: str, stem: Path) -> table.Run:
         wall, cpu = time.monotonic() - start, cpu_seconds() - cpu
     say(f'{stem.parent.name}: {stem.name}: exit code {code}, {wall:.2f} s, controller CPU {cpu:.2f} s')
     programs = program_seconds(err.read_text(errors='replace'), Path(f'{stem}.profile.json')) if side == 'volant' else None
-    return table.Run(code, wall, cpu, os.getloadavg()[0], programs, table.STATUS.findall(out.read_text(errors='replace')))
+    text = out.read_text(errors='replace').replace(str(work), '')  # A role that is named by its path has it in each task's name.
+    return table.Run(code, wall, cpu, os.getloadavg()[0], programs, table.STATUS.findall(text))
 
 
 def run_side(project: Project, checkout: Path, side: str, out: Path, repeats: int, retry: bool = True) -> None:
