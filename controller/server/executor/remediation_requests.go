@@ -85,6 +85,7 @@ func (e *Executor) repairOf(ctx context.Context, project, job, host string, drif
 		return refuse("The server does not have the request of the last run here")
 	}
 	o := was.Options
+	content, _, contentErr := e.Projects.Content(p)
 	switch {
 	case last.Undone || o.Undo != nil:
 		return refuse("The last run here was undone")
@@ -94,12 +95,14 @@ func (e *Executor) repairOf(ctx context.Context, project, job, host string, drif
 		return refuse("The last run here had other tags, another inventory or another ref")
 	case len(o.SecretAnswers) > 0:
 		return refuse("The last run here had secret answers, which are not stored")
-	case last.Overtaken:
+	case last.Overtaken, last.Ahead && content != was.Content:
 		return refuse("The host was changed to match a commit that no run has applied here")
+	case last.Claimed && content != was.Content:
+		return refuse("Drift here was acknowledged or silenced, and the job's tasks have changed since the last run here")
 	case was.Definition.Limit != j.Limit || !slices.Equal(was.Definition.Inventories, values(j.Inventory)):
 		return refuse("The job's inventory or limit has changed since the last run here")
 	case was.Content.Commit == "" || p.Commit == "" || was.Content.Path != p.Directory:
-		if content, _, err := e.Projects.Content(p); err != nil || content != was.Content {
+		if contentErr != nil || content != was.Content {
 			return refuse("The project's directory has changed since the last run here")
 		}
 	default:
@@ -145,16 +148,21 @@ func (e *Executor) asRemediation(s model.RunSpec) (model.RunSpec, error) {
 }
 
 // verification returns the check of the current project that follows a remediation, or nil if the
-// job admits none.
+// job admits none. It has the repair's variables: later checks take them from it, and others would turn
+// drift into pending changes.
 func (e *Executor) verification(repair *model.Request, j *jobs.Job, hosts []string) *model.Request {
 	s := model.RunSpec{
 		Project: repair.Project, Job: repair.Job, Requester: repair.Requester, Reason: fmt.Sprintf("Check after request %d.", repair.ID),
-		Options: model.Options{Check: true, Hosts: hosts},
+		Options: model.Options{Check: true, Hosts: hosts, Answers: repair.Options.Answers, Step: repair.Options.Step},
 	}
 	if repair.Options.Schedule != "" && j.Schedule(repair.Options.Schedule) != nil {
 		s.Options.Schedule = repair.Options.Schedule
 	}
 	q, err := e.newRequest(s, nil)
+	if refusal(err) != "" { // the prompts may have changed
+		s.Options.Answers, s.Options.Step = nil, nil
+		q, err = e.newRequest(s, nil)
+	}
 	if err != nil {
 		e.Log.Warn("Requesting the check after a remediation failed", "project", s.Project, "job", s.Job, "error", err)
 		return nil

@@ -20,7 +20,7 @@ import (
 const remediated = "remediate: {grace: 1m}, "
 
 // ends closes a request with a run on web1 and web2, or on its own hosts. is are the outcomes on
-// web1 of the tasks motd and sshd; P is a change with new input, and C a change on both hosts.
+// web1 of the tasks motd and sshd; P is a change with new input, C a change on both hosts, and - a removed task.
 // The inventory has the variables vars.
 func (e *Executor) ends(t *testing.T, q *model.Request, is, vars string) {
 	t.Helper()
@@ -37,6 +37,9 @@ func (e *Executor) ends(t *testing.T, q *model.Request, is, vars string) {
 		outcome := map[byte]byte{'c': record.Changed, 'C': record.Changed, 'P': record.Changed, 'f': record.Failed, 'u': record.Unreachable}[is[i]]
 		if is[i] == 'P' || is[i] == 'N' { // N: it has new input and changes nothing
 			digest = strings.ToUpper(digest)
+		}
+		if is[i] == '-' {
+			continue
 		}
 		run.Inputs[name], run.Inputs[digest] = "0-1", "0-1"
 		run.Tasks = append(run.Tasks, sample.Task{Name: task, On: func(host string) sample.Outcome {
@@ -107,8 +110,8 @@ func TestRemediationRepeatsTheAppliedCommitUnderCurrentRules(t *testing.T) {
 	e.ends(t, e.expect(t, q.ID, model.RequestRunning, ""), "c.", "1")
 	e.expectStatus(t, model.HostPending)
 
-	if q, _ = e.remediates(t, now); q == nil || !q.Options.Check || q.Content.Commit != newest {
-		t.Fatalf("expected a check of the newest commit, got %+v", q)
+	if q, _ = e.remediates(t, now); q == nil || !q.Options.Check || q.Content.Commit != newest || q.Options.Answers["version"] != "2" {
+		t.Fatalf("expected a check of the newest commit with the same answers, got %+v", q)
 	}
 	e.ends(t, q, ".P", "1")
 	if q, s := e.remediates(t, now); q != nil || s.Host != "" {
@@ -149,6 +152,33 @@ func TestRemediationRefusesWhatItCannotReproduce(t *testing.T) {
 	push(keys + "limit: db")
 	e.runs(t, checkOnly, "c.")
 	expect("inventory or limit")
+}
+
+func TestRemediationKeepsAManualFixAfterACommit(t *testing.T) {
+	e, ana, now, push := inGit(t, remediated)
+	for _, c := range []struct{ committed, reason string }{{"N", "match a commit"}, {"P", "acknowledged"}, {"-", "acknowledged"}} {
+		e.runs(t, model.Options{}, "..")
+		e.runs(t, checkOnly, ".c")
+		if c.committed != "N" {
+			must(t, e.History.Mark(ana, &model.Mark{Key: model.FindingKey{State: model.HostDrifted, Job: "infra/site", Task: "sshd"}}))
+		}
+		push(remediated)
+		if c.committed != "N" {
+			e.runs(t, checkOnly, "."+c.committed)
+			e.remediates(t, now)
+		}
+		storetest.Exec(t, e.DB, "UPDATE marks SET at = (SELECT max(begun) FROM runs)") // the runs are in the past
+		e.runs(t, checkOnly, "c"+c.committed)
+		if q, s := e.remediates(t, now); q != nil || !strings.Contains(s.Reason, c.reason) {
+			t.Fatalf("%s: expected the reason %q, got %+v and the request %+v", c.committed, c.reason, s, q)
+		}
+	}
+	e.runs(t, model.Options{}, "..")
+	push(remediated)
+	e.runs(t, checkOnly, "cP")
+	if q, s := e.remediates(t, now); q == nil {
+		t.Errorf("expected a request after a complete run, got %+v", s)
+	}
 }
 
 func TestRemediationIsDecidedAgainAtItsStart(t *testing.T) {

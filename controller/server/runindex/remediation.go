@@ -2,6 +2,7 @@ package runindex
 
 import (
 	"context"
+	"maps"
 	"slices"
 	"strconv"
 	"strings"
@@ -77,6 +78,11 @@ type Applied struct {
 	Undone     bool
 	// Overtaken means that a later check found the host in sync with other input for one of its tasks.
 	Overtaken bool
+	// Ahead means that the latest check, which found drift in other tasks, has other input for one that is in sync.
+	Ahead bool
+	// Claimed means that drift has been acknowledged or silenced since, and the latest check lacks one of
+	// its inputs. That check may then not show the claimed change as drift.
+	Claimed bool
 	// OtherVariables means that the inventory has other variables or groups for the host now.
 	OtherVariables bool
 }
@@ -131,16 +137,53 @@ func (h *History) LastApplied(ctx context.Context, job, host, check string) (*Ap
 		}
 	}
 	now, err := h.db.RunInputs(ctx, check)
+	if err == nil && otherInputs(was, now, host)[digestLength] > 0 {
+		a.Ahead = hasOtherInput(was, now, host) && hasOtherInput(h.inputsInSync(ctx, check, now, host), was, host)
+		a.Claimed, err = h.markedSince(ctx, job, host, a.Started)
+	}
 	_, before, _ := strings.Cut(was[hostPrefix+host], " ")
 	_, after, _ := strings.Cut(now[hostPrefix+host], " ")
 	a.OtherVariables = before != after
 	return a, err
 }
 
+// inputsInSync returns the inputs of a check without those that would change a host.
+func (h *History) inputsInSync(ctx context.Context, check string, inputs map[string]string, host string) map[string]string {
+	r, err := h.Report(ctx, check)
+	if err != nil { // any of them may be in sync
+		return inputs
+	}
+	inputs = maps.Clone(inputs)
+	for _, f := range r.Changed {
+		for _, input := range f.Inputs[host] {
+			for part := range strings.SplitSeq(input, "/") {
+				delete(inputs, part)
+			}
+		}
+	}
+	return inputs
+}
+
+// markedSince reports whether drift of a job on a host has been acknowledged or silenced after a time.
+func (h *History) markedSince(ctx context.Context, job, host string, since time.Time) (bool, error) {
+	marks, err := h.db.Marks(ctx, time.Now())
+	return slices.ContainsFunc(marks, func(m model.Mark) bool {
+		return m.Key.Job == job && m.Key.State == model.HostDrifted && m.At.After(since) && slices.Contains(m.Key.Hosts, host)
+	}), err
+}
+
+// The lengths of the parts of an input. A longer digest depends on the checkout.
+const nameLength, digestLength = 8, 16
+
 // hasOtherInput reports whether the inputs of a run have more digests for a host that those of
 // another run lack than additional tasks explain.
 func hasOtherInput(run, other map[string]string, host string) bool {
-	const nameLength, digestLength = 8, 16 // a longer digest depends on the checkout
+	count := otherInputs(run, other, host)
+	return count[digestLength] > count[nameLength]
+}
+
+// otherInputs counts, by their length, the parts of a run's inputs for a host that another run lacks.
+func otherInputs(run, other map[string]string, host string) map[int]int {
 	has := func(inputs map[string]string, key string) bool {
 		text, _, _ := strings.Cut(inputs[hostPrefix+host], " ")
 		place, err := strconv.Atoi(text)
@@ -152,7 +195,7 @@ func hasOtherInput(run, other map[string]string, host string) bool {
 			count[len(key)]++
 		}
 	}
-	return count[digestLength] > count[nameLength]
+	return count
 }
 
 // keepPending leaves the hosts of a remediation with their pending changes, which it has not applied.

@@ -90,10 +90,10 @@ func (r Reader) LatestHostRun(ctx context.Context, job int64, host string, check
 	for before := "~"; ; {
 		runs, err := selectAll(ctx, r, func(rows *sql.Rows, h *HostRun) error {
 			var place int
-			err := rows.Scan(&h.ID, &h.State, &h.Request, &h.Sender, &h.Commit, &h.Inventory, &h.Inputs, &h.Outcomes, &place)
+			err := rows.Scan(&h.ID, unixMillis{&h.Started}, &h.State, &h.Request, &h.Sender, &h.Commit, &h.Inventory, &h.Inputs, &h.Outcomes, &place)
 			h.Check, h.Outcome = check, h.Outcomes.at(place)
 			return err
-		}, `SELECT r.id, r.state, r.request, r.origin, r.commit_id, r.inventory, r.inputs, r.states, s.place FROM runs r CROSS JOIN set_hosts s
+		}, `SELECT r.id, r.begun, r.state, r.request, r.origin, r.commit_id, r.inventory, r.inputs, r.states, s.place FROM runs r CROSS JOIN set_hosts s
 			WHERE r.job = $1 AND r.id < $2 AND `+mode+` AND s.host_set = r.host_set AND s.host = (SELECT id FROM hosts WHERE name = $3)
 			ORDER BY r.id DESC LIMIT 50`, job, before, host)
 		if len(runs) == 0 {
