@@ -3,6 +3,7 @@ package jobs
 import (
 	"maps"
 	"slices"
+	"strings"
 	"time"
 
 	"go.yaml.in/yaml/v4"
@@ -54,6 +55,8 @@ func (j *Job) checkAlerts(f *yamlfile.File, n *yaml.Node) {
 		f.Wrong(a.line, a.column, "Job %s: alerts.match must have labels with values, such as {alertname: DiskFull}.", j.Name)
 	case a.HostLabel == "":
 		f.Wrong(a.line, a.column, "Job %s: alerts.host_label must name a label.", j.Name)
+	case slices.ContainsFunc(slices.AppendSeq([]string{a.HostLabel}, maps.Keys(a.Match)), func(l string) bool { return l == "" || strings.HasPrefix(l, "__") }):
+		f.Wrong(a.line, a.column, "Job %s: the labels in alerts must have names that do not start with __.", j.Name)
 	case a.MaxHosts < 1 || a.MaxHosts > maxAlertHosts:
 		f.Wrong(a.line, a.column, "Job %s: alerts.max_hosts must be from 1 to %d.", j.Name, maxAlertHosts)
 	case time.Duration(a.Cooldown) > maxCooldown:

@@ -19,6 +19,7 @@ func TestInvalidAlertsAreRejected(t *testing.T) {
 		job("true"):                            "must be a mapping",
 		job("{}"):                              "alerts.match must have",
 		job("{match: {a: ''}}"):                "alerts.match must have",
+		job("{match: {__name__: b}}"):          "do not start with __",
 		job("{match: {a: b}, hosts: 1}"):       "hosts",
 		job("{match: {a: b}, host_label: ''}"): "host_label must",
 		job("{match: {a: b}, max_hosts: 0}"):   "from 1 to 1000",
