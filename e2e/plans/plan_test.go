@@ -138,6 +138,16 @@ func TestPlanReportsRealErrors(t *testing.T) {
 	s.volant("plan site.yml --limit=", 2, "--limit is empty")
 }
 
+func TestApplyOfAPlanWithALimitFileDoesNotWarn(t *testing.T) {
+	t.Parallel()
+	s := localSite(t)
+	s.File("limit", "h1\n")
+	s.plan("- {hosts: all, tasks: [debug: ]}\n", "--limit", "all,@limit,&@limit")
+	if out := s.volant("apply site.plan", 0, "[h1]"); strings.Contains(out, "WARNING") || strings.Contains(out, "[h2]") {
+		t.Errorf("expected a run on h1 without a warning, got:\n%s", out)
+	}
+}
+
 func TestPlanHasNoSecrets(t *testing.T) {
 	t.Parallel()
 	s := localSite(t)

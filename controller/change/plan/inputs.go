@@ -205,7 +205,14 @@ func (p *Plan) Stale(k *Key, s *Sources) (differences []string) {
 	}
 	hosts := s.Inventory.Hosts()
 	if p.Options.Limit != "" {
-		hosts, _ = s.Inventory.Match(p.Options.Limit) // a limit from a file names no new host
+		// A file in a limit may be gone, and names no new host.
+		all := inventory.SplitPatterns(p.Options.Limit)
+		patterns := slices.DeleteFunc(slices.Clone(all), func(p string) bool { return p[0] == '@' })
+		if len(patterns) < len(all) && !slices.ContainsFunc(patterns, func(p string) bool { return p[0] != '!' && p[0] != '&' }) ||
+			slices.ContainsFunc(patterns, func(p string) bool { return strings.HasPrefix(p, "&@") }) {
+			return differences
+		}
+		hosts, _ = s.Inventory.Match(patterns...)
 	}
 	for _, h := range hosts {
 		if now.Hosts[h.Name] != "" && was.Hosts[h.Name] == "" {
