@@ -50,7 +50,7 @@ def program_seconds(errors: str, file: Path) -> float | None:
     except ValueError:
         return None
     file.write_text(json.dumps(profile, indent=1))
-    seconds: float | None = profile.get('programs')
+    seconds: float | None = profile.get('breakdown', {}).get('programs')
     return seconds
 
 
