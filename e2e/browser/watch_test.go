@@ -223,9 +223,12 @@ func TestWatchAndRemediate(t *testing.T) {
 	w.says("All hosts are in sync")
 
 	w.settle()
-	w.lab.MustExec("h1", "systemctl --user -M deploy@ stop volant-agent")
+	agent := w.lab.MustExec("h1", "pgrep -u deploy -f 'volant-agent.* [s]erve '") // it has no unit, so the server restarts it over SSH
+	w.lab.MustExec("h1", "kill -STOP "+agent)
 	w.sudo("h1", edit.command)
-	w.lab.MustExec("h1", "systemctl --user -M deploy@ start volant-agent")
+	w.lab.MustExec("h1", "kill -KILL "+agent)
+	killed := time.Now()
+	t.Logf("edited file on h1 without an agent: shown after %.2f s", w.finds(edit.task+" on h1", edit.diff, "Changed by kim").Sub(killed).Seconds())
 	w.says("Automatic remediation has stopped")
 	w.holds("the page not to be reloaded", "window.loaded")
 	for _, path := range []string{"/hosts/h1", "/jobs/infra/site", "/"} {
