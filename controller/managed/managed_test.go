@@ -110,10 +110,13 @@ func TestSetMergesTasksAndOmitsTemporaryFiles(t *testing.T) {
 	}
 }
 
-func TestAgeEndsAtTheRunsLastChange(t *testing.T) {
+func TestAgeEndsAtTheRunsLastChangeExceptForContent(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		tracker := New()
-		for _, it := range []*Item{task("copy", "dest", "/a"), task("copy", "dest", "/b").with(func(it *Item) { it.Acted = true }), task("copy", "dest", "/c")} {
+		for _, it := range []*Item{
+			task("copy", "dest", "/a"), task("file", "path", "/d"), task("user", "name", "app"),
+			task("copy", "dest", "/b").with(func(it *Item) { it.Acted = true }), task("copy", "dest", "/c"),
+		} {
 			tracker.Note("h", it)
 			time.Sleep(time.Second) // fake time between tasks
 		}
@@ -121,7 +124,7 @@ func TestAgeEndsAtTheRunsLastChange(t *testing.T) {
 		for _, m := range tracker.managed(tracker.host("h"), func(string) bool { return false }) {
 			got = append(got, m.Age)
 		}
-		if diff := cmp.Diff([]time.Duration{2 * time.Second, 2 * time.Second, time.Second}, got); diff != "" {
+		if diff := cmp.Diff([]time.Duration{5 * time.Second, 2 * time.Second, 2 * time.Second, 2 * time.Second, time.Second}, got); diff != "" {
 			t.Errorf("unexpected ages (-want +got):\n%s", diff)
 		}
 	})

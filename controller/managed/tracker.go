@@ -105,8 +105,7 @@ func (t *Tracker) managed(h *host, secret func(string) bool) []wire.Managed {
 	now, n := t.now(), int64(0)
 	for r, at := range t.entries(h) {
 		n++
-		// Any later task may have changed it: a package's script, a command, a restarted service.
-		r.Age = time.Duration(now-max(at, h.acted)) * time.Millisecond
+		r.Age = time.Duration(now-at) * time.Millisecond
 		k := key{r.Resource, r.Skip}
 		i, seen := place[k]
 		if !seen {
@@ -128,6 +127,11 @@ func (t *Tracker) managed(h *host, secret func(string) bool) []wire.Managed {
 	for i, r := range list {
 		if r.Resource.Kind == wire.ChangeFile && removedAfter(removed, r.Resource.Name, last[i]) {
 			continue
+		}
+		// Any later task may have changed it: a package's script, a command, a restarted service. For the
+		// content of a file that is rare, and only a check can tell it from an edit during the run.
+		if r.Resource.Kind != wire.ChangeFile || r.Tree || r.Shallow {
+			r.Age = min(r.Age, time.Duration(now-h.acted)*time.Millisecond)
 		}
 		if r.Private = r.Private || secret(r.Resource.Name); r.Private && r.Skip != "" {
 			r.Resource.Name = "(hidden)" // the host has no use for it

@@ -17,6 +17,10 @@ const (
 	maxReason = 200
 )
 
+// maxLate bounds the registrations in a row that report a change after the resource's task. A user
+// may save a file during several checks, but a check that itself changes it must not cause checks forever.
+const maxLate = 4
+
 // Register replaces, extends or removes a set, and returns its status. After an error the earlier
 // set stays. A set that cannot be stored is watched until the process ends.
 func (w *Watcher) Register(ctx context.Context, request wire.WatchSet) (wire.Hint, error) {
@@ -77,8 +81,12 @@ func (w *Watcher) register(ctx context.Context, request wire.WatchSet) error {
 		if r.shared { // later tasks may have managed its parts under other names
 			m.Age = youngest
 		}
-		// Not twice in a row: a check that itself changes the resource would cause the next one.
-		e.Late = r.err == nil && m.Age > 0 && (before == nil || !before.Late) && e.changedWithin(start.Add(-m.Age), r.ctime, known, w.timing)
+		if r.err == nil && m.Age > 0 && e.changedWithin(start.Add(-m.Age), r.ctime, known, w.timing) {
+			if before != nil && before.Late {
+				e.repeats = before.repeats + 1
+			}
+			e.Late = e.repeats < maxLate
+		}
 		e.Base, e.Last, late = r.state, r.state, late || e.Late
 		s.Entries = append(s.Entries, e)
 	}

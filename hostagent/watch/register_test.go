@@ -72,9 +72,11 @@ func TestAge(t *testing.T) {
 	if hint := f.watch(aged(ended, "old", "new", "gone", "touched")...); changedNames(hint) != "gone new" || hint.Serial == 0 {
 		t.Errorf("expected the changes after the tasks to be reported, got %+v", hint)
 	}
-	f.shell("echo c >new")
-	if hint := f.watch(aged(ended, "new", "gone")...); hint.Serial != 0 {
-		t.Errorf("expected no second hint in a row, got %+v", hint)
+	for n := 2; n <= maxLate+1; n++ {
+		f.shell("echo c >>new")
+		if hint := f.watch(aged(ended, "new")...); (hint.Serial != 0) != (n <= maxLate) {
+			t.Errorf("change %d: expected %d hints in a row and no more, got %+v", n, maxLate, hint)
+		}
 	}
 	f.shell("echo d >new")
 	if hint := f.watch(aged(time.Now(), "new")...); hint.Serial != 0 {

@@ -44,7 +44,8 @@ type entry struct {
 	Late    bool `cbor:"8,keyasint,omitempty"`
 	Shallow bool `cbor:"9,keyasint,omitempty"`
 
-	marks []*mark
+	repeats int // registrations in a row before this one that were Late
+	marks   []*mark
 	schedule
 }
 
