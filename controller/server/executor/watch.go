@@ -26,6 +26,11 @@ func (e *Executor) watchEnviron(ctx context.Context, s model.RunSpec) ([]string,
 	if w == nil || o.Undo != nil || o.Command != nil || o.OtherHosts() {
 		return nil, nil
 	}
+	if o.Variant() { // it clears no finding, so what it repairs has to cause a check
+		if drifted, err := e.DB.JobHasDrift(ctx, s.FullName()); drifted || err != nil {
+			return nil, err
+		}
+	}
 	scope, err := e.watchScope(ctx, s.Project, s.Job)
 	environ := []string{jobenv.Watch + "=" + scope}
 	if w.Root {

@@ -34,6 +34,16 @@ func TestWatchScope(t *testing.T) {
 			t.Errorf("%+v: got %q, want no scope", o, got)
 		}
 	}
+	tagged := model.Options{Tags: []string{"conf"}}
+	if environ(e, "site", tagged) == nil {
+		t.Error("want a scope for a run with tags")
+	}
+	storetest.Exec(t, e.DB, "INSERT INTO jobs (name, run, at, owner) VALUES ('infra/site', '', 0, 'infra/site')")
+	storetest.Exec(t, e.DB, "INSERT INTO hosts (name, first_seen, last_seen) VALUES ('web1', 0, 0)")
+	storetest.Exec(t, e.DB, "INSERT INTO host_jobs (job, host, state, since, at, run) SELECT j.id, h.id, $1, 0, 0, '' FROM jobs j, hosts h", string(model.HostDrifted))
+	if environ(e, "site", tagged) != nil || environ(e, "site", model.Options{}) == nil {
+		t.Error("want a run with tags to leave the hints of a drifted job standing, and a plain run to clear them")
+	}
 }
 
 func submitCheck(t *testing.T, e *Executor, job string, hosts ...string) *model.Request {
