@@ -19,6 +19,8 @@ type HostWatch struct {
 	NotWatched int                   `json:"unwatched_count"`
 	Unwatched  List[model.Unwatched] `json:"unwatched" doc:"The first of the resources that are not watched"`
 	UpdatedAt  time.Time             `json:"updated_at"`
+
+	DelayedUntil time.Time `json:"delayed_until,omitzero" doc:"Something has changed, but the host has had many checks, so the next one waits until then"`
 }
 
 // JobWatches is a page of the hosts of a job, with the counts of all its hosts.
@@ -28,7 +30,7 @@ type JobWatches struct {
 }
 
 func watchOf(s model.WatchStatus) HostWatch {
-	return HostWatch{s.Project, s.Job, s.Host, s.Problem, s.Root, s.Watched, s.NotWatched, s.Unwatched, s.Updated}
+	return HostWatch{s.Project, s.Job, s.Host, s.Problem, s.Root, s.Watched, s.NotWatched, s.Unwatched, s.Updated, s.DelayedUntil}
 }
 
 func (v *v2) watches() {

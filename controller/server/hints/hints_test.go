@@ -213,6 +213,23 @@ func TestFloodingHostSlowsDown(t *testing.T) {
 	}
 }
 
+func TestStatusSaysUntilWhenACheckIsDelayed(t *testing.T) {
+	f := newFixture(t, "a")
+	for i := range quickChecks {
+		f.hint("a", i+1)
+		f.after(storeEvery)
+		f.finish()
+	}
+	want := f.now.Add(firstPause).Truncate(time.Second)
+	f.hint("a", quickChecks+1)
+	if f.after(storeEvery); !f.status("a").DelayedUntil.Equal(want) {
+		t.Errorf("got %+v, want a delay until %s", f.status("a"), want)
+	}
+	if f.after(firstPause); !f.status("a").DelayedUntil.IsZero() {
+		t.Errorf("got %+v, want no delay after the pause", f.status("a"))
+	}
+}
+
 func TestFleetLimitDelaysHints(t *testing.T) {
 	f := newFixture(t)
 	for i := range 3 * maxBatch {

@@ -87,9 +87,15 @@ func (h *host) wantsCheck(now time.Time) bool {
 }
 
 // limited reports whether the host has to pause.
-func (h *host) limited(now time.Time) bool {
+func (h *host) limited(now time.Time) bool { return now.Before(h.pauseEnd(now)) }
+
+// pauseEnd returns when the pause after the last check ends, or zero if there is none.
+func (h *host) pauseEnd(now time.Time) time.Time {
 	excess := h.checks.used(now, longestPause) - quickChecks
-	return excess >= 0 && now.Sub(h.lastCheck) < min(longestPause, firstPause<<min(excess, 10))
+	if excess < 0 {
+		return time.Time{}
+	}
+	return h.lastCheck.Add(min(longestPause, firstPause<<min(excess, 10)))
 }
 
 // requested notes a check of the host, or why none could be requested.

@@ -36,6 +36,9 @@ func (j *job) status(name string, now time.Time) *model.WatchStatus {
 	}
 	if hint := h.line.Hint; hint != nil && h.heard && j.failure == "" {
 		s.Root, s.Watched, s.NotWatched = hint.Root, max(0, hint.Watched), max(0, hint.NotWatched)
+		if h.wantsCheck(now) && h.limited(now) {
+			s.DelayedUntil = h.pauseEnd(now).UTC().Truncate(time.Second)
+		}
 		for _, u := range hint.Unwatched[:min(len(hint.Unwatched), wire.MaxHintExcluded)] {
 			s.Unwatched = append(s.Unwatched, model.Unwatched{Kind: clip(string(u.Resource.Kind)), Name: clip(u.Resource.Name), Reason: clip(u.Reason)})
 		}

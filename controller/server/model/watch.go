@@ -19,6 +19,8 @@ type WatchStatus struct {
 	NotWatched int         `json:"not_watched"`
 	Unwatched  []Unwatched `json:"unwatched,omitempty" doc:"The first of the resources that are not watched"`
 	Updated    time.Time   `json:"updated"`
+	// DelayedUntil is set while a hint waits because the host has had many checks.
+	DelayedUntil time.Time `json:"delayed_until,omitzero"`
 }
 
 // WatchCounts counts the hosts of a job.

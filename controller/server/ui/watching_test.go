@@ -20,7 +20,9 @@ func TestPagesSayWhatIsNotWatched(t *testing.T) {
 	for _, job := range []string{"site", "root", "plain"} {
 		s.add(sample.Run{Job: "infra/" + job, Request: 1, Hosts: []string{"web1"}, Tasks: []sample.Task{{Name: "Configure"}}})
 	}
-	statuses := []model.WatchStatus{{Host: "web1", Watched: 7, NotWatched: 3, Unwatched: []model.Unwatched{{Kind: "file", Name: "/root/<b>", Reason: "permission denied"}}}}
+	statuses := []model.WatchStatus{{
+		Host: "web1", Watched: 7, NotWatched: 3, DelayedUntil: time.Now(), Unwatched: []model.Unwatched{{Kind: "file", Name: "/root/<b>", Reason: "permission denied"}},
+	}}
 	for _, host := range sample.Names("db", 25) {
 		statuses = append(statuses, model.WatchStatus{Host: host, Problem: "<i>no route"})
 	}
@@ -41,12 +43,19 @@ func TestPagesSayWhatIsNotWatched(t *testing.T) {
 		t.Fatal(err)
 	}
 	s.expect("/hosts/web1", "7 resources watched", "3 resources not watched", "/root/&lt;b&gt;", "and 2 more", "<code>watch: {root: true}</code>",
-		"The agent has not reported yet.", "is not set: infra/plain")
+		"The agent has not reported yet.", "is not set: infra/plain", "so the next one waits until")
 	page := s.expect("/jobs/infra/site", "1 host watched", "1 of them partly", "25 with a problem", "5 more hosts")
 	if n := strings.Count(page, "&lt;i&gt;no route"); n != 20 {
 		t.Errorf("expected 20 hosts with a problem, got %d", n)
 	}
 	s.expect("/jobs/infra/root", "No host is watched yet", "install a root watcher")
+	if err := s.executor.DB.Update(t.Context(), func(tx *store.Tx) error {
+		statuses[0].Job = "root"
+		return tx.PutWatchStatus(t.Context(), &statuses[0])
+	}); err != nil {
+		t.Fatal(err)
+	}
+	s.expect("/hosts/web1", "only root can read, run the job.")
 
 	guest := &model.Permissions{Projects: map[string]model.ProjectRights{"infra": {Jobs: map[string]model.Rights{"plain": model.RightView}}}}
 	w := httptest.NewRecorder()
