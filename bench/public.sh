@@ -10,4 +10,6 @@ elif [ ! -x "$DEPS/venv/bin/python" ]; then
   echo "bench-public: $DEPS has no venv: run bench/public/install.sh $DEPS" >&2
   exit 2
 fi
-PYTHONPATH=$root exec "$DEPS/venv/bin/python" -B -P -m bench.public.main
+python=(env "PYTHONPATH=$root" "$DEPS/venv/bin/python" -B -P -m)
+report=$("${python[@]}" bench.public.test_public 2>&1) || { echo "$report" >&2; exit 1; }
+exec "${python[@]}" bench.public.main

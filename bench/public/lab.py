@@ -78,7 +78,8 @@ def prepared(project: Project, checkout: Path) -> Iterator[Path]:
         try:
             work = Path(stack.enter_context(tempfile.TemporaryDirectory(prefix='volant-public.')))
             project.copy(checkout, work)
-            stack.callback(subprocess.run, [BIN / 'volant-lab', 'down', '--dir', work / 'lab'], stdout=sys.stderr, start_new_session=True)
+            down = [str(BIN / 'volant-lab'), 'down', '--dir', str(work / 'lab')]
+            stack.callback(lambda: subprocess.run(down, stdout=sys.stderr, start_new_session=True))
             call(BIN / 'volant-lab', 'systemd', 'up', '--hosts', '1', '--dir', work / 'lab')
             lab = json.loads((work / 'lab/lab.json').read_text())
             init = stack.enter_context(subprocess.Popen(['unshare', '--net', '--pid', '--kill-child', '--mount-proc', 'sh', '-ec', INIT],

@@ -9,7 +9,8 @@ from pathlib import Path
 PASSES = ('first', 'second')
 HEADER = '''| project | pass | tasks | Volant | host programs | pipelining | speedup | Mitogen | speedup | target | statuses |
 | --- | --- | --- | --- | --- | --- | --- | --- | --- | --- | --- |'''
-STATUS = re.compile(r'^(?:TASK|RUNNING HANDLER) \[.*\]|^(?:ok|changed|skipping|failed|fatal): \[[^]]*\]|^\.\.\.ignoring|^\S+ +: ok=.*', re.M)
+STATUS = re.compile(r'^(?:TASK|RUNNING HANDLER) \[.*\]|^(?:ok|changed|skipping|failed|fatal): \[[^]]*\]'
+                    r'|^\.\.\.ignoring|^\S+ +: ok=.*', re.M)
 
 
 @dataclasses.dataclass

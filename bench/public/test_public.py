@@ -1,0 +1,65 @@
+"""Checks the table's verdicts and how tasks are switched off. public.sh runs it first."""
+import json
+import tempfile
+import unittest
+from pathlib import Path
+
+import yaml
+
+from bench.public import table
+from bench.public.project import UsageError, switch_off
+
+OUTPUT = 'TASK [a] ***\nok: [h1] => (item=1)\nskipping: [h1] => (item=2)\n\nPLAY RECAP ***\nh1   : ok=1    changed=0\n'
+
+
+def run(wall, programs=None, code=0, output=OUTPUT):
+    return {'code': code, 'wall': wall, 'cpu': 0, 'load': 0, 'programs': programs, 'statuses': table.STATUS.findall(output)}
+
+
+def row(which, **sides):
+    with tempfile.TemporaryDirectory() as directory:
+        for side, runs in sides.items():
+            Path(directory, f'{side}.json').write_text(json.dumps({which: runs}))
+        return table.row('p', Path(directory), which)
+
+
+class Table(unittest.TestCase):
+    def test_median_and_speedups(self):
+        self.assertEqual(row('second', volant=[run(9, 1), run(1, 0.5), run(0.5, 0.2)], pipelining=[run(100)], mitogen=[run(30)]),
+                         ('| p | second | 1 | 1.00 s | 0.50 s | 100.0 s | 100.0 | 30.0 s | 30.0 | met: 100 times | equal |', True))
+
+    def test_margin_depends_on_the_pass(self):
+        sides = {'volant': [run(1.15, 1)], 'pipelining': [run(50)]}
+        self.assertIn('| missed: programs +15% |', row('first', **sides)[0])
+        self.assertIn('| met: programs +15% |', row('second', **sides)[0])
+
+    def test_other_item_or_recap_fails(self):
+        for output in OUTPUT.replace('skipping', 'ok'), OUTPUT.replace('changed=0', 'changed=1'):
+            line, good = row('second', volant=[run(1, 1, output=output)], pipelining=[run(200)])
+            self.assertIn('| - | differ: volant.second.diff |', line)
+            self.assertFalse(good)
+
+    def test_failed_repetition_fails(self):
+        line, good = row('second', volant=[run(1), run(1, code=2)], pipelining=[run(200)])
+        self.assertIn('Volant failed', line)
+        self.assertFalse(good)
+
+    def test_mitogen_fails_only_its_cell(self):
+        self.assertEqual(row('first', volant=[run(1, 1)], pipelining=[run(9)], mitogen=[run(1, code=2, output='')]),
+                         ('| p | first | 1 | 1.00 s | 1.00 s | 9.0 s | 9.0 | failed | - | met: programs +0% | equal |', True))
+
+
+class SwitchOff(unittest.TestCase):
+    def test_only_named_tasks_change(self):
+        with tempfile.NamedTemporaryFile('w') as temporary:
+            file = Path(temporary.name)
+            file.write_text('- block:\n  - {name: a, ping: , when: x}\n  - {name: b, file: {name: a, mode: "0644"}}\n')
+            switch_off(file, ['a'])
+            self.assertEqual(yaml.safe_load(file.read_text())[0]['block'],
+                             [{'name': 'a', 'ping': None, 'when': False}, {'name': 'b', 'file': {'name': 'a', 'mode': '0644'}}])
+            with self.assertRaisesRegex(UsageError, 'has no task named'):
+                switch_off(file, ['c'])
+
+
+if __name__ == '__main__':
+    unittest.main()
