@@ -221,7 +221,7 @@ func (c *copier) copyFile(ctx context.Context, source opener, name string) (Resu
 	case have.checksum == src.SHA1:
 		err = c.attributes(ctx, res, src, name, destFile)
 	default:
-		err = c.install(ctx, res, src, name, destFile)
+		err = c.install(ctx, res, src, name, destFile, have)
 	}
 	if err != nil {
 		return nil, err
@@ -265,8 +265,8 @@ func (c *copier) look(ctx context.Context, source opener, name, destFile string,
 }
 
 // install sends the file and has the copy module put it in place.
-func (c *copier) install(ctx context.Context, res Result, src Source, name, destFile string) error {
-	if c.Diff {
+func (c *copier) install(ctx context.Context, res Result, src Source, name, destFile string, have fileInfo) error {
+	if c.Diff && !have.isFIFO { // opening it would wait for a writer
 		after := path.Clean(src.Path)
 		if value.Truth(c.args.Lookup("content")) {
 			after = destFile

@@ -12,6 +12,7 @@ import (
 // fileInfo is what the stat module says of a path on the host.
 type fileInfo struct {
 	exists, isDir, isLink bool
+	isFIFO                bool
 	checksum              string // "1" when the file is missing, "" for a directory
 	linkSource            string
 }
@@ -38,7 +39,7 @@ func readStat(path string, res Result) (fileInfo, error) {
 		return fileInfo{}, fmt.Errorf("Failed to get information on remote file (%s): %s", path, msg) //nolint:staticcheck // ansible-core's text
 	}
 	stat, _ := res.Lookup("stat").(*value.Dict)
-	info := fileInfo{exists: stat.Bool("exists"), isDir: stat.Bool("isdir"), isLink: stat.Bool("islnk")}
+	info := fileInfo{exists: stat.Bool("exists"), isDir: stat.Bool("isdir"), isLink: stat.Bool("islnk"), isFIFO: stat.Bool("isfifo")}
 	info.linkSource, _ = stat.Str("lnk_source")
 	switch c, has := stat.Get("checksum"); {
 	case !info.exists:
