@@ -189,7 +189,11 @@ func TestRemediationIsDecidedAgainAtItsStart(t *testing.T) {
 		"not drifted":           func(_ context.Context, e *Executor) { e.runs(t, checkOnly, "..") },
 		"directory has changed": func(_ context.Context, e *Executor) { e.edit(t, "site.yml", "- hosts: web\n") },
 		"held on this host":     func(ana context.Context, e *Executor) { holdHosts(ana, t, e, e.stateOf(t, 1).Run, "web1") },
-		"turned off":            func(_ context.Context, e *Executor) { e.edit(t, "volant.yml", "jobs:\n  site: {playbook: site.yml}\n") },
+		"undo of the job is open": func(ana context.Context, e *Executor) {
+			_, err := e.Undo(ana, undoOf(e.stateOf(t, 1).Run), "")
+			must(t, err)
+		},
+		"turned off": func(_ context.Context, e *Executor) { e.edit(t, "volant.yml", "jobs:\n  site: {playbook: site.yml}\n") },
 	} {
 		e, ana, now := inDirectory(t, "jobs:\n  site: {"+remediated+"playbook: site.yml}\n")
 		e.runs(t, model.Options{}, "cc")
