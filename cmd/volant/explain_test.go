@@ -123,6 +123,10 @@ func TestExplainMasksVaultContent(t *testing.T) {
 		}
 		return string(out)
 	}
+	other, err := vault.New().Encrypt([]byte("a: 1"), vault.Secret{Key: []byte("other")}, "", nil)
+	if err != nil {
+		t.Fatal(err)
+	}
 	dir := explainProject(t, map[string]string{
 		"key":       "key\n",
 		"inv/hosts": "h1\nh2\n",
@@ -132,6 +136,7 @@ dumped: "{{ user | to_json }}"
 broken: "{{ user[user.pw] }}"
 remote: "{{ hostvars.h2.pin + 1 }}"
 read: "{{ lookup('file', 'secret.txt') }}"
+unread: "{{ lookup('file', user.pw | upper ~ '2.yml') }}"
 plain: 1
 `,
 		"inv/host_vars/h2.yml":     encrypt("pin: 7391\n"),
@@ -141,6 +146,14 @@ plain: 1
 		"outer.yml":                "- import_playbook: sub/play.yml\n",
 		"sub/play.yml":             "- {hosts: h1, gather_facts: false, vars: {mixed: '{{ pin + hostvars.h1.plain }}'}}\n",
 		"sub/group_vars/all.yml":   encrypt("pin: 7391\n"),
+		"named.yml":                "- {hosts: h1, gather_facts: false, vars_files: ['{{ user.pw | upper }}{{ end | default(0) }}.yml']}\n",
+		"ZQ0.yml":                  "plain: 2\n",
+		"ZQ1.yml":                  "plain: [\n",
+		"ZQ2.yml":                  string(other),
+		"role.yml":                 "- {hosts: h1, gather_facts: false, vars_files: [word.yml], roles: ['{{ word }}']}\n",
+		"word.yml":                 encrypt("word: zq\n"),
+		"roles/zq/tasks/main.yml":  "- {debug: , vars: {plain: 2}}\n",
+		"titles.yml":               encrypt("- {name: zq, hosts: h1, gather_facts: false, tasks: [{name: zq, debug: , vars: {plain: 2}}]}\n"),
 		"secret.txt":               encrypt("zq"),
 		"secret.ini":               encrypt("h1 pin=7391\n"),
 		"secret.json":              encrypt(`{"pin": 7391, "flags": {"zq": true}}`),
@@ -149,14 +162,18 @@ plain: 1
 	var cases []explainCase
 	for _, args := range []string{
 		"user", "user.pw", "encoded", "dumped", "remote", "read", "pin -i secret.ini", "pin -e @secret.json -e pin=1", "flags -e @secret.json", "pin site.yml", "mixed outer.yml",
+		"plain named.yml", "plain role.yml", "role_path role.yml", "plain titles.yml",
 	} {
 		for _, form := range []string{"", " --json"} {
-			cases = append(cases, explainCase{args + " -i inv/hosts --vault-password-file key" + form, 0, []string{"********", "!zq", "!enE", "!: 739", "!= 739", "!ANSIBLE_VAULT"}})
+			cases = append(cases, explainCase{args + " -i inv/hosts --vault-password-file key" + form, 0, []string{"********", "!zq", "!ZQ", "!enE", "!: 739", "!= 739", "!ANSIBLE_VAULT"}})
 		}
 	}
 	checkExplain(t, dir, append(cases, []explainCase{
 		{"user -i inv/hosts --vault-password-file key", 0, []string{`user = {"name": "bob", "pw": "********"}`}},
 		{"broken -i inv/hosts --vault-password-file key", 1, []string{"hidden", "!zq"}},
+		{"plain named.yml -e end=1 -i inv/hosts --vault-password-file key", 4, []string{"YAML parsing failed", "!ZQ"}},
+		{"plain named.yml -e end=2 -i inv/hosts --vault-password-file key", 4, []string{"cannot read the encrypted file DIR/********", "!ZQ"}},
+		{"unread -i inv/hosts --vault-password-file key", 1, []string{"cannot decrypt", "!ZQ"}},
 		{"plain -i inv/hosts -e @locked.yml", 0, []string{"plain = 1"}},
 		{"user.name -i inv/hosts", 0, []string{`= "bob"`}},
 		{"encoded -i inv/hosts", 1, []string{"cannot read the encrypted value at DIR/inv/group_vars/all.yml:3", "defined: inv/group_vars/all.yml"}},

@@ -53,6 +53,7 @@ func (s *site) definitions(r read, keys []string) []*definition {
 	merging := s.merge
 	for _, layer := range c.Definitions(r.name) {
 		found := []*definition{{raw: layer.Value, level: layer.Level}}
+		found[0].secret = len(s.hidden) > 0 && layer.Level == vars.Magic && (strings.Contains(r.name, "role") || r.name == "ansible_search_path")
 		if facts, ok := layer.Value.(*template.Facts); ok {
 			if facts.Dict.Len() == 0 {
 				continue

@@ -148,6 +148,8 @@ func (t *tree) outcome(ctx context.Context, v *Variable, r read, keys []string, 
 		}
 		if ev.secret && !ev.locked {
 			v.Error = "the message is hidden because it may quote vault content"
+		} else if ev.secret {
+			v.Error = "cannot decrypt a file or value; its name is hidden because it may be vault content"
 		}
 	case ev.secret:
 		v.Status, v.Masked, v.Value = Known, true, encode(t.partlyMasked(ctx, r, keys))

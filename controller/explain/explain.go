@@ -60,6 +60,7 @@ type explainer struct {
 	groups   []string    // patterns of groups that a run may add the host to
 	current  *evaluation // in progress
 	withheld []string    // plugins that were not run outside of an evaluation
+	hidden   []string    // parts of names that are computed from vault content
 }
 
 // Explain explains a variable. Project.Secrets must have been called, and the project cannot be
@@ -79,9 +80,9 @@ func Explain(ctx context.Context, p *run.Project, r Request) (*Report, error) {
 	p.Trace, p.Withheld = &inventory.Trace{}, e.withhold
 	p.NewEngine()
 	if err := e.explain(ctx, r); err != nil {
-		return nil, cmp.Or(e.secrets.lockedFile(), err)
+		return nil, e.hideNames(cmp.Or(e.secrets.lockedFile(), err))
 	}
-	return e.report, ctx.Err()
+	return e.report, e.hideNames(ctx.Err())
 }
 
 func (e *explainer) explain(ctx context.Context, r Request) error {
@@ -126,6 +127,7 @@ func (e *explainer) explain(ctx context.Context, r Request) error {
 	if r.Playbook != "" {
 		e.loader = p.Loader(ctx, e.store, names)
 		e.loader.Plugins, e.loader.Hosts, e.loader.Sink = anyModule{names}, nil, usererr.Discard
+		e.watchNames(ctx)
 		if err := e.playbook(ctx, r.Playbook); err != nil || len(e.report.Scopes) > 0 {
 			return err
 		}

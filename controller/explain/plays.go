@@ -76,7 +76,7 @@ func (e *explainer) play(ctx context.Context, play *playbook.Play, number int) e
 	}
 	if slices.Contains(w.hosts, w.host) {
 		title := cmp.Or(play.Keywords.Text(playbook.Name), strings.Join(playbook.TextList(play.Keywords.Value(playbook.Hosts)), ","))
-		w.shown = &Play{Number: number, Name: title, Location: locate(play.Pos), Uncertain: w.chance == maybe}
+		w.shown = &Play{Number: number, Name: e.title(title, play.Pos), Location: locate(play.Pos), Uncertain: w.chance == maybe}
 	} else {
 		w.host = w.hosts[0]
 	}
@@ -106,7 +106,7 @@ func (e *explainer) play(ctx context.Context, play *playbook.Play, number int) e
 func (w *walk) selectHosts(ctx context.Context, play *playbook.Play) (name string, err error) {
 	c, err := w.store.Play(play, "", nil).For(ctx, "", nil, nil)
 	if err != nil {
-		return "", err
+		return "", w.noteVarsFiles(ctx, play, "", err)
 	}
 	s := &site{explainer: w.explainer, vars: c, search: []string{play.Dir}, local: w.local}
 	pattern := s.render(ctx, play.Keywords.Value(playbook.Hosts))
@@ -205,7 +205,7 @@ func (w *walk) site(ctx context.Context, host string, step *compile.Step) (*site
 	}
 	var err error
 	if s.vars, err = w.vars.For(ctx, host, task, s.keywords.Value(playbook.Environment)); err != nil {
-		return nil, err
+		return nil, w.noteVarsFiles(ctx, play, host, err)
 	}
 	s.vars.Set("ansible_search_path", value.Strings(s.search...), false)
 	for _, entry := range play.VarsFiles {
@@ -223,6 +223,7 @@ func (s *site) varsFileSetters(ctx context.Context, entry any) (out []*setter) {
 	uncertain := false // an alternative that only a run knows may come first
 	for _, name := range names {
 		ev := s.render(ctx, name)
+		s.noteName(name, ev)
 		if uncertain = uncertain || len(ev.causes) > 0; !uncertain && ev.err != nil {
 			s.unread("vars_files: skipped, because its name uses an undefined variable", value.PosOf(name))
 		}

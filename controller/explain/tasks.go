@@ -33,7 +33,7 @@ func (w *walk) step(ctx context.Context, step *compile.Step) error {
 	included := w.splices[step.Splice]
 	if w.shown != nil && included != never {
 		scope := w.scope(ctx, s)
-		task := &Task{Name: t.Title(t.RawName(), true), Location: locate(t.Pos)}
+		task := &Task{Name: w.title(t.Title(t.RawName(), true), t.Pos), Location: locate(t.Pos)}
 		if !slices.ContainsFunc(scope.Tasks, func(o *Task) bool { return *o == *task }) {
 			scope.Tasks = append(scope.Tasks, task)
 		}
