@@ -35,7 +35,7 @@ func (x *indexer) detectDrift(ctx context.Context, hosts []string) error {
 			}
 		}
 	}
-	baselines, err := x.baselines(ctx, hosts)
+	baselines, err := x.baselines(ctx, hosts, false)
 	if err != nil {
 		return err
 	}
@@ -51,6 +51,13 @@ func (x *indexer) detectDrift(ctx context.Context, hosts []string) error {
 	now.run = x.run
 	groups := groupsByHost(x.report)
 	comparisons := map[*store.IndexedRun]*comparison{}
+	var successful map[int64]*store.IndexedRun // read when a baseline ended before a task
+	compareWith := func(baseline *store.IndexedRun) (c *comparison, err error) {
+		if comparisons[baseline] == nil {
+			comparisons[baseline], err = compare(ctx, x.tx, baseline, now)
+		}
+		return comparisons[baseline], err
+	}
 	x.pending = map[hostFinding]bool{}
 	for _, host := range hosts {
 		result := x.results[host]
@@ -66,16 +73,23 @@ func (x *indexer) detectDrift(ctx context.Context, hosts []string) error {
 		case len(findings) == 0: // the record has no results
 			findings = []*record.Finding{{}}
 		}
-		if comparisons[baseline] == nil {
-			if comparisons[baseline], err = compare(ctx, x.tx, baseline, now); err != nil {
-				return err
-			}
-		}
 		if !failed {
 			result.Status = model.HostPending
 		}
 		for _, f := range findings {
-			if (undone[host] > baseline.ID || comparisons[baseline].pending(host, groups[host], f)) && !driftedBefore(result.Host, f) {
+			c, err := compareWith(baseline)
+			if err == nil && c.endedBefore(f) {
+				if successful == nil {
+					successful, err = x.baselines(ctx, hosts, true)
+				}
+				if earlier := successful[result.Host]; err == nil && earlier != nil {
+					c, err = compareWith(earlier)
+				}
+			}
+			if err != nil {
+				return err
+			}
+			if (undone[host] > c.was.run.ID || c.pending(host, groups[host], f)) && !driftedBefore(result.Host, f) {
 				x.pending[hostFinding{host, f}] = true
 			} else {
 				result.Status = model.HostDrifted
@@ -127,8 +141,9 @@ func (x *indexer) driftedBefore(ctx context.Context, hosts []string) (func(host 
 // baselineBatch is how many earlier runs are read at a time.
 const baselineBatch = 200
 
-// baselines returns the baseline of each host that has one, by the host's id.
-func (x *indexer) baselines(ctx context.Context, hosts []string) (map[int64]*store.IndexedRun, error) {
+// baselines returns the baseline of each host that has one, by the host's id. With successful,
+// it leaves out runs that failed on other hosts.
+func (x *indexer) baselines(ctx context.Context, hosts []string, successful bool) (map[int64]*store.IndexedRun, error) {
 	missing := map[int64]bool{}
 	for _, host := range hosts {
 		missing[x.hosts[host]] = true
@@ -144,6 +159,9 @@ func (x *indexer) baselines(ctx context.Context, hosts []string) (map[int64]*sto
 		slices.SortFunc(runs, func(a, b store.IndexedRun) int { return strings.Compare(b.ID, a.ID) })
 		for i := 0; i < len(runs) && len(missing) > 0 && err == nil; i++ {
 			run := &runs[i]
+			if successful && run.State.Bad() {
+				continue
+			}
 			if sets[run.HostSet] == nil {
 				sets[run.HostSet], err = x.tx.HostSetMembers(ctx, run.HostSet)
 			}

@@ -106,8 +106,7 @@ func (h *History) LastApplied(ctx context.Context, job, host, check string) (*Ap
 		if run.Outcome == record.Unreachable { // it counts unless it left the host as it was
 			return slices.ContainsFunc(r.Recaps(), func(c *record.HostRecap) bool { return c.Host == host && c.Changed > 0 })
 		}
-		ended := r.End != nil && r.End.Error == "" && !r.End.Aborted && !r.Aborted && r.State != record.StateInterrupted && r.State != record.StateCancelled
-		a.Incomplete = !ended || run.Outcome == record.Failed
+		a.Incomplete = endedEarly(r) || run.Outcome == record.Failed
 		return true
 	})
 	if err != nil {

@@ -49,6 +49,9 @@ func (x *indexer) evaluate(ctx context.Context) (err error) {
 	if err = x.detectDrift(ctx, differing); err == nil {
 		err = x.keepFailed(ctx)
 	}
+	if err == nil {
+		err = x.keepUnreached(ctx)
+	}
 	if !x.report.Variant.IsZero() {
 		x.keepWorsened()
 	}

@@ -110,9 +110,9 @@ func (r Reader) FinishedRunsBefore(ctx context.Context, id string, job int64, in
 	}
 	return selectAll(ctx, r, func(rows *sql.Rows, run *IndexedRun) error {
 		run.Check = check
-		return rows.Scan(&run.ID, &run.HostSet, &run.Outcomes, &run.Directory, &run.Commit, &run.Dirty,
+		return rows.Scan(&run.ID, &run.State, &run.HostSet, &run.Outcomes, &run.Directory, &run.Commit, &run.Dirty,
 			&run.Controller, &run.Variables, &run.Files, &run.HostVariables, &run.Inputs)
-	}, `SELECT id, host_set, states, directory, commit_id, dirty, controller, variables, files, host_variables, inputs FROM runs
+	}, `SELECT id, state, host_set, states, directory, commit_id, dirty, controller, variables, files, host_variables, inputs FROM runs
 		WHERE job = $1 AND id < $2 AND `+same+` AND `+mode+` AND ended > 0 AND host_set > 0 ORDER BY id DESC LIMIT $4`, job, id, inventory, limit)
 }
 

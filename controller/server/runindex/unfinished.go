@@ -1,0 +1,54 @@
+package runindex
+
+import (
+	"context"
+	"maps"
+	"slices"
+	"strings"
+
+	"volant/controller/record"
+	"volant/controller/server/model"
+	"volant/controller/server/store"
+)
+
+// A run can end early on a host where nothing failed: it is canceled, or another host's failure
+// keeps the next playbook from starting. It then says nothing about the tasks that it did not reach.
+
+// endedEarly reports whether a run may have left out tasks on hosts that did not fail.
+func endedEarly(r *record.Report) bool {
+	return r.End == nil || r.End.Error != "" || r.End.Aborted || r.Aborted || r.State == record.StateInterrupted || r.State == record.StateCancelled
+}
+
+// keepUnreached keeps the drift and the pending changes of hosts if the run ended before their tasks.
+func (x *indexer) keepUnreached(ctx context.Context) error {
+	if !endedEarly(x.report) {
+		return nil
+	}
+	before, err := x.tx.HostJobs(ctx, store.HostJobQuery{Job: x.run.JobID, OutOfSync: true})
+	if err != nil {
+		return err
+	}
+	rows, err := x.tx.FindingsBehind(ctx, before)
+	reached := map[string]bool{}
+	for _, t := range x.report.Tasks {
+		reached[t.Name] = true
+	}
+	unreached := map[string][]*findingRow{} // by run
+	for _, row := range rows {
+		if row.State == record.StateChanged && !row.Incidental && !reached[row.Task] {
+			unreached[row.Run] = append(unreached[row.Run], newFindingRow(row))
+		}
+	}
+	maps.DeleteFunc(x.results, func(_ string, r *store.HostJob) bool {
+		b := x.before[r.Host]
+		return r.Status == model.HostInSync && b.Status.Differs() &&
+			slices.ContainsFunc(unreached[b.Run], func(row *findingRow) bool { return row.members.has(int(r.Host)) })
+	})
+	return err
+}
+
+// endedBefore reports whether the baseline failed somewhere and never read the file of a finding's task.
+func (c *comparison) endedBefore(f *record.Finding) bool {
+	i := strings.LastIndexByte(f.Path, ':')
+	return i > 0 && c.was.run.State.Bad() && c.now.files[f.Path[:i]] != "" && c.was.files[f.Path[:i]] == ""
+}

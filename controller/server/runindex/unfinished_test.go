@@ -1,0 +1,40 @@
+package runindex_test
+
+import (
+	"testing"
+
+	"volant/controller/record"
+	"volant/controller/server/sample"
+)
+
+// firstPlaybookOnly returns a run at a commit that web2's failure ends before app.yml.
+func firstPlaybookOnly(commit string) sample.Run {
+	r := atCommit(commit, map[string]string{"site.yml": "1"})
+	r.Hosts, r.Inputs, r.Lines = []string{"web1", "web2"}, map[string]string{"motd": "0", "m1": "0"}, []record.Line{&record.NoHosts{Left: true}}
+	r.Tasks = []sample.Task{{Name: "motd", On: func(host string) sample.Outcome { return map[string]sample.Outcome{"web2": failed}[host] }}}
+	return r
+}
+
+func TestRunThatEndsEarlySaysNothingAboutLaterTasks(t *testing.T) {
+	before := map[string]string{"site.yml": "1", "app.yml": "1", "conf.j2": "1"}
+	check := func(commit string, files map[string]string, task, input string) sample.Run {
+		r := atCommit(commit, files, [2]string{task, input})
+		r.Tasks[0].Path = "app.yml:3"
+		return r
+	}
+	f := newFixture(t)
+	f.run(atCommit("1", before))
+	f.run(check("1", before, "conf", "conf/c1"))
+	f.run(firstPlaybookOnly("1"))
+	f.expectFindings("drift that the run did not reach", "drifted", "drifted conf")
+
+	f.run(check("1", before, "motd", "motd/m1"))
+	f.run(firstPlaybookOnly("2"))
+	f.expectFindings("drift that the run reached", "ok")
+
+	after := map[string]string{"site.yml": "1", "app.yml": "1", "conf.j2": "2"}
+	f.run(check("2", after, "conf", "conf/c2"))
+	f.expectFindings("a commit that the run did not reach", "intended", "intended conf")
+	f.run(check("2", before, "conf", "conf/c1"))
+	f.expectFindings("an edit after the run", "drifted", "drifted conf")
+}
