@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"volant/internal/py/value"
+	"volant/internal/stopwatch"
 )
 
 // waitForConnection tries the whole path to the host until it answers.
@@ -73,6 +74,7 @@ func seconds(n int) time.Duration { return time.Duration(n) * time.Second }
 
 // sleep waits for d or until ctx ends.
 func sleep(ctx context.Context, d time.Duration) error {
+	defer stopwatch.Begin(ctx, stopwatch.Pause, "action").End()
 	if d <= 0 {
 		return ctx.Err()
 	}

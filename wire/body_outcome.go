@@ -36,7 +36,17 @@ func (m *Outcome) AppendBody(b []byte) ([]byte, error) {
 	}
 	if m.UndoReply != nil {
 		f.key(11)
-		return m.UndoReply.append(f.B)
+		var err error
+		if f.B, err = m.UndoReply.append(f.B); err != nil {
+			return nil, err
+		}
+	}
+	if len(m.Spent) > 0 {
+		f.key(12)
+		f.B = appendHead(f.B, 4, uint64(len(m.Spent)))
+		for i := range m.Spent {
+			f.B = m.Spent[i].append(f.B)
+		}
 	}
 	return f.B, nil
 }
@@ -81,6 +91,8 @@ func (m *Outcome) parse(b []byte, whole bool) error {
 			return m.UndoReply.parse(p)
 		case key == 9, key == 10, key == 11:
 			return nil
+		case key == 12:
+			return p.list(m.parseSpent)
 		}
 		return p.Skip()
 	})

@@ -56,6 +56,7 @@ func (m *Task) AppendBody(b []byte) ([]byte, error) {
 		f.B = m.UndoRequest.append(f.B)
 	}
 	f.Bool(26, m.NoChange)
+	f.Bool(27, m.Profile)
 	return f.B, nil
 }
 
@@ -142,6 +143,8 @@ func (m *Task) ParseBody(b []byte) error {
 			return m.UndoRequest.parse(p)
 		case 26:
 			return p.Bool(&m.NoChange)
+		case 27:
+			return p.Bool(&m.Profile)
 		}
 		return p.Skip()
 	})

@@ -49,6 +49,8 @@ type Task struct {
 	UndoRequest *UndoRequest `cbor:"25,keyasint,omitempty"`
 	// NoChange ends the sub-task with FaultWouldAct where it would change the host. It needs FeatureNoChange.
 	NoChange bool `cbor:"26,keyasint,omitempty"`
+	// Profile asks for Outcome.Spent, also of what is read ahead.
+	Profile bool `cbor:"27,keyasint,omitempty"`
 }
 
 // Session says whether the programs that a native module starts have the agent's terminal.
@@ -275,6 +277,8 @@ type Outcome struct {
 	Changes *Changes `cbor:"10,keyasint,omitempty"`
 	// UndoReply is the result of UndoModule.
 	UndoReply *UndoReply `cbor:"11,keyasint,omitempty"`
+	// Spent answers Task.Profile. Agents of earlier releases never report it.
+	Spent []Spent `cbor:"12,keyasint,omitempty"`
 }
 
 // FileModes are the modes of the files that a module worked on.

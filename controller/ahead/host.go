@@ -143,6 +143,7 @@ func (h *Host) request(req *fleet.Request, password bool) *request {
 	req.Complete()
 	task := req.Task
 	task.ID, task.Undo = wire.TaskID{}, nil // they differ by run and host, and what is read ahead changes nothing
+	task.Profile = false
 	if password {
 		plain := *task.Become
 		plain.Password = ""

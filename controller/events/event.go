@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"volant/internal/py/value"
+	"volant/internal/stopwatch"
 )
 
 // Event is one of the types of this file.
@@ -30,6 +31,9 @@ type Bus struct {
 	muted bool
 	book  *PlaybookStart
 	play  *PlayStart
+
+	// Watch measures the callbacks; nil without --profile. It is set before the first event.
+	Watch *stopwatch.Watch
 }
 
 // NewBus returns a Bus of the given callbacks.
@@ -123,9 +127,11 @@ func (b *Bus) pass(e Event) {
 			b.begun, b.early = true, nil
 		}
 	}
+	span := b.Watch.Begin(stopwatch.Output, "")
 	for _, c := range b.callbacks {
 		c.Event(e)
 	}
+	span.End()
 }
 
 // Task is what callbacks know of a task. The executor makes one per task shown
@@ -239,6 +245,9 @@ type Outcome struct {
 	Warnings     []Warning
 	Deprecations []Deprecation
 	Timing       Timing
+	// Spent divides the time of a task that ended at Ended. Both are set only for --profile.
+	Spent []stopwatch.Item
+	Ended time.Time
 	// ChangedBy is who made the change that check mode would change back; nil where the
 	// host was not asked.
 	ChangedBy *Cause

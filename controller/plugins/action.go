@@ -17,6 +17,7 @@ import (
 	"volant/internal/lazyregexp"
 	"volant/internal/py/shlex"
 	"volant/internal/py/value"
+	"volant/internal/stopwatch"
 	"volant/stage"
 )
 
@@ -100,6 +101,7 @@ func isFile(path string) bool {
 
 // run runs an action plugin; what it does on the host are sub-tasks of the task.
 func (h *Helper) run(ctx context.Context, r *actions.Run, name string) (actions.Result, error) {
+	defer stopwatch.Begin(ctx, stopwatch.PythonAction, name).End()
 	s, done := h.session(ctx)
 	defer done()
 	b, end, err := h.bridge(ctx, s, r)

@@ -8,6 +8,7 @@ import (
 	"volant/controller/lang/trust"
 	"volant/controller/usererr"
 	"volant/internal/py/value"
+	"volant/internal/stopwatch"
 )
 
 // Filter implements jinja.Table.
@@ -53,6 +54,11 @@ func (h *Helper) viewOf(c *jinja.Context) (w *view, done func(), err error) {
 // invoke runs a filter, test or lookup. Only those texts of its result are known as the operator's
 // that cannot be a managed host's.
 func (h *Helper) invoke(c *jinja.Context, kind, name string, pos []any, named *value.Dict, untrusted bool, more *value.Dict) (any, error) {
+	if watch := stopwatch.From(c.Ctx()); watch != nil {
+		watch.Relabel(stopwatch.Filter, stopwatch.PythonFilter)
+		watch.Relabel(stopwatch.Test, stopwatch.PythonTest)
+		watch.Relabel(stopwatch.Lookup, stopwatch.PythonLookup)
+	}
 	w, done, err := h.viewOf(c)
 	if err != nil {
 		return nil, err
@@ -140,6 +146,9 @@ func (h *Helper) lookup(l *template.LookupCall, name string, flattened bool) ([]
 		if items, ok := flattenedHere(l); ok {
 			return items, nil
 		}
+	}
+	if flattened {
+		stopwatch.From(l.C.Ctx()).Explain("options, or values that JSON lacks")
 	}
 	more := value.NewDict(1)
 	if l.Untrusted || l.C.Untrusted() {

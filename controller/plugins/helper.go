@@ -18,6 +18,7 @@ import (
 	"volant/controller/usererr"
 	"volant/internal/masking"
 	"volant/internal/py/value"
+	"volant/internal/stopwatch"
 )
 
 // Options say what helpers are started with.
@@ -57,6 +58,8 @@ type Options struct {
 	Packages string
 	// NoFastPaths gives every task a new worker, which loads its plugins by itself.
 	NoFastPaths bool
+	// Watch measures what is done without the context of a task; nil without --profile.
+	Watch *stopwatch.Watch
 }
 
 // Decrypter opens vault-encrypted data; controller/lang/vault has it.
@@ -220,7 +223,9 @@ func (h *Helper) find(kind, name string) *plugin {
 	p, known := h.found[key]
 	h.mu.Unlock()
 	if !known {
+		end := h.opt.Watch.BeginShared(stopwatch.PythonStart, "loading plugins")
 		p = h.findCached(kind, name)
+		end()
 		h.mu.Lock()
 		h.found[key] = p
 		h.mu.Unlock()
@@ -279,6 +284,7 @@ func (h *Helper) call(ctx context.Context, frame *value.Dict, on serve) (any, er
 // preloaded waits for the plugins that load in the background.
 func (h *Helper) preloaded(ctx context.Context) error {
 	if p := h.preloading.Load(); p != nil {
+		defer stopwatch.Begin(ctx, stopwatch.PythonStart, "loading plugins").End()
 		select {
 		case <-p.done:
 		case <-ctx.Done():

@@ -8,6 +8,7 @@ import (
 	"volant/controller/inventory"
 	"volant/controller/usererr"
 	"volant/internal/py/value"
+	"volant/internal/stopwatch"
 )
 
 var _ inventory.Foreign = (*Helper)(nil)
@@ -20,6 +21,7 @@ func (h *Helper) Wants(ctx context.Context, name, source string) (known string, 
 	if strings.HasPrefix(name, "ansible.builtin.") || !h.may("inventory", legacy(name)) {
 		return "", false, nil
 	}
+	defer stopwatch.Begin(ctx, stopwatch.PythonInventory, name).End()
 	frame := op("wants")
 	frame.Set("name", name)
 	frame.Set("source", source)
@@ -34,6 +36,7 @@ func (h *Helper) Wants(ctx context.Context, name, source string) (known string, 
 
 // Read implements inventory.Foreign.
 func (h *Helper) Read(ctx context.Context, name string, from inventory.From) (*inventory.Addition, error) {
+	defer stopwatch.Begin(ctx, stopwatch.PythonInventory, name).End()
 	frame := op("inventory")
 	frame.Set("name", name)
 	frame.Set("source", from.Source)

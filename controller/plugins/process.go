@@ -18,6 +18,7 @@ import (
 	"volant/internal/masking"
 	"volant/internal/py/pyjson"
 	"volant/internal/py/value"
+	"volant/internal/stopwatch"
 )
 
 //go:embed bytecode.py
@@ -140,6 +141,7 @@ func (h *Helper) launch(source string, stdout, stderr io.Writer, more ...*os.Fil
 
 // start starts a helper and tells it where things are.
 func (h *Helper) start(ctx context.Context) (*process, error) {
+	defer stopwatch.Begin(ctx, stopwatch.PythonStart, "interpreter").End()
 	control, theirs, err := socketPair()
 	if err != nil {
 		return nil, err

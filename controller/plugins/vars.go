@@ -6,6 +6,7 @@ import (
 	"volant/controller/inventory"
 	"volant/controller/usererr"
 	"volant/internal/py/value"
+	"volant/internal/stopwatch"
 )
 
 // HoldsPython reports whether a directory has Python files.
@@ -16,6 +17,7 @@ func (h *Helper) VarsPlaces() int { return int(h.vars.Load()) }
 
 // Vars asks the vars plugins, as inventory.VarsPlugins has it.
 func (h *Helper) Vars(ctx context.Context, q inventory.VarsQuery) ([]*value.Dict, error) {
+	defer h.opt.Watch.BeginShared(stopwatch.PythonVars, "")()
 	kind, names := "group", &value.List{}
 	seen := family{}
 	if q.Host != nil {

@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"volant/internal/py/value"
+	"volant/internal/stopwatch"
 )
 
 // ansible-core forks a worker for each task on each host, so that what a filter, test, lookup or
@@ -111,6 +112,7 @@ func (s *session) end(ctx context.Context) {
 	if p == nil {
 		return
 	}
+	defer stopwatch.Begin(ctx, stopwatch.PythonStart, "workers").End()
 	if s.state == "changed" {
 		if ok, _ := p.call(ctx, op("reset"), nil); ok == true {
 			s.h.park(p)
@@ -182,6 +184,7 @@ func (w *workers) learn(plugin string, watched, usedUp bool, last *value.Dict) {
 
 // worker returns a worker that no task uses.
 func (h *Helper) worker(ctx context.Context) (*process, error) {
+	defer stopwatch.Begin(ctx, stopwatch.PythonStart, "workers").End()
 	w := h.workers
 	for {
 		var p *process

@@ -27,6 +27,7 @@ import (
 	"volant/internal/masking"
 	"volant/internal/py/pyjson"
 	"volant/internal/py/value"
+	"volant/internal/stopwatch"
 	"volant/metrics"
 )
 
@@ -77,6 +78,7 @@ type Project struct {
 	Inventory *inventory.Inventory
 	Extra     *value.Dict         // variables of -e
 	Metrics   *metrics.Controller // nil: not measured
+	Watch     *stopwatch.Watch    // nil without --profile
 
 	// Trace and Withheld are set by a command that only inspects variables, and nil in runs. See
 	// inventory.Options and template.Options.

@@ -19,6 +19,7 @@ import (
 	"volant/controller/strategy"
 	"volant/controller/task"
 	"volant/controller/union"
+	"volant/internal/stopwatch"
 	"volant/stage"
 )
 
@@ -120,6 +121,7 @@ func (p *Project) Prepare(ctx context.Context, u *union.Union, r Request, j *Jou
 
 // gather reads the inventory and makes the variables.
 func (r *Prepared) gather(ctx context.Context) error {
+	defer stopwatch.Begin(ctx, stopwatch.Load, "inventory").End()
 	p, q := r.project, &r.request
 	if err := p.Gather(ctx, q.ExtraVars, q.Inventory, "", q.FlushCache); err != nil {
 		return err
@@ -154,7 +156,10 @@ func (r *Prepared) Close() {
 }
 
 // Check names what of the playbooks cannot run here.
-func (r *Prepared) Check(ctx context.Context) error { return r.preflight(ctx) }
+func (r *Prepared) Check(ctx context.Context) error {
+	defer stopwatch.Begin(ctx, stopwatch.Load, "preflight").End()
+	return r.preflight(ctx)
+}
 
 // Run loads and runs the playbooks. It calls listen once, after the first playbook was
 // loaded, to add the callbacks: a playbook that cannot be loaded gives an error and no
@@ -170,6 +175,7 @@ func (r *Prepared) Run(ctx context.Context, listen func(*events.Bus) error) (*Su
 	defer end()
 	heard := false
 	return r.drive(ctx, bus, filepath.Dir(r.project.Absolute(playbooks[0])), func(i int) (*playbook.Playbook, error) {
+		defer stopwatch.Begin(ctx, stopwatch.Load, "playbooks").End()
 		book, err := r.Loader.Load(playbooks[i])
 		if err != nil || heard {
 			return book, err
@@ -185,6 +191,8 @@ func (r *Prepared) Run(ctx context.Context, listen func(*events.Bus) error) (*Su
 // playbook i.
 func (r *Prepared) drive(ctx context.Context, bus *events.Bus, dir string, load func(i int) (*playbook.Playbook, error), n int) (*Summary, error) {
 	p, q, j := r.project, &r.request, r.journal
+	bus.Watch = stopwatch.From(ctx)
+	defer stopwatch.Begin(ctx, stopwatch.Schedule, "").End()
 	tr, err := p.acquireLinks(dir, j)
 	if err != nil {
 		return nil, errors.Join(err, j.w.Close())
@@ -220,6 +228,7 @@ func (r *Prepared) drive(ctx context.Context, bus *events.Bus, dir string, load 
 	register := r.watch(&opt)
 	runner := strategy.New(opt)
 	code, err := runner.Run(ctx, load, n)
+	defer stopwatch.Begin(ctx, stopwatch.Finish, "").End()
 	register(ctx, runner, err)
 	j.w.Sync() // before agents are told to forget
 	release()

@@ -10,6 +10,7 @@ import (
 	"volant/controller/task"
 	"volant/controller/usererr"
 	"volant/internal/py/value"
+	"volant/internal/stopwatch"
 )
 
 // freeRun is the free strategy on a batch. It goes in rounds: each host that is not at
@@ -138,6 +139,7 @@ func (f *freeRun) take(m message) {
 
 // wait takes the next message, and those that came with it.
 func (f *freeRun) wait(ctx context.Context) error {
+	defer stopwatch.Begin(ctx, stopwatch.Wait, "").End()
 	select {
 	case m := <-f.b.msgs:
 		f.take(m)
@@ -157,6 +159,7 @@ func (f *freeRun) wait(ctx context.Context) error {
 // fork waits until a fork is free. A round of many hosts may take long: then the others
 // are given their next steps, and what ended takes effect before the round is over.
 func (f *freeRun) fork(ctx context.Context) error {
+	defer stopwatch.Begin(ctx, stopwatch.Forks, "forks").End()
 	late := time.NewTimer(holdBack)
 	defer late.Stop()
 	for limit := f.b.runner.opt.Forks; limit > 0 && f.working >= limit; {

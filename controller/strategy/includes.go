@@ -12,6 +12,7 @@ import (
 	"volant/controller/task"
 	"volant/controller/usererr"
 	"volant/internal/py/value"
+	"volant/internal/stopwatch"
 )
 
 // inclusion is what one or several hosts include alike.
@@ -27,6 +28,7 @@ func (b *batch) includes(ctx context.Context, step *compile.Step, done []finishe
 	if step.Task.Include != playbook.IncludeTasks && step.Task.Include != playbook.IncludeRole {
 		return nil
 	}
+	defer stopwatch.Begin(ctx, stopwatch.Include, "").End()
 	list, err := b.collectIncludes(ctx, step, done)
 	if err != nil {
 		return err

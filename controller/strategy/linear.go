@@ -13,6 +13,7 @@ import (
 	"volant/controller/task"
 	"volant/controller/usererr"
 	"volant/internal/py/value"
+	"volant/internal/stopwatch"
 )
 
 // holdBack is how long the result of a host waits until those of the hosts before it are
@@ -295,8 +296,10 @@ func (l *lockstep) run(ctx context.Context, group []*host) ([]finished, error) {
 		if l.finished == len(group) {
 			break
 		}
+		waiting := l.wait(ctx, next < len(group))
 		select {
 		case m := <-l.b.msgs:
+			waiting.End()
 			if m.done != nil {
 				l.working--
 			}
@@ -304,15 +307,28 @@ func (l *lockstep) run(ctx context.Context, group []*host) ([]finished, error) {
 				return l.done, err
 			}
 		case <-tick.C:
+			waiting.End()
 			if err := l.showLate(ctx); err != nil {
 				return l.done, err
 			}
 			tick.Reset(holdBack / 4)
 		case <-ctx.Done():
+			waiting.End()
 			return l.done, ctx.Err()
 		}
 	}
 	return l.done, nil
+}
+
+// wait measures a wait for the hosts at work. queued says that others have yet to start.
+func (l *lockstep) wait(ctx context.Context, queued bool) stopwatch.Span {
+	switch {
+	case !queued:
+		return stopwatch.Begin(ctx, stopwatch.Wait, "")
+	case l.limit == l.b.runner.opt.Forks:
+		return stopwatch.Begin(ctx, stopwatch.Forks, "forks")
+	}
+	return stopwatch.Begin(ctx, stopwatch.Forks, "throttle")
 }
 
 // takeOver handles the outcome that a host's task had before the run was interrupted.

@@ -20,6 +20,7 @@ import (
 	"volant/controller/usererr"
 	"volant/internal/atomicfile"
 	"volant/internal/py/value"
+	"volant/internal/stopwatch"
 )
 
 // Codes of a run. They are the exit codes of the command line; failedBreak
@@ -291,7 +292,9 @@ func batchSize(v any, total int) (int, error) {
 func (r *Runner) batch(ctx context.Context, p *playbook.Play, v *playbook.Values, hosts []string) (code int, ended bool, err error) {
 	strategy := r.strategy(v)
 	r.opt.Bus.Event(events.PlayStart{Play: &events.Play{Name: v.Name, Pattern: strings.Join(v.Hosts, ","), Strategy: strategy, Check: r.playCheck(p), Source: p, Hosts: hosts}})
+	compiling := stopwatch.Begin(ctx, stopwatch.Compile, "")
 	b, err := r.newBatch(p, v, hosts)
+	compiling.End()
 	if err != nil {
 		return 0, false, err
 	}

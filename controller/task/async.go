@@ -89,7 +89,7 @@ func (it *item) wait(ctx context.Context, jid, status string) (*value.Dict, erro
 	}
 	var last *value.Dict
 	for left := it.keywords.async; left > 0; left -= it.keywords.poll {
-		if !sleep(ctx, time.Duration(it.keywords.poll)*time.Second) {
+		if !sleep(ctx, "async poll", time.Duration(it.keywords.poll)*time.Second) {
 			return nil, ctx.Err()
 		}
 		res, err := ask("")

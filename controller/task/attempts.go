@@ -53,7 +53,7 @@ func (it *item) attempts(ctx context.Context) (*value.Dict, error) {
 		}
 		x := events.Outcome{Value: it.retryView(res), Status: events.Failed, Args: it.args.Dict}
 		it.emit(events.Retry{Host: it.Host, Task: it.out.Shown, Outcome: &x})
-		if !sleep(ctx, time.Duration(delay*float64(time.Second))) {
+		if !sleep(ctx, "retry delay", time.Duration(delay*float64(time.Second))) {
 			return nil, ctx.Err()
 		}
 		it.runner.opt.Ahead.Acted() // time went by, for which the task waited

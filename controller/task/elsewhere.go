@@ -11,6 +11,7 @@ import (
 	"volant/controller/reach"
 	"volant/controller/usererr"
 	"volant/internal/py/value"
+	"volant/internal/stopwatch"
 )
 
 // elsewhere describes the task for ansible-core's executor, which runs it on a host that gets no
@@ -65,7 +66,9 @@ func (it *item) inExecutor(ctx context.Context, task actions.Run, e *actions.Els
 			it.noteExecutor(ctx)
 		}
 		start := time.Now()
+		span := stopwatch.Begin(ctx, stopwatch.Agentless, actions.Short(it.resolved))
 		res, err := run(ctx, r)
+		span.End()
 		it.changes.lost = it.changes.lost || ctx.Err() != nil
 		took := time.Since(start) // with the login, which the executor does not report apart
 		it.timing.Host += took

@@ -15,6 +15,7 @@ import (
 	"volant/controller/record"
 	"volant/controller/union"
 	"volant/internal/py/value"
+	"volant/internal/stopwatch"
 	"volant/stage"
 	"volant/wire"
 )
@@ -146,6 +147,8 @@ func (h *managedHost) request(ctx context.Context, name string, args *value.Dict
 		t.Native, t.Options, t.Environment = true, wire.Dict{Dict: h.options(ctx, name)}, h.keywords.environment
 		return req, nil
 	}
+	span := stopwatch.Begin(ctx, stopwatch.Union, "")
+	defer span.End()
 	begin := time.Now()
 	mod, err := h.resolve(name)
 	if err != nil {
@@ -164,6 +167,7 @@ func (h *managedHost) request(ctx context.Context, name string, args *value.Dict
 		}
 	}
 	h.resolving += time.Since(begin)
+	span.End()
 	if err := h.interpreter(ctx, t.Python); err != nil {
 		return nil, err
 	}

@@ -146,7 +146,7 @@ func (x *HostTask) loop(ctx context.Context, items []any) *Outcome {
 		if err != nil {
 			return x.broken(ctx, err)
 		}
-		if i > 0 && lv.pause > 0 && io == nil && !sleep(ctx, lv.pause) {
+		if i > 0 && lv.pause > 0 && io == nil && !sleep(ctx, "loop pause", lv.pause) {
 			break
 		}
 		v := x.itemVars(at)

@@ -11,6 +11,7 @@ import (
 	"volant/controller/events"
 	"volant/controller/fleet"
 	"volant/internal/py/value"
+	"volant/internal/stopwatch"
 	"volant/wire"
 )
 
@@ -24,6 +25,9 @@ func (h *managedHost) send(ctx context.Context, req *fleet.Request) (*value.Dict
 	req.Task.NoFastPaths = h.runner.noFastPaths
 	h.hideSecrets(&req.Task)
 	h.sendRegistered(&req.Task)
+	watch := stopwatch.From(ctx)
+	span := watch.Begin(stopwatch.Network, "")
+	defer span.End()
 	begin := time.Now()
 	h.readAhead, h.connecting = false, 0
 	ans, err := h.deliver(ctx, req)
@@ -59,6 +63,9 @@ func (h *managedHost) send(ctx context.Context, req *fleet.Request) (*value.Dict
 	}
 	if ans == nil && errors.As(err, new(*fleet.Unreachable)) {
 		ev.Connect, ev.Wire = wall, 0
+	}
+	if watch != nil {
+		span.Split(h.spent(&req.Task, ans, &ev, wall))
 	}
 	h.timing.Union += ev.Union
 	h.timing.Connect += ev.Connect
@@ -100,6 +107,7 @@ func (h *managedHost) exchange(ctx context.Context, req *fleet.Request) (*fleet.
 	if err := h.admit(ctx, &req.Task); err != nil {
 		return nil, err
 	}
+	req.Task.Profile = stopwatch.From(ctx) != nil
 	if req.Task.Become == nil {
 		req.Task.Become = h.target.Become
 	}

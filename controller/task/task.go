@@ -37,6 +37,7 @@ import (
 	"volant/controller/lang/vars"
 	"volant/controller/usererr"
 	"volant/internal/py/value"
+	"volant/internal/stopwatch"
 )
 
 // HostTask is one task on one host. It runs on the host's driver.
@@ -101,6 +102,15 @@ func (x *HostTask) safely(ctx context.Context, begin time.Time) (o *Outcome) {
 		}
 	}()
 	x.timing.Queue = time.Since(begin)
+	var watch *stopwatch.Watch
+	if stopwatch.From(ctx) != nil {
+		ctx, watch = stopwatch.Start(ctx, stopwatch.Task)
+		defer func() {
+			if o != nil {
+				o.Spent, o.Ended = watch.Take(), time.Now()
+			}
+		}()
+	}
 	v, err := x.playVars.For(ctx, x.Host, x.Task, x.Step.Keywords.Value(playbook.Environment))
 	if err != nil {
 		o := x.broken(ctx, err)
@@ -188,8 +198,9 @@ func (x *HostTask) newOutcome(res *value.Dict) *Outcome {
 	return &Outcome{Outcome: events.Outcome{Value: res, Status: StatusOf(res)}, Shown: x.Shown}
 }
 
-// sleep waits for d and reports whether ctx lasted.
-func sleep(ctx context.Context, d time.Duration) bool {
+// sleep waits for d and reports whether ctx lasted. why names the wait in a profile.
+func sleep(ctx context.Context, why string, d time.Duration) bool {
+	defer stopwatch.Begin(ctx, stopwatch.Pause, why).End()
 	t := time.NewTimer(d)
 	defer t.Stop()
 	select {

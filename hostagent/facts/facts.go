@@ -24,6 +24,7 @@ import (
 	"volant/internal/procs"
 	"volant/internal/py"
 	"volant/internal/py/value"
+	"volant/internal/stopwatch"
 )
 
 // HandBack says that the case is left to the Python module, and why.
@@ -367,6 +368,7 @@ func (r *run) tool(name string) string {
 func (r *run) command(path string, args ...string) (out string, ok bool) {
 	ctx, cancel := context.WithTimeout(r.ctx, 30*time.Second)
 	defer cancel()
+	defer stopwatch.Begin(ctx, stopwatch.Program, filepath.Base(path)).End()
 	cmd := exec.CommandContext(ctx, path, args...)
 	cmd.Env = append(append([]string(nil), r.host.Environ...), "LANG="+r.locale, "LC_ALL="+r.locale, "LC_NUMERIC="+r.locale, "LC_MESSAGES="+r.locale)
 	cmd.WaitDelay = time.Second

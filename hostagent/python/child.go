@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"volant/hostagent/proc"
+	"volant/internal/stopwatch"
 )
 
 // extraPackages lists the packages below ansible that the extra directory
@@ -142,6 +143,8 @@ func (s *server) wait(ctx context.Context, events <-chan event, outs *streams, f
 				return out, nil
 			case e.PID > 0:
 				pid = e.PID
+				defer stopwatch.Begin(ctx, stopwatch.PythonModule, "").End()
+				defer proc.Sample(stopwatch.From(ctx), pid, false)()
 				if forked != nil {
 					forked(pid)
 				}

@@ -18,6 +18,7 @@ import (
 
 	"volant/hostagent/proc"
 	"volant/internal/py/shlex"
+	"volant/internal/stopwatch"
 )
 
 // command is a process to run.
@@ -133,6 +134,7 @@ func runCommand(ctx context.Context, r *Request, c *command, forked func(int), o
 		defer func() { _ = third.Close() }()
 		cmd.ExtraFiles = []*os.File{third}
 	}
+	defer stopwatch.Begin(ctx, stopwatch.PythonModule, "").End()
 	start := time.Now()
 	err = cmd.Start()
 	closeOurs()
@@ -142,6 +144,7 @@ func runCommand(ctx context.Context, r *Request, c *command, forked func(int), o
 		return Output{}, 0, fmt.Errorf("starting the module: %w", err)
 	}
 	outs.start()
+	defer proc.Sample(stopwatch.From(ctx), cmd.Process.Pid, r.Style == StylePython)()
 	if forked != nil {
 		forked(cmd.Process.Pid)
 	}

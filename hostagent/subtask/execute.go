@@ -20,6 +20,7 @@ import (
 	"volant/hostagent/undo/resource"
 	"volant/internal/procs"
 	"volant/internal/py/value"
+	"volant/internal/stopwatch"
 	"volant/stage"
 	"volant/wire"
 )
@@ -132,6 +133,10 @@ func (x *Executor) Execute(ctx context.Context, t *Conversation, task *wire.Task
 	done := make(chan *wire.Outcome, 1)
 	go func() { // ends with the module, or with the process
 		growStack()
+		ctx, watch := ctx, (*stopwatch.Watch)(nil)
+		if task.Profile {
+			ctx, watch = stopwatch.Start(ctx, stopwatch.Agent)
+		}
 		ctx, leave, err := gate.Enter(ctx, task)
 		if err != nil {
 			done <- Fault(wire.FaultInternal, false, err)
@@ -139,9 +144,14 @@ func (x *Executor) Execute(ctx context.Context, t *Conversation, task *wire.Task
 		}
 		out := x.execute(ctx, cancel, r, task, output)
 		if r.recorder != nil {
+			span := watch.Begin(stopwatch.Undo, "")
 			out.Changes = r.recorder.End(ctx)
+			span.End()
 		}
 		leave()
+		for _, i := range watch.Take() {
+			out.Spent = append(out.Spent, wire.Spent{Kind: uint8(i.Kind), Name: i.Name, Reason: i.Reason, Calls: i.Calls, Time: int64(i.Time)})
+		}
 		done <- out
 	}()
 	select {
@@ -195,6 +205,7 @@ func (x *Executor) execute(ctx context.Context, cancel context.CancelCauseFunc, 
 			return Fault(wire.FaultInternal, false, err)
 		}
 	}
+	staging := stopwatch.Begin(ctx, stopwatch.Transfer, "files")
 	if err := x.stage(ctx, t, task, dir, tr); err != nil {
 		return x.failure(ctx, err, wire.FaultStage, false)
 	}
@@ -202,6 +213,7 @@ func (x *Executor) execute(ctx context.Context, cancel context.CancelCauseFunc, 
 	if err != nil {
 		return x.failure(ctx, err, wire.FaultStage, false)
 	}
+	staging.End()
 	if err := t.start(); err != nil {
 		return Fault(wire.FaultInternal, false, err)
 	}
@@ -226,17 +238,22 @@ func (x *Executor) execute(ctx context.Context, cancel context.CancelCauseFunc, 
 }
 
 func (x *Executor) run(ctx context.Context, t *tether, task *wire.Task, dir *stage.Dir, output func(uint8, []byte), tr *tree, later string) (*wire.Outcome, error) {
+	defer stopwatch.Begin(ctx, stopwatch.Module, "").End()
 	l := x.login()
 	env := &Env{
 		Session: x.session, Staging: dir.Path, Cache: x.cache, Log: x.log,
 		Home: l.Home, Cwd: l.Cwd, Environ: l.Environ, Umask: l.Umask,
 		Layout: func(ctx context.Context, m stage.Hash) (string, error) {
+			defer stopwatch.Begin(ctx, stopwatch.Transfer, "Python code").End()
 			return x.store.Layout(ctx, m, t.fetch)
 		},
 		Forked: t.forked, Output: output, Send: t.sendFile, Abandoned: t.cut.Load,
 	}
 	if t.recorder != nil {
-		env.Describe = func(c resource.Change) { t.recorder.Describe(ctx, c) }
+		env.Describe = func(c resource.Change) {
+			defer stopwatch.Begin(ctx, stopwatch.Undo, "").End()
+			t.recorder.Describe(ctx, c)
+		}
 	}
 	if task.Module == wire.UndoModule {
 		return x.serveUndo(ctx, env, task)

@@ -75,6 +75,7 @@ func adhocMain(ctx context.Context, p *cli.Process, args []string) error {
 }
 
 func (p *runner) adhoc(ctx context.Context, opt *adhocOptions) error {
+	ctx = p.startProfile(ctx, opt.Profile)
 	if opt.Module == "" {
 		opt.Module = p.Config.String("DEFAULT_MODULE_NAME")
 	}
@@ -184,7 +185,7 @@ func (p *runner) adhocRun(ctx context.Context, opt *adhocOptions, r run.Request)
 	defer prepared.Close()
 	p.recording.Hosts(p.Project, u, &r, callbacks.ShortName(p.adhocCallback(opt)))
 	p.python = &callbacks.Python{Args: opt.coreArgs(), AdHoc: true}
-	return p.finish(nil, opt.Profile, func(more func(*events.Bus)) (*run.Summary, error) {
+	return p.finish(nil, func(more func(*events.Bus)) (*run.Summary, error) {
 		defer p.python.Close(ctx)
 		return prepared.RunTask(ctx, func(bus *events.Bus) error {
 			if err := p.addCallbacks(ctx, bus, p.adhocCallback(opt), nil); err != nil {

@@ -170,6 +170,7 @@ func (p *runner) plan(ctx context.Context, opt *planOptions) (*plan.Plan, error)
 	c := p.newCollector()
 	r := book.request()
 	r.Plan = c
+	ctx = p.startProfile(ctx, opt.Profile)
 	prepared, err := p.prepare(ctx, book, r, &run.Journal{})
 	if err != nil {
 		return nil, err
@@ -185,7 +186,7 @@ func (p *runner) plan(ctx context.Context, opt *planOptions) (*plan.Plan, error)
 	c.Begin(plan.NewKey(p.VaultPasswords()), sources)
 	var made *plan.Plan
 	p.python = &callbacks.Python{Args: book.coreArgs()}
-	err = p.finish(&run.Journal{}, opt.Profile, func(more func(*events.Bus)) (*run.Summary, error) {
+	err = p.finish(&run.Journal{}, func(more func(*events.Bus)) (*run.Summary, error) {
 		defer p.python.Close(ctx)
 		s, err := prepared.Run(ctx, func(bus *events.Bus) error {
 			bus.Add(c)

@@ -167,6 +167,7 @@ func (p *runner) prepare(ctx context.Context, opt *playbookOptions, r run.Reques
 // playbooks lists or runs the playbooks, as the options say. log describes the run for
 // its journal.
 func (p *runner) playbooks(ctx context.Context, opt *playbookOptions, log *run.Journal) error {
+	ctx = p.startProfile(ctx, opt.Profile)
 	prepared, err := p.prepare(ctx, opt, opt.request(), log)
 	if err != nil {
 		return err
@@ -182,7 +183,7 @@ func (p *runner) playbooks(ctx context.Context, opt *playbookOptions, log *run.J
 		return err
 	}
 	p.python = &callbacks.Python{Args: opt.coreArgs()}
-	return p.finish(log, opt.Profile, func(more func(*events.Bus)) (*run.Summary, error) {
+	return p.finish(log, func(more func(*events.Bus)) (*run.Summary, error) {
 		defer p.python.Close(ctx)
 		return prepared.Run(ctx, func(bus *events.Bus) error {
 			err := p.addCallbacks(ctx, bus, p.Config.String("DEFAULT_STDOUT_CALLBACK"), &callbacks.PlaybookRun{Playbook: opt.Playbook, Check: opt.Check})

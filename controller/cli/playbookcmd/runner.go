@@ -62,7 +62,8 @@ type runner struct {
 	meter     *meter.Meter
 	recording *recording.Recording
 	python    *callbacks.Python
-	applying  *application // nil unless the command is apply
+	profile   *profile.Profile // nil without --profile
+	applying  *application     // nil unless the command is apply
 }
 
 // runner loads the configuration.
@@ -80,10 +81,18 @@ func (p *runner) addCallbacks(ctx context.Context, bus *events.Bus, stdout strin
 	return err
 }
 
+// startProfile begins to measure for --profile, if that is given. The run must use the returned context.
+func (p *runner) startProfile(ctx context.Context, form profileForm) context.Context {
+	if p.profile = profile.New(string(form)); p.profile != nil {
+		ctx, p.Project.Watch = p.profile.Start(ctx)
+	}
+	return ctx
+}
+
 // finish runs what was prepared, with the listeners that every run has, and makes an
 // exit code of how it ended.
-func (p *runner) finish(log *run.Journal, form profileForm, do func(more func(*events.Bus)) (*run.Summary, error)) error {
-	pr := profile.New(string(form))
+func (p *runner) finish(log *run.Journal, do func(more func(*events.Bus)) (*run.Summary, error)) error {
+	pr := p.profile
 	if pr != nil {
 		defer func() { pr.Report(p.Stderr) }()
 	}

@@ -19,6 +19,7 @@ import (
 	"context"
 
 	"volant/internal/py/value"
+	"volant/internal/stopwatch"
 )
 
 // Resolver gives a render its variables. It is used by one render at a time.
@@ -155,6 +156,8 @@ type Render struct {
 	// host: by Vars when it gives such a value, and by the render when one is read
 	// again. It tells of the result once the render is over. nil: nobody asks.
 	Untrusted *bool
+	// Stopwatch measures filters and tests. It may be nil.
+	Stopwatch *stopwatch.Watch
 	// Data is the caller's own, for its filters and lookups: Context.Data.
 	Data   any
 	Limits Limits // zero fields mean the default

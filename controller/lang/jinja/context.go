@@ -7,6 +7,7 @@ import (
 
 	"volant/controller/lang/trust"
 	"volant/internal/py/value"
+	"volant/internal/stopwatch"
 )
 
 // Context is one template being rendered. Filters, tests and functions get it
@@ -351,7 +352,9 @@ func (c *Context) plugin(pl *Plugin, kind string, a Args) (any, error) {
 	}
 	v, err := any(nil), c.ready(&a, pl.args())
 	if err == nil {
+		span := c.measure(pl, kind)
 		v, err = pl.Call(c, a)
+		span.End()
 	} else if u, ok := err.(*value.Undefined); ok {
 		err = c.refused(pl, a, u)
 	}
@@ -368,6 +371,17 @@ func (c *Context) plugin(pl *Plugin, kind string, a Args) (any, error) {
 		return c.settle(c.derived(v, a))
 	}
 	return v, nil
+}
+
+// measure begins the span of a filter or test.
+func (c *Context) measure(pl *Plugin, kind string) stopwatch.Span {
+	switch {
+	case c.r.Stopwatch == nil:
+		return stopwatch.Span{}
+	case kind == "test":
+		return c.r.Stopwatch.Begin(stopwatch.Test, pl.Name)
+	}
+	return c.r.Stopwatch.Begin(stopwatch.Filter, pl.Name)
 }
 
 // refused returns the error of a plugin whose arguments hold the marker u. ansible-core

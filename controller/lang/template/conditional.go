@@ -8,6 +8,7 @@ import (
 	"volant/controller/lang/jinja"
 	"volant/controller/usererr"
 	"volant/internal/py/value"
+	"volant/internal/stopwatch"
 )
 
 const (
@@ -174,6 +175,7 @@ func (s *Scope) Expression(t *value.Template) (out any, marked bool, err error) 
 // evaluate runs a bare expression. Its result is final, except that text the
 // operator wrote keeps its place.
 func (s *Scope) evaluate(t *value.Template, form int) (any, error) {
+	defer s.state.stopwatch.Begin(stopwatch.Template, "").End()
 	prog, err := s.e.program(t, form)
 	if err != nil {
 		return nil, asFault(err, t, true)

@@ -21,6 +21,7 @@ import (
 	"volant/controller/usererr"
 	"volant/internal/masking"
 	"volant/internal/py/value"
+	"volant/internal/stopwatch"
 )
 
 // Vars are the variables of one host for one task, unrendered: values may hold
@@ -211,6 +212,7 @@ func (e *Engine) Scope(ctx context.Context, vars Vars, opt ScopeOptions) *Scope 
 		state scopeState
 	}{opt: opt}
 	all.scope = Scope{e: e, ctx: ctx, vars: vars, opt: &all.opt, state: &all.state}
+	all.state.stopwatch = stopwatch.From(ctx)
 	return &all.scope
 }
 
@@ -223,4 +225,6 @@ type scopeState struct {
 	volatile int
 	// epoch counts the outermost templates. A volatile value is kept within one.
 	epoch int
+
+	stopwatch *stopwatch.Watch // nil without --profile
 }

@@ -14,6 +14,7 @@ import (
 	"volant/controller/lang/trust"
 	"volant/internal/py"
 	"volant/internal/py/value"
+	"volant/internal/stopwatch"
 )
 
 // FileOptions are the options of the template module and lookup that change
@@ -228,6 +229,7 @@ func (s *Scope) renderText(t *value.Template, opts jinja.Options, paths []string
 		}
 		return nil, asFault(err, t, false)
 	}
+	defer s.state.stopwatch.Begin(stopwatch.Template, "").End()
 	r := s.render(t.Pos)
 	include := o
 	include.EscapeBackslashes = false

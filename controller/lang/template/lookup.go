@@ -9,6 +9,7 @@ import (
 	"volant/controller/lang/trust"
 	"volant/controller/usererr"
 	"volant/internal/py/value"
+	"volant/internal/stopwatch"
 )
 
 // Lookup is one lookup plugin.
@@ -217,7 +218,9 @@ func (s *Scope) lookup(l *LookupCall) (any, error) {
 	l.Opts.Delete("errors")
 
 	s.mark = s.mark || l.Untrusted
+	span := s.state.stopwatch.Begin(stopwatch.Lookup, l.Name)
 	results, err := s.runLookup(p, l)
+	span.End()
 	s.watchLookup(l)
 	if s.e.opt.Acted != nil && s.e.mayAct(l.Name) {
 		s.e.opt.Acted()

@@ -8,6 +8,7 @@ import (
 	"volant/controller/lang/trust"
 	"volant/controller/usererr"
 	"volant/internal/py/value"
+	"volant/internal/stopwatch"
 )
 
 // maxNesting bounds variables whose templates name further variables, which in
@@ -162,6 +163,7 @@ func (s *Scope) nested(r *rendered) any {
 
 // run renders t without caching; failures are markers.
 func (s *Scope) run(t *value.Template) (any, error) {
+	defer s.state.stopwatch.Begin(stopwatch.Template, "").End()
 	if c, _ := t.Program.Load().(*compiled); c != nil && c.binding != nil {
 		b := c.binding
 		return s.from(b.scope, func() (any, error) { return b.scope.Template(b.template) })
@@ -206,7 +208,7 @@ func (s *Scope) render(pos value.Pos) *jinja.Render {
 	s.at = pos
 	r := &jinja.Render{
 		Vars: s, Load: s.loader(), Ctx: s.ctx, Table: s.e.table, Pos: pos, Data: s, Limits: s.e.opt.Limits,
-		Untrusted: &s.mark,
+		Untrusted: &s.mark, Stopwatch: s.state.stopwatch,
 		Converted: func(from, to string) {
 			s.warn("Type '"+from+"' is unsupported in variable storage, converting to '"+to+"'.", pos, "")
 		},

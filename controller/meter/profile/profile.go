@@ -105,6 +105,7 @@ type Profile struct {
 	byID      map[uint64]*taskProfile
 	doing     map[string]*did // each host's task in progress
 	step      []ended
+	time      breakdown
 }
 
 // ended is a host done with the step in progress.
@@ -126,6 +127,8 @@ func New(form string) *Profile {
 // Event implements events.Callback.
 func (p *Profile) Event(e events.Event) {
 	switch e := e.(type) {
+	case events.PlayStart, events.StatsReady:
+		p.time.endStep()
 	case events.PlaybookStart:
 		if p.load == 0 {
 			p.load = time.Since(began)
@@ -156,6 +159,7 @@ func (p *Profile) Event(e events.Event) {
 		p.ahead = e
 	case events.Result:
 		p.result(e)
+		p.time.result(e)
 	case events.StepDone:
 		t := p.task(e.Task)
 		t.wall += e.Wall
@@ -165,6 +169,7 @@ func (p *Profile) Event(e events.Event) {
 			t.spent["barrier"] += wait
 		}
 		p.step = p.step[:0]
+		p.time.endStep()
 	}
 }
 
@@ -212,11 +217,12 @@ func (p *Profile) result(e events.Result) {
 
 // Report writes what was collected.
 func (p *Profile) Report(w io.Writer) {
+	p.time.endStep()
 	if p.form == "json" {
 		p.json(w)
 		return
 	}
-	fmt.Fprintf(w, "\nPROFILE: %s, of which load %s, compile %s\n%s\n\n", secs(time.Since(began)), secs(p.load), secs(p.compile), phaseNotes)
+	fmt.Fprintf(w, "\nPROFILE: %s, of which load %s, compile %s\n%s\n\n", secs(p.time.total()), secs(p.load), secs(p.compile), phaseNotes)
 	wide := len("host")
 	for _, n := range p.names {
 		wide = max(wide, len(n))
@@ -254,6 +260,7 @@ func (p *Profile) Report(w io.Writer) {
 	if a := p.ahead; a.Used+a.Dropped > 0 {
 		fmt.Fprintf(w, "\nRead ahead: %d sub-tasks, of which %d were used\n", a.Used+a.Dropped, a.Used)
 	}
+	p.time.text(w)
 }
 
 // took is the task's time: from its start until every host was done, or, where
@@ -305,8 +312,9 @@ func (p *Profile) json(w io.Writer) {
 			"seconds", t.spent.dict(), "ways", ways, "action", t.action, "sub_tasks", int64(t.subTasks), "round_trips", int64(t.trips), "read_ahead", int64(t.readAhead),
 			"bytes", value.DictOf("sent", t.sent, "received", t.received)))
 	}
-	doc := value.DictOf("total", time.Since(began).Seconds(), "load", p.load.Seconds(), "compile", p.compile.Seconds(), "hosts", hosts, "tasks", tasks,
+	doc := value.DictOf("total", p.time.total().Seconds(), "load", p.load.Seconds(), "compile", p.compile.Seconds(), "hosts", hosts, "tasks", tasks,
 		"read_ahead", value.DictOf("used", int64(p.ahead.Used), "dropped", int64(p.ahead.Dropped)))
+	p.time.addTo(doc)
 	fmt.Fprintln(w, strings.ToValidUTF8(events.Dump(doc, -1, false), "?"))
 }
 

@@ -19,6 +19,7 @@ import (
 	"volant/internal/py"
 	"volant/internal/py/shlex"
 	"volant/internal/py/value"
+	"volant/internal/stopwatch"
 )
 
 // Command is a program to run as run_command does.
@@ -155,6 +156,12 @@ func (e *Env) start(ctx context.Context, c *Command, cmd *exec.Cmd) (*Ran, error
 		defer r.Close() //nolint:errcheck // this process does not write to it
 		cmd.Stdin, in = r, w
 	}
+	watch, name := stopwatch.From(ctx), filepath.Base(c.Argv[0])
+	kind := stopwatch.Program
+	if c.Reads && c.Argv[0] == e.Python {
+		kind = stopwatch.HostPython
+	}
+	defer watch.Begin(kind, name).End()
 	err := cmd.Start()
 	_ = ends[0].Close()
 	_ = ends[1].Close()
@@ -166,6 +173,9 @@ func (e *Env) start(ctx context.Context, c *Command, cmd *exec.Cmd) (*Ran, error
 	}
 	if e.Forked != nil {
 		e.Forked(cmd.Process.Pid)
+	}
+	if watch != nil && proc.IsShell(name) {
+		defer proc.Sample(watch, cmd.Process.Pid, false)()
 	}
 	if in != nil {
 		go func() { // ends when the command has read it or closed its end

@@ -16,6 +16,7 @@ import (
 	"volant/hostagent/python"
 	"volant/hostagent/subtask"
 	"volant/internal/py/value"
+	"volant/internal/stopwatch"
 	"volant/wire"
 )
 
@@ -66,6 +67,7 @@ func (r *runner) startup(ctx context.Context, henv *subtask.Env, t *wire.Task, e
 	if t.Python == nil || builtin(t.Module) == "async_status" { // it reads what the agent wrote, as the agent's user
 		return &python.Startup{}
 	}
+	defer stopwatch.Begin(ctx, stopwatch.HostPython, "interpreter check").End()
 	launch := launchOf(henv.Environ, t)
 	start := r.python(henv).Inspect(ctx, &python.Request{Interpreter: found.Path, Environ: environ, Cwd: henv.Cwd, Launch: launch, Core: t.Python.Core})
 	switch {

@@ -11,6 +11,7 @@ import (
 	"volant/hostagent/python"
 	"volant/hostagent/subtask"
 	"volant/internal/py/value"
+	"volant/internal/stopwatch"
 	"volant/wire"
 )
 
@@ -64,7 +65,9 @@ func (r *runner) runPython(ctx context.Context, henv *subtask.Env, t *wire.Task,
 		Logged: back.logged, Secrets: t.Secrets, Registered: t.Registered, Censor: censors(t), Launch: launchOf(henv.Environ, t), NewProcess: t.NoFastPaths || r.opt.OneTask || t.Python.Extensions != "",
 		MaxMemory: r.opt.Memory, Core: t.Python.Core, Profile: t.Python.Profile, Extensions: t.Python.Extensions,
 	}
+	starting := stopwatch.Begin(ctx, stopwatch.HostPython, "interpreter")
 	out, err := r.python(henv).Run(ctx, req, henv.Forked, nil)
+	starting.End()
 	if err != nil {
 		return nil, err
 	}

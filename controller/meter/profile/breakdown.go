@@ -1,0 +1,133 @@
+package profile
+
+import (
+	"context"
+	"slices"
+	"strings"
+	"time"
+
+	"volant/controller/events"
+	"volant/internal/stopwatch"
+)
+
+// maxEntries bounds the entries of a breakdown. Further ones lose their name and reason.
+const maxEntries = 4096
+
+// breakdown divides the wall time of a run. It cuts the run into steps: a task of a lockstep
+// strategy, or a whole play of another. A step consists of the work of the host that finished
+// last, and of what the strategy did while that host had no task.
+type breakdown struct {
+	watch   *stopwatch.Watch // of the command; nil before Start
+	entries map[stopwatch.Key]*entry
+
+	hosts map[string][]stopwatch.Item // of the step in progress
+	last  string                      // the host that finished last
+	ended time.Time                   // when it did
+}
+
+// entry is an item over the whole run.
+type entry struct {
+	stopwatch.Item               // Time is its share of the wall time; Calls counts all hosts
+	allHosts       time.Duration // the sum over hosts
+}
+
+// Start begins the breakdown. The run must use the returned context.
+func (p *Profile) Start(ctx context.Context) (context.Context, *stopwatch.Watch) {
+	b := &p.time
+	ctx, b.watch = stopwatch.Start(ctx, stopwatch.Other)
+	before := []stopwatch.Item{{Key: stopwatch.Key{Kind: stopwatch.Load, Name: "configuration"}, Calls: 1, Time: time.Since(began)}}
+	b.count(before)
+	b.charge(before)
+	return ctx, b.watch
+}
+
+func (b *breakdown) entry(k stopwatch.Key) *entry {
+	k.Name = strings.TrimPrefix(strings.TrimPrefix(k.Name, "ansible.builtin."), "ansible.legacy.")
+	if b.entries[k] == nil && len(b.entries) >= maxEntries {
+		k = stopwatch.Key{Kind: k.Kind}
+	}
+	if b.entries == nil {
+		b.entries = map[stopwatch.Key]*entry{}
+	}
+	if b.entries[k] == nil {
+		b.entries[k] = &entry{Item: stopwatch.Item{Key: k}}
+	}
+	return b.entries[k]
+}
+
+// count adds items to the sums over hosts.
+func (b *breakdown) count(items []stopwatch.Item) {
+	for _, i := range items {
+		e := b.entry(i.Key)
+		e.Calls += i.Calls
+		e.allHosts += i.Time
+	}
+}
+
+// charge adds items to the wall time.
+func (b *breakdown) charge(items []stopwatch.Item) {
+	for _, i := range items {
+		b.entry(i.Key).Time += i.Time
+	}
+}
+
+func (b *breakdown) result(e events.Result) {
+	if b.hosts == nil {
+		b.hosts = map[string][]stopwatch.Item{}
+	}
+	b.count(e.Spent)
+	b.hosts[e.Host] = merge(b.hosts[e.Host], e.Spent)
+	if e.Ended.After(b.ended) {
+		b.last, b.ended = e.Host, e.Ended
+	}
+}
+
+// merge adds the times of more to those of items.
+func merge(items, more []stopwatch.Item) []stopwatch.Item {
+	for _, m := range more {
+		if i := slices.IndexFunc(items, func(i stopwatch.Item) bool { return i.Key == m.Key }); i >= 0 {
+			items[i].Time += m.Time
+		} else {
+			items = append(items, m)
+		}
+	}
+	return items
+}
+
+// endStep divides the time since the previous step.
+func (b *breakdown) endStep() {
+	var left time.Duration
+	var work, queued []stopwatch.Item
+	for _, i := range b.watch.Take() {
+		left += i.Time
+		switch i.Kind {
+		case stopwatch.Wait:
+		case stopwatch.Forks:
+			queued = append(queued, i)
+		default:
+			work = append(work, i)
+		}
+	}
+	b.count(work)
+	b.count(queued)
+	for _, items := range [][]stopwatch.Item{b.hosts[b.last], work, queued} {
+		left -= stopwatch.Fit(items, left)
+		b.charge(items)
+	}
+	rest := []stopwatch.Item{{Key: stopwatch.Key{Kind: stopwatch.Schedule}, Time: left}}
+	b.count(rest)
+	b.charge(rest)
+	clear(b.hosts)
+	b.last, b.ended = "", time.Time{}
+}
+
+// total is the wall time up to the end of the last step.
+func (b *breakdown) total() (sum time.Duration) {
+	if b.watch == nil {
+		return time.Since(began)
+	}
+	for _, e := range b.entries {
+		sum += e.Time
+	}
+	return sum
+}

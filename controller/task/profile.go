@@ -1,0 +1,94 @@
+package task
+
+import (
+	"cmp"
+	"strings"
+	"time"
+
+	"volant/actions"
+	"volant/controller/events"
+	"volant/controller/fleet"
+	"volant/internal/stopwatch"
+	"volant/wire"
+)
+
+// Bounds of what a host reports about its time.
+const (
+	maxSpentName   = 64
+	maxSpentReason = 200
+	maxSpentCalls  = 1 << 20
+)
+
+// spent divides the time of a sub-task for --profile. What remains of wall is network time.
+func (h *managedHost) spent(t *wire.Task, ans *fleet.Answer, ev *events.SubTask, wall time.Duration) []stopwatch.Item {
+	var items []stopwatch.Item
+	add := func(kind stopwatch.Kind, name, reason string, calls, took int64) {
+		if took > 0 {
+			key := stopwatch.Key{Kind: kind, Name: clip(name, maxSpentName), Reason: clip(reason, maxSpentReason)}
+			items = append(items, stopwatch.Item{Key: key, Calls: min(max(calls, 0), maxSpentCalls), Time: time.Duration(took)})
+		}
+	}
+	if ans == nil || ans.Outcome == nil {
+		add(stopwatch.Connect, "", "", 1, int64(ev.Connect))
+		return items
+	}
+	path, newWorker, _ := strings.Cut(ans.Path, " (new worker: ")
+	way, reason, _ := strings.Cut(path, " (")
+	reason = strings.TrimSuffix(reason, ")")
+	if way == "python" && reason == "" && h.runner.noFastPaths {
+		reason = "fast paths are off"
+	}
+	if b := t.Become; b != nil {
+		add(stopwatch.Become, cmp.Or(b.Method, "sudo"), h.whyNewWorker(b, strings.TrimSuffix(newWorker, ")")), 1, ans.Timings.Queue)
+	}
+	reported := ans.Spent
+	if len(reported) == 0 { // an older agent
+		kind := stopwatch.Module
+		if way == "python" {
+			kind = stopwatch.PythonModule
+		}
+		reported = []wire.Spent{{Kind: uint8(stopwatch.Transfer), Calls: 1, Time: ans.Timings.Stage}, {Kind: uint8(kind), Calls: 1, Time: ans.Timings.Work}}
+	}
+	module := actions.Short(ev.Module)
+	for _, s := range reported {
+		kind := stopwatch.Kind(s.Kind)
+		switch {
+		case !kind.OnHost():
+			kind, s.Name, s.Reason = stopwatch.Agent, "", ""
+		case kind == stopwatch.Module && module == "setup":
+			kind, s.Name = stopwatch.Facts, module
+		case kind == stopwatch.Module:
+			s.Name = module
+		case kind == stopwatch.PythonModule:
+			s.Name, s.Reason = module, cmp.Or(reason, s.Reason)
+		case h.keywords.noLog:
+			s.Name, s.Reason = "", ""
+			if kind == stopwatch.Program {
+				s.Name = "(no_log)"
+			}
+		default: // before it is clipped
+			s.Name = h.runner.opt.Masker.ForAll().MaskField(s.Name)
+		}
+		add(kind, s.Name, s.Reason, s.Calls, s.Time)
+	}
+	left := wall - ev.Connect
+	left -= stopwatch.Fit(items, left)
+	add(stopwatch.Connect, "", "", 1, int64(ev.Connect))
+	if ev.ReadAhead {
+		add(stopwatch.ReadAhead, "", "", 1, int64(left))
+	}
+	return items
+}
+
+// whyNewWorker explains why a become worker had to start, where that is known.
+func (h *managedHost) whyNewWorker(b *wire.Become, reported string) string {
+	switch {
+	case h.runner.noFastPaths:
+		return "fast paths are off"
+	case reported == "" && b.Password != "":
+		return "password"
+	}
+	return reported
+}
+
+func clip(s string, n int) string { return strings.Clone(s[:min(len(s), n)]) }
