@@ -47,7 +47,7 @@ func (w *loginWatch) changed(h Home) bool {
 		return false // nobody logged in
 	}
 	if w.files == nil || record != w.login {
-		w.login, w.files = record, hostenv.NewFiles(loginFiles(h.loadLogin().Home)...)
+		w.login, w.files = record, hostenv.NewContents(loginFiles(h.loadLogin().Home)...)
 		w.stamp = w.files.Stamp()
 	}
 	// A clock that is behind hides a change until it is corrected, so the times are compared anew.

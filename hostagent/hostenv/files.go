@@ -36,7 +36,8 @@ type Files struct {
 	unwatched int                  // stat calls left before the watch begins
 	blind     map[string]fileid.ID // files that the kernel reports nothing of
 	unsettled map[string]unsettled
-	rewrites  int // writes that kept the ID of a file
+	versions  map[string]version // nil unless only contents matter
+	rewrites  int                // writes that kept the ID of a file
 	buf       []byte
 	stamp     uint64
 	looked    time.Time
@@ -123,6 +124,10 @@ func (f *Files) add(path string) fileid.ID {
 		f.blind[path] = s.Key()
 	}
 	f.compareUnsettled(path, s)
+	current := s
+	if f.versions != nil {
+		s = f.firstID(path, s)
+	}
 	f.buf = binary.AppendUvarint(binary.AppendUvarint(f.buf, s.Dev), s.Ino)
 	for _, n := range []int64{s.Size, s.Mtime, s.Ctime} {
 		f.buf = binary.AppendVarint(f.buf, n)
@@ -130,7 +135,7 @@ func (f *Files) add(path string) fileid.ID {
 	if s.Ctime > f.newest && s.Ctime <= time.Now().UnixNano() {
 		f.newest = s.Ctime
 	}
-	return s
+	return current
 }
 
 func (f *Files) sameBlind() bool {

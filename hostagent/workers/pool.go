@@ -189,6 +189,9 @@ func (p *Pool) start(ctx context.Context, key workerKey, b *wire.Become, login h
 		return nil, err
 	}
 	p.recordBecome(b)
+	if made.files != nil {
+		made.files.Stamp() // a change that the command may have read counts even if it is reverted later
+	}
 	w = &worker{key: key, rules: made, login: login, started: time.Now(), proc: proc, r: frame.NewReader(proc), w: frame.NewWriter(proc)}
 	hello := time.AfterFunc(workerHello, func() { _ = proc.Close() })
 	m, err := w.r.Read()

@@ -86,7 +86,7 @@ func (r *rules) watch(paths []string) *hostenv.Files {
 		if len(r.watches) >= maxWatches {
 			clear(r.watches)
 		}
-		r.watches[key] = hostenv.NewFiles(paths...)
+		r.watches[key] = hostenv.NewContents(paths...)
 	}
 	return r.watches[key]
 }

@@ -67,6 +67,7 @@ func TestWorkersOfOldRules(t *testing.T) {
 		{"the first", func() {}, true},
 		{"the same rules", func() {}, false},
 		{"another umask", func() { write(defs, "UMASK 027\n") }, true},
+		{"the same umask written again", func() { write(defs, "UMASK 027\n") }, false},
 		{"the same rules again", func() {}, false},
 		{"an environment there was not", func() { write(filepath.Join(dir, "environment"), "A=b\n") }, true},
 		{"a rule of sudo's", func() { write(filepath.Join(rules, "site"), "Defaults umask=0077\n") }, true},
