@@ -212,7 +212,9 @@ func (p *parser) sequence(flags Flags, start bool) (node, Flags) {
 			begin = p.pos
 			continue
 		}
-		items = append(items, n)
+		if string(p.src[at:min(at+3, p.pos)]) != "(?#" { // a quantifier applies to what precedes a comment
+			items = append(items, n)
+		}
 	}
 	for _, n := range items {
 		re.WriteString(n.re)
