@@ -145,6 +145,18 @@ func (w *watchedVars) Names() iter.Seq[string] {
 	return w.Context.Names()
 }
 
+// SearchNames implements template.NameSearcher.
+func (w *watchedVars) SearchNames(prefix string, match func(name string) bool) []string {
+	w.ev.read(read{w.host, anyName})
+	return w.Context.SearchNames(prefix, match)
+}
+
+// Has is Context.Has, noted as a read.
+func (w *watchedVars) Has(name string) bool {
+	w.ev.read(read{w.host, anyName})
+	return w.Context.Has(name)
+}
+
 // Own implements reach.Variables.
 func (w *watchedVars) Own(name string) (v any, marked, ok bool) {
 	w.ev.read(read{w.host, name})

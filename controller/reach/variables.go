@@ -5,6 +5,7 @@ import (
 	"context"
 	"iter"
 	"slices"
+	"sync"
 
 	"volant/controller/lang/playbook"
 	"volant/internal/py/value"
@@ -20,21 +21,22 @@ type property struct {
 	kind playbook.Keyword // whose type the value is converted to; 0: as it is
 }
 
+// properties are in ansible-core's order, which the varnames lookup shows.
 var properties = []property{
 	{name: "connection", vars: []string{"ansible_connection"}},
+	{name: "module_compression", vars: []string{"ansible_module_compression"}},
+	{name: "shell", vars: []string{"ansible_shell_type"}}, // only from a delegate
+	{name: "executable", vars: []string{"ansible_shell_executable"}},
 	{name: "remote_addr", vars: []string{"ansible_ssh_host", "ansible_host"}},
 	{name: "remote_user", vars: []string{"ansible_ssh_user", "ansible_user"}},
 	{name: "password", vars: []string{"ansible_ssh_pass", "ansible_password"}},
 	{name: "port", vars: []string{"ansible_ssh_port", "ansible_port"}, kind: playbook.Port},
+	{name: "pipelining", vars: []string{"ansible_ssh_pipelining", "ansible_pipelining"}, kind: playbook.Become}, // a truth
 	{name: "timeout", vars: []string{"ansible_ssh_timeout", "ansible_timeout"}, kind: playbook.Timeout},
 	{name: "private_key_file", vars: []string{"ansible_ssh_private_key_file", "ansible_private_key_file"}},
-	{name: "pipelining", vars: []string{"ansible_ssh_pipelining", "ansible_pipelining"}, kind: playbook.Become}, // a truth
+	{name: "network_os", vars: []string{"ansible_network_os"}}, // only from a delegate
 	{name: "connection_user", vars: []string{"ansible_connection_user"}},
-	{name: "executable", vars: []string{"ansible_shell_executable"}},
-	{name: "module_compression", vars: []string{"ansible_module_compression"}},
 	// These have no value of their own: a delegate's variables give them.
-	{name: "shell", vars: []string{"ansible_shell_type"}},
-	{name: "network_os", vars: []string{"ansible_network_os"}},
 	{vars: []string{"ansible_ssh_executable"}},
 	{vars: []string{"ansible_ssh_common_args"}},
 	{vars: []string{"ansible_sftp_extra_args"}},
@@ -73,6 +75,16 @@ var propertyOf, keywordOf = func() (map[string]*property, map[string]string) {
 
 // HasVariable tells whether Variable may know a variable of this name.
 func HasVariable(name string) bool { return propertyOf[name] != nil }
+
+// VariableNames returns the names that HasVariable accepts. The slice must not be changed.
+func VariableNames() []string { return variableNames() }
+
+var variableNames = sync.OnceValue(func() (names []string) {
+	for _, p := range properties {
+		names = append(names, p.vars...)
+	}
+	return names
+})
 
 // Variable is the value that a connection variable such as ansible_host has for
 // templates where nothing sets it; nil for none. Untrusted is about this value

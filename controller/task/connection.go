@@ -189,6 +189,7 @@ func (x *HostTask) deprecationsOff() bool {
 // conditionals: ansible_host, ansible_user and their like.
 func (it *item) addConnectionVars(ctx context.Context) {
 	busy := false // a variable that is made of itself has no value
+	it.vars.FallbackNames = reach.VariableNames()
 	it.vars.Fallback = func(name string) (v any, untrusted, ok bool) {
 		if busy || !reach.HasVariable(name) {
 			return nil, false, false

@@ -1,6 +1,8 @@
 package template
 
 import (
+	"slices"
+
 	"volant/controller/lang/jinja"
 	"volant/internal/py/value"
 )
@@ -138,6 +140,28 @@ func (v *allVars) Keys(*jinja.Context) ([]any, error) {
 		out = append(out, "hostvars")
 	}
 	return out, nil
+}
+
+// nameSet is Vars that tells whether Names has a name, without listing them.
+type nameSet interface{ Has(name string) bool }
+
+// Has implements nameSet.
+func (l layered) Has(name string) bool { return l.top.Has(name) || hasName(l.Vars, name) }
+
+func hasName(vars Vars, name string) bool {
+	if set, ok := vars.(nameSet); ok {
+		return set.Has(name)
+	}
+	return slices.Contains(slices.Collect(vars.Names()), name)
+}
+
+// Contains implements jinja.Container. It renders nothing.
+func (v *allVars) Contains(_ *jinja.Context, key any) (bool, error) {
+	if !value.Hashable(key) {
+		return false, value.TypeErrorf("unhashable type: '%s'", value.TypeName(value.Unhashable(key)))
+	}
+	name, ok := value.Text(key)
+	return ok && (name == "hostvars" && v.hasHostvars() || hasName(v.s.vars, name)), nil
 }
 
 // hasHostvars reports whether hostvars is an entry besides the scope's own variables, as it is in `vars`.

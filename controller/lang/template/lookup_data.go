@@ -7,7 +7,6 @@ import (
 	"strings"
 
 	"volant/controller/lang/jinja"
-	"volant/internal/py/pyregexp"
 	"volant/internal/py/value"
 )
 
@@ -279,30 +278,6 @@ func varsLookup(l *LookupCall) ([]any, error) {
 			out = append(out, &value.Undefined{Hint: "No variable named " + value.Repr(name) + " was found.", Pos: l.C.Pos()})
 		default:
 			out = append(out, dflt)
-		}
-	}
-	return out, nil
-}
-
-func varnames(l *LookupCall) ([]any, error) {
-	var out []any
-	for _, term := range l.Terms {
-		t, ok := value.Text(term)
-		if !ok {
-			return nil, failf("Invalid setting identifier, \"%s\" is not a string, it is a %s", value.Str(term), typeRepr(term))
-		}
-		re, err := pyregexp.Compile(t, 0)
-		if err != nil {
-			return nil, failWhile("Unable to use \"%s\" as a search parameter: %s", t, err)
-		}
-		for name := range l.Scope.vars.Names() {
-			m, err := re.Search(name)
-			if err != nil {
-				return nil, err
-			}
-			if m != nil {
-				out = append(out, name)
-			}
 		}
 	}
 	return out, nil

@@ -2,7 +2,6 @@ package vars
 
 import (
 	"context"
-	"iter"
 	"slices"
 	"strings"
 
@@ -37,6 +36,8 @@ type Context struct {
 	// Fallback is asked for variables that are not found otherwise: those that
 	// ansible-core sets about the connection. It may be nil.
 	Fallback func(name string) (v any, marked, ok bool)
+	// FallbackNames are the names that Fallback may have.
+	FallbackNames []string
 	// Running is the task that runs with these variables. It may be nil.
 	Running Running
 }
@@ -326,76 +327,6 @@ func (c *Context) walkFrom(name string, f func(v any, marked bool, from *value.D
 		}
 	}
 	_ = dicts(c.step.below...) && dicts(c.store.opt.Job)
-}
-
-// Names implements template.Vars.
-func (c *Context) Names() iter.Seq[string] {
-	return func(yield func(string) bool) {
-		for name := range c.Except(nil) {
-			if !yield(name) {
-				return
-			}
-		}
-	}
-}
-
-// Except gives the variables in the order of Names. Those in skip are not even looked up.
-func (c *Context) Except(skip map[string]bool) iter.Seq2[string, any] {
-	return func(yield func(string, any) bool) {
-		seen := make(map[string]bool, 48)
-		emit := func(name string) bool {
-			if skip[name] || seen[name] {
-				return true
-			}
-			seen[name] = true
-			v, _, ok := c.Lookup(name)
-			return !ok || yield(name, v)
-		}
-		dicts := func(ds ...*value.Dict) bool {
-			for i := len(ds) - 1; i >= 0; i-- {
-				for k := range ds[i].All() {
-					if s, ok := value.Text(k); ok && !emit(s) {
-						return false
-					}
-				}
-			}
-			return true
-		}
-		strs := func(names []string) bool {
-			for _, n := range names {
-				if !emit(n) {
-					return false
-				}
-			}
-			return true
-		}
-		if !dicts(c.store.opt.Job) || !dicts(c.step.below...) || !dicts(c.layer.dicts...) {
-			return
-		}
-		if c.host != "" && (!strs(hostMagicNames) || !emit("ansible_facts")) {
-			return
-		}
-		if !dicts(c.facts.top) {
-			return
-		}
-		if c.play != nil && (!dicts(c.play.vars) || !dicts(c.files...) || !dicts(c.step.roles...)) {
-			return
-		}
-		if !dicts(c.step.task...) {
-			return
-		}
-		if c.state != nil && (!strs(c.state.included.list()) || !strs(c.state.set.list())) {
-			return
-		}
-		if !dicts(c.step.params...) || !dicts(c.store.extra) || !strs(magicNames) || !dicts(c.store.opt.Run) {
-			return
-		}
-		for _, o := range c.overlay {
-			if !o.gone && !emit(o.name) {
-				return
-			}
-		}
-	}
 }
 
 // hosts implements template.Hosts, for a task.

@@ -45,6 +45,7 @@ func (h *hostState) marked(name string) bool {
 // hostLayers are the shared dicts of a host's inventory variables.
 type hostLayers struct {
 	dicts      []*value.Dict // from the top: host_vars, the host's, groups'
+	hostFiles  int           // how many of dicts are from host_vars
 	groupNames *value.List
 	basedir    string // of the plays that they hold for
 	known      bool   // the inventory has the host
@@ -180,6 +181,7 @@ func (s *Store) buildHost(name, basedir string, levels map[*value.Dict]Level) (*
 	if host == nil {
 		host = &inventory.Host{Name: name, Vars: value.NewDict(0)}
 	}
+	belowFiles := len(up)
 	level = InventoryHostVars
 	if err := files(bases, host); err != nil {
 		return nil, err
@@ -191,7 +193,7 @@ func (s *Store) buildHost(name, basedir string, levels map[*value.Dict]Level) (*
 	for i := len(up) - 1; i >= 0; i-- {
 		l.dicts = append(l.dicts, up[i])
 	}
-	l.groupNames = groupNames(host)
+	l.hostFiles, l.groupNames = len(up)-belowFiles, groupNames(host)
 	return l, nil
 }
 

@@ -9,14 +9,6 @@ import (
 	"volant/internal/py/value"
 )
 
-// magicNames are the names of magicVar in a stable order, without `vars`.
-var magicNames = []string{
-	"playbook_dir", "ansible_role_names", "ansible_play_role_names", "ansible_dependent_role_names", "role_names",
-	"ansible_play_name", "role_name", "role_path", "role_uuid", "ansible_collection_name", "ansible_role_name",
-	"groups", "ansible_play_hosts_all", "ansible_play_hosts", "ansible_play_batch", "play_hosts",
-	"ansible_current_hosts", "ansible_failed_hosts", "environment",
-}
-
 // hostMagicNames are the names that the inventory gives every host.
 var hostMagicNames = []string{"inventory_hostname", "inventory_hostname_short", "group_names"}
 
