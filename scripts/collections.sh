@@ -1,11 +1,13 @@
 #!/usr/bin/env bash
 # collections.sh REFERENCE DIR [NAMESPACE/NAME...]: extracts collections from the community package into DIR, once.
-# The default is those that tests use.
+# The default is those that tests use, with the libraries of their filters in DIR/python.
 set -euo pipefail
 reference=$1 dir=$2 version=12.3.0
 shift 2
 collections=${*:-ansible/posix ansible/utils community/general containers/podman}
-[ "$(cat "$dir/contents" 2>/dev/null)" != "$version $collections" ] || exit 0
+libraries=
+[ $# -gt 0 ] || libraries=" netaddr==1.3.0 jmespath==1.1.0"
+[ "$(cat "$dir/contents" 2>/dev/null)" != "$version $collections$libraries" ] || exit 0
 echo "collections: installing $collections of ansible $version in $dir"
 download=$(mktemp -d)
 trap 'rm -rf "$download"' EXIT
@@ -17,4 +19,6 @@ wheel = zipfile.ZipFile(sys.argv[1])
 prefixes = tuple(f"ansible_collections/{name}/" for name in sys.argv[3:])
 wheel.extractall(sys.argv[2], [name for name in wheel.namelist() if name.startswith(prefixes)])
 PY
-echo "$version $collections" >"$dir/contents"
+# shellcheck disable=SC2086 # a list of words
+[ -z "$libraries" ] || "$reference/bin/pip" install -q --disable-pip-version-check --upgrade --target "$dir/python" $libraries
+echo "$version $collections$libraries" >"$dir/contents"

@@ -12,7 +12,12 @@ import (
 )
 
 // Filter implements jinja.Table.
-func (h *Helper) Filter(name string) (*jinja.Plugin, bool) { return h.plugin("filter", name) }
+func (h *Helper) Filter(name string) (*jinja.Plugin, bool) {
+	if p, ok := h.nativeFilter(name); ok {
+		return p, true
+	}
+	return h.plugin("filter", name)
+}
 
 // Test implements jinja.Table.
 func (h *Helper) Test(name string) (*jinja.Plugin, bool) { return h.plugin("test", name) }

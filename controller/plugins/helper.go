@@ -89,6 +89,7 @@ type Helper struct {
 	preloading      atomic.Pointer[preloading] // the latest
 
 	overrides overrides
+	compared  sync.Map // of filters with a native version: name to a func that returns the result of checkSources
 
 	bypassing sync.Map // of action plugins: file to the result of bypassesHostLoop
 

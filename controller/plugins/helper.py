@@ -322,6 +322,15 @@ class Helper:
             'context': passes(getattr(found, 'j2_function', None)) == 'context',
         }
 
+    def do_sources(self, frame):
+        """The files of the modules that a filter runs, its own first, and where libraries are looked for."""
+        import site
+        own = getattr(self.function('filter', frame['name']).j2_function, '__module__', None) == frame['modules'][0]
+        return {
+            'files': [getattr(sys.modules.get(name), '__file__', None) for name in frame['modules'] if own],
+            'path': [*sys.path, site.getusersitepackages()],
+        }
+
     def function(self, kind, name):
         if (kind, name) not in self.functions:
             found = self.instance(kind, name)
