@@ -19,6 +19,7 @@ import (
 	"volant/internal/fileid"
 	"volant/internal/fileio"
 	"volant/internal/py/value"
+	"volant/internal/stopwatch"
 )
 
 // A native filter replaces a Python one only if the files that Python would run for it are those
@@ -64,7 +65,7 @@ func (h *Helper) nativeFilter(name string) (*jinja.Plugin, bool) {
 				return v, nil
 			}
 		}
-		explainPython(c, reason)
+		stopwatch.From(c.Ctx()).Explain(reason.Error())
 		python, ok := h.plugin("filter", name)
 		if !ok {
 			return nil, loadError("filter", name, os.ErrNotExist)
@@ -72,8 +73,6 @@ func (h *Helper) nativeFilter(name string) (*jinja.Plugin, bool) {
 		return python.Call(c, a)
 	}}, true
 }
-
-func explainPython(*jinja.Context, error) {}
 
 // errNotLoaded is a filter that is missing or is not of the kind that a native one stands for.
 var errNotLoaded = errors.New("the filter does not load")
@@ -86,7 +85,7 @@ func (h *Helper) checkSources(name, full string, sources []string) error {
 	var entry sourceEntry
 	var text bytes.Buffer
 	if file != "" && fileio.CopyFile(&text, file, maxSourceEntry) == nil && json.Unmarshal(text.Bytes(), &entry) == nil &&
-		entry.Key == h.sourceKey(base, modules, entry.Path) && compareSources(modules, entry.Files) == nil {
+		entry.Key == h.sourceKey(base, modules, entry.Path) && h.compareSources(modules, entry.Files) == nil {
 		return nil
 	}
 	switch found := h.find("filter", name); {
@@ -101,7 +100,7 @@ func (h *Helper) checkSources(name, full string, sources []string) error {
 		return errNotLoaded
 	}
 	entry = sourceEntry{Files: textItems(answer.Lookup("files")), Path: textItems(answer.Lookup("path"))}
-	if err := compareSources(modules, entry.Files); err != nil {
+	if err := h.compareSources(modules, entry.Files); err != nil {
 		return err
 	}
 	if file != "" && os.MkdirAll(h.opt.CacheDir, 0o700) == nil {
@@ -122,13 +121,19 @@ func textItems(v any) (texts []string) {
 }
 
 // compareSources names the first module whose file is not a compared one.
-func compareSources(modules, files []string) error {
+func (h *Helper) compareSources(modules, files []string) error {
+	series := h.opt.CoreVersion[:min(len(h.opt.CoreVersion), len("2.19."))]
+	if !slices.Contains(comparedCores, series) {
+		return errors.New("this version of ansible-core was not compared")
+	}
 	for i, module := range modules {
 		if i >= len(files) || files[i] == "" {
 			return errors.New("the plugin or its Python library is not installed as usual")
 		}
 		sum := sha256.New()
-		if fileio.CopyFile(sum, files[i], maxSourceFile) != nil || !slices.Contains(comparedSources[module], hex.EncodeToString(sum.Sum(nil)[:16])) {
+		err := fileio.CopyFile(sum, files[i], maxSourceFile)
+		digest := hex.EncodeToString(sum.Sum(nil)[:16])
+		if err != nil || !slices.Contains(comparedSources[module], digest) || digest == deprecatedValidator && series != "2.19." {
 			return fmt.Errorf("this version of %s was not compared", strings.TrimPrefix(module, "ansible_collections."))
 		}
 	}

@@ -5,6 +5,12 @@ const (
 	generalFilters = "ansible_collections.community.general.plugins.filter."
 )
 
+// comparedCores are the series of ansible-core from the oldest to the newest that was compared.
+var comparedCores = []string{"2.19.", "2.20.", "2.21.", "2.22."}
+
+// deprecatedValidator is that of ansible.utils before 6.1. Later series than 2.19 warn about what it calls.
+const deprecatedValidator = "39febfd9b1f02fde688c270b85a29693"
+
 // comparedSources has, for each Python module, the first 32 digits of the SHA-256 of the versions that the native
 // filters were compared with: ansible.utils 5.1.2, 6.0.0 and 6.1.1; community.general 10.7.6, 11.4.2, 12.0.1 and
 // 14.0.1; netaddr 1.3.0; jmespath 1.0.1 and 1.1.0. docs/develop/new-filter.md says how to add one.
@@ -14,7 +20,7 @@ var comparedSources = map[string][]string{
 	utilsPlugins + "filter.ipv6":                          {"b8f517a01193ab2a7d9406971cb31a55"},
 	utilsPlugins + "filter.ipwrap":                        {"9c18c1eac1f64f96be33092541430edb", "cc4c6936d1c469c098888f328be3f81c"},
 	utilsPlugins + "plugin_utils.base.ipaddr_utils":       {"f84645e04c4fe91599ec661a394b692e", "de9d9d9c63f5a236e35b9575fa748c42"},
-	utilsPlugins + "module_utils.common.argspec_validate": {"39febfd9b1f02fde688c270b85a29693", "08e076ec280e92f6c7423c181aeef77d"},
+	utilsPlugins + "module_utils.common.argspec_validate": {deprecatedValidator, "08e076ec280e92f6c7423c181aeef77d"},
 
 	generalFilters + "dict":       {"4bbb8fbd6d5626cc0dc906f4c7eea74a", "df10b0bc446e7d41ffda1550986fefe9"},
 	generalFilters + "json_query": {"4a8b7e1298e5a9cfae06ea99dfcf79f6", "dbe1a377874b6027cba86ff84a6bec04", "65962bec7cc1f6cfe293ee6197c165e7"},

@@ -12,6 +12,7 @@ import (
 
 	"volant/controller/lang/jinja"
 	"volant/controller/lang/template"
+	"volant/controller/union"
 	"volant/controller/usererr"
 	"volant/internal/fileid"
 	"volant/internal/py/value"
@@ -26,7 +27,12 @@ func nativeOptions(t *testing.T) Options {
 		t.Skip("no collections: set VOLANT_TEST_COLLECTIONS")
 	}
 	base, _ := project(t)
+	core, err := union.FindCore(union.Places{Env: os.Getenv("VOLANT_ANSIBLE_CORE"), PATH: filepath.SplitList(os.Getenv("PATH"))})
+	if err != nil {
+		t.Fatal(err)
+	}
 	opt := base.opt
+	opt.CoreVersion = core.Version
 	opt.Dir, opt.Collections, opt.Activated = t.TempDir(), []string{root}, []string{root + "/python"}
 	opt.CollectionDir = func(name string) string { return root + "/ansible_collections/" + strings.Replace(name, ".", "/", 1) }
 	opt.VersionIn = func(_, _, _ string) bool { return true }
