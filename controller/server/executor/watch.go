@@ -42,7 +42,7 @@ func (e *Executor) watchEnviron(ctx context.Context, s model.RunSpec) ([]string,
 	return environ, err
 }
 
-// watchTimeout ends the check of a hint if its job has no timeout. Other hints wait for it, and its hosts are not trusted.
+// watchTimeout ends the check of a hint if its job has no timeout. The hints of its hosts wait for it, and they are not trusted.
 const watchTimeout = 30 * time.Minute
 
 // SubmitCheck implements hints.Jobs. A host is checked with the variables of its last run, since
@@ -58,10 +58,11 @@ func (e *Executor) SubmitCheck(ctx context.Context, project, job string, hosts [
 		s.Options = model.Options{Check: true, Hosts: o.Hosts}
 		q, err = e.newRequest(s, nil)
 	}
+	blocks := func(other *model.Request) bool { return queue.BlocksHints(other, e.Now()) }
 	if err == nil {
 		err = e.DB.Update(ctx, func(tx *store.Tx) error {
 			open, err := tx.OpenRequestsOfJob(ctx, project, job)
-			if i := slices.IndexFunc(open, queue.Yields); i >= 0 { // of a server that had the job a moment ago
+			if i := slices.IndexFunc(open, blocks); i >= 0 { // of a server that had the job a moment ago
 				q = open[i]
 				return nil
 			}

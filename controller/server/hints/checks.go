@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"volant/controller/server/model"
+	"volant/controller/server/queue"
 )
 
 // The limits of all jobs together, as token buckets.
@@ -43,16 +44,23 @@ func (s *Service) follow(ctx context.Context, j *job, open []*model.Request, now
 		time.AfterFunc(settleFor, s.wake)
 		j.retryHosts()
 	}
-	if j.check == 0 || slices.ContainsFunc(open, func(q *model.Request) bool { return q.ID == j.check }) {
-		return nil
+	for i, id := range slices.Backward(j.checks) {
+		if slices.ContainsFunc(open, func(q *model.Request) bool { return q.ID == id }) {
+			continue
+		}
+		q, err := s.DB.Request(ctx, id)
+		if err != nil {
+			return err
+		}
+		if j.checks = slices.Delete(j.checks, i, i+1); q != nil {
+			j.checked(q, now)
+		}
 	}
-	q, err := s.DB.Request(ctx, j.check)
-	if err != nil {
-		return err
-	}
-	if j.check = 0; q == nil {
-		return nil
-	}
+	return nil
+}
+
+// checked notes the end of a check on its hosts.
+func (j *job) checked(q *model.Request, now time.Time) {
 	pause := retryFinished
 	if q.Cause == model.CauseServerLost || q.State == model.RequestFailed {
 		pause = retryUnfinished
@@ -62,7 +70,6 @@ func (s *Service) follow(ctx context.Context, j *job, open []*model.Request, now
 			h.checked(now, pause)
 		}
 	}
-	return nil
 }
 
 // due returns the hosts of a job that may be checked now, those that have waited longest first.
@@ -80,10 +87,10 @@ func (s *Service) due(j *job, open []*model.Request, now time.Time) (names []str
 		return nil
 	}
 	for _, q := range open {
-		if q.Requester.Kind == model.ByWatch {
+		if queue.BlocksHints(q, now) {
 			return nil
 		}
-		if q.State == model.RequestRunning && !q.Delegated { // it may be what changes them
+		if q.State == model.RequestRunning && !q.Delegated { // it may be what changes them, or is checking them
 			busy := s.Jobs.HostsOfRun(q)
 			names = slices.DeleteFunc(names, func(name string) bool { return busy == nil || busy[name] })
 		}
@@ -122,13 +129,14 @@ func (s *Service) check(ctx context.Context, j *job, open []*model.Request, now 
 	}
 	s.checks.take(now, fleetCheckPeriod, 1)
 	s.hosts.take(now, fleetHostPeriod, len(taken))
-	j.check, j.lastCheck = id, now
+	j.lastCheck = now
 	for _, name := range taken {
 		if j.hosts[name].requested(now, string(refusal)); refused {
 			j.hosts[name].checked(now, retryFinished)
 		}
 	}
 	if !refused {
+		j.checks = append(j.checks, id)
 		s.Metrics.Checks.Inc()
 	}
 	return nil

@@ -158,6 +158,23 @@ func TestFirstHintIsCheckedAtOnceAndLaterOnesTogether(t *testing.T) {
 	f.expect("after it", "c b")
 }
 
+func TestHangingCheckDelaysOnlyItsOwnHosts(t *testing.T) {
+	f := newFixture(t)
+	f.hint("hangs", 1)
+	f.after(0)
+	f.expect("at first", "hangs")
+	storetest.Exec(t, f.DB, "UPDATE requests SET begun = $1", f.now.UnixMilli())
+	f.hint("hangs", 2)
+	f.hint("b", 1)
+	f.after(5 * time.Second)
+	f.expect("within the usual time of a check")
+	f.after(6 * time.Second)
+	f.expect("after it", "b")
+	f.finish()
+	f.after(0)
+	f.expect("after both have ended", "hangs")
+}
+
 func TestHintsWaitForARunOnTheirHost(t *testing.T) {
 	f := newFixture(t)
 	f.request(model.BySchedule, "a")

@@ -37,7 +37,7 @@ type job struct {
 
 	open      map[int64]bool // the job's other open requests at the last pass
 	settled   time.Time      // until then, the hints that the last run has cleared may not show it yet
-	check     int64          // the open request of this service, or 0
+	checks    []int64        // the open requests of this service
 	lastCheck time.Time
 }
 

@@ -3,12 +3,20 @@ package queue
 import (
 	"fmt"
 	"slices"
+	"time"
 
 	"volant/controller/server/model"
 )
 
 // Yields reports whether a request is the check of a hint. It starts after all others, and none waits for it.
 func Yields(q *model.Request) bool { return q.Requester.Kind == model.ByWatch }
+
+// BlocksHints reports whether a request is a check that the job's further hints wait for. One that takes
+// unusually long does not block them, so a host that hangs cannot hide the drift of all others.
+func BlocksHints(q *model.Request, now time.Time) bool {
+	usual := 10*time.Second + time.Duration(len(q.Options.Hosts))*50*time.Millisecond
+	return Yields(q) && (q.State != model.RequestRunning || q.Started.IsZero() || now.Sub(q.Started) < usual)
+}
 
 // Concurrent reports whether the rules let a request run beside others of its job. Pipelines and their stages never do.
 func Concurrent(q *model.Request, c Conditions) bool {
