@@ -6,11 +6,13 @@ import (
 	"volant/controller/usererr"
 )
 
-// Any reports whether patterns select a host now, without telling anybody of
-// what they do not match: hosts may yet be added, and who asks for the hosts
-// themselves is still told. Like what changes the inventory, it is for one
-// goroutine at a time.
-func (inv *Inventory) Any(patterns ...string) bool {
+// Any reports whether Peek finds a host.
+func (inv *Inventory) Any(patterns ...string) bool { return len(inv.Peek(patterns...)) > 0 }
+
+// Peek returns the hosts that patterns select now, or none on an error. It does not warn of
+// patterns without a match, since groups and hosts may yet be added; a later Select still does.
+// Like the methods that change the inventory, it is for one goroutine at a time.
+func (inv *Inventory) Peek(patterns ...string) []*Host {
 	inv.mu.Lock()
 	sink, known := inv.opt.Sink, maps.Clone(inv.patterns)
 	inv.mu.Unlock()
@@ -21,5 +23,8 @@ func (inv *Inventory) Any(patterns ...string) bool {
 		inv.mu.Unlock()
 	}()
 	hosts, err := inv.Select(patterns...)
-	return err == nil && len(hosts) > 0
+	if err != nil {
+		return nil
+	}
+	return hosts
 }

@@ -16,7 +16,7 @@ func TestPreflightIsQuiet(t *testing.T) {
 	dir := t.TempDir()
 	for name, text := range map[string]string{
 		"host_vars/localhost.yml": "port: 80\nx: 1\nx: 2\n",
-		"site.yml":                "- hosts: localhost\n  vars_files: ['{{ nosuch }}.yml']\n  serial: '{{ i1 }}'\n",
+		"site.yml":                "- hosts: localhost\n  vars_files: ['{{ nosuch }}.yml']\n  serial: '{{ i1 }}'\n- hosts: added_later:localhost\n",
 	} {
 		path := filepath.Join(dir, name)
 		if err := os.MkdirAll(filepath.Dir(path), 0o700); err != nil {

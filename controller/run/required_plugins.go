@@ -47,7 +47,7 @@ func (u *RequiredPlugins) Uses(p *playbook.Play, n compile.Needs) []compile.Use 
 	}
 	var hosts []*inventory.Host
 	if p.Values != nil && u.inv != nil {
-		hosts, _ = u.inv.Select(p.Values.Hosts...)
+		hosts = u.inv.Peek(p.Values.Hosts...)
 	}
 	for _, h := range hosts {
 		v := u.host(h.Name, p.Dir)
