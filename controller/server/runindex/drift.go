@@ -51,7 +51,7 @@ func (x *indexer) detectDrift(ctx context.Context, hosts []string) error {
 	now.run = x.run
 	groups := groupsByHost(x.report)
 	comparisons := map[*store.IndexedRun]*comparison{}
-	var successful map[int64]*store.IndexedRun // read when a baseline ended before a task
+	var successful map[int64]*store.IndexedRun // read on demand
 	compareWith := func(baseline *store.IndexedRun) (c *comparison, err error) {
 		if comparisons[baseline] == nil {
 			comparisons[baseline], err = compare(ctx, x.tx, baseline, now)
@@ -78,12 +78,15 @@ func (x *indexer) detectDrift(ctx context.Context, hosts []string) error {
 		}
 		for _, f := range findings {
 			c, err := compareWith(baseline)
-			if err == nil && c.endedBefore(f) {
+			if err == nil && baseline.State.Bad() && !c.ran(host, f) { // it may have ended before the task
 				if successful == nil {
 					successful, err = x.baselines(ctx, hosts, true)
 				}
 				if earlier := successful[result.Host]; err == nil && earlier != nil {
-					c, err = compareWith(earlier)
+					var other *comparison
+					if other, err = compareWith(earlier); err == nil && other.ran(host, f) {
+						c = other
+					}
 				}
 			}
 			if err != nil {

@@ -4,6 +4,7 @@ import (
 	"context"
 	"maps"
 	"slices"
+	"strconv"
 	"strings"
 
 	"volant/controller/record"
@@ -47,8 +48,12 @@ func (x *indexer) keepUnreached(ctx context.Context) error {
 	return err
 }
 
-// endedBefore reports whether the baseline failed somewhere and never read the file of a finding's task.
-func (c *comparison) endedBefore(f *record.Finding) bool {
-	i := strings.LastIndexByte(f.Path, ':')
-	return i > 0 && c.was.run.State.Bad() && c.now.files[f.Path[:i]] != "" && c.was.files[f.Path[:i]] == ""
+// ran reports whether the baseline is known to have run a finding's task on a host.
+func (c *comparison) ran(host string, f *record.Finding) bool {
+	text, _, _ := strings.Cut(c.was.inputs[hostPrefix+host], " ")
+	place, err := strconv.Atoi(text)
+	return err == nil && slices.ContainsFunc(f.Inputs[host], func(input string) bool {
+		task, _, _ := strings.Cut(input, "/")
+		return c.hadInput(task, place)
+	})
 }

@@ -9,7 +9,7 @@ import (
 
 // firstPlaybookOnly returns a run at a commit that web2's failure ends before app.yml.
 func firstPlaybookOnly(commit string) sample.Run {
-	r := atCommit(commit, map[string]string{"site.yml": "1"})
+	r := atCommit(commit, map[string]string{"site.yml": "1", "app.yml": "1"})
 	r.Hosts, r.Inputs, r.Lines = []string{"web1", "web2"}, map[string]string{"motd": "0", "m1": "0"}, []record.Line{&record.NoHosts{Left: true}}
 	r.Tasks = []sample.Task{{Name: "motd", On: func(host string) sample.Outcome { return map[string]sample.Outcome{"web2": failed}[host] }}}
 	return r
@@ -18,9 +18,7 @@ func firstPlaybookOnly(commit string) sample.Run {
 func TestRunThatEndsEarlySaysNothingAboutLaterTasks(t *testing.T) {
 	before := map[string]string{"site.yml": "1", "app.yml": "1", "conf.j2": "1"}
 	check := func(commit string, files map[string]string, task, input string) sample.Run {
-		r := atCommit(commit, files, [2]string{task, input})
-		r.Tasks[0].Path = "app.yml:3"
-		return r
+		return atCommit(commit, files, [2]string{task, input})
 	}
 	f := newFixture(t)
 	f.run(atCommit("1", before))
