@@ -83,7 +83,7 @@ long: "{{ 'x' * 1000 }}"
 		{"os", 0, []string{"only a run can know", "ansible_os_family may be set by gathering facts", `!= "guess"`}},
 		{"conf.db.port", 0, []string{"= 5432", "all.yml:12"}},
 		{"conf.db.prot", 1, []string{"undefined", `did you mean "port"?`}},
-		{"sufix", 1, []string{"undefined", `did you mean "suffix"?`}},
+		{"sufix", 1, []string{"undefined", `did you mean "suffix"?`, "Name a playbook"}},
 		{"group_names", 0, []string{`["web"]`, "magic variable"}},
 		{"ansible_port", 0, []string{"= 2222", "inv/1, level 8"}},
 		{"ansible_host", 0, []string{`= "h1"`, "level 1"}},

@@ -141,6 +141,9 @@ func (e *explainer) explain(ctx context.Context, r Request) error {
 	}
 	s := &site{explainer: e, vars: c, search: []string{e.store.Basedir()}}
 	e.report.Scopes = []*Scope{{Variable: s.describe(ctx)}}
+	if r.Playbook == "" && e.report.Scopes[0].Status == Undefined {
+		e.note("Roles and plays were not searched. Name a playbook to include them.")
+	}
 	return nil
 }
 
