@@ -183,8 +183,6 @@ func appendASCIIEscape(b []byte, c byte) []byte {
 		return append(b, `\b`...)
 	case '\f':
 		return append(b, `\f`...)
-	case 0x7f:
-		return append(b, c)
 	}
 	return appendU(b, rune(c))
 }

@@ -31,7 +31,7 @@ func (j Style) text(b *strings.Builder, s string) {
 	}
 	b.WriteByte('"')
 	for s != "" { // runs of ASCII as pyjson has them, the rest as it is
-		n := strings.IndexFunc(s, func(r rune) bool { return r >= utf8.RuneSelf })
+		n := strings.IndexFunc(s, func(r rune) bool { return r > '~' })
 		if n < 0 {
 			n = len(s)
 		}

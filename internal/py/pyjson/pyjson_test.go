@@ -14,7 +14,7 @@ func TestRoundTrip(t *testing.T) {
 	for _, s := range []string{
 		`null`, `true`, `-5`, `1.5`, `1e+16`, `1e-05`, `100000.0`, `0.0001`, `[]`, `{}`,
 		`{"b": 1, "a": [1, "x", null]}`, `"\u00e9\ud83d\ude00\udcff\ud800\n\"\\\u0001"`,
-		`123456789012345678901234567890`, `NaN`, `-Infinity`, `"/"`, "\"\x7f\"",
+		`123456789012345678901234567890`, `NaN`, `-Infinity`, `"/"`, `"\u007f"`,
 	} {
 		v, err := DecodeString(s)
 		if err != nil {
