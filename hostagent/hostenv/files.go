@@ -97,26 +97,29 @@ func (f *Files) look() {
 	f.looked = time.Now()
 	f.buf, f.newest = f.buf[:0], 0
 	clear(f.blind)
+	if f.watch != nil {
+		clear(f.watch.wanted)
+	}
 	above := map[string]bool{}
 	for _, path := range f.paths {
 		dir, deep := strings.CutSuffix(path, "/")
 		if f.watch != nil {
 			f.watch.coverAbove(dir, above)
 		}
-		s := f.add(dir)
+		s := f.add(dir, above)
 		if !deep || s == (fileid.ID{}) {
 			continue
 		}
 		for _, name := range f.list(dir, s) {
-			f.add(name)
+			f.add(name, above)
 		}
 	}
 	sum := sha256.Sum256(binary.AppendVarint(f.buf, int64(f.rewrites)))
 	f.stamp = binary.LittleEndian.Uint64(sum[:])
 }
 
-func (f *Files) add(path string) fileid.ID {
-	watched := f.watch != nil && f.watch.cover(path)
+func (f *Files) add(path string, above map[string]bool) fileid.ID {
+	watched := f.watch != nil && f.watch.cover(path, above)
 	s := fileid.Stat(path)
 	if f.watch == nil {
 		f.unwatched--

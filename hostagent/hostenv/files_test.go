@@ -109,6 +109,38 @@ func TestFilesSeeChangesFarAbove(t *testing.T) {
 	}
 }
 
+func TestFilesIgnoreOtherEntriesOfTheirDirectory(t *testing.T) {
+	dir := t.TempDir()
+	write := func(name string) error { return os.WriteFile(dir+"/"+name, []byte(name), 0o644) }
+	if err := errors.Join(write("file"), os.Mkdir(dir+"/v1", 0o755), write("v1/f"), os.Symlink("v1", dir+"/hop"), os.Symlink("hop", dir+"/current"),
+		os.Symlink("current/f", dir+"/link")); err != nil {
+		t.Fatal(err)
+	}
+	f := watchedFiles(dir+"/file", dir+"/missing/below", dir+"/link")
+	for _, c := range []struct {
+		name  string
+		quiet bool
+		do    func() error
+	}{
+		{"another file comes and goes", true, func() error {
+			return errors.Join(write("other"), os.Rename(dir+"/other", dir+"/o"), os.Remove(dir+"/o"))
+		}},
+		{"a file is renamed to a watched name", false, func() error { return errors.Join(write("other"), os.Rename(dir+"/other", dir+"/file")) }},
+		{"a link on the way to a target is removed", false, func() error { return os.Remove(dir + "/hop") }},
+		{"it comes back", false, func() error { return os.Symlink("v1", dir+"/hop") }},
+		{"a missing directory appears", false, func() error { return os.Mkdir(dir+"/missing", 0o755) }},
+		{"the directory's mode changes", false, func() error { return os.Chmod(dir, 0o750) }},
+	} {
+		f.look()
+		if err := c.do(); err != nil {
+			t.Fatal(err)
+		}
+		if got := f.watch.quiet(); got != c.quiet {
+			t.Errorf("%s: quiet is %v, expected %v", c.name, got, c.quiet)
+		}
+	}
+}
+
 // TestClockBehindFiles: a host without a battery may boot with a clock that is behind its
 // files. They have not changed since any moment of that boot.
 func TestClockBehindFiles(t *testing.T) {

@@ -1,10 +1,12 @@
 package hostenv
 
 import (
+	"encoding/binary"
 	"errors"
 	"os"
 	"path/filepath"
 	"runtime"
+	"strings"
 
 	"golang.org/x/sys/unix"
 
@@ -17,7 +19,18 @@ const events = unix.IN_MODIFY | unix.IN_ATTRIB | unix.IN_CREATE | unix.IN_DELETE
 
 // watch is an inotify(7) instance. The kernel queues an event before the system
 // call that caused it returns, so an empty queue means that nothing changed.
-type watch struct{ fd int }
+type watch struct {
+	fd int
+	// wanted has the entries of directories whose events count, in lower case, since a file system may
+	// ignore case. The empty name stands for all entries.
+	wanted map[entry]bool
+}
+
+// entry is a name in a watched directory.
+type entry struct {
+	wd   int32
+	name string
+}
 
 // newWatch is nil where the user may have no more instances.
 func newWatch() *watch {
@@ -25,12 +38,12 @@ func newWatch() *watch {
 	if err != nil {
 		return nil
 	}
-	w := &watch{fd}
+	w := &watch{fd, map[entry]bool{}}
 	runtime.AddCleanup(w, func(fd int) { _ = unix.Close(fd) }, fd)
 	return w
 }
 
-// quiet reports whether nothing happened since the last call.
+// quiet reports whether nothing happened to the covered paths since the last call.
 func (w *watch) quiet() bool {
 	defer runtime.KeepAlive(w)
 	var buf [4096]byte
@@ -43,8 +56,22 @@ func (w *watch) quiet() bool {
 		if n <= 0 {
 			return quiet && err == unix.EAGAIN
 		}
-		quiet = false
+		quiet = quiet && !w.matters(buf[:n])
 	}
+}
+
+// matters reports whether any of the events may be about a covered path. One without a name is about a
+// watched file itself, or reports lost events.
+func (w *watch) matters(b []byte) bool {
+	for len(b) >= unix.SizeofInotifyEvent {
+		wd, end := int32(binary.NativeEndian.Uint32(b)), unix.SizeofInotifyEvent+int(binary.NativeEndian.Uint32(b[12:])) //nolint:gosec // struct inotify_event
+		name := strings.ToLower(unix.ByteSliceToString(b[unix.SizeofInotifyEvent:end]))
+		if name == "" || w.wanted[entry{wd, ""}] || w.wanted[entry{wd, name}] {
+			return true
+		}
+		b = b[end:]
+	}
+	return false
 }
 
 // maxLinks is how many symbolic links are followed from a path.
@@ -52,36 +79,37 @@ const maxLinks = 8
 
 // cover watches a path, the directories that it and its links are in, and of a path
 // that is not there the lowest directory that is. It reports whether every change
-// is seen.
-func (w *watch) cover(path string) bool {
+// is seen. above is for coverAbove.
+func (w *watch) cover(path string, above map[string]bool) bool {
 	defer runtime.KeepAlive(w)
 	for range maxLinks {
 		target, err := os.Readlink(path)
 		if err != nil {
 			break
 		}
-		if w.add(filepath.Dir(path)) != nil {
+		if w.addEntry(path) != nil {
 			return false
 		}
-		if !filepath.IsAbs(target) {
-			target = filepath.Join(filepath.Dir(path), target)
-		}
-		path = target
+		path = linkTarget(path, target)
+		w.coverAbove(path, above)
 	}
 	for {
-		err := w.add(path)
+		err := w.add(path, "")
 		if err == nil || errors.Is(err, unix.EACCES) && onlyInDirectory(path) {
-			return w.add(filepath.Dir(path)) == nil
+			return w.addEntry(path) == nil
 		}
 		if !errors.Is(err, unix.ENOENT) && !errors.Is(err, unix.ENOTDIR) {
 			return false
 		}
 		missing := path
 		for dir := filepath.Dir(path); ; dir = filepath.Dir(dir) {
-			if err = w.add(dir); err == nil || dir == "/" {
+			if err = w.addEntry(missing); err == nil || dir == "/" {
 				break
 			}
 			missing = dir
+		}
+		if _, notLink := os.Readlink(missing); err == nil && notLink == nil { // its target may appear beside it
+			err = w.add(filepath.Dir(missing), "")
 		}
 		if err != nil {
 			return false
@@ -92,6 +120,16 @@ func (w *watch) cover(path string) bool {
 	}
 }
 
+func linkTarget(link, target string) string {
+	if filepath.IsAbs(target) {
+		return target
+	}
+	return filepath.Join(filepath.Dir(link), target)
+}
+
+// maxAbove ends coverAbove in a loop of links.
+const maxAbove = 4096
+
 // coverAbove watches the directories and links on the way to a path for being renamed or
 // replaced. It skips those in done, and adds the others.
 func (w *watch) coverAbove(path string, done map[string]bool) {
@@ -101,6 +139,9 @@ func (w *watch) coverAbove(path string, done map[string]bool) {
 		done[dir] = true
 		if _, err := unix.InotifyAddWatch(w.fd, dir, replaced); err == nil { // else lookAgain bounds the delay
 			_, _ = unix.InotifyAddWatch(w.fd, dir, replaced|unix.IN_DONT_FOLLOW)
+		}
+		if target, err := os.Readlink(dir); err == nil && len(done) < maxAbove {
+			w.coverAbove(linkTarget(dir, target)+"/", done)
 		}
 	}
 }
@@ -113,7 +154,16 @@ func onlyInDirectory(path string) bool {
 		st.Mode&unix.S_IFMT == unix.S_IFREG && st.Nlink == 1 && st.Attributes_mask&^st.Attributes&unix.STATX_ATTR_MOUNT_ROOT != 0
 }
 
-func (w *watch) add(path string) error {
-	_, err := unix.InotifyAddWatch(w.fd, path, events)
+// addEntry watches a path through its directory.
+func (w *watch) addEntry(path string) error {
+	return w.add(filepath.Dir(path), filepath.Base(path))
+}
+
+// add watches a file or directory, and the entry of that name in it. Empty: all entries.
+func (w *watch) add(path, name string) error {
+	wd, err := unix.InotifyAddWatch(w.fd, path, events)
+	if err == nil {
+		w.wanted[entry{int32(wd), strings.ToLower(name)}] = true //nolint:gosec // the kernel's is 32 bits wide
+	}
 	return err
 }
