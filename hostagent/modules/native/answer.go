@@ -16,7 +16,7 @@ import (
 // maxUnitAnswer bounds what is read of a UnitAnswer.
 const maxUnitAnswer = 1 << 20
 
-// UnitAnswer is a file that keeps an answer of systemd for later processes. A worker that
+// UnitAnswer is a file that keeps an answer of systemd or apt for later processes. A worker that
 // needed a password ends with its run, and so do its caches in memory.
 //
 // The file is encrypted with a hash of all that the answer depends on. So an outdated
@@ -54,7 +54,7 @@ func (a UnitAnswer) Load() (string, bool) {
 
 // Save stores the answer. Errors are ignored.
 func (a UnitAnswer) Save(text string) {
-	if a.Path != "" && os.MkdirAll(filepath.Dir(a.Path), 0o700) == nil {
+	if a.Path != "" && len(text) < maxUnitAnswer-64 && os.MkdirAll(filepath.Dir(a.Path), 0o700) == nil {
 		_ = atomicfile.Replace(a.Path, a.aead().Seal(nil, nil, []byte(text), nil), 0o600) // else systemd is asked again
 	}
 }

@@ -8,6 +8,7 @@ import (
 
 	"volant/hostagent/modules/native"
 	"volant/hostagent/modules/sandbox"
+	"volant/internal/fileid"
 	"volant/internal/testneed"
 	"volant/internal/testwait"
 )
@@ -99,27 +100,63 @@ awk:
 	}
 }
 
-// TestAptIsAskedOnce asks apt-cache again only once what it tells from has changed.
+// TestAptIsAskedOnce changes each input of a cached answer.
 func TestAptIsAskedOnce(t *testing.T) {
 	testneed.Programs(t, "dpkg")
 	sandbox.New(t).Start(t, sandbox.AptSystem)
-	bin := t.TempDir()
-	must(t, os.WriteFile(bin+"/apt-cache", []byte("#!/bin/sh\necho x >>"+bin+"/calls\nshift\nfor n; do [ $n = none ] || printf '%s:\\n  Installed: (none)\\n  Candidate: 1\\n  Version table:\\n     1 500\\n' $n; done\n"), 0o755))
-	m := &aptTask{ctx: t.Context(), Call: &native.Call{Env: &native.Env{Umask: -1, Environ: []string{"PATH=" + bin + ":/usr/bin:/bin"}}}, a: &aptArgs{}}
-	testwait.Until(t, "the state of apt to be known", func() bool { state := m.aptState(); return state != "" && state == m.aptState() })
-	aptKnown.known, aptKnown.state = nil, ""
-	for i := range 3 {
-		known := map[string]*aptPackage{}
-		must(t, m.ask([]string{"vt-a", "none"}, known))
-		if known["vt-a"] == nil || known["vt-a"].candidate != "1" || known["none"] != nil || len(known) != 1 {
-			t.Errorf("time %d: %v", i, known)
+	dir := t.TempDir()
+	must(t, os.WriteFile(dir+"/apt", []byte("#!/bin/sh\nprintf x >>"+dir+"/calls; echo out; echo err >&2; eval \"$1\"\n"), 0o755))
+	c := &native.Call{Env: &native.Env{Umask: -1, Cache: dir, Environ: []string{"PATH=/usr/bin:/bin"}}}
+	shell := func(line string) func() { return func() { sandbox.Shell(line)(t, dir) } }
+	setenv := func(v string) func() { return func() { c.Environ = append(c.Environ, v) } }
+	for _, step := range []struct {
+		name, argument string
+		change         func()
+		runs           int // of two
+	}{
+		{name: "first", runs: 1},
+		{name: "another process", change: func() { aptKnown.state = "" }},
+		{name: "another login", change: setenv("SSH_CLIENT=x")},
+		{name: "an update without news", change: shell("cd /var/lib/apt/lists; touch . partial lock")},
+		{name: "a variable", change: setenv("LANG=C"), runs: 1},
+		{name: "a new list", change: shell("echo >/var/lib/apt/lists/x"), runs: 1},
+		{name: "a changed list", change: shell("echo >>/var/lib/apt/lists/x"), runs: 1},
+		{name: "preferences", change: shell("echo >/etc/apt/preferences.d/x"), runs: 1},
+		{name: "dpkg's options", change: shell("echo >>/etc/dpkg/dpkg.cfg"), runs: 1},
+		{name: "dpkg's status", change: shell("echo >>/var/lib/dpkg/status"), runs: 1},
+		{name: "architectures", change: shell("echo i386 >/var/lib/dpkg/arch"), runs: 1},
+		{name: "marks", change: shell("echo >/var/lib/apt/extended_states"), runs: 1},
+		{name: "the program", change: shell("echo >>apt"), runs: 1},
+		{name: "a failure", argument: "exit 1", runs: 2},
+		{name: "a change by the program", argument: "echo >>/var/lib/apt/extended_states", runs: 2},
+		{name: "before fast paths are off", runs: 1},
+		{name: "fast paths are off", change: func() { c.NoFastPaths = true }, runs: 2},
+	} {
+		if step.change != nil {
+			step.change()
 		}
-		if i == 1 {
-			aptKnown.state = "of before"
+		must(t, os.WriteFile(dir+"/calls", nil, 0o600))
+		testwait.Until(t, "files to settle", fileid.Stat(dir+"/calls").Settled)
+		for range 2 {
+			r, err := runApt(t.Context(), c, &native.Command{Argv: []string{dir + "/apt", step.argument}})
+			if must(t, err); string(r.Stdout) != "out\n" || string(r.Stderr) != "err\n" {
+				t.Errorf("%s: got %q and %q, expected the program's output", step.name, r.Stdout, r.Stderr)
+			}
+		}
+		if b, err := os.ReadFile(dir + "/calls"); err != nil || len(b) != step.runs {
+			t.Errorf("%s: %d runs, %v; expected %d", step.name, len(b), err, step.runs)
 		}
 	}
-	if b, err := os.ReadFile(bin + "/calls"); err != nil || string(b) != "x\nx\n" {
-		t.Errorf("asked %q, %v", b, err)
+}
+
+func TestAptSettingsThatRunPrograms(t *testing.T) {
+	for conf, want := range map[string]bool{
+		`AptCli::Hooks::Install:: "x";`: true, `APT::Install::Pre-Invoke {"x";};`: true, "APT { Install {\n Post-Invoke-Success {\"x\";}; }; };": true,
+		`APT::Solver "aspcud";`: true, `DPkg::Pre-Install-Pkgs {"x";}; DPkg::Post-Invoke {"x";};`: false, `APT::Install-Recommends "0";`: false,
+	} {
+		if got := aptHooks.MatchString(conf); got != want {
+			t.Errorf("%s: got %v, expected %v", conf, got, want)
+		}
 	}
 }
 

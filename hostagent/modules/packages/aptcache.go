@@ -54,7 +54,7 @@ func (m *aptTask) aptCache(args ...string) (string, error) {
 	if !ok {
 		return "", native.HandBack("apt-cache was not found")
 	}
-	r, err := m.Run(m.ctx, &native.Command{Argv: append([]string{bin}, args...), Env: m.env, Reads: true})
+	r, err := runApt(m.ctx, m.Call, &native.Command{Argv: append([]string{bin}, args...), Env: m.env, Reads: true})
 	switch {
 	case err != nil && m.ctx.Err() != nil:
 		return "", err
@@ -291,7 +291,7 @@ func (m *aptTask) unpinned(name string) error {
 	return nil
 }
 
-// allNames are the names of all packages, in order.
+// allNames are the names of all packages.
 func (m *aptTask) allNames() ([]string, error) {
 	if m.foreign() {
 		return nil, native.HandBack("packages have several architectures")
@@ -300,7 +300,5 @@ func (m *aptTask) allNames() ([]string, error) {
 	if err != nil {
 		return nil, err
 	}
-	names := strings.Fields(out)
-	slices.Sort(names)
-	return slices.Compact(names), nil
+	return strings.Fields(out), nil
 }

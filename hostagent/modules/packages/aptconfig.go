@@ -16,6 +16,8 @@ var (
 	// aptMoves matches settings that change where the sources, the lists or dpkg's status are, or
 	// which packages are the host's own.
 	aptMoves = lazyregexp.New(`(?i)\b(rootdir|architecture)\b|\bdir(::etc)?\b([^:]|$)|\bdir::state|\bdir::etc::(main|parts|source|preferences)`)
+	// aptHooks matches settings with which a simulation runs other programs, or writes files.
+	aptHooks = lazyregexp.New(`(?i)hooks|solver\b|planner\b|\binstall\s*(::|\{)[^}]*invoke|\bdir::bin`)
 )
 
 // aptFiles are the configuration, sources and preferences of apt.
@@ -24,8 +26,28 @@ var aptFiles = hostenv.NewPolledFiles("/etc/apt/apt.conf", "/etc/apt/apt.conf.d/
 
 func aptFilesKey() string { return strconv.FormatUint(aptFiles.Stamp(), 16) }
 
-// aptMoved is the name of a configuration file that aptMoves matches, while these are unchanged.
-var aptMoved native.Memo[string]
+// aptConfig is what matters of apt's configuration.
+type aptConfig struct {
+	moved string // a file that aptMoves matches
+	hooks bool   // aptHooks matches a file
+}
+
+var aptConfigured native.Memo[aptConfig]
+
+func aptSettings(c *native.Call) aptConfig {
+	config, _ := aptConfigured.Get(aptFilesKey(), func() (config aptConfig, _ error) {
+		files, _ := filepath.Glob("/etc/apt/apt.conf.d/*")
+		for _, f := range append(files, "/etc/apt/apt.conf") {
+			b, err := c.ReadEdited(f)
+			if native.IsHandBack(err) || movesApt(string(b)) {
+				return aptConfig{f, true}, nil
+			}
+			config.hooks = config.hooks || aptHooks.MatchString(aptProse.ReplaceAllString(string(b), " "))
+		}
+		return config, nil
+	})
+	return config
+}
 
 // plainApt hands back unless apt uses the files that native modules read, and its programs are
 // no wrappers.
@@ -35,16 +57,7 @@ func plainApt(c *native.Call, programs ...string) error {
 			return native.HandBack("%s is set", name)
 		}
 	}
-	moved, _ := aptMoved.Get(aptFilesKey(), func() (string, error) {
-		files, _ := filepath.Glob("/etc/apt/apt.conf.d/*")
-		for _, f := range append(files, "/etc/apt/apt.conf") {
-			if b, err := c.ReadEdited(f); native.IsHandBack(err) || movesApt(string(b)) {
-				return f, nil
-			}
-		}
-		return "", nil
-	})
-	if moved != "" {
+	if moved := aptSettings(c).moved; moved != "" {
 		return native.HandBack("%s sets apt's directories or architecture", moved)
 	}
 	return c.Unwrapped(programs...)

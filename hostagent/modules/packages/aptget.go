@@ -93,7 +93,13 @@ func (m *aptTask) get(line string) (*native.Ran, error) {
 	if err != nil {
 		return nil, err
 	}
-	r, err := m.Run(m.ctx, &native.Command{Argv: argv, Env: m.env, Changes: []resource.Change{resource.Packages()}})
+	var r *native.Ran
+	cmd := &native.Command{Argv: argv, Env: m.env, Changes: []resource.Change{resource.Packages()}}
+	if m.Check && !slices.Contains(argv, "autoclean") && !aptSettings(m.Call).hooks { // autoclean reads the archives
+		r, err = runApt(m.ctx, m.Call, cmd)
+	} else {
+		r, err = m.Run(m.ctx, cmd)
+	}
 	if err2 := restore(); err2 != nil && err == nil {
 		err = err2
 	}
@@ -179,7 +185,7 @@ func (m *aptTask) mark(names []string) error {
 		return nil
 	}
 	argv := append([]string{bin, "manual"}, names...)
-	r, err := m.Run(m.ctx, &native.Command{Argv: argv, Env: m.env})
+	r, err := runApt(m.ctx, m.Call, &native.Command{Argv: argv, Env: m.env})
 	if err != nil {
 		return native.CommandFailed(err, argv)
 	}

@@ -1,13 +1,19 @@
 package packages
 
 import (
+	"bytes"
+	"context"
 	"crypto/sha256"
 	"errors"
+	"fmt"
 	"io/fs"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"sync"
+
+	"golang.org/x/sys/unix"
 
 	"volant/hostagent/modules/native"
 )
@@ -15,23 +21,11 @@ import (
 // ask has into hold what apt knows of packages by name; what it does not know is left out.
 func (m *aptTask) ask(names []string, into map[string]*aptPackage) error {
 	release := native.Deref(m.a.DefaultRelease)
-	state := m.aptState()
-	var todo []string
-	for _, n := range names {
-		if k, ok := aptKnown.get(state, release, n); !ok {
-			todo = append(todo, n)
-		} else if k != nil {
-			into[n] = k
-		}
-	}
-	if len(todo) == 0 {
-		return nil
-	}
 	args := []string{"policy"}
 	if release != "" {
 		args = append(args, "-o", "APT::Default-Release="+release)
 	}
-	out, err := m.aptCache(append(args, todo...)...)
+	out, err := m.aptCache(append(args, names...)...)
 	if err != nil {
 		return err
 	}
@@ -39,7 +33,7 @@ func (m *aptTask) ask(names []string, into map[string]*aptPackage) error {
 	if !ok {
 		return native.HandBack("unexpected output from apt-cache")
 	}
-	for _, n := range todo {
+	for _, n := range names {
 		if found[n] != nil {
 			into[n] = found[n]
 		} else {
@@ -49,57 +43,93 @@ func (m *aptTask) ask(names []string, into map[string]*aptPackage) error {
 				}
 			}
 		}
-		aptKnown.put(state, release, n, found[n])
 	}
 	return nil
 }
 
-// aptKnown caches answers of apt-cache while their sources are unchanged.
+// aptKnown has the outcomes of apt's programs while their inputs are unchanged.
 var aptKnown aptAnswers
 
 type aptAnswers struct {
 	mu    sync.Mutex
 	state string // of what the answers are from
-	known map[[2]string]*aptPackage
+	known map[string]string
+	size  int
 }
 
-// maxAptAnswers bounds the cached answers.
-const maxAptAnswers = 4096
+// maxAptAnswers bounds the bytes of the answers in memory.
+const maxAptAnswers = 8 << 20
 
-func (a *aptAnswers) get(state, release, name string) (*aptPackage, bool) {
+// get returns the answer to a question, from memory or else from dir.
+func (a *aptAnswers) get(dir, state, question string) (string, bool) {
 	a.mu.Lock()
-	defer a.mu.Unlock()
-	if state == "" || state != a.state {
-		return nil, false
+	text, ok := a.known[question]
+	ok = ok && state == a.state
+	a.mu.Unlock()
+	if !ok && state != "" {
+		if text, ok = native.NewUnitAnswer(dir, question, state).Load(); ok {
+			a.put("", state, question, text)
+		}
 	}
-	p, ok := a.known[[2]string{release, name}]
-	return p, ok
+	return text, ok
 }
 
-func (a *aptAnswers) put(state, release, name string, p *aptPackage) {
-	if state == "" {
-		return
-	}
+func (a *aptAnswers) put(dir, state, question, text string) {
+	native.NewUnitAnswer(dir, question, state).Save(text)
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	if a.state != state || len(a.known) >= maxAptAnswers {
-		a.state, a.known = state, map[[2]string]*aptPackage{}
+	if a.state != state || a.size > maxAptAnswers {
+		a.state, a.known, a.size = state, map[string]string{}, 0
 	}
-	a.known[[2]string{release, name}] = p
+	a.known[question] = text
+	a.size += len(question) + len(text)
+}
+
+// runApt runs a program of apt whose outcome depends only on aptState, its arguments and its
+// environment. If it succeeded and left that state as it was, it is not run again until that changes.
+func runApt(ctx context.Context, c *native.Call, cmd *native.Command) (*native.Ran, error) {
+	environ := slices.DeleteFunc(slices.Concat(c.Environ, cmd.Env), func(v string) bool { // these differ for each login
+		return strings.HasPrefix(v, "SSH_") || strings.HasPrefix(v, "SUDO_") || strings.HasPrefix(v, "XDG_SESSION_")
+	})
+	state, question := aptState(c), fmt.Sprintf("%q %q %s", cmd.Argv, environ, native.Identities(cmd.Argv[:1]))
+	if text, ok := aptKnown.get(c.Answers(), state, question); ok {
+		stderr, stdout, _ := strings.Cut(text, "\x00")
+		return &native.Ran{Stdout: []byte(stdout), Stderr: []byte(stderr)}, nil
+	}
+	r, err := c.Run(ctx, cmd)
+	if err == nil && r.RC == 0 && !c.Truncated && !bytes.Contains(r.Stderr, []byte{0}) && state != "" && state == aptState(c) {
+		aptKnown.put(c.Answers(), state, question, string(r.Stderr)+"\x00"+string(r.Stdout))
+	}
+	return r, err
 }
 
 // maxAptFiles bounds how many files are looked at to see whether apt would
 // still tell the same.
 const maxAptFiles = 1000
 
-// aptState is what apt-cache tells from: apt's configuration and lists, and
-// dpkg's status, and the machine ID for phased updates. Empty: that is not known.
-func (m *aptTask) aptState() string {
-	if m.NoFastPaths {
+// aptState is what apt decides from: the configuration of apt and dpkg, the lists, dpkg's status, the
+// marks, the machine ID for phased updates, and the running kernel, which is never removed.
+// Empty: that is not known.
+func aptState(c *native.Call) string {
+	var system unix.Utsname
+	lists, err := os.ReadDir(aptLists)
+	if c.NoFastPaths || err != nil || unix.Uname(&system) != nil {
 		return ""
 	}
-	return treeState("/etc/apt", "/var/lib/apt/lists", DpkgStatus, "/var/lib/dpkg/arch", "/etc/machine-id")
+	paths := []string{"/etc/apt", "/etc/dpkg", DpkgStatus, "/var/lib/dpkg/arch", "/var/lib/apt/extended_states", "/etc/machine-id"}
+	for _, e := range lists {
+		if !e.IsDir() && e.Name() != "lock" { // an update that finds nothing new changes the directories
+			paths = append(paths, aptLists+"/"+e.Name())
+		}
+	}
+	state := treeState(paths...)
+	if state == "" {
+		return ""
+	}
+	return state + unix.ByteSliceToString(system.Release[:])
 }
+
+const aptLists = "/var/lib/apt/lists"
 
 // treeState changes with the files below the paths. Empty: that is not known.
 func treeState(paths ...string) string {

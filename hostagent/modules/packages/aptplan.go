@@ -157,13 +157,18 @@ func (m *aptTask) expand() ([]aptSpec, error) {
 				return nil, err
 			}
 		}
-		n := len(out)
+		prefix := s.name[:strings.IndexAny(s.name, "*?[]!")]
+		var found []string
 		for _, name := range all {
-			if py.Fnmatch(s.name, name) {
-				out = append(out, aptSpec{text: name, name: name})
+			if strings.HasPrefix(name, prefix) && py.Fnmatch(s.name, name) {
+				found = append(found, name)
 			}
 		}
-		if len(out) == n {
+		slices.Sort(found)
+		for _, name := range slices.Compact(found) {
+			out = append(out, aptSpec{text: name, name: name})
+		}
+		if found == nil {
 			return nil, native.Fail("No package(s) matching '" + s.name + "' available")
 		}
 	}

@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"volant/hostagent/modules/native"
+	"volant/internal/py/pyjson"
 	"volant/internal/py/value"
 )
 
@@ -178,7 +179,24 @@ func aptPackageFacts(ctx context.Context, c *native.Call) (*value.Dict, error) {
 		}
 		seen.WriteString(x.file + x.origin + native.Identity(info) + "\n")
 	}
-	return aptPackages.Get(seen.String(), func() (*value.Dict, error) { return aptFacts(ctx, indexes) })
+	return aptPackages.Get(seen.String(), func() (*value.Dict, error) {
+		saved := native.NewUnitAnswer(c.Answers(), "package_facts", seen.String())
+		if text, ok := saved.Load(); ok {
+			if v, err := pyjson.DecodeString(text); err == nil {
+				if facts, ok := v.(*value.Dict); ok {
+					return facts, nil
+				}
+			}
+		}
+		facts, err := aptFacts(ctx, indexes)
+		if err != nil {
+			return nil, err
+		}
+		if text, err := pyjson.Encode(facts); err == nil {
+			saved.Save(string(text))
+		}
+		return facts, nil
+	})
 }
 
 // aptIndexes asks apt for the package lists of its sources, in their order.
@@ -187,7 +205,7 @@ func aptIndexes(ctx context.Context, c *native.Call) ([]aptIndex, error) {
 	if !ok {
 		return nil, errors.New("apt-get was not found")
 	}
-	r, err := c.Run(ctx, &native.Command{Argv: []string{bin, "indextargets", "--format", "$(FILENAME)|$(ORIGIN)", "Created-By: Packages"}, Reads: true})
+	r, err := runApt(ctx, c, &native.Command{Argv: []string{bin, "indextargets", "--format", "$(FILENAME)|$(ORIGIN)", "Created-By: Packages"}, Reads: true})
 	if err != nil || r.RC != 0 {
 		return nil, errors.New("apt-get did not report its package lists")
 	}
