@@ -17,7 +17,9 @@ const maxUnitFiles = 20_000
 // The output is cached while the unit files are unchanged. Its column of presets may be outdated.
 func (s *services) listUnitFiles(bin string) (*native.Ran, error) {
 	var saved native.UnitAnswer
+	argv := []string{bin, "list-unit-files", "--no-pager", "--type", "service", "--all"}
 	if s.Cache != "" && plainSystemctl(s.Env, bin) {
+		argv = append(argv, "*.service") // else systemd finds the states of all types, and systemctl drops the others
 		r, err := s.ask(bin, "show", "--property=UnitPath")
 		if err != nil {
 			return nil, err
@@ -31,7 +33,7 @@ func (s *services) listUnitFiles(bin string) (*native.Ran, error) {
 	if text, ok := saved.Load(); ok {
 		return &native.Ran{Stdout: []byte(text)}, nil
 	}
-	r, err := s.ask(bin, "list-unit-files", "--no-pager", "--type", "service", "--all")
+	r, err := s.ask(argv...)
 	if err == nil && r.RC == 0 {
 		saved.Save(string(r.Stdout))
 	}
