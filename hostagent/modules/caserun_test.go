@@ -80,6 +80,9 @@ func (r *caseRun) phase(t *testing.T, i int, inGo bool) {
 	audit := r.audited(t)
 	res := r.run(t, true, r.module, r.args, check)
 	audit()
+	if replayed := r.replay != nil; replayed != (r.replayed && !check) {
+		t.Errorf("%s: replayed is %v, expected the opposite", what, replayed)
+	}
 	compare(res)
 	out.states[i] = r.state(t)
 	unchanged := cmp.Diff(before, out.states[i])
@@ -89,6 +92,9 @@ func (r *caseRun) phase(t *testing.T, i int, inGo bool) {
 			t.Errorf("%s: expected a native result: %v", what, err)
 		} else {
 			t.Logf("%s: handed back to Python: %s", what, h.Reason)
+		}
+		if value.Truth(res.Lookup("requests")) {
+			t.Errorf("%s: handed back after a request: %s", what, value.Repr(res.Lookup("requests")))
 		}
 		if unchanged != "" {
 			t.Errorf("%s: handed back after a change: %s", what, unchanged)

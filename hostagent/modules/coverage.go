@@ -86,8 +86,8 @@ var Coverage = map[string]struct{ Native, Back string }{
 	"unarchive":                    {"tar archives: plain, gzip, bzip2, xz, zstd", "zip; downloads; a dest that is not absolute; names that tar quotes; archives that cannot be listed"},
 	"debconf":                      {"questions with string or boolean values", "passwords; lists; names that need quoting"},
 	"uri": {
-		"GET and HEAD by HTTP and HTTPS, with headers and status_code; JSON and text responses of any status except redirects and 401; refused connections and timeouts; creates, removes",
-		"other methods, body, src, dest; another scheme or a user in the URL; credentials, a client certificate or a .netrc; a proxy in the environment; SSL_CERT_FILE, SSL_CERT_DIR; unix_socket, ca_path, ciphers, unredirected_headers, a Host header, the legacy yes and no of follow_redirects; responses that have cookies or an encoding, are not UTF-8, exceed 16 MiB, have an invalid content type, or have headers named like the module's result keys; other request failures",
+		"any method by HTTP and HTTPS, with headers, a raw, JSON or form-urlencoded body, basic authentication and ca_path; JSON and text responses; refused connections and timeouts; creates, removes",
+		"src, dest, form-multipart; another scheme, a user or a fragment in the URL; client certificates, GSSAPI or a .netrc; a proxy in the environment; SSL_CERT_FILE, SSL_CERT_DIR; certificates that OpenSSL may reject; unix_socket, ciphers, unredirected_headers, the legacy yes and no of follow_redirects; other connection failures. Python gets these responses without sending the request again: redirects, other authentication, cookies, encodings, irregular headers, content that is not UTF-8 or exceeds 16 MiB",
 	},
 	"user":     {"all but the fallback cases", "local; seuser; a key with a passphrase; from ansible-core 2.21, hosts with groups that are not in files; users that are not in files; BusyBox"},
 	"wait_for": {"a port, a path, or only time", "search_regex; drained"},

@@ -18,7 +18,7 @@ import (
 )
 
 // runsAnything are the modules that may run a program without describing what it does.
-var runsAnything = set("apt apt_repository command debconf dnf dnf5 git pip raw service shell sysvinit unarchive")
+var runsAnything = set("apt apt_repository command debconf dnf dnf5 git pip raw service shell sysvinit unarchive uri")
 
 // ownsFiles are the kinds of change that stand for files of the system.
 var ownsFiles = []wire.ChangeKind{

@@ -3,6 +3,7 @@ package modules
 import (
 	cmp2 "cmp"
 	"context"
+	"errors"
 	"fmt"
 	"os"
 	"path/filepath"
@@ -35,6 +36,8 @@ type diffCase struct {
 	handBack bool
 	// handBackCheck says so of check mode only.
 	handBackCheck bool
+	// replayed says that the native sends a request and leaves the response to Python.
+	replayed bool
 	// either allows both paths. The case is skipped if the native hands back every run.
 	either bool
 	once   bool // no second run: it would not be comparable
@@ -64,6 +67,8 @@ type differ struct {
 	specialFS *value.List                                               // selinux_special_filesystems; nil: the default
 	describe  func(resource.Change)                                     // of the native that runs next
 	acted     bool                                                      // the native that ran last may have changed something
+	replay    *python.Replay                                            // that the native that ran last left
+	requests  func() any                                                // returns what servers received since the last call; may be nil
 	source    func(t testing.TB, dir, module string) (file, fqn string) // of the Python module; nil: the core's
 }
 
@@ -115,20 +120,27 @@ func place(v any, dir string) any {
 }
 
 // run runs one module once and returns its result.
-func (d *differ) run(t *testing.T, native bool, module string, args *value.Dict, check bool) *value.Dict {
+func (d *differ) run(t *testing.T, inGo bool, module string, args *value.Dict, check bool) (res *value.Dict) {
 	t.Helper()
+	if d.requests != nil {
+		defer func() { res.Set("requests", d.requests()) }()
+	}
+	var replay *python.Replay
 	ctx, cancel := context.WithTimeout(t.Context(), 5*time.Minute)
 	defer cancel()
 	tmp := t.TempDir()
-	if native {
+	if inGo {
 		env := d.environment(module, check, tmp)
 		env.Describe = d.describe
 		res, err := Table[module](ctx, env, args)
-		d.acted = env.Acted
-		if err != nil {
+		if h, ok := errors.AsType[*native.HandBackError](err); ok {
+			replay = h.Replay
+		}
+		if d.acted, d.replay = env.Acted, replay; err == nil {
+			return res
+		} else if replay == nil {
 			return value.DictOf("error", err)
 		}
-		return res
 	}
 	l := d.layOut(t, module)
 	full := args.Clone()
@@ -145,12 +157,12 @@ func (d *differ) run(t *testing.T, native bool, module string, args *value.Dict,
 	}
 	out, err := d.py.pool.Run(ctx, &python.Request{
 		Name: module, FQN: l.fqn, File: l.file, Style: python.StylePython, Args: full, Interpreter: cmp2.Or(d.python, d.core.Python),
-		BaseDir: d.py.base, BaseHash: "x", ExtraDir: l.dir, Environ: d.env, Cwd: d.dir, Umask: 0o22, TempDir: tmp,
+		BaseDir: d.py.base, BaseHash: "x", ExtraDir: l.dir, Environ: d.env, Cwd: d.dir, Umask: 0o22, TempDir: tmp, Replay: replay,
 	}, nil, nil)
 	if err != nil {
 		t.Fatal(err)
 	}
-	res := python.Parse(out, d.core.Python)
+	res = python.Parse(out, d.core.Python)
 	if !res.Bool("_ansible_parsed") {
 		t.Logf("python said: %s", out.Stderr)
 	}

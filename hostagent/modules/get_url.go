@@ -72,7 +72,7 @@ func getURL(ctx context.Context, c *native.Call, a *getURLArgs) (native.Result, 
 			return d.res, err
 		}
 	}
-	if a.Username != nil || a.Password != nil {
+	if a.Username != nil || a.Password != nil || a.ForceBasic {
 		return nil, native.HandBack("the request uses credentials")
 	}
 	if len(a.Ciphers) > 0 || len(a.Unredirected) > 0 || a.TmpDest != nil {

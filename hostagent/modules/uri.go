@@ -1,16 +1,17 @@
 package modules
 
 import (
+	"cmp"
 	"context"
+	"crypto/tls"
+	"crypto/x509"
 	"errors"
 	"fmt"
 	"io"
 	"mime"
-	"net"
 	"net/http"
 	"net/url"
 	"slices"
-	"strconv"
 	"strings"
 	"syscall"
 	"time"
@@ -18,6 +19,7 @@ import (
 
 	"volant/controller/compat"
 	"volant/hostagent/modules/native"
+	"volant/hostagent/python"
 	"volant/hostagent/undo/resource"
 	"volant/internal/argspec"
 	"volant/internal/lazyregexp"
@@ -59,9 +61,8 @@ var uriModule = native.Select(compat.URIRedirectChoices,
 
 var methodWord = lazyregexp.New(`^[A-Z]+$`)
 
-// uri is the uri module for what watches a service: questions that change
-// nothing, and their answers but redirects. Whatever else goes on is left to
-// the Python module, which asks again.
+// uri sends the bytes that the Python module would send. A response that it does not cover goes to
+// the Python module as a python.Replay, so a request is never sent twice.
 func uri(ctx context.Context, c *native.Call, a *uriArgs) (native.Result, error) {
 	if c.Check {
 		return nil, c.NoCheck()
@@ -71,13 +72,13 @@ func uri(ctx context.Context, c *native.Call, a *uriArgs) (native.Result, error)
 		return nil, native.Fail("Parameter 'method' needs to be a single word in uppercase, like GET or POST.")
 	}
 	describeRequest(c, a, method)
-	switch {
-	case method != http.MethodGet && method != http.MethodHead || a.Body != nil || a.Src != nil || a.BodyFormat != "raw":
-		return nil, native.HandBack("the request may change something")
-	case a.Dest != nil || a.UnixSocket != nil || a.CAPath != nil || len(a.Ciphers) > 0 || len(a.Unredirected) > 0 || a.Follow == "yes" || a.Follow == "no":
+	if a.Src != nil || a.Dest != nil || a.UnixSocket != nil || len(a.Ciphers) > 0 || len(a.Unredirected) > 0 || a.Follow == "yes" || a.Follow == "no" ||
+		a.Timeout <= 0 || a.Timeout > 1<<20 || a.StatusCode == nil {
 		return nil, native.HandBack("unsupported options")
-	case a.Username != nil || a.Password != nil:
-		return nil, native.HandBack("the request uses credentials")
+	}
+	body, err := encodeBody(c, a)
+	if err != nil {
+		return nil, err
 	}
 	if a.Creates != nil && native.Exists(c.AbsPath(*a.Creates)) {
 		return value.DictOf("stdout", "skipped, since '"+*a.Creates+"' exists", "changed", false), nil
@@ -85,15 +86,26 @@ func uri(ctx context.Context, c *native.Call, a *uriArgs) (native.Result, error)
 	if a.Removes != nil && !native.Exists(c.AbsPath(*a.Removes)) {
 		return value.DictOf("stdout", "skipped, since '"+*a.Removes+"' does not exist", "changed", false), nil
 	}
-	w := &web{Call: c, a: &a.urlCommon, headers: a.Headers, limit: time.Duration(a.Timeout) * time.Second, netrc: a.UseNetrc}
-	if err := w.plain(); err != nil {
+	q := &question{a: a, res: value.DictOf("redirected", false, "url", a.URL, "changed", false)}
+	q.web = &web{Call: c, a: &a.urlCommon, limit: time.Duration(a.Timeout) * time.Second, netrc: a.UseNetrc}
+	if err := q.plain(); err != nil {
 		return nil, err
 	}
-	q := &question{a: a, res: value.DictOf("redirected", false, "url", a.URL)}
-	return q.ask(ctx, w, method)
+	if q.request, err = newURIRequest(a, method, body); err != nil {
+		return nil, err
+	}
+	if q.roots, err = q.authorities(native.Deref(a.CAPath)); err != nil {
+		return nil, err
+	}
+	if method != http.MethodGet && method != http.MethodHead || body != nil { // a server on this host may change its files
+		if err := c.Act(resource.Program("uri")); err != nil {
+			return nil, err
+		}
+	}
+	return q.ask(ctx)
 }
 
-// describeRequest announces a request that writes, which the Python module then makes. The path
+// describeRequest announces a request that writes, whichever module makes it. The path
 // and query of its URL may be secret.
 func describeRequest(c *native.Call, a *uriArgs, method string) {
 	switch {
@@ -110,38 +122,40 @@ func describeRequest(c *native.Call, a *uriArgs, method string) {
 
 // question is one run of uri.
 type question struct {
-	a   *uriArgs
-	res native.Result
+	*web
+	a       *uriArgs
+	request *uriRequest
+	roots   *x509.CertPool // nil: the host's
+	res     native.Result
+	sent    python.Replay // the responses so far
 }
 
-var errRedirect = errors.New("redirected")
-
-func (q *question) ask(ctx context.Context, w *web, method string) (native.Result, error) {
-	extra := http.Header{}
-	if q.a.Force {
-		extra.Set("Cache-Control", "no-cache")
-	}
+func (q *question) ask(ctx context.Context) (native.Result, error) {
 	started := time.Now()
-	r, err := w.do(ctx, method, extra, func(*http.Request, []*http.Request) error { return errRedirect })
-	var content string
-	var wait net.Error
-	switch {
-	case err == nil:
-		defer r.Body.Close()
-		if content, err = q.answered(r); err != nil {
-			return nil, err
-		}
-	case errors.Is(err, syscall.ECONNREFUSED):
-		q.res.Set("msg", "Request failed: <urlopen error [Errno 111] Connection refused>")
-		q.res.Set("status", int64(-1))
-	case errors.As(err, &wait) && wait.Timeout() && ctx.Err() == nil && strings.HasPrefix(q.a.URL, "http:") && !dialling(err):
-		q.res.Set("msg", "Connection failure: timed out")
-		q.res.Set("status", int64(-1))
-	default:
-		return nil, native.HandBack("the request failed")
+	r, err := q.send(ctx, "")
+	if err == nil && r != nil && r.code == http.StatusUnauthorized && q.request.basic != "" && len(r.header["Www-Authenticate"]) == 1 &&
+		basicChallenge.MatchString(r.header.Get("Www-Authenticate")) {
+		r, err = q.send(ctx, q.request.basic)
 	}
-	q.res.Set("elapsed", int64(time.Since(started)/time.Second))
-	q.res.Set("changed", false)
+	q.sent.Elapsed = int64(time.Since(started) / time.Second)
+	q.res.Set("elapsed", q.sent.Elapsed)
+	content := ""
+	if r != nil {
+		content, err = q.answered(r)
+	}
+	if password := native.Deref(q.a.Password); err == nil && password != "" && inKeys(q.res, password) {
+		err = native.HandBack("a key of the result contains the password")
+	}
+	if h, ok := errors.AsType[*native.HandBackError](err); ok && q.sent.Conn != nil && ctx.Err() == nil {
+		h.Reason, h.Replay = "the request was sent; "+h.Reason, &q.sent
+		return nil, h
+	}
+	if q.sent.Conn != nil {
+		_ = q.sent.Conn.Close()
+	}
+	if err = cmp.Or(ctx.Err(), err); err != nil {
+		return nil, err
+	}
 	if q.a.ReturnContent {
 		q.res.Set("content", content)
 	}
@@ -154,69 +168,107 @@ func (q *question) ask(ctx context.Context, w *web, method string) (native.Resul
 	return nil, &native.Failure{Msg: fmt.Sprintf("Status code was %d and not %s: %s", status, value.Repr(q.a.StatusCode), msg), Extra: q.res}
 }
 
+var basicChallenge = lazyregexp.New(`^(?i)Basic realm="[^"',]*"(, ?charset="?[\w-]+"?)?$`)
+
+// send sends the request once. It returns neither a response nor an error for a failure that it has
+// put into the result.
+func (q *question) send(ctx context.Context, authorization string) (*uriResponse, error) {
+	if last, ok := q.sent.Conn.(*exchange); ok { // Python does not read the body of a challenge
+		last.err = io.EOF
+		_ = last.Close()
+	}
+	failed := func(msg string) (*uriResponse, error) {
+		q.res.Set("msg", msg)
+		q.res.Set("status", int64(-1))
+		return nil, nil
+	}
+	var config *tls.Config
+	if q.request.secure {
+		config = q.tlsConfig(q.roots)
+	}
+	x, err := q.connect(ctx, q.request.address, config)
+	if errors.Is(err, syscall.ECONNREFUSED) {
+		return failed("Request failed: <urlopen error [Errno 111] Connection refused>")
+	}
+	if err != nil {
+		return nil, native.HandBack("the connection failed")
+	}
+	q.sent.Conn, q.sent.Responses = x, append(q.sent.Responses, x.replay())
+	if _, err := x.conn.Write(q.request.bytes(authorization)); err != nil {
+		x.err = x.pythonError("write", err)
+		return failed("Request failed: <urlopen error " + x.err.Error() + ">")
+	}
+	if r := x.response(q.request.method); r != nil {
+		return r, nil
+	}
+	if timeout, ok := errors.AsType[timedOut](x.err); ok && x.read.Len() == 0 {
+		return failed("Connection failure: " + string(timeout))
+	}
+	return nil, native.HandBack("the response is irregular")
+}
+
 // wanted reports whether status_code names the status.
 func (q *question) wanted(status int64) bool {
 	return slices.Contains(q.a.StatusCode.Items, any(status))
 }
 
-// dialling reports whether the connection was not made in time.
-func dialling(err error) bool {
-	var op *net.OpError
-	return errors.As(err, &op) && op.Op == "dial"
+// inKeys reports whether a key anywhere in v contains text. Before ansible-core 2.22, the module censors such keys.
+func inKeys(v any, text string) bool {
+	switch v := v.(type) {
+	case *value.List:
+		return slices.ContainsFunc(v.Items, func(e any) bool { return inKeys(e, text) })
+	case *value.Dict:
+		for k, e := range v.All() {
+			if strings.Contains(value.Str(k), text) || inKeys(e, text) {
+				return true
+			}
+		}
+	}
+	return false
 }
 
-// ownNames are the keys of the result that no header may be mistaken for.
+// ownNames are the keys of the result that no header may be mistaken for, and the headers that Python acts on.
 var ownNames = map[string]bool{
 	"redirected": true, "elapsed": true, "changed": true, "json": true, "content": true, "body": true, "path": true, "failed": true,
 	"status": true, "msg": true, "url": true, "cookies": true, "cookies_string": true, "location": true, "warnings": true, "deprecations": true,
-	"invocation": true, "exception": true, "skipped": true, "rc": true, "ansible_facts": true,
+	"invocation": true, "exception": true, "skipped": true, "rc": true, "dest": true, "set_cookie": true, "set_cookie2": true, "content_encoding": true, "ansible_facts": true,
 }
 
 // answered takes over the answer's headers, and its content where that is of
 // interest.
-func (q *question) answered(r *http.Response) (string, error) {
-	bad := r.StatusCode >= 400
-	if !bad && (r.StatusCode < 200 || r.StatusCode >= 300) || r.StatusCode == http.StatusUnauthorized || r.Header.Get("Content-Encoding") != "" || len(r.Header["Set-Cookie"]) > 0 {
-		return "", native.HandBack("the response %s requires special handling", r.Status)
+func (q *question) answered(r *uriResponse) (string, error) {
+	bad := r.code >= 400
+	if !bad && r.code >= 300 || r.code == http.StatusUnauthorized && native.Deref(q.a.Username) != "" && !q.a.ForceBasic {
+		return "", native.HandBack("the status %d requires special handling", r.code)
 	}
-	if len(r.TransferEncoding) > 0 {
-		r.Header.Set("Transfer-Encoding", strings.Join(r.TransferEncoding, ", "))
-	}
-	if r.Close && r.ProtoMinor == 1 { // net/http takes the header away
-		r.Header.Set("Connection", "close")
-	}
-	for name, values := range r.Header {
+	for name, values := range r.header {
 		text := strings.Join(values, ", ")
 		if bad {
 			text = values[len(values)-1]
 		}
 		key := strings.ReplaceAll(strings.ToLower(name), "-", "_")
-		if ownNames[key] || strings.IndexFunc(text, func(c rune) bool { return c > '~' }) >= 0 {
+		if ownNames[key] || key[0] == '_' {
 			return "", native.HandBack("unsupported header: %s", name)
 		}
 		q.res.Set(key, text)
 	}
-	q.res.Set("status", int64(r.StatusCode))
+	q.res.Set("status", int64(r.code))
 	if bad {
-		q.res.Set("msg", fmt.Sprintf("HTTP Error %d: %s", r.StatusCode, strings.TrimSpace(strings.TrimPrefix(r.Status, strconv.Itoa(r.StatusCode)))))
+		q.res.Set("msg", fmt.Sprintf("HTTP Error %d: %s", r.code, r.reason))
 	} else {
-		length := r.Header.Get("Content-Length")
-		if length == "" {
-			length = "unknown"
-		}
-		q.res.Set("msg", "OK ("+length+" bytes)")
+		q.res.Set("msg", "OK ("+cmp.Or(r.header.Get("Content-Length"), "unknown")+" bytes)")
 		q.res.Set("cookies", value.NewDict(0))
 		q.res.Set("cookies_string", "")
 	}
-	json, err := isJSON(r.Header.Get("Content-Type"))
+	json, err := isJSON(r.header.Get("Content-Type"))
 	if err != nil {
 		return "", err
 	}
-	unread := !json && !q.a.ReturnContent && q.wanted(int64(r.StatusCode))
+	unread := !json && !q.a.ReturnContent && q.wanted(int64(r.code))
 	if unread && !bad {
 		return "", nil
 	}
-	b, err := io.ReadAll(io.LimitReader(r.Body, maxContent+1))
+	b, err := io.ReadAll(io.LimitReader(r.body, maxContent+1))
 	if err != nil || len(b) > maxContent || !utf8.Valid(b) {
 		return "", native.HandBack("the response is truncated, too long or not UTF-8")
 	}
@@ -241,7 +293,7 @@ func isJSON(contentType string) (bool, error) {
 		return false, nil
 	}
 	kind, params, err := mime.ParseMediaType(contentType)
-	if cs := strings.ToLower(params["charset"]); err != nil || strings.Contains(kind, ",") || cs != "" && cs != "utf-8" && cs != "us-ascii" {
+	if cs := strings.ToLower(params["charset"]); err != nil || strings.Contains(kind, ",") || cs != "" && cs != "utf-8" {
 		return false, native.HandBack("unsupported response type %s", contentType)
 	}
 	_, sub, _ := strings.Cut(kind, "/")

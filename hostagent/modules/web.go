@@ -2,7 +2,6 @@ package modules
 
 import (
 	"context"
-	"crypto/tls"
 	"errors"
 	"net"
 	"net/http"
@@ -44,11 +43,11 @@ func (w *web) plain() error {
 	switch {
 	case err != nil || u.Scheme != "http" && u.Scheme != "https" || u.Host == "" || u.User != nil || strings.ContainsAny(a.URL, " \t\r\n"):
 		return native.HandBack("not a plain URL")
-	case a.ClientCert != nil || a.ClientKey != nil || a.GSSAPI || a.ForceBasic:
+	case a.ClientCert != nil || a.ClientKey != nil || a.GSSAPI:
 		return native.HandBack("the request uses credentials")
 	}
 	for _, v := range []string{"http_proxy", "https_proxy", "all_proxy", "HTTP_PROXY", "HTTPS_PROXY", "ALL_PROXY"} {
-		if w.Getenv(v) != "" {
+		if a.UseProxy && w.Getenv(v) != "" {
 			return native.HandBack("there is %s", v)
 		}
 	}
@@ -85,7 +84,7 @@ func (w *web) do(ctx context.Context, method string, extra http.Header, redirect
 	client := &http.Client{CheckRedirect: redirect, Transport: &http.Transport{
 		DisableCompression: true, DisableKeepAlives: true, ResponseHeaderTimeout: w.limit, TLSHandshakeTimeout: w.limit,
 		DialContext:     w.dial,
-		TLSClientConfig: &tls.Config{RootCAs: hostenv.Roots(), InsecureSkipVerify: !w.a.Validate}, // the task's validate_certs
+		TLSClientConfig: w.tlsConfig(nil),
 	}}
 	return client.Do(req)
 }

@@ -48,6 +48,9 @@ type Request struct {
 	Core        string      // version of the ansible-core that the module is from; empty: unknown
 	Profile     string      // see wire.Python
 	Extensions  string      // see wire.Python; they need NewProcess
+	Replay      *Replay     // for a module of StylePython; may be nil
+
+	replay *replayRequest // set by Pool.Run
 }
 
 func (r *Request) profile() string { return cmp.Or(r.Profile, "legacy") }

@@ -89,7 +89,7 @@ func (s *server) run(ctx context.Context, r *Request, forked func(int), output f
 		return Output{}, fmt.Errorf("encoding module arguments: %w", err)
 	}
 	req := newSpawnRequest(r)
-	req.Hide = hideOf(r)
+	req.Hide, req.Replay = hideOf(r), r.replay
 	req.Args = string(args)
 	stdin, err := openStdin(nil)
 	if err != nil {

@@ -54,8 +54,9 @@ type launchRequest struct {
 	Release string       `json:"release"`
 	Agent   int          `json:"agent"`
 
-	Profile    string `json:"profile"`
-	Extensions string `json:"extensions"`
+	Profile    string         `json:"profile"`
+	Extensions string         `json:"extensions"`
+	Replay     *replayRequest `json:"replay,omitempty"`
 }
 
 // launch runs a new-style Python module in a new interpreter, which reads it from standard input as
@@ -83,7 +84,7 @@ func launchProgram(r *Request) ([]byte, error) {
 	req, err := json.Marshal(launchRequest{
 		Path: rawStr(filepath.Join(r.ExtraDir, r.File)), FQN: r.FQN, Base: rawStr(r.BaseDir), Extra: rawStr(r.ExtraDir), Tmpdir: rawStr(r.TempDir),
 		Args: string(args), Memory: r.MaxMemory, NoFile: max(r.MaxFiles, 0), Logged: r.Logged, Hide: hideOf(r), Release: releaseSource, Agent: os.Getpid(),
-		Profile: r.profile(), Extensions: cmp.Or(r.Extensions, "{}"),
+		Profile: r.profile(), Extensions: cmp.Or(r.Extensions, "{}"), Replay: r.replay,
 	})
 	if err != nil {
 		return nil, fmt.Errorf("encoding module arguments: %w", err)

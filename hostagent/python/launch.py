@@ -81,6 +81,10 @@ def run(req: 'dict[str, Any]', library: str) -> None:
         hide: dict[str, Any] = {}
         exec(req['hide']['source'], hide)
         hide['hide'](basic, req['hide'])
+    if req.get('replay'):
+        replay: dict[str, Any] = {}
+        exec(req['replay']['source'], replay)
+        replay['replay'](req['replay']['path'], req['replay']['count'])
     if req['logged']:
         basic.AnsibleModule._log_invocation = lambda self: None
     if hasattr(basic, '_ANSIBLE_PROFILE'):  # 2.19 and later

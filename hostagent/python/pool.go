@@ -233,6 +233,14 @@ func (p *Pool) Run(ctx context.Context, r *Request, forked func(pgid int), outpu
 	if err := p.room(ctx); err != nil {
 		return Output{}, err
 	}
+	if r.Replay != nil {
+		replay, stop, err := r.Replay.serve(r.TempDir)
+		if err != nil {
+			return Output{}, err
+		}
+		defer stop()
+		r.replay = replay
+	}
 	out, err := p.run(ctx, r, forked, output)
 	if err == nil && r.Style == StylePython {
 		out.Unsupported = unsupported(ctx, r, out)

@@ -81,22 +81,23 @@ type event struct {
 
 // spawnRequest is what server.py reads; see there.
 type spawnRequest struct {
-	ID       int          `json:"id"`
-	Path     string       `json:"path"`
-	FQN      string       `json:"fqn"`
-	Extra    string       `json:"extra"`
-	Isolate  bool         `json:"isolate"`
-	Packages []string     `json:"packages"`
-	Args     string       `json:"args"`
-	Env      [][2]rawStr  `json:"env"`
-	Cwd      rawStr       `json:"cwd"`
-	Umask    int          `json:"umask"`
-	Memory   int64        `json:"memory"`
-	NoFile   int64        `json:"nofile"`
-	Logged   bool         `json:"logged"`
-	Profile  string       `json:"profile"`
-	Hide     *hideRequest `json:"hide"`
-	Preload  string       `json:"preload,omitempty"` // preload.py: asks for a server instead of a run
+	ID       int            `json:"id"`
+	Path     string         `json:"path"`
+	FQN      string         `json:"fqn"`
+	Extra    string         `json:"extra"`
+	Isolate  bool           `json:"isolate"`
+	Packages []string       `json:"packages"`
+	Args     string         `json:"args"`
+	Env      [][2]rawStr    `json:"env"`
+	Cwd      rawStr         `json:"cwd"`
+	Umask    int            `json:"umask"`
+	Memory   int64          `json:"memory"`
+	NoFile   int64          `json:"nofile"`
+	Logged   bool           `json:"logged"`
+	Profile  string         `json:"profile"`
+	Hide     *hideRequest   `json:"hide"`
+	Replay   *replayRequest `json:"replay,omitempty"`
+	Preload  string         `json:"preload,omitempty"` // preload.py: asks for a server instead of a run
 }
 
 // tail keeps the last bytes written to it.

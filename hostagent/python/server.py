@@ -761,6 +761,10 @@ def main(req, code):
         hide = {}
         exec(req['hide']['source'], hide)
         hide['hide'](basic, req['hide'])
+    if req.get('replay'):
+        replay = {}
+        exec(req['replay']['source'], replay)
+        replay['replay'](req['replay']['path'], req['replay']['count'])
     if req['logged']:  # by the agent, before it left the task to us
         basic.AnsibleModule._log_invocation = lambda self: None
     extra, fqn = req['extra'], req['fqn']

@@ -14,6 +14,7 @@ import (
 	"volant/controller/compat"
 	"volant/hostagent/hostenv"
 	"volant/hostagent/proc"
+	"volant/hostagent/python"
 	"volant/hostagent/subtask"
 	"volant/hostagent/undo/resource"
 	"volant/internal/argspec"
@@ -28,8 +29,11 @@ type Result = *value.Dict
 type Module func(ctx context.Context, env *Env, args *value.Dict) (Result, error)
 
 // HandBackError is the error of a native module that leaves the case to the Python
-// module. Nothing was changed.
-type HandBackError struct{ Reason string }
+// module. Nothing was changed, unless there is a Replay.
+type HandBackError struct {
+	Reason string
+	Replay *python.Replay // of requests that were sent; the caller closes its connection
+}
 
 // Error returns the reason.
 func (h *HandBackError) Error() string { return "falling back to Python: " + h.Reason }
@@ -81,6 +85,7 @@ type Env struct {
 	LogOnly         bool          // the module does no more than leave its line in the host's log
 	Cache           string        // private directory of this user's that outlives tasks; empty: there is none
 	Python          string        // interpreter that a hand-back would use, when known
+	PythonMinor     int           // N of its version 3.N; 0: unknown
 	NoPython        bool          // there is no Python module to hand back to
 	NoInterpreter   bool          // the reason is that the host has no usable Python
 	NoFastPaths     bool          // no cached answer is used

@@ -24,6 +24,11 @@ import (
 // or if the shell or the interpreter may add something to a module.
 func (r *runner) choose(ctx context.Context, henv *subtask.Env, t *wire.Task, args *value.Dict, environ []string, found discovery) (*wire.Outcome, error) {
 	var run pythonRun
+	defer func() {
+		if run.replay != nil {
+			_ = run.replay.Conn.Close()
+		}
+	}()
 	_, inGo := modules.Table[builtin(t.Module)]
 	sent := t.Python != nil && t.Python.File != ""
 	if inGo = inGo && t.Native; inGo {
@@ -119,6 +124,7 @@ func (r *runner) runNative(ctx context.Context, henv *subtask.Env, t *wire.Task,
 	short := builtin(t.Module)
 	env := r.env(henv, t, environ)
 	env.Python, env.NoPython, env.NoInterpreter = found.Path, env.NoPython || start.Absent, start.Absent
+	env.PythonMinor = start.Minor
 	if start.NoLocale { // as AnsibleModule does
 		l := env.Parsable(ctx)
 		env.Environ = (&proc.Launch{Login: environ, Vars: []string{"LANG=" + l, "LC_ALL=" + l, "LC_MESSAGES=" + l}}).Environ()
@@ -132,7 +138,7 @@ func (r *runner) runNative(ctx context.Context, henv *subtask.Env, t *wire.Task,
 	case env.Refused || isBack && env.ReadOnly: // whatever the module made of that
 		return wouldAct(), nil
 	case isBack:
-		back.why, back.logged, back.absent = h.Reason, env.Logged, start.Absent
+		back.why, back.logged, back.absent, back.replay = h.Reason, env.Logged, start.Absent, h.Replay
 		return nil, nil
 	case err != nil:
 		return nil, err

@@ -34,10 +34,11 @@ func joinOnce(base, extra string) error {
 
 // pythonRun is what the runner and runPython tell each other besides the task and its outcome.
 type pythonRun struct {
-	why           string // the native module handed the task back
-	logged        bool   // it left the line in the host's log
-	absent        bool   // it did so although the host has no usable Python
-	noInterpreter bool   // see python.Output
+	why           string         // the native module handed the task back
+	logged        bool           // it left the line in the host's log
+	absent        bool           // it did so although the host has no usable Python
+	noInterpreter bool           // see python.Output
+	replay        *python.Replay // of requests that it sent
 }
 
 func (r *runner) runPython(ctx context.Context, henv *subtask.Env, t *wire.Task, args *value.Dict, environ []string, found discovery, back *pythonRun) (*wire.Outcome, error) {
@@ -63,7 +64,7 @@ func (r *runner) runPython(ctx context.Context, henv *subtask.Env, t *wire.Task,
 		Interpreter: interp, BaseDir: base, BaseHash: t.Python.Base.String(), ExtraDir: extra,
 		Environ: environ, Cwd: henv.Cwd, Umask: henv.Umask, TempDir: henv.Staging(), MaxFiles: t.Python.NoFile,
 		Logged: back.logged, Secrets: t.Secrets, Registered: t.Registered, Censor: censors(t), Launch: launchOf(henv.Environ, t), NewProcess: t.NoFastPaths || r.opt.OneTask || t.Python.Extensions != "",
-		MaxMemory: r.opt.Memory, Core: t.Python.Core, Profile: t.Python.Profile, Extensions: t.Python.Extensions,
+		MaxMemory: r.opt.Memory, Core: t.Python.Core, Profile: t.Python.Profile, Extensions: t.Python.Extensions, Replay: back.replay,
 	}
 	starting := stopwatch.Begin(ctx, stopwatch.HostPython, "interpreter")
 	out, err := r.python(henv).Run(ctx, req, henv.Forked, nil)
@@ -72,6 +73,9 @@ func (r *runner) runPython(ctx context.Context, henv *subtask.Env, t *wire.Task,
 		return nil, err
 	}
 	res := python.Parse(out, interp)
+	if back.replay != nil {
+		back.replay.AddElapsed(res)
+	}
 	if r.opt.KeepStderr && len(out.Stderr) > 0 && res.Bool("_ansible_parsed") {
 		res.Set("stderr", string(out.Stderr))
 	}
