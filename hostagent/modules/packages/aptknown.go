@@ -117,17 +117,35 @@ func aptState(c *native.Call) string {
 		return ""
 	}
 	paths := []string{"/etc/apt", "/etc/dpkg", DpkgStatus, "/var/lib/dpkg/arch", "/var/lib/apt/extended_states", "/etc/machine-id"}
-	for _, e := range lists {
-		if !e.IsDir() && e.Name() != "lock" { // an update that finds nothing new changes the directories
-			paths = append(paths, aptLists+"/"+e.Name())
+	var releases []string
+	for _, e := range lists { // an update without news changes the directories, and may replace the release files
+		switch path := aptLists + "/" + e.Name(); {
+		case strings.HasSuffix(path, "Release") || strings.HasSuffix(path, "Release.gpg"):
+			releases = append(releases, path)
+		case !e.IsDir() && e.Name() != "lock":
+			paths = append(paths, path)
 		}
 	}
+	content, err := aptReleases.Get(native.Identities(releases), func() (string, error) {
+		sum := sha256.New()
+		for _, path := range releases {
+			b, err := c.ReadEdited(path)
+			if err != nil {
+				return "", err
+			}
+			_, _ = fmt.Fprintf(sum, "%q %d %s", path, len(b), b)
+		}
+		return string(sum.Sum(nil)), nil
+	})
 	state := treeState(paths...)
-	if state == "" {
+	if state == "" || err != nil {
 		return ""
 	}
-	return state + unix.ByteSliceToString(system.Release[:])
+	return state + content + unix.ByteSliceToString(system.Release[:])
 }
+
+// aptReleases is the hash of the release files of the lists.
+var aptReleases native.Memo[string]
 
 const aptLists = "/var/lib/apt/lists"
 
