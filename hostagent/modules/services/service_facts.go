@@ -196,6 +196,15 @@ func (s *services) unitFiles(bin, out string, listed bool) error {
 // activeStates asks for the states of several units at once, and one by one
 // where systemctl refuses a name among them.
 func (s *services) activeStates(bin string, names []string) ([]string, error) {
+	if len(names) > 1 && plainSystemctl(s.Env, bin) { // show has systemd compute all properties
+		r, err := s.ask(append([]string{bin, "is-active"}, names...)...)
+		if err != nil {
+			return nil, err
+		}
+		if states := strings.Fields(string(r.Stdout)); len(states) == len(names) && len(r.Stderr) == 0 && !slices.Contains(states, "unknown") {
+			return states, nil
+		}
+	}
 	r, err := s.ask(append(append([]string{bin, "show"}, names...), "--property=ActiveState")...)
 	if err != nil {
 		return nil, err
