@@ -16,11 +16,14 @@ import (
 	"math/big"
 	"net"
 	"net/http"
+	"os"
 	"strings"
 	"sync"
 	"testing"
 	"time"
 
+	"volant/hostagent/hostenv"
+	"volant/hostagent/modules/sandbox"
 	"volant/internal/py/value"
 )
 
@@ -107,6 +110,10 @@ func issue(t *testing.T, change func(ca, leaf *x509.Certificate)) (*tls.Config, 
 
 // TestURITrafficIsThePythonModule compares every byte that servers receive, so also how often a request is sent.
 func TestURITrafficIsThePythonModule(t *testing.T) {
+	if !hostenv.PlainOpenSSL() { // HTTPS would fall back
+		sandbox.New(t, "/usr/lib/ssl")
+		must(t, os.WriteFile("/usr/lib/ssl/openssl.cnf", nil, 0o644))
+	}
 	response := func(status, body string, headers ...string) string {
 		return fmt.Sprintf("HTTP/1.1 %s\r\n%sContent-Length: %d\r\n\r\n%s", status, strings.Join(append(headers, ""), "\r\n"), len(body), body)
 	}
