@@ -118,6 +118,7 @@ type run struct {
 // onceFacts memoises a collector's facts for those that need them.
 type onceFacts struct {
 	distribution, platform func() (*value.Dict, error)
+	python                 func() (*value.Dict, error)
 	lsb                    func() string
 }
 
@@ -134,6 +135,7 @@ func Collect(ctx context.Context, host *Host, req *Request) (*Output, error) {
 	r := &run{ctx: ctx, host: host, req: req, locale: "C.UTF-8"}
 	r.system.distribution = sync.OnceValues(func() (*value.Dict, error) { return distribution(r) })
 	r.system.platform = sync.OnceValues(func() (*value.Dict, error) { return platformOf(r) })
+	r.system.python = sync.OnceValues(r.python)
 	r.system.lsb = sync.OnceValue(r.lsbRelease)
 
 	defer procs.All()()

@@ -39,7 +39,7 @@ func platformOf(r *run) (*value.Dict, error) {
 	if err != nil {
 		return nil, err
 	}
-	py, err := r.python()
+	py, err := r.system.python()
 	if err != nil && !r.host.NoPython {
 		return nil, err
 	}
@@ -118,7 +118,7 @@ func (r *run) python() (*value.Dict, error) {
 }
 
 func pythonFacts(r *run) (*value.Dict, error) {
-	py, err := r.python()
+	py, err := r.system.python()
 	switch {
 	case err != nil && r.host.NoPython:
 		return value.NewDict(0), nil
