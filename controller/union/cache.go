@@ -41,7 +41,8 @@ type fact struct {
 // and then, for each path, the path and its record, both with their length in
 // front. A run needs few of the records, so each is decoded when asked for.
 type cache struct {
-	path string
+	path    string
+	parsing sync.Mutex // keeps goroutines from parsing the same routing at once
 
 	mu      sync.Mutex        // guards what follows
 	records map[string][]byte // not decoded yet
@@ -253,6 +254,8 @@ func (c *cache) routing(path string) (*routing, error) {
 }
 
 func (c *cache) routingNow(path string) (*routing, error) {
+	c.parsing.Lock()
+	defer c.parsing.Unlock()
 	f, err := c.file(path)
 	if err != nil {
 		if os.IsNotExist(err) {

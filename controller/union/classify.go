@@ -14,12 +14,12 @@ var (
 	replacerWindows = []byte("# POWERSHELL_COMMON")
 	replacerJSON    = []byte("<<INCLUDE_ANSIBLE_MODULE_JSON_ARGS>>")
 
-	newStyle = lazyregexp.New(`(?:from +\.{2,} *module_utils.* +import |` +
+	newStyle = lazyregexp.New(`^(?:from +\.{2,} *module_utils.* +import |` +
 		`from +ansible_collections\.[^.]+\.[^.]+\.plugins\.module_utils.* +import |` +
 		`import +ansible_collections\.[^.]+\.[^.]+\.plugins\.module_utils.*|` +
 		`from +ansible\.module_utils.* +import |` +
 		`import +ansible\.module_utils\.)`)
-	powershell = lazyregexp.New(`(?i)#Requires -Module|#Requires -Version|#AnsibleRequires -(OSVersion|PowerShell|CSharpUtil|Wrapper)`)
+	powershell = lazyregexp.New(`(?i)^#(?:Requires -Module|Requires -Version|AnsibleRequires -(?:OSVersion|PowerShell|CSharpUtil|Wrapper))`)
 )
 
 // classify tells how a module file is run.
@@ -27,9 +27,9 @@ func classify(b []byte) Style {
 	switch {
 	case binaryLike(b):
 		return StyleBinary
-	case bytes.Contains(b, replacer), newStyle.Match(b):
+	case bytes.Contains(b, replacer), matchesAt(b, "from ", newStyle), matchesAt(b, "import ", newStyle):
 		return StylePython
-	case bytes.Contains(b, replacerWindows), powershell.Match(b):
+	case bytes.Contains(b, replacerWindows), matchesAt(b, "#", powershell):
 		return StylePS
 	case bytes.Contains(b, replacerJSON):
 		return StyleJSONArgs
@@ -37,6 +37,18 @@ func classify(b []byte) Style {
 		return StyleWantJSON
 	}
 	return StyleOld
+}
+
+// matchesAt reports whether an anchored pattern matches at an occurrence of start. Searching
+// with the pattern itself is many times slower.
+func matchesAt(b []byte, start string, pattern *lazyregexp.Pattern) bool {
+	for {
+		i := bytes.Index(b, []byte(start))
+		if i < 0 || pattern.Match(b[i:]) {
+			return i >= 0
+		}
+		b = b[i+1:]
+	}
 }
 
 // binaryLike looks at the first kilobyte for bytes that text does not have.

@@ -34,8 +34,11 @@ func (r *route) UnmarshalYAML(node *yaml.Node) error {
 	if node.Kind != yaml.MappingNode {
 		return nil
 	}
-	return node.Decode((*fields)(r))
+	return decode(node, (*fields)(r))
 }
+
+// decode lets the last of duplicate keys win, as ansible-core does. Rejecting them also takes quadratic time.
+func decode(node *yaml.Node, v any) error { return node.Load(v, yaml.WithUniqueKeys(false)) }
 
 // routing is the part of a meta/runtime.yml that concerns plugins.
 type routing struct {
@@ -71,7 +74,11 @@ func readRouting(path string) (*routing, error) {
 		} `yaml:"plugin_routing"`
 		Groups map[string][]any `yaml:"action_groups"`
 	}
-	if err := yaml.Unmarshal(b, &doc); err != nil {
+	var root yaml.Node
+	if err = yaml.Unmarshal(b, &root); err == nil {
+		err = decode(&root, &doc)
+	}
+	if err != nil {
 		return nil, fmt.Errorf("reading collection metadata %s: %w", path, err)
 	}
 	r := &doc.Routing
@@ -83,7 +90,7 @@ func redirects(kinds map[string]yaml.Node) routeTable {
 	all := map[string]*route{}
 	for kind, node := range kinds {
 		var routes map[string]*route
-		_ = node.Decode(&routes) // it keeps the entries that are well formed
+		_ = decode(&node, &routes) // it keeps the entries that are well formed
 		for name, r := range routes {
 			all[kind+" "+name] = r
 		}

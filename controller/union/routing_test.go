@@ -21,8 +21,10 @@ func routedProject(t *testing.T) *Union {
 		collection + "meta/runtime.yml": `
 plugin_routing:
   modules:
+    not_a_mapping: {redirect: acme.tools.replaced_by_the_duplicate}
     not_a_mapping: acme.tools.plain
   callback:
+    old: {redirect: acme.tools.replaced_by_the_duplicate}
     old: {redirect: acme.tools.new}
     gone: {tombstone: {removal_version: 2.0.0}}
     cycle: {redirect: acme.tools.cycle}
@@ -32,6 +34,16 @@ plugin_routing:
 		Core: &Core{Path: filepath.Join(dir, "ansible")}, PythonPath: []string{filepath.Join(dir, "path")},
 		ModulePath: []string{filepath.Join(dir, "library")},
 	})
+}
+
+func TestEmptyRouting(t *testing.T) {
+	for _, text := range []string{"", "---\n", "# a comment\n", "plugin_routing:\n", "requires_ansible: '>=2.15'\n"} {
+		dir := t.TempDir()
+		writeFiles(t, map[string]string{"runtime.yml": text}, dir)
+		if r, err := readRouting(filepath.Join(dir, "runtime.yml")); err != nil || r.Modules != "" {
+			t.Errorf("readRouting of %q = %v, %v; want no routes", text, r, err)
+		}
+	}
 }
 
 func TestFollow(t *testing.T) {

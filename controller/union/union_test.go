@@ -72,6 +72,9 @@ func TestClassify(t *testing.T) {
 		"#!/usr/bin/perl\n<<INCLUDE_ANSIBLE_MODULE_JSON_ARGS>>\n":                   StyleJSONArgs,
 		"#!/bin/sh\necho\n":                                                         StyleOld,
 		"\x7fELF\x00":                                                               StyleBinary,
+		"from os import x\nif x: import ansible.module_utils.y\n":                   StylePython,
+		"from os import x\n# ansible.module_utils.y\n":                              StyleOld,
+		"#!powershell\n##ansiblerequires -CSharpUtil x\n":                           StylePS,
 		"#Requires -Module x\n":                                                     StylePS,
 	} {
 		if got := classify([]byte(src)); got != want {
