@@ -60,6 +60,8 @@ type differ struct {
 	volatile func(string) string
 	// noDiff runs the modules without --diff.
 	noDiff bool
+	// newProcess runs the Python module without a warm server.
+	newProcess bool
 	// gitState leaves git's own files out of the state but HEAD and refs.
 	gitState bool
 	// unordered is for what a program of the host lists in another order each time.
@@ -157,7 +159,7 @@ func (d *differ) run(t *testing.T, inGo bool, module string, args *value.Dict, c
 	}
 	out, err := d.py.pool.Run(ctx, &python.Request{
 		Name: module, FQN: l.fqn, File: l.file, Style: python.StylePython, Args: full, Interpreter: cmp2.Or(d.python, d.core.Python),
-		BaseDir: d.py.base, BaseHash: "x", ExtraDir: l.dir, Environ: d.env, Cwd: d.dir, Umask: 0o22, TempDir: tmp, Replay: replay,
+		BaseDir: d.py.base, BaseHash: "x", ExtraDir: l.dir, Environ: d.env, Cwd: d.dir, Umask: 0o22, TempDir: tmp, Replay: replay, NewProcess: d.newProcess,
 	}, nil, nil)
 	if err != nil {
 		t.Fatal(err)

@@ -8,14 +8,12 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"mime"
 	"net/http"
 	"net/url"
 	"slices"
 	"strings"
 	"syscall"
 	"time"
-	"unicode/utf8"
 
 	"volant/controller/compat"
 	"volant/hostagent/modules/native"
@@ -23,7 +21,6 @@ import (
 	"volant/hostagent/undo/resource"
 	"volant/internal/argspec"
 	"volant/internal/lazyregexp"
-	"volant/internal/py/pyjson"
 	"volant/internal/py/value"
 	"volant/wire"
 )
@@ -133,8 +130,7 @@ type question struct {
 func (q *question) ask(ctx context.Context) (native.Result, error) {
 	started := time.Now()
 	r, err := q.send(ctx, "")
-	if err == nil && r != nil && r.code == http.StatusUnauthorized && q.request.basic != "" && len(r.header["Www-Authenticate"]) == 1 &&
-		basicChallenge.MatchString(r.header.Get("Www-Authenticate")) {
+	if r != nil && q.request.basic != "" && r.asksForPassword() {
 		r, err = q.send(ctx, q.request.basic)
 	}
 	q.sent.Elapsed = int64(time.Since(started) / time.Second)
@@ -169,6 +165,13 @@ func (q *question) ask(ctx context.Context) (native.Result, error) {
 }
 
 var basicChallenge = lazyregexp.New(`^(?i)Basic realm="[^"',]*"(, ?charset="?[\w-]+"?)?$`)
+
+// asksForPassword reports whether Python would repeat the request with basic authentication, and add nothing else.
+func (r *uriResponse) asksForPassword() bool {
+	challenges := r.header["Www-Authenticate"]
+	return r.code == http.StatusUnauthorized && len(challenges) == 1 && basicChallenge.MatchString(challenges[0]) &&
+		r.header["Set-Cookie"] == nil && r.header["Set-Cookie2"] == nil
+}
 
 // send sends the request once. It returns neither a response nor an error for a failure that it has
 // put into the result.
@@ -210,95 +213,4 @@ func (q *question) send(ctx context.Context, authorization string) (*uriResponse
 // wanted reports whether status_code names the status.
 func (q *question) wanted(status int64) bool {
 	return slices.Contains(q.a.StatusCode.Items, any(status))
-}
-
-// inKeys reports whether a key anywhere in v contains text. Before ansible-core 2.22, the module censors such keys.
-func inKeys(v any, text string) bool {
-	switch v := v.(type) {
-	case *value.List:
-		return slices.ContainsFunc(v.Items, func(e any) bool { return inKeys(e, text) })
-	case *value.Dict:
-		for k, e := range v.All() {
-			if strings.Contains(value.Str(k), text) || inKeys(e, text) {
-				return true
-			}
-		}
-	}
-	return false
-}
-
-// ownNames are the keys of the result that no header may be mistaken for, and the headers that Python acts on.
-var ownNames = map[string]bool{
-	"redirected": true, "elapsed": true, "changed": true, "json": true, "content": true, "body": true, "path": true, "failed": true,
-	"status": true, "msg": true, "url": true, "cookies": true, "cookies_string": true, "location": true, "warnings": true, "deprecations": true,
-	"invocation": true, "exception": true, "skipped": true, "rc": true, "dest": true, "set_cookie": true, "set_cookie2": true, "content_encoding": true, "ansible_facts": true,
-}
-
-// answered takes over the answer's headers, and its content where that is of
-// interest.
-func (q *question) answered(r *uriResponse) (string, error) {
-	bad := r.code >= 400
-	if !bad && r.code >= 300 || r.code == http.StatusUnauthorized && native.Deref(q.a.Username) != "" && !q.a.ForceBasic {
-		return "", native.HandBack("the status %d requires special handling", r.code)
-	}
-	for name, values := range r.header {
-		text := strings.Join(values, ", ")
-		if bad {
-			text = values[len(values)-1]
-		}
-		key := strings.ReplaceAll(strings.ToLower(name), "-", "_")
-		if ownNames[key] || key[0] == '_' {
-			return "", native.HandBack("unsupported header: %s", name)
-		}
-		q.res.Set(key, text)
-	}
-	q.res.Set("status", int64(r.code))
-	if bad {
-		q.res.Set("msg", fmt.Sprintf("HTTP Error %d: %s", r.code, r.reason))
-	} else {
-		q.res.Set("msg", "OK ("+cmp.Or(r.header.Get("Content-Length"), "unknown")+" bytes)")
-		q.res.Set("cookies", value.NewDict(0))
-		q.res.Set("cookies_string", "")
-	}
-	json, err := isJSON(r.header.Get("Content-Type"))
-	if err != nil {
-		return "", err
-	}
-	unread := !json && !q.a.ReturnContent && q.wanted(int64(r.code))
-	if unread && !bad {
-		return "", nil
-	}
-	b, err := io.ReadAll(io.LimitReader(r.body, maxContent+1))
-	if err != nil || len(b) > maxContent || !utf8.Valid(b) {
-		return "", native.HandBack("the response is truncated, too long or not UTF-8")
-	}
-	if unread { // of an error the module's library has read it already
-		q.res.Set("body", string(b))
-	}
-	if json {
-		if v, err := pyjson.DecodeString(string(b)); err == nil {
-			q.res.Set("json", v)
-		}
-	}
-	return string(b), nil
-}
-
-// maxContent bounds the bytes of an answer that are in memory.
-const maxContent = 16 << 20
-
-// isJSON reports whether the module tries to read an answer of that type as
-// JSON; types in a way of their own are handed back.
-func isJSON(contentType string) (bool, error) {
-	if contentType == "" {
-		return false, nil
-	}
-	kind, params, err := mime.ParseMediaType(contentType)
-	if cs := strings.ToLower(params["charset"]); err != nil || strings.Contains(kind, ",") || cs != "" && cs != "utf-8" {
-		return false, native.HandBack("unsupported response type %s", contentType)
-	}
-	_, sub, _ := strings.Cut(kind, "/")
-	if _, suffix, ok := strings.Cut(sub, "+"); ok {
-		sub = suffix
-	}
-	return sub == "json" || sub == "javascript", nil
 }

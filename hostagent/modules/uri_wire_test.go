@@ -17,14 +17,18 @@ import (
 	"net"
 	"net/http"
 	"os"
+	"slices"
 	"strings"
 	"sync"
 	"testing"
 	"time"
 
 	"volant/hostagent/hostenv"
+	"volant/hostagent/modules/native"
 	"volant/hostagent/modules/sandbox"
+	"volant/hostagent/undo/resource"
 	"volant/internal/py/value"
+	"volant/wire"
 )
 
 // wireServer answers each path with fixed bytes, and records the bytes of the requests.
@@ -143,8 +147,9 @@ func TestURITrafficIsThePythonModule(t *testing.T) {
 		"/nothing":  "",
 	}
 	s := &wireServer{responses: map[string]string{
-		"/bearer": response("401 Unauthorized", "", "WWW-Authenticate: Bearer"),
-		"/keys":   response("200 OK", `{"a": [{"my s3cr:é": "s3cr:é"}]}`, json),
+		"/bearer":  response("401 Unauthorized", "", "WWW-Authenticate: Bearer"),
+		"/session": response("401 Unauthorized", "", `WWW-Authenticate: Basic realm="x"`, "Set-Cookie: k=v"),
+		"/keys":    response("200 OK", `{"a": [{"my s3cr:é": "s3cr:é"}]}`, json),
 	}}
 	plain := s.listen(t, nil)
 	config, ca := issue(t, nil)
@@ -188,6 +193,7 @@ func TestURITrafficIsThePythonModule(t *testing.T) {
 
 		{name: "wrong password", args: login(plain+"/basic", "password", "wrong"), replayed: true},
 		{name: "no password", args: post(plain+"/basic", "user", "me"), replayed: true},
+		{name: "challenge with a cookie", args: login(plain + "/session"), replayed: true},
 		{name: "other scheme", args: login(plain+"/bearer", "user", "you"), replayed: true},
 		{name: "password in a key", args: login(plain + "/basic?then=keys"), replayed: true},
 		{name: "redirect after a challenge", args: login(secure+"/basic?then=again", "ca_path", "@D/ca", "follow_redirects", "all"), setup: trusted, replayed: true},
@@ -219,4 +225,22 @@ func TestURITrafficIsThePythonModule(t *testing.T) {
 	d.env = append(d.env, "HOME=/nonexistent", "SSL_CERT_FILE=", "SSL_CERT_DIR=")
 	d.requests = s.received
 	d.test(t, "uri", cases)
+	d.newProcess = true
+	d.test(t, "uri", []diffCase{{name: "new process", args: login(plain + "/basic?then=cookie"), replayed: true, once: true}})
+}
+
+func TestURIDescribesRequestsThatWrite(t *testing.T) {
+	s := &wireServer{responses: map[string]string{"/secret": "HTTP/1.1 200 OK\r\n\r\n"}}
+	url := s.listen(t, nil)
+	for method, want := range map[string][]resource.Change{
+		"GET":    nil,
+		"DELETE": {resource.Named(wire.ChangeExternal, "DELETE request to "+strings.TrimPrefix(url, "http://")), resource.Program("uri")},
+	} {
+		var got []resource.Change
+		env := &native.Env{Umask: -1, Environ: []string{"HOME=/nonexistent"}, Describe: func(c resource.Change) { got = append(got, c) }}
+		_, err := Table["uri"](t.Context(), env, value.DictOf("url", url+"/secret", "method", method))
+		if err != nil || !slices.Equal(got, want) {
+			t.Errorf("%s: described %v, %v; expected %v", method, got, err, want)
+		}
+	}
 }

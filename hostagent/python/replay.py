@@ -1,6 +1,7 @@
 """Answers a module's first HTTP requests with the responses that the agent has received, instead of sending them again.
 
-The pipe carries frames. A line with a length above 0 precedes that many bytes. The line "0" ends a connection, and "0 TEXT" ends it with an error.
+The pipe carries frames. A line with a length above 0 precedes that many bytes.
+The line "0" ends a connection, and "0 TEXT" ends it with an error.
 """
 
 import http.client
