@@ -110,7 +110,12 @@ def bridge(channel):
         guard.sent(needle, self._loader.get_basedir())
         return channel.ask('find', dir=dirname, name=needle)
 
-    own_module = core.override_actions(execute_module, low_level, find_needle)
+    def become_user(self):
+        if isinstance(self._connection, Connection) and self._play_context.become:
+            return self._play_context.become_user or 'root'
+        return None
+
+    own_module = core.override_actions(execute_module, low_level, find_needle, become_user)
     core.divert_module_secrets(channel.ask)
 
     def play_context(said):

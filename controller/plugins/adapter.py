@@ -19,6 +19,7 @@ Decrypt = Callable[[bytes], bytes]
 # The methods of ActionBase that override_actions replaces.
 OVERRIDDEN = (
     "_execute_module", "_low_level_execute_command", "_find_needle", "_fixup_perms2", "_is_become_unprivileged", "_get_remote_user",
+    "_remote_expand_user",
 )  # fmt: skip
 
 
@@ -344,15 +345,35 @@ class Tasks(Messages):
 
     replaced: Mapping[str, Any] = types.MappingProxyType({})  # the original methods, once they are overridden
 
-    def override_actions(self, module: Callable[..., Any], command: Callable[..., Any], find: Callable[..., Any]) -> Any:
-        """Replaces the methods by which actions reach a host, and returns the original one for modules."""
+    def override_actions(
+        self, module: Callable[..., Any], command: Callable[..., Any], find: Callable[..., Any], become_user: Callable[[Any], str | None]
+    ) -> Any:
+        """Replaces the methods by which actions reach a host, and returns the original one for modules.
+
+        With become, all commands run as the user that become_user returns. The temporary directory is therefore that user's:
+        in the login user's home, it would leave directories that the login user cannot write.
+        """
         from ansible.plugins.action import ActionBase
+
+        def expand_user(action: Any, path: str, sudoable: bool = True, pathsep: object = None) -> Any:
+            user = become_user(action) if sudoable or sys._getframe(1).f_code.co_name == "_make_tmp_path" else None
+            if user and (path == "~" or path.startswith("~/")):
+                path = "~" + user + path[1:]
+            return self.replaced["_remote_expand_user"](action, path, sudoable)
+
+        def unprivileged(action: Any) -> bool:
+            return become_user(action) not in (None, action._get_remote_user(), *action._get_admin_users())
+
+        def fix_permissions(action: Any, remote_paths: Any, remote_user: object = None, execute: bool = True) -> Any:
+            if execute:
+                action._remote_chmod(remote_paths, "u+x")
+            return remote_paths
 
         original = ActionBase._execute_module
         self.replaced = self.replaced or {name: getattr(ActionBase, name) for name in OVERRIDDEN}
         ActionBase._execute_module, ActionBase._low_level_execute_command, ActionBase._find_needle = module, command, find
-        ActionBase._fixup_perms2 = lambda action, remote_paths, remote_user=None, execute=True: remote_paths
-        ActionBase._is_become_unprivileged = lambda action: False
+        ActionBase._fixup_perms2, ActionBase._is_become_unprivileged = fix_permissions, unprivileged
+        ActionBase._remote_expand_user = expand_user
         ActionBase._get_remote_user = lambda action: action._play_context.remote_user
         return original
 
