@@ -113,6 +113,9 @@ func (h *Helper) run(ctx context.Context, r *actions.Run, name string) (actions.
 	if err != nil {
 		return nil, err
 	}
+	h.workers.mu.Lock()
+	h.workers.addWarm("bridge action", "shell sh") // or the first worker and then its helper would each load them
+	h.workers.mu.Unlock()
 	frame := value.DictOf("op", "action", "name", name, "args", args, "task", taskOf(r))
 	v, err := b.view.call(ctx, "", frame, textsOfArgs(r), b.serve)
 	if b.fatal != nil {

@@ -163,6 +163,30 @@ class Templating(Values):
         for name in "_inventory", "_variable_manager":
             setattr(self.HostVars, name, deny(name))
 
+    def add_shortcuts(self) -> None:
+        """Gives two slow functions of ansible-core a faster way to the same result."""
+        if not self.tagged:
+            return
+        from ansible.module_utils._internal import _stack
+
+        template, current, texts = self._engine.TemplateEngine.template, self._context.current, (str, type(self.trusted("x")))
+
+        def caller_frame() -> inspect.FrameInfo | None:
+            """The original reads the source of every frame, for each deprecation."""
+            frame: types.FrameType | None = sys._getframe(1)
+            while frame is not None and "_skip_stackwalk" in frame.f_locals:
+                frame = frame.f_back
+            return frame and inspect.FrameInfo(frame, frame.f_code.co_filename, frame.f_lineno, frame.f_code.co_name, None, None)
+
+        def render(engine: object, variable: Any, **how: object) -> Any:
+            """The original enters three contexts for each string that a plugin reads from a list or dict."""
+            plain = type(variable) in texts and "{" not in variable and variable[:1] != "#"  # "#jinja2:" changes the delimiters
+            if plain and "options" not in how and "mode" not in how and current(optional=True):
+                return variable
+            return template(engine, variable, **how)
+
+        _stack.caller_frame, self._engine.TemplateEngine.template = caller_frame, render
+
     def hook_templating(
         self, resolvers: Mapping[type, Callable[[Any], Any]], layer: Callable[[Any], Any], compiled: Callable[[str, Any], Any]
     ) -> None:
@@ -732,8 +756,36 @@ class Secrets:
 class Core(Templating, Inventories, Callbacks, Secrets):
     """The installed ansible-core."""
 
+    def import_with(self, cache: Any) -> None:
+        """Imports the configuration. From then on, its definitions and the metadata and code of collections come through a DiskCache."""
+        import jinja2
+        import yaml
+        from ansible.config import manager
+        from ansible.release import __version__
+
+        versions = __version__, yaml.__version__, yaml.__with_libyaml__, jinja2.__version__
+        parse, environment = manager.yaml_load, manager.NativeEnvironment
+
+        def definitions(file: Any) -> Any:
+            data = file.read()
+            return cache.get(("definitions", versions, data), lambda: parse(data))
+
+        def compile_default(env: Any, source: str) -> Any:
+            return cache.get(("default", versions, source), lambda: environment.compile(env, source))
+
+        manager.yaml_load, manager.NativeEnvironment = definitions, type("NativeEnvironment", (environment,), {"compile": compile_default})
+        try:
+            __import__("ansible.constants")
+        finally:
+            manager.yaml_load, manager.NativeEnvironment = parse, environment
+        from ansible.utils.collection_loader import _collection_finder as finder
+
+        metadata = finder._meta_yml_to_dict
+        finder._meta_yml_to_dict = lambda data, name: cache.get(("metadata", versions, data), lambda: metadata(data, name))
+        finder.compile = cache.compile
+
     def load(self) -> None:
-        """Imports what every process needs. It must be called before any other method but parse_command_line."""
+        """Imports what every process needs. It must be called before any other method but import_with and parse_command_line."""
         self.load_values()
         self.load_templating()
         self.take_secrets({})

@@ -87,6 +87,7 @@ def begin(feed, start):
     sys.argv = start['args']
     if not start['stdout']:
         sys.stdout, sys.stderr = Printed(feed, sys.stdout, 'stdout'), Printed(feed, sys.stderr, 'stderr')
+    core.import_with(disk_cache)
     from ansible import constants as C
     start['version'] = core.parse_command_line(start['args'], start['adhoc'])
     from ansible.errors import AnsibleError
@@ -97,6 +98,7 @@ def begin(feed, start):
     names.update({k: v for k, v in locals().items() if k not in ('feed', 'start', 'names')}, kinds=core.playbook_classes())
 
     core.load()
+    imports_done()
     core.decrypt_values_with(feed.decrypt)
     Display().verbosity = start['verbosity']
     sys.path += [d for d in start['activated'] if d not in sys.path]

@@ -14,6 +14,7 @@ func (h *Helper) executors() *Helper {
 	defer h.mu.Unlock()
 	if h.apart == nil {
 		h.apart = New(h.opt)
+		h.apart.starting, h.apart.patience = make(chan struct{}, maxHelpers), executorPatience
 	}
 	return h.apart
 }

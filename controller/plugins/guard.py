@@ -88,7 +88,7 @@ class Guard(FileRules, CommandRules):
             for fd in self.pipe:
                 os.set_blocking(fd, False)
             os.register_at_fork(after_in_child=self._in_child)
-            sys.addaudithook(self._event)
+            sys.addaudithook(lambda event, args: event in EVENTS and self._event(event, args))  # a method is slower to call
         self.host, self.facts, self.mine = Texts(), Texts(), Texts()
         self.pending = []
         self.remote = set()  # arguments of a connection plugin
@@ -156,7 +156,7 @@ class Guard(FileRules, CommandRules):
             self.host, self.facts, self.remote = outer
 
     def _event(self, event, args):
-        if not self.armed or event not in EVENTS or getattr(self.core, 'on', False):
+        if not self.armed or getattr(self.core, 'on', False):
             return
         if event == 'open' and isinstance(args[0], str) and self._imports(args[0]):
             return

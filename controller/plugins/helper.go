@@ -52,7 +52,7 @@ type Options struct {
 	// VersionIn reports whether a collection is installed in a version from first on and
 	// below end. Nil leaves all its plugins to Python.
 	VersionIn func(collection, first, end string) bool
-	// CacheDir keeps which plugins collections have; "" for nowhere.
+	// CacheDir keeps which plugins collections have, and what Python compiles and parses; "" for nowhere.
 	CacheDir string
 	// Packages is the directory of Python's packages. A change there outdates the cache.
 	Packages string
@@ -73,7 +73,8 @@ type Decrypter interface {
 // wait for one another seldom, and never for good.
 const (
 	maxHelpers = 64
-	patience   = 20 * time.Millisecond
+	// patience is about what a start costs. Executors are busy for a whole task, so waiting for one gains little.
+	patience, executorPatience = 300 * time.Millisecond, 20 * time.Millisecond
 )
 
 // Helper finds and runs Python plugins. It starts no process before a plugin is
@@ -82,6 +83,9 @@ type Helper struct {
 	opt   Options
 	slots chan struct{} // holds one for each process there is
 	idle  chan *process
+
+	starting chan struct{} // holds one for each call that may start a process
+	patience time.Duration
 
 	workers *workers
 
@@ -122,6 +126,7 @@ var _ jinja.Table = (*Helper)(nil)
 func New(opt Options) *Helper {
 	return &Helper{
 		opt: opt, slots: make(chan struct{}, maxHelpers), idle: make(chan *process, maxHelpers),
+		starting: make(chan struct{}, 1), patience: patience,
 		workers: newWorkers(), kinds: map[string]bool{}, found: map[string]*plugin{},
 		nativeFlattened: sync.OnceValue(func() bool { return opt.VersionIn != nil && opt.VersionIn("community.general", "9.5", "12.7") }),
 	}
@@ -348,8 +353,16 @@ func (h *Helper) take(ctx context.Context) (*process, error) {
 	if closed {
 		return nil, os.ErrClosed
 	}
+	select {
+	case p := <-h.idle:
+		return p, nil
+	case <-ctx.Done():
+		return nil, ctx.Err()
+	case h.starting <- struct{}{}:
+		defer func() { <-h.starting }()
+	}
 	if n := len(h.slots); n > 0 {
-		wait := time.NewTimer(patience << min(n-1, 8))
+		wait := time.NewTimer(min(h.patience<<min(n-1, 8), executorPatience<<8))
 		defer wait.Stop()
 		select {
 		case p := <-h.idle:

@@ -509,6 +509,7 @@ def main():
     if start.get('path'):
         sys.path.insert(0, start['path'])
     names = globals()
+    core.import_with(disk_cache)
     from ansible import constants as settings
     from ansible.errors import AnsibleError
     from ansible.plugins import loader as loading
@@ -518,6 +519,8 @@ def main():
     from jinja2.nodes import EvalContext
 
     core.load()
+    if start['fast']:
+        core.add_shortcuts()
     names.update(AnsibleError=AnsibleError, settings=settings, loading=loading, Templar=Templar, Display=Display, Undefined=Undefined,
                  UndefinedError=UndefinedError, EvalContext=EvalContext, Loader=core.loader_class(channel.decrypt), controller=channel)
     quiet(channel)
@@ -529,13 +532,15 @@ def main():
     guard.roots = {normal(p) for p in [*sys.path, *(start.get('collections') or [])] if p.startswith('/')}
     os.set_inheritable(5, False)
     state = {'__name__': '__main__'}
-    exec(start['state'], state)
+    exec(disk_cache.compile(start['state'], '<string>'), state)
     names['State'] = state['State']
     adapt(channel)
     guard.watch_forks()
     helper = Helper(channel)
     channel.nested = helper.answer_nested
     note_loads(helper)
+    disk_cache.unwatched = guard.trusting
+    imports_done()
     channel.send({'value': None})
     serve(helper)
 

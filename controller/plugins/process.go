@@ -119,7 +119,7 @@ func (h *Helper) launch(source string, stdout, stderr io.Writer, more ...*os.Fil
 		stderr = p.errs
 	}
 	p.cmd = exec.Command(h.opt.Python, "-") //nolint:noctx // it outlives the call that starts it; its owner ends it
-	p.cmd.Stdin = strings.NewReader(bytecodeSource + adapterSource + source)
+	p.cmd.Stdin = strings.NewReader(fmt.Sprintf("%s\nboot('%x', %+q)\n", bytecodeSource, h.opt.CacheDir, adapterSource+source))
 	p.cmd.Stdout, p.cmd.Stderr = stdout, stderr
 	p.cmd.Dir, p.cmd.Env = h.opt.Dir, h.opt.Environ
 	if runtime.GOOS == "darwin" { // or a forked worker aborts when it first uses a system framework, as proxy lookups do
@@ -154,6 +154,7 @@ func (h *Helper) start(ctx context.Context) (*process, error) {
 	}
 	p.control = control
 	hello := value.DictOf("state", stateSource)
+	hello.Set("fast", !h.opt.NoFastPaths)
 	hello.Set("path", h.opt.Path)
 	hello.Set("library", value.Strings(h.opt.Configured["module"]...))
 	hello.Set("activated", value.Strings(h.opt.Activated...))

@@ -129,6 +129,8 @@ class State:
         try:
             if self.events > MAX_EVENTS:
                 raise Unknown
+            if self.exempt.get(frame.f_globals.get("__name__")):  # first, because id and f_code call the guard's audit hook
+                return
             if event == "call":
                 if id(frame.f_code) not in self.codes:
                     self._enter(frame)

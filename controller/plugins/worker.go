@@ -128,7 +128,7 @@ func (s *session) call(ctx context.Context, plugin string, frame *value.Dict, on
 	defer s.mu.Unlock()
 	w := s.h.workers
 	if s.p == nil {
-		p, err := s.h.worker(ctx)
+		p, err := s.h.worker(ctx, plugin == "")
 		if err != nil {
 			return nil, err
 		}
@@ -166,13 +166,8 @@ func (s *session) call(ctx context.Context, plugin string, frame *value.Dict, on
 func (w *workers) learn(plugin string, watched, usedUp bool, last *value.Dict) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	fresh := false
 	loaded, _ := last.Lookup("loaded").(*value.List)
-	for _, name := range texts(loaded) {
-		if !w.warmed[name] {
-			w.warmed[name], w.warm, fresh = true, append(w.warm, name), true
-		}
-	}
+	fresh := w.addWarm(texts(loaded)...)
 	switch {
 	case !watched:
 	case fresh || !usedUp:
@@ -182,28 +177,43 @@ func (w *workers) learn(plugin string, watched, usedUp bool, last *value.Dict) {
 	}
 }
 
-// worker returns a worker that no task uses.
-func (h *Helper) worker(ctx context.Context) (*process, error) {
+// addWarm has helpers load names before they fork, and reports whether any is new. The caller holds mu.
+func (w *workers) addWarm(names ...string) (fresh bool) {
+	for _, name := range names {
+		if !w.warmed[name] {
+			w.warmed[name], w.warm, fresh = true, append(w.warm, name), true
+		}
+	}
+	return fresh
+}
+
+// worker returns a worker that no task uses. A call that will use it up gets a new one if possible,
+// because an idle one has already recorded what its plugins can reach.
+func (h *Helper) worker(ctx context.Context, usesUp bool) (*process, error) {
 	defer stopwatch.Begin(ctx, stopwatch.PythonStart, "workers").End()
 	w := h.workers
 	for {
 		var p *process
 		var turn chan struct{}
 		var wait <-chan time.Time
-		if len(w.slots) == 0 {
+		idle := w.idle
+		if usesUp && len(w.slots) < maxIdle {
+			idle = nil
+		}
+		if len(w.slots) == 0 || idle == nil {
 			turn = w.forking
 		} else {
 			wait = time.After(workerPatience)
 		}
 		for p == nil {
 			select {
-			case p = <-w.idle:
+			case p = <-idle:
 			case <-ctx.Done():
 				return nil, ctx.Err()
 			case <-wait:
 				turn = w.forking
 			case turn <- struct{}{}:
-				return h.forkInTurn(ctx)
+				return h.forkInTurn(ctx, idle)
 			}
 		}
 		h.mu.Lock()
@@ -216,13 +226,16 @@ func (h *Helper) worker(ctx context.Context) (*process, error) {
 	}
 }
 
-// forkInTurn forks a worker, and then lets the next caller do so.
-func (h *Helper) forkInTurn(ctx context.Context) (p *process, err error) {
+// forkInTurn forks a worker, and then lets the next caller do so. idle is nil unless an idle worker will do.
+func (h *Helper) forkInTurn(ctx context.Context, idle chan *process) (p *process, err error) {
 	w := h.workers
 	defer func() { <-w.forking }()
+	if len(w.slots) == maxWorkers {
+		idle = w.idle
+	}
 	select {
 	case w.slots <- struct{}{}:
-	case p := <-w.idle: // the limit is reached, or one came free meanwhile
+	case p := <-idle: // the limit is reached, or one came free meanwhile
 		h.mu.Lock()
 		current := p.dirs == len(h.dirs)
 		h.mu.Unlock()
