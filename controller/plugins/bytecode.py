@@ -68,7 +68,7 @@ def compile_through(cache: DiskCache) -> None:
         return cache.compile(data, os.fsdecode(path))
 
     SourceFileLoader.get_code = get_code  # type: ignore[method-assign, assignment]
-    SourceFileLoader.source_to_code = source_to_code  # type: ignore[method-assign, assignment]
+    SourceFileLoader.source_to_code = source_to_code  # type: ignore[method-assign]
 
 
 def imports_done() -> None:
