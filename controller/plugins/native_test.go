@@ -36,7 +36,9 @@ func nativeOptions(t *testing.T) Options {
 	opt.Dir, opt.Collections, opt.Activated = t.TempDir(), []string{root}, []string{root + "/python"}
 	opt.CollectionDir = func(name string) string { return root + "/ansible_collections/" + strings.Replace(name, ".", "/", 1) }
 	opt.VersionIn = func(_, _, _ string) bool { return true }
-	opt.Routed = func(_, name string) string { return map[string]string{"json_query": "community.general.json_query"}[name] }
+	opt.Routed = func(_, name string) string {
+		return map[string]string{"json_query": "community.general.json_query"}[name]
+	}
 	opt.Follow = func(kind, name string) (string, error) {
 		if to := opt.Routed(kind, name); to != "" {
 			return to, nil

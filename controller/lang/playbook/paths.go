@@ -103,7 +103,9 @@ func (l *Loader) dwimRelative(path, dir, source string, role bool) string {
 	if strings.HasPrefix(source, "/") || strings.HasPrefix(source, "~") {
 		return l.unfrack(source)
 	}
-	search := []string{join(path, dir, source)}
+	if first := join(path, dir, source); exists(first) {
+		return first
+	}
 	base := l.unfrack(path)
 	if !role {
 		role = l.looksLikeRole(path)
@@ -111,7 +113,7 @@ func (l *Loader) dwimRelative(path, dir, source string, role bool) string {
 	if role && tasksDir.MatchString(path) {
 		base = l.unfrack(dirname(path))
 	}
-	search = append(search, l.unfrack(join(base, dir, source)))
+	search := []string{l.unfrack(join(base, dir, source))}
 	if role && !strings.HasSuffix(source, dir) {
 		search = append(search, l.unfrack(join(base, "tasks", source)))
 	}

@@ -326,7 +326,8 @@ func (c *Context) walkFrom(name string, f func(v any, marked bool, from *value.D
 			return
 		}
 	}
-	_ = dicts(c.step.below...) && dicts(c.store.opt.Job)
+	own, shared := c.step.defaults(name)
+	_ = dicts(own...) && dicts(shared...) && dicts(c.store.opt.Job)
 }
 
 // hosts implements template.Hosts, for a task.

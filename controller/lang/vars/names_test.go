@@ -47,3 +47,28 @@ func TestNamesAreThoseOfAnsibleCore(t *testing.T) {
 	expect("['broken', 'hostvars', 'groups', 'item', 'vars', 'gone', 'tags', 'ansible_host', 'role_name', 1] | select('in', vars)", "broken hostvars groups item")
 	expect("['own', 'groups', 'ab', 'hostvars', 'vars'] | select('in', hostvars.h1)", "own groups")
 }
+
+func TestDefaultsOfManyRolesKeepTheirPrecedence(t *testing.T) {
+	store, _ := project(t, "", map[string]string{"hosts": "h1\n"}, nil)
+	play := &playbook.Play{}
+	layers := store.Play(play, "", nil)
+	for i := range 20 { // as include_role with public adds them
+		name := fmt.Sprint("r", i)
+		play.Roles = append(play.Roles, &playbook.Role{Name: name, Public: true, Defaults: value.DictOf("all", name, name, name, fmt.Sprint("pair", i/2), name)})
+		for _, role := range []*playbook.Role{nil, play.Roles[0]} {
+			c, err := layers.For(t.Context(), "h1", &playbook.Task{Role: role, Parent: &playbook.Block{Play: play}}, nil)
+			if err != nil {
+				t.Fatal(err)
+			}
+			want := map[string]any{"all": name, name: name, "r0": "r0", "pair0": fmt.Sprint("r", min(i, 1)), "missing": nil}
+			if role != nil {
+				want["all"], want["pair0"] = "r0", "r0"
+			}
+			for variable, want := range want {
+				if got, _, _ := c.Lookup(variable); got != want {
+					t.Errorf("%s with %d roles: got %v, want %v", variable, i+1, got, want)
+				}
+			}
+		}
+	}
+}

@@ -21,8 +21,9 @@ type Play struct {
 	name  string // rendered
 	vars  *value.Dict
 
-	mu    sync.Mutex // guards steps
-	steps map[*playbook.Task]*stepLayers
+	mu       sync.Mutex // guards steps and defaults
+	steps    map[*playbook.Task]*stepLayers
+	defaults defaultsIndex // the latest
 
 	batch atomic.Pointer[Batch]
 }

@@ -14,6 +14,37 @@ type stepLayers struct {
 	roles  []*value.Dict // exported by the play's roles
 	below  []*value.Dict // role defaults
 	nRoles int           // of the play when they were made
+	shared defaultsIndex // the end of below
+}
+
+// defaultsIndex spares a lookup the search through the defaults of each of a play's many roles.
+type defaultsIndex struct {
+	dicts []*value.Dict
+	first map[string]int // the first of dicts that has the name
+}
+
+// minIndexed is the number of roles from which an index pays.
+const minIndexed = 8
+
+func indexDefaults(dicts []*value.Dict) defaultsIndex {
+	first := map[string]int{}
+	for i, d := range slices.Backward(dicts) {
+		for key := range d.All() {
+			if name, ok := value.Text(key); ok {
+				first[name] = i
+			}
+		}
+	}
+	return defaultsIndex{dicts, first}
+}
+
+// defaults returns the layers of below that may have the name, in two parts.
+func (l *stepLayers) defaults(name string) (own, shared []*value.Dict) {
+	own = l.below[:len(l.below)-len(l.shared.dicts)]
+	if i, ok := l.shared.first[name]; ok {
+		return own, l.shared.dicts[i:]
+	}
+	return own, nil
 }
 
 // hidden are names that the vars of a task do not set.
@@ -74,6 +105,7 @@ func (p *Play) stepFor(t *playbook.Task) *stepLayers {
 			}
 		}
 	}
+	own := len(l.below)
 	for i := len(p.play.Roles) - 1; i >= 0; i-- {
 		r := p.play.Roles[i]
 		if !r.Public {
@@ -88,6 +120,12 @@ func (p *Play) stepFor(t *playbook.Task) *stepLayers {
 		for j := len(deps) - 1; j >= 0; j-- {
 			add(&l.below, deps[j].Defaults)
 		}
+	}
+	if shared := l.below[own:]; len(shared) >= minIndexed {
+		if !slices.Equal(shared, p.defaults.dicts) {
+			p.defaults = indexDefaults(shared)
+		}
+		l.shared = p.defaults
 	}
 	p.steps[t] = l
 	return l
