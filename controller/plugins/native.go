@@ -14,6 +14,7 @@ import (
 	"strings"
 	"sync"
 
+	"volant/controller/compat"
 	"volant/controller/lang/jinja"
 	"volant/internal/atomicfile"
 	"volant/internal/fileid"
@@ -122,8 +123,8 @@ func textItems(v any) (texts []string) {
 
 // compareSources names the first module whose file is not a compared one.
 func (h *Helper) compareSources(modules, files []string) error {
-	series := h.opt.CoreVersion[:min(len(h.opt.CoreVersion), len("2.19."))]
-	if !slices.Contains(comparedCores, series) {
+	core := h.opt.CoreVersion
+	if core == "" || compat.Predates(core) || compat.Newest().Newer(core) {
 		return errors.New("this version of ansible-core was not compared")
 	}
 	for i, module := range modules {
@@ -133,7 +134,7 @@ func (h *Helper) compareSources(modules, files []string) error {
 		sum := sha256.New()
 		err := fileio.CopyFile(sum, files[i], maxSourceFile)
 		digest := hex.EncodeToString(sum.Sum(nil)[:16])
-		if err != nil || !slices.Contains(comparedSources[module], digest) || digest == deprecatedValidator && series != "2.19." {
+		if err != nil || !slices.Contains(comparedSources[module], digest) || digest == deprecatedValidator && (compat.Behavior{}).Newer(core) {
 			return fmt.Errorf("this version of %s was not compared", strings.TrimPrefix(module, "ansible_collections."))
 		}
 	}

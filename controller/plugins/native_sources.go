@@ -5,9 +5,6 @@ const (
 	generalFilters = "ansible_collections.community.general.plugins.filter."
 )
 
-// comparedCores are the series of ansible-core from the oldest to the newest that was compared.
-var comparedCores = []string{"2.19.", "2.20.", "2.21.", "2.22."}
-
 // deprecatedValidator is that of ansible.utils before 6.1. Later series than 2.19 warn about what it calls.
 const deprecatedValidator = "39febfd9b1f02fde688c270b85a29693"
 
