@@ -48,7 +48,7 @@ func factsInParallel(ctx context.Context, r *Run, h ParallelHost, modules []stri
 			if results[i] = got; value.Truth(got.Lookup("finished")) || got.Bool("failed") {
 				break
 			}
-			if err := sleep(ctx, factJobPoll); err != nil {
+			if err := sleep(ctx, "parallel facts", factJobPoll); err != nil {
 				return nil, err
 			}
 		}

@@ -80,7 +80,7 @@ func pause(ctx context.Context, r *Run) (Result, error) {
 	switch {
 	case interrupted:
 	case !interactive && wait > 0:
-		if err := sleep(ctx, seconds(wait)); err != nil {
+		if err := sleep(ctx, "pause", seconds(wait)); err != nil {
 			return nil, late(err)
 		}
 	case !interactive:

@@ -105,7 +105,7 @@ func reboot(ctx context.Context, r *Run) (Result, error) {
 		return elapsed(value.DictOf("failed", true, "rebooted", false, "start", start.UTC().Format("2006-01-02T15:04:05.000000-07:00"), "msg",
 			fmt.Sprintf("Reboot command failed. Error was: '%s, %s'", strings.TrimSpace(out), strings.TrimSpace(errText))))
 	}
-	if err := sleep(ctx, seconds(post)); err != nil {
+	if err := sleep(ctx, "reboot", seconds(post)); err != nil {
 		return nil, err
 	}
 	waits := []struct {
@@ -307,7 +307,7 @@ func (b *rebooter) until(ctx context.Context, try func(context.Context) error) e
 		}
 		jitter := time.Duration(rand.IntN(1000)) * time.Millisecond
 		pause := min(time.Second<<min(n, 10), 12*time.Second) + jitter
-		if err := sleep(ctx, min(pause, time.Until(end))); err != nil {
+		if err := sleep(ctx, "reboot", min(pause, time.Until(end))); err != nil {
 			return err
 		}
 	}

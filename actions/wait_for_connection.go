@@ -26,7 +26,7 @@ func waitForConnection(ctx context.Context, r *Run) (Result, error) {
 		return r.skippedInCheckMode("`wait_for_connection` did not execute due to check mode")
 	}
 	start := time.Now()
-	if err := sleep(ctx, seconds(opt["delay"])); err != nil {
+	if err := sleep(ctx, "wait_for_connection", seconds(opt["delay"])); err != nil {
 		return nil, err
 	}
 	end := time.Now().Add(seconds(opt["timeout"]))
@@ -38,7 +38,7 @@ func waitForConnection(ctx context.Context, r *Run) (Result, error) {
 		if errors.Is(last, ErrAgentless) {
 			return nil, last
 		}
-		if err := sleep(ctx, seconds(opt["sleep"])); err != nil {
+		if err := sleep(ctx, "wait_for_connection", seconds(opt["sleep"])); err != nil {
 			return nil, err
 		}
 	}
@@ -73,8 +73,8 @@ func pingAnew(ctx context.Context, r *Run, limit time.Duration) error {
 func seconds(n int) time.Duration { return time.Duration(n) * time.Second }
 
 // sleep waits for d or until ctx ends.
-func sleep(ctx context.Context, d time.Duration) error {
-	defer stopwatch.Begin(ctx, stopwatch.Pause, "action").End()
+func sleep(ctx context.Context, why string, d time.Duration) error {
+	defer stopwatch.Begin(ctx, stopwatch.Pause, why).End()
 	if d <= 0 {
 		return ctx.Err()
 	}

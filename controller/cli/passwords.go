@@ -25,6 +25,7 @@ import (
 	"volant/internal/platform"
 	"volant/internal/py/value"
 	"volant/internal/source"
+	"volant/internal/stopwatch"
 )
 
 // Passwords asks for what nobody may read along: on the terminal that the
@@ -173,6 +174,7 @@ func (a *Passwords) rest() ([]byte, error) {
 // AskPasswords are the passwords of a run, from questions and files. Whoever
 // ends the input has said all.
 func (p *Session) AskPasswords(ctx context.Context, l *reach.Login, c ConnectOptions, b BecomeOptions) error {
+	defer stopwatch.Begin(ctx, stopwatch.Pause, "passwords").End()
 	cfg := p.Config
 	defer func() { p.Masker.DiscoverPassword(l.Password, l.BecomePassword) }()
 	var err error

@@ -60,6 +60,8 @@ type dialer struct {
 	strayed atomic.Bool
 	// demoted says that no resident agent can be started, so one is started for the run.
 	demoted atomic.Bool
+	// installed says that the agent was installed, and that no Answer has told so yet.
+	installed atomic.Bool
 }
 
 func (d *dialer) build(ctx context.Context, attempt int) (*conn, error) {

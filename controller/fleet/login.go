@@ -79,6 +79,7 @@ func (d *dialer) bootstrap(ctx context.Context, callErr error) (ssh bootstrap.Se
 	d.storePin(info)
 	if info.Installed {
 		d.noteInstalled()
+		d.installed.Store(true)
 	}
 	return ssh, info, nil
 }

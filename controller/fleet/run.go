@@ -72,6 +72,9 @@ func (l *hostLink) Run(ctx context.Context, r *Request) (*Answer, error) {
 		return nil, err
 	}
 	x.ans.Outcome = out
+	if d, ok := l.build.(*dialer); ok && r.Task.Profile {
+		x.ans.Installed = d.installed.Swap(false)
+	}
 	if f := out.Fault; f != nil {
 		err = f
 		if f.Code == wire.FaultLost {

@@ -11,6 +11,7 @@ import (
 
 	"volant/controller/usererr"
 	"volant/internal/py/value"
+	"volant/internal/stopwatch"
 	"volant/wire"
 )
 
@@ -121,6 +122,7 @@ func (h *Helper) askBecome(ctx context.Context, frame *value.Dict) (any, error) 
 	if v, ok := b.answers[key]; ok {
 		return v, nil
 	}
+	defer stopwatch.Begin(ctx, stopwatch.PythonOther, "become plugin").End()
 	v, err := h.call(ctx, frame, notes(cmp.Or[usererr.Sink](h.opt.Sink, usererr.Discard)))
 	if err != nil || v == nil { // a role that is included later may bring the plugin
 		return nil, err

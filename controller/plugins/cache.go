@@ -5,6 +5,7 @@ import (
 
 	"volant/controller/lang/trust"
 	"volant/internal/py/value"
+	"volant/internal/stopwatch"
 )
 
 // Facts calls a cache plugin, which keeps the facts of hosts between runs.
@@ -58,6 +59,7 @@ func (f *Facts) Delete(host string) error {
 func (f *Facts) call(do, host string, facts, origins any) (any, error) {
 	frame := op("cache")
 	frame.Update(value.DictOf("name", f.name, "do", do, "host", host, "facts", facts, "origins", origins))
+	defer f.h.opt.Watch.BeginShared(stopwatch.PythonOther, "fact cache")()
 	return f.h.call(context.Background(), frame, f.h.sources()) // a cache has time limits of its own
 }
 

@@ -15,6 +15,7 @@ import (
 // Event implements events.Callback. It makes a frame of the event, since what an event
 // holds may change afterwards.
 func (c *Callbacks) Event(e events.Event) {
+	defer c.measure().End()
 	switch e := e.(type) {
 	case events.PlaybookStart:
 		c.plays, c.playing = -1, nil

@@ -20,6 +20,7 @@ import (
 	"volant/controller/usererr"
 	"volant/internal/py/pyjson"
 	"volant/internal/py/value"
+	"volant/internal/stopwatch"
 )
 
 // CallbackOptions say which callback plugins in Python a run has.
@@ -127,8 +128,17 @@ func (h *Helper) Callbacks(opt CallbackOptions) (*Callbacks, error) {
 	return c, nil
 }
 
+// measure begins a span in which the run waits for the callbacks. They share a process, and so one name.
+func (c *Callbacks) measure() stopwatch.Span {
+	if c.h.opt.Watch == nil {
+		return stopwatch.Span{}
+	}
+	return c.h.opt.Watch.Begin(stopwatch.PythonCallback, strings.TrimSpace(c.opt.Stdout+" "+strings.Join(c.opt.Enabled, " ")))
+}
+
 // Ready waits until the callbacks are loaded, and returns why they are not.
 func (c *Callbacks) Ready(ctx context.Context) error {
+	defer c.measure().End()
 	select {
 	case <-c.ready:
 		return nil
@@ -147,6 +157,7 @@ const closeWithin = 5 * time.Second
 
 // Close waits until the callbacks are done, and ends them.
 func (c *Callbacks) Close(ctx context.Context) {
+	defer c.measure().End()
 	c.feed.add([]byte(`{"op": "end"}`), nil)
 	waited := c.feed.close()
 	interrupted := ctx.Done()

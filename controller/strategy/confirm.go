@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"volant/controller/lang/compile"
+	"volant/internal/stopwatch"
 )
 
 // Unexpected is what ansible-core does not expect to be wrong: it shows that as a
@@ -35,6 +36,7 @@ func (b *batch) confirm(ctx context.Context, step *compile.Step, host string) (b
 		msg += "on " + host + " "
 	}
 	msg += "(N)o/(y)es/(c)ontinue: "
+	defer stopwatch.Begin(ctx, stopwatch.Pause, "prompt").End()
 	answer, err := b.runner.opt.Line(ctx, msg)
 	if errors.Is(err, io.EOF) && answer == "" {
 		err = ErrNoLine

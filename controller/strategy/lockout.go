@@ -10,6 +10,7 @@ import (
 	"volant/controller/lang/compile"
 	"volant/controller/lang/playbook"
 	"volant/internal/py/value"
+	"volant/internal/stopwatch"
 )
 
 // confirmTaskID is that of no task of a playbook.
@@ -34,6 +35,7 @@ func (b *batch) updateLogins(ctx context.Context) {
 // confirmLogins disarms the hosts of --revert-on-lockout. Those that it cannot confirm fail in a task of
 // their own. It returns the run's new code, and whether a host is locked out.
 func (r *Runner) confirmLogins(ctx context.Context, code int) (_ int, lockedOut bool) {
+	defer stopwatch.Begin(ctx, stopwatch.Finish, "confirming logins").End()
 	failures := slices.DeleteFunc(r.opt.Lockout.Confirm(ctx), func(f confirmation.Failure) bool {
 		return f.Refused && (r.failed[f.Host] || r.unreachable[f.Host])
 	})

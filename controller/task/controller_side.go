@@ -18,6 +18,7 @@ import (
 	"volant/controller/usererr"
 	"volant/internal/fileio"
 	"volant/internal/py/value"
+	"volant/internal/stopwatch"
 	"volant/stage"
 )
 
@@ -324,6 +325,11 @@ func (c *controllerSide) Prompt(ctx context.Context, text string, keys actions.K
 		return "", false, nil
 	}
 	c.catchUp()
+	why := "prompt"
+	if keys.Seconds > 0 {
+		why = "pause"
+	}
+	defer stopwatch.Begin(ctx, stopwatch.Pause, why).End()
 	return c.runner.opt.Keys(ctx, text, keys)
 }
 

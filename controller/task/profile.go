@@ -19,6 +19,9 @@ const (
 	maxSpentCalls  = 1 << 20
 )
 
+// hidden stands for a name or reason in a task with no_log.
+const hidden = "(no_log)"
+
 // spent divides the time of a sub-task for --profile. What remains of wall is network time.
 func (h *managedHost) spent(t *wire.Task, ans *fleet.Answer, ev *events.SubTask, wall time.Duration) []stopwatch.Item {
 	var items []stopwatch.Item
@@ -29,14 +32,15 @@ func (h *managedHost) spent(t *wire.Task, ans *fleet.Answer, ev *events.SubTask,
 		}
 	}
 	if ans == nil || ans.Outcome == nil {
-		add(stopwatch.Connect, "", "", 1, int64(ev.Connect))
+		add(stopwatch.Connect, "unreachable", "", 1, int64(ev.Connect))
 		return items
 	}
 	path, newWorker, _ := strings.Cut(ans.Path, " (new worker: ")
 	way, reason, _ := strings.Cut(path, " (")
 	reason = strings.TrimSuffix(reason, ")")
-	if way == "python" && reason == "" && h.runner.noFastPaths {
-		reason = "fast paths are off"
+	mask := h.runner.opt.Masker.ForAll().MaskField
+	if reason = mask(reason); h.keywords.noLog && strings.HasPrefix(reason, "handed back") { // it may quote an argument
+		reason = "handed back: " + hidden
 	}
 	if b := t.Become; b != nil {
 		add(stopwatch.Become, cmp.Or(b.Method, "sudo"), h.whyNewWorker(b, strings.TrimSuffix(newWorker, ")")), 1, ans.Timings.Queue)
@@ -61,21 +65,26 @@ func (h *managedHost) spent(t *wire.Task, ans *fleet.Answer, ev *events.SubTask,
 			s.Name = module
 		case kind == stopwatch.PythonModule:
 			s.Name, s.Reason = module, cmp.Or(reason, s.Reason)
-		case h.keywords.noLog:
-			s.Name, s.Reason = "", ""
-			if kind == stopwatch.Program {
-				s.Name = "(no_log)"
-			}
+		case kind == stopwatch.HostPython && s.Name != "interpreter check":
+			s.Name, s.Reason = mask(s.Name), reason
+		case kind == stopwatch.Program && h.keywords.noLog:
+			s.Name = hidden
 		default: // before it is clipped
-			s.Name = h.runner.opt.Masker.ForAll().MaskField(s.Name)
+			s.Name = mask(s.Name)
 		}
 		add(kind, s.Name, s.Reason, s.Calls, s.Time)
 	}
 	left := wall - ev.Connect
 	left -= stopwatch.Fit(items, left)
-	add(stopwatch.Connect, "", "", 1, int64(ev.Connect))
-	if ev.ReadAhead {
-		add(stopwatch.ReadAhead, "", "", 1, int64(left))
+	switch {
+	case h.target != nil && h.target.Local: // there is no network
+		add(stopwatch.Agent, "", "", 0, int64(ev.Connect+left))
+	case ans.Installed:
+		add(stopwatch.Install, "", "", 1, int64(ev.Connect))
+	case ev.ReadAhead:
+		add(stopwatch.ReadAhead, "", "", 1, int64(ev.Connect+left))
+	default:
+		add(stopwatch.Connect, "", "", 0, int64(ev.Connect))
 	}
 	return items
 }
@@ -85,8 +94,8 @@ func (h *managedHost) whyNewWorker(b *wire.Become, reported string) string {
 	switch {
 	case h.runner.noFastPaths:
 		return "fast paths are off"
-	case reported == "" && b.Password != "":
-		return "password"
+	case reported == "" && b.Password != "" && cmp.Or(b.User, "root") == "root":
+		return stopwatch.RootPassword
 	}
 	return reported
 }

@@ -370,7 +370,11 @@ func (r *run) tool(name string) string {
 func (r *run) command(path string, args ...string) (out string, ok bool) {
 	ctx, cancel := context.WithTimeout(r.ctx, 30*time.Second)
 	defer cancel()
-	defer stopwatch.Begin(ctx, stopwatch.Program, filepath.Base(path)).End()
+	kind := stopwatch.Program
+	if path == r.host.Python {
+		kind = stopwatch.HostPython
+	}
+	defer stopwatch.Begin(ctx, kind, filepath.Base(path)).End()
 	cmd := exec.CommandContext(ctx, path, args...)
 	cmd.Env = append(append([]string(nil), r.host.Environ...), "LANG="+r.locale, "LC_ALL="+r.locale, "LC_NUMERIC="+r.locale, "LC_MESSAGES="+r.locale)
 	cmd.WaitDelay = time.Second

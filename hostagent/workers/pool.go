@@ -350,7 +350,10 @@ func (p *Pool) Execute(ctx context.Context, o Client, t *subtask.Conversation, t
 			if p.noteUndo(w, o.Session, out) {
 				p.noteExpiry(task)
 			}
-			p.release(w, o, task)
+			ending := time.Now()
+			if p.release(w, o, task); unknown != "" { // it served only this sub-task
+				queue += time.Since(ending)
+			}
 			break
 		}
 		p.drop(w)

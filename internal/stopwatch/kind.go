@@ -34,6 +34,7 @@ const (
 	PythonCallback
 	PythonVars
 	PythonInventory
+	PythonOther
 	Connect
 	Install
 	Network
@@ -54,6 +55,9 @@ func (k Kind) OnHost() bool { return k >= Agent && k <= Undo }
 
 // mayBlock reports whether work of the kind may wait for what Watch.BeginShared measures.
 func (k Kind) mayBlock() bool { return k >= Load && k <= Lookup || k == Schedule }
+
+// RootPassword is the reason of a Become item whose worker for root needed a password.
+const RootPassword = "password"
 
 // Key identifies an item of a profile.
 type Key struct {

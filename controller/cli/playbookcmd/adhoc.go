@@ -19,6 +19,7 @@ import (
 	"volant/controller/server/client"
 	"volant/controller/usererr"
 	"volant/internal/py/value"
+	"volant/internal/stopwatch"
 )
 
 // adhocOptions are those of ansible.
@@ -76,6 +77,7 @@ func adhocMain(ctx context.Context, p *cli.Process, args []string) error {
 
 func (p *runner) adhoc(ctx context.Context, opt *adhocOptions) error {
 	ctx = p.startProfile(ctx, opt.Profile)
+	defer stopwatch.Begin(ctx, stopwatch.Load, "modules and inventory").End()
 	if opt.Module == "" {
 		opt.Module = p.Config.String("DEFAULT_MODULE_NAME")
 	}

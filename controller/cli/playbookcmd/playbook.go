@@ -19,6 +19,7 @@ import (
 	"volant/controller/run"
 	"volant/controller/server/client"
 	"volant/controller/usererr"
+	"volant/internal/stopwatch"
 )
 
 // playbookOptions are those of ansible-playbook and a few of our own.
@@ -130,6 +131,7 @@ func (o *playbookOptions) request() run.Request {
 
 // prepare loads the secrets, the inventory and the variables of a request. The caller closes the result.
 func (p *runner) prepare(ctx context.Context, opt *playbookOptions, r run.Request, log *run.Journal) (*run.Prepared, error) {
+	defer stopwatch.Begin(ctx, stopwatch.Load, "modules and secrets").End()
 	u, err := setupcmd.FindModules(ctx, p.Session, !opt.listing(), opt.ModulePath, p.PlaybookDirs(opt.Playbook)...)
 	if err != nil {
 		return nil, err

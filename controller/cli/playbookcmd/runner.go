@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 
 	"volant/controller/callbacks"
 	"volant/controller/cli"
@@ -12,12 +13,14 @@ import (
 	"volant/controller/meter/profile"
 	"volant/controller/record/recording"
 	"volant/controller/run"
+	"volant/internal/stopwatch"
 )
 
 // tracker measures and records a command that runs tasks. Either part may be nil.
 type tracker struct {
 	meter     *meter.Meter
 	recording *recording.Recording
+	report    func() // prints the profile; nil without one
 }
 
 // track starts to measure the command of a process.
@@ -54,11 +57,15 @@ func (t *tracker) End(p *cli.Process, code int, err error) {
 	if warning := t.recording.End(p.Environment(), code, err); warning != "" {
 		p.Warn(warning)
 	}
+	if t.report != nil {
+		t.report()
+	}
 }
 
 // runner runs the tasks of a command.
 type runner struct {
 	*cli.Session
+	tracker   *tracker
 	meter     *meter.Meter
 	recording *recording.Recording
 	python    *callbacks.Python
@@ -69,7 +76,7 @@ type runner struct {
 // runner loads the configuration.
 func (t *tracker) runner(p *cli.Process, verbose int) (*runner, error) {
 	j, err := cli.Configure(p, verbose)
-	return &runner{Session: j, meter: t.meter, recording: t.recording}, err
+	return &runner{Session: j, tracker: t, meter: t.meter, recording: t.recording}, err
 }
 
 // addCallbacks adds the configured callbacks to a bus. Prompts then wait for those in Python.
@@ -85,6 +92,13 @@ func (p *runner) addCallbacks(ctx context.Context, bus *events.Bus, stdout strin
 func (p *runner) startProfile(ctx context.Context, form profileForm) context.Context {
 	if p.profile = profile.New(string(form)); p.profile != nil {
 		ctx, p.Project.Watch = p.profile.Start(ctx)
+		set := func(name string) bool {
+			return !slices.Contains([]string{"", "0", "no", "auto"}, p.Config.String(name))
+		}
+		p.profile.Settings = profile.Settings{
+			NoFastPaths: !p.Config.Bool("VOLANT_FAST_PATHS"), NoNativeModules: !p.Config.Bool("VOLANT_NATIVE_MODULES"), NoReadAhead: !p.Config.Bool("VOLANT_READ_AHEAD"),
+			KeepBecome: set("VOLANT_KEEP_BECOME"), KeepConnections: set("VOLANT_KEEP_CONNECTIONS"),
+		}
 	}
 	return ctx
 }
@@ -94,7 +108,8 @@ func (p *runner) startProfile(ctx context.Context, form profileForm) context.Con
 func (p *runner) finish(log *run.Journal, do func(more func(*events.Bus)) (*run.Summary, error)) error {
 	pr := p.profile
 	if pr != nil {
-		defer func() { pr.Report(p.Stderr) }()
+		p.tracker.report = func() { pr.Report(p.Stderr) }
+		defer p.Project.Watch.Begin(stopwatch.Finish, "closing") // it lasts until the report
 	}
 	p.meter.Try(p.Display.Note)
 	s, err := do(func(bus *events.Bus) {

@@ -1,6 +1,7 @@
 package profile
 
 import (
+	"cmp"
 	"context"
 	"slices"
 	"strings"
@@ -17,12 +18,23 @@ const maxEntries = 4096
 // strategy, or a whole play of another. A step consists of the work of the host that finished
 // last, and of what the strategy did while that host had no task.
 type breakdown struct {
-	watch   *stopwatch.Watch // of the command; nil before Start
-	entries map[stopwatch.Key]*entry
+	watch    *stopwatch.Watch // of the command; nil before Start
+	entries  map[stopwatch.Key]*entry
+	findings map[finding]time.Duration // along the slowest hosts
 
-	hosts map[string][]stopwatch.Item // of the step in progress
-	last  string                      // the host that finished last
-	ended time.Time                   // when it did
+	hosts map[string]*hostStep // of the step in progress
+	last  string               // the host that finished last
+	ended time.Time            // when it did
+}
+
+// hostStep is what a host did in a step.
+type hostStep struct {
+	items    []stopwatch.Item
+	findings map[finding]time.Duration
+}
+
+func newBreakdown() breakdown {
+	return breakdown{entries: map[stopwatch.Key]*entry{}, findings: map[finding]time.Duration{}, hosts: map[string]*hostStep{}}
 }
 
 // entry is an item over the whole run.
@@ -45,9 +57,6 @@ func (b *breakdown) entry(k stopwatch.Key) *entry {
 	k.Name = strings.TrimPrefix(strings.TrimPrefix(k.Name, "ansible.builtin."), "ansible.legacy.")
 	if b.entries[k] == nil && len(b.entries) >= maxEntries {
 		k = stopwatch.Key{Kind: k.Kind}
-	}
-	if b.entries == nil {
-		b.entries = map[stopwatch.Key]*entry{}
 	}
 	if b.entries[k] == nil {
 		b.entries[k] = &entry{Item: stopwatch.Item{Key: k}}
@@ -72,11 +81,18 @@ func (b *breakdown) charge(items []stopwatch.Item) {
 }
 
 func (b *breakdown) result(e events.Result) {
-	if b.hosts == nil {
-		b.hosts = map[string][]stopwatch.Item{}
+	h := b.hosts[e.Host]
+	if h == nil {
+		h = &hostStep{findings: map[finding]time.Duration{}}
+		b.hosts[e.Host] = h
 	}
 	b.count(e.Spent)
-	b.hosts[e.Host] = merge(b.hosts[e.Host], e.Spent)
+	h.items = merge(h.items, e.Spent)
+	find(e, func(f finding, took time.Duration) {
+		if took >= minFinding {
+			h.findings[f] += took
+		}
+	})
 	if e.Ended.After(b.ended) {
 		b.last, b.ended = e.Host, e.Ended
 	}
@@ -87,7 +103,7 @@ func merge(items, more []stopwatch.Item) []stopwatch.Item {
 	for _, m := range more {
 		if i := slices.IndexFunc(items, func(i stopwatch.Item) bool { return i.Key == m.Key }); i >= 0 {
 			items[i].Time += m.Time
-		} else {
+		} else if len(items) < maxEntries {
 			items = append(items, m)
 		}
 	}
@@ -110,7 +126,11 @@ func (b *breakdown) endStep() {
 	}
 	b.count(work)
 	b.count(queued)
-	for _, items := range [][]stopwatch.Item{b.hosts[b.last], work, queued} {
+	slowest := cmp.Or(b.hosts[b.last], &hostStep{})
+	for f, took := range slowest.findings {
+		b.findings[f] += min(took, left)
+	}
+	for _, items := range [][]stopwatch.Item{slowest.items, work, queued} {
 		left -= stopwatch.Fit(items, left)
 		b.charge(items)
 	}

@@ -38,11 +38,12 @@ var parts = []part{
 	{stopwatch.PythonCallback, "python_callbacks", "controller: Python callbacks"},
 	{stopwatch.PythonVars, "python_vars", "controller: Python vars plugins"},
 	{stopwatch.PythonInventory, "python_inventory", "controller: Python inventory plugins"},
+	{stopwatch.PythonOther, "python_other", "controller: other Python plugins"},
 	{stopwatch.Schedule, "scheduling", "controller: scheduling and results"},
 	{stopwatch.Output, "output", "controller: output and run record"},
 	{stopwatch.Finish, "finish", "controller: ending the run"},
 	{stopwatch.Connect, "connect", "network: connecting"},
-	{stopwatch.Install, "install", "network: installing the agent"},
+	{stopwatch.Install, "install", "network: connecting and installing the agent"},
 	{stopwatch.Network, "network", "network: round trips"},
 	{stopwatch.Transfer, "transfer", "network: sending files"},
 	{stopwatch.ReadAhead, "read_ahead", "network: waiting for read-ahead"},
@@ -64,6 +65,7 @@ var parts = []part{
 const (
 	maxShown = 8
 	minShare = 1000
+	minPart  = 50 * time.Microsecond // shorter parts would be shown as 0
 )
 
 // of returns the entries of a kind, the longest first, and their share of the wall time.
@@ -90,7 +92,7 @@ func (b *breakdown) text(w io.Writer) {
 	fmt.Fprintf(w, "\nWall time, along the slowest host of each step (calls are counted on all hosts):\n%9s %6s %9s\n", "time", "share", "calls")
 	for _, p := range sorted {
 		list, sum := b.of(p.kind)
-		if sum == 0 && p.kind != stopwatch.Other {
+		if sum < minPart && p.kind != stopwatch.Other {
 			continue
 		}
 		fmt.Fprintf(w, "%9s %5.1f%% %9s  %s\n", secs(sum), 100*sum.Seconds()/total.Seconds(), "", p.label)
@@ -118,6 +120,17 @@ func printable(s string) string {
 		}
 		return r
 	}, s)
+}
+
+// partsDict is the JSON form of times by kind.
+func partsDict(times map[stopwatch.Kind]time.Duration) *value.Dict {
+	d := value.NewDict(len(times))
+	for _, p := range parts {
+		if took := times[p.kind]; took > 0 {
+			d.Set(p.key, took.Seconds())
+		}
+	}
+	return d
 }
 
 // addTo adds the breakdown to the JSON form.

@@ -12,6 +12,7 @@ import (
 
 	"volant/controller/events"
 	"volant/internal/py/value"
+	"volant/internal/stopwatch"
 )
 
 // began is when the process did.
@@ -43,56 +44,14 @@ type taskProfile struct {
 	wall               time.Duration
 	hosts              int
 	spent              spent
+	parts              map[stopwatch.Kind]time.Duration
 	did
-}
-
-// did is what was asked of hosts.
-type did struct {
-	ways           map[string]int // how sub-tasks ran -> how many
-	subTasks       int
-	readAhead      int // sub-tasks that the host had answered before
-	trips          int
-	sent, received int64
-}
-
-func (d *did) add(o *did) {
-	for w, n := range o.ways {
-		d.ways[w] += n
-	}
-	d.subTasks += o.subTasks
-	d.readAhead += o.readAhead
-	d.trips += o.trips
-	d.sent += o.sent
-	d.received += o.received
-}
-
-// moved says how many bytes of files travelled; empty when none did.
-func (d *did) moved() string {
-	out := ""
-	for _, m := range []struct {
-		n    int64
-		text string
-	}{{d.sent, "sent"}, {d.received, "received"}} {
-		if m.n > 0 {
-			out += fmt.Sprintf(", %s %s", size(m.n), m.text)
-		}
-	}
-	return out
-}
-
-// size is a number of bytes for people.
-func size(n int64) string {
-	switch {
-	case n < 10_000:
-		return fmt.Sprintf("%d bytes", n)
-	case n < 10_000_000:
-		return fmt.Sprintf("%.0f kB", float64(n)/1e3)
-	}
-	return fmt.Sprintf("%.0f MB", float64(n)/1e6)
 }
 
 // Profile collects where the time of a run went.
 type Profile struct {
+	Settings Settings
+
 	form      string
 	load      time.Duration // until the first playbook began
 	compile   time.Duration
@@ -106,6 +65,8 @@ type Profile struct {
 	doing     map[string]*did // each host's task in progress
 	step      []ended
 	time      breakdown
+
+	trips, slowTrips int // sub-tasks that were sent, and those with slow round trips
 }
 
 // ended is a host done with the step in progress.
@@ -121,7 +82,10 @@ func New(form string) *Profile {
 	if form == "" {
 		return nil
 	}
-	return &Profile{form: form, hosts: map[string]spent{}, counts: map[string]int{}, agentless: map[string]bool{}, byID: map[uint64]*taskProfile{}, doing: map[string]*did{}}
+	return &Profile{
+		form: form, hosts: map[string]spent{}, counts: map[string]int{}, agentless: map[string]bool{},
+		byID: map[uint64]*taskProfile{}, doing: map[string]*did{}, time: newBreakdown(),
+	}
 }
 
 // Event implements events.Callback.
@@ -153,6 +117,10 @@ func (p *Profile) Event(e events.Event) {
 		early := 0
 		if e.ReadAhead {
 			early = 1
+		} else if e.RoundTrips > 0 {
+			if p.trips++; e.Wire >= slowTrip*time.Duration(e.RoundTrips) {
+				p.slowTrips++
+			}
 		}
 		d.add(&did{ways: map[string]int{way: 1}, subTasks: 1, readAhead: early, trips: e.RoundTrips, sent: e.Sent, received: e.Received})
 	case events.ReadAhead:
@@ -176,7 +144,7 @@ func (p *Profile) Event(e events.Event) {
 func (p *Profile) task(t *events.Task) *taskProfile {
 	out := p.byID[t.ID]
 	if out == nil {
-		out = &taskProfile{name: t.Name, action: t.Action, path: t.Path, spent: spent{}, did: did{ways: map[string]int{}}}
+		out = &taskProfile{name: t.Name, action: t.Action, path: t.Path, spent: spent{}, parts: map[stopwatch.Kind]time.Duration{}, did: did{ways: map[string]int{}}}
 		p.byID[t.ID] = out
 		p.tasks = append(p.tasks, out)
 	}
@@ -193,6 +161,9 @@ func (p *Profile) result(e events.Result) {
 	p.counts[e.Host]++
 	t := p.task(e.Task)
 	t.hosts++
+	for _, i := range e.Spent {
+		t.parts[i.Kind] += i.Time
+	}
 	tm := e.Timing
 	for _, s := range []spent{h, t.spent} {
 		s["queue"] += tm.Queue
@@ -210,6 +181,9 @@ func (p *Profile) result(e events.Result) {
 		d = &did{ways: map[string]int{"skipped": 1}}
 	default:
 		d = &did{ways: map[string]int{"controller": 1}}
+	}
+	if e.Task.NoLog || e.Value.Bool("_ansible_no_log") {
+		d.hideReasons()
 	}
 	t.add(d)
 	p.step = append(p.step, ended{e.Host, tm.Queue + tm.Total})
@@ -244,7 +218,7 @@ func (p *Profile) Report(w io.Writer) {
 	for _, t := range p.tasks {
 		fmt.Fprintf(w, "%9s %9s %9s %9s %6d  %s\n", secs(t.took()), secs(t.spent["render"]), secs(t.spent["wire"]), secs(t.spent["host"]), t.hosts, t.name)
 		for _, way := range t.sorted() {
-			fmt.Fprintf(w, "%48s%s\n", "", displayNames.Replace(way))
+			fmt.Fprintf(w, "%48s%s\n", "", printable(displayNames.Replace(way)))
 		}
 		early := ""
 		if t.readAhead > 0 {
@@ -261,6 +235,7 @@ func (p *Profile) Report(w io.Writer) {
 		fmt.Fprintf(w, "\nRead ahead: %d sub-tasks, of which %d were used\n", a.Used+a.Dropped, a.Used)
 	}
 	p.time.text(w)
+	writeAdvice(w, p.advise())
 }
 
 // took is the task's time: from its start until every host was done, or, where
@@ -310,11 +285,12 @@ func (p *Profile) json(w io.Writer) {
 		}
 		tasks.Items = append(tasks.Items, value.DictOf("name", t.name, "path", t.path, "hosts", int64(t.hosts), "wall", t.took().Seconds(),
 			"seconds", t.spent.dict(), "ways", ways, "action", t.action, "sub_tasks", int64(t.subTasks), "round_trips", int64(t.trips), "read_ahead", int64(t.readAhead),
-			"bytes", value.DictOf("sent", t.sent, "received", t.received)))
+			"bytes", value.DictOf("sent", t.sent, "received", t.received), "parts", partsDict(t.parts)))
 	}
 	doc := value.DictOf("total", p.time.total().Seconds(), "load", p.load.Seconds(), "compile", p.compile.Seconds(), "hosts", hosts, "tasks", tasks,
 		"read_ahead", value.DictOf("used", int64(p.ahead.Used), "dropped", int64(p.ahead.Dropped)))
 	p.time.addTo(doc)
+	doc.Set("advice", adviceList(p.advise()))
 	fmt.Fprintln(w, strings.ToValidUTF8(events.Dump(doc, -1, false), "?"))
 }
 

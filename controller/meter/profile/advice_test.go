@@ -1,0 +1,128 @@
+package profile
+
+import (
+	"bytes"
+	"fmt"
+	"strings"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"volant/controller/events"
+	"volant/internal/py/value"
+	"volant/internal/stopwatch"
+)
+
+func item(kind stopwatch.Kind, name, reason string, seconds time.Duration) stopwatch.Item {
+	return stopwatch.Item{Key: stopwatch.Key{Kind: kind, Name: name, Reason: reason}, Calls: 2, Time: seconds * time.Second}
+}
+
+// step runs a task on one host for each list of items, in the time of synctest.
+func step(p *Profile, task *events.Task, args *value.Dict, hosts ...[]stopwatch.Item) {
+	begin, waiting := time.Now(), p.time.watch.Begin(stopwatch.Wait, "")
+	var results []events.Result
+	for n, items := range hosts {
+		ended := begin.Add(stopwatch.Fit(items, time.Hour))
+		time.Sleep(time.Until(ended)) // the host works
+		results = append(results, events.Result{Host: fmt.Sprint(n), Task: task, Outcome: &events.Outcome{Value: value.NewDict(0), Args: args, Spent: items, Ended: ended}})
+	}
+	waiting.End()
+	for _, r := range results {
+		p.Event(r)
+	}
+	p.Event(events.StepDone{Task: task, Wall: time.Since(begin)})
+}
+
+func started(t *testing.T) *Profile {
+	p := New("text")
+	p.Start(t.Context())
+	clear(p.time.entries) // the time before the test
+	return p
+}
+
+func TestBreakdownFollowsTheSlowestHost(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		p := started(t)
+		slow, fast := item(stopwatch.Program, "apt-get\x1b[2J", "", 3), item(stopwatch.Module, "stat", "", 1)
+		step(p, &events.Task{ID: 1}, nil, []stopwatch.Item{slow}, []stopwatch.Item{fast})
+		step(p, &events.Task{ID: 2}, nil, []stopwatch.Item{fast}, []stopwatch.Item{slow})
+		if a, b := p.time.entries[slow.Key], p.time.entries[fast.Key]; a.Time != 6*time.Second || b.Time != 0 || b.allHosts != 2*time.Second || b.Calls != 4 || p.time.total() != 6*time.Second {
+			t.Errorf("expected 6 s, all of the program, and 2 s of the module beside it; got %v with %+v and %+v", p.time.total(), a, b)
+		}
+		var out bytes.Buffer
+		p.Report(&out)
+		if text := out.String(); !strings.Contains(text, "100.0%            host: programs") || !strings.Contains(text, "apt-get?[2J") || strings.Contains(text, "faster") {
+			t.Errorf("expected the program with a printable name, and no advice:\n%s", text)
+		}
+	})
+}
+
+func TestAdvice(t *testing.T) {
+	program, password := item(stopwatch.Program, "apt-get", "", 5), item(stopwatch.Become, "sudo", stopwatch.RootPassword, 1)
+	fallback := item(stopwatch.PythonModule, "uri", "handed back: body is set", 2)
+	type items = []stopwatch.Item
+	for _, c := range []struct {
+		name, action string
+		args         *value.Dict
+		settings     Settings
+		items        items
+		want         string // topics with their seconds
+		text         string // part of the first advice
+	}{
+		{name: "fallback", items: items{fallback, item(stopwatch.HostPython, "interpreter", fallback.Reason, 1)}, want: "fallback 3", text: "uri fell back to Python: body is set"},
+		{name: "no native module", items: items{item(stopwatch.PythonModule, "a.b.c", "", 2)}},
+		{name: "fast paths off", settings: Settings{NoFastPaths: true}, items: items{fallback, password}, want: "fast_paths 3"},
+		{name: "password", items: items{password}, want: "keep_become 1"},
+		{name: "password kept", settings: Settings{KeepBecome: true}, items: items{password}},
+		{name: "first worker", items: items{item(stopwatch.Become, "sudo", "", 1)}},
+		{name: "update", action: "apt", args: value.DictOf("update_cache", "yes"), items: items{program}, want: "cache_valid_time 5"},
+		{name: "update with a limit", action: "apt", args: value.DictOf("update_cache", true, "cache_valid_time", int64(60)), items: items{program}},
+		{name: "no update", action: "apt", args: value.DictOf("update_cache", "no"), items: items{program}},
+		{name: "facts", action: "ansible.builtin.setup", items: items{item(stopwatch.Facts, "setup", "", 1), program}, want: "gather_subset 6"},
+		{name: "too little", action: "shell", items: items{item(stopwatch.Program, "make", "", 100), password}, want: "command 100", text: "waits for make"},
+		{name: "filter fallback", items: items{item(stopwatch.PythonFilter, "ipaddr", "a query", 1)}, want: "filter 1", text: "fell back to Python (2 calls): a query"},
+		{name: "network without latency", items: items{item(stopwatch.Network, "", "", 1)}},
+		{
+			name: "the three largest", want: "lookup 4 forks 3 fallback 2", text: "lookup pipe",
+			items: items{password, fallback, item(stopwatch.Lookup, "ansible.builtin.pipe", "", 4), item(stopwatch.Forks, "forks", "", 3)},
+		},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			p := started(t)
+			p.Settings = c.settings
+			step(p, &events.Task{ID: 1, Name: "it", Action: c.action}, c.args, c.items)
+			all := p.advise()
+			var got []string
+			for _, a := range all {
+				got = append(got, fmt.Sprint(a.topic, " ", a.atStake.Seconds()))
+			}
+			if strings.Join(got, " ") != c.want || c.text != "" && !strings.Contains(all[0].text, c.text) {
+				t.Errorf("%s: got %v, expected %q with %q", c.name, all, c.want, c.text)
+			}
+		})
+	}
+}
+
+func TestLatencyNeedsSlowRoundTrips(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		p := started(t)
+		for range minTrips {
+			p.Event(events.SubTask{RoundTrips: 2, Wire: 100 * time.Millisecond})
+		}
+		step(p, &events.Task{ID: 1}, nil, []stopwatch.Item{item(stopwatch.Network, "", "", 1)})
+		if all := p.advise(); len(all) != 1 || all[0].topic != "latency" {
+			t.Errorf("expected advice on latency, got %v", all)
+		}
+	})
+}
+
+func TestNoLogHidesTheReasonOfAFallback(t *testing.T) {
+	p := New("json")
+	p.Event(events.SubTask{Host: "h", Path: `python (handed back: "secret" is not a plain package name)`})
+	p.Event(events.Result{Host: "h", Task: &events.Task{ID: 1, NoLog: true}, Outcome: &events.Outcome{Value: value.NewDict(0)}})
+	var out bytes.Buffer
+	p.Report(&out)
+	if text := out.String(); strings.Contains(text, "secret") || !strings.Contains(text, "python (handed back: (no_log))") {
+		t.Errorf("expected the fallback without its reason:\n%s", text)
+	}
+}

@@ -1,0 +1,64 @@
+package profile
+
+import (
+	"fmt"
+	"strings"
+)
+
+// did is what was asked of hosts.
+type did struct {
+	ways           map[string]int // how sub-tasks ran -> how many
+	subTasks       int
+	readAhead      int // sub-tasks that the host had answered before
+	trips          int
+	sent, received int64
+}
+
+func (d *did) add(o *did) {
+	for w, n := range o.ways {
+		d.ways[w] += n
+	}
+	d.subTasks += o.subTasks
+	d.readAhead += o.readAhead
+	d.trips += o.trips
+	d.sent += o.sent
+	d.received += o.received
+}
+
+// moved says how many bytes of files travelled; empty when none did.
+func (d *did) moved() string {
+	out := ""
+	for _, m := range []struct {
+		n    int64
+		text string
+	}{{d.sent, "sent"}, {d.received, "received"}} {
+		if m.n > 0 {
+			out += fmt.Sprintf(", %s %s", size(m.n), m.text)
+		}
+	}
+	return out
+}
+
+// size is a number of bytes for people.
+func size(n int64) string {
+	switch {
+	case n < 10_000:
+		return fmt.Sprintf("%d bytes", n)
+	case n < 10_000_000:
+		return fmt.Sprintf("%.0f kB", float64(n)/1e3)
+	}
+	return fmt.Sprintf("%.0f MB", float64(n)/1e6)
+}
+
+// hideReasons removes the reasons of fallbacks, which may quote an argument.
+func (d *did) hideReasons() {
+	const fallback = "python (handed back: "
+	ways := map[string]int{}
+	for way, n := range d.ways {
+		if strings.HasPrefix(way, fallback) {
+			way = fallback + "(no_log))"
+		}
+		ways[way] += n
+	}
+	d.ways = ways
+}
