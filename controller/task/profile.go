@@ -57,7 +57,7 @@ func (h *managedHost) spent(t *wire.Task, ans *fleet.Answer, ev *events.SubTask,
 	for _, s := range reported {
 		kind := stopwatch.Kind(s.Kind)
 		switch {
-		case !kind.OnHost():
+		case !kind.OnHost(), kind == stopwatch.Module && way == "python":
 			kind, s.Name, s.Reason = stopwatch.Agent, "", ""
 		case kind == stopwatch.Module && module == "setup":
 			kind, s.Name = stopwatch.Facts, module

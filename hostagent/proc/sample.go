@@ -81,11 +81,14 @@ func awaited(pid, parent string, depth int, launching bool) (p process, module b
 	self := process{pid, string(stat[first+1 : last])}
 	b, _ := os.ReadFile(dir + "/cmdline")
 	line := string(b)
+	if line == "" { // it is starting a program, or exiting
+		return process{}, false
+	}
 	module = isModule(self.name, line)
 	if !launching && !module && !IsShell(self.name) && line != parent { // a fork has its parent's command line
 		return self, false
 	}
-	if depth >= maxSampleDepth || module && (launching || stat[last+2] == 'R') {
+	if depth >= maxSampleDepth || module && launching {
 		return process{}, module
 	}
 	threads, _ := os.ReadDir(dir + "/task")

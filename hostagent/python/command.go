@@ -27,6 +27,7 @@ type command struct {
 	environ []string
 	input   []byte // of standard input
 	third   []byte // of descriptor 3; nil: it is closed
+	module  bool   // it runs the module, and is not a check of the interpreter
 }
 
 // program returns the file that the interpreter names; empty if PATH has none. simple is false for
@@ -74,7 +75,7 @@ func runInShell(ctx context.Context, r *Request, interpreter string, c *command,
 		words, interpreter = append([]string{interpreter}, words...), ""
 	}
 	if interpreter == "" && launch.Plain() && isBinary(words[0]) { // the shell would only cost time
-		out, read, err := runCommand(ctx, r, &command{argv: words, environ: launch.Environ(), input: c.input, third: c.third}, forked, output)
+		out, read, err := runCommand(ctx, r, &command{argv: words, environ: launch.Environ(), input: c.input, third: c.third, module: c.module}, forked, output)
 		return out, read == 0, err
 	}
 	line := []string{interpreter}
@@ -82,7 +83,7 @@ func runInShell(ctx context.Context, r *Request, interpreter string, c *command,
 		line = append(line, shlex.Quote(word))
 	}
 	argv, environ, vars := launch.Command("", strings.TrimSpace(strings.Join(line, " ")))
-	out, read, err := runCommand(ctx, r, &command{argv: argv, environ: environ, input: slices.Concat(vars, c.input), third: c.third}, forked, output)
+	out, read, err := runCommand(ctx, r, &command{argv: argv, environ: environ, input: slices.Concat(vars, c.input), third: c.third, module: c.module}, forked, output)
 	return out, read <= int64(len(vars)), err
 }
 
@@ -134,7 +135,11 @@ func runCommand(ctx context.Context, r *Request, c *command, forked func(int), o
 		defer func() { _ = third.Close() }()
 		cmd.ExtraFiles = []*os.File{third}
 	}
-	defer stopwatch.Begin(ctx, stopwatch.PythonModule, "").End()
+	var watch *stopwatch.Watch
+	if c.module {
+		watch = stopwatch.From(ctx)
+	}
+	defer watch.Begin(stopwatch.PythonModule, "").End()
 	start := time.Now()
 	err = cmd.Start()
 	closeOurs()
@@ -144,7 +149,7 @@ func runCommand(ctx context.Context, r *Request, c *command, forked func(int), o
 		return Output{}, 0, fmt.Errorf("starting the module: %w", err)
 	}
 	outs.start()
-	defer proc.Sample(stopwatch.From(ctx), cmd.Process.Pid, r.Style == StylePython)()
+	defer proc.Sample(watch, cmd.Process.Pid, r.Style == StylePython)()
 	if forked != nil {
 		forked(cmd.Process.Pid)
 	}

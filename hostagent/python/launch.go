@@ -66,10 +66,10 @@ func launch(ctx context.Context, r *Request, forked func(int), output func(int, 
 	if err != nil {
 		return Output{}, err
 	}
-	out, unread, err := runInShell(ctx, r, r.Interpreter, &command{argv: []string{"-"}, input: program}, forked, output)
+	out, unread, err := runInShell(ctx, r, r.Interpreter, &command{argv: []string{"-"}, input: program, module: true}, forked, output)
 	if err == nil && unread && out.RC == 0 && !bytes.Contains(out.Stdout, []byte("{")) {
 		// The wrapper gave Python another standard input, so the module has not run.
-		out, unread, err = runInShell(ctx, r, r.Interpreter, &command{argv: []string{"/dev/fd/3"}, third: program}, forked, output)
+		out, unread, err = runInShell(ctx, r, r.Interpreter, &command{argv: []string{"/dev/fd/3"}, third: program, module: true}, forked, output)
 	}
 	out.NoInterpreter = unread && out.RC == 127
 	return out, err

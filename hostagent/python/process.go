@@ -43,7 +43,7 @@ func runProcess(ctx context.Context, r *Request, forked func(int), output func(i
 		}
 		argv = append(argv, file)
 	}
-	out, _, err := runInShell(ctx, r, interpreter, &command{argv: argv}, forked, output)
+	out, _, err := runInShell(ctx, r, interpreter, &command{argv: argv, module: true}, forked, output)
 	return out, err
 }
 
