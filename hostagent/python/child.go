@@ -117,6 +117,11 @@ func (s *server) wait(ctx context.Context, events <-chan event, outs *streams, f
 	pid := 0
 	gone := make(chan struct{})
 	cancelled := ctx.Done()
+	running, stopSampling := stopwatch.Span{}, func() {}
+	defer func() {
+		stopSampling()
+		running.End()
+	}()
 	for {
 		select {
 		case e, ok := <-events:
@@ -143,8 +148,8 @@ func (s *server) wait(ctx context.Context, events <-chan event, outs *streams, f
 				return out, nil
 			case e.PID > 0:
 				pid = e.PID
-				defer stopwatch.Begin(ctx, stopwatch.PythonModule, "").End()
-				defer proc.Sample(stopwatch.From(ctx), pid, false)()
+				running = stopwatch.Begin(ctx, stopwatch.PythonModule, "")
+				stopSampling = proc.Sample(stopwatch.From(ctx), pid, false)
 				if forked != nil {
 					forked(pid)
 				}

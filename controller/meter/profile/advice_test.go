@@ -79,6 +79,7 @@ func TestAdvice(t *testing.T) {
 		{name: "update with a limit", action: "apt", args: value.DictOf("update_cache", true, "cache_valid_time", int64(60)), items: items{program}},
 		{name: "no update", action: "apt", args: value.DictOf("update_cache", "no"), items: items{program}},
 		{name: "facts", action: "ansible.builtin.setup", items: items{item(stopwatch.Facts, "setup", "", 1), program}, want: "gather_subset 6"},
+		{name: "local facts", action: "setup", items: items{item(stopwatch.Program, "a.fact", "", 2), program}, want: "gather_subset 5 local_facts 2"},
 		{name: "too little", action: "shell", items: items{item(stopwatch.Program, "make", "", 100), password}, want: "command 100", text: "waits for make"},
 		{name: "filter fallback", items: items{item(stopwatch.PythonFilter, "ipaddr", "a query", 1)}, want: "filter 1", text: "fell back to Python (2 calls): a query"},
 		{name: "network without latency", items: items{item(stopwatch.Network, "", "", 1)}},

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"fmt"
 	"slices"
+	"strings"
 	"time"
 
 	"volant/actions"
@@ -24,13 +25,16 @@ const minFinding = time.Millisecond
 
 // find calls note for the time of a task that a change to the task could save.
 func find(e events.Result, note func(finding, time.Duration)) {
-	var onHost, templates time.Duration
+	var onHost, scripts, templates time.Duration
 	var longest stopwatch.Item
 	for _, i := range e.Spent {
 		switch i.Kind {
 		case stopwatch.Program:
 			if onHost += i.Time; i.Time > longest.Time {
 				longest = i
+			}
+			if strings.HasSuffix(i.Name, ".fact") {
+				scripts += i.Time
 			}
 		case stopwatch.Module, stopwatch.PythonModule, stopwatch.Facts:
 			onHost += i.Time
@@ -41,7 +45,8 @@ func find(e events.Result, note func(finding, time.Duration)) {
 	note(finding{topic: "templates", task: e.Task.Name}, templates)
 	switch actions.Short(e.Task.Action) {
 	case "gather_facts", "setup":
-		note(finding{topic: "gather_subset"}, onHost)
+		note(finding{topic: "gather_subset"}, onHost-scripts)
+		note(finding{topic: "local_facts"}, scripts)
 	case "command", "shell", "raw", "script":
 		note(finding{"command", e.Task.Name, longest.Name}, longest.Time)
 	case "apt":
@@ -71,6 +76,8 @@ func (b *breakdown) aboutTasks() (out []advice) {
 	for f, took := range b.findings {
 		text := "Gathering facts is slow. Limit gather_subset to the facts that the plays use, or set gathering = smart with a fact cache."
 		switch f.topic {
+		case "local_facts":
+			text = "The scripts in facts.d are slow. Make them faster, or add '!local' to gather_subset where their facts are not used."
 		case "templates":
 			text = fmt.Sprintf("The task %q renders slowly. Store the variables that it computes once with set_fact.", f.task)
 		case "command":
