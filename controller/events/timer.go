@@ -24,6 +24,7 @@ func (c *Timer) Event(e Event) {
 		return
 	}
 	s := int(c.now().Sub(c.begin) / time.Second)
+	c.d.Banner("PLAYBOOK RECAP", "")
 	c.d.Print(fmt.Sprintf("Playbook run took %d days, %d hours, %d minutes, %d seconds", s/86400, s/3600%24, s/60%60, s%60), "")
 }
 
@@ -70,6 +71,7 @@ func (c *ProfileTasks) Event(e Event) {
 		}
 		c.current, c.since = t, c.now()
 	case StatsReady:
+		c.d.Banner("TASKS RECAP", "")
 		c.clock()
 		c.end()
 		c.d.Print(filled("", "="), "")

@@ -130,7 +130,7 @@ func TestCommunityCallbacks(t *testing.T) {
 			ara task list --long -f value -c status -c name -c action -c lineno -c handler
 			ara result list -f value -c status`, "completed 6 6 1")
 	})
-	t.Run("profile", func(t *testing.T) { // built in, without the newer headings; sorted by duration
+	t.Run("profile", func(t *testing.T) { // built in; sorted by duration
 		sideBySide(t, "ANSIBLE_CALLBACKS_ENABLED=ansible.posix.timer,ansible.posix.profile_tasks,ansible.posix.profile_roles"+run+" 2>&1 | grep [a-z] | sort", "Playbook run took")
 	})
 	t.Run("json", func(t *testing.T) { // built in; docs/reference/plugins.md names what differs
