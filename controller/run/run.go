@@ -165,6 +165,7 @@ func (r *Prepared) Check(ctx context.Context) error {
 // loaded, to add the callbacks: a playbook that cannot be loaded gives an error and no
 // events.
 func (r *Prepared) Run(ctx context.Context, listen func(*events.Bus) error) (*Summary, error) {
+	defer stopwatch.Begin(ctx, stopwatch.Load, "journal").End()
 	playbooks := r.request.Playbooks
 	if r.request.Plan == nil { // a resumed run would neither make nor follow the plan
 		if err := r.journal.begin(r.project, playbooks); err != nil {

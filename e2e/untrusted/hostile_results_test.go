@@ -149,6 +149,7 @@ func TestHostileFaults(t *testing.T) {
 	for _, path := range []string{"/bin/sh -c 'touch /tmp/x'", "{{ 1 }}", "", "../../x", strings.Repeat("x", 1<<13)} {
 		answers = append(answers, func(tk *hostile.Talk) error {
 			return outcome(&wire.Outcome{Path: "python (" + spell + ")", Result: wire.Dict{Dict: value.DictOf("rc", int64(0), "stdout", "x")},
+				Spent:   []wire.Spent{{Kind: 6, Name: spell, Reason: spell, Calls: -1, Time: 1 << 62}, {Kind: 200, Name: spell, Time: 1 << 62}, {Kind: 4, Time: -1}},
 				Timings: wire.Timings{Stage: -1, Queue: 1 << 62, Work: -(1 << 62)}, Found: &wire.Interpreter{Path: path, Warnings: []string{spell, "%s %d %s"}, Absent: path == ""}})(tk)
 		})
 	}
