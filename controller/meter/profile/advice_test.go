@@ -120,7 +120,8 @@ func TestLatencyNeedsSlowRoundTrips(t *testing.T) {
 func TestNoLogHidesTheReasonOfAFallback(t *testing.T) {
 	p := New("json")
 	p.Event(events.SubTask{Host: "h", Path: `python (handed back: "secret" is not a plain package name)`})
-	p.Event(events.Result{Host: "h", Task: &events.Task{ID: 1, NoLog: true}, Outcome: &events.Outcome{Value: value.NewDict(0)}})
+	spent := []stopwatch.Item{item(stopwatch.PythonFilter, "ipaddr", "secret is not an address", 1)}
+	p.Event(events.Result{Host: "h", Task: &events.Task{ID: 1, NoLog: true}, Outcome: &events.Outcome{Value: value.NewDict(0), Spent: spent}})
 	var out bytes.Buffer
 	p.Report(&out)
 	if text := out.String(); strings.Contains(text, "secret") || !strings.Contains(text, "python (handed back: (no_log))") {

@@ -3,6 +3,8 @@ package profile
 import (
 	"fmt"
 	"strings"
+
+	"volant/internal/stopwatch"
 )
 
 // did is what was asked of hosts.
@@ -61,4 +63,13 @@ func (d *did) hideReasons() {
 		ways[way] += n
 	}
 	d.ways = ways
+}
+
+// hideReasons removes the reasons why plugins fell back to Python, which may quote their input.
+func hideReasons(items []stopwatch.Item) {
+	for i, item := range items {
+		if item.Reason != "" && item.Kind >= stopwatch.PythonFilter && item.Kind <= stopwatch.PythonLookup {
+			items[i].Reason = "(no_log)"
+		}
+	}
 }

@@ -184,6 +184,7 @@ func (p *Profile) result(e events.Result) {
 	}
 	if e.Task.NoLog || e.Value.Bool("_ansible_no_log") {
 		d.hideReasons()
+		hideReasons(e.Spent)
 	}
 	t.add(d)
 	p.step = append(p.step, ended{e.Host, tm.Queue + tm.Total})
