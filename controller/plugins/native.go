@@ -174,11 +174,7 @@ func (h *Helper) sourceKey(base string, modules, path []string) string {
 	sum := sha256.New()
 	fmt.Fprintln(sum, base)
 	for _, dir := range path {
-		if dir == "" { // the working directory, which changes too often to count itself
-			dir = h.opt.Dir
-		} else {
-			fmt.Fprintln(sum, fileid.Stat(dir).Key())
-		}
+		fmt.Fprintln(sum, fileid.Stat(dir).Key())
 		for _, module := range modules {
 			if !strings.Contains(module, ".") {
 				fmt.Fprintln(sum, fileid.Stat(filepath.Join(dir, module, "__init__.py")).Key(), fileid.Stat(filepath.Join(dir, module+".py")).Key())

@@ -115,7 +115,7 @@ func TestNativeFiltersAreThePythonPlugins(t *testing.T) {
 func TestNativeFiltersNeedComparedSources(t *testing.T) {
 	t.Setenv("PYTHONDONTWRITEBYTECODE", "1")
 	opt := nativeOptions(t)
-	installed, root, libraries := opt.Collections[0], t.TempDir(), t.TempDir()
+	installed, root, earlier, libraries := opt.Collections[0], t.TempDir(), t.TempDir(), t.TempDir()
 	const plugin = "/ansible_collections/community/general/plugins/filter/json_query.py"
 	write := func(path, text string) {
 		t.Helper()
@@ -133,7 +133,7 @@ func TestNativeFiltersNeedComparedSources(t *testing.T) {
 		t.Fatal(err)
 	}
 	write(root+plugin, string(source))
-	opt.CacheDir, opt.Collections, opt.Activated = t.TempDir(), []string{root}, []string{libraries}
+	opt.CacheDir, opt.Collections, opt.Activated = t.TempDir(), []string{root}, []string{earlier, libraries}
 	opt.CollectionDir = func(string) string { return root + "/ansible_collections/community/general" }
 	expect := func(situation, expr, want string, python bool) {
 		t.Helper()
@@ -149,10 +149,12 @@ func TestNativeFiltersNeedComparedSources(t *testing.T) {
 	expect("second run", query, "7", false)
 	expect("a function", "[3, 4] | json_query('length(@)')", "2", true)
 
-	write(opt.Dir+"/jmespath.py", "raise ImportError\n")
+	write(earlier+"/jmespath.py", "raise ImportError\n")
 	expect("hidden library", query, "You need to install", true)
-	_ = os.Remove(opt.Dir + "/jmespath.py")
-	expect("library is visible again", query, "7", false)
+	_ = os.Remove(earlier + "/jmespath.py")
+	testwait.Until(t, "the directory to settle", fileid.Stat(earlier).Settled)
+	expect("library is visible again", query, "7", true)
+	expect("the run after that", query, "7", false)
 
 	write(opt.Dir+"/filter_plugins/own.py", "class FilterModule:\n    def filters(self):\n        return {'json' + '_query': lambda *a: 'own'}\n")
 	expect("the project's filter", query, "own", true)

@@ -15,6 +15,7 @@ import (
 	"sync"
 	"time"
 
+	"volant/controller/union"
 	"volant/internal/masking"
 	"volant/internal/py/pyjson"
 	"volant/internal/py/value"
@@ -119,7 +120,7 @@ func (h *Helper) launch(source string, stdout, stderr io.Writer, more ...*os.Fil
 		stderr = p.errs
 	}
 	p.cmd = exec.Command(h.opt.Python, "-") //nolint:noctx // it outlives the call that starts it; its owner ends it
-	p.cmd.Stdin = strings.NewReader(fmt.Sprintf("%s\nboot('%x', %+q)\n", bytecodeSource, h.opt.CacheDir, adapterSource+source))
+	p.cmd.Stdin = strings.NewReader(fmt.Sprintf("%s\n%s\nboot('%x', %+q)\n", union.WithoutWorkingDirectory, bytecodeSource, h.opt.CacheDir, adapterSource+source))
 	p.cmd.Stdout, p.cmd.Stderr = stdout, stderr
 	p.cmd.Dir, p.cmd.Env = h.opt.Dir, h.opt.Environ
 	if runtime.GOOS == "darwin" { // or a forked worker aborts when it first uses a system framework, as proxy lookups do

@@ -44,6 +44,18 @@ func TestShortcutsInAnsibleCoreChangeNothing(t *testing.T) {
 	}
 }
 
+func TestModulesOfTheWorkingDirectoryAreNotImported(t *testing.T) {
+	h, _ := project(t)
+	for _, name := range []string{"hashlib", "yaml", "secrets"} {
+		if err := os.WriteFile(h.opt.Dir+"/"+name+".py", []byte("raise SystemExit(9)\n"), 0o600); err != nil {
+			t.Fatal(err)
+		}
+	}
+	if got := rendered(t, h, "7 | same"); got != "7" {
+		t.Errorf("got %s, expected 7", got)
+	}
+}
+
 func TestConcurrentCallsShareHelpers(t *testing.T) {
 	h, _ := project(t)
 	var calls sync.WaitGroup

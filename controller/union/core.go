@@ -202,7 +202,7 @@ func askPython(python, from string) *Core {
 	ctx, cancel := context.WithTimeout(context.Background(), 10*time.Second)
 	defer cancel()
 	out, err := exec.CommandContext(ctx, python, "-c",
-		"import importlib.util as u; s = u.find_spec('ansible'); print(list(s.submodule_search_locations)[0] if s else '')").Output()
+		WithoutWorkingDirectory+"import importlib.util as u; s = u.find_spec('ansible'); print(list(s.submodule_search_locations)[0] if s else '')").Output()
 	if err != nil {
 		return nil
 	}

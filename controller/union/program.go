@@ -11,6 +11,10 @@ var programs = map[string]string{
 	"ansible-test":   "ansible_test._util.target.cli.ansible_test_cli_stub",
 }
 
+// WithoutWorkingDirectory starts Python code that is passed with -c or on standard input. Unlike a
+// script, such code would import modules from the working directory. Python 3.10 has no -P.
+const WithoutWorkingDirectory = "import sys; sys.path[:] = filter(None, sys.path); "
+
 // Command is the command line of ansible-core's own ansible-galaxy or ansible-test, and what
 // its environment needs beside the user's.
 func (c *Core) Command(name string, args ...string) (command, environ []string) {
@@ -23,6 +27,6 @@ func (c *Core) Command(name string, args ...string) (command, environ []string) 
 		return append([]string{python, script}, args...), environ
 	}
 	// The programs of a user's own packages are elsewhere, and some have none.
-	start := fmt.Sprintf("import sys; sys.argv[0] = %q; from %s import main; sys.exit(main())", name, programs[name])
+	start := WithoutWorkingDirectory + fmt.Sprintf("sys.argv[0] = %q; from %s import main; sys.exit(main())", name, programs[name])
 	return append([]string{python, "-c", start}, args...), environ
 }
