@@ -6,6 +6,7 @@ import (
 	"errors"
 	"sync"
 	"testing"
+	"time"
 
 	"volant/wire/session"
 )
@@ -39,5 +40,28 @@ func TestCloseWhileLinking(t *testing.T) {
 			t.Error(err)
 		}
 		wg.Wait()
+	}
+}
+
+// A connection that comes up while the fleet closes is not yet known to its link.
+func TestCloseEndsLateConnection(t *testing.T) {
+	_, key, err := ed25519.GenerateKey(nil)
+	if err != nil {
+		t.Fatal(err)
+	}
+	f, err := New(Config{Key: key})
+	if err != nil {
+		t.Fatal(err)
+	}
+	late, err := new(liar).dial(t.Context())
+	if err == nil {
+		_, err = f.handshake(t.Context(), late, "", nil)
+	}
+	if err != nil {
+		t.Fatal(err)
+	}
+	stuck := time.AfterFunc(5*time.Second, func() { _ = late.Close(session.CodeDone, "") })
+	if err := f.Close(); err != nil || !stuck.Stop() || late.Context().Err() == nil {
+		t.Errorf("expected Close to end the connection without waiting for it; error: %v", err)
 	}
 }

@@ -166,8 +166,10 @@ func (c *conn) send(messages ...wire.Message) {
 	_ = c.ctl.Flush()
 }
 
-// accept takes the slots the agent opens.
+// accept takes the slots the agent opens, until the connection or the fleet ends.
 func (c *conn) accept(ctx context.Context) {
+	// A connection that comes up while the fleet closes gets no Goodbye.
+	defer context.AfterFunc(c.f.ctx, func() { _ = c.quic.Close(session.CodeDone, "") })()
 	n := 0
 	for {
 		s, err := c.quic.AcceptStream(ctx)
