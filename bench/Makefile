@@ -24,6 +24,10 @@ bench-selinux: native reference ## the four public roles on two virtual machines
 bench-links: build ## connects, memory a link, reconnect storm with 1,000 and 10,000 simulated agents; 100 hosts bootstrapped (SIZES="1000" COLD=0 for less)
 	@bench/links.sh
 
+.PHONY: bench-sizing
+bench-sizing: native ## memory and CPU of controller, pool and server with 30,000 simulated hosts (HOSTS="1000 10000" for other numbers)
+	@bench/sizing.sh $(HOSTS)
+
 .PHONY: bench-undo
 bench-undo: build reference ## a converged and a changing run with and without undo data, on a systemd host (root; RUNS=n)
 	@VOLANT_ANSIBLE_CORE=$(REFERENCE) bench/undo.sh

@@ -11,7 +11,8 @@
 #   hosts that only SSH reaches         the same lab: logins of the next run; a host takes 35 MB of memory
 #   floors                              QUIC alone on as many links; only unpacking as many agents
 # BEFORE=path/volant also connects and installs with an earlier build. Both builds call the same simulated agents.
-# SIZES="1000 10000" COLD=100 THROUGH_SSH=100 choose how much. The last line says "bench-links: ok" or what fell short.
+# SIZES="1000 10000" COLD=100 THROUGH_SSH=100 choose how much; BRIEF=1 leaves out the QUIC floor, the storm and few descriptors.
+# More than 25,000 agents need more ports than Linux offers by default: see sizing.sh. The last line says "bench-links: ok" or what fell short.
 set -euo pipefail
 bin=${VOLANT_BIN:-$PWD/bin}
 sizes=${SIZES-1000 10000}
@@ -59,7 +60,7 @@ EOF
 }
 
 # fell NAME: what fell short, and why.
-fell() { short="$short; $1"; tail -n 5 "$work/out" || true; }
+fell() { short="$short; $1"; grep -m 3 '^fatal' "$work/out" || tail -n 5 "$work/out" || true; }
 
 ok_hosts() { grep -cE '^[a-z0-9]+ +: ok=1 ' "$work/out" || true; }
 
@@ -69,14 +70,44 @@ hold_links() {
   : > "$work/hold.log"
   "$2" playbook -i "$work/sim$n/inventory.ini" "$work/hold.yml" > "$work/hold.log" 2>&1 &
   hold=$! begin=$(date +%s%3N)
-  for _ in $(seq 1200); do grep -q '"msg": "held"' "$work/hold.log" && break; kill -0 $hold 2>/dev/null || break; sleep 0.1; done
+  for _ in $(seq $((1200 + n / 10))); do grep -q '"msg": "held"' "$work/hold.log" && break; kill -0 $hold 2>/dev/null || break; sleep 0.1; done
   printf '%-44s %7d ms\n' "$1" $(($(date +%s%3N) - begin))
   [ "$(grep -c '^ok: ' "$work/hold.log")" = $((n + 1)) ] || short="$short; $1"
 }
 
+# ticks PID...: the processor time of the processes together, in hundredths of a second.
+ticks() { local pid; for pid; do cat "/proc/$pid/stat"; done | awk '{t += $14 + $15} END {print t}'; }
+
+# family PID: the process and its descendants.
+family() { local child; echo "$1"; for child in $(pgrep -P "$1"); do family "$child"; done; }
+
+# megabytes FIELD PID...: a size in /proc/PID/status, of the processes together.
+megabytes() { local pid; for pid in "${@:2}"; do cat "/proc/$pid/status"; done | awk -v f="$1:" '$1 == f {k += $2} END {print int(k / 1024)}'; }
+
+# idle NAME PID: what a process with $n links takes while nothing runs.
+idle() {
+  local rss fds before
+  rss=$(megabytes VmRSS "$2") fds=$(find "/proc/$2/fd" -mindepth 1 | wc -l) before=$(ticks "$2")
+  sleep 15 # one heartbeat of each link
+  printf '%-44s %7d MB, %d KB a link, %d descriptors, %s %% of a core idle\n' "$1" "$rss" $((rss * 1024 / n)) "$fds" $((($(ticks "$2") - before) / 15))
+}
+
+# pool_pid: the pool of $VOLANT_STATE_DIR.
+pool_pid() {
+  local pid
+  for pid in $(pgrep -xf 'volant pool'); do
+    [ -z "$(find "/proc/$pid/fd" -lname "$VOLANT_STATE_DIR/pool*.lock" 2>/dev/null)" ] || echo "$pid"
+  done
+}
+
+# pooled FILE: how many links of a run came from the pool, by its metrics.
+pooled() { awk '/^volant_connects_total.*way="pool"/{n = $NF} END {print n + 0}' "$1"; }
+
 for n in $sizes; do
-  go test ./wire/session -run '^$' -bench BareLinks -benchtime "${n}x" > "$work/out" || fell "floor $n"
-  sed -n 's/^BenchmarkBareLinks[-0-9]*/floor, QUIC alone:/p' "$work/out" | tr -s ' \t' ' '
+  if [ -z "${BRIEF:-}" ]; then
+    go test ./wire/session -run '^$' -bench BareLinks -benchtime "${n}x" > "$work/out" || fell "floor $n"
+    sed -n 's/^BenchmarkBareLinks[-0-9]*/floor, QUIC alone:/p' "$work/out" | tr -s ' \t' ' '
+  fi
   "$bin/volant-lab" simulate --agents "$n" --memory --dir "$work/sim$n" > "$work/sim.log" 2>&1 &
   sim=$!
   until grep -q simulated "$work/sim.log"; do
@@ -93,18 +124,28 @@ for n in $sizes; do
   fi
   hold_links "until all $n have answered" "$bin/volant"
   sleep 10 # what connecting needed is given back once that is over
-  rss=$(awk '/VmRSS/{print $2}' "/proc/$hold/status"); fds=$(ls "/proc/$hold/fd" | wc -l)
-  a=$(awk '{print $14+$15}' "/proc/$hold/stat"); sleep 10; b=$(awk '{print $14+$15}' "/proc/$hold/stat")
-  printf '%-44s %7d MB, %d KB a link, %d descriptors, %s %% of a core idle\n' "controller with $n links held" $((rss / 1024)) $((rss / n)) "$fds" $(((b - a) * 100 / 1000))
+  idle "controller with $n links held" $hold
   kill -9 $hold; wait $hold 2>/dev/null || true
-  timed "reconnect storm: killed, all $n back" "$bin/volant" playbook -i "$work/sim$n/inventory.ini" "$work/ping.yml" || fell "storm $n"
-  [ "$(ok_hosts)" = "$n" ] || fell "only $(ok_hosts) of $n came back"
-  ( ulimit -n 256; timed "the same with ulimit -n 256" "$bin/volant" playbook -i "$work/sim$n/inventory.ini" "$work/ping.yml" ) || fell "few descriptors $n"
-  [ "$(ok_hosts)" = "$n" ] || fell "only $(ok_hosts) of $n with 256 descriptors"
+  if [ -z "${BRIEF:-}" ]; then
+    timed "reconnect storm: killed, all $n back" "$bin/volant" playbook -i "$work/sim$n/inventory.ini" "$work/ping.yml" || fell "storm $n"
+    [ "$(ok_hosts)" = "$n" ] || fell "only $(ok_hosts) of $n came back"
+    ( ulimit -n 256; timed "the same with ulimit -n 256" "$bin/volant" playbook -i "$work/sim$n/inventory.ini" "$work/ping.yml" ) || fell "few descriptors $n"
+    [ "$(ok_hosts)" = "$n" ] || fell "only $(ok_hosts) of $n with 256 descriptors"
+  fi
   VOLANT_KEEP_CONNECTIONS=10m "$bin/volant" playbook -i "$work/sim$n/inventory.ini" "$work/ping.yml" > "$work/out" || fell "filling the pool $n"
   sleep $((2 + n / 300)) # the pool connects
+  pool=$(pool_pid)
+  [ -n "$pool" ] || { echo "bench-links: no pool is running for $n agents"; exit 1; }
+  idle "pool with $n connections" "$pool"
+  mapfile -t agents < <(family "$sim")
+  pool_before=$(ticks "$pool") agents_before=$(ticks "${agents[@]}")
   timed "the next run, with kept connections" "$bin/volant" playbook -i "$work/sim$n/inventory.ini" "$work/ping.yml" || fell "kept $n"
   [ "$(ok_hosts)" = "$n" ] || fell "only $(ok_hosts) of $n over kept connections"
+  printf '%-44s %7d ms cpu, %d MB at most\n' \
+    "  the pool in that run" $((($(ticks "$pool") - pool_before) * 10)) "$(megabytes VmHWM "$pool")" \
+    "  the simulated agents in that run" $((($(ticks "${agents[@]}") - agents_before) * 10)) "$(megabytes VmHWM "${agents[@]}")"
+  "$bin/volant" playbook -i "$work/sim$n/inventory.ini" "$work/ping.yml" --metrics-file "$work/kept.prom" > "$work/out" || fell "kept $n, with metrics"
+  [ "$(pooled "$work/kept.prom")" = "$n" ] || fell "only $(pooled "$work/kept.prom") of $n connections were kept"
   hold_links "the same, until all have answered" "$bin/volant"
   kill -9 $hold; wait $hold 2>/dev/null || true
   rm "$VOLANT_STATE_DIR"/pool*.sock # ends the pool
@@ -139,9 +180,8 @@ if [ "$through" -gt 0 ]; then
   VOLANT_KEEP_CONNECTIONS=10m timed "$through hosts through SSH, a login each" "${ping[@]}" || fell "through SSH"
   sleep $((2 + through / 25)) # the pool logs in
   timed "the next run" "${ping[@]}" --metrics-file "$work/ssh.prom" || fell "kept SSH"
-  pooled=$(awk '/^volant_connects_total.*way="pool"/{print $NF}' "$work/ssh.prom")
-  echo "its logins: $((through - ${pooled:-0}))"
-  [ "$pooled" = "$through" ] || fell "logins despite kept connections"
+  echo "its logins: $((through - $(pooled "$work/ssh.prom")))"
+  [ "$(pooled "$work/ssh.prom")" = "$through" ] || fell "logins despite kept connections"
 fi
 [ -z "$short" ] || { echo "bench-links:${short#;}"; exit 1; }
 echo "bench-links: ok"

@@ -9,6 +9,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"syscall"
 	"time"
 )
 
@@ -55,12 +56,20 @@ func (s *server) compare(n int) {
 	run := func(inventory, readAhead string) float64 {
 		cmd := exec.Command(program("volant"), "playbook", "-i", filepath.Join(s.dir, inventory), book)
 		cmd.Env = append(os.Environ(), "VOLANT_STATE_DIR="+filepath.Join(s.dir, "state"), "VOLANT_READ_AHEAD="+readAhead, "ANSIBLE_PYTHON_INTERPRETER=/usr/bin/python3")
+		before, _ := s.CPUTime()
 		begun := time.Now()
 		out, err := cmd.CombinedOutput()
+		took := time.Since(begun)
 		if done := bytes.Count(out, fmt.Appendf(nil, ": ok=%d ", pings)); err != nil || done != n {
 			s.t.Fatalf("%s: %d of %d hosts: %v\n%.300s", inventory, done, n, err, out[max(0, bytes.Index(out, []byte("fatal"))):])
 		}
-		return time.Since(begun).Seconds()
+		if pairs == 1 {
+			after, _ := s.CPUTime()
+			usage, _ := cmd.ProcessState.SysUsage().(*syscall.Rusage)
+			fmt.Printf("run with %s: the controller takes %.1f s of CPU and %d MB at most, the server %.1f s and %d MB at its end\n", filepath.Base(inventory),
+				(cmd.ProcessState.UserTime() + cmd.ProcessState.SystemTime()).Seconds(), usage.Maxrss>>10, (after - before).Seconds(), s.Memory()>>20)
+		}
+		return took.Seconds()
 	}
 	for _, mode := range []struct{ readAhead, text string }{{"no", "a round trip each"}, {"yes", "read ahead"}}[:min(2, pairs)] {
 		var direct, relayed []float64

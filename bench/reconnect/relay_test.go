@@ -3,6 +3,7 @@
 package reconnect_test
 
 import (
+	"cmp"
 	"flag"
 	"fmt"
 	"io"
@@ -22,7 +23,10 @@ import (
 	"volant/internal/testwait"
 )
 
-var counts = flag.String("relay.agents", "", "how many agents call, such as 1000,10000")
+var (
+	counts = flag.String("relay.agents", "", "how many agents call, such as 1000,10000")
+	listen = flag.String("relay.listen", "", "address of the relay; by default, a free port")
+)
 
 // backWithin is how long all agents may take to come back.
 const backWithin = time.Minute
@@ -96,7 +100,7 @@ type server struct {
 func newServer(t *testing.T, n int) *server {
 	t.Helper()
 	s := &server{t: t, dir: t.TempDir()}
-	page, relay := freeport.Address(t).String(), freeport.Address(t).String()
+	page, relay := freeport.Address(t).String(), cmp.Or(*listen, freeport.Address(t).String())
 	data := filepath.Join(s.dir, "data")
 	if err := os.MkdirAll(data, 0o700); err != nil {
 		t.Fatal(err)
