@@ -61,6 +61,9 @@ func comeBack(t *testing.T, n int) {
 	after, _ := s.CPUTime()
 	percent := 100 * (after - before).Seconds() / idle.Seconds()
 	fmt.Printf("idle: the server takes %d MB, %.0f KB an agent, and %.1f %% of a processor\n", s.Memory()>>20, float64(s.Memory()-s.empty)/float64(n)/1e3, percent)
+	if !testwait.Poll(5*time.Minute, func() bool { return s.listed() >= n }) { // the server rests between two writes
+		t.Fatalf("expected %d hosts in the inventory, got %d", n, s.listed())
+	}
 	s.compare(n) // it also brings the agents into step
 	s.Stop(syscall.SIGKILL)
 	s.start()
@@ -133,6 +136,12 @@ func newServer(t *testing.T, n int) *server {
 func (s *server) start() {
 	s.t.Helper()
 	s.Server = harness.StartServer(s.t, harness.ServerCommand(filepath.Join(s.dir, "data")))
+}
+
+// listed is how many hosts the server's inventory has.
+func (s *server) listed() int {
+	text, _ := os.ReadFile(filepath.Join(s.dir, "data", "enrolled.yml")) // none before it is written
+	return strings.Count(string(text), `"volant_agent_key"`)
 }
 
 var connectedLine = regexp.MustCompile(`(?m)^volant_server_agents_connected (\S+)$`)
