@@ -51,7 +51,7 @@ func (h *Helper) nativeFilter(name string) (*jinja.Plugin, bool) {
 		return nil, false
 	}
 	check, _ := h.compared.LoadOrStore(name, sync.OnceValue(func() error { return h.checkSources(name, full, native.sources) }))
-	differs := check.(func() error)() //nolint:forcetypeassert,errcheck // as stored
+	differs := check.(func() error)() //nolint:forcetypeassert // as stored
 	if errors.Is(differs, errNotLoaded) {
 		return nil, false
 	}

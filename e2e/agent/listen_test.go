@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"slices"
 	"syscall"
 	"testing"
 	"time"
@@ -17,7 +18,7 @@ import (
 func manage(l *harness.Lab, inventory, path string) {
 	l.T.Helper()
 	play := l.File("watched.yml", fmt.Sprintf("- {hosts: all, gather_facts: false, tasks: [{copy: {dest: %q, content: managed}}]}\n", path))
-	out, code := l.RunEnv(append(l.Env[:len(l.Env):len(l.Env)], jobenv.Watch+"=job"), time.Minute, "volant", "playbook", "-i", inventory, play)
+	out, code := l.RunEnv(append(slices.Clip(l.Env), jobenv.Watch+"=job"), time.Minute, "volant", "playbook", "-i", inventory, play)
 	l.Want(out, code, 0)
 }
 

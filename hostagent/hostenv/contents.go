@@ -78,7 +78,7 @@ func contentSum(path string, id fileid.ID) (sum [sha256.Size]byte, ok bool) {
 	for _, name := range []string{"security.selinux", "system.posix_acl_access"} {
 		var value [1024]byte
 		n, err := unix.Getxattr(path, name, value[:])
-		if n > len(value) || err == unix.ERANGE { //nolint:errorlint // a bare errno
+		if n > len(value) || err == unix.ERANGE {
 			return sum, false
 		}
 		state = fmt.Appendf(state, " %q", value[:max(n, 0)])

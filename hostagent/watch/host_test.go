@@ -71,12 +71,20 @@ sudo cp lab.service slow.service /etc/systemd/system; sudo systemctl daemon-relo
 	}
 	const link = "/etc/systemd/system/multi-user.target.wants/lab.service"
 	for _, c := range [][2]string{
-		{"systemctl stop lab", "alias lab"}, {"systemctl start lab", ""},
-		{"systemctl disable lab", "alias lab lab.service"}, {"systemctl enable lab", ""},
-		{"rm " + link + " /etc/systemd/system/alias.service", "alias lab lab.service"}, {"systemctl enable lab", ""},
-		{"systemctl mask missing", "missing"}, {"systemctl unmask missing", ""},
-		{"systemctl daemon-reexec", ""}, {"systemctl kill -s KILL lab", "alias lab"}, {"systemctl start lab", ""},
-		{"systemctl restart dbus", ""}, {"systemctl stop lab", "alias lab"}, {"systemctl start lab", ""},
+		{"systemctl stop lab", "alias lab"},
+		{"systemctl start lab", ""},
+		{"systemctl disable lab", "alias lab lab.service"},
+		{"systemctl enable lab", ""},
+		{"rm " + link + " /etc/systemd/system/alias.service", "alias lab lab.service"},
+		{"systemctl enable lab", ""},
+		{"systemctl mask missing", "missing"},
+		{"systemctl unmask missing", ""},
+		{"systemctl daemon-reexec", ""},
+		{"systemctl kill -s KILL lab", "alias lab"},
+		{"systemctl start lab", ""},
+		{"systemctl restart dbus", ""},
+		{"systemctl stop lab", "alias lab"},
+		{"systemctl start lab", ""},
 	} {
 		f.shell("sudo " + c[0])
 		done := time.Now()

@@ -80,8 +80,10 @@ func TestRPM(t *testing.T) {
 	f.watch(managed(wire.ChangePackage, "lab-old"), managed(wire.ChangePackage, "lab.dot"), managed(wire.ChangePackage, "lab-one.noarch"))
 	const install = "rpm -U /srv/rpm/repo/noarch/"
 	for _, c := range [][2]string{
-		{install + "lab-other*", ""}, {"rpm -e lab.dot lab-one", "lab-one.noarch lab.dot"},
-		{install + "lab.dot*; " + install + "lab-one*", ""}, {install + "lab-old-2*", "lab-old"},
+		{install + "lab-other*", ""},
+		{"rpm -e lab.dot lab-one", "lab-one.noarch lab.dot"},
+		{install + "lab.dot*; " + install + "lab-one*", ""},
+		{install + "lab-old-2*", "lab-old"},
 	} {
 		f.shell(c[0])
 		f.expect(c[1])

@@ -91,7 +91,7 @@ func (p *runner) addCallbacks(ctx context.Context, bus *events.Bus, stdout strin
 // startProfile begins to measure for --profile, if that is given. The run must use the returned context.
 func (p *runner) startProfile(ctx context.Context, form profileForm) context.Context {
 	if p.profile = profile.New(string(form)); p.profile != nil {
-		ctx, p.Project.Watch = p.profile.Start(ctx)
+		ctx, p.Watch = p.profile.Start(ctx)
 		set := func(name string) bool {
 			return !slices.Contains([]string{"", "0", "no", "auto"}, p.Config.String(name))
 		}
@@ -109,7 +109,7 @@ func (p *runner) finish(log *run.Journal, do func(more func(*events.Bus)) (*run.
 	pr := p.profile
 	if pr != nil {
 		p.tracker.report = func() { pr.Report(p.Stderr) }
-		defer p.Project.Watch.Begin(stopwatch.Finish, "closing") // it lasts until the report
+		defer p.Watch.Begin(stopwatch.Finish, "closing") // it lasts until the report
 	}
 	p.meter.Try(p.Display.Note)
 	s, err := do(func(bus *events.Bus) {

@@ -76,7 +76,7 @@ func (s *search) plain(v any, depth int) bool {
 	case nil, bool, int64, *big.Int, string:
 		return true
 	case float64:
-		return v == v //nolint:gocritic,staticcheck // NaN is equal to itself inside a container
+		return v == v //nolint:gocritic // NaN is equal to itself inside a container
 	case *value.Template:
 		return v.Deprecated == nil && !jinja.LooksTemplate(v.Text)
 	case *value.List:

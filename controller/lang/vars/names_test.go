@@ -38,7 +38,7 @@ func TestNamesAreThoseOfAnsibleCore(t *testing.T) {
 	all := strings.Fields(`group group_file inventory_file inventory_dir own inventory_hostname inventory_hostname_short group_names host_file ansible_facts
 		ab a b abb Ab broken task extra playbook_dir ansible_role_names ansible_play_role_names ansible_dependent_role_names role_names ansible_play_name groups
 		ansible_play_hosts_all ansible_play_hosts ansible_play_batch play_hosts hostvars environment vars ansible_current_hosts ansible_failed_hosts item ansible_host`)
-	for _, pattern := range strings.Fields(`. ^ ^a ^a$ b$ ^ab?$ ^ab*$ ^ab+$ ^ab{0}$ ^a|^b ^a(b|$) ^(?i:a)b ^a.b ^host ^ansible_(host|port)$ ^none`) {
+	for pattern := range strings.FieldsSeq(`. ^ ^a ^a$ b$ ^ab?$ ^ab*$ ^ab+$ ^ab{0}$ ^a|^b ^a(b|$) ^(?i:a)b ^a.b ^host ^ansible_(host|port)$ ^none`) {
 		re := regexp.MustCompile(pattern)
 		want := slices.DeleteFunc(slices.Clone(all), func(name string) bool { return !re.MatchString(name) })
 		expect(fmt.Sprintf("q('varnames', '%s')", pattern), strings.Join(want, " "))

@@ -30,13 +30,11 @@ func (d *did) add(o *did) {
 // moved says how many bytes of files travelled; empty when none did.
 func (d *did) moved() string {
 	out := ""
-	for _, m := range []struct {
-		n    int64
-		text string
-	}{{d.sent, "sent"}, {d.received, "received"}} {
-		if m.n > 0 {
-			out += fmt.Sprintf(", %s %s", size(m.n), m.text)
-		}
+	if d.sent > 0 {
+		out += ", " + size(d.sent) + " sent"
+	}
+	if d.received > 0 {
+		out += ", " + size(d.received) + " received"
 	}
 	return out
 }

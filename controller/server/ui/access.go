@@ -237,7 +237,9 @@ func (p *Pages) accept(w http.ResponseWriter, r *http.Request) {
 // scopes are what a person may make tokens for, with what they mean.
 func scopes(r model.Role, may *model.Permissions) []choice {
 	all := []choice{
-		{string(model.ScopeReport), "report: upload runs"}, {string(model.ScopeRead), "read: view only"}, {string(model.ScopeAdmin), "admin: full access"},
+		{string(model.ScopeReport), "report: upload runs"},
+		{string(model.ScopeRead), "read: view only"},
+		{string(model.ScopeAdmin), "admin: full access"},
 		{string(model.ScopeAlert), "alert: send alerts"},
 	}
 	return slices.DeleteFunc(all, func(c choice) bool {

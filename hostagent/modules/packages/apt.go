@@ -290,8 +290,10 @@ func (m *aptTask) update(before time.Time) (bool, time.Time, error) {
 	var notices []string // that the attempt before left
 	for i := range m.a.UpdateCacheRetries {
 		// The Python module reports the audit messages of apt 3's library, but not apt-get's own.
-		argv := []string{m.aptGet, "update", "-o", "quiet=0", "-o", "APT::Audit=true", "-o", "APT::Get::Update::SourceListWarnings=false",
-			"-o", "pkgCacheFile::Generate=false"} // else it rebuilds its cache even if no list has changed
+		argv := []string{
+			m.aptGet, "update", "-o", "quiet=0", "-o", "APT::Audit=true", "-o", "APT::Get::Update::SourceListWarnings=false",
+			"-o", "pkgCacheFile::Generate=false",
+		} // else it rebuilds its cache even if no list has changed
 		r, err := m.Run(m.ctx, &native.Command{Argv: argv, Env: []string{"LC_ALL=" + m.locale}, Changes: m.cacheChanges()})
 		if err != nil {
 			return false, before, err
