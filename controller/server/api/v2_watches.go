@@ -51,13 +51,17 @@ func (v *v2) watches() {
 		Problems bool `query:"problems" doc:"Only hosts with a problem"`
 	},
 	) (out JobWatches, err error) {
-		if j, err := v.job(ctx, in.JobInput); err != nil || !j.Watch.On {
-			return out, err
+		j, err := v.job(ctx, in.JobInput)
+		if err == nil && j.Watch.On {
+			out.Counts, err = v.Executor.WatchCounts(ctx, in.Project, in.Job)
 		}
-		if out.Counts, err = v.Executor.WatchCounts(ctx, in.Project, in.Job); err != nil {
+		if err != nil {
 			return out, err
 		}
 		out.Page, err = pageFrom(in.Paging, func(w HostWatch) string { return w.Host }, func(after string, n int) ([]HostWatch, error) {
+			if !j.Watch.On {
+				return nil, nil
+			}
 			list, err := v.History.Index.WatchPage(ctx, in.Project, in.Job, in.Problems && out.Counts.Outage == "", after, n)
 			for i := range list {
 				list[i].Problem = cmp.Or(out.Counts.Outage, list[i].Problem)
