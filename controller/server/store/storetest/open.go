@@ -1,7 +1,11 @@
 package storetest
 
 import (
+	"context"
+	"errors"
+	"io/fs"
 	"os"
+	"path/filepath"
 	"sync"
 	"testing"
 
@@ -30,8 +34,31 @@ func Open(t testing.TB, path string) (*store.DB, error) {
 	if OnPostgres() {
 		return store.Connect(t.Context(), URL(t), "")
 	}
+	if _, err := os.Stat(path); errors.Is(err, fs.ErrNotExist) {
+		content, err := migrated()
+		check(t, err)
+		check(t, os.WriteFile(path, content, 0o600))
+	}
 	return store.Open(t.Context(), path)
 }
+
+// migrated is the content of a new SQLite database. The migrations take longer than most tests, so they run once.
+var migrated = sync.OnceValues(func() ([]byte, error) {
+	dir, err := os.MkdirTemp("", "storetest")
+	if err != nil {
+		return nil, err
+	}
+	defer os.RemoveAll(dir) //nolint:errcheck // a temporary directory
+	path := filepath.Join(dir, "volant.db")
+	db, err := store.Open(context.Background(), path)
+	if err != nil {
+		return nil, err
+	}
+	if err := db.Close(); err != nil { // it empties the write-ahead log
+		return nil, err
+	}
+	return os.ReadFile(path) //nolint:gosec // created above
+})
 
 // Connect opens a database until the test ends.
 func Connect(t testing.TB, url string) *store.DB {
