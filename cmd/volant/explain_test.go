@@ -41,7 +41,7 @@ func checkExplain(t *testing.T, dir string, cases []explainCase) {
 }
 
 func TestExplainInventory(t *testing.T) {
-	dir := explainProject(t, map[string]string{
+	dir := writeTree(t, map[string]string{
 		"ansible.cfg":               "[defaults]\ninventory=inv\nfact_caching=jsonfile\nfact_caching_connection=facts\n",
 		"inv/1":                     "[web]\nh1:2222\nh2 port=2\n[web:vars]\nn=1\nn=2\n[all:vars]\nn=0\n",
 		"inv/2.yml":                 "web:\n  vars:\n    n: 3\n",
@@ -102,7 +102,7 @@ long: "{{ 'x' * 1000 }}"
 }
 
 func TestExplainMergedHashes(t *testing.T) {
-	dir := explainProject(t, map[string]string{
+	dir := writeTree(t, map[string]string{
 		"ansible.cfg":        "[defaults]\ninventory=hosts\nhash_behaviour=merge\n",
 		"hosts":              "h1\n[all:vars]\nd=0\n",
 		"group_vars/all.yml": "d:\n  a: 1\n  b: 1\n",
@@ -127,7 +127,7 @@ func TestExplainMasksVaultContent(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	dir := explainProject(t, map[string]string{
+	dir := writeTree(t, map[string]string{
 		"key":       "key\n",
 		"inv/hosts": "h1\nh2\n",
 		"inv/group_vars/all.yml": "user:\n  name: bob\n  pw: !vault |\n    " + strings.ReplaceAll(encrypt("zq"), "\n", "\n    ") + `
@@ -192,7 +192,7 @@ plain: 1
 
 func TestExplainPlaybook(t *testing.T) {
 	t.Setenv("VOLANT_ANSIBLE_CORE", "") // explain does not need it
-	dir := explainProject(t, map[string]string{
+	dir := writeTree(t, map[string]string{
 		"ansible.cfg":                  "[defaults]\ninventory=hosts\n",
 		"hosts":                        "h1 env=prod\nh2\n[idle]\nh3\n",
 		"group_vars/all.yml":           "sum: '{{ late | default(0) }}'\nborrowed: '{{ hostvars.h2.theirs | default(0) }}'\nzone: none\nstage: none\npkg: none\n",

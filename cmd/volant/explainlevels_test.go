@@ -84,25 +84,6 @@ func inTask(t *testing.T, r *explain.Report, name string) *explain.Variable {
 	return nil
 }
 
-func explainProject(t *testing.T, files map[string]string) string {
-	t.Helper()
-	dir := t.TempDir()
-	for name, text := range files {
-		path := filepath.Join(dir, name)
-		if err := os.MkdirAll(filepath.Dir(path), 0o755); err != nil {
-			t.Fatal(err)
-		}
-		mode := os.FileMode(0o600)
-		if strings.HasPrefix(text, "#!") {
-			mode = 0o700
-		}
-		if err := os.WriteFile(path, []byte(text), mode); err != nil {
-			t.Fatal(err)
-		}
-	}
-	return dir
-}
-
 // playbookOutput runs a program in dir and returns its output.
 func playbookOutput(t *testing.T, dir string, argv ...string) string {
 	t.Helper()
@@ -154,7 +135,7 @@ func peelLevels(t *testing.T, playbook func(dir string, args []string) string) {
 		}
 		files["ansible.cfg"] += "[volant]\ncache_dir=" + cache + "\n"
 		places[11] = explain.Location{File: "<fact cache>"}
-		dir, args := explainProject(t, files), []string{"site.yml", "-e", "@extra.yml", "-u", "LEVEL1"}
+		dir, args := writeTree(t, files), []string{"site.yml", "-e", "@extra.yml", "-u", "LEVEL1"}
 		want := fmt.Sprintf("LEVEL%d", top)
 		if out := playbook(dir, args); !strings.Contains(out, "<"+want+">") {
 			t.Fatalf("expected debug to show %s:\n%s", want, out)
