@@ -42,7 +42,7 @@ func (e *Executor) watchEnviron(ctx context.Context, s model.RunSpec) ([]string,
 	return environ, err
 }
 
-// watchTimeout ends the check of a hint if its job has no timeout. The hints of its hosts wait for it, and they are not trusted.
+// watchTimeout ends the check of a hint if its job has no timeout. Hosts are not trusted, and one could keep it running.
 const watchTimeout = 30 * time.Minute
 
 // SubmitCheck implements hints.Jobs. A host is checked with the variables of its last run, since
