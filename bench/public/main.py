@@ -108,6 +108,14 @@ def main() -> int:
     if not repeats.isdecimal() or int(repeats) < 1:
         raise UsageError(f'RUNS takes a positive number, not "{repeats}"')
     out = Path(os.environ.get('OUT') or lab.ROOT / 'dist/bench-public').resolve()
+    if (hold := os.environ.get('HOLD', '')) not in ('', '0', '1'):
+        raise UsageError(f'HOLD takes 0 or 1, not "{hold}"')
+    try:
+        out.mkdir(parents=True, exist_ok=True)
+    except OSError as error:
+        raise UsageError(f'OUT: cannot create the directory {out}: {error.strerror}') from error
+    if sides != ['none'] and not (lab.BIN / 'volant-lab').exists():
+        raise UsageError(f'{lab.BIN} has no volant-lab: run make native, or set VOLANT_BIN')
     lines, code = [table.HEADER], 0
     for name, checkout in found.items():
         for side in (side for side in sides if side != 'none'):
