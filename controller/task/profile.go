@@ -2,6 +2,8 @@ package task
 
 import (
 	"cmp"
+	"errors"
+	"slices"
 	"strings"
 	"time"
 
@@ -33,6 +35,10 @@ func (h *managedHost) spent(t *wire.Task, ans *fleet.Answer, ev *events.SubTask,
 	}
 	if ans == nil || ans.Outcome == nil {
 		add(stopwatch.Connect, "unreachable", "", 1, int64(ev.Connect))
+		var f *wire.Fault
+		if t.Become != nil && errors.As(ev.Err, &f) && slices.Contains([]wire.FaultCode{wire.FaultBecome, wire.FaultPassword, wire.FaultSilent}, f.Code) {
+			add(stopwatch.Become, cmp.Or(t.Become.Method, "sudo")+" (failed)", "", 1, int64(wall))
+		}
 		return items
 	}
 	path, newWorker, _ := strings.Cut(ans.Path, " (new worker: ")
