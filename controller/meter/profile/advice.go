@@ -68,6 +68,9 @@ func (p *Profile) aboutModules() (out []advice) {
 		if !strings.Contains(e.Name, ".") {
 			builtin += e.Time
 		}
+		if e.Reason == "" && !p.Settings.NoNativeModules {
+			out = append(out, advice{"module", e.Time, fmt.Sprintf("The Python module %s is slow (%s). Run it less often, with when or tags, or give it less to do.", e.Name, calls(e))})
+		}
 	}
 	if p.Settings.NoNativeModules {
 		out = append(out, advice{"native_modules", builtin, "Native modules are off, so all modules run in Python. Remove the setting native_modules."})
@@ -133,6 +136,15 @@ func (p *Profile) aboutPlugins() (out []advice) {
 		list, _ := p.time.of(kind)
 		for _, e := range list {
 			inPython = append(inPython, cmp.Or(e.Name, "vars plugins"))
+			switch kind {
+			case stopwatch.PythonAction:
+				out = append(out, advice{"action", e.Time, fmt.Sprintf("The Python action %s is slow (%s). Run it less often, with run_once or when, or give it less to do.", e.Name, calls(e))})
+			case stopwatch.PythonInventory:
+				out = append(out, advice{"inventory", e.Time, fmt.Sprintf("The inventory plugin %s is slow. Enable its cache, or let it select fewer hosts.", e.Name)})
+			case stopwatch.PythonVars:
+				out = append(out, advice{"vars_plugins", e.Time, "The run waits for Python vars plugins. Let them cache their results, or move their variables to group_vars and host_vars."})
+			default:
+			}
 		}
 	}
 	if _, took := p.time.of(stopwatch.PythonStart); len(inPython) > 0 && len(inPython) <= maxNamed {
@@ -154,6 +166,7 @@ var waits = map[stopwatch.Key][2]string{
 	{Kind: stopwatch.Pause, Name: "loop pause"}:    {"loop_pause", "Loops pause between items. Lower pause in loop_control."},
 	{Kind: stopwatch.Pause, Name: "pause"}:         {"pause", "The playbook pauses for a fixed time. Wait for a condition instead, with wait_for or until."},
 	{Kind: stopwatch.Connect, Name: "unreachable"}: {"unreachable", "The run waits for unreachable hosts. Exclude them with --limit, or lower timeout."},
+	{Kind: stopwatch.Load, Name: "inventory"}:      {"inventory", "Reading the inventory is slow. Let its scripts cache their output and include _meta, or pass fewer sources with -i."},
 	{Kind: stopwatch.Undo}:                         {"undo", "Hosts record changes for undo. If you never undo runs, set undo = off."},
 }
 

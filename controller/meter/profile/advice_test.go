@@ -2,6 +2,7 @@ package profile
 
 import (
 	"bytes"
+	"context"
 	"fmt"
 	"strings"
 	"testing"
@@ -51,8 +52,8 @@ func TestBreakdownFollowsTheSlowestHost(t *testing.T) {
 		}
 		var out bytes.Buffer
 		p.Report(&out)
-		if text := out.String(); !strings.Contains(text, "100.0%            host: programs") || !strings.Contains(text, "apt-get?[2J") || strings.Contains(text, "faster") {
-			t.Errorf("expected the program with a printable name, and no advice:\n%s", text)
+		if text := out.String(); !strings.Contains(text, "100.0%            host: programs") || !strings.Contains(text, "apt-get?[2J") || len(p.advise()) != 2 {
+			t.Errorf("expected the program with a printable name, and advice on each host:\n%s", text)
 		}
 	})
 }
@@ -70,7 +71,11 @@ func TestAdvice(t *testing.T) {
 		text         string // part of the first advice
 	}{
 		{name: "fallback", items: items{fallback, item(stopwatch.HostPython, "interpreter", fallback.Reason, 1)}, want: "fallback 3", text: "uri fell back to Python: body is set"},
-		{name: "no native module", items: items{item(stopwatch.PythonModule, "a.b.c", "", 2)}},
+		{name: "no native module", items: items{item(stopwatch.PythonModule, "a.b.c", "", 2)}, want: "module 2", text: "module a.b.c is slow"},
+		{name: "action", items: items{item(stopwatch.PythonAction, "nap", "", 2)}, want: "action 2", text: "action nap is slow"},
+		{name: "vars plugins", items: items{item(stopwatch.PythonVars, "", "", 2), item(stopwatch.PythonStart, "", "", 1)}, want: "vars_plugins 2 python_start 1"},
+		{name: "inventory script", items: items{item(stopwatch.Load, "inventory", "", 2)}, want: "inventory 2"},
+		{name: "inventory plugin", items: items{item(stopwatch.PythonInventory, "a.b.c", "", 2)}, want: "inventory 2", text: "plugin a.b.c"},
 		{name: "fast paths off", settings: Settings{NoFastPaths: true}, items: items{fallback, password}, want: "fast_paths 3"},
 		{name: "password", items: items{password}, want: "keep_become 1"},
 		{name: "password kept", settings: Settings{KeepBecome: true}, items: items{password}},
@@ -80,7 +85,7 @@ func TestAdvice(t *testing.T) {
 		{name: "no update", action: "apt", args: value.DictOf("update_cache", "no"), items: items{program}},
 		{name: "facts", action: "ansible.builtin.setup", items: items{item(stopwatch.Facts, "setup", "", 1), program}, want: "gather_subset 6"},
 		{name: "local facts", action: "setup", items: items{item(stopwatch.Program, "a.fact", "", 2), program}, want: "gather_subset 5 local_facts 2"},
-		{name: "too little", action: "shell", items: items{item(stopwatch.Program, "make", "", 100), password}, want: "command 100", text: "waits for make"},
+		{name: "too little", action: "shell", items: items{item(stopwatch.Program, "make", "", 100), password}, want: "command 100", text: `"it" at site.yml:3 waits for make`},
 		{name: "filter fallback", items: items{item(stopwatch.PythonFilter, "ipaddr", "a query", 1)}, want: "filter 1", text: "fell back to Python (2 calls): a query"},
 		{name: "network without latency", items: items{item(stopwatch.Network, "", "", 1)}},
 		{
@@ -91,7 +96,7 @@ func TestAdvice(t *testing.T) {
 		synctest.Test(t, func(t *testing.T) {
 			p := started(t)
 			p.Settings = c.settings
-			step(p, &events.Task{ID: 1, Name: "it", Action: c.action}, c.args, c.items)
+			step(p, &events.Task{ID: 1, Name: "it", Path: "site.yml:3", Action: c.action}, c.args, c.items)
 			all := p.advise()
 			var got []string
 			for _, a := range all {
@@ -101,6 +106,49 @@ func TestAdvice(t *testing.T) {
 				t.Errorf("%s: got %v, expected %q with %q", c.name, all, c.want, c.text)
 			}
 		})
+	}
+}
+
+func TestAdviceNamesASlowHost(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		p := started(t)
+		took := func(seconds time.Duration) []stopwatch.Item {
+			return []stopwatch.Item{item(stopwatch.Module, "stat", "", seconds)}
+		}
+		step(p, &events.Task{ID: 1}, nil, took(1), took(2), took(7))
+		step(p, &events.Task{ID: 2}, nil, took(2), took(3))
+		step(p, &events.Task{ID: 3}, nil, took(9))
+		if all := p.advise(); len(all) != 1 || all[0].atStake != 5*time.Second || !strings.Contains(all[0].text, "host 2 ") {
+			t.Errorf("expected only the 5 s that host 2 lags in the first step, got %v", all)
+		}
+	})
+}
+
+func TestInterruptedTasksAreNotScheduling(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		ctx, cancel := context.WithTimeout(t.Context(), time.Second)
+		defer cancel()
+		p := New("text")
+		_, watch := p.Start(ctx)
+		waiting := watch.Begin(stopwatch.Wait, "")
+		<-ctx.Done()
+		waiting.End()
+		p.Event(events.StatsReady{})
+		if list, took := p.time.of(stopwatch.Other); took != time.Second || list[0].Name != "interrupted tasks" {
+			t.Errorf("expected 1 s of interrupted tasks, got %v", took)
+		}
+	})
+}
+
+func TestNamesStayText(t *testing.T) {
+	const name = "a\x1b[2J\nb\u202e"
+	p := New("text")
+	p.Event(events.SubTask{Host: name, Path: events.PathAgentless})
+	p.Event(events.Result{Host: name, Task: &events.Task{Name: name}, Outcome: &events.Outcome{Value: value.NewDict(0)}})
+	var out bytes.Buffer
+	p.Report(&out)
+	if text := out.String(); strings.Count(text, "a?[2J?b?") != 3 || strings.Contains(text, "\x1b") {
+		t.Errorf("expected three names without control characters, got %q", text)
 	}
 }
 

@@ -19,6 +19,7 @@ const maxEntries = 4096
 // last, and of what the strategy did while that host had no task.
 type breakdown struct {
 	watch    *stopwatch.Watch // of the command; nil before Start
+	stopped  <-chan struct{}  // closed when the run is interrupted
 	entries  map[stopwatch.Key]*entry
 	findings map[finding]time.Duration // along the slowest hosts
 
@@ -31,6 +32,7 @@ type breakdown struct {
 type hostStep struct {
 	items    []stopwatch.Item
 	findings map[finding]time.Duration
+	worked   time.Duration // on tasks that it ran
 }
 
 func newBreakdown() breakdown {
@@ -47,6 +49,7 @@ type entry struct {
 func (p *Profile) Start(ctx context.Context) (context.Context, *stopwatch.Watch) {
 	b := &p.time
 	ctx, b.watch = stopwatch.Start(ctx, stopwatch.Other)
+	b.stopped = ctx.Done()
 	before := []stopwatch.Item{{Key: stopwatch.Key{Kind: stopwatch.Load, Name: "configuration"}, Calls: 1, Time: time.Since(began)}}
 	b.count(before)
 	b.charge(before)
@@ -88,6 +91,11 @@ func (b *breakdown) result(e events.Result) {
 	}
 	b.count(e.Spent)
 	h.items = merge(h.items, e.Spent)
+	if e.Status != events.Skipped && e.Status != events.Unreachable {
+		for _, i := range e.Spent {
+			h.worked += i.Time
+		}
+	}
 	find(e, func(f finding, took time.Duration) {
 		if took >= minFinding {
 			h.findings[f] += took
@@ -130,15 +138,37 @@ func (b *breakdown) endStep() {
 	for f, took := range slowest.findings {
 		b.findings[f] += min(took, left)
 	}
+	if lag := b.lag(slowest); lag >= minFinding {
+		b.findings[finding{topic: "slow_host", name: b.last}] += min(lag, left)
+	}
 	for _, items := range [][]stopwatch.Item{slowest.items, work, queued} {
 		left -= stopwatch.Fit(items, left)
 		b.charge(items)
 	}
 	rest := []stopwatch.Item{{Key: stopwatch.Key{Kind: stopwatch.Schedule}, Time: left}}
+	select {
+	case <-b.stopped: // tasks that were cut off have no result
+		rest[0].Key = stopwatch.Key{Kind: stopwatch.Other, Name: "interrupted tasks"}
+	default:
+	}
 	b.count(rest)
 	b.charge(rest)
 	clear(b.hosts)
 	b.last, b.ended = "", time.Time{}
+}
+
+// lag is how much longer a host worked in the step than any other, if that was at least twice as long.
+func (b *breakdown) lag(slowest *hostStep) time.Duration {
+	var next time.Duration
+	for _, h := range b.hosts {
+		if h != slowest {
+			next = max(next, h.worked)
+		}
+	}
+	if next == 0 || slowest.worked < 2*next {
+		return 0
+	}
+	return slowest.worked - next
 }
 
 // total is the wall time up to the end of the last step.

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"fmt"
 	"slices"
+	"strconv"
 	"strings"
 	"time"
 
@@ -16,8 +17,8 @@ import (
 // finding is a reason for advice on particular tasks.
 type finding struct {
 	topic string
-	task  string // its name; empty if the advice concerns all such tasks
-	name  string // of the program
+	task  string // its name and location; empty if the advice concerns all such tasks
+	name  string // of the program or host
 }
 
 // minFinding is the least time of a task that is noted.
@@ -42,16 +43,23 @@ func find(e events.Result, note func(finding, time.Duration)) {
 			templates += i.Time
 		}
 	}
-	note(finding{topic: "templates", task: e.Task.Name}, templates)
+	if onHost+templates < minFinding {
+		return
+	}
+	task := strconv.Quote(e.Task.Name)
+	if e.Task.Path != "" {
+		task += " at " + e.Task.Path
+	}
+	note(finding{topic: "templates", task: task}, templates)
 	switch actions.Short(e.Task.Action) {
 	case "gather_facts", "setup":
 		note(finding{topic: "gather_subset"}, onHost-scripts)
 		note(finding{topic: "local_facts"}, scripts)
 	case "command", "shell", "raw", "script":
-		note(finding{"command", e.Task.Name, longest.Name}, longest.Time)
+		note(finding{"command", task, longest.Name}, longest.Time)
 	case "apt":
 		if onlyUpdatesCache(e.Outcome) {
-			note(finding{topic: "cache_valid_time", task: e.Task.Name}, onHost)
+			note(finding{topic: "cache_valid_time", task: task}, onHost)
 		}
 	}
 }
@@ -78,12 +86,14 @@ func (b *breakdown) aboutTasks() (out []advice) {
 		switch f.topic {
 		case "local_facts":
 			text = "The scripts in facts.d are slow. Make them faster, or add '!local' to gather_subset where their facts are not used."
+		case "slow_host":
+			text = fmt.Sprintf("The host %s takes at least twice as long as all others in some steps. Find the cause there, or run it separately with --limit.", f.name)
 		case "templates":
-			text = fmt.Sprintf("The task %q renders slowly. Store the variables that it computes once with set_fact.", f.task)
+			text = fmt.Sprintf("The task %s renders slowly. Store the variables that it computes once with set_fact.", f.task)
 		case "command":
-			text = fmt.Sprintf("The task %q waits for %s. If that need not run each time, add creates or when.", f.task, cmp.Or(f.name, "a program"))
+			text = fmt.Sprintf("The task %s waits for %s. If that need not run each time, add creates or when.", f.task, cmp.Or(f.name, "a program"))
 		case "cache_valid_time":
-			text = fmt.Sprintf("The task %q updates the package lists in each run. Set cache_valid_time.", f.task)
+			text = fmt.Sprintf("The task %s updates the package lists in each run. Set cache_valid_time.", f.task)
 		}
 		out = append(out, advice{f.topic, took, text})
 	}

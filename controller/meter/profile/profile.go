@@ -22,8 +22,8 @@ var began = time.Now()
 var phases = []string{"queue", "render", "union", "connect", "wire", "host", "barrier"}
 
 // phaseNotes say what the phases are.
-const phaseNotes = "queue: waiting to start; render: templates and conditions; union: finding modules; connect: waiting for the connection;\n" +
-	"wire: network round trips; host: module execution; barrier: waiting for other hosts"
+const phaseNotes = "queue: waiting to start; render: templates, plugins and pauses; union: finding modules; connect: waiting for the connection;\n" +
+	"wire: round trips, and starting sudo and Python; host: module execution; barrier: waiting for other hosts"
 
 // displayNames rewords execution paths for the table. The JSON form has them as released.
 var displayNames = strings.NewReplacer("handed back:", "fallback:", "no answer", "no response")
@@ -209,7 +209,7 @@ func (p *Profile) Report(w io.Writer) {
 	}
 	fmt.Fprintln(w)
 	for _, n := range p.names {
-		fmt.Fprintf(w, "%-*s %6d", wide, n, p.counts[n])
+		fmt.Fprintf(w, "%-*s %6d", wide, printable(n), p.counts[n])
 		for _, ph := range phases {
 			fmt.Fprintf(w, " %9s", secs(p.hosts[n][ph]))
 		}
@@ -217,7 +217,7 @@ func (p *Profile) Report(w io.Writer) {
 	}
 	fmt.Fprintf(w, "\n%9s %9s %9s %9s %6s  %s\n", "time", "render", "wire", "host", "hosts", "task and execution path")
 	for _, t := range p.tasks {
-		fmt.Fprintf(w, "%9s %9s %9s %9s %6d  %s\n", secs(t.took()), secs(t.spent["render"]), secs(t.spent["wire"]), secs(t.spent["host"]), t.hosts, t.name)
+		fmt.Fprintf(w, "%9s %9s %9s %9s %6d  %s\n", secs(t.took()), secs(t.spent["render"]), secs(t.spent["wire"]), secs(t.spent["host"]), t.hosts, printable(t.name))
 		for _, way := range t.sorted() {
 			fmt.Fprintf(w, "%48s%s\n", "", printable(displayNames.Replace(way)))
 		}
@@ -230,7 +230,7 @@ func (p *Profile) Report(w io.Writer) {
 		}
 	}
 	if len(p.agentless) > 0 {
-		fmt.Fprintf(w, "\nWithout an agent: %s\n", strings.Join(slices.Sorted(maps.Keys(p.agentless)), ", "))
+		fmt.Fprintf(w, "\nWithout an agent: %s\n", printable(strings.Join(slices.Sorted(maps.Keys(p.agentless)), ", ")))
 	}
 	if a := p.ahead; a.Used+a.Dropped > 0 {
 		fmt.Fprintf(w, "\nRead ahead: %d sub-tasks, of which %d were used\n", a.Used+a.Dropped, a.Used)
