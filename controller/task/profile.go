@@ -35,10 +35,6 @@ func (h *managedHost) spent(t *wire.Task, ans *fleet.Answer, ev *events.SubTask,
 	}
 	if ans == nil || ans.Outcome == nil {
 		add(stopwatch.Connect, "unreachable", "", 1, int64(ev.Connect))
-		var f *wire.Fault
-		if t.Become != nil && errors.As(ev.Err, &f) && slices.Contains([]wire.FaultCode{wire.FaultBecome, wire.FaultPassword, wire.FaultSilent}, f.Code) {
-			add(stopwatch.Become, cmp.Or(t.Become.Method, "sudo")+" (failed)", "", 1, int64(wall))
-		}
 		return items
 	}
 	path, newWorker, _ := strings.Cut(ans.Path, " (new worker: ")
@@ -82,6 +78,11 @@ func (h *managedHost) spent(t *wire.Task, ans *fleet.Answer, ev *events.SubTask,
 	}
 	left := wall - ev.Connect
 	left -= stopwatch.Fit(items, left)
+	var f *wire.Fault
+	if t.Become != nil && errors.As(ev.Err, &f) && slices.Contains([]wire.FaultCode{wire.FaultBecome, wire.FaultPassword, wire.FaultSilent}, f.Code) {
+		add(stopwatch.Become, cmp.Or(t.Become.Method, "sudo")+" (failed)", "", 1, int64(left))
+		left = 0
+	}
 	switch {
 	case h.target != nil && h.target.Local: // there is no network
 		add(stopwatch.Agent, "", "", 0, int64(ev.Connect+left))
