@@ -191,6 +191,7 @@ func (p *Pool) start(ctx context.Context, key workerKey, b *wire.Become, login h
 	p.recordBecome(b)
 	if made.files != nil {
 		made.files.Stamp() // a change that the command may have read counts even if it is reverted later
+		made.accounts.Stamp()
 	}
 	w = &worker{key: key, rules: made, login: login, started: time.Now(), proc: proc, r: frame.NewReader(proc), w: frame.NewWriter(proc)}
 	hello := time.AfterFunc(workerHello, func() { _ = proc.Close() })

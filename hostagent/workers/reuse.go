@@ -10,7 +10,10 @@ import (
 	"strings"
 	"time"
 
+	"golang.org/x/sys/unix"
+
 	"volant/hostagent/home"
+	"volant/internal/fileid"
 	"volant/wire"
 	"volant/wire/becomecmd"
 )
@@ -48,7 +51,7 @@ func (p *Pool) get(ctx context.Context, o Client, task *wire.Task) (*worker, err
 	if !task.NoFastPaths {
 		warm = p.takeIdle(key, login)
 	}
-	if warm != nil && (!warm.hidden ||
+	if warm != nil && warm.rules.accounts.Stamp() == warm.rules.accountsWas && (!warm.hidden ||
 		warm.checked.session == now.session && warm.checked.changes == now.changes && now.at.Sub(warm.checked.at) < recheckAfter) {
 		return warm, nil
 	}
@@ -63,6 +66,7 @@ func (p *Pool) get(ctx context.Context, o Client, task *wire.Task) (*worker, err
 	if warm != nil {
 		if err == nil && stamp.unknown == "" && bytes.Equal(w.digest, warm.digest) {
 			w, warm = warm, w // the old one has a warm Python server
+			w.rules.accounts, w.rules.accountsWas = stamp.accounts, stamp.accountsWas
 		}
 		p.drop(warm)
 	}
@@ -101,6 +105,22 @@ func sameLogin(a, b home.Login) bool {
 func sessionDigest(l home.Login) []byte {
 	l.Environ = slices.DeleteFunc(slices.Sorted(slices.Values(l.Environ)), perLogin)
 	limits, _ := os.ReadFile("/proc/self/limits")
-	sum := sha256.Sum256(fmt.Appendf(limits, "%q %v", l.Environ, []any{l.Umask, l.Cwd, l.Groups, l.Limits, os.Getuid(), os.Getgid()}))
+	sum := sha256.Sum256(fmt.Appendf(limits, "%q %v", l.Environ, []any{l.Umask, l.Cwd, l.Groups, l.Limits, os.Getuid(), os.Getgid(), confinement()}))
 	return sum[:]
+}
+
+// confinement describes what else the modules that read /etc/security can set for this process.
+func confinement() []any {
+	priority, _ := unix.Getpriority(unix.PRIO_PROCESS, 0)
+	mounts, _ := os.Readlink("/proc/self/ns/mnt")
+	label, _ := os.ReadFile("/proc/self/attr/current")
+	root := fileid.Stat("/")
+	state := []any{priority, mounts, label, root.Dev, root.Ino}
+	status, _ := os.ReadFile("/proc/self/status")
+	for line := range strings.Lines(string(status)) {
+		if strings.HasPrefix(line, "Cap") || strings.HasPrefix(line, "NoNewPrivs") || strings.HasPrefix(line, "Seccomp") {
+			state = append(state, line)
+		}
+	}
+	return state
 }

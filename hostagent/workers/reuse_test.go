@@ -103,27 +103,52 @@ func TestChangedInputsReplaceWorker(t *testing.T) {
 	}
 }
 
+// numberedPool has workers that report the current digest, and note their number when they serve.
+func numberedPool(uid int64, started, serving *int, digest *string) *Pool {
+	return NewPool(Config{
+		Login: func() home.Login { return home.Login{Environ: []string{"PATH=/nonexistent"}} },
+		Start: func(context.Context, become.Config, become.Params) (become.Worker, error) {
+			*started++
+			h, n, hello := newHostile(), *started, &wire.Worker{Version: wire.Version, UID: uid, Session: []byte(*digest)}
+			go func() { // ends with Close
+				in, out := frame.NewReader(h.hears), frame.NewWriter(h.says)
+				_ = out.Send(hello)
+				for _, err := in.Read(); err == nil; _, err = in.Read() {
+					*serving = n
+					body, _ := frame.Marshal(&wire.Outcome{})
+					_ = out.Send(&wire.Result{Data: body})
+				}
+			}()
+			return h, nil
+		},
+	})
+}
+
+func TestWorkerOutlastsAccountChangeWithSameSession(t *testing.T) {
+	dir := t.TempDir()
+	started, serving, digest := 0, 0, ""
+	p := numberedPool(0, &started, &serving, &digest)
+	defer p.CloseAll()
+	p.rules = newRules([]string{dir + "/pam"})
+	p.rules.accounts, p.rules.pam, p.rules.sudoers = []string{dir + "/passwd"}, nil, "/nonexistent"
+	for _, step := range []struct {
+		file, digest     string
+		started, serving int
+	}{{"other", "a", 1, 1}, {"passwd", "a", 2, 1}, {"other", "a", 2, 1}, {"passwd", "b", 3, 3}, {"pam", "b", 4, 4}} {
+		digest = step.digest
+		writeFiles(t, dir, map[string]string{step.file: strings.Repeat("x", started)})
+		execute(t.Context(), p, "run", wire.Task{Become: &wire.Become{}})
+		if started != step.started || serving != step.serving || p.count != 1 {
+			t.Errorf("%s, session %s: worker %d of %d served and %d are kept, want %d of %d and 1", step.file, digest, serving, started, p.count, step.serving, step.started)
+		}
+	}
+}
+
 // TestHiddenRulesAreRechecked covers a login user and a become user who cannot read sudoers.
 func TestHiddenRulesAreRechecked(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		started, serving, digest := 0, 0, "a"
-		p := NewPool(Config{
-			Login: func() home.Login { return home.Login{Environ: []string{"PATH=/nonexistent"}} },
-			Start: func(context.Context, become.Config, become.Params) (become.Worker, error) {
-				started++
-				h, n, hello := newHostile(), started, &wire.Worker{Version: wire.Version, UID: 1, Session: []byte(digest)}
-				go func() { // ends with Close
-					in, out := frame.NewReader(h.hears), frame.NewWriter(h.says)
-					_ = out.Send(hello)
-					for _, err := in.Read(); err == nil; _, err = in.Read() {
-						serving = n
-						body, _ := frame.Marshal(&wire.Outcome{})
-						_ = out.Send(&wire.Result{Data: body})
-					}
-				}()
-				return h, nil
-			},
-		})
+		p := numberedPool(1, &started, &serving, &digest)
 		defer p.CloseAll()
 		p.rules = newRules(nil)
 		p.rules.pam, p.rules.sudoers = nil, "/nonexistent"

@@ -15,10 +15,13 @@ import (
 // umask, limits and environment, and whether it is allowed. A slash at the end stands for
 // the files in a directory.
 var sessionRules = []string{
-	"/etc/passwd", "/etc/shadow", "/etc/group", nameServices, "/etc/login.defs", "/etc/environment", "/etc/default/locale",
-	"/etc/locale.conf", "/etc/security/", "/etc/security/limits.d/", "/etc/pam.d/", "/etc/pam.conf", "/etc/shells", "/etc/sudoers", "/etc/sudoers.d/",
+	nameServices, "/etc/environment", "/etc/default/locale", "/etc/locale.conf", "/etc/pam.d/", "/etc/pam.conf", "/etc/sudoers", "/etc/sudoers.d/",
 	"/etc/sudo.conf", "/etc/doas.conf", "/etc/doas.d/", "/etc/default/su", "/etc/default/login",
 }
+
+// accountRules are further such files. They either deny a session or set what sessionDigest
+// covers, so a worker outlasts a change if a new one has the same digest.
+var accountRules = []string{"/etc/passwd", "/etc/shadow", "/etc/group", "/etc/login.defs", "/etc/shells", "/etc/security/", "/etc/security/limits.d/"}
 
 const (
 	nameServices = "/etc/nsswitch.conf"
@@ -32,9 +35,10 @@ const maxWatches = 8
 
 // rules finds the inputs of new sessions.
 type rules struct {
-	always  []string // inputs of every session
-	sudoers string
-	pam     []string
+	always   []string // inputs of every session
+	accounts []string
+	sudoers  string
+	pam      []string
 
 	mu sync.Mutex // guards watches
 	// watches are shared by workers with the same inputs: a user has only so many inotify instances.
@@ -42,7 +46,7 @@ type rules struct {
 }
 
 func newRules(always []string) *rules {
-	return &rules{always: always, sudoers: sudoersFile(), pam: pamDirs, watches: map[string]*hostenv.Files{}}
+	return &rules{always: always, accounts: accountRules, sudoers: sudoersFile(), pam: pamDirs, watches: map[string]*hostenv.Files{}}
 }
 
 // ruleStamp identifies the settings that a session was made from.
@@ -52,6 +56,9 @@ type ruleStamp struct {
 	files      *hostenv.Files
 	was        uint64
 	expires    time.Time // zero: never
+
+	accounts    *hostenv.Files
+	accountsWas uint64
 }
 
 // stamp identifies the current settings of a session for p, started in the environment env.
@@ -72,6 +79,8 @@ func (r *rules) stamp(p become.Params, env []string) (s ruleStamp) {
 	slices.Sort(paths)
 	s.files = r.watch(slices.Compact(paths))
 	s.was = s.files.Stamp()
+	s.accounts = r.watch(r.accounts)
+	s.accountsWas = s.accounts.Stamp()
 	if b, err := os.ReadFile(nameServices); err == nil && asksDirectory(string(b)) {
 		s.expires = time.Now().Add(directoryAge)
 	}
@@ -91,7 +100,7 @@ func (r *rules) watch(paths []string) *hostenv.Files {
 	return r.watches[key]
 }
 
-// current reports whether a session made now would have the settings of s.
+// current reports whether a session made now would have the settings of s, apart from accountRules.
 func (s ruleStamp) current() bool {
 	return s.files.Stamp() == s.was && (s.expires.IsZero() || time.Now().Before(s.expires))
 }

@@ -33,3 +33,17 @@
       failed_when: seen.stdout != '/run/keys 3'
     - {command: sleep 1, async: 60, poll: 1, become_flags: -i}
     - {shell: ": >/etc/profile.d/probe.sh; : >/opt/pam"}
+    - name: Tasks see each change of limits and groups
+      shell: |
+        echo $(nice) $(ulimit -Sn) $(sed -n 's/^NoNewPrivs://p' /proc/self/status) $(id -Gn)
+        {{ item.then }}
+      loop:
+        - {want: "0 [0-9]+ 0 root", then: "echo 'root soft nofile 777' >{{ limits }}; chmod 600 {{ limits }}"}
+        - {want: "0 777 0 root", then: "echo 'root - priority 3' >>{{ limits }}"}
+        - {want: "3 777 0 root", then: "echo 'root - nonewprivs 1' >>{{ limits }}"}
+        - {want: "3 777 1 root", then: "gpasswd -a root users >/dev/null"}
+        - {want: "3 777 1 root users", then: "gpasswd -d root users >/dev/null; rm {{ limits }}"}
+        - {want: "0 [0-9]+ 0 root", then: ""}
+      vars: {limits: /etc/security/limits.d/probe.conf}
+      register: seen
+      failed_when: seen.stdout is not match(item.want ~ '$')
