@@ -1,4 +1,4 @@
-"""The adapter to ansible-core: every use of its private API on the controller is in this file.
+"""The adapter to ansible-core: every use of its private API on the controller is in this file or in shortcuts.py.
 
 It supports ansible-core 2.16 and newer; callbacks need 2.19. Two changes of that API matter, and both are detected
 by feature: data tags (2.19) and unified task results (2.21). TestPrivateAPI keeps private names out of other files,
@@ -162,30 +162,6 @@ class Templating(Values):
     def deny_hostvars_internals(self, deny: Callable[[str], Any]) -> None:
         for name in "_inventory", "_variable_manager":
             setattr(self.HostVars, name, deny(name))
-
-    def add_shortcuts(self) -> None:
-        """Gives two slow functions of ansible-core a faster way to the same result."""
-        if not self.tagged:
-            return
-        from ansible.module_utils._internal import _stack
-
-        template, current, texts = self._engine.TemplateEngine.template, self._context.current, (str, type(self.trusted("x")))
-
-        def caller_frame() -> inspect.FrameInfo | None:
-            """The original reads the source of every frame, for each deprecation."""
-            frame: types.FrameType | None = sys._getframe(1)
-            while frame is not None and "_skip_stackwalk" in frame.f_locals:
-                frame = frame.f_back
-            return frame and inspect.FrameInfo(frame, frame.f_code.co_filename, frame.f_lineno, frame.f_code.co_name, None, None)
-
-        def render(engine: object, variable: Any, **how: object) -> Any:
-            """The original enters three contexts for each string that a plugin reads from a list or dict."""
-            plain = type(variable) in texts and "{" not in variable and variable[:1] != "#"  # "#jinja2:" changes the delimiters
-            if plain and "options" not in how and "mode" not in how and current(optional=True):
-                return variable
-            return template(engine, variable, **how)
-
-        _stack.caller_frame, self._engine.TemplateEngine.template = caller_frame, render
 
     def hook_templating(
         self, resolvers: Mapping[type, Callable[[Any], Any]], layer: Callable[[Any], Any], compiled: Callable[[str, Any], Any]

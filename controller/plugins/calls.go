@@ -36,7 +36,7 @@ func (h *Helper) plugin(kind, name string) (*jinja.Plugin, bool) {
 		}}, true
 	}
 	return &jinja.Plugin{Name: found.name, Markers: found.markers, Context: found.context, Lazy: true, Texts: true, Call: func(c *jinja.Context, a jinja.Args) (any, error) {
-		repeat(template.SinkOf(c.Data()), found.notes)
+		repeat(template.SinkOf(c.Data()), found.messages(c.Ctx()))
 		return h.apply(c, kind, found.name, name, a)
 	}}, true
 }
@@ -141,7 +141,7 @@ func (h *Helper) Lookup(name string) (*template.Lookup, bool) {
 		if found.err != nil {
 			return nil, loadError("lookup", name, found.err)
 		}
-		repeat(template.SinkOf(l.Scope), found.notes)
+		repeat(template.SinkOf(l.Scope), found.messages(l.C.Ctx()))
 		return h.lookup(l, name, native)
 	}}, true
 }

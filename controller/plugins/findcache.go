@@ -42,15 +42,17 @@ func (h *Helper) findCached(kind, name string) *plugin {
 	var entry findEntry
 	if fileio.CopyFile(&text, path, maxFindEntry) == nil && json.Unmarshal(text.Bytes(), &entry) == nil && entry.Key == key {
 		cached := &plugin{name: name, markers: entry.Markers, context: entry.Context}
-		h.preload(func(ctx context.Context) {
-			if *h.load(ctx, h.callNow, kind, name) != *cached && ctx.Err() == nil {
+		cached.loading = h.preload(func(ctx context.Context) {
+			p := h.load(ctx, h.callNow, kind, name)
+			cached.notes = p.notes
+			if (p.name != name || p.markers != entry.Markers || p.context != entry.Context) && ctx.Err() == nil {
 				_ = os.Remove(path) // in this run, the call reports the error
 			}
 		})
 		return cached
 	}
 	p := h.load(context.Background(), h.call, kind, name)
-	if p.name == name && p.notes == nil && os.MkdirAll(h.opt.CacheDir, 0o700) == nil { // a redirect depends on other collections
+	if p.name == name && os.MkdirAll(h.opt.CacheDir, 0o700) == nil { // a redirect depends on other collections
 		b, _ := json.Marshal(findEntry{key, p.markers, p.context}) //nolint:errchkjson // a string and bools
 		_ = atomicfile.Replace(path, b, 0o600)                     // else the next run asks again
 	}
@@ -83,6 +85,7 @@ func (h *Helper) findEntryOf(kind, name string) (path, key string) {
 		}
 		return nil
 	}
+	fmt.Fprintln(sum, "2") // earlier releases would drop the warnings of a plugin that has an entry
 	_ = add(h.opt.Packages, nil, nil)
 	for _, part := range []string{"MANIFEST.json", "meta/", "plugins/plugin_utils/", "plugins/module_utils/", "plugins/" + kind + "/"} {
 		_ = filepath.WalkDir(dir+"/"+part, add) // add returns no error
@@ -98,7 +101,7 @@ type preloading struct {
 }
 
 // preload runs load in the background. Calls wait for it, so that they start no second helper.
-func (h *Helper) preload(load func(context.Context)) {
+func (h *Helper) preload(load func(context.Context)) (done <-chan struct{}) {
 	ctx, cancel := context.WithCancel(context.Background())
 	next := &preloading{make(chan struct{}), cancel}
 	before := h.preloading.Swap(next)
@@ -113,4 +116,5 @@ func (h *Helper) preload(load func(context.Context)) {
 			load(ctx)
 		}
 	}()
+	return next.done
 }

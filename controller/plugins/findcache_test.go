@@ -3,6 +3,7 @@ package plugins
 import (
 	"os"
 	"path/filepath"
+	"strings"
 	"testing"
 
 	"volant/internal/fileid"
@@ -44,11 +45,14 @@ func TestFindCache(t *testing.T) {
 		if !call {
 			return
 		}
+		if notes := value.Repr(h.find("filter", "a.b.add").messages(t.Context())); !strings.Contains(notes, "while loading") {
+			t.Errorf("%s: expected the warning of the plugin, got %s", name, notes)
+		}
 		if got := rendered(t, h, "1 | a.b.add"); got != "2" || len(h.slots) != 1 {
 			t.Errorf("%s: %s from %d helpers", name, got, len(h.slots))
 		}
 	}
-	write(filters)
+	write(filters + "from ansible.utils.display import Display\nDisplay().warning('while loading')\n")
 	run("first run", true, false, true)
 	run("ends while Python starts", true, true, false)
 	run("cached", true, true, true)

@@ -91,6 +91,7 @@ type Helper struct {
 
 	nativeFlattened func() bool
 	preloading      atomic.Pointer[preloading] // the latest
+	used            atomic.Bool                // a call needed a helper
 
 	overrides overrides
 	compared  sync.Map // of filters with a native version: name to a func that returns the result of checkSources
@@ -102,6 +103,7 @@ type Helper struct {
 
 	mu     sync.Mutex // guards what follows
 	dirs   []string
+	tmp    []string        // ansible-core's temporary directories, which a killed helper leaves behind
 	kinds  map[string]bool // that a project's directory has plugins of
 	vars   atomic.Int32    // directories that hold vars plugins
 	found  map[string]*plugin
@@ -118,6 +120,21 @@ type plugin struct {
 	err     error // why it does not load
 	// notes are the warnings and deprecations from loading it, which each call repeats. Nil for none.
 	notes *value.List
+	// loading is set if the rest came from the cache. It is closed when notes is set.
+	loading <-chan struct{}
+}
+
+// messages waits until the plugin is loaded, and returns its notes.
+func (p *plugin) messages(ctx context.Context) *value.List {
+	if p.loading != nil {
+		defer stopwatch.Begin(ctx, stopwatch.PythonStart, "loading plugins").End()
+		select {
+		case <-p.loading:
+		case <-ctx.Done():
+			return nil
+		}
+	}
+	return p.notes
 }
 
 var _ jinja.Table = (*Helper)(nil)
@@ -177,8 +194,13 @@ func (h *Helper) Close() {
 	h.Disconnect(context.Background(), "")
 	h.mu.Lock()
 	h.closed = true
-	apart := h.apart
+	apart, tmp := h.apart, h.tmp
 	h.mu.Unlock()
+	defer func() {
+		for _, dir := range tmp {
+			_ = os.RemoveAll(dir) // as in ansible-core, what cannot be removed stays
+		}
+	}()
 	if apart != nil {
 		apart.Close()
 	}
@@ -311,6 +333,7 @@ func (h *Helper) callNow(ctx context.Context, frame *value.Dict, on serve) (v an
 
 // use calls f with a helper of the pool.
 func (h *Helper) use(ctx context.Context, f func(p *process) error) error {
+	h.used.Store(true)
 	p, err := h.take(ctx)
 	if err != nil {
 		return err

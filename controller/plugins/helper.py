@@ -519,8 +519,8 @@ def main():
     from jinja2.nodes import EvalContext
 
     core.load()
-    if start['fast']:
-        core.add_shortcuts()
+    if start['fast'] and core.tagged:
+        add_shortcuts(core.trusted('x'))
     names.update(AnsibleError=AnsibleError, settings=settings, loading=loading, Templar=Templar, Display=Display, Undefined=Undefined,
                  UndefinedError=UndefinedError, EvalContext=EvalContext, Loader=core.loader_class(channel.decrypt), controller=channel)
     quiet(channel)
@@ -541,7 +541,7 @@ def main():
     note_loads(helper)
     disk_cache.unwatched = guard.trusting
     imports_done()
-    channel.send({'value': None})
+    channel.send({'value': settings.DEFAULT_LOCAL_TMP})
     serve(helper)
 
 

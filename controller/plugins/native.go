@@ -92,7 +92,7 @@ func (h *Helper) checkSources(name, full string, sources []string) error {
 	switch found := h.find("filter", name); {
 	case found == nil || found.err != nil || found.name != full || found.markers || found.context:
 		return errNotLoaded
-	case found.notes != nil:
+	case found.messages(context.Background()) != nil:
 		return errors.New("loading the plugin prints a warning")
 	}
 	v, err := h.call(context.Background(), value.DictOf("op", "sources", "name", name, "modules", value.Strings(modules...)), nil)

@@ -10,6 +10,7 @@ import (
 	"io"
 	"os"
 	"os/exec"
+	"path/filepath"
 	"runtime"
 	"strings"
 	"sync"
@@ -27,6 +28,9 @@ var bytecodeSource string
 
 //go:embed adapter.py
 var adapterSource string
+
+//go:embed shortcuts.py
+var shortcutsSource string
 
 //go:embed helper.py
 var helperSource string
@@ -148,7 +152,7 @@ func (h *Helper) start(ctx context.Context) (*process, error) {
 		return nil, err
 	}
 	defer theirs.Close() //nolint:errcheck // a socket
-	p, err := h.launch(helperSource+textsSource+rulesSource+guardSource+inventorySource+varsSource+cacheSource+becomeSource+elsewhereSource+actionSource, h.opt.Stdout, nil, theirs)
+	p, err := h.launch(shortcutsSource+helperSource+textsSource+rulesSource+guardSource+inventorySource+varsSource+cacheSource+becomeSource+elsewhereSource+actionSource, h.opt.Stdout, nil, theirs)
 	if err != nil {
 		_ = control.Close()
 		return nil, err
@@ -160,9 +164,15 @@ func (h *Helper) start(ctx context.Context) (*process, error) {
 	hello.Set("library", value.Strings(h.opt.Configured["module"]...))
 	hello.Set("activated", value.Strings(h.opt.Activated...))
 	hello.Set("collections", value.Strings(h.opt.Collections...))
-	if _, err := p.call(ctx, hello, nil); err != nil {
+	tmp, err := p.call(ctx, hello, nil)
+	if err != nil {
 		p.end()
 		return nil, fmt.Errorf("ansible-core's Python (%s) cannot load plugins: %w", h.opt.Python, err)
+	}
+	if dir, _ := tmp.(string); strings.HasPrefix(filepath.Base(dir), "ansible-local-") {
+		h.mu.Lock()
+		h.tmp = append(h.tmp, dir)
+		h.mu.Unlock()
 	}
 	return p, nil
 }

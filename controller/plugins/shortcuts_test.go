@@ -25,7 +25,15 @@ def observe(_):
     texts = [trust_as_template(t) for t in ('plain', '', '{{ 1 }}', '#jinja2:variable_start_string:"<",variable_end_string:">"\n<2>')]
     other = TemplateOptions(overrides=TemplateOverrides(variable_start_string='<', variable_end_string='>'))
     return [found.filename == __file__, found.function, found.lineno, engine.template(trust_as_template('<3>'), options=other),
-            *engine.template(texts + ['plain'])]
+            *engine.template(texts + ['plain']), [v in engine.template(texts + [['{{ 4 }}']]) for v in ('plain', 1, 2, ['{{ 4 }}'], '{{ 1 }}')],
+            accesses(engine)]
+def accesses(engine):
+    from ansible._internal._templating._datatag import DeprecatedAccessAuditContext
+    from ansible.module_utils.datatag import deprecate_value
+    items, seen = engine.template(['a', deprecate_value(trust_as_template('b'), 'old', version='9')]), []
+    audit = type('Audit', (DeprecatedAccessAuditContext,), {'_notify': lambda self, v: seen.append(str.__str__(v))})
+    with audit():
+        return ['a' in items, 'c' in items, seen]
 class FilterModule:
     def filters(self):
         return {'observe': observe}
@@ -38,7 +46,7 @@ func TestShortcutsInAnsibleCoreChangeNothing(t *testing.T) {
 		if err := os.WriteFile(h.opt.Dir+"/filter_plugins/observe.py", []byte(shortcutFilters), 0o600); err != nil {
 			t.Fatal(err)
 		}
-		if got, want := rendered(t, h, "0 | observe"), "[True, 'observe', 10, 3, 'plain', '', 1, 2, 'plain']"; got != want {
+		if got, want := rendered(t, h, "0 | observe"), "[True, 'observe', 10, 3, 'plain', '', 1, 2, 'plain', [True, True, True, True, False], [True, False, ['b', 'b']]]"; got != want {
 			t.Errorf("fast paths off: %v: got %s, expected %s", off, got, want)
 		}
 	}

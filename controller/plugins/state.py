@@ -213,14 +213,16 @@ class State:
         kind = type(o)
         copy = o.copy() if kind in (dict, list, set, collections.defaultdict, collections.OrderedDict) else None
         self.saved.append((o, referents, (owner, copy)))
+        if copy is not None:
+            self.sized.append(o)
+            self.sizes.append(len(o))
+        if kind is dict and not o:  # most are those of functions, and the size says all
+            return
         self.objects.append(o)
         self.referents += referents
         if isinstance(o, dict):
             self.dicts.append(o)
             self.keys += dict.keys(o)
-        if copy is not None:
-            self.sized.append(o)
-            self.sizes.append(len(o))
 
     def changed(self) -> bool:
         found, sizes = contents(self.objects, self.dicts, self.sized)

@@ -134,8 +134,11 @@ func (s *session) call(ctx context.Context, plugin string, frame *value.Dict, on
 		}
 		s.p, s.state = p, "clean"
 	}
+	if plugin == "" {
+		s.state = "unknown" // so that the calls nested in this one are not watched in vain
+	}
 	w.mu.Lock()
-	watch := plugin != "" && !s.h.opt.NoFastPaths && s.state != "unknown" && w.misses[plugin] < maxMisses
+	watch := !s.h.opt.NoFastPaths && s.state != "unknown" && w.misses[plugin] < maxMisses
 	w.mu.Unlock()
 	frame.Set("watch", watch)
 	p := s.p

@@ -109,6 +109,13 @@ func (p *Project) Prepare(ctx context.Context, u *union.Union, r Request, j *Jou
 		out.prefetch.Go(u.Prefetch) // Close waits for it
 	}
 	out.Names, out.end = p.Names(u, dirs...)
+	if p.plugins != nil && j != nil {
+		remember, end := p.plugins.StartEarly(r.Playbooks), out.end
+		out.end = func() {
+			remember()
+			end()
+		}
+	}
 	for _, d := range dirs {
 		out.Names.AddDir(d)
 	}

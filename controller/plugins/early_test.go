@@ -1,0 +1,44 @@
+package plugins
+
+import (
+	"os"
+	"path/filepath"
+	"testing"
+
+	"volant/internal/testwait"
+)
+
+func TestHelperStartsEarlyIfTheLastRunNeededIt(t *testing.T) {
+	base, _ := project(t)
+	opt, tmp := base.opt, t.TempDir()
+	opt.CacheDir, opt.Environ = t.TempDir(), append(opt.Environ, "ANSIBLE_LOCAL_TEMP="+tmp)
+	for i, run := range []struct {
+		playbook         string
+		off, call, early bool
+	}{
+		{playbook: "a.yml", call: true},
+		{playbook: "b.yml"},
+		{playbook: "a.yml", off: true},
+		{playbook: "a.yml", early: true},
+		{playbook: "a.yml"},
+	} {
+		opt.NoFastPaths = run.off
+		h := New(opt)
+		end := h.StartEarly([]string{run.playbook})
+		h.AddDir(opt.Dir)
+		if early := h.preloading.Load() != nil; early != run.early {
+			t.Errorf("run %d: started early: %v, expected %v", i, early, run.early)
+		}
+		if run.early {
+			testwait.Until(t, "the helper to start", func() bool { return len(h.idle) == 1 })
+		}
+		if run.call && rendered(t, h, "1 | add") != "2" {
+			t.Errorf("run %d: expected the filter to return 2", i)
+		}
+		end()
+		h.Close()
+		if left, _ := os.ReadDir(tmp); len(left) > 0 {
+			t.Errorf("run %d: expected %s to be removed", i, filepath.Join(tmp, left[0].Name()))
+		}
+	}
+}
