@@ -96,7 +96,7 @@ func isJSON(contentType string) (bool, error) {
 		return false, nil
 	}
 	kind, params, err := mime.ParseMediaType(contentType)
-	if cs := strings.ToLower(params["charset"]); err != nil || strings.Contains(kind, ",") || cs != "" && cs != "utf-8" {
+	if cs := strings.ToLower(params["charset"]); err != nil || strings.Contains(kind, ",") || strings.Contains(contentType, "*=") || cs != "" && cs != "utf-8" {
 		return false, native.HandBack("unsupported response type %s", contentType)
 	}
 	_, sub, _ := strings.Cut(kind, "/")

@@ -139,6 +139,7 @@ func TestURITrafficIsThePythonModule(t *testing.T) {
 		"/again":    response("307 Again", "", "Location: /", "Set-Cookie: k=v"),
 		"/gzip":     response("200 OK", packed.String(), "Content-Encoding: gzip"),
 		"/ascii":    response("200 OK", "é", "Content-Type: text/plain; charset=us-ascii"),
+		"/encoded":  response("200 OK", "{}", json+"; charset*=utf-8''utf-8"),
 		"/folded":   response("200 OK", "x", "A: b\r\n c", "A_B: é"),
 		"/continue": "HTTP/1.1 100 Continue\r\n\r\n" + response("200 OK", "x"),
 		"/large":    response("200 OK", strings.Repeat("\xe9", 200_000), "Content-Type: text/plain; charset=latin-1"),
@@ -227,6 +228,38 @@ func TestURITrafficIsThePythonModule(t *testing.T) {
 	d.test(t, "uri", cases)
 	d.newProcess = true
 	d.test(t, "uri", []diffCase{{name: "new process", args: login(plain + "/basic?then=cookie"), replayed: true, once: true}})
+}
+
+// TestWebFallsBackForNamesThatOpenSSLRejects has the names on which Go and OpenSSL 3.0 were seen to agree and to differ.
+func TestWebFallsBackForNamesThatOpenSSLRejects(t *testing.T) {
+	sandbox.New(t, "/usr/lib/ssl")
+	must(t, os.WriteFile("/usr/lib/ssl/openssl.cnf", nil, 0o644))
+	must(t, os.WriteFile("/etc/hosts", []byte("127.0.0.1 a.test a.b.test a_x.b.test a.c_d.test exact_name.example exact_name.example.\n"), 0o644))
+	config, ca := issue(t, func(_, leaf *x509.Certificate) {
+		leaf.DNSNames = []string{"*.test", "*.b.test", "*.c_d.test", "exact_name.example"}
+	})
+	path := t.TempDir() + "/ca"
+	must(t, os.WriteFile(path, []byte(ca), 0o600))
+	url := (&wireServer{responses: map[string]string{"/": "HTTP/1.1 200 OK\r\n\r\n"}}).listen(t, config)
+	for host, back := range map[string]bool{
+		"127.0.0.1": false, "a.b.test": false, "EXACT_name.example": false,
+		"a.test": true, "a_x.b.test": true, "a.c_d.test": true, "exact_name.example.": true,
+	} {
+		env := &native.Env{Umask: -1, Environ: []string{"HOME=/nonexistent"}}
+		res, err := Table["uri"](t.Context(), env, value.DictOf("url", strings.Replace(url, "127.0.0.1", host, 1), "ca_path", path))
+		if native.IsHandBack(err) != back || !back && res.Lookup("status") != int64(200) {
+			t.Errorf("%s: got %v, %v; expected a fallback: %v", host, value.Repr(res), err, back)
+		}
+	}
+}
+
+func TestWebFallsBackForProxyVariablesInAnyCase(t *testing.T) {
+	for variable, back := range map[string]bool{"http_proxy=p": true, "Http_Proxy=p": true, "https_PROXY=p": true, "http_proxy=": false, "no_proxy=p": false} {
+		w := &web{Call: &native.Call{Env: &native.Env{Environ: []string{variable}}}, a: &urlCommon{URL: "http://127.0.0.1", UseProxy: true}}
+		if err := w.plain(); native.IsHandBack(err) != back {
+			t.Errorf("%s: got %v; expected a fallback: %v", variable, err, back)
+		}
+	}
 }
 
 func TestURIDescribesRequestsThatWrite(t *testing.T) {

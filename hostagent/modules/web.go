@@ -6,6 +6,7 @@ import (
 	"net"
 	"net/http"
 	"net/url"
+	"slices"
 	"strings"
 	"time"
 
@@ -46,9 +47,10 @@ func (w *web) plain() error {
 	case a.ClientCert != nil || a.ClientKey != nil || a.GSSAPI:
 		return native.HandBack("the request uses credentials")
 	}
-	for _, v := range []string{"http_proxy", "https_proxy", "all_proxy", "HTTP_PROXY", "HTTPS_PROXY", "ALL_PROXY"} {
-		if a.UseProxy && w.Getenv(v) != "" {
-			return native.HandBack("there is %s", v)
+	for _, v := range w.Environ {
+		name, _, _ := strings.Cut(v, "=") // Python ignores its case
+		if a.UseProxy && slices.Contains([]string{"http_proxy", "https_proxy", "all_proxy"}, strings.ToLower(name)) && w.Getenv(name) != "" {
+			return native.HandBack("there is %s", name)
 		}
 	}
 	if u.Scheme == "https" && (w.Getenv("SSL_CERT_FILE") != "" || w.Getenv("SSL_CERT_DIR") != "") {
@@ -111,6 +113,9 @@ func (c *patientConn) Write(b []byte) (int, error) {
 
 // dial makes connections that are patient for the limit; without one, for ever.
 func (w *web) dial(ctx context.Context, _, addr string) (net.Conn, error) {
+	if w.a.Validate && !w.NoInterpreter && strings.Contains(addr, ".:") { // checked here, since a redirect may lead to HTTPS
+		return nil, errors.New("OpenSSL matches no certificate with a host name that ends in a dot")
+	}
 	c, err := hostenv.Dial(ctx, w.Environ, addr, w.limit)
 	if err != nil || w.limit <= 0 {
 		return c, err

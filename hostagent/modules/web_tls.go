@@ -11,9 +11,11 @@ import (
 	"encoding/pem"
 	"errors"
 	"slices"
+	"strings"
 
 	"volant/hostagent/hostenv"
 	"volant/hostagent/modules/native"
+	"volant/internal/lazyregexp"
 )
 
 // tlsConfig returns settings that accept no server that Python would reject. A handshake that fails
@@ -42,9 +44,20 @@ func (w *web) tlsConfig(roots *x509.CertPool) *tls.Config {
 		if w.a.Validate && slices.ContainsFunc(s.VerifiedChains, func(chain []*x509.Certificate) bool { return !regularChain(chain, strict) }) {
 			return errors.New("OpenSSL may reject the certificate")
 		}
+		if w.a.Validate && !regularName(s.ServerName, s.PeerCertificates[0]) {
+			return errors.New("OpenSSL may reject the certificate's wildcard")
+		}
 		return nil
 	}
 	return config
+}
+
+// wildcardHost is a name that OpenSSL lets a wildcard match: three or more labels of letters, digits and inner hyphens.
+var wildcardHost = lazyregexp.New(`^(?i)[a-z0-9-]+(\.[a-z0-9]+(-+[a-z0-9]+)*){2,}$`)
+
+// regularName reports whether OpenSSL accepts a certificate that Go has matched with host, which is empty for an address.
+func regularName(host string, c *x509.Certificate) bool {
+	return host == "" || wildcardHost.MatchString(host) || slices.ContainsFunc(c.DNSNames, func(name string) bool { return strings.EqualFold(name, host) })
 }
 
 // regularChain reports whether OpenSSL accepts a chain that Go has verified. From 3.13, Python asks it to be strict.
