@@ -160,6 +160,7 @@ func (s *services) units(out string) error {
 // loaded is inactive. listed tells whether list-units showed which units are loaded.
 func (s *services) unitFiles(bin, out string, listed bool) error {
 	var ask []string
+	listed = listed && slices.Contains(strings.Fields(out), "alias") // older versions of systemd give an alias the status of its unit
 	for line := range strings.Lines(out) {
 		if !strings.Contains(line, ".service") {
 			continue
