@@ -141,6 +141,20 @@ func TestFilesIgnoreOtherEntriesOfTheirDirectory(t *testing.T) {
 	}
 }
 
+func TestFilesFollowRelativeLinksInLinkedDirectories(t *testing.T) {
+	dir := t.TempDir()
+	target := dir + "/releases/shared"
+	if err := errors.Join(os.MkdirAll(dir+"/releases/1", 0o755), os.WriteFile(target, nil, 0o644), os.Symlink("releases/1", dir+"/current"),
+		os.Symlink("../shared", dir+"/current/link")); err != nil {
+		t.Fatal(err)
+	}
+	f := watchedFiles(dir + "/current/link")
+	f.look()
+	if err := os.WriteFile(target, []byte("new"), 0o644); err != nil || f.watch.quiet() {
+		t.Errorf("expected a write to the link's target to be reported; error: %v", err)
+	}
+}
+
 // TestClockBehindFiles: a host without a battery may boot with a clock that is behind its
 // files. They have not changed since any moment of that boot.
 func TestClockBehindFiles(t *testing.T) {

@@ -124,7 +124,13 @@ func linkTarget(link, target string) string {
 	if filepath.IsAbs(target) {
 		return target
 	}
-	return filepath.Join(filepath.Dir(link), target)
+	dir := filepath.Dir(link)
+	if strings.HasPrefix(target, "..") { // it leaves the real directory, which may be behind another link
+		if resolved, err := filepath.EvalSymlinks(dir); err == nil {
+			dir = resolved
+		}
+	}
+	return filepath.Join(dir, target)
 }
 
 // maxAbove ends coverAbove in a loop of links.
