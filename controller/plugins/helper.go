@@ -227,6 +227,10 @@ func (h *Helper) may(kind, name string) bool {
 	if kind == "lookup" && name == template.PythonURLLookup {
 		return true
 	}
+	if short, ok := strings.CutPrefix(name, "ansible.builtin."); ok && (kind == "filter" || kind == "test" || kind == "lookup") {
+		to := h.Routed(kind, short)
+		return to != "" && h.may(kind, to)
+	}
 	if parts := strings.SplitN(name, ".", 3); len(parts) == 3 {
 		return h.opt.CollectionDir != nil && h.opt.CollectionDir(parts[0]+"."+parts[1]) != ""
 	}

@@ -158,6 +158,8 @@ func TestNativeFiltersNeedComparedSources(t *testing.T) {
 
 	write(opt.Dir+"/filter_plugins/own.py", "class FilterModule:\n    def filters(self):\n        return {'json' + '_query': lambda *a: 'own'}\n")
 	expect("the project's filter", query, "own", true)
+	expect("a name that ansible-core routes", "{'a': [7]} | ansible.builtin.json_query('a[0]')", "7", true)
+	expect("a name that it does not route", "1 | ansible.builtin.missing", "No filter named", false)
 	_ = os.RemoveAll(opt.Dir + "/filter_plugins")
 
 	library, _ := os.ReadFile(libraries + "/jmespath/visitor.py")

@@ -40,7 +40,7 @@ type table struct {
 // asked for a built-in name only if the project replaces it.
 func (t *table) own(kind, name string, builtin bool) (string, bool) {
 	if strings.HasPrefix(name, "ansible.builtin.") {
-		return "", false
+		return name, !builtin // ansible-core's routing may send it to a collection
 	}
 	name, _ = short(name)
 	return name, !builtin || t.overrides != nil && t.overrides(kind, name)
