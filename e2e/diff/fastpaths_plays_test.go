@@ -61,6 +61,8 @@ var subjects = []subject{
 			`bin/put sudo.env PROBE_SUDO=<one|two>`,
 			`bin/put /etc/environment PROBE_PAM=<one|two>`,
 			`bin/put /etc/security/limits.d/probe.conf '<app|root> soft nofile <900|800>'`,
+			`f=</etc/security/limits.d/probe.conf|/etc/environment>; sed '<|s/900/800/; s/one/two/>' $f >$f.new && mv $f.new $f`,
+			`chmod <600|644> /etc/environment; touch /etc/<environment|other>`,
 			`sed -i 's/^extra:.*/extra:x:54322:<app|root|>/' /etc/group`,
 		},
 	},
@@ -131,10 +133,20 @@ var subjects = []subject{
 		},
 		[]string{`bin/put project/source <one|two>`, `bin/put project/template.j2 <one|two>`, `bin/put project/vars.yml 'included: <one|two>'`},
 	},
+	{ // native filters of collections
+		[]string{`become: false`},
+		[]string{
+			`debug: {msg: "{{ [{'a': lookup('file', 'source')}, {'a': 0}] | <|community.general.>json_query('<[*].a|[?a]|[-1].b|length(@)>') }}"}`,
+			`debug: {msg: "{{ [lookup('file', 'source'), '10.0.0.<0|9>/24', 'fe80::1'] | ansible.utils.<ipaddr|ipv4|ipv6>('<address|net|private|-1>') }}"}`,
+			`debug: {msg: "{{ [[lookup('file', 'source'), '::1' | ansible.utils.ipwrap]] | community.general.dict }}"}`,
+		},
+		[]string{`bin/put project/source <one|192.0.2.1|2001:db8::/32>`},
+	},
 }
 
-// moduleChanges are made between runs only: ansible-core reads a module once in a run.
+// moduleChanges are made between runs only: ansible-core reads a module or plugin once in a run.
 var moduleChanges = []string{
+	`bin/put project/filter_plugins/counter.py "$(sed 's/len(CALLS).*/len(CALLS) + <1|2>/' project/filter_plugins/counter.py)"`,
 	`bin/put project/module_utils/version.py 'VERSION = "<one|two>"'`,
 	`bin/put project/library/probe.py "$(sed 's/^RELEASE = .*/RELEASE = "<one|two>"/' project/library/probe.py)"`,
 }

@@ -81,6 +81,10 @@ func newWorld(t *testing.T, fastPaths string) world {
 		t.Skip("a private /etc needs root")
 	}
 	testneed.Programs(t, "sudo", "su", "/usr/bin/python3")
+	collections := os.Getenv("VOLANT_TEST_COLLECTIONS")
+	if collections == "" {
+		t.Skip("no collections: set VOLANT_TEST_COLLECTIONS")
+	}
 	if out, err := exec.CommandContext(t.Context(), "unshare", "--mount", "true").CombinedOutput(); err != nil {
 		t.Skipf("a private /etc needs root with CAP_SYS_ADMIN: %v: %s", err, out)
 	}
@@ -103,7 +107,8 @@ func newWorld(t *testing.T, fastPaths string) world {
 	}
 	l := harness.WrappedLab(t, "process", "1", []string{"nsenter", "--mount", "--target", fmt.Sprint(holder.Process.Pid)})
 	l.Env = append(l.Env, "VOLANT_FAST_PATHS="+fastPaths, "ANSIBLE_CALLBACKS_ENABLED=volant.jsonl",
-		"VOLANT_JSONL_FILE="+filepath.Join(l.Home, "events.jsonl"), "ANSIBLE_PYTHON_INTERPRETER=/usr/bin/python3")
+		"VOLANT_JSONL_FILE="+filepath.Join(l.Home, "events.jsonl"), "ANSIBLE_PYTHON_INTERPRETER=/usr/bin/python3",
+		"ANSIBLE_COLLECTIONS_PATH="+collections, "PYTHONPATH="+collections+"/python")
 	return world{l}
 }
 
