@@ -519,15 +519,19 @@ class Callbacks(Tasks):
 
     PLAY_PARTS = ("roles", "handlers", "pre_tasks", "post_tasks", "tasks")
 
-    def parse_command_line(self, args: list[str], adhoc: bool) -> Any:
-        """Sets ansible-core's options from a command line, and returns ansible_version."""
+    def command_class(self, adhoc: bool) -> Any:
+        """Imports the class of the command ansible or ansible-playbook."""
         agent: Any = types.ModuleType("ansible._internal._ssh._agent_launch")  # slow to import, and never used here
         agent.launch_ssh_agent = lambda: None
         sys.modules.setdefault(agent.__name__, agent)
         from ansible.cli.adhoc import AdHocCLI
         from ansible.cli.playbook import PlaybookCLI
 
-        cli = (AdHocCLI if adhoc else PlaybookCLI)(args)
+        return AdHocCLI if adhoc else PlaybookCLI
+
+    def parse_command_line(self, args: list[str], adhoc: bool) -> Any:
+        """Sets ansible-core's options from a command line, and returns ansible_version."""
+        cli = self.command_class(adhoc)(args)
         cli.parse()
         return cli.version_info(gitinfo=False)
 
@@ -761,7 +765,7 @@ class Core(Templating, Inventories, Callbacks, Secrets):
         finder.compile = cache.compile
 
     def load(self) -> None:
-        """Imports what every process needs. It must be called before any other method but import_with and parse_command_line."""
+        """Imports what every process needs. It must be called before any other method but import_with and those for commands."""
         self.load_values()
         self.load_templating()
         self.take_secrets({})

@@ -90,12 +90,10 @@ func (h *Helper) Callbacks(opt CallbackOptions) (*Callbacks, error) {
 	if why := h.CallbackObstacle(); why != "" {
 		return nil, &usererr.Error{Msg: "Could not load " + value.Repr(opt.Stdout) + " callback plugin: " + why + "."}
 	}
-	out, errs := opt.Out, opt.Err
-	p, err := h.launch(helperSource+callbackWorldSource+callbacksSource, out, errs)
+	p, err := h.callbackProcess(opt)
 	if err != nil {
 		return nil, err
 	}
-	p.callbacks = true
 	c := &Callbacks{h: h, opt: opt, p: p, feed: newFeed(opt.Prints || h.opt.NoFastPaths), ready: make(chan struct{}), over: make(chan struct{}), things: map[any]int64{}, news: make(chan struct{}, 1)}
 	if h.opt.NoFastPaths {
 		c.opt.SetsVariables, c.opt.SetsVariablesLater = true, true
@@ -105,7 +103,7 @@ func (h *Helper) Callbacks(opt CallbackOptions) (*Callbacks, error) {
 	h.mu.Unlock()
 	var sources []string
 	opt.Inventory(func(inv *inventory.Inventory) { sources = inv.Sources })
-	hello := value.DictOf("path", h.opt.Path, "collections", value.Strings(h.opt.Collections...), "activated", value.Strings(h.opt.Activated...),
+	hello := value.DictOf("fast", !h.opt.NoFastPaths, "collections", value.Strings(h.opt.Collections...), "activated", value.Strings(h.opt.Activated...),
 		"dirs", value.Strings(dirs...), "args", value.Strings(opt.Args...),
 		"adhoc", opt.AdHoc, "stdout", opt.Stdout, "enabled", value.Strings(opt.Enabled...), "others", opt.Others, "tree", false, "look", opt.Look,
 		"verbosity", int64(opt.Verbosity), "sources", value.Strings(sources...))

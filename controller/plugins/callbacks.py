@@ -38,13 +38,17 @@ class Feed(Channel):
         with self.writing:
             super().send(frame)
 
+    def answer(self):
+        """The next frame that is not an event."""
+        data = self.answers.get()
+        if data is None:
+            raise Gone()
+        return json.loads(data)
+
     def ask(self, what, **more):
         with self.asking:  # callbacks may have threads
             self.send(dict(more, ask=what))
-            data = self.answers.get()
-        if data is None:
-            raise Gone()
-        answer = json.loads(data)
+            answer = self.answer()
         if 'error' in answer:
             raise AnsibleError(answer['error'])
         return decode(answer.get('value'))
@@ -79,15 +83,20 @@ class Printed(io.TextIOBase):
         return len(text)
 
 
-def begin(feed, start):
-    """Loads ansible-core, and the callbacks that the run wants."""
-    names = globals()
-    if start['path']:
-        sys.path.insert(0, start['path'])
-    sys.argv = start['args']
-    if not start['stdout']:
+def prepare(feed, first):
+    """Imports ansible-core. The controller may still be loading the playbooks."""
+    if first['path']:
+        sys.path.insert(0, first['path'])
+    if not first['screen']:
         sys.stdout, sys.stderr = Printed(feed, sys.stdout, 'stdout'), Printed(feed, sys.stderr, 'stderr')
     core.import_with(disk_cache)
+    core.command_class(adhoc=False)
+
+
+def begin(feed, start):
+    """Loads the callbacks that the run wants."""
+    names = globals()
+    sys.argv = start['args']
     from ansible import constants as C
     start['version'] = core.parse_command_line(start['args'], start['adhoc'])
     from ansible.errors import AnsibleError
@@ -98,6 +107,8 @@ def begin(feed, start):
     names.update({k: v for k, v in locals().items() if k not in ('feed', 'start', 'names')}, kinds=core.playbook_classes())
 
     core.load()
+    if start['fast']:
+        add_shortcuts(core.trusted('x'))
     imports_done()
     core.decrypt_values_with(feed.decrypt)
     Display().verbosity = start['verbosity']
@@ -151,10 +162,16 @@ def work(feed, world):
 
 def serve_callbacks():
     feed = Feed()
-    start = feed.receive()
-    feed.follow()  # loading asks the controller to decrypt files of extra variables
+    feed.follow()  # the controller does not wait for the imports, and loading asks it to decrypt files of extra variables
+    first = core.take_secrets(feed.answer())
     try:
+        try:
+            prepare(feed, first)
+        finally:  # also after an error, which the controller hears only from then on
+            start = core.take_secrets(feed.answer())
         world, methods = begin(feed, start)
+    except Gone:
+        return
     except Exception as ex:
         feed.send({'failed': report(ex) if 'AnsibleError' in globals() else [{'msg': '%s: %s' % (type(ex).__name__, ex), 'help': ''}]})
         return

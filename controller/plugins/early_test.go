@@ -1,6 +1,7 @@
 package plugins
 
 import (
+	"io"
 	"os"
 	"path/filepath"
 	"testing"
@@ -24,7 +25,7 @@ func TestHelperStartsEarlyIfTheLastRunNeededIt(t *testing.T) {
 	} {
 		opt.NoFastPaths = run.off
 		h := New(opt)
-		end := h.StartEarly([]string{run.playbook})
+		end := h.StartEarly([]string{run.playbook}, nil, nil)
 		h.AddDir(opt.Dir)
 		if early := h.preloading.Load() != nil; early != run.early {
 			t.Errorf("run %d: started early: %v, expected %v", i, early, run.early)
@@ -39,6 +40,33 @@ func TestHelperStartsEarlyIfTheLastRunNeededIt(t *testing.T) {
 		h.Close()
 		if left, _ := os.ReadDir(tmp); len(left) > 0 {
 			t.Errorf("run %d: expected %s to be removed", i, filepath.Join(tmp, left[0].Name()))
+		}
+	}
+}
+
+func TestCallbacksStartEarlyIfTheLastRunHadThem(t *testing.T) {
+	base, _ := project(t)
+	opt := base.opt
+	opt.CacheDir = t.TempDir()
+	for i, run := range []struct {
+		screen        string
+		early, reused bool
+	}{{}, {early: true, reused: true}, {screen: "mine", early: true}, {}} {
+		h := New(opt)
+		end := h.StartEarly([]string{"a.yml"}, io.Discard, io.Discard)
+		early := h.earlyCallbacks.Load()
+		p, err := h.callbackProcess(CallbackOptions{Stdout: run.screen, Out: io.Discard, Err: io.Discard})
+		if err != nil {
+			t.Fatal(err)
+		}
+		if (early != nil) != run.early || (p == early) != run.reused {
+			t.Errorf("run %d: started early: %v, used: %v; expected %v and %v", i, early != nil, p == early, run.early, run.reused)
+		}
+		p.end()
+		end()
+		h.Close()
+		if early != nil && early.cmd.ProcessState == nil {
+			t.Errorf("run %d: expected the early process to have ended", i)
 		}
 	}
 }

@@ -91,7 +91,9 @@ type Helper struct {
 
 	nativeFlattened func() bool
 	preloading      atomic.Pointer[preloading] // the latest
-	used            atomic.Bool                // a call needed a helper
+
+	earlyCallbacks            atomic.Pointer[process] // see StartEarly
+	usedHelper, usedCallbacks atomic.Bool
 
 	overrides overrides
 	compared  sync.Map // of filters with a native version: name to a func that returns the result of checkSources
@@ -337,7 +339,7 @@ func (h *Helper) callNow(ctx context.Context, frame *value.Dict, on serve) (v an
 
 // use calls f with a helper of the pool.
 func (h *Helper) use(ctx context.Context, f func(p *process) error) error {
-	h.used.Store(true)
+	h.usedHelper.Store(true)
 	p, err := h.take(ctx)
 	if err != nil {
 		return err

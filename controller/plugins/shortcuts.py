@@ -43,5 +43,6 @@ def add_shortcuts(trusted: Any) -> None:
             if not skip:
                 _ = items[index]
 
+    tagged.__deepcopy__ = lambda text, memo: text  # like str; the original copies its immutable tags, for each file that is loaded
     _stack.caller_frame, engine.template = caller_frame, render
     lazy_list._lazy_values, lazy_list._proxy_or_render_lazy_values = staticmethod(list_items), read_list

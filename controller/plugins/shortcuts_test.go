@@ -28,12 +28,14 @@ def observe(_):
             *engine.template(texts + ['plain']), [v in engine.template(texts + [['{{ 4 }}']]) for v in ('plain', 1, 2, ['{{ 4 }}'], '{{ 1 }}')],
             accesses(engine)]
 def accesses(engine):
+    from copy import deepcopy
+    from ansible.module_utils._internal._datatag import AnsibleTagHelper
     from ansible._internal._templating._datatag import DeprecatedAccessAuditContext
     from ansible.module_utils.datatag import deprecate_value
     items, seen = engine.template(['a', deprecate_value(trust_as_template('b'), 'old', version='9')]), []
     audit = type('Audit', (DeprecatedAccessAuditContext,), {'_notify': lambda self, v: seen.append(str.__str__(v))})
     with audit():
-        return ['a' in items, 'c' in items, seen]
+        return ['a' in items, 'c' in items, seen[:], [AnsibleTagHelper.tags(v) == AnsibleTagHelper.tags(deepcopy(v)) for v in list(items)]]
 class FilterModule:
     def filters(self):
         return {'observe': observe}
@@ -46,7 +48,7 @@ func TestShortcutsInAnsibleCoreChangeNothing(t *testing.T) {
 		if err := os.WriteFile(h.opt.Dir+"/filter_plugins/observe.py", []byte(shortcutFilters), 0o600); err != nil {
 			t.Fatal(err)
 		}
-		if got, want := rendered(t, h, "0 | observe"), "[True, 'observe', 10, 3, 'plain', '', 1, 2, 'plain', [True, True, True, True, False], [True, False, ['b', 'b']]]"; got != want {
+		if got, want := rendered(t, h, "0 | observe"), "[True, 'observe', 10, 3, 'plain', '', 1, 2, 'plain', [True, True, True, True, False], [True, False, ['b', 'b'], [True, True]]]"; got != want {
 			t.Errorf("fast paths off: %v: got %s, expected %s", off, got, want)
 		}
 	}

@@ -3,6 +3,7 @@ package run
 import (
 	"context"
 	"errors"
+	"io"
 	"path/filepath"
 	"sync"
 	"time"
@@ -51,6 +52,9 @@ type Request struct {
 
 	// RevertOnLockout is how long a changed host waits for a new login before it undoes the run; 0: it does not.
 	RevertOnLockout time.Duration
+
+	// Stdout and Stderr are those that callbacks in Python will get; nil if the command has no callbacks.
+	Stdout, Stderr io.Writer
 }
 
 // Summary is how a run ended.
@@ -110,7 +114,7 @@ func (p *Project) Prepare(ctx context.Context, u *union.Union, r Request, j *Jou
 	}
 	out.Names, out.end = p.Names(u, dirs...)
 	if p.plugins != nil && j != nil {
-		remember, end := p.plugins.StartEarly(r.Playbooks), out.end
+		remember, end := p.plugins.StartEarly(r.Playbooks, r.Stdout, r.Stderr), out.end
 		out.end = func() {
 			remember()
 			end()

@@ -69,6 +69,9 @@ func TestCallbacksAsInCore(t *testing.T) {
 	}
 	want := calls(filepath.Join(core, "bin", "ansible-playbook"))
 	got := calls(filepath.Join(bin, "volant"), "playbook")
+	if again := calls(filepath.Join(bin, "volant"), "playbook"); !slices.Equal(again, got) { // which starts Python early
+		t.Errorf("expected the calls of the first run in the second, got:\n%s", strings.Join(again, "\n"))
+	}
 	for i := range max(len(want), len(got)) {
 		switch {
 		case i >= len(want):

@@ -170,7 +170,9 @@ func (p *runner) prepare(ctx context.Context, opt *playbookOptions, r run.Reques
 // its journal.
 func (p *runner) playbooks(ctx context.Context, opt *playbookOptions, log *run.Journal) error {
 	ctx = p.startProfile(ctx, opt.Profile)
-	prepared, err := p.prepare(ctx, opt, opt.request(), log)
+	r := opt.request()
+	r.Stdout, r.Stderr = p.Direct(), p.DirectError()
+	prepared, err := p.prepare(ctx, opt, r, log)
 	if err != nil {
 		return err
 	}
