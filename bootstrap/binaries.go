@@ -54,6 +54,7 @@ func FromFS(fsys fs.FS, version string) Binaries {
 type packed struct {
 	fsys    fs.FS
 	version string
+	digests sync.Map   // by architecture; a run asks once for each host
 	mu      sync.Mutex // guards read
 	read    map[string]Binary
 }
@@ -74,13 +75,9 @@ func (p *packed) Open(goarch string) (Binary, error) {
 }
 
 func (p *packed) load(goarch string) (Binary, error) {
-	b, err := fs.ReadFile(p.fsys, "volant-agent-linux-"+goarch+".json")
+	d, err := p.describe(goarch)
 	if err != nil {
-		return Binary{}, fmt.Errorf("reading the packed agent: %w", err)
-	}
-	var d Packed
-	if err := json.Unmarshal(b, &d); err != nil {
-		return Binary{}, fmt.Errorf("reading the packed agent: %w", err)
+		return Binary{}, err
 	}
 	z, err := fs.ReadFile(p.fsys, "volant-agent-linux-"+goarch+".gz")
 	if err != nil {
@@ -91,15 +88,25 @@ func (p *packed) load(goarch string) (Binary, error) {
 
 // Digest implements Digester.
 func (p *packed) Digest(goarch string) (string, error) {
+	if sum, ok := p.digests.Load(goarch); ok {
+		return sum.(string), nil
+	}
+	d, err := p.describe(goarch)
+	if err == nil {
+		p.digests.Store(goarch, d.SHA256)
+	}
+	return d.SHA256, err
+}
+
+func (p *packed) describe(goarch string) (d Packed, err error) {
 	b, err := fs.ReadFile(p.fsys, "volant-agent-linux-"+goarch+".json")
+	if err == nil {
+		err = json.Unmarshal(b, &d)
+	}
 	if err != nil {
-		return "", fmt.Errorf("reading the packed agent: %w", err)
+		return Packed{}, fmt.Errorf("reading the packed agent: %w", err)
 	}
-	var d Packed
-	if err := json.Unmarshal(b, &d); err != nil {
-		return "", fmt.Errorf("reading the packed agent: %w", err)
-	}
-	return d.SHA256, nil
+	return d, nil
 }
 
 // FromDir gives the agents that lie in dir as they were built: volant-agent for
