@@ -5,6 +5,9 @@ import (
 	"crypto/ed25519"
 	"io"
 	"net"
+	"sync"
+
+	"github.com/quic-go/quic-go"
 )
 
 // pooledALPN names a connection that outlives runs. The controller opens a stream on it for
@@ -19,7 +22,7 @@ func (e *Endpoint) DialPooled(ctx context.Context, addr net.Addr, pin ed25519.Pu
 // Pooled reports whether a connection was made by DialPooled.
 func Pooled(c Conn) bool {
 	q, ok := c.(*quicConn)
-	return ok && q.c.ConnectionState().TLS.NegotiatedProtocol == pooledALPN
+	return ok && q.credit != nil
 }
 
 // OpenPooled opens the stream for a link. It writes one byte, since QUIC tells the other side
@@ -44,4 +47,31 @@ func AcceptPooled(ctx context.Context, c Conn) (Stream, error) {
 		}
 		s.Reset()
 	}
+}
+
+// creditBatch is for how many streams of a pooled connection the agent returns credit at once.
+const creditBatch = 8
+
+// streamCredit returns the credit for streams in batches. Otherwise the end of each link costs a
+// packet that allows one more stream, and its acknowledgment.
+type streamCredit struct {
+	mu   sync.Mutex // guards held
+	held []*quic.Stream
+}
+
+// accepted takes a new stream. A nil streamCredit returns its credit as soon as it ends.
+func (c *streamCredit) accepted(s *quic.Stream) {
+	if c == nil {
+		s.ReleaseStreamCredit()
+		return
+	}
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if len(c.held) == creditBatch {
+		for _, earlier := range c.held {
+			earlier.ReleaseStreamCredit()
+		}
+		c.held = nil
+	}
+	c.held = append(c.held, s)
 }

@@ -137,6 +137,8 @@ func (e *Endpoint) quicConfig(dialler bool) *quic.Config {
 	}
 	if dialler {
 		c.KeepAlivePeriod = Heartbeat
+	} else {
+		c.RequireStreamCreditRelease = true // see streamCredit
 	}
 	return c
 }
@@ -195,12 +197,14 @@ func (l *Listener) Accept(ctx context.Context) (Conn, error) {
 func (l *Listener) Close() error { return l.l.Close() }
 
 type quicConn struct {
-	c    *quic.Conn
-	peer ed25519.PublicKey
+	c      *quic.Conn
+	peer   ed25519.PublicKey
+	credit *streamCredit // nil unless the connection is pooled
 }
 
 func (e *Endpoint) newQUIC(c *quic.Conn) (Conn, error) {
-	k, err := peerKey(c.ConnectionState().TLS)
+	state := c.ConnectionState().TLS
+	k, err := peerKey(state)
 	if err != nil {
 		_ = c.CloseWithError(quic.ApplicationErrorCode(CodeProtocol), err.Error())
 		return nil, err
@@ -216,7 +220,11 @@ func (e *Endpoint) newQUIC(c *quic.Conn) (Conn, error) {
 		defer e.mu.Unlock()
 		delete(e.conns, c)
 	})
-	return &quicConn{c: c, peer: k}, nil
+	q := &quicConn{c: c, peer: k}
+	if state.NegotiatedProtocol == pooledALPN {
+		q.credit = new(streamCredit)
+	}
+	return q, nil
 }
 
 func (q *quicConn) OpenStream(ctx context.Context) (Stream, error) {
@@ -232,6 +240,7 @@ func (q *quicConn) AcceptStream(ctx context.Context) (Stream, error) {
 	if err != nil {
 		return nil, mapErr(err)
 	}
+	q.credit.accepted(s)
 	return &quicStream{Stream: s}, nil
 }
 
