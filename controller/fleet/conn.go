@@ -30,13 +30,14 @@ func (f *Fleet) ackDelay() time.Duration {
 
 // conn is one connection that is up.
 type conn struct {
-	f      *Fleet
-	quic   session.Conn
-	hello  *wire.Hello
-	owner  *hostLink     // set before any sub-task uses it
-	udp    *net.UDPAddr  // where the agent was called; nil for every other way
-	pooled bool          // it came from the pool
-	hints  *frame.Reader // the control stream of a listener, which reads it itself
+	f     *Fleet
+	quic  session.Conn
+	hello *wire.Hello
+	owner *hostLink     // set before any sub-task uses it
+	udp   *net.UDPAddr  // where the agent was called; nil for every other way
+	hints *frame.Reader // the control stream of a listener, which reads it itself
+	// released is nil unless the connection came from the pool; see pool.Client.Open.
+	released <-chan struct{}
 
 	ctlMu sync.Mutex // guards ctl
 	ctl   *frame.Writer

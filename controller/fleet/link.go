@@ -225,8 +225,14 @@ func (l *hostLink) goodbye() {
 		last = append(last, u)
 	}
 	c.send(append(last, &wire.Goodbye{})...)
+	ended := c.quic.Context().Done()
+	if c.released != nil && l.f.large() && len(last) == 0 && c.active.Load() == 0 {
+		// The agent has nothing to cancel or to log. Closing in the packet of Goodbye saves another.
+		_ = c.quic.Close(session.CodeDone, "")
+		ended = c.released
+	}
 	select {
-	case <-c.quic.Context().Done():
+	case <-ended:
 	case <-time.After(2 * time.Second):
 	}
 	_ = c.quic.Close(session.CodeDone, "")

@@ -79,7 +79,7 @@ func (d *dialer) fromPool(ctx context.Context) *conn {
 	id, begin := d.pooledHost(ctx, p).ID, time.Now()
 	ctx, cancel := context.WithTimeout(ctx, callTimeout+time.Duration(len(f.opens))*extraPerOpen)
 	defer cancel()
-	link, err := f.pool.Open(ctx, id, p.Agent)
+	link, released, err := f.pool.Open(ctx, id, p.Agent)
 	if err != nil {
 		return nil
 	}
@@ -88,7 +88,7 @@ func (d *dialer) fromPool(ctx context.Context) *conn {
 		_ = link.Close(session.CodeReconnect, "")
 		return nil
 	}
-	c.pooled = true
+	c.released = released
 	f.cfg.Metrics.Connected("pool", "ok", time.Since(begin))
 	return c
 }
@@ -98,7 +98,7 @@ func (d *dialer) fromPool(ctx context.Context) *conn {
 func (l *hostLink) forPool(hosts int) (h pool.Host, ok bool) {
 	d, remote := l.build.(*dialer)
 	c := l.current()
-	if l.f.pool == nil || !remote || c == nil || c.pooled || !c.hello.Pooling || c.hello.Transient || d.target.Way != "" {
+	if l.f.pool == nil || !remote || c == nil || c.released != nil || !c.hello.Pooling || c.hello.Transient || d.target.Way != "" {
 		return h, false
 	}
 	p := d.pin.Load()

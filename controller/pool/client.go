@@ -39,16 +39,17 @@ func NewClient(cfg Config) *Client {
 func (c *Client) Found() bool { return c.found }
 
 // Open returns a link to an agent. Where the pool has no connection to it, the link ends before
-// its first stream.
-func (c *Client) Open(ctx context.Context, id ID, agent ed25519.PublicKey) (session.Conn, error) {
+// its first stream. After the link is closed, released is closed when the agent has seen that, or
+// within a second.
+func (c *Client) Open(ctx context.Context, id ID, agent ed25519.PublicKey) (link session.Conn, released <-chan struct{}, err error) {
 	s, err := c.local.Open(ctx)
 	if err == nil {
 		_, err = s.Write(id[:])
 	}
 	if err != nil {
-		return nil, err
+		return nil, nil, err
 	}
-	return session.ControllerMux(outbound.Local{Stream: s}, agent, "pool", 0), nil
+	return session.ControllerMux(outbound.Channel{Stream: s}, agent, "pool", 0), s.Context().Done(), nil
 }
 
 // Add has the pool connect to hosts, and does not wait for that. Where there is no pool, start
