@@ -20,6 +20,7 @@ import (
 
 	"volant/bootstrap"
 	"volant/internal/heap"
+	"volant/internal/platform"
 	"volant/wire/outbound"
 	"volant/wire/session"
 )
@@ -120,6 +121,7 @@ func (p *pool) add(ctx context.Context, h Host) {
 	p.entries[h.ID] = &entry{idle: h.Idle, users: 1}
 	if len(p.entries) == heap.ManyLinks {
 		heap.PreferHugePages()
+		platform.RelaxTimers()
 	}
 	if p.queue = append(p.queue, h); p.dialers < maxDials {
 		p.dialers++

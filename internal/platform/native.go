@@ -76,3 +76,9 @@ func GrowReceiveBuffer(fd, want int) int {
 	}
 	return n / 2
 }
+
+// RelaxTimers lets the timers of this process and its children expire up to a millisecond late.
+// Go's monitor thread otherwise wakes every 70 µs in a process that makes many system calls.
+func RelaxTimers() {
+	_, _, _ = syscall.AllThreadsSyscall(unix.SYS_PRCTL, unix.PR_SET_TIMERSLACK, uintptr(time.Millisecond), 0) // without it, only slower
+}

@@ -73,3 +73,6 @@ func KillWithParent() *syscall.SysProcAttr { return nil }
 
 // GrowReceiveBuffer leaves the buffer as it is and returns 0 for an unknown size.
 func GrowReceiveBuffer(_, _ int) int { return 0 }
+
+// RelaxTimers does nothing.
+func RelaxTimers() {}
