@@ -32,7 +32,7 @@ sed -i '0,/^import (/s//import (\n\t"syscall"/' "$dir/time.go"
 # A controller that notes, in the file CHAOS_SYNCED, how much of a run's journal is
 # on the disk: what is behind it a power cut may take.
 writer=$PWD/controller/resumelog/writer.go
-sed -e 's/unix\.Fdatasync(int(w\.f\.Fd()))/notedSync(w.f)/' "$writer" > "$dir/writer.go"
+sed -e 's/platform\.SyncData(w\.f)/notedSync(w.f)/' "$writer" > "$dir/writer.go"
 sed -i '0,/^import (/s//import (\n\t"path\/filepath"/' "$dir/writer.go"
 grep -q 'notedSync(w.f)' "$dir/writer.go"
 cat >> "$dir/writer.go" <<'GO'
@@ -40,7 +40,7 @@ cat >> "$dir/writer.go" <<'GO'
 func notedSync(f *os.File) error {
 	st, err := f.Stat()
 	if err == nil {
-		err = unix.Fdatasync(int(f.Fd()))
+		err = platform.SyncData(f)
 	}
 	if path := os.Getenv("CHAOS_SYNCED"); err == nil && path != "" && filepath.Ext(f.Name()) == Suffix {
 		err = os.WriteFile(path+".new", fmt.Append(nil, st.Size()), 0o600)
