@@ -77,8 +77,8 @@ const (
 	patience, executorPatience = 300 * time.Millisecond, 20 * time.Millisecond
 )
 
-// Helper finds and runs Python plugins. It starts no process before a plugin is
-// asked for that may be there. It is safe for concurrent use.
+// Helper finds and runs Python plugins. Except in StartEarly, it starts no process before a
+// plugin is asked for that may be there. It is safe for concurrent use.
 type Helper struct {
 	opt   Options
 	slots chan struct{} // holds one for each process there is
