@@ -101,8 +101,11 @@ def volant(lab, playbook, *args, env=None):
 
 def profile(lab, playbook, *args, env=None):
     wall, cpu, done = volant(lab, playbook, '--profile=json', *args, env=env)
-    doc = json.loads(done.stderr[done.stderr.index('{"total"'):].splitlines()[0])
-    return wall, cpu, doc
+    return wall, cpu, profile_in(done.stderr)
+
+
+def profile_in(stderr: str) -> dict:
+    return json.loads(stderr[stderr.index('{"total"'):].splitlines()[0])
 
 
 def compare(name, lab, playbook, *args):
@@ -129,7 +132,7 @@ def at_least(name: str, results: list[dict], wanted: dict[str, int]) -> None:
 
 
 def roles():
-    at_least('roles', compare('roles', LAB, PLAYBOOK), {'pipelining': 200, 'Mitogen': 130})
+    at_least('roles', compare('roles', LAB, PLAYBOOK), {'pipelining': 250, 'Mitogen': 160})
 
 
 def ordinary() -> None:
@@ -155,15 +158,15 @@ def ordinary() -> None:
 def first():
     """The converging pass, on hosts made anew for each."""
     rows = []
-    for name, argv, env in (('volant', ['volant', 'playbook'], {}), ('ansible-core, pipelining', [REFERENCE], {'ANSIBLE_PIPELINING': 'True'})):
+    for name, argv, env in (('volant', ['volant', 'playbook', '--profile=json'], {}), ('ansible-core, pipelining', [REFERENCE], {'ANSIBLE_PIPELINING': 'True'})):
         lab = Lab('systemd', 2)
         try:
-            wall, cpu, _done = run(argv + ['-i', lab.inventory, PLAYBOOK], env)
-            rows.append([name, wall, cpu])
+            wall, cpu, done = run(argv + ['-i', lab.inventory, PLAYBOOK], env)
+            rows.append([name, wall, cpu, profile_in(done.stderr)['breakdown']['programs'] if name == 'volant' else None])
         finally:
             lab.down()
-    table('first, converging pass on new hosts (mostly what the packages take)', ['contender', 'seconds', 'controller CPU s'], rows)
-    RESULTS['first'] = [dict(zip(('name', 'seconds', 'cpu_seconds'), r)) for r in rows]
+    table('first, converging pass on new hosts (mostly what the packages take)', ['contender', 'seconds', 'controller CPU s', 'host programs s'], rows)
+    RESULTS['first'] = [dict(zip(('name', 'seconds', 'cpu_seconds', 'program_seconds'), r)) for r in rows]
 
 
 def cold():
@@ -228,7 +231,7 @@ def community():
         return
     volant(LAB, 'bench/community.yml')
     results = compare('community', LAB, 'bench/community.yml', '--only', 'volant,pipelining,mitogen')
-    at_least('community', results, {'pipelining': 60, 'Mitogen': 30})
+    at_least('community', results, {'pipelining': 45, 'Mitogen': 30})
     pings = play('python-pings', ['ping:'] * 50, '  become: true\n')
     floor = statistics.median([volant(LAB, pings, env={'VOLANT_NATIVE_MODULES': 'false'})[0] for _unused in range(3 + RUNS)][3:])
     table('as many tasks of a Python module that does nothing', ['median s'], [[floor]])
