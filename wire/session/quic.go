@@ -27,6 +27,9 @@ const (
 	// firstPacket is what passes wherever QUIC may be spoken: IPv6 carries 1280
 	// bytes everywhere, 48 of them headers.
 	firstPacket = 1200
+	// connectionIDLength is in bytes. Each connection has several random IDs, and a collision
+	// breaks one. With quic-go's 4 bytes, 30,000 connections on a socket usually have one.
+	connectionIDLength = 8
 )
 
 // Endpoint is a socket that dials and accepts connections: one UDP socket per
@@ -56,7 +59,7 @@ func NewEndpoint(udp *net.UDPConn, id *Identity) *Endpoint {
 
 func newEndpoint(conn net.PacketConn, id *Identity) *Endpoint {
 	rk := quic.StatelessResetKey(id.resetKey())
-	e := &Endpoint{id: id, conn: conn, tr: &quic.Transport{Conn: conn, StatelessResetKey: &rk}, packet: firstPacket}
+	e := &Endpoint{id: id, conn: conn, tr: &quic.Transport{Conn: conn, StatelessResetKey: &rk, ConnectionIDLength: connectionIDLength}, packet: firstPacket}
 	e.tr.VerifySourceAddress, e.tr.ConnContext = e.handshakes.needsRetry, e.handshakes.begin
 	return e
 }
