@@ -27,8 +27,10 @@ func TestConnectionIDsDoNotCollideInLargeFleets(t *testing.T) {
 	if _, err := peer.Read(packet); err != nil {
 		t.Fatal(err)
 	}
-	const ids = 6 * 100_000                     // that this many connections have at once
-	length := float64(packet[6+int(packet[5])]) // of the source ID, after flags, version and destination ID
+	// Each of 100,000 connections has up to six IDs.
+	const ids = 6 * 100_000
+	// The length of the source ID follows the flags, the version and the destination ID.
+	length := float64(packet[6+int(packet[5])])
 	if chance := ids * ids / 2 / math.Pow(256, length); chance > 1e-6 {
 		t.Errorf("IDs of %.0f bytes are expected to collide %.2g times, want at most 1e-6", length, chance)
 	}
