@@ -186,6 +186,9 @@ func TestWithoutUDP(t *testing.T) {
 	if j := s.joined(s.caller(id, "web", s.token(1))); j.Name != "web" {
 		t.Errorf("%+v", j)
 	}
+	if hosts, err := s.Hosts.List(t.Context()); err != nil || len(hosts) != 1 || hosts[0].Address != "127.0.0.1" {
+		t.Errorf("expected one host with the address 127.0.0.1, got %+v, %v", hosts, err)
+	}
 	c, err := s.ask(id.Public())
 	if err != nil {
 		t.Fatal(err)

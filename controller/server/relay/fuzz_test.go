@@ -174,7 +174,7 @@ var inventoryName = regexp.MustCompile(`^[A-Za-z0-9_][A-Za-z0-9_.-]{0,199}$`)
 func checkHello(t *testing.T, r *Relay, in []byte, hasToken bool) {
 	t.Helper()
 	conn, answer := streamOf(t, in)
-	w, _, err := r.greet(t.Context(), conn)
+	w, _, err := r.greet(t.Context(), conn, conn.RemoteAddr())
 	if admitted := err == nil && w.Refused == ""; admitted != hasToken {
 		t.Fatalf("admitted: %v (%+v, %v), want %v", admitted, w, err, hasToken)
 	}

@@ -27,8 +27,9 @@ type Hosts struct {
 	HasProject func(name string) bool
 	Now        func() time.Time // the clock
 
-	mu   sync.Mutex
-	seen map[string]time.Time // by key: what the database does not know yet
+	mu      sync.Mutex
+	seen    map[string]time.Time          // by key: what the database does not know yet
+	unsaved map[string]model.EnrolledHost // by key: details that update could not store
 }
 
 // NewHosts are those of a database.
@@ -69,10 +70,8 @@ func (h *Hosts) admit(ctx context.Context, key ed25519.PublicKey, from string, h
 	host := model.EnrolledHost{Agent: key, Seen: h.Now(), Address: from, Release: short(hello.Release), System: short(hello.System), User: hostName(hello.User)}
 	if known != nil {
 		h.saw(key)
-		if known.Address != from || known.Release != host.Release || known.System != host.System {
-			err = h.DB.Update(ctx, func(tx *store.Tx) error { return tx.UpdateEnrolledHost(ctx, host) })
-		}
-		return outbound.Welcome{Name: known.Name}, err
+		h.update(ctx, *known, host)
+		return outbound.Welcome{Name: known.Name}, nil
 	}
 	err = h.DB.Update(ctx, func(tx *store.Tx) error {
 		link, err := tx.UseEnrollment(ctx, digest(hello.Token), key, host.Seen)
@@ -94,6 +93,30 @@ func (h *Hosts) admit(ctx context.Context, key ed25519.PublicKey, from string, h
 		h.Changed()
 	}
 	return w, err
+}
+
+// updateWithin is how long an enrolled host waits for its details to be stored.
+const updateWithin = time.Second
+
+// update stores a changed address, release or system. If the database is busy, as when a whole
+// fleet reconnects, the next flush stores them: rejecting the agent would only add load.
+func (h *Hosts) update(ctx context.Context, known, host model.EnrolledHost) {
+	var err error
+	if known.Address != host.Address || known.Release != host.Release || known.System != host.System {
+		ctx, cancel := context.WithTimeout(ctx, updateWithin)
+		defer cancel()
+		err = h.DB.Update(ctx, func(tx *store.Tx) error { return tx.UpdateEnrolledHost(ctx, host) })
+	}
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	if err == nil {
+		delete(h.unsaved, string(host.Agent))
+		return
+	}
+	if h.unsaved == nil {
+		h.unsaved = map[string]model.EnrolledHost{}
+	}
+	h.unsaved[string(host.Agent)] = host
 }
 
 // maxText bounds what a host says of itself.
@@ -187,8 +210,8 @@ func (h *Hosts) Keep(ctx context.Context, present func() []string) {
 
 func (h *Hosts) flush(ctx context.Context, present []string) {
 	h.mu.Lock()
-	seen := h.seen
-	h.seen = nil
+	seen, unsaved := h.seen, h.unsaved
+	h.seen, h.unsaved = nil, nil
 	h.mu.Unlock()
 	if seen == nil {
 		seen = map[string]time.Time{}
@@ -196,10 +219,18 @@ func (h *Hosts) flush(ctx context.Context, present []string) {
 	for _, key := range present {
 		seen[key] = h.Now()
 	}
-	if len(seen) == 0 {
+	if len(seen) == 0 && len(unsaved) == 0 {
 		return
 	}
-	if err := h.DB.Update(ctx, func(tx *store.Tx) error { return tx.SetEnrolledHostsSeen(ctx, seen) }); err != nil {
+	err := h.DB.Update(ctx, func(tx *store.Tx) error {
+		for _, host := range unsaved {
+			if err := tx.UpdateEnrolledHost(ctx, host); err != nil {
+				return err
+			}
+		}
+		return tx.SetEnrolledHostsSeen(ctx, seen)
+	})
+	if err != nil {
 		h.Log.Warn("Recording when hosts were last seen failed", "error", err)
 	}
 }

@@ -125,7 +125,7 @@ func (r *Relay) Serve(ctx context.Context, udp *net.UDPConn, tcp net.Listener, l
 			}
 			return err
 		}
-		work.Go(func() { r.keep(ctx, conn) }) // ends with the connection
+		work.Go(func() { r.keep(ctx, conn, conn.RemoteAddr()) }) // ends with the connection
 	}
 }
 
@@ -161,13 +161,13 @@ func (r *Relay) acceptTCP(ctx context.Context, l net.Listener, web *pool) {
 			if err != nil {
 				return
 			}
-			r.keep(ctx, conn)
+			r.keep(ctx, conn, c.RemoteAddr().String()) // the tunnel inside has no address
 		}()
 	}
 }
 
 // keep serves an agent until its connection ends.
-func (r *Relay) keep(ctx context.Context, conn session.Conn) {
+func (r *Relay) keep(ctx context.Context, conn session.Conn, from string) {
 	key := conn.Peer()
 	select {
 	case r.greeted <- struct{}{}:
@@ -175,10 +175,10 @@ func (r *Relay) keep(ctx context.Context, conn session.Conn) {
 		_ = conn.Close(session.CodeReconnect, "too many agents are connecting at once")
 		return
 	}
-	welcome, beats, err := r.greet(ctx, conn)
+	welcome, beats, err := r.greet(ctx, conn, from)
 	<-r.greeted
 	if err != nil || welcome.Refused != "" {
-		r.Log.Info("An agent was rejected", "from", conn.RemoteAddr(), "key", session.Fingerprint(key), "error", err, "reason", welcome.Refused)
+		r.Log.Info("An agent was rejected", "from", from, "key", session.Fingerprint(key), "error", err, "reason", welcome.Refused)
 		time.AfterFunc(time.Second, func() { _ = conn.Close(session.CodeRefused, welcome.Refused) }) // it reads the reason first
 		return
 	}
@@ -207,7 +207,7 @@ func (r *Relay) keep(ctx context.Context, conn session.Conn) {
 }
 
 // greet answers the Hello of an agent. Its heartbeats follow on the same stream.
-func (r *Relay) greet(ctx context.Context, conn session.Conn) (w outbound.Welcome, beats *greeting, err error) {
+func (r *Relay) greet(ctx context.Context, conn session.Conn, from string) (w outbound.Welcome, beats *greeting, err error) {
 	ctx, cancel := context.WithTimeout(ctx, outbound.AnswerWithin)
 	defer cancel()
 	stream, err := conn.AcceptStream(ctx)
@@ -219,7 +219,7 @@ func (r *Relay) greet(ctx context.Context, conn session.Conn) (w outbound.Welcom
 	if err := outbound.Read(stream, &hello); err != nil {
 		return w, nil, err
 	}
-	if w, err = r.Hosts.admit(ctx, conn.Peer(), conn.RemoteAddr(), hello); err != nil {
+	if w, err = r.Hosts.admit(ctx, conn.Peer(), from, hello); err != nil {
 		r.Log.Error("Looking up an agent failed", "error", err)
 		w = outbound.Welcome{Refused: "the server could not look up the agent"}
 	}
