@@ -6,6 +6,7 @@ import (
 	"encoding/base64"
 	"fmt"
 	"log/slog"
+	"maps"
 	"net"
 	"strings"
 	"sync"
@@ -34,7 +35,7 @@ type Hosts struct {
 
 // NewHosts are those of a database.
 func NewHosts(db *store.DB, log *slog.Logger) *Hosts {
-	return &Hosts{DB: db, Log: log, Changed: func() {}, HasProject: func(string) bool { return false }, Now: time.Now}
+	return &Hosts{DB: db, Log: log, Changed: func() {}, HasProject: func(string) bool { return false }, Now: time.Now, unsaved: map[string]model.EnrolledHost{}}
 }
 
 func encoded(key ed25519.PublicKey) string { return base64.StdEncoding.EncodeToString(key) }
@@ -105,16 +106,15 @@ func (h *Hosts) update(ctx context.Context, known, host model.EnrolledHost) {
 	if known.Address != host.Address || known.Release != host.Release || known.System != host.System {
 		ctx, cancel := context.WithTimeout(ctx, updateWithin)
 		defer cancel()
-		err = h.DB.Update(ctx, func(tx *store.Tx) error { return tx.UpdateEnrolledHost(ctx, host) })
+		if err = h.DB.Update(ctx, func(tx *store.Tx) error { return tx.UpdateEnrolledHost(ctx, host) }); err != nil {
+			h.Log.Warn("Updating an enrolled host failed and will be retried", "host", known.Name, "error", err)
+		}
 	}
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	if err == nil {
 		delete(h.unsaved, string(host.Agent))
 		return
-	}
-	if h.unsaved == nil {
-		h.unsaved = map[string]model.EnrolledHost{}
 	}
 	h.unsaved[string(host.Agent)] = host
 }
@@ -210,8 +210,8 @@ func (h *Hosts) Keep(ctx context.Context, present func() []string) {
 
 func (h *Hosts) flush(ctx context.Context, present []string) {
 	h.mu.Lock()
-	seen, unsaved := h.seen, h.unsaved
-	h.seen, h.unsaved = nil, nil
+	seen, unsaved := h.seen, maps.Clone(h.unsaved)
+	h.seen = nil
 	h.mu.Unlock()
 	if seen == nil {
 		seen = map[string]time.Time{}
@@ -232,5 +232,10 @@ func (h *Hosts) flush(ctx context.Context, present []string) {
 	})
 	if err != nil {
 		h.Log.Warn("Recording when hosts were last seen failed", "error", err)
+		return
 	}
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	// A host that has connected again in the meantime keeps its newer entry.
+	maps.DeleteFunc(h.unsaved, func(key string, host model.EnrolledHost) bool { return host.Seen.Equal(unsaved[key].Seen) })
 }

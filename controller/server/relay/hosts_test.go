@@ -48,6 +48,9 @@ func TestEnrolledHostIsAdmittedWhileTheDatabaseIsBusy(t *testing.T) {
 			if c.later != "" {
 				connect(c.later)
 			}
+			canceled, cancel := context.WithCancel(t.Context())
+			cancel()
+			h.flush(canceled, nil) // fails, and must lose nothing
 			h.flush(t.Context(), nil)
 			if host, err := db.EnrolledHost(t.Context(), key); err != nil || host == nil || host.Address != c.want {
 				t.Errorf("expected the address %s, got %+v, %v", c.want, host, err)
