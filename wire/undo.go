@@ -10,6 +10,7 @@ const (
 	FeatureLockout                      // LockoutModule
 	FeatureNoChange                     // Task.NoChange
 	FeatureWatch                        // WatchModule and Hint
+	FeatureUndoPlan                     // UndoPlan, and packages are purged only with UndoRequest.Purge
 )
 
 // UndoScope asks the agent to describe what a sub-task changes, and to keep the old state.
@@ -56,13 +57,15 @@ const UndoModule = "volant.undo"
 // UndoOp is an operation of UndoModule.
 type UndoOp uint8
 
-// Operations of UndoModule. To undo a run, a controller lists each user's store, merges the times, restores
-// from the latest change to the earliest with one request for each stretch of one user, and then finishes each.
+// Operations of UndoModule. To undo a run, a controller lists each user's store, and has the stores agree on a plan if
+// there are several. It merges the times, restores from the latest change to the earliest with one request for each
+// stretch of one user, and then finishes each.
 const (
 	UndoList    UndoOp = 1 // Run, Host: Keys and Times
 	UndoRestore UndoOp = 2 // Run, Host, Keys, From, To, Credentials: Items
 	UndoFinish  UndoOp = 3 // Run, Host, Keys, Handlers: Items of the repeated restarts, reloads and handlers
 	UndoBlame   UndoOp = 4 // Path, Keys: Blame, and without Keys those that would make ChangedSince exact
+	UndoPlan    UndoOp = 5 // as UndoRestore with Finish, but it restores nothing: Items and Needs
 )
 
 // UndoRequest is the argument of UndoModule.
@@ -81,8 +84,18 @@ type UndoRequest struct {
 	Path     string `cbor:"9,keyasint,omitempty"`
 	// Finish has UndoRestore go on with UndoFinish, since it may revoke the access that another request needs.
 	Finish bool `cbor:"10,keyasint,omitempty"`
-	// Previewed are, in check mode, up to MaxChanges changes that the host's other stores would have restored by now.
+	// Previewed are up to MaxChanges changes that the host's other stores restore.
 	Previewed []Change `cbor:"11,keyasint,omitempty"`
+	// Purge also deletes the configuration files and data of the packages that are removed.
+	Purge bool `cbor:"12,keyasint,omitempty"`
+	// Planned says that the sender knows UndoPlan. Without it, the store cannot tell which restarts are due, and repeats all.
+	Planned bool `cbor:"13,keyasint,omitempty"`
+	// Keep has up to MaxChanges changes that stay in the host's other stores, and the UndoReply.Needs of those stores.
+	Keep []UndoItem `cbor:"14,keyasint,omitempty"`
+	// Logins are the accounts through which the host is managed. Their access keeps working.
+	Logins []string `cbor:"15,keyasint,omitempty"`
+	// Lockout says that the host cannot be reached, so that restoring access takes precedence over other rules.
+	Lockout bool `cbor:"16,keyasint,omitempty"`
 }
 
 // UndoReply is the result of UndoModule.
@@ -100,6 +113,8 @@ type UndoReply struct {
 	Incomplete string `cbor:"7,keyasint,omitempty"`
 	// Store is the store's directory. A user who has an agent and is also a become user has two.
 	Store string `cbor:"8,keyasint,omitempty"`
+	// Needs are those of UndoRequest.Previewed that must stay, because something that stays in this store needs them.
+	Needs []UndoItem `cbor:"9,keyasint,omitempty"`
 }
 
 // UndoStatus is what became of one change when it was undone, or what would in check mode.
@@ -112,6 +127,20 @@ const (
 	UndoConflict    UndoStatus = "conflict"     // it changed after the run, and stays
 	UndoNotReversed UndoStatus = "not_reversed" // it cannot be reversed, or only on request
 	UndoFailed      UndoStatus = "failed"
+)
+
+// UndoAction is what an undo did with a service or a package.
+type UndoAction string
+
+// Actions of an UndoItem. Those that begin with "not" have a Reason, also with the status UndoUnchanged.
+const (
+	UndoStarted      UndoAction = "started"
+	UndoStopped      UndoAction = "stopped"
+	UndoRestarted    UndoAction = "restarted"
+	UndoReloaded     UndoAction = "reloaded"
+	UndoNotRestarted UndoAction = "not restarted"
+	UndoNotReloaded  UndoAction = "not reloaded"
+	UndoPurged       UndoAction = "purged"
 )
 
 // UndoItem is the result of undoing one change.
@@ -127,6 +156,11 @@ type UndoItem struct {
 	Mode uint32 `cbor:"6,keyasint,omitempty" json:"-"`
 	// Private says that a task with no_log made the change, so records leave out its details.
 	Private bool `cbor:"7,keyasint,omitempty" json:"-"`
+	// Action says what was done if the kind and the status do not. It is empty in the items of 0.3.0.
+	Action UndoAction `cbor:"8,keyasint,omitempty" json:"action,omitempty"`
+	// Harmless says of a change that was not reversed that such leftovers are usual, as the system account and the
+	// configuration files of a removed package are. The host still counts as undone.
+	Harmless bool `cbor:"9,keyasint,omitempty" json:"harmless,omitempty"`
 }
 
 // Blame is the last change of a file that a store knows.

@@ -131,7 +131,25 @@ func (r *UndoRequest) append(b []byte) []byte {
 	f.Text(9, r.Path)
 	f.Bool(10, r.Finish)
 	f.changes(11, r.Previewed)
+	f.Bool(12, r.Purge)
+	f.Bool(13, r.Planned)
+	f.reasons(14, r.Keep)
+	f.texts(15, r.Logins)
+	f.Bool(16, r.Lockout)
 	return f.B
+}
+
+// reasons writes a list of items without their diffs, unless it is empty.
+func (f *Fields) reasons(k byte, list []UndoItem) {
+	if len(list) == 0 {
+		return
+	}
+	f.key(k)
+	f.B = appendHead(f.B, 4, uint64(len(list)))
+	for _, item := range list {
+		item.Diff = Dict{}
+		f.B, _ = item.append(f.B) // only a diff can fail
+	}
 }
 
 func (r *UndoRequest) parse(p *Parser) error {
@@ -161,6 +179,16 @@ func (r *UndoRequest) parse(p *Parser) error {
 			return p.Bool(&r.Finish)
 		case 11:
 			return listOf(p, &r.Previewed, MaxChanges, (*Change).parse)
+		case 12:
+			return p.Bool(&r.Purge)
+		case 13:
+			return p.Bool(&r.Planned)
+		case 14:
+			return listOf(p, &r.Keep, MaxChanges, (*UndoItem).parse)
+		case 15:
+			return p.texts(&r.Logins)
+		case 16:
+			return p.Bool(&r.Lockout)
 		}
 		return p.Skip()
 	})
@@ -194,6 +222,7 @@ func (r *UndoReply) append(b []byte) ([]byte, error) {
 	}
 	f.Text(7, r.Incomplete)
 	f.Text(8, r.Store)
+	f.reasons(9, r.Needs)
 	return f.B, nil
 }
 
@@ -220,6 +249,8 @@ func (r *UndoReply) parse(p *Parser) error {
 			return shortText(p, &r.Incomplete)
 		case 8:
 			return shortText(p, &r.Store)
+		case 9:
+			return listOf(p, &r.Needs, MaxChanges, (*UndoItem).parse)
 		}
 		return p.Skip()
 	})
@@ -239,6 +270,8 @@ func (i *UndoItem) append(b []byte) ([]byte, error) {
 	}
 	f.Int(6, int64(i.Mode))
 	f.Bool(7, i.Private)
+	f.Text(8, string(i.Action))
+	f.Bool(9, i.Harmless)
 	return f.B, nil
 }
 
@@ -259,6 +292,10 @@ func (i *UndoItem) parse(p *Parser) error {
 			return p.uint32(&i.Mode)
 		case 7:
 			return p.Bool(&i.Private)
+		case 8:
+			return shortText(p, &i.Action)
+		case 9:
+			return p.Bool(&i.Harmless)
 		}
 		return p.Skip()
 	})

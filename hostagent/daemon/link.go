@@ -300,7 +300,7 @@ func (a *Agent) hello() *wire.Hello {
 func (a *Agent) features() wire.Feature {
 	f := wire.FeatureNoChange
 	if a.cfg.UndoDir != "" {
-		f |= wire.FeatureUndo
+		f |= wire.FeatureUndo | wire.FeatureUndoPlan
 	}
 	if a.cfg.UndoDir != "" && a.resident() {
 		f |= wire.FeatureLockout

@@ -134,7 +134,7 @@ func (u *hostUndo) note(gap string) {
 func (u *hostUndo) send(ctx context.Context, s *store, req wire.UndoRequest) (err error) {
 	req.Run, req.Host, req.Keys = u.run, u.name, s.keys
 	req.Previewed = s.previewed[max(0, len(s.previewed)-wire.MaxChanges):]
-	req.Credentials, req.Handlers = u.opt.Credentials, u.opt.Handlers
+	req.Credentials, req.Handlers, req.Purge = u.opt.Credentials, u.opt.Handlers, u.opt.Purge
 	for _, via := range s.logins {
 		reply, failure := u.ask(ctx, via, req)
 		if failure == nil {

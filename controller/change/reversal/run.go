@@ -28,8 +28,8 @@ type Options struct {
 	Request run.Request
 	Keys    *change.Keys // see Plan.Keys
 	// Given are the login options that take precedence over the recorded logins.
-	Given                 reach.Login
-	Credentials, Handlers bool // see wire.UndoRequest
+	Given                        reach.Login
+	Credentials, Handlers, Purge bool // see wire.UndoRequest
 	// RecordDiffs allows the diffs of world-readable files into the task's result, and so into the record.
 	RecordDiffs bool
 	Listen      func(*events.Bus) // adds the callbacks
