@@ -109,7 +109,8 @@ func wantMetric(t *testing.T, file, name, label string, want int) {
 }
 
 func TestChangesOfOtherRuns(t *testing.T) {
-	harness.ReleaseTier(t)
+	harness.SystemTier(t)
+	t.Parallel()
 	l, root := trackedLab(t, "1")
 	putFile(t, root+"/h1/conf", "old\n")
 	run := func(do func()) string {
@@ -167,7 +168,7 @@ func TestChangesOfOtherRuns(t *testing.T) {
 }
 
 func TestHostDataDoesNotChooseARecordedLogin(t *testing.T) {
-	harness.ReleaseTier(t)
+	t.Parallel()
 	l, root := trackedLab(t, "1")
 	putFile(t, root+"/h1/conf", "old\n")
 	run := applyPlay(l, `

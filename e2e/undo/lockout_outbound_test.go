@@ -13,7 +13,6 @@ import (
 )
 
 func TestLockoutOfOutboundAgent(t *testing.T) {
-	harness.ReleaseTier(t)
 	g := &guarded{Lab: harness.NewLab(t, "systemd", "1"), host: "h1", within: lockoutAfter}
 	g.install("nftables curl")
 	g.sh("nft 'add table inet t; add chain inet t out { type filter hook output priority 0; }; add rule inet t out ct state established accept'")

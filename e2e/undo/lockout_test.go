@@ -154,7 +154,6 @@ func TestLockoutOfSudo(t *testing.T) {
 }
 
 func TestLockouts(t *testing.T) {
-	harness.ReleaseTier(t)
 	onOwnHosts(t, map[string]func(*guarded){
 		"sshd": func(g *guarded) {
 			g.Want(g.lockOut(denySSH), 0, 0, "only partly undone: program")
@@ -260,7 +259,6 @@ func TestLockoutsWithFaults(t *testing.T) {
 }
 
 func TestNoLockout(t *testing.T) {
-	harness.ReleaseTier(t)
 	onOwnHosts(t, map[string]func(*guarded){
 		"long task": func(g *guarded) {
 			out, code := g.play(markTask + fmt.Sprintf("- command: sleep %.0f\n- fail:\n", 2*g.within.Seconds()))
@@ -295,7 +293,6 @@ func TestNoLockout(t *testing.T) {
 }
 
 func TestLockoutStopsRollout(t *testing.T) {
-	harness.ReleaseTier(t)
 	g := &guarded{Lab: harness.NewLab(t, "systemd", "5"), within: lockoutAfter}
 	g.inventory = g.Inventory()
 	// A connection that the user shares must not confirm the run.

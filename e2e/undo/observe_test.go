@@ -120,7 +120,6 @@ func TestOverlappingChangesStay(t *testing.T) {
 }
 
 func TestParallelTasksOnOneHostStay(t *testing.T) {
-	harness.ReleaseTier(t)
 	t.Parallel()
 	l, root := trackedLab(t, "2")
 	run := applyPlay(l, fmt.Sprintf(`
@@ -136,7 +135,6 @@ func TestParallelTasksOnOneHostStay(t *testing.T) {
 
 // The old state is saved while the program runs.
 func TestProgramThatKillsTheAgentIsUndone(t *testing.T) {
-	harness.ReleaseTier(t)
 	t.Parallel()
 	l, root := trackedLab(t, "1")
 	putFile(t, root+"/conf", "port 1\n")

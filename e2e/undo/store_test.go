@@ -11,7 +11,6 @@ import (
 
 // TestStoresOfAllUsers follows the stores of a login, root and another become user from a run to the uninstall.
 func TestStoresOfAllUsers(t *testing.T) {
-	harness.ReleaseTier(t)
 	l := harness.ParallelHost(t)
 	const play = `
 - hosts: all

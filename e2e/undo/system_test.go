@@ -119,7 +119,6 @@ func TestAccountsAndServices(t *testing.T) {
 }
 
 func TestAccountOfAnotherProcessStays(t *testing.T) {
-	harness.ReleaseTier(t)
 	l := harness.ParallelHost(t)
 	onSystemdHost(l, `systemd-run sh -c 'until [ -e /run/started ]; do sleep 0.1; done; useradd other; touch /run/added; sleep 60'`)
 	run := applyPlay(l, `

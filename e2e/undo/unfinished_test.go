@@ -13,7 +13,8 @@ import (
 )
 
 func TestUnfinishedRun(t *testing.T) {
-	harness.ReleaseTier(t)
+	harness.SystemTier(t)
+	t.Parallel()
 	for _, signal := range []syscall.Signal{syscall.SIGINT, syscall.SIGKILL} {
 		t.Run(signal.String(), func(t *testing.T) {
 			l, root := trackedLab(t, "1")
@@ -63,7 +64,8 @@ func TestUnfinishedRun(t *testing.T) {
 }
 
 func TestHostsWithoutUndoData(t *testing.T) {
-	harness.ReleaseTier(t)
+	harness.SystemTier(t)
+	t.Parallel()
 	for name, tc := range map[string]struct {
 		env    string
 		reason string
@@ -104,7 +106,7 @@ func TestHostsWithoutUndoData(t *testing.T) {
 }
 
 func TestInterruptedUndo(t *testing.T) {
-	harness.ReleaseTier(t)
+	t.Parallel()
 	l, root := trackedLab(t, "1")
 	putFile(t, root+"/h1/conf", "port 1\n")
 	signals := t.TempDir()
