@@ -27,11 +27,17 @@ func (h *managedHost) Undo(ctx context.Context, login actions.Login, r *wire.Und
 	if err := h.connectStore(ctx); err != nil {
 		return nil, err
 	}
+	reads := r.Op == wire.UndoList || r.Op == wire.UndoBlame
+	if !reads {
+		if err := h.requireUndoPlan(); err != nil {
+			return nil, err
+		}
+	}
 	req := &fleet.Request{}
 	t := &req.Task
 	t.Module, t.Native, t.UndoRequest = wire.UndoModule, true, r
 	t.Args, t.Options = wire.Dict{Dict: value.NewDict(0)}, wire.Dict{Dict: h.options(ctx, wire.UndoModule)}
-	t.Check, t.Diff = h.keywords.check || r.Op == wire.UndoList || r.Op == wire.UndoBlame, h.keywords.diff
+	t.Check, t.Diff = h.keywords.check || reads, h.keywords.diff
 	res, err := h.send(ctx, req)
 	h.recordUndo(err)
 	switch {
@@ -44,6 +50,16 @@ func (h *managedHost) Undo(ctx context.Context, login actions.Login, r *wire.Und
 		return nil, errors.New("the agent did not answer the undo request")
 	}
 	return h.undoReply, nil
+}
+
+// requireUndoPlan refuses an agent that connecting did not upgrade. That of 0.3.0 purges packages and can
+// empty authorized_keys, so it must neither restore nor preview.
+func (h *managedHost) requireUndoPlan() error {
+	link, ok := h.transport.(interface{ Info() wire.Hello })
+	if ok && link.Info().Features&wire.FeatureUndoPlan != 0 {
+		return nil
+	}
+	return errors.New("the agent is too old to undo safely: it would purge packages with their data; run `volant agent upgrade`, which keeps the undo data, and undo again")
 }
 
 // recordUndo records the changes of one request, since the next may be another user's.

@@ -32,7 +32,7 @@ var Command = &cli.Command{
 		See: []string{"volant runs", "volant blame"},
 	},
 	Common: map[string][]string{
-		"": {"--check", "--diff", "--limit", "--json", "--restore-credentials", "--run-handlers", "--extra-vars", "--ask-become-pass", "--ask-vault-password", "--verbose"},
+		"": {"--check", "--diff", "--limit", "--json", "--restore-credentials", "--run-handlers", "--purge", "--extra-vars", "--ask-become-pass", "--ask-vault-password", "--verbose"},
 	},
 }
 

@@ -17,12 +17,12 @@ import (
 // remoteRequest returns the request that the options stand for, and refuses those that the server controls.
 func (o *undoOptions) remoteRequest() (*client.Undo, error) {
 	if len(o.args()) > 0 || o.Diff || o.Directory != "" || o.Forks != nil || o.MetricsFile != "" {
-		return nil, cli.UsageError("--on supports only --limit, --check, --json, --reason, --restore-credentials and --run-handlers; the project on the server controls the rest")
+		return nil, cli.UsageError("--on supports only --limit, --check, --json, --reason, --purge, --restore-credentials and --run-handlers; the project on the server controls the rest")
 	}
 	if !record.IsID(o.Run) {
 		return nil, cli.UsageError("with --on, specify the whole ID of the run")
 	}
-	u := &client.Undo{Check: o.Check, Reason: o.Reason, Credentials: o.RestoreCredentials, Handlers: o.RunHandlers}
+	u := &client.Undo{Check: o.Check, Reason: o.Reason, Credentials: o.RestoreCredentials, Handlers: o.RunHandlers, Purge: o.Purge}
 	if o.Limit != nil {
 		if u.Hosts = inventory.SplitPatterns(*o.Limit); len(u.Hosts) == 0 || strings.ContainsAny(*o.Limit, "@*!&~") {
 			return nil, cli.UsageError("with --on, --limit takes host names separated by commas")

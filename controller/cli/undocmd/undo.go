@@ -27,6 +27,7 @@ type undoOptions struct {
 	Diff               bool    `short:"D" help:"Show the differences in restored files."`
 	RestoreCredentials bool    `help:"Also restore the passwords and SSH keys that the run revoked."`
 	RunHandlers        bool    `help:"Also repeat the run's handlers that are commands."`
+	Purge              bool    `help:"Also delete the configuration files and data of the packages that are removed."`
 	Directory          string  `placeholder:"DIR" help:"Directory of the project, instead of the recorded one."`
 	Forks              *int    `short:"f" help:"Number of hosts to process in parallel."`
 	MetricsFile        string  `help:"Write the metrics of the undo to this file in Prometheus text format."`
@@ -144,7 +145,7 @@ func (o *undoOptions) resolveLimit(j *cli.Session) {
 // recorded is the command line with the inherited options, so that the undo can itself be undone.
 func (o *undoOptions) recorded(id string) []string {
 	var args []string
-	for name, on := range map[string]bool{"--check": o.Check, "--diff": o.Diff, "--restore-credentials": o.RestoreCredentials, "--run-handlers": o.RunHandlers} {
+	for name, on := range map[string]bool{"--check": o.Check, "--diff": o.Diff, "--restore-credentials": o.RestoreCredentials, "--run-handlers": o.RunHandlers, "--purge": o.Purge} {
 		if on {
 			args = append(args, name)
 		}
@@ -188,7 +189,7 @@ func undoRun(ctx context.Context, j *cli.Session, rec *recording.Recording, plan
 	r.Task = &run.Task{Module: wire.UndoModule, Pattern: plan.ID, Dir: plan.PlaybookDir()}
 	rec.Hosts(j.Project, nil, &r, "default")
 	report, err := reversal.Run(ctx, j.Project, plan, &reversal.Options{
-		Request: r, Keys: keys, Given: cli.Login(given.ConnectOptions, given.BecomeOptions), Credentials: opt.RestoreCredentials, Handlers: opt.RunHandlers,
+		Request: r, Keys: keys, Given: cli.Login(given.ConnectOptions, given.BecomeOptions), Credentials: opt.RestoreCredentials, Handlers: opt.RunHandlers, Purge: opt.Purge,
 		// The run's secrets may be in files that everybody can read, and this process does not know them.
 		RecordDiffs: plan.Hosts != nil && (plan.Variables == "" || plan.Variables == recording.Variables(j.Project)) && plan.Command != reversal.Command && len(j.Vault.Secrets()) == 0 && !recordedOptions(j.App, plan.Summary).hasVault(),
 		Listen:      rec.Listen,

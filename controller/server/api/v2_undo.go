@@ -16,6 +16,7 @@ type Undo struct {
 	Answered
 	Credentials bool `json:"restore_credentials,omitempty" doc:"Also restore the passwords and SSH keys that the run revoked"`
 	Handlers    bool `json:"run_handlers,omitempty" doc:"Also repeat the handlers that are commands"`
+	Purge       bool `json:"purge,omitempty" doc:"Also delete the configuration files and data of the packages that are removed"`
 }
 
 // ChosenUndo is the undo of a request.
@@ -23,6 +24,7 @@ type ChosenUndo struct {
 	Run         string `json:"run_id" doc:"The run to undo"`
 	Credentials bool   `json:"restore_credentials"`
 	Handlers    bool   `json:"run_handlers"`
+	Purge       bool   `json:"purge"`
 	Adhoc       bool   `json:"-"`
 }
 
@@ -91,7 +93,7 @@ func (v *v2) undo() {
 	},
 	) (*model.Request, error) {
 		o := in.Body.options()
-		o.Undo = &model.Undo{Run: in.Run, Credentials: in.Body.Credentials, Handlers: in.Body.Handlers}
+		o.Undo = &model.Undo{Run: in.Run, Credentials: in.Body.Credentials, Handlers: in.Body.Handlers, Purge: in.Body.Purge}
 		return v.Executor.Undo(ctx, o, in.Body.Reason)
 	})
 	respond(v, op("GET /runs/{run}/changes", "list-run-changes", "List what a run changed, and what can be reversed"), v.runChanges)

@@ -13,6 +13,7 @@ type Undo struct {
 	Reason      string   `json:"reason,omitempty"`
 	Credentials bool     `json:"restore_credentials,omitempty"`
 	Handlers    bool     `json:"run_handlers,omitempty"`
+	Purge       bool     `json:"purge,omitempty"`
 }
 
 // Undo requests the undo of a run.

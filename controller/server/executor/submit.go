@@ -52,7 +52,7 @@ func (e *Executor) submit(ctx context.Context, project, job string, o model.Opti
 		return nil, userError("This requires a user.")
 	}
 	if o = o.Requestable(); o.Undo != nil {
-		o.Undo = &model.Undo{Run: o.Undo.Run, Credentials: o.Undo.Credentials, Handlers: o.Undo.Handlers, Adhoc: job == jobs.AdhocName}
+		o.Undo = &model.Undo{Run: o.Undo.Run, Credentials: o.Undo.Credentials, Handlers: o.Undo.Handlers, Purge: o.Undo.Purge, Adhoc: job == jobs.AdhocName}
 	}
 	if err := e.requireOnJob(ctx, queue.RightToRequest(o), project, job); err != nil {
 		return nil, err

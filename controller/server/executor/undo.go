@@ -171,6 +171,9 @@ func undoArgs(u *model.Undo) []string {
 	if u.Handlers {
 		args = append(args, "--run-handlers")
 	}
+	if u.Purge {
+		args = append(args, "--purge")
+	}
 	return args
 }
 

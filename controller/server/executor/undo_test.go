@@ -75,13 +75,13 @@ func TestUndoHasTheCommitOfItsRunAndTheCurrentRules(t *testing.T) {
 	push(`inventory: "other,", approve: leads`)
 
 	o := undoOf(run)
-	o.Undo.Handlers, o.Hosts = true, []string{"web2"}
+	o.Undo.Handlers, o.Undo.Purge, o.Hosts = true, true, []string{"web2"}
 	q, err := e.Undo(ana, o, "")
 	must(t, err)
 	e.expect(t, q.ID, model.RequestAwaitingApproval, "")
 	push(`inventory: "other,", approve: leads, timeout: 1h`) // it does not outdate the undo
 	must(t, e.Approve(as(t, "ben"), q.ID, q.Digest()))
-	if dir, args := commandOf(t, e, q.ID); !strings.HasSuffix(dir, first) || args != "undo "+run+" --run-handlers --inventory web1,web2, --limit web2" {
+	if dir, args := commandOf(t, e, q.ID); !strings.HasSuffix(dir, first) || args != "undo "+run+" --run-handlers --purge --inventory web1,web2, --limit web2" {
 		t.Errorf("expected an undo in the checkout of %s, got %q in %s", first, args, dir)
 	}
 	if legacy := storetest.Value[string](t, e.DB, "SELECT options FROM requests ORDER BY id DESC LIMIT 1"); !strings.Contains(legacy, `"limit":"@this-run-needs`) {

@@ -7,6 +7,7 @@ type Undo struct {
 	Run         string `json:"run" doc:"The ID of the run to undo"`
 	Credentials bool   `json:"restore_credentials,omitempty" doc:"Also restore the passwords and SSH keys that the run revoked"`
 	Handlers    bool   `json:"run_handlers,omitempty" doc:"Also repeat the handlers that are commands"`
+	Purge       bool   `json:"purge,omitempty" doc:"Also delete the configuration files and data of the packages that are removed"`
 	Adhoc       bool   `json:"adhoc,omitempty" doc:"The run is an ad hoc command"`
 }
 

@@ -198,6 +198,7 @@ func specRows(s model.RunSpec) (rows [][2]string) {
 		add("Undo of run", u.Run)
 		add("Restores revoked credentials", yesNo[u.Credentials])
 		add("Repeats command handlers", yesNo[u.Handlers])
+		add("Purges packages and their data", yesNo[u.Purge])
 	}
 	if o.Remediation != nil {
 		add("Repeats run", o.Remediation.Run)

@@ -109,7 +109,7 @@ func (page *undoPage) read(form url.Values) error {
 	if page.From != "" && (what == "check" || what == "run") {
 		return nil
 	}
-	o.Undo.Credentials, o.Undo.Handlers = form.Get("credentials") != "", form.Get("handlers") != ""
+	o.Undo.Credentials, o.Undo.Handlers, o.Undo.Purge = form.Get("credentials") != "", form.Get("handlers") != "", form.Get("purge") != ""
 	s, err := decodeSelection(form["host"])
 	if err == nil {
 		o.Hosts = s.Hosts
