@@ -48,6 +48,8 @@ func (m *Outcome) AppendBody(b []byte) ([]byte, error) {
 			f.B = m.Spent[i].append(f.B)
 		}
 	}
+	f.texts(20, m.Guards)
+	f.Bool(21, m.Verdicts)
 	return f.B, nil
 }
 
@@ -93,6 +95,10 @@ func (m *Outcome) parse(b []byte, whole bool) error {
 			return nil
 		case key == 12:
 			return p.list(m.parseSpent)
+		case key == 20:
+			return listOf(p, &m.Guards, MaxGuards, func(id *string, p *Parser) error { return shortText(p, id) })
+		case key == 21:
+			return p.Bool(&m.Verdicts)
 		}
 		return p.Skip()
 	})

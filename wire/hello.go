@@ -22,6 +22,8 @@ type Hello struct {
 
 	Features Feature `cbor:"18,keyasint,omitempty"`
 	Verdicts bool    `cbor:"19,keyasint,omitempty"` // LockoutCollect may return something
+	// Guards has up to MaxGuards IDs of the lockout guards on the host. It needs FeatureGuards.
+	Guards []string `cbor:"20,keyasint,omitempty"`
 }
 
 // MaxKeepBecome bounds Welcome.KeepBecome, in seconds.

@@ -16,6 +16,9 @@ const LockoutModule = "volant.lockout"
 // MaxLockoutMessage bounds the bytes of a LockoutRequest or LockoutReply.
 const MaxLockoutMessage = 1 << 20
 
+// MaxGuards bounds the lists of a host's guards. A host has several only if one run knows it by several names.
+const MaxGuards = 64
+
 // LockoutOp is an operation on the guard that undoes a run unless a new login confirms it.
 type LockoutOp string
 
@@ -37,6 +40,8 @@ type LockoutRequest struct {
 	// Within is the time from now to the new deadline.
 	Within time.Duration `json:"within,omitempty"`
 	Become *Become       `json:"become,omitempty"`
+	// Await has LockoutCollect first wait for the guards of runs other than Run to end.
+	Await bool `json:"await,omitempty"`
 	// UID is that of the login user, who gets the verdict, and Home the directory of its agent. The host sets them.
 	UID  int    `json:"uid,omitempty"`
 	Home string `json:"home,omitempty"`
@@ -51,6 +56,7 @@ const (
 	LockoutDisarmed LockoutState = "disarmed"
 	LockoutReverted LockoutState = "reverted" // the revert may still be in progress
 	LockoutUnknown  LockoutState = "unknown"  // the host has no such guard
+	LockoutBusy     LockoutState = "busy"     // LockoutArm is refused because another run has a guard; Error says so
 )
 
 // LockoutReply answers a LockoutRequest.
@@ -65,6 +71,8 @@ type LockoutReply struct {
 	Tracked   []string         `json:"tracked,omitempty"`
 	Program   string           `json:"program,omitempty"`
 	Verdicts  []LockoutVerdict `json:"verdicts,omitempty"`
+	// Ended answers Await with the state in which each guard ended. Error says why one has not.
+	Ended map[string]LockoutState `json:"ended,omitempty"`
 }
 
 // LockoutVerdict says that a host reverted a run.
@@ -75,6 +83,6 @@ type LockoutVerdict struct {
 	// Items has the changes that remain first. Omitted counts those that it has no room for.
 	Items   []UndoItem `json:"items,omitempty"`
 	Omitted int        `json:"omitted,omitempty"`
-	// Remaining counts the changes that were not undone.
+	// Remaining counts the changes that were not undone, without the harmless ones.
 	Remaining int `json:"remaining,omitempty"`
 }

@@ -279,6 +279,11 @@ type Outcome struct {
 	UndoReply *UndoReply `cbor:"11,keyasint,omitempty"`
 	// Spent answers Task.Profile. Agents of earlier releases never report it.
 	Spent []Spent `cbor:"12,keyasint,omitempty"`
+	// Guards has up to MaxGuards IDs of the lockout guards that the host had when the sub-task ended,
+	// without those of the run in Task.Undo. It needs FeatureGuards.
+	Guards []string `cbor:"20,keyasint,omitempty"`
+	// Verdicts says that the sub-task has waited for another run's guard, so LockoutCollect may return something.
+	Verdicts bool `cbor:"21,keyasint,omitempty"`
 }
 
 // FileModes are the modes of the files that a module worked on.
@@ -330,6 +335,7 @@ const (
 	FaultSilent      FaultCode = 12 // becoming the user brought neither prompt nor success in time: the host counts as unreachable
 	FaultWouldAct    FaultCode = 13 // the sub-task was to read only, and would have changed something; a controller gets it only for Task.NoChange
 	FaultNoWorker    FaultCode = 14 // the become user cannot run the agent's program from any directory
+	FaultArmed       FaultCode = 15 // another run's lockout guard did not end in time, so the sub-task was not started
 )
 
 // Kind is KindPull.

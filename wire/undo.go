@@ -11,6 +11,7 @@ const (
 	FeatureNoChange                     // Task.NoChange
 	FeatureWatch                        // WatchModule and Hint
 	FeatureUndoPlan                     // UndoPlan, and packages are purged only with UndoRequest.Purge
+	FeatureGuards                       // Hello.Guards, Outcome.Guards and LockoutRequest.Await
 )
 
 // UndoScope asks the agent to describe what a sub-task changes, and to keep the old state.
