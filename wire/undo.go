@@ -1,5 +1,7 @@
 package wire
 
+import "time"
+
 // Feature is a set of optional parts of the protocol. Agents ignore keys that they do not know, so a
 // controller that depends on one checks Hello.Features first.
 type Feature uint64
@@ -39,9 +41,15 @@ type UndoScope struct {
 	NoDiff bool `cbor:"14,keyasint,omitempty"`
 	// Programs says that the run is likely to start programs, so the agent prepares to observe them.
 	Programs bool `cbor:"15,keyasint,omitempty"`
+	// Rollout identifies the open rollout that may have to undo the run. The store keeps the run's data
+	// until that rollout is released, or for MaxRollout.
+	Rollout string `cbor:"16,keyasint,omitempty"`
 	// Guard is LockoutRequest.Guard. The sub-task runs only while that guard is armed.
 	Guard string `cbor:"20,keyasint,omitempty"`
 }
+
+// MaxRollout is how long after its last change a run is kept for a rollout that was never released.
+const MaxRollout = 30 * 24 * time.Hour
 
 // UndoKey is the plain text, in CBOR, of an age file in UndoReply.Keys. A controller returns Key only
 // if Run and Host are those that it asked for, so that a host cannot have another's key decrypted.

@@ -74,6 +74,7 @@ func (s *UndoScope) append(b []byte) []byte {
 	f.Bool(13, s.Private)
 	f.Bool(14, s.NoDiff)
 	f.Bool(15, s.Programs)
+	f.Text(16, s.Rollout)
 	f.Text(20, s.Guard)
 	return f.B
 }
@@ -111,6 +112,8 @@ func (s *UndoScope) parse(p *Parser) error {
 			return p.Bool(&s.NoDiff)
 		case 15:
 			return p.Bool(&s.Programs)
+		case 16:
+			return shortText(p, &s.Rollout)
 		case 20:
 			return p.Text(&s.Guard)
 		}

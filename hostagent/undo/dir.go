@@ -18,6 +18,7 @@ const (
 	logSuffix        = ".log"
 	armedSuffix      = ".armed"      // the host may have to undo the run by itself
 	incompleteSuffix = ".incomplete" // a change is missing from the log
+	dueSuffix        = ".due"        // restarts that an undo still has to make
 	expiredSuffix    = ".expired"    // the log was removed
 )
 

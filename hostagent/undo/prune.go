@@ -133,6 +133,7 @@ func (d *directory) expire(log listed) bool {
 	}
 	_ = d.remove(log.name + armedSuffix)
 	_ = d.remove(log.name + incompleteSuffix)
+	_ = d.remove(log.name + dueSuffix)
 	return true
 }
 
