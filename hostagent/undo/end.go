@@ -104,9 +104,12 @@ func (r *Recorder) commit() error {
 	for _, e := range r.entries {
 		if e.Kind == wire.ChangeFile {
 			h.Files = append(h.Files, blamed{Change: e.change(), Stamp: stampNow(e.Name)})
+		} else if e.Kind != wire.ChangeProgram && !e.Private {
+			h.Named = append(h.Named, named{e.Kind, e.Name})
 		}
 	}
-	if len(h.Files) > 0 {
+	if len(h.Files)+len(h.Named) > 0 {
+		h.Undo = r.module == wire.UndoModule
 		h.Author = &author{Run: s.Run, User: s.User, Commit: s.Commit, Task: s.Task, Path: s.Path}
 	}
 	err := o.log.append(appendFrame(o.buf[:0], &h, o.key, encode(r.entries)), margin{})

@@ -4,69 +4,50 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"os"
-	"path"
 	"slices"
-	"strings"
 
+	"volant/hostagent/undo/decide"
 	"volant/hostagent/undo/resource"
 	"volant/hostagent/undo/system"
 	"volant/wire"
 )
 
-func daemonReload() *entry {
-	return &entry{Kind: wire.ChangeReload, Name: "systemd", Reversal: wire.ReversalCounter}
-}
-
-// isUnitFile reports whether a running systemd has to be told that e was restored.
-func isUnitFile(e *entry) bool {
-	dirs := []string{"/etc/systemd/system/", "/run/systemd/system/", "/lib/systemd/system/", "/usr/lib/systemd/system/", "/usr/local/lib/systemd/system/"}
-	if e.Kind != wire.ChangeFile || e.Reversal == wire.ReversalNone || os.Geteuid() != 0 ||
-		!slices.ContainsFunc(dirs, func(dir string) bool { return strings.HasPrefix(e.Name, dir) }) {
-		return false
+// finish reloads systemd and the firewalls. Then it starts each stopped service, and repeats each restart and reload
+// that is due and each command handler, once and in the run's order.
+func (u *undoer) finish(ctx context.Context, p *plan) {
+	for i, r := range p.restarts {
+		if r.added || r.Name == decide.Manager {
+			u.restart(ctx, p, i)
+		}
 	}
-	_, err := os.Stat("/run/systemd/system")
-	return err == nil
-}
-
-// finish reloads systemd, and then starts each stopped service and repeats each restart, reload and command handler once,
-// in the run's order.
-func (u *undoer) finish(ctx context.Context) {
-	var todo []*entry
-	reload, reloadDue := daemonReload(), false
 	commands := map[string]bool{}
 	for _, s := range u.h.steps {
 		for _, e := range s.entries {
+			if ctx.Err() != nil {
+				return
+			}
+			command := e.Name + "\x00" + string(e.Command)
 			switch {
-			case e.subject() == reload.subject():
-				reload, reloadDue = e, true
-			case e.Kind == wire.ChangeProgram:
-				if id := e.Name + "\x00" + string(e.Command); !commands[id] {
-					commands[id], todo = true, append(todo, e)
-				}
-			case (e.repeated() || e.stopsService()) && u.chains[e.subject()][0] == e:
-				todo = append(todo, e)
-			case isUnitFile(e):
-				reloadDue = true
+			case e.Kind == wire.ChangeProgram && !commands[command]:
+				commands[command] = true
+				u.recorded(ctx, e.Private, func() { u.report(e, outcome{err: u.runHandler(ctx, e)}) })
+			case e.Kind == wire.ChangeProgram, u.chains[e.subject()][0] != e:
+			case e.repeated() || e.stopsService():
+				u.finishService(ctx, p, e)
 			}
 		}
 	}
-	if reloadDue {
-		todo = slices.Insert(todo, 0, reload)
-	}
-	for _, e := range todo {
-		if ctx.Err() != nil {
-			return
-		}
-		u.recorded(ctx, e.Private, func() {
-			if e.Kind == wire.ChangeProgram {
-				u.report(e, u.runHandler(ctx, e))
-			} else if e.stopsService() {
-				u.report(e, u.start(ctx, e))
-			} else {
-				u.report(e, u.repeat(ctx, e))
-			}
-		})
+}
+
+func (u *undoer) finishService(ctx context.Context, p *plan, first *entry) {
+	i := slices.IndexFunc(p.restarts, func(r restart) bool { return r.entry == first })
+	switch {
+	case i >= 0:
+		u.restart(ctx, p, i)
+	case p.action(first).Verb == decide.Keep:
+		u.reportPlanned(p, first)
+	default:
+		u.recorded(ctx, first.Private, func() { u.report(first, outcome{err: u.start(ctx, first)}) })
 	}
 }
 
@@ -74,41 +55,6 @@ func (u *undoer) finish(ctx context.Context) {
 // its earlier files, and may be masked until they are back.
 func (e *entry) stopsService() bool {
 	return e.Kind == wire.ChangeUnit && e.Reversal != wire.ReversalNone && system.Runs(e.Before)
-}
-
-// start starts a service that ran before the run.
-func (u *undoer) start(ctx context.Context, first *entry) error {
-	kind := u.kinds.of(first)
-	now, err := u.current(ctx, first)
-	switch {
-	case err != nil:
-		return err
-	case now.Equal(first.Before), system.Missing(now) && u.installedByRun(first):
-		return errUnchanged
-	}
-	u.describe(ctx, resource.Named(first.Kind, first.Name))
-	return kind.Restore(ctx, resource.Restoration{Name: first.Name, From: now, To: first.Before, Check: u.opt.Check})
-}
-
-// repeat restarts or reloads a service. Its kind skips one that the undo has stopped or removed.
-func (u *undoer) repeat(ctx context.Context, first *entry) error {
-	kind := u.kinds.of(first)
-	if kind == nil {
-		return notReversed("the agent cannot repeat it")
-	}
-	r := resource.Restoration{Name: first.Name, To: first.Before, Left: first.Before, Check: u.opt.Check}
-	if chain := u.chains[first.subject()]; len(chain) > 0 && chain[len(chain)-1].settled {
-		r.Left = chain[len(chain)-1].After
-	}
-	if chain := u.chains[subject{wire.ChangeUnit, first.Name}]; len(chain) > 0 && chain[0].step.time <= first.step.time {
-		r.To = chain[0].Before // the run itself may have started it
-	}
-	var err error
-	if r.From, err = kind.Read(ctx, first.Name, nil); err != nil {
-		return err
-	}
-	u.describe(ctx, resource.Named(first.Kind, first.Name))
-	return kind.Restore(ctx, r)
 }
 
 func (u *undoer) runHandler(ctx context.Context, e *entry) error {
@@ -138,18 +84,4 @@ func (u *undoer) runHandler(ctx context.Context, e *entry) error {
 		return errors.New("the handler failed")
 	}
 	return nil
-}
-
-// installedByRun reports whether the run created a unit file, link or script of a service before e.
-func (u *undoer) installedByRun(e *entry) bool {
-	name := path.Base(e.Name)
-	for _, s := range u.h.steps {
-		if s.time <= e.step.time && slices.ContainsFunc(s.entries, func(f *entry) bool {
-			return f.Kind == wire.ChangeFile && !f.Before.Exists() && strings.TrimSuffix(path.Base(f.Name), ".service") == name &&
-				(strings.Contains(f.Name, "/systemd/") || strings.Contains(f.Name, "/init.d/"))
-		}) {
-			return true
-		}
-	}
-	return false
 }

@@ -44,6 +44,9 @@ type head struct {
 	Author  *author   `cbor:"7,keyasint,omitempty"`
 	Files   []blamed  `cbor:"8,keyasint,omitempty"`
 	Empty   bool      `cbor:"9,keyasint,omitempty"` // the sub-task changed nothing after all
+	// Named are the changed resources other than files, and Undo says that an undo changed them. 0.3.0 writes neither.
+	Named []named `cbor:"15,keyasint,omitempty"`
+	Undo  bool    `cbor:"16,keyasint,omitempty"`
 }
 
 // author tells who changed the files of an end frame.
@@ -53,6 +56,12 @@ type author struct {
 	Commit string `cbor:"3,keyasint,omitempty"`
 	Task   string `cbor:"4,keyasint,omitempty"`
 	Path   string `cbor:"5,keyasint,omitempty"`
+}
+
+// named is a changed service, account, package or other resource.
+type named struct {
+	Kind wire.ChangeKind `cbor:"1,keyasint"`
+	Name string          `cbor:"2,keyasint,omitempty"`
 }
 
 // blamed is a changed file, and what tells without a key that it has not changed since.

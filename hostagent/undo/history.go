@@ -34,7 +34,6 @@ type step struct {
 	empty    bool
 	content  map[[2]int]frame // by entry and part
 	entries  []*entry         // after decrypt
-	edited   *error           // see checkPackageFiles
 }
 
 // history is the log of a run as it was when it was opened.

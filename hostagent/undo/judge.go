@@ -11,11 +11,14 @@ import (
 
 	"volant/hostagent/undo/files"
 	"volant/hostagent/undo/resource"
+	"volant/hostagent/undo/system"
 	"volant/wire"
 )
 
 // errUnchanged is the result for a change that needs no undoing.
 var errUnchanged = errors.New("unchanged")
+
+var errEdited = conflict("it changed after the task")
 
 var errUnknown = fmt.Errorf("%w: the task did not end, so the state that it left is unknown", resource.ErrConflict)
 
@@ -28,9 +31,6 @@ func (u *undoer) judge(ctx context.Context, e *entry) (now resource.State, err e
 		return now, notReversed(cmp.Or(e.Note, "the agent cannot restore it"))
 	}
 	if e.Reversal == wire.ReversalNone {
-		if e.Packaged && u.purged(ctx, e) {
-			return now, errUnchanged
-		}
 		return now, notReversed(e.Note)
 	}
 	if now, err = u.current(ctx, e); err != nil {
@@ -45,6 +45,10 @@ func (u *undoer) judge(ctx context.Context, e *entry) (now resource.State, err e
 		return now, errUnchanged
 	case (!now.Exists() || e.Kind == wire.ChangeFile && files.Resolve(e.Name) != e.Name) && u.inNewDirectory(ctx, e):
 		return now, errUnchanged
+	case e.Kind == wire.ChangePackage && !e.Before.Exists() && !system.Installed(now): // only its configuration files are left
+		if !u.req.Purge {
+			return now, errUnchanged
+		}
 	case left, withheld:
 	case withheldEarlier, slices.ContainsFunc(earlier, now.Equal): // an undo was interrupted there
 		return now, errUnchanged
@@ -55,12 +59,7 @@ func (u *undoer) judge(ctx context.Context, e *entry) (now resource.State, err e
 	case e.Kind == wire.ChangeFile && now.Summary == e.After.Summary && files.Resolve(e.Name) != e.Name:
 		return now, conflict("it changed after the task; a link leads to " + files.Resolve(e.Name))
 	default:
-		return now, conflict("it changed after the task; it is now " + cmp.Or(now.Summary, "absent"))
-	}
-	if e.Kind == wire.ChangePackage {
-		if err := u.checkPackageFiles(ctx, e.step); err != nil {
-			return now, err
-		}
+		return now, fmt.Errorf("%w; it is now %s", errEdited, cmp.Or(now.Summary, "absent"))
 	}
 	if _, err := io.Copy(io.Discard, u.h.content(e)); err != nil {
 		u.h.gap(err.Error())

@@ -2,42 +2,190 @@ package undo
 
 import (
 	"context"
+	"fmt"
+	"maps"
+	"path/filepath"
 	"slices"
+	"strings"
 
+	"volant/hostagent/undo/decide"
+	"volant/hostagent/undo/files"
+	"volant/hostagent/undo/system"
 	"volant/wire"
 )
 
-// checkPackageFiles returns a conflict if a file that came with the packages of a step has been
-// edited since, because purging them would delete it.
-func (u *undoer) checkPackageFiles(ctx context.Context, s *step) error {
-	if s.edited != nil {
-		return *s.edited
-	}
-	s.edited = new(error)
-	for _, e := range s.entries {
-		if !e.Packaged || e.Kind != wire.ChangeFile || e.Unknown || e.Before.Exists() || !isRegular(e.After) {
-			continue
-		}
-		if now, err := u.current(ctx, e); err == nil && now.Exists() && !now.Equal(e.After) {
-			*s.edited = conflict("purging could delete " + e.Name + ", which changed after the task")
-			break
-		}
-	}
-	return *s.edited
+// installs reports whether an entry is the installation of a package that the host did not have.
+func (e *entry) installs() bool {
+	return e.Kind == wire.ChangePackage && !e.Unknown && !system.Installed(e.Before) && system.Installed(e.After)
 }
 
-// purged reports whether what was observed while packages changed is as it was before. A preview
-// assumes that purging all of them removes their files.
-func (u *undoer) purged(ctx context.Context, e *entry) bool {
-	if e.Unknown {
-		return false
+func (p *plan) readPackages(ctx context.Context) {
+	var names []string
+	for _, chain := range p.sim.chains {
+		if chain[0].installs() {
+			names = append(names, chain[0].Name)
+		}
 	}
-	if u.opt.Check && e.Kind == wire.ChangeFile && !e.Before.Exists() && !slices.ContainsFunc(e.step.entries, func(p *entry) bool {
-		return p.Kind == wire.ChangePackage && u.preview.states[p.subject()] != p
-	}) {
-		u.preview.restored(e, e.After)
+	if names != nil {
+		p.packages = system.ReadPackages(ctx, names)
+	}
+}
+
+// simulateRemoval notes the files that a package takes out of the directories that the run created.
+func (p *plan) simulateRemoval(name string) {
+	if p.packages[name] == nil {
+		return
+	}
+	for _, path := range p.packages[name].Paths {
+		for dir := filepath.Dir(path); len(dir) > 1; dir = filepath.Dir(dir) {
+			if chain := p.sim.chains[subject{wire.ChangeFile, dir}]; len(chain) > 0 && !chain[0].Before.Exists() && !chain[0].Packaged {
+				p.sim.preview.purged[path] = true
+			}
+		}
+	}
+}
+
+// addPackageFacts adds what packages need, contain and have replaced, and which items came with them.
+func (p *plan) addPackageFacts(ctx context.Context) {
+	listedBy := map[string][]string{}
+	for _, name := range slices.Sorted(maps.Keys(p.packages)) {
+		it, pkg := &p.host.Items[p.index[subject{wire.ChangePackage, name}]], p.packages[name]
+		for _, needed := range pkg.Depends {
+			it.Requires = append(it.Requires, decide.Key{Kind: wire.ChangePackage, Name: needed})
+		}
+		for _, path := range pkg.Paths {
+			listedBy[path] = append(listedBy[path], name)
+			if f, err := files.Find(path); err == nil && !f.Dir && filepath.Dir(path) != "/" { // /lib and /bin are links
+				it.Files = append(it.Files, path, aliasOf(path))
+			}
+		}
+	}
+	var removed []string
+	for i := range p.host.Items {
+		it := &p.host.Items[i]
+		chain := p.sim.chains[subject{it.Kind, it.Name}]
+		switch {
+		case it.Origin != decide.ThisStore:
+		case it.Kind == wire.ChangePackage && it.Absent && system.Installed(chain[0].Before):
+			removed = append(removed, it.Name)
+		case chain[0].Packaged:
+			p.addPackaged(ctx, it, chain, listedBy)
+		}
+	}
+	if len(p.packages) > 0 && len(removed) > 0 {
+		p.addReplacements(ctx, removed)
+	}
+}
+
+// aliasOf returns the other path of a file on a system whose /bin, /lib and /sbin are links into /usr.
+func aliasOf(path string) string {
+	if rest, ok := strings.CutPrefix(path, "/usr/"); ok {
+		return "/" + rest
+	}
+	return "/usr" + path
+}
+
+// addPackaged describes an item that changed together with packages.
+func (p *plan) addPackaged(ctx context.Context, it *decide.Item, chain []*entry, listedBy map[string][]string) {
+	first, last := chain[0], chain[len(chain)-1]
+	var installed, changed []string
+	for _, e := range first.step.entries {
+		if e.installs() {
+			installed = append(installed, e.Name)
+		} else if e.Kind == wire.ChangePackage {
+			changed = append(changed, e.Name)
+		}
+	}
+	// A file that a script creates belongs to the package that has its directory.
+	for path := it.Name; it.Packages == nil && (path == it.Name || strings.Count(path, "/") > 1); path = filepath.Dir(path) {
+		it.Packages = listedBy[path]
+	}
+	switch {
+	case it.Packages != nil:
+	case installed != nil:
+		it.Packages = installed
+	default:
+		it.Packages = changed
+	}
+	it.Leftover = it.New && !it.Absent && p.outlastsPackage(it, listedBy)
+	if it.Kind != wire.ChangeFile || !it.New || !last.Packaged || last.Unknown || !isRegular(last.After) || !it.Done {
+		return
+	}
+	if now, err := p.sim.kinds.of(last).Read(ctx, it.Name, nil); err == nil && now.Exists() && !now.Equal(last.After) {
+		status, reason := classify(fmt.Errorf("%w; it is now %s", errEdited, now.Summary))
+		it.Obstacle, it.Edited = &decide.Action{Status: status, Reason: reason}, true
+	}
+}
+
+// outlastsPackage foresees whether a new item is still there when its packages are removed.
+func (p *plan) outlastsPackage(it *decide.Item, listedBy map[string][]string) bool {
+	if it.Kind != wire.ChangeFile {
 		return true
 	}
-	now, err := u.current(ctx, e)
-	return err == nil && now.Equal(e.Before)
+	if p.sim.req.Purge || strings.HasPrefix(it.Name, "/etc/alternatives/") {
+		return false
+	}
+	owners := listedBy[it.Name]
+	return len(owners) == 0 || slices.ContainsFunc(owners, func(name string) bool {
+		return p.packages[name].Conffiles[it.Name] || it.Dir && !p.packages[name].RPM
+	})
+}
+
+// addReplacements keeps the packages that took the place of removed ones, which an undo cannot install again.
+func (p *plan) addReplacements(ctx context.Context, removed []string) {
+	found := system.Replacements(ctx, p.packages, removed)
+	for _, old := range removed {
+		names := found[old]
+		if first := p.sim.chains[subject{wire.ChangePackage, old}][0]; names == nil { // rpm does not say what a removed package provided
+			for _, e := range first.step.entries {
+				if e.installs() && p.packages[e.Name] != nil && p.packages[e.Name].RPM {
+					names = append(names, e.Name)
+				}
+			}
+		}
+		for _, name := range names {
+			if it := &p.host.Items[p.index[subject{wire.ChangePackage, name}]]; !it.Absent {
+				it.Obstacle = &decide.Action{Status: wire.UndoNotReversed, Reason: "it replaced " + old + ", and removed packages are not installed again"}
+			}
+		}
+	}
+}
+
+// reportPackaged adds the item of an entry that changed together with packages, after those have been removed.
+func (u *undoer) reportPackaged(ctx context.Context, p *plan, e *entry) {
+	it := &p.host.Items[p.index[e.subject()]]
+	stays := slices.ContainsFunc(it.Packages, func(name string) bool {
+		i, ok := p.index[subject{wire.ChangePackage, name}]
+		return ok && p.decided.Items[i].Verb == decide.Keep
+	})
+	restored := u.opt.Check && it.New && !it.Leftover && !stays && it.Obstacle == nil
+	if kind := u.kinds.of(e); !restored && kind != nil && !e.Unknown {
+		now, err := kind.Read(ctx, e.Name, nil)
+		restored = err == nil && (now.Equal(e.Before) || now.Equal(u.chains[e.subject()][0].Before))
+	}
+	switch {
+	case restored:
+		u.report(e, outcome{err: errUnchanged})
+	case p.action(e).Verb == decide.Keep && it.Obstacle != nil:
+		item := u.report(e, outcome{err: errUnchanged})
+		item.Status, item.Reason = it.Obstacle.Status, clip(it.Obstacle.Reason)
+	case !slices.ContainsFunc(e.step.entries, (*entry).installs) || e.Before.Exists() && !e.After.Exists():
+		u.report(e, outcome{err: notReversed(e.Note)})
+	default:
+		u.report(e, outcome{err: notReversed(leftoverReason(e, stays, u.req.Purge))}).Harmless = true
+	}
+}
+
+func leftoverReason(e *entry, packageStays, purge bool) string {
+	switch {
+	case e.Before.Exists():
+		return "a package's scripts changed it"
+	case packageStays:
+		return "it came with a package that stays"
+	case e.Kind != wire.ChangeFile:
+		return "it is the system account of a removed package"
+	case purge:
+		return "its package left it behind"
+	}
+	return "it remains from a removed package; --purge deletes it"
 }

@@ -17,15 +17,16 @@ import (
 // maxDiffBytes bounds the content in the differences of one reply.
 const maxDiffBytes = 8 << 20
 
-// preview is what check mode would have changed so far. It is empty in a real undo.
+// preview is what the simulation of an undo has changed so far. It is empty while a plan is carried out.
 type preview struct {
 	states map[subject]*entry   // the resource would be as it was before this entry
 	gone   map[string]bool      // see resource.Restoration.Gone
+	purged map[string]bool      // paths that the removal of their packages deletes
 	others map[subject][]string // summaries of the states that other stores would restore
 }
 
 func newPreview(others []wire.Change) preview {
-	p := preview{states: map[subject]*entry{}, gone: map[string]bool{}, others: map[subject][]string{}}
+	p := preview{states: map[subject]*entry{}, gone: map[string]bool{}, purged: map[string]bool{}, others: map[subject][]string{}}
 	for _, c := range others {
 		s := subject{c.Kind, c.Name}
 		p.others[s] = append(p.others[s], c.Before)
@@ -46,7 +47,7 @@ func (p *preview) restored(e *entry, from resource.State) {
 	}
 }
 
-func (p *preview) isGone(path string) bool { return p.gone[path] }
+func (p *preview) isGone(path string) bool { return p.gone[path] || p.purged[path] }
 
 // belowGone reports whether a directory above a file would have been removed or created.
 func (p *preview) belowGone(e *entry) bool {

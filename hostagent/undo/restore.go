@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"iter"
 	"math"
 	"slices"
 	"strings"
@@ -13,7 +14,7 @@ import (
 	"volant/wire"
 )
 
-// undoer serves one request to undo a run.
+// undoer restores the entries of a run, or with Options.Check simulates that.
 type undoer struct {
 	store   *Store
 	h       *history
@@ -36,24 +37,67 @@ func newUndoer(s *Store, h *history, req *wire.UndoRequest, opt Options) *undoer
 			u.chains[e.subject()] = append(u.chains[e.subject()], e)
 		}
 	}
-	if opt.Check {
-		u.preview = newPreview(req.Previewed)
-	}
 	return u
 }
 
-// restore undoes the selected steps, the latest first. A preview also goes through the later
-// ones, which a real undo has restored by now.
-func (u *undoer) restore(ctx context.Context) {
+// restore goes through the plan's actions for the selected steps, the latest first. It carries them out unless it is a preview.
+func (u *undoer) restore(ctx context.Context, p *plan) {
 	for _, s := range slices.Backward(u.h.steps) {
-		later := u.req.To != 0 && s.time > u.req.To
-		if s.time < u.req.From || later && !u.opt.Check {
+		if s.time < u.req.From || u.req.To != 0 && s.time > u.req.To {
 			continue
 		}
-		reported, diffBytes := len(u.items), u.diffBytes
-		u.recorded(ctx, slices.ContainsFunc(s.entries, u.private), func() { u.restoreStep(ctx, s) })
-		if later {
-			u.items, u.diffBytes = u.items[:reported], diffBytes
+		if ctx.Err() != nil {
+			return
+		}
+		u.restoreStep(ctx, p, s)
+	}
+}
+
+func (u *undoer) restoreStep(ctx context.Context, p *plan, s *step) {
+	u.stopFirewalls(ctx, p, s)
+	known := len(u.changes.List)
+	u.recorded(ctx, slices.ContainsFunc(s.entries, u.private), func() {
+		for batch := range u.batches(ctx, undoOrder(s.entries)) {
+			u.carryOut(ctx, p, batch)
+		}
+	})
+	u.reportRemains(p, s, u.changes.List[known:])
+}
+
+// batches yields the entries one by one, and those of a resource.Batch together.
+func (u *undoer) batches(ctx context.Context, list []*entry) iter.Seq[[]*entry] {
+	return func(yield func([]*entry) bool) {
+		for len(list) > 0 && ctx.Err() == nil {
+			n := 1
+			if _, ok := u.kinds.of(list[0]).(resource.Batch); ok {
+				for n < len(list) && list[n].Kind == list[0].Kind {
+					n++
+				}
+			}
+			if !yield(list[:n]) {
+				return
+			}
+			list = list[n:]
+		}
+	}
+}
+
+// carryOut reports the plan's actions for a batch. Outside a preview, it first restores what the plan allows, and
+// reports what happened instead.
+func (u *undoer) carryOut(ctx context.Context, p *plan, batch []*entry) {
+	allowed := slices.DeleteFunc(slices.Clone(batch), func(e *entry) bool { return u.opt.Check || !p.allows(e) })
+	results := u.restoreEntries(ctx, allowed)
+	for _, e := range batch {
+		result, done := results[e]
+		switch {
+		case done:
+			result.diff, result.mode = p.foreseen[e].diff, p.foreseen[e].mode
+			u.report(e, result)
+			p.note(ctx, e, result.err)
+		case e.Packaged:
+			u.reportPackaged(ctx, p, e)
+		default:
+			u.reportPlanned(p, e)
 		}
 	}
 }
@@ -83,23 +127,9 @@ func (u *undoer) describe(ctx context.Context, c resource.Change) {
 	}
 }
 
-func (u *undoer) restoreStep(ctx context.Context, s *step) {
-	list := undoOrder(s.entries)
-	for len(list) > 0 && ctx.Err() == nil {
-		n := 1
-		if _, ok := u.kinds.of(list[0]).(resource.Batch); ok {
-			for n < len(list) && list[n].Kind == list[0].Kind {
-				n++
-			}
-		}
-		u.restoreEntries(ctx, list[:n])
-		list = list[n:]
-	}
-}
-
 // undoOrder returns the entries of a step backward. Among adjacent files, new ones are removed
 // from the leaves up, and then the others are restored from the root down. What packages did comes
-// last, when they have been purged.
+// last, when they have been removed.
 func undoOrder(entries []*entry) []*entry {
 	var list, packaged []*entry
 	for _, e := range slices.Backward(entries) {
@@ -134,19 +164,28 @@ func undoOrder(entries []*entry) []*entry {
 	return append(list, packaged...)
 }
 
-// restoreEntries undoes one entry, or several of a resource.Batch.
-func (u *undoer) restoreEntries(ctx context.Context, list []*entry) {
+// outcome is the result of restoring an entry.
+type outcome struct {
+	err  error
+	diff wire.Dict
+	mode uint32 // see wire.UndoItem
+}
+
+// acted reports whether the resource was changed, or would be.
+func acted(err error) bool { return err == nil || errors.Is(err, resource.ErrIncomplete) }
+
+// restoreEntries undoes one entry, or several of a resource.Batch, if they are still as the run left them.
+func (u *undoer) restoreEntries(ctx context.Context, list []*entry) map[*entry]outcome {
+	results := make(map[*entry]outcome, len(list))
 	var due []*entry
 	var todo []resource.Restoration
 	for _, e := range list {
 		now, err := u.judge(ctx, e)
 		if err != nil {
-			u.report(e, err)
+			results[e] = outcome{err: err}
 			continue
 		}
-		r := resource.Restoration{
-			Name: e.Name, From: now, To: e.Before, Left: e.After, Content: u.h.content(e), Check: u.opt.Check, Credentials: u.credentials(e, now),
-		}
+		r := resource.Restoration{Name: e.Name, From: now, To: e.Before, Left: e.After, Content: u.h.content(e), Check: u.opt.Check, Purge: u.req.Purge}
 		if !e.settled {
 			r.Left = now
 		}
@@ -156,11 +195,15 @@ func (u *undoer) restoreEntries(ctx context.Context, list []*entry) {
 		due, todo = append(due, e), append(todo, r)
 	}
 	if len(due) == 0 {
-		return
+		return results
 	}
 	first := due[0]
-	diff, mode := u.diff(ctx, first, todo[0].From)
-	u.prepare(ctx, first, todo[0].From)
+	var shown outcome
+	if u.opt.Check {
+		shown.diff, shown.mode = u.diff(ctx, first, todo[0].From)
+	} else {
+		u.prepare(ctx, first, todo[0].From)
+	}
 	var errs []error
 	if batch, ok := u.kinds.of(first).(resource.Batch); ok {
 		errs = batch.RestoreAll(ctx, todo)
@@ -168,21 +211,17 @@ func (u *undoer) restoreEntries(ctx context.Context, list []*entry) {
 		errs = []error{u.kinds.of(first).Restore(ctx, todo[0])}
 	}
 	for i, e := range due {
-		if item := u.report(e, errs[i]); errs[i] == nil {
-			item.Diff, item.Mode = diff, mode
+		results[e] = outcome{errs[i], shown.diff, shown.mode}
+		if acted(errs[i]) {
 			u.preview.restored(e, todo[i].From)
-		} else if errors.Is(errs[i], resource.ErrNotReversed) && e.Kind == wire.ChangeFile && isRegular(todo[i].From) {
-			u.preview.restored(e, todo[i].From) // except for revoked keys
 		}
 	}
+	return results
 }
 
 // prepare precedes the restoration of an entry.
 func (u *undoer) prepare(ctx context.Context, e *entry, now resource.State) {
-	switch {
-	case u.opt.Check:
-		return
-	case e.Kind == wire.ChangePackage: // observation finds the packages and their files
+	if e.Kind == wire.ChangePackage { // observation finds the packages and their files
 		u.describe(ctx, resource.Tool(wire.UndoModule))
 		return
 	}
@@ -192,23 +231,4 @@ func (u *undoer) prepare(ctx context.Context, e *entry, now resource.State) {
 	c := resource.Change{Kind: e.Kind, Name: e.Name, Keys: e.Keys}
 	c.Metadata = e.Metadata && isRegular(e.Before) && isRegular(now)
 	u.describe(ctx, c)
-}
-
-// report adds the item of an entry.
-func (u *undoer) report(e *entry, err error) *wire.UndoItem {
-	item := wire.UndoItem{Change: e.change(), Task: clip(e.Task), Status: wire.UndoRestored, Private: e.Private}
-	reason := func(class error) string { return clip(strings.TrimPrefix(err.Error(), class.Error()+": ")) }
-	switch {
-	case err == nil:
-	case errors.Is(err, errUnchanged):
-		item.Status = wire.UndoUnchanged
-	case errors.Is(err, resource.ErrConflict):
-		item.Status, item.Reason = wire.UndoConflict, reason(resource.ErrConflict)
-	case errors.Is(err, resource.ErrNotReversed):
-		item.Status, item.Reason = wire.UndoNotReversed, reason(resource.ErrNotReversed)
-	default:
-		item.Status, item.Reason = wire.UndoFailed, clip(err.Error())
-	}
-	u.items = append(u.items, item)
-	return &u.items[len(u.items)-1]
 }

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
+	"slices"
 
 	"volant/hostagent/undo/resource"
 	"volant/wire"
@@ -16,6 +17,8 @@ type Options struct {
 	// Scope, if set, records the changes of the undo itself, for Session.
 	Scope   *wire.UndoScope
 	Session string
+	// Since leaves out the changes until this time, which a lockout guard has confirmed.
+	Since int64
 	// Run runs a handler that is a command. Without it, none is repeated.
 	Run func(ctx context.Context, task *wire.Task, describe func(resource.Change)) (*wire.Outcome, error)
 }
@@ -24,7 +27,7 @@ type Options struct {
 // means that the store cannot be used, or that ctx ended. changes are those recorded for Options.Scope.
 func (s *Store) Serve(ctx context.Context, req *wire.UndoRequest, opt Options) (reply *wire.UndoReply, changes *wire.Changes, err error) {
 	switch {
-	case req == nil || req.Op < wire.UndoList || req.Op > wire.UndoBlame:
+	case req == nil || req.Op < wire.UndoList || req.Op > wire.UndoPlan:
 		return nil, nil, errors.New("unknown undo operation")
 	case req.Op != wire.UndoBlame && (req.Run == "" || req.Host == ""):
 		return nil, nil, errors.New("the undo request names no run or host")
@@ -34,7 +37,7 @@ func (s *Store) Serve(ctx context.Context, req *wire.UndoRequest, opt Options) (
 	reply = &wire.UndoReply{UID: int64(uint32(s.uid)), Store: s.path} //nolint:gosec // as in wire.Hello
 	d, err := s.openDir(false)
 	if errors.Is(err, fs.ErrNotExist) {
-		if req.Op == wire.UndoRestore || req.Op == wire.UndoFinish {
+		if req.Op == wire.UndoRestore || req.Op == wire.UndoFinish || req.Op == wire.UndoPlan {
 			reply.Incomplete = errRemoved.Error()
 		}
 		return reply, nil, nil
@@ -92,15 +95,26 @@ func (s *Store) undo(ctx context.Context, d *directory, req *wire.UndoRequest, o
 	if err := h.decrypt(req.Keys); err != nil {
 		return nil, err
 	}
+	h.steps = slices.DeleteFunc(h.steps, func(s *step) bool { return s.time <= opt.Since })
 	u := newUndoer(s, h, req, opt)
-	if req.Op == wire.UndoRestore {
-		u.restore(ctx)
+	p := newPlan(ctx, u, d, undone.name)
+	if ctx.Err() != nil {
+		return nil, context.Cause(ctx)
 	}
-	if req.Op == wire.UndoFinish || req.Finish {
-		u.finish(ctx)
+	if !opt.Check && req.Planned {
+		p.due.record(p.dueRestarts())
+	}
+	if req.Op == wire.UndoPlan {
+		u.opt.Check, reply.Needs = true, p.needs()
+	}
+	if req.Op != wire.UndoFinish {
+		u.restore(ctx, p)
+	}
+	if req.Op != wire.UndoRestore || req.Finish {
+		u.finish(ctx, p)
 	}
 	reply.Items, reply.Incomplete = u.items, h.incomplete()
-	reply.Omitted = trim(&reply.Items, func(i wire.UndoItem) bool { return succeeded(i.Status) })
+	reply.Omitted = trimItems(&reply.Items)
 	u.changes.Omitted += trim(&u.changes.List, reversible)
 	if len(u.changes.List) == 0 {
 		return nil, context.Cause(ctx)

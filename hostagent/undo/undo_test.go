@@ -42,14 +42,15 @@ func TestConflictsStay(t *testing.T) {
 	h.put("dir/foreign", "x")
 	h.put("edited", "by hand")
 	h.put("between", "by hand")
-	want := h.snapshot()
 	h.write("between", "c")
 	h.next("second")
 	h.write("later", "c")
-	want[h.path("later")] = h.snapshot()[h.path("later")]
-	h.undo("run", "between restored, dir conflict, later conflict, between conflict, edited conflict")
+	want := h.snapshot()
+	reply := h.undo("run", "between conflict, dir conflict, later conflict, between conflict, edited conflict")
 	h.expect(want)
-	h.undo("run", "between unchanged, dir conflict, later conflict, between conflict, edited conflict")
+	if got := reply.Items[2].Reason; got != "the later run second changed it" {
+		t.Errorf("expected the reason to name the later run, got %q", got)
+	}
 }
 
 func TestTemporaryDirectoryStaysRemoved(t *testing.T) {

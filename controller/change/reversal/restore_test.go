@@ -78,6 +78,7 @@ func TestOrderAndResult(t *testing.T) {
 				switch {
 				case req.Op == wire.UndoList:
 					return &wire.UndoReply{UID: s.uid, Times: s.times, Keys: make([][]byte, min(1, len(s.times)))}, s.listErr
+				case req.Op == wire.UndoPlan:
 				case req.Op == wire.UndoFinish:
 					requests = append(requests, via.BecomeUser+" finish")
 				case req.Finish:

@@ -228,35 +228,17 @@ func TestMetadataOfLargeFile(t *testing.T) {
 	}
 }
 
-func TestRevokedKeys(t *testing.T) {
+func TestCompareKeysCountsRemovedAndPresentKeys(t *testing.T) {
 	const (
 		kept    = "# team\nssh-ed25519 AAAAkept a@b\n"
 		revoked = "command=\"run ssh-add AAAAkept\" ssh-rsa AAAArevoked c@d\n"
 		added   = "ssh-rsa AAAAadded\n"
 	)
-	for _, c := range []struct {
-		name     string
-		kind     Kind
-		run      string
-		withheld bool
-	}{
-		{"authorized_keys", Kind{}, kept + added, true},
-		{"authorized_keys2", Kind{}, kept + "#" + revoked, true},
-		{"alice.pub", Kind{Keys: true}, added + kept, true},
-		{"id_rsa.pub", Kind{}, kept + added, false},
-		{"authorized_keys", Kind{}, kept + revoked + added, false},
+	for now, want := range map[string][2]int{
+		kept + added: {1, 2}, kept + "#" + revoked: {1, 1}, kept + revoked + added: {0, 3}, "# none\n": {2, 0},
 	} {
-		path := workDir(t, false, "true") + "/" + c.name
-		must(t, os.WriteFile(path, []byte(kept+revoked), 0o600))
-		s := save(t, c.kind, path)
-		must(t, os.WriteFile(path, []byte(c.run), 0o600))
-		if c.withheld {
-			if err := s.restore(t, resource.Restoration{}); !errors.Is(err, resource.ErrNotReversed) || content(t, path) != kept {
-				t.Errorf("%s: got %v and %q, want only the key that stayed", c.name, err, content(t, path))
-			}
-		}
-		if err := s.restore(t, resource.Restoration{Credentials: c.withheld}); err != nil || content(t, path) != kept+revoked {
-			t.Errorf("%s: got %v and %q, want the old keys", c.name, err, content(t, path))
+		if removed, present := CompareKeys([]byte(kept+revoked), []byte(now)); [2]int{removed, present} != want {
+			t.Errorf("%q: got %d removed and %d present keys, want %v", now, removed, present, want)
 		}
 	}
 }

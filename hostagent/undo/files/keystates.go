@@ -7,13 +7,11 @@ import (
 	"slices"
 	"strings"
 
-	"golang.org/x/sys/unix"
-
 	"volant/hostagent/undo/resource"
 )
 
-// An undo without credentials leaves a list of keys in a state that the run never had. The states
-// of such a file therefore have a digest of each line, by which a later undo recognizes it.
+// The states of a list of keys have a digest of each line. They identify a list that 0.3.0 restored without its
+// revoked keys, so that --restore-credentials can complete it.
 
 // keyLine has the digests of a line and of its key, which is 0 if it has none.
 type keyLine struct {
@@ -49,13 +47,6 @@ func (f *file) keys() map[uint64]bool {
 func (f *file) lacksKeysOf(o *file) bool {
 	keys := f.keys()
 	return slices.ContainsFunc(o.Lines, func(l keyLine) bool { return !keys[l.Key] })
-}
-
-// HasKeysOf reports whether now is a list of authorized keys with all the keys of old.
-func HasKeysOf(now, old resource.State) bool {
-	f, _ := decode(now)
-	o, _ := decode(old)
-	return f.Keys && o.Size <= maxKeyFile && (o.Keys || o.kind() != unix.S_IFREG && o.kind() != unix.S_IFLNK) && !f.lacksKeysOf(o)
 }
 
 // Withheld reports whether now is the list of authorized keys old, without some keys that one of the later states lacks.

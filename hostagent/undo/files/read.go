@@ -76,7 +76,7 @@ func (k Kind) read(ctx context.Context, h *handle, name string, content io.Write
 		}
 		f.Target = b[:n]
 	case unix.S_IFREG:
-		f.Keys = k.Keys || listsKeys(name)
+		f.Keys = k.Keys || NamedForKeys(name)
 		if f.Keys && f.Size <= maxKeyFile {
 			var b bytes.Buffer
 			err := hash(io.MultiWriter(&b, cmp.Or(content, io.Discard)))

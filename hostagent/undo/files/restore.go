@@ -49,13 +49,7 @@ func (Kind) Restore(ctx context.Context, r resource.Restoration) error {
 	if uid := os.Geteuid(); uid != 0 && to.exists() && int(to.UID) != uid && to.Links < 2 && (!from.exists() || from.UID != to.UID) {
 		return fmt.Errorf("%w: it belonged to %s, and the task's user cannot give files away", resource.ErrNotReversed, to.owner())
 	}
-	withheld, err := x.withholdKeys(r)
-	switch {
-	case err != nil:
-		return err
-	case withheld != nil && (r.Check || !from.regular()):
-		return withheld
-	case r.Check:
+	if r.Check {
 		return x.foresee(r.Gone)
 	}
 	if err := x.restore(ctx); err != nil {
@@ -65,7 +59,7 @@ func (Kind) Restore(ctx context.Context, r resource.Restoration) error {
 		_ = d.Sync() // not every file system can
 		_ = d.Close()
 	}
-	return withheld
+	return nil
 }
 
 func (x *restorer) close() {

@@ -128,6 +128,15 @@ func Size(s resource.State) int64 {
 	return f.Size
 }
 
+// Digest identifies the content of a state. It is empty if there is none.
+func Digest(s resource.State) string {
+	f, _ := decode(s)
+	if f.Size == 0 {
+		return ""
+	}
+	return string(f.Digest)
+}
+
 // HasContent reports whether a state is of a regular file whose content has a SHA-256 digest.
 func HasContent(s resource.State, digest []byte) bool {
 	f, _ := decode(s)

@@ -6,6 +6,7 @@ import (
 	"bytes"
 	"context"
 	"errors"
+	"fmt"
 	"io"
 
 	"volant/wire"
@@ -96,8 +97,8 @@ type Restoration struct {
 	Left State
 	// Check changes nothing, and returns the error that can be foreseen.
 	Check bool
-	// Credentials allows revoked passwords and SSH keys to come back.
-	Credentials bool
+	// Purge also deletes the configuration files and data of a package.
+	Purge bool
 	// Gone reports, with Check, whether the preview has already removed or replaced the file at
 	// a path. Without it, the conflicts of directories are not foreseen.
 	Gone func(path string) bool
@@ -107,6 +108,10 @@ type Restoration struct {
 var (
 	ErrConflict    = errors.New("conflict")
 	ErrNotReversed = errors.New("not reversed")
+	// ErrIncomplete is an ErrNotReversed after the resource was restored as far as possible.
+	ErrIncomplete = fmt.Errorf("%w", ErrNotReversed)
+	// ErrNotRunning is the result of a restart or reload that left a stopped service alone.
+	ErrNotRunning = errors.New("it is not running")
 )
 
 // Kind reads and restores the resources of one wire.ChangeKind.

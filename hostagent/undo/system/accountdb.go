@@ -16,7 +16,6 @@ import (
 
 	"volant/hostagent/undo/files"
 	"volant/hostagent/undo/resource"
-	"volant/internal/atomicfile"
 	"volant/internal/fileid"
 )
 
@@ -184,16 +183,21 @@ func editAccounts(ctx context.Context, r resource.Restoration, change func(datab
 		return err
 	}
 	defer flushCaches(ctx)
+	ctx = context.WithoutCancel(ctx) // the files must agree with each other
 	for _, file := range accountFiles {
-		data := db[file].bytes()
-		if !bytes.Equal(data, now[file].Data) {
-			if err := atomicfile.Write(file, data, atomicfile.Options{Mode: defaultMode(file), Sync: true}); err != nil {
+		f := now[file]
+		if data := db[file].bytes(); !bytes.Equal(data, f.Data) {
+			if !f.Exists {
+				f = smallFile{Exists: true, Mode: defaultMode(file)}
+			}
+			f.Data = data
+			if err := f.write(ctx, file, f.attributes); err != nil {
 				return err
 			}
 		}
 		for _, b := range backups {
-			if b.Of == file && b.Digest == sha256.Sum256(data) && !bytes.Equal(encode(b.File), encode(now[file+"-"])) {
-				if err := b.File.write(file + "-"); err != nil {
+			if b.Of == file && b.Digest == sha256.Sum256(f.Data) && !bytes.Equal(encode(b.File), encode(now[file+"-"])) {
+				if err := b.File.write(ctx, file+"-", f.attributes); err != nil {
 					return err
 				}
 			}

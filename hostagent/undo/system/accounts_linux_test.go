@@ -1,9 +1,10 @@
 package system
 
 import (
+	"slices"
 	"testing"
 
-	"github.com/google/go-cmp/cmp"
+	"golang.org/x/sys/unix"
 
 	"volant/hostagent/modules/sandbox"
 	"volant/hostagent/undo/resource"
@@ -30,19 +31,16 @@ func TestAccounts(t *testing.T) {
 test -z "$(cd /etc; grep -w cat passwd shadow group gshadow subuid subgid)"`,
 		},
 		{
-			name: "new user in use", change: "useradd cat", meanwhile: "usermod -p '$6$own$pw' cat", unforeseen: true,
+			name: "new user in use", change: "useradd cat", meanwhile: "usermod -p '$6$own$pw' cat",
 			remaining: []string{"group cat: conflict", "user cat: conflict"}, after: "grep '^cat:.6.own' /etc/shadow",
 		},
 		{name: "attributes", change: "usermod -s /bin/false -c x -G crew -f 3 ann; chage -M 60 -m 7 ann; gpasswd -A bob team"},
 		{name: "IDs and home", changes: ann, change: "usermod -u 4010 -g crew -m -d /home/other ann"},
 		{name: "password set", change: "usermod -p '$6$x$y' bob"},
-		{name: "password changed, with credentials", change: "usermod -p '$6$x$y' ann", credentials: true},
-		{
-			name: "password locked", changes: ann, change: "usermod -L -s /bin/false ann",
-			remaining: []string{"password ann: not reversed"}, after: `grep '^ann:!' /etc/shadow; grep '^ann:.*/sh$' /etc/passwd`,
-		},
-		{name: "account expired", change: "chage -E 5 bob", remaining: []string{"password bob: not reversed"}, after: "grep '^bob:.*:5:$' /etc/shadow"},
-		{name: "users removed", change: "userdel ann; userdel bob", credentials: true},
+		{name: "password changed", change: "usermod -p '$6$x$y' ann"},
+		{name: "password locked", changes: ann, change: "usermod -L -s /bin/false ann"},
+		{name: "account expired", change: "chage -E 5 bob"},
+		{name: "users removed", change: "userdel ann; userdel bob"},
 		{name: "user without a password removed", changes: func() []resource.Change { return RemovedUser("bob", false) }, change: "userdel bob"},
 		{
 			name: "uid taken", change: "userdel bob", meanwhile: "useradd -N -u 4002 dan", unforeseen: true,
@@ -64,22 +62,51 @@ test -z "$(cd /etc; grep -w cat passwd shadow group gshadow subuid subgid)"`,
 	})
 }
 
-func TestRemovedUserCannotLogInUntilAsked(t *testing.T) {
+func TestRevocationTellsEndedLoginsFromOtherChanges(t *testing.T) {
 	box := sandbox.New(t)
-	box.Start(t, accounts+"; mkdir -p /home/bob/.ssh; echo key >/home/bob/.ssh/authorized_keys")
-	for _, user := range []string{"ann", "bob"} { // by password, by key
-		before := shell(t, accountState)
-		list := surveyed(t, "userdel "+user)
-		want := []string{"password " + user + ": not reversed", "user " + user + ": not reversed"}
-		if diff := cmp.Diff(want, undo(t, list, resource.Restoration{})); diff != "" {
-			t.Errorf("undo leaves (-want +got):\n%s", diff)
+	box.Start(t, accounts+"; useradd -m cat; mkdir /home/cat/.ssh; echo key >/home/cat/.ssh/authorized_keys")
+	for script, want := range map[string][2]bool{ // a credential, and the login
+		"usermod -p '$6$x$y' ann":           {true, false},
+		"usermod -p '$6$x$y' bob":           {false, false},
+		"usermod -L ann":                    {true, true},
+		"chage -E 5 bob":                    {true, true},
+		"userdel ann":                       {true, true},
+		"userdel cat":                       {false, true},
+		"userdel bob":                       {false, false},
+		"usermod -s /usr/sbin/nologin cat":  {false, true},
+		"usermod -s /usr/sbin/nologin sync": {false, false},
+		"usermod -G '' ann":                 {false, false},
+	} {
+		box.Fresh(t)
+		var got [2]bool
+		for _, o := range surveyed(t, script) {
+			credential, login := Revocation(o.Kind, o.Before, o.After)
+			got = [2]bool{got[0] || credential, got[1] || login}
 		}
-		shell(t, "grep '^"+user+":!:.*:1:$' /etc/shadow")
-		if remaining := undo(t, list, resource.Restoration{Credentials: true}); remaining != nil {
-			t.Errorf("with credentials, undo leaves %q, want nothing", remaining)
+		if got != want {
+			t.Errorf("%s: got %v for a revoked credential and login, want %v", script, got, want)
 		}
-		if diff := cmp.Diff(before, shell(t, accountState)); diff != "" {
-			t.Errorf("the state is not as before (-want +got):\n%s", diff)
+	}
+}
+
+func TestAccountFilesKeepExtendedAttributes(t *testing.T) {
+	box := sandbox.New(t)
+	box.Start(t, accounts)
+	list := surveyed(t, "useradd cat")
+	names := []string{"/etc/passwd", "/etc/shadow", "/etc/shadow-", "/etc/group", "/etc/subuid"}
+	for _, name := range names {
+		if err := unix.Setxattr(name, "trusted.label", []byte(name), 0); err != nil {
+			t.Fatal(err)
+		}
+	}
+	list = slices.DeleteFunc(list, func(o resource.Observation) bool { return o.Kind == wire.ChangeFile })
+	if remaining := undo(t, list, resource.Restoration{}); remaining != nil {
+		t.Errorf("undo leaves %q, want nothing", remaining)
+	}
+	for _, name := range names {
+		label := make([]byte, 100)
+		if n, err := unix.Getxattr(name, "trusted.label", label); err != nil || string(label[:n]) != name {
+			t.Errorf("expected %s to keep its extended attribute, got %q and %v", name, label, err)
 		}
 	}
 }

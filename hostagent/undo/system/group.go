@@ -70,10 +70,8 @@ func (k groupKind) Restore(ctx context.Context, r resource.Restoration) error {
 	}
 	return editAccounts(ctx, r, func(db database) error {
 		switch {
-		case !db.group(r.Name).Equal(r.From):
+		case !r.Check && !db.group(r.Name).Equal(r.From):
 			return conflict("the group changed while it was being restored")
-		case !r.Credentials && to.Gshadow != nil && to.Gshadow[fieldHash] != "" && revoked(hashOf(from.Gshadow), to.Gshadow[fieldHash]):
-			return errCredentials
 		case to.Group == nil:
 			for _, user := range db.usersOf(r.Name) {
 				if !k.users[user] {

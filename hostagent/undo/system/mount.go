@@ -110,14 +110,14 @@ func (k mountKind) Restore(ctx context.Context, r resource.Restoration) error {
 		return err
 	}
 	if from.Depth < to.Depth && to.inMemory() && extra.Bind == "" {
-		return notReversed("its files were lost when it was unmounted; only the mount is restored")
+		return fmt.Errorf("%w: its files were lost when it was unmounted; only the mount is restored", resource.ErrIncomplete)
 	}
 	if r.Check {
 		return nil
 	}
 	state, err := k.Read(ctx, r.Name, nil)
 	if err == nil && !state.Equal(r.To) {
-		return notReversed("the kernel did not restore all of its options")
+		return fmt.Errorf("%w: the kernel did not restore all of its options", resource.ErrIncomplete)
 	}
 	return err
 }

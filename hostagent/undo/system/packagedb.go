@@ -28,6 +28,10 @@ var rpmFiles = []string{
 	"/var/lib/rpm/Packages",
 }
 
+// rpmKeys is the name under which rpm lists all signing keys. Each key is a package of its own here, named with its
+// version. The common name is still read, because undo data of 0.3.0 has it.
+const rpmKeys = "gpg-pubkey"
+
 // Statuses of dpkg.
 const (
 	statusInstalled = "installed"
@@ -170,6 +174,9 @@ func readRPM(ctx context.Context) (packageList, error) {
 		list := packageList{}
 		for _, line := range slices.Sorted(strings.Lines(out)) {
 			name, version, _ := strings.Cut(strings.TrimSpace(line), " ")
+			if name == rpmKeys {
+				list[name+"-"+version] = packageState{RPM: true, Status: statusInstalled, Version: version}
+			}
 			list[name] = packageState{RPM: true, Status: statusInstalled, Version: strings.TrimSpace(list[name].Version + " " + version)}
 		}
 		return list, err
@@ -184,6 +191,9 @@ func InstalledPackages(ctx context.Context) (map[string]string, error) {
 	all := map[string]string{}
 	for _, list := range []packageList{parseDpkg(string(status.Data)), rpm} {
 		for name, p := range list {
+			if strings.HasPrefix(name, rpmKeys+"-") {
+				continue
+			}
 			if i := strings.LastIndexByte(name, '.'); p.RPM && i > 0 {
 				name = name[:i] + ":" + name[i+1:]
 			}
@@ -234,6 +244,7 @@ func comparePackages(before, after packageList, err error) (list []resource.Obse
 			}
 		}
 	}
+	delete(names, rpmKeys)
 	for _, name := range slices.Sorted(maps.Keys(names)) {
 		o := resource.Observation{Kind: wire.ChangePackage, Name: name, Before: before.state(name), After: after.state(name)}
 		if o.Unrestorable = irreversible(after[name], before[name]); o.Unrestorable == "" {

@@ -13,6 +13,7 @@ import (
 	"strings"
 	"time"
 
+	"volant/hostagent/undo/files"
 	"volant/hostagent/undo/resource"
 )
 
@@ -54,7 +55,7 @@ func (p packageState) digests() map[string]string {
 // removal is a set of packages to remove in one transaction.
 type removal struct {
 	names []string
-	// keep are the packages that had configuration files before the run.
+	// keep are the packages that are removed without being purged.
 	keep map[string]bool
 	// foreign are configuration files that were there before their package.
 	foreign []string
@@ -64,7 +65,7 @@ func (k packageKind) RestoreAll(ctx context.Context, list []resource.Restoration
 	errs := make([]error, len(list))
 	debs, err := readDpkg()
 	failures, check := map[string]error{}, len(list) > 0 && list[0].Check
-	removals := map[bool]*removal{false: {keep: map[string]bool{}}, true: {}} // by whether rpm has them
+	removals := map[bool]*removal{false: {keep: map[string]bool{}}, true: {keep: map[string]bool{}}} // by whether rpm has them
 	for _, r := range list {
 		from, err1 := decode[packageState](r.From.Data)
 		to, err2 := decode[packageState](r.To.Data)
@@ -91,7 +92,7 @@ func (k packageKind) RestoreAll(ctx context.Context, list []resource.Restoration
 		case rpm:
 			err = act(ctx, append([]string{"rpm", "-e", "--allmatches", "--"}, set.names...)...)
 		default:
-			err = set.purge(ctx)
+			err = set.remove(ctx)
 		}
 		for _, name := range set.names {
 			failures[name] = err
@@ -105,7 +106,7 @@ func (k packageKind) RestoreAll(ctx context.Context, list []resource.Restoration
 
 // add includes a package, unless purging it would delete a later edit of its configuration.
 func (s *removal) add(r resource.Restoration, now, to packageState) error {
-	if to.Status == statusConfig {
+	if !r.Purge || to.Status == statusConfig {
 		s.names, s.keep[r.Name] = append(s.names, r.Name), true
 		return nil
 	}
@@ -218,13 +219,14 @@ func servicesOf(packages []string) (units []string) {
 	return units
 }
 
-func (s *removal) purge(ctx context.Context) error {
+func (s *removal) remove(ctx context.Context) error {
 	saved := map[string]smallFile{}
 	for _, file := range s.foreign {
 		f, err := readSmall(file)
 		if err != nil {
 			return err
 		}
+		f.attributes, _ = files.Kind{}.Read(ctx, file, nil) // without them it gets those of its directory
 		saved[file] = f
 	}
 	services := servicesOf(s.names)
@@ -243,7 +245,7 @@ func (s *removal) purge(ctx context.Context) error {
 		}
 	}
 	for file, f := range saved {
-		err = errors.Join(err, os.MkdirAll(filepath.Dir(file), 0o755), f.write(file)) //nolint:gosec // as dpkg creates them
+		err = errors.Join(err, os.MkdirAll(filepath.Dir(file), 0o755), f.write(ctx, file, f.attributes)) //nolint:gosec // as dpkg creates them
 	}
 	return err
 }

@@ -23,25 +23,26 @@ func TestDebianPackages(t *testing.T) {
 	box.Start(t, sandbox.AptSystem+debs)
 	const both = "dpkg --force-confold -i /srv/lib1.deb /srv/app1.deb"
 	play(t, box, "dpkg -l | tail -n +6 | tr -s ' '; head /etc/lib/* /etc/app/* || true", []scenario{
-		{name: "new", change: both},
+		{name: "new", change: both, after: "test -f /etc/app/conf; dpkg -s app | grep -x 'Status: deinstall ok config-files'"},
+		{name: "new, purged", change: both, purge: true},
 		{
-			name: "needed by another", change: both, meanwhile: "dpkg -i /srv/other1.deb",
+			name: "needed by another", purge: true, change: both, meanwhile: "dpkg -i /srv/other1.deb",
 			remaining: []string{"package lib: not reversed"}, after: "test -f /etc/lib/conf -a -f /etc/other/conf -a ! -e /etc/app",
 		},
 		{
-			name: "edited later", change: both, meanwhile: "echo mine >/etc/app/conf", unforeseen: true,
+			name: "edited later", purge: true, change: both, meanwhile: "echo mine >/etc/app/conf", unforeseen: true,
 			remaining: []string{"package app: conflict", "package lib: not reversed"}, after: "grep mine /etc/app/conf",
 		},
-		{name: "configuration left over", setup: both + "; echo mine >/etc/app/conf; dpkg -r app; dpkg -r lib", change: both},
-		{name: "configured first", setup: "mkdir /etc/app; echo mine >/etc/app/conf", change: both},
-		{name: "file of another package", change: "dpkg -i /srv/stale1.deb; " + both},
+		{name: "configuration left over", purge: true, setup: both + "; echo mine >/etc/app/conf; dpkg -r app; dpkg -r lib", change: both},
+		{name: "configured first", purge: true, setup: "mkdir /etc/app; echo mine >/etc/app/conf", change: both},
+		{name: "file of another package", purge: true, change: "dpkg -i /srv/stale1.deb; " + both},
 		{name: "held", setup: both, change: "echo app hold | dpkg --set-selections"},
 		{
 			name: "upgraded and removed", setup: both, change: "dpkg -i /srv/lib2.deb; dpkg -P app",
 			remaining: []string{"package app: not reversed", "package lib: not reversed"}, after: "dpkg -s lib | grep 'Version: 2'",
 		},
 		{
-			name: "account of a script", change: "dpkg -i /srv/daemon1.deb",
+			name: "account of a script", purge: true, change: "dpkg -i /srv/daemon1.deb",
 			remaining: []string{"group lab: not reversed"}, after: "getent group lab; test ! -e /etc/daemon",
 		},
 	})
@@ -56,4 +57,15 @@ func TestRPMPackages(t *testing.T) {
 		{name: "new", change: install + "lab-available* lab-other*"},
 		{name: "upgraded", change: install + "lab-old-2*", remaining: []string{"package lab-old.noarch: not reversed"}, after: "rpm -q lab-old-2.0"},
 	})
+}
+
+func TestEachRPMKeyIsAPackage(t *testing.T) {
+	key := func(version string) packageState {
+		return packageState{RPM: true, Status: statusInstalled, Version: version}
+	}
+	before := packageList{rpmKeys: key("a-1"), rpmKeys + "-a-1": key("a-1")}
+	after := packageList{rpmKeys: key("a-1 b-2"), rpmKeys + "-a-1": key("a-1"), rpmKeys + "-b-2": key("b-2")}
+	if got := comparePackages(before, after, nil); len(got) != 1 || got[0].Name != "gpg-pubkey-b-2" || got[0].Unrestorable != "" {
+		t.Errorf("got %+v, want only the second key, as a package that can be removed", got)
+	}
 }

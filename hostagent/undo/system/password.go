@@ -3,7 +3,6 @@ package system
 import (
 	"context"
 	"io"
-	"os"
 	"strconv"
 	"strings"
 	"time"
@@ -13,15 +12,15 @@ import (
 
 // passwordKind is the part of a user's shadow entry that decides whether it can log in. It is apart from
 // userKind so that all else can be restored while a revoked password stays revoked.
-type passwordKind struct{ byCounterAction }
+type passwordKind struct {
+	byCounterAction
+	checked map[string]bool // users whose password check mode would have restored
+}
 
 type login struct{ Hash, Changed, Expires string }
 
-// noLogin is what a removed user comes back with: no password, and expired, which also disables its SSH keys.
-// It counts as absent, so that a later undo can still restore the password.
+// noLogin is the login of a user who does not exist. 0.3.0 also gave it to removed users that it restored without credentials.
 var noLogin = login{Hash: "!", Expires: "1"}
-
-var errCredentials = notReversed("the run revoked this password or login; it comes back only with --restore-credentials")
 
 func loginOf(shadow []string) login {
 	if shadow == nil {
@@ -57,28 +56,6 @@ func (l login) expired() bool {
 	return err == nil && day >= 0 && day <= time.Now().Unix()/(24*60*60)
 }
 
-// revokedFrom reports whether restoring l would let somebody log in who cannot now.
-func (l login) revokedFrom(now login, passwd []string) bool {
-	if revoked(now.Hash, l.Hash) {
-		return true
-	}
-	if !now.expired() || l.expired() {
-		return false
-	}
-	if hasPassword(l.Hash) || now != noLogin {
-		return true
-	}
-	if passwd == nil { // in check mode; restoring the user reports it
-		return false
-	}
-	keys := passwd[fieldHome] + "/.ssh"
-	if localDir(keys) == nil {
-		return false
-	}
-	info, err := os.Stat(keys + "/authorized_keys")
-	return err == nil && info.Size() > 0
-}
-
 func (db database) password(name string) resource.State {
 	l := loginOf(db[shadowFile].entry(name))
 	if l == noLogin {
@@ -103,7 +80,7 @@ func (passwordKind) Read(_ context.Context, name string, content io.Writer) (res
 	return readAccount(content, func(db database) resource.State { return db.password(name) })
 }
 
-func (passwordKind) Restore(ctx context.Context, r resource.Restoration) error {
+func (k passwordKind) Restore(ctx context.Context, r resource.Restoration) error {
 	to, err := decode[login](r.To.Data)
 	if err != nil {
 		return err
@@ -114,11 +91,11 @@ func (passwordKind) Restore(ctx context.Context, r resource.Restoration) error {
 	return editAccounts(ctx, r, func(db database) error {
 		shadow := db[shadowFile].entry(r.Name)
 		switch {
+		case r.Check: // the later changes of the run are still in place
+			k.checked[r.Name] = true
 		case !db.password(r.Name).Equal(r.From):
 			return conflict("the password changed while it was being restored")
-		case !r.Credentials && to.revokedFrom(loginOf(shadow), db[passwdFile].entry(r.Name)):
-			return errCredentials
-		case shadow == nil && !r.Check: // in check mode, the user is not back yet
+		case shadow == nil:
 			return notReversed("the user does not exist")
 		}
 		to.into(shadow)

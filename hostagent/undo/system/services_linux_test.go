@@ -37,8 +37,9 @@ func TestInitScripts(t *testing.T) {
 	} {
 		box.Fresh(t)
 		shell(t, initScript+c.now)
-		err := Kinds()[wire.ChangeRestart].Restore(t.Context(), resource.Restoration{Name: "/etc/init.d/lab", To: c.to, Left: c.left})
-		if got := shell(t, "sed /status/d /srv/log"); got != c.want || err != nil {
+		now, _ := read(t, wire.ChangeRestart, "/etc/init.d/lab")
+		err := Kinds()[wire.ChangeRestart].Restore(t.Context(), resource.Restoration{Name: "/etc/init.d/lab", From: now, To: c.to, Left: c.left})
+		if got := shell(t, "sed /status/d /srv/log"); got != c.want || (err != nil) != (c.want == "") {
 			t.Errorf("repeating a restart when %s: got %q and %v, want %q", name, got, err, c.want)
 		}
 	}

@@ -1,14 +1,15 @@
 package system
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"io/fs"
 	"os"
 	"syscall"
 
+	"volant/hostagent/undo/files"
 	"volant/hostagent/undo/resource"
-	"volant/internal/atomicfile"
 )
 
 // smallFile is a regular file in memory.
@@ -42,15 +43,14 @@ func readSmall(name string) (smallFile, error) {
 	return smallFile{Exists: true, Mode: info.Mode().Perm(), UID: int(st.Uid), GID: int(st.Gid), Data: data}, err
 }
 
-func (f smallFile) write(name string) error {
+// write gives a file the content, mode and owner of f. It keeps its extended attributes, such as the SELinux
+// label. A missing file gets those of the state like.
+func (f smallFile) write(ctx context.Context, name string, like resource.State) error {
 	if !f.Exists {
 		if err := os.Remove(name); !errors.Is(err, os.ErrNotExist) {
 			return err
 		}
 		return nil
 	}
-	if err := atomicfile.Write(name, f.Data, atomicfile.Options{Mode: 0o600, Sync: true}); err != nil {
-		return err
-	}
-	return errors.Join(os.Chown(name, f.UID, f.GID), os.Chmod(name, f.Mode))
+	return files.Write(ctx, name, f.Data, like, f.Mode, f.UID, f.GID)
 }

@@ -32,7 +32,7 @@ import (
 // The states of a restart and a reload say whether the service runs. They are recorded even if they are
 // equal, and Restore repeats the action. The kind of packages is a resource.Batch.
 func Kinds() map[wire.ChangeKind]resource.Kind {
-	checked := map[string]bool{}
+	checked, passwords := map[string]bool{}, map[string]bool{}
 	return map[wire.ChangeKind]resource.Kind{
 		wire.ChangeUnit:     unitKind{},
 		wire.ChangeRestart:  repeatKind{verb: "restart"},
@@ -41,8 +41,8 @@ func Kinds() map[wire.ChangeKind]resource.Kind {
 		wire.ChangeMount:    mountKind{},
 		wire.ChangeHostname: hostnameKind{},
 		wire.ChangeCrontab:  crontabKind{},
-		wire.ChangeUser:     userKind{checked: checked},
-		wire.ChangePassword: passwordKind{},
+		wire.ChangeUser:     userKind{checked: checked, passwords: passwords},
+		wire.ChangePassword: passwordKind{checked: passwords},
 		wire.ChangeGroup:    groupKind{users: checked, groups: map[string]bool{}},
 		wire.ChangePackage:  packageKind{checked: map[string]bool{}},
 	}

@@ -118,7 +118,7 @@ func undo(t *testing.T, list []resource.Observation, options resource.Restoratio
 type scenario struct {
 	name, setup, change, meanwhile string
 	changes                        func() []resource.Change // nil: they are observed
-	credentials                    bool
+	purge                          bool
 	remaining                      []string
 	unforeseen                     bool   // by check mode
 	after                          string // must succeed; empty: the state is as before the change
@@ -142,14 +142,14 @@ func play(t *testing.T, box *sandbox.Sandbox, state string, scenarios []scenario
 			if len(list) == 0 || changed == before {
 				t.Fatalf("got %d changes, want some and another state than %s", len(list), before)
 			}
-			preview := undo(t, list, resource.Restoration{Check: true, Credentials: s.credentials})
+			preview := undo(t, list, resource.Restoration{Check: true, Purge: s.purge})
 			if diff := cmp.Diff(s.remaining, preview); diff != "" && !s.unforeseen {
 				t.Errorf("the preview leaves (-want +got):\n%s", diff)
 			}
 			if diff := cmp.Diff(changed, shell(t, state)); diff != "" {
 				t.Errorf("the preview changed the host:\n%s", diff)
 			}
-			if diff := cmp.Diff(s.remaining, undo(t, list, resource.Restoration{Credentials: s.credentials})); diff != "" {
+			if diff := cmp.Diff(s.remaining, undo(t, list, resource.Restoration{Purge: s.purge})); diff != "" {
 				t.Errorf("undo leaves (-want +got):\n%s", diff)
 			}
 			if s.after != "" {

@@ -124,6 +124,9 @@ func (unitKind) Read(ctx context.Context, name string, _ io.Writer) (resource.St
 // Runs reports whether a state is that of a running service.
 func Runs(s resource.State) bool { return string(s.Data) == running }
 
+// Failed reports whether the state of a service is that of one that ended with an error.
+func Failed(s resource.State) bool { return s.Summary == failed }
+
 // Missing reports whether the state of a service is that of one that is not installed.
 func Missing(s resource.State) bool { return s.Summary == missing }
 
@@ -175,19 +178,30 @@ func (k repeatKind) Read(ctx context.Context, name string, _ io.Writer) (resourc
 // Restore repeats the action if the service runs. It starts one that the run's action brought down,
 // and leaves alone one that was stopped on purpose.
 func (k repeatKind) Restore(ctx context.Context, r resource.Restoration) error {
-	if r.Check {
-		return nil
+	verb := k.verb
+	switch {
+	case k.ofManager(r.Name):
+	case Runs(r.From):
+	case Runs(r.To) && (r.From.Summary == failed || r.From.Summary == stopped && !Runs(r.Left)):
+		verb = "start"
+	default:
+		return resource.ErrNotRunning
 	}
-	if k.ofManager(r.Name) {
+	switch {
+	case r.Check:
+		return nil
+	case k.ofManager(r.Name):
 		return reloadManager(ctx, r.Name)
 	}
-	switch state, _, err := serviceState(ctx, r.Name); {
-	case err != nil:
-		return err
-	case state == running:
-		return start(ctx, r.Name, k.verb)
-	case Runs(r.To) && (state == failed || state == stopped && !Runs(r.Left)):
-		return start(ctx, r.Name, "start")
+	return start(ctx, r.Name, verb)
+}
+
+// UnitText returns the unit files of a service, or nothing if it has none.
+func UnitText(ctx context.Context, name string) []byte {
+	argv := control(name, "cat")
+	if argv[0] != "systemctl" {
+		return nil
 	}
-	return nil
+	text, _ := query(ctx, argv...)
+	return []byte(text)
 }

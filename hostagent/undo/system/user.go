@@ -30,7 +30,8 @@ const (
 // of a directory service has only memberships.
 type userKind struct {
 	byCounterAction
-	checked map[string]bool // users that check mode would have restored
+	checked   map[string]bool // users that check mode would have restored
+	passwords map[string]bool // likewise
 }
 
 type userState struct {
@@ -141,7 +142,6 @@ type userChange struct {
 	resource.Restoration
 	from, to    userState
 	extra, left userExtra
-	withheld    bool // the user comes back without a way to log in
 }
 
 func (k userKind) Restore(ctx context.Context, r resource.Restoration) error {
@@ -156,7 +156,7 @@ func (k userKind) Restore(ctx context.Context, r resource.Restoration) error {
 	}
 	expected := r.From
 	change := func(db database) error {
-		if !db.user(r.Name, false).Equal(expected) {
+		if !r.Check && !db.user(r.Name, false).Equal(expected) {
 			return conflict("the user changed while it was being restored")
 		}
 		if err := k.refuse(c, db); err != nil {
@@ -175,9 +175,6 @@ func (k userKind) Restore(ctx context.Context, r resource.Restoration) error {
 		return err
 	}
 	k.checked[r.Name] = r.Check
-	if c.withheld {
-		return notReversed("the user is restored with logins disabled; its password and SSH keys need --restore-credentials")
-	}
 	return nil
 }
 
@@ -188,12 +185,14 @@ func (k userKind) refuse(c *userChange, db database) error {
 		if other != "" && !c.extra.SharedID && (c.from.Passwd == nil || c.from.Passwd[fieldID] != p[fieldID]) {
 			return conflict("uid %s now belongs to %s", p[fieldID], other)
 		}
-		if !c.Credentials && revoked(hashOf(c.from.Passwd), p[fieldHash]) {
-			return errCredentials
+	} else if c.from.Passwd != nil {
+		now := loginOf(db[shadowFile].entry(c.Name))
+		if hasPassword(now.Hash) && c.Left.Exists() && now.Hash != c.left.Login.Hash && !k.passwords[c.Name] {
+			return conflict("its password has changed")
 		}
-	} else if now := loginOf(db[shadowFile].entry(c.Name)); c.from.Passwd != nil && hasPassword(now.Hash) && c.Left.Exists() &&
-		now.Hash != c.left.Login.Hash && !c.Check { // in check mode, a later task's password is still there
-		return conflict("its password has changed")
+		if pid := processOf(c.from.Passwd[fieldID], true); pid != 0 && !c.left.SharedID {
+			return conflict("the user is logged in (process %d)", pid)
+		}
 	}
 	for _, l := range c.to.Lists {
 		if db[l.File].entry(l.Group) == nil && !c.Check { // in check mode, the group is not back yet
@@ -211,7 +210,7 @@ func (c *userChange) prepare(ctx context.Context) (resource.State, error) {
 	}
 	if to == nil {
 		idle.Before(ctx, []string{"userdel", c.Name}, "/")
-		if pid := processOf(from[fieldID]); pid != 0 && !c.left.SharedID {
+		if pid := processOf(from[fieldID], false); pid != 0 && !c.left.SharedID {
 			return c.From, conflict("process %d runs as this user", pid)
 		}
 		return c.From, nil
@@ -236,27 +235,34 @@ func (c *userChange) prepare(ctx context.Context) (resource.State, error) {
 	return userKind{}.Read(ctx, c.Name, nil)
 }
 
-// processOf returns a process of this host that has the real user ID, or 0.
-func processOf(uid string) int {
+// processOf returns a process of this host that has the real user ID, or 0. With terminal, it must have one.
+func processOf(uid string, terminal bool) int {
 	for pid := range proc.PIDs("/proc") {
-		status, _ := os.ReadFile("/proc/" + strconv.Itoa(pid) + "/status")
-		if text := string(status); strings.Contains(text, "\nUid:\t"+uid+"\t") && !strings.Contains(text, "\nState:\tZ") && proc.Shares(pid, "/etc") {
+		dir := "/proc/" + strconv.Itoa(pid)
+		status, _ := os.ReadFile(dir + "/status")
+		text := string(status)
+		if !strings.Contains(text, "\nUid:\t"+uid+"\t") || strings.Contains(text, "\nState:\tZ") || !proc.Shares(pid, "/etc") {
+			continue
+		}
+		if !terminal || hasTerminal(dir) {
 			return pid
 		}
 	}
 	return 0
 }
 
+// hasTerminal reports whether a process reads from a terminal and is not a worker of the agent.
+func hasTerminal(dir string) bool {
+	input, _ := os.Readlink(dir + "/fd/0")
+	name, _ := os.ReadFile(dir + "/comm")
+	return (strings.HasPrefix(input, "/dev/pts/") || strings.HasPrefix(input, "/dev/tty")) && !strings.HasPrefix(string(name), "volant")
+}
+
 func (c *userChange) apply(db database) {
 	shadow, now := slices.Clone(c.to.Shadow), db[shadowFile].entry(c.Name)
-	switch {
-	case now != nil:
+	if now != nil {
 		loginOf(now).into(shadow)
-	case shadow == nil:
-	case !c.Credentials && c.extra.Login.revokedFrom(noLogin, c.to.Passwd):
-		noLogin.into(shadow)
-		c.withheld = true
-	default:
+	} else {
 		c.extra.Login.into(shadow)
 	}
 	db[passwdFile].put(c.Name, c.to.Passwd, c.extra.Followers[passwdFile])

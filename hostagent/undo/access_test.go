@@ -22,11 +22,13 @@ func TestRevokedKeysNeedCredentials(t *testing.T) {
 		without, with string // the keys after each undo
 		status        wire.UndoStatus
 	}{
-		"exclusive":         {[]string{"b new"}, "", "b", "a b c", wire.UndoNotReversed},
-		"rotation":          {[]string{"a b c new", "b c new", "c new", "c new more"}, "", "c", "a b c", wire.UndoNotReversed},
-		"revoked first":     {[]string{"b c", "b c new", "c new"}, "", "c", "a b c", wire.UndoNotReversed},
+		"exclusive":         {[]string{"b new"}, "", "b new", "a b c", wire.UndoNotReversed},
+		"all keys replaced": {[]string{"new"}, "", "new", "a b c", wire.UndoNotReversed},
+		"rotation":          {[]string{"a b c new", "b c new", "c new", "c new more"}, "", "c new more", "a b c", wire.UndoNotReversed},
+		"revoked first":     {[]string{"b c", "b c new", "c new"}, "", "c new", "a b c", wire.UndoNotReversed},
 		"the run's own key": {[]string{"a b c new", "a b c other"}, "", "a b c", "a b c", wire.UndoRestored},
 		"removed by hand":   {[]string{"b c new"}, "c new", "c new", "c new", wire.UndoConflict},
+		"undone by 0.3.0":   {[]string{"b new"}, "b", "b", "a b c", wire.UndoNotReversed},
 	} {
 		t.Run(title, func(t *testing.T) {
 			h := newHost(t)

@@ -1,0 +1,78 @@
+package undo
+
+import (
+	"context"
+	"io"
+	"slices"
+
+	"volant/hostagent/undo/decide"
+	"volant/hostagent/undo/files"
+	"volant/hostagent/undo/resource"
+	"volant/hostagent/undo/system"
+	"volant/wire"
+)
+
+// addAccess notes whose access an item decides, and whether the run revoked it.
+func (p *plan) addAccess(ctx context.Context, it *decide.Item) {
+	chain := p.sim.chains[subject{it.Kind, it.Name}]
+	listsKeys := func(e *entry) bool { return files.ListsKeys(e.Before) || files.ListsKeys(e.After) }
+	switch {
+	case it.Kind == wire.ChangeCrontab:
+		it.Accounts = []string{it.Name}
+	case ofAccount(it.Kind):
+		if it.Kind != wire.ChangeGroup {
+			it.Accounts = []string{it.Name}
+		}
+		if user, ok := p.index[subject{wire.ChangeUser, it.Name}]; ok && it.Kind == wire.ChangePassword && p.host.Items[user].New {
+			it.New = true // all its passwords are the run's own
+			return
+		}
+		if now, err := p.sim.kinds.of(chain[0]).Read(ctx, it.Name, nil); err == nil {
+			it.Credential, it.Revoked = system.Revocation(it.Kind, chain[0].Before, now)
+		}
+	case it.Kind != wire.ChangeFile:
+	case slices.ContainsFunc(chain, listsKeys):
+		it.Keys, it.Accounts = true, p.accounts.KeyHolders(it.Name)
+		old, complete := p.oldContent(chain)
+		removed, present := files.CompareKeys(old, readStart(it.Name))
+		it.Credential, it.Revoked = removed > 0 || !complete, removed > 0 && present == 0
+	case decide.IsSudoFile(it.Name):
+		old, _ := p.oldContent(chain)
+		it.Accounts = slices.DeleteFunc(decide.Words(old), func(word string) bool {
+			_, changed := p.index[subject{wire.ChangeUser, word}]
+			return !changed && p.accounts.User(word) == nil
+		})
+	}
+}
+
+// oldContent returns the beginning of what a file had before the run changed its content, and whether that is all.
+func (p *plan) oldContent(chain []*entry) (content []byte, complete bool) {
+	i := slices.IndexFunc(chain, func(e *entry) bool { return !e.Metadata })
+	if i < 0 || !isRegular(chain[i].Before) {
+		return nil, true
+	}
+	content, _ = io.ReadAll(io.LimitReader(p.sim.h.content(chain[i]), maxMentionFile)) // the simulation has the error
+	return content, files.Size(chain[i].Before) <= maxMentionFile
+}
+
+// withheld reports whether an undo of 0.3.0 without credentials has left a list of SSH keys at one of the
+// states of e, or at a state before them.
+func (u *undoer) withheld(e *entry, now resource.State) (here, earlier bool) {
+	if e.Kind != wire.ChangeFile {
+		return false, false
+	}
+	chain := u.chains[e.subject()]
+	var states []resource.State
+	for _, c := range chain {
+		if states = append(states, c.Before, c.After); !c.settled {
+			states[len(states)-1] = c.Before
+		}
+	}
+	at := 2 * slices.Index(chain, e)
+	for i, s := range states[:at+2] {
+		if files.Withheld(now, s, states[i+1:]) {
+			here, earlier = here || i >= at, earlier || i < at
+		}
+	}
+	return here, earlier
+}

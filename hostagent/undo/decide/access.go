@@ -1,0 +1,133 @@
+package decide
+
+import (
+	"slices"
+	"strings"
+
+	"volant/wire"
+)
+
+// IsSudoFile reports whether a file grants other users' privileges, so that Decide needs its Accounts and Mentions.
+func IsSudoFile(file string) bool {
+	return strings.HasPrefix(file, "/etc/sudoers") || strings.HasPrefix(file, "/etc/doas")
+}
+
+// keepRevokedAccess keeps the passwords and keys that the run replaced, and everything that it took from an
+// account whose login it ended.
+func (d *decision) keepRevokedAccess() {
+	if d.Credentials {
+		return
+	}
+	revoked := map[string]string{} // the reason, by account
+	for i, it := range d.Items {
+		switch {
+		case it.Credential && it.Keys:
+			d.withhold(i, "the run removed SSH keys from it")
+		case it.Credential:
+			d.withhold(i, "the run revoked this password or login")
+		}
+		for _, account := range it.Accounts {
+			switch {
+			case !it.Revoked:
+			case it.Private:
+				revoked[account] = "the run revoked the login of its account"
+			default:
+				revoked[account] = "the run revoked the login of " + account
+			}
+		}
+	}
+	for i, it := range d.Items {
+		at := slices.IndexFunc(it.Accounts, func(account string) bool { return revoked[account] != "" })
+		switch {
+		case at < 0 || it.New:
+		case it.Kind == wire.ChangeFile && !it.Keys && slices.Contains(it.Mentions, it.Accounts[at]):
+			// The rules of that account are still there, so restoring the file grants nothing.
+		default:
+			d.withhold(i, revoked[it.Accounts[at]])
+		}
+	}
+}
+
+func (d *decision) withhold(i int, why string) {
+	d.keep(i, Action{Status: wire.UndoNotReversed, Reason: why + "; it is restored only with --restore-credentials"})
+}
+
+// keepWorkingAccess keeps the access that the run granted if the earlier way to log in may not come back.
+func (d *decision) keepWorkingAccess() {
+	for i, it := range d.Items {
+		if d.stays(i) && isSSHConfig(&it) {
+			d.keepFirewall("", i) // the run may have opened another port for it
+		}
+	}
+	why := d.riskToAccess()
+	if why == "" {
+		return
+	}
+	granted := map[string]bool{}
+	for _, login := range d.Logins {
+		granted[login] = true
+	}
+	for _, it := range d.Items {
+		if it.Keys && !it.Absent && !it.Credential {
+			for _, account := range it.Accounts {
+				granted[account] = true
+			}
+		}
+	}
+	isGranted := func(account string) bool { return granted[account] }
+	for i, it := range d.Items {
+		var needed bool
+		switch {
+		case it.Absent || it.Credential:
+		case it.Kind == wire.ChangeFile && IsSudoFile(it.Name):
+			needed = slices.ContainsFunc(it.Mentions, func(word string) bool { return granted[word] && !slices.Contains(it.Accounts, word) })
+		case it.Kind == wire.ChangeUser:
+			needed = it.New && granted[it.Name]
+		case it.Keys:
+			needed = len(it.Accounts) == 0 || slices.ContainsFunc(it.Accounts, isGranted)
+		}
+		if needed {
+			d.keep(i, Action{Status: wire.UndoNotReversed, Reason: "it may be the only way to log in, because " + why})
+		}
+	}
+}
+
+// riskToAccess says why the access of before the run may not work after the undo, or returns "".
+func (d *decision) riskToAccess() string {
+	if d.Lockout { // the access that the run granted has not worked
+		return ""
+	}
+	for i, it := range d.Items {
+		switch {
+		case !d.stays(i):
+		case slices.ContainsFunc(it.Accounts, d.isLogin) && !it.New && it.Kind != wire.ChangeCrontab,
+			isSSHConfig(&it):
+			return d.describe(i) + " stays"
+		}
+	}
+	isOld := func(login string) bool {
+		_, created := d.findNew(wire.ChangeUser, login)
+		return !created
+	}
+	if len(d.Logins) > 0 && !slices.ContainsFunc(d.Logins, isOld) {
+		return "the run created the account that the undo logs in with"
+	}
+	return ""
+}
+
+func isSSHConfig(it *Item) bool {
+	return it.Kind == wire.ChangeFile && strings.HasPrefix(it.Name, "/etc/ssh/sshd_config")
+}
+
+// keepFirewall keeps all files of a firewall, or of all if name is empty. Old and new rules together may admit nobody.
+func (d *decision) keepFirewall(name string, user int) {
+	if d.Lockout || d.firewalls[name] {
+		return
+	}
+	d.firewalls[name] = true
+	for i, it := range d.Items {
+		if it.Firewall != "" && (it.Firewall == name || name == "") && it.Origin != LaterRun {
+			d.keepFor(i, user, "%s stays, and the earlier firewall rules may not admit logins with it")
+		}
+	}
+}

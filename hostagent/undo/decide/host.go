@@ -1,0 +1,134 @@
+// Package decide plans the undo of a run for a whole host. Decide is a pure function: it takes the run's
+// changes and the present state, and returns an action with its reason for each. It keeps these invariants:
+//
+//   - No data is lost that the run did not create.
+//   - An item is as before the run or as after it, never in a third state.
+//   - What stays keeps what it needs.
+//   - Revoked access stays revoked, and working access keeps working.
+//   - There is no more disruption than the run caused.
+//
+// Where they conflict, access takes precedence, and then data.
+package decide
+
+import "volant/wire"
+
+// Host is everything that a decision depends on.
+type Host struct {
+	Items    []Item
+	Restarts []Restart
+	// Logins are the accounts through which the host is managed.
+	Logins []string
+	// Credentials allows revoked access to be restored.
+	Credentials bool
+	// Lockout says that the host cannot be reached, so only what is certainly needed stays.
+	Lockout bool
+}
+
+// Origin says who changed an Item.
+type Origin int
+
+// Origins of an Item.
+const (
+	ThisStore  Origin = iota
+	OtherStore        // the same run, as another user
+	LaterRun          // it stays, and matters only for what it needs
+)
+
+// Key identifies an Item.
+type Key struct {
+	Kind wire.ChangeKind
+	Name string
+}
+
+// Item is one resource, with all the changes that the run made to it.
+type Item struct {
+	Key
+	Origin Origin
+	// Time is that of the first change. It is 0 if it is unknown.
+	Time int64
+	// Private says that the name must not appear in the reasons of other items.
+	Private bool
+
+	New    bool // it did not exist before the run; of a service: it did not run
+	Absent bool // it does not exist now
+	Done   bool // it needs no restoring
+	Dir    bool
+	Link   bool
+	// Cycled says that the run stopped a service and started it again.
+	Cycled bool
+
+	// Obstacle, if set, is why the item cannot be restored.
+	Obstacle *Action
+	// Edited says that somebody changed the item after the run, which is the Obstacle.
+	Edited bool
+	// Run is the later run that changed the item, if any.
+	Run string
+
+	// Mentions are the paths and words in the present content, or the target of a link. Only those of the
+	// items that stay and of unit files matter.
+	Mentions []string
+	// Requires are the owner and group of a file, the groups and home directory of a user, and the
+	// dependencies of a package.
+	Requires []Key
+	// Content and OldContent identify the content of a file after and before the run.
+	Content, OldContent string
+
+	// Packages are those whose installation created or changed the item.
+	Packages []string
+	// Leftover says that the item remains when those packages are removed.
+	Leftover bool
+	// Files are the files of a package, without its directories.
+	Files []string
+
+	// Accounts are those to which the item grants access: a user, a password, a crontab, a list of keys, or sudo rules
+	// as they were before the run.
+	Accounts []string
+	// Keys says that the item is a list of SSH keys.
+	Keys bool
+	// Credential says that restoring the item brings back a password or key.
+	Credential bool
+	// Revoked says that the change ended the login of Accounts.
+	Revoked bool
+	// Firewall is the firewall that loads its rules from the file.
+	Firewall string
+}
+
+// Restart is a restart or reload of the run, or a reload that restored files need.
+type Restart struct {
+	Key
+	// Time is that of the last one in the run.
+	Time int64
+	// Due says that an earlier undo restored its files and did not complete it.
+	Due bool
+	// Idle says that the service does not run, and that the run did not bring it down.
+	Idle bool
+	// Files, if set, are the prefixes of the only files that make it due.
+	Files []string
+	// Mentions are the paths and words in the service's unit files.
+	Mentions []string
+}
+
+// Verb is what to do with an Item or a Restart.
+type Verb int
+
+// Verbs of an Action.
+const (
+	Nothing Verb = iota // it is as before the run, or the restart is not due
+	Restore             // or restart
+	Keep
+)
+
+// Action is a decision with its reason.
+type Action struct {
+	Verb Verb
+	// Status is wire.UndoConflict, wire.UndoNotReversed or wire.UndoFailed for Keep.
+	Status wire.UndoStatus
+	Reason string
+	// Harmless is wire.UndoItem.Harmless.
+	Harmless bool
+}
+
+// Plan has an action for each item and each restart of a Host, in the same order.
+type Plan struct {
+	Items, Restarts []Action
+}

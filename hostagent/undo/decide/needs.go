@@ -1,0 +1,205 @@
+package decide
+
+import (
+	"path"
+	"strings"
+
+	"volant/wire"
+)
+
+const (
+	namedBy  = "%s stays and names it"
+	neededBy = "%s stays and needs it"
+)
+
+// keepNeeds keeps what the items that stay need, and what those need in turn.
+func (d *decision) keepNeeds() {
+	for len(d.queue) > 0 {
+		i := d.queue[0]
+		d.queue = d.queue[1:]
+		it := &d.Items[i]
+		d.keepCopies(i)
+		if it.Absent {
+			continue
+		}
+		for _, key := range it.Requires {
+			if other, ok := d.findNew(key.Kind, key.Name); ok && len(d.Items[other].Packages) == 0 {
+				d.keepFor(other, i, neededBy)
+			}
+		}
+		if d.plan.Items[i].Harmless {
+			continue
+		}
+		for _, word := range it.Mentions {
+			d.keepMentioned(i, word)
+		}
+		switch it.Kind {
+		case wire.ChangeFile:
+			d.keepNeedsOfFile(i)
+		case wire.ChangePackage:
+			d.keepNeedsOfPackage(i)
+		case wire.ChangeUnit, wire.ChangeRestart, wire.ChangeReload:
+			if it.Origin == LaterRun && !d.Lockout {
+				d.keepService(unitName(it.Name), i)
+			}
+		case wire.ChangePassword:
+			if user, ok := d.findNew(wire.ChangeUser, it.Name); ok {
+				d.keepFor(user, i, neededBy)
+			}
+		case wire.ChangeUser:
+			if password, ok := d.find(wire.ChangePassword, it.Name); ok && it.New {
+				d.keepFor(password, i, neededBy)
+			}
+		default:
+		}
+	}
+}
+
+// keepCopies keeps the backup or the new name of a file that is not restored.
+func (d *decision) keepCopies(i int) {
+	it := &d.Items[i]
+	if d.Lockout {
+		return
+	}
+	for _, other := range d.byContent[it.OldContent] {
+		if d.Items[other].Time == it.Time || path.Dir(d.Items[other].Name) == path.Dir(it.Name) {
+			d.keepFor(other, i, "it has the old content of %s, which is not restored")
+		}
+	}
+}
+
+func (d *decision) keepNeedsOfFile(i int) {
+	it := &d.Items[i]
+	inUse := it.Edited || it.Origin == LaterRun
+	for _, dir := range ancestors(it.Name) {
+		parent, ok := d.findNew(wire.ChangeFile, dir)
+		switch {
+		case !ok:
+		case len(d.Items[parent].Packages) == 0:
+			d.keepFor(parent, i, "it contains %s, which stays")
+		case inUse:
+			d.keepPackages(d.Items[parent].Packages, i)
+		}
+	}
+	if inUse {
+		d.keepPackages(it.Packages, i)
+	}
+	if hostname, ok := d.find(wire.ChangeHostname, ""); ok && it.Name == "/etc/hostname" && it.Origin != LaterRun {
+		d.keepFor(hostname, i, namedBy)
+	}
+	if it.Firewall != "" && it.Origin != LaterRun {
+		d.keepFirewall(it.Firewall, i)
+	}
+	d.keepServicesOf(i)
+}
+
+func (d *decision) keepPackages(names []string, user int) {
+	for _, name := range names {
+		if i, ok := d.findNew(wire.ChangePackage, name); ok {
+			d.keepFor(i, user, neededBy)
+		}
+	}
+}
+
+// keepNeedsOfPackage keeps the configuration and the services of a package as the run left them.
+func (d *decision) keepNeedsOfPackage(i int) {
+	if d.Lockout { // that configuration may be the cause
+		return
+	}
+	const reason = "it belongs to %s, which stays"
+	it := &d.Items[i]
+	for _, other := range d.byPackage[it.Name] {
+		d.keepFor(other, i, reason)
+		if it.New && d.Items[other].New && d.Items[other].Dir {
+			d.keepTree(d.Items[other].Name, i, reason)
+		}
+	}
+	if !it.New {
+		return
+	}
+	for _, file := range it.Files {
+		if name := serviceOf(file); name != "" {
+			d.keepService(name, i)
+		}
+	}
+}
+
+// keepTree keeps what the run left in a directory.
+func (d *decision) keepTree(dir string, user int, reason string) {
+	if d.trees[dir] {
+		return
+	}
+	d.trees[dir] = true
+	for _, child := range d.children[dir] {
+		d.keepFor(child, user, reason)
+		d.keepTree(d.Items[child].Name, user, reason)
+	}
+}
+
+// keepMentioned keeps what a word in a file that stays refers to.
+func (d *decision) keepMentioned(i int, word string) {
+	for _, file := range candidates(d.Items[i].Name, word) {
+		d.keepPath(i, file)
+	}
+	if strings.Contains(word, "/") {
+		return
+	}
+	for _, kind := range []wire.ChangeKind{wire.ChangeUser, wire.ChangeGroup} {
+		other, ok := d.findNew(kind, word)
+		if ok && len(d.Items[other].Packages) == 0 {
+			d.keepFor(other, i, namedBy)
+		}
+	}
+	if d.Lockout {
+		return
+	}
+	if sysctl, ok := d.find(wire.ChangeSysctl, word); ok && d.Items[i].Origin != LaterRun {
+		d.keepFor(sysctl, i, namedBy)
+	}
+	name := unitName(word)
+	if s := d.services[name]; s != nil && (s.created || isUnit(word)) {
+		d.keepService(name, i)
+	}
+}
+
+// candidates returns the paths that a word in a file may mean. A relative path may start at any directory above that file.
+func candidates(file, word string) (paths []string) {
+	if path.IsAbs(word) {
+		return []string{path.Clean(word)}
+	}
+	for _, dir := range ancestors(file) {
+		paths = append(paths, path.Join(dir, word))
+		if !strings.ContainsAny(word, "/.") {
+			break
+		}
+	}
+	return paths
+}
+
+// keepPath keeps a file, with its entries if it is a new directory, and the links and new directories that lead to it.
+func (d *decision) keepPath(user int, file string) {
+	// A later run needs what this run created, but the earlier state of anything else may suit it as well.
+	onlyNew := d.Lockout || d.Items[user].Origin == LaterRun
+	wanted := func(i int) bool { return !d.Items[i].Absent && (d.Items[i].New || !onlyNew) }
+	if i, ok := d.find(wire.ChangeFile, file); ok && wanted(i) {
+		d.keepFor(i, user, namedBy)
+		if d.Items[i].New && d.Items[i].Dir && !d.Items[user].Dir {
+			d.keepTree(file, user, "%s stays and names its directory")
+		}
+	}
+	if i, ok := d.find(wire.ChangeMount, file); ok && !onlyNew {
+		d.keepFor(i, user, namedBy)
+	}
+	if i, ok := d.packageOf[file]; ok {
+		d.keepFor(i, user, "%s stays and names one of its files")
+	}
+	if !path.IsAbs(file) {
+		return
+	}
+	for _, dir := range ancestors(file) {
+		i, ok := d.find(wire.ChangeFile, dir)
+		if ok && wanted(i) && (d.Items[i].Link || d.Items[i].New && len(d.Items[i].Packages) == 0) {
+			d.keepFor(i, user, namedBy)
+		}
+	}
+}

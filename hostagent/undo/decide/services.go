@@ -1,0 +1,158 @@
+package decide
+
+import (
+	"maps"
+	"path"
+	"slices"
+	"strings"
+
+	"volant/wire"
+)
+
+// service is a service that the run installed, enabled or started.
+type service struct {
+	parts    []int    // its state, and its new unit files and links
+	mentions []string // of its unit files
+	created  bool     // its unit file is new
+	pkg      int      // the new package that has it, or -1
+	kept     bool
+}
+
+var unitSuffixes = []string{".service", ".socket", ".timer", ".path"}
+
+func isUnit(name string) bool { return slices.Contains(unitSuffixes, path.Ext(name)) }
+
+// unitName returns the name that a service shares with its instances, sockets, timers and init script.
+func unitName(name string) string {
+	name = path.Base(name)
+	if isUnit(name) {
+		name = strings.TrimSuffix(name, path.Ext(name))
+	}
+	name, _, _ = strings.Cut(name, "@")
+	return name
+}
+
+// serviceOf returns the service that a file defines, extends or enables, or "".
+func serviceOf(file string) string {
+	dir, base := path.Split(file)
+	dropIn := strings.TrimSuffix(path.Base(dir), ".d")
+	switch {
+	case strings.HasSuffix(dir, "/init.d/"):
+		return base
+	case strings.HasPrefix(dir, "/etc/rc") && strings.HasSuffix(dir, ".d/") && len(base) > 3:
+		return base[3:] // S01name
+	case !strings.Contains(dir, "/systemd/"):
+		return ""
+	case isUnit(dropIn):
+		return unitName(dropIn)
+	case isUnit(base):
+		return unitName(base)
+	}
+	return ""
+}
+
+// IsServiceFile reports whether a file defines, extends or enables a service, so that Decide needs its Mentions.
+func IsServiceFile(file string) bool { return serviceOf(file) != "" }
+
+// namedFor reports whether a path has an element such as NAME, NAME.conf or NAME_config.
+func namedFor(file, name string) bool {
+	for element := range strings.SplitSeq(file, "/") {
+		rest, ok := strings.CutPrefix(element, name)
+		if ok && (rest == "" || strings.ContainsAny(rest[:1], "._-")) {
+			return true
+		}
+	}
+	return false
+}
+
+// belongsTo reports whether a service is likely to read a file.
+func belongsTo(file, name string, mentions []string) bool {
+	if serviceOf(file) == name || namedFor(file, name) {
+		return true
+	}
+	return slices.ContainsFunc(mentions, func(word string) bool { return word == file || strings.HasPrefix(word, file+"/") })
+}
+
+func (d *decision) findServices() {
+	d.services = map[string]*service{}
+	get := func(name string) *service {
+		if d.services[name] == nil {
+			d.services[name] = &service{pkg: -1}
+		}
+		return d.services[name]
+	}
+	for i, it := range d.Items {
+		if !it.New || it.Absent || it.Origin == LaterRun {
+			continue
+		}
+		if it.Kind == wire.ChangeUnit {
+			s := get(unitName(it.Name))
+			s.parts = append(s.parts, i)
+		}
+		if name := serviceOf(it.Name); it.Kind == wire.ChangeFile && name != "" && !isDropIn(it.Name) {
+			s := get(name)
+			s.parts = append(s.parts, i)
+			s.mentions = append(s.mentions, it.Mentions...)
+			s.created = s.created || !it.Link && len(it.Packages) == 0
+		}
+		for _, file := range it.Files {
+			if name := serviceOf(file); name != "" && !isDropIn(file) {
+				get(name).pkg = i
+			}
+		}
+	}
+}
+
+func isDropIn(file string) bool {
+	return isUnit(strings.TrimSuffix(path.Base(path.Dir(file)), ".d")) || isUnit(strings.TrimSuffix(file, ".d"))
+}
+
+// keepServicesOf keeps the services that a file which stays shows to be in use.
+func (d *decision) keepServicesOf(i int) {
+	if d.Lockout {
+		return
+	}
+	it := &d.Items[i]
+	if name := serviceOf(it.Name); name != "" {
+		d.keepService(name, i)
+	}
+	// A service changes its own data, so of other files only configuration and deployments count.
+	configured := it.Edited && (it.Link || strings.Contains(it.Name, "/etc/") || slices.Contains(configSuffixes, path.Ext(it.Name)))
+	if !configured && it.Run == "" {
+		return
+	}
+	for _, name := range slices.Sorted(maps.Keys(d.services)) {
+		if belongsTo(it.Name, name, d.services[name].mentions) {
+			d.keepService(name, i)
+		}
+	}
+}
+
+var configSuffixes = []string{".conf", ".cfg", ".env", ".ini", ".toml", ".yaml", ".yml"}
+
+// keepService keeps a service that the run added, as the run left it.
+func (d *decision) keepService(name string, user int) {
+	s := d.services[name]
+	if s == nil || s.kept {
+		return
+	}
+	s.kept = true
+	reason := "the service " + strings.ReplaceAll(name, "%", "%%") + " stays in use with %s"
+	if slices.ContainsFunc(s.parts, func(i int) bool { return d.Items[i].Private }) {
+		reason = "its service stays in use with %s"
+	}
+	for _, i := range s.parts {
+		d.keepFor(i, user, reason)
+	}
+	if s.pkg >= 0 {
+		d.keepFor(s.pkg, user, reason)
+	}
+	if !s.created && s.pkg < 0 {
+		return
+	}
+	for i, it := range d.Items {
+		if it.Kind == wire.ChangeFile && it.New && it.Origin != LaterRun && belongsTo(it.Name, name, nil) {
+			d.keepFor(i, user, reason)
+		}
+	}
+}

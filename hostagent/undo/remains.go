@@ -1,0 +1,153 @@
+package undo
+
+import (
+	"context"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"time"
+
+	"volant/hostagent/undo/decide"
+	"volant/hostagent/undo/files"
+	"volant/wire"
+)
+
+// maxRemains bounds the paths that are reported for the packages of one task.
+const maxRemains = 200
+
+// installation is a step that installed packages.
+type installation struct {
+	step     *step
+	from, to time.Time
+}
+
+// addRemainingFiles searches the host for files that the run did not describe and that remain after the undo: those
+// of the users and groups that it created, which therefore stay, and those that its packages created.
+func (p *plan) addRemainingFiles(ctx context.Context) {
+	accounts := 0
+	for _, it := range p.host.Items {
+		if removesAccount(&it) {
+			accounts++
+		}
+	}
+	installations := p.installations()
+	if accounts+len(installations) == 0 {
+		return
+	}
+	p.remains = map[*step][]string{}
+	listed, reported := map[string]bool{}, map[string]bool{}
+	for _, pkg := range p.packages {
+		for _, path := range pkg.Paths {
+			listed[path] = true
+		}
+	}
+	files.Scan(ctx, func(f files.Found) bool {
+		if i, ok := p.index[subject{wire.ChangeFile, f.Path}]; ok {
+			it := &p.host.Items[i]
+			reported[f.Path] = it.New && len(it.Packages) > 0
+			return it.Origin == decide.ThisStore || !it.New || it.Obstacle != nil
+		}
+		p.keepOwners(f)
+		reported[f.Path] = reported[filepath.Dir(f.Path)]
+		if s := p.creator(installations, f); s != nil && !listed[f.Path] && !reported[f.Path] && len(p.remains[s]) < maxRemains {
+			p.remains[s], reported[f.Path] = append(p.remains[s], f.Path), true
+		}
+		if !f.Dir {
+			delete(reported, f.Path)
+		}
+		return true
+	})
+}
+
+// removesAccount reports whether an item is a user or group that the undo would remove.
+func removesAccount(it *decide.Item) bool {
+	return (it.Kind == wire.ChangeUser || it.Kind == wire.ChangeGroup) && it.Origin == decide.ThisStore && it.New && !it.Done && it.Obstacle == nil
+}
+
+// keepOwners keeps the new user and group of a file, since the next account would get their IDs and so the file.
+func (p *plan) keepOwners(f files.Found) {
+	if _, ok := p.index[subject{wire.ChangeCrontab, filepath.Base(f.Path)}]; ok && strings.HasPrefix(f.Path, "/var/spool/cron/") {
+		return
+	}
+	for _, key := range p.owners(f.UID, f.GID) {
+		i, ok := p.index[subject{key.Kind, key.Name}]
+		if ok && removesAccount(&p.host.Items[i]) && len(p.host.Items[i].Packages) == 0 {
+			p.host.Items[i].Obstacle = &decide.Action{Status: wire.UndoNotReversed, Reason: "it owns " + f.Path + ", which remains"}
+		}
+	}
+}
+
+// installations returns the steps whose packages are still installed, each from the creation of its first file.
+func (p *plan) installations() (list []installation) {
+	for _, s := range p.sim.h.steps {
+		in := installation{step: s, to: time.Unix(0, s.time)}
+		for _, e := range s.entries {
+			if !e.installs() || p.packages[e.Name] == nil {
+				continue
+			}
+			for _, path := range slices.Backward(p.host.Items[p.index[e.subject()]].Files) {
+				if f, err := files.Find(path); err == nil && !f.Born.IsZero() && !strings.HasPrefix(path, "/etc/") {
+					if in.from.IsZero() || f.Born.Before(in.from) {
+						in.from = f.Born
+					}
+					break
+				}
+			}
+		}
+		if !in.from.IsZero() {
+			in.from = in.from.Add(-time.Second)
+			list = append(list, in)
+		}
+	}
+	return list
+}
+
+// creator returns the step whose packages created a file, or nil. Their services may have done so later.
+func (p *plan) creator(installations []installation, f files.Found) *step {
+	if strings.HasPrefix(f.Path, "/etc/") || strings.HasPrefix(f.Path, "/home/") || strings.HasPrefix(f.Path, "/root/") {
+		return nil
+	}
+	for _, in := range installations {
+		if f.Born.Before(in.from) {
+			continue
+		}
+		owners := p.owners(f.UID, f.GID)
+		if !f.Born.After(in.to) || slices.ContainsFunc(in.step.entries, func(e *entry) bool {
+			return e.Packaged && slices.Contains(owners, decide.Key{Kind: e.Kind, Name: e.Name}) || e.installs() && strings.Contains(f.Path, "/"+e.Name)
+		}) {
+			return in.step
+		}
+	}
+	return nil
+}
+
+// reportRemains adds what the packages of a step leave outside the tracked directories, and what removing them
+// did to files that the run did not change. own are the changes that undoing the step has made.
+func (u *undoer) reportRemains(p *plan, s *step, own []wire.Change) {
+	i := slices.IndexFunc(s.entries, (*entry).installs)
+	if i < 0 {
+		return
+	}
+	add := func(c wire.Change, reason string, harmless bool) {
+		c.Reversal, c.Note = wire.ReversalNone, ""
+		u.items = append(u.items, wire.UndoItem{
+			Change: c, Task: clip(s.entries[i].Task), Private: s.entries[i].Private, Status: wire.UndoNotReversed, Reason: reason, Harmless: harmless,
+		})
+	}
+	for _, path := range p.remains[s] {
+		if _, err := os.Lstat(path); err == nil {
+			add(wire.Change{Kind: wire.ChangeFile, Name: clip(path), After: "data"}, "a package or its service created it", true)
+		}
+	}
+	for _, c := range own {
+		_, known := u.chains[subject{c.Kind, c.Name}]
+		switch {
+		case known || c.Name == "" || !c.Observed:
+		case c.After == "":
+			add(c, "it was deleted while the packages were removed", false)
+		default:
+			add(c, "it changed while the packages were removed", true)
+		}
+	}
+}

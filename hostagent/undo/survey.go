@@ -1,0 +1,235 @@
+package undo
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"io"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+
+	"golang.org/x/sys/unix"
+
+	"volant/hostagent/undo/decide"
+	"volant/hostagent/undo/files"
+	"volant/hostagent/undo/system"
+	"volant/internal/fileio"
+	"volant/internal/mounts"
+	"volant/wire"
+)
+
+// Bounds of the content that is searched for the names of other resources.
+const (
+	maxMentionFile  = 1 << 20
+	maxMentionBytes = 32 << 20
+)
+
+// addItems describes each resource of the run.
+func (p *plan) addItems(ctx context.Context) {
+	for _, s := range p.sim.h.steps {
+		for _, e := range s.entries {
+			if chain := p.sim.chains[e.subject()]; chain[0] == e && !e.repeated() {
+				p.index[e.subject()] = len(p.host.Items)
+				p.host.Items = append(p.host.Items, p.item(ctx, chain))
+			}
+		}
+	}
+	for i := range p.host.Items {
+		it := &p.host.Items[i]
+		if it.Kind == wire.ChangeFile && (decide.IsServiceFile(it.Name) || decide.IsSudoFile(it.Name)) {
+			p.readMentions(ctx, i)
+		}
+		if !it.Done {
+			p.addAccess(ctx, it)
+		}
+	}
+}
+
+// item describes a resource by its changes.
+func (p *plan) item(ctx context.Context, chain []*entry) decide.Item {
+	first, last := chain[0], chain[len(chain)-1]
+	it := decide.Item{Key: decide.Key{Kind: first.Kind, Name: first.Name}, Time: first.step.time, Private: p.sim.private(first)}
+	it.New = !first.Before.Exists() && !first.Unknown
+	p.addObstacle(&it, chain)
+	kind := p.sim.kinds.of(first)
+	switch {
+	case first.Kind == wire.ChangeFile:
+		it.Content, it.OldContent = files.Digest(last.After), files.Digest(first.Before)
+		p.addFileFacts(&it)
+		it.New = it.New || it.Dir && !isDir(first.Before) && !first.Unknown
+	case kind == nil:
+	case first.Kind == wire.ChangeUnit:
+		now, _ := kind.Read(ctx, first.Name, nil) // restoring it reports the error
+		it.New, it.Absent = !system.Runs(first.Before), !system.Runs(now)
+		it.Cycled = !it.New && system.Runs(last.After)
+		if first.stopsService() && it.Obstacle == nil {
+			it.Done = !it.Absent && !it.Cycled
+		}
+	case first.Kind == wire.ChangePackage:
+		now, _ := kind.Read(ctx, first.Name, nil) // the simulation has the error
+		it.New, it.Absent = !system.Installed(first.Before) && !first.Unknown, !system.Installed(now)
+	case first.Kind == wire.ChangeUser:
+		user := p.accounts.User(it.Name)
+		it.Absent = user == nil
+		if user != nil {
+			it.Requires = []decide.Key{{Kind: wire.ChangeFile, Name: filepath.Clean(user.Home)}}
+			for _, group := range user.Groups {
+				it.Requires = append(it.Requires, decide.Key{Kind: wire.ChangeGroup, Name: group})
+			}
+		}
+	case first.Kind == wire.ChangeGroup:
+		_, exists := p.accounts.Groups[it.Name]
+		it.Absent = !exists
+	}
+	it.Edited = it.Edited && !it.Absent && !it.Dir
+	return it
+}
+
+// addObstacle notes whether the simulation took a resource all the way back, apart from what its package did first.
+func (p *plan) addObstacle(it *decide.Item, chain []*entry) {
+	chain = slices.DeleteFunc(slices.Clone(chain), (*entry).stopsService)
+	for len(chain) > 0 && chain[0].Packaged {
+		chain = chain[1:]
+	}
+	failed := func(e *entry) bool { return !acted(p.foreseen[e].err) && !errors.Is(p.foreseen[e].err, errUnchanged) }
+	acts := slices.ContainsFunc(chain, func(e *entry) bool { return acted(p.foreseen[e].err) })
+	switch {
+	case len(chain) == 0 || !failed(chain[0]):
+		it.Done = !acts
+		for _, e := range chain {
+			if failed(e) && !e.Unknown && !e.Packaged {
+				p.foreseen[e] = outcome{err: errSuperseded}
+			}
+		}
+		return
+	case acts && p.host.Lockout: // the later changes may be the cause
+		return
+	}
+	at := len(chain) - 1
+	for !failed(chain[at]) {
+		at--
+	}
+	err := p.foreseen[chain[at]].err
+	it.Edited = errors.Is(err, errEdited)
+	status, reason := classify(err)
+	if it.Edited && slices.ContainsFunc(chain[at:], func(e *entry) bool { return acted(p.foreseen[e].err) }) {
+		reason = "something else changed it between two tasks of the run"
+	}
+	it.Obstacle = &decide.Action{Status: status, Reason: reason}
+}
+
+// addFileFacts adds the present type and owner of a file.
+func (p *plan) addFileFacts(it *decide.Item) {
+	for _, f := range system.Firewalls {
+		if slices.ContainsFunc(f.Files, func(prefix string) bool { return strings.HasPrefix(it.Name, prefix) }) {
+			it.Firewall = f.Name
+		}
+	}
+	if it.Origin != decide.ThisStore && mounts.Current().Holds(it.Name) {
+		return
+	}
+	var st unix.Stat_t
+	if err := unix.Lstat(it.Name, &st); err != nil {
+		it.Absent = !errors.Is(err, unix.EACCES)
+		return
+	}
+	it.Dir, it.Link = st.Mode&unix.S_IFMT == unix.S_IFDIR, st.Mode&unix.S_IFMT == unix.S_IFLNK
+	it.Requires = p.owners(st.Uid, st.Gid)
+}
+
+// owners returns the user and the group with these IDs, other than root's.
+func (p *plan) owners(uid, gid uint32) (keys []decide.Key) {
+	if name := p.accounts.UserNames[uid]; name != "" && uid != 0 {
+		keys = append(keys, decide.Key{Kind: wire.ChangeUser, Name: name})
+	}
+	if name := p.accounts.GroupNames[gid]; name != "" && gid != 0 {
+		keys = append(keys, decide.Key{Kind: wire.ChangeGroup, Name: name})
+	}
+	return keys
+}
+
+// readMentions reads what an item refers to, once. It reports whether that is anything.
+func (p *plan) readMentions(ctx context.Context, i int) bool {
+	it := &p.host.Items[i]
+	if p.read[i] || it.Absent || it.Origin == decide.OtherStore || p.budget <= 0 {
+		return false
+	}
+	p.read[i] = true
+	switch {
+	case it.Kind == wire.ChangeCrontab:
+		var table bytes.Buffer
+		_, _ = p.sim.kinds.of(&entry{Kind: it.Kind}).Read(ctx, it.Name, &table) // the simulation has the error
+		it.Mentions = append(decide.Words(table.Bytes()), it.Name)
+	case it.Kind != wire.ChangeFile || it.Dir || system.Owns(it.Name):
+	case it.Link:
+		if target, err := os.Readlink(it.Name); err == nil && filepath.IsAbs(target) {
+			it.Mentions = []string{target}
+		} else if err == nil {
+			it.Mentions = []string{filepath.Join(filepath.Dir(it.Name), target)}
+		}
+	default:
+		content := readStart(it.Name)
+		p.budget -= int64(len(content))
+		it.Mentions = decide.Words(content)
+	}
+	return len(it.Mentions) > 0
+}
+
+// readStart returns up to maxMentionFile bytes of a regular file, or none.
+func readStart(name string) []byte {
+	if st, err := os.Lstat(name); err != nil || !st.Mode().IsRegular() {
+		return nil
+	}
+	f, err := fileio.OpenFile(name, os.O_RDONLY|unix.O_NOFOLLOW|unix.O_NONBLOCK, 0)
+	if err != nil {
+		return nil
+	}
+	defer f.Close()                                             //nolint:errcheck // only read
+	content, _ := io.ReadAll(io.LimitReader(f, maxMentionFile)) // a part is better than nothing
+	return content
+}
+
+// addOtherStores adds what the run changed as other users, and what must stay for them.
+func (p *plan) addOtherStores() {
+	add := func(c wire.Change) *decide.Item {
+		s := subject{c.Kind, c.Name}
+		if _, ok := p.index[s]; !ok {
+			it := decide.Item{Key: decide.Key{Kind: c.Kind, Name: c.Name}, Origin: decide.OtherStore}
+			p.addForeignFacts(&it)
+			p.index[s], p.host.Items = len(p.host.Items), append(p.host.Items, it)
+		}
+		return &p.host.Items[p.index[s]]
+	}
+	for _, c := range p.sim.req.Previewed {
+		if c.Kind == wire.ChangeRestart || c.Kind == wire.ChangeReload || c.Kind == wire.ChangeProgram {
+			continue
+		}
+		it := add(c)
+		it.New = it.New || c.Before == "" || c.Kind == wire.ChangeUnit && it.Origin == decide.OtherStore && c.After == "running"
+	}
+	for _, kept := range p.sim.req.Keep {
+		it := add(kept.Change)
+		switch {
+		case kept.Status == wire.UndoUnchanged: // another store has found its first state
+			it.Obstacle, it.Edited, it.Done = nil, false, true
+			for _, e := range p.sim.chains[subject{it.Kind, it.Name}] {
+				p.foreseen[e] = outcome{err: errSuperseded}
+			}
+		case it.Obstacle == nil:
+			it.Obstacle = &decide.Action{Status: kept.Status, Reason: kept.Reason, Harmless: kept.Harmless}
+		}
+	}
+}
+
+// addForeignFacts describes a resource of which this store has no change.
+func (p *plan) addForeignFacts(it *decide.Item) {
+	if it.Kind != wire.ChangeFile {
+		return
+	}
+	p.addFileFacts(it)
+	if files.NamedForKeys(it.Name) && !it.Dir {
+		it.Keys, it.Accounts = true, p.accounts.KeyHolders(it.Name)
+	}
+}

@@ -1,0 +1,75 @@
+package system
+
+import (
+	"context"
+	"os"
+	"strings"
+
+	"volant/hostagent/undo/resource"
+)
+
+// Firewall is a program that loads the kernel's rules from files.
+type Firewall struct {
+	Name  string   // also that of its service
+	Files []string // prefixes of its configuration
+}
+
+// Firewalls are the firewalls whose rules follow their restored files.
+var Firewalls = []Firewall{
+	{"ufw", []string{"/etc/ufw/", "/etc/default/ufw"}},
+	{"firewalld", []string{"/etc/firewalld/"}},
+	{"nftables", []string{"/etc/nftables", "/etc/sysconfig/nftables"}},
+	{"netfilter-persistent", []string{"/etc/iptables/"}},
+	{"iptables", []string{"/etc/sysconfig/iptables"}},
+	{"ip6tables", []string{"/etc/sysconfig/ip6tables"}},
+}
+
+const ufwInit = "/lib/ufw/ufw-init"
+
+// Reload makes the kernel's rules those of the files. It returns resource.ErrNotRunning for a firewall that is off.
+func (f Firewall) Reload(ctx context.Context, check bool) error {
+	if f.Name == "ufw" {
+		return reloadUFW(ctx, check)
+	}
+	switch state, _, err := serviceState(ctx, f.Name); {
+	case err != nil:
+		return err
+	case state != running:
+		return resource.ErrNotRunning
+	case check:
+		return nil
+	case f.Name == "netfilter-persistent": // its unit cannot reload
+		return act(ctx, "netfilter-persistent", "reload")
+	}
+	return start(ctx, f.Name, "reload")
+}
+
+// reloadUFW follows ufw.conf, because the command ufw turns the firewall on and off without its service.
+func reloadUFW(ctx context.Context, check bool) error {
+	if _, err := os.Stat(ufwInit); err != nil {
+		return resource.ErrNotRunning
+	}
+	if check {
+		return nil
+	}
+	conf, err := readSmall("/etc/ufw/ufw.conf")
+	if err != nil {
+		return err
+	}
+	enabled := false
+	for _, line := range lines(string(conf.Data)) {
+		if value, ok := strings.CutPrefix(strings.TrimSpace(line), "ENABLED="); ok {
+			enabled = strings.EqualFold(strings.Trim(value, `"'`), "yes")
+		}
+	}
+	_, err = query(ctx, ufwInit, "status")
+	switch loaded := err == nil; {
+	case enabled && loaded:
+		return act(ctx, ufwInit, "force-reload")
+	case enabled:
+		return act(ctx, ufwInit, "start")
+	case loaded:
+		return act(ctx, ufwInit, "force-stop")
+	}
+	return resource.ErrNotRunning
+}

@@ -1,0 +1,138 @@
+package system
+
+import (
+	"context"
+	"maps"
+	"slices"
+	"strings"
+
+	"volant/hostagent/undo/resource"
+)
+
+// Package has the relations of an installed package.
+type Package struct {
+	RPM   bool
+	Paths []string // of its files and directories
+	// Conffiles are those of Paths that remain when it is removed.
+	Conffiles map[string]bool
+	// Depends are the packages that it needs, among those that were asked for.
+	Depends []string
+
+	provides, conflicts []string
+}
+
+// Installed reports whether the state of a package is that of one with more than its configuration files.
+func Installed(s resource.State) bool {
+	p, _ := decode[packageState](s.Data)
+	return p.Status != "" && p.Status != statusConfig
+}
+
+// ReadPackages returns the relations of the named packages, as far as they can be read.
+func ReadPackages(ctx context.Context, names []string) map[string]*Package {
+	all := map[string]*Package{}
+	debs, _ := readDpkg()
+	status, _ := readSmall(dpkgStatus)
+	fields, depends := controlFields(string(status.Data)), map[string][]string{}
+	for _, name := range names {
+		deb, ok := debs[name]
+		if !ok {
+			all[name], depends[name] = readRPMPackage(ctx, name)
+			continue
+		}
+		base, _, _ := strings.Cut(name, ":")
+		f := fields[base]
+		list, _ := readSmall("/var/lib/dpkg/info/" + name + ".list")
+		if !list.Exists {
+			list, _ = readSmall("/var/lib/dpkg/info/" + base + ":" + f["Architecture"] + ".list")
+		}
+		p := &Package{
+			Paths: lines(string(list.Data)), Conffiles: map[string]bool{},
+			provides: append(relations(f["Provides"]), base), conflicts: relations(f["Conflicts"] + "," + f["Breaks"]),
+		}
+		for file := range deb.conffiles {
+			p.Conffiles[file] = true
+		}
+		all[name], depends[name] = p, relations(f["Depends"]+","+f["Pre-Depends"])
+	}
+	providers := map[string][]string{}
+	for _, name := range slices.Sorted(maps.Keys(all)) {
+		for _, provided := range all[name].provides {
+			providers[provided] = append(providers[provided], name)
+		}
+	}
+	for name, p := range all {
+		for _, needed := range depends[name] {
+			p.Depends = append(p.Depends, providers[needed]...)
+		}
+	}
+	return all
+}
+
+func lines(text string) []string {
+	return strings.FieldsFunc(text, func(r rune) bool { return r == '\n' })
+}
+
+func readRPMPackage(ctx context.Context, name string) (p *Package, requires []string) {
+	const format = `[F %{FILENAMES}\n][P %{PROVIDENAME}\n][R %{REQUIRENAME}\n][C %{CONFLICTNAME}\n][C %{OBSOLETENAME}\n]`
+	out, _ := query(ctx, "rpm", "-q", "--qf", format, "--", name) // it fails for a package that is gone
+	tagged := map[string][]string{}
+	for _, line := range lines(out) {
+		tag, text, _ := strings.Cut(line, " ")
+		tagged[tag] = append(tagged[tag], text)
+	}
+	return &Package{RPM: true, Paths: tagged["F"], provides: slices.Concat(tagged["P"], tagged["F"]), conflicts: tagged["C"]}, tagged["R"]
+}
+
+// controlFields returns the one-line fields of each paragraph of dpkg's database or of apt's output, by package.
+func controlFields(text string) map[string]map[string]string {
+	all := map[string]map[string]string{}
+	for paragraph := range strings.SplitSeq(text, "\n\n") {
+		fields := map[string]string{}
+		for _, line := range lines(paragraph) {
+			if name, value, ok := strings.Cut(line, ": "); ok && line[0] != ' ' {
+				fields[name] = value
+			}
+		}
+		all[fields["Package"]] = fields
+	}
+	return all
+}
+
+// relations returns the package names in a field such as Depends.
+func relations(field string) (names []string) {
+	for relation := range strings.FieldsFuncSeq(field, func(r rune) bool { return r == ',' || r == '|' }) {
+		if words := strings.FieldsFunc(relation, func(r rune) bool { return r == ' ' || r == '(' || r == ':' }); len(words) > 0 {
+			names = append(names, words[0])
+		}
+	}
+	return names
+}
+
+// Replacements returns, for each removed package, those of installed that cannot be on a host together with it.
+func Replacements(ctx context.Context, installed map[string]*Package, removed []string) map[string][]string {
+	status, _ := readSmall(dpkgStatus)
+	known, found := controlFields(string(status.Data)), map[string][]string{}
+	for _, name := range removed {
+		base, _, _ := strings.Cut(name, ":")
+		fields := known[base]
+		if fields == nil && status.Exists { // it was purged
+			out, _ := query(ctx, "apt-cache", "show", "--no-all-versions", "--", base)
+			fields = controlFields(out)[base]
+		}
+		provides := append(relations(fields["Provides"]), base)
+		conflicts := relations(fields["Conflicts"])
+		if i := strings.LastIndexByte(name, '.'); i > 0 && fields == nil { // NAME.ARCH of rpm
+			provides = append(provides, name[:i])
+		}
+		for _, other := range slices.Sorted(maps.Keys(installed)) {
+			if p := installed[other]; overlap(p.conflicts, provides) || overlap(p.provides, conflicts) {
+				found[name] = append(found[name], other)
+			}
+		}
+	}
+	return found
+}
+
+func overlap(a, b []string) bool {
+	return slices.ContainsFunc(a, func(name string) bool { return slices.Contains(b, name) })
+}
