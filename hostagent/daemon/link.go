@@ -292,13 +292,13 @@ func (a *Agent) hello() *wire.Hello {
 		Hostname: host, User: a.user, UID: int64(uint32(os.Getuid())),
 		System: runtime.GOOS, Arch: runtime.GOARCH, PID: int64(os.Getpid()),
 		Slots: wire.MaxSlots, Memory: m.Sys - m.HeapReleased, Digest: a.cfg.Digest, Transient: a.cfg.Transient, Pooling: true,
-		Features: a.features(), Verdicts: a.resident() && lockout.HasVerdicts(),
+		Features: a.features(), Verdicts: a.resident() && lockout.HasVerdicts(), Guards: lockout.OtherGuards(nil),
 	}
 }
 
 // features are the optional parts of the protocol that this agent serves.
 func (a *Agent) features() wire.Feature {
-	f := wire.FeatureNoChange
+	f := wire.FeatureNoChange | wire.FeatureGuards
 	if a.cfg.UndoDir != "" {
 		f |= wire.FeatureUndo | wire.FeatureUndoPlan
 	}

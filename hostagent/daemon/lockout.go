@@ -23,7 +23,7 @@ func (a *Agent) lockout(ctx context.Context, t *subtask.Conversation, task *wire
 	if task.Args.Dict != nil {
 		text, _ = task.Args.Str("request")
 	}
-	if !a.resident() || task.Mode != wire.ModeRun || json.Unmarshal([]byte(text), &r) != nil {
+	if task.Mode != wire.ModeRun || json.Unmarshal([]byte(text), &r) != nil || r.Op != wire.LockoutCollect && !a.resident() {
 		return subtask.Fault(wire.FaultModule, false, errors.New("invalid lockout request"))
 	}
 	if err := h.Started(); err != nil {
@@ -32,7 +32,7 @@ func (a *Agent) lockout(ctx context.Context, t *subtask.Conversation, task *wire
 	t.Started(0)
 	reply := new(wire.LockoutReply)
 	if r.Op == wire.LockoutCollect {
-		reply.Verdicts = lockout.Collect(ctx, r.Run)
+		reply = collect(ctx, r)
 	} else if err := a.redial(ctx); err != nil { // the open connection outlives a broken firewall or resolver
 		reply.Error = fmt.Sprintf("opening a new connection to the server: %v", err)
 	} else {
@@ -45,6 +45,51 @@ func (a *Agent) lockout(ctx context.Context, t *subtask.Conversation, task *wire
 		return subtask.Fault(wire.FaultInternal, true, err)
 	}
 	return &wire.Outcome{Result: wire.Dict{Dict: value.DictOf("reply", string(b))}, Path: "native"}
+}
+
+func collect(ctx context.Context, r wire.LockoutRequest) *wire.LockoutReply {
+	reply := new(wire.LockoutReply)
+	if r.Await {
+		var err error
+		if reply.Ended, err = lockout.Await(ctx, &wire.UndoScope{Run: r.Run}); err != nil {
+			return &wire.LockoutReply{Error: err.Error()}
+		}
+	}
+	reply.Verdicts = lockout.Collect(ctx, r.Run)
+	return reply
+}
+
+// awaitOtherRuns holds back a sub-task that may change the host until no other run has a guard. It
+// returns an outcome if the sub-task must not start.
+func awaitOtherRuns(ctx context.Context, task *wire.Task) (refusal *wire.Outcome, waited bool) {
+	if task.Undo == nil || len(lockout.OtherGuards(task.Undo)) == 0 {
+		return nil, false
+	}
+	if task.Mode != wire.ModeRun {
+		return subtask.Fault(wire.FaultArmed, false, errors.New("another run has armed the host")), false
+	}
+	_, err := lockout.Await(ctx, task.Undo)
+	switch {
+	case errors.Is(context.Cause(ctx), subtask.ErrCancelled):
+		return subtask.Fault(wire.FaultCancelled, false, subtask.ErrCancelled), true
+	case ctx.Err() != nil:
+		return subtask.Fault(wire.FaultWithdrawn, false, subtask.ErrWithdrawn), true
+	case err != nil:
+		return subtask.Fault(wire.FaultArmed, false, err), true
+	}
+	return nil, true
+}
+
+// withGuards adds the guards of other runs to the results of agentSession.execute.
+func withGuards(task *wire.Task, out *wire.Outcome, body []byte, waited bool) (*wire.Outcome, []byte) {
+	guards := lockout.OtherGuards(task.Undo)
+	if len(guards) == 0 && !waited {
+		return out, body
+	}
+	out = decoded(out, body)
+	out.Guards, out.Verdicts = guards, waited
+	out.ReadOnly = out.ReadOnly && task.Mode == wire.ModeRun // so that no answer is read ahead
+	return out, nil
 }
 
 // decoded returns the whole outcome, given the results of agentSession.execute.

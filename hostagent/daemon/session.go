@@ -244,6 +244,11 @@ func (s *agentSession) execute(ctx context.Context, t *subtask.Conversation, tas
 	if task.Module == wire.LockoutModule {
 		return s.agent.lockout(ctx, t, task, h), nil
 	}
+	refusal, waited := awaitOtherRuns(ctx, task)
+	if refusal != nil {
+		return refusal, nil
+	}
+	defer func() { out, body = withGuards(task, out, body, waited) }()
 	if task.Undo != nil && task.Undo.Guard != "" && task.Mode == wire.ModeRun {
 		end := lockout.NoteTask(task)
 		defer func() { end(decoded(out, body)) }()

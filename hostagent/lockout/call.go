@@ -3,6 +3,7 @@
 //	Call    the login user becomes root anew, and passes a request on to
 //	Serve   which arms, renews or disarms a guard
 //	Guard   is a systemd service of root that waits for the deadline and reverts
+//	Await   makes other runs wait for its end
 //	Collect gives the verdicts of reverts to the next controller
 //
 // Each guard has its own directory, unit and copy of the program. Package gate admits the run's sub-tasks.

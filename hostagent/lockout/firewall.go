@@ -10,19 +10,23 @@ import (
 	"volant/wire"
 )
 
-// firewallTools come in the order of restoring: nft also shows the tables of iptables-nft, but cannot load all of them.
-var firewallTools = []string{"iptables", "ip6tables", "nft"}
+// firewallTools come in the order of restoring. nft also shows the tables of iptables-nft, but iptables cannot
+// read what nft loads from that translation, so iptables comes last.
+var firewallTools = []string{"nft", "iptables", "ip6tables"}
+
+// families has the prefix with which nft shows the tables of a tool.
+var families = map[string]string{"iptables": "ip ", "ip6tables": "ip6 "}
 
 // readTables returns the text of each table by its name.
-func readTables(ctx context.Context, tool string) (map[string]string, error) {
-	command := []string{tool + "-save"}
+func (h *host) readTables(ctx context.Context, tool string) (map[string]string, error) {
+	args := []string{tool + "-save"}
 	if tool == "nft" {
-		command = []string{"nft", "-s", "list", "ruleset"}
+		args = []string{"nft", "-s", "list", "ruleset"}
 	}
-	if find(command[0]) == "" {
-		return map[string]string{}, nil
+	out, err := h.run(ctx, "", args...)
+	if errors.Is(err, errNotInstalled) {
+		err = nil
 	}
-	out, err := run(ctx, "", command[0], command[1:]...)
 	return splitTables(out), err
 }
 
@@ -63,11 +67,48 @@ func emptyTable(text string) string {
 	return b.String()
 }
 
+// owned reports whether a table of nft belongs to a process, such as firewalld. No other can change it.
+func owned(text string) bool {
+	for line := range strings.Lines(text) {
+		flags, ok := strings.CutPrefix(line, "\tflags ")
+		if ok && strings.Contains(flags, "owner") {
+			return true
+		}
+	}
+	return false
+}
+
+// translated reports whether a table of nft has only what iptables-nft makes: chains, whose rules all have a counter.
+func translated(text string) bool {
+	for line := range strings.Lines(text) {
+		words := strings.Fields(line)
+		if !slices.Contains([]string{"table", "chain", "type", "}"}, words[0]) && !slices.Contains(words, "counter") {
+			return false
+		}
+	}
+	return true
+}
+
+// sameLines reports whether two tables differ only in their order.
+func sameLines(a, b string) bool {
+	return slices.Equal(slices.Sorted(strings.Lines(a)), slices.Sorted(strings.Lines(b)))
+}
+
+// firewallRestore is one pass over the tables of all tools.
+type firewallRestore struct {
+	*live
+	shared bool // iptables keeps its tables in nftables
+	// due has, by their name in nft, the tables of iptables that only nft may show to have changed.
+	due map[string]bool
+}
+
 // restoreFirewall replaces the tables that differ from those before the run, each atomically.
 func (l *live) restoreFirewall(ctx context.Context) (items []wire.UndoItem) {
+	version, _ := l.run(ctx, "", "iptables", "--version") // it may not be installed
+	r := &firewallRestore{live: l, shared: strings.Contains(version, "nf_tables"), due: map[string]bool{}}
 	for _, tool := range firewallTools {
 		before, known := l.Tables[tool]
-		now, err := readTables(ctx, tool)
+		now, err := l.readTables(ctx, tool)
 		if err == nil && !known {
 			err = errors.New("they could not be read before the run")
 		}
@@ -78,23 +119,58 @@ func (l *live) restoreFirewall(ctx context.Context) (items []wire.UndoItem) {
 		all := maps.Clone(now)
 		maps.Copy(all, before)
 		for _, name := range slices.Sorted(maps.Keys(all)) {
-			want := before[name]
-			if want == "" && tool != "nft" {
-				if _, inNft := l.Tables["nft"][map[string]string{"iptables": "ip ", "ip6tables": "ip6 "}[tool]+name]; inNft {
-					continue // the run installed iptables, and nft restores this table
-				}
-				want = emptyTable(now[name])
+			it := unchanged(tool + " table " + name)
+			restore := r.iptables
+			if tool == "nft" {
+				restore = r.nft
 			}
-			switch {
-			case want == now[name]:
-				continue
-			case tool == "nft":
-				_, err = run(ctx, "add table "+name+"\ndelete table "+name+"\n"+want, "nft", "-f", "/dev/stdin")
-			default:
-				_, err = run(ctx, want, tool+"-restore")
+			acted, err := restore(ctx, tool, name, now[name])
+			if acted {
+				it = result(wire.ChangeExternal, it.Change.Name, err)
 			}
-			items = append(items, result(wire.ChangeExternal, tool+" table "+name, err))
+			items = append(items, it)
 		}
 	}
 	return items
+}
+
+// savedByIptables reports whether iptables had a table of nft before the run.
+func (r *firewallRestore) savedByIptables(name string) bool {
+	for tool, family := range families {
+		table, ok := strings.CutPrefix(name, family)
+		if ok && r.shared && r.Tables[tool][table] != "" {
+			return true
+		}
+	}
+	return false
+}
+
+func (r *firewallRestore) nft(ctx context.Context, tool, name, now string) (acted bool, err error) {
+	want := r.Tables[tool][name]
+	switch {
+	case want == now, name == firewalldTable && sameLines(want, now):
+		return false, nil
+	case owned(want) || owned(now):
+		return true, errors.New("it differs from before the run, and only the service that owns it can change it")
+	case r.savedByIptables(name) && translated(want):
+		r.due[name] = want != "" // otherwise the run has installed nft
+		return false, nil
+	}
+	_, err = r.run(ctx, "add table "+name+"\ndelete table "+name+"\n"+want, "nft", "-f", "/dev/stdin")
+	return true, err
+}
+
+func (r *firewallRestore) iptables(ctx context.Context, tool, name, now string) (acted bool, err error) {
+	want, inNft := r.Tables[tool][name], families[tool]+name
+	if want == "" {
+		if r.shared && r.Tables["nft"][inNft] != "" { // nft has restored it
+			return false, nil
+		}
+		want = emptyTable(now)
+	}
+	if want == now && !r.due[inNft] {
+		return false, nil
+	}
+	_, err = r.run(ctx, want, tool+"-restore")
+	return true, err
 }

@@ -1,44 +1,58 @@
 package lockout
 
 import (
-	"bytes"
+	"cmp"
 	"context"
-	"fmt"
-	"os"
-	"os/exec"
+	"io/fs"
+	"maps"
 	"path/filepath"
 	"slices"
 	"strings"
 	"time"
 
+	"golang.org/x/sys/unix"
+
 	"volant/hostagent/lockout/gate"
 	"volant/wire"
 )
 
-const (
-	searchPath    = "/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin"
-	commandWithin = time.Minute
-)
-
 // live is the state that decides whether the host can be reached, and that no file holds.
 type live struct {
+	*host  `json:"-"`
 	Active []string `json:"active"` // the units of services that run
 	// Tables has the firewall's tables by tool and name. A tool that failed is missing; one that is
 	// not installed has no tables.
 	Tables map[string]map[string]string `json:"tables"`
+	// Zones is the runtime configuration of firewalld. It is nil if that does not run.
+	Zones []zoneEntry `json:"zones,omitempty"`
 	// Network is nil if it could not be read.
 	Network []setting `json:"network"`
 }
 
-func readLive(ctx context.Context) *live {
-	l := &live{Active: activeUnits(ctx), Tables: map[string]map[string]string{}}
+func (h *host) readLive(ctx context.Context) *live {
+	l := &live{host: h, Active: h.activeUnits(ctx), Tables: map[string]map[string]string{}}
 	for _, tool := range firewallTools {
-		if tables, err := readTables(ctx, tool); err == nil {
+		tables, err := h.readTables(ctx, tool)
+		if err == nil {
 			l.Tables[tool] = tables
 		}
 	}
-	l.Network, _ = readNetwork(ctx) // restoreNetwork reports it
+	if slices.Contains(l.Active, firewalldUnit) {
+		l.Zones, _ = h.readZones(ctx) // without them, the revert reloads firewalld
+	}
+	l.Network, _ = h.readNetwork(ctx) // restoreNetwork reports it
 	return l
+}
+
+// restore restores the classes of state that have changed.
+func (l *live) restore(ctx context.Context, changed map[string]bool) (items []wire.UndoItem) {
+	if changed[gate.Network] {
+		items = l.restoreNetwork(ctx)
+	}
+	if changed[gate.Firewall] {
+		items = slices.Concat(items, l.restoreZones(ctx), l.restoreFirewall(ctx))
+	}
+	return items
 }
 
 // service is a service that a login depends on.
@@ -64,7 +78,7 @@ var (
 		},
 		{"networking.service", gate.Network, []string{"/etc/network/"}, nil},
 		{"network.service", gate.Network, []string{"/etc/sysconfig/network"}, nil},
-		{"firewalld.service", gate.Firewall, []string{"/etc/firewalld/"}, []string{"firewall-cmd --reload"}},
+		{firewalldUnit, gate.Firewall, []string{"/etc/firewalld/"}, []string{"firewall-cmd --reload"}},
 		{"ufw.service", gate.Firewall, []string{"/etc/ufw/", "/etc/default/ufw"}, nil},
 		{"nftables.service", gate.Firewall, []string{"/etc/nftables", "/etc/sysconfig/nftables"}, nil},
 		{"netfilter-persistent.service", gate.Firewall, []string{"/etc/iptables/"}, nil},
@@ -78,12 +92,12 @@ var (
 )
 
 // activeUnits returns the units of services that run, without aliases.
-func activeUnits(ctx context.Context) (units []string) {
-	args := []string{"list-units", "--plain", "--no-legend", "--full", "--state=active"}
+func (h *host) activeUnits(ctx context.Context) (units []string) {
+	args := []string{"systemctl", "list-units", "--plain", "--no-legend", "--full", "--state=active"}
 	for _, s := range services {
 		args = append(args, s.unit)
 	}
-	out, _ := run(ctx, "", "systemctl", args...) // arming fails later if systemctl does not work
+	out, _ := h.run(ctx, "", args...) // arming fails later if systemctl does not work
 	for line := range strings.Lines(out) {
 		unit, _, _ := strings.Cut(strings.TrimSpace(line), " ")
 		units = append(units, unit)
@@ -91,73 +105,82 @@ func activeUnits(ctx context.Context) (units []string) {
 	return units
 }
 
-// reload makes services read the files that were restored, and starts those that have stopped. The
-// undo repeats only what modules did, not commands. touched has the classes with restored changes.
-func (l *live) reload(ctx context.Context, undone []wire.UndoItem, firewall, network bool) (items []wire.UndoItem, touched map[string]bool) {
-	touched = map[string]bool{}
-	restored := func(prefixes ...string) bool {
-		return slices.ContainsFunc(undone, func(it wire.UndoItem) bool {
-			return succeeded(it) && slices.ContainsFunc(prefixes, func(p string) bool { return strings.HasPrefix(it.Change.Name, p) })
+// restored returns a function that reports whether the revert has restored something whose name has one of some
+// prefixes. If the stores have left out items, it also looks for files that changed since the decision to revert.
+func (g *guard) restored(ctx context.Context, undone []wire.UndoItem) func(prefixes ...string) bool {
+	return func(prefixes ...string) bool {
+		return slices.ContainsFunc(prefixes, func(prefix string) bool {
+			listed := slices.ContainsFunc(undone, func(it wire.UndoItem) bool { return succeeded(it) && strings.HasPrefix(it.Change.Name, prefix) })
+			return listed || g.omitted > 0 && filepath.IsAbs(prefix) && g.changedSinceDecision(ctx, prefix)
 		})
 	}
+}
+
+// changedSinceDecision reports whether a file whose path has a prefix is newer than the closed gate. In doubt, one is.
+func (g *guard) changedSinceDecision(ctx context.Context, prefix string) bool {
+	var decision unix.Stat_t
+	changed := unix.Lstat(g.file(gate.Closed), &decision) != nil
+	pattern := g.path(prefix)
+	if !strings.HasSuffix(prefix, "/") {
+		pattern += "*"
+	}
+	ctx, cancel := context.WithTimeout(ctx, 5*time.Second)
+	defer cancel()
+	done := make(chan bool, 1)
+	go func() { // ends with the search, which a file server may block
+		roots, _ := filepath.Glob(pattern) // the pattern is valid
+		for _, root := range roots {
+			_ = filepath.WalkDir(root, func(path string, _ fs.DirEntry, _ error) error {
+				var st unix.Stat_t
+				changed = changed || unix.Lstat(path, &st) == nil && st.Ctim.Nano() >= decision.Ctim.Nano()
+				return nil
+			})
+		}
+		done <- changed
+	}()
+	select {
+	case found := <-done:
+		return found
+	case <-ctx.Done():
+		return true
+	}
+}
+
+// reload makes services read the files that were restored, and starts those that have stopped. The undo
+// repeats only what modules did, not commands. It adds the classes with restored changes to changed.
+func (l *live) reload(ctx context.Context, restored func(prefixes ...string) bool, changed map[string]bool) (items []wire.UndoItem) {
 	if restored("/etc/systemd/system", "/etc/ssh/") { // a generator may derive ssh.socket from sshd_config
-		_, err := run(ctx, "", "systemctl", "daemon-reload")
+		_, err := l.run(ctx, "", "systemctl", "daemon-reload")
 		items = append(items, result(wire.ChangeReload, "systemd", err))
 	}
-	changed := map[string]bool{gate.Firewall: firewall, gate.Network: network}
+	byRun, active := maps.Clone(changed), l.activeUnits(ctx)
 	for _, s := range services {
-		was, is := slices.Contains(l.Active, s.unit), slices.Contains(activeUnits(ctx), s.unit)
+		was, is := slices.Contains(l.Active, s.unit), slices.Contains(active, s.unit)
 		stale := restored(s.files...)
-		touched[s.class] = touched[s.class] || stale || restored(strings.TrimSuffix(s.unit, ".service"))
-		// firewall-cmd changes rules that only the daemon can change back.
-		stale = stale || s.unit == "firewalld.service" && firewall
-		commands := s.apply
+		changed[s.class] = changed[s.class] || stale || restored(strings.TrimSuffix(s.unit, ".service"))
+		if s.unit == firewalldUnit && was && byRun[gate.Firewall] {
+			stale = stale || !l.sameFirewalldRules(ctx)
+		}
+		commands, action := s.apply, wire.UndoReloaded
 		switch {
-		case !was && is && changed[s.class]:
-			commands = []string{"systemctl stop " + s.unit}
-		case !was, is && !stale, !is && s.class == gate.Firewall && !firewall:
+		case !was && is && byRun[s.class]:
+			commands, action = []string{"systemctl stop " + s.unit}, wire.UndoStopped
+		case !was, is && !stale, !is && s.class == gate.Firewall && !byRun[gate.Firewall]:
 			continue
 		case !is || commands == nil:
-			_, _ = run(ctx, "", "systemctl", "reset-failed", s.unit) // it may have reached its start limit
-			commands = []string{"systemctl restart " + s.unit}
+			_, _ = l.run(ctx, "", "systemctl", "reset-failed", s.unit) // it may have reached its start limit
+			commands, action = []string{"systemctl restart " + s.unit}, wire.UndoRestarted
 		}
 		var failure error
-		for _, command := range commands {
-			words := strings.Fields(command)
-			if _, err := run(ctx, "", words[0], words[1:]...); err != nil {
-				failure = err
-			}
+		for _, line := range commands {
+			_, err := l.run(ctx, "", strings.Fields(line)...)
+			failure = cmp.Or(failure, err)
 		}
-		items = append(items, result(wire.ChangeUnit, s.unit, failure))
-	}
-	return items, touched
-}
-
-// find returns the path of a system program, or "".
-func find(name string) string {
-	for dir := range strings.SplitSeq(searchPath, ":") {
-		if st, err := os.Stat(filepath.Join(dir, name)); err == nil && !st.IsDir() {
-			return filepath.Join(dir, name)
+		it := result(wire.ChangeUnit, s.unit, failure)
+		if failure == nil {
+			it.Action = action
 		}
+		items, active = append(items, it), l.activeUnits(ctx)
 	}
-	return ""
-}
-
-// run runs a system program and returns its standard output.
-func run(ctx context.Context, input, name string, args ...string) (string, error) {
-	path := find(name)
-	if path == "" {
-		return "", fmt.Errorf("%s is not installed", name)
-	}
-	ctx, cancel := context.WithTimeout(ctx, commandWithin)
-	defer cancel()
-	var stderr bytes.Buffer
-	cmd := exec.CommandContext(ctx, path, args...)
-	cmd.Env, cmd.Dir, cmd.WaitDelay = []string{"PATH=" + searchPath, "LC_ALL=C"}, "/", time.Second
-	cmd.Stdin, cmd.Stderr = strings.NewReader(input), &stderr
-	out, err := cmd.Output()
-	if err != nil {
-		return "", fmt.Errorf("%s %s: %w: %.500s", name, strings.Join(args, " "), err, strings.TrimSpace(stderr.String()))
-	}
-	return string(out), nil
+	return items
 }

@@ -1,8 +1,11 @@
 package lockout
 
 import (
+	"encoding/json"
 	"errors"
 	"os"
+	"slices"
+	"strings"
 	"testing"
 	"time"
 
@@ -31,17 +34,43 @@ func TestVerdictListsRemainingChangesFirst(t *testing.T) {
 	}
 	defer f.Close() //nolint:errcheck // only read
 	var items []wire.UndoItem
-	for range maxItems {
+	for range maxFiles + 3 {
 		items = append(items, result(wire.ChangeFile, "/etc/a", nil))
 	}
-	items = append(append(items, result(wire.ChangeUnit, "ssh", errors.New("no"))), irreversible(f)...)
-	v := newVerdict(&guard{}, items)
+	harmless := result(wire.ChangeUser, "postgres", errors.New("its package created it"))
+	harmless.Harmless = true
+	items = append(items, result(wire.ChangePackage, "nginx", nil), harmless, result(wire.ChangeUnit, "ssh", errors.New("no")))
+	g := &guard{host: thisHost(), omitted: 10}
+	v := g.newVerdict(append(items, irreversible(f)...))
 	var names []string
-	for _, it := range v.Items[:4] {
+	for _, it := range v.Items[:6] {
 		names = append(names, it.Change.Name)
 	}
-	if diff := cmp.Diff([]string{"ssh", "rm", "shell", "/etc/a"}, names); diff != "" || v.Remaining != 3 || v.Omitted != 3 {
-		t.Errorf("remaining %d and omitted %d, want 3 each; items (-want +got):\n%s", v.Remaining, v.Omitted, diff)
+	diff := cmp.Diff([]string{"ssh", "rm", "shell", "nginx", "postgres", "/etc/a"}, names)
+	if diff != "" || v.Remaining != 3 || v.Omitted != 13 {
+		t.Errorf("remaining %d and omitted %d, want 3 and 13; items (-want +got):\n%s", v.Remaining, v.Omitted, diff)
+	}
+}
+
+func TestFilesDoNotDisplaceOtherItems(t *testing.T) {
+	var items []wire.UndoItem
+	for range 5000 {
+		items = append(items, result(wire.ChangeFile, strings.Repeat("<", 1000), errors.New("it has changed")))
+	}
+	for range 500 {
+		items = append(items, result(wire.ChangePackage, "lib", nil))
+	}
+	v := (&guard{host: thisHost()}).newVerdict(append(items, result(wire.ChangeUser, "bob", nil)))
+	kinds := map[wire.ChangeKind]int{}
+	for _, it := range v.Items {
+		kinds[it.Change.Kind]++
+	}
+	if kinds[wire.ChangePackage] != 500 || kinds[wire.ChangeUser] != 1 || kinds[wire.ChangeFile] == 0 || v.Remaining != 5000 {
+		t.Errorf("items by kind: %v, remaining: %d; want all packages, the user, some files and 5000 remaining", kinds, v.Remaining)
+	}
+	encoded, err := json.Marshal(wire.LockoutReply{Verdicts: slices.Repeat([]wire.LockoutVerdict{*v}, maxVerdicts)})
+	if err != nil || len(encoded) > wire.MaxLockoutMessage {
+		t.Errorf("a reply has %d bytes, want at most %d; error: %v", len(encoded), wire.MaxLockoutMessage, err)
 	}
 }
 

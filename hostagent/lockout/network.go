@@ -3,9 +3,7 @@ package lockout
 import (
 	"context"
 	"errors"
-	"net"
 	"slices"
-	"strconv"
 	"strings"
 
 	"volant/wire"
@@ -21,35 +19,45 @@ type setting struct {
 var ownProtocols = []string{"boot", "static", "dhcp"}
 
 // readNetwork returns links, addresses, routes and rules, in the order in which they can be added.
-func readNetwork(ctx context.Context) ([]setting, error) {
-	links, err := net.Interfaces()
+func (h *host) readNetwork(ctx context.Context) ([]setting, error) {
+	out, err := h.run(ctx, "", "ip", "-o", "link", "show")
 	if err != nil {
 		return nil, err
 	}
-	list := []setting{}
-	for _, l := range links {
-		list = append(list, setting{Add: "link set dev " + l.Name + " mtu " + strconv.Itoa(l.MTU)})
-		if l.Flags&net.FlagUp != 0 {
-			list = append(list, setting{Add: "link set dev " + l.Name + " up"})
-		}
-	}
-	out, err := run(ctx, "", "ip", "-o", "address", "show", "scope", "global")
+	list := parseLinks(out)
+	out, err = h.run(ctx, "", "ip", "-o", "address", "show", "scope", "global")
 	if err != nil {
 		return nil, err
 	}
 	list = append(list, parseAddresses(out)...)
 	for _, family := range []string{"-4", "-6"} { // either may be disabled
 		for _, protocol := range ownProtocols {
-			out, _ = run(ctx, "", "ip", family, "-o", "route", "show", "table", "all", "proto", protocol)
+			out, _ = h.run(ctx, "", "ip", family, "-o", "route", "show", "table", "all", "proto", protocol)
 			list = append(list, parseRoutes(out, family, protocol)...)
 		}
-		out, _ = run(ctx, "", "ip", family, "rule", "show")
+		out, _ = h.run(ctx, "", "ip", family, "rule", "show")
 		for line := range strings.Lines(out) {
 			rule := "pref " + strings.Join(strings.Fields(strings.Replace(line, ":", " ", 1)), " ")
 			list = append(list, setting{family + " rule add " + rule, family + " rule del " + rule})
 		}
 	}
 	return list, nil
+}
+
+func parseLinks(text string) []setting {
+	list := []setting{}
+	for line := range strings.Lines(text) {
+		words := strings.Fields(line) // 2: eth0@if5: <BROADCAST,UP,LOWER_UP> mtu 1500
+		if len(words) < 5 || words[3] != "mtu" {
+			continue
+		}
+		name, _, _ := strings.Cut(strings.TrimSuffix(words[1], ":"), "@")
+		list = append(list, setting{Add: "link set dev " + name + " mtu " + words[4]})
+		if slices.Contains(strings.Split(strings.Trim(words[2], "<>"), ","), "UP") {
+			list = append(list, setting{Add: "link set dev " + name + " up"})
+		}
+	}
+	return list
 }
 
 func parseAddresses(text string) (list []setting) {
@@ -100,7 +108,7 @@ func parseRoutes(text, family, protocol string) []setting {
 
 // restoreNetwork removes the addresses, routes and rules that are new, and adds back what is missing.
 func (l *live) restoreNetwork(ctx context.Context) (items []wire.UndoItem) {
-	now, err := readNetwork(ctx)
+	now, err := l.readNetwork(ctx)
 	if err == nil && l.Network == nil {
 		err = errors.New("it could not be read before the run")
 	}
@@ -111,9 +119,9 @@ func (l *live) restoreNetwork(ctx context.Context) (items []wire.UndoItem) {
 		return slices.ContainsFunc(list, func(o setting) bool { return o.Add == s.Add })
 	}
 	apply := func(args string, s setting, wanted bool) {
-		_, err := run(ctx, "", "ip", strings.Fields(args)...)
+		_, err := l.run(ctx, "", strings.Fields("ip "+args)...)
 		if err != nil { // a network manager or an earlier step may have done it
-			if current, _ := readNetwork(ctx); current != nil && has(current, s) == wanted {
+			if current, _ := l.readNetwork(ctx); current != nil && has(current, s) == wanted {
 				return
 			}
 		}
@@ -125,7 +133,7 @@ func (l *live) restoreNetwork(ctx context.Context) (items []wire.UndoItem) {
 		}
 	}
 	if len(items) > 0 { // removing an address also removes routes
-		now, _ = readNetwork(ctx)
+		now, _ = l.readNetwork(ctx)
 	}
 	for _, s := range l.Network {
 		if !has(now, s) && !onNewLink(now, s) {

@@ -7,11 +7,11 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+	"time"
 
 	"filippo.io/age"
 
 	"volant/hostagent/lockout/gate"
-	"volant/internal/rootcopy"
 	"volant/wire"
 )
 
@@ -40,24 +40,25 @@ OOMScoreAdjust=-900
 
 // Serve arms, renews or disarms a guard. It requires root.
 func Serve(ctx context.Context, r wire.LockoutRequest) *wire.LockoutReply {
-	reply, err := serve(ctx, r)
+	if os.Geteuid() != 0 {
+		return &wire.LockoutReply{Error: "become did not make this process root"}
+	}
+	reply, err := thisHost().serve(ctx, r)
 	if err != nil {
 		return &wire.LockoutReply{Error: err.Error()}
 	}
 	return reply
 }
 
-func serve(ctx context.Context, r wire.LockoutRequest) (*wire.LockoutReply, error) {
-	dir := gate.Dir(r.Guard)
+func (h *host) serve(ctx context.Context, r wire.LockoutRequest) (*wire.LockoutReply, error) {
+	dir := h.guardDir(r.Guard)
 	switch {
-	case os.Geteuid() != 0:
-		return nil, errors.New("become did not make this process root")
 	case dir == "" || r.Within <= 0 || r.Op != wire.LockoutArm && r.Op != wire.LockoutRenew && r.Op != wire.LockoutDisarm:
 		return nil, errors.New("invalid lockout request")
-	case r.Op == wire.LockoutArm && !exists("/run/systemd/system"):
+	case r.Op == wire.LockoutArm && !exists(h.path("/run/systemd/system")):
 		return nil, errors.New("the host does not run systemd")
 	case r.Op == wire.LockoutArm:
-		if err := makeRoot(dir); err != nil {
+		if err := h.makeRoot(dir); err != nil {
 			return nil, err
 		}
 	}
@@ -65,16 +66,23 @@ func serve(ctx context.Context, r wire.LockoutRequest) (*wire.LockoutReply, erro
 	unlock, err := lock(dir)
 	if err == nil {
 		defer unlock()
-		g, err = load(r.Guard)
+		g, err = h.load(r.Guard)
 	}
-	switch absent := errors.Is(err, fs.ErrNotExist); {
+	absent := errors.Is(err, fs.ErrNotExist)
+	switch {
 	case absent && r.Op == wire.LockoutArm:
-		g = &guard{ID: r.Guard, Run: r.Run, Host: r.Host, UID: r.UID, Home: r.Home}
-		if err = g.arm(ctx, r); err != nil {
+		g = &guard{host: h, timer: timer{Run: r.Run}, ID: r.Guard, Host: r.Host, UID: r.UID, Home: r.Home}
+		err = g.arm(ctx, r.Within)
+		if errors.Is(err, errBusy) {
+			_ = g.remove() // only its directory exists
+			return &wire.LockoutReply{State: wire.LockoutBusy, Error: err.Error()}, nil
+		}
+		if err != nil {
 			return nil, errors.Join(err, g.remove())
 		}
 	case absent:
-		if found, _ := filepath.Glob(filepath.Join(gate.Root, verdictPrefix+"*", r.Guard+verdictSuffix)); len(found) > 0 {
+		found, _ := filepath.Glob(h.path(gate.Root, verdictPrefix+"*", r.Guard+verdictSuffix))
+		if len(found) > 0 {
 			return &wire.LockoutReply{State: wire.LockoutReverted}, nil
 		}
 		return &wire.LockoutReply{State: wire.LockoutUnknown}, nil
@@ -83,7 +91,8 @@ func serve(ctx context.Context, r wire.LockoutRequest) (*wire.LockoutReply, erro
 	case g.decided():
 		return &wire.LockoutReply{State: wire.LockoutReverted}, nil
 	case r.Op == wire.LockoutDisarm:
-		if err := g.remove(); exists(g.path(stateFile)) {
+		err := g.remove()
+		if exists(g.file(stateFile)) {
 			return nil, err
 		}
 		return &wire.LockoutReply{State: wire.LockoutDisarmed}, nil
@@ -92,19 +101,14 @@ func serve(ctx context.Context, r wire.LockoutRequest) (*wire.LockoutReply, erro
 			return nil, err
 		}
 	}
-	if r.Op == wire.LockoutArm { // also when it is repeated
-		if _, err := run(ctx, "", "systemctl", "start", g.unit()); err != nil {
-			return nil, errors.Join(err, g.remove())
-		}
-	}
 	return &wire.LockoutReply{State: wire.LockoutArmed, Recipient: g.Recipient, Program: g.Program}, nil
 }
 
 // makeRoot makes a guard's directory. Another guard that ends may remove the parent meanwhile.
-func makeRoot(dir string) (err error) {
+func (h *host) makeRoot(dir string) (err error) {
 	for range 3 {
-		if err = rootcopy.MakeDir(gate.Root); err == nil {
-			err = rootcopy.MakeDir(dir)
+		if err = h.disk.makeDir(h.path(gate.Root)); err == nil {
+			err = h.disk.makeDir(dir)
 		}
 		if err == nil {
 			break
@@ -118,62 +122,84 @@ func (g *guard) unit() string { return gate.UnitPrefix + g.ID + ".service" }
 // programs are the places for the guard's program, in order of preference.
 func (g *guard) programs() []string {
 	name := "volant-agent-lockout-" + g.ID
-	return []string{filepath.Join(programDir, name), g.path(name)}
+	return []string{g.path(programDir, name), g.file(name)}
 }
 
-// arm writes the guard's files. systemd loads a new unit without daemon-reload, which would also
-// apply the pending changes of other units.
-func (g *guard) arm(ctx context.Context, r wire.LockoutRequest) error {
+var errBusy = errors.New("another run has armed the host")
+
+// arm writes the guard's files and starts its service, unless another run has a guard. The caller holds the lock.
+func (g *guard) arm(ctx context.Context, within time.Duration) error {
+	if len(g.otherGuards(g.Run, g.ID)) > 0 { // its revert may hold the next lock for long
+		return errBusy
+	}
+	unlock, err := lock(g.path(gate.Root))
+	if err != nil {
+		return err
+	}
+	defer unlock()
+	if len(g.otherGuards(g.Run, g.ID)) > 0 {
+		return errBusy
+	}
 	identity, err := age.GenerateX25519Identity()
 	if err != nil {
 		return err
 	}
-	g.Recipient = identity.Recipient().String()
-	if err := g.copyProgram(); err != nil {
+	g.Recipient, g.Armed = identity.Recipient().String(), g.clock.now().UnixNano()
+	if g.Program, err = g.disk.install(g.programs()...); err != nil {
 		return fmt.Errorf("installing the guard's program: %w", err)
 	}
+	g.Groups = g.groupsOf(ctx, g.UID)
 	g.Confirmed = g.confirmedUntil(ctx)
-	unit := filepath.Join(unitDir, g.unit())
+	private := g.file(gate.Private(g.Recipient))
 	err = errors.Join(
-		write(g.path(identityFile), []byte(identity.String()), 0o600),
-		writeJSON(g.path(liveFile), readLive(ctx)),
-		write(g.path(gate.Open), nil, 0o644),
-		write(g.path(tasksFile), nil, 0o600),
-		os.Lchown(g.path(tasksFile), g.UID, -1),
-		write(unit, fmt.Appendf(nil, unitText, g.Program, g.ID), 0o644),
-		os.MkdirAll(wantsDir, 0o755),
+		g.disk.write(g.file(identityFile), []byte(identity.String()), 0o600),
+		g.writeJSON(g.file(liveFile), g.readLive(ctx), 0o600),
+		os.Mkdir(private, 0o700),
+		os.Chmod(private, os.ModeSticky|0o777),
+		g.disk.write(g.file(gate.Open), nil, 0o644),
+		g.disk.write(g.file(tasksFile), nil, 0o600),
+		os.Lchown(g.file(tasksFile), g.UID, -1),
 	)
+	if err == nil {
+		err = g.start(ctx)
+	}
 	if err != nil {
 		return err
 	}
-	if err := os.Symlink(unit, filepath.Join(wantsDir, g.unit())); err != nil && !os.IsExist(err) {
-		return err
-	}
-	return errors.Join(syncDir(wantsDir), g.setDeadline(r.Within))
+	return g.setDeadline(within) // last, so that no state is left without a service; the service waits for the lock
 }
 
-func (g *guard) copyProgram() error {
-	program, err := os.ReadFile("/proc/self/exe")
+// start installs and starts the guard's service. systemd loads a new unit without daemon-reload, which
+// would also apply the pending changes of other units.
+func (g *guard) start(ctx context.Context) error {
+	unit := g.path(unitDir, g.unit())
+	err := errors.Join(g.disk.write(unit, fmt.Appendf(nil, unitText, g.Program, g.ID), 0o644), os.MkdirAll(g.path(wantsDir), 0o755))
 	if err != nil {
 		return err
 	}
-	g.Program, err = rootcopy.Place(program, g.programs()...)
+	if err := os.Symlink(unit, g.path(wantsDir, g.unit())); err != nil && !os.IsExist(err) {
+		return err
+	}
+	if err := g.disk.sync(g.path(wantsDir)); err != nil {
+		return err
+	}
+	_, err = g.run(ctx, "", "systemctl", "start", g.unit())
 	return err
 }
 
 // remove removes all files of the guard, whose process then ends. Without its state the guard is disarmed.
 func (g *guard) remove() error {
-	if err := os.Remove(g.path(stateFile)); err != nil && !os.IsNotExist(err) {
+	if err := g.disk.removeAll(g.file(stateFile)); err != nil {
 		return err
 	}
-	_ = syncDir(g.path("")) // it may be gone
-	errs := []error{os.RemoveAll(g.path(""))}
-	for _, path := range []string{filepath.Join(wantsDir, g.unit()), filepath.Join(unitDir, g.unit()), g.programs()[0]} {
+	_ = g.disk.sync(g.file("")) // it may be gone
+	var errs []error
+	for _, path := range []string{g.file(""), g.path(wantsDir, g.unit()), g.path(unitDir, g.unit()), g.programs()[0]} {
 		if exists(path) {
-			errs = append(errs, os.Remove(path))
+			errs = append(errs, g.disk.removeAll(path))
 		}
 	}
-	_ = os.Remove(gate.Root) // if it is empty
+	_ = os.Remove(g.path(gate.Root)) // if it is empty
 	return errors.Join(errs...)
 }
 
@@ -186,10 +212,10 @@ func Purge() error {
 	entries, _ := os.ReadDir(gate.Root) // it rarely exists
 	var errs []error
 	for _, e := range entries {
-		g := &guard{ID: e.Name()}
+		g := &guard{host: thisHost(), ID: e.Name()}
 		if gate.Dir(g.ID) == "" {
 			errs = append(errs, os.RemoveAll(filepath.Join(gate.Root, e.Name())))
-		} else if unlock, err := lock(g.path("")); err == nil {
+		} else if unlock, err := lock(g.file("")); err == nil {
 			if !g.decided() {
 				errs = append(errs, g.remove())
 			}

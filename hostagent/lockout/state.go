@@ -10,67 +10,74 @@ import (
 	"golang.org/x/sys/unix"
 
 	"volant/hostagent/lockout/gate"
-	"volant/internal/atomicfile"
-	"volant/stage"
 )
 
-// Files in a guard's directory, besides those of package gate. Only root can read them.
+// Files in a guard's directory, besides those of package gate. Only root can read them, except timerFile.
 const (
 	stateFile    = "state.json" // without it there is no guard
+	timerFile    = "timer.json" // a copy of the timer for other runs; 0.3.0 did not write it
 	liveFile     = "live.json"
 	identityFile = "identity"
 )
 
+// timer is the deadline of a run.
+type timer struct {
+	Run string `json:"run"`
+	// Left is the time to the deadline, as of the time Since in the boot Boot.
+	Left  time.Duration `json:"left"`
+	Since time.Duration `json:"since"`
+	Boot  string        `json:"boot"`
+}
+
+// leftAt returns the time to the deadline. The time during which the host was down does not count.
+func (t *timer) leftAt(boot string, now time.Duration) time.Duration {
+	if boot != t.Boot {
+		return t.Left
+	}
+	return t.Left - (now - t.Since)
+}
+
 // guard is the state of one guard.
 type guard struct {
+	*host `json:"-"`
+	timer
 	ID        string `json:"id"`
-	Run       string `json:"run"`
 	Host      string `json:"host"`
 	UID       int    `json:"uid"`
 	Home      string `json:"home,omitempty"`
 	Recipient string `json:"recipient"`
 	Program   string `json:"program"`
-	// Left is the time to the deadline, as of the time Since in the boot Boot.
-	Left  time.Duration `json:"left"`
-	Since time.Duration `json:"since"`
-	Boot  string        `json:"boot"`
+	// Groups are those of the login user before the run, the primary one first.
+	Groups []uint32 `json:"groups,omitempty"`
+	// Armed is the time of arming, in Unix nanoseconds.
+	Armed int64 `json:"armed,omitempty"`
 	// Confirmed has, by undo store, the time of the last change from before arming.
 	Confirmed map[string]int64 `json:"confirmed,omitempty"`
 	// Attempts counts the starts of the revert.
 	Attempts int `json:"attempts,omitempty"`
+
+	omitted int // items that the stores have left out of their replies
 }
 
-func (g *guard) path(name string) string { return filepath.Join(gate.Dir(g.ID), name) }
+// file returns the path of a file in the guard's directory.
+func (g *guard) file(name string) string { return filepath.Join(g.guardDir(g.ID), name) }
 
-// uptime reads a clock that setting the time does not move.
-func uptime() time.Duration {
-	var ts unix.Timespec
-	_ = unix.ClockGettime(unix.CLOCK_BOOTTIME, &ts) // Linux has it since 2.6.39
-	return time.Duration(ts.Nano())
-}
-
-// leftAt returns the time to the deadline. The time during which the host was down does not count.
-func (g *guard) leftAt(boot string, now time.Duration) time.Duration {
-	if boot != g.Boot {
-		return g.Left
-	}
-	return g.Left - (now - g.Since)
-}
-
-func (g *guard) left() time.Duration { return g.leftAt(stage.BootID(), uptime()) }
+func (g *guard) save() error { return g.writeJSON(g.file(stateFile), g, 0o600) }
 
 // setDeadline saves a new deadline. The caller holds the lock.
 func (g *guard) setDeadline(left time.Duration) error {
-	g.Left, g.Since, g.Boot = left, uptime(), stage.BootID()
-	return writeJSON(g.path(stateFile), g)
+	g.Left = left
+	g.Boot, g.Since = g.clock.uptime()
+	_ = g.writeJSON(g.file(timerFile), &g.timer, 0o644) // it only informs other runs
+	return g.save()
 }
 
 // decided reports whether the guard has decided to revert.
-func (g *guard) decided() bool { return exists(g.path(gate.Closed)) }
+func (g *guard) decided() bool { return exists(g.file(gate.Closed)) }
 
-func load(id string) (*guard, error) {
-	g := &guard{ID: id}
-	return g, readJSON(g.path(stateFile), g)
+func (h *host) load(id string) (*guard, error) {
+	g := &guard{host: h, ID: id}
+	return g, readJSON(g.file(stateFile), g)
 }
 
 // lock locks a directory against other processes. Only root can open those that it is used for.
@@ -97,26 +104,4 @@ func readJSON(path string, v any) error {
 		return err
 	}
 	return json.Unmarshal(b, v)
-}
-
-func writeJSON(path string, v any) error {
-	b, err := json.Marshal(v)
-	if err != nil {
-		return err
-	}
-	return write(path, b, 0o600)
-}
-
-// write replaces a file durably, whatever the umask.
-func write(path string, content []byte, mode os.FileMode) error {
-	return atomicfile.Write(path, content, atomicfile.Options{Mode: mode, Anew: true, Sync: true})
-}
-
-func syncDir(dir string) error {
-	f, err := os.Open(dir)
-	if err != nil {
-		return err
-	}
-	defer f.Close() //nolint:errcheck // only read
-	return f.Sync()
 }

@@ -60,6 +60,16 @@ func NoteTask(t *wire.Task) (end func(*wire.Outcome)) {
 	}
 }
 
+// irreversibleTasks returns what the run did that no store can undo.
+func (g *guard) irreversibleTasks() []wire.UndoItem {
+	f, err := os.Open(g.file(tasksFile))
+	if err != nil {
+		return nil
+	}
+	defer f.Close() //nolint:errcheck // only read
+	return irreversible(f)
+}
+
 // irreversible returns the steps of the run that cannot be undone.
 func irreversible(r io.Reader) (items []wire.UndoItem) {
 	var notes []taskNote

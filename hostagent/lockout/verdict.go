@@ -1,6 +1,7 @@
 package lockout
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"os"
@@ -24,7 +25,9 @@ const (
 )
 
 const (
-	maxItems      = 100 // of a verdict
+	maxFiles = 100 // restored files in a verdict
+	// maxItemBytes bounds the encoded items of a verdict, so that maxVerdicts of them fit into a reply.
+	maxItemBytes  = wire.MaxLockoutMessage / (maxVerdicts + 1)
 	maxText       = 300 // bytes of each text of an item
 	maxVerdicts   = 4   // of one reply; the next run gets the rest
 	pendingWithin = 30 * time.Second
@@ -32,32 +35,69 @@ const (
 
 func verdictDir(uid int) string { return filepath.Join(gate.Root, verdictPrefix+strconv.Itoa(uid)) }
 
-func (g *guard) verdictPath(suffix string) string {
-	return filepath.Join(verdictDir(g.UID), g.ID+suffix)
+func (g *guard) verdictPath(suffix string) string { return g.path(verdictDir(g.UID), g.ID+suffix) }
+
+func remains(it wire.UndoItem) bool { return !succeeded(it) && !it.Harmless }
+
+// Ranks of items. A verdict that has no room for all leaves out the highest first.
+const (
+	rankProblem = iota // with anything but a file or a program
+	rankRestored
+	rankOtherProblem
+	rankFile
+)
+
+func rank(it wire.UndoItem) int {
+	numerous := it.Change.Kind == wire.ChangeFile || it.Change.Kind == wire.ChangeProgram
+	switch {
+	case remains(it) && numerous:
+		return rankOtherProblem
+	case remains(it):
+		return rankProblem
+	case numerous:
+		return rankFile
+	}
+	return rankRestored
 }
 
-func newVerdict(g *guard, items []wire.UndoItem) *wire.LockoutVerdict {
-	remaining := slices.DeleteFunc(slices.Clone(items), succeeded)
-	all := append(remaining, slices.DeleteFunc(items, func(it wire.UndoItem) bool { return !succeeded(it) })...)
-	v := &wire.LockoutVerdict{Run: g.Run, Host: g.Host, Time: time.Now().UTC(), Remaining: len(remaining), Items: all[:min(len(all), maxItems)]}
-	v.Omitted = len(all) - len(v.Items)
-	for i := range v.Items {
-		it := &v.Items[i]
+func (g *guard) newVerdict(items []wire.UndoItem) *wire.LockoutVerdict {
+	v := &wire.LockoutVerdict{Run: g.Run, Host: g.Host, Time: g.clock.now().UTC(), Omitted: g.omitted}
+	var size, files int
+	var others []wire.UndoItem
+	slices.SortStableFunc(items, func(a, b wire.UndoItem) int { return cmp.Compare(rank(a), rank(b)) })
+	for _, it := range items {
 		for _, text := range []*string{&it.Reason, &it.Task, &it.Change.Name, &it.Change.Note} {
 			*text = (*text)[:min(len(*text), maxText)]
 		}
+		if remains(it) {
+			v.Remaining++
+		}
+		if rank(it) == rankFile {
+			files++
+		}
+		encoded, _ := json.Marshal(it) // it has only texts and numbers
+		size += len(encoded) + 1
+		switch {
+		case size > maxItemBytes || files > maxFiles:
+			v.Omitted++
+		case remains(it):
+			v.Items = append(v.Items, it)
+		default:
+			others = append(others, it)
+		}
 	}
+	v.Items = append(v.Items, others...)
 	return v
 }
 
 // deliver gives a file to the login user. It is only renamed into that user's directory, so root
 // follows no link there.
 func (g *guard) deliver(suffix string, v *wire.LockoutVerdict) error {
-	dir, file := verdictDir(g.UID), g.path("verdict")
+	dir, file := g.path(verdictDir(g.UID)), g.file("verdict")
 	if err := os.Mkdir(dir, 0o700); err != nil && !os.IsExist(err) {
 		return err
 	}
-	if err := writeJSON(file, v); err != nil {
+	if err := g.writeJSON(file, v, 0o600); err != nil {
 		return err
 	}
 	for _, path := range []string{dir, file} {
@@ -65,10 +105,10 @@ func (g *guard) deliver(suffix string, v *wire.LockoutVerdict) error {
 			return err
 		}
 	}
-	if err := os.Rename(file, g.verdictPath(suffix)); err != nil {
+	if err := g.disk.rename(file, g.verdictPath(suffix)); err != nil {
 		return err
 	}
-	return syncDir(dir)
+	return g.disk.sync(dir)
 }
 
 // verdictFiles lists what this user may collect. Root may collect those of all users.

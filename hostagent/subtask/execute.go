@@ -40,6 +40,7 @@ type Executor struct {
 	area    *stage.Area
 	store   *stage.Store
 	undo    *undo.Store // nil: no undo data is kept
+	undoDir string
 	cache   string
 	login   func() home.Login
 	session string
@@ -83,7 +84,7 @@ func NewExecutor(cfg Config) (*Executor, error) {
 	if log == nil {
 		log = slog.New(slog.DiscardHandler)
 	}
-	x := &Executor{runner: cfg.Runner, area: area, store: store, cache: cfg.CacheDir, login: login, become: cfg.Become, log: log, abandoned: new(atomic.Int64)}
+	x := &Executor{runner: cfg.Runner, area: area, store: store, undoDir: cfg.UndoDir, cache: cfg.CacheDir, login: login, become: cfg.Become, log: log, abandoned: new(atomic.Int64)}
 	if cfg.UndoDir != "" {
 		x.undo = undo.Open(cfg.UndoDir, filepath.Dir(cfg.CacheDir))
 	}
@@ -137,7 +138,7 @@ func (x *Executor) Execute(ctx context.Context, t *Conversation, task *wire.Task
 		if task.Profile {
 			ctx, watch = stopwatch.Start(ctx, stopwatch.Agent)
 		}
-		ctx, leave, err := gate.Enter(ctx, task)
+		ctx, leave, err := gate.Enter(ctx, task, x.undoDir)
 		if err != nil {
 			done <- Fault(wire.FaultInternal, false, err)
 			return

@@ -1,13 +1,18 @@
 // Package gate keeps the sub-tasks of an armed run apart from its revert. A sub-task holds a shared
-// lock on the guard's gate file. The guard renames that file when it decides to revert, which cancels
-// the sub-tasks, and then waits for the lock.
+// lock on the guard's private directory. The guard renames its gate file when it decides to revert,
+// which cancels the sub-tasks, and then waits for the lock.
 package gate
 
 import (
 	"context"
+	"crypto/sha256"
+	"encoding/hex"
 	"errors"
+	"fmt"
 	"os"
 	"path/filepath"
+	"slices"
+	"strconv"
 	"time"
 
 	"golang.org/x/sys/unix"
@@ -42,6 +47,16 @@ func Dir(id string) string {
 	return filepath.Join(Root, id)
 }
 
+// Private returns the name of a directory within that of a guard. Every user can write and lock it, but only
+// the run's sub-tasks know the guard's recipient, and so its name. It has a symbolic link to each undo store
+// that they use, which the store's owner owns.
+func Private(recipient string) string { return "run-" + digest(recipient) }
+
+func digest(text string) string {
+	sum := sha256.Sum256([]byte(text))
+	return hex.EncodeToString(sum[:16])
+}
+
 // UnitDir has the guards' units. The observation of tracked directories leaves out names with UnitPrefix.
 const (
 	UnitDir    = "/etc/systemd/system"
@@ -54,9 +69,10 @@ func AnyArmed() bool {
 	return len(units) > 0
 }
 
-// Enter admits a sub-task. The returned context ends with ErrClosed when the host decides to revert.
+// Enter admits a sub-task that saves its changes in the undo store at the path store, which may be empty.
+// The returned context ends with ErrClosed when the host decides to revert.
 // The caller calls leave once the sub-task has ended and its changes are saved.
-func Enter(ctx context.Context, t *wire.Task) (_ context.Context, leave func(), err error) {
+func Enter(ctx context.Context, t *wire.Task, store string) (_ context.Context, leave func(), err error) {
 	if t.Undo == nil || t.Undo.Guard == "" {
 		return ctx, func() {}, nil
 	}
@@ -64,16 +80,43 @@ func Enter(ctx context.Context, t *wire.Task) (_ context.Context, leave func(), 
 	if dir == "" {
 		return nil, nil, ErrClosed
 	}
-	return enter(ctx, dir, t)
+	return enter(ctx, dir, t, store)
 }
 
-func enter(ctx context.Context, dir string, t *wire.Task) (_ context.Context, leave func(), err error) {
-	path := filepath.Join(dir, Open)
-	f, err := os.Open(path)
-	if err != nil {
+// join opens what a sub-task locks, and registers its store.
+func join(dir string, recipients []string, store string) (*os.File, error) {
+	for _, recipient := range slices.Backward(recipients) {
+		f, err := os.Open(filepath.Join(dir, Private(recipient)))
+		if os.IsNotExist(err) {
+			continue
+		}
+		if err != nil || store == "" {
+			return f, err
+		}
+		err = os.Symlink(store, filepath.Join(f.Name(), digest(strconv.Itoa(os.Geteuid())+store)))
+		if err == nil {
+			err = f.Sync()
+		}
+		if err != nil && !os.IsExist(err) {
+			_ = f.Close()
+			return nil, err
+		}
+		return f, nil
+	}
+	return os.Open(filepath.Join(dir, Open)) // 0.3.0 armed the host
+}
+
+func enter(ctx context.Context, dir string, t *wire.Task, store string) (_ context.Context, leave func(), err error) {
+	f, err := join(dir, t.Undo.Recipients, store)
+	if os.IsNotExist(err) {
 		return nil, nil, ErrClosed
 	}
-	if unix.Flock(int(f.Fd()), unix.LOCK_SH|unix.LOCK_NB) != nil || unix.Access(path, unix.F_OK) != nil {
+	if err != nil {
+		return nil, nil, fmt.Errorf("registering the task for --revert-on-lockout: %w", err)
+	}
+	// The guard locks only after it has closed the gate. Another user's lock must not refuse the sub-task.
+	_ = unix.Flock(int(f.Fd()), unix.LOCK_SH|unix.LOCK_NB)
+	if unix.Access(filepath.Join(dir, Open), unix.F_OK) != nil {
 		_ = f.Close()
 		return nil, nil, ErrClosed
 	}

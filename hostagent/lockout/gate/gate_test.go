@@ -12,18 +12,77 @@ import (
 	"volant/wire"
 )
 
+func touch(t *testing.T, path string) {
+	t.Helper()
+	if err := os.WriteFile(path, nil, 0o644); err != nil {
+		t.Fatal(err)
+	}
+}
+
+func open(t *testing.T, path string) *os.File {
+	t.Helper()
+	f, err := os.Open(path)
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() { _ = f.Close() })
+	return f
+}
+
+// armedDir returns the directory of a guard, and a sub-task of its run.
+func armedDir(t *testing.T) (string, *wire.Task) {
+	t.Helper()
+	dir := t.TempDir()
+	touch(t, filepath.Join(dir, Open))
+	if err := os.Mkdir(filepath.Join(dir, Private("guard")), 0o700); err != nil {
+		t.Fatal(err)
+	}
+	return dir, &wire.Task{Native: true, Undo: &wire.UndoScope{Recipients: []string{"controller", "guard"}}}
+}
+
+func TestLockOnTheGateFileDoesNotRefuseSubTasks(t *testing.T) {
+	dir, task := armedDir(t)
+	if err := unix.Flock(int(open(t, filepath.Join(dir, Open)).Fd()), unix.LOCK_EX); err != nil {
+		t.Fatal(err)
+	}
+	for range 2 {
+		_, leave, err := enter(t.Context(), dir, task, "/srv/store")
+		if err != nil {
+			t.Fatalf("expected the sub-task to be admitted, got %v", err)
+		}
+		leave()
+	}
+	links, _ := filepath.Glob(filepath.Join(dir, Private("guard"), "*"))
+	if len(links) != 1 {
+		t.Fatalf("registered stores: %v, want one", links)
+	}
+	if target, err := os.Readlink(links[0]); target != "/srv/store" {
+		t.Errorf("the registered store is %q, want /srv/store; error: %v", target, err)
+	}
+}
+
 func TestClosingCancelsAndRefusesSubTasks(t *testing.T) {
-	dir, task := t.TempDir(), &wire.Task{Native: true}
-	f, err := os.Create(filepath.Join(dir, Open))
+	t.Run("current guard", func(t *testing.T) {
+		dir, task := armedDir(t)
+		testClosing(t, dir, task, Private("guard"))
+	})
+	t.Run("guard of 0.3.0", func(t *testing.T) {
+		dir, task := armedDir(t)
+		if err := os.Remove(filepath.Join(dir, Private("guard"))); err != nil {
+			t.Fatal(err)
+		}
+		testClosing(t, dir, task, Open)
+	})
+}
+
+func testClosing(t *testing.T, dir string, task *wire.Task, locked string) {
+	t.Helper()
+	f := open(t, filepath.Join(dir, locked))
+	ctx, leave, err := enter(t.Context(), dir, task, "")
 	if err != nil {
 		t.Fatal(err)
 	}
-	defer f.Close() //nolint:errcheck // only locked
-	ctx, leave, err := enter(t.Context(), dir, task)
-	if err != nil {
-		t.Fatal(err)
-	}
-	if err := os.Rename(f.Name(), filepath.Join(dir, Closed)); err != nil {
+	if err := os.Rename(filepath.Join(dir, Open), filepath.Join(dir, Closed)); err != nil {
 		t.Fatal(err)
 	}
 	if <-ctx.Done(); !errors.Is(context.Cause(ctx), ErrClosed) {
@@ -35,10 +94,10 @@ func TestClosingCancelsAndRefusesSubTasks(t *testing.T) {
 	if leave(); unix.Flock(int(f.Fd()), unix.LOCK_EX|unix.LOCK_NB) != nil {
 		t.Error("expected the lock to be free after the sub-task has left")
 	}
-	if _, _, err := enter(t.Context(), dir, task); !errors.Is(err, ErrClosed) {
+	if _, _, err := enter(t.Context(), dir, task, ""); !errors.Is(err, ErrClosed) {
 		t.Errorf("a later sub-task got %v, want ErrClosed", err)
 	}
-	if _, _, err := Enter(t.Context(), &wire.Task{Undo: &wire.UndoScope{Guard: "../../../../../x"}}); !errors.Is(err, ErrClosed) {
+	if _, _, err := Enter(t.Context(), &wire.Task{Undo: &wire.UndoScope{Guard: "../../../../../x"}}, ""); !errors.Is(err, ErrClosed) {
 		t.Errorf("an invalid guard got %v, want ErrClosed", err)
 	}
 }

@@ -67,7 +67,7 @@ func RunJob(ctx context.Context, in io.Reader, out io.WriteCloser, log *slog.Log
 	if err != nil {
 		return fmt.Errorf("reporting the start of the job: %w", err)
 	}
-	admitted, leave, err := gate.Enter(ctx, t)
+	admitted, leave, err := gate.Enter(ctx, t, "")
 	if err == nil {
 		err = s.run(admitted, t, log)
 		leave()

@@ -1,0 +1,132 @@
+package lockout
+
+import (
+	"context"
+	"errors"
+	"os"
+	"slices"
+	"strings"
+	"time"
+
+	"golang.org/x/sys/unix"
+
+	"volant/hostagent/lockout/gate"
+	"volant/wire"
+)
+
+// Times for which canceled sub-tasks may take to end: before the network is restored, and before the files are.
+const (
+	drainBriefly = 2 * time.Second
+	drainWithin  = 15 * time.Second
+)
+
+// revert undoes the run. Repeating it is harmless.
+//
+// Live network state comes first: a sub-task or a store may wait for a file server, and the undo may remove the
+// programs that restore it. It also comes last, because the services that are reloaded change it.
+func (g *guard) revert(ctx context.Context) (items []wire.UndoItem) {
+	before := &live{host: g.host}
+	unreadable := readJSON(g.file(liveFile), before)
+	if unreadable != nil {
+		items = append(items, result(wire.ChangeExternal, "live state", unreadable))
+	}
+	var first []wire.UndoItem
+	_ = g.drain(ctx, drainBriefly) // reported below
+	if unreadable == nil {
+		first = before.restore(ctx, g.marked())
+	}
+	if err := g.drain(ctx, drainWithin); err != nil {
+		items = append(items, result(wire.ChangeExternal, "running task", err))
+	}
+	unlock, err := lock(g.path(gate.Root)) // one revert at a time
+	if err == nil {
+		defer unlock()
+	}
+	stores := g.stores()
+	undone := g.undo(ctx, stores)
+	var reloaded, last []wire.UndoItem
+	if unreadable == nil {
+		changed := g.marked()
+		reloaded = before.reload(ctx, g.restored(ctx, undone), changed)
+		last = before.restore(ctx, changed)
+	}
+	undone = g.undoLate(ctx, stores, undone)
+	return slices.Concat(items, undone, g.irreversibleTasks(), reloaded, finalResults(first, last))
+}
+
+// marked returns the classes of live state that the run may have changed.
+func (g *guard) marked() map[string]bool {
+	return map[string]bool{gate.Firewall: exists(g.file(gate.Firewall)), gate.Network: exists(g.file(gate.Network))}
+}
+
+// drain waits for the run's sub-tasks, which cancel themselves when the gate closes.
+func (g *guard) drain(ctx context.Context, within time.Duration) error {
+	f, err := os.Open(g.file(gate.Private(g.Recipient)))
+	if os.IsNotExist(err) { // 0.3.0 armed the host
+		f, err = os.Open(g.file(gate.Closed))
+	}
+	if err != nil {
+		return err
+	}
+	defer f.Close() //nolint:errcheck // only locked
+	for ; unix.Flock(int(f.Fd()), unix.LOCK_EX|unix.LOCK_NB) != nil; within -= pollEvery {
+		if within <= 0 || g.clock.sleep(ctx, pollEvery) != nil {
+			return errors.New("it did not stop, and may have changed the host during the revert")
+		}
+	}
+	return nil
+}
+
+// undoLate undoes the stores that did not answer at first, such as those on a file server, and adds their items.
+func (g *guard) undoLate(ctx context.Context, stores []*store, items []wire.UndoItem) []wire.UndoItem {
+	late := slices.DeleteFunc(slices.Clone(stores), func(s *store) bool { return !s.silent })
+	if len(late) == 0 {
+		return items
+	}
+	for _, s := range late {
+		items = slices.DeleteFunc(items, func(it wire.UndoItem) bool { return it.Change.Name == s.name() })
+	}
+	return append(items, g.undo(ctx, late)...)
+}
+
+// finalResults merges the results of restoring live state twice. A failure of the first pass counts only for a
+// table that the last does not see, because the undo has removed its tool. What needed no change is left out.
+func finalResults(first, last []wire.UndoItem) (items []wire.UndoItem) {
+	first = slices.DeleteFunc(first, func(it wire.UndoItem) bool {
+		tool, _, _ := strings.Cut(it.Change.Name, " table ")
+		return !succeeded(it) && !slices.Contains(firewallTools, tool)
+	})
+	places := map[string]int{}
+	for _, it := range slices.Concat(first, last) {
+		i, seen := places[it.Change.Name]
+		switch {
+		case !seen:
+			places[it.Change.Name], items = len(items), append(items, it)
+		case it.Status != wire.UndoUnchanged:
+			items[i] = it
+		case items[i].Status != wire.UndoUnchanged:
+			items[i] = result(it.Change.Kind, it.Change.Name, nil)
+		}
+	}
+	return slices.DeleteFunc(items, func(it wire.UndoItem) bool { return it.Status == wire.UndoUnchanged })
+}
+
+// result describes one step of the revert.
+func result(kind wire.ChangeKind, name string, err error) wire.UndoItem {
+	it := wire.UndoItem{Change: wire.Change{Kind: kind, Name: name, Reversal: wire.ReversalCounter}, Status: wire.UndoRestored}
+	if err != nil {
+		it.Status, it.Reason = wire.UndoFailed, err.Error()
+	}
+	return it
+}
+
+// unchanged describes live state that is as it was before the run.
+func unchanged(name string) wire.UndoItem {
+	it := result(wire.ChangeExternal, name, nil)
+	it.Status = wire.UndoUnchanged
+	return it
+}
+
+func succeeded(it wire.UndoItem) bool {
+	return it.Status == wire.UndoRestored || it.Status == wire.UndoUnchanged
+}
