@@ -21,6 +21,7 @@ import (
 type host struct {
 	k       *Keeper
 	name    string
+	recent  *recentLogins
 	kick    chan struct{} // asks for a renewal now
 	renewer sync.WaitGroup
 	failure error // set by Confirm
@@ -43,6 +44,8 @@ type host struct {
 	refusal               error
 }
 
+var errBusy = errors.New("another run has armed the host")
+
 // rejection is a refused key or password.
 type rejection struct{ error }
 
@@ -58,6 +61,8 @@ func (h *host) ask(ctx context.Context, l *Login, op wire.LockoutOp, within time
 		return nil, errors.New("the host did not respond")
 	case err != nil || reply.Error == "":
 		return reply, err
+	case reply.State == wire.LockoutBusy:
+		return nil, errBusy
 	case reply.Rejected:
 		return nil, rejection{errors.New(shown(reply.Error))}
 	}
@@ -102,9 +107,7 @@ func (h *host) attempt(ctx context.Context, op wire.LockoutOp, patience time.Dur
 	defer release()
 	logins := h.logins()
 	for i, l := range logins {
-		h.mu.Lock()
-		start, within := time.Now(), h.k.opt.Within+max(time.Until(h.extended), 0)
-		h.mu.Unlock()
+		start, within := time.Now(), h.startLogin()
 		limit := patience
 		if i < len(logins)-1 { // leave time for the others
 			limit = min(limit, h.k.opt.Within/3)
@@ -156,17 +159,20 @@ func (h *host) left() time.Duration {
 // only once before the deadline: sshd, fail2ban and faillock would keep the controller out after the revert.
 func (h *host) pause(err error) time.Duration {
 	within, left := h.k.opt.Within, h.left()
-	switch _, rejected := errors.AsType[rejection](err); {
+	_, rejected := errors.AsType[rejection](err)
+	room := h.recent.untilRoom(len(h.logins()))
+	switch {
 	case err == nil:
-		return min(within/3, max(left-within*2/3, 0)) - rand.N(within/20)
+		return max(min(within/3, left-within*2/3)-rand.N(within/20), h.recent.untilRenewal())
 	case rejected && left > within/3:
-		return min(left-within/4, within)
+		return min(left-within/4, within+minRenewal)
 	case rejected:
-		return within
+		return max(within, room)
 	case left <= 0:
-		return within / 3
+		return max(within/3, room)
 	}
-	return min(within/10, 5*time.Second)
+	usual := min(within/10, 5*time.Second)
+	return max(usual, min(room, left-2*usual)) // just before the deadline, there is nothing to lose
 }
 
 // renew renews the deadline until ctx ends. It goes on past the deadline, since the host decides:

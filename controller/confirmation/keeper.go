@@ -1,21 +1,22 @@
 // Package confirmation is the controller's side of --revert-on-lockout. A Keeper arms each host before its
 // first sub-task, renews the deadline while the run goes on, and disarms the host at the end. All three
-// go through a new login. In every run, it also reports the verdicts of hosts that reverted an earlier one.
+// go through a new login. In every run, it also waits for the guards of other runs, and reports their verdicts.
 package confirmation
 
 import (
+	"cmp"
 	"context"
 	"crypto/rand"
 	"encoding/hex"
 	"errors"
 	"fmt"
-	"maps"
 	"slices"
 	"sync"
 	"time"
 
 	"filippo.io/age"
 
+	"volant/bootstrap"
 	"volant/controller/fleet"
 	"volant/controller/record"
 	"volant/controller/resumelog"
@@ -29,6 +30,7 @@ const (
 	maxRenewing = 128
 	maxRetrying = 64
 	armWithin   = 2 * time.Minute
+	armAttempts = 5
 )
 
 // Logins reaches hosts anew; *fleet.Fleet is one.
@@ -58,15 +60,18 @@ type Keeper struct {
 	opt                        Options
 	arming, renewing, retrying chan struct{}
 	asked                      sync.Map // connections whose verdicts were collected
+	guards                     sync.Map // the IDs of all guards of this run
+	blocked                    sync.Map // errors by the names of hosts that another run has armed
 
-	mu    sync.Mutex // guards hosts
-	hosts map[string]*host
+	mu     sync.Mutex // guards what follows
+	hosts  map[string]*host
+	recent map[string]*recentLogins // outlives Confirm
 }
 
 // New returns a Keeper without armed hosts.
 func New(opt Options) *Keeper {
 	return &Keeper{
-		opt: opt, hosts: map[string]*host{},
+		opt: opt, hosts: map[string]*host{}, recent: map[string]*recentLogins{},
 		arming: make(chan struct{}, maxArming), renewing: make(chan struct{}, maxRenewing), retrying: make(chan struct{}, maxRetrying),
 	}
 }
@@ -77,8 +82,12 @@ func (k *Keeper) On() bool { return k != nil && k.opt.Within > 0 }
 func (k *Keeper) host(name string) *host {
 	k.mu.Lock()
 	defer k.mu.Unlock()
+	if k.recent[name] == nil {
+		k.recent[name] = new(recentLogins)
+		k.recent[name].add() // a login may have installed or started the agent
+	}
 	if k.hosts[name] == nil {
-		k.hosts[name] = &host{k: k, name: name, busy: make(chan struct{}, 1), kick: make(chan struct{}, 1)}
+		k.hosts[name] = &host{k: k, name: name, recent: k.recent[name], busy: make(chan struct{}, 1), kick: make(chan struct{}, 1)}
 	}
 	return k.hosts[name]
 }
@@ -95,17 +104,15 @@ func (k *Keeper) Refuse(name, reason string) error {
 
 // Admit arms the host of a sub-task unless it is armed, and completes the sub-task's scope. The
 // sub-task must not be sent after an error.
-func (k *Keeper) Admit(ctx context.Context, login *Login, scope *wire.UndoScope) error {
+func (k *Keeper) Admit(ctx context.Context, link fleet.Link, login *Login, scope *wire.UndoScope) error {
 	h := k.host(scope.Host)
 	h.mu.Lock()
 	h.current, h.used = login, login
 	armed := h.stop != nil
 	h.mu.Unlock()
 	if !armed {
-		if err := h.arm(ctx, login); ctx.Err() != nil {
-			return ctx.Err()
-		} else if err != nil {
-			return k.Refuse(h.name, err.Error())
+		if err := h.armWhenFree(ctx, link, login); err != nil {
+			return err
 		}
 	}
 	h.mu.Lock()
@@ -123,6 +130,33 @@ func (k *Keeper) Admit(ctx context.Context, login *Login, scope *wire.UndoScope)
 	return nil
 }
 
+// armWhenFree arms the host, if necessary after another run's guard has ended or a limit on logins has passed.
+func (h *host) armWhenFree(ctx context.Context, link fleet.Link, login *Login) error {
+	for attempt := 1; ; attempt++ {
+		limited := h.recent.untilRoom(1) > 0
+		err := h.arm(ctx, login)
+		_, unreachable := errors.AsType[*bootstrap.Error](err)
+		switch {
+		case ctx.Err() != nil:
+			return ctx.Err()
+		case err == nil:
+			return nil
+		case attempt < armAttempts && errors.Is(err, errBusy):
+			if _, err := h.k.await(ctx, h.name, link); err != nil {
+				return err
+			}
+		case attempt < armAttempts && unreachable && limited:
+			select {
+			case <-ctx.Done():
+				return ctx.Err()
+			case <-time.After(h.recent.untilRoom(2)):
+			}
+		default:
+			return h.k.Refuse(h.name, err.Error())
+		}
+	}
+}
+
 // arm arms the host and starts to renew its deadline.
 func (h *host) arm(ctx context.Context, login *Login) error {
 	release, err := acquire(ctx, h.busy, h.k.arming)
@@ -136,6 +170,7 @@ func (h *host) arm(ctx context.Context, login *Login) error {
 		id := make([]byte, 8)
 		_, _ = rand.Read(id) // never fails, see crypto/rand
 		h.id = hex.EncodeToString(id)
+		h.k.guards.Store(h.id, true)
 	}
 	h.mu.Unlock()
 	if armed {
@@ -146,8 +181,8 @@ func (h *host) arm(ctx context.Context, login *Login) error {
 	limited, cancel := context.WithTimeout(context.WithoutCancel(ctx), armWithin)
 	defer cancel()
 	h.home = opt.Logins.AgentHome(limited, login.Target)
-	start := time.Now()
-	reply, err := h.ask(limited, login, wire.LockoutArm, opt.Within)
+	start, within := time.Now(), h.startLogin()
+	reply, err := h.ask(limited, login, wire.LockoutArm, within)
 	if err != nil {
 		return err
 	}
@@ -160,7 +195,7 @@ func (h *host) arm(ctx context.Context, login *Login) error {
 	renewing, stop := context.WithCancel(context.WithoutCancel(ctx))
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	h.reply, h.proven, h.refusal, h.deadline, h.stop = *reply, login, nil, start.Add(opt.Within), stop
+	h.reply, h.proven, h.refusal, h.deadline, h.stop = *reply, login, nil, start.Add(within), stop
 	h.renewer.Go(func() { h.renew(renewing) }) // ends with stop
 	return nil
 }
@@ -197,7 +232,7 @@ func (k *Keeper) Extend(ctx context.Context, name string, d time.Duration) (end 
 	}
 }
 
-// Failure is a host that was not armed or not confirmed.
+// Failure is a host that was not armed or not confirmed, or that another run has armed.
 type Failure struct {
 	Host    string
 	Err     error
@@ -207,7 +242,7 @@ type Failure struct {
 // Confirm disarms all hosts, and returns the failures by name. It goes on after ctx has ended, until
 // each host's deadline. No task may run meanwhile; a later one arms its host again.
 func (k *Keeper) Confirm(ctx context.Context) (failures []Failure) {
-	if !k.On() {
+	if k == nil {
 		return nil
 	}
 	k.mu.Lock()
@@ -224,14 +259,16 @@ func (k *Keeper) Confirm(ctx context.Context) (failures []Failure) {
 		}
 	}
 	all.Wait()
-	for _, name := range slices.Sorted(maps.Keys(hosts)) {
-		if h := hosts[name]; h.failure != nil {
+	for name, h := range hosts {
+		if h.failure != nil {
 			failures = append(failures, Failure{Host: name, Err: h.failure})
 		} else if h.refusal != nil {
 			failures = append(failures, Failure{Host: name, Err: h.refusal, Refused: true})
 		}
 	}
-	return failures
+	failures = append(failures, k.takeBlocked()...)
+	slices.SortStableFunc(failures, func(a, b Failure) int { return cmp.Compare(a.Host, b.Host) })
+	return slices.CompactFunc(failures, func(a, b Failure) bool { return a.Host == b.Host })
 }
 
 // acquire takes a token of each channel, in order.

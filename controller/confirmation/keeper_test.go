@@ -58,6 +58,11 @@ func (s *timers) Lockout(_ context.Context, _ fleet.Target, _, _ string, r *wire
 // runFor arms hosts, calls during, confirms them, and returns their last states.
 func runFor(t *testing.T, hosts int, fail func(string, wire.LockoutOp) (bool, error), during func(*Keeper)) map[string]record.LockoutState {
 	t.Helper()
+	return runWithin(t, within, hosts, fail, during)
+}
+
+func runWithin(t *testing.T, within time.Duration, hosts int, fail func(string, wire.LockoutOp) (bool, error), during func(*Keeper)) map[string]record.LockoutState {
+	t.Helper()
 	identity, err := age.GenerateX25519Identity()
 	if err != nil {
 		t.Fatal(err)
@@ -73,7 +78,7 @@ func runFor(t *testing.T, hosts int, fail func(string, wire.LockoutOp) (bool, er
 		var all sync.WaitGroup
 		for i := range hosts {
 			all.Go(func() {
-				if err := k.Admit(ctx, &Login{}, &wire.UndoScope{Host: strconv.Itoa(i)}); err != nil {
+				if err := k.Admit(ctx, nil, &Login{}, &wire.UndoScope{Host: strconv.Itoa(i)}); err != nil {
 					t.Error(err)
 				}
 			})
@@ -146,5 +151,63 @@ func TestDowntimeNeedsAnExtension(t *testing.T) {
 	})
 	if states["0"] != record.LockoutDisarmed || states["1"] != record.LockoutReverted {
 		t.Errorf("states = %v, want only the host with the extension disarmed", states)
+	}
+}
+
+// ufwLimit fails the logins that `ufw limit` would reject, after one that installed the agent.
+func ufwLimit(rejected *int) func(string, wire.LockoutOp) (bool, error) {
+	var seen []time.Time
+	return func(string, wire.LockoutOp) (bool, error) {
+		if seen == nil {
+			seen = append(seen, time.Now().Add(-time.Second))
+		}
+		seen = append(seen, time.Now())
+		if len(seen) >= 6 && time.Since(seen[len(seen)-6]) <= 30*time.Second {
+			*rejected++
+			return false, &bootstrap.Error{Msg: "connection refused"}
+		}
+		return false, nil
+	}
+}
+
+func TestRenewalsStayWithinUFWLimit(t *testing.T) {
+	for _, within := range []time.Duration{10 * time.Second, 15 * time.Second, 20 * time.Second, 33 * time.Second, within} {
+		for took := time.Duration(0); took < 70*time.Second; took += 3 * time.Second {
+			rejected := 0
+			states := runWithin(t, within, 1, ufwLimit(&rejected), func(*Keeper) { time.Sleep(took) }) // a task
+			if rejected > 0 || states["0"] != record.LockoutDisarmed {
+				t.Errorf("a run of %s with a duration of %s: %d rejected logins and the state %s, want none and disarmed", took, within, rejected, states["0"])
+			}
+		}
+	}
+}
+
+func TestQuickBatchesOutlastUFWLimit(t *testing.T) {
+	for _, pause := range []time.Duration{0, 2 * time.Second, 11 * time.Second} {
+		runWithin(t, 15*time.Second, 1, ufwLimit(new(int)), func(k *Keeper) {
+			for batch := range 8 {
+				failures := k.Confirm(context.Background())
+				err := k.Admit(context.Background(), nil, &Login{}, &wire.UndoScope{Host: "0"})
+				if len(failures) > 0 || err != nil {
+					t.Errorf("batch %d of %s: expected no failure, got %v and %v", batch, pause, failures, err)
+				}
+				time.Sleep(pause) // the batch
+			}
+		})
+	}
+}
+
+func TestRetriesOutlastARestartBehindUFWLimit(t *testing.T) {
+	var until time.Time
+	limit := ufwLimit(new(int))
+	states := runFor(t, 1, func(host string, op wire.LockoutOp) (bool, error) {
+		_, err := limit(host, op)
+		if time.Now().Before(until) {
+			err = errors.New("connection refused")
+		}
+		return false, err
+	}, func(*Keeper) { until = time.Now().Add(40 * time.Second) })
+	if states["0"] != record.LockoutDisarmed {
+		t.Errorf("state = %s, want disarmed", states["0"])
 	}
 }

@@ -15,7 +15,7 @@ const (
 	collectWithin = 45 * time.Second // the agent waits for a revert in progress
 	maxVerdicts   = 16
 	maxShown      = 500 // bytes of a text from a host
-	shownItems    = 5
+	shownItems    = 5   // files and programs in a warning
 )
 
 // shown makes a text from a host fit for a message.
@@ -23,25 +23,18 @@ func shown(text string) string {
 	return record.Cell(strings.ToValidUTF8(text[:min(len(text), maxShown)], ""))
 }
 
-// Collect reports the verdicts that the agent of a link has announced. k may be nil.
-func (k *Keeper) Collect(ctx context.Context, name string, link fleet.Link) {
-	if k == nil {
-		return
-	}
-	hello := link.Info()
-	if !hello.Verdicts {
-		return
-	}
-	if _, done := k.asked.LoadOrStore([2]any{link, hello.Clock}, true); done {
-		return
-	}
+// collect reports the verdicts that the agent of a link has announced.
+func (k *Keeper) collect(ctx context.Context, name string, link fleet.Link) {
 	ctx, cancel := context.WithTimeout(ctx, collectWithin)
 	defer cancel()
 	reply, err := fleet.AskLockout(ctx, link.Run, &wire.LockoutRequest{Op: wire.LockoutCollect, Run: k.opt.Run})
-	if err != nil { // the next run asks again
-		return
+	if err == nil { // otherwise the next run asks again
+		k.report(name, reply.Verdicts)
 	}
-	for _, v := range reply.Verdicts[:min(len(reply.Verdicts), maxVerdicts)] {
+}
+
+func (k *Keeper) report(name string, verdicts []wire.LockoutVerdict) {
+	for _, v := range verdicts[:min(len(verdicts), maxVerdicts)] {
 		text := describe(name, &v)
 		k.opt.Warn(text)
 		k.opt.Record(&record.Lockout{Run: shown(v.Run), Host: name, State: record.LockoutReverted, Reason: text, Items: v.Items})
@@ -54,7 +47,17 @@ func describe(name string, v *wire.LockoutVerdict) string {
 		return text + " All of its changes were undone."
 	}
 	var list []string
-	for _, it := range v.Items[:min(len(v.Items), v.Remaining, shownItems)] {
+	numerous := 0
+	for _, it := range v.Items[:min(len(v.Items), v.Remaining, wire.MaxChanges)] {
+		if it.Harmless || it.Status == wire.UndoRestored || it.Status == wire.UndoUnchanged { // the host had no room for the rest
+			break
+		}
+		if it.Change.Kind == wire.ChangeFile || it.Change.Kind == wire.ChangeProgram {
+			numerous++
+			if numerous > shownItems {
+				continue
+			}
+		}
 		list = append(list, shown(fmt.Sprintf("%s %s (%s: %s)", it.Change.Kind, it.Change.Name, strings.ReplaceAll(string(it.Status), "_", " "), it.Reason)))
 	}
 	if more := v.Remaining - len(list); more > 0 {

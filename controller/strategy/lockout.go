@@ -32,8 +32,8 @@ func (b *batch) updateLogins(ctx context.Context) {
 	}
 }
 
-// confirmLogins disarms the hosts of --revert-on-lockout. Those that it cannot confirm fail in a task of
-// their own. It returns the run's new code, and whether a host is locked out.
+// confirmLogins disarms the hosts of --revert-on-lockout. Those that it cannot confirm, and those that
+// another run has armed, fail in a task of their own. It returns the run's new code, and whether a host is locked out.
 func (r *Runner) confirmLogins(ctx context.Context, code int) (_ int, lockedOut bool) {
 	defer stopwatch.Begin(ctx, stopwatch.Finish, "confirming logins").End()
 	failures := slices.DeleteFunc(r.opt.Lockout.Confirm(ctx), func(f confirmation.Failure) bool {

@@ -3,6 +3,7 @@ package task
 import (
 	"cmp"
 	"context"
+	"errors"
 	"time"
 
 	"volant/controller/change"
@@ -16,18 +17,23 @@ import (
 // needsGuard reports whether --revert-on-lockout applies to the item. It does not to a task that a
 // remote host runs on the controller, such as waiting for a port.
 func (it *item) needsGuard(ctx context.Context) bool {
-	if !it.runner.opt.Lockout.On() || it.keywords.check {
-		return false
-	}
-	return !it.reached(ctx).Local(ctx) || it.delegate == "" && !it.Task.Keywords.Has(playbook.Connection)
+	return it.runner.opt.Lockout.On() && !it.keywords.check && !it.helpsRemoteHost(ctx)
 }
 
-// admit reports the host's earlier reverts, and arms it if the run asks for that. h is connected.
+// helpsRemoteHost reports whether a remote host runs the item on the controller.
+func (it *item) helpsRemoteHost(ctx context.Context) bool {
+	return (it.delegate != "" || it.Task.Keywords.Has(playbook.Connection)) && it.reached(ctx).Local(ctx)
+}
+
+// admit waits for the guards of other runs, reports the host's earlier reverts, and arms it if the run
+// asks for that. h is connected.
 func (h *managedHost) admit(ctx context.Context, task *wire.Task) error {
 	keeper := h.runner.opt.Lockout
 	link, linked := h.transport.(fleet.Link)
-	if linked && h.sent == 1 && !h.target.Local {
-		keeper.Collect(ctx, h.targetName(), link)
+	if linked && h.sent == 1 && (!h.target.Local || !h.helpsRemoteHost(ctx)) {
+		if err := keeper.Before(ctx, h.targetName(), link); err != nil {
+			return err
+		}
 	}
 	if task.Check || !h.needsGuard(ctx) {
 		return nil
@@ -45,7 +51,27 @@ func (h *managedHost) admit(ctx context.Context, task *wire.Task) error {
 		return keeper.Refuse(h.targetName(), err.Error())
 	}
 	h.runner.loginKeywords.Store(h.targetName(), h.keywords.Keywords)
-	return keeper.Admit(ctx, &confirmation.Login{Target: t.Fleet, Become: t.Become}, task.Undo)
+	return keeper.Admit(ctx, link, &confirmation.Login{Target: t.Fleet, Become: t.Become}, task.Undo)
+}
+
+// checkGuards returns the error of a sub-task, which fails if another run's guard may have reverted what it relied on.
+func (h *managedHost) checkGuards(ctx context.Context, ans *fleet.Answer, err error) error {
+	var out *wire.Outcome
+	if ans != nil {
+		out = ans.Outcome
+	}
+	if err == nil && (out == nil || len(out.Guards) == 0 && !out.Verdicts) || h.helpsRemoteHost(ctx) {
+		return err
+	}
+	link := func() (fleet.Link, error) {
+		failure := h.connect(ctx) // the answer may be from the journal
+		l, ok := h.transport.(fleet.Link)
+		if failure == nil && !ok {
+			failure = errors.New("the host is armed for another run (--revert-on-lockout)")
+		}
+		return l, failure
+	}
+	return cmp.Or(h.runner.opt.Lockout.After(ctx, h.targetName(), link, out, err), err)
 }
 
 // UpdateLogin tells --revert-on-lockout how to log in to the host with its present variables, which

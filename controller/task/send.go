@@ -72,7 +72,7 @@ func (h *managedHost) send(ctx context.Context, req *fleet.Request) (*value.Dict
 	h.timing.Wire += ev.Wire
 	h.timing.Host += ev.Work
 	h.emit(ev)
-	if err != nil {
+	if err = h.checkGuards(ctx, ans, err); err != nil {
 		return nil, h.sendError(ctx, err)
 	}
 	d := ans.Result.Dict
