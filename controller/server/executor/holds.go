@@ -33,6 +33,11 @@ func (e *Executor) newHold(ctx context.Context, p *projects.Project, h *model.Ho
 		h.Since = e.Now()
 		h.Digest, err = e.jobDigest(p, j, files)
 	}
+	return addHold(ctx, h, files), err
+}
+
+// addHold returns the function that stores a hold. One without a digest ends only when a person releases it.
+func addHold(ctx context.Context, h *model.Hold, files []string) func(*store.Tx) error {
 	return func(tx *store.Tx) error {
 		if err := tx.AddHold(ctx, h, files); err != nil {
 			return err
@@ -41,7 +46,7 @@ func (e *Executor) newHold(ctx context.Context, p *projects.Project, h *model.Ho
 			return auth.Audit(ctx, tx, "job held", h.FullName(), "lockout in run "+h.Run+": on "+hostList(h.Hosts))
 		}
 		return auth.Audit(auth.With(ctx, &model.User{Name: h.User}), tx, "job held", h.FullName(), "undo of run "+h.Run+": on "+hostList(h.Hosts))
-	}, err
+	}
 }
 
 // jobDigest identifies what a job would do to a host, as far as its definition and some files tell.
@@ -145,7 +150,7 @@ func (e *Executor) releaseChanged(ctx context.Context, project, job string) (boo
 		}
 		p, last := e.Projects.Get(h.Project), e.holdChecks[h.ID]
 		j, err := p.Job(h.Job)
-		if err != nil || p.Path == "" || project == "" && p.Commit == "" && time.Since(last.at) < pollInterval/2 { // a directory has to be read
+		if err != nil || h.Digest == "" || p.Path == "" || project == "" && p.Commit == "" && time.Since(last.at) < pollInterval/2 { // a directory has to be read
 			continue
 		}
 		content, _, err := e.Projects.Content(p)

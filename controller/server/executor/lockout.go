@@ -3,6 +3,7 @@ package executor
 import (
 	"context"
 	"errors"
+	"slices"
 
 	"volant/controller/record"
 	"volant/controller/server/model"
@@ -21,27 +22,9 @@ func (e *Executor) lockoutHold(ctx context.Context, q *model.Request) (func(*sto
 	if !mayLockOut(q) || q.Run == "" {
 		return nil, nil
 	}
-	add, err := e.newLockoutHold(ctx, q)
-	if err != nil && !errors.Is(err, store.ErrUnavailable) { // the request must still end
-		e.Log.Warn("Checking a run for hosts to hold failed", "project", q.Project, "job", q.Job, "run", q.Run, "error", err)
-		return nil, nil
-	}
-	return add, err
-}
-
-func (e *Executor) newLockoutHold(ctx context.Context, q *model.Request) (func(*store.Tx) error, error) {
-	r, err := e.History.Report(ctx, q.Run)
-	if err != nil {
+	hosts, err := e.lockedOutHosts(ctx, q.Run)
+	if err != nil || len(hosts) == 0 {
 		return nil, err
-	}
-	h := &model.Hold{Project: q.Project, Job: q.Job, Run: q.Run}
-	for _, l := range r.Lockouts() { // sorted by host
-		if l.Run == q.Run && (l.State == record.LockoutUnconfirmed || l.State == record.LockoutReverted) {
-			h.Hosts = append(h.Hosts, l.Host)
-		}
-	}
-	if len(h.Hosts) == 0 {
-		return nil, nil
 	}
 	p := e.Projects.Get(q.Project)
 	if q.Content.Commit != "" { // a correction that was pushed during the run ends the hold
@@ -49,5 +32,34 @@ func (e *Executor) newLockoutHold(ctx context.Context, q *model.Request) (func(*
 			p = at
 		}
 	}
-	return e.newHold(ctx, p, h)
+	h := &model.Hold{Project: q.Project, Job: q.Job, Run: q.Run, Hosts: hosts}
+	add, err := e.newHold(ctx, p, h)
+	if err == nil || errors.Is(err, store.ErrUnavailable) {
+		return add, err
+	}
+	e.Log.Warn("Reading the files of a held job failed; the hold stays until it is released", "project", q.Project, "job", q.Job, "run", q.Run, "error", err)
+	h.Since, h.Digest = e.Now(), ""
+	return addHold(ctx, h, nil), nil
+}
+
+// lockedOutHosts returns the sorted hosts that did not confirm a run, from its record or else from the index.
+func (e *Executor) lockedOutHosts(ctx context.Context, run string) (hosts []string, err error) {
+	add := func(target string, state record.LockoutState, names ...string) {
+		if target == run && (state == record.LockoutUnconfirmed || state == record.LockoutReverted) {
+			hosts = append(hosts, names...)
+		}
+	}
+	r, err := e.History.Report(ctx, run)
+	if err == nil {
+		for _, l := range r.Lockouts() { // sorted by host
+			add(l.Run, l.State, l.Host)
+		}
+		return hosts, nil
+	}
+	indexed, err := e.DB.ReversalsBy(ctx, run)
+	for _, v := range indexed {
+		add(v.Target, record.LockoutState(v.State), v.Hosts...)
+	}
+	slices.Sort(hosts)
+	return hosts, err
 }

@@ -1,6 +1,7 @@
 package executor
 
 import (
+	"os"
 	"testing"
 	"time"
 
@@ -9,8 +10,35 @@ import (
 	"volant/controller/server/sample"
 )
 
+const guardedJob = "jobs:\n  site: {playbook: site.yml, revert_on_lockout: 90s}\n"
+
 func TestLockoutHoldsTheJob(t *testing.T) {
-	e, ana, _ := inDirectory(t, "jobs:\n  site: {playbook: site.yml, revert_on_lockout: 90s}\n")
+	e := lockedOut(t)
+	steps(t, e)
+	e.expectHeld(t, "after the lockout", "a", "b")
+	e.edit(t, "site.yml", "- hosts: web\n")
+	e.expectHeld(t, "after a correction")
+}
+
+func TestLockoutHoldsTheJobWithoutItsRecord(t *testing.T) {
+	e := lockedOut(t)
+	must(t, os.RemoveAll(string(e.History.Records())))
+	steps(t, e)
+	e.expectHeld(t, "after the lockout", "a", "b")
+}
+
+func TestLockoutHoldsAJobThatCannotBeRead(t *testing.T) {
+	e := lockedOut(t)
+	e.edit(t, "volant.yml", "jobs: [\n")
+	steps(t, e)
+	e.edit(t, "volant.yml", guardedJob)
+	e.expectHeld(t, "after the job is back", "a", "b")
+}
+
+// lockedOut returns an executor with a running request, whose record says that it locked out the hosts a and b.
+func lockedOut(t *testing.T) *Executor {
+	t.Helper()
+	e, ana, _ := inDirectory(t, guardedJob)
 	q := ask(ana, t, e, model.Options{})
 	steps(t, e)
 	e.expect(t, q.ID, model.RequestRunning, "")
@@ -26,8 +54,5 @@ func TestLockoutHoldsTheJob(t *testing.T) {
 	}
 	id, err := sample.Write(string(e.History.Records()), run)
 	must(t, err, e.History.Add(ana, id))
-	steps(t, e)
-	e.expectHeld(t, "after the lockout", "a", "b")
-	e.edit(t, "site.yml", "- hosts: web\n")
-	e.expectHeld(t, "after a correction")
+	return e
 }
