@@ -145,6 +145,7 @@ func start(argv []string) int {
 		private.Files()
 	}
 	if drives[sub] {
+		cancelOnHangup(cancel)
 		var err error
 		if p.Lease, err = inheritedLease(ctx, cancel); err != nil {
 			return p.Finish(ctx, err)
@@ -170,6 +171,20 @@ func start(argv []string) int {
 		return run.CodeUsage
 	}
 	return p.Finish(ctx, cli.Guarded(func() error { return do.Run(ctx, p, args) }))
+}
+
+// cancelOnHangup ends a run in order when its terminal closes, so that its hosts are disarmed. A hangup never
+// counts as a second interrupt, since both the shell and the kernel send one. Under nohup it stays ignored.
+func cancelOnHangup(cancel func()) {
+	if signal.Ignored(syscall.SIGHUP) {
+		return
+	}
+	hangups := make(chan os.Signal, 1)
+	signal.Notify(hangups, syscall.SIGHUP)
+	go func() { // ends with the process
+		<-hangups
+		cancel()
+	}()
 }
 
 // homeDir is HOME, or else the home directory of the account; "" if there is neither.
