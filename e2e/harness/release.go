@@ -5,23 +5,54 @@ import (
 	"os/exec"
 	"path/filepath"
 	"strings"
+	"syscall"
 	"testing"
 )
 
-// BuildRelease builds volant and volant-agent of a commit, as a release older than any other, and returns
-// their directory.
+// Releases are the commits of the released versions, oldest first.
+var Releases = []struct{ Version, Commit string }{{"0.1.0", "4848190"}, {"0.2.0", "a5dd2967"}, {"0.3.0", "f896a2db"}}
+
+// BuildRelease returns a directory with volant and volant-agent of a commit, which report the version 0.0.1
+// and so are older than any other build. Each commit is built once, into .cache/releases. Tests share the
+// directory and must not modify it.
 func BuildRelease(t *testing.T, commit string) string {
 	t.Helper()
-	source, bin := t.TempDir(), t.TempDir()
-	root, err := exec.CommandContext(t.Context(), "git", "rev-parse", "--show-toplevel").Output()
+	out, err := exec.CommandContext(t.Context(), "git", "rev-parse", "--show-toplevel").Output()
 	if err != nil {
 		t.Fatalf("finding the repository: %v", err)
 	}
-	const release = "0.0.1"
+	root := strings.TrimSpace(string(out))
+	bin := filepath.Join(root, ".cache", "releases", commit)
+	if err := os.MkdirAll(filepath.Dir(bin), 0o755); err != nil {
+		t.Fatal(err)
+	}
+	// The tests of several packages run at once, and need the same commits.
+	lock, err := os.Create(bin + ".lock")
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer lock.Close() //nolint:errcheck // nothing was written
+	if err := syscall.Flock(int(lock.Fd()), syscall.LOCK_EX); err != nil {
+		t.Fatalf("locking %s: %v", lock.Name(), err)
+	}
+	if !Exists(bin) {
+		buildCommit(t, root, commit, bin)
+	}
+	return bin
+}
+
+// buildCommit creates the directory bin only when both programs are complete.
+func buildCommit(t *testing.T, root, commit, bin string) {
+	t.Helper()
+	const ldflags = "-s -w -X volant/wire.Build=0.0.1 -X main.version=0.0.1"
+	source, partial := t.TempDir(), bin+".partial"
+	archive := filepath.Join(source, "source.tar")
 	for _, args := range [][]string{
-		{"git", "-C", strings.TrimSpace(string(root)), "archive", "-o", filepath.Join(source, "source.tar"), commit},
-		{"tar", "-C", source, "-xf", filepath.Join(source, "source.tar")},
-		{"go", "build", "-C", source, "-trimpath", "-buildvcs=false", "-ldflags", "-s -w -X volant/wire.Build=" + release + " -X main.version=" + release, "-o", bin + "/", "./cmd/volant", "./cmd/volant-agent"},
+		{"rm", "-rf", partial},
+		{"git", "-C", root, "archive", "-o", archive, commit},
+		{"tar", "-C", source, "-xf", archive},
+		{"go", "build", "-C", source, "-trimpath", "-buildvcs=false", "-ldflags", ldflags, "-o", partial + "/", "./cmd/volant", "./cmd/volant-agent"},
+		{"mv", partial, bin},
 	} {
 		cmd := exec.CommandContext(t.Context(), args[0], args[1:]...)
 		cmd.Env = append(os.Environ(), "CGO_ENABLED=0")
@@ -29,5 +60,4 @@ func BuildRelease(t *testing.T, commit string) string {
 			t.Fatalf("building commit %s: %s: %v\n%s", commit, args[0], err, out)
 		}
 	}
-	return bin
 }

@@ -88,12 +88,16 @@ func together(t *testing.T, controller, agent string) string {
 // TestReleasedBuilds: this tree works with the agents, keys and caches of each released
 // commit and replaces its agents, and the released controller works with the new ones.
 func TestReleasedBuilds(t *testing.T) {
-	harness.ReleaseTier(t)
-	for _, r := range releasedCommits {
-		t.Run(r.commit, func(t *testing.T) {
+	harness.SystemTier(t)
+	bin, err := harness.Binaries()
+	if err != nil {
+		t.Fatal(err)
+	}
+	current := built(t, bin, "1.0.0", 0, 0, "volant", "volant-agent")
+	for _, release := range harness.Releases {
+		t.Run(release.Version, func(t *testing.T) {
 			l := harness.NewLab(t, "process", "1")
-			old := l.With(harness.BuildRelease(t, r.commit))
-			ours := l.With(built(t, l.Bin, "1.0.0", 0, 0, "volant", "volant-agent"))
+			old, ours := l.With(harness.BuildRelease(t, release.Commit)), l.With(current)
 			sshd := func(action string) {
 				out, code := l.Run(time.Minute, "volant-lab", "sshd", action, "--dir", l.Dir, "h1")
 				l.Want(out, code, 0)
