@@ -1,6 +1,7 @@
 package jobruns_test
 
 import (
+	"errors"
 	"fmt"
 	"net/url"
 	"os"
@@ -35,7 +36,8 @@ func newUndoSite(t *testing.T, database, keys string) *undoSite {
 		t.Fatal(err)
 	}
 	writeTree(t, s.root, map[string]string{"h1": "old\n", "h2": "old\n"})
-	if err := os.Chmod(filepath.Join(s.root, "h1"), 0o644); err != nil { // records have no diffs of private files
+	// Records have no diffs of private files, nor of files below a private directory.
+	if err := errors.Join(os.Chmod(filepath.Join(s.root, "h1"), 0o644), os.Chmod(s.root, 0o755), os.Chmod(filepath.Dir(s.root), 0o755)); err != nil {
 		t.Fatal(err)
 	}
 	s.commit(keys, map[string]string{
