@@ -32,7 +32,8 @@ func wantAgent(l *harness.Lab, state string) map[string]any {
 }
 
 func TestListen(t *testing.T) {
-	harness.ReleaseTier(t)
+	harness.SystemTier(t)
+	t.Parallel()
 	for name, address := range map[string]string{"direct": "127.0.0.1", "through SSH": "none"} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
@@ -75,7 +76,7 @@ func TestListen(t *testing.T) {
 }
 
 func TestListenerWithRevokedKey(t *testing.T) {
-	harness.ReleaseTier(t)
+	harness.SystemTier(t)
 	t.Parallel()
 	l := harness.NewLab(t, "process", "1")
 	manage(l, l.Inventory(), filepath.Join(l.Home, "motd"))
@@ -88,7 +89,6 @@ func TestListenerWithRevokedKey(t *testing.T) {
 }
 
 func TestListenerAndSystemd(t *testing.T) {
-	harness.ReleaseTier(t)
 	l := harness.ParallelHost(t)
 	root := filepath.Join(l.Dir, "inventory-root.ini")
 	onHost := func(command string) {

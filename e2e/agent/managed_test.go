@@ -87,7 +87,6 @@ func changed(name string) func(wire.Hint) bool {
 }
 
 func TestRootWatcher(t *testing.T) {
-	harness.ReleaseTier(t)
 	l := harness.ParallelHost(t)
 	w := &watching{Lab: l, inventory: filepath.Join(l.Dir, "inventory-ops.ini")}
 	const site = `- hosts: all
@@ -154,7 +153,6 @@ func TestRootWatcher(t *testing.T) {
 }
 
 func TestRunRegistersWhatItManages(t *testing.T) {
-	harness.ReleaseTier(t)
 	l := harness.ParallelHost(t)
 	w := &watching{Lab: l, inventory: l.Inventory()}
 	l.File("files/tree/sub/b", "b")

@@ -14,7 +14,8 @@ import (
 // TestLockoutOfAJob lets a job break sudo. Its run fails, the next run on the host reports the
 // revert, and the job leaves the host out until its playbook changes.
 func TestLockoutOfAJob(t *testing.T) {
-	harness.ReleaseTier(t)
+	harness.SystemTier(t)
+	t.Parallel()
 	lab := harness.NewLab(t, "systemd", "1")
 	inventory, err := os.ReadFile(lab.Inventory())
 	if err != nil {

@@ -30,7 +30,8 @@ jobs:
 // TestPipelinesFromTheCommandLine starts and controls steps, slices and rollouts with --on. Each
 // state is notified once, and no run of a stage is.
 func TestPipelinesFromTheCommandLine(t *testing.T) {
-	harness.ReleaseTier(t)
+	harness.SystemTier(t)
+	t.Parallel()
 	f, root := bareFixture(t), t.TempDir()
 	var mu sync.Mutex
 	var titles []string
@@ -113,7 +114,8 @@ func TestPipelinesFromTheCommandLine(t *testing.T) {
 // TestRolloutIsApprovedAndUndone takes a rollout through a manual gate on its page, until it halts,
 // and undoes it from the command line.
 func TestRolloutIsApprovedAndUndone(t *testing.T) {
-	harness.ReleaseTier(t)
+	harness.SystemTier(t)
+	t.Parallel()
 	s := newUndoSite(t, "", "diff: true")
 	s.commit("rollout: {waves: [1, {approve: leads}, 100%]}", map[string]string{
 		"site.yml": undoPlaybook + "    - {name: Verify, command: 'test {{ inventory_hostname }} = h1'}\n",

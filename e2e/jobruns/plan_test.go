@@ -13,7 +13,8 @@ import (
 // TestApproverSeesThePlan follows a job with plan: true through a stale plan, a second commit, an
 // approved run, a plan without changes and a plan with an error.
 func TestApproverSeesThePlan(t *testing.T) {
-	harness.ReleaseTier(t)
+	harness.SystemTier(t)
+	t.Parallel()
 	const keys = "plan: true, approve: leads, prompts: {token: {type: secret}}"
 	s := newUndoSite(t, "", keys)
 	_, body := s.post("ana", "/access/invitations", url.Values{"name": {"ben"}, "role": {"operator"}})
@@ -79,7 +80,8 @@ func TestApproverSeesThePlan(t *testing.T) {
 
 // TestPlanOnAnotherServer lets one server make a plan and another apply it, for --on.
 func TestPlanOnAnotherServer(t *testing.T) {
-	harness.ReleaseTier(t)
+	harness.SystemTier(t)
+	t.Parallel()
 	s := newUndoSite(t, storetest.URL(t), "plan: true, approve: leads")
 	_, body := s.post("ana", "/access/invitations", url.Values{"name": {"ben"}, "role": {"operator"}})
 	s.join("ben", harness.ServerInvitation(body))
@@ -100,7 +102,8 @@ func TestPlanOnAnotherServer(t *testing.T) {
 
 // TestPlanWithoutApproval pushes to a job with plan: true, with a held host and with one that fails.
 func TestPlanWithoutApproval(t *testing.T) {
-	harness.ReleaseTier(t)
+	harness.SystemTier(t)
+	t.Parallel()
 	const keys = "plan: true, push: main"
 	s := newUndoSite(t, "", "plan: true")
 	at, _ := s.post("ana", "/jobs/infra/site", url.Values{"what": {"run"}})

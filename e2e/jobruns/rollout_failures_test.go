@@ -15,7 +15,8 @@ import (
 
 // TestRolloutFailures has the local hosts a1 and z1, and h1 with an agent.
 func TestRolloutFailures(t *testing.T) {
-	harness.ReleaseTier(t)
+	harness.SystemTier(t)
+	t.Parallel()
 	lab := harness.NewLab(t, "process", "1")
 	inventory, err := os.ReadFile(lab.Inventory())
 	if err != nil {

@@ -136,7 +136,8 @@ jobs:
 }
 
 func TestStepsWithPlansAndSlices(t *testing.T) {
-	harness.ReleaseTier(t)
+	harness.SystemTier(t)
+	t.Parallel()
 	s := newStagesSite(t, map[string]string{
 		"volant.yml": `defaults: {inventory: hosts, playbook: site.yml}
 jobs:
@@ -208,7 +209,8 @@ func TestSlicesAreOneRunOfTheJob(t *testing.T) {
 }
 
 func TestSlicesNotifyDriftOnce(t *testing.T) {
-	harness.ReleaseTier(t)
+	harness.SystemTier(t)
+	t.Parallel()
 	got := make(chan notify.Notification, 10)
 	hook := httptest.NewServer(http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) {
 		var n notify.Notification
@@ -239,10 +241,11 @@ func TestSlicesNotifyDriftOnce(t *testing.T) {
 }
 
 func TestMaxFailuresCountsOverAllSlices(t *testing.T) {
-	harness.ReleaseTier(t)
+	harness.SystemTier(t)
+	t.Parallel()
 	s := newStagesSite(t, map[string]string{
 		"volant.yml": "jobs:\n  site: {inventory: hosts, playbook: site.yml, slices: 3, max_failures: 1}\n",
-		"site.yml":   "- hosts: all\n  gather_facts: false\n  tasks:\n    - raw: test {{ inventory_hostname }} = h3 && sleep 15\n    - raw: echo reached >> WORK/log\n",
+		"site.yml":   "- hosts: all\n  gather_facts: false\n  tasks:\n    - raw: test {{ inventory_hostname }} = h3 && sleep 600\n    - raw: echo reached >> WORK/log\n",
 	})
 	s.reaches(s.launch("site", "{}"), "failed")
 	s.expectLog()

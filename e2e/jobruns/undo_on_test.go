@@ -9,7 +9,8 @@ import (
 )
 
 func TestUndoFromTheCommandLine(t *testing.T) {
-	harness.ReleaseTier(t)
+	harness.SystemTier(t)
+	t.Parallel()
 	s := newUndoSite(t, "", "diff: true")
 	at, _ := s.post("ana", "/jobs/infra/site", url.Values{"what": {"run"}})
 	run, laptop := s.until(at, "2 hosts changed"), s.laptop()

@@ -98,7 +98,8 @@ func (s *undoSite) serve(dir string, args ...string) {
 // TestUndoHoldsTheJob previews and approves an undo on one host. Other runs leave that host out
 // until a commit changes the job's template.
 func TestUndoHoldsTheJob(t *testing.T) {
-	harness.ReleaseTier(t)
+	harness.SystemTier(t)
+	t.Parallel()
 	s := newUndoSite(t, "", "diff: true")
 	at, _ := s.post("ana", "/jobs/infra/site", url.Values{"what": {"run"}})
 	run := s.until(at, "2 hosts changed")

@@ -44,7 +44,8 @@ func TestApply(t *testing.T) {
 }
 
 func TestStalePlans(t *testing.T) {
-	harness.ReleaseTier(t)
+	harness.SystemTier(t)
+	t.Parallel()
 	for name, c := range map[string]struct {
 		edit       func(s *site)
 		args, want string
@@ -95,7 +96,8 @@ func TestStalePlans(t *testing.T) {
 }
 
 func TestApplyIsARun(t *testing.T) {
-	harness.ReleaseTier(t)
+	harness.SystemTier(t)
+	t.Parallel()
 	s := newSite(t, "2")
 	planConf(s)
 	s.volant("apply site.plan -e port=80 --metrics-file m.prom", 0)
@@ -116,7 +118,8 @@ func TestApplyIsARun(t *testing.T) {
 }
 
 func TestOldAgentIsRefused(t *testing.T) {
-	harness.ReleaseTier(t)
+	harness.SystemTier(t)
+	t.Parallel()
 	s := newSite(t, "2")
 	old := &site{s.With(harness.BuildRelease(t, "a5dd2967")), s.root}
 	old.volant("adhoc h2 -m ping", 0)
@@ -127,7 +130,8 @@ func TestOldAgentIsRefused(t *testing.T) {
 }
 
 func TestInterruptedApply(t *testing.T) {
-	harness.ReleaseTier(t)
+	harness.SystemTier(t)
+	t.Parallel()
 	s := localSite(t)
 	s.plan(`
 - hosts: h1
@@ -147,7 +151,8 @@ func TestInterruptedApply(t *testing.T) {
 }
 
 func TestLimitThatDividesABatch(t *testing.T) {
-	harness.ReleaseTier(t)
+	harness.SystemTier(t)
+	t.Parallel()
 	s := newSite(t, "3")
 	s.plan(`[{hosts: all, serial: 2, gather_facts: false, tasks: [{shell: "echo {{ inventory_hostname }} >> {{ root }}/log", run_once: true}]}]`)
 	s.volant("apply site.plan --limit h2,h3", 6, "on h3", "the limit divides the batches of serial")
@@ -157,7 +162,8 @@ func TestLimitThatDividesABatch(t *testing.T) {
 }
 
 func TestWaves(t *testing.T) {
-	harness.ReleaseTier(t)
+	harness.SystemTier(t)
+	t.Parallel()
 	s := newSite(t, "2")
 	s.put("pool", "")
 	s.plan(`

@@ -46,7 +46,8 @@ class ActionModule(ActionBase):
 `
 
 func TestRefusals(t *testing.T) {
-	harness.ReleaseTier(t)
+	harness.SystemTier(t)
+	t.Parallel()
 	// The plan cannot know that a lookup sees the effect of the command.
 	const (
 		state  = `lookup('pipe', 'cat ' ~ dir ~ '/conf')`
@@ -92,7 +93,8 @@ func TestRefusals(t *testing.T) {
 }
 
 func TestUnpredictedChangeEndsTheHost(t *testing.T) {
-	harness.ReleaseTier(t)
+	harness.SystemTier(t)
+	t.Parallel()
 	s := localSite(t)
 	s.File("library/wrong.py", `#!/usr/bin/python
 from ansible.module_utils.basic import AnsibleModule
@@ -105,7 +107,8 @@ module.exit_json(changed=not module.check_mode)
 }
 
 func TestListedTasksRun(t *testing.T) {
-	harness.ReleaseTier(t)
+	harness.SystemTier(t)
+	t.Parallel()
 	s := newSite(t, "1")
 	s.File("tree/a", "a")
 	s.File("tree/sub/b", "b")

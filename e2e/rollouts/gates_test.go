@@ -81,9 +81,10 @@ func TestNginx(t *testing.T) {
 	s.expectPause(serving("v3"), "v2", "v3")
 }
 
-// TestFiles is TestNginx on process hosts that have no agent yet. The probe reads a file.
-func TestFiles(t *testing.T) {
-	harness.ReleaseTier(t)
+// TestFailedGateUndoesTheCanary is TestNginx on process hosts that have no agent yet. The probe reads a file.
+func TestFailedGateUndoesTheCanary(t *testing.T) {
+	harness.SystemTier(t)
+	t.Parallel()
 	l := harness.NewLab(t, "process", "3")
 	root := filepath.Join(l.Home, "hosts")
 	for _, host := range hosts {

@@ -9,16 +9,48 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
-	"time"
 
 	"volant/controller/server/projects/gittest"
 	"volant/e2e/harness"
 	"volant/internal/testwait"
 )
 
+// TestEditIsFoundAndRepaired starts no check itself: the host's agent reports the edit.
+func TestEditIsFoundAndRepaired(t *testing.T) {
+	harness.SystemTier(t)
+	t.Parallel()
+	l := harness.NewLab(t, "process", "1")
+	conf := l.File("hosts/app.conf", "")
+	const job = "jobs:\n  site: {playbook: site.yml, inventory: hosts, watch: true, %s}\n"
+	s := &site{t: t, git: gittest.New(t)}
+	s.commit(map[string]string{
+		"volant.yml": fmt.Sprintf(job, ""),
+		"hosts":      read(t, l.Inventory()),
+		"site.yml":   "- hosts: all\n  gather_facts: false\n  tasks:\n    - {name: Configure, template: {src: app.j2, dest: '" + conf + "'}}\n",
+	})
+	s.serve(l, "")
+	s.shows(strings.Replace(s.rollOut("managed\n"), "pipelines", "requests", 1), `"status":"finished"`)
+	s.shows("/jobs/infra/site", "1 host watched")
+
+	l.File("hosts/app.conf", "edited\n")
+	s.shows("/api/v2/hosts/h1", `"task":"Configure"`)
+	s.shows("/", "-edited")
+	if got := read(t, conf); got != "edited\n" {
+		t.Fatalf("expected the edit to stay without remediate, got %q", got)
+	}
+
+	s.commit(map[string]string{"volant.yml": fmt.Sprintf(job, "remediate: {grace: 0s}")})
+	s.shows("/api/v2/requests?status=finished", "Check after request")
+	s.shows("/api/v2/hosts/h1", `"status":"in_sync"`)
+	if got := read(t, conf); got != "managed\n" {
+		t.Errorf("expected the file to be repaired, got %q", got)
+	}
+}
+
 // TestRemediation repairs drift while a commit is pending, until the drift has returned too often.
 func TestRemediation(t *testing.T) {
-	harness.ReleaseTier(t)
+	harness.SystemTier(t)
+	t.Parallel()
 	for name, keys := range map[string]string{"plain": "", "rollout": "rollout: {waves: [canary, 100%]}"} {
 		t.Run(name, func(t *testing.T) { testRemediation(t, keys) })
 	}
@@ -42,23 +74,11 @@ func testRemediation(t *testing.T, keys string) {
 		"volant.yml": "jobs:\n  site: {playbook: site.yml, inventory: hosts, notify: ops, remediate: {grace: 0s, max_repeats: 2}, " + keys + "}\n",
 		"hosts":      read(t, l.Inventory()), "site.yml": playbook,
 	})
-	config := l.File("server/server.yml", fmt.Sprintf(
-		"listen: 127.0.0.1:0\nprojects: {infra: {git: %q, poll: 1s}}\nnotify: {ops: {webhook: {url: %q}, on: [remediation]}}\n", s.git.Dir, hook.URL))
-	cmd := harness.ServerCommand(filepath.Dir(config))
-	cmd.Env = harness.ServerEnviron(t.TempDir())
-	server := harness.StartServer(t, cmd)
-	s.url, s.user = server.URL, harness.ServerLogin(t, &http.Client{}, server.URL+server.FirstLink(), "ana")
-	shows := func(path, text string) {
-		t.Helper()
-		var body string
-		if testwait.Poll(time.Minute, func() bool { body = s.user.Get(s.url + path).Body; return strings.Contains(body, text) }); !strings.Contains(body, text) {
-			t.Fatalf("expected %s in %s, got %s\n%s", text, path, body, s.user.Get(s.url+"/api/v2/requests").Body)
-		}
-	}
-	shows(strings.Replace(s.rollOut("v1"), "pipelines", "requests", 1), `"status":"finished"`)
+	s.serve(l, fmt.Sprintf("notify: {ops: {webhook: {url: %q}, on: [remediation]}}\n", hook.URL))
+	s.shows(strings.Replace(s.rollOut("v1"), "pipelines", "requests", 1), `"status":"finished"`)
 
 	s.commit(map[string]string{"app.j2": "v2", "site.yml": playbook + "    - command: touch " + root + "/pending\n"})
-	shows("/api/v2/projects", s.git.Git("rev-parse", "HEAD"))
+	s.shows("/api/v2/projects", s.git.Git("rev-parse", "HEAD"))
 	drift := func() {
 		t.Helper()
 		l.File("hosts/h1.motd", "edited")
@@ -69,16 +89,16 @@ func testRemediation(t *testing.T, keys string) {
 	for range 2 {
 		before := strings.Count(s.user.Get(s.url+"/api/v2/requests?status=finished").Body, "Check after request")
 		drift()
-		testwait.Poll(time.Minute, func() bool {
+		testwait.Until(t, "the check after the repair", func() bool {
 			return strings.Count(s.user.Get(s.url+"/api/v2/requests?status=finished").Body, "Check after request") > before
 		})
-		shows("/api/v1/hosts/h1", `"state":"intended"`)
+		s.shows("/api/v1/hosts/h1", `"state":"intended"`)
 		if _, err := os.Stat(root + "/pending"); err == nil || read(t, motd) != "managed" || read(t, root+"/h1.app") != "v1" {
 			t.Fatalf("expected only the drift to be repaired, got %q and %q\n%s", read(t, motd), read(t, root+"/h1.app"), s.user.Get(s.url+"/api/v2/requests").Body)
 		}
 	}
 	drift()
-	shows("/metrics", "volant_server_remediation_stops 1")
+	s.shows("/metrics", "volant_server_remediation_stops 1")
 	testwait.Until(t, "the stop is notified", func() bool { return len(notified) > 0 })
 	if body := <-notified; !strings.Contains(body, "keeps returning") || !strings.Contains(body, `"hosts":["h1"]`) || read(t, motd) != "edited" {
 		t.Errorf("expected a stop on h1 that leaves the edit, got %s and %q", body, read(t, motd))

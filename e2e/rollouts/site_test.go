@@ -80,12 +80,31 @@ func newSite(l *harness.Lab, files, labels map[string]string, fetch func(host st
 	s := &site{t: t, git: gittest.New(t), fetch: fetch, prometheus: promtest.New(t, scrapes, "")}
 	files["hosts"] = read(t, l.Inventory())
 	s.commit(files)
-	config := l.File("server/server.yml", fmt.Sprintf("listen: 127.0.0.1:0\nprojects: {infra: {git: %q, poll: 1s}}\nprometheus: {url: 'http://%s'}\n", s.git.Dir, s.prometheus.Address))
-	cmd := harness.ServerCommand(filepath.Dir(config))
-	cmd.Env = harness.ServerEnviron(t.TempDir())
-	server := harness.StartServer(t, cmd)
-	s.url, s.user = server.URL, harness.ServerLogin(t, &http.Client{}, server.URL+server.FirstLink(), "ana")
+	s.serve(l, fmt.Sprintf("prometheus: {url: 'http://%s'}\n", s.prometheus.Address))
 	return s
+}
+
+// serve starts the server with more settings, and logs in.
+func (s *site) serve(l *harness.Lab, settings string) {
+	s.t.Helper()
+	config := l.File("server/server.yml", fmt.Sprintf("listen: 127.0.0.1:0\nprojects: {infra: {git: %q, poll: 1s}}\n", s.git.Dir)+settings)
+	cmd := harness.ServerCommand(filepath.Dir(config))
+	cmd.Env = harness.ServerEnviron(s.t.TempDir())
+	server := harness.StartServer(s.t, cmd)
+	s.url, s.user = server.URL, harness.ServerLogin(s.t, &http.Client{}, server.URL+server.FirstLink(), "ana")
+}
+
+// shows waits until the response to a path contains text.
+func (s *site) shows(path, text string) {
+	s.t.Helper()
+	var body string
+	found := testwait.Poll(testwait.Timeout, func() bool {
+		body = s.user.Get(s.url + path).Body
+		return strings.Contains(body, text)
+	})
+	if !found {
+		s.t.Fatalf("expected %s in %s, got %s\n%s", text, path, body, s.user.Get(s.url+"/api/v2/requests").Body)
+	}
 }
 
 func read(t *testing.T, path string) string {

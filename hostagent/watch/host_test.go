@@ -26,7 +26,7 @@ func TestSystemdHost(t *testing.T) {
 		}
 		return
 	}
-	releaseTier(t)
+	systemTier(t)
 	if os.Geteuid() != 0 {
 		t.Skip("a systemd host needs root")
 	}

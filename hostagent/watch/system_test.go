@@ -73,8 +73,15 @@ func releaseTier(t *testing.T) {
 	}
 }
 
+func systemTier(t *testing.T) {
+	t.Helper()
+	if os.Getenv("VOLANT_SYSTEMD_LAB") != "1" {
+		t.Skip("runs in make test-system")
+	}
+}
+
 func TestRPM(t *testing.T) {
-	releaseTier(t)
+	systemTier(t)
 	sandbox.New(t).Start(t, sandbox.RPMSystem)
 	f := start(t, "")
 	f.watch(managed(wire.ChangePackage, "lab-old"), managed(wire.ChangePackage, "lab.dot"), managed(wire.ChangePackage, "lab-one.noarch"))
