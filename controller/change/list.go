@@ -23,6 +23,10 @@ type Listing struct {
 	Incomplete string
 	// Hosts are those with Steps or Logins, sorted by name.
 	Hosts []*Host
+	// Unfinished says of an undo that it ended on some host as neither undone nor partly undone.
+	Unfinished bool
+	// Batches has the hosts of each batch of each play, in order.
+	Batches [][]string
 }
 
 // Host is what a run changed on one host.
@@ -49,9 +53,12 @@ type Step struct {
 	Omitted     int           `json:"omitted,omitempty"`      // further changes that only the host's store has
 	NotUndoable string        `json:"not_undoable,omitempty"` // why the task left no undo data
 	Private     bool          `json:"no_log,omitempty"`       // the changes have no names
+	Action      string        `json:"-"`                      // of the task, as written
 
-	id      uint64 // of the task
-	process int    // counts the times that the run was resumed
+	batch    int    // its position in Listing.Batches, starting at 1
+	throttle int    // on how many hosts its task ran at once; 0 for all
+	id       uint64 // of the task
+	process  int    // counts the times that the run was resumed
 }
 
 // Count is the number of changes by how they are reversed. A task without undo data counts as one
@@ -93,7 +100,7 @@ func List(path string) (*Listing, error) {
 	}
 	defer r.Close() //nolint:errcheck // only read
 	running := r.Writing()
-	l := &lister{hosts: map[string]*Host{}, tasks: map[taskKey][2]string{}, sets: map[int][]wire.Change{}, process: -1, ended: true}
+	l := newLister()
 	for {
 		line, err := r.NextChange()
 		if err != nil {
@@ -114,15 +121,25 @@ type taskKey struct {
 	id      uint64
 }
 
+// listedTask is what steps take from their task.
+type listedTask struct {
+	name, path, action string
+	throttle           int
+}
+
 type lister struct {
 	Listing
 	hosts   map[string]*Host
-	tasks   map[taskKey][2]string // name and path
+	tasks   map[taskKey]listedTask
 	sets    map[int][]wire.Change
 	process int
 	ended   bool // the current process wrote its End
 	started bool // the run got as far as its inventory
 	weight  int
+}
+
+func newLister() *lister {
+	return &lister{hosts: map[string]*Host{}, tasks: map[taskKey]listedTask{}, sets: map[int][]wire.Change{}, process: -1, ended: true}
 }
 
 // Killed is Listing.Incomplete for a run that did not write its end.
@@ -148,9 +165,15 @@ func (l *lister) add(line record.Line) {
 			l.Incomplete = "a part of the run used a release that does not record changes"
 		}
 		l.started, l.Tracked = true, l.Tracked || line.Undo != ""
+	case *record.Play:
+		l.Batches, l.weight = append(l.Batches, line.Hosts), l.weight+24
+		for _, name := range line.Hosts {
+			l.weight += 16 + len(name)
+		}
 	case *record.Task:
-		l.weight += 100 + len(line.Name) + len(line.Path)
-		l.tasks[taskKey{l.process, line.ID}] = [2]string{line.Name, line.Path}
+		l.task(line)
+	case *record.Undone:
+		l.Unfinished = l.Unfinished || line.State != record.HostUndone && line.State != record.HostPartlyUndone
 	case *record.Logins:
 		l.Tracked = true
 		l.weight += len(line.Connection + line.User + line.KeyFile + line.BecomeMethod + line.BecomeUser + line.BecomeExe + line.BecomeFlags + line.NotUndoable)
@@ -174,6 +197,15 @@ func (l *lister) add(line record.Line) {
 	}
 }
 
+func (l *lister) task(line *record.Task) {
+	l.weight += 120 + len(line.Name) + len(line.Path) + len(line.Action)
+	throttle := max(line.Throttle, 0)
+	if line.Loop && line.Delegate != "" { // it may visit hosts one by one
+		throttle = 1
+	}
+	l.tasks[taskKey{l.process, line.ID}] = listedTask{line.Name, line.Path, line.Action, throttle}
+}
+
 func (l *lister) step(line *record.Changes) {
 	h := l.host(line.Host)
 	if l.weight > maxWeight/4*3 {
@@ -195,7 +227,7 @@ func (l *lister) step(line *record.Changes) {
 	}
 	h.Steps = append(h.Steps, Step{
 		User: line.User, Changes: line.Changes, Omitted: line.Omitted, NotUndoable: line.NotUndoable, Private: line.Private,
-		id: line.Task, process: l.process,
+		batch: len(l.Batches), id: line.Task, process: l.process,
 	})
 }
 
@@ -212,7 +244,7 @@ func (l *lister) finish(running bool) *Listing {
 		for i := range h.Steps {
 			s := &h.Steps[i]
 			t := l.tasks[taskKey{s.process, s.id}]
-			s.Task, s.Path = t[0], t[1]
+			s.Task, s.Path, s.Action, s.throttle = t.name, t.path, t.action, t.throttle
 		}
 		// A resumed run reports the item that was in progress again, from its journal.
 		h.Steps = slices.CompactFunc(h.Steps, func(a, b Step) bool {

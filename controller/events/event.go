@@ -159,6 +159,8 @@ type Task struct {
 	IgnoreUnreachable bool
 	Register          string
 	Role              string
+	// Throttle is on how many hosts the task runs at once if it has that keyword, or 0.
+	Throttle int
 	// Unjudged is why check mode cannot tell what the task would do, "" where it can.
 	Unjudged string
 	// Source is the *playbook.Task; nil in events that are made of a record.

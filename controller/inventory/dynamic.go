@@ -57,6 +57,13 @@ func (inv *Inventory) makeHost(name string, groups []string, vars *value.Dict) (
 	return changed, nil
 }
 
+// RemoveHosts reverses AddHost for new hosts. Their groups stay.
+func (inv *Inventory) RemoveHosts(names []string) {
+	inv.dynamic = slices.DeleteFunc(inv.dynamic, func(d dynamic) bool { return slices.Contains(names, d.host) })
+	inv.drop(names)
+	inv.forget()
+}
+
 // AddToGroup is the group_by action for one host: it makes group a child of
 // parents and host a member of it.
 func (inv *Inventory) AddToGroup(host, group string, parents []string) (changed bool, err error) {

@@ -140,38 +140,10 @@ func (r *Recorder) Changes(l *Changes, owner string) {
 	r.Line(&line)
 }
 
-// Undone writes l with bounded texts and without secrets. Of too many items, those that succeeded
-// are omitted first. It does not change l.
-func (r *Recorder) Undone(l *Undone) {
-	secrets, line := r.Secrets.of(l.Host), *l
-	line.Reason, line.Items = secrets.kept(l.Reason), nil
-	size, keep := 0, make([]*wire.UndoItem, len(l.Items))
-	for _, succeeded := range []bool{false, true} {
-		for i, it := range l.Items {
-			if (it.Status == wire.UndoRestored || it.Status == wire.UndoUnchanged) != succeeded || size > maxChangeBytes {
-				continue
-			}
-			if it.Private {
-				it.Change, it.Reason = it.Change.Unnamed(), ""
-			}
-			c := secrets.Change(it.Change)
-			keep[i] = &wire.UndoItem{Change: c, Task: secrets.keptTo(it.Task, maxChangeText), Status: it.Status, Reason: secrets.keptTo(it.Reason, maxChangeText)}
-			size += 100 + len(c.Name) + len(c.Before) + len(c.After) + len(c.Note) + len(keep[i].Task) + len(keep[i].Reason)
-		}
-	}
-	for _, it := range keep {
-		if it != nil {
-			line.Items = append(line.Items, *it)
-		}
-	}
-	line.Omitted += len(l.Items) - len(line.Items)
-	r.Line(&line)
-}
-
 // NextChange is Next for readers of changes: it skips the other lines without parsing them, and
 // validates and bounds those of type Changes.
 func (r *Reader) NextChange() (Line, error) {
-	wanted := []string{typeRun, typeHosts, typeTask, typeLogins, typeChanges, typeUndone, typeLockout, typeEnd}
+	wanted := []string{typeRun, typeHosts, typePlay, typeTask, typeLogins, typeChanges, typeUndone, typeLockout, typeEnd}
 	for {
 		raw, err := r.Raw()
 		if raw == nil || err != nil {

@@ -163,6 +163,8 @@ type (
 		NoLog             bool   `json:"no_log,omitempty"`
 		NoLogSet          bool   `json:"no_log_set,omitempty"`
 		IgnoreUnreachable bool   `json:"ignore_unreachable,omitempty"`
+		// Throttle is on how many hosts the task ran at once, if it has that keyword. The records of 0.3.0 lack it.
+		Throttle int `json:"throttle,omitempty"`
 		// Unjudged is why check mode cannot tell what the task would do.
 		Unjudged string `json:"unjudged,omitempty"`
 		At       int64  `json:"at"`

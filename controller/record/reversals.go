@@ -19,8 +19,10 @@ func (b *Builder) reversal(line Line) {
 	var items []wire.UndoItem
 	switch l := line.(type) {
 	case *Undone:
+		l.Classify()
 		b.out.Undone, items = append(b.out.Undone, l), l.Items
 		b.weigh(200, l.Host, l.Reason)
+		b.weigh(0, l.OmittedIn...)
 	case *Lockout:
 		if b.out.lockouts == nil {
 			b.out.lockouts = map[[2]string]*Lockout{}
@@ -29,7 +31,7 @@ func (b *Builder) reversal(line Line) {
 		b.weigh(200, l.Host, l.Reason)
 	}
 	for _, it := range items {
-		b.weigh(250, it.Task, it.Reason, it.Change.Name, it.Change.Before, it.Change.After, it.Change.Note)
+		b.weigh(250, it.Task, it.Reason, string(it.Action), it.Change.Name, it.Change.Before, it.Change.After, it.Change.Note)
 	}
 }
 

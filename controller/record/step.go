@@ -84,7 +84,7 @@ func (r *Recorder) begin(t *events.Task) {
 	l := &Task{
 		ID: t.ID, Name: names.Hide(t.Name), Bare: names.Hide(t.Bare), Role: t.Role, Action: t.Action, Path: t.Path, Register: t.Register,
 		Delegate: t.DelegateTo, Loop: t.Loop, NoItems: t.NoItems, Include: t.Include, Handler: t.Handler, Implicit: t.Implicit, Check: t.Check, Diff: t.Diff,
-		NoLog: t.NoLog, NoLogSet: t.NoLogSet, IgnoreUnreachable: t.IgnoreUnreachable, Unjudged: t.Unjudged, At: r.at(),
+		NoLog: t.NoLog, NoLogSet: t.NoLogSet, IgnoreUnreachable: t.IgnoreUnreachable, Unjudged: t.Unjudged, Throttle: t.Throttle, At: r.at(),
 	}
 	if l.Bare == l.Name {
 		l.Bare = ""

@@ -57,6 +57,15 @@ type (
 		Reason  string          `json:"reason,omitempty"`
 		Items   []wire.UndoItem `json:"items,omitempty"`
 		Omitted int             `json:"omitted,omitempty"`
+		// OmittedIn has the directories or paths of the omitted files, as far as they are known.
+		OmittedIn []string `json:"omitted_in,omitempty"`
+		// ChangesRemain and UnknownEffects say why the host is not undone. See Classify.
+		ChangesRemain  bool `json:"changes_remain,omitempty"`
+		UnknownEffects bool `json:"unknown_effects,omitempty"`
+		// Batch is the number of the host's batch, starting at 1. It is 0 if the undo had only one.
+		Batch int `json:"batch,omitempty"`
+		// NotReached says that the undo stopped before the host. State is HostUndoFailed.
+		NotReached bool `json:"not_reached,omitempty"`
 	}
 	// Lockout is a new state of a host's timer.
 	Lockout struct {

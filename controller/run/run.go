@@ -233,7 +233,7 @@ func (r *Prepared) drive(ctx context.Context, bus *events.Bus, dir string, load 
 	have.Dirs = append(have.Dirs, dir)
 	opt.StrategyBase = have.StrategyBase
 	if r.task != nil {
-		opt.Excerpt, opt.Internal = r.task.shown, q.Task.Action
+		opt.Excerpt, opt.Internal, opt.Batches = r.task.shown, q.Task.Action, q.Task.Batches
 	}
 	opt.Lockout = r.keeper(tr.fleet)
 	saveRequests := r.readAhead(&opt)

@@ -30,6 +30,8 @@ type Task struct {
 	Name string // of the play and the task; "" as in ansible-core
 	// Action, unless nil, runs in the place of Module, which then only names the task.
 	Action actions.Action
+	// Batches is strategy.Options.Batches.
+	Batches [][]string
 }
 
 // taskPlay is the play that a task is run in.

@@ -244,6 +244,7 @@ func (f *freeRun) step(ctx context.Context, s *compile.Step, h *host) (started, 
 	if err != nil {
 		return false, false, err
 	}
+	noteThrottle(ev, s, limit)
 	if s.Task.Meta() != "" {
 		_, flush, err := b.meta(ctx, s, h)
 		if err == nil && flush {

@@ -166,13 +166,14 @@ func (b *batch) step(ctx context.Context, step *compile.Step, group []*host) (do
 	if err != nil {
 		return nil, false, err
 	}
+	limit, limitErr := b.limit(ctx, x, once)
+	noteThrottle(ev, step, limit)
 	b.runner.opt.Bus.Event(events.TaskStart{Task: ev})
 	if fatal, err = b.anyErrorsFatal(ctx, x, group); err != nil {
 		return nil, false, err
 	}
-	limit, err := b.limit(ctx, x, once)
-	if err != nil {
-		return nil, false, err
+	if limitErr != nil { // it is reported below the task's banner
+		return nil, false, limitErr
 	}
 	l := &lockstep{b: b, step: step, ev: ev, limit: limit, begin: begin}
 	done, err = l.run(ctx, group)
@@ -226,6 +227,13 @@ func (b *batch) limit(ctx context.Context, x *task.HostTask, once bool) (int, er
 		limit = n
 	}
 	return limit, nil
+}
+
+// noteThrottle tells callbacks the limit of a task that has the keyword throttle.
+func noteThrottle(ev *events.Task, s *compile.Step, limit int) {
+	if s.Keywords.Setting(playbook.Throttle) != nil {
+		ev.Throttle = limit
+	}
 }
 
 // throttle is Python's int() of the keyword's value.

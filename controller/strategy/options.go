@@ -45,6 +45,10 @@ type Options struct {
 	// May be nil.
 	StrategyBase func(name string) string
 
+	// Batches, unless nil, are the hosts of each batch of every play, in place of those of serial.
+	// A batch runs even if all hosts of the one before have failed.
+	Batches [][]string
+
 	Forks   int // 0: as many as the machine drives
 	StartAt string
 	Step    bool

@@ -143,6 +143,9 @@ func (r *Runner) play(ctx context.Context, p *playbook.Play, last int) (stop boo
 	if err != nil {
 		return true, 0, err
 	}
+	if r.opt.Batches != nil {
+		batches = r.opt.Batches
+	}
 	if len(batches) == 0 {
 		code = last
 		r.opt.Bus.Event(events.PlayStart{Play: &events.Play{Name: v.Name, Pattern: strings.Join(v.Hosts, ","), Strategy: r.strategy(v), Check: r.playCheck(p), Source: p}})
@@ -170,7 +173,7 @@ func (r *Runner) play(ctx context.Context, p *playbook.Play, last int) (stop boo
 			code, stop, r.broken = CodeFailed, true, true
 			r.tasks.Collector().Stop(hosts...)
 		}
-		if len(r.failed)+len(r.unreachable)-wasFailed-wasUnreachable == len(hosts) {
+		if r.opt.Batches == nil && len(r.failed)+len(r.unreachable)-wasFailed-wasUnreachable == len(hosts) {
 			stop, r.stats.Aborted = true, i < len(batches)-1
 			for _, rest := range batches[i:] {
 				r.tasks.Collector().Stop(rest...)

@@ -80,7 +80,7 @@ func TestBecomeUsers(t *testing.T) {
 	if err := os.Remove(l.Home + "/password"); err != nil {
 		t.Fatal(err)
 	}
-	wantVolant(l, "undo "+run, 0, "repeated")
+	wantVolant(l, "undo "+run, 0, "restarted     service ssh")
 	onHost("ls /etc/sudoers.d/zz 2>/dev/null", "")
 	if after, _ := l.Exec("h1", started); after == before {
 		t.Error("expected the undo to restart sshd")

@@ -36,7 +36,7 @@ func TestPreviewUndoAndRedo(t *testing.T) {
 	wantVolant(l, "blame h1 "+root+"/h1/conf", 0, run, "Edit the configuration (site.yml:4)", "changed since  no")
 	wantVolant(l, "blame h1 "+root+"/h1/other", 1, "no change of")
 
-	wantVolant(l, "undo last --check --diff", 0, run, "undone: h1", "would restore", "would remove  file "+root+"/h1/new", "-port 2", "+port 1")
+	wantVolant(l, "undo last --check --diff", 0, run, "\nwould be undone: h1", "would restore", "would remove  file "+root+"/h1/new", "-port 2", "+port 1")
 	wantFile(t, root+"/h1/conf", "port 2\n")
 	wantVolant(l, "undo "+run+" --limit nothing", 1)
 	wantVolant(l, "undo "+run+" --limit @"+l.File("empty", "\n"), 1, "matches no host")

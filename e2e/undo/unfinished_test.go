@@ -86,7 +86,7 @@ func TestHostsWithoutUndoData(t *testing.T) {
 	t.Run("uninstalled", func(t *testing.T) {
 		l, root, _ := editedLab(t, "2")
 		wantVolant(l, "agent uninstall -l h2 -i "+l.Inventory(), 0)
-		wantVolant(l, "undo last --check", 2, "\nundone: h1", "not undoable: h2")
+		wantVolant(l, "undo last --check", 2, "\nwould be undone: h1", "not undoable: h2")
 		wantVolant(l, "undo last", 2, "\nundone: h1", "not undoable: h2", "no undo data")
 		wantFile(t, root+"/h2/conf", "port 2\n")
 	})

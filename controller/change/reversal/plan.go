@@ -27,6 +27,7 @@ type Plan struct {
 	// Incomplete says why the record may lack changes; "" if it has all.
 	Incomplete string
 
+	listing   *change.Listing
 	hosts     map[string]*hostPlan // that the run reached or changed
 	dir, home string               // of the project and the user now
 }
@@ -119,7 +120,7 @@ func load(s *record.Summary) (*Plan, error) {
 	if err != nil {
 		return nil, fmt.Errorf("run %s: %w", s.ID, err)
 	}
-	p := &Plan{Summary: s, Incomplete: list.Incomplete, hosts: map[string]*hostPlan{}, dir: s.Dir}
+	p := &Plan{Summary: s, Incomplete: list.Incomplete, listing: list, hosts: map[string]*hostPlan{}, dir: s.Dir}
 	for _, h := range list.Hosts {
 		p.hosts[h.Name] = &hostPlan{name: h.Name, steps: h.Steps, logins: h.Logins, unsure: list.Incomplete != ""}
 		if list.Incomplete != change.Killed { // the record of a killed run names the task that was running

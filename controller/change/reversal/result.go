@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strings"
 
+	"volant/actions"
 	"volant/controller/change"
 	"volant/controller/record"
 	"volant/wire"
@@ -13,19 +14,19 @@ import (
 const noData = "the host has no undo data of this change: it has expired or was removed, or this is another machine"
 
 // Succeeded reports whether a change is as it was before the run.
-func Succeeded(it wire.UndoItem) bool {
-	return it.Status == wire.UndoRestored || it.Status == wire.UndoUnchanged
-}
+func Succeeded(it wire.UndoItem) bool { return record.Succeeded(it) }
 
 // result grades the undo of a host. err is what stopped it, if anything.
 func (u *hostUndo) result(err error) *record.Undone {
 	out := &record.Undone{Run: u.run, Host: u.name, Items: u.items, Omitted: u.omitted}
+	out.Cover(u.omittedFiles())
 	if err != nil {
 		out.State, out.Reason = record.HostUndoFailed, err.Error()
 		return out
 	}
 	recorded, lacking := u.unreversed()
 	out.Items = append(out.Items, recorded...)
+	u.excuseCacheUpdates(out.Items)
 	u.note(u.lost)
 	out.Reason = strings.Join(u.gaps, "; ")
 	has := func(status wire.UndoStatus) bool {
@@ -38,7 +39,7 @@ func (u *hostUndo) result(err error) *record.Undone {
 		out.State = record.HostConflict
 	case len(u.stores) == 0 && (lacking || out.Reason != ""):
 		out.State = record.HostNotUndoable
-	case out.Reason != "" || slices.ContainsFunc(out.Items, func(it wire.UndoItem) bool { return !Succeeded(it) }):
+	case out.Reason != "" || slices.ContainsFunc(out.Items, func(it wire.UndoItem) bool { return !Succeeded(it) && !record.Harmless(it) }):
 		out.State = record.HostPartlyUndone
 	default:
 		out.State = record.HostUndone
@@ -66,7 +67,9 @@ func (u *hostUndo) unreversed() (items []wire.UndoItem, lacking bool) {
 	seen, unnamed := map[itemKey]bool{}, map[itemKey]bool{}
 	for _, it := range u.items {
 		seen[keyOf(it.Change, it.Task)] = true
-		unnamed[itemKey{kind: it.Change.Kind, task: it.Task}] = it.Change.Kind == wire.ChangeProgram || !Succeeded(it)
+		if it.Change.Reversal == wire.ReversalNone || !Succeeded(it) {
+			unnamed[itemKey{kind: it.Change.Kind, task: it.Task}] = true
+		}
 	}
 	add := func(c wire.Change, task, reason string) {
 		key := keyOf(c, task)
@@ -85,6 +88,7 @@ func (u *hostUndo) unreversed() (items []wire.UndoItem, lacking bool) {
 				if reversible = true; !kept {
 					add(c, s.Task, noData)
 				}
+			case c.Observed && kept && u.omitted > 0: // the store has judged it, and omits problems last
 			case !s.Private || !unnamed[itemKey{kind: c.Kind, task: s.Task}]:
 				add(c, s.Task, c.Note)
 			}
@@ -112,6 +116,48 @@ func (u *hostUndo) unreversed() (items []wire.UndoItem, lacking bool) {
 		}
 	}
 	return items, lacking
+}
+
+// omittedFiles returns the files of the record that the stores had no room to report.
+func (u *hostUndo) omittedFiles() (files []string) {
+	if u.omitted == 0 {
+		return nil
+	}
+	seen := map[string]bool{"": true}
+	for _, it := range u.items {
+		seen[it.Change.Name] = true
+	}
+	for _, s := range u.steps {
+		for _, c := range s.Changes {
+			if c.Kind == wire.ChangeFile && !seen[c.Name] {
+				files = append(files, c.Name)
+			}
+		}
+	}
+	return files
+}
+
+// excuseCacheUpdates marks the items of apt tasks that only updated the package lists or cleaned the cache.
+// Agents report any other apt task by its packages, and not as a program.
+func (u *hostUndo) excuseCacheUpdates(items []wire.UndoItem) {
+	isApt := map[string]bool{} // by the name of a task, which others may share
+	for _, s := range u.steps {
+		if slices.ContainsFunc(s.Changes, runsApt) {
+			earlier, known := isApt[s.Task]
+			isApt[s.Task] = (earlier || !known) && slices.Contains([]string{"apt", "package"}, actions.Short(s.Action))
+		}
+	}
+	for i, it := range items {
+		if it.Status == wire.UndoNotReversed && isApt[it.Task] && runsApt(it.Change) {
+			items[i].Harmless, items[i].Reason = true, "it only updated the package lists or the cache"
+		}
+	}
+}
+
+// runsApt reports whether a change is a run of apt that has ended.
+func runsApt(c wire.Change) bool {
+	named := (c.Name == "apt-get" || c.Name == "apt") && strings.Contains(c.Note, "outside tracked directories")
+	return c.Kind == wire.ChangeProgram && named
 }
 
 // hasStore reports whether the user who ran a step still has undo data of the run.

@@ -7,12 +7,12 @@ import (
 	"fmt"
 	"maps"
 	"slices"
-	"strings"
 	"sync"
 	"syscall"
 
 	"volant/actions"
 	"volant/controller/change"
+	"volant/controller/change/summary"
 	"volant/controller/events"
 	"volant/controller/inventory"
 	"volant/controller/reach"
@@ -48,21 +48,25 @@ type undoing struct {
 	project *run.Project
 	plays   plays
 	added   map[string]bool // hosts that the inventory lacks
+	batchOf map[string]int  // see record.Undone.Batch
 
-	mu      sync.Mutex // guards results
-	results map[string]*record.Undone
+	mu           sync.Mutex // guards what follows
+	results      map[string]*record.Undone
+	firstFailure *record.Undone
 }
 
 // Run undoes the plan's run. p has read its inventory. The report is also returned with an error
-// that interrupted the undo.
+// that interrupted the undo. A preview and then the undo can use the same project.
 func Run(ctx context.Context, p *run.Project, plan *Plan, opt *Options) (*Report, error) {
 	u := &undoing{plan: plan, opt: opt, project: p, added: map[string]bool{}, results: map[string]*record.Undone{}}
+	defer u.removeAdded(p.Inventory)
 	names, err := u.selectHosts(p.Inventory)
 	if err != nil || len(names) == 0 {
 		return &Report{}, err
 	}
-	r := opt.Request
-	r.Task = &run.Task{Name: "Undo run " + plan.ID, Module: wire.UndoModule, Pattern: "all", Dir: plan.PlaybookDir(), Action: u.action}
+	r, batches := opt.Request, plan.listing.UndoBatches(names)
+	u.useBatches(batches)
+	r.Task = &run.Task{Name: "Undo run " + plan.ID, Module: wire.UndoModule, Pattern: "all", Dir: plan.PlaybookDir(), Action: u.action, Batches: batches}
 	prepared, err := p.PrepareTask(ctx, nil, r) // the agents need no ansible-core for this
 	if err != nil {
 		return &Report{}, err
@@ -76,7 +80,7 @@ func Run(ctx context.Context, p *run.Project, plan *Plan, opt *Options) (*Report
 		return nil
 	})
 	for _, name := range names {
-		u.report(&record.Undone{Run: plan.ID, Host: name, State: record.HostUndoFailed, Reason: "the undo stopped before it reached this host"})
+		u.report(u.unreached(name, "the undo stopped before it reached this host"))
 		report.Hosts = append(report.Hosts, u.results[name])
 	}
 	return report, err
@@ -128,8 +132,16 @@ func (u *undoing) selectHosts(inv *inventory.Inventory) (names []string, err err
 	return names, nil
 }
 
+func (u *undoing) removeAdded(inv *inventory.Inventory) {
+	inv.RemoveHosts(slices.DeleteFunc(slices.Collect(maps.Keys(u.added)), func(name string) bool { return !u.added[name] }))
+}
+
 // action undoes the run on one host. It implements actions.Action.
 func (u *undoing) action(ctx context.Context, r *actions.Run) (actions.Result, error) {
+	if done := u.notReached(r.Hostname); done != nil {
+		u.report(done)
+		return u.taskResult(done), nil
+	}
 	plan := u.plan.hosts[r.Hostname]
 	h := &hostUndo{hostPlan: plan, run: u.plan.ID, opt: u.opt, ask: asker(r, &u.plays)}
 	h.logins = route{given: u.opt.Given, locate: u.plan.Locate, added: u.added[plan.name]}.logins(plan)
@@ -179,7 +191,11 @@ func (u *undoing) report(done *record.Undone) {
 	if u.results[done.Host] != nil {
 		return
 	}
-	u.results[done.Host] = done
+	done.Classify()
+	done.Batch, u.results[done.Host] = u.batchOf[done.Host], done
+	if done.State == record.HostUndoFailed && u.firstFailure == nil {
+		u.firstFailure = done
+	}
 	if t := u.opt.Request.Changes; t != nil {
 		t.Recorder().Undone(done)
 	}
@@ -209,7 +225,7 @@ func (u *undoing) taskResult(done *record.Undone) actions.Result {
 			diffs.Items = append(diffs.Items, u.hidden(it.Diff.Dict))
 		}
 	}
-	msg := strings.ReplaceAll(string(done.State), "_", " ")
+	msg := summary.State(done, u.opt.Request.Check)
 	if done.Reason != "" {
 		msg += ": " + done.Reason
 	}

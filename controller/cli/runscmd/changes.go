@@ -1,7 +1,6 @@
 package runscmd
 
 import (
-	"cmp"
 	"context"
 	"encoding/json"
 	"fmt"
@@ -13,7 +12,6 @@ import (
 	"volant/controller/cli"
 	"volant/controller/record"
 	"volant/controller/usererr"
-	"volant/wire"
 )
 
 // changesReport is the output of volant runs changes.
@@ -56,7 +54,7 @@ func changesOfRun(_ context.Context, j *cli.Session, opt *runsOptions) error {
 		enc.SetIndent("", "  ")
 		return enc.Encode(r)
 	}
-	_, err = io.WriteString(j.Stdout, r.text())
+	_, err = io.WriteString(j.Stdout, r.text(j.Display.Verbosity > 0))
 	return err
 }
 
@@ -84,12 +82,13 @@ func selectHosts(list *change.Listing, s *record.Summary, opt *runsOptions) erro
 	return nil
 }
 
-func (r *changesReport) text() string {
+// text summarizes files by directory, unless all is set.
+func (r *changesReport) text(all bool) string {
 	if !r.Recorded {
 		return fmt.Sprintf("Run %s has no data about its changes, because an earlier release recorded it. It cannot be undone.\n", r.Run)
 	}
 	b := &strings.Builder{}
-	hosts := 0
+	hosts, summarized := 0, false
 	for _, g := range r.Groups {
 		hosts += len(g.Hosts)
 	}
@@ -116,58 +115,13 @@ func (r *changesReport) text() string {
 			fmt.Fprintf(b, ", %d not listed", n.Omitted)
 		}
 		b.WriteString("\n")
-		for i, s := range g.Steps {
-			if i == 0 || s.Task != g.Steps[i-1].Task || s.Path != g.Steps[i-1].Path || s.User != g.Steps[i-1].User { // the items of a loop share a heading
-				printTask(b, &s)
-			}
-			printStep(b, &s)
+		for _, s := range byTask(g.Steps) {
+			printTask(b, &s)
+			summarized = printStep(b, &s, all) || summarized
 		}
+	}
+	if summarized {
+		b.WriteString("\nAdd -v to list every change.\n")
 	}
 	return b.String()
-}
-
-func printTask(b *strings.Builder, s *change.Step) {
-	fmt.Fprintf(b, "  %s", record.Cell(cmp.Or(s.Task, "unknown task")))
-	if s.User != "" {
-		fmt.Fprintf(b, ", as %s", record.Cell(s.User))
-	}
-	if s.Path != "" && s.Path[0] != '<' { // an ad hoc task has no file
-		fmt.Fprintf(b, " (%s)", record.Cell(s.Path))
-	}
-	b.WriteString("\n")
-}
-
-var reversalText = map[wire.Reversal]string{
-	wire.ReversalExact: "reversible", wire.ReversalCounter: "counter-action", wire.ReversalNone: "not reversible",
-}
-
-func printStep(b *strings.Builder, s *change.Step) {
-	line := func(r wire.Reversal, text string) {
-		fmt.Fprintf(b, "    %-14s  %s\n", reversalText[r], record.Cell(text))
-	}
-	for _, c := range s.Changes {
-		text := strings.TrimSpace(string(c.Kind) + " " + c.Name)
-		if s.Private {
-			text += " (no_log)"
-		}
-		if c.Observed {
-			text += " (observed)"
-		}
-		switch {
-		case c.Before != c.After:
-			text += ": " + cmp.Or(c.Before, "absent") + " -> " + cmp.Or(c.After, "absent")
-		case c.After != "":
-			text += ": " + c.After
-		}
-		if c.Note != "" {
-			text += " (" + c.Note + ")"
-		}
-		line(c.Reversal, text)
-	}
-	if s.NotUndoable != "" {
-		line(wire.ReversalNone, "not undoable: "+s.NotUndoable)
-	}
-	if s.Omitted > 0 {
-		fmt.Fprintf(b, "    and %d more changes, which only the host has recorded\n", s.Omitted)
-	}
 }

@@ -67,7 +67,7 @@ func showRun(_ context.Context, j *cli.Session, opt *runsOptions) error {
 			Lockouts     []*record.Lockout    `json:"lockouts,omitempty"`
 		}{report, orEmpty(r.Wrong), orEmpty(r.Changed), r.NotEvaluated, orEmpty(r.Tasks), r.Spent, r.Undone, lockouts}})
 	}
-	return errors.Join(report.printHead(j.Stdout, r.Source), printReport(j.Stdout, r, report))
+	return errors.Join(report.printHead(j.Stdout, r.Source), printReport(j.Stdout, r, report, j.Display.Verbosity > 0))
 }
 
 func orEmpty[T any](list []T) []T {
@@ -143,7 +143,7 @@ const (
 )
 
 // printReport writes what happened: first what needs a look.
-func printReport(w io.Writer, r *record.Report, report *runReport) error {
+func printReport(w io.Writer, r *record.Report, report *runReport, allFiles bool) error {
 	b := &strings.Builder{}
 	findings := func(title string, list []*record.Finding) {
 		if len(list) == 0 {
@@ -171,7 +171,7 @@ func printReport(w io.Writer, r *record.Report, report *runReport) error {
 	if r.Cut {
 		b.WriteString("\nThis summary covers only the first part of the run, which is too large. Use volant runs log for the full output.\n")
 	}
-	printUndone(b, r.Undone, r.Hosts != nil && r.Check)
+	printUndone(b, r.Undone, r.Hosts != nil && r.Check, allFiles)
 	findings("FAILED", r.Wrong)
 	for i, l := range r.Lockouts() {
 		if i == 0 {

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"volant/controller/change/summary"
 	"volant/controller/record"
 )
 
@@ -76,41 +77,26 @@ func undoneHosts(path, id string) map[record.UndoState]int {
 }
 
 // printUndone writes the results of an undo: hosts with the same result together.
-func printUndone(b *strings.Builder, results []*record.Undone, check bool) {
-	type result struct {
-		state   record.UndoState
-		details string
-	}
+func printUndone(b *strings.Builder, results []*record.Undone, check, all bool) {
+	type result struct{ state, details string }
 	var order []result
 	hosts := map[result][]string{}
 	for _, u := range results {
-		var details strings.Builder
-		if u.Reason != "" {
-			fmt.Fprintf(&details, "      %s\n", record.Cell(u.Reason))
-		}
-		for _, it := range u.Items {
-			text := fmt.Sprintf("%s: %s %s", record.UndoAction(it.Change, it.Status, check), it.Change.Kind, it.Change.Name)
-			if it.Change.Observed {
-				text += " (observed)"
-			}
-			if it.Reason != "" {
-				text += " (" + it.Reason + ")"
-			}
-			fmt.Fprintf(&details, "      %s\n", record.Cell(text))
-		}
-		if u.Omitted > 0 {
-			fmt.Fprintf(&details, "      and %d more\n", u.Omitted)
-		}
-		key := result{u.State, details.String()}
+		key := result{summary.State(u, check), summary.Text(u, summary.Style{Check: check, All: all, Indent: "      ", Format: "%s: %s"})}
 		if hosts[key] == nil {
 			order = append(order, key)
 		}
 		hosts[key] = append(hosts[key], u.Host)
 	}
-	if len(order) > 0 {
+	if len(order) > 0 && check {
+		fmt.Fprintf(b, "\nPREVIEW OF THE UNDO OF %s\n", record.Cell(results[0].Run))
+	} else if len(order) > 0 {
 		fmt.Fprintf(b, "\nUNDO OF %s\n", record.Cell(results[0].Run))
 	}
+	for i, names := range summary.Batches(results) {
+		fmt.Fprintf(b, "  batch %d: %s\n", i+1, someHosts(names))
+	}
 	for _, key := range order {
-		fmt.Fprintf(b, "  %s on %s\n%s", stateText(key.state), someHosts(hosts[key]), key.details)
+		fmt.Fprintf(b, "  %s on %s\n%s", record.Cell(key.state), someHosts(hosts[key]), key.details)
 	}
 }

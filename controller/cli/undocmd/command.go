@@ -2,6 +2,8 @@
 package undocmd
 
 import (
+	"slices"
+
 	"volant/controller/cli"
 	"volant/internal/manual"
 )
@@ -15,11 +17,14 @@ var Command = &cli.Command{
 			"Restores what a run changed, from the undo data that the agents keep, and then repeats the run's restarts and reloads. Anything that has changed since the run is reported as a conflict and left as it is. Each host ends as undone, partly undone, conflict, not undoable or failed. docs/undo.md lists what is and is not reversed.",
 			"RUN is a run ID, a prefix of one, last, or the path of a record file. last is the latest run other than check runs and undos that were partial, had a limit or changed nothing. Failed and interrupted runs can be undone. An undo is itself a recorded run that can be undone.",
 			"The run's directory, configuration file, inventory, logins and become users are used, unless options override them. Records have no secrets, so passwords and -e values must be given again.",
+			"Hosts are undone in the run's batches, in reverse, and a failed batch stops the rest. Packages are removed and keep their data, unless --purge is given.",
+			"When you type the command in a terminal, it shows the run and a preview, and asks for confirmation. It never asks in a script or a pipe.",
 		},
-		Environment: cli.ConfigEnvironment, Files: cli.RunFiles,
+		Environment: append(slices.Clone(cli.ConfigEnvironment), manual.Item{Term: yesVariable, Text: "With 1, true, yes or on, do not ask for confirmation, like --yes."}),
+		Files:       cli.RunFiles,
 		Exit: []manual.Item{
 			{Term: "0", Text: "Every selected host was fully undone, or would be with --check, or the run changed nothing."},
-			{Term: "1", Text: "A fatal error, such as a run that was not found or is still in progress, or a limit that matches no host."},
+			{Term: "1", Text: "A fatal error, such as a run that was not found or is still in progress, or a limit that matches no host; or the confirmation was declined."},
 			{Term: "2", Text: "A host was not fully undone, or the command line is invalid."},
 			{Term: "4", Text: "A host was unreachable, or a file could not be parsed."},
 			cli.RunExit[4], cli.RunExit[5], cli.RunExit[6],
@@ -32,7 +37,7 @@ var Command = &cli.Command{
 		See: []string{"volant runs", "volant blame"},
 	},
 	Common: map[string][]string{
-		"": {"--check", "--diff", "--limit", "--json", "--restore-credentials", "--run-handlers", "--purge", "--extra-vars", "--ask-become-pass", "--ask-vault-password", "--verbose"},
+		"": {"--check", "--diff", "--yes", "--limit", "--json", "--restore-credentials", "--run-handlers", "--purge", "--extra-vars", "--ask-become-pass", "--ask-vault-password", "--verbose"},
 	},
 }
 

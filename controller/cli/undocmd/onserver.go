@@ -1,11 +1,11 @@
 package undocmd
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"os"
-	"slices"
 	"strings"
 
 	"volant/controller/cli"
@@ -17,7 +17,7 @@ import (
 // remoteRequest returns the request that the options stand for, and refuses those that the server controls.
 func (o *undoOptions) remoteRequest() (*client.Undo, error) {
 	if len(o.args()) > 0 || o.Diff || o.Directory != "" || o.Forks != nil || o.MetricsFile != "" {
-		return nil, cli.UsageError("--on supports only --limit, --check, --json, --reason, --purge, --restore-credentials and --run-handlers; the project on the server controls the rest")
+		return nil, cli.UsageError("--on supports only --limit, --check, --yes, --json, --reason, --purge, --restore-credentials and --run-handlers; the project on the server controls the rest")
 	}
 	if !record.IsID(o.Run) {
 		return nil, cli.UsageError("with --on, specify the whole ID of the run")
@@ -46,70 +46,76 @@ func undoOnServer(ctx context.Context, p *cli.Process, opt *undoOptions) error {
 	if err := c.Parse(*opt.On); err != nil {
 		return cli.OptionsError("--on: %s", err)
 	}
-	if err := ctx.Err(); err != nil {
+	dir, err := os.MkdirTemp("", "volant-on-")
+	if err != nil {
 		return err
+	}
+	defer os.RemoveAll(dir) //nolint:errcheck // it is in the directory for such files
+	runs, asks := remoteRuns{c, record.Dir(dir)}, opt.asks(p)
+	if asks {
+		if err := confirmOnServer(ctx, j, opt, runs, *u); err != nil {
+			return err
+		}
+	}
+	result, ended := requestUndo(ctx, j, opt, runs, u)
+	if len(result.hosts) == 0 {
+		return ended
+	}
+	result.asked = asks
+	if _, result.later, err = runs.later(ctx, opt.Run, result.hosts); err != nil && ctx.Err() == nil {
+		j.Display.Note("Cannot list the later runs: %s", err)
+	}
+	return cmp.Or(show(j, opt, result), ended)
+}
+
+// confirmOnServer requests a preview, and asks whether to carry it out.
+func confirmOnServer(ctx context.Context, j *cli.Session, opt *undoOptions, runs remoteRuns, u client.Undo) error {
+	u.Check = true
+	preview, err := requestUndo(ctx, j, opt, runs, &u)
+	if len(preview.hosts) == 0 || ctx.Err() != nil {
+		return cmp.Or(ctx.Err(), err, errors.New("the preview has no results, so the undo was not requested"))
+	}
+	s, later, err := runs.later(ctx, opt.Run, preview.hosts)
+	if err != nil {
+		return err
+	}
+	say(j, opt, "  Run: %s", describe(s))
+	sayOrigin(j, opt, s)
+	return ask(ctx, j, opt, opt.Run, preview.hosts, later)
+}
+
+// requestUndo waits for an undo on a server. The error says how it ended, and may come with results.
+func requestUndo(ctx context.Context, j *cli.Session, opt *undoOptions, runs remoteRuns, u *client.Undo) (outcome, error) {
+	c, result := runs.client, outcome{run: opt.Run}
+	if err := ctx.Err(); err != nil {
+		return result, err
 	}
 	// From here on, Ctrl-C cancels the request, and its results are still shown.
 	own := context.WithoutCancel(ctx)
 	r, err := c.Undo(own, opt.Run, u)
 	if err != nil {
-		return err
+		return result, err
 	}
 	defer context.AfterFunc(ctx, func() {
 		if err := c.Cancel(own, r.ID); err != nil {
 			j.Display.Note("Cannot cancel the undo: %s", err)
 		}
 	})()
-	id, err := c.Await(own, r, func(text string) { j.Display.PrintErr(text, "") })
-	if err != nil {
-		return err
+	if result.own, err = c.Await(own, r, func(text string) { j.Display.PrintErr(text, "") }); err != nil {
+		return result, err
 	}
-	say(j, opt, "%s run %s: %s/runs/%s", opt.verb(), opt.Run, c.URL, id)
-	results, end, err := remoteResults(own, c, id)
-	if err == nil && len(results) > 0 {
-		err = show(j, opt, opt.Run, id, results)
-	}
+	say(j, opt, "%s run %s: %s/runs/%s", verb(u.Check), opt.Run, c.URL, result.own)
+	var end *record.End
+	result.hosts, end, err = runs.results(own, result.own)
 	switch {
 	case err != nil:
-		return err
+		return result, err
 	case end == nil:
-		return fmt.Errorf("the undo %s was interrupted on the server", id)
+		return result, fmt.Errorf("the undo %s was interrupted on the server", result.own)
 	case end.Error != "":
-		return &cli.Exit{Code: end.Code, Err: errors.New(end.Error)}
+		return result, &cli.Exit{Code: end.Code, Err: errors.New(end.Error)}
 	case end.Code != 0:
-		return &cli.Exit{Code: end.Code}
+		return result, &cli.Exit{Code: end.Code}
 	}
-	return nil
-}
-
-// remoteResults reads the record of an undo when it has ended. end is nil if it was interrupted.
-func remoteResults(ctx context.Context, c *client.Client, id string) (results []*record.Undone, end *record.End, err error) {
-	f, err := os.CreateTemp("", "volant-on-*"+record.Suffix)
-	if err != nil {
-		return nil, nil, err
-	}
-	defer os.Remove(f.Name()) //nolint:errcheck // it is in the directory for such files
-	if err := errors.Join(c.Follow(ctx, id, f), f.Close()); err != nil {
-		return nil, nil, err
-	}
-	r, err := record.Open(f.Name())
-	if err != nil {
-		return nil, nil, err
-	}
-	defer r.Close() //nolint:errcheck // only read
-	for {
-		line, err := r.NextChange()
-		switch line := line.(type) {
-		case *record.Undone:
-			results = append(results, line)
-		case *record.End:
-			end = line
-		case nil:
-			slices.SortFunc(results, func(a, b *record.Undone) int { return strings.Compare(a.Host, b.Host) })
-			return results, end, err
-		}
-		if err != nil {
-			return nil, nil, err
-		}
-	}
+	return result, nil
 }

@@ -22,6 +22,8 @@ type hostOptions struct {
 	cli.VaultOptions   `group:"Vault options"`
 	cli.ConnectOptions `group:"Connection options"`
 	cli.BecomeOptions  `group:"Privilege escalation options"`
+
+	forks int // of a recorded run; 0 if it had no such option
 }
 
 // textOption is an option with one value.
@@ -103,6 +105,7 @@ func optionsOf(line *argparse.Result, s *record.Summary) *hostOptions {
 	}
 	o.VaultID, o.VaultPasswordFile = line.Values("--vault-id"), line.Values("--vault-password-file")
 	o.Timeout, _ = strconv.Atoi(line.Last("--timeout")) // 0 without one
+	o.forks, _ = strconv.Atoi(line.Last("--forks"))
 	return o
 }
 

@@ -1,141 +1,120 @@
 package undocmd
 
 import (
-	"cmp"
 	"encoding/json"
 	"fmt"
+	"slices"
 	"strings"
-	"time"
 
 	"volant/controller/change/reversal"
+	"volant/controller/change/summary"
 	"volant/controller/cli"
 	"volant/controller/events"
 	"volant/controller/record"
+	"volant/internal/py/value"
 	"volant/wire"
 )
 
 // states are the results of hosts in the order of the report, with their colors.
 var states = []struct {
-	state record.UndoState
-	color string
+	state      record.UndoState
+	notReached bool
+	color      string
 }{
-	{record.HostUndone, "ok"},
-	{record.HostPartlyUndone, "changed"},
-	{record.HostConflict, "error"},
-	{record.HostNotUndoable, "error"},
-	{record.HostUndoFailed, "error"},
+	{record.HostUndone, false, "ok"},
+	{record.HostPartlyUndone, false, "changed"},
+	{record.HostConflict, false, "error"},
+	{record.HostNotUndoable, false, "error"},
+	{record.HostUndoFailed, false, "error"},
+	{record.HostUndoFailed, true, "skip"},
 }
 
-// maxRestored is how many restored items of a host are listed without -v. Observed ones and
-// those with a diff are always listed.
-const maxRestored = 20
+// outcome is what the command reports.
+type outcome struct {
+	run, own string // the IDs of the run and of its undo; the latter is "" if it is not recorded
+	hosts    []*record.Undone
+	later    []reversal.Other
+	asked    bool // the user has seen the later runs
+}
 
-func words[T ~string](name T) string { return strings.ReplaceAll(string(name), "_", " ") }
+func anyFailed(results []*record.Undone) bool {
+	return slices.ContainsFunc(results, func(r *record.Undone) bool { return r.State == record.HostUndoFailed })
+}
 
-// show prints the results of undoing the run id. own is the ID of the undo; "" if it is not recorded.
-func show(j *cli.Session, opt *undoOptions, id, own string, results []*record.Undone) error {
-	if opt.JSON {
-		return printJSON(j, id, own, results, opt.Check)
+func show(j *cli.Session, opt *undoOptions, o outcome) error {
+	if !o.asked {
+		sayLater(j, opt, o.later)
 	}
-	printReport(j, results, opt.Check)
+	if opt.JSON {
+		return printJSON(j, o, opt.Check)
+	}
+	printReport(j, o.hosts, opt.Check)
 	return nil
 }
 
 // printReport shows the results. Hosts with equal ones are grouped.
 func printReport(j *cli.Session, results []*record.Undone, check bool) {
+	d := j.Display
+	for i, hosts := range summary.Batches(results) {
+		if i == 0 {
+			d.Print("\nBatches, in the reverse order of the run. A failed batch stops the rest.", "")
+		}
+		d.Print(fmt.Sprintf("  %d. %s", i+1, record.Cell(strings.Join(hosts, ", "))), "")
+	}
+	style := summary.Style{Check: check, All: d.Verbosity > 0, Indent: "  ", Format: "%-13s %s", Mask: d.Masker.Mask, Diff: func(diff *value.Dict) string { return d.Diff(diff) }}
 	var counts []string
 	for _, s := range states {
 		var texts []string
-		hosts, n := map[string][]string{}, 0
+		hosts, n, state := map[string][]string{}, 0, ""
 		for _, r := range results {
-			if r.State != s.state {
+			if r.State != s.state || r.NotReached != s.notReached {
 				continue
 			}
-			text := details(j.Display, r, check)
+			text := summary.Text(r, style)
 			if hosts[text] == nil {
 				texts = append(texts, text)
 			}
 			hosts[text] = append(hosts[text], record.Cell(r.Host))
-			n++
+			n, state = n+1, summary.State(r, check)
 		}
 		for _, text := range texts {
-			j.Display.Print("\n"+words(s.state)+": "+strings.Join(hosts[text], ", "), s.color)
-			j.Display.PrintPainted(text)
+			d.Print("\n"+state+": "+strings.Join(hosts[text], ", "), s.color)
+			d.PrintPainted(text)
 		}
 		if n > 0 {
-			counts = append(counts, fmt.Sprintf("%d %s", n, words(s.state)))
+			counts = append(counts, fmt.Sprintf("%d %s", n, state))
 		}
 	}
-	summary := "\nHosts: " + strings.Join(counts, ", ") + "."
+	text := "\nHosts: " + strings.Join(counts, ", ") + "." + leftovers(results, check)
 	if check {
-		summary += " This was a preview; nothing was changed."
+		text += " This was a preview; nothing was changed."
 	}
-	j.Display.Print(summary, "")
+	d.Print(text, "")
 }
 
-func details(d *events.Display, r *record.Undone, check bool) string {
-	var b strings.Builder
-	if r.Reason != "" {
-		fmt.Fprintf(&b, "  %s\n", d.Masker.Mask(record.Cell(r.Reason)))
+// leftovers says why hosts are not undone.
+func leftovers(results []*record.Undone, check bool) (text string) {
+	remain, unknown := summary.Leftovers(results)
+	if len(remain) > 0 && check {
+		text += " Changes would remain on " + countHosts(len(remain)) + "."
+	} else if len(remain) > 0 {
+		text += " Changes remain on " + countHosts(len(remain)) + "."
 	}
-	plain, packaged, hidden, last := 0, 0, r.Omitted, ""
-	for _, it := range r.Items {
-		line := fmt.Sprintf("  %-13s %s\n", record.UndoAction(it.Change, it.Status, check), d.Masker.Mask(record.Cell(itemText(it))))
-		if reversal.Succeeded(it) && it.Diff.Dict == nil && d.Verbosity == 0 {
-			switch {
-			case line == last: // a loop has edited one file
-				continue
-			case goesWithPackage(it):
-				packaged++
-				continue
-			case !it.Change.Observed:
-				if plain++; plain > maxRestored {
-					hidden++
-					continue
-				}
-			}
-		}
-		last = line
-		b.WriteString(line)
-		if it.Diff.Dict != nil {
-			b.WriteString(d.Diff(it.Diff.Dict))
-		}
-	}
-	if hidden > 0 {
-		fmt.Fprintf(&b, "  and %d more\n", hidden)
-	}
-	if packaged > 0 {
-		fmt.Fprintf(&b, "  Observed files that are removed with their packages: %d (-v lists them)\n", packaged)
-	}
-	return b.String()
-}
-
-// goesWithPackage reports whether an item is a new file that purging a package removes. The agent
-// reports no other irreversible change of an absent file as unchanged.
-func goesWithPackage(it wire.UndoItem) bool {
-	c := it.Change
-	return it.Status == wire.UndoUnchanged && c.Kind == wire.ChangeFile && c.Reversal == wire.ReversalNone && c.Before == ""
-}
-
-func itemText(it wire.UndoItem) string {
-	text := strings.TrimSpace(string(it.Change.Kind) + " " + it.Change.Name)
-	if it.Change.Observed {
-		text += " (observed)"
-	}
-	if reversal.Succeeded(it) {
-		return text
-	}
-	if reason := cmp.Or(it.Reason, it.Change.Note); reason != "" {
-		text += ": " + reason
-	}
-	if it.Task != "" {
-		text += " [task: " + it.Task + "]"
+	if len(unknown) > 0 {
+		text += " Commands whose effects are unknown ran on " + countHosts(len(unknown)) + "."
 	}
 	return text
 }
 
+func countHosts(n int) string {
+	if n == 1 {
+		return "1 host"
+	}
+	return fmt.Sprintf("%d hosts", n)
+}
+
 // printJSON shows the results for programs.
-func printJSON(j *cli.Session, id, own string, results []*record.Undone, check bool) error {
+func printJSON(j *cli.Session, o outcome, check bool) error {
 	type item struct {
 		wire.UndoItem
 		Diff string `json:"diff,omitempty"`
@@ -145,12 +124,16 @@ func printJSON(j *cli.Session, id, own string, results []*record.Undone, check b
 		Items []item `json:"items,omitempty"`
 	}
 	out := struct {
-		Run   string `json:"run"`
-		Undo  string `json:"undo_run,omitempty"`
-		Check bool   `json:"check"`
-		Hosts []host `json:"hosts"`
-	}{Run: id, Undo: own, Check: check, Hosts: []host{}}
-	for _, r := range results {
+		Run   string   `json:"run"`
+		Undo  string   `json:"undo_run,omitempty"`
+		Check bool     `json:"check"`
+		Hosts []host   `json:"hosts"`
+		Later []string `json:"later_runs,omitempty"`
+	}{Run: o.run, Undo: o.own, Check: check, Hosts: []host{}}
+	for _, run := range o.later {
+		out.Later = append(out.Later, run.ID)
+	}
+	for _, r := range o.hosts {
 		h := host{Undone: r}
 		for _, it := range r.Items {
 			shown := item{UndoItem: it}
@@ -172,8 +155,8 @@ func writeJSON(j *cli.Session, v any) error {
 	return err
 }
 
-func (o *undoOptions) verb() string {
-	if o.Check {
+func verb(preview bool) string {
+	if preview {
 		return "Previewing the undo of"
 	}
 	return "Undoing"
@@ -188,20 +171,6 @@ func say(j *cli.Session, opt *undoOptions, format string, args ...any) {
 	}
 }
 
-func describe(plan *reversal.Plan) string {
-	what := plan.Command
-	switch {
-	case plan.Hosts == nil:
-	case plan.Command == reversal.Command:
-		what = "undo of " + plan.Pattern
-	case plan.Module != "":
-		what = plan.Pattern + " -m " + plan.Module
-	default:
-		what = strings.Join(plan.Playbooks, ", ")
-	}
-	return fmt.Sprintf("%s, started %s by %s", what, plan.Begun.Local().Format(time.DateTime), plan.User)
-}
-
 func nothingToUndo(j *cli.Session, plan *reversal.Plan, opt *undoOptions) error {
 	why := "changed nothing"
 	switch {
@@ -212,9 +181,9 @@ func nothingToUndo(j *cli.Session, plan *reversal.Plan, opt *undoOptions) error 
 	case plan.Hosts != nil && plan.Check:
 		why = "was a check run and changed nothing"
 	}
-	say(j, opt, "Run %s (%s) %s, so there is nothing to undo.", plan.ID, describe(plan), why)
+	say(j, opt, "Run %s (%s) %s, so there is nothing to undo.", plan.ID, describe(plan.Summary), why)
 	if opt.JSON {
-		return printJSON(j, plan.ID, "", nil, opt.Check)
+		return printJSON(j, outcome{run: plan.ID}, opt.Check)
 	}
 	return nil
 }

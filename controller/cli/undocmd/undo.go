@@ -6,18 +6,17 @@ import (
 	"errors"
 	"path/filepath"
 	"slices"
+	"strconv"
 	"strings"
 
 	"volant/controller/change/reversal"
 	"volant/controller/cli"
 	"volant/controller/inventory"
 	"volant/controller/meter"
-	"volant/controller/record"
 	"volant/controller/record/recording"
 	"volant/controller/run"
 	"volant/internal/jobenv"
 	"volant/internal/py/argparse"
-	"volant/wire"
 )
 
 // undoOptions are those of volant undo.
@@ -25,6 +24,7 @@ type undoOptions struct {
 	Limit              *string `short:"l" help:"Undo only the hosts that match this pattern or @FILE."`
 	Check              bool    `short:"C" help:"Preview the undo without making changes."`
 	Diff               bool    `short:"D" help:"Show the differences in restored files."`
+	Yes                bool    `short:"y" help:"Do not ask for confirmation in a terminal."`
 	RestoreCredentials bool    `help:"Also restore the passwords and SSH keys that the run revoked."`
 	RunHandlers        bool    `help:"Also repeat the run's handlers that are commands."`
 	Purge              bool    `help:"Also delete the configuration files and data of the packages that are removed."`
@@ -99,29 +99,35 @@ func undoMain(ctx context.Context, p *cli.Process, args []string) error {
 	if err != nil {
 		return err
 	}
+	call := &undoCall{opt: &opt, plan: plan, observer: o, onServer: onServer}
+	if !onServer {
+		call.notes = choiceNotes(j, &opt, plan)
+	}
 	if !plan.Changed() && !onServer {
 		j.Printable(opt.JSON)
+		defer call.sayNotes(j)
 		return nothingToUndo(j, plan, &opt)
 	}
-	var given hostOptions
 	opt.resolveLimit(j)
 	if opt.MetricsFile != "" {
 		opt.MetricsFile = j.Absolute(opt.MetricsFile)
 	}
-	missing, err := enter(j, plan, opt.Directory, &opt.hostOptions, &given)
+	missing, err := enter(j, plan, opt.Directory, &opt.hostOptions, &call.given)
 	if err != nil {
 		return err
 	}
-	if !onServer {
-		o.recording, p.Observer = recording.New(p.Environment(), reversal.Command, opt.recorded(plan.ID), true), o
-		o.meter = meter.New(reversal.Command)
-		o.meter.Look(&meteredOptions, append(opt.recorded(plan.ID), "--metrics-file="+opt.MetricsFile))
+	if forks := recordedOptions(p.App, plan.Summary).forks; opt.Forks == nil && forks > 0 {
+		opt.Forks = &forks
+	}
+	call.asks = !onServer && opt.asks(p)
+	if !onServer && !call.asks {
+		call.observe(p)
 	}
 	if j, err = cli.Configure(p, opt.Verbose); err != nil {
 		return err
 	}
 	j.Printable(opt.JSON)
-	failed, err := undoRun(ctx, j, o.recording, plan, &opt, &given)
+	failed, err := call.run(ctx, j)
 	if failed && ctx.Err() == nil {
 		warnMissing(j, plan.ID, missing)
 	}
@@ -153,76 +159,9 @@ func (o *undoOptions) recorded(id string) []string {
 	if o.Limit != nil {
 		args = append(args, "--limit="+*o.Limit)
 	}
+	if o.Forks != nil {
+		args = append(args, "--forks="+strconv.Itoa(*o.Forks))
+	}
 	slices.Sort(args)
 	return slices.Concat([]string{id}, args, o.args())
 }
-
-// undoRun undoes the run and shows the results. failed says that a missing secret may be the cause of err.
-func undoRun(ctx context.Context, j *cli.Session, rec *recording.Recording, plan *reversal.Plan, opt *undoOptions, given *hostOptions) (failed bool, err error) {
-	if err := rec.Report(j.Project, ""); err != nil {
-		return false, err
-	}
-	if plan.Changed() {
-		say(j, opt, "%s run %s: %s.", opt.verb(), plan.ID, describe(plan))
-	}
-	if plan.Incomplete != "" {
-		j.Display.Note("The record of run %s is incomplete: %s. The undo uses the data on the hosts, but cannot list what the last commands did outside the tracked directories.", plan.ID, plan.Incomplete)
-	}
-	r, err := gather(ctx, j, &opt.hostOptions, plan.PlaybookDir())
-	if err != nil {
-		return true, err
-	}
-	r.Check, r.Diff = opt.Check, opt.Diff
-	if opt.Limit != nil {
-		r.Limit = *opt.Limit
-	}
-	if opt.Forks != nil {
-		r.Forks = *opt.Forks
-	}
-	keys, err := plan.Keys(j.Project) // before the tracker creates an identity
-	if err != nil {
-		return false, err
-	}
-	if r.Changes, err = rec.Changes(j.Project); err != nil {
-		return false, err
-	}
-	r.Task = &run.Task{Module: wire.UndoModule, Pattern: plan.ID, Dir: plan.PlaybookDir()}
-	rec.Hosts(j.Project, nil, &r, "default")
-	report, err := reversal.Run(ctx, j.Project, plan, &reversal.Options{
-		Request: r, Keys: keys, Given: cli.Login(given.ConnectOptions, given.BecomeOptions), Credentials: opt.RestoreCredentials, Handlers: opt.RunHandlers, Purge: opt.Purge,
-		// The run's secrets may be in files that everybody can read, and this process does not know them.
-		RecordDiffs: plan.Hosts != nil && (plan.Variables == "" || plan.Variables == recording.Variables(j.Project)) && plan.Command != reversal.Command && len(j.Vault.Secrets()) == 0 && !recordedOptions(j.App, plan.Summary).hasVault(),
-		Listen:      rec.Listen,
-	})
-	if len(report.Hosts) == 0 {
-		if err != nil {
-			return false, err
-		}
-		return false, nothingToUndo(j, plan, opt)
-	}
-	code := 0
-	if report.Summary != nil {
-		rec.Ended(report.Stats)
-		code = report.Code
-	}
-	for _, h := range report.Hosts {
-		failed = failed || h.State == record.HostUndoFailed
-		if h.State != record.HostUndone {
-			code = cmp.Or(code, codeNotUndone)
-		}
-	}
-	own := ""
-	if r.Changes != nil {
-		own = r.Changes.Recorder().ID()
-	}
-	if err := show(j, opt, plan.ID, own, report.Hosts); err != nil {
-		return false, err
-	}
-	if err == nil && code != 0 {
-		err = &cli.Exit{Code: code}
-	}
-	return failed, err
-}
-
-// codeNotUndone is the exit code of a run with failed hosts.
-const codeNotUndone = 2

@@ -8,6 +8,7 @@ import (
 
 	"github.com/danielgtaylor/huma/v2"
 
+	"volant/controller/change/plan"
 	"volant/controller/record"
 	"volant/controller/server/model"
 	"volant/controller/server/pipeline"
@@ -41,6 +42,8 @@ type PipelineDetail struct {
 	WaitingFor string                     `json:"waiting_for,omitempty" doc:"Why the request of that stage has not started"`
 	Actions    List[model.PipelineAction] `json:"actions" doc:"Those that the caller may take now"`
 	Stages     List[PipelineStage]        `json:"stages"`
+
+	NotUndoable List[plan.Irreversible] `json:"not_undoable,omitempty" doc:"While a rollout awaits approval: the tasks of its plan that an undo would not reverse"`
 }
 
 // PipelineStage is a wave, a slice, a step, an approval or an undo.
@@ -127,6 +130,13 @@ func (v *v2) getPipeline(ctx context.Context, in *struct {
 		return nil, err
 	}
 	out := &PipelineDetail{Pipeline: pipelineOf(p), Hosts: results.Counts, Stage: pipeline.StageNumber(p), WaitingFor: results.Waits, Actions: v.Executor.Actions(ctx, p)}
+	if p.State == model.PipelineAwaitingApproval {
+		q, err := v.Executor.Request(ctx, p.ID)
+		if err != nil {
+			return nil, err
+		}
+		out.NotUndoable = v.Executor.Irreversible(ctx, q)
+	}
 	for i, s := range p.Stages {
 		gates := each(s.Gates, func(g model.GateResult) model.GateResult {
 			if !in.Charts {

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"time"
 
+	"volant/controller/change/plan"
 	"volant/controller/record"
 	"volant/controller/server/executor"
 	"volant/controller/server/model"
@@ -56,6 +57,8 @@ type Review struct {
 	Subject    string       `json:"commit_subject,omitempty"`
 	Author     string       `json:"commit_author,omitempty"`
 	LastCheck  *Run         `json:"last_check,omitempty" doc:"The job's latest run in check mode, or the latest preview of an undo"`
+
+	NotUndoable List[plan.Irreversible] `json:"not_undoable,omitempty" doc:"Of a rollout: the tasks of its plan that an undo would not reverse"`
 }
 
 // ChosenOptions are the choices of the requester.
@@ -109,7 +112,7 @@ func (v *v2) requestOf(ctx context.Context, q *model.Request) (out Request, err 
 	if err != nil {
 		return out, err
 	}
-	out.Review = &Review{ExpiresAt: r.Expires, Hosts: r.Hosts, HostsError: r.HostsError, Subject: r.Subject, Author: r.Author}
+	out.Review = &Review{ExpiresAt: r.Expires, Hosts: r.Hosts, HostsError: r.HostsError, Subject: r.Subject, Author: r.Author, NotUndoable: v.Executor.Irreversible(ctx, q)}
 	if r.LastCheck != nil {
 		out.Review.LastCheck = new(runOf(r.LastCheck))
 	}

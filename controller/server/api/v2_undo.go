@@ -40,6 +40,8 @@ type RunChange struct {
 	Observed bool         `json:"observed" doc:"No module described it: it happened while the task ran"`
 	Reversal string       `json:"reversal,omitempty" enum:"exact,counter-action,none"`
 	Result   string       `json:"result,omitempty" enum:"restored,unchanged,conflict,not_reversed,failed" doc:"Only in the items of an undo"`
+	Action   string       `json:"action,omitempty" doc:"What the undo did, such as removed, stopped or not restarted"`
+	Harmless bool         `json:"harmless,omitempty" doc:"It was not reversed, and its host still counts as undone"`
 	Note     string       `json:"note,omitempty"`
 	Hosts    List[string] `json:"hosts"`
 }
@@ -59,6 +61,10 @@ type Reversal struct {
 	Result   string       `json:"result" enum:"undone,partly_undone,conflict,not_undoable,failed,armed,disarmed,unconfirmed,reverted"`
 	Check    bool         `json:"check" doc:"It is only a preview"`
 	Hosts    List[string] `json:"hosts"`
+
+	ChangesRemain  List[string] `json:"changes_remain,omitempty" doc:"The hosts on which changes remain. Only in the list of the undo"`
+	UnknownEffects List[string] `json:"unknown_effects,omitempty" doc:"The hosts on which commands ran whose effects are unknown. Only in the list of the undo"`
+	NotReached     List[string] `json:"not_reached,omitempty" doc:"The hosts before which the undo stopped. Only in the list of the undo"`
 }
 
 // Hold keeps a job from changing hosts after an undo or a lockout.
@@ -79,11 +85,11 @@ type Release struct {
 }
 
 func runChangeOf(g *runindex.ChangeGroup) RunChange {
-	return RunChange{g.Task, g.Path, string(g.Kind), g.Name, g.Before, g.After, g.Varied, g.Observed, string(g.Reversal), string(g.Status), g.Note, g.Hosts}
+	return RunChange{g.Task, g.Path, string(g.Kind), g.Name, g.Before, g.After, g.Varied, g.Observed, string(g.Reversal), string(g.Status), g.Did, g.Harmless, g.Note, g.Hosts}
 }
 
 func reversalOf(v model.Reversal) Reversal {
-	return Reversal{v.Target, v.Run, map[bool]string{false: "undo", true: "lockout"}[v.Lockout], v.State, v.Check, v.Hosts}
+	return Reversal{v.Target, v.Run, map[bool]string{false: "undo", true: "lockout"}[v.Lockout], v.State, v.Check, v.Hosts, v.ChangesRemain, v.UnknownEffects, v.NotReached}
 }
 
 func (v *v2) undo() {

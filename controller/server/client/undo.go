@@ -4,6 +4,7 @@ import (
 	"context"
 	"net/http"
 	"net/url"
+	"time"
 )
 
 // Undo is a request to undo a run.
@@ -14,6 +15,27 @@ type Undo struct {
 	Credentials bool     `json:"restore_credentials,omitempty"`
 	Handlers    bool     `json:"run_handlers,omitempty"`
 	Purge       bool     `json:"purge,omitempty"`
+}
+
+// ChangingRunsSince returns the IDs of the latest finished runs since a time that may have changed a host, the latest first.
+func (c *Client) ChangingRunsSince(ctx context.Context, since time.Time) (ids []string, err error) {
+	var page struct {
+		Items []struct {
+			ID       string                                     `json:"id"`
+			Finished time.Time                                  `json:"finished_at"`
+			Hosts    struct{ Changed, Failed, Unreachable int } `json:"host_counts"`
+		} `json:"items"`
+	}
+	query := url.Values{"since": {since.UTC().Format(time.RFC3339)}, "check": {"false"}, "limit": {"500"}}
+	if err := c.callPath(ctx, http.MethodGet, "/api/v2/runs?"+query.Encode(), nil, &page); err != nil {
+		return nil, err
+	}
+	for _, run := range page.Items {
+		if n := run.Hosts; !run.Finished.IsZero() && n.Changed+n.Failed+n.Unreachable > 0 {
+			ids = append(ids, run.ID)
+		}
+	}
+	return ids, nil
 }
 
 // Undo requests the undo of a run.

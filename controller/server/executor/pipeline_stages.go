@@ -9,6 +9,7 @@ import (
 	"strings"
 	"time"
 
+	"volant/controller/change/summary"
 	"volant/controller/record"
 	"volant/controller/server/model"
 	"volant/controller/server/pipeline"
@@ -183,6 +184,18 @@ func oneLine(text string) string {
 	return strings.NewReplacer(":\n  - ", ": ", "\n  - ", "; ", "\n", ". ").Replace(text)
 }
 
+// leftovers says in sentences why hosts are not undone.
+func leftovers(results []*record.Undone) (text string) {
+	remain, unknown := summary.Leftovers(results)
+	if len(remain) > 0 {
+		text += " Changes remain on " + hostList(remain) + "."
+	}
+	if len(unknown) > 0 {
+		text += " Commands whose effects are unknown ran on " + hostList(unknown) + "."
+	}
+	return text
+}
+
 // judgeRun completes the outcome of a stage from the record of its run.
 func judgeRun(ended *pipeline.Ended, r *record.Report, s model.Stage) {
 	for _, h := range r.Recaps() {
@@ -201,6 +214,8 @@ func judgeRun(ended *pipeline.Ended, r *record.Report, s model.Stage) {
 		ended.Outcome, ended.Message = pipeline.HostsFailed, "The run failed on "+hostList(ended.Failed)+"."
 		if s.Kind == model.StageUndo {
 			ended.Message = "Not fully undone: " + hostList(ended.Failed) + "."
+			ended.UndoFailed = slices.ContainsFunc(r.Undone, func(u *record.Undone) bool { return u.State == record.HostUndoFailed })
+			ended.Message += leftovers(r.Undone)
 		}
 	case r.State == record.StateOK || r.State == record.StateChanged || r.State == record.StateNoHosts && len(s.Hosts) == 0:
 		ended.Outcome = pipeline.Succeeded

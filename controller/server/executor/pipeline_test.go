@@ -110,6 +110,25 @@ func TestFailedGateUndoesWithoutApprovalOrWindow(t *testing.T) {
 	r.expectHeld(t, "after the undo", "web1", "web2")
 }
 
+func TestFailedUndoOfAWaveStopsTheRest(t *testing.T) {
+	r, ana, id := rollingOut(t, "rollout: {waves: [1, 2, 100%], on_failure: undo, undo_handlers: true}")
+	r.plan(nil)
+	first, second, third := r.wave("web1"), r.wave("web2"), r.wave("web3 web4", "web3")
+	if q := r.undo(third, record.HostPartlyUndone); !q.Options.Undo.Handlers || q.Options.Undo.Purge {
+		t.Errorf("expected the automatic undo to repeat handlers and not to purge, got %+v", q.Options.Undo)
+	}
+	r.undo(second, record.HostUndoFailed)
+	p := r.is(id, model.PipelinePartlyUndone, "did not reach all waves")
+	if last := p.Stages[len(p.Stages)-1]; last.State != model.StageCanceled || !strings.Contains(last.Message, "Not reached") {
+		t.Errorf("expected the undo of the first wave not to be reached, got %+v", last)
+	}
+	must(t, r.Act(ana, id, model.PipelineUndo, ""))
+	for _, run := range []string{third, second, first} {
+		r.undo(run, record.HostUndone)
+	}
+	r.is(id, model.PipelineUndone, "")
+}
+
 func TestUndoByUserNeedsApprovalAndTellsWhatIsLeft(t *testing.T) {
 	r, ana, id := rollingOut(t, "approve: leads, approval_timeout: 1h, rollout: {waves: [100%]}")
 	ben := as(t, "ben")

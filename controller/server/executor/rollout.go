@@ -9,6 +9,7 @@ import (
 	"sync"
 
 	"volant/controller/change"
+	"volant/controller/change/plan"
 	"volant/controller/record"
 	"volant/controller/server/jobs"
 	"volant/controller/server/model"
@@ -81,6 +82,19 @@ func (e *Executor) requireUndoData(ctx context.Context, q *model.Request, change
 	return nil
 }
 
+// Irreversible returns what an undo of a rollout would leave, as far as its plan tells. It is nil for
+// other requests, and if the plan cannot be read.
+func (e *Executor) Irreversible(ctx context.Context, q *model.Request) []plan.Irreversible {
+	if q.PipelineKind() != model.PipelineRollout {
+		return nil
+	}
+	report, err := e.PlanOf(ctx, q)
+	if err != nil { // the plan's own page and route report it
+		return nil
+	}
+	return report.Irreversible(q.Definition.Rollout.UndoHandlers)
+}
+
 // evaluateGates evaluates all gates for a wave. Hosts whose failure was within the budget need no
 // series, unless the wave has no others.
 func (e *Executor) evaluateGates(ctx context.Context, q *model.Request, s model.Stage) pipeline.Event {
@@ -129,7 +143,7 @@ func (e *Executor) undoRequest(ctx context.Context, q *model.Request, p *model.P
 	if p.Undo.User != "" {
 		s.Requester, approver = model.Requester{Kind: model.ByUser, Name: p.Undo.User}, p.Stages[p.Undo.First].User
 	}
-	s.Options.Undo, s.Options.Answers = &model.Undo{Run: wave.Run}, e.unseal(q)
+	s.Options.Undo, s.Options.Answers = &model.Undo{Run: wave.Run, Handlers: q.Definition.Rollout.UndoHandlers}, e.unseal(q)
 	project, j, err := e.currentJob(q)
 	if err == nil && q.Content.Commit != "" {
 		j, err = e.undoneJob(ctx, q, project)

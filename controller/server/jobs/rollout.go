@@ -33,6 +33,7 @@ type Rollout struct {
 	MaxFailures  Share               `yaml:"max_failures" doc:"The number or percentage of hosts that may fail in all waves together; default: 0"`
 	Gates        []Gate              `yaml:"gates" doc:"Prometheus queries that every host of a wave must pass"`
 	OnFailure    Reaction            `yaml:"on_failure" doc:"halt, or undo the waves so far; default: halt"`
+	UndoHandlers bool                `yaml:"undo_handlers" doc:"An undo of the waves also repeats the handlers that are commands"`
 
 	line, column int
 	scalar       *yaml.Node // false turns off the rollout of the defaults
@@ -103,7 +104,7 @@ func (r *Rollout) Model() *model.Rollout {
 	}
 	m := &model.Rollout{
 		By: r.By.Value, MaxPerDomain: r.MaxPerDomain.Value, MaxCanaries: r.MaxCanaries.Value,
-		Bake: time.Duration(r.Bake), MaxFailures: model.Amount(r.MaxFailures), Undo: r.OnFailure == "undo",
+		Bake: time.Duration(r.Bake), MaxFailures: model.Amount(r.MaxFailures), Undo: r.OnFailure == "undo", UndoHandlers: r.UndoHandlers,
 	}
 	for _, w := range r.Waves {
 		m.Waves = append(m.Waves, model.WaveSize(w.Value))

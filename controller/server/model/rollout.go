@@ -17,6 +17,8 @@ type Rollout struct {
 	Gates       []Gate `json:"gates,omitempty"`
 	// Undo says that a failure undoes the waves so far. Otherwise it halts the rollout.
 	Undo bool `json:"undo,omitempty"`
+	// UndoHandlers says that an undo of the waves repeats the handlers that are commands.
+	UndoHandlers bool `json:"undo_handlers,omitempty"`
 }
 
 // Amount is a number or a percentage of hosts.

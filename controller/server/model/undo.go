@@ -39,4 +39,6 @@ type Reversal struct {
 	State   string
 	Check   bool // it is only a preview
 	Hosts   []string
+	// These are among Hosts, as record.Undone says. They are not stored, so only the reporting run has them.
+	ChangesRemain, UnknownEffects, NotReached []string
 }

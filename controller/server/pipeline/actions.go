@@ -128,6 +128,13 @@ func (m *machine) deny(cause model.Cause, message string) {
 	}
 }
 
+// stopUndo cancels the stages of an undo that follow a failed one, so that the failure does not spread.
+func (m *machine) stopUndo(failed int) {
+	for i := failed + 1; i < len(m.Stages); i++ {
+		m.Stages[i].State, m.Stages[i].Message = model.StageCanceled, "Not reached, because "+m.Stages[failed].Name+" failed. Correct that and undo again."
+	}
+}
+
 // closeUndo cancels the stages of the undo that have not started.
 func (m *machine) closeUndo() {
 	for i := m.Undo.First; i < len(m.Stages); i++ {

@@ -66,6 +66,8 @@ type Ended struct {
 	Failed  []string // with HostsFailed
 	Message string
 	Results model.Results // of a step
+	// UndoFailed says with HostsFailed that an undo failed on a host or did not reach it. Leftovers and conflicts do not count.
+	UndoFailed bool
 }
 
 func (e Ended) apply(m *machine) bool {
@@ -89,6 +91,8 @@ func (e Ended) apply(m *machine) bool {
 		s.State, s.BakeUntil = model.StageBaking, m.now.Add(m.Bake)
 	case m.Canceling != "":
 		s.State = model.StageCanceled
+	case s.Kind == model.StageUndo && (e.Outcome == Failed || e.UndoFailed):
+		m.stopUndo(e.Stage)
 	case wave && e.Outcome == NotRun: // nothing says that the change is at fault
 		m.State, m.Message = model.PipelineHalted, s.Name+" did not start. "+e.Message
 	case wave && e.Outcome == HostsFailed:

@@ -65,6 +65,9 @@ func (m *machine) finish() {
 			if len(left) > 1 {
 				message += " The undo is also incomplete in " + count(len(left)-1, "other stage") + "."
 			}
+			if last := left[len(left)-1]; len(left) > 1 && last.State == model.StageCanceled && len(last.Attempts) == 0 {
+				message += " It did not reach all waves."
+			}
 			m.end(model.PipelinePartlyUndone, model.CausePipelineFailed, message)
 		} else {
 			m.end(model.PipelineUndone, model.CauseUndone, u.Message+" All changes were undone.")

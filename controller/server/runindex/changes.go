@@ -6,6 +6,7 @@ import (
 	"sync"
 
 	"volant/controller/change"
+	"volant/controller/change/summary"
 	"volant/controller/record"
 	"volant/controller/server/model"
 	"volant/wire"
@@ -29,8 +30,16 @@ type ChangeGroup struct {
 	wire.Change
 	Task, Path string
 	Status     wire.UndoStatus // only for the items of an undo, whose reason is in Note
+	Result                     // only for the items of an undo
 	Varied     bool            // Before and After are those of the first host, and others differ
 	Hosts      []string
+}
+
+// Result describes what an undo did with a change.
+type Result struct {
+	Did      string // see summary.Action
+	Noun     string // the word for Kind, or the number of files in the directory Name
+	Harmless bool
 }
 
 // changeCache keeps the changes that were read last.
@@ -103,6 +112,7 @@ type groupKey struct {
 	wire.Change
 	task, path string
 	status     wire.UndoStatus
+	result     Result
 }
 
 func (g *grouper) add(host string, k groupKey) {
@@ -110,7 +120,7 @@ func (g *grouper) add(host string, k groupKey) {
 	k.Before, k.After = "", ""
 	group := g.byKey[k]
 	if group == nil {
-		group = &ChangeGroup{Change: c, Task: k.task, Path: k.path, Status: k.status}
+		group = &ChangeGroup{Change: c, Task: k.task, Path: k.path, Status: k.status, Result: k.result}
 		g.byKey[k], g.list = group, append(g.list, group)
 	}
 	if n := len(group.Hosts); n > 0 && group.Hosts[n-1] == host { // a loop has changed it again
@@ -143,24 +153,42 @@ func groupChanges(hosts []*change.Host) []*ChangeGroup {
 
 // UndoItems groups the items of an undo, and of the lockout reverts that a run reports.
 func UndoItems(r *record.Report) []*ChangeGroup {
-	g := &grouper{byKey: map[groupKey]*ChangeGroup{}}
-	add := func(host, reason string, items []wire.UndoItem) {
-		if reason != "" {
-			g.add(host, groupKey{Change: wire.Change{Note: reason}, status: wire.UndoNotReversed})
-		}
+	return groupItems(r, func(items []wire.UndoItem) (lines []summary.Line) {
 		for _, it := range items {
-			it.Change.Note = it.Reason
-			g.add(host, groupKey{Change: it.Change, task: it.Task, status: it.Status})
+			lines = append(lines, summary.Line{UndoItem: it, Did: summary.Action(it)})
+		}
+		return lines
+	})
+}
+
+// UndoLines is UndoItems with one line for each resource. Unless all is set, files are summarized by directory.
+func UndoLines(r *record.Report, all bool) []*ChangeGroup {
+	return groupItems(r, func(items []wire.UndoItem) []summary.Line { return summary.Lines(items, all) })
+}
+
+func groupItems(r *record.Report, lines func([]wire.UndoItem) []summary.Line) []*ChangeGroup {
+	g := &grouper{byKey: map[groupKey]*ChangeGroup{}}
+	add := func(host string, items []wire.UndoItem) {
+		for _, l := range lines(items) {
+			l.Change.Note = l.Reason
+			g.add(host, groupKey{Change: l.Change, task: l.Task, status: l.Status, result: Result{l.Did, l.Noun(), record.Harmless(l.UndoItem)}})
 		}
 	}
 	for _, u := range r.Undone {
-		add(u.Host, u.Reason, u.Items)
+		reason := groupKey{Change: wire.Change{Note: u.Reason}, status: wire.UndoNotReversed}
+		if u.NotReached {
+			reason.result.Did = "not reached"
+		}
+		if u.Reason != "" {
+			g.add(u.Host, reason)
+		}
+		add(u.Host, u.Items)
 		if u.Omitted > 0 {
-			g.add(u.Host, groupKey{Change: wire.Change{Note: "more items than a record lists"}})
+			g.add(u.Host, groupKey{Change: wire.Change{Note: "more items than a record lists: " + summary.Omitted(u)}})
 		}
 	}
 	for _, l := range r.Lockouts() {
-		add(l.Host, "", l.Items)
+		add(l.Host, l.Items)
 	}
 	return g.list
 }

@@ -49,15 +49,34 @@ func ReversalsOf(r *record.Report) (list []model.Reversal) {
 		list[places[k]].Hosts = append(list[places[k]].Hosts, host)
 	}
 	for _, u := range r.Undone {
-		add(key{u.Run, string(u.State), false}, u.Host)
+		k := key{u.Run, string(u.State), false}
+		add(k, u.Host)
+		if i, known := places[k]; known {
+			explain(&list[i], u)
+		}
 	}
 	for _, l := range r.Lockouts() {
 		add(key{l.Run, string(l.State), true}, l.Host)
 	}
 	for _, v := range list {
-		slices.SortFunc(v.Hosts, compareNames)
+		for _, hosts := range [][]string{v.Hosts, v.ChangesRemain, v.UnknownEffects, v.NotReached} {
+			slices.SortFunc(hosts, compareNames)
+		}
 	}
 	return list
+}
+
+// explain notes why a host is not undone.
+func explain(v *model.Reversal, u *record.Undone) {
+	if u.ChangesRemain {
+		v.ChangesRemain = append(v.ChangesRemain, u.Host)
+	}
+	if u.UnknownEffects {
+		v.UnknownEffects = append(v.UnknownEffects, u.Host)
+	}
+	if u.NotReached {
+		v.NotReached = append(v.NotReached, u.Host)
+	}
 }
 
 // saveReversals records the undos and lockouts that a finished run reports, and their effect on hosts.

@@ -9,6 +9,7 @@ import (
 	"slices"
 	"strings"
 
+	"volant/controller/change/summary"
 	"volant/controller/record"
 	"volant/controller/server/model"
 	"volant/controller/server/runindex"
@@ -49,13 +50,19 @@ func changeLabel(state any, check bool) statusLabel {
 // itemLabel returns the label of what an undo did with a change, or with check would do.
 func itemLabel(g *runindex.ChangeGroup, check bool) statusLabel {
 	l := changeLabel(g.Status, false)
-	if g.Status != wire.UndoRestored {
+	action := g.Did
+	switch {
+	case action == "":
 		return l
+	case g.Harmless, action == "not reached":
+		l.Class = "none"
+	case g.Kind == wire.ChangeProgram && g.Status == wire.UndoNotReversed:
+		action = "effects unknown"
 	}
-	action := record.UndoAction(g.Change, g.Status, false)
-	if l.Word = strings.ToUpper(action[:1]) + action[1:]; check {
-		l.Word = "Would be " + action
+	if check && summary.Words(action, true) != action {
+		action = strings.Replace("would be "+action, "be not", "not be", 1)
 	}
+	l.Word = strings.ToUpper(action[:1]) + action[1:]
 	return l
 }
 
@@ -63,8 +70,11 @@ func itemLabel(g *runindex.ChangeGroup, check bool) statusLabel {
 func undoSentence(list []model.Reversal) string {
 	var parts []string
 	for _, v := range list {
-		if !v.Lockout {
-			parts = append(parts, changeLabel(v.State, v.Check).Word+": "+count(len(v.Hosts), "host"))
+		if n := len(v.Hosts) - len(v.NotReached); !v.Lockout && n > 0 {
+			parts = append(parts, changeLabel(v.State, v.Check).Word+": "+count(n, "host"))
+		}
+		if n := len(v.NotReached); n > 0 {
+			parts = append(parts, "Not reached: "+count(n, "host"))
 		}
 	}
 	return strings.Join(parts, ". ")
@@ -110,21 +120,37 @@ func (p *Pages) runChanges(w http.ResponseWriter, r *http.Request) {
 
 // undoResults is the part of a run's summary about its undo items.
 type undoResults struct {
-	List   *List
-	Groups []*runindex.ChangeGroup
+	List       *List
+	Groups     []*runindex.ChangeGroup
+	Batches    [][]string
+	Summarized bool // a row stands for the files of a directory
 }
 
 // undoResultsOf returns nil for a run without such items. What was not reversed comes first.
 func undoResultsOf(r *http.Request, report *record.Report) *undoResults {
-	groups := runindex.UndoItems(report)
+	u := &undoResults{List: newList(r, "", "Filter by task or name"), Batches: summary.Batches(report.Undone)}
+	all := u.List.choose("files", "Files", "", "Files by directory", "all", "Every file") != ""
+	groups := runindex.UndoLines(report, all || u.List.Text != "")
 	if len(groups) == 0 {
 		return nil
 	}
-	u := &undoResults{List: newList(r, "", "Filter by task or name")}
-	order := []wire.UndoStatus{wire.UndoFailed, wire.UndoConflict, wire.UndoNotReversed, wire.UndoRestored, wire.UndoUnchanged}
-	u.Groups = pageOf(u.List, groups, changeText, byNumber("result", func(g *runindex.ChangeGroup) int { return slices.Index(order, g.Status) }),
+	u.Summarized = slices.ContainsFunc(groups, func(g *runindex.ChangeGroup) bool { return g.Kind == wire.ChangeFile && g.Noun != string(g.Kind) })
+	u.Groups = pageOf(u.List, groups, changeText, byNumber("result", resultOrder),
 		byText("name", func(g *runindex.ChangeGroup) string { return g.Name }))
 	return u
+}
+
+// resultOrder puts problems first, and accounts, packages and services before files.
+func resultOrder(g *runindex.ChangeGroup) int {
+	status := g.Status
+	if g.Harmless {
+		status = wire.UndoUnchanged
+	}
+	n := 2 * slices.Index([]wire.UndoStatus{wire.UndoFailed, wire.UndoConflict, wire.UndoNotReversed, wire.UndoRestored, wire.UndoUnchanged}, status)
+	if g.Kind == wire.ChangeFile {
+		n++
+	}
+	return n
 }
 
 // laterReversals returns what later runs report about a run, without previews, and its open undo requests.

@@ -5,6 +5,7 @@ import (
 	"testing"
 	"time"
 
+	"volant/controller/change/summary"
 	"volant/controller/server/runindex"
 	"volant/wire"
 )
@@ -42,11 +43,13 @@ func TestNoLoginHintAfterLockout(t *testing.T) {
 
 func TestItemLabel(t *testing.T) {
 	for want, c := range map[string]wire.Change{
-		"removed":  {Kind: wire.ChangeUser, After: "uid 1000"},
-		"restored": {Kind: wire.ChangeUser, Before: "uid 1000"},
-		"repeated": {Kind: wire.ChangeRestart, After: "running"},
+		"removed":   {Kind: wire.ChangeUser, After: "uid 1000"},
+		"restored":  {Kind: wire.ChangeUser, Before: "uid 1000"},
+		"restarted": {Kind: wire.ChangeRestart, After: "running"},
+		"stopped":   {Kind: wire.ChangeUnit, Before: "stopped", After: "running"},
 	} {
 		g := &runindex.ChangeGroup{Change: c, Status: wire.UndoRestored}
+		g.Did = summary.Action(wire.UndoItem{Change: c, Status: g.Status})
 		if done, would := itemLabel(g, false).Word, itemLabel(g, true).Word; !strings.EqualFold(done, want) || would != "Would be "+want {
 			t.Errorf("expected labels with %q, got %q and %q", want, done, would)
 		}

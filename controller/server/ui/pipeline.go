@@ -9,6 +9,7 @@ import (
 	"strconv"
 	"strings"
 
+	"volant/controller/change/plan"
 	"volant/controller/server/executor"
 	"volant/controller/server/model"
 	"volant/controller/server/pipeline"
@@ -27,6 +28,8 @@ type pipelinePage struct {
 	Rows     []stageRow
 	Selected *stageRow // its details are shown; nil for none
 	Gates    []gateView
+
+	NotUndoable []plan.Irreversible // while it awaits approval
 }
 
 // pipelineButton is an action. Without Effect, it is taken at once.
@@ -91,6 +94,9 @@ func (p *Pages) pipeline(w http.ResponseWriter, r *http.Request) {
 	}
 	if report, err := p.Executor.PlanOf(ctx, q); err == nil { // its own page shows an error
 		page.Plan = report.Summary().String()
+	}
+	if page.State == model.PipelineAwaitingApproval {
+		page.NotUndoable = p.Executor.Irreversible(ctx, q)
 	}
 	page.Bar = runBar(page.Counts)
 	p.Render(w, r, http.StatusOK, "pipeline", &Page{Title: fmt.Sprint(q.Job, " ", page.Kind.Noun(), " ", q.ID), Section: "runs", Live: live, Version: version, Data: page})

@@ -59,6 +59,7 @@ func addPipelineRows(d *model.Definition, add func(label string, values ...strin
 		add("Gate "+g.Name, parts...)
 	}
 	add("On failure", map[bool]string{false: "halt", true: "undo"}[r.Undo])
+	add("An undo repeats command handlers", map[bool]string{false: "no", true: "yes"}[r.UndoHandlers])
 }
 
 // amountText returns "" for the zero amount.

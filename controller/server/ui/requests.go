@@ -10,6 +10,7 @@ import (
 	"strconv"
 	"strings"
 
+	"volant/controller/change/plan"
 	"volant/controller/server/executor"
 	"volant/controller/server/jobs"
 	"volant/controller/server/model"
@@ -98,6 +99,7 @@ type requestPage struct {
 	*model.Request
 	Review               *model.Review
 	Plan                 *planView
+	NotUndoable          []plan.Irreversible
 	Waits, Outdated      string
 	Closed               bool // its windows
 	MayDecide, MayCancel bool
@@ -137,6 +139,7 @@ func (p *Pages) request(w http.ResponseWriter, r *http.Request) {
 		return
 	}
 	if q.Options.Plan != nil {
+		page.NotUndoable = p.Executor.Irreversible(ctx, q)
 		report, err := p.Executor.PlanOf(ctx, q)
 		if page.Plan = newPlanView(r, report, err); p.badList(w, r, page.Plan.List) {
 			return

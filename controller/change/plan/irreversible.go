@@ -1,0 +1,107 @@
+package plan
+
+import (
+	"encoding/json"
+	"fmt"
+	"slices"
+	"strings"
+
+	"volant/actions"
+	"volant/controller/record"
+	"volant/internal/lazyregexp"
+)
+
+// Irreversible is a task of a plan whose effects an undo would not reverse, or may not.
+type Irreversible struct {
+	Kind   string   `json:"kind" enum:"command,handler,package,external,module"`
+	Task   string   `json:"task"`
+	Path   string   `json:"path,omitempty" doc:"FILE:LINE"`
+	Reason string   `json:"reason"`
+	Hosts  []string `json:"hosts"`
+}
+
+var (
+	packageManagers = []string{"apt", "dnf", "dnf5", "package", "yum"}
+	// fileModules are not built in, but agents save the files that they edit.
+	fileModules = []string{"acl", "get_url", "htpasswd", "ini_file", "pam_limits", "pamd", "sudoers", "xml"}
+	// replacedPackages matches the lists of apt's output that name installed packages.
+	replacedPackages = lazyregexp.New(`The following packages will be (upgraded|REMOVED|DOWNGRADED):((?:\n +.*)*)`)
+	versionedName    = lazyregexp.New(`[=*]|-\d|\.rpm\b`)
+)
+
+// Irreversible lists what an undo of the applied plan would leave, in the order of the tasks.
+// handlers is whether that undo repeats the handlers that are commands.
+func (r *Report) Irreversible(handlers bool) (list []Irreversible) {
+	places := map[[3]string]int{}
+	for _, e := range r.Entries {
+		kind, reason := e.irreversible(handlers)
+		if kind == "" {
+			continue
+		}
+		key := [3]string{e.Task.ID, kind, reason}
+		i, known := places[key]
+		if !known {
+			i, places[key] = len(list), len(list)
+			list = append(list, Irreversible{Kind: kind, Task: e.Task.Name, Path: e.Task.Path, Reason: reason})
+		}
+		list[i].Hosts = append(list[i].Hosts, e.Hosts...)
+	}
+	for i := range list {
+		slices.Sort(list[i].Hosts)
+		list[i].Hosts = slices.Compact(list[i].Hosts)
+	}
+	return list
+}
+
+// irreversible returns the kind and the reason of an Irreversible, or "" if an undo reverses the entry.
+func (e *Entry) irreversible(handlers bool) (kind, reason string) {
+	module := actions.Short(e.Task.Module)
+	var args map[string]any
+	_ = json.Unmarshal([]byte(e.Args), &args) // they may be hidden, shortened or unknown
+	switch {
+	case e.ReadsOnly:
+	case e.Delegate == "localhost" || e.Delegate == "127.0.0.1":
+		return "external", "It runs on the controller, which keeps no undo data."
+	case e.Task.Handler && (module == "command" || module == "shell" || module == "raw"):
+		if !handlers {
+			return "handler", "An undo does not repeat this command, so a service that it restarts keeps the new configuration. To repeat it, set undo_handlers."
+		}
+	case e.Task.Handler && commands[module]:
+		return "handler", "An undo cannot repeat it, because it needs files from the controller."
+	case commands[module]:
+		return "command", "Its effects outside the tracked directories are not reversed."
+	case slices.Contains(packageManagers, module):
+		return e.irreversiblePackages(args)
+	case module == "reboot":
+		return "external", "A reboot cannot be reversed."
+	case module == "uri":
+		method := strings.ToUpper(fmt.Sprint(args["method"]))
+		if args == nil || args["method"] != nil && !slices.Contains([]string{"GET", "HEAD", "OPTIONS"}, method) {
+			return "external", "An HTTP request is not reversed."
+		}
+	case module == "" || module == "include_tasks" || module == "include_role":
+		return "module", "Its tasks are known only at apply."
+	case record.Opaque(module) && !slices.Contains(fileModules, module[strings.LastIndexByte(module, '.')+1:]):
+		return "module", "The effects of " + module + " outside the tracked directories are not reversed."
+	}
+	return "", ""
+}
+
+func (e *Entry) irreversiblePackages(args map[string]any) (kind, reason string) {
+	var parts []string
+	for _, m := range replacedPackages.Regexp().FindAllStringSubmatch(e.Diff, -1) {
+		parts = append(parts, strings.ToLower(m[1])+": "+shortened(strings.Join(strings.Fields(m[2]), " "), maxLabel))
+	}
+	set := func(name string) bool {
+		return args[name] != nil && !slices.Contains([]string{"false", "no"}, strings.ToLower(fmt.Sprint(args[name])))
+	}
+	switch {
+	case parts != nil:
+		return "package", "Upgrades and removals are not reversed (" + strings.Join(parts, "; ") + ")."
+	case e.Diff != "":
+	case args == nil, set("upgrade"), set("autoremove"), set("deb"), slices.Contains([]string{"absent", "removed", "latest"}, fmt.Sprint(args["state"])),
+		versionedName.MatchString(fmt.Sprint(args["name"], args["pkg"], args["package"])):
+		return "package", "It may upgrade or remove packages, which is not reversed."
+	}
+	return "", ""
+}

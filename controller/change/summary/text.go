@@ -1,0 +1,119 @@
+package summary
+
+import (
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+
+	"volant/controller/record"
+	"volant/internal/py/value"
+)
+
+// Style says how Text shows a host.
+type Style struct {
+	Check  bool   // the undo is only a preview
+	All    bool   // list every file
+	Indent string // of each line
+	// Format has a verb for the action and one for its subject.
+	Format string
+	Mask   func(string) string      // hides secrets; nil if the texts have none
+	Diff   func(*value.Dict) string // nil if the items have no diffs
+}
+
+var headings = map[Section]string{
+	Notes: "Notes:", Unknown: "Commands ran whose effects are unknown:", Remains: "These changes remain:",
+}
+
+// Text describes what an undo did on a host. It escapes the texts of the host.
+func Text(u *record.Undone, s Style) string {
+	var b strings.Builder
+	line := func(indent, text string) {
+		if s.Mask != nil {
+			text = s.Mask(text)
+		}
+		b.WriteString(s.Indent + indent + text + "\n")
+	}
+	if u.Reason != "" {
+		line("", record.Cell(u.Reason))
+	}
+	section, indent, summarized := Done, "", false
+	for _, l := range Lines(u.Items, s.All) {
+		if l.Section != section {
+			section, indent = l.Section, "  "
+			line("", headings[section])
+		}
+		line(indent, fmt.Sprintf(s.Format, record.Cell(Words(l.Did, s.Check)), record.Cell(l.subject())))
+		for _, diff := range l.Diffs {
+			b.WriteString(s.Diff(diff))
+		}
+		summarized = summarized || l.Files > 0
+	}
+	if u.Omitted > 0 {
+		line("", record.Cell("Not listed: "+Omitted(u)))
+	}
+	if summarized {
+		line("", "Add -v to list every file.")
+	}
+	return b.String()
+}
+
+// Omitted describes the items that a result has no room for.
+func Omitted(u *record.Undone) string {
+	text := fmt.Sprintf("%d more", u.Omitted)
+	if len(u.OmittedIn) > 0 {
+		text += ", in " + strings.Join(u.OmittedIn, ", ")
+	}
+	return text
+}
+
+// Noun says what kind of thing the line is about. Change.Name follows it.
+func (l *Line) Noun() string {
+	if l.Files > 0 {
+		return fmt.Sprintf("%d files in", l.Files)
+	}
+	return Noun(l.UndoItem)
+}
+
+func (l *Line) subject() string {
+	text := strings.TrimSpace(l.Noun() + " " + l.Change.Name)
+	if l.Change.Observed {
+		text += " (observed)"
+	}
+	if l.Reason != "" {
+		text += ": " + l.Reason
+	}
+	if l.Task != "" && (l.Section > Notes || l.Did == repeated || l.Change.Name == "") {
+		text += " [task: " + l.Task + "]"
+	}
+	return text
+}
+
+// Batches returns the hosts of each batch of an undo, in order. It returns nil if there was only one.
+func Batches(results []*record.Undone) (batches [][]string) {
+	hosts := map[int][]string{}
+	for _, u := range results {
+		if u.Batch > 0 {
+			hosts[u.Batch] = append(hosts[u.Batch], u.Host)
+		}
+	}
+	for _, n := range slices.Sorted(maps.Keys(hosts)) {
+		batches = append(batches, slices.Sorted(slices.Values(hosts[n])))
+	}
+	return batches
+}
+
+// Leftovers returns the hosts on which changes remain, and those on which commands had unknown effects.
+func Leftovers(results []*record.Undone) (remain, unknown []string) {
+	for _, u := range results {
+		if u.ChangesRemain {
+			remain = append(remain, u.Host)
+		}
+		if u.UnknownEffects {
+			unknown = append(unknown, u.Host)
+		}
+	}
+	slices.Sort(remain)
+	slices.Sort(unknown)
+	return remain, unknown
+}

@@ -1,0 +1,141 @@
+package undocmd
+
+import (
+	"cmp"
+	"context"
+
+	"volant/controller/change/reversal"
+	"volant/controller/cli"
+	"volant/controller/meter"
+	"volant/controller/record"
+	"volant/controller/record/recording"
+	"volant/controller/run"
+	"volant/wire"
+)
+
+// codeNotUndone is the exit code of a run with failed hosts.
+const codeNotUndone = 2
+
+// undoCall is an undo that this process carries out.
+type undoCall struct {
+	opt      *undoOptions
+	given    hostOptions // those of the command line
+	plan     *reversal.Plan
+	notes    []string // see choiceNotes
+	observer *observer
+	onServer bool
+	asks     bool // the record and the metrics begin after a confirmation
+}
+
+// observe begins the record and the metrics of an undo that no server has started.
+func (c *undoCall) observe(p *cli.Process) {
+	o, args := c.observer, c.opt.recorded(c.plan.ID)
+	o.recording, p.Observer = recording.New(p.Environment(), reversal.Command, args, true), o
+	o.meter = meter.New(reversal.Command)
+	o.meter.Look(&meteredOptions, append(c.opt.recorded(c.plan.ID), "--metrics-file="+c.opt.MetricsFile))
+}
+
+func (c *undoCall) sayNotes(j *cli.Session) {
+	for _, note := range c.notes {
+		say(j, c.opt, "%s", note)
+	}
+}
+
+// introduce says which run is undone.
+func (c *undoCall) introduce(j *cli.Session) {
+	plan := c.plan
+	if plan.Changed() {
+		say(j, c.opt, "%s run %s: %s.", verb(c.opt.Check || c.asks), plan.ID, describe(plan.Summary))
+	}
+	if c.asks {
+		sayOrigin(j, c.opt, plan.Summary)
+	}
+	c.sayNotes(j)
+	if plan.Incomplete != "" {
+		j.Display.Note("The record of run %s is incomplete: %s. The undo uses the data on the hosts, but cannot list what the last commands did outside the tracked directories.", plan.ID, plan.Incomplete)
+	}
+}
+
+// run undoes the run and shows the results. failed says that a missing secret may be the cause of err.
+func (c *undoCall) run(ctx context.Context, j *cli.Session) (failed bool, err error) {
+	opt, plan := c.opt, c.plan
+	if err := c.observer.recording.Report(j.Project, ""); err != nil {
+		return false, err
+	}
+	c.introduce(j)
+	r, err := gather(ctx, j, &opt.hostOptions, plan.PlaybookDir())
+	if err != nil {
+		return true, err
+	}
+	r.Check, r.Diff = opt.Check, opt.Diff
+	if opt.Limit != nil {
+		r.Limit = *opt.Limit
+	}
+	if opt.Forks != nil {
+		r.Forks = *opt.Forks
+	}
+	keys, err := plan.Keys(j.Project) // before the tracker creates an identity
+	if err != nil {
+		return false, err
+	}
+	how := &reversal.Options{
+		Request: r, Keys: keys, Given: cli.Login(c.given.ConnectOptions, c.given.BecomeOptions),
+		Credentials: opt.RestoreCredentials, Handlers: opt.RunHandlers, Purge: opt.Purge,
+	}
+	if c.asks {
+		if failed, err := confirm(ctx, j, opt, plan, *how); err != nil {
+			return failed, err
+		}
+		c.observe(j.Process)
+		c.observer.Configured(j.Project)
+		if err := c.observer.recording.Report(j.Project, ""); err != nil {
+			return false, err
+		}
+	}
+	return c.carryOut(ctx, j, how)
+}
+
+// carryOut is the recorded part of run.
+func (c *undoCall) carryOut(ctx context.Context, j *cli.Session, how *reversal.Options) (failed bool, err error) {
+	plan, rec, r := c.plan, c.observer.recording, &how.Request
+	if r.Changes, err = rec.Changes(j.Project); err != nil {
+		return false, err
+	}
+	r.Task = &run.Task{Module: wire.UndoModule, Pattern: plan.ID, Dir: plan.PlaybookDir()}
+	rec.Hosts(j.Project, nil, r, "default")
+	// The run's secrets may be in files that everybody can read, and this process does not know them.
+	how.RecordDiffs = plan.Hosts != nil && (plan.Variables == "" || plan.Variables == recording.Variables(j.Project)) && plan.Command != reversal.Command &&
+		len(j.Vault.Secrets()) == 0 && !recordedOptions(j.App, plan.Summary).hasVault()
+	how.Listen = rec.Listen
+	report, err := reversal.Run(ctx, j.Project, plan, how)
+	if len(report.Hosts) == 0 {
+		if err != nil {
+			return false, err
+		}
+		return false, nothingToUndo(j, plan, c.opt)
+	}
+	code := 0
+	if report.Summary != nil {
+		rec.Ended(report.Stats)
+		code = report.Code
+	}
+	for _, h := range report.Hosts {
+		if h.State != record.HostUndone {
+			code = cmp.Or(code, codeNotUndone)
+		}
+	}
+	result := outcome{run: plan.ID, hosts: report.Hosts, asked: c.asks}
+	if r.Changes != nil {
+		result.own = r.Changes.Recorder().ID()
+	}
+	if !c.onServer { // whose state directory may have the records of other projects
+		result.later = laterRuns(records(j), plan.ID, report.Hosts)
+	}
+	if err := show(j, c.opt, result); err != nil {
+		return false, err
+	}
+	if err == nil && code != 0 {
+		err = &cli.Exit{Code: code}
+	}
+	return anyFailed(report.Hosts), err
+}

@@ -1,0 +1,115 @@
+package undocmd
+
+import (
+	"fmt"
+	"os"
+	"slices"
+	"strings"
+	"time"
+
+	"volant/controller/change/reversal"
+	"volant/controller/cli"
+	"volant/controller/record"
+)
+
+// maxLater is how many later runs the text names. JSON has all.
+const maxLater = 10
+
+func describe(s *record.Summary) string {
+	what := s.Command
+	switch {
+	case s.Hosts == nil:
+	case s.Command == reversal.Command:
+		what = "undo of " + s.Pattern
+	case s.Module != "":
+		what = s.Pattern + " -m " + s.Module
+	default:
+		what = strings.Join(s.Playbooks, ", ")
+	}
+	return fmt.Sprintf("%s, started %s by %s", what, s.Begun.Local().Format(time.DateTime), s.User)
+}
+
+// sayOrigin shows where a run was started.
+func sayOrigin(j *cli.Session, opt *undoOptions, s *record.Summary) {
+	say(j, opt, "  Directory: %s", s.Dir)
+	if s.Hosts != nil {
+		say(j, opt, "  Inventory: %s", strings.Join(s.Inventory, ", "))
+	}
+}
+
+// choiceNotes says why a run may not be the one that the user means. It must be called in the user's directory.
+func choiceNotes(j *cli.Session, opt *undoOptions, plan *reversal.Plan) (notes []string) {
+	here := j.Process.Dir
+	elsewhere := plan.Dir != "" && !sameDirectory(plan.Dir, here) && opt.Directory == ""
+	if elsewhere {
+		notes = append(notes, fmt.Sprintf("Run %s was started in another directory: %s.", plan.ID, plan.Dir))
+	}
+	if opt.Run != "last" {
+		return notes
+	}
+	isUndo := plan.Command == reversal.Command && plan.Hosts != nil
+	if isUndo {
+		notes = append(notes, fmt.Sprintf("The last run is itself an undo. Undoing it applies the changes of run %s again.", plan.Pattern))
+	}
+	if plan.Changed() && !isUndo && !elsewhere {
+		return notes
+	}
+	meant := meantRun(records(j), plan.ID, here)
+	switch {
+	case meant == nil:
+	case sameDirectory(meant.Dir, here):
+		notes = append(notes, fmt.Sprintf("You may mean the latest run in this directory whose changes are in place (%s): volant undo %s", describe(meant), meant.ID))
+	case !plan.Changed() || isUndo:
+		notes = append(notes, fmt.Sprintf("You may mean the latest run whose changes are in place (%s in %s): volant undo %s", describe(meant), meant.Dir, meant.ID))
+	}
+	return notes
+}
+
+// meantRun returns the latest run besides id that has changes and is not an undo, or nil. It prefers those of the directory here.
+func meantRun(dir record.Dir, id, here string) (meant *record.Summary) {
+	for run := range reversal.InEffect(dir, "") {
+		switch {
+		case run.Command == reversal.Command || run.ID == id:
+		case sameDirectory(run.Dir, here):
+			return run.Summary
+		case meant == nil:
+			meant = run.Summary
+		}
+	}
+	return meant
+}
+
+func sameDirectory(a, b string) bool {
+	first, errA := os.Stat(a)
+	second, errB := os.Stat(b)
+	return a == b || errA == nil && errB == nil && os.SameFile(first, second)
+}
+
+// laterRuns returns the runs in dir that have changed the hosts of an undo since the run id.
+func laterRuns(dir record.Dir, id string, results []*record.Undone) []reversal.Other {
+	var hosts []string
+	for _, r := range results {
+		hosts = append(hosts, r.Host)
+	}
+	return reversal.Later(dir, id, hosts)
+}
+
+func sayLater(j *cli.Session, opt *undoOptions, runs []reversal.Other) {
+	if len(runs) > 0 {
+		say(j, opt, "Later runs have changed these hosts. Their changes stay unless you undo them first:")
+	}
+	for _, run := range runs[:min(len(runs), maxLater)] {
+		say(j, opt, "  %s (%s) on %s", run.ID, describe(run.Summary), someHosts(run.Changed))
+	}
+	if len(runs) > maxLater {
+		say(j, opt, "  and %d more (--json lists them)", len(runs)-maxLater)
+	}
+}
+
+func someHosts(hosts []string) string {
+	const shown = 10
+	if len(hosts) > shown {
+		hosts = append(slices.Clone(hosts[:shown-1]), fmt.Sprintf("and %d more", len(hosts)-shown+1))
+	}
+	return strings.Join(hosts, ", ")
+}

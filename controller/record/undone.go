@@ -1,0 +1,102 @@
+package record
+
+import (
+	"slices"
+
+	"volant/internal/pathgroup"
+	"volant/wire"
+)
+
+// maxOmittedIn bounds Undone.OmittedIn.
+const maxOmittedIn = 200
+
+// Succeeded reports whether a change is as it was before the run.
+func Succeeded(it wire.UndoItem) bool {
+	return it.Status == wire.UndoRestored || it.Status == wire.UndoUnchanged
+}
+
+// Harmless reports whether an item is a leftover with which its host still counts as undone.
+func Harmless(it wire.UndoItem) bool { return it.Harmless && it.Status == wire.UndoNotReversed }
+
+// Unknown reports whether an item is a command or module whose effects are unknown.
+func Unknown(it wire.UndoItem) bool {
+	return it.Change.Kind == wire.ChangeProgram && it.Status == wire.UndoNotReversed && !it.Harmless
+}
+
+// Classify sets ChangesRemain and UnknownEffects from the items. The lines of 0.3.0 lack both.
+func (l *Undone) Classify() {
+	l.ChangesRemain = l.ChangesRemain || l.State != HostUndone && l.Reason != ""
+	for _, it := range l.Items {
+		if Unknown(it) {
+			l.UnknownEffects = true
+		} else if !Succeeded(it) && !Harmless(it) {
+			l.ChangesRemain = true
+		}
+	}
+}
+
+// Cover adds the directories of omitted files to OmittedIn.
+func (l *Undone) Cover(files []string) {
+	paths := slices.Clone(l.OmittedIn)
+	for _, g := range pathgroup.Of(files, 0) {
+		paths = append(paths, g.Path)
+	}
+	slices.Sort(paths)
+	l.OmittedIn = slices.Compact(paths)
+	if len(l.OmittedIn) > maxOmittedIn {
+		l.OmittedIn = []string{"/"}
+	}
+}
+
+// Undone writes l with bounded texts and without secrets. Of too many items, files that were restored
+// or are harmless are omitted first. It does not change l.
+func (r *Recorder) Undone(l *Undone) {
+	secrets, line := r.Secrets.of(l.Host), *l
+	line.Reason, line.Items, line.OmittedIn = secrets.kept(l.Reason), nil, nil
+	for _, dir := range l.OmittedIn {
+		line.OmittedIn = append(line.OmittedIn, secrets.keptTo(dir, maxChangeName))
+	}
+	var omitted []string
+	size, keep := 0, make([]*wire.UndoItem, len(l.Items))
+	for pass := range 3 {
+		for i, it := range l.Items {
+			if omissionOrder(it) != pass {
+				continue
+			}
+			if it.Private {
+				it.Change, it.Reason = it.Change.Unnamed(), ""
+			}
+			c := secrets.Change(it.Change)
+			if size > maxChangeBytes {
+				if c.Kind == wire.ChangeFile && c.Name != "" {
+					omitted = append(omitted, c.Name)
+				}
+				continue
+			}
+			keep[i] = &wire.UndoItem{
+				Change: c, Task: secrets.keptTo(it.Task, maxChangeText), Status: it.Status, Reason: secrets.keptTo(it.Reason, maxChangeText),
+				Action: wire.UndoAction(secrets.keptTo(string(it.Action), maxChangeText)), Harmless: it.Harmless,
+			}
+			size += 100 + len(c.Name) + len(c.Before) + len(c.After) + len(c.Note) + len(keep[i].Task) + len(keep[i].Reason) + len(keep[i].Action)
+		}
+	}
+	for _, it := range keep {
+		if it != nil {
+			line.Items = append(line.Items, *it)
+		}
+	}
+	line.Omitted += len(l.Items) - len(line.Items)
+	line.Cover(omitted)
+	r.Line(&line)
+}
+
+// omissionOrder is 0 for the items that a record keeps first, and 2 for those that it keeps last.
+func omissionOrder(it wire.UndoItem) int {
+	switch {
+	case it.Change.Kind != wire.ChangeFile:
+		return 0
+	case !Succeeded(it) && !Harmless(it):
+		return 1
+	}
+	return 2
+}
