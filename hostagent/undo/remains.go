@@ -78,25 +78,17 @@ func (p *plan) keepOwners(f files.Found) {
 	}
 }
 
-// installations returns the steps whose packages are still installed, each from the creation of its first file.
+// installations returns the steps that installed packages.
 func (p *plan) installations() (list []installation) {
 	for _, s := range p.sim.h.steps {
 		in := installation{step: s, to: time.Unix(0, s.time)}
 		for _, e := range s.entries {
-			if !e.installs() || p.packages[e.Name] == nil {
-				continue
-			}
-			for _, path := range slices.Backward(p.host.Items[p.index[e.subject()]].Files) {
-				if f, err := files.Find(path); err == nil && !f.Born.IsZero() && !strings.HasPrefix(path, "/etc/") {
-					if in.from.IsZero() || f.Born.Before(in.from) {
-						in.from = f.Born
-					}
-					break
-				}
+			pkg := p.packages[e.Name]
+			if e.installs() && pkg != nil && !pkg.Since.IsZero() && (in.from.IsZero() || pkg.Since.Before(in.from)) {
+				in.from = pkg.Since
 			}
 		}
 		if !in.from.IsZero() {
-			in.from = in.from.Add(-time.Second)
 			list = append(list, in)
 		}
 	}

@@ -3,9 +3,13 @@ package system
 import (
 	"context"
 	"maps"
+	"os"
 	"slices"
+	"strconv"
 	"strings"
+	"time"
 
+	"volant/hostagent/undo/files"
 	"volant/hostagent/undo/resource"
 )
 
@@ -13,6 +17,8 @@ import (
 type Package struct {
 	RPM   bool
 	Paths []string // of its files and directories
+	// Since is when its installation began, or zero.
+	Since time.Time
 	// Conffiles are those of Paths that remain when it is removed.
 	Conffiles map[string]bool
 	// Depends are the packages that it needs, among those that were asked for.
@@ -41,13 +47,19 @@ func ReadPackages(ctx context.Context, names []string) map[string]*Package {
 		}
 		base, _, _ := strings.Cut(name, ":")
 		f := fields[base]
-		list, _ := readSmall("/var/lib/dpkg/info/" + name + ".list")
-		if !list.Exists {
-			list, _ = readSmall("/var/lib/dpkg/info/" + base + ":" + f["Architecture"] + ".list")
+		info := "/var/lib/dpkg/info/" + name
+		if _, err := os.Stat(info + ".list"); err != nil {
+			info = "/var/lib/dpkg/info/" + base + ":" + f["Architecture"]
 		}
+		list, _ := readSmall(info + ".list")
 		p := &Package{
 			Paths: lines(string(list.Data)), Conffiles: map[string]bool{},
 			provides: append(relations(f["Provides"]), base), conflicts: relations(f["Conflicts"] + "," + f["Breaks"]),
+		}
+		for _, suffix := range []string{".list", ".postinst", ".md5sums"} { // the last ones are created first
+			if found, err := files.Find(info + suffix); err == nil {
+				p.Since = found.Born
+			}
 		}
 		for file := range deb.conffiles {
 			p.Conffiles[file] = true
@@ -73,14 +85,20 @@ func lines(text string) []string {
 }
 
 func readRPMPackage(ctx context.Context, name string) (p *Package, requires []string) {
-	const format = `[F %{FILENAMES}\n][P %{PROVIDENAME}\n][R %{REQUIRENAME}\n][C %{CONFLICTNAME}\n][C %{OBSOLETENAME}\n]`
+	const format = `T %{INSTALLTIME}\n[F %{FILENAMES}\n][P %{PROVIDENAME}\n][R %{REQUIRENAME}\n][C %{CONFLICTNAME}\n][C %{OBSOLETENAME}\n]`
 	out, _ := query(ctx, "rpm", "-q", "--qf", format, "--", name) // it fails for a package that is gone
 	tagged := map[string][]string{}
 	for _, line := range lines(out) {
 		tag, text, _ := strings.Cut(line, " ")
 		tagged[tag] = append(tagged[tag], text)
 	}
-	return &Package{RPM: true, Paths: tagged["F"], provides: slices.Concat(tagged["P"], tagged["F"]), conflicts: tagged["C"]}, tagged["R"]
+	p = &Package{RPM: true, Paths: tagged["F"], provides: slices.Concat(tagged["P"], tagged["F"]), conflicts: tagged["C"]}
+	for _, text := range tagged["T"] {
+		if seconds, err := strconv.ParseInt(text, 10, 64); err == nil {
+			p.Since = time.Unix(seconds, 0)
+		}
+	}
+	return p, tagged["R"]
 }
 
 // controlFields returns the one-line fields of each paragraph of dpkg's database or of apt's output, by package.
