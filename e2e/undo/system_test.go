@@ -17,7 +17,7 @@ import (
 // hostState is a script that prints a line for each fact, with the name of its subject in front of a tab.
 const hostState = `find /etc /home/app* -printf '%p\t%y %m %U:%G %l\n' 2>/dev/null
 find /etc -type f -exec sha256sum {} + | sed -E 's/^(\S+)  (.*)/\2\t\1/'
-dpkg-query -W -f '${Package}\t${Version} ${Status}\n'
+dpkg-query -W -f '${Package}\t${Version} ${Status}\n' | grep -v config-files
 systemctl list-units --type=service --state=running --plain --no-legend | grep -v 'user@\|volant\|hostnamed' | sed -E 's/\.service.*/\trunning/'
 sysctl -a -r '^net.ipv[46].(conf|tcp_|icmp_|ip_)' 2>/dev/null | sed 's/ = /\t/'
 findmnt -rno TARGET,OPTIONS | grep -v ^/run | sed 's/ /\t/'
@@ -31,10 +31,14 @@ func onSystemdHost(l *harness.Lab, script string) string {
 }
 
 // changedSince returns the subjects of hostState that differ from an earlier output.
-func changedSince(l *harness.Lab, before string) (subjects []string) {
+func changedSince(l *harness.Lab, before string) []string {
 	l.T.Helper()
+	return differingSubjects(before, onSystemdHost(l, hostState))
+}
+
+func differingSubjects(before, after string) (subjects []string) {
 	counts := map[string]int{}
-	for sign, state := range map[int]string{-1: before, 1: onSystemdHost(l, hostState)} {
+	for sign, state := range map[int]string{-1: before, 1: after} {
 		for line := range strings.Lines(state) {
 			counts[line] += sign
 		}
@@ -46,6 +50,11 @@ func changedSince(l *harness.Lab, before string) (subjects []string) {
 	}
 	slices.Sort(subjects)
 	return slices.Compact(subjects)
+}
+
+// accountFiles are the files in /etc that have each kind of account entry.
+var accountFiles = map[wire.ChangeKind][]string{
+	wire.ChangeUser: {"passwd", "shadow", "group", "gshadow"}, wire.ChangeGroup: {"group", "gshadow"}, wire.ChangePassword: {"shadow"},
 }
 
 // wantOnlyReported undoes a run. Whatever then differs from before must be in the report as not reversed.
@@ -62,9 +71,7 @@ func wantOnlyReported(l *harness.Lab, before string, code int, args ...string) {
 			l.T.Errorf("expected no conflict or failure, got %s", text)
 		}
 		named[item.Change.Name] = true
-		for _, file := range map[wire.ChangeKind][]string{
-			wire.ChangeUser: {"passwd", "shadow", "group", "gshadow"}, wire.ChangeGroup: {"group", "gshadow"}, wire.ChangePassword: {"shadow"},
-		}[item.Change.Kind] {
+		for _, file := range accountFiles[item.Change.Kind] {
 			named["/etc/"+file], named["/etc/"+file+"-"] = true, true
 		}
 	}
@@ -195,7 +202,10 @@ func TestInstallUndoInstall(t *testing.T) {
 `)
 		l.Eventually("h1", `python3 -c 'import urllib.request as u; print(u.urlopen("http://127.0.0.1:8080").read().decode())'`, "served", 10*time.Second)
 		wantVolant(l, "undo --check "+run, 0, "nginx")
-		wantOnlyReported(l, before, 0, run)
+		wantOnlyReported(l, before, 0, run, "--purge")
+		if left := changedSince(l, before); len(left) > 0 {
+			t.Errorf("expected the purge to leave nothing, got %q", left)
+		}
 	}
 }
 
@@ -224,7 +234,7 @@ func TestHardeningRoles(t *testing.T) {
 		t.Fatalf("expected the roles to configure sshd and logins, got changes of %q", changed)
 	}
 	wantOnlyReported(l, before, 2, run)
-	onSystemdHost(l, "! grep -r passwdqc /etc/pam.d") // the module is purged
+	onSystemdHost(l, "! grep -r passwdqc /etc/pam.d") // the module is removed
 	out, code := l.Run(time.Minute, filepath.Join(harness.Reference(t), "bin/ansible"), "all", "-i", l.Inventory(), "-b", "-m", "ping",
 		"--ssh-extra-args=-o ControlPath=none")
 	l.Want(out, code, 0, "pong")

@@ -28,7 +28,8 @@ type store struct {
 	uid    int
 	groups []uint32 // nil until they are known
 	keys   [][]byte
-	silent bool // it did not list its changes in time
+	silent bool  // it did not list its changes in time
+	since  int64 // the time of its last change before arming
 }
 
 func (s *store) name() string { return "undo store " + s.dir }

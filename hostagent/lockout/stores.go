@@ -16,10 +16,12 @@ import (
 	"volant/hostagent/undo"
 	"volant/wire"
 	"volant/wire/frame"
+	"volant/wire/multistore"
 )
 
 const (
 	storeWithin = 10 * time.Minute // for one request, which may remove packages
+	planWithin  = time.Minute
 	listWithin  = 15 * time.Second
 	maxStoreIO  = 16 << 20
 )
@@ -28,6 +30,7 @@ const (
 type storeCall struct {
 	Dir     string           `cbor:"1,keyasint"`
 	Request wire.UndoRequest `cbor:"2,keyasint"`
+	Since   int64            `cbor:"3,keyasint,omitempty"` // see undo.Options
 }
 
 // ServeStore serves one request of a guard, as the owner of an undo store.
@@ -42,7 +45,7 @@ func ServeStore(ctx context.Context, in io.Reader, out io.Writer) error {
 	}
 	s := undo.Open(call.Dir)
 	defer s.Close()
-	reply, _, err := s.Serve(ctx, &call.Request, undo.Options{})
+	reply, _, err := s.Serve(ctx, &call.Request, undo.Options{Since: call.Since})
 	if err == nil {
 		b, err = frame.Marshal(reply)
 	}
@@ -55,13 +58,17 @@ func ServeStore(ctx context.Context, in io.Reader, out io.Writer) error {
 // ask has a process of the store's owner serve a request, so that root never acts on what another user wrote.
 func (g *guard) ask(ctx context.Context, s *store, r wire.UndoRequest) (*wire.UndoReply, error) {
 	r.Run, r.Host, r.Keys, r.Credentials, r.Lockout = g.Run, g.Host, s.keys, true, true
-	request, err := frame.Marshal(&storeCall{Dir: s.dir, Request: r})
+	request, err := frame.Marshal(&storeCall{Dir: s.dir, Request: r, Since: s.since})
 	if err != nil {
 		return nil, err
 	}
 	c := command{args: []string{g.Program, "lockout", "store"}, input: request, within: storeWithin, limit: maxStoreIO, user: g.credential(ctx, s)}
-	if r.Op == wire.UndoList {
+	switch r.Op {
+	case wire.UndoList:
 		c.within = listWithin
+	case wire.UndoPlan:
+		c.within = planWithin
+	default:
 	}
 	out, err := g.runner(ctx, c)
 	if err != nil {
@@ -90,12 +97,6 @@ func (g *guard) confirmedUntil(ctx context.Context) map[string]int64 {
 	return until
 }
 
-// step is one sub-task in a store.
-type step struct {
-	store *store
-	time  int64
-}
-
 // undo undoes the run in some stores, the latest change first. The failure of a store is an item with its name.
 func (g *guard) undo(ctx context.Context, stores []*store) (items []wire.UndoItem) {
 	fail := func(s *store, err error) {
@@ -104,44 +105,45 @@ func (g *guard) undo(ctx context.Context, stores []*store) (items []wire.UndoIte
 			items = append(items, it)
 		}
 	}
-	serve := func(s *store, r wire.UndoRequest) {
-		reply, err := g.ask(ctx, s, r)
-		if err != nil {
-			fail(s, err)
-			return
-		}
-		if items = append(items, reply.Items...); reply.Incomplete != "" {
-			fail(s, errors.New(reply.Incomplete))
-		}
-	}
-	var steps []step
-	var used []*store
+	var used []multistore.Store
 	for _, s := range stores {
-		own, err := g.list(ctx, s)
+		times, err := g.list(ctx, s)
 		if err != nil {
 			fail(s, err)
 		}
-		if len(own) > 0 {
-			steps, used = append(steps, own...), append(used, s)
+		if len(times) == 0 {
+			continue
 		}
+		// A store that fails must not keep the others from being restored.
+		used = append(used, multistore.Store{Times: times, Send: func(ctx context.Context, r wire.UndoRequest) (*wire.UndoReply, error) {
+			if s.silent {
+				return &wire.UndoReply{}, nil
+			}
+			reply, err := g.ask(ctx, s, r)
+			if err != nil {
+				s.silent = errors.Is(err, context.DeadlineExceeded)
+				fail(s, err)
+				return &wire.UndoReply{}, nil
+			}
+			if r.Op != wire.UndoPlan {
+				items = append(items, reply.Items...)
+			}
+			if reply.Incomplete != "" {
+				fail(s, errors.New(reply.Incomplete))
+			}
+			return reply, nil
+		}})
 	}
-	slices.SortStableFunc(steps, func(a, b step) int { return cmp.Compare(a.time, b.time) })
-	for end := len(steps); end > 0; {
-		last, start := steps[end-1], end-1
-		for start > 0 && steps[start-1].store == last.store {
-			start--
+	if multistore.Undo(ctx, used) != nil { // the stores do not agree, but access comes first
+		for i := range used {
+			_ = multistore.Undo(ctx, used[i:i+1]) // Send returns no error
 		}
-		serve(last.store, wire.UndoRequest{Op: wire.UndoRestore, From: steps[start].time, To: last.time})
-		end = start
-	}
-	for _, s := range used {
-		serve(s, wire.UndoRequest{Op: wire.UndoFinish})
 	}
 	return items
 }
 
-// list returns the steps of a store since arming, and decrypts its keys. It may return both steps and an error.
-func (g *guard) list(ctx context.Context, s *store) (steps []step, err error) {
+// list returns the times of a store's changes since arming, and decrypts its keys. It may return both times and an error.
+func (g *guard) list(ctx context.Context, s *store) (times []int64, err error) {
 	reply, err := g.ask(ctx, s, wire.UndoRequest{Op: wire.UndoList})
 	s.silent = errors.Is(err, context.DeadlineExceeded)
 	if err != nil {
@@ -169,11 +171,12 @@ func (g *guard) list(ctx context.Context, s *store) (steps []step, err error) {
 	}
 	for _, at := range reply.Times {
 		if at > confirmed {
-			steps = append(steps, step{s, at})
+			times = append(times, at)
 		}
 	}
 	if reply.Incomplete != "" {
 		err = errors.New(reply.Incomplete)
 	}
-	return steps, err
+	s.since = confirmed
+	return times, err
 }
