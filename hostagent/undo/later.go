@@ -78,8 +78,14 @@ func (p *plan) addLaterRuns(ctx context.Context, d *directory, log string) {
 	for s, c := range changes {
 		standing[c.run] = standing[c.run] || s.kind == wire.ChangeFile
 	}
+	rank := func(s subject) int { // services and configuration come first, since only so many are examined
+		if s.kind != wire.ChangeFile || strings.HasPrefix(s.name, "/etc/") {
+			return 0
+		}
+		return 1
+	}
 	subjects := slices.SortedFunc(maps.Keys(changes), func(a, b subject) int {
-		return cmp.Or(cmp.Compare(changes[b].time, changes[a].time), cmp.Compare(a.name, b.name), cmp.Compare(a.kind, b.kind))
+		return cmp.Or(cmp.Compare(rank(a), rank(b)), cmp.Compare(changes[b].time, changes[a].time), cmp.Compare(a.name, b.name), cmp.Compare(a.kind, b.kind))
 	})
 	for _, s := range subjects[:min(len(subjects), maxLaterItems)] {
 		run := changes[s].run

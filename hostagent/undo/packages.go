@@ -39,7 +39,7 @@ func (p *plan) simulateRemoval(name string) {
 	for _, path := range p.packages[name].Paths {
 		for dir := filepath.Dir(path); len(dir) > 1; dir = filepath.Dir(dir) {
 			if chain := p.sim.chains[subject{wire.ChangeFile, dir}]; len(chain) > 0 && !chain[0].Before.Exists() && !chain[0].Packaged {
-				p.sim.preview.purged[path] = true
+				p.sim.preview.removed[path] = true
 			}
 		}
 	}

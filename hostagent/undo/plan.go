@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"os"
 	"slices"
 
 	"volant/hostagent/undo/decide"
@@ -41,6 +42,9 @@ func newPlan(ctx context.Context, u *undoer, d *directory, log string) *plan {
 		sim: sim, foreseen: map[*entry]outcome{}, index: map[subject]int{}, read: map[int]bool{}, begun: map[int]bool{},
 		budget: maxMentionBytes, due: readDue(d, log), accounts: system.ReadAccounts(),
 		host: decide.Host{Logins: u.req.Logins, Credentials: u.req.Credentials, Lockout: u.req.Lockout},
+	}
+	if user := os.Getenv("SUDO_USER"); user != "" && len(p.host.Logins) == 0 { // the SSH configuration chose the login
+		p.host.Logins = []string{user}
 	}
 	p.readPackages(ctx)
 	p.simulate(ctx)

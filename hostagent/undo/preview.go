@@ -3,6 +3,7 @@ package undo
 import (
 	"context"
 	"io"
+	"maps"
 	"os"
 	"path/filepath"
 	"slices"
@@ -11,6 +12,7 @@ import (
 
 	"volant/hostagent/undo/files"
 	"volant/hostagent/undo/resource"
+	"volant/hostagent/undo/system"
 	"volant/wire"
 )
 
@@ -19,19 +21,21 @@ const maxDiffBytes = 8 << 20
 
 // preview is what the simulation of an undo has changed so far. It is empty while a plan is carried out.
 type preview struct {
-	states map[subject]*entry   // the resource would be as it was before this entry
-	gone   map[string]bool      // see resource.Restoration.Gone
-	purged map[string]bool      // paths that the removal of their packages deletes
-	others map[subject][]string // summaries of the states that other stores would restore
+	states  map[subject]*entry   // the resource would be as it was before this entry
+	gone    map[string]bool      // see resource.Restoration.Gone
+	removed map[string]bool      // likewise, by another store or with their packages
+	mounts  []string             // mount points whose files would be others by now
+	stops   bool                 // a service would be stopped
+	others  map[subject][]string // summaries of the states that other stores would restore
 }
 
 func newPreview(others []wire.Change) preview {
-	p := preview{states: map[subject]*entry{}, gone: map[string]bool{}, purged: map[string]bool{}, others: map[subject][]string{}}
+	p := preview{states: map[subject]*entry{}, gone: map[string]bool{}, removed: map[string]bool{}, others: map[subject][]string{}}
 	for _, c := range others {
 		s := subject{c.Kind, c.Name}
 		p.others[s] = append(p.others[s], c.Before)
 		if c.Kind == wire.ChangeFile && (c.Before == "" || c.After == "") {
-			p.gone[c.Name] = true
+			p.removed[c.Name] = true
 		}
 	}
 	return p
@@ -42,12 +46,28 @@ func (p *preview) restored(e *entry, from resource.State) {
 		return
 	}
 	p.states[e.subject()] = e
-	if e.Kind == wire.ChangeFile && fileType(from) != fileType(e.Before) {
+	switch {
+	case e.Kind == wire.ChangeFile && fileType(from) != fileType(e.Before):
 		p.gone[e.Name] = true
+	case e.Kind == wire.ChangeUnit:
+		p.stops = true
+	case e.Kind == wire.ChangeMount && system.Remounts(from, e.Before):
+	case e.Kind == wire.ChangeMount:
+		p.mounts = append(p.mounts, e.Name)
+		maps.DeleteFunc(p.states, func(s subject, _ *entry) bool { return s.kind == wire.ChangeFile && within(s.name, e.Name) })
 	}
 }
 
-func (p *preview) isGone(path string) bool { return p.gone[path] || p.purged[path] }
+// isGone reports whether a file would be removed or replaced by now. A service takes its sockets and PID files with it.
+func (p *preview) isGone(path string) bool {
+	runtime := within(filepath.Dir(path), "/run") && filepath.Dir(path) != "/run" || slices.Contains([]string{".pid", ".sock", ".socket"}, filepath.Ext(path))
+	return p.gone[path] || p.removed[path] || p.hidden(filepath.Dir(path)) || p.stops && runtime
+}
+
+// hidden reports whether a path would be on another file system by now, where it cannot be examined yet.
+func (p *preview) hidden(path string) bool {
+	return slices.ContainsFunc(p.mounts, func(point string) bool { return within(path, point) })
+}
 
 // belowGone reports whether a directory above a file would have been removed or created.
 func (p *preview) belowGone(e *entry) bool {
@@ -67,6 +87,8 @@ func (u *undoer) current(ctx context.Context, e *entry) (resource.State, error) 
 		return e.After, nil
 	case later != nil:
 		return later.Before, nil
+	case e.Kind == wire.ChangeFile && e.settled && p.hidden(e.Name):
+		return e.After, nil
 	case p.belowGone(e):
 		return resource.State{}, nil
 	}

@@ -25,14 +25,8 @@ type installation struct {
 // addRemainingFiles searches the host for files that the run did not describe and that remain after the undo: those
 // of the users and groups that it created, which therefore stay, and those that its packages created.
 func (p *plan) addRemainingFiles(ctx context.Context) {
-	accounts := 0
-	for _, it := range p.host.Items {
-		if removesAccount(&it) {
-			accounts++
-		}
-	}
 	installations := p.installations()
-	if accounts+len(installations) == 0 {
+	if len(installations) == 0 && !p.selectsAccount() {
 		return
 	}
 	p.remains = map[*step][]string{}
@@ -60,6 +54,21 @@ func (p *plan) addRemainingFiles(ctx context.Context) {
 	})
 }
 
+// selectsAccount reports whether the request is about an account that the undo would remove, or about what such an account needs.
+func (p *plan) selectsAccount() bool {
+	for _, it := range p.host.Items {
+		if !removesAccount(&it) {
+			continue
+		}
+		for _, key := range append([]decide.Key{it.Key, {Kind: wire.ChangePassword, Name: it.Name}}, it.Requires...) {
+			if slices.ContainsFunc(p.sim.chains[subject{key.Kind, key.Name}], func(e *entry) bool { return p.sim.selected(e.step) }) {
+				return true
+			}
+		}
+	}
+	return false
+}
+
 // removesAccount reports whether an item is a user or group that the undo would remove.
 func removesAccount(it *decide.Item) bool {
 	return (it.Kind == wire.ChangeUser || it.Kind == wire.ChangeGroup) && it.Origin == decide.ThisStore && it.New && !it.Done && it.Obstacle == nil
@@ -78,7 +87,7 @@ func (p *plan) keepOwners(f files.Found) {
 	}
 }
 
-// installations returns the steps that installed packages.
+// installations returns the selected steps that installed packages.
 func (p *plan) installations() (list []installation) {
 	for _, s := range p.sim.h.steps {
 		in := installation{step: s, to: time.Unix(0, s.time)}
@@ -88,7 +97,7 @@ func (p *plan) installations() (list []installation) {
 				in.from = pkg.Since
 			}
 		}
-		if !in.from.IsZero() {
+		if !in.from.IsZero() && p.sim.selected(s) {
 			list = append(list, in)
 		}
 	}

@@ -118,7 +118,7 @@ func (u *undoer) restart(ctx context.Context, p *plan, i int) {
 	if errors.Is(err, resource.ErrNotRunning) {
 		action, err = decide.Action{Reason: err.Error()}, nil
 	}
-	if !u.opt.Check && (err == nil || errors.Is(err, errUnchanged)) {
+	if !u.opt.Check && (err == nil || errors.Is(err, errUnchanged) || errors.Is(err, resource.ErrNotReversed)) {
 		p.due.complete(r.subject())
 	}
 	switch {

@@ -43,14 +43,15 @@ func newUndoer(s *Store, h *history, req *wire.UndoRequest, opt Options) *undoer
 // restore goes through the plan's actions for the selected steps, the latest first. It carries them out unless it is a preview.
 func (u *undoer) restore(ctx context.Context, p *plan) {
 	for _, s := range slices.Backward(u.h.steps) {
-		if s.time < u.req.From || u.req.To != 0 && s.time > u.req.To {
-			continue
+		if u.selected(s) && ctx.Err() == nil {
+			u.restoreStep(ctx, p, s)
 		}
-		if ctx.Err() != nil {
-			return
-		}
-		u.restoreStep(ctx, p, s)
 	}
+}
+
+// selected reports whether the request is about a step.
+func (u *undoer) selected(s *step) bool {
+	return u.req.Op != wire.UndoFinish && s.time >= u.req.From && (u.req.To == 0 || s.time <= u.req.To)
 }
 
 func (u *undoer) restoreStep(ctx context.Context, p *plan, s *step) {

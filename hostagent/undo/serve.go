@@ -107,9 +107,7 @@ func (s *Store) undo(ctx context.Context, d *directory, req *wire.UndoRequest, o
 	if req.Op == wire.UndoPlan {
 		u.opt.Check, reply.Needs = true, p.needs()
 	}
-	if req.Op != wire.UndoFinish {
-		u.restore(ctx, p)
-	}
+	u.restore(ctx, p)
 	if req.Op != wire.UndoRestore || req.Finish {
 		u.finish(ctx, p)
 	}

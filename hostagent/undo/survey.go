@@ -23,7 +23,8 @@ import (
 // Bounds of the content that is searched for the names of other resources.
 const (
 	maxMentionFile  = 1 << 20
-	maxMentionBytes = 32 << 20
+	maxMentionBytes = 16 << 20
+	minMentionCost  = 4 << 10 // of each file, so that their number is bounded too
 )
 
 // addItems describes each resource of the run.
@@ -70,6 +71,8 @@ func (p *plan) item(ctx context.Context, chain []*entry) decide.Item {
 	case first.Kind == wire.ChangePackage:
 		now, _ := kind.Read(ctx, first.Name, nil) // the simulation has the error
 		it.New, it.Absent = !system.Installed(first.Before) && !first.Unknown, !system.Installed(now)
+	case first.Kind == wire.ChangeMount:
+		it.New = !system.Mounted(first.Before) && system.Mounted(last.After)
 	case first.Kind == wire.ChangeUser:
 		user := p.accounts.User(it.Name)
 		it.Absent = user == nil
@@ -171,7 +174,7 @@ func (p *plan) readMentions(ctx context.Context, i int) bool {
 		}
 	default:
 		content := readStart(it.Name)
-		p.budget -= int64(len(content))
+		p.budget -= max(int64(len(content)), minMentionCost)
 		it.Mentions = decide.Words(content)
 	}
 	return len(it.Mentions) > 0

@@ -70,6 +70,9 @@ func newDecision(h *Host) *decision {
 		if it.New {
 			for _, file := range it.Files {
 				d.packageOf[file] = i
+				if path.Ext(file) == ".so" { // modules, such as those of PAM, are loaded by name
+					d.packageOf[path.Base(file)] = i
+				}
 			}
 		}
 	}

@@ -8,8 +8,9 @@ import (
 )
 
 const (
-	namedBy  = "%s stays and names it"
-	neededBy = "%s stays and needs it"
+	namedBy   = "%s stays and names it"
+	namesFile = "%s stays and names one of its files"
+	neededBy  = "%s stays and needs it"
 )
 
 // keepNeeds keeps what the items that stay need, and what those need in turn.
@@ -42,6 +43,10 @@ func (d *decision) keepNeeds() {
 			if it.Origin == LaterRun && !d.Lockout {
 				d.keepService(unitName(it.Name), i)
 			}
+		case wire.ChangeMount:
+			if fstab, ok := d.find(wire.ChangeFile, "/etc/fstab"); ok && it.New && !d.Lockout {
+				d.keepFor(fstab, i, neededBy)
+			}
 		case wire.ChangePassword:
 			if user, ok := d.findNew(wire.ChangeUser, it.Name); ok {
 				d.keepFor(user, i, neededBy)
@@ -72,6 +77,9 @@ func (d *decision) keepNeedsOfFile(i int) {
 	it := &d.Items[i]
 	inUse := it.Edited || it.Origin == LaterRun
 	for _, dir := range ancestors(it.Name) {
+		if mount, ok := d.findNew(wire.ChangeMount, dir); ok {
+			d.keepFor(mount, i, "it contains %s, which stays")
+		}
 		parent, ok := d.findNew(wire.ChangeFile, dir)
 		switch {
 		case !ok:
@@ -144,6 +152,9 @@ func (d *decision) keepMentioned(i int, word string) {
 	if strings.Contains(word, "/") {
 		return
 	}
+	if pkg, ok := d.packageOf[word]; ok {
+		d.keepFor(pkg, i, namesFile)
+	}
 	for _, kind := range []wire.ChangeKind{wire.ChangeUser, wire.ChangeGroup} {
 		other, ok := d.findNew(kind, word)
 		if ok && len(d.Items[other].Packages) == 0 {
@@ -191,12 +202,12 @@ func (d *decision) keepPath(user int, file string) {
 		d.keepFor(i, user, namedBy)
 	}
 	if i, ok := d.packageOf[file]; ok {
-		d.keepFor(i, user, "%s stays and names one of its files")
-	}
-	if !path.IsAbs(file) {
-		return
+		d.keepFor(i, user, namesFile)
 	}
 	for _, dir := range ancestors(file) {
+		if mount, ok := d.findNew(wire.ChangeMount, dir); ok && !d.Lockout {
+			d.keepFor(mount, user, namedBy)
+		}
 		i, ok := d.find(wire.ChangeFile, dir)
 		if ok && wanted(i) && (d.Items[i].Link || d.Items[i].New && len(d.Items[i].Packages) == 0) {
 			d.keepFor(i, user, namedBy)

@@ -103,9 +103,7 @@ func (d *decision) findServices() {
 	}
 }
 
-func isDropIn(file string) bool {
-	return isUnit(strings.TrimSuffix(path.Base(path.Dir(file)), ".d")) || isUnit(strings.TrimSuffix(file, ".d"))
-}
+func isDropIn(file string) bool { return isUnit(strings.TrimSuffix(path.Dir(file), ".d")) }
 
 // keepServicesOf keeps the services that a file which stays shows to be in use.
 func (d *decision) keepServicesOf(i int) {

@@ -84,6 +84,16 @@ func (mountKind) Read(_ context.Context, name string, _ io.Writer) (resource.Sta
 	return resource.State{Data: encode(m), Extra: encode(extra), Summary: summary}, nil
 }
 
+// Remounts reports whether two states of a mount point have the same file system.
+func Remounts(a, b resource.State) bool {
+	x, _ := decode[mountState](a.Data)
+	y, _ := decode[mountState](b.Data)
+	return x.Depth == y.Depth
+}
+
+// Mounted reports whether the state of a mount point has a file system.
+func Mounted(s resource.State) bool { return !Remounts(s, resource.State{}) }
+
 func (m mountState) inMemory() bool { return m.Type == "tmpfs" || m.Type == "ramfs" }
 
 func (k mountKind) Restore(ctx context.Context, r resource.Restoration) error {

@@ -192,6 +192,8 @@ func (k repeatKind) Restore(ctx context.Context, r resource.Restoration) error {
 		return nil
 	case k.ofManager(r.Name):
 		return reloadManager(ctx, r.Name)
+	case control(r.Name, verb)[0] == "systemctl" && isUndefined(ctx, r.Name):
+		return notReversed("a command started it, and its unit file is removed")
 	}
 	return start(ctx, r.Name, verb)
 }
@@ -204,4 +206,9 @@ func UnitText(ctx context.Context, name string) []byte {
 	}
 	text, _ := query(ctx, argv...)
 	return []byte(text)
+}
+
+func isUndefined(ctx context.Context, name string) bool {
+	out, err := query(ctx, slices.Insert(control(name, "show"), 1, "--property=LoadState")...)
+	return err == nil && strings.TrimSpace(out) == "LoadState=not-found"
 }

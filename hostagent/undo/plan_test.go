@@ -1,0 +1,112 @@
+package undo
+
+import (
+	"context"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"volant/wire"
+	"volant/wire/multistore"
+)
+
+// otherUser returns the same host with a second store.
+func (h *host) otherUser() *host {
+	other := *h
+	other.store = Open(filepath.Join(h.TempDir(), "undo"))
+	h.Cleanup(func() { other.store.Close() })
+	return &other
+}
+
+// undoTogether undoes a run in several stores, and returns the summary of the results.
+func undoTogether(opt Options, hosts ...*host) string {
+	var stores []multistore.Store
+	var all wire.UndoReply
+	for _, h := range hosts {
+		list := h.serve(wire.UndoRequest{Op: wire.UndoList, Run: "run"}, Options{})
+		stores = append(stores, multistore.Store{Times: list.Times, Send: func(_ context.Context, req wire.UndoRequest) (*wire.UndoReply, error) {
+			req.Run, req.Keys = "run", h.unwrap(list.Keys)
+			reply := h.serve(req, opt)
+			if req.Op != wire.UndoPlan {
+				all.Items = append(all.Items, reply.Items...)
+			}
+			return reply, nil
+		}})
+	}
+	hosts[0].check(multistore.Undo(hosts[0].Context(), stores))
+	return hosts[0].summary(&all)
+}
+
+func TestStoresAgreeOnWhatStays(t *testing.T) {
+	root := newHost(t)
+	app := root.otherUser()
+	root.put("shared", "a")
+	root.mkdir("dir")
+	app.write("dir/file", "x")
+	app.write("shared", "bb")
+	root.write("shared", "ccc")
+	root.write("key", "x")
+	app.write("cert", "key "+root.path("key"))
+	root.write("conf", "cert "+root.path("cert"))
+	root.put("conf", "edited, cert "+root.path("cert"))
+	want := "conf conflict, cert conflict, key conflict, shared restored, shared restored, dir/file restored, dir restored"
+	for _, opt := range []Options{{Check: true}, {}} {
+		if got := undoTogether(opt, root, app); got != want {
+			t.Errorf("with %+v, got %q, want %q", opt, got, want)
+		}
+	}
+	if got, want := undoTogether(Options{}, root, app), strings.ReplaceAll(want, "restored", "unchanged"); got != want {
+		t.Errorf("the second undo: got %q, want %q", got, want)
+	}
+}
+
+func TestRestartIsDueForTheFilesOfAnotherStore(t *testing.T) {
+	root := newHost(t)
+	app := root.otherUser()
+	script, do := root.service(true)
+	app.write("conf", "bad")
+	do(wire.ChangeRestart, true)
+	for _, want := range []string{"conf restored, " + script + " restored", "conf unchanged, " + script + " unchanged"} {
+		if got := undoTogether(Options{}, root, app); got != want {
+			t.Errorf("got %q, want %q", got, want)
+		}
+	}
+}
+
+func TestRestartStaysDueAfterAnInterruption(t *testing.T) {
+	h := newHost(t)
+	script, do := h.service(true)
+	h.write("conf", "bad")
+	do(wire.ChangeRestart, true)
+	interrupted := h.request("run")
+	interrupted.Finish = false
+	h.serve(interrupted, Options{})
+	h.undo("run", "conf unchanged, "+script+" restored")
+	h.undo("run", "conf unchanged, "+script+" unchanged")
+}
+
+func TestUndoneLaterRunKeepsNothing(t *testing.T) {
+	h := newHost(t)
+	h.put("conf", "uses "+h.path("cert"))
+	h.write("cert", "x")
+	h.next("second")
+	h.write("conf", "also uses "+h.path("cert"))
+	h.undo("run", "cert conflict")
+	h.undo("second", "conf restored")
+	h.undo("run", "cert restored")
+}
+
+func TestTrimmingKeepsAccountsProblemsAndDirectories(t *testing.T) {
+	file := func(name string, status wire.UndoStatus) wire.UndoItem {
+		return wire.UndoItem{Change: wire.Change{Kind: wire.ChangeFile, Name: name}, Status: status}
+	}
+	items := []wire.UndoItem{
+		{Change: wire.Change{Kind: wire.ChangeUser, Name: "app"}, Status: wire.UndoRestored}, file("/a/b/c/d", wire.UndoConflict), file("/a", wire.UndoRestored),
+	}
+	for range wire.MaxChanges {
+		items = append(items, file("/a/b", wire.UndoRestored))
+	}
+	if n := trimItems(&items); n != 3 || items[0].Change.Name != "app" || items[1].Status != wire.UndoConflict || items[2].Change.Name != "/a" {
+		t.Errorf("got %d omitted items and first %+v, want 3 and the user, the conflict and the directory", n, items[:3])
+	}
+}
