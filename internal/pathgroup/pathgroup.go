@@ -14,11 +14,13 @@ type Group struct {
 	Count int
 }
 
-// maxParts is how many groups a directory has before they become one.
-const maxParts = 5
+const (
+	maxParts   = 5  // groups of a directory, before they become one
+	maxSingles = 50 // separate paths of a shared directory, before they become one group
+)
 
 // Of returns groups that cover all paths, in the order of their names. Up to limit paths stay separate.
-// Directories that many programs share, such as /etc, only group the paths that no subdirectory does.
+// Directories that many programs share, such as /etc, are named only for very many paths that no subdirectory groups.
 func Of(paths []string, limit int) []Group {
 	paths = slices.Compact(slices.Sorted(slices.Values(paths)))
 	if len(paths) <= limit {
@@ -28,11 +30,11 @@ func Of(paths []string, limit int) []Group {
 		}
 		return groups
 	}
-	return below("/", paths, limit)
+	return below("/", paths, maxParts)
 }
 
-// below groups paths that are dir or below it.
-func below(dir string, paths []string, limit int) (groups []Group) {
+// below groups paths that are dir or below it. Unless dir is shared, it returns at most parts groups.
+func below(dir string, paths []string, parts int) (groups []Group) {
 	prefix, children := strings.TrimSuffix(dir, "/")+"/", map[string][]string{}
 	for _, p := range paths {
 		rest, inside := strings.CutPrefix(p, prefix)
@@ -43,17 +45,19 @@ func below(dir string, paths []string, limit int) (groups []Group) {
 			children[prefix+name] = append(children[prefix+name], p)
 		}
 	}
-	for _, child := range slices.Sorted(maps.Keys(children)) {
-		groups = append(groups, below(child, children[child], limit)...)
+	childParts := maxParts
+	if shared(dir) && len(children) > 2*maxParts {
+		childParts = 1
 	}
-	if !shared(dir) && len(groups) > maxParts {
+	for _, child := range slices.Sorted(maps.Keys(children)) {
+		groups = append(groups, below(child, children[child], childParts)...)
+	}
+	if !shared(dir) && len(groups) > parts {
 		return []Group{{dir, len(paths)}}
 	}
-	if dir == "/" && len(groups) <= 10*limit {
-		return groups
-	}
 	larger := slices.DeleteFunc(slices.Clone(groups), func(g Group) bool { return g.Count == 1 })
-	if singles := len(groups) - len(larger); singles > max(limit, maxParts) {
+	singles := len(groups) - len(larger)
+	if singles > maxSingles && (dir != "/" || len(children) > maxSingles) {
 		return slices.Insert(larger, 0, Group{dir, singles})
 	}
 	return groups

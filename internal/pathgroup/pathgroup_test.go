@@ -29,9 +29,9 @@ func TestGroupsCoverEveryPath(t *testing.T) {
 			append(numbered("/srv/app/releases/1/%d", 30), "/srv/app/config"),
 			[]Group{{"/srv/app/config", 1}, {"/srv/app/releases/1", 30}},
 		},
-		"a shared directory keeps its large subdirectories": {
-			slices.Concat(numbered("/var/lib/x%d/state", 9), numbered("/var/lib/redis/%d", 6)),
-			[]Group{{"/var/lib", 9}, {"/var/lib/redis", 6}},
+		"a shared directory keeps its subdirectories": {
+			slices.Concat(numbered("/var/lib/x%d/state", 60), numbered("/var/lib/redis/%d", 2)),
+			[]Group{{"/var/lib", 60}, {"/var/lib/redis", 2}},
 		},
 		"odd paths": {[]string{"", "/", "//a", "relative", "/a//b"}, []Group{{"", 1}, {"/", 1}, {"//a", 1}, {"relative", 1}, {"/a//b", 1}}},
 	} {

@@ -2,6 +2,7 @@
 package summary
 
 import (
+	"cmp"
 	"strings"
 
 	"volant/controller/record"
@@ -85,6 +86,8 @@ func Noun(it wire.UndoItem) string {
 		return string(kind) + " of"
 	case kind == wire.ChangeReload && strings.TrimPrefix(it.Change.Name, "user/") == "systemd":
 		return "the units of"
+	case kind == wire.ChangeFile && strings.HasSuffix(cmp.Or(it.Change.Before, it.Change.After), ", directory"):
+		return "directory"
 	case repeats, kind == wire.ChangeUnit:
 		return "service"
 	}

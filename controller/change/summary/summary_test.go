@@ -36,6 +36,7 @@ func TestEachLineSaysWhatHappened(t *testing.T) {
 		item(done, wire.ChangePackage, "postfix", "", "3"),
 		with(item(done, wire.ChangePackage, "old", "", "3"), wire.UndoPurged, ""),
 		packaged,
+		item(done, wire.ChangeFile, "/srv/app", "", "0755 root:root, directory"),
 		item(done, wire.ChangeFile, "/etc/conf", "old", "new"),
 		item(done, wire.ChangeFile, "/etc/conf", "", "old"),
 		item(done, wire.ChangeRestart, "postfix", "running", "running"),
@@ -48,6 +49,7 @@ started: service db
 removed: package postfix
 purged: package old
 removed: file /etc/old
+removed: directory /srv/app
 removed: file /etc/conf
 not restarted: service postfix: the undo stopped or removed it
 restarted: service ssh

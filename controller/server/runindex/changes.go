@@ -39,6 +39,7 @@ type ChangeGroup struct {
 type Result struct {
 	Did      string // see summary.Action
 	Noun     string // the word for Kind, or the number of files in the directory Name
+	Files    int    // see summary.Line
 	Harmless bool
 }
 
@@ -171,7 +172,7 @@ func groupItems(r *record.Report, lines func([]wire.UndoItem) []summary.Line) []
 	add := func(host string, items []wire.UndoItem) {
 		for _, l := range lines(items) {
 			l.Change.Note = l.Reason
-			g.add(host, groupKey{Change: l.Change, task: l.Task, status: l.Status, result: Result{l.Did, l.Noun(), record.Harmless(l.UndoItem)}})
+			g.add(host, groupKey{Change: l.Change, task: l.Task, status: l.Status, result: Result{l.Did, l.Noun(), l.Files, record.Harmless(l.UndoItem)}})
 		}
 	}
 	for _, u := range r.Undone {

@@ -134,7 +134,7 @@ func undoResultsOf(r *http.Request, report *record.Report) *undoResults {
 	if len(groups) == 0 {
 		return nil
 	}
-	u.Summarized = slices.ContainsFunc(groups, func(g *runindex.ChangeGroup) bool { return g.Kind == wire.ChangeFile && g.Noun != string(g.Kind) })
+	u.Summarized = slices.ContainsFunc(groups, func(g *runindex.ChangeGroup) bool { return g.Files > 0 })
 	u.Groups = pageOf(u.List, groups, changeText, byNumber("result", resultOrder),
 		byText("name", func(g *runindex.ChangeGroup) string { return g.Name }))
 	return u
