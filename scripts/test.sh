@@ -6,7 +6,7 @@
 #   hosts        the tests that scripts/skips.txt lists as "system"
 #   postgres     the suites of the store and the server on PostgreSQL
 #   portable     the code paths of macOS: volant and some packages, built for Linux with the tag portable
-#   race         the packages with the most concurrency, under the race detector
+#   race         the packages with the most concurrency and those of undo, lockout and watch, under the race detector
 #   release      the tests that scripts/skips.txt lists as "release"
 #   vm           the tests on a virtual machine
 # With VOLANT_TEST_COVER, which scripts/cover.sh sets, all suites but portable and race write coverage data there.
@@ -16,8 +16,10 @@ cd "$(dirname "$0")/.."
 export CGO_ENABLED=0 GOFLAGS="${GOFLAGS:-} -trimpath -buildvcs=false"
 export VOLANT_ANSIBLE_CORE=$PWD/.cache/reference VOLANT_TEST_COLLECTIONS=$PWD/.cache/collections VOLANT_BIN=${VOLANT_BIN:-$PWD/bin}
 results=.cache/results
-concurrent=(./wire/session ./hostagent/{daemon,workers,dedup} ./controller/{ahead,fleet,pool,strategy,lang/trust}
-  ./controller/server/{cluster,live,relay,executor})
+concurrent=(./wire/{session,multistore} ./hostagent/{daemon,workers,dedup} ./controller/{ahead,fleet,pool,strategy,lang/trust}
+  ./controller/server/{cluster,live,relay,executor}
+  ./hostagent/{undo/...,lockout/...,watch,rootwatch} ./controller/{change/...,cli/undocmd,confirmation,listen,managed}
+  ./controller/server/{hints,remediation})
 
 # go_test SUITE ARGUMENT...: many tests wait for timeouts, so more packages run at once than there are processors.
 go_test() {
@@ -69,8 +71,11 @@ suite() {
   default) default ;;
   conformance) CORE="" scripts/conformance.sh "" --fast ;;
   newest) CORE=latest scripts/conformance.sh "" --fast ;;
-  # The longest first. The other packages of e2e then start their hosts after those of e2e/agent are down.
-  hosts) VOLANT_TEST_NEWEST_CORE=$PWD/.cache/newest VOLANT_SYSTEMD_LAB=1 listed hosts system -parallel 4 ./hostagent/modules ./bootstrap ./e2e/agent ;;
+  # The longest first, so that the packages that wait for timers run beside those that use the processors.
+  hosts)
+    VOLANT_TEST_NEWEST_CORE=$PWD/.cache/newest VOLANT_SYSTEMD_LAB=1 TIMEOUT=30m \
+      listed hosts system -parallel 4 ./e2e/undo ./hostagent/modules ./bootstrap ./e2e/agent ./hostagent/watch
+    ;;
   postgres)
     # shellcheck disable=SC2046 # a list of words
     VOLANT_TEST_POSTGRES=1 go_test postgres $(grep -rlE 'storetest\.(Open|OnPostgres)\(' --include='*_test.go' cmd controller | sed 's,^,./,; s,/[^/]*$,,' | sort -u)
