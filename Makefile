@@ -48,13 +48,13 @@ demo: native ## start some hosts, run a playbook on them twice, show the metrics
 test: native test-needs ## unit and end-to-end tests, in under 10 minutes; passes without root (FULL=1 adds the slow comparisons with ansible-core)
 	@scripts/isolate.sh scripts/test.sh default conformance
 
-test-system: system-needs native ## OpenSSH, sudo, systemd hosts, Prometheus, PostgreSQL, the race detector, the newest ansible-core (root)
+test-system: system-needs native ## OpenSSH, sudo, systemd hosts, rollouts, released programs, Prometheus, PostgreSQL, the race detector, the newest ansible-core (root)
 	@scripts/isolate.sh scripts/test.sh hosts newest postgres portable race
 
 test-release: system-needs lint-tools ## all checks; takes hours and resumes where it stopped (root; STEPS="diff" selects steps)
 	@scripts/test-release.sh $(STEPS)
 
-test-slow: system-needs build ## the Go tests that are too slow for CI, such as those that build the released commits (root)
+test-slow: system-needs build ## the Go tests that are too slow for CI, such as measurements and upgrades between protocols (root)
 	@scripts/packages.sh release
 	@scripts/isolate.sh scripts/test.sh release
 
