@@ -20,7 +20,8 @@ const (
 )
 
 // settleFor is how long after the end of a run its registrations may take to arrive as hints.
-const settleFor = 500 * time.Millisecond
+// An agent holds a hint back until a second after its previous one.
+const settleFor = time.Second + 500*time.Millisecond
 
 // follow notes the end of a job's requests. open are those that have not ended.
 func (s *Service) follow(ctx context.Context, j *job, open []*model.Request, now time.Time) error {

@@ -186,6 +186,8 @@ func TestHintsWaitForARunOnTheirHost(t *testing.T) {
 	f.expect("during the runs", "c")
 	f.finish()
 	f.after(0)
+	f.after(time.Second) // the longest that an agent holds a hint back
+	f.expect("before the registrations of the runs can have arrived")
 	f.hint("a", 0) // the run had changed it
 	f.after(settleFor)
 	f.expect("after the runs", "b")
