@@ -78,15 +78,21 @@ func owned(text string) bool {
 	return false
 }
 
-// translated reports whether a table of nft has only what iptables-nft makes: chains, whose rules all have a counter.
-func translated(text string) bool {
-	for line := range strings.Lines(text) {
+// hiddenParts returns the chains and sets in a table of nft that iptables does not show in its text of that table.
+func hiddenParts(table, shown string) string {
+	var b strings.Builder
+	hidden := false
+	for line := range strings.Lines(table) {
 		words := strings.Fields(line)
-		if !slices.Contains([]string{"table", "chain", "type", "}"}, words[0]) && !slices.Contains(words, "counter") {
-			return false
+		if len(words) > 2 && line[0] == '\t' && line[1] != '\t' && words[len(words)-1] == "{" {
+			hidden = words[0] != "chain" || !strings.Contains(shown, "\n:"+words[1]+" ")
 		}
+		if hidden {
+			b.WriteString(line)
+		}
+		hidden = hidden && line != "\t}\n"
 	}
-	return true
+	return b.String()
 }
 
 // sameLines reports whether two tables differ only in their order.
@@ -102,7 +108,7 @@ type firewallRestore struct {
 	due map[string]bool
 }
 
-// restoreFirewall replaces the tables that differ from those before the run, each atomically.
+// restoreFirewall replaces the tables that differ from those before the run.
 func (l *live) restoreFirewall(ctx context.Context) (items []wire.UndoItem) {
 	version, _ := l.run(ctx, "", "iptables", "--version") // it may not be installed
 	r := &firewallRestore{live: l, shared: strings.Contains(version, "nf_tables"), due: map[string]bool{}}
@@ -134,26 +140,28 @@ func (l *live) restoreFirewall(ctx context.Context) (items []wire.UndoItem) {
 	return items
 }
 
-// savedByIptables reports whether iptables had a table of nft before the run.
-func (r *firewallRestore) savedByIptables(name string) bool {
+// savedByIptables returns the text that iptables had of a table of nft before the run, or "".
+func (r *firewallRestore) savedByIptables(name string) string {
 	for tool, family := range families {
 		table, ok := strings.CutPrefix(name, family)
-		if ok && r.shared && r.Tables[tool][table] != "" {
-			return true
+		if ok && r.shared {
+			return r.Tables[tool][table]
 		}
 	}
-	return false
+	return ""
 }
 
 func (r *firewallRestore) nft(ctx context.Context, tool, name, now string) (acted bool, err error) {
-	want := r.Tables[tool][name]
+	want, saved := r.Tables[tool][name], r.savedByIptables(name)
 	switch {
 	case want == now, name == firewalldTable && sameLines(want, now):
 		return false, nil
 	case owned(want) || owned(now):
 		return true, errors.New("it differs from before the run, and only the service that owns it can change it")
-	case r.savedByIptables(name) && translated(want):
-		r.due[name] = want != "" // otherwise the run has installed nft
+	case saved != "" && want == "": // the run has installed nft
+		return false, nil
+	case strings.Contains(saved, "\n-A "):
+		r.due[name] = true
 		return false, nil
 	}
 	_, err = r.run(ctx, "add table "+name+"\ndelete table "+name+"\n"+want, "nft", "-f", "/dev/stdin")
@@ -172,5 +180,9 @@ func (r *firewallRestore) iptables(ctx context.Context, tool, name, now string) 
 		return false, nil
 	}
 	_, err = r.run(ctx, want, tool+"-restore")
+	hidden := hiddenParts(r.Tables["nft"][inNft], want)
+	if err == nil && r.shared && hidden != "" { // they were deleted with the table
+		_, err = r.run(ctx, "table "+inNft+" {\n"+hidden+"}\n", "nft", "-f", "/dev/stdin")
+	}
 	return true, err
 }

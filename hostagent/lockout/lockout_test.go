@@ -85,6 +85,18 @@ func TestTablesIgnoreCountersAndComments(t *testing.T) {
 	}
 }
 
+func TestHiddenPartsOfATable(t *testing.T) {
+	const (
+		set    = "\tset s {\n\t\ttype ipv4_addr\n\t}\n"
+		shown  = "\tchain INPUT {\n\t\ttype filter hook input priority filter; policy accept;\n\t\tcounter drop\n\t}\n"
+		hidden = "\tchain input {\n\t\ttcp dport { 22, 80 } accept\n\t}\n"
+	)
+	got := hiddenParts("table ip filter {\n"+set+shown+hidden+"}\n", "*filter\n:INPUT ACCEPT [0:0]\n-A INPUT -j DROP\nCOMMIT\n")
+	if diff := cmp.Diff(set+hidden, got); diff != "" {
+		t.Errorf("hidden parts (-want +got):\n%s", diff)
+	}
+}
+
 func TestNetworkSettings(t *testing.T) {
 	got := append(parseAddresses("2: eth0    inet 192.0.2.7/24 metric 100 brd 192.0.2.255 scope global dynamic eth0\\  valid_lft 9sec\n"+
 		"2: eth0    inet6 2001:db8::7/64 scope global dynamic mngtmpaddr \\  valid_lft 9sec\n"),
