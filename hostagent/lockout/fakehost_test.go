@@ -43,6 +43,7 @@ type fakeHost struct {
 	config           string // of sshd, which has loaded the value in serving
 	serving          string
 	started          bool // the guard's service
+	killed           int  // requests to restore that still fail
 	truncated        bool // the store omits its item
 	// remote is a store that only answers while eth0 has its address and sshd's configuration is restored.
 	remote        string
@@ -183,11 +184,14 @@ func (f *fakeHost) serveStore(c command) ([]byte, error) {
 	case call.Dir == f.remote && (f.addresses == "" || f.serving != "good"):
 		return nil, context.DeadlineExceeded
 	case call.Dir == f.remote:
-		reply.Times = []int64{1}
+		reply.Times = []int64{f.now().UnixNano()}
 		f.remoteChanged = f.remoteChanged && !restores
 	case call.Dir != "/var/lib/volant-agent/undo" || !f.started:
 	case r.Op == wire.UndoList:
 		reply.Times = []int64{2}
+	case restores && f.killed > 0:
+		f.killed--
+		return nil, errors.New("signal: killed")
 	case restores:
 		f.config = "good"
 		f.must(os.WriteFile(f.path("/etc/ssh/sshd_config"), nil, 0o644))

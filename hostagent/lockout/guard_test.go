@@ -151,6 +151,14 @@ func TestServiceIsReloadedIfItsFileIsNotListed(t *testing.T) {
 	}
 }
 
+func TestStoreThatIsKilledIsAskedAgain(t *testing.T) {
+	f := newFakeHost(t)
+	f.lockOut()
+	f.killed = 1
+	f.service()
+	f.wantReverted("after the store's process was killed")
+}
+
 func TestDirectoryUserKeepsItsGroups(t *testing.T) {
 	f := newFakeHost(t)
 	c := (&guard{host: f.host}).credential(t.Context(), &store{uid: 1234567})

@@ -28,8 +28,10 @@ type store struct {
 	uid    int
 	groups []uint32 // nil until they are known
 	keys   [][]byte
-	silent bool  // it did not list its changes in time
+	armed  int64 // guard.Armed, or an earlier time if the run has set the clock back
 	since  int64 // the time of its last change before arming
+	silent bool  // it did not answer in time
+	failed bool  // a request to it failed
 }
 
 func (s *store) name() string { return "undo store " + s.dir }
@@ -38,40 +40,39 @@ func (s *store) name() string { return "undo store " + s.dir }
 // registered. It touches none of them, since a home directory may be on a file server.
 func (g *guard) stores() (list []*store) {
 	counts := map[int]int{}
-	add := func(dir string, uid int) {
+	add := func(dir string, uid int, armed int64) {
 		known := slices.ContainsFunc(list, func(s *store) bool { return s.dir == dir && s.uid == uid })
 		if !known && filepath.IsAbs(dir) && counts[uid] < maxStoresOfUser {
-			list = append(list, &store{dir: dir, uid: uid})
+			list = append(list, &store{dir: dir, uid: uid, armed: armed})
 			counts[uid]++
 		}
 	}
-	add(home.DefaultHome(0, "").Undo(), 0)
-	add(home.Home(g.Home).Undo(), g.UID)
+	add(home.DefaultHome(0, "").Undo(), 0, g.Armed)
+	add(home.Home(g.Home).Undo(), g.UID, g.Armed)
 	links, _ := filepath.Glob(filepath.Join(g.file(gate.Private(g.Recipient)), "*")) // the pattern is valid
 	for _, link := range links {
-		dir, _ := os.Readlink(link) // empty for anything else
-		uid, ok := ownerOf(link)
-		if ok {
-			add(dir, uid)
+		var st syscall.Stat_t
+		dir, err := os.Readlink(link)
+		if err != nil || syscall.Lstat(link, &st) != nil {
+			continue
 		}
+		armed, firstUse := g.Armed, st.Ctim.Nano()
+		if firstUse+int64(time.Second) < armed {
+			armed = firstUse - int64(time.Second)
+		}
+		add(dir, int(st.Uid), armed)
 	}
 	tasks, err := os.Lstat(g.file(tasksFile))
 	if len(links) == 0 && err == nil && tasks.Size() > 0 { // an agent of 0.3.0 ran them, which registers nothing
 		dirs, _ := filepath.Glob(g.path(strings.TrimSuffix(idle.UndoOf(0), "0") + "*"))
 		for _, dir := range dirs {
-			uid, ok := ownerOf(dir)
-			if ok && dir == g.path(idle.UndoOf(uid)) {
-				add(dir, uid)
+			var st syscall.Stat_t
+			if syscall.Lstat(dir, &st) == nil && dir == g.path(idle.UndoOf(int(st.Uid))) {
+				add(dir, int(st.Uid), g.Armed)
 			}
 		}
 	}
 	return list
-}
-
-func ownerOf(path string) (uid int, ok bool) {
-	var st syscall.Stat_t
-	err := syscall.Lstat(path, &st)
-	return int(st.Uid), err == nil
 }
 
 // credential returns the IDs of the store's owner, whose account the run may have removed.

@@ -30,10 +30,10 @@ func (g *guard) revert(ctx context.Context) (items []wire.UndoItem) {
 	if unreadable != nil {
 		items = append(items, result(wire.ChangeExternal, "live state", unreadable))
 	}
-	var first []wire.UndoItem
+	var settings []wire.UndoItem
 	_ = g.drain(ctx, drainBriefly) // reported below
 	if unreadable == nil {
-		first = before.restore(ctx, g.marked())
+		settings = before.restore(ctx, g.marked())
 	}
 	if err := g.drain(ctx, drainWithin); err != nil {
 		items = append(items, result(wire.ChangeExternal, "running task", err))
@@ -42,16 +42,20 @@ func (g *guard) revert(ctx context.Context) (items []wire.UndoItem) {
 	if err == nil {
 		defer unlock()
 	}
-	stores := g.stores()
-	undone := g.undo(ctx, stores)
-	var reloaded, last []wire.UndoItem
-	if unreadable == nil {
-		changed := g.marked()
-		reloaded = before.reload(ctx, g.restored(ctx, undone), changed)
-		last = before.restore(ctx, changed)
+	var undone, reloaded []wire.UndoItem
+	stores, changed := g.stores(), g.marked()
+	for pass := 0; pass < 2 && len(stores) > 0; pass++ { // a store that failed may need the network, or was killed
+		for _, s := range stores {
+			s.failed, undone = false, slices.DeleteFunc(undone, func(it wire.UndoItem) bool { return it.Change.Name == s.name() })
+		}
+		latest := g.undo(ctx, stores)
+		undone, stores = append(undone, latest...), slices.DeleteFunc(stores, func(s *store) bool { return !s.failed })
+		if unreadable == nil && (pass == 0 || slices.ContainsFunc(latest, succeeded)) {
+			reloaded = append(reloaded, before.reload(ctx, g.restored(ctx, latest), changed)...)
+			settings = finalResults(settings, before.restore(ctx, changed))
+		}
 	}
-	undone = g.undoLate(ctx, stores, undone)
-	return slices.Concat(items, undone, g.irreversibleTasks(), reloaded, finalResults(first, last))
+	return slices.Concat(items, undone, g.irreversibleTasks(), reloaded, settings)
 }
 
 // marked returns the classes of live state that the run may have changed.
@@ -75,18 +79,6 @@ func (g *guard) drain(ctx context.Context, within time.Duration) error {
 		}
 	}
 	return nil
-}
-
-// undoLate undoes the stores that did not answer at first, such as those on a file server, and adds their items.
-func (g *guard) undoLate(ctx context.Context, stores []*store, items []wire.UndoItem) []wire.UndoItem {
-	late := slices.DeleteFunc(slices.Clone(stores), func(s *store) bool { return !s.silent })
-	if len(late) == 0 {
-		return items
-	}
-	for _, s := range late {
-		items = slices.DeleteFunc(items, func(it wire.UndoItem) bool { return it.Change.Name == s.name() })
-	}
-	return append(items, g.undo(ctx, late)...)
 }
 
 // finalResults merges the results of restoring live state twice. A failure of the first pass counts only for a

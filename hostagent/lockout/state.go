@@ -51,7 +51,7 @@ type guard struct {
 	Groups []uint32 `json:"groups,omitempty"`
 	// Armed is the time of arming, in Unix nanoseconds.
 	Armed int64 `json:"armed,omitempty"`
-	// Confirmed has, by undo store, the time of the last change from before arming.
+	// Confirmed has, by undo store, the time of the last change from before arming. Armed applies to other stores.
 	Confirmed map[string]int64 `json:"confirmed,omitempty"`
 	// Attempts counts the starts of the revert.
 	Attempts int `json:"attempts,omitempty"`

@@ -2,7 +2,6 @@ package lockout
 
 import (
 	"bytes"
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -72,6 +71,7 @@ func (g *guard) ask(ctx context.Context, s *store, r wire.UndoRequest) (*wire.Un
 	}
 	out, err := g.runner(ctx, c)
 	if err != nil {
+		s.failed = true
 		return nil, err
 	}
 	reply := new(wire.UndoReply)
@@ -90,8 +90,8 @@ func (g *guard) confirmedUntil(ctx context.Context) map[string]int64 {
 	until := map[string]int64{}
 	for _, s := range g.stores() {
 		reply, err := g.ask(ctx, s, wire.UndoRequest{Op: wire.UndoList})
-		if err == nil && len(reply.Times) > 0 {
-			until[s.dir] = slices.Max(reply.Times)
+		if err == nil {
+			until[s.dir] = slices.Max(append(reply.Times, 0))
 		}
 	}
 	return until
@@ -157,17 +157,19 @@ func (g *guard) list(ctx context.Context, s *store) (times []int64, err error) {
 	if err != nil {
 		return nil, errors.New("the guard's identity is damaged")
 	}
-	confirmed := g.Confirmed[s.dir]
 	for _, file := range reply.Keys {
 		plain, err := age.Decrypt(bytes.NewReader(file), identity)
 		if err != nil { // it is from before arming
-			confirmed = cmp.Or(confirmed, g.Armed)
 			continue
 		}
 		var key wire.UndoKey
 		if b, err := io.ReadAll(plain); err == nil && frame.Unmarshal(b, &key) == nil {
 			s.keys = append(s.keys, key.Key)
 		}
+	}
+	confirmed, listed := g.Confirmed[s.dir]
+	if !listed {
+		confirmed = s.armed
 	}
 	for _, at := range reply.Times {
 		if at > confirmed {
