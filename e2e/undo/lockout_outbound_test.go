@@ -13,7 +13,7 @@ import (
 )
 
 func TestLockoutOfOutboundAgent(t *testing.T) {
-	g := &guarded{Lab: harness.NewLab(t, "systemd", "1"), host: "h1", within: lockoutAfter}
+	g := &guarded{Lab: harness.ParallelHost(t), host: "h1", within: time.Hour}
 	g.install("nftables curl")
 	g.sh("nft 'add table inet t; add chain inet t out { type filter hook output priority 0; }; add rule inet t out ct state established accept'")
 	relay := fmt.Sprintf("%s:%d", strings.Fields(g.sh("getent hosts controller"))[0], freeport.Address(t).Port)
@@ -35,6 +35,9 @@ func TestLockoutOfOutboundAgent(t *testing.T) {
 
 	out, code = g.play(markTask)
 	g.wantKept(out, code, 0)
+	g.sh("rm /etc/marker")
+	g.kill("", "true")
+	g.waitAndSucceed(g.unarmed(markTask))
 	g.sh("rm /etc/marker")
 	g.lockOut("- command: nft add rule inet t out ct state new drop\n")
 	g.wantOutput("nft list ruleset | grep -c drop; true", "0")

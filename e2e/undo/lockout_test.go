@@ -1,13 +1,13 @@
 package undo
 
 import (
-	"fmt"
 	"os"
 	"os/exec"
 	"path/filepath"
 	"strconv"
 	"strings"
 	"sync"
+	"syscall"
 	"testing"
 	"time"
 
@@ -15,285 +15,198 @@ import (
 	"volant/internal/testwait"
 )
 
-const (
-	lockoutAfter = 20 * time.Second
-	// guardFiles lists what a guard has on a host, except verdicts.
-	guardFiles = `find /etc/systemd/system /usr/local/sbin /var/lib/volant-lockout/ -name '*lockout-*' -o -name identity 2>/dev/null; ` +
-		`systemctl list-units --plain --no-legend --state=active,activating,failed '*lockout*'`
-	markTask = "- copy: {dest: /etc/marker, content: changed}\n"
-	denySSH  = "- copy: {dest: /etc/ssh/sshd_config.d/00-deny.conf, content: \"DenyUsers *\\n\"}\n- command: systemctl reload ssh\n"
-)
-
-// guarded is one systemd host with a controller of its own.
-type guarded struct {
-	*harness.Lab
-	host, inventory string
-	within          time.Duration
-}
-
-// onOwnHosts runs the cases side by side, each on its own host.
-func onOwnHosts(t *testing.T, cases map[string]func(*guarded)) {
-	t.Helper()
-	lab := harness.NewLab(t, "systemd", strconv.Itoa(len(cases)))
-	var all sync.WaitGroup
-	n := 0
-	for name, test := range cases {
-		n++
-		host := "h" + strconv.Itoa(n)
-		all.Go(func() {
-			t.Run(name, func(t *testing.T) {
-				l := harness.ProjectWith(t, nil)
-				l.Dir = lab.Dir
-				test(&guarded{Lab: l, host: host, inventory: lab.Inventory(), within: lockoutAfter})
-			})
-		})
-	}
-	all.Wait()
-}
-
-func (g *guarded) args(tasks string, more ...string) []string {
-	site := g.File("site.yml", "- hosts: all\n  gather_facts: false\n  become: true\n  tasks:\n    "+strings.ReplaceAll(tasks, "\n", "\n    "))
-	return append([]string{"playbook", "-i", g.inventory, "-l", g.host, "--revert-on-lockout", g.within.String(), site}, more...)
-}
-
-func (g *guarded) play(tasks string, more ...string) (string, int) {
-	g.T.Helper()
-	return g.Run(2*time.Minute, "volant", g.args(tasks, more...)...)
-}
-
-func (g *guarded) sh(command string) string {
-	g.T.Helper()
-	out, code := g.Exec(g.host, command)
-	g.Want(out, code, 0)
-	return strings.TrimSpace(out)
-}
-
-func (g *guarded) wantOutput(command, want string) {
-	g.T.Helper()
-	if got := g.sh(command); got != want {
-		g.T.Errorf("%s printed %q, want %q", command, got, want)
-	}
-}
-
-func (g *guarded) waitFor(command string) {
-	g.T.Helper()
-	g.Eventually(g.host, "("+command+") >/dev/null 2>&1 && echo yes", "yes", time.Minute)
-}
-
-// ping reaches the host in an ordinary run, through a new login and a new become.
-func (g *guarded) ping() string {
-	g.T.Helper()
-	out, code := g.RunEnv(append(g.Env, "VOLANT_FAST_PATHS=0"), time.Minute, "volant", "adhoc", "-i", g.inventory, "-b", "-m", "ping", g.host)
-	g.Want(out, code, 0, "pong")
-	return out
-}
-
-// wantReverted waits for the revert, and returns the warning of the next contact. since is when the lockout began.
-func (g *guarded) wantReverted(since time.Time) string {
-	g.T.Helper()
-	g.waitFor("ls /var/lib/volant-lockout/verdicts-*/*.json")
-	out, code := g.Run(time.Minute, "volant", "adhoc", "-i", g.inventory, "-m", "ping", g.host)
-	g.Want(out, code, 0, g.host+" reverted run ")
-	if again := g.ping(); strings.Contains(again, "reverted") {
-		g.T.Errorf("expected the verdict only once, got:\n%s", again)
-	}
-	took := time.Since(since)
-	g.T.Logf("reachable again after %.1f s with a duration of %s", took.Seconds(), g.within)
-	if took > g.within+30*time.Second {
-		g.T.Errorf("reachable again after %s, want at most the duration plus 30 s", took)
-	}
-	g.wantOutput("ls /etc/marker 2>/dev/null; "+guardFiles, "")
-	return out
-}
-
-// lockOut runs tasks that lock the controller out, and expects a failed run and a revert.
-func (g *guarded) lockOut(tasks string) string {
-	g.T.Helper()
-	g.ping() // installs the agent
-	start := time.Now()
-	out, code := g.play(markTask + tasks)
-	g.Want(out, code, 2, "Confirm access")
-	if recap := harness.Recap(out)[g.host]; recap == "" || strings.Contains(recap, "failed=0") {
-		g.T.Errorf("expected the host to fail in the recap:\n%s", out)
-	}
-	out, code = g.Run(time.Minute, "volant", "runs", "show", "last")
-	g.Want(out, code, 0, "Confirm access", "this run")
-	return g.wantReverted(start)
-}
-
-func (g *guarded) wantKept(out string, code, wantCode int) {
-	g.T.Helper()
-	g.Want(out, code, wantCode)
-	g.waitFor(`test -z "$(` + guardFiles + `)"`)
-	g.wantOutput("cat /etc/marker; ls -d /var/lib/volant-lockout 2>/dev/null; true", "changed")
-}
-
-// kill starts a run whose last task waits, and kills its controller there.
-func (g *guarded) kill(tasks string) {
-	g.T.Helper()
-	cmd := exec.CommandContext(g.T.Context(), filepath.Join(g.Bin, "volant"), g.args(tasks+"- shell: touch /run/waiting; sleep 300; touch /etc/marker\n")...)
-	cmd.Env, cmd.Dir = g.Env, g.Home
-	if err := cmd.Start(); err != nil {
-		g.T.Fatal(err)
-	}
-	g.waitFor("test -e /run/waiting")
-	_ = cmd.Process.Kill()
-	_ = cmd.Wait()
-}
-
-func (g *guarded) install(packages string) {
-	g.T.Helper()
-	g.sh("apt-get update -qq && apt-get install -qq --no-install-recommends " + packages)
-}
-
-func TestLockoutOfSudo(t *testing.T) {
-	g := &guarded{Lab: harness.ParallelHost(t), host: "h1", within: 10 * time.Second}
-	g.inventory = g.Inventory()
-	verdict := g.lockOut("- copy: {dest: /etc/sudoers.d/zz, content: \"deploy ALL=(ALL) !ALL\\n\", mode: '0440'}\n")
-	g.Want(verdict, 0, 0, "All of its changes were undone.")
-}
-
 func TestLockouts(t *testing.T) {
-	onOwnHosts(t, map[string]func(*guarded){
-		"sshd": func(g *guarded) {
+	onHosts(t, []lockoutCase{
+		{"sshd", func(g *guarded) {
 			g.Want(g.lockOut(denySSH), 0, 0, "only partly undone: program")
-		},
-		"sudo with a password and a timestamp": func(g *guarded) {
+		}},
+		{"network configuration", func(g *guarded) {
+			g.revert("- replace: {path: /etc/systemd/network/10-host0.network, regexp: 'Address=.*', replace: Address=192.0.2.1/24}\n",
+				"networkctl reload; until ip address | grep -q 192.0.2.1; do sleep 0.1; done")
+		}},
+		{"commands", func(g *guarded) {
+			g.sh("ip route add 198.51.100.0/24 dev host0")
+			before := g.sh("ip route")
+			g.revert("- command: systemctl stop ssh\n", "ip address flush dev host0; ip link set host0 down")
+			g.wantOutput("ip route", before)
+		}},
+	}, []lockoutCase{
+		{"sudo", func(g *guarded) {
+			verdict := g.lockOut("- copy: {dest: /etc/sudoers.d/zz, content: \"deploy ALL=(ALL) !ALL\\n\", mode: '0440'}\n")
+			g.Want(verdict, 0, 0, "All of its changes were undone.")
+			if again := g.ping(); strings.Contains(again, "reverted") {
+				g.T.Errorf("expected the verdict only once, got:\n%s", again)
+			}
+		}},
+		{"key", func(g *guarded) {
+			g.revert("- shell: echo > ~/.ssh/authorized_keys\n  become: false\n", "true")
+			g.sh("grep -q ssh- ~deploy/.ssh/authorized_keys")
+		}},
+	}, []lockoutCase{
+		{"sudo with a password and a timestamp", func(g *guarded) {
 			g.inventory = filepath.Join(g.Dir, "inventory-ops.ini")
 			g.sh("echo 'Defaults timestamp_type=global' > /etc/sudoers.d/global")
 			g.lockOut("- user: {name: ops, password: '*'}\n")
-		},
-		"firewall": func(g *guarded) {
-			g.install("nftables iptables")
-			g.sh("iptables -A INPUT -p tcp --dport 81 -j DROP; nft add table inet mine")
-			before := g.sh("nft -s list table inet mine; iptables -S")
-			g.lockOut("- iptables: {chain: INPUT, protocol: tcp, destination_port: '22', jump: DROP}\n" +
-				"- command: nft 'add table inet t; add chain inet t c { type filter hook input priority 0; }; add rule inet t c tcp dport 22 drop'\n")
-			g.wantOutput("nft -s list table inet mine; iptables -S", before)
-		},
-		"network configuration": func(g *guarded) {
-			g.lockOut("- replace: {path: /etc/systemd/network/10-host0.network, regexp: 'Address=.*', replace: Address=192.0.2.1/24}\n" +
-				"- command: networkctl reload\n")
-		},
-		"key": func(g *guarded) {
-			g.lockOut("- shell: echo > ~/.ssh/authorized_keys\n  become: false\n")
-		},
+		}},
 	})
 }
 
 func TestLockoutsWithFaults(t *testing.T) {
-	harness.ReleaseTier(t)
-	onOwnHosts(t, map[string]func(*guarded){
-		"reboot": func(g *guarded) {
-			g.kill(markTask + denySSH)
-			start := time.Now()
+	onHosts(t, []lockoutCase{
+		{"death of the controller", func(g *guarded) {
+			g.kill("", "true")
+			wantVolant(g.Lab, "playbook --resume last", 1, "cannot be resumed")
+			wantVolant(g.Lab, "runs --json", 0, `"resumable": false`)
+			wantVolant(g.Lab, "runs show last", 0, "not confirmed")
+			g.setDeadline(0)
+			g.wantReverted()
+			g.wantOutput("cat /proc/[0-9]*/cmdline | grep -c '/run/g[o]'; true", "0")
+		}},
+		{"death of the agent and the guard", func(g *guarded) {
+			g.kill(denySSH, "true")
+			g.sh("ip route add 203.0.113.0/24 dev host0; systemctl kill -s KILL 'volant-agent-lockout-*'; systemctl kill -s KILL user-$(id -u deploy).slice")
+			g.setDeadline(0)
+			g.wantReverted()
+			g.sh("ip route del 203.0.113.0/24 dev host0") // it is not the run's, so it stays
+		}},
+		{"reboot", func(g *guarded) {
+			g.kill(denySSH, "true")
 			out, code := g.Run(time.Minute, "volant-lab", "reboot", "--dir", g.Dir, g.host)
 			g.Want(out, code, 0)
-			g.wantReverted(start)
-		},
-		"death of the agent and the guard": func(g *guarded) {
-			g.install("nftables")
-			g.kill(markTask + denySSH)
-			start := time.Now()
-			g.sh("nft add table inet foreign; systemctl kill -s KILL 'volant-agent-lockout-*'; systemctl kill -s KILL user-$(id -u deploy).slice")
-			g.wantReverted(start)
-			g.wantOutput("nft list tables", "table inet foreign")
-		},
-		"death of the controller": func(g *guarded) {
-			g.kill(markTask)
-			start := time.Now()
-			out, code := g.Run(time.Minute, "volant", "playbook", "--resume", "last")
-			g.Want(out, code, 1, "cannot be resumed")
-			out, code = g.Run(time.Minute, "volant", "runs", "list", "--json")
-			g.Want(out, code, 0, `"resumable": false`)
-			out, code = g.Run(time.Minute, "volant", "runs", "show", "last")
-			g.Want(out, code, 0, "not confirmed")
-			g.wantReverted(start)
-			g.wantOutput("cat /proc/[0-9]*/comm | grep -x sleep; true", "")
-		},
-		"commands": func(g *guarded) {
-			g.sh("ip route add 198.51.100.0/24 dev host0")
-			before := g.sh("ip route")
-			g.lockOut("- command: systemctl stop ssh\n- shell: (sleep 1; ip address flush dev host0; ip link set host0 down) >/dev/null 2>&1 &\n- pause: {seconds: 2}\n")
-			g.wantOutput("ip route", before)
-		},
-		"crash during the revert, with undo data that looks expired": func(g *guarded) {
-			g.sh(`mkdir /etc/systemd/system/ssh.service.d; printf '[Service]\nExecStartPre=touch /run/restarted\nExecStartPre=sleep 3\n' > /etc/systemd/system/ssh.service.d/slow.conf`)
-			g.kill(markTask + denySSH)
-			start := time.Now()
+			g.setDeadline(time.Second)
+			g.wantReverted()
+		}},
+		{"crash during the revert, with undo data that looks expired", func(g *guarded) {
+			g.sh(`mkdir /etc/systemd/system/ssh.service.d; cd /etc/systemd/system/ssh.service.d
+				printf '[Service]\nExecStartPre=sh -c "touch /run/restarted; until [ -e /run/killed ]; do sleep 0.1; done"\n' > slow.conf`)
+			g.kill(denySSH, "true")
 			g.sh("systemctl kill -s KILL user-$(id -u deploy).slice; touch -d '1 year ago' /var/lib/volant-agent/undo/*")
+			g.setDeadline(0)
 			g.waitFor("test -e /run/restarted")
-			g.sh("systemctl kill -s KILL 'volant-agent-lockout-*'")
-			if verdict := g.wantReverted(start); strings.Contains(verdict, "conflict") {
+			g.sh("systemctl kill -s KILL 'volant-agent-lockout-*'; touch /run/killed")
+			if verdict := g.wantReverted(); strings.Contains(verdict, "conflict") {
 				g.T.Errorf("expected no conflict, got:\n%s", verdict)
 			}
-		},
-		"confirmed batch, another user and a conflict": func(g *guarded) {
+		}},
+	}, []lockoutCase{
+		{"confirmed batch, another user and a conflict", func(g *guarded) {
 			g.sh("install -d -o nobody /srv/own")
-			first := g.File("first.yml", "- {hosts: all, serial: 1, gather_facts: false, become: true, tasks: [{copy: {dest: /etc/kept, content: kept}}]}\n")
 			args := g.args(markTask + "- {copy: {dest: /srv/own/a, content: a}, become_user: nobody}\n- copy: {dest: /etc/edited, content: run}\n" +
-				"- service: {name: ssh, state: stopped}\n")
-			both := g.File("both.yml", "- import_playbook: "+first+"\n- import_playbook: site.yml\n")
-			ended := make(chan int)
-			go func() { // ends with the run
-				_, code := g.Run(2*time.Minute, "volant", append(args[:len(args)-1], both)...)
-				ended <- code
-			}()
-			g.waitFor("test -e /etc/edited && ! systemctl is-active ssh")
-			start := time.Now()
-			g.sh("echo manual > /etc/edited")
-			g.Want("", <-ended, 2)
-			g.Want(g.wantReverted(start), 0, 0, "partly undone: file /etc/edited (conflict")
-			g.wantOutput("ls /srv/own; cat /etc/edited /etc/kept", "manual\nkept")
-		},
-		"uninstall": func(g *guarded) {
-			g.within = time.Hour
-			g.kill(markTask)
-			out, code := g.play("- ping:\n")
-			g.Want(out, code, 0)
-			g.wantOutput("ls /var/lib/volant-lockout/*/identity | wc -l; stat -c '%U %a' /var/lib/volant-lockout/*/identity", "1\nroot 600")
-			out, code = g.Run(time.Minute, "volant", "agent", "uninstall", "-i", g.inventory, g.host)
+				"- service: {name: ssh, state: stopped}\n" + waitTask("true"))
+			args[1] = g.File("both.yml", `
+- hosts: all
+  serial: 1
+  gather_facts: false
+  become: true
+  tasks:
+    - copy: {dest: /etc/kept, content: kept}
+    - {copy: {dest: /srv/own/kept, content: kept}, become_user: nobody}
+- import_playbook: site.yml
+`)
+			run := g.startUntilWaiting(g.command(args))
+			_ = run.Process.Kill()
+			run.end()
+			g.sh("systemctl kill -s KILL user-$(id -u deploy).slice; echo manual > /etc/edited")
+			g.setDeadline(0)
+			g.Want(g.wantReverted(), 0, 0, "file /etc/edited (conflict")
+			g.wantOutput("ls /srv/own; cat /etc/edited /etc/kept", "kept\nmanual\nkept")
+		}},
+		{"second login user", func(g *guarded) {
+			g.kill("- {copy: {dest: ~/own, content: a}, become: false, vars: {ansible_user: ops}}\n", "test -e ~ops/own || exit")
+			g.setDeadline(0)
+			g.wantReverted()
+			g.sh("test ! -e ~ops/own")
+		}},
+		{"local user's lock on the gate", func(g *guarded) {
+			const lock = "systemd-run -q --uid nobody flock /var/lib/volant-lockout/*/open sleep 600; until ! flock -n /var/lib/volant-lockout/*/open true; do sleep 0.1; done"
+			run := g.startUntilWaiting(g.command(g.args(markTask + waitTask("true") + "- file: {path: /run/go, state: absent}\n" + waitTask("true"))))
+			g.sh(lock + "; touch /run/go")
+			g.waitFor("test -e /run/waiting")
+			g.setDeadline(0)
+			out, code := run.end()
+			g.Want(out, code, 2, "has reverted this run")
+			if verdict := g.wantReverted(); strings.Contains(verdict, "running task") {
+				g.T.Errorf("expected the revert not to wait for the lock, got:\n%s", verdict)
+			}
+		}},
+		{"uninstall", func(g *guarded) {
+			g.kill("", "true")
+			g.wantOutput("stat -c '%U %a' /var/lib/volant-lockout/*/identity", "root 600")
+			out, code := g.Run(time.Minute, "volant", "agent", "uninstall", "-i", g.inventory, g.host)
 			g.wantKept(out, code, 0)
-		},
+			g.sh("test ! -e /var/lib/volant-lockout")
+		}},
 	})
 }
 
 func TestNoLockout(t *testing.T) {
-	onOwnHosts(t, map[string]func(*guarded){
-		"long task": func(g *guarded) {
-			out, code := g.play(markTask + fmt.Sprintf("- command: sleep %.0f\n- fail:\n", 2*g.within.Seconds()))
-			g.wantKept(out, code, 2)
-		},
-		"slow reboot": func(g *guarded) {
-			g.sh(fmt.Sprintf(`mkdir /etc/systemd/system/ssh.service.d; printf '[Service]\nExecStartPre=sleep %.0f\n' > /etc/systemd/system/ssh.service.d/slow.conf`, 1.5*g.within.Seconds()))
-			out, code := g.play(markTask + "- reboot:\n")
+	onHosts(t, []lockoutCase{
+		{"slow reboot", func(g *guarded) {
+			g.within = 15 * time.Second
+			g.sh(`mkdir /etc/systemd/system/ssh.service.d; printf '[Service]\nExecStartPre=sleep 23\n' > /etc/systemd/system/ssh.service.d/slow.conf`)
+			out, code := g.play(markTask + "- reboot: {reboot_command: systemd-run --on-active=1 --timer-property=AccuracySec=1ms systemctl reboot}\n")
 			g.wantKept(out, code, 0)
-		},
-		"interrupt": func(g *guarded) {
-			out, code := g.Interrupted(func() bool {
-				_, code := g.Exec(g.host, "test -e /run/waiting")
-				return code == 0
-			}, g.args(markTask+"- shell: test -e /run/waiting || { touch /run/waiting; sleep 300; }\n")...)
+		}},
+	}, []lockoutCase{
+		{"interrupt", func(g *guarded) {
+			run := g.startUntilWaiting(g.command(g.args(markTask + waitTask("true"))))
+			_ = run.Process.Signal(os.Interrupt)
+			out, code := run.end()
 			g.wantKept(out, code, 99)
+			g.sh("touch /run/go")
 			out, code = g.Run(time.Minute, "volant", "playbook", "--resume", "last")
 			g.wantKept(out, code, 0)
-		},
-		"new port and user": func(g *guarded) {
-			out, code := g.play(markTask + "- copy: {dest: /etc/ssh/sshd_config.d/00-port.conf, content: \"Port 2222\\nDenyUsers deploy\\n\"}\n" +
-				"- service: {name: ssh, state: restarted}\n- set_fact: {ansible_port: 2222, ansible_user: root}\n")
+			g.sh("test ! -e /var/lib/volant-lockout")
+		}},
+		{"hangup", func(g *guarded) {
+			run := g.startUntilWaiting(g.command(g.args(markTask + waitTask("true"))))
+			var hangups sync.WaitGroup
+			defer hangups.Wait()
+			hangups.Go(func() { // ends with the controller
+				for run.Process.Signal(syscall.SIGHUP) == nil {
+					time.Sleep(100 * time.Millisecond) // further hangups must not end it early
+				}
+			})
+			out, code := run.end()
+			g.wantKept(out, code, 99)
+		}},
+		{"closed terminal", func(g *guarded) {
+			run := g.command(g.args(markTask + waitTask("true")))
+			user, program := harness.TerminalPair(g.T)
+			run.Stdin, run.Stdout, run.Stderr = program, program, program
+			run.SysProcAttr = &syscall.SysProcAttr{Setsid: true, Setctty: true}
+			g.startUntilWaiting(run)
+			_ = user.Close()
+			out, code := run.end()
+			g.wantKept(out, code, 99)
+		}},
+		{"two names of one host", func(g *guarded) {
+			g.File("host_vars/alias.yml", "ansible_host: '{{ hostvars."+g.host+".ansible_host }}'\n")
+			args := g.args(markTask+"- {ping: , check_mode: true}\n- ping:\n", "-i", g.File("alias.ini", "[lab]\nalias\n"), "-l", g.host+",alias")
+			out, code := g.Run(time.Minute, "volant", args...)
 			g.wantKept(out, code, 0)
-		},
-		"no root": func(g *guarded) {
+			if harness.Recap(out)["alias"] == "" || strings.Contains(out, "another run") {
+				g.T.Errorf("expected both names to run without waiting, got:\n%s", out)
+			}
+		}},
+		{"no root", func(g *guarded) {
 			g.sh("echo 'deploy ALL=(ALL) !ALL' > /etc/sudoers.d/zz")
 			out, code := g.play("- file: {path: /tmp/marker, state: touch}\n  become: false\n  ignore_errors: true\n")
 			g.Want(out, code, 2, "cannot arm "+g.host)
-			g.wantOutput("ls /tmp/marker 2>/dev/null; "+guardFiles, "")
-		},
+			g.wantOutput("rm /etc/sudoers.d/zz; ls /tmp/marker 2>/dev/null; "+guardFiles, "")
+		}},
+		{"new port and user", func(g *guarded) {
+			out, code := g.play(markTask + "- copy: {dest: /etc/ssh/sshd_config.d/00-port.conf, content: \"Port 2222\\nDenyUsers deploy\\n\"}\n" +
+				"- service: {name: ssh, state: restarted}\n- set_fact: {ansible_port: 2222, ansible_user: root}\n")
+			g.wantKept(out, code, 0)
+		}},
 	})
 }
 
 func TestLockoutStopsRollout(t *testing.T) {
-	g := &guarded{Lab: harness.NewLab(t, "systemd", "5"), within: lockoutAfter}
+	harness.SystemTier(t)
+	t.Parallel()
+	g := &guarded{Lab: harness.NewLab(t, "systemd", "5")}
 	g.inventory = g.Inventory()
 	// A connection that the user shares must not confirm the run.
 	master := filepath.Join(os.TempDir(), "lockout-"+strconv.Itoa(os.Getpid()))
@@ -319,14 +232,14 @@ func TestLockoutStopsRollout(t *testing.T) {
     - command: "true"
       delegate_to: localhost
       become: false
-`, "--revert-on-lockout", g.within.String())
+`, "--revert-on-lockout", "20s")
 	g.Want(out, code, 2, "fatal: [h3]")
 	for host, want := range map[string]string{"h1": "changed", "h2": "changed", "h4": "changed", "h5": ""} {
 		g.host = host
 		g.wantOutput("cat /etc/marker 2>/dev/null; "+guardFiles, want)
 	}
 	g.host = "h3"
-	g.wantReverted(time.Now())
+	g.wantReverted()
 }
 
 func TestLockoutRefusals(t *testing.T) {

@@ -1,0 +1,77 @@
+package undo
+
+import (
+	"strings"
+	"testing"
+	"time"
+)
+
+const (
+	dockerRules = `set -e
+iptables -N DOCKER-USER; iptables -P FORWARD DROP; iptables -A FORWARD -j DOCKER-USER
+iptables -A FORWARD -o docker0 -m conntrack --ctstate RELATED,ESTABLISHED -j ACCEPT
+iptables -t nat -N DOCKER; iptables -t nat -A PREROUTING -m addrtype --dst-type LOCAL -j DOCKER
+iptables -t nat -A POSTROUTING -s 172.17.0.0/16 ! -o docker0 -j MASQUERADE
+iptables -t nat -A DOCKER ! -i docker0 -p tcp --dport 8080 -j DNAT --to-destination 172.17.0.2:80`
+	// listRules fails if iptables cannot read its tables.
+	listRules = "iptables -S && iptables -t nat -S && ip6tables -S && nft -s list table inet mine && nft list ruleset 2>/dev/null | grep -c dport"
+)
+
+// wantRestored expects a revert to restore the output of a command, and to report no failure.
+func (g *guarded) wantRestored(command string, revert func() string) {
+	g.T.Helper()
+	before := g.sh(command)
+	if verdict := revert(); strings.Contains(verdict, "(failed") {
+		g.T.Errorf("expected no failure, got:\n%s", verdict)
+	}
+	g.wantOutput(command, before)
+}
+
+func TestFirewallLockouts(t *testing.T) {
+	onHosts(t, []lockoutCase{
+		{"rules like Docker's", func(g *guarded) {
+			g.install("nftables iptables ufw")
+			g.sh(dockerRules + "; nft add table inet mine")
+			g.wantRestored(listRules, func() string {
+				return g.lockOut("- shell: iptables -A INPUT -p tcp --dport 22 -j REJECT; " +
+					"nft 'add table inet t; add chain inet t c { type filter hook input priority 0; }; add rule inet t c tcp dport 22 drop'\n")
+			})
+		}},
+		{"module", func(g *guarded) {
+			g.wantRestored(listRules, func() string {
+				return g.revert("- iptables: {chain: INPUT, protocol: tcp, destination_port: '22', jump: DROP}\n", "true")
+			})
+		}},
+		{"chains of nft in the tables of iptables", func(g *guarded) {
+			g.sh("nft 'add chain ip filter own { type filter hook input priority 0; }; add rule ip filter own tcp dport { 81, 82 } drop'")
+			g.wantRestored(listRules+" && nft list chain ip filter own", func() string {
+				return g.revert("", "nft 'add chain ip filter c { type filter hook input priority 0; policy drop; }; delete table ip nat'")
+			})
+			g.sh("nft delete chain ip filter own")
+		}},
+		{"ufw is enabled", func(g *guarded) {
+			g.wantRestored(listRules+" && ufw status", func() string { return g.revert("", "ufw --force enable") })
+		}},
+		{"rule of ufw is deleted", func(g *guarded) {
+			g.sh("ufw allow 22/tcp && ufw --force enable && systemctl start ufw")
+			g.wantRestored(listRules+" && ufw status", func() string { return g.revert("", "ufw delete allow 22/tcp") })
+		}},
+	}, []lockoutCase{
+		{"firewalld", func(g *guarded) {
+			g.install("nftables firewalld")
+			g.sh("systemctl start firewalld && firewall-cmd --add-port=81/tcp --add-port=1024-65535/udp")
+			g.wantRestored("nft list table inet firewalld | sort; ls /etc/firewalld/zones", func() string {
+				return g.revert("", "firewall-cmd --permanent --remove-service=ssh; firewall-cmd --remove-service=ssh")
+			})
+		}},
+	}, []lockoutCase{
+		{"renewals behind ufw limit", func(g *guarded) {
+			g.install("ufw")
+			g.sh("ufw limit 22/tcp && ufw --force enable")
+			g.within = 15 * time.Second
+			out, code := g.play(markTask + "- command: sleep 31\n- fail:\n")
+			g.wantKept(out, code, 2)
+			g.wantOutput("iptables-save -c | grep 'ufw-user-limit -j REJECT' | cut -d' ' -f1", "[0:0]")
+		}},
+	})
+}
