@@ -52,7 +52,7 @@ func TestPublicRolesAreUndone(t *testing.T) {
 			})
 			t.Logf("%s: %d differences, %d of them not named", report.Hosts[0].State, len(differences), len(unnamed))
 			if len(unnamed) > 0 {
-				t.Errorf("expected the report to name %q", unnamed)
+				t.Errorf("expected the report to name %q", unnamed[:min(len(unnamed), 40)])
 			}
 		})
 	}
@@ -71,6 +71,11 @@ func remaining(t *testing.T, result record.Undone) map[string]bool {
 			t.Logf("%s: %s %s (%s): %s", item.Status, item.Change.Kind, item.Change.Name, item.Task, item.Reason)
 		}
 		named[item.Change.Name] = true
+		if _, paths, ok := strings.Cut(item.Reason, "keeps its own files in "); ok {
+			for path := range strings.SplitSeq(paths, ", ") {
+				named[path] = true
+			}
+		}
 		for _, file := range accountFiles[item.Change.Kind] {
 			named["/etc/"+file], named["/etc/"+file+"-"] = true, true
 		}

@@ -49,7 +49,7 @@ func (u *undoer) judge(ctx context.Context, e *entry) (now resource.State, err e
 		if !u.req.Purge {
 			return now, errUnchanged
 		}
-	case left, withheld:
+	case left, withheld, u.changedByPackages(e, now):
 	case withheldEarlier, slices.ContainsFunc(earlier, now.Equal): // an undo was interrupted there
 		return now, errUnchanged
 	case u.restoredByLink(e, now):
@@ -66,6 +66,25 @@ func (u *undoer) judge(ctx context.Context, e *entry) (now resource.State, err e
 		return now, err
 	}
 	return now, nil
+}
+
+// changedByPackages reports whether only the packages that the run installed next have changed a file since e.
+// The old state of e then takes their changes back as well.
+func (u *undoer) changedByPackages(e *entry, now resource.State) bool {
+	if e.Kind != wire.ChangeFile || !e.settled || e.Metadata && isRegular(now) && !files.SameContent(now, e.After) {
+		return false
+	}
+	chain, state := u.chains[e.subject()], e.After
+	for _, next := range chain[slices.Index(chain, e)+1:] {
+		if !next.Packaged || next.Unknown || !next.Before.Equal(state) {
+			return false
+		}
+		state = next.After
+		if now.Equal(state) {
+			return true
+		}
+	}
+	return false
 }
 
 // earlier returns the states that the run took a resource through until e, backward, as far as nobody else intervened.

@@ -19,6 +19,8 @@ func (e *entry) installs() bool {
 	return e.Kind == wire.ChangePackage && !e.Unknown && !system.Installed(e.Before) && system.Installed(e.After)
 }
 
+func isPackaged(e *entry) bool { return e.Packaged }
+
 func (p *plan) readPackages(ctx context.Context) {
 	var names []string
 	for _, chain := range p.sim.chains {
@@ -68,7 +70,7 @@ func (p *plan) addPackageFacts(ctx context.Context) {
 		case it.Origin != decide.ThisStore:
 		case it.Kind == wire.ChangePackage && it.Absent && system.Installed(chain[0].Before):
 			removed = append(removed, it.Name)
-		case chain[0].Packaged:
+		case chain[0].Packaged, it.Kind == wire.ChangeFile && slices.ContainsFunc(chain, isPackaged):
 			p.addPackaged(ctx, it, chain, listedBy)
 		}
 	}
@@ -87,7 +89,7 @@ func aliasOf(path string) string {
 
 // addPackaged describes an item that changed together with packages.
 func (p *plan) addPackaged(ctx context.Context, it *decide.Item, chain []*entry, listedBy map[string][]string) {
-	first, last := chain[0], chain[len(chain)-1]
+	first, last := chain[slices.IndexFunc(chain, isPackaged)], chain[len(chain)-1]
 	var installed, changed []string
 	for _, e := range first.step.entries {
 		if e.installs() {
@@ -107,8 +109,9 @@ func (p *plan) addPackaged(ctx context.Context, it *decide.Item, chain []*entry,
 	default:
 		it.Packages = changed
 	}
-	it.Leftover = it.New && !it.Absent && p.outlastsPackage(it, listedBy)
-	if it.Kind != wire.ChangeFile || !it.New || !last.Packaged || last.Unknown || !isRegular(last.After) || !it.Done {
+	it.Packaged = chain[0].Packaged
+	it.Leftover = it.Packaged && it.New && !it.Absent && p.outlastsPackage(it, listedBy)
+	if it.Kind != wire.ChangeFile || !it.Packaged || !it.New || !last.Packaged || last.Unknown || !isRegular(last.After) || !it.Done {
 		return
 	}
 	if now, err := p.sim.kinds.of(last).Read(ctx, it.Name, nil); err == nil && now.Exists() && !now.Equal(last.After) {
@@ -158,7 +161,10 @@ func (u *undoer) reportPackaged(ctx context.Context, p *plan, e *entry) {
 		i, ok := p.index[subject{wire.ChangePackage, name}]
 		return ok && p.decided.Items[i].Verb == decide.Keep
 	})
-	restored := u.opt.Check && it.New && !it.Leftover && !stays && it.Obstacle == nil
+	restored := u.opt.Check && it.Packaged && it.New && !it.Leftover && !stays && it.Obstacle == nil
+	if !it.Packaged && e.Kind == wire.ChangeFile && p.action(e).Verb == decide.Restore { // with the change of an earlier task
+		restored = true
+	}
 	if kind := u.kinds.of(e); !restored && kind != nil && !e.Unknown {
 		now, err := kind.Read(ctx, e.Name, nil)
 		restored = err == nil && (now.Equal(e.Before) || now.Equal(u.chains[e.subject()][0].Before))
@@ -166,9 +172,8 @@ func (u *undoer) reportPackaged(ctx context.Context, p *plan, e *entry) {
 	switch {
 	case restored:
 		u.report(e, outcome{err: errUnchanged})
-	case p.action(e).Verb == decide.Keep && it.Obstacle != nil:
-		item := u.report(e, outcome{err: errUnchanged})
-		item.Status, item.Reason = it.Obstacle.Status, clip(it.Obstacle.Reason)
+	case p.action(e).Verb == decide.Keep && (it.Obstacle != nil || !it.Packaged):
+		u.reportKept(e, p.action(e))
 	case !slices.ContainsFunc(e.step.entries, (*entry).installs) || e.Before.Exists() && !e.After.Exists():
 		u.report(e, outcome{err: notReversed(e.Note)})
 	default:

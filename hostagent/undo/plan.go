@@ -26,6 +26,7 @@ type plan struct {
 	accounts *system.Accounts
 	packages map[string]*system.Package // that the run installed
 	remains  map[*step][]string         // what the packages of a step have created outside the tracked directories
+	records  []string                   // see system.PackageRecords
 	read     map[int]bool               // items whose mentions are known
 	budget   int64                      // bytes that may still be read for mentions
 

@@ -2,6 +2,7 @@ package undo
 
 import (
 	"context"
+	"maps"
 	"os"
 	"path/filepath"
 	"slices"
@@ -10,6 +11,7 @@ import (
 
 	"volant/hostagent/undo/decide"
 	"volant/hostagent/undo/files"
+	"volant/hostagent/undo/system"
 	"volant/wire"
 )
 
@@ -29,23 +31,33 @@ func (p *plan) addRemainingFiles(ctx context.Context) {
 	if len(installations) == 0 && !p.selectsAccount() {
 		return
 	}
-	p.remains = map[*step][]string{}
+	p.remains, p.records = map[*step][]string{}, system.PackageRecords()
 	listed, reported := map[string]bool{}, map[string]bool{}
 	for _, pkg := range p.packages {
 		for _, path := range pkg.Paths {
 			listed[path] = true
 		}
 	}
+	remain := func(s *step, path string) {
+		if len(p.remains[s]) < maxRemains {
+			p.remains[s], reported[path] = append(p.remains[s], path), true
+		}
+	}
+	for _, in := range installations {
+		for _, dir := range p.filledDirectories(in, listed) {
+			remain(in.step, dir)
+		}
+	}
 	files.Scan(ctx, func(f files.Found) bool {
 		if i, ok := p.index[subject{wire.ChangeFile, f.Path}]; ok {
 			it := &p.host.Items[i]
-			reported[f.Path] = it.New && len(it.Packages) > 0
+			reported[f.Path] = it.New && it.Packaged
 			return it.Origin == decide.ThisStore || !it.New || it.Obstacle != nil
 		}
 		p.keepOwners(f)
-		reported[f.Path] = reported[filepath.Dir(f.Path)]
-		if s := p.creator(installations, f); s != nil && !listed[f.Path] && !reported[f.Path] && len(p.remains[s]) < maxRemains {
-			p.remains[s], reported[f.Path] = append(p.remains[s], f.Path), true
+		reported[f.Path] = reported[f.Path] || reported[filepath.Dir(f.Path)]
+		if s := p.creator(installations, f); s != nil && !listed[f.Path] && !reported[f.Path] {
+			remain(s, f.Path)
 		}
 		if !f.Dir {
 			delete(reported, f.Path)
@@ -81,7 +93,7 @@ func (p *plan) keepOwners(f files.Found) {
 	}
 	for _, key := range p.owners(f.UID, f.GID) {
 		i, ok := p.index[subject{key.Kind, key.Name}]
-		if ok && removesAccount(&p.host.Items[i]) && len(p.host.Items[i].Packages) == 0 {
+		if ok && removesAccount(&p.host.Items[i]) && !p.host.Items[i].Packaged {
 			p.host.Items[i].Obstacle = &decide.Action{Status: wire.UndoNotReversed, Reason: "it owns " + f.Path + ", which remains"}
 		}
 	}
@@ -104,9 +116,40 @@ func (p *plan) installations() (list []installation) {
 	return list
 }
 
+// filledDirectories returns the topmost directories that came with the packages of a step and that have other files too.
+func (p *plan) filledDirectories(in installation, listed map[string]bool) []string {
+	isNew := func(path string) bool {
+		f, err := files.Find(path)
+		_, own := p.index[subject{wire.ChangeFile, path}]
+		return listed[path] && !own && err == nil && f.Dir && !f.Born.Before(in.from)
+	}
+	filled := map[string]bool{}
+	for _, e := range in.step.entries {
+		if !e.installs() || p.packages[e.Name] == nil {
+			continue
+		}
+		for _, dir := range p.packages[e.Name].Paths {
+			if !isNew(dir) {
+				continue
+			}
+			entries, _ := os.ReadDir(dir) // one that cannot be read is not reported
+			if slices.ContainsFunc(entries, func(f os.DirEntry) bool { return !listed[filepath.Join(dir, f.Name())] && f.Name() != "__pycache__" }) {
+				for isNew(filepath.Dir(dir)) {
+					dir = filepath.Dir(dir)
+				}
+				filled[dir] = true
+			}
+		}
+	}
+	return slices.Sorted(maps.Keys(filled))
+}
+
 // creator returns the step whose packages created a file, or nil. Their services may have done so later.
 func (p *plan) creator(installations []installation, f files.Found) *step {
 	if strings.HasPrefix(f.Path, "/etc/") || strings.HasPrefix(f.Path, "/home/") || strings.HasPrefix(f.Path, "/root/") {
+		return nil
+	}
+	if slices.ContainsFunc(p.records, func(dir string) bool { return within(f.Path, dir) }) {
 		return nil
 	}
 	for _, in := range installations {
@@ -140,6 +183,9 @@ func (u *undoer) reportRemains(p *plan, s *step, own []wire.Change) {
 		if _, err := os.Lstat(path); err == nil {
 			add(wire.Change{Kind: wire.ChangeFile, Name: clip(path), After: "data"}, "a package or its service created it", true)
 		}
+	}
+	if first := slices.IndexFunc(u.h.steps, func(s *step) bool { return slices.ContainsFunc(s.entries, (*entry).installs) }); u.h.steps[first] == s {
+		add(wire.Change{Kind: wire.ChangeExternal, Name: "package records"}, "the package manager keeps its own files in "+strings.Join(system.PackageRecords(), ", "), true)
 	}
 	for _, c := range own {
 		_, known := u.chains[subject{c.Kind, c.Name}]

@@ -60,14 +60,18 @@ func (u *undoer) action(e *entry) wire.UndoAction {
 func (u *undoer) reportPlanned(p *plan, e *entry) {
 	action, result := p.action(e), p.foreseen[e]
 	switch {
-	case action.Verb == decide.Keep && !(e.Reversal == wire.ReversalNone && result.err != nil):
-		item := u.report(e, outcome{err: errUnchanged})
-		item.Status, item.Reason, item.Harmless = action.Status, clip(action.Reason), action.Harmless
+	case action.Verb == decide.Keep && (e.Reversal != wire.ReversalNone || result.err == nil):
+		u.reportKept(e, action)
 	case action.Verb == decide.Nothing && acted(result.err):
 		u.report(e, outcome{err: errUnchanged})
 	default:
 		u.report(e, result)
 	}
+}
+
+func (u *undoer) reportKept(e *entry, action decide.Action) {
+	item := u.report(e, outcome{err: errUnchanged})
+	item.Status, item.Reason, item.Harmless = action.Status, clip(action.Reason), action.Harmless
 }
 
 // trimItems removes items beyond wire.MaxChanges and returns how many. Files go first: those without a problem

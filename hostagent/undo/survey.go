@@ -111,7 +111,7 @@ func (p *plan) addObstacle(it *decide.Item, chain []*entry) {
 		return
 	}
 	at := len(chain) - 1
-	for !failed(chain[at]) {
+	for !failed(chain[at]) || chain[at].Packaged {
 		at--
 	}
 	err := p.foreseen[chain[at]].err

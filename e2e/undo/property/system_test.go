@@ -43,6 +43,7 @@ build() { # NAME CONTROL POSTINST PURGE
 }
 for name in ntp chrony; do build $name 'Provides: time-daemon\nConflicts: time-daemon\n'; done
 build dblib
+build cache '' 'chmod 640 /etc/cache/cache.conf'
 build db 'Depends: dblib\n' 'id db || useradd -r db; install -d -o db /var/lib/db' 'rm -rf /var/lib/db'
 (cd /srv/repo; dpkg-scanpackages . >Packages)
 echo 'deb [trusted=yes] file:/srv/repo ./' >/etc/apt/sources.list
@@ -77,6 +78,10 @@ var roles = map[string]string{
 	"database": `
   - apt: {name: db}
   - lineinfile: {path: /etc/db/db.conf, line: tuned}`,
+	"cache": `
+  - file: {path: /etc/cache, state: directory}
+  - copy: {dest: /etc/cache/cache.conf, content: "first\n"}
+  - apt: {name: cache}`,
 	"clock": `
   - apt: {name: chrony}
   - lineinfile: {path: /etc/chrony/chrony.conf, line: server a}`,
@@ -131,7 +136,7 @@ func shell(t *testing.T, script string) string {
 func hostState(t *testing.T) map[string]string {
 	t.Helper()
 	state := map[string]string{}
-	for _, root := range strings.Fields("/etc/web /etc/app /etc/db /etc/dblib /etc/ntp /etc/chrony /etc/ssl/site.pem /etc/motd /etc/issue.lab " +
+	for _, root := range strings.Fields("/etc/web /etc/app /etc/cache /etc/db /etc/dblib /etc/ntp /etc/chrony /etc/ssl/site.pem /etc/motd /etc/issue.lab " +
 		"/etc/sudoers.d /etc/init.d/app /srv/app /var/lib/app /var/lib/db /home/bob /home/ops") {
 		_ = filepath.Walk(root, func(path string, info fs.FileInfo, err error) error { // most roots may be missing
 			if err == nil {

@@ -154,7 +154,7 @@ func (d *decision) keepLeftoverDirectories() {
 			continue
 		}
 		for _, dir := range ancestors(it.Name) {
-			if i, ok := d.findNew(wire.ChangeFile, dir); ok && len(d.Items[i].Packages) == 0 {
+			if i, ok := d.findNew(wire.ChangeFile, dir); ok && !d.Items[i].Packaged {
 				d.keep(i, Action{Status: wire.UndoNotReversed, Reason: "it contains configuration files of a removed package", Harmless: true})
 			}
 		}

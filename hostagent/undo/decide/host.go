@@ -75,6 +75,8 @@ type Item struct {
 
 	// Packages are those whose installation created or changed the item.
 	Packages []string
+	// Packaged says that they did so before any task changed it.
+	Packaged bool
 	// Leftover says that the item remains when those packages are removed.
 	Leftover bool
 	// Files are the files of a package, without its directories.

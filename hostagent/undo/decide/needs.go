@@ -24,7 +24,7 @@ func (d *decision) keepNeeds() {
 			continue
 		}
 		for _, key := range it.Requires {
-			if other, ok := d.findNew(key.Kind, key.Name); ok && len(d.Items[other].Packages) == 0 {
+			if other, ok := d.findNew(key.Kind, key.Name); ok && !d.Items[other].Packaged {
 				d.keepFor(other, i, neededBy)
 			}
 		}
@@ -83,7 +83,7 @@ func (d *decision) keepNeedsOfFile(i int) {
 		parent, ok := d.findNew(wire.ChangeFile, dir)
 		switch {
 		case !ok:
-		case len(d.Items[parent].Packages) == 0:
+		case !d.Items[parent].Packaged:
 			d.keepFor(parent, i, "it contains %s, which stays")
 		case inUse:
 			d.keepPackages(d.Items[parent].Packages, i)
@@ -157,7 +157,7 @@ func (d *decision) keepMentioned(i int, word string) {
 	}
 	for _, kind := range []wire.ChangeKind{wire.ChangeUser, wire.ChangeGroup} {
 		other, ok := d.findNew(kind, word)
-		if ok && len(d.Items[other].Packages) == 0 {
+		if ok && !d.Items[other].Packaged {
 			d.keepFor(other, i, namedBy)
 		}
 	}
@@ -209,7 +209,7 @@ func (d *decision) keepPath(user int, file string) {
 			d.keepFor(mount, user, namedBy)
 		}
 		i, ok := d.find(wire.ChangeFile, dir)
-		if ok && wanted(i) && (d.Items[i].Link || d.Items[i].New && len(d.Items[i].Packages) == 0) {
+		if ok && wanted(i) && (d.Items[i].Link || d.Items[i].New && !d.Items[i].Packaged) {
 			d.keepFor(i, user, namedBy)
 		}
 	}

@@ -93,7 +93,7 @@ func (d *decision) findServices() {
 			s := get(name)
 			s.parts = append(s.parts, i)
 			s.mentions = append(s.mentions, it.Mentions...)
-			s.created = s.created || !it.Link && len(it.Packages) == 0
+			s.created = s.created || !it.Link && !it.Packaged
 		}
 		for _, file := range it.Files {
 			if name := serviceOf(file); name != "" && !isDropIn(file) {

@@ -154,3 +154,15 @@ func Replacements(ctx context.Context, installed map[string]*Package, removed []
 func overlap(a, b []string) bool {
 	return slices.ContainsFunc(a, func(name string) bool { return slices.Contains(b, name) })
 }
+
+// PackageRecords returns the databases, caches and logs of this host's package manager.
+func PackageRecords() []string {
+	return slices.DeleteFunc([]string{
+		"/etc/ld.so.cache", "/usr/lib/sysimage/rpm", "/var/cache/apt", "/var/cache/debconf", "/var/cache/dnf", "/var/cache/ldconfig", "/var/cache/man",
+		"/var/lib/apt", "/var/lib/dnf", "/var/lib/dpkg", "/var/lib/rpm", "/var/lib/systemd/deb-systemd-helper-enabled",
+		"/var/lib/systemd/deb-systemd-user-helper-enabled", "/var/lib/ucf", "/var/log/alternatives.log", "/var/log/apt", "/var/log/dnf.log", "/var/log/dpkg.log",
+	}, func(path string) bool {
+		_, err := os.Lstat(path)
+		return err != nil
+	})
+}
