@@ -121,8 +121,8 @@ chaos-servers: build ## three servers on PostgreSQL, killed, frozen and cut off 
 
 .PHONY: undo-property
 undo-property: native reference ## run and undo random plays, with edits, kills and full disks in between (SEED=n RUNS=n TASKS=n)
-	@VOLANT_BIN=$(CURDIR)/bin VOLANT_ANSIBLE_CORE=$(REFERENCE) VOLANT_TEST_COLLECTIONS=$(CACHE)/collections scripts/isolate.sh $(GO) test -trimpath ./e2e/undo/property -count=1 -timeout 0 -v \
-		-property.seed $(or $(SEED),1) -property.runs $(or $(RUNS),120) -property.tasks $(or $(TASKS),20)
+	@VOLANT_SYSTEMD_LAB=1 VOLANT_BIN=$(CURDIR)/bin VOLANT_ANSIBLE_CORE=$(REFERENCE) VOLANT_TEST_COLLECTIONS=$(CACHE)/collections scripts/isolate.sh $(GO) test -trimpath ./e2e/undo/property -count=1 -timeout 0 -v \
+		-property.seed $(or $(SEED),1) -property.runs $(or $(RUNS),120) -property.hosts $(or $(RUNS),120) -property.tasks $(or $(TASKS),20)
 
 .PHONY: sequences
 sequences: native ## random requests, approvals, pushes and restarts, compared with a model of the manual (SEED=n RUNS=n LENGTH=n)
