@@ -16,7 +16,7 @@ func TestUndoBatchesReverseThoseOfTheRun(t *testing.T) {
 	)
 	play := func(hosts string) []record.Line { return []record.Line{&record.Play{Hosts: strings.Fields(hosts)}} }
 	changes := func(task uint64, kind wire.ChangeKind, hosts string) (lines []record.Line) {
-		for _, host := range strings.Fields(hosts) {
+		for host := range strings.FieldsSeq(hosts) {
 			lines = append(lines, &record.Changes{Task: task, Host: host, Changes: []wire.Change{{Kind: kind}}})
 		}
 		return lines

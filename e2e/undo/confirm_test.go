@@ -37,6 +37,12 @@ func TestOnlyATypedUndoAsks(t *testing.T) {
 		t.Errorf("expected a declined undo to leave no record, got %q", runIDs(l))
 	}
 
+	out = typed(l, "exec volant undo -i "+l.File("empty.ini", "other\n")+" "+run, 2, question, "y\n")
+	if strings.Count(out, "has left the inventory") != 2 {
+		t.Errorf("expected the preview and the undo to refuse a host that has left the inventory:\n%s", out)
+	}
+
+	before = runIDs(l)
 	out = typed(l, "exec volant undo -K "+run, 0, "BECOME password", "unused-password\n", question, "y\n")
 	l.Want(out, 0, 0, "\nundone: h1")
 	wantFile(t, conf, "port 1\n")

@@ -39,7 +39,7 @@ func sayOrigin(j *cli.Session, opt *undoOptions, s *record.Summary) {
 
 // choiceNotes says why a run may not be the one that the user means. It must be called in the user's directory.
 func choiceNotes(j *cli.Session, opt *undoOptions, plan *reversal.Plan) (notes []string) {
-	here := j.Process.Dir
+	here := j.Dir
 	elsewhere := plan.Dir != "" && !sameDirectory(plan.Dir, here) && opt.Directory == ""
 	if elsewhere {
 		notes = append(notes, fmt.Sprintf("Run %s was started in another directory: %s.", plan.ID, plan.Dir))
