@@ -48,7 +48,7 @@ func TestCIRunsATestOfEachSafetyFeature(t *testing.T) {
 	excluded := testsOutsideCI(t)
 	for feature, want := range map[string]struct{ pkg, test, subtest string }{
 		"an sshd lockout is reverted":           {"e2e/undo", "TestLockouts", "sshd"},
-		"a firewall lockout is reverted":        {"e2e/undo", "TestLockouts", "firewall"},
+		"a firewall lockout is reverted":        {"e2e/undo", "TestFirewallLockouts", ""},
 		"a healthy armed run is kept":           {"e2e/undo", "TestNoLockout", ""},
 		"an interrupted undo can be repeated":   {"e2e/undo", "TestInterruptedUndo", ""},
 		"a rollout changes hosts and is undone": {"e2e/jobruns", "TestRolloutIsApprovedAndUndone", ""},
