@@ -17,6 +17,7 @@ import (
 	"volant/controller/events"
 	"volant/controller/record"
 	"volant/controller/run"
+	"volant/internal/lazyregexp"
 )
 
 // yesVariable has the effect of --yes.
@@ -64,6 +65,9 @@ func ask(ctx context.Context, j *cli.Session, opt *undoOptions, id string, previ
 	return nil
 }
 
+// reusableAnswer matches the questions of SSH logins that are not about a one-time code.
+var reusableAnswer = lazyregexp.New(`passphrase for|'s password|\) Password`)
+
 // rememberPassphrases notes the passphrases and passwords that SSH logins ask for. After a call of
 // replay, each question is answered once from those notes.
 func rememberPassphrases(q *run.Questions) (replay func()) {
@@ -83,7 +87,7 @@ func rememberPassphrases(q *run.Questions) (replay func()) {
 			return answer, nil
 		}
 		answer, err := ask(ctx, prompt)
-		if err == nil && (strings.Contains(prompt, "passphrase for") || strings.Contains(prompt, "'s password")) { // not a one-time code
+		if err == nil && reusableAnswer.MatchString(prompt) {
 			mu.Lock()
 			defer mu.Unlock()
 			noted[prompt] = answer

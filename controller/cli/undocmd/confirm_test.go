@@ -9,7 +9,7 @@ import (
 )
 
 func TestPassphrasesOfThePreviewAreNotAskedAgain(t *testing.T) {
-	const key, code = "Enter passphrase for key 'id': ", "Verification code: "
+	const key, password, code = "Enter passphrase for key 'id': ", "(ops@h1) Password: ", "(ops@h1) One-time password: "
 	asked := 0
 	q := &run.Questions{Passphrase: func(context.Context, string) (string, error) {
 		asked++
@@ -25,7 +25,9 @@ func TestPassphrasesOfThePreviewAreNotAskedAgain(t *testing.T) {
 	want(key, "answer 1")
 	want(key, "answer 2") // the first was wrong
 	want(code, "answer 3")
+	want(password, "answer 4")
 	replay()
+	want(password, "answer 4")
 	want(key, "answer 2")
-	want(code, "answer 4")
+	want(code, "answer 5")
 }
