@@ -18,7 +18,7 @@ import (
 const hostState = `find /etc /home/app* -printf '%p\t%y %m %U:%G %l\n' 2>/dev/null
 find /etc -type f -exec sha256sum {} + | sed -E 's/^(\S+)  (.*)/\2\t\1/'
 dpkg-query -W -f '${Package}\t${Version} ${Status}\n' | grep -v config-files
-systemctl list-units --type=service --state=running --plain --no-legend | grep -v 'user@\|volant\|hostnamed' | sed -E 's/\.service.*/\trunning/'
+systemctl list-units --type=service --state=running --plain --no-legend | grep -v 'user@\|volant\|hostnamed\|timedated' | sed -E 's/\.service.*/\trunning/'
 sysctl -a -r '^net.ipv[46].(conf|tcp_|icmp_|ip_)' 2>/dev/null | sed 's/ = /\t/'
 findmnt -rno TARGET,OPTIONS | grep -v ^/run | sed 's/ /\t/'
 printf 'hostname\t%s\ncrontab\t%s\n' "$(hostname)" "$(crontab -l 2>/dev/null | sha256sum)"`

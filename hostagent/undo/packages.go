@@ -74,6 +74,7 @@ func (p *plan) addPackageFacts(ctx context.Context) {
 			p.addPackaged(ctx, it, chain, listedBy)
 		}
 	}
+	p.addLeftoverDirectories()
 	if len(p.packages) > 0 && len(removed) > 0 {
 		p.addReplacements(ctx, removed)
 	}
@@ -129,9 +130,18 @@ func (p *plan) outlastsPackage(it *decide.Item, listedBy map[string][]string) bo
 		return false
 	}
 	owners := listedBy[it.Name]
-	return len(owners) == 0 || slices.ContainsFunc(owners, func(name string) bool {
-		return p.packages[name].Conffiles[it.Name] || it.Dir && !p.packages[name].RPM
-	})
+	return len(owners) == 0 || slices.ContainsFunc(owners, func(name string) bool { return p.packages[name].Conffiles[it.Name] })
+}
+
+// addLeftoverDirectories marks the directories of packages that are not empty when those are removed.
+func (p *plan) addLeftoverDirectories() {
+	for _, it := range p.host.Items {
+		for dir := filepath.Dir(it.Name); it.Leftover && len(dir) > 1; dir = filepath.Dir(dir) {
+			if i, ok := p.index[subject{it.Kind, dir}]; ok && p.host.Items[i].Packaged && p.host.Items[i].New {
+				p.host.Items[i].Leftover = true
+			}
+		}
+	}
 }
 
 // addReplacements keeps the packages that took the place of removed ones, which an undo cannot install again.
