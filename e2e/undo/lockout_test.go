@@ -24,6 +24,15 @@ func TestLockouts(t *testing.T) {
 			g.revert("- replace: {path: /etc/systemd/network/10-host0.network, regexp: 'Address=.*', replace: Address=192.0.2.1/24}\n",
 				"networkctl reload; until ip address | grep -q 192.0.2.1; do sleep 0.1; done")
 		}},
+		{"network change by a task that does not end", func(g *guarded) {
+			g.sh("echo 'ip route add 192.0.2.0/24 dev host0' > /run/script")
+			g.kill("", "sh /run/script")
+			g.waitFor("test -e /var/lib/volant-lockout/*/network")
+			g.sh("systemctl kill -s KILL user-$(id -u deploy).slice")
+			g.setDeadline(0)
+			g.wantReverted()
+			g.wantOutput("ip route show 192.0.2.0/24", "")
+		}},
 		{"commands", func(g *guarded) {
 			g.sh("ip route add 198.51.100.0/24 dev host0")
 			before := g.sh("ip route")

@@ -13,6 +13,7 @@ import (
 	"path/filepath"
 	"slices"
 	"strconv"
+	"sync"
 	"time"
 
 	"golang.org/x/sys/unix"
@@ -121,22 +122,26 @@ func enter(ctx context.Context, dir string, t *wire.Task, store string) (_ conte
 		return nil, nil, ErrClosed
 	}
 	ctx, cancel := context.WithCancelCause(ctx)
-	go func() { // ends with ctx
+	note, stop := watchLive(dir, t)
+	var polling sync.WaitGroup
+	polling.Go(func() { // ends with ctx
 		for {
 			select {
 			case <-ctx.Done():
 				return
 			case <-time.After(pollEvery):
 			}
+			note() // the sub-task may never end, if it has cut off a file server
 			if unix.Access(filepath.Join(dir, Closed), unix.F_OK) == nil {
 				cancel(ErrClosed)
 			}
 		}
-	}()
-	note := watchLive(dir, t)
+	})
 	return ctx, func() {
 		cancel(nil)
+		polling.Wait()
 		note()
+		stop()
 		_ = f.Close()
 	}, nil
 }

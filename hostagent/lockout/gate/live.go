@@ -28,11 +28,11 @@ var networkWords = lazyregexp.New(`\b(ip|ifconfig|ifdown|route|nmcli|netplan|net
 const routeGroups = unix.RTMGRP_LINK | unix.RTMGRP_IPV4_IFADDR | unix.RTMGRP_IPV4_ROUTE | unix.RTMGRP_IPV4_RULE |
 	unix.RTMGRP_IPV6_IFADDR | unix.RTMGRP_IPV6_ROUTE | 1<<(unix.RTNLGRP_IPV6_RULE-1)
 
-// watchLive returns a function that notes which live state changed in the meantime. A command line
-// that names a tool counts at once, since it may act in the background or outlive this process.
-func watchLive(dir string, t *wire.Task) (note func()) {
+// watchLive returns a function that notes which live state has changed so far, and one that ends the
+// watch. A command line that names a tool counts at once, since it may act in the background or outlive this process.
+func watchLive(dir string, t *wire.Task) (note, stop func()) {
 	if os.Geteuid() != 0 {
-		return func() {}
+		return func() {}, func() {}
 	}
 	mark := func(name string) { _ = os.WriteFile(filepath.Join(dir, name), nil, 0o600) } // fails once disarmed
 	program := !t.Native
@@ -53,28 +53,31 @@ func watchLive(dir string, t *wire.Task) (note func()) {
 		program = true
 	}
 	rules, routes := listen(unix.NETLINK_NETFILTER, 1<<(unix.NFNLGRP_NFTABLES-1)), listen(unix.NETLINK_ROUTE, routeGroups)
-	return func() {
-		if rules() || program && legacyTables() {
+	note = func() {
+		if announced(rules) || program && legacyTables() {
 			mark(Firewall)
 		}
-		if routes() {
+		if announced(routes) {
 			mark(Network)
 		}
 	}
+	return note, func() { _, _ = unix.Close(rules), unix.Close(routes) }
 }
 
-// listen returns a function, to be called once, that reports whether the kernel announced a change.
-func listen(protocol int, groups uint32) (changed func() bool) {
+// listen returns a socket on which the kernel announces changes, or -1.
+func listen(protocol int, groups uint32) int {
 	fd, err := unix.Socket(unix.AF_NETLINK, unix.SOCK_RAW|unix.SOCK_CLOEXEC|unix.SOCK_NONBLOCK, protocol)
 	if err != nil {
-		return func() bool { return false }
+		return -1
 	}
 	_ = unix.Bind(fd, &unix.SockaddrNetlink{Family: unix.AF_NETLINK, Groups: groups}) // refused where nothing can be changed either
-	return func() bool {
-		_, err := unix.Read(fd, make([]byte, 1))
-		_ = unix.Close(fd)
-		return !errors.Is(err, unix.EAGAIN)
-	}
+	return fd
+}
+
+// announced reports whether a socket of listen has received anything.
+func announced(fd int) bool {
+	_, _, err := unix.Recvfrom(fd, make([]byte, 1), unix.MSG_PEEK)
+	return fd >= 0 && !errors.Is(err, unix.EAGAIN)
 }
 
 // legacyTables reports whether iptables-legacy is in use, whose changes the kernel does not announce.
