@@ -143,7 +143,9 @@ func (x *Executor) Execute(ctx context.Context, t *Conversation, task *wire.Task
 			done <- Fault(wire.FaultInternal, false, err)
 			return
 		}
+		stopYielding := x.undo.Yield(task)
 		out := x.execute(ctx, cancel, r, task, output)
+		stopYielding()
 		if r.recorder != nil {
 			span := watch.Begin(stopwatch.Undo, "")
 			out.Changes = r.recorder.End(ctx)

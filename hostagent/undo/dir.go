@@ -13,10 +13,13 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// Suffixes of the files of a run, after logName. All but the log are empty, so that a full disk can take them.
+// Suffixes of the files of a run, after logName. All but the log and the content files are markers,
+// which work while they are empty, so that a full disk can take them.
 const (
 	logSuffix        = ".log"
-	armedSuffix      = ".armed"      // the host may have to undo the run by itself
+	contentSuffix    = ".content"    // see contentName
+	armedSuffix      = ".armed"      // the host may have to undo the run by itself; it has the guard's ID
+	rolloutSuffix    = ".rollout"    // a rollout may have to undo the run; it has wire.UndoScope.Rollout
 	incompleteSuffix = ".incomplete" // a change is missing from the log
 	dueSuffix        = ".due"        // restarts that an undo still has to make
 	expiredSuffix    = ".expired"    // the log was removed
@@ -113,7 +116,7 @@ func ownerOf(st fs.FileInfo) int {
 func (d *directory) close() { _ = unix.Close(d.fd) }
 
 func (d *directory) open(name string, flags int) (*os.File, error) {
-	fd, err := unix.Openat(d.fd, name, flags|unix.O_NOFOLLOW|unix.O_CLOEXEC, 0o600)
+	fd, err := unix.Openat(d.fd, name, flags|unix.O_NOFOLLOW|unix.O_NONBLOCK|unix.O_CLOEXEC, 0o600)
 	if err == nil {
 		if err = d.private(fd, unix.S_IFREG, 0o600); err == nil {
 			return os.NewFile(uintptr(fd), name), nil

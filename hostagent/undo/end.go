@@ -55,9 +55,7 @@ func (r *Recorder) End(ctx context.Context) *wire.Changes {
 	r.flush(false)
 	r.entries = slices.DeleteFunc(r.entries, (*entry).unchanged)
 	for _, e := range r.entries {
-		content := &contentWriter{r: r, e: e}
-		_, _ = content.Write(e.held) // the entry has the error
-		content.emit()
+		r.saveContent(e, e.held)
 	}
 	r.flush(false)
 	if len(r.entries) == 0 && r.out.log == nil {

@@ -35,6 +35,8 @@ type entry struct {
 	// Packaged says that it was observed while packages changed.
 	Packaged bool `cbor:"17,keyasint,omitempty"`
 	NoDiff   bool `cbor:"20,keyasint,omitempty"` // see wire.UndoScope
+	// ContentFile is the number of the content file without which it cannot be restored, or 0. See contentName.
+	ContentFile int `cbor:"23,keyasint,omitempty"`
 
 	settled bool // After is known
 	inTree  bool

@@ -47,6 +47,10 @@ type head struct {
 	// Named are the changed resources other than files, and Undo says that an undo changed them. 0.3.0 writes neither.
 	Named []named `cbor:"15,keyasint,omitempty"`
 	Undo  bool    `cbor:"16,keyasint,omitempty"`
+	// MaxBytes is, in a key frame, the size limit with which the run was recorded.
+	MaxBytes int64 `cbor:"10,keyasint,omitempty"`
+	// Delta says that a progress frame has a progressDelta, and not all entries.
+	Delta bool `cbor:"11,keyasint,omitempty"`
 }
 
 // author tells who changed the files of an end frame.

@@ -29,7 +29,7 @@ type step struct {
 	id       stepID
 	time     int64 // ascending, even if the clock was set back
 	before   []frame
-	progress *frame // the latest
+	progress []frame // the latest complete one, and the deltas after it
 	end      *frame
 	empty    bool
 	content  map[[2]int]frame // by entry and part
@@ -44,6 +44,8 @@ type history struct {
 	steps   []*step
 	keys    map[uint64]*dataKey
 	gaps    []string // why changes may be missing
+
+	contents contentFiles
 }
 
 func (h *history) gap(why string) {
@@ -55,6 +57,7 @@ func (h *history) gap(why string) {
 func (h *history) incomplete() string { return strings.Join(h.gaps, "; ") }
 
 func (h *history) close() {
+	h.contents.close()
 	if h.file != nil {
 		_ = h.file.Close()
 	}
@@ -62,11 +65,11 @@ func (h *history) close() {
 
 // readHistory reads the plain parts of a log. The caller closes the result.
 func readHistory(d *directory, name string) (*history, error) {
-	h := &history{cbor: decoder()}
+	h := &history{cbor: decoder(), contents: contentFiles{dir: d, log: name}}
 	unlock := d.lock()
 	defer unlock()
 	if d.has(name + expiredSuffix) {
-		h.gap("the undo data of the run has expired (undo_max_age or undo_max_size)")
+		h.gap("the undo data of the run has expired (undo_max_age or undo_max_size), was dropped, or was removed to free disk space")
 	}
 	if d.has(name + incompleteSuffix) {
 		h.gap("the old state of some changes could not be saved")
@@ -77,6 +80,7 @@ func readHistory(d *directory, name string) (*history, error) {
 	} else if err != nil {
 		return nil, err
 	}
+	reading(h.file)
 	st, err := h.file.Stat()
 	if err != nil {
 		h.close()
@@ -126,7 +130,10 @@ func (h *history) index(size int64) bool {
 		case frameBefore:
 			s.before = append(s.before, f)
 		case frameProgress:
-			s.progress = &f
+			if !plain.Delta {
+				s.progress = nil
+			}
+			s.progress = append(s.progress, f)
 		case frameEnd:
 			s.end, s.empty = &f, plain.Empty
 		default:
@@ -137,13 +144,13 @@ func (h *history) index(size int64) bool {
 	return intact && valid
 }
 
-func (h *history) unseal(s *step, f frame) ([]byte, error) {
+func (h *history) unseal(file io.ReaderAt, s *step, f frame) ([]byte, error) {
 	key := h.keys[s.id.key]
 	if key == nil {
 		return nil, errNoKey
 	}
 	sealed := make([]byte, f.length)
-	if _, err := h.file.ReadAt(sealed, f.at); err != nil {
+	if _, err := file.ReadAt(sealed, f.at); err != nil {
 		return nil, errDamaged
 	}
 	return key.unseal(sealed, f.plain)
@@ -160,7 +167,7 @@ func (h *history) decrypt(keys [][]byte) error {
 		h.keys[key.id] = key
 	}
 	read := func(s *step, f frame, to any) bool {
-		b, err := h.unseal(s, f)
+		b, err := h.unseal(h.file, s, f)
 		if err == nil && h.cbor.Unmarshal(b, to) != nil {
 			err = errDamaged
 		}
@@ -179,8 +186,9 @@ func (h *history) decrypt(keys [][]byte) error {
 		ended := s.end != nil && read(s, *s.end, &final)
 		if ended {
 			s.entries = final
-		} else if s.progress != nil && read(s, *s.progress, &final) {
-			s.entries = append(final, s.entries...)
+		} else {
+			observed := replayProgress(s.progress, func(f frame, to any) bool { return read(s, f, to) })
+			s.entries = append(observed, s.entries...)
 		}
 		s.entries = slices.DeleteFunc(s.entries, func(e *entry) bool { return e == nil })
 		for _, e := range s.entries {
@@ -190,7 +198,7 @@ func (h *history) decrypt(keys [][]byte) error {
 	return nil
 }
 
-// content returns the old content of an entry.
+// content returns the old content of an entry. If that was given up, reading fails with resource.ErrNotReversed.
 func (h *history) content(e *entry) io.Reader { return &contentReader{h: h, e: e} }
 
 type contentReader struct {
@@ -202,14 +210,18 @@ type contentReader struct {
 
 func (r *contentReader) Read(p []byte) (n int, err error) {
 	for len(r.rest) == 0 {
+		file, frames, err := r.h.contentOf(r.e)
+		if err != nil {
+			return 0, err
+		}
 		if r.part >= r.e.Parts {
 			return 0, io.EOF
 		}
-		f, ok := r.e.step.content[[2]int{r.e.N, r.part}]
+		f, ok := frames[[2]int{r.e.N, r.part}]
 		if !ok {
 			return 0, errDamaged
 		}
-		if r.rest, err = r.h.unseal(r.e.step, f); err != nil {
+		if r.rest, err = r.h.unseal(file, r.e.step, f); err != nil {
 			return 0, err
 		}
 		r.part++

@@ -62,7 +62,9 @@ func (u *undoer) judge(ctx context.Context, e *entry) (now resource.State, err e
 		return now, fmt.Errorf("%w; it is now %s", errEdited, cmp.Or(now.Summary, "absent"))
 	}
 	if _, err := io.Copy(io.Discard, u.h.content(e)); err != nil {
-		u.h.gap(err.Error())
+		if !errors.Is(err, resource.ErrNotReversed) {
+			u.h.gap(err.Error())
+		}
 		return now, err
 	}
 	return now, nil

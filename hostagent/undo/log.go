@@ -1,6 +1,7 @@
 package undo
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -34,11 +35,15 @@ type runLog struct {
 	maxAge     time.Duration
 	maxBytes   int64
 	armed      bool
-	size       int64 // of the file, after this process last wrote to it
-	others     int64 // bytes of the other logs
-	countedAt  int64 // size when others was counted
-	listed     bool  // the directory was synced
-	gap        bool  // incompleteSuffix is still to be created
+	guard      string          // in the marker with armedSuffix
+	rollout    string          // likewise, with rolloutSuffix
+	size       int64           // of the file, after this process last wrote to it
+	others     int64           // bytes of the other files that count toward maxBytes
+	unrelated  int64           // bytes of the runs with another limit
+	grown      int64           // bytes written since those were counted
+	listed     bool            // the directory was synced
+	gap        bool            // incompleteSuffix is still to be created
+	unsynced   map[string]bool // content files
 	syncing    *time.Timer
 }
 
@@ -94,18 +99,15 @@ func (l *runLog) prepare(scope *wire.UndoScope) (_ *dataKey, err error) {
 		return nil, err
 	}
 	l.markGap()
-	if scope.Armed && !l.armed {
-		if err := l.dir.mark(l.name + armedSuffix); err != nil {
-			return nil, err
-		}
-		l.armed, l.listed = true, false
+	if err := l.pin(scope); err != nil {
+		return nil, err
 	}
 	if l.key == nil {
 		if l.key, err = newKey(); err != nil {
 			return nil, err
 		}
 		unlock := l.dir.lock()
-		l.count(0)
+		l.count(0, false)
 		unlock()
 	}
 	all := slices.Clip(l.recipients)
@@ -117,7 +119,7 @@ func (l *runLog) prepare(scope *wire.UndoScope) (_ *dataKey, err error) {
 	if len(all) == 0 || len(all) > len(l.recipients) {
 		wrapped, err := l.key.wrap(scope.Run, scope.Host, all)
 		if err == nil {
-			err = l.write(appendFrame(nil, &head{Kind: frameKey, Key: l.key.id, Wrapped: wrapped}, nil, nil), margin{})
+			err = l.write(appendFrame(nil, &head{Kind: frameKey, Key: l.key.id, Wrapped: wrapped, MaxBytes: l.maxBytes}, nil, nil), margin{})
 		}
 		if err != nil {
 			return nil, err
@@ -125,6 +127,23 @@ func (l *runLog) prepare(scope *wire.UndoScope) (_ *dataKey, err error) {
 		l.recipients = all
 	}
 	return l.key, nil
+}
+
+// pin keeps the run from being removed while a guard or a rollout may undo it. The caller holds mu.
+func (l *runLog) pin(scope *wire.UndoScope) error {
+	if scope.Armed && (!l.armed || l.guard != scope.Guard) {
+		if err := l.dir.markWith(l.name+armedSuffix, scope.Guard); err != nil {
+			return err
+		}
+		l.armed, l.guard, l.listed = true, scope.Guard, false
+	}
+	if scope.Rollout != "" && l.rollout != scope.Rollout {
+		if err := l.dir.markWith(l.name+rolloutSuffix, scope.Rollout); err != nil {
+			return err
+		}
+		l.rollout, l.listed = scope.Rollout, false
+	}
+	return nil
 }
 
 // append writes frames if they leave the margin free.
@@ -169,7 +188,12 @@ func (l *runLog) write(frames []byte, m margin) error {
 		_ = l.file.Truncate(st.Size)
 		return fmt.Errorf("writing the undo store: %w", errors.Unwrap(err))
 	}
-	l.size = end
+	l.size, l.grown = end, l.grown+int64(len(frames))
+	l.syncSoon()
+	return nil
+}
+
+func (l *runLog) syncSoon() {
 	if l.syncing == nil {
 		l.syncing = time.AfterFunc(syncAfter, func() {
 			if l.sync() != nil {
@@ -177,7 +201,6 @@ func (l *runLog) write(frames []byte, m margin) error {
 			}
 		})
 	}
-	return nil
 }
 
 // sync waits until what was appended is on disk. Others can append meanwhile.
@@ -187,22 +210,30 @@ func (l *runLog) sync() error {
 		l.syncing.Stop()
 	}
 	l.syncing = nil
-	file, dir := l.file, -1
-	if file != nil && !l.listed {
+	file, dir, listed, contents := l.file, -1, l.listed, l.unsynced
+	if file != nil && (!listed || len(contents) > 0) {
 		dir, _ = unix.Openat(l.dir.fd, ".", unix.O_RDONLY|unix.O_CLOEXEC, 0)
-		l.listed = true
+		l.listed, l.unsynced = true, nil
 	}
 	l.mu.Unlock()
 	if file == nil {
 		return nil
 	}
-	err := file.Sync()
+	var err error
+	for name := range contents {
+		err = cmp.Or(err, syncContent(dir, name))
+	}
+	if failure := file.Sync(); !errors.Is(failure, os.ErrClosed) {
+		err = cmp.Or(err, errors.Unwrap(failure))
+	}
 	if dir >= 0 {
-		_ = unix.Fsync(dir) // not every file system can
+		if !listed {
+			_ = unix.Fsync(dir) // not every file system can
+		}
 		_ = unix.Close(dir)
 	}
-	if err != nil && !errors.Is(err, os.ErrClosed) {
-		return fmt.Errorf("syncing the undo store: %w", errors.Unwrap(err))
+	if err != nil {
+		return fmt.Errorf("syncing the undo store: %w", err)
 	}
 	return nil
 }
@@ -225,7 +256,7 @@ func (l *runLog) markGap() {
 func (l *runLog) storeBytes() int64 {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	return l.others + l.size
+	return l.others + l.unrelated + l.size
 }
 
 func (l *runLog) close() {
@@ -255,4 +286,5 @@ func (l *runLog) closeFiles() {
 		l.dir.close()
 	}
 	l.file, l.dir, l.key, l.recipients, l.size, l.armed, l.listed = nil, nil, nil, nil, 0, false, false
+	l.rollout, l.unsynced = "", nil
 }

@@ -1,38 +1,26 @@
 package undo
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
-	"os"
 	"slices"
-	"strings"
 	"time"
 
-	"golang.org/x/sys/unix"
-
-	"volant/hostagent/lockout/gate"
-	"volant/wire"
+	"volant/hostagent/undo/space"
 )
 
-const (
-	// armedFor is how long after its last change an armed run is kept whatever the limits say.
-	armedFor = wire.MaxLockout + time.Hour
-	// Runs are reported as expired, instead of unknown, within these bounds.
-	markersFor = 90 * 24 * time.Hour
-	maxMarkers = 2000
-	// expireEvery bounds the wait for the next expiry, as the clock may be set and other processes add runs.
-	expireEvery = 6 * time.Hour
-	// maxDiskReserve bounds the twentieth of the file system that old content never takes.
-	maxDiskReserve = 256 << 20
-)
+// largeContent is the size from which a content file is removed before older ones.
+const largeContent = 1 << 20
 
 var errDiskFull = errors.New("the disk of the undo store is almost full")
 
 // margin is what a write must leave free. With the zero value, it may use everything.
 type margin struct {
-	content bool  // old content leaves room for the records of the run, and for other users of the disk
-	store   int64 // bytes for the end of the sub-task
-	disk    int64 // bytes that the sub-task is about to write
+	content  bool  // old content leaves room for the records of the run, and for other users of the disk
+	separate bool  // it goes into a content file, and does not displace small changes
+	store    int64 // bytes for the end of the sub-task
+	disk     int64 // bytes that the sub-task is about to write
 }
 
 // reserve makes room for n bytes of old content.
@@ -46,7 +34,7 @@ func (l *runLog) reserve(n int64, m margin) error {
 	return l.admit(n, m)
 }
 
-// admit removes older runs until n more bytes fit. It removes none for what can never fit. The caller holds both locks.
+// admit removes older data until n more bytes fit. It removes none for what cannot fit. The caller holds both locks.
 func (l *runLog) admit(n int64, m margin) error {
 	need := n + m.store
 	if m.content {
@@ -56,16 +44,17 @@ func (l *runLog) admit(n int64, m margin) error {
 	if l.size+need > l.maxBytes {
 		return tooLarge()
 	}
-	var fsys unix.Statfs_t
-	if m.content && unix.Fstatfs(l.dir.fd, &fsys) == nil && fsys.Blocks > 0 {
-		block := int64(fsys.Bsize)                                                                //nolint:unconvert // the type depends on the system
-		if int64(fsys.Bavail)*block-n-m.disk < min(int64(fsys.Blocks)*block/20, maxDiskReserve) { //nolint:gosec // far smaller
+	if demand := space.Demand(n + m.disk); m.content && space.Fstat(l.dir.fd).Short(demand) {
+		if !m.separate {
+			l.dir.giveWay(demand)
+		}
+		if space.Fstat(l.dir.fd).Short(demand) {
 			return errDiskFull
 		}
 	}
 	// Other runs may be growing, too.
-	if l.others+l.size+need > l.maxBytes || l.size-l.countedAt > l.maxBytes/64 {
-		l.count(need)
+	if l.others+l.size+need > l.maxBytes || l.grown > l.maxBytes/64 {
+		l.count(need, m.separate)
 	}
 	if l.others+l.size+need > l.maxBytes {
 		return tooLarge()
@@ -73,125 +62,104 @@ func (l *runLog) admit(n int64, m margin) error {
 	return nil
 }
 
-// count measures the other logs, after removing those that are too old or in the way of need bytes.
-func (l *runLog) count(need int64) {
-	logs := slices.DeleteFunc(l.dir.list(logSuffix), func(f listed) bool { return f.name == l.name })
-	l.others, l.countedAt = 0, l.size
-	for _, f := range logs {
-		l.others += f.size
-	}
-	for _, f := range logs {
-		if (time.Since(f.modified) > l.maxAge || l.others+l.size+need > l.maxBytes) && l.dir.expire(f) {
-			l.others -= f.size
-		}
-	}
-}
-
-// listed is a file of a store.
-type listed struct {
-	name     string // without the suffix
-	size     int64
-	modified time.Time
-}
-
-// list returns the files with a suffix, the oldest first.
-func (d *directory) list(suffix string) (files []listed) {
-	fd, err := unix.Openat(d.fd, ".", unix.O_RDONLY|unix.O_CLOEXEC, 0)
-	if err != nil {
-		return nil
-	}
-	dir := os.NewFile(uintptr(fd), ".")
-	defer dir.Close() //nolint:errcheck // only read
-	names, _ := dir.Readdirnames(-1)
-	for _, name := range names {
-		var st unix.Stat_t
-		if base, ok := strings.CutSuffix(name, suffix); ok && unix.Fstatat(d.fd, name, &st, unix.AT_SYMLINK_NOFOLLOW) == nil {
-			files = append(files, listed{base, st.Size, time.Unix(st.Mtim.Unix())})
-		}
-	}
-	slices.SortFunc(files, func(a, b listed) int { return a.modified.Compare(b.modified) })
-	return files
-}
-
-// expire removes a log unless its run is in progress or armed. The caller holds the lock.
-func (d *directory) expire(log listed) bool {
-	if d.has(log.name+armedSuffix) && (time.Since(log.modified) < armedFor || gate.AnyArmed()) { // the clock may have been set
-		return false
-	}
-	if f, err := d.open(log.name+logSuffix, unix.O_RDWR); err == nil {
-		defer f.Close() //nolint:errcheck // only locked
-		if errors.Is(unix.Flock(int(f.Fd()), unix.LOCK_EX|unix.LOCK_NB), unix.EWOULDBLOCK) {
+// count measures the store, after removing what is too old or in the way of need bytes. Each run
+// has its own maximum age, and shares its size limit with the runs that have the same one, so the
+// settings of one project do not remove the data of another.
+func (l *runLog) count(need int64, separate bool) {
+	runs := slices.DeleteFunc(l.dir.runs(), func(r *storedRun) bool {
+		if r.name == l.name {
+			r.size = 0 // l.size has it
 			return false
 		}
-	}
-	marked := d.mark(log.name+expiredSuffix) == nil
-	if d.remove(log.name+logSuffix) != nil {
-		return false
-	}
-	if !marked {
-		_ = d.mark(log.name + expiredSuffix) // there is room now
-	}
-	_ = d.remove(log.name + armedSuffix)
-	_ = d.remove(log.name + incompleteSuffix)
-	_ = d.remove(log.name + dueSuffix)
-	return true
-}
-
-// Expire removes the runs that are older than their maximum age. It returns the time until the
-// next one is, and whether the store has any left.
-func (s *Store) Expire() (next time.Duration, more bool) {
-	d, err := s.openDir(false)
-	if err != nil {
-		return 0, false
-	}
-	defer d.close()
-	defer d.lock()()
-	for _, log := range d.list(logSuffix) {
-		maxAge := defaultMaxAge
-		if f, err := d.open(log.name+logSuffix, unix.O_RDONLY); err == nil {
-			_, maxAge, _ = readHeader(f)
-			_ = f.Close()
+		age := time.Since(r.modified)
+		if age <= l.maxAge { // Expire finds those with a lower limit
+			return false
 		}
-		left := maxAge - time.Since(log.modified)
-		if left <= 0 {
-			if d.expire(log) {
-				continue
-			}
-			left = time.Hour
-		}
-		if !more || left < next {
-			next, more = left, true
-		}
-	}
-	for _, suffix := range []string{expiredSuffix, incompleteSuffix} {
-		markers := d.list(suffix)
-		for i, m := range markers {
-			if (time.Since(m.modified) > markersFor || len(markers)-i > maxMarkers) && !d.has(m.name+logSuffix) {
-				_ = d.remove(m.name + suffix)
-			}
-		}
-	}
-	return next, more
-}
-
-// expireIn schedules Expire, unless it is due earlier.
-func (s *Store) expireIn(wait time.Duration) {
-	wait = min(wait, expireEvery)
-	at := time.Now().Add(wait)
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	if s.closed || s.expiry != nil && s.expiryAt.Before(at) {
+		maxAge, _ := l.dir.limits(r)
+		return age > maxAge && l.dir.expire(r)
+	})
+	l.others, l.unrelated, l.grown = totalOf(runs), 0, 0
+	if l.others+l.size+need <= l.maxBytes {
 		return
 	}
-	if s.expiry != nil {
-		s.expiry.Stop()
-	}
-	s.expiryAt, s.expiry = at, time.AfterFunc(wait, func() {
-		s.mu.Lock()
-		s.expiry = nil
-		s.mu.Unlock()
-		if next, more := s.Expire(); more {
-			s.expireIn(next)
-		}
+	runs = slices.DeleteFunc(runs, func(r *storedRun) bool {
+		_, maxBytes := l.dir.limits(r)
+		return r.name != l.name && maxBytes != l.maxBytes
 	})
+	l.others, l.unrelated = totalOf(runs), l.others-totalOf(runs)
+	for _, v := range choose(l.victims(runs, separate), l.others+l.size+need-l.maxBytes) {
+		if l.dir.evict(v) {
+			l.others -= v.size
+		}
+	}
+}
+
+func totalOf(runs []*storedRun) (size int64) {
+	for _, r := range runs {
+		size += r.total()
+	}
+	return size
+}
+
+// victim is a content file or a log that may be removed.
+type victim struct {
+	listed
+	run *storedRun
+	log bool
+}
+
+func (d *directory) evict(v victim) bool {
+	if v.log {
+		return d.expire(v.run)
+	}
+	return d.removeContent(v.name)
+}
+
+// victims returns what may make room within the size limit, in that order: large content files,
+// other content files, and logs. For a content file, logs keep half of the limit, and the run keeps its own data.
+func (l *runLog) victims(runs []*storedRun, separate bool) []victim {
+	var large, small, logs []victim
+	var inLogs int64
+	for _, r := range runs {
+		inLogs += r.size
+	}
+	for _, r := range runs {
+		open, read := l.dir.use(r)
+		own := r.name == l.name
+		if read || own && separate || !own && open || l.dir.pinned(r) {
+			continue
+		}
+		for _, c := range r.contents {
+			if c.size >= largeContent {
+				large = append(large, victim{listed: c, run: r})
+			} else {
+				small = append(small, victim{listed: c, run: r})
+			}
+		}
+		if !own && (!separate || inLogs > l.maxBytes/2) {
+			logs, inLogs = append(logs, victim{listed: r.listed, run: r, log: true}), inLogs-r.size
+		}
+	}
+	return slices.Concat(large, small, logs)
+}
+
+// choose returns the first victims that free excess bytes, or none if all would not. It spares the
+// small content files that the larger ones make unnecessary.
+func choose(victims []victim, excess int64) []victim {
+	n := 0
+	for ; n < len(victims) && excess > 0; n++ {
+		excess -= victims[n].size
+	}
+	if excess > 0 || n == 0 {
+		return nil
+	}
+	chosen := victims[:n]
+	if chosen[n-1].log { // a log takes its content files with it
+		return chosen
+	}
+	slices.SortStableFunc(chosen, func(a, b victim) int { return cmp.Compare(a.size, b.size) })
+	for excess+chosen[0].size <= 0 {
+		excess, chosen = excess+chosen[0].size, chosen[1:]
+	}
+	return chosen
 }

@@ -12,6 +12,7 @@ import (
 
 	"volant/hostagent/undo/files"
 	"volant/hostagent/undo/resource"
+	"volant/hostagent/undo/space"
 	"volant/hostagent/undo/system"
 	"volant/internal/fileio"
 	"volant/wire"
@@ -30,6 +31,7 @@ type Recorder struct {
 	scope       *wire.UndoScope
 	module      string
 	noFastPaths bool
+	demand      space.Demand
 	handler     bool   // the sub-task is a command that runs as a handler
 	command     []byte // see entry.Command
 
@@ -62,7 +64,7 @@ func (s *Store) Record(session string, task *wire.Task) *Recorder {
 	if task.Mode != wire.ModeRun {
 		return nil
 	}
-	r := &Recorder{store: s, session: session, scope: task.Undo, module: task.Module, noFastPaths: task.NoFastPaths}
+	r := &Recorder{store: s, session: session, scope: task.Undo, module: task.Module, noFastPaths: task.NoFastPaths, demand: space.DemandOf(task)}
 	if task.Undo.Handler {
 		r.keepCommand(task)
 	}
@@ -102,6 +104,7 @@ func (r *Recorder) Describe(ctx context.Context, c resource.Change) {
 	if r.accounts == nil && (c.Kind == wire.ChangeProgram || ofAccount(c.Kind)) {
 		r.accounts = stampAccounts()
 	}
+	written := r.out.files
 	switch {
 	case c.Kind == wire.ChangeProgram:
 		r.program(ctx, c)
@@ -118,6 +121,9 @@ func (r *Recorder) Describe(ctx context.Context, c resource.Change) {
 		r.save(ctx, c)
 	}
 	r.flush(true)
+	if r.out.files > written && r.demand == space.Unknown { // the sub-task has yet to write
+		r.store.GiveWay(r.demand)
+	}
 }
 
 func (r *Recorder) program(ctx context.Context, c resource.Change) {
@@ -195,9 +201,10 @@ func (r *Recorder) save(ctx context.Context, c resource.Change) *entry {
 			return e
 		}
 	}
-	content := &contentWriter{r: r, e: e}
+	content := &contentWriter{r: r, e: e, file: r.out.tree}
+	r.out.tree.add(e)
 	if e.Before, err = kind.Read(ctx, e.Name, content); err == nil {
-		content.emit()
+		content.close()
 	} else {
 		e.giveUp(notSaved(err))
 		e.Metadata = e.Kind == wire.ChangeFile // enough to tell whether it changes

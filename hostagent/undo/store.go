@@ -9,6 +9,7 @@ import (
 	"encoding/hex"
 	"os"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"volant/hostagent/undo/observe"
@@ -28,6 +29,9 @@ type Store struct {
 	path     string
 	uid      int
 	observer *observe.Observer
+
+	othersMu    sync.Mutex // held while the stores of other users give way
+	othersSince atomic.Pointer[time.Time]
 
 	mu       sync.Mutex // guards what follows, and runLog.users and runLog.session
 	logs     map[string]*runLog

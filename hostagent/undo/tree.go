@@ -37,6 +37,10 @@ func (r *Recorder) saveTree(ctx context.Context, c resource.Change) {
 	for _, path := range paths {
 		r.save(ctx, resource.Change{Kind: c.Kind, Name: path, Metadata: c.Metadata, Keys: c.Keys, Tentative: held}).inTree = true
 	}
+	if r.out.tree != nil {
+		r.flushFile(r.out.tree)
+		r.out.tree = nil
+	}
 	if !r.inSavedTree(root) {
 		r.trees = append(r.trees, root)
 	}
@@ -49,16 +53,22 @@ func (r *Recorder) opaque(ctx context.Context, root, why string) {
 	r.put(e)
 }
 
+// reserveTree makes room for a tree. A large one gets a single content file, so that it is kept or given up as a whole.
 func (r *Recorder) reserveTree(paths []string, metadata bool) error {
 	const perEntry = 700 // bytes of frames, besides the path
-	var size int64
+	var records, content int64
 	for _, path := range paths {
-		size += perEntry + 3*int64(len(path))
+		records += perEntry + 3*int64(len(path))
 		if st, err := os.Lstat(path); err == nil && st.Mode().IsRegular() && !metadata {
-			size += st.Size()
+			content += st.Size()
 		}
 	}
-	return r.reserve(size)
+	file := r.fileFor(content)
+	err := r.reserve(records+content, file != nil)
+	if err == nil {
+		r.out.tree = file
+	}
+	return err
 }
 
 func (r *Recorder) inSavedTree(path string) bool {
@@ -73,11 +83,12 @@ func (r *Recorder) addNewPaths(ctx context.Context) {
 			r.opaque(ctx, root, "the directory cannot be read or has too many entries")
 			continue
 		}
-		at := slices.Index(r.entries, r.latest[subject{wire.ChangeFile, root}]) + 1
+		top := r.latest[subject{wire.ChangeFile, root}]
+		at := slices.Index(r.entries, top) + 1
 		known := len(r.entries)
 		for _, path := range paths {
 			if r.latest[subject{wire.ChangeFile, path}] == nil {
-				r.add(&entry{Kind: wire.ChangeFile, Name: path, Reversal: wire.ReversalExact})
+				r.add(&entry{Kind: wire.ChangeFile, Name: path, Reversal: wire.ReversalExact, ContentFile: top.ContentFile})
 			}
 		}
 		r.entries = slices.Concat(r.entries[:at], r.entries[known:], r.entries[at:known])

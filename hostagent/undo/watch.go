@@ -3,6 +3,7 @@ package undo
 import (
 	"cmp"
 	"context"
+	"crypto/sha256"
 	"os"
 	"path/filepath"
 	"slices"
@@ -23,7 +24,8 @@ type watch struct {
 	probe     func() bool // reports whether packages differ from the start of the survey
 	packaged  bool        // packages have changed
 	announced func()
-	tracked   []string // with links resolved
+	tracked   []string                     // with links resolved
+	logged    map[string][sha256.Size]byte // see deltaOf; nil before the first progress frame
 }
 
 // observeProgram starts the survey and the observation. The caller holds mu.
@@ -111,21 +113,6 @@ func (w *watch) end() (seen []resource.Observation) {
 	return seen
 }
 
-// progress saves what a program has changed so far, since it may end this process.
-func (r *Recorder) progress(seen []resource.Observation) {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	if r.ended || r.abandoned.Load() || r.begin() != nil {
-		return
-	}
-	w := &r.watch
-	w.packaged = w.packaged || w.probe()
-	entries := r.observed(seen)
-	r.flush(false)
-	r.buffer(new(entry), head{Kind: frameProgress}, encode(entries))
-	r.flush(true)
-}
-
 func ofPackage(o resource.Observation) bool { return o.Kind == wire.ChangePackage }
 
 // belowMount reports whether a file is hidden or shown by a mount that the sub-task described.
@@ -168,12 +155,14 @@ func (r *Recorder) observed(seen []resource.Observation) (entries []*entry) {
 		case kind == nil:
 			e.giveUp("the agent cannot restore it")
 		case saved != nil && saved.Reversal != wire.ReversalNone && saved.Before.Equal(e.Before):
-			e.Reversal, e.N, e.Parts = saved.Reversal, saved.N, saved.Parts
+			e.Reversal, e.N, e.Parts, e.ContentFile = saved.Reversal, saved.N, saved.Parts, saved.ContentFile
 		default:
 			e.Reversal = kind.Reversal()
-			content := &contentWriter{r: r, e: e}
-			_, _ = content.Write(o.Content) // the entry has the error
-			content.emit()
+			if content, err := o.OldContent(); err != nil {
+				e.giveUp(notSaved(err))
+			} else {
+				r.saveContent(e, content)
+			}
 			if r.saved == nil {
 				r.saved = map[subject]*entry{}
 			}

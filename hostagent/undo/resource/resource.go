@@ -135,8 +135,18 @@ type Observation struct {
 	Name          string
 	Before, After State
 	Content       []byte // of Before
+	// Load, if set, returns the content in place of Content, so that only one is in memory at a time.
+	Load func() ([]byte, error)
 	// Unrestorable says why the change is only reported. It is empty for one that can be reversed.
 	Unrestorable string
 	// Foreign says that another process wrote the file, so that even a described change of it must stay.
 	Foreign bool
+}
+
+// OldContent returns the content of Before.
+func (o *Observation) OldContent() ([]byte, error) {
+	if o.Load != nil {
+		return o.Load()
+	}
+	return o.Content, nil
 }
