@@ -43,10 +43,14 @@ type Store struct {
 
 // Open returns the store in dir, which is created at the first change and verified at each use.
 // Until Close, it removes runs as they expire.
-// Changes in the other directories, which are the agent's own, are not observed.
+// Changes in the other directories, which are the agent's own, are not observed. The first is observe.Options.Private.
 func Open(dir string, own ...string) *Store {
 	s := &Store{path: dir, uid: os.Geteuid(), logs: map[string]*runLog{}}
-	s.observer = observe.New(observe.Options{Exclude: append([]string{dir}, own...)})
+	opt := observe.Options{Exclude: append([]string{dir}, own...)}
+	if len(own) > 0 {
+		opt.Private = own[0]
+	}
+	s.observer = observe.New(opt)
 	s.expireIn(time.Minute)
 	return s
 }

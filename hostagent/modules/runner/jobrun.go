@@ -58,7 +58,7 @@ func RunJob(ctx context.Context, in io.Reader, out io.WriteCloser, log *slog.Log
 		return fmt.Errorf("reading the job's task: %w", err)
 	}
 	if mayChange(t) { // before the sub-task that starts the job ends
-		defer observe.New(observe.Options{}).Announce(trackedBy(t))()
+		defer observe.New(observe.Options{Private: filepath.Dir(s.Cache)}).Announce(trackedBy(t))()
 	}
 	_, err = out.Write([]byte("."))
 	if cerr := out.Close(); err == nil {

@@ -20,7 +20,7 @@ func differ(a, b *entry) bool {
 	case a.unread != "" || b.unread != "":
 		return a.id != b.id
 	}
-	return !a.state.Equal(b.state)
+	return !a.state().Equal(b.state())
 }
 
 // unknown reports that a directory may have changed.
@@ -33,7 +33,7 @@ func unknown(dir, why string) resource.Observation {
 
 // difference returns the changes of a span: removals with a directory after its entries, then the
 // others with a directory before its entries. foreign has the paths that other processes changed.
-func (t *tree) difference(s *span, overlap string, foreign map[string]string) []resource.Observation {
+func (t *tree) difference(s *span, overlap overlap, foreign map[string]string) []resource.Observation {
 	var removed, others []resource.Observation
 	lost := map[fileid.ID]string{} // files that will not come back under their old names
 	for _, path := range slices.Sorted(maps.Keys(s.before)) {
@@ -41,16 +41,19 @@ func (t *tree) difference(s *span, overlap string, foreign map[string]string) []
 		if !differ(before, after) || t.belowUnread(s, path) {
 			continue
 		}
-		o := resource.Observation{Kind: wire.ChangeFile, Name: path, Unrestorable: cmp.Or(overlap, s.obstacle(path, before, after, foreign))}
+		o := resource.Observation{Kind: wire.ChangeFile, Name: path, Unrestorable: cmp.Or(overlap.all, s.obstacle(path, before, after, foreign))}
+		if o.Unrestorable == "" && overlap.shared && t.shared(s, path) {
+			o.Unrestorable = overlapped
+		}
 		if who, ok := foreign[path]; ok && who != inferred { // this process's own writes have no alibi
 			o.Foreign, o.Unrestorable = true, byOther+who
 		}
 		if after != nil {
-			o.After = after.state
+			o.After = after.state()
 		}
 		skip := t.volatile(path, before, after)
 		if before != nil {
-			o.Before = before.state
+			o.Before = before.state()
 			if !before.dir && (skip || o.Unrestorable != "") {
 				lost[before.identity()] = path
 			}
@@ -58,11 +61,8 @@ func (t *tree) difference(s *span, overlap string, foreign map[string]string) []
 		if skip {
 			continue
 		}
-		if o.Unrestorable == "" {
-			var err error
-			if o.Content, err = before.oldContent(t.o.limits.file); err != nil {
-				o.Unrestorable = "its old content is damaged"
-			}
+		if o.Unrestorable == "" && before != nil {
+			o.Load = before.read.oldContent
 		}
 		if after == nil {
 			removed = append(removed, o)
@@ -73,11 +73,20 @@ func (t *tree) difference(s *span, overlap string, foreign map[string]string) []
 	for i, o := range others {
 		// Undoing half of a rename would delete the only copy.
 		if from := lost[t.entries[o.Name].identity()]; from != "" && from != o.Name && o.Unrestorable == "" {
-			others[i].Content, others[i].Unrestorable = nil, "it was moved from "+from+", which cannot be restored"
+			others[i].Load, others[i].Unrestorable = nil, "it was moved from "+from+", which cannot be restored"
 		}
 	}
 	slices.Reverse(removed)
 	return t.withTruncated(s, append(removed, others...))
+}
+
+// shared reports whether another user could have changed a file, and the kernel would not have told.
+func (t *tree) shared(s *span, path string) bool {
+	if t.watch != nil && t.watch.source == (fanotify{}) {
+		return false
+	}
+	dir := filepath.Dir(path)
+	return slices.ContainsFunc([]*entry{s.before[path], s.before[dir], t.entries[dir]}, func(e *entry) bool { return e != nil && e.shared })
 }
 
 // identity is what a rename keeps of a file.
@@ -131,8 +140,11 @@ func (s *span) obstacle(path string, before, after *entry, foreign map[string]st
 			return byOther + who
 		}
 	}
-	if before != nil && cmp.Or(before.unread, before.unkept) != "" {
-		return cmp.Or(before.unread, before.unkept)
+	if before != nil && before.unread != "" {
+		return before.unread
+	}
+	if before != nil && before.read.partial {
+		return notKept
 	}
 	if after == nil {
 		return ""

@@ -3,7 +3,6 @@ package observe
 import (
 	"errors"
 	"path/filepath"
-	"strings"
 
 	"golang.org/x/sys/unix"
 
@@ -14,8 +13,7 @@ import (
 // locate notices that the tracked directory was replaced, or that a file system was mounted or unmounted in or above it.
 func (t *tree) locate() (moved bool) {
 	table, id := mounts.All(), fileid.Stat(t.dir)
-	sameTable := len(table) == len(t.table) && (len(table) == 0 || &table[0] == &t.table[0])
-	if t.root != "" && sameTable && id.Dev == t.rootID.Dev && id.Ino == t.rootID.Ino {
+	if t.root != "" && sameTable(table, t.table) && id.Dev == t.rootID.Dev && id.Ino == t.rootID.Ino {
 		return false
 	}
 	root, err := filepath.EvalSymlinks(t.dir)
@@ -26,7 +24,6 @@ func (t *tree) locate() (moved bool) {
 		}
 	}
 	var points, exchanged []string
-	unescape := strings.NewReplacer(`\040`, " ", `\011`, "\t", `\012`, "\n", `\134`, `\`)
 	for _, m := range table {
 		if point := unescape.Replace(m.Point); within(point, root) || within(root, point) {
 			points = append(points, point)

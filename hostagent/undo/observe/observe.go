@@ -19,18 +19,21 @@ import (
 type Options struct {
 	// Exclude lists absolute paths that are neither read nor reported, such as the agent's home.
 	Exclude []string
+	// Private is a directory that the user's processes have in common, and that other users cannot open.
+	Private string
 }
 
 // limits bound the baseline of one tracked directory.
 type limits struct {
 	file    int64 // bytes of one file
-	total   int   // bytes of all compressed contents
+	content int   // bytes of one file after compression
+	memory  int   // bytes of all baselines together; the garbage collector doubles them
 	entries int
 	watches int           // directories; the others are scanned
 	wait    time.Duration // for one update of the baseline
 }
 
-var defaultLimits = limits{file: 8 << 20, total: 64 << 20, entries: 20000, watches: 2000, wait: 10 * time.Second}
+var defaultLimits = limits{file: 8 << 20, content: 2 << 20, memory: 5 << 20, entries: 20000, watches: 2000, wait: 10 * time.Second}
 
 // maxTrees is how many baselines are kept besides those that are in use.
 const maxTrees = 16
@@ -41,13 +44,16 @@ type Observer struct {
 	limits   limits
 	presence *presence
 
+	used  atomic.Int64 // memory of all trees, see tree.account
+	count atomic.Int64 // of trees
+
 	mu    sync.Mutex // guards trees
 	trees map[string]*tree
 }
 
 // New returns an Observer. It does nothing until it is used.
 func New(opt Options) *Observer {
-	return &Observer{exclude: opt.Exclude, limits: defaultLimits, presence: newPresence(), trees: map[string]*tree{}}
+	return &Observer{exclude: opt.Exclude, limits: defaultLimits, presence: newPresence(opt.Private), trees: map[string]*tree{}}
 }
 
 // Close releases the baselines in the background. A process that exits need not call it.
@@ -121,6 +127,11 @@ func (o *Observer) Begin(ctx context.Context, tracked []string, task Task) *Wind
 		s := &span{tree: t, window: w, visit: o.presence.enter(t.dir), before: map[string]*entry{}}
 		s.begun = t.run(ctx, func() { t.begin(s) })
 		w.spans = append(w.spans, s)
+	}
+	for _, s := range w.spans {
+		if s.begun && o.used.Load() > int64(o.limits.memory) { // it took what later trees have claimed since
+			s.tree.run(ctx, s.tree.trim)
+		}
 	}
 	w.timer = time.AfterFunc(pollInterval, w.report)
 	return w
@@ -201,6 +212,7 @@ func (o *Observer) treesOf(tracked []string) []*tree {
 		if o.trees[dir] == nil {
 			o.evict(dirs)
 			o.trees[dir] = newTree(dir, o)
+			o.count.Store(int64(len(o.trees)))
 		}
 		trees[i] = o.trees[dir]
 	}
@@ -210,7 +222,8 @@ func (o *Observer) treesOf(tracked []string) []*tree {
 // evict drops unused baselines until there is room for another.
 func (o *Observer) evict(keep []string) {
 	for dir, t := range o.trees {
-		if len(o.trees) >= maxTrees && !slices.Contains(keep, dir) && !o.presence.active(dir) {
+		full := len(o.trees) >= maxTrees || o.used.Load() > int64(o.limits.memory/2)
+		if full && !slices.Contains(keep, dir) && !o.presence.active(dir) {
 			t.close()
 			delete(o.trees, dir)
 		}

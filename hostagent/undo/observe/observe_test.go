@@ -1,7 +1,6 @@
 package observe
 
 import (
-	"bytes"
 	"context"
 	"crypto/rand"
 	"io/fs"
@@ -89,6 +88,12 @@ func (r *rig) snapshot() map[string]string {
 	return all
 }
 
+func (r *rig) content(o resource.Observation) string {
+	content, err := o.OldContent()
+	r.must(err)
+	return string(content)
+}
+
 func (r *rig) undo(found []resource.Observation) {
 	r.t.Helper()
 	for _, o := range slices.Backward(found) {
@@ -96,7 +101,7 @@ func (r *rig) undo(found []resource.Observation) {
 		if err != nil || o.Unrestorable != "" || !now.Equal(o.After) {
 			r.t.Fatalf("%s: expected a restorable change that left %q, got %q (%s, %v)", o.Name, now.Summary, o.After.Summary, o.Unrestorable, err)
 		}
-		r.must(files.Kind{}.Restore(r.t.Context(), resource.Restoration{Name: o.Name, From: now, Left: o.After, To: o.Before, Content: bytes.NewReader(o.Content)}))
+		r.must(files.Kind{}.Restore(r.t.Context(), resource.Restoration{Name: o.Name, From: now, Left: o.After, To: o.Before, Content: strings.NewReader(r.content(o))}))
 	}
 }
 
@@ -155,7 +160,7 @@ func TestBaselineIsCurrentBeforeEachTask(t *testing.T) {
 		r := newRig(t, "echo one > a; case '"+between+"' in *old) ln a ../out/old; esac")
 		r.expect(r.observe("true"), nil)
 		r.sh(between)
-		if found := r.observe("echo task > a"); len(found) != 1 || string(found[0].Content) != "hand\n" {
+		if found := r.observe("echo task > a"); len(found) != 1 || r.content(found[0]) != "hand\n" {
 			t.Errorf("%s: expected one change with the old content \"hand\", got %+v", between, found)
 		}
 	}
@@ -178,15 +183,14 @@ func TestWhatIsBeyondTheLimitsIsUnrestorable(t *testing.T) {
 	r := newRig(t, "seq 2000 > big; echo s > small; mkdir many; cd many; touch $(seq 30)")
 	r.limits.file, r.limits.entries = 4096, 20
 	r.expect(r.observe("true"), nil)
-	r.expect(r.observe("mv big moved; echo t > small"), map[string]string{"big": "larger than", "moved": "larger than", "small": "", "many": "more than 20 entries"})
-	r.expect(r.observe("cd many; rm $(seq 25)"), map[string]string{"many": "more than 20 entries"})
+	r.expect(r.observe("mv big moved; echo t > small"), map[string]string{"big": "larger than", "moved": "larger than", "small": "", "many": "too many entries"})
+	r.expect(r.observe("cd many; rm $(seq 25)"), map[string]string{"many": "too many entries"})
 
 	r = newRig(t, "")
-	r.limits.total = 20
-	for _, name := range []string{"a", "b"} {
-		r.must(os.WriteFile(r.dir+"/"+name, []byte(rand.Text()), 0o600))
-	}
-	r.expect(r.observe("rm a; mv b c"), map[string]string{"a": "", "b": "holds more than", "c": "moved from"})
+	r.limits.content = 100
+	r.must(os.WriteFile(r.dir+"/a", []byte(rand.Text()), 0o600))
+	r.must(os.WriteFile(r.dir+"/b", []byte(strings.Repeat(rand.Text(), 10)), 0o600))
+	r.expect(r.observe("rm a; mv b c"), map[string]string{"a": "", "b": notKept, "c": "moved from"})
 }
 
 func TestOverlappingSubTasksAreUnrestorable(t *testing.T) {
@@ -221,7 +225,7 @@ func TestProgressReportsChangesDuringTheTask(t *testing.T) {
 		r.sh("echo new > a")
 		testwait.Until(t, "a report of the change", func() bool {
 			found := last.Load()
-			return found != nil && len(*found) == 1 && string((*found)[0].Content) == "old\n" && files.Size((*found)[0].After) == 4
+			return found != nil && len(*found) == 1 && r.content((*found)[0]) == "old\n" && files.Size((*found)[0].After) == 4
 		})
 		r.expect(w.End(), map[string]string{"a": ""})
 	}
@@ -242,7 +246,7 @@ func BenchmarkColdBaseline(b *testing.B) {
 	for b.Loop() {
 		o := New(Options{})
 		o.Begin(b.Context(), []string{"/etc"}, Task{}).End()
-		b.ReportMetric(float64(o.trees["/etc"].bytes), "content-bytes")
+		b.ReportMetric(float64(o.used.Load()), "baseline-bytes")
 		o.Close()
 	}
 }

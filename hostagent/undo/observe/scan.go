@@ -10,11 +10,9 @@ import (
 	"path/filepath"
 	"slices"
 	"syscall"
-	"unique"
 
 	"volant/hostagent/undo/files"
 	"volant/hostagent/undo/resource"
-	"volant/internal/compress"
 	"volant/internal/fileid"
 	"volant/internal/fileio"
 )
@@ -22,20 +20,36 @@ import (
 // entry is a file, directory or link as it was last read. Only watched is changed afterward.
 type entry struct {
 	id      fileid.ID
-	settled bool // a later change will change id
 	uid     uint32
+	settled bool // a later change will change id
 	dir     bool
+	regular bool
 	mutable bool // this process may be able to change it, or a directory's entries
+	shared  bool // so may another user than root
 
-	state   resource.State
-	unread  string // why state is only a placeholder
-	content unique.Handle[string]
-	size    int    // of content, which is compressed; 0 if there is none
-	unkept  string // why the content is missing
-
-	names     []string // in a directory, sorted
-	truncated bool     // names are missing because there are too many
+	truncated bool // names are missing because there are too many
 	watched   bool
+	names     []string // in a directory, sorted
+
+	read   *reading
+	unread string // why read is nil
+}
+
+// reading is the state and the content of an entry.
+type reading struct {
+	state   resource.State
+	blocks  []string // see packer
+	size    int      // of blocks
+	partial bool     // it was read during a window, which needs only the state
+}
+
+func (r *reading) oldContent() ([]byte, error) { return unpack(r.blocks) }
+
+func (e *entry) state() resource.State {
+	if e.read == nil {
+		return resource.State{Data: fmt.Append(nil, "unread ", e.id), Summary: "not read"}
+	}
+	return e.read.state
 }
 
 // how says how thoroughly a path is updated.
@@ -43,10 +57,16 @@ type how struct {
 	force   bool // read it although its ID is the same
 	deep    bool // also everything below it
 	rewatch bool // directories may have been replaced
+	spare   int  // entries that it leaves room for
 }
+
+const maxSpare = 2000 // see how.spare
 
 // update brings the baseline of a path up to date, and that of a directory's new and removed entries.
 func (t *tree) update(path string, h how) {
+	if t.postpone(path) {
+		return
+	}
 	var st syscall.Stat_t
 	err := syscall.Lstat(path, &st)
 	if errors.Is(err, syscall.ENOENT) || errors.Is(err, syscall.ENOTDIR) {
@@ -57,6 +77,8 @@ func (t *tree) update(path string, h how) {
 	e, mutable := old, t.mutable(path, &st)
 	if old == nil || h.force || !old.settled || old.id != id || old.mutable != mutable {
 		e = &entry{id: id, settled: id.Settled(), uid: st.Uid, dir: st.Mode&syscall.S_IFMT == syscall.S_IFDIR, mutable: mutable}
+		e.regular = st.Mode&syscall.S_IFMT == syscall.S_IFREG
+		e.shared = st.Uid != 0 && int64(st.Uid) != t.user || writableByOthers(&st)
 		if old == nil || old.id.Ino != id.Ino || old.id.Dev != id.Dev || old.mutable != mutable {
 			h.deep, h.rewatch = true, true
 		}
@@ -65,8 +87,11 @@ func (t *tree) update(path string, h how) {
 		e.watched = t.watch.add(path, t.o.limits.watches) // before it is listed, so that no change is missed
 	}
 	if e != old {
-		t.read(path, e, &st, err)
+		t.read(path, e, h.spare, err)
 		t.replace(path, old, e)
+		if len(t.spans) == 0 {
+			t.trim()
+		}
 	}
 	if e != old || h.rewatch {
 		t.setBlind(path, e, &st)
@@ -76,7 +101,10 @@ func (t *tree) update(path string, h how) {
 	}
 	for _, name := range e.names {
 		if child := join(path, name); h.deep || e != old && t.entries[child] == nil {
-			t.update(child, how{deep: true, rewatch: h.rewatch})
+			if path == t.root { // one large directory must not displace the others
+				h.spare = min(t.entryRoom()/2, maxSpare)
+			}
+			t.update(child, how{deep: true, rewatch: h.rewatch, spare: h.spare})
 		}
 	}
 }
@@ -95,11 +123,15 @@ func (t *tree) mutable(path string, st *syscall.Stat_t) bool {
 	if t.frozen && !slices.ContainsFunc(t.mounts, func(point string) bool { return len(point) > len(t.root) && within(path, point) }) {
 		return false
 	}
-	if t.user == 0 || int64(st.Uid) == t.user || st.Mode&0o022 != 0 && st.Mode&syscall.S_IFMT != syscall.S_IFLNK {
+	if t.user == 0 || int64(st.Uid) == t.user || writableByOthers(st) {
 		return true
 	}
 	parent := t.entries[filepath.Dir(path)]
 	return parent != nil && parent.mutable
+}
+
+func writableByOthers(st *syscall.Stat_t) bool {
+	return st.Mode&0o022 != 0 && st.Mode&syscall.S_IFMT != syscall.S_IFLNK
 }
 
 func join(dir, name string) string {
@@ -137,15 +169,16 @@ func (t *tree) replace(path string, old, e *entry) {
 	var names []string
 	if e != nil {
 		t.entries[path], names = e, e.names
-		t.bytes += e.size
+		t.account(path, e, 1)
 	} else {
 		delete(t.entries, path)
 		delete(t.blind, path)
+		delete(t.outdated, path)
 	}
 	if old == nil {
 		return
 	}
-	t.bytes -= old.size
+	t.account(path, old, -1)
 	for _, name := range old.names {
 		if _, ok := slices.BinarySearch(names, name); !ok {
 			t.remove(join(path, name))
@@ -163,49 +196,55 @@ func (t *tree) remove(path string) {
 }
 
 // read fills in the state, the content and the names of an entry. err is that of lstat.
-func (t *tree) read(path string, e *entry, st *syscall.Stat_t, err error) {
-	limit, regular := t.o.limits, st.Mode&syscall.S_IFMT == syscall.S_IFREG
+func (t *tree) read(path string, e *entry, spare int, err error) {
 	if err == nil && e.dir {
-		err = t.list(path, e)
+		err = t.list(path, e, spare)
 	}
-	switch {
+	switch limit := t.o.limits.file; {
 	case err != nil:
 	case e.truncated:
-		e.unread = fmt.Sprintf("the tracked directory has more than %d entries, so changes in this one are unknown", limit.entries)
+		e.unread = "the tracked directory has too many entries, so changes in this one are unknown"
 	case !e.dir && !e.mutable:
 		e.unread = "it was read-only for the task's user"
-	case regular && st.Size > limit.file:
-		e.unread = fmt.Sprintf("the file is larger than %d KiB", limit.file>>10)
+	case e.regular && e.id.Size > limit:
+		e.unread = fmt.Sprintf("the file is larger than %d KiB", limit>>10)
+	case e.regular && len(t.spans) > 0: // the window keeps the old content, so both would exceed the allowance
+		e.read, t.outdated[path] = &reading{partial: true}, true
+		e.read.state, err = files.Kind{}.Read(context.Background(), path, &boundedWriter{limit: limit + 1<<20, to: io.Discard})
 	default:
-		content := &boundedBuffer{limit: limit.file + 1<<20} // Read may write more than the file
-		if e.state, err = (files.Kind{}).Read(context.Background(), path, content); err != nil || len(content.data) == 0 {
-			break
-		}
-		if t.bytes >= limit.total {
-			e.unkept = fmt.Sprintf("the tracked directory holds more than %d KiB", limit.total>>10)
-			break
-		}
-		packed := compress.Encode(content.data)
-		e.content, e.size = unique.Make(string(packed)), len(packed)
+		e.read, err = t.readContent(path, e.regular)
 	}
-	if err != nil {
+	if errors.Is(err, errNotKept) {
+		e.read, e.unread = nil, notKept
+	} else if err != nil {
 		if cause, ok := errors.AsType[syscall.Errno](err); ok {
 			err = cause
 		}
-		e.unread, e.names = "it cannot be read: "+err.Error(), nil
-	}
-	if e.unread != "" {
-		e.state = resource.State{Data: fmt.Append(nil, "unread ", e.id), Summary: "not read"}
+		e.read, e.unread, e.names = nil, "it cannot be read: "+err.Error(), nil
 	}
 }
 
-// list reads the names in a directory, unless there is no room for them all.
-func (t *tree) list(path string, e *entry) error {
-	room := t.o.limits.entries - len(t.entries)
-	if old := t.entries[path]; old != nil && old.dir && old.unread == "" {
-		room += t.o.limits.entries + len(old.names) // a full baseline still takes new files
+func (t *tree) readContent(path string, regular bool) (*reading, error) {
+	if !regular {
+		state, err := files.Kind{}.Read(context.Background(), path, io.Discard)
+		return &reading{state: state}, err
 	}
-	room = max(room, 0)
+	p := &packer{limit: t.largest, buf: t.buf[:0]}
+	state, err := files.Kind{}.Read(context.Background(), path, &boundedWriter{limit: t.o.limits.file + 1<<20, to: p})
+	if err == nil {
+		err = p.flush()
+	}
+	t.buf = p.buf
+	return &reading{state: state, blocks: p.blocks, size: p.size}, err
+}
+
+// list reads the names in a directory, unless there is no room for them all.
+func (t *tree) list(path string, e *entry, spare int) error {
+	room := max(t.entryRoom()-spare, 0)
+	if old := t.entries[path]; old != nil && old.dir && old.unread == "" {
+		// A full baseline still takes new files.
+		room = len(old.names) + max(t.entryRoom()+maxSpare, min(100, 2*t.o.limits.entries-len(t.entries)), 0)
+	}
 	f, err := fileio.OpenFile(path, os.O_RDONLY|syscall.O_DIRECTORY|syscall.O_NOFOLLOW, 0)
 	if err != nil {
 		return err
@@ -222,24 +261,15 @@ func (t *tree) list(path string, e *entry) error {
 	return nil
 }
 
-// oldContent returns what files.Kind wrote when the entry was read.
-func (e *entry) oldContent(limit int64) ([]byte, error) {
-	if e == nil || e.size == 0 {
-		return nil, nil
-	}
-	return compress.Decode([]byte(e.content.Value()), int(limit+1<<20))
-}
-
-// boundedBuffer refuses a file that grows while it is read.
-type boundedBuffer struct {
-	data  []byte
+// boundedWriter refuses a file that grows while it is read.
+type boundedWriter struct {
+	to    io.Writer
 	limit int64
 }
 
-func (b *boundedBuffer) Write(p []byte) (int, error) {
-	if int64(len(b.data)+len(p)) > b.limit {
+func (b *boundedWriter) Write(p []byte) (int, error) {
+	if b.limit -= int64(len(p)); b.limit < 0 {
 		return 0, bytes.ErrTooLarge
 	}
-	b.data = append(b.data, p...)
-	return len(p), nil
+	return b.to.Write(p)
 }

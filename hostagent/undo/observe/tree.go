@@ -8,6 +8,8 @@ import (
 	"sync/atomic"
 	"time"
 
+	"golang.org/x/sys/unix"
+
 	"volant/hostagent/undo/resource"
 	"volant/internal/fileid"
 	"volant/internal/mounts"
@@ -33,7 +35,6 @@ type tree struct {
 	rootID   fileid.ID
 	entries  map[string]*entry
 	blind    map[string]bool // entries of which the kernel may not report a change
-	bytes    int             // of all contents
 	watch    *watch          // nil: everything is scanned
 	table    []mounts.Mount  // of the process
 	mounts   []string        // the mount points in and above root
@@ -43,6 +44,17 @@ type tree struct {
 	frozen   bool // root is on a read-only mount
 	identify bool // watch was asked to identify writers
 	moved    bool // since the last scan, see locate
+
+	concurrent bool // a program may be running, see postpone
+	postponed  map[string]bool
+
+	used, fixed int             // memory, see entry.cost
+	largest     int             // the size of compressed content up to which it is kept
+	trimmed     bool            // since the last restock
+	fileBytes   int64           // of the files whose content could be kept
+	trimmedAt   int64           // fileBytes after the last trim
+	buf         []byte          // see packer
+	outdated    map[string]bool // files that were read without their content
 }
 
 // span is what a Window knows of one tree. Only the holder of the tree uses the fields after ended.
@@ -62,7 +74,10 @@ type span struct {
 }
 
 func newTree(dir string, o *Observer) *tree {
-	return &tree{dir: dir, o: o, user: int64(os.Geteuid()), busy: make(chan struct{}, 1), entries: map[string]*entry{}, blind: map[string]bool{}}
+	return &tree{
+		dir: dir, o: o, user: int64(os.Geteuid()), busy: make(chan struct{}, 1), largest: o.limits.content,
+		entries: map[string]*entry{}, blind: map[string]bool{}, postponed: map[string]bool{}, outdated: map[string]bool{},
+	}
 }
 
 // run calls f with the tree to itself, and reports whether f has returned. It gives up on a file
@@ -111,6 +126,9 @@ func (t *tree) warm() {
 	select {
 	case t.busy <- struct{}{}:
 		t.start(func() {
+			if t.concurrent = true; t.offLimits() {
+				return
+			}
 			if t.prepare(); !t.crowded {
 				defer procs.All()() // beside the sub-task, not in turns with it
 				t.refresh(true)
@@ -125,20 +143,29 @@ func (t *tree) close() {
 		t.busy <- struct{}{}
 		t.watch.close()
 		t.watch, t.closed = nil, true
+		t.remove(t.root)
 		<-t.busy
 	}()
 }
 
 func (t *tree) begin(s *span) {
-	alone := s.visit.check() == ""
+	overlap := s.visit.check()
+	alone := overlap.all == ""
+	if t.concurrent = !alone; t.offLimits() {
+		s.skipped = true
+		return
+	}
 	// All those agents would scan the same directory, only to report the others' changes.
-	if t.prepare(); t.crowded && !alone {
+	if t.prepare(); t.crowded && (!alone || overlap.shared && unix.Access(t.root, unix.W_OK) != nil) {
 		s.skipped = true
 		return
 	}
 	t.refresh(s.window.task.NoFastPaths || t.stale())
+	if len(t.spans) == 0 {
+		t.restock()
+	}
 	t.spans = append(t.spans, s)
-	t.watch.attend(s, alone && (t.bytes > 0 || t.entries[t.root] != nil && t.entries[t.root].mutable))
+	t.watch.attend(s, alone && (t.fileBytes > 0 || t.entries[t.root] != nil && t.entries[t.root].mutable))
 }
 
 // collect returns the changes of a span so far, and whether anything was read since the last call.
@@ -152,12 +179,14 @@ func (t *tree) collect(s *span, last bool) ([]resource.Observation, bool) {
 			t.watch.leave()
 		}()
 	}
-	t.prepare()
-	t.refresh(last && s.window.task.NoFastPaths)
+	if t.concurrent = !last || s.visit.check().all != ""; !t.offLimits() {
+		t.prepare()
+		t.refresh(last && s.window.task.NoFastPaths)
+	}
 	overlap, news := s.visit.check(), s.news
 	s.news = false
 	if last {
-		s.doubts.Store(doubtsOf(overlap, t.watch.foreigners()))
+		s.doubts.Store(doubtsOf(overlap.all, t.watch.foreigners()))
 	}
 	if len(s.before) == 0 || !last && !news {
 		return nil, false
@@ -197,6 +226,7 @@ func (t *tree) refresh(all bool) {
 			t.update(path, how{force: true, deep: dirty[path], rewatch: dirty[path]})
 		}
 	}
+	t.catchUp()
 	for _, path := range slices.Sorted(maps.Keys(t.blind)) {
 		if t.entries[path] != nil {
 			t.update(path, how{})

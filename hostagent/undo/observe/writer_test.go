@@ -138,7 +138,7 @@ func TestMountedFilesAreNotTakenForChanges(t *testing.T) {
 	r = newRig(t, "echo 1 > a; mount --bind . .; mount -o remount,bind,ro $PWD")
 	defer func() { r.must(unix.Unmount(r.dir, 0)) }()
 	r.expect(r.observe("true"), nil)
-	if kept := r.trees[r.dir].bytes; kept != 0 {
+	if kept := r.trees[r.dir].fileBytes; kept != 0 {
 		t.Errorf("read-only directory: expected no content, got %d bytes", kept)
 	}
 	r.expect(r.observe("mount -o remount,bind,rw $PWD"), nil)
