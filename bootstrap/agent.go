@@ -35,6 +35,30 @@ func (c *Client) Agent(ctx context.Context, args ...string) (Output, error) {
 	return c.agent(ctx, "report", nil, args...)
 }
 
+// AgentBecoming is Agent for a command with the flag --credential, which may become the user of
+// become. That may be nil.
+func (c *Client) AgentBecoming(ctx context.Context, become *wire.Become, args ...string) (Output, error) {
+	if become == nil {
+		return c.Agent(ctx, args...)
+	}
+	input, err := json.Marshal(agenthome.Credential{Method: become.Method, User: become.User, Password: become.Password}) //nolint:gosec // for standard input only
+	if err != nil {
+		return Output{}, fmt.Errorf("encoding the become password: %w", err)
+	}
+	return c.agent(ctx, "report", input, append(args, "--credential")...)
+}
+
+// AgentLine is the shell code with which Agent runs the program. Its output follows the line VOLANT-AGENT.
+func AgentLine(args ...string) string { return agentLine("report", args) }
+
+func agentLine(onBlocked string, args []string) string {
+	words := make([]string, len(args))
+	for i, a := range args {
+		words[i] = shlex.Quote(a)
+	}
+	return strings.NewReplacer("ARGUMENTS", strings.Join(words, " "), "ON_BLOCKED", onBlocked).Replace(shellscript.Line(agentScript))
+}
+
 // enrolInstalled is EnsureAgent with the program that is installed; ErrNoAgent when there is none.
 func (c *Client) enrolInstalled(ctx context.Context, e Enrolment) (AgentInfo, error) {
 	info := AgentInfo{HostKey: c.hostKey, HostKeyOK: c.verified, Route: c.route}
@@ -86,11 +110,7 @@ func (c *Client) RemoveRootCache(ctx context.Context, e Enrolment) error {
 
 // agent runs agent.sh. onBlocked is one of its functions; input is for standard input.
 func (c *Client) agent(ctx context.Context, onBlocked string, input []byte, args ...string) (Output, error) {
-	words := make([]string, len(args))
-	for i, a := range args {
-		words[i] = shlex.Quote(a)
-	}
-	script := strings.NewReplacer("ARGUMENTS", strings.Join(words, " "), "ON_BLOCKED", onBlocked).Replace(shellscript.Line(agentScript))
+	script := agentLine(onBlocked, args)
 	if input != nil && onBlocked == "remove" {
 		script = "export " + agenthome.CredentialFollows + "=1; " + script
 	}

@@ -9,6 +9,7 @@
 //	volant-agent status     what serves, whom, since when
 //	volant-agent keys       list or revoke the controllers an agent serves
 //	volant-agent uninstall  end the agent and remove everything
+//	volant-agent drop-undo  remove undo data
 //	volant-agent version    release and protocol of this binary
 package agentmain
 
@@ -35,6 +36,7 @@ type cli struct {
 	Keys      keysCmd      `cmd:"" help:"List or revoke authorized controllers."`
 	Install   installCmd   `cmd:"" help:"Install this binary as the agent and start it."`
 	Uninstall uninstallCmd `cmd:"" help:"Stop the agent and its tasks, and remove all its files."`
+	DropUndo  dropUndoCmd  `cmd:"" help:"Remove the undo data of all users that this one can become, except that of armed runs, open rollouts and runs in progress."`
 	Version   versionCmd   `cmd:"" help:"Show the version and the protocol version."`
 	Enrol     enrolCmd     `cmd:"" name:"enroll" aliases:"enrol" help:"Authorize the controller described on standard input. Controllers run this over SSH, by its alias enrol."`
 	Join      joinCmd      `cmd:"" hidden:"" help:"Install and start an outbound agent for the server described on standard input."`

@@ -170,11 +170,15 @@ type workerCmd struct {
 	KeepUndo bool `hidden:"" help:"With --purge, keep the undo store of this user."`
 	Expire   bool `hidden:"" help:"Remove expired runs from the undo store of this user, and print the time until the next expires."`
 
+	UndoJob   string `hidden:"" help:"Remove data from the undo store of this user as this job says, and print the result."`
 	AgentHome string `hidden:"" help:"The directory of a transient agent, or of root's agent if it is not the usual one."`
 }
 
 // Run implements the command.
 func (c workerCmd) Run() error {
+	if c.UndoJob != "" {
+		return runUndoJob(home.Home(c.AgentHome), c.UndoJob)
+	}
 	if c.Expire {
 		if next, more := undo.Open(home.WorkerUndo(home.Home(c.AgentHome))).Expire(); more {
 			fmt.Println(next)

@@ -46,6 +46,7 @@ type Options struct {
 	User     string        // who started the run
 	Dir      string        // of the project
 	Commit   func() string // of the project; it returns "" outside a repository
+	Rollout  string        // see wire.UndoScope
 	Metrics  *metrics.Controller
 	Warn     func(format string, args ...any)
 }
@@ -91,7 +92,7 @@ func NewTracker(opt Options) (*Tracker, error) {
 	slices.Sort(recipients)
 	t.scope = wire.UndoScope{
 		Run: opt.Record.ID(), User: opt.User, Recipients: slices.Clip(slices.Compact(recipients)),
-		Tracked: s.Tracked, MaxAge: int64(s.MaxAge / time.Second), MaxBytes: s.MaxBytes,
+		Tracked: s.Tracked, MaxAge: int64(s.MaxAge / time.Second), MaxBytes: s.MaxBytes, Rollout: opt.Rollout,
 	}
 	return t, nil
 }

@@ -20,6 +20,7 @@ import (
 	"volant/hostagent/dedup"
 	"volant/hostagent/home"
 	"volant/hostagent/subtask"
+	"volant/hostagent/undo/space"
 	"volant/hostagent/workers"
 	"volant/stage"
 	"volant/wire"
@@ -66,6 +67,7 @@ type Agent struct {
 	busy            busyFile      // locked while sub-tasks run, for other processes to see
 	close           func() error  // closeAll, once
 	workers         *workers.Pool
+	space           space.Watcher
 	shell           *home.Shell
 	// redial opens a new connection to the agent's server; nil unless the agent serves a home.
 	redial func(context.Context) error

@@ -253,6 +253,7 @@ func (s *agentSession) execute(ctx context.Context, t *subtask.Conversation, tas
 		end := lockout.NoteTask(task)
 		defer func() { end(decoded(out, body)) }()
 	}
+	defer s.agent.yield(ctx, s.client.Session, task)()
 	if task.Become != nil {
 		return s.agent.workers.Execute(ctx, s.client, t, task, h)
 	}

@@ -140,7 +140,7 @@ func runWorker(ctx context.Context, cfg become.Config, b BecomeRecord, password 
 	}
 	defer w.Close() //nolint:errcheck // nothing was written
 	defer context.AfterFunc(ctx, func() { _ = w.Close() })()
-	said, err := io.ReadAll(io.LimitReader(w, 4096))
+	said, err := io.ReadAll(io.LimitReader(w, 1<<16))
 	return string(said), err
 }
 

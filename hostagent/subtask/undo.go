@@ -6,6 +6,7 @@ import (
 
 	"volant/hostagent/undo"
 	"volant/hostagent/undo/resource"
+	"volant/hostagent/undo/space"
 	"volant/internal/py/value"
 	"volant/wire"
 )
@@ -33,6 +34,9 @@ func (x *Executor) serveUndo(ctx context.Context, env *Env, task *wire.Task) (*w
 
 // ReleaseUndo forgets the undo keys of the session, which has ended.
 func (x *Executor) ReleaseUndo() { x.undo.Release(x.session) }
+
+// GiveWay is undo.Store.GiveWay.
+func (x *Executor) GiveWay(demand space.Demand) (free int64) { return x.undo.GiveWay(demand) }
 
 // TooLarge is the outcome that replaces one above the size limit. The changes stay.
 func TooLarge(out *wire.Outcome, err error) *wire.Outcome {

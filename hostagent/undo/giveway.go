@@ -4,21 +4,17 @@ import (
 	"cmp"
 	"path/filepath"
 	"slices"
-	"time"
 
 	"volant/hostagent/undo/space"
 	"volant/wire"
 )
 
-// othersWithin bounds the wait of root's sub-task for the stores of other users, whose homes may not answer.
-const othersWithin = 3 * time.Second
-
 // Yield makes room for what a sub-task may write, until stop is called. s may be nil.
 func (s *Store) Yield(task *wire.Task) (stop func()) {
-	if s == nil || !space.Writes(task) {
+	if s == nil {
 		return func() {}
 	}
-	return space.Watch(space.DemandOf(task), s.GiveWay)
+	return s.space.Watch(task, s.GiveWay)
 }
 
 // GiveWay removes data if the store's file system is short of space for a demand. Root does so in the stores
@@ -34,42 +30,11 @@ func (s *Store) GiveWay(demand space.Demand) (free int64) {
 	if !disk.Short(demand) {
 		return disk.Free
 	}
-	own := Job{Demand: demand}.apply(Location{Dir: s.path, UID: s.uid}).Left
-	if max(own.Content+own.Logs, s.othersGiveWay(demand)) <= space.Negligible {
-		return space.Idle
+	reports := Job{Demand: demand}.Run(s.path)
+	if slices.ContainsFunc(reports, func(r Report) bool { return r.Left.Content+r.Left.Logs > space.Negligible }) {
+		return disk.Free
 	}
-	return disk.Free
-}
-
-// othersGiveWay returns the most that another user's store can still remove.
-func (s *Store) othersGiveWay(demand space.Demand) int64 {
-	if s.uid != 0 {
-		return 0
-	}
-	timeout := time.NewTimer(othersWithin)
-	defer timeout.Stop()
-	since := s.othersSince.Load()
-	if since != nil && time.Since(*since) > othersWithin {
-		return 0
-	}
-	done := make(chan int64, 1)
-	go func() { // ends when the file systems answer; until then, no further one starts after othersWithin
-		s.othersMu.Lock()
-		defer s.othersMu.Unlock()
-		s.othersSince.Store(new(time.Now()))
-		defer s.othersSince.Store(nil)
-		var most int64
-		for _, r := range (Job{Demand: demand}).applyToOthers(s.path) {
-			most = max(most, r.Left.Content+r.Left.Logs)
-		}
-		done <- most
-	}()
-	select {
-	case most := <-done:
-		return most
-	case <-timeout.C:
-		return 0
-	}
+	return space.Idle
 }
 
 // giveWay removes data until the store is within its share of the file system, and returns what could

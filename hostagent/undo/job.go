@@ -4,6 +4,7 @@ import (
 	"errors"
 	"io/fs"
 	"os"
+	"slices"
 	"time"
 
 	"golang.org/x/sys/unix"
@@ -37,34 +38,25 @@ type Report struct {
 
 // Run does the job in this user's store at dir, and as root in all other stores of the host. Stores that do not exist have no report.
 func (j Job) Run(dir string) []Report {
-	var reports []Report
-	if own := j.apply(Location{Dir: dir, UID: os.Geteuid()}); own.Dir != "" {
-		reports = append(reports, own)
-	}
+	places := []place{{dir, os.Geteuid()}}
 	if os.Geteuid() == 0 {
-		reports = append(reports, j.applyToOthers(dir)...)
+		places = append(places, slices.DeleteFunc(localStores(), func(p place) bool { return p.dir == dir })...)
 	}
-	return reports
-}
-
-func (j Job) applyToOthers(own string) (reports []Report) {
-	for _, l := range Stores() {
-		if l.Dir == own {
-			continue
-		}
-		if r := j.apply(l); r.Dir != "" {
+	var reports []Report
+	for _, p := range places {
+		if r := j.apply(p); r.Dir != "" {
 			reports = append(reports, r)
 		}
 	}
 	return reports
 }
 
-func (j Job) apply(l Location) (r Report) {
-	d, err := openDirectory(l.Dir, l.UID, false)
+func (j Job) apply(l place) (r Report) {
+	d, err := openDirectory(l.dir, l.uid, false)
 	if errors.Is(err, fs.ErrNotExist) {
 		return r
 	}
-	r.Dir = l.Dir
+	r.Dir = l.dir
 	if err == nil {
 		defer d.close()
 		err = j.applyLocked(d, &r)

@@ -9,10 +9,10 @@ import (
 	"encoding/hex"
 	"os"
 	"sync"
-	"sync/atomic"
 	"time"
 
 	"volant/hostagent/undo/observe"
+	"volant/hostagent/undo/space"
 )
 
 // Limits of a scope that has none.
@@ -29,9 +29,7 @@ type Store struct {
 	path     string
 	uid      int
 	observer *observe.Observer
-
-	othersMu    sync.Mutex // held while the stores of other users give way
-	othersSince atomic.Pointer[time.Time]
+	space    space.Watcher
 
 	mu       sync.Mutex // guards what follows, and runLog.users and runLog.session
 	logs     map[string]*runLog

@@ -92,6 +92,7 @@ type Pool struct {
 	changes  atomic.Uint64 // counts sub-tasks that may have changed the host
 
 	expiryChanged chan struct{} // see ExpireUndo
+	usage         storeUsage
 
 	mu           sync.Mutex // guards what follows
 	warm         map[workerKey][]*worker
@@ -286,6 +287,7 @@ func (p *Pool) drop(w *worker) {
 func (p *Pool) CloseSession(name string) {
 	p.closeIf(func(k workerKey) bool { return k.session == name }, p.dismiss)
 	p.endUndo(name)
+	p.usage.forget(name)
 }
 
 // CloseController ends the idle workers of a controller, of every run.
@@ -351,6 +353,7 @@ func (p *Pool) Execute(ctx context.Context, o Client, t *subtask.Conversation, t
 			if p.noteUndo(w, o.Session, out) {
 				p.noteExpiry(task)
 			}
+			p.noteUsage(ctx, o.Session, task, out)
 			ending := time.Now()
 			if p.release(w, o, task); unknown != "" { // it served only this sub-task
 				queue += time.Since(ending)

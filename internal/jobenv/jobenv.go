@@ -69,6 +69,9 @@ const UndoRecord = "VOLANT_UNDO_RECORD"
 // be reached fails by itself, and does not make the plan stale for the others.
 const PartOfPlan = "VOLANT_PART_OF_PLAN"
 
+// Rollout is the environment variable with wire.UndoScope.Rollout. It is set for the waves of a rollout with on_failure: undo.
+const Rollout = "VOLANT_ROLLOUT"
+
 // HeldHosts is the environment variable with a warning about the hosts that a server leaves out of a run.
 const HeldHosts = "VOLANT_HELD_HOSTS"
 

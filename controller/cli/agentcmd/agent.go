@@ -24,6 +24,7 @@ import (
 	"volant/controller/lang/vars"
 	"volant/controller/reach"
 	"volant/controller/run"
+	"volant/internal/agenthome"
 	"volant/wire"
 	"volant/wire/session"
 )
@@ -42,9 +43,10 @@ type agentOptions struct {
 	Revoke      string   `placeholder:"KEY" help:"With keys: revoke the controller with this fingerprint or name, or all."`
 	Rotate      bool     `help:"With keys: generate a new controller key and replace the old one on every host."`
 	Scope       string   `help:"With listen: the scope under which the runs of a job register what agents watch."`
+	Rollout     string   `placeholder:"ID" help:"With release-undo: the rollout that has ended."`
 	PlaybookDir string   `help:"Use this directory as the playbook directory, for its group_vars, host_vars and inventory plugins."`
-	Action      string   `arg:"" enum:"status,upgrade,keys,uninstall,enroll,enrol,listen" help:"status, upgrade, keys, uninstall, enroll or listen."`
-	Pattern     string   `arg:"" optional:"" help:"Host pattern. Default: all."`
+	Action      string   `arg:"" enum:"status,upgrade,keys,uninstall,enroll,enrol,listen,drop-undo,release-undo" help:"status, upgrade, keys, uninstall, enroll, listen, drop-undo or release-undo."`
+	Pattern     string   `arg:"" optional:"" help:"Host pattern. Default: all, except for drop-undo."`
 
 	enrolOptions `group:"Enrollment options"`
 }
@@ -66,6 +68,8 @@ type agentState struct {
 	Key         string       `json:"key,omitempty"`
 	Since       *time.Time   `json:"since,omitempty"`
 	Controllers []controller `json:"controllers,omitempty"`
+
+	Undo *agenthome.UndoStore `json:"undo,omitempty"` // the sum of the host's stores, after drop-undo
 }
 
 // controller is a key that an agent serves.
@@ -86,6 +90,9 @@ func agentMain(ctx context.Context, p *cli.Process, args []string) error {
 	if (opt.Scope != "") != (opt.Action == "listen") {
 		return &cli.Exit{Code: run.CodeUsage, Err: errors.New("volant agent listen requires --scope, which no other action accepts")}
 	}
+	if err := checkUndoOptions(&opt, args); err != nil {
+		return err
+	}
 	if opt.Action == "listen" {
 		return listenMain(ctx, p, &opt)
 	}
@@ -102,6 +109,9 @@ func agentMain(ctx context.Context, p *cli.Process, args []string) error {
 	targets, agentless, err := agentTargets(ctx, j, &opt)
 	if err != nil {
 		return err
+	}
+	if opt.Action == dropUndo && (j.Inventory.EmptyLimit() || len(targets)+len(agentless) == 0) {
+		return errors.New("the host pattern and the limit select no host with an agent, so nothing was dropped")
 	}
 	if opt.Action == "uninstall" && everywhere {
 		if yes, err := sure(ctx, j, fmt.Sprintf("Remove the agents of all %d hosts?", len(targets))); !yes {
@@ -185,7 +195,7 @@ func agentTargets(ctx context.Context, p *cli.Session, opt *agentOptions) (targe
 	if err != nil {
 		return nil, nil, err
 	}
-	settings := &reach.Settings{Login: *p.Login(how), Config: p.Config, IgnoreNone: opt.Action == "uninstall" || opt.Action == "keys"}
+	settings := &reach.Settings{Login: *p.Login(how), Config: p.Config, IgnoreNone: opt.Action == "uninstall" || opt.Action == "keys" || opt.onUndoStores()}
 	despiteNone := &reach.Settings{Login: settings.Login, Config: p.Config, IgnoreNone: true}
 	for _, h := range hosts {
 		v, err := store.Host(h.Name, dir)
@@ -216,11 +226,11 @@ func agentTargets(ctx context.Context, p *cli.Session, opt *agentOptions) (targe
 		if err != nil {
 			return nil, nil, fmt.Errorf("%s: %w", h.Name, err)
 		}
-		if k.Become = true; t.Fleet.Enrol.AsRoot == nil && (opt.Action == "upgrade" || opt.Action == "uninstall") {
+		if k.Become = true; t.Fleet.Enrol.AsRoot == nil && (opt.Action == "upgrade" || opt.Action == "uninstall" || opt.onUndoStores()) {
 			// A play has let root install the program; it is replaced and removed the same way.
 			if root, err := settings.Host(h.Name, &k, variables).Target(ctx); err == nil {
 				t.Fleet.Enrol.AsRoot, t.Fleet.Enrol.RootCopyOnly = root.Fleet.Enrol.AsRoot, true
-				if b := root.Become; b != nil && root.Fleet.Enrol.AsRoot == nil && opt.Action == "uninstall" && b.Method == "sudo" {
+				if b := root.Become; b != nil && root.Fleet.Enrol.AsRoot == nil && opt.Action != "upgrade" && b.Method == "sudo" {
 					asRoot := *b // sudo asks for the same password whoever become_user is
 					asRoot.User, t.Fleet.Enrol.AsRoot = "root", &asRoot
 				}
@@ -297,6 +307,8 @@ func (w *agentWork) one(ctx context.Context, t fleet.Target, s *agentState) erro
 		return w.uninstall(ctx, c, t, s)
 	case "keys":
 		return w.keys(ctx, c, t, s)
+	case dropUndo, releaseUndo:
+		return w.undoOverSSH(ctx, c, t, s)
 	}
 	if chosen := fleet.ChoiceOf(ctx, w.j.StateDir(), w.j.Release, t); chosen != nil && t.Fallback != fleet.NoFallback {
 		if s.Cause = chosen.Cause; chosen.To == fleet.ToAgentless {
@@ -466,7 +478,12 @@ func (w *agentWork) show(states []agentState) error {
 
 func (s *agentState) print(out io.Writer, keys bool) {
 	line := fmt.Sprintf("%-20s %-11s", s.Host, s.State)
-	if s.State == "running" {
+	if s.Undo != nil {
+		line = fmt.Sprintf("%-20s %s", s.Host, s.Undo.Summary())
+		if s.Error != "" {
+			line += ";"
+		}
+	} else if s.State == "running" {
 		way := fmt.Sprintf("UDP %s:%d", s.Listen, s.Port)
 		switch {
 		case s.Listen == throughServer:

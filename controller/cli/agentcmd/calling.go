@@ -54,7 +54,10 @@ func (w *agentWork) calling(ctx context.Context, t fleet.Target, s *agentState) 
 		s.Older = wire.OlderRelease(hello.Agent, w.j.Agents.Version())
 		return nil
 	}
-	if err := look(); err != nil || w.opt.Action != "upgrade" {
+	if err = look(); err == nil && w.opt.onUndoStores() {
+		return w.undoThroughAgent(ctx, l, t.Name, s)
+	}
+	if err != nil || w.opt.Action != "upgrade" {
 		return err
 	}
 	bin, err := w.j.Agents.Open(l.Info().Arch)
@@ -80,17 +83,22 @@ func (w *agentWork) calling(ctx context.Context, t fleet.Target, s *agentState) 
 
 // shell runs a line of the shell through an agent.
 func shell(ctx context.Context, l fleet.Link, host, line string, files ...stage.File) error {
+	stdout, stderr, code, err := shellOutput(ctx, l, host, line, files...)
+	if err == nil && code != "0" {
+		return fmt.Errorf("the command failed on the host with exit code %s: %s", code, strings.TrimSpace(stderr+stdout))
+	}
+	return err
+}
+
+func shellOutput(ctx context.Context, l fleet.Link, host, line string, files ...stage.File) (stdout, stderr, code string, err error) {
 	a, err := l.Run(ctx, &fleet.Request{Files: files, Task: wire.Task{
 		ID: wire.TaskID{Host: host, Step: 1, N: rand.Uint32()}, Module: "ansible.builtin.raw", Native: true,
 		Args: wire.Dict{Dict: value.DictOf("_raw_params", line)}, Options: wire.Dict{Dict: value.NewDict(0)},
 	}})
 	if err != nil {
-		return err
+		return "", "", "", err
 	}
-	if rc := a.Result.Lookup("rc"); fmt.Sprint(rc) != "0" {
-		out, _ := a.Result.Str("stdout")
-		text, _ := a.Result.Str("stderr")
-		return fmt.Errorf("the command failed on the host with exit code %v: %s", rc, strings.TrimSpace(text+out))
-	}
-	return nil
+	stdout, _ = a.Result.Str("stdout")
+	stderr, _ = a.Result.Str("stderr")
+	return stdout, stderr, fmt.Sprint(a.Result.Lookup("rc")), nil
 }

@@ -19,6 +19,8 @@ var Command = &cli.Command{
 			"uninstall stops the agent and its tasks and removes all its files. Without a host pattern, it applies to the whole inventory and asks for confirmation on a terminal.",
 			"enroll prints a command that installs an outbound agent, for hosts that accept no inbound connections. Run enroll on the server. enrol is an alias.",
 			"listen stays connected to the agents and prints a line of JSON when the resources that they watch change, until standard input closes. It installs no agent. The server runs it for jobs with watch.",
+			"drop-undo removes the undo data of the hosts, so that their runs can no longer be undone, and prints how many bytes that freed. It requires a host pattern. It reaches the stores of the login and of the users that its tasks have become; through root, as with --become, it reaches all. It keeps and reports runs that are in progress, are armed for lockout revert, or belong to an open rollout with on_failure: undo.",
+			"release-undo ends the protection of a rollout's undo data, and removes nothing. The server runs it when the rollout ends, and logs the ID if a host was not reached.",
 		},
 		Environment: cli.ConfigEnvironment, Files: cli.RunFiles,
 		Exit: []manual.Item{
@@ -31,6 +33,7 @@ var Command = &cli.Command{
 			{Term: "volant agent status -i inventory", Text: "show the status of all agents"},
 			{Term: "volant agent upgrade -i inventory web", Text: "upgrade the agents of a group"},
 			{Term: "volant agent keys -i inventory --revoke ci@runner7", Text: "revoke a controller's key"},
+			{Term: "volant agent drop-undo -i inventory web1", Text: "free the disk space of a host's undo data"},
 			{Term: "volant agent uninstall -i inventory --json", Text: "remove all agents and their files"},
 		},
 	},

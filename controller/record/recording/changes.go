@@ -9,6 +9,7 @@ import (
 	"volant/controller/change"
 	"volant/controller/run"
 	"volant/internal/forge"
+	"volant/internal/jobenv"
 )
 
 // Changes returns the tracker for run.Request.Changes. It is nil if the run is not recorded: undo
@@ -21,8 +22,10 @@ func (c *Recording) Changes(j *run.Project) (*change.Tracker, error) {
 		return nil, nil
 	}
 	c.r.Metrics = j.Metrics
+	rollout, _ := j.Getenv(jobenv.Rollout)
 	return change.NewTracker(change.Options{
 		Config: j.Config, StateDir: j.StateDir(), Record: c.r, User: c.user, Dir: j.Dir, Commit: c.commit, Metrics: j.Metrics, Warn: j.Display.Note,
+		Rollout: rollout,
 	})
 }
 

@@ -67,6 +67,9 @@ func (e *Executor) command(ctx context.Context, s model.RunSpec, p *projects.Pro
 	}
 	if in := s.Options.Parent; in != nil && s.Options.Plan != nil && (in.Kind == model.StageWave || in.Kind == model.StageSlice) {
 		env = append(env, jobenv.PartOfPlan+"=true")
+		if id := rolloutID(s, in.Pipeline); id != "" && in.Kind == model.StageWave {
+			env = append(env, jobenv.Rollout+"="+id)
+		}
 	}
 	if s.Rules.StrictCheck {
 		env = append(env, "VOLANT_STRICT_CHECK=true")

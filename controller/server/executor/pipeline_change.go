@@ -74,6 +74,9 @@ func (e *Executor) change(ctx context.Context, q *model.Request, p *model.Pipeli
 		}
 		return q, nil
 	})
+	if err == nil && p.State.Open() && !next.State.Open() {
+		e.releaseUndoData(ctx, q, next)
+	}
 	return next, err
 }
 

@@ -7,7 +7,7 @@ import (
 	"volant/wire"
 )
 
-// Demand is how many bytes a sub-task may write before Watch can react.
+// Demand is how many bytes a sub-task may write before a Watcher can react.
 type Demand int64
 
 // Unknown is the demand of a sub-task that may write any amount.

@@ -3,7 +3,10 @@ package space
 import (
 	"math"
 	"sync"
+	"sync/atomic"
 	"time"
+
+	"volant/wire"
 )
 
 // Idle is what a check returns when it has nothing to remove, however full the file system gets.
@@ -16,15 +19,33 @@ const (
 	maxInterval   = time.Second
 )
 
+// A sub-task that writes less than smallDemand relies on a check within the last recentCheck.
+const (
+	smallDemand = 64 << 10
+	recentCheck = 100 * time.Millisecond
+)
+
+// Watcher makes room for the sub-tasks of one process. The zero value is ready for use.
+type Watcher struct {
+	checked atomic.Int64 // Unix nanoseconds
+}
+
 // Watch calls check, and then again until stop is called: the less space is free, the more often.
 // check makes room for a demand, and returns the free bytes or Idle. Its calls do not overlap,
 // and stop does not wait for one.
-func Watch(demand Demand, check func(Demand) (free int64)) (stop func()) {
-	w := &watch{check: check}
+func (all *Watcher) Watch(task *wire.Task, check func(Demand) (free int64)) (stop func()) {
+	if !Writes(task) {
+		return func() {}
+	}
+	w, demand := &watch{check: check}, DemandOf(task)
 	if demand == Unknown { // a known demand is covered by the first check
 		w.demand = demand
 	}
-	wait := interval(check(demand))
+	now, wait := time.Now().UnixNano(), recentCheck
+	if demand >= smallDemand || time.Duration(now-all.checked.Load()).Abs() > recentCheck {
+		wait = interval(check(demand))
+		all.checked.Store(now)
+	}
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	w.timer = time.AfterFunc(wait, w.poll)

@@ -1,0 +1,103 @@
+package agentcmd
+
+import (
+	"bytes"
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"strings"
+
+	"volant/bootstrap"
+	"volant/controller/cli"
+	"volant/controller/fleet"
+	"volant/controller/record"
+	"volant/internal/agenthome"
+	"volant/internal/py/shlex"
+	"volant/wire"
+)
+
+// Actions on the undo stores of a host.
+const (
+	dropUndo    = "drop-undo"
+	releaseUndo = "release-undo"
+)
+
+func (o *agentOptions) onUndoStores() bool { return o.Action == dropUndo || o.Action == releaseUndo }
+
+// checkUndoOptions refuses an empty selection, as from an unset shell variable, so that it never means all hosts.
+func checkUndoOptions(opt *agentOptions, args []string) error {
+	if (opt.Rollout != "") != (opt.Action == releaseUndo) || len(opt.Rollout) > wire.MaxText {
+		return cli.UsageError("volant agent release-undo requires --rollout, which no other action accepts")
+	}
+	if opt.Action != dropUndo {
+		return nil
+	}
+	blank := func(text string) bool { return strings.Trim(text, " \t\n,:") == "" }
+	for i, arg := range args {
+		name, text, joined := strings.Cut(arg, "=")
+		if !joined && i+1 < len(args) {
+			text = args[i+1]
+		}
+		if (name == "-l" || len(name) > 3 && strings.HasPrefix("--limit", name)) && blank(text) {
+			return cli.UsageError("the limit is empty, so it selects no host")
+		}
+	}
+	if blank(opt.Pattern) {
+		return cli.UsageError("volant agent drop-undo requires a host pattern; use all for the whole inventory")
+	}
+	return nil
+}
+
+func (w *agentWork) undoArgs() []string {
+	args := []string{dropUndo, "--json"}
+	if w.opt.Rollout != "" {
+		args = append(args, "--release="+w.opt.Rollout)
+	}
+	return args
+}
+
+// undoOverSSH has the agent's program drop or release undo data.
+func (w *agentWork) undoOverSSH(ctx context.Context, c *bootstrap.Client, t fleet.Target, s *agentState) error {
+	if s.State == "absent" {
+		return nil
+	}
+	become := t.Enrol.AsRoot
+	if become != nil && become.Password == "" && !w.opt.Become { // the agent knows whom its tasks have become
+		become = nil
+	}
+	out, err := c.AgentBecoming(ctx, become, w.undoArgs()...)
+	if err != nil {
+		return err
+	}
+	return w.readUndoStores(s, out.Stdout, string(out.Stderr))
+}
+
+// undoThroughAgent is undoOverSSH for an outbound agent.
+func (w *agentWork) undoThroughAgent(ctx context.Context, l fleet.Link, host string, s *agentState) error {
+	stdout, stderr, _, err := shellOutput(ctx, l, host, "/bin/sh -c "+shlex.Quote(bootstrap.AgentLine(w.undoArgs()...)))
+	if err != nil {
+		return err
+	}
+	_, list, _ := strings.Cut(stdout, "VOLANT-AGENT")
+	return w.readUndoStores(s, []byte(list), stderr+stdout)
+}
+
+func (w *agentWork) readUndoStores(s *agentState, list []byte, diagnostics string) error {
+	var stores []agenthome.UndoStore
+	if json.NewDecoder(bytes.NewReader(list)).Decode(&stores) != nil {
+		if strings.Contains(diagnostics, "unexpected argument "+dropUndo) {
+			return errors.New("the agent is too old for this command; run volant agent upgrade")
+		}
+		return fmt.Errorf("unexpected answer of the agent: %.300q", strings.TrimSpace(diagnostics))
+	}
+	sum := agenthome.SumUndoStores(stores)
+	failure := sum.Error
+	if sum.Error = ""; w.opt.Action == dropUndo {
+		s.Undo = &sum
+	}
+	if failure != "" {
+		return fmt.Errorf("%.1000s", record.Cell(failure))
+	}
+	return nil
+}
