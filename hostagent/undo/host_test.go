@@ -58,7 +58,7 @@ func (h *host) put(name, content string) {
 
 func (h *host) recorder() *Recorder {
 	scope := h.scope
-	return h.store.Record("session", &wire.Task{Module: "test", Undo: &scope})
+	return h.store.Record("session", &wire.Task{Module: "file", Undo: &scope})
 }
 
 // task runs change as a sub-task that describes c.

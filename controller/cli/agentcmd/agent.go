@@ -110,7 +110,7 @@ func agentMain(ctx context.Context, p *cli.Process, args []string) error {
 	if err != nil {
 		return err
 	}
-	if opt.Action == dropUndo && (j.Inventory.EmptyLimit() || len(targets)+len(agentless) == 0) {
+	if opt.Action == dropUndo && (opt.Limit != "" && j.Inventory.EmptyLimit() || len(targets)+len(agentless) == 0) {
 		return errors.New("the host pattern and the limit select no host with an agent, so nothing was dropped")
 	}
 	if opt.Action == "uninstall" && everywhere {

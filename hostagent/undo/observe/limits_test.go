@@ -46,9 +46,8 @@ func TestBaselineKeepsSmallFilesWithinItsMemory(t *testing.T) {
 			}
 			before := liveHeap()
 			found := r.observe("echo new | tee a.conf z/z.conf")
-			// The garbage collector lets the heap grow to twice its live size.
-			if used := liveHeap() - before; used > 7<<20 {
-				t.Errorf("the baseline takes %d bytes, expected at most 7 MiB", used)
+			if used := liveHeap() - before; used > 6<<20 {
+				t.Errorf("the baseline takes %d bytes, expected at most 6 MiB", used)
 			}
 			var edited []resource.Observation
 			for _, o := range found {

@@ -3,8 +3,11 @@ package observe
 import (
 	"cmp"
 	"errors"
+	"os"
+	"runtime/debug"
 	"slices"
 	"strings"
+	"sync"
 
 	"volant/internal/compress"
 )
@@ -19,6 +22,8 @@ const (
 	watchCost = 200
 	// blockSize is how much of a file is compressed at a time.
 	blockSize = 64 << 10
+	// largeBaseline is the memory from which collectSooner applies.
+	largeBaseline = 2 << 20
 	// smallContent is a compressed size that nearly all configuration files stay below.
 	smallContent = 8 << 10
 )
@@ -95,11 +100,21 @@ func (t *tree) account(path string, e *entry, sign int) {
 	fixed, optional := e.cost(path)
 	t.fixed += sign * fixed
 	t.used += sign * (fixed + optional)
-	t.o.used.Add(int64(sign * (fixed + optional)))
+	if t.o.used.Add(int64(sign*(fixed+optional))) > largeBaseline {
+		collectSooner()
+	}
 	if e.regular && e.mutable {
 		t.fileBytes += int64(sign) * min(e.id.Size, t.o.limits.file)
 	}
 }
+
+// collectSooner halves the growth of the heap between two garbage collections. The collector would
+// otherwise double the memory of a large baseline, which is never garbage.
+var collectSooner = sync.OnceFunc(func() {
+	if os.Getenv("GOGC") == "" {
+		debug.SetGCPercent(50)
+	}
+})
 
 // allowance is the memory that the tree may use: an equal share, and what the others leave.
 func (t *tree) allowance() int {

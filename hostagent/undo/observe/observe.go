@@ -27,13 +27,13 @@ type Options struct {
 type limits struct {
 	file    int64 // bytes of one file
 	content int   // bytes of one file after compression
-	memory  int   // bytes of all baselines together; the garbage collector doubles them
+	memory  int   // bytes of all baselines together
 	entries int
 	watches int           // directories; the others are scanned
 	wait    time.Duration // for one update of the baseline
 }
 
-var defaultLimits = limits{file: 8 << 20, content: 2 << 20, memory: 5 << 20, entries: 20000, watches: 2000, wait: 10 * time.Second}
+var defaultLimits = limits{file: 8 << 20, content: 2 << 20, memory: 4 << 20, entries: 20000, watches: 2000, wait: 10 * time.Second}
 
 // maxTrees is how many baselines are kept besides those that are in use.
 const maxTrees = 16
