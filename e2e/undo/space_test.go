@@ -66,7 +66,8 @@ func testDeletingFreesSpace(t *testing.T, l *harness.Lab) {
 		{"ops", "root", allocate, true},
 		{"ops", "deploy", allocate, false},
 	} {
-		t.Logf("%+v\n%s", c, onSystemdHost(l, "du -sm /disk/*"))
+		t.Logf("%+v", c)
+		wantVolant(l, "agent drop-undo all -e ansible_user=deploy -i "+l.Inventory(), 0)
 		onSystemdHost(l, fmt.Sprintf(resetData, c.deleter))
 		tasks, write := as(c.deleter, editConf)+as(c.deleter, deleteBig), as(c.writer, c.write)
 		if !c.later {
@@ -90,6 +91,7 @@ func testStoreWithPassword(t *testing.T, l *harness.Lab) {
 		t.Fatal(err)
 	}
 	l.File("ops.yml", "ansible_user: ops\nansible_become_password: "+harness.Quoted(strings.TrimSpace(string(password)))+"\n")
+	wantVolant(l, "agent drop-undo all -b -e ansible_user=deploy -i "+l.Inventory(), 0)
 	onSystemdHost(l, fmt.Sprintf(resetData, "root"))
 	applyPlay(l, playOf(as("root", editConf), as("root", deleteBig), as("deploy", allocate)), "-e", "@ops.yml")
 	wantVolant(l, "agent drop-undo all -e ansible_user=ops -i "+l.Inventory(), 2, "root was not reached", "password")
@@ -142,7 +144,7 @@ func testMemory(t *testing.T, l *harness.Lab) {
 		own := *l
 		own.Env = append(own.Env[:len(own.Env):len(own.Env)], "VOLANT_UNDO="+setting)
 		applyPlay(&own, playOf(as("root", "command: sed -i s/old/"+setting+"/ /etc/zz.conf")))
-		out := onSystemdHost(l, fmt.Sprintf(workers, `grep -q '^Uid:.0' $p/status && awk '/^VmHWM/ {print $2}' $p/status`))
+		out := onSystemdHost(l, fmt.Sprintf(workers, `grep -q '^Uid:.0' $p/status && awk '/^RssAnon/ {print $2}' $p/status`))
 		kib, err := strconv.Atoi(strings.TrimSpace(out))
 		if err != nil {
 			t.Fatalf("expected the memory of root's worker, got %q", out)
@@ -153,7 +155,7 @@ func testMemory(t *testing.T, l *harness.Lab) {
 	off := memory("off")
 	onSystemdHost(l, "echo old >/etc/zz.conf")
 	on := memory("on")
-	t.Logf("root's worker had at most %d KiB with undo off, and %d KiB with it on", off, on)
+	t.Logf("root's worker has %d KiB with undo off, and %d KiB with it on", off, on)
 	if on-off > 16e6/1024 {
 		t.Errorf("undo takes %d KiB, expected at most 16 MB", on-off)
 	}

@@ -21,7 +21,7 @@ const (
 	stateCost = 160
 	watchCost = 200
 	// blockSize is how much of a file is compressed at a time.
-	blockSize = 64 << 10
+	blockSize = 16 << 10
 	// largeBaseline is the memory from which collectSooner applies.
 	largeBaseline = 2 << 20
 	// smallContent is a compressed size that nearly all configuration files stay below.
@@ -32,9 +32,11 @@ const notKept = "its old content was not kept: the tracked directories are too l
 
 var errNotKept = errors.New(notKept)
 
-// packer compresses a file, until that has more than limit bytes.
+// packer compresses a file. It fails as soon as the result is likely to have more than limit bytes.
 type packer struct {
 	limit  int
+	length int64 // of the file
+	read   int64
 	buf    []byte
 	blocks []string
 	size   int
@@ -57,9 +59,10 @@ func (p *packer) Write(b []byte) (int, error) {
 func (p *packer) flush() error {
 	if len(p.buf) > 0 {
 		block := compress.Encode(p.buf)
+		p.read += int64(len(p.buf))
 		p.blocks, p.size, p.buf = append(p.blocks, string(block)), p.size+len(block), p.buf[:0]
 	}
-	if p.size > p.limit {
+	if int64(p.size)*max(p.length, p.read) > int64(p.limit)*p.read {
 		return errNotKept
 	}
 	return nil
@@ -129,7 +132,7 @@ func (t *tree) entryRoom() int {
 }
 
 // trim forgets files if the tree exceeds its allowance: the largest, and among small ones those of
-// the subdirectory that has the most. From then on, files as large as those are not kept.
+// the subdirectory that has the most. From then on, files nearly as large as those are not kept.
 func (t *tree) trim() {
 	allowance := t.allowance()
 	if t.used <= allowance || t.used == t.fixed {
@@ -157,7 +160,7 @@ func (t *tree) trim() {
 		}
 		e := *t.entries[f.path]
 		t.account(f.path, &e, -1)
-		t.largest, t.trimmed = min(t.largest, max(f.size-1, smallContent)), true
+		t.largest, t.trimmed = min(t.largest, max(f.size*3/4, smallContent)), true
 		e.read, e.unread = nil, notKept
 		t.entries[f.path] = &e
 		t.account(f.path, &e, 1)

@@ -33,7 +33,7 @@ type limits struct {
 	wait    time.Duration // for one update of the baseline
 }
 
-var defaultLimits = limits{file: 8 << 20, content: 2 << 20, memory: 4 << 20, entries: 20000, watches: 2000, wait: 10 * time.Second}
+var defaultLimits = limits{file: 8 << 20, content: 3 << 19, memory: 4 << 20, entries: 20000, watches: 2000, wait: 10 * time.Second}
 
 // maxTrees is how many baselines are kept besides those that are in use.
 const maxTrees = 16

@@ -212,7 +212,7 @@ func (t *tree) read(path string, e *entry, spare int, err error) {
 		e.read, t.outdated[path] = &reading{partial: true}, true
 		e.read.state, err = files.Kind{}.Read(context.Background(), path, &boundedWriter{limit: limit + 1<<20, to: io.Discard})
 	default:
-		e.read, err = t.readContent(path, e.regular)
+		e.read, err = t.readContent(path, e)
 	}
 	if errors.Is(err, errNotKept) {
 		e.read, e.unread = nil, notKept
@@ -224,12 +224,12 @@ func (t *tree) read(path string, e *entry, spare int, err error) {
 	}
 }
 
-func (t *tree) readContent(path string, regular bool) (*reading, error) {
-	if !regular {
+func (t *tree) readContent(path string, e *entry) (*reading, error) {
+	if !e.regular {
 		state, err := files.Kind{}.Read(context.Background(), path, io.Discard)
 		return &reading{state: state}, err
 	}
-	p := &packer{limit: t.largest, buf: t.buf[:0]}
+	p := &packer{limit: t.largest, length: e.id.Size, buf: t.buf[:0]}
 	state, err := files.Kind{}.Read(context.Background(), path, &boundedWriter{limit: t.o.limits.file + 1<<20, to: p})
 	if err == nil {
 		err = p.flush()
