@@ -172,7 +172,7 @@ conformance-newest: ## make conformance with the newest ansible-core
 	@$(MAKE) --no-print-directory conformance CORE=latest
 
 .PHONY: fast-paths
-fast-paths: native test-needs ## generated plays with fast paths on and off (root; SEED=n PLAYS=n)
+fast-paths: native test-needs ## generated plays with fast paths and undo on and off (root; SEED=n PLAYS=n)
 	@VOLANT_BIN=$(CURDIR)/bin VOLANT_ANSIBLE_CORE=$(REFERENCE) VOLANT_TEST_COLLECTIONS=$(CACHE)/collections scripts/isolate.sh $(GO) test -trimpath ./e2e/diff -run TestFastPathsChangeNothing -count=1 -timeout 0 -v \
 		-fastpaths.seed $(or $(SEED),1) -fastpaths.plays $(or $(PLAYS),2000)
 
