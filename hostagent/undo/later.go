@@ -22,10 +22,12 @@ const maxLaterItems = 20000
 
 // laterChange is the last change of a resource by a later run.
 type laterChange struct {
-	run   string
-	time  int64
-	undo  bool
-	stamp [3]int64 // of a file
+	run  string
+	time int64
+	undo bool
+	// incidental says that a package or another process made it, and not a task.
+	incidental bool
+	stamp      [3]int64 // of a file
 }
 
 // readLater reads from the plain parts of the logs what other runs changed after a time.
@@ -46,17 +48,17 @@ func readLater(ctx context.Context, d *directory, own, run string, since int64) 
 			if cbor.Unmarshal(f.plain, &h) != nil || h.Author == nil || h.Author.Run == run || h.Time <= since {
 				return
 			}
-			add := func(s subject, stamp [3]int64) {
+			add := func(s subject, stamp [3]int64, incidental bool) {
 				if changes[s].time <= h.Time {
 					undo := h.Undo || strings.HasPrefix(h.Author.Task, "Undo run ") // the task of an undo in 0.3.0
-					changes[s] = laterChange{run: h.Author.Run, time: h.Time, undo: undo, stamp: stamp}
+					changes[s] = laterChange{run: h.Author.Run, time: h.Time, undo: undo, incidental: incidental, stamp: stamp}
 				}
 			}
 			for _, b := range h.Files {
-				add(subject{wire.ChangeFile, b.Change.Name}, b.Stamp)
+				add(subject{wire.ChangeFile, b.Change.Name}, b.Stamp, b.Change.Observed && b.Change.Reversal == wire.ReversalNone)
 			}
 			for _, n := range h.Named {
-				add(subject{n.Kind, n.Name}, [3]int64{})
+				add(subject{n.Kind, n.Name}, [3]int64{}, false)
 			}
 		})
 		_ = f.Close()
@@ -76,7 +78,7 @@ func (p *plan) addLaterRuns(ctx context.Context, d *directory, log string) {
 	})
 	standing := map[string]bool{} // runs of which a file is still in place
 	for s, c := range changes {
-		standing[c.run] = standing[c.run] || s.kind == wire.ChangeFile
+		standing[c.run] = standing[c.run] || s.kind == wire.ChangeFile && !c.incidental
 	}
 	rank := func(s subject) int { // services and configuration come first, since only so many are examined
 		if s.kind != wire.ChangeFile || strings.HasPrefix(s.name, "/etc/") {
@@ -96,7 +98,7 @@ func (p *plan) addLaterRuns(ctx context.Context, d *directory, log string) {
 			for dir := filepath.Dir(s.name); len(dir) > 1; dir = filepath.Dir(dir) {
 				p.blameLater(subject{s.kind, dir}, run, "the later run "+run+" has files in it")
 			}
-			if !own && !system.Owns(s.name) {
+			if !own && !system.Owns(s.name) && !changes[s].incidental {
 				p.addForeignFacts(&it)
 				p.host.Items = append(p.host.Items, it)
 			}

@@ -110,3 +110,12 @@ func TestTrimmingKeepsAccountsProblemsAndDirectories(t *testing.T) {
 		t.Errorf("got %d omitted items and first %+v, want 3 and the user, the conflict and the directory", n, items[:3])
 	}
 }
+
+func TestLogOfAServiceKeepsNothing(t *testing.T) {
+	h := newHost(t)
+	h.put("conf", "good")
+	h.write("output", "")
+	h.write("conf", "bad")
+	h.put("output", "error in "+h.path("conf"))
+	h.undo("run", "conf restored, output conflict")
+}

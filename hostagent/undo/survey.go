@@ -46,6 +46,38 @@ func (p *plan) addItems(ctx context.Context) {
 			p.addAccess(ctx, it)
 		}
 	}
+	if slices.ContainsFunc(p.host.Items, func(it decide.Item) bool { return it.Lost() }) {
+		p.addOldMentions()
+	}
+}
+
+// addOldMentions reads what the files that would be restored refer to.
+func (p *plan) addOldMentions() {
+	budget := maxMentionBytes
+	for i := range p.host.Items {
+		it := &p.host.Items[i]
+		if it.Kind == wire.ChangeFile && !it.New && !it.Done && it.Obstacle == nil && !isLog(it.Name) && budget > 0 {
+			old, _ := p.oldContent(p.sim.chains[subject{it.Kind, it.Name}])
+			it.OldMentions = decide.Words(old)
+			budget -= max(len(old), minMentionCost)
+		}
+	}
+}
+
+// isLog reports whether a file is a log or cache. Those name files without needing them.
+func isLog(name string) bool {
+	dir := filepath.Base(filepath.Dir(name))
+	return !within(name, "/etc") && (within(name, "/var/log") || within(name, "/var/cache") || filepath.Ext(name) == ".log" || dir == "log" || dir == "logs")
+}
+
+// isData reports whether a file is for a service to write: a log, or one outside /etc that the run left empty.
+func (p *plan) isData(name string) bool {
+	chain := p.sim.chains[subject{wire.ChangeFile, name}]
+	if isLog(name) || len(chain) == 0 {
+		return isLog(name)
+	}
+	left := chain[len(chain)-1].After
+	return isRegular(left) && files.Size(left) == 0 && !within(name, "/etc")
 }
 
 // item describes a resource by its changes.
@@ -86,7 +118,7 @@ func (p *plan) item(ctx context.Context, chain []*entry) decide.Item {
 		_, exists := p.accounts.Groups[it.Name]
 		it.Absent = !exists
 	}
-	it.Edited = it.Edited && !it.Absent && !it.Dir
+	it.Edited = it.Edited && !it.Absent && !it.Dir && !p.isData(it.Name)
 	return it
 }
 
@@ -165,7 +197,7 @@ func (p *plan) readMentions(ctx context.Context, i int) bool {
 		var table bytes.Buffer
 		_, _ = p.sim.kinds.of(&entry{Kind: it.Kind}).Read(ctx, it.Name, &table) // the simulation has the error
 		it.Mentions = append(decide.Words(table.Bytes()), it.Name)
-	case it.Kind != wire.ChangeFile || it.Dir || system.Owns(it.Name):
+	case it.Kind != wire.ChangeFile || it.Dir || system.Owns(it.Name) || p.isData(it.Name):
 	case it.Link:
 		if target, err := os.Readlink(it.Name); err == nil && filepath.IsAbs(target) {
 			it.Mentions = []string{target}

@@ -37,6 +37,7 @@ func Decide(h *Host) Plan {
 	}
 	d.keepRevokedAccess()
 	d.keepLeftoverDirectories()
+	d.keepSuccessors()
 	d.keepNeeds()
 	d.keepWorkingAccess()
 	d.keepNeeds()

@@ -83,6 +83,10 @@ func TestWhatStaysKeepsWhatItNeeds(t *testing.T) {
 		"the only copy of old content": {Host{Items: []Item{
 			item("/etc/a blocked", func(it *Item) { it.OldContent = "x" }), item("/etc/a.bak new", func(it *Item) { it.Content = "x" }),
 		}}, "/etc/a.bak"},
+		"a file whose old content names a lost one": {Host{Items: []Item{
+			item("/etc/old.pem absent", func(it *Item) { it.Obstacle = &Action{Status: wire.UndoNotReversed} }), item("/etc/new.pem new"),
+			item("/etc/site", says("/etc/new.pem"), func(it *Item) { it.OldMentions = []string{"/etc/old.pem"} }),
+		}}, "/etc/new.pem /etc/site"},
 		"all rules of a firewall": {Host{Items: []Item{item("/etc/ufw/ufw.conf edited", ufw), item("/etc/ufw/user.rules", ufw)}}, "/etc/ufw/user.rules"},
 		"the firewall of a moved sshd": {
 			Host{Items: []Item{item("/etc/ssh/sshd_config edited"), item("/etc/ufw/user.rules", ufw)}}, "/etc/ufw/user.rules",

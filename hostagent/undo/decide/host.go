@@ -59,7 +59,7 @@ type Item struct {
 
 	// Obstacle, if set, is why the item cannot be restored.
 	Obstacle *Action
-	// Edited says that somebody changed the item after the run, which is the Obstacle.
+	// Edited says that somebody changed the item after the run, which is the Obstacle. A service's own data does not count.
 	Edited bool
 	// Run is the later run that changed the item, if any.
 	Run string
@@ -67,6 +67,8 @@ type Item struct {
 	// Mentions are the paths and words in the present content, or the target of a link. Only those of the
 	// items that stay and of unit files matter.
 	Mentions []string
+	// OldMentions are those of the content before the run. They matter only if a removed file cannot be restored.
+	OldMentions []string
 	// Requires are the owner and group of a file, the groups and home directory of a user, and the
 	// dependencies of a package.
 	Requires []Key
@@ -93,6 +95,11 @@ type Item struct {
 	Revoked bool
 	// Firewall is the firewall that loads its rules from the file.
 	Firewall string
+}
+
+// Lost reports whether the run removed a file that cannot be restored.
+func (it *Item) Lost() bool {
+	return it.Kind == wire.ChangeFile && it.Absent && !it.New && it.Obstacle != nil && it.Obstacle.Status != wire.UndoConflict
 }
 
 // Restart is a restart or reload of the run, or a reload that restored files need.

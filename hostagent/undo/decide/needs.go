@@ -60,6 +60,22 @@ func (d *decision) keepNeeds() {
 	}
 }
 
+// keepSuccessors keeps the files whose old content names a file that the run removed and that cannot be restored.
+func (d *decision) keepSuccessors() {
+	if d.Lockout {
+		return
+	}
+	for i, it := range d.Items {
+		for _, word := range it.OldMentions {
+			for _, file := range candidates(it.Name, word) {
+				if lost, ok := d.find(wire.ChangeFile, file); ok && d.Items[lost].Lost() {
+					d.keepFor(i, lost, "its old content names %s, which cannot be restored")
+				}
+			}
+		}
+	}
+}
+
 // keepCopies keeps the backup or the new name of a file that is not restored.
 func (d *decision) keepCopies(i int) {
 	it := &d.Items[i]
