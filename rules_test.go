@@ -38,11 +38,11 @@ var may = map[string]string{
 var mayInside = map[string]string{
 	"hostagent/dedup":    "",
 	"hostagent/home":     "access become dbus hostenv idle proc",
-	"hostagent/subtask":  "home lockout/gate proc selinux undo undo/files undo/resource",
+	"hostagent/subtask":  "home lockout/gate proc selinux undo undo/files undo/resource undo/space",
 	"hostagent/selinux":  "",
-	"hostagent/workers":  "become home hostenv idle subtask",
+	"hostagent/workers":  "become home hostenv idle subtask undo undo/space",
 	"hostagent/callhome": "home",
-	"hostagent/daemon":   "become callhome dedup home idle lockout proc rootwatch subtask watch workers",
+	"hostagent/daemon":   "become callhome dedup home idle lockout proc rootwatch subtask undo/space watch workers",
 }
 
 // only lists packages that few may import: a task does not know its strategy, nor the
