@@ -2,16 +2,19 @@ package rollouts
 
 import (
 	"io"
+	"io/fs"
 	"net/http"
 	"os"
 	"path/filepath"
 	"regexp"
 	"slices"
+	"sync/atomic"
 	"testing"
 	"time"
 
 	"volant/controller/server/model"
 	"volant/e2e/harness"
+	"volant/internal/testwait"
 )
 
 const nginxPlaybook = `- hosts: all
@@ -90,11 +93,22 @@ func TestFailedGateUndoesTheCanary(t *testing.T) {
 	for _, host := range hosts {
 		l.File("hosts/"+host, "v1")
 	}
+	pins := func() (found bool) {
+		_ = filepath.WalkDir(l.Dir, func(path string, _ fs.DirEntry, _ error) error { // files come and go
+			found = found || filepath.Ext(path) == ".rollout"
+			return nil
+		})
+		return found
+	}
+	var pinned atomic.Bool
 	s := newSite(l, map[string]string{
 		"volant.yml":  jobs("1s"),
 		"ansible.cfg": "[volant]\nundo_tracked = " + root + "\n",
 		"site.yml":    "- hosts: all\n  gather_facts: false\n  tasks:\n    - template: {src: app.j2, dest: '" + root + "/{{ inventory_hostname }}'}\n",
 	}, nil, func(host string) string {
+		if !pinned.Load() && pins() { // a gate waits for a probe
+			pinned.Store(true)
+		}
 		text, err := os.ReadFile(filepath.Join(root, host))
 		if err != nil {
 			return "error"
@@ -103,4 +117,8 @@ func TestFailedGateUndoesTheCanary(t *testing.T) {
 	})
 	s.expectPause("v2", "v1", "v2")
 	s.expectUndone("error", "v2")
+	if !pinned.Load() {
+		t.Error("expected the hosts to protect the undo data of the open rollouts")
+	}
+	testwait.Until(t, "the server to release the undo data", func() bool { return !pins() })
 }
