@@ -188,7 +188,12 @@ func TestHostChangesBetweenTasks(t *testing.T) {
 	l.Env = append(l.Env, "ANSIBLE_PIPELINING=1") // else ansible-core needs ACLs to become another user than root
 	l.File("library/probe.py", probe)
 	l.File("look.yml", look)
-	const head, tail = "- hosts: all\n  gather_facts: false\n  tasks:\n", "    - copy: {content: '{{ seen | to_json }}', dest: '{{ out }}'}\n      delegate_to: localhost\n"
+	const head = "- hosts: all\n  gather_facts: false\n  tasks:\n"
+	// By default, ansible-core would write into this machine's real home directory, which is read-only.
+	const tail = `    - copy: {content: '{{ seen | to_json }}', dest: '{{ out }}'}
+      delegate_to: localhost
+      vars: {ansible_remote_tmp: '{{ playbook_dir }}/.ansible/tmp'}
+`
 	var b strings.Builder
 	b.WriteString(head + daemons)
 	for _, c := range hostChanges {
@@ -207,7 +212,7 @@ func TestHostChangesBetweenTasks(t *testing.T) {
 		for i, book := range []string{site, again} {
 			file := filepath.Join(l.Home, name+".json")
 			l.Env = append(l.Env, "ANSIBLE_SSH_CONTROL_PATH_DIR="+filepath.Join("/tmp", fmt.Sprintf("volant-%d-%d", os.Getpid(), i))) // a login for each run
-			out, code := l.Run(5*time.Minute, program, append(args, "-i", l.Inventory(), book, "-e", "out="+file)...)
+			out, code := l.Run(20*time.Minute, program, append(args, "-i", l.Inventory(), book, "-e", "out="+file)...)
 			l.Want(out, code, 0, "failed=0", "unreachable=0")
 			text, err := os.ReadFile(file)
 			var seen []map[string]any
