@@ -73,7 +73,8 @@ func TestLockoutsWithFaults(t *testing.T) {
 		}},
 		{"death of the agent and the guard", func(g *guarded) {
 			g.kill(denySSH, "true")
-			g.sh("ip route add 203.0.113.0/24 dev host0; systemctl kill -s KILL 'volant-agent-lockout-*'; systemctl kill -s KILL user-$(id -u deploy).slice")
+			g.sh("systemctl kill -s KILL 'volant-agent-lockout-*'; systemctl kill -s KILL user-$(id -u deploy).slice")
+			g.sh("flock /var/lib/volant-lockout/*/run-* ip route add 203.0.113.0/24 dev host0") // once no task runs
 			g.setDeadline(0)
 			g.wantReverted()
 			g.sh("ip route del 203.0.113.0/24 dev host0") // it is not the run's, so it stays
