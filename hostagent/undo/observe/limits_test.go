@@ -149,3 +149,14 @@ func TestMountIsNotTouchedWhileAProgramRuns(t *testing.T) {
 	r.must(unix.Unmount(r.dir+"/new", 0))
 	r.expect(w.End(), map[string]string{"conf": "", "old/f": ""})
 }
+
+func TestBaselineLeavesAccessTimes(t *testing.T) {
+	r := newRig(t, "mkdir d; echo 1 > d/f; touch -a -d @1000000000 d d/f")
+	r.expect(r.observe("true"), nil)
+	for _, name := range []string{"d", "d/f"} {
+		var st unix.Stat_t
+		if r.must(unix.Stat(r.dir+"/"+name, &st)); st.Atim.Sec != 1000000000 {
+			t.Errorf("%s has the access time %d, expected it unchanged", name, st.Atim.Sec)
+		}
+	}
+}

@@ -206,6 +206,8 @@ func (t *tree) read(path string, e *entry, spare int, err error) {
 		e.unread = "the tracked directory has too many entries, so changes in this one are unknown"
 	case !e.dir && !e.mutable:
 		e.unread = "it was read-only for the task's user"
+	case e.regular && t.user != 0 && int64(e.uid) != t.user: // reading it would change its access time
+		e.unread = "it belongs to another user than the task's"
 	case e.regular && e.id.Size > limit:
 		e.unread = fmt.Sprintf("the file is larger than %d KiB", limit>>10)
 	case e.regular && len(t.spans) > 0: // the window keeps the old content, so both would exceed the allowance
@@ -245,7 +247,11 @@ func (t *tree) list(path string, e *entry, spare int) error {
 		// A full baseline still takes new files.
 		room = len(old.names) + max(t.entryRoom()+maxSpare, min(100, 2*t.o.limits.entries-len(t.entries)), 0)
 	}
-	f, err := fileio.OpenFile(path, os.O_RDONLY|syscall.O_DIRECTORY|syscall.O_NOFOLLOW, 0)
+	const flags = os.O_RDONLY | syscall.O_DIRECTORY | syscall.O_NOFOLLOW
+	f, err := fileio.OpenFile(path, flags|syscall.O_NOATIME, 0)
+	if errors.Is(err, syscall.EPERM) { // it belongs to another user
+		f, err = fileio.OpenFile(path, flags, 0)
+	}
 	if err != nil {
 		return err
 	}
