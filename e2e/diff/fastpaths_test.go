@@ -19,15 +19,15 @@ import (
 )
 
 var (
-	fastPathPlays = flag.Int("fastpaths.plays", playsPerSeed, "how many generated plays run with fast paths on and off")
+	fastPathPlays = flag.Int("fastpaths.plays", playsPerSeed, "how many generated plays run with fast paths and undo on and off")
 	fastPathSeed  = flag.Int("fastpaths.seed", 1, "the first seed of generated plays")
 )
 
 // playsPerSeed is the size of one playbook. Each seed starts with new hosts, so it can run alone.
 const playsPerSeed = 20
 
-// TestFastPathsChangeNothing runs generated plays on two equal hosts, with fast paths on and
-// off, and changes both between tasks and between runs. Results and hosts must stay equal.
+// TestFastPathsChangeNothing runs generated plays on three equal hosts: with the defaults, with fast paths
+// off, and with undo off. It changes all between tasks and between runs. Results and hosts must stay equal.
 func TestFastPathsChangeNothing(t *testing.T) {
 	for n := 0; n*playsPerSeed < *fastPathPlays; n++ {
 		seed := *fastPathSeed + n
@@ -50,24 +50,44 @@ func TestFastPathsAgreeOnGroupsAndFailedTimes(t *testing.T) {
     - {name: play 0 task 1, raw: "sed -i 's/^extra:.*/&root/' /etc/group"}
     - {name: play 0 task 2, probe: {}}
     - {name: play 0 task 3, file: {path: /run/w/files, modification_time: "202001010000.00"}, become: true, become_user: app}
+    - {name: play 1 task 0, file: &times {path: /run/w/files/time, state: touch, modification_time: "202001010000.00", access_time: "202001010000.00"}}
+    - {name: play 1 task 1, command: "true", become: true, become_user: app}
+    - {name: play 1 task 2, file: *times}
 `, "true")
 }
 
 // compareFastPaths runs the playbook after each change. A later run has the caches and processes of the earlier ones.
 func compareFastPaths(t *testing.T, playbook string, changes ...string) {
 	t.Helper()
-	on, off := newWorld(t, "on"), newWorld(t, "off")
+	// The plays change /run/w/files, so undo observes it as it does /etc.
+	settings := []string{"VOLANT_UNDO_TRACKED=/etc,/run/w/files", "VOLANT_FAST_PATHS=off", "VOLANT_UNDO=off"}
+	worlds := make([]world, len(settings))
+	for i, setting := range settings {
+		worlds[i] = newWorld(t, setting)
+	}
 	for run, change := range changes {
-		var fast, ordinary map[string]any
-		var both sync.WaitGroup
-		both.Go(func() { fast = on.play(change, playbook) })
-		both.Go(func() { ordinary = off.play(change, playbook) })
-		both.Wait()
-		var differences []string
-		diffValues(&differences, "", ordinary, fast)
-		if len(differences) > 0 {
-			t.Fatalf("run %d: expected the same with fast paths as without (the reference):\n%s\nchanges before each run:\n%s\nplaybook:\n%s",
-				run+1, strings.Join(differences, "\n"), strings.Join(changes, "\n"), playbook)
+		results := make([]map[string]any, len(worlds))
+		var all sync.WaitGroup
+		for i, w := range worlds {
+			all.Go(func() { results[i] = w.play(change, playbook) })
+		}
+		all.Wait()
+		var report []string
+		for i := 1; i < len(worlds); i++ {
+			var differences []string
+			diffValues(&differences, "", results[i], results[0])
+			if len(differences) > 0 {
+				report = append(report, "expected the same as with "+settings[i]+" (the reference):", strings.Join(differences, "\n"))
+			}
+		}
+		if len(report) > 0 {
+			t.Fatalf("run %d: %s\nchanges before each run:\n%s\nplaybook:\n%s", run+1, strings.Join(report, "\n"), strings.Join(changes, "\n"), playbook)
+		}
+	}
+	for i, want := range []bool{true, true, false} {
+		logs, _ := worlds[i].Run(time.Minute, "/bin/sh", "-c", `find "$0" /var/lib /var/tmp/volant-undo-* -path '*undo*' -name '*.log' -newer /run/w/bin/put`, worlds[i].Dir)
+		if strings.Contains(logs, ".log") != want {
+			t.Errorf("with %s, expected undo data: %t; got %q", settings[i], want, logs)
 		}
 	}
 }
@@ -75,7 +95,7 @@ func compareFastPaths(t *testing.T, playbook string, changes ...string) {
 // world is a controller and one host in a mount namespace of their own.
 type world struct{ *harness.Lab }
 
-func newWorld(t *testing.T, fastPaths string) world {
+func newWorld(t *testing.T, setting string) world {
 	t.Helper()
 	if os.Getuid() != 0 {
 		t.Skip("a private /etc needs root")
@@ -106,7 +126,7 @@ func newWorld(t *testing.T, fastPaths string) world {
 		t.Fatalf("expected world.sh to print ready, got %q", line)
 	}
 	l := harness.WrappedLab(t, "process", "1", []string{"nsenter", "--mount", "--target", fmt.Sprint(holder.Process.Pid)})
-	l.Env = append(l.Env, "VOLANT_FAST_PATHS="+fastPaths, "ANSIBLE_CALLBACKS_ENABLED=volant.jsonl",
+	l.Env = append(l.Env, setting, "ANSIBLE_CALLBACKS_ENABLED=volant.jsonl",
 		"VOLANT_JSONL_FILE="+filepath.Join(l.Home, "events.jsonl"), "ANSIBLE_PYTHON_INTERPRETER=/usr/bin/python3",
 		"ANSIBLE_COLLECTIONS_PATH="+collections, "PYTHONPATH="+collections+"/python")
 	return world{l}
