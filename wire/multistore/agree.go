@@ -62,7 +62,7 @@ func agree(ctx context.Context, stores []Store) ([]wire.UndoRequest, error) {
 			return requests, nil
 		}
 	}
-	return nil, errors.New("the undo stores of the host's users do not agree on what stays")
+	return nil, errors.New("the undo stores of the host's users have no common plan")
 }
 
 // begin takes the plans that the stores made alone. Their conflicts may only be changes of another store.
