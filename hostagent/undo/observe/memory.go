@@ -172,6 +172,7 @@ func (t *tree) trim() {
 func (t *tree) restock() {
 	if t.trimmed {
 		t.trimmed, t.trimmedAt = false, t.fileBytes
+		debug.FreeOSMemory() // what was read and then forgotten
 	} else if t.fileBytes < t.trimmedAt*3/4 {
 		t.largest, t.trimmedAt = t.o.limits.content, 0
 		for path, e := range t.entries {
