@@ -17,7 +17,8 @@ import (
 
 const (
 	// Content goes into the log if it is smaller than a chunk. In a log of more than longLog bytes, the limit is maxInLongLog.
-	longLog      = 1 << 20
+	// So an ordinary log stays below space.Negligible, and outlasts a full disk.
+	longLog      = 512 << 10
 	maxInLongLog = 8 << 10
 )
 

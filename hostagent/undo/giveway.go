@@ -78,7 +78,7 @@ func (v victim) weight() int64 {
 	switch {
 	case !v.log:
 		return v.size
-	case v.size > 2*longLog:
+	case v.size > 2*space.Negligible:
 		return v.size / 64
 	}
 	return 0

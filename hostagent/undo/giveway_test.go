@@ -71,6 +71,7 @@ func TestStoreGivesWayAndKeepsSmallChanges(t *testing.T) {
 			if err := h.allocate(17 * mib); err != nil {
 				t.Fatalf("got %v, want the space of the deleted files to be free", err)
 			}
+			h.store.GiveWay(space.Unknown) // as the next poll does, with the disk nearly full
 			h.check(os.Remove(h.path("../written")))
 			reply, lost := h.serve(h.request("run"), Options{}), 0
 			for _, it := range reply.Items {
