@@ -23,8 +23,8 @@ type Listing struct {
 	Incomplete string
 	// Hosts are those with Steps or Logins, sorted by name.
 	Hosts []*Host
-	// Unfinished says of an undo that it ended on some host as neither undone nor partly undone.
-	Unfinished bool
+	// Reversed has the hosts on which a run, by its ID, was undone or partly undone, or reverted after a lockout.
+	Reversed map[string][]string
 	// Batches has the hosts of each batch of each play, in order.
 	Batches [][]string
 }
@@ -173,7 +173,13 @@ func (l *lister) add(line record.Line) {
 	case *record.Task:
 		l.task(line)
 	case *record.Undone:
-		l.Unfinished = l.Unfinished || line.State != record.HostUndone && line.State != record.HostPartlyUndone
+		if line.State == record.HostUndone || line.State == record.HostPartlyUndone {
+			l.reversed(line.Run, line.Host)
+		}
+	case *record.Lockout:
+		if line.State == record.LockoutUnconfirmed || line.State == record.LockoutReverted {
+			l.reversed(line.Run, line.Host)
+		}
 	case *record.Logins:
 		l.Tracked = true
 		l.weight += len(line.Connection + line.User + line.KeyFile + line.BecomeMethod + line.BecomeUser + line.BecomeExe + line.BecomeFlags + line.NotUndoable)
@@ -252,4 +258,12 @@ func (l *lister) finish(running bool) *Listing {
 		})
 	}
 	return &l.Listing
+}
+
+func (l *lister) reversed(run, host string) {
+	if l.Reversed == nil {
+		l.Reversed = map[string][]string{}
+	}
+	l.Reversed[run] = append(l.Reversed[run], host)
+	l.weight += len(run) + len(host)
 }

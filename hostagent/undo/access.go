@@ -20,7 +20,7 @@ func (p *plan) addAccess(ctx context.Context, it *decide.Item) {
 	case it.Kind == wire.ChangeCrontab:
 		it.Accounts = []string{it.Name}
 	case ofAccount(it.Kind):
-		if it.Kind != wire.ChangeGroup {
+		if it.Kind != wire.ChangeGroup || it.Absent { // a user's own group is removed with it
 			it.Accounts = []string{it.Name}
 		}
 		if user, ok := p.index[subject{wire.ChangeUser, it.Name}]; ok && it.Kind == wire.ChangePassword && p.host.Items[user].New {
@@ -36,13 +36,35 @@ func (p *plan) addAccess(ctx context.Context, it *decide.Item) {
 		old, complete := p.oldContent(chain)
 		removed, present := files.CompareKeys(old, readStart(it.Name))
 		it.Credential, it.Revoked = removed > 0 || !complete, removed > 0 && present == 0
-	case decide.IsSudoFile(it.Name):
+	case decide.IsSudoFile(it.Name), decide.IsSSHConfig(it.Name):
 		old, _ := p.oldContent(chain)
-		it.Accounts = slices.DeleteFunc(decide.Words(old), func(word string) bool {
-			_, changed := p.index[subject{wire.ChangeUser, word}]
-			return !changed && p.accounts.User(word) == nil
-		})
+		now := readStart(it.Name)
+		if !slices.ContainsFunc(chain, func(e *entry) bool { return !e.Metadata }) {
+			old = now
+		}
+		rules := decide.CompareRules(old, now)
+		if decide.IsSSHConfig(it.Name) {
+			it.Admits, it.Listens = rules.Admits, rules.Listens
+			it.Accounts = p.accountsIn(rules.Listed)
+		} else {
+			it.Accounts = p.accountsIn(rules.Subjects)
+		}
 	}
+}
+
+// accountsIn returns the users that words name, directly or by one of their groups.
+func (p *plan) accountsIn(words []string) (names []string) {
+	for _, word := range words {
+		if _, changed := p.index[subject{wire.ChangeUser, word}]; changed {
+			names = append(names, word)
+		}
+	}
+	for _, user := range p.accounts.Users {
+		if slices.Contains(words, user.Name) || slices.ContainsFunc(user.Groups, func(group string) bool { return slices.Contains(words, group) }) {
+			names = append(names, user.Name)
+		}
+	}
+	return names
 }
 
 // oldContent returns the beginning of what a file had before the run changed its content, and whether that is all.

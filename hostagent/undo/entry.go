@@ -2,12 +2,17 @@ package undo
 
 import (
 	"bytes"
+	"errors"
+	"io/fs"
+	"os"
+	"path/filepath"
 	"slices"
 	"strings"
 
 	"volant/hostagent/undo/files"
 	"volant/hostagent/undo/resource"
 	"volant/hostagent/undo/system"
+	"volant/internal/mounts"
 	"volant/wire"
 )
 
@@ -37,6 +42,9 @@ type entry struct {
 	NoDiff   bool `cbor:"20,keyasint,omitempty"` // see wire.UndoScope
 	// ContentFile is the number of the content file without which it cannot be restored, or 0. See contentName.
 	ContentFile int `cbor:"23,keyasint,omitempty"`
+	// Dangling says that the old link led nowhere. Moved says that a new file existed under another name before the task.
+	Dangling bool `cbor:"24,keyasint,omitempty"`
+	Moved    bool `cbor:"25,keyasint,omitempty"`
 
 	settled bool // After is known
 	inTree  bool
@@ -58,6 +66,33 @@ func (e *entry) giveUp(why string) {
 	if e.Reversal != wire.ReversalNone {
 		e.Reversal, e.Note = wire.ReversalNone, why
 	}
+}
+
+// oldTarget returns the path that a link led to before the change, or "".
+func (e *entry) oldTarget() string {
+	if e.Kind != wire.ChangeFile {
+		return ""
+	}
+	target := files.Target(e.Before)
+	if target == "" || filepath.IsAbs(target) {
+		return target
+	}
+	return filepath.Join(filepath.Dir(e.Name), target)
+}
+
+func (e *entry) noteDangling() {
+	if target := e.oldTarget(); target != "" {
+		e.Dangling = missing(target)
+	}
+}
+
+// missing reports whether a path is known not to exist.
+func missing(path string) bool {
+	if mounts.Current().Holds(path) {
+		return false
+	}
+	_, err := os.Lstat(path)
+	return errors.Is(err, fs.ErrNotExist)
 }
 
 // repeated reports whether undo repeats the change instead of reversing it.

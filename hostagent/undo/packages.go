@@ -19,6 +19,9 @@ func (e *entry) installs() bool {
 	return e.Kind == wire.ChangePackage && !e.Unknown && !system.Installed(e.Before) && system.Installed(e.After)
 }
 
+// reinstalls is installs for a package that had left its configuration files.
+func (e *entry) reinstalls() bool { return e.installs() && e.Before.Exists() }
+
 func isPackaged(e *entry) bool { return e.Packaged }
 
 func (p *plan) readPackages(ctx context.Context) {
@@ -115,7 +118,7 @@ func (p *plan) addPackaged(ctx context.Context, it *decide.Item, chain []*entry,
 	if it.Kind != wire.ChangeFile || !it.Packaged || !it.New || !last.Packaged || last.Unknown || !isRegular(last.After) || !it.Done {
 		return
 	}
-	if now, err := p.sim.kinds.of(last).Read(ctx, it.Name, nil); err == nil && now.Exists() && !now.Equal(last.After) {
+	if now, err := p.sim.kinds.of(last).Read(ctx, it.Name, nil); err == nil && now.Exists() && !now.Equal(last.After) && !files.SameContent(now, last.After) {
 		status, reason := classify(fmt.Errorf("%w; it is now %s", errEdited, now.Summary))
 		it.Obstacle, it.Edited = &decide.Action{Status: status, Reason: reason}, true
 	}
@@ -184,7 +187,7 @@ func (u *undoer) reportPackaged(ctx context.Context, p *plan, e *entry) {
 		u.report(e, outcome{err: errUnchanged})
 	case p.action(e).Verb == decide.Keep && (it.Obstacle != nil || !it.Packaged):
 		u.reportKept(e, p.action(e))
-	case !slices.ContainsFunc(e.step.entries, (*entry).installs) || e.Before.Exists() && !e.After.Exists():
+	case !slices.ContainsFunc(e.step.entries, (*entry).installs) || e.Before.Exists() && !e.After.Exists() && !slices.ContainsFunc(e.step.entries, (*entry).reinstalls):
 		u.report(e, outcome{err: notReversed(e.Note)})
 	default:
 		u.report(e, outcome{err: notReversed(leftoverReason(e, stays, u.req.Purge))}).Harmless = true

@@ -52,6 +52,7 @@ func newPlan(ctx context.Context, u *undoer, d *directory, log string) *plan {
 	p.addItems(ctx)
 	p.addOtherStores()
 	p.addLaterRuns(ctx, d, log)
+	p.addOldMentions(ctx)
 	p.addPackageFacts(ctx)
 	p.addRemainingFiles(ctx)
 	p.addRestarts(ctx)

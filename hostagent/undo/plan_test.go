@@ -2,10 +2,15 @@ package undo
 
 import (
 	"context"
+	"fmt"
+	"os"
 	"path/filepath"
 	"strings"
 	"testing"
+	"time"
 
+	"volant/hostagent/undo/files"
+	"volant/hostagent/undo/resource"
 	"volant/wire"
 	"volant/wire/multistore"
 )
@@ -118,4 +123,102 @@ func TestLogOfAServiceKeepsNothing(t *testing.T) {
 	h.write("conf", "bad")
 	h.put("output", "error in "+h.path("conf"))
 	h.undo("run", "conf restored, output conflict")
+}
+
+// link points a link at a target, as a task of the run.
+func (h *host) link(name, target string) {
+	h.task(resource.File(h.path(name)), func() {
+		_ = os.Remove(h.path(name))
+		h.check(os.Symlink(target, h.path(name)))
+	})
+}
+
+// deploy makes a host whose run has switched from one release to the next.
+func deploy(t *testing.T) *host {
+	h := newHost(t)
+	h.put("v1/app", "one")
+	h.put("conf", "one")
+	h.check(os.Symlink("v1", h.path("current")))
+	h.mkdir("v2")
+	h.write("v2/app", "reads "+h.path("conf"))
+	h.write("conf", "two")
+	h.link("current", "v2")
+	return h
+}
+
+func TestLinkStaysIfItsOldTargetIsGone(t *testing.T) {
+	h := deploy(t)
+	h.check(os.RemoveAll(h.path("v1")))
+	h.undo("run", "current conflict, conf conflict, v2/app conflict, v2 conflict")
+}
+
+func TestEditInAnAbandonedReleaseKeepsNothingElse(t *testing.T) {
+	h := deploy(t)
+	h.put("v2/app", "fixed, reads "+h.path("conf"))
+	h.undo("run", "current restored, conf restored, v2/app conflict, v2 conflict")
+}
+
+func TestFileStaysIfALaterRunRemovedWhatItsOldContentNames(t *testing.T) {
+	h := newHost(t)
+	h.put("old.pem", "x")
+	h.put("conf", h.path("old.pem"))
+	h.write("new.pem", "y")
+	h.write("conf", h.path("new.pem"))
+	h.next("second")
+	h.remove("old.pem")
+	h.undo("run", "conf conflict, new.pem conflict")
+}
+
+func TestAttributesOfHardLinksAreRestoredThroughBothNames(t *testing.T) {
+	h := newHost(t)
+	h.put("a", "x")
+	h.check(os.Link(h.path("a"), h.path("b")))
+	before := h.snapshot()
+	h.task(resource.Attributes(h.path("a")), func() { h.check(os.Chmod(h.path("a"), 0o600)) })
+	h.task(resource.Attributes(h.path("b")), func() { h.check(os.Chmod(h.path("b"), 0o640)) })
+	h.undo("run", "b restored, a restored")
+	h.expect(before)
+}
+
+func TestFileThatACommandMovedInStays(t *testing.T) {
+	h := newHost(t)
+	h.put("srv/key", "the only copy")
+	h.put("etc/own", "tracked")
+	h.scope.Tracked = []string{h.path("etc")}
+	time.Sleep(100 * time.Millisecond) // the files must be older than the command
+	h.task(resource.Program("mv"), func() {
+		h.check(os.Rename(h.path("srv/key"), h.path("etc/key")))
+		h.check(os.Rename(h.path("etc/own"), h.path("etc/renamed")))
+	})
+	h.undo("run", "etc/renamed restored, etc/key not_reversed, etc/own restored")
+}
+
+func TestBackupOfAnUnsavedFileStays(t *testing.T) {
+	h := newHost(t)
+	h.scope.MaxBytes = 1 << 20
+	large := strings.Repeat("x", 2<<20)
+	h.put("srv/db", large)
+	h.put("backup/other", "x")
+	h.write("backup/db", large)
+	h.write("srv/db", "small")
+	h.undo("run", "srv/db not_reversed, backup/db not_reversed")
+}
+
+func TestStoresShareATreeThatNoRequestCanList(t *testing.T) {
+	root := newHost(t)
+	app := root.otherUser()
+	for i := range wire.MaxChanges + 100 {
+		root.put(fmt.Sprint("tree/", i), "x")
+	}
+	before := root.snapshot()
+	for i, h := range []*host{root, app} {
+		h.task(resource.Change{Kind: wire.ChangeFile, Name: h.path("tree"), Tree: true, Metadata: true}, func() {
+			paths, _ := files.Walk(h.path("tree"), 10000)
+			for _, path := range paths {
+				h.check(os.Chmod(path, []os.FileMode{0o750, 0o700}[i]))
+			}
+		})
+	}
+	undoTogether(Options{}, root, app)
+	root.expect(before)
 }

@@ -7,6 +7,7 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+	"strings"
 
 	"golang.org/x/sys/unix"
 
@@ -21,17 +22,25 @@ const maxDiffBytes = 8 << 20
 
 // preview is what the simulation of an undo has changed so far. It is empty while a plan is carried out.
 type preview struct {
-	states  map[subject]*entry   // the resource would be as it was before this entry
-	gone    map[string]bool      // see resource.Restoration.Gone
-	removed map[string]bool      // likewise, by another store or with their packages
-	mounts  []string             // mount points whose files would be others by now
+	states  map[subject]*entry // the resource would be as it was before this entry
+	gone    map[string]bool    // see resource.Restoration.Gone
+	removed map[string]bool    // likewise, by another store or with their packages
+	mounts  []string           // mount points whose files would be others by now
+	linked  map[string]*entry  // restored entries of files with several names, by their old state
+	// crowded has the directories in which other stores restore more files than a request can list.
+	crowded map[string]bool
+	homes   []string             // whose files would have another owner by now
 	stops   bool                 // a service would be stopped
 	others  map[subject][]string // summaries of the states that other stores would restore
 }
 
 func newPreview(others []wire.Change) preview {
 	p := preview{states: map[subject]*entry{}, gone: map[string]bool{}, removed: map[string]bool{}, others: map[subject][]string{}}
+	p.linked, p.crowded = map[string]*entry{}, map[string]bool{}
 	for _, c := range others {
+		if c.Kind == wire.ChangeFile && len(others) > wire.MaxChanges/2 {
+			p.crowded[filepath.Dir(c.Name)], p.crowded[c.Name] = true, true
+		}
 		s := subject{c.Kind, c.Name}
 		p.others[s] = append(p.others[s], c.Before)
 		if c.Kind == wire.ChangeFile && (c.Before == "" || c.After == "") {
@@ -46,7 +55,14 @@ func (p *preview) restored(e *entry, from resource.State) {
 		return
 	}
 	p.states[e.subject()] = e
+	if e.Kind == wire.ChangeFile && files.Linked(e.Before) {
+		p.linked[string(e.Before.Data)] = e
+	}
 	switch {
+	case e.Kind == wire.ChangeUser:
+		if home := system.HomeThatChangesOwner(from, e.Before); home != "" {
+			p.homes = append(p.homes, home)
+		}
 	case e.Kind == wire.ChangeFile && fileType(from) != fileType(e.Before):
 		p.gone[e.Name] = true
 	case e.Kind == wire.ChangeUnit:
@@ -58,15 +74,34 @@ func (p *preview) restored(e *entry, from resource.State) {
 	}
 }
 
-// isGone reports whether a file would be removed or replaced by now. A service takes its sockets and PID files with it.
+// isGone reports whether a file would be removed or replaced by now. A service takes its sockets, locks and PID files with it.
 func (p *preview) isGone(path string) bool {
-	runtime := within(filepath.Dir(path), "/run") && filepath.Dir(path) != "/run" || slices.Contains([]string{".pid", ".sock", ".socket"}, filepath.Ext(path))
-	return p.gone[path] || p.removed[path] || p.hidden(filepath.Dir(path)) || p.stops && runtime
+	runtime := within(filepath.Dir(path), "/run") && filepath.Dir(path) != "/run" || slices.Contains([]string{"lock", "pid", "sock", "socket"}, path[strings.LastIndexAny(path, "./")+1:])
+	return p.gone[path] || p.removed[path] || p.hidden(filepath.Dir(path)) || p.crowded[filepath.Dir(path)] || p.stops && runtime
 }
 
 // hidden reports whether a path would be on another file system by now, where it cannot be examined yet.
 func (p *preview) hidden(path string) bool {
 	return slices.ContainsFunc(p.mounts, func(point string) bool { return within(path, point) })
+}
+
+// unforeseeable reports whether the undo of other resources would have changed a file by now, in a way that is not simulated.
+func (p *preview) unforeseeable(e *entry) bool {
+	if e.Kind != wire.ChangeFile || !e.settled || p.states == nil {
+		return false
+	}
+	other := p.linked[string(e.After.Data)]
+	return other != nil && other.Name != e.Name && files.Linked(e.After) || slices.ContainsFunc(p.homes, func(home string) bool { return within(e.Name, home) })
+}
+
+// inCrowd reports whether another store may have changed a file without saying so.
+func (p *preview) inCrowd(e *entry) bool {
+	for dir := filepath.Dir(e.Name); e.Kind == wire.ChangeFile && e.settled && len(p.crowded) > 0 && len(dir) > 1; dir = filepath.Dir(dir) {
+		if p.crowded[dir] && len(p.others[subject{e.Kind, dir}]) > 0 {
+			return true
+		}
+	}
+	return false
 }
 
 // belowGone reports whether a directory above a file would have been removed or created.
@@ -85,6 +120,8 @@ func (u *undoer) current(ctx context.Context, e *entry) (resource.State, error) 
 	switch later := p.states[e.subject()]; {
 	case e.settled && slices.Contains(p.others[e.subject()], e.After.Summary) && later != e:
 		return e.After, nil
+	case later != e && p.unforeseeable(e):
+		return e.After, nil
 	case later != nil:
 		return later.Before, nil
 	case e.Kind == wire.ChangeFile && e.settled && p.hidden(e.Name):
@@ -92,7 +129,11 @@ func (u *undoer) current(ctx context.Context, e *entry) (resource.State, error) 
 	case p.belowGone(e):
 		return resource.State{}, nil
 	}
-	return u.kinds.of(e).Read(ctx, e.Name, nil)
+	now, err := u.kinds.of(e).Read(ctx, e.Name, nil)
+	if err == nil && p.inCrowd(e) && !slices.ContainsFunc(u.earlier(e), now.Equal) {
+		return e.After, nil // the undo itself compares again
+	}
+	return now, err
 }
 
 // private reports whether any task with no_log changed the resource of e.

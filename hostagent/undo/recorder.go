@@ -198,6 +198,7 @@ func (r *Recorder) save(ctx context.Context, c resource.Change) *entry {
 		var held bytes.Buffer
 		if e.Before, err = kind.Read(ctx, e.Name, &held); err == nil {
 			e.held = held.Bytes()
+			e.noteDangling()
 			return e
 		}
 	}
@@ -211,6 +212,7 @@ func (r *Recorder) save(ctx context.Context, c resource.Change) *entry {
 		e.Before, err = r.kinds.of(e).Read(ctx, e.Name, nil)
 		e.Unknown = err != nil
 	}
+	e.noteDangling()
 	r.put(e)
 	return e
 }

@@ -94,9 +94,18 @@ func (p *plan) keepOwners(f files.Found) {
 	for _, key := range p.owners(f.UID, f.GID) {
 		i, ok := p.index[subject{key.Kind, key.Name}]
 		if ok && removesAccount(&p.host.Items[i]) && !p.host.Items[i].Packaged {
-			p.host.Items[i].Obstacle = &decide.Action{Status: wire.UndoNotReversed, Reason: "it owns " + f.Path + ", which remains"}
+			p.host.Items[i].Obstacle = &decide.Action{Status: wire.UndoNotReversed, Reason: "it owns " + f.Path + ", which remains" + p.remainingAccess(key)}
 		}
 	}
+}
+
+// remainingAccess warns if an account that stays can log in with a password.
+func (p *plan) remainingAccess(key decide.Key) string {
+	user := p.accounts.User(key.Name)
+	if key.Kind != wire.ChangeUser || user == nil || !user.HasPassword {
+		return ""
+	}
+	return "; the account can still log in with its password, and is in the groups " + strings.Join(user.Groups, ", ")
 }
 
 // installations returns the selected steps that installed packages.
@@ -121,7 +130,7 @@ func (p *plan) filledDirectories(in installation, listed map[string]bool) []stri
 	isNew := func(path string) bool {
 		f, err := files.Find(path)
 		_, own := p.index[subject{wire.ChangeFile, path}]
-		return listed[path] && !own && err == nil && f.Dir && !f.Born.Before(in.from)
+		return listed[path] && !own && !within(path, "/etc") && err == nil && f.Dir && bornSince(f, in.from)
 	}
 	filled := map[string]bool{}
 	for _, e := range in.step.entries {
@@ -144,6 +153,30 @@ func (p *plan) filledDirectories(in installation, listed map[string]bool) []stri
 	return slices.Sorted(maps.Keys(filled))
 }
 
+// bornSince reports whether a file did not exist before a time. An overlay file system gives an old directory a new time
+// when its entries change, so the first of those must be new too.
+func bornSince(f files.Found, since time.Time) bool {
+	const examined = 200
+	if f.Born.Before(since) || !f.Dir {
+		return !f.Born.Before(since)
+	}
+	dirs := []string{f.Path}
+	for left := examined; len(dirs) > 0 && left > 0; dirs = dirs[1:] {
+		entries, _ := os.ReadDir(dirs[0]) // then its own time decides
+		for _, e := range entries[:min(len(entries), left)] {
+			entry, err := files.Find(filepath.Join(dirs[0], e.Name()))
+			if err == nil && entry.Born.Before(since) {
+				return false
+			}
+			if entry.Dir {
+				dirs = append(dirs, entry.Path)
+			}
+			left--
+		}
+	}
+	return true
+}
+
 // creator returns the step whose packages created a file, or nil. Their services may have done so later.
 func (p *plan) creator(installations []installation, f files.Found) *step {
 	if strings.HasPrefix(f.Path, "/etc/") || strings.HasPrefix(f.Path, "/home/") || strings.HasPrefix(f.Path, "/root/") {
@@ -153,7 +186,7 @@ func (p *plan) creator(installations []installation, f files.Found) *step {
 		return nil
 	}
 	for _, in := range installations {
-		if f.Born.Before(in.from) {
+		if !bornSince(f, in.from) {
 			continue
 		}
 		owners := p.owners(f.UID, f.GID)
@@ -179,9 +212,17 @@ func (u *undoer) reportRemains(p *plan, s *step, own []wire.Change) {
 			Change: c, Task: clip(s.entries[i].Task), Private: s.entries[i].Private, Status: wire.UndoNotReversed, Reason: reason, Harmless: harmless,
 		})
 	}
+	purges := u.req.Purge && slices.ContainsFunc(s.entries, func(e *entry) bool {
+		return e.installs() && !e.reinstalls() && p.action(e).Verb == decide.Restore
+	})
 	for _, path := range p.remains[s] {
-		if _, err := os.Lstat(path); err == nil {
-			add(wire.Change{Kind: wire.ChangeFile, Name: clip(path), After: "data"}, "a package or its service created it", true)
+		c := wire.Change{Kind: wire.ChangeFile, Name: clip(path), After: "data"}
+		gone := missing(path)
+		if purges && (gone || u.opt.Check) { // a preview cannot know what the scripts spare
+			add(c, "", false)
+			u.items[len(u.items)-1].Status, u.items[len(u.items)-1].Action = wire.UndoRestored, wire.UndoPurged
+		} else if !gone {
+			add(c, "a package or its service created it", true)
 		}
 	}
 	if first := slices.IndexFunc(u.h.steps, func(s *step) bool { return slices.ContainsFunc(s.entries, (*entry).installs) }); u.h.steps[first] == s {

@@ -47,7 +47,7 @@ func (p *plan) addRestarts(ctx context.Context) {
 		repeated := len(u.chains[subject{wire.ChangeRestart, f.Name}])+len(u.chains[subject{wire.ChangeReload, f.Name}]) > 0
 		if changed && !u.req.Lockout && (!repeated || f.Name == "ufw") { // a lockout guard restores the live rules itself
 			r := restart{entry: reloadOf("the rules of " + f.Name), firewall: &f, added: true}
-			p.addRestart(r, decide.Restart{Files: f.Files, Idle: errors.Is(f.Reload(ctx, true), resource.ErrNotRunning)})
+			p.addRestart(r, decide.Restart{Files: f.Files, Idle: skipped(f.Reload(ctx, true))})
 		}
 	}
 	for _, s := range u.h.steps {
@@ -60,18 +60,28 @@ func (p *plan) addRestarts(ctx context.Context) {
 			facts := decide.Restart{Time: chain[len(chain)-1].step.time, Mentions: decide.Words(system.UnitText(ctx, e.Name))}
 			if cycled {
 				now, _ := u.kinds.of(e).Read(ctx, e.Name, nil) // starting it reports the error
-				facts.Idle = !system.Runs(now) && !system.Failed(now)
+				if !system.Runs(now) && !system.Failed(now) {
+					facts.Idle = skipped(resource.ErrNotRunning)
+				}
 			} else {
-				facts.Idle = errors.Is(u.repeat(ctx, e, false), resource.ErrNotRunning)
+				facts.Idle = skipped(u.repeat(ctx, e, false))
 			}
 			p.addRestart(restart{entry: e}, facts)
 		}
 	}
 }
 
+// skipped returns why a restart that ended with err left its service alone, or "".
+func skipped(err error) string {
+	if errors.Is(err, resource.ErrNotRunning) || errors.Is(err, resource.ErrNoReload) {
+		return err.Error()
+	}
+	return ""
+}
+
 func (p *plan) addRestart(r restart, facts decide.Restart) {
 	facts.Key = decide.Key{Kind: r.Kind, Name: r.Name}
-	facts.Due = p.due.has(r.subject()) || !p.sim.req.Planned && !r.added && !facts.Idle
+	facts.Due = p.due.has(r.subject()) || !p.sim.req.Planned && !r.added && facts.Idle == ""
 	r.interrupted = p.due.has(r.subject())
 	p.restarts, p.host.Restarts = append(p.restarts, r), append(p.host.Restarts, facts)
 }
@@ -115,8 +125,8 @@ func (u *undoer) restart(ctx context.Context, p *plan, i int) {
 			err = u.repeat(ctx, r.entry, r.interrupted)
 		}
 	})
-	if errors.Is(err, resource.ErrNotRunning) {
-		action, err = decide.Action{Reason: err.Error()}, nil
+	if why := skipped(err); why != "" {
+		action, err = decide.Action{Reason: why}, nil
 	}
 	if !u.opt.Check && (err == nil || errors.Is(err, errUnchanged) || errors.Is(err, resource.ErrNotReversed)) {
 		p.due.complete(r.subject())

@@ -1,11 +1,8 @@
 package undo
 
 import (
-	"bytes"
 	"context"
 	"errors"
-	"io"
-	"os"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -14,17 +11,10 @@ import (
 
 	"volant/hostagent/undo/decide"
 	"volant/hostagent/undo/files"
+	"volant/hostagent/undo/resource"
 	"volant/hostagent/undo/system"
-	"volant/internal/fileio"
 	"volant/internal/mounts"
 	"volant/wire"
-)
-
-// Bounds of the content that is searched for the names of other resources.
-const (
-	maxMentionFile  = 1 << 20
-	maxMentionBytes = 16 << 20
-	minMentionCost  = 4 << 10 // of each file, so that their number is bounded too
 )
 
 // addItems describes each resource of the run.
@@ -39,45 +29,15 @@ func (p *plan) addItems(ctx context.Context) {
 	}
 	for i := range p.host.Items {
 		it := &p.host.Items[i]
-		if it.Kind == wire.ChangeFile && (decide.IsServiceFile(it.Name) || decide.IsSudoFile(it.Name)) {
+		if it.Kind == wire.ChangeFile && decide.IsServiceFile(it.Name) {
 			p.readMentions(ctx, i)
 		}
 		if !it.Done {
 			p.addAccess(ctx, it)
 		}
 	}
-	if slices.ContainsFunc(p.host.Items, func(it decide.Item) bool { return it.Lost() }) {
-		p.addOldMentions()
-	}
-}
-
-// addOldMentions reads what the files that would be restored refer to.
-func (p *plan) addOldMentions() {
-	budget := maxMentionBytes
-	for i := range p.host.Items {
-		it := &p.host.Items[i]
-		if it.Kind == wire.ChangeFile && !it.New && !it.Done && it.Obstacle == nil && !isLog(it.Name) && budget > 0 {
-			old, _ := p.oldContent(p.sim.chains[subject{it.Kind, it.Name}])
-			it.OldMentions = decide.Words(old)
-			budget -= max(len(old), minMentionCost)
-		}
-	}
-}
-
-// isLog reports whether a file is a log or cache. Those name files without needing them.
-func isLog(name string) bool {
-	dir := filepath.Base(filepath.Dir(name))
-	return !within(name, "/etc") && (within(name, "/var/log") || within(name, "/var/cache") || filepath.Ext(name) == ".log" || dir == "log" || dir == "logs")
-}
-
-// isData reports whether a file is for a service to write: a log, or one outside /etc that the run left empty.
-func (p *plan) isData(name string) bool {
-	chain := p.sim.chains[subject{wire.ChangeFile, name}]
-	if isLog(name) || len(chain) == 0 {
-		return isLog(name)
-	}
-	left := chain[len(chain)-1].After
-	return isRegular(left) && files.Size(left) == 0 && !within(name, "/etc")
+	p.addMoves()
+	p.addLinks()
 }
 
 // item describes a resource by its changes.
@@ -89,7 +49,7 @@ func (p *plan) item(ctx context.Context, chain []*entry) decide.Item {
 	kind := p.sim.kinds.of(first)
 	switch {
 	case first.Kind == wire.ChangeFile:
-		it.Content, it.OldContent = files.Digest(last.After), files.Digest(first.Before)
+		it.Content, it.OldContent = contentOf(last.After), contentOf(first.Before)
 		p.addFileFacts(&it)
 		it.New = it.New || it.Dir && !isDir(first.Before) && !first.Unknown
 	case kind == nil:
@@ -109,7 +69,7 @@ func (p *plan) item(ctx context.Context, chain []*entry) decide.Item {
 		user := p.accounts.User(it.Name)
 		it.Absent = user == nil
 		if user != nil {
-			it.Requires = []decide.Key{{Kind: wire.ChangeFile, Name: filepath.Clean(user.Home)}}
+			it.Requires, it.Mentions = []decide.Key{{Kind: wire.ChangeFile, Name: filepath.Clean(user.Home)}}, []string{user.Shell}
 			for _, group := range user.Groups {
 				it.Requires = append(it.Requires, decide.Key{Kind: wire.ChangeGroup, Name: group})
 			}
@@ -120,6 +80,10 @@ func (p *plan) item(ctx context.Context, chain []*entry) decide.Item {
 	}
 	it.Edited = it.Edited && !it.Absent && !it.Dir && !p.isData(it.Name)
 	return it
+}
+
+func contentOf(s resource.State) decide.Content {
+	return decide.Content{Size: files.Size(s), Digest: files.Digest(s)}
 }
 
 // addObstacle notes whether the simulation took a resource all the way back, apart from what its package did first.
@@ -183,47 +147,6 @@ func (p *plan) owners(uid, gid uint32) (keys []decide.Key) {
 		keys = append(keys, decide.Key{Kind: wire.ChangeGroup, Name: name})
 	}
 	return keys
-}
-
-// readMentions reads what an item refers to, once. It reports whether that is anything.
-func (p *plan) readMentions(ctx context.Context, i int) bool {
-	it := &p.host.Items[i]
-	if p.read[i] || it.Absent || it.Origin == decide.OtherStore || p.budget <= 0 {
-		return false
-	}
-	p.read[i] = true
-	switch {
-	case it.Kind == wire.ChangeCrontab:
-		var table bytes.Buffer
-		_, _ = p.sim.kinds.of(&entry{Kind: it.Kind}).Read(ctx, it.Name, &table) // the simulation has the error
-		it.Mentions = append(decide.Words(table.Bytes()), it.Name)
-	case it.Kind != wire.ChangeFile || it.Dir || system.Owns(it.Name) || p.isData(it.Name):
-	case it.Link:
-		if target, err := os.Readlink(it.Name); err == nil && filepath.IsAbs(target) {
-			it.Mentions = []string{target}
-		} else if err == nil {
-			it.Mentions = []string{filepath.Join(filepath.Dir(it.Name), target)}
-		}
-	default:
-		content := readStart(it.Name)
-		p.budget -= max(int64(len(content)), minMentionCost)
-		it.Mentions = decide.Words(content)
-	}
-	return len(it.Mentions) > 0
-}
-
-// readStart returns up to maxMentionFile bytes of a regular file, or none.
-func readStart(name string) []byte {
-	if st, err := os.Lstat(name); err != nil || !st.Mode().IsRegular() {
-		return nil
-	}
-	f, err := fileio.OpenFile(name, os.O_RDONLY|unix.O_NOFOLLOW|unix.O_NONBLOCK, 0)
-	if err != nil {
-		return nil
-	}
-	defer f.Close()                                             //nolint:errcheck // only read
-	content, _ := io.ReadAll(io.LimitReader(f, maxMentionFile)) // a part is better than nothing
-	return content
 }
 
 // addOtherStores adds what the run changed as other users, and what must stay for them.

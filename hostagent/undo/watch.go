@@ -9,6 +9,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"time"
 
 	"volant/hostagent/undo/files"
 	"volant/hostagent/undo/observe"
@@ -23,6 +24,7 @@ type watch struct {
 	window    *observe.Window
 	probe     func() bool // reports whether packages differ from the start of the survey
 	packaged  bool        // packages have changed
+	began     time.Time   // of the window
 	announced func()
 	tracked   []string                     // with links resolved
 	logged    map[string][sha256.Size]byte // see deltaOf; nil before the first progress frame
@@ -42,6 +44,7 @@ func (r *Recorder) observeProgram(ctx context.Context, c resource.Change) {
 	if !c.Described {
 		task.Progress = r.progress
 	}
+	w.began = time.Now()
 	w.window = r.store.observer.Begin(ctx, withPAMState(r.scope.Tracked), task)
 }
 
@@ -113,6 +116,16 @@ func (w *watch) end() (seen []resource.Observation) {
 	return seen
 }
 
+// moved reports whether the only name of a file that is older than the program is a new one.
+func (w *watch) moved(e *entry) bool {
+	const clockTick = 20 * time.Millisecond // by which the times of files may lag
+	if e.Kind != wire.ChangeFile || e.Before.Exists() || !isRegular(e.After) || files.Size(e.After) == 0 || files.Linked(e.After) {
+		return false
+	}
+	f, err := files.Find(e.Name)
+	return err == nil && !f.Born.IsZero() && f.Born.Before(w.began.Add(-clockTick))
+}
+
 func ofPackage(o resource.Observation) bool { return o.Kind == wire.ChangePackage }
 
 // belowMount reports whether a file is hidden or shown by a mount that the sub-task described.
@@ -158,6 +171,7 @@ func (r *Recorder) observed(seen []resource.Observation) (entries []*entry) {
 			e.Reversal, e.N, e.Parts, e.ContentFile = saved.Reversal, saved.N, saved.Parts, saved.ContentFile
 		default:
 			e.Reversal = kind.Reversal()
+			e.noteDangling()
 			if content, err := o.OldContent(); err != nil {
 				e.giveUp(notSaved(err))
 			} else {
@@ -168,6 +182,7 @@ func (r *Recorder) observed(seen []resource.Observation) (entries []*entry) {
 			}
 			r.saved[s] = e
 		}
+		e.Moved = e.Reversal != wire.ReversalNone && r.watch.moved(e)
 		entries = append(entries, e)
 	}
 	return entries

@@ -22,27 +22,30 @@ func InEffect(dir record.Dir, after string) iter.Seq[Other] {
 	return func(yield func(Other) bool) {
 		ids, _ := dir.IDs()
 		ids = slices.DeleteFunc(ids, func(id string) bool { return id <= after || !record.IsID(id) })
-		undone := map[string]bool{}
+		type runOnHost struct{ run, host string }
+		undone := map[runOnHost]bool{}
 		for _, id := range ids[:min(len(ids), maxOthers)] {
 			s, err := dir.Summary(id)
-			if err != nil || s.Hosts == nil || s.Check || undone[id] {
+			if err != nil || s.Hosts == nil || s.Check {
 				continue
 			}
 			list, err := change.List(s.Path)
 			if err != nil {
 				continue
 			}
+			for run, hosts := range list.Reversed {
+				for _, host := range hosts {
+					undone[runOnHost{run, host}] = undone[runOnHost{run, host}] || !undone[runOnHost{id, host}]
+				}
+			}
 			run := Other{Summary: s}
 			for _, h := range list.Hosts {
-				if len(h.Steps) > 0 {
+				if hasChanges(h.Steps) && !undone[runOnHost{id, h.Name}] {
 					run.Changed = append(run.Changed, h.Name)
 				}
 			}
 			if len(run.Changed) == 0 {
 				continue
-			}
-			if s.Command == Command && s.End != nil && s.Limit == "" && !list.Unfinished {
-				undone[s.Pattern] = true
 			}
 			if !yield(run) {
 				return

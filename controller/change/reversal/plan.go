@@ -16,6 +16,7 @@ import (
 	"volant/controller/run"
 	"volant/controller/usererr"
 	"volant/internal/py/value"
+	"volant/wire"
 )
 
 // Command is record.Run.Command of an undo.
@@ -42,7 +43,17 @@ type hostPlan struct {
 	listed bool   // the run's inventory had it
 }
 
-func (h *hostPlan) changed() bool { return len(h.steps) > 0 || h.unsure && len(h.logins) > 0 }
+func (h *hostPlan) changed() bool { return hasChanges(h.steps) || h.unsure && len(h.logins) > 0 }
+
+// hasChanges reports whether steps did more than reload systemd's units, which converged runs do too.
+func hasChanges(steps []change.Step) bool {
+	other := func(c wire.Change) bool {
+		return c.Kind != wire.ChangeReload || strings.TrimPrefix(c.Name, "user/") != "systemd"
+	}
+	return slices.ContainsFunc(steps, func(s change.Step) bool {
+		return len(s.Changes) == 0 || s.Omitted > 0 || s.NotUndoable != "" || slices.ContainsFunc(s.Changes, other)
+	})
+}
 
 // Find loads the run with an ID, a unique prefix or the path of a record. "last" is the latest
 // run other than check runs and undos that were incomplete or changed nothing: repeating such an

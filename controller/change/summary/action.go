@@ -69,7 +69,7 @@ func reversal(c wire.Change) string {
 			return string(wire.UndoStopped)
 		}
 	case wire.ChangeFile, wire.ChangeUser, wire.ChangeGroup, wire.ChangeCrontab, wire.ChangePackage:
-		if c.Before == "" && c.After != "" {
+		if c.Before == "" && c.After != "" || c.Kind == wire.ChangePackage && c.Before == "configuration files only" {
 			return removed
 		}
 	default:

@@ -7,7 +7,7 @@ import (
 	"volant/wire"
 )
 
-// IsSudoFile reports whether a file grants other users' privileges, so that Decide needs its Accounts and Mentions.
+// IsSudoFile reports whether a file grants other users' privileges, so that Decide needs its Accounts.
 func IsSudoFile(file string) bool {
 	return strings.HasPrefix(file, "/etc/sudoers") || strings.HasPrefix(file, "/etc/doas")
 }
@@ -22,7 +22,7 @@ func (d *decision) keepRevokedAccess() {
 	for i, it := range d.Items {
 		switch {
 		case it.Credential && it.Keys:
-			d.withhold(i, "the run removed SSH keys from it")
+			d.withhold(i, "the run removed or restricted SSH keys in it")
 		case it.Credential:
 			d.withhold(i, "the run revoked this password or login")
 		}
@@ -38,11 +38,7 @@ func (d *decision) keepRevokedAccess() {
 	}
 	for i, it := range d.Items {
 		at := slices.IndexFunc(it.Accounts, func(account string) bool { return revoked[account] != "" })
-		switch {
-		case at < 0 || it.New:
-		case it.Kind == wire.ChangeFile && !it.Keys && slices.Contains(it.Mentions, it.Accounts[at]):
-			// The rules of that account are still there, so restoring the file grants nothing.
-		default:
+		if at >= 0 && (!it.New || it.Kind == wire.ChangeFile) {
 			d.withhold(i, revoked[it.Accounts[at]])
 		}
 	}
@@ -54,11 +50,7 @@ func (d *decision) withhold(i int, why string) {
 
 // keepWorkingAccess keeps the access that the run granted if the earlier way to log in may not come back.
 func (d *decision) keepWorkingAccess() {
-	for i, it := range d.Items {
-		if d.stays(i) && isSSHConfig(&it) {
-			d.keepFirewall("", i) // the run may have opened another port for it
-		}
-	}
+	d.keepSSHPort()
 	why := d.riskToAccess()
 	if why == "" {
 		return
@@ -79,10 +71,10 @@ func (d *decision) keepWorkingAccess() {
 		var needed bool
 		switch {
 		case it.Absent || it.Credential:
-		case it.Kind == wire.ChangeFile && IsSudoFile(it.Name):
-			needed = slices.ContainsFunc(it.Mentions, func(word string) bool { return granted[word] && !slices.Contains(it.Accounts, word) })
-		case it.Kind == wire.ChangeUser:
-			needed = it.New && granted[it.Name]
+		case it.Admits:
+			needed = true
+		case it.Kind == wire.ChangeUser, it.Kind == wire.ChangeFile && IsSudoFile(it.Name):
+			needed = slices.ContainsFunc(it.Accounts, isGranted)
 		case it.Keys:
 			needed = len(it.Accounts) == 0 || slices.ContainsFunc(it.Accounts, isGranted)
 		}
@@ -101,7 +93,7 @@ func (d *decision) riskToAccess() string {
 		switch {
 		case !d.stays(i):
 		case slices.ContainsFunc(it.Accounts, d.isLogin) && !it.New && it.Kind != wire.ChangeCrontab,
-			isSSHConfig(&it):
+			IsSSHConfig(it.Name) && !it.Absent:
 			return d.describe(i) + " stays"
 		}
 	}
@@ -115,8 +107,30 @@ func (d *decision) riskToAccess() string {
 	return ""
 }
 
-func isSSHConfig(it *Item) bool {
-	return it.Kind == wire.ChangeFile && strings.HasPrefix(it.Name, "/etc/ssh/sshd_config")
+// IsSSHConfig reports whether a file configures sshd, so that Decide needs its Accounts, Admits and Listens.
+func IsSSHConfig(file string) bool {
+	return strings.HasPrefix(file, "/etc/ssh/sshd_config") || strings.HasPrefix(file, "/etc/systemd/system/ssh") && strings.Contains(file, ".socket")
+}
+
+// keepSSHPort keeps both the port of sshd and the firewall's rules if one of them stays.
+func (d *decision) keepSSHPort() {
+	if d.Lockout {
+		return
+	}
+	firewall := -1
+	for i, it := range d.Items {
+		if it.Firewall != "" && d.stays(i) && !d.plan.Items[i].Harmless {
+			firewall = i
+		}
+	}
+	for i, it := range d.Items {
+		if it.Listens && firewall >= 0 {
+			d.keepFor(i, firewall, "%s stays, and may not admit the earlier port")
+		}
+		if it.Listens && d.stays(i) {
+			d.keepFirewall("", i)
+		}
+	}
 }
 
 // keepFirewall keeps all files of a firewall, or of all if name is empty. Old and new rules together may admit nobody.

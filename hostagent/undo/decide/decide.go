@@ -16,7 +16,8 @@ type decision struct {
 
 	byKey     map[Key]int
 	children  map[string][]int // files by directory
-	byContent map[string][]int // new files by Content
+	bySize    map[int64][]int  // new files by the size of their Content
+	lost      map[string]int   // see Item.Lost
 	byPackage map[string][]int // items by each of their Packages
 	packageOf map[string]int   // new packages by each of their Files
 	services  map[string]*service
@@ -39,8 +40,9 @@ func Decide(h *Host) Plan {
 	d.keepLeftoverDirectories()
 	d.keepSuccessors()
 	d.keepNeeds()
-	d.keepWorkingAccess()
-	d.keepNeeds()
+	for d.keepWorkingAccess(); len(d.queue) > 0; d.keepWorkingAccess() {
+		d.keepNeeds()
+	}
 	d.decideRestarts()
 	return d.plan
 }
@@ -48,10 +50,13 @@ func Decide(h *Host) Plan {
 func newDecision(h *Host) *decision {
 	d := &decision{
 		Host: h, plan: Plan{Items: make([]Action, len(h.Items)), Restarts: make([]Action, len(h.Restarts))},
-		byKey: map[Key]int{}, children: map[string][]int{}, byContent: map[string][]int{}, byPackage: map[string][]int{},
+		byKey: map[Key]int{}, children: map[string][]int{}, bySize: map[int64][]int{}, lost: map[string]int{}, byPackage: map[string][]int{},
 		packageOf: map[string]int{}, trees: map[string]bool{}, firewalls: map[string]bool{},
 	}
 	for i, it := range h.Items {
+		if it.Lost() {
+			d.lost[it.Name] = i
+		}
 		if it.Origin == LaterRun {
 			continue
 		}
@@ -62,8 +67,8 @@ func newDecision(h *Host) *decision {
 		if it.Kind == wire.ChangeFile {
 			d.children[path.Dir(it.Name)] = append(d.children[path.Dir(it.Name)], i)
 		}
-		if it.New && it.Content != "" {
-			d.byContent[it.Content] = append(d.byContent[it.Content], i)
+		if it.New && it.Content.Size > 0 {
+			d.bySize[it.Content.Size] = append(d.bySize[it.Content.Size], i)
 		}
 		for _, name := range it.Packages {
 			d.byPackage[name] = append(d.byPackage[name], i)

@@ -32,6 +32,7 @@ func item(text string, edit ...func(*Item)) Item {
 
 func says(content string) func(*Item) { return func(it *Item) { it.Mentions = Words([]byte(content)) } }
 func of(account string) func(*Item)   { return func(it *Item) { it.Accounts = []string{account} } }
+func listens(it *Item)                { it.Listens = true }
 func ufw(it *Item)                    { it.Firewall = "ufw" }
 
 func kept(h *Host) string {
@@ -47,8 +48,8 @@ func kept(h *Host) string {
 func TestWhatStaysKeepsWhatItNeeds(t *testing.T) {
 	bootstrap := func(more ...Item) []Item {
 		return append([]Item{
-			item("user deploy new"), item("/home/deploy/.ssh/authorized_keys new keys", of("deploy")),
-			item("/etc/sudoers.d/deploy new", says("deploy ALL=(ALL) ALL")), item("user other new"),
+			item("user deploy new", of("deploy")), item("/home/deploy/.ssh/authorized_keys new keys", of("deploy")),
+			item("/etc/sudoers.d/deploy new", of("deploy")), item("user other new", of("other")),
 		}, more...)
 	}
 	const access = "deploy /home/deploy/.ssh/authorized_keys /etc/sudoers.d/deploy"
@@ -81,7 +82,7 @@ func TestWhatStaysKeepsWhatItNeeds(t *testing.T) {
 			item("/etc/sysctl.conf edited", says("vm.swappiness = 1")), item("sysctl vm.swappiness"), item("sysctl vm.other"),
 		}}, "/data /etc/fstab vm.swappiness"},
 		"the only copy of old content": {Host{Items: []Item{
-			item("/etc/a blocked", func(it *Item) { it.OldContent = "x" }), item("/etc/a.bak new", func(it *Item) { it.Content = "x" }),
+			item("/etc/a blocked", func(it *Item) { it.OldContent = Content{Size: 9} }), item("/etc/a.bak new", func(it *Item) { it.Content = Content{9, "x"} }),
 		}}, "/etc/a.bak"},
 		"a file whose old content names a lost one": {Host{Items: []Item{
 			item("/etc/old.pem absent", func(it *Item) { it.Obstacle = &Action{Status: wire.UndoNotReversed} }), item("/etc/new.pem new"),
@@ -89,8 +90,18 @@ func TestWhatStaysKeepsWhatItNeeds(t *testing.T) {
 		}}, "/etc/new.pem /etc/site"},
 		"all rules of a firewall": {Host{Items: []Item{item("/etc/ufw/ufw.conf edited", ufw), item("/etc/ufw/user.rules", ufw)}}, "/etc/ufw/user.rules"},
 		"the firewall of a moved sshd": {
-			Host{Items: []Item{item("/etc/ssh/sshd_config edited"), item("/etc/ufw/user.rules", ufw)}}, "/etc/ufw/user.rules",
+			Host{Items: []Item{item("/etc/ssh/sshd_config edited", listens), item("/etc/ufw/user.rules", ufw)}}, "/etc/ufw/user.rules",
 		},
+		"the port of sshd with its firewall": {
+			Host{Items: []Item{item("/etc/ssh/sshd_config", listens), item("/etc/ufw/user.rules edited", ufw)}}, "/etc/ssh/sshd_config",
+		},
+		"the settings that moved keys need": {Host{Items: []Item{
+			item("/root/.ssh/authorized_keys absent keys credential", of("root")), item("/etc/ssh/authorized_keys/root new keys", of("root")),
+			item("/etc/ssh/sshd_config", func(it *Item) { it.Admits = true }),
+		}}, "/root/.ssh/authorized_keys /etc/ssh/authorized_keys/root /etc/ssh/sshd_config"},
+		"a stopped service that a remaining unit excludes": {Host{Items: []Item{
+			item("/etc/systemd/system/next.service new edited", says("Conflicts=web.service")), item("unit web absent"),
+		}}, "web"},
 		"but not in a lockout": {
 			Host{Lockout: true, Credentials: true, Items: bootstrap(item("/etc/ssh/sshd_config edited"), item("/etc/ufw/user.rules", ufw))}, "",
 		},
@@ -146,5 +157,17 @@ func TestRestartsHappenOnlyWhenDue(t *testing.T) {
 		if diff := cmp.Diff(c.want, got); diff != "" {
 			t.Errorf("%s (-want +got):\n%s", name, diff)
 		}
+	}
+}
+
+func TestCompareRulesFindsWhomChangedLinesConcern(t *testing.T) {
+	const alias = "User_Alias OPS = ann, %crew\n"
+	got := CompareRules([]byte(alias+"root ALL=(ALL) ALL\nOPS ALL=(root) ALL\n"), []byte(alias+"root  ALL=(ALL) ALL\n# bob\n"))
+	if want := []string{"ALL", "OPS", "ann", "crew"}; !slices.Equal(got.Subjects, want) {
+		t.Errorf("got the subjects %q, want %q", got.Subjects, want)
+	}
+	got = CompareRules([]byte("Port 22\nX11Forwarding no\n"), []byte("Port 22\nDenyUsers bob@10.*\n"))
+	if !got.Admits || got.Listens || !slices.Contains(got.Listed, "bob") {
+		t.Errorf("got %+v, want a change of who is admitted, for bob, and none of the port", got)
 	}
 }

@@ -72,8 +72,8 @@ type Item struct {
 	// Requires are the owner and group of a file, the groups and home directory of a user, and the
 	// dependencies of a package.
 	Requires []Key
-	// Content and OldContent identify the content of a file after and before the run.
-	Content, OldContent string
+	// Content and OldContent are those of a file after and before the run.
+	Content, OldContent Content
 
 	// Packages are those whose installation created or changed the item.
 	Packages []string
@@ -84,8 +84,8 @@ type Item struct {
 	// Files are the files of a package, without its directories.
 	Files []string
 
-	// Accounts are those to which the item grants access: a user, a password, a crontab, a list of keys, or sudo rules
-	// as they were before the run.
+	// Accounts are those whose access the item's changes concern: of a user, a password, a crontab, a list of keys, or
+	// the changed lines of sudo rules or of sshd's configuration.
 	Accounts []string
 	// Keys says that the item is a list of SSH keys.
 	Keys bool
@@ -93,13 +93,21 @@ type Item struct {
 	Credential bool
 	// Revoked says that the change ended the login of Accounts.
 	Revoked bool
+	// Admits says that the changes decide who can log in over SSH, and Listens that they decide where.
+	Admits, Listens bool
 	// Firewall is the firewall that loads its rules from the file.
 	Firewall string
 }
 
-// Lost reports whether the run removed a file that cannot be restored.
+// Content identifies the content of a file. The digest is empty if the file was not read.
+type Content struct {
+	Size   int64
+	Digest string
+}
+
+// Lost reports whether a file that was there before the run is gone and cannot be restored.
 func (it *Item) Lost() bool {
-	return it.Kind == wire.ChangeFile && it.Absent && !it.New && it.Obstacle != nil && it.Obstacle.Status != wire.UndoConflict
+	return it.Kind == wire.ChangeFile && it.Absent && !it.New && (it.Obstacle != nil || it.Origin == LaterRun)
 }
 
 // Restart is a restart or reload of the run, or a reload that restored files need.
@@ -109,8 +117,8 @@ type Restart struct {
 	Time int64
 	// Due says that an earlier undo restored its files and did not complete it.
 	Due bool
-	// Idle says that the service does not run, and that the run did not bring it down.
-	Idle bool
+	// Idle says why it would have no effect, as for a service that was stopped since the run.
+	Idle string
 	// Files, if set, are the prefixes of the only files that make it due.
 	Files []string
 	// Mentions are the paths and words in the service's unit files.

@@ -2,6 +2,7 @@ package decide
 
 import (
 	"path"
+	"slices"
 	"strings"
 
 	"volant/wire"
@@ -60,7 +61,7 @@ func (d *decision) keepNeeds() {
 	}
 }
 
-// keepSuccessors keeps the files whose old content names a file that the run removed and that cannot be restored.
+// keepSuccessors keeps the files whose old content names a lost file that their present content does not.
 func (d *decision) keepSuccessors() {
 	if d.Lockout {
 		return
@@ -68,7 +69,7 @@ func (d *decision) keepSuccessors() {
 	for i, it := range d.Items {
 		for _, word := range it.OldMentions {
 			for _, file := range candidates(it.Name, word) {
-				if lost, ok := d.find(wire.ChangeFile, file); ok && d.Items[lost].Lost() {
+				if lost, ok := d.lost[file]; ok && !slices.Contains(it.Mentions, word) {
 					d.keepFor(i, lost, "its old content names %s, which cannot be restored")
 				}
 			}
@@ -82,8 +83,15 @@ func (d *decision) keepCopies(i int) {
 	if d.Lockout {
 		return
 	}
-	for _, other := range d.byContent[it.OldContent] {
-		if d.Items[other].Time == it.Time || path.Dir(d.Items[other].Name) == path.Dir(it.Name) {
+	if it.OldContent.Size == 0 || it.Origin != ThisStore {
+		return
+	}
+	// The old content of a conflict is still in the store, so only copies that were made for it stay.
+	unsaved := it.Obstacle != nil && it.Obstacle.Status != wire.UndoConflict
+	for _, other := range d.bySize[it.OldContent.Size] {
+		copied := &d.Items[other]
+		same := copied.Content.Digest == it.OldContent.Digest || copied.Content.Digest == "" || it.OldContent.Digest == ""
+		if same && (unsaved || copied.Time == it.Time || path.Dir(copied.Name) == path.Dir(it.Name)) {
 			d.keepFor(other, i, "it has the old content of %s, which is not restored")
 		}
 	}
@@ -184,6 +192,9 @@ func (d *decision) keepMentioned(i int, word string) {
 		d.keepFor(sysctl, i, namedBy)
 	}
 	name := unitName(word)
+	if unit, ok := d.find(wire.ChangeUnit, name); ok && isUnit(word) && !d.Items[unit].New && !d.Items[unit].Cycled {
+		d.keepFor(unit, i, namedBy) // the run stopped it, and the two may exclude each other
+	}
 	if s := d.services[name]; s != nil && (s.created || isUnit(word)) {
 		d.keepService(name, i)
 	}

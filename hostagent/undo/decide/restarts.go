@@ -34,8 +34,8 @@ func (d *decision) needless(r *Restart) string {
 	switch {
 	case r.Due:
 		return ""
-	case r.Idle:
-		return "it is not running"
+	case r.Idle != "":
+		return r.Idle
 	case r.Files != nil:
 		for i, it := range d.Items {
 			listed := slices.ContainsFunc(r.Files, func(prefix string) bool { return strings.HasPrefix(it.Name, prefix) })

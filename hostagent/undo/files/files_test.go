@@ -236,6 +236,7 @@ func TestCompareKeysCountsRemovedAndPresentKeys(t *testing.T) {
 	)
 	for now, want := range map[string][2]int{
 		kept + added: {1, 2}, kept + "#" + revoked: {1, 1}, kept + revoked + added: {0, 3}, "# none\n": {2, 0},
+		revoked + "expiry-time=\"20200101\" ssh-ed25519 AAAAkept a@b\n": {1, 2},
 	} {
 		if removed, present := CompareKeys([]byte(kept+revoked), []byte(now)); [2]int{removed, present} != want {
 			t.Errorf("%q: got %d removed and %d present keys, want %v", now, removed, present, want)

@@ -41,17 +41,23 @@ func ListsKeys(s resource.State) bool {
 	return f.Keys
 }
 
-// CompareKeys counts the SSH keys of an old list that the present one lacks, and those of the present one.
-func CompareKeys(old, now []byte) (removed, present int) {
-	keys := map[string]bool{}
-	for line := range strings.Lines(string(now)) {
-		keys[keyOf(line)] = true
+// CompareKeys counts the SSH keys of an old list that the present one lacks or restricts anew, and those of the present one.
+func CompareKeys(old, now []byte) (revoked, present int) {
+	options := func(line, key string) string {
+		words := strings.Fields(line[:strings.LastIndex(line, key)])
+		return strings.Join(words[:max(len(words)-1, 0)], " ") // without the type
 	}
-	delete(keys, "")
-	for line := range strings.Lines(string(old)) {
-		if key := keyOf(line); key != "" && !keys[key] {
-			removed++
+	keys := map[string]string{}
+	for line := range strings.Lines(string(now)) {
+		if key := keyOf(line); key != "" {
+			keys[key] = options(line, key)
 		}
 	}
-	return removed, len(keys)
+	for line := range strings.Lines(string(old)) {
+		key := keyOf(line)
+		if limits, ok := keys[key]; key != "" && (!ok || limits != "" && limits != options(line, key)) {
+			revoked++
+		}
+	}
+	return revoked, len(keys)
 }

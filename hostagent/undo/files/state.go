@@ -128,7 +128,20 @@ func Size(s resource.State) int64 {
 	return f.Size
 }
 
-// Digest identifies the content of a state. It is empty if there is none.
+// SameInode reports whether two states are of the same file.
+func SameInode(a, b resource.State) bool {
+	x, _ := decode(a)
+	y, _ := decode(b)
+	return x.exists() && x.Inode == y.Inode
+}
+
+// Target returns the target of a link, or "".
+func Target(s resource.State) string {
+	f, _ := decode(s)
+	return string(f.Target)
+}
+
+// Digest identifies the content of a state. It is empty if there is none, or if it was not read.
 func Digest(s resource.State) string {
 	f, _ := decode(s)
 	if f.Size == 0 {

@@ -112,6 +112,8 @@ var (
 	ErrIncomplete = fmt.Errorf("%w", ErrNotReversed)
 	// ErrNotRunning is the result of a restart or reload that left a stopped service alone.
 	ErrNotRunning = errors.New("it is not running")
+	// ErrNoReload is that of a reload which the service does not support.
+	ErrNoReload = errors.New("it cannot be reloaded")
 )
 
 // Kind reads and restores the resources of one wire.ChangeKind.

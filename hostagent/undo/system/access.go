@@ -14,8 +14,10 @@ import (
 
 // Account is a local user as it is now.
 type Account struct {
-	Name, Home string
-	Groups     []string // with the primary one
+	Name, Home, Shell string
+	// HasPassword says that it can log in with a password.
+	HasPassword bool
+	Groups      []string // with the primary one
 }
 
 // Accounts are the local users and groups.
@@ -31,7 +33,12 @@ func ReadAccounts() *Accounts {
 	all := &Accounts{Groups: map[string]uint32{}, UserNames: map[uint32]string{}, GroupNames: map[uint32]string{}}
 	now, _ := readAccounts()
 	db := now.parse()
-	memberOf := map[string][]string{}
+	memberOf, hashes := map[string][]string{}, map[string]string{}
+	for _, line := range db[shadowFile].lines {
+		if name := db[shadowFile].name(line); name != "" {
+			hashes[name] = line[fieldHash]
+		}
+	}
 	for _, line := range db[groupFile].lines {
 		if name := db[groupFile].name(line); name != "" {
 			gid := parseID(line[fieldID])
@@ -46,7 +53,10 @@ func ReadAccounts() *Accounts {
 			uid := parseID(line[fieldID])
 			all.UserNames[uid] = cmp.Or(all.UserNames[uid], name)
 			groups := append(memberOf[name], all.GroupNames[parseID(line[fieldGID])])
-			all.Users = append(all.Users, Account{Name: name, Home: line[fieldHome], Groups: groups})
+			hash := hashes[name]
+			all.Users = append(all.Users, Account{
+				Name: name, Home: line[fieldHome], Shell: line[fieldShell], Groups: groups, HasPassword: hash != "" && hasPassword(hash) && hash[0] != '!',
+			})
 		}
 	}
 	return all

@@ -8,6 +8,7 @@ import (
 	"os"
 	"slices"
 	"strings"
+	"time"
 
 	"volant/hostagent/undo/resource"
 )
@@ -155,7 +156,10 @@ func start(ctx context.Context, name, verb string) error {
 		_ = act(ctx, control(name, "stop")...) // the start decides
 		verb = "start"
 	}
-	return act(ctx, control(name, verb)...)
+	if err := act(ctx, control(name, verb)...); err != nil || verb == "reload" {
+		return err
+	}
+	return staysUp(ctx, name)
 }
 
 // repeatKind is a restart or reload.
@@ -181,6 +185,8 @@ func (k repeatKind) Restore(ctx context.Context, r resource.Restoration) error {
 	verb := k.verb
 	switch {
 	case k.ofManager(r.Name):
+	case Runs(r.From) && verb == "reload" && hasProperty(ctx, r.Name, "CanReload=no") && hasProperty(ctx, r.Name, "NeedDaemonReload=no"):
+		return resource.ErrNoReload
 	case Runs(r.From):
 	case Runs(r.To) && (r.From.Summary == failed || r.From.Summary == stopped && !Runs(r.Left)):
 		verb = "start"
@@ -192,7 +198,7 @@ func (k repeatKind) Restore(ctx context.Context, r resource.Restoration) error {
 		return nil
 	case k.ofManager(r.Name):
 		return reloadManager(ctx, r.Name)
-	case control(r.Name, verb)[0] == "systemctl" && isUndefined(ctx, r.Name):
+	case hasProperty(ctx, r.Name, "LoadState=not-found"):
 		return notReversed("a command started it, and its unit file is removed")
 	}
 	return start(ctx, r.Name, verb)
@@ -208,7 +214,32 @@ func UnitText(ctx context.Context, name string) []byte {
 	return []byte(text)
 }
 
-func isUndefined(ctx context.Context, name string) bool {
-	out, err := query(ctx, slices.Insert(control(name, "show"), 1, "--property=LoadState")...)
-	return err == nil && strings.TrimSpace(out) == "LoadState=not-found"
+// hasProperty reports whether a service is a unit of systemd with a property such as "CanReload=no".
+func hasProperty(ctx context.Context, name, property string) bool {
+	argv := control(name, "show")
+	if argv[0] != "systemctl" {
+		return false
+	}
+	key, _, _ := strings.Cut(property, "=")
+	out, err := query(ctx, slices.Insert(argv, 1, "--property="+key)...)
+	return err == nil && strings.TrimSpace(out) == property
+}
+
+// settleFor is how long a service must stay up. systemd reports the start of most as soon as their process exists.
+const settleFor = time.Second
+
+// staysUp returns an error if a unit that was just started fails at once.
+func staysUp(ctx context.Context, name string) error {
+	if !hasProperty(ctx, name, "Type=simple") && !hasProperty(ctx, name, "Type=exec") {
+		return nil
+	}
+	select {
+	case <-ctx.Done():
+		return ctx.Err()
+	case <-time.After(settleFor):
+	}
+	if hasProperty(ctx, name, "ActiveState=failed") || hasProperty(ctx, name, "SubState=auto-restart") {
+		return errors.New("the service failed right after it started")
+	}
+	return nil
 }

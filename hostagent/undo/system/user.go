@@ -235,6 +235,16 @@ func (c *userChange) prepare(ctx context.Context) (resource.State, error) {
 	return userKind{}.Read(ctx, c.Name, nil)
 }
 
+// HomeThatChangesOwner returns the home directory whose files get other IDs when a user goes from one state to another, or "".
+func HomeThatChangesOwner(from, to resource.State) string {
+	a, _ := decode[userState](from.Data)
+	b, _ := decode[userState](to.Data)
+	if a.Passwd == nil || b.Passwd == nil || a.Passwd[fieldID] == b.Passwd[fieldID] && a.Passwd[fieldGID] == b.Passwd[fieldGID] {
+		return ""
+	}
+	return a.Passwd[fieldHome]
+}
+
 // processOf returns a process of this host that has the real user ID, or 0. With terminal, it must have one.
 func processOf(uid string, terminal bool) int {
 	for pid := range proc.PIDs("/proc") {
