@@ -45,8 +45,11 @@ func TestPublicRolesAreUndone(t *testing.T) {
 			differences := differingSubjects(before, listHost(l, wholeHost))
 			named := remaining(t, report.Hosts[0])
 			unnamed := slices.DeleteFunc(slices.Clone(differences), func(subject string) bool {
-				for ; len(subject) > 1 && !named[subject]; subject = filepath.Dir(subject) {
-					continue
+				// A new directory stands for its entries, and so does one of the package manager.
+				for dir := filepath.Dir(subject); len(dir) > 1; dir = filepath.Dir(dir) {
+					if named[dir+"/"] || named[dir] && !strings.Contains(before, "\n"+dir+"\t") {
+						return true
+					}
 				}
 				return named[subject]
 			})
@@ -60,7 +63,7 @@ func TestPublicRolesAreUndone(t *testing.T) {
 
 func listHost(l *harness.Lab, script string) string { return l.MustExec("h1", script) + "\n" }
 
-// remaining returns the subjects of hostState that a result names as not reversed. A directory stands for its entries.
+// remaining returns the subjects of hostState that a result names as not reversed.
 func remaining(t *testing.T, result record.Undone) map[string]bool {
 	named := map[string]bool{}
 	for _, item := range result.Items {
@@ -73,7 +76,7 @@ func remaining(t *testing.T, result record.Undone) map[string]bool {
 		named[item.Change.Name] = true
 		if _, paths, ok := strings.Cut(item.Reason, "keeps its own files in "); ok {
 			for path := range strings.SplitSeq(paths, ", ") {
-				named[path] = true
+				named[path], named[path+"/"] = true, true
 			}
 		}
 		for _, file := range accountFiles[item.Change.Kind] {

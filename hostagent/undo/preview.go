@@ -91,7 +91,7 @@ func (p *preview) unforeseeable(e *entry) bool {
 		return false
 	}
 	other := p.linked[string(e.After.Data)]
-	return other != nil && other.Name != e.Name && files.Linked(e.After) || slices.ContainsFunc(p.homes, func(home string) bool { return within(e.Name, home) })
+	return other != nil && other.Name != e.Name && (files.Linked(e.After) || files.SameInode(other.Before, e.After)) || slices.ContainsFunc(p.homes, func(home string) bool { return within(e.Name, home) })
 }
 
 // inCrowd reports whether another store may have changed a file without saying so.

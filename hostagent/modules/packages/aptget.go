@@ -185,7 +185,7 @@ func (m *aptTask) mark(names []string) error {
 		return nil
 	}
 	argv := append([]string{bin, "manual"}, names...)
-	r, err := runApt(m.ctx, m.Call, &native.Command{Argv: argv, Env: m.env})
+	r, err := runApt(m.ctx, m.Call, &native.Command{Argv: argv, Env: m.env, Changes: []resource.Change{resource.Packages()}})
 	if err != nil {
 		return native.CommandFailed(err, argv)
 	}
