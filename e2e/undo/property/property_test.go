@@ -206,7 +206,9 @@ func (r *trial) plain() {
 func (r *trial) edit() {
 	r.play()
 	own := func(state string) string { return strings.SplitN(state, " hard link of ", 2)[0] }
-	regular := func(state string) bool { return strings.HasPrefix(state, "10") && strings.Index(state, " ") == len("100644") }
+	regular := func(state string) bool {
+		return strings.HasPrefix(state, "10") && strings.Index(state, " ") == len("100644")
+	}
 	names := slices.DeleteFunc(slices.Sorted(maps.Keys(r.after)), func(name string) bool {
 		return own(r.after[name]) == own(r.before[name]) || !regular(r.after[name]) || inodeFlags(r.root+name, 0)&immutable != 0
 	})
