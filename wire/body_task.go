@@ -53,7 +53,10 @@ func (m *Task) AppendBody(b []byte) ([]byte, error) {
 	}
 	if m.UndoRequest != nil {
 		f.key(25)
-		f.B = m.UndoRequest.append(f.B)
+		var err error
+		if f.B, err = m.UndoRequest.append(f.B); err != nil {
+			return nil, err
+		}
 	}
 	f.Bool(26, m.NoChange)
 	f.Bool(27, m.Profile)

@@ -121,7 +121,7 @@ func (s *UndoScope) parse(p *Parser) error {
 	})
 }
 
-func (r *UndoRequest) append(b []byte) []byte {
+func (r *UndoRequest) append(b []byte) ([]byte, error) {
 	f := NewFields(b)
 	f.IntAlways(1, int64(r.Op))
 	f.Text(2, r.Run)
@@ -136,23 +136,27 @@ func (r *UndoRequest) append(b []byte) []byte {
 	f.changes(11, r.Previewed)
 	f.Bool(12, r.Purge)
 	f.Bool(13, r.Planned)
-	f.reasons(14, r.Keep)
+	if err := f.undoItems(14, r.Keep); err != nil {
+		return nil, err
+	}
 	f.texts(15, r.Logins)
 	f.Bool(16, r.Lockout)
-	return f.B
+	return f.B, nil
 }
 
-// reasons writes a list of items without their diffs, unless it is empty.
-func (f *Fields) reasons(k byte, list []UndoItem) {
+// undoItems writes a list unless it is empty.
+func (f *Fields) undoItems(k byte, list []UndoItem) (err error) {
 	if len(list) == 0 {
-		return
+		return nil
 	}
 	f.key(k)
 	f.B = appendHead(f.B, 4, uint64(len(list)))
-	for _, item := range list {
-		item.Diff = Dict{}
-		f.B, _ = item.append(f.B) // only a diff can fail
+	for i := range list {
+		if f.B, err = list[i].append(f.B); err != nil {
+			return err
+		}
 	}
+	return nil
 }
 
 func (r *UndoRequest) parse(p *Parser) error {
@@ -208,15 +212,8 @@ func (r *UndoReply) append(b []byte) ([]byte, error) {
 			f.B = appendInt(f.B, t)
 		}
 	}
-	if len(r.Items) > 0 {
-		f.key(4)
-		f.B = appendHead(f.B, 4, uint64(len(r.Items)))
-		for i := range r.Items {
-			var err error
-			if f.B, err = r.Items[i].append(f.B); err != nil {
-				return nil, err
-			}
-		}
+	if err := f.undoItems(4, r.Items); err != nil {
+		return nil, err
 	}
 	f.Int(5, int64(r.Omitted))
 	if r.Blame != nil {
@@ -225,7 +222,9 @@ func (r *UndoReply) append(b []byte) ([]byte, error) {
 	}
 	f.Text(7, r.Incomplete)
 	f.Text(8, r.Store)
-	f.reasons(9, r.Needs)
+	if err := f.undoItems(9, r.Needs); err != nil {
+		return nil, err
+	}
 	return f.B, nil
 }
 
