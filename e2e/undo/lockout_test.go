@@ -48,7 +48,7 @@ func TestLockouts(t *testing.T) {
 			}
 		}},
 		{"key", func(g *guarded) {
-			g.revert("- shell: echo > ~/.ssh/authorized_keys\n  become: false\n", "true")
+			g.lockOut("- shell: echo > ~/.ssh/authorized_keys\n  become: false\n") // last, because the agent may refuse further tasks
 			g.sh("grep -q ssh- ~deploy/.ssh/authorized_keys")
 		}},
 	}, []lockoutCase{
