@@ -4,6 +4,7 @@ import (
 	"encoding/json"
 	"fmt"
 	"os"
+	"slices"
 	"strconv"
 	"strings"
 	"testing"
@@ -114,7 +115,7 @@ func testDrop(t *testing.T, l *harness.Lab) {
 	remove := func(user, name string) string { return as(user, "file: {path: /data/"+name+", state: absent}") }
 	run := applyPlay(l, playOf(remove("deploy", "deploy"), remove("root", "root"), remove("ops", "ops")))
 	wave := *l
-	wave.Env = append(wave.Env[:len(wave.Env):len(wave.Env)], "VOLANT_ROLLOUT=r1")
+	wave.Env = append(slices.Clip(wave.Env), "VOLANT_ROLLOUT=r1")
 	applyPlay(&wave, playOf(remove("ops", "wave")))
 	for _, selection := range [][]string{{}, {""}, {"all", "--limit", ""}, {"all", "--limit=@/dev/null"}, {"nobody"}} {
 		if out, code := volant(l, append(drop, selection...)...); code == 0 {
@@ -142,7 +143,7 @@ func testMemory(t *testing.T, l *harness.Lab) {
 	memory := func(setting string) int {
 		onSystemdHost(l, fmt.Sprintf(workers, "kill -USR1 ${p#/proc/}; while [ -e $p ]; do sleep 0.02; done"))
 		own := *l
-		own.Env = append(own.Env[:len(own.Env):len(own.Env)], "VOLANT_UNDO="+setting)
+		own.Env = append(slices.Clip(own.Env), "VOLANT_UNDO="+setting)
 		applyPlay(&own, playOf(as("root", "command: sed -i s/old/"+setting+"/ /etc/zz.conf")))
 		out := onSystemdHost(l, fmt.Sprintf(workers, `grep -q '^Uid:.0' $p/status && awk '/^RssAnon/ {print $2}' $p/status`))
 		kib, err := strconv.Atoi(strings.TrimSpace(out))

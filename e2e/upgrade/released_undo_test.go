@@ -2,6 +2,7 @@ package upgrade
 
 import (
 	"path/filepath"
+	"slices"
 	"testing"
 	"time"
 
@@ -23,7 +24,7 @@ func TestUndoOfAReleasedRun(t *testing.T) {
 		}
 	}
 
-	noUpgrade := append(l.Env[:len(l.Env):len(l.Env)], "VOLANT_AGENT_UPGRADE=manual")
+	noUpgrade := append(slices.Clip(l.Env), "VOLANT_AGENT_UPGRADE=manual")
 	for _, args := range [][]string{{"undo", "last", "--check"}, {"undo", "last"}} {
 		out, code = l.RunEnv(noUpgrade, time.Minute, "volant", args...)
 		l.Want(out, code, 2, "failed: h2", "too old to undo safely", "reached: h1")

@@ -136,7 +136,7 @@ func shell(t *testing.T, script string) string {
 func hostState(t *testing.T) map[string]string {
 	t.Helper()
 	state := map[string]string{}
-	for _, root := range strings.Fields("/etc/web /etc/app /etc/cache /etc/db /etc/dblib /etc/ntp /etc/chrony /etc/ssl/site.pem /etc/motd /etc/issue.lab " +
+	for root := range strings.FieldsSeq("/etc/web /etc/app /etc/cache /etc/db /etc/dblib /etc/ntp /etc/chrony /etc/ssl/site.pem /etc/motd /etc/issue.lab " +
 		"/etc/sudoers.d /etc/init.d/app /srv/app /var/lib/app /var/lib/db /home/bob /home/ops") {
 		_ = filepath.Walk(root, func(path string, info fs.FileInfo, err error) error { // most roots may be missing
 			if err == nil {

@@ -59,7 +59,8 @@ func TestWhatStaysKeepsWhatItNeeds(t *testing.T) {
 	}{
 		"absolute, relative and quoted paths, but no comments or patterns": {Host{Items: []Item{
 			item("/etc/web/sites/a edited", says("cert /etc/a.pem; include parts/b.conf; key \"/etc/c d\";\n# old /etc/e\ninclude /etc/web/more/*.conf;")),
-			item("/etc/a.pem new"), item("/etc/web/parts/b.conf new"), {Key: Key{wire.ChangeFile, "/etc/c d"}, New: true},
+			item("/etc/a.pem new"), item("/etc/web/parts/b.conf new"),
+			{Key: Key{wire.ChangeFile, "/etc/c d"}, New: true},
 			item("/etc/e new"), item("/etc/web/more/f.conf new"),
 		}}, "/etc/a.pem /etc/web/parts/b.conf /etc/c d"},
 		"a new directory with its entries, through a link": {Host{Items: []Item{
