@@ -155,10 +155,11 @@ func overlap(a, b []string) bool {
 	return slices.ContainsFunc(a, func(name string) bool { return slices.Contains(b, name) })
 }
 
-// PackageRecords returns the databases, caches and logs of this host's package manager.
+// PackageRecords returns the databases and logs of this host's package manager, and the caches that it and its triggers build.
 func PackageRecords() []string {
 	return slices.DeleteFunc([]string{
-		"/etc/ld.so.cache", "/usr/lib/sysimage/rpm", "/var/cache/apt", "/var/cache/debconf", "/var/cache/dnf", "/var/cache/ldconfig", "/var/cache/man",
+		"/etc/ld.so.cache", "/usr/lib/sysimage/rpm", "/usr/share/info/dir", "/usr/share/mime",
+		"/var/cache/apt", "/var/cache/debconf", "/var/cache/dnf", "/var/cache/ldconfig", "/var/cache/man",
 		"/var/lib/apt", "/var/lib/dnf", "/var/lib/dpkg", "/var/lib/rpm", "/var/lib/systemd/deb-systemd-helper-enabled",
 		"/var/lib/systemd/deb-systemd-user-helper-enabled", "/var/lib/ucf", "/var/log/alternatives.log", "/var/log/apt", "/var/log/dnf.log", "/var/log/dpkg.log",
 	}, func(path string) bool {
