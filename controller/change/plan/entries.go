@@ -6,24 +6,18 @@ import (
 	"slices"
 	"strings"
 
-	"volant/controller/events"
 	"volant/controller/lang/playbook"
-	"volant/internal/py/value"
-)
-
-// Bounds of the texts of an entry.
-const (
-	maxArguments = 4 << 10
-	maxDiff      = 64 << 10
-	maxLabel     = 200
 )
 
 // entryKey is an Entry without its hosts.
 type entryKey struct {
-	class                              Class
-	task                               Task
-	delegate, item, args, diff, reason string
-	readsOnly                          bool
+	texts
+	class            Class
+	task             Task
+	observed         Observed
+	check            Check
+	delegate, reason string
+	readsOnly        bool
 }
 
 // describe returns the Task of an item.
@@ -43,7 +37,12 @@ func (c *Collector) list(it *Item, t *Trial, f finding, readsOnly bool) {
 	e := entryKey{class: f.class, task: c.describe(it), reason: f.reason, readsOnly: readsOnly}
 	b := Binding{Task: it.ID, Class: f.class, Module: cmp.Or(it.Module, it.Task.Resolved), ReadsOnly: readsOnly}
 	if f.class != ClassAtApply {
-		hidden := c.show(&e, it, t)
+		var hidden bool
+		e.texts, hidden = c.show(it, t, it.Args)
+		e.delegate, e.observed, e.check = it.Delegate, observe(it, t), CheckNone
+		if f.class == ClassChange {
+			e.check = CheckChanged
+		}
 		b.Args = c.digest(it.Host, it.Arguments(), hidden)
 		if f.class == ClassChange {
 			effect := it.Effect(it.Outcome.Value)
@@ -91,38 +90,6 @@ func (c *Collector) enter(h *host, e entryKey) {
 	found.hosts[h] = true
 }
 
-// show fills in the texts of an entry by the rules of records. It reports whether the item has text
-// that must not be shown.
-func (c *Collector) show(e *entryKey, it *Item, t *Trial) (hidden bool) {
-	e.delegate = it.Delegate
-	if t.NoLog {
-		e.reason = "The details are hidden by no_log."
-		return true
-	}
-	shown := c.secrets.Show(it.Host, it.Outcome, t.Label)
-	e.diff = shortened(strings.ReplaceAll(withoutTmp(shown.Diff), it.Project.Dir+"/", ""), maxDiff)
-	if e.diff == "" || e.class != ClassChange {
-		e.args = shortened(shown.Args, maxArguments)
-	}
-	switch {
-	case shown.Private:
-		e.reason = "The content is hidden because the file is not known to be readable by everyone."
-	case e.diff == "" && len(it.Effect(it.Outcome.Value)) > 0:
-		e.reason = "The differences are in secrets."
-	default:
-		e.item = shortened(shown.Label, maxLabel)
-	}
-	return shown.Private
-}
-
-func (c *Collector) holdsSecret(host string, text []byte) bool {
-	if c.key.secret { // then it makes no difference
-		return false
-	}
-	s := string(text)
-	return c.secrets.For(host).Hide(s) != s || mayAssignSecret(s)
-}
-
 func (c *Collector) digest(host string, text []byte, hidden bool) string {
 	return c.key.Digest(text, len(text) > 0 && (hidden || c.holdsSecret(host, text)))
 }
@@ -132,7 +99,7 @@ const hostName = "{{ inventory_hostname }}"
 
 // generic returns the entry with hostName in place of a host's name.
 func (e entryKey) generic(host string) entryKey {
-	for _, text := range []*string{&e.delegate, &e.item, &e.args, &e.diff} {
+	for _, text := range append(e.all(), &e.delegate) {
 		*text = replaceWord(*text, host, hostName)
 	}
 	return e
@@ -198,42 +165,14 @@ func (c *Collector) report(names []string) []Entry {
 	})
 	entries := make([]Entry, len(sorted))
 	for i, g := range sorted {
-		hide := c.secrets.Hide // it knows more secrets by now
 		entries[i] = Entry{
-			Class: g.class, Task: c.hideTask(g.task), Delegate: hide(g.delegate), Item: hide(g.item), Args: hide(g.args), Diff: hide(g.diff),
-			Reason: g.reason, ReadsOnly: g.readsOnly,
+			Class: g.class, Task: c.hideTask(g.task), Delegate: c.secrets.Hide(g.delegate), Check: g.check, Observed: g.observed, Reason: g.reason,
+			ReadsOnly: g.readsOnly,
 		}
+		c.fill(&entries[i], g.texts)
 		for _, place := range slices.Compact(g.hosts) {
 			entries[i].Hosts = append(entries[i].Hosts, names[place])
 		}
 	}
 	return entries
-}
-
-func (c *Collector) hideTask(t Task) Task {
-	t.Name, t.Play = c.secrets.Hide(t.Name), c.secrets.Hide(t.Play)
-	return t
-}
-
-// failure describes a result that may end the run of a host.
-func (c *Collector) failure(r events.Result) *Failure {
-	f := &Failure{Unreachable: r.Status == events.Unreachable, Task: Task{Name: r.Task.Name, Module: r.Task.Action}}
-	if t, ok := r.Task.Source.(*playbook.Task); ok {
-		f.Task = c.describe(&Item{Identity: c.sources.Project.Identify(c.play, t), Project: c.sources.Project, Play: c.play, Task: t, Shown: r.Task})
-	}
-	result := r.Value
-	if items, ok := result.Lookup("results").(*value.List); ok {
-		for _, item := range items.Items {
-			if d, ok := item.(*value.Dict); ok && (d.Bool("failed") || d.Bool("unreachable")) {
-				result = d
-				break
-			}
-		}
-	}
-	f.Message = "The details are hidden by no_log."
-	if !r.Task.NoLog && !r.Value.Bool("_ansible_no_log") {
-		text := value.Str(cmp.Or(result.Lookup("msg"), result.Lookup("reason"), "The task failed."))
-		f.Message = shortened(c.secrets.For(r.Host).Hide(text), maxArguments)
-	}
-	return f
 }

@@ -77,6 +77,9 @@ type Item struct {
 	Delegate string      // the rendered delegate_to
 	Args     *value.Dict // rendered; they may hold secrets
 	Context  string      // the rendered keywords that alter what the action does: environment and become
+	// Environment and BecomeUser are those keywords, for display. They may contain UnknownValue.
+	Environment *value.Dict
+	BecomeUser  string
 
 	// Outcome and Shown are set when After is called.
 	Outcome *events.Outcome

@@ -10,7 +10,20 @@ type Class string
 const (
 	ClassChange      Class = "change"         // check mode found the change; apply allows exactly that
 	ClassUnevaluated Class = "not_evaluated"  // such as a command; apply allows the same arguments
-	ClassAtApply     Class = "known_at_apply" // it depends on earlier changes; apply allows the same task and module
+	ClassAtApply     Class = "known_at_apply" // it depends on earlier tasks; apply allows the arguments that are known
+)
+
+// UnknownValue stands for a value, or a part of a text, that only apply can compute.
+const UnknownValue = "(known at apply)"
+
+// Check is what check mode reported for an entry, before changed_when.
+type Check string
+
+// The results of check mode. Plans of 0.3.0 have none.
+const (
+	CheckChanged   Check = "changed"
+	CheckUnchanged Check = "unchanged" // it is listed because an earlier change may affect it
+	CheckNone      Check = "not_evaluated"
 )
 
 // Report is the part of a plan that people and programs read. It has no secrets.
@@ -46,8 +59,22 @@ type Entry struct {
 	// Delegate is the host on which the task acts, if that is another one.
 	Delegate string `json:"delegate_to,omitempty"`
 	Item     string `json:"item,omitempty"`      // the label of a loop's item
-	Args     string `json:"arguments,omitempty"` // rendered, on one line
+	Args     string `json:"arguments,omitempty"` // rendered, as a JSON object
 	Diff     string `json:"diff,omitempty"`      // a unified diff, without color
+	// Environment, a JSON object, and BecomeUser are the rendered keywords, if the task has them.
+	Environment string `json:"environment,omitempty"`
+	BecomeUser  string `json:"become_user,omitempty"`
+	Check       Check  `json:"check,omitempty"`
+	// Caveat says in a few words why apply may do something else than check mode reported, as in
+	// "follows a command".
+	Caveat string `json:"caveat,omitempty"`
+	// Unknown names the arguments that contain UnknownValue. It has "content" for a file that a
+	// template makes of such values.
+	Unknown []string `json:"unknown_arguments,omitempty"`
+	// AnyArguments says that no argument is known, so that apply allows any.
+	AnyArguments bool `json:"any_arguments,omitempty"`
+	// Observed is what check mode found on the host besides the diff.
+	Observed Observed `json:"observed,omitzero"`
 	// Reason says why the class is not ClassChange, or why the diff is not shown.
 	Reason string `json:"reason,omitempty"`
 	// ReadsOnly says that the task is declared never to change anything, as with changed_when: false.
