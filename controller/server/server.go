@@ -138,7 +138,7 @@ func Open(ctx context.Context, o Options) (*Server, error) {
 	}
 	address := o.Settings.Address(listening(o.Settings.Listen))
 	if s.executor, err = executor.New(executor.Config{
-		Address: address, Dir: o.Dir, Program: o.Program, DB: s.db, Cluster: s.cluster, History: s.history, Live: s.live, Access: s.access, Settings: o.Settings, Log: o.Log, Projects: s.projects, Now: o.Now,
+		Address: address, Dir: o.Dir, Program: o.Program, Version: o.Release, DB: s.db, Cluster: s.cluster, History: s.history, Live: s.live, Access: s.access, Settings: o.Settings, Log: o.Log, Projects: s.projects, Now: o.Now,
 		PipelineChanged: func(ctx context.Context, tx *store.Tx, before, after *model.Pipeline) error {
 			return s.notifier.PipelineChanged(ctx, tx, before, after)
 		},

@@ -42,6 +42,7 @@ type Request struct {
 	PlanRequest int64  `json:"plan_request_id,omitempty" doc:"The check request that makes its plan"`
 	PlanRun     string `json:"plan_run_id,omitempty" doc:"The check run that has made its plan. It is absent until the plan is ready"`
 	PlanFor     int64  `json:"plan_for_id,omitempty" doc:"The request whose plan this one makes"`
+	PlanNotice  string `json:"plan_notice,omitempty" doc:"How an upgrade of the server affects its plan. Omitted from lists"`
 
 	Step           *model.StepInputs `json:"step,omitempty" doc:"What it gets as a step of another job"`
 	Alerts         []model.Alert     `json:"alerts,omitempty" doc:"The value of the variable volant_alerts"`
@@ -58,7 +59,18 @@ type Review struct {
 	Author     string       `json:"commit_author,omitempty"`
 	LastCheck  *Run         `json:"last_check,omitempty" doc:"The job's latest run in check mode, or the latest preview of an undo"`
 
-	NotUndoable List[plan.Irreversible] `json:"not_undoable,omitempty" doc:"Of a rollout: the tasks of its plan that an undo would not reverse"`
+	NotUndoable List[plan.Irreversible] `json:"not_undoable,omitempty" doc:"The tasks of its plan that an undo would not reverse"`
+
+	NoUndoData List[executor.NoUndoData] `json:"no_undo_data,omitempty" doc:"The hosts that its plan would change, and that would keep no undo data"`
+	Waves      List[PlannedWave]         `json:"waves,omitempty" doc:"Of a rollout with a plan: its stages if it started now"`
+	WavesError string                    `json:"waves_error,omitempty" doc:"Why the waves are unknown, or the rollout would be refused"`
+}
+
+// PlannedWave is a stage of a rollout that has not started.
+type PlannedWave struct {
+	Name  string       `json:"name"`
+	Hosts List[string] `json:"hosts,omitempty"`
+	Team  string       `json:"team,omitempty" doc:"The stage is an approval by this team"`
 }
 
 // ChosenOptions are the choices of the requester.
@@ -105,6 +117,7 @@ func (v *v2) listedRequest(ctx context.Context, q *model.Request) Request {
 
 func (v *v2) requestOf(ctx context.Context, q *model.Request) (out Request, err error) {
 	out = v.listedRequest(ctx, q)
+	out.PlanNotice = v.Executor.PlanNotice(ctx, q)
 	if out.WaitingFor, err = v.Executor.Waits(ctx, q); err != nil || q.State != model.RequestAwaitingApproval {
 		return out, err
 	}
@@ -113,6 +126,9 @@ func (v *v2) requestOf(ctx context.Context, q *model.Request) (out Request, err 
 		return out, err
 	}
 	out.Review = &Review{ExpiresAt: r.Expires, Hosts: r.Hosts, HostsError: r.HostsError, Subject: r.Subject, Author: r.Author, NotUndoable: v.Executor.Irreversible(ctx, q)}
+	out.Review.NoUndoData = v.Executor.WithoutUndoData(ctx, q)
+	stages, why := v.Executor.Waves(ctx, q)
+	out.Review.Waves, out.Review.WavesError = each(stages, func(s model.Stage) PlannedWave { return PlannedWave{s.Name, s.Hosts, s.Team} }), why
 	if r.LastCheck != nil {
 		out.Review.LastCheck = new(runOf(r.LastCheck))
 	}

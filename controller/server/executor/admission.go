@@ -11,6 +11,7 @@ import (
 	"volant/controller/server/model"
 	"volant/controller/server/projects"
 	"volant/controller/server/queue"
+	"volant/wire"
 )
 
 // currentJob returns the project of a request as it is now, and its job.
@@ -51,7 +52,7 @@ func (e *Executor) waitReason(ctx context.Context, q *model.Request, pause *mode
 	if wait, err := e.remediationWait(ctx, q); wait != "" || err != nil {
 		return wait, err
 	}
-	if q.Unsupported {
+	if q.Unsupported || wire.NewerRelease(q.Options.PlanRelease, e.Version) {
 		return "This request was created by a newer release of Volant and is waiting for a server of that release.", nil
 	}
 	if behind, err := e.Projects.Behind(ctx, q.Project); behind || err != nil {

@@ -7,6 +7,7 @@ import (
 
 	"volant/controller/server/model"
 	"volant/controller/server/osuser"
+	"volant/wire"
 )
 
 // applyArgs returns the first arguments of a run that is held to a plan. It removes from d and o
@@ -15,6 +16,9 @@ func (e *Executor) applyArgs(ctx context.Context, d *model.Definition, o *model.
 	p, err := e.planOf(ctx, &model.Request{RunSpec: model.RunSpec{Options: *o}})
 	if err != nil {
 		return nil, err
+	}
+	if wire.OlderRelease(p.Inputs.Release, e.Version) {
+		return nil, model.UserError(e.oldPlan(p.Inputs.Release))
 	}
 	planned := p.Report.Hosts
 	if d.Limit, d.Tags, d.SkipTags, o.Limit = "", nil, nil, ""; o.Hosts != nil {

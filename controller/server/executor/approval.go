@@ -15,7 +15,7 @@ import (
 var errDecided = model.Conflict("This run is no longer awaiting approval.")
 
 // Approve queues a request for the user of ctx. digest is that of the spec the user saw. It may be
-// "", because a spec does not change once it can be approved.
+// "" unless the plan was replaced: nothing else changes a spec once it can be approved.
 func (e *Executor) Approve(ctx context.Context, id int64, digest string) error {
 	q, err := e.Request(ctx, id)
 	if err != nil {
@@ -30,6 +30,16 @@ func (e *Executor) Approve(ctx context.Context, id int64, digest string) error {
 	}
 	if text := e.Outdated(q); text != "" {
 		return model.Conflict(text)
+	}
+	err = e.replaceOldPlan(ctx, q)
+	if errors.Is(err, store.ErrRequestChanged) {
+		return e.Approve(ctx, id, digest)
+	}
+	if err != nil {
+		return err
+	}
+	if q.Options.ReplacedPlan != "" && q.Options.PlanFor == 0 && (digest != q.Digest() || q.NeedsPlan()) {
+		return model.Conflict(e.PlanNotice(ctx, q) + " Review the request again, and approve it with its new digest.")
 	}
 	if q.NeedsPlan() {
 		return model.Conflict("The plan of this run is not ready. Review it before you approve.")

@@ -86,6 +86,7 @@ func (e *Executor) startListing(ctx context.Context, request *model.Request) {
 		if listing.Hosts, err = e.listHosts(ctx, &q, listing.Complete); err != nil {
 			listing.Error = err.Error()
 		}
+		listing.Domains = e.domainsForApprover(ctx, &q)
 		err = e.apply(ctx, &q, queue.List, func(next *model.Request) { next.Listing = listing })
 		stored := ignoring(err, store.ErrRequestChanged) == nil
 		if !stored && ctx.Err() == nil {

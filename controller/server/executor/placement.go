@@ -47,7 +47,7 @@ func (e *Executor) startQueued(ctx context.Context, queued, running []*model.Req
 		if err != nil {
 			return false, err
 		}
-		if e.forOthers(q, servers) || e.awaitsListing(ctx, q, pause, wait != "", fresh != nil) || wait != "" {
+		if e.forOthers(q, servers) || e.forOtherRelease(ctx, q, servers) || e.awaitsListing(ctx, q, pause, wait != "", fresh != nil) || wait != "" {
 			continue
 		}
 		if q.Load = len(q.Options.Hosts); q.Load == 0 {

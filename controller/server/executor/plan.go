@@ -98,7 +98,9 @@ func (e *Executor) advancePlans(ctx context.Context, open []*model.Request) erro
 			if !slices.ContainsFunc(open, func(p *model.Request) bool { return p.ID == o.PlanFor && p.State.Pending() }) {
 				err = e.cancelPlan(ctx, q)
 			}
-		case !q.State.Pending() || !q.NeedsPlan():
+		case !q.State.Pending():
+		case !q.NeedsPlan():
+			err = e.replaceOldPlan(ctx, q)
 		case o.PlanRequest != 0:
 			err = e.collectPlan(ctx, q)
 		case q.State == model.RequestAwaitingApproval:
@@ -150,13 +152,26 @@ func (e *Executor) collectPlan(ctx context.Context, q *model.Request) error {
 			event = queue.EmptyPlan
 		}
 	}
+	if p != nil && e.mustReplan(q, p.Inputs.Release) { // also if it is empty: this release may find changes
+		return e.discardPlan(ctx, q, p.Inputs.Release)
+	}
+	reserved := false
+	if event == queue.Bind {
+		reserved, err = e.hasOlderServer(ctx, p.Inputs.Release)
+		if err != nil {
+			return err
+		}
+	}
 	err = e.commit(ctx, q, func(tx *store.Tx) (*model.Request, error) {
-		if now, err := tx.Request(ctx, q.ID); now == nil || !now.NeedsPlan() {
+		if now, err := tx.Request(ctx, q.ID); now == nil || !now.NeedsPlan() || now.Options.PlanRequest != q.Options.PlanRequest {
 			return nil, cmp.Or(err, store.ErrRequestChanged)
 		}
 		return transition(ctx, tx, q, event, func(next *model.Request) {
 			if next.Cause, next.Error = cause, message; p != nil {
 				next.Options.Plan = new(p.Ref)
+			}
+			if reserved {
+				next.Options.PlanRelease = p.Inputs.Release
 			}
 			if event == queue.EmptyPlan { // the check is all that it has to show
 				next.Run, next.Started = check.Run, check.Started

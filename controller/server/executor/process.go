@@ -34,6 +34,8 @@ type local struct {
 	// the child exited by itself, or the disk was full while an adopted process ran.
 	mayHaveFinished bool
 
+	planRun, planRelease string // the run that made its plan, and the release of that run
+
 	pipeline    *model.Pipeline // as last read; it is never modified
 	stopWork    func()          // while inBackground works for it
 	workVersion int64

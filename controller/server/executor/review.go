@@ -2,6 +2,7 @@ package executor
 
 import (
 	"context"
+	"strings"
 	"time"
 
 	"volant/controller/server/model"
@@ -25,7 +26,7 @@ func (e *Executor) Review(ctx context.Context, q *model.Request) (*model.Review,
 		r.Hosts, r.HostsError = q.Listing.Hosts, q.Listing.Error
 	}
 	if p, err := e.PlanOf(ctx, q); err == nil { // the page shows an error
-		r.Plan = p.Summary().String()
+		r.Plan = strings.TrimSpace(p.Summary().String() + " " + e.PlanNotice(ctx, q))
 	}
 	if q.Options.Undo != nil {
 		var err error

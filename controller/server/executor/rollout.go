@@ -25,6 +25,11 @@ func (e *Executor) prepareRollout(ctx context.Context, q *model.Request) (prepar
 	if err != nil {
 		return prepared, err
 	}
+	return e.divide(ctx, q, func(hosts []string) (map[string]string, error) { return e.domains(ctx, spec, project, hosts) })
+}
+
+// divide is prepareRollout with a source of the failure domains of the changing hosts.
+func (e *Executor) divide(ctx context.Context, q *model.Request, domainsOf func(hosts []string) (map[string]string, error)) (prepared pipeline.Prepared, _ error) {
 	report, err := e.PlanOf(ctx, q)
 	if err != nil {
 		return prepared, err
@@ -53,7 +58,7 @@ func (e *Executor) prepareRollout(ctx context.Context, q *model.Request) (prepar
 			return prepared, err
 		}
 	}
-	domains, err := e.domains(ctx, spec, project, hosts)
+	domains, err := domainsOf(hosts)
 	if err == nil {
 		prepared.Stages, err = waves.Split(r, changed, domains)
 	}
@@ -82,17 +87,18 @@ func (e *Executor) requireUndoData(ctx context.Context, q *model.Request, change
 	return nil
 }
 
-// Irreversible returns what an undo of a rollout would leave, as far as its plan tells. It is nil for
-// other requests, and if the plan cannot be read.
+// Irreversible returns what an undo of a request's changes would leave, as far as its plan tells. It is
+// nil if the request is held to no plan, or if that cannot be read.
 func (e *Executor) Irreversible(ctx context.Context, q *model.Request) []plan.Irreversible {
-	if q.PipelineKind() != model.PipelineRollout {
+	if q.Options.Plan == nil || q.Definition == nil {
 		return nil
 	}
 	report, err := e.PlanOf(ctx, q)
 	if err != nil { // the plan's own page and route report it
 		return nil
 	}
-	return report.Irreversible(q.Definition.Rollout.UndoHandlers)
+	rollout := q.Definition.Rollout
+	return report.Irreversible(rollout == nil || rollout.UndoHandlers) // the undo of a single run can be asked to repeat handlers
 }
 
 // evaluateGates evaluates all gates for a wave. Hosts whose failure was within the budget need no

@@ -141,6 +141,9 @@ type Options struct {
 
 	PlanRequest int64 `json:"plan_request,omitempty" doc:"The request that makes its plan. Only the server sets it"`
 	PlanOnly    bool  `json:"plan_only,omitempty" doc:"The check run makes a plan that no run is held to"`
+	// Only the server sets these, and only after or during an upgrade.
+	PlanRelease  string `json:"plan_release,omitempty" doc:"Servers of earlier releases do not make or apply its plan"`
+	ReplacedPlan string `json:"replaced_plan,omitempty" doc:"The earlier release whose plan was discarded"`
 
 	Step *StepInputs `json:"step,omitempty"` // only the server sets it
 

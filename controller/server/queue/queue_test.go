@@ -9,10 +9,10 @@ import (
 )
 
 func TestNextForEveryStateAndEvent(t *testing.T) {
-	events := []Event{Bind, List, Expire, Approve, Reject, Cancel, Refuse, Start, Spawn, Requeue, Link, Interrupt, Finish, Fail, FailPlan, EmptyPlan, Abort, Reopen}
+	events := []Event{Bind, List, Expire, Approve, Reject, Cancel, Refuse, Start, Spawn, Requeue, Link, Interrupt, Finish, Fail, FailPlan, EmptyPlan, Replan, Abort, Reopen}
 	for state, want := range map[model.RequestState]map[Event]model.RequestState{
-		"asked":     {Bind: "asked", List: "asked", Expire: "withdrawn", Approve: "waiting", Reject: "withdrawn", Cancel: "withdrawn", FailPlan: "broken", EmptyPlan: "over"},
-		"waiting":   {Bind: "waiting", List: "waiting", Cancel: "withdrawn", Refuse: "broken", Start: "running", FailPlan: "broken", EmptyPlan: "over"},
+		"asked":     {Bind: "asked", List: "asked", Expire: "withdrawn", Approve: "waiting", Reject: "withdrawn", Cancel: "withdrawn", FailPlan: "broken", EmptyPlan: "over", Replan: "asked"},
+		"waiting":   {Bind: "waiting", List: "waiting", Cancel: "withdrawn", Refuse: "broken", Start: "running", FailPlan: "broken", EmptyPlan: "over", Replan: "asked"},
 		"running":   {Spawn: "running", Link: "running", Interrupt: "running", Requeue: "waiting", Finish: "over", Fail: "broken", Abort: "withdrawn"},
 		"broken":    {Link: "running", Reopen: "running"},
 		"over":      {Reopen: "running"},

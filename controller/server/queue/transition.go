@@ -32,6 +32,7 @@ const (
 
 	FailPlan  Event = "fail plan"  // its plan could not be made
 	EmptyPlan Event = "empty plan" // its plan has no changes
+	Replan    Event = "replan"     // its plan is discarded, and the next one needs an approval
 )
 
 // Next returns the state that follows an event. ok is false if the event cannot happen in the state.
@@ -56,6 +57,8 @@ func Next(s model.RequestState, e Event) (next model.RequestState, ok bool) {
 		return model.RequestFailed, true
 	case running && e == Finish, s.Pending() && e == EmptyPlan:
 		return model.RequestFinished, true
+	case s.Pending() && e == Replan:
+		return model.RequestAwaitingApproval, true
 	case s.Pending() && e == FailPlan:
 		return model.RequestFailed, true
 	}

@@ -24,3 +24,8 @@ func (r Reader) UnnotifiedApprovals(ctx context.Context) ([]int64, error) {
 func (tx *Tx) SetApprovalNotified(ctx context.Context, request int64, stage ApprovalStage) (bool, error) {
 	return tx.modifies(ctx, "UPDATE requests SET approval_notified = $1 WHERE id = $2 AND approval_notified < $1", int64(stage), request)
 }
+
+// ResetApprovalNotified lets the targets be notified of a request's approval again.
+func (tx *Tx) ResetApprovalNotified(ctx context.Context, request int64) error {
+	return tx.execute(ctx, "UPDATE requests SET approval_notified = 0 WHERE id = $1", request)
+}
