@@ -1,5 +1,6 @@
 """A new systemd host, and a controller in namespaces that reach only the lab's bridge."""
 import contextlib
+import itertools
 import json
 import os
 import shlex
@@ -16,11 +17,16 @@ ROOT = Path(__file__).resolve().parents[2]
 BIN = Path(os.environ.get('VOLANT_BIN') or ROOT / 'bin').resolve()
 DEPS = Path(os.environ['DEPS']).resolve()
 SIGNALS = (signal.SIGINT, signal.SIGTERM, signal.SIGHUP)
+PASS_LIMIT = 1800  # seconds
 
 # The first process of the controller's namespaces. It ends with its input, and the kernel then ends all others.
 # Projects delegate tasks to localhost, so the system's directories are read-only.
 INIT = '''for dir in /etc /usr /opt /var/lib; do [ ! -d $dir ] || { mount --rbind $dir $dir; mount -o remount,bind,ro $dir; }; done
 ip link set lo up; echo ready; cat'''
+
+
+def say(text: str) -> None:
+    print(f'bench-public: {text}', file=sys.stderr, flush=True)
 
 
 def call(*argv: str | Path) -> str:
@@ -39,7 +45,7 @@ def write_script(file: Path, line: str) -> None:
 
 
 def write_commands(project: Project, work: Path, pid: int) -> None:
-    """Writes work/enter, which runs a command as the controller, and a script for each side, which runs one pass."""
+    """Writes work/enter, which runs a command as the controller, a script for each side, which runs one pass, and plan and apply."""
     def expand(text: str) -> str:
         for name, path in ('project', work / 'project'), ('checkout', work / 'checkout'), ('deps', DEPS):
             text = text.replace('{' + name + '}', str(path))
@@ -63,12 +69,16 @@ def write_commands(project: Project, work: Path, pid: int) -> None:
         arguments += ['-i', str(inventory)]
     arguments += map(expand, project.arguments)
     strategies = next(DEPS.glob('venv/lib/*/site-packages')) / 'ansible_mitogen/plugins/strategy'
-    for side, command in {
-        'volant': [f'{BIN}/volant', 'playbook'],
-        'pipelining': ['ansible-playbook'],
-        'mitogen': [f'ANSIBLE_STRATEGY_PLUGINS={strategies}', 'ANSIBLE_STRATEGY=mitogen_linear', 'ansible-playbook'],
+    # A plan keeps all arguments except the values of extra variables.
+    values = [f'--extra-vars={value}' for option, value in itertools.pairwise(arguments) if option == '-e' and not value.startswith('@')]
+    for name, command in {
+        'volant': [f'{BIN}/volant', 'playbook', *arguments],
+        'pipelining': ['ansible-playbook', *arguments],
+        'mitogen': [f'ANSIBLE_STRATEGY_PLUGINS={strategies}', 'ANSIBLE_STRATEGY=mitogen_linear', 'ansible-playbook', *arguments],
+        'plan': [f'{BIN}/volant', 'plan', '--out', f'{work}/site.plan', *arguments],
+        'apply': [f'{BIN}/volant', 'apply', f'{work}/site.plan', *values],
     }.items():
-        write_script(work / side, f'exec {shlex.join(enter)} $EXTRA_ENV {shlex.join(command + arguments)} "$@"')
+        write_script(work / name, f'exec {shlex.join(enter)} $EXTRA_ENV {shlex.join(command)} "$@"')
 
 
 @contextlib.contextmanager

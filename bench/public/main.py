@@ -9,15 +9,11 @@ import sys
 import time
 from pathlib import Path
 
-from bench.public import lab, table
+from bench.public import lab, plans, table
+from bench.public.lab import PASS_LIMIT, say
 from bench.public.project import Project, UsageError, load_projects
 
 SIDES = ('volant', 'pipelining', 'mitogen')
-PASS_LIMIT = 1800  # seconds
-
-
-def say(text: str) -> None:
-    print(f'bench-public: {text}', file=sys.stderr, flush=True)
 
 
 def selected(variable: str, known: list[str]) -> list[str]:
@@ -108,14 +104,17 @@ def main() -> int:
     if not repeats.isdecimal() or int(repeats) < 1:
         raise UsageError(f'RUNS takes a positive number, not "{repeats}"')
     out = Path(os.environ.get('OUT') or lab.ROOT / 'dist/bench-public').resolve()
-    if (hold := os.environ.get('HOLD', '')) not in ('', '0', '1'):
-        raise UsageError(f'HOLD takes 0 or 1, not "{hold}"')
+    for switch in 'HOLD', 'PLANS':
+        if os.environ.get(switch, '') not in ('', '0', '1'):
+            raise UsageError(f'{switch} takes 0 or 1, not "{os.environ[switch]}"')
     try:
         out.mkdir(parents=True, exist_ok=True)
     except OSError as error:
         raise UsageError(f'OUT: cannot create the directory {out}: {error.strerror}') from error
     if sides != ['none'] and not (lab.BIN / 'volant-lab').exists():
         raise UsageError(f'{lab.BIN} has no volant-lab: run make native, or set VOLANT_BIN')
+    if os.environ.get('PLANS') == '1':
+        return plans.run([(projects[name], checkout) for name, checkout in found.items()], out)
     lines, code = [table.HEADER], 0
     for name, checkout in found.items():
         for side in (side for side in sides if side != 'none'):

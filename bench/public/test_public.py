@@ -6,7 +6,7 @@ from pathlib import Path
 
 import yaml
 
-from bench.public import table
+from bench.public import plans, table
 from bench.public.project import UsageError, switch_off
 
 OUTPUT = 'TASK [a] ***\nok: [h1] => (item=1)\nskipping: [h1] => (item=2)\n\nPLAY RECAP ***\nh1   : ok=1    changed=0\n'
@@ -47,6 +47,22 @@ class Table(unittest.TestCase):
     def test_mitogen_fails_only_its_cell(self):
         self.assertEqual(row('first', volant=[run(1, 1)], pipelining=[run(9)], mitogen=[run(1, code=2, output='')]),
                          ('| p | first | 1 | 1.00 s | 1.00 s | 9.0 s | 9.0 | failed | - | met: programs +0% | equal |', True))
+
+
+class Plans(unittest.TestCase):
+    def test_outcome_names_why_apply_did_not_finish(self):
+        for code, output, expected in ((0, '', 'finished'), (6, '', 'stale'), (2, 'fatal: Refused by the plan: x', 'refused'),
+                                       (2, 'fatal: x', 'failed'), (124, '', 'failed')):
+            self.assertEqual(plans.outcome(code, output), expected)
+
+    def test_tasks_count_once(self):
+        def entry(task, **keys):
+            return {'class': 'known_at_apply', 'task': {'id': task}} | keys
+
+        current = [entry('a', check='changed'), entry('b', any_arguments=True), entry('b', any_arguments=True)]
+        self.assertEqual(plans.count_tasks(current), (1, 2))
+        released = [entry('a'), entry('a'), entry('b'), entry('c') | {'class': 'change'}]
+        self.assertEqual(plans.count_tasks(released), (2, 3))
 
 
 class SwitchOff(unittest.TestCase):
