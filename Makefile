@@ -124,6 +124,11 @@ undo-property: native reference ## run and undo random plays, with edits, kills 
 	@VOLANT_SYSTEMD_LAB=1 VOLANT_BIN=$(CURDIR)/bin VOLANT_ANSIBLE_CORE=$(REFERENCE) VOLANT_TEST_COLLECTIONS=$(CACHE)/collections scripts/isolate.sh $(GO) test -trimpath ./e2e/undo/property -count=1 -timeout 0 -v \
 		-property.seed $(or $(SEED),1) -property.runs $(or $(RUNS),120) -property.hosts $(or $(RUNS),120) -property.tasks $(or $(TASKS),20)
 
+.PHONY: plan-property
+plan-property: native reference ## plan and apply random plays: apply finishes, and makes only changes that the plan shows (root; SEED=n RUNS=n LENGTH=n SHRINK=true)
+	@VOLANT_SYSTEMD_LAB=1 VOLANT_BIN=$(CURDIR)/bin VOLANT_ANSIBLE_CORE=$(REFERENCE) scripts/isolate.sh $(GO) test -trimpath ./e2e/plans/property -count=1 -timeout 0 -v \
+		-property.seed $(or $(SEED),1) -property.runs $(or $(RUNS),300) -property.length $(or $(LENGTH),8) -property.shrink=$(or $(SHRINK),false)
+
 .PHONY: sequences
 sequences: native ## random requests, approvals, pushes and restarts, compared with a model of the manual (SEED=n RUNS=n LENGTH=n)
 	@VOLANT_BIN=$(CURDIR)/bin scripts/isolate.sh $(GO) test -trimpath ./e2e/sequences -count=1 -timeout 0 -v \
