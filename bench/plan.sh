@@ -48,7 +48,7 @@ for _ in $(seq "${RUNS:-5}"); do
   timed check playbook site.yml --check --diff
   timed plan plan site.yml --out site.plan
 done
-grep "^Plan: 1 change\. ${HOSTS:-1000} hosts" plan.out || { tail -n 20 plan.out; exit 1; }
+grep "^Plan: 1 to [a-z]*, on [0-9]* of ${HOSTS:-1000} hosts" plan.out || { tail -n 20 plan.out; exit 1; }
 awk -v check="$(median check)" -v plan="$(median plan)" -v size="$(wc -c < site.plan)" 'BEGIN {
   printf "check run %d ms, plan %d ms: %.2f times; the file has %d bytes\n", check, plan, plan / check, size
   exit plan > 1.2 * check

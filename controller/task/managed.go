@@ -53,6 +53,9 @@ func (it *item) noteManaged(ctx context.Context, tracker *managed.Tracker, res *
 
 // Manages implements actions.WatchedHost.
 func (h *managedHost) Manages(path string) {
+	if h.planned != nil {
+		h.planned.Destinations = append(h.planned.Destinations, path)
+	}
 	if h.runner.opt.Managed != nil {
 		h.destinations = append(h.destinations, path)
 	}

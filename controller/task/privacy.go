@@ -51,6 +51,9 @@ func (h *managedHost) noteModes(t *wire.Task, out *wire.Outcome) {
 		for _, mode := range out.Files.Modes {
 			files.Add(mode)
 		}
+		if to := h.target; h.planned != nil && to != nil {
+			h.planned.ByRoot = to.Become != nil && to.Become.User == "root" || to.Become == nil && !to.Local && to.Fleet.SSH.User == "root"
+		}
 	case t.Diff && t.Args.Dict != nil && t.Args.Has("_diff_peek") && out.Result.Dict != nil: // an older agent
 		text, _ := out.Result.Str("mode")
 		mode, err := strconv.ParseUint(text, 8, 32)

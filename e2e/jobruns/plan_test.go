@@ -39,12 +39,12 @@ func TestApproverSeesThePlan(t *testing.T) {
 	const launch = "/jobs/infra/site/launch"
 
 	cmd := s.laptop()("plan", "infra/site", "-e", "token=hunter22", "--limit", "h1", "--format", "markdown", "--detailed-exitcode")
-	if out, _ := cmd.Output(); cmd.ProcessState.ExitCode() != 2 || !strings.Contains(string(out), "+bad") || !strings.Contains(string(out), "1 host: 1 to change") {
+	if out, _ := cmd.Output(); cmd.ProcessState.ExitCode() != 2 || !strings.Contains(string(out), "+bad") || !strings.Contains(string(out), "on 1 of 1 host.") {
 		t.Errorf("expected exit code 2 and the plan of h1 from --on, got %d:\n%s", cmd.ProcessState.ExitCode(), out)
 	}
 
 	at := request(launch)
-	s.says(at, "Awaiting approval", "2 to change", "Write the greeting", "-old", "&#43;bad")
+	s.says(at, "Awaiting approval", "on 2 of 2 hosts", "Write the greeting", "-old", "&#43;bad")
 	s.says("/api/v2"+at+"/plan", `"changed_host_count":2`)
 	s.says("/api/v2"+at+"/plan/markdown", "```diff", "+bad")
 	s.says("/api/v2/hosts/h1", `"task":"Write the greeting"`) // a finding
@@ -114,7 +114,7 @@ func TestPlanWithoutApproval(t *testing.T) {
 	s.until("/requests/3", "Undone: 1 host")
 	writeTree(t, s.root, map[string]string{"h2": "edited\n"})
 	s.commit(keys, map[string]string{})
-	s.says("/runs/"+s.until("/requests/4", "1 host changed")+"/plan", "1 host: 1 to change")
+	s.says("/runs/"+s.until("/requests/4", "1 host changed")+"/plan", "on 1 of 1 host")
 	s.expectFiles("while h1 is held", "old bad")
 
 	s.commit(keys, map[string]string{"motd.j2": "{{ missing if inventory_hostname == 'h2' else 'good' }}\n"})

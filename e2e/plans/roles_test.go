@@ -21,7 +21,7 @@ func TestPublicRoles(t *testing.T) {
 	plan := "plan " + filepath.Join(root, "bench", "roles.yml") + " --out site.plan"
 	changed := func(out string) string { return strings.Fields(harness.Recap(out)["h1"])[1] }
 
-	s.volant(plan, 0, "Known only at apply")
+	s.volant(plan, 0, "may change")
 	s.volant("apply site.plan --revert-on-lockout 5m", 0)
 	if out, code := s.Exec("h1", "systemctl is-active nginx && git --version"); code != 0 {
 		t.Fatalf("expected nginx to run and git to be installed, got %s", out)

@@ -20,7 +20,7 @@ func TestStoredPlanOpens(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if got, want := p.Report.Summary().String(), "Plan: 1 change. 2 hosts: 2 to change, 0 unchanged."; got != want || len(p.ByHost()["h2"]) != 3 {
+	if got, want := p.Report.Summary().String(), "Plan: 1 to add, 2 commands, on 2 of 2 hosts. Apply allows 1 task with any arguments."; got != want || len(p.ByHost()["h2"]) != 3 {
 		t.Errorf("expected %q and three tasks on h2, got %q and %v", want, got, p.ByHost())
 	}
 	if _, err := p.Key([][]byte{[]byte("fixture")}); err != nil {

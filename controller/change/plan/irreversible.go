@@ -87,6 +87,22 @@ func (e *Entry) irreversible(handlers bool) (kind, reason string) {
 	return "", ""
 }
 
+// undoNote returns the note of a resource that an undo would not reverse, or "".
+func (e *Entry) undoNote(action Action) string {
+	kind, reason := e.irreversible(false)
+	switch {
+	case kind == "":
+		return ""
+	case kind == "module", reason == mayReplacePackages:
+		return "undo may be incomplete"
+	case kind == "package" && action == ActionAdd: // the reason is about another resource of the entry
+		return ""
+	}
+	return "cannot be undone"
+}
+
+const mayReplacePackages = "It may upgrade or remove packages, which is not reversed."
+
 func (e *Entry) irreversiblePackages(args map[string]any) (kind, reason string) {
 	var parts []string
 	for _, m := range replacedPackages.Regexp().FindAllStringSubmatch(e.Diff, -1) {
@@ -98,10 +114,11 @@ func (e *Entry) irreversiblePackages(args map[string]any) (kind, reason string) 
 	switch {
 	case parts != nil:
 		return "package", "Upgrades and removals are not reversed (" + strings.Join(parts, "; ") + ")."
-	case e.Diff != "":
+	case e.Diff != "" && e.Class != ClassAtApply && !set("deb"): // apt has listed all that it does
 	case args == nil, set("upgrade"), set("autoremove"), set("deb"), slices.Contains([]string{"absent", "removed", "latest"}, fmt.Sprint(args["state"])),
-		versionedName.MatchString(fmt.Sprint(args["name"], args["pkg"], args["package"])):
-		return "package", "It may upgrade or remove packages, which is not reversed."
+		versionedName.MatchString(fmt.Sprint(args["name"], args["pkg"], args["package"])),
+		strings.Contains(fmt.Sprint(args["name"], args["pkg"], args["package"], args["state"]), UnknownValue):
+		return "package", mayReplacePackages
 	}
 	return "", ""
 }

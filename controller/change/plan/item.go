@@ -84,6 +84,9 @@ type Item struct {
 	// Outcome and Shown are set when After is called.
 	Outcome *events.Outcome
 	Shown   *events.Task
+	// Destinations are the paths that a copy manages, and ByRoot says that its modules ran as root.
+	Destinations []string
+	ByRoot       bool
 
 	// State belongs to the Hook.
 	State any

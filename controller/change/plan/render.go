@@ -2,237 +2,171 @@ package plan
 
 import (
 	"cmp"
-	"encoding/json"
 	"fmt"
 	"io"
 	"slices"
 	"strings"
+	"unicode/utf8"
 
 	"volant/controller/record"
 )
 
-// JSONVersion is raised when a field of the output of JSON is removed or changes its meaning.
-const JSONVersion = 1
+// actionFail is the action of the line that shows a Failure.
+const actionFail Action = "fail"
 
-// Summary has the totals of a report.
-type Summary struct {
-	Hosts int `json:"hosts"`
-	// Each host is in one of these: failed before changed, changed before uncertain.
-	FailedHosts    int `json:"failed_hosts"`
-	ChangedHosts   int `json:"changed_hosts"`
-	UncertainHosts int `json:"uncertain_hosts"` // only tasks that check mode cannot evaluate may change them
-	UnchangedHosts int `json:"unchanged_hosts"`
-	// The numbers of entries of each class.
-	Changes     int `json:"changes"`
-	Unevaluated int `json:"not_evaluated"`
-	AtApply     int `json:"known_at_apply"`
+// The titles of the sections after the changes.
+const (
+	titleReads    = "Declared to change nothing"
+	titleFailures = "Could not be planned"
+	noteFailures  = "Apply changes nothing on these hosts."
+)
+
+// The columns of a resource's line.
+const (
+	minKindWidth = len("package")
+	maxKindWidth = len("directory")
+	pathColumn   = 70
+)
+
+// Painter colors a text. role names a color of events.Display, or is "" for none.
+type Painter func(text, role string) string
+
+func unpainted(text, _ string) string { return text }
+
+var (
+	actionRoles = map[Action]string{
+		ActionAdd: "diff_add", ActionChange: "changed", ActionRemove: "diff_remove", ActionRun: "warn", ActionRestart: "changed",
+		ActionMaybe: "skip", ActionRead: "debug", actionFail: "error",
+	}
+	detailRoles = map[string]string{"+": "diff_add", "-": "diff_remove"}
+)
+
+// Text writes the report for a terminal without colors.
+func Text(w io.Writer, r *Report) error { return Painter(unpainted).Text(w, r) }
+
+// Text writes the report for a terminal. The summary is the last line.
+func (paint Painter) Text(w io.Writer, r *Report) error {
+	l := r.layout()
+	var b strings.Builder
+	section := func(title string, groups []*hostGroup) {
+		if len(groups) > 0 {
+			b.WriteString(title)
+		}
+		for _, g := range groups {
+			b.WriteString(paint(hostList(g.hosts), "highlight") + "\n")
+			for _, resource := range g.resources {
+				b.WriteString("  " + l.line(resource, paint) + l.details(resource, "  ", paint))
+			}
+			b.WriteString("\n")
+		}
+	}
+	section("", l.changes)
+	section(titleReads+":\n", l.reads)
+	section(paint(titleFailures+". "+noteFailures, "error")+"\n", l.failures)
+	b.WriteString(paint(l.summary.String(), "highlight") + "\n")
+	_, err := io.WriteString(w, b.String())
+	return err
 }
 
-// Summary counts the hosts and entries.
-func (r *Report) Summary() Summary {
-	s := Summary{Hosts: len(r.Hosts)}
-	entries := map[Class]*int{ClassChange: &s.Changes, ClassUnevaluated: &s.Unevaluated, ClassAtApply: &s.AtApply}
-	counter := map[string]*int{}
-	for _, e := range r.Entries {
-		if n := entries[e.Class]; n != nil {
-			*n++
+// layout is a report in the order in which people read it.
+type layout struct {
+	summary                  Summary
+	changes, reads, failures []*hostGroup
+	kindWidth                int
+}
+
+func (r *Report) layout() *layout {
+	resources := r.Resources()
+	l := &layout{summary: r.summarize(resources), kindWidth: minKindWidth}
+	var changes, reads, failures []*TaskResource
+	for i := range resources {
+		resource := &resources[i]
+		if width := len(resource.Kind); width <= maxKindWidth {
+			l.kindWidth = max(l.kindWidth, width)
 		}
-		for _, host := range e.Hosts {
-			if e.Class == ClassChange {
-				counter[host] = &s.ChangedHosts
-			} else if !e.ReadsOnly && counter[host] == nil {
-				counter[host] = &s.UncertainHosts
-			}
+		if resource.Action == ActionRead {
+			reads = append(reads, resource)
+		} else {
+			changes = append(changes, resource)
 		}
 	}
 	for _, f := range r.Failures {
-		for _, host := range f.Hosts {
-			counter[host] = &s.FailedHosts
+		name := record.Cell(cmp.Or(f.Task.Name, f.Task.Module))
+		if f.Unreachable {
+			name = "Unreachable"
 		}
+		failures = append(failures, &TaskResource{Resource{Action: actionFail, Kind: "error", Name: name, Details: textLines(f.Message)}, f.Task, f.Hosts})
 	}
-	for _, n := range counter {
-		*n++
-	}
-	s.UnchangedHosts = max(0, s.Hosts-len(counter))
-	return s
+	l.changes, l.reads, l.failures = byHosts(changes), byHosts(reads), byHosts(failures)
+	return l
 }
 
-// String returns the summary as sentences.
-func (s Summary) String() string {
-	text := "No changes."
-	if s.Changes+s.UncertainHosts+s.FailedHosts > 0 {
-		text = fmt.Sprintf("Plan: %s.", counted(s.Changes, "change"))
+// line returns the line of a resource.
+func (l *layout) line(r *TaskResource, paint Painter) string {
+	head, rest := fmt.Sprintf("%s %-*s", r.Action.Sign(), l.kindWidth, r.Kind), "  "+r.Name
+	if r.Attributes != "" {
+		rest += "  " + r.Attributes
 	}
-	text += fmt.Sprintf(" %s: %d to change", counted(s.Hosts, "host"), s.ChangedHosts)
-	if s.UncertainHosts > 0 {
-		text += fmt.Sprintf(", %d may change", s.UncertainHosts)
+	if len(r.Notes) > 0 {
+		rest += "  (" + strings.Join(r.Notes, ") (") + ")"
 	}
-	if text += fmt.Sprintf(", %d unchanged", s.UnchangedHosts); s.FailedHosts > 0 {
-		text += fmt.Sprintf(", %d could not be planned", s.FailedHosts)
+	if r.Task.Path != "" {
+		gap := max(2, pathColumn-utf8.RuneCountInString("  "+head+rest))
+		rest += strings.Repeat(" ", gap) + paint(record.Cell(r.Task.Path), "debug")
 	}
-	return text + "."
+	return paint(head, actionRoles[r.Action]) + rest + "\n"
 }
 
-// Document is the output of JSON.
-type Document struct {
-	FormatVersion int     `json:"format_version"`
-	Summary       Summary `json:"summary"`
-	Report
-}
-
-// Document returns the report with its version and summary.
-func (r *Report) Document() Document {
-	d := Document{JSONVersion, r.Summary(), *r}
-	d.Playbooks, d.Hosts, d.Entries = append([]string{}, r.Playbooks...), append([]string{}, r.Hosts...), append([]Entry{}, r.Entries...)
-	return d
-}
-
-// JSON writes the whole report for programs.
-func JSON(w io.Writer, r *Report) error {
+// details returns the lines below a resource. Their indentation keeps them from being taken for resources.
+func (l *layout) details(r *TaskResource, margin string, paint Painter) string {
 	var b strings.Builder
-	encoder := json.NewEncoder(&b)
-	encoder.SetEscapeHTML(false)
-	encoder.SetIndent("", "  ")
-	if err := encoder.Encode(r.Document()); err != nil {
-		return err
+	margin += strings.Repeat(" ", l.kindWidth+6)
+	for _, line := range r.Details {
+		b.WriteString(margin + paint(line, detailRoles[line[:min(1, len(line))]]) + "\n")
 	}
-	_, err := io.WriteString(w, record.PrintableJSON(b.String()))
-	return err
+	return b.String()
 }
 
-// The titles of the sections after the summary.
-const (
-	titleUnevaluated = "Not evaluated in check mode"
-	titleAtApply     = "Known only at apply"
-	titleFailures    = "Could not be planned"
+// hostGroup has resources of the same hosts.
+type hostGroup struct {
+	hosts     []string
+	resources []*TaskResource
+}
 
-	noteUnevaluated = "Apply allows these tasks only with these arguments."
-	noteAtApply     = "These tasks depend on earlier changes. Apply allows them by task and module."
-)
+// byHosts groups resources by their hosts. A set of hosts gets a further group where that is needed
+// to keep the resources of each host in the order of its tasks.
+func byHosts(resources []*TaskResource) (groups []*hostGroup) {
+	latest := map[string]*hostGroup{}
+	for _, r := range resources {
+		var g *hostGroup
+		if len(r.Hosts) > 0 {
+			g = latest[r.Hosts[0]]
+		}
+		if g == nil || len(g.hosts) != len(r.Hosts) || slices.ContainsFunc(r.Hosts, func(host string) bool { return latest[host] != g }) {
+			g = &hostGroup{hosts: r.Hosts}
+			groups = append(groups, g)
+			for _, host := range r.Hosts {
+				latest[host] = g
+			}
+		}
+		g.resources = append(g.resources, r)
+	}
+	return groups
+}
 
-// Text writes the report for a terminal.
-func Text(w io.Writer, r *Report) error {
-	var b strings.Builder
-	entry := func(sign string, e Entry) {
-		fmt.Fprintf(&b, "%s %s\n    on %s\n", sign, e.title(), hostList(e.Hosts))
-		b.WriteString(indented(e.details()) + "\n")
+// hostList names the first hosts and counts all.
+func hostList(hosts []string) string {
+	const shown = 10
+	text := strings.Join(hosts[:min(shown, len(hosts))], ", ")
+	if len(hosts) > shown {
+		text += fmt.Sprintf(" and %d more", len(hosts)-shown)
 	}
-	for _, e := range r.Of(ClassChange) {
-		entry("~", e)
-	}
-	b.WriteString(r.Summary().String() + "\n")
-	if list := r.Of(ClassUnevaluated); len(list) > 0 {
-		fmt.Fprintf(&b, "\n%s (%d). %s\n\n", titleUnevaluated, len(list), noteUnevaluated)
-		for _, e := range list {
-			entry("?", e)
-		}
-	}
-	if list := r.Of(ClassAtApply); len(list) > 0 {
-		fmt.Fprintf(&b, "\n%s (%d). %s\n\n", titleAtApply, len(list), noteAtApply)
-		for _, g := range byHosts(list) {
-			fmt.Fprintf(&b, "  on %s\n%s\n", hostList(g.hosts), indented(strings.Join(g.lines, "\n")))
-		}
-	}
-	if len(r.Failures) > 0 {
-		fmt.Fprintf(&b, "\n%s. Apply changes nothing on these hosts.\n\n", titleFailures)
-		for _, f := range r.Failures {
-			fmt.Fprintf(&b, "! %s\n    on %s\n%s\n", f.title(), hostList(f.Hosts), indented(f.Message))
-		}
-	}
-	_, err := io.WriteString(w, strings.TrimRight(strings.ReplaceAll(b.String(), "\n\n\n", "\n\n"), "\n")+"\n")
-	return err
+	return record.Cell(text + " (" + counted(len(hosts), "host") + ")")
 }
 
 // Of returns the entries of a class.
 func (r *Report) Of(class Class) []Entry {
 	return slices.DeleteFunc(slices.Clone(r.Entries), func(e Entry) bool { return e.Class != class })
-}
-
-// title describes a task on one line.
-func (t Task) title() string {
-	facts := []string{t.Module, t.Path}
-	if t.Handler {
-		facts = append(facts, "handler")
-	}
-	text := cmp.Or(t.Name, t.Module)
-	if facts = slices.DeleteFunc(facts, func(s string) bool { return s == "" || s == text }); len(facts) > 0 {
-		text += " (" + strings.Join(facts, ", ") + ")"
-	}
-	return record.Cell(text)
-}
-
-func (e Entry) title() string {
-	text := e.Task.title()
-	if e.Item != "" {
-		text += " item=" + shortened(e.Item, 200)
-	}
-	if e.Delegate != "" {
-		text += " delegated to " + e.Delegate
-	}
-	if e.ReadsOnly {
-		text += " [read-only]"
-	}
-	return record.Cell(text)
-}
-
-func (f Failure) title() string {
-	if f.Unreachable {
-		return "Unreachable"
-	}
-	return cmp.Or(f.Task.title(), "Failed")
-}
-
-// details returns the lines below the title of an entry.
-func (e Entry) details() string {
-	var lines []string
-	if e.Args != "" {
-		lines = append(lines, "arguments: "+record.Cell(e.Args))
-	}
-	if e.Reason != "" {
-		lines = append(lines, "note: "+record.Cell(e.Reason))
-	}
-	if e.Diff != "" {
-		lines = append(lines, strings.TrimRight(e.Diff, "\n"))
-	}
-	return strings.Join(lines, "\n")
-}
-
-// hostGroup has a line for each task that the same hosts have.
-type hostGroup struct{ hosts, lines []string }
-
-func byHosts(entries []Entry) (groups []*hostGroup) {
-	type line struct{ hosts, task, text string }
-	index, seen := map[string]*hostGroup{}, map[line]bool{}
-	for _, e := range entries {
-		e.Item = "" // the task is allowed with any item
-		l := line{strings.Join(e.Hosts, "\n"), e.Task.ID, e.title()}
-		if index[l.hosts] == nil {
-			index[l.hosts] = &hostGroup{hosts: e.Hosts}
-			groups = append(groups, index[l.hosts])
-		}
-		if g := index[l.hosts]; !seen[l] {
-			seen[l], g.lines = true, append(g.lines, l.text)
-		}
-	}
-	return groups
-}
-
-// hostList counts hosts and names the first ones.
-func hostList(hosts []string) string {
-	const shown = 10
-	text := counted(len(hosts), "host") + ": " + strings.Join(hosts[:min(shown, len(hosts))], ", ")
-	if len(hosts) > shown {
-		text += fmt.Sprintf(" and %d more", len(hosts)-shown)
-	}
-	return record.Cell(text)
-}
-
-// indented returns printable lines that cannot be taken for those of another entry.
-func indented(text string) string {
-	if text = strings.TrimRight(record.Printable(text), "\n"); text == "" {
-		return ""
-	}
-	return "    " + strings.ReplaceAll(text, "\n", "\n    ") + "\n"
 }
 
 // shortened cuts text after a number of bytes, and says so.

@@ -11,89 +11,94 @@ import (
 // Sizes in bytes. GitHub allows 65,536 in a comment; the rest is for titles, notes and the caller's own text.
 const (
 	markdownSize = 60_000
-	sectionSize  = 12_000 // for each section after the summary
-	blockSize    = 8_000
+	sectionSize  = 12_000 // for the failures
+	blockSize    = 8_000  // for the line of a resource, and for its details
 	spanSize     = 400
+	groupSize    = 100 // for the markup around a group
+	markerSize   = 50  // for the line that stands for omitted details
 )
 
 // Markdown writes the report as a pull request comment, and says what it leaves out to fit. Text
 // from playbooks and hosts appears only as code, where neither HTML nor mentions have an effect.
 func Markdown(w io.Writer, r *Report) error {
-	var unevaluated, atApply, failures []markdownItem
-	for _, e := range r.Of(ClassUnevaluated) {
-		unevaluated = append(unevaluated, newItem(e.title(), e.Hosts, "Arguments", "text", e.details()))
-	}
-	later := r.Of(ClassAtApply)
-	for _, g := range byHosts(later) {
-		atApply = append(atApply, newItem("", g.hosts, counted(len(g.lines), "task"), "text", strings.Join(g.lines, "\n")))
-	}
-	for _, f := range r.Failures {
-		failures = append(failures, newItem(f.title(), f.Hosts, "Error", "text", f.Message))
-	}
-	rest := "**" + r.Summary().String() + "**\n\n" +
-		section(fmt.Sprintf("#### %s (%d)\n\n%s\n\n", titleUnevaluated, len(unevaluated), noteUnevaluated), unevaluated, sectionSize) +
-		section(fmt.Sprintf("#### %s (%d)\n\n%s\n\n", titleAtApply, len(later), noteAtApply), atApply, sectionSize) +
-		section("#### "+titleFailures+"\n\nApply changes nothing on these hosts.\n\n", failures, sectionSize)
-
-	var changes []markdownItem
-	for _, e := range r.Of(ClassChange) {
-		changes = append(changes, newItem(e.title(), e.Hosts, "Details", "diff", e.details()))
-	}
-	title := "### Plan"
+	l := r.layout()
+	text := "### Plan"
 	if len(r.Playbooks) > 0 {
-		title += " of " + span(strings.Join(r.Playbooks, ", "))
+		text += " of " + span(strings.Join(r.Playbooks, ", "))
 	}
 	if r.Commit != "" {
-		title += " at " + span(fmt.Sprintf("%.12s", r.Commit))
+		text += " at " + span(fmt.Sprintf("%.12s", r.Commit))
 	}
-	_, err := io.WriteString(w, strings.TrimSuffix(title+"\n\n"+section("", changes, markdownSize-len(rest))+rest, "\n"))
+	text += "\n\n**" + l.summary.String() + "**\n\n"
+	text += l.section("#### "+titleFailures+"\n\n"+noteFailures+"\n\n", l.failures, sectionSize)
+	title := ""
+	if len(l.failures) > 0 {
+		title = "#### Changes\n\n"
+	}
+	text += l.section(title, l.changes, markdownSize-len(text))
+	if len(l.reads) > 0 {
+		text += "<details><summary>" + titleReads + "</summary>\n\n" + l.section("", l.reads, markdownSize-len(text)) + "</details>\n\n"
+	}
+	_, err := io.WriteString(w, strings.TrimSuffix(text, "\n"))
 	return err
 }
 
-// markdownItem is a line that is always visible, and a folded block.
-type markdownItem struct{ line, folded string }
-
-func newItem(title string, hosts []string, label, language, text string) markdownItem {
-	item := markdownItem{line: "On " + span(hostList(hosts)) + "\n\n"}
-	if title != "" {
-		item.line = "**" + span(title) + "** on " + span(hostList(hosts)) + "\n\n"
-	}
-	if text == "" {
-		return item
-	}
-	// Parsers limit the length of a fence, so a longer run of backticks must not remain.
-	text = strings.ReplaceAll(record.Printable(text), strings.Repeat("`", 32), "[32 backticks]")
-	fence := "```"
-	for text = shortened(text, blockSize); strings.Contains(text, fence); {
-		fence += "`"
-	}
-	item.folded = fmt.Sprintf("<details><summary>%s</summary>\n\n%s%s\n%s\n%s\n\n</details>\n\n", label, fence, language, text, fence)
-	return item
-}
-
-// section returns the items that fit in size. The lines of all items come before any folded block.
-func section(heading string, items []markdownItem, size int) string {
-	if len(items) == 0 {
+// section returns the resources that fit in size. The lines of all resources have priority over any details.
+func (l *layout) section(title string, groups []*hostGroup, size int) string {
+	if len(groups) == 0 {
 		return ""
 	}
-	shown, bare := 0, 0
-	for ; shown < len(items) && len(items[shown].line) <= size; shown++ {
-		size -= len(items[shown].line)
+	lines, total, shown := make([][]string, len(groups)), 0, 0
+	for i, g := range groups {
+		overhead := groupSize + len(span(hostList(g.hosts)))
+		for _, r := range g.resources {
+			total++
+			if shown < total-1 {
+				continue
+			}
+			line := fenced(l.line(r, unpainted))
+			if need := overhead + len(line) + min(1, len(r.Details))*markerSize; need <= size {
+				lines[i], shown, size, overhead = append(lines[i], line), shown+1, size-need, 0
+			}
+		}
 	}
 	var b strings.Builder
-	b.WriteString(heading)
-	for _, item := range items[:shown] {
-		if b.WriteString(item.line); len(item.folded) > size {
-			bare++
-			continue
+	b.WriteString(title)
+	bare := 0
+	for i, g := range groups {
+		if len(lines[i]) == 0 {
+			break
 		}
-		size -= len(item.folded)
-		b.WriteString(item.folded)
+		var block strings.Builder
+		for j, line := range lines[i] {
+			details := fenced(l.details(g.resources[j], "", unpainted))
+			if len(details) > size+markerSize {
+				details = fmt.Sprintf("%*s[%s left out]\n", l.kindWidth+6, "", counted(len(g.resources[j].Details), "line"))
+				bare++
+			}
+			size -= max(0, len(details)-markerSize)
+			block.WriteString(line + details)
+		}
+		fence := "```"
+		for strings.Contains(block.String(), fence) {
+			fence += "`"
+		}
+		fmt.Fprintf(&b, "**%s**\n\n%sdiff\n%s%s\n\n", span(hostList(g.hosts)), fence, block.String(), fence)
 	}
-	if shown < len(items) || bare > 0 {
-		fmt.Fprintf(&b, "_Left out to fit a comment: %d of %d entries, and the details of %d more. The text and JSON formats have them._\n\n", len(items)-shown, len(items), bare)
+	if shown < total || bare > 0 {
+		fmt.Fprintf(&b, "_Left out to fit a comment: %d of %d entries, and the details of %d more. The text and JSON formats have them._\n\n", total-shown, total, bare)
 	}
 	return b.String()
+}
+
+// fenced prepares lines for a code block. Parsers limit the length of a fence, so a longer run of
+// backticks must not remain.
+func fenced(lines string) string {
+	if lines == "" {
+		return ""
+	}
+	lines = strings.ReplaceAll(lines, strings.Repeat("`", 32), "[32 backticks]")
+	return shortened(strings.TrimSuffix(lines, "\n"), blockSize) + "\n"
 }
 
 // span returns text as inline code.

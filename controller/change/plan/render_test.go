@@ -34,32 +34,45 @@ func sampleReport() *plan.Report {
 	}
 }
 
-func TestTextHasChangesSummaryUnknownsAndFailures(t *testing.T) {
-	want := `~ motd (copy, site.yml:9)
-    on 2 hosts: a, b
-    -old
-    +new
+// shopReport has a resource of each action, and an unchanged host.
+func shopReport() *plan.Report {
+	const apt = "Reading package lists...\nThe following additional packages will be installed:\n  a b c d\n  e f g\nSuggested packages:\n  nginx-doc\n" +
+		"The following NEW packages will be installed:\n  a b c d e f g\n  nginx\n0 upgraded, 8 newly installed, 0 to remove and 0 not upgraded."
+	r := &plan.Report{Playbooks: []string{"site.yml"}, Hosts: []string{"web1", "web2", "db1"}, Entries: []plan.Entry{
+		{Class: plan.ClassChange, Task: plan.Task{Module: "apt"}, Args: `{"name":"nginx"}`, Diff: apt},
+		{
+			Class: plan.ClassChange, Task: plan.Task{Module: "copy", Path: "roles/shop/tasks/main.yml:24"}, Observed: plan.Observed{Missing: true},
+			Args: `{"dest":"/etc/nginx/sites-enabled/shop.conf","mode":"0644","owner":"root","group":"root"}`,
+		},
+		{
+			Class: plan.ClassAtApply, Check: plan.CheckChanged, Caveat: "follows a command", Task: plan.Task{Module: "lineinfile", Path: "roles/base/tasks/ssh.yml:7"},
+			Args: `{"path":"/etc/ssh/sshd_config","line":"PermitRootLogin yes"}`,
+			Diff: "--- before\n+++ after\n@@ -1 +1 @@\n-PermitRootLogin no\n+PermitRootLogin yes\n",
+		},
+		{Class: plan.ClassChange, Task: plan.Task{Module: "user"}, Args: `{"name":"olduser","state":"absent"}`},
+		{Class: plan.ClassUnevaluated, Task: plan.Task{Module: "command"}, Args: `{"_raw_params":"/opt/shop/migrate 1.1"}`},
+		{Class: plan.ClassChange, Task: plan.Task{Module: "service", Handler: true}, Args: `{"name":"nginx","state":"restarted"}`},
+	}}
+	for i := range r.Entries {
+		r.Entries[i].Task.ID, r.Entries[i].Hosts = fmt.Sprint(i), r.Hosts[:2]
+	}
+	return r
+}
 
-Plan: 1 change. 5 hosts: 2 to change, 1 may change, 1 unchanged, 1 could not be planned.
+func TestTextIsAListOfResources(t *testing.T) {
+	want := `web1, web2 (2 hosts)
+  + package  nginx, and 7 dependencies
+  + file     /etc/nginx/sites-enabled/shop.conf  0644 root:root       roles/shop/tasks/main.yml:24
+  ~ file     /etc/ssh/sshd_config  (expected; follows a command)      roles/base/tasks/ssh.yml:7
+               -PermitRootLogin no
+               +PermitRootLogin yes
+  - user     olduser
+  ! command  /opt/shop/migrate 1.1  (cannot be undone)
+  > restart  nginx
 
-Not evaluated in check mode (1). Apply allows these tasks only with these arguments.
-
-? migrate (command)
-    on 2 hosts: a, c
-    arguments: cmd=migrate
-
-Known only at apply (2). These tasks depend on earlier changes. Apply allows them by task and module.
-
-  on 1 host: a
-    start (service)
-
-Could not be planned. Apply changes nothing on these hosts.
-
-! Unreachable
-    on 1 host: e
-    timeout
+Plan: 2 to add, 1 to change, 1 to remove, 1 command, on 2 of 3 hosts.
 `
-	if diff := cmp.Diff(want, rendered(t, plan.Text, sampleReport())); diff != "" {
+	if diff := cmp.Diff(want, rendered(t, plan.Text, shopReport())); diff != "" {
 		t.Error(diff)
 	}
 }

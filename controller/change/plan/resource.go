@@ -1,6 +1,13 @@
 package plan
 
-import "cmp"
+import (
+	"cmp"
+	"slices"
+	"strings"
+
+	"volant/actions"
+	"volant/controller/record"
+)
 
 // Action is what apply does to a resource.
 type Action string
@@ -16,7 +23,14 @@ const (
 	ActionRead    Action = "read"
 )
 
-// Resource is one thing on a host that an entry acts on.
+var signs = map[Action]string{
+	ActionAdd: "+", ActionChange: "~", ActionRemove: "-", ActionRun: "!", ActionRestart: ">", ActionMaybe: "?", ActionRead: "=", actionFail: "x",
+}
+
+// Sign returns the character that stands for the action in a list.
+func (a Action) Sign() string { return signs[a] }
+
+// Resource is one thing on a host that an entry acts on. Each of its texts is one printable line.
 type Resource struct {
 	Action Action `json:"action"`
 	Kind   string `json:"kind"` // such as file, package or command
@@ -26,10 +40,143 @@ type Resource struct {
 	// Notes are short remarks, such as "expected; follows a command" or "cannot be undone".
 	Notes []string `json:"notes,omitempty"`
 	// Details are the lines below it: other arguments, and the diff with its + and - prefixes.
+	// The lines of a script or of another text start with "|".
 	Details []string `json:"details,omitempty"`
+}
+
+// TaskResource is a resource with the task and the hosts of its entry.
+type TaskResource struct {
+	Resource
+	Task  Task     `json:"task"`
+	Hosts []string `json:"hosts"`
+}
+
+// Resources returns the resources of all entries, in the order of the tasks.
+func (r *Report) Resources() []TaskResource {
+	list := make([]TaskResource, 0, len(r.Entries))
+	for i := range r.Entries {
+		e := &r.Entries[i]
+		for _, resource := range e.Resources() {
+			list = append(list, TaskResource{resource, e.Task, e.Hosts})
+		}
+	}
+	return list
+}
+
+// AllowsAny reports whether apply allows the task with any arguments. In a plan of 0.3.0, it does
+// so for every entry of ClassAtApply.
+func (e *Entry) AllowsAny() bool {
+	return e.AnyArguments || e.Class == ClassAtApply && e.Check == "" && e.Args == ""
+}
+
+// draft is the resource of an entry while it is being described.
+type draft struct {
+	Resource
+	entry      *Entry
+	args       arguments // those that the resource does not express yet
+	diff       parsedDiff
+	attributes []string
+	others     []Resource // further resources of the entry
 }
 
 // Resources returns what the entry acts on. There is at least one.
 func (e *Entry) Resources() []Resource {
-	return []Resource{{Action: ActionChange, Kind: e.Task.Module, Name: cmp.Or(e.Item, e.Task.Name)}}
+	module := actions.Short(e.Task.Module)
+	form := formOf(module)
+	d := &draft{Resource: Resource{Action: ActionChange, Kind: form.kind}, entry: e, args: parseArguments(e.Args), diff: parseDiff(e.Diff)}
+	form.describe(d, form.names)
+	if d.Name == "" {
+		d.Name = strings.TrimSpace("task " + quote(cmp.Or(e.Task.Name, module)))
+		d.args.add("item", e.Item)
+	}
+	d.addKeywords()
+	for _, c := range d.diff.changes {
+		d.attributes = append(d.attributes, c.String())
+	}
+	inline, below := d.args.format()
+	d.Attributes = strings.TrimSpace(strings.Join(d.attributes, ", ") + "  " + inline)
+	d.Details = slices.Concat(d.Details, below, d.diff.lines)
+	list := append([]Resource{d.Resource}, d.others...)
+	for i := range list {
+		e.qualify(&list[i], form)
+	}
+	return list
+}
+
+// addKeywords adds what alters the effect of a task besides its arguments.
+func (d *draft) addKeywords() {
+	e := d.entry
+	written := parseArguments(e.Args)
+	for _, name := range e.Unknown {
+		if written.find(name) < 0 && !slices.Contains([]string{"become_user", "delegate_to", "environment"}, name) {
+			d.args.add(name, UnknownValue)
+		}
+	}
+	if e.BecomeUser != "root" {
+		d.args.add("become_user", e.BecomeUser)
+	}
+	d.args.add("delegate_to", e.Delegate)
+	if e.Environment != "" && e.Environment != "{}" {
+		d.args = append(d.args, argument{name: "environment", text: e.Environment, structured: true})
+	}
+}
+
+// qualify adjusts a resource to how certain the entry is, adds the notes, and makes the texts printable.
+func (e *Entry) qualify(r *Resource, f form) {
+	found := e.Check == CheckChanged || e.Class == ClassChange
+	intended, caveat := r.Action, e.Caveat
+	switch {
+	case e.ReadsOnly:
+		r.Action = ActionRead
+	case e.Check == CheckUnchanged:
+		r.Action = ActionMaybe
+	case r.Action == ActionRun:
+	case found:
+		if caveat != "" {
+			caveat = "expected; " + caveat
+		}
+	case r.Action == ActionRestart:
+	case e.Class == ClassUnevaluated && f.generic:
+		r.Action, caveat = ActionRun, cmp.Or(caveat, "not evaluated")
+	case e.Class == ClassUnevaluated:
+		r.Action, caveat = ActionMaybe, cmp.Or(caveat, "not evaluated")
+	default:
+		r.Action = ActionMaybe
+	}
+	if intended == ActionRemove && r.Action != ActionRemove {
+		r.Attributes = strings.TrimSpace("absent  " + r.Attributes)
+	}
+	if e.AllowsAny() {
+		r.Notes = append(r.Notes, "any arguments")
+	}
+	r.Notes = slices.Concat(r.Notes, []string{caveat}, e.reasons(), []string{e.undoNote(intended)})
+	r.Notes = slices.DeleteFunc(r.Notes, func(note string) bool { return note == "" })
+	r.Kind, r.Name, r.Attributes = record.Cell(r.Kind), record.Cell(r.Name), record.Cell(r.Attributes)
+	for i, note := range r.Notes {
+		r.Notes[i] = record.Cell(note)
+	}
+}
+
+// briefReasons are the notes that stand for sentences of Entry.Reason.
+var briefReasons = map[string]string{
+	"The details are hidden by no_log":                                               "hidden by no_log",
+	"The content is hidden because the file is not known to be readable by everyone": "content hidden: private file",
+	"It fails in check mode, probably because an earlier change has not been made":   "needs an earlier change",
+	"With `check_mode: false`, the plan would run it and know its result":            "runs in the plan with check_mode: false",
+}
+
+// reasons returns the sentences of Reason as notes. A caveat replaces all but those about hidden text.
+func (e *Entry) reasons() (notes []string) {
+	for sentence := range strings.SplitSeq(e.Reason+" ", ". ") {
+		sentence = strings.TrimSpace(sentence)
+		hides := slices.ContainsFunc([]string{"hidden", "secret", "masked"}, func(word string) bool { return strings.Contains(sentence, word) })
+		if sentence == "" || e.Caveat != "" && !hides {
+			continue
+		}
+		if first := sentence[0]; first >= 'A' && first <= 'Z' {
+			sentence = cmp.Or(briefReasons[sentence], strings.ToLower(sentence[:1])+sentence[1:])
+		}
+		notes = append(notes, sentence)
+	}
+	return notes
 }

@@ -78,7 +78,11 @@ func planGrammar() *argparse.Parser {
 	return &g
 }
 
-var renderers = map[string]func(io.Writer, *plan.Report) error{"text": plan.Text, "markdown": plan.Markdown, "json": plan.JSON}
+// renderer returns the writer of a format. terminal says whether standard output is one.
+func (p *runner) renderer(format string, terminal bool) func(io.Writer, *plan.Report) error {
+	colors := &events.Display{Color: (terminal || p.Display.Color) && !p.Config.Bool("ANSIBLE_NOCOLOR"), Colors: p.Display.Colors}
+	return map[string]func(io.Writer, *plan.Report) error{"text": plan.Painter(colors.Paint).Text, "markdown": plan.Markdown, "json": plan.JSON}[format]
+}
 
 // planMain is the command `volant plan`.
 func planMain(ctx context.Context, p *cli.Process, args []string) error {
@@ -108,7 +112,7 @@ func planMain(ctx context.Context, p *cli.Process, args []string) error {
 	if p.Gave("--limit") && strings.TrimSpace(opt.Limit) == "" {
 		return cli.UsageError("--limit is empty")
 	}
-	stdout := p.Stdout
+	stdout, terminal := p.Stdout, p.Color
 	p.Stdout, p.Color = p.Stderr, false
 	j, err := t.runner(p, opt.Verbose)
 	if err != nil {
@@ -129,7 +133,7 @@ func planMain(ctx context.Context, p *cli.Process, args []string) error {
 	if !p.Gave("--on") {
 		j.recording.Plan(file)
 	}
-	if err := renderers[opt.Format](stdout, &made.Report); err != nil {
+	if err := j.renderer(opt.Format, terminal)(stdout, &made.Report); err != nil {
 		return err
 	}
 	if opt.Out != "" {

@@ -53,8 +53,10 @@ type PlanFailure struct {
 }
 
 func planOf(r *plan.Report) Plan {
+	s := r.Summary()
 	return Plan{
-		Run: r.Run, Summary: PlanSummary(r.Summary()), Hosts: r.Hosts,
+		Run: r.Run, Hosts: r.Hosts,
+		Summary: PlanSummary{s.Hosts, s.FailedHosts, s.ChangedHosts, s.UncertainHosts, s.UnchangedHosts, s.Changes, s.Unevaluated, s.AtApply},
 		Entries: each(r.Entries, func(e plan.Entry) PlanEntry {
 			return PlanEntry{string(e.Class), PlanTask(e.Task), e.Hosts, e.Delegate, e.Item, e.Args, e.Diff, e.Reason, e.ReadsOnly}
 		}),

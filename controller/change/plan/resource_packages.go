@@ -1,0 +1,120 @@
+package plan
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strings"
+
+	"volant/controller/record"
+	"volant/internal/lazyregexp"
+)
+
+const kindPackage = "package"
+
+var (
+	// aptList matches the heading of a list of packages that apt acts on.
+	aptList = lazyregexp.New(`^The following (?:(additional|NEW) packages will be installed|packages will be (upgraded|DOWNGRADED|REMOVED)):$`)
+	// aptChatter matches the lines and headings of apt's output that announce no change.
+	aptChatter = lazyregexp.New(`^(Reading |Building |Calculating |Solving |Use '|\d+ (packages )?upgraded, |(Suggested|Recommended) packages:$|` +
+		`The following packages? (was|were) automatically installed |The following packages have been kept back:$|\S+ is already the newest version)`)
+)
+
+// parseApt returns the lists of apt's output by a word of their headings, and the lines that are neither lists nor chatter.
+func parseApt(lines []string) (lists map[string][]string, rest []string) {
+	lists = map[string][]string{}
+	list, chatter := "", false
+	for _, line := range lines {
+		if !strings.HasPrefix(line, " ") {
+			list, chatter = "", aptChatter.MatchString(line)
+			if m := aptList.Regexp().FindStringSubmatch(line); m != nil {
+				list = m[1] + m[2]
+				continue
+			}
+		}
+		switch {
+		case list != "":
+			lists[list] = append(lists[list], strings.Fields(line)...)
+		case !chatter:
+			rest = append(rest, line)
+		}
+	}
+	return lists, rest
+}
+
+// describePackages makes one resource each of the packages that are installed, upgraded, downgraded and removed.
+func describePackages(d *draft, names []string) {
+	lists, rest := parseApt(d.diff.lines)
+	d.diff.lines = rest
+	var found []Resource
+	if len(lists["NEW"]) > 0 {
+		found = append(found, Resource{Action: ActionAdd, Kind: kindPackage, Name: newPackages(lists["NEW"], lists["additional"])})
+	}
+	for _, r := range []struct {
+		list, attributes string
+		action           Action
+	}{{"upgraded", "upgrade", ActionChange}, {"DOWNGRADED", "downgrade", ActionChange}, {"REMOVED", "", ActionRemove}} {
+		if len(lists[r.list]) > 0 {
+			found = append(found, Resource{Action: r.action, Kind: kindPackage, Name: strings.Join(lists[r.list], ", "), Attributes: r.attributes})
+		}
+	}
+	d.args.takeIf("state", "present", "installed")
+	if found == nil {
+		describeRequestedPackages(d, names)
+		return
+	}
+	d.Resource, d.others = found[0], found[1:]
+	if d.Attributes != "" {
+		d.attributes = append(d.attributes, d.Attributes)
+	}
+	if d.Action == ActionRemove {
+		d.args.takeIf("state", "absent", "removed")
+	}
+	// The names add nothing if they are all listed, or if the list is certain and they have no versions.
+	requested := d.args.get(names...)
+	listed := setOf(lists["NEW"], lists["upgraded"], lists["REMOVED"])
+	unlisted := slices.ContainsFunc(strings.Split(requested.label(), ", "), func(name string) bool { return !listed[name] && !listed[name+"*"] })
+	if !unlisted || d.entry.Class == ClassChange && !strings.ContainsAny(requested.text, "=<>/") {
+		d.args.take(names...)
+	}
+}
+
+// describeRequestedPackages describes packages by the arguments, for want of apt's lists.
+func describeRequestedPackages(d *draft, names []string) {
+	d.Name = d.args.take(append(slices.Clip(names), "deb")...).label()
+	transaction := record.Printable(d.entry.Observed.Packages)
+	d.Details = strings.FieldsFunc(transaction, func(r rune) bool { return r == '\n' })
+	switch {
+	case d.args.takeIf("state", "absent", "removed"):
+		d.Action = ActionRemove
+	case d.Name == "" && d.args.get("upgrade", "autoremove").name != "":
+		d.Name = "all packages"
+	case d.Name == "" && d.args.takeIf("update_cache", "true", "yes"):
+		d.Kind, d.Name, d.attributes = "cache", "package lists", []string{"update"}
+	case d.args.find("state") < 0 && transaction != "" && !strings.Contains(transaction, "-Removed: "):
+		d.Action = ActionAdd
+	}
+}
+
+// newPackages names the packages that were requested, and counts the others.
+func newPackages(installed, additional []string) string {
+	isDependency := setOf(additional)
+	requested := slices.DeleteFunc(slices.Clone(installed), func(name string) bool { return isDependency[name] })
+	text := strings.Join(requested, ", ")
+	switch n := len(installed) - len(requested); {
+	case n == 0 || text == "":
+		return cmp.Or(text, strings.Join(installed, ", "))
+	case n == 1:
+		return text + ", and 1 dependency"
+	default:
+		return fmt.Sprintf("%s, and %d dependencies", text, n)
+	}
+}
+
+func setOf(lists ...[]string) map[string]bool {
+	set := map[string]bool{}
+	for _, name := range slices.Concat(lists...) {
+		set[name] = true
+	}
+	return set
+}
