@@ -253,6 +253,9 @@ func (b *batch) passesBy(h *host, s *compile.Step) bool {
 	case s.Splice != nil && s.Splice.Flush:
 		return !b.notified[t][h.name]
 	case t.Implicit && t.Meta() == "flush_handlers":
+		if b.runner.aborted[h.name] { // force_handlers does not apply, so its handlers stay due
+			return true
+		}
 		if len(h.pending) > 0 {
 			return false
 		}

@@ -51,6 +51,7 @@ func (b *batch) apply(j *running, o *task.Outcome) error {
 		b.abort(j, o)
 		n.Failed++
 		show()
+		b.register(j, o)
 		return nil
 	}
 	switch o.Status {
@@ -104,6 +105,9 @@ func (b *batch) apply(j *running, o *task.Outcome) error {
 		}
 	}
 	b.register(j, o)
+	if t.Include == playbook.NotInclude {
+		b.countAborted(h)
+	}
 	if t.Role != nil && ran {
 		mark(b.startedRoles, b.play.CachedRole(t.Role), h.name)
 	}
@@ -142,16 +146,6 @@ func (b *batch) applyFailure(j *running, o *task.Outcome, n *events.Counts) {
 	b.hostsChanged = true
 	b.runner.opt.Store.SetFact(h.name, "ansible_failed_task", b.failedTask(j, o), len(o.UntrustedArgs) > 0)
 	b.runner.opt.Store.SetFact(h.name, "ansible_failed_result", b.runner.tasks.FailedResult(o), o.Untrusted)
-}
-
-// abort ends the run of the host on which a plan refused a task, or of all that it ran for.
-func (b *batch) abort(j *running, o *task.Outcome) {
-	o.Status, o.IgnoreErrors = events.Failed, false
-	for _, name := range b.targets(j, o) {
-		b.byName[name].cursor.Abort()
-		b.runner.failed[name], b.runner.aborted[name] = true, true
-		b.remove(name)
-	}
 }
 
 // failedTask is the variable ansible_failed_task, for the rescue section of a block.

@@ -28,8 +28,46 @@ func TestRefusalEndsTheHost(t *testing.T) {
   tasks: [copy: {dest: "{{ dir }}/later", content: a}]
 `)
 	s.volant("apply site.plan", 2, refusedText)
-	s.has("h1/conf", "edited\n", "h1/rescue", missing, "h1/always", missing, "h1/handler", missing, "h1/later", missing)
+	s.has("h1/conf", "edited\n", "h1/rescue", missing, "h1/always", "a", "h1/handler", missing, "h1/later", missing)
 	s.has("h2/always", "a", "h2/handler", "a", "h2/later", "a")
+}
+
+// logs returns a task that appends a line to the host's file log.
+func logs(line string) string { return `shell: "echo ` + line + ` >> {{ dir }}/log"` }
+
+// refused is a task that the plan refuses after edit.
+const refused = `copy: {dest: "{{ dir }}/conf", content: "old\n"}`
+
+func TestAlwaysRunsAfterARefusal(t *testing.T) {
+	t.Parallel()
+	for _, keyword := range []string{"strategy: linear", "strategy: free", "max_fail_percentage: 0", "any_errors_fatal: true"} {
+		t.Run(keyword, func(t *testing.T) {
+			s := localSite(t)
+			s.File("roles/app/tasks/main.yml", `[{block: [include_tasks: inner.yml], always: [`+logs("role")+`]}, `+logs("after")+`]`)
+			s.File("roles/app/tasks/inner.yml", `
+- block: [{`+refused+`, register: result}, `+logs("after")+`]
+  rescue: [`+logs("rescue")+`]
+  always:
+    - {block: [fail: {}], rescue: [debug: {msg: "cleanup after {{ result.msg | default('') }}"}]}
+    - `+logs("inner")+`
+    - `+refused+`
+    - `+logs("after")+`
+`)
+			s.plan(`
+- hosts: h1
+  ` + keyword + `
+  tasks:
+    - ` + edit + `
+    - block: [include_role: {name: app}]
+      rescue: [` + logs("rescue") + `]
+      always: [meta: clear_host_errors, ` + logs("outer") + `]
+    - ` + logs("after") + `
+- {hosts: h1, tasks: [` + logs("after") + `]}
+`)
+			s.volant("apply site.plan", 2, "cleanup after ", "failed=2")
+			s.has("h1/conf", "edited\n", "h1/log", "inner\nrole\nouter\n")
+		})
+	}
 }
 
 const removingAction = `

@@ -30,6 +30,7 @@ type frame struct {
 	fail     failures
 	rescued  bool // the rescue list was run to its end
 	complete bool // nothing more of this block runs
+	aborted  bool // the block has failed, and its rescue list does not run
 }
 
 // failures is the set of lists of a block in which something failed.
@@ -129,7 +130,7 @@ func (c *Cursor) failTop() {
 	f := c.top()
 	f.fail |= 1 << f.part
 	switch {
-	case f.part == InBlock && f.span.HasRescue():
+	case f.part == InBlock && f.span.HasRescue() && !f.aborted:
 		f.part, c.pos = InRescue, f.span.rescue
 	case f.part != InAlways && f.span.HasAlways():
 		f.part, c.pos = InAlways, f.span.always
@@ -152,8 +153,14 @@ func (c *Cursor) Fail() {
 	}
 }
 
-// Abort fails the host and ends the play for it, whatever rescue or always lists there are.
-func (c *Cursor) Abort() { c.frames, c.done, c.failed = nil, true, true }
+// Abort is Fail for a failure that no rescue list catches. Only the always lists of the open
+// blocks still run.
+func (c *Cursor) Abort() {
+	for i := range c.frames {
+		c.frames[i].aborted = true
+	}
+	c.Fail()
+}
 
 // Failed reports whether the host counts as failed where it stands: something
 // failed that no rescue list catches or has caught.
@@ -169,7 +176,7 @@ func (c *Cursor) frameFailed(i int) bool {
 		return false
 	}
 	f := c.frames[i]
-	if !f.complete && f.part != InBlock && c.frameFailed(i+1) {
+	if f.aborted || !f.complete && f.part != InBlock && c.frameFailed(i+1) {
 		return true
 	}
 	if f.fail != 0 {
@@ -188,7 +195,7 @@ func (c *Cursor) frameFailed(i int) bool {
 // list: of the block it stands in or of one around it.
 func (c *Cursor) Rescuing() bool {
 	for _, f := range c.frames {
-		if !f.complete && f.part == InBlock && f.span.HasRescue() {
+		if !f.complete && !f.aborted && f.part == InBlock && f.span.HasRescue() {
 			return true
 		}
 	}
