@@ -95,6 +95,9 @@ func (m *aptTask) get(line string) (*native.Ran, error) {
 	}
 	var r *native.Ran
 	cmd := &native.Command{Argv: argv, Env: m.env, Changes: []resource.Change{resource.Packages()}}
+	if m.NoChange && m.doesNothing(argv) {
+		cmd.Changes = m.unreported()
+	}
 	if m.Check && !slices.Contains(argv, "autoclean") && !aptSettings(m.Call).hooks { // autoclean reads the archives
 		r, err = runApt(m.ctx, m.Call, cmd)
 	} else {
@@ -185,7 +188,7 @@ func (m *aptTask) mark(names []string) error {
 		return nil
 	}
 	argv := append([]string{bin, "manual"}, names...)
-	r, err := runApt(m.ctx, m.Call, &native.Command{Argv: argv, Env: m.env, Changes: []resource.Change{resource.Packages()}})
+	r, err := runApt(m.ctx, m.Call, &native.Command{Argv: argv, Env: m.env, Changes: m.unreported()})
 	if err != nil {
 		return native.CommandFailed(err, argv)
 	}
@@ -242,8 +245,24 @@ func (m *aptTask) cacheChanges() []resource.Change {
 	if m.nothingMore() {
 		return nil
 	}
-	return []resource.Change{resource.Packages()}
+	return m.unreported()
 }
+
+// unreported describes a change of the package manager's state that the module does not report as a
+// change. A plan allows those.
+func (m *aptTask) unreported() []resource.Change {
+	change := resource.Packages()
+	change.Tentative = m.NoChange
+	return []resource.Change{change}
+}
+
+// doesNothing reports whether a simulation of an apt-get command finds no package to install, configure or remove.
+func (m *aptTask) doesNothing(argv []string) bool {
+	r, err := m.Run(m.ctx, &native.Command{Argv: slices.Concat(argv, []string{"--simulate"}), Env: m.env, Reads: true})
+	return err == nil && r.RC == 0 && !simulatedChange.MatchString(string(r.Stdout))
+}
+
+var simulatedChange = lazyregexp.New(`(?m)^(Inst|Conf|Remv|Purg) `)
 
 // clean empties the archive of packages, in check mode too, as the module does.
 func (m *aptTask) clean() (native.Result, error) {
