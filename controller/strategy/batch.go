@@ -293,7 +293,9 @@ func (b *batch) gathers(h *host) bool {
 
 // Prepare prepares a task on a host.
 func (b *batch) newExec(s *compile.Step, h *host, shown *events.Task, emit func(events.Event)) *task.HostTask {
-	return b.runner.tasks.Prepare(b.play, b.vars, s, h.name, shown, emit)
+	x := b.runner.tasks.Prepare(b.play, b.vars, s, h.name, shown, emit)
+	x.Rescue = h.cursor != nil && h.cursor.Exploring()
+	return x
 }
 
 // eventTask is what callbacks are told of a task, named in the scope of x.

@@ -102,6 +102,11 @@ func (b *batch) apply(j *running, o *task.Outcome) error {
 			if err := b.notify(h, it.MayNotify); err != nil {
 				return err
 			}
+			if it.MayFail {
+				for _, name := range b.targets(j, o) {
+					b.byName[name].cursor.Explore()
+				}
+			}
 		}
 	}
 	b.register(j, o)

@@ -83,7 +83,8 @@ func (it *item) startHeld(ctx context.Context, run *actions.Run) (res actions.Re
 		readOnly, certain := compile.ReadOnly(it.Task)
 		h.decided, h.free = true, it.runner.opt.Check || it.keywords.check || (readOnly && certain || actions.Short(it.resolved) == "async_status") && !it.foreign
 		if !h.free {
-			h.binding, h.why = hold.Allow(it.planned, func() { _, _ = it.trial(ctx, run) }) // the real run reports errors
+			readContent := func() { _, _ = it.trial(ctx, run) } // the real run reports errors
+			h.binding, h.why = hold.Allow(it.planned, readContent, func(places string) plan.Terms { return it.termsWithout(ctx, places) })
 		}
 	}
 	barred := !h.free && h.binding == nil

@@ -202,7 +202,7 @@ func (it *item) run(ctx context.Context) (*value.Dict, error) {
 	if res := it.plannedElsewhere(ctx); res != nil {
 		return res, nil
 	}
-	if res := it.startTrial(); res != nil {
+	if res := it.startTrial(ctx); res != nil {
 		return res, nil
 	}
 	switch it.Task.Include {

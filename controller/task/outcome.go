@@ -29,6 +29,7 @@ type Outcome struct {
 	DelegateFacts     bool
 	Notify            []string
 	MayNotify         []string // while a plan is made: the handlers that it may notify at apply
+	MayFail           bool     // while a plan is made: see plan.Verdict
 	RunOnce           bool
 	Announced         bool // the callbacks have seen it
 	Resumed           bool // taken from the journal of an interrupted run

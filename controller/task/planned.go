@@ -2,11 +2,11 @@ package task
 
 import (
 	"context"
-	"fmt"
 
 	"volant/controller/change/plan"
 	"volant/controller/lang/playbook"
 	"volant/controller/record"
+	"volant/internal/py/value"
 )
 
 // planItem returns what Shared.Plan sees of an item of the task; nil if there is no plan.
@@ -32,11 +32,9 @@ func (it *item) beforePlanned() error {
 		return nil
 	}
 	p.Module, p.Delegate, p.Args = it.resolved, it.delegate, it.args.Dict
-	if len(k.environment) > 0 {
-		p.Context = fmt.Sprint(k.environment)
-	}
-	if k.Become {
-		p.Context += "\x00become " + k.BecomeUser
+	p.Environment, p.BecomeUser = value.NewDict(len(k.environment)), k.becomeUser()
+	for _, variable := range k.environment {
+		p.Environment.Set(variable.Name, variable.Value)
 	}
 	return it.runner.opt.Plan.Before(p)
 }

@@ -3,7 +3,6 @@ package task
 import (
 	"cmp"
 	"context"
-	"errors"
 	"slices"
 	"strings"
 
@@ -25,7 +24,14 @@ func (r *Runner) Collector() *plan.Collector {
 
 // watch notes that a template has read a variable. host is "" for the task's own.
 func (x *HostTask) watch(host, name string) {
-	x.doubt = x.doubt.Or(x.runner.Collector().Read(cmp.Or(host, x.Host), name))
+	d, inLoop := x.loopDoubts[name]
+	switch {
+	case x.asAtApply && name == "ansible_check_mode":
+		return
+	case !inLoop || host != "":
+		d = x.runner.Collector().Read(cmp.Or(host, x.Host), name)
+	}
+	x.doubt = x.doubt.Or(d)
 }
 
 // takeDoubt returns the doubt about what was read since the last call.
@@ -35,24 +41,28 @@ func (x *HostTask) takeDoubt() plan.Doubt {
 	return d
 }
 
-var errUnknownLoop = errors.New("the items of the loop are known only at apply")
-
-// doubtLoop makes a single item of a loop that has no items yet, or cannot be rendered yet.
-func (x *HostTask) doubtLoop(items []any, loop bool, err error) error {
-	if x.loopDoubt = x.takeDoubt(); loop && x.loopDoubt.Level >= plan.Predicted && (err != nil || len(items) == 0) {
-		x.loopErr, err = errUnknownLoop, nil
+// beginDoubts prepares the task for tracking what it reads.
+func (x *HostTask) beginDoubts() {
+	if c := x.runner.Collector(); c != nil {
+		x.doubt, x.loopDoubts = plan.Doubt{}, c.LoopVariables(x.planItem())
 	}
-	return err
+}
+
+// around returns the doubt whether the host reaches an item at all.
+func (x *HostTask) around(it *plan.Item) plan.Doubt {
+	if x.Rescue {
+		return plan.Doubt{Level: plan.Unknown, Reason: plan.CaveatRescue}
+	}
+	return x.runner.Collector().Around(it)
 }
 
 // newTrial returns nil unless the run makes a plan.
 func (it *item) newTrial() *plan.Trial {
-	c := it.runner.Collector()
-	if c == nil {
+	if it.runner.Collector() == nil {
 		return nil
 	}
 	it.takeDoubt()
-	t := &plan.Trial{Loop: it.loopDoubt, When: c.Around(it.planned), Step: it.Step, Strict: it.runner.strictCheck}
+	t := &plan.Trial{Loop: it.loopDoubt, When: it.around(it.planned), LoopVariables: it.loopDoubts, Rescue: it.Rescue, Step: it.Step, Strict: it.runner.strictCheck}
 	t.Assumed = t.When.Level > plan.Certain
 	return t
 }
@@ -77,8 +87,8 @@ func (x *HostTask) tryConditions(ctx context.Context, v *vars.Context, list []an
 			ok, _, err = x.when(ctx, real, list[i:i+1])
 			doubt, t.Guarded = doubt.Or(x.takeDoubt()), true
 		}
-		if x.loopErr != nil && err != nil || t.Loop.Level >= plan.Predicted && !ok && x.loopErr == nil { // it may be about the item
-			doubt = doubt.Or(t.Loop)
+		if t.Rescue && doubt.Level == plan.Predicted { // the task that it asks about may have failed
+			doubt.Level = plan.Unknown
 		}
 		switch settled := doubt.Settles(condition); {
 		case ctx.Err() != nil:
@@ -101,7 +111,11 @@ func (x *HostTask) MetaCondition(ctx context.Context, v *vars.Context) (bool, er
 	if c == nil {
 		return x.Conditions(ctx, v, list)
 	}
-	t := &plan.Trial{When: c.Around(x.planItem())}
+	if x.Rescue {
+		return false, nil
+	}
+	x.beginDoubts()
+	t := &plan.Trial{When: x.around(x.planItem())}
 	ok, _, err := x.tryConditions(ctx, v, list, t)
 	if !ok || t.When.Level == plan.Certain || !strings.HasPrefix(x.Task.Meta(), "end_") {
 		return ok, err
@@ -114,12 +128,15 @@ func (x *HostTask) MetaCondition(ctx context.Context, v *vars.Context) (bool, er
 
 // startTrial decides how a plan runs an item whose arguments are rendered. It returns the result
 // of one that does not run.
-func (it *item) startTrial() *value.Dict {
+func (it *item) startTrial(ctx context.Context) *value.Dict {
 	t, k := it.try, it.keywords
 	if t == nil {
 		return nil
 	}
 	t.Started, t.Async, t.Args = true, k.async > 0, t.Args.Or(it.takeDoubt())
+	if t.Args.Level > plan.Certain && it.planned.MayChange() {
+		t.Known = it.knownTerms(ctx)
+	}
 	if it.runner.opt.Actions != nil {
 		_, t.Plugin = it.runner.opt.Actions(it.resolved)
 	}
@@ -138,7 +155,9 @@ func (it *item) tried(res *value.Dict) bool {
 	if t == nil {
 		return false
 	}
-	t.Args, t.Changed, t.Skipped = t.Args.Or(it.takeDoubt()), res.Bool("changed"), res.Bool("skipped")
+	t.Content = t.Content.Or(it.takeDoubt())
+	t.Args, t.Changed, t.Skipped = t.Args.Or(t.Content), res.Bool("changed"), res.Bool("skipped")
+	plan.MarkOutput(it.planned, t, res)
 	return it.runner.Collector().Unsettled(it.planned, t)
 }
 
@@ -153,13 +172,18 @@ func (it *item) judge(ctx context.Context, res *value.Dict) *value.Dict {
 	if late := it.takeDoubt(); status == events.Failed {                                      // else it is of changed_when and the like
 		t.Args = t.Args.Or(late)
 	}
+	if !t.Started && status == events.Failed && p.MayChange() {
+		t.Known = it.knownTerms(ctx)
+		p.Module = it.resolved
+	}
 	t.RunOnce, t.Ignored, t.Reached = o.RunOnce, o.IgnoreErrors, it.host != nil && (it.host.sent > 0 || it.changes.ran)
 	if k := it.keywords; k != nil {
 		t.Notify, t.NoLog = k.notify, k.noLog
 	} else if status == events.Failed {
+		t.NoLog = it.Step.Keywords.Has(playbook.NoLog) && it.Step.Keywords.Value(playbook.NoLog) != false || it.runner.defaultKeywords().noLog
 		t.Notify = slices.DeleteFunc(playbook.TextList(it.Step.Keywords.Value(playbook.Notify)), func(name string) bool { return strings.Contains(name, "{{") })
 	}
-	if at := it.position; at != nil && t.Started && (t.Changed || t.Skipped) {
+	if at := it.position; at != nil && t.Started && (t.Changed || t.Skipped) && t.Known == nil && at.opt.label != plan.UnknownValue {
 		if t.Label = at.value; at.opt.label != nil {
 			t.Label, _, _ = it.Scope(ctx, it.vars).Render(at.opt.label) // label reports the error
 		}
@@ -167,7 +191,8 @@ func (it *item) judge(ctx context.Context, res *value.Dict) *value.Dict {
 	p.Delegate, p.Shown = it.delegate, o.Shown
 	p.Outcome = &events.Outcome{Status: status, Value: res, Args: it.args.Dict, Files: o.Files}
 	v := it.runner.Collector().Judge(p, t)
-	if o.MayNotify = v.Notify; v.Excused == "" {
+	o.MayNotify, o.MayFail = v.Notify, v.MayFail
+	if v.Excused == "" {
 		return res
 	}
 	o.Err = nil

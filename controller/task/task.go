@@ -63,12 +63,18 @@ type HostTask struct {
 	ChangeInventory func(o *Outcome) (bool, error)
 	// Silent says that the run was interrupted and the host did not say that it stopped.
 	Silent bool
+	// Rescue is plan.Trial.Rescue.
+	Rescue bool
 
 	search   []string // directories that files are looked for in
 	loopErr  error    // an undefined loop, raised once the task was not skipped
 	warnings []events.Warning
 
-	doubt, loopDoubt plan.Doubt // while a plan is made: about what was read last, and by the loop
+	// These are used while a plan is made.
+	doubt, loopDoubt plan.Doubt            // about what was read last, and by the loop
+	loopDoubts       map[string]plan.Doubt // see plan.Trial.LoopVariables
+	itemDoubts       []plan.Doubt          // by item, if they differ
+	asAtApply        bool                  // ansible_check_mode is false
 
 	accumulator     accumulator
 	progress        progress
@@ -141,9 +147,9 @@ func (x *HostTask) safely(ctx context.Context, begin time.Time) (o *Outcome) {
 
 // run is the whole task: its loop, or its only item.
 func (x *HostTask) run(ctx context.Context) *Outcome {
-	x.takeDoubt()
+	x.beginDoubts()
 	items, loop, err := x.items(ctx)
-	err = x.doubtLoop(items, loop, err)
+	items, err = x.doubtLoop(ctx, items, loop, err)
 	switch {
 	case err != nil && usererr.Is(err, usererr.Undefined):
 		x.loopErr = err

@@ -87,7 +87,7 @@ func TestPlanListsWhatIsKnownOnlyAtApply(t *testing.T) {
   - {name: create, copy: {content: x, dest: "{{ dir }}/new"}}
   - {name: needs it, file: {path: "{{ dir }}/new", state: file, mode: "0640"}, notify: restart}
   - {name: time, copy: {content: "{{ now() }}", dest: "{{ dir }}/time"}}
-  - {name: build, shell: "echo later > {{ dir }}/built; echo later", register: built, check_mode: false, retries: 9, until: built.stdout != ''}
+  - {name: build, shell: "echo later > {{ dir }}/built; sh -c 'echo later'", register: built, check_mode: false, retries: 9, until: built.stdout != ''}
   - {name: default, file: {path: "{{ dir }}/default", state: absent}}
   - set_fact: {word: "{{ built.stdout }}"}
   - {name: arguments, copy: {content: "{{ word }}", dest: "{{ dir }}/word"}}

@@ -11,10 +11,13 @@ import (
 	"volant/internal/py/value"
 )
 
-// Reasons of entries.
+// Values of Entry.Caveat.
 const (
-	reasonFails   = "It fails in check mode, probably because an earlier change has not been made."
-	reasonFollows = "An earlier change may affect it."
+	caveatFails    = "fails in check mode, probably for want of an earlier change"
+	caveatRefresh  = "follows a refresh of the package lists"
+	caveatNotified = "runs if an earlier task reports a change"
+	// CaveatRescue is that of the tasks under rescue.
+	CaveatRescue = "runs if an earlier task fails"
 )
 
 // Verdict is what a Collector makes of an item.
@@ -23,14 +26,17 @@ type Verdict struct {
 	Excused string
 	// Notify are the handlers that the item may notify at apply, although it reports no change.
 	Notify []string
+	// MayFail says that the item may fail at apply, so that the rescue sections around it need a plan.
+	MayFail bool
 }
 
 // finding is the classification of an item.
 type finding struct {
 	class    Class // "": the plan has nothing about it
-	reason   string
-	result   Doubt // about the variables that it sets
-	unlisted bool  // it needs a binding, but no entry
+	caveat   string
+	advice   string // a sentence
+	result   Doubt  // about the variables that it sets
+	unlisted bool   // it needs a binding, but no entry
 	excused  bool
 }
 
@@ -46,40 +52,95 @@ func (it *Item) target() string { return cmp.Or(it.Delegate, it.Host) }
 
 // Judge classifies an item that has ended. it.Outcome and it.Shown are set.
 func (c *Collector) Judge(it *Item, t *Trial) (v Verdict) {
-	readsOnly := it.readsOnly()
+	it.Outcome.Value = withoutTimes(it.Outcome.Value)
+	if t.Known != nil && !t.Started {
+		it.setTerms(t.Known.Terms)
+	}
+	readsOnly := it.readsOnly(t)
 	c.mu.Lock()
-	h := c.host(it.Host)
+	h, p := c.host(it.Host), &c.host(it.target()).pending
 	if _, known := c.order[it.ID]; !known {
 		c.order[it.ID] = len(c.order)
 	}
 	f := c.classify(h, it, t, readsOnly)
+	f.unlisted = f.unlisted || readsOnly && (it.knownReader() || it.onlyRefreshes()) && (t.Known == nil || t.Known.Places == "")
 	c.doubt(h, it, t, it.Outcome.Value, f.result)
-	readsOnly = readsOnly && (f.class != ClassChange || f.unlisted)
 	acts := f.class != "" && !readsOnly
+	p.refresh = p.refresh || it.refreshes()
 	if acts {
-		c.host(it.target()).pending.add(it)
+		p.add(it)
+		h.noteProgram(it, t)
 		c.local = c.local || it.short() == "fetch" || it.target() == "localhost" || it.target() == "127.0.0.1" || it.Keywords.Text(playbook.Connection) == "local"
 	}
-	if d := t.When.Or(t.Loop); it.Task.Include != playbook.NotInclude && t.Started && d.Level >= Predicted {
-		h.assumed[it.ID] = Doubt{Unknown, d.Reason}
-		c.doubted.Store(true)
+	if it.Task.Include != playbook.NotInclude && t.Started {
+		c.noteInclude(h, it, t)
 	}
-	if f.class != ClassAtApply && it.Outcome.Status == events.OK && it.Outcome.Value.Bool("changed") {
+	certain := f.class != ClassAtApply && f.result.Level < Unknown || f.class == ClassUnevaluated && acts
+	if certain && it.Outcome.Status == events.OK && it.Outcome.Value.Bool("changed") {
 		h.notified = append(h.notified, t.Notify...)
-	} else if acts || f.result.Level == Unknown && it.Task.Keywords.Value(playbook.ChangedWhen) != nil && !readsOnly {
+	} else if acts || f.result.Level == Unknown && !it.silenced() && (it.Task.Keywords.Value(playbook.ChangedWhen) != nil || it.onlyRefreshes()) {
 		v.Notify = t.Notify
+	}
+	v.MayFail = (acts || f.result.Level >= Predicted) && !it.Task.Handler && t.inBlockWithRescue()
+	if v.MayFail {
+		h.doubts["ansible_failed_task"], h.doubts["ansible_failed_result"] = Doubt{Unknown, CaveatRescue}, Doubt{Unknown, CaveatRescue}
+		c.doubted.Store(true)
 	}
 	c.mu.Unlock()
 	if f.excused {
-		v.Excused = "Known only at apply. " + f.reason
+		v.Excused = "Known only at apply. It " + f.caveat + "."
 	}
 	if f.class != "" {
 		c.list(it, t, f, readsOnly)
 	}
-	if (acts || f.excused) && !it.Task.Handler {
-		v.Notify = append(slices.Clip(v.Notify), c.listRescues(it, t)...)
-	}
 	return v
+}
+
+// noteInclude notes the doubts that an include passes on to its tasks. c.mu is held.
+func (c *Collector) noteInclude(h *host, it *Item, t *Trial) {
+	if d := t.When.Or(t.Loop); d.Level >= Predicted {
+		h.assumed[it.ID] = Doubt{Unknown, d.Reason}
+		c.doubted.Store(true)
+	}
+	if t.LoopVariables != nil {
+		h.loops[it.ID] = t.LoopVariables
+		c.doubted.Store(true)
+	}
+}
+
+// noteProgram notes the blocks around an item whose effects are unknown.
+func (h *host) noteProgram(it *Item, t *Trial) {
+	if it.knownReader() || t.evaluated(it) {
+		return
+	}
+	for span := t.Step.Span; span != nil; span = span.Parent {
+		h.blocks[span.Block] = true
+	}
+}
+
+// cleansUp reports whether an item is under always, in a block that does something with unknown effects.
+// It may have to reverse those, although it is converged now.
+func (h *host) cleansUp(t *Trial) bool {
+	for span, part := t.Step.Span, t.Step.Part; span != nil; span, part = span.Parent, span.Part {
+		if part == compile.InAlways && h.blocks[span.Block] {
+			return true
+		}
+	}
+	return false
+}
+
+func (t *Trial) inBlockWithRescue() bool {
+	for span, part := t.Step.Span, t.Step.Part; span != nil; span, part = span.Parent, span.Part {
+		if part == compile.InBlock && span.HasRescue() {
+			return true
+		}
+	}
+	return false
+}
+
+// evaluated reports whether check mode has said what the item would do.
+func (t *Trial) evaluated(it *Item) bool {
+	return t.Started && t.Mode == InCheckMode && it.Outcome.Status != events.Failed && (!t.Skipped || alreadyDone(it, it.Outcome.Value)) && (!t.Changed || !commands[it.short()])
 }
 
 // classify decides what the plan says about an item. c.mu is held.
@@ -89,8 +150,9 @@ func (c *Collector) classify(h *host, it *Item, t *Trial, readsOnly bool) findin
 	failed := it.Outcome.Status == events.Failed
 	include := it.Task.Include != playbook.NotInclude
 	reader := !include && neverChanges(it.Task, it.Keywords)
-	open := func(reason string) finding {
-		f := finding{reason: reason, result: Doubt{Unknown, reason}, excused: failed}
+	refreshed := it.managesPackages() && (p.refresh || it.refreshes())
+	open := func(caveat string) finding {
+		f := finding{caveat: caveat, result: Doubt{Unknown, caveat}, excused: failed}
 		if !reader {
 			f.class = ClassAtApply
 		}
@@ -105,28 +167,35 @@ func (c *Collector) classify(h *host, it *Item, t *Trial, readsOnly bool) findin
 		return finding{class: ClassUnevaluated, unlisted: true}
 	case failed && reader && t.Ignored && !p.affectsReader(it):
 		return finding{}
-	case failed && (t.Reached && (p.any || t.Changed && t.Mode != ForReal) || c.local && missing(it)):
-		return open(reasonFails)
+	case failed && (t.Reached && (p.any || refreshed || lacksAptLibrary(it) || t.Changed && t.Mode != ForReal) || c.local && missing(it)):
+		return open(caveatFails)
 	case failed:
 		return finding{}
-	case include && (input.Level >= Predicted || t.Mode == NotAtAll):
+	case include && (t.Args.Level >= Predicted || t.Mode == NotAtAll):
 		return open(doubt.Reason)
 	case include:
 		return finding{}
-	case reader && (t.Mode == NotAtAll || t.Skipped && !it.onController() || t.Reached && p.affectsReader(it)):
-		return open(reasonFollows)
 	case reader && (t.When.Level == Unknown || input.Level >= Predicted):
 		return open(doubt.Reason)
+	case reader && (t.Mode == NotAtAll || t.Skipped && !it.onController() || t.Reached && p.affectsReader(it)):
+		return open(p.cause())
 	case reader:
 		return finding{result: input}
 	case input.Level >= Predicted:
 		return open(input.Reason)
+	case it.onlyRefreshes():
+		return finding{class: ClassUnevaluated, result: Doubt{Level: Unknown}}
 	}
-	unevaluated := t.Mode != InCheckMode || t.Skipped && !alreadyDone(it) || t.Changed && commands[it.short()]
+	evaluated := t.evaluated(it)
+	converged := evaluated && !t.Changed && (t.Known == nil || t.Known.allow(it.terms()))
 	switch {
-	case !unevaluated && !t.Changed && p.affects(it, false):
-		return open(reasonFollows)
-	case !unevaluated && !t.Changed:
+	case converged && t.Rescue:
+		return open(CaveatRescue)
+	case converged && (p.affects(it, false) || h.cleansUp(t)):
+		return open(p.cause())
+	case converged && refreshed && it.upgrades():
+		return open(caveatRefresh)
+	case converged:
 		return finding{result: t.When}
 	case t.When.Level == Unknown || input.Level > Certain:
 		f := open(doubt.Reason)
@@ -135,26 +204,26 @@ func (c *Collector) classify(h *host, it *Item, t *Trial, readsOnly bool) findin
 	case t.Mode == ForReal:
 		f := finding{class: ClassUnevaluated, unlisted: true}
 		if p.affectsReader(it) {
-			f.result = Doubt{Unknown, reasonFollows}
+			f.result = Doubt{Unknown, p.cause()}
+		} else if unrepeatable.MatchString(it.commandLine()) {
+			f.result = Doubt{Level: Volatile}
 		}
 		return f
-	case unevaluated:
-		return finding{class: ClassUnevaluated, reason: whyUnevaluated(it, t, readsOnly), result: Doubt{Level: Unknown}}
-	case it.Task.Handler && !h.certainlyRuns(it):
-		return open("Only tasks that were not evaluated notify it.")
+	case it.Task.Handler && !h.certainlyRuns(it) && evaluated:
+		return open(caveatNotified)
+	case !evaluated:
+		return finding{class: ClassUnevaluated, advice: whyUnevaluated(it, t, readsOnly), result: Doubt{Level: Unknown}}
 	case p.affects(it, true):
-		return open(reasonFollows)
+		return finding{class: ClassChange, caveat: p.cause(), result: Doubt{Level: Unknown}}
+	case refreshed && it.upgrades():
+		return finding{class: ClassChange, caveat: caveatRefresh, result: Doubt{Level: Predicted}}
 	}
-	f := finding{class: ClassChange, result: Doubt{Level: Predicted}}
-	if readsOnly && len(it.Effect(it.Outcome.Value)) == 0 { // such as an update of a package cache
-		f.class, f.result = ClassUnevaluated, Doubt{}
-	}
-	return f
+	return finding{class: ClassChange, result: Doubt{Level: Predicted}}
 }
 
 // alreadyDone reports whether creates or removes has skipped an item.
-func alreadyDone(it *Item) bool {
-	msg := value.Str(it.Outcome.Value.Lookup("msg"))
+func alreadyDone(it *Item, result *value.Dict) bool {
+	msg := value.Str(result.Lookup("msg"))
 	return strings.HasPrefix(msg, "skipped, since") || it.short() == "script" && strings.Contains(msg, ", matching ")
 }
 
@@ -176,36 +245,4 @@ func (h *host) certainlyRuns(it *Item) bool {
 	return len(it.Within) > 1 || slices.ContainsFunc(h.notified, func(name string) bool {
 		return name == it.Shown.Bare || strings.HasSuffix(it.Shown.Name, name) || slices.Contains(it.Task.Listen, name)
 	})
-}
-
-// listRescues lists the tasks that run if an item fails at apply, and returns the handlers that they notify.
-func (c *Collector) listRescues(it *Item, t *Trial) (notify []string) {
-	var walk func(nodes []playbook.Node)
-	walk = func(nodes []playbook.Node) {
-		for _, node := range nodes {
-			switch n := node.(type) {
-			case *playbook.Block:
-				walk(slices.Concat(n.Block, n.Rescue, n.Always))
-			case *playbook.Task:
-				kw := playbook.Effective(n)
-				if n.Include == playbook.NotInclude && neverChanges(n, kw) {
-					continue
-				}
-				rescue := &Item{
-					Identity: it.Project.Identify(it.Play, n), Project: it.Project, Host: it.Host, Play: it.Play, Task: n, Keywords: kw,
-					Shown: &events.Task{Name: n.Title(n.RawName(), true)},
-				}
-				c.list(rescue, t, finding{class: ClassAtApply, reason: "It runs if an earlier task fails."}, rescue.readsOnly())
-				if names := kw.Value(playbook.Notify); !playbook.MaybeTemplate(names) {
-					notify = append(notify, slices.DeleteFunc(playbook.TextList(names), func(name string) bool { return strings.Contains(name, "{{") })...)
-				}
-			}
-		}
-	}
-	for span, part := t.Step.Span, t.Step.Part; span != nil; span, part = span.Parent, span.Part {
-		if part == compile.InBlock {
-			walk(span.Block.Rescue)
-		}
-	}
-	return notify
 }

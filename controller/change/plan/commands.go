@@ -42,6 +42,24 @@ var (
 		`|\S+ (--version|-V))$`)
 )
 
+var (
+	// unrepeatable matches the commands whose output differs each time.
+	unrepeatable = lazyregexp.New(`(^|[\s;&|(/\x60])(date|uptime|uuidgen|mktemp|pwgen|shuf|ps|df|free|openssl (rand|passwd)|wg gen\w+)($|[\s;&|)\x60])|` +
+		`\$RANDOM|\$\$|/dev/u?random|/proc/(uptime|loadavg|meminfo|stat|self|sys/kernel/random)`)
+	// redirection matches output to a file with an absolute path.
+	redirection = lazyregexp.New(`\d?>>?\s*/\S*`)
+	// fileCommand matches a command that changes only the files at the absolute paths among its words.
+	fileCommand = lazyregexp.New(`^(/usr)?(/bin/)?(touch|rm|rmdir|mv|cp|ln|mkdir|tee|(chmod|chown)( -\w+)* \S+)( -\w+)*( /[^\s*?\[{$]+)+$`)
+)
+
+// changesOnlyItsPaths reports whether a command line can change nothing but the absolute paths that it names.
+func changesOnlyItsPaths(line string) bool {
+	return !strings.ContainsAny(line, "$`") && !slices.ContainsFunc(split(line), func(command string) bool {
+		command = strings.TrimSpace(redirection.ReplaceAllString(command, ""))
+		return !fileCommand.MatchString(command) && !onlyReads(command)
+	})
+}
+
 // split returns the commands of a command line. Quoted text becomes "x", or "\x00" if it could be an
 // option or make awk write. A substitution in double quotes stays, and a comment becomes the command "#".
 func split(line string) []string {

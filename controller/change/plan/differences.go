@@ -94,21 +94,25 @@ func (h *Hold) compare(host string, now map[string][]*Binding) (found []differen
 	ids := slices.AppendSeq(slices.Collect(maps.Keys(planned)), maps.Keys(now))
 	slices.Sort(ids)
 	for _, task := range slices.Compact(ids) {
-		unknown := slices.ContainsFunc(now[task], func(b *Binding) bool { return b.Class == ClassAtApply })
-		if h.borrowed[[2]string{host, task}] || unknown && len(planned[task]) > 0 { // the run decides
+		if h.borrowed[[2]string{host, task}] {
 			continue
 		}
-		before, matched := len(found), map[*Binding]bool{}
+		before, matched, undecided := len(found), map[*Binding]bool{}, false
 		for _, b := range now[task] {
 			match, d := closest(planned[task], b)
 			matched[match] = true
-			if d.task = task; d.text != "" && (match != nil || h.atApply(host, task, b.Module, h.within[task]) == nil) {
+			d.task = task
+			switch {
+			case d.text == "":
+			case match == nil && slices.ContainsFunc(planned[task], b.knowsOtherTerms):
+				undecided = true // the run compares the terms
+			case match != nil || h.anyTerms(host, task, b.Module, h.within[task]) == nil:
 				found = append(found, d)
 			}
 		}
 		for _, b := range planned[task] {
 			switch {
-			case matched[b] || b.Class == ClassAtApply || len(found) > before:
+			case matched[b] || b.Class == ClassAtApply || undecided || len(found) > before:
 			case len(now[task]) == 0 && h.moved(task):
 				found = append(found, difference{task, otherBatch, true})
 			case b.Class == ClassChange:
@@ -131,11 +135,17 @@ func (h *Hold) moved(task string) bool {
 	return false
 }
 
+// knowsOtherTerms reports whether the digests of two bindings cover different values. That happens when a
+// part of the plan has been applied.
+func (b *Binding) knowsOtherTerms(other *Binding) bool {
+	return b.Unknown != other.Unknown || (b.Args == "") != (other.Args == "")
+}
+
 // closest returns the planned binding that is most like b, if any, and how b differs from it.
 func closest(planned []*Binding, b *Binding) (match *Binding, d difference) {
 	switch {
 	case b.Class == ClassAtApply:
-		return nil, difference{text: "may make a change that the plan does not list", explained: true}
+		d = difference{text: "may make a change that the plan does not list", explained: true}
 	case len(planned) > 0:
 		d.text = "has other arguments or items than planned"
 	case b.Class == ClassChange:
@@ -145,11 +155,13 @@ func closest(planned []*Binding, b *Binding) (match *Binding, d difference) {
 	}
 	for _, p := range planned {
 		switch {
-		case p.Class == ClassAtApply || p.Args != b.Args:
-		case p.Class == b.Class && p.Content != b.Content:
+		case p.Args != b.Args || p.Unknown != b.Unknown:
+		case p.Class == b.Class && p.Content != b.Content && p.Content != "" && b.Content != "":
 			if match == nil {
 				match, d = p, difference{text: "has other content than planned"}
 			}
+		case p.Class != b.Class && p.ReadsOnly && b.ReadsOnly:
+			return p, difference{}
 		case p.Class != b.Class || p.Effect != b.Effect:
 			match, d = p, difference{text: otherEffect, explained: true}
 		case p.Count != b.Count:

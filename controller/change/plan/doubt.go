@@ -25,7 +25,7 @@ const (
 // Doubt is why a value may differ at apply.
 type Doubt struct {
 	Level  Level
-	Reason string // a sentence
+	Reason string // it completes a sentence that begins with "It"
 }
 
 // Or returns the greater doubt.
@@ -44,11 +44,11 @@ var volatileNames = []string{
 
 // initialDoubts returns the doubts that hold on every host.
 func initialDoubts(requestVariables []string) map[string]Doubt {
-	doubts := map[string]Doubt{"ansible_check_mode": {CheckMode, "It depends on ansible_check_mode."}}
+	doubts := map[string]Doubt{"ansible_check_mode": {CheckMode, "depends on ansible_check_mode"}}
 	for _, name := range slices.Concat(volatileNames, requestVariables) {
-		doubts[name] = Doubt{Volatile, "It uses " + name + ", which differs between runs."}
+		doubts[name] = Doubt{Volatile, "uses " + name + ", which differs between runs"}
 	}
-	doubts[template.Unrepeatable] = Doubt{Volatile, "It uses the time or a random value."}
+	doubts[template.Unrepeatable] = Doubt{Volatile, "uses the time or a random value"}
 	return doubts
 }
 
@@ -95,12 +95,29 @@ func (c *Collector) Around(it *Item) Doubt {
 	return d
 }
 
+// LoopVariables returns the doubts about the loop variables of the includes around an item.
+func (c *Collector) LoopVariables(it *Item) (doubts map[string]Doubt) {
+	if !c.doubted.Load() {
+		return nil
+	}
+	c.mu.RLock()
+	defer c.mu.RUnlock()
+	if h := c.hosts[it.Host]; h != nil {
+		for _, id := range it.Within {
+			if inner, ok := h.loops[id]; ok {
+				doubts = inner // they include those of outer loops
+			}
+		}
+	}
+	return doubts
+}
+
 // PassOver notes that the plan continues on a host where the play may end at apply.
 func (c *Collector) PassOver(host string) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	h := c.host(host)
-	h.assumed[h.play] = Doubt{Unknown, "It follows a meta task whose condition is not known."}
+	h.assumed[h.play] = Doubt{Unknown, "follows a meta task whose condition is not known"}
 	c.doubted.Store(true)
 }
 
@@ -113,6 +130,9 @@ func produced(it *Item, result *value.Dict) []string {
 		return append(names, "ansible_local")
 	case module == "set_fact" && facts == nil:
 		facts = it.Task.Args
+	case module == "getent" && facts == nil:
+		name := "getent_" + value.Str(it.Args.Lookup("database"))
+		return append(names, name, "ansible_"+name)
 	case facts == nil:
 		return append(names, factsOf[module]...)
 	}
@@ -142,8 +162,8 @@ func (c *Collector) doubt(h *host, it *Item, t *Trial, result *value.Dict, d Dou
 	}
 	for _, name := range names {
 		own := d
-		if d.Level >= Predicted {
-			own.Reason = "It depends on " + name + "."
+		if d.Level >= Predicted || d.Reason == "" {
+			own.Reason = "depends on " + name
 		}
 		for _, h := range hosts {
 			if d.Level > Certain {

@@ -3,21 +3,25 @@ package plan
 import (
 	"cmp"
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 
+	"volant/controller/events"
 	"volant/controller/lang/playbook"
+	"volant/internal/py/value"
 )
 
 // entryKey is an Entry without its hosts.
 type entryKey struct {
 	texts
-	class            Class
-	task             Task
-	observed         Observed
-	check            Check
-	delegate, reason string
-	readsOnly        bool
+	class                    Class
+	task                     Task
+	observed                 Observed
+	check                    Check
+	delegate, caveat, reason string
+	unknown                  string // names, one on each line
+	anyArguments, readsOnly  bool
 }
 
 // describe returns the Task of an item.
@@ -32,23 +36,69 @@ func (c *Collector) describe(it *Item) Task {
 	return t
 }
 
-// list adds the entry and the binding of an item.
-func (c *Collector) list(it *Item, t *Trial, f finding, readsOnly bool) {
-	e := entryKey{class: f.class, task: c.describe(it), reason: f.reason, readsOnly: readsOnly}
-	b := Binding{Task: it.ID, Class: f.class, Module: cmp.Or(it.Module, it.Task.Resolved), ReadsOnly: readsOnly}
-	if f.class != ClassAtApply {
-		var hidden bool
-		e.texts, hidden = c.show(it, t, it.Args)
-		e.delegate, e.observed, e.check = it.Delegate, observe(it, t), CheckNone
-		if f.class == ClassChange {
+// entry describes an item with its present terms. hidden says that it has text that must not be shown.
+func (c *Collector) entry(it *Item, t *Trial, f finding, readsOnly bool) (e entryKey, hidden bool) {
+	e = entryKey{
+		class: f.class, task: c.describe(it), check: CheckNone, delegate: it.Delegate, caveat: f.caveat, reason: f.advice,
+		anyArguments: it.terms().anyArguments(), readsOnly: readsOnly,
+	}
+	if f.caveat != "" {
+		e.reason = "It " + f.caveat + "."
+	}
+	unknown := it.terms().unknownNames()
+	if t.Content.Level > Certain {
+		unknown = append(unknown, "content")
+	}
+	e.unknown = strings.Join(unknown, "\n")
+	if t.evaluated(it) {
+		e.check, e.observed = CheckUnchanged, observe(it, t)
+		if t.Changed {
 			e.check = CheckChanged
 		}
-		b.Args = c.digest(it.Host, it.Arguments(), hidden)
-		if f.class == ClassChange {
-			effect := it.Effect(it.Outcome.Value)
-			hidden = hidden || slices.ContainsFunc(it.texts, func(text []byte) bool { return c.holdsSecret(it.Host, text) })
-			b.Content, b.Effect = c.key.Digest(it.Content(), hidden && len(it.files) > 0), c.digest(it.Host, effect, hidden)
+	}
+	e.texts, hidden = c.show(it, t, it.Args)
+	return e, hidden
+}
+
+// expected returns the entry of an item that a loop has now and may lack at apply, or nil.
+func (c *Collector) expected(it *Item, t *Trial, f finding, readsOnly bool) *entryKey {
+	differs := t.Known != nil && t.Known.Places != "" && !hasUnknown(it.Args)
+	fromLoop := t.Args.Level >= Predicted && slices.Contains(slices.Collect(maps.Values(t.LoopVariables)), t.Args)
+	if !t.Started || !differs || !fromLoop || it.Outcome.Status == events.Failed || t.evaluated(it) && !t.Changed || it.Task.Include != playbook.NotInclude {
+		return nil
+	}
+	e, _ := c.entry(it, t, f, readsOnly)
+	return &e
+}
+
+// forgetResult makes an item look as if check mode had not evaluated it.
+func forgetResult(it *Item, t *Trial) {
+	it.Outcome = &events.Outcome{Status: events.Skipped, Value: value.NewDict(0), Args: it.Args}
+	t.Mode = NotAtAll
+}
+
+// list adds the entries and the binding of an item. It leaves the item with the terms that the plan knows.
+func (c *Collector) list(it *Item, t *Trial, f finding, readsOnly bool) {
+	expected := c.expected(it, t, f, readsOnly)
+	b := Binding{Task: it.ID, Class: f.class, Module: cmp.Or(it.Module, it.Task.Resolved), ReadsOnly: readsOnly}
+	if known := t.Known; known != nil {
+		b.Unknown = known.Places
+		if expected != nil || !known.knownSubject() || !known.allow(it.terms()) {
+			forgetResult(it, t)
 		}
+		it.Outcome.Value = known.inDiff(it.Args, it.Outcome.Value)
+		it.setTerms(known.Terms)
+	}
+	e, hidden := c.entry(it, t, f, readsOnly)
+	if it.Task.Include != playbook.NotInclude {
+		e.anyArguments, b.Unknown = true, ""
+	} else if it.Args != nil {
+		b.Args = c.digest(it.Host, it.arguments(it.terms()), hidden)
+	}
+	if t.evaluated(it) && e.unknown == "" && !it.onlyRefreshes() {
+		hidden = hidden || slices.ContainsFunc(it.texts, func(text []byte) bool { return c.holdsSecret(it.Host, text) })
+		b.Content = c.key.Digest(it.Content(), hidden && len(it.files) > 0)
+		b.Effect = c.digest(it.Host, it.Effect(it.Outcome.Value), hidden)
 	}
 	if f.class != ClassChange {
 		c.files.addUnread(it, c.sources.Project)
@@ -61,6 +111,9 @@ func (c *Collector) list(it *Item, t *Trial, f finding, readsOnly bool) {
 	}
 	c.bind(h, b)
 	if !f.unlisted {
+		if expected != nil {
+			c.enter(h, *expected)
+		}
 		c.enter(h, e)
 	}
 	if it.Task.Include != playbook.NotInclude && len(it.Play.Handlers) > 0 {
@@ -69,7 +122,7 @@ func (c *Collector) list(it *Item, t *Trial, f finding, readsOnly bool) {
 		c.bind(h, Binding{Task: id, Class: ClassAtApply})
 		c.enter(h, entryKey{
 			class: ClassAtApply, task: Task{ID: id, Play: e.task.Play, Name: "Handlers that included tasks notify", Handler: true},
-			reason: "The included tasks are not known.",
+			check: CheckNone, caveat: "depends on tasks that are not known", reason: "The included tasks are not known.", anyArguments: true,
 		})
 	}
 }
@@ -167,7 +220,10 @@ func (c *Collector) report(names []string) []Entry {
 	for i, g := range sorted {
 		entries[i] = Entry{
 			Class: g.class, Task: c.hideTask(g.task), Delegate: c.secrets.Hide(g.delegate), Check: g.check, Observed: g.observed, Reason: g.reason,
-			ReadsOnly: g.readsOnly,
+			Caveat: g.caveat, AnyArguments: g.anyArguments, ReadsOnly: g.readsOnly,
+		}
+		if g.unknown != "" {
+			entries[i].Unknown = strings.Split(g.unknown, "\n")
 		}
 		c.fill(&entries[i], g.texts)
 		for _, place := range slices.Compact(g.hosts) {

@@ -116,11 +116,11 @@ func (h *Hold) RunOnce(it *Item) (plannedOn string) {
 	return ""
 }
 
-// atApply returns the binding that allows a task whatever its arguments, or nil.
-func (h *Hold) atApply(host, task, module string, within []string) *Binding {
+// anyTerms returns the binding that allows a task whatever its terms, or nil.
+func (h *Hold) anyTerms(host, task, module string, within []string) *Binding {
 	for _, id := range append([]string{task}, within...) {
 		for _, b := range h.bindings[host][id] {
-			if b.Class == ClassAtApply && (id != task || b.Module == "" || b.Module == module) {
+			if b.Args == "" && (id != task || b.Module == "" || b.Module == module) {
 				return b
 			}
 		}
@@ -128,15 +128,20 @@ func (h *Hold) atApply(host, task, module string, within []string) *Binding {
 	return nil
 }
 
-// sameArguments returns the bindings of the item's task that have its arguments.
-func (h *Hold) sameArguments(host string, it *Item) (found []*Binding) {
-	all := h.bindings[host][it.ID]
-	if len(all) == 0 {
-		return nil
-	}
-	args := it.Arguments()
-	for _, b := range all {
-		if b.Class != ClassAtApply && h.key.Matches(b.Args, args) {
+// sameTerms returns the bindings of the item's task whose known terms it has.
+func (h *Hold) sameTerms(host string, it *Item, without func(places string) Terms) (found []*Binding) {
+	texts := map[string][]byte{} // by Binding.Unknown; nil if the item has other terms
+	for _, b := range h.bindings[host][it.ID] {
+		text, done := texts[b.Unknown]
+		if !done {
+			if b.Unknown == "" {
+				text = it.arguments(it.terms())
+			} else if known := without(b.Unknown); known.allow(it.terms()) {
+				text = it.arguments(known)
+			}
+			texts[b.Unknown] = text
+		}
+		if text != nil && h.key.Matches(b.Args, text) {
 			found = append(found, b)
 		}
 	}
@@ -151,18 +156,19 @@ func (h *Hold) SameContent(b *Binding, it *Item) bool { return h.key.Matches(b.C
 
 // Allow returns the binding that lets an item change its host, and counts it as used. Without one,
 // why completes the sentence "The task would make a change, but". readContent is called at most
-// once, to have the action read or render its files without changing anything.
-func (h *Hold) Allow(it *Item, readContent func()) (b *Binding, why string) {
+// once, to have the action read or render its files without changing anything. without renders the
+// item's terms without the values at Known.Places.
+func (h *Hold) Allow(it *Item, readContent func(), without func(places string) Terms) (b *Binding, why string) {
 	host := it.Host
 	h.mu.Lock()
 	if h.borrowed[[2]string{host, it.ID}] {
 		host = h.outside[it.ID]
 	}
 	h.mu.Unlock()
-	if b := h.atApply(host, it.ID, it.Module, it.Within); b != nil {
+	if b := h.anyTerms(host, it.ID, it.Module, it.Within); b != nil {
 		return b, ""
 	}
-	found := h.sameArguments(host, it)
+	found := h.sameTerms(host, it, without)
 	switch {
 	case h.failed[it.Host]:
 		return nil, fmt.Sprintf("%s could not be planned", it.Host)
@@ -179,7 +185,7 @@ func (h *Hold) Allow(it *Item, readContent func()) (b *Binding, why string) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	for _, b := range found {
-		if u := (use{it.Host, b}); h.used[u] < b.Count {
+		if u := (use{it.Host, b}); h.used[u] < b.Count || b.Class == ClassAtApply {
 			h.used[u]++
 			return b, ""
 		}

@@ -76,8 +76,7 @@ type Item struct {
 	Module   string      // the full name of the action
 	Delegate string      // the rendered delegate_to
 	Args     *value.Dict // rendered; they may hold secrets
-	Context  string      // the rendered keywords that alter what the action does: environment and become
-	// Environment and BecomeUser are those keywords, for display. They may contain UnknownValue.
+	// Environment and BecomeUser are those of Terms.
 	Environment *value.Dict
 	BecomeUser  string
 
@@ -106,11 +105,6 @@ func (it *Item) AddFile(hash [32]byte, content []byte) {
 	it.files, it.texts = append(it.files, hash), append(it.texts, content)
 }
 
-// Arguments is the text of which Binding.Args is the digest.
-func (it *Item) Arguments() []byte {
-	return it.Project.portable([]byte(it.Module + "\x00" + it.Delegate + "\x00" + it.Context + "\x00" + events.Dump(it.Args, -1, true)))
-}
-
 // Content is the text of which Binding.Content is the digest: the set of files that the action has
 // read or rendered so far.
 func (it *Item) Content() []byte {
@@ -127,6 +121,22 @@ func (it *Item) Content() []byte {
 
 // localTmp matches the directory that a diff shows for a rendered template. Its name is random.
 var localTmp = lazyregexp.New(`[^\s"]*/\.ansible/tmp/ansible-local-\w+/tmp\w+/`)
+
+// withoutTimes returns a result whose diffs lack the times of files, which differ between any two checks.
+func withoutTimes(result *value.Dict) *value.Dict {
+	diff, _ := result.Lookup("diff").(*value.Dict)
+	for _, side := range []string{"before", "after"} {
+		attributes, _ := diff.Lookup(side).(*value.Dict)
+		if attributes.Has("mtime") || attributes.Has("atime") {
+			result, diff, attributes = result.Clone(), diff.Clone(), attributes.Clone()
+			attributes.Delete("mtime")
+			attributes.Delete("atime")
+			diff.Set(side, attributes)
+			result.Set("diff", diff)
+		}
+	}
+	return result
+}
 
 // Effect is the text of which Binding.Effect is the digest: the diff of a result in check mode.
 func (it *Item) Effect(result *value.Dict) []byte {

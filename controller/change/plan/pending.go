@@ -17,6 +17,8 @@ import (
 type pending struct {
 	any     bool
 	broad   bool              // a package or a program
+	command bool              // even one that is known to only read
+	refresh bool              // of the lists of packages
 	removal bool              // of a package
 	paths   map[string]reach  // what happens to files
 	names   map[string]string // of users, services and the like -> the module; "" for any
@@ -116,18 +118,23 @@ func (p *pending) note(it *Item) {
 	switch {
 	case it.Task.Include != playbook.NotInclude:
 		p.broad = true
+	case it.knownReader():
+		p.command = true
+	case commands[module] && module != "script" && module != "expect" && !hasUnknown(it.Args) && it.Args != nil && changesOnlyItsPaths(it.commandLine()):
+		more, _ := it.words()
+		p.command, paths = true, append(paths, more...)
 	case commands[module] && it.Task.Handler: // most only reload a service
 		paths, _ = it.words()
 	case module == "service" && (it.state() == "restarted" || it.state() == "reloaded"):
 		names = nil
 	case commands[module]:
 		more, words := it.words()
-		p.broad, paths, names, module = true, append(paths, more...), words, ""
+		p.command, p.broad, paths, names, module = true, true, append(paths, more...), words, ""
 	case slices.Contains(packageModules, module):
 		if it.Args == nil || slices.ContainsFunc([]string{"name", "pkg", "package", "deb", "upgrade", "repo", "requirements"}, func(arg string) bool { return it.Args.Has(arg) }) {
 			p.broad, p.removal = true, p.removal || it.state() == "absent"
 		}
-		names, module = append(names, "latest"), ""
+		p.refresh, module = true, ""
 	}
 	for _, name := range paths {
 		p.paths[name] = max(p.paths[name], it.reach())
@@ -184,6 +191,14 @@ func (p *pending) affectsReader(it *Item) bool {
 	return p.touches(paths, it.base() != "stat") > 0 || p.hasName(names, "")
 }
 
+// cause says what may affect a later task.
+func (p *pending) cause() string {
+	if p.command {
+		return "follows a command"
+	}
+	return "follows an earlier change"
+}
+
 // affects reports whether earlier changes may alter what a task does, beyond the state that it starts from.
 // changed says that check mode found a change.
 func (p *pending) affects(it *Item, changed bool) bool {
@@ -200,19 +215,17 @@ func (p *pending) affects(it *Item, changed bool) bool {
 	if changed {
 		files = p
 	}
-	earlier := files.touches(paths, own == tree && module == "file")
+	inside := own == tree && module == "file"
+	earlier := files.touches(paths, inside)
 	switch {
-	case p.touches(sources, true) > 0, own == lines && (files.broad || earlier >= content):
+	case p.touches(sources, true) > 0, own == lines && (files.broad || changed && p.command || earlier >= content):
 		return true
 	case changed:
 		return false
 	case p.removal, earlier >= content, earlier == lines && (own >= content || module == "replace"), earlier == attributes && own != lines:
 		return true
 	}
-	if it.state() == "latest" || it.Args.Has("upgrade") {
-		names = append(names, "latest")
-	}
 	enabled, given := playbook.ToBool(it.Args.Lookup("enabled"))
 	findsNothing := it.state() == "absent" || it.state() == "stopped" || given && !enabled || it.Args.Has("removes") || value.Truth(it.Args.Lookup("recurse"))
-	return p.broad && findsNothing || p.hasName(names, module)
+	return findsNothing && (p.broad || p.touches(paths, inside) > 0) || p.hasName(names, module) || p.broad && it.followsPackages()
 }

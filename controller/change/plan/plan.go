@@ -41,18 +41,20 @@ type Options struct {
 // Items of a loop and repeated runs of a task have no numbers, since these would shift when an
 // earlier one is skipped. An item matches a binding of its task by its digests.
 type Binding struct {
-	// Task is the ID of a task. With ClassAtApply it may also be one of Item.Within, and then
-	// allows all tasks in there.
+	// Task is the ID of a task. Without Args it may also be one of Item.Within, and then allows
+	// all tasks in there.
 	Task   string `json:"task"`
 	Class  Class  `json:"class"`
 	Module string `json:"module,omitempty"` // the full name; "" if it is known only at apply
 	Hosts  string `json:"hosts"`            // places in Report.Hosts, as in "0-3,7"
 	// Count is how many items may match on each host. It is 0, for any number, with ClassAtApply.
 	Count int `json:"count,omitempty"`
-	// Args is the digest of Item.Arguments; "" with ClassAtApply.
-	Args string `json:"args,omitempty"`
-	// Content is the digest of Item.Content after the action, and Effect that of Item.Effect.
-	// Only ClassChange has them. Effect is compared only before the run, since earlier changes alter a diff.
+	// Args is the digest of the terms that the plan knows, and Unknown is their Known.Places.
+	// Without Args, the task may have any terms.
+	Args    string `json:"args,omitempty"`
+	Unknown string `json:"unknown,omitempty"`
+	// Content is the digest of Item.Content after the action, and Effect that of Item.Effect, where
+	// they are known. Effect is compared only before the run, since earlier changes alter a diff.
 	Content string `json:"content,omitempty"`
 	Effect  string `json:"effect,omitempty"`
 	// ReadsOnly is Entry.ReadsOnly.

@@ -15,6 +15,14 @@ import (
 type Trial struct {
 	// The doubts about what the loop, the condition, and the arguments and templates have read.
 	Loop, When, Args Doubt
+	// Content is the part of Args that the action has read, such as the variables of a template.
+	Content Doubt
+	// Known is set if Args is in doubt, or if the terms were not rendered.
+	Known *Known
+	// LoopVariables are the doubts about the variables of its loop, and of loops around it.
+	LoopVariables map[string]Doubt
+	// Rescue says that it is in a rescue section that the plan enters without a failure.
+	Rescue bool
 	// Assumed: the condition is false or fails now, and was taken to hold because it is in doubt.
 	Assumed bool
 	// Guarded: the condition holds only outside check mode.
@@ -62,23 +70,70 @@ func neverChanges(t *playbook.Task, kw playbook.Keywords) bool {
 	return readOnly && t.Resolved != "" || checked || t.Meta() != "" || actions.Short(t.Resolved) == "async_status"
 }
 
-// readsOnly is Entry.ReadsOnly.
-func (it *Item) readsOnly() bool {
+// MayChange reports whether the item is of a task that can change a host.
+func (it *Item) MayChange() bool {
+	return it.Task.Include != playbook.NotInclude || !neverChanges(it.Task, it.Keywords)
+}
+
+// readsOnly is Entry.ReadsOnly. A playbook may silence any task with changed_when: false, so that
+// counts only for a task whose result is used, or whose command is known to only read.
+func (it *Item) readsOnly(t *Trial) bool {
 	if it.short() == "uri" && it.Args != nil {
 		return it.isRequest()
 	}
+	if it.onlyRefreshes() {
+		return true
+	}
+	registers := len(it.Task.RegisteredNames()) > 0
+	switch {
+	case !it.silenced():
+		return false
+	case commands[it.short()]:
+		return it.knownReader() || registers && !writes(it.commandLine())
+	}
+	return registers && t.Skipped // the module has no check mode
+}
+
+// silenced reports whether the task has changed_when: false.
+func (it *Item) silenced() bool {
 	list := it.Task.Keywords.List(playbook.ChangedWhen)
 	if len(list) != 1 {
 		return false
 	}
 	changed, ok := playbook.ToBool(list[0])
-	return ok && !changed && (!commands[it.short()] || !writes(it.commandLine()))
+	return ok && !changed
+}
+
+// knownReader reports whether the item is a command that is known to change nothing.
+func (it *Item) knownReader() bool {
+	module, line := it.short(), it.commandLine()
+	return commands[module] && module != "script" && module != "expect" && line != "" && !hasUnknown(line) && onlyReads(line)
 }
 
 // isRequest reports whether the arguments of uri only ask for a page.
 func (it *Item) isRequest() bool {
 	method := strings.ToUpper(value.Str(cmp.Or(it.Args.Lookup("method"), "GET")))
 	return (method == "GET" || method == "HEAD") && !it.Args.Has("dest")
+}
+
+// namesUnknownHost reports whether running the item would make the plan connect to an unknown host or account.
+func (it *Item) namesUnknownHost() bool {
+	module := it.short()
+	for name, v := range it.Args.All() {
+		if (module == "add_host" || module == "group_by" || module == "set_fact" && strings.HasPrefix(value.Str(name), "ansible_")) && hasUnknown(v) {
+			return true
+		}
+	}
+	return hasUnknown(it.Delegate) || hasUnknown(it.BecomeUser)
+}
+
+// MarkOutput puts UnknownValue into the result of a command that did not run, so that diffs show
+// where its output goes.
+func MarkOutput(it *Item, t *Trial, result *value.Dict) {
+	if commands[it.short()] && t.Mode != ForReal && (t.Skipped || t.Changed) && result.Has("stdout") && !alreadyDone(it, result) {
+		result.Set("stdout", UnknownValue)
+		result.Set("stdout_lines", value.ListOf(UnknownValue))
+	}
 }
 
 // Decide returns how to run an item whose arguments are rendered.
@@ -88,9 +143,11 @@ func (it *Item) isRequest() bool {
 func Decide(it *Item, t *Trial) Mode {
 	module := it.short()
 	switch {
+	case it.namesUnknownHost():
+		return NotAtAll
 	case it.Task.Include != playbook.NotInclude:
 		recursive := slices.ContainsFunc(it.Task.Includes(), func(outer *playbook.Task) bool { return outer.Pos == it.Task.Pos })
-		if t.Args.Level >= Predicted && t.Loop.Level < Predicted || t.When.Or(t.Loop).Level >= Predicted && recursive {
+		if t.Args.Level >= Predicted && (t.Loop.Level < Predicted || hasUnknown(it.Args)) || t.When.Or(t.Loop).Level >= Predicted && recursive {
 			return NotAtAll
 		}
 	case module == "pause", t.Async, t.Guarded && t.Plugin:
@@ -104,8 +161,8 @@ func Decide(it *Item, t *Trial) Mode {
 		if _, certain := compile.ReadOnly(it.Task); certain && t.Forced {
 			return ForReal
 		}
-	case t.Strict || !it.readsOnly() || len(it.Task.RegisteredNames()) == 0:
-	case t.Forced && !t.Guarded && (commands[module] || module == "uri"), commands[module] && module != "script" && module != "expect" && onlyReads(it.commandLine()):
+	case t.Strict || !it.readsOnly(t) || len(it.Task.RegisteredNames()) == 0:
+	case t.Forced && !t.Guarded && (commands[module] || module == "uri"), it.knownReader():
 		return ForReal
 	}
 	return InCheckMode

@@ -29,6 +29,7 @@ type frame struct {
 	part     Part
 	fail     failures
 	rescued  bool // the rescue list was run to its end
+	explore  bool // the rescue list runs even if nothing fails
 	complete bool // nothing more of this block runs
 	aborted  bool // the block has failed, and its rescue list does not run
 }
@@ -92,7 +93,11 @@ func (c *Cursor) advance() *Step {
 		case spanStart:
 			c.frames = append(c.frames, frame{span: next.Span})
 		case rescueStart: // reached from the block list: nothing failed
-			c.top().part, c.pos = InAlways, next.Span.always
+			if c.top().explore {
+				c.top().part = InRescue
+			} else {
+				c.top().part, c.pos = InAlways, next.Span.always
+			}
 		case alwaysStart: // reached from the rescue list
 			c.top().fail, c.top().rescued, c.top().part = 0, true, InAlways
 		case spanEnd:
@@ -200,6 +205,21 @@ func (c *Cursor) Rescuing() bool {
 		}
 	}
 	return false
+}
+
+// Explore makes the host walk the rescue lists that a failure where it stands could lead to, each
+// after its block list. That is how a plan learns what they would do.
+func (c *Cursor) Explore() {
+	for i, f := range c.frames {
+		if f.part == InBlock && f.span.HasRescue() {
+			c.frames[i].explore = true
+		}
+	}
+}
+
+// Exploring reports whether the host is in a rescue list only because of Explore.
+func (c *Cursor) Exploring() bool {
+	return slices.ContainsFunc(c.frames, func(f frame) bool { return f.part == InRescue && f.explore && !f.fail.has(InBlock) })
 }
 
 // ClearErrors forgets failures (meta: clear_host_errors). What was skipped

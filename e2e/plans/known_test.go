@@ -1,0 +1,164 @@
+package plans
+
+import (
+	"fmt"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/google/go-cmp/cmp"
+
+	"volant/controller/change/plan"
+)
+
+// shows checks the entries of a report, each as "NAME CHECK ARGUMENTS" with DIR for the directory of h1.
+func (s *site) shows(r *plan.Report, want ...string) {
+	s.T.Helper()
+	var got []string
+	for _, e := range r.Entries {
+		line := fmt.Sprint(e.Task.Name, " ", e.Check, " ", e.Args)
+		if e.AnyArguments {
+			line += " any"
+		}
+		got = append(got, strings.NewReplacer(s.root+"/h1", "DIR", `"`, "", plan.UnknownValue, "?").Replace(line))
+	}
+	if diff := cmp.Diff(want, got); diff != "" || len(r.Failures) > 0 {
+		s.T.Fatalf("unexpected plan (-want +got):\n%s\n%+v", diff, r.Failures)
+	}
+}
+
+func TestEditAfterACommandIsAChangeWithItsDiff(t *testing.T) {
+	t.Parallel()
+	s := localSite(t)
+	s.File("site.yml", `
+- hosts: h1
+  tasks:
+  - {name: migrate, command: echo migrate}
+  - {name: login, lineinfile: {path: "{{ dir }}/conf", line: PermitRootLogin yes}}
+`)
+	r := s.report(2, "--out", "site.plan")
+	s.lists(r, "not_evaluated migrate h1", "change login h1")
+	if e := r.Entries[1]; !strings.Contains(e.Diff, "+PermitRootLogin yes") || e.Caveat != "follows a command" {
+		t.Errorf("expected the diff and the caveat, got %+v", e)
+	}
+	s.put("h1/conf", "edited\n")
+	s.volant("apply site.plan", 6, staleText, `task "login"`)
+}
+
+func TestOnlyUnknownValuesAreHidden(t *testing.T) {
+	t.Parallel()
+	s := localSite(t)
+	s.put("h1/logs/a", "")
+	s.File("version.j2", "version={{ v.stdout }}\n")
+	s.File("each.yml", `[{name: included, copy: {dest: "{{ dir }}/in-{{ item }}", content: same}}]`)
+	s.File("site.yml", `
+- hosts: h1
+  tasks:
+  - {name: build, shell: "sh -c 'touch {{ dir }}/logs/b; echo 7'", register: v}
+  - {name: part, command: "cp {{ dir }}/conf {{ dir }}/conf-{{ v.stdout }}"}
+  - {name: whole, command: "{{ 'echo ' ~ v.stdout }}"}
+  - {name: template, template: {src: version.j2, dest: "{{ dir }}/version", mode: "0644"}}
+  - {name: omitted, file: {path: "{{ dir }}/d", state: directory, mode: "{{ v.mode | default(omit) }}"}}
+  - {name: statement, copy: {dest: "{{ dir }}/for", content: "{% for i in 'ab' %}{{ i }}={{- v.stdout }} {% endfor %}"}}
+  - {name: list, copy: {dest: "{{ dir }}/{{ item.to }}", content: "{{ item.text }}"}, loop: [{to: x, text: known}, {to: y, text: "{{ v.rc + v.stdout | int }}"}]}
+  - {name: environment, shell: "echo $A$B > {{ dir }}/env", environment: {A: a, B: "{{ v.stdout }}"}}
+  - {name: check mode, shell: "echo {{ 'dry' if ansible_check_mode else 'real' }} > {{ dir }}/mode"}
+  - {find: {paths: "{{ dir }}/logs"}, register: logs}
+  - {name: found, file: {path: "{{ item.path }}", state: absent}, loop: "{{ logs.files }}", loop_control: {label: "{{ item.path }}"}}
+  - {include_tasks: each.yml, loop: "{{ v.stdout_lines }}"}
+  - block:
+    - {name: fails, command: /bin/sh -c false, register: r}
+    rescue:
+    - {name: repair, copy: {dest: "{{ dir }}/conf", content: "old\n"}}
+    - {name: report, copy: {dest: "{{ dir }}/error", content: "rc {{ ansible_failed_result.rc }}"}, when: r is failed}
+    - fail: {}
+      when: r.rc == 2
+`)
+	r := s.report(2, "--out", "site.plan")
+	s.shows(r,
+		"build not_evaluated {_raw_params:sh -c 'touch DIR/logs/b; echo 7'}",
+		"part not_evaluated {_raw_params:cp DIR/conf DIR/conf-?}",
+		"whole not_evaluated {_raw_params:?} any",
+		"template changed {dest:DIR/version,mode:0644,src:version.j2}",
+		"omitted changed {mode:?,path:DIR/d,state:directory}",
+		"statement changed {content:a=? b=? ,dest:DIR/for}",
+		"list changed {content:known,dest:DIR/x}",
+		"list changed {content:?,dest:DIR/y}",
+		"environment not_evaluated {_raw_params:echo $A$B > DIR/env}",
+		"check mode not_evaluated {_raw_params:echo real > DIR/mode}",
+		"found changed {path:DIR/logs/a,state:absent}",
+		"found not_evaluated {path:?,state:absent}",
+		"included not_evaluated {content:********,dest:DIR/in-?}",
+		"fails not_evaluated {_raw_params:/bin/sh -c false}",
+		"repair unchanged {content:********,dest:DIR/conf}",
+		"report not_evaluated {content:********,dest:DIR/error}",
+	)
+	if diff := r.Entries[3].Diff; !strings.Contains(diff, "+version="+plan.UnknownValue) {
+		t.Errorf("expected the template's diff to mark the unknown value, got:\n%s", diff)
+	}
+	s.volant("apply site.plan", 0)
+	s.has("h1/conf-7", "old\n", "h1/version", "version=7\n", "h1/for", "a=7 b=7 ", "h1/y", "7", "h1/env", "a7\n", "h1/mode", "real\n",
+		"h1/logs/a", missing, "h1/logs/b", missing, "h1/in-7", "same", "h1/error", "rc 1")
+}
+
+func TestApplyHoldsATaskToItsKnownValues(t *testing.T) {
+	t.Parallel()
+	// The plan cannot know that a lookup sees the effect of the command.
+	const state = `{{ lookup('pipe', 'cat ' ~ dir ~ '/conf') }}`
+	for name, task := range map[string]string{
+		"other argument":    `copy: {dest: "{{ dir }}/` + state + `", content: "{{ v.stdout }}"}`,
+		"rest of a command": `shell: "echo {{ v.stdout }} > {{ dir }}/` + state + `"`,
+		"environment":       `shell: "echo {{ v.stdout }} > {{ dir }}/$NAME", environment: {NAME: "` + state + `"}`,
+		"unknown condition": `copy: {dest: "{{ dir }}/` + state + `", content: a}, when: v.rc == 0`,
+		"rescue":            `block: [command: /bin/false], rescue: [copy: {dest: "{{ dir }}/` + state + `", content: a}]`,
+	} {
+		t.Run(name, func(t *testing.T) {
+			s := localSite(t)
+			s.plan(`[{hosts: h1, tasks: [{` + edit + `, register: v}, {` + task + `}]}]`)
+			s.volant("apply site.plan", 2, refusedText)
+			s.has("h1/edited", missing)
+		})
+	}
+}
+
+func TestSilencedTasksCountAsWork(t *testing.T) {
+	t.Parallel()
+	for task, code := range map[string]int{
+		`command: /opt/deploy.sh v2`:                             2,
+		`script: run.sh`:                                         2,
+		`file: {path: "{{ dir }}/conf", state: absent}`:          2,
+		`file: {path: "{{ dir }}/conf", state: touch}`:           2,
+		`command: "grep old {{ dir }}/conf"`:                     0,
+		`command: /opt/deploy.sh --status, register: deployment`: 0,
+	} {
+		s := localSite(t)
+		s.File("run.sh", "#!/bin/sh\n")
+		s.File("site.yml", `[{hosts: h1, tasks: [{`+task+`, changed_when: false}]}]`)
+		s.report(code)
+	}
+}
+
+func TestTasksThatDifferEachTimeAreApplied(t *testing.T) {
+	t.Parallel()
+	s := localSite(t)
+	s.put("h1/same", "same\n")
+	s.File("site.yml", `
+- hosts: h1
+  tasks:
+  - {name: touch, file: {path: "{{ dir }}/conf", state: touch}}
+  - {name: now, file: {path: "{{ dir }}", state: directory, modification_time: now}}
+  - {command: date +%N, register: time, changed_when: false}
+  - {name: stamp, copy: {dest: "{{ dir }}/stamp", content: "at {{ time.stdout }}"}}
+  - {name: log, shell: "echo ran >> {{ dir }}/log"}
+  - {name: converged, lineinfile: {path: "{{ dir }}/same", line: same}}
+  - {name: absent, file: {path: "{{ dir }}/default", state: absent}}
+`)
+	s.lists(s.report(2, "--out", "site.plan"), "change touch h1", "change now h1", "known_at_apply stamp h1", "not_evaluated log h1")
+	if err := os.Chtimes(filepath.Join(s.root, "h1/conf"), time.Unix(1e9, 0), time.Unix(1e9, 0)); err != nil {
+		t.Fatal(err)
+	}
+	s.volant("apply site.plan", 0)
+	s.has("h1/log", "ran\n")
+}
