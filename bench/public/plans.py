@@ -34,13 +34,14 @@ def read_report(file: Path) -> Any:
     return json.loads(gzip.decompress(file.read_bytes().partition(b'\n')[2]))['report']
 
 
+def allows_any(entry: Any) -> bool:
+    """Reports whether apply allows any arguments. Plans of 0.3.0 do so for the class known_at_apply, and have no details for it."""
+    return bool(entry.get('any_arguments') or entry['class'] == 'known_at_apply' and not entry.get('check') and not entry.get('arguments'))
+
+
 def count_tasks(entries: list[Any]) -> tuple[int, int]:
-    """Returns the number of tasks that are allowed with any arguments, and of all tasks."""
-    if any('check' in entry or 'any_arguments' in entry for entry in entries):
-        unbound = [entry for entry in entries if entry.get('any_arguments')]
-    else:  # 0.3.0 has neither key, and allows any arguments for this class.
-        unbound = [entry for entry in entries if entry['class'] == 'known_at_apply']
-    return len({entry['task']['id'] for entry in unbound}), len({entry['task']['id'] for entry in entries})
+    """Returns any_arguments and tasks of the plan's summary, which a saved plan does not contain."""
+    return len({entry['task']['id'] for entry in entries if allows_any(entry)}), len({entry['task']['id'] for entry in entries})
 
 
 def outcome(code: int, output: str) -> str:
