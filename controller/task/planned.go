@@ -16,6 +16,7 @@ func (x *HostTask) planItem() *plan.Item {
 		return nil
 	}
 	it := &plan.Item{Project: hook.Project(), Host: x.Host, Play: x.play, Task: x.Task, Keywords: x.Step.Keywords}
+	it.Secrets = x.planSecrets()
 	id, known := x.runner.identities.Load(x.Task)
 	if !known {
 		id = it.Project.Identify(x.play, x.Task)

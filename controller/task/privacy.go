@@ -7,6 +7,7 @@ import (
 	"syscall"
 	"unicode/utf8"
 
+	"volant/controller/change/plan/redact"
 	"volant/controller/events"
 	"volant/internal/py/value"
 	"volant/wire"
@@ -37,6 +38,15 @@ func (h *managedHost) hideSecrets(t *wire.Task) {
 	if found = slices.Compact(found); len(found) <= maxSecrets && !slices.ContainsFunc(found, func(s string) bool { return !utf8.ValidString(s) }) {
 		t.Secrets = found
 	}
+}
+
+// planSecrets returns what finds the secrets among the values that the task reads; nil unless the run makes a plan.
+func (x *HostTask) planSecrets() *redact.Task {
+	c := x.runner.Collector()
+	if c != nil && x.secrets == nil {
+		x.secrets = c.Secrets(x.Host, x.Task)
+	}
+	return x.secrets
 }
 
 // maxSecrets bounds the secrets of one sub-task. With more, it leaves no line in the host's log.

@@ -24,7 +24,7 @@ func (x *HostTask) scopeIn(ctx context.Context, v *vars.Context, search []string
 	opt.Sink, opt.Subdir, opt.Detached = x, subdir(x.Task), true
 	opt.Trust, opt.Source = x.trusted(), x.sourceOf
 	if x.runner.Collector() != nil {
-		opt.Reads = x.watch
+		opt.Reads, opt.Values = x.watch, x.planSecrets()
 	}
 	if x.Task.Role != nil {
 		opt.RolePath = x.Task.Role.Path

@@ -30,6 +30,7 @@ import (
 	"time"
 
 	"volant/controller/change/plan"
+	"volant/controller/change/plan/redact"
 	"volant/controller/compat"
 	"volant/controller/events"
 	"volant/controller/lang/compile"
@@ -75,6 +76,7 @@ type HostTask struct {
 	loopDoubts       map[string]plan.Doubt // see plan.Trial.LoopVariables
 	itemDoubts       []plan.Doubt          // by item, if they differ
 	asAtApply        bool                  // ansible_check_mode is false
+	secrets          *redact.Task          // see planSecrets
 
 	accumulator     accumulator
 	progress        progress

@@ -7,6 +7,7 @@ import (
 	"sync"
 	"sync/atomic"
 
+	"volant/controller/change/plan/redact"
 	"volant/controller/events"
 	"volant/controller/lang/playbook"
 	"volant/controller/record"
@@ -14,7 +15,10 @@ import (
 
 // Collector makes a plan of a check run. It is the run's Hook and one of its callbacks.
 type Collector struct {
-	secrets *record.Secrets
+	// PrivateDiffs has the masked diffs of private files computed. It is set before the run.
+	PrivateDiffs bool
+
+	secrets *redact.Secrets
 	key     *Key
 	files   files
 
@@ -60,13 +64,15 @@ type entryHosts struct {
 // NewCollector returns a Collector whose texts hide secrets.
 func NewCollector(secrets *record.Secrets) *Collector {
 	return &Collector{
-		secrets: secrets, hosts: map[string]*host{}, order: map[string]int{}, entries: map[entryKey]*entryHosts{}, bindings: map[Binding]map[*host]int{},
+		secrets: redact.New(secrets.Masker, UnknownValue),
+		hosts:   map[string]*host{}, order: map[string]int{}, entries: map[entryKey]*entryHosts{}, bindings: map[Binding]map[*host]int{},
 	}
 }
 
 // Begin notes the inputs of the run, before its first task.
 func (c *Collector) Begin(key *Key, s *Sources) {
 	c.key, c.sources, c.inputs, c.always, c.places = key, s, s.inputs(key), initialDoubts(s.RequestVariables), map[string]int{}
+	c.noteExtra(s.Extra)
 	for i, h := range s.Inventory.Hosts() {
 		c.places[h.Name] = i + 1
 	}
@@ -155,7 +161,7 @@ func (c *Collector) Finish(report Report, opt Options, recap *events.Stats) *Pla
 			key := [2]string{f.Task.ID, f.Message}
 			if _, known := same[key]; !known {
 				same[key] = len(report.Failures)
-				report.Failures = append(report.Failures, Failure{Task: c.hideTask(f.Task), Message: c.secrets.Hide(f.Message), Unreachable: f.Unreachable})
+				report.Failures = append(report.Failures, Failure{Task: c.hideTask(f.Task), Message: c.hide(f.Message), Unreachable: f.Unreachable})
 			}
 			report.Failures[same[key]].Hosts = append(report.Failures[same[key]].Hosts, h.name)
 		}

@@ -26,9 +26,9 @@ type entryKey struct {
 
 // describe returns the Task of an item.
 func (c *Collector) describe(it *Item) Task {
-	t := Task{ID: it.ID, Name: it.Shown.Name, Module: cmp.Or(it.Module, it.Task.Resolved, it.Task.ActionName()), Handler: it.Task.Handler}
+	t := Task{ID: it.ID, Name: c.taskName(it), Module: cmp.Or(it.Module, it.Task.Resolved, it.Task.ActionName()), Handler: it.Task.Handler}
 	if it.Play.Values != nil {
-		t.Play = it.Play.Values.Name
+		t.Play = playName(it.Play)
 	}
 	if pos := it.Task.Pos; pos.File != "" {
 		t.Path = fmt.Sprintf("%s:%d", strings.TrimPrefix(it.Project.Name(pos.File), installed), pos.Line)
@@ -73,7 +73,7 @@ func (c *Collector) expected(it *Item, t *Trial, f finding, readsOnly bool) *ent
 
 // forgetResult makes an item look as if check mode had not evaluated it.
 func forgetResult(it *Item, t *Trial) {
-	it.Outcome = &events.Outcome{Status: events.Skipped, Value: value.NewDict(0), Args: it.Args}
+	it.Outcome = &events.Outcome{Status: events.Skipped, Value: value.NewDict(0), Args: it.Args, Files: it.Outcome.Files}
 	t.Mode = NotAtAll
 }
 
@@ -219,7 +219,7 @@ func (c *Collector) report(names []string) []Entry {
 	entries := make([]Entry, len(sorted))
 	for i, g := range sorted {
 		entries[i] = Entry{
-			Class: g.class, Task: c.hideTask(g.task), Delegate: c.secrets.Hide(g.delegate), Check: g.check, Observed: g.observed, Reason: g.reason,
+			Class: g.class, Task: c.hideTask(g.task), Delegate: c.secrets.Task("", nil).Name(g.delegate), Check: g.check, Observed: g.observed, Reason: g.reason,
 			Caveat: g.caveat, AnyArguments: g.anyArguments, ReadsOnly: g.readsOnly,
 		}
 		if g.unknown != "" {

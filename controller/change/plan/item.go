@@ -10,6 +10,7 @@ import (
 
 	"lukechampine.com/blake3"
 
+	"volant/controller/change/plan/redact"
 	"volant/controller/events"
 	"volant/controller/lang/playbook"
 	"volant/internal/lazyregexp"
@@ -86,6 +87,9 @@ type Item struct {
 	// Destinations are the paths that a copy manages, and ByRoot says that its modules ran as root.
 	Destinations []string
 	ByRoot       bool
+
+	// Secrets has seen the values that the task has read. It may be nil.
+	Secrets *redact.Task
 
 	// State belongs to the Hook.
 	State any

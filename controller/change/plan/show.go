@@ -4,78 +4,135 @@ import (
 	"cmp"
 	"strings"
 
+	"volant/controller/change/plan/redact"
 	"volant/controller/events"
 	"volant/controller/lang/playbook"
+	"volant/controller/record"
+	"volant/internal/py/pyjson"
 	"volant/internal/py/value"
 )
 
 // Bounds of the texts of an entry.
 const (
-	maxArguments = 4 << 10
-	maxDiff      = 64 << 10
-	maxLabel     = 200
+	maxMessage = 4 << 10
+	maxDiff    = 64 << 10
+	maxLabel   = 200
+)
+
+// Sentences about what an entry leaves out.
+const (
+	withheldNoLog   = "The details are hidden by no_log."
+	withheldNoDiff  = "The content is hidden by `diff: false`."
+	withheldPrivate = "The content is hidden because the file is not known to be readable by everyone."
+	withheldLong    = "The end of a long argument is not shown."
 )
 
 // texts are the parts of an entry that are made of rendered values. They have no secrets.
 type texts struct {
 	item, args, diff        string
 	environment, becomeUser string
-	withheld                string // a sentence about what is left out
+	withheld                string // sentences about what is left out
+	// privateDiff is the masked diff of a private file, if Collector.PrivateDiffs is set. It is no part of an Entry.
+	privateDiff string
 }
 
 // all returns the texts in which the name of a host may appear.
 func (s *texts) all() []*string {
-	return []*string{&s.item, &s.args, &s.diff, &s.environment, &s.becomeUser}
+	return []*string{&s.item, &s.args, &s.diff, &s.environment, &s.becomeUser, &s.privateDiff}
 }
 
 // show returns the texts of an item. args are its arguments, which may contain UnknownValue, or be
-// nil. hidden says that the item has text that must not be shown.
+// nil. hidden says that the item has text that must not be shown, and that holdsSecret may not recognize.
 func (c *Collector) show(it *Item, t *Trial, args *value.Dict) (s texts, hidden bool) {
-	if t.NoLog {
-		return texts{withheld: "The details are hidden by no_log."}, true
+	m := it.Secrets
+	if m == nil {
+		m = c.Secrets(it.Host, it.Task)
 	}
-	outcome := *it.Outcome
-	outcome.Args = args
-	shown := c.secrets.Show(it.Host, &outcome, t.Label)
-	s.diff = shortened(strings.ReplaceAll(withoutTmp(shown.Diff), it.Project.Dir+"/", ""), maxDiff)
-	s.args, s.becomeUser = shortened(shown.Args, maxArguments), it.BecomeUser
+	if it.noLog(t) {
+		s.args, _ = m.JSON(literalDestinations(it.Task), redact.Arguments{})
+		s.withheld = withheldNoLog
+		return s, true
+	}
+	outcome := events.Outcome{Args: args}
+	if it.Outcome != nil {
+		outcome.Value, outcome.Files = it.Outcome.Value, it.Outcome.Files
+	}
+	diffs, noDiff := record.Diffs(outcome.Value), it.noDiff(t)
+	// A task that did not reach its file has only text from the project.
+	private := record.PrivateFile(&outcome) && (outcome.Files != nil || len(diffs) > 0 || args.Has("mode"))
+	if noDiff && (args.Has("dest") || args.Has("path")) || private {
+		args, hidden = withoutContent(args)
+	}
+	var cut bool
+	s.args, cut = m.JSON(args, redact.Arguments{Shell: it.short() != "command", Secret: noLogOptions(it, outcome.Value)})
+	if it.Environment.Len() > 0 {
+		s.environment, _ = m.JSON(it.Environment, redact.Arguments{})
+	}
+	s.becomeUser = m.Name(it.BecomeUser)
+	if !noDiff {
+		hidden = c.showDiffs(&s, m, it, diffs, private) || hidden
+	}
 	switch {
-	case shown.Private:
-		s.withheld = "The content is hidden because the file is not known to be readable by everyone."
-	case s.diff == "" && len(it.Effect(it.Outcome.Value)) > 0:
-		s.withheld = "The differences are in secrets."
-	default:
-		s.item = shortened(shown.Label, maxLabel)
+	case hidden && noDiff:
+		s.withheld = withheldNoDiff
+	case hidden:
+		s.withheld = withheldPrivate
+	case t.Label != nil: // it often has the content
+		s.item = shortened(m.Label(t.Label), maxLabel)
 	}
-	return s, shown.Private
+	if cut {
+		s.withheld = strings.TrimSpace(s.withheld + " " + withheldLong)
+	}
+	return s, hidden
+}
+
+// showDiffs sets the diffs of an item. It reports whether the content of a private file is left out.
+func (c *Collector) showDiffs(s *texts, m *redact.Task, it *Item, diffs []*value.Dict, private bool) (hidden bool) {
+	var shown, secret strings.Builder
+	for _, d := range diffs {
+		before, _ := d.Str("before")
+		after, _ := d.Str("after")
+		prepared, _ := d.Str("prepared")
+		text := events.DiffText(d)
+		if !private || before == after && prepared == "" {
+			shown.WriteString(m.Diff(text, before, after))
+			continue
+		}
+		hidden = true
+		shown.WriteString(m.Diff(redact.PublicKeys(text)))
+		if c.PrivateDiffs {
+			secret.WriteString(m.Diff(text, before, after))
+		}
+	}
+	portable := func(diff string) string {
+		return shortened(record.Printable(strings.ReplaceAll(withoutTmp(diff), it.Project.Dir+"/", "")), maxDiff)
+	}
+	s.diff, s.privateDiff = portable(shown.String()), portable(secret.String())
+	return hidden
 }
 
 // fill sets the texts of an entry when the run has ended, and more secrets are known.
 func (c *Collector) fill(e *Entry, s texts) {
-	hide := c.secrets.Hide
-	e.Item, e.Args, e.Diff = hide(s.item), hide(s.args), hide(s.diff)
-	e.Environment, e.BecomeUser = hide(s.environment), hide(s.becomeUser)
-	e.Reason = strings.TrimSpace(e.Reason + " " + s.withheld)
-}
-
-func (c *Collector) holdsSecret(host string, text []byte) bool {
-	if c.key.secret { // then it makes no difference
-		return false
+	m := c.secrets.Task("", nil)
+	again := func(object string, shell bool) string {
+		v, _ := pyjson.DecodeString(object) // nil for ""
+		d, ok := v.(*value.Dict)
+		if !ok {
+			return m.Again(object)
+		}
+		object, _ = m.JSON(d, redact.Arguments{Shell: shell, Masked: true})
+		return object
 	}
-	s := string(text)
-	return c.secrets.For(host).Hide(s) != s || mayAssignSecret(s)
-}
-
-func (c *Collector) hideTask(t Task) Task {
-	t.Name, t.Play = c.secrets.Hide(t.Name), c.secrets.Hide(t.Play)
-	return t
+	e.Item, e.Args, e.Diff = m.Again(s.item), again(s.args, true), m.DiffAgain(s.diff)
+	e.Environment, e.BecomeUser = again(s.environment, false), m.Name(s.becomeUser)
+	e.Reason = strings.TrimSpace(m.Again(e.Reason) + " " + s.withheld)
 }
 
 // failure describes a result that may end the run of a host.
 func (c *Collector) failure(r events.Result) *Failure {
 	f := &Failure{Unreachable: r.Status == events.Unreachable, Task: Task{Name: r.Task.Name, Module: r.Task.Action}}
 	if t, ok := r.Task.Source.(*playbook.Task); ok {
-		f.Task = c.describe(&Item{Identity: c.sources.Project.Identify(c.play, t), Project: c.sources.Project, Play: c.play, Task: t, Shown: r.Task})
+		f.Task = c.describe(&Item{Identity: c.sources.Project.Identify(c.play, t), Project: c.sources.Project, Play: c.play, Task: t, Shown: r.Task, Host: r.Host})
 	}
 	result := r.Value
 	if items, ok := result.Lookup("results").(*value.List); ok {
@@ -86,10 +143,10 @@ func (c *Collector) failure(r events.Result) *Failure {
 			}
 		}
 	}
-	f.Message = "The details are hidden by no_log."
+	f.Message = withheldNoLog
 	if !r.Task.NoLog && !r.Value.Bool("_ansible_no_log") {
 		text := value.Str(cmp.Or(result.Lookup("msg"), result.Lookup("reason"), "The task failed."))
-		f.Message = shortened(c.secrets.For(r.Host).Hide(text), maxArguments)
+		f.Message = shortened(c.secrets.Task(r.Host, nil).Message(text), maxMessage)
 	}
 	return f
 }

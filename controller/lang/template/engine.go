@@ -174,6 +174,8 @@ type ScopeOptions struct {
 	// Reads is told of each variable that is read: of another host, or of the scope's own if host
 	// is "". A fact has the prefix ansible_. May be nil.
 	Reads func(host, name string)
+	// Values is told of the values that templates read. May be nil.
+	Values ValueWatcher
 }
 
 // Scope renders for one task on one host. It is used by one goroutine at a

@@ -36,6 +36,9 @@ func (v *factVars) Item(_ *jinja.Context, key any) (any, bool, error) {
 	if !ok {
 		return nil, false, nil
 	}
+	if v.s.opt.Values != nil {
+		v.s.opt.Values.Variable(value.Str(key), out)
+	}
 	if name, isText := value.Text(key); !isText || !v.f.Trusted(name, out) {
 		v.s.readFacts()
 	}

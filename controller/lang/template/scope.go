@@ -76,6 +76,9 @@ func (s *Scope) resolve(name string) (any, bool, error) {
 		}
 	}
 	v, err := s.Value(v)
+	if s.opt.Values != nil {
+		s.opt.Values.Variable(name, v)
+	}
 	return v, true, err
 }
 
@@ -140,6 +143,9 @@ func (s *Scope) Template(t *value.Template) (any, error) {
 	if err != nil {
 		delete(s.done, t)
 		return nil, err
+	}
+	if s.opt.Values != nil {
+		s.opt.Values.Rendered(t, v)
 	}
 	if u, ok := v.(*value.Undefined); ok && errors.Is(u.Err, errRecursion) {
 		delete(s.done, t) // what failed on the way into a loop may do outside it

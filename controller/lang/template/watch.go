@@ -9,6 +9,14 @@ import (
 // Unrepeatable is the name that ScopeOptions.Reads gets for the time or a random value.
 const Unrepeatable = "()"
 
+// ValueWatcher sees the values that templates read. Containers may hold templates that are not rendered yet.
+type ValueWatcher interface {
+	// Variable is called with the value of each variable or fact that is read.
+	Variable(name string, v any)
+	// Rendered is called with the result of each template in a value.
+	Rendered(source *value.Template, v any)
+}
+
 // reads reports a variable to ScopeOptions.Reads.
 func (s *Scope) reads(name string) {
 	if s.opt.Reads != nil {

@@ -1,0 +1,135 @@
+package redact
+
+import (
+	"strings"
+
+	"volant/internal/lazyregexp"
+)
+
+var (
+	// knownLead matches what stands before a password in the commands of well-known programs.
+	knownLead = lazyregexp.New(`\bsshpass +-p *|\bcurl\b(?:[^;|&\n]|\\\n)*?\s(?:-[a-zA-Z]*[uU] *|--(?:proxy-)?user[ =])["']?[^\s:"']*:` +
+		`|\b(?:mysql|mariadb)[\w-]* (?:[^;|&\n]*? )??-p|\b(?:(?:docker|podman|helm|az|oc) [^;|&\n]*?login|mongo\w*)\b[^;|&\n]*? -p +` +
+		`|\bredis-cli\b[^;|&\n]*? -a +|\bldap\w+\b[^;|&\n]*? -w +|\bhtpasswd +-\w*b\w* +\S+ +\S+ +|(?i:\bidentified (?:with \w+ )?by +)`)
+	// knownSecret matches, or captures, secrets that have a form of their own.
+	knownSecret = lazyregexp.New(`://[^/\s:@"'<>]*:([^/\s"'<>]+)@|https?://([^/\s:@"'<>]{16,})[:@](?:[^/\s@]*@)?` +
+		`|[?&](?i:[\w.-]*signature|sig)=([^&\s"'#<>]+)|\bBearer +([\w.~+/=-]{12,})|\becho +["']?[\w.-]+:([^\s"']+)["']? *\| *(?:sudo +)?chpasswd` +
+		`|(\$(?:[156y]|2[abxy]|apr1|argon2\w+|pbkdf2[\w-]*)\$[\w./$=,+-]{20,})`)
+	privateKey = lazyregexp.New(`(?s)-----BEGIN [A-Z\d ]*PRIVATE KEY[A-Z ]*-----\s*([\w+/=\s:,\\.-]+?)\s*(?:-----END |$)`)
+
+	name = lazyregexp.New(`[\w.-]+`)
+	// assignment matches what is between a name and its value.
+	assignment = lazyregexp.New(`^\\?["']?\]?[ \t]*(?:=>|:=|=|:)[ \t]*`)
+	secondArg  = lazyregexp.New(`^["'], *`)
+	lastWord   = lazyregexp.New(`^[ \t]+\S+[ \t\r]*(?:\n|$)`)
+	netrcLogin = lazyregexp.New(`\blogin \S+ $`)
+	quotedText = lazyregexp.New(`^(?:'[^'\n]*'|"(?:[^"\\\n]|\\.)*")+`)
+	endOfWord  = lazyregexp.New(`[\s"']|\\[n"]|[&;,][\w.-]+=|</`)
+	scheme     = lazyregexp.New(`^(?i:bearer|basic|token|digest|negotiate|apikey) +`)
+)
+
+// markPositions marks the values that are secrets because of what stands before them.
+func (x *text) markPositions() {
+	for _, at := range knownLead.FindAllStringIndex(x.s, -1) {
+		x.markValue(at[1], false)
+	}
+	for _, at := range knownSecret.FindAllStringSubmatchIndex(x.s, -1) {
+		for i := 2; i < len(at); i += 2 {
+			host := i == 4 && at[i] >= 0 && x.s[at[1]-1] != '@' // a long name with a port
+			if at[i] >= 0 && !host && !reference.MatchString(x.s[at[i]:at[i+1]]) {
+				x.mark(at[i], at[i+1])
+			}
+		}
+	}
+	if strings.Contains(x.s, "PRIVATE KEY") {
+		for _, at := range privateKey.FindAllStringSubmatchIndex(x.s, -1) {
+			x.markKey(at[2], at[3])
+		}
+	}
+	if !mayNameSecret(x.s) {
+		return
+	}
+	for _, at := range name.FindAllStringIndex(x.s, -1) {
+		if secretName(x.s[at[0]:at[1]]) {
+			x.markNamed(at[0], at[1])
+		}
+	}
+}
+
+// markKey hides the lines of a private key, except those with several words, which could be commands.
+func (x *text) markKey(start, end int) {
+	for line := range strings.Lines(x.s[start:end]) {
+		word := strings.TrimSpace(line)
+		if word != "" && (!strings.Contains(word, " ") || len(word) > 200) {
+			at := start + strings.Index(line, word)
+			x.hide(at, at+len(word))
+		}
+		start += len(line)
+	}
+}
+
+// markNamed marks the value, if any, that follows the name of a secret.
+func (x *text) markNamed(start, end int) {
+	before, after := x.before(start), x.after(end)
+	option := x.s[start] == '-'
+	assigns := assignment.FindString(after)
+	blanks := len(after) - len(strings.TrimLeft(after, " \t"))
+	next := after[blanks:]
+	switch {
+	case strings.HasSuffix(before, "/"): // the end of a path
+	case assigns != "":
+		comparison := strings.HasPrefix(after[len(assigns):], "=")
+		phrase := !option && strings.ContainsAny(assigns, ": ") && !strings.ContainsAny(assigns, `"'`)
+		if !comparison && (!strings.HasSuffix(assigns, "= ") || assigns[0] != '=' || x.kind < command) {
+			x.markValue(end+len(assigns), phrase && (x.quoteAt(start) != 0 || x.kind < command && x.startsLine(start)))
+		}
+	case strings.HasSuffix(before, "<") && strings.HasPrefix(after, ">"):
+		x.markValue(end+1, false)
+	case secondArg.MatchString(after):
+		if option || strings.HasSuffix(strings.TrimRight(before, `"' `), "(") {
+			x.markValue(end+len(secondArg.FindString(after)), false)
+		}
+	case blanks == 0 || next == "" || next[0] == '-' || strings.HasSuffix(x.s[start:end], "passwd") && !option:
+	case option, (next[0] == '"' || next[0] == '\'') && next[0] != x.quoteAt(end), netrcLogin.MatchString(before),
+		x.kind == content && x.startsLine(start) && lastWord.MatchString(after):
+		x.markValue(end+blanks, false)
+	}
+}
+
+// markValue marks the quoted text or the word at an offset. A phrase extends to the open quote's end or the line's.
+func (x *text) markValue(start int, phrase bool) {
+	rest, _, _ := strings.Cut(x.s[start:min(len(x.s), start+maxSecret)], "\n")
+	open, quoted := x.quoteAt(start), quotedText.FindString(rest)
+	switch {
+	case strings.HasPrefix(rest, `\"`): // JSON inside double quotes
+		start += 2
+		rest, _, _ = strings.Cut(rest[2:], `\"`)
+	case quoted != "" && quoted[0] != open:
+		start, rest = start+1, quoted[1:len(quoted)-1]
+	case phrase && open != 0:
+		rest, _, _ = strings.Cut(rest, string(open))
+	case phrase:
+		rest = strings.TrimRight(rest, ",; \t\r")
+	default:
+		start += len(scheme.FindString(rest))
+		rest = rest[len(scheme.FindString(rest)):]
+		end := endOfWord.FindStringIndex(rest)
+		if end != nil {
+			rest = rest[:end[0]]
+		}
+		operator := strings.IndexAny(rest, ";&|<>)")
+		if x.kind == shell && open == 0 && operator >= 0 {
+			rest = rest[:operator]
+		}
+		rest = strings.TrimRight(rest, ",;)}")
+	}
+	end := start + len(rest)
+	start += len(scheme.FindString(rest))
+	v := x.s[start:end]
+	if v != "" && !isPublic(v) && !reference.MatchString(v) && (len(v) > 3 || digits.FindString(v) != v) {
+		x.mark(start, end)
+	}
+}
+
+// maxSecret bounds the value that one name is searched for.
+const maxSecret = 16 << 10

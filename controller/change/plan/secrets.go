@@ -1,0 +1,132 @@
+package plan
+
+import (
+	"strings"
+
+	"volant/controller/change/plan/redact"
+	"volant/controller/lang/playbook"
+	"volant/controller/lang/template"
+	"volant/internal/py/value"
+)
+
+// Secrets returns what finds the secrets among the values that a task reads on a host.
+func (c *Collector) Secrets(host string, t *playbook.Task) *redact.Task {
+	return c.secrets.Task(host, t.Args)
+}
+
+// noteExtra takes the extra variables, all of which records hide. With a vault password, they may
+// come from an encrypted file.
+func (c *Collector) noteExtra(extra *value.Dict) {
+	if !c.key.secret {
+		c.secrets.NotConfidential(extra)
+	}
+}
+
+// holdsSecret reports whether a secret could be guessed from a fast digest of a text.
+func (c *Collector) holdsSecret(host string, text []byte) bool {
+	if c.key.secret { // then it makes no difference
+		return false
+	}
+	s := string(text)
+	return mayAssignSecret(s) || c.secrets.Holds(host, s)
+}
+
+// hide masks the secrets that are known by now in a text that is literal or masked already.
+func (c *Collector) hide(text string) string { return c.secrets.Task("", nil).Again(text) }
+
+func (c *Collector) hideTask(t Task) Task {
+	t.Name, t.Play = c.hide(t.Name), c.hide(t.Play)
+	return t
+}
+
+func (c *Collector) taskName(it *Item) string {
+	if it.Shown.Templated {
+		return c.secrets.Task(it.Host, nil).Message(it.Shown.Name)
+	}
+	return it.Shown.Name
+}
+
+// playName returns the name of a play, or its source if that reads a secret: no task sees those reads.
+func playName(play *playbook.Play) string {
+	source := play.Keywords.Text(playbook.Name)
+	if redact.ReadsSecret(source) {
+		return source
+	}
+	return play.Values.Name
+}
+
+// noLog reports whether an item has no_log. If it has not started, a template counts as true.
+func (it *Item) noLog(t *Trial) bool {
+	if t.NoLog || it.Shown != nil && it.Shown.NoLog || it.Outcome != nil && it.Outcome.Value.Bool("_ansible_no_log") {
+		return true
+	}
+	written := it.Keywords.Value(playbook.NoLog)
+	on, literal := playbook.ToBool(written)
+	return on || written != nil && !literal && !t.Started
+}
+
+// noDiff reports whether an item has `diff: false`. If it has not started, a template counts as false.
+func (it *Item) noDiff(t *Trial) bool {
+	written := it.Keywords.Value(playbook.Diff)
+	on, literal := playbook.ToBool(written)
+	return written != nil && !on && (literal || !t.Started || !it.Shown.Diff)
+}
+
+// literalDestinations returns the arguments of a task that say what it acts on and are no templates.
+func literalDestinations(t *playbook.Task) *value.Dict {
+	shown := value.NewDict(0)
+	for name, written := range t.Args.All() {
+		v, literal := template.Constant(written)
+		if literal && redact.Destinations[value.Str(name)] {
+			shown.Set(value.Str(name), v)
+		}
+	}
+	return shown
+}
+
+// withoutContent hides the arguments that become part of a file, unless they are public keys.
+func withoutContent(args *value.Dict) (shown *value.Dict, hidden bool) {
+	shown = args.Clone()
+	for name := range redact.Contents {
+		v := args.Lookup(name)
+		text, _ := value.Text(v)
+		if v != nil && v != "" && text != UnknownValue && !redact.IsPublicKeys(text) {
+			shown.Set(name, redact.Hidden)
+			hidden = true
+		}
+	}
+	return shown, hidden
+}
+
+// noLogValue is what a module returns in place of the value of an option with no_log.
+const noLogValue = "VALUE_SPECIFIED_IN_NO_LOG_PARAMETER"
+
+// noLogOptions returns the options that a module has masked in its result. Those of built-in
+// modules are known by their names, so a host cannot hide one of their other arguments.
+func noLogOptions(it *Item, result *value.Dict) map[string]bool {
+	invocation, _ := result.Lookup("invocation").(*value.Dict)
+	reported, _ := invocation.Lookup("module_args").(*value.Dict)
+	if strings.HasPrefix(it.Module, "ansible.builtin.") {
+		return nil
+	}
+	options := map[string]bool{}
+	var collect func(name string, v any)
+	collect = func(name string, v any) {
+		switch v := v.(type) {
+		case *value.Dict:
+			for key, item := range v.All() {
+				collect(value.Str(key), item)
+			}
+		case *value.List:
+			for _, item := range v.Items {
+				collect(name, item)
+			}
+		default:
+			if value.Str(v) == noLogValue && !redact.Destinations[name] {
+				options[name] = true
+			}
+		}
+	}
+	collect("", reported)
+	return options
+}
