@@ -69,6 +69,10 @@ const UndoRecord = "VOLANT_UNDO_RECORD"
 // be reached fails by itself, and does not make the plan stale for the others.
 const PartOfPlan = "VOLANT_PART_OF_PLAN"
 
+// PlanRecipient is the environment variable with the age recipient to which volant plan encrypts the
+// diffs of private files. Without it, a plan has none.
+const PlanRecipient = "VOLANT_PLAN_RECIPIENT"
+
 // Rollout is the environment variable with wire.UndoScope.Rollout. It is set for the waves of a rollout with on_failure: undo.
 const Rollout = "VOLANT_ROLLOUT"
 

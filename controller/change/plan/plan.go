@@ -11,6 +11,8 @@ type Plan struct {
 	Options  Options   `json:"options"`
 	Inputs   Inputs    `json:"inputs"`
 	Bindings []Binding `json:"bindings"`
+	// Private has the diffs of private files in age format; see SealPrivate.
+	Private []byte `json:"private,omitempty"`
 
 	payload []byte // as it is stored
 }

@@ -61,6 +61,8 @@ type Entry struct {
 	Item     string `json:"item,omitempty"`      // the label of a loop's item
 	Args     string `json:"arguments,omitempty"` // rendered, as a JSON object
 	Diff     string `json:"diff,omitempty"`      // a unified diff, without color
+	// PrivateDiff is the diff of a private file. It is in no format, and only SealPrivate stores it.
+	PrivateDiff string `json:"-"`
 	// Environment, a JSON object, and BecomeUser are the rendered keywords, if the task has them.
 	Environment string `json:"environment,omitempty"`
 	BecomeUser  string `json:"become_user,omitempty"`

@@ -142,6 +142,7 @@ func (e *Executor) asRemediation(s model.RunSpec) (model.RunSpec, error) {
 	}
 	d := s.Definition
 	d.SSHKey, d.RevertOnLockout, d.Plan, d.Watch, d.Rollout, d.Slices = now.SSHKey, now.RevertOnLockout, now.Plan, now.Watch, nil, 0
+	d.PlanPrivateDiffs = now.PlanPrivateDiffs
 	s.Rules = RulesOf(j)
 	s.Rules.Retry = false
 	return s, nil

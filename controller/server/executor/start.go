@@ -73,6 +73,9 @@ func (e *Executor) start(ctx context.Context, q *model.Request, running []*model
 	if err == nil {
 		err = e.passUndoData(ctx, spec, cmd, files)
 	}
+	if err == nil {
+		err = e.passPlanRecipient(spec, cmd)
+	}
 	var watch []string
 	if err == nil {
 		watch, err = e.watchEnviron(ctx, spec)

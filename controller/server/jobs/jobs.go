@@ -77,6 +77,8 @@ type Job struct {
 	OnFailure yamlfile.At[string] `yaml:"on_failure" doc:"The job that runs after a step has failed"`
 	Slices    int                 `yaml:"slices" doc:"Split the hosts into this many runs, which servers execute side by side"`
 
+	PlanPrivateDiffs bool `yaml:"plan_private_diffs" doc:"Show the diffs of private files in a plan to those who may approve it, with secrets masked"`
+
 	Watch     Watch     `yaml:"watch" doc:"Agents watch what the last run managed, and a change starts a check: true, or {root: true}"`
 	Remediate Remediate `yaml:"remediate" doc:"Repair drift with the commit that was last applied to the host: true, or options such as {grace: 10m}"`
 	Alerts    *Alerts   `yaml:"alerts" doc:"Run the job on the hosts of matching alerts from Alertmanager"`

@@ -83,4 +83,10 @@ func (j *Job) checkPipeline(f *yamlfile.File, n *yaml.Node) {
 		j.Plan = true
 		j.checkRollout(f)
 	}
+	if j.PlanPrivateDiffs && (!j.Plan || j.Approve == "" && len(j.Approvals()) == 0) {
+		j.PlanPrivateDiffs = false
+		if own["plan_private_diffs"] != nil {
+			wrong("plan_private_diffs", "requires a plan and an approval. Set plan: true or rollout, and approve")
+		}
+	}
 }

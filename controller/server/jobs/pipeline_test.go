@@ -129,3 +129,20 @@ adhoc:
 		}
 	}
 }
+
+func TestPrivateDiffsNeedAPlanAndAnApproval(t *testing.T) {
+	got, errs := parsePipelines(t, `
+defaults: {playbook: p.yml, plan_private_diffs: true}
+jobs:
+  approved: {plan: true, approve: leads}
+  waves: {rollout: {waves: [1, {approve: leads}, 100%]}}
+  plain: {approve: leads}
+  unapproved: {plan: true, plan_private_diffs: true}
+`)
+	if !got["approved"].PlanPrivateDiffs || !got["waves"].PlanPrivateDiffs || got["plain"].PlanPrivateDiffs {
+		t.Error("expected the default to apply only to jobs with a plan and an approval")
+	}
+	if strings.Count(errs, "\n") != 1 || !strings.Contains(errs, "Job unapproved: plan_private_diffs requires a plan and an approval") {
+		t.Errorf("expected one error, for the job unapproved, got %q", errs)
+	}
+}

@@ -62,6 +62,8 @@ type Definition struct {
 	OnFailure string   `json:"on_failure,omitempty" doc:"The job that runs after a step has failed"`
 	Slices    int      `json:"slices,omitempty"`
 
+	PlanPrivateDiffs bool `json:"plan_private_diffs,omitempty" doc:"Those who may approve a run see the diffs of private files in its plan"`
+
 	Watch *Watch `json:"watch,omitempty"`
 
 	// ExtraVars are Vars and Prompts as the run gets them. They are not stored: in those two, values

@@ -8,11 +8,18 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+
+	"filippo.io/age"
 )
 
 // UndoIdentity returns the age identity for the undo data of a project's runs.
 func (m *Manager) UndoIdentity(project string) (string, error) {
 	return m.secrets.UndoIdentity(project)
+}
+
+// PlanIdentity returns the age identity for the private diffs in a project's plans.
+func (m *Manager) PlanIdentity(project string) (*age.X25519Identity, error) {
+	return m.secrets.PlanIdentity(project)
 }
 
 // Restore checks out an earlier commit again, so that At finds it. The commit must be an ancestor

@@ -8,7 +8,7 @@ import (
 	"filippo.io/age"
 )
 
-// undoPrefix starts the name of a project's undo identity among the sealed secrets. No secret can
+// undoPrefix starts the name of a project's identities among the sealed secrets. No secret can
 // have such a name, and no project is granted it. Earlier releases keep it when they change the key.
 const undoPrefix = "undo identity/"
 
@@ -27,7 +27,21 @@ func takeIdentities(all map[string]Entry) map[string]Entry {
 // UndoIdentity returns the age identity that decrypts the undo data of a project's runs. The first
 // call creates it.
 func (s *Store) UndoIdentity(project string) (string, error) {
-	name := undoPrefix + project
+	return s.identity(undoPrefix + project)
+}
+
+// PlanIdentity returns the age identity that decrypts the private diffs in a project's plans. Unlike
+// that of undo data, no run gets it. The first call creates it.
+func (s *Store) PlanIdentity(project string) (*age.X25519Identity, error) {
+	text, err := s.identity(undoPrefix + project + "/plans") // no project has a slash in its name
+	if err != nil {
+		return nil, err
+	}
+	return age.ParseX25519Identity(strings.TrimSpace(text))
+}
+
+// identity returns the identity with a name, which it creates if there is none.
+func (s *Store) identity(name string) (string, error) {
 	var createErr error
 	for attempt := 0; ; attempt++ {
 		all, _, err := s.sealed.open()
