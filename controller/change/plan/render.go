@@ -154,6 +154,14 @@ func byHosts(resources []*TaskResource) (groups []*hostGroup) {
 	return groups
 }
 
+// Grouped divides resources into groups with the same hosts, as Text does.
+func Grouped(resources []*TaskResource) (groups [][]*TaskResource) {
+	for _, g := range byHosts(resources) {
+		groups = append(groups, g.resources)
+	}
+	return groups
+}
+
 // hostList names the first hosts and counts all.
 func hostList(hosts []string) string {
 	const shown = 10

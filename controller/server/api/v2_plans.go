@@ -5,6 +5,7 @@ import (
 	"context"
 
 	"volant/controller/change/plan"
+	"volant/controller/server/model"
 )
 
 // Plan is what a check run found, and what a run is held to.
@@ -14,6 +15,20 @@ type Plan struct {
 	Hosts    List[string]      `json:"hosts"`
 	Entries  List[PlanEntry]   `json:"entries" doc:"In the order of the tasks"`
 	Failures List[PlanFailure] `json:"failures" doc:"The hosts that could not be planned"`
+
+	Resources List[PlanResource] `json:"resources" doc:"What the entries act on, in the order of the tasks"`
+}
+
+// PlanResource is one thing on some hosts that a task acts on.
+type PlanResource struct {
+	Action     string       `json:"action" enum:"add,change,remove,run,restart,may_change,read"`
+	Kind       string       `json:"kind" doc:"Such as file, package or command"`
+	Name       string       `json:"name" doc:"A path, a name or a command line"`
+	Attributes string       `json:"attributes,omitempty" doc:"Such as 0644 root:root"`
+	Notes      List[string] `json:"notes,omitempty"`
+	Details    List[string] `json:"details,omitempty" doc:"Lines with further arguments and the diff"`
+	Task       PlanTask     `json:"task"`
+	Hosts      List[string] `json:"hosts"`
 }
 
 // PlanSummary has the totals of a plan.
@@ -26,6 +41,15 @@ type PlanSummary struct {
 	Changes        int `json:"change_count"`
 	Unevaluated    int `json:"not_evaluated_count"`
 	AtApply        int `json:"known_at_apply_count"`
+
+	ToAdd        int `json:"add_resource_count"`
+	ToChange     int `json:"change_resource_count"`
+	ToRemove     int `json:"remove_resource_count"`
+	MayChange    int `json:"may_change_resource_count"`
+	Commands     int `json:"run_resource_count"`
+	Restarts     int `json:"restart_resource_count"`
+	Tasks        int `json:"task_count"`
+	AnyArguments int `json:"any_arguments_task_count" doc:"The tasks that the run is allowed with any arguments"`
 }
 
 // PlanTask is a task of a plan.
@@ -42,6 +66,13 @@ type PlanEntry struct {
 	Diff      string       `json:"diff,omitempty"`
 	Reason    string       `json:"reason,omitempty" doc:"Why it is not a change, or why its diff is not shown"`
 	ReadsOnly bool         `json:"reads_only" doc:"The task declares that it changes nothing"`
+
+	Environment  string       `json:"environment,omitempty" doc:"A JSON object"`
+	BecomeUser   string       `json:"become_user,omitempty"`
+	Check        string       `json:"check,omitempty" enum:"changed,unchanged,not_evaluated" doc:"What check mode reported. Plans of 0.3.0 lack it"`
+	Caveat       string       `json:"caveat,omitempty" doc:"Why the run may do something else than check mode reported"`
+	Unknown      List[string] `json:"unknown_arguments,omitempty" doc:"The arguments with values that are known only at apply"`
+	AnyArguments bool         `json:"any_arguments" doc:"The run is allowed the task with any arguments"`
 }
 
 // PlanFailure is an error that ended the plan of some hosts.
@@ -56,9 +87,18 @@ func planOf(r *plan.Report) Plan {
 	s := r.Summary()
 	return Plan{
 		Run: r.Run, Hosts: r.Hosts,
-		Summary: PlanSummary{s.Hosts, s.FailedHosts, s.ChangedHosts, s.UncertainHosts, s.UnchangedHosts, s.Changes, s.Unevaluated, s.AtApply},
+		Summary: PlanSummary{
+			s.Hosts, s.FailedHosts, s.ChangedHosts, s.UncertainHosts, s.UnchangedHosts, s.Changes, s.Unevaluated, s.AtApply,
+			s.ToAdd, s.ToChange, s.ToRemove, s.MayChange, s.Commands, s.Restarts, s.Tasks, s.AnyArguments,
+		},
+		Resources: each(r.Resources(), func(r plan.TaskResource) PlanResource {
+			return PlanResource{string(r.Action), r.Kind, r.Name, r.Attributes, r.Notes, r.Details, PlanTask(r.Task), r.Hosts}
+		}),
 		Entries: each(r.Entries, func(e plan.Entry) PlanEntry {
-			return PlanEntry{string(e.Class), PlanTask(e.Task), e.Hosts, e.Delegate, e.Item, e.Args, e.Diff, e.Reason, e.ReadsOnly}
+			return PlanEntry{
+				string(e.Class), PlanTask(e.Task), e.Hosts, e.Delegate, e.Item, e.Args, e.Diff, e.Reason, e.ReadsOnly,
+				e.Environment, e.BecomeUser, string(e.Check), e.Caveat, e.Unknown, e.AllowsAny(),
+			}
 		}),
 		Failures: each(r.Failures, func(f plan.Failure) PlanFailure {
 			return PlanFailure{PlanTask(f.Task), f.Hosts, f.Message, f.Unreachable}
@@ -67,26 +107,16 @@ func planOf(r *plan.Report) Plan {
 }
 
 func (v *v2) plans() {
-	planOperations(v, "/requests/{id}", "request", func(ctx context.Context, in *ByID[int64]) (*plan.Report, error) {
+	planOperations(v, "/requests/{id}", "request", func(ctx context.Context, in *ByID[int64]) (string, *model.Request, error) {
 		q, err := v.Executor.Request(ctx, in.ID)
-		if err != nil {
-			return nil, err
-		}
-		return v.Executor.PlanOf(ctx, q)
+		return "", q, err
 	})
-	planOperations(v, "/runs/{run}", "run", func(ctx context.Context, in *RunInput) (*plan.Report, error) {
+	planOperations(v, "/runs/{run}", "run", func(ctx context.Context, in *RunInput) (string, *model.Request, error) {
 		_, s, err := v.History.Summary(ctx, in.Run)
 		if err != nil {
-			return nil, err
+			return "", nil, err
 		}
-		if q := v.requestOfRun(ctx, s.Request, in.Run, s.Begun); q != nil && q.Options.Plan != nil {
-			return v.Executor.PlanOf(ctx, q)
-		}
-		made, err := v.History.PlanOf(ctx, in.Run)
-		if err != nil {
-			return nil, err
-		}
-		return &made.Report, nil
+		return in.Run, v.requestOfRun(ctx, s.Request, in.Run, s.Begun), nil
 	})
 }
 
@@ -96,9 +126,17 @@ type markdown struct {
 }
 
 // planOperations registers the two formats of the plan of a resource.
-func planOperations[I any](v *v2, path, noun string, find func(context.Context, *I) (*plan.Report, error)) {
+func planOperations[I any](v *v2, path, noun string, owner func(context.Context, *I) (run string, _ *model.Request, _ error)) {
+	find := func(ctx context.Context, in *I, private bool) (*plan.Report, error) {
+		run, q, err := owner(ctx, in)
+		if err != nil {
+			return nil, err
+		}
+		r, _, err := v.Executor.ShownPlan(ctx, run, q, private)
+		return r, err
+	}
 	respond(v, op("GET "+path+"/plan", "get-"+noun+"-plan", "Get the plan that a "+noun+" is held to or has made"), func(ctx context.Context, in *I) (Plan, error) {
-		r, err := find(ctx, in)
+		r, err := find(ctx, in, true)
 		if err != nil {
 			return Plan{}, err
 		}
@@ -108,7 +146,7 @@ func planOperations[I any](v *v2, path, noun string, find func(context.Context, 
 	o.Responses = binary("text/markdown", "It fits a pull request comment")
 	handle(v, o, func(ctx context.Context, in *I) (*markdown, error) {
 		var text bytes.Buffer
-		r, err := find(ctx, in)
+		r, err := find(ctx, in, false)
 		if err == nil {
 			err = plan.Markdown(&text, r)
 		}

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"slices"
+	"sync"
 
 	"volant/controller/change"
 	"volant/controller/server/model"
@@ -72,10 +73,10 @@ func (e *Executor) WithoutUndoData(ctx context.Context, q *model.Request) (list 
 	if err != nil {
 		return nil
 	}
-	changed, places := report.Changed(), map[string]int{}
+	changed, places := sync.OnceValue(report.Changed), map[string]int{}
 	for _, h := range planned.Hosts {
 		i := slices.IndexFunc(h.Logins, func(l change.Login) bool { return l.NotUndoable != "" })
-		if i < 0 || changed[h.Name] == nil {
+		if i < 0 || changed()[h.Name] == nil {
 			continue
 		}
 		reason := h.Logins[i].NotUndoable

@@ -7,6 +7,7 @@ import (
 	"strings"
 	"time"
 
+	"volant/controller/change/plan"
 	"volant/controller/record"
 	"volant/controller/server/executor"
 	"volant/controller/server/model"
@@ -16,6 +17,7 @@ import (
 // functions are those of the templates.
 func functions() template.FuncMap {
 	return template.FuncMap{
+		"actionLabel":  func(a plan.Action) string { return actionLabels[a] },
 		"ago":          func(t time.Time) string { return ago(time.Since(t)) },
 		"at":           at,
 		"auditAction":  auditAction,
@@ -23,6 +25,7 @@ func functions() template.FuncMap {
 		"itemLabel":    itemLabel,
 		"class":        class,
 		"count":        count,
+		"detailclass":  detailClass,
 		"dict":         dict,
 		"diffclass":    diffClass,
 		"first":        first,

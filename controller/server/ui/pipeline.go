@@ -9,7 +9,6 @@ import (
 	"strconv"
 	"strings"
 
-	"volant/controller/change/plan"
 	"volant/controller/server/executor"
 	"volant/controller/server/model"
 	"volant/controller/server/pipeline"
@@ -29,7 +28,8 @@ type pipelinePage struct {
 	Selected *stageRow // its details are shown; nil for none
 	Gates    []gateView
 
-	NotUndoable []plan.Irreversible // while it awaits approval
+	NotUndoable *irreversibleView // while it awaits approval
+	PlanNotice  string
 }
 
 // pipelineButton is an action. Without Effect, it is taken at once.
@@ -96,7 +96,14 @@ func (p *Pages) pipeline(w http.ResponseWriter, r *http.Request) {
 		page.Plan = report.Summary().String()
 	}
 	if page.State == model.PipelineAwaitingApproval {
-		page.NotUndoable = p.Executor.Irreversible(ctx, q)
+		page.NotUndoable = p.newIrreversibleView(r, q)
+		if p.badList(w, r, page.NotUndoable.List) {
+			return
+		}
+	}
+	page.PlanNotice = p.Executor.PlanNotice(ctx, q)
+	if strings.Contains(page.Message, page.PlanNotice) {
+		page.PlanNotice = ""
 	}
 	page.Bar = runBar(page.Counts)
 	p.Render(w, r, http.StatusOK, "pipeline", &Page{Title: fmt.Sprint(q.Job, " ", page.Kind.Noun(), " ", q.ID), Section: "runs", Live: live, Version: version, Data: page})

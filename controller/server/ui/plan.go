@@ -1,7 +1,6 @@
 package ui
 
 import (
-	"context"
 	"net/http"
 	"slices"
 	"strings"
@@ -10,36 +9,32 @@ import (
 	"volant/controller/record"
 )
 
-// planView is a page of a plan.
+// planView is a page of the resources of a plan.
 type planView struct {
-	Error    string
-	Summary  plan.Summary
-	Failures []plan.Failure
-	List     *List
-	Entries  []planEntry
+	Error        string
+	Summary      plan.Summary
+	Hidden       string // why the content of private files is not shown, with code in backticks
+	Pages        int
+	Failures     []plan.Failure
+	MoreFailures int
+	List         *List
+	Groups       [][]*plan.TaskResource // by hosts
 }
 
-type planEntry struct {
-	plan.Entry
-	Status statusLabel
-	Cut    bool // its diff or arguments
-}
-
-var planLabels = map[plan.Class]statusLabel{
-	plan.ClassChange:      {"changed", "Would change"},
-	plan.ClassUnevaluated: {"none", "Not evaluated"},
-	plan.ClassAtApply:     {"waits", "Known only at apply"},
+var actionLabels = map[plan.Action]string{
+	plan.ActionAdd: "Add", plan.ActionChange: "Change", plan.ActionRemove: "Remove", plan.ActionRun: "Run", plan.ActionRestart: "Restart",
+	plan.ActionMaybe: "May change", plan.ActionRead: "Read",
 }
 
 const (
 	shownPlanFailures = 20
-	shownPlanText     = 64 << 10 // bytes of a diff
+	shownResources    = 100 // on a page
 )
 
-// newPlanView pages a report, or shows the error of reading it.
-func newPlanView(r *http.Request, report *plan.Report, err error) *planView {
-	v := &planView{List: newList(r, "", "Filter by task or diff")}
-	v.List.Anchor = "plan"
+// newPlanView pages a report, or shows the error of reading it. hidden is as from Executor.ShownPlan.
+func newPlanView(r *http.Request, report *plan.Report, hidden string, err error) *planView {
+	v := &planView{List: newList(r, "", "Filter by resource, task or diff")}
+	v.List.Anchor, v.List.Size = "plan", shownResources
 	class := v.List.choose("class", "Kind", "", "All entries", string(plan.ClassChange), "Changes",
 		string(plan.ClassUnevaluated), "Not evaluated", string(plan.ClassAtApply), "Known only at apply")
 	host := strings.TrimSpace(v.List.filter("host"))
@@ -48,22 +43,30 @@ func newPlanView(r *http.Request, report *plan.Report, err error) *planView {
 		return v
 	}
 	v.Summary = report.Summary()
-	for _, f := range report.Failures {
-		if len(v.Failures) < shownPlanFailures && (host == "" || slices.Contains(f.Hosts, host)) {
-			v.Failures = append(v.Failures, f)
-		}
+	if slices.ContainsFunc(report.Entries, plan.Entry.HidesPrivate) {
+		v.Hidden = "The content of some files is hidden, because they are not known to be readable by everyone. " + hidden
 	}
-	entries := slices.DeleteFunc(slices.Concat(report.Of(plan.ClassChange), report.Of(plan.ClassUnevaluated), report.Of(plan.ClassAtApply)), func(e plan.Entry) bool {
+	failures := slices.DeleteFunc(slices.Clone(report.Failures), func(f plan.Failure) bool { return host != "" && !slices.Contains(f.Hosts, host) })
+	v.Failures, v.MoreFailures = failures[:min(len(failures), shownPlanFailures)], max(0, len(failures)-shownPlanFailures)
+	selected := plan.Report{Entries: slices.DeleteFunc(slices.Clone(report.Entries), func(e plan.Entry) bool {
 		return class != "" && string(e.Class) != class || host != "" && !slices.Contains(e.Hosts, host)
-	})
-	for _, e := range pageOf(v.List, entries, func(e plan.Entry) string {
-		return strings.Join([]string{e.Task.Name, e.Task.Module, e.Task.Path, e.Item, e.Args, e.Diff}, " ")
-	}) {
-		cut := max(len(e.Diff), len(e.Args)) > shownPlanText
-		e.Diff, e.Args = record.Printable(e.Diff[:min(len(e.Diff), shownPlanText)]), record.Printable(e.Args[:min(len(e.Args), shownPlanText)])
-		v.Entries = append(v.Entries, planEntry{e, planLabels[e.Class], cut})
+	})}
+	var ordered []*plan.TaskResource
+	resources := selected.Resources()
+	for i := range resources {
+		ordered = append(ordered, &resources[i])
 	}
+	ordered = slices.Concat(plan.Grouped(ordered)...)
+	v.Groups = plan.Grouped(pageOf(v.List, ordered, func(r *plan.TaskResource) string {
+		return strings.Join(slices.Concat([]string{r.Task.Name, r.Task.Module, r.Task.Path, r.Kind, r.Name, r.Attributes}, r.Notes, r.Details), " ")
+	}))
+	v.Pages = v.List.lastPage()
 	return v
+}
+
+// detailClass is how a line of plan.Resource.Details looks.
+func detailClass(line string) string {
+	return map[string]string{"+": "add", "-": "del"}[line[:min(1, len(line))]]
 }
 
 // HasPlan reports whether the run has made a plan or was held to one.
@@ -83,22 +86,11 @@ func (p *Pages) runPlan(w http.ResponseWriter, r *http.Request) {
 		p.missing(w, r, err)
 		return
 	}
-	report, err := p.planOfRun(r.Context(), tab.runHead)
-	if tab.Plan = newPlanView(r, report, err); err != nil && tab.Going != nil && tab.Check {
+	report, hidden, err := p.Executor.ShownPlan(r.Context(), tab.ID, tab.For, true)
+	if tab.Plan = newPlanView(r, report, hidden, err); err != nil && tab.Going != nil && tab.Check {
 		tab.Plan.Error = "The plan is shown when the run has finished."
 	}
 	if page.Data = tab; !p.badList(w, r, tab.Plan.List) {
 		p.Render(w, r, http.StatusOK, "runplan", page)
 	}
-}
-
-func (p *Pages) planOfRun(ctx context.Context, head *runHead) (*plan.Report, error) {
-	if head.For != nil && head.For.Options.Plan != nil {
-		return p.Executor.PlanOf(ctx, head.For)
-	}
-	made, err := p.History.PlanOf(ctx, head.ID)
-	if err != nil {
-		return nil, err
-	}
-	return &made.Report, nil
 }

@@ -10,7 +10,6 @@ import (
 	"strconv"
 	"strings"
 
-	"volant/controller/change/plan"
 	"volant/controller/server/executor"
 	"volant/controller/server/jobs"
 	"volant/controller/server/model"
@@ -99,7 +98,9 @@ type requestPage struct {
 	*model.Request
 	Review               *model.Review
 	Plan                 *planView
-	NotUndoable          []plan.Irreversible
+	Waves                *wavesView
+	NotUndoable          *irreversibleView
+	PlanNotice           string
 	Waits, Outdated      string
 	Closed               bool // its windows
 	MayDecide, MayCancel bool
@@ -129,7 +130,7 @@ func (p *Pages) request(w http.ResponseWriter, r *http.Request) {
 	}
 	page := &requestPage{
 		Request: q, Outdated: p.Executor.Outdated(q), Closed: !q.Rules.InWindow(p.Executor.Now()),
-		MayDecide: p.Executor.MayDecide(ctx, q), MayCancel: q.State.Pending() && p.Executor.MayCancel(ctx, q),
+		MayDecide: p.Executor.MayDecide(ctx, q), MayCancel: q.State.Pending() && p.Executor.MayCancel(ctx, q), PlanNotice: p.Executor.PlanNotice(ctx, q),
 	}
 	if page.Waits, err = p.Executor.Waits(ctx, q); err == nil {
 		page.Review, err = p.Executor.Review(ctx, q)
@@ -139,9 +140,9 @@ func (p *Pages) request(w http.ResponseWriter, r *http.Request) {
 		return
 	}
 	if q.Options.Plan != nil {
-		page.NotUndoable = p.Executor.Irreversible(ctx, q)
-		report, err := p.Executor.PlanOf(ctx, q)
-		if page.Plan = newPlanView(r, report, err); p.badList(w, r, page.Plan.List) {
+		report, hidden, err := p.Executor.ShownPlan(ctx, "", q, true)
+		page.Plan, page.Waves, page.NotUndoable = newPlanView(r, report, hidden, err), p.newWavesView(r, q), p.newIrreversibleView(r, q)
+		if p.badList(w, r, page.Plan.List, page.Waves.List, page.NotUndoable.List) {
 			return
 		}
 	}
@@ -257,6 +258,7 @@ func specRows(s model.RunSpec) (rows [][2]string) {
 	addIf(o.Tags == nil, "Tags", strings.Join(d.Tags, ", "))
 	add("Skipped tags", d.SkipTags...)
 	addIf(d.Diff, "Diff", "yes")
+	addIf(d.PlanPrivateDiffs, "Diffs of private files", "shown to approvers")
 	addIf(d.Forks > 0, "Forks", d.Forks)
 	for _, name := range slices.Sorted(maps.Keys(d.Vars)) {
 		add("Variable "+name, string(d.Vars[name]))
