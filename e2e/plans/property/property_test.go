@@ -22,7 +22,7 @@ import (
 
 var (
 	firstSeed = flag.Uint64("property.seed", 1, "first seed")
-	seedCount = flag.Uint64("property.runs", 24, "number of seeds")
+	seedCount = flag.Uint64("property.runs", 32, "number of seeds")
 	stepCount = flag.Int("property.length", 8, "steps in each play; a step is a task, a pair of tasks, a block or an include")
 	shrink    = flag.Bool("property.shrink", false, "remove tasks from a failing play for as long as it fails in the same way")
 )
