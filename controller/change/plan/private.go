@@ -18,11 +18,8 @@ const (
 	maxPrivateJSON = 8 * maxPrivate
 )
 
-// The sentences of Entry.Reason about a private file. Plans of 0.3.0 have the first too.
-const (
-	privateHidden = "The content is hidden because the file is not known to be readable by everyone."
-	privateShown  = "Private file, hidden from all but approvers."
-)
+// privateShown replaces withheldPrivate in the Reason of an entry whose private diff is shown.
+const privateShown = "Private file, hidden from all but approvers."
 
 // privateDiffs is the plain text of Plan.Private.
 type privateDiffs struct {
@@ -78,12 +75,13 @@ func (p *Plan) OpenPrivate(identity age.Identity, run string) (*Report, error) {
 	for i := range report.Entries {
 		e := &report.Entries[i]
 		if plain.Diffs[i] != "" {
-			e.Diff += plain.Diffs[i]
-			e.Reason = strings.Replace(e.Reason, privateHidden, privateShown, 1)
+			e.Diff = plain.Diffs[i]
+			e.Reason = strings.Replace(e.Reason, withheldPrivate, privateShown, 1)
 		}
 	}
 	return &report, nil
 }
 
-// HidesPrivate reports whether the content of a private file is left out of the entry.
-func (e Entry) HidesPrivate() bool { return strings.Contains(e.Reason, privateHidden) }
+// HidesPrivate reports whether the content of a private file is left out of the entry. Plans of
+// 0.3.0 have the same sentence.
+func (e Entry) HidesPrivate() bool { return strings.Contains(e.Reason, withheldPrivate) }

@@ -32,7 +32,7 @@ type texts struct {
 	item, args, diff        string
 	environment, becomeUser string
 	withheld                string // sentences about what is left out
-	// privateDiff is the masked diff of a private file, if Collector.PrivateDiffs is set. It is no part of an Entry.
+	// privateDiff is the masked diff of a private file, if Collector.PrivateDiffs is set. It also has what diff shows.
 	privateDiff string
 }
 
@@ -95,7 +95,9 @@ func (c *Collector) showDiffs(s *texts, m *redact.Task, it *Item, diffs []*value
 		prepared, _ := d.Str("prepared")
 		text := events.DiffText(d)
 		if !private || before == after && prepared == "" {
-			shown.WriteString(m.Diff(text, before, after))
+			text = m.Diff(text, before, after)
+			shown.WriteString(text)
+			secret.WriteString(text)
 			continue
 		}
 		hidden = true
@@ -107,7 +109,10 @@ func (c *Collector) showDiffs(s *texts, m *redact.Task, it *Item, diffs []*value
 	portable := func(diff string) string {
 		return shortened(record.Printable(strings.ReplaceAll(withoutTmp(diff), it.Project.Dir+"/", "")), maxDiff)
 	}
-	s.diff, s.privateDiff = portable(shown.String()), portable(secret.String())
+	s.diff = portable(shown.String())
+	if hidden && c.PrivateDiffs {
+		s.privateDiff = portable(secret.String())
+	}
 	return hidden
 }
 
@@ -124,6 +129,7 @@ func (c *Collector) fill(e *Entry, s texts) {
 		return object
 	}
 	e.Item, e.Args, e.Diff = m.Again(s.item), again(s.args, true), m.DiffAgain(s.diff)
+	e.PrivateDiff = m.DiffAgain(s.privateDiff)
 	e.Environment, e.BecomeUser = again(s.environment, false), m.Name(s.becomeUser)
 	e.Reason = strings.TrimSpace(m.Again(e.Reason) + " " + s.withheld)
 }

@@ -16,6 +16,7 @@ import (
 	"volant/controller/run"
 	"volant/controller/usererr"
 	"volant/internal/atomicfile"
+	"volant/internal/jobenv"
 	"volant/internal/manual"
 	"volant/internal/py/argparse"
 )
@@ -172,6 +173,8 @@ func (p *runner) plan(ctx context.Context, opt *planOptions) (*plan.Plan, error)
 		return nil, err
 	}
 	c := p.newCollector()
+	recipient, private := p.Getenv(jobenv.PlanRecipient)
+	c.PrivateDiffs = private
 	r := book.request()
 	r.Plan = c
 	ctx = p.startProfile(ctx, opt.Profile)
@@ -201,6 +204,9 @@ func (p *runner) plan(ctx context.Context, opt *planOptions) (*plan.Plan, error)
 			report := plan.Report{Created: p.recording.Begun.UTC(), Playbooks: opt.Playbook}
 			report.Run, report.Commit = p.recording.Identity()
 			made = c.Finish(report, p.savedOptions(book, sources.Project), s.Stats)
+		}
+		if err == nil && private {
+			err = made.SealPrivate(recipient)
 		}
 		return s, err
 	})
