@@ -70,11 +70,26 @@ func (p *Loader) InPython(stdout string, opt *PlaybookRun) (python plugins.Callb
 		}
 		python.Prints = python.Prints || printsLines.Match(text.Bytes())
 		if setsVariables.Match(text.Bytes()) {
-			python.SetsVariables = true
+			python.SetsVariables, python.Setters = true, append(python.Setters, p.callbackFile(n, opt))
 			python.SetsVariablesLater = python.SetsVariablesLater || hearsOfTasks.Match(text.Bytes())
 		}
 	}
 	return python, builtIn
+}
+
+// AddSetters adds only the callbacks that may set variables, which a run needs even if it shows and
+// reports nothing.
+func (p *Loader) AddSetters(ctx context.Context, bus *events.Bus, opt *PlaybookRun, helper *Python) error {
+	python, _ := p.InPython("default", opt)
+	if !python.SetsVariables || !python.Others {
+		return nil
+	}
+	python.Stdout, python.Only = "", python.Setters
+	c, err := helper.start(ctx, p, python)
+	if err == nil {
+		bus.Add(events.MaskedData(p.Masker, c))
+	}
+	return err
 }
 
 // start starts the callbacks in Python.

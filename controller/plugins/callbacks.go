@@ -30,6 +30,7 @@ type CallbackOptions struct {
 	Stdout    string   // the callback for standard output; "" when it is not in Python
 	Enabled   []string // names of further ones
 	Others    bool     // further ones are wanted at all
+	Only      []string // unless empty, the files of the only callbacks that are called
 	Verbosity int
 	Look      bool // whether the callbacks load: none is made or called
 	Display   *events.Display
@@ -42,6 +43,7 @@ type CallbackOptions struct {
 	// SetsVariables has playbooks and plays wait for the callbacks, which may set variables.
 	// With SetsVariablesLater, tasks wait, too. Both end when Interrupted is closed.
 	SetsVariables, SetsVariablesLater bool
+	Setters                           []string // the files of those callbacks
 	Interrupted                       <-chan struct{}
 	// SetVariables gives effect to those variables. play is the one about to start, or nil.
 	SetVariables func(play *playbook.Play, changes []VariableChange)
@@ -105,7 +107,7 @@ func (h *Helper) Callbacks(opt CallbackOptions) (*Callbacks, error) {
 	opt.Inventory(func(inv *inventory.Inventory) { sources = inv.Sources })
 	hello := value.DictOf("fast", !h.opt.NoFastPaths, "collections", value.Strings(h.opt.Collections...), "activated", value.Strings(h.opt.Activated...),
 		"dirs", value.Strings(dirs...), "args", value.Strings(opt.Args...),
-		"adhoc", opt.AdHoc, "stdout", opt.Stdout, "enabled", value.Strings(opt.Enabled...), "others", opt.Others, "tree", false, "look", opt.Look,
+		"adhoc", opt.AdHoc, "stdout", opt.Stdout, "enabled", value.Strings(opt.Enabled...), "others", opt.Others, "tree", false, "look", opt.Look, "only", value.Strings(opt.Only...),
 		"verbosity", int64(opt.Verbosity), "sources", value.Strings(sources...))
 	if err := p.send(hello); err != nil {
 		p.end()

@@ -2,6 +2,8 @@
 
 # What callbacks see of a run: ansible-core's own objects, made of what the controller says.
 import copy
+import inspect
+import os
 import threading
 
 
@@ -92,6 +94,9 @@ class World:
         show.verbosity = verbosity
         if native:
             del self.plugins[0]
+        if start['only']:
+            only = {os.path.realpath(path) for path in start['only']}
+            self.plugins[:] = [c for c in self.plugins if os.path.realpath(inspect.getfile(type(c))) in only]
         implicit = ['wants_implicit_tasks'] if any(c.wants_implicit_tasks for c in self.plugins) else []
         return sorted({m for c in self.plugins for m in core.callback_methods(c)}) + implicit
 

@@ -162,3 +162,21 @@ func TestTasksThatDifferEachTimeAreApplied(t *testing.T) {
 	s.volant("apply site.plan", 0)
 	s.has("h1/log", "ran\n")
 }
+
+func TestPlanRunsOnlyTheCallbacksThatSetVariables(t *testing.T) {
+	t.Parallel()
+	const callback = `
+from ansible.plugins.callback import CallbackBase
+
+class CallbackModule(CallbackBase):
+    def v2_playbook_on_play_start(self, play):
+        manager = play.get_variable_manager()
+        %s
+`
+	s := localSite(t)
+	s.File("callback_plugins/setter.py", fmt.Sprintf(callback, `manager.extra_vars["word"] = "set"`))
+	s.File("callback_plugins/notifier.py", fmt.Sprintf(callback, `open("`+s.root+`/log", "a").write("notified\n")`))
+	s.plan(`[{hosts: h1, tasks: [copy: {dest: "{{ dir }}/conf", content: "{{ word | default('unset') }}"}]}]`)
+	s.volant("apply site.plan", 0)
+	s.has("h1/conf", "set", "log", "notified\n")
+}

@@ -191,6 +191,8 @@ func (c *Collector) classify(h *host, it *Item, t *Trial, readsOnly bool) findin
 	switch {
 	case converged && t.Rescue:
 		return open(CaveatRescue)
+	case converged && it.short() == "community.general.locale_gen": // it reports "ok" whatever the state
+		return open("has a check mode that does not predict changes")
 	case converged && (p.affects(it, false) || h.cleansUp(t)):
 		return open(p.cause())
 	case converged && refreshed && it.upgrades():

@@ -57,10 +57,11 @@ type applyOptions struct {
 
 // application is what volant apply adds to a run of playbooks.
 type application struct {
-	plan    *plan.Plan
-	check   *plan.Collector // of the second check
-	limited bool            // by --limit
-	partial bool            // --continue
+	plan     *plan.Plan
+	check    *plan.Collector // of the second check
+	coreArgs []string        // for callbacks in Python
+	limited  bool            // by --limit
+	partial  bool            // --continue
 }
 
 func applyMain(ctx context.Context, p *cli.Process, args []string) error {
@@ -91,7 +92,7 @@ func applyMain(ctx context.Context, p *cli.Process, args []string) error {
 	}
 	j.Greet()
 	j.recording.Applies(saved.Report.Run, saved.Digest())
-	j.applying = &application{plan: saved, check: j.newCollector(), limited: given.Limit != nil, partial: given.Continue}
+	j.applying = &application{plan: saved, check: j.newCollector(), coreArgs: opt.coreArgs(), limited: given.Limit != nil, partial: given.Continue}
 	return j.playbooks(ctx, opt, &run.Journal{})
 }
 

@@ -233,10 +233,11 @@ func (p *runner) planCallbacks(ctx context.Context, bus *events.Bus, opt *playbo
 		return p.addCallbacks(ctx, bus, p.Config.String("DEFAULT_STDOUT_CALLBACK"), shown)
 	}
 	screen, err := p.Callbacks().Screen("default", shown)
-	if err == nil {
-		bus.Add(warnings{screen, p.Display})
+	if err != nil {
+		return err
 	}
-	return err
+	bus.Add(warnings{screen, p.Display})
+	return p.Callbacks().AddSetters(ctx, bus, shown, p.python)
 }
 
 // warnings passes on only messages and the warnings of tasks.

@@ -8,6 +8,7 @@ import (
 	"strings"
 	"time"
 
+	"volant/controller/callbacks"
 	"volant/controller/change/plan"
 	"volant/controller/change/reversal"
 	"volant/controller/cli"
@@ -57,9 +58,12 @@ func (p *runner) checkAgain(ctx context.Context, u *union.Union, r run.Request, 
 	}
 	p.Display.Print("Checking the hosts against the plan of run "+record.Cell(a.plan.Report.Run)+".", "")
 	a.check.Begin(key, prepared.PlanSources())
+	python, extra := &callbacks.Python{Args: a.coreArgs}, p.Extra.Clone()
+	defer func() { p.Extra = extra }() // callbacks may have set some
+	defer python.Close(ctx)
 	s, err := prepared.Run(ctx, func(bus *events.Bus) error {
 		bus.Add(a.check)
-		return nil
+		return p.Callbacks().AddSetters(ctx, bus, &callbacks.PlaybookRun{Playbook: a.plan.Options.Playbooks, Check: true}, python)
 	})
 	if err != nil {
 		return err
