@@ -34,7 +34,11 @@ type Observed struct {
 // observe returns what check mode reported about the resource of an item.
 func observe(it *Item, t *Trial) (o Observed) {
 	result := it.Outcome.Value
-	if it.Args == nil || it.Outcome.Status != events.OK || !t.Changed || t.NoLog {
+	if it.Args == nil || it.Outcome.Status != events.OK || t.NoLog {
+		return o
+	}
+	o.observeDestinations(it)
+	if !t.Changed {
 		return o
 	}
 	switch formOf(it.short()).kind {
@@ -43,10 +47,7 @@ func observe(it *Item, t *Trial) (o Observed) {
 	case kindPackage:
 		o.Packages = shortened(events.PackageDiff(result), maxDiff)
 	case "file", "git":
-		o.observeDestinations(it)
-		if it.Outcome.Files != nil {
-			o.observeModes(it)
-		}
+		o.observeModes(it)
 	}
 	return o
 }
@@ -70,15 +71,15 @@ func (o *Observed) observeDestinations(it *Item) {
 
 func (o *Observed) observeModes(it *Item) {
 	files, written := it.Outcome.Files, it.Args.Lookup("mode")
-	if len(files.Seen) != 1 {
+	if files == nil || len(files.Seen) != 1 || o.Files > 0 {
 		return
 	}
 	state, _ := it.Args.Str("state")
 	o.Missing = files.Seen[0] == 0
-	o.ByRoot = o.Missing && it.ByRoot && state != "link" && state != "hard"
-	if o.Files > 0 || state == "link" || state == "hard" {
+	if state == "link" || state == "hard" {
 		return
 	}
+	o.ByRoot = o.Missing && it.ByRoot
 	mode, known := numericMode(written)
 	switch {
 	case written == "preserve" && files.Preserved != nil:

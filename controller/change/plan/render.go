@@ -53,7 +53,7 @@ func (paint Painter) Text(w io.Writer, r *Report) error {
 			b.WriteString(title)
 		}
 		for _, g := range groups {
-			b.WriteString(paint(hostList(g.hosts), "highlight") + "\n")
+			b.WriteString(hostList(g.hosts) + "\n")
 			for _, resource := range g.resources {
 				b.WriteString("  " + l.line(resource, paint) + l.details(resource, "  ", paint))
 			}
@@ -63,7 +63,7 @@ func (paint Painter) Text(w io.Writer, r *Report) error {
 	section("", l.changes)
 	section(titleReads+":\n", l.reads)
 	section(paint(titleFailures+". "+noteFailures, "error")+"\n", l.failures)
-	b.WriteString(paint(l.summary.String(), "highlight") + "\n")
+	b.WriteString(l.summary.String() + "\n")
 	_, err := io.WriteString(w, b.String())
 	return err
 }

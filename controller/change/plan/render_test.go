@@ -77,6 +77,159 @@ Plan: 2 to add, 1 to change, 1 to remove, 1 command, on 2 of 3 hosts.
 	}
 }
 
+func TestEachHostReadsInTheOrderOfItsTasks(t *testing.T) {
+	r := &plan.Report{Hosts: []string{"a", "b", "c", "d"}, Failures: []plan.Failure{{Hosts: []string{"d"}, Message: "no route\nto host", Unreachable: true}}}
+	for i, hosts := range []string{"a b", "c", "a b", "a", "c", "a b", "a"} {
+		r.Entries = append(r.Entries, plan.Entry{
+			Class: plan.ClassUnevaluated, Task: plan.Task{Module: "command"}, Hosts: strings.Fields(hosts), Args: fmt.Sprintf(`{"cmd":"step %d"}`, i), ReadsOnly: i == 2,
+		})
+	}
+	want := `a, b (2 hosts)
+  ! command  step 0
+
+c (1 host)
+  ! command  step 1
+  ! command  step 4
+
+a (1 host)
+  ! command  step 3
+
+a, b (2 hosts)
+  ! command  step 5
+
+a (1 host)
+  ! command  step 6
+
+Declared to change nothing:
+a, b (2 hosts)
+  = command  step 2
+
+Could not be planned. Apply changes nothing on these hosts.
+d (1 host)
+  x error    Unreachable
+               | no route
+               | to host
+
+Plan: 6 commands, on 3 of 4 hosts. 1 host could not be planned.
+`
+	if diff := cmp.Diff(want, strings.ReplaceAll(rendered(t, plan.Text, r), "  (cannot be undone)", "")); diff != "" {
+		t.Error(diff)
+	}
+}
+
+func TestSummarySaysNoChangesOnlyIfNothingMayChange(t *testing.T) {
+	service := plan.Task{Module: "service"}
+	for _, tc := range []struct {
+		entry plan.Entry
+		want  string
+	}{
+		{plan.Entry{Class: plan.ClassUnevaluated, ReadsOnly: true}, "No changes."},
+		{plan.Entry{Class: plan.ClassChange, Task: service, Args: `{"name":"a","state":"reloaded"}`}, "Plan: 1 restart, on 1 of 2 hosts."},
+		{plan.Entry{Class: plan.ClassAtApply, Check: plan.CheckUnchanged, Task: service, Args: `{"name":"a"}`}, "Plan: 1 may change, on 1 of 2 hosts."},
+		{plan.Entry{Class: plan.ClassAtApply, Check: plan.CheckChanged, Task: service, Args: `{"name":"a"}`}, "Plan: 1 to change, on 1 of 2 hosts."},
+		{plan.Entry{Class: plan.ClassAtApply, Task: service}, "Plan: 1 may change, on 1 of 2 hosts. Apply allows 1 task with any arguments."},
+	} {
+		tc.entry.Hosts = []string{"a"}
+		r := &plan.Report{Hosts: []string{"a", "b"}, Entries: []plan.Entry{tc.entry}}
+		if got := r.Summary().String(); got != tc.want || (len(r.Changed()) == 0) != (got == "No changes.") {
+			t.Errorf("%+v: expected %q, got %q", tc.entry, tc.want, got)
+		}
+	}
+	failed := &plan.Report{Hosts: []string{"a", "b"}, Failures: []plan.Failure{{Hosts: []string{"a"}}}}
+	if got, want := failed.Summary().String(), "Plan: 1 of 2 hosts could not be planned."; got != want {
+		t.Errorf("expected %q, got %q", want, got)
+	}
+}
+
+func TestStoredPlanReadsAsResources(t *testing.T) {
+	p, err := plan.Read(fixture)
+	if err != nil {
+		t.Fatal(err)
+	}
+	want := `h1, h2 (2 hosts)
+  + file     /srv/fixture.conf                                        site.yml:4
+               +port 80
+  ! command  make  (cannot be undone)                                 site.yml:5
+  ! command  task Publish  (any arguments) (it depends on built) (cannot be undone)  site.yml:6
+`
+	if got := rendered(t, plan.Text, &p.Report); !strings.HasPrefix(got, want) {
+		t.Errorf("expected:\n%s\ngot:\n%s", want, got)
+	}
+}
+
+func TestMarkdownStartsWithTheSummary(t *testing.T) {
+	const want = "### Plan of `site.yml`\n\n**Plan: 2 to add, 1 to change, 1 to remove, 1 command, on 2 of 3 hosts.**\n\n" +
+		"**`web1, web2 (2 hosts)`**\n\n```diff\n+ package  nginx, and 7 dependencies\n"
+	if got := rendered(t, plan.Markdown, shopReport()); !strings.HasPrefix(got, want) || !strings.Contains(got, " +PermitRootLogin yes\n") {
+		t.Errorf("expected the diff, and the start:\n%s\ngot:\n%s", want, got)
+	}
+}
+
+func TestJSONHasResourcesAndTheirCounts(t *testing.T) {
+	var got struct {
+		Summary   map[string]int
+		Resources []map[string]any
+	}
+	if err := json.Unmarshal([]byte(rendered(t, plan.JSON, shopReport())), &got); err != nil || len(got.Resources) != 6 {
+		t.Fatalf("expected 6 resources, got %v and error %v", got.Resources, err)
+	}
+	summary := map[string]int{
+		"hosts": 3, "failed_hosts": 0, "changed_hosts": 2, "uncertain_hosts": 0, "unchanged_hosts": 1, "changes": 4, "not_evaluated": 1, "known_at_apply": 1,
+		"to_add": 2, "to_change": 1, "to_remove": 1, "may_change": 0, "commands": 1, "restarts": 1, "tasks": 6, "any_arguments": 0,
+	}
+	user := map[string]any{
+		"action": "remove", "kind": "user", "name": "olduser", "hosts": []any{"web1", "web2"}, "task": map[string]any{"id": "3", "name": "", "module": "user"},
+	}
+	if diff := cmp.Diff(summary, got.Summary) + cmp.Diff(user, got.Resources[3]); diff != "" {
+		t.Error(diff)
+	}
+}
+
+func TestTextOfHostsMakesNoLineOfItsOwn(t *testing.T) {
+	const text = "x\n  + user     fake\r  + user     fake\nPlan: fake"
+	args, err := json.Marshal(map[string]any{"name": text, "path": text, "dest": text, "cmd": text, "url": text, "mode": text, "src": text, text: []string{text}})
+	if err != nil {
+		t.Fatal(err)
+	}
+	r := filledReport(text, 1)
+	for _, module := range []string{"file", "copy", "lineinfile", "apt", "service", "uri", "shell", "other"} {
+		r.Entries = append(r.Entries, plan.Entry{
+			Task: plan.Task{Module: module}, Args: string(args), Diff: text, Caveat: text, Environment: text, BecomeUser: text, Unknown: []string{text},
+			Observed: plan.Observed{Missing: true, Mode: text, Packages: text},
+		})
+	}
+	for _, render := range []func(io.Writer, *plan.Report) error{plan.Text, plan.Markdown} {
+		for line := range strings.Lines(rendered(t, render, r)) {
+			if strings.HasPrefix(strings.TrimPrefix(line, "  "), "+ user") || strings.HasPrefix(line, "Plan: fake") {
+				t.Errorf("expected no line that a host has made, got %q", line)
+			}
+		}
+	}
+}
+
+// BenchmarkLargePlan renders five entries for each of 10,000 hosts.
+func BenchmarkLargePlan(b *testing.B) {
+	r := &plan.Report{}
+	for i := range 10_000 {
+		r.Hosts = append(r.Hosts, fmt.Sprint("web", i))
+	}
+	for _, e := range shopReport().Entries[:5] {
+		for i := range r.Hosts {
+			e.Hosts = r.Hosts[i : i+1]
+			r.Entries = append(r.Entries, e)
+		}
+	}
+	for name, render := range map[string]func(io.Writer, *plan.Report) error{"text": plan.Text, "markdown": plan.Markdown, "json": plan.JSON} {
+		b.Run(name, func(b *testing.B) {
+			for b.Loop() {
+				if err := render(io.Discard, r); err != nil {
+					b.Fatal(err)
+				}
+			}
+		})
+	}
+}
+
 func TestJSONIsVersionedAndComplete(t *testing.T) {
 	var got plan.Document
 	if err := json.Unmarshal([]byte(rendered(t, plan.JSON, sampleReport())), &got); err != nil {

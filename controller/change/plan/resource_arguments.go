@@ -69,7 +69,7 @@ func (args arguments) get(names ...string) argument {
 func (args *arguments) take(names ...string) argument {
 	a := args.get(names...)
 	if a.name != "" {
-		args.drop(a.name)
+		*args = slices.DeleteFunc(*args, func(other argument) bool { return other.name == a.name })
 	}
 	return a
 }
@@ -86,15 +86,18 @@ func (args *arguments) takeBool(name, yes, no string) string {
 	if !ok || text == "" {
 		return ""
 	}
-	args.drop(name)
+	args.take(name)
 	if set {
 		return yes
 	}
 	return no
 }
 
+// drop removes arguments that the diff expresses. It cannot express an unknown value.
 func (args *arguments) drop(names ...string) {
-	*args = slices.DeleteFunc(*args, func(a argument) bool { return slices.Contains(names, a.name) })
+	*args = slices.DeleteFunc(*args, func(a argument) bool {
+		return slices.Contains(names, a.name) && !strings.Contains(a.text, UnknownValue)
+	})
 }
 
 // add appends an argument unless it is empty.

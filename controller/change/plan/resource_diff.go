@@ -69,8 +69,9 @@ func (d *parsedDiff) addSection(before, after, body string, headed bool) {
 		return
 	}
 	path, ofAttributes := strings.CutSuffix(cmp.Or(before, after), " (file attributes)")
-	if path = strings.TrimSuffix(path, " (content)"); strings.HasPrefix(path, "/") {
-		d.path = cmp.Or(d.path, path)
+	isSource := before == "" && strings.Contains(after, "/files/") // the new side of a copy is named after its source
+	if strings.HasPrefix(path, "/") && !isSource {
+		d.path = cmp.Or(d.path, strings.TrimSuffix(path, " (content)"))
 	}
 	if (ofAttributes || before+after == "") && d.addAttributes(lines) {
 		return

@@ -2,7 +2,6 @@ package plan
 
 import (
 	"cmp"
-	"fmt"
 	"path"
 	"slices"
 	"strconv"
@@ -61,7 +60,7 @@ func describePath(d *draft, names []string) {
 // describeCopy describes an entry of copy or template.
 func describeCopy(d *draft, names []string) {
 	seen, src := d.entry.Observed, d.args.get("src").label()
-	if d.args.get("content").name != "" && d.diff.content {
+	if d.diff.content {
 		d.args.drop("content")
 	}
 	dest := d.args.take(names...).label()
@@ -75,16 +74,15 @@ func describeCopy(d *draft, names []string) {
 	} else if d.diff.content && seen.Files == 0 && d.args.get("remote_src").name == "" {
 		d.args.drop("src")
 	}
+	if seen.Files > 0 { // check mode does not say whether the directory exists, or which files differ
+		d.Kind, d.attributes = "directory", append(d.attributes, "copy of "+counted(seen.Files, "item"))
+		d.normalizeMode()
+		return
+	}
 	if seen.Missing || d.diff.source != "" {
 		d.Action = ActionAdd
 	}
 	d.describePermissions()
-	if seen.Files > 0 {
-		d.Kind, d.attributes = "files", append(d.attributes, counted(seen.Files, "item"))
-		if !d.diff.content && d.entry.Check == CheckChanged {
-			d.Notes = append(d.Notes, "no diff for a directory")
-		}
-	}
 }
 
 // describeEdit describes an entry of a module that edits or downloads a file.
@@ -105,15 +103,19 @@ func describeEdit(d *draft, names []string) {
 	d.describePermissions()
 }
 
+// normalizeMode writes a mode in octal if YAML has made a number of it.
+func (d *draft) normalizeMode() {
+	mode := d.args.get("mode")
+	if n, err := strconv.ParseUint(mode.text, 10, 32); err == nil && mode.structured {
+		d.args[d.args.find("mode")].text = octal(uint32(n))
+	}
+}
+
 // describePermissions adds the mode and the owner: as in "0644 root:root", or as changes if those are known.
 func (d *draft) describePermissions() {
-	seen := d.entry.Observed
-	mode := d.args.get("mode").text
-	if n, err := strconv.ParseUint(mode, 10, 32); err == nil && d.args.get("mode").structured { // YAML has made a number of it
-		mode = fmt.Sprintf("%04o", n)
-		d.args[d.args.find("mode")].text = mode
-	}
-	if seen.OldMode != "" && !slices.ContainsFunc(d.diff.changes, func(c attributeChange) bool { return c.name == "mode" }) {
+	d.normalizeMode()
+	seen, mode := d.entry.Observed, d.args.get("mode").text
+	if seen.OldMode != "" && d.Action != ActionRemove && !slices.ContainsFunc(d.diff.changes, func(c attributeChange) bool { return c.name == "mode" }) {
 		d.diff.changes = append(d.diff.changes, attributeChange{"mode", seen.OldMode, cmp.Or(seen.Mode, mode)})
 	}
 	for i := range d.diff.changes {
@@ -124,9 +126,7 @@ func (d *draft) describePermissions() {
 				c.before = "root"
 			}
 		}
-		if !strings.Contains(d.args.get(c.name).text, UnknownValue) {
-			d.args.drop(c.name)
-		}
+		d.args.drop(c.name)
 	}
 	if len(d.diff.changes) > 0 {
 		return

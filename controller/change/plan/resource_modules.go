@@ -53,7 +53,7 @@ var forms = map[string]form{
 	"cron":                         {kind: "cron", describe: describeCron, names: byName},
 	"ansible.posix.sysctl":         {kind: "sysctl", describe: describeNamed, names: []string{"name", "key"}},
 	"ansible.posix.mount":          {kind: "mount", describe: describeNamed, names: byPath},
-	"ansible.posix.authorized_key": {kind: "ssh key", describe: describeNamed, names: []string{"user"}},
+	"ansible.posix.authorized_key": {kind: "ssh_key", describe: describeNamed, names: []string{"user"}},
 	"uri":                          {kind: "request", describe: describeRequest, names: []string{"url"}},
 	"command":                      {kind: "command", describe: describeCommand, names: byCommand},
 	"shell":                        {kind: "command", describe: describeCommand, names: byCommand},

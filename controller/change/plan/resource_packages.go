@@ -70,12 +70,12 @@ func describePackages(d *draft, names []string) {
 	if d.Action == ActionRemove {
 		d.args.takeIf("state", "absent", "removed")
 	}
-	// The names add nothing if they are all listed, or if the list is certain and they have no versions.
+	// The names add nothing if they are all listed, or if the list is certain and they ask for no versions.
 	requested := d.args.get(names...)
 	listed := setOf(lists["NEW"], lists["upgraded"], lists["REMOVED"])
 	unlisted := slices.ContainsFunc(strings.Split(requested.label(), ", "), func(name string) bool { return !listed[name] && !listed[name+"*"] })
-	if !unlisted || d.entry.Class == ClassChange && !strings.ContainsAny(requested.text, "=<>/") {
-		d.args.take(names...)
+	if !unlisted || d.entry.Class == ClassChange && d.args.find("state") < 0 && !strings.ContainsAny(requested.text, "=<>/") {
+		d.args.drop(requested.name)
 	}
 }
 
