@@ -1,12 +1,18 @@
 package plans
 
 import (
+	"bytes"
+	"errors"
 	"os"
+	"os/exec"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 
 	"github.com/google/go-cmp/cmp"
+
+	"volant/e2e/harness"
 )
 
 func TestPlanNamesDestinationsAndWhatIsNew(t *testing.T) {
@@ -50,14 +56,30 @@ func TestPlanHasColorsOnlyOnRequestOrOnATerminal(t *testing.T) {
 	t.Parallel()
 	s := localSite(t)
 	s.File("site.yml", `[{hosts: h1, gather_facts: false, tasks: [{file: {path: "{{ dir }}/new", state: directory}}]}]`)
-	for _, step := range []struct {
-		variable string
-		colored  bool
-	}{{"TERM=xterm", false}, {"ANSIBLE_FORCE_COLOR=1", true}, {"NO_COLOR=1", false}} {
-		s.Env = append(s.Env, step.variable)
-		out := s.volant("plan site.yml", 0, "+ directory")
-		if strings.Contains(out, "\x1b[0;32m+ directory\x1b[0m") != step.colored {
-			t.Errorf("after %s: expected colors to be %v, got %q", step.variable, step.colored, out)
+	s.Env = slices.DeleteFunc(s.Env, func(variable string) bool { return strings.Contains(strings.Split(variable, "=")[0], "COLOR") })
+	for _, tc := range []struct {
+		variable          string
+		terminal, colored bool
+	}{
+		{"TERM=xterm", false, false},
+		{"TERM=xterm", true, true},
+		{"ANSIBLE_FORCE_COLOR=1", false, true},
+		{"NO_COLOR=1", true, false},
+		{"ANSIBLE_NOCOLOR=1", true, false},
+	} {
+		var out bytes.Buffer
+		cmd := exec.CommandContext(t.Context(), filepath.Join(s.Bin, "volant"), "plan", "site.yml")
+		cmd.Env, cmd.Dir, cmd.Stdout = append(slices.Clip(s.Env), tc.variable), s.Home, &out
+		user, program := harness.TerminalPair(t)
+		if tc.terminal {
+			cmd.Stdout = program
+		}
+		if err := errors.Join(cmd.Run(), program.Close()); err != nil {
+			t.Fatal(err)
+		}
+		_, _ = out.ReadFrom(user) // a closed terminal ends with an error
+		if got := out.String(); !strings.Contains(got, "+ directory") || strings.Contains(got, "\x1b[0;32m+ directory\x1b[0m") != tc.colored {
+			t.Errorf("%+v: expected the directory with colors as listed, got %q", tc, got)
 		}
 	}
 }

@@ -57,7 +57,9 @@ func (r *Report) Irreversible(handlers bool) (list []Irreversible) {
 func (e *Entry) irreversible(handlers bool) (kind, reason string) {
 	module := actions.Short(e.Task.Module)
 	var args map[string]any
-	_ = json.Unmarshal([]byte(e.Args), &args) // they may be hidden, shortened or unknown
+	if module == "uri" || slices.Contains(packageManagers, module) {
+		_ = json.Unmarshal([]byte(e.Args), &args) // they may be hidden, shortened or unknown
+	}
 	switch {
 	case e.ReadsOnly:
 	case e.Delegate == "localhost" || e.Delegate == "127.0.0.1":
@@ -114,7 +116,7 @@ func (e *Entry) irreversiblePackages(args map[string]any) (kind, reason string) 
 	switch {
 	case parts != nil:
 		return "package", "Upgrades and removals are not reversed (" + strings.Join(parts, "; ") + ")."
-	case e.Diff != "" && e.Class != ClassAtApply && !set("deb"): // apt has listed all that it does
+	case e.Diff != "" && e.certain() && !set("deb"): // apt has listed all that it does
 	case args == nil, set("upgrade"), set("autoremove"), set("deb"), slices.Contains([]string{"absent", "removed", "latest"}, fmt.Sprint(args["state"])),
 		versionedName.MatchString(fmt.Sprint(args["name"], args["pkg"], args["package"])),
 		strings.Contains(fmt.Sprint(args["name"], args["pkg"], args["package"], args["state"]), UnknownValue):

@@ -4,6 +4,8 @@ import (
 	"cmp"
 	"slices"
 	"strings"
+	"unicode"
+	"unicode/utf8"
 
 	"volant/actions"
 	"volant/controller/record"
@@ -69,6 +71,9 @@ func (e *Entry) AllowsAny() bool {
 	return e.AnyArguments || e.Class == ClassAtApply && e.Check == "" && e.Args == ""
 }
 
+// certain reports whether apply makes exactly the change that the diff shows.
+func (e *Entry) certain() bool { return e.Class != ClassAtApply && e.Caveat == "" }
+
 // draft is the resource of an entry while it is being described.
 type draft struct {
 	Resource
@@ -82,14 +87,14 @@ type draft struct {
 // Resources returns what the entry acts on. There is at least one.
 func (e *Entry) Resources() []Resource {
 	module := actions.Short(e.Task.Module)
-	form := formOf(module)
-	d := &draft{Resource: Resource{Action: ActionChange, Kind: form.kind}, entry: e, args: parseArguments(e.Args), diff: parseDiff(e.Diff)}
+	form, written := formOf(module), parseArguments(e.Args)
+	d := &draft{Resource: Resource{Action: ActionChange, Kind: form.kind}, entry: e, args: slices.Clone(written), diff: parseDiff(e.Diff)}
 	form.describe(d, form.names)
 	if d.Name == "" {
 		d.Name = strings.TrimSpace("task " + quote(cmp.Or(e.Task.Name, module)))
 		d.args.add("item", e.Item)
 	}
-	d.addKeywords()
+	d.addKeywords(written)
 	for _, c := range d.diff.changes {
 		d.attributes = append(d.attributes, c.String())
 	}
@@ -104,9 +109,8 @@ func (e *Entry) Resources() []Resource {
 }
 
 // addKeywords adds what alters the effect of a task besides its arguments.
-func (d *draft) addKeywords() {
+func (d *draft) addKeywords(written arguments) {
 	e := d.entry
-	written := parseArguments(e.Args)
 	for _, name := range e.Unknown {
 		if written.find(name) < 0 && !slices.Contains([]string{"become_user", "delegate_to", "environment"}, name) {
 			d.args.add(name, UnknownValue)
@@ -159,24 +163,20 @@ func (e *Entry) qualify(r *Resource, f form) {
 
 // briefReasons are the notes that stand for sentences of Entry.Reason.
 var briefReasons = map[string]string{
-	"The details are hidden by no_log":                                               "hidden by no_log",
-	"The content is hidden because the file is not known to be readable by everyone": "content hidden: private file",
-	"It fails in check mode, probably because an earlier change has not been made":   "needs an earlier change",
-	"With `check_mode: false`, the plan would run it and know its result":            "runs in the plan with check_mode: false",
+	withheldNoLog:   "hidden by no_log",
+	withheldNoDiff:  "content hidden by diff: false",
+	withheldPrivate: "content hidden: private file",
 }
 
-// reasons returns the sentences of Reason as notes. A caveat replaces all but those about hidden text.
+// reasons returns the sentences of Reason as notes, except one that repeats the caveat.
 func (e *Entry) reasons() (notes []string) {
-	for sentence := range strings.SplitSeq(e.Reason+" ", ". ") {
+	for sentence := range strings.SplitAfterSeq(strings.TrimPrefix(e.Reason, "It "+e.Caveat+"."), ". ") {
 		sentence = strings.TrimSpace(sentence)
-		hides := slices.ContainsFunc([]string{"hidden", "secret", "masked"}, func(word string) bool { return strings.Contains(sentence, word) })
-		if sentence == "" || e.Caveat != "" && !hides {
+		if sentence == "" {
 			continue
 		}
-		if first := sentence[0]; first >= 'A' && first <= 'Z' {
-			sentence = cmp.Or(briefReasons[sentence], strings.ToLower(sentence[:1])+sentence[1:])
-		}
-		notes = append(notes, sentence)
+		first, size := utf8.DecodeRuneInString(sentence)
+		notes = append(notes, cmp.Or(briefReasons[sentence], strings.TrimSuffix(string(unicode.ToLower(first))+sentence[size:], ".")))
 	}
 	return notes
 }

@@ -94,7 +94,7 @@ func describeEdit(d *draft, names []string) {
 	}
 	if d.diff.content {
 		d.args.drop("block", "content")
-		if d.entry.Class == ClassChange {
+		if d.entry.certain() {
 			d.args.drop(editArguments...)
 		} else if slices.Contains(d.diff.lines, "+"+d.args.get("line").text) {
 			d.args.drop("line")

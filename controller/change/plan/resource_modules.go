@@ -93,7 +93,7 @@ func describeCron(d *draft, names []string) {
 	if slices.Contains(d.diff.lines, "+#Ansible: "+d.Name) {
 		d.Action = ActionAdd
 	}
-	if d.diff.content && d.entry.Class == ClassChange {
+	if d.diff.content && d.entry.certain() {
 		d.args.drop("job", "minute", "hour", "day", "month", "weekday", "special_time")
 	}
 }

@@ -74,7 +74,7 @@ func describePackages(d *draft, names []string) {
 	requested := d.args.get(names...)
 	listed := setOf(lists["NEW"], lists["upgraded"], lists["REMOVED"])
 	unlisted := slices.ContainsFunc(strings.Split(requested.label(), ", "), func(name string) bool { return !listed[name] && !listed[name+"*"] })
-	if !unlisted || d.entry.Class == ClassChange && d.args.find("state") < 0 && !strings.ContainsAny(requested.text, "=<>/") {
+	if !unlisted || d.entry.certain() && d.args.find("state") < 0 && !strings.ContainsAny(requested.text, "=<>/") {
 		d.args.drop(requested.name)
 	}
 }

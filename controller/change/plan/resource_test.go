@@ -85,7 +85,7 @@ func TestEntriesReadAsResources(t *testing.T) {
 		},
 		"an edit": {"lineinfile", `{"path":"/f","regexp":"^o","line":"new","backup":true}`, edited, Entry{}, "~ file /f  backup=true\n 2\n-old\n+new"},
 		"an expected edit": {
-			"lineinfile", `{"path":"/f","regexp":"^o","line":"new"}`, edited, Entry{Class: ClassAtApply, Check: CheckChanged, Caveat: "why", Reason: "Long."},
+			"lineinfile", `{"path":"/f","regexp":"^o","line":"new"}`, edited, Entry{Class: ClassAtApply, Check: CheckChanged, Caveat: "why", Reason: "It why."},
 			"~ file /f  regexp=^o (expected; why)\n 2\n-old\n+new",
 		},
 		"a converged removal": {
@@ -125,9 +125,10 @@ func TestEntriesReadAsResources(t *testing.T) {
 			"community.general.timezone", `{"name":"UTC"}`, diffOf("before", value.DictOf("name", "CET"), "after", value.DictOf("name", "UTC")), Entry{},
 			"~ timezone UTC  name CET -> UTC (undo may be incomplete)",
 		},
-		"no check mode": {"acme.x.file", `{"a":1}`, "", Entry{Class: ClassUnevaluated}, "! acme.x.file task T  a=1 (not evaluated) (undo may be incomplete)"},
-		"any arguments": {"user", "", "", Entry{Class: ClassAtApply, Check: CheckNone, AnyArguments: true}, "? user task T (any arguments)"},
-		"no_log":        {"user", "", "", Entry{Class: ClassAtApply, Check: CheckChanged, Caveat: "why", Reason: "Long. The details are hidden by no_log."}, "~ user task T (expected; why) (hidden by no_log)"},
+		"no check mode":   {"acme.x.file", `{"a":1}`, "", Entry{Class: ClassUnevaluated}, "! acme.x.file task T  a=1 (not evaluated) (undo may be incomplete)"},
+		"any arguments":   {"user", "", "", Entry{Class: ClassAtApply, Check: CheckNone, AnyArguments: true}, "? user task T (any arguments)"},
+		"no_log":          {"user", "", "", Entry{Class: ClassAtApply, Check: CheckChanged, Caveat: "why", Reason: "It why. " + withheldNoLog}, "~ user task T (expected; why) (hidden by no_log)"},
+		"a long argument": {"user", `{"name":"a"}`, "", Entry{Caveat: "why", Reason: "It why. " + withheldLong}, "~ user a (expected; why) (the end of a long argument is not shown)"},
 	} {
 		e := tc.entry
 		e.Class, e.Task, e.Args, e.Diff = cmp.Or(e.Class, ClassChange), Task{Name: "T", Module: tc.module}, tc.args, tc.diff
