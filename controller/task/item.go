@@ -59,6 +59,9 @@ func (x *HostTask) runItem(ctx context.Context, v *vars.Context, at *loopItem) *
 	}
 	it.takeRawKeywords()
 	it.planned = x.planItem()
+	if it.planned != nil {
+		it.planned.ModuleFile = it.moduleFile
+	}
 	it.try = it.newTrial()
 	begin := time.Now()
 	x.progress.running = true

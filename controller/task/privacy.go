@@ -49,6 +49,18 @@ func (x *HostTask) planSecrets() *redact.Task {
 	return x.secrets
 }
 
+// moduleFile is plan.Item.ModuleFile.
+func (it *item) moduleFile() string {
+	if it.runner.opt.Modules == nil || it.resolved == "" {
+		return ""
+	}
+	m, err := it.runner.opt.Modules.Resolve(it.resolved, it.unionScope())
+	if err != nil || m == nil { // an action may have no module
+		return ""
+	}
+	return m.Path
+}
+
 // maxSecrets bounds the secrets of one sub-task. With more, it leaves no line in the host's log.
 const maxSecrets = 1000
 

@@ -21,6 +21,7 @@ type Collector struct {
 	secrets *redact.Secrets
 	key     *Key
 	files   files
+	noLog   sync.Map // by the path of a module: its options with no_log
 
 	// Begin sets these.
 	sources *Sources

@@ -90,15 +90,14 @@ func (c *Collector) list(it *Item, t *Trial, f finding, readsOnly bool) {
 		it.setTerms(known.Terms)
 	}
 	e, hidden := c.entry(it, t, f, readsOnly)
+	d := c.digester(it, e.texts, hidden)
 	if it.Task.Include != playbook.NotInclude {
 		e.anyArguments, b.Unknown = true, ""
 	} else if it.Args != nil {
-		b.Args = c.digest(it.Host, it.arguments(it.terms()), hidden)
+		b.Args = d.arguments()
 	}
 	if t.evaluated(it) && e.unknown == "" && !it.onlyRefreshes() {
-		hidden = hidden || slices.ContainsFunc(it.texts, func(text []byte) bool { return c.holdsSecret(it.Host, text) })
-		b.Content = c.key.Digest(it.Content(), hidden && len(it.files) > 0)
-		b.Effect = c.digest(it.Host, it.Effect(it.Outcome.Value), hidden)
+		b.Content, b.Effect = d.content(), d.effect()
 	}
 	if f.class != ClassChange {
 		c.files.addUnread(it, c.sources.Project)
@@ -141,10 +140,6 @@ func (c *Collector) enter(h *host, e entryKey) {
 		c.entries[e] = found
 	}
 	found.hosts[h] = true
-}
-
-func (c *Collector) digest(host string, text []byte, hidden bool) string {
-	return c.key.Digest(text, len(text) > 0 && (hidden || c.holdsSecret(host, text)))
 }
 
 // hostName stands for the name of each host in an entry that they share.

@@ -152,7 +152,9 @@ func (h *Hold) sameTerms(host string, it *Item, without func(places string) Term
 func (h *Hold) HasContent(b *Binding) bool { return b.Content != "" && !h.key.Matches(b.Content, nil) }
 
 // SameContent reports whether the item has read exactly the files of a binding.
-func (h *Hold) SameContent(b *Binding, it *Item) bool { return h.key.Matches(b.Content, it.Content()) }
+func (h *Hold) SameContent(b *Binding, it *Item) bool {
+	return h.key.matchesWords(b.Content, it.Content(), it.rendered())
+}
 
 // Allow returns the binding that lets an item change its host, and counts it as used. Without one,
 // why completes the sentence "The task would make a change, but". readContent is called at most

@@ -88,6 +88,8 @@ type Item struct {
 	Destinations []string
 	ByRoot       bool
 
+	// ModuleFile returns the path of the module on the controller, or "". It may be nil.
+	ModuleFile func() string
 	// Secrets has seen the values that the task has read. It may be nil.
 	Secrets *redact.Task
 

@@ -12,6 +12,8 @@ import (
 	"sync"
 
 	"golang.org/x/crypto/argon2"
+
+	"volant/controller/record"
 )
 
 // Key makes the digests of a plan. It depends on the plan's salt and the vault passwords, and on
@@ -21,6 +23,8 @@ import (
 type Key struct {
 	salt, key []byte
 	secret    bool // it needs a vault password
+	// planned is Plan.ByHost of the plan that is applied; nil for a new plan.
+	planned map[string]map[string][]*Binding
 
 	mu   sync.Mutex // guards slow, and bounds the memory of Argon2id
 	slow map[string]string
@@ -40,6 +44,7 @@ func NewKey(vaultPasswords [][]byte) *Key {
 func (p *Plan) Key(vaultPasswords [][]byte) (*Key, error) {
 	for _, passwords := range [][][]byte{nil, vaultPasswords} {
 		if k := deriveKey(p.Salt, passwords); k.Matches(p.KeyCheck, nil) {
+			k.planned = p.ByHost()
 			return k, nil
 		}
 	}
@@ -76,7 +81,32 @@ func (k *Key) Digest(text []byte, sensitive bool) string {
 	return digest
 }
 
+// digestWords is Digest for a text whose secrets are the words of source at some places. Only those
+// go through Argon2id, so texts that differ in other words, as those of many hosts do, share its cost.
+// The digest begins with the places. Without any, the whole text counts as a secret.
+func (k *Key) digestWords(text, source []byte, places []int) string {
+	if len(places) == 0 {
+		return k.Digest(text, true)
+	}
+	all := words(source)
+	var secrets []byte
+	for _, i := range places {
+		secrets = append(append(secrets, all[i]...), 0)
+	}
+	// The prefix keeps this value, which must not be stored, apart from the digests that are.
+	stretched := k.Digest(append([]byte("\x00words\x00"), secrets...), true)
+	return slowMark + record.Ranges(places) + slowMark + k.Digest(append([]byte(stretched), text...), false)
+}
+
 // Matches reports whether digest is that of text.
-func (k *Key) Matches(digest string, text []byte) bool {
-	return digest == k.Digest(text, strings.HasPrefix(digest, slowMark))
+func (k *Key) Matches(digest string, text []byte) bool { return k.matchesWords(digest, text, text) }
+
+// matchesWords is Matches for a digest that digestWords may have made.
+func (k *Key) matchesWords(digest string, text, source []byte) bool {
+	rest, slow := strings.CutPrefix(digest, slowMark)
+	places, _, ofWords := strings.Cut(rest, slowMark)
+	if !ofWords {
+		return digest == k.Digest(text, slow)
+	}
+	return digest == k.digestWords(text, source, record.Numbers(places, len(words(source))))
 }

@@ -1,8 +1,6 @@
 package plan
 
 import (
-	"strings"
-
 	"volant/controller/change/plan/redact"
 	"volant/controller/lang/playbook"
 	"volant/controller/lang/template"
@@ -12,6 +10,13 @@ import (
 // Secrets returns what finds the secrets among the values that a task reads on a host.
 func (c *Collector) Secrets(host string, t *playbook.Task) *redact.Task {
 	return c.secrets.Task(host, t.Args)
+}
+
+func (c *Collector) masker(it *Item) *redact.Task {
+	if it.Secrets == nil {
+		it.Secrets = c.Secrets(it.Host, it.Task)
+	}
+	return it.Secrets
 }
 
 // noteExtra takes the extra variables, all of which records hide. With a vault password, they may
@@ -24,9 +29,6 @@ func (c *Collector) noteExtra(extra *value.Dict) {
 
 // holdsSecret reports whether a secret could be guessed from a fast digest of a text.
 func (c *Collector) holdsSecret(host string, text []byte) bool {
-	if c.key.secret { // then it makes no difference
-		return false
-	}
 	s := string(text)
 	return mayAssignSecret(s) || c.secrets.Holds(host, s)
 }
@@ -53,16 +55,6 @@ func playName(play *playbook.Play) string {
 		return source
 	}
 	return play.Values.Name
-}
-
-// noLog reports whether an item has no_log. If it has not started, a template counts as true.
-func (it *Item) noLog(t *Trial) bool {
-	if t.NoLog || it.Shown != nil && it.Shown.NoLog || it.Outcome != nil && it.Outcome.Value.Bool("_ansible_no_log") {
-		return true
-	}
-	written := it.Keywords.Value(playbook.NoLog)
-	on, literal := playbook.ToBool(written)
-	return on || written != nil && !literal && !t.Started
 }
 
 // noDiff reports whether an item has `diff: false`. If it has not started, a template counts as false.
@@ -96,37 +88,4 @@ func withoutContent(args *value.Dict) (shown *value.Dict, hidden bool) {
 		}
 	}
 	return shown, hidden
-}
-
-// noLogValue is what a module returns in place of the value of an option with no_log.
-const noLogValue = "VALUE_SPECIFIED_IN_NO_LOG_PARAMETER"
-
-// noLogOptions returns the options that a module has masked in its result. Those of built-in
-// modules are known by their names, so a host cannot hide one of their other arguments.
-func noLogOptions(it *Item, result *value.Dict) map[string]bool {
-	invocation, _ := result.Lookup("invocation").(*value.Dict)
-	reported, _ := invocation.Lookup("module_args").(*value.Dict)
-	if strings.HasPrefix(it.Module, "ansible.builtin.") {
-		return nil
-	}
-	options := map[string]bool{}
-	var collect func(name string, v any)
-	collect = func(name string, v any) {
-		switch v := v.(type) {
-		case *value.Dict:
-			for key, item := range v.All() {
-				collect(value.Str(key), item)
-			}
-		case *value.List:
-			for _, item := range v.Items {
-				collect(name, item)
-			}
-		default:
-			if value.Str(v) == noLogValue && !redact.Destinations[name] {
-				options[name] = true
-			}
-		}
-	}
-	collect("", reported)
-	return options
 }

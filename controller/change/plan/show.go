@@ -24,7 +24,7 @@ const (
 	withheldNoLog   = "The details are hidden by no_log."
 	withheldNoDiff  = "The content is hidden by `diff: false`."
 	withheldPrivate = "The content is hidden because the file is not known to be readable by everyone."
-	withheldLong    = "The end of a long argument is not shown."
+	withheldLong    = "The end of a long argument is hidden."
 )
 
 // texts are the parts of an entry that are made of rendered values. They have no secrets.
@@ -42,13 +42,10 @@ func (s *texts) all() []*string {
 }
 
 // show returns the texts of an item. args are its arguments, which may contain UnknownValue, or be
-// nil. hidden says that the item has text that must not be shown, and that holdsSecret may not recognize.
+// nil. hidden says that the item has text that is left out as a whole.
 func (c *Collector) show(it *Item, t *Trial, args *value.Dict) (s texts, hidden bool) {
-	m := it.Secrets
-	if m == nil {
-		m = c.Secrets(it.Host, it.Task)
-	}
-	if it.noLog(t) {
+	m := c.masker(it)
+	if t.NoLog {
 		s.args, _ = m.JSON(literalDestinations(it.Task), redact.Arguments{})
 		s.withheld = withheldNoLog
 		return s, true
@@ -64,7 +61,7 @@ func (c *Collector) show(it *Item, t *Trial, args *value.Dict) (s texts, hidden 
 		args, hidden = withoutContent(args)
 	}
 	var cut bool
-	s.args, cut = m.JSON(args, redact.Arguments{Shell: it.short() != "command", Secret: noLogOptions(it, outcome.Value)})
+	s.args, cut = m.JSON(args, redact.Arguments{Shell: it.short() != "command", Secret: c.noLogOptions(it, outcome.Value)})
 	if it.Environment.Len() > 0 {
 		s.environment, _ = m.JSON(it.Environment, redact.Arguments{})
 	}

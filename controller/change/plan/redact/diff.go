@@ -140,7 +140,7 @@ func (t *Task) Diff(diff string, sides ...string) string {
 
 // maskLine masks a line of a file. In a script, a line that is only a value is not taken for a program.
 func (t *Task) maskLine(line string, k kind) string {
-	if len(strings.Fields(line)) == 1 && !strings.ContainsAny(line, ";&|") && !ordinary.MatchString(strings.TrimSpace(line)) {
+	if k == shell && len(strings.Fields(line)) == 1 && !strings.ContainsAny(line, ";&|") && !ordinary.MatchString(strings.TrimSpace(line)) {
 		k = content
 	}
 	return t.mask(line, k, true)

@@ -131,6 +131,9 @@ func secretEntry(d *value.Dict, key string, inherited bool) bool {
 		name, _ := d.Str(option)
 		return secretName(name)
 	}
+	if inherited && d.Has("changed") { // the result of a task also has its arguments and times
+		inherited = slices.Contains([]string{"stdout", "stdout_lines", "content", "json", "value", "results"}, key)
+	}
 	return secretKey(key, inherited) || key == "value" && slices.ContainsFunc([]string{"name", "key", "option", "question", "vtype"}, names)
 }
 

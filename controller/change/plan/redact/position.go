@@ -6,15 +6,35 @@ import (
 	"volant/internal/lazyregexp"
 )
 
+// rule finds secrets in the texts that contain its hint. The pattern captures a secret, or else ends before one.
+type rule struct {
+	hint    string // in lower case
+	pattern *lazyregexp.Pattern
+}
+
+// arguments matches some of the arguments of a command.
+const arguments = `(?:[^;|&\n]|\\\n)*?`
+
+var rules = []rule{
+	{"://", lazyregexp.New(`://[^/\s:@"'<>]*:([^/\s"'<>]+)@`)},
+	{"://", lazyregexp.New(`https?://([^/\s:@"'<>]{16,})(?::[^/\s@]*)?@`)},
+	{"sig", lazyregexp.New(`[?&](?i:[\w.-]*signature|sig)=([^&\s"'#<>]+)`)},
+	{"bearer", lazyregexp.New(`Bearer +([\w.~+/=-]{12,})`)},
+	{"$", lazyregexp.New(`(\$(?:[156y]|2[abxy]|apr1|argon2\w+|pbkdf2[\w-]*)\$[\w./$=,+-]{20,})`)},
+	{"chpasswd", lazyregexp.New(`echo +["']?[\w.-]+:([^\s"']+)["']? *\| *(?:sudo +)?chpasswd`)},
+	{"curl", lazyregexp.New(`curl\b` + arguments + `\s(?:-[a-zA-Z]*[uU] *|--(?:proxy-)?user[ =])["']?[^\s:"']*:`)},
+	{"sshpass", lazyregexp.New(`sshpass +-p *`)},
+	{"htpasswd", lazyregexp.New(`htpasswd +-\w*b\w* +\S+ +\S+ +`)},
+	{"mysql", lazyregexp.New(`mysql\w*(?: ` + arguments + `)?? -p`)},
+	{"mariadb", lazyregexp.New(`mariadb[\w-]*(?: ` + arguments + `)?? -p`)},
+	{"mongo", lazyregexp.New(`mongo(?:sh|dump|restore|import|export)?(?: ` + arguments + `)?? -p +`)},
+	{"login", lazyregexp.New(`\b(?:docker|podman|helm|az|oc) ` + arguments + `login\b` + arguments + ` -p +`)},
+	{"redis-cli", lazyregexp.New(`redis-cli\b` + arguments + ` -a +`)},
+	{"ldap", lazyregexp.New(`ldap(?:add|modify|delete|search|passwd|whoami)\b` + arguments + ` -w +`)},
+	{"identified", lazyregexp.New(`(?i)identified (?:with \w+ )?by +`)},
+}
+
 var (
-	// knownLead matches what stands before a password in the commands of well-known programs.
-	knownLead = lazyregexp.New(`\bsshpass +-p *|\bcurl\b(?:[^;|&\n]|\\\n)*?\s(?:-[a-zA-Z]*[uU] *|--(?:proxy-)?user[ =])["']?[^\s:"']*:` +
-		`|\b(?:mysql|mariadb)[\w-]* (?:[^;|&\n]*? )??-p|\b(?:(?:docker|podman|helm|az|oc) [^;|&\n]*?login|mongo\w*)\b[^;|&\n]*? -p +` +
-		`|\bredis-cli\b[^;|&\n]*? -a +|\bldap\w+\b[^;|&\n]*? -w +|\bhtpasswd +-\w*b\w* +\S+ +\S+ +|(?i:\bidentified (?:with \w+ )?by +)`)
-	// knownSecret matches, or captures, secrets that have a form of their own.
-	knownSecret = lazyregexp.New(`://[^/\s:@"'<>]*:([^/\s"'<>]+)@|https?://([^/\s:@"'<>]{16,})[:@](?:[^/\s@]*@)?` +
-		`|[?&](?i:[\w.-]*signature|sig)=([^&\s"'#<>]+)|\bBearer +([\w.~+/=-]{12,})|\becho +["']?[\w.-]+:([^\s"']+)["']? *\| *(?:sudo +)?chpasswd` +
-		`|(\$(?:[156y]|2[abxy]|apr1|argon2\w+|pbkdf2[\w-]*)\$[\w./$=,+-]{20,})`)
 	privateKey = lazyregexp.New(`(?s)-----BEGIN [A-Z\d ]*PRIVATE KEY[A-Z ]*-----\s*([\w+/=\s:,\\.-]+?)\s*(?:-----END |$)`)
 
 	name = lazyregexp.New(`[\w.-]+`)
@@ -30,14 +50,16 @@ var (
 
 // markPositions marks the values that are secrets because of what stands before them.
 func (x *text) markPositions() {
-	for _, at := range knownLead.FindAllStringIndex(x.s, -1) {
-		x.markValue(at[1], false)
-	}
-	for _, at := range knownSecret.FindAllStringSubmatchIndex(x.s, -1) {
-		for i := 2; i < len(at); i += 2 {
-			host := i == 4 && at[i] >= 0 && x.s[at[1]-1] != '@' // a long name with a port
-			if at[i] >= 0 && !host && !reference.MatchString(x.s[at[i]:at[i+1]]) {
-				x.mark(at[i], at[i+1])
+	lower := strings.ToLower(x.s)
+	for _, r := range rules {
+		if !strings.Contains(lower, r.hint) {
+			continue
+		}
+		for _, at := range r.pattern.FindAllStringSubmatchIndex(x.s, -1) {
+			if len(at) == 2 {
+				x.markValue(at[1], false)
+			} else if !reference.MatchString(x.s[at[2]:at[3]]) {
+				x.mark(at[2], at[3])
 			}
 		}
 	}
@@ -46,13 +68,16 @@ func (x *text) markPositions() {
 			x.markKey(at[2], at[3])
 		}
 	}
-	if !mayNameSecret(x.s) {
-		return
-	}
-	for _, at := range name.FindAllStringIndex(x.s, -1) {
-		if secretName(x.s[at[0]:at[1]]) {
-			x.markNamed(at[0], at[1])
+	start := 0
+	for line := range strings.Lines(x.s) {
+		if mayNameSecret(line) {
+			for _, at := range name.FindAllStringIndex(line, -1) {
+				if secretName(line[at[0]:at[1]]) {
+					x.markNamed(start+at[0], start+at[1])
+				}
+			}
 		}
+		start += len(line)
 	}
 }
 

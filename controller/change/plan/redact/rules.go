@@ -21,7 +21,8 @@ var (
 	// attributes end the names of settings that are about a secret, such as token_path.
 	attributes = setOf(`file files filename path dir directory url uri endpoint host server port name names user username owner group mode id type
 		authentication auth enabled disabled required length len size age days ttl lifetime timeout expiry expire expires expiration max min count
-		policy method algorithm scheme encryption format lock command cmd script stdin prompt header env version state src dest template`)
+		policy method algorithm scheme encryption format lock command cmd script stdin prompt header env version state src dest template
+		options opts args flags packages permissions regex regexp location service provider backend class`)
 	// negations begin the names of switches, such as --no-password and update_password.
 	negations = setOf("no ask update use enable disable allow permit require max min")
 

@@ -215,6 +215,9 @@ func (x *text) isProgram(start, end int) bool {
 // Message masks a text for people, such as an error or the name of a task.
 func (t *Task) Message(s string) string { return t.mask(t.run.For(t.host).Hide(s), message, true) }
 
+// Content masks the content of a file.
+func (t *Task) Content(s string) string { return t.mask(t.withoutBlocks(s), kindOfFile(s), true) }
+
 // Name masks the name of a user, a host or a file.
 func (t *Task) Name(s string) string { return t.mask(s, destination, true) }
 
