@@ -114,7 +114,7 @@ func (s *Site) addPlan() string {
 		Hosts: append(hosts, "db1"), Failures: []plan.Failure{{Hosts: []string{"db1"}, Message: "no route to host", Unreachable: true}},
 		Entries: []plan.Entry{
 			{Class: plan.ClassChange, Task: plan.Task{Name: "Write nginx.conf", Module: "template", Path: "site.yml:9"}, Hosts: hosts, Diff: "-worker_processes 2;\n+worker_processes 4;\n"},
-			{Class: plan.ClassUnevaluated, Task: plan.Task{Name: "Test it", Module: "command", Path: "site.yml:14"}, Hosts: hosts, Args: "cmd=nginx -t"},
+			{Class: plan.ClassUnevaluated, Task: plan.Task{Name: "Test it", Module: "command", Path: "site.yml:14"}, Hosts: hosts, Args: `{"cmd": "nginx -t"}`},
 			{Class: plan.ClassAtApply, Task: plan.Task{Name: "Reload nginx", Module: "service", Path: "site.yml:20", Handler: true}, Hosts: hosts},
 		},
 	})

@@ -74,6 +74,11 @@ func TestApproverSeesThePlan(t *testing.T) {
 	s.says("/runs/"+s.until(at, "2 hosts ok")+"/plan", "No changes.")
 	s.says("/api/v2"+at, `"status":"finished"`)
 
+	s.commit(keys, map[string]string{"motd.j2": "better\n", "ansible.cfg": "[volant]\nundo = off\n"})
+	at = request(launch)
+	s.says(at, "Nothing can be undone on 2 hosts", "The hosts keep no undo data")
+	s.says("/api/v2"+at, `"no_undo_data":[{`)
+
 	s.commit(keys, map[string]string{"site.yml": "- hosts: all\n  roles: [missing]\n"})
 	s.says(request(launch), "The plan failed", "missing")
 }

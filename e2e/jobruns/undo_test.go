@@ -43,7 +43,7 @@ func newUndoSite(t *testing.T, database, keys string) *undoSite {
 	s.commit(keys, map[string]string{
 		"hosts": string(inventory), "site.yml": undoPlaybook, "motd.j2": "bad\n", "ansible.cfg": "[volant]\nundo_tracked = " + s.root + "\n",
 	})
-	config := fmt.Sprintf("listen: 127.0.0.1:0\ngroups: {leads: [ana, ben]}\nprojects: {infra: {git: %q, poll: 1s}}\n", s.git.Dir)
+	config := fmt.Sprintf("listen: 127.0.0.1:0\ngroups: {leads: [ana, ben]}\nprojects: {infra: {git: %q, poll: 1s, launch_refs: mine}}\n", s.git.Dir)
 	if s.dirs = []string{s.dir}; database != "" {
 		s.dirs, config = append(s.dirs, t.TempDir()), config+fmt.Sprintf("database: %q\n", database)
 	}
