@@ -62,10 +62,12 @@ type Options struct {
 	Log      *slog.Logger
 	Settings *settings.Settings
 	Release  string
-	Program  string   // volant itself, which runs jobs
-	Environ  []string // of this process
-	Name     string   // of the server's runs in the lists of agents
-	Agents   bootstrap.Binaries
+	Program  string // volant itself, which runs jobs
+	// ProgramRelease is the release of Program. Without it, the plans of earlier releases are not replaced.
+	ProgramRelease string
+	Environ        []string // of this process
+	Name           string   // of the server's runs in the lists of agents
+	Agents         bootstrap.Binaries
 	// Now is the clock of requests, maintenance windows and schedules. Only tests set it.
 	Now func() time.Time
 	// Override applies the command line to settings that were reloaded. If it is nil, Settings do not
@@ -138,7 +140,7 @@ func Open(ctx context.Context, o Options) (*Server, error) {
 	}
 	address := o.Settings.Address(listening(o.Settings.Listen))
 	if s.executor, err = executor.New(executor.Config{
-		Address: address, Dir: o.Dir, Program: o.Program, Version: o.Release, DB: s.db, Cluster: s.cluster, History: s.history, Live: s.live, Access: s.access, Settings: o.Settings, Log: o.Log, Projects: s.projects, Now: o.Now,
+		Address: address, Dir: o.Dir, Program: o.Program, Version: o.ProgramRelease, DB: s.db, Cluster: s.cluster, History: s.history, Live: s.live, Access: s.access, Settings: o.Settings, Log: o.Log, Projects: s.projects, Now: o.Now,
 		PipelineChanged: func(ctx context.Context, tx *store.Tx, before, after *model.Pipeline) error {
 			return s.notifier.PipelineChanged(ctx, tx, before, after)
 		},

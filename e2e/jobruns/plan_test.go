@@ -124,6 +124,6 @@ func TestPlanWithoutApproval(t *testing.T) {
 
 	s.commit(keys, map[string]string{"motd.j2": "{{ missing if inventory_hostname == 'h2' else 'good' }}\n"})
 	run = s.until("/requests/6", "1 of 2 hosts failed")
-	s.says("/runs/"+run+"/plan", "1 could not be planned", "missing")
+	s.says("/runs/"+run+"/plan", "1 host could not be planned", "missing")
 	s.expectFiles("after h2 could not be planned", "good bad")
 }

@@ -110,7 +110,7 @@ func serve(ctx context.Context, p *cli.Session, dir string, opt *serveOptions) (
 	if err != nil {
 		return fmt.Errorf("locating the volant executable: %w", err)
 	}
-	s, err := server.Open(ctx, server.Options{Dir: dir, Log: ServerLog(p), Settings: set, Release: p.Release, Program: program, Environ: os.Environ(), Name: run.ControllerName(), Agents: p.Agents, Override: override, Reload: reload})
+	s, err := server.Open(ctx, server.Options{Dir: dir, Log: ServerLog(p), Settings: set, Release: p.Release, Program: program, ProgramRelease: p.Release, Environ: os.Environ(), Name: run.ControllerName(), Agents: p.Agents, Override: override, Reload: reload})
 	if err != nil {
 		return err
 	}

@@ -32,7 +32,7 @@ type Config struct {
 	Address  string // of the pages, without a final slash
 	Dir      string // the data directory
 	Program  string // volant
-	Version  string // the release of this server
+	Version  string // the release of Program
 	DB       *store.DB
 	Cluster  *cluster.Member
 	History  *runindex.History

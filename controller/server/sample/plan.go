@@ -8,6 +8,5 @@ import (
 // Plan returns the Lines of a run that made a plan, and the plan's digest.
 func Plan(r plan.Report) (lines []record.Line, digest string) {
 	p := &plan.Plan{Report: r, Salt: []byte("sample"), Options: plan.Options{Playbooks: []string{"site.yml"}}}
-	p.Inputs.Release = "1.2.3" // that of the servers in tests
 	return []record.Line{&record.Plan{Data: p.Encode()}}, p.Digest()
 }
