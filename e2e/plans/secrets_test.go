@@ -97,3 +97,23 @@ func TestPlanMasksSecretsInEveryFormatAndShowsWhatRuns(t *testing.T) {
 		}
 	}
 }
+
+func TestPlanWithSecretsIsAppliedInWavesAndStaleWithoutShowingThem(t *testing.T) {
+	t.Parallel()
+	s := localSite(t)
+	s.File("conf.j2", "host {{ inventory_hostname }}\nkey {{ api_password }}\n")
+	s.File("source", "hush-first")
+	s.plan(`
+- hosts: all
+  vars: {api_password: "{{ lookup('pipe', 'cat source') }}"}
+  tasks:
+  - {name: "conf {{ api_password }}", template: {src: conf.j2, dest: "{{ dir }}/conf"}}
+`)
+	s.volant("apply site.plan --limit h1", 0)
+	s.has("h1/conf", "host h1\nkey hush-first\n")
+	s.File("source", "hush-second")
+	out := s.volant("apply site.plan --limit h2", 6, `task "conf ********"`, "other content than planned")
+	if strings.Contains(out, "hush") {
+		t.Errorf("expected no secret in:\n%s", out)
+	}
+}

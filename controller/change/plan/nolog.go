@@ -13,11 +13,14 @@ import (
 // noLogValue is what a module returns in place of the value of an option with no_log.
 const noLogValue = "VALUE_SPECIFIED_IN_NO_LOG_PARAMETER"
 
+// builtinNoLog are the options with no_log of built-in modules, except the content of copy.
+var builtinNoLog = map[string]bool{"password": true, "url_password": true, "proxy_password": true, "ssh_key_passphrase": true}
+
 // noLogOptions returns the options of an item's module that have no_log, as far as its source and its
-// result tell. Those of built-in modules are known by their names.
+// result tell.
 func (c *Collector) noLogOptions(it *Item, result *value.Dict) map[string]bool {
 	if strings.HasPrefix(it.Module, "ansible.builtin.") || it.ModuleFile == nil {
-		return nil
+		return builtinNoLog
 	}
 	path := it.ModuleFile()
 	cached, _ := c.noLog.Load(path)
@@ -28,6 +31,7 @@ func (c *Collector) noLogOptions(it *Item, result *value.Dict) map[string]bool {
 		c.noLog.Store(path, declared)
 	}
 	options := maps.Clone(declared)
+	maps.Copy(options, builtinNoLog)
 	invocation, _ := result.Lookup("invocation").(*value.Dict)
 	if !commands[it.short()] { // a host must not hide what runs
 		reportedNoLog(options, "", invocation.Lookup("module_args"))

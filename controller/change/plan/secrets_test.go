@@ -84,11 +84,11 @@ func TestCheckBeforeApplyKeepsTheDigestsWhenItKnowsOtherSecrets(t *testing.T) {
 func TestPrivateFileShowsItsOwnerAndHasAMaskedDiffOnlyOnRequest(t *testing.T) {
 	for wanted, want := range map[bool]string{
 		false: "",
-		true:  "--- before\n+++ after\n@@ -1,2 +1,2 @@\n-k=********\n-user=bob\n+k=******** (changed)\n+user=shop\n\n",
+		true:  "--- before\n+++ after\n@@ -1,2 +1,2 @@\n-k=********\n-user=bob\n+k=******** (changed)\n+user=shop salt=******** (changed)\n\n",
 	} {
 		c := collectorWith(NewKey(nil))
 		c.PrivateDiffs = wanted
-		it := copyOf(c, "a", "k=old\nuser=bob\n", "k=s3cr3t-value\nuser=shop\n", 0o640)
+		it := copyOf(c, "a", "k=old\nuser=bob\n", "k=s3cr3t-value\nuser=shop salt=a1B2c3D4e5F6g7\n", 0o640)
 		s, _ := c.show(it, &Trial{}, it.Args)
 		if s.diff != "" || s.args != `{"dest":"/etc/app.conf","owner":"shop","content":"********"}` || s.privateDiff != want {
 			t.Errorf("expected the owner, no content and the private diff %q, got %+v", want, s)

@@ -75,7 +75,7 @@ func (c *Collector) show(it *Item, t *Trial, args *value.Dict) (s texts, hidden 
 	case hidden:
 		s.withheld = withheldPrivate
 	case t.Label != nil: // it often has the content
-		s.item = shortened(m.Label(t.Label), maxLabel)
+		s.item = shortened(m.Label(t.Label, args, s.args), maxLabel)
 	}
 	if cut {
 		s.withheld = strings.TrimSpace(s.withheld + " " + withheldLong)
@@ -100,7 +100,7 @@ func (c *Collector) showDiffs(s *texts, m *redact.Task, it *Item, diffs []*value
 		hidden = true
 		shown.WriteString(m.Diff(redact.PublicKeys(text)))
 		if c.PrivateDiffs {
-			secret.WriteString(m.Diff(text, before, after))
+			secret.WriteString(m.PrivateDiff(text, before, after))
 		}
 	}
 	portable := func(diff string) string {

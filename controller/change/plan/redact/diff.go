@@ -97,7 +97,12 @@ func splitDiff(diff string) (lines []diffLine) {
 
 // Diff masks a unified diff. sides are the whole texts that were compared, as far as they are known.
 // A line in which a secret changes stays in the diff, and has Changed on its new side.
-func (t *Task) Diff(diff string, sides ...string) string {
+func (t *Task) Diff(diff string, sides ...string) string { return t.diff(diff, sides, false) }
+
+// PrivateDiff is Diff for a file that few may read. It also hides the words that look like random tokens.
+func (t *Task) PrivateDiff(diff string, sides ...string) string { return t.diff(diff, sides, true) }
+
+func (t *Task) diff(diff string, sides []string, private bool) string {
 	lines, secret, k := splitDiff(diff), map[string]bool{}, content
 	var unsigned strings.Builder
 	for _, l := range lines {
@@ -115,6 +120,11 @@ func (t *Task) Diff(diff string, sides ...string) string {
 			continue
 		}
 		l.shown = t.maskLine(hideLine(l.raw, secret), k)
+		if private && !publicKey.MatchString(l.raw) {
+			x := &text{s: l.shown}
+			x.hideGenerated()
+			l.shown = x.String()
+		}
 		if l.sign == "+" && l.shown != l.raw && len(added) < maxPatterns && !slices.Contains(added, l.shown) {
 			added = append(added, l.shown)
 		}
@@ -180,16 +190,18 @@ func hideOld(line string, added []string) string {
 			x.hideBetween(part, parts[i+1], i == 0)
 		}
 	}
-	for _, at := range longWord.FindAllStringIndex(line, -1) {
-		start := at[0] + len(setting.FindString(line[at[0]:at[1]]))
-		if start > at[0] {
-			start--
-		}
-		if isGenerated(line[start:at[1]]) {
+	x.hideGenerated()
+	return x.String()
+}
+
+// hideGenerated hides the words that look like random tokens.
+func (x *text) hideGenerated() {
+	for _, at := range longWord.FindAllStringIndex(x.s, -1) {
+		start := at[0] + max(0, len(setting.FindString(x.s[at[0]:at[1]]))-1)
+		if isGenerated(x.s[start:at[1]]) {
 			x.hide(start, at[1])
 		}
 	}
-	return x.String()
 }
 
 // hideBetween hides the value that has the neighbors of a secret in another line. first says that

@@ -5,6 +5,7 @@
 package redact
 
 import (
+	"bytes"
 	"crypto/md5"
 	"crypto/sha1"
 	"crypto/sha256"
@@ -165,7 +166,13 @@ func (t *Task) note(leaf any, secret bool) {
 		return
 	}
 	for line := range strings.Lines(strings.ReplaceAll(text, t.unknown, "\n")) {
-		t.learn(strings.TrimSpace(line))
+		line = strings.TrimSpace(line)
+		t.learn(line)
+		decoded, err := base64.StdEncoding.DecodeString(line) // as slurp returns a file
+		decoded = bytes.TrimSpace(decoded)
+		if err == nil && len(line) < maxSecret && !bytes.ContainsFunc(decoded, func(r rune) bool { return r <= ' ' || r > '~' }) {
+			t.learn(string(decoded))
+		}
 	}
 }
 
@@ -178,6 +185,7 @@ func (t *Task) learn(secret string) {
 			}
 		}
 	}
+	secret = secret[len(scheme.FindString(secret)):]
 	number := digits.FindString(secret) == secret
 	if len(secret) < masking.MinWord || number && len(secret) < minNumber || commonWords[strings.ToLower(secret)] || isPublic(secret) {
 		return

@@ -101,7 +101,8 @@ func (x *text) markNamed(start, end int) {
 	blanks := len(after) - len(strings.TrimLeft(after, " \t"))
 	next := after[blanks:]
 	switch {
-	case strings.HasSuffix(before, "/"): // the end of a path
+	case strings.HasSuffix(before, "/") && assigns != "=": // the end of a path
+	case x.s[start:end] == "proxy_pass" && assigns == "": // a destination in nginx
 	case assigns != "":
 		comparison := strings.HasPrefix(after[len(assigns):], "=")
 		phrase := !option && strings.ContainsAny(assigns, ": ") && !strings.ContainsAny(assigns, `"'`)

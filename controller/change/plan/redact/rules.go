@@ -16,13 +16,17 @@ func setOf(words string) map[string]bool {
 }
 
 var (
-	secretEndings = []string{"password", "passwd", "passphrase", "secret", "token", "credential", "apikey", "privatekey", "secretkey", "accesskey", "authkey"}
-	secretWords   = setOf("pass pw pwd psk sshpass requirepass masterauth rootpw bindpw storepass keypass")
+	secretEndings = []string{
+		"password", "passwd", "passphrase", "secret", "token", "credential", "apikey", "privatekey", "secretkey", "accesskey", "authkey",
+		"presharedkey", "encryptionkey", "masterkey", "licensekey",
+	}
+	secretWords = setOf("pass pw pwd psk sshpass requirepass masterauth rootpw bindpw storepass keypass")
 	// attributes end the names of settings that are about a secret, such as token_path.
 	attributes = setOf(`file files filename path dir directory url uri endpoint host server port name names user username owner group mode id type
 		authentication auth enabled disabled required length len size age days ttl lifetime timeout expiry expire expires expiration max min count
 		policy method algorithm scheme encryption format lock command cmd script stdin prompt header env version state src dest template
-		options opts args flags packages permissions regex regexp location service provider backend class`)
+		options opts args flags packages permissions regex regexp location service provider backend class
+		option query pattern message namespace crt cert algo rounds seconds ms characters attrs`)
 	// negations begin the names of switches, such as --no-password and update_password.
 	negations = setOf("no ask update use enable disable allow permit require max min")
 
@@ -59,6 +63,8 @@ func secretName(name string) bool {
 	switch {
 	case attributes[last], negations[words[0]], last == "nopasswd", name == "PWD", strings.HasSuffix(name, "cgi_pass"), name == "getent_passwd":
 		return false
+	case last == "tokens" && (slices.Contains(words, "server") || slices.Contains(words, "max")):
+		return false
 	case last == "authorization", last == "cookie":
 		return true
 	}
@@ -93,8 +99,9 @@ var (
 	// path matches a path. Base64 may begin with a slash too, but has capitals.
 	path = lazyregexp.New(`^(?:~|\.\.?)?/(?:[a-z\d_.-]*|[a-z_.][a-z\d_.-]+/\S*)$`)
 	url  = lazyregexp.New(`^[a-z][a-z\d+]*://\S+$`)
-	// reference matches a value that only says where the secret is, or begins a structure.
-	reference = lazyregexp.New(`^(?:\$[A-Z_]+$|\$[a-z]+_[a-z_]+$|\$\d$|\$\{\w|\$\(|\{\{|%[({]|[\[{](?:$|[\s"'\]}])|[|>][+-]?$|!vault|(?:files|compat)(?: |$))`)
+	// reference matches a value that only says where the secret is, begins a structure, or is a regular expression.
+	reference = lazyregexp.New(`^(?:\$[A-Z_]+$|\$[a-z]+_[a-z_]+$|\$\d$|\$\{\w|\$\(|\{\{|%[({]|[\[{](?:$|[\s"'\]}])|[|>][+-]?$|!vault|(?:files|compat)(?: |$)` +
+		`|\(?\.[*+]|\(?\[\^|\\(?:[sS\d]|$))`)
 	publicKey = lazyregexp.New(`(?:ssh-|ecdsa-|sk-)[\w@.-]+ AAAA[\w+/=]+(?: [\w@.-]+)?`)
 	publicPEM = lazyregexp.New(`-----BEGIN [A-Z ]*(?:PUBLIC KEY|CERTIFICATE)`)
 	// ordinary matches what could be the name of a user, package, host or file.

@@ -143,7 +143,7 @@ var (
 	beforeScript  = lazyregexp.New(`(?:\b(?:(?:ba|da|z)?sh|su|python3?) (?:[^;|&'"]* )?-[a-z]*c|\beval|\bssh [^;|&'"]*) +['"]$|^\s*['"]$`)
 	beforeEcho    = lazyregexp.New(`\b(?:echo|printf) +['"]?$`)
 	beforePath    = lazyregexp.New(`(?:^|[\s='"])(?:~|\.\.?)?/[\w./-]*$`)
-	beforeData    = lazyregexp.New(`(?:[=:>'"]|(?i:bearer|basic|token)) *$`)
+	beforeData    = lazyregexp.New(`(?:[=:>'"]|(?i:bearer|basic|token|secret|pass(?:word|phrase)?)) *$`)
 	shortOption   = lazyregexp.New(`(?:^|\s)-[a-zA-Z]$`)
 )
 

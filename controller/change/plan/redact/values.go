@@ -41,6 +41,8 @@ type encoder struct {
 	Arguments
 	size int
 	cut  bool
+	// masked, unless nil, reports whether a text is hidden elsewhere in the entry.
+	masked func(string) bool
 }
 
 // JSON returns the masked arguments as a JSON object. cut says that a text in it was shortened.
@@ -57,10 +59,16 @@ func (t *Task) JSON(args *value.Dict, a Arguments) (object string, cut bool) {
 	return compact(masked), e.cut
 }
 
-// Label masks the label of a loop's item.
-func (t *Task) Label(label any) string {
+// Label masks the label of a loop's item. shown is what JSON returned for the item's arguments.
+func (t *Task) Label(label any, args *value.Dict, shown string) string {
 	t.Variable("", label)
-	masked := (&encoder{Task: t}).value(label, data, false, 0)
+	e := &encoder{Task: t}
+	e.masked = func(s string) (inArguments bool) {
+		walk(args, false, 0, func(leaf any, _ bool) { inArguments = inArguments || strings.Contains(value.Str(leaf), s) })
+		quoted := compact(s)
+		return inArguments && len(quoted) > 2 && !strings.Contains(shown, quoted[1:len(quoted)-1])
+	}
+	masked := e.value(label, data, false, 0)
 	text, ok := masked.(string)
 	if !ok {
 		return compact(masked)
@@ -100,11 +108,21 @@ func (e *encoder) key(d *value.Dict, name string) string {
 
 // entry masks the value under a key of d.
 func (e *encoder) entry(d *value.Dict, key string, v any, k kind, secret bool, depth int) any {
-	if e.Secret[key] && v != nil && v != e.unknown {
-		walk(v, true, depth, e.note)
-		return Hidden
+	if !e.Secret[key] || v == nil || noPassword[value.Str(v)] {
+		return e.value(v, k, secretEntry(d, key, secret), depth)
 	}
-	return e.value(v, k, secretEntry(d, key, secret), depth)
+	walk(v, true, depth, e.note)
+	return e.hideFrom(value.Str(v), 0)
+}
+
+// noPassword are the values that remove or lock a password.
+var noPassword = map[string]bool{"": true, "!": true, "!!": true, "*": true}
+
+// hideFrom hides a text from an offset on, apart from unknown values.
+func (t *Task) hideFrom(s string, offset int) string {
+	x := &text{s: strings.ReplaceAll(s, t.unknown, unknownMark)}
+	x.hide(offset, len(x.s))
+	return strings.ReplaceAll(x.String(), unknownMark, t.unknown)
 }
 
 // value masks v. secret says that it stands under the name of a secret.
@@ -176,11 +194,11 @@ func (e *encoder) text(s string, k kind, secret bool) string {
 	if e.Masked {
 		return e.mask(s, k, false)
 	}
-	visible := s == "" || isPublic(s) && !url.MatchString(s) || k != request && code.MatchString(s)
-	if secret && !visible && !url.MatchString(s) {
-		x := &text{s: strings.ReplaceAll(s, e.unknown, unknownMark)}
-		x.hide(len(scheme.FindString(s)), len(x.s))
-		return strings.ReplaceAll(x.String(), unknownMark, e.unknown)
+	if secret && s != "" && !isPublic(s) && (k == request || !code.MatchString(s)) {
+		return e.hideFrom(s, len(scheme.FindString(s)))
+	}
+	if e.masked != nil && s != "" && e.masked(s) {
+		return Hidden
 	}
 	limit := max(minValue, min(maxValue, maxTotal-e.size))
 	shown := e.mask(e.withoutBlocks(s[:min(len(s), limit+maxSecret)]), k, true)
