@@ -69,7 +69,7 @@ func (g *generator) newPlay(steps int) *play {
 	for _, topic := range topics {
 		t := g.newTask().set("listen", topic)
 		pick(g, []func(*task){g.copy, g.lineinfile, g.touch, g.handlerCommand, g.handlerCommand})(t)
-		g.handlers = append(g.handlers, t)
+		g.handlers, g.existing = append(g.handlers, t), nil
 	}
 	t := g.newTask()
 	t.name = "rebuild"
