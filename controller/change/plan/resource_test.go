@@ -55,7 +55,8 @@ func TestEntriesReadAsResources(t *testing.T) {
 			"file", `{"path":"/f","state":"directory","mode":488,"owner":"a","group":"b"}`, attributesOf("state", "absent", "directory"), Entry{}, "+ directory /f  0750 a:b",
 		},
 		"attributes": {
-			"file", `{"path":"/f","mode":"0600","owner":"a","recurse":true}`, attributesOf("mode", "0644", "0600", "owner", int64(0), int64(7)), Entry{},
+			"file", `{"path":"/f","mode":"0600","owner":"a","recurse":true}`, attributesOf("mode", "0644", "0600", "owner", int64(0), int64(7)),
+			Entry{},
 			"~ file /f  mode 0644 -> 0600, owner root -> a  recurse=true",
 		},
 		"a removed directory": {"file", "", attributesOf("state", "directory", "absent", "path_content", content, nil), Entry{}, "- directory /f  with 2 items in it"},
@@ -73,11 +74,13 @@ func TestEntriesReadAsResources(t *testing.T) {
 		"a tree":              {"copy", `{"src":"x/","dest":"/d","mode":420}`, "", Entry{Observed: Observed{Files: 3}}, "~ directory /d  copy of 3 items  src=x/ mode=0644"},
 		"another mode":        {"copy", `{"dest":"/f","mode":"0666"}`, "", Entry{Observed: Observed{OldMode: "0600"}}, "~ file /f  mode 0600 -> 0666"},
 		"a private file": {
-			"copy", `{"dest":"/f","mode":"0600"}`, "", Entry{Reason: "The content is hidden because the file is not known to be readable by everyone."},
+			"copy", `{"dest":"/f","mode":"0600"}`, "",
+			Entry{Reason: "The content is hidden because the file is not known to be readable by everyone."},
 			"~ file /f  0600 (content hidden: private file)",
 		},
 		"unknown content": {
-			"template", `{"dest":"/f","mode":"(known at apply)"}`, "", Entry{Class: ClassAtApply, Check: CheckNone, Unknown: []string{"mode", "content"}},
+			"template", `{"dest":"/f","mode":"(known at apply)"}`, "",
+			Entry{Class: ClassAtApply, Check: CheckNone, Unknown: []string{"mode", "content"}},
 			"? file /f  mode=(known at apply) content=(known at apply)",
 		},
 		"unknown content with a diff": {
@@ -85,7 +88,8 @@ func TestEntriesReadAsResources(t *testing.T) {
 		},
 		"an edit": {"lineinfile", `{"path":"/f","regexp":"^o","line":"new","backup":true}`, edited, Entry{}, "~ file /f  backup=true\n 2\n-old\n+new"},
 		"an expected edit": {
-			"lineinfile", `{"path":"/f","regexp":"^o","line":"new"}`, edited, Entry{Class: ClassAtApply, Check: CheckChanged, Caveat: "why", Reason: "It why."},
+			"lineinfile", `{"path":"/f","regexp":"^o","line":"new"}`, edited,
+			Entry{Class: ClassAtApply, Check: CheckChanged, Caveat: "why", Reason: "It why."},
 			"~ file /f  regexp=^o (expected; why)\n 2\n-old\n+new",
 		},
 		"a converged removal": {
@@ -98,7 +102,8 @@ func TestEntriesReadAsResources(t *testing.T) {
 		"a cut diff":              {"replace", "", shortened(editOf("", "aaaa\nbbbb\n"), 68), Entry{}, "~ file /f\n+aa... [10 more bytes]"},
 		"cut arguments":           {"copy", shortened(`{"dest":"/f","content":"abcdef"}`, 26), "", Entry{}, `~ file /f  arguments="content":"ab... [6 more bytes]`},
 		"packages": {
-			"apt", `{"name":["nginx","bash"],"state":"present"}`, apt, Entry{},
+			"apt", `{"name":["nginx","bash"],"state":"present"}`, apt,
+			Entry{},
 			"+ package nginx, and 1 dependency\nThe following held packages will be changed:\n  libc6\n~ package libc6  upgrade (cannot be undone)\n- package apache2* (cannot be undone)",
 		},
 		"a version": {"apt", `{"name":"a=1"}`, "The following NEW packages will be installed:\n  a", Entry{}, "+ package a  name=a=1"},
@@ -115,14 +120,16 @@ func TestEntriesReadAsResources(t *testing.T) {
 		"a key":     {"ansible.posix.authorized_key", `{"user":"a","key":"ssh-rsa AA","state":"absent"}`, "", Entry{}, "- ssh_key a  key='ssh-rsa AA'"},
 		"a request": {"uri", `{"url":"http://a/","method":"POST","body":{"a":1}}`, "", Entry{}, `! request POST http://a/  body={"a":1} (cannot be undone)`},
 		"keywords": {
-			"command", `{"argv":["a","b c"],"chdir":"/d"}`, "", Entry{BecomeUser: "pg", Delegate: "database", Environment: `{"LD_PRELOAD":"/x"}`},
+			"command", `{"argv":["a","b c"],"chdir":"/d"}`, "",
+			Entry{BecomeUser: "pg", Delegate: "database", Environment: `{"LD_PRELOAD":"/x"}`},
 			"! command a 'b c' (cannot be undone)\n" + `chdir=/d become_user=pg delegate_to=database environment={"LD_PRELOAD":"/x"}`,
 		},
 		"a script": {
 			"shell", `{"cmd":"a\n-b\n","stdin":"c\nd"}`, "", Entry{BecomeUser: "root"}, "! command a ... (cannot be undone)\n| a\n| -b\nstdin:\n| c\n| d",
 		},
 		"another module": {
-			"community.general.timezone", `{"name":"UTC"}`, diffOf("before", value.DictOf("name", "CET"), "after", value.DictOf("name", "UTC")), Entry{},
+			"community.general.timezone", `{"name":"UTC"}`, diffOf("before", value.DictOf("name", "CET"), "after", value.DictOf("name", "UTC")),
+			Entry{},
 			"~ timezone UTC  name CET -> UTC (undo may be incomplete)",
 		},
 		"no check mode":   {"acme.x.file", `{"a":1}`, "", Entry{Class: ClassUnevaluated}, "! acme.x.file task T  a=1 (not evaluated) (undo may be incomplete)"},
