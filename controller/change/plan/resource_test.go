@@ -135,7 +135,7 @@ func TestEntriesReadAsResources(t *testing.T) {
 		"no check mode":   {"acme.x.file", `{"a":1}`, "", Entry{Class: ClassUnevaluated}, "! acme.x.file task T  a=1 (not evaluated) (undo may be incomplete)"},
 		"any arguments":   {"user", "", "", Entry{Class: ClassAtApply, Check: CheckNone, AnyArguments: true}, "? user task T (any arguments)"},
 		"no_log":          {"user", "", "", Entry{Class: ClassAtApply, Check: CheckChanged, Caveat: "why", Reason: "It why. " + withheldNoLog}, "~ user task T (expected; why) (hidden by no_log)"},
-		"a long argument": {"user", `{"name":"a"}`, "", Entry{Caveat: "why", Reason: "It why. " + withheldLong}, "~ user a (expected; why) (the end of a long argument is not shown)"},
+		"a long argument": {"user", `{"name":"a"}`, "", Entry{Caveat: "why", Reason: "It why. " + withheldLong}, "~ user a (expected; why) (the end of a long argument is hidden)"},
 	} {
 		e := tc.entry
 		e.Class, e.Task, e.Args, e.Diff = cmp.Or(e.Class, ClassChange), Task{Name: "T", Module: tc.module}, tc.args, tc.diff
