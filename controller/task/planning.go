@@ -44,7 +44,7 @@ func (x *HostTask) takeDoubt() plan.Doubt {
 // beginDoubts prepares the task for tracking what it reads.
 func (x *HostTask) beginDoubts() {
 	if c := x.runner.Collector(); c != nil {
-		x.doubt, x.loopDoubts = plan.Doubt{}, c.LoopVariables(x.planItem())
+		x.doubt, x.loopDoubts = plan.Doubt{}, c.LocalDoubts(x.planItem(), x.Step)
 	}
 }
 
@@ -86,9 +86,6 @@ func (x *HostTask) tryConditions(ctx context.Context, v *vars.Context, list []an
 			real.Set("ansible_check_mode", false, false)
 			ok, _, err = x.when(ctx, real, list[i:i+1])
 			doubt, t.Guarded = doubt.Or(x.takeDoubt()), true
-		}
-		if t.Rescue && doubt.Level == plan.Predicted { // the task that it asks about may have failed
-			doubt.Level = plan.Unknown
 		}
 		switch settled := doubt.Settles(condition); {
 		case ctx.Err() != nil:

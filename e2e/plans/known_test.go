@@ -90,7 +90,7 @@ func TestOnlyUnknownValuesAreHidden(t *testing.T) {
 		"check mode not_evaluated {_raw_params:echo real > DIR/mode}",
 		"found changed {path:DIR/logs/a,state:absent}",
 		"found not_evaluated {path:?,state:absent}",
-		"included not_evaluated {content:********,dest:DIR/in-?}",
+		"included not_evaluated {content:same,dest:DIR/in-?}",
 		"fails not_evaluated {_raw_params:/bin/sh -c false}",
 		"repair unchanged {content:********,dest:DIR/conf}",
 		"report not_evaluated {content:********,dest:DIR/error}",
@@ -179,4 +179,24 @@ class CallbackModule(CallbackBase):
 	s.plan(`[{hosts: h1, tasks: [copy: {dest: "{{ dir }}/conf", content: "{{ word | default('unset') }}"}]}]`)
 	s.volant("apply site.plan", 0)
 	s.has("h1/conf", "set", "log", "notified\n")
+}
+
+func TestAlwaysIsPlannedForAFailureOfItsBlock(t *testing.T) {
+	t.Parallel()
+	s := localSite(t)
+	s.plan(`
+- hosts: h1
+  tasks:
+  - block:
+    - shell: "sh -c 'echo drained > {{ dir }}/conf'"
+    - command: /bin/sh -c false
+    - set_fact: {deployed: true}
+    always:
+    - copy: {dest: "{{ dir }}/conf", content: "old\n"}
+    - {shell: "echo failed > {{ dir }}/log", when: deployed is not defined}
+`)
+	if out := s.volant("apply site.plan", 2); strings.Contains(out, refusedText) {
+		t.Errorf("expected no refusal, got:\n%s", out)
+	}
+	s.has("h1/conf", "old\n", "h1/log", "failed\n")
 }

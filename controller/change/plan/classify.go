@@ -6,7 +6,6 @@ import (
 	"strings"
 
 	"volant/controller/events"
-	"volant/controller/lang/compile"
 	"volant/controller/lang/playbook"
 	"volant/internal/py/value"
 )
@@ -69,7 +68,6 @@ func (c *Collector) Judge(it *Item, t *Trial) (v Verdict) {
 	p.refresh = p.refresh || it.refreshes()
 	if acts {
 		p.add(it)
-		h.noteProgram(it, t)
 		c.local = c.local || it.short() == "fetch" || it.target() == "localhost" || it.target() == "127.0.0.1" || it.Keywords.Text(playbook.Connection) == "local"
 	}
 	if it.Task.Include != playbook.NotInclude && t.Started {
@@ -81,9 +79,8 @@ func (c *Collector) Judge(it *Item, t *Trial) (v Verdict) {
 	} else if acts || f.result.Level == Unknown && !it.silenced() && (it.Task.Keywords.Value(playbook.ChangedWhen) != nil || it.onlyRefreshes()) {
 		v.Notify = t.Notify
 	}
-	v.MayFail = (acts || f.result.Level >= Predicted) && !it.Task.Handler && t.inBlockWithRescue()
-	if v.MayFail {
-		h.doubts["ansible_failed_task"], h.doubts["ansible_failed_result"] = Doubt{Unknown, CaveatRescue}, Doubt{Unknown, CaveatRescue}
+	v.MayFail = (acts || f.result.Level >= Predicted) && !it.Task.Handler
+	if h.noteInBlocks(it, t, v.MayFail, acts) {
 		c.doubted.Store(true)
 	}
 	c.mu.Unlock()
@@ -106,36 +103,6 @@ func (c *Collector) noteInclude(h *host, it *Item, t *Trial) {
 		h.loops[it.ID] = t.LoopVariables
 		c.doubted.Store(true)
 	}
-}
-
-// noteProgram notes the blocks around an item whose effects are unknown.
-func (h *host) noteProgram(it *Item, t *Trial) {
-	if it.knownReader() || t.evaluated(it) {
-		return
-	}
-	for span := t.Step.Span; span != nil; span = span.Parent {
-		h.blocks[span.Block] = true
-	}
-}
-
-// cleansUp reports whether an item is under always, in a block that does something with unknown effects.
-// It may have to reverse those, although it is converged now.
-func (h *host) cleansUp(t *Trial) bool {
-	for span, part := t.Step.Span, t.Step.Part; span != nil; span, part = span.Parent, span.Part {
-		if part == compile.InAlways && h.blocks[span.Block] {
-			return true
-		}
-	}
-	return false
-}
-
-func (t *Trial) inBlockWithRescue() bool {
-	for span, part := t.Step.Span, t.Step.Part; span != nil; span, part = span.Parent, span.Part {
-		if part == compile.InBlock && span.HasRescue() {
-			return true
-		}
-	}
-	return false
 }
 
 // evaluated reports whether check mode has said what the item would do.

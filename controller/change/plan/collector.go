@@ -51,9 +51,9 @@ type host struct {
 	doubts   map[string]Doubt            // about its variables
 	assumed  map[string]Doubt            // by the ID of an include, or by play
 	loops    map[string]map[string]Doubt // by the ID of an include: Trial.LoopVariables
-	blocks   map[*playbook.Block]bool    // those in which a program will run
-	notified []string                    // the handlers that changes have notified
-	last     *Failure                    // its last error, which rescue may have handled
+	blocks   map[*playbook.Block]*blockState
+	notified []string // the handlers that changes have notified
+	last     *Failure // its last error, which rescue may have handled
 	failure  *Failure
 }
 
@@ -92,7 +92,7 @@ func (*Collector) After(*Item) {}
 func (c *Collector) host(name string) *host {
 	h := c.hosts[name]
 	if h == nil {
-		h = &host{name: name, doubts: map[string]Doubt{}, assumed: map[string]Doubt{}, loops: map[string]map[string]Doubt{}, blocks: map[*playbook.Block]bool{}}
+		h = &host{name: name, doubts: map[string]Doubt{}, assumed: map[string]Doubt{}, loops: map[string]map[string]Doubt{}, blocks: map[*playbook.Block]*blockState{}}
 		c.hosts[name] = h
 	}
 	return h

@@ -95,23 +95,6 @@ func (c *Collector) Around(it *Item) Doubt {
 	return d
 }
 
-// LoopVariables returns the doubts about the loop variables of the includes around an item.
-func (c *Collector) LoopVariables(it *Item) (doubts map[string]Doubt) {
-	if !c.doubted.Load() {
-		return nil
-	}
-	c.mu.RLock()
-	defer c.mu.RUnlock()
-	if h := c.hosts[it.Host]; h != nil {
-		for _, id := range it.Within {
-			if inner, ok := h.loops[id]; ok {
-				doubts = inner // they include those of outer loops
-			}
-		}
-	}
-	return doubts
-}
-
 // PassOver notes that the plan continues on a host where the play may end at apply.
 func (c *Collector) PassOver(host string) {
 	c.mu.Lock()

@@ -16,12 +16,13 @@ import (
 // nothing. If they affect another task, apply refuses its change.
 type pending struct {
 	any     bool
-	broad   bool              // a package or a program
-	command bool              // even one that is known to only read
-	refresh bool              // of the lists of packages
-	removal bool              // of a package
-	paths   map[string]reach  // what happens to files
-	names   map[string]string // of users, services and the like -> the module; "" for any
+	broad   bool                // a package or a program
+	command bool                // even one that is known to only read
+	refresh bool                // of the lists of packages
+	removal bool                // of a package
+	paths   map[string]reach    // what happens to files
+	names   map[string]string   // of users, services and the like -> the module; "" for any
+	edited  map[string][]string // by path: see editedLines
 	// foreseen leaves out the commands that run every time. A converged file has survived them so far,
 	// so a change to it is drift.
 	foreseen *pending
@@ -110,7 +111,7 @@ func (p *pending) add(it *Item) {
 
 func (p *pending) note(it *Item) {
 	if p.paths == nil {
-		p.paths, p.names = map[string]reach{}, map[string]string{}
+		p.paths, p.names, p.edited = map[string]reach{}, map[string]string{}, map[string][]string{}
 	}
 	module := it.base()
 	paths, names := it.subjects("dest", "path", "name", "pkg", "creates", "removes")
@@ -138,6 +139,9 @@ func (p *pending) note(it *Item) {
 	}
 	for _, name := range paths {
 		p.paths[name] = max(p.paths[name], it.reach())
+		if it.reach() == lines {
+			p.edited[name] = append(p.edited[name], editedLines(it)...)
+		}
 	}
 	for _, name := range names {
 		if earlier, ok := p.names[name]; !ok || earlier != "" {
@@ -222,6 +226,8 @@ func (p *pending) affects(it *Item, changed bool) bool {
 		return true
 	case changed:
 		return false
+	case own == lines && slices.ContainsFunc(paths, func(name string) bool { return it.dependsOnLines(files.edited[name]) }):
+		return true
 	case p.removal, earlier >= content, earlier == lines && (own >= content || module == "replace"), earlier == attributes && own != lines:
 		return true
 	}

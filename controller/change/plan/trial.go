@@ -19,7 +19,7 @@ type Trial struct {
 	Content Doubt
 	// Known is set if Args is in doubt, or if the terms were not rendered.
 	Known *Known
-	// LoopVariables are the doubts about the variables of its loop, and of loops around it.
+	// LoopVariables are the doubts about the variables of its loop, and Collector.LocalDoubts.
 	LoopVariables map[string]Doubt
 	// Rescue says that it is in a rescue section that the plan enters without a failure.
 	Rescue bool

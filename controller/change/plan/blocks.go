@@ -1,0 +1,89 @@
+package plan
+
+import (
+	"iter"
+	"maps"
+
+	"volant/controller/lang/compile"
+)
+
+// blockState is what a plan knows of a block with rescue or always, once one of its tasks may fail at apply.
+type blockState struct {
+	// variables are set by that task or after it, so a failure leaves them with other values.
+	variables map[string]Doubt
+	// opaque says that the effects of one of its tasks are unknown.
+	opaque bool
+}
+
+// enclosing yields the blocks around a step, innermost first, each with the section that contains the step.
+func enclosing(step *compile.Step) iter.Seq2[*compile.Span, compile.Part] {
+	return func(yield func(*compile.Span, compile.Part) bool) {
+		span, part := step.Span, step.Part
+		for span != nil && yield(span, part) {
+			span, part = span.Parent, span.Part
+		}
+	}
+}
+
+// noteInBlocks notes an item in the blocks around it. It reports whether there are doubts about one of them.
+func (h *host) noteInBlocks(it *Item, t *Trial, mayFail, acts bool) (doubted bool) {
+	for span, part := range enclosing(t.Step) {
+		if part == compile.InAlways || !span.HasRescue() && !span.HasAlways() {
+			continue
+		}
+		state := h.blocks[span.Block]
+		if state == nil && !mayFail {
+			continue
+		}
+		if state == nil {
+			failure := Doubt{Unknown, CaveatRescue}
+			state = &blockState{variables: map[string]Doubt{"ansible_failed_task": failure, "ansible_failed_result": failure}}
+			h.blocks[span.Block] = state
+		}
+		for _, name := range produced(it, it.Outcome.Value) {
+			state.variables[name] = Doubt{Unknown, "depends on " + name}
+		}
+		state.opaque = state.opaque || acts && !it.knownReader() && !t.evaluated(it)
+		doubted = true
+	}
+	return doubted
+}
+
+// cleansUp reports whether an item is under always, in a block that does something with unknown effects.
+// It may have to reverse those, although it is converged now.
+func (h *host) cleansUp(t *Trial) bool {
+	for span, part := range enclosing(t.Step) {
+		if state := h.blocks[span.Block]; part == compile.InAlways && state != nil && state.opaque {
+			return true
+		}
+	}
+	return false
+}
+
+// LocalDoubts returns the doubts that hold only where a task stands: about the loop variables of the
+// includes around it and, under rescue or always, about the variables that the block sets.
+func (c *Collector) LocalDoubts(it *Item, step *compile.Step) map[string]Doubt {
+	if !c.doubted.Load() {
+		return nil
+	}
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	h, doubts := c.host(it.Host), map[string]Doubt{}
+	for _, id := range it.Within {
+		maps.Copy(doubts, h.loops[id])
+	}
+	for span, part := range enclosing(step) {
+		switch state := h.blocks[span.Block]; {
+		case state == nil:
+		case part == compile.InAlways:
+			maps.Copy(doubts, state.variables)
+		case part == compile.InRescue: // the host continues afterward, so these doubts remain
+			maps.Copy(h.doubts, state.variables)
+			clear(state.variables)
+		}
+	}
+	if len(doubts) == 0 {
+		return nil
+	}
+	return doubts
+}
