@@ -51,7 +51,7 @@ func (x *HostTask) beginDoubts() {
 // around returns the doubt whether the host reaches an item at all.
 func (x *HostTask) around(it *plan.Item) plan.Doubt {
 	if x.Rescue {
-		return plan.Doubt{Level: plan.Unknown, Reason: plan.CaveatRescue}
+		return plan.Doubt{Level: plan.Unknown, Reason: plan.CaveatRescue, False: true}
 	}
 	return x.runner.Collector().Around(it)
 }
@@ -92,7 +92,7 @@ func (x *HostTask) tryConditions(ctx context.Context, v *vars.Context, list []an
 			return false, condition, ctx.Err()
 		case ok && settled:
 		case ok, !settled, err != nil && (doubt.Level == plan.Predicted || t.Assumed):
-			doubt.Level = plan.Unknown
+			doubt.Level, doubt.False = plan.Unknown, !ok
 			t.When, t.Assumed = t.When.Or(doubt), t.Assumed || !ok
 		default:
 			return false, condition, err

@@ -93,7 +93,7 @@ func TestOnlyUnknownValuesAreHidden(t *testing.T) {
 		"included not_evaluated {content:same,dest:DIR/in-?}",
 		"fails not_evaluated {_raw_params:/bin/sh -c false}",
 		"repair unchanged {content:********,dest:DIR/conf}",
-		"report not_evaluated {content:********,dest:DIR/error}",
+		"report not_evaluated {content:rc ?,dest:DIR/error}",
 	)
 	if diff := r.Entries[3].Diff; !strings.Contains(diff, "+version="+plan.UnknownValue) {
 		t.Errorf("expected the template's diff to mark the unknown value, got:\n%s", diff)

@@ -12,7 +12,8 @@ type blockState struct {
 	// variables are set by that task or after it, so a failure leaves them with other values.
 	variables map[string]Doubt
 	// opaque says that the effects of one of its tasks are unknown.
-	opaque bool
+	opaque  bool
+	changes pending
 }
 
 // enclosing yields the blocks around a step, innermost first, each with the section that contains the step.
@@ -36,24 +37,28 @@ func (h *host) noteInBlocks(it *Item, t *Trial, mayFail, acts bool) (doubted boo
 			continue
 		}
 		if state == nil {
-			failure := Doubt{Unknown, CaveatRescue}
+			failure := Doubt{Level: Unknown, Reason: CaveatRescue}
 			state = &blockState{variables: map[string]Doubt{"ansible_failed_task": failure, "ansible_failed_result": failure}}
 			h.blocks[span.Block] = state
 		}
 		for _, name := range produced(it, it.Outcome.Value) {
-			state.variables[name] = Doubt{Unknown, "depends on " + name}
+			state.variables[name] = Doubt{Level: Unknown, Reason: "depends on " + name}
 		}
-		state.opaque = state.opaque || acts && !it.knownReader() && !t.evaluated(it)
+		if acts {
+			state.opaque = state.opaque || !it.confined() && !t.evaluated(it)
+			state.changes.note(it, false)
+		}
 		doubted = true
 	}
 	return doubted
 }
 
-// cleansUp reports whether an item is under always, in a block that does something with unknown effects.
-// It may have to reverse those, although it is converged now.
-func (h *host) cleansUp(t *Trial) bool {
+// cleansUp reports whether an item is under always, in a block that changes the item's files or
+// has unknown effects. It may have to reverse those, although it is converged now.
+func (h *host) cleansUp(it *Item, t *Trial) bool {
+	paths, _ := it.subjects("dest", "path", "name")
 	for span, part := range enclosing(t.Step) {
-		if state := h.blocks[span.Block]; part == compile.InAlways && state != nil && state.opaque {
+		if state := h.blocks[span.Block]; part == compile.InAlways && state != nil && (state.opaque || state.changes.touches(paths, true) > 0) {
 			return true
 		}
 	}

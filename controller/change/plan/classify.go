@@ -67,7 +67,7 @@ func (c *Collector) Judge(it *Item, t *Trial) (v Verdict) {
 	acts := f.class != "" && !readsOnly
 	p.refresh = p.refresh || it.refreshes()
 	if acts {
-		p.add(it)
+		p.add(it, t.When.False || t.evaluated(it) && !t.Changed)
 		c.local = c.local || it.short() == "fetch" || it.target() == "localhost" || it.target() == "127.0.0.1" || it.Keywords.Text(playbook.Connection) == "local"
 	}
 	if it.Task.Include != playbook.NotInclude && t.Started {
@@ -96,7 +96,7 @@ func (c *Collector) Judge(it *Item, t *Trial) (v Verdict) {
 // noteInclude notes the doubts that an include passes on to its tasks. c.mu is held.
 func (c *Collector) noteInclude(h *host, it *Item, t *Trial) {
 	if d := t.When.Or(t.Loop); d.Level >= Predicted {
-		h.assumed[it.ID] = Doubt{Unknown, d.Reason}
+		h.assumed[it.ID] = Doubt{Level: Unknown, Reason: d.Reason, False: d.False}
 		c.doubted.Store(true)
 	}
 	if t.LoopVariables != nil {
@@ -116,10 +116,10 @@ func (c *Collector) classify(h *host, it *Item, t *Trial, readsOnly bool) findin
 	doubt := input.Or(t.When)
 	failed := it.Outcome.Status == events.Failed
 	include := it.Task.Include != playbook.NotInclude
-	reader := !include && neverChanges(it.Task, it.Keywords)
+	reader := !it.MayChange()
 	refreshed := it.managesPackages() && (p.refresh || it.refreshes())
 	open := func(caveat string) finding {
-		f := finding{caveat: caveat, result: Doubt{Unknown, caveat}, excused: failed}
+		f := finding{caveat: caveat, result: Doubt{Level: Unknown, Reason: caveat}, excused: failed}
 		if !reader {
 			f.class = ClassAtApply
 		}
@@ -160,7 +160,7 @@ func (c *Collector) classify(h *host, it *Item, t *Trial, readsOnly bool) findin
 		return open(CaveatRescue)
 	case converged && it.short() == "community.general.locale_gen": // it reports "ok" whatever the state
 		return open("has a check mode that does not predict changes")
-	case converged && (p.affects(it, false) || h.cleansUp(t)):
+	case converged && (p.affects(it, false) || h.cleansUp(it, t)):
 		return open(p.cause())
 	case converged && refreshed && it.upgrades():
 		return open(caveatRefresh)
@@ -173,7 +173,7 @@ func (c *Collector) classify(h *host, it *Item, t *Trial, readsOnly bool) findin
 	case t.Mode == ForReal:
 		f := finding{class: ClassUnevaluated, unlisted: true}
 		if p.affectsReader(it) {
-			f.result = Doubt{Unknown, p.cause()}
+			f.result = Doubt{Level: Unknown, Reason: p.cause()}
 		} else if unrepeatable.MatchString(it.commandLine()) {
 			f.result = Doubt{Level: Volatile}
 		}
@@ -206,7 +206,7 @@ func whyUnevaluated(it *Item, t *Trial, readsOnly bool) string {
 	if !readsOnly || len(it.Task.RegisteredNames()) == 0 || t.Forced || t.Guarded || t.Strict || !commands[it.short()] && it.short() != "uri" {
 		return ""
 	}
-	return "With `check_mode: false`, the plan would run it and know its result."
+	return "Not run in the plan; `check_mode: false` would run it."
 }
 
 // certainlyRuns reports whether a change that check mode found has notified a handler.

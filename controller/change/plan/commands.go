@@ -26,7 +26,7 @@ const (
 
 var (
 	// harmless matches the parts of a command line that only look like writing or like another command.
-	harmless = lazyregexp.New(`\d?>&\d|[\d&]?>\s*/dev/null|\bset [-+]\w*o pipefail|\bset -\w+`)
+	harmless = lazyregexp.New(`\d?>&\d|[\d&]?>\s*/dev/null|\bset( [-+]\w*o \w+| [-+]\w+)+`)
 	quoted   = lazyregexp.New(`"(?:[^"\\]|\\.)*"|'[^']*'|\\.|\s#.*`)
 	// plainSed matches sed with a script that only substitutes or selects lines. Others can write files and run commands.
 	plainSed = lazyregexp.New(`\bsed( -[nEr]+)* ('` + sedScript + `'|"` + sedScript + `"|\d+[pdq])(?P<end>[\s|;)]|$)`)
@@ -37,9 +37,12 @@ var (
 	reader    = lazyregexp.New(`^(((/usr)?/s?bin/)?(` +
 		`(cat|echo|printf|true|false|exit|cd|pwd|test|\[|e?grep|head|tail|cut|tr|wc|ls|stat|readlink|realpath|basename|dirname|which|command -v|type|id|whoami|getent|` +
 		`uname|nproc|df|du|free|findmnt|lsblk|lsmod|pgrep|ps|cmp|diff|(md5|sha\d+)sum|dpkg-query|dpkg (-[lsL]|--print-architecture)|rpm -q\w*|apt-cache (policy|show|madison)|` +
-		`lsb_release|getenforce|systemctl (is-\w+|status|show)|git (rev-parse|describe))(\s.*)?` +
-		`|(sort|uniq)( -[cnruV]+)*|(awk |sed \x01)[^\x00-]*|sysctl -n [\w.]+|hostname( -[fsdiI])?|date( \+\S+)?|(nginx|apache2|httpd|php|node) -v)` +
+		`lsb_release|getenforce|systemctl (is-\w+|status|show)|git (rev-parse|describe)|passwd -S|dpkg-divert --list)(\s.*)?` +
+		`|(sort|uniq)( -[cnruV]+)*|(awk( -F ?[^\s\x00]+)? |sed \x01)[^\x00-]*|sysctl -n [\w.]+|hostname( -[fsdiI])?|date( \+\S+)?|(nginx|apache2|httpd|php|node) -v)` +
 		`|\S+ (--version|-V))$`)
+	// search matches find with only those options that change nothing.
+	search = lazyregexp.New(`^((/usr)?/bin/)?find( +([^-\s\x00$][^\s\x00$]*|-\d+|-[ugoa]+[+=][rwxst]+|-([LHPoa]|i?name|i?path|i?regex|x?type|perm|(no)?(user|group)|[ug]id|size|empty|` +
+		`[acm](time|min)|newer|(max|min)depth|xdev|mount|not|or|and|prune|print0?|executable|links)))*$`)
 )
 
 var (
@@ -90,6 +93,6 @@ func onlyReads(line string) bool {
 		line = plainSed.ReplaceAllString(line, "sed \x01${end}")
 	}
 	return !slices.ContainsFunc(split(line), func(command string) bool {
-		return command != "" && (writer.MatchString(command) || !reader.MatchString(command))
+		return command != "" && (writer.MatchString(command) || !reader.MatchString(command) && !search.MatchString(command))
 	})
 }

@@ -12,25 +12,31 @@ func TestCommandLinesAreClassifiedConservatively(t *testing.T) {
 		"if test -f /x; then echo yes; else echo no; fi":   reads,
 		"dpkg -l | awk '{print $2}' | sed 's/a/b/' | sort": reads,
 		"sed -n 2p f | sed -E 's/^(a|b)-//g; /^#/d'":       reads,
-		"sed -n 'w out' f":                     unknown,
-		"sed s/a/b/e f":                        unknown,
-		"sed 's/a/b/w out' f":                  unknown,
-		"sed 's/a/b/' '-i' f":                  unknown,
-		`sed "s/a/$(migrate)/" f`:              unknown,
-		"cat a # don't\ntouch b\ncat c # it's": evidentlyWrites,
-		"/opt/app/migrate":                     unknown,
-		"./test":                               unknown,
-		"cat x | /opt/load":                    unknown,
-		`echo "$(/opt/migrate)"`:               unknown,
-		`echo "'"; /opt/migrate; echo "'"`:     unknown,
-		`awk '{system("x")}' f`:                unknown,
-		"sed -n x -i f":                        unknown,
-		"hostname other":                       unknown,
-		"systemctl daemon-reload":              unknown,
-		"echo ran >> /tmp/log":                 evidentlyWrites,
-		"cat a && /usr/bin/touch b":            evidentlyWrites,
-		"if true; then sed -i s/a/b/ f; fi":    evidentlyWrites,
-		"echo x | sudo tee /etc/x":             evidentlyWrites,
+		"sed -n 'w out' f":                             unknown,
+		"sed s/a/b/e f":                                unknown,
+		"sed 's/a/b/w out' f":                          unknown,
+		"sed 's/a/b/' '-i' f":                          unknown,
+		`sed "s/a/$(migrate)/" f`:                      unknown,
+		"cat a # don't\ntouch b\ncat c # it's":         evidentlyWrites,
+		"/opt/app/migrate":                             unknown,
+		"./test":                                       unknown,
+		"cat x | /opt/load":                            unknown,
+		`echo "$(/opt/migrate)"`:                       unknown,
+		`echo "'"; /opt/migrate; echo "'"`:             unknown,
+		`awk '{system("x")}' f`:                        unknown,
+		"sed -n x -i f":                                unknown,
+		"hostname other":                               unknown,
+		"systemctl daemon-reload":                      unknown,
+		"find -L /bin -perm /go+w -type f -name '*.x'": reads,
+		"set -o nounset -o pipefail && awk -F':' '{print $1}' f": reads,
+		"find /tmp -delete":                 unknown,
+		"find /tmp -name x '-delete'":       unknown,
+		"find /tmp -exec rm {} +":           unknown,
+		"find /tmp $ACTION":                 unknown,
+		"echo ran >> /tmp/log":              evidentlyWrites,
+		"cat a && /usr/bin/touch b":         evidentlyWrites,
+		"if true; then sed -i s/a/b/ f; fi": evidentlyWrites,
+		"echo x | sudo tee /etc/x":          evidentlyWrites,
 	} {
 		got := unknown
 		if onlyReads(line) {
@@ -40,6 +46,23 @@ func TestCommandLinesAreClassifiedConservatively(t *testing.T) {
 		}
 		if got != want {
 			t.Errorf("%s: expected %s, got %s", line, want, got)
+		}
+	}
+}
+
+func TestCommandsThatChangeOnlyTheirPaths(t *testing.T) {
+	for line, want := range map[string]bool{
+		"echo a >> /var/log/x":         true,
+		"mkdir -p /a && chmod 755 /a":  true,
+		"rm -rf /tmp/build/*":          false,
+		"touch relative":               false,
+		"echo a > relative":            false,
+		"echo a > /var/$NAME":          false,
+		"/opt/migrate > /var/log/x":    false,
+		"touch /a; systemctl stop web": false,
+	} {
+		if got := changesOnlyItsPaths(line); got != want {
+			t.Errorf("%s: expected %t, got %t", line, want, got)
 		}
 	}
 }

@@ -26,13 +26,16 @@ const (
 type Doubt struct {
 	Level  Level
 	Reason string // it completes a sentence that begins with "It"
+	// False says, of a doubt about a condition, that the condition does not hold now.
+	False bool
 }
 
 // Or returns the greater doubt.
 func (d Doubt) Or(other Doubt) Doubt {
 	if other.Level > d.Level {
-		return other
+		d.Level, d.Reason = other.Level, other.Reason
 	}
+	d.False = d.False || other.False
 	return d
 }
 
@@ -44,11 +47,11 @@ var volatileNames = []string{
 
 // initialDoubts returns the doubts that hold on every host.
 func initialDoubts(requestVariables []string) map[string]Doubt {
-	doubts := map[string]Doubt{"ansible_check_mode": {CheckMode, "depends on ansible_check_mode"}}
+	doubts := map[string]Doubt{"ansible_check_mode": {Level: CheckMode, Reason: "depends on ansible_check_mode"}}
 	for _, name := range slices.Concat(volatileNames, requestVariables) {
-		doubts[name] = Doubt{Volatile, "uses " + name + ", which differs between runs"}
+		doubts[name] = Doubt{Level: Volatile, Reason: "uses " + name + ", which differs between runs"}
 	}
-	doubts[template.Unrepeatable] = Doubt{Volatile, "uses the time or a random value"}
+	doubts[template.Unrepeatable] = Doubt{Level: Volatile, Reason: "uses the time or a random value"}
 	return doubts
 }
 
@@ -100,7 +103,7 @@ func (c *Collector) PassOver(host string) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	h := c.host(host)
-	h.assumed[h.play] = Doubt{Unknown, "follows a meta task whose condition is not known"}
+	h.assumed[h.play] = Doubt{Level: Unknown, Reason: "follows a meta task whose condition is not known"}
 	c.doubted.Store(true)
 }
 
@@ -144,7 +147,7 @@ func (c *Collector) doubt(h *host, it *Item, t *Trial, result *value.Dict, d Dou
 		names = it.Task.RegisteredNames()
 	}
 	for _, name := range names {
-		own := d
+		own := Doubt{Level: d.Level, Reason: d.Reason}
 		if d.Level >= Predicted || d.Reason == "" {
 			own.Reason = "depends on " + name
 		}

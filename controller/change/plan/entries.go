@@ -15,13 +15,13 @@ import (
 // entryKey is an Entry without its hosts.
 type entryKey struct {
 	texts
-	class                    Class
-	task                     Task
-	observed                 Observed
-	check                    Check
-	delegate, caveat, reason string
-	unknown                  string // names, one on each line
-	anyArguments, readsOnly  bool
+	class                               Class
+	task                                Task
+	observed                            Observed
+	check                               Check
+	delegate, caveat, reason            string
+	unknown                             string // names, one on each line
+	anyArguments, readsOnly, unexpected bool
 }
 
 // describe returns the Task of an item.
@@ -40,7 +40,7 @@ func (c *Collector) describe(it *Item) Task {
 func (c *Collector) entry(it *Item, t *Trial, f finding, readsOnly bool) (e entryKey, hidden bool) {
 	e = entryKey{
 		class: f.class, task: c.describe(it), check: CheckNone, delegate: it.Delegate, caveat: f.caveat, reason: f.advice,
-		anyArguments: it.terms().anyArguments(), readsOnly: readsOnly,
+		anyArguments: it.terms().anyArguments(), readsOnly: readsOnly, unexpected: t.When.False,
 	}
 	if f.caveat != "" {
 		e.reason = "It " + f.caveat + "."
@@ -215,7 +215,7 @@ func (c *Collector) report(names []string) []Entry {
 	for i, g := range sorted {
 		entries[i] = Entry{
 			Class: g.class, Task: c.hideTask(g.task), Delegate: c.secrets.Task("", nil).Name(g.delegate), Check: g.check, Observed: g.observed, Reason: g.reason,
-			Caveat: g.caveat, AnyArguments: g.anyArguments, ReadsOnly: g.readsOnly,
+			Caveat: g.caveat, Unexpected: g.unexpected, AnyArguments: g.anyArguments, ReadsOnly: g.readsOnly,
 		}
 		if g.unknown != "" {
 			entries[i].Unknown = strings.Split(g.unknown, "\n")

@@ -62,7 +62,7 @@ func (it *Item) subjects(args ...string) (paths, names []string) {
 			}
 			if strings.HasPrefix(text, "/") || strings.HasPrefix(text, "~") {
 				paths = append(paths, path.Clean(text))
-			} else if text != "" {
+			} else if text != "" && !hasUnknown(text) {
 				names = append(names, strings.TrimSuffix(text, ".service"))
 			}
 		}
@@ -98,18 +98,19 @@ func (it *Item) reach() reach {
 	return tree
 }
 
-// add notes an item that will or may change the host.
-func (p *pending) add(it *Item) {
+// add notes an item that will or may change the host. A removal of packages that is unlikely to
+// happen is taken to affect only those, since the doubt would otherwise spread to all later tasks.
+func (p *pending) add(it *Item, unlikely bool) {
 	if p.foreseen == nil {
 		p.foreseen = &pending{}
 	}
 	if !commands[it.base()] || it.Args.Has("creates") || it.Args.Has("removes") || it.Task.Handler {
-		p.foreseen.note(it)
+		p.foreseen.note(it, unlikely)
 	}
-	p.note(it)
+	p.note(it, unlikely)
 }
 
-func (p *pending) note(it *Item) {
+func (p *pending) note(it *Item, unlikely bool) {
 	if p.paths == nil {
 		p.paths, p.names, p.edited = map[string]reach{}, map[string]string{}, map[string][]string{}
 	}
@@ -121,7 +122,7 @@ func (p *pending) note(it *Item) {
 		p.broad = true
 	case it.knownReader():
 		p.command = true
-	case commands[module] && module != "script" && module != "expect" && !hasUnknown(it.Args) && it.Args != nil && changesOnlyItsPaths(it.commandLine()):
+	case it.confined():
 		more, _ := it.words()
 		p.command, paths = true, append(paths, more...)
 	case commands[module] && it.Task.Handler: // most only reload a service
@@ -132,9 +133,8 @@ func (p *pending) note(it *Item) {
 		more, words := it.words()
 		p.command, p.broad, paths, names, module = true, true, append(paths, more...), words, ""
 	case slices.Contains(packageModules, module):
-		if it.Args == nil || slices.ContainsFunc([]string{"name", "pkg", "package", "deb", "upgrade", "repo", "requirements"}, func(arg string) bool { return it.Args.Has(arg) }) {
-			p.broad, p.removal = true, p.removal || it.state() == "absent"
-		}
+		removes := it.state() == "absent"
+		p.broad, p.removal = p.broad || !removes || !unlikely, p.removal || removes && !unlikely
 		p.refresh, module = true, ""
 	}
 	for _, name := range paths {
@@ -187,6 +187,8 @@ func (p *pending) affectsReader(it *Item) bool {
 	switch module := it.base(); {
 	case module == "setup" || module == "gather_facts":
 		return p.touches([]string{"/etc/ansible/facts.d"}, true) > 0
+	case module == "package_facts": // only packages and programs affect it
+		return false
 	case commands[module]:
 		paths, names = it.words()
 	case len(paths)+len(names) == 0:

@@ -70,6 +70,8 @@ type Entry struct {
 	// Caveat says in a few words why apply may do something else than check mode reported, as in
 	// "follows a command".
 	Caveat string `json:"caveat,omitempty"`
+	// Unexpected says that the task's condition does not hold now, but may at apply.
+	Unexpected bool `json:"unexpected,omitempty"`
 	// Unknown names the arguments that contain UnknownValue. It has "content" for a file that a
 	// template makes of such values.
 	Unknown []string `json:"unknown_arguments,omitempty"`

@@ -135,7 +135,9 @@ func (e *Entry) qualify(r *Resource, f form) {
 	case e.Check == CheckUnchanged:
 		r.Action = ActionMaybe
 	case r.Action == ActionRun:
-	case found:
+	case e.Unexpected && r.Action != ActionRestart:
+		r.Action = ActionMaybe
+	case found && !e.Unexpected:
 		if caveat != "" {
 			caveat = "expected; " + caveat
 		}

@@ -72,7 +72,7 @@ func neverChanges(t *playbook.Task, kw playbook.Keywords) bool {
 
 // MayChange reports whether the item is of a task that can change a host.
 func (it *Item) MayChange() bool {
-	return it.Task.Include != playbook.NotInclude || !neverChanges(it.Task, it.Keywords)
+	return it.Task.Include != playbook.NotInclude || !neverChanges(it.Task, it.Keywords) && !it.onController()
 }
 
 // readsOnly is Entry.ReadsOnly. A playbook may silence any task with changed_when: false, so that
@@ -108,6 +108,12 @@ func (it *Item) silenced() bool {
 func (it *Item) knownReader() bool {
 	module, line := it.short(), it.commandLine()
 	return commands[module] && module != "script" && module != "expect" && line != "" && !hasUnknown(line) && onlyReads(line)
+}
+
+// confined reports whether the item is a command that can change only the paths that it names.
+func (it *Item) confined() bool {
+	module := it.short()
+	return commands[module] && module != "script" && module != "expect" && it.Args != nil && !hasUnknown(it.Args) && changesOnlyItsPaths(it.commandLine())
 }
 
 // isRequest reports whether the arguments of uri only ask for a page.
