@@ -433,6 +433,8 @@ func newLine(kind string) Line {
 		return new(Lockout)
 	case typePlan:
 		return new(Plan)
+	case typeDue:
+		return new(Due)
 	case typeEnd:
 		return new(End)
 	}

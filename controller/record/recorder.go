@@ -133,7 +133,7 @@ func (r *Recorder) Line(l Line) {
 	case r.w != nil:
 		r.w.put(line)
 		switch l := l.(type) {
-		case *Hosts, *Stopping, *Stopped: // others see at once what runs where
+		case *Hosts, *Stopping, *Stopped, *Due: // others see at once what runs where
 			r.w.soon()
 		case *Task: // a run that is killed in a task has the earlier changes, and names a program that was running
 			if r.changed || !l.Check && Opaque(l.Action) {

@@ -48,6 +48,7 @@ type Request struct {
 	Changes       *change.Tracker // nil: changes are not recorded and cannot be undone
 	Plan          plan.Hook       // nil: the run neither makes nor applies a plan
 	Hold          *plan.Hold      // nil: the run applies no plan
+	Ledger        *plan.Ledger    // nil without Plan
 	Unsupported   string          // what to do about statements that cannot run: refuse, warn or "" as configured
 
 	// RevertOnLockout is how long a changed host waits for a new login before it undoes the run; 0: it does not.
@@ -220,7 +221,7 @@ func (r *Prepared) drive(ctx context.Context, bus *events.Bus, dir string, load 
 		},
 		Resume:  resume.Options{Journal: j.w, Past: j.past, Unpack: resumelog.Unpacker{Decrypt: p.Vault.DecryptString}, BootID: stage.BootID(), Masker: p.Masker},
 		Compile: r.Compile, FewHosts: p.FewHosts, WaitForRoom: tr.fleet.WaitForRoom, ExpectHosts: tr.fleet.Expect,
-		Forks: p.forks(q), StartAt: q.StartAt, Step: q.Step, Prompt: p.Ask.Line, Line: p.Ask.Input,
+		Forks: p.forks(q), StartAt: q.StartAt, Step: q.Step, Prompt: p.Ask.Line, Line: p.Ask.Input, Ledger: q.Ledger,
 	}
 	if r.modules != nil {
 		opt.CoreVersion = r.modules.Core().Version

@@ -43,6 +43,9 @@ type batch struct {
 	startedRoles    map[*playbook.Role]map[string]bool // hosts on which a task of the role ran
 	completedRoles  map[*playbook.Role]map[string]bool
 
+	lastFlush   *compile.Step // the implicit one that ends the play
+	ledgerSteps map[*compile.Step]*ledgerStep
+
 	msgs    chan message
 	drivers drivers
 }
@@ -56,7 +59,9 @@ type host struct {
 	next   *compile.Step // the step it was moved to before its turn; nil: none
 	// pending are notifications by name, in order, until the next flush.
 	pending []string
-	read    bool // its variables could be read
+	handled []*playbook.Task // see handlerEnded
+	ending  bool             // see flushBeforeEnd
+	read    bool             // its variables could be read
 	working atomic.Bool
 	jobs    sync.WaitGroup // that were given to drivers
 	silent  bool           // it did not say that it stopped; belongs to its driver
@@ -248,6 +253,8 @@ func (b *batch) advanceTo(h *host, s *compile.Step) {
 func (b *batch) passesBy(h *host, s *compile.Step) bool {
 	t := s.Task
 	switch {
+	case h.ending && !inFlush(s):
+		return true
 	case s == b.plan.Setup:
 		return !b.gathers(h)
 	case s.Splice != nil && s.Splice.Flush:
@@ -256,7 +263,7 @@ func (b *batch) passesBy(h *host, s *compile.Step) bool {
 		if b.runner.aborted[h.name] { // force_handlers does not apply, so its handlers stay due
 			return true
 		}
-		if len(h.pending) > 0 {
+		if len(h.pending) > 0 || s == b.lastFlush && b.runner.opt.Ledger != nil && b.runner.opt.Ledger.Host(h.name).Inherits() {
 			return false
 		}
 		for _, hosts := range b.notified {

@@ -51,6 +51,7 @@ func (b *batch) apply(j *running, o *task.Outcome) error {
 		b.abort(j, o)
 		n.Failed++
 		show()
+		b.track(j, o)
 		b.register(j, o)
 		return nil
 	}
@@ -109,6 +110,7 @@ func (b *batch) apply(j *running, o *task.Outcome) error {
 			}
 		}
 	}
+	b.track(j, o)
 	b.register(j, o)
 	if t.Include == playbook.NotInclude {
 		b.countAborted(h)
@@ -205,7 +207,7 @@ func (b *batch) register(j *running, o *task.Outcome) {
 	t := j.step.Task
 	registered := o.Projections
 	if name := t.Keywords.Text(playbook.Register); name != "" {
-		registered = []task.Variable{{Name: name, Value: b.runner.tasks.Registered(o), Untrusted: o.Untrusted}}
+		registered = []task.Variable{{Name: name, Value: o.WithEarlierChanges(b.runner.tasks.Registered(o)), Untrusted: o.Untrusted}}
 	}
 	if len(registered) == 0 {
 		return

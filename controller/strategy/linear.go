@@ -466,6 +466,9 @@ func (b *batch) start(ctx context.Context, j *running, begin time.Time) {
 	if j.step.Splice != nil && j.step.Splice.Flush {
 		delete(b.notified[j.step.Task], h.name)
 	}
+	if ledger := b.runner.opt.Ledger; ledger != nil {
+		ledger.Host(h.name).Start(b.ledgerStep(j.step).Task)
+	}
 	h.busy = true
 	j.seq = b.runner.resume.NextSeq(h.name)
 	b.runner.opt.Bus.Event(events.HostStart{Host: h.name, Task: j.task})

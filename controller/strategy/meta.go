@@ -169,7 +169,9 @@ func roleName(t *playbook.Task) string {
 }
 
 func (b *batch) end(h *host) {
-	h.cursor.End()
+	if !b.flushBeforeEnd(h) {
+		h.cursor.End()
+	}
 	h.next = nil
 	b.remove(h.name)
 }

@@ -41,6 +41,9 @@ var metaActions = map[string]metaAction{
 
 func flushHandlers(_ context.Context, m *metaTask) (bool, error) {
 	m.b.resolveNotifications(m.h)
+	if m.step == m.b.lastFlush {
+		m.b.notifyOverdue(m.h)
+	}
 	if inFlush(m.step) {
 		return false, errors.New("flush_handlers cannot be used as a handler")
 	}

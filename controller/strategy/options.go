@@ -21,6 +21,7 @@ package strategy
 import (
 	"context"
 
+	"volant/controller/change/plan"
 	"volant/controller/lang/compile"
 	"volant/controller/resume"
 	"volant/controller/task"
@@ -31,6 +32,8 @@ type Options struct {
 	task.Shared
 	Compile compile.Options
 	Resume  resume.Options
+	// Ledger tracks due handlers in a run that makes or applies a plan. It is nil in other runs.
+	Ledger *plan.Ledger
 
 	// FewHosts is called before a play works on few hosts, which one processor does
 	// best, and what it returns afterwards. May be nil.

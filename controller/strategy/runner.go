@@ -45,12 +45,15 @@ type Runner struct {
 	resume      *resume.Run
 	named       taskNames
 	checkMode   compile.CheckMode
+	playNames   map[string]int // see beginPlay
+	playKey     string
 }
 
 // New returns a Runner.
 func New(opt Options) *Runner {
 	return &Runner{
 		opt: opt, stats: events.NewStats(), failed: map[string]bool{}, unreachable: map[string]bool{}, aborted: map[string]bool{}, named: taskNames{},
+		playNames: map[string]int{},
 		checkMode: compile.CheckMode{Names: opt.Names, Strict: opt.Config.Bool("VOLANT_STRICT_CHECK")}, tasks: task.NewRunner(opt.Shared), resume: resume.New(opt.Resume, opt.Bus, opt.Behavior),
 	}
 }
@@ -68,12 +71,13 @@ func (r *Runner) Completed(host string) bool {
 func (r *Runner) Run(ctx context.Context, load func(i int) (*playbook.Playbook, error), n int) (code int, err error) {
 	defer r.resume.Start()()
 	defer func() { code, _ = r.confirmLogins(ctx, code) }() // after an error or an interruption
+	defer r.recordLedger()()
 	for i := range n {
 		book, err := load(i)
 		if err != nil {
 			return 0, err
 		}
-		if code, err = r.playbook(ctx, book); err != nil {
+		if code, err = r.playbook(ctx, book, i == n-1); err != nil {
 			return code, err
 		}
 		if code != CodeOK {
@@ -90,7 +94,7 @@ func (r *Runner) Run(ctx context.Context, load func(i int) (*playbook.Playbook, 
 	return code, nil
 }
 
-func (r *Runner) playbook(ctx context.Context, book *playbook.Playbook) (code int, err error) {
+func (r *Runner) playbook(ctx context.Context, book *playbook.Playbook, last bool) (code int, err error) {
 	r.opt.Bus.Event(events.PlaybookStart{Path: book.Path})
 	if r.opt.Excerpt == "" { // not of an ad hoc task
 		r.tasks.Report().Verbose(2, fmt.Sprintf("%d plays in %s", len(book.Plays), book.Path))
@@ -109,6 +113,7 @@ func (r *Runner) playbook(ctx context.Context, book *playbook.Playbook) (code in
 		}
 	}
 	code, _ = r.confirmLogins(ctx, code)
+	code = r.settleLedger(code, last)
 	r.resume.PlaybookEnded()
 	r.retryFile(book)
 	r.opt.Bus.Event(events.StatsReady{Stats: r.stats})
@@ -132,6 +137,7 @@ func (r *Runner) play(ctx context.Context, p *playbook.Play, last int) (stop boo
 	if err != nil {
 		return true, 0, err
 	}
+	r.beginPlay(v.Name)
 	hosts, err := r.selectHosts(v)
 	if err != nil {
 		return true, 0, err
@@ -389,14 +395,16 @@ func (r *Runner) newBatch(p *playbook.Play, v *playbook.Values, hosts []string) 
 		return nil, err
 	}
 	r.opt.Bus.Event(events.Phase{Name: "compile", Took: time.Since(begin)})
+	var last *compile.Step
 	for step := range plan.Steps() {
 		r.opt.Changes.Expect(step.Task.Resolved)
+		last = step
 	}
 	b := &batch{
 		runner: r, play: plan.Play, values: v, plan: plan, byName: map[string]*host{}, removed: map[string]int{},
 		notified: map[*playbook.Task]map[string]bool{}, allHandlerNames: map[*playbook.Task]*handlerNames{},
 		startedRoles: map[*playbook.Role]map[string]bool{}, completedRoles: map[*playbook.Role]map[string]bool{},
-		msgs: make(chan message, 256+2*len(hosts)), stepwise: r.opt.Step,
+		msgs: make(chan message, 256+2*len(hosts)), stepwise: r.opt.Step, lastFlush: last, ledgerSteps: map[*compile.Step]*ledgerStep{},
 	}
 	r.named.nextBatch()
 	r.opt.Store.Renew()

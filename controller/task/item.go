@@ -94,6 +94,7 @@ func (x *HostTask) runItem(ctx context.Context, v *vars.Context, at *loopItem) *
 		it.noteManaged(ctx, tracker, res, o.Status)
 	}
 	it.afterPlanned()
+	o.Planned = it.listed(ctx)
 	o.UntrustedArgs = it.args.Marked
 	o.Untrusted, o.UntrustedAnswer = it.marked(), it.untrustedAnswer
 	if in := x.runner.opt.Inputs; in != nil && o.Status == events.OK {

@@ -30,6 +30,8 @@ type Outcome struct {
 	Notify            []string
 	MayNotify         []string // while a plan is made: the handlers that it may notify at apply
 	MayFail           bool     // while a plan is made: see plan.Verdict
+	Planned           bool     // the plan that the run is held to lists it
+	ChangedEarlier    bool     // an earlier apply made its change; see WithEarlierChanges
 	RunOnce           bool
 	Announced         bool // the callbacks have seen it
 	Resumed           bool // taken from the journal of an interrupted run

@@ -50,7 +50,7 @@ func TestAlwaysRunsAfterARefusal(t *testing.T) {
   always:
     - {block: [fail: {}], rescue: [debug: {msg: "cleanup after {{ result.msg | default('') }}"}]}
     - `+logs("inner")+`
-    - `+refused+`
+    - {`+logs("unplanned")+`, when: "lookup('pipe', 'cat ' ~ dir ~ '/conf') == 'edited'"}
     - `+logs("after")+`
 `)
 			s.plan(`
@@ -68,6 +68,30 @@ func TestAlwaysRunsAfterARefusal(t *testing.T) {
 			s.has("h1/conf", "edited\n", "h1/log", "inner\nrole\nouter\n")
 		})
 	}
+}
+
+// In check mode the host is never drained, so each task that undrains it is converged.
+func TestUndrainRunsAfterARefusal(t *testing.T) {
+	t.Parallel()
+	s := localSite(t)
+	s.put("pool", "h1\nh2\n")
+	s.put("h1/state", "up")
+	s.plan(`
+- hosts: h1
+  tasks:
+    - block:
+        - file: {path: "{{ dir }}/maintenance", state: touch}
+        - copy: {dest: "{{ dir }}/state", content: down}
+        - {lineinfile: {path: "{{ root }}/pool", line: h1, state: absent}, delegate_to: localhost}
+        - ` + edit + `
+        - ` + refused + `
+      always:
+        - {lineinfile: {path: "{{ root }}/pool", line: h1}, delegate_to: localhost}
+        - copy: {dest: "{{ dir }}/state", content: up}
+        - file: {path: "{{ dir }}/maintenance", state: absent}
+`)
+	s.volant("apply site.plan", 2, refusedText, "failed=1")
+	s.has("h1/conf", "edited\n", "pool", "h2\nh1\n", "h1/state", "up", "h1/maintenance", missing)
 }
 
 const removingAction = `

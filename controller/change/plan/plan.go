@@ -12,7 +12,8 @@ type Plan struct {
 	Inputs   Inputs    `json:"inputs"`
 	Bindings []Binding `json:"bindings"`
 	// Private has the diffs of private files in age format; see SealPrivate.
-	Private []byte `json:"private,omitempty"`
+	Private   []byte    `json:"private,omitempty"`
+	FollowUps FollowUps `json:"follow_ups,omitzero"`
 
 	payload []byte // as it is stored
 }

@@ -8,6 +8,7 @@ import (
 
 	"volant/controller/change/plan"
 	"volant/controller/cli"
+	"volant/controller/record"
 	"volant/controller/record/recording"
 	"volant/controller/run"
 	"volant/internal/manual"
@@ -21,8 +22,8 @@ var ApplyCommand = &cli.Command{
 		Summary: "make the changes of a plan, and no others",
 		Text: []string{
 			"Runs the playbooks of a plan that volant plan --out saved, with the plan's options. Run it in the directory of the project. Plans have no secrets, so give -e values, passwords and connection options again.",
-			"Apply first compares the inputs and checks the hosts again. If a file, a variable, the inventory or a host differs from the plan, it names what is stale and changes nothing. During the run, a change that the plan does not allow fails its task before it is made, and ends the run of that host. docs/plans.md has the limits for commands, Python modules and lookups.",
-			"An apply is a recorded run that can be undone. It cannot be resumed; use --continue instead.",
+			"Apply first compares the inputs and checks the hosts again. If a file, a variable, the inventory or a host differs from the plan, it names what is stale and changes nothing. During the run, a change that the plan does not allow fails its task before it is made, and ends the run of that host after the always sections around the task. docs/plans.md has the limits for commands, Python modules and lookups.",
+			"An apply is a recorded run that can be undone. It cannot be resumed; use --continue instead. That also runs the handlers that the failed apply notified and did not complete, and the tasks whose condition tests a change that it made. Without the record of that apply, it runs every planned handler that may be due.",
 		},
 		Environment: cli.ConfigEnvironment, Files: cli.RunFiles,
 		Exit: slices.Concat(cli.RunExit[:2], []manual.Item{{Term: "2", Text: "A task failed or was refused on a host, or the command line is invalid."}}, cli.RunExit[3:5],
@@ -43,7 +44,7 @@ var ApplyCommand = &cli.Command{
 type applyOptions struct {
 	cli.VerbosityOptions
 	Limit              *string  `short:"l" help:"Check and change only those hosts of the plan that match this pattern or @FILE."`
-	Continue           bool     `help:"Apply the rest of a plan: changes that are already made are not stale. Commands run again."`
+	Continue           bool     `help:"Apply the rest of a plan: changes that are already made are not stale. Commands run again, and handlers that are due run."`
 	Inventory          []string `short:"i" sep:"none" help:"Read the plan's inventory from here instead. Can be repeated."`
 	ExtraVars          []string `short:"e" sep:"none" help:"Give the plan's variables again, as key=value, YAML, JSON or @FILE. Can be repeated."`
 	Diff               bool     `short:"D" help:"Show the differences in changed files."`
@@ -58,10 +59,11 @@ type applyOptions struct {
 // application is what volant apply adds to a run of playbooks.
 type application struct {
 	plan     *plan.Plan
-	check    *plan.Collector // of the second check
-	coreArgs []string        // for callbacks in Python
-	limited  bool            // by --limit
-	partial  bool            // --continue
+	check    *plan.Collector        // of the second check
+	coreArgs []string               // for callbacks in Python
+	limited  bool                   // by --limit
+	partial  bool                   // --continue
+	earlier  map[string]*record.Due // with partial: what earlier applies of the plan left
 }
 
 func applyMain(ctx context.Context, p *cli.Process, args []string) error {

@@ -176,7 +176,11 @@ func (p *runner) plan(ctx context.Context, opt *planOptions) (*plan.Plan, error)
 	recipient, private := p.Getenv(jobenv.PlanRecipient)
 	c.PrivateDiffs = private
 	r := book.request()
-	r.Plan = c
+	due, err := p.earlierApplies(&r, "")
+	if err != nil {
+		return nil, err
+	}
+	r.Plan, r.Ledger = c, plan.PlanLedger(due)
 	ctx = p.startProfile(ctx, opt.Profile)
 	prepared, err := p.prepare(ctx, book, r, &run.Journal{})
 	if err != nil {
@@ -204,6 +208,7 @@ func (p *runner) plan(ctx context.Context, opt *planOptions) (*plan.Plan, error)
 			report := plan.Report{Created: p.recording.Begun.UTC(), Playbooks: opt.Playbook}
 			report.Run, report.Commit = p.recording.Identity()
 			made = c.Finish(report, p.savedOptions(book, sources.Project), s.Stats)
+			r.Ledger.Save(made)
 		}
 		if err == nil && private {
 			err = made.SealPrivate(recipient)

@@ -29,6 +29,12 @@ func (p *runner) prepareApply(ctx context.Context, u *union.Union, r run.Request
 	if err != nil {
 		return nil, stale(err.Error())
 	}
+	if a := p.applying; a.partial {
+		a.earlier, err = p.earlierApplies(&r, a.plan.Digest())
+		if err != nil {
+			return nil, err
+		}
+	}
 	if err := p.checkAgain(ctx, u, r, key); err != nil {
 		return nil, err
 	}
@@ -77,6 +83,7 @@ func (p *runner) checkAgain(ctx context.Context, u *union.Union, r run.Request, 
 // prepareHeld prepares a run on the selected hosts of the plan, and compares its inputs.
 func (p *runner) prepareHeld(ctx context.Context, u *union.Union, r *run.Request, log *run.Journal, key *plan.Key) (*run.Prepared, error) {
 	saved := p.applying.plan
+	r.Ledger = plan.NewLedger()
 	prepared, err := p.Prepare(ctx, u, *r, log)
 	if err != nil {
 		return nil, err
@@ -92,6 +99,10 @@ func (p *runner) prepareHeld(ctx context.Context, u *union.Union, r *run.Request
 	if err != nil {
 		prepared.Close()
 		return nil, err
+	}
+	r.Ledger.Follow(r.Hold, p.applying.partial, p.applying.earlier)
+	if !r.Check {
+		r.Ledger.Write = p.recording.Line
 	}
 	return prepared, nil
 }

@@ -19,3 +19,10 @@ func (c *Recording) Plan(file []byte) {
 		c.r.Plan(file)
 	}
 }
+
+// Line writes a line that has no secrets.
+func (c *Recording) Line(l record.Line) {
+	if !c.off {
+		c.r.Line(l)
+	}
+}

@@ -124,6 +124,7 @@ func (e *Executor) outcomeOf(ctx context.Context, parent *model.Request, s model
 			ended.Message = cmp.Or(q.Error, "The record of the run cannot be read.")
 		} else {
 			judgeRun(ended, r, s)
+			judgeDue(ended, r, s)
 			state = r.State
 		}
 	}

@@ -76,6 +76,9 @@ func (e *Executor) start(ctx context.Context, q *model.Request, running []*model
 	if err == nil {
 		err = e.passPlanRecipient(spec, cmd)
 	}
+	if err == nil {
+		err = e.passDue(ctx, spec, cmd, files)
+	}
 	var watch []string
 	if err == nil {
 		watch, err = e.watchEnviron(ctx, spec)

@@ -170,10 +170,11 @@ type Stage struct {
 
 // Attempt is a request of a stage. If its job is a pipeline, Request is that pipeline's ID.
 type Attempt struct {
-	Request int64    `json:"request"`
-	Run     string   `json:"run,omitempty"`
-	Failed  []string `json:"failed,omitempty" doc:"Hosts that failed or were unreachable"`
-	NotRun  bool     `json:"not_run,omitempty" doc:"The request was refused or canceled before it could change a host"`
+	Request     int64    `json:"request"`
+	Run         string   `json:"run,omitempty"`
+	Failed      []string `json:"failed,omitempty" doc:"Hosts that failed or were unreachable"`
+	NotRun      bool     `json:"not_run,omitempty" doc:"The request was refused or canceled before it could change a host"`
+	HandlersDue []string `json:"handlers_due,omitempty" doc:"Failed hosts on which a notified handler has not run"`
 }
 
 // Parent names the stage that a request carries out.

@@ -25,7 +25,7 @@ func Allows(p *model.Pipeline, action model.PipelineAction) bool {
 		return stopped && p.Canceling == "" || p.State == model.PipelineFailed && p.Kind != model.PipelineRollout
 	case model.PipelineSkip:
 		i := Current(p)
-		return stopped && i >= 0 && len(p.Stages[i].Gates) > 0
+		return stopped && i >= 0 && (len(p.Stages[i].Gates) > 0 || awaitsHandlers(p, p.Stages[i]))
 	case model.PipelineCancel:
 		return p.State.Open() && p.Canceling == ""
 	case model.PipelineUndo:
@@ -34,6 +34,11 @@ func Allows(p *model.Pipeline, action model.PipelineAction) bool {
 		return p.State == model.PipelineAwaitingApproval
 	}
 	return false
+}
+
+// awaitsHandlers reports whether a wave has failed only because tolerated hosts have handlers due.
+func awaitsHandlers(p *model.Pipeline, s model.Stage) bool {
+	return failed(s) && len(s.Attempts) > 0 && len(s.Attempts[len(s.Attempts)-1].HandlersDue) > 0 && Failures(p) <= p.MaxFailures
 }
 
 func (e Action) apply(m *machine) bool {
@@ -49,6 +54,10 @@ func (e Action) apply(m *machine) bool {
 		m.resume()
 	case model.PipelineSkip:
 		m.State, m.Message = model.PipelineRunning, ""
+		if s := &m.Stages[i]; len(s.Gates) == 0 { // the gates still judge the other hosts
+			s.State, s.BakeUntil, s.User, s.Message = model.StageBaking, m.now.Add(m.Bake), e.User, s.Message+" "+by("Handlers skipped")
+			break
+		}
 		m.Stages[i].State, m.Stages[i].User, m.Stages[i].Message = model.StageSucceeded, e.User, by("Gates skipped")
 	case model.PipelineCancel:
 		m.Canceling = by("Canceled")

@@ -64,6 +64,7 @@ type Ended struct {
 	Outcome Outcome
 	Run     string
 	Failed  []string // with HostsFailed
+	Due     []string // those of Failed that have handlers due
 	Message string
 	Results model.Results // of a step
 	// UndoFailed says with HostsFailed that an undo failed on a host or did not reach it. Leftovers and conflicts do not count.
@@ -81,12 +82,14 @@ func (e Ended) apply(m *machine) bool {
 		}
 		s.Attempts = slices.Clone(s.Attempts)
 		last := &s.Attempts[len(s.Attempts)-1]
-		last.Run, last.Failed, last.NotRun = e.Run, e.Failed, e.Outcome == NotRun
+		last.Run, last.Failed, last.HandlersDue, last.NotRun = e.Run, e.Failed, e.Due, e.Outcome == NotRun
 	}
 	s.State, s.Message, s.Results, s.Finished = model.StageFailed, e.Message, e.Results, m.now
 	switch wave := s.Kind == model.StageWave; {
 	case e.Outcome == Succeeded && !wave:
 		s.State = model.StageSucceeded
+	case wave && len(e.Due) > 0 && m.Canceling == "" && Failures(&m.Pipeline) <= m.MaxFailures: // a gate would judge the old processes
+		m.State, m.Message = model.PipelineHalted, s.Name+" is incomplete. "+e.Message+" Resume runs them, and Skip continues without these hosts."
 	case wave && (e.Outcome == Succeeded || e.Outcome == HostsFailed && Failures(&m.Pipeline) <= m.MaxFailures):
 		s.State, s.BakeUntil = model.StageBaking, m.now.Add(m.Bake)
 	case m.Canceling != "":

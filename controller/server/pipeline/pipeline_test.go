@@ -48,6 +48,11 @@ func eventOf(p *model.Pipeline, name string) (Event, time.Time) {
 			e.Failed = Hosts(p.Stages[stage])[:1]
 		}
 		return e, start
+	case "owe":
+		e, now := eventOf(p, "lose")
+		ended, _ := e.(Ended)
+		ended.Due = ended.Failed
+		return ended, now
 	case "passed", "failed", "inconclusive":
 		return Evaluated{[]model.GateResult{{Verdict: model.GatePassed}, {Verdict: model.Verdict(name)}}}, later
 	case "early":
@@ -85,14 +90,18 @@ func TestNextForEveryStateAndEvent(t *testing.T) {
 		undoable = " undo:undoing undo?:awaiting_approval"
 	)
 	for script, want := range map[string]string{
-		"rollout":                      "prepare:running refuse:failed pause:paused cancel:canceled",
-		"rollout refuse":               "",
-		"rollout prepare":              "start:running succeed:running lose:running crash:halted deny:halted pause:paused cancel:canceled",
-		"rollout prepare start":        "succeed:running lose:running crash:halted deny:halted pause:paused cancel:running",
-		"rollout prepare start pause":  "succeed:paused lose:paused crash:halted deny:halted resume:running cancel:paused",
-		"rollout prepare start cancel": "succeed:canceled lose:canceled crash:canceled deny:canceled",
-		"rollout prepare start deny":   "resume:running cancel:canceled",
-		"rollout prepare start crash":  "resume:running cancel:canceled" + undoable,
+		"rollout":                                             "prepare:running refuse:failed pause:paused cancel:canceled",
+		"rollout refuse":                                      "",
+		"rollout prepare":                                     "start:running succeed:running lose:running crash:halted deny:halted pause:paused cancel:canceled",
+		"rollout prepare start":                               "succeed:running lose:running crash:halted deny:halted pause:paused cancel:running",
+		"rollout prepare start pause":                         "succeed:paused lose:paused crash:halted deny:halted resume:running cancel:paused",
+		"rollout prepare start cancel":                        "succeed:canceled lose:canceled crash:canceled deny:canceled",
+		"rollout prepare start owe":                           "resume:running skip:running cancel:canceled" + undoable,
+		"rollout+undo prepare start owe":                      "resume:running skip:running cancel:canceled" + undoable,
+		"rollout prepare start owe skip":                      "passed:awaiting_approval failed:halted inconclusive:paused pause:paused cancel:canceled" + undoable,
+		"rollout prepare start lose passed approve start owe": "resume:running cancel:canceled" + undoable,
+		"rollout prepare start deny":                          "resume:running cancel:canceled",
+		"rollout prepare start crash":                         "resume:running cancel:canceled" + undoable,
 
 		baking:                         "passed:awaiting_approval failed:halted inconclusive:paused pause:paused cancel:canceled" + undoable,
 		baking + " pause":              "resume:running cancel:canceled" + undoable,

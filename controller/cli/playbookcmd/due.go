@@ -1,0 +1,52 @@
+package playbookcmd
+
+import (
+	"encoding/json"
+	"fmt"
+	"os"
+	"path/filepath"
+	"slices"
+	"time"
+
+	"volant/controller/record"
+	"volant/controller/run"
+)
+
+// earlierApplies returns what earlier applies have left due on each host: those of the plan with
+// this digest, or for "" those of the same directory, playbooks and inventory.
+func (p *runner) earlierApplies(r *run.Request, digest string) (due map[string]*record.Due, _ error) {
+	if path, ok := p.Getenv(record.DueVariable); ok {
+		text, err := os.ReadFile(path)
+		if err == nil {
+			err = json.Unmarshal(text, &due)
+		}
+		if err != nil {
+			return nil, fmt.Errorf("reading the due handlers: %w", err)
+		}
+		return due, nil
+	}
+	inventory := r.Inventory
+	if len(inventory) == 0 {
+		inventory = p.Config.Strings("DEFAULT_HOST_LIST")
+	}
+	same := func(a, b []string) bool {
+		return slices.EqualFunc(a, b, func(a, b string) bool { return filepath.Clean(p.Absolute(a)) == filepath.Clean(p.Absolute(b)) })
+	}
+	dir := record.Dir(filepath.Join(p.StateDir(), "records"))
+	ids, _ := dir.IDs() // without records, the plan says what may be due
+	return record.LatestDue(func(yield func(*record.Summary) bool) {
+		for _, id := range ids {
+			s, err := dir.Summary(id)
+			if err != nil || s.Hosts == nil || !record.IsID(id) {
+				continue
+			}
+			if time.Since(s.Begun) > record.DueWithin {
+				return
+			}
+			related := digest != "" || s.PlanDigest == "" || s.Dir == p.Project.Dir && same(s.Playbooks, r.Playbooks) && same(s.Inventory, inventory)
+			if related && !yield(s) {
+				return
+			}
+		}
+	}, digest), nil
+}
