@@ -43,7 +43,6 @@ type Secrets struct {
 	seen      sync.Map // the texts in named
 	weak      sync.Map // those for which isWeak holds, in lower case
 	templates sync.Map // each *value.Template that gives a secret
-	hosts     sync.Map // the hosts that have read a secret
 	plain     sync.Map // see NotConfidential
 }
 
@@ -70,7 +69,7 @@ func (s *Secrets) NotConfidential(v any) {
 
 // Holds reports whether a text of a host contains a secret that is known by its origin.
 func (s *Secrets) Holds(host, text string) bool {
-	return s.run.For(host).Hide(text) != text || has(&s.hosts, host) && len(s.named.In(text)) > 0
+	return s.run.For(host).Hide(text) != text || len(s.named.In(text)) > 0
 }
 
 // Task masks the texts of one task on one host. It implements template.ValueWatcher, and is used by
@@ -97,7 +96,14 @@ func (t *Task) written(word string) (found bool) {
 }
 
 // Variable implements template.ValueWatcher.
-func (t *Task) Variable(name string, v any) { walk(v, secretName(name), 0, t.note) }
+func (t *Task) Variable(name string, v any) {
+	if !hostLists[name] {
+		walk(v, secretName(name), 0, t.note)
+	}
+}
+
+// hostLists have no secrets, and searching them on each host would take quadratic time.
+var hostLists = setOf("groups play_hosts ansible_play_batch ansible_play_hosts ansible_play_hosts_all")
 
 // Rendered implements template.ValueWatcher.
 func (t *Task) Rendered(source *value.Template, v any) {
@@ -206,7 +212,6 @@ func (t *Task) noteRead(secrets ...string) {
 	for _, secret := range secrets {
 		if t.read == nil {
 			t.read = map[string]bool{}
-			t.hosts.Store(t.host, true)
 		}
 		t.read[strings.ToLower(secret)] = true
 	}

@@ -114,6 +114,9 @@ func (x *text) quoteAt(offset int) byte {
 			case c == '\\' && open != '\'':
 				i++
 				x.quotes[i] = open
+			case c == '#' && open == 0 && x.kind == shell && x.startsLine(i): // an apostrophe in a comment opens nothing
+				comment, _, _ := strings.Cut(x.s[i:], "\n")
+				i += len(comment) - 1
 			case c == open, c == '\n' && x.kind < command:
 				open = 0
 			case open == 0 && (c == '"' || c == '\''):
