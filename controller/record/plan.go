@@ -25,7 +25,7 @@ func (r *Recorder) Plan(file []byte) {
 
 // PrivateFile reports whether the outcome of an item is about a file whose content records leave out.
 func PrivateFile(o *events.Outcome) bool {
-	return private(value.DictOf("diff", o.Value.Lookup("diff")), o)
+	return private(value.DictOf("diff", o.Value.Lookup("diff"), "mode", o.Value.Lookup("mode"), "state", o.Value.Lookup("state")), o)
 }
 
 // Diffs returns the diffs of a result, which has one or a list.

@@ -145,7 +145,9 @@ func (r *Prepared) gather(ctx context.Context) error {
 		Tags: TagList(p.Config.Strings("TAGS_RUN"), q.Tags), SkipTags: TagList(p.Config.Strings("TAGS_SKIP"), q.SkipTags),
 		ForceHandlers: q.ForceHandlers || p.Config.Bool("DEFAULT_FORCE_HANDLERS"),
 	}
-	r.store = p.Store(ctx, filepath.Dir(p.Absolute(q.Playbooks[0])), p.runVars(q, r.Compile.Tags, r.Compile.SkipTags))
+	store := p.StoreOptions(ctx, filepath.Dir(p.Absolute(q.Playbooks[0])), p.runVars(q, r.Compile.Tags, r.Compile.SkipTags))
+	store.CacheOnlyGathered = q.Plan != nil && q.Check
+	r.store = vars.New(store)
 	p.store = r.store
 	if q.FlushCache {
 		p.forget(r.store)

@@ -155,6 +155,7 @@ func (b *batch) step(ctx context.Context, step *compile.Step, group []*host) (do
 	if err != nil {
 		return nil, false, err
 	}
+	once = once && !x.Rescue // at apply, any of the hosts may be the first that fails
 	if once {
 		b.forgetNotified(step.Task, group)
 		group = group[:1]

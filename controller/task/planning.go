@@ -133,6 +133,9 @@ func (it *item) startTrial(ctx context.Context) *value.Dict {
 	t.Started, t.Async, t.Args = true, k.async > 0, t.Args.Or(it.takeDoubt())
 	if t.Args.Level > plan.Certain && it.planned.MayChange() {
 		t.Known = it.knownTerms(ctx)
+		if t.Known.Complete(it.planned) { // the doubt is about a keyword such as delay
+			t.Args, t.Known = plan.Doubt{}, nil
+		}
 	}
 	if it.runner.opt.Actions != nil {
 		_, t.Plugin = it.runner.opt.Actions(it.resolved)

@@ -92,7 +92,7 @@ func TestOnlyUnknownValuesAreHidden(t *testing.T) {
 		"found not_evaluated {path:?,state:absent}",
 		"included not_evaluated {content:same,dest:DIR/in-?}",
 		"fails not_evaluated {_raw_params:/bin/sh -c false}",
-		"repair unchanged {content:********,dest:DIR/conf}",
+		"repair unchanged {content:old\\n,dest:DIR/conf}",
 		"report not_evaluated {content:rc ?,dest:DIR/error}",
 	)
 	if diff := r.Entries[3].Diff; !strings.Contains(diff, "+version="+plan.UnknownValue) {
@@ -199,4 +199,24 @@ func TestAlwaysIsPlannedForAFailureOfItsBlock(t *testing.T) {
 		t.Errorf("expected no refusal, got:\n%s", out)
 	}
 	s.has("h1/conf", "old\n", "h1/log", "failed\n")
+}
+
+func TestPlanCachesOnlyGatheredFacts(t *testing.T) {
+	t.Parallel()
+	s := localSite(t)
+	s.Env = append(s.Env, "ANSIBLE_CACHE_PLUGIN=jsonfile", "ANSIBLE_CACHE_PLUGIN_CONNECTION="+s.root+"/cache")
+	s.plan(`
+- hosts: h1
+  tasks:
+  - copy: {dest: "{{ dir }}/conf", content: "{{ version | default('first') }}"}
+  - {command: echo 7, register: v}
+  - set_fact: {version: "{{ v.stdout }}", cacheable: true}
+  - setup: {gather_subset: min}
+`)
+	cached, err := os.ReadFile(s.root + "/cache/s1_h1")
+	if err != nil || !strings.Contains(string(cached), "ansible_system") || strings.Contains(string(cached), plan.UnknownValue) {
+		t.Errorf("expected only gathered facts in the cache, got %v:\n%s", err, cached)
+	}
+	s.volant("apply site.plan", 0)
+	s.has("h1/conf", "first")
 }

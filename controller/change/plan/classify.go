@@ -12,7 +12,7 @@ import (
 
 // Values of Entry.Caveat.
 const (
-	caveatFails    = "fails in check mode, probably for want of an earlier change"
+	caveatFails    = "fails until an earlier change is made"
 	caveatRefresh  = "follows a refresh of the package lists"
 	caveatNotified = "runs if an earlier task reports a change"
 	// CaveatRescue is that of the tasks under rescue.

@@ -27,7 +27,7 @@ var PlanCommand = &cli.Command{
 	Page: manual.Page{
 		Summary: "show what playbooks would change, and save that as a plan",
 		Text: []string{
-			"Runs playbooks in check mode and shows each distinct change once, with the hosts that it affects. Then it lists the tasks that check mode cannot evaluate, such as commands, and those that are known only at apply because they depend on earlier changes. volant apply runs a saved plan and refuses any other change.",
+			"Runs playbooks in check mode and lists the resources that they would change, grouped by hosts. Values that depend on earlier tasks read (known at apply). The last line is a summary. volant apply runs a saved plan and refuses any other change.",
 			"Tasks with check_mode: false are checked like any other. A command runs only if it has changed_when: false and register, and either has check_mode: false or is known to only read. With strict_check, no command runs.",
 			"Standard output has only the plan. Warnings go to standard error, and with -v so does the output of each task.",
 		},

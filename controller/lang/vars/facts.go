@@ -149,8 +149,14 @@ func (s *Store) SetFacts(host string, facts *value.Dict, marked bool) {
 		}
 	}
 	h.facts.Store(newFactSet(raw, own, s.inject, s.opt.Sink))
-	if s.opt.Cache != nil {
+	switch {
+	case s.opt.Cache == nil:
+	case !s.opt.CacheOnlyGathered:
 		s.opt.Cache.Set(host, raw)
+	case facts.Bool("_ansible_facts_gathered") || facts.Bool("module_setup"):
+		cached := s.opt.Cache.Get(host).Clone()
+		cached.Update(facts)
+		s.opt.Cache.Set(host, cached)
 	}
 }
 

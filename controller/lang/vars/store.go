@@ -54,6 +54,9 @@ type Options struct {
 	Run *value.Dict
 	// Cache keeps facts between runs; nil keeps them in memory only.
 	Cache Cache
+	// CacheOnlyGathered keeps the facts of other tasks than setup out of Cache. In a plan they may be
+	// wrong, and would alter what its apply does.
+	CacheOnlyGathered bool
 	// Basedir is the playbook's directory of an ad hoc run or before a play.
 	Basedir string
 	// BaseName is Basedir as messages have it where that is not its path.
