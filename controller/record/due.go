@@ -33,7 +33,7 @@ func (*Due) kind() string { return typeDue }
 type FollowUp struct {
 	// Task is the ID of the task in the plan. Play and Name are digests of names, which identify the
 	// task after the playbook was edited.
-	Task string `json:"task"`
+	Task string `json:"task,omitempty"`
 	Play string `json:"play,omitempty"`
 	Name string `json:"name,omitempty"`
 	// Handlers were notified and have not completed. Their names are not rendered.

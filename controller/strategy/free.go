@@ -210,6 +210,7 @@ func (f *freeRun) finish(ctx context.Context) error {
 		}
 		done[m.job.step] = append(done[m.job.step], finished{m.h, m.done})
 	}
+	f.b.runner.opt.Ledger.Flush()
 	for _, s := range steps {
 		if err := f.b.includes(ctx, s, done[s]); err != nil {
 			return err

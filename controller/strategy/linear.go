@@ -57,6 +57,7 @@ func (b *batch) linear(ctx context.Context) (int, error) {
 		if err := b.includes(ctx, step, done); err != nil {
 			return code, err
 		}
+		b.runner.opt.Ledger.Flush()
 		b.failRemaining(left, done, fatal)
 		if b.exceedsMaxFail(left, done) {
 			code |= failedBreak

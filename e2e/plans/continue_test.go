@@ -25,7 +25,7 @@ func handler(name string) string { return "name: " + name + ", " + logs(name) }
 func (s *site) forgetRuns() {
 	s.T.Helper()
 	removed := false
-	_ = filepath.WalkDir(s.Home, func(path string, _ os.DirEntry, _ error) error { // the walk continues past what was removed
+	_ = filepath.WalkDir(s.Home, func(path string, _ os.DirEntry, _ error) error { // the result is checked below
 		if strings.HasSuffix(path, ".jsonl.zst") {
 			removed = os.Remove(path) == nil
 		}
@@ -225,6 +225,18 @@ func TestDueHandlerThatIsNotLoaded(t *testing.T) {
 	s.volant("plan site.yml", 0, "Run them manually")
 	s.volant("apply site.plan --continue", 2, "app : role", "failed=1")
 	s.volant("apply site.plan --continue", 0)
+}
+
+func TestUndoneApplyLeavesNothingDue(t *testing.T) {
+	harness.SystemTier(t)
+	t.Parallel()
+	s := newSite(t, "1")
+	play := `[{hosts: h1, tasks: [{copy: {dest: "{{ dir }}/conf", content: "TEXT\n"}, notify: x}, {fail: {}, when: "lookup('file', dir ~ '/conf') == 'new'"}],
+ handlers: [{` + handler("x") + `}]}]`
+	s.plan(strings.Replace(play, "TEXT", "new", 1))
+	s.volant("apply site.plan", 2, "still due on h1: x")
+	s.volant("undo last", 0)
+	s.plan(strings.Replace(play, "TEXT", "old", 1), "--detailed-exitcode")
 }
 
 func TestConditionOnAChangeWithRunOnce(t *testing.T) {

@@ -1,6 +1,7 @@
 package plan
 
 import (
+	"cmp"
 	"encoding/json"
 	"slices"
 
@@ -23,9 +24,7 @@ func PlanLedger(earlier map[string]*record.Due) *Ledger {
 	for host, state := range earlier {
 		h := l.Host(host)
 		for _, f := range state.FollowUps {
-			if f.Run == "" {
-				f.Run = state.Run
-			}
+			f.Task, f.Run = "", cmp.Or(f.Run, state.Run) // the ID may be that of another task by now
 			if len(f.Handlers) > 0 || f.Registered {
 				h.carried = append(h.carried, f)
 				h.inherit(f)

@@ -54,11 +54,12 @@ func (e Action) apply(m *machine) bool {
 		m.resume()
 	case model.PipelineSkip:
 		m.State, m.Message = model.PipelineRunning, ""
-		if s := &m.Stages[i]; len(s.Gates) == 0 { // the gates still judge the other hosts
+		s := &m.Stages[i]
+		if len(s.Gates) == 0 && len(Hosts(*s)) < len(s.Hosts) { // the gates still judge the other hosts
 			s.State, s.BakeUntil, s.User, s.Message = model.StageBaking, m.now.Add(m.Bake), e.User, s.Message+" "+by("Handlers skipped")
 			break
 		}
-		m.Stages[i].State, m.Stages[i].User, m.Stages[i].Message = model.StageSucceeded, e.User, by("Gates skipped")
+		s.State, s.User, s.Message = model.StageSucceeded, e.User, by("Gates skipped")
 	case model.PipelineCancel:
 		m.Canceling = by("Canceled")
 		m.Message = m.Canceling
