@@ -199,7 +199,7 @@ func (p *pending) affectsReader(it *Item) bool {
 
 // cause says what may affect a later task.
 func (p *pending) cause() string {
-	if p.command {
+	if p.command && !p.refresh {
 		return "follows a command"
 	}
 	return "follows an earlier change"
