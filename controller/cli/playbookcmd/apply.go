@@ -22,7 +22,7 @@ var ApplyCommand = &cli.Command{
 		Summary: "make the changes of a plan, and no others",
 		Text: []string{
 			"Runs the playbooks of a plan that volant plan --out saved, with the plan's options. Run it in the directory of the project. Plans have no secrets, so give -e values, passwords and connection options again.",
-			"Apply first compares the inputs and checks the hosts again. If a file, a variable, the inventory or a host differs from the plan, it names what is stale and changes nothing. During the run, a change that the plan does not allow fails its task before it is made, and ends the run of that host after the always sections around the task. docs/plans.md has the limits for commands, Python modules and lookups.",
+			"Apply first compares the inputs and checks the hosts again. If a file, a variable, the inventory or a host differs from the plan, it names what is stale and changes nothing. During the run, a change that the plan does not allow fails its task before it is made, and ends the run of that host after the always sections around the task. docs/reference/plans.md has the limits for commands, Python modules and lookups.",
 			"An apply is a recorded run that can be undone. It cannot be resumed; use --continue instead. That also runs the handlers that the failed apply notified and did not complete, and the tasks whose condition tests a change that it made. Without the record of that apply, it runs every planned handler that may be due.",
 		},
 		Environment: cli.ConfigEnvironment, Files: cli.RunFiles,
