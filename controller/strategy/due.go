@@ -43,13 +43,13 @@ func (b *batch) ledgerStep(s *compile.Step) *ledgerStep {
 	l := &ledgerStep{sets: slices.Clone(t.RegisteredNames())}
 	l.Task, l.Play, l.Registered = b.runner.opt.Plan.Project().Identify(b.play, t).ID, b.runner.playKey, len(l.sets) > 0
 	l.Handler = t.Handler
-	name := t.Title(t.RawName(), true)
+	parts := []string{t.Title(t.RawName(), true)}
 	if t.RawName() == "" { // other arguments could be secrets
 		for _, v := range []any{t.Args.Lookup("dest"), t.Args.Lookup("path"), t.Args.Lookup("name"), t.Keywords.Value(playbook.Notify), t.Keywords.Value(playbook.Register)} {
-			name += "\x00" + value.Str(playbook.Plain(v))
+			parts = append(parts, value.Str(playbook.Plain(v)))
 		}
 	}
-	l.Name = nameDigest(name)
+	l.Name = nameDigest(strings.Join(parts, "\x00"))
 	var texts []any
 	for at := s; ; at = at.Splice.At {
 		texts = append(append(texts, at.Keywords.Conditions()...), at.Keywords.Value(playbook.Loop))

@@ -17,8 +17,8 @@ type FollowUps struct {
 	Expected []*record.Due `json:"expected,omitempty"`
 }
 
-// PlanLedger returns the Ledger of a run that makes a plan. earlier is the result of record.LatestDue.
-func PlanLedger(earlier map[string]*record.Due) *Ledger {
+// NewPlanningLedger returns the Ledger of a run that makes a plan. earlier is the result of record.LatestDue.
+func NewPlanningLedger(earlier map[string]*record.Due) *Ledger {
 	l := NewLedger()
 	l.planning = true
 	for host, state := range earlier {

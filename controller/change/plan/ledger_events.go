@@ -63,7 +63,7 @@ func (h *HostLedger) Replay(t record.FollowUp, skipped, loop bool) (r Replay) {
 		h.reach(f, t.Task)
 		f.Uncertain = f.Uncertain && !f.planned
 		r.Handlers = union(r.Handlers, f.Handlers)
-		if f.Registered && !(skipped && f.Uncertain) {
+		if f.Registered && (!skipped || !f.Uncertain) {
 			r.Changed, r.AllItems = true, r.AllItems || f.Run != "" || skipped && !loop
 		}
 	}

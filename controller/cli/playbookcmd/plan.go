@@ -180,7 +180,7 @@ func (p *runner) plan(ctx context.Context, opt *planOptions) (*plan.Plan, error)
 	if err != nil {
 		return nil, err
 	}
-	r.Plan, r.Ledger = c, plan.PlanLedger(due)
+	r.Plan, r.Ledger = c, plan.NewPlanningLedger(due)
 	ctx = p.startProfile(ctx, opt.Profile)
 	prepared, err := p.prepare(ctx, book, r, &run.Journal{})
 	if err != nil {
