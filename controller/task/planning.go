@@ -168,6 +168,9 @@ func (it *item) judge(ctx context.Context, res *value.Dict) *value.Dict {
 		return res
 	}
 	status := it.statusOf(res)
+	if status == events.Unreachable && t.When.False && it.delegate != "" { // apply may never need that host
+		status = events.Failed
+	}
 	t.Skipped = t.Skipped || t.Started && t.Mode != plan.NotAtAll && status == events.Skipped // an action may skip with an error
 	if late := it.takeDoubt(); status == events.Failed {                                      // else it is of changed_when and the like
 		t.Args = t.Args.Or(late)

@@ -158,6 +158,8 @@ func Decide(it *Item, t *Trial) Mode {
 		}
 	case module == "pause", t.Async, t.Guarded && t.Plugin:
 		return NotAtAll
+	case t.When.False && strings.Contains(module, ".") && !strings.HasPrefix(module, "ansible.") && !slices.Contains(editors, it.base()):
+		return NotAtAll // some modules send their message even in check mode
 	case it.onController():
 		if t.Assumed && module != "include_vars" {
 			return NotAtAll
