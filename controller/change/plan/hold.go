@@ -130,18 +130,23 @@ func (h *Hold) anyTerms(host, task, module string, within []string) *Binding {
 
 // sameTerms returns the bindings of the item's task whose known terms it has.
 func (h *Hold) sameTerms(host string, it *Item, without func(places string) Terms) (found []*Binding) {
-	texts := map[string][]byte{} // by Binding.Unknown; nil if the item has other terms
+	type form struct{ unknown, digest string }
+	digests := map[form]string{} // "" if the item has other terms
 	for _, b := range h.bindings[host][it.ID] {
-		text, done := texts[b.Unknown]
+		f := form{b.Unknown, digestForm(b.Args)}
+		digest, done := digests[f]
 		if !done {
-			if b.Unknown == "" {
-				text = it.arguments(it.terms())
-			} else if known := without(b.Unknown); known.allow(it.terms()) {
-				text = it.arguments(known)
+			known := it.terms()
+			if b.Unknown != "" {
+				known = without(b.Unknown)
 			}
-			texts[b.Unknown] = text
+			if b.Unknown == "" || known.allow(it.terms()) {
+				text := it.arguments(known)
+				digest = h.key.digestLike(b.Args, text, text)
+			}
+			digests[f] = digest
 		}
-		if text != nil && h.key.Matches(b.Args, text) {
+		if digest != "" && digest == b.Args {
 			found = append(found, b)
 		}
 	}

@@ -103,10 +103,18 @@ func (k *Key) Matches(digest string, text []byte) bool { return k.matchesWords(d
 
 // matchesWords is Matches for a digest that digestWords may have made.
 func (k *Key) matchesWords(digest string, text, source []byte) bool {
-	rest, slow := strings.CutPrefix(digest, slowMark)
+	return digest == k.digestLike(digest, text, source)
+}
+
+// digestForm returns the beginning of a digest, which says how it was made.
+func digestForm(digest string) string { return digest[:strings.LastIndex(digest, slowMark)+1] }
+
+// digestLike returns the digest of text that has the form of another digest.
+func (k *Key) digestLike(other string, text, source []byte) string {
+	rest, slow := strings.CutPrefix(other, slowMark)
 	places, _, ofWords := strings.Cut(rest, slowMark)
 	if !ofWords {
-		return digest == k.Digest(text, slow)
+		return k.Digest(text, slow)
 	}
-	return digest == k.digestWords(text, source, record.Numbers(places, len(words(source))))
+	return k.digestWords(text, source, record.Numbers(places, len(words(source))))
 }

@@ -26,7 +26,9 @@ type Known struct {
 }
 
 // Complete reports whether the plan knows all terms of an item, and has checked it with those.
-func (k *Known) Complete(it *Item) bool { return k.Places == "" && k.Args != nil && k.allow(it.terms()) }
+func (k *Known) Complete(it *Item) bool {
+	return k.Places == "" && k.Args != nil && k.allow(it.terms())
+}
 
 func (it *Item) terms() Terms {
 	return Terms{Args: it.Args, Environment: it.Environment, BecomeUser: it.BecomeUser, Delegate: it.Delegate}
