@@ -260,7 +260,7 @@ func (r *Runner) settleLedger(code int, last bool) int {
 	}
 	if len(due) > 0 {
 		slices.Sort(handlers)
-		r.tasks.Report().Note("These handlers are still due on %s: %s. volant apply --continue runs them.", strings.Join(due, ", "), strings.Join(slices.Compact(handlers), ", "))
+		r.tasks.Report().Note("These handlers are still due on %s: %s. Run volant apply again with --continue, and with --limit for the hosts that did not finish.", strings.Join(due, ", "), strings.Join(slices.Compact(handlers), ", "))
 	}
 	return code
 }

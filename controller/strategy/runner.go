@@ -239,7 +239,11 @@ func (r *Runner) selectHosts(v *playbook.Values) ([]string, error) {
 	case "reverse_inventory":
 		slices.Reverse(out)
 	case "shuffle":
-		shuffle(out)
+		if hook := r.tasks.Plan(); hook != nil {
+			hook.Shuffle(out)
+		} else {
+			shuffle(out)
+		}
 	default:
 		return nil, usererr.New(usererr.Options, value.Pos{}, "Invalid 'order' specified for inventory hosts: %s", v.Order)
 	}

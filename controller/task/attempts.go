@@ -37,6 +37,7 @@ func (it *item) attempts(ctx context.Context) (*value.Dict, error) {
 		if res, err = it.act(ctx); err != nil {
 			return it.askFailedWhen(ctx, err)
 		}
+		it.checkLocales(ctx, res)
 		if it.tried(res) {
 			retries = 1
 		}

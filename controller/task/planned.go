@@ -9,6 +9,9 @@ import (
 	"volant/internal/py/value"
 )
 
+// Plan returns Shared.Plan.
+func (r *Runner) Plan() plan.Hook { return r.opt.Plan }
+
 // planItem returns what Shared.Plan sees of an item of the task; nil if there is no plan.
 func (x *HostTask) planItem() *plan.Item {
 	hook := x.runner.opt.Plan

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"volant/actions"
 	"volant/controller/change/plan"
 	"volant/controller/events"
 	"volant/controller/lang/playbook"
@@ -131,7 +132,7 @@ func (it *item) startTrial(ctx context.Context) *value.Dict {
 		return nil
 	}
 	t.Started, t.Async, t.Args = true, k.async > 0, t.Args.Or(it.takeDoubt())
-	if t.Args.Level > plan.Certain && it.planned.MayChange() {
+	if t.Args.Level > plan.Certain && (it.planned.MayChange() || actions.Short(it.resolved) == "set_fact") {
 		t.Known = it.knownTerms(ctx)
 		if t.Known.Complete(it.planned) { // the doubt is about a keyword such as delay
 			t.Args, t.Known = plan.Doubt{}, nil
@@ -145,6 +146,10 @@ func (it *item) startTrial(ctx context.Context) *value.Dict {
 		return value.DictOf("changed", false, "skipped", true, "skip_reason", "Not evaluated in a plan.")
 	case plan.ForReal:
 		k.check = false
+	case plan.InCheckMode:
+		if t.Args.Level == plan.CheckMode && t.Known.Check(it.planned) {
+			it.args.Dict, t.Args, t.Known = t.Known.Args, plan.Doubt{}, nil
+		}
 	}
 	return nil
 }
@@ -155,7 +160,7 @@ func (it *item) tried(res *value.Dict) bool {
 	if t == nil {
 		return false
 	}
-	t.Content = t.Content.Or(it.takeDoubt())
+	t.Content = t.Content.Or(it.takeDoubt()).Or(it.runner.Collector().Source(it.planned))
 	t.Args, t.Changed, t.Skipped = t.Args.Or(t.Content), res.Bool("changed"), res.Bool("skipped")
 	plan.MarkOutput(it.planned, t, res)
 	return it.runner.Collector().Unsettled(it.planned, t)

@@ -154,6 +154,7 @@ func TestTasksThatDifferEachTimeAreApplied(t *testing.T) {
   - {name: log, shell: "echo ran >> {{ dir }}/log"}
   - {name: converged, lineinfile: {path: "{{ dir }}/same", line: same}}
   - {name: absent, file: {path: "{{ dir }}/default", state: absent}}
+  - {name: forced, copy: {dest: "{{ dir }}/same", content: other, force: "{{ ansible_check_mode }}"}}
 `)
 	s.lists(s.report(2, "--out", "site.plan"), "change touch h1", "change now h1", "known_at_apply stamp h1", "not_evaluated log h1")
 	if err := os.Chtimes(filepath.Join(s.root, "h1/conf"), time.Unix(1e9, 0), time.Unix(1e9, 0)); err != nil {
@@ -219,4 +220,39 @@ func TestPlanCachesOnlyGatheredFacts(t *testing.T) {
 	}
 	s.volant("apply site.plan", 0)
 	s.has("h1/conf", "first")
+}
+
+func TestTasksThatFollowAChangeAreApplied(t *testing.T) {
+	t.Parallel()
+	s := localSite(t)
+	s.put("h1/a/c", "new")
+	s.put("h1/b/c", "old")
+	s.put("fetched", "outdated")
+	s.put("h1/facts/other", "")
+	if err := os.Symlink(s.root+"/h1/a", s.root+"/h1/current"); err != nil {
+		t.Fatal(err)
+	}
+	s.File("site.yml", `
+- hosts: h1
+  tasks:
+  - {name: link, file: {path: "{{ dir }}/current", src: "{{ dir }}/b", state: link}}
+  - {name: below, copy: {dest: "{{ dir }}/current/c", content: new}}
+  - {name: fetch, fetch: {src: "{{ dir }}/conf", dest: "{{ root }}/fetched", flat: true}}
+  - {name: source, copy: {src: "{{ root }}/fetched", dest: "{{ dir }}/copied"}}
+  - {name: lookup, copy: {content: "{{ lookup('file', root ~ '/fetched') }}", dest: "{{ dir }}/read"}, register: read}
+  - {name: fact, copy: {content: '{"v": 2}', dest: "{{ dir }}/facts/a.fact", mode: "0644"}}
+  - setup: {fact_path: "{{ dir }}/facts", gather_subset: min}
+  - set_fact: {target: "{{ dir }}/fact", text: "{{ ansible_local.a.v | default(0) }}"}
+  - {name: use, copy: {content: "v{{ text }}", dest: "{{ target }}"}}
+- hosts: all
+  order: shuffle
+  tasks:
+  - {name: once, shell: "echo once >> {{ root }}/log", run_once: true}
+`)
+	r := s.report(2, "--out", "site.plan")
+	if use := r.Entries[len(r.Entries)-2]; !strings.Contains(use.Args, s.root+"/h1/fact") {
+		t.Errorf("expected a known destination, got %+v", use)
+	}
+	s.volant("apply site.plan", 0)
+	s.has("h1/b/c", "new", "h1/copied", "old\n", "h1/read", "old", "h1/fact", "v2", "log", "once\n")
 }

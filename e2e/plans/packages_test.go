@@ -1,6 +1,7 @@
 package plans
 
 import (
+	"os"
 	"strings"
 	"testing"
 
@@ -33,6 +34,14 @@ func TestPackageTasksAreApplied(t *testing.T) {
 	}
 	exec(expire)
 	s.volant("apply site.plan", 0)
+
+	// The check mode of locale_gen reports no change.
+	s.Env = append(s.Env, "ANSIBLE_COLLECTIONS_PATH="+os.Getenv("VOLANT_TEST_COLLECTIONS"))
+	exec("apt-get install -y locales")
+	tasks(`community.general.locale_gen: {name: en_GB.UTF-8}`)
+	s.volant("plan site.yml --out site.plan --detailed-exitcode", 2, "en_GB.UTF-8")
+	s.volant("apply site.plan", 0)
+	s.volant("plan site.yml --detailed-exitcode", 0)
 
 	// A refresh may find a newer version.
 	tasks(`apt: {name: hello, state: latest, cache_valid_time: 3600}`)

@@ -12,7 +12,7 @@ import (
 
 // Values of Entry.Caveat.
 const (
-	caveatFails    = "fails until an earlier change is made"
+	caveatFails    = "fails in check mode"
 	caveatRefresh  = "follows a refresh of the package lists"
 	caveatNotified = "runs if an earlier task reports a change"
 	// CaveatRescue is that of the tasks under rescue.
@@ -68,13 +68,13 @@ func (c *Collector) Judge(it *Item, t *Trial) (v Verdict) {
 	p.refresh = p.refresh || it.refreshes()
 	if acts {
 		p.add(it, t.When.False || t.evaluated(it) && !t.Changed)
-		c.local = c.local || it.short() == "fetch" || it.target() == "localhost" || it.target() == "127.0.0.1" || it.Keywords.Text(playbook.Connection) == "local"
+		c.noteLocal(it)
 	}
 	if it.Task.Include != playbook.NotInclude && t.Started {
 		c.noteInclude(h, it, t)
 	}
-	certain := f.class != ClassAtApply && f.result.Level < Unknown || f.class == ClassUnevaluated && acts
-	if certain && it.Outcome.Status == events.OK && it.Outcome.Value.Bool("changed") {
+	likely := !t.When.False && !it.onlyRefreshes()
+	if likely && it.Outcome.Status == events.OK && it.Outcome.Value.Bool("changed") {
 		h.notified = append(h.notified, t.Notify...)
 	} else if acts || f.result.Level == Unknown && !it.silenced() && (it.Task.Keywords.Value(playbook.ChangedWhen) != nil || it.onlyRefreshes()) {
 		v.Notify = t.Notify
@@ -158,8 +158,6 @@ func (c *Collector) classify(h *host, it *Item, t *Trial, readsOnly bool) findin
 	switch {
 	case converged && t.Rescue:
 		return open(CaveatRescue)
-	case converged && it.short() == "community.general.locale_gen": // it reports "ok" whatever the state
-		return open("has a check mode that does not predict changes")
 	case converged && (p.affects(it, false) || h.cleansUp(it, t)):
 		return open(p.cause())
 	case converged && refreshed && it.upgrades():

@@ -35,6 +35,7 @@ type Collector struct {
 	hosts    map[string]*host
 	play     *playbook.Play
 	batch    []*host
+	written  pending        // to the files of the controller
 	local    bool           // a change is pending on the controller
 	order    map[string]int // of task IDs, as they were first seen
 	entries  map[entryKey]*entryHosts
@@ -81,6 +82,9 @@ func (c *Collector) Begin(key *Key, s *Sources) {
 
 // Project implements Hook.
 func (c *Collector) Project() Project { return c.sources.Project }
+
+// Shuffle implements Hook.
+func (c *Collector) Shuffle(hosts []string) { c.key.shuffle(hosts) }
 
 // Before implements Hook.
 func (*Collector) Before(*Item) error { return nil }

@@ -49,6 +49,8 @@ var (
 	// unrepeatable matches the commands whose output differs each time.
 	unrepeatable = lazyregexp.New(`(^|[\s;&|(/\x60])(date|uptime|uuidgen|mktemp|pwgen|shuf|ps|df|free|openssl (rand|passwd)|wg gen\w+)($|[\s;&|)\x60])|` +
 		`\$RANDOM|\$\$|/dev/u?random|/proc/(uptime|loadavg|meminfo|stat|self|sys/kernel/random)`)
+	// innerShell matches the command line that another shell gets.
+	innerShell = lazyregexp.New(`\b(?:ba|da)?sh -\w*c (?:'([^']*)'|"([^"]*)")`)
 	// redirection matches output to a file with an absolute path.
 	redirection = lazyregexp.New(`\d?>>?\s*/\S*`)
 	// fileCommand matches a command that changes only the files at the absolute paths among its words.
@@ -85,7 +87,12 @@ func split(line string) []string {
 }
 
 // writes reports whether a command line evidently writes, whatever changed_when says.
-func writes(line string) bool { return slices.ContainsFunc(split(line), writer.MatchString) }
+func writes(line string) bool {
+	if m := innerShell.FindStringSubmatch(line); m != nil && writes(m[1]+m[2]) {
+		return true
+	}
+	return slices.ContainsFunc(split(line), writer.MatchString)
+}
 
 // onlyReads reports whether a command line consists of commands that are known to change nothing.
 func onlyReads(line string) bool {

@@ -33,6 +33,7 @@ func TestCommandLinesAreClassifiedConservatively(t *testing.T) {
 		"find /tmp -name x '-delete'":       unknown,
 		"find /tmp -exec rm {} +":           unknown,
 		"find /tmp $ACTION":                 unknown,
+		"sh -c 'echo x >> f'":               evidentlyWrites,
 		"echo ran >> /tmp/log":              evidentlyWrites,
 		"cat a && /usr/bin/touch b":         evidentlyWrites,
 		"if true; then sed -i s/a/b/ f; fi": evidentlyWrites,

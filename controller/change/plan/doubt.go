@@ -4,6 +4,7 @@ import (
 	"slices"
 	"strings"
 
+	"volant/controller/events"
 	"volant/controller/lang/playbook"
 	"volant/controller/lang/template"
 	"volant/internal/lazyregexp"
@@ -57,6 +58,9 @@ func initialDoubts(requestVariables []string) map[string]Doubt {
 
 // Read returns the doubt about a variable of a host. A fact is named ansible_NAME.
 func (c *Collector) Read(host, name string) Doubt {
+	if file, ok := strings.CutPrefix(name, template.FilePrefix); ok {
+		return c.localFile(file)
+	}
 	if d, ok := c.always[name]; ok || !c.doubted.Load() {
 		return d
 	}
@@ -133,6 +137,15 @@ func produced(it *Item, result *value.Dict) []string {
 // factsOf are the facts of modules, for those that were not run.
 var factsOf = map[string][]string{"package_facts": {"packages", "ansible_packages"}, "service_facts": {"services", "ansible_services"}}
 
+// setsKnownValue reports whether a set_fact that has unknown values gives a known one to a variable.
+func (t *Trial) setsKnownValue(it *Item, name string) bool {
+	if t.Known == nil || it.short() != "set_fact" || t.When.Or(t.Loop).Level > Certain || it.Outcome.Status != events.OK {
+		return false
+	}
+	v, set := t.Known.Args.Get(name)
+	return set && !hasUnknown(v) && fits(v, it.Args.Lookup(name))
+}
+
 // doubt notes the doubt about the variables that an item sets. c.mu is held.
 func (c *Collector) doubt(h *host, it *Item, t *Trial, result *value.Dict, d Doubt) {
 	if d.Level == Certain && len(h.doubts) == 0 {
@@ -151,8 +164,11 @@ func (c *Collector) doubt(h *host, it *Item, t *Trial, result *value.Dict, d Dou
 		if d.Level >= Predicted || d.Reason == "" {
 			own.Reason = "depends on " + name
 		}
+		if t.setsKnownValue(it, name) {
+			own.Level = Certain
+		}
 		for _, h := range hosts {
-			if d.Level > Certain {
+			if own.Level > Certain {
 				h.doubts[name] = h.doubts[name].Or(own)
 				c.doubted.Store(true)
 			} else if it.Task.Keywords.Value(playbook.Loop) == nil { // else an earlier item may be in doubt

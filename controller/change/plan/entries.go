@@ -40,7 +40,7 @@ func (c *Collector) describe(it *Item) Task {
 func (c *Collector) entry(it *Item, t *Trial, f finding, readsOnly bool) (e entryKey, hidden bool) {
 	e = entryKey{
 		class: f.class, task: c.describe(it), check: CheckNone, delegate: it.Delegate, caveat: f.caveat, reason: f.advice,
-		anyArguments: it.terms().anyArguments(), readsOnly: readsOnly, unexpected: t.When.False,
+		anyArguments: it.terms().anyArguments(), readsOnly: readsOnly, unexpected: t.When.False || f.caveat == caveatNotified,
 	}
 	if f.caveat != "" {
 		e.reason = "It " + f.caveat + "."
@@ -57,6 +57,9 @@ func (c *Collector) entry(it *Item, t *Trial, f finding, readsOnly bool) (e entr
 		}
 	}
 	e.texts, hidden = c.show(it, t, it.Args)
+	if !hidden {
+		e.reason = strings.TrimSpace(e.reason + " " + c.explanation(it, t, f))
+	}
 	return e, hidden
 }
 
@@ -147,7 +150,7 @@ const hostName = "{{ inventory_hostname }}"
 
 // generic returns the entry with hostName in place of a host's name.
 func (e entryKey) generic(host string) entryKey {
-	for _, text := range append(e.all(), &e.delegate) {
+	for _, text := range append(e.all(), &e.delegate, &e.reason) {
 		*text = replaceWord(*text, host, hostName)
 	}
 	return e

@@ -69,6 +69,9 @@ func (h *Hold) Select(hosts []string) {
 // Project implements Hook.
 func (h *Hold) Project() Project { return h.project }
 
+// Shuffle implements Hook.
+func (h *Hold) Shuffle(hosts []string) { h.key.shuffle(hosts) }
+
 // Before implements Hook.
 func (*Hold) Before(*Item) error { return nil }
 

@@ -22,6 +22,8 @@ import (
 type Hook interface {
 	// Project says where the project is.
 	Project() Project
+	// Shuffle puts hosts into a random order that is the same in a plan and its applies.
+	Shuffle(hosts []string)
 	// Before is called when the condition holds and the arguments are rendered, before the action or
 	// the inclusion. An error fails the item.
 	Before(it *Item) error

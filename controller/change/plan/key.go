@@ -98,6 +98,15 @@ func (k *Key) digestWords(text, source []byte, places []int) string {
 	return slowMark + record.Ranges(places) + slowMark + k.Digest(append([]byte(stretched), text...), false)
 }
 
+// shuffle sorts names by their digests.
+func (k *Key) shuffle(names []string) {
+	digests := make(map[string]string, len(names))
+	for _, name := range names {
+		digests[name] = k.Digest([]byte(name), false)
+	}
+	slices.SortFunc(names, func(a, b string) int { return strings.Compare(digests[a], digests[b]) })
+}
+
 // Matches reports whether digest is that of text.
 func (k *Key) Matches(digest string, text []byte) bool { return k.matchesWords(digest, text, text) }
 

@@ -90,9 +90,9 @@ func (it *Item) reach() reach {
 	switch module := it.base(); {
 	case slices.Contains(editors, module):
 		return lines
-	case module == "template", module == "copy" && it.Args.Has("content"), module == "file" && it.state() == "link":
+	case module == "template", module == "copy" && it.Args.Has("content"):
 		return content
-	case module == "file" && it.state() != "absent" && !value.Truth(it.Args.Lookup("recurse")):
+	case module == "file" && it.state() != "absent" && it.state() != "link" && !value.Truth(it.Args.Lookup("recurse")):
 		return attributes
 	}
 	return tree
@@ -186,7 +186,8 @@ func (p *pending) affectsReader(it *Item) bool {
 	paths, names := it.subjects("path", "paths", "src", "name", "key")
 	switch module := it.base(); {
 	case module == "setup" || module == "gather_facts":
-		return p.touches([]string{"/etc/ansible/facts.d"}, true) > 0
+		paths, _ = it.subjects("fact_path")
+		return p.touches(append(paths, "/etc/ansible/facts.d"), true) > 0
 	case module == "package_facts": // only packages and programs affect it
 		return false
 	case commands[module]:

@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"volant/controller/record"
+	"volant/internal/lazyregexp"
 )
 
 // Sizes in bytes. GitHub allows 65,536 in a comment; the rest is for titles, notes and the caller's own text.
@@ -29,6 +30,9 @@ func Markdown(w io.Writer, r *Report) error {
 	if r.Commit != "" {
 		text += " at " + span(fmt.Sprintf("%.12s", r.Commit))
 	}
+	if r.Dirty {
+		text += " with uncommitted changes"
+	}
 	text += "\n\n**" + l.summary.String() + "**\n\n"
 	text += l.section("#### "+titleFailures+"\n\n"+noteFailures+"\n\n", l.failures, sectionSize)
 	title := ""
@@ -42,6 +46,9 @@ func Markdown(w io.Writer, r *Report) error {
 	_, err := io.WriteString(w, strings.TrimSuffix(text, "\n"))
 	return err
 }
+
+// indentedSign matches the start of a line of a diff. Its sign must come first to get a color.
+var indentedSign = lazyregexp.New(`(?m)^( +)([-+])`)
 
 // section returns the resources that fit in size. The lines of all resources have priority over any details.
 func (l *layout) section(title string, groups []*hostGroup, size int) string {
@@ -71,7 +78,7 @@ func (l *layout) section(title string, groups []*hostGroup, size int) string {
 		}
 		var block strings.Builder
 		for j, line := range lines[i] {
-			details := fenced(l.details(g.resources[j], "", unpainted))
+			details := fenced(indentedSign.ReplaceAllString(l.details(g.resources[j], "", unpainted), "$2$1"))
 			if len(details) > size+markerSize {
 				details = fmt.Sprintf("%*s[%s left out]\n", l.kindWidth+6, "", counted(len(g.resources[j].Details), "line"))
 				bare++

@@ -160,7 +160,7 @@ func TestStoredPlanReadsAsResources(t *testing.T) {
 func TestMarkdownStartsWithTheSummary(t *testing.T) {
 	const want = "### Plan of `site.yml`\n\n**Plan: 2 to add, 1 to change, 1 to remove, 1 command, on 2 of 3 hosts.**\n\n" +
 		"**`web1, web2 (2 hosts)`**\n\n```diff\n+ package  nginx, and 7 dependencies\n"
-	if got := rendered(t, plan.Markdown, shopReport()); !strings.HasPrefix(got, want) || !strings.Contains(got, " +PermitRootLogin yes\n") {
+	if got := rendered(t, plan.Markdown, shopReport()); !strings.HasPrefix(got, want) || !strings.Contains(got, "\n+             PermitRootLogin yes\n") {
 		t.Errorf("expected the diff, and the start:\n%s\ngot:\n%s", want, got)
 	}
 }

@@ -33,7 +33,8 @@ type Report struct {
 	Created   time.Time `json:"created"`
 	Playbooks []string  `json:"playbooks"`
 	Commit    string    `json:"commit,omitempty"`
-	Hosts     []string  `json:"hosts"` // all that the plays name, in the order of the inventory
+	Dirty     bool      `json:"dirty,omitempty"` // tracked files differ from Commit
+	Hosts     []string  `json:"hosts"`           // all that the plays name, in the order of the inventory
 	// Entries are in the order of the tasks. Hosts on which a task does the same share an entry.
 	Entries []Entry `json:"entries"`
 	// Failures are the hosts that could not be planned. Apply changes nothing on them.
@@ -70,7 +71,8 @@ type Entry struct {
 	// Caveat says in a few words why apply may do something else than check mode reported, as in
 	// "follows a command".
 	Caveat string `json:"caveat,omitempty"`
-	// Unexpected says that the task's condition does not hold now, but may at apply.
+	// Unexpected says that the task's condition does not hold now, or that nothing notifies the handler
+	// now. That may be different at apply.
 	Unexpected bool `json:"unexpected,omitempty"`
 	// Unknown names the arguments that contain UnknownValue. It has "content" for a file that a
 	// template makes of such values.

@@ -135,9 +135,9 @@ func (e *Entry) qualify(r *Resource, f form) {
 	case e.Check == CheckUnchanged:
 		r.Action = ActionMaybe
 	case r.Action == ActionRun:
-	case e.Unexpected && r.Action != ActionRestart:
+	case e.Unexpected:
 		r.Action = ActionMaybe
-	case found && !e.Unexpected:
+	case found:
 		if caveat != "" {
 			caveat = "expected; " + caveat
 		}

@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	"volant/controller/events"
+	"volant/controller/lang/playbook"
 	"volant/internal/py/value"
 )
 
@@ -28,6 +29,16 @@ type Known struct {
 // Complete reports whether the plan knows all terms of an item, and has checked it with those.
 func (k *Known) Complete(it *Item) bool {
 	return k.Places == "" && k.Args != nil && k.allow(it.terms())
+}
+
+// Check gives an item the known arguments if they differ only because it reads ansible_check_mode, so
+// that check mode tests what apply would do. It reports whether it has. k may be nil.
+func (k *Known) Check(it *Item) bool {
+	if k == nil || k.Places != "" || k.Args == nil || it.Task.Include != playbook.NotInclude {
+		return false
+	}
+	it.setTerms(k.Terms)
+	return true
 }
 
 func (it *Item) terms() Terms {

@@ -107,6 +107,10 @@ func (it *Item) silenced() bool {
 // knownReader reports whether the item is a command that is known to change nothing.
 func (it *Item) knownReader() bool {
 	module, line := it.short(), it.commandLine()
+	// Nothing uses the output, so it is unlikely to be the usual program or option.
+	if len(it.Task.RegisteredNames()) == 0 && (it.Environment.Has("PATH") || strings.HasSuffix(line, " -V")) {
+		return false
+	}
 	return commands[module] && module != "script" && module != "expect" && line != "" && !hasUnknown(line) && onlyReads(line)
 }
 

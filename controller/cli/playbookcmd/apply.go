@@ -31,7 +31,7 @@ var ApplyCommand = &cli.Command{
 		Examples: []manual.Item{
 			{Term: "volant apply site.plan", Text: "apply a plan"},
 			{Term: "volant apply site.plan --limit web1 -e version=1.4 -K", Text: "apply it to one host, with the plan's variable and a become password"},
-			{Term: "volant apply site.plan --continue", Text: "apply the rest after a failure"},
+			{Term: "volant apply site.plan --continue --limit web2", Text: "apply the rest on a host that failed"},
 		},
 		See: []string{"volant plan", "volant undo"},
 	},

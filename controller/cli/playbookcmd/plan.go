@@ -205,7 +205,7 @@ func (p *runner) plan(ctx context.Context, opt *planOptions) (*plan.Plan, error)
 			return p.planCallbacks(ctx, bus, book)
 		})
 		if err == nil {
-			report := plan.Report{Created: p.recording.Begun.UTC(), Playbooks: opt.Playbook}
+			report := plan.Report{Created: p.recording.Begun.UTC(), Playbooks: opt.Playbook, Dirty: p.recording.Dirty(ctx)}
 			report.Run, report.Commit = p.recording.Identity()
 			made = c.Finish(report, p.savedOptions(book, sources.Project), s.Stats)
 			r.Ledger.Save(made)

@@ -1,6 +1,10 @@
 package recording
 
-import "volant/controller/record"
+import (
+	"context"
+
+	"volant/controller/record"
+)
 
 // Secrets returns the secrets that the record hides.
 func (c *Recording) Secrets() *record.Secrets { return c.secrets }
@@ -11,6 +15,17 @@ func (c *Recording) Identity() (id, commit string) {
 		return "", ""
 	}
 	return c.r.ID(), c.commit()
+}
+
+// Dirty reports whether tracked files differ from the project's commit. It waits for git.
+func (c *Recording) Dirty(ctx context.Context) bool {
+	if c.gitDone != nil {
+		select {
+		case <-c.gitDone:
+		case <-ctx.Done():
+		}
+	}
+	return c.dirty.Load()
 }
 
 // Plan writes the file of the plan that the run has made.

@@ -48,6 +48,7 @@ type Recording struct {
 	recap            *events.Stats
 	git              context.CancelFunc // ends the look at the project's repository
 	gitDone          chan struct{}
+	dirty            atomic.Bool            // tracked files differ from head
 	head             atomic.Pointer[string] // the project's commit
 	user             string                 // who started the run
 	sending          *sending               // nil: to nobody

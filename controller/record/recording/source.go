@@ -50,6 +50,7 @@ func (c *Recording) source(dir, ref string) {
 		}
 		s := parseStatus(out, ref)
 		c.r.Line(new(s))
+		c.dirty.Store(s.Dirty)
 		if forge.IsHash(s.Commit) {
 			c.head.Store(new(s.Commit))
 		}
