@@ -301,8 +301,13 @@ func (b *batch) gathers(h *host) bool {
 // Prepare prepares a task on a host.
 func (b *batch) newExec(s *compile.Step, h *host, shown *events.Task, emit func(events.Event)) *task.HostTask {
 	x := b.runner.tasks.Prepare(b.play, b.vars, s, h.name, shown, emit)
-	x.Rescue = h.cursor != nil && h.cursor.Exploring()
+	x.Rescue = h.exploring()
 	return x
+}
+
+// exploring reports whether the host is in a rescue section that only a plan enters.
+func (h *host) exploring() bool {
+	return h.cursor != nil && h.cursor.Exploring()
 }
 
 // eventTask is what callbacks are told of a task, named in the scope of x.
