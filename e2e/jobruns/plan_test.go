@@ -37,16 +37,17 @@ func TestApproverSeesThePlan(t *testing.T) {
 		s.post("ben", at+"/approve", form)
 	}
 	const launch = "/jobs/infra/site/launch"
+	const added = "\n+             bad\n" // Markdown has the sign in the first column, where forges color it
 
 	cmd := s.laptop()("plan", "infra/site", "-e", "token=hunter22", "--limit", "h1", "--format", "markdown", "--detailed-exitcode")
-	if out, _ := cmd.Output(); cmd.ProcessState.ExitCode() != 2 || !strings.Contains(string(out), "+bad") || !strings.Contains(string(out), "on 1 of 1 host.") {
+	if out, _ := cmd.Output(); cmd.ProcessState.ExitCode() != 2 || !strings.Contains(string(out), added) || !strings.Contains(string(out), "on 1 of 1 host.") {
 		t.Errorf("expected exit code 2 and the plan of h1 from --on, got %d:\n%s", cmd.ProcessState.ExitCode(), out)
 	}
 
 	at := request(launch)
 	s.says(at, "Awaiting approval", "on 2 of 2 hosts", "Write the greeting", "-old", "&#43;bad")
 	s.says("/api/v2"+at+"/plan", `"changed_host_count":2`)
-	s.says("/api/v2"+at+"/plan/markdown", "```diff", "+bad")
+	s.says("/api/v2"+at+"/plan/markdown", "```diff", added)
 	s.says("/api/v2/hosts/h1", `"task":"Write the greeting"`) // a finding
 	s.expectFiles("after the plan", "old old")
 	writeTree(t, s.root, map[string]string{"h1": "edited\n"})
