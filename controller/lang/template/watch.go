@@ -49,7 +49,7 @@ func (s *Scope) watchLookup(l *LookupCall) {
 			s.reads(FilePrefix + value.Str(term))
 		}
 	}
-	if unrepeatableLookup.MatchString(l.Name+" "+value.Str(value.ListOf(l.Terms...))+value.Str(l.Opts)) {
+	if unrepeatableLookup.MatchString(l.Name + " " + value.Str(value.ListOf(l.Terms...)) + value.Str(l.Opts)) {
 		s.reads(Unrepeatable)
 	}
 }
