@@ -95,9 +95,16 @@ type ServerState struct {
 	Jobs      []JobState
 	Failures  []Failure
 	HeldByJob map[string]int
+	Revisions []Revision
 	LastSeen  map[string]time.Time // by host; the zero time for one that never answered
 
 	JobPipelines, JobStages, JobGates, JobRemediations map[JobCount]int
+}
+
+// Revision is a revision of a job with the number of hosts that run it.
+type Revision struct {
+	Project, Job, ID, Commit, Status string
+	Hosts                            int
 }
 
 // JobCount has the labels of a count of pipelines, stages or gate results. Only the last has a Gate.
@@ -214,8 +221,8 @@ func (s *Server) Write(w io.Writer, now *ServerState) error {
 			jobHosts(j.Name, is).Set(float64(n))
 		}
 	}
-	gauge("volant_server_held_hosts", "Hosts on which a job is held after an undo or a lockout, counted for each job.").WithLabelValues().Set(float64(now.Held))
-	held := jobGauge("volant_server_job_held_hosts", "Hosts on which a job is held after an undo or a lockout.")
+	gauge("volant_server_held_hosts", "Hosts on which a job is held after an undo, a lockout or a failed gate, counted for each job.").WithLabelValues().Set(float64(now.Held))
+	held := jobGauge("volant_server_job_held_hosts", "Hosts on which a job is held after an undo, a lockout or a failed gate.")
 	for job, n := range now.HeldByJob {
 		held(job).Set(float64(n))
 	}
@@ -247,6 +254,10 @@ func (s *Server) Write(w io.Writer, now *ServerState) error {
 	remediations := jobGauge("volant_server_job_remediation_hosts", "Hosts of a job by the state of automatic remediation: waiting, requested, suspended, stopped. A stop of the job counts as one.", "state")
 	for k, n := range now.JobRemediations {
 		remediations(k.Job, k.State).Set(float64(n))
+	}
+	revisions := jobGauge("volant_server_job_revision_hosts", "Hosts of a job by the revision that was last applied to them.", "revision", "commit", "status")
+	for _, r := range now.Revisions {
+		revisions(r.Project+"/"+r.Job, r.ID, r.Commit, r.Status).Set(float64(r.Hosts))
 	}
 	seen := gauge("volant_server_host_last_seen_timestamp_seconds", "Time at which a host last responded in a run; 0 if it never has.", "host")
 	for host, at := range now.LastSeen {

@@ -16,7 +16,7 @@ var pageOperations = map[string]string{
 	"GET /live/{run}":           "follow-run",
 	"GET /search":               "search",
 	"GET /hosts":                "list-hosts",
-	"GET /hosts/{host}":         "get-host list-host-history get-facts list-packages list-runs list-host-watches",
+	"GET /hosts/{host}":         "get-host list-host-history get-facts list-packages list-runs list-host-watches list-revisions",
 	"POST /findings":            "acknowledge-finding silence-finding",
 	"POST /findings/{mark}/end": "delete-mark",
 

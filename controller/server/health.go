@@ -227,6 +227,9 @@ func (s *Server) named(ctx context.Context, state *metrics.ServerState) error {
 	if state.JobRemediations, _, err = s.remediationCounts(ctx); err != nil {
 		return err
 	}
+	if state.Revisions, err = s.revisionMetrics(ctx); err != nil {
+		return err
+	}
 	state.LastSeen, err = s.db.HostsLastSeen(ctx)
 	return errors.Join(err, s.addJobPipelines(ctx, state))
 }

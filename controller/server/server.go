@@ -95,6 +95,7 @@ type Server struct {
 	certificates *certificates // nil without TLS
 	metrics      *metrics.Server
 	sums         sums
+	revisions    revisionCounts
 	inventories  sync.Mutex // held while those of enrolled hosts are written
 	reloaded     atomic.Pointer[model.ReloadStatus]
 	handler      http.Handler

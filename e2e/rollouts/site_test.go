@@ -51,6 +51,7 @@ type site struct {
 	t          *testing.T
 	git        *gittest.Remote
 	prometheus *promtest.Server // not started
+	server     *harness.Server
 	url        string
 	user       *harness.ServerClient
 	// fetch returns what a host serves, or "error".
@@ -90,8 +91,8 @@ func (s *site) serve(l *harness.Lab, settings string) {
 	config := l.File("server/server.yml", fmt.Sprintf("listen: 127.0.0.1:0\nprojects: {infra: {git: %q, poll: 1s}}\n", s.git.Dir)+settings)
 	cmd := harness.ServerCommand(filepath.Dir(config))
 	cmd.Env = harness.ServerEnviron(s.t.TempDir())
-	server := harness.StartServer(s.t, cmd)
-	s.url, s.user = server.URL, harness.ServerLogin(s.t, &http.Client{}, server.URL+server.FirstLink(), "ana")
+	s.server = harness.StartServer(s.t, cmd)
+	s.url, s.user = s.server.URL, harness.ServerLogin(s.t, &http.Client{}, s.server.URL+s.server.FirstLink(), "ana")
 }
 
 // shows waits until the response to a path contains text.

@@ -42,6 +42,9 @@ func addHold(ctx context.Context, h *model.Hold, files []string) func(*store.Tx)
 		if err := tx.AddHold(ctx, h, files); err != nil {
 			return err
 		}
+		if h.ByGate() {
+			return auth.Audit(ctx, tx, "job held", h.FullName(), fmt.Sprintf("failed gate of rollout %d: on %s", h.Request, hostList(h.Hosts)))
+		}
 		if h.User == "" {
 			return auth.Audit(ctx, tx, "job held", h.FullName(), "lockout in run "+h.Run+": on "+hostList(h.Hosts))
 		}
@@ -190,7 +193,7 @@ func (e *Executor) skipIfHeld(ctx context.Context, q *model.Request, held []stri
 	if len(hosts) == 0 || len(held) == 0 || len(without(hosts, held)) > 0 {
 		return false, nil
 	}
-	err := e.apply(ctx, q, queue.Cancel, because(model.CauseHeld, "Skipped: after an undo or a lockout, the job is held on all hosts of this run ("+hostList(hosts)+")."))
+	err := e.apply(ctx, q, queue.Cancel, because(model.CauseHeld, "Skipped: after an undo, a lockout or a failed gate, the job is held on all hosts of this run ("+hostList(hosts)+")."))
 	if err == nil {
 		e.Access.Log(ctx, "run not started", q.FullName(), "requested by "+q.Requester.Name+": "+q.Error)
 	}

@@ -26,18 +26,22 @@ func (e *Executor) lockoutHold(ctx context.Context, q *model.Request) (func(*sto
 	if err != nil || len(hosts) == 0 {
 		return nil, err
 	}
+	return e.holdAtCommit(ctx, q, &model.Hold{Project: q.Project, Job: q.Job, Run: q.Run, Hosts: hosts})
+}
+
+// holdAtCommit is newHold for the files that a request has applied.
+func (e *Executor) holdAtCommit(ctx context.Context, q *model.Request, h *model.Hold) (func(*store.Tx) error, error) {
 	p := e.Projects.Get(q.Project)
 	if q.Content.Commit != "" { // a correction that was pushed during the run ends the hold
 		if at, err := e.Projects.At(p, baseCommit(q)); err == nil {
 			p = at
 		}
 	}
-	h := &model.Hold{Project: q.Project, Job: q.Job, Run: q.Run, Hosts: hosts}
 	add, err := e.newHold(ctx, p, h)
 	if err == nil || errors.Is(err, store.ErrUnavailable) {
 		return add, err
 	}
-	e.Log.Warn("Reading the files of a held job failed; the hold stays until it is released", "project", q.Project, "job", q.Job, "run", q.Run, "error", err)
+	e.Log.Warn("Reading the files of a held job failed; the hold stays until it is released", "project", q.Project, "job", q.Job, "run", h.Run, "error", err)
 	h.Since, h.Digest = e.Now(), ""
 	return addHold(ctx, h, nil), nil
 }

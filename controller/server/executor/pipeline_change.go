@@ -52,6 +52,9 @@ func (e *Executor) change(ctx context.Context, q *model.Request, p *model.Pipeli
 		if err := e.storePipeline(ctx, tx, p, next); err != nil {
 			return nil, err
 		}
+		if err := releaseGateHold(ctx, tx, p, next, e.Now()); err != nil {
+			return nil, err
+		}
 		if _, byUser := event.(pipeline.Action); !byUser && next.State != p.State {
 			if err := auth.Audit(ctx, tx, "pipeline changed", q.FullName(), pipelineDetail(next, string(next.State)+". "+next.Message)); err != nil {
 				return nil, err

@@ -99,9 +99,18 @@ func (e *Executor) advance(ctx context.Context, q *model.Request, p *model.Pipel
 	return nil, nil
 }
 
-// happen is change for an event that needs no other write.
+// happen is change for an event that adds no request.
 func (e *Executor) happen(ctx context.Context, q *model.Request, p *model.Pipeline, event pipeline.Event) (*model.Pipeline, error) {
-	return e.change(ctx, q, p, func(*store.Tx) (pipeline.Event, error) { return event, nil })
+	hold, err := e.gateHold(ctx, q, p, event)
+	if err != nil {
+		return nil, err
+	}
+	return e.change(ctx, q, p, func(tx *store.Tx) (pipeline.Event, error) {
+		if hold == nil {
+			return event, nil
+		}
+		return event, hold(tx)
+	})
 }
 
 // ableToDrive reports whether this server can build the requests of a pipeline now, or no other can.

@@ -10,6 +10,7 @@ import (
 	"volant/controller/server/model"
 	"volant/controller/server/queue"
 	"volant/controller/server/remediation"
+	"volant/controller/server/revision"
 	"volant/controller/server/store"
 )
 
@@ -22,6 +23,13 @@ const maxExamined = 100
 // nextRepair returns the request for the first hosts that are due and have the same run, or nil.
 // It blocks those that cannot be remediated in d.State.
 func (e *Executor) nextRepair(ctx context.Context, project, job string, d remediation.Decision, f remediation.Facts) (q *model.Request, err error) {
+	if len(d.Due) == 0 {
+		return nil, nil
+	}
+	history, err := e.History.Revisions(ctx, project, job)
+	if err != nil {
+		return nil, err
+	}
 	var spec model.RunSpec
 	block := func(err error, hosts ...string) error {
 		if refusal(err) == "" {
@@ -38,7 +46,7 @@ func (e *Executor) nextRepair(ctx context.Context, project, job string, d remedi
 		if n := len(spec.Options.Hosts); n == f.Rules.HostsAtATime || i-n == maxExamined {
 			break
 		}
-		s, err := e.repairOf(ctx, project, job, host, f.Findings[host])
+		s, err := e.repairOf(ctx, project, job, host, f.Findings[host], history)
 		switch o := &spec.Options; {
 		case err != nil:
 			if err := block(err, host); err != nil {
@@ -61,7 +69,7 @@ func (e *Executor) nextRepair(ctx context.Context, project, job string, d remedi
 
 // repairOf returns the spec that repeats on a drifted host what was last applied there. If that is
 // not possible, the error has a refusal.
-func (e *Executor) repairOf(ctx context.Context, project, job, host string, drift remediation.Finding) (s model.RunSpec, _ error) {
+func (e *Executor) repairOf(ctx context.Context, project, job, host string, drift remediation.Finding, history revision.History) (s model.RunSpec, _ error) {
 	s = model.RunSpec{Project: project, Job: job, Requester: model.Trigger(model.ByRemediation)}
 	p, j, err := e.currentJob(&model.Request{RunSpec: s})
 	if err != nil {
@@ -84,11 +92,17 @@ func (e *Executor) repairOf(ctx context.Context, project, job, host string, drif
 	if was == nil || last.Sender != "" || was.FullName() != s.FullName() || was.Run != last.ID || was.Definition == nil || was.Unsupported {
 		return refuse("The server does not have the request of the last run here")
 	}
+	why, err := unproven(ctx, e.DB.Reader, history, was)
+	if err != nil {
+		return s, err
+	}
 	o := was.Options
 	content, _, contentErr := e.Projects.Content(p)
 	switch {
 	case last.Undone || o.Undo != nil:
 		return refuse("The last run here was undone")
+	case why != "":
+		return refuse(why)
 	case last.Incomplete && o.Remediation == nil:
 		return refuse("The last run here failed or did not finish")
 	case o.Variant():
@@ -206,8 +220,12 @@ func (e *Executor) confirmRepair(ctx context.Context, q *model.Request) error {
 	if err != nil {
 		return err
 	}
+	history, err := e.History.Revisions(ctx, q.Project, q.Job)
+	if err != nil {
+		return err
+	}
 	for _, host := range q.Options.Hosts {
-		s, err := e.repairOf(ctx, q.Project, q.Job, host, findings[host])
+		s, err := e.repairOf(ctx, q.Project, q.Job, host, findings[host], history)
 		why := refusal(err)
 		switch {
 		case err != nil && why == "":

@@ -1,10 +1,12 @@
 package executor
 
 import (
+	"cmp"
 	"context"
 
 	"volant/controller/server/jobs"
 	"volant/controller/server/model"
+	"volant/controller/server/revision"
 	"volant/controller/server/store"
 )
 
@@ -26,6 +28,11 @@ func (e *Executor) SubmitScheduled(ctx context.Context, run model.ScheduledRun, 
 	q, err := e.newRequest(model.RunSpec{
 		Project: run.Project, Job: run.Job, Options: model.Options{Check: run.Check, Hosts: run.Hosts, Schedule: run.Schedule}, Requester: model.Trigger(model.BySchedule), Reason: run.Reason,
 	}, nil)
+	if err == nil && run.CatchUp && !q.Options.Check {
+		var history revision.History
+		history, err = e.History.Revisions(ctx, run.Project, run.Job)
+		err = cmp.Or(err, refuseRejected(history, q.RunSpec))
+	}
 	if err == nil {
 		err = e.DB.Update(ctx, func(tx *store.Tx) error {
 			if err := tx.AddRequest(ctx, q); err != nil {

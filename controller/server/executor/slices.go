@@ -30,7 +30,7 @@ func (e *Executor) prepareSlices(ctx context.Context, q *model.Request) (prepare
 	switch {
 	case err != nil || len(prepared.Stages) > 0:
 	case len(hosts) > 0:
-		err = userError("After an undo or a lockout, the job is held on all hosts of this run (%s).", hostList(hosts))
+		err = userError("The job is held on all hosts of this run (%s).", hostList(hosts))
 	case !limitedStep(q):
 		err = userError("The plays match no host.")
 	}

@@ -14,18 +14,25 @@ type Undo struct {
 // Adhoc reports whether a request is an ad hoc command, or undoes one.
 func (o Options) Adhoc() bool { return o.Command != nil || o.Undo != nil && o.Undo.Adhoc }
 
-// Hold keeps a job from changing hosts on which one of its runs was undone, or reverted after a lockout.
+// Hold keeps a job from changing hosts on which one of its runs was undone, was reverted after a
+// lockout, or failed a gate.
 type Hold struct {
 	ID           int64
 	Project, Job string
 	Hosts        []string // sorted, never empty
-	Run          string   // that was undone
-	Request      int64    // of the undo; 0 for none
-	User         string   // "" after a lockout
+	Run          string   // that was undone, or the first wave of the rollout
+	Request      int64    // of the undo or the rollout; 0 for none
+	User         string   // "" after a lockout, or HeldByGate
 	Since        time.Time
 	// Digest covers the job's definition and the files that it reads, as they were at Since.
 	Digest string
 }
+
+// HeldByGate is the User of a hold after a failed gate. It is not a valid name of a user.
+const HeldByGate = "a failed gate"
+
+// ByGate reports whether a failed gate has caused the hold.
+func (h Hold) ByGate() bool { return h.User == HeldByGate }
 
 // FullName returns PROJECT/JOB.
 func (h Hold) FullName() string { return h.Project + "/" + h.Job }

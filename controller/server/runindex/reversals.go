@@ -148,7 +148,7 @@ func (x *indexer) setStatus(ctx context.Context, run *store.IndexedRun, hosts []
 	changes, members := transitions{}, []int{}
 	ids = slices.DeleteFunc(ids, func(id int64) bool {
 		b, ok := before[id]
-		explained := b.Run == run.ID && b.Status == model.HostFailed && run.Command != undoCommand // by a failed task
+		explained := b.Run == run.ID && b.Status == model.HostFailed && status == model.HostFailed && run.Command != undoCommand // by a failed task
 		return !ok || b.Run > run.ID || explained
 	})
 	for _, id := range ids {
@@ -163,8 +163,10 @@ func (x *indexer) setStatus(ctx context.Context, run *store.IndexedRun, hosts []
 	if status.Differs() {
 		row.State = record.StateChanged
 	}
-	if err := x.tx.AddFinding(ctx, run, row, len(ids)); err != nil {
-		return err
+	if status == model.HostFailed || status.Differs() {
+		if err := x.tx.AddFinding(ctx, run, row, len(ids)); err != nil {
+			return err
+		}
 	}
 	if err := x.tx.SetHostStatuses(ctx, run, ids, status, row.ID, finishedAt(x.run)); err != nil {
 		return err

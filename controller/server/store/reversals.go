@@ -64,5 +64,5 @@ func (tx *Tx) DeleteOrphanedReversals(ctx context.Context) error {
 // SetHostStatuses gives the existing results of a job on some hosts a status, and the run and finding that explain it.
 func (tx *Tx) SetHostStatuses(ctx context.Context, run *IndexedRun, hosts []int64, status model.HostStatus, finding int64, at time.Time) error {
 	return tx.execute(ctx, `UPDATE host_jobs SET since = CASE WHEN state = $1 THEN since ELSE $2 END, state = $1, run = $3, finding = $4, changed_by = ''
-		WHERE job = $5 AND host IN `+idList(hosts), string(status), at.UnixMilli(), run.ID, finding, run.JobID)
+		WHERE job = $5 AND host IN `+idList(hosts), string(status), at.UnixMilli(), run.ID, nullID(finding), run.JobID)
 }

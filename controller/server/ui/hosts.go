@@ -21,6 +21,7 @@ type hostPage struct {
 	FactCount int
 	Timeline  *timeline
 	Holds     []holdView
+	Revisions []revisionView
 	Watching  hostWatching
 	Automatic remediations
 	Remediate map[string]string // addresses by job
@@ -58,6 +59,9 @@ func (p *Pages) host(w http.ResponseWriter, r *http.Request) {
 	}
 	if page.Runs, err = p.hostRuns(r.Context(), name); err == nil {
 		page.Holds, err = p.holds(r.Context(), "", "", name, hostURL(name))
+	}
+	if err == nil {
+		page.Revisions, err = p.hostRevisions(r.Context(), h)
 	}
 	if err == nil {
 		page.Automatic, err = p.remediations(r.Context(), "", "", name, hostURL(name))

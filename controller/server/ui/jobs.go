@@ -75,6 +75,7 @@ type jobPage struct {
 	Coming     []scheduler.Times // by its schedules
 	Skipped    []model.Firing
 	Holds      []holdView
+	Revisions  []revisionView
 	Scan       *jobs.ScanResult // nil unless the job is guarded
 	Approves   []string
 	Restricted bool // the project has access
@@ -195,6 +196,9 @@ func (p *Pages) showJob(w http.ResponseWriter, r *http.Request, status int, page
 	address := "/jobs/" + url.PathEscape(project) + "/" + url.PathEscape(name)
 	if err == nil {
 		page.Holds, err = p.holds(r.Context(), project, name, "", address)
+	}
+	if err == nil {
+		page.Revisions, err = p.jobRevisions(r.Context(), project, name)
 	}
 	if err == nil {
 		page.Automatic, err = p.remediations(r.Context(), project, name, "", address)

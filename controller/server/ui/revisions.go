@@ -1,0 +1,72 @@
+package ui
+
+import (
+	"context"
+	"slices"
+	"strings"
+	"sync"
+
+	"volant/controller/server/model"
+	"volant/controller/server/revision"
+	"volant/controller/server/runindex"
+)
+
+// revisionView is a revision on the page of a job or, if Job is set, of a host.
+type revisionView struct {
+	*revision.Revision
+	Job string
+	// Current says that it is rejected and has the project's present files.
+	// Partial says that the page's host is among Incomplete.
+	Current, Partial bool
+}
+
+// Name returns the commit of the revision, or its ID in a directory project.
+func (v revisionView) Name() string {
+	if len(v.Content.Commit) < len(v.ID) {
+		return v.ID
+	}
+	return v.Content.Commit[:len(v.ID)]
+}
+
+// Label returns the status of the revision as a word.
+func (v revisionView) Label() string {
+	return strings.ToUpper(string(v.Status[:1])) + string(v.Status[1:])
+}
+
+// Rejected reports whether the revision failed a gate or was undone.
+func (v revisionView) Rejected() bool { return v.Status == revision.Rejected }
+
+// jobRevisions returns the revisions of a job that are released, current, or run on a host.
+func (p *Pages) jobRevisions(ctx context.Context, project, job string) (views []revisionView, _ error) {
+	history, err := p.History.Revisions(ctx, project, job)
+	if len(history) == 0 {
+		return nil, err
+	}
+	content := sync.OnceValue(func() model.Content { // a directory has to be read
+		c, _, _ := p.Executor.Projects.Content(p.Executor.Projects.Get(project)) // without it, no revision is current
+		return c
+	})
+	for _, r := range history {
+		current := r.Status == revision.Rejected && r.Content == content()
+		if current || len(r.Hosts) > 0 || r.Status == revision.Released {
+			views = append(views, revisionView{Revision: r, Current: current})
+		}
+	}
+	return views, nil
+}
+
+// hostRevisions returns the revision that each of the server's jobs has applied to a host.
+func (p *Pages) hostRevisions(ctx context.Context, h *runindex.Host) (views []revisionView, _ error) {
+	for _, j := range h.Jobs {
+		project, job, _ := strings.Cut(j.Job, "/")
+		history, err := p.History.Revisions(ctx, project, job)
+		if err != nil {
+			return nil, err
+		}
+		r := history.On(h.Name)
+		if r != nil {
+			views = append(views, revisionView{Revision: r, Job: j.Job, Partial: slices.Contains(r.Incomplete, h.Name)})
+		}
+	}
+	return views, nil
+}
