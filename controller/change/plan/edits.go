@@ -22,6 +22,11 @@ func editedLines(it *Item) (edited []string) {
 	return edited
 }
 
+// editsAnyOf reports whether an item adds or removes one of these lines.
+func (it *Item) editsAnyOf(edited []string) bool {
+	return slices.ContainsFunc(editedLines(it), func(line string) bool { return line != "" && slices.Contains(edited, line) })
+}
+
 // dependsOnLines reports whether an item that edits a file looks for one of these lines.
 func (it *Item) dependsOnLines(edited []string) bool {
 	if len(edited) == 0 {

@@ -227,8 +227,8 @@ func (p *pending) affects(it *Item, changed bool) bool {
 	switch {
 	case p.touches(sources, true) > 0, own == lines && (files.broad || changed && p.command || earlier >= content):
 		return true
-	case changed:
-		return false
+	case changed: // an earlier task may change the same line first
+		return own == lines && slices.ContainsFunc(paths, func(name string) bool { return it.editsAnyOf(files.edited[name]) })
 	case own == lines && slices.ContainsFunc(paths, func(name string) bool { return it.dependsOnLines(files.edited[name]) }):
 		return true
 	case p.removal, earlier >= content, earlier == lines && (own >= content || module == "replace"), earlier == attributes && own != lines:
