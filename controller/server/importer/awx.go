@@ -22,8 +22,9 @@ type awx struct {
 	projects    map[string]*project
 	jobs        map[string]*job
 	homes       map[string]*project
-	inventories map[string]string // of jobs, to see what a schedule changes
-	seen        map[string]bool   // schedules, which stand in two places
+	templates   map[string]*object // of jobs, and of workflows with one job
+	inventories map[string]string  // of jobs, to see what a schedule changes
+	seen        map[string]bool    // schedules, which stand in two places
 
 	typeOf, notifierOf, organizations map[string]*object
 	targets                           map[string]*settings.Notify // by notification template; nil: not converted
@@ -34,7 +35,7 @@ type awx struct {
 func newAWX(c *conversion, top *object) *awx {
 	a := &awx{
 		conversion: c, top: top, sources: map[string][]*object{}, projects: map[string]*project{}, jobs: map[string]*job{},
-		homes: map[string]*project{}, inventories: map[string]string{}, seen: map[string]bool{},
+		homes: map[string]*project{}, templates: map[string]*object{}, inventories: map[string]string{}, seen: map[string]bool{},
 		projectOf: byKey(top.objects("projects")), inventoryOf: byKey(top.objects("inventory")), credential: map[string]*object{},
 		typeOf: byKey(top.objects("credential_types")), notifierOf: byKey(top.objects("notification_templates")), organizations: byKey(top.objects("organizations")),
 		targets: map[string]*settings.Notify{}, targetNames: map[string]string{},
@@ -251,7 +252,7 @@ func (a *awx) template(t *object) {
 	j := &job{playbook: []string{book}, kind: awxTemplate, id: id}
 	j.describe(t.text("description"))
 	p.add(j, title)
-	a.jobs[id], a.homes[id] = j, p
+	a.jobs[id], a.homes[id], a.templates[id] = j, p, t
 	if vars, err := a.variables(t.get("extra_vars")); err != nil {
 		j.lack("Its variables were omitted: %s.", err)
 	} else {

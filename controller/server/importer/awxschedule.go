@@ -42,7 +42,11 @@ func (a *awx) schedule(s *object, id string) {
 	} else {
 		a.answer(p, with, vars)
 	}
-	a.launch(p, with, s, a.inventories[id])
+	options := s
+	if j.kind == awxWorkflow {
+		options = a.accepted(j, id, s)
+	}
+	a.launch(p, with, options, a.inventories[id])
 	for _, k := range s.object("related").objects("credentials") {
 		a.login(p, with, k, false)
 	}

@@ -126,11 +126,9 @@ func (a *awx) step(p *project, j *job, w, node *object) string {
 	} else {
 		a.answer(p, with, vars)
 	}
-	a.launch(p, with, node, a.inventories[id])
-	a.launch(p, with, w, a.inventories[id])
-	for _, k := range node.object("related").objects("credentials") {
-		a.login(p, with, k, false)
-	}
+	a.launch(p, with, a.accepted(j, id, node), a.inventories[id])
+	a.launch(p, with, a.accepted(j, id, w), a.inventories[id])
+	a.nodeCredentials(p, with, node)
 	for _, name := range slices.Sorted(maps.Keys(j.secrets)) {
 		delete(with.prompts, name)
 		delete(with.vars, name)

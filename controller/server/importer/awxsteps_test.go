@@ -19,6 +19,7 @@ func workflowExport(t *testing.T, graph string) string {
 		templates = append(templates, object{"name": name, "playbook": "site.yml", "project": object{"name": map[bool]string{false: "p", true: "q"}[name == "other"]}})
 	}
 	templates[1]["job_slice_count"], templates[1]["allow_simultaneous"] = 3, true
+	templates[0]["ask_limit_on_launch"] = true
 	templates[2]["survey_enabled"] = true
 	templates[2]["related"] = object{"survey_spec": object{"spec": []object{{"variable": "version", "type": "text", "required": true}}}}
 	for word := range strings.FieldsSeq(graph) {
@@ -83,6 +84,31 @@ func TestWorkflowSteps(t *testing.T) {
 		}
 		if step := converted["w a"]; converted["b"].Slices != 3 || step != nil && step.Limit != "web" {
 			t.Errorf("%s: want 3 slices and the limit of the node:\n%s", graph, all(r))
+		}
+	}
+}
+
+func TestWorkflowOptionsApplyOnlyToTemplatesThatPromptForThem(t *testing.T) {
+	for _, graph := range []string{"a+b b", "b"} {
+		export := strings.Replace(workflowExport(t, graph), `"extra_vars":"x: 1"`, `"extra_vars":"x: 1","limit":"production"`, 1)
+		r := convert(t, export)
+		for name, j := range read(t, r) {
+			if limited := j.Limit == "production"; limited != (name == "w a") {
+				t.Errorf("%s: expected only the step a to have the limit, but %s has %q", graph, name, j.Limit)
+			}
+		}
+		if !strings.Contains(all(r), "limit does not apply to the job template b") {
+			t.Errorf("%s: expected a note about the limit:\n%s", graph, all(r))
+		}
+	}
+}
+
+func TestWorkflowWithOneJobKeepsTheCredentialOfItsNode(t *testing.T) {
+	export := strings.Replace(workflowExport(t, "a"), `"related":{}`, `"related":{"credentials":[{"name":"v","credential_type":{"name":"Vault","kind":"vault"}}]}`, 1)
+	for flag, want := range map[string]int{"ask_credential_on_launch": 1, "ask_limit_on_launch": 0} {
+		r := convert(t, strings.Replace(export, "ask_limit_on_launch", flag, 1))
+		if got := len(read(t, r)["w"].Vault); got != want {
+			t.Errorf("with %s: expected %d vault passwords, got %d:\n%s", flag, want, got, all(r))
 		}
 	}
 }

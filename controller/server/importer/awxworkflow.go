@@ -1,6 +1,8 @@
 package importer
 
 import (
+	"maps"
+	"slices"
 	"strings"
 )
 
@@ -77,8 +79,10 @@ func (a *awx) single(w, work, approval *object) (*job, *project) {
 		} else {
 			a.answer(p, with, vars)
 		}
-		a.launch(p, with, o.from, a.inventories[template])
+		a.launch(p, with, a.accepted(with, template, o.from), a.inventories[template])
 	}
+	a.nodeCredentials(p, with, work)
+	a.templates[id+workflowSuffix] = a.templates[template]
 	if approval == nil {
 		with.note("Older versions of awx omit approvals from exports. If the workflow required approval, set a group under approve.")
 	} else {
@@ -89,6 +93,41 @@ func (a *awx) single(w, work, approval *object) (*job, *project) {
 	}
 	a.survey(with, w)
 	return with, p
+}
+
+// launchFlags has the flag with which a job template accepts each option of a workflow.
+var launchFlags = map[string]string{
+	"inventory": "ask_inventory_on_launch", "limit": "ask_limit_on_launch", "job_tags": "ask_tags_on_launch", "skip_tags": "ask_skip_tags_on_launch",
+	"job_type": "ask_job_type_on_launch", "diff_mode": "ask_diff_mode_on_launch", "job_slice_count": "ask_job_slice_count_on_launch",
+	"forks": "ask_forks_on_launch", "timeout": "ask_timeout_on_launch", "scm_branch": "ask_scm_branch_on_launch",
+}
+
+// accepted returns a workflow, its node or its schedule without the options that AWX ignores for a
+// job template. It notes those on j.
+func (a *awx) accepted(j *job, template string, o *object) *object {
+	t := a.templates[template]
+	if t == nil {
+		return o
+	}
+	kept := *o
+	kept.fields = maps.Clone(o.fields)
+	for _, option := range slices.Sorted(maps.Keys(launchFlags)) {
+		if t.fields[launchFlags[option]] != true && !empty(o.get(option)) {
+			delete(kept.fields, option)
+			j.note("As in AWX, the workflow's %s does not apply to the job template %s, which does not prompt for it.", option, t.text("name"))
+		}
+	}
+	return &kept
+}
+
+// nodeCredentials gives a job the credentials of a workflow's node, if its template prompts for them.
+func (a *awx) nodeCredentials(p *project, j *job, node *object) {
+	if a.templates[target(node)].fields["ask_credential_on_launch"] != true {
+		return
+	}
+	for _, k := range node.object("related").objects("credentials") {
+		a.login(p, j, k, false)
+	}
 }
 
 // survey converts the questions of a workflow.
