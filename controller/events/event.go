@@ -174,6 +174,7 @@ type Play struct {
 	Strategy string
 	Check    bool
 	Hosts    []string // in batch order
+	Total    int      // the hosts of all batches, if serial makes several
 	Source   any      // the *playbook.Play; nil in events that are made of a record
 }
 

@@ -136,6 +136,7 @@ type (
 		Strategy string   `json:"strategy,omitempty"`
 		Check    bool     `json:"check,omitempty"`
 		Hosts    []string `json:"hosts"`
+		Total    int      `json:"total,omitempty"` // the hosts of all batches, if serial makes several
 		At       int64    `json:"at"`
 	}
 	// NoHosts says that a play's pattern matched no host, or that none is left.

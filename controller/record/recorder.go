@@ -177,7 +177,7 @@ func (r *Recorder) Event(e events.Event) {
 		r.play, r.index, r.known = e.Play, nil, map[uint64]bool{}
 		strategy := e.Play.Strategy[strings.LastIndexByte(e.Play.Strategy, '.')+1:]
 		r.turns = strategy == "free" || strategy == "host_pinned"
-		r.Line(&Play{Name: r.Secrets.Hide(e.Play.Name), Pattern: r.Secrets.Hide(e.Play.Pattern), Strategy: e.Play.Strategy, Check: e.Play.Check, Hosts: e.Play.Hosts, At: r.at()})
+		r.Line(&Play{Name: r.Secrets.Hide(e.Play.Name), Pattern: r.Secrets.Hide(e.Play.Pattern), Strategy: e.Play.Strategy, Check: e.Play.Check, Total: e.Play.Total, Hosts: e.Play.Hosts, At: r.at()})
 	case events.NoHostsMatched:
 		r.endStep()
 		r.Line(&NoHosts{})

@@ -158,9 +158,13 @@ func (r *Runner) play(ctx context.Context, p *playbook.Play, last int) (stop boo
 		r.opt.Bus.Event(events.NoHostsMatched{})
 	}
 	wasFailed, wasUnreachable := len(r.failed), len(r.unreachable)
+	total := 0
+	if len(batches) > 1 {
+		total = len(hosts)
+	}
 	for i, hosts := range batches {
 		var ended bool
-		code, ended, err = r.batch(ctx, p, v, hosts)
+		code, ended, err = r.batch(ctx, p, v, hosts, total)
 		if err != nil {
 			return true, code, err
 		}
@@ -302,9 +306,9 @@ func batchSize(v any, total int) (int, error) {
 
 // batch runs a play on some of its hosts, with the strategy of the play. ended is true
 // if a `meta` task ended the play.
-func (r *Runner) batch(ctx context.Context, p *playbook.Play, v *playbook.Values, hosts []string) (code int, ended bool, err error) {
+func (r *Runner) batch(ctx context.Context, p *playbook.Play, v *playbook.Values, hosts []string, total int) (code int, ended bool, err error) {
 	strategy := r.strategy(v)
-	r.opt.Bus.Event(events.PlayStart{Play: &events.Play{Name: v.Name, Pattern: strings.Join(v.Hosts, ","), Strategy: strategy, Check: r.playCheck(p), Source: p, Hosts: hosts}})
+	r.opt.Bus.Event(events.PlayStart{Play: &events.Play{Name: v.Name, Pattern: strings.Join(v.Hosts, ","), Strategy: strategy, Check: r.playCheck(p), Source: p, Hosts: hosts, Total: total}})
 	compiling := stopwatch.Begin(ctx, stopwatch.Compile, "")
 	b, err := r.newBatch(p, v, hosts)
 	compiling.End()

@@ -126,10 +126,7 @@ func (e *Executor) exceeded(ctx context.Context, q *model.Request, r model.Rules
 	}
 	if run := e.Live.Get(q.Run); run != nil && q.Options.Undo == nil && (r.StopAboveHosts > 0 || r.StopAbovePercent > 0) {
 		run.View(func(report *record.Report, _ uint64) {
-			c, all := record.Count(report.Recaps()), 0
-			if len(report.Tasks) > 0 {
-				all = len(report.Tasks[0].Play.Hosts)
-			}
+			c, all := record.Count(report.Recaps()), hostCount(report)
 			bad := c.Failed + c.Unreachable
 			if tooManyFailed(r, bad, all) {
 				if why = fmt.Sprintf("it failed on %d hosts", bad); bad == 1 {
@@ -139,6 +136,15 @@ func (e *Executor) exceeded(ctx context.Context, q *model.Request, r model.Rules
 		})
 	}
 	return why
+}
+
+// hostCount returns the number of hosts that a run is known to have, including later batches of its plays.
+func hostCount(r *record.Report) int {
+	n := len(r.Recaps())
+	for _, t := range r.Tasks {
+		n = max(n, t.Play.Total, len(t.Play.Hosts))
+	}
+	return n
 }
 
 func tooManyFailed(r model.Rules, bad, all int) bool {
