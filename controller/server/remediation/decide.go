@@ -89,7 +89,8 @@ func Decide(before State, f Facts) Decision {
 		if h.Stopped != "" && before[name].Stopped == "" {
 			d.Stops[h.Stopped] = append(d.Stops[h.Stopped], name)
 		}
-		if h.Stopped != "" || h.wanted() && !h.Drift.Accepted {
+		_, unresolved := f.Findings[name]
+		if h.Stopped != "" && unresolved || h.wanted() && !h.Drift.Accepted {
 			many++
 		}
 		d.State[name] = h
@@ -189,7 +190,7 @@ func (f Facts) suspension(host string, since time.Time) string {
 		}
 	}
 	if _, held := slices.BinarySearch(f.Held, host); held {
-		return "The job is held on this host after an undo or a lockout."
+		return "The job is held on this host after an undo, a lockout or a failed gate."
 	}
 	return f.Suspended
 }

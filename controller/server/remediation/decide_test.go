@@ -241,3 +241,13 @@ func TestManyDriftedHostsStopTheJob(t *testing.T) {
 		}
 	}
 }
+
+func TestStoppedHostsThatAreInSyncDoNotStopTheJob(t *testing.T) {
+	w := newWorld(t)
+	w.Total, w.state = 3, State{"a": {Stopped: "It failed."}, "b": {Stopped: "It failed."}}
+	w.drift("c", "motd")
+	if stopped := w.state[Job].Stopped; stopped != "" {
+		t.Errorf("expected remediation to continue, got %q", stopped)
+	}
+	w.after(5*time.Minute, "c")
+}
