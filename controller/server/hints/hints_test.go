@@ -267,14 +267,14 @@ func TestFleetLimitDelaysHints(t *testing.T) {
 	}
 }
 
-func TestHostWithoutASetIsCheckedOnceIfTheJobHasRunThere(t *testing.T) {
+func TestHostWithoutASetIsCheckedThreeTimesIfTheJobHasRunThere(t *testing.T) {
 	f := newFixture(t, "a")
 	f.print("noise\n" + `{"host": "a", "hint": {}}` + "\n" + `{"host": "other", "hint": {}}`)
-	for range 4 {
+	for range 12 {
 		f.after(retryFinished)
 		f.finish()
 	}
-	if f.expect("without sets", "a"); f.status("a").Problem == "" || f.status("other").Host != "" {
+	if f.expect("without sets", "a", "a", "a"); f.status("a").Problem == "" || f.status("other").Host != "" {
 		t.Errorf("got %+v and %+v, want a problem and no status", f.status("a"), f.status("other"))
 	}
 }

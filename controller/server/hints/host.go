@@ -77,13 +77,14 @@ func (h *host) receive(line listen.Line) bool {
 
 // wantsCheck reports whether the host has a hint to check, or needs a check to start watching.
 func (h *host) wantsCheck(now time.Time) bool {
+	retryDue := !h.retry.IsZero() && !now.Before(h.retry)
 	switch hint := h.line.Hint; {
 	case hint == nil:
 		return false
 	case !hint.Registered:
-		return h.known && !h.introduced
+		return h.known && (!h.introduced || retryDue)
 	}
-	return h.serial != 0 && (h.tries == 0 || !h.retry.IsZero() && !now.Before(h.retry))
+	return h.serial != 0 && (h.tries == 0 || retryDue)
 }
 
 // limited reports whether the host has to pause.
