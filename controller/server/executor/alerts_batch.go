@@ -19,9 +19,13 @@ import (
 
 const (
 	// firingFor is how long an alert counts as firing after its last notification, unless the cooldown is longer.
-	firingFor    = time.Hour
+	firingFor = time.Hour
+	// lateWithin is how long after a resolution another Alertmanager may still report the alert as firing.
+	lateWithin   = time.Minute
 	maxAlertSize = 16 << 10 // bytes of labels and annotations
 )
+
+const resolvedMessage = "Its alerts were resolved before it started."
 
 // errNeedsRequest ends a transaction that has chosen alerts for which no request is built yet.
 var errNeedsRequest = errors.New("the request for the alerts is not built")
@@ -104,9 +108,8 @@ func (b *alertBatch) resolve(ctx context.Context, tx *store.Tx) (statuses []mode
 		}
 		var resolved bool
 		if resolved, err = tx.AlertsResolved(ctx, q); resolved {
-			const message = "Its alerts were resolved before it started."
-			_, err = transition(ctx, tx, q, queue.Cancel, because(model.CauseCanceled, message))
-			err = cmp.Or(err, auth.Audit(ctx, tx, "run not started", q.FullName(), "requested by "+q.Requester.Name+": "+message))
+			_, err = transition(ctx, tx, q, queue.Cancel, because(model.CauseCanceled, resolvedMessage))
+			err = cmp.Or(err, auth.Audit(ctx, tx, "run not started", q.FullName(), "requested by "+q.Requester.Name+": "+resolvedMessage))
 		}
 	}
 	return statuses, err
@@ -126,6 +129,9 @@ func (b *alertBatch) fire(ctx context.Context, tx *store.Tx) (statuses []model.A
 	}
 	for _, a := range b.group.Firing {
 		s, err := tx.AlertStatus(ctx, b.project, b.job.Name, a)
+		if err == nil && s.Result == model.AlertResolved {
+			err = reopenAlert(ctx, tx, &s, now)
+		}
 		if err != nil {
 			return nil, err
 		}
@@ -169,6 +175,9 @@ func (b *alertBatch) fire(ctx context.Context, tx *store.Tx) (statuses []model.A
 	refused := map[model.AlertResult][]string{} // the hosts of alerts whose result is new
 	for i := 0; i < len(statuses) && err == nil; i++ {
 		s := &statuses[i]
+		if s.Result == model.AlertResolved { // it keeps the time at which it was resolved
+			continue
+		}
 		if s.Result == model.AlertRequested && b.refusal != "" {
 			s.Result = model.AlertNotAdmitted
 		} else if s.Result == model.AlertRequested {
@@ -179,6 +188,21 @@ func (b *alertBatch) fire(ctx context.Context, tx *store.Tx) (statuses []model.A
 		}
 	}
 	return statuses, cmp.Or(err, b.report(ctx, tx, refused, earlier, len(firing)))
+}
+
+// reopenAlert makes a resolved alert count again, unless the notification may only be late. Alertmanager
+// resolves alerts when Prometheus stalls, and then reports them with the same start.
+func reopenAlert(ctx context.Context, tx *store.Tx, s *model.AlertStatus, now time.Time) error {
+	resolved, err := tx.AlertSeen(ctx, *s)
+	if err != nil || now.Sub(resolved) <= lateWithin {
+		return err
+	}
+	q, err := tx.Request(ctx, s.Request)
+	s.Result = ""
+	if q == nil || !q.State.Open() && q.Started.IsZero() && q.Error == resolvedMessage {
+		s.Request = 0
+	}
+	return err
 }
 
 // report adds refusals to the audit log. It notifies of the unexpected ones, unless an earlier alert

@@ -162,6 +162,18 @@ func TestResolvedAlertsCancelPendingRequests(t *testing.T) {
 	a.expect(t, 2, model.RequestRunning, "")
 }
 
+func TestAlertThatFiresAgainWithTheSameStartIsRequested(t *testing.T) {
+	a := newAlerted(t, "", "")
+	a.fire(down(1, "web1"), "requested:1")
+	a.send(model.AlertGroup{Resolved: down(1, "web1")}, "resolved:1")
+	resolved := a.Now()
+	a.Now = func() time.Time { return resolved.Add(lateWithin) }
+	a.fire(down(1, "web1"), "resolved:1")
+	a.Now = func() time.Time { return resolved.Add(lateWithin + time.Second) }
+	a.fire(down(1, "web1"), "requested:2")
+	a.fire(down(1, "web1"), "duplicate:2")
+}
+
 func TestSenderOfAlertsCannotApprove(t *testing.T) {
 	a := newAlerted(t, "", "approve: leads")
 	a.Settings.Groups["leads"] = []string{"ana", "ben"}

@@ -16,6 +16,13 @@ func (tx *Tx) AlertStatus(ctx context.Context, project, job string, a model.Aler
 	return s, err
 }
 
+// AlertSeen returns when an alert was last stored.
+func (tx *Tx) AlertSeen(ctx context.Context, s model.AlertStatus) (time.Time, error) {
+	seen, err := selectValue[int64](ctx, tx.Reader, "SELECT seen FROM alerts WHERE project = $1 AND job = $2 AND fingerprint = $3 AND starts = $4",
+		s.Project, s.Job, s.Fingerprint, s.StartsAt.UnixMilli())
+	return time.UnixMilli(seen), err
+}
+
 // SaveAlertStatus stores the result of a notification that arrived at a time.
 func (tx *Tx) SaveAlertStatus(ctx context.Context, s model.AlertStatus, seen time.Time) error {
 	return tx.execute(ctx, `INSERT INTO alerts (project, job, fingerprint, starts, host, result, request, seen) VALUES ($1, $2, $3, $4, $5, $6, $7, $8)
