@@ -70,6 +70,9 @@ var errRedirect = errors.New("the server answered with a redirect; configure the
 func (c *client) RoundTrip(r *http.Request) (*http.Response, error) {
 	r = r.Clone(r.Context())
 	maps.Copy(r.Header, c.header)
+	query := r.URL.Query()
+	query.Set("deny_partial_response", "1") // a cluster of VictoriaMetrics gives no warning; others ignore it
+	r.URL.RawQuery = query.Encode()
 	resp, err := c.transport.RoundTrip(r)
 	if err != nil {
 		return nil, err

@@ -69,6 +69,9 @@ func TestResultIsBounded(t *testing.T) {
 // TestResponses covers what only proxies and other implementations of the API answer.
 func TestResponses(t *testing.T) {
 	vector := func(w http.ResponseWriter, r *http.Request, age int64, warning string) {
+		if r.FormValue("deny_partial_response") != "1" {
+			t.Error("expected every query to refuse partial responses")
+		}
 		now, value := time.Now().Unix(), int64(0)
 		if query := r.FormValue("query"); strings.HasPrefix(query, "timestamp(") {
 			value = now - age
