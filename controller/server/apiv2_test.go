@@ -63,7 +63,7 @@ func TestAPIReads(t *testing.T) {
 	if text := get(run + "/events").text; !strings.Contains(text, "event: finished") {
 		t.Errorf("want the event finished, got %s", text)
 	}
-	for _, path := range []string{"/runs/x", "/runs/x/events", "/runs/x/output", run + "/tasks/9/results", run + "/hosts/x/results", "/hosts/x", "/jobs/infra/x", "/projects/x", "/requests/9", "/users/x", "/x"} {
+	for _, path := range []string{"/runs/x", "/runs/x/events", "/runs/x/output", run + "/tasks/9/results", run + "/hosts/x/results", "/hosts/x", "/hosts/x/watches", "/jobs/infra/x", "/projects/x", "/requests/9", "/users/x", "/x"} {
 		s.token.call(404, "GET "+path, "")
 	}
 	if allow := s.token.call(405, "POST /runs", "").header.Get("Allow"); allow != "GET, HEAD" {

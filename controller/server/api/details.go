@@ -3,6 +3,7 @@ package api
 import (
 	"context"
 	"encoding/json"
+	"slices"
 
 	"github.com/danielgtaylor/huma/v2"
 
@@ -76,5 +77,9 @@ func (a *API) hostDetails(ctx context.Context, run, host string) (*record.Report
 	if err != nil {
 		return nil, nil, err
 	}
-	return dir.HostDetails(run, host)
+	r, details, err := dir.HostDetails(run, host)
+	if err == nil && len(details) == 0 && !slices.ContainsFunc(r.Recaps(), func(h *record.HostRecap) bool { return h.Host == host }) {
+		err = model.NotFoundError("The run has no such host.")
+	}
+	return r, details, err
 }

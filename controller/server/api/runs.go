@@ -160,7 +160,9 @@ type ended struct {
 }
 
 func (a *API) events() {
-	sse.Register(a.huma, operation("follow-run", "/runs/{run}/events", "Follow a run with server-sent events"),
+	events := operation("follow-run", "/runs/{run}/events", "Follow a run with server-sent events")
+	events.Middlewares = huma.Middlewares{a.requireRun}
+	sse.Register(a.huma, events,
 		map[string]any{"progress": progress{}, "ended": ended{}},
 		func(ctx context.Context, in *RunInput, send sse.Sender) {
 			if a.follow(ctx, in.Run, send, func(r *record.Report) any { return progressOf(r) }) {

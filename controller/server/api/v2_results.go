@@ -6,7 +6,6 @@ import (
 	"slices"
 
 	"volant/controller/record"
-	"volant/controller/server/model"
 )
 
 // Task is a task of a run.
@@ -169,11 +168,7 @@ func (v *v2) hostResults(ctx context.Context, in *struct {
 	if err != nil {
 		return Page[Result]{}, err
 	}
-	list := resultsOf(r.Tasks, details, in.Host)
-	if len(list) == 0 && !slices.ContainsFunc(r.Recaps(), func(h *record.HostRecap) bool { return h.Host == in.Host }) {
-		err = model.NotFoundError("The run has no such host.")
-	}
-	return in.page(list, err)
+	return in.page(resultsOf(r.Tasks, details, in.Host), nil)
 }
 
 func (v *v2) compare(ctx context.Context, in *struct {

@@ -127,11 +127,11 @@ func (v *v2) runs() {
 }
 
 // requireRun answers for an unknown run before a stream starts.
-func (v *v2) requireRun(ctx huma.Context, next func(huma.Context)) {
-	if v.Live.Find(ctx.Context(), ctx.Param("run")) == nil {
-		if _, _, err := v.History.Summary(ctx.Context(), ctx.Param("run")); err != nil {
+func (a *API) requireRun(ctx huma.Context, next func(huma.Context)) {
+	if a.Live.Find(ctx.Context(), ctx.Param("run")) == nil {
+		if _, _, err := a.History.Summary(ctx.Context(), ctx.Param("run")); err != nil {
 			_, w := humago.Unwrap(ctx)
-			problem := v.failed(err)
+			problem := a.failed(err)
 			Problem(w, problem.GetStatus(), problem.Error())
 			return
 		}

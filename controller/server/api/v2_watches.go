@@ -40,6 +40,9 @@ func (v *v2) watches() {
 	},
 	) (Page[HostWatch], error) {
 		list, err := v.Executor.WatchStatuses(ctx, "", "", in.Host)
+		if err == nil && len(list) == 0 {
+			_, err = v.host(ctx, in.Host)
+		}
 		if err != nil {
 			return Page[HostWatch]{}, err
 		}
