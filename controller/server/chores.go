@@ -4,6 +4,8 @@ import (
 	"context"
 	"log/slog"
 	"time"
+
+	"volant/controller/server/executor"
 )
 
 // chore is periodic maintenance.
@@ -47,7 +49,8 @@ func (s *Server) chores() []chore {
 func (c chore) run(ctx context.Context, log *slog.Logger) error {
 	for {
 		wait := c.interval
-		if err := c.do(ctx, time.Now()); err != nil && ctx.Err() == nil {
+		err := executor.Recovered(func() error { return c.do(ctx, time.Now()) })
+		if err != nil && ctx.Err() == nil {
 			log.Error("Maintenance failed", "task", c.name, "error", err)
 			wait = min(wait, choreRetry)
 		}

@@ -6,6 +6,7 @@
 package executor
 
 import (
+	"cmp"
 	"context"
 	"crypto/rand"
 	"errors"
@@ -59,7 +60,7 @@ type Executor struct {
 	wakeups     chan struct{}
 	revocations chan struct{} // receives when hosts must learn of revoked keys
 	done        chan struct{} // closed when Run returns
-	work        sync.WaitGroup
+	work        tasks
 	behindSince atomic.Pointer[time.Time] // the start of the oldest pass that has not succeeded
 	questions   atomic.Int32              // calls of AskHosts in progress
 	listings    atomic.Int32              // requests whose hosts are being listed
@@ -77,6 +78,7 @@ func New(c Config) (_ *Executor, err error) {
 		Config: c, sealer: c.Cluster.Sealer, local: map[int64]*local{}, holdChecks: map[int64]holdCheck{}, evaluate: promgate.Evaluate,
 		wakeups: make(chan struct{}, 1), revocations: make(chan struct{}, 1), done: make(chan struct{}),
 	}
+	e.work.log = c.Log
 	e.inventories.entries, e.inventories.wanted = map[string]*cachedInventory{}, make(chan inventoryRequest, maxInventories)
 	if e.sealer == nil { // a single server: the key exists only in this process
 		e.sealer, err = cluster.NewSealer([]byte(rand.Text()))
@@ -131,11 +133,18 @@ func (e *Executor) Run(ctx context.Context) error {
 	for {
 		_, changed := e.History.Changes.Value() // before the pass, so that nothing is missed
 		e.Awaited()
-		next, err := e.pass(ctx)
+		var next time.Duration
+		err := Recovered(func() (err error) {
+			next, err = e.pass(ctx)
+			return err
+		})
 		if err == nil {
 			e.behindSince.Store(nil)
-		} else if next = pollInterval; ctx.Err() == nil && !errors.Is(err, store.ErrUnavailable) { // the heartbeat logs an outage once
-			e.Log.Error("Processing the queue of runs failed", "error", err)
+		} else {
+			next = cmp.Or(next, pollInterval)
+			if !stopsPass(ctx, err) { // the heartbeat logs an outage once
+				e.Log.Error("Processing the queue of runs failed", "error", err)
+			}
 		}
 		var later <-chan time.Time
 		if next > 0 {
@@ -179,33 +188,41 @@ func (e *Executor) pass(ctx context.Context) (next time.Duration, err error) {
 	}
 	e.forgetClosed(open)
 	var queued, running []*model.Request
+	var failures error // of single requests
 	soonest := pollInterval
 	for _, q := range open {
-		exited := false
-		if q.Delegated {
-			var deadline time.Time
-			if deadline, err = e.drive(ctx, q); deadline.After(e.Now()) {
-				soonest = min(soonest, max(time.Millisecond, deadline.Sub(e.Now())))
+		var exited bool
+		var deadline time.Time
+		err := forRequest(q, func() (err error) {
+			if q.Delegated {
+				deadline, err = e.drive(ctx, q)
+			} else if q.State == model.RequestRunning {
+				exited, err = e.supervise(ctx, q)
+			} else if err = e.bind(ctx, q); err == nil {
+				err = errors.Join(e.cancelNeedlessRetry(ctx, q), e.expire(ctx, q))
 			}
-		} else if q.State == model.RequestRunning {
-			exited, err = e.supervise(ctx, q)
-		} else if err = e.bind(ctx, q); err == nil {
-			err = errors.Join(e.cancelNeedlessRetry(ctx, q), e.expire(ctx, q))
-		}
-		if ignoring(err, store.ErrRequestChanged) != nil {
+			e.listForApprover(ctx, q)
+			return err
+		})
+		if stopsPass(ctx, err) {
 			return 0, err
 		}
-		e.listForApprover(ctx, q)
-		if q.State == model.RequestQueued {
+		failures = errors.Join(failures, err)
+		if deadline.After(e.Now()) {
+			soonest = min(soonest, max(time.Millisecond, deadline.Sub(e.Now())))
+		}
+		if q.State == model.RequestQueued && err == nil {
 			queued = append(queued, q)
 		} else if q.State == model.RequestRunning && (!exited || mayLockOut(q) || q.Options.PlanFor != 0) {
 			running = append(running, q)
 		}
 		next = pollInterval
 	}
-	if err := e.advancePlans(ctx, open); err != nil {
+	err = e.advancePlans(ctx, open)
+	if stopsPass(ctx, err) {
 		return 0, err
 	}
+	failures = errors.Join(failures, err)
 	queued = slices.DeleteFunc(queued, func(q *model.Request) bool { return q.State != model.RequestQueued })
 	if holds, err := e.releaseChanged(ctx, "", ""); err != nil {
 		return 0, err
@@ -218,7 +235,21 @@ func (e *Executor) pass(ctx context.Context) (next time.Duration, err error) {
 	} else if e.DB.Shared() { // a server that dies sends no notification
 		next = pollInterval
 	}
-	return min(next, soonest), err
+	return min(next, soonest), errors.Join(err, failures)
+}
+
+// forRequest does a part of a pass for one request. It returns a panic as an error, and ignores that
+// another writer was first.
+func forRequest(q *model.Request, do func() error) error {
+	if err := ignoring(Recovered(do), store.ErrRequestChanged); err != nil {
+		return fmt.Errorf("request %d: %w", q.ID, err)
+	}
+	return nil
+}
+
+// stopsPass reports whether an error concerns all requests.
+func stopsPass(ctx context.Context, err error) bool {
+	return err != nil && (ctx.Err() != nil || errors.Is(err, store.ErrUnavailable))
 }
 
 // Forget deletes requests that finished long ago.

@@ -82,9 +82,12 @@ func (e *Executor) startListing(ctx context.Context, request *model.Request) {
 	e.work.Go(func() { // ends with ctx or listingTimeout
 		queued := q.State == model.RequestQueued
 		listing := &model.Listing{Complete: queued && e.confinable(&q)}
-		var err error
-		if listing.Hosts, err = e.listHosts(ctx, &q, listing.Complete); err != nil {
-			listing.Error = err.Error()
+		err := Recovered(func() (err error) {
+			listing.Hosts, err = e.listHosts(ctx, &q, listing.Complete)
+			return err
+		})
+		if err != nil {
+			listing.Error, _, _ = strings.Cut(err.Error(), "\ngoroutine ")
 		}
 		listing.Domains = e.domainsForApprover(ctx, &q)
 		err = e.apply(ctx, &q, queue.List, func(next *model.Request) { next.Listing = listing })

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"fmt"
 	"slices"
 	"time"
 
@@ -31,21 +32,35 @@ func (e *Executor) startQueued(ctx context.Context, queued, running []*model.Req
 	if err := errors.Join(perr, err); err != nil || cluster.ByID(servers, e.Cluster.ID).Draining {
 		return false, err
 	}
+	var failures error
+	failedJobs := map[string]bool{} // their later requests keep their order
+	fail := func(q *model.Request, err error) {
+		failures = errors.Join(failures, fmt.Errorf("request %d: %w", q.ID, err))
+		failedJobs[q.FullName()] = true
+	}
 	checks := slices.DeleteFunc(slices.Clone(queued), func(q *model.Request) bool { return !queue.Yields(q) })
 	for _, q := range append(slices.DeleteFunc(queued, queue.Yields), checks...) {
 		since := cmp.Or(e.localOf(q).yielding, time.Now())
 		var fresh *model.Listing
 		e.update(q, func(l *local) { l.yielding, fresh, l.fresh = time.Time{}, l.fresh, nil })
 		q.Listing = cmp.Or(fresh, q.Listing)
-		if e.full(q, running) && q.PipelineKind() == "" {
+		if failedJobs[q.FullName()] || e.full(q, running) && q.PipelineKind() == "" {
 			continue
 		}
-		wait, err := e.waitReason(ctx, q, pause, running)
-		if err == nil && wait == "" {
-			q.Options.Held, err = e.heldHosts(ctx, q)
+		var wait string
+		err := Recovered(func() (err error) {
+			wait, err = e.waitReason(ctx, q, pause, running)
+			if err == nil && wait == "" {
+				q.Options.Held, err = e.heldHosts(ctx, q)
+			}
+			return err
+		})
+		if stopsPass(ctx, err) {
+			return false, err
 		}
 		if err != nil {
-			return false, err
+			fail(q, err)
+			continue
 		}
 		if e.forOthers(q, servers) || e.forOtherRelease(ctx, q, servers) || e.awaitsListing(ctx, q, pause, wait != "", fresh != nil) || wait != "" {
 			continue
@@ -60,14 +75,24 @@ func (e *Executor) startQueued(ctx context.Context, queued, running []*model.Req
 		if best := leastLoaded(servers, running, q.Server); best != "" && !e.Cluster.Is(best) && time.Since(since) < yieldFor {
 			q.Server, yielded = best, true
 			e.update(q, func(l *local) { l.fresh = fresh })
-		} else if err := e.start(ctx, q, running); err != nil {
-			return true, ignoring(err, store.ErrRequestChanged)
-		} else if q.State != model.RequestRunning {
+			running = append(running, q)
 			continue
 		}
-		running = append(running, q)
+		err = Recovered(func() error { return e.start(ctx, q, running) })
+		if errors.Is(err, store.ErrRequestChanged) {
+			return true, failures
+		}
+		if stopsPass(ctx, err) {
+			return false, err
+		}
+		if err != nil {
+			fail(q, err)
+		}
+		if q.State == model.RequestRunning {
+			running = append(running, q)
+		}
 	}
-	return yielded, nil
+	return yielded, failures
 }
 
 // full reports whether this server has no slot for a request. The checks of hints take none from

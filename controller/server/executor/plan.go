@@ -89,28 +89,31 @@ func (e *Executor) requestPlan(ctx context.Context, q *model.Request, spec model
 
 // advancePlans requests the plans for approvers, gives requests their finished plans, and cancels
 // the plans of closed requests. open are all open requests, which it updates.
-func (e *Executor) advancePlans(ctx context.Context, open []*model.Request) error {
+func (e *Executor) advancePlans(ctx context.Context, open []*model.Request) (failures error) {
 	for _, q := range open {
-		var err error
-		switch o := q.Options; {
-		case q.Unsupported || !q.State.Open():
-		case o.PlanFor != 0:
-			if !slices.ContainsFunc(open, func(p *model.Request) bool { return p.ID == o.PlanFor && p.State.Pending() }) {
-				err = e.cancelPlan(ctx, q)
+		err := forRequest(q, func() error {
+			switch o := q.Options; {
+			case q.Unsupported || !q.State.Open():
+			case o.PlanFor != 0:
+				if !slices.ContainsFunc(open, func(p *model.Request) bool { return p.ID == o.PlanFor && p.State.Pending() }) {
+					return e.cancelPlan(ctx, q)
+				}
+			case !q.State.Pending():
+			case !q.NeedsPlan():
+				return e.replaceOldPlan(ctx, q)
+			case o.PlanRequest != 0:
+				return e.collectPlan(ctx, q)
+			case q.State == model.RequestAwaitingApproval:
+				return e.requestPlan(ctx, q, q.RunSpec)
 			}
-		case !q.State.Pending():
-		case !q.NeedsPlan():
-			err = e.replaceOldPlan(ctx, q)
-		case o.PlanRequest != 0:
-			err = e.collectPlan(ctx, q)
-		case q.State == model.RequestAwaitingApproval:
-			err = e.requestPlan(ctx, q, q.RunSpec)
-		}
-		if ignoring(err, store.ErrRequestChanged) != nil {
+			return nil
+		})
+		if stopsPass(ctx, err) {
 			return err
 		}
+		failures = errors.Join(failures, err)
 	}
-	return nil
+	return failures
 }
 
 func (e *Executor) cancelPlan(ctx context.Context, check *model.Request) error {

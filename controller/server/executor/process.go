@@ -1,7 +1,6 @@
 package executor
 
 import (
-	"bufio"
 	"bytes"
 	"errors"
 	"fmt"
@@ -10,7 +9,6 @@ import (
 	"os"
 	"path/filepath"
 	"strconv"
-	"strings"
 	"syscall"
 	"time"
 
@@ -156,32 +154,6 @@ func (e *Executor) processOf(q *model.Request) (int, error) {
 		kind = "POSIX"
 	}
 	return writerOf(e.History.Records().Path(q.Run), kind)
-}
-
-// errNoWriter reports that a run has ended.
-var errNoWriter = errors.New("no process writes this record")
-
-// writerOf is the process that has a lock of a kind on a record: the run that writes it.
-func writerOf(path, kind string) (int, error) {
-	var st unix.Stat_t
-	if err := unix.Stat(path, &st); err != nil {
-		return 0, fmt.Errorf("finding the process of a run: %w", err)
-	}
-	want := fmt.Sprintf("%02x:%02x:%d", unix.Major(st.Dev), unix.Minor(st.Dev), st.Ino)
-	locks, err := os.Open("/proc/locks")
-	if err != nil {
-		return 0, fmt.Errorf("finding the process of a run: %w", err)
-	}
-	defer locks.Close() //nolint:errcheck // only read
-	for lines := bufio.NewScanner(locks); lines.Scan(); {
-		f := strings.Fields(lines.Text()) // 1: FLOCK ADVISORY WRITE 123 08:01:456 0 EOF
-		if len(f) > 5 && f[1] == kind && f[3] == "WRITE" && f[5] == want {
-			if pid, err := strconv.Atoi(f[4]); err == nil && pid > 1 && pid != os.Getpid() {
-				return pid, nil
-			}
-		}
-	}
-	return 0, errNoWriter
 }
 
 // hasProcess tells whether a process works for a request, or might.

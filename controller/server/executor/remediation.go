@@ -35,7 +35,11 @@ func (e *Executor) RunRemediation(ctx context.Context) error {
 			}
 		}
 		for _, name := range names {
-			next, jobErr := e.remediate(ctx, name)
+			var next time.Time
+			jobErr := Recovered(func() (err error) {
+				next, err = e.remediate(ctx, name)
+				return err
+			})
 			if err = errors.Join(err, ignoring(jobErr, store.ErrRequestChanged)); !next.IsZero() {
 				wait = min(wait, next.Sub(e.Now()))
 			}
