@@ -267,20 +267,15 @@ func (it *item) badArgs(err error) error {
 
 // atAction puts e where the action's name was written.
 func (it *item) atAction(e *usererr.Error) *usererr.Error {
-	e.Pos, e.Excerpt = it.actionPos(), it.action
+	e.Pos, e.Excerpt = value.PosOf(it.Task.Action), it.action
+	if e.Pos.IsZero() {
+		e.Pos = it.Task.Pos
+	}
 	return e
 }
 
-// actionPos is where the action's name was written.
-func (it *item) actionPos() value.Pos {
-	if p := value.PosOf(it.Task.Action); !p.IsZero() {
-		return p
-	}
-	return it.Task.Pos
-}
-
-func (it *item) collections() []string {
-	l, _ := it.Step.Keywords.Value(playbook.Collections).(*value.List)
+func (x *HostTask) collections() []string {
+	l, _ := x.Step.Keywords.Value(playbook.Collections).(*value.List)
 	if l == nil {
 		return nil
 	}
@@ -293,9 +288,9 @@ func (it *item) collections() []string {
 
 // defaultArgs are the module_defaults that apply to an action's full name, raw;
 // marked when a managed host influenced a mapping of them as a whole.
-func (it *item) defaultArgs(s *template.Scope, resolved string) (out *value.Dict, marked bool, err error) {
+func (x *HostTask) defaultArgs(s *template.Scope, resolved string) (out *value.Dict, marked bool, err error) {
 	out = value.NewDict(0)
-	k := it.Step.Keywords.Setting(playbook.ModuleDefaults)
+	k := x.Step.Keywords.Setting(playbook.ModuleDefaults)
 	if k == nil || k.Value == nil {
 		return out, false, nil
 	}
@@ -324,7 +319,7 @@ func (it *item) defaultArgs(s *template.Scope, resolved string) (out *value.Dict
 		return nil
 	}
 	groups := map[string]bool{}
-	for _, g := range it.play.ActionGroups(resolved) {
+	for _, g := range x.play.ActionGroups(resolved) {
 		groups[g] = true
 	}
 	for key, raw := range merged.All() {

@@ -52,7 +52,7 @@ func (it *item) attempts(ctx context.Context) (*value.Dict, error) {
 		if it.has(compat.RetryCountsNextAttempt) {
 			res.Set("attempts", int64(attempt+1))
 		}
-		x := events.Outcome{Value: it.retryView(res), Status: events.Failed, Args: it.args.Dict}
+		x := events.Outcome{Value: retryView(res, it.keywords.noLog), Status: events.Failed, Args: it.args.Dict}
 		it.emit(events.Retry{Host: it.Host, Task: it.out.Shown, Outcome: &x})
 		if !sleep(ctx, "retry delay", time.Duration(delay*float64(time.Second))) {
 			return nil, ctx.Err()
@@ -86,12 +86,12 @@ func (it *item) askFailedWhen(ctx context.Context, err error) (*value.Dict, erro
 
 // retryView is a copy of a result for the retry event, which is shown while
 // the result goes on changing.
-func (it *item) retryView(res *value.Dict) *value.Dict {
+func retryView(res *value.Dict, noLog bool) *value.Dict {
 	d := res.Clone()
 	if _, ok := d.Lookup("exception").(*moduleError); ok {
 		d.Set("exception", unavailable)
 	}
-	if it.keywords.noLog {
+	if noLog {
 		d.Set("_ansible_no_log", true)
 	}
 	return d
@@ -201,7 +201,7 @@ func (it *item) takeFacts(v *vars.Context, res *value.Dict, marked bool) {
 		layers = layers[2:]
 	case short == "set_fact" || short == "include_vars":
 		if layered && value.Truth(res.Lookup("_ansible_facts_cacheable")) {
-			it.layFacts(v, facts, marked)
+			it.runner.layFacts(v, facts, marked)
 		}
 		for k, f := range facts.All() {
 			if n, ok := value.Text(k); ok {
@@ -209,7 +209,7 @@ func (it *item) takeFacts(v *vars.Context, res *value.Dict, marked bool) {
 			}
 		}
 	default:
-		it.layFacts(v, cmp.Or(it.out.HostVariables(actions.CacheableFactLayer), facts), marked)
+		it.runner.layFacts(v, cmp.Or(it.out.HostVariables(actions.CacheableFactLayer), facts), marked)
 	}
 	for _, layer := range layers {
 		for k, f := range it.out.HostVariables(layer).All() {
@@ -219,13 +219,13 @@ func (it *item) takeFacts(v *vars.Context, res *value.Dict, marked bool) {
 }
 
 // layFacts puts facts over those that v has.
-func (it *item) layFacts(v *vars.Context, facts *value.Dict, marked bool) {
+func (r *Runner) layFacts(v *vars.Context, facts *value.Dict, marked bool) {
 	if facts == nil {
 		return
 	}
 	old, _, _ := v.Lookup("ansible_facts")
 	v.Set("ansible_facts", vars.FactsOver(old, facts, marked), marked)
-	if it.runner.opt.Config.Bool("INJECT_FACTS_AS_VARS") {
+	if r.opt.Config.Bool("INJECT_FACTS_AS_VARS") {
 		for k, f := range vars.CleanFacts(facts, nil).All() {
 			if n, ok := value.Text(k); ok {
 				v.SetInjected(n, f, marked)

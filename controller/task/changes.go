@@ -47,11 +47,11 @@ func (it *item) trackedTask() change.Task {
 }
 
 // noUndoData returns why sub-tasks for a target keep no undo data, as far as that is known before connecting.
-func (it *item) noUndoData(t *reach.Target) string {
+func (r *Runner) noUndoData(t *reach.Target) string {
 	if t.Local {
 		return change.ReasonLocal
 	}
-	return it.runner.opt.Changes.Off
+	return r.opt.Changes.Off
 }
 
 // noteLogin tells the record how a sub-task is about to reach its host. The caller waits for the
@@ -65,7 +65,7 @@ func (h *managedHost) noteLogin(ctx context.Context, task *wire.Task) *record.Lo
 		return nil
 	}
 	key := record.LoginKey{Host: h.targetName()}
-	if key.NotUndoable = h.noUndoData(t); key.NotUndoable != "" {
+	if key.NotUndoable = h.runner.noUndoData(t); key.NotUndoable != "" {
 		return h.runner.opt.Changes.Recorder().Login(key, func(*record.LoginKey) {})
 	}
 	ssh := &t.Fleet.SSH
@@ -84,7 +84,7 @@ func (h *managedHost) noteLogin(ctx context.Context, task *wire.Task) *record.Lo
 		}
 	}
 	return h.runner.opt.Changes.Recorder().Login(key, func(l *record.LoginKey) {
-		l.Overridden, l.Play = h.overriddenLogin(), h.playRef()
+		l.Overridden, l.Play = overriddenLogin(h.connVars), h.playRef()
 		login, command := h.reach.Chosen(ctx)
 		if login || h.loginChosen(ctx) {
 			l.Untrusted, l.Address, l.Connection, l.User, l.Port, l.KeyFile = true, "", "", "", 0, ""
@@ -116,7 +116,7 @@ func (h *managedHost) askForUndo(task *wire.Task) {
 	if h.runner.opt.Changes == nil || task.Check {
 		return
 	}
-	h.noUndo = h.noUndoData(h.target)
+	h.noUndo = h.runner.noUndoData(h.target)
 	if link, ok := h.transport.(interface{ Info() wire.Hello }); ok && h.noUndo == "" {
 		if agent := link.Info(); agent.BootID != "" {
 			h.noUndo = change.Unsupported(&agent)
@@ -138,7 +138,7 @@ func (h *managedHost) noteChanges(ctx context.Context, req *fleet.Request, ans *
 		if req.SentTo.Transient && h.target.Fleet.Transient == enrol.TransientAbsent {
 			reason = "" // a check run installs no agent, but applying the plan does
 		}
-		h.notePlannedUndo(ctx, cmp.Or(h.noUndoData(h.target), reason))
+		h.notePlannedUndo(ctx, cmp.Or(h.runner.noUndoData(h.target), reason))
 	}
 	var out wire.Outcome
 	if ans != nil && ans.Outcome != nil {

@@ -198,7 +198,7 @@ func (h *managedHost) resolve(name string) (*union.Module, error) {
 	return m, err
 }
 
-func (h *item) unionScope() union.Scope { return h.runner.opt.Names.Scope(h.collections()) }
+func (x *HostTask) unionScope() union.Scope { return x.runner.opt.Names.Scope(x.collections()) }
 
 // options are ansible-core's _ansible_ arguments of a module. They are shared
 // between hosts and not to be changed.

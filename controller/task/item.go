@@ -240,8 +240,8 @@ func (it *item) run(ctx context.Context) (*value.Dict, error) {
 }
 
 // included is the result of an include, made of keys and values that say what it includes.
-func (it *item) included(kv ...any) *value.Dict {
-	if it.has(compat.UniformResults) {
+func (x *HostTask) included(kv ...any) *value.Dict {
+	if x.has(compat.UniformResults) {
 		return value.NewDict(2)
 	}
 	return value.DictOf(kv...)

@@ -89,8 +89,8 @@ func (it *item) keepsFiles(ctx context.Context, connection string) bool {
 	return why == ""
 }
 
-func (it *item) warnNotKept(why string) {
-	it.Report().Warn(events.Warning{Msg: "The setting keep_remote_files has no effect on tasks that the agent runs: " + why + "."})
+func (x *HostTask) warnNotKept(why string) {
+	x.Report().Warn(events.Warning{Msg: "The setting keep_remote_files has no effect on tasks that the agent runs: " + why + "."})
 }
 
 // interpreterMissing reports whether a result of ansible-core's executor says that no module

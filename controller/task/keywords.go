@@ -97,16 +97,16 @@ func (r *Runner) renderKeywords(s *template.Scope, t *playbook.Task, kw playbook
 }
 
 // warnNotTemplatable warns of templates in the keywords that are never rendered.
-func (it *item) warnNotTemplatable() {
+func (x *HostTask) warnNotTemplatable() {
 	for _, k := range [...]playbook.Keyword{playbook.Collections, playbook.Register, playbook.Listen} {
-		v := it.Step.Keywords.Value(k)
+		v := x.Step.Keywords.Value(k)
 		if !hasTemplate(v) {
 			continue
 		}
 		if playbook.MaybeTemplate(v) { // listen
 			v = value.ListOf(v)
 		}
-		it.warn(events.Warning{Msg: fmt.Sprintf(`"%s" is not templatable, but we found: %s, it will not be templated and will be used "as is".`,
+		x.warn(events.Warning{Msg: fmt.Sprintf(`"%s" is not templatable, but we found: %s, it will not be templated and will be used "as is".`,
 			k, value.Repr(playbook.Plain(v)))})
 	}
 }

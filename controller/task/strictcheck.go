@@ -30,12 +30,12 @@ func (it *item) enforceCheckMode(f *keywords) (skip bool) {
 }
 
 // notEvaluated returns the result of an item that strict_check skips.
-func (it *item) notEvaluated() *value.Dict {
+func (x *HostTask) notEvaluated() *value.Dict {
 	const reason = "Not evaluated: strict_check skips tasks with `check_mode: false` in check runs."
-	at := it.Task.Pos
+	at := x.Task.Pos
 	if at.IsZero() {
-		at = it.Step.Keywords.PosOf(playbook.CheckMode)
+		at = x.Step.Keywords.PosOf(playbook.CheckMode)
 	}
-	it.warn(events.Warning{Msg: fmt.Sprintf("%s (%s:%d)", reason, filepath.Base(at.File), at.Line)})
+	x.warn(events.Warning{Msg: fmt.Sprintf("%s (%s:%d)", reason, filepath.Base(at.File), at.Line)})
 	return value.DictOf("changed", false, "skipped", true, "not_evaluated", true, "skip_reason", reason)
 }

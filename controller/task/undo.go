@@ -12,6 +12,7 @@ import (
 	"volant/controller/events"
 	"volant/controller/fleet"
 	"volant/controller/lang/playbook"
+	"volant/controller/lang/vars"
 	"volant/controller/reach"
 	"volant/controller/record"
 	"volant/internal/py/value"
@@ -119,10 +120,10 @@ func (h *managedHost) connectStore(ctx context.Context) error {
 }
 
 // overriddenLogin returns record.Login.Overridden.
-func (it *item) overriddenLogin() string {
+func overriddenLogin(connVars *vars.Context) string {
 	overridden := func(name string) bool {
-		v, _, _ := it.connVars.Own(name)
-		for _, layer := range it.connVars.InventoryLayers() {
+		v, _, _ := connVars.Own(name)
+		for _, layer := range connVars.InventoryLayers() {
 			if listed, ok := layer.GetText(name); ok {
 				return !value.Equal(v, listed)
 			}
