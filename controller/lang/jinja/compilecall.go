@@ -181,7 +181,7 @@ func (p *compiler) call(x *callExpr, caller eval) (eval, error) {
 			}
 			as.Kw = append(as.Kw, Kwarg{"caller", m})
 		}
-		return c.call(v, as)
+		return c.Call(v, as)
 	}, nil
 }
 
@@ -253,7 +253,7 @@ func (p *compiler) method(x *attrExpr, args *compiledArgs) (eval, error) {
 		if err != nil {
 			return nil, err
 		}
-		return c.call(fn, as)
+		return c.Call(fn, as)
 	}, nil
 }
 

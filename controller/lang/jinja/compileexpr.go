@@ -168,8 +168,7 @@ func (p *compiler) load(name string) eval {
 		global = func(c *Context) (any, error) { return &selfRef{c}, nil }
 	case len(places) == 0 && name == "super" && p.block != "":
 		block := p.block
-		t := p.t
-		global = func(c *Context) (any, error) { return c.super(block, t), nil }
+		global = func(c *Context) (any, error) { return c.superOf(block, c.superDepth), nil }
 	}
 	switch len(places) {
 	case 0:

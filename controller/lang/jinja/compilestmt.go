@@ -59,7 +59,7 @@ func (p *compiler) stmt(s stmt) (exec, error) {
 			if err != nil {
 				return err
 			}
-			c.puts(v, untrusted)
+			c.run.puts(v, untrusted)
 			return out.add(c, v)
 		}, nil
 	case *macroStmt:
@@ -101,7 +101,7 @@ func (p *compiler) output(s *outputStmt) (exec, error) {
 			if err != nil {
 				return err
 			}
-			c.puts(v, untrusted)
+			c.run.puts(v, untrusted)
 			return out.add(c, v)
 		})
 	}
@@ -174,7 +174,7 @@ func (p *compiler) store(target expr) (assign, error) {
 		if p.scope.top && p.t.shares {
 			name := x.name
 			return func(c *Context, f *frame, v any) error {
-				s := c.local(v)
+				s := c.run.local(v)
 				f.slots[i] = s
 				c.run.spoilt = c.run.spoilt || s.untrusted
 				c.export(name, v)
@@ -182,14 +182,14 @@ func (p *compiler) store(target expr) (assign, error) {
 			}, nil
 		}
 		return func(c *Context, f *frame, v any) error {
-			f.slots[i] = c.local(v)
+			f.slots[i] = c.run.local(v)
 			return nil
 		}, nil
 	case *nsRef:
 		ns := p.load(x.name)
 		attr := x.attr
 		return func(c *Context, f *frame, v any) error {
-			c.spoil()
+			c.run.spoil()
 			o, err := ns(c, f)
 			if err != nil {
 				return err

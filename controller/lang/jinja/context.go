@@ -139,13 +139,13 @@ func (c *Context) Lookup(name string) (v any, ok bool, err error) { return c.fin
 func (c *Context) find(name string, keep *slot) (any, bool, error) {
 	if c.exported != nil {
 		if v, ok := c.exported[name]; ok {
-			c.reread()
+			c.run.reread()
 			return v, true, nil
 		}
 	}
 	if c.locals != nil {
 		if v, ok := c.locals[name]; ok {
-			c.reread()
+			c.run.reread()
 			return v, true, nil
 		}
 	}
@@ -368,7 +368,7 @@ func (c *Context) plugin(pl *Plugin, kind string, a Args) (any, error) {
 		if err := c.run.made(v); err != nil {
 			return nil, err
 		}
-		return c.settle(c.derived(v, a))
+		return c.settle(c.run.derived(v, a))
 	}
 	return v, nil
 }
@@ -447,9 +447,7 @@ func (c *Context) CallTest(name string, a Args) (bool, error) {
 
 // Call calls a function that a template can call: a macro, a method or a global. If it
 // fails, the result is a marker.
-func (c *Context) Call(fn any, a Args) (any, error) { return c.call(fn, a) }
-
-func (c *Context) call(fn any, a Args) (any, error) {
+func (c *Context) Call(fn any, a Args) (any, error) {
 	switch fn := fn.(type) {
 	case *value.Undefined:
 		return fn, nil
@@ -473,7 +471,7 @@ func (c *Context) call(fn any, a Args) (any, error) {
 			return c.caught(err)
 		}
 		if !fn.Direct {
-			v = c.derived(v, a)
+			v = c.run.derived(v, a)
 		}
 		return v, nil
 	case Caller:
@@ -517,7 +515,7 @@ func (c *Context) callMethod(recv any, m *method, a Args) (any, error) {
 		return c.caught(err)
 	}
 	if *c.run.untrusted && trust.All(recv) {
-		v = c.derived(v, a)
+		v = c.run.derived(v, a)
 	}
 	return c.settle(v)
 }

@@ -348,9 +348,7 @@ func (b *blockRef) Attr(c *Context, name string) (any, bool, error) {
 	return nil, false, nil
 }
 
-// super is the name super in block name.
-func (c *Context) super(name string, _ *Template) any { return c.superOf(name, c.superDepth) }
-
+// superOf is the name super in the block name, at a depth of inheritance.
 func (c *Context) superOf(name string, depth int) any {
 	stack := c.blocks[name]
 	if depth+1 >= len(stack) {

@@ -83,11 +83,11 @@ func (m *macro) Call(_ *Context, a Args) (any, error) {
 	callerSeen := len(a.Pos) >= len(code.args) && code.explicit
 	for i, name := range code.args {
 		if i < len(a.Pos) {
-			f.slots[code.slots[i]] = c.local(a.Pos[i])
+			f.slots[code.slots[i]] = c.run.local(a.Pos[i])
 			continue
 		}
 		if v, ok := take(name); ok {
-			f.slots[code.slots[i]] = c.local(v)
+			f.slots[code.slots[i]] = c.run.local(v)
 		}
 		if name == "caller" {
 			callerSeen = true
@@ -98,14 +98,14 @@ func (m *macro) Call(_ *Context, a Args) (any, error) {
 		if !ok {
 			v = c.undefined("caller", "No caller defined")
 		}
-		f.slots[code.caller] = c.local(v)
+		f.slots[code.caller] = c.run.local(v)
 	}
 	if code.kwargs >= 0 {
 		d := value.NewDict(len(kw))
 		for _, k := range kw {
 			d.Set(k.Name, k.Value)
 		}
-		f.slots[code.kwargs] = c.local(d)
+		f.slots[code.kwargs] = c.run.local(d)
 	} else if len(kw) > 0 {
 		for _, k := range kw {
 			if k.Name == "caller" {
@@ -119,7 +119,7 @@ func (m *macro) Call(_ *Context, a Args) (any, error) {
 		if len(a.Pos) > len(code.args) {
 			rest = append(rest, a.Pos[len(code.args):]...)
 		}
-		f.slots[code.varargs] = c.local(rest)
+		f.slots[code.varargs] = c.run.local(rest)
 	} else if len(a.Pos) > len(code.args) {
 		return nil, value.TypeErrorf("macro %s takes not more than %d argument(s)", value.Repr(code.name), len(code.args))
 	}
@@ -129,14 +129,14 @@ func (m *macro) Call(_ *Context, a Args) (any, error) {
 			continue
 		}
 		if i < code.offset {
-			*s = c.local(c.undefined(name, fmt.Sprintf("parameter %s was not provided", value.Repr(name))))
+			*s = c.run.local(c.undefined(name, fmt.Sprintf("parameter %s was not provided", value.Repr(name))))
 			continue
 		}
 		v, err := code.defaults[i-code.offset](c, f)
 		if err != nil {
 			return nil, err
 		}
-		f.slots[code.slots[i]] = c.local(v)
+		f.slots[code.slots[i]] = c.run.local(v)
 	}
 	return c.collected(code.run, f)
 }

@@ -4,17 +4,17 @@ import (
 	"volant/internal/py/value"
 )
 
-func (c *Context) mutableDict(v any) *value.Dict {
+func (t *Template) mutableDict(v any) *value.Dict {
 	d := v.(*value.Dict)
-	if !c.t.mutates {
+	if !t.mutates {
 		return d.Clone()
 	}
 	return d
 }
 
-func (c *Context) mutableSet(v any) *value.Set {
+func (t *Template) mutableSet(v any) *value.Set {
 	s := v.(*value.Set)
-	if !c.t.mutates {
+	if !t.mutates {
 		return value.SetOf(s.Items()...)
 	}
 	return s
@@ -116,11 +116,11 @@ var dictMethods = lazily(methods(map[string]func(*Context, any, []any) (any, err
 	},
 	"copy()": func(c *Context, r any, _ []any) (any, error) { return r.(*value.Dict).Clone(), nil },
 	"clear()": func(c *Context, r any, _ []any) (any, error) {
-		c.mutableDict(r).Clear()
+		c.t.mutableDict(r).Clear()
 		return nil, nil
 	},
 	"update(other=None, /, **kw)": func(c *Context, r any, a []any) (any, error) {
-		d := c.mutableDict(r)
+		d := c.t.mutableDict(r)
 		if a[0] != nil {
 			if err := c.fill(d, a[0]); err != nil {
 				return nil, err
@@ -134,7 +134,7 @@ var dictMethods = lazily(methods(map[string]func(*Context, any, []any) (any, err
 		if err != nil {
 			return nil, err
 		}
-		d := c.mutableDict(r)
+		d := c.t.mutableDict(r)
 		if v, ok := d.Get(k); ok {
 			return c.readItem(v)
 		}
@@ -142,7 +142,7 @@ var dictMethods = lazily(methods(map[string]func(*Context, any, []any) (any, err
 		return a[1], nil
 	},
 	"popitem()": func(c *Context, r any, _ []any) (any, error) {
-		d := c.mutableDict(r)
+		d := c.t.mutableDict(r)
 		if d.Len() == 0 {
 			return nil, value.Raise("KeyError", "'popitem(): dictionary is empty'")
 		}
@@ -159,7 +159,7 @@ var dictMethods = lazily(methods(map[string]func(*Context, any, []any) (any, err
 		if err != nil {
 			return nil, err
 		}
-		d := c.mutableDict(r)
+		d := c.t.mutableDict(r)
 		if v, ok := d.Get(k); ok {
 			d.Delete(k)
 			return c.readItem(v)
@@ -287,30 +287,30 @@ var setMethods = methods(map[string]func(*Context, any, []any) (any, error){
 		if err != nil {
 			return nil, err
 		}
-		c.mutableSet(r).Add(k)
+		c.t.mutableSet(r).Add(k)
 		return nil, nil
 	},
 	"update(*others)": func(c *Context, r any, a []any) (any, error) {
 		others, err := c.setOf(a[0].(value.Tuple))
 		for _, o := range others {
 			for _, m := range o.Items() {
-				c.mutableSet(r).Add(m)
+				c.t.mutableSet(r).Add(m)
 			}
 		}
 		return nil, err
 	},
 	"discard(elem, /)": func(c *Context, r any, a []any) (any, error) {
-		c.mutableSet(r).Remove(a[0])
+		c.t.mutableSet(r).Remove(a[0])
 		return nil, nil
 	},
 	"remove(elem, /)": func(c *Context, r any, a []any) (any, error) {
-		if !c.mutableSet(r).Remove(a[0]) {
+		if !c.t.mutableSet(r).Remove(a[0]) {
 			return nil, keyError(c, a[0])
 		}
 		return nil, nil
 	},
 	"clear()": func(c *Context, r any, _ []any) (any, error) {
-		s := c.mutableSet(r)
+		s := c.t.mutableSet(r)
 		for _, m := range s.Items() {
 			s.Remove(m)
 		}

@@ -66,11 +66,11 @@ func grown(c *Context, l *value.List, items ...any) error {
 	return nil
 }
 
-// mutable returns what a changing method may work on: the list itself when the
+// mutableList returns what a changing method may work on: the list itself when the
 // template owns its copies, else a throw-away copy, since variables are shared.
-func (c *Context) mutableList(v any) *value.List {
+func (t *Template) mutableList(v any) *value.List {
 	l := v.(*value.List)
-	if !c.t.mutates {
+	if !t.mutates {
 		return &value.List{Items: append([]any(nil), l.Items...)}
 	}
 	return l
@@ -78,21 +78,21 @@ func (c *Context) mutableList(v any) *value.List {
 
 var listMethods = lazily(methods(map[string]func(*Context, any, []any) (any, error){
 	"append(object, /)": func(c *Context, r any, a []any) (any, error) {
-		return nil, grown(c, c.mutableList(r), a[0])
+		return nil, grown(c, c.t.mutableList(r), a[0])
 	},
 	"extend(iterable, /)": func(c *Context, r any, a []any) (any, error) {
 		items, err := c.Items(a[0])
 		if err != nil {
 			return nil, err
 		}
-		return nil, grown(c, c.mutableList(r), items...)
+		return nil, grown(c, c.t.mutableList(r), items...)
 	},
 	"insert(index, object, /)": func(c *Context, r any, a []any) (any, error) {
 		i, err := wantInt(a[0])
 		if err != nil {
 			return nil, err
 		}
-		l := c.mutableList(r)
+		l := c.t.mutableList(r)
 		if i < 0 {
 			i = max(i+len(l.Items), 0)
 		}
@@ -105,7 +105,7 @@ var listMethods = lazily(methods(map[string]func(*Context, any, []any) (any, err
 		return nil, nil
 	},
 	"pop(index=-1, /)": func(c *Context, r any, a []any) (any, error) {
-		l := c.mutableList(r)
+		l := c.t.mutableList(r)
 		if len(l.Items) == 0 {
 			return nil, value.Raise("IndexError", "pop from empty list")
 		}
@@ -124,7 +124,7 @@ var listMethods = lazily(methods(map[string]func(*Context, any, []any) (any, err
 		return v, nil
 	},
 	"remove(value, /)": func(c *Context, r any, a []any) (any, error) {
-		l := c.mutableList(r)
+		l := c.t.mutableList(r)
 		for i, e := range l.Items {
 			e, err := c.Read(e)
 			if err != nil {
@@ -142,21 +142,21 @@ var listMethods = lazily(methods(map[string]func(*Context, any, []any) (any, err
 		return nil, value.ValueErrorf("list.remove(x): x not in list")
 	},
 	"clear()": func(c *Context, r any, _ []any) (any, error) {
-		c.mutableList(r).Items = nil
+		c.t.mutableList(r).Items = nil
 		return nil, nil
 	},
 	"copy()": func(c *Context, r any, _ []any) (any, error) {
 		return &value.List{Items: append([]any(nil), r.(*value.List).Items...)}, nil
 	},
 	"reverse()": func(c *Context, r any, _ []any) (any, error) {
-		l := c.mutableList(r)
+		l := c.t.mutableList(r)
 		for i, j := 0, len(l.Items)-1; i < j; i, j = i+1, j-1 {
 			l.Items[i], l.Items[j] = l.Items[j], l.Items[i]
 		}
 		return nil, nil
 	},
 	"sort(*, key=None, reverse=False)": func(c *Context, r any, a []any) (any, error) {
-		l := c.mutableList(r)
+		l := c.t.mutableList(r)
 		items, err := c.Items(l)
 		if err != nil {
 			return nil, err
@@ -165,7 +165,7 @@ var listMethods = lazily(methods(map[string]func(*Context, any, []any) (any, err
 			if a[0] == nil {
 				return v, nil
 			}
-			return c.call(a[0], Args{Pos: []any{v}})
+			return c.Call(a[0], Args{Pos: []any{v}})
 		}, value.Truth(a[1]))
 		if err == nil {
 			l.Items = sorted

@@ -36,21 +36,7 @@ type running struct {
 	read   map[*value.List]map[int]bool
 	copies map[string]any // variables the template may change, by name
 
-	untrusted *bool // Render.Untrusted, or unasked
-	unasked   bool
-	// spoilt: text of a host was put into a container or namespace of the
-	// template, so that all of its own names may hold some.
-	spoilt bool
-	// slashes: text of a host that has a slash was put into the output, see
-	// trust.KeepPath.
-	slashes bool
-}
-
-// asked makes r tell of r0 what it reads.
-func (r *running) asked(r0 *Render) {
-	if r.untrusted = r0.Untrusted; r.untrusted == nil {
-		r.untrusted = &r.unasked
-	}
+	taint
 }
 
 // grow counts n bytes of output.

@@ -14,6 +14,26 @@ import (
 // count for the first. A list or dict may contain texts of both the operator and a
 // host. Package trust tells which text is whose.
 
+// taint tracks where a render has text of a managed host.
+type taint struct {
+	untrusted *bool // Render.Untrusted, or unasked
+	unasked   bool
+	// spoilt: text of a host was put into a container or namespace of the
+	// template, so that all of its own names may hold some.
+	spoilt bool
+	// slashes: text of a host that has a slash was put into the output, see
+	// trust.KeepPath.
+	slashes bool
+}
+
+// asked reports to a render what it reads.
+func (t *taint) asked(r *Render) {
+	t.untrusted = r.Untrusted
+	if t.untrusted == nil {
+		t.untrusted = &t.unasked
+	}
+}
+
 // apart evaluates e with a flag of its own, and reports whether the value may contain
 // text that a managed host sent.
 func (c *Context) apart(e eval, f *frame) (v any, untrusted bool, err error) {
@@ -53,10 +73,10 @@ func harmless(v any) bool {
 }
 
 // puts notes that v is written to the output. untrusted is what apart returned with it.
-func (c *Context) puts(v any, untrusted bool) {
+func (t *taint) puts(v any, untrusted bool) {
 	if untrusted {
-		*c.run.untrusted = true
-		c.run.slashes = c.run.slashes || !isPath(v)
+		*t.untrusted = true
+		t.slashes = t.slashes || !isPath(v)
 	}
 }
 
@@ -111,8 +131,8 @@ func (p *parts) keep(vs []any) {
 
 // derived returns the result v of a filter or function. If all arguments were the
 // operator's texts, the result is marked as the operator's, too.
-func (c *Context) derived(v any, a Args) any {
-	if !*c.run.untrusted || harmless(v) {
+func (t *taint) derived(v any, a Args) any {
+	if !*t.untrusted || harmless(v) {
 		return v
 	}
 	switch v.(type) {
@@ -135,22 +155,22 @@ func (c *Context) derived(v any, a Args) any {
 
 // reread is called when a name is read from another template. Whether its value came
 // from a managed host is not known there, so it counts as such if any value did.
-func (c *Context) reread() {
-	if c.run.spoilt {
-		*c.run.untrusted = true
+func (t *taint) reread() {
+	if t.spoilt {
+		*t.untrusted = true
 	}
 }
 
 // spoil notes that a container of the template may now contain text of a managed host.
-func (c *Context) spoil() {
-	if *c.run.untrusted {
-		c.run.spoilt = true
+func (t *taint) spoil() {
+	if *t.untrusted {
+		t.spoilt = true
 	}
 }
 
 // local is v as the value of a name that the template assigns, with a note whether it
 // may contain text of a managed host.
-func (c *Context) local(v any) slot { return slot{v, true, *c.run.untrusted && !harmless(v)} }
+func (t *taint) local(v any) slot { return slot{v, true, *t.untrusted && !harmless(v)} }
 
 // put assigns v. untrusted is what apart returned with it.
 func (c *Context) put(store assign, f *frame, v any, untrusted bool) error {
