@@ -117,6 +117,7 @@ type Options struct {
 type Engine struct {
 	opt   Options
 	table *table
+	paths pathResolver
 	files sync.Map // fileKey -> *fileProgram: template files, by content
 
 	deprecated deprecatedValues
@@ -136,7 +137,7 @@ func New(opt Options) *Engine {
 	if opt.ManagedString == "" {
 		opt.ManagedString = "Ansible managed"
 	}
-	e := &Engine{opt: opt}
+	e := &Engine{opt: opt, paths: pathResolver{opt.Dir, opt.Getenv}}
 	e.table = &table{project: opt.Plugins, overrides: opt.Overrides}
 	return e
 }

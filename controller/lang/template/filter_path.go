@@ -2,14 +2,12 @@ package template
 
 import (
 	"os"
-	"os/user"
 	"path/filepath"
 	"sort"
 	"strings"
 
 	"volant/controller/lang/jinja"
 	"volant/controller/lang/trust"
-	"volant/internal/lazyregexp"
 	"volant/internal/py"
 	"volant/internal/py/value"
 )
@@ -17,10 +15,10 @@ import (
 var pathFilters = map[string]*jinja.Plugin{
 	"basename":       def("basename(p)", onPath("expected str, bytes or os.PathLike object, not %s", func(_ *Scope, p string) any { _, b := splitPath(p); return b })),
 	"dirname":        def("dirname(p)", onPath("expected str, bytes or os.PathLike object, not %s", func(_ *Scope, p string) any { d, _ := splitPath(p); return d })),
-	"expanduser":     def("expanduser(path)", onPath("expected str, bytes or os.PathLike object, not %s", func(s *Scope, p string) any { return s.expandUser(p) })),
-	"expandvars":     def("expandvars(path)", onPath("expected str, bytes or os.PathLike object, not %s", func(s *Scope, p string) any { return s.expandVars(p) })),
+	"expanduser":     def("expanduser(path)", onPath("expected str, bytes or os.PathLike object, not %s", func(s *Scope, p string) any { return s.e.paths.expandUser(p) })),
+	"expandvars":     def("expandvars(path)", onPath("expected str, bytes or os.PathLike object, not %s", func(s *Scope, p string) any { return s.e.paths.expandVars(p) })),
 	"normpath":       def("normpath(path)", onPath("expected str, bytes or os.PathLike object, not %s", func(_ *Scope, p string) any { return normPath(p) })),
-	"realpath":       def("realpath(filename, *, strict=False)", onPath("expected str, bytes or os.PathLike object, not %s", func(s *Scope, p string) any { return s.realPath(p) })),
+	"realpath":       def("realpath(filename, *, strict=False)", onPath("expected str, bytes or os.PathLike object, not %s", func(s *Scope, p string) any { return s.e.paths.realPath(p) })),
 	"splitext":       def("splitext(p)", onPath("expected str, bytes or os.PathLike object, not %s", func(_ *Scope, p string) any { r, e := splitExt(p); return value.Tuple{r, e} })),
 	"relpath":        def("relpath(path, start=None)", relPath),
 	"commonpath":     def("commonpath(paths)", commonPath),
@@ -89,44 +87,6 @@ func splitExt(p string) (root, ext string) {
 	return p[:dot], p[dot:]
 }
 
-// absPath is os.path.abspath.
-func (s *Scope) absPath(p string) string { return normPath(py.Join(s.e.opt.Dir, p)) }
-
-// realPath is os.path.realpath: links are followed as far as things exist.
-func (s *Scope) realPath(p string) string {
-	p = py.Join(s.e.opt.Dir, p)
-	rest := strings.Split(p, "/")
-	out := "/"
-	for links := 0; len(rest) > 0; {
-		part := rest[0]
-		rest = rest[1:]
-		switch part {
-		case "", ".":
-			continue
-		case "..":
-			out, _ = splitPath(out)
-			if out == "" {
-				out = "/"
-			}
-			continue
-		}
-		next := py.Join(out, part)
-		target, err := os.Readlink(next)
-		if err != nil {
-			out = next
-			continue
-		}
-		if links++; links > 40 {
-			return py.Join(append([]string{next}, rest...)...)
-		}
-		if strings.HasPrefix(target, "/") {
-			out = "/"
-		}
-		rest = append(strings.Split(target, "/"), rest...)
-	}
-	return out
-}
-
 func relPath(c *jinja.Context, a []any) (any, error) {
 	if !value.Truth(a[0]) {
 		return nil, value.ValueErrorf("no path specified")
@@ -142,7 +102,7 @@ func relPath(c *jinja.Context, a []any) (any, error) {
 		}
 	}
 	parts := func(p string) []string {
-		return strings.FieldsFunc(of(c).absPath(p), func(r rune) bool { return r == '/' })
+		return strings.FieldsFunc(of(c).e.paths.absPath(p), func(r rune) bool { return r == '/' })
 	}
 	from, to := parts(start), parts(p)
 	n := 0
@@ -238,70 +198,6 @@ func joinTrusted(parts ...string) string {
 		return trust.KeepPath(out)
 	}
 	return out
-}
-
-// home is the home directory of a user, of our own for "".
-func (s *Scope) home(name string) (string, bool) {
-	if name == "" {
-		if h, ok := s.e.opt.Getenv("HOME"); ok {
-			return h, true
-		}
-		u, err := user.Current()
-		if err != nil {
-			return "", false
-		}
-		return u.HomeDir, true
-	}
-	u, err := user.Lookup(name)
-	if err != nil {
-		return "", false
-	}
-	return u.HomeDir, true
-}
-
-// expandUser is os.path.expanduser.
-func (s *Scope) expandUser(p string) string {
-	if !strings.HasPrefix(p, "~") {
-		return p
-	}
-	i := strings.IndexByte(p, '/')
-	if i < 0 {
-		i = len(p)
-	}
-	h, ok := s.home(p[1:i])
-	if !ok {
-		return p
-	}
-	if out := strings.TrimRight(h, "/") + p[i:]; out != "" {
-		return out
-	}
-	return "/"
-}
-
-var envPattern = lazyregexp.New(`\$(\w+|\{[^}]*\})`)
-
-// expandVars is os.path.expandvars.
-func (s *Scope) expandVars(p string) string {
-	return envPattern.ReplaceAllStringFunc(p, func(m string) string {
-		name := strings.Trim(m[1:], "{}")
-		if v, ok := s.e.opt.Getenv(name); ok {
-			return v
-		}
-		return m
-	})
-}
-
-// unfrack is ansible-core's unfrackpath without following links: user and
-// variables expanded, made absolute below base.
-func (s *Scope) unfrack(p, base string) string {
-	p = s.expandUser(s.expandVars(p))
-	if !strings.HasPrefix(p, "/") {
-		if base == "" {
-			return s.absPath(p)
-		}
-		p = py.Join(base, p)
-	}
-	return normPath(p)
 }
 
 func fileGlobFilter(c *jinja.Context, a []any) (any, error) {

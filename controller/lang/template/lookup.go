@@ -241,7 +241,7 @@ func (s *Scope) lookup(l *LookupCall) (any, error) {
 		case onError == "ignore":
 			s.sink().Verbose(1, fmt.Sprintf("An error occurred while running the lookup plugin '%s': %s", l.Name, err))
 		case fault != nil && fault.Class == classSyntax: // of the template that it rendered
-			return s.marker(err), nil
+			return errorMarker(err), nil
 		default:
 			return nil, newFault(usererr.Template, classRuntime, "The lookup plugin '"+l.Name+"' failed.", l.C.Pos(), err)
 		}

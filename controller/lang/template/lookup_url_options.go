@@ -80,7 +80,7 @@ func (l *LookupCall) pythonOnly() string {
 // netrcMayApply reports whether the netrc file may have an entry for one of the URLs.
 func (l *LookupCall) netrcMayApply() bool {
 	path, _ := l.Scope.e.opt.Getenv("NETRC")
-	path = l.Scope.unfrack(cmp.Or(path, "~/.netrc"), "")
+	path = l.Scope.e.paths.unfrack(cmp.Or(path, "~/.netrc"), "")
 	data, err := source.Read(l.Scope.ctx.Done(), path, maxFile)
 	if err != nil { // ansible-core also ignores a file that it cannot read
 		return false

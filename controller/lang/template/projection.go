@@ -22,20 +22,20 @@ func (e *Engine) Projection(expression any) any {
 func (s *Scope) project(source *value.Template) (any, error) {
 	prog, err := s.e.program(source, asExpression)
 	if err != nil {
-		return s.marker(asFault(err, source, true)), nil
+		return errorMarker(asFault(err, source, true)), nil
 	}
 	v, err := prog.Render(s.render(source.Pos))
 	if s.ctx.Err() != nil {
 		return nil, s.ctx.Err()
 	}
 	if err != nil {
-		return s.marker(asFault(err, source, true)), nil
+		return errorMarker(asFault(err, source, true)), nil
 	}
 	if u, ok := v.(*value.Undefined); ok && u.Err != nil {
-		return s.marker(asFault(u, source, true)), nil
+		return errorMarker(asFault(u, source, true)), nil
 	}
 	if v == value.Omit && s.depth == 1 { // in a container or another expression, omit is a value
-		return s.marker(omitted(source)), nil
+		return errorMarker(omitted(source)), nil
 	}
 	return v, nil
 }

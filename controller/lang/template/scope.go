@@ -118,7 +118,7 @@ func (s *Scope) Template(t *value.Template) (any, error) {
 	}
 	if r := s.done[t]; r != nil && (!r.volatile || r.epoch == s.state.epoch) {
 		if r.busy {
-			return s.marker(recursionError(t)), nil
+			return errorMarker(recursionError(t)), nil
 		}
 		return s.nested(r), nil
 	}
@@ -126,7 +126,7 @@ func (s *Scope) Template(t *value.Template) (any, error) {
 		s.done = map[templateKey]*rendered{}
 	}
 	if s.depth >= maxNesting {
-		return s.marker(recursionError(t)), nil
+		return errorMarker(recursionError(t)), nil
 	}
 	r := &rendered{busy: true}
 	s.done[t] = r
@@ -179,7 +179,7 @@ func (s *Scope) run(t *value.Template) (any, error) {
 	}
 	prog, err := s.e.program(t, asValue)
 	if err != nil {
-		return s.marker(asFault(err, t, false)), nil
+		return errorMarker(asFault(err, t, false)), nil
 	}
 	v, err := s.settle(prog.Render(s.render(t.Pos)))(t)
 	if err != nil {
@@ -199,7 +199,7 @@ func (s *Scope) settle(v any, err error) func(t *value.Template) (any, error) {
 			if errors.As(err, new(*UnreadableSecret)) {
 				return nil, err
 			}
-			return s.marker(asFault(err, t, false)), nil
+			return errorMarker(asFault(err, t, false)), nil
 		}
 		if u, ok := v.(*value.Undefined); ok && u.Err != nil {
 			e := asFault(u, t, false)
@@ -235,8 +235,8 @@ func volatile(c *jinja.Context) {
 	}
 }
 
-// marker makes an error a value that raises it when it is used.
-func (s *Scope) marker(err error) *value.Undefined {
+// errorMarker makes an error a value that raises it when it is used.
+func errorMarker(err error) *value.Undefined {
 	return &value.Undefined{Hint: err.Error(), Err: err}
 }
 

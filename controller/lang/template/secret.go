@@ -77,7 +77,7 @@ func (s *Scope) decrypt(v *value.Vault) any {
 	}
 	var r any = text
 	if v.Decrypt == nil || err != nil {
-		r = s.marker(vaultError(v, &undecryptable{v, err}))
+		r = errorMarker(vaultError(v, &undecryptable{v, err}))
 	} else {
 		text = trust.KeepDecrypted(text, v.Ciphertext)
 		r = text

@@ -60,7 +60,7 @@ func (s *Scope) watch(v any) any {
 		case "warning":
 			s.sink().Warning(untrusted(text))
 		case "error":
-			return s.marker(untrusted(text))
+			return errorMarker(untrusted(text))
 		}
 	}
 	return v
