@@ -14,7 +14,7 @@ import (
 // "2.22". It is "" for the default, and for a wrong setting, which the run reports.
 func (m *Manager) CoreBehavior(p *Project) (string, error) {
 	s := m.state(p.Name)
-	c := m.config(s, p)
+	c := s.config(p)
 	if c == nil {
 		return "", nil
 	}
@@ -27,7 +27,7 @@ func (m *Manager) CoreBehavior(p *Project) (string, error) {
 		defer cancel()
 		cmd := s.command(ctx, m.Program, "version")
 		var out output
-		cmd.Dir, cmd.Env, cmd.Stdout = p.Path, append(m.Environ(s.name), m.ansibleEnviron(s, p, "")...), &out
+		cmd.Dir, cmd.Env, cmd.Stdout = p.Path, append(s.environ(), s.ansibleEnviron(p, "")...), &out
 		if err := cmd.Run(); err != nil {
 			return "", fmt.Errorf("finding the version of ansible-core: %w", err)
 		}

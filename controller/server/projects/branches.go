@@ -26,8 +26,9 @@ const (
 
 // Branches returns the commits of the installed requirements that follow a branch.
 func (m *Manager) Branches(p *Project) string {
-	base, _ := m.requirementsBase(p) // RunEnviron reports the error
-	text, _ := m.state(p.Name).branches(base)
+	s := m.state(p.Name)
+	base, _ := s.requirementsBase(p) // RunEnviron reports the error
+	text, _ := s.branches(base)
 	return text
 }
 
@@ -40,19 +41,19 @@ func (p *Project) WithBranches(branches string) *Project {
 }
 
 // branches returns the branches of the current installation, and whether they were ever looked up.
-func (s *state) branches(base string) (text string, known bool) {
+func (w *workspace) branches(base string) (text string, known bool) {
 	if base == "" {
 		return "", false
 	}
 	var b []byte
-	err := s.user.Do(func() (err error) { b, err = readRequirements(base + branchesSuffix); return err })
+	err := w.user.Do(func() (err error) { b, err = readRequirements(base + branchesSuffix); return err })
 	return string(b), err == nil
 }
 
 // remoteBranches asks the git hosts where the branches are now.
-func (m *Manager) remoteBranches(ctx context.Context, s *state, p *Project, base string) (string, error) {
+func (w *workspace) remoteBranches(ctx context.Context, p *Project, base string) (string, error) {
 	var sources []gitSource
-	_ = s.user.Do(func() error {
+	_ = w.user.Do(func() error {
 		for _, name := range p.requirements {
 			if !strings.HasSuffix(name, ".txt") {
 				sources = append(sources, gitSources(p.Path, filepath.Join(p.Path, name))...)
@@ -63,14 +64,14 @@ func (m *Manager) remoteBranches(ctx context.Context, s *state, p *Project, base
 	if len(sources) > maxGitSources {
 		return "", fmt.Errorf("more than %d requirements are in git", maxGitSources)
 	}
-	installed, known := s.branches(base)
+	installed, known := w.branches(base)
 	var lines []string
 	for i, g := range sources {
 		fixed := commitForm.MatchString(g.version) || known && !strings.Contains("\n"+installed, "\n"+g.String()+" ")
 		if fixed || slices.Contains(sources[:i], g) {
 			continue
 		}
-		commit, err := m.branchHead(ctx, s, p, g)
+		commit, err := w.branchHead(ctx, p, g)
 		if known && commit == "" && err == nil {
 			err = errors.New("the branch does not exist")
 		}
@@ -89,16 +90,16 @@ func (m *Manager) RemoteBranches(ctx context.Context, p *Project) (string, error
 	s := m.state(p.Name)
 	ctx, cancel := s.whileCurrent(ctx)
 	defer cancel()
-	base, err := m.requirementsBase(p)
+	base, err := s.requirementsBase(p)
 	text := ""
 	if base != "" && err == nil {
-		text, err = m.remoteBranches(ctx, s, p, base)
+		text, err = s.remoteBranches(ctx, p, base)
 	}
 	return text, refError(settings.Ref(p.Ref), err)
 }
 
 // branchHead returns the commit of a source, or "" if its version is not a branch.
-func (m *Manager) branchHead(ctx context.Context, s *state, p *Project, g gitSource) (string, error) {
+func (w *workspace) branchHead(ctx context.Context, p *Project, g gitSource) (string, error) {
 	ctx, cancel := context.WithTimeoutCause(ctx, lsRemoteTimeout, fmt.Errorf("timed out after %s", lsRemoteTimeout))
 	defer cancel()
 	ref := g.version
@@ -106,9 +107,9 @@ func (m *Manager) branchHead(ctx context.Context, s *state, p *Project, g gitSou
 		ref = "refs/heads/" + strings.TrimPrefix(ref, "origin/")
 	}
 	var out string
-	err := s.withLogin(func(login bool) (err error) {
+	err := w.withLogin(func(login bool) (err error) {
 		// In "/", the configuration of a repository around the project does not apply, as for a clone.
-		out, err = m.download(ctx, s, p, login, "git", "-C", "/", "ls-remote", "--", g.url, ref)
+		out, err = w.download(ctx, p, login, "git", "-C", "/", "ls-remote", "--", g.url, ref)
 		return err
 	})
 	for line := range strings.Lines(out) {
@@ -120,46 +121,46 @@ func (m *Manager) branchHead(ctx context.Context, s *state, p *Project, g gitSou
 }
 
 // setBranches makes an installation the current one, and tells the other servers.
-func (m *Manager) setBranches(ctx context.Context, s *state, base, text string) error {
-	if old, known := s.branches(base); !known || old != text {
+func (w *workspace) setBranches(ctx context.Context, base, text string) error {
+	if old, known := w.branches(base); !known || old != text {
 		path := base + branchesSuffix
-		err := s.user.Do(func() error {
+		err := w.user.Do(func() error {
 			if err := os.WriteFile(path+".new", []byte(text), 0o600); err != nil {
 				return err
 			}
 			return os.Rename(path+".new", path)
 		})
-		if m.Changed(); err != nil {
+		if w.Changed(); err != nil {
 			return err
 		}
 	}
-	if differs, err := m.branchesDiffer(ctx, s, base, false); !differs || err != nil {
+	if differs, err := w.branchesDiffer(ctx, base, false); !differs || err != nil {
 		return err
 	}
-	defer m.DB.NotifyOthers(topic)
-	return m.DB.Update(ctx, func(tx *store.Tx) error { return tx.SetProjectCommit(ctx, s.branchesKey(base), text) })
+	defer w.DB.NotifyOthers(topic)
+	return w.DB.Update(ctx, func(tx *store.Tx) error { return tx.SetProjectCommit(ctx, w.branchesKey(base), text) })
 }
 
-func (s *state) branchesKey(base string) string { return s.source + " " + filepath.Base(base) }
+func (w *workspace) branchesKey(base string) string { return w.source + " " + filepath.Base(base) }
 
 // branchesDiffer reports whether a shared database has other branches than this server.
-func (m *Manager) branchesDiffer(ctx context.Context, s *state, base string, ifStored bool) (bool, error) {
-	if base == "" || !m.DB.Shared() {
+func (w *workspace) branchesDiffer(ctx context.Context, base string, ifStored bool) (bool, error) {
+	if base == "" || !w.DB.Shared() {
 		return false, nil
 	}
-	stored, err := m.DB.ProjectCommit(ctx, s.branchesKey(base))
-	local, _ := s.branches(base)
+	stored, err := w.DB.ProjectCommit(ctx, w.branchesKey(base))
+	local, _ := w.branches(base)
 	return err == nil && stored != local && (stored != "" || !ifStored), err
 }
 
 // behindBranches reports whether another server has installed other commits of the requirements.
 // It then schedules a sync, unless a failed one is being retried.
-func (m *Manager) behindBranches(ctx context.Context, s *state) (bool, error) {
-	if !m.DB.Shared() || s.userErr != nil {
+func (s *state) behindBranches(ctx context.Context) (bool, error) {
+	if !s.DB.Shared() || s.userErr != nil {
 		return false, nil
 	}
-	base, _ := m.requirementsBase(m.Get(s.name)) // the sync reports the error
-	behind, err := m.branchesDiffer(ctx, s, base, true)
+	base, _ := s.requirementsBase(s.get()) // the sync reports the error
+	behind, err := s.branchesDiffer(ctx, base, true)
 	s.mu.Lock()
 	due := behind && s.retries == 0 && time.Until(s.due) > firstRetry
 	s.mu.Unlock()

@@ -32,48 +32,48 @@ const (
 var commitForm = lazyregexp.New(`^[0-9a-f]{40,64}$`)
 
 // linkedCommit returns the commit of the current checkout, or "".
-func (m *Manager) linkedCommit(s *state) (commit string) {
-	link := filepath.Join(m.directory(s), current)
-	_ = s.user.Do(func() (err error) { commit, err = os.Readlink(link); return err }) // there is none yet
-	if source, _ := m.readOrigin(s); source != "" && source != s.source || !commitForm.MatchString(commit) || !s.user.Exists(link) {
+func (w *workspace) linkedCommit() (commit string) {
+	link := filepath.Join(w.directory(), current)
+	_ = w.user.Do(func() (err error) { commit, err = os.Readlink(link); return err }) // there is none yet
+	if source, _ := w.readOrigin(); source != "" && source != w.source || !commitForm.MatchString(commit) || !w.user.Exists(link) {
 		return ""
 	}
 	return commit
 }
 
-func (s *state) remove(path string) error {
-	return s.user.Do(func() error { return os.RemoveAll(path) })
+func (w *workspace) remove(path string) error {
+	return w.user.Do(func() error { return os.RemoveAll(path) })
 }
 
 // checkout returns the content of a commit, which it checks out if necessary.
-func (m *Manager) checkout(ctx context.Context, s *state, commit string) (*Project, error) {
-	created, err := m.checkoutInto(ctx, s, m.directory(s), commit)
+func (w *workspace) checkout(ctx context.Context, commit string) (*Project, error) {
+	created, err := w.checkoutInto(ctx, w.directory(), commit)
 	if err != nil {
 		return nil, err
 	}
 	if created {
-		m.prune(ctx, s, commit)
+		w.prune(ctx, commit)
 	}
-	return m.readCommit(s, commit), nil
+	return w.readCommit(commit), nil
 }
 
 // checkoutInto creates the checkout parent/COMMIT unless it exists.
-func (m *Manager) checkoutInto(ctx context.Context, s *state, parent, commit string) (created bool, err error) {
+func (w *workspace) checkoutInto(ctx context.Context, parent, commit string) (created bool, err error) {
 	if !commitForm.MatchString(commit) {
 		return false, fmt.Errorf("%q is not a commit", commit)
 	}
-	s.locks.files.Lock()
-	defer s.locks.files.Unlock()
-	dir, url := filepath.Join(parent, commit), parseRemote(s.Git).url
-	if s.user.Exists(dir) {
+	w.locks.files.Lock()
+	defer w.locks.files.Unlock()
+	dir, url := filepath.Join(parent, commit), parseRemote(w.Git).url
+	if w.user.Exists(dir) {
 		return false, nil
 	}
-	fresh := filepath.Join(m.directory(s), "checkout.new")
-	if err := s.remove(fresh); err != nil {
+	fresh := filepath.Join(w.directory(), "checkout.new")
+	if err := w.remove(fresh); err != nil {
 		return false, err
 	}
-	if _, err := m.git(ctx, s, "-C", mirror, "cat-file", "-e", commit); err != nil { // a force push has left it on no branch
-		if _, err := m.git(ctx, s, "-C", mirror, "fetch", "--quiet", "--", url, commit); err != nil {
+	if _, err := w.git(ctx, "-C", mirror, "cat-file", "-e", commit); err != nil { // a force push has left it on no branch
+		if _, err := w.git(ctx, "-C", mirror, "fetch", "--quiet", "--", url, commit); err != nil {
 			return false, err
 		}
 	}
@@ -83,19 +83,19 @@ func (m *Manager) checkoutInto(ctx context.Context, s *state, parent, commit str
 		{"-C", fresh, "checkout", "--quiet", "--detach", commit},
 		{"-C", fresh, "submodule", "--quiet", "update", "--init", "--recursive"},
 	} {
-		if _, err := m.git(ctx, s, args...); err != nil {
+		if _, err := w.git(ctx, args...); err != nil {
 			return false, err
 		}
 	}
-	return true, s.user.Do(func() error { return cmp.Or(os.MkdirAll(parent, 0o700), os.Rename(fresh, dir)) })
+	return true, w.user.Do(func() error { return cmp.Or(os.MkdirAll(parent, 0o700), os.Rename(fresh, dir)) })
 }
 
 // activate makes a checkout the one that runs use.
-func (m *Manager) activate(s *state, p *Project) error {
-	if m.linkedCommit(s) == p.Commit && m.get(s).Commit == p.Commit {
+func (s *state) activate(p *Project) error {
+	if s.linkedCommit() == p.Commit && s.get().Commit == p.Commit {
 		return nil
 	}
-	link := filepath.Join(m.directory(s), current)
+	link := filepath.Join(s.directory(), current)
 	err := s.user.Do(func() error {
 		return cmp.Or(os.RemoveAll(link+".new"), os.Symlink(p.Commit, link+".new"), os.Rename(link+".new", link))
 	})
@@ -103,7 +103,7 @@ func (m *Manager) activate(s *state, p *Project) error {
 		return err
 	}
 	s.setCurrent(p)
-	m.Changed()
+	s.Changed()
 	return nil
 }
 
@@ -125,16 +125,16 @@ func (s *state) change(modify func(*Project)) {
 }
 
 // prune removes old checkouts that no open request names. What it cannot remove stays until the next time.
-func (m *Manager) prune(ctx context.Context, s *state, newest string) {
-	top, used := m.directory(s), []string{newest, m.linkedCommit(s)}
-	open, err := m.DB.OpenRequests(ctx)
+func (w *workspace) prune(ctx context.Context, newest string) {
+	top, used := w.directory(), []string{newest, w.linkedCommit()}
+	open, err := w.DB.OpenRequests(ctx)
 	if err != nil {
 		return
 	}
 	for _, q := range open {
 		used = append(used, q.Content.Commit, q.Content.Base)
 	}
-	_ = s.user.Do(func() error {
+	_ = w.user.Do(func() error {
 		entries, err := os.ReadDir(top)
 		var unused []fs.FileInfo
 		for _, e := range entries {
@@ -153,15 +153,15 @@ func (m *Manager) prune(ctx context.Context, s *state, newest string) {
 }
 
 // lfsPointers returns an error if a checkout has Git LFS pointers in place of the files' contents.
-func (m *Manager) lfsPointers(ctx context.Context, s *state, p *Project) error {
+func (w *workspace) lfsPointers(ctx context.Context, p *Project) error {
 	dirs := []string{"."}
-	if s.user.Exists(filepath.Join(p.root, ".gitmodules")) {
-		out, _ := m.git(ctx, s, "-C", p.root, "submodule", "--quiet", "foreach", "--recursive", `printf '%s\0' "$displaypath"`) // it worked for the checkout
+	if w.user.Exists(filepath.Join(p.root, ".gitmodules")) {
+		out, _ := w.git(ctx, "-C", p.root, "submodule", "--quiet", "foreach", "--recursive", `printf '%s\0' "$displaypath"`) // it worked for the checkout
 		dirs = append(dirs, splitNames(out)...)
 	}
 	var files []string
 	for _, dir := range dirs {
-		out, _ := m.git(ctx, s, "-C", filepath.Join(p.root, dir), "grep", "-z", "-l", "-I", "-F", // it fails if nothing matches
+		out, _ := w.git(ctx, "-C", filepath.Join(p.root, dir), "grep", "-z", "-l", "-I", "-F", // it fails if nothing matches
 			"-e", "version https://git-lfs.github.com/spec/v1", "--", ":(attr:filter=lfs)")
 		for _, name := range splitNames(out) {
 			files = append(files, filepath.Join(dir, name))

@@ -45,7 +45,7 @@ func (m *Manager) Commits(ctx context.Context, project string, hashes ...string)
 	if now := m.Now(); now.After(c.expires) {
 		c.missing, c.expires = map[string]bool{}, now.Add(time.Minute)
 		if s.Path != "" {
-			c.origin = strings.TrimSpace(m.readGit(ctx, s, "config", "--get", "remote.origin.url"))
+			c.origin = strings.TrimSpace(s.readGit(ctx, "config", "--get", "remote.origin.url"))
 		}
 	}
 	var wanted []string
@@ -56,7 +56,7 @@ func (m *Manager) Commits(ctx context.Context, project string, hashes ...string)
 	}
 	for ; len(wanted) > 0; wanted = wanted[min(commitBatch, len(wanted)):] {
 		args := append([]string{"log", "--no-walk", "--ignore-missing", "--no-show-signature", record.CommitFormat}, wanted[:min(commitBatch, len(wanted))]...)
-		for line := range strings.Lines(m.readGit(ctx, s, append(args, "--")...)) {
+		for line := range strings.Lines(s.readGit(ctx, append(args, "--")...)) {
 			hash, author, subject := record.ParseCommit(line)
 			c.found[hash] = model.Commit{Subject: subject, Author: author}
 		}
@@ -69,13 +69,13 @@ func (m *Manager) Commits(ctx context.Context, project string, hashes ...string)
 }
 
 // readGit returns the output of a git command that reads the project's repository, or "" if it fails.
-func (m *Manager) readGit(ctx context.Context, s *state, args ...string) string {
-	if s.Path == "" && s.Git == "" || s.userErr != nil {
+func (w *workspace) readGit(ctx context.Context, args ...string) string {
+	if w.Path == "" && w.Git == "" || w.userErr != nil {
 		return ""
 	}
-	cmd := s.command(ctx, "git", append([]string{"-C", cmp.Or(s.Path, filepath.Join(m.directory(s), mirror))}, args...)...)
+	cmd := w.command(ctx, "git", append([]string{"-C", cmp.Or(w.Path, filepath.Join(w.directory(), mirror))}, args...)...)
 	var out output
-	cmd.Dir, cmd.Env, cmd.Stdout = "/", append(m.Environ(s.name), "GIT_NO_LAZY_FETCH=1", "GIT_ALLOW_PROTOCOL=none"), &out
+	cmd.Dir, cmd.Env, cmd.Stdout = "/", append(w.environ(), "GIT_NO_LAZY_FETCH=1", "GIT_ALLOW_PROTOCOL=none"), &out
 	if cmd.Run() != nil {
 		return ""
 	}

@@ -34,7 +34,7 @@ func (m *Manager) At(current *Project, commit string) (*Project, error) {
 		return current, nil
 	}
 	if s := m.state(current.Name); s.Git != "" && commitForm.MatchString(commit) {
-		if p := m.readCommit(s, commit); len(p.Errors) == 0 {
+		if p := s.readCommit(commit); len(p.Errors) == 0 {
 			return p, nil
 		}
 	}
@@ -55,7 +55,7 @@ func (m *Manager) Content(p *Project) (c model.Content, newest string, err error
 	cached := *cmp.Or(s.digests.Load(), new(map[fileid.ID][]byte))
 	digests, sum := map[fileid.ID][]byte{}, sha256.New()
 	err = s.user.Do(func() error {
-		w.outputs = m.outputs(p)
+		w.outputs = s.outputs(p)
 		if err := w.visit("."); err != nil {
 			return err
 		}
@@ -77,9 +77,9 @@ func (m *Manager) Content(p *Project) (c model.Content, newest string, err error
 }
 
 // outputs returns the paths, relative to the project, that the server or Ansible's settings write to.
-func (m *Manager) outputs(p *Project) (paths []string) {
+func (w *workspace) outputs(p *Project) (paths []string) {
 	c := config.Salvage(config.Source{Getenv: func(string) (string, bool) { return "", false }, Dir: p.Path})
-	written := []string{m.Dir, m.StateDir(p.Name)}
+	written := []string{w.Dir, w.stateDir()}
 	for _, setting := range []string{"DEFAULT_LOG_PATH", "CACHE_PLUGIN_CONNECTION", "DEFAULT_LOCAL_TMP"} {
 		written = append(written, c.String(setting))
 	}

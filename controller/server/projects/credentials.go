@@ -14,24 +14,24 @@ import (
 
 // credentials returns the variables that give git the project's key and token, also when another
 // program starts it. hidden has the passwords that its output may repeat.
-func (m *Manager) credentials(ctx context.Context, s *state, files *osuser.Files) (env []string, hidden *record.Secrets, err error) {
-	r, hidden := parseRemote(s.Git), &record.Secrets{Masker: masking.New()}
-	hidden.AddEnviron(m.secrets.Environ())
-	if s.Key != "" && r.ssh != "" {
-		key, err := m.Secret(ctx, s.name, s.Key)
+func (w *workspace) credentials(ctx context.Context, files *osuser.Files) (env []string, hidden *record.Secrets, err error) {
+	r, hidden := parseRemote(w.Git), &record.Secrets{Masker: masking.New()}
+	hidden.AddEnviron(w.secrets.Environ())
+	if w.Key != "" && r.ssh != "" {
+		key, err := w.Secret(ctx, w.name, w.Key)
 		if err != nil {
 			return nil, nil, err
 		}
 		files.Share("VOLANT_GIT_KEY", key+"\n")
 		env = append(env, "VOLANT_GIT_HOST="+r.ssh, "GIT_SSH_COMMAND="+sshCommand, "GIT_SSH_VARIANT=ssh")
 	}
-	if s.Token != "" && r.password == "" {
-		if r.password, err = m.Secret(ctx, s.name, s.Token); err != nil {
+	if w.Token != "" && r.password == "" {
+		if r.password, err = w.Secret(ctx, w.name, w.Token); err != nil {
 			return nil, nil, err
 		}
 	}
 	if r.password != "" && r.origin != "" {
-		user := cmp.Or(s.Username, r.user, "oauth2")
+		user := cmp.Or(w.Username, r.user, "oauth2")
 		if strings.ContainsAny(user+r.password, "\r\n\x00") {
 			return nil, nil, errors.New("the token or its user name has more than one line")
 		}
@@ -47,9 +47,9 @@ func (m *Manager) credentials(ctx context.Context, s *state, files *osuser.Files
 
 // withLogin calls fetch with the project's credentials and, if that fails, without them. A deploy key
 // or token may open only the project's repository, and the user's own credentials the others.
-func (s *state) withLogin(fetch func(login bool) error) error {
+func (w *workspace) withLogin(fetch func(login bool) error) error {
 	err := fetch(true)
-	if err != nil && s.Key+s.Token+parseRemote(s.Git).password != "" && fetch(false) == nil {
+	if err != nil && w.Key+w.Token+parseRemote(w.Git).password != "" && fetch(false) == nil {
 		return nil
 	}
 	return err
@@ -57,18 +57,18 @@ func (s *state) withLogin(fetch func(login bool) error) error {
 
 // download runs a program that fetches requirements, and returns its output. With login, it has
 // the project's credentials.
-func (m *Manager) download(ctx context.Context, s *state, p *Project, login bool, program string, args ...string) (string, error) {
-	files := &osuser.Files{User: s.user}
-	credentials, hidden, err := m.credentials(ctx, s, files)
+func (w *workspace) download(ctx context.Context, p *Project, login bool, program string, args ...string) (string, error) {
+	files := &osuser.Files{User: w.user}
+	credentials, hidden, err := w.credentials(ctx, files)
 	if err != nil {
 		return "", err
 	}
 	if !login {
-		files, credentials = &osuser.Files{User: s.user}, nil
+		files, credentials = &osuser.Files{User: w.user}, nil
 	}
 	var out output
-	cmd := s.command(ctx, program, args...)
-	cmd.Dir, cmd.Env, cmd.Stdout, cmd.Stderr = p.Path, append(m.installEnviron(s, p), credentials...), &out, &out
+	cmd := w.command(ctx, program, args...)
+	cmd.Dir, cmd.Env, cmd.Stdout, cmd.Stderr = p.Path, append(w.installEnviron(p), credentials...), &out, &out
 	if err = files.Start(cmd); err == nil {
 		err = cmd.Wait()
 	}

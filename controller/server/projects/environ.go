@@ -30,21 +30,23 @@ const (
 )
 
 // Environ returns the environment of the programs that the server starts for a project.
-func (m *Manager) Environ(project string) []string {
-	out := []string{"VOLANT_STATE_DIR=" + m.StateDir(project)}
-	for _, kv := range m.secrets.Environ() {
+func (m *Manager) Environ(project string) []string { return m.state(project).environ() }
+
+func (w *workspace) environ() []string {
+	out := []string{"VOLANT_STATE_DIR=" + w.stateDir()}
+	for _, kv := range w.secrets.Environ() {
 		if name, _, _ := strings.Cut(kv, "="); slices.Contains(passed, name) {
 			out = append(out, kv)
 		}
 	}
-	return m.state(project).user.Environ(out)
+	return w.user.Environ(out)
 }
 
 // installEnviron returns the environment of the programs that fetch requirements.
-func (m *Manager) installEnviron(s *state, p *Project) []string {
-	out := slices.Concat(m.Environ(s.name), m.ansibleEnviron(s, p, ""), []string{"GIT_TERMINAL_PROMPT=0"})
+func (w *workspace) installEnviron(p *Project) []string {
+	out := slices.Concat(w.environ(), w.ansibleEnviron(p, ""), []string{"GIT_TERMINAL_PROMPT=0"})
 	for _, name := range passedToInstall {
-		if value := m.getenv(name); value != "" {
+		if value := w.getenv(name); value != "" {
 			out = append(out, name+"="+value)
 		}
 	}
@@ -52,8 +54,8 @@ func (m *Manager) installEnviron(s *state, p *Project) []string {
 }
 
 // getenv returns a variable of the server's environment, unless it is a secret.
-func (m *Manager) getenv(name string) string {
-	value, _ := lookup(m.secrets.Environ(), name)
+func (s *services) getenv(name string) string {
+	value, _ := lookup(s.secrets.Environ(), name)
 	return value
 }
 
@@ -69,7 +71,7 @@ func lookup(environ []string, name string) (string, bool) {
 // RunEnviron returns the variables that a run needs in addition to Environ.
 func (m *Manager) RunEnviron(p *Project) ([]string, error) {
 	s := m.state(p.Name)
-	dir, err := m.requirementsDir(p)
+	dir, err := s.requirementsDir(p)
 	if dir != "" && err == nil {
 		now := time.Now() // the time of last use keeps them from being removed
 		if s.user.Do(func() error { return os.Chtimes(dir, now, now) }) != nil {
@@ -79,15 +81,15 @@ func (m *Manager) RunEnviron(p *Project) ([]string, error) {
 	if err != nil {
 		return nil, userError("The project's requirements are not installed. %s", err)
 	}
-	return m.ansibleEnviron(s, p, dir), nil
+	return s.ansibleEnviron(p, dir), nil
 }
 
 // config returns the settings of a project, or nil if the server cannot run as its user.
-func (m *Manager) config(s *state, p *Project) *config.Config {
-	environ := m.Environ(s.name)
+func (w *workspace) config(p *Project) *config.Config {
+	environ := w.environ()
 	home, _ := lookup(environ, "HOME")
 	var c *config.Config
-	_ = s.user.Do(func() error {
+	_ = w.user.Do(func() error {
 		c = config.Salvage(config.Source{Getenv: func(name string) (string, bool) { return lookup(environ, name) }, Dir: p.Path, Home: home})
 		return nil
 	})
@@ -97,18 +99,18 @@ func (m *Manager) config(s *state, p *Project) *config.Config {
 // ansibleEnviron returns the variables that select ansible-core, collections and roles. Variables
 // override ansible.cfg, so each path has the installed requirements, then what the project
 // configures, then the server's own path, and then the defaults.
-func (m *Manager) ansibleEnviron(s *state, p *Project, requirements string) (out []string) {
-	c := m.config(s, p)
+func (w *workspace) ansibleEnviron(p *Project, requirements string) (out []string) {
+	c := w.config(p)
 	if c == nil { // the server cannot run as the user, which the start of the program reports
 		return nil
 	}
 	for _, name := range []string{ansibleCore, coreBehavior} {
-		if value := m.getenv(name); value != "" && !c.IsSet(name) {
+		if value := w.getenv(name); value != "" && !c.IsSet(name) {
 			out = append(out, name+"="+value)
 		}
 	}
 	for _, v := range []struct{ name, setting, dir string }{{collectionsPath, "COLLECTIONS_PATHS", "collections"}, {"ANSIBLE_ROLES_PATH", "DEFAULT_ROLES_PATH", "roles"}} {
-		server := filepath.SplitList(m.getenv(v.name))
+		server := filepath.SplitList(w.getenv(v.name))
 		if len(server) == 0 && requirements == "" {
 			continue
 		}
@@ -128,8 +130,8 @@ func (m *Manager) ansibleEnviron(s *state, p *Project, requirements string) (out
 }
 
 // Secret returns a secret that the project may use.
-func (m *Manager) Secret(ctx context.Context, project, name string) (string, error) {
-	text, err := m.secrets.Read(ctx, project, name)
+func (s *services) Secret(ctx context.Context, project, name string) (string, error) {
+	text, err := s.secrets.Read(ctx, project, name)
 	if errors.Is(err, secrets.ErrUnknown) {
 		return "", userError("The project %s has no secret %s. Grant it to the project under secrets in server.yml, or with volant serve secret set.", project, name)
 	}
@@ -137,25 +139,25 @@ func (m *Manager) Secret(ctx context.Context, project, name string) (string, err
 }
 
 // SecretFile is Secret for the content of a file; see secrets.Store.File.
-func (m *Manager) SecretFile(ctx context.Context, project, name string) (string, error) {
-	content, err := m.secrets.File(ctx, project, name)
+func (s *services) SecretFile(ctx context.Context, project, name string) (string, error) {
+	content, err := s.secrets.File(ctx, project, name)
 	if errors.Is(err, secrets.ErrUnknown) {
-		_, err = m.Secret(ctx, project, name) // for its message
+		_, err = s.Secret(ctx, project, name) // for its message
 	}
 	return content, err
 }
 
 // VaultPasswords is Secret for a vault password, which may have two forms; see
 // secrets.Store.VaultPasswords.
-func (m *Manager) VaultPasswords(ctx context.Context, project, name string) ([]string, error) {
-	passwords, err := m.secrets.VaultPasswords(ctx, project, name)
+func (s *services) VaultPasswords(ctx context.Context, project, name string) ([]string, error) {
+	passwords, err := s.secrets.VaultPasswords(ctx, project, name)
 	if errors.Is(err, secrets.ErrUnknown) {
-		_, err = m.Secret(ctx, project, name) // for its message
+		_, err = s.Secret(ctx, project, name) // for its message
 	}
 	return passwords, err
 }
 
 // OwnSecret returns a secret that the settings name for the server itself.
-func (m *Manager) OwnSecret(ctx context.Context, name string) (string, error) {
-	return m.secrets.Own(ctx, name)
+func (s *services) OwnSecret(ctx context.Context, name string) (string, error) {
+	return s.secrets.Own(ctx, name)
 }

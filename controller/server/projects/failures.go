@@ -62,7 +62,7 @@ func (s *state) setErrors(r results) {
 // Failures returns the current failures of this server's projects and their jobs.
 func (m *Manager) Failures(ctx context.Context) ([]model.Failure, error) {
 	for _, s := range m.allStates() {
-		m.checkDirectory(ctx, s)
+		s.checkDirectory(ctx)
 	}
 	all, err := m.DB.Failures(ctx)
 	return slices.DeleteFunc(all, func(f model.Failure) bool {
@@ -77,13 +77,13 @@ func projectFailures(ctx context.Context, db store.Reader, s *state) ([]model.Fa
 }
 
 // checkDirectory records the errors of a directory project if it has changed.
-func (m *Manager) checkDirectory(ctx context.Context, s *state) {
+func (s *state) checkDirectory(ctx context.Context) {
 	if s.Git != "" {
 		return
 	}
 	s.recording.Lock()
 	defer s.recording.Unlock()
-	p := m.get(s)
+	p := s.get()
 	if p == s.recorded {
 		return
 	}
@@ -95,28 +95,28 @@ func (m *Manager) checkDirectory(ctx context.Context, s *state) {
 		r.set(kind, "", nil)
 	}
 	r.set(model.FailureConfiguration, "", err)
-	if _, err := m.recordLocked(ctx, s, p, "", r); err == nil { // otherwise the next check tries again
+	if _, err := s.recordLocked(ctx, p, "", r); err == nil { // otherwise the next check tries again
 		s.recorded = p
-		m.Changed()
+		s.Changed()
 	}
 }
 
 // record stores the results of a sync that ended at commit, and returns the project's failures on all servers.
-func (m *Manager) record(ctx context.Context, s *state, commit string, r results) ([]model.Failure, error) {
+func (s *state) record(ctx context.Context, commit string, r results) ([]model.Failure, error) {
 	s.recording.Lock()
 	defer s.recording.Unlock()
-	p := m.get(s)
-	failures, err := m.recordLocked(ctx, s, p, commit, r)
+	p := s.get()
+	failures, err := s.recordLocked(ctx, p, commit, r)
 	if err == nil && s.Git != "" {
 		s.recorded = p
 	}
 	return failures, err
 }
 
-func (m *Manager) recordLocked(ctx context.Context, s *state, p *Project, commit string, r results) (after []model.Failure, err error) {
-	m.logResults(s, r)
+func (s *state) recordLocked(ctx context.Context, p *Project, commit string, r results) (after []model.Failure, err error) {
+	s.logResults(r)
 	var before []model.Failure
-	err = m.DB.Update(ctx, func(tx *store.Tx) error {
+	err = s.DB.Update(ctx, func(tx *store.Tx) error {
 		if stored, err := tx.ProjectCommit(ctx, s.source); err != nil || s.Git != "" && stored != commit {
 			return cmp.Or(err, errMoved)
 		}
@@ -124,8 +124,8 @@ func (m *Manager) recordLocked(ctx context.Context, s *state, p *Project, commit
 			return err
 		}
 		for _, f := range r {
-			f.Project, f.Since = s.name, m.Now()
-			if err := tx.SetFailure(ctx, m.Server, f); err != nil {
+			f.Project, f.Since = s.name, s.Now()
+			if err := tx.SetFailure(ctx, s.Server, f); err != nil {
 				return err
 			}
 		}
@@ -138,22 +138,22 @@ func (m *Manager) recordLocked(ctx context.Context, s *state, p *Project, commit
 		return err
 	})
 	if err == nil && !slices.Equal(before, after) {
-		m.Changed()
-		m.DB.NotifyOthers(topic)
+		s.Changed()
+		s.DB.NotifyOthers(topic)
 	}
 	return after, err
 }
 
 // logResults logs each failure once for each commit, and its end.
-func (m *Manager) logResults(s *state, r results) {
+func (s *state) logResults(r results) {
 	for kind, f := range r {
 		commit, failing := s.logged[kind]
 		switch {
 		case f.Message != "" && (!failing || commit != f.Commit):
-			m.Log.Error("A project has a failure", "project", s.name, "kind", kind, "commit", f.Commit, "error", f.Message)
+			s.Log.Error("A project has a failure", "project", s.name, "kind", kind, "commit", f.Commit, "error", f.Message)
 			s.logged[kind] = f.Commit
 		case f.Message == "" && failing:
-			m.Log.Info("A project has recovered from a failure", "project", s.name, "kind", kind)
+			s.Log.Info("A project has recovered from a failure", "project", s.name, "kind", kind)
 			delete(s.logged, kind)
 		}
 	}

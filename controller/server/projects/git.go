@@ -75,15 +75,15 @@ const sshCommand = `f() {
 }; f`
 
 // git runs git in the project's directory, with its key and token, and returns the output.
-func (m *Manager) git(ctx context.Context, s *state, args ...string) (string, error) {
+func (w *workspace) git(ctx context.Context, args ...string) (string, error) {
 	ctx, cancel := context.WithTimeoutCause(ctx, gitTimeout, fmt.Errorf("timed out after %s", gitTimeout))
 	defer cancel()
-	files := &osuser.Files{User: s.user}
-	credentials, hidden, err := m.credentials(ctx, s, files)
+	files := &osuser.Files{User: w.user}
+	credentials, hidden, err := w.credentials(ctx, files)
 	if err != nil {
 		return "", err
 	}
-	env := append(m.Environ(s.name), "GIT_TERMINAL_PROMPT=0", "GIT_ASKPASS=/bin/false", "SSH_ASKPASS=/bin/false", "LC_ALL=C",
+	env := append(w.environ(), "GIT_TERMINAL_PROMPT=0", "GIT_ASKPASS=/bin/false", "SSH_ASKPASS=/bin/false", "LC_ALL=C",
 		"GIT_SSH_COMMAND="+sshCommand, "GIT_SSH_VARIANT=ssh")
 	config := []string{
 		"protocol.ext.allow=never", "core.hooksPath=/dev/null", "advice.detachedHead=false", "http.lowSpeedLimit=1", "http.lowSpeedTime=120",
@@ -95,9 +95,9 @@ func (m *Manager) git(ctx context.Context, s *state, args ...string) (string, er
 	for _, c := range config {
 		options = append(options, "-c", c)
 	}
-	cmd := s.command(ctx, "git", append(options, args...)...)
+	cmd := w.command(ctx, "git", append(options, args...)...)
 	var out, stderr output
-	cmd.Dir, cmd.Env, cmd.Stdout, cmd.Stderr = m.directory(s), append(env, credentials...), &out, &stderr
+	cmd.Dir, cmd.Env, cmd.Stdout, cmd.Stderr = w.directory(), append(env, credentials...), &out, &stderr
 	err = files.Start(cmd)
 	if err == nil {
 		err = cmd.Wait()
@@ -110,11 +110,11 @@ func (m *Manager) git(ctx context.Context, s *state, args ...string) (string, er
 }
 
 // command returns a command that runs as the project's user. The end of ctx also ends its children.
-func (s *state) command(ctx context.Context, program string, args ...string) *exec.Cmd {
+func (w *workspace) command(ctx context.Context, program string, args ...string) *exec.Cmd {
 	cmd := exec.CommandContext(ctx, program, args...)
 	cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true}
-	s.user.Prepare(cmd)
-	cmd.Cancel = func() error { return s.user.Signal(-cmd.Process.Pid, syscall.SIGTERM) } // git removes its lock files
+	w.user.Prepare(cmd)
+	cmd.Cancel = func() error { return w.user.Signal(-cmd.Process.Pid, syscall.SIGTERM) } // git removes its lock files
 	cmd.WaitDelay = time.Second
 	return cmd
 }

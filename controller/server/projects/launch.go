@@ -38,31 +38,31 @@ type launch struct {
 }
 
 // allowedRef returns a ref if launch_refs allows one of its full names.
-func (s *state) allowedRef(text string) (ref settings.Ref, err error) {
+func (w *workspace) allowedRef(text string) (ref settings.Ref, err error) {
 	if err := ref.UnmarshalText([]byte(text)); err != nil {
 		return "", userError("%s.", err)
 	}
-	if !slices.ContainsFunc(ref.FullNames(), s.AllowsRef) {
-		return "", s.notAllowed(ref)
+	if !slices.ContainsFunc(ref.FullNames(), w.AllowsRef) {
+		return "", w.notAllowed(ref)
 	}
-	return ref, s.userErr
+	return ref, w.userErr
 }
 
-func (s *state) notAllowed(ref settings.Ref) error {
-	if len(s.LaunchRefs) == 0 {
-		return userError("The project %s allows no other ref: it has no launch_refs in %s.", s.name, settings.Name)
+func (w *workspace) notAllowed(ref settings.Ref) error {
+	if len(w.LaunchRefs) == 0 {
+		return userError("The project %s allows no other ref: it has no launch_refs in %s.", w.name, settings.Name)
 	}
-	return userError("The ref %s is not allowed. It must match launch_refs: %s.", ref, strings.Trim(fmt.Sprint(s.LaunchRefs), "[]"))
+	return userError("The ref %s is not allowed. It must match launch_refs: %s.", ref, strings.Trim(fmt.Sprint(w.LaunchRefs), "[]"))
 }
 
 // fetchRef fetches the repository and returns the commit of a ref that launch_refs allows.
-func (m *Manager) fetchRef(ctx context.Context, s *state, ref settings.Ref) (string, error) {
-	if err := m.updateMirror(ctx, s); err != nil {
+func (w *workspace) fetchRef(ctx context.Context, ref settings.Ref) (string, error) {
+	if err := w.updateMirror(ctx); err != nil {
 		return "", err
 	}
-	commit, full, err := m.resolve(ctx, s, ref)
-	if err == nil && !s.AllowsRef(full) {
-		err = s.notAllowed(full)
+	commit, full, err := w.resolve(ctx, ref)
+	if err == nil && !w.AllowsRef(full) {
+		err = w.notAllowed(full)
 	}
 	return commit, err
 }
@@ -85,11 +85,11 @@ func (m *Manager) ResolveRef(ctx context.Context, base *Project, text string, pa
 	if err != nil {
 		return nil, err
 	}
-	commit, err := m.fetchRef(ctx, s, ref)
+	commit, err := s.fetchRef(ctx, ref)
 	if err != nil {
 		return nil, refError(ref, err)
 	}
-	p, err := m.checkoutRef(ctx, s, base, ref, commit)
+	p, err := s.checkoutRef(ctx, base, ref, commit)
 	if err == nil {
 		err = s.user.Do(func() error { return jobs.CheckPaths(p.Path, paths) })
 	}
@@ -97,18 +97,18 @@ func (m *Manager) ResolveRef(ctx context.Context, base *Project, text string, pa
 }
 
 // checkoutRef returns base with the files and requirements of another commit.
-func (m *Manager) checkoutRef(ctx context.Context, s *state, base *Project, ref settings.Ref, commit string) (*Project, error) {
-	parent := filepath.Join(m.directory(s), launchDir)
-	if _, err := m.checkoutInto(ctx, s, parent, commit); err != nil {
+func (w *workspace) checkoutRef(ctx context.Context, base *Project, ref settings.Ref, commit string) (*Project, error) {
+	parent := filepath.Join(w.directory(), launchDir)
+	if _, err := w.checkoutInto(ctx, parent, commit); err != nil {
 		return nil, err
 	}
 	p := *base
 	p.Commit, p.Ref, p.Subject, p.Author, p.root = commit, ref.Short(), "", "", filepath.Join(parent, commit)
 	var err error
-	if p.Path, err = s.subdirectory(p.root); err != nil {
+	if p.Path, err = w.subdirectory(p.root); err != nil {
 		return nil, err
 	}
-	return &p, s.user.Do(func() error {
+	return &p, w.user.Do(func() error {
 		f, _ := jobs.Parse(p.Path, base.text) // the files of other jobs may be missing
 		p.requirements = f.Requirements
 		return cmp.Or(os.Chtimes(p.root, time.Now(), time.Now()), jobs.CheckPaths(p.Path, p.requirements))
@@ -134,7 +134,7 @@ func (m *Manager) PrepareRef(base *Project, q *model.Request) (*Project, error) 
 }
 
 // prepareRefs does the work that PrepareRef has asked for.
-func (m *Manager) prepareRefs(ctx context.Context, s *state) {
+func (s *state) prepareRefs(ctx context.Context) {
 	s.mu.Lock()
 	all := maps.Clone(s.launches)
 	s.mu.Unlock()
@@ -142,7 +142,7 @@ func (m *Manager) prepareRefs(ctx context.Context, s *state) {
 		if l.done {
 			continue
 		}
-		p, err := m.prepareRef(ctx, s, l)
+		p, err := s.prepareRef(ctx, l)
 		if ctx.Err() != nil {
 			return
 		}
@@ -152,32 +152,32 @@ func (m *Manager) prepareRefs(ctx context.Context, s *state) {
 		s.mu.Lock()
 		s.launches[id] = l
 		s.mu.Unlock()
-		m.Changed()
+		s.Changed()
 	}
-	m.pruneRefs(ctx, s, slices.Collect(maps.Keys(all)))
+	s.pruneRefs(ctx, slices.Collect(maps.Keys(all)))
 }
 
-func (m *Manager) prepareRef(ctx context.Context, s *state, l launch) (*Project, error) {
+func (s *state) prepareRef(ctx context.Context, l launch) (*Project, error) {
 	if !commitForm.MatchString(l.commit) {
 		return nil, fmt.Errorf("%q is not a commit", l.commit)
 	}
 	// If another server resolved the ref, the database alone must not select the code that runs.
-	if !s.user.Exists(filepath.Join(m.directory(s), launchDir, l.commit)) {
-		head, err := m.fetchRef(ctx, s, l.ref)
+	if !s.user.Exists(filepath.Join(s.directory(), launchDir, l.commit)) {
+		head, err := s.fetchRef(ctx, l.ref)
 		if err != nil {
 			return nil, err
 		}
-		if _, err := m.git(ctx, s, "-C", mirror, "merge-base", "--is-ancestor", l.commit, head); err != nil {
+		if _, err := s.git(ctx, "-C", mirror, "merge-base", "--is-ancestor", l.commit, head); err != nil {
 			return nil, fmt.Errorf("it does not contain the requested commit %.12s; request the run again", l.commit)
 		}
 	}
-	p, err := m.checkoutRef(ctx, s, l.base, l.ref, l.commit)
+	p, err := s.checkoutRef(ctx, l.base, l.ref, l.commit)
 	if err != nil {
 		return nil, err
 	}
 	s.locks.syncing.Lock() // one installation at a time
 	defer s.locks.syncing.Unlock()
-	if err := m.install(ctx, s, p); err != nil && !m.installed(s, p) {
+	if err := s.install(ctx, p); err != nil && !s.installed(p) {
 		return nil, err
 	}
 	return p, nil
@@ -185,8 +185,8 @@ func (m *Manager) prepareRef(ctx context.Context, s *state, l launch) (*Project,
 
 // pruneRefs removes the checkouts, and those of the preparations for requests, that no open request
 // needs. What it cannot remove stays until the next time.
-func (m *Manager) pruneRefs(ctx context.Context, s *state, requests []int64) {
-	parent := filepath.Join(m.directory(s), launchDir)
+func (s *state) pruneRefs(ctx context.Context, requests []int64) {
+	parent := filepath.Join(s.directory(), launchDir)
 	var old []string
 	_ = s.user.Do(func() error {
 		entries, err := os.ReadDir(parent)
@@ -200,7 +200,7 @@ func (m *Manager) pruneRefs(ctx context.Context, s *state, requests []int64) {
 	if len(old)+len(requests) == 0 {
 		return
 	}
-	open, err := m.DB.OpenRequests(ctx)
+	open, err := s.DB.OpenRequests(ctx)
 	if err != nil {
 		return
 	}

@@ -40,15 +40,20 @@ type Config struct {
 	Pushed func(ctx context.Context, project, branch string, record func(*store.Tx) error) error
 }
 
-// Manager holds the projects of a server. It is safe for concurrent use.
-type Manager struct {
+// services is what all projects of a server use.
+type services struct {
 	Config
 	// Server is the ID of this server in its cluster.
 	Server string
 	// Now returns the current time.
 	Now func() time.Time
 
-	secrets  *secrets.Store
+	secrets *secrets.Store
+}
+
+// Manager holds the projects of a server. It is safe for concurrent use.
+type Manager struct {
+	*services
 	reloaded chan struct{} // receives when states has changed
 
 	mu     sync.RWMutex // guards the maps, whose keys are projects
@@ -57,16 +62,23 @@ type Manager struct {
 	users  map[string][]*osuser.User // all that a project has had, the latest last
 }
 
-// state is what a server knows about one of its projects.
-type state struct {
+// workspace has the files of a project, and runs programs there as the project's user.
+// Its fields never change.
+type workspace struct {
+	*services
 	settings.Project
 	name    string
 	source  string       // its key in the database; a digest, because the URL may have a password
 	user    *osuser.User // nil for the server's own
 	userErr error        // why the server cannot run as that user
+	locks   *locks
+}
+
+// state is what a server knows about one of its projects, which it keeps up to date.
+type state struct {
+	workspace
 	wake    chan struct{}
 	retired chan struct{} // closed when a reload has replaced or removed it
-	locks   *locks
 
 	digests atomic.Pointer[map[fileid.ID][]byte] // of the files of a directory project
 
@@ -102,7 +114,7 @@ func New(c Config) *Manager {
 		}
 	}
 	m := &Manager{
-		Config: c, Now: time.Now, secrets: secrets.New(c.Dir, c.Settings, c.Env).In(c.DB),
+		services: &services{Config: c, Now: time.Now, secrets: secrets.New(c.Dir, c.Settings, c.Env).In(c.DB)},
 		reloaded: make(chan struct{}, 1), locks: map[string]*locks{}, users: map[string][]*osuser.User{},
 	}
 	m.Reload()
@@ -116,7 +128,7 @@ func (m *Manager) state(name string) *state {
 	if _, ok := m.Settings.Current().Projects[name]; ok && m.states[name] != nil {
 		return m.states[name]
 	}
-	return &state{name: name}
+	return &state{workspace: workspace{services: m.services, name: name}}
 }
 
 // Run keeps the projects up to date until ctx ends.
@@ -133,7 +145,7 @@ func (m *Manager) Run(ctx context.Context) error {
 		states := m.allStates()
 		for _, s := range states {
 			if !slices.Contains(followed, s) {
-				all.Go(func() { m.follow(ctx, s) }) // ends with ctx, or when s is retired
+				all.Go(func() { s.follow(ctx) }) // ends with ctx, or when s is retired
 			}
 		}
 		followed = states

@@ -50,21 +50,21 @@ func (m *Manager) List() (out []*Project) {
 }
 
 // Get returns a project. An unknown one has no jobs.
-func (m *Manager) Get(name string) *Project { return m.get(m.state(name)) }
+func (m *Manager) Get(name string) *Project { return m.state(name).get() }
 
-func (m *Manager) get(s *state) *Project {
+func (s *state) get() *Project {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	switch {
 	case s.Path != "":
-		m.refreshDirectory(s)
+		s.refreshDirectory()
 	case s.current != nil:
 	case s.Git == "":
 		s.current = &Project{Name: s.name}
 	default:
 		s.current = &Project{Name: s.name, Errors: []string{"The first fetch has not finished."}}
-		if commit := m.linkedCommit(s); commit != "" {
-			s.current = m.readCommit(s, commit)
+		if commit := s.linkedCommit(); commit != "" {
+			s.current = s.readCommit(commit)
 		}
 	}
 	return s.current
@@ -77,32 +77,32 @@ func (m *Manager) Path(name string) string { return m.Get(name).Path }
 func (m *Manager) Commit(name string) string { return m.Get(name).Commit }
 
 // refreshDirectory reads a directory project if it may have changed. s.mu is held.
-func (m *Manager) refreshDirectory(s *state) {
+func (s *state) refreshDirectory() {
 	var st os.FileInfo
 	_ = s.user.Do(func() (err error) { st, err = os.Stat(filepath.Join(s.Path, jobs.Name)); return err }) // read reports it
-	file, started := fileid.Of(st).Key(), m.Now()
+	file, started := fileid.Of(st).Key(), s.Now()
 	if s.current != nil && s.file == file && started.Before(s.reread) {
 		return
 	}
-	p, last := m.read(s, s.Path), s.current
+	p, last := s.read(s.Path), s.current
 	if len(p.Errors) > 0 {
 		if last == nil || last.text == nil {
-			last = m.lastValid(s)
+			last = s.lastValid()
 		}
 		p.Jobs, p.Warnings, p.text, p.requirements = last.Jobs, last.Warnings, last.text, last.requirements
 	}
 	if old := s.current; old == nil || !bytes.Equal(old.text, p.text) || !slices.Equal(old.Errors, p.Errors) || !slices.Equal(old.requirements, p.requirements) {
 		s.current = p
 	}
-	s.file, s.reread = file, started.Add(max(rereadAfter, 50*m.Now().Sub(started)))
+	s.file, s.reread = file, started.Add(max(rereadAfter, 50*s.Now().Sub(started)))
 }
 
 // read reads the volant.yml of a directory. If that has errors, the project has no jobs.
-func (m *Manager) read(s *state, dir string) *Project {
-	p := &Project{Name: s.name, Path: dir}
+func (w *workspace) read(dir string) *Project {
+	p := &Project{Name: w.name, Path: dir}
 	var f *jobs.File
 	var errs []error
-	err := s.user.Do(func() (err error) { f, errs, err = jobs.Read(dir); return err })
+	err := w.user.Do(func() (err error) { f, errs, err = jobs.Read(dir); return err })
 	if errors.Is(err, fs.ErrNotExist) {
 		p.Errors = []string{"There is no " + filepath.Join(dir, jobs.Name) + "."}
 	} else if err != nil {
@@ -112,21 +112,21 @@ func (m *Manager) read(s *state, dir string) *Project {
 		p.Errors = append(p.Errors, jobs.Line(e))
 	}
 	if len(p.Errors) == 0 {
-		m.setJobs(p, f)
+		w.setJobs(p, f)
 	}
 	return p
 }
 
-func (m *Manager) readCommit(s *state, commit string) *Project {
-	root := filepath.Join(m.directory(s), commit)
-	dir, err := s.subdirectory(root)
-	p := &Project{Name: s.name, Path: dir}
+func (w *workspace) readCommit(commit string) *Project {
+	root := filepath.Join(w.directory(), commit)
+	dir, err := w.subdirectory(root)
+	p := &Project{Name: w.name, Path: dir}
 	if err != nil {
 		p.Errors = []string{err.Error()}
 	} else {
-		p = m.read(s, dir)
+		p = w.read(dir)
 	}
-	p.Commit, p.Ref, p.Directory, p.root = commit, m.refName(s), string(s.Directory), root
+	p.Commit, p.Ref, p.Directory, p.root = commit, w.refName(), string(w.Directory), root
 	for i, text := range p.Errors {
 		p.Errors[i] = strings.ReplaceAll(text, root+"/", "")
 	}
@@ -134,49 +134,49 @@ func (m *Manager) readCommit(s *state, commit string) *Project {
 }
 
 // subdirectory returns the project's directory in a checkout. It fails if a link leads out of the checkout.
-func (s *state) subdirectory(root string) (string, error) {
-	dir := filepath.Join(root, string(s.Directory))
-	if s.Directory == "" {
+func (w *workspace) subdirectory(root string) (string, error) {
+	dir := filepath.Join(root, string(w.Directory))
+	if w.Directory == "" {
 		return dir, nil
 	}
-	err := s.user.Do(func() error {
-		inside, err := os.OpenInRoot(root, string(s.Directory)+"/")
+	err := w.user.Do(func() error {
+		inside, err := os.OpenInRoot(root, string(w.Directory)+"/")
 		if err != nil {
 			return err
 		}
 		return inside.Close()
 	})
 	if err != nil {
-		return dir, userError("The repository has no directory %s: %s.", s.Directory, cmp.Or(errors.Unwrap(err), err))
+		return dir, userError("The repository has no directory %s: %s.", w.Directory, cmp.Or(errors.Unwrap(err), err))
 	}
 	return dir, nil
 }
 
 // lastValid returns a project with the jobs of its last valid volant.yml, if the database has one.
-func (m *Manager) lastValid(s *state) *Project {
+func (w *workspace) lastValid() *Project {
 	ctx, cancel := context.WithTimeout(context.Background(), rereadAfter)
 	defer cancel()
-	p := &Project{Name: s.name}
-	if text, err := m.DB.ProjectFile(ctx, s.source); err == nil && len(text) > 0 { // callers ask again
-		_ = s.user.Do(func() error {
-			f, _ := jobs.Parse(s.Path, text) // files that it names may be missing
-			m.setJobs(p, f)
+	p := &Project{Name: w.name}
+	if text, err := w.DB.ProjectFile(ctx, w.source); err == nil && len(text) > 0 { // callers ask again
+		_ = w.user.Do(func() error {
+			f, _ := jobs.Parse(w.Path, text) // files that it names may be missing
+			w.setJobs(p, f)
 			return nil
 		})
 	}
 	return p
 }
 
-func (m *Manager) setJobs(p *Project, f *jobs.File) {
-	p.Jobs, p.Warnings, p.text, p.requirements = f.Jobs, m.warnings(f.Jobs), f.Text, f.Requirements
+func (s *services) setJobs(p *Project, f *jobs.File) {
+	p.Jobs, p.Warnings, p.text, p.requirements = f.Jobs, s.warnings(f.Jobs), f.Text, f.Requirements
 }
 
-func (m *Manager) warnings(list []*jobs.Job) (out []string) {
+func (s *services) warnings(list []*jobs.Job) (out []string) {
 	for _, j := range list {
-		if j.Approve != "" && m.Settings.Current().Policy().Teams[j.Approve].Empty() {
+		if j.Approve != "" && s.Settings.Current().Policy().Teams[j.Approve].Empty() {
 			out = append(out, "Runs of the job "+j.Name+" cannot be approved: the group "+j.Approve+" has no members in server.yml.")
 		}
-		if names := m.Settings.Current().NoNotify(j.Notify); names != "" {
+		if names := s.Settings.Current().NoNotify(j.Notify); names != "" {
 			out = append(out, "The job "+j.Name+" sends notifications to "+names+", which is not defined under notify in server.yml.")
 		}
 	}
@@ -214,7 +214,7 @@ func (m *Manager) HasJob(name string) bool {
 func (m *Manager) Notify(project, job string) (targets []string) {
 	p := m.Get(project)
 	if s := m.state(project); len(p.Jobs) == 0 && s.Git != "" {
-		p = m.lastValid(s)
+		p = s.lastValid()
 	}
 	for _, j := range p.Jobs {
 		if job == "" || job == j.Name {

@@ -131,8 +131,8 @@ func TestPrepareRefOnAnotherServer(t *testing.T) {
 		if p, err := m.PrepareRef(base, q); p != nil || err != nil {
 			t.Fatalf("expected the request to wait, got %v, %v", p, err)
 		}
-		defer m.prepareRefs(t.Context(), s) // it forgets the request, which is not stored
-		return m.prepareRef(t.Context(), s, s.launches[0])
+		defer s.prepareRefs(t.Context()) // it forgets the request, which is not stored
+		return s.prepareRef(t.Context(), s.launches[0])
 	}
 	if _, err := prepare(private); err == nil || !strings.Contains(err.Error(), "does not contain") {
 		t.Errorf("expected a commit outside the ref to be refused, got %v", err)
@@ -151,7 +151,7 @@ func TestPrepareRefOnAnotherServer(t *testing.T) {
 	}
 	old := time.Now().Add(-2 * keepLaunched)
 	must(t, os.Chtimes(p.Path, old, old))
-	if m.prepareRefs(t.Context(), s); s.user.Exists(p.Path) || len(s.launches) > 0 {
+	if s.prepareRefs(t.Context()); s.user.Exists(p.Path) || len(s.launches) > 0 {
 		t.Error("expected the unused checkout to be removed")
 	}
 }

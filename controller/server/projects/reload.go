@@ -61,7 +61,8 @@ func (m *Manager) Reload() {
 func (m *Manager) newState(name string, p settings.Project) *state {
 	m.locks[name] = cmp.Or(m.locks[name], &locks{})
 	s := &state{
-		Project: p, name: name, locks: m.locks[name], wake: make(chan struct{}, 1), retired: make(chan struct{}),
+		workspace: workspace{services: m.services, Project: p, name: name, locks: m.locks[name]},
+		wake:      make(chan struct{}, 1), retired: make(chan struct{}),
 		logged: map[model.FailureKind]string{}, installs: map[string]install{}, launches: map[int64]launch{},
 	}
 	source := fmt.Appendf(nil, "%q %q %q", name, cmp.Or(p.Git, p.Path), p.ConfiguredRef())

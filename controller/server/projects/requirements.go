@@ -42,9 +42,9 @@ type install struct {
 }
 
 // requirementsDir returns the directory for the requirements of a project, or "" if it has none.
-func (m *Manager) requirementsDir(p *Project) (string, error) {
-	base, err := m.requirementsBase(p)
-	current, _ := m.state(p.Name).branches(base)
+func (w *workspace) requirementsDir(p *Project) (string, error) {
+	base, err := w.requirementsBase(p)
+	current, _ := w.branches(base)
 	return installationDir(base, cmp.Or(p.branches, current)), err
 }
 
@@ -61,13 +61,13 @@ func branchesDigest(branches string) string {
 }
 
 // requirementsBase is requirementsDir without the part that depends on branches.
-func (m *Manager) requirementsBase(p *Project) (string, error) {
+func (w *workspace) requirementsBase(p *Project) (string, error) {
 	if len(p.requirements) == 0 {
 		return "", nil
 	}
-	s, sum := m.state(p.Name), sha256.New()
-	sum.Write([]byte(m.getenv(collectionsPath))) // collections that are there are not installed
-	err := s.user.Do(func() error {
+	sum := sha256.New()
+	sum.Write([]byte(w.getenv(collectionsPath))) // collections that are there are not installed
+	err := w.user.Do(func() error {
 		for _, name := range p.requirements {
 			text, err := readRequirements(filepath.Join(p.Path, name))
 			if err != nil {
@@ -77,7 +77,7 @@ func (m *Manager) requirementsBase(p *Project) (string, error) {
 		}
 		return nil
 	})
-	return filepath.Join(m.directory(s), "requirements", hex.EncodeToString(sum.Sum(nil)[:16])), err
+	return filepath.Join(w.directory(), "requirements", hex.EncodeToString(sum.Sum(nil)[:16])), err
 }
 
 func readRequirements(path string) ([]byte, error) {
@@ -95,7 +95,7 @@ func readRequirements(path string) ([]byte, error) {
 // has failed after since, which RunEnviron then reports. Otherwise it has them installed.
 func (m *Manager) Ready(p *Project, since time.Time) bool {
 	s := m.state(p.Name)
-	dir, err := m.requirementsDir(p)
+	dir, err := s.requirementsDir(p)
 	if dir == "" || err != nil || s.userErr != nil || s.user.Exists(dir) || p.Commit != m.Commit(p.Name) {
 		return true
 	}
@@ -116,24 +116,24 @@ func (s *state) lastInstall(dir string) install {
 }
 
 // installed reports whether a project has an installation, although perhaps not of the newest commits.
-func (m *Manager) installed(s *state, p *Project) bool {
-	dir, err := m.requirementsDir(p)
-	return err == nil && (dir == "" || s.user.Exists(dir))
+func (w *workspace) installed(p *Project) bool {
+	dir, err := w.requirementsDir(p)
+	return err == nil && (dir == "" || w.user.Exists(dir))
 }
 
 // install installs the requirements of a project unless they are there, at the heads of the
 // branches that they follow. After an error, an earlier installation stays in use.
-func (m *Manager) install(ctx context.Context, s *state, p *Project) error {
-	base, err := m.requirementsBase(p)
+func (s *state) install(ctx context.Context, p *Project) error {
+	base, err := s.requirementsBase(p)
 	if base == "" || err != nil {
 		return err
 	}
-	branches, lookupErr := m.remoteBranches(ctx, s, p, base)
+	branches, lookupErr := s.remoteBranches(ctx, p, base)
 	switch {
-	case lookupErr != nil && m.installed(s, p):
+	case lookupErr != nil && s.installed(p):
 		return lookupErr
 	case lookupErr == nil && s.user.Exists(installationDir(base, branches)):
-		return m.setBranches(ctx, s, base, branches)
+		return s.setBranches(ctx, base, branches)
 	}
 	current, _ := s.branches(base)
 	dir := installationDir(base, current) // which Ready asks for
@@ -144,26 +144,26 @@ func (m *Manager) install(ctx context.Context, s *state, p *Project) error {
 	s.mu.Unlock()
 	switch {
 	case lookupErr == nil:
-		if err = m.installInto(ctx, s, p, base, branches); err == nil {
-			err = m.setBranches(ctx, s, base, branches)
+		if err = s.installInto(ctx, p, base, branches); err == nil {
+			err = s.setBranches(ctx, base, branches)
 		}
 	case current == "": // ansible-galaxy may succeed, or explain the error better
-		err = cmp.Or(m.installInto(ctx, s, p, base, ""), lookupErr)
+		err = cmp.Or(s.installInto(ctx, p, base, ""), lookupErr)
 	default:
 		err = lookupErr
 	}
 	s.mu.Lock()
-	if s.installs[dir] = (install{err: err, ended: m.Now()}); err == nil || ctx.Err() != nil {
+	if s.installs[dir] = (install{err: err, ended: s.Now()}); err == nil || ctx.Err() != nil {
 		delete(s.installs, dir)
 	}
 	s.mu.Unlock()
-	m.Changed()
+	s.Changed()
 	return err
 }
 
-func (m *Manager) installInto(ctx context.Context, s *state, p *Project, base, branches string) error {
+func (w *workspace) installInto(ctx context.Context, p *Project, base, branches string) error {
 	fresh := base + ".new"
-	defer s.remove(fresh) //nolint:errcheck // the next attempt removes it
+	defer w.remove(fresh) //nolint:errcheck // the next attempt removes it
 	ctx, cancel := context.WithTimeoutCause(ctx, installTimeout, fmt.Errorf("timed out after %s", installTimeout))
 	defer cancel()
 	ctx, stop := context.WithCancelCause(ctx)
@@ -172,7 +172,7 @@ func (m *Manager) installInto(ctx context.Context, s *state, p *Project, base, b
 		for {
 			select {
 			case <-time.After(checkSizeEvery):
-				if s.size(fresh) > maxInstalled {
+				if w.size(fresh) > maxInstalled {
 					stop(fmt.Errorf("the installation is larger than %d GB", maxInstalled>>30))
 				}
 			case <-ctx.Done():
@@ -180,26 +180,26 @@ func (m *Manager) installInto(ctx context.Context, s *state, p *Project, base, b
 			}
 		}
 	}()
-	if err := s.withLogin(func(login bool) error { return m.installFiles(ctx, s, p, fresh, login) }); err != nil {
+	if err := w.withLogin(func(login bool) error { return w.installFiles(ctx, p, fresh, login) }); err != nil {
 		return err
 	}
 	if branches != "" {
-		if now, err := m.remoteBranches(ctx, s, p, base); err != nil || now != branches {
+		if now, err := w.remoteBranches(ctx, p, base); err != nil || now != branches {
 			return cmp.Or(err, errBranchMoved)
 		}
 	}
-	m.pruneRequirements(ctx, s, base)
-	return s.user.Do(func() error { return os.Rename(fresh, installationDir(base, branches)) })
+	w.pruneRequirements(ctx, base)
+	return w.user.Do(func() error { return os.Rename(fresh, installationDir(base, branches)) })
 }
 
 // installFiles installs what each requirements file names into an emptied directory.
-func (m *Manager) installFiles(ctx context.Context, s *state, p *Project, dir string, login bool) error {
-	if err := s.user.Do(func() error { return errors.Join(os.RemoveAll(dir), os.MkdirAll(dir, 0o700)) }); err != nil {
+func (w *workspace) installFiles(ctx context.Context, p *Project, dir string, login bool) error {
+	if err := w.user.Do(func() error { return errors.Join(os.RemoveAll(dir), os.MkdirAll(dir, 0o700)) }); err != nil {
 		return err
 	}
 	for _, name := range p.requirements {
 		galaxy := !strings.HasSuffix(name, ".txt") // pip gets no credentials: it runs the code of the packages that it builds
-		if _, err := m.download(ctx, s, p, login && galaxy, m.Program, "setup", "--into", dir, "--requirements="+name, "--installed="+m.getenv(collectionsPath)); err != nil {
+		if _, err := w.download(ctx, p, login && galaxy, w.Program, "setup", "--into", dir, "--requirements="+name, "--installed="+w.getenv(collectionsPath)); err != nil {
 			return fmt.Errorf("%s: %w", name, err)
 		}
 	}
@@ -208,13 +208,13 @@ func (m *Manager) installFiles(ctx context.Context, s *state, p *Project, dir st
 
 // pruneRequirements removes the installations that are not in use and were replaced, or are old.
 // What it cannot remove stays until the next time.
-func (m *Manager) pruneRequirements(ctx context.Context, s *state, base string) {
-	open, err := m.DB.OpenRequests(ctx)
+func (w *workspace) pruneRequirements(ctx context.Context, base string) {
+	open, err := w.DB.OpenRequests(ctx)
 	if err != nil {
 		return
 	}
-	current, _ := s.branches(base)
-	_ = s.user.Do(func() error {
+	current, _ := w.branches(base)
+	_ = w.user.Do(func() error {
 		entries, err := os.ReadDir(filepath.Dir(base))
 		for _, e := range entries {
 			path, keep := filepath.Join(filepath.Dir(base), e.Name()), keepRequirements
@@ -247,8 +247,8 @@ func installError(out string) string {
 	return out[strings.LastIndexByte(out, '\n')+1:]
 }
 
-func (s *state) size(dir string) (total int64) {
-	_ = s.user.Do(func() error {
+func (w *workspace) size(dir string) (total int64) {
+	_ = w.user.Do(func() error {
 		return filepath.WalkDir(dir, func(_ string, e fs.DirEntry, err error) error { // files may disappear meanwhile
 			if err == nil && e.Type().IsRegular() {
 				if st, err := e.Info(); err == nil {

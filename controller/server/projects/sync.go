@@ -31,25 +31,25 @@ const (
 var errMoved = errors.New("another server has changed the commit")
 
 // follow syncs a project whenever that is due, until ctx ends.
-func (m *Manager) follow(ctx context.Context, s *state) {
+func (s *state) follow(ctx context.Context) {
 	ctx, cancel := s.whileCurrent(ctx)
 	defer cancel()
-	others, stop := m.DB.Listen(topic)
+	others, stop := s.DB.Listen(topic)
 	defer stop()
 	checkEvery := checkDirectoryEvery
 	if s.Git != "" {
 		checkEvery = checkGitEvery
 	}
 	for ctx.Err() == nil {
-		m.checkDirectory(ctx, s)
-		_, _ = m.behindBranches(ctx, s) // it schedules a sync, and is asked again after an error
-		m.prepareRefs(ctx, s)
-		inputs, err := m.inputs(ctx, s)
+		s.checkDirectory(ctx)
+		_, _ = s.behindBranches(ctx) // it schedules a sync, and is asked again after an error
+		s.prepareRefs(ctx)
+		inputs, err := s.inputs(ctx)
 		s.mu.Lock()
 		wait, changed := time.Until(s.due), err == nil && inputs != s.seen
 		s.mu.Unlock()
 		if wait <= 0 || changed {
-			_ = m.sync(ctx, s) // it records and logs its failures
+			_ = s.sync(ctx) // it records and logs its failures
 			continue
 		}
 		select {
@@ -63,13 +63,13 @@ func (m *Manager) follow(ctx context.Context, s *state) {
 
 // inputs describes what calls for a sync when it changes: the requirements of a directory project,
 // and what other servers have recorded about a git project.
-func (m *Manager) inputs(ctx context.Context, s *state) (string, error) {
+func (s *state) inputs(ctx context.Context) (string, error) {
 	if s.Git == "" {
-		dir, err := m.requirementsDir(m.get(s))
+		dir, err := s.requirementsDir(s.get())
 		return fmt.Sprint(dir, err), nil
 	}
-	commit, err := m.DB.ProjectCommit(ctx, s.source)
-	failures, ferr := projectFailures(ctx, m.DB.Reader, s)
+	commit, err := s.DB.ProjectCommit(ctx, s.source)
+	failures, ferr := projectFailures(ctx, s.DB.Reader, s)
 	return gitInputs(commit, failures), errors.Join(err, ferr)
 }
 
@@ -109,14 +109,14 @@ func (m *Manager) Sync(ctx context.Context, name string) error {
 	}
 	ctx, cancel := s.whileCurrent(model.WithPermissions(ctx, nil))
 	defer cancel()
-	return m.sync(ctx, s)
+	return s.sync(ctx)
 }
 
 // Behind reports whether this server has a different commit than the one that all servers run.
 // It starts no run of the project until it has fetched that.
 func (m *Manager) Behind(ctx context.Context, project string) (bool, error) {
 	s := m.state(project)
-	if behind, err := m.behindBranches(ctx, s); behind || err != nil || s.Git == "" {
+	if behind, err := s.behindBranches(ctx); behind || err != nil || s.Git == "" {
 		return behind, err
 	}
 	commit, err := m.DB.ProjectCommit(ctx, s.source)
@@ -124,7 +124,7 @@ func (m *Manager) Behind(ctx context.Context, project string) (bool, error) {
 }
 
 // sync brings a project up to date, records the results and schedules the next sync.
-func (m *Manager) sync(ctx context.Context, s *state) error {
+func (s *state) sync(ctx context.Context) error {
 	s.locks.syncing.Lock()
 	defer s.locks.syncing.Unlock()
 	poll := time.Duration(s.Poll)
@@ -136,24 +136,24 @@ func (m *Manager) sync(ctx context.Context, s *state) error {
 	s.mu.Unlock()
 
 	r := results{}
-	seen, err := m.inputs(ctx, s)
+	seen, err := s.inputs(ctx)
 	var commit string
 	switch {
 	case err != nil:
 	case s.Git == "" && s.userErr == nil:
-		r.set(model.FailureRequirements, "", m.install(ctx, s, m.get(s)))
+		r.set(model.FailureRequirements, "", s.install(ctx, s.get()))
 	case s.Git != "":
-		commit, err = m.syncGit(ctx, s, r)
+		commit, err = s.syncGit(ctx, r)
 	}
 	var failures []model.Failure
 	if err = cmp.Or(ctx.Err(), err); err == nil {
-		failures, err = m.record(ctx, s, commit, r)
+		failures, err = s.record(ctx, commit, r)
 	}
 	if err == nil && s.Git != "" {
 		seen = gitInputs(commit, failures)
 	}
 	if err != nil && ctx.Err() == nil && !errors.Is(err, errMoved) && !errors.Is(err, store.ErrUnavailable) { // an outage is logged once, elsewhere
-		m.Log.Error("Syncing a project failed", "project", s.name, "error", err)
+		s.Log.Error("Syncing a project failed", "project", s.name, "error", err)
 	}
 
 	// The failure of another server is retried here too, in case that server is gone.
@@ -178,18 +178,18 @@ func (m *Manager) sync(ctx context.Context, s *state) error {
 
 // syncGit switches to the head of the branch if that is usable, and otherwise to the last good
 // commit. It returns the commit that the database has afterward.
-func (m *Manager) syncGit(ctx context.Context, s *state, r results) (string, error) {
-	stored, err := m.DB.ProjectCommit(ctx, s.source)
+func (s *state) syncGit(ctx context.Context, r results) (string, error) {
+	stored, err := s.DB.ProjectCommit(ctx, s.source)
 	if r.set(model.FailureConfiguration, "", s.userErr); err != nil || s.userErr != nil {
 		return stored, err
 	}
-	local := m.linkedCommit(s)
+	local := s.linkedCommit()
 	good := cmp.Or(stored, local)
-	if !m.DB.Shared() { // an earlier release on SQLite moves only the link
+	if !s.DB.Shared() { // an earlier release on SQLite moves only the link
 		good = cmp.Or(local, stored)
 	}
-	m.describe(ctx, s)
-	head, branch, err := m.fetch(ctx, s)
+	s.describe(ctx)
+	head, branch, err := s.fetch(ctx)
 	if err != nil {
 		head = ""
 	}
@@ -198,11 +198,11 @@ func (m *Manager) syncGit(ctx context.Context, s *state, r results) (string, err
 	var restoreErr error
 	if good != local && good != head { // a restored server, or one that is behind the others
 		var p *Project
-		if p, restoreErr = m.checkout(ctx, s, good); restoreErr == nil && len(p.Errors) == 0 {
-			restoreErr = m.activate(s, p)
+		if p, restoreErr = s.checkout(ctx, good); restoreErr == nil && len(p.Errors) == 0 {
+			restoreErr = s.activate(p)
 		}
 	}
-	next := m.candidate(ctx, s, head, good, r)
+	next := s.candidate(ctx, head, good, r)
 	if next != nil {
 		good = head
 	} else if restoreErr != nil && err == nil {
@@ -216,30 +216,30 @@ func (m *Manager) syncGit(ctx context.Context, s *state, r results) (string, err
 		return errors.Join(tx.SetProjectCommit(ctx, s.source, good), tx.ClearFailure(ctx, s.name, model.FailureCommit))
 	}
 	if good != stored {
-		previous := m.get(s)
+		previous := s.get()
 		if next != nil && head != local && stored+local != "" { // the first commit that the servers see is no push
 			s.setCurrent(next)
-			err = m.Pushed(ctx, s.name, branch, move)
+			err = s.Pushed(ctx, s.name, branch, move)
 		} else {
-			err = m.DB.Update(ctx, move)
+			err = s.DB.Update(ctx, move)
 		}
 		if err != nil {
 			s.setCurrent(previous)
 			return "", err
 		}
-		m.DB.NotifyOthers(topic)
+		s.DB.NotifyOthers(topic)
 	}
 	if next != nil { // the link follows the database, so a crash in between loses no push
-		r.set(model.FailureFetch, head, m.activate(s, next))
+		r.set(model.FailureFetch, head, s.activate(next))
 	}
 
-	m.describe(ctx, s)
-	if p := m.get(s); p.Path != "" {
-		if err := m.install(ctx, s, p); err != nil || head != "" && r[model.FailureRequirements].Message == "" {
+	s.describe(ctx)
+	if p := s.get(); p.Path != "" {
+		if err := s.install(ctx, p); err != nil || head != "" && r[model.FailureRequirements].Message == "" {
 			r.set(model.FailureRequirements, p.Commit, err)
 		}
 		if s.lfsCommit != p.Commit {
-			s.lfsErr = m.lfsPointers(ctx, s, p)
+			s.lfsErr = s.lfsPointers(ctx, p)
 		}
 		if r.set(model.FailureLFS, p.Commit, s.lfsErr); ctx.Err() == nil {
 			s.lfsCommit = p.Commit
@@ -251,11 +251,11 @@ func (m *Manager) syncGit(ctx context.Context, s *state, r results) (string, err
 
 // candidate returns the head of the branch, or nil if it is not usable. It installs the
 // requirements first only if there is another commit to run meanwhile.
-func (m *Manager) candidate(ctx context.Context, s *state, head, good string, r results) *Project {
+func (s *state) candidate(ctx context.Context, head, good string, r results) *Project {
 	if head == "" {
 		return nil
 	}
-	p, err := m.checkout(ctx, s, head)
+	p, err := s.checkout(ctx, head)
 	if r.set(model.FailureFetch, head, err); err != nil {
 		return nil
 	}
@@ -265,8 +265,8 @@ func (m *Manager) candidate(ctx context.Context, s *state, head, good string, r 
 		return nil
 	}
 	r.set(model.FailureCommit, head, nil)
-	if head != good && m.get(s).Path != "" {
-		if err = m.install(ctx, s, p); m.installed(s, p) { // a branch that cannot be followed does not hold up the project
+	if head != good && s.get().Path != "" {
+		if err = s.install(ctx, p); s.installed(p) { // a branch that cannot be followed does not hold up the project
 			err = nil
 		}
 	}

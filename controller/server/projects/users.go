@@ -58,11 +58,13 @@ func (m *Manager) Trust() string {
 }
 
 // StateDir returns the directory with the key and the known agents of a project's runs.
-func (m *Manager) StateDir(project string) string {
-	if u := m.state(project).user; u != nil {
-		return u.StateDir()
+func (m *Manager) StateDir(project string) string { return m.state(project).stateDir() }
+
+func (w *workspace) stateDir() string {
+	if w.user != nil {
+		return w.user.StateDir()
 	}
-	return m.Dir
+	return w.Dir
 }
 
 // StateDirs returns all state directories with their users. That of the server has nil.
@@ -75,8 +77,8 @@ func (m *Manager) StateDirs() map[string]*osuser.User {
 }
 
 // directory returns the directory with the checkouts and requirements of a project.
-func (m *Manager) directory(s *state) string {
-	return filepath.Join(m.StateDir(s.name), "projects", s.name)
+func (w *workspace) directory() string {
+	return filepath.Join(w.stateDir(), "projects", w.name)
 }
 
 // maxFacts bounds the stored facts of one host.

@@ -20,7 +20,7 @@ func TestTrust(t *testing.T) {
 		for i, user := range strings.Fields(users) {
 			set.Projects[string(rune('0'+i))] = settings.Project{Path: "/", User: strings.Trim(user, "-")}
 		}
-		got := (&Manager{Config: Config{Settings: set}}).Trust()
+		got := (&Manager{services: &services{Config: Config{Settings: set}}}).Trust()
 		for _, text := range want {
 			if !strings.Contains(got, text) {
 				t.Errorf("%q: %q, want %q", users, got, text)
