@@ -2,6 +2,7 @@
 package volant
 
 import (
+	"fmt"
 	"go/ast"
 	"go/parser"
 	"go/token"
@@ -308,14 +309,16 @@ func TestMainPackageIsSmall(t *testing.T) {
 	}
 }
 
+// The controller, the server and the agent may each have a package for one feature.
 func TestPackageNamesAreUnique(t *testing.T) {
 	_, files := parsed(t)
-	dirs := map[string]string{} // by package name
+	dirs := map[string]string{} // by part and package name
 	for path, f := range files {
 		name, dir := f.Name.Name, filepath.Dir(path)
-		if other, ok := dirs[name]; ok && other != dir && name != "main" {
+		key := fmt.Sprint(strings.HasPrefix(dir, "controller/server/"), strings.HasPrefix(dir, "hostagent/"), name)
+		if other, ok := dirs[key]; ok && other != dir && name != "main" {
 			t.Errorf("%s and %s are both package %s", other, dir, name)
 		}
-		dirs[name] = dir
+		dirs[key] = dir
 	}
 }

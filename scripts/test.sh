@@ -17,9 +17,9 @@ export CGO_ENABLED=0 GOFLAGS="${GOFLAGS:-} -trimpath -buildvcs=false"
 export VOLANT_ANSIBLE_CORE=$PWD/.cache/reference VOLANT_TEST_COLLECTIONS=$PWD/.cache/collections VOLANT_BIN=${VOLANT_BIN:-$PWD/bin}
 results=.cache/results
 concurrent=(./wire/{session,multistore} ./hostagent/{daemon,workers,dedup} ./controller/{ahead,fleet,pool,strategy,lang/trust}
-  ./controller/server/{cluster,live,relay,executor}
+  ./controller/server/{cluster,live,relay,dispatch}
   ./hostagent/{undo/...,lockout/...,watch,rootwatch} ./controller/{change/...,cli/undocmd,confirmation,listen,managed}
-  ./controller/server/{hints,remediation})
+  ./controller/server/{watch,remediation})
 
 # go_test SUITE ARGUMENT...: many tests wait for timeouts, so more packages run at once than there are processors.
 go_test() {

@@ -5,7 +5,7 @@ import (
 	"log/slog"
 	"time"
 
-	"volant/controller/server/executor"
+	"volant/controller/server/core"
 )
 
 // chore is periodic maintenance.
@@ -27,9 +27,9 @@ func (s *Server) chores() []chore {
 		{"deleting old records", day, func(ctx context.Context, now time.Time) error {
 			return s.history.Clean(ctx, s.Settings.Current().Keep.Records(), now)
 		}},
-		{"deleting old requests", day, s.executor.Forget},
-		{"deleting the statuses of unwatched jobs", time.Hour, s.executor.ForgetWatches},
-		{"deleting old alerts", day, s.executor.ForgetAlerts},
+		{"deleting old requests", day, s.services.Requests.Forget},
+		{"deleting the statuses of unwatched jobs", time.Hour, s.services.Watch.ForgetWatches},
+		{"deleting old alerts", day, s.services.Alerts.ForgetAlerts},
 		{"deleting old firings", day, s.scheduler.Prune},
 		{"deleting old servers", day, s.cluster.Forget},
 		{"deleting old notifications", day, s.notifier.Forget},
@@ -49,7 +49,7 @@ func (s *Server) chores() []chore {
 func (c chore) run(ctx context.Context, log *slog.Logger) error {
 	for {
 		wait := c.interval
-		err := executor.Recovered(func() error { return c.do(ctx, time.Now()) })
+		err := core.Recovered(func() error { return c.do(ctx, time.Now()) })
 		if err != nil && ctx.Err() == nil {
 			log.Error("Maintenance failed", "task", c.name, "error", err)
 			wait = min(wait, choreRetry)

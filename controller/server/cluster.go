@@ -26,7 +26,7 @@ func (s *Server) join(ctx context.Context) (err error) {
 	_, port, _ := net.SplitHostPort(s.Settings.Listen) // Listen reports a wrong address
 	c := cluster.Config{
 		DB: s.db, Dir: s.Dir, Name: machine + ":" + port, Release: s.Release, Slots: s.Settings.Current().RunsAtOnce, Log: s.Log,
-		StateDirs: s.projects.StateDirs(), Projects: s.projects.Runnable(), Revoked: func() { s.executor.SpreadRevocations() },
+		StateDirs: s.projects.StateDirs(), Projects: s.projects.Runnable(), Revoked: func() { s.services.Remote.SpreadRevocations() },
 	}
 	if s.db.Shared() {
 		if c.Sealer, err = Sealer(s.Dir, s.Settings); err != nil {

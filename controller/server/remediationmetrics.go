@@ -8,7 +8,7 @@ import (
 
 // remediationCounts counts the statuses of remediation by job and state, and the stops among them.
 func (s *Server) remediationCounts(ctx context.Context) (counts map[metrics.JobCount]int, stops int, _ error) {
-	list, err := s.executor.RemediationStatuses(ctx, "", "", "")
+	list, err := s.services.Reconciler.RemediationStatuses(ctx, "", "", "")
 	counts = map[metrics.JobCount]int{}
 	for _, r := range list {
 		state := "waiting"

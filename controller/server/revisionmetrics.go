@@ -26,7 +26,7 @@ func (s *Server) revisionMetrics(ctx context.Context) (visible []metrics.Revisio
 	defer c.mu.Unlock()
 	if started := time.Now(); started.After(c.until) {
 		var all []metrics.Revision
-		for project, j := range s.executor.AllJobs {
+		for project, j := range s.services.AllJobs {
 			history, err := s.history.Revisions(model.Unrestricted(ctx), project, j.Name)
 			if err != nil {
 				return nil, err

@@ -1,22 +1,5 @@
-// Package server is `volant serve`: pages and an API about the runs on record, and what
-// belongs to them. It puts its parts together:
-//
-//	datadir   the data directory
-//	settings  the server's own file
-//	store     the database
-//	archive   the records of all servers, in PostgreSQL
-//	history   the index of the records
-//	live      runs that go on
-//	auth      who may do what
-//	projects  git repositories, volant.yml and requirements
-//	executor  runs jobs
-//	scheduler requests runs at scheduled times
-//	cluster   leases and keys of servers that share a database
-//	notify    tells people when the outcome of a job changes
-//	ui        what a browser shows
-//	relay     where agents call that nobody can reach
-//	backup    copies of the data directory
-//	api       the same for programs, and receives records
+// Package server is `volant serve`: it connects the packages below it, and runs their loops and the
+// HTTP server. docs/develop/server.md describes them.
 package server
 
 import (
@@ -40,9 +23,9 @@ import (
 	"volant/controller/server/api"
 	"volant/controller/server/auth"
 	"volant/controller/server/cluster"
+	"volant/controller/server/core"
 	"volant/controller/server/datadir"
-	"volant/controller/server/executor"
-	"volant/controller/server/hints"
+	"volant/controller/server/dispatch"
 	"volant/controller/server/live"
 	"volant/controller/server/model"
 	"volant/controller/server/notify"
@@ -53,6 +36,7 @@ import (
 	"volant/controller/server/settings"
 	"volant/controller/server/store"
 	"volant/controller/server/ui"
+	"volant/controller/server/watch"
 	"volant/metrics"
 )
 
@@ -84,7 +68,7 @@ type Server struct {
 	db           *store.DB
 	history      *runindex.History
 	projects     *projects.Manager
-	executor     *executor.Executor
+	services     *dispatch.Services
 	scheduler    *scheduler.Scheduler
 	notifier     *notify.Notifier
 	relay        *relay.Relay // nil: no agent calls
@@ -121,7 +105,7 @@ func Open(ctx context.Context, o Options) (*Server, error) {
 		Dir: o.Dir, Program: o.Program, DB: s.db, Records: records, Settings: o.Settings, Log: o.Log, Env: o.Environ,
 		Changed: func() { s.history.Changes.Add() },
 		Pushed: func(ctx context.Context, project, branch string, record func(*store.Tx) error) error {
-			return s.executor.SubmitPush(model.Unrestricted(ctx), project, branch, record)
+			return s.services.Requests.SubmitPush(model.Unrestricted(ctx), project, branch, record)
 		},
 	})
 	s.history = runindex.NewWithProjects(s.db, records, runindex.Projects{Own: s.projects.HasJob, Facts: s.projects.Facts})
@@ -140,7 +124,7 @@ func Open(ctx context.Context, o Options) (*Server, error) {
 		return nil, errors.Join(err, s.Close())
 	}
 	address := o.Settings.Address(listening(o.Settings.Listen))
-	if s.executor, err = executor.New(executor.Config{
+	if s.services, err = dispatch.NewServices(&core.Env{
 		Address: address, Dir: o.Dir, Program: o.Program, Version: o.ProgramRelease, DB: s.db, Cluster: s.cluster, History: s.history, Live: s.live, Access: s.access, Settings: o.Settings, Log: o.Log, Projects: s.projects, Now: o.Now,
 		PipelineChanged: func(ctx context.Context, tx *store.Tx, before, after *model.Pipeline) error {
 			return s.notifier.PipelineChanged(ctx, tx, before, after)
@@ -155,20 +139,20 @@ func Open(ctx context.Context, o Options) (*Server, error) {
 		return nil, errors.Join(err, s.Close())
 	}
 	s.scheduler = scheduler.New(scheduler.Config{
-		DB: s.db, Log: o.Log, Now: o.Now, CheckClock: s.cluster.CheckClock, Connected: s.connected, Unreachable: s.executor.Unreachable,
-		Jobs:   s.executor.AllJobs,
-		Submit: s.executor.SubmitScheduled,
+		DB: s.db, Log: o.Log, Now: o.Now, CheckClock: s.cluster.CheckClock, Connected: s.connected, Unreachable: s.services.Holds.Unreachable,
+		Jobs:   s.services.AllJobs,
+		Submit: s.services.Queue.SubmitScheduled,
 	})
 	if s.notifier, err = notify.New(notify.Config{
 		DB: s.db, History: s.history, Settings: o.Settings, Address: address, Wants: s.projects.Notify, HasJob: s.projects.HasJob, Secret: s.projects.OwnSecret, Log: o.Log, Now: time.Now,
-		Review: s.executor.Review,
+		Review: s.services.Reviews.Review,
 	}); err != nil {
 		return nil, errors.Join(err, s.Close())
 	}
 	if err := s.newRelay(ctx); err != nil {
 		return nil, errors.Join(err, s.Close())
 	}
-	p, err := ui.New(ui.Options{Reload: s.reloadStatus, Executor: s.executor, Scheduler: s.scheduler, Relay: s.relay, Notifier: s.notifier, History: s.history, Live: s.live, Access: s.access, Log: o.Log})
+	p, err := ui.New(ui.Options{Reload: s.reloadStatus, Services: s.services, Scheduler: s.scheduler, Relay: s.relay, Notifier: s.notifier, History: s.history, Live: s.live, Access: s.access, Log: o.Log})
 	if err != nil {
 		return nil, errors.Join(err, s.Close())
 	}
@@ -177,7 +161,7 @@ func Open(ctx context.Context, o Options) (*Server, error) {
 	}
 	mux := http.NewServeMux()
 	p.Register(mux)
-	api.Register(mux, api.Options{Reload: s.reloadStatus, Executor: s.executor, Scheduler: s.scheduler, Relay: s.relay, Notifier: s.notifier, Access: s.access, History: s.history, Live: s.live, Receiver: s.receiver, Log: o.Log, Release: o.Release, BasePath: o.Settings.BasePath(), CountAlerts: s.metrics.Alerts})
+	api.Register(mux, api.Options{Reload: s.reloadStatus, Services: s.services, Scheduler: s.scheduler, Relay: s.relay, Notifier: s.notifier, Access: s.access, History: s.history, Live: s.live, Receiver: s.receiver, Log: o.Log, Release: o.Release, BasePath: o.Settings.BasePath(), CountAlerts: s.metrics.Alerts})
 	mux.HandleFunc("GET /healthz", s.healthy)
 	mux.HandleFunc("GET /metrics", s.measured)
 	s.handler = compressed(mounted(o.Settings.BasePath(), s.counted(hardened(s.recovered(s.forwarded(s.access.Guard(mux)))))))
@@ -240,7 +224,7 @@ func (s *Server) Serve(ctx context.Context, l net.Listener) error {
 			}
 		})
 	}
-	s.executor.Awaited()
+	s.services.Queue.Awaited()
 	start(func(ctx context.Context) error { return s.serveHTTP(ctx, l) })
 	start(s.serveRelay)
 	start(s.cluster.Run)
@@ -249,10 +233,9 @@ func (s *Server) Serve(ctx context.Context, l net.Listener) error {
 	start(s.access.Run)
 	start(s.notifier.Run)
 	startIndexed(s.projects.Run)
-	startIndexed(s.executor.Run)
-	startIndexed(s.executor.RunRemediation)
+	startIndexed(s.services.Run)
 	startIndexed(s.scheduler.Run)
-	startIndexed(hints.New(hints.Config{DB: s.db, Jobs: s.executor, Changes: &s.history.Changes, Metrics: s.metrics.Watch, Log: s.Log}).Run)
+	startIndexed(watch.New(watch.Config{DB: s.db, Jobs: s.services.Watch, Changes: &s.history.Changes, Metrics: s.metrics.Watch, Log: s.Log}).Run)
 	for _, c := range s.chores() {
 		startIndexed(func(ctx context.Context) error { return c.run(ctx, s.Log) })
 	}
@@ -285,4 +268,6 @@ func (s *Server) serveHTTP(ctx context.Context, l net.Listener) error {
 }
 
 // scheduleDelay is how long the scheduler or the queue has been behind.
-func (s *Server) scheduleDelay() time.Duration { return max(s.scheduler.Delay(), s.executor.Late()) }
+func (s *Server) scheduleDelay() time.Duration {
+	return max(s.scheduler.Delay(), s.services.Queue.Late())
+}

@@ -16,7 +16,7 @@ import (
 	"volant/controller/record"
 	"volant/controller/server/auth"
 	"volant/controller/server/damage"
-	"volant/controller/server/executor"
+	"volant/controller/server/dispatch"
 	"volant/controller/server/live"
 	"volant/controller/server/model"
 	"volant/controller/server/notify"
@@ -32,7 +32,7 @@ type Options struct {
 	Live      *live.Watcher
 	Receiver  *record.Receiver
 	Access    *auth.Access
-	Executor  *executor.Executor
+	Services  *dispatch.Services
 	Scheduler *scheduler.Scheduler
 	Notifier  *notify.Notifier
 	Relay     *relay.Relay // nil: no host calls

@@ -83,8 +83,8 @@ func (a *API) fleet() {
 }
 
 func (a *API) fleetStatus(ctx context.Context, group string) (out fleetStatus, err error) {
-	if out.Fleet, err = a.History.Fleet(ctx, group); err == nil && a.Executor != nil {
-		out.Failures, err = a.Executor.Projects.Failures(ctx)
+	if out.Fleet, err = a.History.Fleet(ctx, group); err == nil && a.Services != nil {
+		out.Failures, err = a.Services.Projects.Failures(ctx)
 	}
 	return out, err
 }

@@ -32,12 +32,12 @@ func (a *API) jobs() {
 	huma.Register(a.huma, operation("list-jobs", "/jobs", "List jobs"),
 		func(ctx context.Context, _ *struct{}) (*answer[[]job], error) {
 			latest, err := a.History.Index.LatestRuns(ctx)
-			failures, ferr := a.Executor.Projects.Failures(ctx)
+			failures, ferr := a.Services.Projects.Failures(ctx)
 			if err = errors.Join(err, ferr); err != nil {
 				return nil, a.failed(err)
 			}
 			out := []job{}
-			for _, p := range a.Executor.Projects.Visible(ctx) {
+			for _, p := range a.Services.Projects.Visible(ctx) {
 				for _, j := range p.Jobs {
 					it := job{Project: p.Name, Name: j.Name, Description: j.Description, Playbooks: []string{}, Prompts: []string{}, Approve: j.Approve}
 					it.LastRun, it.Commit, it.Failures = latest[p.Name+"/"+j.Name], p.Commit, model.FailuresOf(failures, p.Name, j.Name)

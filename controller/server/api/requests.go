@@ -10,10 +10,11 @@ import (
 
 	"github.com/danielgtaylor/huma/v2"
 
-	"volant/controller/server/executor"
 	"volant/controller/server/model"
 	"volant/controller/server/pipeline"
 	"volant/controller/server/projects"
+	"volant/controller/server/requests"
+	"volant/controller/server/runspec"
 )
 
 // request is a requested run.
@@ -38,21 +39,21 @@ type request struct {
 	Pipeline PipelineStatus `json:"pipeline,omitempty" doc:"The status of its rollout, steps or slices. It then has a run, the last one, only after it has succeeded"`
 }
 
-// requestOf is the response for the result of a call to the executor.
+// requestOf is the response for the result of a call to a service.
 func (a *API) requestOf(ctx context.Context, q *model.Request, err error) (*answer[request], error) {
 	var waits string
 	if err == nil {
-		waits, err = a.Executor.Waits(ctx, q)
+		waits, err = a.Services.Requests.Waits(ctx, q)
 	}
 	if err != nil {
 		return nil, a.requestError(err)
 	}
 	out := request{
 		ID: q.ID, Project: q.Project, Job: q.Job, State: q.State, Who: q.Requester.Name, Asked: q.Requested, Approver: q.Approver, Run: q.Run,
-		Cause: q.Cause, Error: q.Error, Waits: waits, Server: q.Server, Retry: q.Retry, Answers: executor.PromptValues(q.RunSpec), Spec: q.RunSpec, Digest: q.Digest(),
+		Cause: q.Cause, Error: q.Error, Waits: waits, Server: q.Server, Retry: q.Retry, Answers: runspec.PromptValues(q.RunSpec), Spec: q.RunSpec, Digest: q.Digest(),
 	}
 	if q.Pipeline != "" {
-		p, err := a.Executor.Pipeline(ctx, q.ID)
+		p, err := a.Services.Rollouts.Pipeline(ctx, q.ID)
 		if err != nil {
 			return nil, a.requestError(err)
 		}
@@ -75,7 +76,7 @@ func (a *API) requestOf(ctx context.Context, q *model.Request, err error) (*answ
 func (a *API) withRequest(ctx context.Context, r *runReport) (*answer[*runReport], error) {
 	q := a.requestOfRun(ctx, r.Request, r.Run, r.Begun)
 	if r.Request = 0; q != nil {
-		r.Request, r.Answers = q.ID, executor.PromptValues(q.RunSpec)
+		r.Request, r.Answers = q.ID, runspec.PromptValues(q.RunSpec)
 	}
 	return &answer[*runReport]{r}, nil
 }
@@ -83,15 +84,15 @@ func (a *API) withRequest(ctx context.Context, r *runReport) (*answer[*runReport
 // requestOfRun returns the request that a record names, or nil. The record may be from another
 // server or outlive its request. It is also shown without a database.
 func (a *API) requestOfRun(ctx context.Context, id int64, run string, started time.Time) *model.Request {
-	if id != 0 && a.Executor != nil {
-		if q, err := a.Executor.Request(ctx, id); err == nil && q.HasRun(run, started) {
+	if id != 0 && a.Services != nil {
+		if q, err := a.Services.Requests.Request(ctx, id); err == nil && q.HasRun(run, started) {
 			return q
 		}
 	}
 	return nil
 }
 
-// requestError is the response for an error of the executor.
+// requestError is the response for an error of a service.
 func (a *API) requestError(err error) error {
 	switch {
 	case err == nil:
@@ -126,7 +127,7 @@ type runInput struct {
 }
 
 type againInput struct {
-	On      executor.Which    `json:"on,omitempty" enum:"all,undone,failed,unreachable" default:"all" doc:"Which hosts of the earlier run to include; undone selects failed and unreachable hosts"`
+	On      requests.Which    `json:"on,omitempty" enum:"all,undone,failed,unreachable" default:"all" doc:"Which hosts of the earlier run to include; undone selects failed and unreachable hosts"`
 	Hosts   []string          `json:"hosts,omitempty" maxItems:"100000" doc:"Narrow the selection to these hosts. An empty list is an error"`
 	Check   *bool             `json:"check,omitempty" doc:"Run in check mode. Default: the mode of the earlier run"`
 	Answers map[string]string `json:"answers,omitempty" doc:"Prompt values that replace those of the earlier run. Secret values must be sent again"`
@@ -161,7 +162,7 @@ func (a *API) requests() {
 	},
 	) (*answer[request], error) {
 		b := in.Body
-		q, err := a.Executor.Submit(ctx, in.Project, in.Job, model.Options{
+		q, err := a.Services.Requests.Submit(ctx, in.Project, in.Job, model.Options{
 			Limit: b.Limit, Hosts: b.Hosts, Check: b.Check || b.Plan, PlanOnly: b.Plan, Answers: b.Answers, Force: b.Anyway, Command: b.Command,
 			Ref: b.Ref, Tags: b.Tags, SkipTags: b.SkipTags, Verbosity: b.Verbosity, Inventory: b.Inventory,
 		}, b.Reason)
@@ -177,7 +178,7 @@ func (a *API) requests() {
 	})
 	huma.Register(a.huma, operation("get-request", "/requests/{request}", "Get a request and its status"),
 		func(ctx context.Context, in *RequestInput) (*answer[request], error) {
-			q, err := a.Executor.Request(ctx, in.Request)
+			q, err := a.Services.Requests.Request(ctx, in.Request)
 			return a.requestOf(ctx, q, err)
 		})
 	huma.Register(a.huma, post("approve-request", "/requests/{request}/approve", "Approve a run", http.StatusNoContent), func(ctx context.Context, in *struct {
@@ -185,24 +186,24 @@ func (a *API) requests() {
 		Body approveInput
 	},
 	) (*struct{}, error) {
-		return nil, a.requestError(a.Executor.Approve(ctx, in.Request, in.Body.Digest))
+		return nil, a.requestError(a.Services.Requests.Approve(ctx, in.Request, in.Body.Digest))
 	})
 	huma.Register(a.huma, post("reject-request", "/requests/{request}/reject", "Reject a run that awaits approval", http.StatusNoContent), func(ctx context.Context, in *struct {
 		RequestInput
 		Body rejectInput
 	},
 	) (*struct{}, error) {
-		return nil, a.requestError(a.Executor.Reject(ctx, in.Request, in.Body.Reason))
+		return nil, a.requestError(a.Services.Requests.Reject(ctx, in.Request, in.Body.Reason))
 	})
 	huma.Register(a.huma, post("cancel-request", "/requests/{request}/cancel", "Cancel a request, or interrupt its run", http.StatusNoContent),
 		func(ctx context.Context, in *RequestInput) (*struct{}, error) {
-			return nil, a.requestError(a.Executor.Cancel(ctx, in.Request))
+			return nil, a.requestError(a.Services.Queue.Cancel(ctx, in.Request))
 		})
 }
 
 // rerun requests a run again. values are typed answers.
 func (a *API) rerun(ctx context.Context, run string, in againInput, values map[string]any) (*model.Request, error) {
-	before, o, err := a.Executor.Rerun(ctx, run, in.On, in.Hosts)
+	before, o, err := a.Services.Requests.Rerun(ctx, run, in.On, in.Hosts)
 	if err != nil {
 		return nil, err
 	}
@@ -217,5 +218,5 @@ func (a *API) rerun(ctx context.Context, run string, in againInput, values map[s
 	if o.Answers, o.Values, o.Force = answers, values, in.Anyway; in.Check != nil {
 		o.Check = *in.Check
 	}
-	return a.Executor.Submit(ctx, before.Project, before.Job, o, in.Reason)
+	return a.Services.Requests.Submit(ctx, before.Project, before.Job, o, in.Reason)
 }

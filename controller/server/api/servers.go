@@ -11,12 +11,12 @@ import (
 )
 
 func (a *API) servers() {
-	if a.Executor == nil {
+	if a.Services == nil {
 		return
 	}
 	huma.Register(a.huma, operation("list-servers", "/servers", "List the servers that share the database"),
 		func(ctx context.Context, _ *struct{}) (*answer[[]model.Server], error) {
-			list, err := a.Executor.DB.Servers(ctx)
+			list, err := a.Services.DB.Servers(ctx)
 			if err != nil {
 				return nil, a.failed(err)
 			}
@@ -41,7 +41,7 @@ func (a *API) drain(o huma.Operation, drain bool) {
 }
 
 func (a *API) drainServer(ctx context.Context, server string, drain bool) (model.Server, error) {
-	s, err := a.Executor.Drain(ctx, server, drain)
+	s, err := a.Services.Requests.Drain(ctx, server, drain)
 	if unknown, ok := errors.AsType[model.UserError](err); ok {
 		err = model.NotFoundError(unknown)
 	}

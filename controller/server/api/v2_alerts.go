@@ -49,7 +49,7 @@ func (v *v2) alerts() {
 		if err != nil {
 			return AlertResults{}, err
 		}
-		statuses, err := v.Executor.SubmitAlerts(ctx, in.ID, group)
+		statuses, err := v.Services.Alerts.SubmitAlerts(ctx, in.ID, group)
 		for _, s := range statuses {
 			v.CountAlerts(string(s.Result), 1)
 		}

@@ -76,7 +76,7 @@ func (v *v2) findingOf(f *runindex.Finding) Finding {
 	out := Finding{
 		ID: f.ID(), Status: hostStatuses[f.State], Job: f.Job, Task: f.Task, Message: f.Message, Varied: f.Varied, Run: f.Run, Number: f.Number,
 		Since: f.Since, Hosts: f.Hosts, ChangedBy: each(f.By, func(c *events.Cause) Cause { return Cause(*c) }),
-		Remediable: v.Executor != nil && v.Executor.Remediates(f),
+		Remediable: v.Services != nil && v.Services.Reconciler.Remediates(f),
 	}
 	if f.Mark != nil {
 		out.Mark = new(markOf(*f.Mark))

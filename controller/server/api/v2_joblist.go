@@ -31,7 +31,7 @@ func (v *v2) listJobs(ctx context.Context, in *jobFilter) (Page[Job], error) {
 	}
 	order, ascending := sortOrder(in.Sort)
 	var list []entry
-	for _, p := range v.Executor.Projects.Visible(ctx) {
+	for _, p := range v.Services.Projects.Visible(ctx) {
 		for _, j := range p.Jobs {
 			name := p.Name + "/" + j.Name
 			last := cmp.Or(latest[name], &model.Run{})

@@ -7,9 +7,9 @@ import (
 	"slices"
 	"time"
 
-	"volant/controller/server/executor"
 	"volant/controller/server/jobs"
 	"volant/controller/server/model"
+	"volant/controller/server/runspec"
 	"volant/controller/server/yamlfile"
 )
 
@@ -130,7 +130,7 @@ func (v *v2) jobs() {
 		if err != nil || !j.Guarded() {
 			return nil, cmp.Or[error](err, model.Conflict("Only jobs with approve, windows or check are scanned."))
 		}
-		scan, remark := v.Executor.Projects.Scan(ctx, in.Project, j), func(r jobs.Remark) Remark { return Remark(r) }
+		scan, remark := v.Services.Projects.Scan(ctx, in.Project, j), func(r jobs.Remark) Remark { return Remark(r) }
 		return &Scan{each(scan.Tasks, remark), each(scan.Gaps, remark)}, nil
 	})
 	v.schedules()
@@ -138,7 +138,7 @@ func (v *v2) jobs() {
 
 // job returns a job that the caller may view.
 func (v *v2) job(ctx context.Context, in JobInput) (*jobs.Job, error) {
-	return v.Executor.Projects.VisibleJob(ctx, in.Project, in.Job)
+	return v.Services.Projects.VisibleJob(ctx, in.Project, in.Job)
 }
 
 func (v *v2) jobFindings(ctx context.Context, in *struct {
@@ -159,12 +159,12 @@ func (v *v2) jobFindings(ctx context.Context, in *struct {
 // addJobState completes the results of definitionOf.
 func (v *v2) addJobState(ctx context.Context, list []Job) error {
 	latest, runsErr := v.History.Index.LatestRuns(ctx)
-	failures, failuresErr := v.Executor.Projects.Failures(ctx)
+	failures, failuresErr := v.Services.Projects.Failures(ctx)
 	next, nextErr := v.Scheduler.NextTimes(ctx)
 	for i := range list {
 		j := &list[i]
 		name := j.Project + "/" + j.Name
-		j.InWindow, j.NextRunAt = executor.RulesOf(j.job).InWindow(v.Executor.Now()), next[name]
+		j.InWindow, j.NextRunAt = runspec.RulesOf(j.job).InWindow(v.Services.Now()), next[name]
 		j.Failures = model.FailuresOf(failures, j.Project, j.Name)
 		j.Rights = rightNames(func(r model.Rights) bool { return model.PermissionsFrom(ctx).May(r, j.Project, j.Name) })
 		if last := latest[name]; last != nil {
@@ -186,8 +186,8 @@ func definitionOf(project string, j *jobs.Job) Job {
 	}
 	out := Job{
 		job: j, Project: project, Name: j.Name, Description: j.Description, Playbooks: paths(j.Playbook), Inventories: paths(j.Inventory), Limit: j.Limit,
-		Tags: j.Tags, SkipTags: j.SkipTags, Diff: j.Diff, Forks: j.Forks, Vars: executor.Masked("", j.Vars), SSHKey: j.SSHKey, Vault: j.Vault,
-		Secrets: j.Secrets, Env: executor.EnvOf(j), Push: j.Push, Notify: j.Notify, Rules: rulesOf(executor.RulesOf(j)),
+		Tags: j.Tags, SkipTags: j.SkipTags, Diff: j.Diff, Forks: j.Forks, Vars: runspec.Masked("", j.Vars), SSHKey: j.SSHKey, Vault: j.Vault,
+		Secrets: j.Secrets, Env: runspec.EnvOf(j), Push: j.Push, Notify: j.Notify, Rules: rulesOf(runspec.RulesOf(j)),
 		Launch: AllowedOptions{j.Launch.Ref, j.Launch.Tags, j.Launch.SkipTags, j.Launch.Verbosity, paths(j.Launch.Inventories)},
 		Plan:   j.Plan, Rollout: j.Rollout.Model(), OnFailure: j.OnFailure.Value, Slices: j.Slices, Watch: j.Watch.Model(),
 		Steps: each(j.Steps, func(at yamlfile.At[jobs.Step]) model.Step { return model.Step(at.Value) }),
@@ -200,7 +200,7 @@ func definitionOf(project string, j *jobs.Job) Job {
 		p := j.Prompts[name]
 		prompt := Prompt{name, p.Text, cmp.Or(p.Type, jobs.Text), p.Needed, nil, p.Choices, p.Min, p.Max}
 		if value, err := p.Value(p.DefaultText()); p.Default != nil && err == nil {
-			prompt.Default = executor.Masked(name, value)
+			prompt.Default = runspec.Masked(name, value)
 		}
 		out.Prompts = append(out.Prompts, prompt)
 	}

@@ -8,9 +8,9 @@ import (
 	"strings"
 
 	"volant/controller/ask"
-	"volant/controller/server/executor"
 	"volant/controller/server/jobs"
 	"volant/controller/server/model"
+	"volant/controller/server/requests"
 )
 
 // Submission has the fields of every operation that requests a run.
@@ -118,7 +118,7 @@ func (v *v2) launches() {
 	) (*model.Request, error) {
 		b, o := in.Body, in.Body.options()
 		o.Limit, o.Ref, o.Tags, o.SkipTags, o.Verbosity, o.Inventory = b.Limit, b.Ref, b.Tags, b.SkipTags, b.Verbosity, b.Inventory
-		return v.Executor.Submit(ctx, in.Project, in.Job, o, b.Reason)
+		return v.Services.Requests.Submit(ctx, in.Project, in.Job, o, b.Reason)
 	})
 	submit(v, "POST /projects/{id}/adhoc", "run-adhoc-command", "Request an ad hoc command", func(ctx context.Context, in *struct {
 		ByID[string]
@@ -127,16 +127,16 @@ func (v *v2) launches() {
 	) (*model.Request, error) {
 		o := in.Body.options()
 		o.Command = new(model.Command(in.Body.Command))
-		return v.Executor.Submit(ctx, in.ID, jobs.AdhocName, o, in.Body.Reason)
+		return v.Services.Requests.Submit(ctx, in.ID, jobs.AdhocName, o, in.Body.Reason)
 	})
 	submit(v, "POST /runs/{run}/rerun", "rerun", "Request a run with the options of an earlier one", func(ctx context.Context, in *struct {
 		RunInput
 		Body Rerun
 	},
 	) (*model.Request, error) {
-		b, which := in.Body, executor.Which(in.Body.On)
+		b, which := in.Body, requests.Which(in.Body.On)
 		if b.On == "failed_or_unreachable" {
-			which = executor.Undone
+			which = requests.Undone
 		}
 		return v.rerun(ctx, in.Run, againInput{On: which, Hosts: b.Hosts, Check: b.Check, Reason: b.Reason, Anyway: b.Force}, b.options().Values)
 	})
@@ -146,7 +146,7 @@ func (v *v2) launches() {
 		Body Question
 	},
 	) (*Answers, error) {
-		r, err := v.Executor.AskHosts(ctx, in.Project, in.Job, in.Body.Question)
+		r, err := v.Services.Remote.AskHosts(ctx, in.Project, in.Job, in.Body.Question)
 		if err != nil {
 			return nil, err
 		}
@@ -163,7 +163,7 @@ func (v *v2) remediate(ctx context.Context, in *struct {
 	if err != nil {
 		return nil, err
 	}
-	if !v.Executor.Remediates(f) {
+	if !v.Services.Reconciler.Remediates(f) {
 		return nil, model.Conflict("No job of this server can remediate this finding.")
 	}
 	o := in.Body.options()
@@ -171,5 +171,5 @@ func (v *v2) remediate(ctx context.Context, in *struct {
 		return nil, err
 	}
 	project, job, _ := strings.Cut(f.Job, "/")
-	return v.Executor.Submit(ctx, project, job, o, in.Body.Reason)
+	return v.Services.Requests.Submit(ctx, project, job, o, in.Body.Reason)
 }

@@ -78,28 +78,28 @@ func pauseOf(p *model.Pause) Pause {
 
 func (v *v2) operations() {
 	respond(v, op("GET /pause", "get-pause", "Get the pause status"), func(ctx context.Context, _ *struct{}) (Pause, error) {
-		p, err := v.Executor.DB.Pause(ctx)
+		p, err := v.Services.DB.Pause(ctx)
 		return pauseOf(p), err
 	})
 	act(v, op("PUT /pause", "pause", "Pause all runs that have not started; a reason is required"), func(ctx context.Context, in *struct{ Body Reason }) error {
-		return v.Executor.SetPause(ctx, true, in.Body.Reason)
+		return v.Services.Requests.SetPause(ctx, true, in.Body.Reason)
 	})
-	act(v, op("DELETE /pause", "resume", "Resume runs"), func(ctx context.Context, _ *struct{}) error { return v.Executor.SetPause(ctx, false, "") })
+	act(v, op("DELETE /pause", "resume", "Resume runs"), func(ctx context.Context, _ *struct{}) error { return v.Services.Requests.SetPause(ctx, false, "") })
 	respond(v, op("GET /configuration", "get-configuration", "Get the reload status of server.yml"), func(context.Context, *struct{}) (Configuration, error) {
 		s := v.Reload()
-		return Configuration{s.Error, strings.Fields(strings.ReplaceAll(s.Restart, ",", " ")), v.Executor.Projects.Trust()}, nil
+		return Configuration{s.Error, strings.Fields(strings.ReplaceAll(s.Restart, ",", " ")), v.Services.Projects.Trust()}, nil
 	})
 	v.servers()
 	v.notifications()
 }
 
 func (v *v2) serverOf(s model.Server) Server {
-	return Server{s.ID, s.Name, strings.Replace(s.State, "shut out", "evicted", 1), s.Release, s.KeyID, s.Runs, s.Slots, s.Hosts, s.Started, s.Seen, s.ID == v.Executor.Cluster.ID}
+	return Server{s.ID, s.Name, strings.Replace(s.State, "shut out", "evicted", 1), s.Release, s.KeyID, s.Runs, s.Slots, s.Hosts, s.Started, s.Seen, s.ID == v.Services.Cluster.ID}
 }
 
 func (v *v2) servers() {
 	collection[Server, string]{"server", func(s Server) string { return s.ID }, func(ctx context.Context) ([]Server, error) {
-		list, err := v.Executor.DB.Servers(ctx)
+		list, err := v.Services.DB.Servers(ctx)
 		return each(list, v.serverOf), err
 	}}.register(v, "/servers", "server")
 	for action, summary := range map[string]string{"drain": "Drain a server: it finishes its runs and starts no new ones", "undrain": "Undrain a server, so that it starts runs again"} {

@@ -91,7 +91,7 @@ func (v *v2) pipelines() {
 	},
 	) (Page[Pipeline], error) {
 		return pageFrom(in.Paging, func(p Pipeline) int64 { return p.ID }, func(after int64, n int) ([]Pipeline, error) {
-			list, err := v.Executor.Pipelines(ctx, model.PipelineQuery{Project: in.Project, Job: in.Job, State: model.PipelineState(in.Status), Before: after, Limit: n})
+			list, err := v.Services.Rollouts.Pipelines(ctx, model.PipelineQuery{Project: in.Project, Job: in.Job, State: model.PipelineState(in.Status), Before: after, Limit: n})
 			return each(list, pipelineOf), err
 		})
 	})
@@ -111,7 +111,7 @@ func (v *v2) pipelines() {
 		},
 		) error {
 			body := cmp.Or(in.Body, &PipelineDecision{})
-			return v.Executor.ActAt(ctx, in.ID, action, body.Reason, body.Stage)
+			return v.Services.Rollouts.ActAt(ctx, in.ID, action, body.Reason, body.Stage)
 		})
 	}
 }
@@ -121,21 +121,21 @@ func (v *v2) getPipeline(ctx context.Context, in *struct {
 	Charts bool `query:"charts" doc:"Include the series of each gate"`
 },
 ) (*PipelineDetail, error) {
-	p, err := v.Executor.Pipeline(ctx, in.ID)
+	p, err := v.Services.Rollouts.Pipeline(ctx, in.ID)
 	if err != nil {
 		return nil, err
 	}
-	results, err := v.Executor.PipelineResults(ctx, p)
+	results, err := v.Services.Rollouts.PipelineResults(ctx, p)
 	if err != nil {
 		return nil, err
 	}
-	out := &PipelineDetail{Pipeline: pipelineOf(p), Hosts: results.Counts, Stage: pipeline.StageNumber(p), WaitingFor: results.Waits, Actions: v.Executor.Actions(ctx, p)}
+	out := &PipelineDetail{Pipeline: pipelineOf(p), Hosts: results.Counts, Stage: pipeline.StageNumber(p), WaitingFor: results.Waits, Actions: v.Services.Rollouts.Actions(ctx, p)}
 	if p.State == model.PipelineAwaitingApproval {
-		q, err := v.Executor.Request(ctx, p.ID)
+		q, err := v.Services.Requests.Request(ctx, p.ID)
 		if err != nil {
 			return nil, err
 		}
-		out.NotUndoable = v.Executor.Irreversible(ctx, q)
+		out.NotUndoable = v.Services.Reviews.Irreversible(ctx, q)
 	}
 	for i, s := range p.Stages {
 		gates := each(s.Gates, func(g model.GateResult) model.GateResult {

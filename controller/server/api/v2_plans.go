@@ -108,7 +108,7 @@ func planOf(r *plan.Report) Plan {
 
 func (v *v2) plans() {
 	planOperations(v, "/requests/{id}", "request", func(ctx context.Context, in *ByID[int64]) (string, *model.Request, error) {
-		q, err := v.Executor.Request(ctx, in.ID)
+		q, err := v.Services.Requests.Request(ctx, in.ID)
 		return "", q, err
 	})
 	planOperations(v, "/runs/{run}", "run", func(ctx context.Context, in *RunInput) (string, *model.Request, error) {
@@ -132,7 +132,7 @@ func planOperations[I any](v *v2, path, noun string, owner func(context.Context,
 		if err != nil {
 			return nil, err
 		}
-		r, _, err := v.Executor.ShownPlan(ctx, run, q, private)
+		r, _, err := v.Services.Reviews.ShownPlan(ctx, run, q, private)
 		return r, err
 	}
 	respond(v, op("GET "+path+"/plan", "get-"+noun+"-plan", "Get the plan that a "+noun+" is held to or has made"), func(ctx context.Context, in *I) (Plan, error) {

@@ -27,8 +27,8 @@ type Project struct {
 
 func (v *v2) projects() {
 	all := collection[Project, string]{"project", func(p Project) string { return p.Name }, func(ctx context.Context) ([]Project, error) {
-		failures, err := v.Executor.Projects.Failures(ctx)
-		return each(v.Executor.Projects.Visible(ctx), func(p *projects.Project) Project { return v.projectOf(p, failures) }), err
+		failures, err := v.Services.Projects.Failures(ctx)
+		return each(v.Services.Projects.Visible(ctx), func(p *projects.Project) Project { return v.projectOf(p, failures) }), err
 	}}
 	all.register(v, "/projects", "project")
 	respond(v, op("POST /projects/{id}/sync", "sync-project", "Fetch a project from git; failures has the result"), func(ctx context.Context, in *ByID[string]) (Project, error) {
@@ -39,7 +39,7 @@ func (v *v2) projects() {
 		case p.Source != "git":
 			return p, model.Conflict("The project " + p.Name + " is not in git.")
 		}
-		if err := v.Executor.Projects.Sync(ctx, p.Name); errors.As(err, new(model.ForbiddenError)) { // other errors are among the failures
+		if err := v.Services.Projects.Sync(ctx, p.Name); errors.As(err, new(model.ForbiddenError)) { // other errors are among the failures
 			return p, err
 		}
 		return all.find(ctx, in.ID)
@@ -47,7 +47,7 @@ func (v *v2) projects() {
 }
 
 func (v *v2) projectOf(p *projects.Project, failures []model.Failure) Project {
-	s := v.Executor.Settings.Current().Projects[p.Name]
+	s := v.Services.Settings.Current().Projects[p.Name]
 	out := Project{
 		Name: p.Name, Source: "directory", Ref: cmp.Or(string(s.Ref), s.Branch), Directory: string(s.Directory), LaunchRefs: s.LaunchRefs,
 		Restricted: s.Access != nil, Commit: p.Commit, Warnings: p.Warnings,

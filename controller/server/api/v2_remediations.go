@@ -53,7 +53,7 @@ func (v *v2) remediations() {
 		Host string `query:"host"`
 	},
 	) (Page[Remediation], error) {
-		list, err := v.Executor.RemediationStatuses(ctx, in.Project, "", in.Host)
+		list, err := v.Services.Reconciler.RemediationStatuses(ctx, in.Project, "", in.Host)
 		if err != nil {
 			return Page[Remediation]{}, err
 		}
@@ -68,7 +68,7 @@ func (v *v2) remediations() {
 		Body *Reason
 	},
 	) error {
-		return v.Executor.ResumeRemediation(ctx, in.Project, in.Job, "", in.Body.text())
+		return v.Services.Reconciler.ResumeRemediation(ctx, in.Project, in.Job, "", in.Body.text())
 	})
 	act(v, op(path+"/hosts/{host}/resume", "resume-host-remediation", "End the stop of a job's automatic remediation on a host"), func(ctx context.Context, in *struct {
 		JobInput
@@ -76,6 +76,6 @@ func (v *v2) remediations() {
 		Body *Reason
 	},
 	) error {
-		return v.Executor.ResumeRemediation(ctx, in.Project, in.Job, in.Host, in.Body.text())
+		return v.Services.Reconciler.ResumeRemediation(ctx, in.Project, in.Job, in.Host, in.Body.text())
 	})
 }

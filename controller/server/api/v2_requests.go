@@ -9,8 +9,9 @@ import (
 
 	"volant/controller/change/plan"
 	"volant/controller/record"
-	"volant/controller/server/executor"
 	"volant/controller/server/model"
+	"volant/controller/server/review"
+	"volant/controller/server/runspec"
 )
 
 // Request is a requested run: what it runs, and how far it is.
@@ -61,9 +62,9 @@ type Review struct {
 
 	NotUndoable List[plan.Irreversible] `json:"not_undoable,omitempty" doc:"The tasks of its plan that an undo would not reverse"`
 
-	NoUndoData List[executor.NoUndoData] `json:"no_undo_data,omitempty" doc:"The hosts that its plan would change, and that would keep no undo data"`
-	Waves      List[PlannedWave]         `json:"waves,omitempty" doc:"Of a rollout with a plan: its stages if it started now"`
-	WavesError string                    `json:"waves_error,omitempty" doc:"Why the waves are unknown, or the rollout would be refused"`
+	NoUndoData List[review.NoUndoData] `json:"no_undo_data,omitempty" doc:"The hosts that its plan would change, and that would keep no undo data"`
+	Waves      List[PlannedWave]       `json:"waves,omitempty" doc:"Of a rollout with a plan: its stages if it started now"`
+	WavesError string                  `json:"waves_error,omitempty" doc:"Why the waves are unknown, or the rollout would be refused"`
 }
 
 // PlannedWave is a stage of a rollout that has not started.
@@ -106,7 +107,7 @@ func (v *v2) listedRequest(ctx context.Context, q *model.Request) Request {
 	return Request{
 		ID: q.ID, Project: q.Project, Job: q.Job, Status: requestStatusOf(q), Cause: q.Cause, Error: q.Error, Requester: q.Requester, Reason: q.Reason,
 		RequestedAt: q.Requested, StartedAt: q.Started, ApprovedBy: q.Approver, Run: q.Run, Server: q.Server, Retry: q.Retry,
-		MayApprove: q.State == model.RequestAwaitingApproval && v.Executor.MayDecide(ctx, q),
+		MayApprove: q.State == model.RequestAwaitingApproval && v.Services.Requests.MayDecide(ctx, q),
 		Content:    q.Content, Definition: q.Definition, Rules: rulesOf(q.Rules), Answers: answersOf(q.RunSpec), Digest: q.Digest(),
 		Options: ChosenOptions{o.Check, o.Force, o.Limit, o.Hosts, o.Ref, o.Tags, o.SkipTags, o.Verbosity, o.Inventory, o.Schedule, (*Command)(o.Command), (*ChosenUndo)(o.Undo)},
 
@@ -117,17 +118,17 @@ func (v *v2) listedRequest(ctx context.Context, q *model.Request) Request {
 
 func (v *v2) requestOf(ctx context.Context, q *model.Request) (out Request, err error) {
 	out = v.listedRequest(ctx, q)
-	out.PlanNotice = v.Executor.PlanNotice(ctx, q)
-	if out.WaitingFor, err = v.Executor.Waits(ctx, q); err != nil || q.State != model.RequestAwaitingApproval {
+	out.PlanNotice = v.Services.Requests.PlanNotice(ctx, q)
+	if out.WaitingFor, err = v.Services.Requests.Waits(ctx, q); err != nil || q.State != model.RequestAwaitingApproval {
 		return out, err
 	}
-	r, err := v.Executor.Review(ctx, q)
+	r, err := v.Services.Reviews.Review(ctx, q)
 	if err != nil {
 		return out, err
 	}
-	out.Review = &Review{ExpiresAt: r.Expires, Hosts: r.Hosts, HostsError: r.HostsError, Subject: r.Subject, Author: r.Author, NotUndoable: v.Executor.Irreversible(ctx, q)}
-	out.Review.NoUndoData = v.Executor.WithoutUndoData(ctx, q)
-	stages, why := v.Executor.Waves(ctx, q)
+	out.Review = &Review{ExpiresAt: r.Expires, Hosts: r.Hosts, HostsError: r.HostsError, Subject: r.Subject, Author: r.Author, NotUndoable: v.Services.Reviews.Irreversible(ctx, q)}
+	out.Review.NoUndoData = v.Services.Reviews.WithoutUndoData(ctx, q)
+	stages, why := v.Services.Reviews.Waves(ctx, q)
 	out.Review.Waves, out.Review.WavesError = each(stages, func(s model.Stage) PlannedWave { return PlannedWave{s.Name, s.Hosts, s.Team} }), why
 	if r.LastCheck != nil {
 		out.Review.LastCheck = new(runOf(r.LastCheck))
@@ -138,7 +139,7 @@ func (v *v2) requestOf(ctx context.Context, q *model.Request) (out Request, err 
 // answersOf returns the prompt values of a run with their types.
 func answersOf(s model.RunSpec) map[string]json.RawMessage {
 	out := map[string]json.RawMessage{}
-	for name, text := range executor.PromptValues(s) {
+	for name, text := range runspec.PromptValues(s) {
 		out[name], _ = json.Marshal(text) // a string always encodes
 	}
 	for name, p := range cmp.Or(s.Definition, &model.Definition{}).Prompts {
@@ -160,7 +161,7 @@ func (v *v2) requests() {
 		Status RequestStatus `query:"status"`
 	},
 	) (Page[Request], error) {
-		open, err := v.Executor.DB.OpenRequests(ctx)
+		open, err := v.Services.DB.OpenRequests(ctx)
 		open = slices.DeleteFunc(open, func(q *model.Request) bool { return !in.has(q.FullName()) || differs(in.Status, requestStatusOf(q)) })
 		if err != nil {
 			return Page[Request]{}, err
@@ -168,7 +169,7 @@ func (v *v2) requests() {
 		return pageByKey(in.Paging, each(open, func(q *model.Request) Request { return v.listedRequest(ctx, q) }), func(q Request) int64 { return q.ID })
 	})
 	respond(v, op("GET /requests/{id}", "get-request", "Get a request"), func(ctx context.Context, in *ByID[int64]) (Request, error) {
-		q, err := v.Executor.Request(ctx, in.ID)
+		q, err := v.Services.Requests.Request(ctx, in.ID)
 		if err != nil {
 			return Request{}, err
 		}
@@ -179,17 +180,17 @@ func (v *v2) requests() {
 		Body Approval
 	},
 	) error {
-		return v.Executor.Approve(ctx, in.ID, in.Body.Digest)
+		return v.Services.Requests.Approve(ctx, in.ID, in.Body.Digest)
 	})
 	act(v, op("POST /requests/{id}/reject", "reject-request", "Reject a request"), func(ctx context.Context, in *struct {
 		ByID[int64]
 		Body *Reason
 	},
 	) error {
-		return v.Executor.Reject(ctx, in.ID, in.Body.text())
+		return v.Services.Requests.Reject(ctx, in.ID, in.Body.text())
 	})
 	act(v, op("POST /requests/{id}/cancel", "cancel-request", "Cancel a request, or interrupt its run"), func(ctx context.Context, in *ByID[int64]) error {
-		return v.Executor.Cancel(ctx, in.ID)
+		return v.Services.Queue.Cancel(ctx, in.ID)
 	})
 	act(v, op("POST /runs/{run}/cancel", "cancel-run", "Interrupt a run that this server started"), func(ctx context.Context, in *RunInput) error {
 		var run record.Run
@@ -200,7 +201,7 @@ func (v *v2) requests() {
 		if q == nil {
 			return model.Conflict("This server did not start that run.")
 		}
-		return v.Executor.Cancel(ctx, q.ID)
+		return v.Services.Queue.Cancel(ctx, q.ID)
 	})
 }
 
@@ -222,7 +223,7 @@ func (v *v2) listRequests(ctx context.Context, in *struct {
 	}
 	return pageFrom(in.Paging, func(q Request) int64 { return q.ID }, func(after int64, n int) (out []Request, err error) {
 		for q.After, q.Limit = after, n; len(out) < n; {
-			list, err := v.Executor.DB.Requests(ctx, q)
+			list, err := v.Services.DB.Requests(ctx, q)
 			for _, r := range list {
 				if q.After = r.ID; !differs(in.Status, requestStatusOf(r)) { // several statuses share a stored state
 					out = append(out, v.listedRequest(ctx, r))

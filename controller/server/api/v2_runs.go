@@ -160,8 +160,8 @@ func (v *v2) listRuns(ctx context.Context, in *runFilter) (Page[Run], error) {
 
 func (v *v2) describeRuns(ctx context.Context, runs ...*model.Run) {
 	var m *projects.Manager
-	if v.Executor != nil {
-		m = v.Executor.Projects
+	if v.Services != nil {
+		m = v.Services.Projects
 	}
 	m.DescribeRuns(ctx, runs...)
 }

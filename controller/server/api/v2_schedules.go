@@ -5,8 +5,8 @@ import (
 	"context"
 	"time"
 
-	"volant/controller/server/executor"
 	"volant/controller/server/model"
+	"volant/controller/server/runspec"
 	"volant/controller/server/scheduler"
 	"volant/controller/server/yamlfile"
 )
@@ -45,7 +45,7 @@ func scheduleOf(s scheduler.Times) Schedule {
 	return Schedule{
 		Every: seconds(s.Every), Cron: s.Cron, Days: string(s.Days), Zone: s.Zone, Check: s.Check, Spread: seconds(s.Spread),
 		Missed: cmp.Or(string(s.Missed), "skip"), Within: seconds(s.Within), Overlap: cmp.Or(string(s.Overlap), "skip"), CatchUp: seconds(s.CatchUp),
-		ID: s.ID(), Name: s.Name, At: s.At, Limit: s.Limit.Value, Vars: executor.Masked("", s.Vars), Upcoming: s.Times, Pause: pauseOf(s.Paused),
+		ID: s.ID(), Name: s.Name, At: s.At, Limit: s.Limit.Value, Vars: runspec.Masked("", s.Vars), Upcoming: s.Times, Pause: pauseOf(s.Paused),
 	}
 }
 

@@ -100,7 +100,7 @@ func (v *v2) undo() {
 	) (*model.Request, error) {
 		o := in.Body.options()
 		o.Undo = &model.Undo{Run: in.Run, Credentials: in.Body.Credentials, Handlers: in.Body.Handlers, Purge: in.Body.Purge}
-		return v.Executor.Undo(ctx, o, in.Body.Reason)
+		return v.Services.Requests.Undo(ctx, o, in.Body.Reason)
 	})
 	respond(v, op("GET /runs/{run}/changes", "list-run-changes", "List what a run changed, and what can be reversed"), v.runChanges)
 	respond(v, op("GET /runs/{run}/undo-items", "list-undo-items", "List what an undo did with each change"), func(ctx context.Context, in *RunPage) (Page[RunChange], error) {
@@ -117,7 +117,7 @@ func (v *v2) undo() {
 		Host string `query:"host"`
 	},
 	) (Page[Hold], error) {
-		list, err := v.Executor.DB.Holds(ctx, "", "")
+		list, err := v.Services.DB.Holds(ctx, "", "")
 		if err != nil {
 			return Page[Hold]{}, err
 		}
@@ -133,7 +133,7 @@ func (v *v2) undo() {
 		Body Release
 	},
 	) error {
-		return v.Executor.Release(ctx, in.ID, in.Body.Hosts)
+		return v.Services.Holds.Release(ctx, in.ID, in.Body.Hosts)
 	})
 }
 

@@ -111,7 +111,7 @@ func (v *v2) users() {
 		Body *Reason
 	},
 	) error {
-		return v.Executor.RemoveUser(ctx, in.ID, in.Body.text())
+		return v.Services.Remote.RemoveUser(ctx, in.ID, in.Body.text())
 	})
 	act(v, op("POST /users/{id}/restore", "restore-user", "Let a removed user log in with a provider again (session only)"), func(ctx context.Context, in *ByID[string]) error {
 		return v.Access.Restore(ctx, in.ID)

@@ -39,7 +39,7 @@ func (v *v2) watches() {
 		Paging
 	},
 	) (Page[HostWatch], error) {
-		list, err := v.Executor.WatchStatuses(ctx, "", "", in.Host)
+		list, err := v.Services.Watch.WatchStatuses(ctx, "", "", in.Host)
 		if err == nil && len(list) == 0 {
 			_, err = v.host(ctx, in.Host)
 		}
@@ -56,7 +56,7 @@ func (v *v2) watches() {
 	) (out JobWatches, err error) {
 		j, err := v.job(ctx, in.JobInput)
 		if err == nil && j.Watch.On {
-			out.Counts, err = v.Executor.WatchCounts(ctx, in.Project, in.Job)
+			out.Counts, err = v.Services.Watch.WatchCounts(ctx, in.Project, in.Job)
 		}
 		if err != nil {
 			return out, err

@@ -6,7 +6,9 @@ import (
 	"encoding/json"
 	"errors"
 	"maps"
+	"os"
 	"os/exec"
+	"path/filepath"
 	"slices"
 	"strconv"
 	"strings"
@@ -14,16 +16,18 @@ import (
 
 	"volant/controller/inventory"
 	"volant/controller/record"
+	"volant/controller/server/datadir"
 	"volant/controller/server/jobs"
 	"volant/controller/server/model"
 	"volant/controller/server/osuser"
 	"volant/controller/server/projects"
+	"volant/controller/server/runspec"
 	"volant/internal/jobenv"
 )
 
-// command builds the process of a spec. p has its content, and secrets are the values that were
+// Command builds the process of a spec. p has its content, and secrets are the values that were
 // sealed with it. Variables, keys and passwords are passed as files in memory.
-func (e *Executor) command(ctx context.Context, s model.RunSpec, p *projects.Project, secrets map[string]string) (*exec.Cmd, *osuser.Files, error) {
+func (e *Executor) Command(ctx context.Context, s model.RunSpec, p *projects.Project, secrets map[string]string) (*exec.Cmd, *osuser.Files, error) {
 	u, userErr := e.Projects.User(s.Project)
 	env, err := e.Projects.RunEnviron(p.WithBranches(s.Content.Branches))
 	if err != nil && s.Options.Undo != nil { // the requirements of an earlier commit may be gone
@@ -32,7 +36,7 @@ func (e *Executor) command(ctx context.Context, s model.RunSpec, p *projects.Pro
 	if err := cmp.Or(userErr, err); err != nil {
 		return nil, nil, err
 	}
-	files, d, c := &osuser.Files{User: u}, launched(s), s.Options.Command
+	files, d, c := &osuser.Files{User: u}, runspec.Launched(s), s.Options.Command
 	args := append([]string{"playbook"}, d.Playbooks...)
 	if c != nil { // a limit also keeps the command off the server itself
 		args, d.Limit, d.Diff, d.Forks = []string{"adhoc"}, cmp.Or(d.Limit, "all"), c.Diff, cmp.Or(c.Forks, d.Forks)
@@ -61,13 +65,13 @@ func (e *Executor) command(ctx context.Context, s model.RunSpec, p *projects.Pro
 	if add("--limit", limit); names {
 		env = append(env, inventory.HostNamesVariable+"="+limit)
 	}
-	env = append(env, jobenv.PublicVariables+"="+strings.Join(publicVariables(&d), "\n"))
+	env = append(env, jobenv.PublicVariables+"="+strings.Join(runspec.PublicVariables(&d), "\n"))
 	if len(s.Options.Held) > 0 {
-		env = append(env, jobenv.HeldHosts+"=After an undo, a lockout or a failed gate, the job is held on these hosts, so this run leaves them out: "+record.Cell(hostList(s.Options.Held)))
+		env = append(env, jobenv.HeldHosts+"=After an undo, a lockout or a failed gate, the job is held on these hosts, so this run leaves them out: "+record.Cell(model.HostList(s.Options.Held)))
 	}
 	if in := s.Options.Parent; in != nil && s.Options.Plan != nil && (in.Kind == model.StageWave || in.Kind == model.StageSlice) {
 		env = append(env, jobenv.PartOfPlan+"=true")
-		if id := rolloutID(s, in.Pipeline); id != "" && in.Kind == model.StageWave {
+		if id := runspec.RolloutID(s, in.Pipeline); id != "" && in.Kind == model.StageWave {
 			env = append(env, jobenv.Rollout+"="+id)
 		}
 	}
@@ -77,7 +81,7 @@ func (e *Executor) command(ctx context.Context, s model.RunSpec, p *projects.Pro
 	add("--tags", strings.Join(d.Tags, ","))
 	add("--skip-tags", strings.Join(d.SkipTags, ","))
 	if s.Options.Variant() {
-		text, _ := json.Marshal(VariantOf(s.Options)) // it has only strings
+		text, _ := json.Marshal(runspec.VariantOf(s.Options)) // it has only strings
 		env = append(env, record.VariantVariable+"="+string(text))
 	}
 	if s.Options.Verbosity > 0 {
@@ -96,9 +100,9 @@ func (e *Executor) command(ctx context.Context, s model.RunSpec, p *projects.Pro
 		add("--forks", strconv.Itoa(d.Forks))
 	}
 	keys, keysErr := e.keyArgs(ctx, s.Project, &d, files)
-	vars, varsErr := e.varArgs(ctx, s, secrets, files)
+	vars, varsErr := e.VarArgs(ctx, s, secrets, files)
 	adhoc, adhocErr := adhocArgs(c, secrets, files)
-	own, envErr := e.jobEnviron(ctx, s.Project, &d, files)
+	own, envErr := e.JobEnviron(ctx, s.Project, &d, files)
 	cmd := exec.Command(e.Program, slices.Concat(args, keys, vars, adhoc)...) //nolint:noctx,gosec // this program; it outlives the server
 	cmd.Dir, cmd.Env = p.Path, slices.Concat(e.Projects.Environ(s.Project), env, own)
 	return cmd, files, cmp.Or(keysErr, varsErr, adhocErr, envErr)
@@ -107,7 +111,7 @@ func (e *Executor) command(ctx context.Context, s model.RunSpec, p *projects.Pro
 func (e *Executor) inventoryArgs(project string, d *model.Definition) (args []string) {
 	for _, path := range d.Inventories {
 		if path == jobs.Enrolled {
-			args = append(args, e.enrolledArgs(project)...)
+			args = append(args, e.EnrolledArgs(project)...)
 			continue
 		}
 		args = append(args, "--inventory", path)
@@ -136,8 +140,8 @@ func (e *Executor) keyArgs(ctx context.Context, project string, d *model.Definit
 	return args, nil
 }
 
-// varArgs returns the option with the variables, prompt values and secrets.
-func (e *Executor) varArgs(ctx context.Context, s model.RunSpec, secrets map[string]string, files *osuser.Files) ([]string, error) {
+// VarArgs returns the option with the variables, prompt values and secrets.
+func (e *Executor) VarArgs(ctx context.Context, s model.RunSpec, secrets map[string]string, files *osuser.Files) ([]string, error) {
 	vars := maps.Clone(s.Definition.ExtraVars)
 	for name, prompt := range s.Definition.Prompts {
 		if !prompt.Secret {
@@ -145,16 +149,16 @@ func (e *Executor) varArgs(ctx context.Context, s model.RunSpec, secrets map[str
 		}
 		text, ok := secrets[name]
 		if !ok && slices.Contains(s.Options.SecretAnswers, name) {
-			return nil, userError("The server restarted before this run started, and the value of the prompt %s was not stored. Request the run again.", name)
+			return nil, model.Errorf("The server restarted before this run started, and the value of the prompt %s was not stored. Request the run again.", name)
 		}
-		vars[name] = literal(text)
+		vars[name] = runspec.Literal(text)
 	}
 	for name, from := range s.Definition.Secrets {
 		text, err := e.Projects.Secret(ctx, s.Project, from)
 		if err != nil {
 			return nil, err
 		}
-		vars[name] = literal(text)
+		vars[name] = runspec.Literal(text)
 	}
 	if len(vars) == 0 {
 		return nil, nil
@@ -163,18 +167,13 @@ func (e *Executor) varArgs(ctx context.Context, s model.RunSpec, secrets map[str
 	return []string{"--extra-vars", "@" + files.Add(string(text))}, err
 }
 
-// accessOf returns the part of a job's definition that reaches its hosts.
-func accessOf(j *jobs.Job) *model.Definition {
-	return &model.Definition{Inventories: values(j.Inventory), SSHKey: j.SSHKey, Vault: j.Vault, Env: EnvOf(j)}
-}
-
-// hostCommand builds a command of volant other than a run, with the inventories and keys of d.
+// HostCommand builds a command of volant other than a run, with the inventories and keys of d.
 // Its arguments are before, those options, and after.
-func (e *Executor) hostCommand(ctx context.Context, p *projects.Project, d *model.Definition, before []string, after ...string) (*exec.Cmd, *osuser.Files, error) {
+func (e *Executor) HostCommand(ctx context.Context, p *projects.Project, d *model.Definition, before []string, after ...string) (*exec.Cmd, *osuser.Files, error) {
 	u, err := e.Projects.User(p.Name)
 	files := &osuser.Files{User: u}
 	keys, keysErr := e.keyArgs(ctx, p.Name, d, files)
-	own, envErr := e.jobEnviron(ctx, p.Name, d, files)
+	own, envErr := e.JobEnviron(ctx, p.Name, d, files)
 	if err := errors.Join(err, keysErr, envErr); err != nil {
 		return nil, nil, err
 	}
@@ -183,4 +182,19 @@ func (e *Executor) hostCommand(ctx context.Context, p *projects.Project, d *mode
 	cmd.Dir, cmd.Env, cmd.WaitDelay = p.Path, slices.Concat(e.Projects.Environ(p.Name), env, own), time.Second
 	u.Prepare(cmd)
 	return cmd, files, nil
+}
+
+// EnrolledArgs returns the options for volant.enrolled: the hosts of the project and, unless it
+// has access, the unassigned ones.
+func (e *Executor) EnrolledArgs(project string) []string {
+	dir := e.Projects.StateDir(project)
+	own := filepath.Join(dir, datadir.EnrolledByProject, project+".yml")
+	if e.Settings.Current().Projects[project].Access != nil {
+		return []string{"--inventory", own}
+	}
+	args := []string{"--inventory", filepath.Join(dir, datadir.Enrolled)}
+	if _, err := os.Lstat(own); err == nil {
+		args = append(args, "--inventory", own)
+	}
+	return args
 }

@@ -4,8 +4,10 @@ import (
 	"cmp"
 	"context"
 	"encoding/json"
+	"errors"
 	"maps"
 	"os"
+	"os/exec"
 	"slices"
 	"strconv"
 	"strings"
@@ -14,30 +16,14 @@ import (
 	"volant/controller/server/jobs"
 	"volant/controller/server/model"
 	"volant/controller/server/osuser"
+	"volant/controller/server/runspec"
+	"volant/controller/server/store"
 	"volant/internal/jobenv"
 	"volant/internal/masking"
 )
 
-// EnvOf returns the environment of a job for its spec.
-func EnvOf(j *jobs.Job) map[string]model.EnvVar {
-	if len(j.Env) == 0 {
-		return nil
-	}
-	out := map[string]model.EnvVar{}
-	for name, v := range j.Env {
-		env := model.EnvVar{Secret: v.Secret, File: v.File}
-		if v.Value != nil {
-			if env.Text, env.Value = *v.Value, new(record.Secrets).Hide(*v.Value); record.SecretName(name) {
-				env.Value = record.Hidden
-			}
-		}
-		out[name] = env
-	}
-	return out
-}
-
-// jobEnviron returns the variables of a job's env, and shares its files.
-func (e *Executor) jobEnviron(ctx context.Context, project string, d *model.Definition, files *osuser.Files) (environ []string, err error) {
+// JobEnviron returns the variables of a job's env, and shares its files.
+func (e *Executor) JobEnviron(ctx context.Context, project string, d *model.Definition, files *osuser.Files) (environ []string, err error) {
 	var list []jobenv.Variable
 	for _, name := range slices.Sorted(maps.Keys(d.Env)) {
 		v, read := d.Env[name], e.Projects.Secret
@@ -53,7 +39,7 @@ func (e *Executor) jobEnviron(ctx context.Context, project string, d *model.Defi
 		case v.File:
 			files.Share(name, v.Text)
 		case !jobs.FitsEnv(v.Text):
-			return nil, userError("The secret %s cannot be the value of %s: it has a NUL character or more than 100 KiB. Add file: true.", v.Secret, name)
+			return nil, model.Errorf("The secret %s cannot be the value of %s: it has a NUL character or more than 100 KiB. Add file: true.", v.Secret, name)
 		default:
 			environ = append(environ, name+"="+v.Text)
 		}
@@ -65,8 +51,8 @@ func (e *Executor) jobEnviron(ctx context.Context, project string, d *model.Defi
 	return environ, nil
 }
 
-// hideEnv masks the secrets of a job's env in the output of a command that has no record.
-func (e *Executor) hideEnv(ctx context.Context, project string, d *model.Definition, text string) string {
+// HideEnv masks the secrets of a job's env in the output of a command that has no record.
+func (e *Executor) HideEnv(ctx context.Context, project string, d *model.Definition, text string) string {
 	secrets := record.Secrets{Masker: masking.New()}
 	for _, v := range d.Env {
 		if v.Secret != "" {
@@ -80,9 +66,9 @@ func (e *Executor) hideEnv(ctx context.Context, project string, d *model.Definit
 	return secrets.Hide(text)
 }
 
-// requestEnviron returns the variables that describe a request to its run. They include the
+// RequestEnviron returns the variables that describe a request to its run. They include the
 // Ansible variables that AWX defines, for playbooks that were written for it.
-func (e *Executor) requestEnviron(q *model.Request) []string {
+func (e *Executor) RequestEnviron(q *model.Request) []string {
 	id := strconv.FormatInt(q.ID, 10)
 	awx := map[string]any{"job_id": q.ID, "job_template_name": q.Job, "job_type": "run", "job_launch_type": "manual"}
 	switch q.Requester.Kind {
@@ -105,7 +91,7 @@ func (e *Executor) requestEnviron(q *model.Request) []string {
 	if q.Options.Ref != "" {
 		awx["job_scm_branch"] = q.Options.Ref
 	}
-	awx["inventory_name"] = strings.Join(launched(q.RunSpec).Inventories, ",")
+	awx["inventory_name"] = strings.Join(runspec.Launched(q.RunSpec).Inventories, ",")
 	if host, err := os.Hostname(); err == nil {
 		awx["execution_node"] = host
 	}
@@ -124,7 +110,7 @@ func (e *Executor) requestEnviron(q *model.Request) []string {
 // scheduleName returns the name of the schedule that made a request. It is "" if that has none, or
 // if several schedules make the same request.
 func (e *Executor) scheduleName(q *model.Request) string {
-	_, j, err := e.currentJob(q)
+	_, j, err := e.CurrentJob(q)
 	if err != nil {
 		return ""
 	}
@@ -136,4 +122,82 @@ func (e *Executor) scheduleName(q *model.Request) string {
 		return ""
 	}
 	return same[0].Name
+}
+
+// PassDue tells a run that makes or continues a plan what the job's earlier applies have left due.
+// The run may work as a user who cannot read their records, or on another server.
+func (e *Executor) PassDue(ctx context.Context, s model.RunSpec, cmd *exec.Cmd, files *osuser.Files) error {
+	digest := ""
+	if o := s.Options; o.Plan != nil && o.Parent != nil && o.Parent.Repeat {
+		digest = o.Plan.Digest
+	} else if !o.MakesPlan() {
+		return nil
+	}
+	runs, err := e.DB.Runs(ctx, model.RunQuery{Job: s.FullName(), Check: "no", Since: e.Now().Add(-record.DueWithin)})
+	if err != nil {
+		return err
+	}
+	for len(runs) > 0 && slices.Contains([]record.State{record.StateOK, record.StateChanged}, runs[len(runs)-1].State) {
+		runs = runs[:len(runs)-1] // nothing is due before the first failure
+	}
+	due := record.LatestDue(func(yield func(*record.Summary) bool) {
+		for _, run := range runs {
+			_, summary, readErr := e.History.Summary(ctx, run.ID)
+			if errors.Is(readErr, store.ErrUnavailable) {
+				err = readErr
+				return
+			}
+			if readErr == nil && run.Sender == "" && summary.Variant.Inventory == runspec.VariantOf(s.Options).Inventory && !yield(summary) {
+				return
+			}
+		}
+	}, digest)
+	text, encodeErr := json.Marshal(due)
+	cmd.Env = append(cmd.Env, record.DueVariable+"="+files.Add(string(text)))
+	return cmp.Or(err, encodeErr)
+}
+
+// PassPlanRecipient asks the run that plans a request for the diffs of private files, if its job has
+// plan_private_diffs.
+func (e *Executor) PassPlanRecipient(s model.RunSpec, cmd *exec.Cmd) error {
+	if s.Options.PlanFor == 0 || !s.Definition.PlanPrivateDiffs {
+		return nil
+	}
+	identity, err := e.Projects.PlanIdentity(s.Project)
+	if errors.Is(err, store.ErrUnavailable) {
+		return err
+	}
+	if err != nil {
+		return model.Errorf("The project's key for plan_private_diffs is unavailable: %s.", err)
+	}
+	cmd.Env = append(cmd.Env, jobenv.PlanRecipient+"="+identity.Recipient().String())
+	return nil
+}
+
+// WatchScope identifies a job among all that may reach a host.
+func (e *Executor) WatchScope(ctx context.Context, project, job string) (string, error) {
+	name, err := e.DB.Installation(ctx)
+	return store.Digest(name, project, job), err
+}
+
+// WatchEnviron returns the variables that make a run register what it manages.
+func (e *Executor) WatchEnviron(ctx context.Context, s model.RunSpec) ([]string, error) {
+	w, o := s.Definition.Watch, s.Options
+	if w == nil || o.Undo != nil || o.Command != nil || o.OtherHosts() {
+		return nil, nil
+	}
+	if o.Variant() { // it clears no finding, so what it repairs has to cause a check
+		if drifted, err := e.DB.JobHasDrift(ctx, s.FullName()); drifted || err != nil {
+			return nil, err
+		}
+	}
+	scope, err := e.WatchScope(ctx, s.Project, s.Job)
+	environ := []string{jobenv.Watch + "=" + scope}
+	if w.Root {
+		environ = append(environ, jobenv.WatchAsRoot+"=true")
+	}
+	if d := s.Definition; len(d.Tags)+len(d.SkipTags) > 0 && !o.Variant() && o.Plan == nil { // a plan has its own tags
+		environ = append(environ, jobenv.WatchOwnTags+"=true")
+	}
+	return environ, err
 }

@@ -1,3 +1,7 @@
+// Package executor builds the commands of runs, and starts, adopts and stops their processes.
+//
+// A run is an ordinary `volant playbook` in a session of its own, so it outlives a restart of the
+// server. The next server finds it by its record, which the run keeps locked until it ends.
 package executor
 
 import (
@@ -5,7 +9,6 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
-	"maps"
 	"os"
 	"path/filepath"
 	"strconv"
@@ -14,88 +17,50 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"volant/controller/server/core"
 	"volant/controller/server/model"
 )
 
-// local is what only this server knows about an open request.
-type local struct {
-	yielding    time.Time      // since when it is left to a server with less load
-	listing     bool           // its hosts are being listed
-	fresh       *model.Listing // one that this server has made since the last pass
-	child       *os.Process    // while a process that this server started is alive
-	started     time.Time      // of the child, by the monotonic clock
-	adopted     bool           // an earlier server started the process, and this one waits for it
-	interrupted time.Time
-	exited      time.Time
-	status      string // of a child that failed
-	// mayHaveFinished is set if a record without an end does not show that the run was cut short:
+// Executor is safe for concurrent use.
+type Executor struct {
+	*core.Env
+	Processes core.Local[Process]
+}
+
+// Process is what this server knows about the process of an open request.
+type Process struct {
+	Child       *os.Process // while a process that this server started is alive
+	Started     time.Time   // of the child, by the monotonic clock
+	Adopted     bool        // an earlier server started the process, and this one waits for it
+	Interrupted time.Time
+	Exited      time.Time
+	Status      string // of a child that failed
+	// MayHaveFinished is set if a record without an end does not show that the run was cut short:
 	// the child exited by itself, or the disk was full while an adopted process ran.
-	mayHaveFinished bool
-
-	planRun, planRelease string // the run that made its plan, and the release of that run
-
-	pipeline    *model.Pipeline // as last read; it is never modified
-	stopWork    func()          // while inBackground works for it
-	workVersion int64
-	awaited     map[int64]time.Time // since when the records of its stages are incomplete here, by request
+	MayHaveFinished bool
 }
 
 // interruptedCode is the exit code of a run that was interrupted or lost its lease.
 const interruptedCode = 99
 
-func (e *Executor) localOf(q *model.Request) local {
-	e.mu.Lock()
-	defer e.mu.Unlock()
-	if l := e.local[q.ID]; l != nil {
-		return *l
-	}
-	return local{}
-}
-
-// update changes the local state of a request under the lock.
-func (e *Executor) update(q *model.Request, change func(*local)) {
-	e.mu.Lock()
-	defer e.mu.Unlock()
-	if e.local[q.ID] == nil {
-		e.local[q.ID] = &local{}
-	}
-	change(e.local[q.ID])
-}
-
-// forgetClosed drops the local state of all requests but the open ones and those with a live child.
-func (e *Executor) forgetClosed(open []*model.Request) {
-	keep := make(map[int64]bool, len(open))
-	for _, q := range open {
-		keep[q.ID] = true
-	}
-	e.mu.Lock()
-	defer e.mu.Unlock()
-	maps.DeleteFunc(e.local, func(id int64, l *local) bool {
-		if !keep[id] && l.stopWork != nil {
-			l.stopWork()
-		}
-		return !keep[id] && l.child == nil
-	})
-}
-
-// exited records that the process of a request is gone.
-func (e *Executor) exited(q *model.Request, status error) {
-	e.update(q, func(l *local) {
-		if l.child, l.exited = nil, time.Now(); status != nil {
-			l.status = status.Error()
+// MarkExited records that the process of a request is gone.
+func (e *Executor) MarkExited(q *model.Request, status error) {
+	e.Processes.Update(q, func(l *Process) {
+		if l.Child, l.Exited = nil, time.Now(); status != nil {
+			l.Status = status.Error()
 		}
 	})
-	signal(e.wakeups)
-	time.AfterFunc(exitWithin, func() { signal(e.wakeups) })
+	e.Wake()
+	time.AfterFunc(ExitWithin, func() { e.Wake() })
 }
 
-// adoptOnce starts to wait for a process that an earlier server started.
-func (e *Executor) adoptOnce(q *model.Request) {
-	e.update(q, func(l *local) {
-		if !l.adopted && l.exited.IsZero() {
-			l.adopted = true
+// AdoptOnce starts to wait for a process that an earlier server started.
+func (e *Executor) AdoptOnce(q *model.Request) {
+	e.Processes.Update(q, func(l *Process) {
+		if !l.Adopted && l.Exited.IsZero() {
+			l.Adopted = true
 			run := &model.Request{ID: q.ID, Run: q.Run}
-			e.work.Go(func() { e.adopt(run) }) // ends with the process, or with Run
+			e.Work.Go(func() { e.adopt(run) }) // ends with the process, or with Run
 		}
 	})
 }
@@ -117,11 +82,11 @@ func (e *Executor) adopt(q *model.Request) {
 			return
 		}
 		if n > 0 {
-			e.exited(q, nil)
+			e.MarkExited(q, nil)
 			return
 		}
 		select {
-		case <-e.done:
+		case <-e.Work.Stopped:
 			return
 		default:
 		}
@@ -138,7 +103,7 @@ func (e *Executor) interrupt(q *model.Request, child *os.Process) error {
 		}
 		return err
 	case q.Run == "":
-		return userError("The process of this run is unknown.")
+		return model.Errorf("The process of this run is unknown.")
 	}
 	pid, err := e.processOf(q)
 	if err != nil {
@@ -156,8 +121,8 @@ func (e *Executor) processOf(q *model.Request) (int, error) {
 	return writerOf(e.History.Records().Path(q.Run), kind)
 }
 
-// hasProcess tells whether a process works for a request, or might.
-func (e *Executor) hasProcess(request int64) bool {
+// HasProcess tells whether a process works for a request, or might.
+func (e *Executor) HasProcess(request int64) bool {
 	all, err := filepath.Glob("/proc/[0-9]*")
 	if err != nil || len(all) == 0 {
 		return true
@@ -181,8 +146,8 @@ func (e *Executor) hasProcess(request int64) bool {
 	return false
 }
 
-// hasRecord tells whether a run has left a record that the index may not have yet.
-func (e *Executor) hasRecord(q *model.Request) bool {
+// HasRecord tells whether a run has left a record that the index may not have yet.
+func (e *Executor) HasRecord(q *model.Request) bool {
 	ids, err := e.History.Records().IDs()
 	if err != nil {
 		return true
@@ -195,9 +160,30 @@ func (e *Executor) hasRecord(q *model.Request) bool {
 		if s.Request == q.ID && e.History.Records().From(id) == "" {
 			return true
 		}
-		if s.Begun.Before(q.Started.Add(-startWithin)) {
+		if s.Begun.Before(q.Started.Add(-StartWithin)) {
 			return false
 		}
 	}
 	return false
 }
+
+var ErrDoubleClick = errors.New("the run has just been interrupted")
+
+// InterruptOnce ignores a double click: a second interrupt would leave hosts in the middle of a task.
+func (e *Executor) InterruptOnce(q *model.Request) (err error) {
+	e.Processes.Update(q, func(l *Process) {
+		if e.Now().Sub(l.Interrupted).Abs() < core.DoubleClickWithin {
+			err = ErrDoubleClick
+		} else if err = e.interrupt(q, l.Child); err == nil {
+			l.Interrupted = e.Now()
+		}
+	})
+	return err
+}
+
+const (
+	// StartWithin is how long after its start a run may have no record.
+	StartWithin = time.Minute
+	// ExitWithin is how long after the exit of a process its record may appear.
+	ExitWithin = 3 * time.Second
+)

@@ -156,10 +156,10 @@ func (p *Pages) showPerson(w http.ResponseWriter, r *http.Request, status int, f
 
 // removeUser also revokes the user's keys, if this server runs jobs.
 func (p *Pages) removeUser(ctx context.Context, name, reason string) error {
-	if p.Executor == nil {
+	if p.Services == nil {
 		return p.Access.Remove(ctx, name, reason)
 	}
-	return p.Executor.RemoveUser(ctx, name, reason)
+	return p.Services.Remote.RemoveUser(ctx, name, reason)
 }
 
 // changePerson does what a form of a person's page asks for.

@@ -25,7 +25,7 @@ func (p *Pages) adminTabs(u *model.User) (tabs []adminTab) {
 	add(admin, "Tokens", "/access/tokens")
 	add(admin, "Audit log", "/access/log")
 	add(admin && p.Relay != nil, "Enrolled hosts", "/access/callers")
-	add(viewer && p.Executor != nil, "Servers", "/servers")
+	add(viewer && p.Services != nil, "Servers", "/servers")
 	add(viewer && p.Notifier != nil, "Notifications", "/notices")
 	return tabs
 }

@@ -10,8 +10,8 @@ import (
 	"strings"
 
 	"volant/controller/record"
-	"volant/controller/server/executor"
 	"volant/controller/server/model"
+	"volant/controller/server/requests"
 	"volant/controller/server/runindex"
 )
 
@@ -24,7 +24,7 @@ type againPage struct {
 
 type markedHost struct {
 	*record.HostRecap
-	Place int // among the hosts by name, see executor.Marked
+	Place int // among the hosts by name, see requests.Marked
 }
 
 // again shows which hosts a run can be repeated on.
@@ -36,7 +36,7 @@ func (p *Pages) again(w http.ResponseWriter, r *http.Request) {
 	}
 	page := &againPage{ID: report.ID, Title: runindex.Title(report.Summary)}
 	places := map[string]int{}
-	for i, h := range executor.Took(report) {
+	for i, h := range requests.Took(report) {
 		places[h] = i
 	}
 	for _, h := range report.Recaps() {
@@ -69,7 +69,7 @@ func (p *Pages) marked(w http.ResponseWriter, r *http.Request) {
 		}
 		places = append(places, i)
 	}
-	which := executor.Marked(places, len(executor.Took(report)))
+	which := requests.Marked(places, len(requests.Took(report)))
 	if which == "" {
 		p.Error(w, r, http.StatusUnprocessableEntity, errors.New("Select at least one host.")) //nolint:staticcheck // shown as it is
 		return
@@ -84,11 +84,11 @@ func (p *Pages) againOn(w http.ResponseWriter, r *http.Request) {
 		p.missing(w, r, err)
 		return
 	}
-	http.Redirect(w, r, againURL(s, executor.Which(r.PathValue("which"))), http.StatusSeeOther)
+	http.Redirect(w, r, againURL(s, requests.Which(r.PathValue("which"))), http.StatusSeeOther)
 }
 
 // againURL is the address of the preview of a run on some hosts of another.
-func againURL(s *record.Summary, which executor.Which) string {
+func againURL(s *record.Summary, which requests.Which) string {
 	project, job, _ := strings.Cut(s.Job, "/")
 	return "/jobs/" + url.PathEscape(project) + "/" + url.PathEscape(job) + "?" + url.Values{"again": {s.ID}, "on": {string(which)}}.Encode()
 }

@@ -29,7 +29,7 @@ func (p *Pages) askForm(w http.ResponseWriter, r *http.Request) {
 }
 
 func (p *Pages) showAsk(w http.ResponseWriter, r *http.Request, status int, page *askPage) {
-	for _, project := range p.Executor.Projects.Visible(r.Context()) {
+	for _, project := range p.Services.Projects.Visible(r.Context()) {
 		for _, j := range project.Jobs {
 			page.HasJobs = true
 			if model.PermissionsFrom(r.Context()).May(model.RightRun, project.Name, j.Name) {
@@ -44,7 +44,7 @@ func (p *Pages) showAsk(w http.ResponseWriter, r *http.Request, status int, page
 func (p *Pages) askHosts(w http.ResponseWriter, r *http.Request) {
 	page := &askPage{Job: r.PostForm.Get("job"), Question: strings.TrimSpace(r.PostForm.Get("question"))}
 	project, name, _ := strings.Cut(page.Job, "/")
-	result, err := p.Executor.AskHosts(r.Context(), project, name, page.Question)
+	result, err := p.Services.Remote.AskHosts(r.Context(), project, name, page.Question)
 	if errors.As(err, new(model.UserError)) || errors.As(err, new(model.NotFoundError)) {
 		page.Mistake = err.Error()
 		p.showAsk(w, r, http.StatusUnprocessableEntity, page)

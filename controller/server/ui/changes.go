@@ -103,8 +103,8 @@ func (p *Pages) runChanges(w http.ResponseWriter, r *http.Request) {
 		p.missing(w, r, err)
 		return
 	}
-	if p.Executor != nil {
-		if _, err := p.Executor.Undoable(ctx, id); errors.As(err, new(model.UserError)) {
+	if p.Services != nil {
+		if _, err := p.Services.Requests.Undoable(ctx, id); errors.As(err, new(model.UserError)) {
 			tab.WhyNot = err.Error()
 		}
 	}

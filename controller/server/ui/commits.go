@@ -13,8 +13,8 @@ import (
 // describeRuns completes the commits of listed runs, for {{template "commit" .CommitInfo}}.
 func (p *Pages) describeRuns(ctx context.Context, runs ...*model.Run) {
 	var m *projects.Manager
-	if p.Executor != nil {
-		m = p.Executor.Projects
+	if p.Services != nil {
+		m = p.Services.Projects
 	}
 	m.DescribeRuns(ctx, runs...)
 }
@@ -36,5 +36,5 @@ func (p *Pages) commitOf(ctx context.Context, project, hash string) model.Commit
 	if hash == "" {
 		return model.Commit{}
 	}
-	return p.Executor.Projects.Commits(ctx, project, hash)[hash]
+	return p.Services.Projects.Commits(ctx, project, hash)[hash]
 }

@@ -55,8 +55,8 @@ func TestSilence(t *testing.T) {
 func TestLate(t *testing.T) {
 	s := newSite(t)
 	now := time.Now()
-	s.executor.Now = func() time.Time { return now }
-	s.executor.Awaited()
+	s.services.Now = func() time.Time { return now }
+	s.services.Queue.Awaited()
 	const text = "Scheduled runs are delayed by 2 min"
 	if page := s.get("/runs", http.StatusOK); strings.Contains(page, text) {
 		t.Error("at first they are late")

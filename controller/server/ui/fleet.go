@@ -116,14 +116,14 @@ func (p *Pages) fleet(w http.ResponseWriter, r *http.Request) {
 	for i, f := range page.Shown {
 		page.Shown[i].Notes = page.Automatic.Of(f.Finding)
 	}
-	if err == nil && p.Executor != nil {
-		page.ForMe, err = p.Executor.AwaitingUser(ctx)
+	if err == nil && p.Services != nil {
+		page.ForMe, err = p.Services.Reviews.AwaitingUser(ctx)
 	}
-	if err == nil && p.Executor != nil {
-		page.Pipelines, err = p.Executor.Pipelines(ctx, model.PipelineQuery{Open: true, Limit: shownFleetJobs})
+	if err == nil && p.Services != nil {
+		page.Pipelines, err = p.Services.Rollouts.Pipelines(ctx, model.PipelineQuery{Open: true, Limit: shownFleetJobs})
 	}
-	if err == nil && p.Executor != nil {
-		page.Failures, err = p.Executor.Projects.Failures(ctx)
+	if err == nil && p.Services != nil {
+		page.Failures, err = p.Services.Projects.Failures(ctx)
 	}
 	if err != nil {
 		p.Error(w, r, http.StatusInternalServerError, err)

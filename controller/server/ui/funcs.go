@@ -9,9 +9,9 @@ import (
 
 	"volant/controller/change/plan"
 	"volant/controller/record"
-	"volant/controller/server/executor"
 	"volant/controller/server/model"
 	"volant/controller/server/runindex"
+	"volant/controller/server/runspec"
 )
 
 // functions are those of the templates.
@@ -43,7 +43,7 @@ func functions() template.FuncMap {
 		"options":      options,
 		"outcome":      outcomeLabel,
 		"past":         func(t time.Time) bool { return !t.After(time.Now()) },
-		"promptValues": executor.PromptList,
+		"promptValues": runspec.PromptList,
 		"runStatus":    runLabel,
 		"seconds":      func(ms int64) string { return took(time.Duration(ms) * time.Millisecond) },
 		"short":        short,

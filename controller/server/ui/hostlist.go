@@ -56,8 +56,8 @@ func (p *Pages) hosts(w http.ResponseWriter, r *http.Request) {
 		p.Error(w, r, http.StatusInternalServerError, err)
 		return
 	}
-	page := &hostsPage{List: l, Hosts: hosts, Ask: p.Executor != nil, Filter: url.Values{"text": {q.Text}, "state": {string(q.State)}, "group": {q.Group}}.Encode()}
-	if p.Executor != nil {
+	page := &hostsPage{List: l, Hosts: hosts, Ask: p.Services != nil, Filter: url.Values{"text": {q.Text}, "state": {string(q.State)}, "group": {q.Group}}.Encode()}
+	if p.Services != nil {
 		page.Jobs, page.MoreJobs = p.runnableJobs(ctx)
 	}
 	p.Render(w, r, http.StatusOK, "hosts", &Page{Title: "Hosts", Section: "hosts", Live: "/live", Version: version, Data: page})
@@ -66,9 +66,9 @@ func (p *Pages) hosts(w http.ResponseWriter, r *http.Request) {
 // runnableJobs returns up to maxOptions jobs that the caller may run, and whether there are more.
 func (p *Pages) runnableJobs(ctx context.Context) (names []string, more bool) {
 	may := model.PermissionsFrom(ctx)
-	for _, project := range p.Executor.Projects.Visible(ctx) {
+	for _, project := range p.Services.Projects.Visible(ctx) {
 		for _, j := range project.Jobs {
-			if j.Adhoc == nil && !may.May(model.RightRun, project.Name, j.Name) || !p.Executor.MayRun(ctx, project.Name, j.Name) { // the first is cheaper
+			if j.Adhoc == nil && !may.May(model.RightRun, project.Name, j.Name) || !p.Services.Requests.MayRun(ctx, project.Name, j.Name) { // the first is cheaper
 				continue
 			}
 			if len(names) == maxOptions {

@@ -84,17 +84,17 @@ const projectsPerPage = 20
 func (p *Pages) jobs(w http.ResponseWriter, r *http.Request) {
 	ctx := r.Context()
 	version, _ := p.History.Changes.Value()
-	page := &jobsPage{Settings: filepath.Join(p.Executor.Dir, settings.Name), Shared: p.Executor.DB.Shared()}
+	page := &jobsPage{Settings: filepath.Join(p.Services.Dir, settings.Name), Shared: p.Services.DB.Shared()}
 	if page.SeesAll = model.PermissionsFrom(ctx).SeesAll(); page.SeesAll {
-		page.Trust = p.Executor.Projects.Trust()
+		page.Trust = p.Services.Projects.Trust()
 	}
 	if who := auth.From(ctx); who != nil {
 		page.Admin = who.Role.May(model.Administrator)
 	}
-	visible := p.Executor.Projects.Visible(ctx)
+	visible := p.Services.Projects.Visible(ctx)
 	page.List, page.QueueList, page.ProjectList = newList(r, "", "Filter jobs"), newList(r, "queue.", "Filter the queue"), newList(r, "projects.", "Filter projects")
 	var err error
-	page.Paused, err = p.Executor.DB.Pause(ctx)
+	page.Paused, err = p.Services.DB.Pause(ctx)
 	if err = errors.Join(err, p.listJobs(ctx, page, visible), p.listQueue(ctx, page), p.listProjects(ctx, page, visible)); err != nil {
 		p.Error(w, r, http.StatusInternalServerError, err)
 	} else if !p.badList(w, r, page.List, page.QueueList, page.ProjectList) {
@@ -105,7 +105,7 @@ func (p *Pages) jobs(w http.ResponseWriter, r *http.Request) {
 func (p *Pages) listJobs(ctx context.Context, page *jobsPage, visible []*projects.Project) error {
 	last, lastErr := p.History.Index.LatestRuns(ctx)
 	next, nextErr := p.Scheduler.NextTimes(ctx)
-	pipelines, pipelinesErr := p.Executor.DB.LatestPipelines(ctx)
+	pipelines, pipelinesErr := p.Services.DB.LatestPipelines(ctx)
 	var names []string
 	for _, project := range visible {
 		names, page.AllJobs = append(names, project.Name), page.AllJobs+len(project.Jobs)
@@ -146,13 +146,13 @@ func (p *Pages) listJobs(ctx context.Context, page *jobsPage, visible []*project
 	}
 	recent, err := p.History.Index.RecentRuns(ctx, names, stripRuns)
 	for _, j := range page.Jobs {
-		j.Strip, j.MayRun = newStrip(recent[j.FullName]), p.Executor.MayRun(ctx, j.Project, j.Name)
+		j.Strip, j.MayRun = newStrip(recent[j.FullName]), p.Services.Requests.MayRun(ctx, j.Project, j.Name)
 	}
 	return errors.Join(lastErr, nextErr, pipelinesErr, err)
 }
 
 func (p *Pages) listQueue(ctx context.Context, page *jobsPage) error {
-	open, err := p.Executor.DB.OpenRequests(ctx)
+	open, err := p.Services.DB.OpenRequests(ctx)
 	l := page.QueueList
 	page.AllQueued, l.Size, l.Anchor = len(open), 10, "queue"
 	if state := model.RequestState(l.choose("state", "Status", requestStates[:8]...)); state != "" {
@@ -167,7 +167,7 @@ func (p *Pages) listQueue(ctx context.Context, page *jobsPage) error {
 }
 
 func (p *Pages) listProjects(ctx context.Context, page *jobsPage, visible []*projects.Project) error {
-	failures, err := p.Executor.Projects.Failures(ctx)
+	failures, err := p.Services.Projects.Failures(ctx)
 	var lines []*projectLine
 	for _, project := range visible {
 		line := &projectLine{Project: project}
@@ -181,7 +181,7 @@ func (p *Pages) listProjects(ctx context.Context, page *jobsPage, visible []*pro
 	page.Projects = pageOf(page.ProjectList, lines, name, byText("name", name), byNumber("-jobs", func(l *projectLine) int { return len(l.Jobs) }))
 	for _, line := range page.Projects {
 		line.Head = p.commitOf(ctx, line.Name, line.Commit)
-		line.MaySync = p.Executor.Settings.Current().Projects[line.Name].Git != "" && model.PermissionsFrom(ctx).May(model.RightRun, line.Name, "")
+		line.MaySync = p.Services.Settings.Current().Projects[line.Name].Git != "" && model.PermissionsFrom(ctx).May(model.RightRun, line.Name, "")
 	}
 	return err
 }

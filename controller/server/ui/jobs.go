@@ -9,10 +9,11 @@ import (
 	"strings"
 
 	"volant/controller/server/auth"
-	"volant/controller/server/executor"
 	"volant/controller/server/jobs"
 	"volant/controller/server/model"
+	"volant/controller/server/requests"
 	"volant/controller/server/runindex"
+	"volant/controller/server/runspec"
 	"volant/controller/server/scheduler"
 )
 
@@ -62,7 +63,7 @@ type jobPage struct {
 	Paused     *model.Pause // nil: runs begin
 	Limit      string
 	Again      string         // a run that this one repeats
-	On         executor.Which // on these of its hosts
+	On         requests.Which // on these of its hosts
 	Chosen     model.Options  // what that comes to
 	Command    *model.Command // for ad-hoc commands
 	Expected   *expected      // what would probably change; nil: no check says so
@@ -96,7 +97,7 @@ type jobPage struct {
 
 func (p *Pages) job(w http.ResponseWriter, r *http.Request) {
 	q := r.URL.Query()
-	page := &jobPage{Limit: p.limitOf(r), Again: q.Get("again"), On: executor.Which(q.Get("on"))}
+	page := &jobPage{Limit: p.limitOf(r), Again: q.Get("again"), On: requests.Which(q.Get("on"))}
 	if page.Limit != "" || page.Again != "" { // it is about certain hosts
 		p.showJob(w, r, http.StatusOK, page)
 		return
@@ -131,7 +132,7 @@ func (p *Pages) repeats(ctx context.Context, page *jobPage) error {
 
 // rerunOptions returns the options of the run that a page repeats, which must be a run of its job.
 func (p *Pages) rerunOptions(ctx context.Context, project, job string, page *jobPage) (model.Options, error) {
-	before, o, err := p.Executor.Rerun(ctx, page.Again, page.On, nil)
+	before, o, err := p.Services.Requests.Rerun(ctx, page.Again, page.On, nil)
 	if err == nil && (before.Project != project || before.Job != job) {
 		err = model.UserError("That run belongs to another job.")
 	} else if err == nil && o.Undo != nil {
@@ -143,7 +144,7 @@ func (p *Pages) rerunOptions(ctx context.Context, project, job string, page *job
 func (p *Pages) showJob(w http.ResponseWriter, r *http.Request, status int, page *jobPage) {
 	project, name := r.PathValue("project"), r.PathValue("job")
 	var err error
-	if page.Job, err = p.Executor.Projects.VisibleJob(r.Context(), project, name); err != nil {
+	if page.Job, err = p.Services.Projects.VisibleJob(r.Context(), project, name); err != nil {
 		p.requestError(w, r, err)
 		return
 	}
@@ -166,19 +167,19 @@ func (p *Pages) showJob(w http.ResponseWriter, r *http.Request, status int, page
 			}
 		}
 	}
-	page.Open, page.Restricted = executor.RulesOf(page.Job).InWindow(p.Executor.Now()), p.Executor.Settings.Current().Policy().Restricts(project)
+	page.Open, page.Restricted = runspec.RulesOf(page.Job).InWindow(p.Services.Now()), p.Services.Settings.Current().Policy().Restricts(project)
 	if who := auth.From(r.Context()); who != nil {
-		page.May, page.Admin = p.Executor.MayRun(r.Context(), project, name), who.Role.May(model.Administrator)
+		page.May, page.Admin = p.Services.Requests.MayRun(r.Context(), project, name), who.Role.May(model.Administrator)
 	}
 	if page.Job.Guarded() {
-		page.Scan = p.Executor.Projects.Scan(r.Context(), project, page.Job)
+		page.Scan = p.Services.Projects.Scan(r.Context(), project, page.Job)
 	}
 	full := project + "/" + name
 	if err = p.addJobHistory(r.Context(), page); err == nil {
-		page.Asked, err = p.Executor.DB.RequestsWithoutRun(r.Context(), project, name)
+		page.Asked, err = p.Services.DB.RequestsWithoutRun(r.Context(), project, name)
 	}
 	if err == nil {
-		page.Failures, err = p.Executor.Projects.Failures(r.Context())
+		page.Failures, err = p.Services.Projects.Failures(r.Context())
 		page.Failures = model.FailuresOf(page.Failures, project, name)
 	}
 	if err == nil {
@@ -188,10 +189,10 @@ func (p *Pages) showJob(w http.ResponseWriter, r *http.Request, status int, page
 		page.Skipped, err = p.Scheduler.Skipped(r.Context(), project, page.Job)
 	}
 	if err == nil && page.Job.Approve != "" {
-		page.Approves, err = p.Executor.ApproverNames(r.Context(), &model.Request{RunSpec: model.RunSpec{Project: project, Job: name}})
+		page.Approves, err = p.Services.Requests.ApproverNames(r.Context(), &model.Request{RunSpec: model.RunSpec{Project: project, Job: name}})
 	}
 	if err == nil {
-		page.Paused, err = p.Executor.DB.Pause(r.Context())
+		page.Paused, err = p.Services.DB.Pause(r.Context())
 	}
 	address := "/jobs/" + url.PathEscape(project) + "/" + url.PathEscape(name)
 	if err == nil {
@@ -207,7 +208,7 @@ func (p *Pages) showJob(w http.ResponseWriter, r *http.Request, status int, page
 		page.Watching, err = p.jobWatching(r.Context(), page)
 	}
 	if err == nil && page.Preselected() && page.Job.Adhoc == nil {
-		page.Expected, err = p.expect(r.Context(), full, page.Chosen.Hosts, executor.VariantOf(page.Launch))
+		page.Expected, err = p.expect(r.Context(), full, page.Chosen.Hosts, runspec.VariantOf(page.Launch))
 	}
 	if err == nil && !page.Preselected() {
 		page.Findings, page.Omitted, err = p.History.JobFindings(r.Context(), full, strings.Split(page.Limit, ","))
@@ -243,9 +244,9 @@ func (p *Pages) addJobHistory(ctx context.Context, page *jobPage) (err error) {
 		}
 	}
 	p.describeRuns(ctx, page.Runs...)
-	page.Commit = p.commitOf(ctx, page.Project, p.Executor.Projects.Commit(page.Project))
+	page.Commit = p.commitOf(ctx, page.Project, p.Services.Projects.Commit(page.Project))
 	if err == nil {
-		page.Pipelines, err = p.Executor.Pipelines(ctx, model.PipelineQuery{Project: page.Project, Job: page.Job.Name, Limit: 5})
+		page.Pipelines, err = p.Services.Rollouts.Pipelines(ctx, model.PipelineQuery{Project: page.Project, Job: page.Job.Name, Limit: 5})
 		page.Leading = leading(cmp.Or(page.Pipelines...), page.Last)
 	}
 	return cmp.Or(err, p.History.Index.SetParents(ctx, page.Runs))

@@ -7,9 +7,9 @@ import (
 	"strconv"
 	"strings"
 
-	"volant/controller/server/executor"
 	"volant/controller/server/jobs"
 	"volant/controller/server/model"
+	"volant/controller/server/runspec"
 )
 
 // readLaunch sets the answers and the launch options that a form has. It keeps the other options,
@@ -126,7 +126,7 @@ func (page *jobPage) Inventories() []selectOption {
 // Verbosities returns the choices of a verbosity.
 func (page *jobPage) Verbosities() []selectOption {
 	options := []selectOption{{"0", "0 (normal)", false}}
-	for n := 1; n <= executor.MaxVerbosity; n++ {
+	for n := 1; n <= runspec.MaxVerbosity; n++ {
 		options = append(options, selectOption{strconv.Itoa(n), strconv.Itoa(n) + " (-" + strings.Repeat("v", n) + ")", n == page.Launch.Verbosity})
 	}
 	return options

@@ -81,7 +81,7 @@ func TestRunsHideDriftChecksAndCSVFollows(t *testing.T) {
 		r.Begun, r.Hosts = time.Now().Add(time.Duration(i-9)*time.Hour), []string{"web1"}
 		ids[r.Job] = s.add(r)
 	}
-	err := s.executor.DB.Update(t.Context(), func(tx *store.Tx) error {
+	err := s.services.DB.Update(t.Context(), func(tx *store.Tx) error {
 		q := &model.Request{RunSpec: model.RunSpec{Project: "infra", Job: "real", Reason: "Rotate <keys>"}, State: model.RequestQueued, Requested: time.Now()}
 		if err := tx.AddRequest(t.Context(), q); err != nil {
 			return err
@@ -154,7 +154,7 @@ func TestHostsSortAndSelection(t *testing.T) {
 	for _, form := range []url.Values{{"what": {"run"}}, {"what": {"run"}, "selected": {""}}, {"what": {"run"}, "selected": {","}}} {
 		s.postForm("/jobs/infra/site/hosts", form, http.StatusUnprocessableEntity)
 	}
-	if open, err := s.executor.DB.OpenRequests(t.Context()); err != nil || len(open) > 0 {
+	if open, err := s.services.DB.OpenRequests(t.Context()); err != nil || len(open) > 0 {
 		t.Errorf("the requests are %v, %v; want none for empty selections", open, err)
 	}
 	boxes := s.rows("/hosts?text=,", `name="host" value="([^"]*)"`)

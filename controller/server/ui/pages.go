@@ -22,7 +22,7 @@ import (
 
 	"volant/controller/server/auth"
 	"volant/controller/server/damage"
-	"volant/controller/server/executor"
+	"volant/controller/server/dispatch"
 	"volant/controller/server/live"
 	"volant/controller/server/model"
 	"volant/controller/server/notify"
@@ -40,8 +40,8 @@ var files embed.FS
 type Options struct {
 	History   *runindex.History
 	Live      *live.Watcher
-	Executor  *executor.Executor   // nil: no jobs are run
-	Scheduler *scheduler.Scheduler // required with Executor
+	Services  *dispatch.Services   // nil: no jobs are run
+	Scheduler *scheduler.Scheduler // required with Services
 	Notifier  *notify.Notifier     // nil: nobody is told
 	Access    *auth.Access         // nil for pages without logins
 	Relay     *relay.Relay         // nil: no host calls
@@ -121,7 +121,7 @@ func (p *Pages) Register(root *http.ServeMux) {
 	mux.HandleFunc("GET /live", p.liveFleet)
 	mux.HandleFunc("POST /findings", p.mark)
 	mux.HandleFunc("POST /findings/{mark}/end", p.unmark)
-	if p.Executor != nil {
+	if p.Services != nil {
 		p.registerJobs(mux)
 	}
 	if p.Notifier != nil {
@@ -163,8 +163,8 @@ const partOnly = "Volant-Part"
 func (p *Pages) Render(w http.ResponseWriter, r *http.Request, status int, name string, page *Page) {
 	page.Person = auth.From(r.Context())
 	page.Admin = p.adminTabs(page.Person)
-	if p.Executor != nil && page.Person != nil {
-		if late := max(p.Executor.Late(), p.Scheduler.Delay()); late > scheduler.MaxDelay {
+	if p.Services != nil && page.Person != nil {
+		if late := max(p.Services.Queue.Late(), p.Scheduler.Delay()); late > scheduler.MaxDelay {
 			page.Late = took(late)
 		}
 	}

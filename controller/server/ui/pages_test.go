@@ -13,7 +13,8 @@ import (
 	"volant/controller/record"
 	"volant/controller/server/auth"
 	"volant/controller/server/cluster"
-	"volant/controller/server/executor"
+	"volant/controller/server/core"
+	"volant/controller/server/dispatch"
 	"volant/controller/server/live"
 	"volant/controller/server/model"
 	"volant/controller/server/projects"
@@ -30,7 +31,7 @@ type site struct {
 	http.Handler
 	t        testing.TB
 	history  *runindex.History
-	executor *executor.Executor
+	services *dispatch.Services
 }
 
 // newSite returns the pages of a server. With a directory, that is the project infra.
@@ -52,17 +53,17 @@ func newSite(t testing.TB, infra ...string) *site {
 	})
 	log := slog.New(slog.DiscardHandler)
 	h := runindex.New(db, record.Dir(filepath.Join(dir, "records")))
-	jobs, err := executor.New(executor.Config{Dir: "/srv/volant", DB: db, Cluster: cluster.New(cluster.Config{DB: db}), Now: time.Now, History: h, Settings: set, Projects: projects.New(projects.Config{DB: db, Settings: set, Log: log})})
+	jobs, err := dispatch.NewServices(&core.Env{Dir: "/srv/volant", DB: db, Cluster: cluster.New(cluster.Config{DB: db}), Now: time.Now, History: h, Settings: set, Projects: projects.New(projects.Config{DB: db, Settings: set, Log: log})})
 	if err != nil {
 		t.Fatal(err)
 	}
-	p, err := ui.New(ui.Options{History: h, Live: live.New(h, log), Log: log, Executor: jobs, Scheduler: scheduler.New(scheduler.Config{DB: db, Now: time.Now, Jobs: jobs.AllJobs})})
+	p, err := ui.New(ui.Options{History: h, Live: live.New(h, log), Log: log, Services: jobs, Scheduler: scheduler.New(scheduler.Config{DB: db, Now: time.Now, Jobs: jobs.AllJobs})})
 	if err != nil {
 		t.Fatal(err)
 	}
 	mux := http.NewServeMux()
 	p.Register(mux)
-	return &site{t: t, history: h, executor: jobs, Handler: http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+	return &site{t: t, history: h, services: jobs, Handler: http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		mux.ServeHTTP(w, r.WithContext(auth.With(r.Context(), &model.User{Name: "ana", Role: model.Administrator})))
 	})}
 }

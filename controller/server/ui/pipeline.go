@@ -9,15 +9,15 @@ import (
 	"strconv"
 	"strings"
 
-	"volant/controller/server/executor"
 	"volant/controller/server/model"
 	"volant/controller/server/pipeline"
+	"volant/controller/server/rollouts"
 )
 
 // pipelinePage shows a rollout, steps or slices.
 type pipelinePage struct {
 	*model.Pipeline
-	*executor.PipelineResults
+	*rollouts.PipelineResults
 	Request  *model.Request
 	Plan     string // its summary, if that can be read
 	Bar      template.HTML
@@ -69,17 +69,17 @@ func (g gateView) Violates(v float64) bool {
 func (p *Pages) pipeline(w http.ResponseWriter, r *http.Request) {
 	ctx := r.Context()
 	version, _ := p.History.Changes.Value()
-	q, err := p.Executor.Request(ctx, requestID(r))
+	q, err := p.Services.Requests.Request(ctx, requestID(r))
 	if err == nil && q.Pipeline == "" { // it has yet to start
 		http.Redirect(w, r, fmt.Sprintf("/requests/%d", q.ID), http.StatusSeeOther)
 		return
 	}
 	page := &pipelinePage{Request: q, List: newList(r, "", "Filter by stage or host")}
 	if err == nil {
-		page.Pipeline, err = p.Executor.Pipeline(ctx, q.ID)
+		page.Pipeline, err = p.Services.Rollouts.Pipeline(ctx, q.ID)
 	}
 	if err == nil {
-		page.PipelineResults, err = p.Executor.PipelineResults(ctx, page.Pipeline)
+		page.PipelineResults, err = p.Services.Rollouts.PipelineResults(ctx, page.Pipeline)
 	}
 	if err != nil {
 		p.requestError(w, r, err)
@@ -89,10 +89,10 @@ func (p *Pages) pipeline(w http.ResponseWriter, r *http.Request) {
 		return
 	}
 	live := "/live"
-	if page.addActions(p.Executor.Actions(ctx, page.Pipeline)); page.Confirm != nil {
+	if page.addActions(p.Services.Rollouts.Actions(ctx, page.Pipeline)); page.Confirm != nil {
 		live = "" // the form is about the state that the reader sees
 	}
-	if report, err := p.Executor.PlanOf(ctx, q); err == nil { // its own page shows an error
+	if report, err := p.Services.Requests.PlanOf(ctx, q); err == nil { // its own page shows an error
 		page.Plan = report.Summary().String()
 	}
 	if page.State == model.PipelineAwaitingApproval {
@@ -101,7 +101,7 @@ func (p *Pages) pipeline(w http.ResponseWriter, r *http.Request) {
 			return
 		}
 	}
-	page.PlanNotice = p.Executor.PlanNotice(ctx, q)
+	page.PlanNotice = p.Services.Requests.PlanNotice(ctx, q)
 	if strings.Contains(page.Message, page.PlanNotice) {
 		page.PlanNotice = ""
 	}
@@ -196,7 +196,7 @@ func (p *Pages) actOnPipeline(w http.ResponseWriter, r *http.Request) {
 	case err != nil:
 		err = model.UserError("The stage is not a number.")
 	default:
-		err = p.Executor.ActAt(r.Context(), id, action, r.PostForm.Get("reason"), stage)
+		err = p.Services.Rollouts.ActAt(r.Context(), id, action, r.PostForm.Get("reason"), stage)
 	}
 	if err != nil {
 		p.requestError(w, r, err)

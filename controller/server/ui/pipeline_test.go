@@ -13,7 +13,7 @@ import (
 
 func (s *site) addPipeline(p *model.Pipeline) {
 	s.t.Helper()
-	if err := sample.AddPipeline(s.t.Context(), s.executor.DB, p, model.RunSpec{Requester: model.Requester{Kind: model.ByUser, Name: "ben"}}); err != nil {
+	if err := sample.AddPipeline(s.t.Context(), s.services.DB, p, model.RunSpec{Requester: model.Requester{Kind: model.ByUser, Name: "ben"}}); err != nil {
 		s.t.Fatal(err)
 	}
 }

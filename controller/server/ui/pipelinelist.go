@@ -16,7 +16,7 @@ type pipelinesPage struct {
 func (p *Pages) pipelines(w http.ResponseWriter, r *http.Request) {
 	ctx := r.Context()
 	version, _ := p.History.Changes.Value()
-	counts, err := p.Executor.DB.PipelineCounts(ctx)
+	counts, err := p.Services.DB.PipelineCounts(ctx)
 	names, states := []string{}, []string{"", "All statuses"}
 	for _, c := range counts {
 		names = append(names, c.Job)
@@ -38,7 +38,7 @@ func (p *Pages) pipelines(w http.ResponseWriter, r *http.Request) {
 	l.setTotal(total)
 	page := &pipelinesPage{List: l}
 	if q.Offset, q.Limit = l.Offset(), l.Size; err == nil && total > 0 {
-		page.Pipelines, err = p.Executor.Pipelines(ctx, q)
+		page.Pipelines, err = p.Services.Rollouts.Pipelines(ctx, q)
 	}
 	if err != nil {
 		p.Error(w, r, http.StatusInternalServerError, err)

@@ -31,7 +31,7 @@ const (
 	shownResources    = 100 // on a page
 )
 
-// newPlanView pages a report, or shows the error of reading it. hidden is as from Executor.ShownPlan.
+// newPlanView pages a report, or shows the error of reading it. hidden is as from Services.Reviews.ShownPlan.
 func newPlanView(r *http.Request, report *plan.Report, hidden string, err error) *planView {
 	v := &planView{List: newList(r, "", "Filter by resource, task or diff")}
 	v.List.Anchor, v.List.Size = "plan", shownResources
@@ -86,7 +86,7 @@ func (p *Pages) runPlan(w http.ResponseWriter, r *http.Request) {
 		p.missing(w, r, err)
 		return
 	}
-	report, hidden, err := p.Executor.ShownPlan(r.Context(), tab.ID, tab.For, true)
+	report, hidden, err := p.Services.Reviews.ShownPlan(r.Context(), tab.ID, tab.For, true)
 	if tab.Plan = newPlanView(r, report, hidden, err); err != nil && tab.Going != nil && tab.Check {
 		tab.Plan.Error = "The plan is shown when the run has finished."
 	}

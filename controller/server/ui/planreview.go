@@ -5,8 +5,8 @@ import (
 	"strings"
 
 	"volant/controller/change/plan"
-	"volant/controller/server/executor"
 	"volant/controller/server/model"
+	"volant/controller/server/review"
 )
 
 // wavesView is a page of the stages of a rollout that has not started.
@@ -21,7 +21,7 @@ type wavesView struct {
 
 func (p *Pages) newWavesView(r *http.Request, q *model.Request) *wavesView {
 	const namedHosts = 200 // by the template hostnames
-	stages, why := p.Executor.Waves(r.Context(), q)
+	stages, why := p.Services.Reviews.Waves(r.Context(), q)
 	v := &wavesView{Error: why, List: newList(r, "wave_", "Filter by wave or host")}
 	for _, s := range stages {
 		if s.Kind != model.StageWave {
@@ -45,11 +45,11 @@ type irreversibleView struct {
 	Hosts  int // that keep no undo data
 	List   *List
 	Rows   []plan.Irreversible
-	NoData []executor.NoUndoData
+	NoData []review.NoUndoData
 }
 
 func (p *Pages) newIrreversibleView(r *http.Request, q *model.Request) *irreversibleView {
-	tasks, noData := p.Executor.Irreversible(r.Context(), q), p.Executor.WithoutUndoData(r.Context(), q)
+	tasks, noData := p.Services.Reviews.Irreversible(r.Context(), q), p.Services.Reviews.WithoutUndoData(r.Context(), q)
 	v := &irreversibleView{Count: len(tasks), List: newList(r, "undo_", ""), NoData: noData[:min(len(noData), shortList)]}
 	for _, n := range noData {
 		v.Hosts += len(n.Hosts)

@@ -10,7 +10,7 @@ import (
 
 // syncProject fetches a project. The page Jobs shows the result.
 func (p *Pages) syncProject(w http.ResponseWriter, r *http.Request) {
-	err := p.Executor.Projects.Sync(r.Context(), r.PathValue("project"))
+	err := p.Services.Projects.Sync(r.Context(), r.PathValue("project"))
 	if errors.As(err, new(model.NotFoundError)) || errors.As(err, new(model.ForbiddenError)) {
 		p.requestError(w, r, err)
 		return
@@ -23,7 +23,7 @@ const maxWebhook = 25 << 20
 
 // webhook receives the call of a git host after a push. The signature authenticates it.
 func (p *Pages) webhook(w http.ResponseWriter, r *http.Request) {
-	err := p.Executor.Projects.Webhook(model.Unrestricted(r.Context()), r.PathValue("project"), r.Header, http.MaxBytesReader(w, r.Body, maxWebhook))
+	err := p.Services.Projects.Webhook(model.Unrestricted(r.Context()), r.PathValue("project"), r.Header, http.MaxBytesReader(w, r.Body, maxWebhook))
 	if err == nil {
 		w.WriteHeader(http.StatusAccepted)
 		return

@@ -6,10 +6,10 @@ import (
 	"reflect"
 	"slices"
 
-	"volant/controller/server/executor"
 	"volant/controller/server/jobs"
 	"volant/controller/server/model"
 	"volant/controller/server/runindex"
+	"volant/controller/server/runspec"
 )
 
 // otherPromptValues returns, as NAME=VALUE, the answers of the runs behind findings that differ from
@@ -32,7 +32,7 @@ func (p *Pages) otherPromptValues(r *http.Request, j *jobs.Job, findings []*runi
 }
 
 func otherAnswers(s model.RunSpec, j *jobs.Job) (values []string) {
-	shown := executor.PromptValues(s)
+	shown := runspec.PromptValues(s)
 	for name, text := range s.Options.Answers {
 		prompt, ok := j.Prompts[name]
 		if !ok {

@@ -29,7 +29,7 @@ func TestJobPageNamesThePromptValuesOfItsFindings(t *testing.T) {
 		Name: "Configure",
 		On:   func(string) sample.Outcome { return sample.Outcome{Is: record.Changed} },
 	}}})
-	storetest.Exec(t, s.executor.DB, `INSERT INTO requests (project, job, state, options, who, reason, asked, run)
+	storetest.Exec(t, s.services.DB, `INSERT INTO requests (project, job, state, options, who, reason, asked, run)
 		VALUES ('infra', 'site', 'over', '{"answers": {"version": "7", "reboot": "false", "db_password": "hunter22"}}', 'ana', '', 0, $1)`, id)
 	const want = `>db_password="********", version="7"<`
 	if page := html.UnescapeString(s.get("/jobs/infra/site?limit=web1", http.StatusOK)); !strings.Contains(page, want) {

@@ -8,9 +8,9 @@ import (
 	"strings"
 
 	"volant/controller/server/auth"
-	"volant/controller/server/executor"
 	"volant/controller/server/model"
 	"volant/controller/server/runindex"
+	"volant/controller/server/runspec"
 )
 
 // longestLimit is how long a list of hosts in an address may be: proxies cut longer ones.
@@ -20,11 +20,11 @@ const longestLimit = 4000
 // a group unless it is "". It is "" if no job of this server can remediate the finding, or if the
 // reader may not run that job.
 func (p *Pages) remediation(ctx context.Context, f *runindex.Finding, group string) string {
-	if p.Executor == nil || !p.Executor.Remediates(f) {
+	if p.Services == nil || !p.Services.Reconciler.Remediates(f) {
 		return ""
 	}
 	project, name, _ := strings.Cut(f.Job, "/")
-	if !p.Executor.MayRun(ctx, project, name) {
+	if !p.Services.Requests.MayRun(ctx, project, name) {
 		return ""
 	}
 	to := "/jobs/" + url.PathEscape(project) + "/" + url.PathEscape(name) + "/remediate?"
@@ -77,19 +77,19 @@ type remediatePage struct {
 
 func (p *Pages) remediate(w http.ResponseWriter, r *http.Request) {
 	ctx, project, name := r.Context(), r.PathValue("project"), r.PathValue("job")
-	job, err := p.Executor.Projects.VisibleJob(ctx, project, name)
+	job, err := p.Services.Projects.VisibleJob(ctx, project, name)
 	if err != nil {
 		p.requestError(w, r, err)
 		return
 	}
-	page := &remediatePage{jobPage: &jobPage{Project: project, Job: job, May: p.Executor.MayRun(ctx, project, name)}, Verb: "Apply"}
+	page := &remediatePage{jobPage: &jobPage{Project: project, Job: job, May: p.Services.Requests.MayRun(ctx, project, name)}, Verb: "Apply"}
 	wanted := r.URL.Query()["host"]
 	if wanted == nil {
 		wanted = p.wantedHosts(r)
 	}
 	page.Findings, page.Omitted, err = p.History.JobFindings(ctx, project+"/"+name, wanted)
 	if err == nil {
-		page.Paused, err = p.Executor.DB.Pause(ctx)
+		page.Paused, err = p.Services.DB.Pause(ctx)
 	}
 	if err == nil {
 		page.Holds, err = p.holds(ctx, project, name, "", r.URL.RequestURI())
@@ -100,7 +100,7 @@ func (p *Pages) remediate(w http.ResponseWriter, r *http.Request) {
 	}
 	page.selectHosts(wanted)
 	page.FoundBy = p.otherPromptValues(r, job, page.Findings)
-	page.Open = executor.RulesOf(job).InWindow(p.Executor.Now())
+	page.Open = runspec.RulesOf(job).InWindow(p.Services.Now())
 	if user := auth.From(ctx); user != nil {
 		page.Admin = user.Role.May(model.Administrator)
 	}

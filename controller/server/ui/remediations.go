@@ -45,10 +45,10 @@ type remediationNote struct {
 
 // remediations reads the statuses of a job, of a host or, without either, all that the reader may view.
 func (p *Pages) remediations(ctx context.Context, project, job, host, back string) (out remediations, err error) {
-	if p.Executor == nil {
+	if p.Services == nil {
 		return out, nil
 	}
-	list, err := p.Executor.RemediationStatuses(ctx, project, job, host)
+	list, err := p.Services.Reconciler.RemediationStatuses(ctx, project, job, host)
 	out.Back, out.byHost = back, make(map[[2]string]model.RemediationStatus, len(list))
 	for _, s := range list {
 		if out.byHost[[2]string{s.Project + "/" + s.Job, s.Host}] = s; s.Stopped {
@@ -58,7 +58,7 @@ func (p *Pages) remediations(ctx context.Context, project, job, host, back strin
 	slices.SortStableFunc(out.Stops, func(a, b stopView) int { return min(len(a.Host), 1) - min(len(b.Host), 1) })
 	out.Stops, out.MoreStops = out.Stops[:min(len(out.Stops), shownStops)], max(0, len(out.Stops)-shownStops)
 	for i, s := range out.Stops {
-		out.Stops[i].May = p.Executor.MayRun(ctx, s.Project, s.Job)
+		out.Stops[i].May = p.Services.Requests.MayRun(ctx, s.Project, s.Job)
 	}
 	return out, err
 }
@@ -97,7 +97,7 @@ func (p *Pages) resumeRemediation(w http.ResponseWriter, r *http.Request) {
 	if err != nil || (host == "") != (r.PostForm.Get("scope") == "all") {
 		err = model.UserError("The form is incomplete. Reload the page and submit it again.")
 	} else {
-		err = p.Executor.ResumeRemediation(r.Context(), r.PathValue("project"), r.PathValue("job"), host, r.PostForm.Get("reason"))
+		err = p.Services.Reconciler.ResumeRemediation(r.Context(), r.PathValue("project"), r.PathValue("job"), host, r.PostForm.Get("reason"))
 	}
 	if err != nil {
 		p.requestError(w, r, err)

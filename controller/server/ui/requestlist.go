@@ -23,7 +23,7 @@ func (p *Pages) requests(w http.ResponseWriter, r *http.Request) {
 	ctx := r.Context()
 	version, _ := p.History.Changes.Value()
 	var names []string
-	for _, project := range p.Executor.Projects.Visible(ctx) {
+	for _, project := range p.Services.Projects.Visible(ctx) {
 		names = append(names, project.Name)
 	}
 	l := newList(r, "", "Filter by job, user or reason")
@@ -32,10 +32,10 @@ func (p *Pages) requests(w http.ResponseWriter, r *http.Request) {
 	if l.sortBy("-requested", "job", "status", "user"); p.badList(w, r, l) {
 		return
 	}
-	total, countErr := p.Executor.DB.CountRequests(ctx, q)
+	total, countErr := p.Services.DB.CountRequests(ctx, q)
 	l.setTotal(total)
 	q.Order, q.Ascending, q.Offset, q.Limit = l.Order, !l.Descending, l.Offset(), l.Size
-	list, err := p.Executor.DB.Requests(ctx, q)
+	list, err := p.Services.DB.Requests(ctx, q)
 	if err = errors.Join(err, countErr); err != nil {
 		p.Error(w, r, http.StatusInternalServerError, err)
 		return

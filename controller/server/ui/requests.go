@@ -10,13 +10,14 @@ import (
 	"strconv"
 	"strings"
 
-	"volant/controller/server/executor"
 	"volant/controller/server/jobs"
 	"volant/controller/server/model"
 	"volant/controller/server/projects"
+	"volant/controller/server/requests"
+	"volant/controller/server/runspec"
 )
 
-// requestError answers with the status that fits an error of the executor.
+// requestError answers with the status that fits an error of a service.
 func (p *Pages) requestError(w http.ResponseWriter, r *http.Request, err error) {
 	switch {
 	case errors.As(err, new(projects.NotReadyError)):
@@ -43,7 +44,7 @@ func (p *Pages) submitOn(w http.ResponseWriter, r *http.Request, selected *selec
 		return
 	}
 	page := &jobPage{
-		Limit: strings.TrimSpace(form.Get("limit")), Again: form.Get("again"), On: executor.Which(form.Get("on")),
+		Limit: strings.TrimSpace(form.Get("limit")), Again: form.Get("again"), On: requests.Which(form.Get("on")),
 		Reason: form.Get("reason"), Anyway: form.Get("anyway") != "",
 	}
 	o := model.Options{Limit: page.Limit}
@@ -68,7 +69,7 @@ func (p *Pages) submitOn(w http.ResponseWriter, r *http.Request, selected *selec
 	o.Check, o.Force, o.Command = form.Get("what") == "check", page.Anyway, page.Command
 	readLaunch(form, &o)
 	page.Launch = o
-	q, err := p.Executor.SubmitOnce(r.Context(), project, job, o, page.Reason)
+	q, err := p.Services.Requests.SubmitOnce(r.Context(), project, job, o, page.Reason)
 	switch {
 	case errors.As(err, new(model.UserError)):
 		page.Mistake = err.Error()
@@ -86,7 +87,7 @@ func (p *Pages) pause(w http.ResponseWriter, r *http.Request) {
 		p.Error(w, r, http.StatusBadRequest, errors.New("The form lacks the field hold. Nothing was changed.")) //nolint:staticcheck // shown as it is
 		return
 	}
-	if err := p.Executor.SetPause(r.Context(), r.PostFormValue("hold") != "", r.PostFormValue("reason")); err != nil {
+	if err := p.Services.Requests.SetPause(r.Context(), r.PostFormValue("hold") != "", r.PostFormValue("reason")); err != nil {
 		p.requestError(w, r, err)
 		return
 	}
@@ -115,7 +116,7 @@ func requestID(r *http.Request) int64 {
 func (p *Pages) request(w http.ResponseWriter, r *http.Request) {
 	ctx := r.Context()
 	version, _ := p.History.Changes.Value()
-	q, err := p.Executor.Request(ctx, requestID(r))
+	q, err := p.Services.Requests.Request(ctx, requestID(r))
 	if err != nil {
 		p.requestError(w, r, err)
 		return
@@ -129,18 +130,18 @@ func (p *Pages) request(w http.ResponseWriter, r *http.Request) {
 		return
 	}
 	page := &requestPage{
-		Request: q, Outdated: p.Executor.Outdated(q), Closed: !q.Rules.InWindow(p.Executor.Now()),
-		MayDecide: p.Executor.MayDecide(ctx, q), MayCancel: q.State.Pending() && p.Executor.MayCancel(ctx, q), PlanNotice: p.Executor.PlanNotice(ctx, q),
+		Request: q, Outdated: p.Services.Requests.Outdated(q), Closed: !q.Rules.InWindow(p.Services.Now()),
+		MayDecide: p.Services.Requests.MayDecide(ctx, q), MayCancel: q.State.Pending() && p.Services.Requests.MayCancel(ctx, q), PlanNotice: p.Services.Requests.PlanNotice(ctx, q),
 	}
-	if page.Waits, err = p.Executor.Waits(ctx, q); err == nil {
-		page.Review, err = p.Executor.Review(ctx, q)
+	if page.Waits, err = p.Services.Requests.Waits(ctx, q); err == nil {
+		page.Review, err = p.Services.Reviews.Review(ctx, q)
 	}
 	if err != nil {
 		p.requestError(w, r, err)
 		return
 	}
 	if q.Options.Plan != nil {
-		report, hidden, err := p.Executor.ShownPlan(ctx, "", q, true)
+		report, hidden, err := p.Services.Reviews.ShownPlan(ctx, "", q, true)
 		page.Plan, page.Waves, page.NotUndoable = newPlanView(r, report, hidden, err), p.newWavesView(r, q), p.newIrreversibleView(r, q)
 		if p.badList(w, r, page.Plan.List, page.Waves.List, page.NotUndoable.List) {
 			return
@@ -154,8 +155,8 @@ func (p *Pages) mayCancel(r *http.Request, id int64) bool {
 	if id == 0 {
 		return false
 	}
-	q, err := p.Executor.Request(r.Context(), id)
-	return err == nil && p.Executor.MayCancel(r.Context(), q)
+	q, err := p.Services.Requests.Request(r.Context(), id)
+	return err == nil && p.Services.Requests.MayCancel(r.Context(), q)
 }
 
 // decide approves, rejects or cancels a request and shows it again.
@@ -163,11 +164,11 @@ func (p *Pages) decide(w http.ResponseWriter, r *http.Request) {
 	var err error
 	switch id := requestID(r); r.PathValue("action") {
 	case "approve":
-		err = p.Executor.Approve(r.Context(), id, r.PostFormValue("digest"))
+		err = p.Services.Requests.Approve(r.Context(), id, r.PostFormValue("digest"))
 	case "reject":
-		err = p.Executor.Reject(r.Context(), id, r.PostFormValue("reason"))
+		err = p.Services.Requests.Reject(r.Context(), id, r.PostFormValue("reason"))
 	case "cancel":
-		err = p.Executor.Cancel(r.Context(), id)
+		err = p.Services.Queue.Cancel(r.Context(), id)
 	default:
 		err = model.NotFoundError("There is no page at this address.")
 	}
@@ -291,8 +292,8 @@ func specRows(s model.RunSpec) (rows [][2]string) {
 
 // jobRows lists how a job is defined, as label and value.
 func jobRows(j *jobs.Job) ([][2]string, error) {
-	d, err := executor.DefinitionOf(j)
-	rows := specRows(model.RunSpec{Definition: d, Rules: executor.RulesOf(j), Options: model.Options{Check: j.Check}})
+	d, err := runspec.DefinitionOf(j)
+	rows := specRows(model.RunSpec{Definition: d, Rules: runspec.RulesOf(j), Options: model.Options{Check: j.Check}})
 	rows = append(rows, [2]string{"Runs on a push to", j.Push}, [2]string{"Notification targets", strings.Join(j.Notify, ", ")})
 	return slices.DeleteFunc(rows, func(row [2]string) bool { return row[1] == "" }), err
 }

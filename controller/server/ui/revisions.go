@@ -43,7 +43,7 @@ func (p *Pages) jobRevisions(ctx context.Context, project, job string) (views []
 		return nil, err
 	}
 	content := sync.OnceValue(func() model.Content { // a directory has to be read
-		c, _, _ := p.Executor.Projects.Content(p.Executor.Projects.Get(project)) // without it, no revision is current
+		c, _, _ := p.Services.Projects.Content(p.Services.Projects.Get(project)) // without it, no revision is current
 		return c
 	})
 	for _, r := range history {

@@ -84,7 +84,7 @@ func (p *Pages) viewRun(r *http.Request, tab string, diffs bool, do func(*Page, 
 	if head.For = p.requestOfRun(r, id, head.Run.Request); head.For != nil && page.Live != "" {
 		head.May = p.mayCancel(r, head.Run.Request)
 	} else if head.For != nil {
-		head.May = p.Executor.MayRun(ctx, head.For.Project, head.For.Job)
+		head.May = p.Services.Requests.MayRun(ctx, head.For.Project, head.For.Job)
 	}
 	if head.For != nil && head.For.Options.Undo != nil {
 		head.UndoOf = head.For.Options.Undo.Run
@@ -190,7 +190,7 @@ func (p *Pages) requestOfRun(r *http.Request, id string, number int64) *model.Re
 	if number == 0 {
 		return nil
 	}
-	q, err := p.Executor.Request(r.Context(), number)
+	q, err := p.Services.Requests.Request(r.Context(), number)
 	if err != nil || q.Run != id { // the record is of another server, or older than what is kept of requests
 		return nil
 	}

@@ -104,7 +104,7 @@ func (p *Pages) runs(w http.ResponseWriter, r *http.Request) {
 	if p.badList(w, r, l) {
 		return
 	}
-	page := &runsPage{List: l, CSV: l.With(), Pipelines: p.Executor != nil, Watching: slices.Contains(names.users, string(model.ByWatch))}
+	page := &runsPage{List: l, CSV: l.With(), Pipelines: p.Services != nil, Watching: slices.Contains(names.users, string(model.ByWatch))}
 	if l.Value("check") == "" && q.User != string(model.BySchedule) && q.User != string(model.ByWatch) {
 		hidden := q
 		hidden.Drift, q.Drift, page.CSV = "yes", "no", l.With("check", withoutDriftChecks)

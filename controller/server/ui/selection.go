@@ -81,9 +81,9 @@ func (p *Pages) previewSelection(w http.ResponseWriter, r *http.Request) {
 		err = model.UserError("No job is chosen. Go back and choose one, such as infra/site.")
 	}
 	if err == nil {
-		_, err = p.Executor.Projects.VisibleJob(ctx, project, job)
+		_, err = p.Services.Projects.VisibleJob(ctx, project, job)
 	}
-	if err == nil && !p.Executor.MayRun(ctx, project, job) {
+	if err == nil && !p.Services.Requests.MayRun(ctx, project, job) {
 		err = model.ForbiddenError("You do not have permission to run this job.")
 	}
 	if err == nil {
@@ -101,13 +101,13 @@ func (p *Pages) previewSelection(w http.ResponseWriter, r *http.Request) {
 // outsideJob returns the hosts that a job's inventory or limit excludes, or nil if that is not known soon.
 func (p *Pages) outsideJob(ctx context.Context, project, job string, hosts []string) ([]string, error) {
 	const patience, interval = time.Second, 20 * time.Millisecond
-	inventory, err := p.Executor.Inventory(ctx, project, job)
+	inventory, err := p.Services.Remote.Inventory(ctx, project, job)
 	for started := time.Now(); err == nil && inventory.Pending && time.Since(started) < patience; {
 		select {
 		case <-ctx.Done():
 			return nil, ctx.Err()
 		case <-time.After(interval):
-			inventory, err = p.Executor.Inventory(ctx, project, job)
+			inventory, err = p.Services.Remote.Inventory(ctx, project, job)
 		}
 	}
 	if err != nil || inventory.Pending || inventory.Error != "" {

@@ -19,12 +19,12 @@ type serversPage struct {
 }
 
 func (p *Pages) servers(w http.ResponseWriter, r *http.Request) {
-	list, err := p.Executor.DB.Servers(r.Context())
+	list, err := p.Services.DB.Servers(r.Context())
 	if err != nil {
 		p.Error(w, r, http.StatusInternalServerError, err)
 		return
 	}
-	self, who := p.Executor.Cluster, auth.From(r.Context())
+	self, who := p.Services.Cluster, auth.From(r.Context())
 	page := &serversPage{Self: self.ID, Admin: who != nil && who.Role.May(model.Administrator)}
 	page.KeysDiffer = slices.ContainsFunc(list, func(s model.Server) bool { return s.Up() && s.KeyID != self.Sealer.ID() })
 	page.List = newList(r, "", "Filter servers")
@@ -40,7 +40,7 @@ func (p *Pages) servers(w http.ResponseWriter, r *http.Request) {
 
 func (p *Pages) drain(drain bool) http.HandlerFunc {
 	return func(w http.ResponseWriter, r *http.Request) {
-		_, err := p.Executor.Drain(r.Context(), r.PathValue("server"), drain)
+		_, err := p.Services.Requests.Drain(r.Context(), r.PathValue("server"), drain)
 		switch _, mistake := errors.AsType[model.UserError](err); {
 		case mistake:
 			p.Error(w, r, http.StatusNotFound, nil)

@@ -10,9 +10,10 @@ import (
 	"strconv"
 
 	"volant/controller/server/auth"
-	"volant/controller/server/executor"
 	"volant/controller/server/model"
+	"volant/controller/server/requests"
 	"volant/controller/server/runindex"
+	"volant/controller/server/runspec"
 )
 
 // undoPage requests the preview of an undo or, coming from one, the undo itself.
@@ -38,34 +39,34 @@ func (p *Pages) undoPageOf(r *http.Request, from string) (*undoPage, error) {
 		return nil, err
 	}
 	page := &undoPage{ID: id, Title: runindex.Title(s), From: from, Options: model.Options{Undo: &model.Undo{Run: id}}}
-	of, err := p.Executor.Undoable(ctx, id)
+	of, err := p.Services.Requests.Undoable(ctx, id)
 	if errors.As(err, new(model.UserError)) {
 		page.Refusal = err.Error()
 		return page, nil
 	} else if err != nil {
 		return nil, err
 	}
-	if page.Hosts, err = p.Executor.UndoHosts(ctx, id); err != nil {
+	if page.Hosts, err = p.Services.Requests.UndoHosts(ctx, id); err != nil {
 		return nil, err
 	} else if len(page.Hosts) == 0 {
 		page.Refusal = "The run changed no host, so there is nothing to undo."
 		return page, nil
 	}
 	if from != "" {
-		if _, page.Options, err = p.Executor.Rerun(ctx, from, executor.All, nil); err != nil {
+		if _, page.Options, err = p.Services.Requests.Rerun(ctx, from, requests.All, nil); err != nil {
 			return nil, err
 		}
 		if page.Options.Undo == nil || page.Options.Undo.Run != id {
 			return nil, model.UserError("That run is not an undo of this one.")
 		}
 	}
-	j, err := p.Executor.Projects.VisibleJob(ctx, of.Project, of.Job)
+	j, err := p.Services.Projects.VisibleJob(ctx, of.Project, of.Job)
 	if err != nil {
 		return nil, err
 	}
-	page.Of, page.Rules, page.May = of, executor.RulesOf(j), p.Executor.MayRun(ctx, of.Project, of.Job)
-	page.Open, page.Admin = page.Rules.InWindow(p.Executor.Now()), page.May && auth.From(ctx).Role.May(model.Administrator)
-	page.Paused, err = p.Executor.DB.Pause(ctx)
+	page.Of, page.Rules, page.May = of, runspec.RulesOf(j), p.Services.Requests.MayRun(ctx, of.Project, of.Job)
+	page.Open, page.Admin = page.Rules.InWindow(p.Services.Now()), page.May && auth.From(ctx).Role.May(model.Administrator)
+	page.Paused, err = p.Services.DB.Pause(ctx)
 	return page, err
 }
 
@@ -88,7 +89,7 @@ func (p *Pages) undo(w http.ResponseWriter, r *http.Request) {
 	if page.Of == nil {
 		err = model.UserError(page.Refusal)
 	} else if err = page.read(r.PostForm); err == nil {
-		q, err = p.Executor.SubmitOnce(r.Context(), page.Of.Project, page.Of.Job, page.Options, page.Reason)
+		q, err = p.Services.Requests.SubmitOnce(r.Context(), page.Of.Project, page.Of.Job, page.Options, page.Reason)
 	}
 	switch {
 	case errors.As(err, new(model.UserError)):
@@ -144,13 +145,13 @@ type holdView struct {
 
 // holds returns the holds of a job, of a host or, without either, all that the reader may view.
 func (p *Pages) holds(ctx context.Context, project, job, host, back string) (views []holdView, err error) {
-	if p.Executor == nil {
+	if p.Services == nil {
 		return nil, nil
 	}
 	list, err := p.History.Index.Holds(ctx, project, job)
 	for _, h := range list {
 		if host == "" || slices.Contains(h.Hosts, host) {
-			views = append(views, holdView{h, host, back, p.Executor.MayRelease(ctx, h)})
+			views = append(views, holdView{h, host, back, p.Services.Holds.MayRelease(ctx, h)})
 		}
 	}
 	return views, err
@@ -164,7 +165,7 @@ func (p *Pages) release(w http.ResponseWriter, r *http.Request) {
 		s, err = &selection{}, nil
 	}
 	if err == nil {
-		err = p.Executor.Release(r.Context(), id, s.Hosts)
+		err = p.Services.Holds.Release(r.Context(), id, s.Hosts)
 	}
 	if err != nil {
 		p.requestError(w, r, err)

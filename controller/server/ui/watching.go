@@ -29,13 +29,13 @@ func (w hostWatch) NeedsRoot() bool {
 }
 
 func (p *Pages) hostWatching(ctx context.Context, h *runindex.Host) (out hostWatching, err error) {
-	if p.Executor == nil {
+	if p.Services == nil {
 		return out, nil
 	}
-	statuses, err := p.Executor.WatchStatuses(ctx, "", "", h.Name)
+	statuses, err := p.Services.Watch.WatchStatuses(ctx, "", "", h.Name)
 	for _, result := range h.Jobs {
 		project, name, _ := strings.Cut(result.Job, "/")
-		job, missing := p.Executor.Projects.VisibleJob(ctx, project, name)
+		job, missing := p.Services.Projects.VisibleJob(ctx, project, name)
 		if missing != nil || result.Removed {
 			continue
 		}
@@ -66,7 +66,7 @@ func (p *Pages) jobWatching(ctx context.Context, page *jobPage) (out *jobWatchin
 		return nil, nil
 	}
 	out = &jobWatching{}
-	if out.WatchCounts, err = p.Executor.WatchCounts(ctx, page.Project, page.Job.Name); out.Problems > 0 {
+	if out.WatchCounts, err = p.Services.Watch.WatchCounts(ctx, page.Project, page.Job.Name); out.Problems > 0 {
 		out.Shown, err = p.History.Index.WatchPage(ctx, page.Project, page.Job.Name, true, "", shownWatchProblems)
 	}
 	return out, err

@@ -26,7 +26,7 @@ func TestPagesSayWhatIsNotWatched(t *testing.T) {
 	for _, host := range sample.Names("db", 25) {
 		statuses = append(statuses, model.WatchStatus{Host: host, Problem: "<i>no route"})
 	}
-	if err := s.executor.DB.Update(t.Context(), func(tx *store.Tx) (err error) {
+	if err := s.services.DB.Update(t.Context(), func(tx *store.Tx) (err error) {
 		for i := 0; i < len(statuses) && err == nil; i++ {
 			statuses[i].Project, statuses[i].Job = "infra", "site"
 			err = tx.PutWatchStatus(t.Context(), &statuses[i])
@@ -36,8 +36,8 @@ func TestPagesSayWhatIsNotWatched(t *testing.T) {
 		t.Fatal(err)
 	}
 	s.expect("/jobs/infra/site", "No server listens", "26 with a problem")
-	if err := s.executor.DB.Update(t.Context(), func(tx *store.Tx) error {
-		_, err := tx.RegisterServer(t.Context(), model.Server{ID: s.executor.Cluster.ID})
+	if err := s.services.DB.Update(t.Context(), func(tx *store.Tx) error {
+		_, err := tx.RegisterServer(t.Context(), model.Server{ID: s.services.Cluster.ID})
 		return err
 	}); err != nil {
 		t.Fatal(err)
@@ -49,7 +49,7 @@ func TestPagesSayWhatIsNotWatched(t *testing.T) {
 		t.Errorf("expected 20 hosts with a problem, got %d", n)
 	}
 	s.expect("/jobs/infra/root", "No host is watched yet", "install a root watcher")
-	if err := s.executor.DB.Update(t.Context(), func(tx *store.Tx) error {
+	if err := s.services.DB.Update(t.Context(), func(tx *store.Tx) error {
 		statuses[0].Job = "root"
 		return tx.PutWatchStatus(t.Context(), &statuses[0])
 	}); err != nil {
@@ -72,7 +72,7 @@ func TestFindingsSayWhatRemediationDoes(t *testing.T) {
 	run.Begun, run.Check, run.Tasks[0].On = time.Now(), true, func(string) sample.Outcome { return sample.Outcome{Is: record.Changed} }
 	s.add(run)
 	due := remediation.Drift{Since: run.Begun, Due: time.Now().Add(time.Hour)}
-	if err := s.executor.DB.Update(t.Context(), func(tx *store.Tx) error {
+	if err := s.services.DB.Update(t.Context(), func(tx *store.Tx) error {
 		return tx.UpdateRemediation(t.Context(), "infra/site", nil, remediation.State{
 			"a": {Drift: due}, "b": {Drift: due}, "c": {Drift: due, Request: 7},
 			"d": {Drift: remediation.Drift{Since: run.Begun, Suspended: "It is <held>."}}, "<e>": {Drift: due, Stopped: "It keeps returning."},

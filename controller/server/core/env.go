@@ -1,0 +1,102 @@
+// Package core has what the services of the server share: their dependencies, their kind of loop,
+// and the handling of panics.
+package core
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io/fs"
+	"log/slog"
+	"time"
+
+	"volant/controller/server/auth"
+	"volant/controller/server/cluster"
+	"volant/controller/server/jobs"
+	"volant/controller/server/live"
+	"volant/controller/server/model"
+	"volant/controller/server/projects"
+	"volant/controller/server/runindex"
+	"volant/controller/server/settings"
+	"volant/controller/server/store"
+)
+
+// Env holds the dependencies that the services share. It must not be copied.
+type Env struct {
+	Address  string // of the pages, without a final slash
+	Dir      string // the data directory
+	Program  string // volant
+	Version  string // the release of Program
+	DB       *store.DB
+	Cluster  *cluster.Member
+	History  *runindex.History
+	Live     *live.Watcher
+	Access   *auth.Access
+	Settings *settings.Settings
+	Log      *slog.Logger
+	Projects *projects.Manager
+	Now      func() time.Time
+	// PipelineChanged is optional. It is called in the transaction in which a pipeline starts (before
+	// is nil), changes its state, or goes from one approval to the next.
+	PipelineChanged func(ctx context.Context, tx *store.Tx, before, after *model.Pipeline) error
+	// RemediationStopped is optional. It is called in the transaction in which remediation stops on some
+	// hosts or, without hosts, for a job.
+	RemediationStopped func(ctx context.Context, tx *store.Tx, project, job string, hosts []string, reason string) error
+	// AlertsRefused is optional. It is called in the transaction that stores the refusal.
+	AlertsRefused func(ctx context.Context, tx *store.Tx, project, job, why string, hosts []string) error
+
+	// Work has the background tasks of all services.
+	Work    Group
+	wakeups runindex.Counter
+}
+
+// CurrentJob returns the project of a request as it is now, and its job.
+func (e *Env) CurrentJob(q *model.Request) (*projects.Project, *jobs.Job, error) {
+	p := e.Projects.Get(q.Project)
+	j, err := p.Job(q.Job)
+	return p, j, err
+}
+
+// StoredPlan returns the plan that a request is held to, or has made. Without one, the error is a model.NotFoundError.
+func (e *Env) StoredPlan(ctx context.Context, q *model.Request) (*runindex.RunPlan, error) {
+	run, held := q.Run, q.Options.Plan
+	if held != nil {
+		run = held.Run
+	} else if !q.Options.MakesPlan() || run == "" {
+		return nil, model.NotFoundError(fmt.Sprintf("Request %d has no plan.", q.ID))
+	}
+	p, err := e.History.PlanOf(ctx, run)
+	switch {
+	case errors.Is(err, fs.ErrNotExist):
+		return nil, model.NotFoundError("The record with the plan was deleted.")
+	case err == nil && held != nil && p.Ref != *held:
+		return nil, model.Conflict("The record of the plan has changed since the plan was made. Request the run again.")
+	}
+	return p, err
+}
+
+// OldPlan says why the plan of an earlier release is not applied.
+func (e *Env) OldPlan(release string) string {
+	return fmt.Sprintf("The plan was made by Volant %s, and Volant %s cannot apply it. To change the remaining hosts, request the job again.", release, e.Version)
+}
+
+// Policy returns the teams and grants that are in effect.
+func (e *Env) Policy() model.Policy { return e.Settings.Current().Policy() }
+
+// AllJobs yields each job with the name of its project.
+func (e *Env) AllJobs(yield func(string, *jobs.Job) bool) {
+	for _, p := range e.Projects.List() {
+		for _, j := range p.Jobs {
+			if !yield(p.Name, j) {
+				return
+			}
+		}
+	}
+}
+
+const (
+	// DoubleClickWithin is how soon a second click or press of Enter counts as the same one.
+	DoubleClickWithin = 3 * time.Second
+	// FinishedClickWithin replaces it once the first run has finished.
+	FinishedClickWithin = 300 * time.Millisecond
+)

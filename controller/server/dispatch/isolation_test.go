@@ -1,0 +1,35 @@
+package dispatch
+
+import (
+	"strings"
+	"testing"
+
+	"volant/controller/server/core"
+	"volant/controller/server/model"
+	"volant/controller/server/store/storetest"
+)
+
+func TestFailureOfOneRequestDoesNotHoldUpOthers(t *testing.T) {
+	r, ana, id := rollingOut(t, "rollout: {waves: [100%]}")
+	r.plan(nil)
+	r.wave("web1 web2 web3 web4", "web1")
+	r.is(id, model.PipelineHalted, "")
+	storetest.Exec(t, r.DB, "UPDATE pipelines SET version = version + 1")
+	storetest.Exec(t, r.DB, "UPDATE pipeline_stages SET body = 'damaged'")
+	check := ask(ana, t, r.Services, checkOnly)
+	if _, err := r.Rollouts.Pass(t.Context()); err == nil {
+		t.Error("expected the pass to report the damaged pipeline")
+	}
+	_, err := r.Queue.pass(t.Context())
+	must(t, err)
+	r.expect(t, check.ID, model.RequestRunning, "")
+}
+
+func TestPanicsAreRecovered(t *testing.T) {
+	e, _, _, _ := inGit(t, "")
+	e.Work.Go(func() { panic("in the background") })
+	e.Work.Wait()
+	if err := core.Recovered(func() error { panic("here") }); err == nil || !strings.Contains(err.Error(), "panic: here") {
+		t.Errorf("expected the panic as an error, got %v", err)
+	}
+}

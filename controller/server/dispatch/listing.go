@@ -1,0 +1,120 @@
+package dispatch
+
+import (
+	"context"
+	"errors"
+	"slices"
+	"strings"
+	"time"
+
+	"volant/controller/inventory"
+	"volant/controller/server/core"
+	"volant/controller/server/executor"
+	"volant/controller/server/model"
+	"volant/controller/server/projects"
+	"volant/controller/server/queue"
+	"volant/controller/server/store"
+)
+
+// listForApprover starts to list the hosts of a request that awaits approval, once.
+func (dq *Queue) listForApprover(ctx context.Context, q *model.Request) {
+	const others = 5 * time.Second // for so long, it is left to the server that received it
+	if q.State == model.RequestAwaitingApproval && q.Listing == nil && q.Definition != nil && !q.Unsupported &&
+		(!dq.DB.Shared() || dq.Cluster.Is(q.Server) || dq.Now().Sub(q.Requested).Abs() > others) {
+		dq.startListing(ctx, q)
+	}
+}
+
+// awaitsListing reports whether a queued request needs a listing before it starts, and starts that.
+// Limited runs of concurrent jobs do, and those that may have only held hosts.
+// A listing from before a wait shows what to wait for, but a
+// run starts only with a fresh one: a dynamic inventory may have changed.
+func (dq *Queue) awaitsListing(ctx context.Context, q *model.Request, pause *model.Pause, waits, fresh bool) bool {
+	c := dq.Requests.Conditions(q)
+	if c.Pause = pause; fresh || q.Unsupported {
+		return false
+	}
+	if !dq.confinable(q) {
+		needs := len(q.Options.Held) > 0 && q.Options.Hosts == nil
+		if needs && !waits {
+			dq.startListing(ctx, q)
+		}
+		return needs
+	}
+	if !waits || (q.Listing == nil || !q.Listing.Complete) && queue.Admit(q, c).Wait == "" {
+		dq.startListing(ctx, q)
+	}
+	return true
+}
+
+// confinable reports whether a run may start beside others of its job, on its listed hosts.
+func (dq *Queue) confinable(q *model.Request) bool {
+	return q.Options.Limited() && queue.Concurrent(q, dq.Requests.Conditions(q))
+}
+
+// startListing lists the hosts of a request in the background. If it cannot do so yet, a later pass calls it again.
+func (dq *Queue) startListing(ctx context.Context, request *model.Request) {
+	q := *request
+	q.Options.Held = nil // they are listed too
+	p, _, err := dq.CurrentJob(&q)
+	if dq.waiting.Get(&q).listing || dq.listings.Load() >= executor.MaxListings || errors.As(err, new(projects.NotReadyError)) {
+		return
+	}
+	if q.State == model.RequestAwaitingApproval && err == nil && !dq.Projects.Ready(p, q.Requested) {
+		return
+	}
+	dq.listings.Add(1)
+	dq.waiting.Update(&q, func(l *waiting) { l.listing = true })
+	dq.Work.Go(func() { // ends with ctx or listingTimeout
+		queued := q.State == model.RequestQueued
+		listing := &model.Listing{Complete: queued && dq.confinable(&q)}
+		err := core.Recovered(func() (err error) {
+			listing.Hosts, err = dq.Requests.ListHosts(ctx, &q, listing.Complete)
+			return err
+		})
+		if err != nil {
+			listing.Error, _, _ = strings.Cut(err.Error(), "\ngoroutine ")
+		}
+		listing.Domains = dq.domainsForApprover(ctx, &q)
+		err = dq.Requests.Apply(ctx, &q, queue.List, func(next *model.Request) { next.Listing = listing })
+		stored := core.Ignore(err, store.ErrRequestChanged) == nil
+		if !stored && ctx.Err() == nil {
+			dq.Log.Warn("Storing the hosts of a request failed", "request", q.ID, "error", err)
+		}
+		dq.waiting.Update(&q, func(l *waiting) {
+			if l.listing = false; queued {
+				l.fresh = listing
+			}
+		})
+		if dq.listings.Add(-1); stored {
+			dq.Wake()
+		}
+	})
+}
+
+// confine narrows the spec of a run that is about to start to its listed hosts, so that it meets no
+// other run of its job even if the inventory has changed since. The stored spec stays as it is.
+func (dq *Queue) confine(q *model.Request, spec model.RunSpec) model.RunSpec {
+	if l := q.Listing; l != nil && l.Complete && len(l.Hosts) > 0 && queue.Concurrent(q, dq.Requests.Conditions(q)) {
+		spec.Options.Hosts, q.Listing = l.Hosts, &model.Listing{Hosts: l.Hosts, Complete: true, Enforced: true}
+		if slices.Equal(slices.Sorted(slices.Values(inventory.SplitPatterns(spec.Options.Limit))), l.Hosts) {
+			spec.Options.Limit = "" // it only repeats the hosts, and would make the recorded limit hard to read
+		}
+	} else {
+		q.Listing = nil
+	}
+	return spec
+}
+
+// domainsForApprover returns model.Listing.Domains. A failure is reported when the rollout starts.
+func (dq *Queue) domainsForApprover(ctx context.Context, q *model.Request) map[string][]string {
+	if q.State != model.RequestAwaitingApproval || q.PipelineKind() != model.PipelineRollout || q.Definition.Rollout.By == "" {
+		return nil
+	}
+	spec, p, err := dq.Requests.Listable(ctx, q)
+	if err != nil {
+		return nil
+	}
+	listed, _ := dq.Executor.ListDomains(ctx, spec, p, q.Definition.Rollout.By)
+	return listed
+}

@@ -1,0 +1,188 @@
+package dispatch
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"volant/controller/record"
+	"volant/controller/server/core"
+	"volant/controller/server/model"
+	"volant/controller/server/queue"
+	"volant/controller/server/requests"
+	"volant/controller/server/runindex"
+	"volant/controller/server/store"
+	"volant/wire"
+)
+
+// requestPlan adds the request that plans q, and fixes the spec of q.
+func (dq *Queue) requestPlan(ctx context.Context, q *model.Request, spec model.RunSpec) error {
+	check := &model.Request{RunSpec: spec, Sealed: q.Sealed, State: model.RequestQueued, Requested: dq.Now(), Server: q.Server, Attempt: 1}
+	check.Options.Check, check.Options.PlanFor = true, q.ID
+	check.Reason = strings.TrimSpace(fmt.Sprintf("Plan for request %d. %s", q.ID, q.Reason))
+	if spec.Options.Force { // it overrides only a pause from before the request
+		check.Requested = q.Requested
+	}
+	if queue.Admit(check, dq.Requests.Conditions(check)).NeedsApproval { // it would run the code of another ref
+		check.State, check.AwaitingSince = model.RequestAwaitingApproval, dq.Now()
+	}
+	return dq.Requests.Commit(ctx, q, func(tx *store.Tx) (*model.Request, error) {
+		if now, err := tx.Request(ctx, q.ID); now == nil || now.Options.Planned() {
+			return nil, cmp.Or(err, store.ErrRequestChanged)
+		}
+		if err := tx.AddRequest(ctx, check); err != nil {
+			return nil, err
+		}
+		spec.Options.PlanRequest = check.ID
+		return requests.Transition(ctx, tx, q, queue.Bind, func(next *model.Request) { next.RunSpec = spec })
+	})
+}
+
+// advancePlans requests the plans for approvers, gives requests their finished plans, and cancels
+// the plans of closed requests. open are all open requests, which it updates.
+func (dq *Queue) advancePlans(ctx context.Context, open []*model.Request) (failures error) {
+	for _, q := range open {
+		err := core.ForRequest(q, func() error {
+			switch o := q.Options; {
+			case q.Unsupported || !q.State.Open():
+			case o.PlanFor != 0:
+				if !slices.ContainsFunc(open, func(p *model.Request) bool { return p.ID == o.PlanFor && p.State.Pending() }) {
+					return dq.cancelPlan(ctx, q)
+				}
+			case !q.State.Pending():
+			case !q.NeedsPlan():
+				return dq.Requests.ReplaceOldPlan(ctx, q)
+			case o.PlanRequest != 0:
+				return dq.collectPlan(ctx, q)
+			case q.State == model.RequestAwaitingApproval:
+				return dq.requestPlan(ctx, q, q.RunSpec)
+			}
+			return nil
+		})
+		if core.StopsPass(ctx, err) {
+			return err
+		}
+		failures = errors.Join(failures, err)
+	}
+	return failures
+}
+
+func (dq *Queue) cancelPlan(ctx context.Context, check *model.Request) error {
+	message := fmt.Sprintf("Request %d no longer needs this plan.", check.Options.PlanFor)
+	switch {
+	case check.State.Pending():
+		return dq.Requests.Apply(ctx, check, queue.Cancel, requests.Because(model.CauseCanceled, message))
+	case check.Interrupts > 0:
+		return nil
+	}
+	return dq.Requests.Apply(ctx, check, queue.Interrupt, func(next *model.Request) { // the server that runs it sends the interrupt
+		next.Cause, next.Error, next.Interrupts = model.CauseCanceled, message, max(1, next.Interrupts)
+	})
+}
+
+// collectPlan gives a request its plan once that is made, or closes the request.
+func (dq *Queue) collectPlan(ctx context.Context, q *model.Request) error {
+	check, err := dq.DB.Request(ctx, q.Options.PlanRequest)
+	for check != nil && check.Retry != 0 {
+		check, err = dq.DB.Request(ctx, check.Retry)
+	}
+	if err != nil || check != nil && check.State.Open() {
+		return err
+	}
+	check = cmp.Or(check, &model.Request{Error: "Its request was deleted."})
+	event, cause, message := queue.FailPlan, model.CausePlanFailed, "The plan failed: "+check.Error
+	var p *runindex.RunPlan
+	switch {
+	case check.Cause == model.CauseHeld:
+		event, cause, message = queue.Cancel, check.Cause, check.Error
+	case check.State == model.RequestCanceled, check.Cause == model.CauseCanceled:
+		event, cause, message = queue.Cancel, check.Cause, "Its plan was not made: "+check.Error
+	case check.Error == "":
+		if p, err = dq.usablePlan(ctx, check); errors.Is(err, store.ErrUnavailable) || ctx.Err() != nil {
+			return err
+		} else if err != nil {
+			message += err.Error()
+		} else if event, cause, message = queue.Bind, "", ""; len(p.Report.Changed()) == 0 {
+			event = queue.EmptyPlan
+		}
+	}
+	if p != nil && dq.Requests.MustReplan(q, p.Inputs.Release) { // also if it is empty: this release may find changes
+		return dq.Requests.DiscardPlan(ctx, q, p.Inputs.Release)
+	}
+	reserved := false
+	if event == queue.Bind {
+		reserved, err = dq.hasOlderServer(ctx, p.Inputs.Release)
+		if err != nil {
+			return err
+		}
+	}
+	err = dq.Requests.Commit(ctx, q, func(tx *store.Tx) (*model.Request, error) {
+		if now, err := tx.Request(ctx, q.ID); now == nil || !now.NeedsPlan() || now.Options.PlanRequest != q.Options.PlanRequest {
+			return nil, cmp.Or(err, store.ErrRequestChanged)
+		}
+		return requests.Transition(ctx, tx, q, event, func(next *model.Request) {
+			if next.Cause, next.Error = cause, message; p != nil {
+				next.Options.Plan = new(p.Ref)
+			}
+			if reserved {
+				next.Options.PlanRelease = p.Inputs.Release
+			}
+			if event == queue.EmptyPlan { // the check is all that it has to show
+				next.Run, next.Started = check.Run, check.Started
+			} else if event == queue.Bind && next.State == model.RequestAwaitingApproval {
+				next.AwaitingSince = dq.Now()
+			}
+		})
+	})
+	if err == nil && !q.State.Open() {
+		dq.Access.Log(ctx, "run not started", q.FullName(), "requested by "+q.Requester.Name+": "+cmp.Or(q.Error, "Its plan has no changes."))
+	}
+	return err
+}
+
+// usablePlan returns the plan of a finished request. With an error, it may return a plan that shows more.
+func (dq *Queue) usablePlan(ctx context.Context, check *model.Request) (*runindex.RunPlan, error) {
+	p, err := dq.StoredPlan(ctx, check)
+	if errors.Is(err, runindex.ErrNoPlan) || err == nil && len(p.Report.Hosts) == 0 {
+		r, err := dq.History.Report(ctx, check.Run)
+		if err != nil {
+			return nil, err
+		}
+		return nil, model.Errorf("%s", cmp.Or(r.Cause(), fmt.Sprintf("Its run ended with the status %q.", r.State)))
+	}
+	if err != nil || len(p.Report.Failures) == 0 || len(p.Report.Changed()) > 0 {
+		return p, err
+	}
+	f := p.Report.Failures[0]
+	return p, model.Errorf("No host would change, but not all could be planned. %s: %.500s", record.Cell(model.HostList(f.Hosts)), record.Cell(f.Message))
+}
+
+// replan makes the retry of a planned run start over, because its hosts have changed.
+func replan(retry *model.Request, now time.Time) {
+	if retry.Options.Plan == nil || retry.Options.Parent != nil {
+		return
+	}
+	if retry.RunSpec, retry.ApprovedDigest = retry.WithoutPlan(), ""; retry.Approver != "" {
+		retry.State, retry.Approver, retry.AwaitingSince = model.RequestAwaitingApproval, "", now
+	}
+}
+
+// forOtherRelease reports whether a request is left to another server, which has the release of its plan.
+func (dq *Queue) forOtherRelease(ctx context.Context, q *model.Request, servers []model.Server) bool {
+	release, ok := dq.Requests.PlanRelease(ctx, q)
+	return ok && release != dq.Version && slices.ContainsFunc(servers, func(s model.Server) bool {
+		return s.Release == release && s.Up() && !s.Draining && !dq.Cluster.Is(s.ID) && !dq.Cluster.LacksProject(s.ID, q.Project)
+	})
+}
+
+// hasOlderServer reports whether another server is up that could not apply a plan of a release.
+func (dq *Queue) hasOlderServer(ctx context.Context, release string) (bool, error) {
+	servers, err := dq.DB.Servers(ctx)
+	return slices.ContainsFunc(servers, func(s model.Server) bool {
+		return s.Up() && !dq.Cluster.Is(s.ID) && wire.OlderRelease(s.Release, release)
+	}), err
+}

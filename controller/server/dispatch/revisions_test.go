@@ -1,0 +1,127 @@
+package dispatch
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+	"time"
+
+	"volant/controller/change/plan"
+	"volant/controller/record"
+	"volant/controller/server/model"
+	"volant/controller/server/reconcile"
+	"volant/controller/server/store"
+)
+
+func (r *rig) expectRevisions(when, want string) {
+	r.t.Helper()
+	history, err := r.History.Revisions(r.t.Context(), "infra", "site")
+	must(r.t, err)
+	var got []string
+	for _, v := range history {
+		got = append(got, fmt.Sprint(v.Status, " ", v.Hosts))
+	}
+	if text := strings.Join(got, ", "); text != want {
+		r.t.Errorf("%s: expected the revisions %q, got %q", when, want, text)
+	}
+}
+
+// failedGate returns a rollout whose gate has failed after its second wave.
+func failedGate(t *testing.T) (*rig, int64) {
+	t.Helper()
+	r, _, id := rollingOut(t, "rollout: {waves: [1, 2, 100%], "+gated+"}")
+	r.plan(nil)
+	r.wave("web1")
+	r.expectRevisions("during the first wave", "candidate [web1]")
+	r.wait(10 * time.Minute)
+	r.wave("web2")
+	r.verdict = model.GateFailed
+	r.wait(10 * time.Minute)
+	r.is(id, model.PipelineHalted, "failed")
+	r.expectRevisions("after the gate", "rejected [web1 web2]")
+	r.expectHeld(t, "after the gate", "web1", "web2")
+	r.expectStatus(t, model.HostFailed)
+	return r, id
+}
+
+func TestFailedGateHoldsItsHostsUntilItPassesOrIsSkipped(t *testing.T) {
+	for _, action := range []model.PipelineAction{model.PipelineResume, model.PipelineSkip} {
+		r, id := failedGate(t)
+		r.verdict = model.GatePassed
+		must(t, r.Rollouts.Act(as(t, "carla"), id, action, "The probe was wrong."))
+		r.settle()
+		r.expectHeld(t, "after "+string(action))
+		r.expectStatus(t, model.HostInSync)
+		r.wave("web3 web4")
+		r.wait(10 * time.Minute)
+		r.is(id, model.PipelineSucceeded, "")
+		r.expectRevisions("after the rollout", "released [web1 web2 web3 web4]")
+	}
+}
+
+func TestRejectedRevisionStaysFailedAndIsNotCaughtUp(t *testing.T) {
+	r, id := failedGate(t)
+	must(t, r.Rollouts.Act(as(t, "carla"), id, model.PipelineCancel, ""))
+	_, err := r.Requests.Submit(as(t, "carla"), "infra", "site", checkOnly, "")
+	must(t, err)
+	r.record(r.running(), []string{"web1", "web2"}, nil)
+	r.expectStatus(t, model.HostFailed)
+	r.expectRevisions("after a check", "rejected [web1 web2]")
+
+	run := model.ScheduledRun{Project: "infra", Job: "site", Hosts: []string{"web4"}, CatchUp: true}
+	rejected, err := r.Queue.SubmitScheduled(t.Context(), run, func(*store.Tx, int64) error { return nil })
+	if err != nil || !strings.Contains(rejected, "revision was rejected") {
+		t.Errorf("expected catching up to be refused, got %q, %v", rejected, err)
+	}
+}
+
+func TestPlanWithoutChangesDoesNotReleaseARejectedRevision(t *testing.T) {
+	r, id := failedGate(t)
+	carla := as(t, "carla")
+	must(t, r.Rollouts.Act(carla, id, model.PipelineCancel, ""), r.Holds.Release(carla, 1, nil))
+	q := ask(carla, t, r.Services, model.Options{})
+	empty := &plan.Plan{Salt: []byte{1}, Options: plan.Options{Playbooks: []string{"site.yml"}}, Report: plan.Report{Hosts: []string{"web1", "web2"}}}
+	r.record(r.running(), empty.Report.Hosts, nil, &record.Plan{Data: empty.Encode()})
+	r.expect(t, q.ID, model.RequestFinished, "")
+	r.expectRevisions("after the plan", "rejected [web1 web2]")
+}
+
+func TestCanceledRolloutIsNotRepeatedWithoutItsGates(t *testing.T) {
+	r, ana, id := rollingOut(t, "rollout: {waves: [1, 100%], "+gated+"}")
+	r.plan(nil)
+	wave := r.running()
+	r.wave("web1")
+	must(t, r.Rollouts.Act(ana, id, model.PipelineCancel, ""))
+	history, err := r.History.Revisions(t.Context(), "infra", "site")
+	must(t, err)
+	why, err := reconcile.Unproven(t.Context(), r.DB.Reader, history, wave)
+	if err != nil || !strings.Contains(why, "has not succeeded") {
+		t.Errorf("expected a repair to be refused, got %q, %v", why, err)
+	}
+}
+
+func TestRevisionsFollowRunsOnAllAndOnSomeHosts(t *testing.T) {
+	const keys = "prompts: {version: {default: '1'}}, "
+	e, ana, now, push := inGit(t, keys)
+	r := newRig(t, e, now)
+	run := func(o model.Options, hosts []string, failed ...string) string {
+		t.Helper()
+		ask(ana, t, e, o)
+		return r.record(r.running(), hosts, failed)
+	}
+	both := []string{"web1", "web2"}
+	run(model.Options{}, both)
+	r.expectRevisions("after a run", "released [web1 web2]")
+	run(model.Options{Hosts: both[:1], Answers: map[string]string{"version": "2"}}, both[:1])
+	r.expectRevisions("after a limited run", "candidate [web1], released [web2]")
+	push(keys + "tags: new")
+	run(model.Options{}, both, "web2")
+	r.expectRevisions("after a failed run", "candidate [web1 web2], released []")
+	push(keys + "tags: newer")
+	last := run(model.Options{}, both)
+	r.expectRevisions("after the next run", "released [web1 web2]")
+	_, err := e.Requests.Undo(ana, model.Options{Undo: &model.Undo{Run: last}}, "")
+	must(t, err)
+	r.undo(last, "undone")
+	r.expectRevisions("after its undo", "rejected [], candidate [web1 web2], released []")
+}

@@ -1,0 +1,64 @@
+package dispatch
+
+import (
+	"context"
+	"crypto/rand"
+
+	"volant/controller/server/alerts"
+	"volant/controller/server/cluster"
+	"volant/controller/server/core"
+	"volant/controller/server/executor"
+	"volant/controller/server/holds"
+	"volant/controller/server/pipeline/promgate"
+	"volant/controller/server/reconcile"
+	"volant/controller/server/remote"
+	"volant/controller/server/requests"
+	"volant/controller/server/review"
+	"volant/controller/server/rollouts"
+	"volant/controller/server/watch"
+)
+
+// Services are the parts of a server that request, start and follow runs.
+type Services struct {
+	*core.Env
+	Alerts     *alerts.Service
+	Executor   *executor.Executor
+	Holds      *holds.Service
+	Queue      *Queue
+	Reconciler *reconcile.Service
+	Remote     *remote.Service
+	Requests   *requests.Service
+	Reviews    *review.Service
+	Rollouts   *rollouts.Service
+	Watch      *watch.JobService
+}
+
+// NewServices returns the services, which start nothing until Run is called.
+func NewServices(env *core.Env) (s *Services, err error) {
+	env.Work.Log, env.Work.Stopped = env.Log, make(chan struct{})
+	s = &Services{Env: env, Executor: &executor.Executor{Env: env}}
+	s.Requests = &requests.Service{Env: env, Executor: s.Executor, Sealer: env.Cluster.Sealer}
+	s.Holds = holds.New(s.Requests)
+	s.Remote = remote.New(s.Requests)
+	s.Alerts = &alerts.Service{Env: env, Requests: s.Requests, Inventory: s.Remote.Inventory}
+	s.Rollouts = &rollouts.Service{Env: env, Executor: s.Executor, Requests: s.Requests, Holds: s.Holds, Evaluate: promgate.Evaluate}
+	s.Reviews = &review.Service{Env: env, Requests: s.Requests, Rollouts: s.Rollouts}
+	s.Reconciler = &reconcile.Service{Env: env, Requests: s.Requests}
+	s.Watch = &watch.JobService{Env: env, Executor: s.Executor, Requests: s.Requests}
+	s.Queue = &Queue{Env: env, Executor: s.Executor, Requests: s.Requests, Holds: s.Holds, Rollouts: s.Rollouts, Reconciler: s.Reconciler}
+	if s.Requests.Sealer == nil { // a single server: the key exists only in this process
+		s.Requests.Sealer, err = cluster.NewSealer([]byte(rand.Text()))
+	}
+	return s, err
+}
+
+// Run runs the loops of the services until ctx is canceled. Runs continue after that.
+func (s *Services) Run(ctx context.Context) error {
+	s.Work.Go(func() { s.Loop(ctx, "Processing the queue of runs", s.Queue.pass) })
+	s.Work.Go(func() { s.Loop(ctx, "Advancing a pipeline", s.Rollouts.Pass) })
+	s.Work.Go(func() { s.Loop(ctx, "Remediating drift", s.Reconciler.Pass) })
+	s.Remote.Run(ctx)
+	close(s.Work.Stopped)
+	s.Work.Wait()
+	return nil
+}

@@ -1,0 +1,123 @@
+package executor
+
+import (
+	"bufio"
+	"bytes"
+	"cmp"
+	"context"
+	"encoding/json"
+	"fmt"
+	"path/filepath"
+	"slices"
+	"strconv"
+	"strings"
+	"syscall"
+	"time"
+
+	"volant/controller/server/model"
+	"volant/controller/server/projects"
+	"volant/controller/server/runspec"
+)
+
+// LimitedBuffer keeps the beginning of what is written.
+type LimitedBuffer struct {
+	Buf bytes.Buffer // not embedded: its ReadFrom would bypass Write
+	Max int
+}
+
+// Write implements io.Writer.
+func (l *LimitedBuffer) Write(b []byte) (int, error) {
+	if room := l.Max - l.Buf.Len(); room > 0 {
+		l.Buf.Write(b[:min(room, len(b))])
+	}
+	return len(b), nil
+}
+
+func SingleValues(listed map[string][]string) map[string]string {
+	addresses := map[string]string{}
+	for host, values := range listed {
+		if len(values) == 1 {
+			addresses[host] = values[0]
+		}
+	}
+	return addresses
+}
+
+// ListDomains is domainsOf for the inventory of a run.
+func (e *Executor) ListDomains(ctx context.Context, spec model.RunSpec, p *projects.Project, by string) (map[string][]string, error) {
+	d := runspec.Launched(spec)
+	return e.DomainsOf(ctx, p.WithBranches(spec.Content.Branches), d, filepath.Dir(d.Playbooks[0]), by)
+}
+
+// DomainsOf returns the output of `volant inventory --domains`. dir is the playbook directory.
+func (e *Executor) DomainsOf(ctx context.Context, p *projects.Project, d model.Definition, dir, by string) (map[string][]string, error) {
+	ctx, cancel := context.WithTimeout(ctx, ListingTimeout)
+	defer cancel()
+	text, err := e.ListOutput(ctx, p, d, dir, "inventory", "--list", "--domains="+by)
+	if err != nil {
+		return nil, err
+	}
+	var listed map[string][]string
+	if err := json.Unmarshal([]byte(text), &listed); err != nil {
+		return nil, fmt.Errorf("reading the failure domains: %w", err)
+	}
+	return listed, nil
+}
+
+// ListOutput returns the output of a command that reads the inventories of d. dir is the playbook directory.
+func (e *Executor) ListOutput(ctx context.Context, p *projects.Project, d model.Definition, dir string, args ...string) (string, error) {
+	d.SSHKey = ""
+	cmd, files, err := e.HostCommand(ctx, p, &d, args, "--playbook-dir="+dir)
+	if err != nil {
+		return "", err
+	}
+	cmd.Env = append(cmd.Env, "ANSIBLE_FORCE_COLOR=false", "ANSIBLE_NOCOLOR=true", "ANSIBLE_VERBOSITY=0", "ANSIBLE_INVENTORY_ANY_UNPARSED_IS_FAILED=true", "VOLANT_RECORD=false")
+	out := &LimitedBuffer{Max: MaxListingSize}
+	cmd.Stdout, cmd.SysProcAttr = out, cmp.Or(cmd.SysProcAttr, &syscall.SysProcAttr{})
+	cmd.SysProcAttr.Setsid = true
+	cmd.Cancel = func() error { return files.User.Signal(-cmd.Process.Pid, syscall.SIGKILL) } // with its inventory scripts
+	if err := files.Start(cmd); err != nil {
+		return "", err
+	}
+	switch err := cmd.Wait(); {
+	case ctx.Err() != nil:
+		return "", model.Errorf("Listing the inventory took longer than %s.", ListingTimeout)
+	case err != nil: // its messages may hold secrets, which only the record of a run masks
+		return "", model.Errorf("Listing the inventory failed (%s): it has an error, or the job's limit matches no host. Preview the job to see the details.", err)
+	case out.Buf.Len() == MaxListingSize:
+		return "", model.Errorf("The inventory is too large to list.")
+	}
+	return out.Buf.String(), nil
+}
+
+const (
+	// ListingTimeout is how long the hosts of a request may take to list.
+	ListingTimeout = time.Minute
+	MaxListings    = 4        // at a time
+	MaxListingSize = 16 << 20 // bytes of output
+)
+
+// ParseHosts returns the sorted names in the output of --list-hosts.
+func ParseHosts(lines *bufio.Scanner) (hosts []string, err error) {
+	lines.Buffer(nil, MaxListingSize)
+	lists, left := 0, 0
+	for lines.Scan() {
+		line := strings.TrimSpace(lines.Text())
+		if left > 0 {
+			hosts, left = append(hosts, line), left-1
+		} else if count, ok := strings.CutPrefix(line, "hosts ("); ok {
+			if left, err = strconv.Atoi(strings.TrimSuffix(count, "):")); err != nil {
+				return nil, fmt.Errorf("reading the list of hosts: %w", err)
+			}
+			lists++
+		}
+	}
+	slices.Sort(hosts)
+	if hosts = slices.Compact(hosts); lists == 0 || left != 0 || len(hosts) > runspec.MaxHosts {
+		return nil, model.Errorf("The list is incomplete or too long.")
+	}
+	return hosts, lines.Err()
+}
+
+// RevokeWithin bounds how long all hosts of a project may take.
+const RevokeWithin = 15 * time.Minute

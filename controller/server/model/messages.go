@@ -1,0 +1,36 @@
+package model
+
+import (
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+)
+
+// Errorf returns a UserError.
+func Errorf(format string, args ...any) error {
+	return UserError(fmt.Sprintf(format, args...))
+}
+
+// HostList names the first hosts of a list.
+func HostList(hosts []string) string {
+	const shown = 10
+	if len(hosts) > shown {
+		return fmt.Sprintf("%s and %d more", strings.Join(hosts[:shown], ", "), len(hosts)-shown)
+	}
+	return strings.Join(hosts, ", ")
+}
+
+// Refusal returns the text of an error that says why a run is not admitted, or "".
+func Refusal(err error) string {
+	if text, ok := errors.AsType[UserError](err); ok {
+		return string(text)
+	}
+	text, _ := errors.AsType[NotFoundError](err)
+	return string(text)
+}
+
+// Without returns the hosts that are not among some sorted ones.
+func Without(hosts, sorted []string) []string {
+	return slices.DeleteFunc(slices.Clone(hosts), func(h string) bool { _, found := slices.BinarySearch(sorted, h); return found })
+}

@@ -1,0 +1,245 @@
+// Package reconcile repairs drift with ordinary requests.
+//
+// Every server runs remediation.Decide on the stored state of each job. The new state is stored by
+// compare-and-set, in the transaction that adds and cancels the requests, so only one server acts.
+package reconcile
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+	"time"
+
+	"volant/controller/record"
+	"volant/controller/server/auth"
+	"volant/controller/server/core"
+	"volant/controller/server/jobs"
+	"volant/controller/server/model"
+	"volant/controller/server/queue"
+	"volant/controller/server/remediation"
+	"volant/controller/server/requests"
+	"volant/controller/server/runindex"
+	"volant/controller/server/runspec"
+	"volant/controller/server/store"
+)
+
+// Service is safe for concurrent use.
+type Service struct {
+	*core.Env
+	Requests *requests.Service
+}
+
+// Remediates reports whether a run of a finding's job on this server can resolve it.
+func (rc *Service) Remediates(f *runindex.Finding) bool {
+	project, name, _ := strings.Cut(f.Job, "/")
+	j, err := rc.Projects.Job(project, name)
+	return err == nil && !j.Check && f.State != model.HostUnreachable
+}
+
+// Pass advances the remediation of all jobs. It is for core.Env.Loop.
+func (rc *Service) Pass(ctx context.Context) (time.Duration, error) {
+	const minRest = 100 * time.Millisecond
+	started, wait := time.Now(), core.PollInterval
+	names, err := rc.DB.RemediatedJobs(ctx)
+	for project, j := range rc.AllJobs {
+		if name := project + "/" + j.Name; j.Remediate.On && !slices.Contains(names, name) {
+			names = append(names, name)
+		}
+	}
+	for _, name := range names {
+		var next time.Time
+		jobErr := core.Recovered(func() (err error) {
+			next, err = rc.Reconcile(ctx, name)
+			return err
+		})
+		err = errors.Join(err, core.Ignore(jobErr, store.ErrRequestChanged))
+		if !next.IsZero() {
+			wait = min(wait, next.Sub(rc.Now()))
+		}
+	}
+	rest := max(minRest, min(core.PollInterval, 4*time.Since(started))) // a large fleet must not keep a core busy
+	select {
+	case <-time.After(rest):
+	case <-ctx.Done():
+	}
+	return max(time.Millisecond, wait-rest), err
+}
+
+// Reconcile advances the remediation of PROJECT/JOB, and returns when the next grace period ends.
+// It returns store.ErrRequestChanged if another server was first, or has to decide.
+func (rc *Service) Reconcile(ctx context.Context, name string) (next time.Time, err error) {
+	project, job, _ := strings.Cut(name, "/")
+	j, jobErr := rc.Projects.Job(project, job)
+	if behind, err := rc.Projects.Behind(ctx, project); behind || err != nil || !rc.Projects.Runnable()[project] || jobErr != nil && !errors.As(jobErr, new(model.NotFoundError)) {
+		return next, cmp.Or(err, store.ErrRequestChanged)
+	}
+	before, err := rc.DB.Remediation(ctx, name)
+	if err != nil {
+		return next, err
+	}
+	d, added := remediation.Decision{Cancel: map[int64]string{}}, (*model.Request)(nil)
+	if jobErr != nil || !j.Remediate.On {
+		for _, h := range before {
+			d.Cancel[h.Request] = "Remediation was turned off."
+		}
+	} else {
+		f, err := rc.remediationFacts(ctx, project, j, before)
+		if err != nil {
+			return next, err
+		}
+		if d = remediation.Decide(before, f); len(d.Verify) > 0 {
+			added = rc.verification(f.Requests[before[d.Verify[0]].Request].Request, j, d.Verify)
+		} else if added, err = rc.nextRepair(ctx, project, job, d, f); err != nil {
+			return next, err
+		}
+	}
+	if added == nil && len(d.Cancel) == 0 && len(store.RemediationChanges(before, d.State)) == 0 {
+		return d.Next, nil
+	}
+	if err := rc.DB.Update(ctx, func(tx *store.Tx) error { return rc.storeDecision(ctx, tx, name, before, d, added) }); err != nil {
+		return next, err
+	}
+	if rc.Changed(); added != nil {
+		rc.Requests.Announce(ctx, added)
+	}
+	return d.Next, nil
+}
+
+// remediationFacts reads the requests before the findings, so that the findings include the runs
+// of those that are closed.
+func (rc *Service) remediationFacts(ctx context.Context, project string, j *jobs.Job, state remediation.State) (f remediation.Facts, err error) {
+	name := project + "/" + j.Name
+	f = remediation.Facts{Now: rc.Now(), Rules: j.Remediate.Rules(), Requests: map[int64]remediation.Request{}}
+	for _, h := range state {
+		for _, id := range []int64{h.Request, h.Check} {
+			if _, known := f.Requests[id]; id == 0 || known {
+				continue
+			}
+			q, err := rc.DB.Request(ctx, id)
+			if err != nil {
+				return f, err
+			}
+			if q == nil || q.FullName() != name || q.Requester.Kind != model.ByRemediation { // a repaired database reuses request numbers
+				continue
+			}
+			p, err := rc.DB.RequestProgress(ctx, id)
+			if p == nil {
+				return f, cmp.Or(err, store.ErrRequestChanged)
+			}
+			succeeded := q.Error == "" && (p.RunState == string(record.StateOK) || p.RunState == string(record.StateChanged))
+			f.Requests[id] = remediation.Request{Request: q, Succeeded: succeeded, Outdated: !q.Unsupported && rc.Requests.Outdated(q) != ""}
+		}
+	}
+	if f.Findings, err = rc.History.Unresolved(ctx, name, f.Now); len(f.Findings) == 0 || err != nil {
+		return f, err
+	}
+	open, openErr := rc.DB.OpenRequests(ctx)
+	for _, q := range open {
+		switch {
+		case q.Project != project || q.Options.Check:
+		case q.Job == j.Name && q.Options.Undo != nil:
+			f.Suspended = fmt.Sprintf("An undo of the job is open (request %d).", q.ID)
+		case q.Delegated && (q.Job == j.Name || q.Definition != nil && slices.ContainsFunc(q.Definition.Steps, func(s model.Step) bool { return s.Job == j.Name })):
+			f.Suspended = fmt.Sprintf("A rollout or another pipeline of the job is open (request %d).", q.ID)
+		}
+	}
+	var heldErr error
+	f.Held, heldErr = rc.DB.HeldHosts(ctx, project, j.Name)
+	f.Total, err = rc.DB.JobHostCount(ctx, name)
+	return f, errors.Join(err, openErr, heldErr)
+}
+
+// storeDecision carries out a decision. added is a new request, or nil.
+func (rc *Service) storeDecision(ctx context.Context, tx *store.Tx, name string, before remediation.State, d remediation.Decision, added *model.Request) error {
+	if added != nil {
+		if err := tx.AddRequest(ctx, added); err != nil {
+			return err
+		}
+		for _, host := range added.Options.Hosts {
+			h := d.State[host]
+			if added.Options.Check {
+				h.Check = added.ID
+			} else {
+				h.Request = added.ID
+			}
+			d.State[host] = h
+		}
+	}
+	if err := tx.UpdateRemediation(ctx, name, before, d.State); err != nil {
+		return err
+	}
+	ctx = auth.With(ctx, &model.User{Name: string(model.ByRemediation)})
+	for id, why := range d.Cancel {
+		_, err := requests.Transition(ctx, tx, &model.Request{ID: id}, queue.Cancel, requests.Because(model.CauseSuperseded, why))
+		if err == nil {
+			err = auth.Audit(ctx, tx, "run not started", name, "requested by remediation: "+why)
+		}
+		if core.Ignore(err, store.ErrRequestChanged) != nil {
+			return err
+		}
+	}
+	project, job, _ := strings.Cut(name, "/")
+	for why, hosts := range d.Stops {
+		err := auth.Audit(ctx, tx, "remediation stopped", name, "on "+cmp.Or(model.HostList(hosts), "all hosts")+": "+why)
+		if err == nil && rc.RemediationStopped != nil {
+			err = rc.RemediationStopped(ctx, tx, project, job, hosts, why)
+		}
+		if err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// RemediationStatuses says what remediation does about the drifted and the stopped hosts that the
+// user of ctx may view. Empty arguments do not filter. The stop of a whole job comes before its hosts;
+// for one host, it is included if the host has a status in that job.
+func (rc *Service) RemediationStatuses(ctx context.Context, project, job, host string) (list []model.RemediationStatus, _ error) {
+	names, err := rc.DB.RemediatedJobs(ctx)
+	for _, name := range names {
+		p, j, _ := strings.Cut(name, "/")
+		if project != "" && p != project || job != "" && j != job {
+			continue
+		}
+		state, err := rc.DB.Remediation(ctx, name)
+		if err != nil {
+			return nil, err
+		}
+		if h, ok := state[host]; host != "" && !ok {
+			continue
+		} else if host != "" {
+			state = remediation.State{remediation.Job: state[remediation.Job], host: h}
+		}
+		list = append(list, state.Statuses(p, j)...)
+	}
+	return list, err
+}
+
+// ResumeRemediation ends the stop of a host or, if host is "", all stops of a job, for the user of ctx.
+func (rc *Service) ResumeRemediation(ctx context.Context, project, job, host, reason string) error {
+	if err := rc.Requests.RequireOnJob(ctx, model.RightRun, project, job); err != nil {
+		return err
+	}
+	reason, err := runspec.CleanReason(reason)
+	if err != nil {
+		return err
+	}
+	defer rc.Changed()
+	name := project + "/" + job
+	return rc.DB.Update(ctx, func(tx *store.Tx) error {
+		before, err := tx.Remediation(ctx, name)
+		if err != nil {
+			return err
+		}
+		after := maps.Clone(before)
+		if !after.Resume(host) {
+			return model.Conflict("There is no such stop of remediation. It may have been resumed.")
+		}
+		detail := strings.TrimSuffix("on "+cmp.Or(host, "all hosts")+": "+reason, ": ")
+		return errors.Join(tx.UpdateRemediation(ctx, name, before, after), auth.Audit(ctx, tx, "remediation resumed", name, detail))
+	})
+}

@@ -1,0 +1,81 @@
+package remote
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"strconv"
+	"strings"
+	"time"
+
+	questions "volant/controller/ask"
+	"volant/controller/server/executor"
+	"volant/controller/server/model"
+	"volant/controller/server/runspec"
+)
+
+const (
+	// askedWithin is how long the hosts may take. Those that are silent cost the longest.
+	askedWithin = time.Minute
+	// mostQuestions is how many are asked at a time.
+	mostQuestions = 4
+	maxAnswers    = 64 << 20
+)
+
+// AskHosts puts a question to the hosts of a job, as `volant ask` does, with the job's
+// inventory, limit and key. Nothing changes there.
+func (rm *Service) AskHosts(ctx context.Context, project, job, question string) (*questions.Result, error) {
+	if err := rm.Requests.RequireOnJob(ctx, model.RightRun, project, job); err != nil {
+		return nil, err
+	}
+	p := rm.Projects.Get(project)
+	j, err := p.Job(job)
+	if err != nil {
+		return nil, err
+	}
+	if j.Steps != nil {
+		return nil, model.UserError(noOwnHosts)
+	}
+	q, err := questions.Parse(question)
+	if err != nil {
+		return nil, model.Errorf("Invalid query: %s.", err)
+	}
+	if rm.questions.Add(1) > mostQuestions {
+		rm.questions.Add(-1)
+		return nil, model.Errorf("Too many queries are in progress. Try again in a moment.")
+	}
+	defer rm.questions.Add(-1)
+	rm.Access.Log(ctx, "hosts asked", project+"/"+job, q.Text)
+	args := []string{"ask", "--json"}
+	if j.Limit != "" {
+		args = append(args, "--limit", j.Limit)
+	}
+	if j.Forks > 0 {
+		args = append(args, "--forks", strconv.Itoa(j.Forks))
+	}
+	ctx, cancel := context.WithTimeout(ctx, askedWithin)
+	defer cancel()
+	cmd, files, err := rm.Executor.HostCommand(ctx, p, runspec.AccessOf(j), args, "--", q.Text)
+	if err != nil {
+		return nil, err
+	}
+	out, said := &executor.LimitedBuffer{Max: maxAnswers}, &executor.LimitedBuffer{Max: 4096}
+	cmd.Stdout, cmd.Stderr = out, said
+	if err := files.Start(cmd); err != nil {
+		return nil, err
+	}
+	err = cmd.Wait()
+	if ctx.Err() != nil {
+		return nil, model.Errorf("The hosts did not respond within %s.", askedWithin)
+	}
+	var answers questions.Result
+	if wrong := json.Unmarshal(out.Buf.Bytes(), &answers); wrong != nil {
+		text := strings.TrimSpace(rm.Executor.HideEnv(ctx, project, runspec.AccessOf(j), said.Buf.String()))
+		if text == "" {
+			text = fmt.Sprint(errors.Join(err, wrong))
+		}
+		return nil, model.Errorf("The query failed: %s", text)
+	}
+	return &answers, nil
+}

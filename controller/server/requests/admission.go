@@ -1,0 +1,133 @@
+package requests
+
+import (
+	"context"
+	"fmt"
+	"slices"
+
+	"volant/controller/server/jobs"
+	"volant/controller/server/model"
+	"volant/controller/server/projects"
+	"volant/controller/server/queue"
+	"volant/controller/server/runspec"
+)
+
+// Conditions returns the conditions of admission that cost no I/O. Callers add the others.
+func (rs *Service) Conditions(q *model.Request) queue.Conditions {
+	c := queue.Conditions{Now: rs.Now(), Policy: rs.Policy(), Content: q.Content}
+	if _, j, err := rs.CurrentJob(q); err == nil {
+		c.Rules = new(runspec.RulesOf(j))
+	}
+	return c
+}
+
+// ActiveUser returns a user with the current role, or nil for one without access.
+func (rs *Service) ActiveUser(ctx context.Context, name string) (*model.User, error) {
+	a, err := rs.DB.Account(ctx, name)
+	if !a.Active() {
+		return nil, err
+	}
+	return &a.User, nil
+}
+
+// RequestedProject returns the project at the commit that defines a request's job. current is its present state.
+func (rs *Service) RequestedProject(q *model.Request, current *projects.Project) (*projects.Project, error) {
+	if q.Content.Commit == "" || queue.Follows(q) {
+		return current, nil
+	}
+	if q.Content.Path != current.Directory {
+		return nil, model.Errorf("The project's directory has changed since this run was requested. Request it again.")
+	}
+	return rs.Projects.At(current, BaseCommit(q))
+}
+
+// Admit repeats the admission of a queued request, and returns the spec to run with its project.
+// The error has a refusal if the request must not run.
+func (rs *Service) Admit(ctx context.Context, q *model.Request) (spec model.RunSpec, _ *projects.Project, err error) {
+	p, j, err := rs.CurrentJob(q)
+	if err != nil {
+		return spec, nil, err
+	}
+	c := queue.Conditions{Now: rs.Now(), Policy: rs.Policy(), Rules: new(runspec.RulesOf(j))}
+	if c.Requester, err = rs.ActiveUser(ctx, q.Requester.Name); err == nil && q.Approver != "" {
+		c.Approver, err = rs.ActiveUser(ctx, q.Approver)
+	}
+	if err != nil {
+		return spec, nil, err
+	}
+	content, newest, err := rs.contentFor(q, p)
+	if err != nil && q.Approver != "" {
+		return spec, nil, model.Errorf("The approval cannot be verified: %s.", err)
+	}
+	c.Content = content
+	if text := queue.Admit(q, c).Refusal; text != "" {
+		if q.Approver != "" && content != q.Content {
+			text += newestFile(newest)
+		}
+		return spec, nil, model.UserError(text)
+	}
+	if pinned(q) {
+		err = rs.Projects.Restore(ctx, p, BaseCommit(q))
+	}
+	if err == nil && (q.Options.Undo == nil || !pinned(q)) {
+		err = runspec.Validate(q.RunSpec, j) // the current list of ad hoc modules applies too
+	}
+	if err != nil {
+		return spec, nil, err
+	}
+	current := j
+	at, err := rs.RequestedProject(q, p)
+	if err == nil && (at != p || pinned(q)) {
+		if content = q.Content; q.Options.Ref == "" && q.Options.Undo == nil && q.Options.Remediation == nil {
+			content.Branches = rs.Projects.Branches(at)
+		}
+		j, err = at.Job(q.Job)
+	}
+	if err == nil {
+		spec, err = rs.BuildSpec(withSecretAnswers(q, j), at, j, content)
+	}
+	if err != nil {
+		return spec, nil, err
+	}
+	if q.Options.Undo != nil || q.Options.Remediation != nil || q.Options.Parent != nil { // Admit has applied the current ones too
+		spec.Rules = q.Rules
+	}
+	if err := refuseUnplanned(q, spec, current); err != nil {
+		return spec, nil, err
+	}
+	if text := queue.Revise(q, spec); text != "" {
+		return spec, nil, model.UserError(text)
+	}
+	if !queue.Follows(q) {
+		spec.Rules = q.Rules
+	} else if q.Rules.StrictCheck {
+		spec.Rules.StrictCheck = true
+	}
+	if q.Options.Ref != "" {
+		return rs.withRef(q, spec, at)
+	}
+	return spec, at, nil
+}
+
+func newestFile(path string) string {
+	if path == "" {
+		return ""
+	}
+	return fmt.Sprintf(" The most recent change is to %q.", path)
+}
+
+// withSecretAnswers returns the spec of a request. One of a5dd2967 does not list its secret answers,
+// but has one for every secret prompt.
+func withSecretAnswers(q *model.Request, j *jobs.Job) model.RunSpec {
+	s := q.RunSpec
+	if s.Definition == nil {
+		s.Options.SecretAnswers = nil
+		for name, prompt := range j.Prompts {
+			if prompt.Type == jobs.Secret {
+				s.Options.SecretAnswers = append(s.Options.SecretAnswers, name)
+			}
+		}
+		slices.Sort(s.Options.SecretAnswers)
+	}
+	return s
+}

@@ -1,0 +1,179 @@
+package requests
+
+import (
+	"context"
+	"errors"
+	"strings"
+
+	"volant/controller/server/auth"
+	"volant/controller/server/core"
+	"volant/controller/server/model"
+	"volant/controller/server/queue"
+	"volant/controller/server/runspec"
+	"volant/controller/server/store"
+)
+
+var ErrDecided = model.Conflict("This run is no longer awaiting approval.")
+
+// Approve queues a request for the user of ctx. digest is that of the spec the user saw. It may be
+// "" unless the plan was replaced: nothing else changes a spec once it can be approved.
+func (rs *Service) Approve(ctx context.Context, id int64, digest string) error {
+	q, err := rs.Request(ctx, id)
+	if err != nil {
+		return err
+	}
+	user := auth.From(ctx)
+	if user != nil && q.Approver == user.Name && q.State != model.RequestCanceled && q.State != model.RequestFailed { // a double click
+		return nil
+	}
+	if err := errors.Join(rs.requireDecide(user, q), core.Ignore(rs.Bind(ctx, q), store.ErrRequestChanged)); err != nil {
+		return err
+	}
+	if text := rs.Outdated(q); text != "" {
+		return model.Conflict(text)
+	}
+	err = rs.ReplaceOldPlan(ctx, q)
+	if errors.Is(err, store.ErrRequestChanged) {
+		return rs.Approve(ctx, id, digest)
+	}
+	if err != nil {
+		return err
+	}
+	if q.Options.ReplacedPlan != "" && q.Options.PlanFor == 0 && (digest != q.Digest() || q.NeedsPlan()) {
+		return model.Conflict(rs.PlanNotice(ctx, q) + " Review the request again, and approve it with its new digest.")
+	}
+	if q.NeedsPlan() {
+		return model.Conflict("The plan of this run is not ready. Review it before you approve.")
+	}
+	if err := runspec.Reviewable(q.Options, rs.Unseal(q)); err != nil { // a5dd2967 may have stored it
+		return err
+	}
+	if digest != "" && digest != q.Digest() {
+		return model.Conflict("The digest does not match this request. Review the request again.")
+	}
+	err = rs.Apply(ctx, q, queue.Approve, func(next *model.Request) { next.Approver, next.ApprovedDigest = user.Name, q.Digest() })
+	if errors.Is(err, store.ErrRequestChanged) {
+		return ErrDecided
+	}
+	if err == nil {
+		rs.Access.LogWhole(ctx, "run approved", q.FullName(), strings.TrimSuffix("requested by "+q.Requester.Name+": "+AuditDetail(q), ": "))
+	}
+	return err
+}
+
+// Reject denies a request its approval, for the user of ctx.
+func (rs *Service) Reject(ctx context.Context, id int64, reason string) error {
+	q, err := rs.Request(ctx, id)
+	if err != nil {
+		return err
+	}
+	user := auth.From(ctx)
+	if err := rs.requireDecide(user, q); err != nil {
+		return err
+	}
+	if reason, err = runspec.CleanReason(reason); err != nil {
+		return err
+	}
+	err = rs.Apply(ctx, q, queue.Reject, Because(model.CauseRejected, strings.TrimSpace("Rejected by "+user.Name+". "+reason)))
+	if errors.Is(err, store.ErrRequestChanged) {
+		return ErrDecided
+	}
+	if err == nil {
+		rs.Access.Log(ctx, "run rejected", q.FullName(), strings.TrimSuffix("requested by "+q.Requester.Name+": "+reason, ": "))
+	}
+	return err
+}
+
+// requireDecide fails unless a user may approve or reject a request.
+func (rs *Service) requireDecide(user *model.User, q *model.Request) error {
+	c := rs.Conditions(q)
+	switch text := queue.RefuseApprover(q, user, c); {
+	case q.State != model.RequestAwaitingApproval:
+		return ErrDecided
+	case text != "":
+		return model.ForbiddenError(text)
+	case !c.Now.Before(queue.Expires(q, c)):
+		return model.Errorf("The request has expired.")
+	case c.Rules == nil:
+		return model.Errorf("There is no job %s.", q.FullName())
+	}
+	return nil
+}
+
+// MayDecide reports whether the user of ctx may approve or reject a request.
+func (rs *Service) MayDecide(ctx context.Context, q *model.Request) bool {
+	return !q.NeedsPlan() && rs.requireDecide(auth.From(ctx), q) == nil
+}
+
+// Outdated says why a pending request that needs approval cannot run as the project is now, or "".
+func (rs *Service) Outdated(q *model.Request) string {
+	if !NeedsApproval(q) {
+		return ""
+	}
+	p, _, err := rs.CurrentJob(q)
+	if err != nil {
+		return err.Error()
+	}
+	switch content, newest, err := rs.contentFor(q, p); {
+	case q.Unsupported:
+		return "This request was created by a newer release of Volant. Open it on a server of that release."
+	case err != nil:
+		return "The project cannot be compared with the request: " + err.Error() + "."
+	case content != q.Content:
+		return "The project has changed since this run was requested. Request it again." + newestFile(newest)
+	}
+	return ""
+}
+
+// NeedsApproval reports whether a pending request awaits an approval or has one.
+func NeedsApproval(q *model.Request) bool {
+	return q.State == model.RequestAwaitingApproval || q.State == model.RequestQueued && q.Approver != ""
+}
+
+// approvers says who can approve a request.
+func (rs *Service) approvers(ctx context.Context, q *model.Request) (string, error) {
+	c := rs.Conditions(q)
+	groups := queue.ApproverGroups(q, c)
+	if c.Rules == nil || len(groups) == 0 {
+		return "The job has changed or was removed since this run was requested.", nil
+	}
+	names, err := rs.ApproverNames(ctx, q)
+	if len(names) == 0 {
+		return "Approval is required from another member of the team " + groups[0] + ", but no other member can approve.", err
+	}
+	return "Approval is required from another member of the team " + groups[0] + ": " + strings.Join(names, ", ") + ".", err
+}
+
+// Bind gives a request that a5dd2967 wrote its spec, if it needs approval: from then on, a change
+// to the project is noticed. Other requests of that release get theirs when they start.
+func (rs *Service) Bind(ctx context.Context, q *model.Request) error {
+	if q.Definition != nil || q.Unsupported || !NeedsApproval(q) {
+		return nil
+	}
+	p, j, err := rs.CurrentJob(q)
+	if err != nil {
+		return nil //nolint:nilerr // admission reports it
+	}
+	content, _, err := rs.Projects.Content(p)
+	if err != nil || content.Commit != q.Content.Commit {
+		return nil //nolint:nilerr // the same
+	}
+	if q.Attempt > 1 { // its retries drop the spec
+		first, err := rs.DB.RetriedRequest(ctx, q)
+		if err != nil {
+			return err
+		}
+		if first != nil && first.Definition != nil {
+			content = first.Content
+		}
+	}
+	spec, err := rs.BuildSpec(withSecretAnswers(q, j), p, j, content)
+	if err != nil {
+		return nil //nolint:nilerr // the same
+	}
+	return rs.Apply(ctx, q, queue.Bind, func(next *model.Request) {
+		if next.Definition == nil {
+			next.RunSpec = spec
+		}
+	})
+}

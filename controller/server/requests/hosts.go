@@ -1,0 +1,83 @@
+package requests
+
+import (
+	"bufio"
+	"context"
+	"slices"
+	"syscall"
+	"time"
+
+	"volant/controller/server/executor"
+	"volant/controller/server/model"
+	"volant/controller/server/projects"
+)
+
+const (
+	// everyHost is a playbook that selects all hosts within the limit. A job's own plays do not show
+	// the hosts of groups that are made during the run.
+	everyHost = "- hosts: all,localhost\n  gather_facts: false\n"
+)
+
+const ErrUnapprovedRef = model.UserError("Listing them would run code of the requested ref, which is not approved.")
+
+// Listable returns the spec of a request with its variables, if its code may run to list its hosts.
+func (rs *Service) Listable(ctx context.Context, q *model.Request) (spec model.RunSpec, _ *projects.Project, err error) {
+	if q.State == model.RequestQueued {
+		return rs.Admit(ctx, q)
+	}
+	if q.Options.Ref != "" {
+		return spec, nil, ErrUnapprovedRef
+	}
+	p, j, err := rs.CurrentJob(q)
+	if err != nil {
+		return spec, nil, err
+	}
+	if text := rs.Outdated(q); text != "" {
+		return spec, nil, model.UserError(text)
+	}
+	spec, err = rs.BuildSpec(q.RunSpec, p, j, q.Content)
+	return spec, p, err
+}
+
+// ListHosts runs the command of a request with --list-hosts. complete is as in model.Listing.
+func (rs *Service) ListHosts(ctx context.Context, q *model.Request, complete bool) ([]string, error) {
+	if q.Options.Undo != nil {
+		return rs.HostsOfUndo(ctx, q.Options)
+	}
+	if q.PipelineKind() == model.PipelineSteps {
+		return nil, model.Errorf("Each step has the hosts of its own job.")
+	}
+	spec, p, err := rs.Listable(ctx, q)
+	if err != nil {
+		return nil, err
+	}
+	spec.Options.Verbosity, spec.Definition.RevertOnLockout = 0, 0
+	spec.Options.PlanFor, spec.Options.PlanOnly, spec.Options.Plan = 0, false, nil
+	cmd, files, err := rs.Executor.Command(ctx, spec, p, rs.Unseal(q))
+	if err != nil {
+		return nil, err
+	}
+	if complete {
+		cmd.Args = slices.Insert(cmd.Args, 2+len(spec.Definition.Playbooks), files.Add(everyHost))
+	}
+	cmd.Args = slices.Insert(cmd.Args, 2, "--list-hosts")
+	cmd.Env = append(cmd.Env, "ANSIBLE_FORCE_COLOR=false", "ANSIBLE_NOCOLOR=true", "ANSIBLE_INVENTORY_ANY_UNPARSED_IS_FAILED=true")
+	out := &executor.LimitedBuffer{Max: executor.MaxListingSize}
+	cmd.Stdout, cmd.WaitDelay, cmd.SysProcAttr = out, time.Second, &syscall.SysProcAttr{Setsid: true}
+	files.User.Prepare(cmd)
+	if err := files.Start(cmd); err != nil {
+		return nil, err
+	}
+	ctx, cancel := context.WithTimeout(ctx, executor.ListingTimeout)
+	defer cancel()
+	stop := context.AfterFunc(ctx, func() { _ = files.User.Signal(-cmd.Process.Pid, syscall.SIGKILL) }) // it may just have ended
+	switch err := cmd.Wait(); {
+	case !stop():
+		return nil, model.Errorf("Listing them took longer than %s.", executor.ListingTimeout)
+	case err != nil: // its messages may hold secrets, which only the record of a run masks
+		return nil, model.Errorf("Listing them failed (%s): the limit matches no host, or the inventory or the playbook has an error. A check run shows the details.", err)
+	case out.Buf.Len() == executor.MaxListingSize:
+		return nil, model.Errorf("There are too many to list.")
+	}
+	return executor.ParseHosts(bufio.NewScanner(&out.Buf))
+}

@@ -1,0 +1,157 @@
+package requests
+
+import (
+	"context"
+	"encoding/base64"
+	"fmt"
+	"slices"
+	"strconv"
+	"strings"
+
+	"volant/controller/record"
+	"volant/controller/server/model"
+)
+
+// Which names hosts of a run, for another one.
+type Which string
+
+// The hosts of a run. Other values are those of Marked.
+const (
+	All         Which = "all" // what the run was asked for, also new hosts
+	Undone      Which = "undone"
+	Failed      Which = "failed"
+	Unreachable Which = "unreachable"
+)
+
+// Rerun returns the request of a run, and the options that repeat it on those of its hosts that
+// which names and, unless only is nil, that are in only. Secret answers are not among them.
+func (rs *Service) Rerun(ctx context.Context, run string, which Which, only []string) (before *model.Request, o model.Options, err error) {
+	dir, s, err := rs.History.Summary(ctx, run)
+	if err != nil {
+		return nil, o, err
+	}
+	if s.Request == 0 || dir.From(run) != "" {
+		return nil, o, model.Errorf("This run cannot be rerun, because this server did not start it.")
+	}
+	if before, err = rs.Request(ctx, s.Request); err != nil {
+		return nil, o, err
+	}
+	if before.FullName() != s.Job || !before.HasRun(run, s.Begun) { // a repaired or restored database reuses request numbers
+		return nil, o, model.Errorf("This run cannot be rerun, because this server did not start it.")
+	}
+	if before.Options.Parent != nil {
+		return nil, o, ErrStage(before)
+	}
+	o = before.Options.Requestable()
+	o.Force = false
+	if (which == All || which == "") && only == nil {
+		return before, o, nil
+	}
+	report, err := dir.Read(run)
+	if err != nil {
+		return nil, o, err
+	}
+	if o.Hosts, err = Chosen(report, which); err != nil {
+		return nil, o, err
+	}
+	if only != nil {
+		wanted := map[string]bool{}
+		for _, h := range only {
+			wanted[h] = true
+		}
+		o.Hosts = slices.DeleteFunc(o.Hosts, func(h string) bool { return !wanted[h] })
+	}
+	if len(o.Hosts) == 0 {
+		return nil, o, model.Errorf("No hosts of that run match the selection.")
+	}
+	o.Alerts = slices.DeleteFunc(slices.Clone(o.Alerts), func(a model.Alert) bool { return !slices.Contains(o.Hosts, a.Host) })
+	return before, o, nil
+}
+
+// Took are the hosts that took part in a run, by name.
+func Took(report *record.Report) []string {
+	var out []string
+	for _, h := range report.Recaps() {
+		out = append(out, h.Host)
+	}
+	slices.Sort(out)
+	return out
+}
+
+// Chosen are the hosts of a run that which names, by name.
+func Chosen(report *record.Report, which Which) ([]string, error) {
+	if which != "" && which[0] >= '0' && which[0] <= '9' {
+		return which.marked(Took(report))
+	}
+	var out []string
+	for _, h := range report.Recaps() {
+		switch which {
+		case All, "":
+		case Undone:
+			if h.Failed+h.Unreachable == 0 {
+				continue
+			}
+		case Failed:
+			if h.Failed == 0 {
+				continue
+			}
+		case Unreachable:
+			if h.Unreachable == 0 {
+				continue
+			}
+		default:
+			return nil, model.Errorf("The host selection must be all, undone, failed or unreachable, not %q.", string(which))
+		}
+		out = append(out, h.Host)
+	}
+	slices.Sort(out)
+	return out, nil
+}
+
+// Marked names hosts by their places among those of Took. It is short enough for the address
+// of a page, also with many hosts: how many there are, a letter, and their places, as
+// ranges or as bits.
+func Marked(places []int, all int) Which {
+	places = slices.DeleteFunc(slices.Clone(places), func(i int) bool { return i < 0 || i >= all })
+	if len(places) == 0 {
+		return ""
+	}
+	ranges := record.Ranges(places)
+	if len(ranges) <= all/6 {
+		return Which(strconv.Itoa(all) + "r" + ranges)
+	}
+	bits := make([]byte, (slices.Max(places)+8)/8)
+	for _, i := range places {
+		bits[i/8] |= 1 << (i % 8)
+	}
+	return Which(strconv.Itoa(all) + "b" + base64.RawURLEncoding.EncodeToString(bits))
+}
+
+func (w Which) marked(names []string) ([]string, error) {
+	at := strings.IndexAny(string(w), "rb")
+	if at < 0 || string(w[:at]) != strconv.Itoa(len(names)) {
+		return nil, model.Errorf("The hosts of the run have changed since you selected them. Select them again.")
+	}
+	var out []string
+	if w[at] == 'r' {
+		for _, i := range record.Numbers(string(w[at+1:]), len(names)) {
+			out = append(out, names[i])
+		}
+		return out, nil
+	}
+	bits, err := base64.RawURLEncoding.DecodeString(string(w[at+1:]))
+	if err != nil {
+		return nil, model.Errorf("The host selection is invalid. Select the hosts again.")
+	}
+	for i, name := range names {
+		if i/8 < len(bits) && bits[i/8]&(1<<(i%8)) != 0 {
+			out = append(out, name)
+		}
+	}
+	return out, nil
+}
+
+// ErrStage is the error for repeating the request of a stage on its own.
+func ErrStage(q *model.Request) error {
+	return model.Conflict(fmt.Sprintf("This is a stage of pipeline %d, and cannot be repeated outside it. Resume the pipeline, or request the job again.", q.Options.Parent.Pipeline))
+}

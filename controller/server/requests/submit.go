@@ -1,0 +1,176 @@
+// Package requests accepts requests for runs, admits them, and stores their approvals and other
+// changes. It gathers the facts and stores the results; package queue makes the decisions.
+package requests
+
+import (
+	"context"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+
+	"volant/controller/server/auth"
+	"volant/controller/server/cluster"
+	"volant/controller/server/core"
+	"volant/controller/server/executor"
+	"volant/controller/server/jobs"
+	"volant/controller/server/model"
+	"volant/controller/server/queue"
+	"volant/controller/server/runspec"
+	"volant/controller/server/store"
+)
+
+// Service is safe for concurrent use.
+type Service struct {
+	*core.Env
+	Executor *executor.Executor
+	Sealer   *cluster.Sealer
+	Plans    core.Local[KnownPlan]
+}
+
+// Submit requests a run for the user of ctx.
+func (rs *Service) Submit(ctx context.Context, project, job string, o model.Options, reason string) (*model.Request, error) {
+	return rs.submit(ctx, project, job, o, reason, func(tx *store.Tx, q *model.Request) (*model.Request, error) { return q, tx.AddRequest(ctx, q) })
+}
+
+// SubmitOnce is Submit for a form. A double click returns the first request.
+func (rs *Service) SubmitOnce(ctx context.Context, project, job string, o model.Options, reason string) (*model.Request, error) {
+	return rs.submit(ctx, project, job, o, reason, func(tx *store.Tx, q *model.Request) (*model.Request, error) {
+		recent, err := tx.RecentRequests(ctx, project, job, q.Requested.Add(-core.DoubleClickWithin))
+		if err != nil {
+			return nil, err
+		}
+		for _, first := range recent {
+			age := q.Requested.Sub(first.Requested).Abs()
+			if (first.State.Open() && age < core.DoubleClickWithin || first.State == model.RequestFinished && age < core.FinishedClickWithin) &&
+				first.WithoutPlan().Digest() == q.Digest() && maps.Equal(rs.Unseal(first), rs.Unseal(q)) {
+				return first, nil
+			}
+		}
+		return q, tx.AddRequest(ctx, q)
+	})
+}
+
+func (rs *Service) submit(ctx context.Context, project, job string, o model.Options, reason string, add func(*store.Tx, *model.Request) (*model.Request, error)) (*model.Request, error) {
+	user := auth.From(ctx)
+	if user == nil {
+		return nil, model.Errorf("This requires a user.")
+	}
+	if o = o.Requestable(); o.Undo != nil {
+		o.Undo = &model.Undo{Run: o.Undo.Run, Credentials: o.Undo.Credentials, Handlers: o.Undo.Handlers, Purge: o.Undo.Purge, Adhoc: job == jobs.AdhocName}
+	}
+	if err := rs.RequireOnJob(ctx, queue.RightToRequest(o), project, job); err != nil {
+		return nil, err
+	}
+	reason, err := runspec.CleanReason(reason)
+	if err != nil {
+		return nil, err
+	}
+	s := model.RunSpec{Project: project, Job: job, Options: o, Requester: model.Requester{Kind: model.ByUser, Name: user.Name}, Reason: reason}
+	if o.Undo != nil {
+		if s, err = rs.CompleteUndo(ctx, s); err != nil {
+			return nil, err
+		}
+	}
+	q, err := rs.NewRequest(s, user)
+	if err == nil && o.Undo == nil {
+		err = rs.pinRef(ctx, q)
+	}
+	if err != nil {
+		return nil, err
+	}
+	var stored *model.Request
+	if err := rs.DB.Update(ctx, func(tx *store.Tx) (err error) { stored, err = add(tx, q); return err }); err != nil {
+		return nil, fmt.Errorf("requesting a run: %w", err)
+	}
+	if stored == q {
+		rs.Announce(ctx, q)
+	}
+	return stored, nil
+}
+
+// NewRequest builds the spec of a run from what its requester chose, and admits it. user is nil
+// for a trigger. The request is not stored yet. If it is refused, the result has what is known.
+func (rs *Service) NewRequest(s model.RunSpec, user *model.User) (*model.Request, error) {
+	q := &model.Request{RunSpec: s, Requested: rs.Now(), Server: rs.Cluster.ID, Attempt: 1}
+	p, j, err := rs.CurrentJob(q)
+	if err != nil {
+		return q, err
+	}
+	content, _, contentErr := rs.Projects.Content(p)
+	if pinned(q) {
+		if p, err = rs.Projects.At(p, BaseCommit(q)); err == nil {
+			content = q.Content
+			j, err = p.Job(q.Job)
+		}
+		if err != nil {
+			return q, err
+		}
+	}
+	var secrets map[string]string
+	if s.Options, secrets, err = runspec.SplitSecrets(s.Options, j); err != nil {
+		return q, err
+	}
+	if j.Launch.Ref && s.Options.Ref == p.Ref && s.Options.Undo == nil {
+		s.Options.Ref = ""
+	}
+	if q.RunSpec, err = rs.BuildSpec(s, p, j, content); err != nil {
+		return q, err
+	}
+	if err := rs.CheckSteps(q, secrets, p, rs.Policy(), user); err != nil {
+		return q, err
+	}
+	if s.Options.Parent != nil { // childOf completes it
+		q.Sealed, err = rs.Seal(q.RunSpec, secrets)
+		return q, err
+	}
+	d := queue.Admit(q, queue.Conditions{Now: q.Requested, Rules: &q.Rules, Content: content, Policy: rs.Policy(), Requester: user})
+	switch {
+	case d.Refusal != "":
+		return q, model.UserError(d.Refusal)
+	case d.NeedsApproval && contentErr != nil:
+		return q, model.Errorf("This run cannot be approved: %s.", contentErr)
+	case d.NeedsApproval:
+		if err := runspec.Reviewable(q.Options, secrets); err != nil {
+			return q, err
+		}
+		q.State, q.AwaitingSince = model.RequestAwaitingApproval, q.Requested
+	default:
+		q.State = model.RequestQueued
+	}
+	q.Sealed, err = rs.Seal(q.RunSpec, secrets)
+	return q, err
+}
+
+// Announce follows the commit of a new request.
+func (rs *Service) Announce(ctx context.Context, q *model.Request) {
+	rs.Changed() // before the audit log, which may wait for the database
+	if q.Requester.Kind != model.ByUser {
+		ctx = auth.With(ctx, &model.User{Name: q.Requester.Name})
+	}
+	rs.Access.LogWhole(ctx, model.ActionRequest, q.FullName(), AuditDetail(q))
+}
+
+// AuditDetail describes a request for the audit log.
+func AuditDetail(q *model.Request) string {
+	var parts, prompts []string
+	if q.Options.Command != nil {
+		parts = append(parts, q.Options.Where())
+	}
+	if q.Options.Force {
+		parts = append(parts, "outside its maintenance windows")
+	}
+	parts = append(parts, q.Reason, q.Error)
+	for _, prompt := range runspec.PromptList(q.RunSpec) {
+		prompts = append(prompts, fmt.Sprintf("%s=%.200q", prompt[0], prompt[1]))
+	}
+	parts = append(parts, strings.Join(prompts, " "))
+	if q.Options.Command == nil && q.Options.Limited() {
+		parts = append(parts, "on "+q.Options.Where())
+	}
+	parts = append(parts, strings.Join(q.Options.Launch(), ", "))
+	if q.Options.Check {
+		parts = append(parts, "check mode")
+	}
+	return strings.Join(slices.DeleteFunc(parts, func(s string) bool { return s == "" }), ": ")
+}

@@ -1,0 +1,74 @@
+// Package review gathers what an approver is shown about a request.
+package review
+
+import (
+	"cmp"
+	"context"
+	"slices"
+	"strings"
+
+	"volant/controller/server/core"
+	"volant/controller/server/model"
+	"volant/controller/server/queue"
+	"volant/controller/server/requests"
+	"volant/controller/server/rollouts"
+	"volant/controller/server/runspec"
+)
+
+// Service is safe for concurrent use.
+type Service struct {
+	*core.Env
+	Requests *requests.Service
+	Rollouts *rollouts.Service
+}
+
+// Review returns what an approver is shown besides the spec. All but the prompts is set only
+// while the request awaits approval.
+func (rv *Service) Review(ctx context.Context, q *model.Request) (*model.Review, error) {
+	r := &model.Review{Prompts: runspec.PromptValues(q.RunSpec)}
+	if q.State != model.RequestAwaitingApproval {
+		return r, nil
+	}
+	if p := rv.Projects.Get(q.Project); p.Commit == q.Content.Commit && p.Author != "" {
+		r.Subject, r.Author = p.Subject, p.Author
+	} else {
+		r.Subject, r.Author = rv.Projects.Describe(ctx, q.Project, q.Content.Commit)
+	}
+	r.Expires, r.HostsError = queue.Expires(q, rv.Requests.Conditions(q)), "They have not been listed yet."
+	if q.Listing != nil {
+		r.Hosts, r.HostsError = q.Listing.Hosts, q.Listing.Error
+	}
+	if p, err := rv.Requests.PlanOf(ctx, q); err == nil { // the page shows an error
+		r.Plan = strings.TrimSpace(p.Summary().String() + " " + rv.Requests.PlanNotice(ctx, q))
+	}
+	if q.Options.Undo != nil {
+		var err error
+		r.LastCheck, err = rv.lastPreview(ctx, q.Options.Undo.Run)
+		return r, err
+	}
+	checks, err := rv.History.Index.Runs(ctx, model.RunQuery{Job: q.FullName(), Check: "yes", NoUndo: true, Limit: 1})
+	if len(checks) > 0 && q.Options.Command == nil {
+		r.LastCheck = checks[0]
+	}
+	return r, err
+}
+
+// AwaitingUser returns the requests and pipelines that the user of ctx may approve, without outdated ones.
+func (rv *Service) AwaitingUser(ctx context.Context) ([]*model.Request, error) {
+	open, err := rv.DB.OpenRequests(ctx)
+	return slices.DeleteFunc(open, func(q *model.Request) bool {
+		return (q.State != model.RequestAwaitingApproval || !rv.Requests.MayDecide(ctx, q) || rv.Requests.Outdated(q) != "") && !rv.Rollouts.AwaitsDecision(ctx, q)
+	}), err
+}
+
+// lastPreview returns the latest undo of a run in check mode, or nil.
+func (rv *Service) lastPreview(ctx context.Context, run string) (*model.Run, error) {
+	list, err := rv.DB.ReversalsOf(ctx, run)
+	for _, v := range slices.Backward(list) {
+		if v.Check && v.Run != "" {
+			runs, err := rv.DB.RunsByIDPrefix(ctx, v.Run, 1)
+			return cmp.Or(runs...), err
+		}
+	}
+	return nil, err
+}

@@ -1,0 +1,117 @@
+package rollouts
+
+import (
+	"context"
+	"fmt"
+	"slices"
+
+	"volant/controller/server/auth"
+	"volant/controller/server/model"
+	"volant/controller/server/pipeline"
+	"volant/controller/server/queue"
+	"volant/controller/server/requests"
+	"volant/controller/server/store"
+)
+
+// StorePipeline stores a pipeline by compare-and-set, and reports a change of its state.
+func (ro *Service) StorePipeline(ctx context.Context, tx *store.Tx, before, after *model.Pipeline) error {
+	if err := tx.UpdatePipeline(ctx, before, after); err != nil || ro.PipelineChanged == nil {
+		return err
+	}
+	if before != nil && before.State == after.State && (after.State != model.PipelineAwaitingApproval || pipeline.Current(before) == pipeline.Current(after)) {
+		return nil
+	}
+	return ro.PipelineChanged(model.Unrestricted(ctx), tx, before, after)
+}
+
+// change is the only way in which a pipeline changes. In one transaction it gets an event, stores
+// the result, and keeps the requests in step with it. It returns store.ErrRequestChanged if p is outdated.
+func (ro *Service) change(ctx context.Context, q *model.Request, p *model.Pipeline, get func(*store.Tx) (pipeline.Event, error)) (next *model.Pipeline, _ error) {
+	err := ro.Requests.Commit(ctx, q, func(tx *store.Tx) (*model.Request, error) {
+		event, err := get(tx)
+		if err != nil {
+			return nil, err
+		}
+		var ok bool
+		if next, ok = pipeline.Next(p, event, ro.Now()); !ok {
+			return nil, store.ErrRequestChanged
+		}
+		if err := ro.StorePipeline(ctx, tx, p, next); err != nil {
+			return nil, err
+		}
+		if err := releaseGateHold(ctx, tx, p, next, ro.Now()); err != nil {
+			return nil, err
+		}
+		if _, byUser := event.(pipeline.Action); !byUser && next.State != p.State {
+			if err := auth.Audit(ctx, tx, "pipeline changed", q.FullName(), pipelineDetail(next, string(next.State)+". "+next.Message)); err != nil {
+				return nil, err
+			}
+		}
+		switch {
+		case p.State.Open() && !next.State.Open():
+			if err := countAsOneRun(ctx, tx, q, next); err != nil {
+				return nil, err
+			}
+			return requests.Transition(ctx, tx, q, closingEvent(next.State), func(r *model.Request) {
+				if r.Cause, r.Error = next.Cause, ""; next.Cause != "" {
+					r.Error = next.Message
+				}
+			})
+		case !p.State.Open():
+			return reopen(ctx, tx, q)
+		case p.Canceling == "" && next.Canceling != "":
+			return q, cancelStages(ctx, tx, next)
+		}
+		return q, nil
+	})
+	if err == nil && p.State.Open() && !next.State.Open() {
+		ro.releaseUndoData(ctx, q, next)
+	}
+	return next, err
+}
+
+// closingEvent returns what the end of a pipeline does to its request.
+func closingEvent(s model.PipelineState) queue.Event {
+	switch s {
+	case model.PipelineSucceeded:
+		return queue.Finish
+	case model.PipelineCanceled:
+		return queue.Abort
+	}
+	return queue.Fail
+}
+
+// reopen makes the request of an ended pipeline run again.
+func reopen(ctx context.Context, tx *store.Tx, q *model.Request) (*model.Request, error) {
+	open, err := tx.OpenRequestsOfJob(ctx, q.Project, q.Job)
+	if err != nil {
+		return nil, err
+	}
+	if i := slices.IndexFunc(open, func(r *model.Request) bool { return r.Delegated && r.ID != q.ID && !r.Options.Check }); i >= 0 && !q.Options.Check {
+		return nil, model.Conflict(fmt.Sprintf("Pipeline %d of this job is in progress. Wait for it or cancel it first.", open[i].ID))
+	}
+	return requests.Transition(ctx, tx, q, queue.Reopen, func(r *model.Request) {
+		r.Delegated, r.Cause, r.Error, r.Interrupts, r.InterruptsSent = true, "", "", 0, 0
+	})
+}
+
+// cancelStages cancels the open requests of a pipeline. The server that has a run sends its interrupt.
+func cancelStages(ctx context.Context, tx *store.Tx, p *model.Pipeline) error {
+	for _, s := range p.Stages {
+		if !pipeline.HasRequest(s) {
+			continue
+		}
+		child, err := tx.Request(ctx, s.Attempts[len(s.Attempts)-1].Request)
+		switch {
+		case child == nil:
+		case child.State.Pending():
+			_, err = requests.Transition(ctx, tx, child, queue.Cancel, requests.Because(model.CauseCanceled, p.Canceling))
+		case child.State == model.RequestRunning && child.Interrupts == 0:
+			_, err = requests.Transition(ctx, tx, child, queue.Interrupt, func(r *model.Request) { r.Cause, r.Error, r.Interrupts = model.CauseCanceled, p.Canceling, 1 })
+		}
+		if err != nil {
+			return err
+		}
+	}
+	return nil
+}

@@ -1,0 +1,111 @@
+package rollouts
+
+import (
+	"context"
+	"slices"
+	"sync"
+	"time"
+
+	"volant/controller/server/auth"
+	"volant/controller/server/model"
+	"volant/controller/server/pipeline"
+	"volant/controller/server/pipeline/promgate"
+	"volant/controller/server/runindex"
+	"volant/controller/server/store"
+)
+
+// appliedWaves returns the runs of a rollout's waves, the earliest first, and the sorted hosts on which they have succeeded.
+func appliedWaves(p *model.Pipeline) (runs, hosts []string) {
+	for _, s := range p.Stages {
+		if s.Kind != model.StageWave || len(s.Attempts) == 0 {
+			continue
+		}
+		for _, a := range s.Attempts {
+			if a.Run != "" {
+				runs = append(runs, a.Run)
+			}
+		}
+		failed := slices.Sorted(slices.Values(s.Attempts[len(s.Attempts)-1].Failed))
+		hosts = append(hosts, model.Without(s.Hosts, failed)...)
+	}
+	slices.Sort(hosts)
+	return runs, hosts
+}
+
+// gateHold returns the function that holds a job on the hosts of a rollout if an event fails its
+// gate, or nil. An automatic undo adds its own holds.
+func (ro *Service) gateHold(ctx context.Context, q *model.Request, p *model.Pipeline, event pipeline.Event) (func(*store.Tx) error, error) {
+	if _, evaluated := event.(pipeline.Evaluated); !evaluated {
+		return nil, nil
+	}
+	next, _ := pipeline.Next(p, event, ro.Now())
+	runs, hosts := appliedWaves(next)
+	if next.State != model.PipelineHalted || len(runs) == 0 {
+		return nil, nil
+	}
+	held, err := ro.DB.Holds(ctx, q.Project, q.Job)
+	for _, h := range held {
+		if !h.ByGate() { // the wave has left these out
+			hosts = model.Without(hosts, h.Hosts)
+		}
+	}
+	if err != nil || len(hosts) == 0 {
+		return nil, err
+	}
+	h := &model.Hold{Project: q.Project, Job: q.Job, Hosts: hosts, Run: runs[0], Request: q.ID, User: model.HeldByGate}
+	add, err := ro.Holds.HoldAtCommit(ctx, q, h)
+	return func(tx *store.Tx) error {
+		if err := add(tx); err != nil {
+			return err
+		}
+		return runindex.FailGate(ctx, tx, *h, ro.Now())
+	}, err
+}
+
+// releaseGateHold ends the hold of a rollout whose failed gate has now passed or been skipped.
+func releaseGateHold(ctx context.Context, tx *store.Tx, before, after *model.Pipeline, now time.Time) error {
+	i := pipeline.Current(before)
+	if i < 0 || len(before.Stages[i].Gates) == 0 || after.Stages[i].State != model.StageSucceeded {
+		return nil
+	}
+	holds, err := tx.Holds(ctx, after.Project, after.Job)
+	i = slices.IndexFunc(holds, func(h model.Hold) bool { return h.ByGate() && h.Request == after.ID })
+	if i < 0 {
+		return err
+	}
+	h := holds[i]
+	if _, err := tx.ReleaseHosts(ctx, h, h.Hosts); err != nil {
+		return err
+	}
+	runs, _ := appliedWaves(after)
+	if err := runindex.PassGate(ctx, tx, h, runs, now); err != nil {
+		return err
+	}
+	return auth.Audit(ctx, tx, "hold released", h.FullName(), "the rollout has continued: on "+model.HostList(h.Hosts))
+}
+
+// evaluateGates evaluates all gates for a wave. Hosts whose failure was within the budget need no
+// series, unless the wave has no others.
+func (ro *Service) evaluateGates(ctx context.Context, q *model.Request, s model.Stage) pipeline.Event {
+	hosts := model.Without(s.Hosts, slices.Sorted(slices.Values(s.Attempts[len(s.Attempts)-1].Failed)))
+	if len(hosts) == 0 {
+		hosts = s.Hosts
+	}
+	config, gates := promgate.Config{Settings: ro.Settings.Current(), Secret: ro.Projects.OwnSecret}, q.Definition.Rollout.Gates
+	results := make([]model.GateResult, len(gates))
+	addresses := sync.OnceValue(func() map[string]string { return ro.addresses(ctx, q) })
+	var all sync.WaitGroup
+	for i, g := range gates {
+		all.Go(func() {
+			r := ro.Evaluate(ctx, config, q.Project, g, hosts, s.Started, s.Finished)
+			// The label may have addresses instead of names. They cost a listing of the inventory.
+			if c := config; r.Verdict == model.GateInconclusive && len(r.Missing) > 0 && len(addresses()) > 0 {
+				c.Addresses = addresses()
+				r = ro.Evaluate(ctx, c, q.Project, g, hosts, s.Started, s.Finished)
+			}
+			results[i] = r
+		})
+	}
+	all.Wait()
+	return pipeline.Evaluated{Results: results}
+}

@@ -1,0 +1,71 @@
+package rollouts
+
+import (
+	"context"
+	"slices"
+
+	"volant/controller/record"
+	"volant/controller/server/model"
+	"volant/controller/server/pipeline"
+)
+
+// PipelineResults is what the requests and runs of a pipeline's stages add to it.
+type PipelineResults struct {
+	Runs   map[string]*model.Run // by ID; those that the caller may view
+	Counts record.Counts         // of all waves or slices; each host counts once
+	Waits  string                // why the request of the current stage has not started
+}
+
+// PipelineResults returns the results of the stages that have ended.
+func (ro *Service) PipelineResults(ctx context.Context, p *model.Pipeline) (r *PipelineResults, err error) {
+	var ids []string
+	for _, s := range p.Stages {
+		for _, a := range s.Attempts {
+			ids = append(ids, a.Run)
+		}
+	}
+	r = &PipelineResults{}
+	if r.Runs, err = ro.DB.RunsByID(ctx, ids); err != nil {
+		return nil, err
+	}
+	for _, s := range p.Stages {
+		if s.Kind == model.StageWave || s.Kind == model.StageSlice {
+			r.count(s)
+		}
+	}
+	if i := pipeline.Current(p); i >= 0 && pipeline.HasRequest(p.Stages[i]) {
+		attempts := p.Stages[i].Attempts
+		var q *model.Request
+		if q, err = ro.DB.Request(ctx, attempts[len(attempts)-1].Request); q != nil {
+			r.Waits, err = ro.Requests.Waits(ctx, q)
+		}
+	}
+	return r, err
+}
+
+// count adds the hosts of a stage. A later attempt replaces the results of the hosts that it repeats.
+func (r *PipelineResults) count(s model.Stage) {
+	last := true
+	for _, a := range slices.Backward(s.Attempts) {
+		run := r.Runs[a.Run]
+		if run == nil {
+			continue
+		}
+		if last {
+			r.Counts.Failed, r.Counts.Unreachable = r.Counts.Failed+run.Failed, r.Counts.Unreachable+run.Unreachable
+		}
+		if last || len(a.Failed) == run.Failed+run.Unreachable { // otherwise it was interrupted, and repeated whole
+			r.Counts.OK, r.Counts.Changed = r.Counts.OK+run.OK, r.Counts.Changed+run.Changed
+		}
+		last = false
+	}
+}
+
+// AwaitsDecision reports whether the pipeline of a request awaits an approval that the user of ctx may give.
+func (ro *Service) AwaitsDecision(ctx context.Context, q *model.Request) bool {
+	if q.Pipeline != model.PipelineAwaitingApproval {
+		return false
+	}
+	p, err := ro.Pipeline(ctx, q.ID)
+	return err == nil && ro.mayAct(ctx, q, p, model.PipelineApprove) == nil
+}

@@ -1,0 +1,130 @@
+package rollouts
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"maps"
+	"slices"
+
+	"volant/controller/change"
+	"volant/controller/record"
+	"volant/controller/server/jobs"
+	"volant/controller/server/model"
+	"volant/controller/server/pipeline"
+	"volant/controller/server/pipeline/waves"
+	"volant/controller/server/store"
+)
+
+// prepareRollout divides the hosts that the plan of a request would change into waves. Held hosts do not count.
+func (ro *Service) prepareRollout(ctx context.Context, q *model.Request) (prepared pipeline.Prepared, _ error) {
+	spec, project, err := ro.Requests.Admit(ctx, probeOf(q))
+	if err != nil {
+		return prepared, err
+	}
+	return ro.Divide(ctx, q, func(hosts []string) (map[string]string, error) { return ro.domains(ctx, spec, project, hosts) })
+}
+
+// Divide is prepareRollout with a source of the failure domains of the changing hosts.
+func (ro *Service) Divide(ctx context.Context, q *model.Request, domainsOf func(hosts []string) (map[string]string, error)) (prepared pipeline.Prepared, _ error) {
+	report, err := ro.Requests.PlanOf(ctx, q)
+	if err != nil {
+		return prepared, err
+	}
+	held, err := ro.DB.HeldHosts(ctx, q.Project, q.Job)
+	if err != nil {
+		return prepared, err
+	}
+	var unplanned []string
+	for _, f := range report.Failures {
+		unplanned = append(unplanned, model.Without(f.Hosts, held)...)
+	}
+	slices.Sort(unplanned)
+	r, changed, unplanned := *q.Definition.Rollout, report.Changed(), slices.Compact(unplanned)
+	for _, host := range slices.Concat(unplanned, held) {
+		delete(changed, host)
+	}
+	prepared.Unplanned = len(unplanned)
+	prepared.MaxFailures = r.MaxFailures.Hosts + int(r.MaxFailures.Percent*float64(len(changed)+len(unplanned))/100)
+	if len(unplanned) > prepared.MaxFailures {
+		return prepared, model.Errorf("These hosts could not be planned, and max_failures allows %d: %s. Nothing was changed.", prepared.MaxFailures, model.HostList(unplanned))
+	}
+	hosts := slices.Sorted(maps.Keys(changed))
+	if r.Undo && len(hosts) > 0 {
+		if err := ro.requireUndoData(ctx, q, changed); err != nil {
+			return prepared, err
+		}
+	}
+	domains, err := domainsOf(hosts)
+	if err == nil {
+		prepared.Stages, err = waves.Split(r, changed, domains)
+	}
+	return prepared, err
+}
+
+// requireUndoData fails if the plan of a request shows that a changing host would keep no undo data.
+func (ro *Service) requireUndoData(ctx context.Context, q *model.Request, changed map[string][]string) error {
+	if _, err := ro.Projects.UndoIdentity(q.Project); err != nil {
+		return fmt.Errorf("on_failure: undo requires the project's key for undo data: %w", err)
+	}
+	planned, err := ro.History.ChangesOf(ctx, q.Options.Plan.Run)
+	if err != nil {
+		return err
+	}
+	var hosts []string
+	var reason string
+	for _, h := range planned.Hosts {
+		if i := slices.IndexFunc(h.Logins, func(l change.Login) bool { return l.NotUndoable != "" }); i >= 0 && changed[h.Name] != nil {
+			hosts, reason = append(hosts, h.Name), cmp.Or(reason, h.Name+": "+h.Logins[i].NotUndoable)
+		}
+	}
+	if hosts != nil {
+		return model.Errorf("The rollout has on_failure: undo, but these hosts would keep no undo data: %s (%s). Nothing was changed.", model.HostList(hosts), reason)
+	}
+	return nil
+}
+
+// undoRequest returns the request that undoes an attempt of a wave, or nil if that changed no host.
+func (ro *Service) undoRequest(ctx context.Context, q *model.Request, p *model.Pipeline, i int) (*model.Request, error) {
+	wave, err := ro.DB.Request(ctx, p.Stages[i].Undoes)
+	if err != nil {
+		return nil, err
+	}
+	if wave != nil && wave.Run == "" && wave.Cause == model.CauseHeld {
+		return nil, nil
+	}
+	if wave == nil || wave.Run == "" {
+		return nil, model.Errorf("The run has no record, so its changes are unknown.")
+	}
+	if _, run, err := ro.History.Summary(ctx, wave.Run); err == nil && run.State == record.StateRunning { // it has lost its lease, and is stopping
+		return nil, store.ErrRequestChanged
+	}
+	if hosts, err := ro.Requests.UndoHosts(ctx, wave.Run); len(hosts) == 0 {
+		return nil, err
+	}
+	s, approver := model.RunSpec{Project: q.Project, Job: q.Job, Requester: q.Requester, Reason: p.Undo.Message}, ""
+	if p.Undo.User != "" {
+		s.Requester, approver = model.Requester{Kind: model.ByUser, Name: p.Undo.User}, p.Stages[p.Undo.First].User
+	}
+	s.Options.Undo, s.Options.Answers = &model.Undo{Run: wave.Run, Handlers: q.Definition.Rollout.UndoHandlers}, ro.Requests.Unseal(q)
+	project, j, err := ro.CurrentJob(q)
+	if err == nil && q.Content.Commit != "" {
+		j, err = ro.Requests.UndoneJob(ctx, q, project)
+	}
+	if err != nil {
+		return nil, err
+	}
+	maps.DeleteFunc(s.Options.Answers, func(name, text string) bool { return text == "" || j.Prompts[name].Type != jobs.Secret }) // a step has further ones
+	if s, err = ro.Requests.CompleteUndo(ctx, s); err != nil {
+		return nil, err
+	}
+	s.Options.Parent = &model.Parent{}
+	draft, err := ro.Requests.NewRequest(s, nil)
+	if err != nil {
+		return nil, err
+	}
+	child := ro.childOf(q, p, i, draft.RunSpec)
+	child.Sealed = draft.Sealed
+	approveAs(child, approver)
+	return child, nil
+}

@@ -1,0 +1,95 @@
+package rollouts
+
+import (
+	"context"
+	"fmt"
+	"slices"
+
+	"volant/controller/record"
+	"volant/controller/server/model"
+	"volant/controller/server/pipeline"
+	"volant/controller/server/runindex"
+	"volant/controller/server/runspec"
+	"volant/controller/server/store"
+)
+
+// prepareSlices divides the hosts that the plan of a request has, or that its plays name.
+func (ro *Service) prepareSlices(ctx context.Context, q *model.Request) (prepared pipeline.Prepared, err error) {
+	var hosts, held []string
+	if q.Options.Plan == nil {
+		hosts, err = ro.Requests.ListHosts(ctx, probeOf(q), false)
+	} else if report, planErr := ro.Requests.PlanOf(ctx, q); planErr == nil {
+		hosts = report.Hosts
+	} else {
+		err = planErr
+	}
+	if err == nil && runspec.ObeysHolds(q.Options) {
+		held, err = ro.DB.HeldHosts(ctx, q.Project, q.Job)
+	}
+	prepared.Stages = sliceStages(model.Without(hosts, held), q.Definition.Slices)
+	prepared.Complete = len(held) == 0 && q.Definition.Limit == "" && !q.Options.Partial()
+	switch {
+	case err != nil || len(prepared.Stages) > 0:
+	case len(hosts) > 0:
+		err = model.Errorf("The job is held on all hosts of this run (%s).", model.HostList(hosts))
+	case !limitedStep(q):
+		err = model.Errorf("The plays match no host.")
+	}
+	return prepared, err
+}
+
+// countAsOneRun records what a successful run on all hosts of a job would: the job's last success,
+// and that other hosts have left the job.
+func countAsOneRun(ctx context.Context, tx *store.Tx, q *model.Request, p *model.Pipeline) (err error) {
+	if p.State != model.PipelineSucceeded || q.Options.Partial() {
+		return nil
+	}
+	if !q.Options.Check {
+		err = tx.SetPipelineSuccess(ctx, p)
+	}
+	if err == nil && p.Complete {
+		err = tx.SaveCompleteSlices(ctx, p)
+	}
+	return err
+}
+
+// SlicesExceeded says why a slice must stop or not start if max_failures is counted over all slices, or returns "".
+func (ro *Service) SlicesExceeded(ctx context.Context, q *model.Request, r model.Rules) string {
+	if q.Options.Parent == nil || q.Options.Parent.Kind != model.StageSlice || r.StopAboveHosts == 0 && r.StopAbovePercent == 0 {
+		return ""
+	}
+	p, _ := ro.DB.Pipeline(ctx, q.Options.Parent.Pipeline) // after an error, the next pass counts again
+	if p == nil {
+		return ""
+	}
+	runs, _ := ro.DB.SliceRuns(ctx, p)
+	bad, all := 0, 0
+	for _, s := range p.Stages {
+		all += len(s.Hosts)
+	}
+	for _, run := range runs {
+		c := run.Counts
+		if going := ro.Live.Get(run.ID); going != nil {
+			going.View(func(report *record.Report, _ uint64) { c = record.Count(report.Recaps()) })
+		}
+		bad += c.Failed + c.Unreachable
+	}
+	if !runspec.TooManyFailed(r, bad, all) {
+		return ""
+	}
+	return fmt.Sprintf("the slices failed on %d of %d hosts", bad, all)
+}
+
+// sliceStages deals hosts, in the order of their names, to at most n slices. hosts are those that
+// the plays name within the limit, without the held ones.
+func sliceStages(hosts []string, n int) []model.Stage {
+	hosts = slices.Compact(slices.SortedFunc(slices.Values(hosts), runindex.CompareNames))
+	stages := make([]model.Stage, min(n, len(hosts)))
+	for i := range stages {
+		stages[i] = model.Stage{Kind: model.StageSlice, Name: fmt.Sprintf("Slice %d of %d", i+1, len(stages)), State: model.StageNotStarted}
+		for at := i; at < len(hosts); at += len(stages) {
+			stages[i].Hosts = append(stages[i].Hosts, hosts[at])
+		}
+	}
+	return stages
+}

@@ -1,0 +1,249 @@
+package rollouts
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"volant/controller/change/summary"
+	"volant/controller/record"
+	"volant/controller/server/core"
+	"volant/controller/server/model"
+	"volant/controller/server/pipeline"
+	"volant/controller/server/requests"
+	"volant/controller/server/runspec"
+	"volant/controller/server/store"
+)
+
+// StartStage adds the request of the stage that is due.
+func (ro *Service) StartStage(ctx context.Context, q *model.Request, p *model.Pipeline, i int) (*model.Pipeline, error) {
+	var child *model.Request
+	var err error
+	switch s := p.Stages[i]; s.Kind {
+	case model.StageUndo:
+		child, err = ro.undoRequest(ctx, q, p, i)
+	case model.StageStep, model.StageOnFailure:
+		if err = ro.restoreCommit(ctx, q); err == nil {
+			child, err = ro.StepRequest(ctx, q, p, i)
+		}
+		if err == nil && child.Options.Force { // as in childOf
+			child.Requested = q.Requested
+		}
+	default:
+		spec := q.RunSpec
+		spec.Options.Hosts = pipeline.Hosts(s)
+		if child = ro.childOf(q, p, i, spec); len(spec.Options.Hosts) == 0 { // it would run on all
+			err = model.Errorf("The stage has no hosts.")
+		} else {
+			child.Sealed, err = ro.Requests.Seal(child.RunSpec, ro.Requests.Unseal(q))
+		}
+	}
+	switch {
+	case core.Transient(err):
+		return nil, err
+	case err != nil:
+		return ro.StoreEvent(ctx, q, p, pipeline.Ended{Stage: i, Outcome: pipeline.NotRun, Message: err.Error()})
+	case child == nil:
+		return ro.StoreEvent(ctx, q, p, pipeline.Ended{Stage: i, Message: "The run changed no host."})
+	}
+	return ro.change(ctx, q, p, func(tx *store.Tx) (pipeline.Event, error) {
+		err := tx.AddRequest(ctx, child)
+		return pipeline.Started{Stage: i, Request: child.ID}, err
+	})
+}
+
+// restoreCommit checks out the commit of a request if this server lacks it.
+func (ro *Service) restoreCommit(ctx context.Context, q *model.Request) error {
+	p, _, err := ro.CurrentJob(q)
+	if err != nil {
+		return err
+	}
+	return ro.Projects.Restore(ctx, p, requests.BaseCommit(q))
+}
+
+// childOf returns the queued request of a stage, without secrets. It has the approval of its parent q,
+// and is admitted when it starts.
+func (ro *Service) childOf(q *model.Request, p *model.Pipeline, i int, spec model.RunSpec) *model.Request {
+	spec.Options.Parent = &model.Parent{Pipeline: q.ID, Stage: i, Kind: p.Stages[i].Kind, Automatic: p.Undo != nil && p.Undo.User == ""}
+	spec.Options.Parent.Repeat = slices.ContainsFunc(p.Stages[i].Attempts, func(a model.Attempt) bool { return !a.NotRun })
+	child := &model.Request{RunSpec: spec, State: model.RequestQueued, Requested: ro.Now(), Server: ro.Cluster.ID, Attempt: 1}
+	if spec.Options.Force { // it overrides only a pause from before the request
+		child.Requested = q.Requested
+	}
+	approveAs(child, q.Approver)
+	return child
+}
+
+// approveAs gives a request whose spec is complete the approval of a user, or none for "".
+func approveAs(q *model.Request, approver string) {
+	if q.Approver, q.ApprovedDigest = approver, ""; approver != "" {
+		q.ApprovedDigest = q.Digest()
+	}
+}
+
+// probeOf returns a request like those of the waves or slices of q, but on all hosts.
+// It is for admit and listHosts, and is never stored.
+func probeOf(q *model.Request) *model.Request {
+	probe := *q
+	probe.State, probe.Delegated = model.RequestQueued, false
+	probe.Options.Parent = &model.Parent{Pipeline: q.ID, Kind: model.StageSlice}
+	approveAs(&probe, q.Approver)
+	return &probe
+}
+
+// syncWithin is how long the end of a record may take to reach this server.
+const syncWithin = time.Minute
+
+// outcomeOf returns how the request of a stage has ended, or nil if it has not.
+func (ro *Service) outcomeOf(ctx context.Context, parent *model.Request, s model.Stage) (*pipeline.Ended, error) {
+	id := s.Attempts[len(s.Attempts)-1].Request
+	q, err := ro.DB.Request(ctx, id)
+	switch {
+	case err != nil || q != nil && q.State.Open():
+		return nil, err
+	case q == nil:
+		return &pipeline.Ended{Outcome: pipeline.Failed, Message: fmt.Sprintf("Request %d is missing from the database.", id)}, nil
+	}
+	ended := &pipeline.Ended{Outcome: pipeline.Failed, Run: q.Run, Message: q.Error}
+	var state record.State
+	switch {
+	case q.Cause == model.CauseHeld, q.Run == "" && q.State == model.RequestFinished: // the latter is a pipeline
+		ended.Outcome = pipeline.Succeeded
+	case q.Started.IsZero():
+		ended.Outcome = pipeline.NotRun
+	case q.Run != "":
+		r, err := ro.History.Report(ctx, q.Run)
+		if errors.Is(err, store.ErrUnavailable) || ctx.Err() != nil {
+			return nil, cmp.Or(err, ctx.Err())
+		}
+		if (err != nil || r.State == record.StateRunning) && q.Cause != model.CauseServerLost && ro.awaitsRecord(parent, q) {
+			return nil, nil
+		}
+		if err != nil {
+			ended.Message = cmp.Or(q.Error, "The record of the run cannot be read.")
+		} else {
+			judgeRun(ended, r, s)
+			judgeDue(ended, r, s)
+			state = r.State
+		}
+	}
+	if s.Kind == model.StageStep {
+		judgeStep(ended, q, state)
+	}
+	if s.Kind == model.StageStep && ended.Outcome != pipeline.NotRun {
+		if ended.Results, err = ro.stepResults(ctx, q); core.Transient(err) {
+			return nil, err
+		} else if err != nil && ended.Outcome == pipeline.Succeeded { // later steps must not run without them
+			ended.Outcome, ended.Message = pipeline.Failed, "The results of set_stats cannot be read: "+err.Error()
+		}
+		ended.Message = strings.TrimSpace(ended.Message + " " + ended.Results.Warning())
+	}
+	return ended, nil
+}
+
+// stepResults returns what the request of a step passes on.
+func (ro *Service) stepResults(ctx context.Context, q *model.Request) (r model.Results, _ error) {
+	if q.Run != "" {
+		return ro.resultsOf(ctx, q.Run)
+	}
+	p, err := ro.DB.Pipeline(ctx, q.ID)
+	if p == nil {
+		return r, err
+	}
+	if p.Kind == model.PipelineSteps {
+		return runspec.Passable(p.ResultsBefore(len(p.Stages)), nil), nil
+	}
+	var runs []string
+	for _, s := range p.Stages {
+		for _, a := range s.Attempts {
+			if a.Run != "" && !s.OfUndo {
+				runs = append(runs, a.Run)
+			}
+		}
+	}
+	return ro.resultsOf(ctx, runs...)
+}
+
+// awaitsRecord reports whether the end of the record of a finished request may still arrive from another server.
+func (ro *Service) awaitsRecord(parent, q *model.Request) (waits bool) {
+	ro.driven.Update(parent, func(l *driven) {
+		if l.awaited == nil {
+			l.awaited = map[int64]time.Time{}
+		}
+		l.awaited[q.ID] = cmp.Or(l.awaited[q.ID], ro.Now())
+		waits = ro.DB.Shared() && ro.Now().Sub(l.awaited[q.ID]) < syncWithin
+	})
+	return waits
+}
+
+// staleCode is the exit code of an apply that changed nothing because its plan is stale.
+const staleCode = 6
+
+// oneLine turns the list in the error of a stale plan into a sentence.
+func oneLine(text string) string {
+	return strings.NewReplacer(":\n  - ", ": ", "\n  - ", "; ", "\n", ". ").Replace(text)
+}
+
+// leftovers says in sentences why hosts are not undone.
+func leftovers(results []*record.Undone) (text string) {
+	remain, unknown := summary.Leftovers(results)
+	if len(remain) > 0 {
+		text += " Changes remain on " + model.HostList(remain) + "."
+	}
+	if len(unknown) > 0 {
+		text += " Commands whose effects are unknown ran on " + model.HostList(unknown) + "."
+	}
+	return text
+}
+
+// judgeRun completes the outcome of a stage from the record of its run.
+func judgeRun(ended *pipeline.Ended, r *record.Report, s model.Stage) {
+	for _, h := range r.Recaps() {
+		if h.Failed+h.Unreachable > 0 {
+			ended.Failed = append(ended.Failed, h.Host)
+		}
+	}
+	switch {
+	case r.End == nil || r.State == record.StateInterrupted || r.State == record.StateCancelled:
+		ended.Message = cmp.Or(ended.Message, "The run was interrupted.")
+	case r.End.Code == staleCode && r.End.Error != "" && s.Kind == model.StageWave:
+		ended.Outcome, ended.Failed, ended.Message = pipeline.NotRun, nil, fmt.Sprintf("%.1000s", oneLine(r.End.Error))
+	case len(ended.Failed) > 0 && len(ended.Failed) < len(pipeline.Hosts(s)) && (r.Aborted || r.End.Aborted):
+		ended.Message = "The run failed on " + model.HostList(ended.Failed) + ", which ended the play for the other hosts."
+	case len(ended.Failed) > 0 && r.End.Error == "":
+		ended.Outcome, ended.Message = pipeline.HostsFailed, "The run failed on "+model.HostList(ended.Failed)+"."
+		if s.Kind == model.StageUndo {
+			ended.Message = "Not fully undone: " + model.HostList(ended.Failed) + "."
+			ended.UndoFailed = slices.ContainsFunc(r.Undone, func(u *record.Undone) bool { return u.State == record.HostUndoFailed })
+			ended.Message += leftovers(r.Undone)
+		}
+	case r.State == record.StateOK || r.State == record.StateChanged || r.State == record.StateNoHosts && len(s.Hosts) == 0:
+		ended.Outcome = pipeline.Succeeded
+	default:
+		ended.Message = strings.TrimSpace(fmt.Sprintf("The run ended with the status %q. %.1000s", r.State, r.End.Error))
+	}
+}
+
+// judgeDue adds the hosts on which the run of a wave has left a handler due. They count as failed.
+func judgeDue(ended *pipeline.Ended, r *record.Report, s model.Stage) {
+	if s.Kind != model.StageWave || ended.Outcome != pipeline.HostsFailed {
+		return
+	}
+	due, err := r.ReadDue()
+	for _, host := range pipeline.Hosts(s) {
+		failed := slices.Contains(ended.Failed, host)
+		if state := due[host]; state != nil && state.HasHandlers() || err != nil && failed {
+			ended.Due = append(ended.Due, host)
+			if !failed {
+				ended.Failed = append(ended.Failed, host)
+			}
+		}
+	}
+	if len(ended.Due) > 0 {
+		ended.Message += " Handlers are still due on " + model.HostList(ended.Due) + "."
+	}
+}

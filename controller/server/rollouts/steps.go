@@ -1,0 +1,90 @@
+package rollouts
+
+import (
+	"cmp"
+	"context"
+	"slices"
+
+	"volant/controller/record"
+	"volant/controller/server/model"
+	"volant/controller/server/pipeline"
+	"volant/controller/server/queue"
+	"volant/controller/server/runspec"
+)
+
+// StepRequest returns the request for a step or for on_failure, which is not stored yet. It may
+// await approval. An error with a refusal fails the stage.
+func (ro *Service) StepRequest(ctx context.Context, parent *model.Request, pl *model.Pipeline, stage int) (*model.Request, error) {
+	outer := cmp.Or(parent.Options.Step, &model.StepInputs{})
+	in := model.StepInputs{FailedStep: outer.FailedStep, FailedRequest: outer.FailedRequest}
+	in.Add(outer.Results)
+	in.Add(pl.ResultsBefore(stage))
+	if i := slices.IndexFunc(pl.Stages[:stage], func(s model.Stage) bool { return s.State == model.StageFailed }); i >= 0 {
+		if in.FailedStep, in.FailedRequest = pl.Stages[i].Name, 0; len(pl.Stages[i].Attempts) > 0 {
+			in.FailedRequest = pl.Stages[i].Attempts[len(pl.Stages[i].Attempts)-1].Request
+		}
+	}
+	_, p, err := ro.Requests.Admit(ctx, probeOf(parent)) // at its commit
+	if err != nil {
+		return nil, err
+	}
+	s, secrets, err := ro.Requests.StepSpec(parent.RunSpec, ro.Requests.Unseal(parent), p, pl.Stages[stage].Job, in)
+	if err != nil {
+		return nil, err
+	}
+	s.Options.Parent = &model.Parent{Pipeline: pl.ID, Stage: stage, Kind: pl.Stages[stage].Kind}
+	q := &model.Request{RunSpec: s, State: model.RequestQueued, Requested: ro.Now(), Server: ro.Cluster.ID, Attempt: 1}
+	if s.Options.Force { // it overrides only a pause from before the request
+		q.Requested = parent.Requested
+	}
+	c := ro.Requests.Conditions(q)
+	if queue.Admit(q, c).NeedsApproval {
+		// The approval directly before a step counts, unless the approver must see the step's plan.
+		var approver *model.User
+		if before := pl.Stages[max(0, stage-1)]; before.Kind == model.StageApproval && before.State == model.StageSucceeded && pl.Stages[stage].Kind == model.StageStep &&
+			len(pl.Stages[stage].Attempts) == 0 && !s.Definition.Plan && slices.Equal(queue.ApproverGroups(q, c), []string{before.Team}) {
+			approver, err = ro.Requests.ActiveUser(ctx, before.User)
+		}
+		if queue.RefuseApprover(q, approver, c) == "" {
+			approveAs(q, approver.Name)
+		} else {
+			q.State, q.AwaitingSince = model.RequestAwaitingApproval, ro.Now()
+		}
+	}
+	sealed, sealErr := ro.Requests.Seal(s, secrets)
+	q.Sealed = sealed
+	return q, cmp.Or(err, sealErr)
+}
+
+// limitedStep reports whether a request is a step that its requester's limit may leave without hosts.
+func limitedStep(q *model.Request) bool { return q.Options.Step != nil && q.Options.Limited() }
+
+// judgeStep fails a step that did nothing by accident, because later steps rely on it.
+func judgeStep(ended *pipeline.Ended, q *model.Request, state record.State) {
+	switch {
+	case q.Cause == model.CauseHeld:
+		ended.Outcome = pipeline.NotRun
+	case state != record.StateNoHosts:
+	case limitedStep(q):
+		ended.Message = "Skipped: its plays match no host within the limit."
+	default:
+		ended.Outcome, ended.Message = pipeline.Failed, "The plays match no host."
+	}
+}
+
+// resultsOf returns what finished runs pass on: that of a step, or its waves or slices in order.
+func (ro *Service) resultsOf(ctx context.Context, runs ...string) (r model.Results, _ error) {
+	for _, run := range runs {
+		_, s, err := ro.History.Summary(model.Unrestricted(ctx), run)
+		if err != nil {
+			return r, err
+		}
+		if s.End != nil && s.End.Stats != nil {
+			r.Add(model.Results{Values: s.End.Stats.Run})
+			if s.End.Stats.Omitted > 0 && len(s.End.Stats.Hosts) == 0 {
+				r.Withhold(runspec.OtherResults, "there are too many")
+			}
+		}
+	}
+	return runspec.Passable(r, nil), nil
+}

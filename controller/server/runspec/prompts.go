@@ -1,0 +1,115 @@
+package runspec
+
+import (
+	"cmp"
+	"encoding/json"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+
+	"volant/controller/record"
+	"volant/controller/server/jobs"
+	"volant/controller/server/model"
+)
+
+// AnswersOf returns the answers of a requester as normalized text, including the secret ones.
+func AnswersOf(o model.Options, j *jobs.Job) (map[string]string, error) {
+	given, answers := map[string]any{}, map[string]string{}
+	for name, text := range o.Answers {
+		given[name] = text
+	}
+	maps.Copy(given, o.Values)
+	for _, name := range slices.Sorted(maps.Keys(given)) {
+		prompt, ok := j.Prompts[name]
+		if !ok {
+			return nil, model.Errorf("Unknown prompt %.100s.", name)
+		}
+		var err error
+		text, isText := given[name].(string)
+		if !isText {
+			text, err = prompt.Answer(given[name])
+		}
+		if err == nil && prompt.Type == jobs.Secret { // buildSpec does not see it
+			_, err = prompt.Value(text)
+		}
+		if err != nil {
+			return nil, model.Errorf("%s: %s.", name, err)
+		}
+		answers[name] = prompt.Normalize(text)
+	}
+	return answers, nil
+}
+
+// AddPrompts adds the values of a job's prompts to its definition.
+func AddPrompts(d *model.Definition, o model.Options, j *jobs.Job) error {
+	for i, name := range j.PromptNames() {
+		prompt := j.Prompts[name]
+		if prompt.Type == jobs.Secret {
+			if prompt.Needed && o.Undo == nil && !slices.Contains(o.SecretAnswers, name) {
+				return model.Errorf("%s: a value is required.", name)
+			}
+			d.Prompts[name] = model.PromptValue{Secret: true, Position: i + 1}
+			continue
+		}
+		text, given := o.Answers[name]
+		if !given {
+			text = prompt.DefaultText()
+		}
+		v, variable := prompt.Default, prompt.Default
+		if v == nil || text != prompt.DefaultText() || prompt.Type == jobs.Multiselect || prompt.Type == jobs.Bool { // the default no is read as a string
+			var err error
+			if v, err = prompt.Value(text); err != nil {
+				return model.Errorf("%s: %s.", name, err)
+			}
+			if variable = v; len(prompt.Choices) == 0 { // the project wrote the choices
+				variable = Literal(v)
+			}
+		}
+		if v == nil {
+			d.Prompts[name] = model.PromptValue{Position: i + 1}
+			continue
+		}
+		shown, err := json.Marshal(masked(name, v))
+		if err != nil {
+			return model.Errorf("%s: %s.", name, err)
+		}
+		d.ExtraVars[name], d.Prompts[name] = variable, model.PromptValue{Value: shown, Position: i + 1}
+	}
+	return nil
+}
+
+// PromptValues returns the prompt values of a run for display, including defaults. Secrets are masked.
+func PromptValues(s model.RunSpec) map[string]string {
+	out := map[string]string{}
+	for name, text := range s.Options.Answers {
+		out[name] = fmt.Sprint(masked(name, text))
+	}
+	if s.Definition == nil {
+		return out
+	}
+	for name, p := range s.Definition.Prompts {
+		text := string(p.Value)
+		var list []string
+		switch {
+		case p.Secret:
+			text = record.Hidden
+		case strings.HasPrefix(text, `"`):
+			_ = json.Unmarshal(p.Value, &text) // it was parsed before
+		case json.Unmarshal(p.Value, &list) == nil:
+			text = jobs.ListAnswer(list)
+		}
+		out[name] = text
+	}
+	return out
+}
+
+// PromptList returns PromptValues as pairs of name and value, in file order.
+func PromptList(s model.RunSpec) (list [][2]string) {
+	values, prompts := PromptValues(s), cmp.Or(s.Definition, &model.Definition{}).Prompts
+	for _, name := range slices.Sorted(maps.Keys(values)) {
+		list = append(list, [2]string{name, values[name]})
+	}
+	slices.SortStableFunc(list, func(a, b [2]string) int { return prompts[a[0]].Position - prompts[b[0]].Position })
+	return list
+}

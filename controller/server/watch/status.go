@@ -1,0 +1,105 @@
+package watch
+
+import (
+	"context"
+	"reflect"
+	"strings"
+	"time"
+
+	"volant/controller/server/model"
+	"volant/controller/server/store"
+	"volant/wire"
+)
+
+const (
+	// storeEvery is the least time between two writes of statuses, and storeBatch their greatest size.
+	storeEvery = time.Second
+	storeBatch = 500
+	maxText    = 1000 // bytes
+)
+
+// status returns what is to be stored about a host, or nil. Updated is not set.
+func (j *job) status(name string, now time.Time) *model.WatchStatus {
+	h := j.hosts[name]
+	s := &model.WatchStatus{Project: j.Project, Job: j.Job, Host: name}
+	switch {
+	case !h.known:
+		return nil
+	case j.failure != "":
+		s.Problem = clip(j.failure)
+	case h.heard:
+		s.Problem = clip(h.problem())
+	case j.listener != nil && now.Sub(j.listener.started) > heardWithin:
+		s.Problem = "The server does not listen to this host. It may not be in the job's inventory."
+	default:
+		return h.stored
+	}
+	if hint := h.line.Hint; hint != nil && h.heard && j.failure == "" {
+		s.Root, s.Watched, s.NotWatched = hint.Root, max(0, hint.Watched), max(0, hint.NotWatched)
+		if h.wantsCheck(now) && h.limited(now) {
+			s.DelayedUntil = h.pauseEnd(now).UTC().Truncate(time.Second)
+		}
+		for _, u := range hint.Unwatched[:min(len(hint.Unwatched), wire.MaxHintExcluded)] {
+			s.Unwatched = append(s.Unwatched, model.Unwatched{Kind: clip(string(u.Resource.Kind)), Name: clip(u.Resource.Name), Reason: clip(u.Reason)})
+		}
+	}
+	return s
+}
+
+func clip(text string) string { return strings.ToValidUTF8(text[:min(len(text), maxText)], "") }
+
+// sameStatus compares two statuses, either of which may be nil, except for Updated.
+func sameStatus(a, b *model.WatchStatus) bool {
+	if a == nil || b == nil {
+		return a == b
+	}
+	other := *b
+	other.Updated = a.Updated
+	return reflect.DeepEqual(*a, other)
+}
+
+// storeStatuses writes a batch of the statuses that have changed, and counts the hosts.
+func (s *Service) storeStatuses(ctx context.Context, now time.Time) error {
+	type change struct {
+		job    *job
+		host   string
+		status *model.WatchStatus
+	}
+	var changes []change
+	var listening, problems int
+	for _, j := range s.jobs {
+		for name, h := range j.hosts {
+			status := j.status(name, now)
+			if status != nil && status.Problem != "" {
+				problems++
+			} else if status != nil && h.heard {
+				listening++
+			}
+			if len(changes) < storeBatch && !sameStatus(status, h.stored) {
+				changes = append(changes, change{j, name, status})
+			}
+		}
+	}
+	if s.Metrics.SetHosts(listening, problems); len(changes) == 0 {
+		return nil
+	}
+	err := s.DB.Update(ctx, func(tx *store.Tx) (err error) {
+		for i := 0; i < len(changes) && err == nil; i++ {
+			if c := changes[i]; c.status == nil {
+				err = tx.DeleteWatchStatuses(ctx, c.job.Project, c.job.Job, c.host)
+			} else {
+				c.status.Updated = now
+				err = tx.PutWatchStatus(ctx, c.status)
+			}
+		}
+		return err
+	})
+	if err != nil {
+		return err
+	}
+	for _, c := range changes {
+		c.job.hosts[c.host].stored = c.status
+	}
+	s.Changes.Add()
+	return nil
+}
