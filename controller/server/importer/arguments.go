@@ -73,7 +73,7 @@ func (c *conversion) option(p *project, j *job, name, v string) {
 	case "--force-handlers":
 		j.setEnv("ANSIBLE_FORCE_HANDLERS", envVar{Value: "true"})
 	case "--user":
-		j.setEnv("ANSIBLE_REMOTE_USER", envVar{Value: v})
+		j.setEnv(remoteUser, envVar{Value: v})
 	case "--become-user":
 		j.setEnv("ANSIBLE_BECOME_USER", envVar{Value: v})
 	case "--become-method":
@@ -123,7 +123,7 @@ func (c *conversion) extraVars(p *project, j *job, text string) {
 				vars[text] = plain
 			}
 		}
-		c.answer(p, j, vars)
+		c.answer(p, j, vars, j.name)
 		return
 	}
 	vars, err := c.variables(text)
@@ -131,7 +131,7 @@ func (c *conversion) extraVars(p *project, j *job, text string) {
 		j.lack("Some extra variable arguments were omitted: %s.", err)
 		return
 	}
-	c.answer(p, j, vars)
+	c.answer(p, j, vars, j.name)
 }
 
 // commas splits a list that is written with commas.

@@ -6,7 +6,6 @@ import (
 	"strings"
 	"time"
 
-	"volant/controller/server/jobs"
 	"volant/controller/server/settings"
 )
 
@@ -20,11 +19,9 @@ type awx struct {
 	credential  map[string]*object
 	sources     map[string][]*object // of inventories
 	projects    map[string]*project
-	jobs        map[string]*job
-	homes       map[string]*project
-	templates   map[string]*object // of jobs, and of workflows with one job
-	inventories map[string]string  // of jobs, to see what a schedule changes
-	seen        map[string]bool    // schedules, which stand in two places
+	jobs        map[string]*converted // templates and workflows
+	ambiguous   map[string]bool       // credentials that share a name and a type
+	seen        map[string]bool       // schedules, which stand in two places
 
 	typeOf, notifierOf, organizations map[string]*object
 	targets                           map[string]*settings.Notify // by notification template; nil: not converted
@@ -32,16 +29,26 @@ type awx struct {
 	restricted                        bool                        // the export has users or teams
 }
 
+// converted is a job template or workflow with the job that it became.
+type converted struct {
+	*job
+	project *project
+	source  *object
+	// applySchedule changes a clone of the job to what AWX runs for one of its schedules.
+	applySchedule func(with *job, schedule *object)
+}
+
 func newAWX(c *conversion, top *object) *awx {
 	a := &awx{
-		conversion: c, top: top, sources: map[string][]*object{}, projects: map[string]*project{}, jobs: map[string]*job{},
-		homes: map[string]*project{}, templates: map[string]*object{}, inventories: map[string]string{}, seen: map[string]bool{},
+		conversion: c, top: top, sources: map[string][]*object{}, projects: map[string]*project{}, jobs: map[string]*converted{},
+		ambiguous: map[string]bool{}, seen: map[string]bool{},
 		projectOf: byKey(top.objects("projects")), inventoryOf: byKey(top.objects("inventory")), credential: map[string]*object{},
 		typeOf: byKey(top.objects("credential_types")), notifierOf: byKey(top.objects("notification_templates")), organizations: byKey(top.objects("organizations")),
 		targets: map[string]*settings.Notify{}, targetNames: map[string]string{},
 	}
 	for _, o := range top.objects("credentials") {
-		a.credential[credentialID(o)] = o
+		id := credentialID(o)
+		a.credential[id], a.ambiguous[id] = o, a.credential[id] != nil
 	}
 	for _, o := range top.objects("inventory_sources") {
 		_, id := ref(o, "inventory")
@@ -139,6 +146,10 @@ func (a *awx) convert() {
 		if a.restricted && len(p.jobs) > 0 {
 			a.grant(p)
 		}
+	}
+	if len(a.jobs) > 0 {
+		a.note("host keys", "AWX does not check SSH host keys, but Volant rejects unknown hosts. Add them to the known_hosts of the server's user; see docs/jobs.md.")
+		a.note("inventories", "Hosts are in the order of their groups and names, which may not be that of AWX. This affects serial and run_once.")
 	}
 	a.unused()
 	for _, key := range a.top.left() {
@@ -243,65 +254,28 @@ var awxReasons = map[string]string{
 func (a *awx) template(t *object) {
 	title, id := identity(t)
 	projectName, projectID := ref(t, "project")
-	book := local(t.text("playbook"))
-	if projectName == "" || book == "" {
+	if projectName == "" || local(t.text("playbook")) == "" {
 		a.note("job template "+title, "It has no project or no playbook.")
 		return
 	}
 	p := a.onBranch(a.project(projectName, projectID), t.text("scm_branch"))
-	j := &job{playbook: []string{book}, kind: awxTemplate, id: id}
+	j := &job{kind: awxTemplate, id: id}
 	j.describe(t.text("description"))
 	p.add(j, title)
-	a.jobs[id], a.homes[id], a.templates[id] = j, p, t
-	if vars, err := a.variables(t.get("extra_vars")); err != nil {
-		j.lack("Its variables were omitted: %s.", err)
-	} else {
-		a.setVars(p, j, vars)
-	}
-	if t.text("start_at_task") != "" {
-		j.lack("Starting at a specific task is not supported.")
-	}
-	_, a.inventories[id] = ref(t, "inventory")
-	a.launch(p, j, t, "")
-	for key, name := range map[string]string{"become_enabled": "ANSIBLE_BECOME", "force_handlers": "ANSIBLE_FORCE_HANDLERS"} {
-		if t.flag(key) {
-			j.setEnv(name, envVar{Value: "true"})
-		}
-	}
-	source := a.projectOf[projectID]
-	j.overridable = source != nil && source.flag("allow_override")
-	a.launchOptions(p, j, t)
+	a.jobs[id] = &converted{job: j, project: p, source: t, applySchedule: func(with *job, s *object) { a.configure(p, with, t, s) }}
+	a.configure(p, j, t)
+	a.launchOptions(p, j, t, t)
 	related := t.object("related")
-	for _, k := range related.objects("credentials") {
-		a.login(p, j, k, false)
-	}
-	if spec := related.object("survey_spec"); t.flag("survey_enabled") {
-		for _, q := range spec.objects("spec") {
-			a.question(j, q)
-		}
-	} else if len(spec.list("spec")) > 0 {
+	related.get("credentials") // configure has read them
+	if len(related.object("survey_spec").list("spec")) > 0 && !t.flag("survey_enabled") {
 		j.note("Its survey is disabled.")
 	}
-	a.others(j, related, source)
+	a.others(j, related, a.projectOf[projectID])
 	j.rest(t, awxReasons)
 	for _, s := range related.objects("schedules") {
 		a.schedule(s, id)
 	}
 	j.rest(related, awxReasons)
-}
-
-// launchOptions converts what the requester of a template or workflow may choose.
-func (a *awx) launchOptions(p *project, j *job, o *object) {
-	j.launch, j.choices, j.concurrent = nil, nil, o.flag("allow_simultaneous")
-	if o.flag("ask_scm_branch_on_launch") && j.overridable {
-		a.allowRef(p, j)
-	}
-	for _, option := range []string{"tags", "skip_tags", "verbosity"} {
-		j.allow(o, "ask_"+option+"_on_launch", option)
-	}
-	if o.flag("ask_inventory_on_launch") {
-		a.inventoryChoices(p, j)
-	}
 }
 
 // others converts the notifications of a template, with those of its project and organization, and notes its labels.
@@ -319,44 +293,5 @@ func (a *awx) others(j *job, related, project *object) {
 	}
 	if len(labels) > 0 {
 		j.note("Its labels were not converted: %s.", quoted(labels))
-	}
-}
-
-// launch reads what templates, schedules and steps of workflows have alike. usual is the
-// inventory that changes nothing.
-func (a *awx) launch(p *project, j *job, o *object, usual string) {
-	if name, id := ref(o, "inventory"); id != "" && id != usual {
-		j.inventory = nil
-		a.inventory(p, j, name, id)
-	}
-	if limit := o.text("limit"); limit != "" {
-		j.limit = limit
-	}
-	if tags := commas(o.text("job_tags")); len(tags) > 0 {
-		j.tags = tags
-	}
-	if tags := commas(o.text("skip_tags")); len(tags) > 0 {
-		j.skipTags = tags
-	}
-	switch o.text("job_type") {
-	case "check":
-		j.check = true
-	case "run":
-		j.check = false
-	}
-	j.diff = j.diff || o.flag("diff_mode")
-	if n := o.number("job_slice_count"); n > 1 || n == 1 && j.slices > 0 {
-		j.slices = min(n, jobs.MaxSlices)
-	}
-	if n := o.number("forks"); n > 0 {
-		j.forks = n
-	}
-	if text := o.text("timeout"); !strings.HasPrefix(text, "-") { // -1 is none
-		if n := o.number("timeout"); n > 0 {
-			j.seconds = n
-		}
-	}
-	if branch := o.text("scm_branch"); branch != "" && branch != p.settings.Branch {
-		j.lack("It uses the branch %s. Add a second project for this branch to server.yml.", branch)
 	}
 }

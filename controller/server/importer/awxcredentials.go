@@ -45,6 +45,9 @@ func (a *awx) login(p *project, j *job, k *object, source bool) {
 		c.inputs = map[string]any{}
 		maps.Copy(c.inputs, o.object("inputs").fields)
 	}
+	if a.ambiguous[c.id] {
+		j.lack("The export has several credentials named %s and does not say which one it uses. Check its secrets and env.", c.title)
+	}
 	_, builtin := builtinEnv[name]
 	switch custom := a.typeOf["\x00"+name]; {
 	case kind.text("kind") == "ssh":
@@ -101,16 +104,21 @@ func (c *credential) machine() {
 	if _, key := c.inputs["ssh_key_data"]; c.has("ssh_key_data") || c.inputs == nil || key && !c.has("password") {
 		c.j.sshKey = c.secret("", "private SSH key")
 	}
-	for _, s := range []struct{ input, variable, part, what string }{
-		{"password", "ansible_password", " password", "password"},
-		{"become_password", "ansible_become_password", " become", "become password"},
-		{"ssh_key_unlock", "ansible_ssh_private_key_passphrase", " passphrase", "key passphrase"},
+	for _, s := range []struct{ input, env, variable, part, what string }{
+		{"password", connectionPassword, "ansible_password", " password", "password"},
+		{"become_password", becomePassword, "ansible_become_password", " become", "become password"},
+		{"ssh_key_unlock", "ANSIBLE_PRIVATE_KEY_PASSPHRASE", "ansible_ssh_private_key_passphrase", " passphrase", "key passphrase"},
 	} {
 		if c.inputs[s.input] == "ASK" {
 			c.j.ask(s.variable, jobs.Prompt{Text: "The " + s.what, Type: jobs.Secret, Needed: true})
+			c.j.note("The prompt %s overrides that variable on every host. In AWX, a host's own value took precedence.", s.variable)
 		} else if c.has(s.input) {
-			c.j.secret(s.variable, c.secret(s.part, s.what))
+			c.set(s.env, envVar{Secret: c.secret(s.part, s.what), File: strings.HasSuffix(s.env, "_FILE")})
 		}
+	}
+	if c.inputs == nil {
+		delete(c.j.env, remoteUser)
+		c.j.lack("The credential %s is not in the export. Set its user and become settings under env.", c.title)
 	}
 	c.variables("?ANSIBLE_REMOTE_USER=username ?ANSIBLE_BECOME_METHOD=become_method ?ANSIBLE_BECOME_USER=become_username")
 }
@@ -165,10 +173,8 @@ func (c *credential) custom(kind *object) {
 	for _, f := range kind.object("inputs").objects("fields") {
 		id := f.text("id")
 		c.hidden[id] = f.flag("secret")
-		if _, set := c.inputs[id]; !set && c.inputs != nil {
-			if c.inputs[id] = f.get("default"); c.inputs[id] == nil && f.text("type") == "boolean" {
-				c.inputs[id] = false
-			}
+		if _, set := c.inputs[id]; !set && c.inputs != nil && f.text("type") == "boolean" { // AWX does not inject defaults
+			c.inputs[id] = false
 		}
 	}
 	injectors := kind.object("injectors")
@@ -194,6 +200,9 @@ func (c *credential) custom(kind *object) {
 			c.set(name, value(name, env.word(name)))
 		}
 	}
+	if c.source { // AWX gives inventory updates no variables
+		return
+	}
 	for _, name := range sortedKeys(vars.fields) {
 		template, ok := vars.get(name).(string)
 		if !ok || !variableName.MatchString(name) {
@@ -208,15 +217,13 @@ func (c *credential) custom(kind *object) {
 			c.set("CREDENTIAL_FILE_"+name, v)
 			v = envVar{Value: "{{ lookup('env', 'CREDENTIAL_FILE_" + name + "') }}"}
 		}
-		delete(c.j.prompts, name)
-		if delete(c.j.vars, name); v.Secret != "" {
-			c.j.secret(name, v.Secret)
-			continue
+		delete(c.j.vars, name)
+		delete(c.j.secrets, name)
+		if v.Secret != "" {
+			put(&c.j.secrets, name, v.Secret)
+		} else {
+			put(&c.j.vars, name, any(v.Value))
 		}
-		if delete(c.j.secrets, name); c.j.vars == nil {
-			c.j.vars = map[string]any{}
-		}
-		c.j.vars[name] = v.Value
 	}
 }
 

@@ -2,7 +2,14 @@ package importer
 
 import (
 	"slices"
+
+	"volant/internal/lazyregexp"
 )
+
+var isRange = lazyregexp.New(`\[\w*:\w+(:\d+)?\]`).MatchString
+
+// disabled reports whether a host or schedule is turned off.
+func disabled(o *object) bool { return o.get("enabled") == false }
 
 // inventory gives a job the inventory that one of AWX becomes.
 func (a *awx) inventory(p *project, j *job, name, id string) {
@@ -59,55 +66,49 @@ func (a *awx) hosts(o *object, about string) (vars, hosts, groups map[string]any
 	}
 	vars, hosts, groups = read(o, "all hosts"), map[string]any{}, map[string]any{}
 	related := o.object("related")
-	member := func(group, kind, name string) {
-		g, ok := groups[group].(map[string]any)
-		if !ok {
-			g = map[string]any{}
-			groups[group] = g
-		}
-		list, ok := g[kind].(map[string]any)
-		if !ok {
-			list = map[string]any{}
-			g[kind] = list
-		}
-		list[name] = nil
-	}
 	var off []string
 	for _, h := range related.objects("hosts") {
 		name := h.text("name")
-		if on, ok := h.get("enabled").(bool); ok && !on {
+		if disabled(h) {
 			off = append(off, name)
+			continue
+		}
+		if isRange(name) {
+			a.note(about, "The host %s was omitted: AWX takes its name literally, but an inventory file would expand the range.", name)
 			continue
 		}
 		hosts[name] = read(h, "the host "+name)
 		for _, g := range h.object("related").objects("groups") {
-			member(g.text("name"), "hosts", name)
+			child(child(groups, g.text("name")), "hosts")[name] = nil
 		}
 	}
 	for _, g := range related.objects("groups") {
 		name := g.text("name")
+		made := child(groups, name)
 		if vars := read(g, "the group "+name); len(vars) > 0 {
-			made, ok := groups[name].(map[string]any)
-			if !ok {
-				made = map[string]any{}
-				groups[name] = made
-			}
 			made["vars"] = vars
-		} else if groups[name] == nil {
-			groups[name] = map[string]any{}
 		}
 		members := g.object("related")
 		for _, h := range members.objects("hosts") {
-			if name := h.text("name"); !slices.Contains(off, name) {
-				member(g.text("name"), "hosts", name)
+			if name := h.text("name"); !slices.Contains(off, name) && !isRange(name) {
+				child(made, "hosts")[name] = nil
 			}
 		}
 		for _, c := range members.objects("children") {
-			member(name, "children", c.text("name"))
+			child(made, "children")[c.text("name")] = nil
 		}
 	}
 	if len(off) > 0 {
 		a.note(about, "Disabled hosts were omitted: %s.", quoted(off))
 	}
 	return vars, hosts, groups
+}
+
+// child returns the mapping under a key, which it adds if necessary.
+func child(parent map[string]any, key string) map[string]any {
+	if parent[key] == nil {
+		parent[key] = map[string]any{}
+	}
+	m, _ := parent[key].(map[string]any)
+	return m
 }

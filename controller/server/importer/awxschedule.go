@@ -31,33 +31,22 @@ func (a *awx) schedule(s *object, id string) {
 		a.note("schedule "+name, "It runs %s (%s), which is not supported.", title, strings.ReplaceAll(kind, "_", " "))
 		return
 	}
-	j, p := a.jobs[id], a.homes[id]
-	if j == nil {
+	c := a.jobs[id]
+	if c == nil {
 		a.note("schedule "+name, "It refers to a job that was not converted.")
 		return
 	}
-	with := j.clone()
-	if vars, err := a.variables(s.get("extra_data")); err != nil {
-		with.lack("The variables of the schedule %s were omitted: %s.", name, err)
-	} else {
-		a.answer(p, with, vars)
-	}
-	options := s
-	if j.kind == awxWorkflow {
-		options = a.accepted(j, id, s)
-	}
-	a.launch(p, with, options, a.inventories[id])
-	for _, k := range s.object("related").objects("credentials") {
-		a.login(p, with, k, false)
-	}
-	if _, _, ok := j.overrides(with); !ok && j.steps != nil {
-		with.lack("The schedule %s changes options that only the jobs of the steps can have.", name)
-	}
+	with := c.clone()
+	c.applySchedule(with, s)
+	with.dropNotes(c.job)
 	s.text("description")
 	times, why := fromRules(s.text("rrule"), a.now)
-	if on, ok := s.get("enabled").(bool); ok && !on {
+	if disabled(s) {
 		why = "it is disabled"
 	}
 	with.rest(s, awxReasons)
-	a.setSchedule(p, j, timed{name: name, with: with, times: times, why: why})
+	if why == "" {
+		a.noteOnce("schedules", "They skip a run if the previous one has not finished or the server is down. To run it later, as AWX does, set overlap: queue and missed: once.")
+	}
+	a.setSchedule(c.project, c.job, timed{name: name, with: with, times: times, why: why})
 }

@@ -17,6 +17,10 @@ var sourcePlugins = map[string]string{
 // every source can be converted without selecting more hosts.
 func (a *awx) useSources(p *project, j *job, o *object, name, id string) bool {
 	about, sources := "inventory "+name, a.sources[id]
+	if len(sources) > 0 && slices.ContainsFunc(o.object("related").objects("hosts"), disabled) {
+		a.noteOnce(about, "Its sources are not converted, because they would include its disabled hosts. The inventory has the hosts of the export.")
+		return false
+	}
 	configs := make([][]byte, len(sources))
 	for i, s := range sources {
 		_, from := ref(s, "source_project")
@@ -55,7 +59,7 @@ func (a *awx) useSources(p *project, j *job, o *object, name, id string) bool {
 			a.login(p, j, s.object("credential"), true)
 		}
 	}
-	a.noteOnce(about, "Each run reads its sources. Hosts and groups that were added, changed or disabled in AWX are not carried over.")
+	a.noteOnce(about, "Each run reads its sources. Hosts and groups that were added or changed in AWX are not carried over.")
 	return true
 }
 
@@ -66,7 +70,7 @@ func (a *awx) inventoryChoices(p *project, j *job) {
 	var omitted []string
 	for _, id := range slices.Sorted(maps.Keys(a.inventoryOf)) {
 		o := a.inventoryOf[id]
-		if organizationOf(id) != organizationOf(j.id) || id == a.inventories[j.id] {
+		if organizationOf(id) != organizationOf(j.id) || id == j.inventoryID {
 			continue
 		}
 		if len(a.sources[id]) > 0 || !empty(o.fields["kind"]) || slices.ContainsFunc(runners, func(t *team) bool { return !t.has(use, "inventory", id) }) {

@@ -2,6 +2,7 @@ package importer
 
 import (
 	"maps"
+	"reflect"
 	"slices"
 
 	"volant/controller/server/jobs"
@@ -11,6 +12,8 @@ import (
 func approvalOf(node *object) *object {
 	return node.object("related").object("create_approval_template")
 }
+
+func isApproval(node *object) bool { return len(approvalOf(node).fields) > 0 }
 
 // linear returns the nodes of a workflow in the order of their success edges, and the only node that
 // failure edges lead to, if any. The chain is nil for any other graph. every says that each job has a failure edge.
@@ -34,7 +37,8 @@ func linear(nodes []*object) (chain []*object, failure *object, every bool) {
 			reached[to] = true
 		}
 		for _, to := range failed {
-			if failure != nil && failure != to {
+			// A node that waits for all of its parents to fail never runs.
+			if failure != nil && (failure != to || failure.flag("all_parents_must_converge")) {
 				return nil, nil, false
 			}
 			failure = to
@@ -50,7 +54,7 @@ func linear(nodes []*object) (chain []*object, failure *object, every bool) {
 			return nil, nil, false
 		}
 		chain = append(chain, next[0])
-		every = every && (edges(next[0], "failure") != nil) != (len(approvalOf(next[0]).fields) > 0)
+		every = every && (edges(next[0], "failure") != nil) != isApproval(next[0])
 	}
 	rest := len(nodes) - len(chain)
 	if failure == nil && rest == 0 || failure != nil && rest == 1 && edges(failure, "success") == nil && edges(failure, "failure") == nil {
@@ -69,70 +73,71 @@ func target(node *object) string {
 }
 
 // steps converts a linear workflow to a job with steps. Otherwise it returns the reason.
-func (a *awx) steps(w *object, nodes []*object) (j *job, p *project, why string) {
+func (a *awx) steps(w *object, nodes []*object) (c *converted, why string) {
 	chain, failure, every := linear(nodes)
-	if chain == nil || len(approvalOf(chain[len(chain)-1]).fields) > 0 {
-		return nil, nil, "Only a sequence that ends with a job, with at most one job on failure, becomes steps."
+	if chain == nil || isApproval(chain[len(chain)-1]) {
+		return nil, "Only a sequence that ends with a job, with at most one job on failure, becomes steps."
 	}
+	var p *project
 	for _, n := range nodes {
-		if n != failure && len(approvalOf(n).fields) > 0 {
+		if n != failure && isApproval(n) {
 			continue
 		}
-		if home := a.homes[target(n)]; home == nil || p != nil && home != p {
-			return nil, nil, "Steps must be converted job templates of one project and branch."
+		template := a.jobs[target(n)]
+		if template == nil || p != nil && template.project != p {
+			return nil, "Steps must be converted job templates of one project and branch."
 		}
-		p = a.homes[target(n)]
+		p = template.project
 	}
 	title, id := identity(w)
-	j = &job{kind: awxWorkflow, id: id}
+	j := &job{kind: awxWorkflow, id: id}
 	p.add(j, title)
-	if vars, err := a.variables(w.get("extra_vars")); err != nil {
-		j.lack("Its variables were omitted: %s.", err)
-	} else {
-		a.setVars(p, j, vars)
-	}
+	a.literalVars(p, j, a.varsOf(j, w, "extra_vars"), title)
 	a.survey(j, w)
+	j.note("Results of set_stats do not override the variables and prompts of later steps, as they did in AWX.")
 	for _, n := range chain {
-		ask := approvalOf(n)
-		if len(ask.fields) == 0 {
+		if !isApproval(n) {
 			j.steps = append(j.steps, a.step(p, j, w, n))
 			continue
 		}
 		if j.stepApprovers == "" {
 			j.stepApprovers = a.approvers(j)
 		}
-		j.steps, j.approvalSeconds = append(j.steps, map[string]string{"approve": j.stepApprovers}), max(j.approvalSeconds, ask.number("timeout"))
+		j.steps, j.approvalSeconds = append(j.steps, map[string]string{"approve": j.stepApprovers}), max(j.approvalSeconds, approvalOf(n).number("timeout"))
 	}
 	if failure != nil {
 		if j.onFailure = a.step(p, j, w, failure); !every {
-			j.note("on_failure runs after any job fails. In the workflow, its failure edges started from other nodes.")
+			j.lack("on_failure runs after any job fails. In the workflow, its failure edges started from other nodes.")
 		}
 	}
 	if a.restricted {
 		j.note("Its requesters also need the right run on the jobs of its steps.")
 	}
 	j.secrets = nil // the steps have them
-	return j, p, ""
+	return &converted{job: j, project: p, source: w, applySchedule: func(with *job, s *object) {
+		a.answers(p, with, w, s)
+		if _, _, ok := j.overrides(with); !ok || !reflect.DeepEqual(a.accept(with, w, s).fields, w.fields) {
+			with.lack("The schedule %s changes options that only the jobs of the steps can have.", s.text("name"))
+		}
+	}}, ""
 }
 
 // step returns the name of the job for a node of the workflow w, which becomes j. If either
 // changes the options of the node's template, that is a new job.
 func (a *awx) step(p *project, j *job, w, node *object) string {
-	id := target(node)
-	template := a.jobs[id]
+	template := a.jobs[target(node)]
 	with := template.clone()
-	if vars, err := a.variables(node.get("extra_data")); err != nil {
-		with.lack("Its variables were omitted: %s.", err)
-	} else {
-		a.answer(p, with, vars)
-	}
-	a.launch(p, with, a.accepted(j, id, node), a.inventories[id])
-	a.launch(p, with, a.accepted(j, id, w), a.inventories[id])
-	a.nodeCredentials(p, with, node)
-	for _, name := range slices.Sorted(maps.Keys(j.secrets)) {
+	a.configure(p, with, template.source, node, w)
+	with.dropNotes(template.job)
+	maps.DeleteFunc(with.secrets, func(name, _ string) bool { // the workflow's values would not override them
+		_, set := j.vars[name]
+		_, asked := j.prompts[name]
+		return set || asked
+	})
+	for name, secret := range j.secrets {
 		delete(with.prompts, name)
 		delete(with.vars, name)
-		with.secret(name, j.secrets[name])
+		put(&with.secrets, name, secret)
 	}
 	for _, name := range (&jobs.Job{Prompts: with.prompts}).PromptNames() {
 		prompt := with.prompts[name]
@@ -147,7 +152,8 @@ func (a *awx) step(p *project, j *job, w, node *object) string {
 	if with.lacks {
 		j.lack("Its step %s is incomplete.", template.name)
 	}
-	if with.same(template) && with.notes == nil || a.stop() {
+	if with.same(template.job) || a.stop() {
+		j.notes = append(j.notes, with.notes...)
 		return template.name
 	}
 	with.scheduled, with.description = true, "The job "+template.name+" with its options in "+j.name

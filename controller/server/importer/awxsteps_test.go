@@ -97,7 +97,7 @@ func TestWorkflowOptionsApplyOnlyToTemplatesThatPromptForThem(t *testing.T) {
 				t.Errorf("%s: expected only the step a to have the limit, but %s has %q", graph, name, j.Limit)
 			}
 		}
-		if !strings.Contains(all(r), "limit does not apply to the job template b") {
+		if !strings.Contains(all(r), "the limit of w does not apply to b") {
 			t.Errorf("%s: expected a note about the limit:\n%s", graph, all(r))
 		}
 	}

@@ -1,6 +1,7 @@
 package importer
 
 import (
+	"slices"
 	"strconv"
 	"strings"
 
@@ -10,6 +11,15 @@ import (
 var surveyTypes = map[string]jobs.Kind{
 	"text": jobs.Text, "textarea": jobs.Textarea, "password": jobs.Secret, "integer": jobs.Number, "float": jobs.Number,
 	"multiplechoice": jobs.Choice, "multiselect": jobs.Multiselect,
+}
+
+// survey converts the questions of a job template or workflow.
+func (a *awx) survey(j *job, t *object) {
+	if spec := t.object("related").object("survey_spec"); t.flag("survey_enabled") {
+		for _, q := range spec.objects("spec") {
+			a.question(j, q)
+		}
+	}
 }
 
 // question converts a question of a survey.
@@ -43,8 +53,18 @@ func (a *awx) question(j *job, q *object) {
 	} else if text := q.text("default"); text != "" {
 		p.Default = text
 	}
-	if j.ask(name, p); p.Type == jobs.Choice && !p.Needed && j.prompts[name].Default == nil {
+	// An empty default counts if it is a valid answer, and then overrides the template's variable.
+	emptyDefault := q.get("default") == "" && p.Min == nil && slices.Contains([]jobs.Kind{jobs.Text, jobs.Textarea, jobs.Secret}, p.Type)
+	if emptyDefault {
+		delete(j.vars, name)
+	}
+	j.ask(name, p)
+	switch {
+	case p.Needed || j.prompts[name].Default != nil || p.Default != nil || emptyDefault || p.Type == jobs.Number:
+	case p.Type == jobs.Choice:
 		j.note("The prompt %s was optional, but a choice requires a value or a default.", name)
+	default:
+		j.note("Without an answer, the variable %s is empty. In AWX it was not set.", name)
 	}
 }
 

@@ -67,21 +67,18 @@ func (j *job) ask(name string, p jobs.Prompt) {
 		j.note("Prompt %s: %s; it was converted to a text prompt.", name, why)
 		p.Type, p.Choices, p.Min, p.Max = jobs.Text, nil, nil, nil
 	}
-	if j.prompts == nil {
-		j.prompts = map[string]jobs.Prompt{}
-	}
 	for _, other := range j.prompts {
 		p.Position = max(p.Position, other.Position+1)
 	}
-	j.prompts[name] = p
+	put(&j.prompts, name, p)
 }
 
 // answer sets variables for good, also those that somebody would be asked for.
-func (c *conversion) answer(p *project, j *job, vars map[string]any) {
+func (c *conversion) answer(p *project, j *job, vars map[string]any, owner string) {
 	for name := range vars {
 		delete(j.prompts, name)
 	}
-	c.setVars(p, j, vars)
+	c.setVars(p, j, vars, owner)
 }
 
 // clone is a job that can be changed without the other. Notes and schedules are not copied.

@@ -14,6 +14,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"maps"
 	"slices"
 	"time"
 
@@ -195,35 +196,39 @@ type schedule struct {
 	differs string // how its times differ from the original's
 }
 
+// run is the part of a job that decides what runs, where, and with which credentials.
+type run struct {
+	playbook, inventory    []string
+	inventoryID            string // in AWX
+	limit                  string
+	tags, skipTags         []string
+	check, diff            bool
+	forks, seconds, slices int
+	vars                   map[string]any
+	prompts                map[string]jobs.Prompt
+	sshKey                 string
+	vault                  []string
+	secrets                map[string]string
+	env                    map[string]envVar
+	lacks                  bool // something of the above is missing, so the job gets no schedules
+}
+
 // job is one of volant.yml.
 type job struct {
-	name, description     string
-	playbook, inventory   []string
-	limit                 string
-	tags, skipTags        []string
-	check, diff           bool
-	forks, seconds        int
-	vars                  map[string]any
-	prompts               map[string]jobs.Prompt
-	sshKey, push, approve string
-	vault                 []string
-	secrets               map[string]string
-	schedules             []schedule
-	notes                 []string
-	lacks                 bool // what decides where it runs, or with what: it gets no schedules
-
-	env             map[string]envVar
-	launch, choices []string // options, and inventories that may be chosen
-	notify          []string
-	concurrent      bool
-	approvalSeconds int
-	kind, id        string // of its AWX template
-	overridable     bool   // its AWX project allows other branches
-	scheduled       bool   // it was made for a schedule or a step
+	run
+	name, description string
+	push, approve     string
+	schedules         []schedule
+	notes             []string
+	launch, choices   []string // options, and inventories that may be chosen
+	notify            []string
+	concurrent        bool
+	approvalSeconds   int
+	kind, id          string // of its AWX template
+	scheduled         bool   // it was made for a schedule or a step
 
 	steps                    []any // names of jobs, and approvals
 	onFailure, stepApprovers string
-	slices                   int
 }
 
 // stop counts a job. It tells whether there is no use in going on.
@@ -247,6 +252,11 @@ func (c *conversion) noteOnce(about, format string, args ...any) {
 
 func (j *job) note(format string, args ...any) {
 	j.notes = append(j.notes, line(fmt.Sprintf(format, args...)))
+}
+
+// dropNotes removes the notes that the job which j was made from has too.
+func (j *job) dropNotes(original *job) {
+	j.notes = slices.DeleteFunc(j.notes, func(text string) bool { return slices.Contains(original.notes, text) })
 }
 
 // lack is a note for what a job had better not run without.
@@ -297,28 +307,29 @@ func (c *conversion) secretFor(p *project, key, title, what string) string {
 	return s.name
 }
 
-// setVars gives variables to a job. Passwords among them become secrets.
-func (c *conversion) setVars(p *project, j *job, vars map[string]any) {
-	if j.vars == nil {
-		j.vars = map[string]any{}
-	}
+// setVars gives variables to a job. Passwords among them become secrets, one for each value.
+// owner names what has the variables.
+func (c *conversion) setVars(p *project, j *job, vars map[string]any, owner string) {
+	values := maps.Clone(vars)
 	for _, name := range strip(vars, "") {
 		if name.nested {
 			j.note("The variable %s looks like a secret and was omitted. Move it to a file encrypted with ansible-vault.", name.path)
 			continue
 		}
+		key := fmt.Sprint("variable ", name.path, "\x00", values[name.path])
 		delete(j.vars, name.path)
-		j.secret(name.path, c.secretFor(p, "variable "+name.path, name.path, "the value of the variable "+name.path))
+		put(&j.secrets, name.path, c.secretFor(p, key, name.path, "the value of the variable "+name.path+" of "+owner))
 	}
 	for name, v := range vars {
-		j.vars[name] = v
+		put(&j.vars, name, v)
 		delete(j.secrets, name)
 	}
 }
 
-func (j *job) secret(variable, name string) {
-	if j.secrets == nil {
-		j.secrets = map[string]string{}
+// put sets a key of a map that may be nil.
+func put[V any](m *map[string]V, key string, v V) {
+	if *m == nil {
+		*m = map[string]V{}
 	}
-	j.secrets[variable] = name
+	(*m)[key] = v
 }

@@ -19,15 +19,19 @@ type envVar struct {
 	source bool // an inventory source needs it
 }
 
+// Connection defaults. Unlike extra variables, they yield to the variables of a host.
+const (
+	remoteUser         = "ANSIBLE_REMOTE_USER"
+	connectionPassword = "ANSIBLE_CONNECTION_PASSWORD_FILE"
+	becomePassword     = "ANSIBLE_BECOME_PASSWORD_FILE"
+)
+
 func (j *job) setEnv(name string, v envVar) {
 	if _, ok := j.env[name]; !jobs.SettableEnv(name) || !v.File && !jobs.FitsEnv(v.Value) || !ok && len(j.env) >= jobs.MaxEnv {
 		j.note("The environment variable %s was omitted: a job cannot set it.", name)
 		return
 	}
-	if j.env == nil {
-		j.env = map[string]envVar{}
-	}
-	j.env[name] = v
+	put(&j.env, name, v)
 }
 
 // environ sets the environment variables of a group. Those that look like secrets become secrets.
@@ -98,10 +102,7 @@ func (j *job) overrides(with *job) (limit string, vars map[string]any, ok bool) 
 			}
 			rest.prompts[name] = j.prompts[name]
 		}
-		if vars == nil {
-			vars = map[string]any{}
-		}
-		vars[name] = v
+		put(&vars, name, v)
 	}
 	rest.vars = j.vars
 	return limit, vars, rest.same(j)

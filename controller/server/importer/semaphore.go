@@ -230,7 +230,7 @@ func (s *semaphore) template(t *object) {
 		return
 	}
 	p := s.onBranch(s.project(t.text("repository")), t.text("git_branch"))
-	j := &job{playbook: []string{book}, concurrent: t.flag("allow_parallel_tasks")}
+	j := &job{run: run{playbook: []string{book}}, concurrent: t.flag("allow_parallel_tasks")}
 	j.describe(t.text("description"))
 	p.add(j, title)
 	s.jobs[title], s.homes[title] = j, p
@@ -349,7 +349,7 @@ func (s *semaphore) environment(p *project, j *job, name string) {
 	if err != nil {
 		j.lack("The variables of %s were omitted: %s.", name, err)
 	} else {
-		s.setVars(p, j, vars)
+		s.setVars(p, j, vars, name)
 	}
 	if environ, err := s.variables(o.get("env")); err != nil {
 		j.lack("The environment variables of %s were omitted: %s.", name, err)
@@ -408,16 +408,19 @@ func (s *semaphore) inventory(p *project, j *job, name string) {
 	if proxy := o.text("proxy"); proxy != "" {
 		j.lack("The hosts of its inventory %s use the proxy %s. Set it with ProxyJump in the ssh_config of the server's user.", name, proxy)
 	}
+	j.sshKey = "" // a schedule's inventory replaces the keys of the template's
+	delete(j.env, connectionPassword)
+	delete(j.env, becomePassword)
 	switch key := o.text("ssh_key"); s.keys[key] {
 	case "ssh":
 		j.sshKey = s.key(p, key)
 		j.note("If the key %s has a user name, which backups omit, set it in the inventory as ansible_user.", key)
 	case "login_password":
-		j.secret("ansible_password", s.key(p, key))
+		j.setEnv(connectionPassword, envVar{Secret: s.key(p, key), File: true})
 		j.note("The key %s also has a login name. Set it in the inventory as ansible_user.", key)
 	}
 	if key := o.text("become_key"); s.keys[key] == "login_password" {
-		j.secret("ansible_become_password", s.key(p, key))
+		j.setEnv(becomePassword, envVar{Secret: s.key(p, key), File: true})
 		j.note("If the key %s has a user name, which backups omit, set it in the inventory as ansible_become_user.", key)
 	}
 }

@@ -38,7 +38,7 @@ func (s *semaphore) schedule(o *object) {
 	if err != nil {
 		with.lack("The variables of the schedule %s were omitted: %s.", name, err)
 	} else {
-		s.answer(p, with, vars)
+		s.answer(p, with, vars, name)
 	}
 	s.texts(p, with, params.get("arguments"))
 	s.params(with, params.object("params"))

@@ -20,6 +20,20 @@ const (
 // encrypted is a value that ansible-vault encrypted.
 type encrypted struct{}
 
+// varsOf returns the variables under a key. If they cannot be read, j is incomplete.
+func (c *conversion) varsOf(j *job, o *object, key string) map[string]any {
+	vars, err := c.variables(o.get(key))
+	if err != nil {
+		j.lack("Its variables were omitted: %s.", err)
+	}
+	for name, v := range vars {
+		if v == "$encrypted$" { // the export hides the value, which may differ from others of that name
+			vars[name] = "$encrypted$" + o.path
+		}
+	}
+	return vars
+}
+
 // variables reads variables as both programs keep them: a text of YAML or JSON.
 func (c *conversion) variables(v any) (map[string]any, error) {
 	var text []byte
