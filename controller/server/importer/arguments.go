@@ -1,34 +1,23 @@
 package importer
 
 import (
+	"cmp"
+	"maps"
+	"slices"
 	"strings"
 
 	"volant/controller/lang/playbook"
 )
 
-// optionValues are options of ansible-playbook that take a value, with their short forms.
-var optionValues = map[string]string{
-	"-l": "--limit", "-t": "--tags", "-f": "--forks", "-e": "--extra-vars", "-i": "--inventory", "-u": "--user", "-T": "--timeout", "-c": "--connection",
-	"-M": "--module-path", "--skip-tags": "", "--vault-id": "", "--vault-password-file": "", "--private-key": "", "--start-at-task": "",
-	"--become-method": "", "--become-user": "", "--ssh-common-args": "", "--ssh-extra-args": "", "--sftp-extra-args": "", "--scp-extra-args": "",
-	"--become-password-file": "", "--connection-password-file": "", "--key-file": "", "--inventory-file": "", "--vault-pass-file": "",
+// longOptions are the long forms of the short options of ansible-playbook that take a value.
+var longOptions = map[string]string{
+	"-l": "--limit", "-t": "--tags", "-f": "--forks", "-e": "--extra-vars", "-i": "--inventory", "-u": "--user", "-T": "--timeout", "-c": "--connection", "-M": "--module-path",
 }
 
-// takesValue gives the long form of an option that takes a value.
-func takesValue(name string) (string, bool) {
-	if long, ok := optionValues[name]; ok {
-		if long == "" {
-			long = name
-		}
-		return long, true
-	}
-	for _, long := range optionValues {
-		if name == long && name != "" {
-			return name, true
-		}
-	}
-	return name, false
-}
+// valueOptions are all long options that take a value.
+var valueOptions = slices.AppendSeq(strings.Fields(`--skip-tags --vault-id --vault-password-file --private-key --start-at-task --become-method --become-user
+	--ssh-common-args --ssh-extra-args --sftp-extra-args --scp-extra-args --become-password-file --connection-password-file --key-file
+	--inventory-file --vault-pass-file`), maps.Values(longOptions))
 
 // arguments follows the command line that a job was given.
 func (c *conversion) arguments(p *project, j *job, args []string) {
@@ -42,13 +31,11 @@ func (c *conversion) arguments(p *project, j *job, args []string) {
 			}
 			continue
 		}
-		if !strings.HasPrefix(name, "--") && len(args[i]) > 2 { // -lweb
-			if _, ok := takesValue(args[i][:2]); ok {
-				name, v, has = args[i][:2], args[i][2:], true
-			}
+		if len(args[i]) > 2 && longOptions[args[i][:2]] != "" { // -lweb
+			name, v, has = args[i][:2], args[i][2:], true
 		}
-		name, takes := takesValue(name)
-		if takes && !has && i+1 < len(args) {
+		name = cmp.Or(longOptions[name], name)
+		if slices.Contains(valueOptions, name) && !has && i+1 < len(args) {
 			i++
 			v = args[i]
 		}
@@ -61,9 +48,9 @@ func (c *conversion) option(p *project, j *job, name, v string) {
 	case "--limit":
 		j.limit = v
 	case "--tags":
-		j.tags = append(j.tags, commas(v)...)
+		j.tags = append(j.tags, split(v, ",")...)
 	case "--skip-tags":
-		j.skipTags = append(j.skipTags, commas(v)...)
+		j.skipTags = append(j.skipTags, split(v, ",")...)
 	case "--forks":
 		if list, err := numbers([]string{v}, 1_000_000); err == nil {
 			j.forks = list[0]
@@ -134,10 +121,10 @@ func (c *conversion) extraVars(p *project, j *job, text string) {
 	c.answer(p, j, vars, j.name)
 }
 
-// commas splits a list that is written with commas.
-func commas(text string) []string {
+// split returns the trimmed parts of a text that are not empty.
+func split(text, separator string) []string {
 	var out []string
-	for part := range strings.SplitSeq(text, ",") {
+	for part := range strings.SplitSeq(text, separator) {
 		if part = strings.TrimSpace(part); part != "" {
 			out = append(out, part)
 		}

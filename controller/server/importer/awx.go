@@ -1,8 +1,6 @@
 package importer
 
 import (
-	"maps"
-	"slices"
 	"strings"
 	"time"
 
@@ -103,7 +101,7 @@ func byKey(list []*object) map[string]*object {
 }
 
 // awxParts are parts of an export without a counterpart.
-var awxParts = []struct{ key, what, why string }{
+var awxParts = []part{
 	{"execution_environments", "execution environments", "Playbooks use the server's Python and collections."},
 	{"applications", "applications", "Use API tokens instead."},
 }
@@ -126,16 +124,8 @@ func (a *awx) convert() {
 	for _, s := range a.top.objects("schedules") {
 		a.schedule(s, "")
 	}
-	for _, part := range awxParts {
-		var list []string
-		for _, o := range a.top.objects(part.key) {
-			list = append(list, o.text("name")+o.text("username"))
-		}
-		if len(list) > 0 {
-			a.note(part.what, "%s: not converted. %s", quoted(list), part.why)
-		}
-	}
-	for _, id := range slices.Sorted(maps.Keys(a.sources)) {
+	a.noteParts(a.top, awxParts, "username")
+	for _, id := range sortedKeys(a.sources) {
 		for _, s := range a.sources[id] {
 			for _, o := range s.object("related").objects("schedules") {
 				a.schedule(o, "")
@@ -151,34 +141,10 @@ func (a *awx) convert() {
 		a.note("host keys", "AWX does not check SSH host keys, but Volant rejects unknown hosts. Add them to the known_hosts of the server's user; see docs/jobs.md.")
 		a.note("inventories", "Hosts are in the order of their groups and names, which may not be that of AWX. This affects serial and run_once.")
 	}
-	a.unused()
-	for _, key := range a.top.left() {
-		a.note(key, "Volant has no equivalent.")
-	}
-}
-
-// unused names what no job needs.
-func (a *awx) unused() {
-	for _, part := range []struct {
-		what string
-		list map[string]*object
-		used func(id string, o *object) bool
-	}{
-		{"projects", a.projectOf, func(id string, _ *object) bool { return a.projects[id] != nil }},
-		{"inventories", a.inventoryOf, func(_ string, o *object) bool { return o.read["kind"] }},
-		{"notifications", a.notifierOf, func(_ string, o *object) bool { return o.read["notification_type"] }},
-		{"credentials", a.credential, func(id string, o *object) bool { return o.read["inputs"] || a.secrets["credential "+id] != nil }},
-	} {
-		var list []string
-		for _, id := range slices.Sorted(maps.Keys(part.list)) {
-			if o := part.list[id]; !part.used(id, o) {
-				list = append(list, o.text("name"))
-			}
-		}
-		if len(list) > 0 {
-			a.note(part.what, "%s: not converted, because no job uses them.", quoted(list))
-		}
-	}
+	a.noteUnused("projects", a.projectOf, "scm_type")
+	a.noteUnused("inventories", a.inventoryOf, "kind")
+	a.noteUnused("notifications", a.notifierOf, "notification_type")
+	a.noteUnused("credentials", a.credential, "inputs")
 }
 
 // project is the one that a project of AWX becomes.
@@ -204,6 +170,9 @@ func (a *awx) project(name, id string) *project {
 		}
 		if title, id := ref(o, "credential"); id != "" && p.settings.Git != "" {
 			id = credentialID(o.object("credential"))
+			if c := a.credential[id]; c != nil {
+				c.get("inputs") // it is in use
+			}
 			if strings.HasPrefix(p.settings.Git, "http") {
 				p.settings.Token = a.secretFor(p, "credential "+id, title, "the password or token of the credential "+title)
 				if p.settings.Username = gitUser(a.credential[id]); p.settings.Username == "" {
@@ -220,13 +189,11 @@ func (a *awx) project(name, id string) *project {
 		p.settings.Path = "/srv/" + p.name
 		a.note(about, "Its source type is %s. Only git repositories and directories are supported.", kind)
 	}
-	for _, part := range []struct{ key, why string }{
-		{"scm_refspec", "Its refspec is not supported; only branches and tags are fetched."},
-		{"signature_validation_credential", "Commit signatures are not verified."},
-	} {
-		if !empty(o.get(part.key)) {
-			a.note(about, "%s", part.why)
-		}
+	if !empty(o.get("scm_refspec")) {
+		a.note(about, "Its refspec is not supported; only branches and tags are fetched.")
+	}
+	if !empty(o.get("signature_validation_credential")) {
+		a.note(about, "Commit signatures are not verified.")
 	}
 	return p
 }
@@ -291,7 +258,5 @@ func (a *awx) others(j *job, related, project *object) {
 	for _, l := range related.objects("labels") {
 		labels = append(labels, l.text("name"))
 	}
-	if len(labels) > 0 {
-		j.note("Its labels were not converted: %s.", quoted(labels))
-	}
+	j.noteNames("Its labels were not converted: %s.", labels)
 }

@@ -2,7 +2,6 @@ package importer
 
 import (
 	"cmp"
-	"maps"
 	"slices"
 )
 
@@ -79,9 +78,7 @@ func (a *awx) readTeams() {
 	}
 	a.note("users", "Accounts are not converted. Invite the users under their AWX names with the role member, or add their LDAP or OpenID Connect groups to the teams.")
 	a.note("access", "Anyone who can run a job can also narrow its limit and choose check mode.")
-	if len(admins) > 0 {
-		a.note("users", "Invite the superusers as administrators: %s.", quoted(admins))
-	}
+	a.noteNames("users", "Invite the superusers as administrators: %s.", admins)
 }
 
 func (c *conversion) addTeam(title, about string) *team {
@@ -111,9 +108,7 @@ func (a *awx) readRoles(t *team, about string, o *object, teams map[string]*team
 			omitted = append(omitted, name+" of the "+kind+" "+title)
 		}
 	}
-	if len(omitted) > 0 {
-		a.note(about, "These roles grant no right on a job and were omitted: %s.", quoted(omitted))
-	}
+	a.noteNames(about, "These roles grant no right on a job and were omitted: %s.", omitted)
 }
 
 // holders returns the teams that have a right on the template of a job.
@@ -192,14 +187,14 @@ func (p *project) accessNode() *mapping {
 	node := func(g grants) *mapping {
 		m := newMapping()
 		for _, right := range []string{"view", "run", "approve"} {
-			m.list(right, g[right])
+			m.inline(right, g[right])
 		}
 		return m
 	}
 	top, jobs := node(p.access[""]), newMapping()
-	for _, name := range slices.Sorted(maps.Keys(p.access))[1:] {
+	for _, name := range sortedKeys(p.access)[1:] {
 		jobs.add(name, node(p.access[name]).flow())
 	}
-	top.section("jobs", jobs)
+	top.set("jobs", jobs)
 	return top
 }

@@ -98,9 +98,7 @@ func (a *awx) hosts(o *object, about string) (vars, hosts, groups map[string]any
 			child(made, "children")[c.text("name")] = nil
 		}
 	}
-	if len(off) > 0 {
-		a.note(about, "Disabled hosts were omitted: %s.", quoted(off))
-	}
+	a.noteNames(about, "Disabled hosts were omitted: %s.", off)
 	return vars, hosts, groups
 }
 

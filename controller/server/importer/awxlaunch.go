@@ -42,7 +42,7 @@ func (a *awx) configure(p *project, j *job, t *object, configs ...*object) {
 	for _, config := range configs {
 		a.answers(p, j, t, config)
 	}
-	j.limit, j.tags, j.skipTags = o.text("limit"), commas(o.text("job_tags")), commas(o.text("skip_tags"))
+	j.limit, j.tags, j.skipTags = o.text("limit"), split(o.text("job_tags"), ","), split(o.text("skip_tags"), ",")
 	j.check, j.diff, j.forks = o.text("job_type") == "check", o.flag("diff_mode"), o.number("forks")
 	if n := o.number("job_slice_count"); n > 1 {
 		j.slices = min(n, jobs.MaxSlices)
@@ -75,7 +75,7 @@ func (a *awx) overridable(t *object) bool {
 func (a *awx) accept(j *job, t, config *object) *object {
 	out := *t
 	out.fields = maps.Clone(t.fields)
-	for _, option := range slices.Sorted(maps.Keys(launchFlags)) {
+	for _, option := range sortedKeys(launchFlags) {
 		v, old := config.get(option), t.fields[option]
 		if v == nil || reflect.DeepEqual(v, old) {
 			continue

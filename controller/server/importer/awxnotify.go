@@ -37,9 +37,7 @@ func (a *awx) notifications(j *job, owners ...*object) {
 			started = append(started, n.text("name"))
 		}
 	}
-	if len(started) > 0 {
-		j.note("Notifications at the start of a run are not supported: %s.", quoted(started))
-	}
+	j.noteNames("Notifications at the start of a run are not supported: %s.", started)
 	for _, id := range ids {
 		target := a.target(id, titles[id])
 		if target == nil {

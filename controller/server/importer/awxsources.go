@@ -1,7 +1,6 @@
 package importer
 
 import (
-	"maps"
 	"slices"
 	"strings"
 )
@@ -68,7 +67,7 @@ func (a *awx) useSources(p *project, j *job, o *object, name, id string) bool {
 func (a *awx) inventoryChoices(p *project, j *job) {
 	runners, use := a.holders(j, "run"), [2][]string{{"Admin", "Use", "Ad Hoc"}, {"Admin", "Inventory Admin"}}
 	var omitted []string
-	for _, id := range slices.Sorted(maps.Keys(a.inventoryOf)) {
+	for _, id := range sortedKeys(a.inventoryOf) {
 		o := a.inventoryOf[id]
 		if organizationOf(id) != organizationOf(j.id) || id == j.inventoryID {
 			continue
@@ -81,7 +80,5 @@ func (a *awx) inventoryChoices(p *project, j *job) {
 		a.inventory(p, other, o.text("name"), id)
 		j.choices = append(j.choices, other.inventory...)
 	}
-	if len(omitted) > 0 {
-		j.note("These inventories are dynamic, or not everyone who runs the job may use them, so they are not under launch: %s.", quoted(omitted))
-	}
+	j.noteNames("These inventories are dynamic, or not everyone who runs the job may use them, so they are not under launch: %s.", omitted)
 }

@@ -34,7 +34,7 @@ func (a *awx) question(j *job, q *object) {
 		j.note("The prompt %s has the unsupported type %s.", name, kind)
 		return
 	case jobs.Choice, jobs.Multiselect:
-		p.Choices = lines(strings.Join(q.texts("choices"), "\n"))
+		p.Choices = split(strings.Join(q.texts("choices"), "\n"), "\n")
 	default:
 		p.Min, p.Max = bound(q, "min", p.Type), bound(q, "max", p.Type)
 		if why := p.Mistake(); why != "" {
@@ -44,7 +44,7 @@ func (a *awx) question(j *job, q *object) {
 	}
 	if p.Type == jobs.Multiselect {
 		var list []any
-		for _, s := range lines(strings.Join(q.texts("default"), "\n")) {
+		for _, s := range split(strings.Join(q.texts("default"), "\n"), "\n") {
 			list = append(list, s)
 		}
 		if list != nil {
@@ -75,14 +75,4 @@ func bound(q *object, key string, kind jobs.Kind) *float64 {
 		return nil
 	}
 	return &n
-}
-
-func lines(text string) []string {
-	var out []string
-	for part := range strings.SplitSeq(text, "\n") {
-		if part = strings.TrimSpace(part); part != "" {
-			out = append(out, part)
-		}
-	}
-	return out
 }

@@ -84,29 +84,23 @@ func (c *conversion) answer(p *project, j *job, vars map[string]any, owner strin
 // clone is a job that can be changed without the other. Notes and schedules are not copied.
 func (j *job) clone() *job {
 	out := *j
-	out.vars, out.prompts, out.secrets = maps.Clone(j.vars), maps.Clone(j.prompts), maps.Clone(j.secrets)
+	out.vars, out.prompts, out.secrets = cloneMap(j.vars), cloneMap(j.prompts), cloneMap(j.secrets)
 	out.tags, out.skipTags, out.inventory, out.vault = slices.Clone(j.tags), slices.Clone(j.skipTags), slices.Clone(j.inventory), slices.Clone(j.vault)
-	out.env, out.launch, out.notify = maps.Clone(j.env), slices.Clone(j.launch), slices.Clone(j.notify)
+	out.env, out.launch, out.notify = cloneMap(j.env), slices.Clone(j.launch), slices.Clone(j.notify)
 	out.notes, out.schedules = nil, nil
 	return &out
 }
 
-// same tells whether two jobs do the same.
-func (j *job) same(other *job) bool {
-	a, b := j.clone(), other.clone()
-	for _, x := range []*job{a, b} { // empty maps and lists are like none
-		if len(x.vars) == 0 {
-			x.vars = nil
-		}
-		if len(x.prompts) == 0 {
-			x.prompts = nil
-		}
-		if len(x.secrets) == 0 {
-			x.secrets = nil
-		}
+// cloneMap returns nil for an empty map, so that clones with the same content are equal.
+func cloneMap[V any](m map[string]V) map[string]V {
+	if len(m) == 0 {
+		return nil
 	}
-	return reflect.DeepEqual(a, b)
+	return maps.Clone(m)
 }
+
+// same tells whether two jobs do the same.
+func (j *job) same(other *job) bool { return reflect.DeepEqual(j.clone(), other.clone()) }
 
 // timed is a schedule of a job as it was found, with what it changes.
 type timed struct {
@@ -120,8 +114,8 @@ type timed struct {
 // becomes a job of its own.
 func (c *conversion) setSchedule(p *project, j *job, t timed) {
 	name := line(t.name)
-	for i := range t.times {
-		if why := (&jobs.Schedule{Cron: t.times[i].Cron, At: t.times[i].At, Days: t.times[i].Days, Zone: t.times[i].Zone}).Mistake(); t.times[i].Every == "" && why != "" && t.why == "" {
+	for _, s := range t.times {
+		if why := (&jobs.Schedule{Cron: s.Cron, At: s.At, Days: s.Days, Zone: s.Zone}).Mistake(); s.Every == "" && why != "" && t.why == "" {
 			t.times, t.why = nil, why
 			break
 		}

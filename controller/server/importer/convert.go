@@ -96,6 +96,9 @@ func Convert(text []byte, now time.Time) (*Result, error) {
 	default:
 		return nil, errUnknown
 	}
+	for _, key := range top.left() {
+		c.note(key, "Volant has no equivalent.")
+	}
 	if errors.Is(c.wrong, errMany) {
 		return nil, errMany
 	}
@@ -121,21 +124,11 @@ func tooDeep(v any, most int) bool {
 	if most < 0 {
 		return true
 	}
-	switch v := v.(type) {
-	case map[string]any:
-		for _, e := range v {
-			if tooDeep(e, most-1) {
-				return true
-			}
-		}
-	case []any:
-		for _, e := range v {
-			if tooDeep(e, most-1) {
-				return true
-			}
-		}
+	items, _ := v.([]any)
+	if fields, ok := v.(map[string]any); ok {
+		items = slices.Collect(maps.Values(fields))
 	}
-	return false
+	return slices.ContainsFunc(items, func(e any) bool { return tooDeep(e, most-1) })
 }
 
 // conversion is what is known so far of the files to write.
@@ -247,6 +240,47 @@ func (c *conversion) note(about, format string, args ...any) {
 func (c *conversion) noteOnce(about, format string, args ...any) {
 	if n := (Note{About: line(about), Text: line(fmt.Sprintf(format, args...))}); !c.noted[n] {
 		c.notes, c.noted[n] = append(c.notes, n), true
+	}
+}
+
+// part is a list in an export that has no counterpart.
+type part struct{ key, what, why string }
+
+// noteParts names the objects in these lists. Each has a name, or else the key other.
+func (c *conversion) noteParts(top *object, parts []part, other string) {
+	for _, p := range parts {
+		var names []string
+		for _, o := range top.objects(p.key) {
+			names = append(names, o.text("name")+o.text(other))
+		}
+		c.noteNames(p.what, "%s: not converted. "+p.why, names)
+	}
+}
+
+// noteUnused names the objects that no job has read a key of.
+func (c *conversion) noteUnused(what string, list map[string]*object, key string) {
+	var names []string
+	for _, id := range sortedKeys(list) {
+		if !list[id].read[key] {
+			names = append(names, list[id].text("name"))
+		}
+	}
+	c.noteNames(what, unusedNote, names)
+}
+
+const unusedNote = "%s: not converted, because no job uses them."
+
+// noteNames adds a note about some names, unless there are none.
+func (c *conversion) noteNames(about, format string, names []string) {
+	if len(names) > 0 {
+		c.note(about, format, quoted(names))
+	}
+}
+
+// noteNames is conversion.noteNames for a job.
+func (j *job) noteNames(format string, names []string) {
+	if len(names) > 0 {
+		j.note(format, quoted(names))
 	}
 }
 

@@ -27,19 +27,15 @@ func structured(vars map[string]any) (text []byte, out []string, err error) {
 		out = append(out, r.path)
 	}
 	m := newMapping()
-	for _, name := range []string{"all"} { // first, as people write it
-		if v, ok := vars[name]; ok {
-			m.add(name, v)
-			delete(vars, name)
-		}
+	if all, ok := vars["all"]; ok { // first, as people write it
+		m.add("all", all)
+		delete(vars, "all")
 	}
-	if len(vars) > 0 {
-		rest := newMapping()
-		if err := rest.Encode(vars); err != nil {
-			return nil, nil, err
-		}
-		m.Content = append(m.Content, rest.Content...)
+	rest := newMapping()
+	if err := rest.Encode(vars); err != nil {
+		return nil, nil, err
 	}
+	m.Content = append(m.Content, rest.Content...)
 	text, err = m.bytes()
 	return text, out, err
 }
@@ -64,15 +60,13 @@ func plainInventory(text string) (clean string, left []string) {
 			variables = strings.HasSuffix(section, ":vars")
 			b.WriteString(section + "]\n")
 			continue
-		}
-		if variables {
+		case variables:
 			name, v, _ := strings.Cut(trimmed, "=")
-			name = strings.TrimSpace(name)
-			if hides(name, strings.TrimSpace(v)) {
+			if name = strings.TrimSpace(name); hides(name, strings.TrimSpace(v)) {
 				left = append(left, name)
-				continue
+			} else {
+				b.WriteString(trimmed + "\n")
 			}
-			b.WriteString(trimmed + "\n")
 			continue
 		}
 		parts, err := playbook.SplitArgs(trimmed)

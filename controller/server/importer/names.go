@@ -1,6 +1,7 @@
 package importer
 
 import (
+	"cmp"
 	"strconv"
 	"strings"
 	"unicode"
@@ -29,19 +30,13 @@ func letters(text, more string) string {
 
 // jobName is a name as volant.yml takes it.
 func jobName(text string) string {
-	name := letters(text, "._-")
-	if name == "" {
-		name = "job"
-	}
+	name := cmp.Or(letters(text, "._-"), "job")
 	return strings.TrimSpace(name[:min(len(name), longestName)])
 }
 
 // slug is a name for projects, secrets and files.
 func slug(text string) string {
-	name := strings.Trim(strings.ReplaceAll(letters(strings.ToLower(text), "._-"), " ", "-"), "-._")
-	if name == "" {
-		name = "unnamed"
-	}
+	name := cmp.Or(strings.Trim(strings.ReplaceAll(letters(strings.ToLower(text), "._-"), " ", "-"), "-._"), "unnamed")
 	return strings.Trim(name[:min(len(name), longestName)], "-._")
 }
 
@@ -70,11 +65,7 @@ func line(text string) string {
 	if len(text) <= longestLine {
 		return text
 	}
-	cut := longestLine
-	for !utf8.RuneStart(text[cut]) {
-		cut--
-	}
-	return text[:cut] + "..."
+	return strings.ToValidUTF8(text[:longestLine], "") + "..."
 }
 
 // quoted are names, one after the other.

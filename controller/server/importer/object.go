@@ -56,14 +56,17 @@ func (o *object) word(key string) string {
 	return s
 }
 
-func (o *object) flag(key string) bool {
+// typed returns a value that must be null or a T, which want describes.
+func typed[T any](o *object, key, want string) T {
 	v := o.get(key)
-	on, ok := v.(bool)
+	out, ok := v.(T)
 	if v != nil && !ok {
-		o.wrong(key, "true or false")
+		o.wrong(key, want)
 	}
-	return on
+	return out
 }
+
+func (o *object) flag(key string) bool { return typed[bool](o, key, "true or false") }
 
 func (o *object) number(key string) int {
 	text := o.text(key)
@@ -79,22 +82,11 @@ func (o *object) number(key string) int {
 
 // object gives an empty one where there is none.
 func (o *object) object(key string) *object {
-	v := o.get(key)
-	fields, ok := v.(map[string]any)
-	if v != nil && !ok {
-		o.wrong(key, "an object")
-	}
+	fields := typed[map[string]any](o, key, "an object")
 	return &object{first: o.first, path: o.at(key), fields: fields, read: map[string]bool{}}
 }
 
-func (o *object) list(key string) []any {
-	v := o.get(key)
-	items, ok := v.([]any)
-	if v != nil && !ok {
-		o.wrong(key, "a list")
-	}
-	return items
-}
+func (o *object) list(key string) []any { return typed[[]any](o, key, "a list") }
 
 func (o *object) objects(key string) []*object {
 	var out []*object
@@ -135,7 +127,7 @@ func (o *object) texts(key string) []string {
 // left are the keys that say something and were not read.
 func (o *object) left() []string {
 	var out []string
-	for _, key := range slices.Sorted(maps.Keys(o.fields)) {
+	for _, key := range sortedKeys(o.fields) {
 		if !o.read[key] && !empty(o.fields[key]) {
 			out = append(out, line(key))
 		}
@@ -167,4 +159,4 @@ func empty(v any) bool {
 	return false
 }
 
-func sortedKeys(m map[string]any) []string { return slices.Sorted(maps.Keys(m)) }
+func sortedKeys[V any](m map[string]V) []string { return slices.Sorted(maps.Keys(m)) }

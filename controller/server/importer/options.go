@@ -100,7 +100,7 @@ func (j *job) overrides(with *job) (limit string, vars map[string]any, ok bool) 
 			if _, err := p.Value(p.DefaultText()); err != nil {
 				return "", nil, false
 			}
-			rest.prompts[name] = j.prompts[name]
+			put(&rest.prompts, name, j.prompts[name])
 		}
 		put(&vars, name, v)
 	}

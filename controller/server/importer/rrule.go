@@ -1,6 +1,7 @@
 package importer
 
 import (
+	"cmp"
 	"fmt"
 	"reflect"
 	"slices"
@@ -74,9 +75,7 @@ func fromRules(text string, now time.Time) (out []schedule, why string) {
 		if !slices.ContainsFunc(out, func(o schedule) bool { return reflect.DeepEqual(o, s) }) {
 			out = append(out, s)
 		}
-		if why == "" {
-			why = r.ends(start, now)
-		}
+		why = cmp.Or(why, r.ends(start, now))
 	}
 	if why == "" && start.After(now) {
 		why = "it does not start until " + start.Format(time.DateOnly)
@@ -139,10 +138,7 @@ func (r *rule) ends(start, now time.Time) string {
 	if r.until == "" {
 		return ""
 	}
-	if len(r.until) < len("20060102") {
-		return errRule
-	}
-	until, err := time.Parse("20060102", r.until[:8])
+	until, err := time.Parse("20060102", r.until[:min(len(r.until), 8)])
 	if err != nil {
 		return errRule
 	}
@@ -405,12 +401,7 @@ func numberField(list []int, least, most int) string {
 	return strings.Join(out, ",")
 }
 
-func textField(list []string) string {
-	if len(list) == 0 {
-		return "*"
-	}
-	return strings.Join(list, ",")
-}
+func textField(list []string) string { return cmp.Or(strings.Join(list, ","), "*") }
 
 // fromCron reads a schedule of Semaphore, whose cron may have a zone before it. zone is used
 // where it has none.

@@ -2,7 +2,6 @@ package importer
 
 import (
 	"fmt"
-	"maps"
 	"net/url"
 	"slices"
 	"strings"
@@ -37,12 +36,7 @@ func hides(name string, v any) bool {
 			return false
 		}
 	case []any:
-		for _, e := range v {
-			if _, ok := e.(map[string]any); !ok && hides(name, e) {
-				return true
-			}
-		}
-		return false
+		return slices.ContainsFunc(v, func(e any) bool { return hides(name, e) })
 	case map[string]any:
 		return false
 	}
@@ -58,7 +52,7 @@ type removed struct {
 // strip takes secrets out of variables, in place.
 func strip(vars map[string]any, within string) []removed {
 	var out []removed
-	for _, name := range slices.Sorted(maps.Keys(vars)) {
+	for _, name := range sortedKeys(vars) {
 		path := strings.TrimPrefix(within+"."+name, ".")
 		v := vars[name]
 		if hides(name, v) {

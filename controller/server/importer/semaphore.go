@@ -1,8 +1,8 @@
 package importer
 
 import (
+	"cmp"
 	"encoding/json"
-	"maps"
 	"slices"
 	"strings"
 	"time"
@@ -19,15 +19,14 @@ type semaphore struct {
 	repositories map[string]*object
 	environments map[string]*object
 	inventories  map[string]*object
-	projects     map[string]*project // by repository
-	jobs         map[string]*job     // by template
-	homes        map[string]*project // by template
-	inUTC        []string            // schedules without a time zone
+	projects     map[string]*project   // by repository
+	jobs         map[string]*converted // by template
+	inUTC        []string              // schedules without a time zone
 }
 
 func newSemaphore(c *conversion, top *object) *semaphore {
 	return &semaphore{
-		conversion: c, top: top, keys: map[string]string{}, projects: map[string]*project{}, jobs: map[string]*job{}, homes: map[string]*project{},
+		conversion: c, top: top, keys: map[string]string{}, projects: map[string]*project{}, jobs: map[string]*converted{},
 		repositories: byName(top.objects("repositories")), environments: byName(top.objects("environments")), inventories: byName(top.objects("inventories")),
 	}
 }
@@ -41,9 +40,8 @@ func byName(list []*object) map[string]*object {
 }
 
 // semaphoreParts are parts of a backup without a counterpart.
-var semaphoreParts = []struct{ key, what, why string }{
+var semaphoreParts = []part{
 	{"integrations", "integrations", "Start jobs through the API, or on a push with the project's webhook."},
-	{"integration_aliases", "integration aliases", "Start jobs through the API."},
 	{"workflows", "workflows", "Workflows are not supported; a job can run several playbooks in sequence."},
 	{"runners", "runners", "The server runs all jobs itself."},
 	{"roles", "roles", "A backup does not list their members. Define teams and access in server.yml."},
@@ -80,55 +78,21 @@ func (s *semaphore) convert() {
 	for _, o := range s.top.objects("schedules") {
 		s.schedule(o)
 	}
-	for _, part := range semaphoreParts {
-		var list []string
-		if part.key == "integration_aliases" {
-			if n := len(s.top.texts(part.key)); n > 0 {
-				s.note(part.what, "They were not converted. %s", part.why)
-			}
-			continue
-		}
-		for _, o := range s.top.objects(part.key) {
-			list = append(list, o.text("name")+o.text("title"))
-		}
-		if len(list) > 0 {
-			s.note(part.what, "%s: not converted. %s", quoted(list), part.why)
-		}
+	s.noteParts(s.top, semaphoreParts, "title")
+	if len(s.top.texts("integration_aliases")) > 0 {
+		s.note("integration aliases", "They were not converted. Start jobs through the API.")
 	}
-	s.unused()
-	for _, key := range s.top.left() {
-		s.note(key, "Volant has no equivalent.")
-	}
-}
-
-// unused names what no job needs.
-func (s *semaphore) unused() {
-	if len(s.inUTC) > 0 {
-		s.note("schedules", "%s: converted as UTC, the Semaphore default. The backup does not include the server's time zone.", quoted(s.inUTC))
-	}
-	for _, part := range []struct {
-		what, key string
-		list      map[string]*object
-	}{{"repositories", "git_url", s.repositories}, {"inventories", "inventory", s.inventories}, {"variable groups", "json", s.environments}} {
-		var list []string
-		for _, name := range slices.Sorted(maps.Keys(part.list)) {
-			if !part.list[name].read[part.key] {
-				list = append(list, name)
-			}
-		}
-		if len(list) > 0 {
-			s.note(part.what, "%s: not converted, because no job uses them.", quoted(list))
-		}
-	}
+	s.noteNames("schedules", "%s: converted as UTC, the Semaphore default. The backup does not include the server's time zone.", s.inUTC)
+	s.noteUnused("repositories", s.repositories, "git_url")
+	s.noteUnused("inventories", s.inventories, "inventory")
+	s.noteUnused("variable groups", s.environments, "json")
 	var keys []string
-	for _, name := range slices.Sorted(maps.Keys(s.keys)) {
+	for _, name := range sortedKeys(s.keys) {
 		if s.keys[name] != "none" && s.secrets["key "+name] == nil {
 			keys = append(keys, name)
 		}
 	}
-	if len(keys) > 0 {
-		s.note("keys", "%s: not converted, because no job uses them.", quoted(keys))
-	}
+	s.noteNames("keys", unusedNote, keys)
 }
 
 // project is the one that a repository becomes.
@@ -189,10 +153,7 @@ func (c *conversion) setGit(p *project, about, address, branch string) {
 
 // key is the secret that a key of Semaphore becomes.
 func (s *semaphore) key(p *project, name string) string {
-	what := map[string]string{"ssh": "the private SSH key ", "login_password": "the password of the key "}[s.keys[name]]
-	if what == "" {
-		what = "the key "
-	}
+	what := cmp.Or(map[string]string{"ssh": "the private SSH key ", "login_password": "the password of the key "}[s.keys[name]], "the key ")
 	return s.secretFor(p, "key "+name, name, what+name)
 }
 
@@ -233,7 +194,7 @@ func (s *semaphore) template(t *object) {
 	j := &job{run: run{playbook: []string{book}}, concurrent: t.flag("allow_parallel_tasks")}
 	j.describe(t.text("description"))
 	p.add(j, title)
-	s.jobs[title], s.homes[title] = j, p
+	s.jobs[title] = &converted{job: j, project: p}
 
 	groups := t.texts("environments")
 	if name := t.text("environment"); name != "" {
@@ -282,7 +243,7 @@ func (s *semaphore) template(t *object) {
 
 // inventoryChoices lets the requester choose the inventories that have the keys of the job's own.
 func (s *semaphore) inventoryChoices(p *project, j *job, own string) {
-	for _, name := range slices.Sorted(maps.Keys(s.inventories)) {
+	for _, name := range sortedKeys(s.inventories) {
 		o, other := s.inventories[name], &job{}
 		sameKeys := s.inventories[own] != nil && !slices.ContainsFunc([]string{"ssh_key", "become_key"}, func(key string) bool { return o.text(key) != s.inventories[own].text(key) })
 		if sameKeys {
@@ -399,9 +360,7 @@ func (s *semaphore) inventory(p *project, j *job, name string) {
 			clean, left = plainInventory(text)
 			j.inventory = []string{p.file(key, name, ".ini", []byte(clean))}
 		}
-		if len(left) > 0 {
-			s.note("inventory "+name, "%s: omitted because they look like secrets. Move them to files encrypted with ansible-vault.", quoted(left))
-		}
+		s.noteNames("inventory "+name, "%s: omitted because they look like secrets. Move them to files encrypted with ansible-vault.", left)
 	default:
 		j.lack("Its inventory %s has the unsupported type %s.", name, kind)
 	}
@@ -425,6 +384,8 @@ func (s *semaphore) inventory(p *project, j *job, name string) {
 	}
 }
 
+var semaphoreTypes = map[string]jobs.Kind{"": jobs.Text, "text": jobs.Textarea, "int": jobs.Number, "enum": jobs.Choice, "secret": jobs.Secret}
+
 func (s *semaphore) survey(j *job, o *object) {
 	p := jobs.Prompt{Text: o.text("title"), Needed: o.flag("required")}
 	if about := o.text("description"); about != "" {
@@ -443,20 +404,13 @@ func (s *semaphore) survey(j *job, o *object) {
 			p.Default = list[0]
 		}
 	}
-	switch kind := o.text("type"); kind {
-	case "text":
-		p.Type, p.Choices = jobs.Textarea, nil
-	case "":
-		p.Type, p.Choices = jobs.Text, nil
-	case "int":
-		p.Type, p.Choices = jobs.Number, nil
-	case "enum":
-		p.Type = jobs.Choice
-	case "secret":
-		p.Type, p.Choices = jobs.Secret, nil
-	default:
+	kind := o.text("type")
+	if p.Type = semaphoreTypes[kind]; p.Type == "" {
 		j.note("The prompt %s has the unsupported type %s.", name, kind)
 		return
+	}
+	if p.Type != jobs.Choice {
+		p.Choices = nil
 	}
 	if o.text("target") == "env" {
 		j.note("The prompt %s was an environment variable. It is now an Ansible variable.", name)

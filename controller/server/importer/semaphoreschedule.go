@@ -12,13 +12,11 @@ func (s *semaphore) schedule(o *object) {
 	if name == "" && template == "" { // in place of one whose template is gone
 		return
 	}
-	j, p := s.jobs[template], s.homes[template]
-	if j == nil {
+	if s.jobs[template] == nil {
 		s.note("schedule "+name, "It refers to a job that was not converted.")
 		return
 	}
-	active, ok := o.get("active").(bool)
-	active = active || !ok
+	j, p, active := s.jobs[template].job, s.jobs[template].project, o.get("active") != false
 	if o.text("checkable_repository") != "" {
 		if !active {
 			j.note("The schedule %s was omitted: it is disabled.", name)

@@ -2,7 +2,7 @@ package importer
 
 import (
 	"fmt"
-	"maps"
+	"reflect"
 	"slices"
 	"strings"
 
@@ -54,23 +54,45 @@ func encode(n *yaml.Node, v any) error {
 	return n.Encode(v)
 }
 
-// some adds a list as people write it: one value alone is no list.
-func (m *mapping) some(key string, list []string) {
-	switch len(list) {
-	case 0:
-	case 1:
-		m.add(key, list[0])
-	default:
-		m.add(key, list)
-		m.Content[len(m.Content)-1].Style = yaml.FlowStyle
+// set is add, unless the value is zero or empty.
+func (m *mapping) set(key string, v any) {
+	if !omitted(v) {
+		m.add(key, v)
 	}
 }
 
-// list adds a list in one line, unless it is empty.
-func (m *mapping) list(key string, list []string) {
-	if len(list) > 0 {
-		m.add(key, list)
-		m.Content[len(m.Content)-1].Style = yaml.FlowStyle
+// inline is set for a value that is written in one line.
+func (m *mapping) inline(key string, v any) {
+	if !omitted(v) {
+		m.add(key, v)
+		m.last().Style = yaml.FlowStyle
+	}
+}
+
+func omitted(v any) bool {
+	if sub, ok := v.(*mapping); ok {
+		return len(sub.Content) == 0
+	}
+	r := reflect.ValueOf(v)
+	return r.IsZero() || (r.Kind() == reflect.Slice || r.Kind() == reflect.Map) && r.Len() == 0
+}
+
+// last is the value that was added last.
+func (m *mapping) last() *yaml.Node { return m.Content[len(m.Content)-1] }
+
+// some adds a list as people write it: one value alone is no list.
+func (m *mapping) some(key string, list []string) {
+	if len(list) == 1 {
+		m.add(key, list[0])
+		return
+	}
+	m.inline(key, list)
+}
+
+// seconds adds a duration, unless it is 0.
+func (m *mapping) seconds(key string, n int) {
+	if n > 0 {
+		m.add(key, fmt.Sprintf("%ds", n))
 	}
 }
 
@@ -78,14 +100,7 @@ func (m *mapping) list(key string, list []string) {
 func (m *mapping) bound(key string, n *float64) {
 	if n != nil {
 		m.add(key, 0)
-		*m.Content[len(m.Content)-1] = yaml.Node{Kind: yaml.ScalarNode, Value: jobs.BoundText(n)}
-	}
-}
-
-// section adds a mapping, unless it is empty.
-func (m *mapping) section(key string, sub *mapping) {
-	if len(sub.Content) > 0 {
-		m.add(key, sub)
+		*m.last() = yaml.Node{Kind: yaml.ScalarNode, Value: jobs.BoundText(n)}
 	}
 }
 
@@ -95,63 +110,39 @@ func (m *mapping) flow() *mapping {
 	return m
 }
 
-func (m *mapping) text(key, v string) {
-	if v != "" {
-		m.add(key, v)
-	}
-}
-
 // bytes is the mapping as a file, below a comment.
 func (m *mapping) bytes(comment ...string) ([]byte, error) {
 	if m.err != nil {
 		return nil, m.err
 	}
-	for i := range comment {
-		comment[i] = strings.TrimRight("# "+comment[i], " ")
+	var head []byte
+	for _, text := range comment {
+		head = fmt.Appendln(head, "#", text)
 	}
 	text, err := yaml.Dump(&m.Node, yaml.WithIndent(2), yaml.WithLineWidth(-1))
-	if err != nil {
-		return nil, err
-	}
-	if len(comment) == 0 {
-		return text, nil
-	}
-	return append([]byte(strings.Join(comment, "\n")+"\n"), text...), nil
+	return append(head, text...), err
 }
 
 // node is a job as volant.yml has it.
 func (j *job) node() *mapping {
 	m := newMapping()
-	m.text("description", j.description)
+	m.set("description", j.description)
 	m.some("playbook", j.playbook)
-	if j.steps != nil {
-		m.add("steps", j.steps)
-		m.Content[len(m.Content)-1].Style = yaml.FlowStyle
-	}
-	m.text("on_failure", j.onFailure)
+	m.inline("steps", j.steps)
+	m.set("on_failure", j.onFailure)
 	m.some("inventory", j.inventory)
-	m.text("limit", j.limit)
+	m.set("limit", j.limit)
 	m.some("tags", j.tags)
 	m.some("skip_tags", j.skipTags)
-	if j.check {
-		m.add("check", true)
+	m.set("check", j.check)
+	m.set("diff", j.diff)
+	m.set("forks", j.forks)
+	m.set("vars", j.vars)
+	prompts := newMapping()
+	for _, name := range (&jobs.Job{Prompts: j.prompts}).PromptNames() {
+		prompts.add(name, promptNode(j.prompts[name]))
 	}
-	if j.diff {
-		m.add("diff", true)
-	}
-	if j.forks > 0 {
-		m.add("forks", j.forks)
-	}
-	if len(j.vars) > 0 {
-		m.add("vars", j.vars)
-	}
-	if len(j.prompts) > 0 {
-		prompts := newMapping()
-		for _, name := range (&jobs.Job{Prompts: j.prompts}).PromptNames() {
-			prompts.add(name, promptNode(j.prompts[name]))
-		}
-		m.add("prompts", prompts)
-	}
+	m.set("prompts", prompts)
 	var launch []any
 	for _, option := range j.launch {
 		launch = append(launch, option)
@@ -159,68 +150,53 @@ func (j *job) node() *mapping {
 	if len(j.choices) > 0 {
 		launch = append(launch, map[string][]string{"inventory": j.choices})
 	}
-	if launch != nil {
-		m.add("launch", launch)
-		m.Content[len(m.Content)-1].Style = yaml.FlowStyle
-	}
-	m.text("ssh_key", j.sshKey)
+	m.inline("launch", launch)
+	m.set("ssh_key", j.sshKey)
 	m.some("vault", j.vault)
-	if len(j.secrets) > 0 {
-		m.add("secrets", j.secrets)
-	}
+	m.set("secrets", j.secrets)
 	env := newMapping()
-	for _, name := range slices.Sorted(maps.Keys(j.env)) {
+	for _, name := range sortedKeys(j.env) {
 		switch v := j.env[name]; {
 		case v.Secret == "" && !v.File:
 			env.add(name, v.Value)
 		case v.Secret == "":
 			env.add(name, map[string]any{"value": v.Value, "file": true})
 		default:
-			env.add(name, v)
-			env.Content[len(env.Content)-1].Style = yaml.FlowStyle
+			env.inline(name, v)
 		}
 	}
-	m.section("env", env)
+	m.set("env", env)
 	m.some("notify", j.notify)
 	if j.slices > 1 {
 		m.add("slices", j.slices)
-	} else if j.concurrent {
-		m.add("concurrent", true)
+	} else {
+		m.set("concurrent", j.concurrent)
 	}
-	m.text("push", j.push)
+	m.set("push", j.push)
 	if len(j.schedules) > 0 {
 		m.add("schedules", j.schedules)
-		for _, s := range m.Content[len(m.Content)-1].Content {
+		for _, s := range m.last().Content {
 			s.Style = yaml.FlowStyle
 		}
 	}
-	m.text("approve", j.approve)
-	if j.approvalSeconds > 0 {
-		m.add("approval_timeout", fmt.Sprintf("%ds", j.approvalSeconds))
-	}
-	if j.seconds > 0 {
-		m.add("timeout", fmt.Sprintf("%ds", j.seconds))
-	}
+	m.set("approve", j.approve)
+	m.seconds("approval_timeout", j.approvalSeconds)
+	m.seconds("timeout", j.seconds)
 	return m
 }
 
 func promptNode(p jobs.Prompt) *mapping {
 	m := newMapping()
-	m.text("text", p.Text)
-	m.text("type", string(p.Type))
+	m.set("text", p.Text)
+	m.set("type", string(p.Type))
 	if p.Default != nil {
 		m.add("default", p.Default)
 	}
-	if len(p.Choices) > 0 {
-		m.add("choices", p.Choices)
-	}
+	m.set("choices", p.Choices)
 	m.bound("min", p.Min)
 	m.bound("max", p.Max)
-	if p.Needed {
-		m.add("required", true)
-	}
-	m.Style = yaml.FlowStyle
-	return m
+	m.set("required", p.Needed)
+	return m.flow()
 }
 
 var commitID = lazyregexp.New(`^[0-9a-f]{7,64}$`)

@@ -1,12 +1,8 @@
 package importer
 
 import (
-	"fmt"
-	"maps"
 	"slices"
 	"time"
-
-	"go.yaml.in/yaml/v4"
 
 	"volant/controller/server/settings"
 )
@@ -18,22 +14,18 @@ func (c *conversion) server(used []*project) ([]byte, error) {
 	for _, p := range used {
 		known[p.name] = true
 		m := newMapping()
-		m.text("path", p.settings.Path)
-		m.text("git", p.settings.Git)
+		m.set("path", p.settings.Path)
+		m.set("git", p.settings.Git)
 		if p.anyRef && new(settings.Ref).UnmarshalText([]byte(p.settings.Branch)) == nil {
-			m.text("ref", p.settings.Branch)
+			m.set("ref", p.settings.Branch)
 		} else {
-			m.text("branch", p.settings.Branch)
+			m.set("branch", p.settings.Branch)
 		}
-		m.text("key", p.settings.Key)
-		m.text("token", p.settings.Token)
-		m.text("username", p.settings.Username)
-		if p.settings.Poll > 0 {
-			m.add("poll", fmt.Sprintf("%ds", time.Duration(p.settings.Poll)/time.Second))
-		}
-		if len(p.settings.LaunchRefs) > 0 {
-			m.list("launch_refs", []string{"*"})
-		}
+		m.set("key", p.settings.Key)
+		m.set("token", p.settings.Token)
+		m.set("username", p.settings.Username)
+		m.seconds("poll", int(time.Duration(p.settings.Poll)/time.Second))
+		m.inline("launch_refs", p.settings.LaunchRefs)
 		if p.access != nil {
 			m.add("access", p.accessNode())
 		} else {
@@ -48,11 +40,10 @@ func (c *conversion) server(used []*project) ([]byte, error) {
 		}
 		m := newMapping()
 		m.add("file", "secrets/"+s.name)
-		m.list("projects", list)
-		m.Style = yaml.FlowStyle
-		secrets.add(s.name, m, s.what)
+		m.inline("projects", list)
+		secrets.add(s.name, m.flow(), s.what)
 	}
-	for _, name := range slices.Sorted(maps.Keys(c.groups)) {
+	for _, name := range sortedKeys(c.groups) {
 		groups.add(name, []string{}, "the users who can approve runs")
 	}
 	teams := newMapping()
@@ -63,10 +54,10 @@ func (c *conversion) server(used []*project) ([]byte, error) {
 			teams.add(t.name, m.flow(), t.about)
 		}
 	}
-	top.section("projects", projects)
-	top.section("secrets", secrets)
-	top.section("groups", groups)
-	top.section("teams", teams)
+	top.set("projects", projects)
+	top.set("secrets", secrets)
+	top.set("groups", groups)
+	top.set("teams", teams)
 	c.writeNotify(top)
 	if len(top.Content) == 0 {
 		return nil, nil
@@ -78,28 +69,26 @@ func (c *conversion) server(used []*project) ([]byte, error) {
 func (c *conversion) writeNotify(top *mapping) {
 	if s := c.smtp; s != nil {
 		m := newMapping()
-		m.text("server", s.Server)
-		m.text("from", s.From)
-		m.text("tls", s.TLS)
-		m.text("user", s.User)
-		m.text("password_file", s.PasswordFile)
+		m.set("server", s.Server)
+		m.set("from", s.From)
+		m.set("tls", s.TLS)
+		m.set("user", s.User)
+		m.set("password_file", s.PasswordFile)
 		top.add("smtp", m.flow())
 	}
 	targets := newMapping()
-	for _, name := range slices.Sorted(maps.Keys(c.notify)) {
+	for _, name := range sortedKeys(c.notify) {
 		n, m := c.notify[name], newMapping()
-		m.list("mail", n.Mail)
+		m.inline("mail", n.Mail)
 		if n.Webhook != nil {
 			hook := newMapping()
-			hook.text("secret", n.Webhook.Secret)
-			hook.text("template", n.Webhook.Template)
-			if len(n.Webhook.Headers) > 0 {
-				hook.add("headers", n.Webhook.Headers)
-			}
+			hook.set("secret", n.Webhook.Secret)
+			hook.set("template", n.Webhook.Template)
+			hook.set("headers", n.Webhook.Headers)
 			m.add("webhook", hook.flow())
 		}
-		m.list("on", n.On)
+		m.inline("on", n.On)
 		targets.add(name, m)
 	}
-	top.section("notify", targets)
+	top.set("notify", targets)
 }
