@@ -15,13 +15,20 @@ import (
 	"regexp"
 	"strings"
 	"testing"
+	"time"
 
 	"volant/controller/record"
 	"volant/controller/server/auth"
+	"volant/controller/server/cluster"
+	"volant/controller/server/core"
+	"volant/controller/server/dispatch"
 	"volant/controller/server/live"
 	"volant/controller/server/model"
+	"volant/controller/server/projects"
 	"volant/controller/server/relay"
 	"volant/controller/server/runindex"
+	"volant/controller/server/scheduler"
+	"volant/controller/server/settings"
 	"volant/controller/server/store"
 	"volant/controller/server/store/storetest"
 	"volant/controller/server/ui"
@@ -73,7 +80,16 @@ func newSite(t *testing.T, o auth.Options) *site {
 	}
 	s.hosts = relay.NewHosts(s.db, log)
 	agents := relay.New(relay.Options{Identity: identity, Hosts: s.hosts, Address: "127.0.0.1:1", Log: log})
-	p, err := ui.New(ui.Options{Relay: agents, History: s.history, Live: live.New(s.history, log), Access: s.access, Log: log})
+	set := &settings.Settings{}
+	services, err := dispatch.NewServices(&core.Env{
+		Dir: s.dir, DB: s.db, Cluster: cluster.New(cluster.Config{DB: s.db}), Now: time.Now, History: s.history, Access: s.access, Settings: set, Log: log,
+		Projects: projects.New(projects.Config{DB: s.db, Settings: set, Log: log}),
+	})
+	if err != nil {
+		t.Fatal(err)
+	}
+	schedules := scheduler.New(scheduler.Config{DB: s.db, Now: time.Now, Jobs: services.AllJobs})
+	p, err := ui.New(ui.Options{Services: services, Scheduler: schedules, Relay: agents, History: s.history, Live: live.New(s.history, log), Access: s.access, Log: log})
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -1,7 +1,6 @@
 package ui
 
 import (
-	"errors"
 	"fmt"
 	"net/http"
 	"slices"
@@ -10,36 +9,6 @@ import (
 	"volant/controller/server/auth"
 	"volant/controller/server/model"
 )
-
-// registerAccess adds the pages about who may do what.
-func (p *Pages) registerAccess(mux *http.ServeMux) {
-	p.Access.ErrorPage = p.Error
-	mux.HandleFunc("GET /login", p.login)
-	mux.HandleFunc("POST /login", p.loggingIn)
-	mux.HandleFunc("POST /logout", p.logout)
-	mux.HandleFunc("GET /oidc/login", p.oidcLogin)
-	mux.HandleFunc("GET /oidc/callback", p.oidcCallback)
-	mux.HandleFunc("GET /first/{secret}", p.invited)
-	mux.HandleFunc("POST /first/{secret}", p.accept)
-	mux.HandleFunc("GET /invite/{secret}", p.invited)
-	mux.HandleFunc("POST /invite/{secret}", p.accept)
-	mux.HandleFunc("GET /account", p.account)
-	mux.HandleFunc("POST /account/password", p.changePassword)
-	mux.HandleFunc("POST /account/oidc", p.connectOIDC)
-	mux.HandleFunc("POST /account/tokens", p.makeToken)
-	mux.HandleFunc("POST /account/tokens/{id}/remove", p.removeToken)
-	mux.HandleFunc("POST /account/sessions/{id}/end", p.endSession)
-	mux.HandleFunc("GET /access", p.people)
-	mux.HandleFunc("GET /access/teams", p.teams)
-	mux.HandleFunc("GET /access/tokens", p.tokens)
-	mux.HandleFunc("POST /access/invitations", p.invite)
-	mux.HandleFunc("POST /access/invitations/{id}/withdraw", p.withdraw)
-	mux.HandleFunc("POST /access/tokens/{id}/remove", p.removeToken)
-	mux.HandleFunc("GET /access/people/{name}", p.person)
-	mux.HandleFunc("POST /access/people/{name}/{action}", p.changePerson)
-	mux.HandleFunc("GET /access/log", p.log)
-	mux.HandleFunc("GET /access/log.csv", p.logSpreadsheet)
-}
 
 // form are the problems and the results of the forms of a page, by the name of the form.
 type form struct {
@@ -52,16 +21,6 @@ type form struct {
 // wrong is the form of a page whose input has a problem.
 func wrong(name string, err error, values map[string]string) form {
 	return form{Problem: map[string]string{name: err.Error()}, Values: values}
-}
-
-// mistaken tells whether the reader can put an error right. Others get a page of their
-// own.
-func (p *Pages) mistaken(w http.ResponseWriter, r *http.Request, err error) bool {
-	if _, ok := errors.AsType[auth.InputError](err); ok {
-		return true
-	}
-	p.Error(w, r, http.StatusInternalServerError, err)
-	return false
 }
 
 func idOf(r *http.Request) int64 {
@@ -89,8 +48,8 @@ var done = map[string]string{
 }
 
 // back sends the reader to a page that says what was done.
-func back(w http.ResponseWriter, r *http.Request, path, what string) {
-	http.Redirect(w, r, path+"?done="+what, http.StatusSeeOther)
+func back(w http.ResponseWriter, r *http.Request, path, what string) error {
+	return redirect(w, r, path+"?done="+what)
 }
 
 func doneIn(r *http.Request) string { return done[r.URL.Query().Get("done")] }
@@ -103,80 +62,74 @@ type loginPage struct {
 	LDAP bool
 }
 
-func (p *Pages) showLogin(w http.ResponseWriter, r *http.Request, status int, page *loginPage) {
+func (p *accountPages) showLogin(w http.ResponseWriter, r *http.Request, status int, page *loginPage) error {
 	page.LDAP = p.Access.HasLDAP()
 	if o := p.Access.Provider(); o != nil {
 		page.OIDC = o.Name()
 	}
-	p.Render(w, r, status, "login", &Page{Title: "Log in", Data: page})
+	return p.show(w, r, status, "login", &Page{Title: "Log in", Data: page})
 }
 
-func (p *Pages) login(w http.ResponseWriter, r *http.Request) {
+func (p *accountPages) login(w http.ResponseWriter, r *http.Request) error {
 	next := auth.Local(r.URL.Query().Get("next"))
-	if personOf(r) != nil {
-		http.Redirect(w, r, next, http.StatusSeeOther)
-		return
+	if auth.From(r.Context()) != nil {
+		return redirect(w, r, next)
 	}
-	p.showLogin(w, r, http.StatusOK, &loginPage{Next: next})
+	return p.showLogin(w, r, http.StatusOK, &loginPage{Next: next})
 }
 
-func (p *Pages) loggingIn(w http.ResponseWriter, r *http.Request) {
+func (p *accountPages) loggingIn(w http.ResponseWriter, r *http.Request) error {
 	next, name := auth.Local(r.PostForm.Get("next")), r.PostForm.Get("name")
 	who, err := p.Access.Login(r.Context(), name, r.PostForm.Get("password"))
 	if err == nil && who.Role == "" {
 		err = auth.ErrNoRole
 	}
-	if err != nil {
-		if p.mistaken(w, r, err) {
-			p.showLogin(w, r, http.StatusUnprocessableEntity, &loginPage{Next: next, form: wrong("login", err, map[string]string{"name": clipped(name)})})
-		}
-		return
+	if mistaken(err) {
+		return p.showLogin(w, r, http.StatusUnprocessableEntity, &loginPage{Next: next, form: wrong("login", err, map[string]string{"name": clipped(name)})})
+	} else if err != nil {
+		return err
 	}
 	p.Access.Begin(w, r, who, auth.ByPassword)
-	http.Redirect(w, r, next, http.StatusSeeOther)
+	return redirect(w, r, next)
 }
 
 // clipped is what is shown again of a text that somebody typed.
 func clipped(s string) string { return s[:min(len(s), 200)] }
 
-func (p *Pages) logout(w http.ResponseWriter, r *http.Request) {
+func (p *accountPages) logout(w http.ResponseWriter, r *http.Request) error {
 	p.Access.Log(r.Context(), "logout", "", "")
 	p.Access.End(w, r)
-	http.Redirect(w, r, "/login", http.StatusSeeOther)
+	return redirect(w, r, "/login")
 }
 
-func (p *Pages) oidcLogin(w http.ResponseWriter, r *http.Request) {
+func (p *accountPages) oidcLogin(w http.ResponseWriter, r *http.Request) error {
 	o := p.Access.Provider()
 	if o == nil {
-		p.Error(w, r, http.StatusNotFound, nil)
-		return
+		return errNoPage
 	}
 	next := auth.Local(r.URL.Query().Get("next"))
 	to, err := o.Start(w, r, next, false)
-	if err != nil {
-		if p.mistaken(w, r, err) {
-			p.showLogin(w, r, http.StatusBadGateway, &loginPage{Next: next, form: wrong("oidc", err, nil)})
-		}
-		return
+	if mistaken(err) {
+		return p.showLogin(w, r, http.StatusBadGateway, &loginPage{Next: next, form: wrong("oidc", err, nil)})
+	} else if err != nil {
+		return err
 	}
-	http.Redirect(w, r, to, http.StatusSeeOther)
+	return redirect(w, r, to)
 }
 
-func (p *Pages) oidcCallback(w http.ResponseWriter, r *http.Request) {
+func (p *accountPages) oidcCallback(w http.ResponseWriter, r *http.Request) error {
 	o := p.Access.Provider()
 	if o == nil {
-		p.Error(w, r, http.StatusNotFound, nil)
-		return
+		return errNoPage
 	}
 	who, next, err := o.Finish(w, r)
-	if err != nil {
-		if p.mistaken(w, r, err) {
-			p.showLogin(w, r, http.StatusForbidden, &loginPage{Next: auth.Local(next), form: wrong("oidc", err, nil)})
-		}
-		return
+	if mistaken(err) {
+		return p.showLogin(w, r, http.StatusForbidden, &loginPage{Next: auth.Local(next), form: wrong("oidc", err, nil)})
+	} else if err != nil {
+		return err
 	}
 	p.Access.Begin(w, r, who, auth.ByOIDC)
-	http.Redirect(w, r, next, http.StatusSeeOther)
+	return redirect(w, r, next)
 }
 
 // invitedPage lets somebody choose a password.
@@ -185,53 +138,44 @@ type invitedPage struct {
 	*model.Invitation // nil for a link that does not count
 }
 
-// withoutSecret is a request whose path does not have the secret of a link, which does
-// not belong into the log.
-func withoutSecret(r *http.Request) *http.Request {
-	r = r.Clone(r.Context())
-	r.URL.Path, r.URL.RawPath = "/invite/...", ""
-	return r
+// hideSecret removes the secret of a link from the path of a request, which an error would log.
+func hideSecret(r *http.Request) {
+	address := *r.URL
+	address.Path, address.RawPath = "/invite/...", ""
+	r.URL = &address
 }
 
-func (p *Pages) invited(w http.ResponseWriter, r *http.Request) {
+func (p *accountPages) invited(w http.ResponseWriter, r *http.Request) error {
+	return p.showInvitation(w, r, http.StatusOK, form{})
+}
+
+func (p *accountPages) showInvitation(w http.ResponseWriter, r *http.Request, status int, f form) error {
+	hideSecret(r)
 	i, err := p.Access.Invited(r.Context(), r.PathValue("secret"))
 	if err != nil {
-		if r = withoutSecret(r); p.mistaken(w, r, err) {
-			p.Error(w, r, http.StatusNotFound, err)
-		}
-		return
+		return notFoundIfMistaken(err)
 	}
-	p.Render(w, r, http.StatusOK, "invited", &Page{Title: "Choose a password", Data: &invitedPage{Invitation: i}})
+	return p.show(w, r, status, "invited", &Page{Title: "Choose a password", Data: &invitedPage{f, i}})
 }
 
-func (p *Pages) accept(w http.ResponseWriter, r *http.Request) {
-	secret := r.PathValue("secret")
+func (p *accountPages) accept(w http.ResponseWriter, r *http.Request) error {
+	hideSecret(r)
 	name, password := r.PostForm.Get("name"), r.PostForm.Get("password")
 	err := error(auth.InputError("The passwords do not match."))
 	var who *model.User
 	if password == r.PostForm.Get("again") {
-		who, err = p.Access.Accept(r.Context(), secret, name, password)
+		who, err = p.Access.Accept(r.Context(), r.PathValue("secret"), name, password)
 	}
-	if err == nil && who.Role == "" {
-		p.showLogin(w, r, http.StatusOK, &loginPage{Next: "/", form: wrong("login", auth.ErrNoRole, nil)})
-		return
+	switch {
+	case mistaken(err):
+		return p.showInvitation(w, r, http.StatusUnprocessableEntity, wrong("password", err, map[string]string{"name": clipped(name)}))
+	case err != nil:
+		return err
+	case who.Role == "":
+		return p.showLogin(w, r, http.StatusOK, &loginPage{Next: "/", form: wrong("login", auth.ErrNoRole, nil)})
 	}
-	if err == nil {
-		p.Access.Begin(w, r, who, auth.ByLink)
-		http.Redirect(w, r, "/", http.StatusSeeOther)
-		return
-	}
-	if r = withoutSecret(r); !p.mistaken(w, r, err) {
-		return
-	}
-	i, gone := p.Access.Invited(r.Context(), secret)
-	if gone != nil {
-		if p.mistaken(w, r, gone) {
-			p.Error(w, r, http.StatusNotFound, gone)
-		}
-		return
-	}
-	p.Render(w, r, http.StatusUnprocessableEntity, "invited", &Page{Title: "Choose a password", Data: &invitedPage{Invitation: i, form: wrong("password", err, map[string]string{"name": clipped(name)})}})
+	p.Access.Begin(w, r, who, auth.ByLink)
+	return redirect(w, r, "/")
 }
 
 // scopes are what a person may make tokens for, with what they mean.

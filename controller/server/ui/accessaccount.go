@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"net/http"
 	"strconv"
+	"strings"
 
 	"volant/controller/server/auth"
 	"volant/controller/server/model"
@@ -25,12 +26,12 @@ type accountPage struct {
 	Provider string   // of OpenID Connect, "" for none
 }
 
-func (p *Pages) account(w http.ResponseWriter, r *http.Request) {
-	p.showAccount(w, r, http.StatusOK, form{Done: doneIn(r)})
+func (p *accountPages) account(w http.ResponseWriter, r *http.Request) error {
+	return p.showAccount(w, r, http.StatusOK, form{Done: doneIn(r)})
 }
 
-func (p *Pages) showAccount(w http.ResponseWriter, r *http.Request, status int, f form) {
-	ctx, me := r.Context(), personOf(r)
+func (p *accountPages) showAccount(w http.ResponseWriter, r *http.Request, status int, f form) error {
+	ctx, me := r.Context(), auth.From(r.Context())
 	page := &accountPage{form: f, Scopes: scopes(me.Role, model.PermissionsFrom(ctx)), Lasting: lasting(me.Role), Server: p.Access.Base(r), Pending: p.Access.PendingGroups(*me)}
 	page.Rights = rightsOf(p.Access.Policy(), me)
 	if page.Projects = p.Access.ReportProjects(ctx); len(page.Projects) > 0 && !me.Role.May(model.Operator) {
@@ -47,94 +48,82 @@ func (p *Pages) showAccount(w http.ResponseWriter, r *http.Request, status int, 
 		page.Tokens, err = p.Access.DB.UserTokens(ctx, me.ID)
 	}
 	if err != nil {
-		p.Error(w, r, http.StatusInternalServerError, err)
-		return
+		return err
 	}
 	if page.Account == nil { // removed in this moment
-		http.Redirect(w, r, "/login", http.StatusSeeOther)
-		return
+		return redirect(w, r, "/login")
 	}
 	page.List = listOn(r, "/account", "", "Filter tokens", "tokens")
-	if page.Tokens = pageOfTokens(page.List, page.Tokens); p.badList(w, r, page.List) {
-		return
-	}
-	p.Render(w, r, status, "account", &Page{Title: "Your account", Section: "account", Data: page})
+	page.Tokens = pageOfTokens(page.List, page.Tokens)
+	return p.show(w, r, status, "account", &Page{Title: "Your account", Section: "account", Data: page}, page.List)
 }
 
-func (p *Pages) changePassword(w http.ResponseWriter, r *http.Request) {
+func (p *accountPages) changePassword(w http.ResponseWriter, r *http.Request) error {
 	password := r.PostForm.Get("password")
 	err := error(auth.InputError("The new passwords do not match."))
 	if password == r.PostForm.Get("again") {
 		err = p.Access.SetPassword(r.Context(), r.PostForm.Get("old"), password)
 	}
-	if err != nil {
-		if p.mistaken(w, r, err) {
-			p.showAccount(w, r, http.StatusUnprocessableEntity, wrong("password", err, nil))
-		}
-		return
+	if mistaken(err) {
+		return p.showAccount(w, r, http.StatusUnprocessableEntity, wrong("password", err, nil))
+	} else if err != nil {
+		return err
 	}
-	back(w, r, "/account", "password")
+	return back(w, r, "/account", "password")
 }
 
 // connectOIDC lets somebody with a password log in with the provider, too.
-func (p *Pages) connectOIDC(w http.ResponseWriter, r *http.Request) {
+func (p *accountPages) connectOIDC(w http.ResponseWriter, r *http.Request) error {
 	o := p.Access.Provider()
 	if o == nil {
-		p.Error(w, r, http.StatusNotFound, nil)
-		return
+		return errNoPage
 	}
 	to, err := o.Start(w, r, "/account?done=connected", true)
-	if err != nil {
-		if p.mistaken(w, r, err) {
-			p.showAccount(w, r, http.StatusBadGateway, wrong("oidc", err, nil))
-		}
-		return
+	if mistaken(err) {
+		return p.showAccount(w, r, http.StatusBadGateway, wrong("oidc", err, nil))
+	} else if err != nil {
+		return err
 	}
 	// Browsers do not follow a form to another site, as the policy of these pages asks.
 	w.Header().Set("Refresh", "0; url="+to)
-	p.Render(w, r, http.StatusOK, "continue", &Page{Title: o.Name(), Section: "account", Data: map[string]string{"Name": o.Name(), "To": to}})
+	return p.show(w, r, http.StatusOK, "continue", &Page{Title: o.Name(), Section: "account", Data: map[string]string{"Name": o.Name(), "To": to}})
 }
 
-func (p *Pages) makeToken(w http.ResponseWriter, r *http.Request) {
+func (p *accountPages) makeToken(w http.ResponseWriter, r *http.Request) error {
 	name, scope := r.PostForm.Get("name"), r.PostForm.Get("scope")
 	days, err := strconv.Atoi(cmp.Or(r.PostForm.Get("days"), strconv.Itoa(auth.TokenDays)))
 	if err != nil {
 		days = -1 // NewToken names the range
 	}
 	secret, err := p.Access.NewProjectToken(r.Context(), name, model.Scope(scope), r.PostForm.Get("project"), days)
-	if err != nil {
-		if p.mistaken(w, r, err) {
-			p.showAccount(w, r, http.StatusUnprocessableEntity, wrong("token", err, map[string]string{"token": clipped(name), "scope": scope, "project": clipped(r.PostForm.Get("project"))}))
-		}
-		return
+	if mistaken(err) {
+		return p.showAccount(w, r, http.StatusUnprocessableEntity, wrong("token", err, map[string]string{"token": clipped(name), "scope": scope, "project": clipped(r.PostForm.Get("project"))}))
+	} else if err != nil {
+		return err
 	}
-	p.showAccount(w, r, http.StatusCreated, form{Secret: secret})
+	return p.showAccount(w, r, http.StatusCreated, form{Secret: secret})
 }
 
 // removeToken is for the page of all tokens, too.
-func (p *Pages) removeToken(w http.ResponseWriter, r *http.Request) {
+func (p *accountPages) removeToken(w http.ResponseWriter, r *http.Request) error {
 	if err := p.Access.RemoveToken(r.Context(), idOf(r)); err != nil {
-		if p.mistaken(w, r, err) {
-			p.Error(w, r, http.StatusNotFound, err)
-		}
-		return
+		return notFoundIfMistaken(err)
 	}
 	page := "/account"
-	if below := "/access/"; len(r.URL.Path) > len(below) && r.URL.Path[:len(below)] == below {
+	if strings.HasPrefix(r.URL.Path, "/access/") {
 		page = "/access/tokens"
 	}
-	back(w, r, page, "token")
+	return back(w, r, page, "token")
 }
 
-func (p *Pages) endSession(w http.ResponseWriter, r *http.Request) {
+func (p *accountPages) endSession(w http.ResponseWriter, r *http.Request) error {
 	id := idOf(r)
-	if err := p.Access.EndSession(r.Context(), personOf(r), id); err != nil {
-		p.Error(w, r, http.StatusInternalServerError, err)
-		return
+	if err := p.Access.EndSession(r.Context(), auth.From(r.Context()), id); err != nil {
+		return err
 	}
 	what := "session"
 	if id == 0 {
 		what = "sessions"
 	}
-	back(w, r, "/account", what)
+	return back(w, r, "/account", what)
 }

@@ -1,7 +1,7 @@
 package ui
 
 import (
-	"encoding/csv"
+	"fmt"
 	"net/http"
 	"net/url"
 	"slices"
@@ -28,23 +28,21 @@ func logQuery(v url.Values) (model.AuditQuery, error) {
 	return q, err
 }
 
-func (p *Pages) log(w http.ResponseWriter, r *http.Request) {
+func (p *adminPages) log(w http.ResponseWriter, r *http.Request) error {
 	ctx, values := r.Context(), r.URL.Query()
 	q, err := logQuery(values)
 	if err != nil {
-		p.Error(w, r, http.StatusBadRequest, err)
-		return
+		return &statusError{http.StatusBadRequest, err}
 	}
 	page := &auditPage{CSV: "/access/log.csv?" + values.Encode()}
 	if page.List, err = p.auditList(r); err != nil {
-		p.Error(w, r, http.StatusInternalServerError, err)
-		return
+		return err
 	}
 	l := page.List
 	q.Text = l.Text
 	filter := store.AuditFilter{AuditQuery: q, NoScheduledChecks: l.Value("checks") == ""}
-	if p.badList(w, r, l) {
-		return
+	if err := listError(l); err != nil {
+		return err
 	}
 	total, err := p.Access.DB.CountAuditEntries(ctx, filter)
 	if err == nil {
@@ -52,14 +50,13 @@ func (p *Pages) log(w http.ResponseWriter, r *http.Request) {
 		page.Entries, err = p.Access.DB.AuditPage(ctx, filter, l.Order, l.Descending, l.Offset(), l.Size)
 	}
 	if err != nil {
-		p.Error(w, r, http.StatusInternalServerError, err)
-		return
+		return err
 	}
-	p.Render(w, r, http.StatusOK, "audit", adminPage("Audit log", page))
+	return p.show(w, r, http.StatusOK, "audit", adminPage("Audit log", page))
 }
 
 // auditList returns the list of the audit log with its filters.
-func (p *Pages) auditList(r *http.Request) (*List, error) {
+func (p *adminPages) auditList(r *http.Request) (*List, error) {
 	p.Access.FlushAudit(r.Context())
 	actions, err := p.Access.DB.AuditActions(r.Context())
 	if err != nil {
@@ -89,30 +86,23 @@ func (p *Pages) auditList(r *http.Request) (*List, error) {
 }
 
 // logSpreadsheet gives the log as CSV.
-func (p *Pages) logSpreadsheet(w http.ResponseWriter, r *http.Request) {
+func (p *adminPages) logSpreadsheet(w http.ResponseWriter, r *http.Request) error {
 	q, err := logQuery(r.URL.Query())
 	if err != nil {
-		p.Error(w, r, http.StatusBadRequest, err)
-		return
+		return &statusError{http.StatusBadRequest, err}
 	}
-	w.Header().Set("Content-Type", "text/csv; charset=utf-8")
-	w.Header().Set("Content-Disposition", `attachment; filename="access-log.csv"`)
 	w.Header().Set("Cache-Control", "no-store")
-	out := csv.NewWriter(w)
-	_ = out.Write([]string{"time", "who", "token", "address", "action", "target", "detail"}) // told by Error below
-	for more := true; more; {
+	err = writeCSV(w, "access-log.csv", []string{"time", "who", "token", "address", "action", "target", "detail"}, func() (rows [][]string, _ error) {
 		list, err := p.Access.Entries(r.Context(), q)
-		if err != nil {
-			p.Log.Warn("The audit log export is incomplete", "error", err)
-			_ = out.Write([]string{"The remaining entries could not be read. See the server log."})
-			break
-		}
 		for _, e := range list {
-			_ = out.Write(safeCells(e.At.Format(time.RFC3339), e.Who, e.Token, e.Address, e.Action, e.Target, e.Detail))
+			rows = append(rows, []string{e.At.Format(time.RFC3339), e.Who, e.Token, e.Address, e.Action, e.Target, e.Detail})
 			q.Before = e.ID
 		}
-		out.Flush()
-		more = len(list) > 0 && out.Error() == nil
+		return rows, err
+	})
+	if err != nil {
+		p.Log.Warn("The audit log export is incomplete", "error", err)
+		_, _ = fmt.Fprintln(w, "The remaining entries could not be read. See the server log.") // the reader may have left
 	}
-	out.Flush()
+	return nil
 }

@@ -1,7 +1,6 @@
 package ui
 
 import (
-	"context"
 	"net/http"
 	"net/url"
 	"slices"
@@ -24,11 +23,11 @@ type accessPage struct {
 	List, InvitationList, KeyList *List
 }
 
-func (p *Pages) people(w http.ResponseWriter, r *http.Request) {
-	p.showAccess(w, r, http.StatusOK, &accessPage{form: form{Done: doneIn(r)}})
+func (p *adminPages) people(w http.ResponseWriter, r *http.Request) error {
+	return p.showAccess(w, r, http.StatusOK, &accessPage{form: form{Done: doneIn(r)}})
 }
 
-func (p *Pages) showAccess(w http.ResponseWriter, r *http.Request, status int, page *accessPage) {
+func (p *adminPages) showAccess(w http.ResponseWriter, r *http.Request, status int, page *accessPage) error {
 	ctx := r.Context()
 	page.Roles = model.Roles
 	var err error
@@ -39,11 +38,11 @@ func (p *Pages) showAccess(w http.ResponseWriter, r *http.Request, status int, p
 		page.Keys, err = p.Access.Keys(ctx, "")
 	}
 	if err != nil {
-		p.Error(w, r, http.StatusInternalServerError, err)
-		return
+		return err
 	}
-	if page.paginate(r); p.badList(w, r, page.List, page.InvitationList, page.KeyList) {
-		return
+	page.paginate(r)
+	if err := listError(page.List, page.InvitationList, page.KeyList); err != nil {
+		return err
 	}
 	page.Pending = map[string][]string{}
 	for _, u := range page.People {
@@ -51,7 +50,7 @@ func (p *Pages) showAccess(w http.ResponseWriter, r *http.Request, status int, p
 			page.Pending[u.Name] = p.Access.PendingGroups(u.User)
 		}
 	}
-	p.Render(w, r, status, "access", adminPage("Users", page))
+	return p.show(w, r, status, "access", adminPage("Users", page))
 }
 
 // paginate reduces the lists to their pages.
@@ -77,24 +76,22 @@ func (page *accessPage) paginate(r *http.Request) {
 	})
 }
 
-func (p *Pages) invite(w http.ResponseWriter, r *http.Request) {
+func (p *adminPages) invite(w http.ResponseWriter, r *http.Request) error {
 	name, role := r.PostForm.Get("name"), r.PostForm.Get("role")
 	link, err := p.Access.Invite(r.Context(), name, model.Role(role))
-	if err != nil {
-		if p.mistaken(w, r, err) {
-			p.showAccess(w, r, http.StatusUnprocessableEntity, &accessPage{form: wrong("invite", err, map[string]string{"name": clipped(name), "role": role})})
-		}
-		return
+	if mistaken(err) {
+		return p.showAccess(w, r, http.StatusUnprocessableEntity, &accessPage{form: wrong("invite", err, map[string]string{"name": clipped(name), "role": role})})
+	} else if err != nil {
+		return err
 	}
-	p.showAccess(w, r, http.StatusCreated, &accessPage{form: form{Secret: p.Access.Base(r) + link}, For: name})
+	return p.showAccess(w, r, http.StatusCreated, &accessPage{form: form{Secret: p.Access.Base(r) + link}, For: name})
 }
 
-func (p *Pages) withdraw(w http.ResponseWriter, r *http.Request) {
+func (p *adminPages) withdraw(w http.ResponseWriter, r *http.Request) error {
 	if err := p.Access.Withdraw(r.Context(), idOf(r)); err != nil {
-		p.Error(w, r, http.StatusInternalServerError, err)
-		return
+		return err
 	}
-	back(w, r, "/access", "invitation")
+	return back(w, r, "/access", "invitation")
 }
 
 // personPage is one of the people.
@@ -112,23 +109,21 @@ type personPage struct {
 	Pending  []string // groups that wait for the confirmation of the name
 }
 
-func (p *Pages) person(w http.ResponseWriter, r *http.Request) {
-	p.showPerson(w, r, http.StatusOK, form{Done: doneIn(r)})
+func (p *adminPages) person(w http.ResponseWriter, r *http.Request) error {
+	return p.showPerson(w, r, http.StatusOK, form{Done: doneIn(r)})
 }
 
 const shownEntries = 20
 
-func (p *Pages) showPerson(w http.ResponseWriter, r *http.Request, status int, f form) {
+func (p *adminPages) showPerson(w http.ResponseWriter, r *http.Request, status int, f form) error {
 	ctx, name := r.Context(), r.PathValue("name")
-	page := &personPage{form: f, Roles: model.Roles, Me: personOf(r).Name == name}
+	page := &personPage{form: f, Roles: model.Roles, Me: auth.From(r.Context()).Name == name}
 	var err error
 	if page.Account, err = p.Access.DB.Account(ctx, name); err != nil {
-		p.Error(w, r, http.StatusInternalServerError, err)
-		return
+		return err
 	}
 	if page.Account == nil {
-		p.Error(w, r, http.StatusNotFound, auth.ErrNoUser)
-		return
+		return &statusError{http.StatusNotFound, auth.ErrNoUser}
 	}
 	page.Pending = p.Access.PendingGroups(page.User)
 	if page.Active() {
@@ -144,26 +139,15 @@ func (p *Pages) showPerson(w http.ResponseWriter, r *http.Request, status int, f
 		page.Log, err = p.Access.Entries(ctx, model.AuditQuery{Who: name, Most: shownEntries})
 	}
 	if err != nil {
-		p.Error(w, r, http.StatusInternalServerError, err)
-		return
+		return err
 	}
 	page.List = listOn(r, "/access/people/"+url.PathEscape(name), "", "Filter tokens", "tokens")
-	if page.Tokens = pageOfTokens(page.List, page.Tokens); p.badList(w, r, page.List) {
-		return
-	}
-	p.Render(w, r, status, "person", &Page{Title: name, Section: "admin", Tab: "Users", Data: page})
-}
-
-// removeUser also revokes the user's keys, if this server runs jobs.
-func (p *Pages) removeUser(ctx context.Context, name, reason string) error {
-	if p.Services == nil {
-		return p.Access.Remove(ctx, name, reason)
-	}
-	return p.Services.Remote.RemoveUser(ctx, name, reason)
+	page.Tokens = pageOfTokens(page.List, page.Tokens)
+	return p.show(w, r, status, "person", &Page{Title: name, Section: "admin", Tab: "Users", Data: page}, page.List)
 }
 
 // changePerson does what a form of a person's page asks for.
-func (p *Pages) changePerson(w http.ResponseWriter, r *http.Request) {
+func (p *adminPages) changePerson(w http.ResponseWriter, r *http.Request) error {
 	ctx, name, action := r.Context(), r.PathValue("name"), r.PathValue("action")
 	reason := r.PostForm.Get("reason")
 	page := "/access/people/" + url.PathEscape(name)
@@ -172,9 +156,8 @@ func (p *Pages) changePerson(w http.ResponseWriter, r *http.Request) {
 	case "role":
 		err = p.Access.SetRole(ctx, name, model.Role(r.PostForm.Get("role")), reason)
 	case "remove":
-		if err = p.removeUser(ctx, name, reason); err == nil {
-			http.Redirect(w, r, page, http.StatusSeeOther) // which says what is left to do
-			return
+		if err = p.Services.Remote.RemoveUser(ctx, name, reason); err == nil {
+			return redirect(w, r, page) // which says what is left to do
 		}
 	case "restored":
 		err = p.Access.Restore(ctx, name)
@@ -183,18 +166,15 @@ func (p *Pages) changePerson(w http.ResponseWriter, r *http.Request) {
 	case "password":
 		var link string
 		if link, err = p.Access.PasswordLink(ctx, name); err == nil {
-			p.showPerson(w, r, http.StatusCreated, form{Secret: p.Access.Base(r) + link})
-			return
+			return p.showPerson(w, r, http.StatusCreated, form{Secret: p.Access.Base(r) + link})
 		}
 	default:
-		p.Error(w, r, http.StatusNotFound, nil)
-		return
+		return errNoPage
 	}
-	if err != nil {
-		if p.mistaken(w, r, err) {
-			p.showPerson(w, r, http.StatusUnprocessableEntity, wrong(action, err, map[string]string{"reason": clipped(reason)}))
-		}
-		return
+	if mistaken(err) {
+		return p.showPerson(w, r, http.StatusUnprocessableEntity, wrong(action, err, map[string]string{"reason": clipped(reason)}))
+	} else if err != nil {
+		return err
 	}
-	back(w, r, page, action)
+	return back(w, r, page, action)
 }

@@ -10,7 +10,7 @@ import (
 type adminTab struct{ Name, Path string }
 
 // adminTabs returns the Admin pages that this server has and the user may open.
-func (p *Pages) adminTabs(u *model.User) (tabs []adminTab) {
+func (p *renderer) adminTabs(u *model.User) (tabs []adminTab) {
 	if u == nil {
 		return nil
 	}
@@ -19,14 +19,14 @@ func (p *Pages) adminTabs(u *model.User) (tabs []adminTab) {
 			tabs = append(tabs, adminTab{name, path})
 		}
 	}
-	admin, viewer := p.Access != nil && u.Role.May(model.Administrator), u.Role.May(model.Viewer)
+	admin, viewer := p.o.Access != nil && u.Role.May(model.Administrator), u.Role.May(model.Viewer)
 	add(admin, "Users", "/access")
 	add(admin, "Teams", "/access/teams")
 	add(admin, "Tokens", "/access/tokens")
 	add(admin, "Audit log", "/access/log")
-	add(admin && p.Relay != nil, "Enrolled hosts", "/access/callers")
-	add(viewer && p.Services != nil, "Servers", "/servers")
-	add(viewer && p.Notifier != nil, "Notifications", "/notices")
+	add(admin && p.o.Relay != nil, "Enrolled hosts", "/access/callers")
+	add(viewer, "Servers", "/servers")
+	add(viewer && p.o.Notifier != nil, "Notifications", "/notices")
 	return tabs
 }
 

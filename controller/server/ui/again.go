@@ -2,7 +2,6 @@ package ui
 
 import (
 	"context"
-	"errors"
 	"net/http"
 	"net/url"
 	"slices"
@@ -28,11 +27,10 @@ type markedHost struct {
 }
 
 // again shows which hosts a run can be repeated on.
-func (p *Pages) again(w http.ResponseWriter, r *http.Request) {
+func (p *runPages) again(w http.ResponseWriter, r *http.Request) error {
 	report, err := p.report(r.Context(), r.PathValue("run"))
 	if err != nil {
-		p.missing(w, r, err)
-		return
+		return err
 	}
 	page := &againPage{ID: report.ID, Title: runindex.Title(report.Summary)}
 	places := map[string]int{}
@@ -50,47 +48,43 @@ func (p *Pages) again(w http.ResponseWriter, r *http.Request) {
 		}
 	}
 	slices.SortStableFunc(page.Hosts, func(a, b markedHost) int { return worst(b.HostRecap) - worst(a.HostRecap) })
-	p.Render(w, r, http.StatusOK, "again", &Page{Title: "Rerun " + page.Title, Section: "runs", Data: page})
+	return p.show(w, r, http.StatusOK, "again", &Page{Title: "Rerun " + page.Title, Section: "runs", Data: page})
 }
 
 // marked leads from marked hosts to the preview of a run on them, whose address names them.
-func (p *Pages) marked(w http.ResponseWriter, r *http.Request) {
+func (p *runPages) marked(w http.ResponseWriter, r *http.Request) error {
 	report, err := p.report(r.Context(), r.PathValue("run"))
 	if err != nil {
-		p.missing(w, r, err)
-		return
+		return err
 	}
 	var places []int
 	for _, text := range r.PostForm["on"] {
 		i, err := strconv.Atoi(text)
 		if err != nil {
-			p.Error(w, r, http.StatusBadRequest, errors.New("The host selection is invalid. Reload the page and select the hosts again.")) //nolint:staticcheck // shown as it is
-			return
+			return &statusError{http.StatusBadRequest, model.UserError("The host selection is invalid. Reload the page and select the hosts again.")}
 		}
 		places = append(places, i)
 	}
 	which := requests.Marked(places, len(requests.Took(report)))
 	if which == "" {
-		p.Error(w, r, http.StatusUnprocessableEntity, errors.New("Select at least one host.")) //nolint:staticcheck // shown as it is
-		return
+		return model.UserError("Select at least one host.")
 	}
-	http.Redirect(w, r, againURL(report.Summary, which), http.StatusSeeOther)
+	return redirect(w, r, againURL(report.Summary, which))
 }
 
 // againOn leads to the preview of a run on the hosts of a kind.
-func (p *Pages) againOn(w http.ResponseWriter, r *http.Request) {
+func (p *runPages) againOn(w http.ResponseWriter, r *http.Request) error {
 	_, s, err := p.History.Summary(r.Context(), r.PathValue("run"))
 	if err != nil {
-		p.missing(w, r, err)
-		return
+		return err
 	}
-	http.Redirect(w, r, againURL(s, requests.Which(r.PathValue("which"))), http.StatusSeeOther)
+	return redirect(w, r, againURL(s, requests.Which(r.PathValue("which"))))
 }
 
 // againURL is the address of the preview of a run on some hosts of another.
 func againURL(s *record.Summary, which requests.Which) string {
 	project, job, _ := strings.Cut(s.Job, "/")
-	return "/jobs/" + url.PathEscape(project) + "/" + url.PathEscape(job) + "?" + url.Values{"again": {s.ID}, "on": {string(which)}}.Encode()
+	return jobURL(project, job) + "?" + url.Values{"again": {s.ID}, "on": {string(which)}}.Encode()
 }
 
 // expected is what a run would probably change, as its last check found.
@@ -104,7 +98,7 @@ type expected struct {
 
 // expect finds what the last check of a job found on some hosts; nil hosts are all. It is
 // nil where there was no check, or the last one had other launch options.
-func (p *Pages) expect(ctx context.Context, job string, hosts []string, variant record.Variant) (*expected, error) {
+func (p *jobPages) expect(ctx context.Context, job string, hosts []string, variant record.Variant) (*expected, error) {
 	checks, err := p.History.Index.Runs(ctx, model.RunQuery{Job: job, Check: "yes", NoUndo: true, Limit: 1})
 	if err != nil || len(checks) == 0 || checks[0].Finished.IsZero() {
 		return nil, err

@@ -24,11 +24,11 @@ type askPage struct {
 // Selection returns the matching hosts for a run. As a limit, a name could match a group or other hosts.
 func (page *askPage) Selection() *selection { return &selection{Hosts: page.Matching} }
 
-func (p *Pages) askForm(w http.ResponseWriter, r *http.Request) {
-	p.showAsk(w, r, http.StatusOK, &askPage{Job: r.URL.Query().Get("job"), Question: r.URL.Query().Get("question")})
+func (p *jobPages) askForm(w http.ResponseWriter, r *http.Request) error {
+	return p.showAsk(w, r, http.StatusOK, &askPage{Job: r.URL.Query().Get("job"), Question: r.URL.Query().Get("question")})
 }
 
-func (p *Pages) showAsk(w http.ResponseWriter, r *http.Request, status int, page *askPage) {
+func (p *jobPages) showAsk(w http.ResponseWriter, r *http.Request, status int, page *askPage) error {
 	for _, project := range p.Services.Projects.Visible(r.Context()) {
 		for _, j := range project.Jobs {
 			page.HasJobs = true
@@ -38,21 +38,19 @@ func (p *Pages) showAsk(w http.ResponseWriter, r *http.Request, status int, page
 		}
 	}
 	page.Forms = ask.Forms
-	p.Render(w, r, status, "ask", &Page{Title: "Query hosts", Section: "hosts", Data: page})
+	return p.show(w, r, status, "ask", &Page{Title: "Query hosts", Section: "hosts", Data: page})
 }
 
-func (p *Pages) askHosts(w http.ResponseWriter, r *http.Request) {
+func (p *jobPages) askHosts(w http.ResponseWriter, r *http.Request) error {
 	page := &askPage{Job: r.PostForm.Get("job"), Question: strings.TrimSpace(r.PostForm.Get("question"))}
 	project, name, _ := strings.Cut(page.Job, "/")
 	result, err := p.Services.Remote.AskHosts(r.Context(), project, name, page.Question)
 	if errors.As(err, new(model.UserError)) || errors.As(err, new(model.NotFoundError)) {
 		page.Mistake = err.Error()
-		p.showAsk(w, r, http.StatusUnprocessableEntity, page)
-		return
+		return p.showAsk(w, r, http.StatusUnprocessableEntity, page)
 	}
 	if err != nil {
-		p.requestError(w, r, err)
-		return
+		return err
 	}
 	page.Result = result
 	for _, g := range result.Answers {
@@ -60,5 +58,5 @@ func (p *Pages) askHosts(w http.ResponseWriter, r *http.Request) {
 			page.Matching = append(page.Matching, g.Hosts...)
 		}
 	}
-	p.showAsk(w, r, http.StatusOK, page)
+	return p.showAsk(w, r, http.StatusOK, page)
 }

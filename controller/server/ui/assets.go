@@ -46,7 +46,7 @@ func readAssets() (map[string][]byte, error) {
 }
 
 // loadAssets fills p.static and returns the path of each asset by name.
-func (p *Pages) loadAssets() (map[string]string, error) {
+func (p *renderer) loadAssets() (map[string]string, error) {
 	assets, err := readAssets()
 	paths := map[string]string{}
 	for name, body := range assets {
@@ -58,10 +58,10 @@ func (p *Pages) loadAssets() (map[string]string, error) {
 	return paths, err
 }
 
-func (p *Pages) asset(w http.ResponseWriter, r *http.Request) {
+func (p *renderer) asset(w http.ResponseWriter, r *http.Request) {
 	a, ok := p.static[r.URL.Path]
 	caching := "public, max-age=31536000, immutable" // the address has the content's digest
-	if !ok && p.History.Archive() != nil {           // during an upgrade, a server of another release may have made the page
+	if !ok && p.o.History.Archive() != nil {         // during an upgrade, a server of another release may have made the page
 		a, ok = p.static[path.Base(r.URL.Path)]
 		caching = "no-store"
 	}

@@ -2,13 +2,10 @@ package ui
 
 import (
 	"context"
-	"net/http"
 	"slices"
 	"sync"
 
 	"volant/controller/record"
-	"volant/controller/server/auth"
-	"volant/controller/server/model"
 )
 
 // keptReports is how many reports of ended runs wait in memory for the next reader, as long
@@ -25,7 +22,7 @@ type reportCache struct {
 }
 
 // report reads the record of a run that has ended.
-func (p *Pages) report(ctx context.Context, id string) (*record.Report, error) {
+func (p *views) report(ctx context.Context, id string) (*record.Report, error) {
 	dir, s, err := p.History.Summary(ctx, id)
 	if err != nil {
 		return nil, err
@@ -97,5 +94,3 @@ func (c *mainCache) put(key mainKey, body []byte) {
 	c.list = append([]keptMain{{key, body}}, c.list...)
 	c.list = c.list[:min(keptMains, len(c.list))]
 }
-
-func personOf(r *http.Request) *model.User { return auth.From(r.Context()) }

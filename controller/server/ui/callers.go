@@ -30,24 +30,17 @@ type callerLine struct {
 	Since time.Time // connected since; zero: it is away
 }
 
-func (p *Pages) registerCallers(mux *http.ServeMux) {
-	mux.HandleFunc("GET /access/callers", func(w http.ResponseWriter, r *http.Request) {
-		p.showCallers(w, r, http.StatusOK, &callersPage{form: form{Done: doneIn(r)}})
-	})
-	mux.HandleFunc("POST /access/callers", p.enroll)
-	mux.HandleFunc("POST /access/enrollments/{id}/revoke", p.revokeEnrollment)
-	mux.HandleFunc("POST /access/callers/{host}/remove", p.removeCaller)
-	mux.HandleFunc("POST /access/callers/{host}/project", p.assignCaller)
+func (p *adminPages) callers(w http.ResponseWriter, r *http.Request) error {
+	return p.showCallers(w, r, http.StatusOK, &callersPage{form: form{Done: doneIn(r)}})
 }
 
-func (p *Pages) showCallers(w http.ResponseWriter, r *http.Request, status int, page *callersPage) {
+func (p *adminPages) showCallers(w http.ResponseWriter, r *http.Request, status int, page *callersPage) error {
 	list, err := p.Relay.Hosts.List(r.Context())
 	if err == nil {
 		page.Links, err = p.Access.DB.Enrollments(r.Context(), time.Now())
 	}
 	if err != nil {
-		p.Error(w, r, http.StatusInternalServerError, err)
-		return
+		return err
 	}
 	page.Projects = p.Access.ReportProjects(r.Context())
 	for _, h := range list {
@@ -57,9 +50,8 @@ func (p *Pages) showCallers(w http.ResponseWriter, r *http.Request, status int, 
 		}
 		page.Hosts = append(page.Hosts, callerLine{h, since})
 	}
-	if page.paginate(r); !p.badList(w, r, page.List, page.LinkList) {
-		p.Render(w, r, status, "callers", adminPage("Enrolled hosts", page))
-	}
+	page.paginate(r)
+	return p.show(w, r, status, "callers", adminPage("Enrolled hosts", page), page.List, page.LinkList)
 }
 
 // paginate reduces the lists to their pages.
@@ -87,7 +79,7 @@ func (page *callersPage) paginate(r *http.Request) {
 }
 
 // enroll creates the command that installs the agent on hosts.
-func (p *Pages) enroll(w http.ResponseWriter, r *http.Request) {
+func (p *adminPages) enroll(w http.ResponseWriter, r *http.Request) error {
 	values := map[string]string{"hosts": r.PostForm.Get("hosts"), "days": r.PostForm.Get("days"), "groups": r.PostForm.Get("groups"), "project": r.PostForm.Get("project")}
 	hosts, hostsErr := strconv.Atoi(values["hosts"])
 	days, daysErr := strconv.ParseInt(values["days"], 10, 32)
@@ -99,40 +91,37 @@ func (p *Pages) enroll(w http.ResponseWriter, r *http.Request) {
 	if hostsErr == nil && daysErr == nil {
 		command, err = p.Relay.Enroll(r.Context(), e)
 	}
-	if err == nil {
-		p.showCallers(w, r, http.StatusCreated, &callersPage{form: form{Secret: command}, Until: e.Expires})
-	} else if p.mistaken(w, r, err) {
-		p.showCallers(w, r, http.StatusUnprocessableEntity, &callersPage{form: wrong("enrol", err, values)})
+	if mistaken(err) {
+		return p.showCallers(w, r, http.StatusUnprocessableEntity, &callersPage{form: wrong("enrol", err, values)})
+	} else if err != nil {
+		return err
 	}
+	return p.showCallers(w, r, http.StatusCreated, &callersPage{form: form{Secret: command}, Until: e.Expires})
 }
 
-func (p *Pages) revokeEnrollment(w http.ResponseWriter, r *http.Request) {
-	if err := p.Relay.Hosts.Revoke(r.Context(), idOf(r)); err == nil {
-		back(w, r, "/access/callers", "enrollment")
-	} else if p.mistaken(w, r, err) {
-		p.Error(w, r, http.StatusNotFound, err)
+func (p *adminPages) revokeEnrollment(w http.ResponseWriter, r *http.Request) error {
+	if err := p.Relay.Hosts.Revoke(r.Context(), idOf(r)); err != nil {
+		return notFoundIfMistaken(err)
 	}
+	return back(w, r, "/access/callers", "enrollment")
 }
 
-func (p *Pages) assignCaller(w http.ResponseWriter, r *http.Request) {
-	err := error(auth.InputError("The form lacks the field project. Nothing was changed."))
-	if r.PostForm.Has("project") {
-		err = p.Relay.Hosts.Assign(r.Context(), r.PathValue("host"), r.PostForm.Get("project"))
+func (p *adminPages) assignCaller(w http.ResponseWriter, r *http.Request) error {
+	if !r.PostForm.Has("project") {
+		return model.UserError("The form lacks the field project. Nothing was changed.")
 	}
-	switch {
-	case err == nil:
-		back(w, r, "/access/callers", "assigned")
-	case errors.Is(err, relay.ErrNoHost):
-		p.Error(w, r, http.StatusNotFound, err)
-	case p.mistaken(w, r, err):
-		p.Error(w, r, http.StatusUnprocessableEntity, err)
+	err := p.Relay.Hosts.Assign(r.Context(), r.PathValue("host"), r.PostForm.Get("project"))
+	if errors.Is(err, relay.ErrNoHost) {
+		return model.NotFoundError(err.Error())
+	} else if err != nil {
+		return err
 	}
+	return back(w, r, "/access/callers", "assigned")
 }
 
-func (p *Pages) removeCaller(w http.ResponseWriter, r *http.Request) {
+func (p *adminPages) removeCaller(w http.ResponseWriter, r *http.Request) error {
 	if err := p.Relay.Remove(r.Context(), p.Access, r.PathValue("host")); err != nil {
-		p.Error(w, r, http.StatusInternalServerError, err)
-		return
+		return err
 	}
-	back(w, r, "/access/callers", "host")
+	return back(w, r, "/access/callers", "host")
 }

@@ -92,7 +92,7 @@ type changesTab struct {
 	WhyNot  string // this server cannot undo the run
 }
 
-func (p *Pages) runChanges(w http.ResponseWriter, r *http.Request) {
+func (p *runPages) runChanges(w http.ResponseWriter, r *http.Request) error {
 	var page *Page
 	ctx, id, tab := r.Context(), r.PathValue("run"), &changesTab{List: newList(r, "", "Filter by task or name")}
 	err := p.viewRun(r, "runchanges", false, func(p *Page, head *runHead, _ *record.Report) { page, tab.runHead = p, head })
@@ -100,22 +100,17 @@ func (p *Pages) runChanges(w http.ResponseWriter, r *http.Request) {
 		tab.Changes, err = p.History.ChangesOf(ctx, id)
 	}
 	if err != nil {
-		p.missing(w, r, err)
-		return
+		return err
 	}
-	if p.Services != nil {
-		if _, err := p.Services.Requests.Undoable(ctx, id); errors.As(err, new(model.UserError)) {
-			tab.WhyNot = err.Error()
-		}
+	if _, err := p.Services.Requests.Undoable(ctx, id); errors.As(err, new(model.UserError)) {
+		tab.WhyNot = err.Error()
 	}
 	reversal := tab.List.choose("reversal", "Reversal", "", "All changes", "exact", "Reversible", "counter-action", "By counter-action", "none", "Not reversible")
 	groups := slices.DeleteFunc(slices.Clone(tab.Changes.On(strings.TrimSpace(tab.List.filter("host")))), func(g *runindex.ChangeGroup) bool {
 		return reversal != "" && string(g.Reversal) != reversal
 	})
-	if tab.Groups = pageOf(tab.List, groups, changeText); !p.badList(w, r, tab.List) {
-		page.Data = tab
-		p.Render(w, r, http.StatusOK, "runchanges", page)
-	}
+	tab.Groups, page.Data = pageOf(tab.List, groups, changeText), tab
+	return p.show(w, r, http.StatusOK, "runchanges", page, tab.List)
 }
 
 // undoResults is the part of a run's summary about its undo items.
@@ -154,7 +149,7 @@ func resultOrder(g *runindex.ChangeGroup) int {
 }
 
 // laterReversals returns what later runs report about a run, without previews, and its open undo requests.
-func (p *Pages) laterReversals(ctx context.Context, id string, q *model.Request) (list []model.Reversal, open []*model.Request) {
+func (p *runPages) laterReversals(ctx context.Context, id string, q *model.Request) (list []model.Reversal, open []*model.Request) {
 	list, _ = p.History.Index.ReversalsOf(ctx, id) // a run is also shown without the database
 	if q != nil {
 		open, _ = p.History.Index.OpenRequestsOfJob(ctx, q.Project, q.Job)

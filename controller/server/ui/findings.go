@@ -1,7 +1,6 @@
 package ui
 
 import (
-	"errors"
 	"net/http"
 	"strconv"
 	"strings"
@@ -11,7 +10,7 @@ import (
 )
 
 // mark notes that the reader looks after a finding, or silences it.
-func (p *Pages) mark(w http.ResponseWriter, r *http.Request) {
+func (p *fleetPages) mark(w http.ResponseWriter, r *http.Request) error {
 	m := &model.Mark{
 		Reason: strings.TrimSpace(r.PostForm.Get("reason")),
 		Key:    model.FindingKey{State: model.HostStatus(r.PostForm.Get("state")), Job: r.PostForm.Get("job"), Task: r.PostForm.Get("task")},
@@ -19,30 +18,24 @@ func (p *Pages) mark(w http.ResponseWriter, r *http.Request) {
 	if r.PostForm.Get("what") == "silence" {
 		day, err := time.ParseInLocation(time.DateOnly, r.PostForm.Get("until"), time.Local)
 		if err != nil {
-			p.Error(w, r, http.StatusUnprocessableEntity, errors.New("Choose the last day of the silence.")) //nolint:staticcheck // shown as it is
-			return
+			return model.UserError("Choose the last day of the silence.")
 		}
 		m.Until = day.AddDate(0, 0, 1) // the day counts
 	}
-	err := p.History.Mark(r.Context(), m)
-	if err != nil {
-		p.requestError(w, r, err)
-		return
+	if err := p.History.Mark(r.Context(), m); err != nil {
+		return err
 	}
-	http.Redirect(w, r, "/", http.StatusSeeOther)
+	return redirect(w, r, "/")
 }
 
 // unmark takes a mark back.
-func (p *Pages) unmark(w http.ResponseWriter, r *http.Request) {
+func (p *fleetPages) unmark(w http.ResponseWriter, r *http.Request) error {
 	id, err := strconv.ParseInt(r.PathValue("mark"), 10, 64)
 	if err != nil {
-		p.Error(w, r, http.StatusNotFound, nil)
-		return
+		return errNoPage
 	}
-	_, err = p.History.Unmark(r.Context(), id)
-	if err != nil {
-		p.requestError(w, r, err)
-		return
+	if _, err := p.History.Unmark(r.Context(), id); err != nil {
+		return err
 	}
-	http.Redirect(w, r, "/", http.StatusSeeOther)
+	return redirect(w, r, "/")
 }

@@ -42,7 +42,7 @@ type tile struct {
 
 type fleetFinding struct {
 	*runindex.Finding
-	Remediate string // see Pages.remediation
+	Remediate string // see fleetPages.remediation
 	Notes     []remediationNote
 	Anchor    string // identifies it across live updates, also if its diff changes
 }
@@ -76,20 +76,18 @@ type goingRun struct {
 	Counts         record.Counts
 }
 
-func (p *Pages) fleet(w http.ResponseWriter, r *http.Request) {
+func (p *fleetPages) fleet(w http.ResponseWriter, r *http.Request) error {
 	ctx := r.Context()
 	version, _ := p.History.Changes.Value()
 	query := r.URL.Query()
 	group := query.Get("group")
 	period, err := runindex.PeriodNamed(query.Get("period"))
 	if err != nil {
-		p.Error(w, r, http.StatusBadRequest, err)
-		return
+		return &statusError{http.StatusBadRequest, err}
 	}
 	f, err := p.History.Fleet(ctx, group)
 	if err != nil {
-		p.Error(w, r, http.StatusInternalServerError, err)
-		return
+		return err
 	}
 	page := &fleetPage{Fleet: f, Group: group, Tiles: tiles(f), Grid: newGrid(f.Columns), Running: p.running(ctx)}
 	seen := map[string]int{}
@@ -116,21 +114,20 @@ func (p *Pages) fleet(w http.ResponseWriter, r *http.Request) {
 	for i, f := range page.Shown {
 		page.Shown[i].Notes = page.Automatic.Of(f.Finding)
 	}
-	if err == nil && p.Services != nil {
+	if err == nil {
 		page.ForMe, err = p.Services.Reviews.AwaitingUser(ctx)
 	}
-	if err == nil && p.Services != nil {
+	if err == nil {
 		page.Pipelines, err = p.Services.Rollouts.Pipelines(ctx, model.PipelineQuery{Open: true, Limit: shownFleetJobs})
 	}
-	if err == nil && p.Services != nil {
+	if err == nil {
 		page.Failures, err = p.Services.Projects.Failures(ctx)
 	}
 	if err != nil {
-		p.Error(w, r, http.StatusInternalServerError, err)
-		return
+		return err
 	}
 	page.may = model.PermissionsFrom(ctx)
-	p.Render(w, r, http.StatusOK, "fleet", &Page{Title: "Fleet", Section: "fleet", Live: "/live", Version: version, Data: page})
+	return p.show(w, r, http.StatusOK, "fleet", &Page{Title: "Fleet", Section: "fleet", Live: "/live", Version: version, Data: page})
 }
 
 // tiles returns the four main statuses, and the others if some host has them.
@@ -147,7 +144,7 @@ func tiles(f *runindex.Fleet) (out []tile) {
 }
 
 // addHistory adds the chart and the jobs with their recent runs.
-func (p *Pages) addHistory(ctx context.Context, page *fleetPage, period runindex.Period) error {
+func (p *fleetPages) addHistory(ctx context.Context, page *fleetPage, period runindex.Period) error {
 	trend, err := p.History.Trend(ctx, page.Group, period, time.Now())
 	if err != nil {
 		return err
@@ -166,7 +163,7 @@ func (p *Pages) addHistory(ctx context.Context, page *fleetPage, period runindex
 }
 
 // running are the runs that go on.
-func (p *Pages) running(ctx context.Context) []*goingRun {
+func (p *fleetPages) running(ctx context.Context) []*goingRun {
 	var out []*goingRun
 	for _, run := range p.Live.Visible(ctx) {
 		run.View(func(r *record.Report, _ uint64) { out = append(out, goingOf(r)) })

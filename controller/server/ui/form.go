@@ -22,7 +22,7 @@ var hostForms = []string{"POST /runs/{run}/again", "POST /jobs", "POST /jobs/{pr
 
 // withForm fills r.PostForm before the handler of mux runs. A body that is too long or
 // malformed reaches no handler, so none can take it for an empty form.
-func (p *Pages) withForm(mux *http.ServeMux) http.Handler {
+func (p *renderer) withForm(mux *http.ServeMux) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if r.Method == http.MethodGet || r.Method == http.MethodHead || strings.HasPrefix(r.URL.Path, "/hooks/") { // webhooks are not forms
 			mux.ServeHTTP(w, r)

@@ -253,3 +253,8 @@ func dict(pairs ...any) map[string]any {
 	}
 	return out
 }
+
+// jobURL is the address of a job's page.
+func jobURL(project, job string) string {
+	return "/jobs/" + url.PathEscape(project) + "/" + url.PathEscape(job)
+}

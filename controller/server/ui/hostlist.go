@@ -14,7 +14,6 @@ import (
 type hostsPage struct {
 	List  *List
 	Hosts []*runindex.HostLine
-	Ask   bool // the server has jobs, through which hosts can be queried
 	// Jobs are the first that the reader may run, as PROJECT/JOB. MoreJobs is set if there are others.
 	Jobs     []string
 	MoreJobs bool
@@ -36,14 +35,14 @@ func hostsQuery(l *List, groups []string) runindex.HostQuery {
 	return q
 }
 
-func (p *Pages) hosts(w http.ResponseWriter, r *http.Request) {
+func (p *fleetPages) hosts(w http.ResponseWriter, r *http.Request) error {
 	ctx := r.Context()
 	version, _ := p.History.Changes.Value()
 	groups, groupsErr := p.History.Index.GroupNames(ctx)
 	l := newList(r, "", "Filter by name")
 	q := hostsQuery(l, groups)
-	if p.badList(w, r, l) {
-		return
+	if err := listError(l); err != nil {
+		return err
 	}
 	l.Size = hostsPerPage
 	q.Offset, q.Limit = l.Offset(), l.Size
@@ -53,18 +52,15 @@ func (p *Pages) hosts(w http.ResponseWriter, r *http.Request) {
 		hosts, _, err = p.History.Hosts(ctx, q)
 	}
 	if err = errors.Join(err, groupsErr); err != nil {
-		p.Error(w, r, http.StatusInternalServerError, err)
-		return
+		return err
 	}
-	page := &hostsPage{List: l, Hosts: hosts, Ask: p.Services != nil, Filter: url.Values{"text": {q.Text}, "state": {string(q.State)}, "group": {q.Group}}.Encode()}
-	if p.Services != nil {
-		page.Jobs, page.MoreJobs = p.runnableJobs(ctx)
-	}
-	p.Render(w, r, http.StatusOK, "hosts", &Page{Title: "Hosts", Section: "hosts", Live: "/live", Version: version, Data: page})
+	page := &hostsPage{List: l, Hosts: hosts, Filter: url.Values{"text": {q.Text}, "state": {string(q.State)}, "group": {q.Group}}.Encode()}
+	page.Jobs, page.MoreJobs = p.runnableJobs(ctx)
+	return p.show(w, r, http.StatusOK, "hosts", &Page{Title: "Hosts", Section: "hosts", Live: "/live", Version: version, Data: page})
 }
 
 // runnableJobs returns up to maxOptions jobs that the caller may run, and whether there are more.
-func (p *Pages) runnableJobs(ctx context.Context) (names []string, more bool) {
+func (p *fleetPages) runnableJobs(ctx context.Context) (names []string, more bool) {
 	may := model.PermissionsFrom(ctx)
 	for _, project := range p.Services.Projects.Visible(ctx) {
 		for _, j := range project.Jobs {

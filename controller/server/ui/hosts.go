@@ -30,7 +30,7 @@ type hostPage struct {
 type factRow struct{ Name, Value string }
 
 // hostRuns returns a host's last runs, the latest first. Frequent checks do not displace the others.
-func (p *Pages) hostRuns(ctx context.Context, host string) ([]*model.Run, error) {
+func (p *fleetPages) hostRuns(ctx context.Context, host string) ([]*model.Run, error) {
 	const shown = 15
 	last, err := p.History.Index.Runs(ctx, model.RunQuery{Host: host, Limit: shown})
 	if err != nil || len(last) < shown {
@@ -40,22 +40,19 @@ func (p *Pages) hostRuns(ctx context.Context, host string) ([]*model.Run, error)
 	return append(last, earlier...), err
 }
 
-func (p *Pages) host(w http.ResponseWriter, r *http.Request) {
+func (p *fleetPages) host(w http.ResponseWriter, r *http.Request) error {
 	name := hostOf(r.PathValue("host"))
 	version, _ := p.History.Changes.Value()
 	h, err := p.History.Host(r.Context(), name)
 	if err != nil {
-		p.Error(w, r, http.StatusInternalServerError, err)
-		return
+		return err
 	}
 	if h == nil {
-		p.Error(w, r, http.StatusNotFound, fmt.Errorf("No run or inventory includes a host named %q.", name)) //nolint:staticcheck // shown as it is
-		return
+		return model.NotFoundError(fmt.Sprintf("No run or inventory includes a host named %q.", name))
 	}
 	page := &hostPage{Host: h, Remediate: p.hostRemediations(r.Context(), h)}
 	if page.Timeline, err = p.timelineOf(r, name); err != nil {
-		p.requestError(w, r, err)
-		return
+		return err
 	}
 	if page.Runs, err = p.hostRuns(r.Context(), name); err == nil {
 		page.Holds, err = p.holds(r.Context(), "", "", name, hostURL(name))
@@ -70,15 +67,14 @@ func (p *Pages) host(w http.ResponseWriter, r *http.Request) {
 		page.Watching, err = p.hostWatching(r.Context(), h)
 	}
 	if err != nil {
-		p.Error(w, r, http.StatusInternalServerError, err)
-		return
+		return err
 	}
 	if h.Facts != nil {
 		page.FactRows = factRows("", h.Facts, 0)
 		slices.SortFunc(page.FactRows, func(a, b factRow) int { return strings.Compare(a.Name, b.Name) })
 		page.FactCount, page.FactRows = len(page.FactRows), page.FactRows[:min(len(page.FactRows), maxFactRows)]
 	}
-	p.Render(w, r, http.StatusOK, "host", &Page{Title: name, Section: "hosts", Live: "/live", Version: version, Data: page})
+	return p.show(w, r, http.StatusOK, "host", &Page{Title: name, Section: "hosts", Live: "/live", Version: version, Data: page})
 }
 
 const (

@@ -25,7 +25,7 @@ const (
 	shownGroups       = 30
 )
 
-func (p *Pages) inventoryView(r *http.Request) (*inventoryView, error) {
+func (p *jobPages) inventoryView(r *http.Request) (*inventoryView, error) {
 	inventory, err := p.Services.Remote.Inventory(r.Context(), r.PathValue("project"), r.PathValue("job"))
 	v := &inventoryView{Inventory: inventory, List: newList(r, "hosts.", "Filter by host or group"), Sizes: inventory.Groups()}
 	names := slices.SortedFunc(maps.Keys(v.Sizes), runindex.CompareNames)

@@ -11,7 +11,6 @@ import (
 	"strings"
 	"time"
 
-	"volant/controller/server/auth"
 	"volant/controller/server/jobs"
 	"volant/controller/server/model"
 	"volant/controller/server/projects"
@@ -81,28 +80,25 @@ func (j *listedJob) status() string {
 
 const projectsPerPage = 20
 
-func (p *Pages) jobs(w http.ResponseWriter, r *http.Request) {
+func (p *jobPages) jobs(w http.ResponseWriter, r *http.Request) error {
 	ctx := r.Context()
 	version, _ := p.History.Changes.Value()
 	page := &jobsPage{Settings: filepath.Join(p.Services.Dir, settings.Name), Shared: p.Services.DB.Shared()}
 	if page.SeesAll = model.PermissionsFrom(ctx).SeesAll(); page.SeesAll {
 		page.Trust = p.Services.Projects.Trust()
 	}
-	if who := auth.From(ctx); who != nil {
-		page.Admin = who.Role.May(model.Administrator)
-	}
+	page.Admin = isAdmin(ctx)
 	visible := p.Services.Projects.Visible(ctx)
 	page.List, page.QueueList, page.ProjectList = newList(r, "", "Filter jobs"), newList(r, "queue.", "Filter the queue"), newList(r, "projects.", "Filter projects")
 	var err error
 	page.Paused, err = p.Services.DB.Pause(ctx)
 	if err = errors.Join(err, p.listJobs(ctx, page, visible), p.listQueue(ctx, page), p.listProjects(ctx, page, visible)); err != nil {
-		p.Error(w, r, http.StatusInternalServerError, err)
-	} else if !p.badList(w, r, page.List, page.QueueList, page.ProjectList) {
-		p.Render(w, r, http.StatusOK, "jobs", &Page{Title: "Jobs", Section: "jobs", Live: "/live", Version: version, Data: page})
+		return err
 	}
+	return p.show(w, r, http.StatusOK, "jobs", &Page{Title: "Jobs", Section: "jobs", Live: "/live", Version: version, Data: page}, page.List, page.QueueList, page.ProjectList)
 }
 
-func (p *Pages) listJobs(ctx context.Context, page *jobsPage, visible []*projects.Project) error {
+func (p *jobPages) listJobs(ctx context.Context, page *jobsPage, visible []*projects.Project) error {
 	last, lastErr := p.History.Index.LatestRuns(ctx)
 	next, nextErr := p.Scheduler.NextTimes(ctx)
 	pipelines, pipelinesErr := p.Services.DB.LatestPipelines(ctx)
@@ -151,7 +147,7 @@ func (p *Pages) listJobs(ctx context.Context, page *jobsPage, visible []*project
 	return errors.Join(lastErr, nextErr, pipelinesErr, err)
 }
 
-func (p *Pages) listQueue(ctx context.Context, page *jobsPage) error {
+func (p *jobPages) listQueue(ctx context.Context, page *jobsPage) error {
 	open, err := p.Services.DB.OpenRequests(ctx)
 	l := page.QueueList
 	page.AllQueued, l.Size, l.Anchor = len(open), 10, "queue"
@@ -166,7 +162,7 @@ func (p *Pages) listQueue(ctx context.Context, page *jobsPage) error {
 	return err
 }
 
-func (p *Pages) listProjects(ctx context.Context, page *jobsPage, visible []*projects.Project) error {
+func (p *jobPages) listProjects(ctx context.Context, page *jobsPage, visible []*projects.Project) error {
 	failures, err := p.Services.Projects.Failures(ctx)
 	var lines []*projectLine
 	for _, project := range visible {
@@ -180,7 +176,7 @@ func (p *Pages) listProjects(ctx context.Context, page *jobsPage, visible []*pro
 	name := func(l *projectLine) string { return l.Name }
 	page.Projects = pageOf(page.ProjectList, lines, name, byText("name", name), byNumber("-jobs", func(l *projectLine) int { return len(l.Jobs) }))
 	for _, line := range page.Projects {
-		line.Head = p.commitOf(ctx, line.Name, line.Commit)
+		line.Head = commitOf(ctx, p.Services.Projects, line.Name, line.Commit)
 		line.MaySync = p.Services.Settings.Current().Projects[line.Name].Git != "" && model.PermissionsFrom(ctx).May(model.RightRun, line.Name, "")
 	}
 	return err

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"net/http"
-	"net/url"
 	"slices"
 	"strings"
 
@@ -16,38 +15,6 @@ import (
 	"volant/controller/server/runspec"
 	"volant/controller/server/scheduler"
 )
-
-func (p *Pages) registerJobs(mux *http.ServeMux) {
-	mux.HandleFunc("GET /ask", p.askForm)
-	mux.HandleFunc("POST /ask", p.askHosts)
-	mux.HandleFunc("GET /jobs", p.jobs)
-	mux.HandleFunc("POST /jobs", p.previewSelection)
-	mux.HandleFunc("POST /jobs/{project}/{job}/hosts", p.submitSelection)
-	mux.HandleFunc("GET /requests", p.requests)
-	mux.HandleFunc("GET /pipelines", p.pipelines)
-	mux.HandleFunc("GET /pipelines/{request}", p.pipeline)
-	mux.HandleFunc("POST /pipelines/{request}/{action}", p.actOnPipeline)
-	mux.HandleFunc("GET /runs/{run}/again", p.again)
-	mux.HandleFunc("POST /runs/{run}/again", p.marked)
-	mux.HandleFunc("GET /runs/{run}/again/{which}", p.againOn)
-	mux.HandleFunc("GET /runs/{run}/undo", p.undoForm)
-	mux.HandleFunc("POST /runs/{run}/undo", p.undo)
-	mux.HandleFunc("POST /jobs/holds/{hold}/release", p.release)
-	mux.HandleFunc("GET /jobs/{project}/{job}", p.job)
-	mux.HandleFunc("POST /jobs/{project}/{job}", p.submit)
-	mux.HandleFunc("GET /jobs/{project}/{job}/remediate", p.remediate)
-	mux.HandleFunc("POST /jobs/{project}/{job}/schedules/{schedule}/pause", p.pauseSchedule)
-	mux.HandleFunc("POST /jobs/{project}/{job}/schedules/{schedule}/resume", p.resumeSchedule)
-	mux.HandleFunc("POST /jobs/{project}/{job}/remediation/resume", p.resumeRemediation)
-	mux.HandleFunc("POST /jobs/{project}", p.syncProject)
-	mux.HandleFunc("GET /servers", p.servers)
-	mux.HandleFunc("POST /servers/{server}/drain", p.drain(true))
-	mux.HandleFunc("POST /servers/{server}/undrain", p.drain(false))
-	mux.HandleFunc("POST /pause", p.pause)
-	mux.HandleFunc("POST /hooks/{project}", p.webhook)
-	mux.HandleFunc("GET /requests/{request}", p.request)
-	mux.HandleFunc("POST /requests/{request}/{action}", p.decide)
-}
 
 // jobPage is a job before it is started: what it would do where.
 type jobPage struct {
@@ -95,24 +62,21 @@ type jobPage struct {
 	Inventory *inventoryView // nil if the hosts of the run are given
 }
 
-func (p *Pages) job(w http.ResponseWriter, r *http.Request) {
+func (p *jobPages) job(w http.ResponseWriter, r *http.Request) error {
 	q := r.URL.Query()
-	page := &jobPage{Limit: p.limitOf(r), Again: q.Get("again"), On: requests.Which(q.Get("on"))}
-	if page.Limit != "" || page.Again != "" { // it is about certain hosts
-		p.showJob(w, r, http.StatusOK, page)
-		return
-	}
-	inventory, err := p.inventoryView(r)
-	if err != nil {
-		p.requestError(w, r, err)
-	} else if !p.badList(w, r, inventory.List) {
+	page := &jobPage{Limit: strings.Join(p.wantedHosts(r), ","), Again: q.Get("again"), On: requests.Which(q.Get("on"))}
+	if page.Limit == "" && page.Again == "" { // otherwise it is about certain hosts
+		inventory, err := p.inventoryView(r)
+		if err = cmp.Or(err, listError(inventory.List)); err != nil {
+			return err
+		}
 		page.Inventory = inventory
-		p.showJob(w, r, http.StatusOK, page)
 	}
+	return p.showJob(w, r, http.StatusOK, page)
 }
 
 // repeats fills in what a run that is asked for once more has from the one before.
-func (p *Pages) repeats(ctx context.Context, page *jobPage) error {
+func (p *jobPages) repeats(ctx context.Context, page *jobPage) error {
 	if page.Again == "" {
 		return nil
 	}
@@ -131,7 +95,7 @@ func (p *Pages) repeats(ctx context.Context, page *jobPage) error {
 }
 
 // rerunOptions returns the options of the run that a page repeats, which must be a run of its job.
-func (p *Pages) rerunOptions(ctx context.Context, project, job string, page *jobPage) (model.Options, error) {
+func (p *jobPages) rerunOptions(ctx context.Context, project, job string, page *jobPage) (model.Options, error) {
 	before, o, err := p.Services.Requests.Rerun(ctx, page.Again, page.On, nil)
 	if err == nil && (before.Project != project || before.Job != job) {
 		err = model.UserError("That run belongs to another job.")
@@ -141,19 +105,17 @@ func (p *Pages) rerunOptions(ctx context.Context, project, job string, page *job
 	return o, err
 }
 
-func (p *Pages) showJob(w http.ResponseWriter, r *http.Request, status int, page *jobPage) {
+func (p *jobPages) showJob(w http.ResponseWriter, r *http.Request, status int, page *jobPage) error {
 	project, name := r.PathValue("project"), r.PathValue("job")
 	var err error
 	if page.Job, err = p.Services.Projects.VisibleJob(r.Context(), project, name); err != nil {
-		p.requestError(w, r, err)
-		return
+		return err
 	}
 	if page.Project = project; page.Job.Steps != nil {
 		page.Inventory = nil
 	}
 	if err := p.repeats(r.Context(), page); err != nil {
-		p.requestError(w, r, err)
-		return
+		return err
 	}
 	if page.Selection != nil {
 		page.Chosen.Hosts = page.Selection.Hosts
@@ -194,7 +156,7 @@ func (p *Pages) showJob(w http.ResponseWriter, r *http.Request, status int, page
 	if err == nil {
 		page.Paused, err = p.Services.DB.Pause(r.Context())
 	}
-	address := "/jobs/" + url.PathEscape(project) + "/" + url.PathEscape(name)
+	address := jobURL(project, name)
 	if err == nil {
 		page.Holds, err = p.holds(r.Context(), project, name, "", address)
 	}
@@ -215,14 +177,13 @@ func (p *Pages) showJob(w http.ResponseWriter, r *http.Request, status int, page
 		page.FoundBy = p.otherPromptValues(r, page.Job, page.Findings)
 	}
 	if err != nil {
-		p.Error(w, r, http.StatusInternalServerError, err)
-		return
+		return err
 	}
-	p.Render(w, r, status, "job", &Page{Title: name, Section: "jobs", Data: page})
+	return p.show(w, r, status, "job", &Page{Title: name, Section: "jobs", Data: page})
 }
 
 // addJobHistory adds the runs of a job to its page.
-func (p *Pages) addJobHistory(ctx context.Context, page *jobPage) (err error) {
+func (p *jobPages) addJobHistory(ctx context.Context, page *jobPage) (err error) {
 	full := page.Project + "/" + page.Job.Name
 	if page.Runs, err = p.History.Index.Runs(ctx, model.RunQuery{Job: full, Adhoc: page.Job.Adhoc != nil, Drift: "no", Limit: 10}); err != nil {
 		return err
@@ -243,8 +204,8 @@ func (p *Pages) addJobHistory(ctx context.Context, page *jobPage) (err error) {
 			page.Hosts = max(page.Hosts, run.Hosts())
 		}
 	}
-	p.describeRuns(ctx, page.Runs...)
-	page.Commit = p.commitOf(ctx, page.Project, p.Services.Projects.Commit(page.Project))
+	p.Services.Projects.DescribeRuns(ctx, page.Runs...)
+	page.Commit = commitOf(ctx, p.Services.Projects, page.Project, p.Services.Projects.Commit(page.Project))
 	if err == nil {
 		page.Pipelines, err = p.Services.Rollouts.Pipelines(ctx, model.PipelineQuery{Project: page.Project, Job: page.Job.Name, Limit: 5})
 		page.Leading = leading(cmp.Or(page.Pipelines...), page.Last)

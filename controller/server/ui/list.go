@@ -22,7 +22,7 @@ import (
 //	list := newList(r, "", "Filter by name")
 //	role := list.choose("role", "Role", "", "All roles", "viewer", "Viewer")
 //	users = pageOf(list, users, userText, byText("name", userName), byNumber("-seen", userSeen))
-//	if p.badList(w, r, list) { return }
+//	return p.show(w, r, http.StatusOK, name, page, list)
 //
 // For SQL, call sortBy, count the rows that match Text, call setTotal, and query with Order,
 // Descending, Offset and Size.
@@ -76,15 +76,23 @@ func (l *List) fail(format string, args ...any) {
 	l.err = cmp.Or[error](l.err, model.UserError(fmt.Sprintf(format, args...)))
 }
 
-// badList answers 400 and returns true if a list has an invalid parameter.
-func (p *Pages) badList(w http.ResponseWriter, r *http.Request, lists ...*List) bool {
+// listError returns the first invalid parameter of some lists, with the status 400.
+func listError(lists ...*List) error {
 	for _, l := range lists {
 		if l.err != nil {
-			p.Error(w, r, http.StatusBadRequest, l.err)
-			return true
+			return &statusError{http.StatusBadRequest, l.err}
 		}
 	}
-	return false
+	return nil
+}
+
+// badList answers 400 and returns true if a list has an invalid parameter.
+func (p *renderer) badList(w http.ResponseWriter, r *http.Request, lists ...*List) bool {
+	err := listError(lists...)
+	if err != nil {
+		p.fail(w, r, err)
+	}
+	return err != nil
 }
 
 func (l *List) parameter(name string) string {

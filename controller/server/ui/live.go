@@ -29,8 +29,8 @@ type news struct {
 type waiter func(ctx context.Context, known uint64) (news, error)
 
 // liveFleet tells of changes of the index, and of runs that begin or go on.
-func (p *Pages) liveFleet(w http.ResponseWriter, r *http.Request) {
-	p.tell(w, r, func(ctx context.Context, known uint64) (news, error) {
+func (p *fleetPages) liveFleet(w http.ResponseWriter, r *http.Request) {
+	tell(w, r, func(ctx context.Context, known uint64) (news, error) {
 		for {
 			n, next := p.History.Changes.Value()
 			if n != known {
@@ -46,10 +46,10 @@ func (p *Pages) liveFleet(w http.ResponseWriter, r *http.Request) {
 }
 
 // liveRun tells of changes of a run that goes on.
-func (p *Pages) liveRun(w http.ResponseWriter, r *http.Request) {
+func (p *runPages) liveRun(w http.ResponseWriter, r *http.Request) error {
 	id := r.PathValue("run")
 	run := p.Live.Find(r.Context(), id)
-	p.tell(w, r, func(ctx context.Context, known uint64) (news, error) {
+	tell(w, r, func(ctx context.Context, known uint64) (news, error) {
 		for run == nil {
 			if _, s, err := p.History.Summary(r.Context(), id); err != nil || s.State != record.StateRunning {
 				return news{Version: known + 1, Ended: true}, nil //nolint:nilerr // the page shows what became of it
@@ -64,12 +64,13 @@ func (p *Pages) liveRun(w http.ResponseWriter, r *http.Request) {
 		version, ended, err := run.Wait(ctx, known)
 		return news{version, ended}, err
 	})
+	return nil
 }
 
 // tell sends news as server-sent events, each with its version as id, so that a
 // connection that broke goes on where it was. With ?poll it answers at once: for proxies
 // that hold events back.
-func (p *Pages) tell(w http.ResponseWriter, r *http.Request, wait waiter) {
+func tell(w http.ResponseWriter, r *http.Request, wait waiter) {
 	known, _ := strconv.ParseUint(r.URL.Query().Get("version"), 10, 64)
 	if last := r.Header.Get("Last-Event-ID"); last != "" {
 		known, _ = strconv.ParseUint(last, 10, 64)

@@ -1,12 +1,10 @@
 package ui
 
 import (
-	"errors"
 	"net/http"
 	"strconv"
 
 	"volant/controller/server/auth"
-	"volant/controller/server/model"
 	"volant/controller/server/notify"
 )
 
@@ -23,20 +21,17 @@ type noticesPage struct {
 	Admin      bool
 }
 
-func (p *Pages) notices(w http.ResponseWriter, r *http.Request) {
+func (p *adminPages) notices(w http.ResponseWriter, r *http.Request) error {
 	before, _ := strconv.ParseInt(r.URL.Query().Get("before"), 10, 64) // else from the latest on
 	list, err := p.Notifier.List(r.Context(), before, shownNotices)
 	if err != nil {
-		p.Error(w, r, http.StatusInternalServerError, err)
-		return
+		return err
 	}
 	page := &noticesPage{List: newList(r, "", "Filter notifications"), Window: shownNotices, Targets: p.Notifier.Targets()}
 	if len(list) == shownNotices {
 		page.Older = list[len(list)-1].ID
 	}
-	if who := auth.From(r.Context()); who != nil {
-		page.Admin = who.Role.May(model.Administrator)
-	}
+	page.Admin = isAdmin(r.Context())
 	status := func(d *notify.Delivery) string { return deliveryLabels[d.State].Word }
 	page.Deliveries = pageOf(page.List, list,
 		func(d *notify.Delivery) string {
@@ -45,27 +40,16 @@ func (p *Pages) notices(w http.ResponseWriter, r *http.Request) {
 		byNumber("-time", func(d *notify.Delivery) int64 { return d.ID }),
 		byText("status", status),
 		byText("title", func(d *notify.Delivery) string { return d.Notification.Title }))
-	if !p.badList(w, r, page.List) {
-		p.Render(w, r, http.StatusOK, "notices", adminPage("Notifications", page))
-	}
+	return p.show(w, r, http.StatusOK, "notices", adminPage("Notifications", page), page.List)
 }
 
 // testNotice lets an administrator see whether notices arrive.
-func (p *Pages) testNotice(w http.ResponseWriter, r *http.Request) {
-	who := auth.From(r.Context())
-	if who == nil || !who.Role.May(model.Administrator) {
-		p.Error(w, r, http.StatusForbidden, nil)
-		return
+func (p *adminPages) testNotice(w http.ResponseWriter, r *http.Request) error {
+	if !isAdmin(r.Context()) {
+		return errRole
 	}
-	target := r.PostFormValue("target")
-	err := p.Notifier.Test(r.Context(), target, who.Name)
-	if m, ok := errors.AsType[model.UserError](err); ok {
-		p.Error(w, r, http.StatusUnprocessableEntity, m)
-		return
+	if err := p.Notifier.Test(r.Context(), r.PostFormValue("target"), auth.From(r.Context()).Name); err != nil {
+		return err
 	}
-	if err != nil {
-		p.Error(w, r, http.StatusInternalServerError, err)
-		return
-	}
-	http.Redirect(w, r, "/notices", http.StatusSeeOther)
+	return redirect(w, r, "/notices")
 }

@@ -28,7 +28,6 @@ import (
 	"volant/controller/server/notify"
 	"volant/controller/server/relay"
 	"volant/controller/server/runindex"
-	"volant/controller/server/runlog"
 	"volant/controller/server/scheduler"
 	"volant/controller/server/store"
 )
@@ -40,35 +39,37 @@ var files embed.FS
 type Options struct {
 	History   *runindex.History
 	Live      *live.Watcher
-	Services  *dispatch.Services   // nil: no jobs are run
-	Scheduler *scheduler.Scheduler // required with Services
-	Notifier  *notify.Notifier     // nil: nobody is told
-	Access    *auth.Access         // nil for pages without logins
-	Relay     *relay.Relay         // nil: no host calls
+	Services  *dispatch.Services
+	Scheduler *scheduler.Scheduler
+	Notifier  *notify.Notifier // nil: nobody is told
+	Access    *auth.Access     // nil for pages without logins
+	Relay     *relay.Relay     // nil: no host calls
 	Log       *slog.Logger
 
 	Reload func() model.ReloadStatus // nil: the settings are never reloaded
 }
 
-// Pages makes pages.
-type Pages struct {
-	Options
+// Pages serves all pages.
+type Pages struct{ *renderer }
+
+// renderer writes pages, with the navigation and the banners that all of them have.
+type renderer struct {
+	o         Options
 	templates map[string]*template.Template
 	static    map[string]asset // by path, and by name
-	reports   reportCache
-	mains     mainCache
-	logs      runlog.Cache
 }
 
 // New reads the templates.
 func New(o Options) (*Pages, error) {
-	p := &Pages{Options: o, templates: map[string]*template.Template{}, static: map[string]asset{}}
+	p := &renderer{o: o, templates: map[string]*template.Template{}, static: map[string]asset{}}
 	hashed, err := p.loadAssets()
 	if err != nil {
 		return nil, err
 	}
 	funcs := functions()
-	funcs["commitOf"] = func(project, hash string) model.Commit { return p.commitOf(context.Background(), project, hash) }
+	funcs["commitOf"] = func(project, hash string) model.Commit {
+		return commitOf(context.Background(), o.Services.Projects, project, hash)
+	}
 	funcs["static"] = func(name string) string { return hashed[name] }
 	layout, err := template.New("").Funcs(funcs).ParseFS(files, "templates/layout.html", "templates/*parts.html")
 	if err != nil {
@@ -92,50 +93,7 @@ func New(o Options) (*Pages, error) {
 		}
 		p.templates[name] = t
 	}
-	return p, nil
-}
-
-// Register adds the pages to a mux. What it serves is for people who are logged in, but
-// for /static/.
-func (p *Pages) Register(root *http.ServeMux) {
-	mux := http.NewServeMux()
-	root.Handle("/", p.withForm(mux))
-	mux.HandleFunc("GET /static/", p.asset)
-	mux.HandleFunc("GET /{$}", p.fleet)
-	mux.HandleFunc("GET /runs", p.runs)
-	mux.HandleFunc("GET /runs.csv", p.spreadsheet)
-	mux.HandleFunc("GET /runs/{run}", p.run)
-	mux.HandleFunc("GET /runs/{run}/log", p.runLog)
-	mux.HandleFunc("GET /runs/{run}/hosts", p.runHosts)
-	mux.HandleFunc("GET /runs/{run}/changes", p.runChanges)
-	mux.HandleFunc("GET /runs/{run}/plan", p.runPlan)
-	mux.HandleFunc("GET /runs/{run}/timing", p.runTiming)
-	mux.HandleFunc("GET /runs/{run}/parameters", p.runParameters)
-	mux.HandleFunc("GET /runs/{run}/text", p.text)
-	mux.HandleFunc("GET /runs/{run}/tasks/{task}", p.task)
-	mux.HandleFunc("GET /runs/{run}/hosts/{host}", p.hostInRun)
-	mux.HandleFunc("GET /runs/{run}/compare/{other}", p.compare)
-	mux.HandleFunc("GET /hosts", p.hosts)
-	mux.HandleFunc("GET /hosts/{host}", p.host)
-	mux.HandleFunc("GET /search", p.search)
-	mux.HandleFunc("GET /live", p.liveFleet)
-	mux.HandleFunc("POST /findings", p.mark)
-	mux.HandleFunc("POST /findings/{mark}/end", p.unmark)
-	if p.Services != nil {
-		p.registerJobs(mux)
-	}
-	if p.Notifier != nil {
-		mux.HandleFunc("GET /notices", p.notices)
-		mux.HandleFunc("POST /notices", p.testNotice)
-	}
-	mux.HandleFunc("GET /live/{run}", p.liveRun)
-	if p.Access != nil {
-		p.registerAccess(mux)
-		if p.Relay != nil {
-			p.registerCallers(mux)
-		}
-	}
-	mux.HandleFunc("/", func(w http.ResponseWriter, r *http.Request) { p.Error(w, r, http.StatusNotFound, nil) })
+	return &Pages{p}, nil
 }
 
 // Page is what a template is given.
@@ -160,32 +118,32 @@ type Page struct {
 const partOnly = "Volant-Part"
 
 // Render writes a page.
-func (p *Pages) Render(w http.ResponseWriter, r *http.Request, status int, name string, page *Page) {
+func (p *renderer) Render(w http.ResponseWriter, r *http.Request, status int, name string, page *Page) {
 	page.Person = auth.From(r.Context())
 	page.Admin = p.adminTabs(page.Person)
-	if p.Services != nil && page.Person != nil {
-		if late := max(p.Services.Queue.Late(), p.Scheduler.Delay()); late > scheduler.MaxDelay {
+	if page.Person != nil {
+		if late := max(p.o.Services.Queue.Late(), p.o.Scheduler.Delay()); late > scheduler.MaxDelay {
 			page.Late = took(late)
 		}
 	}
-	if p.Reload != nil && page.Person != nil && page.Person.Role.May(model.Administrator) {
-		page.Reload = p.Reload()
+	if p.o.Reload != nil && isAdmin(r.Context()) {
+		page.Reload = p.o.Reload()
 	}
 	body, err := p.execute(name, page, r.Header.Get(partOnly) != "")
 	if err != nil {
-		p.Log.Error("Rendering a page failed", "page", name, "error", err)
+		p.o.Log.Error("Rendering a page failed", "page", name, "error", err)
 		http.Error(w, "The page could not be rendered. See the server log for details.", http.StatusInternalServerError)
 		return
 	}
 	write(w, status, body)
 }
 
-func (p *Pages) execute(name string, page *Page, part bool) ([]byte, error) {
+func (p *renderer) execute(name string, page *Page, part bool) ([]byte, error) {
 	t := p.templates[name]
 	if t == nil {
 		return nil, fmt.Errorf("there is no page %q", name)
 	}
-	_, page.Outage = p.History.Down()
+	_, page.Outage = p.o.History.Down()
 	from := "layout"
 	if part {
 		from = "part"
@@ -216,18 +174,18 @@ func write(w http.ResponseWriter, status int, body []byte) {
 
 // Error writes a page that says what went wrong. err goes to the log where the server is
 // at fault, and to the reader otherwise.
-func (p *Pages) Error(w http.ResponseWriter, r *http.Request, status int, err error) {
+func (p *renderer) Error(w http.ResponseWriter, r *http.Request, status int, err error) {
 	if r.Context().Err() != nil { // the reader left
 		return
 	}
-	if _, down := p.History.Down(); status >= http.StatusInternalServerError && (down || errors.Is(err, store.ErrUnavailable)) {
+	if _, down := p.o.History.Down(); status >= http.StatusInternalServerError && (down || errors.Is(err, store.ErrUnavailable)) {
 		p.outage(w, r)
 		return
 	}
-	text := map[int]string{http.StatusNotFound: "There is no page at this address.", http.StatusForbidden: "Your role does not allow this."}[status]
+	text := map[int]string{http.StatusNotFound: errNoPage.Error(), http.StatusForbidden: errRole.Error()}[status]
 	switch {
 	case status >= http.StatusInternalServerError:
-		p.Log.Error("A request for a page failed", "path", r.URL.Path, "error", err)
+		p.o.Log.Error("A request for a page failed", "path", r.URL.Path, "error", err)
 		text = "The server could not complete the request. See the server log for details."
 		if code, message := damage.Explain(err); message != "" {
 			status, text = code, message
@@ -252,11 +210,11 @@ func errorPage(title, text string) *Page {
 }
 
 // outage answers for a page that needs the database. It loads again when that is back.
-func (p *Pages) outage(w http.ResponseWriter, r *http.Request) {
+func (p *renderer) outage(w http.ResponseWriter, r *http.Request) {
 	page := errorPage("Database unavailable", "This page requires the database. Try again when it is available.")
 	if r.Method == http.MethodGet && auth.From(r.Context()) != nil {
 		page.Live = "/live"
-		page.Version, _ = p.History.Changes.Value()
+		page.Version, _ = p.o.History.Changes.Value()
 	}
 	w.Header().Set("Volant-Outage", "database") // the script shows this error, and no other
 	p.Render(w, r, http.StatusServiceUnavailable, "error", page)

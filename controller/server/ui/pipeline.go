@@ -66,7 +66,7 @@ func (g gateView) Violates(v float64) bool {
 	return g.Min != nil && v < *g.Min || g.Max != nil && v > *g.Max
 }
 
-func (p *Pages) pipeline(w http.ResponseWriter, r *http.Request) {
+func (p *jobPages) pipeline(w http.ResponseWriter, r *http.Request) {
 	ctx := r.Context()
 	version, _ := p.History.Changes.Value()
 	q, err := p.Services.Requests.Request(ctx, requestID(r))
@@ -187,7 +187,7 @@ func (page *pipelinePage) Progress() string {
 	return fmt.Sprintf("%d of %s succeeded", done, count(all, "stage"))
 }
 
-func (p *Pages) actOnPipeline(w http.ResponseWriter, r *http.Request) {
+func (p *jobPages) actOnPipeline(w http.ResponseWriter, r *http.Request) {
 	id, action := requestID(r), model.PipelineAction(r.PathValue("action"))
 	stage, err := strconv.Atoi(cmp.Or(r.PostForm.Get("stage"), "0"))
 	switch {

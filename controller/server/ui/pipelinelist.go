@@ -13,7 +13,7 @@ type pipelinesPage struct {
 	Pipelines []*model.Pipeline
 }
 
-func (p *Pages) pipelines(w http.ResponseWriter, r *http.Request) {
+func (p *jobPages) pipelines(w http.ResponseWriter, r *http.Request) {
 	ctx := r.Context()
 	version, _ := p.History.Changes.Value()
 	counts, err := p.Services.DB.PipelineCounts(ctx)

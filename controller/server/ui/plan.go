@@ -79,18 +79,16 @@ type planTab struct {
 	Plan *planView
 }
 
-func (p *Pages) runPlan(w http.ResponseWriter, r *http.Request) {
+func (p *runPages) runPlan(w http.ResponseWriter, r *http.Request) error {
 	var page *Page
 	tab := &planTab{}
 	if err := p.viewRun(r, "runplan", false, func(p *Page, head *runHead, _ *record.Report) { page, tab.runHead = p, head }); err != nil {
-		p.missing(w, r, err)
-		return
+		return err
 	}
 	report, hidden, err := p.Services.Reviews.ShownPlan(r.Context(), tab.ID, tab.For, true)
 	if tab.Plan = newPlanView(r, report, hidden, err); err != nil && tab.Going != nil && tab.Check {
 		tab.Plan.Error = "The plan is shown when the run has finished."
 	}
-	if page.Data = tab; !p.badList(w, r, tab.Plan.List) {
-		p.Render(w, r, http.StatusOK, "runplan", page)
-	}
+	page.Data = tab
+	return p.show(w, r, http.StatusOK, "runplan", page, tab.Plan.List)
 }

@@ -19,7 +19,7 @@ type wavesView struct {
 	Long  bool // it needs its filter and pager
 }
 
-func (p *Pages) newWavesView(r *http.Request, q *model.Request) *wavesView {
+func (p *jobPages) newWavesView(r *http.Request, q *model.Request) *wavesView {
 	const namedHosts = 200 // by the template hostnames
 	stages, why := p.Services.Reviews.Waves(r.Context(), q)
 	v := &wavesView{Error: why, List: newList(r, "wave_", "Filter by wave or host")}
@@ -48,7 +48,7 @@ type irreversibleView struct {
 	NoData []review.NoUndoData
 }
 
-func (p *Pages) newIrreversibleView(r *http.Request, q *model.Request) *irreversibleView {
+func (p *jobPages) newIrreversibleView(r *http.Request, q *model.Request) *irreversibleView {
 	tasks, noData := p.Services.Reviews.Irreversible(r.Context(), q), p.Services.Reviews.WithoutUndoData(r.Context(), q)
 	v := &irreversibleView{Count: len(tasks), List: newList(r, "undo_", ""), NoData: noData[:min(len(noData), shortList)]}
 	for _, n := range noData {

@@ -9,20 +9,19 @@ import (
 )
 
 // syncProject fetches a project. The page Jobs shows the result.
-func (p *Pages) syncProject(w http.ResponseWriter, r *http.Request) {
+func (p *jobPages) syncProject(w http.ResponseWriter, r *http.Request) error {
 	err := p.Services.Projects.Sync(r.Context(), r.PathValue("project"))
 	if errors.As(err, new(model.NotFoundError)) || errors.As(err, new(model.ForbiddenError)) {
-		p.requestError(w, r, err)
-		return
+		return err
 	}
-	http.Redirect(w, r, "/jobs", http.StatusSeeOther)
+	return redirect(w, r, "/jobs")
 }
 
 // maxWebhook is the largest payload that GitHub sends.
 const maxWebhook = 25 << 20
 
 // webhook receives the call of a git host after a push. The signature authenticates it.
-func (p *Pages) webhook(w http.ResponseWriter, r *http.Request) {
+func (p *jobPages) webhook(w http.ResponseWriter, r *http.Request) {
 	err := p.Services.Projects.Webhook(model.Unrestricted(r.Context()), r.PathValue("project"), r.Header, http.MaxBytesReader(w, r.Body, maxWebhook))
 	if err == nil {
 		w.WriteHeader(http.StatusAccepted)

@@ -14,7 +14,7 @@ import (
 
 // otherPromptValues returns, as NAME=VALUE, the answers of the runs behind findings that differ from
 // the job's defaults. The form starts with the defaults, so its run would not be the one shown.
-func (p *Pages) otherPromptValues(r *http.Request, j *jobs.Job, findings []*runindex.Finding) (values []string) {
+func (p *jobPages) otherPromptValues(r *http.Request, j *jobs.Job, findings []*runindex.Finding) (values []string) {
 	seen := map[string]bool{}
 	for _, f := range findings {
 		if len(j.Prompts) == 0 || seen[f.Run] {

@@ -7,7 +7,6 @@ import (
 	"slices"
 	"strings"
 
-	"volant/controller/server/auth"
 	"volant/controller/server/model"
 	"volant/controller/server/runindex"
 	"volant/controller/server/runspec"
@@ -19,15 +18,15 @@ const longestLimit = 4000
 // remediation returns the address of the preview of a finding's job on its hosts, which are those of
 // a group unless it is "". It is "" if no job of this server can remediate the finding, or if the
 // reader may not run that job.
-func (p *Pages) remediation(ctx context.Context, f *runindex.Finding, group string) string {
-	if p.Services == nil || !p.Services.Reconciler.Remediates(f) {
+func (p *fleetPages) remediation(ctx context.Context, f *runindex.Finding, group string) string {
+	if !p.Services.Reconciler.Remediates(f) {
 		return ""
 	}
 	project, name, _ := strings.Cut(f.Job, "/")
 	if !p.Services.Requests.MayRun(ctx, project, name) {
 		return ""
 	}
-	to := "/jobs/" + url.PathEscape(project) + "/" + url.PathEscape(name) + "/remediate?"
+	to := jobURL(project, name) + "/remediate?"
 	if limit := strings.Join(f.Hosts, ","); len(limit) <= longestLimit {
 		if strings.Count(limit, ",") >= len(f.Hosts) { // a name has a comma
 			return to + url.Values{"host": f.Hosts}.Encode()
@@ -38,7 +37,7 @@ func (p *Pages) remediation(ctx context.Context, f *runindex.Finding, group stri
 }
 
 // hostRemediations returns the addresses of the previews for a host, by job.
-func (p *Pages) hostRemediations(ctx context.Context, h *runindex.Host) map[string]string {
+func (p *fleetPages) hostRemediations(ctx context.Context, h *runindex.Host) map[string]string {
 	byJob := map[string]string{}
 	for _, j := range h.Jobs {
 		if !j.Removed && j.State.Differs() && len(j.Findings) > 0 {
@@ -48,11 +47,8 @@ func (p *Pages) hostRemediations(ctx context.Context, h *runindex.Host) map[stri
 	return byJob
 }
 
-// limitOf returns the limit that an address of a job asks for.
-func (p *Pages) limitOf(r *http.Request) string { return strings.Join(p.wantedHosts(r), ",") }
-
 // wantedHosts returns the hosts that an address of a job asks for.
-func (p *Pages) wantedHosts(r *http.Request) []string {
+func (p *jobPages) wantedHosts(r *http.Request) []string {
 	v := r.URL.Query()
 	id := v.Get("finding")
 	if id == "" {
@@ -75,12 +71,11 @@ type remediatePage struct {
 	Verb  string
 }
 
-func (p *Pages) remediate(w http.ResponseWriter, r *http.Request) {
+func (p *jobPages) remediate(w http.ResponseWriter, r *http.Request) error {
 	ctx, project, name := r.Context(), r.PathValue("project"), r.PathValue("job")
 	job, err := p.Services.Projects.VisibleJob(ctx, project, name)
 	if err != nil {
-		p.requestError(w, r, err)
-		return
+		return err
 	}
 	page := &remediatePage{jobPage: &jobPage{Project: project, Job: job, May: p.Services.Requests.MayRun(ctx, project, name)}, Verb: "Apply"}
 	wanted := r.URL.Query()["host"]
@@ -95,16 +90,13 @@ func (p *Pages) remediate(w http.ResponseWriter, r *http.Request) {
 		page.Holds, err = p.holds(ctx, project, name, "", r.URL.RequestURI())
 	}
 	if err != nil {
-		p.Error(w, r, http.StatusInternalServerError, err)
-		return
+		return err
 	}
 	page.selectHosts(wanted)
 	page.FoundBy = p.otherPromptValues(r, job, page.Findings)
 	page.Open = runspec.RulesOf(job).InWindow(p.Services.Now())
-	if user := auth.From(ctx); user != nil {
-		page.Admin = user.Role.May(model.Administrator)
-	}
-	p.Render(w, r, http.StatusOK, "remediate", &Page{Title: "Remediate: " + name, Section: "fleet", Data: page})
+	page.Admin = isAdmin(ctx)
+	return p.show(w, r, http.StatusOK, "remediate", &Page{Title: "Remediate: " + name, Section: "fleet", Data: page})
 }
 
 // selectHosts restricts the page to those of the wanted hosts that have findings.

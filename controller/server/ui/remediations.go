@@ -44,10 +44,7 @@ type remediationNote struct {
 }
 
 // remediations reads the statuses of a job, of a host or, without either, all that the reader may view.
-func (p *Pages) remediations(ctx context.Context, project, job, host, back string) (out remediations, err error) {
-	if p.Services == nil {
-		return out, nil
-	}
+func (p *views) remediations(ctx context.Context, project, job, host, back string) (out remediations, err error) {
 	list, err := p.Services.Reconciler.RemediationStatuses(ctx, project, job, host)
 	out.Back, out.byHost = back, make(map[[2]string]model.RemediationStatus, len(list))
 	for _, s := range list {
@@ -92,7 +89,7 @@ func (r remediations) Of(f *runindex.Finding) (notes []remediationNote) {
 }
 
 // resumeRemediation ends a stop. The form names a host, or has the scope "all".
-func (p *Pages) resumeRemediation(w http.ResponseWriter, r *http.Request) {
+func (p *jobPages) resumeRemediation(w http.ResponseWriter, r *http.Request) error {
 	host, err := url.QueryUnescape(r.PostForm.Get("host"))
 	if err != nil || (host == "") != (r.PostForm.Get("scope") == "all") {
 		err = model.UserError("The form is incomplete. Reload the page and submit it again.")
@@ -100,10 +97,9 @@ func (p *Pages) resumeRemediation(w http.ResponseWriter, r *http.Request) {
 		err = p.Services.Reconciler.ResumeRemediation(r.Context(), r.PathValue("project"), r.PathValue("job"), host, r.PostForm.Get("reason"))
 	}
 	if err != nil {
-		p.requestError(w, r, err)
-		return
+		return err
 	}
-	http.Redirect(w, r, auth.Local(r.PostForm.Get("back")), http.StatusSeeOther)
+	return redirect(w, r, auth.Local(r.PostForm.Get("back")))
 }
 
 // triggerRows lists the keys remediate and alerts of a job, as label and value.

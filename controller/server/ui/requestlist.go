@@ -19,7 +19,7 @@ type requestsPage struct {
 	Requests []*model.Request
 }
 
-func (p *Pages) requests(w http.ResponseWriter, r *http.Request) {
+func (p *jobPages) requests(w http.ResponseWriter, r *http.Request) error {
 	ctx := r.Context()
 	version, _ := p.History.Changes.Value()
 	var names []string
@@ -29,16 +29,16 @@ func (p *Pages) requests(w http.ResponseWriter, r *http.Request) {
 	l := newList(r, "", "Filter by job, user or reason")
 	q := model.RequestQuery{Text: l.Text, Project: l.chooseName("project", "Project", "All projects", names)}
 	q.State = model.RequestState(l.choose("state", "Status", requestStates...))
-	if l.sortBy("-requested", "job", "status", "user"); p.badList(w, r, l) {
-		return
+	l.sortBy("-requested", "job", "status", "user")
+	if err := listError(l); err != nil {
+		return err
 	}
 	total, countErr := p.Services.DB.CountRequests(ctx, q)
 	l.setTotal(total)
 	q.Order, q.Ascending, q.Offset, q.Limit = l.Order, !l.Descending, l.Offset(), l.Size
 	list, err := p.Services.DB.Requests(ctx, q)
 	if err = errors.Join(err, countErr); err != nil {
-		p.Error(w, r, http.StatusInternalServerError, err)
-		return
+		return err
 	}
-	p.Render(w, r, http.StatusOK, "requests", &Page{Title: "Requests", Section: "jobs", Live: "/live", Version: version, Data: &requestsPage{l, list}})
+	return p.show(w, r, http.StatusOK, "requests", &Page{Title: "Requests", Section: "jobs", Live: "/live", Version: version, Data: &requestsPage{l, list}})
 }

@@ -12,36 +12,18 @@ import (
 
 	"volant/controller/server/jobs"
 	"volant/controller/server/model"
-	"volant/controller/server/projects"
 	"volant/controller/server/requests"
 	"volant/controller/server/runspec"
 )
 
-// requestError answers with the status that fits an error of a service.
-func (p *Pages) requestError(w http.ResponseWriter, r *http.Request, err error) {
-	switch {
-	case errors.As(err, new(projects.NotReadyError)):
-		p.Render(w, r, http.StatusServiceUnavailable, "error", errorPage("Project not ready", err.Error()))
-	case errors.As(err, new(model.NotFoundError)):
-		p.Error(w, r, http.StatusNotFound, err)
-	case errors.As(err, new(model.ForbiddenError)):
-		p.Error(w, r, http.StatusForbidden, err)
-	case errors.As(err, new(model.UserError)):
-		p.Error(w, r, http.StatusUnprocessableEntity, err)
-	default:
-		p.missing(w, r, err)
-	}
-}
-
 // submit requests a run from the form on a job's page.
-func (p *Pages) submit(w http.ResponseWriter, r *http.Request) { p.submitOn(w, r, nil) }
+func (p *jobPages) submit(w http.ResponseWriter, r *http.Request) error { return p.submitOn(w, r, nil) }
 
 // submitOn is submit, limited to a selection of hosts unless that is nil.
-func (p *Pages) submitOn(w http.ResponseWriter, r *http.Request, selected *selection) {
+func (p *jobPages) submitOn(w http.ResponseWriter, r *http.Request, selected *selection) error {
 	form, project, job := r.PostForm, r.PathValue("project"), r.PathValue("job")
 	if what := form.Get("what"); what != "run" && what != "check" { // a partial form starts nothing
-		p.Error(w, r, http.StatusBadRequest, model.UserError("The form is incomplete. Reload the page and submit it again."))
-		return
+		return &statusError{http.StatusBadRequest, model.UserError("The form is incomplete. Reload the page and submit it again.")}
 	}
 	page := &jobPage{
 		Limit: strings.TrimSpace(form.Get("limit")), Again: form.Get("again"), On: requests.Which(form.Get("on")),
@@ -51,8 +33,7 @@ func (p *Pages) submitOn(w http.ResponseWriter, r *http.Request, selected *selec
 	var err error
 	if page.Again != "" {
 		if o, err = p.rerunOptions(r.Context(), project, job, page); err != nil {
-			p.requestError(w, r, err)
-			return
+			return err
 		}
 	}
 	if page.Selection = selected; selected != nil {
@@ -73,25 +54,23 @@ func (p *Pages) submitOn(w http.ResponseWriter, r *http.Request, selected *selec
 	switch {
 	case errors.As(err, new(model.UserError)):
 		page.Mistake = err.Error()
-		p.showJob(w, r, http.StatusUnprocessableEntity, page)
+		return p.showJob(w, r, http.StatusUnprocessableEntity, page)
 	case err != nil:
-		p.requestError(w, r, err)
+		return err
 	default:
-		http.Redirect(w, r, fmt.Sprintf("/requests/%d", q.ID), http.StatusSeeOther)
+		return redirect(w, r, fmt.Sprintf("/requests/%d", q.ID))
 	}
 }
 
 // pause holds all runs, or resumes them.
-func (p *Pages) pause(w http.ResponseWriter, r *http.Request) {
+func (p *jobPages) pause(w http.ResponseWriter, r *http.Request) error {
 	if !r.PostForm.Has("hold") && (len(r.PostForm) > 0 || r.URL.RawQuery != "") { // only an empty form resumes without it
-		p.Error(w, r, http.StatusBadRequest, errors.New("The form lacks the field hold. Nothing was changed.")) //nolint:staticcheck // shown as it is
-		return
+		return &statusError{http.StatusBadRequest, model.UserError("The form lacks the field hold. Nothing was changed.")}
 	}
 	if err := p.Services.Requests.SetPause(r.Context(), r.PostFormValue("hold") != "", r.PostFormValue("reason")); err != nil {
-		p.requestError(w, r, err)
-		return
+		return err
 	}
-	http.Redirect(w, r, "/jobs", http.StatusSeeOther)
+	return redirect(w, r, "/jobs")
 }
 
 // requestPage is a request without a run.
@@ -113,21 +92,18 @@ func requestID(r *http.Request) int64 {
 	return id
 }
 
-func (p *Pages) request(w http.ResponseWriter, r *http.Request) {
+func (p *jobPages) request(w http.ResponseWriter, r *http.Request) error {
 	ctx := r.Context()
 	version, _ := p.History.Changes.Value()
 	q, err := p.Services.Requests.Request(ctx, requestID(r))
 	if err != nil {
-		p.requestError(w, r, err)
-		return
+		return err
 	}
 	if q.Pipeline != "" {
-		http.Redirect(w, r, fmt.Sprintf("/pipelines/%d", q.ID), http.StatusSeeOther)
-		return
+		return redirect(w, r, fmt.Sprintf("/pipelines/%d", q.ID))
 	}
 	if q.Run != "" {
-		http.Redirect(w, r, "/runs/"+url.PathEscape(q.Run), http.StatusSeeOther)
-		return
+		return redirect(w, r, "/runs/"+url.PathEscape(q.Run))
 	}
 	page := &requestPage{
 		Request: q, Outdated: p.Services.Requests.Outdated(q), Closed: !q.Rules.InWindow(p.Services.Now()),
@@ -137,21 +113,20 @@ func (p *Pages) request(w http.ResponseWriter, r *http.Request) {
 		page.Review, err = p.Services.Reviews.Review(ctx, q)
 	}
 	if err != nil {
-		p.requestError(w, r, err)
-		return
+		return err
 	}
 	if q.Options.Plan != nil {
 		report, hidden, err := p.Services.Reviews.ShownPlan(ctx, "", q, true)
 		page.Plan, page.Waves, page.NotUndoable = newPlanView(r, report, hidden, err), p.newWavesView(r, q), p.newIrreversibleView(r, q)
-		if p.badList(w, r, page.Plan.List, page.Waves.List, page.NotUndoable.List) {
-			return
+		if err := listError(page.Plan.List, page.Waves.List, page.NotUndoable.List); err != nil {
+			return err
 		}
 	}
-	p.Render(w, r, http.StatusOK, "request", &Page{Title: q.Job, Section: "jobs", Live: "/live", Version: version, Data: page})
+	return p.show(w, r, http.StatusOK, "request", &Page{Title: q.Job, Section: "jobs", Live: "/live", Version: version, Data: page})
 }
 
 // mayCancel reports whether the reader may cancel a request. Its run may not be linked to it yet.
-func (p *Pages) mayCancel(r *http.Request, id int64) bool {
+func (p *runPages) mayCancel(r *http.Request, id int64) bool {
 	if id == 0 {
 		return false
 	}
@@ -160,7 +135,7 @@ func (p *Pages) mayCancel(r *http.Request, id int64) bool {
 }
 
 // decide approves, rejects or cancels a request and shows it again.
-func (p *Pages) decide(w http.ResponseWriter, r *http.Request) {
+func (p *jobPages) decide(w http.ResponseWriter, r *http.Request) error {
 	var err error
 	switch id := requestID(r); r.PathValue("action") {
 	case "approve":
@@ -170,15 +145,15 @@ func (p *Pages) decide(w http.ResponseWriter, r *http.Request) {
 	case "cancel":
 		err = p.Services.Queue.Cancel(r.Context(), id)
 	default:
-		err = model.NotFoundError("There is no page at this address.")
+		err = errNoPage
 	}
 	switch {
 	case errors.As(err, new(model.UserError)):
-		p.Error(w, r, http.StatusForbidden, err)
+		return &statusError{http.StatusForbidden, err}
 	case err != nil:
-		p.requestError(w, r, err)
+		return err
 	default:
-		http.Redirect(w, r, fmt.Sprintf("/requests/%d", requestID(r)), http.StatusSeeOther)
+		return redirect(w, r, fmt.Sprintf("/requests/%d", requestID(r)))
 	}
 }
 

@@ -37,7 +37,7 @@ func (v revisionView) Label() string {
 func (v revisionView) Rejected() bool { return v.Status == revision.Rejected }
 
 // jobRevisions returns the revisions of a job that are released, current, or run on a host.
-func (p *Pages) jobRevisions(ctx context.Context, project, job string) (views []revisionView, _ error) {
+func (p *jobPages) jobRevisions(ctx context.Context, project, job string) (views []revisionView, _ error) {
 	history, err := p.History.Revisions(ctx, project, job)
 	if len(history) == 0 {
 		return nil, err
@@ -56,7 +56,7 @@ func (p *Pages) jobRevisions(ctx context.Context, project, job string) (views []
 }
 
 // hostRevisions returns the revision that each of the server's jobs has applied to a host.
-func (p *Pages) hostRevisions(ctx context.Context, h *runindex.Host) (views []revisionView, _ error) {
+func (p *fleetPages) hostRevisions(ctx context.Context, h *runindex.Host) (views []revisionView, _ error) {
 	for _, j := range h.Jobs {
 		project, job, _ := strings.Cut(j.Job, "/")
 		history, err := p.History.Revisions(ctx, project, job)

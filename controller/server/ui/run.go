@@ -2,14 +2,13 @@ package ui
 
 import (
 	"cmp"
-	"errors"
 	"fmt"
-	"io/fs"
 	"net/http"
 	"path/filepath"
 	"time"
 
 	"volant/controller/record"
+	"volant/controller/server/auth"
 	"volant/controller/server/model"
 	"volant/controller/server/runindex"
 	"volant/controller/server/runlog"
@@ -55,7 +54,7 @@ func inCheckMode(s *record.Summary) bool { return s.Hosts != nil && s.Check }
 
 // viewRun gives the head and the report of a run to do, which must not keep the report: that of a
 // run in progress changes. Unless diffs are wanted and affordable, a finished run's has none.
-func (p *Pages) viewRun(r *http.Request, tab string, diffs bool, do func(*Page, *runHead, *record.Report)) error {
+func (p *runPages) viewRun(r *http.Request, tab string, diffs bool, do func(*Page, *runHead, *record.Report)) error {
 	ctx, id := r.Context(), r.PathValue("run")
 	page, head := &Page{Section: "runs"}, &runHead{ID: id, Tab: tab}
 	var view func(func(*record.Report, uint64))
@@ -106,7 +105,7 @@ func (p *Pages) viewRun(r *http.Request, tab string, diffs bool, do func(*Page, 
 	return nil
 }
 
-func (p *Pages) finishedReport(r *http.Request, id string, diffs bool) (*record.Report, error) {
+func (p *runPages) finishedReport(r *http.Request, id string, diffs bool) (*record.Report, error) {
 	log, err := p.outline(r, id)
 	switch {
 	case err != nil:
@@ -119,7 +118,7 @@ func (p *Pages) finishedReport(r *http.Request, id string, diffs bool) (*record.
 	return log.Report, nil
 }
 
-func (p *Pages) outline(r *http.Request, id string) (*runlog.Log, error) {
+func (p *runPages) outline(r *http.Request, id string) (*runlog.Log, error) {
 	_, s, err := p.History.Summary(r.Context(), id)
 	if err != nil {
 		return nil, err
@@ -149,11 +148,11 @@ func (h *runHead) fill(r *record.Report, expectedTasks int) {
 	}
 }
 
-// runTab serves a tab of a run from its report. data returns what the template needs, and may
-// return a list whose parameters must be valid.
-func (p *Pages) runTab(w http.ResponseWriter, r *http.Request, tab string, data func(*runHead, *record.Report) (any, *List)) {
+// runTab serves a tab of a run from its report. data returns what the template needs, or
+// says which parameter is invalid.
+func (p *runPages) runTab(w http.ResponseWriter, r *http.Request, tab string, data func(*runHead, *record.Report) (any, error)) error {
 	var page *Page
-	var list *List
+	var invalid error
 	var body []byte
 	var key mainKey
 	part := r.Header.Get(partOnly) != ""
@@ -163,30 +162,28 @@ func (p *Pages) runTab(w http.ResponseWriter, r *http.Request, tab string, data 
 			body = p.mains.get(key)
 		}
 		if body == nil {
-			page.Data, list = data(head, report)
+			page.Data, invalid = data(head, report)
 		}
 	})
-	switch {
-	case err != nil:
-		p.missing(w, r, err)
-	case body != nil:
-		write(w, http.StatusOK, body)
-	case list != nil && p.badList(w, r, list):
-	case page.Live != "" && part:
-		page.Person = personOf(r)
+	if err = cmp.Or(err, invalid); err != nil {
+		return err
+	}
+	if page.Live == "" || !part {
+		return p.show(w, r, http.StatusOK, tab, page)
+	}
+	if body == nil {
+		page.Person = auth.From(r.Context())
 		if body, err = p.execute(tab, page, part); err != nil {
-			p.Error(w, r, http.StatusInternalServerError, err)
-			return
+			return err
 		}
 		p.mains.put(key, body)
-		write(w, http.StatusOK, body)
-	default:
-		p.Render(w, r, http.StatusOK, tab, page)
 	}
+	write(w, http.StatusOK, body)
+	return nil
 }
 
 // requestOfRun is the request that this server made a run for, nil for none.
-func (p *Pages) requestOfRun(r *http.Request, id string, number int64) *model.Request {
+func (p *views) requestOfRun(r *http.Request, id string, number int64) *model.Request {
 	if number == 0 {
 		return nil
 	}
@@ -195,15 +192,6 @@ func (p *Pages) requestOfRun(r *http.Request, id string, number int64) *model.Re
 		return nil
 	}
 	return q
-}
-
-// missing answers for a record that is not there, or cannot be read.
-func (p *Pages) missing(w http.ResponseWriter, r *http.Request, err error) {
-	if errors.Is(err, fs.ErrNotExist) {
-		p.Error(w, r, http.StatusNotFound, errors.New("This run does not exist, or its record was deleted after the retention period.")) //nolint:staticcheck // shown as it is
-		return
-	}
-	p.Error(w, r, http.StatusInternalServerError, err)
 }
 
 func worst(h *record.HostRecap) int {

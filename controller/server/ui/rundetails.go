@@ -9,6 +9,7 @@ import (
 
 	"volant/controller/record"
 	"volant/controller/server/damage"
+	"volant/controller/server/model"
 	"volant/controller/server/runindex"
 	"volant/controller/server/runlog"
 )
@@ -28,26 +29,22 @@ type outcomeHosts struct {
 	Hosts   []string
 }
 
-func (p *Pages) task(w http.ResponseWriter, r *http.Request) {
+func (p *runPages) task(w http.ResponseWriter, r *http.Request) error {
 	id := r.PathValue("run")
 	number, err := strconv.Atoi(r.PathValue("task"))
 	if err != nil {
-		p.Error(w, r, http.StatusNotFound, nil)
-		return
+		return errNoPage
 	}
 	dir, err := p.History.Record(r.Context(), id)
 	if err != nil {
-		p.missing(w, r, err)
-		return
+		return err
 	}
 	report, details, err := dir.TaskDetails(id, number)
 	if err != nil {
-		p.missing(w, r, err)
-		return
+		return err
 	}
 	if number < 1 || number > len(report.Tasks) {
-		p.Error(w, r, http.StatusNotFound, nil)
-		return
+		return errNoPage
 	}
 	page := &taskPage{ID: id, Title: runindex.Title(report.Summary), Task: report.Tasks[number-1], Details: details}
 	page.Check, page.Paths = inCheckMode(report.Summary), runlog.PathsOf(report)
@@ -60,7 +57,7 @@ func (p *Pages) task(w http.ResponseWriter, r *http.Request) {
 			page.Hosts = append(page.Hosts, outcomeHosts{c, byOutcome[c]})
 		}
 	}
-	p.Render(w, r, http.StatusOK, "task", &Page{Title: page.Task.Name, Section: "runs", Data: page})
+	return p.show(w, r, http.StatusOK, "task", &Page{Title: page.Task.Name, Section: "runs", Data: page})
 }
 
 // hostRunPage is what happened on a host in a run.
@@ -78,17 +75,15 @@ type hostTask struct {
 	Outcome byte
 }
 
-func (p *Pages) hostInRun(w http.ResponseWriter, r *http.Request) {
+func (p *runPages) hostInRun(w http.ResponseWriter, r *http.Request) error {
 	id, host := r.PathValue("run"), hostOf(r.PathValue("host"))
 	dir, err := p.History.Record(r.Context(), id)
 	if err != nil {
-		p.missing(w, r, err)
-		return
+		return err
 	}
 	report, details, err := dir.HostDetails(id, host)
 	if err != nil {
-		p.missing(w, r, err)
-		return
+		return err
 	}
 	page := &hostRunPage{ID: id, Title: runindex.Title(report.Summary), Host: host, Details: details, Running: report.State == record.StateRunning}
 	page.Check, page.Paths = inCheckMode(report.Summary), runlog.PathsOf(report)
@@ -103,34 +98,31 @@ func (p *Pages) hostInRun(w http.ResponseWriter, r *http.Request) {
 		}
 	}
 	if page.Recap == nil && len(page.Tasks) == 0 {
-		p.Error(w, r, http.StatusNotFound, fmt.Errorf("The host %q was not part of this run.", host)) //nolint:staticcheck // shown as it is
-		return
+		return model.NotFoundError(fmt.Sprintf("The host %q was not part of this run.", host))
 	}
-	p.Render(w, r, http.StatusOK, "hostrun", &Page{Title: host + " in " + page.Title, Section: "runs", Data: page})
+	return p.show(w, r, http.StatusOK, "hostrun", &Page{Title: host + " in " + page.Title, Section: "runs", Data: page})
 }
 
-func (p *Pages) compare(w http.ResponseWriter, r *http.Request) {
+func (p *runPages) compare(w http.ResponseWriter, r *http.Request) error {
 	var both [2]*record.Report
 	for i, name := range []string{"other", "run"} {
 		var err error
 		if both[i], err = p.report(r.Context(), r.PathValue(name)); err != nil {
-			p.missing(w, r, err)
-			return
+			return err
 		}
 	}
-	p.Render(w, r, http.StatusOK, "compare", &Page{Title: "Compare runs", Section: "runs", Data: map[string]any{
+	return p.show(w, r, http.StatusOK, "compare", &Page{Title: "Compare runs", Section: "runs", Data: map[string]any{
 		"Then": both[0], "Now": both[1], "Title": runindex.Title(both[1].Summary), "Differences": record.Compare(both[0], both[1]),
 		"ThenCheck": inCheckMode(both[0].Summary), "NowCheck": inCheckMode(both[1].Summary), "Paths": runlog.PathsOf(both[1]), "ThenPaths": runlog.PathsOf(both[0]),
 	}})
 }
 
 // text shows the run as the terminal did.
-func (p *Pages) text(w http.ResponseWriter, r *http.Request) {
+func (p *runPages) text(w http.ResponseWriter, r *http.Request) error {
 	id := r.PathValue("run")
 	dir, s, err := p.History.Summary(r.Context(), id)
 	if err != nil {
-		p.missing(w, r, err)
-		return
+		return err
 	}
 	w.Header().Set("Content-Type", "text/plain; charset=utf-8")
 	download := r.URL.Query().Has("download")
@@ -144,4 +136,5 @@ func (p *Pages) text(w http.ResponseWriter, r *http.Request) {
 	if download && s.End != nil && s.End.Error != "" {
 		_, _ = fmt.Fprintln(w, "[ERROR]:", record.Printable(s.End.Error)) // a reader who left
 	}
+	return nil
 }

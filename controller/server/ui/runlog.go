@@ -51,10 +51,10 @@ func readLogQuery(r *http.Request) (runlog.Query, *List) {
 	}, list
 }
 
-func (p *Pages) runLog(w http.ResponseWriter, r *http.Request) {
+func (p *runPages) runLog(w http.ResponseWriter, r *http.Request) error {
 	q, list := readLogQuery(r)
-	if p.badList(w, r, list) {
-		return
+	if err := listError(list); err != nil {
+		return err
 	}
 	var page *Page
 	tab := &logTab{Query: q, Results: list.Selects[0].Options}
@@ -68,8 +68,7 @@ func (p *Pages) runLog(w http.ResponseWriter, r *http.Request) {
 		tab.Page, err = tab.Log.Page(r.Context(), q)
 	}
 	if err != nil {
-		p.missing(w, r, err)
-		return
+		return err
 	}
 	if tab.Log.Damage != nil {
 		tab.Damage = damage.Unreadable(tab.Log.Damage)
@@ -78,7 +77,7 @@ func (p *Pages) runLog(w http.ResponseWriter, r *http.Request) {
 		tab.Names = first(maxOptions, append(slices.Sorted(maps.Keys(h.Groups)), h.Hosts...))
 	}
 	page.Data = tab
-	p.Render(w, r, http.StatusOK, "runlog", page)
+	return p.show(w, r, http.StatusOK, "runlog", page)
 }
 
 // Filtered reports whether a search or a filter is set.

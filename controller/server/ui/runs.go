@@ -8,6 +8,7 @@ import (
 	"net/http"
 	"net/url"
 	"slices"
+	"strconv"
 	"strings"
 	"time"
 
@@ -23,7 +24,6 @@ type runsPage struct {
 	// Hidden counts the checks of schedules and of watching that match but are not listed, and HiddenFailed those that did not succeed.
 	Hidden, HiddenFailed int
 	CSV                  string
-	Pipelines            bool // the server has their page
 	Watching             bool // watching has started checks
 }
 
@@ -91,7 +91,7 @@ func queryOf(v url.Values) (q model.RunQuery, _ error) {
 	return q, nil
 }
 
-func (p *Pages) runs(w http.ResponseWriter, r *http.Request) {
+func (p *runPages) runs(w http.ResponseWriter, r *http.Request) error {
 	ctx, index := r.Context(), p.History.Index
 	version, _ := p.History.Changes.Value()
 	var names runNames
@@ -101,10 +101,10 @@ func (p *Pages) runs(w http.ResponseWriter, r *http.Request) {
 	names.users, errs[2] = index.RunUsers(ctx)
 	l := newList(r, "", "Filter by title or reason")
 	q := runsQuery(l, names, "", "Without drift checks")
-	if p.badList(w, r, l) {
-		return
+	if err := listError(l); err != nil {
+		return err
 	}
-	page := &runsPage{List: l, CSV: l.With(), Pipelines: p.Services != nil, Watching: slices.Contains(names.users, string(model.ByWatch))}
+	page := &runsPage{List: l, CSV: l.With(), Watching: slices.Contains(names.users, string(model.ByWatch))}
 	if l.Value("check") == "" && q.User != string(model.BySchedule) && q.User != string(model.ByWatch) {
 		hidden := q
 		hidden.Drift, q.Drift, page.CSV = "yes", "no", l.With("check", withoutDriftChecks)
@@ -119,10 +119,9 @@ func (p *Pages) runs(w http.ResponseWriter, r *http.Request) {
 	q.Offset, q.Limit = l.Offset(), l.Size
 	list, err := index.Runs(ctx, q)
 	if err = errors.Join(err, countErr, index.SetParents(ctx, list), errors.Join(errs[:]...)); err != nil {
-		p.Error(w, r, http.StatusInternalServerError, err)
-		return
+		return err
 	}
-	p.describeRuns(ctx, list...)
+	p.Services.Projects.DescribeRuns(ctx, list...)
 	for _, run := range list {
 		page.Runs = append(page.Runs, runLine{run, runBar(run.Counts)})
 	}
@@ -130,41 +129,53 @@ func (p *Pages) runs(w http.ResponseWriter, r *http.Request) {
 	if q.Before != "" || q.Offset > 0 { // new runs would shift the rows
 		live = ""
 	}
-	p.Render(w, r, http.StatusOK, "runs", &Page{Title: "Runs", Section: "runs", Live: live, Version: version, Data: page})
+	return p.show(w, r, http.StatusOK, "runs", &Page{Title: "Runs", Section: "runs", Live: live, Version: version, Data: page})
 }
 
 // spreadsheet writes all runs that match as CSV.
-func (p *Pages) spreadsheet(w http.ResponseWriter, r *http.Request) {
+func (p *runPages) spreadsheet(w http.ResponseWriter, r *http.Request) error {
 	l := newList(r, "", "")
 	q := runsQuery(l, runNames{}, "", "", withoutDriftChecks, "")
-	if p.badList(w, r, l) {
-		return
+	if err := listError(l); err != nil {
+		return err
 	}
-	w.Header().Set("Content-Type", "text/csv; charset=utf-8")
-	w.Header().Set("Content-Disposition", `attachment; filename="runs.csv"`)
-	out := csv.NewWriter(w)
-	_ = out.Write([]string{"run", "begun", "seconds", "state", "title", "who", "machine", "commit", "check", "ok", "changed", "failed", "unreachable", "error"}) // told by Error below
-	for more := true; more; {
+	header := []string{"run", "begun", "seconds", "state", "title", "who", "machine", "commit", "check", "ok", "changed", "failed", "unreachable", "error"}
+	err := writeCSV(w, "runs.csv", header, func() (rows [][]string, _ error) {
 		list, err := p.History.Index.Runs(r.Context(), q)
-		if err != nil {
-			p.Log.Warn("Exporting runs failed", "error", err)
-			_ = out.Write([]string{"The rest cannot be read."})
-			break
-		}
 		for _, run := range list {
-			seconds := ""
+			seconds, n := "", strconv.Itoa
 			if t := run.Duration(); t > 0 {
 				seconds = fmt.Sprintf("%.3f", t.Seconds())
 			}
-			n := func(n int) string { return fmt.Sprint(n) }
-			_ = out.Write(safeCells(run.ID, run.Started.Format(time.RFC3339), seconds, string(run.State), run.Title, run.User, run.Machine, run.Commit,
-				fmt.Sprint(run.Check), n(run.OK), n(run.Changed), n(run.Failed), n(run.Unreachable), run.Error))
+			rows = append(rows, []string{
+				run.ID, run.Started.Format(time.RFC3339), seconds, string(run.State), run.Title, run.User, run.Machine, run.Commit,
+				fmt.Sprint(run.Check), n(run.OK), n(run.Changed), n(run.Failed), n(run.Unreachable), run.Error,
+			})
 			q.After = run.ID
 		}
-		out.Flush()
-		more = len(list) > 0 && out.Error() == nil
+		return rows, err
+	})
+	if err != nil {
+		p.Log.Warn("Exporting runs failed", "error", err)
+		_, _ = fmt.Fprintln(w, "The rest cannot be read.") // the reader may have left
 	}
-	out.Flush()
+	return nil
+}
+
+// writeCSV sends a file with the rows that next returns, until it returns none or an error.
+func writeCSV(w http.ResponseWriter, name string, header []string, next func() ([][]string, error)) (err error) {
+	w.Header().Set("Content-Type", "text/csv; charset=utf-8")
+	w.Header().Set("Content-Disposition", `attachment; filename="`+name+`"`)
+	out := csv.NewWriter(w)
+	for rows := [][]string{header}; len(rows) > 0 && err == nil; rows, err = next() {
+		for i, row := range rows {
+			rows[i] = safeCells(row...)
+		}
+		if out.WriteAll(rows) != nil { // the reader left
+			break
+		}
+	}
+	return err
 }
 
 // safeCells marks texts that a spreadsheet would take for formulas.

@@ -47,8 +47,8 @@ func listFindings(all []*record.Finding) (l findingList) {
 	return l
 }
 
-func (p *Pages) run(w http.ResponseWriter, r *http.Request) {
-	p.runTab(w, r, "run", func(head *runHead, report *record.Report) (any, *List) {
+func (p *runPages) run(w http.ResponseWriter, r *http.Request) error {
+	return p.runTab(w, r, "run", func(head *runHead, report *record.Report) (any, error) {
 		tab := &summaryTab{runHead: head, Tasks: len(report.Tasks), Stopping: slices.Clone(report.Stopping), Silent: slices.Clone(report.Silent)}
 		tab.Stopped = report.Interrupted - len(tab.Stopping) - len(tab.Silent)
 		if report.End != nil {
@@ -70,7 +70,7 @@ func (p *Pages) run(w http.ResponseWriter, r *http.Request) {
 		tab.Changed, tab.NotEvaluated = listFindings(report.Changed), listFindings(report.NotEvaluated)
 		tab.Grid = newTaskGrid(report, rescues)
 		if tab.Undone = undoResultsOf(r, report); tab.Undone != nil {
-			return tab, tab.Undone.List
+			return tab, listError(tab.Undone.List)
 		}
 		return tab, nil
 	})
@@ -82,8 +82,8 @@ type hostsTab struct {
 	Hosts []*record.HostRecap
 }
 
-func (p *Pages) runHosts(w http.ResponseWriter, r *http.Request) {
-	p.runTab(w, r, "runhosts", func(head *runHead, report *record.Report) (any, *List) {
+func (p *runPages) runHosts(w http.ResponseWriter, r *http.Request) error {
+	return p.runTab(w, r, "runhosts", func(head *runHead, report *record.Report) (any, error) {
 		list := newList(r, "", "Filter by name")
 		status := list.choose("status", "Status", "", "All statuses", "failed", "Failed", "unreachable", "Unreachable",
 			"changed", runLabel(record.StateChanged, head.Check).Word, "ok", "OK")
@@ -97,7 +97,7 @@ func (p *Pages) runHosts(w http.ResponseWriter, r *http.Request) {
 			byNumber("-skipped", func(h *record.HostRecap) int { return h.Skipped }),
 			byNumber("-rescued", func(h *record.HostRecap) int { return h.Rescued }),
 			byNumber("-ignored", func(h *record.HostRecap) int { return h.Ignored }))
-		return &hostsTab{head, list, hosts}, list
+		return &hostsTab{head, list, hosts}, listError(list)
 	})
 }
 
@@ -109,8 +109,8 @@ type timingTab struct {
 	Spent   record.Spent
 }
 
-func (p *Pages) runTiming(w http.ResponseWriter, r *http.Request) {
-	p.runTab(w, r, "runtiming", func(head *runHead, report *record.Report) (any, *List) {
+func (p *runPages) runTiming(w http.ResponseWriter, r *http.Request) error {
+	return p.runTab(w, r, "runtiming", func(head *runHead, report *record.Report) (any, error) {
 		tab := &timingTab{runHead: head, List: newList(r, "", "Filter by task or file"), Spent: report.Spent, Longest: 1}
 		for _, t := range report.Tasks {
 			tab.Longest = max(tab.Longest, t.Wall)
@@ -121,7 +121,7 @@ func (p *Pages) runTiming(w http.ResponseWriter, r *http.Request) {
 			byText("task", func(t *record.TaskReport) string { return t.Name })) {
 			tab.Tasks = append(tab.Tasks, *t)
 		}
-		return tab, tab.List
+		return tab, listError(tab.List)
 	})
 }
 
@@ -130,8 +130,8 @@ type parametersTab struct {
 	Rows [][2]string
 }
 
-func (p *Pages) runParameters(w http.ResponseWriter, r *http.Request) {
-	p.runTab(w, r, "runparameters", func(head *runHead, report *record.Report) (any, *List) {
+func (p *runPages) runParameters(w http.ResponseWriter, r *http.Request) error {
+	return p.runTab(w, r, "runparameters", func(head *runHead, report *record.Report) (any, error) {
 		tab := &parametersTab{runHead: head}
 		add := func(name string, values ...string) {
 			if text := head.Paths.Text(strings.Join(values, ", ")); text != "" {

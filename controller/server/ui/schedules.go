@@ -2,23 +2,21 @@ package ui
 
 import (
 	"net/http"
-	"net/url"
 )
 
-func (p *Pages) pauseSchedule(w http.ResponseWriter, r *http.Request) {
-	p.backToJob(w, r, p.Scheduler.Pause(r.Context(), r.PathValue("project"), r.PathValue("job"), r.PathValue("schedule"), r.PostFormValue("reason")))
+func (p *jobPages) pauseSchedule(w http.ResponseWriter, r *http.Request) error {
+	return p.backToJob(w, r, p.Scheduler.Pause(r.Context(), r.PathValue("project"), r.PathValue("job"), r.PathValue("schedule"), r.PostFormValue("reason")))
 }
 
-func (p *Pages) resumeSchedule(w http.ResponseWriter, r *http.Request) {
-	p.backToJob(w, r, p.Scheduler.Resume(r.Context(), r.PathValue("project"), r.PathValue("job"), r.PathValue("schedule")))
+func (p *jobPages) resumeSchedule(w http.ResponseWriter, r *http.Request) error {
+	return p.backToJob(w, r, p.Scheduler.Resume(r.Context(), r.PathValue("project"), r.PathValue("job"), r.PathValue("schedule")))
 }
 
 // backToJob answers an action on the page of a job.
-func (p *Pages) backToJob(w http.ResponseWriter, r *http.Request, err error) {
+func (p *jobPages) backToJob(w http.ResponseWriter, r *http.Request, err error) error {
 	if err != nil {
-		p.requestError(w, r, err)
-		return
+		return err
 	}
 	p.History.Changes.Add()
-	http.Redirect(w, r, "/jobs/"+url.PathEscape(r.PathValue("project"))+"/"+url.PathEscape(r.PathValue("job")), http.StatusSeeOther)
+	return redirect(w, r, jobURL(r.PathValue("project"), r.PathValue("job")))
 }

@@ -24,18 +24,17 @@ const (
 	matchesPerPage = 20
 )
 
-func (p *Pages) search(w http.ResponseWriter, r *http.Request) {
+func (p *fleetPages) search(w http.ResponseWriter, r *http.Request) error {
 	page := &searchPage{Form: newList(r, "", ""), Lists: map[string]*List{}, Limit: maxMatches}
 	page.Query = strings.TrimSpace(page.Form.filter("q"))
 	kinds := []string{"hosts", "Hosts", "findings", "Results", "tasks", "Tasks", "runs", "Runs", "packages", "Packages"}
 	only := page.Form.choose("kind", "Kind", append([]string{"", "Everything"}, kinds...)...)
-	if p.badList(w, r, page.Form) {
-		return
+	if err := listError(page.Form); err != nil {
+		return err
 	}
 	f, err := p.History.SearchUpTo(r.Context(), page.Query, maxMatches)
 	if err != nil {
-		p.Error(w, r, http.StatusInternalServerError, err)
-		return
+		return err
 	}
 	for kind := range slices.Chunk(kinds, 2) {
 		l := newList(r, kind[0]+".", "")
@@ -44,16 +43,16 @@ func (p *Pages) search(w http.ResponseWriter, r *http.Request) {
 	page.Found, page.Empty = f, true
 	pageMatches(f, page.Lists)
 	for kind, l := range page.Lists {
-		if p.badList(w, r, l) {
-			return
+		if err := listError(l); err != nil {
+			return err
 		}
 		if only != "" && only != kind {
 			l.Total = 0 // the template omits it
 		}
 		page.Empty = page.Empty && l.Total == 0
 	}
-	p.describeRuns(r.Context(), f.Runs...)
-	p.Render(w, r, http.StatusOK, "search", &Page{Title: "Search", Query: page.Query, Data: page})
+	p.Services.Projects.DescribeRuns(r.Context(), f.Runs...)
+	return p.show(w, r, http.StatusOK, "search", &Page{Title: "Search", Query: page.Query, Data: page})
 }
 
 // pageMatches replaces each list of f with a page of it.

@@ -49,7 +49,7 @@ func decodeSelection(fields []string) (*selection, error) {
 }
 
 // matchingHosts selects the hosts that match the query string of their list.
-func (p *Pages) matchingHosts(ctx context.Context, filter string) (*selection, error) {
+func (p *jobPages) matchingHosts(ctx context.Context, filter string) (*selection, error) {
 	l := newList(&http.Request{URL: &url.URL{RawQuery: filter}}, "", "")
 	q := hostsQuery(l, nil)
 	if len(l.query) != 3 || len(l.Kept()) > 0 || !l.query.Has("text") || l.query.Has("page") { // a missing or misspelled filter would select more hosts
@@ -70,7 +70,7 @@ func (p *Pages) matchingHosts(ctx context.Context, filter string) (*selection, e
 }
 
 // previewSelection shows the page of a job for hosts that were selected in their list. It starts nothing.
-func (p *Pages) previewSelection(w http.ResponseWriter, r *http.Request) {
+func (p *jobPages) previewSelection(w http.ResponseWriter, r *http.Request) error {
 	ctx, form := r.Context(), r.PostForm
 	s, err := decodeSelection(form["host"])
 	if form.Has("matching") {
@@ -90,16 +90,15 @@ func (p *Pages) previewSelection(w http.ResponseWriter, r *http.Request) {
 		s.Outside, err = p.outsideJob(ctx, project, job, s.Hosts)
 	}
 	if err != nil {
-		p.requestError(w, r, err)
-		return
+		return err
 	}
 	r.SetPathValue("project", project)
 	r.SetPathValue("job", job)
-	p.showJob(w, r, http.StatusOK, &jobPage{Selection: s})
+	return p.showJob(w, r, http.StatusOK, &jobPage{Selection: s})
 }
 
 // outsideJob returns the hosts that a job's inventory or limit excludes, or nil if that is not known soon.
-func (p *Pages) outsideJob(ctx context.Context, project, job string, hosts []string) ([]string, error) {
+func (p *jobPages) outsideJob(ctx context.Context, project, job string, hosts []string) ([]string, error) {
 	const patience, interval = time.Second, 20 * time.Millisecond
 	inventory, err := p.Services.Remote.Inventory(ctx, project, job)
 	for started := time.Now(); err == nil && inventory.Pending && time.Since(started) < patience; {
@@ -122,11 +121,10 @@ func (p *Pages) outsideJob(ctx context.Context, project, job string, hosts []str
 
 // submitSelection requests a run on selected hosts. It has its own route so that a form without
 // them cannot run on all hosts.
-func (p *Pages) submitSelection(w http.ResponseWriter, r *http.Request) {
+func (p *jobPages) submitSelection(w http.ResponseWriter, r *http.Request) error {
 	s, err := decodeSelection(r.PostForm["selected"])
 	if err != nil {
-		p.requestError(w, r, err)
-		return
+		return err
 	}
-	p.submitOn(w, r, s)
+	return p.submitOn(w, r, s)
 }

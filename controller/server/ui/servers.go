@@ -5,7 +5,6 @@ import (
 	"net/http"
 	"slices"
 
-	"volant/controller/server/auth"
 	"volant/controller/server/model"
 )
 
@@ -18,14 +17,13 @@ type serversPage struct {
 	Admin      bool
 }
 
-func (p *Pages) servers(w http.ResponseWriter, r *http.Request) {
+func (p *adminPages) servers(w http.ResponseWriter, r *http.Request) error {
 	list, err := p.Services.DB.Servers(r.Context())
 	if err != nil {
-		p.Error(w, r, http.StatusInternalServerError, err)
-		return
+		return err
 	}
-	self, who := p.Services.Cluster, auth.From(r.Context())
-	page := &serversPage{Self: self.ID, Admin: who != nil && who.Role.May(model.Administrator)}
+	self := p.Services.Cluster
+	page := &serversPage{Self: self.ID, Admin: isAdmin(r.Context())}
 	page.KeysDiffer = slices.ContainsFunc(list, func(s model.Server) bool { return s.Up() && s.KeyID != self.Sealer.ID() })
 	page.List = newList(r, "", "Filter servers")
 	page.Servers = pageOf(page.List, list, func(s model.Server) string { return s.Name + " " + s.ID + " " + serverLabel(s).Word },
@@ -33,21 +31,17 @@ func (p *Pages) servers(w http.ResponseWriter, r *http.Request) {
 		byText("status", func(s model.Server) string { return serverLabel(s).Word }),
 		byNumber("-runs", func(s model.Server) int { return s.Runs }),
 		byNumber("-started", func(s model.Server) int64 { return s.Started.Unix() }))
-	if !p.badList(w, r, page.List) {
-		p.Render(w, r, http.StatusOK, "servers", adminPage("Servers", page))
-	}
+	return p.show(w, r, http.StatusOK, "servers", adminPage("Servers", page), page.List)
 }
 
-func (p *Pages) drain(drain bool) http.HandlerFunc {
-	return func(w http.ResponseWriter, r *http.Request) {
+func (p *adminPages) drain(drain bool) handler {
+	return func(w http.ResponseWriter, r *http.Request) error {
 		_, err := p.Services.Requests.Drain(r.Context(), r.PathValue("server"), drain)
-		switch _, mistake := errors.AsType[model.UserError](err); {
-		case mistake:
-			p.Error(w, r, http.StatusNotFound, nil)
-		case err != nil:
-			p.Error(w, r, http.StatusInternalServerError, err)
-		default:
-			http.Redirect(w, r, "/servers", http.StatusSeeOther)
+		if errors.As(err, new(model.UserError)) {
+			return errNoPage
+		} else if err != nil {
+			return err
 		}
+		return redirect(w, r, "/servers")
 	}
 }

@@ -66,18 +66,15 @@ type teamsPage struct {
 	List  *List
 }
 
-func (p *Pages) teams(w http.ResponseWriter, r *http.Request) {
+func (p *adminPages) teams(w http.ResponseWriter, r *http.Request) error {
 	accounts, err := p.Access.DB.Accounts(r.Context())
 	if err != nil {
-		p.Error(w, r, http.StatusInternalServerError, err)
-		return
+		return err
 	}
 	page := &teamsPage{List: newList(r, "", "Filter by team or member")}
 	page.Teams = pageOf(page.List, teamRows(p.Access.Policy(), accounts),
 		func(t teamRow) string { return t.Name + " " + strings.Join(t.Members, " ") },
 		byText("name", func(t teamRow) string { return t.Name }),
 		byNumber("-members", func(t teamRow) int { return len(t.Members) }))
-	if !p.badList(w, r, page.List) {
-		p.Render(w, r, http.StatusOK, "teams", adminPage("Teams", page))
-	}
+	return p.show(w, r, http.StatusOK, "teams", adminPage("Teams", page), page.List)
 }

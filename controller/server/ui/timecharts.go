@@ -167,7 +167,7 @@ func newTimeline(host string, spans []runindex.Span, period runindex.Period, now
 }
 
 // timelineOf returns the timeline of a host for the period that a request names.
-func (p *Pages) timelineOf(r *http.Request, host string) (*timeline, error) {
+func (p *fleetPages) timelineOf(r *http.Request, host string) (*timeline, error) {
 	period, err := runindex.PeriodNamed(r.URL.Query().Get("period"))
 	if err != nil {
 		return nil, err

@@ -20,23 +20,21 @@ type tokensPage struct {
 	Expiring int
 }
 
-func (p *Pages) tokens(w http.ResponseWriter, r *http.Request) {
+func (p *adminPages) tokens(w http.ResponseWriter, r *http.Request) error {
 	all, err := p.Access.DB.Tokens(r.Context())
 	var expiring []model.Token
 	if err == nil {
 		expiring, err = p.Access.DB.ExpiringTokens(r.Context(), soon)
 	}
 	if err != nil {
-		p.Error(w, r, http.StatusInternalServerError, err)
-		return
+		return err
 	}
 	page := &tokensPage{Done: doneIn(r), List: listOn(r, "/access/tokens", "", "Filter tokens", ""), Expiring: len(expiring)}
 	if page.List.choose("expires", "Expiry", "", "Any expiry", "soon", "Expiring soon") != "" {
 		all = expiring
 	}
-	if page.Tokens = pageOfTokens(page.List, all); !p.badList(w, r, page.List) {
-		p.Render(w, r, http.StatusOK, "tokens", adminPage("Tokens", page))
-	}
+	page.Tokens = pageOfTokens(page.List, all)
+	return p.show(w, r, http.StatusOK, "tokens", adminPage("Tokens", page), page.List)
 }
 
 func pageOfTokens(l *List, tokens []model.Token) []model.Token {

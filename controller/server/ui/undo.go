@@ -32,7 +32,7 @@ type undoPage struct {
 }
 
 // undoPageOf reads the run and the earlier undo that an address names.
-func (p *Pages) undoPageOf(r *http.Request, from string) (*undoPage, error) {
+func (p *runPages) undoPageOf(r *http.Request, from string) (*undoPage, error) {
 	ctx, id := r.Context(), r.PathValue("run")
 	_, s, err := p.History.Summary(ctx, id)
 	if err != nil {
@@ -65,25 +65,23 @@ func (p *Pages) undoPageOf(r *http.Request, from string) (*undoPage, error) {
 		return nil, err
 	}
 	page.Of, page.Rules, page.May = of, runspec.RulesOf(j), p.Services.Requests.MayRun(ctx, of.Project, of.Job)
-	page.Open, page.Admin = page.Rules.InWindow(p.Services.Now()), page.May && auth.From(ctx).Role.May(model.Administrator)
+	page.Open, page.Admin = page.Rules.InWindow(p.Services.Now()), page.May && isAdmin(ctx)
 	page.Paused, err = p.Services.DB.Pause(ctx)
 	return page, err
 }
 
-func (p *Pages) undoForm(w http.ResponseWriter, r *http.Request) {
+func (p *runPages) undoForm(w http.ResponseWriter, r *http.Request) error {
 	page, err := p.undoPageOf(r, r.URL.Query().Get("from"))
 	if err != nil {
-		p.requestError(w, r, err)
-		return
+		return err
 	}
-	p.Render(w, r, http.StatusOK, "undo", &Page{Title: "Undo " + page.Title, Section: "runs", Data: page})
+	return p.show(w, r, http.StatusOK, "undo", &Page{Title: "Undo " + page.Title, Section: "runs", Data: page})
 }
 
-func (p *Pages) undo(w http.ResponseWriter, r *http.Request) {
+func (p *runPages) undo(w http.ResponseWriter, r *http.Request) error {
 	page, err := p.undoPageOf(r, r.PostForm.Get("from"))
 	if err != nil {
-		p.requestError(w, r, err)
-		return
+		return err
 	}
 	var q *model.Request
 	if page.Of == nil {
@@ -94,11 +92,11 @@ func (p *Pages) undo(w http.ResponseWriter, r *http.Request) {
 	switch {
 	case errors.As(err, new(model.UserError)):
 		page.Refusal = err.Error()
-		p.Render(w, r, http.StatusUnprocessableEntity, "undo", &Page{Title: "Undo " + page.Title, Section: "runs", Data: page})
+		return p.show(w, r, http.StatusUnprocessableEntity, "undo", &Page{Title: "Undo " + page.Title, Section: "runs", Data: page})
 	case err != nil:
-		p.requestError(w, r, err)
+		return err
 	default:
-		http.Redirect(w, r, fmt.Sprintf("/requests/%d", q.ID), http.StatusSeeOther)
+		return redirect(w, r, fmt.Sprintf("/requests/%d", q.ID))
 	}
 }
 
@@ -144,10 +142,7 @@ type holdView struct {
 }
 
 // holds returns the holds of a job, of a host or, without either, all that the reader may view.
-func (p *Pages) holds(ctx context.Context, project, job, host, back string) (views []holdView, err error) {
-	if p.Services == nil {
-		return nil, nil
-	}
+func (p *views) holds(ctx context.Context, project, job, host, back string) (views []holdView, err error) {
 	list, err := p.History.Index.Holds(ctx, project, job)
 	for _, h := range list {
 		if host == "" || slices.Contains(h.Hosts, host) {
@@ -158,7 +153,7 @@ func (p *Pages) holds(ctx context.Context, project, job, host, back string) (vie
 }
 
 // release ends a hold. The form says on which hosts: "all", or a selection.
-func (p *Pages) release(w http.ResponseWriter, r *http.Request) {
+func (p *jobPages) release(w http.ResponseWriter, r *http.Request) error {
 	id, _ := strconv.ParseInt(r.PathValue("hold"), 10, 64) // no hold has the ID 0
 	s, err := decodeSelection(r.PostForm["host"])
 	if r.PostForm.Get("scope") == "all" && !r.PostForm.Has("host") {
@@ -168,8 +163,7 @@ func (p *Pages) release(w http.ResponseWriter, r *http.Request) {
 		err = p.Services.Holds.Release(r.Context(), id, s.Hosts)
 	}
 	if err != nil {
-		p.requestError(w, r, err)
-		return
+		return err
 	}
-	http.Redirect(w, r, auth.Local(r.PostForm.Get("back")), http.StatusSeeOther)
+	return redirect(w, r, auth.Local(r.PostForm.Get("back")))
 }

@@ -28,10 +28,7 @@ func (w hostWatch) NeedsRoot() bool {
 	return !w.Root && slices.ContainsFunc(w.Unwatched, func(u model.Unwatched) bool { return strings.Contains(u.Reason, "permission denied") })
 }
 
-func (p *Pages) hostWatching(ctx context.Context, h *runindex.Host) (out hostWatching, err error) {
-	if p.Services == nil {
-		return out, nil
-	}
+func (p *fleetPages) hostWatching(ctx context.Context, h *runindex.Host) (out hostWatching, err error) {
 	statuses, err := p.Services.Watch.WatchStatuses(ctx, "", "", h.Name)
 	for _, result := range h.Jobs {
 		project, name, _ := strings.Cut(result.Job, "/")
@@ -61,7 +58,7 @@ type jobWatching struct {
 }
 
 // jobWatching returns nil for a job that is not watched.
-func (p *Pages) jobWatching(ctx context.Context, page *jobPage) (out *jobWatching, err error) {
+func (p *jobPages) jobWatching(ctx context.Context, page *jobPage) (out *jobWatching, err error) {
 	if !page.Job.Watch.On {
 		return nil, nil
 	}
