@@ -121,9 +121,6 @@ func (w *writer) tree(dir string) error {
 	return w.walk(dir, "", func(name string) bool { return !slices.Contains(omitted, name) })
 }
 
-// below writes what a user of a project has, below a name.
-func (w *writer) below(dir, under string) error { return w.walk(dir, under, kept) }
-
 func (w *writer) walk(dir, under string, wanted func(name string) bool) error {
 	return filepath.WalkDir(dir, func(path string, d fs.DirEntry, err error) error {
 		if w.ctx.Err() != nil {
@@ -139,9 +136,7 @@ func (w *writer) walk(dir, under string, wanted func(name string) bool) error {
 			return nil
 		case (!wanted(name) || datadir.Scratch(name)) && d.IsDir():
 			return fs.SkipDir
-		case !wanted(name):
-			return nil
-		case datadir.Scratch(name):
+		case !wanted(name) || datadir.Scratch(name):
 			return nil
 		case d.IsDir():
 			return w.directory(filepath.Join(under, name))

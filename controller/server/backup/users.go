@@ -52,7 +52,7 @@ func (w *writer) users(dir string) error {
 		if err != nil { // the project cannot run either
 			continue
 		}
-		if err := u.Do(func() error { return w.below(u.StateDir(), filepath.Join(usersName, u.Name)) }); err != nil {
+		if err := u.Do(func() error { return w.walk(u.StateDir(), filepath.Join(usersName, u.Name), kept) }); err != nil {
 			return fmt.Errorf("reading the keys of %s: %w", p.User, err)
 		}
 	}

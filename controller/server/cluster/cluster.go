@@ -26,6 +26,7 @@ import (
 	"volant/controller/server/osuser"
 	"volant/controller/server/store"
 	"volant/internal/atomicfile"
+	"volant/internal/wait"
 	"volant/stage"
 )
 
@@ -141,10 +142,7 @@ func (m *Member) refuseCopy(ctx context.Context) error {
 	if err != nil || first.Place == m.place() || !first.Up() {
 		return err
 	}
-	select {
-	case <-time.After(maxGap):
-	case <-ctx.Done():
-	}
+	wait.Sleep(ctx, maxGap)
 	second, err := m.self(ctx)
 	if err == nil && !second.Seen.Equal(first.Seen) {
 		return ErrCopy
@@ -203,3 +201,20 @@ func (m *Member) Run(ctx context.Context) error {
 
 // Is tells whether an id is that of this server. On SQLite every id is.
 func (m *Member) Is(id string) bool { return id == m.ID || !m.DB.Shared() }
+
+// Reload replaces Slots, StateDirs and Projects, and tells the other servers.
+func (m *Member) Reload(ctx context.Context, slots int, stateDirs map[string]*osuser.User, projects map[string]bool) error {
+	m.mu.Lock()
+	m.Slots, m.StateDirs, m.Projects = slots, stateDirs, projects
+	m.mu.Unlock()
+	m.DB.Notify(valuesTopic)
+	defer m.DB.Notify(Topic)
+	return m.DB.Update(ctx, func(tx *store.Tx) error { return tx.SetServerSlots(ctx, m.ID, slots) })
+}
+
+// config returns a copy of Config, whose fields Reload may change.
+func (m *Member) config() Config {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	return m.Config
+}

@@ -11,6 +11,7 @@ package jobs
 import (
 	"encoding/json"
 	"errors"
+	"fmt"
 	"io/fs"
 	"maps"
 	"os"
@@ -258,4 +259,15 @@ func inside(dir, path string) string {
 		return "links to a path outside the project"
 	}
 	return ""
+}
+
+// CheckPaths returns an error if one of a job's files is missing in a directory, or leads out of it.
+// It skips inventories that are lists of hosts.
+func CheckPaths(dir string, paths []string) error {
+	for _, path := range paths {
+		if why := inside(dir, path); why != "" && !strings.Contains(path, ",") && path != Enrolled {
+			return fmt.Errorf("%s %s", path, why)
+		}
+	}
+	return nil
 }

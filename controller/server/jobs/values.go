@@ -4,9 +4,12 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
+	"time"
 
+	"volant/controller/server/model"
 	"volant/controller/server/yamlfile"
 	"volant/controller/usererr"
+	"volant/wire"
 )
 
 // Share is a number of hosts, or a part of them in percent. The zero value is no limit.
@@ -45,4 +48,20 @@ func Line(err error) string {
 		return err.Error()
 	}
 	return fmt.Sprintf("%s:%d:%d: %s", e.Pos.File, e.Pos.Line, e.Pos.Column, e.Msg)
+}
+
+// Window is a maintenance window.
+type Window = model.Window
+
+// Lockout is the value of revert_on_lockout. With 0s, a job overrides the default.
+type Lockout time.Duration
+
+// UnmarshalText implements encoding.TextUnmarshaler.
+func (l *Lockout) UnmarshalText(text []byte) error {
+	d, err := time.ParseDuration(string(text))
+	if err != nil || d != 0 && (d < wire.MinLockout || d > wire.MaxLockout) {
+		return fmt.Errorf("%q is not a duration from %s to %.0fh, such as 90s", text, wire.MinLockout, wire.MaxLockout.Hours())
+	}
+	*l = Lockout(d)
+	return nil
 }

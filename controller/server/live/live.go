@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"maps"
 	"os"
 	"path/filepath"
 	"slices"
@@ -19,6 +20,7 @@ import (
 
 	"volant/controller/record"
 	"volant/controller/server/runindex"
+	"volant/internal/wait"
 )
 
 const (
@@ -78,12 +80,7 @@ func (w *Watcher) Get(id string) *Run {
 func (w *Watcher) Running() []*Run {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	out := make([]*Run, 0, len(w.runs))
-	for _, r := range w.runs {
-		out = append(out, r)
-	}
-	slices.SortFunc(out, func(a, b *Run) int { return strings.Compare(b.ID, a.ID) })
-	return out
+	return slices.SortedFunc(maps.Values(w.runs), func(a, b *Run) int { return strings.Compare(b.ID, a.ID) })
 }
 
 // Delay is how long a record has waited for the index, 0 if none waits.
@@ -133,10 +130,8 @@ func (w *Watcher) Watch(ctx context.Context) error {
 		for range listenAgain / catchUpEvery {
 			w.catchUp(ctx)
 			ready()
-			select {
-			case <-ctx.Done():
+			if !wait.Sleep(ctx, catchUpEvery) {
 				return nil
-			case <-time.After(catchUpEvery):
 			}
 		}
 	}
@@ -226,9 +221,7 @@ func (w *Watcher) look(ctx context.Context, id string) {
 	}
 	w.runs[id] = run
 	w.mu.Unlock()
-	w.work.Go(func() { // ends with the run, or with ctx
-		w.follow(ctx, run)
-	})
+	w.work.Go(func() { w.follow(ctx, run) }) // ends with the run, or with ctx
 }
 
 // follow reads a run's lines as they come.
@@ -265,7 +258,7 @@ func (w *Watcher) follow(ctx context.Context, run *Run) {
 	w.mu.Lock()
 	delete(w.runs, run.ID)
 	w.mu.Unlock()
-	run.end()
+	run.tell(true)
 }
 
 // add puts a run into the index. If the disk is full, it is tried again later; pages of

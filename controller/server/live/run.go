@@ -7,6 +7,7 @@ import (
 
 	"volant/controller/record"
 	"volant/controller/server/runindex"
+	"volant/internal/wait"
 )
 
 // Run is a run that goes on.
@@ -30,21 +31,14 @@ func newRun(dir record.Dir, id string, r *record.Reader) *Run {
 	return &Run{ID: id, dir: dir, reader: r, more: make(chan struct{}, 1), builder: record.NewBuilder(s)}
 }
 
-func (r *Run) wake() {
-	select {
-	case r.more <- struct{}{}:
-	default:
-	}
-}
+func (r *Run) wake() { wait.Signal(r.more) }
 
 // sleep waits for more lines; it returns false when ctx has ended.
 func (r *Run) sleep(ctx context.Context) bool {
-	timer := time.NewTimer(lookEvery)
-	defer timer.Stop()
 	select {
 	case <-r.more:
 		time.Sleep(settle)
-	case <-timer.C:
+	case <-time.After(lookEvery):
 	case <-ctx.Done():
 		return false
 	}
@@ -85,8 +79,6 @@ func (r *Run) touch() {
 	r.version++
 	r.changes.Add()
 }
-
-func (r *Run) end() { r.tell(true) }
 
 // known tells whether it is known what is run where.
 func (r *Run) known() bool {

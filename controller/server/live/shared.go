@@ -8,6 +8,7 @@ import (
 
 	"volant/controller/record"
 	"volant/controller/server/runindex"
+	"volant/internal/wait"
 )
 
 // This file has what differs when several servers share the database.
@@ -78,10 +79,7 @@ func (w *Watcher) copyChanged(dir record.Dir, id string) {
 		return
 	}
 	w.runs[id], w.unfollowed = run, append(w.unfollowed, run)
-	select {
-	case w.copied <- struct{}{}:
-	default:
-	}
+	wait.Signal(w.copied)
 }
 
 // retry adds the records that failed, the oldest first. After an outage it looks at all
@@ -89,12 +87,7 @@ func (w *Watcher) copyChanged(dir record.Dir, id string) {
 func (w *Watcher) retry(ctx context.Context) {
 	var next time.Time
 	wasDown := false
-	for {
-		select {
-		case <-time.After(retryEvery):
-		case <-ctx.Done():
-			return
-		}
+	for wait.Sleep(ctx, retryEvery) {
 		_, down := w.history.Down()
 		if down != wasDown {
 			for _, run := range w.Running() {

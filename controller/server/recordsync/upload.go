@@ -9,6 +9,7 @@ import (
 
 	"volant/controller/record"
 	"volant/controller/server/store"
+	"volant/internal/wait"
 )
 
 // batchSize is about how many bytes one transaction or query moves.
@@ -23,10 +24,7 @@ func (a *Archive) Track(id string) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	a.tracked[id] = true
-	select {
-	case a.grown <- struct{}{}:
-	default:
-	}
+	wait.Signal(a.grown)
 }
 
 // ownFile is a record in this server's directory.

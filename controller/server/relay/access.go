@@ -12,6 +12,7 @@ import (
 	"volant/controller/server/model"
 	"volant/controller/server/settings"
 	"volant/internal/platform"
+	"volant/internal/wait"
 )
 
 // The relay cannot see which key a run uses, because links are encrypted end to end. It goes by
@@ -123,12 +124,7 @@ func (r *Relay) authorize(ctx context.Context, user string, key ed25519.PublicKe
 }
 
 // Recheck applies changed assignments and settings to links and connected agents.
-func (r *Relay) Recheck() {
-	select {
-	case r.recheck <- struct{}{}:
-	default:
-	}
-}
+func (r *Relay) Recheck() { wait.Signal(r.recheck) }
 
 // keepAccess enforces access until ctx ends.
 func (r *Relay) keepAccess(ctx context.Context) {
@@ -147,11 +143,7 @@ func (r *Relay) enforce(ctx context.Context) {
 	a := r.Access
 	if !restricted(a.Settings.Current()) {
 		a.hosts.Store(nil)
-	} else if list, err := r.Hosts.List(ctx); err == nil { // the heartbeat reports a database that fails
-		hosts := make(map[string]model.EnrolledHost, len(list))
-		for _, h := range list {
-			hosts[string(h.Agent)] = h
-		}
+	} else if hosts, err := r.Hosts.byKey(ctx); err == nil { // the heartbeat reports a database that fails
 		a.hosts.Store(&hosts)
 	}
 	for key := range a.links.Range {

@@ -119,3 +119,14 @@ func digest(token string) string {
 	sum := sha256.Sum256([]byte("volant enrolment\x00" + token))
 	return hex.EncodeToString(sum[:])
 }
+
+// Remove removes an enrolled host for the user of ctx, and ends its connection. An unknown name
+// is not an error.
+func (r *Relay) Remove(ctx context.Context, audit *auth.Access, name string) error {
+	key, err := r.Hosts.Remove(ctx, name)
+	if err == nil && key != nil {
+		r.Withdraw(key)
+		audit.Log(ctx, "host removed", name, "the host is no longer enrolled")
+	}
+	return err
+}

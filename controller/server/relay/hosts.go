@@ -15,6 +15,7 @@ import (
 
 	"volant/controller/server/model"
 	"volant/controller/server/store"
+	"volant/internal/wait"
 	"volant/wire/outbound"
 )
 
@@ -35,7 +36,7 @@ type Hosts struct {
 
 // NewHosts are those of a database.
 func NewHosts(db *store.DB, log *slog.Logger) *Hosts {
-	return &Hosts{DB: db, Log: log, Changed: func() {}, HasProject: func(string) bool { return false }, Now: time.Now, unsaved: map[string]model.EnrolledHost{}}
+	return &Hosts{DB: db, Log: log, Changed: func() {}, HasProject: func(string) bool { return false }, Now: time.Now, seen: map[string]time.Time{}, unsaved: map[string]model.EnrolledHost{}}
 }
 
 func encoded(key ed25519.PublicKey) string { return base64.StdEncoding.EncodeToString(key) }
@@ -47,6 +48,16 @@ func (h *Hosts) List(ctx context.Context) ([]model.EnrolledHost, error) {
 		list[i].Seen = h.lastSeen(list[i])
 	}
 	return list, err
+}
+
+// byKey returns all hosts by the keys of their agents.
+func (h *Hosts) byKey(ctx context.Context) (map[string]model.EnrolledHost, error) {
+	list, err := h.List(ctx)
+	hosts := make(map[string]model.EnrolledHost, len(list))
+	for _, host := range list {
+		hosts[string(host.Agent)] = host
+	}
+	return hosts, err
 }
 
 // lastSeen includes what the database does not know yet.
@@ -181,14 +192,8 @@ func (h *Hosts) absent(ctx context.Context, key ed25519.PublicKey) string {
 func (h *Hosts) saw(key ed25519.PublicKey) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	if h.seen == nil {
-		h.seen = map[string]time.Time{}
-	}
 	h.seen[string(key)] = h.Now()
 }
-
-// left notes that an agent is not connected any more.
-func (h *Hosts) left(key ed25519.PublicKey) { h.saw(key) }
 
 // keepSeen is how often the database learns when hosts were last seen.
 const keepSeen = 5 * time.Minute
@@ -196,26 +201,18 @@ const keepSeen = 5 * time.Minute
 // Keep writes down when hosts were last seen, until ctx ends. present are those that are
 // connected.
 func (h *Hosts) Keep(ctx context.Context, present func() []string) {
-	for {
-		select {
-		case <-time.After(keepSeen):
-		case <-ctx.Done():
-			h.flush(context.WithoutCancel(ctx), present())
-			return
-		}
+	for wait.Sleep(ctx, keepSeen) {
 		h.flush(ctx, present())
 		h.Changed() // the inventory says when hosts were last seen
 	}
+	h.flush(context.WithoutCancel(ctx), present())
 }
 
 func (h *Hosts) flush(ctx context.Context, present []string) {
 	h.mu.Lock()
 	seen, unsaved := h.seen, maps.Clone(h.unsaved)
-	h.seen = nil
+	h.seen = map[string]time.Time{}
 	h.mu.Unlock()
-	if seen == nil {
-		seen = map[string]time.Time{}
-	}
 	for _, key := range present {
 		seen[key] = h.Now()
 	}

@@ -13,6 +13,7 @@ import (
 	"sync"
 	"time"
 
+	"volant/internal/wait"
 	"volant/wire/outbound"
 	"volant/wire/session"
 )
@@ -79,19 +80,12 @@ func (r *Relay) keepPeers(ctx context.Context) {
 				work.Go(func() { r.keepPeer(ctx, address) }) // ends with ctx
 			}
 		}
-		sleep(ctx, peerPoll)
-	}
-}
-
-func sleep(ctx context.Context, d time.Duration) {
-	select {
-	case <-time.After(d):
-	case <-ctx.Done():
+		wait.Sleep(ctx, peerPoll)
 	}
 }
 
 func (r *Relay) keepPeer(ctx context.Context, address string) {
-	for warned := false; ctx.Err() == nil; sleep(ctx, peerPoll) {
+	for warned := false; ctx.Err() == nil; wait.Sleep(ctx, peerPoll) {
 		conn, err := r.dialPeer(ctx, address)
 		if err == nil {
 			warned = false
@@ -143,7 +137,7 @@ func (r *Relay) follow(ctx context.Context, p *peer) error {
 		delete(r.peers, p)
 		r.peerLost = time.Now() // its agents will call another server
 	}()
-	for version := uint64(0); ; sleep(ctx, peerPoll) {
+	for version := uint64(0); ; wait.Sleep(ctx, peerPoll) {
 		var list peerList
 		s, err := p.ask(ctx, peerRequest{Version: version}, func(s io.Reader) error { return json.NewDecoder(io.LimitReader(s, maxPeerList)).Decode(&list) })
 		if err != nil {

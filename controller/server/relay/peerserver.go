@@ -66,10 +66,7 @@ func (r *Relay) answerPeer(s session.Stream) {
 		_ = json.NewEncoder(s).Encode(r.listFor(req.Version)) // the peer has gone
 		return
 	}
-	r.mu.Lock()
-	a := r.agents[string(req.Agent)]
-	r.mu.Unlock()
-	r.connect(s.Context(), req.User, outbound.Local{Stream: s}, req.Agent, a.open)
+	r.connect(s.Context(), req.User, outbound.Local{Stream: s}, req.Agent, r.agent(req.Agent).open)
 }
 
 // listFor lists the agents that are connected here, unless the peer has this version.
@@ -88,16 +85,12 @@ func (r *Relay) listFor(version uint64) peerList {
 // DropRemoved ends the connections of hosts that were removed through another server.
 func (r *Relay) DropRemoved(ctx context.Context) error {
 	present := r.present() // first: whoever is connected was in the database before
-	list, err := r.Hosts.List(ctx)
+	known, err := r.Hosts.byKey(ctx)
 	if err != nil {
 		return err
 	}
-	known := make(map[string]bool, len(list))
-	for _, h := range list {
-		known[string(h.Agent)] = true
-	}
 	for _, key := range present {
-		if !known[key] {
+		if _, ok := known[key]; !ok {
 			r.Withdraw([]byte(key))
 		}
 	}

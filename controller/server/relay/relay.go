@@ -13,8 +13,10 @@ import (
 	"crypto/tls"
 	"errors"
 	"log/slog"
+	"maps"
 	"net"
 	"net/http"
+	"slices"
 	"sync"
 	"time"
 
@@ -137,10 +139,10 @@ func (r *Relay) acceptTCP(ctx context.Context, l net.Listener, web *pool) {
 	config := r.Identity.TLSConfig()
 	for {
 		c, err := l.Accept()
+		if errors.Is(err, net.ErrClosed) {
+			return
+		}
 		if err != nil {
-			if errors.Is(err, net.ErrClosed) {
-				return
-			}
 			r.Log.Warn("Accepting a connection failed", "error", err)
 			time.Sleep(100 * time.Millisecond) // too many open files
 			continue
@@ -203,7 +205,7 @@ func (r *Relay) keep(ctx context.Context, conn session.Conn, from string) {
 		r.version++
 	}
 	r.mu.Unlock()
-	r.Hosts.left(key)
+	r.Hosts.saw(key)
 }
 
 // greet answers the Hello of an agent. Its heartbeats follow on the same stream.
@@ -249,12 +251,16 @@ func (r *Relay) Enroll(ctx context.Context, e *model.Enrollment) (command string
 	return Command(r.Address, r.Identity.Public(), token)
 }
 
+// agent returns an agent that is connected to this server, or nil.
+func (r *Relay) agent(key ed25519.PublicKey) *agent {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	return r.agents[string(key)]
+}
+
 // Withdraw ends the connection of an agent.
 func (r *Relay) Withdraw(key ed25519.PublicKey) {
-	r.mu.Lock()
-	a := r.agents[string(key)]
-	r.mu.Unlock()
-	if a != nil {
+	if a := r.agent(key); a != nil {
 		_ = a.conn.Close(session.CodeRefused, "this host was removed from the server")
 	}
 }
@@ -294,9 +300,5 @@ func (r *Relay) Count() int {
 func (r *Relay) present() []string {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	out := make([]string, 0, len(r.agents))
-	for key := range r.agents {
-		out = append(out, key)
-	}
-	return out
+	return slices.Collect(maps.Keys(r.agents))
 }

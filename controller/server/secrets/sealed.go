@@ -2,6 +2,8 @@ package secrets
 
 import (
 	"bytes"
+	"crypto/hkdf"
+	"crypto/sha256"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -47,10 +49,9 @@ func NewSealed(dir string, s *settings.Settings) *Sealed {
 	sealed := &Sealed{dir: dir, path: filepath.Join(dir, SealedName), key: s.SealKeyPath(dir)}
 	// A backup has the key in the directory, wherever it was before.
 	if _, err := os.Stat(sealed.key); errors.Is(err, fs.ErrNotExist) {
-		if own := filepath.Join(dir, settings.SealKeyName); own != sealed.key {
-			if _, err := os.Stat(own); err == nil {
-				sealed.key = own
-			}
+		own := filepath.Join(dir, settings.SealKeyName)
+		if _, err := os.Stat(own); err == nil {
+			sealed.key = own
 		}
 	}
 	return sealed
@@ -121,41 +122,44 @@ func (s *Sealed) Change(do func(all map[string]Entry) error) error {
 	})
 }
 
-func (s *Sealed) change(do func(all map[string]Entry) error) error {
-	unlock, err := s.lock()
-	if err != nil {
-		return err
+// locked calls do with the secrets, and keeps other commands from changing them meanwhile.
+func (s *Sealed) locked(do func(all map[string]Entry, encrypted []byte) error) error {
+	d, err := os.Open(s.dir)
+	if err == nil {
+		defer d.Close() //nolint:errcheck // only locked
+		err = unix.Flock(int(d.Fd()), unix.LOCK_EX)
 	}
-	defer unlock()
+	if err != nil {
+		return fmt.Errorf("opening the data directory: %w", err)
+	}
 	all, encrypted, err := s.open()
 	if err != nil {
 		return err
 	}
-	if err := do(all); err != nil {
-		return err
-	}
-	key, err := s.identity()
-	if errors.Is(err, fs.ErrNotExist) { // without secrets either: All has opened them
-		key, err = s.newKey()
-	}
-	if err != nil {
-		return fmt.Errorf("encrypting secrets: %w", err)
-	}
-	return s.write(&encrypted, all, key.Recipient())
+	return do(all, encrypted)
+}
+
+func (s *Sealed) change(do func(all map[string]Entry) error) error {
+	return s.locked(func(all map[string]Entry, encrypted []byte) error {
+		if err := do(all); err != nil {
+			return err
+		}
+		key, err := s.identity()
+		if errors.Is(err, fs.ErrNotExist) { // without secrets either: All has opened them
+			key, err = s.newKey()
+		}
+		if err != nil {
+			return fmt.Errorf("encrypting secrets: %w", err)
+		}
+		return s.write(&encrypted, all, key.Recipient())
+	})
 }
 
 // Rekey seals the secrets with a new key. Whenever it is broken off, the key that is there
 // opens them.
-func (s *Sealed) Rekey() error {
-	unlock, err := s.lock()
-	if err != nil {
-		return err
-	}
-	defer unlock()
-	all, encrypted, err := s.open()
-	if err != nil {
-		return err
-	}
+func (s *Sealed) Rekey() error { return s.locked(s.rekey) }
+
+func (s *Sealed) rekey(all map[string]Entry, encrypted []byte) error {
 	old, err := s.identity()
 	if errors.Is(err, fs.ErrNotExist) {
 		return errors.New("there is no encryption key yet, because no secret has been stored")
@@ -177,18 +181,6 @@ func (s *Sealed) Rekey() error {
 		return fmt.Errorf("changing the encryption key: %w", err)
 	}
 	return s.write(&encrypted, all, key.Recipient())
-}
-
-// lock keeps other commands from changing the secrets meanwhile.
-func (s *Sealed) lock() (unlock func(), err error) {
-	d, err := os.Open(s.dir)
-	if err == nil {
-		err = unix.Flock(int(d.Fd()), unix.LOCK_EX)
-	}
-	if err != nil {
-		return nil, fmt.Errorf("opening the data directory: %w", err)
-	}
-	return func() { _ = d.Close() }, nil
 }
 
 // write replaces the secrets that were stored as encrypted, and updates that.
@@ -254,4 +246,19 @@ func (s *Sealed) newKey() (*age.X25519Identity, error) {
 
 func (s *Sealed) writeKey(key *age.X25519Identity) error {
 	return s.put(s.key, []byte("# The key of "+s.path+"\n"+key.String()+"\n"))
+}
+
+// Derive returns a secret for a purpose. Servers with the same seal key get the same one. It
+// makes the seal key if there is none yet.
+func (s *Sealed) Derive(purpose string) ([]byte, error) {
+	key, err := s.identity()
+	if errors.Is(err, fs.ErrNotExist) {
+		if _, err = s.All(); err == nil { // else there are secrets whose key is missing
+			key, err = s.newKey()
+		}
+	}
+	if err != nil {
+		return nil, fmt.Errorf("reading the encryption key: %w", err)
+	}
+	return hkdf.Key(sha256.New, []byte(key.String()), nil, purpose, sha256.Size)
 }

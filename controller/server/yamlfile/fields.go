@@ -36,13 +36,12 @@ func (f *File) fields(n *yaml.Node, into reflect.Value, name string) {
 // fieldsOf collects the fields of a struct by their keys, with those of structs that it
 // includes, and the keys by their aliases.
 func fieldsOf(v reflect.Value, into map[string]reflect.Value, aliases map[string]string) {
-	for i := range v.NumField() {
-		tags := v.Type().Field(i).Tag
-		if key := tags.Get("yaml"); key == ",inline" {
-			fieldsOf(v.Field(i), into, aliases)
+	for field, value := range v.Fields() {
+		if key := field.Tag.Get("yaml"); key == ",inline" {
+			fieldsOf(value, into, aliases)
 		} else if key != "" && key != "-" {
-			into[key] = v.Field(i)
-			if alias := tags.Get("alias"); alias != "" {
+			into[key] = value
+			if alias := field.Tag.Get("alias"); alias != "" {
 				aliases[alias] = key
 			}
 		}
