@@ -131,6 +131,10 @@ func TestImportedJobRunsWhatAWXRuns(t *testing.T) {
 			template: `"survey_enabled": true,`, related: "$survey", workflow: one("", `"extra_data": {"size": "l", "x": 1},`, ""),
 			job: "w", want: staging + "vars=map[size:l] " + root, note: "the variable x of the node t does not apply",
 		},
+		"a workflow does not ask its template's questions": {
+			template: `"survey_enabled": true,`, related: "$survey", workflow: one("", "", `"schedules": [{$daily}],`),
+			job: "w", want: staging + "vars=map[size:s] " + root + daily,
+		},
 		"an invalid answer is ignored": {
 			template: `"survey_enabled": true, "ask_variables_on_launch": true,`, related: "$survey", workflow: two("", `"extra_data": {"size": "xl", "x": 1},`, ""),
 			job: "w t", want: staging + "vars=map[x:1] prompts=[size] " + root, note: "the variable size of the node t does not apply",

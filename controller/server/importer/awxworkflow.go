@@ -56,6 +56,13 @@ func (a *awx) single(w *object, chain []*object) *converted {
 	configure := func(j *job, w *object) {
 		a.configure(p, j, t, node, w)
 		a.literalVars(p, j, a.varsOf(j, w, "extra_vars"), title)
+		for name, prompt := range j.prompts { // a workflow does not ask the questions of its template
+			if v, err := prompt.Value(prompt.DefaultText()); err == nil && prompt.Default != nil {
+				put(&j.vars, name, v)
+				delete(j.prompts, name)
+			}
+		}
+		j.noteNames("Unlike the workflow, it asks the template's questions that have no default: %s.", sortedKeys(j.prompts))
 		a.survey(j, w)
 		j.dropNotes(template.job)
 	}
