@@ -228,6 +228,8 @@ func (a *Access) who(r *http.Request) (*login, error) {
 			return nil, inputErrorf("This token was deleted or belongs to another server.")
 		case !l.Expires.IsZero() && !l.Expires.After(time.Now()):
 			return nil, inputErrorf("This token expired on %s.", l.Expires.Format(time.DateOnly))
+		case l.User.Role == "" && l.User.Provider == model.ProviderLDAP:
+			return nil, errSuspended
 		case l.User.Role == "":
 			return nil, inputErrorf("The owner of this token no longer has a role.")
 		}

@@ -18,6 +18,7 @@ import (
 const (
 	errDirectory = InputError("The LDAP directory is unavailable or misconfigured. Try again later; the server's log has the cause. For a local account, check the name and password.")
 	errLDAPUser  = InputError("This account is managed in the LDAP directory.")
+	errSuspended = InputError("This token is suspended, because the server cannot verify its owner's account in the LDAP directory. The server's log has the remedy.")
 )
 
 // HasLDAP reports whether users can log in with the password of a directory.
@@ -37,7 +38,7 @@ func (a *Access) loginLDAP(ctx context.Context, name, password string) (*model.U
 		a.log.Warn("An LDAP login failed", "error", err)
 		return nil, errDirectory
 	}
-	u, err := a.applyEntry(ctx, model.LDAPSubject+entry.ID, name, entry, ", by groups")
+	u, err := a.applyEntry(ctx, model.LDAPSubject+entry.ID, name, entry, nil)
 	if err == nil && u.Role == "" { // the loss of the role is committed
 		err = InputError("None of your LDAP groups has a role or a team on this server. Ask its administrator which group you need.")
 	}
@@ -72,11 +73,20 @@ func (a *Access) withEntry(u model.User, entry *directory.User) *model.User {
 	return &u
 }
 
+func isUnreadable(err error) bool { return errors.As(err, new(directory.Unreadable)) }
+
 func sameRights(a, b *model.User) bool { return a.Role == b.Role && slices.Equal(a.Groups, b.Groups) }
 
 // applyEntry stores the role and groups of an entry. If the subject has no account, it creates
-// one with newName, unless that is "".
-func (a *Access) applyEntry(ctx context.Context, subject, newName string, entry *directory.User, why string) (u *model.User, err error) {
+// one with newName, unless that is "". cause says why entry is nil.
+//
+// A user without a role loses all sessions and tokens. If the entry is only unreadable, the user is
+// suspended instead: they are kept, and work again when the role returns.
+func (a *Access) applyEntry(ctx context.Context, subject, newName string, entry *directory.User, cause error) (u *model.User, err error) {
+	why := ", by groups"
+	if cause != nil {
+		why = ", " + ByLDAP + ": " + cause.Error()
+	}
 	a.later.flush(ctx) // so that the user's newest session can be ended
 	u = a.withEntry(model.User{Name: newName}, entry)
 	defer a.revoked(func(_ string, l *login) bool { return l.User.ID == u.ID && !sameRights(&l.User, u) })
@@ -93,6 +103,9 @@ func (a *Access) applyEntry(ctx context.Context, subject, newName string, entry 
 		u = a.withEntry(old.User, entry)
 		// The directory also decides for the last administrator; volant serve admin creates another.
 		err = errors.Join(storeRole(ctx, tx, old, u.Role, why), tx.SetUserOIDCGroups(ctx, u.ID, u.Groups))
+		if u.Role == "" && !isUnreadable(cause) {
+			err = errors.Join(err, revokeAll(ctx, tx, u))
+		}
 		policy := a.Policy()
 		if from, to := policy.TeamsOf(&old.User), policy.TeamsOf(u); !slices.Equal(from, to) {
 			err = errors.Join(err, Audit(ctx, tx, "teams changed", u.Name, fmt.Sprintf("from %v to %v%s", from, to, why)))
@@ -117,8 +130,8 @@ func createLDAPUser(ctx context.Context, tx *store.Tx, u *model.User, subject st
 		Audit(ctx, tx, "account made", u.Name, string(u.Role)+", "+ByLDAP))
 }
 
-// RefreshLDAP looks up every LDAP user who has a role, and applies the result to the user's
-// sessions and tokens. A lookup that fails changes nothing. Without a directory, all lose their rights.
+// RefreshLDAP looks up every LDAP user who has a role or is suspended, and applies the result to the
+// user's sessions and tokens. An outage changes nothing. Without a directory, all lose their rights.
 func (a *Access) RefreshLDAP(ctx context.Context, _ time.Time) error {
 	users, err := a.DB.LDAPUsers(ctx)
 	if err != nil || len(users) == 0 {
@@ -126,7 +139,7 @@ func (a *Access) RefreshLDAP(ctx context.Context, _ time.Time) error {
 	}
 	if !a.HasLDAP() {
 		for subject := range users {
-			_, failed := a.applyEntry(ctx, subject, "", nil, ", because LDAP is not configured")
+			_, failed := a.applyEntry(ctx, subject, "", nil, directory.Refusal("LDAP is not configured"))
 			err = cmp.Or(err, failed)
 		}
 		return err
@@ -139,15 +152,14 @@ func (a *Access) RefreshLDAP(ctx context.Context, _ time.Time) error {
 	var first error
 	for subject, u := range users { // in random order, so that one slow lookup does not always block the same others
 		entry, err := conn.Lookup(strings.TrimPrefix(subject, model.LDAPSubject))
-		if directory.Unavailable(err) {
+		switch {
+		case directory.Unavailable(err):
 			return fmt.Errorf("looking up %s: %w", u.Name, err)
-		}
-		why := ", by groups"
-		if refusal, ok := errors.AsType[directory.Refusal](err); ok {
-			why, err = ", "+ByLDAP+": "+string(refusal), nil
-		}
-		if err == nil && !sameRights(&u, a.withEntry(u, entry)) {
-			_, err = a.applyEntry(ctx, subject, "", entry, why)
+		case isUnreadable(err) && u.Role != "":
+			_, failed := a.applyEntry(ctx, subject, "", nil, err)
+			err = errors.Join(err, failed)
+		case errors.As(err, new(directory.Refusal)), err == nil && (u.Role == "" || !sameRights(&u, a.withEntry(u, entry))):
+			_, err = a.applyEntry(ctx, subject, "", entry, err)
 		}
 		if err != nil && first == nil {
 			first = fmt.Errorf("refreshing %s: %w", u.Name, err)

@@ -54,6 +54,43 @@ func (s *site) wantLogged(action, target, detail string) {
 	}
 }
 
+// ldapUser has the session and a token of a directory's user.
+type ldapUser struct {
+	s       *site
+	name    string
+	session *browser
+	token   string
+}
+
+func (s *site) ldapUser(name string) ldapUser {
+	s.t.Helper()
+	b := s.ldapLogin(name)
+	return ldapUser{s, name, b, b.post("/account/tokens", "name", "CI", "scope", "admin").secret(s.t)}
+}
+
+// wantRole checks the session and the token. "" means that both are refused.
+func (u ldapUser) wantRole(role string) {
+	u.s.t.Helper()
+	for kind, a := range map[string]answer{"session": u.session.get("/api/v1/who"), "token": u.useToken()} {
+		if role == "" && a.StatusCode != http.StatusUnauthorized || role != "" && !strings.HasPrefix(a.Body, u.name+" "+role) {
+			u.s.t.Errorf("the %s of %s: want the role %q, got %d %s", kind, u.name, role, a.StatusCode, a.Body)
+		}
+	}
+}
+
+func (u ldapUser) useToken() answer {
+	return u.s.browser().do(http.MethodGet, "/api/v1/who", nil, "Authorization", "Bearer "+u.token)
+}
+
+// refresh expects an error with the text, or none for "".
+func (s *site) refresh(want string) {
+	s.t.Helper()
+	err := s.access.RefreshLDAP(s.t.Context(), time.Now())
+	if (err == nil) != (want == "") || err != nil && !strings.Contains(err.Error(), want) {
+		s.t.Errorf("refreshing: want the error %q, got %v", want, err)
+	}
+}
+
 func TestLDAPConnections(t *testing.T) {
 	d := ldaptest.Start(t)
 	d.AddGroup("ops", d.AddUser("ben", ldapPassword))
@@ -198,22 +235,62 @@ func TestLDAPRefresh(t *testing.T) {
 
 func TestLDAPRefreshRevokesLastAdministrator(t *testing.T) {
 	d := ldaptest.Start(t)
-	ben := d.AddUser("ben", ldapPassword)
-	d.AddGroup("admins", ben)
-	var config *directory.Config
-	s := ldapSite(t, d, func(c *directory.Config) { config = c })
-	b := s.ldapLogin("ben")
-	config.UserBase = "ou=missing," + ldaptest.Users
-	if err := s.access.RefreshLDAP(t.Context(), time.Now()); err == nil {
-		t.Error("the refresh succeeds with a wrong base, want an error")
+	dn := d.AddUser("ben", ldapPassword)
+	d.AddGroup("admins", dn)
+	s := ldapSite(t, d, func(*directory.Config) {})
+	ben := s.ldapUser("ben")
+	d.Delete(dn)
+	s.refresh("")
+	ben.wantRole("")
+}
+
+func TestLDAPRefreshRevokesMembers(t *testing.T) {
+	d := ldaptest.Start(t)
+	dn := d.AddUser("cy", ldapPassword)
+	d.AddGroup("shop", dn)
+	s := ldapSite(t, d, func(*directory.Config) {})
+	cy := s.ldapUser("cy")
+	s.refresh("")
+	cy.wantRole("member")
+	d.Set(dn, "pwdAccountLockedTime", "000001010000Z")
+	s.refresh("")
+	cy.wantRole("")
+}
+
+func TestMissingLDAPBaseSuspendsUsers(t *testing.T) {
+	for _, key := range []string{"user_base", "group_base"} {
+		t.Run(key, func(t *testing.T) {
+			d := ldaptest.Start(t)
+			benDN, cyDN, danDN := d.AddUser("ben", ldapPassword), d.AddUser("cy", ldapPassword), d.AddUser("dan", ldapPassword)
+			admins := d.AddGroup("admins", benDN, cyDN, danDN)
+			d.AddGroup("staff", cyDN)
+			var base *directory.DN
+			s := ldapSite(t, d, func(c *directory.Config) {
+				c.GroupBase = ldaptest.Groups
+				base = map[string]*directory.DN{"user_base": &c.UserBase, "group_base": &c.GroupBase}[key]
+			})
+			ben, cy, dan := s.ldapUser("ben"), s.ldapUser("cy"), s.ldapUser("dan")
+			right := *base
+			*base = "ou=missing," + right
+			s.refresh("ou=missing")
+			ben.wantRole("")
+			s.refused("ben", ldapPassword, unavailable)
+
+			d.Set(admins, "member", benDN)
+			*base = right
+			s.refresh("")
+			ben.wantRole("administrator")
+			cy.wantRole("viewer")
+			dan.wantRole("")
+
+			// What was lost during the suspension does not come back with the group.
+			d.Set(admins, "member", cyDN, danDN)
+			s.refresh("")
+			s.ldapLogin("dan")
+			cy.useToken().want(t, http.StatusOK, "cy viewer")
+			dan.wantRole("")
+		})
 	}
-	b.get("/access").want(t, http.StatusOK)
-	config.UserBase = ldaptest.Users
-	d.Delete(ben)
-	if err := s.access.RefreshLDAP(t.Context(), time.Now()); err != nil {
-		t.Fatal(err)
-	}
-	b.get("/access").want(t, http.StatusSeeOther, "/login")
 }
 
 func TestRemovingLDAPRevokesItsUsers(t *testing.T) {

@@ -87,11 +87,13 @@ func storeRole(ctx context.Context, tx *store.Tx, u *model.Account, role model.R
 	}
 	err := tx.SetUserRole(ctx, u.ID, role)
 	switch {
-	case role == "" || u.Role == "": // earlier releases kept the credentials of users without a role
+	case !u.LDAP() && (role == "" || u.Role == ""): // earlier releases kept the credentials of users without a role
 		err = errors.Join(err, revokeAll(ctx, tx, &u.User))
+	case role == "": // applyEntry decides on the credentials
+		err = errors.Join(err, revokeLinks(ctx, tx, u.Name))
 	case u.Role == model.Administrator:
 		err = errors.Join(err, tx.DemoteTokens(ctx, u.ID, role), revokeLinks(ctx, tx, u.Name))
-	case !role.May(u.Role):
+	case !role.May(cmp.Or(u.Role, model.Administrator)): // a suspended user may have had any role
 		err = errors.Join(err, tx.DemoteTokens(ctx, u.ID, role))
 	}
 	return errors.Join(err, Audit(ctx, tx, "role changed", u.Name, fmt.Sprintf("from %s to %s%s", cmp.Or(u.Role, "none"), cmp.Or(role, "none"), why)))

@@ -60,7 +60,7 @@ func (r Reader) Accounts(ctx context.Context) ([]model.Account, error) {
 	return selectAll(ctx, r, scanAccount, selectAccounts+" ORDER BY removed > 0, name LIMIT 5000")
 }
 
-// LDAPUsers returns the LDAP users who have a role, by subject.
+// LDAPUsers returns the LDAP users who have a role, a session or a token, by subject.
 func (r Reader) LDAPUsers(ctx context.Context) (map[string]model.User, error) {
 	users := map[string]model.User{}
 	_, err := selectAll(ctx, r, func(rows *sql.Rows, u *model.User) error {
@@ -68,7 +68,8 @@ func (r Reader) LDAPUsers(ctx context.Context) (map[string]model.User, error) {
 		err := scanUser(rows, u, &subject)
 		users[subject] = *u
 		return err
-	}, "SELECT "+userColumns+", p.subject FROM people p WHERE subject LIKE $1 AND removed = 0 AND role <> ''", model.LDAPSubject+"%")
+	}, `SELECT `+userColumns+`, p.subject FROM people p WHERE subject LIKE $1 AND removed = 0
+		AND (role <> '' OR member OR id IN (SELECT person FROM sessions UNION SELECT person FROM tokens))`, model.LDAPSubject+"%")
 	return users, err
 }
 

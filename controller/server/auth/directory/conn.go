@@ -9,13 +9,14 @@ import (
 	"fmt"
 	"net"
 	"net/url"
+	"slices"
 	"time"
 
 	"github.com/go-ldap/ldap/v3"
 )
 
 const (
-	connectTimeout = 5 * time.Second // for each server, up to the bind
+	connectTimeout = 5 * time.Second // for each server, until it is ready for searches
 	requestTimeout = 10 * time.Second
 )
 
@@ -24,6 +25,8 @@ type Conn struct {
 	config *Config
 	ldap   *ldap.Conn
 	stop   func() bool
+
+	activeDirectory bool
 }
 
 // Connect returns a connection to the first server that accepts the bind account. It is
@@ -80,7 +83,21 @@ func (c *Config) connect(ctx context.Context, address URL, password string, root
 		conn.Close()
 		return nil, fmt.Errorf("binding as %s: %w", c.BindDN, cmp.Or(setup.Err(), err))
 	}
+	if conn.activeDirectory, err = conn.isActiveDirectory(); Unavailable(err) { // other servers may hide their root entry
+		conn.Close()
+		return nil, fmt.Errorf("reading the root entry: %w", cmp.Or(setup.Err(), err))
+	}
 	return conn, nil
+}
+
+// isActiveDirectory reports whether the server is a domain controller, of Windows or of Samba.
+func (c *Conn) isActiveDirectory() (bool, error) {
+	const attribute, capability = "supportedCapabilities", "1.2.840.113556.1.4.800"
+	result, err := c.ldap.Search(&ldap.SearchRequest{Filter: "(objectClass=*)", Attributes: []string{attribute}, SizeLimit: 1, EnforceSizeLimit: true})
+	if err != nil || len(result.Entries) == 0 {
+		return false, err
+	}
+	return slices.Contains(result.Entries[0].GetEqualFoldAttributeValues(attribute), capability), nil
 }
 
 // Close closes the connection.
@@ -92,7 +109,7 @@ func (c *Conn) Close() {
 // Unavailable reports whether an error concerns the connection or the server, so that further
 // requests would fail too.
 func Unavailable(err error) bool {
-	if _, refused := errors.AsType[Refusal](err); refused || err == nil {
+	if err == nil || errors.As(err, new(Refusal)) || errors.As(err, new(Unreadable)) {
 		return false
 	}
 	e, ok := errors.AsType[*ldap.Error](err)

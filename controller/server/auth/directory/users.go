@@ -29,6 +29,13 @@ const (
 	ErrPassword  = Refusal("wrong password, or the account is locked")
 )
 
+// Unreadable says what a working directory does not show to the bind account, and the remedy.
+// Unlike an outage, it lasts until an administrator acts.
+type Unreadable string
+
+// Error implements error.
+func (u Unreadable) Error() string { return string(u) }
+
 // User is an entry that may log in.
 type User struct {
 	ID     string   // the stable identifier, in hexadecimal
@@ -40,7 +47,8 @@ const (
 	maxGroups    = 2000
 )
 
-// Authenticate returns the user with a lowercase name, if the password is right.
+// Authenticate returns the user with a lowercase name, if the password is right. Active Directory
+// refuses the bind of a disabled or expired account, so its state need not be readable.
 func (c *Config) Authenticate(ctx context.Context, name, password string) (*User, error) {
 	if password == "" { // which servers accept as an unauthenticated bind
 		return nil, ErrEmpty
@@ -73,7 +81,7 @@ func (c *Config) Authenticate(ctx context.Context, name, password string) (*User
 	return user, nil
 }
 
-// Lookup returns the user with an ID.
+// Lookup returns the user with an ID, if the account is known to be enabled.
 func (c *Conn) Lookup(id string) (*User, error) {
 	value, err := hex.DecodeString(id)
 	if err != nil {
@@ -82,6 +90,11 @@ func (c *Conn) Lookup(id string) (*User, error) {
 	entry, err := c.find(c.config.idAttribute(), string(value))
 	if err != nil {
 		return nil, err
+	}
+	for _, attribute := range []string{"userAccountControl", "accountExpires"} {
+		if c.activeDirectory && entry.GetEqualFoldAttributeValue(attribute) == "" { // every account has both
+			return nil, Unreadable(fmt.Sprintf("cannot tell whether the account is enabled; grant ldap.bind_dn read access to %s, and do not use the global catalog's port", attribute))
+		}
 	}
 	return c.user(entry)
 }
@@ -95,7 +108,10 @@ func (c *Conn) search(base DN, filter string, limit int, attributes ...string) (
 		BaseDN: string(base), Scope: ldap.ScopeWholeSubtree, Filter: filter, Attributes: attributes,
 		SizeLimit: limit, EnforceSizeLimit: true, TimeLimit: int(requestTimeout / time.Second),
 	})
-	if err != nil {
+	switch {
+	case ldap.IsErrorAnyOf(err, ldap.LDAPResultNoSuchObject, ldap.LDAPResultInsufficientAccessRights):
+		return nil, Unreadable(fmt.Sprintf("cannot search %s; check that it exists and that ldap.bind_dn has read access", base))
+	case err != nil:
 		err = fmt.Errorf("searching %s: %w", base, err)
 	}
 	if result == nil {
@@ -104,7 +120,7 @@ func (c *Conn) search(base DN, filter string, limit int, attributes ...string) (
 	return result.Entries, err
 }
 
-// find returns the only entry whose attribute has a value, if it is enabled.
+// find returns the only entry whose attribute has a value, unless it is known to be disabled.
 func (c *Conn) find(attribute, value string) (*ldap.Entry, error) {
 	filter := fmt.Sprintf("(&%s(%s=%s))", cmp.Or(c.config.UserFilter, "(objectClass=person)"), attribute, ldap.EscapeFilter(value))
 	entries, err := c.search(c.config.UserBase, filter, 2, c.config.nameAttribute(), c.config.idAttribute(),
@@ -142,7 +158,7 @@ func (c *Conn) user(e *ldap.Entry) (*User, error) {
 	const maxID = 256
 	ids := e.GetEqualFoldRawAttributeValues(c.config.idAttribute())
 	if len(ids) != 1 || len(ids[0]) == 0 || len(ids[0]) > maxID {
-		return nil, fmt.Errorf("%s has no single value of %s; check ldap.id_attribute", e.DN, c.config.idAttribute())
+		return nil, Unreadable(fmt.Sprintf("%s has no single value of %s; check ldap.id_attribute", e.DN, c.config.idAttribute()))
 	}
 	groups := e.GetEqualFoldAttributeValues("memberOf")
 	if c.config.GroupBase != "" {

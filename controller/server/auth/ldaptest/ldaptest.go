@@ -1,7 +1,8 @@
-// Package ldaptest starts OpenLDAP for a test.
+// Package ldaptest starts OpenLDAP or Samba for a test.
 package ldaptest
 
 import (
+	"crypto/tls"
 	"crypto/x509"
 	"encoding/pem"
 	"fmt"
@@ -30,7 +31,7 @@ const (
 	suffix   = "dc=example,dc=com"
 	rootDN   = "cn=root," + suffix
 	bindDN   = "cn=volant," + suffix
-	password = "directory test password"
+	password = "Directory test password 1"
 )
 
 // config accepts unauthenticated binds, as Active Directory does, and lets only the bind account read.
@@ -60,9 +61,12 @@ overlay ppolicy
 type Server struct {
 	LDAPS, StartTLS directory.URL
 
-	t   testing.TB
-	dir string
-	cmd *exec.Cmd
+	t        testing.TB
+	dir      string
+	admin    string // who may change everything
+	adminURL string
+	command  []string
+	cmd      *exec.Cmd
 }
 
 // Start starts a directory without users or groups. It skips the test if slapd is not installed.
@@ -75,18 +79,11 @@ func Start(t testing.TB) *Server {
 		t: t, dir: t.TempDir(),
 		LDAPS: directory.URL("ldaps://" + freeport.Address(t).String()), StartTLS: directory.URL("ldap://" + freeport.Address(t).String()),
 	}
-	web := httptest.NewTLSServer(nil) // for its self-signed certificate, which names 127.0.0.1
-	web.Close()
-	key, err := x509.MarshalPKCS8PrivateKey(web.TLS.Certificates[0].PrivateKey)
-	s.check(err)
-	for name, content := range map[string][]byte{
-		"ca.pem":     pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: web.Certificate().Raw}),
-		"key.pem":    pem.EncodeToMemory(&pem.Block{Type: "PRIVATE KEY", Bytes: key}),
-		"password":   []byte(password + "\n"),
-		"slapd.conf": []byte(strings.ReplaceAll(config, "DIR", s.dir)),
-	} {
-		s.check(os.WriteFile(filepath.Join(s.dir, name), content, 0o600))
-	}
+	s.admin, s.adminURL = rootDN, string(s.StartTLS)
+	// -d keeps it in the foreground; the level none prints only errors.
+	s.command = []string{program, "-d", "none", "-f", filepath.Join(s.dir, "slapd.conf"), "-h", fmt.Sprintf("%s %s", s.LDAPS, s.StartTLS)}
+	s.writeCredentials()
+	s.write("slapd.conf", strings.ReplaceAll(config, "DIR", s.dir))
 	t.Cleanup(s.Stop)
 	s.Resume()
 	s.Add(suffix, map[string][]string{"objectClass": {"dcObject", "organization"}, "o": {"Example"}})
@@ -94,6 +91,24 @@ func Start(t testing.TB) *Server {
 	s.Add(Users, map[string][]string{"objectClass": {"organizationalUnit"}})
 	s.Add(Groups, map[string][]string{"objectClass": {"organizationalUnit"}})
 	return s
+}
+
+func (s *Server) write(name, text string) {
+	s.t.Helper()
+	s.check(os.WriteFile(filepath.Join(s.dir, name), []byte(text), 0o600))
+}
+
+// writeCredentials writes the bind password and the server's certificate, which it returns.
+func (s *Server) writeCredentials() tls.Certificate {
+	s.t.Helper()
+	web := httptest.NewTLSServer(nil) // for its self-signed certificate, which names 127.0.0.1
+	web.Close()
+	key, err := x509.MarshalPKCS8PrivateKey(web.TLS.Certificates[0].PrivateKey)
+	s.check(err)
+	s.write("ca.pem", string(pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: web.Certificate().Raw})))
+	s.write("key.pem", string(pem.EncodeToMemory(&pem.Block{Type: "PRIVATE KEY", Bytes: key})))
+	s.write("password", password+"\n")
+	return web.TLS.Certificates[0]
 }
 
 // Config returns settings for this directory, without roles.
@@ -116,8 +131,7 @@ func (s *Server) Stop() {
 // Resume starts the server after Stop.
 func (s *Server) Resume() {
 	s.t.Helper()
-	// -d keeps it in the foreground; the level none prints only errors.
-	cmd := exec.Command(program, "-d", "none", "-f", filepath.Join(s.dir, "slapd.conf"), "-h", fmt.Sprintf("%s %s", s.LDAPS, s.StartTLS))
+	cmd := exec.Command(s.command[0], s.command[1:]...)
 	cmd.Stderr = s.t.Output()
 	s.check(cmd.Start())
 	s.cmd = cmd
@@ -126,18 +140,18 @@ func (s *Server) Resume() {
 		err = s.asRoot(func(*ldap.Conn) error { return nil })
 		return err == nil
 	}) {
-		s.t.Fatalf("starting slapd: %v", err)
+		s.t.Fatalf("starting %v: %v", s.command, err)
 	}
 }
 
 func (s *Server) asRoot(do func(*ldap.Conn) error) error {
-	conn, err := ldap.DialURL(string(s.StartTLS))
+	conn, err := ldap.DialURL(s.adminURL)
 	if err != nil {
 		return err
 	}
 	defer conn.Close() //nolint:errcheck // every request was answered
 	conn.SetTimeout(testwait.Timeout)
-	if err := conn.Bind(rootDN, password); err != nil {
+	if err := conn.Bind(s.admin, password); err != nil {
 		return err
 	}
 	return do(conn)
