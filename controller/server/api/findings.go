@@ -1,7 +1,6 @@
 package api
 
 import (
-	"cmp"
 	"context"
 	"net/http"
 	"time"
@@ -34,14 +33,6 @@ func (a *API) findings() {
 		Mark int64 `path:"mark" minimum:"1" doc:"The ID of the acknowledgment or silence"`
 	},
 	) (*struct{}, error) {
-		return nil, a.requestError(a.unmark(ctx, in.Mark))
+		return nil, a.requestError(a.History.Unmark(ctx, in.Mark))
 	})
-}
-
-func (a *API) unmark(ctx context.Context, id int64) error {
-	m, err := a.History.Unmark(ctx, id)
-	if err != nil || m == nil {
-		return cmp.Or[error](err, model.NotFoundError("No such acknowledgment or silence."))
-	}
-	return nil
 }

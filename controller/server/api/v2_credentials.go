@@ -200,9 +200,6 @@ func (v *v2) invitations() {
 		return v.invited(in.request, link, err)
 	})
 	act(v, op("DELETE /invitations/{id}", "delete-invitation", "Revoke an invitation"), func(ctx context.Context, in *ByID[int64]) error {
-		if _, err := all.find(ctx, in.ID); err != nil {
-			return err
-		}
 		return v.Access.Withdraw(ctx, in.ID)
 	})
 }

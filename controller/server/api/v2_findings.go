@@ -150,7 +150,7 @@ func (v *v2) findings() {
 		return each(slices.DeleteFunc(list, hidden), markOf), err
 	}}.register(v, "/marks", "mark")
 	act(v, op("DELETE /marks/{id}", "delete-mark", "End an acknowledgment or a silence"), func(ctx context.Context, in *ByID[int64]) error {
-		return v.unmark(ctx, in.ID)
+		return v.History.Unmark(ctx, in.ID)
 	})
 }
 

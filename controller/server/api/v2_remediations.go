@@ -1,7 +1,9 @@
 package api
 
 import (
+	"cmp"
 	"context"
+	"errors"
 	"slices"
 	"time"
 
@@ -76,6 +78,11 @@ func (v *v2) remediations() {
 		Body *Reason
 	},
 	) error {
-		return v.Services.Reconciler.ResumeRemediation(ctx, in.Project, in.Job, in.Host, in.Body.text())
+		err := v.Services.Reconciler.ResumeRemediation(ctx, in.Project, in.Job, in.Host, in.Body.text())
+		if errors.As(err, new(model.ConflictError)) { // the host has no stop
+			_, absent := v.host(ctx, in.Host)
+			return cmp.Or(absent, err)
+		}
+		return err
 	})
 }

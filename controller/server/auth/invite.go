@@ -105,7 +105,7 @@ func (a *Access) Withdraw(ctx context.Context, id int64) error {
 	return a.DB.Update(ctx, func(tx *store.Tx) error {
 		name, err := tx.DeleteInvitation(ctx, id)
 		if name == "" {
-			return err
+			return cmp.Or[error](err, model.NotFoundError("There is no such invitation."))
 		}
 		return Audit(ctx, tx, "invitation withdrawn", name, "")
 	})

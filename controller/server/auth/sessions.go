@@ -120,7 +120,7 @@ func (a *Access) EndSession(ctx context.Context, u *model.User, id int64) error 
 			return errors.Join(tx.DeleteUserSessions(ctx, u.ID, current(ctx)), Audit(ctx, tx, "session ended", u.Name, "all others"))
 		}
 		if ended, err := tx.DeleteUserSession(ctx, u.ID, id); !ended {
-			return err
+			return cmp.Or[error](err, model.NotFoundError("There is no such session."))
 		}
 		return Audit(ctx, tx, "session ended", u.Name, "")
 	})

@@ -120,13 +120,13 @@ func digest(token string) string {
 	return hex.EncodeToString(sum[:])
 }
 
-// Remove removes an enrolled host for the user of ctx, and ends its connection. An unknown name
-// is not an error.
+// Remove removes an enrolled host for the user of ctx, and ends its connection.
 func (r *Relay) Remove(ctx context.Context, audit *auth.Access, name string) error {
 	key, err := r.Hosts.Remove(ctx, name)
-	if err == nil && key != nil {
-		r.Withdraw(key)
-		audit.Log(ctx, "host removed", name, "the host is no longer enrolled")
+	if err != nil || key == nil {
+		return cmp.Or[error](err, model.NotFoundError(ErrNoHost))
 	}
-	return err
+	r.Withdraw(key)
+	audit.Log(ctx, "host removed", name, "the host is no longer enrolled")
+	return nil
 }

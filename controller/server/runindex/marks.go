@@ -1,6 +1,7 @@
 package runindex
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -94,25 +95,25 @@ func markedJobs(p *model.Permissions, key model.FindingKey, fleet *Fleet) (jobs 
 	return jobs
 }
 
-// Unmark removes a mark and returns it, or nil if there is none.
-func (h *History) Unmark(ctx context.Context, id int64) (*model.Mark, error) {
+// Unmark removes a mark.
+func (h *History) Unmark(ctx context.Context, id int64) error {
 	marks, err := h.db.Marks(ctx, time.Now())
 	i := slices.IndexFunc(marks, func(m model.Mark) bool { return m.ID == id })
 	if i < 0 {
-		return nil, err
+		return cmp.Or[error](err, model.NotFoundError("No such acknowledgment or silence."))
 	}
 	jobs, err := h.db.IndexedJobs(ctx, 0)
 	if err != nil {
-		return nil, err
+		return err
 	}
 	m, p, mayRun := marks[i], model.PermissionsFrom(ctx), map[string]bool{}
 	for _, j := range jobs {
 		mayRun[j.Name] = p.MayOn(model.RightRun, j.Owner)
 	}
 	if !mayRun[m.Key.Job] && !p.MayEverywhere(model.RightRun) {
-		return nil, errMayNotMark
+		return errMayNotMark
 	}
-	return &m, h.write(ctx, func(tx *store.Tx) (err error) {
+	return h.write(ctx, func(tx *store.Tx) (err error) {
 		for _, o := range marks {
 			together := m.Key.State == model.HostUnreachable && o.Key.State == m.Key.State && o.User == m.User && o.At.Equal(m.At) && mayRun[o.Key.Job]
 			if err == nil && (o.ID == id || together) {

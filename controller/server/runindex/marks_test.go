@@ -58,8 +58,8 @@ func TestMarks(t *testing.T) {
 	fleet("ana looks after it", func(f *runindex.Fleet) bool {
 		return len(f.Findings) == 1 && f.Findings[0].Mark != nil && f.Findings[0].Mark.User == "ana"
 	})
-	if m, err := f.Unmark(t.Context(), mine.ID); err != nil || m == nil || m.Key.Task != look.Task {
-		t.Errorf("taken back: %+v, %v", m, err)
+	if err := f.Unmark(t.Context(), mine.ID); err != nil {
+		t.Errorf("removing a mark: %v, want no error", err)
 	}
 	silence := &model.Mark{User: "ben", Reason: "known", Until: time.Now().Add(time.Hour), Key: about}
 	if err := f.Mark(t.Context(), silence); err != nil {

@@ -23,10 +23,11 @@ func wrong(name string, err error, values map[string]string) form {
 	return form{Problem: map[string]string{name: err.Error()}, Values: values}
 }
 
-func idOf(r *http.Request) int64 {
-	id, err := strconv.ParseInt(r.PathValue("id"), 10, 64)
+// pathID returns a number in the path. It is -1, which no object has, if that is malformed.
+func pathID(r *http.Request, wildcard string) int64 {
+	id, err := strconv.ParseInt(r.PathValue(wildcard), 10, 64)
 	if err != nil {
-		return -1 // there is none
+		return -1
 	}
 	return id
 }

@@ -106,7 +106,7 @@ func (p *accountPages) makeToken(w http.ResponseWriter, r *http.Request) error {
 
 // removeToken is for the page of all tokens, too.
 func (p *accountPages) removeToken(w http.ResponseWriter, r *http.Request) error {
-	if err := p.Access.RemoveToken(r.Context(), idOf(r)); err != nil {
+	if err := p.Access.RemoveToken(r.Context(), pathID(r, "id")); err != nil {
 		return notFoundIfMistaken(err)
 	}
 	page := "/account"
@@ -117,7 +117,7 @@ func (p *accountPages) removeToken(w http.ResponseWriter, r *http.Request) error
 }
 
 func (p *accountPages) endSession(w http.ResponseWriter, r *http.Request) error {
-	id := idOf(r)
+	id := pathID(r, "id")
 	if err := p.Access.EndSession(r.Context(), auth.From(r.Context()), id); err != nil {
 		return err
 	}

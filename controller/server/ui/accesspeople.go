@@ -88,7 +88,7 @@ func (p *adminPages) invite(w http.ResponseWriter, r *http.Request) error {
 }
 
 func (p *adminPages) withdraw(w http.ResponseWriter, r *http.Request) error {
-	if err := p.Access.Withdraw(r.Context(), idOf(r)); err != nil {
+	if err := p.Access.Withdraw(r.Context(), pathID(r, "id")); err != nil {
 		return err
 	}
 	return back(w, r, "/access", "invitation")

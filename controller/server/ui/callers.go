@@ -100,7 +100,7 @@ func (p *adminPages) enroll(w http.ResponseWriter, r *http.Request) error {
 }
 
 func (p *adminPages) revokeEnrollment(w http.ResponseWriter, r *http.Request) error {
-	if err := p.Relay.Hosts.Revoke(r.Context(), idOf(r)); err != nil {
+	if err := p.Relay.Hosts.Revoke(r.Context(), pathID(r, "id")); err != nil {
 		return notFoundIfMistaken(err)
 	}
 	return back(w, r, "/access/callers", "enrollment")

@@ -2,7 +2,6 @@ package ui
 
 import (
 	"net/http"
-	"strconv"
 	"strings"
 	"time"
 
@@ -30,11 +29,7 @@ func (p *fleetPages) mark(w http.ResponseWriter, r *http.Request) error {
 
 // unmark takes a mark back.
 func (p *fleetPages) unmark(w http.ResponseWriter, r *http.Request) error {
-	id, err := strconv.ParseInt(r.PathValue("mark"), 10, 64)
-	if err != nil {
-		return errNoPage
-	}
-	if _, err := p.History.Unmark(r.Context(), id); err != nil {
+	if err := p.History.Unmark(r.Context(), pathID(r, "mark")); err != nil {
 		return err
 	}
 	return redirect(w, r, "/")

@@ -3,7 +3,9 @@ package ui
 import (
 	"context"
 	"encoding/json"
+	"errors"
 	"fmt"
+	"io/fs"
 	"net/http"
 	"strconv"
 	"time"
@@ -49,6 +51,11 @@ func (p *fleetPages) liveFleet(w http.ResponseWriter, r *http.Request) {
 func (p *runPages) liveRun(w http.ResponseWriter, r *http.Request) error {
 	id := r.PathValue("run")
 	run := p.Live.Find(r.Context(), id)
+	if run == nil {
+		if _, _, err := p.History.Summary(r.Context(), id); errors.Is(err, fs.ErrNotExist) {
+			return err
+		}
+	}
 	tell(w, r, func(ctx context.Context, known uint64) (news, error) {
 		for run == nil {
 			if _, s, err := p.History.Summary(r.Context(), id); err != nil || s.State != record.StateRunning {

@@ -7,7 +7,6 @@ import (
 	"net/http"
 	"net/url"
 	"slices"
-	"strconv"
 	"strings"
 
 	"volant/controller/server/jobs"
@@ -86,11 +85,7 @@ type requestPage struct {
 	MayDecide, MayCancel bool
 }
 
-// requestID returns the number in the path. It is 0, which no request has, if that is malformed.
-func requestID(r *http.Request) int64 {
-	id, _ := strconv.ParseInt(r.PathValue("request"), 10, 64)
-	return id
-}
+func requestID(r *http.Request) int64 { return pathID(r, "request") }
 
 func (p *jobPages) request(w http.ResponseWriter, r *http.Request) error {
 	ctx := r.Context()

@@ -7,7 +7,6 @@ import (
 	"net/http"
 	"net/url"
 	"slices"
-	"strconv"
 
 	"volant/controller/server/auth"
 	"volant/controller/server/model"
@@ -154,13 +153,12 @@ func (p *views) holds(ctx context.Context, project, job, host, back string) (vie
 
 // release ends a hold. The form says on which hosts: "all", or a selection.
 func (p *jobPages) release(w http.ResponseWriter, r *http.Request) error {
-	id, _ := strconv.ParseInt(r.PathValue("hold"), 10, 64) // no hold has the ID 0
 	s, err := decodeSelection(r.PostForm["host"])
 	if r.PostForm.Get("scope") == "all" && !r.PostForm.Has("host") {
 		s, err = &selection{}, nil
 	}
 	if err == nil {
-		err = p.Services.Holds.Release(r.Context(), id, s.Hosts)
+		err = p.Services.Holds.Release(r.Context(), pathID(r, "hold"), s.Hosts)
 	}
 	if err != nil {
 		return err

@@ -130,7 +130,10 @@ function live(address) {
     const silent = heard ? Date.now() - heard > 40000 : Date.now() - begun > 4000
     if (silent && !over) {
       events.close()
-      try { await changed(await (await fetch(address + "?poll&version=" + version)).json()) } catch { /* the next time */ }
+      try {
+        const answer = await fetch(address + "?poll&version=" + version)
+        await changed(answer.status === 404 ? { ended: true } : await answer.json())
+      } catch { /* the next time */ }
     }
     if (!over) setTimeout(ask, 3000)
   }, 3000)
