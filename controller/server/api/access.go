@@ -4,8 +4,6 @@ import (
 	"context"
 	"time"
 
-	"github.com/danielgtaylor/huma/v2"
-
 	"volant/controller/server/model"
 )
 
@@ -41,31 +39,19 @@ type entry struct {
 }
 
 func (a *API) access() {
-	huma.Register(a.huma, operation("list-people", "/access/people", "List current and removed users"),
-		func(ctx context.Context, _ *struct{}) (*answer[[]person], error) {
+	serve(a, operation("list-people", "/access/people", "List current and removed users"),
+		func(ctx context.Context, _ *struct{}) ([]person, error) {
 			list, err := a.Access.DB.Accounts(ctx)
-			if err != nil {
-				return nil, a.failed(err)
-			}
-			out := []person{}
-			for _, p := range list {
-				out = append(out, person{p.Name, p.Role, p.LastLogin, p.Removed, p.Unconfirmed, p.OIDCGroups})
-			}
-			return &answer[[]person]{out}, nil
+			return each(list, func(p model.Account) person {
+				return person{p.Name, p.Role, p.LastLogin, p.Removed, p.Unconfirmed, p.OIDCGroups}
+			}), err
 		})
-	huma.Register(a.huma, operation("list-tokens", "/access/tokens", "List the tokens of all users, without their secrets"),
-		func(ctx context.Context, _ *struct{}) (*answer[[]token], error) {
+	serve(a, operation("list-tokens", "/access/tokens", "List the tokens of all users, without their secrets"),
+		func(ctx context.Context, _ *struct{}) ([]token, error) {
 			list, err := a.Access.DB.Tokens(ctx)
-			if err != nil {
-				return nil, a.failed(err)
-			}
-			out := []token{}
-			for _, t := range list {
-				out = append(out, token{t.Name, t.User, t.Scope, t.Expires, t.Used})
-			}
-			return &answer[[]token]{out}, nil
+			return each(list, func(t model.Token) token { return token{t.Name, t.User, t.Scope, t.Expires, t.Used} }), err
 		})
-	huma.Register(a.huma, operation("list-log", "/access/log", "List audit log entries, newest first"),
+	serve(a, operation("list-log", "/access/log", "List audit log entries, newest first"),
 		func(ctx context.Context, in *struct {
 			Who    string    `query:"who" doc:"Filter by user"`
 			Action string    `query:"action" doc:"Filter by action"`
@@ -75,15 +61,8 @@ func (a *API) access() {
 			Before int64     `query:"before" minimum:"0" doc:"Only entries older than this ID, for paging"`
 			Most   int       `query:"most" minimum:"1" maximum:"1000" default:"100" doc:"The maximum number of entries"`
 		},
-		) (*answer[[]entry], error) {
+		) ([]entry, error) {
 			list, err := a.Access.Entries(ctx, model.AuditQuery(*in))
-			if err != nil {
-				return nil, a.failed(err)
-			}
-			out := []entry{}
-			for _, e := range list {
-				out = append(out, entry(e))
-			}
-			return &answer[[]entry]{out}, nil
+			return each(list, func(e model.AuditEntry) entry { return entry(e) }), err
 		})
 }

@@ -4,6 +4,7 @@
 package api
 
 import (
+	"context"
 	"errors"
 	"io/fs"
 	"log/slog"
@@ -126,6 +127,37 @@ func (a *API) failed(err error) huma.StatusError {
 		return huma.NewError(status, message)
 	}
 	return huma.Error500InternalServerError("Internal server error. See the server log for details.")
+}
+
+// register adds an operation of API v1 and translates its errors.
+func register[I, O any](a *API, o huma.Operation, do func(context.Context, *I) (*O, error)) {
+	huma.Register(a.huma, o, func(ctx context.Context, in *I) (*O, error) {
+		out, err := do(ctx, in)
+		if err != nil {
+			return nil, a.requestError(err)
+		}
+		return out, nil
+	})
+}
+
+// serve adds an operation of API v1 that answers with a value.
+func serve[I, O any](a *API, o huma.Operation, do func(context.Context, *I) (O, error)) {
+	register(a, o, func(ctx context.Context, in *I) (*answer[O], error) {
+		out, err := do(ctx, in)
+		return &answer[O]{out}, err
+	})
+}
+
+// perform adds an operation of API v1 whose response has no body.
+func perform[I any](a *API, o huma.Operation, do func(context.Context, *I) error) {
+	register(a, o, func(ctx context.Context, in *I) (*struct{}, error) { return nil, do(ctx, in) })
+}
+
+// change describes an operation that is not a GET.
+func change(method, id, path, summary string, status int) huma.Operation {
+	o := operation(id, path, summary)
+	o.Method, o.DefaultStatus = method, status
+	return o
 }
 
 // operation describes a reading operation.

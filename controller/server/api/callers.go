@@ -38,21 +38,14 @@ func (a *API) callers() {
 	if a.Relay == nil {
 		return
 	}
-	huma.Register(a.huma, operation("list-callers", "/access/callers", "List enrolled hosts, whose outbound agents connect to the server"),
-		func(ctx context.Context, _ *struct{}) (*answer[[]caller], error) {
+	serve(a, operation("list-callers", "/access/callers", "List enrolled hosts, whose outbound agents connect to the server"),
+		func(ctx context.Context, _ *struct{}) ([]caller, error) {
 			list, err := a.Relay.Hosts.List(ctx)
-			if err != nil {
-				return nil, a.failed(err)
-			}
-			out := []caller{}
-			for _, h := range list {
-				out = append(out, caller{h.Name, h.Groups, h.Project, a.Relay.Connected(h.Agent), h.Seen, h.Address, h.System, h.Release, base64.StdEncoding.EncodeToString(h.Agent)})
-			}
-			return &answer[[]caller]{out}, nil
+			return each(list, func(h model.EnrolledHost) caller {
+				return caller{h.Name, h.Groups, h.Project, a.Relay.Connected(h.Agent), h.Seen, h.Address, h.System, h.Release, base64.StdEncoding.EncodeToString(h.Agent)}
+			}), err
 		})
-	o := operation("enrol-hosts", "/access/callers", "Create an enrollment link and its installation command")
-	o.Method, o.DefaultStatus = http.MethodPost, http.StatusCreated
-	huma.Register(a.huma, o, func(ctx context.Context, in *struct {
+	serve(a, change(http.MethodPost, "enrol-hosts", "/access/callers", "Create an enrollment link and its installation command", http.StatusCreated), func(ctx context.Context, in *struct {
 		Body struct {
 			Hosts   int      `json:"hosts" minimum:"1" maximum:"100000" doc:"The maximum number of hosts that can use the link"`
 			Days    int      `json:"days" minimum:"1" maximum:"399" doc:"How long the link is valid"`
@@ -60,35 +53,19 @@ func (a *API) callers() {
 			Project string   `json:"project,omitempty" doc:"The project that the hosts belong to"`
 		}
 	},
-	) (*answer[enrolled], error) {
+	) (enrolled, error) {
 		e := &model.Enrollment{Hosts: in.Body.Hosts, Groups: in.Body.Groups, Project: in.Body.Project, Expires: time.Now().AddDate(0, 0, in.Body.Days)}
 		command, err := a.Relay.Enroll(ctx, e)
-		if invalid, ok := errors.AsType[auth.InputError](err); ok {
-			return nil, huma.Error422UnprocessableEntity(invalid.Error())
-		}
-		if err != nil {
-			return nil, a.failed(err)
-		}
-		return &answer[enrolled]{enrolled{e.ID, command, e.Expires}}, nil
+		return enrolled{e.ID, command, e.Expires}, enrollmentError(err)
 	})
-	o = operation("assign-host", "/access/callers/{host}/project", "Assign an enrolled host to a project")
-	o.Method, o.DefaultStatus = http.MethodPut, http.StatusNoContent
-	huma.Register(a.huma, o, func(ctx context.Context, in *struct {
+	perform(a, change(http.MethodPut, "assign-host", "/access/callers/{host}/project", "Assign an enrolled host to a project", http.StatusNoContent), func(ctx context.Context, in *struct {
 		Host string `path:"host"`
 		Body struct {
 			Project string `json:"project" doc:"Empty for none"`
 		}
 	},
-	) (*struct{}, error) {
-		switch err := a.Relay.Hosts.Assign(ctx, in.Host, in.Body.Project); {
-		case errors.Is(err, relay.ErrNoHost):
-			return nil, huma.Error404NotFound(err.Error())
-		case errors.As(err, new(auth.InputError)):
-			return nil, huma.Error422UnprocessableEntity(err.Error())
-		case err != nil:
-			return nil, a.failed(err)
-		}
-		return nil, nil
+	) error {
+		return enrollmentError(a.Relay.Hosts.Assign(ctx, in.Host, in.Body.Project))
 	})
 	a.enrollments()
 }
@@ -106,30 +83,26 @@ type enrollment struct {
 }
 
 func (a *API) enrollments() {
-	huma.Register(a.huma, operation("list-enrollments", "/access/enrollments", "List valid enrollment links"),
-		func(ctx context.Context, _ *struct{}) (*answer[[]enrollment], error) {
+	serve(a, operation("list-enrollments", "/access/enrollments", "List valid enrollment links"),
+		func(ctx context.Context, _ *struct{}) ([]enrollment, error) {
 			list, err := a.Access.DB.Enrollments(ctx, time.Now())
-			if err != nil {
-				return nil, a.failed(err)
-			}
-			out := []enrollment{}
-			for _, e := range list {
-				out = append(out, enrollment(e))
-			}
-			return &answer[[]enrollment]{out}, nil
+			return each(list, func(e model.Enrollment) enrollment { return enrollment(e) }), err
 		})
-	o := operation("revoke-enrollment", "/access/enrollments/{id}", "Revoke an enrollment link; hosts that have used it stay enrolled")
-	o.Method, o.DefaultStatus = http.MethodDelete, http.StatusNoContent
-	huma.Register(a.huma, o, func(ctx context.Context, in *struct {
+	perform(a, change(http.MethodDelete, "revoke-enrollment", "/access/enrollments/{id}", "Revoke an enrollment link; hosts that have used it stay enrolled", http.StatusNoContent), func(ctx context.Context, in *struct {
 		ID int64 `path:"id"`
 	},
-	) (*struct{}, error) {
-		switch err := a.Relay.Hosts.Revoke(ctx, in.ID); {
-		case errors.Is(err, relay.ErrNoEnrollment):
-			return nil, huma.Error404NotFound(err.Error())
-		case err != nil:
-			return nil, a.failed(err)
-		}
-		return nil, nil
+	) error {
+		return enrollmentError(a.Relay.Hosts.Revoke(ctx, in.ID))
 	})
+}
+
+// enrollmentError is the response for an error of the relay, which may be nil.
+func enrollmentError(err error) error {
+	switch {
+	case errors.Is(err, relay.ErrNoHost), errors.Is(err, relay.ErrNoEnrollment):
+		return huma.Error404NotFound(err.Error())
+	case errors.As(err, new(auth.InputError)):
+		return huma.Error422UnprocessableEntity(err.Error())
+	}
+	return err
 }

@@ -5,8 +5,6 @@ import (
 	"encoding/json"
 	"slices"
 
-	"github.com/danielgtaylor/huma/v2"
-
 	"volant/controller/record"
 	"volant/controller/server/model"
 )
@@ -24,39 +22,28 @@ type detail struct {
 	Hosts    []string        `json:"hosts"`
 }
 
-func detailsOf(list []*record.Detail) []detail {
-	out := []detail{}
-	for _, d := range list {
-		it := detail{d.Task.Number, d.Task.Name, d.Item, record.Word(d.Outcome), d.Message, d.Diff, d.Warnings, d.Result, d.Hosts}
-		out = append(out, it)
-	}
-	return out
+func detailOf(d *record.Detail) detail {
+	return detail{d.Task.Number, d.Task.Name, d.Item, record.Word(d.Outcome), d.Message, d.Diff, d.Warnings, d.Result, d.Hosts}
 }
 
 func (a *API) details() {
-	huma.Register(a.huma, operation("get-task", "/runs/{run}/tasks/{number}", "Get the results of a task on each host"),
+	serve(a, operation("get-task", "/runs/{run}/tasks/{number}", "Get the results of a task on each host"),
 		func(ctx context.Context, in *struct {
 			RunInput
 			Number int `path:"number" minimum:"1" doc:"The number of the task in the run"`
 		},
-		) (*answer[[]detail], error) {
+		) ([]detail, error) {
 			_, list, err := a.taskDetails(ctx, in.Run, in.Number)
-			if err != nil {
-				return nil, a.failed(err)
-			}
-			return &answer[[]detail]{detailsOf(list)}, nil
+			return each(list, detailOf), err
 		})
-	huma.Register(a.huma, operation("get-host-in-run", "/runs/{run}/hosts/{host}", "Get the results of a host in a run"),
+	serve(a, operation("get-host-in-run", "/runs/{run}/hosts/{host}", "Get the results of a host in a run"),
 		func(ctx context.Context, in *struct {
 			RunInput
 			Host string `path:"host" doc:"The name of the host in the inventory"`
 		},
-		) (*answer[[]detail], error) {
+		) ([]detail, error) {
 			_, list, err := a.hostDetails(ctx, in.Run, in.Host)
-			if err != nil {
-				return nil, a.failed(err)
-			}
-			return &answer[[]detail]{detailsOf(list)}, nil
+			return each(list, detailOf), err
 		})
 }
 

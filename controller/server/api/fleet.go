@@ -44,19 +44,19 @@ type fleetStatus struct {
 }
 
 func (a *API) fleet() {
-	huma.Register(a.huma, operation("get-fleet", "/fleet", "Get the status of all hosts and the open findings"),
+	serve(a, operation("get-fleet", "/fleet", "Get the status of all hosts and the open findings"),
 		func(ctx context.Context, in *struct {
 			Group string `query:"group" doc:"Only hosts of this group"`
 		},
-		) (*answer[fleetStatus], error) {
+		) (fleetStatus, error) {
 			out, err := a.fleetStatus(ctx, in.Group)
 			if err != nil {
-				return nil, a.failed(err)
+				return fleetStatus{}, err
 			}
 			out.Jobs = out.JobsWithStates(len(out.Jobs))
-			return &answer[fleetStatus]{out}, nil
+			return out, nil
 		})
-	huma.Register(a.huma, operation("list-changes", "/changes", "List recent changes"),
+	register(a, operation("list-changes", "/changes", "List recent changes"),
 		func(ctx context.Context, in *struct {
 			Since time.Time `query:"since" doc:"Only changes at or after this time; default: 24 hours ago"`
 			Group string    `query:"group" doc:"Only runs on a host of this group"`
@@ -64,21 +64,14 @@ func (a *API) fleet() {
 		},
 		) (*listPage[model.Change], error) {
 			list, total, err := a.recentChanges(ctx, in.Since, in.Group, in.Limit)
-			if err != nil {
-				return nil, a.failed(err)
-			}
-			return &listPage[model.Change]{total, list}, nil
+			return &listPage[model.Change]{total, list}, err
 		})
-	huma.Register(a.huma, operation("search", "/search", "Search hosts, runs, tasks, messages, packages and commits"),
+	serve(a, operation("search", "/search", "Search hosts, runs, tasks, messages, packages and commits"),
 		func(ctx context.Context, in *struct {
 			Text string `query:"q" required:"true" minLength:"1" maxLength:"500" doc:"The search text"`
 		},
-		) (*answer[*runindex.Found], error) {
-			f, err := a.History.Search(ctx, in.Text)
-			if err != nil {
-				return nil, a.failed(err)
-			}
-			return &answer[*runindex.Found]{f}, nil
+		) (*runindex.Found, error) {
+			return a.History.Search(ctx, in.Text)
 		})
 }
 

@@ -4,8 +4,6 @@ import (
 	"context"
 	"encoding/json"
 
-	"github.com/danielgtaylor/huma/v2"
-
 	"volant/controller/events"
 	"volant/controller/server/model"
 	"volant/controller/server/runindex"
@@ -18,7 +16,7 @@ type host struct {
 }
 
 func (a *API) hosts() {
-	huma.Register(a.huma, operation("list-hosts", "/hosts", "List hosts by name"),
+	register(a, operation("list-hosts", "/hosts", "List hosts by name"),
 		func(ctx context.Context, in *struct {
 			Group  string `query:"group" doc:"Filter by inventory group"`
 			State  string `query:"state" enum:"ok,drifted,intended,new,failing,silent,unknown" doc:"Filter by status"`
@@ -28,25 +26,22 @@ func (a *API) hosts() {
 		},
 		) (*listPage[*runindex.HostLine], error) {
 			list, total, err := a.History.Hosts(ctx, runindex.HostQuery{Group: in.Group, State: model.HostStatus(in.State), Text: in.Text, Offset: in.Offset, Limit: in.Limit})
-			if err != nil {
-				return nil, a.failed(err)
-			}
-			return &listPage[*runindex.HostLine]{total, list}, nil
+			return &listPage[*runindex.HostLine]{total, list}, err
 		})
-	huma.Register(a.huma, operation("get-host", "/hosts/{host}", "Get a host"),
+	serve(a, operation("get-host", "/hosts/{host}", "Get a host"),
 		func(ctx context.Context, in *struct {
 			Host string `path:"host" doc:"The inventory name of the host"`
 		},
-		) (*answer[*host], error) {
+		) (*host, error) {
 			h, err := a.host(ctx, in.Host)
 			if err != nil {
-				return nil, a.failed(err)
+				return nil, err
 			}
 			out := &host{Host: h}
 			if h.Facts != nil {
 				out.Facts = json.RawMessage(events.Dump(h.Facts, -1, true))
 			}
-			return &answer[*host]{out}, nil
+			return out, nil
 		})
 }
 

@@ -5,8 +5,6 @@ import (
 	"context"
 	"errors"
 
-	"github.com/danielgtaylor/huma/v2"
-
 	"volant/controller/server/jobs"
 	"volant/controller/server/model"
 )
@@ -29,12 +27,12 @@ type job struct {
 }
 
 func (a *API) jobs() {
-	huma.Register(a.huma, operation("list-jobs", "/jobs", "List jobs"),
-		func(ctx context.Context, _ *struct{}) (*answer[[]job], error) {
+	serve(a, operation("list-jobs", "/jobs", "List jobs"),
+		func(ctx context.Context, _ *struct{}) ([]job, error) {
 			latest, err := a.History.Index.LatestRuns(ctx)
 			failures, ferr := a.Services.Projects.Failures(ctx)
 			if err = errors.Join(err, ferr); err != nil {
-				return nil, a.failed(err)
+				return nil, err
 			}
 			out := []job{}
 			for _, p := range a.Services.Projects.Visible(ctx) {
@@ -51,6 +49,6 @@ func (a *API) jobs() {
 					out = append(out, it)
 				}
 			}
-			return &answer[[]job]{out}, nil
+			return out, nil
 		})
 }

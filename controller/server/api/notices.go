@@ -3,22 +3,16 @@ package api
 import (
 	"context"
 
-	"github.com/danielgtaylor/huma/v2"
-
 	"volant/controller/server/notify"
 )
 
 func (a *API) notices() {
-	huma.Register(a.huma, operation("list-notices", "/notices", "List notifications and their delivery attempts, newest first"),
+	serve(a, operation("list-notices", "/notices", "List notifications and their delivery attempts, newest first"),
 		func(ctx context.Context, in *struct {
 			Before int64 `query:"before" minimum:"0" doc:"Only notifications older than this ID, for paging"`
 			Most   int   `query:"most" minimum:"1" maximum:"1000" default:"100" doc:"The maximum number of notifications"`
 		},
-		) (*answer[[]*notify.Delivery], error) {
-			list, err := a.Notifier.List(ctx, in.Before, in.Most)
-			if err != nil {
-				return nil, a.failed(err)
-			}
-			return &answer[[]*notify.Delivery]{list}, nil
+		) ([]*notify.Delivery, error) {
+			return a.Notifier.List(ctx, in.Before, in.Most)
 		})
 }

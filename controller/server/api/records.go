@@ -22,6 +22,11 @@ type received struct {
 	Facts []string `json:"facts,omitempty" doc:"Digests of facts that the record refers to and the server lacks"`
 }
 
+type receipt struct {
+	Status int
+	Body   received
+}
+
 const (
 	maxBody    = 80 << 20 // what senders send at most
 	bodyWithin = time.Minute
@@ -38,16 +43,10 @@ func (a *API) records() {
 		RunInput
 		Offset  int64  `query:"offset" minimum:"0" doc:"The position in the file of the first byte"`
 		RawBody []byte `contentType:"application/zstd"`
-	}) (*struct {
-		Status int
-		Body   received
-	}, error,
-	) {
+	},
+	) (*receipt, error) {
 		size, missing, err := a.take(ctx, in.Run, in.Offset, in.RawBody)
-		out := &struct {
-			Status int
-			Body   received
-		}{http.StatusOK, received{size, missing}}
+		out := &receipt{http.StatusOK, received{size, missing}}
 		if refused, ok := errors.AsType[*record.Refused](err); ok && refused.Size >= 0 {
 			out.Status, out.Body.Size = http.StatusConflict, refused.Size
 			return out, nil

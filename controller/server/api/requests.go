@@ -39,14 +39,14 @@ type request struct {
 	Pipeline PipelineStatus `json:"pipeline,omitempty" doc:"The status of its rollout, steps or slices. It then has a run, the last one, only after it has succeeded"`
 }
 
-// requestOf is the response for the result of a call to a service.
-func (a *API) requestOf(ctx context.Context, q *model.Request, err error) (*answer[request], error) {
+// requestOf translates the result of a call to a service.
+func (a *API) requestOf(ctx context.Context, q *model.Request, err error) (request, error) {
 	var waits string
 	if err == nil {
 		waits, err = a.Services.Requests.Waits(ctx, q)
 	}
 	if err != nil {
-		return nil, a.requestError(err)
+		return request{}, err
 	}
 	out := request{
 		ID: q.ID, Project: q.Project, Job: q.Job, State: q.State, Who: q.Requester.Name, Asked: q.Requested, Approver: q.Approver, Run: q.Run,
@@ -55,7 +55,7 @@ func (a *API) requestOf(ctx context.Context, q *model.Request, err error) (*answ
 	if q.Pipeline != "" {
 		p, err := a.Services.Rollouts.Pipeline(ctx, q.ID)
 		if err != nil {
-			return nil, a.requestError(err)
+			return request{}, err
 		}
 		// Released clients take the outcome of the run for that of the request.
 		out.Pipeline = PipelineStatus(q.Pipeline)
@@ -69,16 +69,7 @@ func (a *API) requestOf(ctx context.Context, q *model.Request, err error) (*answ
 	for name := range q.Options.Answers {
 		out.Spec.Options.Answers[name] = out.Answers[name]
 	}
-	return &answer[request]{out}, nil
-}
-
-// withRequest adds to a report what the request of its run knows.
-func (a *API) withRequest(ctx context.Context, r *runReport) (*answer[*runReport], error) {
-	q := a.requestOfRun(ctx, r.Request, r.Run, r.Begun)
-	if r.Request = 0; q != nil {
-		r.Request, r.Answers = q.ID, runspec.PromptValues(q.RunSpec)
-	}
-	return &answer[*runReport]{r}, nil
+	return out, nil
 }
 
 // requestOfRun returns the request that a record names, or nil. The record may be from another
@@ -95,8 +86,8 @@ func (a *API) requestOfRun(ctx context.Context, id int64, run string, started ti
 // requestError is the response for an error of a service.
 func (a *API) requestError(err error) error {
 	switch {
-	case err == nil:
-		return nil
+	case errors.As(err, new(huma.StatusError)):
+		return err
 	case errors.As(err, new(projects.NotReadyError)):
 		return huma.ErrorWithHeaders(huma.Error503ServiceUnavailable(err.Error()), http.Header{"Retry-After": {"5"}})
 	case errors.As(err, new(model.NotFoundError)):
@@ -140,6 +131,11 @@ type RequestInput struct {
 	Request int64 `path:"request" minimum:"1" doc:"The request ID"`
 }
 
+type requestBody[B any] struct {
+	RequestInput
+	Body B
+}
+
 type approveInput struct {
 	Digest string `json:"digest" minLength:"64" maxLength:"64" doc:"The digest of the request, as it was reviewed"`
 }
@@ -150,17 +146,11 @@ type rejectInput struct {
 
 func (a *API) requests() {
 	post := func(id, path, summary string, status int) huma.Operation {
-		op := operation(id, path, summary)
-		op.Method, op.DefaultStatus = http.MethodPost, status
+		op := change(http.MethodPost, id, path, summary, status)
 		op.RejectUnknownQueryParameters = true // ?check=true must not start a real run
 		return op
 	}
-	huma.Register(a.huma, post("run-job", "/jobs/{project}/{job}/runs", "Run a job", http.StatusAccepted), func(ctx context.Context, in *struct {
-		Project string `path:"project"`
-		Job     string `path:"job"`
-		Body    runInput
-	},
-	) (*answer[request], error) {
+	serve(a, post("run-job", "/jobs/{project}/{job}/runs", "Run a job", http.StatusAccepted), func(ctx context.Context, in *JobBody[runInput]) (request, error) {
 		b := in.Body
 		q, err := a.Services.Requests.Submit(ctx, in.Project, in.Job, model.Options{
 			Limit: b.Limit, Hosts: b.Hosts, Check: b.Check || b.Plan, PlanOnly: b.Plan, Answers: b.Answers, Force: b.Anyway, Command: b.Command,
@@ -168,36 +158,24 @@ func (a *API) requests() {
 		}, b.Reason)
 		return a.requestOf(ctx, q, err)
 	})
-	huma.Register(a.huma, post("run-again", "/runs/{run}/again", "Rerun a job on all or some hosts of an earlier run", http.StatusAccepted), func(ctx context.Context, in *struct {
-		RunInput
-		Body againInput
-	},
-	) (*answer[request], error) {
+	serve(a, post("run-again", "/runs/{run}/again", "Rerun a job on all or some hosts of an earlier run", http.StatusAccepted), func(ctx context.Context, in *RunBody[againInput]) (request, error) {
 		q, err := a.rerun(ctx, in.Run, in.Body, nil)
 		return a.requestOf(ctx, q, err)
 	})
-	huma.Register(a.huma, operation("get-request", "/requests/{request}", "Get a request and its status"),
-		func(ctx context.Context, in *RequestInput) (*answer[request], error) {
+	serve(a, operation("get-request", "/requests/{request}", "Get a request and its status"),
+		func(ctx context.Context, in *RequestInput) (request, error) {
 			q, err := a.Services.Requests.Request(ctx, in.Request)
 			return a.requestOf(ctx, q, err)
 		})
-	huma.Register(a.huma, post("approve-request", "/requests/{request}/approve", "Approve a run", http.StatusNoContent), func(ctx context.Context, in *struct {
-		RequestInput
-		Body approveInput
-	},
-	) (*struct{}, error) {
-		return nil, a.requestError(a.Services.Requests.Approve(ctx, in.Request, in.Body.Digest))
+	perform(a, post("approve-request", "/requests/{request}/approve", "Approve a run", http.StatusNoContent), func(ctx context.Context, in *requestBody[approveInput]) error {
+		return a.Services.Requests.Approve(ctx, in.Request, in.Body.Digest)
 	})
-	huma.Register(a.huma, post("reject-request", "/requests/{request}/reject", "Reject a run that awaits approval", http.StatusNoContent), func(ctx context.Context, in *struct {
-		RequestInput
-		Body rejectInput
-	},
-	) (*struct{}, error) {
-		return nil, a.requestError(a.Services.Requests.Reject(ctx, in.Request, in.Body.Reason))
+	perform(a, post("reject-request", "/requests/{request}/reject", "Reject a run that awaits approval", http.StatusNoContent), func(ctx context.Context, in *requestBody[rejectInput]) error {
+		return a.Services.Requests.Reject(ctx, in.Request, in.Body.Reason)
 	})
-	huma.Register(a.huma, post("cancel-request", "/requests/{request}/cancel", "Cancel a request, or interrupt its run", http.StatusNoContent),
-		func(ctx context.Context, in *RequestInput) (*struct{}, error) {
-			return nil, a.requestError(a.Services.Queue.Cancel(ctx, in.Request))
+	perform(a, post("cancel-request", "/requests/{request}/cancel", "Cancel a request, or interrupt its run", http.StatusNoContent),
+		func(ctx context.Context, in *RequestInput) error {
+			return a.Services.Queue.Cancel(ctx, in.Request)
 		})
 }
 

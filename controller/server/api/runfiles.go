@@ -40,7 +40,7 @@ func (a *API) runRecord(ctx context.Context, in *struct {
 ) (*huma.StreamResponse, error) {
 	dir, _, err := a.History.Summary(ctx, in.Run)
 	if err != nil {
-		return nil, a.failed(err)
+		return nil, err
 	}
 	path := dir.Path(in.Run)
 	return &huma.StreamResponse{Body: func(ctx huma.Context) {
@@ -53,7 +53,7 @@ func (a *API) runRecord(ctx context.Context, in *struct {
 func (a *API) runText(ctx context.Context, in *RunInput) (*huma.StreamResponse, error) {
 	dir, _, err := a.History.Summary(ctx, in.Run)
 	if err != nil {
-		return nil, a.failed(err)
+		return nil, err
 	}
 	return &huma.StreamResponse{Body: func(ctx huma.Context) {
 		ctx.SetHeader("Content-Type", "text/plain; charset=utf-8")
@@ -69,7 +69,7 @@ func (a *API) deleteRun(ctx context.Context, in *RunInput) error {
 		return err
 	}
 	if _, _, err := a.History.Summary(ctx, in.Run); err != nil && !record.IsDamaged(err) {
-		return a.failed(err)
+		return err
 	}
 	err := a.History.Forget(ctx, in.Run)
 	if errors.Is(err, runindex.ErrPlanNeeded) {
@@ -79,7 +79,7 @@ func (a *API) deleteRun(ctx context.Context, in *RunInput) error {
 		return huma.Error409Conflict("This run is still in progress.")
 	}
 	if err != nil {
-		return a.failed(err)
+		return err
 	}
 	a.Access.Log(ctx, "record removed", in.Run, "")
 	return nil
@@ -98,7 +98,8 @@ func (a *API) copyFile(ctx huma.Context, id, path string, follow bool) {
 		return
 	}
 	defer f.Close() //nolint:errcheck // only read
-	out, revoked := http.NewResponseController(writerOf(ctx)), a.revoked(ctx.Context(), id)
+	_, w := humago.Unwrap(ctx)
+	out, revoked := http.NewResponseController(w), a.revoked(ctx.Context(), id)
 	_ = out.SetWriteDeadline(time.Time{}) // a long run takes its time
 	for follow {
 		going := record.Going(path) // before the rest is read: it is complete then
@@ -141,11 +142,6 @@ func (a *API) revoked(ctx context.Context, id string) func() bool {
 		_, err := a.History.Record(ctx, id)
 		return errors.Is(err, fs.ErrNotExist)
 	}
-}
-
-func writerOf(ctx huma.Context) http.ResponseWriter {
-	_, w := humago.Unwrap(ctx)
-	return w
 }
 
 // follow sends an event whenever a run changes. It reports whether the run has ended.

@@ -11,6 +11,7 @@ import (
 	"volant/controller/record"
 	"volant/controller/server/model"
 	"volant/controller/server/runindex"
+	"volant/controller/server/runspec"
 )
 
 // runsInput says which runs are wanted.
@@ -32,6 +33,12 @@ type runsInput struct {
 // RunInput names a run.
 type RunInput struct {
 	Run string `path:"run" maxLength:"200" doc:"The name of the run"`
+}
+
+// RunBody is the input of an operation on a run that takes a body.
+type RunBody[B any] struct {
+	RunInput
+	Body B
 }
 
 // task is one of a run.
@@ -84,42 +91,41 @@ type runReport struct {
 }
 
 func (a *API) runs() {
-	huma.Register(a.huma, operation("list-runs", "/runs", "List runs, newest first"),
-		func(ctx context.Context, in *runsInput) (*answer[[]*model.Run], error) {
-			list, err := a.History.Index.Runs(ctx, model.RunQuery{
+	serve(a, operation("list-runs", "/runs", "List runs, newest first"),
+		func(ctx context.Context, in *runsInput) ([]*model.Run, error) {
+			return a.History.Index.Runs(ctx, model.RunQuery{
 				Job: in.Job, Host: in.Host, Group: in.Group, User: in.User, State: in.State, Commit: in.Commit, Text: in.Text, Check: in.Check,
 				Since: in.Since, Until: in.Until, Before: in.Before, Limit: in.Limit,
 			})
-			if err != nil {
-				return nil, a.failed(err)
-			}
-			return &answer[[]*model.Run]{list}, nil
 		})
-	huma.Register(a.huma, operation("get-run", "/runs/{run}", "Get a run"),
-		func(ctx context.Context, in *RunInput) (*answer[*runReport], error) {
+	serve(a, operation("get-run", "/runs/{run}", "Get a run"),
+		func(ctx context.Context, in *RunInput) (*runReport, error) {
 			var out *runReport
 			if err := a.report(ctx, in.Run, func(r *record.Report) { out = reportOf(r) }); err != nil {
-				return nil, a.failed(err)
+				return nil, err
 			}
-			return a.withRequest(ctx, out)
+			q := a.requestOfRun(ctx, out.Request, out.Run, out.Begun)
+			out.Request = 0
+			if q != nil {
+				out.Request, out.Answers = q.ID, runspec.PromptValues(q.RunSpec)
+			}
+			return out, nil
 		})
 	a.details()
 	a.events()
 	download := operation("get-record", "/runs/{run}/record", "Download the record of a run")
 	download.Responses = binary("application/zstd", "JSON lines, compressed with zstd")
-	huma.Register(a.huma, download, a.runRecord)
+	register(a, download, a.runRecord)
 	text := operation("get-text", "/runs/{run}/text", "Get the output of a run as text")
 	text.Responses = binary("text/plain", "The output, without colors")
-	huma.Register(a.huma, text, a.runText)
-	remove := operation("remove-run", "/runs/{run}", "Delete the record of a run (administrators only)")
-	remove.Method, remove.DefaultStatus = http.MethodDelete, http.StatusNoContent
-	huma.Register(a.huma, remove, func(ctx context.Context, in *RunInput) (*struct{}, error) { return nil, a.deleteRun(ctx, in) })
+	register(a, text, a.runText)
+	perform(a, change(http.MethodDelete, "remove-run", "/runs/{run}", "Delete the record of a run (administrators only)", http.StatusNoContent), a.deleteRun)
 }
 
 func reportOf(r *record.Report) *runReport {
 	out := &runReport{
 		Run: r.ID, Title: runindex.Title(r.Summary), State: r.State, Begun: r.Begun, Who: r.User, Machine: r.Machine, Command: r.Args, Source: r.Source,
-		Wrong: findings(r.Wrong), Changed: findings(r.Changed), NotEvaluated: findings(r.NotEvaluated), Tasks: []task{}, Hosts: r.Recaps(), Spent: r.Spent, Truncated: r.Cut, Request: r.Request,
+		Wrong: each(r.Wrong, findingOf), Changed: each(r.Changed, findingOf), NotEvaluated: each(r.NotEvaluated, findingOf), Tasks: []task{}, Hosts: r.Recaps(), Spent: r.Spent, Truncated: r.Cut, Request: r.Request,
 	}
 	out.Counts, out.Incomplete = record.Count(out.Hosts), r.End.Incomplete()
 	if r.Hosts != nil {
@@ -138,12 +144,8 @@ func reportOf(r *record.Report) *runReport {
 	return out
 }
 
-func findings(list []*record.Finding) []finding {
-	out := []finding{}
-	for _, f := range list {
-		out = append(out, finding{f.Number, f.Task, f.Path, string(f.State), f.Message, append([]string(nil), f.Hosts...)})
-	}
-	return out
+func findingOf(f *record.Finding) finding {
+	return finding{f.Number, f.Task, f.Path, string(f.State), f.Message, append([]string(nil), f.Hosts...)}
 }
 
 // progress is how far a run is.

@@ -14,13 +14,9 @@ func (a *API) servers() {
 	if a.Services == nil {
 		return
 	}
-	huma.Register(a.huma, operation("list-servers", "/servers", "List the servers that share the database"),
-		func(ctx context.Context, _ *struct{}) (*answer[[]model.Server], error) {
-			list, err := a.Services.DB.Servers(ctx)
-			if err != nil {
-				return nil, a.failed(err)
-			}
-			return &answer[[]model.Server]{list}, nil
+	serve(a, operation("list-servers", "/servers", "List the servers that share the database"),
+		func(ctx context.Context, _ *struct{}) ([]model.Server, error) {
+			return a.Services.DB.Servers(ctx)
 		})
 	a.drain(operation("drain-server", "/servers/{server}/drain", "Drain a server: it finishes its runs and starts no new ones"), true)
 	a.drain(operation("undrain-server", "/servers/{server}/undrain", "Undrain a server, so that it starts runs again"), false)
@@ -28,15 +24,11 @@ func (a *API) servers() {
 
 func (a *API) drain(o huma.Operation, drain bool) {
 	o.Method = http.MethodPost
-	huma.Register(a.huma, o, func(ctx context.Context, in *struct {
+	serve(a, o, func(ctx context.Context, in *struct {
 		Server string `path:"server" maxLength:"300" doc:"The ID or name of the server"`
 	},
-	) (*answer[model.Server], error) {
-		s, err := a.drainServer(ctx, in.Server, drain)
-		if err != nil {
-			return nil, a.failed(err)
-		}
-		return &answer[model.Server]{s}, nil
+	) (model.Server, error) {
+		return a.drainServer(ctx, in.Server, drain)
 	})
 }
 

@@ -30,11 +30,11 @@ func (a *API) registerV2(mux humago.Mux) {
 	config.RejectUnknownQueryParameters = true
 	v := &v2{a, humago.New(mux, config)}
 	v.ops.UseMiddleware(checkBody, checkInput)
-	for _, register := range []func(){
+	for _, add := range []func(){
 		v.fleet, v.history, v.hosts, v.findings, v.runs, v.results, v.projects, v.jobs, v.launches, v.requests, v.pipelines, v.undo, v.revisions, v.watches, v.remediations,
 		v.operations, v.users, v.credentials, v.enrollments, v.alerts,
 	} {
-		register()
+		add()
 	}
 	mux.HandleFunc(prefixV2+"/", unmatched(v.ops.OpenAPI()).ServeHTTP)
 }
@@ -111,10 +111,7 @@ func (v *v2) problem(err error) error {
 	if invalid, ok := errors.AsType[auth.InputError](err); ok {
 		return huma.NewError(invalid.Status(), invalid.Error())
 	}
-	switch {
-	case errors.As(err, new(huma.StatusError)):
-		return err
-	case errors.As(err, new(model.ConflictError)):
+	if errors.As(err, new(model.ConflictError)) {
 		return huma.Error409Conflict(err.Error())
 	}
 	return v.requestError(err)

@@ -40,11 +40,7 @@ type AlertResults struct {
 func (v *v2) alerts() {
 	o := op("POST /projects/{id}/alerts", "send-alerts", "Start the jobs that match a notification of Alertmanager")
 	o.Metadata = map[string]any{foreignBody: true}
-	respond(v, o, func(ctx context.Context, in *struct {
-		ByID[string]
-		Body AlertmanagerNotification
-	},
-	) (AlertResults, error) {
+	respond(v, o, func(ctx context.Context, in *IDBody[string, AlertmanagerNotification]) (AlertResults, error) {
 		group, err := in.Body.group()
 		if err != nil {
 			return AlertResults{}, err

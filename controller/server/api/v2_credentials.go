@@ -151,21 +151,18 @@ func (v *v2) sessions() {
 	act(v, op("DELETE /account/sessions", "delete-other-sessions", "End the caller's other sessions (session only)"), func(ctx context.Context, _ *struct{}) error {
 		return v.Access.EndSession(ctx, auth.From(ctx), 0)
 	})
-	respond(v, op("GET /users/{id}/sessions", "list-user-sessions", "List the sessions of a user"), func(ctx context.Context, in *struct {
-		ByID[string]
-		Paging
-	},
-	) (page Page[Session], err error) {
-		a, err := v.account(ctx, in.ID)
-		if err != nil {
-			return page, err
-		}
-		list, err := v.sessionsOf(ctx, a.ID)
-		if err != nil {
-			return page, err
-		}
-		return pageByKey(in.Paging, list, own.key)
-	})
+	listByKey(v, op("GET /users/{id}/sessions", "list-user-sessions", "List the sessions of a user"), own.key,
+		func(ctx context.Context, in *struct {
+			ByID[string]
+			Paging
+		},
+		) ([]Session, error) {
+			a, err := v.account(ctx, in.ID)
+			if err != nil {
+				return nil, err
+			}
+			return v.sessionsOf(ctx, a.ID)
+		})
 }
 
 func invitationOf(i model.Invitation) Invitation {

@@ -80,11 +80,7 @@ func (v *v2) enrollments() {
 	})
 	hosts := collection[EnrolledHost, string]{"enrolled host", func(h EnrolledHost) string { return h.Name }, v.enrolledHosts}
 	hosts.register(v, "/enrolled-hosts", "enrolled-host")
-	act(v, op("PUT /enrolled-hosts/{id}/project", "assign-enrolled-host", "Assign an enrolled host to a project"), func(ctx context.Context, in *struct {
-		ByID[string]
-		Body HostAssignment
-	},
-	) error {
+	act(v, op("PUT /enrolled-hosts/{id}/project", "assign-enrolled-host", "Assign an enrolled host to a project"), func(ctx context.Context, in *IDBody[string, HostAssignment]) error {
 		if _, err := hosts.find(ctx, in.ID); err != nil {
 			return err
 		}

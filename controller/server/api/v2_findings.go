@@ -99,27 +99,28 @@ func findingKey(f Finding) string {
 }
 
 func (v *v2) findings() {
-	respond(v, op("GET /findings", "list-findings", "List findings, the most severe first"), func(ctx context.Context, in *struct {
-		Paging
-		InGroup
-		Status HostStatus `query:"status"`
-		OfJob
-		Host     string `query:"host"`
-		Silenced bool   `query:"silenced" doc:"List the silenced findings instead of the open ones"`
-	},
-	) (Page[Finding], error) {
-		fleet, err := v.History.Fleet(ctx, in.Group)
-		if err != nil {
-			return Page[Finding]{}, err
-		}
-		list := fleet.Findings
-		if in.Silenced {
-			list = fleet.Silenced
-		}
-		return pageByKey(in.Paging, slices.DeleteFunc(each(list, v.findingOf), func(f Finding) bool {
-			return differs(in.Status, f.Status) || !in.has(f.Job) || in.Host != "" && !slices.Contains(f.Hosts, in.Host)
-		}), findingKey)
-	})
+	listByKey(v, op("GET /findings", "list-findings", "List findings, the most severe first"), findingKey,
+		func(ctx context.Context, in *struct {
+			Paging
+			InGroup
+			Status HostStatus `query:"status"`
+			OfJob
+			Host     string `query:"host"`
+			Silenced bool   `query:"silenced" doc:"List the silenced findings instead of the open ones"`
+		},
+		) ([]Finding, error) {
+			fleet, err := v.History.Fleet(ctx, in.Group)
+			if err != nil {
+				return nil, err
+			}
+			list := fleet.Findings
+			if in.Silenced {
+				list = fleet.Silenced
+			}
+			return slices.DeleteFunc(each(list, v.findingOf), func(f Finding) bool {
+				return differs(in.Status, f.Status) || !in.has(f.Job) || in.Host != "" && !slices.Contains(f.Hosts, in.Host)
+			}), nil
+		})
 	respond(v, op("GET /findings/{id}", "get-finding", "Get an open finding"), func(ctx context.Context, in *ByID[string]) (out Finding, err error) {
 		f, err := v.History.Finding(ctx, in.ID)
 		if err != nil {
@@ -127,18 +128,10 @@ func (v *v2) findings() {
 		}
 		return v.findingOf(f), nil
 	})
-	create(v, http.StatusCreated, op("POST /findings/{id}/acknowledge", "acknowledge-finding", "Acknowledge a finding"), func(ctx context.Context, in *struct {
-		ByID[string]
-		Body Acknowledgment
-	},
-	) (Mark, string, error) {
+	create(v, http.StatusCreated, op("POST /findings/{id}/acknowledge", "acknowledge-finding", "Acknowledge a finding"), func(ctx context.Context, in *IDBody[string, Acknowledgment]) (Mark, string, error) {
 		return v.markFinding(ctx, in.ID, Silence{Acknowledgment: in.Body})
 	})
-	create(v, http.StatusCreated, op("POST /findings/{id}/silence", "silence-finding", "Silence a finding until a time"), func(ctx context.Context, in *struct {
-		ByID[string]
-		Body Silence
-	},
-	) (Mark, string, error) {
+	create(v, http.StatusCreated, op("POST /findings/{id}/silence", "silence-finding", "Silence a finding until a time"), func(ctx context.Context, in *IDBody[string, Silence]) (Mark, string, error) {
 		if in.Body.ExpiresAt.IsZero() { // it would be an acknowledgment
 			return Mark{}, "", model.UserError("The end of the silence is in the past.")
 		}

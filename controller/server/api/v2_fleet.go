@@ -105,24 +105,19 @@ func (v *v2) fleet() {
 		jobs := each(f.Jobs, func(j *runindex.JobLine) FleetJob { return FleetJob{j.Name, j.Run, j.At, HostCounts(j.Counts)} })
 		return &Fleet{HostCounts(f.States), (*HostCounts)(f.Yesterday), f.Checked, jobs, f.Failures}, nil
 	})
-	respond(v, op("GET /groups", "list-groups", "List inventory groups"), func(ctx context.Context, in *Paging) (Page[Group], error) {
-		names, err := v.History.Index.GroupNames(ctx)
-		if err != nil {
-			return Page[Group]{}, err
-		}
-		return pageByKey(*in, each(names, func(name string) Group { return Group{name} }), func(g Group) string { return g.Name })
-	})
-	respond(v, op("GET /changes", "list-changes", "List what runs have changed, newest first"), func(ctx context.Context, in *struct {
+	listByKey(v, op("GET /groups", "list-groups", "List inventory groups"), func(g Group) string { return g.Name },
+		func(ctx context.Context, _ *Paging) ([]Group, error) {
+			names, err := v.History.Index.GroupNames(ctx)
+			return each(names, func(name string) Group { return Group{name} }), err
+		})
+	listInOrder(v, op("GET /changes", "list-changes", "List what runs have changed, newest first"), func(ctx context.Context, in *struct {
 		Paging
 		InGroup
 		Since time.Time `query:"since" doc:"Default: 24 hours ago"`
 	},
-	) (Page[Change], error) {
+	) ([]Change, error) {
 		list, _, err := v.recentChanges(ctx, in.Since, in.Group, math.MaxInt32)
-		if err != nil {
-			return Page[Change]{}, err
-		}
-		return pageInOrder(in.Paging, each(list, func(c model.Change) Change { return Change(c) }))
+		return each(list, func(c model.Change) Change { return Change(c) }), err
 	})
 	respond(v, op("GET /search", "search", "Search hosts, runs, tasks, messages, packages and commits"), v.search)
 	sse.Register(v.ops, op("GET /events", "follow-updates", "Receive a server-sent event whenever runs, hosts or requests change"),

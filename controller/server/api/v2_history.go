@@ -38,7 +38,7 @@ type StatusSpan struct {
 
 func (v *v2) history() {
 	respond(v, op("GET /fleet/history", "get-fleet-history", "Get the number of drifted, failed and unreachable hosts over time"), v.fleetHistory)
-	respond(v, op("GET /hosts/{host}/history", "list-host-history", "List the statuses of a host over time, by job"), v.hostHistory)
+	listInOrder(v, op("GET /hosts/{host}/history", "list-host-history", "List the statuses of a host over time, by job"), v.hostHistory)
 }
 
 func (v *v2) fleetHistory(ctx context.Context, in *struct {
@@ -62,20 +62,17 @@ func (v *v2) hostHistory(ctx context.Context, in *struct {
 	InPeriod
 	Paging
 },
-) (Page[StatusSpan], error) {
+) ([]StatusSpan, error) {
 	period, err := runindex.PeriodNamed(in.Period)
 	if err != nil {
-		return Page[StatusSpan]{}, err
+		return nil, err
 	}
 	now := time.Now()
 	spans, err := v.History.Timeline(ctx, in.Host, period, now)
-	if err != nil {
-		return Page[StatusSpan]{}, err
-	}
-	return pageInOrder(in.Paging, each(spans, func(s runindex.Span) StatusSpan {
+	return each(spans, func(s runindex.Span) StatusSpan {
 		if s.End.Equal(now) {
 			s.End = time.Time{}
 		}
 		return StatusSpan{s.Job, hostStatuses[s.Status], s.Start, s.End, s.Run}
-	}))
+	}), err
 }

@@ -44,6 +44,12 @@ type HostInput struct {
 	Host string `path:"host" doc:"The inventory name"`
 }
 
+// HostPage names a page of a list that belongs to a host.
+type HostPage struct {
+	HostInput
+	Paging
+}
+
 func hostOf(h *runindex.HostLine) Host {
 	return Host{h.Name, hostStatuses[h.State], h.Seen, h.System, h.Kernel, h.Groups}
 }
@@ -81,15 +87,11 @@ func (v *v2) hosts() {
 		}
 		return json.RawMessage(events.Dump(h.Facts, -1, true)), nil
 	})
-	respond(v, op("GET /hosts/{host}/packages", "list-packages", "List the packages of a host"), func(ctx context.Context, in *struct {
-		HostInput
-		Paging
-	},
-	) (Page[model.Package], error) {
+	listInOrder(v, op("GET /hosts/{host}/packages", "list-packages", "List the packages of a host"), func(ctx context.Context, in *HostPage) ([]model.Package, error) {
 		h, err := v.host(ctx, in.Host)
 		if err != nil {
-			return Page[model.Package]{}, err
+			return nil, err
 		}
-		return pageInOrder(in.Paging, h.Packages)
+		return h.Packages, nil
 	})
 }

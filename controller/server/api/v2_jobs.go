@@ -111,6 +111,18 @@ type JobInput struct {
 	Job     string `path:"job"`
 }
 
+// JobBody is the input of an operation on a job that takes a body.
+type JobBody[B any] struct {
+	JobInput
+	Body B
+}
+
+// JobPage names a page of a list that belongs to a job.
+type JobPage struct {
+	JobInput
+	Paging
+}
+
 func (in JobInput) fullName() string { return in.Project + "/" + in.Job }
 
 func (v *v2) jobs() {
@@ -124,7 +136,7 @@ func (v *v2) jobs() {
 		list := []Job{definitionOf(in.Project, j)}
 		return &list[0], v.addJobState(ctx, list)
 	})
-	respond(v, op("GET /jobs/{project}/{job}/findings", "list-job-findings", "List what the last run of a job found on each host"), v.jobFindings)
+	listInOrder(v, op("GET /jobs/{project}/{job}/findings", "list-job-findings", "List what the last run of a job found on each host"), v.jobFindings)
 	respond(v, op("GET /jobs/{project}/{job}/scan", "scan-job", "Find the tasks of a job that change hosts in check mode"), func(ctx context.Context, in *JobInput) (*Scan, error) {
 		j, err := v.job(ctx, *in)
 		if err != nil || !j.Guarded() {
@@ -141,19 +153,12 @@ func (v *v2) job(ctx context.Context, in JobInput) (*jobs.Job, error) {
 	return v.Services.Projects.VisibleJob(ctx, in.Project, in.Job)
 }
 
-func (v *v2) jobFindings(ctx context.Context, in *struct {
-	JobInput
-	Paging
-},
-) (page Page[Finding], err error) {
+func (v *v2) jobFindings(ctx context.Context, in *JobPage) ([]Finding, error) {
 	if _, err := v.job(ctx, in.JobInput); err != nil {
-		return page, err
+		return nil, err
 	}
 	list, _, err := v.History.JobFindings(ctx, in.fullName(), []string{""})
-	if err != nil {
-		return page, err
-	}
-	return pageInOrder(in.Paging, each(list, v.findingOf))
+	return each(list, v.findingOf), err
 }
 
 // addJobState completes the results of definitionOf.

@@ -111,29 +111,17 @@ func submit[I any](v *v2, route, id, summary string, do func(context.Context, *I
 }
 
 func (v *v2) launches() {
-	submit(v, "POST /jobs/{project}/{job}/launch", "launch-job", "Request a run of a job", func(ctx context.Context, in *struct {
-		JobInput
-		Body Launch
-	},
-	) (*model.Request, error) {
+	submit(v, "POST /jobs/{project}/{job}/launch", "launch-job", "Request a run of a job", func(ctx context.Context, in *JobBody[Launch]) (*model.Request, error) {
 		b, o := in.Body, in.Body.options()
 		o.Limit, o.Ref, o.Tags, o.SkipTags, o.Verbosity, o.Inventory = b.Limit, b.Ref, b.Tags, b.SkipTags, b.Verbosity, b.Inventory
 		return v.Services.Requests.Submit(ctx, in.Project, in.Job, o, b.Reason)
 	})
-	submit(v, "POST /projects/{id}/adhoc", "run-adhoc-command", "Request an ad hoc command", func(ctx context.Context, in *struct {
-		ByID[string]
-		Body Adhoc
-	},
-	) (*model.Request, error) {
+	submit(v, "POST /projects/{id}/adhoc", "run-adhoc-command", "Request an ad hoc command", func(ctx context.Context, in *IDBody[string, Adhoc]) (*model.Request, error) {
 		o := in.Body.options()
 		o.Command = new(model.Command(in.Body.Command))
 		return v.Services.Requests.Submit(ctx, in.ID, jobs.AdhocName, o, in.Body.Reason)
 	})
-	submit(v, "POST /runs/{run}/rerun", "rerun", "Request a run with the options of an earlier one", func(ctx context.Context, in *struct {
-		RunInput
-		Body Rerun
-	},
-	) (*model.Request, error) {
+	submit(v, "POST /runs/{run}/rerun", "rerun", "Request a run with the options of an earlier one", func(ctx context.Context, in *RunBody[Rerun]) (*model.Request, error) {
 		b, which := in.Body, requests.Which(in.Body.On)
 		if b.On == "failed_or_unreachable" {
 			which = requests.Undone
@@ -141,11 +129,7 @@ func (v *v2) launches() {
 		return v.rerun(ctx, in.Run, againInput{On: which, Hosts: b.Hosts, Check: b.Check, Reason: b.Reason, Anyway: b.Force}, b.options().Values)
 	})
 	submit(v, "POST /findings/{id}/remediate", "remediate-finding", "Request a run of a finding's job on its hosts", v.remediate)
-	respond(v, op("POST /jobs/{project}/{job}/ask", "ask-hosts", "Run a read-only query on the hosts of a job"), func(ctx context.Context, in *struct {
-		JobInput
-		Body Question
-	},
-	) (*Answers, error) {
+	respond(v, op("POST /jobs/{project}/{job}/ask", "ask-hosts", "Run a read-only query on the hosts of a job"), func(ctx context.Context, in *JobBody[Question]) (*Answers, error) {
 		r, err := v.Services.Remote.AskHosts(ctx, in.Project, in.Job, in.Body.Question)
 		if err != nil {
 			return nil, err
@@ -154,11 +138,7 @@ func (v *v2) launches() {
 	})
 }
 
-func (v *v2) remediate(ctx context.Context, in *struct {
-	ByID[string]
-	Body Answered
-},
-) (*model.Request, error) {
+func (v *v2) remediate(ctx context.Context, in *IDBody[string, Answered]) (*model.Request, error) {
 	f, err := v.History.Finding(ctx, in.ID)
 	if err != nil {
 		return nil, err

@@ -117,9 +117,10 @@ func (v *v2) notifications() {
 			return each(list, notificationOf), err
 		})
 	})
-	respond(v, op("GET /notification-targets", "list-notification-targets", "List the targets of notifications"), func(_ context.Context, in *Paging) (Page[Target], error) {
-		return pageByKey(*in, each(v.Notifier.Targets(), func(name string) Target { return Target{name} }), func(t Target) string { return t.Name })
-	})
+	listByKey(v, op("GET /notification-targets", "list-notification-targets", "List the targets of notifications"), func(t Target) string { return t.Name },
+		func(_ context.Context, _ *Paging) ([]Target, error) {
+			return each(v.Notifier.Targets(), func(name string) Target { return Target{name} }), nil
+		})
 	test := op("POST /notification-targets/{id}/test", "test-notification-target", "Queue a test notification")
 	create(v, http.StatusAccepted, test, func(ctx context.Context, in *ByID[string]) (Target, string, error) {
 		err := v.Notifier.Test(ctx, in.ID, auth.From(ctx).Name)

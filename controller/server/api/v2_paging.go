@@ -89,9 +89,42 @@ func pageInOrder[T any](p Paging, items []T) (Page[T], error) {
 	return Page[T]{each(page.Items, func(i int) T { return items[i] }), page.NextCursor}, err
 }
 
+func (p Paging) paging() Paging { return p }
+
+// paged is an input that embeds Paging.
+type paged interface{ paging() Paging }
+
+// listByKey registers an operation that answers with pageByKey.
+func listByKey[I paged, T any, K cmp.Ordered](v *v2, o huma.Operation, key func(T) K, all func(context.Context, *I) ([]T, error)) {
+	respond(v, o, func(ctx context.Context, in *I) (Page[T], error) {
+		items, err := all(ctx, in)
+		if err != nil {
+			return Page[T]{}, err
+		}
+		return pageByKey((*in).paging(), items, key)
+	})
+}
+
+// listInOrder registers an operation that answers with pageInOrder.
+func listInOrder[I paged, T any](v *v2, o huma.Operation, all func(context.Context, *I) ([]T, error)) {
+	respond(v, o, func(ctx context.Context, in *I) (Page[T], error) {
+		items, err := all(ctx, in)
+		if err != nil {
+			return Page[T]{}, err
+		}
+		return pageInOrder((*in).paging(), items)
+	})
+}
+
 // ByID names an item of a collection.
 type ByID[K any] struct {
 	ID K `path:"id"`
+}
+
+// IDBody is the input of an operation on an item that takes a body.
+type IDBody[K, B any] struct {
+	ByID[K]
+	Body B
 }
 
 // collection is a list that is read whole.
@@ -113,13 +146,7 @@ func (c collection[T, K]) find(ctx context.Context, key K) (item T, err error) {
 // register adds the operations that list the collection and get one item. id is the singular in
 // their IDs.
 func (c collection[T, K]) register(v *v2, path, id string) {
-	respond(v, op("GET "+path, "list-"+id+"s", "List "+c.noun+"s"), func(ctx context.Context, in *Paging) (Page[T], error) {
-		items, err := c.all(ctx)
-		if err != nil {
-			return Page[T]{}, err
-		}
-		return pageByKey(*in, items, c.key)
-	})
+	listByKey(v, op("GET "+path, "list-"+id+"s", "List "+c.noun+"s"), c.key, func(ctx context.Context, _ *Paging) ([]T, error) { return c.all(ctx) })
 	respond(v, op("GET "+path+"/{id}", "get-"+id, "Get one "+c.noun), func(ctx context.Context, in *ByID[K]) (T, error) {
 		return c.find(ctx, in.ID)
 	})

@@ -105,11 +105,7 @@ func (v *v2) pipelines() {
 		model.PipelineApprove: "Approve the manual gate of a pipeline",
 		model.PipelineReject:  "Reject the manual gate of a pipeline",
 	} {
-		act(v, op("POST /pipelines/{id}/"+string(action), string(action)+"-pipeline", summary), func(ctx context.Context, in *struct {
-			ByID[int64]
-			Body *PipelineDecision
-		},
-		) error {
+		act(v, op("POST /pipelines/{id}/"+string(action), string(action)+"-pipeline", summary), func(ctx context.Context, in *IDBody[int64, *PipelineDecision]) error {
 			body := cmp.Or(in.Body, &PipelineDecision{})
 			return v.Services.Rollouts.ActAt(ctx, in.ID, action, body.Reason, body.Stage)
 		})

@@ -49,27 +49,21 @@ func (out *Job) setTriggers(j *jobs.Job) {
 }
 
 func (v *v2) remediations() {
-	respond(v, op("GET /remediations", "list-remediations", "List what automatic remediation does about drifted hosts, and its stops"), func(ctx context.Context, in *struct {
-		Paging
-		OfJob
-		Host string `query:"host"`
-	},
-	) (Page[Remediation], error) {
-		list, err := v.Services.Reconciler.RemediationStatuses(ctx, in.Project, "", in.Host)
-		if err != nil {
-			return Page[Remediation]{}, err
-		}
-		list = slices.DeleteFunc(list, func(s model.RemediationStatus) bool { return !in.has(s.Project + "/" + s.Job) })
-		return pageByKey(in.Paging, each(list, func(s model.RemediationStatus) Remediation {
-			return Remediation{s.Project, s.Job, s.Host, s.Due, s.Request, s.Reason, s.Stopped}
-		}), func(r Remediation) string { return r.Project + "/" + r.Job + " " + r.Host })
-	})
+	listByKey(v, op("GET /remediations", "list-remediations", "List what automatic remediation does about drifted hosts, and its stops"), func(r Remediation) string { return r.Project + "/" + r.Job + " " + r.Host },
+		func(ctx context.Context, in *struct {
+			Paging
+			OfJob
+			Host string `query:"host"`
+		},
+		) ([]Remediation, error) {
+			list, err := v.Services.Reconciler.RemediationStatuses(ctx, in.Project, "", in.Host)
+			list = slices.DeleteFunc(list, func(s model.RemediationStatus) bool { return !in.has(s.Project + "/" + s.Job) })
+			return each(list, func(s model.RemediationStatus) Remediation {
+				return Remediation{s.Project, s.Job, s.Host, s.Due, s.Request, s.Reason, s.Stopped}
+			}), err
+		})
 	const path = "POST /jobs/{project}/{job}/remediation"
-	act(v, op(path+"/resume", "resume-remediation", "End all stops of a job's automatic remediation"), func(ctx context.Context, in *struct {
-		JobInput
-		Body *Reason
-	},
-	) error {
+	act(v, op(path+"/resume", "resume-remediation", "End all stops of a job's automatic remediation"), func(ctx context.Context, in *JobBody[*Reason]) error {
 		return v.Services.Reconciler.ResumeRemediation(ctx, in.Project, in.Job, "", in.Body.text())
 	})
 	act(v, op(path+"/hosts/{host}/resume", "resume-host-remediation", "End the stop of a job's automatic remediation on a host"), func(ctx context.Context, in *struct {

@@ -155,19 +155,17 @@ func answersOf(s model.RunSpec) map[string]json.RawMessage {
 func (v *v2) requests() {
 	v.plans()
 	respond(v, op("GET /requests", "list-requests", "List requests, by default the newest first"), v.listRequests)
-	respond(v, op("GET /queue", "list-queue", "List the requests that are pending or running, oldest first"), func(ctx context.Context, in *struct {
-		Paging
-		OfJob
-		Status RequestStatus `query:"status"`
-	},
-	) (Page[Request], error) {
-		open, err := v.Services.DB.OpenRequests(ctx)
-		open = slices.DeleteFunc(open, func(q *model.Request) bool { return !in.has(q.FullName()) || differs(in.Status, requestStatusOf(q)) })
-		if err != nil {
-			return Page[Request]{}, err
-		}
-		return pageByKey(in.Paging, each(open, func(q *model.Request) Request { return v.listedRequest(ctx, q) }), func(q Request) int64 { return q.ID })
-	})
+	listByKey(v, op("GET /queue", "list-queue", "List the requests that are pending or running, oldest first"), func(q Request) int64 { return q.ID },
+		func(ctx context.Context, in *struct {
+			Paging
+			OfJob
+			Status RequestStatus `query:"status"`
+		},
+		) ([]Request, error) {
+			open, err := v.Services.DB.OpenRequests(ctx)
+			open = slices.DeleteFunc(open, func(q *model.Request) bool { return !in.has(q.FullName()) || differs(in.Status, requestStatusOf(q)) })
+			return each(open, func(q *model.Request) Request { return v.listedRequest(ctx, q) }), err
+		})
 	respond(v, op("GET /requests/{id}", "get-request", "Get a request"), func(ctx context.Context, in *ByID[int64]) (Request, error) {
 		q, err := v.Services.Requests.Request(ctx, in.ID)
 		if err != nil {
@@ -175,18 +173,10 @@ func (v *v2) requests() {
 		}
 		return v.requestOf(ctx, q)
 	})
-	act(v, op("POST /requests/{id}/approve", "approve-request", "Approve a request"), func(ctx context.Context, in *struct {
-		ByID[int64]
-		Body Approval
-	},
-	) error {
+	act(v, op("POST /requests/{id}/approve", "approve-request", "Approve a request"), func(ctx context.Context, in *IDBody[int64, Approval]) error {
 		return v.Services.Requests.Approve(ctx, in.ID, in.Body.Digest)
 	})
-	act(v, op("POST /requests/{id}/reject", "reject-request", "Reject a request"), func(ctx context.Context, in *struct {
-		ByID[int64]
-		Body *Reason
-	},
-	) error {
+	act(v, op("POST /requests/{id}/reject", "reject-request", "Reject a request"), func(ctx context.Context, in *IDBody[int64, *Reason]) error {
 		return v.Services.Requests.Reject(ctx, in.ID, in.Body.text())
 	})
 	act(v, op("POST /requests/{id}/cancel", "cancel-request", "Cancel a request, or interrupt its run"), func(ctx context.Context, in *ByID[int64]) error {

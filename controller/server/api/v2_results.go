@@ -68,41 +68,34 @@ type RunFilter struct {
 }
 
 func (v *v2) results() {
-	respond(v, op("GET /runs/{run}/tasks", "list-run-tasks", "List the tasks of a run"), func(ctx context.Context, in *RunFilter) (Page[Task], error) {
-		var list []Task
-		if err := v.report(ctx, in.Run, func(r *record.Report) { list = each(r.Tasks, taskOf) }); err != nil {
-			return Page[Task]{}, err
-		}
-		list = slices.DeleteFunc(list, func(t Task) bool { return in.Outcome != "" && t.Hosts[in.Outcome] == 0 })
-		return pageByKey(in.Paging, list, func(t Task) int { return t.Number })
-	})
-	respond(v, op("GET /runs/{run}/hosts", "list-run-hosts", "List the hosts of a run"), func(ctx context.Context, in *RunFilter) (Page[RunHost], error) {
-		var list []RunHost
-		if err := v.report(ctx, in.Run, func(r *record.Report) { list = each(r.Recaps(), runHostOf) }); err != nil {
-			return Page[RunHost]{}, err
-		}
-		list = slices.DeleteFunc(list, func(h RunHost) bool { return differs(in.Outcome, h.Outcome) })
-		return pageByKey(in.Paging, list, func(h RunHost) string { return h.Name })
-	})
-	respond(v, op("GET /runs/{run}/results", "list-run-results", "List what failed, changed or was not evaluated in a run"), func(ctx context.Context, in *RunFilter) (Page[Result], error) {
+	listByKey(v, op("GET /runs/{run}/tasks", "list-run-tasks", "List the tasks of a run"), func(t Task) int { return t.Number },
+		func(ctx context.Context, in *RunFilter) ([]Task, error) {
+			var list []Task
+			err := v.report(ctx, in.Run, func(r *record.Report) { list = each(r.Tasks, taskOf) })
+			return slices.DeleteFunc(list, func(t Task) bool { return in.Outcome != "" && t.Hosts[in.Outcome] == 0 }), err
+		})
+	listByKey(v, op("GET /runs/{run}/hosts", "list-run-hosts", "List the hosts of a run"), func(h RunHost) string { return h.Name },
+		func(ctx context.Context, in *RunFilter) ([]RunHost, error) {
+			var list []RunHost
+			err := v.report(ctx, in.Run, func(r *record.Report) { list = each(r.Recaps(), runHostOf) })
+			return slices.DeleteFunc(list, func(h RunHost) bool { return differs(in.Outcome, h.Outcome) }), err
+		})
+	listInOrder(v, op("GET /runs/{run}/results", "list-run-results", "List what failed, changed or was not evaluated in a run"), func(ctx context.Context, in *RunFilter) ([]Result, error) {
 		var list []Result
 		err := v.report(ctx, in.Run, func(r *record.Report) {
 			list = each(slices.Concat(r.Wrong, r.Changed, r.NotEvaluated), func(f *record.Finding) Result {
 				return Result{Number: f.Number, Task: f.Task, Path: f.Path, Outcome: outcomes[f.State], Message: f.Message, Diff: f.Diff, Hosts: slices.Clone(f.Hosts)}
 			})
 		})
-		return in.page(list, err)
+		return in.filter(list), err
 	})
-	respond(v, op("GET /runs/{run}/tasks/{number}/results", "list-task-results", "List the results of a task"), v.taskResults)
-	respond(v, op("GET /runs/{run}/hosts/{host}/results", "list-host-results", "List the results of a host in a run"), v.hostResults)
+	listInOrder(v, op("GET /runs/{run}/tasks/{number}/results", "list-task-results", "List the results of a task"), v.taskResults)
+	listInOrder(v, op("GET /runs/{run}/hosts/{host}/results", "list-host-results", "List the results of a host in a run"), v.hostResults)
 	respond(v, op("GET /runs/{run}/compare/{other}", "compare-runs", "List the tasks whose outcome differs from another run"), v.compare)
 }
 
-func (in RunFilter) page(list []Result, err error) (Page[Result], error) {
-	if err != nil {
-		return Page[Result]{}, err
-	}
-	return pageInOrder(in.Paging, slices.DeleteFunc(list, func(r Result) bool { return differs(in.Outcome, r.Outcome) }))
+func (in RunFilter) filter(list []Result) []Result {
+	return slices.DeleteFunc(list, func(r Result) bool { return differs(in.Outcome, r.Outcome) })
 }
 
 func taskOf(t *record.TaskReport) Task {
@@ -151,24 +144,24 @@ func (v *v2) taskResults(ctx context.Context, in *struct {
 	RunFilter
 	Number int `path:"number" minimum:"1"`
 },
-) (Page[Result], error) {
+) ([]Result, error) {
 	r, details, err := v.taskDetails(ctx, in.Run, in.Number)
 	if err != nil {
-		return Page[Result]{}, err
+		return nil, err
 	}
-	return in.page(resultsOf(r.Tasks[in.Number-1:in.Number], details, ""), nil)
+	return in.filter(resultsOf(r.Tasks[in.Number-1:in.Number], details, "")), nil
 }
 
 func (v *v2) hostResults(ctx context.Context, in *struct {
 	RunFilter
 	HostInput
 },
-) (Page[Result], error) {
+) ([]Result, error) {
 	r, details, err := v.hostDetails(ctx, in.Run, in.Host)
 	if err != nil {
-		return Page[Result]{}, err
+		return nil, err
 	}
-	return in.page(resultsOf(r.Tasks, details, in.Host), nil)
+	return in.filter(resultsOf(r.Tasks, details, in.Host)), nil
 }
 
 func (v *v2) compare(ctx context.Context, in *struct {

@@ -21,22 +21,19 @@ type Revision struct {
 }
 
 func (v *v2) revisions() {
-	respond(v, op("GET /jobs/{project}/{job}/revisions", "list-revisions", "List the revisions of a job, and the hosts that run them"), func(ctx context.Context, in *struct {
+	listInOrder(v, op("GET /jobs/{project}/{job}/revisions", "list-revisions", "List the revisions of a job, and the hosts that run them"), func(ctx context.Context, in *struct {
 		JobInput
 		Paging
 		Host string `query:"host" doc:"Only the revision of this host"`
 	},
-	) (Page[Revision], error) {
+	) ([]Revision, error) {
 		if _, err := v.job(ctx, in.JobInput); err != nil {
-			return Page[Revision]{}, err
+			return nil, err
 		}
 		list, err := v.History.Revisions(ctx, in.Project, in.Job)
-		if err != nil {
-			return Page[Revision]{}, err
-		}
 		list = slices.DeleteFunc(list, func(r *revision.Revision) bool { return in.Host != "" && !slices.Contains(r.Hosts, in.Host) })
-		return pageInOrder(in.Paging, each(list, func(r *revision.Revision) Revision {
+		return each(list, func(r *revision.Revision) Revision {
 			return Revision{r.ID, r.Status, r.Content, r.Request, r.Requested, r.Hosts, r.Incomplete}
-		}))
+		}), err
 	})
 }

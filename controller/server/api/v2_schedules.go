@@ -67,19 +67,12 @@ func (v *v2) schedules() {
 	act(v, op(path+"/resume", "resume-schedule", "Resume a schedule"), func(ctx context.Context, in *ScheduleInput) error {
 		return v.Scheduler.Resume(ctx, in.Project, in.Job, in.Schedule)
 	})
-	respond(v, op("GET /jobs/{project}/{job}/skipped", "list-skipped-times", "List the latest scheduled times that requested no run"), func(ctx context.Context, in *struct {
-		JobInput
-		Paging
-	},
-	) (page Page[SkippedTime], err error) {
+	listInOrder(v, op("GET /jobs/{project}/{job}/skipped", "list-skipped-times", "List the latest scheduled times that requested no run"), func(ctx context.Context, in *JobPage) ([]SkippedTime, error) {
 		j, err := v.job(ctx, in.JobInput)
 		if err != nil {
-			return page, err
+			return nil, err
 		}
 		list, err := v.Scheduler.Skipped(ctx, in.Project, j)
-		if err != nil {
-			return page, err
-		}
-		return pageInOrder(in.Paging, each(list, func(f model.Firing) SkippedTime { return SkippedTime{f.Time, f.Reason} }))
+		return each(list, func(f model.Firing) SkippedTime { return SkippedTime{f.Time, f.Reason} }), err
 	})
 }

@@ -93,46 +93,34 @@ func reversalOf(v model.Reversal) Reversal {
 }
 
 func (v *v2) undo() {
-	submit(v, "POST /runs/{run}/undo", "undo-run", "Request an undo of a run or, with check, its preview", func(ctx context.Context, in *struct {
-		RunInput
-		Body Undo
-	},
-	) (*model.Request, error) {
+	submit(v, "POST /runs/{run}/undo", "undo-run", "Request an undo of a run or, with check, its preview", func(ctx context.Context, in *RunBody[Undo]) (*model.Request, error) {
 		o := in.Body.options()
 		o.Undo = &model.Undo{Run: in.Run, Credentials: in.Body.Credentials, Handlers: in.Body.Handlers, Purge: in.Body.Purge}
 		return v.Services.Requests.Undo(ctx, o, in.Body.Reason)
 	})
 	respond(v, op("GET /runs/{run}/changes", "list-run-changes", "List what a run changed, and what can be reversed"), v.runChanges)
-	respond(v, op("GET /runs/{run}/undo-items", "list-undo-items", "List what an undo did with each change"), func(ctx context.Context, in *RunPage) (Page[RunChange], error) {
+	listInOrder(v, op("GET /runs/{run}/undo-items", "list-undo-items", "List what an undo did with each change"), func(ctx context.Context, in *RunPage) ([]RunChange, error) {
 		var list []RunChange
-		if err := v.report(ctx, in.Run, func(r *record.Report) { list = each(runindex.UndoItems(r), runChangeOf) }); err != nil {
-			return Page[RunChange]{}, err
-		}
-		return pageInOrder(in.Paging, list)
+		err := v.report(ctx, in.Run, func(r *record.Report) { list = each(runindex.UndoItems(r), runChangeOf) })
+		return list, err
 	})
-	respond(v, op("GET /runs/{run}/reversals", "list-run-reversals", "List the undo and lockout results that a run reports, and those of the run itself"), v.reversals)
-	respond(v, op("GET /holds", "list-holds", "List the holds of jobs"), func(ctx context.Context, in *struct {
-		Paging
-		OfJob
-		Host string `query:"host"`
-	},
-	) (Page[Hold], error) {
-		list, err := v.Services.DB.Holds(ctx, "", "")
-		if err != nil {
-			return Page[Hold]{}, err
-		}
-		list = slices.DeleteFunc(list, func(h model.Hold) bool {
-			return !in.has(h.FullName()) || in.Host != "" && !slices.Contains(h.Hosts, in.Host)
+	listInOrder(v, op("GET /runs/{run}/reversals", "list-run-reversals", "List the undo and lockout results that a run reports, and those of the run itself"), v.reversals)
+	listByKey(v, op("GET /holds", "list-holds", "List the holds of jobs"), func(h Hold) int64 { return h.ID },
+		func(ctx context.Context, in *struct {
+			Paging
+			OfJob
+			Host string `query:"host"`
+		},
+		) ([]Hold, error) {
+			list, err := v.Services.DB.Holds(ctx, "", "")
+			list = slices.DeleteFunc(list, func(h model.Hold) bool {
+				return !in.has(h.FullName()) || in.Host != "" && !slices.Contains(h.Hosts, in.Host)
+			})
+			return each(list, func(h model.Hold) Hold {
+				return Hold{h.ID, h.Project, h.Job, h.Hosts, h.Run, h.Request, h.User, h.Since}
+			}), err
 		})
-		return pageByKey(in.Paging, each(list, func(h model.Hold) Hold {
-			return Hold{h.ID, h.Project, h.Job, h.Hosts, h.Run, h.Request, h.User, h.Since}
-		}), func(h Hold) int64 { return h.ID })
-	})
-	act(v, op("POST /holds/{id}/release", "release-hold", "Release a hold"), func(ctx context.Context, in *struct {
-		ByID[int64]
-		Body Release
-	},
-	) error {
+	act(v, op("POST /holds/{id}/release", "release-hold", "Release a hold"), func(ctx context.Context, in *IDBody[int64, Release]) error {
 		return v.Services.Holds.Release(ctx, in.ID, in.Body.Hosts)
 	})
 }
@@ -153,14 +141,11 @@ func (v *v2) runChanges(ctx context.Context, in *struct {
 	return out, err
 }
 
-func (v *v2) reversals(ctx context.Context, in *RunPage) (page Page[Reversal], err error) {
+func (v *v2) reversals(ctx context.Context, in *RunPage) ([]Reversal, error) {
 	var own []model.Reversal
 	if err := v.report(ctx, in.Run, func(r *record.Report) { own = runindex.ReversalsOf(r) }); err != nil {
-		return page, err
+		return nil, err
 	}
 	later, err := v.History.Index.ReversalsOf(ctx, in.Run)
-	if err != nil {
-		return page, err
-	}
-	return pageInOrder(in.Paging, each(append(own, later...), reversalOf))
+	return each(append(own, later...), reversalOf), err
 }

@@ -96,21 +96,13 @@ func (v *v2) users() {
 		return each(list, v.userOf), err
 	}}
 	users.register(v, "/users", "user")
-	respond(v, op("PATCH /users/{id}", "update-user", "Change the role of a user (session only)"), func(ctx context.Context, in *struct {
-		ByID[string]
-		Body RoleChange
-	},
-	) (User, error) {
+	respond(v, op("PATCH /users/{id}", "update-user", "Change the role of a user (session only)"), func(ctx context.Context, in *IDBody[string, RoleChange]) (User, error) {
 		if err := v.Access.SetRole(ctx, in.ID, in.Body.Role, in.Body.text()); err != nil {
 			return User{}, err
 		}
 		return users.find(ctx, in.ID)
 	})
-	act(v, op("POST /users/{id}/remove", "remove-user", "Remove a user's access; the account stays in the list"), func(ctx context.Context, in *struct {
-		ByID[string]
-		Body *Reason
-	},
-	) error {
+	act(v, op("POST /users/{id}/remove", "remove-user", "Remove a user's access; the account stays in the list"), func(ctx context.Context, in *IDBody[string, *Reason]) error {
 		return v.Services.Remote.RemoveUser(ctx, in.ID, in.Body.text())
 	})
 	act(v, op("POST /users/{id}/restore", "restore-user", "Let a removed user log in with a provider again (session only)"), func(ctx context.Context, in *ByID[string]) error {
@@ -128,16 +120,13 @@ func (v *v2) users() {
 		return &Account{v.userOf(*a), me.Token, me.Scope}, nil
 	})
 	collection[Team, string]{"team", func(t Team) string { return t.Name }, v.teams}.register(v, "/teams", "team")
-	respond(v, op("GET /controller-keys", "list-controller-keys", "List the keys that controllers have used"), func(ctx context.Context, in *struct {
+	listInOrder(v, op("GET /controller-keys", "list-controller-keys", "List the keys that controllers have used"), func(ctx context.Context, in *struct {
 		Paging
 		User string `query:"user"`
 	},
-	) (page Page[ControllerKey], err error) {
+	) ([]ControllerKey, error) {
 		list, err := v.Access.DB.KeyUses(ctx, in.User)
-		if err != nil {
-			return page, err
-		}
-		return pageInOrder(in.Paging, each(list, func(k model.KeyUse) ControllerKey { return ControllerKey(k) }))
+		return each(list, func(k model.KeyUse) ControllerKey { return ControllerKey(k) }), err
 	})
 	respond(v, op("GET /audit-log", "list-audit-log", "List entries of the audit log, newest first"), v.auditLog)
 }

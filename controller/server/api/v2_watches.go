@@ -34,20 +34,14 @@ func watchOf(s model.WatchStatus) HostWatch {
 }
 
 func (v *v2) watches() {
-	respond(v, op("GET /hosts/{host}/watches", "list-host-watches", "List what each job watches on a host, and what it does not"), func(ctx context.Context, in *struct {
-		HostInput
-		Paging
-	},
-	) (Page[HostWatch], error) {
-		list, err := v.Services.Watch.WatchStatuses(ctx, "", "", in.Host)
-		if err == nil && len(list) == 0 {
-			_, err = v.host(ctx, in.Host)
-		}
-		if err != nil {
-			return Page[HostWatch]{}, err
-		}
-		return pageByKey(in.Paging, each(list, watchOf), func(w HostWatch) string { return w.Project + "/" + w.Job })
-	})
+	listByKey(v, op("GET /hosts/{host}/watches", "list-host-watches", "List what each job watches on a host, and what it does not"), func(w HostWatch) string { return w.Project + "/" + w.Job },
+		func(ctx context.Context, in *HostPage) ([]HostWatch, error) {
+			list, err := v.Services.Watch.WatchStatuses(ctx, "", "", in.Host)
+			if err == nil && len(list) == 0 {
+				_, err = v.host(ctx, in.Host)
+			}
+			return each(list, watchOf), err
+		})
 	respond(v, op("GET /jobs/{project}/{job}/watches", "list-job-watches", "List the hosts that a job watches"), func(ctx context.Context, in *struct {
 		JobInput
 		Paging
