@@ -71,7 +71,13 @@ func (c *client) RoundTrip(r *http.Request) (*http.Response, error) {
 	r = r.Clone(r.Context())
 	maps.Copy(r.Header, c.header)
 	query := r.URL.Query()
-	query.Set("deny_partial_response", "1") // a cluster of VictoriaMetrics gives no warning; others ignore it
+	// These parameters are for VictoriaMetrics. Other servers ignore them.
+	query.Set("deny_partial_response", "1") // a cluster gives no warning
+	query.Set("nocache", "1")               // or it answers with the values of 30 seconds ago
+	if lookback, ok := r.Context().Value(lookbackKey{}).(time.Duration); ok {
+		query.Set("max_lookback", fmt.Sprint(lookback.Seconds()))
+		query.Set("step", fmt.Sprint(max(lookback, time.Second).Seconds())) // timestamp() evaluates five minutes in these steps
+	}
 	r.URL.RawQuery = query.Encode()
 	resp, err := c.transport.RoundTrip(r)
 	if err != nil {
@@ -107,6 +113,13 @@ func (c *client) instant(ctx context.Context, query string, options ...v1.Option
 			return nil, c.explain(err)
 		}
 	}
+}
+
+type lookbackKey struct{}
+
+// instantWithin is instant, but asks that selectors ignore samples older than lookback.
+func (c *client) instantWithin(ctx context.Context, query string, lookback time.Duration) (prom.Vector, error) {
+	return c.instant(context.WithValue(ctx, lookbackKey{}, lookback), query, v1.WithLookbackDelta(lookback))
 }
 
 func transient(err error) bool {

@@ -10,7 +10,6 @@ import (
 	"strings"
 	"time"
 
-	v1 "github.com/prometheus/client_golang/api/prometheus/v1"
 	prom "github.com/prometheus/common/model"
 )
 
@@ -28,9 +27,8 @@ type series struct {
 
 // observe returns the series of the wave's hosts, and how many series the query has in all.
 //
-// timestamp() gives the time of a sample only for a plain selector. For other expressions, lookback_delta
-// drops old samples from Prometheus 2.43 on. Neither sees through a range or a recording rule, which have
-// a value for minutes after a target has gone, so the target's series "up" is consulted too.
+// A range or a recording rule has a value for minutes after a target has gone, so the target's
+// series "up" is consulted too.
 func (e *evaluation) observe(ctx context.Context, finished time.Time) (found []series, total int, err error) {
 	values, err := e.instant(ctx, e.gate.Query)
 	if err != nil {
@@ -93,19 +91,23 @@ func (e *evaluation) observe(ctx context.Context, finished time.Time) (found []s
 
 // recent returns the series of a query whose samples are newer than finished and maxAge.
 // It compares ages, so the clock of Prometheus need not agree with this server's.
+//
+// A short lookback drops old samples from any expression, but Prometheus before 2.43 and older versions of
+// Mimir ignore it. timestamp() works everywhere, but only on a plain selector. For other expressions it gives
+// the current time or, in VictoriaMetrics, an earlier step or nothing, so it may only exclude a series.
 func (e *evaluation) recent(ctx context.Context, query string, finished time.Time) (map[prom.Fingerprint]bool, error) {
 	window := min(time.Since(finished), maxAge)
 	lookback := max(window.Truncate(time.Second), time.Millisecond) // Prometheus rejects "1.5s"
-	// The newline ends a comment in the query.
-	stamps, err := e.instant(ctx, "timestamp("+query+"\n)", v1.WithLookbackDelta(lookback))
+	// The newlines end a comment in the query.
+	values, err := e.instantWithin(ctx, fmt.Sprintf("(%s\n) unless (time() - timestamp(%[1]s\n) > %.3f)", query, window.Seconds()), lookback)
 	recent := map[prom.Fingerprint]bool{}
-	for _, s := range stamps {
-		recent[identity(s.Metric)] = float64(s.Timestamp)/1000-float64(s.Value) <= window.Seconds()
+	for _, s := range values {
+		recent[identity(s.Metric)] = true
 	}
 	return recent, err
 }
 
-// identity identifies a series without its metric name, which timestamp() drops.
+// identity identifies a series without its metric name, which an operator may drop.
 func identity(m prom.Metric) prom.Fingerprint {
 	m = m.Clone()
 	delete(m, prom.MetricNameLabel)

@@ -22,13 +22,92 @@ import (
 	"volant/controller/server/pipeline/promgate/promtest"
 )
 
-// securePrometheus starts a Prometheus that requires TLS, a client certificate and a password.
-// Each line of samples is a series, a value, and the ages of its samples in seconds.
-func securePrometheus(t *testing.T, now time.Time, samples string) *promtest.Server {
+// samples has a series, a value, and the ages of its samples in seconds on each line.
+const samples = `
+errors{instance="web1:9100"} 0.01 200 1
+errors{instance="web10:9100"} 0.5 200 1
+errors{instance="web20:9100"} 0 200 1
+errors{instance="[2001:db8::1]:9100"} 0 1
+errors{instance="two:9100"} 0 1
+errors{instance="two:9113"} 0.25 1
+errors{instance="nan:9100"} NaN 1
+errors{instance="half:9100"} NaN 1
+errors{instance="half:9113"} 0 1
+errors{instance="inf:9100"} +Inf 1
+errors{instance="before:9100"} 0 110
+errors{instance="badbefore:9100"} 1 110
+errors{instance="worse:9100"} 0 80 65 50 35
+errors{instance="worse:9100"} 1 5
+errors{instance="slow:9100"} 0 180 120 60
+errors{instance="silent:9100"} 0 200
+errors{instance="down:9100"} 0 60 50
+errors{instance="unscraped:9100"} 0 110
+up{instance="web1:9100",job="node"} 1 1
+up{instance="web1:9999",job="other"} 0 1
+up{instance="down:9100",job="node"} 0 1
+up{instance="unscraped:9100",job="node"} 1 110
+`
+
+// ago is how long before the samples' time the wave finished.
+const ago = 90 * time.Second
+
+type verdict struct{ query, hosts, want string }
+
+// verdicts are expected of every server.
+var verdicts = []verdict{
+	{"errors", "web1 2001:db8:0::1", "passed: Every host"},
+	{"errors * 1 # a comment", "web1", "passed"},
+	{"max by (instance) (max_over_time(errors[1m]))", "web1", "passed"},
+	{"errors", "web1 web10", "failed: web10 has the value 0.5, above the maximum of 0.01."},
+	{"errors", "two", "failed: two has the value 0.25"},
+	{"errors", "absent nan web10 two", "failed: web10 has the value 0.5, above the maximum of 0.01. In all, 2 hosts"},
+	{"errors", "inf", "failed: inf has the value +Inf"},
+	{"-errors", "inf", "passed"},
+	{"1 - up", "down", "failed"},
+	{"errors", "web1 web2", "inconclusive: web2 has no series with a matching label instance."},
+	{"errors", "before", "inconclusive: before has no recent sample"},
+	{"(errors)", "badbefore", "inconclusive: badbefore has no recent sample"},
+	{"errors * 1", "unscraped", "inconclusive: unscraped has no recent sample"},
+	{"rate(errors[5m])", "down", "inconclusive: down has stopped reporting"},
+	{"errors * 1 and on (instance) (time() - timestamp(errors) < 100)", "before", "inconclusive: before has no series"},
+	{"sum(errors)", "web1", "inconclusive: web1 has no series"},
+	{"nothing", "web1", "inconclusive: The query returned no series."},
+	{"errors[5m]", "web1", "not an instant vector"},
+	{"errors * 1", "web1 web10", "failed: web10 has the value 0.5"},
+	{"errors * 1", "web1 web2", "inconclusive: web2 has no series"},
+	{"errors", "worse", "failed: worse has the value 1"},
+	{"errors * 1", "worse", "failed: worse has the value 1"},
+	{"errors * 1", "slow", "passed"},
+	{"rate(errors[5m])", "slow", "passed"},
+}
+
+// sampleLines returns the samples in text format, with timestamps in a unit.
+func sampleLines(t *testing.T, now time.Time, unit time.Duration) string {
+	t.Helper()
+	var text strings.Builder
+	for line := range strings.Lines(strings.TrimSpace(samples)) {
+		fields := strings.Fields(line)
+		for _, age := range fields[2:] {
+			d, err := time.ParseDuration(age + "s")
+			if err != nil {
+				t.Fatal(err)
+			}
+			fmt.Fprintln(&text, fields[0], fields[1], now.Add(-d).UnixNano()/int64(unit))
+		}
+	}
+	return text.String()
+}
+
+func systemTier(t *testing.T) {
 	t.Helper()
 	if os.Getenv("VOLANT_SYSTEMD_LAB") != "1" {
 		t.Skip("runs in make test-system")
 	}
+}
+
+// securePrometheus starts a Prometheus that requires TLS, a client certificate and a password.
+func securePrometheus(t *testing.T, now time.Time) *promtest.Server {
+	t.Helper()
 	public, key, err1 := ed25519.GenerateKey(rand.Reader)
 	template := &x509.Certificate{NotAfter: now.Add(time.Hour), IPAddresses: []net.IP{net.IPv4(127, 0, 0, 1)}}
 	certificate, err2 := x509.CreateCertificate(rand.Reader, template, template, public, key)
@@ -43,45 +122,15 @@ func securePrometheus(t *testing.T, now time.Time, samples string) *promtest.Ser
 	s.Write("key.pem", string(pem.EncodeToMemory(&pem.Block{Type: "PRIVATE KEY", Bytes: private})))
 	s.Write("password", password+"\r\n")
 	s.Write("wrong", "another password")
-	var text strings.Builder
-	for line := range strings.Lines(strings.TrimSpace(samples)) {
-		fields := strings.Fields(line)
-		for _, age := range fields[2:] {
-			d, err := time.ParseDuration(age + "s")
-			if err != nil {
-				t.Fatal(err)
-			}
-			fmt.Fprintln(&text, fields[0], fields[1], now.Add(-d).Unix())
-		}
-	}
-	s.Import(text.String())
+	s.Import(sampleLines(t, now, time.Second))
 	s.Start()
 	return s
 }
 
 func TestWithPrometheus(t *testing.T) {
+	systemTier(t)
 	now := time.Now()
-	s := securePrometheus(t, now, `
-errors{instance="web1:9100"} 0.01 200 1
-errors{instance="web10:9100"} 0.5 200 1
-errors{instance="web20:9100"} 0 200 1
-errors{instance="[2001:db8::1]:9100"} 0 1
-errors{instance="two:9100"} 0 1
-errors{instance="two:9113"} 0.25 1
-errors{instance="nan:9100"} NaN 1
-errors{instance="half:9100"} NaN 1
-errors{instance="half:9113"} 0 1
-errors{instance="inf:9100"} +Inf 1
-errors{instance="before:9100"} 0 110
-errors{instance="badbefore:9100"} 1 110
-errors{instance="silent:9100"} 0 200
-errors{instance="down:9100"} 0 60 50
-errors{instance="unscraped:9100"} 0 110
-up{instance="web1:9100",job="node"} 1 1
-up{instance="web1:9999",job="other"} 0 1
-up{instance="down:9100",job="node"} 0 1
-up{instance="unscraped:9100",job="node"} 1 110
-`)
+	s := securePrometheus(t, now)
 	const tls, login = ", ca_file: cert.pem, certificate: cert.pem, key: key.pem", ", user: volant, password_file: password"
 	evaluate := func(keys string, g model.Gate, hosts string, ago time.Duration) model.GateResult {
 		t.Helper()
@@ -92,31 +141,12 @@ up{instance="unscraped:9100",job="node"} 1 110
 		}
 		return r
 	}
-	const ago = 90 * time.Second
-	for _, c := range []struct{ query, hosts, want string }{
-		{"errors", "web1 2001:db8:0::1", "passed: Every host"},
-		{"errors * 1 # a comment", "web1", "passed"},
-		{"max by (instance) (max_over_time(errors[1m]))", "web1", "passed"},
-		{"errors", "web1 web10", "failed: web10 has the value 0.5, above the maximum of 0.01."},
-		{"errors", "two", "failed: two has the value 0.25"},
-		{"errors", "absent nan web10 two", "failed: web10 has the value 0.5, above the maximum of 0.01. In all, 2 hosts"},
-		{"errors", "inf", "failed: inf has the value +Inf"},
-		{"-errors", "inf", "passed"},
-		{"1 - up", "down", "failed"},
-		{"errors", "web1 web2", "inconclusive: web2 has no series with a matching label instance."},
+	for _, c := range append([]verdict{
 		{"errors", "nan", "inconclusive: nan has the value NaN"},
 		{"errors", "half", "inconclusive: half has the value NaN"},
-		{"errors", "before", "inconclusive: before has no recent sample"},
-		{"(errors)", "badbefore", "inconclusive: badbefore has no recent sample"},
-		{"errors * 1", "unscraped", "inconclusive: unscraped has no recent sample"},
-		{"rate(errors[5m])", "down", "inconclusive: down has stopped reporting"},
-		{"errors * 1 and on (instance) (time() - timestamp(errors) < 100)", "before", "inconclusive: before has no series"},
-		{"sum(errors)", "web1", "inconclusive: web1 has no series"},
-		{"nothing", "web1", "inconclusive: The query returned no series."},
 		{"0", "web1", "inconclusive: Querying Prometheus failed: the result is not an instant vector"},
-		{"errors[5m]", "web1", "not an instant vector"},
 		{"errors{", "web1", "parse error"},
-	} {
+	}, verdicts...) {
 		expect(t, c.query+" for "+c.hosts, evaluate(tls+login, gate(c.query), c.hosts, ago), c.want)
 	}
 	expect(t, "after a long bake time", evaluate(tls+login, gate("errors"), "silent", time.Hour), "inconclusive: silent has no recent sample")

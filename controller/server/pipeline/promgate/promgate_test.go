@@ -68,17 +68,19 @@ func TestResultIsBounded(t *testing.T) {
 
 // TestResponses covers what only proxies and other implementations of the API answer.
 func TestResponses(t *testing.T) {
-	vector := func(w http.ResponseWriter, r *http.Request, age int64, warning string) {
+	vector := func(w http.ResponseWriter, r *http.Request, old bool, warning string) {
 		if r.FormValue("deny_partial_response") != "1" {
 			t.Error("expected every query to refuse partial responses")
 		}
-		now, value := time.Now().Unix(), int64(0)
-		if query := r.FormValue("query"); strings.HasPrefix(query, "timestamp(") {
-			value = now - age
-		} else if strings.HasPrefix(query, "up") {
+		query, value := r.FormValue("query"), 0
+		if strings.HasPrefix(query, "up") {
 			value = 1
 		}
-		_, _ = fmt.Fprintf(w, `{"status":"success","warnings":[%s],"data":{"resultType":"vector","result":[{"metric":{"instance":"web1"},"value":[%d,"%d"]}]}}`, warning, now, value)
+		result := fmt.Sprintf(`{"metric":{"instance":"web1"},"value":[%d,"%d"]}`, time.Now().Unix(), value)
+		if old && strings.Contains(query, "timestamp(") {
+			result = ""
+		}
+		_, _ = fmt.Fprintf(w, `{"status":"success","warnings":[%s],"data":{"resultType":"vector","result":[%s]}}`, warning, result)
 	}
 	for name, c := range map[string]struct {
 		want   string
@@ -89,11 +91,11 @@ func TestResponses(t *testing.T) {
 				w.WriteHeader(http.StatusBadGateway)
 				return
 			}
-			vector(w, r, 0, `"PromQL info: metric might not be a counter"`)
+			vector(w, r, false, `"PromQL info: metric might not be a counter"`)
 		}},
-		"first scrape": {"passed", func(w http.ResponseWriter, r *http.Request, n int64) { vector(w, r, max(0, 5-n)*60, "") }},
+		"first scrape": {"passed", func(w http.ResponseWriter, r *http.Request, n int64) { vector(w, r, n < 5, "") }},
 		"partial": {"inconclusive: Querying Prometheus failed: the result may be incomplete: a store is down", func(w http.ResponseWriter, r *http.Request, _ int64) {
-			vector(w, r, 0, `"a store\nis down"`)
+			vector(w, r, false, `"a store\nis down"`)
 		}},
 		"redirect": {"inconclusive: Querying Prometheus failed: the server answered with a redirect", func(w http.ResponseWriter, r *http.Request, n int64) {
 			if http.Redirect(w, r, "/elsewhere", http.StatusTemporaryRedirect); n > 1 {

@@ -1,0 +1,53 @@
+package promgate
+
+import (
+	"net/http"
+	"os/exec"
+	"strings"
+	"testing"
+	"time"
+
+	"volant/internal/freeport"
+	"volant/internal/testneed"
+	"volant/internal/testwait"
+)
+
+func TestWithVictoriaMetrics(t *testing.T) {
+	systemTier(t)
+	testneed.Programs(t, "victoria-metrics")
+	address := freeport.Address(t).String()
+	cmd := exec.CommandContext(t.Context(), "victoria-metrics", "-httpListenAddr="+address, "-storageDataPath="+t.TempDir(), "-loggerLevel=ERROR")
+	cmd.Stderr = t.Output()
+	if err := cmd.Start(); err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() { _ = cmd.Wait() }) // it was killed
+	post := func(path, body string) bool {
+		r, err := http.Post("http://"+address+path, "text/plain", strings.NewReader(body))
+		return err == nil && r.Body.Close() == nil && r.StatusCode/100 == 2
+	}
+	if !testwait.Poll(testwait.Timeout, func() bool { return post("/health", "") }) {
+		t.Fatal("expected VictoriaMetrics to start")
+	}
+	now := time.Now()
+	if !post("/api/v1/import/prometheus", sampleLines(t, now, time.Millisecond)) || !post("/internal/force_flush", "") {
+		t.Fatal("expected VictoriaMetrics to store the samples")
+	}
+	config := configure(t, "", "url: 'http://"+address+"'")
+	check := func(c verdict, ago time.Duration) {
+		t.Helper()
+		r := Evaluate(t.Context(), config, "infra", gate(c.query), strings.Fields(c.hosts), now.Add(-ago-time.Minute), now.Add(-ago))
+		expect(t, c.query+" for "+c.hosts, r, c.want)
+	}
+	for _, c := range append([]verdict{
+		{"errors * 1", "before", "inconclusive: before has no recent sample"},
+		{"errors * 1", "badbefore", "inconclusive: badbefore has no recent sample"},
+		{"errors", "nan", "inconclusive: nan has no series"},
+		{"errors{", "web1", "inconclusive: Querying Prometheus failed"},
+	}, verdicts...) {
+		check(c, ago)
+	}
+	check(verdict{"errors * 1", "silent", "inconclusive: silent has no recent sample"}, time.Hour)
+	// These samples are younger than the 30 seconds that VictoriaMetrics hides by default.
+	check(verdict{"errors * 1", "web1", "passed"}, 3*time.Second)
+}
