@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"os"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -12,6 +11,7 @@ import (
 
 	"volant/controller/server/settings"
 	"volant/controller/server/store"
+	"volant/internal/atomicfile"
 )
 
 // Roles and collections may follow a branch. The "branches" of an installation are a text with a
@@ -123,13 +123,7 @@ func (w *workspace) branchHead(ctx context.Context, p *Project, g gitSource) (st
 // setBranches makes an installation the current one, and tells the other servers.
 func (w *workspace) setBranches(ctx context.Context, base, text string) error {
 	if old, known := w.branches(base); !known || old != text {
-		path := base + branchesSuffix
-		err := w.user.Do(func() error {
-			if err := os.WriteFile(path+".new", []byte(text), 0o600); err != nil {
-				return err
-			}
-			return os.Rename(path+".new", path)
-		})
+		err := w.user.Do(func() error { return atomicfile.Replace(base+branchesSuffix, []byte(text), 0o600) })
 		if w.Changed(); err != nil {
 			return err
 		}

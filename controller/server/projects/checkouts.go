@@ -45,6 +45,20 @@ func (w *workspace) remove(path string) error {
 	return w.user.Do(func() error { return os.RemoveAll(path) })
 }
 
+// subdirectories lists the directories in parent, as far as they can be read.
+func (w *workspace) subdirectories(parent string) (list []fs.FileInfo) {
+	_ = w.user.Do(func() error {
+		entries, err := os.ReadDir(parent)
+		for _, e := range entries {
+			if st, err := e.Info(); err == nil && e.IsDir() {
+				list = append(list, st)
+			}
+		}
+		return err
+	})
+	return list
+}
+
 // checkout returns the content of a commit, which it checks out if necessary.
 func (w *workspace) checkout(ctx context.Context, commit string) (*Project, error) {
 	created, err := w.checkoutInto(ctx, w.directory(), commit)
@@ -134,22 +148,15 @@ func (w *workspace) prune(ctx context.Context, newest string) {
 	for _, q := range open {
 		used = append(used, q.Content.Commit, q.Content.Base)
 	}
-	_ = w.user.Do(func() error {
-		entries, err := os.ReadDir(top)
-		var unused []fs.FileInfo
-		for _, e := range entries {
-			if st, err := e.Info(); err == nil && e.IsDir() && commitForm.MatchString(e.Name()) && !slices.Contains(used, e.Name()) {
-				unused = append(unused, st)
-			}
-		}
-		slices.SortFunc(unused, func(a, b fs.FileInfo) int { return b.ModTime().Compare(a.ModTime()) })
-		for _, st := range unused[min(keptCheckouts, len(unused)):] {
-			if time.Since(st.ModTime()) > 24*time.Hour { // a run that a5dd2967 started may still use it
-				_ = os.RemoveAll(filepath.Join(top, st.Name()))
-			}
-		}
-		return err
+	unused := slices.DeleteFunc(w.subdirectories(top), func(st fs.FileInfo) bool {
+		return !commitForm.MatchString(st.Name()) || slices.Contains(used, st.Name())
 	})
+	slices.SortFunc(unused, func(a, b fs.FileInfo) int { return b.ModTime().Compare(a.ModTime()) })
+	for _, st := range unused[min(keptCheckouts, len(unused)):] {
+		if time.Since(st.ModTime()) > 24*time.Hour { // a run that 0.2.0 started may still use it
+			_ = w.remove(filepath.Join(top, st.Name()))
+		}
+	}
 }
 
 // lfsPointers returns an error if a checkout has Git LFS pointers in place of the files' contents.

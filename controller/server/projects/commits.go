@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"path/filepath"
+	"slices"
 	"strings"
 	"sync"
 	"time"
@@ -54,8 +55,8 @@ func (m *Manager) Commits(ctx context.Context, project string, hashes ...string)
 			wanted, c.missing[hash] = append(wanted, hash), true
 		}
 	}
-	for ; len(wanted) > 0; wanted = wanted[min(commitBatch, len(wanted)):] {
-		args := append([]string{"log", "--no-walk", "--ignore-missing", "--no-show-signature", record.CommitFormat}, wanted[:min(commitBatch, len(wanted))]...)
+	for batch := range slices.Chunk(wanted, commitBatch) {
+		args := append([]string{"log", "--no-walk", "--ignore-missing", "--no-show-signature", record.CommitFormat}, batch...)
 		for line := range strings.Lines(s.readGit(ctx, append(args, "--")...)) {
 			hash, author, subject := record.ParseCommit(line)
 			c.found[hash] = model.Commit{Subject: subject, Author: author}

@@ -132,29 +132,28 @@ func (w *workspace) ansibleEnviron(p *Project, requirements string) (out []strin
 // Secret returns a secret that the project may use.
 func (s *services) Secret(ctx context.Context, project, name string) (string, error) {
 	text, err := s.secrets.Read(ctx, project, name)
+	return text, secretError(project, name, err)
+}
+
+// secretError explains secrets.ErrUnknown. err may be nil.
+func secretError(project, name string, err error) error {
 	if errors.Is(err, secrets.ErrUnknown) {
-		return "", userError("The project %s has no secret %s. Grant it to the project under secrets in server.yml, or with volant serve secret set.", project, name)
+		return userError("The project %s has no secret %s. Grant it to the project under secrets in server.yml, or with volant serve secret set.", project, name)
 	}
-	return text, err
+	return err
 }
 
 // SecretFile is Secret for the content of a file; see secrets.Store.File.
 func (s *services) SecretFile(ctx context.Context, project, name string) (string, error) {
 	content, err := s.secrets.File(ctx, project, name)
-	if errors.Is(err, secrets.ErrUnknown) {
-		_, err = s.Secret(ctx, project, name) // for its message
-	}
-	return content, err
+	return content, secretError(project, name, err)
 }
 
 // VaultPasswords is Secret for a vault password, which may have two forms; see
 // secrets.Store.VaultPasswords.
 func (s *services) VaultPasswords(ctx context.Context, project, name string) ([]string, error) {
 	passwords, err := s.secrets.VaultPasswords(ctx, project, name)
-	if errors.Is(err, secrets.ErrUnknown) {
-		_, err = s.Secret(ctx, project, name) // for its message
-	}
-	return passwords, err
+	return passwords, secretError(project, name, err)
 }
 
 // OwnSecret returns a secret that the settings name for the server itself.

@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io/fs"
 	"maps"
 	"os"
 	"path/filepath"
@@ -187,16 +188,7 @@ func (s *state) prepareRef(ctx context.Context, l launch) (*Project, error) {
 // needs. What it cannot remove stays until the next time.
 func (s *state) pruneRefs(ctx context.Context, requests []int64) {
 	parent := filepath.Join(s.directory(), launchDir)
-	var old []string
-	_ = s.user.Do(func() error {
-		entries, err := os.ReadDir(parent)
-		for _, e := range entries {
-			if st, err := e.Info(); err == nil && time.Since(st.ModTime()) > keepLaunched {
-				old = append(old, e.Name())
-			}
-		}
-		return err
-	})
+	old := slices.DeleteFunc(s.subdirectories(parent), func(st fs.FileInfo) bool { return time.Since(st.ModTime()) <= keepLaunched })
 	if len(old)+len(requests) == 0 {
 		return
 	}
@@ -213,9 +205,9 @@ func (s *state) pruneRefs(ctx context.Context, requests []int64) {
 	s.mu.Unlock()
 	s.locks.files.Lock()
 	defer s.locks.files.Unlock()
-	for _, commit := range old {
-		if !slices.ContainsFunc(open, func(q *model.Request) bool { return q.Content.Commit == commit }) {
-			_ = s.remove(filepath.Join(parent, commit))
+	for _, st := range old {
+		if !slices.ContainsFunc(open, func(q *model.Request) bool { return q.Content.Commit == st.Name() }) {
+			_ = s.remove(filepath.Join(parent, st.Name()))
 		}
 	}
 }

@@ -141,11 +141,11 @@ func (w *workspace) describeCommit(ctx context.Context, commit string) (subject,
 		return "", ""
 	}
 	for _, dir := range []string{"", launchDir} {
-		out, err := w.git(ctx, "-C", filepath.Join(w.directory(), dir, commit), "log", "-1", "--no-show-signature", "--format=%<(100,trunc)%an%n%<(200,trunc)%s")
+		out, err := w.git(ctx, "-C", filepath.Join(w.directory(), dir, commit), "log", "-1", "--no-show-signature", record.CommitFormat)
 		if err == nil {
-			author, subject, _ = strings.Cut(strings.ToValidUTF8(out, "?"), "\n")
+			_, author, subject = record.ParseCommit(out)
 			break
 		}
 	}
-	return record.Cell(strings.TrimSpace(subject)), record.Cell(strings.TrimSpace(author))
+	return subject, author
 }

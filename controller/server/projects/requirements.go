@@ -214,22 +214,18 @@ func (w *workspace) pruneRequirements(ctx context.Context, base string) {
 		return
 	}
 	current, _ := w.branches(base)
-	_ = w.user.Do(func() error {
-		entries, err := os.ReadDir(filepath.Dir(base))
-		for _, e := range entries {
-			path, keep := filepath.Join(filepath.Dir(base), e.Name()), keepRequirements
-			if strings.HasPrefix(path, base+"-") {
-				keep = keepReplaced
-			}
-			used := path == installationDir(base, current) || slices.ContainsFunc(open, func(q *model.Request) bool {
-				return strings.HasSuffix(path, branchesDigest(q.Content.Branches))
-			})
-			if st, err := e.Info(); err == nil && e.IsDir() && !used && time.Since(st.ModTime()) > keep {
-				_ = os.RemoveAll(path)
-			}
+	for _, st := range w.subdirectories(filepath.Dir(base)) {
+		path, keep := filepath.Join(filepath.Dir(base), st.Name()), keepRequirements
+		if strings.HasPrefix(path, base+"-") {
+			keep = keepReplaced
 		}
-		return err
-	})
+		used := path == installationDir(base, current) || slices.ContainsFunc(open, func(q *model.Request) bool {
+			return strings.HasSuffix(path, branchesDigest(q.Content.Branches))
+		})
+		if !used && time.Since(st.ModTime()) > keep {
+			_ = w.remove(path)
+		}
+	}
 }
 
 // installError extracts the cause from the output of ansible-galaxy or pip. ansible-galaxy reports

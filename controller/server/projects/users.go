@@ -1,6 +1,7 @@
 package projects
 
 import (
+	"bytes"
 	"io"
 	"maps"
 	"os"
@@ -111,7 +112,7 @@ func (m *Manager) Facts(report *record.Report) {
 			return err
 		})
 		if err == nil {
-			err = ours.TakeFacts(f.Facts, strings.NewReader(string(text)))
+			err = ours.TakeFacts(f.Facts, bytes.NewReader(text))
 		}
 		if err != nil && !os.IsNotExist(err) { // they expire
 			m.Log.Warn("Copying the facts of a run failed", "run", report.ID, "error", err)
