@@ -41,16 +41,13 @@ func (p *adminPages) showAccess(w http.ResponseWriter, r *http.Request, status i
 		return err
 	}
 	page.paginate(r)
-	if err := listError(page.List, page.InvitationList, page.KeyList); err != nil {
-		return err
-	}
 	page.Pending = map[string][]string{}
 	for _, u := range page.People {
 		if u.Active() {
 			page.Pending[u.Name] = p.Access.PendingGroups(u.User)
 		}
 	}
-	return p.show(w, r, status, "access", adminPage("Users", page))
+	return p.show(w, r, status, "access", adminPage("Users", page), page.List, page.InvitationList, page.KeyList)
 }
 
 // paginate reduces the lists to their pages.

@@ -1,6 +1,7 @@
 package ui
 
 import (
+	"cmp"
 	"unicode"
 	"unicode/utf8"
 
@@ -33,10 +34,7 @@ var auditWords = map[string]string{
 
 // auditAction returns the display text of a stored action.
 func auditAction(stored string) string {
-	if text, ok := auditWords[stored]; ok {
-		return text
-	}
-	return capitalized(stored)
+	return cmp.Or(auditWords[stored], capitalized(stored))
 }
 
 func capitalized(s string) string {

@@ -62,7 +62,7 @@ func itemLabel(g *runindex.ChangeGroup, check bool) statusLabel {
 	if check && summary.Words(action, true) != action {
 		action = strings.Replace("would be "+action, "be not", "not be", 1)
 	}
-	l.Word = strings.ToUpper(action[:1]) + action[1:]
+	l.Word = capitalized(action)
 	return l
 }
 

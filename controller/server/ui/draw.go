@@ -167,9 +167,6 @@ func (g *grid) Names() string {
 			names = append(names, name)
 		}
 	}
-	b, err := json.Marshal(names)
-	if err != nil { // of texts: there are none that JSON has no form of
-		return "[]"
-	}
+	b, _ := json.Marshal(names) // strings always encode
 	return string(b)
 }

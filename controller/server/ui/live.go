@@ -109,10 +109,7 @@ func tell(w http.ResponseWriter, r *http.Request, wait waiter) {
 		case r.Context().Err() != nil:
 			return
 		case err == nil:
-			body, jerr := json.Marshal(n)
-			if jerr != nil {
-				return
-			}
+			body, _ := json.Marshal(n) // a number and a bool always encode
 			text = fmt.Sprintf("id: %d\nevent: change\ndata: %s\n\n", n.Version, body)
 			known = n.Version
 		}

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"fmt"
-	"maps"
 	"net/http"
 	"net/url"
 	"slices"
@@ -116,12 +115,8 @@ func triggerRows(j *jobs.Job) (rows [][2]string) {
 			[2]string{"Remediation stops", fmt.Sprintf("when more than %s have drifted, or drift returns after %s in 24 hours", most, count(r.MaxRepeats, "repair"))})
 	}
 	if a := j.Alerts; a != nil {
-		var labels []string
-		for _, name := range slices.Sorted(maps.Keys(a.Match)) {
-			labels = append(labels, model.Quote(name)+": "+model.Quote(a.Match[name]))
-		}
 		rows = append(rows,
-			[2]string{"Runs on alerts with the labels", strings.Join(labels, ", ")},
+			[2]string{"Runs on alerts with the labels", strings.Join(quotedPairs(a.Match), ", ")},
 			[2]string{"Host label of alerts", model.Quote(a.HostLabel)},
 			[2]string{"Limits of alerts", fmt.Sprintf("%s at once, with a cooldown of %s", count(a.MaxHosts, "host"), cmp.Or(took(time.Duration(a.Cooldown)), "0 s"))})
 	}

@@ -120,15 +120,6 @@ func (p *jobPages) request(w http.ResponseWriter, r *http.Request) error {
 	return p.show(w, r, http.StatusOK, "request", &Page{Title: q.Job, Section: "jobs", Live: "/live", Version: version, Data: page})
 }
 
-// mayCancel reports whether the reader may cancel a request. Its run may not be linked to it yet.
-func (p *runPages) mayCancel(r *http.Request, id int64) bool {
-	if id == 0 {
-		return false
-	}
-	q, err := p.Services.Requests.Request(r.Context(), id)
-	return err == nil && p.Services.Requests.MayCancel(r.Context(), q)
-}
-
 // decide approves, rejects or cancels a request and shows it again.
 func (p *jobPages) decide(w http.ResponseWriter, r *http.Request) error {
 	var err error

@@ -81,7 +81,7 @@ func (p *runPages) viewRun(r *http.Request, tab string, diffs bool, do func(*Pag
 	head.Commit, head.Dirty = p.commitOfRun(ctx, head.Run, source), source != nil && source.Dirty
 	head.Before, _ = p.History.Index.PreviousRun(ctx, id) // without it, there is no link
 	if head.For = p.requestOfRun(r, id, head.Run.Request); head.For != nil && page.Live != "" {
-		head.May = p.mayCancel(r, head.Run.Request)
+		head.May = p.Services.Requests.MayCancel(ctx, head.For)
 	} else if head.For != nil {
 		head.May = p.Services.Requests.MayRun(ctx, head.For.Project, head.For.Job)
 	}

@@ -36,7 +36,7 @@ func readLogQuery(r *http.Request) (runlog.Query, *List) {
 	list := newList(r, "", "")
 	results := []string{"", "All results"}
 	for _, name := range runlog.Results() {
-		results = append(results, name, cmp.Or(map[string]string{"ok": "OK", "warning": "Warnings"}[name], strings.ToUpper(name[:1])+name[1:]))
+		results = append(results, name, cmp.Or(map[string]string{"ok": "OK", "warning": "Warnings"}[name], capitalized(name)))
 	}
 	number := func(name string) int {
 		n, err := strconv.Atoi(cmp.Or(list.parameter(name), "0"))

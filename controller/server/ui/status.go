@@ -102,10 +102,7 @@ func statusOf(v any) (statusLabel, error) {
 }
 
 func hostStatus(s model.HostStatus) statusLabel {
-	if l, ok := hostLabels[s]; ok {
-		return l
-	}
-	return hostLabels[model.HostUnknown]
+	return cmp.Or(hostLabels[s], hostLabels[model.HostUnknown])
 }
 
 // runLabel returns the label of a run. check is whether it ran in check mode.
@@ -113,10 +110,7 @@ func runLabel(s record.State, check bool) statusLabel {
 	if s == record.StateChanged && check {
 		return statusLabel{"changed", "Would change"}
 	}
-	if l, ok := runLabels[s]; ok {
-		return l
-	}
-	return statusLabel{"none", string(s)}
+	return cmp.Or(runLabels[s], statusLabel{"none", string(s)})
 }
 
 // outcomeLabel returns the label of one host's result in a task (a byte) or a run (a record.State).
