@@ -4,8 +4,11 @@
 package api
 
 import (
+	"bytes"
 	"context"
+	"encoding/json"
 	"errors"
+	"io"
 	"io/fs"
 	"log/slog"
 	"net/http"
@@ -163,4 +166,36 @@ func change(method, id, path, summary string, status int) huma.Operation {
 // operation describes a reading operation.
 func operation(id, path, summary string) huma.Operation {
 	return huma.Operation{OperationID: id, Method: http.MethodGet, Path: "/api/v1" + path, Summary: summary}
+}
+
+// Problem answers with an error as the operations do, for what they do not see.
+func Problem(w http.ResponseWriter, status int, detail string) {
+	w.Header().Set("Content-Type", "application/problem+json")
+	w.Header().Set("Cache-Control", "no-store")
+	w.WriteHeader(status)
+	_ = json.NewEncoder(w).Encode(map[string]any{"title": http.StatusText(status), "status": status, "detail": detail}) // a client that left
+}
+
+// maxJSON is the size limit of a request body, unless the operation sets a higher one.
+const maxJSON = 1 << 20
+
+// checkBody refuses a body that is too long, truncated or not JSON, even if the operation takes
+// none. Operations that take other data read it themselves.
+func checkBody(ctx huma.Context, next func(huma.Context)) {
+	o := ctx.Operation()
+	if o.Method == http.MethodGet || o.RequestBody != nil && o.RequestBody.Content["application/json"] == nil {
+		next(ctx)
+		return
+	}
+	r, w := humago.Unwrap(ctx)
+	body, err := io.ReadAll(http.MaxBytesReader(w, r.Body, max(maxJSON, o.MaxBodyBytes)))
+	switch _, tooLong := errors.AsType[*http.MaxBytesError](err); {
+	case tooLong:
+		Problem(w, http.StatusRequestEntityTooLarge, "The request body is too long.")
+	case err != nil || len(body) > 0 && !json.Valid(body):
+		Problem(w, http.StatusBadRequest, "The request body is incomplete or is not valid JSON.")
+	default:
+		r.Body = io.NopCloser(bytes.NewReader(body))
+		next(ctx)
+	}
 }

@@ -3,6 +3,7 @@ package ui
 import (
 	"cmp"
 	"context"
+	"maps"
 	"net/http"
 	"slices"
 	"strings"
@@ -224,4 +225,52 @@ func (page *jobPage) Definition() ([][2]string, error) {
 		rows = append(rows, [2]string{"Prompts", strings.Join(names, ", ")})
 	}
 	return rows, err
+}
+
+func (p *jobPages) pauseSchedule(w http.ResponseWriter, r *http.Request) error {
+	return p.backToJob(w, r, p.Scheduler.Pause(r.Context(), r.PathValue("project"), r.PathValue("job"), r.PathValue("schedule"), r.PostFormValue("reason")))
+}
+
+func (p *jobPages) resumeSchedule(w http.ResponseWriter, r *http.Request) error {
+	return p.backToJob(w, r, p.Scheduler.Resume(r.Context(), r.PathValue("project"), r.PathValue("job"), r.PathValue("schedule")))
+}
+
+// backToJob answers an action on the page of a job.
+func (p *jobPages) backToJob(w http.ResponseWriter, r *http.Request, err error) error {
+	if err != nil {
+		return err
+	}
+	p.History.Changes.Add()
+	return redirect(w, r, jobURL(r.PathValue("project"), r.PathValue("job")))
+}
+
+// inventoryView is the inventory on a job's page.
+type inventoryView struct {
+	model.Inventory
+	List   *List
+	Page   []model.InventoryHost
+	Sizes  map[string]int // of all groups
+	Names  []string       // of the first groups
+	Reload string
+}
+
+const (
+	inventoryPageSize = 20
+	shownGroups       = 30
+)
+
+func (p *jobPages) inventoryView(r *http.Request) (*inventoryView, error) {
+	inventory, err := p.Services.Remote.Inventory(r.Context(), r.PathValue("project"), r.PathValue("job"))
+	v := &inventoryView{Inventory: inventory, List: newList(r, "hosts.", "Filter by host or group"), Sizes: inventory.Groups()}
+	names := slices.SortedFunc(maps.Keys(v.Sizes), runindex.CompareNames)
+	v.List.Size, v.List.Anchor, v.Names = inventoryPageSize, "inventory", first(shownGroups, names)
+	hosts := inventory.Hosts
+	if group := v.List.chooseName("group", "Group", "All groups", names); group != "" {
+		hosts = slices.DeleteFunc(slices.Clone(hosts), func(h model.InventoryHost) bool { return !slices.Contains(h.Groups, group) })
+	}
+	groups := func(h model.InventoryHost) string { return strings.Join(h.Groups, " ") }
+	v.Page = pageOf(v.List, hosts, func(h model.InventoryHost) string { return h.Name + " " + groups(h) },
+		byText("name", func(h model.InventoryHost) string { return h.Name }), byText("groups", groups))
+	v.Reload = r.URL.RequestURI()
+	return v, err
 }

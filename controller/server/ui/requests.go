@@ -8,6 +8,7 @@ import (
 	"net/url"
 	"slices"
 	"strings"
+	"time"
 
 	"volant/controller/server/jobs"
 	"volant/controller/server/model"
@@ -257,4 +258,20 @@ func jobRows(j *jobs.Job) ([][2]string, error) {
 	rows := specRows(model.RunSpec{Definition: d, Rules: runspec.RulesOf(j), Options: model.Options{Check: j.Check}})
 	rows = append(rows, [2]string{"Runs on a push to", j.Push}, [2]string{"Notification targets", strings.Join(j.Notify, ", ")})
 	return slices.DeleteFunc(rows, func(row [2]string) bool { return row[1] == "" }), err
+}
+
+// addAlertRows adds the alerts of a request to the rows of its spec.
+func addAlertRows(alerts []model.Alert, add func(label string, values ...string)) {
+	for _, a := range alerts {
+		add("Alert", a.Host, "firing since "+a.StartsAt.Format(time.RFC3339), "fingerprint "+a.Fingerprint)
+		add("Alert labels", quotedPairs(a.Labels)...)
+		add("Alert annotations", quotedPairs(a.Annotations)...)
+	}
+}
+
+func quotedPairs(texts map[string]string) (pairs []string) {
+	for _, name := range slices.Sorted(maps.Keys(texts)) {
+		pairs = append(pairs, model.Quote(name)+": "+model.Quote(texts[name]))
+	}
+	return pairs
 }
