@@ -118,4 +118,20 @@ func TestGatesWaitForDueHandlers(t *testing.T) {
 	s.await(path, model.PipelineCanceled)
 	p, _ = s.await(s.rollOut("v3"), model.PipelineSucceeded)
 	s.expectServed(p, "v3", "v3")
+
+	// An undo that leaves the service on the bad configuration says so.
+	undoing := map[string]string{
+		"volant.yml": serviceJobs + "      on_failure: undo\n      undo_handlers: true\n",
+		"site.yml":   strings.Replace(files["site.yml"], "    - {name: Migrate", "    # - {name: Migrate", 1),
+	}
+	s.commit(undoing)
+	p, _ = s.await(s.rollOut("error"), model.PipelineUndone)
+	s.expectServed(p, "v3", "v3")
+	s.shows("/api/v2/holds", `"held_by":"a rollout"`)
+	s.commit(map[string]string{"volant.yml": serviceJobs + "      on_failure: undo\n"})
+	p, _ = s.await(s.rollOut("{{ 'error' }}"), model.PipelinePartlyUndone)
+	if !strings.Contains(p.Message, `The handler "Restart" was not repeated on `+p.Stages[0].Hosts[0]) {
+		t.Errorf("expected the handler that was not repeated, got %q", p.Message)
+	}
+	s.expectServed(p, "error", "v3")
 }

@@ -30,6 +30,7 @@ type Pipeline struct {
 	Kind       model.PipelineKind `json:"kind" enum:"rollout,steps,slices"`
 	Status     PipelineStatus     `json:"status"`
 	Message    string             `json:"message,omitempty" doc:"Why it waits or has ended"`
+	Held       List[string]       `json:"held_hosts,omitempty" doc:"Left out because the job is held on them, even if the status is succeeded"`
 	StartedAt  time.Time          `json:"started_at"`
 	FinishedAt time.Time          `json:"finished_at,omitzero"`
 }
@@ -38,6 +39,7 @@ type Pipeline struct {
 type PipelineDetail struct {
 	Pipeline
 	Hosts      record.Counts              `json:"host_counts" doc:"The combined results of its waves or slices"`
+	Progress   pipeline.HostProgress      `json:"progress" doc:"All hosts of its waves or slices, and the held ones"`
 	Stage      int                        `json:"stage,omitempty" doc:"The number of the stage that it is at"`
 	WaitingFor string                     `json:"waiting_for,omitempty" doc:"Why the request of that stage has not started"`
 	Actions    List[model.PipelineAction] `json:"actions" doc:"Those that the caller may take now"`
@@ -80,7 +82,7 @@ type PipelineDecision struct {
 }
 
 func pipelineOf(p *model.Pipeline) Pipeline {
-	return Pipeline{p.ID, p.Project, p.Job, p.Kind, PipelineStatus(p.State), p.Message, p.Started, p.Finished}
+	return Pipeline{p.ID, p.Project, p.Job, p.Kind, PipelineStatus(p.State), p.Message, p.Held, p.Started, p.Finished}
 }
 
 func (v *v2) pipelines() {
@@ -126,6 +128,7 @@ func (v *v2) getPipeline(ctx context.Context, in *struct {
 		return nil, err
 	}
 	out := &PipelineDetail{Pipeline: pipelineOf(p), Hosts: results.Counts, Stage: pipeline.StageNumber(p), WaitingFor: results.Waits, Actions: v.Services.Rollouts.Actions(ctx, p)}
+	out.Progress = pipeline.ProgressOf(p)
 	if p.State == model.PipelineAwaitingApproval {
 		q, err := v.Services.Requests.Request(ctx, p.ID)
 		if err != nil {

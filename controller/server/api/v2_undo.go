@@ -75,7 +75,7 @@ type Hold struct {
 	Hosts   List[string] `json:"hosts"`
 	Run     string       `json:"run_id" doc:"The run that was undone, or the first wave of the rollout"`
 	Request int64        `json:"request_id,omitempty" doc:"The undo, or the rollout that failed a gate"`
-	User    string       `json:"held_by,omitempty" doc:"A user, or the text: a failed gate. Absent after a lockout"`
+	User    string       `json:"held_by,omitempty" doc:"A user, 'a rollout' after an automatic undo, or 'a failed gate'. Absent after a lockout"`
 	Since   time.Time    `json:"held_at"`
 }
 

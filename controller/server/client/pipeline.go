@@ -16,16 +16,17 @@ const pipelines = "/api/v2/pipelines"
 
 // Pipeline is a rollout, a job's steps or its slices. Lists have no stages and no actions.
 type Pipeline struct {
-	ID        int64               `json:"id"`
-	Project   string              `json:"project"`
-	Job       string              `json:"job"`
-	Kind      string              `json:"kind"`
-	Status    model.PipelineState `json:"status"`
-	Message   string              `json:"message"`
-	StartedAt time.Time           `json:"started_at"`
-	Hosts     record.Counts       `json:"host_counts"`
-	Actions   []string            `json:"actions"`
-	Stages    []Stage             `json:"stages"`
+	ID        int64                          `json:"id"`
+	Project   string                         `json:"project"`
+	Job       string                         `json:"job"`
+	Kind      string                         `json:"kind"`
+	Status    model.PipelineState            `json:"status"`
+	Message   string                         `json:"message"`
+	StartedAt time.Time                      `json:"started_at"`
+	Hosts     record.Counts                  `json:"host_counts"`
+	Progress  struct{ Total, Succeeded int } `json:"progress"`
+	Actions   []string                       `json:"actions"`
+	Stages    []Stage                        `json:"stages"`
 }
 
 // Stage is a part of a pipeline.
@@ -73,7 +74,11 @@ func (p *Pipeline) HostSummary() string {
 	if c.Hosts() == 0 {
 		return ""
 	}
-	return fmt.Sprintf("Hosts: %d ok, %d changed, %d failed, %d unreachable.", c.OK, c.Changed, c.Failed, c.Unreachable)
+	text := fmt.Sprintf("Hosts: %d ok, %d changed, %d failed, %d unreachable.", c.OK, c.Changed, c.Failed, c.Unreachable)
+	if n := p.Progress; n.Succeeded < n.Total {
+		text += fmt.Sprintf(" %d of %d succeeded.", n.Succeeded, n.Total)
+	}
+	return text
 }
 
 func stateAndMessage(state, message string) string {

@@ -5,6 +5,8 @@ import (
 
 	"volant/controller/record"
 	"volant/controller/server/model"
+	"volant/controller/server/pipeline"
+	"volant/controller/server/store"
 )
 
 func TestWaveOfHeldHostsNeedsNoUndo(t *testing.T) {
@@ -17,7 +19,29 @@ func TestWaveOfHeldHostsNeedsNoUndo(t *testing.T) {
 	must(t, r.DB.Update(ana, hold))
 	must(t, r.Rollouts.Act(ana, id, model.PipelineResume, ""))
 	last := r.wave("web3 web4", "web3")
-	r.undo(last, record.HostUndone)
+	if q := r.undo(last, record.HostUndone); q.Initiator() != "a rollout" || q.Requester.Name != "ana" {
+		t.Errorf("expected an undo by the rollout with the rights of ana, got %+v", q.RunSpec)
+	}
 	r.undo(first, record.HostUndone)
-	r.is(id, model.PipelineUndone, "")
+	p := r.is(id, model.PipelineUndone, `Task "Write" on web3: No.`)
+	if got, want := pipeline.ProgressOf(p), (pipeline.HostProgress{Total: 4, Undone: 3, Held: 1}); got != want {
+		t.Errorf("expected %+v, got %+v", want, got)
+	}
+}
+
+func TestRolloutNamesHeldHostsAndCountsAll(t *testing.T) {
+	r, ana, id := rollingOut(t, "rollout: {waves: [1, 100%]}")
+	r.running()
+	must(t, r.DB.Update(ana, func(tx *store.Tx) error {
+		return tx.AddHold(ana, &model.Hold{Project: "infra", Job: "site", Hosts: []string{"db1"}, Since: *r.now}, nil)
+	}))
+	r.plan(nil)
+	r.wave("web1", "web1")
+	if got, want := pipeline.ProgressOf(r.is(id, model.PipelineHalted, "")), (pipeline.HostProgress{Total: 5, Failed: 1, NotStarted: 3, Held: 1}); got != want {
+		t.Errorf("expected %+v, got %+v", want, got)
+	}
+	must(t, r.Rollouts.Act(ana, id, model.PipelineResume, ""))
+	r.wave("web1")
+	r.wave("web2 web3 web4")
+	r.is(id, model.PipelineSucceeded, "Held hosts were left out: db1.")
 }

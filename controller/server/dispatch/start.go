@@ -25,7 +25,7 @@ func (dq *Queue) start(ctx context.Context, q *model.Request, running []*model.R
 		if err := dq.Requests.Apply(ctx, q, event, requests.Because(cause, err.Error())); err != nil {
 			return err
 		}
-		dq.Access.Log(ctx, "run not started", q.FullName(), "requested by "+q.Requester.Name+": "+q.Error)
+		dq.Access.Log(ctx, "run not started", q.FullName(), "requested by "+q.Initiator()+": "+q.Error)
 		return nil
 	}
 	held := q.Options.Held

@@ -102,7 +102,7 @@ func (e *Executor) RequestEnviron(q *model.Request) []string {
 	}
 	text, _ := json.Marshal(vars) // strings and numbers
 	return []string{
-		"VOLANT_JOB=" + q.FullName(), "VOLANT_REQUEST=" + id, "VOLANT_REQUESTED_BY=" + q.Requester.Name, "VOLANT_RUN_URL=" + url,
+		"VOLANT_JOB=" + q.FullName(), "VOLANT_REQUEST=" + id, "VOLANT_REQUESTED_BY=" + q.Initiator(), "VOLANT_RUN_URL=" + url,
 		jobenv.AnsibleVariables + "=" + string(text),
 	}
 }

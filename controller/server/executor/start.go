@@ -68,7 +68,7 @@ func (e *Executor) passRecord(q *model.Request, cmd *exec.Cmd, files *osuser.Fil
 		begun := time.Now()
 		id = resumelog.Name(begun, resumelog.RunID(begun), q.ID)
 		var f *os.File
-		f, err = e.History.Records().Begin(id, record.Started{Job: q.FullName(), Request: q.ID, User: q.Requester.Name, Begun: begun})
+		f, err = e.History.Records().Begin(id, record.Started{Job: q.FullName(), Request: q.ID, User: q.Initiator(), Begun: begun})
 		if errors.Is(err, fs.ErrExist) {
 			continue
 		}

@@ -86,7 +86,7 @@ func (hs *Service) HoldStep(ctx context.Context, q *model.Request, held []string
 		if err != nil {
 			return nil, err
 		}
-		return hs.NewHold(ctx, hs.Projects.Get(q.Project), &model.Hold{Project: q.Project, Job: q.Job, Hosts: hosts, Run: o.Undo.Run, Request: q.ID, User: q.Requester.Name})
+		return hs.NewHold(ctx, hs.Projects.Get(q.Project), &model.Hold{Project: q.Project, Job: q.Job, Hosts: hosts, Run: o.Undo.Run, Request: q.ID, User: q.Initiator()})
 	}
 	return func(tx *store.Tx) error {
 		now, err := tx.HeldHosts(ctx, q.Project, q.Job)
@@ -205,7 +205,7 @@ func (hs *Service) SkipIfHeld(ctx context.Context, q *model.Request, held []stri
 	}
 	err := hs.Requests.Apply(ctx, q, queue.Cancel, requests.Because(model.CauseHeld, "Skipped: after an undo, a lockout or a failed gate, the job is held on all hosts of this run ("+model.HostList(hosts)+")."))
 	if err == nil {
-		hs.Access.Log(ctx, "run not started", q.FullName(), "requested by "+q.Requester.Name+": "+q.Error)
+		hs.Access.Log(ctx, "run not started", q.FullName(), "requested by "+q.Initiator()+": "+q.Error)
 	}
 	return true, err
 }

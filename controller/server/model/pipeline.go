@@ -12,6 +12,7 @@ type Pipeline struct {
 	Message      string // for users: why it waits or has ended
 	Cause        Cause  // of its request, once it has ended
 	Stages       []Stage
+	Held         []string // the sorted hosts that its waves or slices have left out
 
 	// These are fixed when it starts or is prepared.
 	ApprovalTimeout, Bake time.Duration
@@ -175,6 +176,14 @@ type Attempt struct {
 	Failed      []string `json:"failed,omitempty" doc:"Hosts that failed or were unreachable"`
 	NotRun      bool     `json:"not_run,omitempty" doc:"The request was refused or canceled before it could change a host"`
 	HandlersDue []string `json:"handlers_due,omitempty" doc:"Failed hosts on which a notified handler has not run"`
+}
+
+// Initiator names who has caused a request. An automatic undo has only the rights of its Requester.
+func (s RunSpec) Initiator() string {
+	if p := s.Options.Parent; p != nil && p.Automatic {
+		return "a rollout" // not a valid name of a user
+	}
+	return s.Requester.Name
 }
 
 // Parent names the stage that a request carries out.

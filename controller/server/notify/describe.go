@@ -29,7 +29,7 @@ func (n *Notifier) describe(ctx context.Context, o store.RequestResult, outcome 
 	job := o.Project + "/" + o.Job
 	out := &Notification{
 		Title: fmt.Sprintf(titles[outcome], job), Text: line(o.Error), Project: o.Project, Job: job, Outcome: outcome, Check: o.Options.Check,
-		Run: o.Run, Who: o.Requester.Name, Ended: o.Finished, URL: n.Address + "/runs/" + url.PathEscape(o.Run),
+		Run: o.Run, Who: o.Initiator(), Ended: o.Finished, URL: n.Address + "/runs/" + url.PathEscape(o.Run),
 	}
 	if limitedSchedule(o) {
 		out.Title += " (limit " + line(o.Options.Limit) + ")"

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 
+	"volant/controller/record"
 	"volant/controller/server/model"
 	"volant/controller/server/pipeline"
 	"volant/controller/server/settings"
@@ -44,6 +45,9 @@ func (n *Notifier) PipelineChanged(ctx context.Context, tx *store.Tx, before, p 
 	outer, err := n.parentTargets(ctx, tx.Reader, q)
 	if err != nil {
 		return err
+	}
+	if p.State == model.PipelineSucceeded && len(p.Held) > 0 {
+		event.title = "has left out held hosts"
 	}
 	out := n.describePipeline(q, p, event.title)
 	for _, target := range n.Wants(q.Project, q.Job) {
@@ -92,7 +96,9 @@ func (n *Notifier) describePipeline(q *model.Request, p *model.Pipeline, title s
 			lines = append(lines, label+text)
 		}
 	}
-	add("", p.Message)
+	if text, _, _ := strings.Cut(strings.TrimSpace(p.Message), "\n"); text != "" { // line would cut off a task's error, or what an undo has left
+		lines = append(lines, record.Cell(fmt.Sprintf("%.1500s", text)))
+	}
 	if number := pipeline.StageNumber(p); number > 0 && p.State != model.PipelineSucceeded {
 		s := &p.Stages[number-1]
 		add("Stage: ", s.Name)

@@ -14,6 +14,7 @@ type Prepared struct {
 	Unplanned, MaxFailures int
 	Refusal                string
 	Complete               bool
+	Held                   []string // sorted
 }
 
 func (e Prepared) apply(m *machine) bool {
@@ -21,13 +22,14 @@ func (e Prepared) apply(m *machine) bool {
 		return false
 	}
 	m.Stages, m.Unplanned, m.MaxFailures, m.Complete = slices.Clone(e.Stages), e.Unplanned, e.MaxFailures, e.Complete
+	m.Held = e.Held
 	for i := range m.Stages {
 		m.Stages[i].State = model.StageNotStarted
 	}
 	if e.Refusal != "" {
 		m.end(model.PipelineFailed, model.CauseNotAdmitted, e.Refusal)
 	} else if len(m.Stages) == 0 {
-		m.end(model.PipelineSucceeded, "", strings.TrimSpace("No host would change. "+m.tolerated()))
+		m.end(model.PipelineSucceeded, "", strings.TrimSpace("No host would change. "+m.exceptions()))
 	}
 	return true
 }
@@ -65,6 +67,7 @@ type Ended struct {
 	Run     string
 	Failed  []string // with HostsFailed
 	Due     []string // those of Failed that have handlers due
+	Held    []string // hosts of the stage that its run has left out
 	Message string
 	Results model.Results // of a step
 	// UndoFailed says with HostsFailed that an undo failed on a host or did not reach it. Leftovers and conflicts do not count.
@@ -80,6 +83,8 @@ func (e Ended) apply(m *machine) bool {
 		if e.Outcome == Failed {
 			e.Failed = Hosts(*s)
 		}
+		m.Held = slices.Concat(model.Without(m.Held, slices.Sorted(slices.Values(Hosts(*s)))), e.Held)
+		slices.Sort(m.Held)
 		s.Attempts = slices.Clone(s.Attempts)
 		last := &s.Attempts[len(s.Attempts)-1]
 		last.Run, last.Failed, last.HandlersDue, last.NotRun = e.Run, e.Failed, e.Due, e.Outcome == NotRun

@@ -75,22 +75,25 @@ func (m *machine) finish() {
 	} else if i := slices.IndexFunc(m.Stages, failed); i >= 0 {
 		m.end(model.PipelineFailed, model.CausePipelineFailed, strings.TrimSpace(m.Stages[i].Name+" failed. "+m.Stages[i].Message))
 	} else {
-		m.end(model.PipelineSucceeded, "", m.tolerated())
+		m.end(model.PipelineSucceeded, "", m.exceptions())
 	}
 }
 
-// tolerated mentions the failures that were within the budget.
-func (m *machine) tolerated() string {
+// exceptions mentions the failures that were within the budget, and the held hosts.
+func (m *machine) exceptions() (text string) {
 	if n := Failures(&m.Pipeline); n > 0 {
-		return fmt.Sprintf("%s failed, and max_failures allows %d.", count(n, "host"), m.MaxFailures)
+		text = fmt.Sprintf("%s failed, and max_failures allows %d.", count(n, "host"), m.MaxFailures)
 	}
-	return ""
+	if len(m.Held) > 0 {
+		text += " Held hosts were left out: " + model.HostList(m.Held) + "."
+	}
+	return strings.TrimSpace(text)
 }
 
 // fail halts a rollout or undoes it.
 func (m *machine) fail(message string) {
 	if m.State, m.Message = model.PipelineHalted, strings.TrimSpace(message); m.UndoOnFailure {
-		m.startUndo(model.PipelineUndoRequest{Message: m.Message}, "")
+		m.startUndo(model.PipelineUndoRequest{Message: m.Message + " The undo started automatically."}, "")
 	}
 }
 

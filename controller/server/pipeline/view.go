@@ -32,3 +32,52 @@ func HostsToUndo(p *model.Pipeline) int {
 	}
 	return len(hosts)
 }
+
+// HostProgress counts each host of the waves or slices of a pipeline once.
+type HostProgress struct {
+	Total      int `json:"total"`
+	Succeeded  int `json:"succeeded"`
+	Running    int `json:"running" doc:"Including those that await their gates"`
+	Failed     int `json:"failed" doc:"Including those that were unreachable, could not be planned, failed a gate or were not fully undone"`
+	Undone     int `json:"undone"`
+	Held       int `json:"held"`
+	NotStarted int `json:"not_started"`
+}
+
+// ProgressOf returns the progress of a pipeline. Steps have none.
+func ProgressOf(p *model.Pipeline) HostProgress {
+	n, counters := HostProgress{Failed: p.Unplanned}, map[string]*int{}
+	set := func(hosts []string, counter *int) {
+		for _, host := range hosts {
+			counters[host] = counter
+		}
+	}
+	for _, s := range p.Stages {
+		ran := slices.ContainsFunc(s.Attempts, func(a model.Attempt) bool { return !a.NotRun })
+		switch {
+		case s.OfUndo && (!ran || HasRequest(s)):
+		case !ran:
+			set(s.Hosts, &n.NotStarted)
+		case s.OfUndo:
+			set(s.Hosts, &n.Undone)
+		case s.State == model.StageRunning, s.State == model.StageBaking:
+			set(s.Hosts, &n.Running)
+		case failed(s) && len(s.Gates) > 0:
+			set(s.Hosts, &n.Failed)
+		default:
+			set(s.Hosts, &n.Succeeded)
+		}
+		for _, a := range slices.Backward(s.Attempts) {
+			if !a.NotRun {
+				set(a.Failed, &n.Failed)
+				break
+			}
+		}
+	}
+	set(p.Held, &n.Held)
+	for _, counter := range counters {
+		*counter++
+	}
+	n.Total = len(counters) + p.Unplanned
+	return n
+}

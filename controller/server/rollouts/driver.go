@@ -133,8 +133,8 @@ func (ro *Service) advance(ctx context.Context, q *model.Request, p *model.Pipel
 	}
 	due, gates := pipeline.Due(p), pipeline.GatesDue(p, ro.Now())
 	if gates >= 0 {
-		ro.inBackground(ctx, q, p, func(ctx context.Context, q *model.Request) (pipeline.Event, error) {
-			return ro.evaluateGates(ctx, q, p.Stages[gates]), nil
+		ro.inBackground(ctx, q, p, func(ctx context.Context, q *model.Request) (*model.Pipeline, error) {
+			return ro.StoreEvent(ctx, q, p, ro.evaluateGates(ctx, q, p.Stages[gates]))
 		})
 	}
 	if due < 0 && !pipeline.Preparing(p) {
@@ -143,17 +143,19 @@ func (ro *Service) advance(ctx context.Context, q *model.Request, p *model.Pipel
 	if able, err := ro.ableToDrive(ctx, q); !able {
 		return nil, err
 	}
-	if due >= 0 {
-		return ro.StartStage(ctx, q, p, due)
-	}
-	ro.inBackground(ctx, q, p, ro.prepare)
+	ro.inBackground(ctx, q, p, func(ctx context.Context, q *model.Request) (*model.Pipeline, error) {
+		if due >= 0 { // a step or an undo may need a checkout
+			return ro.StartStage(ctx, q, p, due)
+		}
+		return ro.prepare(ctx, q, p)
+	})
 	return nil, nil
 }
 
 // StoreEvent is change for an event that adds no request.
 func (ro *Service) StoreEvent(ctx context.Context, q *model.Request, p *model.Pipeline, event pipeline.Event) (*model.Pipeline, error) {
 	hold, err := ro.gateHold(ctx, q, p, event)
-	if err != nil {
+	if err = cmp.Or(ctx.Err(), err); err != nil { // the event of canceled work says nothing
 		return nil, err
 	}
 	return ro.change(ctx, q, p, func(tx *store.Tx) (pipeline.Event, error) {
@@ -182,9 +184,9 @@ func (ro *Service) ableToDrive(ctx context.Context, q *model.Request) (bool, err
 	return err == nil && !ro.Requests.ForOthers(q, servers), err
 }
 
-// inBackground gets the next event of a pipeline off the loop, unless that is in progress. A change
+// inBackground stores the next event of a pipeline off the loop, unless that is in progress. A change
 // of the pipeline cancels it.
-func (ro *Service) inBackground(ctx context.Context, request *model.Request, p *model.Pipeline, get func(context.Context, *model.Request) (pipeline.Event, error)) {
+func (ro *Service) inBackground(ctx context.Context, request *model.Request, p *model.Pipeline, work func(context.Context, *model.Request) (*model.Pipeline, error)) {
 	q, l := *request, ro.driven.Get(request)
 	if l.stopWork != nil {
 		if l.workVersion != p.Version {
@@ -194,12 +196,12 @@ func (ro *Service) inBackground(ctx context.Context, request *model.Request, p *
 	}
 	ctx, cancel := context.WithCancel(ctx)
 	ro.driven.Update(&q, func(l *driven) { l.stopWork, l.workVersion = cancel, p.Version })
-	ro.Work.Go(func() { // ends with ctx, or with the timeouts of get
+	ro.Work.Go(func() { // ends with ctx, or with the timeouts of work
 		defer cancel()
-		event, err := get(ctx, &q)
-		if err == nil && ctx.Err() == nil {
-			_, err = ro.StoreEvent(ctx, &q, p, event)
-		}
+		err := core.Recovered(func() error {
+			_, err := work(ctx, &q)
+			return err
+		})
 		ro.driven.Update(&q, func(l *driven) { l.stopWork = nil })
 		if err == nil || ctx.Err() != nil { // after an error, the next poll tries again
 			ro.Wake()
@@ -209,8 +211,8 @@ func (ro *Service) inBackground(ctx context.Context, request *model.Request, p *
 	})
 }
 
-// prepare builds the stages of a new pipeline.
-func (ro *Service) prepare(ctx context.Context, q *model.Request) (_ pipeline.Event, err error) {
+// prepare stores the stages of a new pipeline.
+func (ro *Service) prepare(ctx context.Context, q *model.Request, p *model.Pipeline) (_ *model.Pipeline, err error) {
 	var prepared pipeline.Prepared
 	switch q.PipelineKind() {
 	case model.PipelineRollout:
@@ -220,8 +222,10 @@ func (ro *Service) prepare(ctx context.Context, q *model.Request) (_ pipeline.Ev
 	case model.PipelineSlices:
 		prepared, err = ro.prepareSlices(ctx, q)
 	}
-	if err != nil && !core.Transient(err) {
-		return pipeline.Prepared{Refusal: err.Error()}, nil
+	if core.Transient(err) {
+		return nil, err
+	} else if err != nil {
+		prepared = pipeline.Prepared{Refusal: err.Error()}
 	}
-	return prepared, err
+	return ro.StoreEvent(ctx, q, p, prepared)
 }

@@ -44,7 +44,10 @@ func (ro *Service) Divide(ctx context.Context, q *model.Request, domainsOf func(
 	for _, host := range slices.Concat(unplanned, held) {
 		delete(changed, host)
 	}
-	prepared.Unplanned = len(unplanned)
+	prepared.Unplanned, prepared.Held = len(unplanned), held
+	if q.Options.Hosts != nil {
+		prepared.Held = model.Without(held, model.Without(held, slices.Sorted(slices.Values(q.Options.Hosts))))
+	}
 	prepared.MaxFailures = r.MaxFailures.Hosts + int(r.MaxFailures.Percent*float64(len(changed)+len(unplanned))/100)
 	if len(unplanned) > prepared.MaxFailures {
 		return prepared, model.Errorf("These hosts could not be planned, and max_failures allows %d: %s. Nothing was changed.", prepared.MaxFailures, model.HostList(unplanned))

@@ -27,6 +27,7 @@ func (ro *Service) prepareSlices(ctx context.Context, q *model.Request) (prepare
 		held, err = ro.DB.HeldHosts(ctx, q.Project, q.Job)
 	}
 	prepared.Stages = sliceStages(model.Without(hosts, held), q.Definition.Slices)
+	prepared.Held = model.Without(held, model.Without(held, slices.Sorted(slices.Values(hosts))))
 	prepared.Complete = len(held) == 0 && q.Definition.Limit == "" && !q.Options.Partial()
 	switch {
 	case err != nil || len(prepared.Stages) > 0:

@@ -14,7 +14,6 @@ import (
 	"volant/controller/server/core"
 	"volant/controller/server/model"
 	"volant/controller/server/pipeline"
-	"volant/controller/server/requests"
 	"volant/controller/server/runspec"
 	"volant/controller/server/store"
 )
@@ -27,12 +26,7 @@ func (ro *Service) StartStage(ctx context.Context, q *model.Request, p *model.Pi
 	case model.StageUndo:
 		child, err = ro.undoRequest(ctx, q, p, i)
 	case model.StageStep, model.StageOnFailure:
-		if err = ro.restoreCommit(ctx, q); err == nil {
-			child, err = ro.StepRequest(ctx, q, p, i)
-		}
-		if err == nil && child.Options.Force { // as in childOf
-			child.Requested = q.Requested
-		}
+		child, err = ro.StepRequest(ctx, q, p, i)
 	default:
 		spec := q.RunSpec
 		spec.Options.Hosts = pipeline.Hosts(s)
@@ -43,8 +37,8 @@ func (ro *Service) StartStage(ctx context.Context, q *model.Request, p *model.Pi
 		}
 	}
 	switch {
-	case core.Transient(err):
-		return nil, err
+	case core.Transient(err) || ctx.Err() != nil:
+		return nil, cmp.Or(ctx.Err(), err)
 	case err != nil:
 		return ro.StoreEvent(ctx, q, p, pipeline.Ended{Stage: i, Outcome: pipeline.NotRun, Message: err.Error()})
 	case child == nil:
@@ -54,15 +48,6 @@ func (ro *Service) StartStage(ctx context.Context, q *model.Request, p *model.Pi
 		err := tx.AddRequest(ctx, child)
 		return pipeline.Started{Stage: i, Request: child.ID}, err
 	})
-}
-
-// restoreCommit checks out the commit of a request if this server lacks it.
-func (ro *Service) restoreCommit(ctx context.Context, q *model.Request) error {
-	p, _, err := ro.CurrentJob(q)
-	if err != nil {
-		return err
-	}
-	return ro.Projects.Restore(ctx, p, requests.BaseCommit(q))
 }
 
 // childOf returns the queued request of a stage, without secrets. It has the approval of its parent q,
@@ -112,7 +97,7 @@ func (ro *Service) outcomeOf(ctx context.Context, parent *model.Request, s model
 	var state record.State
 	switch {
 	case q.Cause == model.CauseHeld, q.Run == "" && q.State == model.RequestFinished: // the latter is a pipeline
-		ended.Outcome = pipeline.Succeeded
+		ended.Outcome, ended.Held = pipeline.Succeeded, pipeline.Hosts(s)
 	case q.Started.IsZero():
 		ended.Outcome = pipeline.NotRun
 	case q.Run != "":
@@ -129,6 +114,9 @@ func (ro *Service) outcomeOf(ctx context.Context, parent *model.Request, s model
 			judgeRun(ended, r, s)
 			judgeDue(ended, r, s)
 			state = r.State
+			if err := ro.explain(ctx, ended, q, r, s); err != nil {
+				return nil, err
+			}
 		}
 	}
 	if s.Kind == model.StageStep {
@@ -246,4 +234,48 @@ func judgeDue(ended *pipeline.Ended, r *record.Report, s model.Stage) {
 	if len(ended.Due) > 0 {
 		ended.Message += " Handlers are still due on " + model.HostList(ended.Due) + "."
 	}
+}
+
+// explain adds to the outcome of a stage the held hosts that its run left out, and the task that
+// failed or the handlers that an undo did not repeat. The record has masked their texts.
+func (ro *Service) explain(ctx context.Context, ended *pipeline.Ended, q *model.Request, r *record.Report, s model.Stage) error {
+	if s.Kind == model.StageUndo {
+		if wave, err := ro.History.Report(ctx, q.Options.Undo.Run); err == nil { // the undo is incomplete either way
+			ended.Message += unrepeated(wave, r.Undone)
+		}
+		return nil
+	}
+	for _, f := range r.Wrong {
+		if s.Kind != model.StageStep && s.Kind != model.StageOnFailure && slices.Contains(ended.Failed, f.Hosts[0]) { // a step's job has its own viewers
+			ended.Message += fmt.Sprintf(" Task %.100q on %s: %.200s.", f.Task, f.Hosts[0], strings.TrimSuffix(record.Cell(record.Headline(f.Message)), "."))
+			break
+		}
+	}
+	held, err := ro.DB.HeldHosts(ctx, q.Project, q.Job)
+	for _, host := range pipeline.Hosts(s) {
+		if slices.Contains(held, host) && !slices.ContainsFunc(r.Recaps(), func(h *record.HostRecap) bool { return h.Host == host }) {
+			ended.Held = append(ended.Held, host)
+		}
+	}
+	return err
+}
+
+// unrepeated says on which hosts an undo did not repeat a handler of a wave, or returns "".
+func unrepeated(wave *record.Report, results []*record.Undone) string {
+	var handler string
+	var hosts []string
+	for _, u := range results {
+		for _, it := range u.Items {
+			if record.Unknown(it) && slices.ContainsFunc(wave.Tasks, func(t *record.TaskReport) bool { return t.Handler && t.Name == it.Task }) {
+				handler, hosts = it.Task, append(hosts, u.Host)
+				break
+			}
+		}
+	}
+	if hosts == nil {
+		return ""
+	}
+	slices.Sort(hosts)
+	return fmt.Sprintf(" The handler %.100q was not repeated on %s, so a service that it restarted still runs with the configuration of this rollout. Restart that service.",
+		handler, model.HostList(hosts))
 }

@@ -20,6 +20,7 @@ type pipelinePage struct {
 	*rollouts.PipelineResults
 	Request  *model.Request
 	Plan     string // its summary, if that can be read
+	Hosts    pipeline.HostProgress
 	Bar      template.HTML
 	Actions  []pipelineButton
 	Confirm  *pipelineButton // the action that the reader has chosen, or nil
@@ -105,7 +106,12 @@ func (p *jobPages) pipeline(w http.ResponseWriter, r *http.Request) {
 	if strings.Contains(page.Message, page.PlanNotice) {
 		page.PlanNotice = ""
 	}
-	page.Bar = runBar(page.Counts)
+	n := pipeline.ProgressOf(page.Pipeline)
+	page.Hosts, page.Bar = n, bar(share{"ok", "succeeded", n.Succeeded}, share{"waits", "in progress", n.Running}, share{"failed", "failed", n.Failed},
+		share{"changed", "undone", n.Undone}, share{"none", "held", n.Held}, share{"none", "not started", n.NotStarted})
+	if page.Kind == model.PipelineSlices && page.Counts.Hosts() >= n.Total { // it is one run, and has all its results
+		page.Bar = runBar(page.Counts)
+	}
 	p.Render(w, r, http.StatusOK, "pipeline", &Page{Title: fmt.Sprint(q.Job, " ", page.Kind.Noun(), " ", q.ID), Section: "runs", Live: live, Version: version, Data: page})
 }
 

@@ -88,6 +88,11 @@ func statusOf(v any) (statusLabel, error) {
 		return serverLabel(v), nil
 	case *model.Request:
 		return requestStatus(v), nil
+	case *model.Pipeline:
+		if v.State == model.PipelineSucceeded && len(v.Held) > 0 {
+			return statusLabel{"changed", "Hosts left out"}, nil
+		}
+		return statusOf(v.State)
 	case model.PipelineState:
 		return cmp.Or(pipelineLabels[v], statusLabel{"none", string(v)}), nil
 	case *model.Stage:
