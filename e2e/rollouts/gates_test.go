@@ -29,6 +29,27 @@ const nginxPlaybook = `- hosts: all
       service: {name: nginx, state: reloaded}
 `
 
+// services returns the addresses of systemd hosts, and a function that says what one serves on port 8080.
+func services(l *harness.Lab) (addresses map[string]string, fetch func(host string) string) {
+	addresses = map[string]string{}
+	for _, m := range regexp.MustCompile(`(\S+) ansible_host=(\S+)`).FindAllStringSubmatch(read(l.T, l.Inventory()), -1) {
+		addresses[m[1]] = m[2]
+	}
+	web := &http.Client{Timeout: 5 * time.Second, Transport: &http.Transport{DisableKeepAlives: true}}
+	return addresses, func(host string) string {
+		resp, err := web.Get("http://" + addresses[host] + ":8080/")
+		if err != nil {
+			return "error"
+		}
+		defer resp.Body.Close() //nolint:errcheck // only read
+		body, err := io.ReadAll(resp.Body)
+		if err != nil || resp.StatusCode != http.StatusOK {
+			return "error"
+		}
+		return string(body)
+	}
+}
+
 func TestNginx(t *testing.T) {
 	harness.ReleaseTier(t)
 	l := harness.NewLab(t, "systemd", "3")
@@ -42,23 +63,8 @@ func TestNginx(t *testing.T) {
     - service: {name: nginx, state: started}
 ` + nginxPlaybook)
 	l.Want(out, code, 0)
-	addresses := map[string]string{}
-	for _, m := range regexp.MustCompile(`(\S+) ansible_host=(\S+)`).FindAllStringSubmatch(read(t, l.Inventory()), -1) {
-		addresses[m[1]] = m[2]
-	}
-	web := &http.Client{Timeout: 5 * time.Second, Transport: &http.Transport{DisableKeepAlives: true}}
-	s := newSite(l, map[string]string{"volant.yml": jobs("3s"), "site.yml": nginxPlaybook}, map[string]string{"h3": addresses["h3"]}, func(host string) string {
-		resp, err := web.Get("http://" + addresses[host] + ":8080/")
-		if err != nil {
-			return "error"
-		}
-		defer resp.Body.Close() //nolint:errcheck // only read
-		body, err := io.ReadAll(resp.Body)
-		if err != nil || resp.StatusCode != http.StatusOK {
-			return "error"
-		}
-		return string(body)
-	})
+	addresses, fetch := services(l)
+	s := newSite(l, map[string]string{"volant.yml": jobs("3s"), "site.yml": nginxPlaybook}, map[string]string{"h3": addresses["h3"]}, fetch)
 	s.startPrometheus()
 	// A write changes the file's inode or change time, and a reload replaces the workers.
 	state := func(host string) string {

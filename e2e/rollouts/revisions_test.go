@@ -9,6 +9,7 @@ import (
 	"testing"
 
 	"volant/controller/server/model"
+	"volant/e2e/browser"
 	"volant/e2e/harness"
 )
 
@@ -20,7 +21,7 @@ func newHaltingSite(l *harness.Lab) *site {
 		l.File("hosts/"+host, "v0")
 	}
 	s := newSite(l, map[string]string{
-		"volant.yml":  strings.Replace(jobs("1s"), "on_failure: undo", "on_failure: halt\n    remediate: {grace: 0s}", 1),
+		"volant.yml":  haltingJobs("1s"),
 		"ansible.cfg": "[volant]\nundo_tracked = " + root + "\n",
 		"site.yml":    "- hosts: all\n  gather_facts: false\n  tasks:\n    - template: {src: app.j2, dest: '" + root + "/{{ inventory_hostname }}'}\n",
 	}, nil, func(host string) string {
@@ -32,6 +33,39 @@ func newHaltingSite(l *harness.Lab) *site {
 	})
 	s.startPrometheus()
 	return s
+}
+
+// unitPlaybook runs a service that serves the configuration that it has read at its start.
+const unitPlaybook = `- hosts: all
+  gather_facts: false
+  become: true
+  tasks:
+    - copy:
+        dest: /etc/systemd/system/app.service
+        content: |
+          [Service]
+          RuntimeDirectory=app
+          ExecStartPre=/bin/cp /etc/app.conf /run/app/index.html
+          ExecStart=/usr/bin/python3 -m http.server 8080 --directory /run/app
+    - {template: {src: app.j2, dest: /etc/app.conf}, notify: Restart}
+  handlers:
+    - {name: Restart, systemd: {name: app, state: restarted, daemon_reload: true}}
+`
+
+// newServiceSite is newHaltingSite for systemd hosts, whose service is asked what it serves.
+func newServiceSite(l *harness.Lab) *site {
+	l.T.Helper()
+	l.File("app.j2", "v0")
+	out, code := l.Playbook(unitPlaybook)
+	l.Want(out, code, 0)
+	_, fetch := services(l)
+	s := newSite(l, map[string]string{"volant.yml": haltingJobs("4s"), "site.yml": unitPlaybook}, nil, fetch)
+	s.startPrometheus()
+	return s
+}
+
+func haltingJobs(bake string) string {
+	return strings.Replace(jobs(bake), "on_failure: undo", "on_failure: halt\n    remediate: {grace: 0s}", 1)
 }
 
 // act posts an empty object.
@@ -46,8 +80,8 @@ func (s *site) act(path string) {
 func TestRemediationDoesNotRestoreARejectedRevision(t *testing.T) {
 	harness.SystemTier(t)
 	t.Parallel()
-	l := harness.NewLab(t, "process", "3")
-	s := newHaltingSite(l)
+	l := harness.NewLab(t, "systemd", "3")
+	s := newServiceSite(l)
 	post := func(path, body string) (id int64) {
 		t.Helper()
 		var answer struct{ ID int64 }
@@ -66,15 +100,17 @@ func TestRemediationDoesNotRestoreARejectedRevision(t *testing.T) {
 	bad := s.git.Git("rev-parse", "HEAD")
 	p, _ := s.await(path, model.PipelineHalted)
 	canary := p.Stages[0].Hosts[0]
-	l.File("hosts/"+canary, "v1")
+	s.expectServed(p, "error", "v1")
+	l.MustExec(canary, "printf v1 >/etc/app.conf && systemctl restart app")
 	s.act(path + "/cancel")
 	check()
 
 	s.shows("/api/v2/hosts/"+canary, `"status":"failed"`)
-	s.shows("/", fmt.Sprintf("Rollout %d failed a gate", p.ID))
-	s.shows("/hosts/"+canary, fmt.Sprintf(`href="/pipelines/%d"`, p.ID))
-	s.shows("/hosts/"+canary, "<code>"+bad[:12])
-	s.shows("/jobs/infra/site", "<code>"+good[:12])
+	pages, rollout := browser.Visit(t, s.url, "ana"), fmt.Sprint("/pipelines/", p.ID)
+	pages.Expect("/", rollout, "Failed", fmt.Sprintf("Rollout %d failed a gate", p.ID))
+	pages.Expect("/hosts/"+canary, rollout, "Failed", bad[:12])
+	pages.Expect("/jobs/infra/site", rollout, good[:12], bad[:12], "h2, h3")
+	pages.Expect(rollout, "/jobs/infra/site", "0 of 3 hosts succeeded", "1 failed", "2 not started")
 	s.shows("/jobs/infra/site", "present revision was rejected")
 	s.shows("/api/v2/jobs/infra/site/revisions?host="+canary, `"status":"rejected"`)
 	s.shows("/metrics", `status="rejected",volant_job="infra/site"} 1`)
