@@ -39,3 +39,23 @@ func TestCheckServerSettings(t *testing.T) {
 		}
 	}
 }
+
+func TestCheckRefusesARestrictedTarget(t *testing.T) {
+	dir := t.TempDir()
+	const refusal = `volant.yml:2:1: Job site: the project blog may not use the notification target "pager"`
+	for projects, want := range map[string]int{"": 0, ", projects: [blog]": 0, ", projects: [shop]": 5} {
+		for name, text := range map[string]string{
+			"server.yml": "projects: {blog: {path: .}, shop: {path: shop}}\nnotify: {pager: {webhook: {secret: url}" + projects + "}}\n",
+			"volant.yml": "jobs:\n  site: {playbook: site.yml, inventory: hosts, notify: [pager]}\n", "site.yml": "[]\n", "hosts": "",
+		} {
+			if err := os.WriteFile(filepath.Join(dir, name), []byte(text), 0o600); err != nil {
+				t.Fatal(err)
+			}
+		}
+		for _, path := range []string{dir, filepath.Join(dir, "server.yml")} {
+			if out, code := called(t, "serve", "check", path); code != want || strings.Contains(out, refusal) != (want != 0) {
+				t.Errorf("%q: expected the exit code %d, got %d: %s", projects, want, code, out)
+			}
+		}
+	}
+}

@@ -51,11 +51,11 @@ func (n *Notifier) evaluateApproval(ctx context.Context, q *model.Request) (err 
 	if err != nil {
 		return err
 	}
-	notification, targets := n.describeApproval(q, review, outcome), n.Wants(q.Project, q.Job)
+	notification, targets := n.describeApproval(q, review, outcome), n.targets(q.Project, q.Job)
 	return n.DB.Update(ctx, func(tx *store.Tx) error {
 		first, err := tx.SetApprovalNotified(ctx, q.ID, stage)
-		for _, target := range targets {
-			if to, ok := n.Settings.Current().Notify[target]; ok && first && err == nil && outcome != "" && wants(to.On, settings.OnApproval) {
+		for target, to := range targets {
+			if first && err == nil && outcome != "" && to.Wants(settings.OnApproval) {
 				err = n.add(ctx, tx, target, notification)
 			}
 		}

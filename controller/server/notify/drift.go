@@ -25,9 +25,8 @@ func (n *Notifier) maskedDrift(ctx context.Context, o store.RequestResult, chang
 		}
 		outcome = "drifted"
 	}
-	for _, target := range n.Wants(o.Project, o.Job) {
-		to, ok := n.Settings.Current().Notify[target]
-		if !ok || !wants(to.On, "drifted") {
+	for target, to := range n.targets(o.Project, o.Job) {
+		if !to.Wants("drifted") {
 			continue
 		}
 		c := change{Notified: store.Notified{Subject: job + " drift", Check: true, Target: target, Outcome: outcome}}

@@ -41,9 +41,9 @@ func (n *Notifier) failureChanges(ctx context.Context, db store.Reader) (changes
 		if current[subject] = true; f.Kind == model.FailureInventory {
 			continue
 		}
-		for _, target := range n.Wants(f.Project, f.Job) {
+		for target, to := range n.targets(f.Project, f.Job) {
 			k := store.Notified{Subject: subject, Target: target, Outcome: "failed"}
-			if to, ok := n.Settings.Current().Notify[target]; ok && !known[k] && wants(to.On, "failed") {
+			if !known[k] && to.Wants("failed") {
 				changes = append(changes, change{k, n.describeFailure(f, "ok", "failed")})
 			}
 		}
@@ -51,7 +51,7 @@ func (n *Notifier) failureChanges(ctx context.Context, db store.Reader) (changes
 	for _, k := range notified {
 		if to, ok := n.Settings.Current().Notify[k.Target]; ok && !current[k.Subject] {
 			parts, c := strings.SplitN(k.Subject, "/", 3), change{Notified: k}
-			if c.Outcome = "ok"; wants(to.On, "ok") {
+			if c.Outcome = "ok"; to.Wants("ok") && to.Allows(parts[0]) {
 				c.notification = n.describeFailure(model.Failure{Project: parts[0], Job: parts[1], Kind: model.FailureKind(parts[2])}, "failed", "ok")
 			}
 			changes = append(changes, c)

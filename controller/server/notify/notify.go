@@ -145,12 +145,26 @@ func (n *Notifier) Run(ctx context.Context) error {
 // Targets returns the names of all targets.
 func (n *Notifier) Targets() []string { return slices.Sorted(maps.Keys(n.Settings.Current().Notify)) }
 
+// targets returns the targets that a job names and that its project may use, by name.
+func (n *Notifier) targets(project, job string) map[string]settings.Notify {
+	all, out := n.Settings.Current().Notify, map[string]settings.Notify{}
+	for _, name := range n.Wants(project, job) {
+		if to, ok := all[name]; ok && to.Allows(project) {
+			out[name] = to
+		}
+	}
+	return out
+}
+
+// testOutcome is the outcome of a test notification, which belongs to no project.
+const testOutcome = "test"
+
 // Test sends a test notification.
 func (n *Notifier) Test(ctx context.Context, target, who string) error {
 	if _, ok := n.Settings.Current().Notify[target]; !ok {
 		return model.UserError("No such notification target in server.yml.")
 	}
-	test := &Notification{Title: "Volant test notification", Text: cmp.Or(who, "A user") + " sent this test notification to " + target + ".", Outcome: "test", URL: n.Address + "/notices"}
+	test := &Notification{Title: "Volant test notification", Text: cmp.Or(who, "A user") + " sent this test notification to " + target + ".", Outcome: testOutcome, URL: n.Address + "/notices"}
 	if err := n.DB.Update(ctx, func(tx *store.Tx) error {
 		return errors.Join(n.add(ctx, tx, target, test), auth.Audit(ctx, tx, "notice tested", target, ""))
 	}); err != nil {

@@ -209,7 +209,7 @@ func TestNext(t *testing.T) {
 		{[]string{"failed"}, "ok", "no hosts", true, "failed"},
 		{[]string{"changed"}, "ok", "changed", true, "changed"},
 	} {
-		if tell, knows := next(c.on, c.last, c.outcome); tell != c.tell || knows != c.knows {
+		if tell, knows := next(settings.Notify{On: c.on}, c.last, c.outcome); tell != c.tell || knows != c.knows {
 			t.Errorf("on %q, after %q, %q: %v, %q", c.on, c.last, c.outcome, tell, knows)
 		}
 	}

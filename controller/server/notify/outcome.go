@@ -120,21 +120,16 @@ func (n *Notifier) inventoryError(ctx context.Context, o store.RequestResult) st
 	return ""
 }
 
-// wants reports whether a target with the setting on is notified of an outcome.
-func wants(on []string, outcome string) bool {
-	return slices.Contains(on, outcome) || len(on) == 0 && slices.Contains(settings.DefaultOutcomes, outcome)
-}
-
 // next decides whether a target is notified of an outcome, and which outcome it knows afterward.
 // last is the one that it knows so far, or "".
-func next(on []string, last, outcome string) (notify bool, knows string) {
-	if general, ok := map[string]string{"changed": "ok", "no hosts": "failed"}[outcome]; ok && !wants(on, outcome) {
+func next(to settings.Notify, last, outcome string) (notify bool, knows string) {
+	if general, ok := map[string]string{"changed": "ok", "no hosts": "failed"}[outcome]; ok && !to.Wants(outcome) {
 		outcome = general
 	}
 	switch last = cmp.Or(last, "ok"); {
 	case outcome == "" || outcome == last:
 		return false, last
-	case wants(on, outcome):
+	case to.Wants(outcome):
 		return true, outcome
 	case outcome == "ok": // so that it is notified of the next failure
 		return false, outcome
@@ -183,9 +178,8 @@ func (n *Notifier) evaluateRequest(ctx context.Context, o store.RequestResult) e
 	}
 	var changes []change
 	described := map[string]Notification{}
-	for _, target := range n.Wants(o.Project, o.Job) {
-		to, ok := n.Settings.Current().Notify[target]
-		if !ok || outcome == "" || slices.Contains(outer, target) {
+	for target, to := range n.targets(o.Project, o.Job) {
+		if outcome == "" || slices.Contains(outer, target) {
 			continue
 		}
 		c := change{Notified: store.Notified{Subject: subjectOf(o), Check: o.Options.Check, Target: target}}
@@ -194,7 +188,7 @@ func (n *Notifier) evaluateRequest(ctx context.Context, o store.RequestResult) e
 			return err
 		}
 		var notify bool
-		if notify, c.Outcome = next(to.On, last, outcome); notify {
+		if notify, c.Outcome = next(to, last, outcome); notify {
 			notification, ok := described[c.Outcome]
 			if !ok {
 				notification = *n.describe(ctx, o, c.Outcome)

@@ -50,13 +50,12 @@ func (n *Notifier) PipelineChanged(ctx context.Context, tx *store.Tx, before, p 
 		event.title = "has left out held hosts"
 	}
 	out := n.describePipeline(q, p, event.title)
-	for _, target := range n.Wants(q.Project, q.Job) {
-		to, ok := n.Settings.Current().Notify[target]
-		if !ok || p.State == model.PipelineSucceeded && slices.Contains(outer, target) {
+	for target, to := range n.targets(q.Project, q.Job) {
+		if p.State == model.PipelineSucceeded && slices.Contains(outer, target) {
 			continue
 		}
 		repeated, err := trackPipeline(ctx, tx, q, p, target)
-		if err == nil && !repeated && (wants(to.On, settings.OnPipeline) || slices.ContainsFunc(event.on, func(on string) bool { return wants(to.On, on) })) {
+		if err == nil && !repeated && (to.Wants(settings.OnPipeline) || to.Wants(event.on...)) {
 			err = n.add(ctx, tx, target, out)
 		}
 		if err != nil {

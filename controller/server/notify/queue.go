@@ -5,6 +5,7 @@ import (
 	"context"
 	"encoding/json"
 	"errors"
+	"strings"
 	"sync"
 	"time"
 
@@ -103,7 +104,10 @@ func (n *Notifier) attempt(ctx context.Context, w *pending) error {
 	within, cancel := context.WithTimeout(ctx, attemptTimeout)
 	defer cancel()
 	var err error
+	project, _, _ := strings.Cut(cmp.Or(w.content.Job, w.content.Project), "/") // earlier releases stored only the job
 	switch to := n.Settings.Current().Notify[w.Target]; {
+	case w.content.Outcome != testOutcome && !to.Allows(project): // since a reload
+		return n.update(ctx, w, model.DeliveryFailed, w.Created, &store.NotificationAttempt{At: n.Now(), Error: "The project may not use this target."})
 	case w.Channel == "mail" && len(to.Mail) > 0:
 		err = n.mail(within, w, to.Mail, handed)
 	case w.Channel == "webhook" && to.Webhook != nil:

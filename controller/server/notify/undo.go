@@ -62,8 +62,8 @@ func (n *Notifier) undoEvents(ctx context.Context, o store.RequestResult) (event
 // addEvents stores the notifications for the targets of their jobs that want them.
 func (n *Notifier) addEvents(ctx context.Context, tx *store.Tx, events []event) error {
 	for _, e := range events {
-		for _, target := range n.Wants(e.Project, strings.TrimPrefix(e.Job, e.Project+"/")) {
-			if to, ok := n.Settings.Current().Notify[target]; ok && (wants(to.On, e.Outcome) || e.failed && wants(to.On, "failed")) {
+		for target, to := range n.targets(e.Project, strings.TrimPrefix(e.Job, e.Project+"/")) {
+			if to.Wants(e.Outcome) || e.failed && to.Wants("failed") {
 				if err := n.add(ctx, tx, target, e.Notification); err != nil {
 					return err
 				}

@@ -22,9 +22,8 @@ func (n *Notifier) watchedDrift(ctx context.Context, o store.RequestResult) (cha
 		}
 		outcome = "ok"
 	}
-	for _, target := range n.Wants(o.Project, o.Job) {
-		to, ok := n.Settings.Current().Notify[target]
-		if !ok || !wants(to.On, "drifted") {
+	for target, to := range n.targets(o.Project, o.Job) {
+		if !to.Wants("drifted") {
 			continue
 		}
 		last, lastErr := n.DB.NotifiedOutcome(ctx, job, true, target)
@@ -36,7 +35,7 @@ func (n *Notifier) watchedDrift(ctx context.Context, o store.RequestResult) (cha
 			continue
 		}
 		c := change{Notified: store.Notified{Subject: job + " drift", Check: true, Target: target, Outcome: outcome}}
-		if outcome == "drifted" || last == "drifted" && wants(to.On, "ok") {
+		if outcome == "drifted" || last == "drifted" && to.Wants("ok") {
 			c.notification = n.describe(ctx, o, outcome)
 			c.notification.Before = last
 		}

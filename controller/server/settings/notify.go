@@ -20,11 +20,24 @@ type SMTP struct {
 	TLS          string `yaml:"tls"` // starttls, tls or none; "": starttls
 }
 
-// Notify is a place where notices go.
+// Notify is a notification target.
 type Notify struct {
-	Mail    []string `yaml:"mail"` // addresses
-	Webhook *Webhook `yaml:"webhook"`
-	On      []string `yaml:"on"` // outcomes; none: DefaultOutcomes
+	Mail     []string `yaml:"mail"` // addresses
+	Webhook  *Webhook `yaml:"webhook"`
+	On       []string `yaml:"on"`       // outcomes; none: DefaultOutcomes
+	Projects []string `yaml:"projects"` // that may use it; nil: all
+}
+
+// Allows reports whether a project may use the target.
+func (n Notify) Allows(project string) bool {
+	return n.Projects == nil || slices.Contains(n.Projects, project)
+}
+
+// Wants reports whether the target is notified of any of the outcomes.
+func (n Notify) Wants(outcomes ...string) bool {
+	return slices.ContainsFunc(outcomes, func(outcome string) bool {
+		return slices.Contains(n.On, outcome) || len(n.On) == 0 && slices.Contains(DefaultOutcomes, outcome)
+	})
 }
 
 // Webhook is an address that is told by HTTP.
@@ -74,6 +87,12 @@ func (s *Settings) checkNotify() error {
 		}
 		if len(n.Mail) == 0 && n.Webhook == nil {
 			return wrong("requires mail, webhook or both")
+		}
+		if n.Projects != nil && len(n.Projects) == 0 {
+			return wrong("has an empty list of projects; omit it to allow all projects")
+		}
+		if err := s.CheckProjects(name, n.Projects); err != nil {
+			return fmt.Errorf("notify: %w", err)
 		}
 		for _, to := range n.Mail {
 			if a, err := mail.ParseAddress(to); err != nil || a.Address != to {

@@ -53,11 +53,11 @@ func (s *Settings) checkSecrets() error {
 	return nil
 }
 
-// CheckProjects refuses projects that there are not, for a secret.
-func (s *Settings) CheckProjects(secret string, projects []string) error {
+// CheckProjects refuses unknown projects in the list of the secret or notification target with the given name.
+func (s *Settings) CheckProjects(name string, projects []string) error {
 	for _, project := range projects {
 		if _, ok := s.Projects[project]; !ok {
-			return fmt.Errorf("%q refers to the unknown project %q", secret, project)
+			return fmt.Errorf("%q refers to the unknown project %q", name, project)
 		}
 	}
 	return nil
