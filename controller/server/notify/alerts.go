@@ -2,7 +2,6 @@ package notify
 
 import (
 	"context"
-	"net/url"
 
 	"volant/controller/record"
 	"volant/controller/server/model"
@@ -12,13 +11,7 @@ import (
 
 // AlertsRefused notifies the targets of a job that alerts for some hosts did not start it.
 func (n *Notifier) AlertsRefused(ctx context.Context, tx *store.Tx, project, job, why string, hosts []string) error {
-	out := &Notification{
-		Title: project + "/" + job + ": alerts were refused", Text: line(why) + "\nHosts: " + some(hosts), Project: project, Job: project + "/" + job,
-		Outcome: settings.OnAlert, URL: n.Address + "/jobs/" + url.PathEscape(project) + "/" + url.PathEscape(job), Number: len(hosts),
-	}
-	for _, host := range hosts[:min(len(hosts), maxHosts)] {
-		out.Hosts = append(out.Hosts, line(host))
-	}
+	out := n.describeJob(project, job, settings.OnAlert, "alerts were refused", why, hosts)
 	return n.addEvents(ctx, tx, []event{{out, true}})
 }
 

@@ -66,7 +66,7 @@ func (n *Notifier) evaluateApproval(ctx context.Context, q *model.Request) (err 
 func (n *Notifier) describeApproval(q *model.Request, r *model.Review, outcome string) *Notification {
 	out := &Notification{
 		Project: q.Project, Job: q.FullName(), Outcome: outcome, Check: q.Options.Check, Who: q.Requester.Name, URL: fmt.Sprintf("%s/requests/%d", n.Address, q.ID),
-		Request: q.ID, Reason: line(q.Reason), Commit: q.Content.Commit, Approver: q.Approver, Expires: r.Expires, Number: len(r.Hosts), Prompts: map[string]string{},
+		Request: q.ID, Reason: line(q.Reason), Commit: q.Content.Commit, Approver: q.Approver, Expires: r.Expires, Prompts: map[string]string{},
 	}
 	out.Title = fmt.Sprintf("%s: request %d %s", out.Job, q.ID, map[string]string{
 		settings.OnApproval: "is awaiting approval", "approved": "was approved by " + line(q.Approver), "rejected": "was rejected", "expired": "has expired",
@@ -74,37 +74,28 @@ func (n *Notifier) describeApproval(q *model.Request, r *model.Review, outcome s
 	if q.Options.Undo != nil {
 		out.Title = strings.Replace(out.Title, ": request ", ": undo request ", 1)
 	}
-	var lines []string
-	add := func(label, text string) {
-		if text = line(text); text != "" {
-			lines = append(lines, label+text)
-		}
-	}
 	if q.Approver == "" {
-		add("", q.Error)
+		out.addLine("", q.Error)
 	}
-	add("Requested by: ", q.Requester.Name)
-	add("Reason: ", q.Reason)
-	add("Selection: ", q.Options.Where())
-	add("Options: ", strings.Join(q.Options.Launch(), ", "))
-	for _, host := range r.Hosts[:min(len(r.Hosts), maxHosts)] {
-		out.Hosts = append(out.Hosts, line(host))
-	}
+	out.addLine("Requested by: ", q.Requester.Name)
+	out.addLine("Reason: ", q.Reason)
+	out.addLine("Selection: ", q.Options.Where())
+	out.addLine("Options: ", strings.Join(q.Options.Launch(), ", "))
+	out.setHosts(r.Hosts)
 	if r.HostsError != "" {
-		add("Hosts: unknown. ", r.HostsError)
+		out.addLine("Hosts: unknown. ", r.HostsError)
 	} else if outcome == settings.OnApproval {
-		add("Hosts: ", cmp.Or(some(r.Hosts), "none"))
+		out.addLine("Hosts: ", cmp.Or(some(r.Hosts), "none"))
 	}
-	add("", r.Plan)
-	add("Commit: ", fmt.Sprintf("%.12s %s", q.Content.Commit, r.Subject))
-	add("Author: ", r.Author)
+	out.addLine("", r.Plan)
+	out.addLine("Commit: ", fmt.Sprintf("%.12s %s", q.Content.Commit, r.Subject))
+	out.addLine("Author: ", r.Author)
 	for _, name := range slices.Sorted(maps.Keys(r.Prompts)) {
 		out.Prompts[name] = line(strings.ReplaceAll(r.Prompts[name], "\n", " "))
-		add("Prompt "+line(name)+": ", out.Prompts[name])
+		out.addLine("Prompt "+line(name)+": ", out.Prompts[name])
 	}
 	if !r.Expires.IsZero() {
-		add("Expires: ", r.Expires.UTC().Format("2006-01-02 15:04 MST"))
+		out.addLine("Expires: ", r.Expires.UTC().Format("2006-01-02 15:04 MST"))
 	}
-	out.Text = strings.Join(lines, "\n")
 	return out
 }

@@ -90,6 +90,17 @@ func (n *Notifier) describe(ctx context.Context, o store.RequestResult, outcome 
 	return out
 }
 
+// describeJob returns a notification that links to the page of a job.
+func (n *Notifier) describeJob(project, job, outcome, title, why string, hosts []string) *Notification {
+	out := &Notification{
+		Title: project + "/" + job + ": " + title, Text: line(why), Project: project, Job: project + "/" + job, Outcome: outcome,
+		URL: n.Address + "/jobs/" + url.PathEscape(project) + "/" + url.PathEscape(job),
+	}
+	out.setHosts(hosts)
+	out.addLine("Hosts: ", some(hosts))
+	return out
+}
+
 // line returns the first line of an untrusted text, without control characters.
 func line(s string) string {
 	s, _, _ = strings.Cut(strings.TrimSpace(s), "\n")

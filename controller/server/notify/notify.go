@@ -14,6 +14,7 @@ import (
 	"log/slog"
 	"maps"
 	"slices"
+	"strings"
 	"time"
 
 	"volant/controller/server/auth"
@@ -68,6 +69,9 @@ type Notification struct {
 	Hosts   []string          `json:"hosts,omitempty"` // some of the affected ones
 	Number  int               `json:"number_of_hosts"` // of affected hosts
 	Target  string            `json:"-"`
+	// These describe a repair, along with Request and Commit.
+	Result string   `json:"result,omitempty"` // repaired, unchanged or failed
+	Tasks  []string `json:"tasks,omitempty"`  // some of those that changed hosts
 	// These describe a request that needs approval.
 	Request  int64             `json:"request,omitempty"`
 	Reason   string            `json:"reason,omitempty"` // of the requester
@@ -79,6 +83,21 @@ type Notification struct {
 	Pipeline model.PipelineKind `json:"pipeline,omitempty"`
 	// Done are the mail recipients that a retry leaves out: they have it, or were rejected permanently.
 	Done []string `json:"recipients_done,omitempty"`
+}
+
+// setHosts sets Hosts and Number.
+func (n *Notification) setHosts(hosts []string) {
+	n.Hosts, n.Number = nil, len(hosts)
+	for _, host := range hosts[:min(len(hosts), maxHosts)] {
+		n.Hosts = append(n.Hosts, line(host))
+	}
+}
+
+// addLine appends a line to Text, unless the untrusted text after the label is empty.
+func (n *Notification) addLine(label, text string) {
+	if text = line(text); text != "" {
+		n.Text = strings.TrimPrefix(n.Text+"\n"+label+text, "\n")
+	}
 }
 
 // New returns a Notifier, unless a template of the settings is invalid.

@@ -211,7 +211,7 @@ func (n *Notifier) evaluateRequest(ctx context.Context, o store.RequestResult) e
 	if err != nil {
 		return err
 	}
-	events = append(events, n.alertEvents(ctx, o)...)
+	events = slices.Concat(events, n.alertEvents(ctx, o), n.repairEvents(ctx, o))
 	var failures []model.Failure
 	err = n.DB.Update(ctx, func(tx *store.Tx) error {
 		first, err := tx.SetEvaluated(ctx, o.ID)

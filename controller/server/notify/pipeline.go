@@ -89,30 +89,20 @@ func (n *Notifier) describePipeline(q *model.Request, p *model.Pipeline, title s
 		Project: q.Project, Job: q.FullName(), Outcome: string(p.State), Pipeline: p.Kind, Who: q.Requester.Name, Ended: p.Finished,
 		Request: q.ID, Reason: line(q.Reason), Commit: q.Content.Commit, Approver: q.Approver,
 	}
-	var lines []string
-	add := func(label, text string) {
-		if text = line(text); text != "" {
-			lines = append(lines, label+text)
-		}
-	}
-	if text, _, _ := strings.Cut(strings.TrimSpace(p.Message), "\n"); text != "" { // line would cut off a task's error, or what an undo has left
-		lines = append(lines, record.Cell(fmt.Sprintf("%.1500s", text)))
-	}
+	text, _, _ := strings.Cut(strings.TrimSpace(p.Message), "\n")
+	out.Text = record.Cell(fmt.Sprintf("%.1500s", text)) // line would cut off a task's error, or what an undo has left
 	if number := pipeline.StageNumber(p); number > 0 && p.State != model.PipelineSucceeded {
 		s := &p.Stages[number-1]
-		add("Stage: ", s.Name)
-		add("Hosts: ", some(s.Hosts))
-		out.Run, out.Number = s.LastRun(), len(s.Hosts)
-		for _, host := range s.Hosts[:min(len(s.Hosts), maxHosts)] {
-			out.Hosts = append(out.Hosts, line(host))
-		}
+		out.addLine("Stage: ", s.Name)
+		out.addLine("Hosts: ", some(s.Hosts))
+		out.Run = s.LastRun()
+		out.setHosts(s.Hosts)
 		if n := len(s.Attempts); n > 0 {
-			add("Failed or unreachable: ", some(s.Attempts[n-1].Failed))
+			out.addLine("Failed or unreachable: ", some(s.Attempts[n-1].Failed))
 		}
 	}
-	add("Requested by: ", q.Requester.Name)
-	add("Reason: ", q.Reason)
-	out.Text = strings.Join(lines, "\n")
+	out.addLine("Requested by: ", q.Requester.Name)
+	out.addLine("Reason: ", q.Reason)
 	return out
 }
 

@@ -38,11 +38,9 @@ func (n *Notifier) undoEvents(ctx context.Context, o store.RequestResult) (event
 		}
 		out := &Notification{
 			Title: fmt.Sprintf(title, v.Owner), Text: "Hosts: " + some(v.Hosts), Project: project, Job: string(v.Owner), Outcome: settings.OnUndo,
-			Run: v.Target, URL: n.Address + "/runs/" + url.PathEscape(v.Target), Number: len(v.Hosts),
+			Run: v.Target, URL: n.Address + "/runs/" + url.PathEscape(v.Target),
 		}
-		for _, host := range v.Hosts[:min(len(v.Hosts), maxHosts)] {
-			out.Hosts = append(out.Hosts, line(host))
-		}
+		out.setHosts(v.Hosts)
 		events = append(events, event{out, true})
 	}
 	if o.Options.Undo == nil || o.Options.Check || o.Options.Parent != nil { // a pipeline reports its undo

@@ -48,23 +48,18 @@ type Webhook struct {
 	Headers  map[string]string `yaml:"headers"`  // with the names of secrets that have their values
 }
 
-// OnApproval selects the notifications about requests that need approval.
-const OnApproval = "approval"
-
-// OnUndo selects the notifications about undos, and about hosts that revert a run after a lockout.
-const OnUndo = "undo"
-
-// OnPipeline selects the notifications about every state of rollouts, steps and slices.
-const OnPipeline = "pipeline"
-
-// OnAlert selects the notifications about refused alerts, and about failed runs that alerts requested.
-const OnAlert = "alert"
-
-// OnRemediation selects the notifications about stops of automatic remediation.
-const OnRemediation = "remediation"
+// The values of the key on that select events other than the outcome of a job.
+const (
+	OnApproval    = "approval"    // requests that need approval
+	OnUndo        = "undo"        // undos, and hosts that revert a run after a lockout
+	OnPipeline    = "pipeline"    // every state of rollouts, steps and slices
+	OnAlert       = "alert"       // refused alerts, and failed runs that alerts requested
+	OnRemediation = "remediation" // stops of automatic remediation
+	OnRepair      = "repair"      // each run of automatic remediation
+)
 
 // Outcomes are those of jobs that there can be notices of.
-var Outcomes = []string{"ok", "changed", "drifted", "unreachable", "failed", "interrupted", "no hosts", "unknown", OnApproval, OnUndo, OnPipeline, OnRemediation, OnAlert}
+var Outcomes = []string{"ok", "changed", "drifted", "unreachable", "failed", "interrupted", "no hosts", "unknown", OnApproval, OnUndo, OnPipeline, OnRemediation, OnAlert, OnRepair}
 
 // outcomeAliases are other names that the key on accepts.
 var outcomeAliases = map[string]string{"recovered": "ok", "no_hosts": "no hosts"}
