@@ -70,23 +70,21 @@ oidc: {issuer: "https://sso.example.com", client_id: volant, client_secret_file:
 
 func TestRefused(t *testing.T) {
 	for text, want := range map[string]string{
-		"url: x\nlistn: y":                            `server.yml:2:1`,
-		"listn: y":                                    `Unknown setting listn, did you mean "listen"?`,
-		"keep: {result: 1d}":                          `Unknown setting keep.result, did you mean "results"?`,
-		"frobnicate: 1":                               `Unknown setting frobnicate.`,
-		"keep:\n  size: 10 apples":                    `server.yml:2:9`,
-		"keep: {results: -1d}":                        `"-1d" is not a duration`,
-		"keep: {results: 999999999d}":                 `is not a duration`,
-		"keep: {size: [1]}":                           `keep.size must be a single value`,
-		"keep: 90d":                                   `keep must be a mapping (key: value)`,
-		"notify: {a: {mail: [a@b.c], projects: []}}":  `"a" has an empty list of projects`,
-		"notify: {a: {mail: [a@b.c], projects: [x]}}": `notify: "a" refers to the unknown project "x"`,
-		"listen: [a]":                                 `listen must be a string`,
-		"plain_http: maybe":                           `plain_http must be true or false`,
-		"proxies: [proxy1]":                           `"proxy1" is not an address or a network`,
-		"url: a\nurl: b":                              `twice`,
-		"oidc: {issuer: sso}":                         `oidc.issuer: "sso" is not a URL`,
-		"oidc: {issuer: 'https://a', client_id: b}":   `oidc.groups is missing`,
+		"url: x\nlistn: y":                          `server.yml:2:1`,
+		"listn: y":                                  `Unknown setting listn, did you mean "listen"?`,
+		"keep: {result: 1d}":                        `Unknown setting keep.result, did you mean "results"?`,
+		"frobnicate: 1":                             `Unknown setting frobnicate.`,
+		"keep:\n  size: 10 apples":                  `server.yml:2:9`,
+		"keep: {results: -1d}":                      `"-1d" is not a duration`,
+		"keep: {results: 999999999d}":               `is not a duration`,
+		"keep: {size: [1]}":                         `keep.size must be a single value`,
+		"keep: 90d":                                 `keep must be a mapping (key: value)`,
+		"listen: [a]":                               `listen must be a string`,
+		"plain_http: maybe":                         `plain_http must be true or false`,
+		"proxies: [proxy1]":                         `"proxy1" is not an address or a network`,
+		"url: a\nurl: b":                            `twice`,
+		"oidc: {issuer: sso}":                       `oidc.issuer: "sso" is not a URL`,
+		"oidc: {issuer: 'https://a', client_id: b}": `oidc.groups is missing`,
 		"oidc: {issuer: 'https://a', client_id: b, groups: {c: root}}": `unknown role "root"`,
 		"secrets: {a: {projects: []}}":                                 `"a" requires exactly one of file, command and variable`,
 		"secrets: {a: {file: b, variable: C}}":                         `"a" requires exactly one of file, command and variable`,
@@ -149,6 +147,15 @@ func TestNotify(t *testing.T) {
 		_, err := Read(write(t, text))
 		if (err == nil) != (want == "") || err != nil && !strings.Contains(err.Error(), want) {
 			t.Errorf("%s: %v, want %q", text, err, want)
+		}
+	}
+}
+
+func TestProjectsOfATargetAreChecked(t *testing.T) {
+	for projects, want := range map[string]string{"[]": `"a" has an empty list of projects`, "[x]": `notify: "a" refers to the unknown project "x"`} {
+		_, err := Read(write(t, "notify: {a: {webhook: {secret: url}, projects: "+projects+"}}"))
+		if err == nil || !strings.Contains(err.Error(), want) {
+			t.Errorf("%s: expected %q, got %v", projects, want, err)
 		}
 	}
 }
