@@ -36,7 +36,7 @@ type Services struct {
 // NewServices returns the services, which start nothing until Run is called.
 func NewServices(env *core.Env) (s *Services, err error) {
 	env.Work.Log, env.Work.Stopped = env.Log, make(chan struct{})
-	s = &Services{Env: env, Executor: &executor.Executor{Env: env}}
+	s = &Services{Env: env, Executor: &executor.Executor{Env: env, System: executor.Linux{Env: env}}}
 	s.Requests = &requests.Service{Env: env, Executor: s.Executor, Sealer: env.Cluster.Sealer}
 	s.Holds = holds.New(s.Requests)
 	s.Remote = remote.New(s.Requests)

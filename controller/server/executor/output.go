@@ -33,6 +33,7 @@ func (l *LimitedBuffer) Write(b []byte) (int, error) {
 	return len(b), nil
 }
 
+// SingleValues returns the value of each host that has exactly one.
 func SingleValues(listed map[string][]string) map[string]string {
 	addresses := map[string]string{}
 	for host, values := range listed {
@@ -43,7 +44,7 @@ func SingleValues(listed map[string][]string) map[string]string {
 	return addresses
 }
 
-// ListDomains is domainsOf for the inventory of a run.
+// ListDomains is DomainsOf for the inventory of a run.
 func (e *Executor) ListDomains(ctx context.Context, spec model.RunSpec, p *projects.Project, by string) (map[string][]string, error) {
 	d := runspec.Launched(spec)
 	return e.DomainsOf(ctx, p.WithBranches(spec.Content.Branches), d, filepath.Dir(d.Playbooks[0]), by)
@@ -76,10 +77,11 @@ func (e *Executor) ListOutput(ctx context.Context, p *projects.Project, d model.
 	cmd.Stdout, cmd.SysProcAttr = out, cmp.Or(cmd.SysProcAttr, &syscall.SysProcAttr{})
 	cmd.SysProcAttr.Setsid = true
 	cmd.Cancel = func() error { return files.User.Signal(-cmd.Process.Pid, syscall.SIGKILL) } // with its inventory scripts
-	if err := files.Start(cmd); err != nil {
+	wait, err := e.Start(cmd, files)
+	if err != nil {
 		return "", err
 	}
-	switch err := cmd.Wait(); {
+	switch err := wait(); {
 	case ctx.Err() != nil:
 		return "", model.Errorf("Listing the inventory took longer than %s.", ListingTimeout)
 	case err != nil: // its messages may hold secrets, which only the record of a run masks

@@ -5,17 +5,9 @@
 package executor
 
 import (
-	"bytes"
 	"errors"
-	"fmt"
-	"io/fs"
 	"os"
-	"path/filepath"
-	"strconv"
-	"syscall"
 	"time"
-
-	"golang.org/x/sys/unix"
 
 	"volant/controller/server/core"
 	"volant/controller/server/model"
@@ -24,6 +16,7 @@ import (
 // Executor is safe for concurrent use.
 type Executor struct {
 	*core.Env
+	System
 	Processes core.Local[Process]
 }
 
@@ -60,90 +53,13 @@ func (e *Executor) AdoptOnce(q *model.Request) {
 		if !l.Adopted && l.Exited.IsZero() {
 			l.Adopted = true
 			run := &model.Request{ID: q.ID, Run: q.Run}
-			e.Work.Go(func() { e.adopt(run) }) // ends with the process, or with Run
+			e.Work.Go(func() { // ends with the process, or with Run
+				if e.Await(run) {
+					e.MarkExited(run, nil)
+				}
+			})
 		}
 	})
-}
-
-// adopt waits for the exit of a process that is not a child. If that fails, the record shows the end.
-func (e *Executor) adopt(q *model.Request) {
-	pid, err := e.processOf(q)
-	if err != nil {
-		return
-	}
-	fd, err := unix.PidfdOpen(pid, 0)
-	if err != nil {
-		return
-	}
-	defer unix.Close(fd) //nolint:errcheck // nothing was written
-	for {
-		n, err := unix.Poll([]unix.PollFd{{Fd: int32(fd), Events: unix.POLLIN}}, int(time.Second/time.Millisecond)) //nolint:gosec // file descriptors are small
-		if err != nil && !errors.Is(err, unix.EINTR) {
-			return
-		}
-		if n > 0 {
-			e.MarkExited(q, nil)
-			return
-		}
-		select {
-		case <-e.Work.Stopped:
-			return
-		default:
-		}
-	}
-}
-
-// interrupt does what Ctrl-C does on a terminal. child is nil for an adopted run.
-func (e *Executor) interrupt(q *model.Request, child *os.Process) error {
-	switch {
-	case child != nil:
-		err := child.Signal(os.Interrupt)
-		if errors.Is(err, os.ErrPermission) { // it belongs to the project's user
-			return e.Projects.Signal(q.Project, child.Pid, syscall.SIGINT)
-		}
-		return err
-	case q.Run == "":
-		return model.Errorf("The process of this run is unknown.")
-	}
-	pid, err := e.processOf(q)
-	if err != nil {
-		return err
-	}
-	return e.Projects.Signal(q.Project, pid, syscall.SIGINT)
-}
-
-// processOf returns the process of a run that an earlier server started.
-func (e *Executor) processOf(q *model.Request) (int, error) {
-	kind := "FLOCK"
-	if e.History.Records().Started(q.Run) != nil { // an earlier server took that lock for the run
-		kind = "POSIX"
-	}
-	return writerOf(e.History.Records().Path(q.Run), kind)
-}
-
-// HasProcess tells whether a process works for a request, or might.
-func (e *Executor) HasProcess(request int64) bool {
-	all, err := filepath.Glob("/proc/[0-9]*")
-	if err != nil || len(all) == 0 {
-		return true
-	}
-	for _, dir := range all {
-		if filepath.Base(dir) == strconv.Itoa(os.Getpid()) {
-			continue
-		}
-		text, err := os.ReadFile(filepath.Join(dir, "environ"))
-		if errors.Is(err, fs.ErrPermission) { // of another user: its command line says whether it is a run
-			line, _ := os.ReadFile(filepath.Join(dir, "cmdline")) // else it has ended
-			if bytes.Contains(line, []byte(e.Program)) {
-				return true
-			}
-		}
-		text = append([]byte{0}, text...)
-		if bytes.Contains(text, fmt.Appendf(nil, "\x00VOLANT_REQUEST=%d\x00", request)) && bytes.Contains(text, []byte("\x00VOLANT_STATE_DIR="+e.Dir+"\x00")) {
-			return true
-		}
-	}
-	return false
 }
 
 // HasRecord tells whether a run has left a record that the index may not have yet.
@@ -167,6 +83,7 @@ func (e *Executor) HasRecord(q *model.Request) bool {
 	return false
 }
 
+// ErrDoubleClick reports an interrupt that InterruptOnce has ignored.
 var ErrDoubleClick = errors.New("the run has just been interrupted")
 
 // InterruptOnce ignores a double click: a second interrupt would leave hosts in the middle of a task.
@@ -174,7 +91,7 @@ func (e *Executor) InterruptOnce(q *model.Request) (err error) {
 	e.Processes.Update(q, func(l *Process) {
 		if e.Now().Sub(l.Interrupted).Abs() < core.DoubleClickWithin {
 			err = ErrDoubleClick
-		} else if err = e.interrupt(q, l.Child); err == nil {
+		} else if err = e.Interrupt(q, l.Child); err == nil {
 			l.Interrupted = e.Now()
 		}
 	})

@@ -30,7 +30,8 @@ func (e *Executor) Spawn(q *model.Request, cmd *exec.Cmd, files *osuser.Files, f
 	if err != nil {
 		return errors.Join(err, files.Close())
 	}
-	if err := files.Start(cmd); err != nil {
+	wait, err := e.Start(cmd, files)
+	if err != nil {
 		if run != "" {
 			err = errors.Join(err, e.History.Records().Discard(run))
 		}
@@ -39,7 +40,7 @@ func (e *Executor) Spawn(q *model.Request, cmd *exec.Cmd, files *osuser.Files, f
 	e.Processes.Update(q, func(l *Process) { l.Child, l.Started = cmd.Process, e.Now() })
 	key := &model.Request{ID: q.ID}
 	go func() { // ends with the process, which the server does not wait for
-		err := cmd.Wait()
+		err := wait()
 		code := cmd.ProcessState.ExitCode()
 		e.Processes.Update(key, func(l *Process) { l.MayHaveFinished = code >= 0 && code != interruptedCode })
 		e.MarkExited(key, err)

@@ -65,13 +65,14 @@ func (rs *Service) ListHosts(ctx context.Context, q *model.Request, complete boo
 	out := &executor.LimitedBuffer{Max: executor.MaxListingSize}
 	cmd.Stdout, cmd.WaitDelay, cmd.SysProcAttr = out, time.Second, &syscall.SysProcAttr{Setsid: true}
 	files.User.Prepare(cmd)
-	if err := files.Start(cmd); err != nil {
+	wait, err := rs.Executor.Start(cmd, files)
+	if err != nil {
 		return nil, err
 	}
 	ctx, cancel := context.WithTimeout(ctx, executor.ListingTimeout)
 	defer cancel()
 	stop := context.AfterFunc(ctx, func() { _ = files.User.Signal(-cmd.Process.Pid, syscall.SIGKILL) }) // it may just have ended
-	switch err := cmd.Wait(); {
+	switch err := wait(); {
 	case !stop():
 		return nil, model.Errorf("Listing them took longer than %s.", executor.ListingTimeout)
 	case err != nil: // its messages may hold secrets, which only the record of a run masks

@@ -72,8 +72,9 @@ func (ro *Service) releaseOn(ctx context.Context, s model.RunSpec, id string, ho
 		return err
 	}
 	cmd.Args = slices.Concat(cmd.Args, vars, []string{"--limit=@" + files.Add(strings.Join(hosts, "\n")+"\n")})
-	if err := files.Start(cmd); err != nil {
+	wait, err := ro.Executor.Start(cmd, files)
+	if err != nil {
 		return err
 	}
-	return cmd.Wait() // its messages may hold secrets, which only the record of a run masks
+	return wait() // its messages may hold secrets, which only the record of a run masks
 }
