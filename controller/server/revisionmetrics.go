@@ -31,7 +31,7 @@ func (s *Server) revisionMetrics(ctx context.Context) (visible []metrics.Revisio
 			if err != nil {
 				return nil, err
 			}
-			for _, r := range history {
+			for _, r := range history.Revisions {
 				if len(r.Hosts) > 0 {
 					all = append(all, metrics.Revision{Project: project, Job: j.Name, ID: r.ID, Commit: r.Content.Commit, Status: string(r.Status), Hosts: len(r.Hosts)})
 				}

@@ -21,12 +21,14 @@ func TestEditIsFoundAndRepaired(t *testing.T) {
 	t.Parallel()
 	l := harness.NewLab(t, "process", "1")
 	conf := l.File("hosts/app.conf", "")
+	log := l.File("hosts/log", "")
 	const job = "jobs:\n  site: {playbook: site.yml, inventory: hosts, watch: true, %s}\n"
 	s := &site{t: t, git: gittest.New(t)}
 	s.commit(map[string]string{
 		"volant.yml": fmt.Sprintf(job, ""),
 		"hosts":      read(t, l.Inventory()),
-		"site.yml":   "- hosts: all\n  gather_facts: false\n  tasks:\n    - {name: Configure, template: {src: app.j2, dest: '" + conf + "'}}\n",
+		"site.yml":   "- hosts: all\n  gather_facts: false\n  tasks:\n    - {name: Configure, template: {src: app.j2, dest: '" + conf + "'}}\n" +
+			"    - {shell: 'echo migrated >>" + log + "', tags: migrate}\n    - shell: 'echo {{ volant_run_trigger }} >>" + log + "'\n",
 	})
 	s.serve(l, "")
 	s.shows(strings.Replace(s.rollOut("managed\n"), "pipelines", "requests", 1), `"status":"finished"`)
@@ -39,12 +41,30 @@ func TestEditIsFoundAndRepaired(t *testing.T) {
 		t.Fatalf("expected the edit to stay without remediate, got %q", got)
 	}
 
-	s.commit(map[string]string{"volant.yml": fmt.Sprintf(job, "remediate: {grace: 0s}")})
+	s.commit(map[string]string{"volant.yml": fmt.Sprintf(job, "remediate: {grace: 0s, skip_tags: [migrate]}")})
 	s.shows("/api/v2/requests?status=finished", "Check after request")
 	s.shows("/api/v2/hosts/h1", `"status":"in_sync"`)
 	if got := read(t, conf); got != "managed\n" {
 		t.Errorf("expected the file to be repaired, got %q", got)
 	}
+	if got := read(t, log); got != "migrated\nuser\nremediation\n" {
+		t.Errorf("expected the repair to skip the migration and to name its trigger, got %q", got)
+	}
+
+	// A pending commit changes the same file.
+	s.commit(map[string]string{"volant.yml": fmt.Sprintf(job, ""), "app.j2": "pending\n"})
+	s.shows("/api/v2/projects", s.git.Git("rev-parse", "HEAD"))
+	if err := s.user.Call(s.url+"/api/v2/jobs/infra/site/launch", `{"check": true}`, nil); err != nil {
+		t.Fatal(err)
+	}
+	s.shows("/api/v2/requests?status=finished", "Pending changes may hide drift")
+	s.shows("/api/v2/hosts/h1", `"status":"pending`)
+	l.File("hosts/app.conf", "hidden\n")
+	s.shows("/api/v2/hosts/h1", `"status":"drifted"`)
+	s.shows("/", "-hidden")
+	s.commit(map[string]string{"volant.yml": fmt.Sprintf(job, "remediate: {grace: 0s}")})
+	testwait.Until(t, "the applied revision is restored", func() bool { return read(t, conf) == "managed\n" })
+	s.shows("/api/v2/hosts/h1", `"status":"pending`)
 }
 
 // TestRemediation repairs drift while a commit is pending, until the drift has returned too often.

@@ -11,6 +11,7 @@ import (
 	"volant/controller/server/model"
 	"volant/e2e/browser"
 	"volant/e2e/harness"
+	"volant/internal/testwait"
 )
 
 // newHaltingSite returns a site whose job halts on a failure, and has remediation. Its hosts serve a file.
@@ -104,6 +105,7 @@ func TestRemediationDoesNotRestoreARejectedRevision(t *testing.T) {
 	l.MustExec(canary, "printf v1 >/etc/app.conf && systemctl restart app")
 	s.act(path + "/cancel")
 	check()
+	s.shows("/api/v2/requests?status=finished", "Pending changes may hide drift")
 
 	s.shows("/api/v2/hosts/"+canary, `"status":"failed"`)
 	pages, rollout := browser.Visit(t, s.url, "ana"), fmt.Sprint("/pipelines/", p.ID)
@@ -118,7 +120,13 @@ func TestRemediationDoesNotRestoreARejectedRevision(t *testing.T) {
 
 	s.act("/api/v2/holds/1/release")
 	check()
-	s.shows("/api/v2/remediations", "The revision here was rejected")
+	s.shows("/api/v2/hosts/"+canary, `"status":"failed"`)
+	testwait.Until(t, "the server has acted on both checks", func() bool {
+		return strings.Count(s.user.Get(s.url+"/api/v2/requests?status=finished").Body, "Pending changes may hide drift") >= 2
+	})
+	if list := s.user.Get(s.url + "/api/v2/requests").Body; strings.Contains(list, `"kind":"remediation"`) {
+		t.Errorf("expected no repair, got %s", list)
+	}
 	s.expectServed(p, "v1", "v1")
 
 	p, _ = s.await(s.rollOut("v2"), model.PipelineSucceeded)

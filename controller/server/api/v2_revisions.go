@@ -30,8 +30,8 @@ func (v *v2) revisions() {
 		if _, err := v.job(ctx, in.JobInput); err != nil {
 			return nil, err
 		}
-		list, err := v.History.Revisions(ctx, in.Project, in.Job)
-		list = slices.DeleteFunc(list, func(r *revision.Revision) bool { return in.Host != "" && !slices.Contains(r.Hosts, in.Host) })
+		history, err := v.History.Revisions(ctx, in.Project, in.Job)
+		list := slices.DeleteFunc(history.Revisions, func(r *revision.Revision) bool { return in.Host != "" && !slices.Contains(r.Hosts, in.Host) })
 		return each(list, func(r *revision.Revision) Revision {
 			return Revision{r.ID, r.Status, r.Content, r.Request, r.Requested, r.Hosts, r.Incomplete}
 		}), err

@@ -74,7 +74,7 @@ func (r *rig) record(q *model.Request, hosts, failed []string, lines ...record.L
 	r.t.Helper()
 	*r.now = r.now.Add(time.Second)
 	id, err := sample.Write(string(r.History.Records()), sample.Run{
-		Begun: *r.now, Job: q.FullName(), Request: q.ID, Check: q.Options.Check, Hosts: hosts, Lines: lines,
+		Begun: *r.now, Job: q.FullName(), Request: q.ID, Check: q.Options.Check, Hosts: hosts, Limit: strings.Join(q.Options.Hosts, ","), Lines: lines,
 		Tasks: []sample.Task{{Name: "Write", On: func(host string) sample.Outcome {
 			if slices.Contains(failed, host) {
 				return sample.Outcome{Is: record.Failed, Message: "No."}

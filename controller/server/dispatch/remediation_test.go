@@ -50,7 +50,7 @@ func (e *Services) ends(t *testing.T, q *model.Request, is, vars string) {
 	}
 	id, err := sample.Write(string(e.History.Records()), run)
 	must(t, err, e.History.Add(t.Context(), id))
-	storetest.Exec(t, e.DB, "UPDATE requests SET state = 'over', run = $1 WHERE id = $2", id, q.ID)
+	storetest.Exec(t, e.DB, "UPDATE requests SET state = 'over', run = $1, begun = $2 WHERE id = $3", id, run.Begun.UnixMilli(), q.ID)
 }
 
 // runs requests the job as carla, outside its windows if need be, and ends the run.

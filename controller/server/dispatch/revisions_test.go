@@ -10,7 +10,9 @@ import (
 	"volant/controller/record"
 	"volant/controller/server/model"
 	"volant/controller/server/reconcile"
+	"volant/controller/server/revision"
 	"volant/controller/server/store"
+	"volant/controller/server/store/storetest"
 )
 
 func (r *rig) expectRevisions(when, want string) {
@@ -18,7 +20,7 @@ func (r *rig) expectRevisions(when, want string) {
 	history, err := r.History.Revisions(r.t.Context(), "infra", "site")
 	must(r.t, err)
 	var got []string
-	for _, v := range history {
+	for _, v := range history.Revisions {
 		got = append(got, fmt.Sprint(v.Status, " ", v.Hosts))
 	}
 	if text := strings.Join(got, ", "); text != want {
@@ -89,14 +91,13 @@ func TestPlanWithoutChangesDoesNotReleaseARejectedRevision(t *testing.T) {
 func TestCanceledRolloutIsNotRepeatedWithoutItsGates(t *testing.T) {
 	r, ana, id := rollingOut(t, "rollout: {waves: [1, 100%], "+gated+"}")
 	r.plan(nil)
-	wave := r.running()
 	r.wave("web1")
 	must(t, r.Rollouts.Act(ana, id, model.PipelineCancel, ""))
 	history, err := r.History.Revisions(t.Context(), "infra", "site")
 	must(t, err)
-	why, err := reconcile.Unproven(t.Context(), r.DB.Reader, history, wave)
-	if err != nil || !strings.Contains(why, "has not succeeded") {
-		t.Errorf("expected a repair to be refused, got %q, %v", why, err)
+	d := history.Decide(revision.Facts{Host: "web1", Trigger: revision.Drift})
+	if d.Action != revision.Wait || !strings.Contains(d.Why, "has not succeeded") {
+		t.Errorf("expected a repair to wait, got %+v", d)
 	}
 }
 
@@ -124,4 +125,89 @@ func TestRevisionsFollowRunsOnAllAndOnSomeHosts(t *testing.T) {
 	must(t, err)
 	r.undo(last, "undone")
 	r.expectRevisions("after its undo", "rejected [], candidate [web1 web2], released []")
+}
+
+func TestHostsOfARejectedRevisionStayFailedAfterTheirHold(t *testing.T) {
+	r, id := failedGate(t)
+	carla := as(t, "carla")
+	must(t, r.Rollouts.Act(carla, id, model.PipelineCancel, ""), r.Holds.Release(carla, 1, nil))
+	ask(carla, t, r.Services, checkOnly)
+	r.record(r.running(), []string{"web1", "web2"}, nil)
+	r.expectStatus(t, model.HostFailed)
+	rejected, err := r.Queue.SubmitScheduled(t.Context(), model.ScheduledRun{Project: "infra", Job: "site"}, func(*store.Tx, int64) error { return nil })
+	if err != nil || !strings.Contains(rejected, "Only a user can request it again") {
+		t.Errorf("expected the schedule to be refused, got %q, %v", rejected, err)
+	}
+}
+
+func TestCatchUpIsRefusedIfItsRevisionIsRejectedWhileItWaits(t *testing.T) {
+	r, id := failedGate(t)
+	q, err := r.Requests.NewRequest(model.RunSpec{Project: "infra", Job: "site", Requester: model.Trigger(model.BySchedule), Options: model.Options{Hosts: []string{"web4"}}}, nil)
+	must(t, err, r.DB.Update(t.Context(), func(tx *store.Tx) error { return tx.AddRequest(t.Context(), q) }))
+	must(t, r.Rollouts.Act(as(t, "carla"), id, model.PipelineCancel, ""))
+	r.settle()
+	r.expect(t, q.ID, model.RequestCanceled, "revision was rejected")
+}
+
+func TestRevisionsOutlastTheirRequestsAndRuns(t *testing.T) {
+	r, id := failedGate(t)
+	must(t, r.Rollouts.Act(as(t, "carla"), id, model.PipelineCancel, ""), r.History.StoreRevisions(t.Context(), *r.now))
+	storetest.Exec(t, r.DB, "DELETE FROM runs")
+	r.expectRevisions("without the runs", "rejected [web1 web2]")
+	must(t, r.Requests.Forget(t.Context(), r.now.AddDate(2, 0, 0)))
+	r.expectRevisions("without the requests", "rejected [web1 web2]")
+}
+
+func TestOldRevisionIsKeptBehindManyRequests(t *testing.T) {
+	e, _, now, push := inGit(t, "")
+	r := newRig(t, e, now)
+	e.runs(t, model.Options{}, "cc")
+	push("tags: new")
+	for i := range 60 {
+		e.runs(t, model.Options{Hosts: []string{"web1"}}, "..")
+		if i%20 == 15 {
+			must(t, e.History.StoreRevisions(t.Context(), *now))
+		}
+	}
+	if j, err := e.DB.RevisionJournal(t.Context(), "infra", "site"); j.Final < 2 || len(j.Events) > 3 {
+		t.Errorf("expected the first request to be final, and few events; got %+v, %v", j, err)
+	}
+	r.expectRevisions("after 60 limited runs", "candidate [web1], released [web2]")
+}
+
+func TestComparisonRevealsDriftBehindAPendingChange(t *testing.T) {
+	// P is the same commit with other input, as from a dynamic inventory.
+	for found, want := range map[string]model.HostStatus{"c.": model.HostDrifted, "..": model.HostPending, "P.": model.HostPending} {
+		const keys = "remediate: {grace: 1m, skip_tags: [migrate]}, "
+		e, _, now, push := inGit(t, keys)
+		applied := e.Projects.Commit("infra")
+		e.runs(t, model.Options{}, "cc")
+		push(keys + "tags: new")
+		e.runs(t, checkOnly, "P.")
+		e.expectStatus(t, model.HostPending)
+		for _, restarted := range []*reconcile.Service{e.Reconciler, {Env: e.Env, Requests: e.Requests}} {
+			_, err := restarted.Pass(t.Context())
+			must(t, err)
+		}
+		open, err := e.DB.OpenRequests(t.Context())
+		if len(open) != 1 || !open[0].Options.IsComparison() {
+			t.Fatalf("expected one comparison, got %+v, %v", open, err)
+		}
+		if dir, args := commandOf(t, e, open[0].ID); !strings.HasSuffix(dir, applied) || !strings.Contains(args, "--limit web1 --check") {
+			t.Errorf("expected a check of the applied commit on web1, got %q in %s", args, dir)
+		}
+		e.ends(t, open[0], found, map[bool]string{true: "2", false: "1"}[found == "P."])
+		e.expectStatus(t, want)
+		if want != model.HostDrifted {
+			continue
+		}
+		e.runs(t, checkOnly, "P.")
+		e.expectStatus(t, model.HostDrifted)
+		q, _ := e.remediates(t, now)
+		if dir, args := commandOf(t, e, q.ID); !strings.HasSuffix(dir, applied) || !strings.Contains(args, "--skip-tags migrate") {
+			t.Errorf("expected a repair with the applied commit and without migrations, got %q in %s", args, dir)
+		}
+		e.ends(t, q, "c.", "1")
+		e.expectStatus(t, model.HostPending)
+	}
 }

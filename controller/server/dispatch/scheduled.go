@@ -1,12 +1,10 @@
 package dispatch
 
 import (
-	"cmp"
 	"context"
 
 	"volant/controller/server/model"
 	"volant/controller/server/requests"
-	"volant/controller/server/revision"
 	"volant/controller/server/store"
 )
 
@@ -17,10 +15,8 @@ func (dq *Queue) SubmitScheduled(ctx context.Context, run model.ScheduledRun, re
 	q, err := dq.Requests.NewRequest(model.RunSpec{
 		Project: run.Project, Job: run.Job, Options: model.Options{Check: run.Check, Hosts: run.Hosts, Schedule: run.Schedule}, Requester: model.Trigger(model.BySchedule), Reason: run.Reason,
 	}, nil)
-	if err == nil && run.CatchUp && !q.Options.Check {
-		var history revision.History
-		history, err = dq.History.Revisions(ctx, run.Project, run.Job)
-		err = cmp.Or(err, refuseRejected(history, q.RunSpec))
+	if err == nil {
+		err = dq.Reconciler.RefuseRejected(ctx, q)
 	}
 	if err == nil {
 		err = dq.DB.Update(ctx, func(tx *store.Tx) error {
@@ -74,13 +70,4 @@ func resolveOverlap(ctx context.Context, tx *store.Tx, run model.ScheduledRun, q
 		}
 	}
 	return replaced, err
-}
-
-// refuseRejected fails if the revision of a spec is rejected. Only a person may request such a one.
-func refuseRejected(history revision.History, s model.RunSpec) error {
-	r := history.Of(s)
-	if r != nil && r.Status == revision.Rejected {
-		return model.Errorf("The revision was rejected: request %d failed a gate or was undone.", r.Request)
-	}
-	return nil
 }

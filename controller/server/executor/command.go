@@ -80,8 +80,8 @@ func (e *Executor) Command(ctx context.Context, s model.RunSpec, p *projects.Pro
 	}
 	add("--tags", strings.Join(d.Tags, ","))
 	add("--skip-tags", strings.Join(d.SkipTags, ","))
-	if s.Options.Variant() {
-		text, _ := json.Marshal(runspec.VariantOf(s.Options)) // it has only strings
+	if v := runspec.VariantOf(s.Options); !v.IsZero() {
+		text, _ := json.Marshal(v) // it has only strings
 		env = append(env, record.VariantVariable+"="+string(text))
 	}
 	if s.Options.Verbosity > 0 {

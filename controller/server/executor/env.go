@@ -96,7 +96,7 @@ func (e *Executor) RequestEnviron(q *model.Request) []string {
 		awx["execution_node"] = host
 	}
 	url := e.Address + "/requests/" + id
-	vars := map[string]any{"volant_run_url": url}
+	vars := map[string]any{"volant_run_url": url, "volant_run_trigger": q.Requester.Kind}
 	for name, v := range awx {
 		vars["awx_"+name], vars["tower_"+name] = v, v
 	}
@@ -183,7 +183,7 @@ func (e *Executor) WatchScope(ctx context.Context, project, job string) (string,
 // WatchEnviron returns the variables that make a run register what it manages.
 func (e *Executor) WatchEnviron(ctx context.Context, s model.RunSpec) ([]string, error) {
 	w, o := s.Definition.Watch, s.Options
-	if w == nil || o.Undo != nil || o.Command != nil || o.OtherHosts() {
+	if w == nil || o.Undo != nil || o.Command != nil || o.OtherHosts() || o.IsComparison() {
 		return nil, nil
 	}
 	if o.Variant() { // it clears no finding, so what it repairs has to cause a check

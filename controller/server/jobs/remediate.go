@@ -1,6 +1,7 @@
 package jobs
 
 import (
+	"slices"
 	"time"
 
 	"go.yaml.in/yaml/v4"
@@ -17,6 +18,7 @@ type Remediate struct {
 	HostsAtATime int               `yaml:"hosts_at_a_time" doc:"The number of hosts that one run repairs; default: 1"`
 	MaxHosts     Share             `yaml:"max_hosts" doc:"Stop when more than this number or percentage of hosts have drifted; default: 10%, but from 2 to 20 hosts"`
 	MaxRepeats   int               `yaml:"max_repeats" doc:"Stop on a host when a task drifts again after this many repairs within 24 hours; default: 3"`
+	SkipTags     []string          `yaml:"skip_tags" doc:"Leave out tasks with one of these tags, such as migrations"`
 }
 
 // ReadYAML implements yamlfile.Reader.
@@ -35,6 +37,10 @@ func (r *Remediate) ReadYAML(f *yamlfile.File, n *yaml.Node, name string) {
 	if r.HostsAtATime < 1 || r.MaxRepeats < 1 || r.MaxHosts == (Share{}) || max(r.HostsAtATime, r.MaxHosts.Hosts) > maxCount {
 		f.Wrong(n.Line, n.Column, "%s: hosts_at_a_time, max_hosts and max_repeats must be above 0, and numbers of hosts at most %d.", name, maxCount)
 	}
+	r.SkipTags = SplitTags(r.SkipTags...)
+	if slices.Contains(r.SkipTags, "all") || slices.Contains(r.SkipTags, "") {
+		f.Wrong(n.Line, n.Column, "%s: skip_tags cannot have an empty tag or the tag all.", name)
+	}
 	if r.MaxHosts == unset {
 		r.MaxHosts = Share{}
 	}
@@ -43,4 +49,9 @@ func (r *Remediate) ReadYAML(f *yamlfile.File, n *yaml.Node, name string) {
 // Rules returns the options with their defaults.
 func (r Remediate) Rules() remediation.Rules {
 	return remediation.Rules{Grace: time.Duration(r.Grace), HostsAtATime: r.HostsAtATime, MaxHosts: model.Amount(r.MaxHosts), MaxRepeats: r.MaxRepeats}
+}
+
+// DetectsDrift reports whether the server looks for drift of the job without being asked.
+func (j *Job) DetectsDrift() bool {
+	return j.Watch.On || j.Remediate.On || slices.ContainsFunc(j.Schedules, func(s Schedule) bool { return s.Check })
 }

@@ -49,3 +49,16 @@ type Reversal struct {
 	// These are among Hosts, as record.Undone says. They are not stored, so only the reporting run has them.
 	ChangesRemain, UnknownEffects, NotReached []string
 }
+
+// HoldsByHost returns a hold for each held host. That of a failed gate comes first.
+func HoldsByHost(holds []Hold) map[string]*Hold {
+	byHost := map[string]*Hold{}
+	for _, h := range holds {
+		for _, host := range h.Hosts {
+			if byHost[host] == nil || h.ByGate() {
+				byHost[host] = &h
+			}
+		}
+	}
+	return byHost
+}

@@ -42,7 +42,15 @@ type Unwatched struct {
 type Remediation struct {
 	Run     string   `json:"run" doc:"The run that last applied the job to the hosts"`
 	Pending []string `json:"pending,omitempty" doc:"The hosts that have pending changes too, which are not applied"`
+	// Compares makes the request a comparison: it only checks that content.
+	Compares string `json:"compares,omitempty" doc:"The check whose pending changes may hide drift, if this request only looks for that"`
 }
+
+// ComparisonRef is the ref in the record of a comparison, which thus does not stand for its job.
+const ComparisonRef = "applied revision"
+
+// IsComparison reports whether the run checks the applied revision for drift that pending changes hide.
+func (o Options) IsComparison() bool { return o.Remediation != nil && o.Remediation.Compares != "" }
 
 // RemediationStatus is what automatic remediation does about the drift of one job on one host.
 type RemediationStatus struct {

@@ -15,7 +15,7 @@ func Yields(q *model.Request) bool { return q.Requester.Kind == model.ByWatch }
 // unusually long does not block them, so a host that hangs cannot hide the drift of all others.
 func BlocksHints(q *model.Request, now time.Time) bool {
 	usual := 10*time.Second + time.Duration(len(q.Options.Hosts))*50*time.Millisecond
-	return Yields(q) && (q.State != model.RequestRunning || q.Started.IsZero() || now.Sub(q.Started) < usual)
+	return Yields(q) && !q.Options.IsComparison() && (q.State != model.RequestRunning || q.Started.IsZero() || now.Sub(q.Started) < usual)
 }
 
 // Concurrent reports whether the rules let a request run beside others of its job. Pipelines and their stages never do.

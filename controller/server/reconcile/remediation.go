@@ -1,4 +1,4 @@
-// Package reconcile repairs drift with ordinary requests.
+// Package reconcile turns the decisions of package revision into ordinary requests.
 //
 // Every server runs remediation.Decide on the stored state of each job. The new state is stored by
 // compare-and-set, in the transaction that adds and cancels the requests, so only one server acts.
@@ -22,6 +22,7 @@ import (
 	"volant/controller/server/queue"
 	"volant/controller/server/remediation"
 	"volant/controller/server/requests"
+	"volant/controller/server/revision"
 	"volant/controller/server/runindex"
 	"volant/controller/server/runspec"
 	"volant/controller/server/store"
@@ -31,6 +32,7 @@ import (
 type Service struct {
 	*core.Env
 	Requests *requests.Service
+	compared map[int64]bool // the checks that need no further comparison; only Pass uses it
 }
 
 // Remediates reports whether a run of a finding's job on this server can resolve it.
@@ -40,7 +42,7 @@ func (rc *Service) Remediates(f *runindex.Finding) bool {
 	return err == nil && !j.Check && f.State != model.HostUnreachable
 }
 
-// Pass advances the remediation of all jobs. It is for core.Env.Loop.
+// Pass advances the remediation of all jobs, and requests comparisons. It is for core.Env.Loop.
 func (rc *Service) Pass(ctx context.Context) (time.Duration, error) {
 	const minRest = 100 * time.Millisecond
 	started, wait := time.Now(), core.PollInterval
@@ -61,6 +63,7 @@ func (rc *Service) Pass(ctx context.Context) (time.Duration, error) {
 			wait = min(wait, next.Sub(rc.Now()))
 		}
 	}
+	err = errors.Join(err, rc.compare(ctx))
 	rest := max(minRest, min(core.PollInterval, 4*time.Since(started))) // a large fleet must not keep a core busy
 	select {
 	case <-time.After(rest):
@@ -147,10 +150,16 @@ func (rc *Service) remediationFacts(ctx context.Context, project string, j *jobs
 			f.Suspended = fmt.Sprintf("A rollout or another pipeline of the job is open (request %d).", q.ID)
 		}
 	}
-	var heldErr error
-	f.Held, heldErr = rc.DB.HeldHosts(ctx, project, j.Name)
+	holds, holdsErr := rc.DB.Holds(ctx, project, j.Name)
+	history, historyErr := rc.History.Revisions(ctx, project, j.Name)
+	held := model.HoldsByHost(holds)
+	for host, finding := range f.Findings {
+		d := history.Decide(revision.Facts{Host: host, Trigger: revision.Drift, Found: finding.Status, Hold: held[host]})
+		finding.Wait, finding.Applied = d.Why, d.Applied.Run
+		f.Findings[host] = finding
+	}
 	f.Total, err = rc.DB.JobHostCount(ctx, name)
-	return f, errors.Join(err, openErr, heldErr)
+	return f, errors.Join(err, openErr, holdsErr, historyErr)
 }
 
 // storeDecision carries out a decision. added is a new request, or nil.

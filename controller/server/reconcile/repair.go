@@ -1,6 +1,7 @@
 package reconcile
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"slices"
@@ -8,6 +9,7 @@ import (
 
 	"volant/controller/server/jobs"
 	"volant/controller/server/model"
+	"volant/controller/server/projects"
 	"volant/controller/server/queue"
 	"volant/controller/server/remediation"
 	"volant/controller/server/requests"
@@ -28,10 +30,6 @@ func (rc *Service) nextRepair(ctx context.Context, project, job string, d remedi
 	if len(d.Due) == 0 {
 		return nil, nil
 	}
-	history, err := rc.History.Revisions(ctx, project, job)
-	if err != nil {
-		return nil, err
-	}
 	var spec model.RunSpec
 	block := func(err error, hosts ...string) error {
 		if model.Refusal(err) == "" {
@@ -48,7 +46,7 @@ func (rc *Service) nextRepair(ctx context.Context, project, job string, d remedi
 		if n := len(spec.Options.Hosts); n == f.Rules.HostsAtATime || i-n == maxExamined {
 			break
 		}
-		s, err := rc.repairOf(ctx, project, job, host, f.Findings[host], history)
+		s, err := rc.repairOf(ctx, project, job, host, f.Findings[host])
 		switch o := &spec.Options; {
 		case err != nil:
 			if err := block(err, host); err != nil {
@@ -71,20 +69,20 @@ func (rc *Service) nextRepair(ctx context.Context, project, job string, d remedi
 
 // repairOf returns the spec that repeats on a drifted host what was last applied there. If that is
 // not possible, the error has a refusal.
-func (rc *Service) repairOf(ctx context.Context, project, job, host string, drift remediation.Finding, history revision.History) (s model.RunSpec, _ error) {
+func (rc *Service) repairOf(ctx context.Context, project, job, host string, drift remediation.Finding) (s model.RunSpec, _ error) {
 	s = model.RunSpec{Project: project, Job: job, Requester: model.Trigger(model.ByRemediation)}
 	p, j, err := rc.CurrentJob(&model.Request{RunSpec: s})
 	if err != nil {
 		return s, err
 	}
-	last, err := rc.History.LastApplied(ctx, s.FullName(), host, drift.Run)
+	last, err := rc.History.LastApplied(ctx, s.FullName(), host, drift.Applied, drift.Run)
 	if err != nil {
 		return s, err
 	}
 	refuse := func(why string) (model.RunSpec, error) {
 		return s, model.Errorf("%s. Run the job on this host to make remediation possible.", why)
 	}
-	if last == nil || last.Check && j.Rollout != nil { // its gates have not seen that commit
+	if last == nil || last.Check && last.ID != drift.Applied && j.Rollout != nil { // its gates have not seen that commit
 		return refuse("No recorded run has applied the job here")
 	}
 	was, err := rc.DB.Request(ctx, last.Request)
@@ -94,55 +92,76 @@ func (rc *Service) repairOf(ctx context.Context, project, job, host string, drif
 	if was == nil || last.Sender != "" || was.FullName() != s.FullName() || was.Run != last.ID || was.Definition == nil || was.Unsupported {
 		return refuse("The server does not have the request of the last run here")
 	}
-	why, err := Unproven(ctx, rc.DB.Reader, history, was)
-	if err != nil {
-		return s, err
+	if last.Check && last.ID != drift.Applied { // the host has no revision, so it is as if it caught up
+		history, err := rc.History.Revisions(ctx, project, job)
+		if d := history.Decide(revision.Facts{Trigger: revision.CatchUp, Newest: revision.ID(was.RunSpec)}); d.Why != "" || err != nil {
+			return s, cmp.Or[error](err, model.UserError(d.Why))
+		}
 	}
 	o := was.Options
-	content, _, contentErr := rc.Projects.Content(p)
+	content, _, _ := rc.Projects.Content(p) // reproduce reports an error
 	switch {
 	case last.Undone || o.Undo != nil:
 		return refuse("The last run here was undone")
-	case why != "":
-		return refuse(why)
 	case last.Incomplete && o.Remediation == nil:
 		return refuse("The last run here failed or did not finish")
-	case o.Variant():
-		return refuse("The last run here had other tags, another inventory or another ref")
-	case len(o.SecretAnswers) > 0:
-		return refuse("The last run here had secret answers, which are not stored")
+	case !last.Check && drift.Applied == "":
+		return refuse("The revision here is unknown")
 	case last.Overtaken, last.Ahead && content != was.Content:
 		return refuse("The host was changed to match a commit that no run has applied here")
 	case last.Claimed && content != was.Content:
 		return refuse("Drift here was acknowledged or silenced, and the job's tasks have changed since the last run here")
-	case was.Definition.Limit != j.Limit || !slices.Equal(was.Definition.Inventories, runspec.Values(j.Inventory)):
-		return refuse("The job's inventory or limit has changed since the last run here")
-	case was.Content.Commit == "" || p.Commit == "" || was.Content.Path != p.Directory:
-		if contentErr != nil || content != was.Content {
-			return refuse("The project's directory has changed since the last run here")
-		}
-	default:
-		if err = rc.Projects.Restore(ctx, p, was.Content.Commit); err == nil {
-			p, err = rc.Projects.At(p, was.Content.Commit)
-		}
-		if err != nil {
-			return refuse(fmt.Sprintf("The commit %.12s of the last run here is not available", was.Content.Commit))
-		}
 	}
-	if _, err := rc.Projects.RunEnviron(p.WithBranches(was.Content.Branches)); err != nil {
-		return refuse("The roles and collections of the last run here are not installed")
+	p, why := rc.reproduce(ctx, was, p, j)
+	if why != "" {
+		return refuse(why)
 	}
-	if drift.Pending && last.OtherVariables && !rc.Projects.StaticInventory(p, strings.Fields(last.Inventory)) {
+	if (drift.Pending || last.Behind) && last.OtherVariables && !rc.Projects.StaticInventory(p, strings.Fields(last.Inventory)) {
 		return refuse("The host has pending changes from a dynamic inventory")
 	}
-	s.Content, s.Reason = was.Content, "Drift was found. This repeats run "+last.ID+"."
-	s.Options = model.Options{
-		Hosts: []string{host}, Answers: o.Answers, Schedule: o.Schedule, Step: o.Step, Alerts: o.Alerts, Remediation: &model.Remediation{Run: last.ID},
-	}
-	if drift.Pending {
+	s = repetitionOf(was, last.ID, model.ByRemediation, "Drift was found. This repeats run "+last.ID+".", host)
+	if drift.Pending || last.Behind {
 		s.Options.Remediation.Pending = []string{host}
 	}
 	return s, nil
+}
+
+// repetitionOf returns the spec that repeats the run of a request on some hosts.
+func repetitionOf(was *model.Request, run string, by model.RequesterKind, reason string, hosts ...string) model.RunSpec {
+	o := was.Options
+	return model.RunSpec{
+		Project: was.Project, Job: was.Job, Content: was.Content, Requester: model.Trigger(by), Reason: reason,
+		Options: model.Options{Hosts: hosts, Answers: o.Answers, Schedule: o.Schedule, Step: o.Step, Alerts: o.Alerts, Remediation: &model.Remediation{Run: run}},
+	}
+}
+
+// reproduce returns the project as a request had it, or says why its run cannot be repeated. p and j are current.
+func (rc *Service) reproduce(ctx context.Context, was *model.Request, p *projects.Project, j *jobs.Job) (_ *projects.Project, why string) {
+	switch {
+	case was.Options.Variant():
+		return nil, "The last run here had other tags, another inventory or another ref"
+	case len(was.Options.SecretAnswers) > 0:
+		return nil, "The last run here had secret answers, which are not stored"
+	case was.Definition.Limit != j.Limit || !slices.Equal(was.Definition.Inventories, runspec.Values(j.Inventory)):
+		return nil, "The job's inventory or limit has changed since the last run here"
+	case was.Content.Commit == "" || p.Commit == "" || was.Content.Path != p.Directory:
+		content, _, err := rc.Projects.Content(p)
+		if err != nil || content != was.Content {
+			return nil, "The project's directory has changed since the last run here"
+		}
+	default:
+		err := rc.Projects.Restore(ctx, p, was.Content.Commit)
+		if err == nil {
+			p, err = rc.Projects.At(p, was.Content.Commit)
+		}
+		if err != nil {
+			return nil, fmt.Sprintf("The commit %.12s of the last run here is not available", was.Content.Commit)
+		}
+	}
+	if _, err := rc.Projects.RunEnviron(p.WithBranches(was.Content.Branches)); err != nil {
+		return nil, "The roles and collections of the last run here are not installed"
+	}
+	return p, ""
 }
 
 // verification returns the check of the current project that follows a remediation, or nil if the
@@ -168,62 +187,71 @@ func (rc *Service) verification(repair *model.Request, j *jobs.Job, hosts []stri
 	return q
 }
 
-// ConfirmRepair repeats the decision for a remediation that is about to start, since it may have
+// ConfirmRepair repeats the decision for an automatic request that is about to start, since it may have
 // waited. If the request must not start, it is canceled, and the result is store.ErrRequestChanged.
 func (rc *Service) ConfirmRepair(ctx context.Context, q *model.Request) error {
-	if !requests.IsRepair(q) {
-		return nil
-	}
-	if _, _, err := rc.CurrentJob(q); err != nil || !rc.Projects.Runnable()[q.Project] {
+	_, j, err := rc.CurrentJob(q)
+	if err != nil || !rc.Projects.Runnable()[q.Project] {
 		return nil //nolint:nilerr // the start fails
 	}
+	if requests.IsRepair(q) {
+		err = rc.confirmDrift(ctx, q, j)
+	} else {
+		err = rc.RefuseRejected(ctx, q)
+	}
+	why := model.Refusal(err)
+	if why == "" {
+		return err
+	}
+	return cmp.Or(rc.Requests.Apply(ctx, q, queue.Cancel, requests.Because(model.CauseSuperseded, why)), store.ErrRequestChanged)
+}
+
+// confirmDrift returns a refusal if the hosts of a repair need another one, or none.
+func (rc *Service) confirmDrift(ctx context.Context, q *model.Request, j *jobs.Job) error {
 	if _, err := rc.Reconcile(ctx, q.FullName()); err != nil {
 		return err
 	}
-	state, err := rc.DB.Remediation(ctx, q.FullName())
-	if err != nil {
-		return err
-	}
-	findings, err := rc.History.Unresolved(ctx, q.FullName(), rc.Now())
-	if err != nil {
-		return err
-	}
-	history, err := rc.History.Revisions(ctx, q.Project, q.Job)
-	if err != nil {
+	state, stateErr := rc.DB.Remediation(ctx, q.FullName())
+	f, err := rc.remediationFacts(ctx, q.Project, j, nil)
+	if err = cmp.Or(err, stateErr); err != nil {
 		return err
 	}
 	for _, host := range q.Options.Hosts {
-		s, err := rc.repairOf(ctx, q.Project, q.Job, host, findings[host], history)
-		why := model.Refusal(err)
-		switch {
-		case err != nil && why == "":
+		s, err := rc.repairOf(ctx, q.Project, q.Job, host, f.Findings[host])
+		switch why := cmp.Or(f.Findings[host].Wait, model.Refusal(err)); {
+		case why != "":
+			return model.Errorf("%s: %s", host, why)
+		case err != nil:
 			return err
-		case err == nil && state[host].Request == q.ID && s.Content == q.Content && s.Options.Remediation.Run == q.Options.Remediation.Run:
-			continue
-		case err == nil:
-			why = "Another run has come first."
+		case state[host].Request != q.ID || s.Content != q.Content || s.Options.Remediation.Run != q.Options.Remediation.Run:
+			return model.Errorf("%s: Another run has come first.", host)
 		}
-		if err := rc.Requests.Apply(ctx, q, queue.Cancel, requests.Because(model.CauseSuperseded, host+": "+why)); err != nil {
-			return err
-		}
-		return store.ErrRequestChanged
 	}
 	return nil
 }
 
-// Unproven says why a repair must not repeat a request, or returns "". A repair passes no gates, so
-// the revision of a wave has to be released, or its rollout to have succeeded.
-func Unproven(ctx context.Context, db store.Reader, history revision.History, q *model.Request) (string, error) {
-	r := history.Of(q.RunSpec)
-	switch parent := q.Options.Parent; {
-	case r != nil && r.Status == revision.Rejected:
-		return fmt.Sprintf("The revision here was rejected: request %d failed a gate or was undone", r.Request), nil
-	case r != nil && r.Status != revision.Candidate, parent == nil, parent.Kind != model.StageWave:
-		return "", nil
+// RefuseRejected returns a refusal if a schedule or an alert must not apply the revision of its request.
+func (rc *Service) RefuseRejected(ctx context.Context, q *model.Request) error {
+	by, o := q.Requester.Kind, q.Options
+	if by != model.BySchedule && by != model.ByAlert || !o.RunsJob() || o.Parent != nil && o.Parent.Kind != model.StageStep {
+		return nil
 	}
-	state, err := db.PipelineState(ctx, q.Options.Parent.Pipeline)
-	if state == model.PipelineSucceeded || err != nil {
-		return "", err
+	history, err := rc.History.Revisions(ctx, q.Project, q.Job)
+	if !slices.ContainsFunc(history.Revisions, func(r *revision.Revision) bool { return r.Status == revision.Rejected }) {
+		return err
 	}
-	return fmt.Sprintf("The revision here is of rollout %d, which has not succeeded", q.Options.Parent.Pipeline), nil
+	spec := q.RunSpec
+	if q.ID != 0 { // it may follow a newer commit
+		if spec, _, err = rc.Requests.Admit(ctx, q); err != nil {
+			return nil //nolint:nilerr // the start fails
+		}
+	}
+	f := revision.Facts{Trigger: revision.Automatic, Newest: revision.ID(spec)}
+	if by == model.BySchedule && len(o.Hosts) > 0 && o.Parent == nil {
+		f.Trigger = revision.CatchUp
+	}
+	if d := history.Decide(f); d.Action == revision.Wait {
+		return model.UserError(d.Why)
+	}
+	return nil
 }

@@ -35,6 +35,8 @@ type Finding struct {
 	Status model.HostStatus
 	Since  time.Time
 	Run    string
+	// Applied is the run that gave it its revision, if that is known. Wait says why that must not be repeated.
+	Applied, Wait string
 
 	// Only a drifted host has these.
 	Tasks   []string     // that have drifted
@@ -55,7 +57,6 @@ type Facts struct {
 	Rules     Rules
 	Total     int                // the hosts of the job
 	Findings  map[string]Finding // by host
-	Held      []string           // sorted
 	Suspended string             // why no host is remediated, such as an open rollout
 	Requests  map[int64]Request
 }
@@ -189,10 +190,7 @@ func (f Facts) suspension(host string, since time.Time) string {
 			return "The drift is acknowledged by " + cmp.Or(m.User, "a user") + "."
 		}
 	}
-	if _, held := slices.BinarySearch(f.Held, host); held {
-		return "The job is held on this host after an undo, a lockout or a failed gate."
-	}
-	return f.Suspended
+	return cmp.Or(f.Findings[host].Wait, f.Suspended)
 }
 
 // schedule cancels the pending requests that must not start, and finds the hosts that are due. A job

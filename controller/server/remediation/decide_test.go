@@ -112,10 +112,15 @@ func TestSuspensionCancelsAndIsFollowedByGrace(t *testing.T) {
 		f.Marks = []model.Mark{m}
 		w.Findings["a"] = f
 	}
+	wait := func(w *world, why string) {
+		f := w.Findings["a"]
+		f.Wait = why
+		w.Findings["a"] = f
+	}
 	for want, suspend := range map[string]func(*world){
 		"acknowledged": func(w *world) { mark(w, model.Mark{At: w.Now}) },
 		"silenced":     func(w *world) { mark(w, model.Mark{Until: w.Now.AddDate(0, 1, 0)}) },
-		"held":         func(w *world) { w.Held = []string{"a"} },
+		"held":         func(w *world) { wait(w, "The job is held.") },
 		"rollout":      func(w *world) { w.Suspended = "A rollout is open." },
 	} {
 		w := newWorld(t)
@@ -129,7 +134,8 @@ func TestSuspensionCancelsAndIsFollowedByGrace(t *testing.T) {
 		q.State, q.Cause = model.RequestCanceled, model.CauseSuperseded
 		w.after(time.Hour)
 		mark(w, model.Mark{At: w.Now.AddDate(0, 0, -1)}) // of an earlier drift
-		w.Held, w.Suspended = nil, ""
+		wait(w, "")
+		w.Suspended = ""
 		w.after(0)
 		w.after(5*time.Minute, "a")
 	}

@@ -27,6 +27,9 @@ func (rs *Service) asRemediation(s model.RunSpec) (model.RunSpec, error) {
 	d := s.Definition
 	d.SSHKey, d.RevertOnLockout, d.Plan, d.Watch, d.Rollout, d.Slices = now.SSHKey, now.RevertOnLockout, now.Plan, now.Watch, nil, 0
 	d.PlanPrivateDiffs = now.PlanPrivateDiffs
+	if !s.Options.IsComparison() {
+		d.SkipTags = slices.Concat(d.SkipTags, j.Remediate.SkipTags)
+	}
 	s.Rules = runspec.RulesOf(j)
 	s.Rules.Retry = false
 	return s, nil

@@ -1,14 +1,14 @@
-// Package revision derives from the history of a job which revisions it has had, and which one each
-// host runs. A revision is what a job would apply: its content, variables and prompt values.
-//
-// Revisions are not stored. They follow from requests, rollouts and runs, so those of earlier
-// releases count too.
+// Package revision says which revisions a job has had, which one each host runs, and what follows
+// from that for the host. A revision is what a job would apply: its content, variables and prompt values.
+// All functions are pure.
 package revision
 
 import (
+	"cmp"
 	"crypto/sha256"
 	"encoding/hex"
 	"encoding/json"
+	"maps"
 	"slices"
 	"time"
 
@@ -31,6 +31,7 @@ type Revision struct {
 	ID        string
 	Content   model.Content
 	Status    Status
+	Gate      bool  // it is rejected because it failed a gate
 	Request   int64 // that gave it its status
 	Requested time.Time
 	Hosts     []string
@@ -56,95 +57,112 @@ func ID(s model.RunSpec) string {
 	return hex.EncodeToString(sum[:6])
 }
 
-// Event is a request that has applied a revision, or has undone one.
+// Event is what a request has done to a revision. Its JSON is stored.
 type Event struct {
-	*model.Request
+	Request   int64         `json:"request"`
+	Requested time.Time     `json:"requested"`
+	Started   time.Time     `json:"started"`
+	Revision  string        `json:"revision"`
+	Content   model.Content `json:"content"`
 	// Verdict is Released or Rejected if the request decides about its revision, and otherwise "".
-	Verdict Status
+	Verdict Status `json:"verdict,omitempty"`
+	Gate    bool   `json:"gate,omitempty"`  // as in Revision
+	Empty   bool   `json:"empty,omitempty"` // its plan had no changes, so no gate has judged it
+
+	Run     string `json:"run,omitempty"`
+	Rollout int64  `json:"rollout,omitempty"` // as in Applied
 	// Applied and Incomplete are the hosts that have got the revision, and have not lost it to an undo.
-	Applied, Incomplete []string
+	Applied    []string `json:"applied,omitempty"`
+	Incomplete []string `json:"incomplete,omitempty"`
 }
 
-// History is the revisions of a job, the latest first.
-type History []*Revision
+// Journal is the stored form of a History.
+type Journal struct {
+	// Final is the first request that may still change. Events has all that matters of earlier ones.
+	Final  int64   `json:"final"`
+	Events []Event `json:"events"`
+}
+
+// Applied says how a host got its revision.
+type Applied struct {
+	Revision   string
+	Request    int64
+	Run        string // a plan, if the host needed no change
+	Rollout    int64  // of which the run is a wave, unless that has succeeded
+	Incomplete bool
+}
+
+// History is the revisions of a job.
+type History struct {
+	Revisions []*Revision // the latest first
+	Released  *Revision   // the last one that was released, even if it was rejected since; or nil
+	Hosts     map[string]Applied
+	// Events are those from which Derive returns the same History.
+	Events []Event
+}
 
 // Derive returns the revisions that events lead to. They are in the order in which they happened.
 // Of the revisions that no host runs, it keeps the released one and the rejected ones.
 func Derive(events []Event) History {
-	var history History
-	var released *Revision
+	h := History{Hosts: map[string]Applied{}}
 	byID := map[string]*Revision{}
-	type applied struct {
-		revision   *Revision
-		incomplete bool
-	}
-	byHost := map[string]applied{}
-	hasStages := map[int64]bool{}
+	var lastRelease int64
 	for _, e := range events {
-		if e.Options.Parent != nil {
-			hasStages[e.Options.Parent.Pipeline] = true
-		}
-	}
-	for _, e := range events {
-		id := ID(e.RunSpec)
-		r := byID[id]
+		r := byID[e.Revision]
 		if r == nil {
-			r = &Revision{ID: id, Content: e.Content, Status: Candidate, Request: e.ID, Requested: e.Requested}
-			byID[id] = r
-			history = append(history, r)
+			r = &Revision{ID: e.Revision, Content: e.Content, Status: Candidate, Request: e.Request, Requested: e.Requested}
+			byID[r.ID] = r
+			h.Revisions = append(h.Revisions, r)
 		}
-		ranNothing := e.Options.Plan != nil && !hasStages[e.ID] && (e.Run == "" || e.Run == e.Options.Plan.Run)
-		if r.Status == Rejected && ranNothing { // no gate has judged it again
+		if r.Status == Rejected && e.Empty {
 			e.Verdict = ""
 		}
 		if e.Verdict == Released {
-			if released != nil && released.Status == Released {
-				released.Status = Superseded
+			if h.Released != nil && h.Released.Status == Released {
+				h.Released.Status = Superseded
 			}
-			released = r
+			h.Released, lastRelease = r, e.Request
 		}
 		if e.Verdict != "" {
-			r.Status, r.Request, r.Requested = e.Verdict, e.ID, e.Requested
+			r.Status, r.Gate, r.Request, r.Requested = e.Verdict, e.Gate, e.Request, e.Requested
 		}
-		for _, host := range e.Applied {
-			byHost[host] = applied{r, false}
-		}
-		for _, host := range e.Incomplete {
-			byHost[host] = applied{r, true}
+		for i, host := range slices.Concat(e.Applied, e.Incomplete) {
+			h.Hosts[host] = Applied{Revision: r.ID, Request: e.Request, Run: e.Run, Rollout: e.Rollout, Incomplete: i >= len(e.Applied)}
 		}
 	}
-	for host, a := range byHost {
-		a.revision.Hosts = append(a.revision.Hosts, host)
-		if a.incomplete {
-			a.revision.Incomplete = append(a.revision.Incomplete, host)
+	for _, host := range slices.Sorted(maps.Keys(h.Hosts)) {
+		r := byID[h.Hosts[host].Revision]
+		r.Hosts = append(r.Hosts, host)
+		if h.Hosts[host].Incomplete {
+			r.Incomplete = append(r.Incomplete, host)
 		}
 	}
-	history = slices.DeleteFunc(history, func(r *Revision) bool {
-		return len(r.Hosts) == 0 && r.Status != Released && r.Status != Rejected
-	})
-	for _, r := range history {
-		slices.Sort(r.Hosts)
-		slices.Sort(r.Incomplete)
+	keeps := func(r *Revision) bool { return len(r.Hosts) > 0 || r.Status == Released || r.Status == Rejected }
+	h.Revisions = slices.DeleteFunc(h.Revisions, func(r *Revision) bool { return !keeps(r) })
+	slices.SortStableFunc(h.Revisions, func(a, b *Revision) int { return cmp.Compare(b.Request, a.Request) })
+	for _, e := range events {
+		e.Remove(func(host string) bool { return h.Hosts[host].Request != e.Request })
+		r := byID[e.Revision]
+		if r.Request != e.Request && e.Request != lastRelease {
+			e.Verdict = ""
+		}
+		if len(e.Applied)+len(e.Incomplete) > 0 || e.Request == lastRelease || e.Request == r.Request && keeps(r) {
+			h.Events = append(h.Events, e)
+		}
 	}
-	slices.SortStableFunc(history, func(a, b *Revision) int { return int(b.Request - a.Request) })
-	return history
+	return h
 }
 
-// Of returns the revision of a spec, or nil if the history does not have it.
-func (h History) Of(s model.RunSpec) *Revision {
-	id := ID(s)
-	for _, r := range h {
+// Remove removes hosts from an event. It does not modify their lists in place.
+func (e *Event) Remove(remove func(host string) bool) {
+	e.Applied = slices.DeleteFunc(slices.Clone(e.Applied), remove)
+	e.Incomplete = slices.DeleteFunc(slices.Clone(e.Incomplete), remove)
+}
+
+// ByID returns a revision, or nil if the history does not have it.
+func (h History) ByID(id string) *Revision {
+	for _, r := range h.Revisions {
 		if r.ID == id {
-			return r
-		}
-	}
-	return nil
-}
-
-// On returns the revision that a host runs, or nil if that is unknown.
-func (h History) On(host string) *Revision {
-	for _, r := range h {
-		if _, found := slices.BinarySearch(r.Hosts, host); found {
 			return r
 		}
 	}

@@ -102,6 +102,7 @@ func (h *History) index(ctx context.Context, tx *store.Tx, dir record.Dir, r *re
 	}
 	for _, step := range []func(context.Context) error{
 		x.saveInventory, x.saveHostSet, x.saveJob, x.saveRun, x.evaluate, x.saveFindings, x.keepPending, x.keepGateFailures, x.saveStatuses, x.saveReversals,
+		x.revealDrift,
 	} {
 		if err := step(ctx); err != nil {
 			return err

@@ -2,6 +2,7 @@ package runindex
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -9,48 +10,62 @@ import (
 
 	"volant/controller/record"
 	"volant/controller/server/model"
+	"volant/controller/server/revision"
 	"volant/controller/server/store"
 )
 
-// A host on which a job is held after a failed gate has the status Failed, whatever checks find there.
+func gateFinding(rollout int64) string { return fmt.Sprintf("Rollout %d failed a gate", rollout) }
 
-func gateFinding(h model.Hold) string { return fmt.Sprintf("Rollout %d failed a gate", h.Request) }
-
-// keepGateFailures leaves the hosts of a run failed while a failed gate holds its job on them.
+// keepGateFailures gives the hosts of a run the status that revision.History.Decide derives from
+// their revision: after a failed gate, that is Failed whatever a check finds.
 func (x *indexer) keepGateFailures(ctx context.Context) error {
 	project, job := x.serverJob()
 	if x.results == nil || job == "" {
 		return nil
 	}
 	holds, err := x.tx.Holds(ctx, project, job)
-	for _, h := range holds {
-		if !h.ByGate() || x.run.ID < h.Run {
+	if err != nil {
+		return err
+	}
+	held := model.HoldsByHost(slices.DeleteFunc(holds, func(h model.Hold) bool { return !h.ByGate() || x.run.ID < h.Run }))
+	var history revision.History
+	var checked string
+	if x.run.Check && slices.ContainsFunc(x.recaps, func(r *record.HostRecap) bool { return x.before[x.hosts[r.Host]].Status == model.HostFailed }) {
+		q, requestErr := x.tx.Request(ctx, x.run.Request)
+		history, _, err = readRevisions(ctx, x.tx.Reader, project, job)
+		if err = errors.Join(err, requestErr); err != nil {
+			return err
+		}
+		if q != nil {
+			checked = revision.ID(q.RunSpec)
+		}
+	}
+	failed := map[int64][]string{} // by rollout
+	for _, r := range x.recaps {
+		f := revision.Facts{Host: r.Host, Found: model.HostInSync, Before: x.before[x.hosts[r.Host]].Status, Newest: checked, Hold: held[r.Host]}
+		if result := x.results[r.Host]; result != nil {
+			f.Found = result.Status
+		} else if !x.report.Variant.IsZero() {
 			continue
 		}
+		if d := history.Decide(f); d.Rollout != 0 {
+			failed[d.Rollout] = append(failed[d.Rollout], r.Host)
+		}
+	}
+	for rollout, hosts := range failed {
 		var members []int
-		var results []*store.HostJob
-		for _, host := range h.Hosts {
-			id, result := x.hosts[host], x.results[host]
-			if result == nil && x.report.Variant.IsZero() && x.includes(host) {
-				result = &store.HostJob{Job: x.run.JobID, Host: id, Started: x.run.Started, Run: x.run.ID}
-				x.results[host] = result
-			}
-			if result != nil {
-				members, results = append(members, int(id)), append(results, result)
-			}
+		for _, host := range hosts {
+			members = append(members, int(x.hosts[host]))
 		}
-		if len(results) == 0 {
-			continue
-		}
-		row := &store.Finding{Task: gateFinding(h), State: record.StateFailed, Members: record.Ranges(members)}
+		row := &store.Finding{Task: gateFinding(rollout), State: record.StateFailed, Members: record.Ranges(members)}
 		if err := x.tx.AddFinding(ctx, x.run, row, len(members)); err != nil {
 			return err
 		}
-		for _, result := range results {
-			result.Status, result.Finding, result.ChangedBy = model.HostFailed, row.ID, ""
+		for _, host := range hosts {
+			x.results[host] = &store.HostJob{Job: x.run.JobID, Host: x.hosts[host], Status: model.HostFailed, Started: x.run.Started, Run: x.run.ID, Finding: row.ID}
 		}
 	}
-	return err
+	return nil
 }
 
 // serverJob returns the job of a run that a server of this installation started, or empty names.
@@ -59,11 +74,6 @@ func (x *indexer) serverJob() (project, job string) {
 		project, job, _ = strings.Cut(x.report.Job, "/")
 	}
 	return project, job
-}
-
-func (x *indexer) includes(host string) bool {
-	_, found := slices.BinarySearchFunc(x.recaps, host, func(r *record.HostRecap, host string) int { return strings.Compare(r.Host, host) })
-	return found
 }
 
 // FailGate gives the hosts of a new hold the status Failed.
@@ -104,7 +114,7 @@ func setByLastRun(ctx context.Context, tx *store.Tx, h model.Hold, now time.Time
 	for id, hosts := range byRun {
 		run, err := tx.RunOwner(ctx, id)
 		if err == nil && run != nil {
-			err = x.setStatus(ctx, run, hosts, statusAfter(id), gateFinding(h))
+			err = x.setStatus(ctx, run, hosts, statusAfter(id), gateFinding(h.Request))
 		}
 		if err != nil {
 			return err

@@ -83,13 +83,16 @@ type Applied struct {
 	// Claimed means that drift has been acknowledged or silenced since, and the latest check lacks one of
 	// its inputs. That check may then not show the claimed change as drift.
 	Claimed bool
+	// Behind means that the latest check has other input for one of its tasks.
+	Behind bool
 	// OtherVariables means that the inventory has other variables or groups for the host now.
 	OtherVariables bool
 }
 
-// LastApplied returns the last run that applied PROJECT/JOB to a host or, without one, the last
-// check that found the host in sync. It is nil if there is neither. check is the host's latest check.
-func (h *History) LastApplied(ctx context.Context, job, host, check string) (*Applied, error) {
+// LastApplied returns the run that gave a host its revision of PROJECT/JOB, unless a later one may have
+// changed the host. Without either, it returns the last check that found the host in sync, or nil.
+// applied is revision.Applied.Run, and check is the host's latest check.
+func (h *History) LastApplied(ctx context.Context, job, host, applied, check string) (*Applied, error) {
 	id, err := h.db.JobID(ctx, job)
 	if id == 0 {
 		return nil, err
@@ -109,6 +112,10 @@ func (h *History) LastApplied(ctx context.Context, job, host, check string) (*Ap
 		a.Incomplete = endedEarly(r) || run.Outcome == record.Failed
 		return true
 	})
+	if err == nil && applied != "" && (a.HostRun == nil || a.ID < applied) { // a plan that had no change for the host
+		a.Incomplete = false
+		a.HostRun, err = h.db.LatestHostRun(ctx, id, host, true, func(run *store.HostRun) bool { return run.ID == applied })
+	}
 	if err != nil {
 		return nil, err
 	}
@@ -137,6 +144,7 @@ func (h *History) LastApplied(ctx context.Context, job, host, check string) (*Ap
 	}
 	now, err := h.db.RunInputs(ctx, check)
 	if err == nil && otherInputs(was, now, host)[digestLength] > 0 {
+		a.Behind = hasOtherInput(was, now, host) && hasOtherInput(now, was, host)
 		a.Ahead = hasOtherInput(was, now, host) && hasOtherInput(h.inputsInSync(ctx, check, now, host), was, host)
 		a.Claimed, err = h.markedSince(ctx, job, host, a.Started)
 	}

@@ -1,8 +1,14 @@
 package runindex
 
 import (
+	"cmp"
 	"context"
+	"errors"
+	"maps"
+	"math"
 	"slices"
+	"strings"
+	"time"
 
 	"volant/controller/record"
 	"volant/controller/server/model"
@@ -10,45 +16,72 @@ import (
 	"volant/controller/server/store"
 )
 
-// maxRevisionRequests bounds the requests that the revisions of a job are derived from.
-const maxRevisionRequests = 500
+const (
+	// maxRevisionRequests bounds the requests of a job that are read, as after an upgrade.
+	maxRevisionRequests = 5000
+	// recentRequests of a job are read each time, because an undo or a late record may change their events.
+	recentRequests = 50
+)
 
 // Revisions returns the revisions of a job that the caller may view.
 func (h *History) Revisions(ctx context.Context, project, job string) (revision.History, error) {
 	if !model.PermissionsFrom(ctx).May(model.RightView, project, job) {
-		return nil, nil
+		return revision.History{}, nil
 	}
-	ctx = model.Unrestricted(ctx) // all that is read belongs to the job
-	requests, err := h.db.AppliedRequests(ctx, project, job, maxRevisionRequests)
-	if len(requests) == 0 {
-		return nil, err
-	}
-	r := &revisionReader{db: h.db.Reader, sets: map[int64]map[int]string{}, settled: map[string]bool{}, settledSets: map[int64]bool{}, reversed: map[string]map[string]string{}}
-	reversals, err := h.db.JobReversals(ctx, project+"/"+job)
-	if err != nil {
-		return nil, err
-	}
-	for _, v := range reversals {
-		if r.reversed[v.Target] == nil {
-			r.reversed[v.Target] = map[string]string{}
+	history, _, err := readRevisions(model.Unrestricted(ctx), h.db.Reader, project, job) // all that is read belongs to the job
+	return history, err
+}
+
+// StoreRevisions stores the revisions of all jobs, so that they outlast the requests and the runs.
+func (h *History) StoreRevisions(ctx context.Context, _ time.Time) error {
+	jobs, failures := h.db.RequestedJobs(ctx)
+	for _, name := range jobs {
+		project, job, _ := strings.Cut(name, "/")
+		_, changed, err := readRevisions(ctx, h.db.Reader, project, job)
+		if changed != nil && err == nil {
+			err = h.db.Update(ctx, func(tx *store.Tx) error { return tx.SaveRevisionJournal(ctx, project, job, *changed) })
 		}
-		for _, host := range v.Hosts {
-			r.reversed[v.Target][host] = v.State
+		failures = errors.Join(failures, err)
+	}
+	return failures
+}
+
+// readRevisions continues the stored journal of a job with its recent requests. changed is nil if
+// there is nothing new to store.
+func readRevisions(ctx context.Context, db store.Reader, project, job string) (_ revision.History, changed *revision.Journal, _ error) {
+	name := project + "/" + job
+	stored, storedErr := db.RevisionJournal(ctx, project, job)
+	open, openErr := db.OpenRequestsOfJob(ctx, project, job) // first, because they may start meanwhile
+	requests, requestsErr := db.AppliedRequests(ctx, project, job, stored.Final, maxRevisionRequests)
+	reversals, reversalsErr := db.JobReversals(ctx, name)
+	former, formerErr := db.FormerHosts(ctx, name)
+	r := newRevisionReader(db, requests, reversals)
+	events, err := r.events(ctx, requests, stored.Events)
+	if err := errors.Join(storedErr, openErr, requestsErr, reversalsErr, formerErr, err); err != nil {
+		return revision.History{}, nil, err
+	}
+	final := stored.Final
+	if len(requests) > recentRequests {
+		final = math.MaxInt64
+		for _, q := range slices.Concat(requests[:recentRequests], open) {
+			final = min(final, q.ID)
+			if q.Options.Parent != nil {
+				final = min(final, q.Options.Parent.Pipeline)
+			}
 		}
 	}
-	requests = slices.DeleteFunc(requests, func(q *model.Request) bool {
-		return !q.Options.RunsJob() || q.PipelineKind() == model.PipelineSteps // each step is a request of its own job
-	})
-	// A request that waited for approval or a window may start after a later one.
-	slices.SortStableFunc(requests, func(a, b *model.Request) int { return b.Started.Compare(a.Started) })
-	events := make([]revision.Event, len(requests))
-	for i, q := range requests {
-		events[len(events)-1-i], err = r.event(ctx, q)
-		if err != nil {
-			return nil, err
-		}
+	for i, e := range events {
+		events[i].Remove(func(host string) bool { return former[host] || r.undone(e.Run, host) })
 	}
-	return revision.Derive(events), nil
+	history := revision.Derive(events)
+	if final != stored.Final || !slices.EqualFunc(history.Events, stored.Events, sameEvent) {
+		changed = &revision.Journal{Final: final, Events: history.Events}
+	}
+	return history, changed, nil
+}
+
+func sameEvent(a, b revision.Event) bool {
+	return a.Request == b.Request && a.Verdict == b.Verdict && a.Rollout == b.Rollout && slices.Equal(a.Applied, b.Applied) && slices.Equal(a.Incomplete, b.Incomplete)
 }
 
 // revisionReader turns the requests of a job into events, the latest first.
@@ -59,10 +92,62 @@ type revisionReader struct {
 	// settled has the hosts that a later event has, and settledSets the sets that have only such hosts.
 	settled     map[string]bool
 	settledSets map[int64]bool
+	hasStages   map[int64]bool // by pipeline
+}
+
+func newRevisionReader(db store.Reader, requests []*model.Request, reversals []model.Reversal) *revisionReader {
+	r := &revisionReader{
+		db: db, sets: map[int64]map[int]string{}, reversed: map[string]map[string]string{},
+		settled: map[string]bool{}, settledSets: map[int64]bool{}, hasStages: map[int64]bool{},
+	}
+	for _, q := range requests {
+		if q.Options.Parent != nil {
+			r.hasStages[q.Options.Parent.Pipeline] = true
+		}
+	}
+	for _, v := range reversals {
+		if r.reversed[v.Target] == nil {
+			r.reversed[v.Target] = map[string]string{}
+		}
+		for _, host := range v.Hosts {
+			r.reversed[v.Target][host] = v.State
+		}
+	}
+	return r
+}
+
+// undone reports whether a run was fully reversed on a host.
+func (r *revisionReader) undone(run, host string) bool {
+	state := r.reversed[run][host]
+	return state == string(record.HostUndone) || state == string(record.LockoutReverted)
+}
+
+// events returns the events of requests and the stored ones that they do not replace, the earliest first.
+func (r *revisionReader) events(ctx context.Context, requests []*model.Request, stored []revision.Event) ([]revision.Event, error) {
+	byRequest := map[int64]revision.Event{}
+	for _, e := range stored {
+		byRequest[e.Request] = e
+	}
+	// A request that waited for approval or a window may start after a later one.
+	for _, q := range slices.SortedStableFunc(slices.Values(requests), func(a, b *model.Request) int { return b.Started.Compare(a.Started) }) {
+		if !q.Options.RunsJob() || q.PipelineKind() == model.PipelineSteps { // each step is a request of its own job
+			continue
+		}
+		e, err := r.event(ctx, q)
+		if err != nil {
+			return nil, err
+		}
+		if e.Run != "" || byRequest[q.ID].Run == "" || q.Pipeline != "" && e.Verdict != revision.Released { // otherwise its run was deleted
+			byRequest[q.ID] = e
+		}
+	}
+	return slices.SortedFunc(maps.Values(byRequest), func(a, b revision.Event) int {
+		return cmp.Or(a.Started.Compare(b.Started), cmp.Compare(a.Request, b.Request))
+	}), nil
 }
 
 func (r *revisionReader) event(ctx context.Context, q *model.Request) (revision.Event, error) {
-	e, o := revision.Event{Request: q}, q.Options
+	e, o := revision.Event{Request: q.ID, Requested: q.Requested, Started: q.Started, Revision: revision.ID(q.RunSpec), Content: q.Content}, q.Options
 	isStage := o.Parent != nil && (o.Parent.Kind == model.StageWave || o.Parent.Kind == model.StageSlice)
 	whole := !o.Partial() && o.Remediation == nil && !isStage
 	finished := q.State == model.RequestFinished && q.Error == ""
@@ -70,12 +155,12 @@ func (r *revisionReader) event(ctx context.Context, q *model.Request) (revision.
 	if q.Pipeline != "" && !finished {
 		p, err := r.db.Pipeline(ctx, q.ID)
 		if p != nil && (revision.FailedGate(p) || whole && revision.Rejects(p)) {
-			e.Verdict = revision.Rejected
+			e.Verdict, e.Gate = revision.Rejected, revision.FailedGate(p)
 		}
 		return e, err
 	}
 	if whole && finished && (q.Pipeline != "" || planOnly) {
-		e.Verdict = revision.Released
+		e.Verdict, e.Empty = revision.Released, planOnly && !r.hasStages[q.ID]
 	}
 	id := q.Run
 	if planOnly && finished {
@@ -85,10 +170,19 @@ func (r *revisionReader) event(ctx context.Context, q *model.Request) (revision.
 	if run == nil {
 		return e, err
 	}
+	e.Run = id
 	if whole && !planOnly {
 		e.Verdict = r.verdict(run, q.Rules, finished)
 	}
-	return e, r.addHosts(ctx, &e, run, planOnly)
+	err = r.addHosts(ctx, &e, run, planOnly)
+	if err != nil || !isStage || o.Parent.Kind != model.StageWave {
+		return e, err
+	}
+	state, err := r.db.PipelineState(ctx, o.Parent.Pipeline)
+	if state != model.PipelineSucceeded {
+		e.Rollout = o.Parent.Pipeline
+	}
+	return e, err
 }
 
 // verdict returns what a run on all hosts of its job says about its revision.
@@ -122,15 +216,13 @@ func (r *revisionReader) addHosts(ctx context.Context, e *revision.Event, run *s
 	r.settledSets[run.HostSet] = true
 	for place, outcome := range run.Outcomes.All {
 		host := r.sets[run.HostSet][place]
-		reversal := r.reversed[run.ID][host]
-		undone := reversal == string(record.HostUndone) || reversal == string(record.LockoutReverted)
 		switch {
 		case r.settled[host]:
 			continue
-		case undone || outcome == record.Unreachable || isPlan && outcome != record.OK:
+		case r.undone(run.ID, host) || outcome == record.Unreachable || isPlan && outcome != record.OK:
 			r.settledSets[run.HostSet] = false
 			continue
-		case outcome == record.Failed || reversal != "" || !complete && !isPlan:
+		case outcome == record.Failed || r.reversed[run.ID][host] != "" || !complete && !isPlan:
 			e.Incomplete = append(e.Incomplete, host)
 		default:
 			e.Applied = append(e.Applied, host)

@@ -108,6 +108,9 @@ func Launched(s model.RunSpec) model.Definition {
 
 // VariantOf returns the launch options that the record of a run has.
 func VariantOf(o model.Options) record.Variant {
+	if o.IsComparison() {
+		return record.Variant{Ref: model.ComparisonRef}
+	}
 	return record.Variant{Ref: o.Ref, Inventory: o.Inventory, Tags: strings.Join(o.Tags, ","), SkipTags: strings.Join(o.SkipTags, ",")}
 }
 

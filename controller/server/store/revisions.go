@@ -3,17 +3,57 @@ package store
 import (
 	"context"
 	"database/sql"
+	"encoding/json"
 	"fmt"
 
 	"volant/controller/server/model"
+	"volant/controller/server/revision"
 )
 
-// AppliedRequests returns the latest requests of a job that have started and are not known to be
-// checks, the newest first.
-func (r Reader) AppliedRequests(ctx context.Context, project, job string, limit int) ([]*model.Request, error) {
-	const where = `project = $1 AND job = $2 AND begun > 0
+// RevisionJournal returns the stored revisions of a job, or a zero Journal.
+func (r Reader) RevisionJournal(ctx context.Context, project, job string) (j revision.Journal, _ error) {
+	body, err := selectValue[string](ctx, r, "SELECT body FROM revisions WHERE project = $1 AND job = $2", project, job)
+	if body != "" {
+		err = json.Unmarshal([]byte(body), &j)
+	}
+	return j, err
+}
+
+// SaveRevisionJournal stores the revisions of a job.
+func (tx *Tx) SaveRevisionJournal(ctx context.Context, project, job string, j revision.Journal) error {
+	body, _ := json.Marshal(j) // texts, numbers and times
+	return tx.execute(ctx, `INSERT INTO revisions (project, job, body) VALUES ($1, $2, $3)
+		ON CONFLICT (project, job) DO UPDATE SET body = excluded.body`, project, job, string(body))
+}
+
+// RequestedJobs returns each PROJECT/JOB that has a request.
+func (r Reader) RequestedJobs(ctx context.Context) ([]string, error) {
+	return selectAll(ctx, r, scanValue[string], "SELECT project || '/' || job FROM requests GROUP BY project, job")
+}
+
+// AppliedRequests returns the latest requests of a job from an ID on that have started and are not
+// known to be checks, the newest first.
+func (r Reader) AppliedRequests(ctx context.Context, project, job string, from int64, limit int) ([]*model.Request, error) {
+	const where = `project = $1 AND job = $2 AND id >= $3 AND begun > 0
 		AND NOT EXISTS (SELECT 1 FROM runs r WHERE r.id = requests.run AND r.checked AND r.request = requests.id)`
-	return selectAll(ctx, r, scanRequest, fmt.Sprintf("%s%s ORDER BY id DESC LIMIT %d", selectRequests, where, limit), project, job)
+	return selectAll(ctx, r, scanRequest, fmt.Sprintf("%s%s ORDER BY id DESC LIMIT %d", selectRequests, where, limit), project, job, from)
+}
+
+// FormerHosts returns the hosts that have left PROJECT/JOB.
+func (r Reader) FormerHosts(ctx context.Context, job string) (map[string]bool, error) {
+	return selectMap[string, bool](ctx, r, "SELECT o.name, TRUE"+hostJobsWithInventories+` JOIN hosts o ON o.id = h.host
+		WHERE h.job = (SELECT id FROM jobs WHERE name = $1) AND h.at < i.whole`, job)
+}
+
+// DifferingChecks returns the requests of the checks that are the last run of a job on a host, and would change it.
+func (r Reader) DifferingChecks(ctx context.Context) ([]int64, error) {
+	return selectAll(ctx, r, scanValue[int64], `SELECT request FROM runs WHERE checked AND request > 0 AND origin = ''
+		AND id IN (SELECT run FROM host_jobs WHERE state <> 'ok' AND state IN ($1, $2))`, string(model.HostDrifted), string(model.HostPending))
+}
+
+// SetPendingMembers sets Finding.Pending.
+func (tx *Tx) SetPendingMembers(ctx context.Context, finding int64, members string) error {
+	return tx.execute(ctx, "UPDATE findings SET pending = $1 WHERE id = $2", members, finding)
 }
 
 // RunOutcomes returns a run with its state, its host set and their outcomes, or nil.

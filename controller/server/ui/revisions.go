@@ -2,7 +2,6 @@ package ui
 
 import (
 	"context"
-	"slices"
 	"strings"
 	"sync"
 
@@ -39,14 +38,14 @@ func (v revisionView) Rejected() bool { return v.Status == revision.Rejected }
 // jobRevisions returns the revisions of a job that are released, current, or run on a host.
 func (p *jobPages) jobRevisions(ctx context.Context, project, job string) (views []revisionView, _ error) {
 	history, err := p.History.Revisions(ctx, project, job)
-	if len(history) == 0 {
+	if len(history.Revisions) == 0 {
 		return nil, err
 	}
 	content := sync.OnceValue(func() model.Content { // a directory has to be read
 		c, _, _ := p.Services.Projects.Content(p.Services.Projects.Get(project)) // without it, no revision is current
 		return c
 	})
-	for _, r := range history {
+	for _, r := range history.Revisions {
 		current := r.Status == revision.Rejected && r.Content == content()
 		if current || len(r.Hosts) > 0 || r.Status == revision.Released {
 			views = append(views, revisionView{Revision: r, Current: current})
@@ -63,9 +62,9 @@ func (p *fleetPages) hostRevisions(ctx context.Context, h *runindex.Host) (views
 		if err != nil {
 			return nil, err
 		}
-		r := history.On(h.Name)
+		r := history.ByID(history.Hosts[h.Name].Revision)
 		if r != nil {
-			views = append(views, revisionView{Revision: r, Job: j.Job, Partial: slices.Contains(r.Incomplete, h.Name)})
+			views = append(views, revisionView{Revision: r, Job: j.Job, Partial: history.Hosts[h.Name].Incomplete})
 		}
 	}
 	return views, nil

@@ -9,13 +9,14 @@ import (
 	"volant/controller/record"
 	"volant/controller/server/model"
 	"volant/controller/server/queue"
+	"volant/controller/server/revision"
 	"volant/controller/server/store"
 )
 
-// SubmitCheck implements Jobs. A host is checked with the variables of its last run, since
+// SubmitCheck implements Jobs. A host is checked with the variables of its revision or else its last run, since
 // others would turn drift into pending changes. If the job refuses them now, it gets the job's own.
 func (js *JobService) SubmitCheck(ctx context.Context, project, job string, hosts []string) (int64, []string, error) {
-	o, err := js.checkOptions(ctx, project+"/"+job, hosts)
+	o, err := js.checkOptions(ctx, project, job, hosts)
 	if err != nil {
 		return 0, nil, err
 	}
@@ -47,23 +48,25 @@ func (js *JobService) SubmitCheck(ctx context.Context, project, job string, host
 }
 
 // checkOptions returns the options that check the first host, and the others whose last run had the same variables.
-func (js *JobService) checkOptions(ctx context.Context, job string, hosts []string) (first model.Options, err error) {
-	last, err := js.DB.LastRequests(ctx, job)
-	if err != nil {
+func (js *JobService) checkOptions(ctx context.Context, project, job string, hosts []string) (first model.Options, err error) {
+	history, historyErr := js.History.Revisions(ctx, project, job)
+	last, err := js.DB.LastRequests(ctx, project+"/"+job)
+	if err = cmp.Or(err, historyErr); err != nil {
 		return first, err
 	}
 	byRequest, taken := map[int64]model.Options{}, []string{}
 	for i, host := range hosts {
-		o, ok := byRequest[last[host]]
+		id := cmp.Or(history.Decide(revision.Facts{Host: host, Trigger: revision.Hint}).Applied.Request, last[host])
+		o, ok := byRequest[id]
 		if !ok {
-			q, err := js.DB.Request(ctx, last[host])
+			q, err := js.DB.Request(ctx, id)
 			if err != nil {
 				return first, err
 			}
-			if q != nil && q.FullName() == job {
+			if q != nil && q.Project == project && q.Job == job {
 				o = model.Options{Answers: q.Options.Answers, Schedule: q.Options.Schedule, Step: q.Options.Step}
 			}
-			byRequest[last[host]] = o
+			byRequest[id] = o
 		}
 		if i == 0 {
 			first = o

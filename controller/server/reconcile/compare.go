@@ -1,0 +1,101 @@
+package reconcile
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"slices"
+	"time"
+
+	"volant/controller/server/core"
+	"volant/controller/server/model"
+	"volant/controller/server/revision"
+	"volant/controller/server/store"
+)
+
+// compare requests a check of the applied revision on the hosts where a check of another revision has
+// found pending changes, because those may hide drift.
+func (rc *Service) compare(ctx context.Context) error {
+	checks, failures := rc.DB.DifferingChecks(ctx)
+	compared := map[int64]bool{}
+	for _, id := range checks {
+		compared[id] = rc.compared[id]
+		if !compared[id] {
+			failures = errors.Join(failures, core.Recovered(func() (err error) {
+				compared[id], err = rc.compareCheck(ctx, id)
+				return err
+			}))
+		}
+	}
+	rc.compared = compared
+	return failures
+}
+
+// compareCheck requests the comparisons for the request of a check. done is false if it has to be called again.
+func (rc *Service) compareCheck(ctx context.Context, id int64) (done bool, _ error) {
+	check, err := rc.DB.Request(ctx, id)
+	if check == nil || check.State.Open() {
+		return check == nil && err == nil, err
+	}
+	p, j, err := rc.CurrentJob(check)
+	if err != nil || p.Commit == "" || !j.DetectsDrift() { // a directory has no earlier state
+		return err == nil, nil
+	}
+	open, err := rc.DB.OpenRequestsOfJob(ctx, check.Project, check.Job)
+	if err != nil || slices.ContainsFunc(open, changesSoon) {
+		return false, err
+	}
+	hosts, hostsErr := rc.History.PendingHosts(ctx, check.Run)
+	history, err := rc.History.Revisions(ctx, check.Project, check.Job)
+	if err = cmp.Or(err, hostsErr); err != nil {
+		return false, err
+	}
+	byRevision, newest := map[string][]string{}, revision.ID(check.RunSpec)
+	for _, host := range hosts {
+		if d := history.Decide(revision.Facts{Host: host, Trigger: revision.Changes, Newest: newest}); d.Action == revision.Check {
+			byRevision[d.Applied.Revision] = append(byRevision[d.Applied.Revision], host)
+		}
+	}
+	for _, hosts := range byRevision {
+		applied := history.Hosts[hosts[0]]
+		was, err := rc.DB.Request(ctx, applied.Request)
+		if err != nil {
+			return false, err
+		}
+		if was == nil || was.Definition == nil || was.Unsupported {
+			continue
+		}
+		if _, why := rc.reproduce(ctx, was, p, j); why != "" {
+			continue
+		}
+		s := repetitionOf(was, applied.Run, model.ByWatch, "Pending changes may hide drift, so this checks the revision that the hosts have.", hosts...)
+		s.Options.Check, s.Options.Remediation.Compares = true, check.Run
+		if err := rc.requestComparison(ctx, check, s); err != nil && model.Refusal(err) == "" {
+			return false, err
+		}
+	}
+	return true, nil
+}
+
+// changesSoon reports whether an open request changes hosts without waiting for a user.
+func changesSoon(q *model.Request) bool {
+	return !q.Options.Check && q.State == model.RequestRunning && (!q.Delegated || q.Pipeline == model.PipelineRunning)
+}
+
+// requestComparison adds a request, unless a server has done so.
+func (rc *Service) requestComparison(ctx context.Context, check *model.Request, s model.RunSpec) error {
+	q, err := rc.Requests.NewRequest(s, nil)
+	if err != nil {
+		return err
+	}
+	defer rc.Changed()
+	return rc.DB.Update(ctx, func(tx *store.Tx) error {
+		recent, err := tx.RecentRequests(ctx, q.Project, q.Job, check.Requested.Add(-time.Hour)) // the clocks of servers differ
+		if err != nil || slices.ContainsFunc(recent, func(r *model.Request) bool {
+			return r.Options.IsComparison() && r.Options.Remediation.Compares == check.Run && revision.ID(r.RunSpec) == revision.ID(q.RunSpec)
+		}) {
+			return err
+		}
+		return tx.AddRequest(ctx, q)
+	})
+}

@@ -1,0 +1,113 @@
+package revision
+
+import (
+	"fmt"
+
+	"volant/controller/server/model"
+)
+
+// Trigger is a reason to act on a host that no user has given.
+type Trigger int
+
+// The triggers.
+const (
+	NoTrigger Trigger = iota // only the status is wanted
+	Drift                    // a check has found drift, and the job has remediate
+	Changes                  // a check has found pending changes, which may hide drift
+	Hint                     // a watched resource may have changed
+	CatchUp                  // the host has missed a scheduled run
+	Automatic                // a schedule or an alert runs the job
+)
+
+// Facts are what a decision about one host depends on, besides the history of its job.
+type Facts struct {
+	Host    string
+	Trigger Trigger
+	// Found is the status according to the latest run or check alone, and Before the status before that.
+	Found, Before model.HostStatus
+	// Newest is the revision of the latest check or, for CatchUp and Automatic, of the requested run.
+	Newest string
+	Hold   *model.Hold
+}
+
+// Action is what the server does next on a host.
+type Action int
+
+// The actions.
+const (
+	Nothing Action = iota
+	Check
+	Apply
+	Wait
+)
+
+// Decision is the status of a host and the next action.
+type Decision struct {
+	Status model.HostStatus
+	// Rollout is set if the status is Failed because that rollout failed a gate.
+	Rollout int64
+	Action  Action
+	// Applied is what the host has. Check and Apply repeat it, except after CatchUp and Automatic.
+	// It is zero if that is unknown.
+	Applied Applied
+	Why     string // for Wait
+}
+
+// Decide returns the status of a host and the next action.
+func (h History) Decide(f Facts) Decision {
+	d := Decision{Status: f.Found, Applied: h.Hosts[f.Host]}
+	applied, newest := h.ByID(d.Applied.Revision), h.ByID(f.Newest)
+	switch {
+	case f.Hold != nil && f.Hold.ByGate():
+		d.Status, d.Rollout = model.HostFailed, f.Hold.Request
+	case f.Found == model.HostInSync && !newest.failedGate(): // a user has restored it
+	case f.Before == model.HostFailed && applied.failedGate():
+		d.Status, d.Rollout = model.HostFailed, applied.Request
+	}
+	switch f.Trigger {
+	case NoTrigger:
+	case Hint:
+		d.Action = Check
+	case Changes:
+		if applied != nil && applied != newest && !d.Applied.Incomplete {
+			d.Action = Check
+		}
+	case Drift, CatchUp, Automatic:
+		d.Action, d.Why = Apply, h.obstacle(f, d.Applied, applied, newest)
+		if d.Why != "" {
+			d.Action = Wait
+		}
+	}
+	return d
+}
+
+// obstacle says why nothing may be applied, or returns "".
+func (h History) obstacle(f Facts, a Applied, applied, newest *Revision) string {
+	const remedy = " Run the job on this host to make remediation possible."
+	switch {
+	case f.Hold != nil:
+		return "The job is held on this host after an undo, a lockout or a failed gate."
+	case f.Trigger == Automatic && !newest.failedGate(): // an undo holds its hosts instead
+		return ""
+	case f.Trigger == Drift && applied.rejected():
+		return "The revision here was rejected: " + applied.cause() + remedy
+	case f.Trigger == Drift && a.Rollout != 0 && applied.Status == Candidate: // a repair passes no gates
+		return fmt.Sprintf("The revision here is of rollout %d, which has not succeeded.", a.Rollout) + remedy
+	case f.Trigger != Drift && newest.rejected():
+		return "The revision was rejected: " + newest.cause() + " Only a user can request it again."
+	case h.Released.rejected():
+		return "The released revision was rejected: " + h.Released.cause() + " Run the job to release another one."
+	}
+	return ""
+}
+
+func (r *Revision) rejected() bool { return r != nil && r.Status == Rejected }
+
+func (r *Revision) failedGate() bool { return r.rejected() && r.Gate }
+
+func (r *Revision) cause() string {
+	if r.Gate {
+		return fmt.Sprintf("rollout %d failed a gate.", r.Request)
+	}
+	return fmt.Sprintf("request %d was undone.", r.Request)
+}

@@ -1,0 +1,103 @@
+package revision
+
+import (
+	"encoding/json"
+	"errors"
+	"fmt"
+	"math/rand/v2"
+	"os"
+	"strings"
+	"testing"
+
+	"github.com/google/go-cmp/cmp"
+	"github.com/google/go-cmp/cmp/cmpopts"
+
+	"volant/controller/server/model"
+)
+
+func TestStoredEventsGiveTheSameHistory(t *testing.T) {
+	for seed := range uint64(3000) {
+		r := rand.New(rand.NewPCG(seed, 1))
+		var events []Event
+		for i := range 1 + r.IntN(10) {
+			e := Event{Request: int64(i + 1), Revision: fmt.Sprint(r.IntN(3)), Verdict: []Status{"", Released, Rejected}[r.IntN(3)]}
+			e.Gate, e.Empty = e.Verdict == Rejected && r.IntN(2) == 0, e.Verdict == Released && r.IntN(3) == 0
+			e.Applied = []string{"a", "b", "c"}[r.IntN(2) : 1+r.IntN(3)]
+			events = append(events, e)
+		}
+		want := Derive(events)
+		options := []cmp.Option{cmpopts.EquateEmpty(), cmpopts.IgnoreFields(History{}, "Events")}
+		if diff := cmp.Diff(want, Derive(want.Events), options...); diff != "" {
+			t.Fatalf("seed %d: expected the same history from %+v:\n%s", seed, events, diff)
+		}
+	}
+}
+
+func TestDecideNeverAppliesARejectedRevision(t *testing.T) {
+	history := Derive([]Event{
+		{Request: 1, Revision: "good", Verdict: Released, Applied: []string{"old"}},
+		{Request: 2, Revision: "bad", Verdict: Rejected, Gate: true},
+		{Request: 3, Revision: "bad", Rollout: 2, Applied: []string{"canary"}},
+		{Request: 4, Revision: "undone", Verdict: Rejected},
+		{Request: 6, Revision: "open", Rollout: 5, Applied: []string{"wave"}},
+	})
+	gate := &model.Hold{User: model.HeldByGate, Request: 2}
+	for name, c := range map[string]struct {
+		Facts
+		status model.HostStatus
+		action Action
+		why    string
+	}{
+		"drift on the released revision":    {Facts{Host: "old", Trigger: Drift, Found: model.HostDrifted}, model.HostDrifted, Apply, ""},
+		"drift on the rejected revision":    {Facts{Host: "canary", Trigger: Drift}, "", Wait, "rollout 2 failed a gate"},
+		"drift in an unfinished rollout":    {Facts{Host: "wave", Trigger: Drift}, "", Wait, "has not succeeded"},
+		"drift under a hold":                {Facts{Host: "old", Trigger: Drift, Hold: &model.Hold{}}, "", Wait, "held"},
+		"catch-up with a new revision":      {Facts{Trigger: CatchUp, Newest: "new"}, "", Apply, ""},
+		"catch-up with an undone revision":  {Facts{Trigger: CatchUp, Newest: "undone"}, "", Wait, "was undone"},
+		"schedule after a failed gate":      {Facts{Trigger: Automatic, Newest: "bad"}, "", Wait, "Only a user"},
+		"schedule after an undo":            {Facts{Trigger: Automatic, Newest: "undone"}, "", Apply, ""},
+		"changes of another revision":       {Facts{Host: "old", Trigger: Changes, Newest: "new"}, "", Check, ""},
+		"changes of the applied revision":   {Facts{Host: "old", Trigger: Changes, Newest: "good"}, "", Nothing, ""},
+		"in sync under the hold of a gate":  {Facts{Host: "canary", Found: model.HostInSync, Hold: gate}, model.HostFailed, Nothing, ""},
+		"in sync with the rejected one":     {Facts{Host: "canary", Found: model.HostInSync, Before: model.HostFailed, Newest: "bad"}, model.HostFailed, Nothing, ""},
+		"with a correction pending":         {Facts{Host: "canary", Found: model.HostPending, Before: model.HostFailed, Newest: "new"}, model.HostFailed, Nothing, ""},
+		"restored to a revision that works": {Facts{Host: "canary", Found: model.HostInSync, Before: model.HostFailed, Newest: "new"}, model.HostInSync, Nothing, ""},
+	} {
+		if d := history.Decide(c.Facts); d.Status != c.status || d.Action != c.action || !strings.Contains(d.Why, c.why) {
+			t.Errorf("%s: expected %q, action %d and %q, got %+v", name, c.status, c.action, c.why, d)
+		}
+	}
+}
+
+func TestNothingIsAppliedWhileTheReleasedRevisionIsRejected(t *testing.T) {
+	history := Derive([]Event{
+		{Request: 1, Revision: "first", Verdict: Released, Applied: []string{"old"}},
+		{Request: 2, Revision: "second", Verdict: Released},
+		{Request: 3, Revision: "second", Verdict: Rejected, Gate: true},
+	})
+	for _, trigger := range []Trigger{Drift, CatchUp} {
+		if d := history.Decide(Facts{Host: "old", Trigger: trigger, Newest: "new"}); d.Action != Wait {
+			t.Errorf("trigger %d: expected to wait, got %+v", trigger, d)
+		}
+	}
+}
+
+func TestJournalOfFormat1OpensWhole(t *testing.T) {
+	stored, err := os.ReadFile("testdata/journal-1.json")
+	var j Journal
+	if err := errors.Join(err, json.Unmarshal(stored, &j)); err != nil {
+		t.Fatal(err)
+	}
+	j.Events = Derive(j.Events).Events
+	if text, err := json.Marshal(j); string(text)+"\n" != string(stored) {
+		t.Errorf("expected the same journal, got %s, %v", text, err)
+	}
+}
+
+// Journals store IDs, so the same spec must keep its ID.
+func TestIDIsStable(t *testing.T) {
+	s := model.RunSpec{Content: model.Content{Commit: "2dd103ed"}, Definition: &model.Definition{Vars: map[string]json.RawMessage{"a": []byte("1")}}}
+	if got, want := ID(s), "b1bc7ed0a7f0"; got != want {
+		t.Errorf("expected %s, got %s", want, got)
+	}
+}

@@ -1,0 +1,113 @@
+package runindex
+
+import (
+	"context"
+	"errors"
+	"maps"
+	"slices"
+
+	"volant/controller/record"
+	"volant/controller/server/model"
+	"volant/controller/server/store"
+)
+
+// A check has the newest revision, so a task that this revision changes is a pending change even if
+// the host has drifted there too. A comparison tells: it is a check of the applied revision.
+
+// PendingHosts returns the sorted hosts on which a check is the last run of its job, and has found pending changes.
+func (h *History) PendingHosts(ctx context.Context, check string) (hosts []string, _ error) {
+	results, rows, err := resultsOf(ctx, h.db.Reader, check)
+	names, namesErr := h.db.HostNames(ctx, "")
+	for _, r := range results {
+		if r.Status == model.HostPending || r.Status == model.HostDrifted && slices.ContainsFunc(rows, func(row *findingRow) bool { return row.pending.has(int(r.Host)) }) {
+			hosts = append(hosts, names[r.Host])
+		}
+	}
+	slices.Sort(hosts)
+	return hosts, errors.Join(err, namesErr)
+}
+
+// resultsOf returns the results of a check that are out of sync and not replaced, and its changes.
+func resultsOf(ctx context.Context, db store.Reader, check string) (results []store.HostJob, changes []*findingRow, err error) {
+	results, err = db.HostJobs(ctx, store.HostJobQuery{Run: check, OutOfSync: true})
+	rows, rowsErr := db.FindingsBehind(ctx, results)
+	for _, row := range rows {
+		if row.State == record.StateChanged && !row.Incidental {
+			changes = append(changes, newFindingRow(row))
+		}
+	}
+	return results, changes, errors.Join(err, rowsErr)
+}
+
+// revealDrift turns the pending changes of a check into drift where its comparison has found drift in the same task.
+func (x *indexer) revealDrift(ctx context.Context) error {
+	project, job := x.serverJob()
+	if job == "" || x.report.Variant.Ref != model.ComparisonRef || x.report.End == nil {
+		return nil
+	}
+	q, err := x.tx.Request(ctx, x.run.Request)
+	if q == nil || !q.Options.IsComparison() {
+		return err
+	}
+	open, err := x.tx.OpenRequestsOfJob(ctx, project, job)
+	if err != nil || slices.ContainsFunc(open, func(r *model.Request) bool {
+		return r.State == model.RequestRunning && !r.Delegated && !r.Options.Check
+	}) {
+		return err // that run may have made the changes
+	}
+	drifted, err := x.driftedTasks(ctx)
+	if len(drifted) == 0 || err != nil {
+		return err
+	}
+	results, rows, err := resultsOf(ctx, x.tx.Reader, q.Options.Remediation.Compares)
+	if err != nil {
+		return err
+	}
+	changes, pending := transitions{}, map[*findingRow][]int{}
+	for _, r := range results {
+		reveals := func(row *findingRow) bool {
+			return row.members.has(int(r.Host)) && slices.Contains(drifted[r.Host], row.Task)
+		}
+		i := slices.IndexFunc(rows, reveals)
+		for _, row := range rows {
+			wasPending := row.pending.has(int(r.Host)) || r.Status == model.HostPending && i >= 0 && row.members.has(int(r.Host))
+			if wasPending && !reveals(row) {
+				pending[row] = append(pending[row], int(r.Host))
+			}
+		}
+		if i < 0 || r.Status != model.HostPending {
+			continue
+		}
+		changes.add(r.Host, r.Status, model.HostDrifted)
+		check := &store.IndexedRun{Run: model.Run{ID: r.Run}, JobID: r.Job}
+		if err := x.tx.SetHostStatuses(ctx, check, []int64{r.Host}, model.HostDrifted, rows[i].ID, finishedAt(x.run)); err != nil {
+			return err
+		}
+	}
+	for _, row := range rows {
+		if err := x.tx.SetPendingMembers(ctx, row.ID, record.Ranges(pending[row])); err != nil {
+			return err
+		}
+	}
+	return x.tx.AddStatusChanges(ctx, changes.rows(x.run, nil))
+}
+
+// driftedTasks returns the tasks in which a check has found drift, by the host's id. It stores nothing.
+func (x *indexer) driftedTasks(ctx context.Context) (map[int64][]string, error) {
+	y := &indexer{tx: x.tx, report: x.report, run: x.run, hosts: x.hosts, results: map[string]*store.HostJob{}}
+	for _, r := range x.recaps {
+		if r.Changed > 0 {
+			y.results[r.Host] = &store.HostJob{Host: x.hosts[r.Host]}
+		}
+	}
+	err := y.detectDrift(ctx, slices.Collect(maps.Keys(y.results)))
+	tasks := map[int64][]string{}
+	for _, f := range x.report.Changed {
+		for _, host := range f.Hosts {
+			if r := y.results[host]; r != nil && r.Status == model.HostDrifted && !incidental(f) && !y.pending[hostFinding{host, f}] {
+				tasks[r.Host] = append(tasks[r.Host], f.Task)
+			}
+		}
+	}
+	return tasks, err
+}
