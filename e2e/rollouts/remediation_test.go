@@ -8,6 +8,7 @@ import (
 	"os"
 	"path/filepath"
 	"strings"
+	"sync/atomic"
 	"testing"
 
 	"volant/controller/server/projects/gittest"
@@ -22,15 +23,18 @@ func TestEditIsFoundAndRepaired(t *testing.T) {
 	l := harness.NewLab(t, "process", "1")
 	conf := l.File("hosts/app.conf", "")
 	log := l.File("hosts/log", "")
-	const job = "jobs:\n  site: {playbook: site.yml, inventory: hosts, watch: true, %s}\n"
+	const job = "jobs:\n  site: {playbook: site.yml, inventory: hosts, watch: true, notify: ops, %s}\n"
 	s := &site{t: t, git: gittest.New(t)}
 	s.commit(map[string]string{
 		"volant.yml": fmt.Sprintf(job, ""),
 		"hosts":      read(t, l.Inventory()),
-		"site.yml":   "- hosts: all\n  gather_facts: false\n  tasks:\n    - {name: Configure, template: {src: app.j2, dest: '" + conf + "'}}\n" +
+		"site.yml": "- hosts: all\n  gather_facts: false\n  tasks:\n    - {name: Configure, template: {src: app.j2, dest: '" + conf + "'}}\n" +
 			"    - {shell: 'echo migrated >>" + log + "', tags: migrate}\n    - shell: 'echo {{ volant_run_trigger }} >>" + log + "'\n",
 	})
-	s.serve(l, "")
+	var notifications atomic.Int32
+	hook := httptest.NewServer(http.HandlerFunc(func(http.ResponseWriter, *http.Request) { notifications.Add(1) }))
+	t.Cleanup(hook.Close)
+	s.serve(l, fmt.Sprintf("notify: {ops: {webhook: {url: %q}, on: [drifted]}}\n", hook.URL))
 	s.shows(strings.Replace(s.rollOut("managed\n"), "pipelines", "requests", 1), `"status":"finished"`)
 	s.shows("/jobs/infra/site", "1 host watched")
 
@@ -62,6 +66,7 @@ func TestEditIsFoundAndRepaired(t *testing.T) {
 	l.File("hosts/app.conf", "hidden\n")
 	s.shows("/api/v2/hosts/h1", `"status":"drifted"`)
 	s.shows("/", "-hidden")
+	testwait.Until(t, "both edits are notified", func() bool { return notifications.Load() == 2 })
 	s.commit(map[string]string{"volant.yml": fmt.Sprintf(job, "remediate: {grace: 0s}")})
 	testwait.Until(t, "the applied revision is restored", func() bool { return read(t, conf) == "managed\n" })
 	s.shows("/api/v2/hosts/h1", `"status":"pending`)

@@ -15,6 +15,18 @@ func (n *Notifier) watchedDrift(ctx context.Context, o store.RequestResult) (cha
 	if o.Requester.Kind != model.ByWatch || o.Hosts == 0 || o.Cause != "" {
 		return nil, nil
 	}
+	if o.Options.IsComparison() { // what it reveals belongs to the check
+		q := *o.Request
+		q.Run = q.Options.Remediation.Compares
+		o.Request = &q
+		hosts := map[string]bool{}
+		for _, f := range n.drift(ctx, o.Run) {
+			for _, host := range f.Hosts {
+				hosts[host] = true
+			}
+		}
+		o.Drifted = len(hosts)
+	}
 	job, outcome := o.FullName(), "drifted"
 	if o.Drifted == 0 || len(n.drift(ctx, o.Run)) == 0 { // or it is silenced
 		if drifted, err := n.DB.JobHasDrift(ctx, job); drifted || err != nil {
