@@ -14,7 +14,17 @@ import (
 var errNoWriter = errors.New("no process writes this record")
 
 // writerOf is the process that has a lock of a kind on a record: the run that writes it.
-func writerOf(path, kind string) (int, error) {
+// /proc/locks is read in parts, and skips a lock if an earlier one ends in between, so a miss is verified.
+func writerOf(path, kind string) (pid int, err error) {
+	for range 10 {
+		if pid, err = findWriter(path, kind); !errors.Is(err, errNoWriter) {
+			break
+		}
+	}
+	return pid, err
+}
+
+func findWriter(path, kind string) (int, error) {
 	want, err := lockName(path)
 	if err != nil {
 		return 0, fmt.Errorf("finding the process of a run: %w", err)
