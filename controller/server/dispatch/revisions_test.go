@@ -211,3 +211,20 @@ func TestComparisonRevealsDriftBehindAPendingChange(t *testing.T) {
 		e.expectStatus(t, model.HostPending)
 	}
 }
+
+func TestUndoRejectsARevisionThatALaterRunHasRepeated(t *testing.T) {
+	e, ana, now, push := inGit(t, "")
+	r := newRig(t, e, now)
+	run := func() string {
+		ask(ana, t, e, model.Options{})
+		return r.record(r.running(), []string{"web1", "web2"}, nil)
+	}
+	run()
+	push("tags: new")
+	undone := run()
+	run()
+	_, err := e.Requests.Undo(ana, model.Options{Undo: &model.Undo{Run: undone}}, "")
+	must(t, err)
+	r.undo(undone, record.HostUndone)
+	r.expectRevisions("after the undo", "rejected [], released [web1 web2]")
+}

@@ -93,14 +93,20 @@ type revisionReader struct {
 	settled     map[string]bool
 	settledSets map[int64]bool
 	hasStages   map[int64]bool // by pipeline
+	// repeats has the runs that repeated the revision of an earlier run before that was undone, with the earlier runs.
+	repeats map[string][]string
 }
 
 func newRevisionReader(db store.Reader, requests []*model.Request, reversals []model.Reversal) *revisionReader {
 	r := &revisionReader{
 		db: db, sets: map[int64]map[int]string{}, reversed: map[string]map[string]string{},
-		settled: map[string]bool{}, settledSets: map[int64]bool{}, hasStages: map[int64]bool{},
+		settled: map[string]bool{}, settledSets: map[int64]bool{}, hasStages: map[int64]bool{}, repeats: map[string][]string{},
 	}
+	revisionOf := map[string]string{} // by run
 	for _, q := range requests {
+		if len(reversals) > 0 {
+			revisionOf[q.Run] = revision.ID(q.RunSpec)
+		}
 		if q.Options.Parent != nil {
 			r.hasStages[q.Options.Parent.Pipeline] = true
 		}
@@ -112,6 +118,11 @@ func newRevisionReader(db store.Reader, requests []*model.Request, reversals []m
 		for _, host := range v.Hosts {
 			r.reversed[v.Target][host] = v.State
 		}
+		for run, id := range revisionOf {
+			if v.Target < run && run < v.Run && id == revisionOf[v.Target] {
+				r.repeats[run] = append(r.repeats[run], v.Target)
+			}
+		}
 	}
 	return r
 }
@@ -119,7 +130,8 @@ func newRevisionReader(db store.Reader, requests []*model.Request, reversals []m
 // undone reports whether a run was fully reversed on a host.
 func (r *revisionReader) undone(run, host string) bool {
 	state := r.reversed[run][host]
-	return state == string(record.HostUndone) || state == string(record.LockoutReverted)
+	return state == string(record.HostUndone) || state == string(record.LockoutReverted) ||
+		slices.ContainsFunc(r.repeats[run], func(earlier string) bool { return r.reversed[earlier][host] == string(record.HostUndone) })
 }
 
 // events returns the events of requests and the stored ones that they do not replace, the earliest first.
@@ -141,9 +153,17 @@ func (r *revisionReader) events(ctx context.Context, requests []*model.Request, 
 			byRequest[q.ID] = e
 		}
 	}
-	return slices.SortedFunc(maps.Values(byRequest), func(a, b revision.Event) int {
+	events := slices.SortedFunc(maps.Values(byRequest), func(a, b revision.Event) int {
 		return cmp.Or(a.Started.Compare(b.Started), cmp.Compare(a.Request, b.Request))
-	}), nil
+	})
+	rejected := map[string]bool{} // by run
+	for i, e := range events {
+		rejected[e.Run] = e.Verdict == revision.Rejected
+		if slices.ContainsFunc(r.repeats[e.Run], func(earlier string) bool { return rejected[earlier] }) { // the undo came last
+			events[i].Verdict = ""
+		}
+	}
+	return events, nil
 }
 
 func (r *revisionReader) event(ctx context.Context, q *model.Request) (revision.Event, error) {
