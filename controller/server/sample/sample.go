@@ -271,6 +271,9 @@ func (g *Going) outcome(host string, o Outcome, took time.Duration) *events.Outc
 // ID is the name of the run.
 func (g *Going) ID() string { return g.r.ID() }
 
+// Line adds a line to the record.
+func (g *Going) Line(l record.Line) { g.r.Line(l) }
+
 // End ends the run.
 func (g *Going) End() error {
 	if g.run.Files != nil {

@@ -1,0 +1,290 @@
+package simulation
+
+import (
+	"errors"
+	"slices"
+	"strings"
+	"time"
+
+	"volant/controller/server/core"
+	"volant/controller/server/model"
+	"volant/controller/server/store"
+)
+
+// action is something that a user, a host or the clock does. do reports whether it was possible.
+type action struct {
+	weight int
+	do     func(*world) bool
+}
+
+var actions = []action{
+	{60, (*world).endRun}, {2, (*world).killRun}, {3, (*world).push}, {8, (*world).editHost}, {14, (*world).jump}, {3, (*world).crash}, {30, (*world).restartDown},
+	{8, served((*world).requestRun)}, {8, served((*world).requestCheck)}, {2, served((*world).catchUp)}, {3, served((*world).requestUndo)},
+	{40, served((*world).decide)}, {1, served((*world).cancel)}, {25, served((*world).controlRollout)}, {8, served((*world).releaseHold)},
+}
+
+// served makes an action of one that needs a server.
+func served(do func(*world, *server) bool) func(*world) bool {
+	return func(w *world) bool {
+		servers := w.running()
+		return len(servers) > 0 && do(w, pick(w, servers))
+	}
+}
+
+// step does one possible action, and compares the result with the model.
+func (w *world) step() {
+	w.jumped.Add(int64(core.DoubleClickWithin))
+	total := 0
+	for _, a := range actions {
+		total += a.weight
+	}
+	for done := false; !done; {
+		n := w.random.IntN(total)
+		i := slices.IndexFunc(actions, func(a action) bool { n -= a.weight; return n < 0 })
+		done = actions[i].do(w)
+	}
+	wait := reaction
+	if w.holdsOutdated && len(w.running()) > 0 { // the files of a directory are polled
+		wait, w.holdsOutdated = 2*core.PollInterval, false
+	}
+	if w.settle(wait); len(w.running()) > 0 {
+		w.compare()
+	}
+}
+
+// drain ends all runs, and checks that no request is left running without a process.
+func (w *world) drain() {
+	w.note("all runs end")
+	w.restart()
+	w.settle(core.PollInterval)
+	for range 100 {
+		alive := w.alive()
+		if len(alive) == 0 {
+			break
+		}
+		w.finish(alive[0], "")
+		w.settle(reaction)
+	}
+	stuck := w.open(func(q *model.Request) bool { return q.State == model.RequestRunning && !q.Delegated })
+	w.require(len(stuck) == 0, "all runs to end, got %d", len(stuck))
+}
+
+// did logs an action of a user, and reports whether the server accepted it. It may refuse, but not fail.
+func (w *world) did(err error, format string, args ...any) bool {
+	w.note(format, args...)
+	if err != nil {
+		w.note("  refused: %v", err)
+		w.require(model.Refusal(err) != "" || errors.As(err, new(model.ForbiddenError)), "a refusal, got %T: %[1]v", err)
+	}
+	return err == nil
+}
+
+func (w *world) someHosts() []string {
+	if w.chance(75) {
+		return nil
+	}
+	return []string{pick(w, hostNames)}
+}
+
+func (w *world) endRun() bool {
+	alive := w.alive()
+	if len(alive) == 0 {
+		return false
+	}
+	p, failing := pick(w, alive), ""
+	if p.applies() && len(p.hosts) > 0 && w.chance(8) {
+		failing = pick(w, p.hosts)
+	}
+	w.note("a run ends")
+	w.finish(p, failing)
+	return true
+}
+
+func (w *world) killRun() bool {
+	alive := w.alive()
+	if len(alive) > 0 {
+		w.note("a run is killed")
+		w.kill(pick(w, alive))
+	}
+	return len(alive) > 0
+}
+
+// push makes a new version of the playbook, which ends all holds.
+func (w *world) push() bool {
+	w.version++
+	w.note("push of version %d", w.version)
+	w.write("site.yml", "- hosts: all\n"+strings.Repeat("#\n", w.version))
+	w.holdsOutdated = w.holdsOutdated || len(w.held(false)) > 0
+	w.release(hostNames, func(*hold) bool { return true })
+	return true
+}
+
+func (w *world) editHost() bool {
+	name := pick(w, hostNames)
+	if !w.hosts[name].motd {
+		return false
+	}
+	w.note("%s is edited by hand", name)
+	w.hosts[name].motd = false
+	w.saw("drift after a failed gate", w.rollout.failed && slices.Contains(w.rollout.hosts, name))
+	return true
+}
+
+// jump moves the wall clock past bake times and grace periods, and sometimes past the expiry of approvals.
+func (w *world) jump() bool {
+	d := 2 * time.Minute
+	if w.chance(4) {
+		d = 8 * 24 * time.Hour
+	}
+	w.mu.Lock()
+	w.verdict = pick(w, []model.Verdict{model.GatePassed, model.GatePassed, model.GatePassed, model.GateFailed, model.GateFailed, model.GateInconclusive})
+	w.mu.Unlock()
+	w.note("the clock jumps by %s", d)
+	w.jumped.Add(int64(d))
+	for _, s := range w.running() {
+		s.Wake()
+	}
+	return true
+}
+
+func (w *world) crash() bool {
+	servers := w.running()
+	if len(servers) == 0 {
+		return false
+	}
+	if w.chance(40) {
+		when := "crash after a start"
+		if len(w.servers) == 1 && w.chance(50) { // only a lease would tell other servers of it
+			when = "crash before a start"
+		}
+		w.note("next: %s", when)
+		w.mu.Lock()
+		defer w.mu.Unlock()
+		w.crashAt = when
+		return true
+	}
+	w.note("a server crashes")
+	w.saw("crash during a run", len(w.alive()) > 0)
+	s := pick(w, servers)
+	s.crash()
+	<-s.done
+	return true
+}
+
+func (w *world) restartDown() bool {
+	if len(w.running()) == len(w.servers) {
+		return false
+	}
+	w.note("the servers restart")
+	w.restart()
+	return true
+}
+
+func (w *world) requestRun(s *server) bool { return w.submit(s, model.Options{Hosts: w.someHosts()}) }
+
+func (w *world) requestCheck(s *server) bool { return w.submit(s, model.Options{Check: true}) }
+
+func (w *world) submit(s *server, o model.Options) bool {
+	if len(w.open(func(q *model.Request) bool { return q.State.Pending() })) > 1 { // a long queue only waits
+		return false
+	}
+	_, err := s.Requests.Submit(w.as("ana"), project, job, o, "")
+	w.did(err, "ana requests the job on %v, check %t", o.Hosts, o.Check)
+	return true
+}
+
+func (w *world) catchUp(s *server) bool {
+	var id int64
+	run := model.ScheduledRun{Project: project, Job: job, Hosts: []string{pick(w, hostNames)}, CatchUp: true}
+	skipped, err := s.Queue.SubmitScheduled(w.t.Context(), run, func(_ *store.Tx, request int64) error { id = request; return nil })
+	if w.did(err, "%v catches up: %s", run.Hosts, skipped) && skipped == "" {
+		w.catchUps[id] = true
+	}
+	return true
+}
+
+func (w *world) requestUndo(s *server) bool {
+	runs := w.find(func(p *process) bool { return p.applies() && len(p.before) > len(p.undone) })
+	if len(runs) == 0 {
+		return false
+	}
+	o := model.Options{Undo: &model.Undo{Run: runs[len(runs)-1].record.ID()}, Hosts: w.someHosts()}
+	_, err := s.Requests.Undo(w.as("ana"), o, "")
+	w.did(err, "ana requests an undo of %s on %v", o.Undo.Run, o.Hosts)
+	return true
+}
+
+// decide approves or rejects a request. Only ben is an approver.
+func (w *world) decide(s *server) bool {
+	waiting := w.open(func(q *model.Request) bool { return q.State == model.RequestAwaitingApproval && !q.NeedsPlan() })
+	if len(waiting) == 0 {
+		return false
+	}
+	id := pick(w, waiting).ID
+	switch {
+	case w.chance(10):
+		w.require(!w.did(s.Requests.Approve(w.as("ana"), id, ""), "ana approves %d", id), "that ana cannot approve")
+	case w.chance(15):
+		w.withdrawn[id] = w.did(s.Requests.Reject(w.as("ben"), id, "No."), "ben rejects %d", id)
+	case w.did(s.Requests.Approve(w.as("ben"), id, ""), "ben approves %d", id):
+		w.approved[id] = w.version
+	}
+	return true
+}
+
+func (w *world) cancel(s *server) bool {
+	open := w.open(func(*model.Request) bool { return true })
+	if len(open) == 0 {
+		return false
+	}
+	q := pick(w, open)
+	w.withdrawn[q.ID] = w.did(s.Queue.Cancel(w.as("ana"), q.ID), "ana cancels %d", q.ID)
+	return true
+}
+
+// controlRollout acts on a rollout that waits for a person.
+func (w *world) controlRollout(s *server) bool {
+	open := w.open(func(q *model.Request) bool { return q.Delegated })
+	if len(open) == 0 {
+		return false
+	}
+	p, err := s.Rollouts.Pipeline(w.as("ben"), open[0].ID)
+	must(w.t, err)
+	user, act := "ana", pick(w, []model.PipelineAction{model.PipelineResume, model.PipelineSkip, model.PipelineCancel, model.PipelineCancel, model.PipelineUndo})
+	switch {
+	case p.State == model.PipelineAwaitingApproval:
+		user, act = "ben", model.PipelineApprove
+	case p.State != model.PipelineHalted && p.State != model.PipelinePaused:
+		return false
+	case act == model.PipelineSkip:
+		user = "ben"
+	}
+	if !w.did(s.Rollouts.Act(w.as(user), p.ID, act, "A reason."), "%s: %s rollout %d, which is %s", user, act, p.ID, p.State) {
+		return true
+	}
+	if act == model.PipelineSkip {
+		w.gateCleared()
+	} else if act == model.PipelineApprove {
+		w.approvedUndo[p.ID] = true
+	}
+	return true
+}
+
+// releaseHold releases all holds on a host.
+func (w *world) releaseHold(s *server) bool {
+	held := w.held(false)
+	if len(held) == 0 {
+		return false
+	}
+	hosts := []string{pick(w, held)}
+	holds, err := w.db.Holds(w.t.Context(), project, job)
+	must(w.t, err)
+	for _, h := range holds {
+		if slices.Contains(h.Hosts, hosts[0]) {
+			must(w.t, s.Holds.Release(w.as("ana"), h.ID, hosts))
+		}
+	}
+	w.note("ana releases %v", hosts)
+	w.release(hosts, func(*hold) bool { return true })
+	return true
+}

@@ -1,0 +1,305 @@
+package simulation
+
+import (
+	"fmt"
+	"maps"
+	"slices"
+
+	"volant/controller/server/model"
+	"volant/controller/server/revision"
+)
+
+// expected is the model: what follows from the manual for the actions and runs so far.
+type expected struct {
+	version       int // of the project's files
+	hosts         map[string]*host
+	holds         []*hold
+	approved      map[int64]int          // the version that the approver saw, by request
+	approvedUndo  map[int64]bool         // by rollout
+	withdrawn     map[int64]bool         // requests that were canceled or rejected before their start
+	catchUps      map[int64]bool         // by request
+	rejected      map[int]map[int64]bool // the requests that have rejected a version
+	contents      map[model.Content]int  // versions
+	plans         map[int64]*process     // by the open request that they are for
+	rollout       rollout                // the latest that has started a wave
+	holdsOutdated bool                   // a push has ended holds, and no server has had the time to notice
+}
+
+type host struct {
+	files
+	reached []*process         // the runs that give it a revision, the latest last
+	status  []model.HostStatus // those that the manual allows; nil if it does not say
+	known   bool               // a run has applied the job, or found the host in sync
+	unclear bool               // that run has failed or was undone, so a difference may count as drift or as pending
+	drifted bool               // in the last check
+}
+
+// revision returns the version of the last run that reached the host and was not undone there, or 0.
+func (h *host) revision(name string) int {
+	for _, p := range slices.Backward(h.reached) {
+		if !p.undone[name] {
+			return p.version
+		}
+	}
+	return 0
+}
+
+type hold struct {
+	hosts []string
+	gate  int64 // the rollout whose gate has failed, or 0 after an undo
+}
+
+type rollout struct {
+	id      int64
+	version int
+	hosts   []string // that its waves have reached
+	ungated bool     // a wave has succeeded, and its gate has neither passed nor been skipped
+	failed  bool     // that gate
+}
+
+func newExpected() expected {
+	e := expected{
+		hosts: map[string]*host{}, approved: map[int64]int{}, approvedUndo: map[int64]bool{}, withdrawn: map[int64]bool{}, catchUps: map[int64]bool{},
+		rejected: map[int]map[int64]bool{}, contents: map[model.Content]int{}, plans: map[int64]*process{},
+	}
+	for _, name := range hostNames {
+		e.hosts[name] = &host{}
+	}
+	return e
+}
+
+func (e *expected) held(byGate bool) (hosts []string) {
+	for _, h := range e.holds {
+		if h.gate != 0 || !byGate {
+			hosts = append(hosts, h.hosts...)
+		}
+	}
+	slices.Sort(hosts)
+	return slices.Compact(hosts)
+}
+
+// release ends the holds that match on some hosts. The manual does not say which status follows Failed.
+func (e *expected) release(hosts []string, match func(*hold) bool) {
+	for _, h := range e.holds {
+		if !match(h) {
+			continue
+		}
+		for _, name := range h.hosts {
+			if h.gate != 0 && slices.Contains(hosts, name) {
+				e.hosts[name].status = nil
+			}
+		}
+		h.hosts = model.Without(h.hosts, hosts)
+	}
+}
+
+func (e *expected) reject(version int, request int64) {
+	if e.rejected[version] == nil {
+		e.rejected[version] = map[int64]bool{}
+	}
+	e.rejected[version][request] = true
+}
+
+func (w *world) require(ok bool, format string, args ...any) {
+	w.t.Helper()
+	if !ok {
+		w.t.Fatalf("expected "+format, args...)
+	}
+}
+
+// origin returns the request that a stage or a retry carries out.
+func (w *world) origin(q *model.Request) int64 {
+	if q.Options.Parent != nil {
+		return q.Options.Parent.Pipeline
+	}
+	var earlier int64
+	if _, err := fmt.Sscanf(q.Reason, "Retry of request %d,", &earlier); err != nil {
+		return q.ID
+	}
+	runs := w.processesOf(earlier)
+	w.require(w.rules.retry && len(runs) == 1 && runs[0].killed, "a retry only of a killed run of a job with retry, got request %d", q.ID)
+	w.saw("retry", true)
+	return w.origin(w.request(earlier))
+}
+
+// started checks the rules for the start of a run.
+func (w *world) started(p *process) {
+	q := p.request
+	origin, automatic := w.origin(q), q.Options.Parent != nil && q.Options.Parent.Automatic
+	w.require(len(w.processesOf(p.id)) == 1, "request %d to run once", p.id)
+	w.require(!w.withdrawn[p.id], "request %d not to run after it was canceled or rejected", p.id)
+	if p.check {
+		return
+	}
+	w.require(len(w.find(func(o *process) bool { return !o.ended() && !o.check })) == 1, "request %d to wait for the other run of its job", p.id)
+	if p.command == "undo" {
+		approved := w.approved[origin] != 0
+		if q.Options.Parent != nil {
+			approved = w.approvedUndo[origin] || automatic && w.rules.undoOnFailure
+		}
+		w.require(approved || !w.rules.approve, "an approval of the undo %d", p.id)
+		w.release(p.hosts, func(*hold) bool { return true }) // its hold replaces others
+		w.holds = append(w.holds, &hold{hosts: p.hosts})
+		w.saw("undo", true)
+		w.saw("automatic undo", automatic)
+		return
+	}
+	w.contents[q.Content] = p.version
+	w.require(!w.rules.approve || w.approved[origin] == p.version, "an approval of version %d for request %d, got one of version %d", p.version, p.id, w.approved[origin])
+	held := w.held(false)
+	w.require(len(model.Without(p.hosts, held)) == len(p.hosts), "request %d to leave out the held hosts %v", p.id, held)
+	repair := q.Requester.Kind == model.ByRemediation
+	if repair || w.catchUps[origin] && q.Options.Parent == nil || w.catchUps[origin] && w.rollout.id != origin {
+		w.require(len(w.rejected[p.version]) == 0, "request %d not to apply the rejected version %d", p.id, p.version)
+	}
+	switch {
+	case repair:
+		for _, name := range p.hosts {
+			h := w.hosts[name]
+			w.require(h.drifted || h.unclear, "a repair only after a check has found drift on %s", name)
+			w.require(h.app == p.version || h.revision(name) == p.version, "the repair of %s to keep version %d, got %d", name, h.app, p.version)
+		}
+	case w.rules.rollout && w.rollout.id != origin:
+		w.require(q.Options.Parent != nil, "request %d to be a wave", p.id)
+		w.rollout = rollout{id: origin, version: p.version}
+	case w.rules.rollout:
+		w.require(!w.rollout.ungated, "the wave %d to wait for the gate", p.id)
+		w.require(w.rollout.version == p.version, "the wave %d to have version %d", p.id, w.rollout.version)
+	}
+	w.saw("repair", repair)
+	w.saw("catch-up", w.catchUps[origin])
+	w.saw("approved run", w.rules.approve)
+	w.saw("run beside a hold", len(held) > 0)
+}
+
+// finished applies the result of a run to the model.
+func (w *world) finished(p *process, failing string) {
+	o := p.request.Options
+	for _, name := range p.hosts {
+		h := w.hosts[name]
+		switch {
+		case p.command == "undo":
+			h.status, h.unclear = nil, true
+		case p.check:
+			w.checked(h, p)
+			restored := h.files == files{true, p.version} && len(w.rejected[p.version]) == 0
+			if len(w.rejected[h.revision(name)]) > 0 && !restored { // a check does not end a failure with a rejected revision
+				h.status = append(h.status, model.HostFailed)
+			}
+			w.saw("check after a failed gate", slices.Contains(w.held(true), name))
+		case name == failing:
+			h.reached, h.status, h.unclear = append(h.reached, p), []model.HostStatus{model.HostFailed}, true
+		default:
+			h.reached, h.status = append(h.reached, p), []model.HostStatus{model.HostInSync}
+			h.known, h.unclear, h.drifted = true, false, false
+		}
+	}
+	switch {
+	case p.command == "plan":
+		w.plans[o.PlanFor], w.contents[p.request.Content] = p, p.version
+	case p.command == "undo":
+		run := w.recorded(p.target)
+		if len(run.undone) == len(run.before) && isWhole(run.request) {
+			w.reject(run.version, run.id)
+		}
+	case p.check:
+	case o.Parent != nil:
+		w.rollout.hosts, w.rollout.ungated = append(w.rollout.hosts, p.hosts...), failing == ""
+	case isWhole(p.request) && failing == "":
+		delete(w.rejected, p.version)
+	}
+}
+
+func isWhole(q *model.Request) bool { return q.Options.Hosts == nil && q.Options.Parent == nil }
+
+func (w *world) checked(h *host, p *process) {
+	h.drifted = !h.motd
+	switch {
+	case h.files == files{true, p.version}:
+		h.status, h.known = []model.HostStatus{model.HostInSync}, true
+	case h.unclear:
+		h.status = []model.HostStatus{model.HostDrifted, model.HostPending, model.HostNew}
+	case !h.known:
+		h.status = []model.HostStatus{model.HostNew}
+	case h.drifted:
+		h.status = []model.HostStatus{model.HostDrifted}
+	default:
+		h.status = []model.HostStatus{model.HostPending}
+	}
+}
+
+func (w *world) gateEvaluated(verdict model.Verdict) {
+	r := &w.rollout
+	w.note("  the gate of rollout %d: %s", r.id, verdict)
+	switch {
+	case verdict == model.GatePassed:
+		w.gateCleared()
+	case verdict == model.GateFailed:
+		w.saw("failed gate", true)
+		w.reject(r.version, r.id)
+		if r.failed = true; !w.rules.undoOnFailure {
+			w.holds = append(w.holds, &hold{hosts: slices.Clone(r.hosts), gate: r.id})
+		}
+	}
+}
+
+// gateCleared records that the gate has passed or was skipped.
+func (w *world) gateCleared() {
+	r := &w.rollout
+	r.ungated, r.failed = false, false
+	delete(w.rejected[r.version], r.id)
+	w.release(hostNames, func(h *hold) bool { return h.gate == r.id })
+}
+
+// noteSuccesses gives the revision of a successful rollout to the hosts for which its plan had no change.
+func (w *world) noteSuccesses() {
+	for _, id := range slices.Sorted(maps.Keys(w.plans)) {
+		p, q := w.plans[id], w.request(id)
+		if q.State.Open() {
+			continue
+		}
+		if delete(w.plans, id); q.State != model.RequestFinished || q.Error != "" {
+			continue
+		}
+		for _, name := range p.hosts {
+			if _, changes := p.before[name]; !changes {
+				w.hosts[name].reached = append(w.hosts[name].reached, p)
+			}
+		}
+		if isWhole(q) && len(p.before) > 0 {
+			delete(w.rejected, p.version)
+		}
+	}
+}
+
+// compare checks what the pages show against the model.
+func (w *world) compare() {
+	ctx := w.t.Context()
+	held, err := w.db.HeldHosts(ctx, project, job)
+	must(w.t, err)
+	w.require(slices.Equal(held, w.held(false)), "holds on %v, got %v", w.held(false), held)
+	revisions, err := w.index.Revisions(ctx, project, job)
+	must(w.t, err)
+	for _, r := range revisions.Revisions {
+		version := w.contents[r.Content]
+		w.require(len(w.rejected[version]) == 0 || r.Status == revision.Rejected, "version %d to be rejected, got %s", version, r.Status)
+	}
+	for _, name := range hostNames {
+		h, version := w.hosts[name], 0
+		if r := revisions.ByID(revisions.Hosts[name].Revision); r != nil {
+			version = w.contents[r.Content]
+		}
+		w.require(version == h.revision(name), "%s to show version %d, got %d", name, h.revision(name), version)
+		want := h.status
+		if slices.Contains(w.held(true), name) {
+			want = []model.HostStatus{model.HostFailed}
+		}
+		if want == nil {
+			continue
+		}
+		page, err := w.index.Host(ctx, name)
+		must(w.t, err)
+		w.require(page != nil && len(page.Jobs) == 1, "a page of %s with one job, got %+v", name, page)
+		w.require(slices.Contains(want, page.State) && page.Jobs[0].State == page.State, "%s to show %v, got %s and for its job %s", name, want, page.State, page.Jobs[0].State)
+	}
+}

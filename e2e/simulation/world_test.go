@@ -1,0 +1,247 @@
+package simulation
+
+import (
+	"context"
+	"fmt"
+	"log/slog"
+	"math/rand/v2"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"volant/controller/record"
+	"volant/controller/server/auth"
+	"volant/controller/server/cluster"
+	"volant/controller/server/core"
+	"volant/controller/server/dispatch"
+	"volant/controller/server/live"
+	"volant/controller/server/model"
+	"volant/controller/server/pipeline/promgate"
+	"volant/controller/server/projects"
+	"volant/controller/server/runindex"
+	"volant/controller/server/settings"
+	"volant/controller/server/store"
+	"volant/controller/server/store/storetest"
+)
+
+const project, job = "infra", "site"
+
+var hostNames = []string{"web1", "web2", "web3"}
+
+// rules are the keys of the job in one history.
+type rules struct{ approve, retry, rollout, undoOnFailure bool }
+
+func (r rules) yaml() string {
+	keys := fmt.Sprintf("playbook: site.yml, remediate: {grace: 1m, max_hosts: 3}, retry: %t", r.retry)
+	if r.approve {
+		keys += ", approve: leads"
+	}
+	if r.rollout {
+		onFailure := "halt"
+		if r.undoOnFailure {
+			onFailure = "undo"
+		}
+		keys += ", rollout: {waves: [1, 100%], bake: 1m, gates: [{name: errors, query: up, host_label: instance, max: 1}], on_failure: " + onFailure + "}"
+	}
+	return "jobs:\n  site: {" + keys + "}\n"
+}
+
+// world is one history. Only the goroutine of the test uses the model: servers add events.
+type world struct {
+	expected
+	t        *testing.T
+	random   *rand.Rand
+	rules    rules
+	dir      string
+	settings *settings.Settings
+	db       *store.DB
+	index    *runindex.History // shared, so that a change wakes all servers
+	servers  []*server
+	jumped   atomic.Int64 // how far the wall clock is ahead of the monotonic one
+	seen     map[string]bool
+	log      []string
+
+	mu        sync.Mutex
+	events    []func()
+	processes []*process
+	verdict   model.Verdict // of the next gate
+	crashAt   string        // the situation in which the next start of a run crashes its server
+}
+
+type server struct {
+	*dispatch.Services
+	ctx   context.Context //nolint:containedctx // it ends with the server
+	crash context.CancelFunc
+	done  chan struct{}
+}
+
+func newWorld(t *testing.T, seed uint64) *world {
+	w := &world{t: t, random: rand.New(rand.NewPCG(seed, 0)), dir: t.TempDir(), settings: settings.Defaults(), seen: map[string]bool{}, expected: newExpected(), verdict: model.GatePassed}
+	w.rules = rules{approve: w.chance(30), retry: w.chance(50), rollout: w.chance(60), undoOnFailure: w.chance(30)}
+	w.settings.Projects = map[string]settings.Project{project: {Path: t.TempDir()}}
+	w.settings.Groups = map[string][]string{"leads": {"ben"}}
+	w.write("volant.yml", w.rules.yaml())
+	w.push()
+	var err error
+	w.db, err = storetest.Open(t, filepath.Join(w.dir, "volant.db"))
+	must(t, err)
+	storetest.Exec(t, w.db, `INSERT INTO people (name, role, password, made) VALUES ('ana', 'operator', '', 0), ('ben', 'operator', '', 0)`)
+	must(t, os.Mkdir(filepath.Join(w.dir, "records"), 0o700))
+	w.servers = make([]*server, pick(w, []int{1, 1, 1, 1, 2, 3}))
+	w.note("%d servers, %+v", len(w.servers), w.rules)
+	w.saw("several servers", len(w.servers) > 1)
+	w.restart()
+	return w
+}
+
+func (w *world) close() {
+	for _, s := range w.servers {
+		s.crash()
+		<-s.done
+	}
+	for _, p := range w.alive() {
+		if p.record != nil {
+			must(w.t, p.record.End())
+		}
+		close(p.exited)
+	}
+	if w.t.Failed() {
+		w.t.Log("the history:\n" + strings.Join(w.log, "\n"))
+	}
+	must(w.t, w.db.Close())
+}
+
+func (w *world) now() time.Time          { return time.Now().Add(time.Duration(w.jumped.Load())) }
+func (w *world) chance(percent int) bool { return w.random.IntN(100) < percent }
+func pick[T any](w *world, list []T) T   { return list[w.random.IntN(len(list))] }
+
+func (w *world) note(format string, args ...any) { w.log = append(w.log, fmt.Sprintf(format, args...)) }
+
+func (w *world) saw(situation string, happened bool) {
+	if happened {
+		w.seen[situation] = true
+	}
+}
+
+func (w *world) path(name string) string {
+	return filepath.Join(w.settings.Projects[project].Path, name)
+}
+
+func (w *world) write(name, text string) { must(w.t, os.WriteFile(w.path(name), []byte(text), 0o600)) }
+
+// running returns the servers that have not crashed.
+func (w *world) running() []*server {
+	return slices.DeleteFunc(slices.Clone(w.servers), func(s *server) bool { return s == nil || s.ctx.Err() != nil })
+}
+
+// restart starts the servers that are down. They keep only the database and the data directory.
+func (w *world) restart() {
+	if len(w.running()) == 0 {
+		w.index = runindex.New(w.db, record.Dir(filepath.Join(w.dir, "records")))
+		stale, err := w.index.Stale(w.t.Context())
+		must(w.t, err)
+		for _, id := range stale {
+			must(w.t, w.index.Add(w.t.Context(), id))
+		}
+	}
+	for i, s := range w.servers {
+		if s == nil || s.ctx.Err() != nil {
+			w.servers[i] = w.newServer()
+		}
+	}
+}
+
+func (w *world) newServer() *server {
+	s := &server{done: make(chan struct{})}
+	s.ctx, s.crash = context.WithCancel(w.t.Context())
+	log := slog.New(slog.NewTextHandler(errorLog{w.t, s}, &slog.HandlerOptions{Level: slog.LevelError}))
+	access, err := auth.New(w.db, log, auth.Options{})
+	must(w.t, err)
+	manager := projects.New(projects.Config{Dir: w.dir, Program: "/bin/false", DB: w.db, Records: w.index.Records(), Settings: w.settings, Log: log, Env: []string{"HOME=" + w.dir}})
+	manager.Now = w.now
+	s.Services, err = dispatch.NewServices(&core.Env{
+		Dir: w.dir, Program: "/bin/false", DB: w.db, Cluster: cluster.New(cluster.Config{DB: w.db}), History: w.index, Live: live.New(w.index, log),
+		Access: access, Settings: w.settings, Log: log, Projects: manager, Now: w.now,
+	})
+	must(w.t, err)
+	s.Executor.System = system{w, s}
+	s.Rollouts.Evaluate = func(_ context.Context, _ promgate.Config, _ string, g model.Gate, _ []string, _, _ time.Time) model.GateResult {
+		w.mu.Lock()
+		defer w.mu.Unlock()
+		verdict := w.verdict
+		w.events = append(w.events, func() { w.gateEvaluated(verdict) })
+		return model.GateResult{Gate: g, Verdict: verdict}
+	}
+	go func() {
+		defer close(s.done)
+		if err := s.Run(s.ctx); err != nil {
+			w.t.Error(err)
+		}
+	}()
+	return s
+}
+
+// errorLog fails the test when a running server logs an error, which includes a panic.
+type errorLog struct {
+	t      *testing.T
+	server *server
+}
+
+func (l errorLog) Write(line []byte) (int, error) {
+	if l.server.ctx.Err() == nil {
+		l.t.Errorf("expected no error in the log, got %s", line)
+	}
+	return len(line), nil
+}
+
+// settle lets the servers work until they wait, and gives their events to the model.
+func (w *world) settle(d time.Duration) {
+	for {
+		time.Sleep(d)
+		synctest.Wait()
+		w.mu.Lock()
+		events := w.events
+		w.events = nil
+		w.mu.Unlock()
+		w.noteSuccesses()
+		if len(events) == 0 {
+			return
+		}
+		for _, event := range events {
+			event()
+		}
+		d = reaction
+	}
+}
+
+// reaction is longer than a loop rests between two passes.
+const reaction = 250 * time.Millisecond
+
+// indexRecord does the work of live.Watcher, whose inotify would keep the simulated clock from advancing.
+func (w *world) indexRecord(id string) {
+	if len(w.running()) > 0 {
+		must(w.t, w.index.Add(w.t.Context(), id))
+	}
+}
+
+func (w *world) request(id int64) *model.Request {
+	q, err := w.db.Request(w.t.Context(), id)
+	must(w.t, err)
+	return q
+}
+
+func (w *world) open(keep func(*model.Request) bool) []*model.Request {
+	list, err := w.db.OpenRequests(w.t.Context())
+	must(w.t, err)
+	return slices.DeleteFunc(list, func(q *model.Request) bool { return !keep(q) })
+}
+
+func (w *world) as(name string) context.Context {
+	return auth.With(w.t.Context(), &model.User{Name: name, Role: model.Operator})
+}
