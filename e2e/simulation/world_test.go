@@ -203,7 +203,7 @@ func (l errorLog) Write(line []byte) (int, error) {
 // settle lets the servers work until they wait, and gives their events to the model.
 func (w *world) settle(d time.Duration) {
 	for {
-		time.Sleep(d)
+		time.Sleep(d) // the clock of the bubble advances once the servers are idle
 		synctest.Wait()
 		w.mu.Lock()
 		events := w.events
