@@ -18,9 +18,21 @@ type action struct {
 }
 
 var actions = []action{
-	{60, (*world).endRun}, {2, (*world).killRun}, {3, (*world).push}, {8, (*world).editHost}, {14, (*world).jump}, {3, (*world).crash}, {30, (*world).restartDown},
-	{8, served((*world).requestRun)}, {8, served((*world).requestCheck)}, {2, served((*world).catchUp)}, {3, served((*world).requestUndo)},
-	{40, served((*world).decide)}, {1, served((*world).cancel)}, {25, served((*world).controlRollout)}, {8, served((*world).releaseHold)},
+	{60, (*world).endRun},
+	{2, (*world).killRun},
+	{3, (*world).push},
+	{8, (*world).editHost},
+	{14, (*world).jump},
+	{3, (*world).crash},
+	{30, (*world).restartDown},
+	{8, served((*world).requestRun)},
+	{8, served((*world).requestCheck)},
+	{2, served((*world).catchUp)},
+	{3, served((*world).requestUndo)},
+	{40, served((*world).decide)},
+	{1, served((*world).cancel)},
+	{25, served((*world).controlRollout)},
+	{8, served((*world).releaseHold)},
 }
 
 // served makes an action of one that needs a server.
@@ -262,9 +274,10 @@ func (w *world) controlRollout(s *server) bool {
 	if !w.did(s.Rollouts.Act(w.as(user), p.ID, act, "A reason."), "%s: %s rollout %d, which is %s", user, act, p.ID, p.State) {
 		return true
 	}
-	if act == model.PipelineSkip {
+	switch act {
+	case model.PipelineSkip:
 		w.gateCleared()
-	} else if act == model.PipelineApprove {
+	case model.PipelineApprove:
 		w.approvedUndo[p.ID] = true
 	}
 	return true

@@ -231,10 +231,10 @@ func (w *world) checked(h *host, p *process) {
 func (w *world) gateEvaluated(verdict model.Verdict) {
 	r := &w.rollout
 	w.note("  the gate of rollout %d: %s", r.id, verdict)
-	switch {
-	case verdict == model.GatePassed:
+	switch verdict {
+	case model.GatePassed:
 		w.gateCleared()
-	case verdict == model.GateFailed:
+	case model.GateFailed:
 		w.saw("failed gate", true)
 		w.reject(r.version, r.id)
 		if r.failed = true; !w.rules.undoOnFailure {

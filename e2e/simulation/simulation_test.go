@@ -32,7 +32,7 @@ var situations = []string{
 
 func TestHistoriesFollowTheManual(t *testing.T) {
 	harness.ReleaseTier(t)
-	if dir, err := os.MkdirTemp("/dev/shm", "simulation"); err == nil { // otherwise the disk has to do
+	if dir, err := os.MkdirTemp("/dev/shm", "simulation"); err == nil { //nolint:usetesting // memory is faster; otherwise the disk has to do
 		t.Cleanup(func() { must(t, os.RemoveAll(dir)) })
 		t.Setenv("TMPDIR", dir)
 	}

@@ -31,7 +31,7 @@ func (e *Env) Loop(ctx context.Context, what string, pass func(context.Context) 
 		if err != nil {
 			next = cmp.Or(next, PollInterval)
 			if !StopsPass(ctx, err) { // the heartbeat logs an outage once
-				e.Log.Error(what+" failed", "error", err)
+				e.Log.Error("A pass of a service failed", "task", what, "error", err)
 			}
 		}
 		var later <-chan time.Time

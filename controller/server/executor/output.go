@@ -95,6 +95,7 @@ func (e *Executor) ListOutput(ctx context.Context, p *projects.Project, d model.
 const (
 	// ListingTimeout is how long the hosts of a request may take to list.
 	ListingTimeout = time.Minute
+	// MaxListings bounds the listings that run at a time.
 	MaxListings    = 4        // at a time
 	MaxListingSize = 16 << 20 // bytes of output
 )

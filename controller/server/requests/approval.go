@@ -13,6 +13,7 @@ import (
 	"volant/controller/server/store"
 )
 
+// ErrDecided means that a request was approved, rejected or closed meanwhile.
 var ErrDecided = model.Conflict("This run is no longer awaiting approval.")
 
 // Approve queues a request for the user of ctx. digest is that of the spec the user saw. It may be

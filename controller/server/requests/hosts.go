@@ -18,6 +18,7 @@ const (
 	everyHost = "- hosts: all,localhost\n  gather_facts: false\n"
 )
 
+// ErrUnapprovedRef says why the hosts of a request with another ref are not listed for its approver.
 const ErrUnapprovedRef = model.UserError("Listing them would run code of the requested ref, which is not approved.")
 
 // Listable returns the spec of a request with its variables, if its code may run to list its hosts.

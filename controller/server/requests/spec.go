@@ -35,6 +35,7 @@ func (rs *Service) asRemediation(s model.RunSpec) (model.RunSpec, error) {
 	return s, nil
 }
 
+// Seal encrypts the secrets of a request for its row.
 func (rs *Service) Seal(s model.RunSpec, secrets map[string]string) (string, error) {
 	if len(secrets) == 0 {
 		return "", nil

@@ -199,6 +199,7 @@ func (rs *Service) planWait(ctx context.Context, q *model.Request) (string, erro
 	return fmt.Sprintf("Its plan, request %d, is waiting. %s", check.ID, wait), err
 }
 
+// IsRepair reports whether a request changes hosts to repair their drift.
 func IsRepair(q *model.Request) bool { return q.Options.Remediation != nil && !q.Options.Check }
 
 // remediationWait keeps a remediation from starting before the job's other runs are indexed, because

@@ -21,8 +21,9 @@ import (
 
 const (
 	maxPattern = 50_000 // bytes; an argument may have 128 KiB, and quoting makes it longer
-	MaxHosts   = 100_000
-	MaxReason  = 1000 // characters
+	// MaxHosts bounds the hosts that a request or a listing names.
+	MaxHosts  = 100_000
+	MaxReason = 1000 // characters
 )
 
 // DefinitionOf returns the part of a definition that depends only on the job.
@@ -59,6 +60,7 @@ func RulesOf(j *jobs.Job) model.Rules {
 	return r
 }
 
+// Values returns the values of a list without their positions in the file.
 func Values[T any](list []yamlfile.At[T]) (out []T) {
 	for _, at := range list {
 		out = append(out, at.Value)
@@ -160,6 +162,7 @@ func AddAlerts(d *model.Definition, alerts []model.Alert, j *jobs.Job) {
 	}
 }
 
+// TooManyFailed reports whether bad of all hosts exceed max_failures.
 func TooManyFailed(r model.Rules, bad, all int) bool {
 	return r.StopAboveHosts > 0 && bad > r.StopAboveHosts || r.StopAbovePercent > 0 && all > 0 && 100*float64(bad)/float64(all) > r.StopAbovePercent
 }
@@ -187,8 +190,10 @@ func EnvOf(j *jobs.Job) map[string]model.EnvVar {
 	return out
 }
 
+// ObeysHolds reports whether a run leaves out held hosts.
 func ObeysHolds(o model.Options) bool { return o.RunsJob() || o.PlanFor != 0 }
 
+// PlaybookDir returns the directory of a job's first playbook.
 func PlaybookDir(j *jobs.Job) string {
 	if len(j.Playbook) == 0 {
 		return "."
