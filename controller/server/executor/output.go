@@ -96,7 +96,8 @@ const (
 	// ListingTimeout is how long the hosts of a request may take to list.
 	ListingTimeout = time.Minute
 	// MaxListings bounds the listings that run at a time.
-	MaxListings    = 4        // at a time
+	MaxListings = 4 // at a time
+	// MaxListingSize bounds the output of a listing.
 	MaxListingSize = 16 << 20 // bytes of output
 )
 

@@ -22,7 +22,8 @@ import (
 const (
 	maxPattern = 50_000 // bytes; an argument may have 128 KiB, and quoting makes it longer
 	// MaxHosts bounds the hosts that a request or a listing names.
-	MaxHosts  = 100_000
+	MaxHosts = 100_000
+	// MaxReason bounds the reason of a request.
 	MaxReason = 1000 // characters
 )
 

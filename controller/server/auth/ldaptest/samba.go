@@ -19,7 +19,7 @@ import (
 func StartSamba(t testing.TB) *Server {
 	t.Helper()
 	testneed.Programs(t, "samba", "samba-tool", "unshare")
-	dir, err := os.MkdirTemp("", "samba") // t.TempDir is too long for the path of a socket //nolint:usetesting // the paths of its sockets must be short
+	dir, err := os.MkdirTemp("", "samba") //nolint:usetesting // t.TempDir is too long for the path of a socket
 	if err != nil {
 		t.Fatal(err)
 	}
