@@ -26,7 +26,7 @@ const defaultHistories = 50
 
 // situations must each occur in some history of a test of the default size.
 var situations = []string{
-	"several servers", "approved run", "catch-up", "retry", "undo", "automatic undo", "run beside a hold", "failed gate",
+	"several servers", "approved run", "repair", "catch-up", "retry", "undo", "automatic undo", "run beside a hold", "failed gate",
 	"drift after a failed gate", "check after a failed gate", "crash during a run", "crash before a start", "crash after a start",
 }
 
