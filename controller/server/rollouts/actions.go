@@ -157,12 +157,3 @@ func (ro *Service) refuseStageApprover(q *model.Request, p *model.Pipeline, u *m
 	}
 	return queue.RefuseApprover(stage, u, queue.Conditions{Policy: ro.Policy(), Rules: &model.Rules{Approve: p.Stages[pipeline.Current(p)].Team}})
 }
-
-// StageApprovers returns the users who may decide the approval that a pipeline awaits, as Approvers does.
-func (ro *Service) StageApprovers(ctx context.Context, q *model.Request, p *model.Pipeline) ([]model.Account, error) {
-	if p.State != model.PipelineAwaitingApproval {
-		return nil, nil
-	}
-	all, err := ro.DB.Accounts(ctx)
-	return slices.DeleteFunc(all, func(a model.Account) bool { return !a.Active() || ro.refuseStageApprover(q, p, &a.User) != "" }), err
-}
