@@ -27,6 +27,8 @@ var may = map[string]string{
 	"bootstrap":  "stage wire",
 	"hostagent":  "stage wire metrics",
 	"controller": "stage wire metrics actions bootstrap",
+	// Helpers for tests build the controller's own values.
+	"internal/testkit": "controller",
 	// A run has the agent of this machine in its own process.
 	"controller/run": "stage wire metrics actions bootstrap hostagent",
 	"cmd":            "stage wire metrics actions bootstrap controller hostagent",
@@ -76,7 +78,13 @@ func TestImports(t *testing.T) {
 		if fields[0] == "volant" {
 			continue
 		}
-		allowed, known := may[strings.TrimPrefix(fields[0], "volant/")]
+		importer := strings.TrimPrefix(fields[0], "volant/")
+		for _, family := range []string{"controller/cli", "internal/testkit"} {
+			if strings.HasPrefix(importer, family+"/") {
+				importer = family
+			}
+		}
+		allowed, known := may[importer]
 		if !known {
 			allowed, known = may[from]
 		}
@@ -85,10 +93,6 @@ func TestImports(t *testing.T) {
 			continue
 		}
 		inside, layered := mayInside[strings.TrimPrefix(fields[0], "volant/")]
-		importer := strings.TrimPrefix(fields[0], "volant/")
-		if strings.HasPrefix(importer, "controller/cli/") {
-			importer = "controller/cli"
-		}
 		for _, imp := range fields[1:] {
 			to := top(imp)
 			name := strings.TrimPrefix(imp, "volant/")
@@ -107,6 +111,18 @@ func TestImports(t *testing.T) {
 			if !strings.Contains(" "+allowed+" ", " "+to+" ") {
 				t.Errorf("%s imports %s: %s may import only [%s]", fields[0], imp, from, allowed)
 			}
+		}
+	}
+}
+
+func TestProgramsLinkNoTestHelpers(t *testing.T) {
+	out, err := exec.Command("go", "list", "-deps", "./cmd/...").Output()
+	if err != nil {
+		t.Fatal(err)
+	}
+	for _, dep := range strings.Fields(string(out)) {
+		if strings.HasPrefix(dep, "volant/internal/testkit/") {
+			t.Errorf("a program in cmd links %s, want only tests to import it", dep)
 		}
 	}
 }

@@ -21,10 +21,10 @@ import (
 	"github.com/chromedp/chromedp"
 
 	"volant/controller/record"
-	"volant/controller/server/sample"
-	"volant/controller/server/store/storetest"
 	"volant/e2e/browser"
 	"volant/e2e/harness"
+	"volant/internal/testkit/sample"
+	"volant/internal/testkit/storetest"
 	"volant/internal/testwait"
 )
 

@@ -7,7 +7,7 @@ import (
 
 	"volant/controller/server/secrets"
 	"volant/controller/server/settings"
-	"volant/controller/server/store/storetest"
+	"volant/internal/testkit/storetest"
 	"volant/internal/testwait"
 )
 

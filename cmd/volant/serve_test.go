@@ -10,7 +10,7 @@ import (
 
 	"volant/controller/cli"
 	"volant/controller/cli/servecmd"
-	"volant/controller/server/sample"
+	"volant/internal/testkit/sample"
 )
 
 // TestServeActions: backup, restore and reindex of a data directory, and what is refused.

@@ -7,7 +7,7 @@ import (
 	"testing"
 
 	"volant/controller/server/datadir"
-	"volant/controller/server/sample"
+	"volant/internal/testkit/sample"
 )
 
 // usedDirectory returns data directories of which "a" has a run and an invitation.

@@ -15,11 +15,11 @@ import (
 	"volant/controller/record"
 	"volant/controller/server/model"
 	"volant/controller/server/runindex"
-	"volant/controller/server/sample"
 	"volant/controller/server/secrets"
 	"volant/controller/server/settings"
 	"volant/controller/server/store"
-	"volant/controller/server/store/storetest"
+	"volant/internal/testkit/sample"
+	"volant/internal/testkit/storetest"
 )
 
 // dataDirs runs volant serve on data directories below one home.

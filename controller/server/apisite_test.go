@@ -18,10 +18,10 @@ import (
 	"volant/controller/change/plan"
 	"volant/controller/record"
 	"volant/controller/server"
-	"volant/controller/server/sample"
 	"volant/controller/server/settings"
-	"volant/controller/server/store/storetest"
 	"volant/internal/freeport"
+	"volant/internal/testkit/sample"
+	"volant/internal/testkit/storetest"
 	"volant/internal/testwait"
 )
 

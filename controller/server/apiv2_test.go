@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"volant/controller/server/model"
-	"volant/controller/server/sample"
+	"volant/internal/testkit/sample"
 )
 
 func TestAPIReads(t *testing.T) {

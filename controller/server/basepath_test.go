@@ -22,9 +22,9 @@ import (
 	"volant/controller/server/auth"
 	"volant/controller/server/client"
 	"volant/controller/server/model"
-	"volant/controller/server/sample"
 	"volant/controller/server/settings"
 	"volant/internal/freeport"
+	"volant/internal/testkit/sample"
 	"volant/internal/testwait"
 )
 

@@ -14,9 +14,9 @@ import (
 	"volant/controller/record"
 	"volant/controller/server"
 	"volant/controller/server/datadir"
-	"volant/controller/server/sample"
 	"volant/controller/server/store"
-	"volant/controller/server/store/storetest"
+	"volant/internal/testkit/sample"
+	"volant/internal/testkit/storetest"
 )
 
 func TestDamageIsNamed(t *testing.T) {

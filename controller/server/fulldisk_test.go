@@ -11,8 +11,8 @@ import (
 
 	"volant/controller/record"
 	"volant/controller/server"
-	"volant/controller/server/sample"
 	"volant/controller/server/settings"
+	"volant/internal/testkit/sample"
 	"volant/internal/testwait"
 	"volant/stage/disktest"
 )

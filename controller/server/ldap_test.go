@@ -7,9 +7,9 @@ import (
 	"testing"
 	"time"
 
-	"volant/controller/server/auth/ldaptest"
 	"volant/controller/server/model"
 	"volant/controller/server/settings"
+	"volant/internal/testkit/ldaptest"
 	"volant/internal/testwait"
 )
 

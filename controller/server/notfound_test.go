@@ -12,9 +12,9 @@ import (
 	"testing"
 
 	"volant/controller/server/model"
-	"volant/controller/server/sample"
 	"volant/controller/server/store"
-	"volant/controller/server/store/storetest"
+	"volant/internal/testkit/sample"
+	"volant/internal/testkit/storetest"
 )
 
 // objects are the values of a wildcard: one that the user member may see, one of another team, and

@@ -9,8 +9,8 @@ import (
 
 	"volant/controller/change/plan"
 	"volant/controller/server/model"
-	"volant/controller/server/sample"
 	"volant/controller/server/store"
+	"volant/internal/testkit/sample"
 )
 
 func TestPlanTabIsPagedAndEscaped(t *testing.T) {

@@ -7,8 +7,8 @@ import (
 	"syscall"
 	"testing"
 
-	"volant/controller/server/projects/gittest"
 	"volant/controller/server/settings"
+	"volant/internal/testkit/gittest"
 	"volant/internal/testwait"
 )
 

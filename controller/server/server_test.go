@@ -16,8 +16,8 @@ import (
 	"volant/controller/server"
 	"volant/controller/server/backup"
 	"volant/controller/server/datadir"
-	"volant/controller/server/sample"
 	"volant/controller/server/settings"
+	"volant/internal/testkit/sample"
 	"volant/internal/testwait"
 )
 

@@ -12,8 +12,8 @@ import (
 	"time"
 
 	"volant/controller/server"
-	"volant/controller/server/sample"
-	"volant/controller/server/store/storetest"
+	"volant/internal/testkit/sample"
+	"volant/internal/testkit/storetest"
 	"volant/internal/testwait"
 )
 

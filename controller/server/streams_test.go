@@ -8,8 +8,8 @@ import (
 	"sync/atomic"
 	"testing"
 
-	"volant/controller/server/sample"
 	"volant/controller/server/settings"
+	"volant/internal/testkit/sample"
 	"volant/internal/testwait"
 )
 

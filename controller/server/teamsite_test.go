@@ -18,11 +18,11 @@ import (
 	"volant/controller/record"
 	"volant/controller/server"
 	"volant/controller/server/model"
-	"volant/controller/server/sample"
 	"volant/controller/server/settings"
 	"volant/controller/server/store"
-	"volant/controller/server/store/storetest"
 	"volant/internal/freeport"
+	"volant/internal/testkit/sample"
+	"volant/internal/testkit/storetest"
 	"volant/internal/testwait"
 )
 

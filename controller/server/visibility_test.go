@@ -18,9 +18,9 @@ import (
 	"volant/controller/server/datadir"
 	"volant/controller/server/model"
 	"volant/controller/server/remediation"
-	"volant/controller/server/sample"
 	"volant/controller/server/store"
-	"volant/controller/server/store/storetest"
+	"volant/internal/testkit/sample"
+	"volant/internal/testkit/storetest"
 	"volant/internal/testwait"
 )
 

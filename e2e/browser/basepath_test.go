@@ -10,9 +10,9 @@ import (
 	"testing"
 	"time"
 
-	"volant/controller/server/sample"
 	"volant/controller/server/settings"
 	"volant/internal/freeport"
+	"volant/internal/testkit/sample"
 )
 
 // TestLiveBelowBasePath expects a new run to appear on an open page behind a proxy.

@@ -14,8 +14,8 @@ import (
 
 	"volant/controller/record"
 	"volant/controller/server/model"
-	"volant/controller/server/projects/gittest"
 	"volant/e2e/harness"
+	"volant/internal/testkit/gittest"
 	"volant/internal/testwait"
 )
 

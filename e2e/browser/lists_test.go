@@ -13,9 +13,9 @@ import (
 
 	"github.com/chromedp/chromedp"
 
-	"volant/controller/server/sample"
 	"volant/controller/server/settings"
 	"volant/e2e/harness"
+	"volant/internal/testkit/sample"
 	"volant/internal/testwait"
 )
 

@@ -7,9 +7,9 @@ import (
 	"github.com/chromedp/chromedp"
 
 	"volant/controller/record"
-	"volant/controller/server/sample"
 	"volant/controller/server/settings"
 	"volant/e2e/harness"
+	"volant/internal/testkit/sample"
 )
 
 func TestFleetUpdatesAroundAnOpenForm(t *testing.T) {

@@ -9,9 +9,9 @@ import (
 	"time"
 
 	"volant/controller/record"
-	"volant/controller/server/sample"
 	"volant/controller/server/settings"
 	"volant/e2e/harness"
+	"volant/internal/testkit/sample"
 )
 
 var openWithin = flag.Duration("open-within", 0, "fail if a page of the large run takes longer to open; use 1s on a quiet machine")

@@ -18,9 +18,9 @@ import (
 	"volant/controller/change/plan"
 	"volant/controller/record"
 	"volant/controller/server/model"
-	"volant/controller/server/sample"
 	"volant/controller/server/store"
 	"volant/e2e/harness"
+	"volant/internal/testkit/sample"
 	"volant/wire"
 )
 

@@ -11,7 +11,7 @@ import (
 	"github.com/chromedp/cdproto/emulation"
 	"github.com/chromedp/chromedp"
 
-	"volant/controller/server/sample"
+	"volant/internal/testkit/sample"
 )
 
 // TestPages is a morning with the pages: the first login, a live run, a failed run to its

@@ -7,8 +7,8 @@ import (
 
 	"volant/controller/change/plan"
 	"volant/controller/server/model"
-	"volant/controller/server/sample"
 	"volant/controller/server/store"
+	"volant/internal/testkit/sample"
 )
 
 // addRollout adds a halted rollout with a plan, whose waves refer to runs of the fleet, and returns its page.

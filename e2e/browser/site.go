@@ -20,10 +20,10 @@ import (
 	"github.com/chromedp/chromedp"
 
 	"volant/controller/server"
-	"volant/controller/server/sample"
 	"volant/controller/server/settings"
 	"volant/e2e/harness"
 	"volant/e2e/harness/inprocess"
+	"volant/internal/testkit/sample"
 	"volant/internal/testwait"
 )
 

@@ -14,9 +14,9 @@ import (
 	"github.com/chromedp/chromedp"
 	"github.com/klauspost/compress/zstd"
 
-	"volant/controller/server/auth/ldaptest"
-	"volant/controller/server/projects/gittest"
 	"volant/e2e/harness"
+	"volant/internal/testkit/gittest"
+	"volant/internal/testkit/ldaptest"
 	"volant/internal/testwait"
 )
 

@@ -13,9 +13,9 @@ import (
 	"github.com/chromedp/chromedp"
 
 	"volant/controller/record"
-	"volant/controller/server/projects/gittest"
 	"volant/e2e/harness"
 	"volant/internal/freeport"
+	"volant/internal/testkit/gittest"
 	"volant/internal/testwait"
 )
 

@@ -19,9 +19,9 @@ import (
 
 	"volant/controller/server"
 	"volant/controller/server/settings"
-	"volant/controller/server/store/storetest"
 	"volant/e2e/harness"
 	"volant/e2e/harness/inprocess"
+	"volant/internal/testkit/storetest"
 	"volant/internal/testwait"
 )
 

@@ -11,8 +11,8 @@ import (
 
 	"volant/controller/change/plan"
 	"volant/controller/record"
-	"volant/controller/server/store/storetest"
 	"volant/e2e/harness"
+	"volant/internal/testkit/storetest"
 )
 
 const privatePlaybook = `- hosts: all

@@ -6,8 +6,8 @@ import (
 	"strings"
 	"testing"
 
-	"volant/controller/server/store/storetest"
 	"volant/e2e/harness"
+	"volant/internal/testkit/storetest"
 )
 
 // TestApproverSeesThePlan follows a job with plan: true through a stale plan, a second commit, an

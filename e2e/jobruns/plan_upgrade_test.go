@@ -10,8 +10,8 @@ import (
 	"syscall"
 	"testing"
 
-	"volant/controller/server/store/storetest"
 	"volant/e2e/harness"
+	"volant/internal/testkit/storetest"
 )
 
 // upgradedPlaybook has a task whose arguments a plan of 0.3.0 does not show, because it follows a command.

@@ -13,9 +13,9 @@ import (
 	"sync/atomic"
 	"testing"
 
-	"volant/controller/server/projects/gittest"
 	"volant/controller/server/settings"
 	"volant/e2e/harness"
+	"volant/internal/testkit/gittest"
 )
 
 const gitToken = "harbor-thimble-58"

@@ -15,8 +15,8 @@ import (
 	"syscall"
 	"testing"
 
-	"volant/controller/server/projects/gittest"
 	"volant/e2e/harness"
+	"volant/internal/testkit/gittest"
 )
 
 func writeTree(t *testing.T, dir string, files map[string]string) {

@@ -9,9 +9,9 @@ import (
 	"strings"
 	"testing"
 
-	"volant/controller/server/projects/gittest"
-	"volant/controller/server/store/storetest"
 	"volant/e2e/harness"
+	"volant/internal/testkit/gittest"
+	"volant/internal/testkit/storetest"
 )
 
 const undoPlaybook = `- hosts: all

@@ -13,8 +13,8 @@ import (
 	"testing"
 	"time"
 
-	"volant/controller/server/store/storetest"
 	"volant/e2e/harness"
+	"volant/internal/testkit/storetest"
 	"volant/internal/testwait"
 )
 

@@ -11,8 +11,8 @@ import (
 	"sync/atomic"
 	"testing"
 
-	"volant/controller/server/projects/gittest"
 	"volant/e2e/harness"
+	"volant/internal/testkit/gittest"
 	"volant/internal/testwait"
 )
 

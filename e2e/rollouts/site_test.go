@@ -15,9 +15,9 @@ import (
 
 	"volant/controller/server/client"
 	"volant/controller/server/model"
-	"volant/controller/server/pipeline/promgate/promtest"
-	"volant/controller/server/projects/gittest"
 	"volant/e2e/harness"
+	"volant/internal/testkit/gittest"
+	"volant/internal/testkit/promtest"
 	"volant/internal/testwait"
 )
 

@@ -25,8 +25,8 @@ import (
 	"testing"
 	"time"
 
-	"volant/controller/server/store/storetest"
 	"volant/e2e/harness"
+	"volant/internal/testkit/storetest"
 	"volant/internal/testneed"
 	"volant/internal/testwait"
 )

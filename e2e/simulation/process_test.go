@@ -14,7 +14,7 @@ import (
 	"volant/controller/record"
 	"volant/controller/server/model"
 	"volant/controller/server/osuser"
-	"volant/controller/server/sample"
+	"volant/internal/testkit/sample"
 )
 
 // files is what a host really has. The playbook has the task motd, which is the same in all versions

@@ -12,8 +12,8 @@ import (
 	"time"
 
 	"volant/controller/record"
-	"volant/controller/server/sample"
 	"volant/e2e/harness"
+	"volant/internal/testkit/sample"
 )
 
 var (

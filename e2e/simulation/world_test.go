@@ -27,7 +27,7 @@ import (
 	"volant/controller/server/runindex"
 	"volant/controller/server/settings"
 	"volant/controller/server/store"
-	"volant/controller/server/store/storetest"
+	"volant/internal/testkit/storetest"
 )
 
 const project, job = "infra", "site"

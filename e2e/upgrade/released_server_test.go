@@ -21,8 +21,8 @@ import (
 	_ "github.com/jackc/pgx/v5/stdlib" // loads the dump without today's migrations
 	_ "modernc.org/sqlite"             // the same for the file
 
-	"volant/controller/server/store/storetest"
 	"volant/e2e/harness"
+	"volant/internal/testkit/storetest"
 	"volant/internal/testwait"
 )
 

@@ -21,8 +21,8 @@ import (
 	"volant/controller/server/live"
 	"volant/controller/server/model"
 	"volant/controller/server/runindex"
-	"volant/controller/server/sample"
-	"volant/controller/server/store/storetest"
+	"volant/internal/testkit/sample"
+	"volant/internal/testkit/storetest"
 	"volant/internal/testwait"
 )
 

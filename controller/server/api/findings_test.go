@@ -11,7 +11,7 @@ import (
 	"volant/controller/record"
 	"volant/controller/server/model"
 	"volant/controller/server/runindex"
-	"volant/controller/server/sample"
+	"volant/internal/testkit/sample"
 )
 
 // TestMarks takes a finding, silences it and lets it speak again.

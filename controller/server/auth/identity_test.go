@@ -10,7 +10,7 @@ import (
 
 	"volant/controller/server/auth"
 	"volant/controller/server/model"
-	"volant/controller/server/store/storetest"
+	"volant/internal/testkit/storetest"
 )
 
 func newOIDCSite(t *testing.T, o auth.Options, change func(*auth.OIDC)) (*provider, *site) {

@@ -14,9 +14,9 @@ import (
 
 	"volant/controller/server/auth"
 	"volant/controller/server/auth/directory"
-	"volant/controller/server/auth/ldaptest"
 	"volant/controller/server/model"
 	"volant/internal/freeport"
+	"volant/internal/testkit/ldaptest"
 )
 
 const (

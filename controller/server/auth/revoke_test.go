@@ -9,7 +9,7 @@ import (
 
 	"volant/controller/server/auth"
 	"volant/controller/server/model"
-	"volant/controller/server/store/storetest"
+	"volant/internal/testkit/storetest"
 )
 
 // enroll creates an enrollment link and returns its secret.

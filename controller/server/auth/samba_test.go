@@ -9,7 +9,7 @@ import (
 	"github.com/go-ldap/ldap/v3"
 
 	"volant/controller/server/auth/directory"
-	"volant/controller/server/auth/ldaptest"
+	"volant/internal/testkit/ldaptest"
 )
 
 func TestActiveDirectory(t *testing.T) {

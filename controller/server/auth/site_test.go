@@ -30,9 +30,9 @@ import (
 	"volant/controller/server/scheduler"
 	"volant/controller/server/settings"
 	"volant/controller/server/store"
-	"volant/controller/server/store/storetest"
 	"volant/controller/server/ui"
 	"volant/internal/leaktest"
+	"volant/internal/testkit/storetest"
 	"volant/wire/session"
 )
 

@@ -12,7 +12,7 @@ import (
 	"volant/controller/record"
 	"volant/controller/server/auth"
 	"volant/controller/server/model"
-	"volant/controller/server/sample"
+	"volant/internal/testkit/sample"
 )
 
 // TestFirstStart makes the first administrator: several at once, of whom one wins.

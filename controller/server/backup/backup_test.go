@@ -20,10 +20,10 @@ import (
 	"volant/controller/server/datadir"
 	"volant/controller/server/model"
 	"volant/controller/server/runindex"
-	"volant/controller/server/sample"
 	"volant/controller/server/secrets"
 	"volant/controller/server/settings"
 	"volant/controller/server/store"
+	"volant/internal/testkit/sample"
 )
 
 const passphrase = "correct horse"

@@ -13,7 +13,7 @@ import (
 	"volant/controller/server/model"
 	"volant/controller/server/runindex"
 	"volant/controller/server/store"
-	"volant/controller/server/store/storetest"
+	"volant/internal/testkit/storetest"
 )
 
 // TestFirstExport imports a file that commit 127ec27 wrote, where the format began.

@@ -10,7 +10,7 @@ import (
 	"volant/controller/server/model"
 	"volant/controller/server/osuser"
 	"volant/controller/server/store"
-	"volant/controller/server/store/storetest"
+	"volant/internal/testkit/storetest"
 )
 
 func must(t *testing.T, err error) {

@@ -8,8 +8,8 @@ import (
 
 	"volant/controller/server/model"
 	"volant/controller/server/requests"
-	"volant/controller/server/store/storetest"
 	"volant/internal/fileid"
+	"volant/internal/testkit/storetest"
 	"volant/internal/testwait"
 )
 

@@ -13,7 +13,7 @@ import (
 	"volant/controller/server/model"
 	"volant/controller/server/projects"
 	"volant/controller/server/store"
-	"volant/controller/server/store/storetest"
+	"volant/internal/testkit/storetest"
 )
 
 // alerted is an executor whose job site has alerts and a listed inventory. ben sends the alerts.

@@ -12,8 +12,8 @@ import (
 	"volant/controller/server/model"
 	"volant/controller/server/queue"
 	"volant/controller/server/runindex"
-	"volant/controller/server/sample"
 	"volant/controller/server/store"
+	"volant/internal/testkit/sample"
 )
 
 // planned returns a request whose plan has ended with a report.

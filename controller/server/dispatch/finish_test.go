@@ -8,7 +8,7 @@ import (
 
 	"volant/controller/record"
 	"volant/controller/server/model"
-	"volant/controller/server/store/storetest"
+	"volant/internal/testkit/storetest"
 	"volant/internal/testwait"
 )
 

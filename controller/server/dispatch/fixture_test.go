@@ -20,7 +20,7 @@ import (
 	"volant/controller/server/runindex"
 	"volant/controller/server/settings"
 	"volant/controller/server/store"
-	"volant/controller/server/store/storetest"
+	"volant/internal/testkit/storetest"
 )
 
 func must(t *testing.T, errs ...error) {

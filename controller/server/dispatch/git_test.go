@@ -7,8 +7,8 @@ import (
 	"time"
 
 	"volant/controller/server/model"
-	"volant/controller/server/projects/gittest"
 	"volant/controller/server/settings"
+	"volant/internal/testkit/gittest"
 )
 
 // inGit returns an executor with a git project, and a function that pushes a job site with these keys.

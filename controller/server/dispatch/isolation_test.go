@@ -6,7 +6,7 @@ import (
 
 	"volant/controller/server/core"
 	"volant/controller/server/model"
-	"volant/controller/server/store/storetest"
+	"volant/internal/testkit/storetest"
 )
 
 func TestFailureOfOneRequestDoesNotHoldUpOthers(t *testing.T) {

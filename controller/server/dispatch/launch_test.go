@@ -8,7 +8,7 @@ import (
 	"volant/controller/server/model"
 	"volant/controller/server/queue"
 	"volant/controller/server/runspec"
-	"volant/controller/server/store/storetest"
+	"volant/internal/testkit/storetest"
 )
 
 const launchJob = `jobs:

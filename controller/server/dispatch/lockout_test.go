@@ -7,7 +7,7 @@ import (
 
 	"volant/controller/record"
 	"volant/controller/server/model"
-	"volant/controller/server/sample"
+	"volant/internal/testkit/sample"
 )
 
 const guardedJob = "jobs:\n  site: {playbook: site.yml, revert_on_lockout: 90s}\n"

@@ -11,7 +11,7 @@ import (
 	"volant/controller/record"
 	"volant/controller/server/model"
 	"volant/controller/server/pipeline/promgate"
-	"volant/controller/server/sample"
+	"volant/internal/testkit/sample"
 )
 
 // rig drives pipelines with real passes. The processes exit at once, and the test writes their records.

@@ -13,7 +13,7 @@ import (
 	"volant/controller/server/pipeline"
 	"volant/controller/server/requests"
 	"volant/controller/server/store"
-	"volant/controller/server/store/storetest"
+	"volant/internal/testkit/storetest"
 )
 
 const gated = "bake: 10m, gates: [{name: errors, query: up, host_label: instance, max: 1}]"

@@ -20,7 +20,7 @@ import (
 	"volant/controller/server/projects"
 	"volant/controller/server/runspec"
 	"volant/controller/server/store"
-	"volant/controller/server/store/storetest"
+	"volant/internal/testkit/storetest"
 	"volant/internal/testwait"
 )
 

@@ -8,8 +8,8 @@ import (
 	"testing"
 
 	"volant/controller/server/model"
-	"volant/controller/server/projects/gittest"
 	"volant/controller/server/settings"
+	"volant/internal/testkit/gittest"
 	"volant/internal/testwait"
 )
 

@@ -14,9 +14,9 @@ import (
 	"volant/controller/server/core"
 	"volant/controller/server/model"
 	"volant/controller/server/runspec"
-	"volant/controller/server/sample"
 	"volant/controller/server/store"
-	"volant/controller/server/store/storetest"
+	"volant/internal/testkit/sample"
+	"volant/internal/testkit/storetest"
 )
 
 const remediated = "remediate: {grace: 1m}, "

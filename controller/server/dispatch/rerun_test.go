@@ -6,7 +6,7 @@ import (
 	"volant/controller/record"
 	"volant/controller/server/model"
 	"volant/controller/server/requests"
-	"volant/controller/server/store/storetest"
+	"volant/internal/testkit/storetest"
 )
 
 func TestRerunNeedsTheRequestOfThatRun(t *testing.T) {

@@ -8,7 +8,7 @@ import (
 	"volant/controller/server/executor"
 	"volant/controller/server/model"
 	"volant/controller/server/requests"
-	"volant/controller/server/store/storetest"
+	"volant/internal/testkit/storetest"
 )
 
 func TestRequestsExpire(t *testing.T) {

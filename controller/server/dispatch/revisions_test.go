@@ -12,7 +12,7 @@ import (
 	"volant/controller/server/reconcile"
 	"volant/controller/server/revision"
 	"volant/controller/server/store"
-	"volant/controller/server/store/storetest"
+	"volant/internal/testkit/storetest"
 )
 
 func (r *rig) expectRevisions(when, want string) {

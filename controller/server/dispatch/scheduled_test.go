@@ -8,7 +8,7 @@ import (
 
 	"volant/controller/server/model"
 	"volant/controller/server/store"
-	"volant/controller/server/store/storetest"
+	"volant/internal/testkit/storetest"
 )
 
 func submit(t *testing.T, r *Services, run model.ScheduledRun) (rejected string) {

@@ -8,10 +8,10 @@ import (
 
 	"volant/controller/server/core"
 	"volant/controller/server/model"
-	"volant/controller/server/projects/gittest"
 	"volant/controller/server/settings"
 	"volant/controller/server/store"
-	"volant/controller/server/store/storetest"
+	"volant/internal/testkit/gittest"
+	"volant/internal/testkit/storetest"
 	"volant/internal/testwait"
 )
 

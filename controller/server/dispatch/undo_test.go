@@ -9,8 +9,8 @@ import (
 
 	"volant/controller/record"
 	"volant/controller/server/model"
-	"volant/controller/server/sample"
-	"volant/controller/server/store/storetest"
+	"volant/internal/testkit/sample"
+	"volant/internal/testkit/storetest"
 )
 
 // holdHosts holds the job of a run on some sorted hosts, as the start of its undo does.

@@ -17,9 +17,9 @@ import (
 	"volant/controller/record"
 	"volant/controller/server/live"
 	"volant/controller/server/runindex"
-	"volant/controller/server/sample"
 	"volant/controller/server/store"
-	"volant/controller/server/store/storetest"
+	"volant/internal/testkit/sample"
+	"volant/internal/testkit/storetest"
 	"volant/internal/testwait"
 )
 

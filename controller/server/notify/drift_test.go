@@ -6,7 +6,7 @@ import (
 
 	"volant/controller/events"
 	"volant/controller/record"
-	"volant/controller/server/sample"
+	"volant/internal/testkit/sample"
 )
 
 func TestDriftIsReportedWhileAnotherHostIsUnreachable(t *testing.T) {

@@ -5,8 +5,8 @@ import (
 	"testing"
 
 	"volant/controller/server/model"
-	"volant/controller/server/sample"
 	"volant/controller/server/store"
+	"volant/internal/testkit/sample"
 )
 
 // enter stores a pipeline, reports a sequence of its states, and returns what is sent.

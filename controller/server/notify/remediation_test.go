@@ -7,7 +7,7 @@ import (
 	"sync"
 	"testing"
 
-	"volant/controller/server/sample"
+	"volant/internal/testkit/sample"
 )
 
 const repair = `{"hosts": ["web1"], "remediation": {"run": "earlier"}}`

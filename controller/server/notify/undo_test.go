@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"volant/controller/record"
-	"volant/controller/server/sample"
+	"volant/internal/testkit/sample"
 )
 
 func TestUndoAndRevertAreNotifiedOnce(t *testing.T) {

@@ -4,8 +4,8 @@ import (
 	"strings"
 	"testing"
 
-	"volant/controller/server/sample"
-	"volant/controller/server/store/storetest"
+	"volant/internal/testkit/sample"
+	"volant/internal/testkit/storetest"
 )
 
 func TestWatchedDriftIsReportedOnce(t *testing.T) {

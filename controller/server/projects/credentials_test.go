@@ -13,8 +13,8 @@ import (
 	"sync/atomic"
 	"testing"
 
-	"volant/controller/server/projects/gittest"
 	"volant/controller/server/settings"
+	"volant/internal/testkit/gittest"
 )
 
 const token = "walnut-cabinet-17"

@@ -7,9 +7,9 @@ import (
 	"slices"
 	"testing"
 
-	"volant/controller/server/projects/gittest"
 	"volant/controller/server/settings"
 	"volant/controller/server/store"
+	"volant/internal/testkit/gittest"
 )
 
 // TestMovedBranch checks out a relative submodule, and follows a change of the default branch.

@@ -10,9 +10,9 @@ import (
 	"time"
 
 	"volant/controller/server/model"
-	"volant/controller/server/projects/gittest"
 	"volant/controller/server/settings"
 	"volant/controller/server/store"
+	"volant/internal/testkit/gittest"
 	"volant/internal/testwait"
 )
 

@@ -12,10 +12,10 @@ import (
 	"testing"
 	"time"
 
-	"volant/controller/server/projects/gittest"
 	"volant/controller/server/settings"
 	"volant/controller/server/store"
-	"volant/controller/server/store/storetest"
+	"volant/internal/testkit/gittest"
+	"volant/internal/testkit/storetest"
 	"volant/internal/testwait"
 )
 

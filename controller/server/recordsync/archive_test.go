@@ -16,8 +16,8 @@ import (
 	"volant/controller/record"
 	"volant/controller/server/recordsync"
 	"volant/controller/server/runindex"
-	"volant/controller/server/sample"
-	"volant/controller/server/store/storetest"
+	"volant/internal/testkit/sample"
+	"volant/internal/testkit/storetest"
 )
 
 func must(t *testing.T, err error) {

@@ -19,7 +19,7 @@ import (
 	"unicode"
 
 	"volant/controller/server/store"
-	"volant/controller/server/store/storetest"
+	"volant/internal/testkit/storetest"
 	"volant/wire/outbound"
 	"volant/wire/session"
 )

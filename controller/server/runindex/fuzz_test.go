@@ -17,7 +17,7 @@ import (
 	"volant/controller/server/recordsync"
 	"volant/controller/server/runindex"
 	"volant/controller/server/store"
-	"volant/controller/server/store/storetest"
+	"volant/internal/testkit/storetest"
 )
 
 // FuzzImport gives a server a record, from a sender or in the rows of an export. No name may

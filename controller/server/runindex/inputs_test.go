@@ -10,7 +10,7 @@ import (
 	"volant/controller/record"
 	"volant/controller/server/model"
 	"volant/controller/server/runindex"
-	"volant/controller/server/sample"
+	"volant/internal/testkit/sample"
 )
 
 // atCommit returns a run on web1 in the directory of a commit, in which tasks would change the

@@ -8,7 +8,7 @@ import (
 	"volant/controller/record"
 	"volant/controller/server/model"
 	"volant/controller/server/runindex"
-	"volant/controller/server/sample"
+	"volant/internal/testkit/sample"
 	"volant/internal/testwait"
 )
 

@@ -8,7 +8,7 @@ import (
 	"volant/controller/events"
 	"volant/controller/record"
 	"volant/controller/server/model"
-	"volant/controller/server/sample"
+	"volant/internal/testkit/sample"
 )
 
 // TestRunWithoutHostsBelongsToItsJob also checks that such a run changes no host's status.

@@ -12,8 +12,8 @@ import (
 	"volant/controller/record"
 	"volant/controller/server/model"
 	"volant/controller/server/runindex"
-	"volant/controller/server/sample"
-	"volant/controller/server/store/storetest"
+	"volant/internal/testkit/sample"
+	"volant/internal/testkit/storetest"
 	"volant/internal/testwait"
 )
 

@@ -4,7 +4,7 @@ import (
 	"testing"
 
 	"volant/controller/record"
-	"volant/controller/server/sample"
+	"volant/internal/testkit/sample"
 )
 
 // firstPlaybookOnly returns a run at a commit that web2's failure ends before app.yml.

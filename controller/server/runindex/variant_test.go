@@ -5,7 +5,7 @@ import (
 
 	"volant/controller/record"
 	"volant/controller/server/model"
-	"volant/controller/server/sample"
+	"volant/internal/testkit/sample"
 )
 
 func TestVariantIsNoBaselineAndRemovesNoHosts(t *testing.T) {

@@ -7,7 +7,7 @@ import (
 	"testing"
 
 	"volant/controller/record"
-	"volant/controller/server/sample"
+	"volant/internal/testkit/sample"
 	"volant/internal/testwait"
 )
 

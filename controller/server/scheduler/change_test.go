@@ -6,7 +6,7 @@ import (
 	"testing"
 	"time"
 
-	"volant/controller/server/store/storetest"
+	"volant/internal/testkit/storetest"
 )
 
 const day = 24 * time.Hour

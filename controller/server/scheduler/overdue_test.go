@@ -5,7 +5,7 @@ import (
 	"testing"
 	"time"
 
-	"volant/controller/server/store/storetest"
+	"volant/internal/testkit/storetest"
 )
 
 func TestSuccessesCountTimesInsideWindows(t *testing.T) {

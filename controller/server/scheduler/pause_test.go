@@ -7,7 +7,7 @@ import (
 
 	"volant/controller/server/auth"
 	"volant/controller/server/model"
-	"volant/controller/server/store/storetest"
+	"volant/internal/testkit/storetest"
 )
 
 func TestStoredNamesAreStable(t *testing.T) {

@@ -13,7 +13,7 @@ import (
 
 	"volant/controller/server/model"
 	"volant/controller/server/store"
-	"volant/controller/server/store/storetest"
+	"volant/internal/testkit/storetest"
 	"volant/internal/testwait"
 )
 

@@ -9,7 +9,7 @@ import (
 	"testing"
 
 	"volant/controller/server/store"
-	"volant/controller/server/store/storetest"
+	"volant/internal/testkit/storetest"
 )
 
 // TestLaterRelease uses a database that a later release has migrated.

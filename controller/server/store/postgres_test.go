@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"volant/controller/server/store"
-	"volant/controller/server/store/storetest"
+	"volant/internal/testkit/storetest"
 	"volant/internal/testwait"
 )
 

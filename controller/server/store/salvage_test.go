@@ -10,7 +10,7 @@ import (
 	"testing"
 
 	"volant/controller/server/store"
-	"volant/controller/server/store/storetest"
+	"volant/internal/testkit/storetest"
 )
 
 const (

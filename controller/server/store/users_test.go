@@ -7,7 +7,7 @@ import (
 
 	"volant/controller/server/model"
 	"volant/controller/server/store"
-	"volant/controller/server/store/storetest"
+	"volant/internal/testkit/storetest"
 )
 
 // Earlier releases read only the column role, and refuse a user for whom it is empty.

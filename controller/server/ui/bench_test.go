@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"volant/controller/record"
-	"volant/controller/server/sample"
+	"volant/internal/testkit/sample"
 )
 
 // BenchmarkRun makes the page of a run of 500 hosts and 200 tasks that is in memory.

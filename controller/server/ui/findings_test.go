@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"volant/controller/record"
-	"volant/controller/server/sample"
+	"volant/internal/testkit/sample"
 )
 
 // TestSilence silences a finding on the first page, and lets it speak again.

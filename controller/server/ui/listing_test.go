@@ -17,8 +17,8 @@ import (
 
 	"volant/controller/record"
 	"volant/controller/server/model"
-	"volant/controller/server/sample"
 	"volant/controller/server/store"
+	"volant/internal/testkit/sample"
 )
 
 // rows returns the first group of each match on a page.

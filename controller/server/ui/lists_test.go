@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"volant/controller/record"
-	"volant/controller/server/sample"
+	"volant/internal/testkit/sample"
 )
 
 func (s *site) expect(path string, texts ...string) string {

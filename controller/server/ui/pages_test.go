@@ -19,11 +19,11 @@ import (
 	"volant/controller/server/model"
 	"volant/controller/server/projects"
 	"volant/controller/server/runindex"
-	"volant/controller/server/sample"
 	"volant/controller/server/scheduler"
 	"volant/controller/server/settings"
-	"volant/controller/server/store/storetest"
 	"volant/controller/server/ui"
+	"volant/internal/testkit/sample"
+	"volant/internal/testkit/storetest"
 )
 
 // site is pages over made-up records, seen by a person who is logged in.

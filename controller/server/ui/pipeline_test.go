@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"volant/controller/server/model"
-	"volant/controller/server/sample"
+	"volant/internal/testkit/sample"
 )
 
 func (s *site) addPipeline(p *model.Pipeline) {

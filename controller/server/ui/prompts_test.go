@@ -10,8 +10,8 @@ import (
 	"time"
 
 	"volant/controller/record"
-	"volant/controller/server/sample"
-	"volant/controller/server/store/storetest"
+	"volant/internal/testkit/sample"
+	"volant/internal/testkit/storetest"
 )
 
 func TestJobPageNamesThePromptValuesOfItsFindings(t *testing.T) {

@@ -11,8 +11,8 @@ import (
 	"volant/controller/record"
 	"volant/controller/server/model"
 	"volant/controller/server/remediation"
-	"volant/controller/server/sample"
 	"volant/controller/server/store"
+	"volant/internal/testkit/sample"
 )
 
 func TestPagesSayWhatIsNotWatched(t *testing.T) {

@@ -15,7 +15,7 @@ import (
 	"volant/controller/listen"
 	"volant/controller/server/model"
 	"volant/controller/server/runindex"
-	"volant/controller/server/store/storetest"
+	"volant/internal/testkit/storetest"
 	"volant/metrics"
 	"volant/wire"
 )

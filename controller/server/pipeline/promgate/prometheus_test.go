@@ -19,7 +19,7 @@ import (
 	"golang.org/x/crypto/bcrypt"
 
 	"volant/controller/server/model"
-	"volant/controller/server/pipeline/promgate/promtest"
+	"volant/internal/testkit/promtest"
 )
 
 // samples has a series, a value, and the ages of its samples in seconds on each line.
