@@ -4,7 +4,7 @@ import (
 	"context"
 	"database/sql"
 	"fmt"
-	"strings"
+	"strconv"
 	"time"
 
 	"volant/controller/server/model"
@@ -15,37 +15,26 @@ const maxAuditEntries = 1000
 
 // AuditEntries returns entries of the audit log, the latest first.
 func (r Reader) AuditEntries(ctx context.Context, q model.AuditQuery) ([]model.AuditEntry, error) {
-	where, args := r.auditCondition(q)
 	if q.Most <= 0 || q.Most > maxAuditEntries {
 		q.Most = maxAuditEntries
 	}
-	return selectAll(ctx, r, scanAuditEntry, fmt.Sprintf("%s%s ORDER BY id DESC LIMIT %d", selectAuditEntries, where, q.Most), args...)
+	return r.AuditPage(ctx, AuditFilter{AuditQuery: q}, "time", true, 0, q.Most)
 }
 
-const selectAuditEntries = "SELECT id, at, who, token, address, action, target, detail FROM audit WHERE "
-
-func scanAuditEntry(rows *sql.Rows, e *model.AuditEntry) error {
-	return rows.Scan(&e.ID, unixMillis{&e.At}, &e.Who, &e.Token, &e.Address, &e.Action, &e.Target, &e.Detail)
-}
-
-// auditCondition returns the SQL condition of a query and its arguments.
-func (r Reader) auditCondition(q model.AuditQuery) (string, []any) {
-	query := "TRUE"
-	var args []any
-	filter := func(wanted bool, condition string, arg any) {
-		if wanted {
-			args = append(args, arg)
-			query += " AND " + strings.ReplaceAll(condition, "?", fmt.Sprint("$", len(args)))
-		}
+func (r Reader) auditFilter(q AuditFilter) (f filter) {
+	f.addIf("who = ?", q.Who)
+	f.addIf("action = ?", q.Action)
+	if text := containing(q.Text); text != "" {
+		f.add("("+r.matches("target", "?")+" OR "+r.matches("detail", "?")+" OR "+r.matches("address", "?")+")", text, text, text)
 	}
-	filter(q.Who != "", "who = ?", q.Who)
-	filter(q.Action != "", "action = ?", q.Action)
-	filter(q.Text != "", fmt.Sprintf(`(target %[1]s ? ESCAPE '\' OR detail %[1]s ? ESCAPE '\' OR address %[1]s ? ESCAPE '\')`, r.db.like()),
-		"%"+strings.NewReplacer(`\`, `\\`, "%", `\%`, "_", `\_`).Replace(q.Text)+"%")
-	filter(!q.Since.IsZero(), "at >= ?", q.Since.UnixMilli())
-	filter(!q.Until.IsZero(), "at < ?", q.Until.UnixMilli())
-	filter(q.Before > 0, "id < ?", q.Before)
-	return query, args
+	f.addPeriod("at", q.Since, q.Until)
+	if q.Before > 0 {
+		f.add("id < ?", q.Before)
+	}
+	if q.NoScheduledChecks { // a user with that name has an address
+		f.add("NOT (action = ? AND who = ? AND address = '' AND detail LIKE '%check mode')", model.ActionRequest, string(model.BySchedule))
+	}
+	return f
 }
 
 // AuditActions returns the distinct actions of the audit log.
@@ -68,4 +57,36 @@ func (tx *Tx) AddAuditEntry(ctx context.Context, e model.AuditEntry) error {
 // DeleteAuditEntriesBefore deletes the entries from before a time.
 func (tx *Tx) DeleteAuditEntriesBefore(ctx context.Context, before time.Time) error {
 	return tx.execute(ctx, "DELETE FROM audit WHERE at < $1", before.UnixMilli())
+}
+
+// AuditFilter selects the entries of a paged list. It ignores Most.
+type AuditFilter struct {
+	model.AuditQuery
+	// NoScheduledChecks leaves out the requests of schedules for check runs.
+	NoScheduledChecks bool
+}
+
+// CountAuditEntries returns the number of entries that match.
+func (r Reader) CountAuditEntries(ctx context.Context, q AuditFilter) (int, error) {
+	f := r.auditFilter(q)
+	return selectValue[int](ctx, r, "SELECT COUNT(*) FROM audit"+f.where(), f.args...)
+}
+
+// AuditPage returns a page of the entries that match. order is time, user or action.
+func (r Reader) AuditPage(ctx context.Context, q AuditFilter, order string, descending bool, offset, size int) ([]model.AuditEntry, error) {
+	column, ok := map[string]string{"time": "id", "user": "who", "action": "action"}[order]
+	if !ok {
+		return nil, fmt.Errorf("the audit log cannot be sorted by %q", order)
+	}
+	if descending {
+		column += " DESC"
+	}
+	if order != "time" {
+		column += ", id DESC"
+	}
+	f := r.auditFilter(q)
+	limit := " LIMIT " + strconv.Itoa(min(size, maxAuditEntries)) + " OFFSET " + strconv.Itoa(offset)
+	return selectAll(ctx, r, func(rows *sql.Rows, e *model.AuditEntry) error {
+		return rows.Scan(&e.ID, unixMillis{&e.At}, &e.Who, &e.Token, &e.Address, &e.Action, &e.Target, &e.Detail)
+	}, "SELECT id, at, who, token, address, action, target, detail FROM audit"+f.where()+" ORDER BY "+column+limit, f.args...)
 }

@@ -5,8 +5,6 @@ import (
 	"crypto/ed25519"
 	"database/sql"
 	"encoding/base64"
-	"encoding/json"
-	"errors"
 	"time"
 
 	"volant/controller/server/model"
@@ -18,12 +16,12 @@ const selectEnrolledHosts = `SELECT name, agent, host_groups, project, seen, add
 func agentKey(key ed25519.PublicKey) string { return base64.StdEncoding.EncodeToString(key) }
 
 func scanEnrolledHost(r *sql.Rows, h *model.EnrolledHost) (err error) {
-	var key, groups string
-	if err := r.Scan(&h.Name, &key, &groups, &h.Project, unixMillis{&h.Seen}, &h.Address, &h.Release, &h.System, &h.User, &h.ByRun); err != nil {
+	var key string
+	if err := r.Scan(&h.Name, &key, jsonColumn{&h.Groups}, &h.Project, unixMillis{&h.Seen}, &h.Address, &h.Release, &h.System, &h.User, &h.ByRun); err != nil {
 		return err
 	}
 	h.Agent, err = base64.StdEncoding.DecodeString(key)
-	return errors.Join(err, json.Unmarshal([]byte(groups), &h.Groups))
+	return err
 }
 
 // EnrolledHosts returns all enrolled hosts, by name.

@@ -4,8 +4,6 @@ import (
 	"context"
 	"crypto/ed25519"
 	"database/sql"
-	"encoding/json"
-	"errors"
 	"time"
 
 	"volant/controller/server/model"
@@ -25,9 +23,7 @@ const (
 )
 
 func scanEnrollment(r *sql.Rows, e *model.Enrollment) error {
-	var groups []byte
-	err := r.Scan(&e.ID, &e.Hosts, &groups, &e.Project, &e.Who, &e.Token, unixMillis{&e.Created}, unixMillis{&e.Expires})
-	return errors.Join(err, json.Unmarshal(groups, &e.Groups))
+	return r.Scan(&e.ID, &e.Hosts, jsonColumn{&e.Groups}, &e.Project, &e.Who, &e.Token, unixMillis{&e.Created}, unixMillis{&e.Expires})
 }
 
 // Enrollments returns the valid enrollment links except the server's own, the latest first.
@@ -47,13 +43,9 @@ func (r Reader) EnrollmentProject(ctx context.Context, digest string) (string, e
 }
 
 // AddEnrollment stores an enrollment link and sets e.ID.
-func (tx *Tx) AddEnrollment(ctx context.Context, digest string, e *model.Enrollment) error {
-	groups, err := json.Marshal(append([]string{}, e.Groups...))
-	if err != nil {
-		return err
-	}
+func (tx *Tx) AddEnrollment(ctx context.Context, digest string, e *model.Enrollment) (err error) {
 	e.ID, err = selectValue[int64](ctx, tx.Reader, "INSERT INTO enrolments (digest, hosts, host_groups, who, token, made, expires, project) VALUES ($1, $2, $3, $4, $5, $6, $7, $8) RETURNING id",
-		digest, e.Hosts, string(groups), e.Who, e.Token, e.Created.UnixMilli(), e.Expires.UnixMilli(), e.Project)
+		digest, e.Hosts, encodeList(e.Groups), e.Who, e.Token, e.Created.UnixMilli(), e.Expires.UnixMilli(), e.Project)
 	return err
 }
 

@@ -1,11 +1,10 @@
 package store
 
 import (
-	"context"
 	"database/sql"
-	"fmt"
 	"strconv"
 	"strings"
+	"time"
 )
 
 // filter builds a WHERE clause.
@@ -27,6 +26,16 @@ func (f *filter) add(condition string, args ...any) {
 func (f *filter) addIf(condition, arg string) {
 	if arg != "" {
 		f.add(condition, arg)
+	}
+}
+
+// addPeriod adds that a column is in [since, until). A zero time is no bound.
+func (f *filter) addPeriod(column string, since, until time.Time) {
+	if !since.IsZero() {
+		f.add(column+" >= ?", since.UnixMilli())
+	}
+	if !until.IsZero() {
+		f.add(column+" < ?", until.UnixMilli())
 	}
 }
 
@@ -52,21 +61,14 @@ func containing(s string) string {
 	return "%" + strings.NewReplacer(`\`, `\\`, "%", `\%`, "_", `\_`).Replace(s) + "%"
 }
 
-// selectMap returns the rows of a query with two columns, by the first.
-func selectMap[K comparable, V any](ctx context.Context, r Reader, query string, args ...any) (map[K]V, error) {
-	out := map[K]V{}
-	var key K
-	var value V
-	err := eachRow(ctx, r.q, func(rows *sql.Rows) error {
-		err := rows.Scan(&key, &value)
-		out[key] = value
-		return err
-	}, query, args...)
-	if err != nil {
-		return nil, fmt.Errorf("reading the database: %w", err)
-	}
-	return out, nil
-}
-
 // nullID stores the id 0 as NULL.
 func nullID(id int64) sql.NullInt64 { return sql.NullInt64{Int64: id, Valid: id != 0} }
+
+// addIn adds the condition that a column has one of some texts, of which there must be at least one.
+func addIn[T ~string](f *filter, column string, texts []T) {
+	args := make([]any, len(texts))
+	for i, text := range texts {
+		args[i] = string(text)
+	}
+	f.add(column+" IN (?"+strings.Repeat(", ?", len(args)-1)+")", args...)
+}

@@ -9,18 +9,6 @@ import (
 	"volant/controller/server/model"
 )
 
-// jsonList scans a JSON array of strings.
-type jsonList struct{ list *[]string }
-
-// Scan implements sql.Scanner.
-func (l jsonList) Scan(value any) error {
-	var text sql.NullString
-	if err := text.Scan(value); err != nil {
-		return err
-	}
-	return json.Unmarshal([]byte(text.String), l.list)
-}
-
 func encodeList(list []string) string {
 	text, _ := json.Marshal(append([]string{}, list...)) // strings always encode
 	return string(text)
@@ -33,7 +21,7 @@ func (r Reader) Holds(ctx context.Context, project, job string) ([]model.Hold, e
 		f.add("project = ? AND job = ?", project, job)
 	}
 	return selectAll(ctx, r, func(rows *sql.Rows, h *model.Hold) error {
-		return rows.Scan(&h.ID, &h.Project, &h.Job, jsonList{&h.Hosts}, &h.Run, &h.Request, &h.User, unixMillis{&h.Since}, &h.Digest)
+		return rows.Scan(&h.ID, &h.Project, &h.Job, jsonColumn{&h.Hosts}, &h.Run, &h.Request, &h.User, unixMillis{&h.Since}, &h.Digest)
 	}, "SELECT id, project, job, names, run, request, who, since, digest FROM holds"+f.where()+" ORDER BY id", f.args...)
 }
 
@@ -49,7 +37,7 @@ func (r Reader) HeldHosts(ctx context.Context, project, job string) (hosts []str
 
 // HoldFiles returns the files that the digest of a hold covers.
 func (r Reader) HoldFiles(ctx context.Context, id int64) (files []string, err error) {
-	_, err = selectOne(ctx, r, func(rows *sql.Rows, _ *struct{}) error { return rows.Scan(jsonList{&files}) }, "SELECT files FROM holds WHERE id = $1", id)
+	err = r.each(ctx, func(rows *sql.Rows) error { return scanJSON(rows, &files) }, "SELECT files FROM holds WHERE id = $1", id)
 	return files, err
 }
 

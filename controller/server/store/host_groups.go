@@ -38,16 +38,14 @@ func (r Reader) InventoryDigest(ctx context.Context, id string, owner model.Owne
 // ReplaceInventory records the hosts of an inventory and their groups. Hosts that have left it
 // keep their groups.
 func (tx *Tx) ReplaceInventory(ctx context.Context, id, digest string, hosts []int64, groups []Membership) error {
-	err := tx.execute(ctx, upsert("inventories", "id", "digest"), id, digest)
-	for _, statement := range []string{
+	if err := tx.execute(ctx, upsert("inventories", "id", "digest"), id, digest); err != nil {
+		return err
+	}
+	err := tx.executeAll(ctx, []string{
 		"UPDATE hosts SET inventory = '' WHERE inventory = $1",
 		"UPDATE hosts SET inventory = $1 WHERE id IN " + idList(hosts),
 		"DELETE FROM host_groups WHERE inventory = $1 AND host IN " + idList(hosts),
-	} {
-		if err == nil {
-			err = tx.execute(ctx, statement, id)
-		}
-	}
+	}, id)
 	for i := 0; i < len(groups) && err == nil; i++ {
 		err = tx.execute(ctx, "INSERT INTO host_groups (name, host, inventory) VALUES ($1, $2, $3) ON CONFLICT DO NOTHING", groups[i].Group, groups[i].Host, id)
 	}

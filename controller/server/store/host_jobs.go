@@ -64,7 +64,7 @@ func (r Reader) HostJobs(ctx context.Context, q HostJobQuery) ([]HostJob, error)
 func (r Reader) HostsInSync(ctx context.Context) (map[int64][]int64, error) {
 	byJob := map[int64][]int64{}
 	var job, host int64
-	_, err := selectAll(ctx, r, func(rows *sql.Rows, _ *struct{}) error {
+	err := r.each(ctx, func(rows *sql.Rows) error {
 		err := rows.Scan(&job, &host)
 		byJob[job] = append(byJob[job], host)
 		return err
@@ -74,14 +74,10 @@ func (r Reader) HostsInSync(ctx context.Context) (map[int64][]int64, error) {
 
 // HostJobsToReplace returns a job's results with only Host, Status and Run, by host.
 func (r Reader) HostJobsToReplace(ctx context.Context, job int64) (map[int64]HostJob, error) {
-	byHost := map[int64]HostJob{}
-	var h HostJob
-	_, err := selectAll(ctx, r, func(rows *sql.Rows, _ *struct{}) error {
-		err := rows.Scan(&h.Host, &h.Status, &h.Run)
-		byHost[h.Host] = h
-		return err
-	}, "SELECT host, state, run FROM host_jobs WHERE job = $1", job)
-	return byHost, err
+	return selectKeyed(ctx, r, func(rows *sql.Rows, host *int64, h *HostJob) error {
+		return rows.Scan(host, &h.Host, &h.Status, &h.Run)
+	},
+		"SELECT host, host, state, run FROM host_jobs WHERE job = $1", job)
 }
 
 // UnreachableHosts returns the hosts that a job's last run could not reach, with the start of

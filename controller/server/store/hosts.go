@@ -70,15 +70,7 @@ func (r Reader) HostsLastSeen(ctx context.Context) (map[string]time.Time, error)
 }
 
 func (r Reader) selectTimes(ctx context.Context, query string, args ...any) (map[string]time.Time, error) {
-	times := map[string]time.Time{}
-	_, err := selectAll(ctx, r, func(rows *sql.Rows, _ *struct{}) error {
-		var name string
-		var t time.Time
-		err := rows.Scan(&name, unixMillis{&t})
-		times[name] = t
-		return err
-	}, query, args...)
-	return times, err
+	return selectKeyed(ctx, r, func(rows *sql.Rows, name *string, t *time.Time) error { return rows.Scan(name, unixMillis{t}) }, query, args...)
 }
 
 // HostsWithoutJobs returns the hosts on which no job has run, of the inventories that jobs use.
@@ -92,12 +84,8 @@ func (r Reader) HostsWithoutJobs(ctx context.Context) ([]int64, error) {
 // the owner has the same.
 func (r Reader) HostFacts(ctx context.Context, owner model.Owner, names []string) (hosts []Host, err error) {
 	for batch := range slices.Chunk(names, 100) { // saves round trips, during which other servers cannot write
-		var args []any
-		for _, name := range batch {
-			args = append(args, name)
-		}
 		f := filter{args: []any{string(owner)}}
-		f.add("name IN (?"+strings.Repeat(", ?", len(batch)-1)+")", args...)
+		addIn(&f, "name", batch)
 		found, err := selectAll(ctx, r, func(rows *sql.Rows, h *Host) error { return rows.Scan(&h.Name, &h.Facts, &h.Packages) },
 			`SELECT name, CASE WHEN o.facts = h.facts THEN h.facts ELSE '' END, CASE WHEN o.packages = h.packages THEN h.packages ELSE '' END
 			FROM hosts h LEFT JOIN host_owners o ON o.host = h.id AND o.owner = $1`+f.where(), f.args...)

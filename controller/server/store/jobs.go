@@ -22,14 +22,9 @@ func (r Reader) IndexedJobs(ctx context.Context, host int64) (map[int64]IndexedJ
 	if host != 0 {
 		f.add("id IN (SELECT job FROM host_jobs WHERE host = ?)", host)
 	}
-	jobs := map[int64]IndexedJob{}
-	_, err := selectAll(ctx, r, func(rows *sql.Rows, _ *struct{}) error {
-		var j IndexedJob
-		err := rows.Scan(&j.ID, &j.Name, &j.Run, unixMillis{&j.Started}, &j.Owner)
-		jobs[j.ID] = j
-		return err
-	}, "SELECT id, name, run, at, coalesce(owner, '') FROM jobs"+f.where(), f.args...)
-	return jobs, err
+	return selectKeyed(ctx, r, func(rows *sql.Rows, id *int64, j *IndexedJob) error {
+		return rows.Scan(id, &j.ID, &j.Name, &j.Run, unixMillis{&j.Started}, &j.Owner)
+	}, "SELECT id, id, name, run, at, coalesce(owner, '') FROM jobs"+f.where(), f.args...)
 }
 
 // JobNames returns the names of all jobs that have runs, sorted.

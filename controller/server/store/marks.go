@@ -3,7 +3,6 @@ package store
 import (
 	"context"
 	"database/sql"
-	"encoding/json"
 	"slices"
 	"time"
 
@@ -18,11 +17,7 @@ const markIsActive = "(until > $1 OR until = 0 AND at >= $2)"
 // Marks returns the marks that are active at a time, the latest first.
 func (r Reader) Marks(ctx context.Context, now time.Time) ([]model.Mark, error) {
 	marks, err := selectAll(ctx, r, func(rows *sql.Rows, m *model.Mark) error {
-		var hosts []byte
-		if err := rows.Scan(&m.ID, &m.Key.State, &m.Key.Job, &m.Key.Task, &hosts, &m.User, &m.Reason, unixMillis{&m.At}, unixMillis{&m.Until}); err != nil {
-			return err
-		}
-		return json.Unmarshal(hosts, &m.Key.Hosts)
+		return rows.Scan(&m.ID, &m.Key.State, &m.Key.Job, &m.Key.Task, jsonColumn{&m.Key.Hosts}, &m.User, &m.Reason, unixMillis{&m.At}, unixMillis{&m.Until})
 	}, "SELECT id, state, job, task, hosts, who, reason, at, until FROM marks WHERE "+markIsActive+" ORDER BY id DESC",
 		now.UnixMilli(), now.Add(-acknowledgedFor).UnixMilli())
 	if len(marks) == 0 || model.PermissionsFrom(ctx).SeesAll() {
@@ -48,14 +43,10 @@ func (tx *Tx) DeleteExpiredMarks(ctx context.Context, now time.Time) (int, error
 }
 
 // AddMark adds a mark and sets its ID.
-func (tx *Tx) AddMark(ctx context.Context, m *model.Mark) error {
-	hosts, err := json.Marshal(m.Key.Hosts)
-	if err != nil {
-		return err
-	}
+func (tx *Tx) AddMark(ctx context.Context, m *model.Mark) (err error) {
 	m.ID, err = selectValue[int64](ctx, tx.Reader, `INSERT INTO marks (state, job, task, hosts, who, reason, at, until)
 		VALUES ($1, $2, $3, $4, $5, $6, $7, $8) RETURNING id`,
-		string(m.Key.State), m.Key.Job, m.Key.Task, string(hosts), m.User, m.Reason, m.At.UnixMilli(), max(0, m.Until.UnixMilli()))
+		string(m.Key.State), m.Key.Job, m.Key.Task, encodeList(m.Key.Hosts), m.User, m.Reason, m.At.UnixMilli(), max(0, m.Until.UnixMilli()))
 	return err
 }
 

@@ -7,6 +7,8 @@ import (
 	"time"
 
 	"github.com/jackc/pgx/v5"
+
+	"volant/internal/wait"
 )
 
 const (
@@ -52,9 +54,7 @@ func (d *DB) monitor(ctx context.Context, conn *pgx.Conn) {
 		d.pg.sockets.closeAll()
 		for conn, err = d.pg.subscribe(ctx); err != nil; conn, err = d.pg.subscribe(ctx) {
 			d.pg.outage.Store(&outage{since, unavailable(err)})
-			select {
-			case <-time.After(reconnectInterval):
-			case <-ctx.Done():
+			if !wait.Sleep(ctx, reconnectInterval) {
 				return
 			}
 		}

@@ -43,17 +43,16 @@ func (tx *Tx) AssignOwners(ctx context.Context) (bool, error) {
 			(SELECT project || '/' || job FROM requests WHERE id = runs.request AND run = runs.id), '?') END`
 		owned = "(SELECT job, host_set, begun, ended, " + owner + " AS owner FROM runs WHERE id IN " + batch + ") r"
 	)
-	for _, statement := range []string{
+	err := tx.executeAll(ctx, []string{
 		`INSERT INTO host_owners (host, owner, first_seen, last_seen)
 			SELECT h.id, r.owner, min(r.begun), CASE WHEN max(r.ended) < h.last_seen THEN max(r.ended) ELSE h.last_seen END
 			FROM (SELECT host_set, owner, min(begun) AS begun, max(ended) AS ended FROM ` + owned + ` GROUP BY host_set, owner) r
 			JOIN set_hosts s ON s.host_set = r.host_set JOIN hosts h ON h.id = s.host WHERE true GROUP BY h.id, r.owner
 			ON CONFLICT (host, owner) DO UPDATE SET last_seen = excluded.last_seen WHERE host_owners.last_seen < excluded.last_seen`,
 		"UPDATE jobs SET owner = n.owner FROM (SELECT job, max(owner) AS owner FROM " + owned + " GROUP BY job) n WHERE jobs.id = n.job AND coalesce(jobs.owner, '') = ''",
-	} {
-		if err := tx.execute(ctx, statement); err != nil {
-			return false, err
-		}
+	})
+	if err != nil {
+		return false, err
 	}
 	return tx.modifies(ctx, "UPDATE runs SET owner = "+owner+" WHERE id IN "+batch)
 }

@@ -47,7 +47,7 @@ func (r Reader) SearchPackages(ctx context.Context, text string, limit int) ([]m
 	if len(found) == 0 {
 		return nil, err
 	}
-	_, err = selectAll(ctx, r, func(rows *sql.Rows, _ *struct{}) error {
+	err = r.each(ctx, func(rows *sql.Rows) error {
 		var members, hosts string
 		err := rows.Scan(&members, &hosts)
 		for _, id := range record.Numbers(members, 1<<40) {

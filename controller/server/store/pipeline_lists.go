@@ -4,7 +4,6 @@ import (
 	"context"
 	"database/sql"
 	"slices"
-	"strings"
 
 	"volant/controller/server/model"
 )
@@ -24,29 +23,16 @@ func (r Reader) PipelineCounts(ctx context.Context) ([]PipelineCount, error) {
 
 // LatestPipelines returns the newest pipeline of each PROJECT/JOB, without its stages.
 func (r Reader) LatestPipelines(ctx context.Context) (map[string]*model.Pipeline, error) {
-	list, err := selectAll(ctx, r, scanJSON[*model.Pipeline], "SELECT body FROM pipelines WHERE id IN (SELECT max(id) FROM pipelines GROUP BY project, job)")
-	latest := map[string]*model.Pipeline{}
-	for _, p := range list {
-		latest[p.Project+"/"+p.Job] = p
-	}
-	return latest, err
-}
-
-// runsWithIDs is the condition that a run r is one of ids, which must not be empty.
-func runsWithIDs(ids []string) (f filter) {
-	args := make([]any, len(ids))
-	for i, id := range ids {
-		args[i] = id
-	}
-	f.add("r.id IN (?"+strings.Repeat(", ?", len(ids)-1)+")", args...)
-	return f
+	return selectKeyed(ctx, r, func(rows *sql.Rows, job *string, p **model.Pipeline) error { return rows.Scan(job, jsonColumn{p}) },
+		"SELECT project || '/' || job, body FROM pipelines WHERE id IN (SELECT max(id) FROM pipelines GROUP BY project, job)")
 }
 
 // RunsByID returns those of the runs that are in the index.
 func (r Reader) RunsByID(ctx context.Context, ids []string) (map[string]*model.Run, error) {
 	runs := map[string]*model.Run{}
 	for chunk := range slices.Chunk(ids, maxRuns) {
-		f := runsWithIDs(chunk)
+		var f filter
+		addIn(&f, "r.id", chunk)
 		list, err := r.selectRuns(ctx, f.where(), f.args...)
 		if err != nil {
 			return nil, err
@@ -67,7 +53,8 @@ func (r Reader) SetParents(ctx context.Context, runs []*model.Run) error {
 	for _, run := range runs {
 		ids = append(ids, run.ID)
 	}
-	f := runsWithIDs(ids)
+	var f filter
+	addIn(&f, "r.id", ids)
 	list, err := selectAll(ctx, r, scanRequest, selectRequests+"id IN (SELECT r.request FROM runs r"+f.where()+`) AND spec LIKE '%"parent":%'`, f.args...)
 	for _, q := range list {
 		if i := slices.Index(ids, q.Run); i >= 0 {

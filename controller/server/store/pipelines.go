@@ -3,22 +3,12 @@ package store
 import (
 	"cmp"
 	"context"
-	"database/sql"
 	"encoding/json"
 	"fmt"
 	"reflect"
 
 	"volant/controller/server/model"
 )
-
-// scanJSON scans a row whose only column is JSON.
-func scanJSON[T any](rows *sql.Rows, into *T) error {
-	var text []byte
-	if err := rows.Scan(&text); err != nil {
-		return err
-	}
-	return json.Unmarshal(text, into)
-}
 
 // Pipeline returns a pipeline with its stages, or nil. Outside a transaction, the stages may be
 // newer than its Version; UpdatePipeline then rejects it.
@@ -95,8 +85,5 @@ func (tx *Tx) UpdatePipeline(ctx context.Context, before, after *model.Pipeline)
 
 // deletePipelines deletes the pipelines whose IDs meet a condition.
 func (tx *Tx) deletePipelines(ctx context.Context, condition string, args ...any) error {
-	if err := tx.execute(ctx, "DELETE FROM pipeline_stages WHERE pipeline "+condition, args...); err != nil {
-		return err
-	}
-	return tx.execute(ctx, "DELETE FROM pipelines WHERE id "+condition, args...)
+	return tx.executeAll(ctx, []string{"DELETE FROM pipeline_stages WHERE pipeline " + condition, "DELETE FROM pipelines WHERE id " + condition}, args...)
 }

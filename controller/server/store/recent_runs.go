@@ -4,7 +4,6 @@ import (
 	"context"
 	"fmt"
 	"slices"
-	"strings"
 
 	"volant/controller/server/model"
 )
@@ -21,14 +20,12 @@ func (r Reader) RecentRuns(ctx context.Context, jobs []string, n int) (map[strin
 	}
 	byJob := make(map[string][]*model.Run, len(jobs))
 	for batch := range slices.Chunk(jobs, 500) {
-		args, places := make([]any, len(batch)), make([]string, len(batch))
-		for i, name := range batch {
-			args[i], places[i] = name, fmt.Sprintf("$%d", i+1)
-		}
+		var f filter
+		addIn(&f, "j.name", batch)
 		part := func(mode string) string {
-			return "SELECT r.id FROM jobs j CROSS JOIN runs r WHERE j.name IN (" + strings.Join(places, ", ") + ") AND " + last(mode)
+			return "SELECT r.id FROM jobs j CROSS JOIN runs r" + f.where() + " AND " + last(mode)
 		}
-		runs, err := r.selectRuns(ctx, " WHERE r.id IN ("+part("")+" UNION "+part(" AND NOT checked")+") ORDER BY r.id DESC", args...)
+		runs, err := r.selectRuns(ctx, " WHERE r.id IN ("+part("")+" UNION "+part(" AND NOT checked")+") ORDER BY r.id DESC", f.args...)
 		if err != nil {
 			return nil, err
 		}

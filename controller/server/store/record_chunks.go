@@ -26,7 +26,7 @@ func (r Reader) EachRecordChunk(ctx context.Context, rec *Record, from, to int64
 // AppendRecord adds bytes to a locked record and updates r.Size. The caller saves r.
 func (tx *Tx) AppendRecord(ctx context.Context, r *Record, b []byte) error {
 	for chunk := range slices.Chunk(b, chunkSize) {
-		if _, err := tx.sql.ExecContext(ctx, "INSERT INTO record_chunks (run, start, body) VALUES ($1, $2, $3)", r.ID, r.Size, chunk); err != nil {
+		if err := tx.execute(ctx, "INSERT INTO record_chunks (run, start, body) VALUES ($1, $2, $3)", r.ID, r.Size, chunk); err != nil {
 			return err
 		}
 		r.Size += int64(len(chunk))
@@ -39,6 +39,5 @@ func (tx *Tx) AppendRecord(ctx context.Context, r *Record, b []byte) error {
 func (tx *Tx) TruncateRecord(ctx context.Context, r *Record) error {
 	r.Size = 0
 	r.Generation++
-	_, err := tx.sql.ExecContext(ctx, "DELETE FROM record_chunks WHERE run = $1", r.ID)
-	return err
+	return tx.execute(ctx, "DELETE FROM record_chunks WHERE run = $1", r.ID)
 }

@@ -16,12 +16,12 @@ func (r Reader) RecordFacts(ctx context.Context, name string) ([]byte, error) {
 func (r Reader) EachRecordFacts(ctx context.Context, do func(name string, used time.Time, body []byte) error) error {
 	return eachRow(ctx, r.q, func(rows *sql.Rows) error {
 		var name string
-		var used int64
+		var used time.Time
 		var body []byte
-		if err := rows.Scan(&name, &used, &body); err != nil {
+		if err := rows.Scan(&name, unixMillis{&used}, &body); err != nil {
 			return err
 		}
-		return do(name, time.UnixMilli(used), body)
+		return do(name, used, body)
 	}, "SELECT name, used, body FROM record_facts")
 }
 

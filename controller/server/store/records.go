@@ -70,14 +70,7 @@ func (r Reader) RecordIDs(ctx context.Context) ([]string, error) {
 
 // IndexedRecords returns the modification times of the closed and indexed records, by ID.
 func (r Reader) IndexedRecords(ctx context.Context) (map[string]int64, error) {
-	times := map[string]int64{}
-	return times, eachRow(ctx, r.q, func(rows *sql.Rows) error {
-		var id string
-		var modified int64
-		err := rows.Scan(&id, &modified)
-		times[id] = modified
-		return err
-	}, "SELECT id, modified FROM records WHERE state = 'closed' AND index_due = 0")
+	return selectMap[string, int64](ctx, r, "SELECT id, modified FROM records WHERE state = 'closed' AND index_due = 0")
 }
 
 // RecordsToStrip returns the finished records with results that are older than before, or that
@@ -88,9 +81,8 @@ func (r Reader) RecordsToStrip(ctx context.Context, before time.Time, size int64
 }
 
 // CountOpenRecords returns how many records a sender is sending.
-func (r Reader) CountOpenRecords(ctx context.Context, from string) (n int, err error) {
-	err = r.q.QueryRowContext(ctx, "SELECT count(*) FROM records WHERE state = 'open' AND origin = $1", from).Scan(&n)
-	return n, err
+func (r Reader) CountOpenRecords(ctx context.Context, from string) (int, error) {
+	return selectValue[int](ctx, r, "SELECT count(*) FROM records WHERE state = 'open' AND origin = $1", from)
 }
 
 // LockRecord returns a row, which it creates if needed, and locks it until tx ends.

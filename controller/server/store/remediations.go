@@ -17,18 +17,8 @@ func (r Reader) RemediatedJobs(ctx context.Context) ([]string, error) {
 // Remediation returns the state of PROJECT/JOB. It is never nil.
 func (r Reader) Remediation(ctx context.Context, name string) (remediation.State, error) {
 	project, job, _ := strings.Cut(name, "/")
-	state := remediation.State{}
-	_, err := selectAll(ctx, r, func(rows *sql.Rows, h *remediation.Host) error {
-		var host string
-		var body []byte
-		err := rows.Scan(&host, &body)
-		if err == nil {
-			err = json.Unmarshal(body, h)
-		}
-		state[host] = *h
-		return err
-	}, "SELECT host, body FROM remediations WHERE project = $1 AND job = $2", project, job)
-	return state, err
+	return selectKeyed(ctx, r, func(rows *sql.Rows, host *string, h *remediation.Host) error { return rows.Scan(host, jsonColumn{h}) },
+		"SELECT host, body FROM remediations WHERE project = $1 AND job = $2", project, job)
 }
 
 // RemediationChanges returns the JSON of the hosts whose entries differ between two states.

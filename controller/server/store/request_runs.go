@@ -36,9 +36,8 @@ func (r Reader) RequestProgress(ctx context.Context, id int64) (*RequestRun, err
 }
 
 // JobHostCount returns the number of hosts that runs of PROJECT/JOB have had.
-func (r Reader) JobHostCount(ctx context.Context, job string) (n int, err error) {
-	err = r.q.QueryRowContext(ctx, "SELECT count(*) FROM host_jobs WHERE job = (SELECT id FROM jobs WHERE name = $1)", job).Scan(&n)
-	return n, err
+func (r Reader) JobHostCount(ctx context.Context, job string) (int, error) {
+	return selectValue[int](ctx, r, "SELECT count(*) FROM host_jobs WHERE job = (SELECT id FROM jobs WHERE name = $1)", job)
 }
 
 // JobsShareHosts reports whether runs of two jobs have had a host in common. known is false until

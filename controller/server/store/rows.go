@@ -3,18 +3,27 @@ package store
 import (
 	"context"
 	"database/sql"
+	"encoding/json"
 	"fmt"
 	"time"
 )
 
+// each calls scan for each row of a query.
+func (r Reader) each(ctx context.Context, scan func(*sql.Rows) error, query string, args ...any) error {
+	if err := eachRow(ctx, r.q, scan, query, args...); err != nil {
+		return fmt.Errorf("reading the database: %w", r.db.noteDamage(err))
+	}
+	return nil
+}
+
 // selectAll returns the rows of a query.
 func selectAll[T any](ctx context.Context, r Reader, scan func(*sql.Rows, *T) error, query string, args ...any) (out []T, err error) {
-	err = eachRow(ctx, r.q, func(rows *sql.Rows) error {
+	err = r.each(ctx, func(rows *sql.Rows) error {
 		out = append(out, *new(T))
 		return scan(rows, &out[len(out)-1])
 	}, query, args...)
 	if err != nil {
-		return nil, fmt.Errorf("reading the database: %w", r.db.noteDamage(err))
+		return nil, err
 	}
 	return out, nil
 }
@@ -67,3 +76,46 @@ func (m unixMillis) Scan(value any) error {
 	}
 	return err
 }
+
+// selectKeyed returns the rows of a query as a map. scan reads the key and the value of a row.
+func selectKeyed[K comparable, V any](ctx context.Context, r Reader, scan func(*sql.Rows, *K, *V) error, query string, args ...any) (map[K]V, error) {
+	out := map[K]V{}
+	err := r.each(ctx, func(rows *sql.Rows) error {
+		var key K
+		var value V
+		err := scan(rows, &key, &value)
+		out[key] = value
+		return err
+	}, query, args...)
+	return out, err
+}
+
+// selectMap returns the rows of a query with two columns, by the first.
+func selectMap[K comparable, V any](ctx context.Context, r Reader, query string, args ...any) (map[K]V, error) {
+	return selectKeyed(ctx, r, func(rows *sql.Rows, key *K, value *V) error { return rows.Scan(key, value) }, query, args...)
+}
+
+// executeAll runs statements that take the same arguments, until one fails.
+func (tx *Tx) executeAll(ctx context.Context, statements []string, args ...any) error {
+	for _, statement := range statements {
+		if err := tx.execute(ctx, statement, args...); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// jsonColumn scans a column of JSON into a pointer.
+type jsonColumn struct{ into any }
+
+// Scan implements sql.Scanner.
+func (c jsonColumn) Scan(value any) error {
+	var text sql.NullString
+	if err := text.Scan(value); err != nil {
+		return err
+	}
+	return json.Unmarshal([]byte(text.String), c.into)
+}
+
+// scanJSON scans a row whose only column is JSON.
+func scanJSON[T any](rows *sql.Rows, into *T) error { return rows.Scan(jsonColumn{into}) }

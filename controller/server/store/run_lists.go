@@ -5,7 +5,6 @@ import (
 	"context"
 	"database/sql"
 	"fmt"
-	"strings"
 	"unicode/utf8"
 
 	"volant/controller/record"
@@ -91,11 +90,7 @@ func (r Reader) runFilter(q model.RunQuery) (f filter) {
 		f.addIf("r.state = ?", q.State)
 	}
 	if len(q.States) > 0 {
-		states := make([]any, len(q.States))
-		for i, s := range q.States {
-			states[i] = string(s)
-		}
-		f.add("r.state IN (?"+strings.Repeat(", ?", len(states)-1)+")", states...)
+		addIn(&f, "r.state", q.States)
 	}
 	if q.Commit != "" {
 		f.add("r.commit_id >= ? AND r.commit_id < ?", q.Commit, q.Commit+"g") // g follows the hexadecimal digits
@@ -109,12 +104,7 @@ func (r Reader) runFilter(q model.RunQuery) (f filter) {
 	if q.Drift != "" {
 		f.add(cmp.Or(map[string]string{"yes": runIsDriftCheck}[q.Drift], "NOT "+runIsDriftCheck))
 	}
-	if !q.Since.IsZero() {
-		f.add("r.begun >= ?", q.Since.UnixMilli())
-	}
-	if !q.Until.IsZero() {
-		f.add("r.begun < ?", q.Until.UnixMilli())
-	}
+	f.addPeriod("r.begun", q.Since, q.Until)
 	return f
 }
 

@@ -128,15 +128,8 @@ func (r Reader) RunCounts(ctx context.Context) (map[string]int, error) {
 
 // RunFileVersions returns the version of each indexed record.
 func (r Reader) RunFileVersions(ctx context.Context) (map[string]FileVersion, error) {
-	versions := map[string]FileVersion{}
-	_, err := selectAll(ctx, r, func(rows *sql.Rows, _ *struct{}) error {
-		var id string
-		var v FileVersion
-		err := rows.Scan(&id, &v.Size, &v.Modified)
-		versions[id] = v
-		return err
-	}, "SELECT id, size, modified FROM runs")
-	return versions, err
+	return selectKeyed(ctx, r, func(rows *sql.Rows, id *string, v *FileVersion) error { return rows.Scan(id, &v.Size, &v.Modified) },
+		"SELECT id, size, modified FROM runs")
 }
 
 var saveRun = upsert("runs", "id", `job, title, command, state, code, begun, ended, who, machine, directory, origin, commit_id, branch, dirty,
@@ -155,11 +148,7 @@ func upsert(table, key, columns string) string {
 
 // SaveRun adds or replaces a run.
 func (tx *Tx) SaveRun(ctx context.Context, r *IndexedRun) error {
-	var finished int64
-	if !r.Finished.IsZero() {
-		finished = r.Finished.UnixMilli()
-	}
-	return tx.execute(ctx, saveRun, r.ID, nullID(r.JobID), r.Title, r.Command, string(r.State), r.Code, r.Started.UnixMilli(), finished,
+	return tx.execute(ctx, saveRun, r.ID, nullID(r.JobID), r.Title, r.Command, string(r.State), r.Code, r.Started.UnixMilli(), millisOrZero(r.Finished),
 		r.User, r.Machine, r.Directory, r.Sender, r.Commit, r.Branch, r.Dirty, r.Check, r.Limit, r.Variables, r.Tasks,
 		r.OK, r.Changed, r.Failed, r.Unreachable, nullID(r.HostSet), string(r.Outcomes), r.File.Size, r.File.Modified, r.Request, r.Error,
 		r.Controller, r.Inventory, r.Files, r.HostVariables, r.Inputs, string(r.Owner), r.Subject, r.Author, r.Repository)
@@ -167,13 +156,7 @@ func (tx *Tx) SaveRun(ctx context.Context, r *IndexedRun) error {
 
 // DeleteRun removes a run and its findings.
 func (tx *Tx) DeleteRun(ctx context.Context, id string) error {
-	if err := tx.DeleteFindings(ctx, id); err != nil {
-		return err
-	}
-	if err := tx.execute(ctx, "DELETE FROM reversals WHERE run = $1", id); err != nil {
-		return err
-	}
-	return tx.execute(ctx, "DELETE FROM runs WHERE id = $1", id)
+	return tx.executeAll(ctx, []string{"DELETE FROM findings WHERE run = $1", "DELETE FROM reversals WHERE run = $1", "DELETE FROM runs WHERE id = $1"}, id)
 }
 
 // DeleteRunsBefore removes a batch of older runs, and reports whether there were any.

@@ -31,12 +31,9 @@ func (r Reader) StatusChanges(ctx context.Context, since time.Time) ([]StatusCha
 }
 
 // FirstRunStarted returns when the oldest run started, or the zero time.
-func (r Reader) FirstRunStarted(ctx context.Context) (time.Time, error) {
-	ms, err := selectValue[int64](ctx, r, "SELECT begun FROM runs ORDER BY id LIMIT 1")
-	if ms == 0 {
-		return time.Time{}, err
-	}
-	return time.UnixMilli(ms), err
+func (r Reader) FirstRunStarted(ctx context.Context) (started time.Time, err error) {
+	err = r.each(ctx, func(rows *sql.Rows) error { return rows.Scan(unixMillis{&started}) }, "SELECT begun FROM runs ORDER BY id LIMIT 1")
+	return started, err
 }
 
 // RemovedHosts returns the hosts that have a result of a job, but that it does not include any more.

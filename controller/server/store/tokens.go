@@ -54,12 +54,8 @@ func (r Reader) ExpiringTokens(ctx context.Context, within time.Duration) ([]mod
 
 // AddToken stores a token of a user.
 func (tx *Tx) AddToken(ctx context.Context, user int64, digest string, t model.Token) error {
-	var expires int64
-	if !t.Expires.IsZero() {
-		expires = t.Expires.UnixMilli()
-	}
 	return tx.execute(ctx, "INSERT INTO tokens (digest, person, name, scope, made, expires, project) VALUES ($1, $2, $3, $4, $5, $6, $7)",
-		digest, user, t.Name, t.Scope, t.Created.UnixMilli(), expires, t.Project)
+		digest, user, t.Name, t.Scope, t.Created.UnixMilli(), millisOrZero(t.Expires), t.Project)
 }
 
 // TouchToken records the last use of a token.

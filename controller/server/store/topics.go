@@ -3,6 +3,8 @@ package store
 import (
 	"context"
 	"sync"
+
+	"volant/internal/wait"
 )
 
 // channel carries all notifications of PostgreSQL. The payload is the sender, a space and the topic.
@@ -53,7 +55,7 @@ func (d *DB) NotifyOthers(topic string) {
 		t.unsent = map[string]bool{}
 	}
 	t.unsent[topic] = true
-	signal(t.queued)
+	wait.Signal(t.queued)
 }
 
 // publish sends notifications until ctx ends, and then those that still wait.
@@ -82,7 +84,7 @@ func (t *topics) wake(topic string) {
 	defer t.mu.Unlock()
 	for c, wanted := range t.listeners {
 		if wanted == topic {
-			signal(c)
+			wait.Signal(c)
 		}
 	}
 }
@@ -91,13 +93,6 @@ func (t *topics) wakeAll() {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	for c := range t.listeners {
-		signal(c)
-	}
-}
-
-func signal(c chan struct{}) {
-	select {
-	case c <- struct{}{}:
-	default:
+		wait.Signal(c)
 	}
 }

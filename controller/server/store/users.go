@@ -62,15 +62,9 @@ func (r Reader) Accounts(ctx context.Context) ([]model.Account, error) {
 
 // LDAPUsers returns the LDAP users who have a role, a session or a token, by subject.
 func (r Reader) LDAPUsers(ctx context.Context) (map[string]model.User, error) {
-	users := map[string]model.User{}
-	_, err := selectAll(ctx, r, func(rows *sql.Rows, u *model.User) error {
-		var subject string
-		err := scanUser(rows, u, &subject)
-		users[subject] = *u
-		return err
-	}, `SELECT `+userColumns+`, p.subject FROM people p WHERE subject LIKE $1 AND removed = 0
+	return selectKeyed(ctx, r, func(rows *sql.Rows, subject *string, u *model.User) error { return scanUser(rows, u, subject) },
+		`SELECT `+userColumns+`, p.subject FROM people p WHERE subject LIKE $1 AND removed = 0
 		AND (role <> '' OR member OR id IN (SELECT person FROM sessions UNION SELECT person FROM tokens))`, model.LDAPSubject+"%")
-	return users, err
 }
 
 // PasswordHash returns the hash of a user's password, or "" if there is none.

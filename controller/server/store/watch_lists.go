@@ -16,16 +16,13 @@ func (r Reader) WatchPage(ctx context.Context, project, job string, problems boo
 	if problems {
 		f.add("problem")
 	}
-	return selectAll(ctx, r, scanWatchStatus, fmt.Sprintf("SELECT body FROM watches%s ORDER BY host LIMIT %d", f.where(), n), f.args...)
+	return selectAll(ctx, r, scanJSON[model.WatchStatus], fmt.Sprintf("SELECT body FROM watches%s ORDER BY host LIMIT %d", f.where(), n), f.args...)
 }
 
 // WatchCounts counts the hosts of a job.
-func (r Reader) WatchCounts(ctx context.Context, project, job string) (model.WatchCounts, error) {
-	counts, err := selectOne(ctx, r, func(rows *sql.Rows, c *model.WatchCounts) error { return rows.Scan(&c.Watched, &c.Partly, &c.Problems) },
+func (r Reader) WatchCounts(ctx context.Context, project, job string) (c model.WatchCounts, err error) {
+	err = r.each(ctx, func(rows *sql.Rows) error { return rows.Scan(&c.Watched, &c.Partly, &c.Problems) },
 		`SELECT count(CASE WHEN NOT problem THEN 1 END), count(CASE WHEN partly AND NOT problem THEN 1 END), count(CASE WHEN problem THEN 1 END)
 		FROM watches WHERE project = $1 AND job = $2`, project, job)
-	if counts == nil {
-		return model.WatchCounts{}, err
-	}
-	return *counts, nil
+	return c, err
 }

@@ -32,15 +32,7 @@ func (r Reader) WatchStatuses(ctx context.Context, project, job, host string) ([
 	f.addIf("project = ?", project)
 	f.addIf("job = ?", job)
 	f.addIf("host = ?", host)
-	return selectAll(ctx, r, scanWatchStatus, "SELECT body FROM watches"+f.where()+" ORDER BY project, job, host", f.args...)
-}
-
-func scanWatchStatus(rows *sql.Rows, s *model.WatchStatus) error {
-	var body []byte
-	if err := rows.Scan(&body); err != nil {
-		return err
-	}
-	return json.Unmarshal(body, s)
+	return selectAll(ctx, r, scanJSON[model.WatchStatus], "SELECT body FROM watches"+f.where()+" ORDER BY project, job, host", f.args...)
 }
 
 // WatchedJobs returns the project and the name of each job that has a status.
