@@ -275,7 +275,7 @@ type Cause struct {
 	Who     string    `json:"who,omitempty"`
 	At      time.Time `json:"at,omitzero"`
 	Command string    `json:"command,omitempty"`
-	// Guess says that the command ran at that time, and that nothing tells what it did.
+	// Guess says that only the time links Who to the change.
 	Guess bool `json:"guess,omitempty"`
 }
 

@@ -16,6 +16,7 @@ import (
 	"volant/hostagent/dbus"
 	"volant/hostagent/modules/native"
 	"volant/hostagent/modules/services"
+	"volant/internal/attribution"
 	"volant/internal/py/value"
 )
 
@@ -32,6 +33,7 @@ type whoArgs struct {
 // what it did.
 type change struct {
 	who, command string
+	dir          string // of the command, if known
 	at           time.Time
 	guess        bool
 }
@@ -54,6 +56,7 @@ func Who(ctx context.Context, c *native.Call, a *whoArgs) (native.Result, error)
 	ctx, cancel := context.WithTimeout(ctx, 3*time.Second)
 	defer cancel()
 	at, took := changedAt(a.Kind, a.Name, c.Zone())
+	item := attribution.Item{Kind: a.Kind, Name: a.Name}
 	var found *change
 	if a.Kind == "file" {
 		found = audited(logEnd("/var/log/audit/audit.log"), a.Name)
@@ -65,12 +68,12 @@ func Who(ctx context.Context, c *native.Call, a *whoArgs) (native.Result, error)
 		found = aptHistory(logEnd("/var/log/apt/history.log"), a.Kind, a.Name, at, c.Zone())
 	}
 	if found == nil || found.guess {
-		found = likelier(found, commanded(loggedCommands(ctx, c, at), a.Name, at, took), at)
+		found = likelier(found, commanded(loggedCommands(ctx, c, at), item, at, took), at)
 	}
 	if found == nil {
 		found = &change{at: at}
 	}
-	out := value.DictOf("changed", false, "who", found.who, "command", found.command, "guess", found.guess)
+	out := value.DictOf("changed", false, "who", found.who, "command", item.Shown(found.command, found.dir), "directory", found.dir, "guess", found.guess)
 	if !found.at.IsZero() {
 		out.Set("at", found.at.Unix())
 	}
@@ -154,7 +157,7 @@ func logEnd(path string) []byte {
 func audited(log []byte, path string) *change {
 	named := []byte(`name="` + path + `"`)
 	if bytes.ContainsAny([]byte(path), " \"") { // such names stand there as hexadecimal digits
-		named = []byte("name=" + strings.ToUpper(hex.EncodeToString([]byte(path))))
+		named = []byte("name=" + strings.ToUpper(hex.EncodeToString([]byte(path))) + " ")
 	}
 	event := []byte{}
 	for line := range bytes.Lines(log) {
@@ -180,7 +183,7 @@ func audited(log []byte, path string) *change {
 		return strings.Trim(strings.TrimSpace(string(word)), `"`)
 	}
 	for line := range bytes.Lines(log) {
-		if !bytes.Contains(line, append([]byte("audit("), event...)) {
+		if !bytes.Contains(line, []byte("audit("+string(event)+")")) {
 			continue
 		}
 		switch {

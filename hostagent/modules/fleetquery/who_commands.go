@@ -13,12 +13,14 @@ import (
 	"time"
 
 	"volant/hostagent/modules/native"
+	"volant/internal/attribution"
 )
 
 // command of somebody who worked on the host.
 type ranBy struct {
 	at            time.Time
 	who, line     string
+	dir           string
 	session, root bool // no command: a login
 }
 
@@ -94,17 +96,19 @@ func ranOf(message string, at time.Time) (ranBy, bool) {
 		_, rest, _ = strings.Cut(rest, " for ")
 		name, from, _ := strings.Cut(rest, " from ")
 		from, _, _ = strings.Cut(from, " ")
-		return ranBy{at: at, who: name, line: "ssh from " + from, session: true, root: name == "root"}, name != ""
+		return ranBy{at: at, who: name, line: attribution.LoginPrefix + from, session: true, root: name == "root"}, name != ""
 	}
 	name, rest, ok := strings.Cut(strings.TrimSpace(message), " : ")
-	_, line, command := strings.Cut(rest, "COMMAND=")
+	fields, line, command := strings.Cut(rest, "COMMAND=")
 	refused := strings.Contains(rest, "NOT in sudoers") || strings.Contains(rest, "not allowed ;") || strings.Contains(rest, "password attempt") ||
 		strings.Contains(rest, "a password is required")
 	if !ok || !command || refused || automated(line) {
 		return ranBy{}, false
 	}
 	program, args, _ := strings.Cut(strings.TrimSpace(line), " ")
-	return ranBy{at: at, who: name, line: strings.TrimSpace("sudo " + filepath.Base(program) + " " + args)}, true
+	_, dir, _ := strings.Cut(fields, "PWD=")
+	dir, _, _ = strings.Cut(dir, " ; ")
+	return ranBy{at: at, who: name, dir: dir, line: strings.TrimSpace("sudo " + filepath.Base(program) + " " + args)}, true
 }
 
 // automated reports whether a command line is that of Volant or Ansible.
@@ -136,17 +140,16 @@ func reads(program, args string) bool {
 // shells begin a session in which other commands run that nobody logs.
 var shells = map[string]bool{"-i": true, "-s": true, "su": true, "bash": true, "sh": true, "zsh": true, "fish": true}
 
-// commanded finds the command that changed something of a name: the last that names it and started
+// commanded finds the command that changed an item: the last that names it and started
 // at most took before, else one that ran at about that time, else who was logged in as root.
-func commanded(list []ranBy, name string, at time.Time, took time.Duration) *change {
+func commanded(list []ranBy, item attribution.Item, at time.Time, took time.Duration) *change {
 	var named, near, open *change
-	base := strings.TrimSuffix(filepath.Base(name), ".service")
 	for _, r := range slices.Backward(list) {
 		program, args, _ := strings.Cut(strings.TrimPrefix(r.line, "sudo "), " ")
 		if reads(program, args) {
 			continue
 		}
-		one, names := &change{who: r.who, command: r.line, at: r.at}, !r.session && mentions(r.line, name, base)
+		one, names := &change{who: r.who, command: r.line, dir: r.dir, at: r.at}, !r.session && item.NamedBy(r.line, r.dir)
 		if names && named == nil && (at.IsZero() || at.Sub(r.at) <= took || editors[program]) {
 			return one
 		}
@@ -157,6 +160,7 @@ func commanded(list []ranBy, name string, at time.Time, took time.Duration) *cha
 		switch recent := !r.session && at.Sub(r.at) < nearBy; {
 		case recent && names:
 			named = cmp.Or(named, one)
+		case (fileTools[program] || editors[program]) && !namesParent(args, r.dir, item.Name): // it changed something else
 		case recent:
 			near = cmp.Or(near, one)
 		case r.root || !r.session && shells[program]:
@@ -166,13 +170,15 @@ func commanded(list []ranBy, name string, at time.Time, took time.Duration) *cha
 	return cmp.Or(named, near, open)
 }
 
-// mentions tells whether a command line names something: as a word, or as the end of a path.
-func mentions(line, name, base string) bool {
-	for _, w := range strings.Fields(line)[1:] {
-		w = strings.Trim(w, `"'`)
-		if w == name || strings.TrimSuffix(filepath.Base(w), ".service") == base {
-			return true
-		}
-	}
-	return false
+// fileTools change only the files and directories that they name. So do editors.
+var fileTools = map[string]bool{
+	"sed": true, "tee": true, "cp": true, "mv": true, "rm": true, "ln": true, "touch": true, "mkdir": true, "install": true, "truncate": true,
+	"chmod": true, "chown": true, "chgrp": true,
+}
+
+// namesParent reports whether the arguments of a command name a directory above a file.
+func namesParent(args, dir, file string) bool {
+	return slices.ContainsFunc(attribution.Words(args), func(word string) bool {
+		return strings.HasPrefix(file, strings.TrimSuffix(attribution.Resolve(word, dir), "/")+"/")
+	})
 }

@@ -3,12 +3,14 @@ package fleetquery
 import (
 	"testing"
 	"time"
+
+	"volant/internal/attribution"
 )
 
 func TestCommanded(t *testing.T) {
 	at := time.Date(2026, 3, 1, 14, 2, 10, 0, time.UTC)
 	sudo := func(before time.Duration, who, line string) ranBy {
-		r, ok := ranOf(who+" : TTY=pts/0 ; PWD=/home/x ; USER=root ; COMMAND="+line, at.Add(-before))
+		r, ok := ranOf(who+" : TTY=pts/0 ; PWD=/etc/ssh ; USER=root ; COMMAND="+line, at.Add(-before))
 		if !ok {
 			t.Fatalf("%s is no command", line)
 		}
@@ -37,12 +39,19 @@ func TestCommanded(t *testing.T) {
 		{"a reader", []ranBy{sudo(time.Second, "ana", "/usr/bin/sed -i s/a/b/ /etc/motd"), sudo(0, "ben", "/usr/bin/cat /etc/motd")}, "/etc/motd", "ana sudo sed -i s/a/b/ /etc/motd", false},
 		{"an earlier edit", []ranBy{sudo(time.Hour, "ana", "/usr/bin/sed -i s/a/b/ /etc/motd")}, "/etc/motd", "", false},
 		{"a slow edit", []ranBy{sudo(time.Minute, "ana", "/usr/bin/tee /etc/motd"), sudo(0, "ben", "/usr/bin/sync")}, "/etc/motd", "ana sudo tee /etc/motd", true},
-		{"at that time", []ranBy{login, sudo(time.Minute, "ben", "/usr/bin/tee x")}, "/etc/motd", "ben sudo tee x", true},
+		{"at that time", []ranBy{login, sudo(time.Minute, "ben", "/usr/bin/make")}, "/etc/motd", "ben sudo make", true},
+		{"another file", []ranBy{sudo(0, "ben", "/usr/bin/sed -i s/a/b/ /srv/shop/x")}, "/etc/motd", "", false},
+		{"the same name in another directory", []ranBy{sudo(0, "ben", "/usr/bin/vim motd /srv/shop/motd")}, "/etc/motd", "", false},
+		{"its parent", []ranBy{sudo(0, "ben", "/usr/bin/chmod -R o-r /etc/")}, "/etc/motd", "ben sudo chmod -R o-r /etc/", true},
 		{"a shell of root", []ranBy{sudo(2*time.Hour, "ben", "/usr/bin/bash"), sudo(3*time.Hour, "ana", "/usr/bin/ls")}, "/etc/motd", "ben sudo bash", true},
 		{"logged in", []ranBy{login}, "/etc/motd", "root ssh from 10.0.0.5", true},
 		{"nobody", nil, "/etc/motd", "", false},
 	} {
-		got := commanded(c.list, c.what, at, instant)
+		item := attribution.Item{Kind: "file", Name: c.what}
+		if c.what[0] != '/' {
+			item.Kind = "unit"
+		}
+		got := commanded(c.list, item, at, instant)
 		if got == nil {
 			got = &change{}
 		}
@@ -61,6 +70,7 @@ func TestAudited(t *testing.T) {
 type=PATH msg=audit(1772373730.250:77): item=1 name="/etc/motd" inode=5 nametype=NORMAL
 type=PROCTITLE msg=audit(1772373730.250:77): proctitle=76696D002F6574632F6D6F7464
 type=SYSCALL msg=audit(1772373731.250:78): auid=0 uid=0 exe="/usr/bin/ls"
+type=PROCTITLE msg=audit(1772373730.250:771): proctitle=6C73
 `)
 	got := audited(log, "/etc/motd")
 	if got == nil || got.who != "root" || got.command != "vim /etc/motd" || got.at.Unix() != 1772373730 || got.guess {
