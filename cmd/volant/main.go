@@ -39,6 +39,7 @@ import (
 	"volant/controller/cli/vaultcmd"
 	"volant/controller/run"
 	"volant/internal/heap"
+	"volant/internal/jobenv"
 	"volant/internal/keyfile"
 	"volant/internal/suggest"
 	"volant/wire"
@@ -107,6 +108,11 @@ func start(argv []string) int {
 		}
 		return 0
 	}
+	argv, err := jobenv.Arguments(argv)
+	if err != nil {
+		fmt.Fprintln(os.Stderr, "volant:", err)
+		return run.CodeUsage
+	}
 	ctx, cancel := context.WithCancel(context.Background())
 	defer cancel()
 	signals := make(chan os.Signal, 2)
@@ -146,7 +152,6 @@ func start(argv []string) int {
 	}
 	if drives[sub] {
 		cancelOnHangup(cancel)
-		var err error
 		if p.Lease, err = inheritedLease(ctx, cancel); err != nil {
 			return p.Finish(ctx, err)
 		}

@@ -96,6 +96,7 @@ func TestApart(t *testing.T) {
     - {name: Who is it, command: id -un, register: id, failed_when: id.stdout != 'OWN'}
     - {name: With which groups, command: id -Gn, register: id, failed_when: id.stdout != 'OWN'}
     - {name: Is there another run, command: pgrep -u NAME}
+    - {name: Its command line, shell: ps -ww -o args= -u NAME, register: ps, failed_when: "'volant' not in ps.stdout or 'slow.yml' in ps.stdout"}
     - name: Look at what belongs to others
       shell: "{{ item }}"
       register: looked

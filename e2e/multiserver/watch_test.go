@@ -83,7 +83,7 @@ func (n *Node) listeners() (dirs []string) {
 	threads, _ := filepath.Glob(fmt.Sprintf("/proc/%d/task/*", n.Server.Process.Pid))
 	for _, thread := range threads {
 		for child := range strings.FieldsSeq(n.read(thread, "children")) {
-			if line, _ := os.ReadFile("/proc/" + child + "/cmdline"); strings.Contains(string(line), "\x00listen\x00") {
+			if line, _ := os.ReadFile("/proc/" + child + "/environ"); strings.Contains(string(line), "=listen\x00") {
 				dirs = append(dirs, "/proc/"+child)
 			}
 		}

@@ -16,8 +16,8 @@ import (
 func TestRetryNeedsAnInterruptedProcess(t *testing.T) {
 	for script, retried := range map[string]bool{"exit 0": false, "exit 2": false, "exit 99": true, "kill -9 $$": true} {
 		e, ana, _ := inDirectory(t, "jobs:\n  site: {playbook: site.yml, retry: true}\n")
-		e.Now, e.Program = time.Now, "/bin/sh"
-		e.edit(t, "playbook", script) // sh takes the first argument for its script
+		e.Now, e.Program = time.Now, filepath.Join(t.TempDir(), "volant")
+		must(t, os.WriteFile(e.Program, []byte("#!/bin/sh\n"+script), 0o700)) //nolint:gosec // a program
 		q := ask(ana, t, e, model.Options{})
 		steps(t, e)
 		if !testwait.Poll(testwait.Timeout, func() bool { return !e.Executor.Processes.Get(q).Exited.IsZero() }) {

@@ -303,11 +303,14 @@ func TestBrokenFile(t *testing.T) {
 	}
 }
 
+// echoArguments begins a script that prints the arguments that volant would get from its environment.
+const echoArguments = "#!/bin/sh\necho $(for i in $(seq 0 $((${1#*=} - 1))); do printenv VOLANT_ARGUMENT_$i; done)"
+
 // TestAskEnrolled: hosts that call the server can be asked, too.
 func TestAskEnrolled(t *testing.T) {
 	r, ana, _ := inDirectory(t, "jobs:\n  site: {playbook: site.yml, inventory: volant.enrolled}\n")
 	r.Program = filepath.Join(t.TempDir(), "says")
-	if err := os.WriteFile(r.Program, []byte("#!/bin/sh\necho \"$@\" >&2\n"), 0o700); err != nil { //nolint:gosec // a program
+	if err := os.WriteFile(r.Program, []byte(echoArguments+" >&2\n"), 0o700); err != nil { //nolint:gosec // a program
 		t.Fatal(err)
 	}
 	_, err := r.Remote.AskHosts(ana, "infra", "site", "package bash")
@@ -424,7 +427,7 @@ func TestRevoke(t *testing.T) {
 	r, ana, _ := inDirectory(t, "jobs:\n  site: {playbook: site.yml, inventory: \"web1,\"}\n  other: {playbook: site.yml, inventory: \"web1,\"}\n")
 	heard := filepath.Join(t.TempDir(), "heard")
 	r.Program = filepath.Join(t.TempDir(), "volant")
-	if err := os.WriteFile(r.Program, []byte("#!/bin/sh\necho \"$@\" >> "+heard+"\n"), 0o700); err != nil {
+	if err := os.WriteFile(r.Program, []byte(echoArguments+" >> "+heard+"\n"), 0o700); err != nil {
 		t.Fatal(err)
 	}
 	storetest.Exec(t, r.DB, `INSERT INTO runs (id, title, command, state, code, begun, ended, who, machine, directory, origin, commit_id, branch, dirty, checked, limited,

@@ -36,7 +36,7 @@ func (e *Executor) Command(ctx context.Context, s model.RunSpec, p *projects.Pro
 	if err := cmp.Or(userErr, err); err != nil {
 		return nil, nil, err
 	}
-	files, d, c := &osuser.Files{User: u}, runspec.Launched(s), s.Options.Command
+	files, d, c := &osuser.Files{User: u, Volant: true}, runspec.Launched(s), s.Options.Command
 	args := append([]string{"playbook"}, d.Playbooks...)
 	if c != nil { // a limit also keeps the command off the server itself
 		args, d.Limit, d.Diff, d.Forks = []string{"adhoc"}, cmp.Or(d.Limit, "all"), c.Diff, cmp.Or(c.Forks, d.Forks)
@@ -171,7 +171,7 @@ func (e *Executor) VarArgs(ctx context.Context, s model.RunSpec, secrets map[str
 // Its arguments are before, those options, and after.
 func (e *Executor) HostCommand(ctx context.Context, p *projects.Project, d *model.Definition, before []string, after ...string) (*exec.Cmd, *osuser.Files, error) {
 	u, err := e.Projects.User(p.Name)
-	files := &osuser.Files{User: u}
+	files := &osuser.Files{User: u, Volant: true}
 	keys, keysErr := e.keyArgs(ctx, p.Name, d, files)
 	own, envErr := e.JobEnviron(ctx, p.Name, d, files)
 	if err := errors.Join(err, keysErr, envErr); err != nil {

@@ -106,8 +106,11 @@ func (e Linux) HasProcess(request int64) bool {
 		}
 		text, err := os.ReadFile(filepath.Join(dir, "environ"))
 		if errors.Is(err, fs.ErrPermission) { // of another user: its command line says whether it is a run
-			line, _ := os.ReadFile(filepath.Join(dir, "cmdline")) // else it has ended
-			if bytes.Contains(line, []byte(e.Program)) {
+			line, err := os.ReadFile(filepath.Join(dir, "cmdline"))
+			// ProtectProc hides that too. Then only the server's user counts: the run of another one has a record before it starts.
+			var st unix.Stat_t
+			hidden := errors.Is(err, fs.ErrPermission) && unix.Stat(dir, &st) == nil && int(st.Uid) == os.Geteuid()
+			if hidden || bytes.Contains(line, []byte(e.Program)) {
 				return true
 			}
 		}

@@ -7,15 +7,18 @@ import (
 	"os/exec"
 
 	"golang.org/x/sys/unix"
+
+	"volant/internal/jobenv"
 )
 
 // Files are texts that a process gets as open files. They are in memory alone, and gone with
 // the last process that has them, however that ends. So secrets are in no argument, no
 // environment and no directory, and a run needs nothing of the server after its start.
 type Files struct {
-	Texts []string
-	files []*os.File // behind the texts: the lease and the record
-	User  *User      // that the process works as
+	Texts  []string
+	files  []*os.File // behind the texts: the lease and the record
+	User   *User      // that the process works as
+	Volant bool       // the process is volant, whose arguments Start hides from other users
 
 	shared, variables []string // see Share
 }
@@ -57,6 +60,9 @@ func (g *Files) Start(cmd *exec.Cmd) (err error) {
 	cmd.ExtraFiles = append(cmd.ExtraFiles, behind...)
 	if err := g.share(cmd); err != nil {
 		return err
+	}
+	if g.Volant {
+		jobenv.HideArguments(cmd)
 	}
 	return cmd.Start()
 }

@@ -66,6 +66,7 @@ func (w *workspace) download(ctx context.Context, p *Project, login bool, progra
 	if !login {
 		files, credentials = &osuser.Files{User: w.user}, nil
 	}
+	files.Volant = program == w.Program
 	var out output
 	cmd := w.command(ctx, program, args...)
 	cmd.Dir, cmd.Env, cmd.Stdout, cmd.Stderr = p.Path, append(w.installEnviron(p), credentials...), &out, &out

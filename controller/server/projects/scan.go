@@ -74,7 +74,7 @@ func (m *Manager) scan(ctx context.Context, p *Project, input string, vault []st
 	if err != nil {
 		return err
 	}
-	files := osuser.Files{User: user}
+	files := osuser.Files{User: user, Volant: true}
 	args := []string{"scan", files.Add(input)}
 	for _, name := range vault {
 		password, err := m.Secret(ctx, p.Name, name)
