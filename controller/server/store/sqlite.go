@@ -8,6 +8,8 @@ import (
 	"net/url"
 	"os"
 	"path/filepath"
+
+	"modernc.org/sqlite"
 )
 
 // options of every connection. auto_vacuum must stand first: it counts for a new file
@@ -39,6 +41,7 @@ func Open(ctx context.Context, path string) (*DB, error) {
 		return nil, errors.Join(fmt.Errorf("opening the database: %w", err), d.write.Close())
 	}
 	d.read.SetMaxOpenConns(readers)
+	d.read.SetMaxIdleConns(readers) // a new connection has to read the schema
 	d.Reader = Reader{restricting{d.read, "main."}, d}
 	if err := migrateSQLite(ctx, d.write); err != nil {
 		if damage := verify(ctx, path, "quick_check"); FaultOf(damage) == Damaged { // the migration's error may hide it
@@ -50,7 +53,11 @@ func Open(ctx context.Context, path string) (*DB, error) {
 }
 
 func openFile(path, options string) (*sql.DB, error) {
-	return sql.Open("sqlite", "file:"+(&url.URL{Path: path}).EscapedPath()+options)
+	c, err := sqlite.NewConnector("file:" + (&url.URL{Path: path}).EscapedPath() + options)
+	if err != nil {
+		return nil, err
+	}
+	return sql.OpenDB(reusing{c}), nil
 }
 
 // Shrink gives space of deleted rows back to the file system. PostgreSQL reuses it by itself.
