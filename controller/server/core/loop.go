@@ -55,10 +55,15 @@ func (e *Env) Wake() { e.wakeups.Add() }
 // ForRequest does a part of a pass for one request. It returns a panic as an error, and ignores that
 // another writer was first.
 func ForRequest(q *model.Request, do func() error) error {
-	if err := Ignore(Recovered(do), store.ErrRequestChanged); err != nil {
-		return fmt.Errorf("request %d: %w", q.ID, err)
+	return OfRequest(q.ID, Ignore(Recovered(do), store.ErrRequestChanged))
+}
+
+// OfRequest adds the number of a request to an error, unless that is nil.
+func OfRequest(id int64, err error) error {
+	if err == nil {
+		return nil
 	}
-	return nil
+	return fmt.Errorf("request %d: %w", id, err)
 }
 
 // Ignore returns nil for an expected error.

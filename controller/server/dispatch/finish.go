@@ -53,7 +53,8 @@ func (dq *Queue) supervise(ctx context.Context, q *model.Request) (exited bool, 
 	}
 	switch {
 	case p.Orphaned || own && dq.hasEnded(p) && (l.Child == nil || !incomplete(p)): // the exit code decides about a retry
-		return false, dq.finish(ctx, q, p)
+		dq.finishInBackground(ctx, q, p)
+		return own && exited, nil
 	case !own:
 		return false, nil
 	case l.Child != nil:
@@ -69,7 +70,8 @@ func (dq *Queue) supervise(ctx context.Context, q *model.Request) (exited bool, 
 	case dq.Now().Sub(q.Started) > executor.StartWithin && !dq.awaitsIndex(q):
 		if !dq.Executor.HasProcess(q.ID) { // it died with the previous server, which kept its lease
 			p.Orphaned = true
-			return false, dq.finish(ctx, q, p)
+			dq.finishInBackground(ctx, q, p)
+			return false, nil
 		}
 		return false, dq.fail(ctx, q, "The server stopped while starting this run, and no record was written.")
 	}
@@ -111,6 +113,10 @@ func (dq *Queue) hasEnded(p *store.RequestRun) bool {
 func incomplete(p *store.RequestRun) bool {
 	state := record.State(p.RunState)
 	return state == "" || state == record.StateRunning || state == record.StateInterrupted
+}
+
+func (dq *Queue) finishInBackground(ctx context.Context, q *model.Request, p *store.RequestRun) {
+	dq.inBackground(ctx, q, taskFinish, func(ctx context.Context, q *model.Request) error { return dq.finish(ctx, q, p) })
 }
 
 // finish closes a running request. If its run was cut short unasked and its job has retry, the

@@ -29,6 +29,7 @@ func TestRetryNeedsAnInterruptedProcess(t *testing.T) {
 		storetest.Exec(t, e.DB, "UPDATE requests SET run = $1", id)
 		_, err := e.Queue.supervise(ana, e.stateOf(t, q.ID))
 		must(t, err)
+		e.Queue.awaitTasks()
 		if got := e.stateOf(t, q.ID); got.State.Open() || (got.Retry != 0) != retried || (got.Error == "") != retried {
 			t.Errorf("%s: state %s, retry %d, error %q; want a retry: %v, or else the reason", script, got.State, got.Retry, got.Error, retried)
 		}

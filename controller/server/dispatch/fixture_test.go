@@ -135,8 +135,53 @@ func ask(ctx context.Context, t *testing.T, e *Services, o model.Options) *model
 func steps(t *testing.T, e *Services) {
 	t.Helper()
 	_, rolloutsErr := e.Rollouts.Pass(t.Context())
-	_, err := e.Queue.pass(t.Context())
-	must(t, rolloutsErr, err)
+	_, holdsErr := e.Holds.Pass(t.Context())
+	must(t, rolloutsErr, holdsErr, e.Queue.settle(t.Context()))
+}
+
+// settle makes passes until one leaves no task in progress. Tasks that await a retry get it at once.
+func (dq *Queue) settle(ctx context.Context) error {
+	for _, t := range dq.tasks {
+		t.retry = time.Time{}
+	}
+	for {
+		_, err := dq.pass(ctx)
+		if !dq.awaitTasks() {
+			return err
+		}
+	}
+}
+
+// awaitTasks waits for the tasks in progress, and reports whether there were any.
+func (dq *Queue) awaitTasks() (some bool) {
+	for _, t := range dq.tasks {
+		<-t.done
+		some = some || !t.ended
+	}
+	return some
+}
+
+// start prepares and launches a request, whatever it would have to wait for.
+func (dq *Queue) start(ctx context.Context, q *model.Request, running []*model.Request) error {
+	run, err := dq.prepare(ctx, q, nil)
+	if run == nil || err != nil {
+		return err
+	}
+	return dq.launch(ctx, run, running)
+}
+
+// advancePlans advances only the plans of some requests.
+func (dq *Queue) advancePlans(ctx context.Context, open []*model.Request) (err error) {
+	dq.tasks.collect()
+	for _, q := range open {
+		err = errors.Join(err, core.ForRequest(q, func() error { return dq.advancePlan(ctx, q, open) }))
+		dq.awaitTasks()
+	}
+	dq.tasks.collect()
+	for _, t := range dq.tasks {
+		err = errors.Join(err, t.failure)
+	}
+	return err
 }
 
 // claims claims a request without starting its process.

@@ -20,8 +20,7 @@ func TestFailureOfOneRequestDoesNotHoldUpOthers(t *testing.T) {
 	if _, err := r.Rollouts.Pass(t.Context()); err == nil {
 		t.Error("expected the pass to report the damaged pipeline")
 	}
-	_, err := r.Queue.pass(t.Context())
-	must(t, err)
+	must(t, r.Queue.settle(t.Context()))
 	r.expect(t, check.ID, model.RequestRunning, "")
 }
 

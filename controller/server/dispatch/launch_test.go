@@ -4,10 +4,12 @@ import (
 	"encoding/json"
 	"strings"
 	"testing"
+	"time"
 
 	"volant/controller/server/model"
 	"volant/controller/server/queue"
 	"volant/controller/server/runspec"
+	"volant/internal/testkit/sample"
 	"volant/internal/testkit/storetest"
 )
 
@@ -96,12 +98,21 @@ func TestEarlierReleaseRefusesUnknownFields(t *testing.T) {
 }
 
 func TestAnotherInventoryMayOverlapWithAnyJob(t *testing.T) {
-	plain := &model.Request{ID: 1, RunSpec: model.RunSpec{Job: "a"}}
-	other := &model.Request{ID: 2, RunSpec: model.RunSpec{Job: "b", Options: model.Options{Inventory: "production"}}}
-	for _, pair := range [][2]*model.Request{{plain, other}, {other, plain}} {
-		c := queue.Conditions{Rules: &model.Rules{}, Running: []queue.Neighbor{{Request: pair[1], HostsKnown: true}}}
-		if queue.Admit(pair[0], c).Wait == "" {
-			t.Errorf("expected job %s to wait, although the usual hosts of the jobs differ", pair[0].Job)
+	e, ana, _ := inDirectory(t, "jobs:\n  a: {playbook: site.yml}\n  b: {playbook: site.yml}\n")
+	for _, job := range []string{"a", "b"} {
+		id, err := sample.Write(string(e.History.Records()), sample.Run{
+			ID: "20200101-000000-abc" + job, Begun: time.Now(), Job: "infra/" + job, Hosts: []string{job + "1"}, Tasks: []sample.Task{{Name: "Write"}},
+		})
+		must(t, err, e.History.Add(ana, id))
+	}
+	for inventory, waits := range map[string]bool{"": false, "production": true} {
+		plain := &model.Request{ID: 1, RunSpec: model.RunSpec{Project: "infra", Job: "a"}}
+		other := &model.Request{ID: 2, RunSpec: model.RunSpec{Project: "infra", Job: "b", Options: model.Options{Inventory: inventory}}}
+		for _, pair := range [][]*model.Request{{plain, other}, {other, plain}} {
+			d, err := e.Requests.Decide(ana, pair[0], nil, pair[1:])
+			if err != nil || (d.Wait != "") != waits {
+				t.Errorf("job %s, inventory %q: got the wait %q and %v, want a wait: %t", pair[0].Job, inventory, d.Wait, err, waits)
+			}
 		}
 	}
 }

@@ -9,11 +9,9 @@ import (
 
 	"volant/controller/inventory"
 	"volant/controller/server/core"
-	"volant/controller/server/executor"
 	"volant/controller/server/model"
 	"volant/controller/server/projects"
 	"volant/controller/server/queue"
-	"volant/controller/server/store"
 )
 
 // listForApprover starts to list the hosts of a request that awaits approval, once.
@@ -53,43 +51,39 @@ func (dq *Queue) confinable(q *model.Request) bool {
 }
 
 // startListing lists the hosts of a request in the background. If it cannot do so yet, a later pass calls it again.
-func (dq *Queue) startListing(ctx context.Context, request *model.Request) {
-	q := *request
+func (dq *Queue) startListing(ctx context.Context, q *model.Request) {
+	p, _, err := dq.CurrentJob(q)
+	if errors.As(err, new(projects.NotReadyError)) || q.State == model.RequestAwaitingApproval && err == nil && !dq.Projects.Ready(p, q.Requested) {
+		return
+	}
+	_ = dq.background(ctx, q, taskList, dq.list) // sweep reports a failure
+}
+
+// list is the task that lists and stores the hosts of a request. Its result is the listing of a queued one.
+func (dq *Queue) list(ctx context.Context, q *model.Request) (any, error) {
 	q.Options.Held = nil // they are listed too
-	p, _, err := dq.CurrentJob(&q)
-	if dq.waiting.Get(&q).listing || dq.listings.Load() >= executor.MaxListings || errors.As(err, new(projects.NotReadyError)) {
-		return
-	}
-	if q.State == model.RequestAwaitingApproval && err == nil && !dq.Projects.Ready(p, q.Requested) {
-		return
-	}
-	dq.listings.Add(1)
-	dq.waiting.Update(&q, func(l *waiting) { l.listing = true })
-	dq.Work.Go(func() { // ends with ctx or listingTimeout
-		queued := q.State == model.RequestQueued
-		listing := &model.Listing{Complete: queued && dq.confinable(&q)}
-		err := core.Recovered(func() (err error) {
-			listing.Hosts, err = dq.Requests.ListHosts(ctx, &q, listing.Complete)
-			return err
-		})
-		if err != nil {
-			listing.Error, _, _ = strings.Cut(err.Error(), "\ngoroutine ")
-		}
-		listing.Domains = dq.domainsForApprover(ctx, &q)
-		err = dq.Requests.Apply(ctx, &q, queue.List, func(next *model.Request) { next.Listing = listing })
-		stored := core.Ignore(err, store.ErrRequestChanged) == nil
-		if !stored && ctx.Err() == nil {
-			dq.Log.Warn("Storing the hosts of a request failed", "request", q.ID, "error", err)
-		}
-		dq.waiting.Update(&q, func(l *waiting) {
-			if l.listing = false; queued {
-				l.fresh = listing
-			}
-		})
-		if dq.listings.Add(-1); stored {
-			dq.Wake()
-		}
+	queued := q.State == model.RequestQueued
+	listing := &model.Listing{Complete: queued && dq.confinable(q)}
+	err := core.Recovered(func() (err error) {
+		listing.Hosts, err = dq.Requests.ListHosts(ctx, q, listing.Complete)
+		return err
 	})
+	if err != nil {
+		listing.Error, _, _ = strings.Cut(err.Error(), "\ngoroutine ")
+	}
+	listing.Domains = dq.domainsForApprover(ctx, q)
+	err = dq.Requests.Apply(ctx, q, queue.List, func(next *model.Request) { next.Listing = listing })
+	if !queued {
+		return nil, err
+	}
+	return listing, err
+}
+
+// listReach lists, in the background, the hosts that the run of a queued or running request can reach.
+func (dq *Queue) listReach(ctx context.Context, q *model.Request) {
+	if dq.Requests.NeedsReach(q) {
+		dq.inBackground(ctx, q, taskReach, dq.Requests.ListReach)
+	}
 }
 
 // confine narrows the spec of a run that is about to start to its listed hosts, so that it meets no

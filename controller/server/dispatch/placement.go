@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"errors"
-	"fmt"
 	"slices"
 	"time"
 
@@ -12,6 +11,7 @@ import (
 	"volant/controller/server/core"
 	"volant/controller/server/model"
 	"volant/controller/server/queue"
+	"volant/controller/server/runspec"
 	"volant/controller/server/store"
 )
 
@@ -22,9 +22,22 @@ import (
 // lack the project.
 const yieldFor = 300 * time.Millisecond
 
-// startQueued starts the requests that are admitted and are this server's to run. yielded reports
+// round is what a pass knows while it goes through the queued requests.
+type round struct {
+	pause   *model.Pause
+	servers []model.Server
+	// running includes the requests that this round has left to another server.
+	running []*model.Request
+	// preparing are the requests that this server is about to start. They keep their slots and their turn.
+	preparing []*model.Request
+	blocked   map[string]bool // the jobs whose later requests must wait for an earlier one to start
+	yielded   bool            // a request was left to another server
+	outdated  bool            // a claim was lost, so running may be incomplete
+}
+
+// startQueued starts the requests that are admitted and are this server's to run. soon reports
 // that it left one to another server, or lost a claim, and should look again soon.
-func (dq *Queue) startQueued(ctx context.Context, queued, running []*model.Request) (yielded bool, err error) {
+func (dq *Queue) startQueued(ctx context.Context, queued, running []*model.Request) (soon bool, failures error) {
 	if len(queued) == 0 {
 		return false, nil
 	}
@@ -33,67 +46,116 @@ func (dq *Queue) startQueued(ctx context.Context, queued, running []*model.Reque
 	if err := errors.Join(perr, err); err != nil || cluster.ByID(servers, dq.Cluster.ID).Draining {
 		return false, err
 	}
-	var failures error
-	failedJobs := map[string]bool{} // their later requests keep their order
-	fail := func(q *model.Request, err error) {
-		failures = errors.Join(failures, fmt.Errorf("request %d: %w", q.ID, err))
-		failedJobs[q.FullName()] = true
-	}
+	r := &round{pause: pause, servers: servers, running: running, blocked: map[string]bool{}}
 	checks := slices.DeleteFunc(slices.Clone(queued), func(q *model.Request) bool { return !queue.Yields(q) })
 	for _, q := range append(slices.DeleteFunc(queued, queue.Yields), checks...) {
-		since := cmp.Or(dq.waiting.Get(q).yielding, time.Now())
-		var fresh *model.Listing
-		dq.waiting.Update(q, func(l *waiting) { l.yielding, fresh, l.fresh = time.Time{}, l.fresh, nil })
-		q.Listing = cmp.Or(fresh, q.Listing)
-		if failedJobs[q.FullName()] || dq.Requests.Full(q, running) && q.PipelineKind() == "" {
-			continue
-		}
-		var wait string
-		err := core.Recovered(func() (err error) {
-			wait, err = dq.Requests.WaitReason(ctx, q, pause, running)
-			if err == nil && wait == "" {
-				q.Options.Held, err = dq.Holds.HeldHosts(ctx, q)
-			}
-			return err
-		})
+		err := core.ForRequest(q, func() error { return dq.place(ctx, r, q) })
 		if core.StopsPass(ctx, err) {
 			return false, err
 		}
 		if err != nil {
-			fail(q, err)
-			continue
-		}
-		if dq.Requests.ForOthers(q, servers) || dq.forOtherRelease(ctx, q, servers) || dq.awaitsListing(ctx, q, pause, wait != "", fresh != nil) || wait != "" {
-			continue
-		}
-		if q.Load = len(q.Options.Hosts); q.Load == 0 {
-			if q.Load, err = dq.DB.JobHostCount(ctx, q.FullName()); err != nil {
-				return false, err
-			}
-		}
-		q.Load = max(1, q.Load)
-		dq.waiting.Update(q, func(l *waiting) { l.yielding = since })
-		if best := leastLoaded(servers, running, q.Server); best != "" && !dq.Cluster.Is(best) && time.Since(since) < yieldFor {
-			q.Server, yielded = best, true
-			dq.waiting.Update(q, func(l *waiting) { l.fresh = fresh })
-			running = append(running, q)
-			continue
-		}
-		err = core.Recovered(func() error { return dq.start(ctx, q, running) })
-		if errors.Is(err, store.ErrRequestChanged) {
-			return true, failures
-		}
-		if core.StopsPass(ctx, err) {
-			return false, err
-		}
-		if err != nil {
-			fail(q, err)
-		}
-		if q.State == model.RequestRunning {
-			running = append(running, q)
+			failures, r.blocked[q.FullName()] = errors.Join(failures, err), true
 		}
 	}
-	return yielded, failures
+	return r.yielded || r.outdated, failures
+}
+
+// place takes a queued request one step toward its start, here or on another server. Every pass decides
+// anew, so a preparation is canceled as soon as its request has to wait.
+func (dq *Queue) place(ctx context.Context, r *round, q *model.Request) error {
+	since := cmp.Or(dq.yielding.Get(q), time.Now())
+	dq.yielding.Update(q, func(t *time.Time) { *t = time.Time{} })
+	if ok, err := dq.mayStart(ctx, r, q); !ok {
+		return err
+	}
+	if q.Load = len(q.Options.Hosts); q.Load == 0 {
+		n, err := dq.DB.JobHostCount(ctx, q.FullName())
+		if err != nil {
+			return err
+		}
+		q.Load = max(1, n)
+	}
+	dq.tasks.keep(q, taskList)
+	dq.yielding.Update(q, func(t *time.Time) { *t = since })
+	best := leastLoaded(r.servers, slices.Concat(r.running, r.preparing), q.Server)
+	if best != "" && !dq.Cluster.Is(best) && time.Since(since) < yieldFor && dq.tasks[taskKey{q.ID, taskPrepare}] == nil {
+		q.Server, r.yielded = best, true
+		r.running = append(r.running, q)
+		return nil
+	}
+	return dq.startHere(ctx, r, q)
+}
+
+// mayStart reports whether nothing keeps this server from starting a queued request. It starts the
+// listings that the answer depends on, and sets the request's Listing and Options.Held.
+func (dq *Queue) mayStart(ctx context.Context, r *round, q *model.Request) (bool, error) {
+	fresh := resultOf[model.Listing](dq.tasks, q, taskList)
+	q.Listing = cmp.Or(fresh, q.Listing)
+	if r.blocked[q.FullName()] {
+		dq.tasks.keep(q, taskList)
+		return false, nil
+	}
+	if dq.Requests.Full(q, slices.Concat(r.running, r.preparing)) && q.PipelineKind() == "" {
+		return false, nil
+	}
+	others := slices.Clone(r.running)
+	for _, other := range r.preparing { // another project waits for it only if they are known to share hosts
+		n, err := dq.Requests.Neighbor(ctx, q, other)
+		if err != nil {
+			return false, err
+		}
+		if other.Project == q.Project || n.HostsShared {
+			others = append(others, other)
+		}
+	}
+	d, err := dq.Requests.Decide(ctx, q, r.pause, others)
+	if err == nil && d.Wait == "" && runspec.ObeysHolds(q.Options) {
+		q.Options.Held, err = dq.DB.HeldHosts(ctx, q.Project, q.Job)
+	}
+	if err != nil || dq.Requests.ForOthers(q, r.servers) {
+		return false, err
+	}
+	if d.Unknown != nil && d.Unknown.State == model.RequestRunning {
+		dq.listReach(ctx, q)
+		dq.listReach(ctx, d.Unknown)
+	}
+	return !dq.awaitsListing(ctx, q, r.pause, d.Wait != "", fresh != nil) && d.Wait == "", nil
+}
+
+// startHere prepares a request in the background, and launches it in the first pass after that.
+func (dq *Queue) startHere(ctx context.Context, r *round, q *model.Request) error {
+	run := resultOf[prepared](dq.tasks, q, taskPrepare)
+	switch {
+	case run == nil || run.request.Digest() != q.Digest():
+		err := dq.background(ctx, q, taskPrepare, func(ctx context.Context, q *model.Request) (any, error) { return dq.prepare(ctx, q, r.servers) })
+		if errors.Is(err, errLater) { // another server is to start it
+			return nil
+		}
+		if err != nil && !errors.Is(err, store.ErrRequestChanged) { // sweep reports it
+			r.blocked[q.FullName()] = true
+			return nil
+		}
+	case r.outdated:
+		dq.tasks.keep(q, taskPrepare)
+	default:
+		err := dq.launch(ctx, run, r.running)
+		if r.outdated = errors.Is(err, store.ErrRequestChanged); !r.outdated {
+			if run.request.State == model.RequestRunning {
+				r.running = append(r.running, run.request)
+			}
+			return err
+		}
+	}
+	q.Server, q.Delegated = dq.Cluster.ID, q.PipelineKind() != "" && !q.NeedsPlan()
+	r.preparing, r.blocked[q.FullName()] = append(r.preparing, q), true
+	return nil
+}
+
+// forOtherCopy reports whether a request is left to the server that received it, which may have
+// another copy of the project's directory.
+func (dq *Queue) forOtherCopy(q *model.Request, servers []model.Server) bool {
+	origin := cluster.ByID(servers, q.Server)
+	return origin.Up() && !origin.Draining && !dq.Cluster.Is(origin.ID) && dq.Requests.Outdated(q) != ""
 }
 
 // leastLoaded is the id of the server that should take the next run; "" if none can. Of equal

@@ -10,7 +10,6 @@ import (
 	"time"
 
 	"volant/controller/record"
-	"volant/controller/server/core"
 	"volant/controller/server/model"
 	"volant/controller/server/queue"
 	"volant/controller/server/requests"
@@ -42,33 +41,42 @@ func (dq *Queue) requestPlan(ctx context.Context, q *model.Request, spec model.R
 	})
 }
 
-// advancePlans requests the plans for approvers, gives requests their finished plans, and cancels
-// the plans of closed requests. open are all open requests, which it updates.
-func (dq *Queue) advancePlans(ctx context.Context, open []*model.Request) (failures error) {
-	for _, q := range open {
-		err := core.ForRequest(q, func() error {
-			switch o := q.Options; {
-			case q.Unsupported || !q.State.Open():
-			case o.PlanFor != 0:
-				if !slices.ContainsFunc(open, func(p *model.Request) bool { return p.ID == o.PlanFor && p.State.Pending() }) {
-					return dq.cancelPlan(ctx, q)
-				}
-			case !q.State.Pending():
-			case !q.NeedsPlan():
-				return dq.Requests.ReplaceOldPlan(ctx, q)
-			case o.PlanRequest != 0:
-				return dq.collectPlan(ctx, q)
-			case q.State == model.RequestAwaitingApproval:
-				return dq.requestPlan(ctx, q, q.RunSpec)
-			}
-			return nil
-		})
-		if core.StopsPass(ctx, err) {
+// advancePlan requests a plan for an approver, gives a request its finished plan, or cancels the plan
+// of a closed request. open are all open requests.
+func (dq *Queue) advancePlan(ctx context.Context, q *model.Request, open []*model.Request) error {
+	switch o := q.Options; {
+	case q.Unsupported || !q.State.Open():
+	case o.PlanFor != 0:
+		if !slices.ContainsFunc(open, func(p *model.Request) bool { return p.ID == o.PlanFor && p.State.Pending() }) {
+			return dq.cancelPlan(ctx, q)
+		}
+	case !q.State.Pending():
+	case !q.NeedsPlan():
+		if dq.Requests.MayHaveOldPlan(q) {
+			dq.inBackground(ctx, q, taskPlan, dq.replaceOldPlan)
+		}
+	case o.PlanRequest != 0:
+		check, err := dq.DB.Request(ctx, o.PlanRequest)
+		for check != nil && check.Retry != 0 {
+			check, err = dq.DB.Request(ctx, check.Retry)
+		}
+		if err != nil || check != nil && check.State.Open() {
 			return err
 		}
-		failures = errors.Join(failures, err)
+		dq.inBackground(ctx, q, taskPlan, func(ctx context.Context, q *model.Request) error { return dq.collectPlan(ctx, q, check) })
+	case q.State == model.RequestAwaitingApproval:
+		return dq.requestPlan(ctx, q, q.RunSpec)
 	}
-	return failures
+	return nil
+}
+
+// replaceOldPlan is the task that discards the plan of an earlier release.
+func (dq *Queue) replaceOldPlan(ctx context.Context, q *model.Request) error {
+	err := dq.Requests.ReplaceOldPlan(ctx, q)
+	if err == nil && dq.Requests.MayHaveOldPlan(q) { // its record cannot be read
+		return errLater
+	}
+	return err
 }
 
 func (dq *Queue) cancelPlan(ctx context.Context, check *model.Request) error {
@@ -84,15 +92,8 @@ func (dq *Queue) cancelPlan(ctx context.Context, check *model.Request) error {
 	})
 }
 
-// collectPlan gives a request its plan once that is made, or closes the request.
-func (dq *Queue) collectPlan(ctx context.Context, q *model.Request) error {
-	check, err := dq.DB.Request(ctx, q.Options.PlanRequest)
-	for check != nil && check.Retry != 0 {
-		check, err = dq.DB.Request(ctx, check.Retry)
-	}
-	if err != nil || check != nil && check.State.Open() {
-		return err
-	}
+// collectPlan gives a request the plan of a closed check, or closes the request. check is nil if it was deleted.
+func (dq *Queue) collectPlan(ctx context.Context, q, check *model.Request) (err error) {
 	check = cmp.Or(check, &model.Request{Error: "Its request was deleted."})
 	event, cause, message := queue.FailPlan, model.CausePlanFailed, "The plan failed: "+check.Error
 	var p *runindex.RunPlan

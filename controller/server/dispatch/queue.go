@@ -5,7 +5,6 @@ package dispatch
 import (
 	"context"
 	"errors"
-	"slices"
 	"sync/atomic"
 	"time"
 
@@ -28,15 +27,8 @@ type Queue struct {
 	Reconciler *reconcile.Service
 
 	behindSince atomic.Pointer[time.Time] // the start of the oldest pass that has not succeeded
-	listings    atomic.Int32              // requests whose hosts are being listed
-	waiting     core.Local[waiting]
-}
-
-// waiting is what this server knows about a pending request.
-type waiting struct {
-	yielding time.Time      // since when it is left to a server with less load
-	listing  bool           // its hosts are being listed
-	fresh    *model.Listing // one that this server has made since the last pass
+	tasks       tasks
+	yielding    core.Local[time.Time] // since when a request is left to a server with less load
 }
 
 // Awaited starts the clock of Late, although Run may be called later.
@@ -53,8 +45,23 @@ func (dq *Queue) Late() time.Duration {
 
 // pass advances all open requests. It returns the time until the next pass, or 0 if only an event
 // can change anything. It writes only what has changed, because all servers share one writer.
-func (dq *Queue) pass(ctx context.Context) (next time.Duration, err error) {
+func (dq *Queue) pass(ctx context.Context) (time.Duration, error) {
 	dq.Awaited()
+	dq.tasks.collect()
+	next, err := dq.decide(ctx)
+	retry, failures := dq.tasks.sweep()
+	if dq.DB.Shared() { // a server that dies sends no notification
+		next = sooner(next, core.PollInterval)
+	}
+	err = errors.Join(err, failures)
+	if err == nil {
+		dq.behindSince.Store(nil)
+	}
+	return sooner(next, retry), err
+}
+
+// decide advances each open request, and then starts those that can start.
+func (dq *Queue) decide(ctx context.Context) (next time.Duration, failures error) {
 	if err := dq.link(ctx); err != nil {
 		return 0, err
 	}
@@ -63,23 +70,14 @@ func (dq *Queue) pass(ctx context.Context) (next time.Duration, err error) {
 		return 0, err
 	}
 	dq.Executor.Processes.Prune(open, func(p *executor.Process) bool { return p.Child == nil })
-	dq.Requests.Plans.Prune(open, nil)
-	dq.waiting.Prune(open, nil)
+	dq.Requests.Prune(open)
+	dq.yielding.Prune(open, nil)
 	var queued, running []*model.Request
-	var failures error // of single requests
 	for _, q := range open {
 		var exited bool
 		err := core.ForRequest(q, func() (err error) {
-			if q.Delegated {
-				return nil
-			}
-			if q.State == model.RequestRunning {
-				exited, err = dq.supervise(ctx, q)
-			} else if err = dq.Requests.Bind(ctx, q); err == nil {
-				err = errors.Join(dq.cancelNeedlessRetry(ctx, q), dq.expire(ctx, q))
-			}
-			dq.listForApprover(ctx, q)
-			return err
+			exited, err = dq.advance(ctx, q)
+			return errors.Join(err, dq.advancePlan(ctx, q, open))
 		})
 		if core.StopsPass(ctx, err) {
 			return 0, err
@@ -92,26 +90,34 @@ func (dq *Queue) pass(ctx context.Context) (next time.Duration, err error) {
 		}
 		next = core.PollInterval
 	}
-	err = dq.advancePlans(ctx, open)
-	if core.StopsPass(ctx, err) {
-		return 0, err
-	}
-	failures = errors.Join(failures, err)
-	queued = slices.DeleteFunc(queued, func(q *model.Request) bool { return q.State != model.RequestQueued })
-	if held, err := dq.Holds.ReleaseChanged(ctx, "", ""); err != nil {
-		return 0, err
-	} else if held { // the files of a directory change unannounced
-		next = core.PollInterval
-	}
-	yielded, err := dq.startQueued(ctx, queued, running)
-	if yielded {
+	soon, err := dq.startQueued(ctx, queued, running)
+	if soon {
 		next = yieldFor / 2
-	} else if dq.DB.Shared() { // a server that dies sends no notification
-		next = core.PollInterval
 	}
-	err = errors.Join(err, failures)
-	if err == nil {
-		dq.behindSince.Store(nil)
+	return next, errors.Join(err, failures)
+}
+
+// advance does what is due for an open request, except to start or plan it. exited is as in supervise.
+func (dq *Queue) advance(ctx context.Context, q *model.Request) (exited bool, err error) {
+	if q.Delegated {
+		return false, nil
 	}
-	return next, err
+	if q.State == model.RequestRunning {
+		return dq.supervise(ctx, q)
+	}
+	if requests.Unbound(q) {
+		dq.inBackground(ctx, q, taskBind, dq.bind)
+	}
+	err = errors.Join(dq.cancelNeedlessRetry(ctx, q), dq.expire(ctx, q))
+	dq.listForApprover(ctx, q)
+	return false, err
+}
+
+// bind is the task that gives a request of 0.2.0 its spec.
+func (dq *Queue) bind(ctx context.Context, q *model.Request) error {
+	err := dq.Requests.Bind(ctx, q)
+	if err == nil && requests.Unbound(q) {
+		return errLater
+	}
+	return err
 }

@@ -222,9 +222,9 @@ func TestFirstRuns(t *testing.T) {
 	r, ana, _ := inDirectory(t, "jobs:\n  site: {playbook: site.yml}\n  other: {playbook: site.yml}\n  beside: {playbook: site.yml, parallel: true}\n")
 	running := r.stateOf(t, ask(ana, t, r, model.Options{}).ID)
 	for job, free := range map[string]bool{"site": false, "other": false, "beside": true} {
-		why, err := r.Requests.WaitReason(t.Context(), &model.Request{RunSpec: model.RunSpec{Project: "infra", Job: job}}, nil, []*model.Request{running})
-		if err != nil || (why == "") != free {
-			t.Errorf("%s beside a first run: %q, %v", job, why, err)
+		d, err := r.Requests.Decide(t.Context(), &model.Request{RunSpec: model.RunSpec{Project: "infra", Job: job}}, nil, []*model.Request{running})
+		if err != nil || (d.Wait == "") != free {
+			t.Errorf("%s beside a first run: %q, %v", job, d.Wait, err)
 		}
 	}
 }

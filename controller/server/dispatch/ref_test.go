@@ -66,8 +66,8 @@ jobs:
 	t.Cleanup(wg.Wait)
 	q = e.stateOf(t, q.ID)
 	testwait.Until(t, "the checkout", func() bool {
-		wait, err := e.Requests.WaitReason(t.Context(), q, nil, nil)
-		return wait == "" && err == nil
+		d, err := e.Requests.Decide(t.Context(), q, nil, nil)
+		return d.Wait == "" && err == nil
 	})
 	if spec, p, err := e.Requests.Admit(t.Context(), q); err != nil || spec.Digest() != q.Digest() || p.Commit != pinned || p.Ref != "release/a/1" {
 		t.Errorf("expected the approved commit to run, got %+v, %v", p, err)
@@ -107,8 +107,8 @@ func TestApprovalOfARefCoversItsRequirements(t *testing.T) {
 		must(t, e.Requests.Approve(as(t, "ben"), q.ID, q.Digest()))
 		q = e.stateOf(t, q.ID)
 		testwait.Until(t, "the installation", func() bool {
-			wait, err := e.Requests.WaitReason(t.Context(), q, nil, nil)
-			return wait == "" && err == nil
+			d, err := e.Requests.Decide(t.Context(), q, nil, nil)
+			return d.Wait == "" && err == nil
 		})
 		spec, _, err := e.Requests.Admit(t.Context(), q)
 		if moves && !strings.Contains(model.Refusal(err), "has moved") || !moves && (err != nil || spec.Digest() != q.Digest()) {

@@ -5,7 +5,6 @@ import (
 	"testing"
 	"time"
 
-	"volant/controller/server/executor"
 	"volant/controller/server/model"
 	"volant/controller/server/requests"
 	"volant/internal/testkit/storetest"
@@ -13,7 +12,6 @@ import (
 
 func TestRequestsExpire(t *testing.T) {
 	e, ana, now := inDirectory(t, "jobs:\n  site: {playbook: site.yml, approve: leads}\n")
-	e.Queue.listings.Store(executor.MaxListings) // no listing reads the clock while the test sets it
 	recent, old := ask(ana, t, e, model.Options{}), ask(ana, t, e, model.Options{})
 	storetest.Exec(t, e.DB, "UPDATE requests SET awaiting_since = 0, asked = 1 WHERE id = $1", old.ID) // as an earlier release stores it
 	*now = now.Add(7*24*time.Hour - time.Second)

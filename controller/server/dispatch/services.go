@@ -38,14 +38,14 @@ func NewServices(env *core.Env) (s *Services, err error) {
 	env.Work.Log, env.Work.Stopped = env.Log, make(chan struct{})
 	s = &Services{Env: env, Executor: &executor.Executor{Env: env, System: executor.Linux{Env: env}}}
 	s.Requests = &requests.Service{Env: env, Executor: s.Executor, Sealer: env.Cluster.Sealer}
-	s.Holds = holds.New(s.Requests)
+	s.Holds = &holds.Service{Env: env, Requests: s.Requests}
 	s.Remote = remote.New(s.Requests)
 	s.Alerts = &alerts.Service{Env: env, Requests: s.Requests, Inventory: s.Remote.Inventory}
 	s.Rollouts = &rollouts.Service{Env: env, Executor: s.Executor, Requests: s.Requests, Holds: s.Holds, Evaluate: promgate.Evaluate}
 	s.Reviews = &review.Service{Env: env, Requests: s.Requests, Rollouts: s.Rollouts}
 	s.Reconciler = &reconcile.Service{Env: env, Requests: s.Requests}
 	s.Watch = &watch.JobService{Env: env, Executor: s.Executor, Requests: s.Requests}
-	s.Queue = &Queue{Env: env, Executor: s.Executor, Requests: s.Requests, Holds: s.Holds, Rollouts: s.Rollouts, Reconciler: s.Reconciler}
+	s.Queue = &Queue{Env: env, Executor: s.Executor, Requests: s.Requests, Holds: s.Holds, Rollouts: s.Rollouts, Reconciler: s.Reconciler, tasks: tasks{}}
 	if s.Requests.Sealer == nil { // a single server: the key exists only in this process
 		s.Requests.Sealer, err = cluster.NewSealer([]byte(rand.Text()))
 	}
@@ -55,6 +55,7 @@ func NewServices(env *core.Env) (s *Services, err error) {
 // Run runs the loops of the services until ctx is canceled. Runs continue after that.
 func (s *Services) Run(ctx context.Context) error {
 	s.Work.Go(func() { s.Loop(ctx, "Processing the queue of runs", s.Queue.pass) })
+	s.Work.Go(func() { s.Loop(ctx, "Releasing holds", s.Holds.Pass) })
 	s.Work.Go(func() { s.Loop(ctx, "Advancing a pipeline", s.Rollouts.Pass) })
 	s.Work.Go(func() { s.Loop(ctx, "Remediating drift", s.Reconciler.Pass) })
 	s.Remote.Run(ctx)

@@ -48,7 +48,7 @@ func TestProjectRemoved(t *testing.T) {
 			members.Go(func() { _ = r.Cluster.Run(t.Context()) })
 		}
 		testwait.Until(t, "the servers to learn of each other's projects", func() bool { return a.Cluster.LacksProject(b.Cluster.ID, "unknown") })
-		_, err := a.Queue.pass(ana)
+		err := a.Queue.settle(ana)
 		if q := a.stateOf(t, id); err != nil || q.State != want {
 			t.Errorf("the request is %s, not %s: %v", q.State, want, err)
 		}
@@ -68,6 +68,7 @@ func TestRetries(t *testing.T) {
 		for e, seen := range map[*Services]*model.Request{a: a.stateOf(t, id), b: b.stateOf(t, id)} {
 			_, err := e.Queue.supervise(ana, seen)
 			must(t, core.Ignore(err, store.ErrRequestChanged))
+			e.Queue.awaitTasks()
 		}
 		q := b.stateOf(t, id)
 		if id = q.Retry; q.Sealed != "" || q.Cause != model.CauseServerLost {

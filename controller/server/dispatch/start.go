@@ -4,11 +4,14 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"os/exec"
 	"slices"
 
 	"volant/controller/record"
 	"volant/controller/server/datadir"
 	"volant/controller/server/model"
+	"volant/controller/server/osuser"
+	"volant/controller/server/projects"
 	"volant/controller/server/queue"
 	"volant/controller/server/requests"
 	"volant/controller/server/store"
@@ -16,49 +19,75 @@ import (
 	"volant/wire"
 )
 
-// start admits a queued request again, claims it and starts its process. running are the requests
-// that it was found not to overlap with. If the run cannot start, the request fails. start returns
-// an error only if it could store nothing; the request then stays queued.
-func (dq *Queue) start(ctx context.Context, q *model.Request, running []*model.Request) error {
-	fail := func(event queue.Event, cause model.Cause, err error) error {
-		dq.Log.Warn("Starting a run failed", "project", q.Project, "job", q.Job, "error", err)
-		if err := dq.Requests.Apply(ctx, q, event, requests.Because(cause, err.Error())); err != nil {
-			return err
-		}
-		dq.Access.Log(ctx, "run not started", q.FullName(), "requested by "+q.Initiator()+": "+q.Error)
-		return nil
+// prepared is a request that has been admitted again, with everything that its start needs.
+type prepared struct {
+	request *model.Request
+	spec    model.RunSpec
+	cmd     *exec.Cmd // nil for a pipeline
+	files   *osuser.Files
+	step    func(*store.Tx) error // a part of the claim
+}
+
+// prepare is the task that admits a queued request again and builds its command. If it returns neither a
+// result nor an error, it has closed the request or requested its plan. After an error, the request stays queued.
+func (dq *Queue) prepare(ctx context.Context, q *model.Request, servers []model.Server) (*prepared, error) {
+	if dq.forOtherCopy(q, servers) || dq.forOtherRelease(ctx, q, servers) {
+		return nil, errLater
 	}
 	held := q.Options.Held
-	if err := dq.Requests.Bind(ctx, q); err != nil { // its project may have been fetched during this pass
+	if err := dq.confirm(ctx, q); err != nil {
+		return nil, err
+	}
+	spec, p, err := dq.Requests.Admit(ctx, q)
+	if model.Refusal(err) != "" {
+		return nil, dq.notStarted(ctx, q, queue.Refuse, model.CauseNotAdmitted, err)
+	}
+	if err != nil {
+		return nil, err
+	}
+	dq.Requests.ForgetOtherReach(q, spec.Content)
+	if skipped, err := dq.Holds.SkipIfHeld(ctx, q, held); skipped {
+		return nil, err
+	}
+	switch why := dq.Rollouts.SlicesExceeded(ctx, q, spec.Rules); {
+	case why != "":
+		return nil, dq.notStarted(ctx, q, queue.Refuse, model.CauseStopped, model.Errorf("It did not start: %s.", why))
+	case spec.NeedsPlan() || q.NeedsPlan():
+		return nil, dq.requestPlan(ctx, q, spec)
+	case spec.PipelineKind() != "":
+		return &prepared{request: q, spec: spec, step: dq.pipelineStep(context.WithoutCancel(ctx), q, spec)}, nil
+	}
+	spec.Options.Held = held
+	run, err := dq.prepareRun(ctx, q, spec, p)
+	if err != nil && !errors.Is(err, store.ErrUnavailable) {
+		return nil, dq.notStarted(ctx, q, queue.Refuse, model.CauseStartFailed, err)
+	}
+	return run, err
+}
+
+// confirm returns store.ErrRequestChanged if a queued request is no longer what the loop has decided on.
+func (dq *Queue) confirm(ctx context.Context, q *model.Request) error {
+	held, err := dq.Holds.HeldHosts(ctx, q)
+	if err != nil || !slices.Equal(held, q.Options.Held) {
+		return cmp.Or(err, store.ErrRequestChanged)
+	}
+	release, ok := dq.Requests.PlanRelease(ctx, q)
+	if ok && dq.Requests.MustReplan(q, release) { // advancePlan replaces it
+		return store.ErrRequestChanged
+	}
+	if err := dq.Requests.Bind(ctx, q); err != nil { // its project may just have been fetched
 		return err
 	}
 	if err := dq.Requests.RecoverPush(ctx, q); err != nil {
 		return err
 	}
-	if err := dq.Reconciler.ConfirmRepair(ctx, q); err != nil {
-		return err
-	}
-	spec, p, err := dq.Requests.Admit(ctx, q)
-	if model.Refusal(err) != "" {
-		return fail(queue.Refuse, model.CauseNotAdmitted, err)
-	}
-	if err != nil {
-		return err
-	}
-	if skipped, err := dq.Holds.SkipIfHeld(ctx, q, held); skipped {
-		return err
-	}
-	if why := dq.Rollouts.SlicesExceeded(ctx, q, spec.Rules); why != "" {
-		return fail(queue.Refuse, model.CauseStopped, model.Errorf("It did not start: %s.", why))
-	}
-	if spec.NeedsPlan() || q.NeedsPlan() {
-		return dq.requestPlan(ctx, q, spec)
-	}
-	if spec.PipelineKind() != "" {
-		return dq.startPipeline(ctx, q, spec, running)
-	}
-	if spec.Options.Held = held; datadir.Full(dq.Dir) {
-		return fail(queue.Refuse, model.CauseStartFailed, model.Errorf("The run was not started because the server's disk is full."))
+	return dq.Reconciler.ConfirmRepair(ctx, q)
+}
+
+// prepareRun builds the command of an admitted request. p has its content.
+func (dq *Queue) prepareRun(ctx context.Context, q *model.Request, spec model.RunSpec, p *projects.Project) (*prepared, error) {
+	if datadir.Full(dq.Dir) {
+		return nil, model.Errorf("The run was not started because the server's disk is full.")
 	}
 	cmd, files, err := dq.Executor.Command(ctx, dq.confine(q, spec), p, dq.Requests.Unseal(q))
 	if err == nil {
@@ -74,28 +103,42 @@ func (dq *Queue) start(ctx context.Context, q *model.Request, running []*model.R
 	if err == nil {
 		watch, err = dq.Executor.WatchEnviron(ctx, spec)
 	}
-	var holds func(*store.Tx) error
-	if err == nil {
-		holds, err = dq.Holds.HoldStep(ctx, q, held)
-	}
-	if errors.Is(err, store.ErrUnavailable) {
-		return err
-	}
 	if err != nil {
-		return fail(queue.Refuse, model.CauseStartFailed, err)
+		return nil, err
 	}
 	cmd.Env = slices.Concat(cmd.Env, watch, []string{record.RefVariable + "=" + p.Ref})
 	if i := slices.Index(cmd.Args, "--limit"); i > 0 && len(spec.Options.Hosts) == 0 { // any file of hosts in it is from confine
 		cmd.Env = append(cmd.Env, jobenv.ConfinedLimit+"="+cmd.Args[i+1])
 	}
-	fence, err := dq.claim(ctx, q, spec, running, holds)
-	if err != nil {
+	step, err := dq.Holds.HoldStep(context.WithoutCancel(ctx), q, spec.Options.Held) // the step outlives the task
+	return &prepared{request: q, spec: spec, cmd: cmd, files: files, step: step}, err
+}
+
+// notStarted fails a request whose run cannot start.
+func (dq *Queue) notStarted(ctx context.Context, q *model.Request, event queue.Event, cause model.Cause, why error) error {
+	if ctx.Err() != nil { // the request is not at fault
+		return ctx.Err()
+	}
+	dq.Log.Warn("Starting a run failed", "project", q.Project, "job", q.Job, "error", why)
+	if err := dq.Requests.Apply(ctx, q, event, requests.Because(cause, why.Error())); err != nil {
 		return err
 	}
-	if err := dq.Executor.Spawn(q, cmd, files, fence); err != nil {
-		return fail(queue.Fail, model.CauseStartFailed, err)
+	dq.Access.Log(ctx, "run not started", q.FullName(), "requested by "+q.Initiator()+": "+q.Error)
+	return nil
+}
+
+// launch claims a prepared request and starts its process. running are the requests that it was found
+// not to overlap with. After an error, the request stays queued.
+func (dq *Queue) launch(ctx context.Context, run *prepared, running []*model.Request) error {
+	q := run.request
+	fence, err := dq.claim(ctx, q, run.spec, running, run.step)
+	if err != nil || run.cmd == nil {
+		return err
 	}
-	if err := dq.Requests.Apply(ctx, q, queue.Spawn, func(next *model.Request) { next.Process = cmd.Process.Pid }); err != nil {
+	if err := dq.Executor.Spawn(q, run.cmd, run.files, fence); err != nil {
+		return dq.notStarted(ctx, q, queue.Fail, model.CauseStartFailed, err)
+	}
+	if err := dq.Requests.Apply(ctx, q, queue.Spawn, func(next *model.Request) { next.Process = run.cmd.Process.Pid }); err != nil {
 		dq.Log.Warn("Storing the process of a run failed", "project", q.Project, "job", q.Job, "error", err)
 	}
 	return nil
@@ -150,8 +193,8 @@ func (dq *Queue) claim(ctx context.Context, q *model.Request, spec model.RunSpec
 	return fence, err
 }
 
-// startPipeline claims a request that is carried out by other requests. The driver prepares its stages.
-func (dq *Queue) startPipeline(ctx context.Context, q *model.Request, spec model.RunSpec, running []*model.Request) error {
+// pipelineStep returns the part of a claim that stores the pipeline of a request, still without stages.
+func (dq *Queue) pipelineStep(ctx context.Context, q *model.Request, spec model.RunSpec) func(*store.Tx) error {
 	p := &model.Pipeline{
 		ID: q.ID, Project: q.Project, Job: q.Job, Kind: spec.PipelineKind(), State: model.PipelineRunning, Started: dq.Now(),
 		ApprovalTimeout: cmp.Or(spec.Rules.ApprovalTimeout, queue.DefaultApprovalTimeout),
@@ -159,6 +202,5 @@ func (dq *Queue) startPipeline(ctx context.Context, q *model.Request, spec model
 	if r := spec.Definition.Rollout; p.Kind == model.PipelineRollout {
 		p.Bake, p.Gated, p.UndoOnFailure = r.Bake, len(r.Gates) > 0, r.Undo
 	}
-	_, err := dq.claim(ctx, q, spec, running, func(tx *store.Tx) error { return dq.Rollouts.StorePipeline(ctx, tx, nil, p) })
-	return err
+	return func(tx *store.Tx) error { return dq.Rollouts.StorePipeline(ctx, tx, nil, p) }
 }

@@ -5,10 +5,12 @@ package holds
 import (
 	"context"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"maps"
 	"slices"
 	"strings"
+	"sync"
 	"time"
 
 	"volant/controller/server/auth"
@@ -25,13 +27,9 @@ import (
 // Service is safe for concurrent use.
 type Service struct {
 	*core.Env
-	Requests   *requests.Service
-	holdChecks map[int64]holdCheck // by hold
-}
-
-// New returns a Service.
-func New(r *requests.Service) *Service {
-	return &Service{Env: r.Env, Requests: r, holdChecks: map[int64]holdCheck{}}
+	Requests *requests.Service
+	compared sync.Map // by the ID of a hold, the last model.Content in which its files were unchanged
+	lastPass time.Time // of Pass that has read directories
 }
 
 // NewHold completes a hold with the job as it is in p, and returns the function that stores it.
@@ -142,53 +140,64 @@ func (hs *Service) release(ctx context.Context, h model.Hold, why string) error 
 	})
 }
 
-// holdCheck is the last comparison of a hold with its project.
-type holdCheck struct {
-	content model.Content
-	at      time.Time
-}
-
-// ReleaseChanged ends the holds of a job, or of all jobs if project is "", whose files have changed.
-// It reports whether there were holds. Only the goroutine of Run calls it.
-func (hs *Service) ReleaseChanged(ctx context.Context, project, job string) (bool, error) {
-	holds, err := hs.DB.Holds(ctx, project, job)
-	if project == "" && len(holds) == 0 {
-		clear(hs.holdChecks)
+// Pass ends the holds whose files have changed. It is for core.Env.Loop.
+func (hs *Service) Pass(ctx context.Context) (time.Duration, error) {
+	holds, err := hs.DB.Holds(ctx, "", "")
+	if len(holds) == 0 {
+		hs.compared.Clear()
+		return 0, err
+	}
+	directories := time.Since(hs.lastPass) >= core.PollInterval/2 // they have to be read
+	if directories {
+		hs.lastPass = time.Now()
 	}
 	for _, h := range holds {
-		if behind, err := hs.Projects.Behind(ctx, h.Project); err != nil {
-			return true, err
-		} else if behind { // its older commit would count as a change
-			continue
-		}
-		p, last := hs.Projects.Get(h.Project), hs.holdChecks[h.ID]
-		j, err := p.Job(h.Job)
-		if err != nil || h.Digest == "" || p.Path == "" || project == "" && p.Commit == "" && time.Since(last.at) < core.PollInterval/2 { // a directory has to be read
-			continue
-		}
-		content, _, err := hs.Projects.Content(p)
-		if hs.holdChecks[h.ID] = (holdCheck{last.content, time.Now()}); err == nil && content == last.content {
-			continue
-		}
-		files, err := hs.DB.HoldFiles(ctx, h.ID)
-		if err != nil {
-			return true, err
-		}
-		if digest, err := hs.jobDigest(p, j, files); err != nil || digest == h.Digest { // in doubt, it stays
-			hs.holdChecks[h.ID] = holdCheck{content, time.Now()}
-		} else if err := hs.release(ctx, h, "the job's files changed: "); err != nil {
-			return true, err
+		if directories || hs.Projects.Get(h.Project).Commit != "" {
+			err = errors.Join(err, hs.releaseIfChanged(ctx, h))
 		}
 	}
-	return len(holds) > 0, err
+	return core.PollInterval, err // the files of a directory change unannounced
 }
 
-// HeldHosts returns the sorted hosts that a request must leave out.
+// releaseIfChanged ends a hold if the files of its job have changed.
+func (hs *Service) releaseIfChanged(ctx context.Context, h model.Hold) error {
+	behind, err := hs.Projects.Behind(ctx, h.Project)
+	if behind || err != nil { // its older commit would count as a change
+		return err
+	}
+	p := hs.Projects.Get(h.Project)
+	j, err := p.Job(h.Job)
+	if err != nil || h.Digest == "" || p.Path == "" {
+		return nil //nolint:nilerr // in doubt, it stays
+	}
+	content, _, err := hs.Projects.Content(p)
+	last, _ := hs.compared.Load(h.ID)
+	if err == nil && last == content {
+		return nil
+	}
+	files, err := hs.DB.HoldFiles(ctx, h.ID)
+	if err != nil {
+		return err
+	}
+	digest, err := hs.jobDigest(p, j, files)
+	if err == nil && digest != h.Digest {
+		return hs.release(ctx, h, "the job's files changed: ")
+	}
+	hs.compared.Store(h.ID, content)
+	return nil
+}
+
+// HeldHosts ends the holds of a request's job whose files have changed, and returns the sorted hosts
+// that the request must leave out.
 func (hs *Service) HeldHosts(ctx context.Context, q *model.Request) ([]string, error) {
 	if !runspec.ObeysHolds(q.Options) {
 		return nil, nil
 	}
-	if some, err := hs.ReleaseChanged(ctx, q.Project, q.Job); !some || err != nil {
+	holds, err := hs.DB.Holds(ctx, q.Project, q.Job)
+	for _, h := range holds {
+		err = errors.Join(err, hs.releaseIfChanged(ctx, h))
+	}
+	if len(holds) == 0 || err != nil {
 		return nil, err
 	}
 	return hs.DB.HeldHosts(ctx, q.Project, q.Job)

@@ -27,7 +27,7 @@ type Conditions struct {
 // Neighbor is another request that is running or queued.
 type Neighbor struct {
 	*model.Request
-	// HostsKnown reports that both jobs have run before, and HostsShared that they had a common host.
+	// HostsKnown reports that the hosts of both requests are known, and HostsShared that they have one in common.
 	HostsKnown, HostsShared bool
 }
 
@@ -37,6 +37,8 @@ type Decision struct {
 	// NeedsApproval is set for a request that is new or awaits approval.
 	NeedsApproval bool
 	Wait          string // why it cannot start yet
+	// Unknown is the request that it waits for because the hosts of one of them are unknown.
+	Unknown *model.Request
 }
 
 // Planning is the wait of a request whose plan is not ready.
@@ -89,7 +91,7 @@ func Admit(q *model.Request, c Conditions) Decision {
 	case closed:
 		d.Wait = "The job is outside its maintenance windows."
 	default:
-		d.Wait = c.overlap(q, !slices.ContainsFunc(rules, func(r model.Rules) bool { return !r.Parallel }))
+		d.Wait, d.Unknown = c.overlap(q, !slices.ContainsFunc(rules, func(r model.Rules) bool { return !r.Parallel }))
 	}
 	return d
 }

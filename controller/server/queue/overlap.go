@@ -34,15 +34,15 @@ func hostsOf(q *model.Request) []string {
 // disjoint reports whether two requests are known to have no host in common.
 func disjoint(a, b *model.Request) bool {
 	these, those := hostsOf(a), hostsOf(b)
-	return len(these) > 0 && len(those) > 0 && !slices.ContainsFunc(these, func(host string) bool {
+	return len(these) > 0 && len(those) > 0 && !ShareHost(these, those)
+}
+
+// ShareHost reports whether two sorted lists have a host in common.
+func ShareHost(these, those []string) bool {
+	return slices.ContainsFunc(these, func(host string) bool {
 		_, found := slices.BinarySearch(those, host)
 		return found
 	})
-}
-
-// otherHosts reports whether earlier runs say nothing about the hosts of one of two requests.
-func otherHosts(a, b *model.Request) bool {
-	return a.Options.OtherHosts() || b.Options.OtherHosts()
 }
 
 // overtakes reports whether a request must wait for the end of a pipeline: one that changes hosts or
@@ -60,42 +60,40 @@ func overtakes(q, parent *model.Request) bool {
 }
 
 // overlap names a run that may be on the same hosts. Ad hoc commands neither wait nor block.
-func (c Conditions) overlap(q *model.Request, parallel bool) string {
+func (c Conditions) overlap(q *model.Request, parallel bool) (wait string, unknown *model.Request) {
 	concurrent, joins, behindPipeline := Concurrent(q, c), false, false
 	for _, n := range c.Running {
 		switch {
 		case n.ID == q.ID, q.Options.Command != nil, n.Options.Command != nil, Yields(n.Request):
 		case Yields(q): // it leaves out the hosts of earlier runs, but would find a later one half done
 			if n.FullName() == q.FullName() && !n.Delegated && !n.Started.Before(q.Requested) {
-				return "Another run of this job is in progress."
+				return "Another run of this job is in progress.", nil
 			}
 		case n.Delegated:
 			if behindPipeline = behindPipeline || n.FullName() == q.FullName(); overtakes(q, n.Request) {
-				return fmt.Sprintf("%s has a pipeline in progress (request %d).", n.FullName(), n.ID)
+				return fmt.Sprintf("%s has a pipeline in progress (request %d).", n.FullName(), n.ID), nil
 			}
 		case q.Options.Parent != nil && n.Options.Parent != nil && q.Options.Parent.Pipeline == n.Options.Parent.Pipeline: // slices
 		case n.FullName() == q.FullName() && !concurrent:
-			return "Another run of this job is in progress."
+			return "Another run of this job is in progress.", nil
 		case n.FullName() == q.FullName():
 			if joins = true; !disjoint(q, n.Request) {
-				return "Another run of this job is in progress, possibly on the same hosts."
+				return "Another run of this job is in progress, possibly on the same hosts.", nil
 			}
 		case parallel, q.PipelineKind() != "": // its stages wait
-		case otherHosts(q, n.Request):
-			return n.FullName() + " is running, possibly on the same hosts."
 		case n.HostsShared:
-			return n.FullName() + " is running on the same hosts."
+			return n.FullName() + " is running on the same hosts.", nil
 		case !n.HostsKnown:
-			return n.FullName() + " is running, possibly on the same hosts. The overlap is known once both jobs have run."
+			return n.FullName() + " is running, possibly on the same hosts.", n.Request
 		}
 	}
 	// Runs that keep joining each other must not hold up an earlier request forever.
 	for _, n := range c.Ahead {
 		sameJob := n.FullName() == q.FullName()
 		if concurrent && !behindPipeline && n.Options.Command == nil &&
-			(sameJob && !disjoint(q, n.Request) || !sameJob && joins && !n.Rules.Parallel && (n.HostsShared || !n.HostsKnown || otherHosts(q, n.Request))) {
-			return fmt.Sprintf("Request %d was made earlier, possibly for the same hosts.", n.ID)
+			(sameJob && !disjoint(q, n.Request) || !sameJob && joins && !n.Rules.Parallel && (n.HostsShared || !n.HostsKnown)) {
+			return fmt.Sprintf("Request %d was made earlier, possibly for the same hosts.", n.ID), nil
 		}
 	}
-	return ""
+	return "", nil
 }

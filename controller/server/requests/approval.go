@@ -145,10 +145,13 @@ func (rs *Service) approvers(ctx context.Context, q *model.Request) (string, err
 	return "Approval is required from another member of the team " + groups[0] + ": " + strings.Join(names, ", ") + ".", err
 }
 
+// Unbound reports whether Bind has yet to give a request its spec.
+func Unbound(q *model.Request) bool { return q.Definition == nil && !q.Unsupported && NeedsApproval(q) }
+
 // Bind gives a request that a5dd2967 wrote its spec, if it needs approval: from then on, a change
 // to the project is noticed. Other requests of that release get theirs when they start.
 func (rs *Service) Bind(ctx context.Context, q *model.Request) error {
-	if q.Definition != nil || q.Unsupported || !NeedsApproval(q) {
+	if !Unbound(q) {
 		return nil
 	}
 	p, j, err := rs.CurrentJob(q)

@@ -4,6 +4,7 @@ import (
 	"bufio"
 	"context"
 	"slices"
+	"strings"
 	"syscall"
 	"time"
 
@@ -52,11 +53,20 @@ func (rs *Service) ListHosts(ctx context.Context, q *model.Request, complete boo
 	if err != nil {
 		return nil, err
 	}
+	text, err := rs.listOutput(ctx, q, spec, p, complete)
+	if err != nil {
+		return nil, err
+	}
+	return executor.ParseHosts(bufio.NewScanner(strings.NewReader(text)))
+}
+
+// listOutput returns the output of --list-hosts for the spec of a request. p has its content.
+func (rs *Service) listOutput(ctx context.Context, q *model.Request, spec model.RunSpec, p *projects.Project, complete bool) (string, error) {
 	spec.Options.Verbosity, spec.Definition.RevertOnLockout = 0, 0
 	spec.Options.PlanFor, spec.Options.PlanOnly, spec.Options.Plan = 0, false, nil
 	cmd, files, err := rs.Executor.Command(ctx, spec, p, rs.Unseal(q))
 	if err != nil {
-		return nil, err
+		return "", err
 	}
 	if complete {
 		cmd.Args = slices.Insert(cmd.Args, 2+len(spec.Definition.Playbooks), files.Add(everyHost))
@@ -68,18 +78,18 @@ func (rs *Service) ListHosts(ctx context.Context, q *model.Request, complete boo
 	files.User.Prepare(cmd)
 	wait, err := rs.Executor.Start(cmd, files)
 	if err != nil {
-		return nil, err
+		return "", err
 	}
 	ctx, cancel := context.WithTimeout(ctx, executor.ListingTimeout)
 	defer cancel()
 	stop := context.AfterFunc(ctx, func() { _ = files.User.Signal(-cmd.Process.Pid, syscall.SIGKILL) }) // it may just have ended
 	switch err := wait(); {
 	case !stop():
-		return nil, model.Errorf("Listing them took longer than %s.", executor.ListingTimeout)
+		return "", model.Errorf("Listing them took longer than %s.", executor.ListingTimeout)
 	case err != nil: // its messages may hold secrets, which only the record of a run masks
-		return nil, model.Errorf("Listing them failed (%s): the limit matches no host, or the inventory or the playbook has an error. A check run shows the details.", err)
+		return "", model.Errorf("Listing them failed (%s): the limit matches no host, or the inventory or the playbook has an error. A check run shows the details.", err)
 	case out.Buf.Len() == executor.MaxListingSize:
-		return nil, model.Errorf("There are too many to list.")
+		return "", model.Errorf("There are too many to list.")
 	}
-	return executor.ParseHosts(bufio.NewScanner(&out.Buf))
+	return out.Buf.String(), nil
 }

@@ -13,8 +13,8 @@ import (
 	"volant/wire"
 )
 
-// KnownPlan is the run that made the plan of a request, and the release of that run.
-type KnownPlan struct{ run, release string }
+// knownPlan is the run that made the plan of a request, and the release of that run.
+type knownPlan struct{ run, release string }
 
 // Only the release that made a plan can apply it. After an upgrade, a pending request gets a new plan
 // and loses its approval. A pipeline that has started cannot, because its stages come from its plan.
@@ -25,7 +25,7 @@ func (rs *Service) PlanRelease(ctx context.Context, q *model.Request) (release s
 	if q.Options.Plan == nil {
 		return "", false
 	}
-	known := rs.Plans.Get(q)
+	known := rs.plans.Get(q)
 	if known.run == q.Options.Plan.Run {
 		return known.release, true
 	}
@@ -33,7 +33,7 @@ func (rs *Service) PlanRelease(ctx context.Context, q *model.Request) (release s
 	if err != nil {
 		return "", false
 	}
-	rs.Plans.Update(q, func(l *KnownPlan) { l.run, l.release = p.Ref.Run, p.Inputs.Release })
+	rs.plans.Update(q, func(l *knownPlan) { l.run, l.release = p.Ref.Run, p.Inputs.Release })
 	return p.Inputs.Release, true
 }
 
@@ -43,6 +43,12 @@ func (rs *Service) MustReplan(q *model.Request, release string) bool {
 	in := q.Options.Parent
 	shared := in != nil && (in.Kind == model.StageWave || in.Kind == model.StageSlice)
 	return !shared && wire.OlderRelease(release, rs.Version) && wire.OlderRelease(q.Options.PlanRelease, rs.Version)
+}
+
+// MayHaveOldPlan reports, without reading a record, whether ReplaceOldPlan may have work to do.
+func (rs *Service) MayHaveOldPlan(q *model.Request) bool {
+	known := rs.plans.Get(q)
+	return q.Options.Plan != nil && (known.run != q.Options.Plan.Run || rs.MustReplan(q, known.release))
 }
 
 // ReplaceOldPlan discards the plan of a pending request if an earlier release made it.

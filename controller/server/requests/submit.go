@@ -25,7 +25,8 @@ type Service struct {
 	*core.Env
 	Executor *executor.Executor
 	Sealer   *cluster.Sealer
-	Plans    core.Local[KnownPlan]
+	plans    core.Local[knownPlan]
+	reaches  core.Local[reach]
 }
 
 // Submit requests a run for the user of ctx.

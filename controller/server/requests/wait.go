@@ -16,13 +16,41 @@ import (
 	"volant/wire"
 )
 
-// WaitReason says why a queued request cannot start yet, or "".
-func (rs *Service) WaitReason(ctx context.Context, q *model.Request, pause *model.Pause, running []*model.Request) (string, error) {
+// Decide says what a queued request waits for, in the fields Wait and Unknown.
+func (rs *Service) Decide(ctx context.Context, q *model.Request, pause *model.Pause, running []*model.Request) (d queue.Decision, err error) {
 	c := rs.Conditions(q)
 	c.Pause = pause
-	if wait := queue.Admit(q, c).Wait; wait != "" { // before the queries that overlap needs
-		return wait, nil
+	if d = queue.Admit(q, c); d.Wait != "" { // before the queries that overlap needs
+		return d, nil
 	}
+	if d.Wait, err = rs.serverWait(ctx, q); d.Wait != "" || err != nil {
+		return d, err
+	}
+	p, _, err := rs.CurrentJob(q)
+	if errors.As(err, new(projects.NotReadyError)) {
+		return queue.Decision{Wait: err.Error()}, nil
+	}
+	if err != nil {
+		return d, nil //nolint:nilerr // the start refuses it
+	}
+	if c.Running, err = rs.neighbors(ctx, q, running); err == nil && queue.Concurrent(q, c) && queue.Admit(q, c).Wait == "" {
+		c.Ahead, err = rs.ahead(ctx, q, pause)
+	}
+	if d = queue.Admit(q, c); d.Wait != "" || err != nil {
+		return d, err
+	}
+	if p, err = rs.RequestedProject(q, p); err == nil && q.Options.Ref != "" {
+		if p, err = rs.Projects.PrepareRef(p, q); p == nil && err == nil {
+			d.Wait = "The ref " + q.Options.Ref + " is being checked out, and its requirements are being installed."
+		}
+	} else if err == nil && !rs.Projects.Ready(p, q.Requested) {
+		d.Wait = "The project's requirements (roles, collections and Python packages) are being installed."
+	}
+	return d, nil
+}
+
+// serverWait says why this server cannot start a queued request whichever hosts it has, or "".
+func (rs *Service) serverWait(ctx context.Context, q *model.Request) (string, error) {
 	if wait, err := PipelineWait(ctx, rs.DB.Reader, q); wait != "" || err != nil {
 		return wait, err
 	}
@@ -34,29 +62,6 @@ func (rs *Service) WaitReason(ctx context.Context, q *model.Request, pause *mode
 	}
 	if behind, err := rs.Projects.Behind(ctx, q.Project); behind || err != nil {
 		return "This server is fetching the commit that the other servers use for the project.", err
-	}
-	p, _, err := rs.CurrentJob(q)
-	if errors.As(err, new(projects.NotReadyError)) {
-		return err.Error(), nil
-	}
-	if err != nil {
-		return "", nil //nolint:nilerr // the start refuses it
-	}
-	if c.Running, err = rs.neighbors(ctx, q, running); err == nil && queue.Concurrent(q, c) && queue.Admit(q, c).Wait == "" {
-		c.Ahead, err = rs.ahead(ctx, q, pause)
-	}
-	if err != nil {
-		return "", err
-	}
-	if wait := queue.Admit(q, c).Wait; wait != "" {
-		return wait, nil
-	}
-	if p, err = rs.RequestedProject(q, p); err == nil && q.Options.Ref != "" {
-		if p, err = rs.Projects.PrepareRef(p, q); p == nil && err == nil {
-			return "The ref " + q.Options.Ref + " is being checked out, and its requirements are being installed.", nil
-		}
-	} else if err == nil && !rs.Projects.Ready(p, q.Requested) {
-		return "The project's requirements (roles, collections and Python packages) are being installed.", nil
 	}
 	return "", nil
 }
@@ -83,8 +88,8 @@ func (rs *Service) Waits(ctx context.Context, q *model.Request) (string, error) 
 	if err != nil {
 		return "", err
 	}
-	if wait, err := rs.WaitReason(ctx, q, pause, running); wait != "" || err != nil {
-		return withoutHiddenJob(wait, running, may), err
+	if d, err := rs.Decide(ctx, q, pause, running); d.Wait != "" || err != nil {
+		return withoutHiddenJob(d.Wait, running, may), err
 	}
 	return rs.noServer(ctx, q, running)
 }
@@ -105,16 +110,13 @@ func (rs *Service) ahead(ctx context.Context, q *model.Request, pause *model.Pau
 	}))
 }
 
-// neighbors adds to other requests what is known about the hosts of their jobs.
+// neighbors is Neighbor for each of some requests.
 func (rs *Service) neighbors(ctx context.Context, q *model.Request, others []*model.Request) (out []queue.Neighbor, err error) {
-	for _, other := range others {
-		n := queue.Neighbor{Request: other}
-		if other.FullName() != q.FullName() {
-			if n.HostsShared, n.HostsKnown, err = rs.DB.JobsShareHosts(ctx, q.FullName(), other.FullName()); err != nil {
-				return nil, err
-			}
+	out = make([]queue.Neighbor, len(others))
+	for i, other := range others {
+		if out[i], err = rs.Neighbor(ctx, q, other); err != nil {
+			return nil, err
 		}
-		out = append(out, n)
 	}
 	return out, nil
 }
@@ -162,9 +164,8 @@ func (rs *Service) ForOthers(q *model.Request, servers []model.Server) bool {
 	if !origin.Up() || err != nil {
 		return origin.Up()
 	}
-	// The server that received the request has its commit, or may have another copy of its directory.
 	_, err = rs.RequestedProject(q, p)
-	return !origin.Draining && (err != nil || rs.Outdated(q) != "")
+	return !origin.Draining && err != nil // the server that received the request has its commit
 }
 
 // noServer says why no server takes a request; "" if one does.

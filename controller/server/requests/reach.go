@@ -1,0 +1,115 @@
+package requests
+
+import (
+	"bufio"
+	"cmp"
+	"context"
+	"slices"
+	"strings"
+	"time"
+
+	"volant/controller/server/executor"
+	"volant/controller/server/model"
+	"volant/controller/server/queue"
+	"volant/controller/server/runspec"
+)
+
+// Earlier runs tell whether two jobs share hosts. They say nothing about a job's first run, or about
+// another inventory or ref. If a request would wait only for that reason, both requests are listed.
+
+// reach has the hosts that the run of a request can reach, as this server has listed them.
+type reach struct {
+	hosts   []string // sorted; nil if they are unknown
+	content model.Content
+	listed  time.Time
+}
+
+// reachAge is how long a listing is good for the start of a run, since an inventory may be dynamic.
+// A listing that has failed is repeated after the same time.
+const reachAge = time.Minute
+
+// Neighbor adds to another request what is known about the hosts that it shares with q.
+func (rs *Service) Neighbor(ctx context.Context, q, other *model.Request) (n queue.Neighbor, err error) {
+	n.Request = other
+	if other.FullName() == q.FullName() {
+		return n, nil
+	}
+	if !q.Options.OtherHosts() && !other.Options.OtherHosts() {
+		n.HostsShared, n.HostsKnown, err = rs.DB.JobsShareHosts(ctx, q.FullName(), other.FullName())
+	}
+	if n.HostsKnown || err != nil {
+		return n, err
+	}
+	these, those := rs.reachOf(q), rs.reachOf(other)
+	n.HostsKnown = these != nil && those != nil
+	n.HostsShared = queue.ShareHost(these, those)
+	return n, nil
+}
+
+// reachOf returns the sorted hosts that the run of a request can reach, or nil if they are unknown.
+func (rs *Service) reachOf(q *model.Request) []string {
+	if len(q.Options.Hosts) > 0 {
+		return slices.Sorted(slices.Values(q.Options.Hosts))
+	}
+	r := rs.reaches.Get(q)
+	if cmp.Or(q.Started, rs.Now()).Sub(r.listed) >= reachAge || q.State == model.RequestRunning && r.content != q.Content {
+		return nil
+	}
+	return r.hosts
+}
+
+// NeedsReach reports whether ListReach is due for a request.
+func (rs *Service) NeedsReach(q *model.Request) bool {
+	return rs.reachOf(q) == nil && rs.Now().Sub(rs.reaches.Get(q).listed).Abs() >= reachAge
+}
+
+// ForgetOtherReach drops the listing of a queued request unless it is of the content that will run.
+func (rs *Service) ForgetOtherReach(q *model.Request, content model.Content) {
+	rs.reaches.Update(q, func(r *reach) {
+		if r.hosts != nil && r.content != content {
+			*r = reach{}
+		}
+	})
+}
+
+// ListReach lists the hosts of a queued or running request for Neighbor. If that fails, they stay unknown.
+func (rs *Service) ListReach(ctx context.Context, q *model.Request) error {
+	hosts, content, err := rs.listReach(ctx, q)
+	if ctx.Err() != nil {
+		return ctx.Err()
+	}
+	if err != nil {
+		hosts = nil
+		rs.Log.Info("The hosts of a request are unknown, so it does not run beside other jobs", "request", q.ID, "error", err)
+	}
+	rs.reaches.Update(q, func(r *reach) { *r = reach{hosts, content, rs.Now()} })
+	return nil
+}
+
+func (rs *Service) listReach(ctx context.Context, q *model.Request) (hosts []string, _ model.Content, err error) {
+	if q.Options.Undo != nil {
+		hosts, err = rs.HostsOfUndo(ctx, q.Options)
+		return slices.Sorted(slices.Values(hosts)), q.Content, err
+	}
+	q.Options.Held = nil // a hold may end before the start
+	spec, p, err := rs.Admit(ctx, q)
+	if err != nil {
+		return nil, spec.Content, err
+	}
+	limited := spec.Options.Limited() || runspec.Launched(spec).Limit != "" // then no play gets beyond the limit
+	text, err := rs.listOutput(ctx, q, spec, p, limited)
+	if err != nil {
+		return nil, spec.Content, err
+	}
+	if !limited && strings.Contains(text, "hosts (0):") {
+		return nil, spec.Content, model.Errorf("A play has no hosts yet, and may get some from add_host.")
+	}
+	hosts, err = executor.ParseHosts(bufio.NewScanner(strings.NewReader(text)))
+	return hosts, spec.Content, err
+}
+
+// Prune drops what this server remembers of all requests but the open ones.
+func (rs *Service) Prune(open []*model.Request) {
+	rs.plans.Prune(open, nil)
+	rs.reaches.Prune(open, nil)
+}
