@@ -11,6 +11,7 @@ import (
 	"os"
 	"path/filepath"
 	"strconv"
+	"sync"
 	"time"
 
 	"volant/controller/fleet"
@@ -19,6 +20,7 @@ import (
 	"volant/controller/server/relay"
 	"volant/internal/atomicfile"
 	"volant/internal/keyfile"
+	"volant/internal/wait"
 	"volant/wire/session"
 )
 
@@ -81,9 +83,7 @@ func (s *Server) keepInventories(ctx context.Context, changed <-chan struct{}) {
 		if s.db.Shared() {
 			_ = s.relay.DropRemoved(ctx) // writeInventories has reported a database that fails
 		}
-		select {
-		case <-time.After(restAfterInventory * time.Since(begun)):
-		case <-ctx.Done():
+		if !wait.Sleep(ctx, restAfterInventory*time.Since(begun)) {
 			return
 		}
 	}
@@ -182,13 +182,10 @@ func (s *Server) serveRelay(ctx context.Context) error {
 	if s.db.Shared() {
 		s.db.Notify(callersTopic) // others may have enrolled hosts since newRelay
 	}
-	kept := make(chan struct{})
-	go func() { // ends with ctx
-		defer close(kept)
-		s.keepInventories(ctx, changed)
-	}()
+	var keeping sync.WaitGroup
+	keeping.Go(func() { s.keepInventories(ctx, changed) }) // ends with ctx
 	err = s.relay.Serve(ctx, udp, tcp, local...)
 	cancel()
-	<-kept
+	keeping.Wait()
 	return err
 }

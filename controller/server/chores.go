@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"volant/controller/server/core"
+	"volant/internal/wait"
 )
 
 // chore is periodic maintenance.
@@ -50,15 +51,13 @@ func (s *Server) chores() []chore {
 // restarted every night still does its daily chores.
 func (c chore) run(ctx context.Context, log *slog.Logger) error {
 	for {
-		wait := c.interval
+		pause := c.interval
 		err := core.Recovered(func() error { return c.do(ctx, time.Now()) })
 		if err != nil && ctx.Err() == nil {
 			log.Error("Maintenance failed", "task", c.name, "error", err)
-			wait = min(wait, choreRetry)
+			pause = min(pause, choreRetry)
 		}
-		select {
-		case <-time.After(wait):
-		case <-ctx.Done():
+		if !wait.Sleep(ctx, pause) {
 			return nil
 		}
 	}

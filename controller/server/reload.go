@@ -1,6 +1,7 @@
 package server
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -169,8 +170,5 @@ func (s *Server) isolate() error {
 }
 
 func (s *Server) reloadStatus() model.ReloadStatus {
-	if status := s.reloaded.Load(); status != nil {
-		return *status
-	}
-	return model.ReloadStatus{}
+	return *cmp.Or(s.reloaded.Load(), &model.ReloadStatus{})
 }

@@ -19,6 +19,7 @@ import (
 	"volant/controller/server/remote"
 	"volant/controller/server/requests"
 	"volant/controller/server/store"
+	"volant/internal/wait"
 )
 
 // Service is safe for concurrent use.
@@ -109,10 +110,7 @@ func (b *alertBatch) findHosts(ctx context.Context) error {
 	}
 	inventory, err := b.Inventory(ctx, b.project, b.job.Name)
 	for err == nil && inventory.Pending && ctx.Err() == nil {
-		select {
-		case <-ctx.Done():
-		case <-time.After(20 * time.Millisecond):
-		}
+		wait.Sleep(ctx, 20*time.Millisecond)
 		inventory, err = b.Inventory(ctx, b.project, b.job.Name)
 	}
 	switch {

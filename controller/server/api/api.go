@@ -94,7 +94,7 @@ func Register(mux humago.Mux, o Options) *API {
 	a.requests()
 	a.servers()
 	mux.HandleFunc("/api/", func(w http.ResponseWriter, r *http.Request) {
-		Problem(w, http.StatusNotFound, "Unknown operation. See /openapi.json for the available operations.")
+		auth.Problem(w, http.StatusNotFound, "Unknown operation. See /openapi.json for the available operations.")
 	})
 	return a
 }
@@ -168,14 +168,6 @@ func operation(id, path, summary string) huma.Operation {
 	return huma.Operation{OperationID: id, Method: http.MethodGet, Path: "/api/v1" + path, Summary: summary}
 }
 
-// Problem answers with an error as the operations do, for what they do not see.
-func Problem(w http.ResponseWriter, status int, detail string) {
-	w.Header().Set("Content-Type", "application/problem+json")
-	w.Header().Set("Cache-Control", "no-store")
-	w.WriteHeader(status)
-	_ = json.NewEncoder(w).Encode(map[string]any{"title": http.StatusText(status), "status": status, "detail": detail}) // a client that left
-}
-
 // maxJSON is the size limit of a request body, unless the operation sets a higher one.
 const maxJSON = 1 << 20
 
@@ -191,9 +183,9 @@ func checkBody(ctx huma.Context, next func(huma.Context)) {
 	body, err := io.ReadAll(http.MaxBytesReader(w, r.Body, max(maxJSON, o.MaxBodyBytes)))
 	switch _, tooLong := errors.AsType[*http.MaxBytesError](err); {
 	case tooLong:
-		Problem(w, http.StatusRequestEntityTooLarge, "The request body is too long.")
+		auth.Problem(w, http.StatusRequestEntityTooLarge, "The request body is too long.")
 	case err != nil || len(body) > 0 && !json.Valid(body):
-		Problem(w, http.StatusBadRequest, "The request body is incomplete or is not valid JSON.")
+		auth.Problem(w, http.StatusBadRequest, "The request body is incomplete or is not valid JSON.")
 	default:
 		r.Body = io.NopCloser(bytes.NewReader(body))
 		next(ctx)

@@ -18,6 +18,7 @@ import (
 	"volant/controller/server/damage"
 	"volant/controller/server/model"
 	"volant/controller/server/runindex"
+	"volant/internal/wait"
 )
 
 // report calls view with the report of a run. That of a run in progress is valid only during the call.
@@ -109,11 +110,7 @@ func (a *API) copyFile(ctx huma.Context, id, path string, follow bool) {
 		if !going {
 			break
 		}
-		select {
-		case <-time.After(followEvery):
-		case <-ctx.Context().Done():
-			follow = false
-		}
+		follow = wait.Sleep(ctx.Context(), followEvery)
 		if revoked() {
 			return
 		}
@@ -157,7 +154,7 @@ func (a *API) follow(ctx context.Context, id string, send sse.Sender, event func
 		if known = version; send.Data(data) != nil {
 			return false
 		}
-		if over || !rest(ctx) {
+		if over || !wait.Sleep(ctx, eventInterval) {
 			return over
 		}
 	}
@@ -166,13 +163,3 @@ func (a *API) follow(ctx context.Context, id string, send sse.Sender, event func
 
 // eventInterval is the least time between two events.
 const eventInterval = 500 * time.Millisecond
-
-// rest waits for eventInterval. It reports false if ctx ends first.
-func rest(ctx context.Context) bool {
-	select {
-	case <-time.After(eventInterval):
-		return true
-	case <-ctx.Done():
-		return false
-	}
-}

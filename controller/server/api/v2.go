@@ -43,7 +43,7 @@ func (a *API) registerV2(mux humago.Mux) {
 func unmatched(doc *huma.OpenAPI) http.Handler {
 	mux := http.NewServeMux()
 	mux.HandleFunc("/", func(w http.ResponseWriter, _ *http.Request) {
-		Problem(w, http.StatusNotFound, "Unknown operation. See "+prefixV2+"/openapi.json for the available operations.")
+		auth.Problem(w, http.StatusNotFound, "Unknown operation. See "+prefixV2+"/openapi.json for the available operations.")
 	})
 	for path, p := range doc.Paths {
 		methods := map[string]*huma.Operation{"GET": p.Get, "HEAD": p.Get, "POST": p.Post, "PUT": p.Put, "PATCH": p.Patch, "DELETE": p.Delete}
@@ -51,7 +51,7 @@ func unmatched(doc *huma.OpenAPI) http.Handler {
 		allow := strings.Join(slices.Sorted(maps.Keys(methods)), ", ")
 		mux.HandleFunc(path, func(w http.ResponseWriter, _ *http.Request) {
 			w.Header().Set("Allow", allow)
-			Problem(w, http.StatusMethodNotAllowed, "This path allows "+allow+".")
+			auth.Problem(w, http.StatusMethodNotAllowed, "This path allows "+allow+".")
 		})
 	}
 	return mux

@@ -116,7 +116,7 @@ func (v *v2) tokens() {
 		return v.Access.RemoveToken(ctx, in.ID)
 	})
 	create(v, http.StatusCreated, op("POST /account/tokens", "create-token", "Create a token (session only)"), func(ctx context.Context, in *struct{ Body NewToken }) (Token, string, error) {
-		secret, err := v.Access.NewProjectToken(ctx, in.Body.Name, in.Body.Scope, in.Body.Project, *cmp.Or(in.Body.Days, new(auth.TokenDays)))
+		secret, err := v.Access.NewToken(ctx, in.Body.Name, in.Body.Scope, in.Body.Project, *cmp.Or(in.Body.Days, new(auth.TokenDays)))
 		if err != nil {
 			return Token{}, "", err
 		}

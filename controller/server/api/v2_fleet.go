@@ -11,6 +11,7 @@ import (
 
 	"volant/controller/server/model"
 	"volant/controller/server/runindex"
+	"volant/internal/wait"
 )
 
 // HostCounts counts hosts by status.
@@ -144,7 +145,7 @@ func (v *v2) search(ctx context.Context, in *struct {
 func (v *v2) updates(ctx context.Context, _ *struct{}, send sse.Sender) {
 	for {
 		version, next := v.History.Changes.Value()
-		if send.Data(Update{version}) != nil || !rest(ctx) {
+		if send.Data(Update{version}) != nil || !wait.Sleep(ctx, eventInterval) {
 			return
 		}
 		select {

@@ -13,6 +13,8 @@ import (
 
 	"github.com/danielgtaylor/huma/v2"
 	"github.com/danielgtaylor/huma/v2/adapters/humago"
+
+	"volant/controller/server/auth"
 )
 
 // checkInput refuses input that huma would ignore or take for absent, which could widen a request
@@ -21,7 +23,7 @@ func checkInput(ctx huma.Context, next func(huma.Context)) {
 	r, w := humago.Unwrap(ctx)
 	query, err := url.ParseQuery(r.URL.RawQuery)
 	if err != nil {
-		Problem(w, http.StatusBadRequest, "The query string is malformed.")
+		auth.Problem(w, http.StatusBadRequest, "The query string is malformed.")
 		return
 	}
 	problem := queryProblem(query)
@@ -31,7 +33,7 @@ func checkInput(ctx huma.Context, next func(huma.Context)) {
 		problem = bodyProblem(body, ctx.Operation().RequestBody != nil)
 	}
 	if problem != "" {
-		Problem(w, http.StatusUnprocessableEntity, problem)
+		auth.Problem(w, http.StatusUnprocessableEntity, problem)
 		return
 	}
 	next(ctx)

@@ -11,6 +11,7 @@ import (
 	"github.com/danielgtaylor/huma/v2/sse"
 
 	"volant/controller/record"
+	"volant/controller/server/auth"
 	"volant/controller/server/model"
 	"volant/controller/server/projects"
 	"volant/controller/server/runindex"
@@ -132,7 +133,7 @@ func (a *API) requireRun(ctx huma.Context, next func(huma.Context)) {
 		if _, _, err := a.History.Summary(ctx.Context(), ctx.Param("run")); err != nil {
 			_, w := humago.Unwrap(ctx)
 			problem := a.failed(err)
-			Problem(w, problem.GetStatus(), problem.Error())
+			auth.Problem(w, problem.GetStatus(), problem.Error())
 			return
 		}
 	}

@@ -7,6 +7,7 @@ import (
 	"errors"
 	"net/http"
 	"net/url"
+	"slices"
 	"strings"
 	"time"
 
@@ -128,12 +129,7 @@ func ruleOf(path []string) rule {
 }
 
 func isOpen(path []string) bool {
-	for _, top := range open {
-		if below(path, top) {
-			return true
-		}
-	}
-	return false
+	return slices.ContainsFunc(open, func(top string) bool { return below(path, top) })
 }
 
 // Guard finds out who makes a request, and passes it on with the user if the role
@@ -295,7 +291,7 @@ func (a *Access) ask(w http.ResponseWriter, r *http.Request, reason error) {
 		if reason == nil {
 			reason = inputErrorf("Log in, or send a token: Authorization: Bearer TOKEN")
 		}
-		problem(w, http.StatusUnauthorized, reason)
+		Problem(w, http.StatusUnauthorized, reason.Error())
 		return
 	}
 	next := r.URL.RequestURI()
@@ -318,7 +314,7 @@ func (a *Access) refuse(w http.ResponseWriter, r *http.Request, status int, err 
 		a.ErrorPage(w, r, status, err)
 		return
 	}
-	problem(w, status, err)
+	Problem(w, status, err.Error())
 }
 
 // databaseError hides the details of its cause from clients that are not authenticated.
@@ -331,10 +327,10 @@ func (e databaseError) Error() string {
 	return cmp.Or(message, "The database is unavailable. See the server log for details.")
 }
 
-// problem answers a program, as RFC 9457 says.
-func problem(w http.ResponseWriter, status int, err error) {
+// Problem answers a program with an error, as RFC 9457 says.
+func Problem(w http.ResponseWriter, status int, detail string) {
 	w.Header().Set("Content-Type", "application/problem+json")
 	w.Header().Set("Cache-Control", "no-store")
 	w.WriteHeader(status)
-	_ = json.NewEncoder(w).Encode(map[string]any{"title": http.StatusText(status), "status": status, "detail": err.Error()}) // a client that left
+	_ = json.NewEncoder(w).Encode(map[string]any{"title": http.StatusText(status), "status": status, "detail": detail}) // a client that left
 }

@@ -1,6 +1,7 @@
 package auth
 
 import (
+	"cmp"
 	"context"
 
 	"volant/controller/server/model"
@@ -22,10 +23,7 @@ func (k Key) Others(name string) []string {
 	var out []string
 	seen := map[string]bool{name: true}
 	for _, u := range k.Uses {
-		who := u.Who
-		if u.From != "" {
-			who = u.From
-		}
+		who := cmp.Or(u.From, u.Who)
 		if !seen[who] && u.Who != name {
 			seen[who] = true
 			out = append(out, who)

@@ -19,10 +19,7 @@ func (e InputError) Error() string { return string(e) }
 
 func inputErrorf(format string, args ...any) error { return InputError(fmt.Sprintf(format, args...)) }
 
-func isInputError(err error) bool {
-	_, ok := errors.AsType[InputError](err)
-	return ok
-}
+func isInputError(err error) bool { return errors.As(err, new(InputError)) }
 
 // reservedNames stand for the server, or for no user, in runs and in the audit log.
 var reservedNames = []string{"schedule", "scheduler", "push", "watch", "remediation", "alert", "webhook", "retry", "system", "somebody", "anonymous"}
@@ -96,8 +93,7 @@ func checkPassword(name, password string) error {
 		return inputErrorf("The password is too repetitive. Choose another one.")
 	case strings.Trim(strings.ReplaceAll(low, name, ""), "0123456789 .-_!") == "":
 		return inputErrorf("The password must differ from the username.")
-	}
-	if slices.Contains(common, low) {
+	case slices.Contains(common, low):
 		return inputErrorf("The password is too common. Choose another one.")
 	}
 	return nil

@@ -29,10 +29,7 @@ const (
 )
 
 func (a *Access) cookie(r *http.Request, name, value string, lasts time.Duration) *http.Cookie {
-	c := &http.Cookie{Name: name, Value: value, Path: cmp.Or(a.o.BasePath, "/"), HttpOnly: true, SameSite: http.SameSiteLaxMode, MaxAge: int(lasts / time.Second)}
-	if a.secure(r) {
-		c.Secure = true
-	}
+	c := &http.Cookie{Name: name, Value: value, Path: cmp.Or(a.o.BasePath, "/"), HttpOnly: true, Secure: a.secure(r), SameSite: http.SameSiteLaxMode, MaxAge: int(lasts / time.Second)}
 	if value == "" {
 		c.MaxAge = -1
 	}

@@ -155,11 +155,11 @@ func TestExpiry(t *testing.T) {
 		if err != nil || p == nil {
 			t.Fatal(p, err)
 		}
-		token, err := a.NewToken(With(t.Context(), &p.User), "CI", model.ScopeRead, 7)
+		token, err := a.NewToken(With(t.Context(), &p.User), "CI", model.ScopeRead, "", 7)
 		if err != nil {
 			t.Fatal(err)
 		}
-		forever, err := a.NewToken(With(t.Context(), &p.User), "old CI", model.ScopeRead, 0)
+		forever, err := a.NewToken(With(t.Context(), &p.User), "old CI", model.ScopeRead, "", 0)
 		if err != nil {
 			t.Fatal(err)
 		}

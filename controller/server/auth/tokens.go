@@ -51,12 +51,6 @@ const (
 	tokenNotFound = InputError("There is no such token.")
 )
 
-// NewToken makes a token of the user who asks, for a number of days; 0 is for ever.
-// Nothing shows it again.
-func (a *Access) NewToken(ctx context.Context, name string, scope model.Scope, days int) (secret string, err error) {
-	return a.NewProjectToken(ctx, name, scope, "", days)
-}
-
 // ReportProjects returns the projects for which the caller may create a report token, sorted.
 func (a *Access) ReportProjects(ctx context.Context) []string {
 	policy := a.Policy()
@@ -65,8 +59,9 @@ func (a *Access) ReportProjects(ctx context.Context) []string {
 	return slices.DeleteFunc(all, func(project string) bool { return !model.PermissionsFrom(ctx).May(model.RightRun, project, "") })
 }
 
-// NewProjectToken is NewToken with the project that a report or alert token is for, or "".
-func (a *Access) NewProjectToken(ctx context.Context, name string, scope model.Scope, project string, days int) (secret string, err error) {
+// NewToken creates a token of the caller for a number of days; 0 is forever. project is the one that
+// a report or alert token is for, or "". The secret is not shown again.
+func (a *Access) NewToken(ctx context.Context, name string, scope model.Scope, project string, days int) (secret string, err error) {
 	p := From(ctx)
 	name = strings.TrimSpace(name)
 	switch {

@@ -3,7 +3,6 @@ package runindex
 import (
 	"context"
 	"slices"
-	"sync"
 
 	"volant/controller/change"
 	"volant/controller/change/summary"
@@ -43,12 +42,6 @@ type Result struct {
 	Harmless bool
 }
 
-// changeCache keeps the changes that were read last.
-type changeCache struct {
-	mu   sync.Mutex
-	list []*RunChanges // the latest first
-}
-
 const keptChanges = 3
 
 // ChangesOf returns the changes of a run that the caller may view.
@@ -57,23 +50,15 @@ func (h *History) ChangesOf(ctx context.Context, id string) (*RunChanges, error)
 	if err != nil {
 		return nil, err
 	}
-	h.changes.mu.Lock()
-	cached := slices.Clone(h.changes.list)
-	h.changes.mu.Unlock()
-	for _, c := range cached {
-		if c.id == id && c.size == s.Size && c.state == s.State {
-			return c, nil
-		}
+	if c, ok := h.changes.Find(func(c *RunChanges) bool { return c.id == id && c.size == s.Size && c.state == s.State }); ok {
+		return c, nil
 	}
 	listing, err := change.List(s.Path)
 	if err != nil {
 		return nil, err
 	}
 	c := &RunChanges{Listing: listing, Groups: groupChanges(listing.Hosts), Affected: affected(listing, s.End), id: id, size: s.Size, state: s.State}
-	h.changes.mu.Lock()
-	defer h.changes.mu.Unlock()
-	cached = slices.DeleteFunc(h.changes.list, func(old *RunChanges) bool { return old.id == id })
-	h.changes.list = append([]*RunChanges{c}, cached[:min(len(cached), keptChanges-1)]...)
+	h.changes.Add(c, keptChanges, func(old *RunChanges) bool { return old.id == id })
 	return c, nil
 }
 

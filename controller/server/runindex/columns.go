@@ -19,10 +19,7 @@ const maxColumns = 12
 // Arrange puts each host into the largest of its groups that does not have nearly all
 // hosts: those tell little. groups has the hosts of each group, also others.
 func Arrange(hosts []string, groups map[string][]string) []*Column {
-	left := map[string]bool{}
-	for _, h := range hosts {
-		left[h] = true
-	}
+	left := setOf(hosts)
 	members := map[string][]string{}
 	for name, all := range groups {
 		for _, h := range all {
@@ -58,7 +55,7 @@ func Arrange(hosts []string, groups map[string][]string) []*Column {
 		out = append(out, c)
 	}
 	for _, c := range out {
-		slices.SortFunc(c.Hosts, compareNames)
+		slices.SortFunc(c.Hosts, CompareNames)
 	}
 	return out
 }

@@ -29,14 +29,8 @@ func (h *History) PendingHosts(ctx context.Context, check string) (hosts []strin
 
 // resultsOf returns the results of a check that are out of sync and not replaced, and its changes.
 func resultsOf(ctx context.Context, db store.Reader, check string) (results []store.HostJob, changes []*findingRow, err error) {
-	results, err = db.HostJobs(ctx, store.HostJobQuery{Run: check, OutOfSync: true})
-	rows, rowsErr := db.FindingsBehind(ctx, results)
-	for _, row := range rows {
-		if row.State == record.StateChanged && !row.Incidental {
-			changes = append(changes, newFindingRow(row))
-		}
-	}
-	return results, changes, errors.Join(err, rowsErr)
+	results, rows, err := resultsWithFindings(ctx, db, store.HostJobQuery{Run: check, OutOfSync: true})
+	return results, changesByRun(rows)[check], err
 }
 
 // revealDrift turns the pending changes of a check into drift where its comparison has found drift in the same task.

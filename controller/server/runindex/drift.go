@@ -121,12 +121,8 @@ func (x *indexer) driftedBefore(ctx context.Context, hosts []string) (func(host 
 	previous := map[key]*findingRow{}
 	var err error
 	if slices.ContainsFunc(hosts, func(host string) bool { return x.before[x.hosts[host]].Status == model.HostDrifted }) {
-		var results []store.HostJob
-		if results, err = x.tx.HostJobs(ctx, store.HostJobQuery{Job: x.run.JobID, OutOfSync: true}); err != nil {
-			return nil, err
-		}
 		var rows []store.Finding
-		rows, err = x.tx.FindingsBehind(ctx, results)
+		_, rows, err = resultsWithFindings(ctx, x.tx.Reader, store.HostJobQuery{Job: x.run.JobID, OutOfSync: true})
 		for _, row := range rows {
 			previous[key{row.Run, row.Task, row.Message}] = newFindingRow(row)
 		}

@@ -1,6 +1,7 @@
 package runindex
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"maps"
@@ -97,9 +98,6 @@ func packagesOf(facts *value.Dict) []model.Package {
 		}
 	}
 	return slices.SortedFunc(maps.Keys(found), func(a, b model.Package) int {
-		if c := strings.Compare(a.Name, b.Name); c != 0 {
-			return c
-		}
-		return strings.Compare(a.Version, b.Version)
+		return cmp.Or(strings.Compare(a.Name, b.Name), strings.Compare(a.Version, b.Version))
 	})
 }

@@ -110,7 +110,7 @@ func collect(results []store.HostJob, rows []store.Finding, hosts map[int64]stri
 			open = append(open, named{hosts[r.Host], &results[i]})
 		}
 	}
-	slices.SortFunc(open, func(a, b named) int { return compareNames(a.host, b.host) })
+	slices.SortFunc(open, func(a, b named) int { return CompareNames(a.host, b.host) })
 	c := &collector{hosts: hosts, jobs: jobs, byKey: map[findingKey]*Finding{}, list: []*Finding{}}
 	for _, r := range open {
 		var drifted, other int
@@ -205,14 +205,32 @@ type snapshot struct {
 }
 
 func (h *History) snapshot(ctx context.Context, q store.HostJobQuery) (s snapshot, err error) {
-	if s.results, err = h.db.HostJobs(ctx, q); err != nil {
-		return s, err
-	}
-	if s.findings, err = h.db.FindingsBehind(ctx, s.results); err != nil {
+	if s.results, s.findings, err = resultsWithFindings(ctx, h.db.Reader, q); err != nil {
 		return s, err
 	}
 	s.jobs, err = h.db.IndexedJobs(ctx, q.Host)
 	return s, err
+}
+
+// resultsWithFindings returns the results that a query selects, and the findings that explain them.
+func resultsWithFindings(ctx context.Context, db store.Reader, q store.HostJobQuery) ([]store.HostJob, []store.Finding, error) {
+	results, err := db.HostJobs(ctx, q)
+	if err != nil {
+		return nil, nil, err
+	}
+	rows, err := db.FindingsBehind(ctx, results)
+	return results, rows, err
+}
+
+// changesByRun returns the findings that are changes and not incidental.
+func changesByRun(rows []store.Finding) map[string][]*findingRow {
+	changes := map[string][]*findingRow{}
+	for _, row := range rows {
+		if row.State == record.StateChanged && !row.Incidental {
+			changes[row.Run] = append(changes[row.Run], newFindingRow(row))
+		}
+	}
+	return changes
 }
 
 // maxJobFindings bounds the findings of a host on the pages of a host and a job.

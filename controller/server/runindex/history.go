@@ -22,8 +22,8 @@ type History struct {
 	archive  *recordsync.Archive // nil with SQLite
 	projects Projects
 	fleet    fleetCache
-	changes  changeCache
-	plans    planCache
+	changes  Recent[*RunChanges]
+	plans    Recent[*RunPlan]
 }
 
 // Projects is what the index needs from the projects of a server.

@@ -141,14 +141,14 @@ func (h *History) Hosts(ctx context.Context, q HostQuery) (page []*HostLine, tot
 		case "last_seen":
 			c = a.LastSeen.Compare(b.LastSeen)
 		case "system":
-			c = compareNames(a.System, b.System)
+			c = CompareNames(a.System, b.System)
 		case "kernel":
-			c = compareNames(a.Kernel, b.Kernel)
+			c = CompareNames(a.Kernel, b.Kernel)
 		default:
-			c = compareNames(a.Name, b.Name)
+			c = CompareNames(a.Name, b.Name)
 		}
 		if c == 0 {
-			return compareNames(a.Name, b.Name)
+			return CompareNames(a.Name, b.Name)
 		} else if q.Descending {
 			return -c
 		}

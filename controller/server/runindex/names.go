@@ -98,8 +98,8 @@ func keyOf(name string) string {
 	return clipped(name, maxTitle) + store.Digest(name)
 }
 
-// compareNames orders web9 before web10.
-func compareNames(a, b string) int {
+// CompareNames orders web9 before web10.
+func CompareNames(a, b string) int {
 	fullA, fullB := a, b
 	for a != "" && b != "" {
 		x, y := digits(a), digits(b)
@@ -129,6 +129,3 @@ func digits(s string) int {
 	}
 	return n
 }
-
-// CompareNames is the order of names in lists: web9 precedes web10.
-func CompareNames(a, b string) int { return compareNames(a, b) }

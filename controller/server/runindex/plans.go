@@ -3,8 +3,6 @@ package runindex
 import (
 	"context"
 	"errors"
-	"slices"
-	"sync"
 	"time"
 
 	"volant/controller/change/plan"
@@ -18,12 +16,6 @@ type RunPlan struct {
 	Ref model.PlanRef
 
 	size int64
-}
-
-// planCache keeps the plans that were read last.
-type planCache struct {
-	mu   sync.Mutex
-	list []*RunPlan // the latest first
 }
 
 const keptPlans = 3
@@ -40,13 +32,8 @@ func (h *History) PlanOf(ctx context.Context, id string) (*RunPlan, error) {
 	if err != nil {
 		return nil, err
 	}
-	h.plans.mu.Lock()
-	cached := slices.Clone(h.plans.list)
-	h.plans.mu.Unlock()
-	for _, p := range cached {
-		if p.Ref.Run == id && p.size == s.Size {
-			return p, nil
-		}
+	if p, ok := h.plans.Find(func(p *RunPlan) bool { return p.Ref.Run == id && p.size == s.Size }); ok {
+		return p, nil
 	}
 	read, err := plan.FromRecord(s.Path)
 	if errors.Is(err, plan.ErrNoPlan) {
@@ -56,9 +43,7 @@ func (h *History) PlanOf(ctx context.Context, id string) (*RunPlan, error) {
 		return nil, err
 	}
 	p := &RunPlan{read, model.PlanRef{Run: id, Digest: read.Digest()}, s.Size}
-	h.plans.mu.Lock()
-	defer h.plans.mu.Unlock()
-	h.plans.list = append([]*RunPlan{p}, h.plans.list[:min(len(h.plans.list), keptPlans-1)]...)
+	h.plans.Add(p, keptPlans, func(old *RunPlan) bool { return old.Ref.Run == id })
 	return p, nil
 }
 

@@ -32,12 +32,7 @@ func (h *History) Unresolved(ctx context.Context, job string, now time.Time) (ma
 	if err != nil {
 		return nil, err
 	}
-	changes := map[string][]*findingRow{}
-	for _, row := range rows {
-		if row.State == record.StateChanged && !row.Incidental {
-			changes[row.Run] = append(changes[row.Run], newFindingRow(row))
-		}
-	}
+	changes := changesByRun(rows)
 	marks, err := h.db.Marks(ctx, now)
 	if err != nil {
 		return nil, err

@@ -72,11 +72,7 @@ func (x *indexer) keepFailed(ctx context.Context) error {
 	if len(results) == 0 {
 		return nil
 	}
-	before, err := x.tx.HostJobs(ctx, store.HostJobQuery{Job: x.run.JobID, OutOfSync: true})
-	if err != nil {
-		return err
-	}
-	rows, err := x.tx.FindingsBehind(ctx, before)
+	before, rows, err := resultsWithFindings(ctx, x.tx.Reader, store.HostJobQuery{Job: x.run.JobID, OutOfSync: true})
 	tasks := map[int64]string{}
 	for _, row := range rows {
 		tasks[row.ID] = row.Task

@@ -2,6 +2,7 @@ package runindex
 
 import (
 	"context"
+	"maps"
 	"slices"
 
 	"volant/controller/record"
@@ -60,7 +61,7 @@ func ReversalsOf(r *record.Report) (list []model.Reversal) {
 	}
 	for _, v := range list {
 		for _, hosts := range [][]string{v.Hosts, v.ChangesRemain, v.UnknownEffects, v.NotReached} {
-			slices.SortFunc(hosts, compareNames)
+			slices.SortFunc(hosts, CompareNames)
 		}
 	}
 	return list
@@ -121,15 +122,9 @@ func (x *indexer) saveUnfinishedUndo(ctx context.Context) error {
 		}
 	}
 	for _, u := range x.report.Undone {
-		left[u.Host] = false
+		delete(left, u.Host)
 	}
-	var hosts []string
-	for host, unfinished := range left {
-		if unfinished {
-			hosts = append(hosts, host)
-		}
-	}
-	return x.setStatus(ctx, x.run, hosts, model.HostFailed, "An undo did not finish")
+	return x.setStatus(ctx, x.run, slices.Collect(maps.Keys(left)), model.HostFailed, "An undo did not finish")
 }
 
 // setStatus gives the job of a run a status on the hosts where no later run has replaced that run.

@@ -25,21 +25,12 @@ func (x *indexer) keepUnreached(ctx context.Context) error {
 	if !endedEarly(x.report) {
 		return nil
 	}
-	before, err := x.tx.HostJobs(ctx, store.HostJobQuery{Job: x.run.JobID, OutOfSync: true})
-	if err != nil {
-		return err
-	}
-	rows, err := x.tx.FindingsBehind(ctx, before)
+	_, rows, err := resultsWithFindings(ctx, x.tx.Reader, store.HostJobQuery{Job: x.run.JobID, OutOfSync: true})
 	reached := map[string]bool{}
 	for _, t := range x.report.Tasks {
 		reached[t.Name] = true
 	}
-	unreached := map[string][]*findingRow{} // by run
-	for _, row := range rows {
-		if row.State == record.StateChanged && !row.Incidental && !reached[row.Task] {
-			unreached[row.Run] = append(unreached[row.Run], newFindingRow(row))
-		}
-	}
+	unreached := changesByRun(slices.DeleteFunc(rows, func(row store.Finding) bool { return reached[row.Task] }))
 	maps.DeleteFunc(x.results, func(_ string, r *store.HostJob) bool {
 		b := x.before[r.Host]
 		return r.Status == model.HostInSync && b.Status.Differs() &&

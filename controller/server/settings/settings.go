@@ -9,7 +9,6 @@ import (
 	"net/url"
 	"os"
 	"path/filepath"
-	"reflect"
 	"strings"
 	"sync/atomic"
 	"time"
@@ -191,9 +190,6 @@ func Parse(dir string, text []byte) (*Settings, error) {
 	}
 	return s, s.Check()
 }
-
-// Keys are the names of all settings, such as tls.key.
-func Keys() []string { return yamlfile.Keys(reflect.TypeFor[Settings]()) }
 
 // Check refuses settings that do not go together.
 func (s *Settings) Check() error {

@@ -3,6 +3,7 @@ package settings
 import (
 	"os"
 	"path/filepath"
+	"reflect"
 	"strings"
 	"testing"
 	"time"
@@ -13,6 +14,7 @@ import (
 	"volant/controller/record"
 	"volant/controller/server/auth"
 	"volant/controller/server/model"
+	"volant/controller/server/yamlfile"
 	"volant/controller/usererr"
 )
 
@@ -117,13 +119,14 @@ func TestDocumented(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	for _, key := range Keys() {
+	keys := yamlfile.Keys(reflect.TypeFor[Settings]())
+	for _, key := range keys {
 		if !strings.Contains(string(doc), "\n| `"+key+"` |") {
 			t.Errorf("docs/reference/server-yml.md does not explain %s", key)
 		}
 	}
-	if len(Keys()) < 8 || time.Duration(Defaults().Keep.Runs) != 400*day {
-		t.Errorf("keys: %v", Keys())
+	if len(keys) < 8 || time.Duration(Defaults().Keep.Runs) != 400*day {
+		t.Errorf("keys: %v", keys)
 	}
 }
 

@@ -95,7 +95,7 @@ func (p *accountPages) makeToken(w http.ResponseWriter, r *http.Request) error {
 	if err != nil {
 		days = -1 // NewToken names the range
 	}
-	secret, err := p.Access.NewProjectToken(r.Context(), name, model.Scope(scope), r.PostForm.Get("project"), days)
+	secret, err := p.Access.NewToken(r.Context(), name, model.Scope(scope), r.PostForm.Get("project"), days)
 	if mistaken(err) {
 		return p.showAccount(w, r, http.StatusUnprocessableEntity, wrong("token", err, map[string]string{"token": clipped(name), "scope": scope, "project": clipped(r.PostForm.Get("project"))}))
 	} else if err != nil {

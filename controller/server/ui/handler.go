@@ -37,19 +37,13 @@ func (p *renderer) serve(h handler) http.HandlerFunc {
 
 // serveRecords is serve for a handler that reads records, so that a missing file is a missing run.
 func (p *renderer) serveRecords(h handler) http.HandlerFunc {
-	return func(w http.ResponseWriter, r *http.Request) {
-		if err := h(w, r); err != nil {
-			p.requestError(w, r, err)
+	return p.serve(func(w http.ResponseWriter, r *http.Request) error {
+		err := h(w, r)
+		if errors.Is(err, fs.ErrNotExist) {
+			return errNoRun
 		}
-	}
-}
-
-// requestError is fail for an error that may be about a record.
-func (p *renderer) requestError(w http.ResponseWriter, r *http.Request, err error) {
-	if errors.Is(err, fs.ErrNotExist) {
-		err = errNoRun
-	}
-	p.fail(w, r, err)
+		return err
+	})
 }
 
 // fail answers with the status that fits an error.

@@ -86,15 +86,6 @@ func listError(lists ...*List) error {
 	return nil
 }
 
-// badList answers 400 and returns true if a list has an invalid parameter.
-func (p *renderer) badList(w http.ResponseWriter, r *http.Request, lists ...*List) bool {
-	err := listError(lists...)
-	if err != nil {
-		p.fail(w, r, err)
-	}
-	return err != nil
-}
-
 func (l *List) parameter(name string) string {
 	values := l.query[l.prefix+name]
 	if len(values) == 0 {

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"volant/controller/record"
+	"volant/internal/wait"
 )
 
 const (
@@ -61,9 +62,7 @@ func (p *runPages) liveRun(w http.ResponseWriter, r *http.Request) error {
 			if _, s, err := p.History.Summary(r.Context(), id); err != nil || s.State != record.StateRunning {
 				return news{Version: known + 1, Ended: true}, nil //nolint:nilerr // the page shows what became of it
 			}
-			select { // the watcher has yet to notice it
-			case <-time.After(tellEvery):
-			case <-ctx.Done():
+			if !wait.Sleep(ctx, tellEvery) { // the watcher has yet to notice it
 				return news{Version: known}, ctx.Err()
 			}
 			run = p.Live.Find(r.Context(), id)
@@ -77,7 +76,7 @@ func (p *runPages) liveRun(w http.ResponseWriter, r *http.Request) error {
 // tell sends news as server-sent events, each with its version as id, so that a
 // connection that broke goes on where it was. With ?poll it answers at once: for proxies
 // that hold events back.
-func tell(w http.ResponseWriter, r *http.Request, wait waiter) {
+func tell(w http.ResponseWriter, r *http.Request, next waiter) {
 	known, _ := strconv.ParseUint(r.URL.Query().Get("version"), 10, 64)
 	if last := r.Header.Get("Last-Event-ID"); last != "" {
 		known, _ = strconv.ParseUint(last, 10, 64)
@@ -85,7 +84,7 @@ func tell(w http.ResponseWriter, r *http.Request, wait waiter) {
 	if r.URL.Query().Has("poll") {
 		ctx, cancel := context.WithTimeout(r.Context(), 0)
 		defer cancel()
-		n, _ := wait(ctx, known) // an answer without news
+		n, _ := next(ctx, known) // an answer without news
 		w.Header().Set("Content-Type", "application/json")
 		w.Header().Set("Cache-Control", "no-store")
 		_ = json.NewEncoder(w).Encode(n) // a reader who left
@@ -102,7 +101,7 @@ func tell(w http.ResponseWriter, r *http.Request, wait waiter) {
 	}
 	for {
 		ctx, cancel := context.WithTimeout(r.Context(), stillHere)
-		n, err := wait(ctx, known)
+		n, err := next(ctx, known)
 		cancel()
 		text := here
 		switch {
@@ -116,9 +115,7 @@ func tell(w http.ResponseWriter, r *http.Request, wait waiter) {
 		if _, err := fmt.Fprint(w, text); err != nil || out.Flush() != nil || n.Ended {
 			return
 		}
-		select {
-		case <-time.After(tellEvery):
-		case <-r.Context().Done():
+		if !wait.Sleep(r.Context(), tellEvery) {
 			return
 		}
 	}

@@ -67,13 +67,12 @@ func (g gateView) Violates(v float64) bool {
 	return g.Min != nil && v < *g.Min || g.Max != nil && v > *g.Max
 }
 
-func (p *jobPages) pipeline(w http.ResponseWriter, r *http.Request) {
+func (p *jobPages) pipeline(w http.ResponseWriter, r *http.Request) error {
 	ctx := r.Context()
 	version, _ := p.History.Changes.Value()
 	q, err := p.Services.Requests.Request(ctx, requestID(r))
 	if err == nil && q.Pipeline == "" { // it has yet to start
-		http.Redirect(w, r, fmt.Sprintf("/requests/%d", q.ID), http.StatusSeeOther)
-		return
+		return redirect(w, r, fmt.Sprintf("/requests/%d", q.ID))
 	}
 	page := &pipelinePage{Request: q, List: newList(r, "", "Filter by stage or host")}
 	if err == nil {
@@ -83,12 +82,10 @@ func (p *jobPages) pipeline(w http.ResponseWriter, r *http.Request) {
 		page.PipelineResults, err = p.Services.Rollouts.PipelineResults(ctx, page.Pipeline)
 	}
 	if err != nil {
-		p.requestError(w, r, err)
-		return
+		return err
 	}
-	if page.addStages(); p.badList(w, r, page.List) {
-		return
-	}
+	page.addStages()
+	lists := []*List{page.List}
 	live := "/live"
 	if page.addActions(p.Services.Rollouts.Actions(ctx, page.Pipeline)); page.Confirm != nil {
 		live = "" // the form is about the state that the reader sees
@@ -98,9 +95,7 @@ func (p *jobPages) pipeline(w http.ResponseWriter, r *http.Request) {
 	}
 	if page.State == model.PipelineAwaitingApproval {
 		page.NotUndoable = p.newIrreversibleView(r, q)
-		if p.badList(w, r, page.NotUndoable.List) {
-			return
-		}
+		lists = append(lists, page.NotUndoable.List)
 	}
 	page.PlanNotice = p.Services.Requests.PlanNotice(ctx, q)
 	if strings.Contains(page.Message, page.PlanNotice) {
@@ -112,7 +107,7 @@ func (p *jobPages) pipeline(w http.ResponseWriter, r *http.Request) {
 	if page.Kind == model.PipelineSlices && page.Counts.Hosts() >= n.Total { // it is one run, and has all its results
 		page.Bar = runBar(page.Counts)
 	}
-	p.Render(w, r, http.StatusOK, "pipeline", &Page{Title: fmt.Sprint(q.Job, " ", page.Kind.Noun(), " ", q.ID), Section: "runs", Live: live, Version: version, Data: page})
+	return p.show(w, r, http.StatusOK, "pipeline", &Page{Title: fmt.Sprint(q.Job, " ", page.Kind.Noun(), " ", q.ID), Section: "runs", Live: live, Version: version, Data: page}, lists...)
 }
 
 // addStages adds a page of stages, and the details of the one that the address or the pipeline is at.
@@ -193,20 +188,19 @@ func (page *pipelinePage) Progress() string {
 	return fmt.Sprintf("%d of %s succeeded", done, count(all, "stage"))
 }
 
-func (p *jobPages) actOnPipeline(w http.ResponseWriter, r *http.Request) {
+func (p *jobPages) actOnPipeline(w http.ResponseWriter, r *http.Request) error {
 	id, action := requestID(r), model.PipelineAction(r.PathValue("action"))
 	stage, err := strconv.Atoi(cmp.Or(r.PostForm.Get("stage"), "0"))
 	switch {
 	case !slices.Contains(model.PipelineActions, action):
-		err = model.NotFoundError("There is no page at this address.")
+		err = errNoPage
 	case err != nil:
 		err = model.UserError("The stage is not a number.")
 	default:
 		err = p.Services.Rollouts.ActAt(r.Context(), id, action, r.PostForm.Get("reason"), stage)
 	}
 	if err != nil {
-		p.requestError(w, r, err)
-		return
+		return err
 	}
-	http.Redirect(w, r, fmt.Sprintf("/pipelines/%d", id), http.StatusSeeOther)
+	return redirect(w, r, fmt.Sprintf("/pipelines/%d", id))
 }

@@ -13,7 +13,7 @@ type pipelinesPage struct {
 	Pipelines []*model.Pipeline
 }
 
-func (p *jobPages) pipelines(w http.ResponseWriter, r *http.Request) {
+func (p *jobPages) pipelines(w http.ResponseWriter, r *http.Request) error {
 	ctx := r.Context()
 	version, _ := p.History.Changes.Value()
 	counts, err := p.Services.DB.PipelineCounts(ctx)
@@ -26,8 +26,8 @@ func (p *jobPages) pipelines(w http.ResponseWriter, r *http.Request) {
 	}
 	l := newList(r, "", "")
 	q := model.PipelineQuery{Job: l.chooseName("job", "Job", "All jobs", slices.Compact(names)), State: model.PipelineState(l.choose("state", "Status", states...))}
-	if p.badList(w, r, l) {
-		return
+	if err := listError(l); err != nil {
+		return err
 	}
 	total := 0
 	for _, c := range counts {
@@ -41,10 +41,9 @@ func (p *jobPages) pipelines(w http.ResponseWriter, r *http.Request) {
 		page.Pipelines, err = p.Services.Rollouts.Pipelines(ctx, q)
 	}
 	if err != nil {
-		p.Error(w, r, http.StatusInternalServerError, err)
-		return
+		return err
 	}
-	p.Render(w, r, http.StatusOK, "pipelines", &Page{Title: "Pipelines", Section: "runs", Live: "/live", Version: version, Data: page})
+	return p.show(w, r, http.StatusOK, "pipelines", &Page{Title: "Pipelines", Section: "runs", Live: "/live", Version: version, Data: page})
 }
 
 // leading returns a job's latest pipeline if it stands for the job's status, or nil if a later run does.

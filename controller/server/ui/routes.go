@@ -4,6 +4,7 @@ import (
 	"log/slog"
 	"net/http"
 
+	"volant/controller/record"
 	"volant/controller/server/auth"
 	"volant/controller/server/dispatch"
 	"volant/controller/server/live"
@@ -36,7 +37,7 @@ func (p *Pages) Register(root *http.ServeMux) {
 type views struct {
 	History  *runindex.History
 	Services *dispatch.Services
-	reports  reportCache
+	reports  runindex.Recent[*record.Report]
 }
 
 // fleetPages are the pages of all hosts, of single hosts and of the search.
@@ -62,7 +63,7 @@ type runPages struct {
 	*views
 	Live  *live.Watcher
 	Log   *slog.Logger
-	mains mainCache
+	mains runindex.Recent[keptMain]
 	logs  runlog.Cache
 }
 
@@ -115,9 +116,9 @@ func (p *jobPages) register(mux *http.ServeMux) {
 	mux.HandleFunc("POST /hooks/{project}", p.webhook)
 	mux.HandleFunc("GET /requests/{request}", p.serveRecords(p.request))
 	mux.HandleFunc("POST /requests/{request}/{action}", p.serveRecords(p.decide))
-	mux.HandleFunc("GET /pipelines", p.pipelines)
-	mux.HandleFunc("GET /pipelines/{request}", p.pipeline)
-	mux.HandleFunc("POST /pipelines/{request}/{action}", p.actOnPipeline)
+	mux.HandleFunc("GET /pipelines", p.serve(p.pipelines))
+	mux.HandleFunc("GET /pipelines/{request}", p.serveRecords(p.pipeline))
+	mux.HandleFunc("POST /pipelines/{request}/{action}", p.serveRecords(p.actOnPipeline))
 }
 
 // accountPages are the login and a user's own account.

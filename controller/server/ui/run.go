@@ -159,7 +159,8 @@ func (p *runPages) runTab(w http.ResponseWriter, r *http.Request, tab string, da
 	err := p.viewRun(r, tab, tab == "run", func(p2 *Page, head *runHead, report *record.Report) {
 		page, key = p2, mainKey{r.URL.RequestURI(), p2.Version, part, model.PermissionsFrom(r.Context()).Key(), head.May}
 		if page.Live != "" && part { // many readers want the same after each change
-			body = p.mains.get(key)
+			kept, _ := p.mains.Find(func(m keptMain) bool { return m.mainKey == key })
+			body = kept.body
 		}
 		if body == nil {
 			page.Data, invalid = data(head, report)
@@ -176,7 +177,7 @@ func (p *runPages) runTab(w http.ResponseWriter, r *http.Request, tab string, da
 		if body, err = p.execute(tab, page, part); err != nil {
 			return err
 		}
-		p.mains.put(key, body)
+		p.mains.Add(keptMain{key, body}, keptMains, func(m keptMain) bool { return m.address == key.address && m.permissions == key.permissions })
 	}
 	write(w, http.StatusOK, body)
 	return nil

@@ -10,6 +10,7 @@ import (
 
 	"volant/controller/server/model"
 	"volant/controller/server/runindex"
+	"volant/internal/wait"
 )
 
 // selection is the hosts that a user selected for a run. In forms, names are URL-encoded, because
@@ -102,12 +103,10 @@ func (p *jobPages) outsideJob(ctx context.Context, project, job string, hosts []
 	const patience, interval = time.Second, 20 * time.Millisecond
 	inventory, err := p.Services.Remote.Inventory(ctx, project, job)
 	for started := time.Now(); err == nil && inventory.Pending && time.Since(started) < patience; {
-		select {
-		case <-ctx.Done():
+		if !wait.Sleep(ctx, interval) {
 			return nil, ctx.Err()
-		case <-time.After(interval):
-			inventory, err = p.Services.Remote.Inventory(ctx, project, job)
 		}
+		inventory, err = p.Services.Remote.Inventory(ctx, project, job)
 	}
 	if err != nil || inventory.Pending || inventory.Error != "" {
 		return nil, err
