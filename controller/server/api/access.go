@@ -39,19 +39,19 @@ type entry struct {
 }
 
 func (a *API) access() {
-	serve(a, operation("list-people", "/access/people", "List current and removed users"),
+	respond(a, operation("list-people", "/access/people", "List current and removed users"),
 		func(ctx context.Context, _ *struct{}) ([]person, error) {
 			list, err := a.Access.DB.Accounts(ctx)
 			return each(list, func(p model.Account) person {
 				return person{p.Name, p.Role, p.LastLogin, p.Removed, p.Unconfirmed, p.OIDCGroups}
 			}), err
 		})
-	serve(a, operation("list-tokens", "/access/tokens", "List the tokens of all users, without their secrets"),
+	respond(a, operation("list-tokens", "/access/tokens", "List the tokens of all users, without their secrets"),
 		func(ctx context.Context, _ *struct{}) ([]token, error) {
 			list, err := a.Access.DB.Tokens(ctx)
 			return each(list, func(t model.Token) token { return token{t.Name, t.User, t.Scope, t.Expires, t.Used} }), err
 		})
-	serve(a, operation("list-log", "/access/log", "List audit log entries, newest first"),
+	respond(a, operation("list-log", "/access/log", "List audit log entries, newest first"),
 		func(ctx context.Context, in *struct {
 			Who    string    `query:"who" doc:"Filter by user"`
 			Action string    `query:"action" doc:"Filter by action"`

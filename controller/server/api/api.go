@@ -132,28 +132,40 @@ func (a *API) failed(err error) huma.StatusError {
 	return huma.Error500InternalServerError("Internal server error. See the server log for details.")
 }
 
-// register adds an operation of API v1 and translates its errors.
-func register[I, O any](a *API, o huma.Operation, do func(context.Context, *I) (*O, error)) {
-	huma.Register(a.huma, o, func(ctx context.Context, in *I) (*O, error) {
+// version is one of the two versions of the API.
+type version interface {
+	registry() huma.API
+	// problem is the response for an error of an operation.
+	problem(o huma.Operation, err error) error
+}
+
+func (a *API) registry() huma.API { return a.huma }
+
+func (a *API) problem(_ huma.Operation, err error) error { return a.requestError(err) }
+
+// handle registers an operation and translates its errors.
+func handle[I, O any](v version, o huma.Operation, do func(context.Context, *I) (*O, error)) {
+	huma.Register(v.registry(), o, func(ctx context.Context, in *I) (*O, error) {
 		out, err := do(ctx, in)
 		if err != nil {
-			return nil, a.requestError(err)
+			return nil, v.problem(o, err)
 		}
 		return out, nil
 	})
 }
 
-// serve adds an operation of API v1 that answers with a value.
-func serve[I, O any](a *API, o huma.Operation, do func(context.Context, *I) (O, error)) {
-	register(a, o, func(ctx context.Context, in *I) (*answer[O], error) {
+// respond registers an operation that answers with a value.
+func respond[I, O any](v version, o huma.Operation, do func(context.Context, *I) (O, error)) {
+	handle(v, o, func(ctx context.Context, in *I) (*answer[O], error) {
 		out, err := do(ctx, in)
 		return &answer[O]{out}, err
 	})
 }
 
-// perform adds an operation of API v1 whose response has no body.
-func perform[I any](a *API, o huma.Operation, do func(context.Context, *I) error) {
-	register(a, o, func(ctx context.Context, in *I) (*struct{}, error) { return nil, do(ctx, in) })
+// act registers an operation that answers 204.
+func act[I any](v version, o huma.Operation, do func(context.Context, *I) error) {
+	o.DefaultStatus = http.StatusNoContent
+	handle(v, o, func(ctx context.Context, in *I) (*struct{}, error) { return nil, do(ctx, in) })
 }
 
 // change describes an operation that is not a GET.

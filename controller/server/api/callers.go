@@ -38,14 +38,14 @@ func (a *API) callers() {
 	if a.Relay == nil {
 		return
 	}
-	serve(a, operation("list-callers", "/access/callers", "List enrolled hosts, whose outbound agents connect to the server"),
+	respond(a, operation("list-callers", "/access/callers", "List enrolled hosts, whose outbound agents connect to the server"),
 		func(ctx context.Context, _ *struct{}) ([]caller, error) {
 			list, err := a.Relay.Hosts.List(ctx)
 			return each(list, func(h model.EnrolledHost) caller {
 				return caller{h.Name, h.Groups, h.Project, a.Relay.Connected(h.Agent), h.Seen, h.Address, h.System, h.Release, base64.StdEncoding.EncodeToString(h.Agent)}
 			}), err
 		})
-	serve(a, change(http.MethodPost, "enrol-hosts", "/access/callers", "Create an enrollment link and its installation command", http.StatusCreated), func(ctx context.Context, in *struct {
+	respond(a, change(http.MethodPost, "enrol-hosts", "/access/callers", "Create an enrollment link and its installation command", http.StatusCreated), func(ctx context.Context, in *struct {
 		Body struct {
 			Hosts   int      `json:"hosts" minimum:"1" maximum:"100000" doc:"The maximum number of hosts that can use the link"`
 			Days    int      `json:"days" minimum:"1" maximum:"399" doc:"How long the link is valid"`
@@ -58,7 +58,7 @@ func (a *API) callers() {
 		command, err := a.Relay.Enroll(ctx, e)
 		return enrolled{e.ID, command, e.Expires}, enrollmentError(err)
 	})
-	perform(a, change(http.MethodPut, "assign-host", "/access/callers/{host}/project", "Assign an enrolled host to a project", http.StatusNoContent), func(ctx context.Context, in *struct {
+	act(a, change(http.MethodPut, "assign-host", "/access/callers/{host}/project", "Assign an enrolled host to a project", http.StatusNoContent), func(ctx context.Context, in *struct {
 		Host string `path:"host"`
 		Body struct {
 			Project string `json:"project" doc:"Empty for none"`
@@ -83,12 +83,12 @@ type enrollment struct {
 }
 
 func (a *API) enrollments() {
-	serve(a, operation("list-enrollments", "/access/enrollments", "List valid enrollment links"),
+	respond(a, operation("list-enrollments", "/access/enrollments", "List valid enrollment links"),
 		func(ctx context.Context, _ *struct{}) ([]enrollment, error) {
 			list, err := a.Access.DB.Enrollments(ctx, time.Now())
 			return each(list, func(e model.Enrollment) enrollment { return enrollment(e) }), err
 		})
-	perform(a, change(http.MethodDelete, "revoke-enrollment", "/access/enrollments/{id}", "Revoke an enrollment link; hosts that have used it stay enrolled", http.StatusNoContent), func(ctx context.Context, in *struct {
+	act(a, change(http.MethodDelete, "revoke-enrollment", "/access/enrollments/{id}", "Revoke an enrollment link; hosts that have used it stay enrolled", http.StatusNoContent), func(ctx context.Context, in *struct {
 		ID int64 `path:"id"`
 	},
 	) error {

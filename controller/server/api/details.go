@@ -27,7 +27,7 @@ func detailOf(d *record.Detail) detail {
 }
 
 func (a *API) details() {
-	serve(a, operation("get-task", "/runs/{run}/tasks/{number}", "Get the results of a task on each host"),
+	respond(a, operation("get-task", "/runs/{run}/tasks/{number}", "Get the results of a task on each host"),
 		func(ctx context.Context, in *struct {
 			RunInput
 			Number int `path:"number" minimum:"1" doc:"The number of the task in the run"`
@@ -36,7 +36,7 @@ func (a *API) details() {
 			_, list, err := a.taskDetails(ctx, in.Run, in.Number)
 			return each(list, detailOf), err
 		})
-	serve(a, operation("get-host-in-run", "/runs/{run}/hosts/{host}", "Get the results of a host in a run"),
+	respond(a, operation("get-host-in-run", "/runs/{run}/hosts/{host}", "Get the results of a host in a run"),
 		func(ctx context.Context, in *struct {
 			RunInput
 			Host string `path:"host" doc:"The name of the host in the inventory"`

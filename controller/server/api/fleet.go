@@ -45,7 +45,7 @@ type fleetStatus struct {
 }
 
 func (a *API) fleet() {
-	serve(a, operation("get-fleet", "/fleet", "Get the status of all hosts and the open findings"),
+	respond(a, operation("get-fleet", "/fleet", "Get the status of all hosts and the open findings"),
 		func(ctx context.Context, in *struct {
 			Group string `query:"group" doc:"Only hosts of this group"`
 		},
@@ -57,7 +57,7 @@ func (a *API) fleet() {
 			out.Jobs = out.JobsWithStates(len(out.Jobs))
 			return out, nil
 		})
-	register(a, operation("list-changes", "/changes", "List recent changes"),
+	handle(a, operation("list-changes", "/changes", "List recent changes"),
 		func(ctx context.Context, in *struct {
 			Since time.Time `query:"since" doc:"Only changes at or after this time; default: 24 hours ago"`
 			Group string    `query:"group" doc:"Only runs on a host of this group"`
@@ -67,7 +67,7 @@ func (a *API) fleet() {
 			list, total, err := a.recentChanges(ctx, in.Since, in.Group, in.Limit)
 			return &listPage[model.Change]{total, list}, err
 		})
-	serve(a, operation("search", "/search", "Search hosts, runs, tasks, messages, packages and commits"),
+	respond(a, operation("search", "/search", "Search hosts, runs, tasks, messages, packages and commits"),
 		func(ctx context.Context, in *struct {
 			Text string `query:"q" required:"true" minLength:"1" maxLength:"500" doc:"The search text"`
 		},
@@ -91,7 +91,7 @@ func (a *API) recentChanges(ctx context.Context, since time.Time, group string, 
 }
 
 func (a *API) findings() {
-	serve(a, change(http.MethodPost, "mark-finding", "/findings/marks", "Acknowledge a finding, or silence it until a given time", http.StatusCreated), func(ctx context.Context, in *struct {
+	respond(a, change(http.MethodPost, "mark-finding", "/findings/marks", "Acknowledge a finding, or silence it until a given time", http.StatusCreated), func(ctx context.Context, in *struct {
 		Body struct {
 			model.FindingKey
 			Reason string    `json:"reason,omitempty" maxLength:"1000" doc:"Visible to other users; required for a silence"`
@@ -105,7 +105,7 @@ func (a *API) findings() {
 		}
 		return m, nil
 	})
-	perform(a, change(http.MethodDelete, "unmark-finding", "/findings/marks/{mark}", "End an acknowledgment or a silence", http.StatusNoContent), func(ctx context.Context, in *struct {
+	act(a, change(http.MethodDelete, "unmark-finding", "/findings/marks/{mark}", "End an acknowledgment or a silence", http.StatusNoContent), func(ctx context.Context, in *struct {
 		Mark int64 `path:"mark" minimum:"1" doc:"The ID of the acknowledgment or silence"`
 	},
 	) error {

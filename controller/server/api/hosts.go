@@ -16,7 +16,7 @@ type host struct {
 }
 
 func (a *API) hosts() {
-	register(a, operation("list-hosts", "/hosts", "List hosts by name"),
+	handle(a, operation("list-hosts", "/hosts", "List hosts by name"),
 		func(ctx context.Context, in *struct {
 			Group  string `query:"group" doc:"Filter by inventory group"`
 			State  string `query:"state" enum:"ok,drifted,intended,new,failing,silent,unknown" doc:"Filter by status"`
@@ -28,7 +28,7 @@ func (a *API) hosts() {
 			list, total, err := a.History.Hosts(ctx, runindex.HostQuery{Group: in.Group, State: model.HostStatus(in.State), Text: in.Text, Offset: in.Offset, Limit: in.Limit})
 			return &listPage[*runindex.HostLine]{total, list}, err
 		})
-	serve(a, operation("get-host", "/hosts/{host}", "Get a host"),
+	respond(a, operation("get-host", "/hosts/{host}", "Get a host"),
 		func(ctx context.Context, in *struct {
 			Host string `path:"host" doc:"The inventory name of the host"`
 		},

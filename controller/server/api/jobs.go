@@ -7,6 +7,7 @@ import (
 
 	"volant/controller/server/jobs"
 	"volant/controller/server/model"
+	"volant/controller/server/runspec"
 )
 
 // job is one of a project.
@@ -27,7 +28,7 @@ type job struct {
 }
 
 func (a *API) jobs() {
-	serve(a, operation("list-jobs", "/jobs", "List jobs"),
+	respond(a, operation("list-jobs", "/jobs", "List jobs"),
 		func(ctx context.Context, _ *struct{}) ([]job, error) {
 			latest, err := a.History.Index.LatestRuns(ctx)
 			failures, ferr := a.Services.Projects.Failures(ctx)
@@ -37,11 +38,8 @@ func (a *API) jobs() {
 			out := []job{}
 			for _, p := range a.Services.Projects.Visible(ctx) {
 				for _, j := range p.Jobs {
-					it := job{Project: p.Name, Name: j.Name, Description: j.Description, Playbooks: []string{}, Prompts: []string{}, Approve: j.Approve}
+					it := job{Project: p.Name, Name: j.Name, Description: j.Description, Playbooks: append([]string{}, runspec.Values(j.Playbook)...), Prompts: []string{}, Approve: j.Approve}
 					it.LastRun, it.Commit, it.Failures = latest[p.Name+"/"+j.Name], p.Commit, model.FailuresOf(failures, p.Name, j.Name)
-					for _, path := range j.Playbook {
-						it.Playbooks = append(it.Playbooks, path.Value)
-					}
 					it.PromptTypes, it.Launch = map[string]jobs.Kind{}, j.Launch.Names()
 					for _, name := range j.PromptNames() {
 						it.Prompts, it.PromptTypes[name] = append(it.Prompts, name), cmp.Or(j.Prompts[name].Type, jobs.Text)

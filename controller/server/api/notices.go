@@ -7,7 +7,7 @@ import (
 )
 
 func (a *API) notices() {
-	serve(a, operation("list-notices", "/notices", "List notifications and their delivery attempts, newest first"),
+	respond(a, operation("list-notices", "/notices", "List notifications and their delivery attempts, newest first"),
 		func(ctx context.Context, in *struct {
 			Before int64 `query:"before" minimum:"0" doc:"Only notifications older than this ID, for paging"`
 			Most   int   `query:"most" minimum:"1" maximum:"1000" default:"100" doc:"The maximum number of notifications"`

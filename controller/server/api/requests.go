@@ -150,7 +150,7 @@ func (a *API) requests() {
 		op.RejectUnknownQueryParameters = true // ?check=true must not start a real run
 		return op
 	}
-	serve(a, post("run-job", "/jobs/{project}/{job}/runs", "Run a job", http.StatusAccepted), func(ctx context.Context, in *JobBody[runInput]) (request, error) {
+	respond(a, post("run-job", "/jobs/{project}/{job}/runs", "Run a job", http.StatusAccepted), func(ctx context.Context, in *JobBody[runInput]) (request, error) {
 		b := in.Body
 		q, err := a.Services.Requests.Submit(ctx, in.Project, in.Job, model.Options{
 			Limit: b.Limit, Hosts: b.Hosts, Check: b.Check || b.Plan, PlanOnly: b.Plan, Answers: b.Answers, Force: b.Anyway, Command: b.Command,
@@ -158,22 +158,22 @@ func (a *API) requests() {
 		}, b.Reason)
 		return a.requestOf(ctx, q, err)
 	})
-	serve(a, post("run-again", "/runs/{run}/again", "Rerun a job on all or some hosts of an earlier run", http.StatusAccepted), func(ctx context.Context, in *RunBody[againInput]) (request, error) {
+	respond(a, post("run-again", "/runs/{run}/again", "Rerun a job on all or some hosts of an earlier run", http.StatusAccepted), func(ctx context.Context, in *RunBody[againInput]) (request, error) {
 		q, err := a.rerun(ctx, in.Run, in.Body, nil)
 		return a.requestOf(ctx, q, err)
 	})
-	serve(a, operation("get-request", "/requests/{request}", "Get a request and its status"),
+	respond(a, operation("get-request", "/requests/{request}", "Get a request and its status"),
 		func(ctx context.Context, in *RequestInput) (request, error) {
 			q, err := a.Services.Requests.Request(ctx, in.Request)
 			return a.requestOf(ctx, q, err)
 		})
-	perform(a, post("approve-request", "/requests/{request}/approve", "Approve a run", http.StatusNoContent), func(ctx context.Context, in *requestBody[approveInput]) error {
+	act(a, post("approve-request", "/requests/{request}/approve", "Approve a run", http.StatusNoContent), func(ctx context.Context, in *requestBody[approveInput]) error {
 		return a.Services.Requests.Approve(ctx, in.Request, in.Body.Digest)
 	})
-	perform(a, post("reject-request", "/requests/{request}/reject", "Reject a run that awaits approval", http.StatusNoContent), func(ctx context.Context, in *requestBody[rejectInput]) error {
+	act(a, post("reject-request", "/requests/{request}/reject", "Reject a run that awaits approval", http.StatusNoContent), func(ctx context.Context, in *requestBody[rejectInput]) error {
 		return a.Services.Requests.Reject(ctx, in.Request, in.Body.Reason)
 	})
-	perform(a, post("cancel-request", "/requests/{request}/cancel", "Cancel a request, or interrupt its run", http.StatusNoContent),
+	act(a, post("cancel-request", "/requests/{request}/cancel", "Cancel a request, or interrupt its run", http.StatusNoContent),
 		func(ctx context.Context, in *RequestInput) error {
 			return a.Services.Queue.Cancel(ctx, in.Request)
 		})

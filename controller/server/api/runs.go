@@ -91,14 +91,14 @@ type runReport struct {
 }
 
 func (a *API) runs() {
-	serve(a, operation("list-runs", "/runs", "List runs, newest first"),
+	respond(a, operation("list-runs", "/runs", "List runs, newest first"),
 		func(ctx context.Context, in *runsInput) ([]*model.Run, error) {
 			return a.History.Index.Runs(ctx, model.RunQuery{
 				Job: in.Job, Host: in.Host, Group: in.Group, User: in.User, State: in.State, Commit: in.Commit, Text: in.Text, Check: in.Check,
 				Since: in.Since, Until: in.Until, Before: in.Before, Limit: in.Limit,
 			})
 		})
-	serve(a, operation("get-run", "/runs/{run}", "Get a run"),
+	respond(a, operation("get-run", "/runs/{run}", "Get a run"),
 		func(ctx context.Context, in *RunInput) (*runReport, error) {
 			var out *runReport
 			if err := a.report(ctx, in.Run, func(r *record.Report) { out = reportOf(r) }); err != nil {
@@ -115,11 +115,11 @@ func (a *API) runs() {
 	a.events()
 	download := operation("get-record", "/runs/{run}/record", "Download the record of a run")
 	download.Responses = binary("application/zstd", "JSON lines, compressed with zstd")
-	register(a, download, a.runRecord)
+	handle(a, download, a.runRecord)
 	text := operation("get-text", "/runs/{run}/text", "Get the output of a run as text")
 	text.Responses = binary("text/plain", "The output, without colors")
-	register(a, text, a.runText)
-	perform(a, change(http.MethodDelete, "remove-run", "/runs/{run}", "Delete the record of a run (administrators only)", http.StatusNoContent), a.deleteRun)
+	handle(a, text, a.runText)
+	act(a, change(http.MethodDelete, "remove-run", "/runs/{run}", "Delete the record of a run (administrators only)", http.StatusNoContent), a.deleteRun)
 }
 
 func reportOf(r *record.Report) *runReport {

@@ -14,7 +14,7 @@ func (a *API) servers() {
 	if a.Services == nil {
 		return
 	}
-	serve(a, operation("list-servers", "/servers", "List the servers that share the database"),
+	respond(a, operation("list-servers", "/servers", "List the servers that share the database"),
 		func(ctx context.Context, _ *struct{}) ([]model.Server, error) {
 			return a.Services.DB.Servers(ctx)
 		})
@@ -24,7 +24,7 @@ func (a *API) servers() {
 
 func (a *API) drain(o huma.Operation, drain bool) {
 	o.Method = http.MethodPost
-	serve(a, o, func(ctx context.Context, in *struct {
+	respond(a, o, func(ctx context.Context, in *struct {
 		Server string `path:"server" maxLength:"300" doc:"The ID or name of the server"`
 	},
 	) (model.Server, error) {

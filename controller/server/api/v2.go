@@ -63,34 +63,6 @@ func op(route, id, summary string) huma.Operation {
 	return huma.Operation{OperationID: id, Method: method, Path: prefixV2 + path, Summary: summary, Tags: strings.Split(path, "/")[1:2]}
 }
 
-// handle registers an operation and translates its errors.
-func handle[I, O any](v *v2, o huma.Operation, do func(context.Context, *I) (*O, error)) {
-	huma.Register(v.ops, o, func(ctx context.Context, in *I) (*O, error) {
-		out, err := do(ctx, in)
-		if errors.Is(err, fs.ErrNotExist) && !strings.Contains(o.Path, "{run}") { // the missing file is not a record
-			err = errors.New(err.Error())
-		}
-		if err != nil {
-			return nil, v.problem(err)
-		}
-		return out, nil
-	})
-}
-
-// respond registers an operation that answers 200 with a value.
-func respond[I, O any](v *v2, o huma.Operation, do func(context.Context, *I) (O, error)) {
-	handle(v, o, func(ctx context.Context, in *I) (*answer[O], error) {
-		out, err := do(ctx, in)
-		return &answer[O]{out}, err
-	})
-}
-
-// act registers an operation that answers 204.
-func act[I any](v *v2, o huma.Operation, do func(context.Context, *I) error) {
-	o.DefaultStatus = http.StatusNoContent
-	handle(v, o, func(ctx context.Context, in *I) (*struct{}, error) { return nil, do(ctx, in) })
-}
-
 type located[T any] struct {
 	Location     string `header:"Location" doc:"The path of the result"`
 	CacheControl string `header:"Cache-Control" hidden:"true"`
@@ -106,8 +78,12 @@ func create[I, O any](v *v2, status int, o huma.Operation, do func(context.Conte
 	})
 }
 
-// problem is the response for an error.
-func (v *v2) problem(err error) error {
+func (v *v2) registry() huma.API { return v.ops }
+
+func (v *v2) problem(o huma.Operation, err error) error {
+	if errors.Is(err, fs.ErrNotExist) && !strings.Contains(o.Path, "{run}") { // the missing file is not a record
+		err = errors.New(err.Error())
+	}
 	if invalid, ok := errors.AsType[auth.InputError](err); ok {
 		return huma.NewError(invalid.Status(), invalid.Error())
 	}

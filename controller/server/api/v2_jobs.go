@@ -187,14 +187,11 @@ func (v *v2) addJobState(ctx context.Context, list []Job) error {
 }
 
 func definitionOf(project string, j *jobs.Job) Job {
-	paths := func(list []yamlfile.At[string]) []string {
-		return each(list, func(at yamlfile.At[string]) string { return at.Value })
-	}
 	out := Job{
-		job: j, Project: project, Name: j.Name, Description: j.Description, Playbooks: paths(j.Playbook), Inventories: paths(j.Inventory), Limit: j.Limit,
+		job: j, Project: project, Name: j.Name, Description: j.Description, Playbooks: runspec.Values(j.Playbook), Inventories: runspec.Values(j.Inventory), Limit: j.Limit,
 		Tags: j.Tags, SkipTags: j.SkipTags, Diff: j.Diff, Forks: j.Forks, Vars: runspec.Masked("", j.Vars), SSHKey: j.SSHKey, Vault: j.Vault,
 		Secrets: j.Secrets, Env: runspec.EnvOf(j), Push: j.Push, Notify: j.Notify, Rules: rulesOf(runspec.RulesOf(j)),
-		Launch: AllowedOptions{j.Launch.Ref, j.Launch.Tags, j.Launch.SkipTags, j.Launch.Verbosity, paths(j.Launch.Inventories)},
+		Launch: AllowedOptions{j.Launch.Ref, j.Launch.Tags, j.Launch.SkipTags, j.Launch.Verbosity, runspec.Values(j.Launch.Inventories)},
 		Plan:   j.Plan, Rollout: j.Rollout.Model(), OnFailure: j.OnFailure.Value, Slices: j.Slices, Watch: j.Watch.Model(),
 		Steps: each(j.Steps, func(at yamlfile.At[jobs.Step]) model.Step { return model.Step(at.Value) }),
 	}

@@ -8,6 +8,8 @@ import (
 	"unicode/utf8"
 
 	"golang.org/x/text/unicode/norm"
+
+	"volant/controller/server/model"
 )
 
 // longestName leaves room for a number behind it.
@@ -62,10 +64,7 @@ func line(text string) string {
 	text = strings.Join(strings.FieldsFunc(text, func(r rune) bool {
 		return unicode.IsSpace(r) || !unicode.IsPrint(r) || r == utf8.RuneError
 	}), " ")
-	if len(text) <= longestLine {
-		return text
-	}
-	return strings.ToValidUTF8(text[:longestLine], "") + "..."
+	return model.Shorten(text, longestLine)
 }
 
 // quoted are names, one after the other.

@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"volant/controller/record"
+	"volant/controller/server/model"
 	"volant/controller/server/store"
 )
 
@@ -104,10 +105,7 @@ func (n *Notifier) describeJob(project, job, outcome, title, why string, hosts [
 // line returns the first line of an untrusted text, without control characters.
 func line(s string) string {
 	s, _, _ = strings.Cut(strings.TrimSpace(s), "\n")
-	if len(s) > maxLine {
-		s = strings.ToValidUTF8(s[:maxLine], "") + "..."
-	}
-	return record.Cell(s)
+	return record.Cell(model.Shorten(s, maxLine))
 }
 
 func some(hosts []string) string {

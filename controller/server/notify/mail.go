@@ -20,6 +20,7 @@ import (
 	"time"
 
 	"volant/controller/record"
+	"volant/controller/server/model"
 	"volant/controller/server/settings"
 	"volant/internal/source"
 )
@@ -46,10 +47,7 @@ func writeHeader(b *bytes.Buffer, name, value string) {
 // text: control characters are gone, and others are encoded.
 func letter(w *pending, from string, to []string, now time.Time) []byte {
 	var b bytes.Buffer
-	subject := record.Cell(w.content.Title)
-	if len(subject) > maxSubject {
-		subject = strings.ToValidUTF8(subject[:maxSubject], "") + "..."
-	}
+	subject := model.Shorten(record.Cell(w.content.Title), maxSubject)
 	_, domain, _ := strings.Cut(from, "@")
 	for _, h := range [][2]string{
 		{"From", "Volant <" + from + ">"},

@@ -22,6 +22,7 @@ import (
 	"volant/controller/server/runindex"
 	"volant/controller/server/settings"
 	"volant/controller/server/store"
+	"volant/internal/wait"
 )
 
 // Config is what a Notifier needs.
@@ -141,21 +142,19 @@ func (n *Notifier) Run(ctx context.Context) error {
 		if err = errors.Join(err, serr); err != nil && ctx.Err() == nil {
 			n.Log.Error("Processing notifications failed", "error", err)
 		}
-		wait := pollEvery
+		pause := pollEvery
 		if !next.IsZero() {
-			wait = min(wait, max(settle, next.Sub(n.Now())))
+			pause = min(pause, max(settle, next.Sub(n.Now())))
 		}
 		select {
 		case <-changed:
 		case <-n.wake:
 			continue
-		case <-time.After(wait):
+		case <-time.After(pause):
 		case <-ctx.Done():
 			return nil
 		}
-		select {
-		case <-time.After(settle):
-		case <-ctx.Done():
+		if !wait.Sleep(ctx, settle) {
 			return nil
 		}
 	}
@@ -189,9 +188,6 @@ func (n *Notifier) Test(ctx context.Context, target, who string) error {
 	}); err != nil {
 		return err
 	}
-	select {
-	case n.wake <- struct{}{}:
-	default:
-	}
+	wait.Signal(n.wake)
 	return nil
 }

@@ -67,6 +67,14 @@ func (g *Files) Start(cmd *exec.Cmd) (err error) {
 	return cmd.Start()
 }
 
+// Run is Start, followed by waiting for the process.
+func (g *Files) Run(cmd *exec.Cmd) error {
+	if err := g.Start(cmd); err != nil {
+		return err
+	}
+	return cmd.Wait()
+}
+
 // memoryFile is a file in memory that cannot be changed, and that nobody else can open.
 func memoryFile(text string) (*os.File, error) {
 	fd, err := unix.MemfdCreate("volant", unix.MFD_CLOEXEC|unix.MFD_ALLOW_SEALING)

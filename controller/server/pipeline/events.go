@@ -104,7 +104,7 @@ func (e Ended) apply(m *machine) bool {
 	case wave && e.Outcome == NotRun: // nothing says that the change is at fault
 		m.State, m.Message = model.PipelineHalted, s.Name+" did not start. "+e.Message
 	case wave && e.Outcome == HostsFailed:
-		m.fail(fmt.Sprintf("%s failed. %s The rollout has %s, and max_failures allows %d.", s.Name, e.Message, count(Failures(&m.Pipeline), "failed host"), m.MaxFailures))
+		m.fail(fmt.Sprintf("%s failed. %s The rollout has %s, and max_failures allows %d.", s.Name, e.Message, model.Count(Failures(&m.Pipeline), "failed host"), m.MaxFailures))
 	case wave:
 		m.fail(s.Name + " failed. " + e.Message)
 	}
@@ -147,11 +147,4 @@ func (Tick) apply(m *machine) bool {
 		m.deny(model.CauseExpired, "The approval expired at "+at.UTC().Format("2006-01-02 15:04:05")+" UTC.")
 	}
 	return true
-}
-
-func count(n int, noun string) string {
-	if n == 1 {
-		return "1 " + noun
-	}
-	return fmt.Sprintf("%d %ss", n, noun)
 }

@@ -38,7 +38,7 @@ func (m *Manager) At(current *Project, commit string) (*Project, error) {
 			return p, nil
 		}
 	}
-	return nil, userError("The project has changed, and this server does not have the requested commit %.12s. Request the run again.", commit)
+	return nil, model.Errorf("The project has changed, and this server does not have the requested commit %.12s. Request the run again.", commit)
 }
 
 // Content identifies the files of a project. For a directory, newest is the file that changed last.

@@ -70,9 +70,7 @@ func (w *workspace) download(ctx context.Context, p *Project, login bool, progra
 	var out output
 	cmd := w.command(ctx, program, args...)
 	cmd.Dir, cmd.Env, cmd.Stdout, cmd.Stderr = p.Path, append(w.installEnviron(p), credentials...), &out, &out
-	if err = files.Start(cmd); err == nil {
-		err = cmd.Wait()
-	}
+	err = files.Run(cmd)
 	if err == nil || errors.Is(err, exec.ErrWaitDelay) { // a background process of git or ssh may hold the pipes
 		return string(out), nil
 	}

@@ -13,6 +13,7 @@ import (
 
 	"volant/controller/compat"
 	"volant/controller/config"
+	"volant/controller/server/model"
 	"volant/controller/server/secrets"
 )
 
@@ -81,7 +82,7 @@ func (m *Manager) RunEnviron(p *Project) ([]string, error) {
 		}
 	}
 	if err != nil {
-		return nil, userError("The project's requirements are not installed. %s", err)
+		return nil, model.Errorf("The project's requirements are not installed. %s", err)
 	}
 	return s.ansibleEnviron(p, dir), nil
 }
@@ -140,7 +141,7 @@ func (s *services) Secret(ctx context.Context, project, name string) (string, er
 // secretError explains secrets.ErrUnknown. err may be nil.
 func secretError(project, name string, err error) error {
 	if errors.Is(err, secrets.ErrUnknown) {
-		return userError("The project %s has no secret %s. Grant it to the project under secrets in server.yml, or with volant serve secret set.", project, name)
+		return model.Errorf("The project %s has no secret %s. Grant it to the project under secrets in server.yml, or with volant serve secret set.", project, name)
 	}
 	return err
 }

@@ -98,10 +98,7 @@ func (w *workspace) git(ctx context.Context, args ...string) (string, error) {
 	cmd := w.command(ctx, "git", append(options, args...)...)
 	var out, stderr output
 	cmd.Dir, cmd.Env, cmd.Stdout, cmd.Stderr = w.directory(), append(env, credentials...), &out, &stderr
-	err = files.Start(cmd)
-	if err == nil {
-		err = cmd.Wait()
-	}
+	err = files.Run(cmd)
 	if err != nil && !errors.Is(err, exec.ErrWaitDelay) { // a background process of git or ssh may hold the pipes
 		text := strings.TrimSpace(hidden.Masker.Hide(string(stderr))) // the host may echo a password
 		return "", fmt.Errorf("git: %s (%w)", text, cmp.Or(context.Cause(ctx), err))

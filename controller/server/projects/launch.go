@@ -16,6 +16,7 @@ import (
 	"volant/controller/server/jobs"
 	"volant/controller/server/model"
 	"volant/controller/server/settings"
+	"volant/internal/wait"
 )
 
 // Checkouts of refs that requesters choose are kept apart, so that no job is ever read from them.
@@ -41,7 +42,7 @@ type launch struct {
 // allowedRef returns a ref if launch_refs allows one of its full names.
 func (w *workspace) allowedRef(text string) (ref settings.Ref, err error) {
 	if err := ref.UnmarshalText([]byte(text)); err != nil {
-		return "", userError("%s.", err)
+		return "", model.Errorf("%s.", err)
 	}
 	if !slices.ContainsFunc(ref.FullNames(), w.AllowsRef) {
 		return "", w.notAllowed(ref)
@@ -51,9 +52,9 @@ func (w *workspace) allowedRef(text string) (ref settings.Ref, err error) {
 
 func (w *workspace) notAllowed(ref settings.Ref) error {
 	if len(w.LaunchRefs) == 0 {
-		return userError("The project %s allows no other ref: it has no launch_refs in %s.", w.name, settings.Name)
+		return model.Errorf("The project %s allows no other ref: it has no launch_refs in %s.", w.name, settings.Name)
 	}
-	return userError("The ref %s is not allowed. It must match launch_refs: %s.", ref, strings.Trim(fmt.Sprint(w.LaunchRefs), "[]"))
+	return model.Errorf("The ref %s is not allowed. It must match launch_refs: %s.", ref, strings.Trim(fmt.Sprint(w.LaunchRefs), "[]"))
 }
 
 // fetchRef fetches the repository and returns the commit of a ref that launch_refs allows.
@@ -73,7 +74,7 @@ func refError(ref settings.Ref, err error) error {
 	if err == nil || errors.As(err, new(model.UserError)) {
 		return err
 	}
-	return userError("The ref %s cannot be used: %s.", ref, strings.TrimSuffix(printable(err.Error()), "."))
+	return model.Errorf("The ref %s cannot be used: %s.", ref, strings.TrimSuffix(printable(err.Error()), "."))
 }
 
 // ResolveRef fetches a ref that a requester has chosen. It returns base, which defines the jobs,
@@ -129,7 +130,7 @@ func (m *Manager) PrepareRef(base *Project, q *model.Request) (*Project, error) 
 	l, known := s.launches[q.ID]
 	if !known {
 		s.launches[q.ID] = launch{base: base, ref: ref, commit: q.Content.Commit}
-		s.wakeUp()
+		wait.Signal(s.wake)
 	}
 	return l.project, l.err
 }

@@ -8,7 +8,6 @@ package projects
 
 import (
 	"context"
-	"fmt"
 	"log/slog"
 	"slices"
 	"sync"
@@ -155,8 +154,4 @@ func (m *Manager) Run(ctx context.Context) error {
 			return nil
 		}
 	}
-}
-
-func userError(format string, args ...any) error {
-	return model.UserError(fmt.Sprintf(format, args...))
 }

@@ -147,7 +147,7 @@ func (w *workspace) subdirectory(root string) (string, error) {
 		return inside.Close()
 	})
 	if err != nil {
-		return dir, userError("The repository has no directory %s: %s.", w.Directory, cmp.Or(errors.Unwrap(err), err))
+		return dir, model.Errorf("The repository has no directory %s: %s.", w.Directory, cmp.Or(errors.Unwrap(err), err))
 	}
 	return dir, nil
 }

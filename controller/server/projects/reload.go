@@ -15,6 +15,7 @@ import (
 	"volant/controller/server/model"
 	"volant/controller/server/osuser"
 	"volant/controller/server/settings"
+	"volant/internal/wait"
 )
 
 // locks guard the files of a project. A state passes them on to its successor.
@@ -51,10 +52,7 @@ func (m *Manager) Reload() {
 			s.syncAfter(0)
 		}
 	}
-	select {
-	case m.reloaded <- struct{}{}:
-	default:
-	}
+	wait.Signal(m.reloaded)
 }
 
 // newState returns the state of a project that has not been read yet. m.mu is held.
@@ -72,9 +70,9 @@ func (m *Manager) newState(name string, p settings.Project) *state {
 	s.source = fmt.Sprintf("%x", sha256.Sum256(source))
 	if p.User != "" {
 		if u, err := osuser.Find(p.User); errors.Is(err, osuser.ErrUnable) && m.states != nil { // see osuser.Confine
-			s.userErr = userError("The project %s requires a server restart: %s.", name, err)
+			s.userErr = model.Errorf("The project %s requires a server restart: %s.", name, err)
 		} else if err != nil {
-			s.userErr = userError("The project %s cannot run as the user %s: %s.", name, p.User, err)
+			s.userErr = model.Errorf("The project %s cannot run as the user %s: %s.", name, p.User, err)
 		} else {
 			s.user = u
 		}

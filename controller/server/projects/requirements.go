@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"volant/controller/server/model"
+	"volant/internal/wait"
 )
 
 // Requirements are installed once for each content of their files, into a directory that is named
@@ -169,14 +170,9 @@ func (w *workspace) installInto(ctx context.Context, p *Project, base, branches 
 	ctx, stop := context.WithCancelCause(ctx)
 	defer stop(nil)
 	go func() { // ends with ctx
-		for {
-			select {
-			case <-time.After(checkSizeEvery):
-				if w.size(fresh) > maxInstalled {
-					stop(fmt.Errorf("the installation is larger than %d GB", maxInstalled>>30))
-				}
-			case <-ctx.Done():
-				return
+		for wait.Sleep(ctx, checkSizeEvery) {
+			if w.size(fresh) > maxInstalled {
+				stop(fmt.Errorf("the installation is larger than %d GB", maxInstalled>>30))
 			}
 		}
 	}()

@@ -89,10 +89,7 @@ func (m *Manager) scan(ctx context.Context, p *Project, input string, vault []st
 	cmd.Dir, cmd.Env = p.Path, slices.Concat(m.Environ(p.Name), environ)
 	out := &boundedBuffer{}
 	cmd.Stdout = out
-	if err := files.Start(cmd); err != nil {
-		return err
-	}
-	if err := cmd.Wait(); err != nil {
+	if err := files.Run(cmd); err != nil {
 		return cmp.Or(ctx.Err(), err)
 	}
 	return json.Unmarshal(*out, result)

@@ -11,6 +11,7 @@ import (
 
 	"volant/controller/server/model"
 	"volant/controller/server/store"
+	"volant/internal/wait"
 )
 
 const (
@@ -46,16 +47,16 @@ func (s *state) follow(ctx context.Context) {
 		s.prepareRefs(ctx)
 		inputs, err := s.inputs(ctx)
 		s.mu.Lock()
-		wait, changed := time.Until(s.due), err == nil && inputs != s.seen
+		left, changed := time.Until(s.due), err == nil && inputs != s.seen
 		s.mu.Unlock()
-		if wait <= 0 || changed {
+		if left <= 0 || changed {
 			_ = s.sync(ctx) // it records and logs its failures
 			continue
 		}
 		select {
 		case <-s.wake:
 		case <-others:
-		case <-time.After(min(wait, checkEvery)):
+		case <-time.After(min(left, checkEvery)):
 		case <-ctx.Done():
 		}
 	}
@@ -87,14 +88,7 @@ func (s *state) syncAfter(d time.Duration) {
 	if at := time.Now().Add(d); at.Before(s.due) {
 		s.due = at
 	}
-	s.wakeUp()
-}
-
-func (s *state) wakeUp() {
-	select {
-	case s.wake <- struct{}{}:
-	default:
-	}
+	wait.Signal(s.wake)
 }
 
 // Sync fetches a git project and switches to its newest commit, unless that is unusable. It

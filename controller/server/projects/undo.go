@@ -10,6 +10,8 @@ import (
 	"strings"
 
 	"filippo.io/age"
+
+	"volant/controller/server/model"
 )
 
 // UndoIdentity returns the age identity for the undo data of a project's runs.
@@ -32,10 +34,10 @@ func (m *Manager) Restore(ctx context.Context, current *Project, commit string) 
 	ctx, cancel := s.whileCurrent(ctx)
 	defer cancel()
 	if _, err := s.git(ctx, "-C", mirror, "merge-base", "--is-ancestor", commit, current.Commit); err != nil {
-		return userError("The run's commit %.12s is not in the history of the project, and this server has no checkout of it.", commit)
+		return model.Errorf("The run's commit %.12s is not in the history of the project, and this server has no checkout of it.", commit)
 	}
 	if _, err := s.checkoutInto(ctx, s.directory(), commit); err != nil {
-		return userError("The run's commit %.12s cannot be checked out: %s.", commit, printable(err.Error()))
+		return model.Errorf("The run's commit %.12s cannot be checked out: %s.", commit, printable(err.Error()))
 	}
 	return nil
 }

@@ -87,9 +87,7 @@ func (rm *Service) onHosts(ctx context.Context, p *projects.Project, j *model.De
 	}
 	var said bytes.Buffer
 	cmd.Stderr = &said
-	if err = files.Start(cmd); err == nil {
-		err = cmd.Wait()
-	}
+	err = files.Run(cmd)
 	if err != nil {
 		text, _, _ := strings.Cut(strings.TrimSpace(rm.Executor.HideEnv(ctx, p.Name, j, said.String())), "\n")
 		return fmt.Sprintf("not on all hosts of %s: %s (%s)", p.Name, text, err)

@@ -9,6 +9,7 @@ import (
 
 	"volant/controller/record"
 	"volant/controller/server/datadir"
+	"volant/controller/server/model"
 	"volant/controller/server/store"
 )
 
@@ -83,12 +84,7 @@ func Title(s *record.Summary) string {
 	return clipped(cmp.Or(name, strings.Join(append([]string{"volant", s.Command}, s.Args...), " ")), maxTitle)
 }
 
-func clipped(s string, most int) string {
-	if s = record.Cell(s); len(s) > most {
-		s = strings.ToValidUTF8(s[:most], "") + "..."
-	}
-	return s
-}
+func clipped(s string, most int) string { return model.Shorten(record.Cell(s), most) }
 
 // keyOf shortens a name that is too long for an index, and keeps it unique.
 func keyOf(name string) string {

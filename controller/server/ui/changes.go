@@ -71,10 +71,10 @@ func undoSentence(list []model.Reversal) string {
 	var parts []string
 	for _, v := range list {
 		if n := len(v.Hosts) - len(v.NotReached); !v.Lockout && n > 0 {
-			parts = append(parts, changeLabel(v.State, v.Check).Word+": "+count(n, "host"))
+			parts = append(parts, changeLabel(v.State, v.Check).Word+": "+model.Count(n, "host"))
 		}
 		if n := len(v.NotReached); n > 0 {
-			parts = append(parts, "Not reached: "+count(n, "host"))
+			parts = append(parts, "Not reached: "+model.Count(n, "host"))
 		}
 	}
 	return strings.Join(parts, ". ")

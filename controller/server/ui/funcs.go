@@ -24,7 +24,7 @@ func functions() template.FuncMap {
 		"changeLabel":  changeLabel,
 		"itemLabel":    itemLabel,
 		"class":        class,
-		"count":        count,
+		"count":        model.Count,
 		"detailclass":  detailClass,
 		"dict":         dict,
 		"diffclass":    diffClass,
@@ -86,7 +86,7 @@ func at(t time.Time) template.HTML {
 }
 
 func ago(d time.Duration) string {
-	unit := func(n int, name string) string { return count(n, name) + " ago" }
+	unit := func(n int, name string) string { return model.Count(n, name) + " ago" }
 	switch {
 	case d < 10*time.Second:
 		return "just now"
@@ -113,14 +113,6 @@ func took(d time.Duration) string {
 		return strings.TrimSuffix(fmt.Sprintf("%d min %d s", int(d.Minutes()), int(d.Seconds())%60), " 0 s")
 	}
 	return strings.TrimSuffix(fmt.Sprintf("%d h %d min", int(d.Hours()), int(d.Minutes())%60), " 0 min")
-}
-
-// count writes a number with its noun, such as 1 host or 3 hosts.
-func count(n int, noun string) string {
-	if n != 1 {
-		noun += "s"
-	}
-	return fmt.Sprintf("%d %s", n, noun)
 }
 
 // class is how a state looks: each has a colour and a shape.
@@ -196,13 +188,7 @@ func options(names []string, selected string) template.HTML {
 func first(n int, names []string) []string { return names[:min(n, len(names))] }
 
 // oneLine is the beginning of a message.
-func oneLine(s string) string {
-	s = record.Headline(s)
-	if len(s) > 300 {
-		return strings.ToValidUTF8(s[:300], "") + "..."
-	}
-	return s
-}
+func oneLine(s string) string { return model.Shorten(record.Headline(s), 300) }
 
 // loginHint says how to let a job log in to hosts that refused it, "" for other messages.
 func loginHint(message string) string {

@@ -100,10 +100,7 @@ func factRows(prefix string, d *value.Dict, depth int) []factRow {
 			}
 			text = strings.Join(words, ", ")
 		}
-		if len(text) > maxFact {
-			text = strings.ToValidUTF8(text[:maxFact], "") + "..."
-		}
-		out = append(out, factRow{record.Cell(name), record.Cell(text)})
+		out = append(out, factRow{record.Cell(name), record.Cell(model.Shorten(text, maxFact))})
 	}
 	return out
 }

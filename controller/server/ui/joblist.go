@@ -15,6 +15,7 @@ import (
 	"volant/controller/server/jobs"
 	"volant/controller/server/model"
 	"volant/controller/server/projects"
+	"volant/controller/server/runspec"
 	"volant/controller/server/settings"
 )
 
@@ -56,10 +57,7 @@ type listedJob struct {
 
 // Playbooks returns the playbooks or steps of the job, separated by commas.
 func (j *listedJob) Playbooks() string {
-	var names []string
-	for _, at := range j.Playbook {
-		names = append(names, at.Value)
-	}
+	names := runspec.Values(j.Playbook)
 	for _, at := range j.Steps {
 		names = append(names, cmp.Or(at.Value.Job, "approval"))
 	}

@@ -110,10 +110,7 @@ func promptRange(p jobs.Prompt) string {
 
 // Inventories returns the choices of an inventory, starting with the job's own.
 func (page *jobPage) Inventories() []selectOption {
-	var own []string
-	for _, at := range page.Job.Inventory {
-		own = append(own, at.Value)
-	}
+	own := runspec.Values(page.Job.Inventory)
 	chosen := page.Launch.Inventory
 	options := []selectOption{{"", cmp.Or(strings.Join(own, ", "), "from ansible.cfg") + " (default)", false}}
 	for _, at := range page.Job.Launch.Inventories {

@@ -148,7 +148,7 @@ func (page *pipelinePage) addActions(allowed []model.PipelineAction) {
 			continue
 		}
 		if b.Action == model.PipelineUndo {
-			b.Label += " " + count(pipeline.HostsToUndo(page.Pipeline), "host")
+			b.Label += " " + model.Count(pipeline.HostsToUndo(page.Pipeline), "host")
 		}
 		if page.Actions = append(page.Actions, b); b.Effect != "" && string(b.Action) == page.List.Value("action") {
 			page.Confirm = &b
@@ -185,7 +185,7 @@ func (page *pipelinePage) Progress() string {
 			}
 		}
 	}
-	return fmt.Sprintf("%d of %s succeeded", done, count(all, "stage"))
+	return fmt.Sprintf("%d of %s succeeded", done, model.Count(all, "stage"))
 }
 
 func (p *jobPages) actOnPipeline(w http.ResponseWriter, r *http.Request) error {

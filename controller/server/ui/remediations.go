@@ -106,19 +106,19 @@ func triggerRows(j *jobs.Job) (rows [][2]string) {
 	if r := j.Remediate; r.On {
 		most := "10% of the hosts (at least 2, at most 20)"
 		if r.MaxHosts.Hosts > 0 {
-			most = count(r.MaxHosts.Hosts, "host")
+			most = model.Count(r.MaxHosts.Hosts, "host")
 		} else if r.MaxHosts.Percent > 0 {
 			most = fmt.Sprint(r.MaxHosts.Percent, "% of the hosts")
 		}
 		rows = append(rows,
-			[2]string{"Automatic remediation", fmt.Sprintf("after %s, on %s at a time", cmp.Or(took(time.Duration(r.Grace)), "0 s"), count(r.HostsAtATime, "host"))},
-			[2]string{"Remediation stops", fmt.Sprintf("when more than %s have drifted, or drift returns after %s in 24 hours", most, count(r.MaxRepeats, "repair"))})
+			[2]string{"Automatic remediation", fmt.Sprintf("after %s, on %s at a time", cmp.Or(took(time.Duration(r.Grace)), "0 s"), model.Count(r.HostsAtATime, "host"))},
+			[2]string{"Remediation stops", fmt.Sprintf("when more than %s have drifted, or drift returns after %s in 24 hours", most, model.Count(r.MaxRepeats, "repair"))})
 	}
 	if a := j.Alerts; a != nil {
 		rows = append(rows,
 			[2]string{"Runs on alerts with the labels", strings.Join(quotedPairs(a.Match), ", ")},
 			[2]string{"Host label of alerts", model.Quote(a.HostLabel)},
-			[2]string{"Limits of alerts", fmt.Sprintf("%s at once, with a cooldown of %s", count(a.MaxHosts, "host"), cmp.Or(took(time.Duration(a.Cooldown)), "0 s"))})
+			[2]string{"Limits of alerts", fmt.Sprintf("%s at once, with a cooldown of %s", model.Count(a.MaxHosts, "host"), cmp.Or(took(time.Duration(a.Cooldown)), "0 s"))})
 	}
 	return rows
 }

@@ -216,7 +216,7 @@ func firstFindings(list []*record.Finding) (shown []*record.Finding, more int) {
 func sentence(s record.State, c record.Counts) string {
 	switch {
 	case s == record.StateOK:
-		return count(c.Hosts(), "host") + " ok"
+		return model.Count(c.Hosts(), "host") + " ok"
 	case s == record.StateChanged:
 		return hostsOf(c.Changed, c, "changed")
 	case s != record.StateSomeFailed && s != record.StateSomeUnreachable && s != record.StateFailed:
@@ -232,7 +232,7 @@ func sentence(s record.State, c record.Counts) string {
 
 func hostsOf(n int, c record.Counts, what string) string {
 	if n == c.Hosts() {
-		return count(n, "host") + " " + what
+		return model.Count(n, "host") + " " + what
 	}
-	return fmt.Sprintf("%d of %s %s", n, count(c.Hosts(), "host"), what)
+	return fmt.Sprintf("%d of %s %s", n, model.Count(c.Hosts(), "host"), what)
 }

@@ -17,6 +17,7 @@ import (
 	prom "github.com/prometheus/common/model"
 
 	"volant/controller/server/settings"
+	"volant/internal/wait"
 )
 
 const (
@@ -109,7 +110,7 @@ func (c *client) instant(ctx context.Context, query string, options ...v1.Option
 			}
 			return vector, nil
 		}
-		if attempt == attempts || !transient(err) || !sleep(ctx, time.Duration(attempt)*retryDelay) {
+		if attempt == attempts || !transient(err) || !wait.Sleep(ctx, time.Duration(attempt)*retryDelay) {
 			return nil, c.explain(err)
 		}
 	}
@@ -150,14 +151,4 @@ func (c *client) explain(err error) error {
 	}
 	text = strings.Join(strings.FieldsFunc(text, func(r rune) bool { return !unicode.IsPrint(r) }), " ")
 	return fmt.Errorf("%.*s", maxError, text)
-}
-
-// sleep reports whether the time has passed before ctx ended.
-func sleep(ctx context.Context, d time.Duration) bool {
-	select {
-	case <-ctx.Done():
-		return false
-	case <-time.After(d):
-		return true
-	}
 }

@@ -15,6 +15,7 @@ import (
 
 	"volant/controller/server/model"
 	"volant/controller/server/settings"
+	"volant/internal/wait"
 )
 
 const (
@@ -65,7 +66,7 @@ func Evaluate(ctx context.Context, config Config, project string, g model.Gate, 
 		}
 		r, since := e.judge(hosts, found, total), time.Since(waveFinished)
 		early := r.Verdict == model.GateInconclusive && since.Abs() < firstScrape && slices.ContainsFunc(found, func(s series) bool { return s.old })
-		if !early || !sleep(ctx, min(max(since/4, retryDelay), 5*time.Second)) {
+		if !early || !wait.Sleep(ctx, min(max(since/4, retryDelay), 5*time.Second)) {
 			r.Chart = e.chart(ctx, waveStarted, r.Time)
 			return r
 		}
