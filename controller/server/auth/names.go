@@ -3,6 +3,7 @@ package auth
 import (
 	"errors"
 	"fmt"
+	"net/http"
 	"slices"
 	"strings"
 	"unicode"
@@ -97,4 +98,19 @@ func checkPassword(name, password string) error {
 		return inputErrorf("The password is too common. Choose another one.")
 	}
 	return nil
+}
+
+// Status returns the HTTP status of the error in an API response.
+func (e InputError) Status() int {
+	switch e {
+	case errToken:
+		return http.StatusForbidden
+	case ErrNoUser, tokenNotFound:
+		return http.StatusNotFound
+	case errLastAdministrator, errNameTaken:
+		return http.StatusConflict
+	case ErrBusy:
+		return http.StatusServiceUnavailable
+	}
+	return http.StatusUnprocessableEntity
 }

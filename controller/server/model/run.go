@@ -118,3 +118,9 @@ type FoundTask struct {
 	Job  string `json:"job"`
 	Run  string `json:"run"` // the job's latest
 }
+
+// Commit is a git commit as it is shown. All but Hash may be unknown.
+type Commit struct {
+	Hash, Subject, Author string
+	URL                   string // of its page on the forge
+}

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
+	"net/url"
 	"path"
 	"path/filepath"
 	"slices"
@@ -11,6 +12,7 @@ import (
 	"unicode"
 	"unicode/utf8"
 
+	"volant/internal/forge"
 	"volant/internal/lazyregexp"
 )
 
@@ -106,6 +108,19 @@ func (p Project) checkRepository() error {
 		return errors.New("set either ref or branch")
 	case p.Git == "" && (p.Ref != "" || p.Directory != "" || len(p.LaunchRefs) > 0):
 		return errors.New("ref, directory and launch_refs require git")
+	}
+	return nil
+}
+
+// CommitURL is the web address of a project's commits, with forge.Placeholder for the hash.
+type CommitURL string
+
+// UnmarshalText implements encoding.TextUnmarshaler. Its error does not quote the text, which may have a password.
+func (c *CommitURL) UnmarshalText(text []byte) error {
+	*c = CommitURL(text)
+	u, err := url.Parse(string(text))
+	if err != nil || len(text) > 1000 || u.Scheme != "http" && u.Scheme != "https" || u.Host == "" || u.User != nil || !strings.Contains(string(text), forge.Placeholder) {
+		return errors.New("expected an HTTP or HTTPS URL that contains " + forge.Placeholder + " and no credentials")
 	}
 	return nil
 }

@@ -1,6 +1,7 @@
 package settings
 
 import (
+	"cmp"
 	"encoding/json"
 	"reflect"
 	"slices"
@@ -37,3 +38,10 @@ func sameValue(a, b any) bool {
 	y, yerr := json.Marshal(b)
 	return xerr == nil && yerr == nil && position.ReplaceAllString(string(x), "") == position.ReplaceAllString(string(y), "")
 }
+
+// Current returns the settings that are in effect: those that Replace was last given, or s.
+// They are never modified. An operation that reads several keys calls Current once.
+func (s *Settings) Current() *Settings { return cmp.Or(s.replaced.Load(), s) }
+
+// Replace makes Current return next. Call it on the settings that the server was opened with.
+func (s *Settings) Replace(next *Settings) { s.replaced.Store(next) }

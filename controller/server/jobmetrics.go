@@ -1,0 +1,94 @@
+package server
+
+import (
+	"context"
+	"sync"
+	"time"
+
+	"volant/controller/server/model"
+	"volant/metrics"
+)
+
+// revisionCounts keeps the numbers of hosts by revision, because deriving them reads the history of every job.
+type revisionCounts struct {
+	mu    sync.Mutex
+	until time.Time
+	all   []metrics.Revision
+}
+
+// revisionStaleFactor times the time that counting took is how long its result is used.
+const revisionStaleFactor = 20
+
+// revisionMetrics returns the revisions of the jobs that the caller may view.
+func (s *Server) revisionMetrics(ctx context.Context) (visible []metrics.Revision, _ error) {
+	c := &s.revisions
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if started := time.Now(); started.After(c.until) {
+		var all []metrics.Revision
+		for project, j := range s.services.AllJobs {
+			history, err := s.history.Revisions(model.Unrestricted(ctx), project, j.Name)
+			if err != nil {
+				return nil, err
+			}
+			for _, r := range history.Revisions {
+				if len(r.Hosts) > 0 {
+					all = append(all, metrics.Revision{Project: project, Job: j.Name, ID: r.ID, Commit: r.Content.Commit, Status: string(r.Status), Hosts: len(r.Hosts)})
+				}
+			}
+		}
+		c.all, c.until = all, time.Now().Add(revisionStaleFactor*time.Since(started))
+	}
+	may := model.PermissionsFrom(ctx)
+	for _, r := range c.all {
+		if may.May(model.RightView, r.Project, r.Job) {
+			visible = append(visible, r)
+		}
+	}
+	return visible, nil
+}
+
+// addJobPipelines adds the pipelines of the jobs that the caller may view.
+func (s *Server) addJobPipelines(ctx context.Context, state *metrics.ServerState) error {
+	state.JobPipelines, state.JobStages, state.JobGates = map[metrics.JobCount]int{}, map[metrics.JobCount]int{}, map[metrics.JobCount]int{}
+	counts, err := s.db.PipelineCounts(ctx)
+	if err != nil {
+		return err
+	}
+	for _, c := range counts {
+		state.JobPipelines[metrics.JobCount{Job: c.Job, State: string(c.State)}] = c.Count
+	}
+	latest, err := s.db.LatestPipelines(ctx)
+	for job, p := range latest {
+		if p, err = s.db.Pipeline(ctx, p.ID); p == nil || err != nil {
+			return err
+		}
+		for _, stage := range p.Stages {
+			state.JobStages[metrics.JobCount{Job: job, State: string(stage.State)}]++
+			for _, g := range stage.Gates {
+				state.JobGates[metrics.JobCount{Job: job, State: string(g.Verdict), Gate: g.Name}]++
+			}
+		}
+	}
+	return err
+}
+
+// remediationCounts counts the statuses of remediation by job and state, and the stops among them.
+func (s *Server) remediationCounts(ctx context.Context) (counts map[metrics.JobCount]int, stops int, _ error) {
+	list, err := s.services.Reconciler.RemediationStatuses(ctx, "", "", "")
+	counts = map[metrics.JobCount]int{}
+	for _, r := range list {
+		state := "waiting"
+		switch {
+		case r.Stopped:
+			state = "stopped"
+			stops++
+		case r.Request != 0:
+			state = "requested"
+		case r.Reason != "":
+			state = "suspended"
+		}
+		counts[metrics.JobCount{Job: r.Project + "/" + r.Job, State: state}]++
+	}
+	return counts, stops, err
+}
