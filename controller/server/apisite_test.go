@@ -19,6 +19,7 @@ import (
 	"volant/controller/record"
 	"volant/controller/server"
 	"volant/controller/server/settings"
+	"volant/controller/server/store"
 	"volant/internal/freeport"
 	"volant/internal/testkit/sample"
 	"volant/internal/testkit/storetest"
@@ -104,6 +105,20 @@ func newAPISite(t *testing.T) *apiSite {
 		return s.ana.call(200, "GET /runs", "").all("status") == "failed succeeded changed" && s.ana.call(200, "GET /findings", "").all("status") == "drifted unknown"
 	})
 	return s
+}
+
+// database opens the server's database until the test ends.
+func (s *apiSite) database() *store.DB {
+	s.t.Helper()
+	if storetest.OnPostgres() {
+		return storetest.Connect(s.t, s.options.Settings.Database)
+	}
+	db, err := store.Open(s.t.Context(), filepath.Join(s.options.Dir, "volant.db"))
+	if err != nil {
+		s.t.Fatal(err)
+	}
+	s.t.Cleanup(func() { _ = db.Close() }) // the test has ended
+	return db
 }
 
 // accept uses an invitation, and returns its user's session and the page that follows.

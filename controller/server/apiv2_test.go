@@ -2,6 +2,7 @@ package server_test
 
 import (
 	"encoding/json"
+	"errors"
 	"fmt"
 	"regexp"
 	"strings"
@@ -9,6 +10,8 @@ import (
 	"time"
 
 	"volant/controller/server/model"
+	"volant/controller/server/revision"
+	"volant/controller/server/store"
 	"volant/internal/testkit/sample"
 )
 
@@ -193,6 +196,21 @@ func TestAPIRequests(t *testing.T) {
 	ben.call(409, "POST "+request+"/cancel", "")
 
 	finding := "/findings/" + ben.call(200, "GET /findings?status=drifted", "").at("items.0.id")
+	db := s.database()
+	judge := func(verdict revision.Status) {
+		q, err := db.Request(t.Context(), 1)
+		err = errors.Join(err, db.Update(t.Context(), func(tx *store.Tx) error {
+			events := []revision.Event{{Request: 1, Revision: "0123456789ab", Content: q.Content, Verdict: verdict}}
+			return tx.SaveRevisionJournal(t.Context(), "infra", "site", revision.Journal{Final: 2, Events: events})
+		}))
+		if err != nil {
+			t.Fatal(err)
+		}
+	}
+	judge(revision.Rejected)
+	ben.call(200, "GET "+finding, "").has(t, "remediable", "false", "rejected_by_request_id", "1")
+	s.token.call(409, "POST "+finding+"/remediate", "{}")
+	judge(revision.Released)
 	remediation := s.token.call(202, "POST "+finding+"/remediate", "{}").has(t, "options.hosts", `["web1","web2"]`)
 	ben.call(204, "POST "+remediation.header.Get("Location")+"/reject", `{"reason": "not today"}`)
 	for status, want := range map[string]string{"rejected": remediation.at("id"), "canceled": launched.at("id"), "queued": ""} {

@@ -28,6 +28,7 @@ type Finding struct {
 	ChangedBy  List[Cause]  `json:"changed_by"`
 	Mark       *Mark        `json:"mark,omitempty" doc:"Its acknowledgment or silence"`
 	Remediable bool         `json:"remediable" doc:"A job of this server can remediate it"`
+	RejectedBy int64        `json:"rejected_by_request_id,omitempty" doc:"The rollout or run that has rejected the job's present revision. The finding is then not remediable"`
 }
 
 // Cause is a user or command that caused drift.
@@ -35,7 +36,7 @@ type Cause struct {
 	Who     string    `json:"user,omitempty"`
 	At      time.Time `json:"changed_at,omitzero"`
 	Command string    `json:"command,omitempty"`
-	Guess   bool      `json:"guess" doc:"The command is linked to the change only by its timing"`
+	Guess   bool      `json:"guess" doc:"The user is linked to the change only by its timing"`
 }
 
 // Mark is the acknowledgment or the silence of a finding.
@@ -72,11 +73,24 @@ func markOf(m model.Mark) Mark {
 	return out
 }
 
-func (v *v2) findingOf(f *runindex.Finding) Finding {
+// findingOf returns the conversion of findings for one response.
+func (v *v2) findingOf(ctx context.Context) func(*runindex.Finding) Finding {
+	if v.Services == nil {
+		return plainFinding
+	}
+	rejectedBy := v.Services.Reconciler.Rejections(ctx)
+	return func(f *runindex.Finding) Finding {
+		out := plainFinding(f)
+		out.RejectedBy = rejectedBy(f.Job)
+		out.Remediable = out.RejectedBy == 0 && v.Services.Reconciler.Remediates(f)
+		return out
+	}
+}
+
+func plainFinding(f *runindex.Finding) Finding {
 	out := Finding{
 		ID: f.ID(), Status: hostStatuses[f.State], Job: f.Job, Task: f.Task, Message: f.Message, Varied: f.Varied, Run: f.Run, Number: f.Number,
 		Since: f.Since, Hosts: f.Hosts, ChangedBy: each(f.By, func(c *events.Cause) Cause { return Cause(*c) }),
-		Remediable: v.Services != nil && v.Services.Reconciler.Remediates(f),
 	}
 	if f.Mark != nil {
 		out.Mark = new(markOf(*f.Mark))
@@ -117,7 +131,7 @@ func (v *v2) findings() {
 			if in.Silenced {
 				list = fleet.Silenced
 			}
-			return slices.DeleteFunc(each(list, v.findingOf), func(f Finding) bool {
+			return slices.DeleteFunc(each(list, v.findingOf(ctx)), func(f Finding) bool {
 				return differs(in.Status, f.Status) || !in.has(f.Job) || in.Host != "" && !slices.Contains(f.Hosts, in.Host)
 			}), nil
 		})
@@ -126,7 +140,7 @@ func (v *v2) findings() {
 		if err != nil {
 			return out, err
 		}
-		return v.findingOf(f), nil
+		return v.findingOf(ctx)(f), nil
 	})
 	create(v, http.StatusCreated, op("POST /findings/{id}/acknowledge", "acknowledge-finding", "Acknowledge a finding"), func(ctx context.Context, in *IDBody[string, Acknowledgment]) (Mark, string, error) {
 		return v.markFinding(ctx, in.ID, Silence{Acknowledgment: in.Body})

@@ -77,7 +77,7 @@ func (v *v2) hosts() {
 			return nil, err
 		}
 		return &HostDetail{hostOf(&h.HostLine), h.FirstSeen, each(h.Jobs, func(j *runindex.HostJob) HostJob {
-			return HostJob{j.Job, hostStatuses[j.State], j.Since, j.Run, j.At, j.Removed, each(j.Findings, v.findingOf), len(j.Omitted) > 0}
+			return HostJob{j.Job, hostStatuses[j.State], j.Since, j.Run, j.At, j.Removed, each(j.Findings, v.findingOf(ctx)), len(j.Omitted) > 0}
 		})}, nil
 	})
 	respond(v, op("GET /hosts/{host}/facts", "get-facts", "Get the facts of a host"), func(ctx context.Context, in *HostInput) (json.RawMessage, error) {

@@ -159,7 +159,7 @@ func (v *v2) jobFindings(ctx context.Context, in *JobPage) ([]Finding, error) {
 		return nil, err
 	}
 	list, _, err := v.History.JobFindings(ctx, in.fullName(), []string{""})
-	return each(list, v.findingOf), err
+	return each(list, v.findingOf(ctx)), err
 }
 
 // addJobState completes the results of definitionOf.

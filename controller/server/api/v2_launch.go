@@ -147,6 +147,12 @@ func (v *v2) remediate(ctx context.Context, in *IDBody[string, Answered]) (*mode
 		return nil, model.Conflict("No job of this server can remediate this finding.")
 	}
 	o := in.Body.options()
+	switch request, err := v.Services.Reconciler.RejectedBy(ctx, f.Job); {
+	case err != nil:
+		return nil, err
+	case request != 0 && !o.Check:
+		return nil, model.Conflict(fmt.Sprintf("The project's present revision was rejected: request %d failed a gate or was undone. Launch the job to apply it again.", request))
+	}
 	if o.Hosts, err = someHosts(f, o.Hosts); err != nil {
 		return nil, err
 	}

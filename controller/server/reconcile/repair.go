@@ -230,6 +230,37 @@ func (rc *Service) confirmDrift(ctx context.Context, q *model.Request, j *jobs.J
 	return nil
 }
 
+// RejectedBy returns the request that has rejected the present revision of PROJECT/JOB, or 0.
+func (rc *Service) RejectedBy(ctx context.Context, name string) (int64, error) {
+	project, job, _ := strings.Cut(name, "/")
+	history, err := rc.History.Revisions(ctx, project, job)
+	p := rc.Projects.Get(project)
+	if p == nil || !slices.ContainsFunc(history.Revisions, func(r *revision.Revision) bool { return r.Status == revision.Rejected }) {
+		return 0, err
+	}
+	content, _, _ := rc.Projects.Content(p) // without it, the job cannot run
+	for _, r := range history.Revisions {   // other prompt values may have been released since
+		if r.Content == content && r.Status == revision.Released {
+			break
+		}
+		if r.Content == content && r.Status == revision.Rejected {
+			return r.Request, nil
+		}
+	}
+	return 0, nil
+}
+
+// Rejections returns RejectedBy for one page or list. It reads each job once, and gives 0 after an error.
+func (rc *Service) Rejections(ctx context.Context) func(name string) int64 {
+	known := map[string]int64{}
+	return func(name string) int64 {
+		if _, ok := known[name]; !ok {
+			known[name], _ = rc.RejectedBy(ctx, name) // the launch form and the API ask again
+		}
+		return known[name]
+	}
+}
+
 // RefuseRejected returns a refusal if a schedule or an alert must not apply the revision of its request.
 func (rc *Service) RefuseRejected(ctx context.Context, q *model.Request) error {
 	by, o := q.Requester.Kind, q.Options

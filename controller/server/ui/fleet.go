@@ -43,9 +43,10 @@ type tile struct {
 
 type fleetFinding struct {
 	*runindex.Finding
-	Remediate string // see fleetPages.remediation
-	Notes     []remediationNote
-	Anchor    string // identifies it across live updates, also if its diff changes
+	Remediate  string // see fleetPages.remediation
+	RejectedBy int64  // see reconcile.Service.RejectedBy
+	Notes      []remediationNote
+	Anchor     string // identifies it across live updates, also if its diff changes
 }
 
 // May reports whether the reader may acknowledge and silence a finding.
@@ -91,12 +92,12 @@ func (p *fleetPages) fleet(w http.ResponseWriter, r *http.Request) error {
 		return err
 	}
 	page := &fleetPage{Fleet: f, Group: group, Tiles: tiles(f), Grid: newGrid(f.Columns), Running: p.running(ctx)}
-	seen := map[string]int{}
+	seen, rejectedBy := map[string]int{}, p.Services.Reconciler.Rejections(ctx)
 	for i, finding := range f.Findings {
 		if i < shownFleetFindings || query.Has("all") {
 			task := (&runindex.Finding{State: finding.State, Job: finding.Job, Task: finding.Task}).ID()
 			seen[task]++
-			page.Shown = append(page.Shown, fleetFinding{finding, p.remediation(ctx, finding, group), nil, fmt.Sprint(task, "-", seen[task])})
+			page.Shown = append(page.Shown, fleetFinding{finding, p.remediation(ctx, finding, group), rejectedBy(finding.Job), nil, fmt.Sprint(task, "-", seen[task])})
 		}
 	}
 	if err = p.addHistory(ctx, page, period); err == nil {

@@ -16,15 +16,16 @@ import (
 // hostPage is what is known of a host.
 type hostPage struct {
 	*runindex.Host
-	Runs      []*model.Run
-	FactRows  []factRow
-	FactCount int
-	Timeline  *timeline
-	Holds     []holdView
-	Revisions []revisionView
-	Watching  hostWatching
-	Automatic remediations
-	Remediate map[string]string // addresses by job
+	Runs       []*model.Run
+	FactRows   []factRow
+	FactCount  int
+	Timeline   *timeline
+	Holds      []holdView
+	Revisions  []revisionView
+	Watching   hostWatching
+	Automatic  remediations
+	Remediate  map[string]string // addresses by job
+	RejectedBy func(job string) int64
 }
 
 type factRow struct{ Name, Value string }
@@ -50,7 +51,7 @@ func (p *fleetPages) host(w http.ResponseWriter, r *http.Request) error {
 	if h == nil {
 		return model.NotFoundError(fmt.Sprintf("No run or inventory includes a host named %q.", name))
 	}
-	page := &hostPage{Host: h, Remediate: p.hostRemediations(r.Context(), h)}
+	page := &hostPage{Host: h, Remediate: p.hostRemediations(r.Context(), h), RejectedBy: p.Services.Reconciler.Rejections(r.Context())}
 	if page.Timeline, err = p.timelineOf(r, name); err != nil {
 		return err
 	}

@@ -89,6 +89,9 @@ func (p *jobPages) remediate(w http.ResponseWriter, r *http.Request) error {
 	if err == nil {
 		page.Holds, err = p.holds(ctx, project, name, "", r.URL.RequestURI())
 	}
+	if err == nil {
+		page.Revisions, err = p.jobRevisions(ctx, project, name)
+	}
 	if err != nil {
 		return err
 	}
