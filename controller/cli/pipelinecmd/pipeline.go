@@ -14,6 +14,7 @@ import (
 	"volant/controller/cli"
 	"volant/controller/record"
 	"volant/controller/server/client"
+	"volant/controller/server/model"
 )
 
 // pipelineOptions are those of volant pipeline.
@@ -105,7 +106,11 @@ func list(ctx context.Context, w io.Writer, c *client.Client, opt *pipelineOptio
 	table := tabwriter.NewWriter(w, 0, 0, 2, ' ', 0)
 	fmt.Fprintln(table, "ID\tJOB\tKIND\tSTATUS\tSTARTED\tMESSAGE")
 	for _, p := range items {
-		fmt.Fprintf(table, "%d\t%s\t%s\t%s\t%s\t%s\n", p.ID, record.Cell(p.Project+"/"+p.Job), p.Kind, p.Status, p.StartedAt.Local().Format("2006-01-02 15:04"), record.Cell(p.Message))
+		status := string(p.Status)
+		if p.Status == model.PipelineSucceeded && len(p.Held) > 0 {
+			status += " (hosts left out)" // its first word stays the value of --status
+		}
+		fmt.Fprintf(table, "%d\t%s\t%s\t%s\t%s\t%s\n", p.ID, record.Cell(p.Project+"/"+p.Job), p.Kind, status, p.StartedAt.Local().Format("2006-01-02 15:04"), record.Cell(p.Message))
 	}
 	return table.Flush()
 }

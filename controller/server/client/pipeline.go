@@ -22,6 +22,7 @@ type Pipeline struct {
 	Kind      string                         `json:"kind"`
 	Status    model.PipelineState            `json:"status"`
 	Message   string                         `json:"message"`
+	Held      []string                       `json:"held_hosts"`
 	StartedAt time.Time                      `json:"started_at"`
 	Hosts     record.Counts                  `json:"host_counts"`
 	Progress  struct{ Total, Succeeded int } `json:"progress"`

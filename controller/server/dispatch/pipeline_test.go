@@ -183,7 +183,7 @@ func TestInterruptedWaveIsAFailure(t *testing.T) {
 func TestRolloutIsRefusedBeforeAnyChange(t *testing.T) {
 	r, ana, id := rollingOut(t, "rollout: {waves: [1, 100%], on_failure: undo}")
 	r.plan([]string{"web4"})
-	r.is(id, model.PipelineFailed, "could not be planned")
+	r.is(id, model.PipelineFailed, `could not be planned, and max_failures allows 0: web4. Task "Write" on web4: No. Nothing`)
 	id = ask(ana, t, r.Services, model.Options{}).ID
 	r.plan(nil, &record.Logins{Hosts: []string{"db1", "web3"}, Login: record.Login{NotUndoable: "undo was off"}})
 	if p := r.is(id, model.PipelineFailed, "no undo data: web3 (web3: undo was off)"); len(p.Stages) > 0 {

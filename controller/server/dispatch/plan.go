@@ -159,7 +159,7 @@ func (dq *Queue) usablePlan(ctx context.Context, check *model.Request) (*runinde
 		return p, err
 	}
 	f := p.Report.Failures[0]
-	return p, model.Errorf("No host would change, but not all could be planned. %s: %.500s", record.Cell(model.HostList(f.Hosts)), record.Cell(f.Message))
+	return p, model.Errorf("No host would change, but not all could be planned. Task %.100q on %s: %.500s", f.Task.Name, record.Cell(model.HostList(f.Hosts)), record.Cell(f.Message))
 }
 
 // replan makes the retry of a planned run start over, because its hosts have changed.

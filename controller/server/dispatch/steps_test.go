@@ -7,6 +7,7 @@ import (
 
 	"volant/controller/server/model"
 	"volant/controller/server/runspec"
+	"volant/controller/server/settings"
 	"volant/controller/server/store"
 )
 
@@ -93,5 +94,20 @@ func TestScheduledStepsKeepTheirCommit(t *testing.T) {
 	q := stepOf(t, e, parent, 0, model.Results{})
 	if spec, _, err := e.Requests.Admit(t.Context(), q); err != nil || spec.Content != parent.Content || spec.Definition.ExtraVars["word"] != "old" {
 		t.Errorf("expected the step at the commit of its pipeline, got %s, %v", spec.Encode(), err)
+	}
+}
+
+func TestFailedStepShowsItsTaskOnlyToThoseWhoMayViewIt(t *testing.T) {
+	for want, access := range map[string]*settings.Access{`Task "Write" on web1: No.`: nil, "Request 2 has the error.": {Jobs: map[string]settings.JobAccess{"site": {View: settings.TeamNames{{Value: "shop"}}}}}} {
+		e, ana, now := inDirectory(t, "jobs:\n  site: {steps: [build]}\n  build: {playbook: site.yml}\n")
+		r, id := newRig(t, e, now), ask(ana, t, e, model.Options{}).ID
+		step := r.running()
+		project := e.Settings.Current().Projects["infra"]
+		project.Access = access
+		e.Settings.Current().Projects["infra"] = project
+		r.record(step, []string{"web1"}, []string{"web1"})
+		if p := r.is(id, model.PipelineFailed, want); access != nil && strings.Contains(p.Message, "web1") {
+			t.Errorf("expected nothing of the step's run, got %q", p.Message)
+		}
 	}
 }

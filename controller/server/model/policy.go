@@ -22,6 +22,14 @@ type Policy struct {
 	Open       []string // the other projects
 }
 
+// SharesViewers reports whether every team that has access to a job also has access to another job of its project.
+func (p Policy) SharesViewers(project, job, other string) bool {
+	grants := p.Restricted[project]
+	return !slices.ContainsFunc(grants, func(g Grant) bool {
+		return g.Job == job && !slices.ContainsFunc(grants, func(o Grant) bool { return o.Team == g.Team && (o.Job == "" || o.Job == other) })
+	})
+}
+
 // Restricts reports whether a project has access.
 func (p Policy) Restricts(project string) bool {
 	_, ok := p.Restricted[project]

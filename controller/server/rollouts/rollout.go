@@ -36,8 +36,13 @@ func (ro *Service) Divide(ctx context.Context, q *model.Request, domainsOf func(
 		return prepared, err
 	}
 	var unplanned []string
+	var firstError string
 	for _, f := range report.Failures {
-		unplanned = append(unplanned, model.Without(f.Hosts, held)...)
+		hosts := model.Without(f.Hosts, held)
+		unplanned = append(unplanned, hosts...)
+		if firstError == "" && len(hosts) > 0 {
+			firstError = taskError(f.Task.Name, hosts[0], f.Message)
+		}
 	}
 	slices.Sort(unplanned)
 	r, changed, unplanned := *q.Definition.Rollout, report.Changed(), slices.Compact(unplanned)
@@ -50,7 +55,7 @@ func (ro *Service) Divide(ctx context.Context, q *model.Request, domainsOf func(
 	}
 	prepared.MaxFailures = r.MaxFailures.Hosts + int(r.MaxFailures.Percent*float64(len(changed)+len(unplanned))/100)
 	if len(unplanned) > prepared.MaxFailures {
-		return prepared, model.Errorf("These hosts could not be planned, and max_failures allows %d: %s. Nothing was changed.", prepared.MaxFailures, model.HostList(unplanned))
+		return prepared, model.Errorf("These hosts could not be planned, and max_failures allows %d: %s.%s Nothing was changed.", prepared.MaxFailures, model.HostList(unplanned), firstError)
 	}
 	hosts := slices.Sorted(maps.Keys(changed))
 	if r.Undo && len(hosts) > 0 {

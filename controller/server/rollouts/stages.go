@@ -119,6 +119,9 @@ func (ro *Service) outcomeOf(ctx context.Context, parent *model.Request, s model
 			}
 		}
 	}
+	if ended.Outcome != pipeline.Succeeded && ended.Outcome != pipeline.NotRun && !ro.Policy().SharesViewers(q.Project, parent.Job, q.Job) {
+		ended.Message = fmt.Sprintf("Request %d has the error.", q.ID) // only for the viewers of the step's job
+	}
 	if s.Kind == model.StageStep {
 		judgeStep(ended, q, state)
 	}
@@ -246,8 +249,8 @@ func (ro *Service) explain(ctx context.Context, ended *pipeline.Ended, q *model.
 		return nil
 	}
 	for _, f := range r.Wrong {
-		if s.Kind != model.StageStep && s.Kind != model.StageOnFailure && slices.Contains(ended.Failed, f.Hosts[0]) { // a step's job has its own viewers
-			ended.Message += fmt.Sprintf(" Task %.100q on %s: %.200s.", f.Task, f.Hosts[0], strings.TrimSuffix(record.Cell(record.Headline(f.Message)), "."))
+		if slices.Contains(ended.Failed, f.Hosts[0]) {
+			ended.Message += taskError(f.Task, f.Hosts[0], f.Message)
 			break
 		}
 	}
@@ -258,6 +261,11 @@ func (ro *Service) explain(ctx context.Context, ended *pipeline.Ended, q *model.
 		}
 	}
 	return err
+}
+
+// taskError returns a sentence about a failed task, with a space before it.
+func taskError(task, host, message string) string {
+	return fmt.Sprintf(" Task %.100q on %s: %.200s.", task, host, strings.TrimSuffix(record.Cell(record.Headline(message)), "."))
 }
 
 // unrepeated says on which hosts an undo did not repeat a handler of a wave, or returns "".

@@ -57,3 +57,12 @@ func TestSlicesCountEachHostOnce(t *testing.T) {
 	s.expect("/pipelines/1", `aria-label="5 ok, 1 failed"`)
 	s.expectRows(`<td class="short"><span class="state \w+">(\w+)`, map[string]string{"/requests": "Failed"})
 }
+
+func TestRolloutThatLeftOutHeldHostsSaysSo(t *testing.T) {
+	s := newSite(t, projectWith(t, "jobs: {site: {playbook: site.yml}}"))
+	p := sample.Rollout("infra", "site", 1, 2, 1)
+	p.State, p.Stages[0].State, p.Held = model.PipelineSucceeded, model.StageSucceeded, []string{"db1"}
+	s.addPipeline(p)
+	s.expect("/pipelines/1", "Hosts left out", "2 of 3 hosts succeeded", "1 held")
+	s.expect("/pipelines", "Hosts left out")
+}

@@ -1,0 +1,36 @@
+package pipelinecmd
+
+import (
+	"io"
+	"net/http"
+	"net/http/httptest"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"volant/controller/record"
+	"volant/controller/server/client"
+)
+
+func TestListSaysThatHostsWereLeftOut(t *testing.T) {
+	s := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+		w.Header().Set("Content-Type", "application/json")
+		_, _ = io.WriteString(w, `{"items": [{"id": 2, "status": "succeeded", "held_hosts": ["db1"]}, {"id": 1, "status": "succeeded"}]}`)
+	}))
+	defer s.Close()
+	c := &client.Client{Server: record.Server{TokenFile: filepath.Join(t.TempDir(), "token")}}
+	if err := os.WriteFile(c.TokenFile, []byte("token"), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	if err := c.Parse(s.URL); err != nil {
+		t.Fatal(err)
+	}
+	for asJSON, want := range map[bool]int{false: 1, true: 0} {
+		var out strings.Builder
+		err := list(t.Context(), &out, c, &pipelineOptions{JSON: asJSON})
+		if text := out.String(); err != nil || strings.Count(text, "succeeded") != 2 || strings.Count(text, "succeeded (hosts left out)") != want {
+			t.Errorf("expected two successes, %d of them with a note, got %v and:\n%s", want, err, text)
+		}
+	}
+}
