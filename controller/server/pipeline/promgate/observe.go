@@ -28,7 +28,7 @@ type series struct {
 // observe returns the series of the wave's hosts, and how many series the query has in all.
 //
 // A range or a recording rule has a value for minutes after a target has gone, so the target's
-// series "up" is consulted too.
+// series "up" is consulted too or, without one, the metrics that the query reads.
 func (e *evaluation) observe(ctx context.Context, finished time.Time) (found []series, total int, err error) {
 	values, err := e.instant(ctx, e.gate.Query)
 	if err != nil {
@@ -48,7 +48,8 @@ func (e *evaluation) observe(ctx context.Context, finished time.Time) (found []s
 	if !prom.LegacyValidation.IsValidLabelName(name) {
 		name = strconv.Quote(name)
 	}
-	up := fmt.Sprintf("up{%s=~%q}", name, strings.Join(slices.Compact(labels), "|"))
+	matcher := fmt.Sprintf("%s=~%q", name, strings.Join(slices.Compact(labels), "|"))
+	up := "up{" + matcher + "}"
 	scraped, err := e.recent(ctx, up, finished)
 	if err != nil {
 		return nil, 0, err
@@ -61,13 +62,31 @@ func (e *evaluation) observe(ctx context.Context, finished time.Time) (found []s
 	if err != nil {
 		return nil, 0, err
 	}
-	// The values are read again, so that they are at least as new as their timestamps.
-	if values, err = e.instant(ctx, e.gate.Query); err != nil {
-		return nil, 0, err
-	}
 	targets := map[prom.LabelValue]prom.Vector{}
 	for _, t := range ups {
 		targets[t.Metric[e.label]] = append(targets[t.Metric[e.label]], t)
+	}
+	lacksTarget := func(s *prom.Sample) bool {
+		return e.hostOf(s.Metric) != "" && !slices.ContainsFunc(targets[s.Metric[e.label]], func(t *prom.Sample) bool { return sameTarget(s.Metric, t.Metric) })
+	}
+	var silent map[prom.LabelValue]bool
+	if slices.ContainsFunc(values, lacksTarget) {
+		if silent, err = e.silent(ctx, name, matcher, finished); err != nil {
+			return nil, 0, err
+		}
+	}
+	omitted, err := e.omitted(ctx)
+	if err != nil {
+		return nil, 0, err
+	}
+	for _, s := range omitted {
+		if host := e.hostOf(s.Metric); host != "" {
+			found = append(found, series{host: host, value: math.NaN()})
+		}
+	}
+	// The values are read again, so that they are at least as new as their timestamps.
+	if values, err = e.instant(ctx, e.gate.Query); err != nil {
+		return nil, 0, err
 	}
 	for _, s := range values {
 		host := e.hostOf(s.Metric)
@@ -84,7 +103,8 @@ func (e *evaluation) observe(ctx context.Context, finished time.Time) (found []s
 		if s.Histogram != nil {
 			s.Value = prom.SampleValue(math.NaN())
 		}
-		found = append(found, series{host: host, value: float64(s.Value), old: !sampled[identity(s.Metric)] || known && !fresh, down: fresh && !alive})
+		old := !sampled[identity(s.Metric)] || known && !fresh || !known && silent[s.Metric[e.label]]
+		found = append(found, series{host: host, value: float64(s.Value), old: old, down: fresh && !alive})
 	}
 	return found, len(values), nil
 }

@@ -42,6 +42,11 @@ errors{instance="slow:9100"} 0 180 120 60
 errors{instance="silent:9100"} 0 200
 errors{instance="down:9100"} 0 60 50
 errors{instance="unscraped:9100"} 0 110
+errors{instance="pushed"} 0 200 110
+errors{instance="idle:9100"} 0 1
+errors{instance="idle:9113"} 0 1
+requests{instance="idle:9100"} 0 1
+requests{instance="idle:9113"} 5 1
 up{instance="web1:9100",job="node"} 1 1
 up{instance="web1:9999",job="other"} 0 1
 up{instance="down:9100",job="node"} 0 1
@@ -78,6 +83,13 @@ var verdicts = []verdict{
 	{"errors", "worse", "failed: worse has the value 1"},
 	{"errors * 1", "worse", "failed: worse has the value 1"},
 	{"errors * 1", "slow", "passed"},
+	{"errors * 1", "before", "inconclusive: before has no recent sample"},
+	{"errors * 1", "badbefore", "inconclusive: badbefore has no recent sample"},
+	{`sum by (instance) (rate(errors{job!="a}"}[5m]))`, "pushed", "inconclusive: pushed has no recent sample"},
+	{`label_replace(errors, "instance", "renamed", "instance", "web20.*")`, "renamed", "passed"},
+	{"errors / requests", "idle", "inconclusive: idle has the value NaN"},
+	{"errors / (requests > 0)", "idle", "passed"},
+	{"errors / (requests + 1)", "idle", "passed"},
 	{"rate(errors[5m])", "slow", "passed"},
 }
 

@@ -130,3 +130,10 @@ func TestResponses(t *testing.T) {
 		})
 	}
 }
+
+func TestOperandsOfAQuery(t *testing.T) {
+	names, reach := operands(`sum by (instance) (rate(errors{path="/a}b"}[1h])) / on (instance) max_over_time(job:requests:rate5m[5m:1m]) * 1e3 # comment`)
+	if got := fmt.Sprint(names, reach); got != "[errors job:requests:rate5m] 1h15m0s" {
+		t.Errorf("expected both metrics and the sum of the ranges, got %s", got)
+	}
+}

@@ -40,8 +40,6 @@ func TestWithVictoriaMetrics(t *testing.T) {
 		expect(t, c.query+" for "+c.hosts, r, c.want)
 	}
 	for _, c := range append([]verdict{
-		{"errors * 1", "before", "inconclusive: before has no recent sample"},
-		{"errors * 1", "badbefore", "inconclusive: badbefore has no recent sample"},
 		{"errors", "nan", "inconclusive: nan has no series"},
 		{"errors{", "web1", "inconclusive: Querying Prometheus failed"},
 	}, verdicts...) {
