@@ -20,6 +20,7 @@ import (
 	"log/slog"
 	"net/http"
 	"net/netip"
+	"sync"
 	"time"
 
 	"volant/controller/server/auth/directory"
@@ -60,6 +61,8 @@ type Access struct {
 	known    cache
 	later    queue
 	provider *Provider
+	// unverified has, by subject, the time of the first of the refreshes in a row that could not verify an LDAP user.
+	unverified sync.Map
 }
 
 // New makes the access to a server with this database.

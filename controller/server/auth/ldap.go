@@ -131,8 +131,8 @@ func createLDAPUser(ctx context.Context, tx *store.Tx, u *model.User, subject st
 }
 
 // RefreshLDAP looks up every LDAP user who has a role or is suspended, and applies the result to the
-// user's sessions and tokens. An outage changes nothing. Without a directory, all lose their rights.
-func (a *Access) RefreshLDAP(ctx context.Context, _ time.Time) error {
+// user's sessions and tokens. An outage changes nothing for ldapGrace. Without a directory, all lose their rights.
+func (a *Access) RefreshLDAP(ctx context.Context, now time.Time) error {
 	users, err := a.DB.LDAPUsers(ctx)
 	if err != nil || len(users) == 0 {
 		return err
@@ -144,26 +144,48 @@ func (a *Access) RefreshLDAP(ctx context.Context, _ time.Time) error {
 		}
 		return err
 	}
-	conn, err := a.o.LDAP.Connect(ctx)
-	if err != nil {
-		return err
+	conn, outage := a.o.LDAP.Connect(ctx)
+	if outage == nil {
+		defer conn.Close()
 	}
-	defer conn.Close()
 	var first error
 	for subject, u := range users { // in random order, so that one slow lookup does not always block the same others
-		entry, err := conn.Lookup(strings.TrimPrefix(subject, model.LDAPSubject))
-		switch {
-		case directory.Unavailable(err):
-			return fmt.Errorf("looking up %s: %w", u.Name, err)
-		case isUnreadable(err) && u.Role != "":
-			_, failed := a.applyEntry(ctx, subject, "", nil, err)
-			err = errors.Join(err, failed)
-		case errors.As(err, new(directory.Refusal)), err == nil && (u.Role == "" || !sameRights(&u, a.withEntry(u, entry))):
-			_, err = a.applyEntry(ctx, subject, "", entry, err)
+		var entry *directory.User
+		err := outage
+		if outage == nil {
+			entry, err = conn.Lookup(strings.TrimPrefix(subject, model.LDAPSubject))
 		}
-		if err != nil && first == nil {
+		if directory.Unavailable(err) {
+			outage = err
+		}
+		if err := a.refreshUser(ctx, subject, u, entry, err, now); err != nil && first == nil {
 			first = fmt.Errorf("refreshing %s: %w", u.Name, err)
 		}
 	}
 	return first
+}
+
+// ldapGrace is how long users keep their rights while no refresh can verify them.
+const ldapGrace = 24 * time.Hour
+
+// refreshUser applies the result of a lookup. The entry may be known although the lookup has a problem.
+func (a *Access) refreshUser(ctx context.Context, subject string, u model.User, entry *directory.User, problem error, now time.Time) (err error) {
+	refused := errors.As(problem, new(directory.Refusal))
+	if problem == nil || refused || u.Role == "" {
+		a.unverified.Delete(subject)
+	} else if since, _ := a.unverified.LoadOrStore(subject, now); now.Sub(since.(time.Time)) >= ldapGrace {
+		a.unverified.Delete(subject) // a login verifies the account, and starts another period
+		entry, problem = nil, directory.Unreadable("not verified for 24 hours: "+problem.Error())
+	}
+	switch {
+	case refused:
+		_, err = a.applyEntry(ctx, subject, "", nil, problem)
+		return err
+	case u.Role == "" && problem != nil: // it stays suspended
+	case isUnreadable(problem):
+		_, err = a.applyEntry(ctx, subject, "", nil, problem)
+	case entry != nil && (u.Role == "" || !sameRights(&u, a.withEntry(u, entry))):
+		_, err = a.applyEntry(ctx, subject, "", entry, nil)
+	}
+	return errors.Join(problem, err)
 }

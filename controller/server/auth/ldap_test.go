@@ -315,3 +315,41 @@ func TestRemovingLDAPRevokesItsUsers(t *testing.T) {
 	s.browser().do(http.MethodGet, "/api/v1/who", nil, "Authorization", "Bearer "+token).want(t, http.StatusUnauthorized)
 	s.wantLogged("role changed", "ben", "LDAP is not configured")
 }
+
+func TestUnverifiedLDAPUsersAreSuspendedAfterADay(t *testing.T) {
+	for want, cause := range map[string]func(*ldaptest.Server){
+		"Invalid Credentials":  func(d *ldaptest.Server) { d.Set(d.Config().BindDN, "userPassword", "another") },
+		"pwdAccountLockedTime": func(d *ldaptest.Server) { d.Hide("pwdAccountLockedTime") },
+		"connecting to":        (*ldaptest.Server).Stop,
+	} {
+		t.Run(want, func(t *testing.T) {
+			d := ldaptest.Start(t)
+			d.AddGroup("admins", d.AddUser("ben", ldapPassword))
+			s := ldapSite(t, d, func(*directory.Config) {})
+			ben, start := s.ldapUser("ben"), time.Now()
+			refresh := func(hours time.Duration, role string) {
+				t.Helper()
+				if err := s.access.RefreshLDAP(t.Context(), start.Add(hours*time.Hour)); err == nil || !strings.Contains(err.Error(), want) {
+					t.Errorf("expected an error with %q, got %v", want, err)
+				}
+				ben.wantRole(role)
+			}
+			cause(d)
+			refresh(0, "administrator")
+			refresh(23, "administrator")
+			refresh(24, "")
+			refresh(25, "")
+			s.wantLogged("role changed", "ben", "not verified for 24 hours")
+			switch want {
+			case "pwdAccountLockedTime":
+				s.ldapLogin("ben")
+				refresh(26, "administrator")
+				refresh(50, "")
+			case "connecting to":
+				d.Resume()
+				s.refresh("")
+				ben.wantRole("administrator")
+			}
+		})
+	}
+}

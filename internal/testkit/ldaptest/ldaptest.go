@@ -128,6 +128,14 @@ func (s *Server) Stop() {
 	}
 }
 
+// Hide restarts the server with an attribute that the bind account cannot read.
+func (s *Server) Hide(attribute string) {
+	s.t.Helper()
+	s.Stop()
+	s.write("slapd.conf", strings.NewReplacer("DIR", s.dir, "access to *", "access to attrs="+attribute+" by * none\naccess to *").Replace(config))
+	s.Resume()
+}
+
 // Resume starts the server after Stop.
 func (s *Server) Resume() {
 	s.t.Helper()

@@ -109,7 +109,7 @@ func (c *Conn) Close() {
 // Unavailable reports whether an error concerns the connection or the server, so that further
 // requests would fail too.
 func Unavailable(err error) bool {
-	if err == nil || errors.As(err, new(Refusal)) || errors.As(err, new(Unreadable)) {
+	if err == nil || errors.Is(err, ErrHiddenLock) || errors.As(err, new(Refusal)) || errors.As(err, new(Unreadable)) {
 		return false
 	}
 	e, ok := errors.AsType[*ldap.Error](err)

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"encoding/hex"
+	"errors"
 	"fmt"
 	"slices"
 	"strconv"
@@ -36,6 +37,9 @@ type Unreadable string
 // Error implements error.
 func (u Unreadable) Error() string { return string(u) }
 
+// ErrHiddenLock means that an account looks enabled, but the bind account could not see that it is locked.
+var ErrHiddenLock = errors.New("cannot tell whether the account is locked; grant ldap.bind_dn read access to pwdAccountLockedTime or nsAccountLock")
+
 // User is an entry that may log in.
 type User struct {
 	ID     string   // the stable identifier, in hexadecimal
@@ -43,8 +47,9 @@ type User struct {
 }
 
 const (
-	loginTimeout = maxURLs*connectTimeout + requestTimeout
-	maxGroups    = 2000
+	loginTimeout  = maxURLs*connectTimeout + requestTimeout
+	maxGroups     = 2000
+	permanentLock = "000001010000Z" // of OpenLDAP's password policy
 )
 
 // Authenticate returns the user with a lowercase name, if the password is right. Active Directory
@@ -81,7 +86,7 @@ func (c *Config) Authenticate(ctx context.Context, name, password string) (*User
 	return user, nil
 }
 
-// Lookup returns the user with an ID, if the account is known to be enabled.
+// Lookup returns the user with an ID, if the account is known to be enabled. It also returns the user with ErrHiddenLock.
 func (c *Conn) Lookup(id string) (*User, error) {
 	value, err := hex.DecodeString(id)
 	if err != nil {
@@ -96,7 +101,22 @@ func (c *Conn) Lookup(id string) (*User, error) {
 			return nil, Unreadable(fmt.Sprintf("cannot tell whether the account is enabled; grant ldap.bind_dn read access to %s, and do not use the global catalog's port", attribute))
 		}
 	}
-	return c.user(entry)
+	user, err := c.user(entry)
+	if err == nil && !c.activeDirectory && c.hidesLock(entry) {
+		err = ErrHiddenLock
+	}
+	return user, err
+}
+
+// hidesLock reports whether access rules hide a lock attribute of an entry. A search does not tell
+// a hidden attribute from an absent one, but a comparison does, if the bind account may compare at all.
+func (c *Conn) hidesLock(e *ldap.Entry) bool {
+	denied := func(attribute, value string) bool {
+		_, err := c.ldap.Compare(e.DN, attribute, value)
+		return ldap.IsErrorWithCode(err, ldap.LDAPResultInsufficientAccessRights)
+	}
+	name := c.config.nameAttribute()
+	return (denied("pwdAccountLockedTime", permanentLock) || denied("nsAccountLock", "TRUE")) && !denied(name, e.GetEqualFoldAttributeValue(name))
 }
 
 func (c *Config) nameAttribute() string { return cmp.Or(string(c.NameAttribute), "uid") }
@@ -142,10 +162,9 @@ func (c *Conn) find(attribute, value string) (*ldap.Entry, error) {
 // passwords does not count, because anyone can cause one.
 func disabled(e *ldap.Entry, now time.Time) bool {
 	const (
-		accountDisable = 2               // a flag of userAccountControl
-		ticksPerSecond = 10_000_000      // of accountExpires
-		epochOffset    = 11_644_473_600  // seconds from 1601 to 1970
-		permanentLock  = "000001010000Z" // of OpenLDAP's password policy
+		accountDisable = 2              // a flag of userAccountControl
+		ticksPerSecond = 10_000_000     // of accountExpires
+		epochOffset    = 11_644_473_600 // seconds from 1601 to 1970
 	)
 	flags, _ := strconv.ParseInt(e.GetEqualFoldAttributeValue("userAccountControl"), 10, 64) // 0 if it is missing
 	expires, _ := strconv.ParseInt(e.GetEqualFoldAttributeValue("accountExpires"), 10, 64)   // likewise
