@@ -87,8 +87,7 @@ func (rm *Service) onHosts(ctx context.Context, p *projects.Project, j *model.De
 	}
 	var said bytes.Buffer
 	cmd.Stderr = &said
-	err = files.Run(cmd)
-	if err != nil {
+	if err := files.Run(cmd); err != nil {
 		text, _, _ := strings.Cut(strings.TrimSpace(rm.Executor.HideEnv(ctx, p.Name, j, said.String())), "\n")
 		return fmt.Sprintf("not on all hosts of %s: %s (%s)", p.Name, text, err)
 	}

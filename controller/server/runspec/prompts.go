@@ -70,7 +70,7 @@ func AddPrompts(d *model.Definition, o model.Options, j *jobs.Job) error {
 			d.Prompts[name] = model.PromptValue{Position: i + 1}
 			continue
 		}
-		shown, err := json.Marshal(masked(name, v))
+		shown, err := json.Marshal(Masked(name, v))
 		if err != nil {
 			return model.Errorf("%s: %s.", name, err)
 		}
@@ -83,7 +83,7 @@ func AddPrompts(d *model.Definition, o model.Options, j *jobs.Job) error {
 func PromptValues(s model.RunSpec) map[string]string {
 	out := map[string]string{}
 	for name, text := range s.Options.Answers {
-		out[name] = fmt.Sprint(masked(name, text))
+		out[name] = fmt.Sprint(Masked(name, text))
 	}
 	if s.Definition == nil {
 		return out

@@ -40,7 +40,7 @@ func DefinitionOf(j *jobs.Job) (d *model.Definition, err error) {
 		d.Steps = append(d.Steps, model.Step(step.Value))
 	}
 	for name, v := range j.Vars {
-		if d.Vars[name], err = json.Marshal(masked(name, v)); err != nil {
+		if d.Vars[name], err = json.Marshal(Masked(name, v)); err != nil {
 			return nil, err
 		}
 		d.ExtraVars[name] = v
@@ -78,11 +78,8 @@ func Literal(v any) any {
 	return v
 }
 
-// Masked returns a variable of a job as users may see it.
-func Masked(name string, v any) any { return masked(name, v) }
-
-// masked returns a value without the parts whose names suggest a secret.
-func masked(name string, v any) any {
+// Masked returns a variable of a job without the parts whose names suggest a secret.
+func Masked(name string, v any) any {
 	if _, flag := v.(bool); !flag && record.SecretName(name) {
 		return record.Hidden
 	}
@@ -90,13 +87,13 @@ func masked(name string, v any) any {
 	case map[string]any:
 		out := make(map[string]any, len(v))
 		for key, item := range v {
-			out[key] = masked(key, item)
+			out[key] = Masked(key, item)
 		}
 		return out
 	case []any:
 		out := make([]any, len(v))
 		for i, item := range v {
-			out[i] = masked("", item)
+			out[i] = Masked("", item)
 		}
 		return out
 	}
