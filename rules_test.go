@@ -120,7 +120,7 @@ func TestProgramsLinkNoTestHelpers(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	for _, dep := range strings.Fields(string(out)) {
+	for dep := range strings.FieldsSeq(string(out)) {
 		if strings.HasPrefix(dep, "volant/internal/testkit/") {
 			t.Errorf("a program in cmd links %s, want only tests to import it", dep)
 		}
