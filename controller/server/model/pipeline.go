@@ -155,7 +155,7 @@ type Stage struct {
 	Hosts []string   `json:"hosts,omitempty" doc:"Of a wave, a slice or their undo"`
 	// Attempts has an entry for each request, since Resume repeats a failed stage.
 	Attempts []Attempt `json:"attempts,omitempty"`
-	// Gates has the latest result of each gate.
+	// Gates has the latest result of each gate. Inconclusive results do not replace a failure.
 	Gates     []GateResult `json:"gates,omitempty"`
 	BakeUntil time.Time    `json:"bake_until,omitzero"`
 	Team      string       `json:"team,omitempty" doc:"That approves"`

@@ -120,15 +120,20 @@ func (e Evaluated) apply(m *machine) bool {
 		return false
 	}
 	s := &m.Stages[i]
+	earlier := s.Gates
 	s.Gates = e.Results
+	isFailure := func(r model.GateResult) bool { return r.Verdict == model.GateFailed }
 	describe := func(g int, verdict string) string {
 		return strings.TrimSpace(fmt.Sprintf("The gate %q %s after %s. %s", s.Gates[g].Name, verdict, s.Name, s.Gates[g].Message))
 	}
-	if g := slices.IndexFunc(s.Gates, func(r model.GateResult) bool { return r.Verdict == model.GateFailed }); g >= 0 {
+	if g := slices.IndexFunc(s.Gates, isFailure); g >= 0 {
 		s.State = model.StageFailed
 		m.fail(describe(g, "failed"))
 	} else if g := slices.IndexFunc(s.Gates, func(r model.GateResult) bool { return r.Verdict != model.GatePassed }); g >= 0 {
 		m.State, m.Message = model.PipelinePaused, describe(g, "is inconclusive")
+		if slices.ContainsFunc(earlier, isFailure) { // the revision stays rejected until the gates pass
+			s.Gates = earlier
+		}
 	} else {
 		s.State = model.StageSucceeded
 	}
