@@ -12,6 +12,7 @@ import (
 	"volant/controller/server/reconcile"
 	"volant/controller/server/revision"
 	"volant/controller/server/store"
+	"volant/internal/testkit/sample"
 	"volant/internal/testkit/storetest"
 )
 
@@ -59,6 +60,42 @@ func TestFailedGateHoldsItsHostsUntilItPassesOrIsSkipped(t *testing.T) {
 		r.is(id, model.PipelineSucceeded, "")
 		r.expectRevisions("after the rollout", "released [web1 web2 web3 web4]")
 	}
+}
+
+func TestInconclusiveGateDoesNotEndARejection(t *testing.T) {
+	r, id := failedGate(t)
+	r.verdict = model.GateInconclusive
+	must(t, r.Rollouts.Act(as(t, "carla"), id, model.PipelineResume, ""))
+	r.settle()
+	r.is(id, model.PipelinePaused, "inconclusive")
+	must(t, r.Rollouts.Act(as(t, "carla"), id, model.PipelineCancel, ""))
+	r.expectRevisions("after the rollout", "rejected [web1 web2]")
+}
+
+func TestUndoTakesTheRevisionThatALaterPlanHasFound(t *testing.T) {
+	r, ana, id := rollingOut(t, "rollout: {waves: [1, 100%], "+gated+"}")
+	r.plan(nil)
+	undone := r.wave("web1")
+	must(t, r.Rollouts.Act(ana, id, model.PipelineCancel, ""))
+	r.wait(time.Minute)
+	id = ask(ana, t, r.Services, model.Options{}).ID
+	rest := &plan.Plan{Salt: []byte{1}, Options: plan.Options{Playbooks: []string{"site.yml"}}, Report: plan.Report{
+		Hosts: []string{"web1", "web2"}, Entries: []plan.Entry{{Class: plan.ClassChange, Task: plan.Task{ID: "1"}, Hosts: []string{"web2"}}},
+	}}
+	run, err := sample.Write(string(r.History.Records()), sample.Run{
+		Begun: *r.now, Job: "infra/site", Request: r.running().ID, Check: true, Hosts: rest.Report.Hosts,
+		Tasks: []sample.Task{{Name: "Write"}}, Lines: []record.Line{&record.Plan{Data: rest.Encode()}},
+	})
+	must(t, err, r.History.Add(t.Context(), run))
+	r.settle()
+	r.wave("web2")
+	r.wait(10 * time.Minute)
+	r.is(id, model.PipelineSucceeded, "")
+	r.expectRevisions("after the second rollout", "released [web1 web2]")
+	_, err = r.Requests.Undo(ana, model.Options{Undo: &model.Undo{Run: undone}, Hosts: []string{"web1"}}, "")
+	must(t, err)
+	r.undo(undone, record.HostUndone)
+	r.expectRevisions("after the undo", "released [web2]")
 }
 
 func TestRejectedRevisionStaysFailedAndIsNotCaughtUp(t *testing.T) {

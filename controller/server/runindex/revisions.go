@@ -106,6 +106,9 @@ func newRevisionReader(db store.Reader, requests []*model.Request, reversals []m
 	for _, q := range requests {
 		if len(reversals) > 0 {
 			revisionOf[q.Run] = revision.ID(q.RunSpec)
+			if q.Options.Plan != nil { // it has reached the hosts that needed no change
+				revisionOf[q.Options.Plan.Run] = revisionOf[q.Run]
+			}
 		}
 		if q.Options.Parent != nil {
 			r.hasStages[q.Options.Parent.Pipeline] = true
