@@ -134,6 +134,11 @@ sequences: native ## random requests, approvals, pushes and restarts, compared w
 	@VOLANT_BIN=$(CURDIR)/bin scripts/isolate.sh $(GO) test -trimpath ./e2e/sequences -count=1 -timeout 0 -v \
 		-sequences.seed $(or $(SEED),1) -sequences.runs $(or $(RUNS),25) -sequences.length $(or $(LENGTH),100)
 
+.PHONY: simulation
+simulation: ## random histories of one to three servers with simulated runs and clocks, compared with a model of the manual (SEED=n RUNS=n LENGTH=n)
+	@set -o pipefail; CGO_ENABLED=0 scripts/isolate.sh $(GO) test -trimpath -buildvcs=false ./e2e/simulation -count=1 -timeout 0 -failfast -v \
+		-simulation.seed $(or $(SEED),25) -simulation.count $(or $(RUNS),200) -simulation.steps $(or $(LENGTH),40) | grep -vE '^ *(=== |--- PASS)'
+
 e2e-servers: build ## the slow tests of several servers: upgrades from a5dd2967, and PostgreSQL stopped for OUTAGE (2m)
 	@VOLANT_BIN=$(CURDIR)/bin $(GO) test ./e2e/multiserver -count=1 -timeout 0 -v -args -servers.outage $(or $(OUTAGE),2m)
 

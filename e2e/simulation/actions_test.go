@@ -15,25 +15,49 @@ import (
 type action struct {
 	weight int
 	do     func(*world) bool
+	// optional actions are left out of some histories. With all of them, long sequences such as a repair are rarely completed.
+	optional bool
 }
 
 var actions = []action{
-	{60, (*world).endRun},
-	{2, (*world).killRun},
-	{3, (*world).push},
-	{8, (*world).editHost},
-	{14, (*world).jump},
-	{3, (*world).crash},
-	{30, (*world).restartDown},
-	{8, served((*world).requestRun)},
-	{8, served((*world).requestCheck)},
-	{2, served((*world).catchUp)},
-	{3, served((*world).requestUndo)},
-	{40, served((*world).decide)},
-	{1, served((*world).cancel)},
-	{25, served((*world).controlRollout)},
-	{8, served((*world).releaseHold)},
+	{80, (*world).endRun, false},
+	{3, (*world).killRun, true},
+	{4, (*world).push, true},
+	{10, (*world).editHost, false},
+	{3, (*world).jump, false},
+	{60, when((*world).awaitsClock, (*world).jump), false},
+	{5, (*world).crash, true},
+	{30, (*world).restartDown, false},
+	{5, served((*world).requestRun), false},
+	{40, when((*world).awaitsRun, served((*world).requestRun)), false},
+	{3, served((*world).requestCheck), false},
+	{40, when((*world).awaitsCheck, served((*world).requestCheck)), false},
+	{4, served((*world).catchUp), true},
+	{6, served((*world).requestUndo), true},
+	{60, served((*world).decide), false},
+	{2, served((*world).cancel), true},
+	{25, served((*world).controlRollout), false},
+	{20, served((*world).releaseHold), true},
 }
+
+// chooseActions returns the actions of a history.
+func (w *world) chooseActions() []action {
+	return slices.DeleteFunc(slices.Clone(actions), func(a action) bool { return a.optional && w.chance(35) })
+}
+
+// when makes an action that is possible only in some states.
+func when(possible, do func(*world) bool) func(*world) bool {
+	return func(w *world) bool { return possible(w) && do(w) }
+}
+
+// awaitsClock reports whether a bake time or a grace period may be running.
+func (w *world) awaitsClock() bool { return w.timed }
+
+// awaitsRun reports whether nobody has requested the newest version on all hosts.
+func (w *world) awaitsRun() bool { return w.requested != w.version }
+
+// awaitsCheck reports whether a host was edited since a check was last requested.
+func (w *world) awaitsCheck() bool { return w.edited }
 
 // served makes an action of one that needs a server.
 func served(do func(*world, *server) bool) func(*world) bool {
@@ -47,13 +71,13 @@ func served(do func(*world, *server) bool) func(*world) bool {
 func (w *world) step() {
 	w.jumped.Add(int64(core.DoubleClickWithin))
 	total := 0
-	for _, a := range actions {
+	for _, a := range w.actions {
 		total += a.weight
 	}
 	for done := false; !done; {
 		n := w.random.IntN(total)
-		i := slices.IndexFunc(actions, func(a action) bool { n -= a.weight; return n < 0 })
-		done = actions[i].do(w)
+		i := slices.IndexFunc(w.actions, func(a action) bool { n -= a.weight; return n < 0 })
+		done = w.actions[i].do(w)
 	}
 	wait := reaction
 	if w.holdsOutdated && len(w.running()) > 0 { // the files of a directory are polled
@@ -80,6 +104,26 @@ func (w *world) drain() {
 	stuck := w.open(func(q *model.Request) bool { return q.State == model.RequestRunning && !q.Delegated })
 	w.require(len(stuck) == 0, "all runs to end, got %d", len(stuck))
 }
+
+// requireRepair checks that drift on the released revision is repaired, in a history in which nothing may prevent that.
+func (w *world) requireRepair() {
+	repairOrKilled := func(p *process) bool { return p.killed || p.request.Requester.Kind == model.ByRemediation }
+	if w.released() != w.version || len(w.rejected[w.version]) > 0 || len(w.withdrawn) > 0 || len(w.find(repairOrKilled)) > 0 {
+		return
+	}
+	for _, name := range model.Without(hostNames, w.held(false)) {
+		h := w.hosts[name]
+		if !slices.Equal(h.status, []model.HostStatus{model.HostDrifted}) || h.revision(name) != w.version || len(w.open(anyRequest)) > 0 {
+			continue
+		}
+		w.advance(2 * time.Minute)
+		w.settle(reaction)
+		w.require(len(w.open(func(q *model.Request) bool { return q.Requester.Kind == model.ByRemediation })) > 0, "a repair of %s after the grace period", name)
+		w.saw("required repair", true)
+	}
+}
+
+func anyRequest(*model.Request) bool { return true }
 
 // did logs an action of a user, and reports whether the server accepted it. It may refuse, but not fail.
 func (w *world) did(err error, format string, args ...any) bool {
@@ -124,6 +168,7 @@ func (w *world) killRun() bool {
 // push makes a new version of the playbook, which ends all holds.
 func (w *world) push() bool {
 	w.version++
+	w.saw("push", w.version > 1)
 	w.note("push of version %d", w.version)
 	w.write("site.yml", "- hosts: all\n"+strings.Repeat("#\n", w.version))
 	w.holdsOutdated = w.holdsOutdated || len(w.held(false)) > 0
@@ -137,7 +182,7 @@ func (w *world) editHost() bool {
 		return false
 	}
 	w.note("%s is edited by hand", name)
-	w.hosts[name].motd = false
+	w.hosts[name].motd, w.edited = false, true
 	w.saw("drift after a failed gate", w.rollout.failed && slices.Contains(w.rollout.hosts, name))
 	return true
 }
@@ -147,16 +192,22 @@ func (w *world) jump() bool {
 	d := 2 * time.Minute
 	if w.chance(4) {
 		d = 8 * 24 * time.Hour
+		w.saw("long clock jump", true)
 	}
 	w.mu.Lock()
 	w.verdict = pick(w, []model.Verdict{model.GatePassed, model.GatePassed, model.GatePassed, model.GateFailed, model.GateFailed, model.GateInconclusive})
 	w.mu.Unlock()
+	w.advance(d)
+	return true
+}
+
+func (w *world) advance(d time.Duration) {
 	w.note("the clock jumps by %s", d)
+	w.timed = false
 	w.jumped.Add(int64(d))
 	for _, s := range w.running() {
 		s.Wake()
 	}
-	return true
 }
 
 func (w *world) crash() bool {
@@ -202,6 +253,11 @@ func (w *world) submit(s *server, o model.Options) bool {
 	}
 	_, err := s.Requests.Submit(w.as("ana"), project, job, o, "")
 	w.did(err, "ana requests the job on %v, check %t", o.Hosts, o.Check)
+	if o.Check {
+		w.edited = false
+	} else if o.Hosts == nil {
+		w.requested = w.version
+	}
 	return true
 }
 
@@ -209,6 +265,7 @@ func (w *world) catchUp(s *server) bool {
 	var id int64
 	run := model.ScheduledRun{Project: project, Job: job, Hosts: []string{pick(w, hostNames)}, CatchUp: true}
 	skipped, err := s.Queue.SubmitScheduled(w.t.Context(), run, func(_ *store.Tx, request int64) error { id = request; return nil })
+	w.saw("catch-up of a rejected revision", len(w.rejected[w.version]) > 0)
 	if w.did(err, "%v catches up: %s", run.Hosts, skipped) && skipped == "" {
 		w.catchUps[id] = true
 	}
@@ -238,6 +295,7 @@ func (w *world) decide(s *server) bool {
 		w.require(!w.did(s.Requests.Approve(w.as("ana"), id, ""), "ana approves %d", id), "that ana cannot approve")
 	case w.chance(15):
 		w.withdrawn[id] = w.did(s.Requests.Reject(w.as("ben"), id, "No."), "ben rejects %d", id)
+		w.saw("rejected request", w.withdrawn[id])
 	case w.did(s.Requests.Approve(w.as("ben"), id, ""), "ben approves %d", id):
 		w.approved[id] = w.version
 	}
@@ -245,12 +303,13 @@ func (w *world) decide(s *server) bool {
 }
 
 func (w *world) cancel(s *server) bool {
-	open := w.open(func(*model.Request) bool { return true })
+	open := w.open(anyRequest)
 	if len(open) == 0 {
 		return false
 	}
 	q := pick(w, open)
 	w.withdrawn[q.ID] = w.did(s.Queue.Cancel(w.as("ana"), q.ID), "ana cancels %d", q.ID)
+	w.saw("canceled request", w.withdrawn[q.ID])
 	return true
 }
 
@@ -276,7 +335,10 @@ func (w *world) controlRollout(s *server) bool {
 	}
 	switch act {
 	case model.PipelineSkip:
+		w.saw("skipped gate", w.rollout.failed)
 		w.gateCleared()
+	case model.PipelineResume:
+		w.timed = true
 	case model.PipelineApprove:
 		w.approvedUndo[p.ID] = true
 	}

@@ -6,24 +6,26 @@ import (
 	"slices"
 
 	"volant/controller/server/model"
-	"volant/controller/server/revision"
 )
 
 // expected is the model: what follows from the manual for the actions and runs so far.
 type expected struct {
-	version       int // of the project's files
+	version       int        // of the project's files
+	releases      []*process // the runs and plans that have released a version and were not undone
 	hosts         map[string]*host
 	holds         []*hold
 	approved      map[int64]int          // the version that the approver saw, by request
 	approvedUndo  map[int64]bool         // by rollout
 	withdrawn     map[int64]bool         // requests that were canceled or rejected before their start
 	catchUps      map[int64]bool         // by request
-	rejected      map[int]map[int64]bool // the requests that have rejected a version
+	rejected      map[int]map[int64]bool // the requests that have rejected a version, and whether by a gate
 	contents      map[model.Content]int  // versions
 	plans         map[int64]*process     // by the open request that they are for
 	rollout       rollout                // the latest that has started a wave
 	holdsOutdated bool                   // a push has ended holds, and no server has had the time to notice
 }
+
+var failed = []model.HostStatus{model.HostFailed}
 
 type host struct {
 	files
@@ -78,7 +80,7 @@ func (e *expected) held(byGate bool) (hosts []string) {
 	return slices.Compact(hosts)
 }
 
-// release ends the holds that match on some hosts. The manual does not say which status follows Failed.
+// release ends the holds that match on some hosts. They keep the status that a failed gate gave them.
 func (e *expected) release(hosts []string, match func(*hold) bool) {
 	for _, h := range e.holds {
 		if !match(h) {
@@ -86,18 +88,37 @@ func (e *expected) release(hosts []string, match func(*hold) bool) {
 		}
 		for _, name := range h.hosts {
 			if h.gate != 0 && slices.Contains(hosts, name) {
-				e.hosts[name].status = nil
+				e.hosts[name].status = failed
 			}
 		}
 		h.hosts = model.Without(h.hosts, hosts)
 	}
 }
 
-func (e *expected) reject(version int, request int64) {
+func (e *expected) reject(version int, request int64, byGate bool) {
 	if e.rejected[version] == nil {
 		e.rejected[version] = map[int64]bool{}
 	}
-	e.rejected[version][request] = true
+	e.rejected[version][request] = byGate
+}
+
+// failedGate reports whether the last request that has rejected a version did so by a gate.
+func (e *expected) failedGate(version int) bool {
+	requests := slices.Collect(maps.Keys(e.rejected[version]))
+	return len(requests) > 0 && e.rejected[version][slices.Max(requests)]
+}
+
+func (e *expected) releaseVersion(p *process) {
+	e.releases = append(e.releases, p)
+	delete(e.rejected, p.version)
+}
+
+// released returns the last version that was released, even if it has failed a gate since, or 0.
+func (e *expected) released() int {
+	if len(e.releases) == 0 {
+		return 0
+	}
+	return e.releases[len(e.releases)-1].version
 }
 
 func (w *world) require(ok bool, format string, args ...any) {
@@ -151,6 +172,7 @@ func (w *world) started(p *process) {
 	repair := q.Requester.Kind == model.ByRemediation
 	if repair || w.catchUps[origin] && q.Options.Parent == nil || w.catchUps[origin] && w.rollout.id != origin {
 		w.require(len(w.rejected[p.version]) == 0, "request %d not to apply the rejected version %d", p.id, p.version)
+		w.require(len(w.rejected[w.released()]) == 0, "request %d to wait while the released version %d is rejected", p.id, w.released())
 	}
 	switch {
 	case repair:
@@ -181,14 +203,22 @@ func (w *world) finished(p *process, failing string) {
 		case p.command == "undo":
 			h.status, h.unclear = nil, true
 		case p.check:
+			hadFailed, applied := slices.Equal(h.status, failed), h.revision(name)
 			w.checked(h, p)
-			restored := h.files == files{true, p.version} && len(w.rejected[p.version]) == 0
-			if len(w.rejected[h.revision(name)]) > 0 && !restored { // a check does not end a failure with a rejected revision
+			restored := h.files == files{true, p.version} && !w.failedGate(p.version)
+			switch {
+			case restored || !w.failedGate(applied):
+			case hadFailed:
+				h.status = failed
+				w.saw("failure after its hold", !slices.Contains(w.held(true), name))
+			default: // the rollout has not reached the host, or was undone
 				h.status = append(h.status, model.HostFailed)
 			}
+			w.timed = w.timed || h.drifted
+			w.saw("drift on a rejected revision", h.drifted && len(w.rejected[applied]) > 0 && !slices.Contains(w.held(false), name))
 			w.saw("check after a failed gate", slices.Contains(w.held(true), name))
 		case name == failing:
-			h.reached, h.status, h.unclear = append(h.reached, p), []model.HostStatus{model.HostFailed}, true
+			h.reached, h.status, h.unclear = append(h.reached, p), failed, true
 		default:
 			h.reached, h.status = append(h.reached, p), []model.HostStatus{model.HostInSync}
 			h.known, h.unclear, h.drifted = true, false, false
@@ -200,13 +230,15 @@ func (w *world) finished(p *process, failing string) {
 	case p.command == "undo":
 		run := w.recorded(p.target)
 		if len(run.undone) == len(run.before) && isWhole(run.request) {
-			w.reject(run.version, run.id)
+			w.reject(run.version, run.id, false)
+			w.releases = slices.DeleteFunc(w.releases, func(r *process) bool { return r.version == run.version && r.record.ID() >= p.target })
 		}
 	case p.check:
 	case o.Parent != nil:
 		w.rollout.hosts, w.rollout.ungated = append(w.rollout.hosts, p.hosts...), failing == ""
+		w.timed = true
 	case isWhole(p.request) && failing == "":
-		delete(w.rejected, p.version)
+		w.releaseVersion(p)
 	}
 }
 
@@ -233,22 +265,28 @@ func (w *world) gateEvaluated(verdict model.Verdict) {
 	w.note("  the gate of rollout %d: %s", r.id, verdict)
 	switch verdict {
 	case model.GatePassed:
+		w.saw("passed gate", true)
 		w.gateCleared()
 	case model.GateFailed:
 		w.saw("failed gate", true)
-		w.reject(r.version, r.id)
+		w.reject(r.version, r.id, true)
 		if r.failed = true; !w.rules.undoOnFailure {
 			w.holds = append(w.holds, &hold{hosts: slices.Clone(r.hosts), gate: r.id})
 		}
 	}
 }
 
-// gateCleared records that the gate has passed or was skipped.
+// gateCleared records that the gate has passed or was skipped. The manual does not say which status follows Failed.
 func (w *world) gateCleared() {
 	r := &w.rollout
-	r.ungated, r.failed = false, false
 	delete(w.rejected[r.version], r.id)
 	w.release(hostNames, func(h *hold) bool { return h.gate == r.id })
+	if r.failed {
+		for _, name := range r.hosts {
+			w.hosts[name].status = nil
+		}
+	}
+	r.ungated, r.failed = false, false
 }
 
 // noteSuccesses gives the revision of a successful rollout to the hosts for which its plan had no change.
@@ -258,6 +296,10 @@ func (w *world) noteSuccesses() {
 		if q.State.Open() {
 			continue
 		}
+		if isWhole(q) && (q.Pipeline == model.PipelineUndone || q.Pipeline == model.PipelinePartlyUndone) {
+			version := w.contents[q.Content] // the directory may have changed since the plan
+			w.reject(version, id, w.rejected[version][id])
+		}
 		if delete(w.plans, id); q.State != model.RequestFinished || q.Error != "" {
 			continue
 		}
@@ -266,40 +308,8 @@ func (w *world) noteSuccesses() {
 				w.hosts[name].reached = append(w.hosts[name].reached, p)
 			}
 		}
-		if isWhole(q) && len(p.before) > 0 {
-			delete(w.rejected, p.version)
+		if isWhole(q) && (len(p.before) > 0 || len(w.rejected[p.version]) == 0) {
+			w.releaseVersion(p)
 		}
-	}
-}
-
-// compare checks what the pages show against the model.
-func (w *world) compare() {
-	ctx := w.t.Context()
-	held, err := w.db.HeldHosts(ctx, project, job)
-	must(w.t, err)
-	w.require(slices.Equal(held, w.held(false)), "holds on %v, got %v", w.held(false), held)
-	revisions, err := w.index.Revisions(ctx, project, job)
-	must(w.t, err)
-	for _, r := range revisions.Revisions {
-		version := w.contents[r.Content]
-		w.require(len(w.rejected[version]) == 0 || r.Status == revision.Rejected, "version %d to be rejected, got %s", version, r.Status)
-	}
-	for _, name := range hostNames {
-		h, version := w.hosts[name], 0
-		if r := revisions.ByID(revisions.Hosts[name].Revision); r != nil {
-			version = w.contents[r.Content]
-		}
-		w.require(version == h.revision(name), "%s to show version %d, got %d", name, h.revision(name), version)
-		want := h.status
-		if slices.Contains(w.held(true), name) {
-			want = []model.HostStatus{model.HostFailed}
-		}
-		if want == nil {
-			continue
-		}
-		page, err := w.index.Host(ctx, name)
-		must(w.t, err)
-		w.require(page != nil && len(page.Jobs) == 1, "a page of %s with one job, got %+v", name, page)
-		w.require(slices.Contains(want, page.State) && page.Jobs[0].State == page.State, "%s to show %v, got %s and for its job %s", name, want, page.State, page.Jobs[0].State)
 	}
 }

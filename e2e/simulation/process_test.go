@@ -39,7 +39,7 @@ type process struct {
 	lines         []record.Line
 	outcomes      map[string][2]byte // of both tasks, by host
 	before, after map[string]files   // of the hosts that it has changed
-	undone        map[string]bool
+	undone        map[string]bool    // by each host that an undo has reached; false after a conflict
 	killed        bool
 }
 
@@ -228,6 +228,9 @@ func (w *world) kill(p *process) {
 // finish lets a process do all its work. The task app fails on the host failing.
 func (w *world) finish(p *process, failing string) {
 	p.outcomes, p.before, p.after, p.undone = map[string][2]byte{}, map[string]files{}, map[string]files{}, map[string]bool{}
+	if planned := w.plans[w.origin(p.request)]; p.command == "apply" && planned.version != p.version {
+		failing = p.hosts[0] // its change is not in the plan
+	}
 	var changed []string
 	for _, name := range p.hosts {
 		h := w.hosts[name]
@@ -277,10 +280,13 @@ func (w *world) finish(p *process, failing string) {
 func (w *world) undo(run *process, name string) record.UndoState {
 	h := w.hosts[name]
 	if !run.undone[name] && h.files != run.after[name] {
+		run.undone[name] = false
 		return record.HostConflict
 	}
 	if !run.undone[name] {
 		h.files, run.undone[name] = run.before[name], true
+		i := slices.Index(h.reached, run) + 1 // later runs of that version have only found its changes
+		h.reached = append(h.reached[:i], slices.DeleteFunc(h.reached[i:], func(p *process) bool { return p.version == run.version })...)
 	}
 	return record.HostUndone
 }

@@ -67,6 +67,12 @@ type world struct {
 	seen     map[string]bool
 	log      []string
 
+	// These steer the choice of actions.
+	actions   []action
+	requested int  // the last version that was requested on all hosts
+	edited    bool // a host, since the last request of a check
+	timed     bool // a wave has ended, or a check has found drift, since the last jump of the clock
+
 	mu        sync.Mutex
 	events    []func()
 	processes []*process
@@ -84,6 +90,7 @@ type server struct {
 func newWorld(t *testing.T, seed uint64) *world {
 	w := &world{t: t, random: rand.New(rand.NewPCG(seed, 0)), dir: t.TempDir(), settings: settings.Defaults(), seen: map[string]bool{}, expected: newExpected(), verdict: model.GatePassed}
 	w.rules = rules{approve: w.chance(30), retry: w.chance(50), rollout: w.chance(60), undoOnFailure: w.chance(30)}
+	w.actions = w.chooseActions()
 	w.settings.Projects = map[string]settings.Project{project: {Path: t.TempDir()}}
 	w.settings.Groups = map[string][]string{"leads": {"ben"}}
 	w.write("volant.yml", w.rules.yaml())

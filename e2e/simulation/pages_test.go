@@ -1,0 +1,73 @@
+package simulation
+
+import (
+	"fmt"
+	"slices"
+
+	"volant/controller/server/model"
+	"volant/controller/server/revision"
+	"volant/controller/server/runindex"
+)
+
+// compare checks the data of the pages against the model.
+func (w *world) compare() {
+	held, err := w.db.HeldHosts(w.t.Context(), project, job)
+	must(w.t, err)
+	w.require(slices.Equal(held, w.held(false)), "holds on %v, got %v", w.held(false), held)
+	w.compareRevisions()
+	fleet, _, err := w.index.Hosts(w.t.Context(), runindex.HostQuery{Limit: len(hostNames)})
+	must(w.t, err)
+	for _, name := range hostNames {
+		want := w.hosts[name].status
+		if slices.Contains(w.held(true), name) {
+			want = failed
+		}
+		i := slices.IndexFunc(fleet, func(line *runindex.HostLine) bool { return line.Name == name })
+		if i < 0 {
+			w.require(want == nil, "%s in the list of hosts", name)
+			continue
+		}
+		w.require(want == nil || slices.Contains(want, fleet[i].State), "%s to show %v, got %s", name, want, fleet[i].State)
+		if name == hostNames[len(w.log)%len(hostNames)] { // one page for each step, since they take long to read
+			w.compareHost(name, fleet[i].State)
+		}
+	}
+}
+
+// compareHost checks that the page of a host has the status that the list of hosts shows.
+func (w *world) compareHost(name string, want model.HostStatus) {
+	page, err := w.index.Host(w.t.Context(), name)
+	must(w.t, err)
+	w.require(page != nil && page.State == want, "the page of %s to show %s, got %+v", name, want, page)
+	for _, j := range page.Jobs {
+		w.require(j.State == want, "the job on the page of %s to show %s, got %s", name, want, j.State)
+	}
+	for _, h := range w.holds {
+		if h.gate != 0 && slices.Contains(h.hosts, name) {
+			cause := fmt.Sprintf("Rollout %d failed a gate", h.gate)
+			w.require(len(page.Jobs) == 1 && page.Jobs[0].Task == cause, "the page of %s to say %q, got %+v", name, cause, page.Jobs[0])
+		}
+	}
+}
+
+func (w *world) compareRevisions() {
+	revisions, err := w.index.Revisions(w.t.Context(), project, job)
+	must(w.t, err)
+	for _, r := range revisions.Revisions {
+		version, want := w.contents[r.Content], []revision.Status{revision.Candidate, revision.Superseded}
+		if len(w.rejected[version]) > 0 {
+			want = []revision.Status{revision.Rejected}
+		} else if version == w.released() {
+			want = []revision.Status{revision.Released}
+			w.saw("released revision", true)
+		}
+		w.require(slices.Contains(want, r.Status), "version %d to be %v, got %s", version, want, r.Status)
+	}
+	for _, name := range hostNames {
+		version, want := 0, w.hosts[name].revision(name)
+		if r := revisions.ByID(revisions.Hosts[name].Revision); r != nil {
+			version = w.contents[r.Content]
+		}
+		w.require(version == want, "%s to show version %d, got %d", name, want, version)
+	}
+}
