@@ -158,7 +158,7 @@ func (dq *Queue) claim(ctx context.Context, q *model.Request, spec model.RunSpec
 		}
 		// Another server may just have started a run on the same hosts.
 		unknown := slices.ContainsFunc(running, func(r *model.Request) bool {
-			return (r.Delegated || !dq.Cluster.Is(r.Server)) && !queue.Yields(r) && !slices.ContainsFunc(known, func(k *model.Request) bool { return k.ID == r.ID })
+			return dq.Executor.Processes.Get(r).Exited.IsZero() && !queue.Yields(r) && !slices.ContainsFunc(known, func(k *model.Request) bool { return k.ID == r.ID })
 		})
 		for _, r := range running { // one that was left to another server has started with the hosts that it listed
 			if r.Delegated || queue.Concurrent(q, c) && r.FullName() == q.FullName() && slices.ContainsFunc(known, func(k *model.Request) bool { return k.ID == r.ID }) {
