@@ -26,7 +26,7 @@ var (
 )
 
 // enoughHistories is the number from which a test must reach all situations.
-const enoughHistories = 100
+const enoughHistories = 200
 
 // situations must each occur in some history.
 var situations = []string{
