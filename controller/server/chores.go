@@ -5,7 +5,7 @@ import (
 	"log/slog"
 	"time"
 
-	"volant/controller/server/core"
+	"volant/internal/panics"
 	"volant/internal/wait"
 )
 
@@ -52,7 +52,7 @@ func (s *Server) chores() []chore {
 func (c chore) run(ctx context.Context, log *slog.Logger) error {
 	for {
 		pause := c.interval
-		err := core.Recovered(func() error { return c.do(ctx, time.Now()) })
+		err := panics.Catch(func() error { return c.do(ctx, time.Now()) })
 		if err != nil && ctx.Err() == nil {
 			log.Error("Maintenance failed", "task", c.name, "error", err)
 			pause = min(pause, choreRetry)

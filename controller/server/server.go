@@ -37,6 +37,7 @@ import (
 	"volant/controller/server/store"
 	"volant/controller/server/ui"
 	"volant/controller/server/watch"
+	"volant/internal/panics"
 	"volant/metrics"
 )
 
@@ -213,6 +214,13 @@ const (
 func (s *Server) Serve(ctx context.Context, l net.Listener) error {
 	g, ctx := errgroup.WithContext(ctx)
 	start := func(run func(context.Context) error) { g.Go(func() error { return run(ctx) }) }
+	// restarting is for a loop that has no goroutines of its own. The other parts catch the panics of theirs.
+	restarting := func(run func(context.Context) error) func(context.Context) error {
+		return func(ctx context.Context) (err error) {
+			panics.Restart(ctx, s.Log, func(ctx context.Context) { err = run(ctx) })
+			return err
+		}
+	}
 	// Parts that act on runs wait until the records of an earlier server are indexed.
 	startIndexed := func(run func(context.Context) error) {
 		g.Go(func() error {
@@ -230,11 +238,11 @@ func (s *Server) Serve(ctx context.Context, l net.Listener) error {
 	start(s.cluster.Run)
 	start(s.watchSettings)
 	start(s.live.Watch)
-	start(s.access.Run)
-	start(s.notifier.Run)
+	start(restarting(s.access.Run))
+	start(restarting(s.notifier.Run))
 	startIndexed(s.projects.Run)
 	startIndexed(s.services.Run)
-	startIndexed(s.scheduler.Run)
+	startIndexed(restarting(s.scheduler.Run))
 	startIndexed(watch.New(watch.Config{DB: s.db, Jobs: s.services.Watch, Changes: &s.history.Changes, Metrics: s.metrics.Watch, Log: s.Log}).Run)
 	for _, c := range s.chores() {
 		startIndexed(func(ctx context.Context) error { return c.run(ctx, s.Log) })

@@ -141,7 +141,7 @@ func (s system) Await(q *model.Request) bool {
 	for _, p := range s.processesOf(q.ID) {
 		select {
 		case <-p.exited:
-		case <-s.server.Work.Stopped:
+		case <-s.server.Stopped:
 			return false
 		}
 	}

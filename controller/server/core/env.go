@@ -19,6 +19,7 @@ import (
 	"volant/controller/server/runindex"
 	"volant/controller/server/settings"
 	"volant/controller/server/store"
+	"volant/internal/panics"
 )
 
 // Env holds the dependencies that the services share. It must not be copied.
@@ -46,7 +47,8 @@ type Env struct {
 	AlertsRefused func(ctx context.Context, tx *store.Tx, project, job, why string, hosts []string) error
 
 	// Work has the background tasks of all services.
-	Work    Group
+	Work    panics.Group
+	Stopped chan struct{} // closed when the server stops, for tasks that outlive the context of their caller
 	wakeups runindex.Counter
 }
 

@@ -11,6 +11,7 @@ import (
 	"volant/controller/server/model"
 	"volant/controller/server/projects"
 	"volant/controller/server/store"
+	"volant/internal/panics"
 )
 
 // Loop calls pass after every change until ctx is canceled. pass returns the longest time until it
@@ -24,7 +25,7 @@ func (e *Env) Loop(ctx context.Context, what string, pass func(context.Context) 
 		_, changed := e.History.Changes.Value() // before the pass, so that nothing is missed
 		_, woken := e.wakeups.Value()
 		var next time.Duration
-		err := Recovered(func() (err error) {
+		err := panics.Catch(func() (err error) {
 			next, err = pass(ctx)
 			return err
 		})
@@ -55,7 +56,7 @@ func (e *Env) Wake() { e.wakeups.Add() }
 // ForRequest does a part of a pass for one request. It returns a panic as an error, and ignores that
 // another writer was first.
 func ForRequest(q *model.Request, do func() error) error {
-	return OfRequest(q.ID, Ignore(Recovered(do), store.ErrRequestChanged))
+	return OfRequest(q.ID, Ignore(panics.Catch(do), store.ErrRequestChanged))
 }
 
 // OfRequest adds the number of a request to an error, unless that is nil.
@@ -72,14 +73,6 @@ func Ignore(err, expected error) error {
 		return nil
 	}
 	return err
-}
-
-// Signal sends to a channel with a buffer of one, unless a signal is pending.
-func Signal(c chan<- struct{}) {
-	select {
-	case c <- struct{}{}:
-	default:
-	}
 }
 
 // queueTopic is notified when a request has changed.

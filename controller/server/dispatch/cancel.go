@@ -58,12 +58,15 @@ func (dq *Queue) stop(ctx context.Context, q *model.Request, cause model.Cause, 
 			next.InterruptsSent = next.Interrupts
 		}
 	})
-	if own && !errors.Is(err, store.ErrRequestChanged) {
-		if err := dq.Executor.InterruptOnce(q); err != nil {
-			return err
-		}
+	if !own || errors.Is(err, store.ErrRequestChanged) {
+		return err
 	}
-	return err
+	sendErr := dq.Executor.InterruptOnce(q)
+	if err != nil || core.Ignore(sendErr, executor.ErrDoubleClick) == nil {
+		return cmp.Or(sendErr, err)
+	}
+	// Unless the run has ended, sendInterrupts tries again.
+	return dq.Requests.Apply(ctx, q, queue.Interrupt, func(next *model.Request) { next.InterruptsSent = next.Interrupts - 1 })
 }
 
 // sendInterrupts interrupts a run that was canceled through another server, or before it had a process.

@@ -1,10 +1,8 @@
 package dispatch
 
 import (
-	"strings"
 	"testing"
 
-	"volant/controller/server/core"
 	"volant/controller/server/model"
 	"volant/internal/testkit/storetest"
 )
@@ -22,13 +20,4 @@ func TestFailureOfOneRequestDoesNotHoldUpOthers(t *testing.T) {
 	}
 	must(t, r.Queue.settle(t.Context()))
 	r.expect(t, check.ID, model.RequestRunning, "")
-}
-
-func TestPanicsAreRecovered(t *testing.T) {
-	e, _, _, _ := inGit(t, "")
-	e.Work.Go(func() { panic("in the background") })
-	e.Work.Wait()
-	if err := core.Recovered(func() error { panic("here") }); err == nil || !strings.Contains(err.Error(), "panic: here") {
-		t.Errorf("expected the panic as an error, got %v", err)
-	}
 }

@@ -8,10 +8,10 @@ import (
 	"time"
 
 	"volant/controller/inventory"
-	"volant/controller/server/core"
 	"volant/controller/server/model"
 	"volant/controller/server/projects"
 	"volant/controller/server/queue"
+	"volant/internal/panics"
 )
 
 // listForApprover starts to list the hosts of a request that awaits approval, once.
@@ -64,7 +64,7 @@ func (dq *Queue) list(ctx context.Context, q *model.Request) (any, error) {
 	q.Options.Held = nil // they are listed too
 	queued := q.State == model.RequestQueued
 	listing := &model.Listing{Complete: queued && dq.confinable(q)}
-	err := core.Recovered(func() (err error) {
+	err := panics.Catch(func() (err error) {
 		listing.Hosts, err = dq.Requests.ListHosts(ctx, q, listing.Complete)
 		return err
 	})

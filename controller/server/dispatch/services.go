@@ -35,7 +35,7 @@ type Services struct {
 
 // NewServices returns the services, which start nothing until Run is called.
 func NewServices(env *core.Env) (s *Services, err error) {
-	env.Work.Log, env.Work.Stopped = env.Log, make(chan struct{})
+	env.Work.Log, env.Stopped = env.Log, make(chan struct{})
 	s = &Services{Env: env, Executor: &executor.Executor{Env: env, System: executor.Linux{Env: env}}}
 	s.Requests = &requests.Service{Env: env, Executor: s.Executor, Sealer: env.Cluster.Sealer}
 	s.Holds = &holds.Service{Env: env, Requests: s.Requests}
@@ -59,7 +59,7 @@ func (s *Services) Run(ctx context.Context) error {
 	s.Work.Go(func() { s.Loop(ctx, "Advancing a pipeline", s.Rollouts.Pass) })
 	s.Work.Go(func() { s.Loop(ctx, "Remediating drift", s.Reconciler.Pass) })
 	s.Remote.Run(ctx)
-	close(s.Work.Stopped)
+	close(s.Stopped)
 	s.Work.Wait()
 	return nil
 }

@@ -9,6 +9,7 @@ import (
 	"volant/controller/server/executor"
 	"volant/controller/server/model"
 	"volant/controller/server/store"
+	"volant/internal/panics"
 )
 
 // The loop only decides. Whatever runs a program, reads a record or walks a directory is a task. Each
@@ -152,7 +153,7 @@ func (dq *Queue) background(ctx context.Context, request *model.Request, kind ta
 	dq.tasks[key] = t
 	dq.Work.Go(func() { // ends with ctx
 		defer t.cancel()
-		t.err = core.Recovered(func() (err error) {
+		t.err = panics.Catch(func() (err error) {
 			t.result, err = work(ctx, &q)
 			return err
 		})

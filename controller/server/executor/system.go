@@ -59,7 +59,7 @@ func (e Linux) Await(q *model.Request) bool {
 			return true
 		}
 		select {
-		case <-e.Work.Stopped:
+		case <-e.Stopped:
 			return false
 		default:
 		}

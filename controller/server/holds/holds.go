@@ -28,7 +28,7 @@ import (
 type Service struct {
 	*core.Env
 	Requests *requests.Service
-	compared sync.Map // by the ID of a hold, the last model.Content in which its files were unchanged
+	compared sync.Map  // by the ID of a hold, the last model.Content in which its files were unchanged
 	lastPass time.Time // of Pass that has read directories
 }
 

@@ -20,6 +20,7 @@ import (
 
 	"volant/controller/record"
 	"volant/controller/server/runindex"
+	"volant/internal/panics"
 	"volant/internal/wait"
 )
 
@@ -40,7 +41,7 @@ const (
 type Watcher struct {
 	history *runindex.History
 	log     *slog.Logger
-	work    sync.WaitGroup
+	work    panics.Group
 	// adding is held while a record is read and put into the index: else what was read
 	// first could be written last.
 	adding sync.Mutex
@@ -59,7 +60,7 @@ type Watcher struct {
 
 // New makes a watcher, which begins with Watch.
 func New(h *runindex.History, log *slog.Logger) *Watcher {
-	w := &Watcher{history: h, log: log, runs: map[string]*Run{}, waiting: map[string]time.Time{}, failed: map[string]bool{}, ready: make(chan struct{})}
+	w := &Watcher{history: h, log: log, work: panics.Group{Log: log}, runs: map[string]*Run{}, waiting: map[string]time.Time{}, failed: map[string]bool{}, ready: make(chan struct{})}
 	if a := h.Archive(); a != nil {
 		w.copied, a.Changed = make(chan struct{}, 1), w.copyChanged
 	}
@@ -116,9 +117,9 @@ func (w *Watcher) Watch(ctx context.Context) error {
 		return fmt.Errorf("watching the records: %w", err)
 	}
 	if w.history.Archive() != nil {
-		w.work.Go(func() { w.share(ctx) }) // ends with ctx
+		w.work.Loop(ctx, w.share)
 	}
-	w.work.Go(func() { w.retry(ctx) }) // ends with ctx
+	w.work.Loop(ctx, w.retry)
 	ready := sync.OnceFunc(func() { close(w.ready) })
 	for {
 		err := w.listen(ctx, dir, ready)

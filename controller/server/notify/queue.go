@@ -11,6 +11,7 @@ import (
 
 	"volant/controller/server/model"
 	"volant/controller/server/store"
+	"volant/internal/panics"
 )
 
 const (
@@ -74,7 +75,7 @@ func (n *Notifier) send(ctx context.Context) (next time.Time, err error) {
 		errs := make([]error, len(list))
 		for i, w := range list {
 			all.Go(func() { // ends within attemptTimeout
-				if err := n.attempt(ctx, w); !errors.Is(err, errTaken) {
+				if err := panics.Catch(func() error { return n.attempt(ctx, w) }); !errors.Is(err, errTaken) {
 					errs[i] = err
 				}
 			})

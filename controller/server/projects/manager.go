@@ -21,6 +21,7 @@ import (
 	"volant/controller/server/settings"
 	"volant/controller/server/store"
 	"volant/internal/fileid"
+	"volant/internal/panics"
 )
 
 // Config is what a Manager needs.
@@ -138,13 +139,13 @@ func (m *Manager) Run(ctx context.Context) error {
 	if err := m.secrets.Check(); err != nil {
 		m.Log.Error("Secrets are unavailable to jobs", "error", err)
 	}
-	var all sync.WaitGroup
+	all := panics.Group{Log: m.Log}
 	defer all.Wait()
 	for followed := []*state(nil); ; {
 		states := m.allStates()
 		for _, s := range states {
 			if !slices.Contains(followed, s) {
-				all.Go(func() { s.follow(ctx) }) // ends with ctx, or when s is retired
+				all.Loop(ctx, s.follow) // ends with ctx, or when s is retired
 			}
 		}
 		followed = states

@@ -7,10 +7,10 @@ import (
 	"slices"
 	"time"
 
-	"volant/controller/server/core"
 	"volant/controller/server/model"
 	"volant/controller/server/revision"
 	"volant/controller/server/store"
+	"volant/internal/panics"
 )
 
 // compare requests a check of the applied revision on the hosts where a check of another revision has
@@ -21,7 +21,7 @@ func (rc *Service) compare(ctx context.Context) error {
 	for _, id := range checks {
 		compared[id] = rc.compared[id]
 		if !compared[id] {
-			failures = errors.Join(failures, core.Recovered(func() (err error) {
+			failures = errors.Join(failures, panics.Catch(func() (err error) {
 				compared[id], err = rc.compareCheck(ctx, id)
 				return err
 			}))

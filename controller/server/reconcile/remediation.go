@@ -26,6 +26,7 @@ import (
 	"volant/controller/server/runindex"
 	"volant/controller/server/runspec"
 	"volant/controller/server/store"
+	"volant/internal/panics"
 )
 
 // Service is safe for concurrent use.
@@ -54,7 +55,7 @@ func (rc *Service) Pass(ctx context.Context) (time.Duration, error) {
 	}
 	for _, name := range names {
 		var next time.Time
-		jobErr := core.Recovered(func() (err error) {
+		jobErr := panics.Catch(func() (err error) {
 			next, err = rc.Reconcile(ctx, name)
 			return err
 		})

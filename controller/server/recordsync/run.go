@@ -12,6 +12,7 @@ import (
 
 	"volant/controller/record"
 	"volant/controller/server/store"
+	"volant/internal/panics"
 )
 
 const (
@@ -50,7 +51,7 @@ func (a *Archive) Run(ctx context.Context, log *slog.Logger, index func(ctx cont
 func (a *Archive) repeat(ctx context.Context, log *slog.Logger, every time.Duration, woken <-chan struct{}, do func(context.Context) error) {
 	var logged time.Time
 	for {
-		err := do(ctx)
+		err := panics.Catch(func() error { return do(ctx) })
 		if _, down := a.db.Down(); err != nil && !down && ctx.Err() == nil && time.Since(logged) > time.Minute {
 			logged = time.Now()
 			log.Warn("Sharing records with other servers failed", "error", err)

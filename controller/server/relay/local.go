@@ -9,9 +9,9 @@ import (
 	"io/fs"
 	"net"
 	"os"
-	"sync"
 	"time"
 
+	"volant/internal/panics"
 	"volant/wire/outbound"
 )
 
@@ -40,7 +40,7 @@ func (r *Relay) ServeRuns(ctx context.Context, l *net.UnixListener) {
 // acceptRuns leads runs to agents, until l is closed.
 func (r *Relay) acceptRuns(ctx context.Context, l *net.UnixListener) {
 	places := make(chan struct{}, maxRuns)
-	var runs sync.WaitGroup
+	runs := panics.Group{Log: r.Log}
 	defer runs.Wait()
 	for {
 		c, err := l.AcceptUnix()

@@ -6,8 +6,8 @@ import (
 	"encoding/json"
 	"io"
 	"net/http"
-	"sync"
 
+	"volant/internal/panics"
 	"volant/wire/outbound"
 	"volant/wire/session"
 )
@@ -44,7 +44,7 @@ func (r *Relay) web(ctx context.Context) http.Handler {
 
 // servePeer answers another relay until its connection or ctx ends.
 func (r *Relay) servePeer(ctx context.Context, conn session.Conn) {
-	var streams sync.WaitGroup
+	streams := panics.Group{Log: r.Log}
 	defer streams.Wait()
 	defer conn.Close(session.CodeShutdown, "the server is shutting down") //nolint:errcheck // it may have ended
 	for {

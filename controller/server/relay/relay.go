@@ -21,6 +21,7 @@ import (
 	"time"
 
 	"volant/controller/server/model"
+	"volant/internal/panics"
 	"volant/wire/outbound"
 	"volant/wire/session"
 )
@@ -99,7 +100,7 @@ func (r *Relay) Serve(ctx context.Context, udp *net.UDPConn, tcp net.Listener, l
 		closeLocal()
 		return errors.Join(err, e.Close(), tcp.Close())
 	}
-	var work sync.WaitGroup
+	work := panics.Group{Log: r.Log}
 	defer func() { cancel(); work.Wait() }()
 	web := &pool{conns: make(chan net.Conn), closed: make(chan struct{}), at: tcp.Addr()}
 	h := &http.Server{Handler: r.web(ctx), ReadHeaderTimeout: headerWithin, ReadTimeout: headerWithin, WriteTimeout: httpWithin, ErrorLog: slog.NewLogLogger(r.Log.Handler(), slog.LevelDebug)}
@@ -116,9 +117,9 @@ func (r *Relay) Serve(ctx context.Context, udp *net.UDPConn, tcp net.Listener, l
 	for _, l := range local {
 		work.Go(func() { r.acceptRuns(ctx, l) }) // ends with l
 	}
-	work.Go(func() { r.keepAccess(ctx) })            // ends with ctx
-	work.Go(func() { r.keepPeers(ctx) })             // ends with ctx
-	work.Go(func() { r.Hosts.Keep(ctx, r.present) }) // ends with ctx
+	work.Loop(ctx, r.keepAccess)
+	work.Loop(ctx, r.keepPeers)
+	work.Loop(ctx, func(ctx context.Context) { r.Hosts.Keep(ctx, r.present) })
 	for {
 		conn, err := l.Accept(ctx)
 		if err != nil {
@@ -147,7 +148,7 @@ func (r *Relay) acceptTCP(ctx context.Context, l net.Listener, web *pool) {
 			time.Sleep(100 * time.Millisecond) // too many open files
 			continue
 		}
-		go func() { // ends with the connection, which ctx ends
+		go panics.Log(r.Log, func() { // ends with the connection, which ctx ends
 			t := tls.Server(c, config)
 			shaking, cancel := context.WithTimeout(ctx, handshake)
 			defer cancel()
@@ -164,7 +165,7 @@ func (r *Relay) acceptTCP(ctx context.Context, l net.Listener, web *pool) {
 				return
 			}
 			r.keep(ctx, conn, c.RemoteAddr().String()) // the tunnel inside has no address
-		}()
+		})
 	}
 }
 

@@ -8,11 +8,11 @@ import (
 	"slices"
 	"strings"
 
-	"volant/controller/server/core"
 	"volant/controller/server/executor"
 	"volant/controller/server/model"
 	"volant/controller/server/projects"
 	"volant/controller/server/runspec"
+	"volant/internal/wait"
 )
 
 // Revoke takes keys of controllers off the hosts of all projects, so that whoever has them
@@ -66,7 +66,7 @@ func (rm *Service) revoke(ctx context.Context, p *projects.Project, key string, 
 
 // SpreadRevocations has all hosts told at once of a server that was shut out. Each later run
 // tells its hosts, too.
-func (rm *Service) SpreadRevocations() { core.Signal(rm.revocations) }
+func (rm *Service) SpreadRevocations() { wait.Signal(rm.revocations) }
 
 // contactHosts asks all hosts a question. The revoked keys travel with every link.
 func (rm *Service) contactHosts(ctx context.Context) {

@@ -21,6 +21,7 @@ import (
 	"volant/controller/server/requests"
 	"volant/controller/server/runspec"
 	"volant/controller/server/store"
+	"volant/internal/panics"
 )
 
 // Service is safe for concurrent use.
@@ -198,7 +199,7 @@ func (ro *Service) inBackground(ctx context.Context, request *model.Request, p *
 	ro.driven.Update(&q, func(l *driven) { l.stopWork, l.workVersion = cancel, p.Version })
 	ro.Work.Go(func() { // ends with ctx, or with the timeouts of work
 		defer cancel()
-		err := core.Recovered(func() error {
+		err := panics.Catch(func() error {
 			_, err := work(ctx, &q)
 			return err
 		})

@@ -12,6 +12,7 @@ import (
 	"volant/controller/server/pipeline/promgate"
 	"volant/controller/server/runindex"
 	"volant/controller/server/store"
+	"volant/internal/panics"
 )
 
 // appliedWaves returns the runs of a rollout's waves, the earliest first, and the sorted hosts on which they have succeeded.
@@ -94,8 +95,9 @@ func (ro *Service) evaluateGates(ctx context.Context, q *model.Request, s model.
 	config, gates := promgate.Config{Settings: ro.Settings.Current(), Secret: ro.Projects.OwnSecret}, q.Definition.Rollout.Gates
 	results := make([]model.GateResult, len(gates))
 	addresses := sync.OnceValue(func() map[string]string { return ro.addresses(ctx, q) })
-	var all sync.WaitGroup
+	all := panics.Group{Log: ro.Log}
 	for i, g := range gates {
+		results[i] = model.GateResult{Gate: g, Time: ro.Now(), Verdict: model.GateInconclusive, Message: "The evaluation failed; see the server's log."} // stays after a panic
 		all.Go(func() {
 			r := ro.Evaluate(ctx, config, q.Project, g, hosts, s.Started, s.Finished)
 			// The label may have addresses instead of names. They cost a listing of the inventory.

@@ -23,7 +23,7 @@ func (ro *Service) releaseUndoData(ctx context.Context, q *model.Request, p *mod
 		defer cancel()
 		go func() { // ends with ctx
 			select {
-			case <-ro.Work.Stopped:
+			case <-ro.Stopped:
 				cancel()
 			case <-ctx.Done():
 			}

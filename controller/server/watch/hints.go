@@ -12,12 +12,12 @@ import (
 	"log/slog"
 	"maps"
 	"slices"
-	"sync"
 	"time"
 
 	"volant/controller/server/model"
 	"volant/controller/server/runindex"
 	"volant/controller/server/store"
+	"volant/internal/panics"
 	"volant/metrics"
 )
 
@@ -61,7 +61,7 @@ type Config struct {
 type Service struct {
 	Config
 	wakeups chan struct{}
-	work    sync.WaitGroup
+	work    panics.Group
 
 	// Only the goroutine of Run uses these.
 	jobs          map[Name]*job
@@ -71,7 +71,7 @@ type Service struct {
 
 // New returns a Service, which starts nothing until Run is called.
 func New(c Config) *Service {
-	return &Service{Config: c, wakeups: make(chan struct{}, 1), jobs: map[Name]*job{}}
+	return &Service{Config: c, work: panics.Group{Log: c.Log}, wakeups: make(chan struct{}, 1), jobs: map[Name]*job{}}
 }
 
 func (s *Service) wake() {
@@ -92,7 +92,7 @@ func (s *Service) Run(ctx context.Context) error {
 	defer s.work.Wait()
 	for failed := false; ; {
 		_, changed := s.Changes.Value()
-		err := s.pass(ctx, time.Now())
+		err := panics.Catch(func() error { return s.pass(ctx, time.Now()) })
 		if err != nil && !failed && ctx.Err() == nil && !errors.Is(err, store.ErrUnavailable) { // the heartbeat logs an outage
 			s.Log.Error("Processing the hints of watched jobs failed", "error", err)
 		}
