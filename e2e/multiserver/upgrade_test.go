@@ -19,15 +19,21 @@ import (
 	"volant/internal/testwait"
 )
 
-var older = flag.String("servers.older", "", "the released volant that TestUpgrade uses; default: it builds commit a5dd2967")
+var older = flag.String("servers.older", "", "the released volant that TestUpgrade uses; default: it builds commits a5dd2967 and f896a2db")
 
 // TestUpgrade checks this build against the released program on the same data.
 func TestUpgrade(t *testing.T) {
 	slow(t)
-	released := *older
-	if released == "" {
-		released = filepath.Join(harness.BuildRelease(t, "a5dd2967"), "volant")
+	if *older != "" {
+		upgradeFrom(t, *older)
+		return
 	}
+	for _, release := range harness.Releases[1:] { // the first has no server
+		t.Run(release.Version, func(t *testing.T) { upgradeFrom(t, filepath.Join(harness.BuildRelease(t, release.Commit), "volant")) })
+	}
+}
+
+func upgradeFrom(t *testing.T, released string) {
 	for name, test := range map[string]struct {
 		site func(*testing.T, int, string) *Site
 		run  func(*upgrade)

@@ -1,10 +1,23 @@
 package dispatch
 
 import (
+	"errors"
+	"fmt"
+	"math"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"slices"
+	"strings"
+	"syscall"
 	"testing"
 
+	"volant/controller/server/executor"
 	"volant/controller/server/model"
+	"volant/controller/server/osuser"
+	"volant/controller/server/settings"
 	"volant/internal/testkit/storetest"
+	"volant/internal/testwait"
 )
 
 func TestFailureOfOneRequestDoesNotHoldUpOthers(t *testing.T) {
@@ -20,4 +33,88 @@ func TestFailureOfOneRequestDoesNotHoldUpOthers(t *testing.T) {
 	}
 	must(t, r.Queue.settle(t.Context()))
 	r.expect(t, check.ID, model.RequestRunning, "")
+}
+
+func TestSlowSecretProgramDelaysOnlyItsRequest(t *testing.T) {
+	e, ana, _ := inDirectory(t, "jobs:\n  site: {playbook: site.yml, secrets: {password: slow}}\n  other: {playbook: site.yml, parallel: true}\n")
+	pipe := filepath.Join(t.TempDir(), "pipe")
+	must(t, syscall.Mkfifo(pipe, 0o600))
+	e.Settings.Secrets["slow"] = settings.Secret{Command: []string{"cat", pipe}, Projects: []string{"infra"}}
+	slow := ask(ana, t, e, model.Options{})
+	other, err := e.Requests.Submit(ana, "infra", "other", model.Options{}, "")
+	must(t, err)
+	testwait.Until(t, "the other request to start", func() bool {
+		_, err := e.Queue.pass(t.Context())
+		must(t, err)
+		return e.stateOf(t, other.ID).State != model.RequestQueued
+	})
+	e.expect(t, slow.ID, model.RequestQueued, "")
+
+	must(t, e.Queue.Cancel(ana, slow.ID), e.Queue.settle(t.Context())) // returns only if the program is stopped
+	e.expect(t, slow.ID, model.RequestCanceled, "")
+}
+
+// listing is a System whose runs never end, and whose listings print the hosts of a playbook.
+type listing struct {
+	executor.System
+	hosts map[string]string
+	end   <-chan struct{}
+}
+
+func (l listing) Start(cmd *exec.Cmd, files *osuser.Files) (func() error, error) {
+	cmd.Process = &os.Process{Pid: math.MaxInt32}
+	if !slices.Contains(cmd.Args, "--list-hosts") {
+		return func() error { <-l.end; return nil }, files.Close()
+	}
+	for playbook, hosts := range l.hosts {
+		if strings.Contains(strings.Join(cmd.Args, " "), playbook) {
+			fmt.Fprintf(cmd.Stdout, "    hosts (%d):\n      %s\n", len(strings.Fields(hosts)), strings.ReplaceAll(hosts, " ", "\n      "))
+		}
+	}
+	return func() error { return nil }, files.Close()
+}
+
+func TestFirstRunDelaysOnlyJobsThatMayShareItsHosts(t *testing.T) {
+	for hosts, want := range map[string]model.RequestState{"db1 db2": model.RequestRunning, "db1 web2": model.RequestQueued, "": model.RequestQueued} {
+		e, ana, _ := inDirectory(t, "jobs:\n  site: {playbook: site.yml}\n  other: {playbook: other.yml}\n")
+		e.edit(t, "other.yml", "- hosts: all\n")
+		e.Executor.System = listing{e.Executor.System, map[string]string{"site.yml": "web1 web2", "other.yml": hosts}, t.Context().Done()}
+		first := ask(ana, t, e, model.Options{})
+		steps(t, e)
+		e.expect(t, first.ID, model.RequestRunning, "")
+		other, err := e.Requests.Submit(ana, "infra", "other", model.Options{}, "")
+		must(t, err)
+		steps(t, e)
+		if got := e.stateOf(t, other.ID).State; got != want {
+			t.Errorf("with the hosts %q: expected the other job to be %s, got %s", hosts, want, got)
+		}
+	}
+}
+
+// unsent is a System whose first interrupt fails.
+type unsent struct {
+	listing
+	attempts *int
+}
+
+func (u unsent) Interrupt(*model.Request, *os.Process) error {
+	*u.attempts++
+	if *u.attempts == 1 {
+		return errors.New("the process was not found")
+	}
+	return nil
+}
+
+func TestInterruptThatFailsIsSentAgain(t *testing.T) {
+	e, ana, _ := inDirectory(t, "jobs:\n  site: {playbook: site.yml}\n")
+	attempts := 0
+	e.Executor.System = unsent{listing{e.Executor.System, nil, t.Context().Done()}, &attempts}
+	q := ask(ana, t, e, model.Options{})
+	steps(t, e)
+	must(t, e.Queue.Cancel(ana, q.ID))
+	steps(t, e)
+	steps(t, e)
+	if attempts != 2 {
+		t.Errorf("expected one failed and one successful interrupt, got %d attempts", attempts)
+	}
 }

@@ -4,13 +4,12 @@ import (
 	"cmp"
 	"context"
 	"errors"
-	"os/exec"
 	"slices"
 
 	"volant/controller/record"
 	"volant/controller/server/datadir"
+	"volant/controller/server/executor"
 	"volant/controller/server/model"
-	"volant/controller/server/osuser"
 	"volant/controller/server/projects"
 	"volant/controller/server/queue"
 	"volant/controller/server/requests"
@@ -23,8 +22,7 @@ import (
 type prepared struct {
 	request *model.Request
 	spec    model.RunSpec
-	cmd     *exec.Cmd // nil for a pipeline
-	files   *osuser.Files
+	process executor.Prepared     // zero for a pipeline
 	step    func(*store.Tx) error // a part of the claim
 }
 
@@ -81,7 +79,7 @@ func (dq *Queue) confirm(ctx context.Context, q *model.Request) error {
 	if err := dq.Requests.RecoverPush(ctx, q); err != nil {
 		return err
 	}
-	return dq.Reconciler.ConfirmRepair(ctx, q)
+	return dq.Reconciler.ConfirmStart(ctx, q)
 }
 
 // prepareRun builds the command of an admitted request. p has its content.
@@ -111,7 +109,7 @@ func (dq *Queue) prepareRun(ctx context.Context, q *model.Request, spec model.Ru
 		cmd.Env = append(cmd.Env, jobenv.ConfinedLimit+"="+cmd.Args[i+1])
 	}
 	step, err := dq.Holds.HoldStep(context.WithoutCancel(ctx), q, spec.Options.Held) // the step outlives the task
-	return &prepared{request: q, spec: spec, cmd: cmd, files: files, step: step}, err
+	return &prepared{request: q, spec: spec, process: executor.Prepared{Cmd: cmd, Files: files}, step: step}, err
 }
 
 // notStarted fails a request whose run cannot start.
@@ -132,13 +130,13 @@ func (dq *Queue) notStarted(ctx context.Context, q *model.Request, event queue.E
 func (dq *Queue) launch(ctx context.Context, run *prepared, running []*model.Request) error {
 	q := run.request
 	fence, err := dq.claim(ctx, q, run.spec, running, run.step)
-	if err != nil || run.cmd == nil {
+	if err != nil || run.process.Cmd == nil {
 		return err
 	}
-	if err := dq.Executor.Spawn(q, run.cmd, run.files, fence); err != nil {
+	if err := dq.Executor.Spawn(q, run.process, fence); err != nil {
 		return dq.notStarted(ctx, q, queue.Fail, model.CauseStartFailed, err)
 	}
-	if err := dq.Requests.Apply(ctx, q, queue.Spawn, func(next *model.Request) { next.Process = run.cmd.Process.Pid }); err != nil {
+	if err := dq.Requests.Apply(ctx, q, queue.Spawn, func(next *model.Request) { next.Process = run.process.Cmd.Process.Pid }); err != nil {
 		dq.Log.Warn("Storing the process of a run failed", "project", q.Project, "job", q.Job, "error", err)
 	}
 	return nil

@@ -18,8 +18,15 @@ import (
 	"volant/wire"
 )
 
+// Prepared is the command of a run. It holds no open file until Spawn.
+type Prepared struct {
+	Cmd   *exec.Cmd
+	Files *osuser.Files
+}
+
 // Spawn starts the process of a claimed request.
-func (e *Executor) Spawn(q *model.Request, cmd *exec.Cmd, files *osuser.Files, fence *wire.Fence) error {
+func (e *Executor) Spawn(q *model.Request, p Prepared, fence *wire.Fence) error {
+	cmd, files := p.Cmd, p.Files
 	cmd.Env = append(cmd.Env, e.RequestEnviron(q)...)
 	cmd.SysProcAttr = &syscall.SysProcAttr{Setsid: true}
 	files.User.Prepare(cmd)

@@ -187,9 +187,9 @@ func (rc *Service) verification(repair *model.Request, j *jobs.Job, hosts []stri
 	return q
 }
 
-// ConfirmRepair repeats the decision for an automatic request that is about to start, since it may have
+// ConfirmStart repeats the decision for an automatic request that is about to start, since it may have
 // waited. If the request must not start, it is canceled, and the result is store.ErrRequestChanged.
-func (rc *Service) ConfirmRepair(ctx context.Context, q *model.Request) error {
+func (rc *Service) ConfirmStart(ctx context.Context, q *model.Request) error {
 	_, j, err := rc.CurrentJob(q)
 	if err != nil || !rc.Projects.Runnable()[q.Project] {
 		return nil //nolint:nilerr // the start fails
