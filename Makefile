@@ -139,7 +139,7 @@ simulation: ## random histories of one to three servers with simulated runs and 
 	@set -o pipefail; CGO_ENABLED=0 scripts/isolate.sh $(GO) test -trimpath -buildvcs=false ./e2e/simulation -count=1 -timeout 0 -failfast -v \
 		-simulation.seed $(or $(SEED),25) -simulation.count $(or $(RUNS),200) -simulation.steps $(or $(LENGTH),40) | grep -vE '^ *(=== |--- PASS)'
 
-e2e-servers: build ## the slow tests of several servers: upgrades from a5dd2967, and PostgreSQL stopped for OUTAGE (2m)
+e2e-servers: build ## the slow tests of several servers: upgrades from a5dd2967 and f896a2db, and PostgreSQL stopped for OUTAGE (2m)
 	@VOLANT_BIN=$(CURDIR)/bin $(GO) test ./e2e/multiserver -count=1 -timeout 0 -v -args -servers.outage $(or $(OUTAGE),2m)
 
 soak: ## repeat runs for T and check that memory, descriptors and goroutines do not grow (make soak T=10m)

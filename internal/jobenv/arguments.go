@@ -3,7 +3,6 @@ package jobenv
 import (
 	"fmt"
 	"os"
-	"os/exec"
 	"strconv"
 	"strings"
 )
@@ -15,17 +14,13 @@ const (
 	argumentVariable = "VOLANT_ARGUMENT_"
 )
 
-// HideArguments moves the arguments of a command of volant into its environment. A version that
-// does not know the option refuses to run.
-func HideArguments(cmd *exec.Cmd) {
-	if cmd.Env == nil {
-		cmd.Env = os.Environ()
+// HideArguments returns a command line without the arguments of volant, and the variables that have
+// them. A version that does not know the option refuses to run.
+func HideArguments(argv []string) (hidden, variables []string) {
+	for i, arg := range argv[1:] {
+		variables = append(variables, argumentVariable+strconv.Itoa(i)+"="+arg)
 	}
-	args := cmd.Args[1:]
-	for i, arg := range args {
-		cmd.Env = append(cmd.Env, argumentVariable+strconv.Itoa(i)+"="+arg)
-	}
-	cmd.Args = []string{cmd.Args[0], argumentsOption + strconv.Itoa(len(args))}
+	return []string{argv[0], argumentsOption + strconv.Itoa(len(variables))}, variables
 }
 
 // Arguments reverses HideArguments for this process, and removes the variables so that no child

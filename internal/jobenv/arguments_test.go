@@ -1,7 +1,6 @@
 package jobenv
 
 import (
-	"os/exec"
 	"slices"
 	"strings"
 	"testing"
@@ -9,19 +8,18 @@ import (
 
 func TestHiddenArgumentsAreRestoredOnce(t *testing.T) {
 	want := []string{"volant", "playbook", "site.yml", "", "--limit", "a=b\nc"}
-	cmd := &exec.Cmd{Args: slices.Clone(want), Env: []string{}}
-	HideArguments(cmd)
-	if got := strings.Join(cmd.Args, " "); got != "volant --arguments-in-environment=5" {
+	args, variables := HideArguments(want)
+	if got := strings.Join(args, " "); got != "volant --arguments-in-environment=5" {
 		t.Errorf("expected only the number of arguments in the command line, got %q", got)
 	}
-	for _, variable := range cmd.Env {
+	for _, variable := range variables {
 		name, text, _ := strings.Cut(variable, "=")
 		t.Setenv(name, text)
 	}
-	if got, err := Arguments(cmd.Args); err != nil || !slices.Equal(got, want) {
+	if got, err := Arguments(args); err != nil || !slices.Equal(got, want) {
 		t.Errorf("expected %q, got %q and %v", want, got, err)
 	}
-	for _, option := range []string{cmd.Args[1], argumentsOption + "-1"} {
+	for _, option := range []string{args[1], argumentsOption + "-1"} {
 		if got, err := Arguments([]string{"volant", option}); err == nil {
 			t.Errorf("%s: expected an error, got %q", option, got)
 		}

@@ -63,7 +63,8 @@ func (g *Files) Start(cmd *exec.Cmd) (err error) {
 		return err
 	}
 	if g.Volant {
-		jobenv.HideArguments(cmd)
+		args, variables := jobenv.HideArguments(cmd.Args)
+		cmd.Args, cmd.Env = args, append(cmd.Environ(), variables...)
 	}
 	return cmd.Start()
 }

@@ -8,7 +8,7 @@ import (
 	"fmt"
 	"net/http/httptest"
 	"os"
-	"os/exec" //nolint:depguard // starts the server of a test
+	"os/exec"
 	"path/filepath"
 	"strings"
 	"testing"

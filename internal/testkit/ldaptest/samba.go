@@ -5,7 +5,7 @@ import (
 	"io"
 	"net"
 	"os"
-	"os/exec" //nolint:depguard // starts the server of a test
+	"os/exec"
 	"path/filepath"
 	"testing"
 

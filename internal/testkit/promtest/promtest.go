@@ -4,7 +4,7 @@ package promtest
 import (
 	"bytes"
 	"os"
-	"os/exec" //nolint:depguard // only tests import this package
+	"os/exec"
 	"path/filepath"
 	"syscall"
 	"testing"
