@@ -28,6 +28,7 @@ type RemediateOptions struct {
 	HostsAtATime int          `json:"hosts_at_a_time"`
 	MaxHosts     model.Amount `json:"max_hosts,omitzero" doc:"Default: 10%, but from 2 to 20 hosts"`
 	MaxRepeats   int          `json:"max_repeats"`
+	SkipTags     []string     `json:"skip_tags,omitempty"`
 }
 
 // AlertOptions are the options of the job key alerts.
@@ -41,7 +42,7 @@ type AlertOptions struct {
 // setTriggers sets the options of remediation and alerts.
 func (out *Job) setTriggers(j *jobs.Job) {
 	if r := j.Remediate.Rules(); j.Remediate.On {
-		out.Remediate = &RemediateOptions{r.Grace.Seconds(), r.HostsAtATime, r.MaxHosts, r.MaxRepeats}
+		out.Remediate = &RemediateOptions{r.Grace.Seconds(), r.HostsAtATime, r.MaxHosts, r.MaxRepeats, r.SkipTags}
 	}
 	if a := j.Alerts; a != nil {
 		out.Alerts = &AlertOptions{a.Match, a.HostLabel, time.Duration(a.Cooldown).Seconds(), a.MaxHosts}

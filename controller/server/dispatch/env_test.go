@@ -43,3 +43,14 @@ func TestSecretFilesKeepBinaryContent(t *testing.T) {
 		}
 	}
 }
+
+func TestCheckAfterARepairHasItsOwnTrigger(t *testing.T) {
+	e, _, _ := inDirectory(t, "jobs:\n  site: {playbook: site.yml}\n")
+	for check, want := range map[bool]string{false: "remediation", true: "verification"} {
+		q := &model.Request{RunSpec: model.RunSpec{Project: "infra", Job: "site", Definition: &model.Definition{}, Requester: model.Trigger(model.ByRemediation)}}
+		q.Options.Check = check
+		if got := strings.Join(e.Executor.RequestEnviron(q), "\n"); !strings.Contains(got, `"volant_run_trigger":"`+want+`"`) {
+			t.Errorf("expected the trigger %s, got %s", want, got)
+		}
+	}
+}

@@ -36,7 +36,7 @@ func TestFailureOfOneRequestDoesNotHoldUpOthers(t *testing.T) {
 }
 
 func TestSlowSecretProgramDelaysOnlyItsRequest(t *testing.T) {
-	e, ana, _ := inDirectory(t, "jobs:\n  site: {playbook: site.yml, secrets: {password: slow}}\n  other: {playbook: site.yml, parallel: true}\n")
+	e, ana, _ := inDirectory(t, "jobs:\n  site: {playbook: site.yml, secrets: {password: slow}}\n  other: {playbook: site.yml}\n")
 	pipe := filepath.Join(t.TempDir(), "pipe")
 	must(t, syscall.Mkfifo(pipe, 0o600))
 	e.Settings.Secrets["slow"] = settings.Secret{Command: []string{"cat", pipe}, Projects: []string{"infra"}}
@@ -89,6 +89,39 @@ func TestFirstRunDelaysOnlyJobsThatMayShareItsHosts(t *testing.T) {
 			t.Errorf("with the hosts %q: expected the other job to be %s, got %s", hosts, want, got)
 		}
 	}
+}
+
+func TestRunThatCannotBeListedDelaysOnlyItsProject(t *testing.T) {
+	e, ana, _ := inDirectory(t, "jobs:\n  site: {playbook: site.yml}\n")
+	unlisted := &model.Request{ID: 1, State: model.RequestRunning, RunSpec: model.RunSpec{Project: "infra", Job: "removed"}}
+	must(t, e.Requests.ListReach(ana, unlisted))
+	for project, want := range map[string]bool{"infra": false, "shop": true} {
+		q := &model.Request{ID: 2, RunSpec: model.RunSpec{Project: project, Job: "site", Options: model.Options{Hosts: []string{"web1"}}}}
+		n, err := e.Requests.Neighbor(ana, q, unlisted)
+		if free := n.HostsKnown && !n.HostsShared; free != want || err != nil {
+			t.Errorf("project %s: expected that it may start: %t, got %+v and %v", project, want, n, err)
+		}
+	}
+}
+
+func TestSlowPreparationsKeepOneSlotOfTheirProject(t *testing.T) {
+	const slow = ": {playbook: site.yml, parallel: true, secrets: {password: slow}}\n"
+	e, ana, _ := inDirectory(t, "jobs:\n  a"+slow+"  b"+slow+"  site: {playbook: site.yml, parallel: true}\n")
+	e.Settings.RunsAtOnce = 2
+	e.Settings.Secrets["slow"] = settings.Secret{Command: []string{"sleep", "60"}, Projects: []string{"infra"}}
+	for _, job := range []string{"a", "b"} {
+		_, err := e.Requests.Submit(ana, "infra", job, model.Options{}, "")
+		must(t, err)
+	}
+	q := ask(ana, t, e, model.Options{})
+	testwait.Until(t, "the last request to start", func() bool {
+		_, err := e.Queue.pass(t.Context())
+		must(t, err)
+		return e.stateOf(t, q.ID).State != model.RequestQueued
+	})
+	e.expect(t, 1, model.RequestQueued, "")
+	e.expect(t, 2, model.RequestQueued, "")
+	must(t, e.Queue.Cancel(ana, 1), e.Queue.Cancel(ana, 2), e.Queue.settle(t.Context()))
 }
 
 // unsent is a System whose first interrupt fails.

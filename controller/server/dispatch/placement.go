@@ -22,6 +22,13 @@ import (
 // lack the project.
 const yieldFor = 300 * time.Millisecond
 
+const (
+	// slowAfter is how long a preparation may delay requests that are not known to share its hosts.
+	slowAfter = time.Second
+	// preparedFor is how long a finished preparation is kept while its request waits for another job.
+	preparedFor = 10 * time.Second
+)
+
 // round is what a pass knows while it goes through the queued requests.
 type round struct {
 	pause   *model.Pause
@@ -30,13 +37,15 @@ type round struct {
 	running []*model.Request
 	// preparing are the requests that this server is about to start. They keep their slots and their turn.
 	preparing []*model.Request
-	blocked   map[string]bool // the jobs whose later requests must wait for an earlier one to start
-	yielded   bool            // a request was left to another server
-	outdated  bool            // a claim was lost, so running may be incomplete
+	// slow are those whose preparation takes long. Only the first of each project is in preparing too.
+	slow     []*model.Request
+	blocked  map[string]bool // the jobs whose later requests must wait for an earlier one to start
+	yielded  bool            // a request was left to another server
+	outdated bool            // a claim was lost, so running may be incomplete
 }
 
 // startQueued starts the requests that are admitted and are this server's to run. soon reports
-// that it left one to another server, or lost a claim, and should look again soon.
+// that it should look again soon: it left one to another server, lost a claim, or a preparation may become slow.
 func (dq *Queue) startQueued(ctx context.Context, queued, running []*model.Request) (soon bool, failures error) {
 	if len(queued) == 0 {
 		return false, nil
@@ -57,11 +66,11 @@ func (dq *Queue) startQueued(ctx context.Context, queued, running []*model.Reque
 			failures, r.blocked[q.FullName()] = errors.Join(failures, err), true
 		}
 	}
-	return r.yielded || r.outdated, failures
+	return r.yielded || r.outdated || slices.ContainsFunc(r.preparing, func(q *model.Request) bool { return !slices.Contains(r.slow, q) }), failures
 }
 
 // place takes a queued request one step toward its start, here or on another server. Every pass decides
-// anew, so a preparation is canceled as soon as its request has to wait.
+// anew, so a preparation is canceled when its request has to wait for more than a listing.
 func (dq *Queue) place(ctx context.Context, r *round, q *model.Request) error {
 	since := cmp.Or(dq.yielding.Get(q), time.Now())
 	dq.yielding.Update(q, func(t *time.Time) { *t = time.Time{} })
@@ -99,12 +108,12 @@ func (dq *Queue) mayStart(ctx context.Context, r *round, q *model.Request) (bool
 		return false, nil
 	}
 	others := slices.Clone(r.running)
-	for _, other := range r.preparing { // another project waits for it only if they are known to share hosts
+	for _, other := range slices.Concat(r.preparing, r.slow) {
 		n, err := dq.Requests.Neighbor(ctx, q, other)
 		if err != nil {
 			return false, err
 		}
-		if other.Project == q.Project || n.HostsShared {
+		if n.HostsShared || other.Project == q.Project && !slices.Contains(r.slow, other) {
 			others = append(others, other)
 		}
 	}
@@ -116,6 +125,7 @@ func (dq *Queue) mayStart(ctx context.Context, r *round, q *model.Request) (bool
 		return false, err
 	}
 	if d.Unknown != nil && d.Unknown.State == model.RequestRunning {
+		dq.keepPreparation(q, r.running)
 		dq.listReach(ctx, q)
 		dq.listReach(ctx, d.Unknown)
 	}
@@ -147,8 +157,26 @@ func (dq *Queue) startHere(ctx context.Context, r *round, q *model.Request) erro
 		}
 	}
 	q.Server, q.Delegated = dq.Cluster.ID, q.PipelineKind() != "" && !q.NeedsPlan()
-	r.preparing, r.blocked[q.FullName()] = append(r.preparing, q), true
+	r.blocked[q.FullName()] = true
+	t := dq.tasks[taskKey{q.ID, taskPrepare}]
+	slow := t != nil && !t.ended && time.Since(t.started) >= slowAfter
+	if !slow || !slices.ContainsFunc(r.slow, func(other *model.Request) bool { return other.Project == q.Project }) {
+		r.preparing = append(r.preparing, q)
+	}
+	if slow {
+		r.slow = append(r.slow, q)
+	}
 	return nil
+}
+
+// keepPreparation keeps the preparation of a request that waits for a run of another job. Otherwise
+// frequent short runs would restart a slow one forever.
+func (dq *Queue) keepPreparation(q *model.Request, running []*model.Request) {
+	t := dq.tasks[taskKey{q.ID, taskPrepare}]
+	sameJob := slices.ContainsFunc(running, func(r *model.Request) bool { return r.FullName() == q.FullName() })
+	if t != nil && !sameJob && (!t.ended || time.Since(t.at) < preparedFor) {
+		t.wanted = true
+	}
 }
 
 // forOtherCopy reports whether a request is left to the server that received it, which may have

@@ -114,6 +114,28 @@ func TestRejectedRevisionStaysFailedAndIsNotCaughtUp(t *testing.T) {
 	}
 }
 
+func TestUnrelatedChangeDoesNotSpreadARejectedRevision(t *testing.T) {
+	r, id := failedGate(t)
+	must(t, r.Rollouts.Act(as(t, "carla"), id, model.PipelineCancel, ""))
+	for _, c := range []struct {
+		file  string
+		state model.RequestState
+		text  string
+	}{{"README", model.RequestCanceled, "files have not changed"}, {"site.yml", model.RequestQueued, ""}} {
+		r.edit(t, c.file, "- hosts: web\n")
+		var request int64
+		rejected, err := r.Queue.SubmitScheduled(t.Context(), model.ScheduledRun{Project: "infra", Job: "site"}, func(_ *store.Tx, id int64) error {
+			request = id
+			return nil
+		})
+		if rejected != "" || err != nil {
+			t.Fatalf("after a change of %s: expected a request, got %q, %v", c.file, rejected, err)
+		}
+		r.settle()
+		r.expect(t, request, c.state, c.text)
+	}
+}
+
 func TestPlanWithoutChangesDoesNotReleaseARejectedRevision(t *testing.T) {
 	r, id := failedGate(t)
 	carla := as(t, "carla")

@@ -40,10 +40,12 @@ type taskKey struct {
 
 type task struct {
 	project string
+	started time.Time
 	cancel  context.CancelFunc
-	done    chan struct{} // closed once result and err are set
+	done    chan struct{} // closed once result, err and at are set
 	result  any
 	err     error
+	at      time.Time // when it has ended
 
 	ended, wanted, canceled bool
 	retry                   time.Time // set if it has ended with an error
@@ -129,7 +131,7 @@ func resultOf[T any](ts tasks, q *model.Request, kind taskKind) (result *T) {
 // The end of a task starts a pass, so work that has changed nothing must return a result or an error.
 func (dq *Queue) background(ctx context.Context, request *model.Request, kind taskKind, work func(context.Context, *model.Request) (any, error)) error {
 	q, key := *request, taskKey{request.ID, kind}
-	t := &task{project: q.Project, done: make(chan struct{}), wanted: true}
+	t := &task{project: q.Project, started: time.Now(), done: make(chan struct{}), wanted: true}
 	if last := dq.tasks[key]; last != nil {
 		last.wanted, t.failure = true, last.failure
 		if !last.ended {
@@ -157,6 +159,7 @@ func (dq *Queue) background(ctx context.Context, request *model.Request, kind ta
 			t.result, err = work(ctx, &q)
 			return err
 		})
+		t.at = time.Now()
 		close(t.done)
 		dq.Wake()
 	})

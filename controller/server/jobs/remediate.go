@@ -2,7 +2,9 @@ package jobs
 
 import (
 	"slices"
+	"strings"
 	"time"
+	"unicode"
 
 	"go.yaml.in/yaml/v4"
 
@@ -38,8 +40,10 @@ func (r *Remediate) ReadYAML(f *yamlfile.File, n *yaml.Node, name string) {
 		f.Wrong(n.Line, n.Column, "%s: hosts_at_a_time, max_hosts and max_repeats must be above 0, and numbers of hosts at most %d.", name, maxCount)
 	}
 	r.SkipTags = SplitTags(r.SkipTags...)
-	if slices.Contains(r.SkipTags, "all") || slices.Contains(r.SkipTags, "") {
-		f.Wrong(n.Line, n.Column, "%s: skip_tags cannot have an empty tag or the tag all.", name)
+	if slices.ContainsFunc(r.SkipTags, func(tag string) bool {
+		return tag == "" || tag == "all" || strings.ContainsFunc(tag, unicode.IsControl)
+	}) {
+		f.Wrong(n.Line, n.Column, "%s: skip_tags cannot have an empty tag or the tag all, nor a control character.", name)
 	}
 	if r.MaxHosts == unset {
 		r.MaxHosts = Share{}
@@ -48,7 +52,7 @@ func (r *Remediate) ReadYAML(f *yamlfile.File, n *yaml.Node, name string) {
 
 // Rules returns the options with their defaults.
 func (r Remediate) Rules() remediation.Rules {
-	return remediation.Rules{Grace: time.Duration(r.Grace), HostsAtATime: r.HostsAtATime, MaxHosts: model.Amount(r.MaxHosts), MaxRepeats: r.MaxRepeats}
+	return remediation.Rules{Grace: time.Duration(r.Grace), HostsAtATime: r.HostsAtATime, MaxHosts: model.Amount(r.MaxHosts), MaxRepeats: r.MaxRepeats, SkipTags: r.SkipTags}
 }
 
 // DetectsDrift reports whether the server looks for drift of the job without being asked.

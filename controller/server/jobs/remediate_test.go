@@ -1,6 +1,7 @@
 package jobs
 
 import (
+	"reflect"
 	"strings"
 	"testing"
 	"time"
@@ -24,7 +25,7 @@ jobs:
 		"tuned": {HostsAtATime: 4, MaxHosts: model.Amount{Percent: 5}, MaxRepeats: 1},
 		"off":   {}, "check": {}, "steps": {},
 	} {
-		if r := got[name].Remediate; errs != "" || r.Rules() != want || r.On != (want.MaxRepeats > 0) {
+		if r := got[name].Remediate; errs != "" || !reflect.DeepEqual(r.Rules(), want) || r.On != (want.MaxRepeats > 0) {
 			t.Errorf("%s: got %+v and %q, want %+v", name, r, errs, want)
 		}
 	}

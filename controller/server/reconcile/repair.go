@@ -261,10 +261,10 @@ func (rc *Service) Rejections(ctx context.Context) func(name string) int64 {
 	}
 }
 
-// RefuseRejected returns a refusal if a schedule or an alert must not apply the revision of its request.
+// RefuseRejected returns a refusal if a schedule, an alert or a push must not apply the revision of its request.
 func (rc *Service) RefuseRejected(ctx context.Context, q *model.Request) error {
 	by, o := q.Requester.Kind, q.Options
-	if by != model.BySchedule && by != model.ByAlert || !o.RunsJob() || o.Parent != nil && o.Parent.Kind != model.StageStep {
+	if by != model.BySchedule && by != model.ByAlert && by != model.ByPush || !o.RunsJob() || o.Parent != nil && o.Parent.Kind != model.StageStep {
 		return nil
 	}
 	history, err := rc.History.Revisions(ctx, q.Project, q.Job)
@@ -272,12 +272,19 @@ func (rc *Service) RefuseRejected(ctx context.Context, q *model.Request) error {
 		return err
 	}
 	spec := q.RunSpec
-	if q.ID != 0 { // it may follow a newer commit
+	var holds []model.Hold
+	if q.ID != 0 { // it may follow a newer commit, and the holds that this one ends are released
 		if spec, _, err = rc.Requests.Admit(ctx, q); err != nil {
 			return nil //nolint:nilerr // the start fails
 		}
+		if holds, err = rc.DB.Holds(ctx, q.Project, q.Job); err != nil {
+			return err
+		}
 	}
 	f := revision.Facts{Trigger: revision.Automatic, Newest: revision.ID(spec)}
+	if i := slices.IndexFunc(holds, func(h model.Hold) bool { return h.ByGate() }); i >= 0 {
+		f.Unchanged = holds[i].Request
+	}
 	if by == model.BySchedule && len(o.Hosts) > 0 && o.Parent == nil {
 		f.Trigger = revision.CatchUp
 	}

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"strings"
 	"time"
 
 	"volant/controller/server/model"
@@ -16,6 +17,15 @@ type Rules struct {
 	HostsAtATime int
 	MaxHosts     model.Amount // zero for the default
 	MaxRepeats   int
+	SkipTags     []string
+}
+
+// skipped returns a sentence that names SkipTags as a possible cause of drift that remains, or "".
+func (r Rules) skipped() string {
+	if len(r.SkipTags) == 0 {
+		return ""
+	}
+	return " Repairs leave out the tasks with these tags: " + strings.Join(r.SkipTags, ", ") + "."
 }
 
 // repeatWindow is the time within which repairs of a task count as repeats.
@@ -117,7 +127,7 @@ func (d *Decision) collect(name string, h *Host, f Facts) {
 	h.Repairs = slices.DeleteFunc(slices.Clone(h.Repairs), func(r Repair) bool { return f.Now.Sub(r.At) > repeatWindow })
 	if q := f.Requests[h.Check]; h.Check != 0 && (q.Request == nil || !q.State.Open()) {
 		if n := len(h.Repairs); n > 0 && finding.Status == model.HostDrifted && shares(h.Repairs[n-1].Tasks, finding.Tasks) {
-			h.Stopped = cmp.Or(h.Stopped, "The last remediation did not fix the drift.")
+			h.Stopped = cmp.Or(h.Stopped, "The last remediation did not fix the drift."+f.Rules.skipped())
 		}
 		h.Check = 0
 	}
@@ -177,7 +187,7 @@ func (d *Decision) observe(name string, h *Host, f Facts) {
 		}
 	}
 	if repeats >= f.Rules.MaxRepeats {
-		h.Stopped = cmp.Or(h.Stopped, fmt.Sprintf("The same drift keeps returning; max_repeats allows %d within 24 hours.", f.Rules.MaxRepeats))
+		h.Stopped = cmp.Or(h.Stopped, fmt.Sprintf("The same drift keeps returning; max_repeats allows %d within 24 hours.", f.Rules.MaxRepeats)+f.Rules.skipped())
 	}
 }
 

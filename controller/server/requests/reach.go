@@ -19,7 +19,9 @@ import (
 
 // reach has the hosts that the run of a request can reach, as this server has listed them.
 type reach struct {
-	hosts   []string // sorted; nil if they are unknown
+	hosts []string // sorted
+	// partial is set if the run may reach further hosts, or the listing has failed.
+	partial bool
 	content model.Content
 	listed  time.Time
 }
@@ -41,21 +43,25 @@ func (rs *Service) Neighbor(ctx context.Context, q, other *model.Request) (n que
 		return n, err
 	}
 	these, those := rs.reachOf(q), rs.reachOf(other)
-	n.HostsKnown = these != nil && those != nil
-	n.HostsShared = queue.ShareHost(these, those)
+	if these == nil || those == nil {
+		return n, nil
+	}
+	// The users of another project may be unable to see or cancel the run, so a mere possibility does not delay them.
+	n.HostsKnown = q.Project != other.Project || !these.partial && !those.partial
+	n.HostsShared = queue.ShareHost(these.hosts, those.hosts)
 	return n, nil
 }
 
-// reachOf returns the sorted hosts that the run of a request can reach, or nil if they are unknown.
-func (rs *Service) reachOf(q *model.Request) []string {
+// reachOf returns the reach of a request, or nil if it has no current listing.
+func (rs *Service) reachOf(q *model.Request) *reach {
 	if len(q.Options.Hosts) > 0 {
-		return slices.Sorted(slices.Values(q.Options.Hosts))
+		return &reach{hosts: slices.Sorted(slices.Values(q.Options.Hosts))}
 	}
 	r := rs.reaches.Get(q)
-	if cmp.Or(q.Started, rs.Now()).Sub(r.listed) >= reachAge || q.State == model.RequestRunning && r.content != q.Content {
+	if cmp.Or(q.Started, rs.Now()).Sub(r.listed) >= reachAge || q.State == model.RequestRunning && r.content != q.Content && !r.partial {
 		return nil
 	}
-	return r.hosts
+	return &r
 }
 
 // NeedsReach reports whether ListReach is due for a request.
@@ -72,40 +78,39 @@ func (rs *Service) ForgetOtherReach(q *model.Request, content model.Content) {
 	})
 }
 
-// ListReach lists the hosts of a queued or running request for Neighbor. If that fails, they stay unknown.
+// ListReach lists the hosts of a queued or running request for Neighbor.
 func (rs *Service) ListReach(ctx context.Context, q *model.Request) error {
-	hosts, content, err := rs.listReach(ctx, q)
+	listed, err := rs.listReach(ctx, q)
 	if ctx.Err() != nil {
 		return ctx.Err()
 	}
 	if err != nil {
-		hosts = nil
-		rs.Log.Info("The hosts of a request are unknown, so it does not run beside other jobs", "request", q.ID, "error", err)
+		listed = reach{partial: true}
+		rs.Log.Info("The hosts of a request are unknown, so it does not run beside other jobs of its project", "request", q.ID, "error", err)
 	}
-	rs.reaches.Update(q, func(r *reach) { *r = reach{hosts, content, rs.Now()} })
+	listed.listed = rs.Now()
+	rs.reaches.Update(q, func(r *reach) { *r = listed })
 	return nil
 }
 
-func (rs *Service) listReach(ctx context.Context, q *model.Request) (hosts []string, _ model.Content, err error) {
+func (rs *Service) listReach(ctx context.Context, q *model.Request) (r reach, err error) {
 	if q.Options.Undo != nil {
-		hosts, err = rs.HostsOfUndo(ctx, q.Options)
-		return slices.Sorted(slices.Values(hosts)), q.Content, err
+		hosts, err := rs.HostsOfUndo(ctx, q.Options)
+		return reach{hosts: slices.Sorted(slices.Values(hosts)), content: q.Content}, err
 	}
 	q.Options.Held = nil // a hold may end before the start
 	spec, p, err := rs.Admit(ctx, q)
 	if err != nil {
-		return nil, spec.Content, err
+		return r, err
 	}
 	limited := spec.Options.Limited() || runspec.Launched(spec).Limit != "" // then no play gets beyond the limit
 	text, err := rs.listOutput(ctx, q, spec, p, limited)
 	if err != nil {
-		return nil, spec.Content, err
+		return r, err
 	}
-	if !limited && strings.Contains(text, "hosts (0):") {
-		return nil, spec.Content, model.Errorf("A play has no hosts yet, and may get some from add_host.")
-	}
-	hosts, err = executor.ParseHosts(bufio.NewScanner(strings.NewReader(text)))
-	return hosts, spec.Content, err
+	r = reach{content: spec.Content, partial: !limited && strings.Contains(text, "hosts (0):")} // such a play may get hosts from add_host
+	r.hosts, err = executor.ParseHosts(bufio.NewScanner(strings.NewReader(text)))
+	return r, err
 }
 
 // Prune drops what this server remembers of all requests but the open ones.

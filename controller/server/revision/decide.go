@@ -16,7 +16,7 @@ const (
 	Changes                  // a check has found pending changes, which may hide drift
 	Hint                     // a watched resource may have changed
 	CatchUp                  // the host has missed a scheduled run
-	Automatic                // a schedule or an alert runs the job
+	Automatic                // a schedule, an alert or a push runs the job
 )
 
 // Facts are what a decision about one host depends on, besides the history of its job.
@@ -28,6 +28,8 @@ type Facts struct {
 	// Newest is the revision of the latest check or, for CatchUp and Automatic, of the requested run.
 	Newest string
 	Hold   *model.Hold
+	// Unchanged is a rollout that has failed a gate, if Newest differs from its revision only in files that the job does not read.
+	Unchanged int64
 }
 
 // Action is what the server does next on a host.
@@ -87,6 +89,8 @@ func (h History) obstacle(f Facts, a Applied, applied, newest *Revision) string 
 	switch {
 	case f.Hold != nil:
 		return "The job is held on this host after an undo, a lockout or a failed gate."
+	case f.Unchanged != 0 && (h.Released == nil || h.Released.Request < f.Unchanged):
+		return fmt.Sprintf("The revision was rejected: rollout %d failed a gate, and the job's files have not changed since. Only a user can request it again.", f.Unchanged)
 	case f.Trigger == Automatic && !newest.failedGate(): // an undo holds its hosts instead
 		return ""
 	case f.Trigger == Drift && applied.rejected():

@@ -7,6 +7,7 @@ import (
 	"os/exec"
 	"slices"
 	"strings"
+	"syscall"
 	"time"
 )
 
@@ -23,19 +24,37 @@ func (s *Store) command(ctx context.Context, name string, words []string) (strin
 	s.mu.Lock()
 	last := s.said[name]
 	if last == nil || !slices.Equal(last.words, words) {
-		last = &said{words: words}
+		last = &said{words: words, turn: make(chan struct{}, 1)}
 		s.said[name] = last
 	}
 	s.mu.Unlock()
-	last.mu.Lock()
-	defer last.mu.Unlock()
-	if !last.at.IsZero() && time.Since(last.at) < keepFor {
-		return last.text, nil
+	asked := time.Now()
+	select {
+	case last.turn <- struct{}{}:
+		defer func() { <-last.turn }()
+	case <-ctx.Done():
+		return "", ctx.Err()
 	}
+	// Callers that have waited for a command share its failure too.
+	if last.at.After(asked) || last.err == nil && time.Since(last.at) < keepFor {
+		return last.text, last.err
+	}
+	text, err := s.run(ctx, words)
+	if ctx.Err() != nil {
+		return "", fmt.Errorf("%s was stopped: %w", words[0], ctx.Err())
+	}
+	last.text, last.err, last.at = text, err, time.Now()
+	return text, err
+}
+
+// run returns the output of a program. Canceling it also ends the programs that it has started.
+func (s *Store) run(ctx context.Context, words []string) (string, error) {
 	ctx, cancel := context.WithTimeout(ctx, commandWithin)
 	defer cancel()
 	cmd := exec.CommandContext(ctx, words[0], words[1:]...)
 	cmd.Dir, cmd.Env, cmd.WaitDelay = s.dir, s.Environ(), time.Second
+	cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true}
+	cmd.Cancel = func() error { return syscall.Kill(-cmd.Process.Pid, syscall.SIGKILL) }
 	out, errs := &bounded{most: Max, ends: true}, &bounded{most: maxError}
 	cmd.Stdout, cmd.Stderr = out, errs
 	err := cmd.Run()
@@ -48,8 +67,7 @@ func (s *Store) command(ctx context.Context, name string, words []string) (strin
 		text, _, _ := strings.Cut(strings.TrimSpace(string(errs.text)), "\n")
 		return "", fmt.Errorf("%s: %s (%w)", words[0], text, err)
 	}
-	last.text, last.at = string(out.text), time.Now()
-	return last.text, nil
+	return string(out.text), nil
 }
 
 // bounded keeps the beginning of what is written to it.

@@ -158,8 +158,9 @@ func (s *Store) Environ() []string {
 
 // said is what a command printed.
 type said struct {
-	mu    sync.Mutex // held while the command runs
-	words []string   // of the command
+	turn  chan struct{} // full while the command runs; it guards text, err and at
+	words []string      // of the command
 	text  string
+	err   error
 	at    time.Time
 }

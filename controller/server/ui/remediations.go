@@ -113,6 +113,9 @@ func triggerRows(j *jobs.Job) (rows [][2]string) {
 		rows = append(rows,
 			[2]string{"Automatic remediation", fmt.Sprintf("after %s, on %s at a time", cmp.Or(took(time.Duration(r.Grace)), "0 s"), model.Count(r.HostsAtATime, "host"))},
 			[2]string{"Remediation stops", fmt.Sprintf("when more than %s have drifted, or drift returns after %s in 24 hours", most, model.Count(r.MaxRepeats, "repair"))})
+		if len(r.SkipTags) > 0 {
+			rows = append(rows, [2]string{"Remediation skips the tags", strings.Join(r.SkipTags, ", ")})
+		}
 	}
 	if a := j.Alerts; a != nil {
 		rows = append(rows,
