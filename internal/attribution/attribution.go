@@ -11,7 +11,7 @@ import (
 // Item is what has changed. Kind is file, unit, package, or name for anything else with a name.
 type Item struct{ Kind, Name string }
 
-// LoginPrefix, followed by an address, describes a login in place of a command line.
+// LoginPrefix describes a login in place of a command line. An address follows it.
 const LoginPrefix = "ssh from "
 
 // tools are the programs whose arguments name items of a kind. To other programs, the same word
