@@ -308,7 +308,12 @@ func (w *world) noteSuccesses() {
 				w.hosts[name].reached = append(w.hosts[name].reached, p)
 			}
 		}
-		if isWhole(q) && (len(p.before) > 0 || len(w.rejected[p.version]) == 0) {
+		// No gate has judged a rollout without a wave: its plan had no changes, or only on hosts that are held.
+		waves := w.find(func(o *process) bool {
+			parent := o.request.Options.Parent
+			return parent != nil && parent.Pipeline == id && !o.check
+		})
+		if isWhole(q) && (len(waves) > 0 || len(w.rejected[p.version]) == 0) {
 			w.releaseVersion(p)
 		}
 	}
