@@ -310,8 +310,7 @@ func (w *world) noteSuccesses() {
 		}
 		// No gate has judged a rollout without a wave: its plan had no changes, or only on hosts that are held.
 		waves := w.find(func(o *process) bool {
-			parent := o.request.Options.Parent
-			return parent != nil && parent.Pipeline == id && !o.check
+			return o.request != nil && o.request.Options.Parent != nil && o.request.Options.Parent.Pipeline == id && !o.check
 		})
 		if isWhole(q) && (len(waves) > 0 || len(w.rejected[p.version]) == 0) {
 			w.releaseVersion(p)

@@ -110,7 +110,7 @@ func newRevisionReader(db store.Reader, requests []*model.Request, reversals []m
 				revisionOf[q.Options.Plan.Run] = revisionOf[q.Run]
 			}
 		}
-		if q.Options.Parent != nil {
+		if q.Options.Parent != nil && !q.Started.IsZero() { // one whose hosts were all held has passed no gate
 			r.hasStages[q.Options.Parent.Pipeline] = true
 		}
 	}
