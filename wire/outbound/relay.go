@@ -16,6 +16,7 @@ import (
 	"fmt"
 	"io"
 	"time"
+	"unicode/utf8"
 )
 
 // MaxLine bounds a message, in bytes.
@@ -37,11 +38,34 @@ type Hello struct {
 	System  string `json:"system,omitempty"` // such as Debian GNU/Linux 13 (trixie)
 	// Token lets an agent in that the server does not know yet.
 	Token string `json:"token,omitempty"`
+	// Proof is a document for the server's admit command; see CheckProof. It is sent until the
+	// host is enrolled, and must not be logged.
+	Proof string `json:"proof,omitempty"`
 	// Streams says that the agent accepts session.Identity.DialStream. Older agents only
 	// accept a tunnel.
 	Streams bool `json:"streams,omitempty"`
 	// Nonce is random for each connection. An agent that sends one takes SignedKeys.
 	Nonce string `json:"nonce,omitempty"`
+}
+
+// MaxProof bounds Hello.Proof, in bytes.
+const MaxProof = 12 << 10
+
+// maxEscapedProof leaves room in a line for the other fields of a Hello.
+const maxEscapedProof = MaxLine - 2<<10
+
+// CheckProof refuses a proof that a Hello cannot carry unchanged.
+func CheckProof(proof string) error {
+	escaped, _ := json.Marshal(proof) // a string always has an encoding
+	switch {
+	case len(proof) > MaxProof:
+		return fmt.Errorf("the proof is larger than %d KiB", MaxProof>>10)
+	case !utf8.ValidString(proof):
+		return errors.New("the proof is not UTF-8 text; encode it with base64")
+	case len(escaped) > maxEscapedProof:
+		return fmt.Errorf("the proof is larger than %d KiB as a JSON string; encode it with base64", maxEscapedProof>>10)
+	}
+	return nil
 }
 
 // Welcome answers a Hello.
