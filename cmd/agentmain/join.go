@@ -12,11 +12,13 @@ import (
 	"volant/bootstrap/enrol"
 	"volant/hostagent/home"
 	"volant/wire"
+	"volant/wire/outbound"
 )
 
 // joinCmd is what the command of `volant agent enrol` ends with.
 type joinCmd struct {
 	homeFlag
+	Proof string `help:"Send this file to the server's admit command: UTF-8 text of at most 12 KiB." placeholder:"FILE"`
 }
 
 const (
@@ -37,6 +39,10 @@ func (c *joinCmd) Run() error {
 	if err := call.Check(); err != nil {
 		return err
 	}
+	proof, err := c.readProof()
+	if err != nil {
+		return err
+	}
 	h, err := c.home()
 	if err != nil {
 		return err
@@ -47,6 +53,14 @@ func (c *joinCmd) Run() error {
 	}
 	if _, err := h.LoadKey(home.MachineHash()); err != nil { // forgets what a cloned home knows, before the call is added
 		return err
+	}
+	if err := home.ProofFile.Remove(h); err != nil {
+		return err
+	}
+	if proof != "" { // first, because a running agent connects as soon as the call is added
+		if err := home.ProofFile.Save(h, call.Relay, proof); err != nil {
+			return err
+		}
 	}
 	if err := h.AddCall(call); err != nil {
 		return err
@@ -75,6 +89,26 @@ func (c *joinCmd) Run() error {
 		}
 	}
 	return fmt.Errorf("the agent is running, but %s has not responded yet; the agent keeps retrying, see %s for details", call.Addresses[0], h.Path("log"))
+}
+
+// readProof returns the content of the file that --proof names, or "" without that option.
+func (c *joinCmd) readProof() (string, error) {
+	if c.Proof == "" {
+		return "", nil
+	}
+	f, err := os.Open(c.Proof)
+	if err != nil {
+		return "", fmt.Errorf("reading the proof: %w", err)
+	}
+	defer f.Close()
+	text, err := io.ReadAll(io.LimitReader(f, outbound.MaxProof+1))
+	if err != nil {
+		return "", fmt.Errorf("reading the proof: %w", err)
+	}
+	if len(text) == 0 {
+		return "", fmt.Errorf("the proof in %s is empty", c.Proof)
+	}
+	return string(text), outbound.CheckProof(string(text))
 }
 
 // addCall has the agent call the server of a controller that came over SSH. It reports

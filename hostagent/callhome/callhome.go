@@ -126,9 +126,16 @@ var errUnknown = errors.New("the server does not know this host, and its enrollm
 func (c *Caller) hold(ctx context.Context, s home.Call, conn session.Conn) error {
 	defer conn.Close(session.CodeShutdown, "the agent is stopping") //nolint:errcheck // it may have ended
 	nonce := cryptorand.Text()
-	welcome, beats, err := c.greet(ctx, conn, s.Token, nonce)
+	hello := c.Hello
+	hello.Token, hello.Nonce, hello.Proof = s.Token, nonce, home.ProofFile.Load(c.Home, s.Relay)
+	welcome, beats, err := greet(ctx, conn, hello)
 	if err != nil {
 		return err
+	}
+	if hello.Proof != "" && welcome.Refused == "" {
+		if err := home.ProofFile.Remove(c.Home); err != nil {
+			c.Log.Warn("Cannot remove the proof", "err", err)
+		}
 	}
 	c.note(s, welcome)
 	if welcome.Gone {
@@ -195,7 +202,7 @@ func (c *Caller) note(s home.Call, w outbound.Welcome) {
 }
 
 // greet says who calls, on a stream that then carries the heartbeats.
-func (c *Caller) greet(ctx context.Context, conn session.Conn, token, nonce string) (w outbound.Welcome, stream session.Stream, err error) {
+func greet(ctx context.Context, conn session.Conn, hello outbound.Hello) (w outbound.Welcome, stream session.Stream, err error) {
 	ctx, cancel := context.WithTimeout(ctx, outbound.AnswerWithin)
 	defer cancel()
 	stream, err = conn.OpenStream(ctx)
@@ -203,8 +210,6 @@ func (c *Caller) greet(ctx context.Context, conn session.Conn, token, nonce stri
 		return w, nil, err
 	}
 	defer context.AfterFunc(ctx, stream.Reset)()
-	hello := c.Hello
-	hello.Token, hello.Nonce = token, nonce
 	if err := outbound.Write(stream, hello); err != nil {
 		return w, nil, err
 	}

@@ -96,7 +96,7 @@ func (h Home) forgetCalls() error {
 	if err != nil || len(list) == 0 {
 		return err
 	}
-	if err := os.Remove(h.Path(JoinedFile)); err != nil && !errors.Is(err, fs.ErrNotExist) {
+	if err := h.ForgetJoin(); err != nil {
 		return err
 	}
 	return h.saveCalls(slices.DeleteFunc(list, func(c Call) bool { return c.OverSSH }))

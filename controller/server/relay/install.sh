@@ -3,7 +3,7 @@
 # so that an incomplete download does nothing.
 #
 # Replaced before it is sent: ADDRESS, the relay's; TOKEN; PIN, the digest of its key for curl; JOIN,
-# what the agent needs to know.
+# what the agent needs to know. Arguments (`sh -s -- --proof FILE`) go to `volant-agent join`.
 main() {
   set -eu
   case $(uname -sm) in
@@ -20,6 +20,6 @@ main() {
   }
   gzip -dc "$dir/agent.gz" > "$dir/volant-agent"
   chmod 755 "$dir/volant-agent"
-  printf '%s\n' 'JOIN' | "$dir/volant-agent" join
+  printf '%s\n' 'JOIN' | "$dir/volant-agent" join "$@"
 }
-main
+main "$@"
