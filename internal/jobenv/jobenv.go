@@ -87,3 +87,14 @@ const (
 	WatchAsRoot  = "VOLANT_WATCH_ROOT"
 	WatchOwnTags = "VOLANT_WATCH_OWN_TAGS"
 )
+
+// Converge is the environment variable that is set for a convergence run and for the listing of its hosts.
+// With ConvergeGuard, a run_once task that would change something stops the run.
+const (
+	Converge      = "VOLANT_CONVERGE"
+	ConvergeGuard = "guard"
+	ConvergeAllow = "allow"
+)
+
+// SerialMark is the line that --list-hosts prints under Converge if a play has serial.
+const SerialMark = "serial: true"

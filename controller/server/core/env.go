@@ -43,6 +43,12 @@ type Env struct {
 	// RemediationStopped is optional. It is called in the transaction in which remediation stops on some
 	// hosts or, without hosts, for a job.
 	RemediationStopped func(ctx context.Context, tx *store.Tx, project, job string, hosts []string, reason string) error
+	// ConvergenceStopped is optional. It is called in the transaction in which failures on hosts stop the convergence of a job.
+	ConvergenceStopped func(ctx context.Context, tx *store.Tx, project, job string, hosts []string, reason string) error
+	// Converged is optional. One server calls it for each host that has converged. took starts at model.Convergence.Since.
+	Converged func(project, job string, took time.Duration, isNew bool)
+	// Connected is optional. It returns the enrolled hosts that are connected to any server, and since when.
+	Connected func() map[string]time.Time
 	// AlertsRefused is optional. It is called in the transaction that stores the refusal.
 	AlertsRefused func(ctx context.Context, tx *store.Tx, project, job, why string, hosts []string) error
 

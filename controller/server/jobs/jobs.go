@@ -82,6 +82,7 @@ type Job struct {
 
 	Watch     Watch     `yaml:"watch" doc:"Agents watch what the last run managed, and a change starts a check: true, or {root: true}"`
 	Remediate Remediate `yaml:"remediate" doc:"Repair drift with the commit that was last applied to the host: true, or options such as {grace: 10m}"`
+	Converge  Converge  `yaml:"converge" doc:"New and returning hosts get the released revision: true, or options such as {skip_tags: [migrate]}"`
 	Alerts    *Alerts   `yaml:"alerts" doc:"Run the job on the hosts of matching alerts from Alertmanager"`
 }
 

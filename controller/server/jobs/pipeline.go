@@ -59,12 +59,12 @@ func (j *Job) checkPipeline(f *yamlfile.File, n *yaml.Node) {
 		wrong("on_failure", "requires steps. To halt or undo a rollout, set it under rollout")
 	}
 	if j.Check {
-		for key, set := range map[string]bool{"plan": j.Plan, "rollout": j.Rollout != nil, "remediate": j.Remediate.On} {
+		for key, set := range map[string]bool{"plan": j.Plan, "rollout": j.Rollout != nil, "remediate": j.Remediate.On, "converge": j.Converge.On} {
 			if set && own[key] != nil {
 				wrong(key, "cannot be combined with check: true, which changes no host")
 			}
 		}
-		j.Plan, j.Rollout, j.Remediate = false, nil, Remediate{}
+		j.Plan, j.Rollout, j.Remediate, j.Converge = false, nil, Remediate{}, Converge{}
 	}
 	if j.Slices == 1 {
 		j.Slices = 0

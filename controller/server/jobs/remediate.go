@@ -39,15 +39,21 @@ func (r *Remediate) ReadYAML(f *yamlfile.File, n *yaml.Node, name string) {
 	if r.HostsAtATime < 1 || r.MaxRepeats < 1 || r.MaxHosts == (Share{}) || max(r.HostsAtATime, r.MaxHosts.Hosts) > maxCount {
 		f.Wrong(n.Line, n.Column, "%s: hosts_at_a_time, max_hosts and max_repeats must be above 0, and numbers of hosts at most %d.", name, maxCount)
 	}
-	r.SkipTags = SplitTags(r.SkipTags...)
-	if slices.ContainsFunc(r.SkipTags, func(tag string) bool {
+	r.SkipTags = skippedTags(f, n, name, r.SkipTags)
+	if r.MaxHosts == unset {
+		r.MaxHosts = Share{}
+	}
+}
+
+// skippedTags splits and checks the option skip_tags of a key.
+func skippedTags(f *yamlfile.File, n *yaml.Node, name string, tags []string) []string {
+	tags = SplitTags(tags...)
+	if slices.ContainsFunc(tags, func(tag string) bool {
 		return tag == "" || tag == "all" || strings.ContainsFunc(tag, unicode.IsControl)
 	}) {
 		f.Wrong(n.Line, n.Column, "%s: skip_tags cannot have an empty tag or the tag all, nor a control character.", name)
 	}
-	if r.MaxHosts == unset {
-		r.MaxHosts = Share{}
-	}
+	return tags
 }
 
 // Rules returns the options with their defaults.

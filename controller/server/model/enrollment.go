@@ -33,4 +33,7 @@ type EnrolledHost struct {
 	System  string
 	User    string // that the agent runs as
 	ByRun   bool   // see EnrolledByRuns
+
+	Jobs     []string  // that may converge on it, as PROJECT/JOB
+	Enrolled time.Time // when its agent got the name
 }

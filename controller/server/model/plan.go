@@ -24,7 +24,7 @@ func (s RunSpec) WithoutPlan() RunSpec {
 // Requestable returns the options without those that only the server sets, or that do not apply.
 func (o Options) Requestable() Options {
 	o.PlanFor, o.PlanRequest, o.Plan, o.Parent, o.Step, o.Remediation = 0, 0, nil, nil, nil, nil
-	o.PlanRelease, o.ReplacedPlan = "", ""
+	o.PlanRelease, o.ReplacedPlan, o.Converge = "", "", nil
 	o.PlanOnly = o.PlanOnly && o.Check && o.Command == nil && o.Undo == nil
 	return o
 }

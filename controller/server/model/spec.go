@@ -64,7 +64,8 @@ type Definition struct {
 
 	PlanPrivateDiffs bool `json:"plan_private_diffs,omitempty" doc:"Those who may approve a run see the diffs of private files in its plan"`
 
-	Watch *Watch `json:"watch,omitempty"`
+	Watch    *Watch    `json:"watch,omitempty"`
+	Converge *Converge `json:"converge,omitempty" doc:"Hosts that arrive or return later get the revision too"`
 
 	// ExtraVars are Vars and Prompts as the run gets them. They are not stored: in those two, values
 	// whose names suggest a secret are masked. Content and Options determine them.
@@ -149,8 +150,9 @@ type Options struct {
 
 	Step *StepInputs `json:"step,omitempty"` // only the server sets it
 
-	Remediation *Remediation `json:"remediation,omitempty" doc:"Only the server sets it"`
-	Alerts      []Alert      `json:"alerts,omitempty" doc:"The alerts that caused the run, or the run that it repeats"`
+	Remediation *Remediation    `json:"remediation,omitempty" doc:"Only the server sets it"`
+	Converge    *ConvergenceRun `json:"converge,omitempty" doc:"Only the server sets it"`
+	Alerts      []Alert         `json:"alerts,omitempty" doc:"The alerts that caused the run, or the run that it repeats"`
 
 	// The launch options. The job must allow each one that is set.
 	Ref       string   `json:"ref,omitempty" doc:"A branch or tag in place of the project's"`
@@ -239,24 +241,28 @@ const (
 	ByWatch       RequesterKind = "watch"
 	ByRemediation RequesterKind = "remediation"
 	ByAlert       RequesterKind = "alert"
+	ByConverge    RequesterKind = "convergence"
 )
 
 // IsTrigger reports whether the kind is one of the server's own triggers.
 func (k RequesterKind) IsTrigger() bool {
-	return slices.Contains([]RequesterKind{BySchedule, ByPush, ByWatch, ByRemediation, ByAlert}, k)
+	return slices.Contains([]RequesterKind{BySchedule, ByPush, ByWatch, ByRemediation, ByAlert, ByConverge}, k)
 }
 
 // Noun names a trigger after the word "by".
 func (k RequesterKind) Noun() string {
-	if k == ByAlert {
+	switch k {
+	case ByAlert:
 		return "an alert"
+	case ByConverge:
+		return string(k)
 	}
 	return "a " + string(k)
 }
 
 // Requester is who or what requested a run. The name of a trigger is its kind.
 type Requester struct {
-	Kind RequesterKind `json:"kind" enum:"user,schedule,push,watch,remediation,alert"`
+	Kind RequesterKind `json:"kind" enum:"user,schedule,push,watch,remediation,alert,convergence"`
 	Name string        `json:"name"`
 	// Sender is set for ByAlert.
 	Sender string `json:"sender,omitempty" doc:"The user whose token sent the alert, who cannot approve the run"`

@@ -70,6 +70,7 @@ type Event struct {
 	Empty   bool   `json:"empty,omitempty"` // its plan had no changes, so no gate has judged it
 
 	Run     string `json:"run,omitempty"`
+	Repeats bool   `json:"repeats,omitempty"` // as in Applied
 	Rollout int64  `json:"rollout,omitempty"` // as in Applied
 	// Applied and Incomplete are the hosts that have got the revision, and have not lost it to an undo.
 	Applied    []string `json:"applied,omitempty"`
@@ -90,6 +91,8 @@ type Applied struct {
 	Run        string // a plan, if the host needed no change
 	Rollout    int64  // of which the run is a wave, unless that has succeeded
 	Incomplete bool
+	Started    time.Time
+	Repeats    bool // the server has repeated the revision of an earlier request
 }
 
 // History is the revisions of a job.
@@ -127,7 +130,7 @@ func Derive(events []Event) History {
 			r.Status, r.Gate, r.Request, r.Requested = e.Verdict, e.Gate, e.Request, e.Requested
 		}
 		for i, host := range slices.Concat(e.Applied, e.Incomplete) {
-			h.Hosts[host] = Applied{Revision: r.ID, Request: e.Request, Run: e.Run, Rollout: e.Rollout, Incomplete: i >= len(e.Applied)}
+			h.Hosts[host] = Applied{Revision: r.ID, Request: e.Request, Run: e.Run, Rollout: e.Rollout, Incomplete: i >= len(e.Applied), Started: e.Started, Repeats: e.Repeats}
 		}
 	}
 	for _, host := range slices.Sorted(maps.Keys(h.Hosts)) {

@@ -172,7 +172,8 @@ func (r *revisionReader) events(ctx context.Context, requests []*model.Request, 
 func (r *revisionReader) event(ctx context.Context, q *model.Request) (revision.Event, error) {
 	e, o := revision.Event{Request: q.ID, Requested: q.Requested, Started: q.Started, Revision: revision.ID(q.RunSpec), Content: q.Content}, q.Options
 	isStage := o.Parent != nil && (o.Parent.Kind == model.StageWave || o.Parent.Kind == model.StageSlice)
-	whole := !o.Partial() && o.Remediation == nil && !isStage
+	e.Repeats = o.Repeats()
+	whole := !o.Partial() && !e.Repeats && !isStage
 	finished := q.State == model.RequestFinished && q.Error == ""
 	planOnly := o.Plan != nil && (q.Pipeline != "" || q.Run == o.Plan.Run) // it has no run of its own
 	if q.Pipeline != "" && !finished {

@@ -1,0 +1,45 @@
+package jobs
+
+import (
+	"go.yaml.in/yaml/v4"
+
+	"volant/controller/server/model"
+	"volant/controller/server/yamlfile"
+)
+
+// Converge is the value of the key converge. That of a job replaces that of the defaults.
+type Converge struct {
+	On          bool     `yaml:"-"`
+	SkipTags    []string `yaml:"skip_tags" doc:"Leave out tasks with one of these tags, such as migrations"`
+	MaxFailures int      `yaml:"max_failures" doc:"Stop when more than this number of hosts have failed since one succeeded; default: 5"`
+	RunOnce     bool     `yaml:"run_once" doc:"Allow tasks with run_once to change something in each convergence run"`
+}
+
+// ReadYAML implements yamlfile.Reader.
+func (c *Converge) ReadYAML(f *yamlfile.File, n *yaml.Node, name string) {
+	type options Converge // without this method
+	*c = Converge{}
+	on := n.Kind == yaml.MappingNode
+	if !on && n.Decode(&on) != nil {
+		f.Wrong(n.Line, n.Column, "%s must be true, false or a mapping such as {skip_tags: [migrate]}.", name)
+	}
+	if !on {
+		return
+	}
+	*c = Converge{On: true, MaxFailures: 5}
+	if n.Kind == yaml.MappingNode {
+		f.ReadNode(n, (*options)(c), name)
+	}
+	if c.MaxFailures < 0 || c.MaxFailures > maxCount {
+		f.Wrong(n.Line, n.Column, "%s: max_failures must be from 0 to %d.", name, maxCount)
+	}
+	c.SkipTags = skippedTags(f, n, name, c.SkipTags)
+}
+
+// Model returns the part that belongs to the job's definition, or nil if the job does not converge.
+func (c Converge) Model() *model.Converge {
+	if !c.On {
+		return nil
+	}
+	return &model.Converge{RunOnce: c.RunOnce}
+}

@@ -1,0 +1,43 @@
+package jobs
+
+import (
+	"errors"
+	"os"
+	"path/filepath"
+	"reflect"
+	"strings"
+	"testing"
+)
+
+func TestConvergeIsReadOrRefusedWithItsCause(t *testing.T) {
+	dir := t.TempDir()
+	if err := os.WriteFile(filepath.Join(dir, "a.yml"), nil, 0o600); err != nil {
+		t.Fatal(err)
+	}
+	for keys, want := range map[string]any{
+		"converge: true":  Converge{On: true, MaxFailures: 5},
+		"converge: false": Converge{},
+		"converge: {skip_tags: ['a,b'], max_failures: 0, run_once: true}": Converge{On: true, SkipTags: []string{"a", "b"}, RunOnce: true},
+		"converge: soon":               "must be true, false or a mapping",
+		"converge: {max_failures: -1}": "max_failures must be from 0",
+		"converge: {skip_tags: [all]}": "skip_tags cannot have",
+		"converge: {grace: 1m}":        "grace",
+		"converge: true, check: true":  "cannot be combined with check",
+	} {
+		f, mistakes := Parse(dir, []byte("jobs: {web: {playbook: a.yml, "+keys+"}}"))
+		err := errors.Join(mistakes...)
+		if text, refused := want.(string); refused {
+			if err == nil || !strings.Contains(err.Error(), text) {
+				t.Errorf("%s: expected an error with %q, got %v", keys, text, err)
+			}
+		} else if err != nil || !reflect.DeepEqual(f.Jobs[0].Converge, want) {
+			t.Errorf("%s: expected %+v, got %+v and %v", keys, want, f.Jobs[0].Converge, err)
+		}
+	}
+	f, mistakes := Parse(dir, []byte("defaults: {converge: true}\nadhoc: {inventory: a.yml}\njobs: {audit: {playbook: a.yml, check: true}, both: {steps: [audit]}}"))
+	for _, j := range f.Jobs {
+		if j.Converge.On || len(mistakes) > 0 {
+			t.Errorf("expected the default not to apply to %s, got %+v and %v", j.Name, j.Converge, mistakes)
+		}
+	}
+}

@@ -1,0 +1,55 @@
+package model
+
+import "time"
+
+// Converge says that hosts get the released revision of a job without a request. It is part of a Definition.
+type Converge struct {
+	RunOnce bool `json:"run_once,omitempty" doc:"Tasks with run_once may change something in each convergence run"`
+}
+
+// ConvergenceRun makes a request apply the released revision to hosts that lack it.
+type ConvergenceRun struct {
+	Release int64 `json:"release" doc:"The request that released the revision"`
+	New     bool  `json:"new,omitempty" doc:"The job has not configured the hosts before, so maintenance windows do not apply"`
+	Serial  bool  `json:"serial,omitempty" doc:"A play has serial, so the run does not overlap with other convergence runs"`
+}
+
+// Repeats reports whether the run has the content of an earlier request, and the job's current rules.
+func (o Options) Repeats() bool { return o.Remediation != nil || o.Converge != nil }
+
+// ConvergenceState is the state of a host in a converging job. The values are stored and are part of the API.
+type ConvergenceState string
+
+// The states.
+const (
+	ConvergencePending  ConvergenceState = "pending"   // the host lacks the released revision, and Why says what it waits for
+	ConvergenceRunning  ConvergenceState = "running"   // its request is queued or running
+	ConvergenceDone     ConvergenceState = "converged" // it has the released revision, or a newer one
+	ConvergenceFailed   ConvergenceState = "failed"    // its last convergence run failed
+	ConvergenceDeparted ConvergenceState = "departed"  // it has left the job
+	ConvergenceStopped  ConvergenceState = "stopped"   // only without a host: repeated failures have stopped the job
+)
+
+// Convergence is the state of one host in one converging job or, without a host, of the job. Its JSON is stored.
+type Convergence struct {
+	Project string           `json:"project"`
+	Job     string           `json:"job"`
+	Host    string           `json:"host" doc:"Empty if it is about the whole job"`
+	State   ConvergenceState `json:"state" enum:"pending,running,converged,failed,departed,stopped"`
+	Why     string           `json:"why,omitempty" doc:"Why the host is pending or has failed, or the job has stopped"`
+	New     bool             `json:"new,omitempty" doc:"The job has never configured this machine"`
+
+	Arrived  time.Time `json:"arrived,omitzero" doc:"When the host enrolled or appeared in the inventory. Absent if it had a revision before the job converged"`
+	Since    time.Time `json:"since,omitzero" doc:"Since when nothing but its run keeps the host from converging. Absent while it is offline, held or outside a window"`
+	Finished time.Time `json:"finished,omitzero" doc:"When the host converged, failed or departed, or the job stopped"`
+
+	Revision string    `json:"revision,omitempty" doc:"The released revision that the attempts are for"`
+	Request  int64     `json:"request,omitempty" doc:"Its latest convergence request"`
+	Run      string    `json:"run,omitempty"`
+	Failures int       `json:"failures,omitempty" doc:"Runs that failed on the host"`
+	Misses   int       `json:"misses,omitempty" doc:"Runs that did not reach the host"`
+	RetryAt  time.Time `json:"retry_at,omitzero" doc:"The earliest time of the next attempt"`
+
+	// Version counts the changes of the stored row. It is 0 if there is none.
+	Version int64 `json:"-"`
+}

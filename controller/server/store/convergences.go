@@ -1,0 +1,52 @@
+package store
+
+import (
+	"cmp"
+	"context"
+	"database/sql"
+	"encoding/json"
+	"fmt"
+
+	"volant/controller/server/model"
+)
+
+// ConvergingJobs returns the jobs that have a stored state of convergence, as PROJECT/JOB.
+func (r Reader) ConvergingJobs(ctx context.Context) ([]string, error) {
+	return selectAll(ctx, r, scanValue[string], "SELECT DISTINCT project || '/' || job FROM convergences ORDER BY 1")
+}
+
+// Convergences returns stored states by project, job and host. Empty arguments do not filter.
+func (r Reader) Convergences(ctx context.Context, project, job, host string) ([]model.Convergence, error) {
+	query := "SELECT body, version FROM convergences WHERE TRUE"
+	var args []any
+	for _, filter := range [][2]string{{"project", project}, {"job", job}, {"host", host}} {
+		if filter[1] != "" {
+			args = append(args, filter[1])
+			query += fmt.Sprintf(" AND %s = $%d", filter[0], len(args))
+		}
+	}
+	scan := func(rows *sql.Rows, c *model.Convergence) error { return rows.Scan(jsonColumn{c}, &c.Version) }
+	return selectAll(ctx, r, scan, query+" ORDER BY project, job, host", args...)
+}
+
+// SaveConvergence stores a state, or deletes it if its State is empty. It returns ErrRequestChanged
+// unless the stored row still has c.Version.
+func (tx *Tx) SaveConvergence(ctx context.Context, c model.Convergence) error {
+	body, err := json.Marshal(c)
+	if err != nil {
+		return err
+	}
+	const row = " WHERE project = $1 AND job = $2 AND host = $3 AND version = $4"
+	args := []any{c.Project, c.Job, c.Host, c.Version, string(body)}
+	query := "UPDATE convergences SET version = version + 1, body = $5" + row
+	switch {
+	case c.State == "":
+		query, args = "DELETE FROM convergences"+row, args[:4]
+	case c.Version == 0:
+		query, args[3] = "INSERT INTO convergences (project, job, host, version, body) VALUES ($1, $2, $3, $4, $5) ON CONFLICT DO NOTHING", 1
+	}
+	if saved, err := tx.modifies(ctx, query, args...); !saved {
+		return cmp.Or(err, ErrRequestChanged)
+	}
+	return nil
+}
