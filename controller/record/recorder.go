@@ -22,6 +22,8 @@ type Recorder struct {
 	// KeepAll keeps every result, not only where something happened. It is set before
 	// the first event.
 	KeepAll bool
+	// MayHaveNoHosts makes a run without hosts end as StateOK.
+	MayHaveNoHosts bool
 	// Verbosity is how many -v the run has; Debugging is the setting DEFAULT_DEBUG.
 	// Messages that were not shown are not kept.
 	Verbosity int
@@ -249,6 +251,9 @@ func (r *Recorder) Close(code int, recap *events.Stats, err error, state State) 
 	}
 	if state == "" {
 		end.State = grade(end.Hosts, code, err)
+	}
+	if end.State == StateNoHosts && r.MayHaveNoHosts {
+		end.State = StateOK
 	}
 	r.mu.Lock()
 	w := r.w

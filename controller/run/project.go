@@ -277,7 +277,7 @@ func (p *Project) Limit(subset, pattern string) error {
 	if err != nil {
 		return err
 	}
-	if len(found) == 0 && !none {
+	if _, allowed := p.Getenv(jobenv.MayHaveNoHosts); len(found) == 0 && !none && !allowed {
 		return &usererr.Error{Msg: "Specified inventory, host pattern and/or --limit leaves us with no hosts to target."}
 	}
 	return nil

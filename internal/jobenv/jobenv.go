@@ -69,6 +69,10 @@ const UndoRecord = "VOLANT_UNDO_RECORD"
 // be reached fails by itself, and does not make the plan stale for the others.
 const PartOfPlan = "VOLANT_PART_OF_PLAN"
 
+// MayHaveNoHosts is the environment variable that is set for an unlimited run of a job with converge.
+// Such a run succeeds without hosts, unless a source of its inventory cannot be read.
+const MayHaveNoHosts = "VOLANT_MAY_HAVE_NO_HOSTS"
+
 // PlanRecipient is the environment variable with the age recipient to which volant plan encrypts the
 // diffs of private files. Without it, a plan has none.
 const PlanRecipient = "VOLANT_PLAN_RECIPIENT"

@@ -242,6 +242,8 @@ func (c *Recording) Hosts(j *run.Project, u *union.Union, r *run.Request, callba
 	for _, source := range j.Inventory.Unread {
 		l.UnreadInventory = append(l.UnreadInventory, c.secrets.Hide(source))
 	}
+	_, allowed := j.Getenv(jobenv.MayHaveNoHosts)
+	c.r.MayHaveNoHosts = allowed && len(j.Inventory.Unread) == 0
 	if r.Task != nil {
 		l.Module, l.Pattern, l.PlaybookDir = r.Task.Module, r.Task.Pattern, r.Task.Dir
 	} else if len(r.Playbooks) > 0 {

@@ -103,11 +103,12 @@ func (dq *Queue) collectPlan(ctx context.Context, q, check *model.Request) (err 
 	case check.State == model.RequestCanceled, check.Cause == model.CauseCanceled:
 		event, cause, message = queue.Cancel, check.Cause, "Its plan was not made: "+check.Error
 	case check.Error == "":
-		if p, err = dq.usablePlan(ctx, check); errors.Is(err, store.ErrUnavailable) || ctx.Err() != nil {
+		p, err = dq.usablePlan(ctx, q, check)
+		if errors.Is(err, store.ErrUnavailable) || ctx.Err() != nil {
 			return err
 		} else if err != nil {
 			message += err.Error()
-		} else if event, cause, message = queue.Bind, "", ""; len(p.Report.Changed()) == 0 {
+		} else if event, cause, message = queue.Bind, "", ""; len(p.Report.Changed()) == 0 && (q.State == model.RequestQueued || !q.ReleasesToLaterHosts()) {
 			event = queue.EmptyPlan
 		}
 	}
@@ -145,15 +146,20 @@ func (dq *Queue) collectPlan(ctx context.Context, q, check *model.Request) (err 
 	return err
 }
 
-// usablePlan returns the plan of a finished request. With an error, it may return a plan that shows more.
-func (dq *Queue) usablePlan(ctx context.Context, check *model.Request) (*runindex.RunPlan, error) {
+// usablePlan returns the plan that a finished check has made for q. With an error, it may return a plan that shows more.
+func (dq *Queue) usablePlan(ctx context.Context, q, check *model.Request) (*runindex.RunPlan, error) {
 	p, err := dq.StoredPlan(ctx, check)
 	if errors.Is(err, runindex.ErrNoPlan) || err == nil && len(p.Report.Hosts) == 0 {
 		r, err := dq.History.Report(ctx, check.Run)
 		if err != nil {
 			return nil, err
 		}
-		return nil, model.Errorf("%s", cmp.Or(r.Cause(), fmt.Sprintf("Its run ended with the status %q.", r.State)))
+		if p == nil || r.State != record.StateOK || !q.ReleasesToLaterHosts() {
+			return nil, model.Errorf("%s", cmp.Or(r.Cause(), fmt.Sprintf("Its run ended with the status %q.", r.State)))
+		}
+	}
+	if p != nil {
+		err = dq.refuseHostless(ctx, q, &p.Report)
 	}
 	if err != nil || len(p.Report.Failures) == 0 || len(p.Report.Changed()) > 0 {
 		return p, err

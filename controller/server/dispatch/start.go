@@ -47,6 +47,9 @@ func (dq *Queue) prepare(ctx context.Context, q *model.Request, servers []model.
 	if skipped, err := dq.Holds.SkipIfHeld(ctx, q, held); skipped {
 		return nil, err
 	}
+	if closed, err := dq.closeUnchanged(ctx, q); closed || err != nil {
+		return nil, err
+	}
 	switch why := dq.Rollouts.SlicesExceeded(ctx, q, spec.Rules); {
 	case why != "":
 		return nil, dq.notStarted(ctx, q, queue.Refuse, model.CauseStopped, model.Errorf("It did not start: %s.", why))

@@ -75,6 +75,9 @@ func (e *Executor) Command(ctx context.Context, s model.RunSpec, p *projects.Pro
 			env = append(env, jobenv.Rollout+"="+id)
 		}
 	}
+	if s.Converges() && !s.Options.Limited() && s.Options.Plan == nil {
+		env = append(env, jobenv.MayHaveNoHosts+"=true")
+	}
 	if s.Rules.StrictCheck {
 		env = append(env, "VOLANT_STRICT_CHECK=true")
 	}

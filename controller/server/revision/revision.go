@@ -67,7 +67,7 @@ type Event struct {
 	// Verdict is Released or Rejected if the request decides about its revision, and otherwise "".
 	Verdict Status `json:"verdict,omitempty"`
 	Gate    bool   `json:"gate,omitempty"`  // as in Revision
-	Empty   bool   `json:"empty,omitempty"` // its plan had no changes, so no gate has judged it
+	Empty   bool   `json:"empty,omitempty"` // it had no hosts, or its plan no changes, so no gate has judged it
 
 	Run     string `json:"run,omitempty"`
 	Repeats bool   `json:"repeats,omitempty"` // as in Applied

@@ -28,12 +28,12 @@ func (ro *Service) prepareSlices(ctx context.Context, q *model.Request) (prepare
 	}
 	prepared.Stages = sliceStages(model.Without(hosts, held), q.Definition.Slices)
 	prepared.Held = model.Without(held, model.Without(held, slices.Sorted(slices.Values(hosts))))
-	prepared.Complete = len(held) == 0 && q.Definition.Limit == "" && !q.Options.Partial()
+	prepared.Complete = len(hosts) > 0 && len(held) == 0 && q.Definition.Limit == "" && !q.Options.Partial()
 	switch {
 	case err != nil || len(prepared.Stages) > 0:
 	case len(hosts) > 0:
 		err = model.Errorf("The job is held on all hosts of this run (%s).", model.HostList(hosts))
-	case !limitedStep(q):
+	case !limitedStep(q) && (!q.Converges() || q.Options.Limited()):
 		err = model.Errorf("The plays match no host.")
 	}
 	return prepared, err

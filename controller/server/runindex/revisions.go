@@ -184,7 +184,7 @@ func (r *revisionReader) event(ctx context.Context, q *model.Request) (revision.
 		return e, err
 	}
 	if whole && finished && (q.Pipeline != "" || planOnly) {
-		e.Verdict, e.Empty = revision.Released, planOnly && !r.hasStages[q.ID]
+		e.Verdict, e.Empty = revision.Released, (planOnly || q.Converges()) && !r.hasStages[q.ID]
 	}
 	id := q.Run
 	if planOnly && finished {
@@ -196,7 +196,7 @@ func (r *revisionReader) event(ctx context.Context, q *model.Request) (revision.
 	}
 	e.Run = id
 	if whole && !planOnly {
-		e.Verdict = r.verdict(run, q.Rules, finished)
+		e.Verdict, e.Empty = r.verdict(run, q.Rules, finished), run.Outcomes == ""
 	}
 	err = r.addHosts(ctx, &e, run, planOnly)
 	if err != nil || !isStage || o.Parent.Kind != model.StageWave {

@@ -31,6 +31,7 @@ type pipelinePage struct {
 
 	NotUndoable *irreversibleView // while it awaits approval
 	PlanNotice  string
+	ReleaseNote string
 }
 
 // pipelineButton is an action. Without Effect, it is taken at once.
@@ -101,6 +102,7 @@ func (p *jobPages) pipeline(w http.ResponseWriter, r *http.Request) error {
 	if strings.Contains(page.Message, page.PlanNotice) {
 		page.PlanNotice = ""
 	}
+	page.ReleaseNote = p.History.ReleaseNote(ctx, q)
 	n := pipeline.ProgressOf(page.Pipeline)
 	page.Hosts, page.Bar = n, bar(share{"ok", "succeeded", n.Succeeded}, share{"waits", "in progress", n.Running}, share{"failed", "failed", n.Failed},
 		share{"changed", "undone", n.Undone}, share{"none", "held", n.Held}, share{"none", "not started", n.NotStarted})

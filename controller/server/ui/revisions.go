@@ -54,6 +54,17 @@ func (p *jobPages) jobRevisions(ctx context.Context, project, job string) (views
 	return views, nil
 }
 
+// releaseNote is History.ReleaseNote for the request of a run. A plan without changes stands for the request that it is for.
+func (p *runPages) releaseNote(ctx context.Context, q *model.Request) string {
+	if q.Converges() && q.Options.PlanFor != 0 {
+		planned, err := p.Services.Requests.Request(ctx, q.Options.PlanFor)
+		if err == nil && planned.Run == q.Run {
+			q = planned
+		}
+	}
+	return p.History.ReleaseNote(ctx, q)
+}
+
 // hostRevisions returns the revision that each of the server's jobs has applied to a host.
 func (p *fleetPages) hostRevisions(ctx context.Context, h *runindex.Host) (views []revisionView, _ error) {
 	for _, j := range h.Jobs {

@@ -35,6 +35,7 @@ type runHead struct {
 	Going          *goingRun      // nil: it has ended
 	Incomplete     string         // see record.End.Incomplete
 	Cut            bool           // see record.Report
+	ReleaseNote    string
 
 	UndoOf    string           // the run that it undoes
 	Reversals []model.Reversal // that it reports
@@ -90,6 +91,9 @@ func (p *runPages) viewRun(r *http.Request, tab string, diffs bool, do func(*Pag
 	}
 	if tab == "run" {
 		head.Later, head.Undoing = p.laterReversals(ctx, id, head.For)
+	}
+	if tab == "run" && head.For != nil {
+		head.ReleaseNote = p.releaseNote(ctx, head.For)
 	}
 	expected := 0
 	if page.Live != "" && head.Before != "" {

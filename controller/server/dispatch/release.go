@@ -1,0 +1,54 @@
+package dispatch
+
+import (
+	"cmp"
+	"context"
+	"maps"
+	"slices"
+
+	"volant/controller/change/plan"
+	"volant/controller/server/core"
+	"volant/controller/server/model"
+	"volant/controller/server/queue"
+)
+
+// refuseHostless returns a model.UserError if a plan without hosts would release a revision other than a
+// job's first. An inventory that is empty by mistake must not get a revision past the plan and the gates.
+func (dq *Queue) refuseHostless(ctx context.Context, q *model.Request, report *plan.Report) error {
+	if !q.ReleasesToLaterHosts() || model.HasManagedHost(report.Hosts) {
+		return nil
+	}
+	history, err := dq.History.Revisions(model.Unrestricted(ctx), q.Project, q.Job)
+	if err != nil || history.Released == nil && !model.HasManagedHost(slices.Collect(maps.Keys(history.Hosts))) {
+		return err
+	}
+	return model.Errorf("The plays match no host, so nothing was released. A job with plan or rollout needs a host for every revision but its first.")
+}
+
+// closeUnchanged closes an admitted request of a job with converge whose plan has no changes. Such a
+// request has waited for its approval, because it releases a revision for later hosts.
+func (dq *Queue) closeUnchanged(ctx context.Context, q *model.Request) (closed bool, _ error) {
+	if !q.ReleasesToLaterHosts() || q.Options.Plan == nil {
+		return false, nil
+	}
+	report, err := dq.Requests.PlanOf(ctx, q)
+	if err == nil {
+		err = dq.refuseHostless(ctx, q, report)
+	}
+	switch {
+	case core.Transient(err):
+		return false, err
+	case err != nil:
+		return true, dq.notStarted(ctx, q, queue.FailPlan, model.CausePlanFailed, err)
+	case len(report.Changed()) > 0:
+		return false, nil
+	}
+	check, err := dq.DB.Request(ctx, q.Options.PlanRequest)
+	if err != nil {
+		return false, err
+	}
+	check = cmp.Or(check, &model.Request{Started: q.Requested})
+	return true, dq.Requests.Apply(ctx, q, queue.EmptyPlan, func(next *model.Request) {
+		next.Run, next.Started = q.Options.Plan.Run, check.Started // a revision that was applied since then stays the later one
+	})
+}

@@ -1,0 +1,18 @@
+package model
+
+import "slices"
+
+// Converges reports whether a spec runs or checks the playbooks of a job with converge.
+func (s RunSpec) Converges() bool {
+	return s.Definition != nil && s.Definition.Converge != nil && s.Options.Undo == nil && s.Options.Command == nil
+}
+
+// ReleasesToLaterHosts reports whether the success of a spec releases a revision that convergence then applies.
+func (s RunSpec) ReleasesToLaterHosts() bool {
+	return s.Converges() && s.Options.RunsJob() && !s.Options.Partial() && !s.Options.Repeats()
+}
+
+// HasManagedHost reports whether hosts has another one than the controller, which even an empty inventory has.
+func HasManagedHost(hosts []string) bool {
+	return slices.ContainsFunc(hosts, func(host string) bool { return host != "localhost" && host != "127.0.0.1" })
+}
