@@ -32,7 +32,13 @@ func OnPostgres() bool { return os.Getenv("VOLANT_TEST_POSTGRES") != "" }
 func Open(t testing.TB, path string) (*store.DB, error) {
 	t.Helper()
 	if OnPostgres() {
-		return store.Connect(t.Context(), URL(t), "")
+		p, err := shared()
+		check(t, err)
+		template, err := migratedTemplate()
+		check(t, err)
+		name, err := p.copyDatabase(template)
+		check(t, err)
+		return store.Connect(t.Context(), p.url(name), "")
 	}
 	if _, err := os.Stat(path); errors.Is(err, fs.ErrNotExist) {
 		content, err := migrated()
@@ -58,6 +64,23 @@ var migrated = sync.OnceValues(func() ([]byte, error) {
 		return nil, err
 	}
 	return os.ReadFile(path) //nolint:gosec // created above
+})
+
+// migratedTemplate is the name of a new database on the shared server, which Open copies for the same reason.
+var migratedTemplate = sync.OnceValues(func() (string, error) {
+	p, err := shared()
+	if err != nil {
+		return "", err
+	}
+	name, err := p.copyDatabase("template1")
+	if err != nil {
+		return "", err
+	}
+	db, err := store.Connect(context.Background(), p.url(name), "")
+	if err != nil {
+		return "", err
+	}
+	return name, db.Close()
 })
 
 // Connect opens a database until the test ends.

@@ -148,9 +148,19 @@ func (p *Postgres) administer(statement string) error {
 // Database creates an empty database and returns its URL.
 func (p *Postgres) Database(t testing.TB) string {
 	t.Helper()
+	name, err := p.copyDatabase("template1")
+	check(t, err)
+	return p.url(name)
+}
+
+// copyDatabase creates a database from a template and returns its name.
+func (p *Postgres) copyDatabase(template string) (string, error) {
 	name := fmt.Sprint("volant", p.databases.Add(1))
-	check(t, p.administer("CREATE DATABASE "+name+" OWNER volant"))
-	return "postgres://volant:" + p.Password + "@" + p.Addr + "/" + name + "?sslmode=disable"
+	return name, p.administer("CREATE DATABASE " + name + " OWNER volant TEMPLATE " + template)
+}
+
+func (p *Postgres) url(database string) string {
+	return "postgres://volant:" + p.Password + "@" + p.Addr + "/" + database + "?sslmode=disable"
 }
 
 // Stop ends the server as a crash would.
