@@ -35,11 +35,12 @@ new_python() {
     { grep -zvE "${except:-^$}" || true; } | xargs -0 -r "$tools/python/bin/$1" "${@:2}"
 }
 # vet_macos: volant and the packages that it links, for darwin/arm64. The overlay hides the tests, which need Linux.
+# The compiled code is not used, so it is not optimized.
 vet_macos() (
   export GOOS=darwin GOARCH=arm64
   files '*_test.go' | .cache/reference/bin/python -c 'import json, sys
 json.dump({"Replace": dict.fromkeys(sys.stdin.read().split("\0")[:-1], "")}, sys.stdout)' >.cache/no-tests.json
-  go list -deps ./cmd/volant | grep ^volant/ | xargs go vet -overlay .cache/no-tests.json
+  go list -deps ./cmd/volant | grep ^volant/ | xargs go vet -gcflags='volant/...=-N -l -dwarf=false' -overlay .cache/no-tests.json
 )
 
 check gofmt formatted
@@ -49,7 +50,7 @@ except='(^|/)(testdata/|test_[^/]*$)' check mypy new_python mypy
 check "go vet" go vet ./...
 check "go vet for macOS" vet_macos
 check "32-bit agent" env GOARCH=arm GOARM=6 go build -o /dev/null ./cmd/volant-agent
-check golangci-lint "$tools/golangci-lint" run --allow-serial-runners --new-from-rev=$go_since
+check golangci-lint env GOGC=300 "$tools/golangci-lint" run --allow-serial-runners --new-from-rev=$go_since
 if [ ${#failed[@]} -gt 0 ]; then
   echo "lint: failed: ${failed[*]}" >&2
   exit 1

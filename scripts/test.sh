@@ -16,8 +16,10 @@ cd "$(dirname "$0")/.."
 export CGO_ENABLED=0 GOFLAGS="${GOFLAGS:-} -trimpath -buildvcs=false"
 export VOLANT_ANSIBLE_CORE=$PWD/.cache/reference VOLANT_TEST_COLLECTIONS=$PWD/.cache/collections VOLANT_BIN=${VOLANT_BIN:-$PWD/bin}
 results=.cache/results
-concurrent=(./wire/{session,multistore} ./hostagent/{daemon,workers,dedup} ./controller/{ahead,fleet,pool,strategy,lang/trust}
-  ./controller/server/{cluster,live,relay,dispatch}
+# The longest first, here and below, so that no package runs alone at the end.
+concurrent=(./controller/server/dispatch ./controller/change/plan ./hostagent/undo
+  ./wire/{session,multistore} ./hostagent/{daemon,workers,dedup} ./controller/{ahead,fleet,pool,strategy,lang/trust}
+  ./controller/server/{cluster,live,relay}
   ./hostagent/{undo/...,lockout/...,watch,rootwatch} ./controller/{change/...,cli/undocmd,confirmation,listen,managed}
   ./controller/server/{watch,remediation})
 
@@ -78,7 +80,8 @@ suite() {
     ;;
   postgres)
     # shellcheck disable=SC2046 # a list of words
-    VOLANT_TEST_POSTGRES=1 go_test postgres $(grep -rlE 'storetest\.(Open|OnPostgres)\(' --include='*_test.go' cmd controller | sed 's,^,./,; s,/[^/]*$,,' | sort -u)
+    VOLANT_TEST_POSTGRES=1 go_test postgres ./controller/server{/dispatch,,/auth} \
+      $(grep -rlE 'storetest\.(Open|OnPostgres)\(' --include='*_test.go' cmd controller | sed 's,^,./,; s,/[^/]*$,,' | sort -u)
     ;;
   portable) portable ;;
   race) CGO_ENABLED=1 go_test race -race "${concurrent[@]}" ;;
