@@ -7,6 +7,8 @@ import (
 	"fmt"
 	"io"
 	"os"
+	"os/signal"
+	"syscall"
 	"time"
 
 	"volant/bootstrap/enrol"
@@ -18,13 +20,34 @@ import (
 // joinCmd is what the command of `volant agent enrol` ends with.
 type joinCmd struct {
 	homeFlag
-	Proof string `help:"Send this file to the server's admit command: UTF-8 text of at most 12 KiB." placeholder:"FILE"`
+	Proof   string         `help:"Send this file to the server's admit command: UTF-8 text of at most 12 KiB." placeholder:"FILE"`
+	Wait    bool           `help:"Wait until the jobs of the enrollment link have configured this host."`
+	Timeout *time.Duration `help:"How long --wait waits. The default is 30m." placeholder:"DURATION"`
 }
 
 const (
 	maxJoin    = 64 << 10
-	joinWithin = time.Minute // for the server to answer the agent
+	joinWithin = time.Minute      // for the server to answer the agent
+	waitWithin = 30 * time.Minute // for that and the host's jobs
 )
+
+// Validate is called by the parser.
+func (c *joinCmd) Validate() error {
+	if c.Timeout != nil && (!c.Wait || *c.Timeout <= 0) {
+		return errors.New("--timeout requires --wait and a positive duration")
+	}
+	return nil
+}
+
+func (c *joinCmd) timeout() time.Duration {
+	switch {
+	case c.Timeout != nil:
+		return *c.Timeout
+	case c.Wait:
+		return waitWithin
+	}
+	return joinWithin
+}
 
 // Run installs the agent without a port, and waits until the server has let it in.
 func (c *joinCmd) Run() error {
@@ -39,6 +62,7 @@ func (c *joinCmd) Run() error {
 	if err := call.Check(); err != nil {
 		return err
 	}
+	call.Proxy = takeProxy(call.Addresses[0])
 	proof, err := c.readProof()
 	if err != nil {
 		return err
@@ -54,13 +78,21 @@ func (c *joinCmd) Run() error {
 	if _, err := h.LoadKey(home.MachineHash()); err != nil { // forgets what a cloned home knows, before the call is added
 		return err
 	}
-	if err := home.ProofFile.Remove(h); err != nil {
+	if err := h.ForgetJoin(); err != nil {
 		return err
 	}
 	if proof != "" { // first, because a running agent connects as soon as the call is added
 		if err := home.ProofFile.Save(h, call.Relay, proof); err != nil {
 			return err
 		}
+	}
+	interrupted, stop := signal.NotifyContext(context.Background(), syscall.SIGTERM, syscall.SIGINT)
+	defer stop()
+	if c.Wait {
+		if err := home.WaitFile.Save(h, call.Relay, c.timeout()); err != nil {
+			return err
+		}
+		defer home.WaitFile.Remove(h) //nolint:errcheck // the agent then asks once in vain for each connection
 	}
 	if err := h.AddCall(call); err != nil {
 		return err
@@ -70,7 +102,7 @@ func (c *joinCmd) Run() error {
 	if s := h.Serving(); s != nil && s.Port != 0 { // others reach it, and go on doing so
 		e.Listen = s.Listen
 	}
-	ctx, cancel := context.WithTimeout(context.Background(), enrolTimeout)
+	ctx, cancel := context.WithTimeout(interrupted, enrolTimeout)
 	defer cancel()
 	for _, k := range call.Controllers {
 		e.Controller, e.Name = k.Key, k.Name
@@ -79,16 +111,7 @@ func (c *joinCmd) Run() error {
 		}
 		e.Restart = false
 	}
-	for end := time.Now().Add(joinWithin); time.Now().Before(end); time.Sleep(50 * time.Millisecond) {
-		if j := h.Joined(call.Relay); j != nil {
-			if j.Refused != "" {
-				return errors.New("the server rejected this host: " + j.Refused)
-			}
-			fmt.Printf("This host is enrolled as %s at %s.\n", j.Name, call.Addresses[0])
-			return nil
-		}
-	}
-	return fmt.Errorf("the agent is running, but %s has not responded yet; the agent keeps retrying, see %s for details", call.Addresses[0], h.Path("log"))
+	return c.await(interrupted, h, call)
 }
 
 // readProof returns the content of the file that --proof names, or "" without that option.

@@ -14,6 +14,7 @@
 package agentmain
 
 import (
+	"errors"
 	"fmt"
 	"io"
 	"log"
@@ -83,7 +84,9 @@ func Main(args []string, opt Options) {
 	k.FatalIfErrorf(err)
 	if err := ctx.Run(); err != nil {
 		fmt.Fprintln(os.Stderr, "volant-agent:", err)
-		os.Exit(1)
+		exit := exitError{code: 1}
+		errors.As(err, &exit)
+		os.Exit(exit.code)
 	}
 }
 

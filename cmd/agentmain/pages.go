@@ -20,7 +20,9 @@ var pages = map[string]manual.Page{
 		Exit: []manual.Item{
 			{Term: "0", Text: "Success."},
 			{Term: "1", Text: "The command failed. For status: no agent is running."},
+			{Term: "2", Text: "For the enrollment command with --wait: the host's run failed."},
 			{Term: "80", Text: "Invalid command line."},
+			{Term: "124", Text: "For the enrollment command with --wait: the timeout expired."},
 		},
 		Examples: []manual.Item{
 			{Term: "volant-agent status", Text: "show the agent's status and authorized controllers"},

@@ -24,6 +24,7 @@ type network struct {
 	t                    *testing.T
 	server, router, host string
 	dir                  string
+	relay                string // the name or address by which hosts know the server
 }
 
 const serverAddress = "203.0.113.1"
@@ -39,7 +40,7 @@ func newNetwork(t *testing.T, name string, udp bool) *network {
 		}
 	}
 	base := fmt.Sprintf("v%d%s", os.Getpid()%100000, name)
-	n := &network{t: t, server: base + "s", router: base + "r", host: base + "h", dir: t.TempDir()}
+	n := &network{t: t, server: base + "s", router: base + "r", host: base + "h", dir: t.TempDir(), relay: serverAddress}
 	for _, ns := range []string{n.server, n.router, n.host} {
 		if out, err := exec.Command("ip", "netns", "add", ns).CombinedOutput(); err != nil {
 			t.Skipf("network namespaces need root with CAP_SYS_ADMIN: %s", out)
@@ -102,7 +103,7 @@ func (n *network) serve() {
 	n.t.Helper()
 	data, project := filepath.Join(n.dir, "data"), filepath.Join(n.dir, "infra")
 	for path, text := range map[string]string{
-		filepath.Join(data, "server.yml"):    "listen: 127.0.0.1:8440\nrelay: {listen: '0.0.0.0:8441', address: '" + serverAddress + ":8441'}\nprojects: {infra: {path: " + project + "}}\n",
+		filepath.Join(data, "server.yml"):    "listen: 127.0.0.1:8440\nrelay: {listen: '0.0.0.0:8441', address: '" + n.relay + ":8441'}\nprojects: {infra: {path: " + project + "}}\n",
 		filepath.Join(project, "volant.yml"): "jobs: {site: {playbook: site.yml, inventory: volant.enrolled, schedules: [{every: 1m}]}}\n",
 		filepath.Join(project, "site.yml"):   "- hosts: branch\n  gather_facts: false\n  tasks: [{command: cat /etc/machine-id}]\n",
 	} {

@@ -89,6 +89,8 @@ func (c *Caller) keep(ctx context.Context, s home.Call) {
 		if tcp = tcp || err != nil; err == nil {
 			tcp = conn.RemoteAddr() == session.TunnelAddr.String() // else UDP works again
 			err = c.hold(ctx, s, conn)
+		} else if s.Proxy != "" && ctx.Err() == nil {
+			c.noteFailure(s, err)
 		}
 		if ctx.Err() != nil {
 			return
@@ -128,6 +130,8 @@ func (c *Caller) hold(ctx context.Context, s home.Call, conn session.Conn) error
 	nonce := cryptorand.Text()
 	hello := c.Hello
 	hello.Token, hello.Nonce, hello.Proof = s.Token, nonce, home.ProofFile.Load(c.Home, s.Relay)
+	timeout := home.WaitFile.Load(c.Home, s.Relay)
+	hello.Wait = timeout > 0
 	welcome, beats, err := greet(ctx, conn, hello)
 	if err != nil {
 		return err
@@ -145,9 +149,13 @@ func (c *Caller) hold(ctx context.Context, s home.Call, conn session.Conn) error
 		return errors.New("the server refused the connection: " + welcome.Refused)
 	}
 	c.Log.Info("Connected to the server", "server", conn.RemoteAddr(), "as", welcome.Name)
-	ctx, end := context.WithCancel(ctx)
 	var work sync.WaitGroup
 	defer work.Wait()
+	if hello.Wait {
+		running := ctx                                                           // unlike the context below, it does not end with the connection
+		work.Go(func() { c.followProgress(running, conn, s, welcome, timeout) }) // ends with conn or running
+	}
+	ctx, end := context.WithCancel(ctx)
 	defer end()
 	work.Go(func() { c.renew(ctx, s) })                     // ends with ctx
 	work.Go(func() { c.follow(ctx, conn, s.Addresses[0]) }) // as above
@@ -177,6 +185,9 @@ func (c *Caller) follow(ctx context.Context, conn session.Conn, server string) {
 	if c.Steady {
 		return
 	}
+	if p, ok := conn.(proxied); ok {
+		server = p.proxy
+	}
 	from, moved := source(server), moves(ctx)
 	for {
 		select {
@@ -196,8 +207,19 @@ func (c *Caller) note(s home.Call, w outbound.Welcome) {
 	if j := c.Home.Joined(s.Relay); j != nil && j.Name == w.Name && j.Refused == w.Refused {
 		return
 	}
-	if err := c.Home.SaveJoined(home.Joined{Relay: s.Relay, Name: w.Name, Refused: w.Refused, At: time.Now().UTC().Truncate(time.Second)}); err != nil {
+	if err := c.Home.SaveJoined(home.Joined{Relay: s.Relay, Name: w.Name, Refused: w.Refused, Temporary: w.Temporary, At: time.Now().UTC().Truncate(time.Second)}); err != nil {
 		c.Log.Warn("Cannot save the server's response", "err", err)
+	}
+}
+
+// noteFailure writes down why the server cannot be reached, until it has answered once.
+func (c *Caller) noteFailure(s home.Call, err error) {
+	if c.Home.Joined(s.Relay) != nil {
+		return
+	}
+	failure := home.DialFailure{Error: err.Error(), Denied: errors.Is(err, errProxyDenied)}
+	if err := home.FailureFile.Save(c.Home, s.Relay, failure); err != nil {
+		c.Log.Warn("Cannot save the connection error", "err", err)
 	}
 }
 
@@ -252,7 +274,7 @@ func same(a, b []home.Call) bool {
 		return false
 	}
 	for i := range a {
-		if !a[i].Relay.Equal(b[i].Relay) || a[i].Token != b[i].Token ||
+		if !a[i].Relay.Equal(b[i].Relay) || a[i].Token != b[i].Token || a[i].Proxy != b[i].Proxy ||
 			len(a[i].Addresses) != len(b[i].Addresses) || a[i].Addresses[0] != b[i].Addresses[0] {
 			return false
 		}

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"volant/hostagent/home"
+	"volant/internal/wait"
 	"volant/wire/session"
 )
 
@@ -16,8 +17,15 @@ const (
 	tcpAfter   = time.Second // once UDP was no use
 )
 
+// proxied is a connection through a proxy.
+type proxied struct {
+	session.Conn
+	proxy string // host:port
+}
+
 // dial connects to the server over UDP, and where tcp is set also over TCP with TLS: a server
-// that many agents call at once should not have twice the work with them. Names are looked up
+// that many agents call at once should not have twice the work with them. A proxy is tried
+// beside both, since a host may have one that the server does not need. Names are looked up
 // each time, since servers move.
 func (c *Caller) dial(ctx context.Context, s home.Call, tcp bool) (session.Conn, error) {
 	ctx, cancel := context.WithTimeout(ctx, dialWithin)
@@ -39,23 +47,27 @@ func (c *Caller) dial(ctx context.Context, s home.Call, tcp bool) (session.Conn,
 			}
 		}
 	}
+	later := func(dial func() (session.Conn, error)) {
+		try(func() (session.Conn, error) {
+			if !wait.Sleep(ctx, tcpAfter) {
+				return nil, ctx.Err()
+			}
+			return dial()
+		})
+	}
 	var all error
 	started := 0
 	for _, address := range s.Addresses {
 		started++
 		go try(func() (session.Conn, error) { return c.dialUDP(ctx, address, s) }) // ends with ctx
-		if !tcp {
-			continue
+		if tcp || s.Proxy != "" {
+			started++
+			go later(func() (session.Conn, error) { return c.Identity.DialTLS(ctx, address, s.Relay) }) // as above
 		}
-		started++
-		go try(func() (session.Conn, error) { // as above
-			select {
-			case <-time.After(tcpAfter):
-				return c.Identity.DialTLS(ctx, address, s.Relay)
-			case <-ctx.Done():
-				return nil, ctx.Err()
-			}
-		})
+		if s.Proxy != "" {
+			started++
+			go later(func() (session.Conn, error) { return c.dialThroughProxy(ctx, address, s) }) // as above
+		}
 	}
 	for range started {
 		e := <-ends
@@ -65,6 +77,22 @@ func (c *Caller) dial(ctx context.Context, s home.Call, tcp bool) (session.Conn,
 		all = errors.Join(all, e.err)
 	}
 	return nil, all
+}
+
+func (c *Caller) dialThroughProxy(ctx context.Context, address string, s home.Call) (session.Conn, error) {
+	proxy, err := parseProxy(s.Proxy)
+	if err != nil {
+		return nil, err
+	}
+	tcp, err := dialProxy(ctx, proxy, address)
+	if err != nil {
+		return nil, err
+	}
+	conn, err := c.Identity.DialTLSOver(ctx, tcp, address, s.Relay)
+	if err != nil {
+		return nil, fmt.Errorf("through the proxy %s: %w", proxy.Host, err)
+	}
+	return proxied{conn, proxy.Host}, nil
 }
 
 func (c *Caller) dialUDP(ctx context.Context, address string, s home.Call) (session.Conn, error) {

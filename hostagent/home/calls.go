@@ -22,6 +22,8 @@ type Call struct {
 	Controllers []Called `json:"controllers"`
 	// Token lets the agent in at first. It stays, since an image may be made of this host.
 	Token string `json:"token,omitempty"`
+	// Proxy is the URL of an HTTP proxy that leads to the relay. It may contain a password.
+	Proxy string `json:"proxy,omitempty"`
 	// OverSSH is set where a controller that logged in over SSH asked for it. Whether that
 	// may still log in goes on counting.
 	OverSSH bool `json:"over_ssh,omitempty"`
@@ -77,6 +79,9 @@ func (h Home) AddCall(c Call) error {
 	for _, o := range list {
 		if !o.Relay.Equal(c.Relay) {
 			continue
+		}
+		if c.OverSSH { // a controller does not know the host's proxy
+			c.Proxy = o.Proxy
 		}
 		c.OverSSH, c.Restricted = c.OverSSH && o.OverSSH, c.Restricted || o.Restricted
 		for _, k := range o.Controllers {
@@ -159,6 +164,8 @@ type Joined struct {
 	Name    string            `json:"name,omitempty"` // of this host there
 	Refused string            `json:"refused,omitempty"`
 	At      time.Time         `json:"at"`
+	// Temporary says that the refusal is due to an error of the server.
+	Temporary bool `json:"temporary,omitempty"`
 }
 
 // SaveJoined notes an answer.

@@ -33,7 +33,7 @@ import (
 //	became.json    whom its workers became, so that their caches go with it
 //	calls.json     servers that the agent calls, since nobody can reach the host
 //	called.json    what they answered
-//	proof.json     for the admit command of a server, until the host is enrolled
+//	proof.json     and the other files of JoinFile: between `volant-agent join` and the agent
 //	link           local socket for controllers that come through SSH
 //	journal/       one file per session, and the journal's id
 //	cache/         union files and their layouts

@@ -7,14 +7,31 @@ import (
 	"fmt"
 	"io/fs"
 	"os"
+	"time"
+
+	"volant/wire/outbound"
 )
 
 // A JoinFile passes one value between `volant-agent join` and the agent. The value is about one
 // server, and does not exist for the others.
 type JoinFile[T any] string
 
-// ProofFile has the proof for the server's admit command, until the host is enrolled.
-const ProofFile JoinFile[string] = "proof.json"
+const (
+	// ProofFile has the proof for the server's admit command, until the host is enrolled.
+	ProofFile JoinFile[string] = "proof.json"
+	// FailureFile says why an agent with a proxy has not reached the server yet.
+	FailureFile JoinFile[DialFailure] = "unreached.json"
+	// WaitFile has the timeout of `volant-agent join --wait` while that runs.
+	WaitFile JoinFile[time.Duration] = "wait.json"
+	// ProgressFile has what the server said last about the jobs that it waits for.
+	ProgressFile JoinFile[outbound.Progress] = "progress.json"
+)
+
+// DialFailure is why no route led to a server.
+type DialFailure struct {
+	Error  string `json:"error"`
+	Denied bool   `json:"denied,omitempty"` // by the proxy
+}
 
 type joinValue[T any] struct {
 	Relay ed25519.PublicKey `json:"relay"`
@@ -50,5 +67,5 @@ func (f JoinFile[T]) Remove(h Home) error {
 
 // ForgetJoin removes what an earlier `volant-agent join` has left, except the server itself.
 func (h Home) ForgetJoin() error {
-	return errors.Join(JoinFile[Joined](JoinedFile).Remove(h), ProofFile.Remove(h))
+	return errors.Join(JoinFile[Joined](JoinedFile).Remove(h), ProofFile.Remove(h), FailureFile.Remove(h), WaitFile.Remove(h), ProgressFile.Remove(h))
 }

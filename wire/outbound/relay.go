@@ -46,6 +46,8 @@ type Hello struct {
 	Streams bool `json:"streams,omitempty"`
 	// Nonce is random for each connection. An agent that sends one takes SignedKeys.
 	Nonce string `json:"nonce,omitempty"`
+	// Wait says that the agent will open a stream for Progress.
+	Wait bool `json:"wait,omitempty"`
 }
 
 // MaxProof bounds Hello.Proof, in bytes.
@@ -76,6 +78,10 @@ type Welcome struct {
 	// Gone says that the server does not know the agent and its token is of no use: calling
 	// again soon is in vain.
 	Gone bool `json:"gone,omitempty"`
+	// Temporary says that the refusal is due to an error of the server, not to a decision.
+	Temporary bool `json:"temporary,omitempty"`
+	// Wait says that the relay accepts the stream that Hello.Wait announces.
+	Wait bool `json:"wait,omitempty"`
 	// Streams tells a run what the agent said in its Hello.
 	Streams bool `json:"streams,omitempty"`
 }

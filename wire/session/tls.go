@@ -6,6 +6,7 @@ import (
 	"crypto/tls"
 	"errors"
 	"fmt"
+	"net"
 	"time"
 )
 
@@ -17,9 +18,20 @@ const lastPackets = 100 * time.Millisecond
 
 // DialTLS connects over TCP to a side that owns the pinned key.
 func (id *Identity) DialTLS(ctx context.Context, address string, pin ed25519.PublicKey) (Conn, error) {
-	d := tls.Dialer{Config: id.tlsConfig(pinned(pin))}
-	c, err := d.DialContext(ctx, "tcp", address)
+	tcp, err := new(net.Dialer).DialContext(ctx, "tcp", address)
 	if err != nil {
+		return nil, fmt.Errorf("dialling %s: %w", address, err)
+	}
+	return id.DialTLSOver(ctx, tcp, address, pin)
+}
+
+// DialTLSOver is DialTLS over an open connection to the address, which it owns.
+func (id *Identity) DialTLSOver(ctx context.Context, tcp net.Conn, address string, pin ed25519.PublicKey) (Conn, error) {
+	config := id.tlsConfig(pinned(pin))
+	config.ServerName, _, _ = net.SplitHostPort(address) // proxies and load balancers route by it
+	c := tls.Client(tcp, config)
+	if err := c.HandshakeContext(ctx); err != nil {
+		_ = tcp.Close()
 		return nil, fmt.Errorf("dialling %s: %w", address, err)
 	}
 	e := NewTunnel(c, id)

@@ -4,8 +4,21 @@
 #
 # Replaced before it is sent: ADDRESS, the relay's; TOKEN; PIN, the digest of its key for curl; JOIN,
 # what the agent needs to know. Arguments (`sh -s -- --proof FILE`) go to `volant-agent join`.
+#
+# The command that runs this script sets proxies to the caller's proxy variables, in base64.
+download() {
+  { [ -z "$proxies" ] || printf %s "$proxies" | base64 -d; } | {
+    while IFS= read -r variable; do
+      case ${variable%%=*} in
+        https_proxy | HTTPS_PROXY | all_proxy | ALL_PROXY | no_proxy | NO_PROXY) export "${variable?}" ;;
+      esac
+    done
+    printf 'url="https://ADDRESS/enrol/TOKEN/%s"' "$1" | curl -fsSk --retry 3 --pinnedpubkey 'PIN' -K - -o "$2"
+  }
+}
 main() {
   set -eu
+  proxies=${proxies-}
   case $(uname -sm) in
     'Linux x86_64') arch=amd64 ;;
     'Linux aarch64') arch=arm64 ;;
@@ -14,12 +27,12 @@ main() {
   esac
   dir=$(mktemp -d /var/tmp/volant.XXXXXX)
   trap 'rm -rf "$dir"' EXIT
-  printf 'url="https://ADDRESS/enrol/TOKEN/%s"' "$arch" | curl -fsSk --retry 3 --pinnedpubkey 'PIN' -K - -o "$dir/agent.gz" || {
+  download "$arch" "$dir/agent.gz" || {
     echo "Downloading the agent for $arch failed. Status 404 means that the server was built without it: use a release package, or make build AGENTS='amd64 arm64 arm'." >&2
     exit 1
   }
   gzip -dc "$dir/agent.gz" > "$dir/volant-agent"
   chmod 755 "$dir/volant-agent"
-  printf '%s\n' 'JOIN' | "$dir/volant-agent" join "$@"
+  printf '%s\n' 'JOIN' | VOLANT_PROXY_VARIABLES=$proxies "$dir/volant-agent" join "$@"
 }
 main "$@"

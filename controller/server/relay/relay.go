@@ -46,6 +46,7 @@ type Relay struct {
 
 	greeted chan struct{} // holds one for each agent that has not said yet who it is
 	recheck chan struct{}
+	waiters sync.Map // of *waiter
 
 	mu       sync.Mutex
 	agents   map[string]*agent        // by key
@@ -119,6 +120,7 @@ func (r *Relay) Serve(ctx context.Context, udp *net.UDPConn, tcp net.Listener, l
 	}
 	work.Loop(ctx, r.keepAccess)
 	work.Loop(ctx, r.keepPeers)
+	work.Loop(ctx, r.keepProgress)
 	work.Loop(ctx, func(ctx context.Context) { r.Hosts.Keep(ctx, r.present) })
 	for {
 		conn, err := l.Accept(ctx)
@@ -196,6 +198,9 @@ func (r *Relay) keep(ctx context.Context, conn session.Conn, from string) {
 		_ = before.conn.Close(session.CodeReplaced, "the agent has reconnected")
 	}
 	r.sendKeys(ctx, a)
+	if welcome.Wait {
+		go panics.Log(r.Log, func() { r.sendProgress(conn) }) // ends with the connection
+	}
 	for beat := make([]byte, outbound.HeartbeatSize); err == nil; {
 		_, err = beats.Read(beat)
 	}
@@ -224,9 +229,9 @@ func (r *Relay) greet(ctx context.Context, conn session.Conn, from string) (w ou
 	}
 	if w, err = r.Hosts.admit(ctx, conn.Peer(), from, hello); err != nil {
 		r.Log.Error("Looking up an agent failed", "error", err)
-		w = outbound.Welcome{Refused: "the server could not look up the agent"}
+		w = outbound.Welcome{Refused: "the server could not look up the agent", Temporary: true}
 	}
-	w.Streams = hello.Streams
+	w.Streams, w.Wait = hello.Streams, hello.Wait
 	beats = &greeting{Stream: stream, nonce: hello.Nonce}
 	if err = outbound.Write(stream, w); hello.Nonce == "" || w.Refused != "" {
 		err = errors.Join(err, stream.Close())

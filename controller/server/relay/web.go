@@ -41,10 +41,12 @@ func pin(key ed25519.PublicKey) (string, error) {
 
 // Command is what installs the agent on a host with a token: one line for a shell. The token
 // is no argument of a program, so that others on the host do not see it. The key in the line
-// makes sure that the answer is the server's. Without an answer the line fails.
+// makes sure that the answer is the server's. Without an answer the line fails. sudo drops the
+// proxy variables, and logs those that it is told to keep, so they travel with the script.
 func Command(address string, key ed25519.PublicKey, token string) (string, error) {
 	p, err := pin(key)
-	return `s=$(printf 'url="https://` + address + `/enrol/` + token + `"' | curl -fsSk --pinnedpubkey '` + p + `' -K -) && printf %s "$s" | sudo sh`, err
+	download := `s=$(printf 'url="https://` + address + `/enrol/` + token + `"' | curl -fsSk --pinnedpubkey '` + p + `' -K -)`
+	return download + ` && s="proxies='$(env | grep -i _proxy= | base64 || :)';$s" && printf %s "$s" | sudo sh`, err
 }
 
 // Handler answers GET /enrol/TOKEN and /enrol/TOKEN/ARCH.

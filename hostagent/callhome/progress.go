@@ -1,0 +1,44 @@
+package callhome
+
+import (
+	"context"
+	"time"
+
+	"volant/hostagent/home"
+	"volant/wire/outbound"
+	"volant/wire/session"
+)
+
+// followProgress writes down for `volant-agent join --wait` how far the host's jobs are. It ends
+// with them, with the connection, with ctx, or after the timeout.
+func (c *Caller) followProgress(ctx context.Context, conn session.Conn, s home.Call, w outbound.Welcome, timeout time.Duration) {
+	save := func(p outbound.Progress) {
+		if err := home.ProgressFile.Save(c.Home, s.Relay, p); err != nil {
+			c.Log.Warn("Cannot save the progress of the host's jobs", "err", err)
+		}
+	}
+	if !w.Wait {
+		save(outbound.Progress{State: outbound.Impossible, Why: "the server is too old to report the host's jobs; upgrade it"})
+		return
+	}
+	ctx, cancel := context.WithTimeout(ctx, timeout)
+	defer cancel()
+	stream, err := conn.OpenStream(ctx)
+	if err != nil {
+		return
+	}
+	context.AfterFunc(ctx, stream.Reset)
+	_, err = stream.Write([]byte{'\n'})
+	for err == nil {
+		var p outbound.Progress
+		if err = outbound.Read(stream, &p); err == nil {
+			save(p)
+		}
+		if p.Final() {
+			return
+		}
+	}
+	if ctx.Err() == nil {
+		save(outbound.Progress{State: outbound.Pending, Why: "the connection to the server was lost"})
+	}
+}
