@@ -20,6 +20,7 @@ import (
 	"volant/controller/strategy"
 	"volant/controller/task"
 	"volant/controller/union"
+	"volant/internal/jobenv"
 	"volant/internal/stopwatch"
 	"volant/stage"
 )
@@ -225,6 +226,8 @@ func (r *Prepared) drive(ctx context.Context, bus *events.Bus, dir string, load 
 		Compile: r.Compile, FewHosts: p.FewHosts, WaitForRoom: tr.fleet.WaitForRoom, ExpectHosts: tr.fleet.Expect,
 		Forks: p.forks(q), StartAt: q.StartAt, Step: q.Step, Prompt: p.Ask.Line, Line: p.Ask.Input, Ledger: q.Ledger,
 	}
+	converge, _ := p.Getenv(jobenv.Converge)
+	opt.GuardRunOnce = converge == jobenv.ConvergeGuard
 	if r.modules != nil {
 		opt.CoreVersion = r.modules.Core().Version
 	}

@@ -76,6 +76,8 @@ type Shared struct {
 	Plan plan.Hook
 	// Hold, unless nil, holds the run to a plan, and needs Plan. In a check run it only learns of the items and hosts.
 	Hold *plan.Hold
+	// GuardRunOnce stops the run at a task with run_once that would change something. It excludes Hold.
+	GuardRunOnce bool
 	// Lockout arms hosts for --revert-on-lockout and reports earlier reverts; may be nil.
 	Lockout *confirmation.Keeper
 	// Read is told of the controller's files that actions read; may be nil.

@@ -69,6 +69,7 @@ type HostTask struct {
 
 	search   []string // directories that files are looked for in
 	loopErr  error    // an undefined loop, raised once the task was not skipped
+	fatal    error    // of an item, which ends the run
 	warnings []events.Warning
 
 	// These are used while a plan is made.
@@ -141,6 +142,9 @@ func (x *HostTask) safely(ctx context.Context, begin time.Time) (o *Outcome) {
 	o.Timing = spent
 	o.Timing.Total = time.Since(start)
 	o.Timing.Render = max(0, o.Timing.Total-spent.Union-spent.Connect-spent.Wire-spent.Host)
+	if x.fatal != nil {
+		o.Fatal = x.fatal
+	}
 	if ctx.Err() != nil {
 		o.Fatal = ctx.Err()
 	}

@@ -94,6 +94,15 @@ func (it *Item) readsOnly(t *Trial) bool {
 	return registers && t.Skipped // the module has no check mode
 }
 
+// DeclaredReader reports whether the item may be taken to only read: it asks for a page, or has
+// changed_when: false and either is a command that does not evidently write, or has no check mode.
+func (it *Item) DeclaredReader(noCheckMode bool) bool {
+	if commands[it.short()] {
+		return it.silenced() && !writes(it.commandLine())
+	}
+	return it.short() == "uri" && it.isRequest() || it.silenced() && noCheckMode
+}
+
 // silenced reports whether the task has changed_when: false.
 func (it *Item) silenced() bool {
 	list := it.Task.Keywords.List(playbook.ChangedWhen)

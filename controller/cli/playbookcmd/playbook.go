@@ -19,6 +19,7 @@ import (
 	"volant/controller/run"
 	"volant/controller/server/client"
 	"volant/controller/usererr"
+	"volant/internal/jobenv"
 	"volant/internal/stopwatch"
 )
 
@@ -236,8 +237,10 @@ func (p *runner) list(prepared *run.Prepared, opt *playbookOptions) error {
 	if err != nil {
 		return err
 	}
+	serial := false
 	for i, book := range books {
 		pieces, err := compile.List(l, opt.Playbook[i], book.Plays, copt, show, func(play *playbook.Play) ([]string, error) {
+			serial = serial || len(play.Values.Serial) > 0
 			hosts, err := p.Inventory.Select(play.Values.Hosts...)
 			var out []string
 			for _, h := range hosts {
@@ -251,6 +254,9 @@ func (p *runner) list(prepared *run.Prepared, opt *playbookOptions) error {
 		for _, text := range pieces {
 			p.Display.Print(text, "")
 		}
+	}
+	if _, converges := p.Getenv(jobenv.Converge); converges && serial {
+		p.Display.Print(jobenv.SerialMark, "")
 	}
 	return nil
 }

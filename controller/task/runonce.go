@@ -1,0 +1,73 @@
+package task
+
+import (
+	"context"
+	"errors"
+	"path/filepath"
+	"slices"
+	"strings"
+
+	"volant/actions"
+	"volant/controller/change/plan"
+	"volant/controller/lang/compile"
+	"volant/controller/lang/playbook"
+	"volant/controller/usererr"
+	"volant/internal/py/value"
+)
+
+// guardsRunOnce reports whether Shared.GuardRunOnce applies to an item that could change something.
+func (it *item) guardsRunOnce(ctx context.Context) bool {
+	if !it.runner.opt.GuardRunOnce || it.keywords.check {
+		return false
+	}
+	readOnly, certain := compile.ReadOnly(it.Task)
+	if (readOnly && certain || actions.Short(it.resolved) == "async_status") && !it.foreign {
+		return false
+	}
+	// Tasks do not inherit the keyword of a dynamic include, but only one host includes them.
+	return it.keywords.runOnce || slices.ContainsFunc(it.Task.Includes(), func(outer *playbook.Task) bool {
+		k := outer.Keywords.Setting(playbook.RunOnce)
+		if k == nil || outer.Include == playbook.NotInclude {
+			return false
+		}
+		v, err := keyword(it.Scope(ctx, it.vars), k)
+		return err != nil || v == true
+	})
+}
+
+// startGuarded is start for an item with run_once that must not change anything. Unless it is
+// declared to only read, it runs in check mode alone, and stops the run if that is not enough.
+func (it *item) startGuarded(ctx context.Context, run *actions.Run) (_ actions.Result, onAgent bool, _ error) {
+	declared := &plan.Item{Task: it.Task, Module: it.resolved, Args: it.args.Dict}
+	switch {
+	case declared.DeclaredReader(false):
+		return it.start(ctx, run)
+	case it.keywords.async > 0: // check mode refuses it
+		return nil, false, it.stopForRunOnce("may make a change")
+	}
+	res, err := it.trial(ctx, run)
+	message, skipped := value.Str(res.Lookup("msg")), res.Bool("skipped")
+	if skip, ok := errors.AsType[*actions.Skip](err); ok {
+		message, skipped = skip.Msg, true
+	}
+	// These two also skip themselves for creates and removes.
+	unneeded := slices.Contains([]string{"script", "unarchive"}, actions.Short(it.resolved)) && !strings.Contains(strings.ToLower(message), "check mode")
+	switch {
+	case IsChanged(res):
+		return nil, false, it.stopForRunOnce("would make a change")
+	case !skipped || unneeded:
+		return res, false, err
+	case declared.DeclaredReader(true):
+		return it.start(ctx, run)
+	}
+	return nil, false, it.stopForRunOnce("may make a change")
+}
+
+// stopForRunOnce ends the run for all hosts, whatever ignore_errors, failed_when and rescue say.
+func (it *item) stopForRunOnce(effect string) error {
+	at := it.Task.Pos
+	it.fatal = usererr.New(usererr.Generic, at, "A task with run_once at %s:%d %s, which convergence would repeat in each of its runs. "+
+		"List one of its tags in converge.skip_tags, or allow it with converge.run_once: true.", filepath.Base(at.File), at.Line, effect)
+	it.out.refused, it.out.IgnoreErrors = true, false
+	return it.fatal
+}
