@@ -87,6 +87,7 @@ var pageOperations = map[string]string{
 	"POST /access/callers":                   "create-enrollment",
 	"POST /access/enrollments/{id}/revoke":   "delete-enrollment",
 	"POST /access/callers/{host}/project":    "assign-enrolled-host",
+	"POST /access/callers/{host}/jobs":       "admit-enrolled-host",
 	"POST /access/callers/{host}/remove":     "delete-enrolled-host",
 }
 

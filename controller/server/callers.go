@@ -47,7 +47,7 @@ func (s *Server) newRelay(ctx context.Context) error {
 	}
 	hosts := relay.NewHosts(s.db, s.Log)
 	hosts.Changed = func() { s.db.Notify(callersTopic) }
-	hosts.HasProject = func(name string) bool { _, ok := s.Settings.Current().Projects[name]; return ok }
+	hosts.Projects = s.projects
 	s.writeInventories(ctx, hosts)
 	access := &relay.Access{Settings: s.Settings, User: s.projectUser, Keys: s.controllerKeys}
 	web := &relay.Web{Hosts: hosts, Agents: s.Agents, Address: s.Settings.Relay.Address, Key: id.Public(), Log: s.Log, Access: access}
@@ -64,26 +64,42 @@ func (s *Server) newRelay(ctx context.Context) error {
 // callersTopic is notified when hosts that call came or went, on any server.
 const callersTopic = "callers"
 
-// restAfterInventory says how long after an inventory was written the next one waits, so many
-// times as long as it took: thousands of hosts may be enrolled at once.
-const restAfterInventory = 10
+const (
+	// restAfterInventory says how long after an inventory was written the next one waits, so many
+	// times as long as it took: thousands of hosts may be enrolled at once.
+	restAfterInventory = 10
+	shortestRest       = 100 * time.Millisecond
+	longestRest        = 500 * time.Millisecond // unless writing takes longer: new hosts wait for it
+	// pollHosts is how soon a change is noticed that comes without a notification, as from the command line.
+	pollHosts = time.Second
+)
 
 // keepInventories writes the inventories of hosts that call when some came or went, until ctx
 // ends.
 func (s *Server) keepInventories(ctx context.Context, changed <-chan struct{}) {
+	var written int64
 	for {
+		notified := false
 		select {
 		case <-changed:
+			notified = true
+		case <-time.After(pollHosts):
 		case <-ctx.Done():
 			return
 		}
+		version, err := s.db.EnrolledHostsVersion(ctx)
+		if !notified && (err != nil || version == written) { // the heartbeat reports a database that fails
+			continue
+		}
+		written = version
 		begun := time.Now()
 		s.relay.Recheck()
 		s.writeInventories(ctx, s.relay.Hosts)
 		if s.db.Shared() {
 			_ = s.relay.DropRemoved(ctx) // writeInventories has reported a database that fails
 		}
-		if !wait.Sleep(ctx, restAfterInventory*time.Since(begun)) {
+		took := time.Since(begun)
+		if !wait.Sleep(ctx, min(max(restAfterInventory*took, shortestRest), max(took, longestRest))) {
 			return
 		}
 	}

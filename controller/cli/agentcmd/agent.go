@@ -45,8 +45,9 @@ type agentOptions struct {
 	Scope       string   `help:"With listen: the scope under which the runs of a job register what agents watch."`
 	Rollout     string   `placeholder:"ID" help:"With release-undo: the rollout that has ended."`
 	PlaybookDir string   `help:"Use this directory as the playbook directory, for its group_vars, host_vars and inventory plugins."`
-	Action      string   `arg:"" enum:"status,upgrade,keys,uninstall,enroll,enrol,listen,drop-undo,release-undo" help:"status, upgrade, keys, uninstall, enroll, listen, drop-undo or release-undo."`
+	Action      string   `arg:"" enum:"status,upgrade,keys,uninstall,enroll,enrol,admit,listen,drop-undo,release-undo" help:"status, upgrade, keys, uninstall, enroll, admit, listen, drop-undo or release-undo."`
 	Pattern     string   `arg:"" optional:"" help:"Host pattern. Default: all, except for drop-undo."`
+	More        []string `arg:"" optional:"" name:"host" help:"With admit: further hosts."`
 
 	enrolOptions `group:"Enrollment options"`
 }
@@ -90,7 +91,7 @@ func agentMain(ctx context.Context, p *cli.Process, args []string) error {
 	if (opt.Scope != "") != (opt.Action == "listen") {
 		return &cli.Exit{Code: run.CodeUsage, Err: errors.New("volant agent listen requires --scope, which no other action accepts")}
 	}
-	if err := checkUndoOptions(&opt, args); err != nil {
+	if err := cmp.Or(checkEnrolOptions(&opt), checkUndoOptions(&opt, args)); err != nil {
 		return err
 	}
 	if opt.Action == "listen" {
@@ -101,8 +102,8 @@ func agentMain(ctx context.Context, p *cli.Process, args []string) error {
 		return err
 	}
 	j.Printable(opt.JSON)
-	if opt.Action == "enroll" || opt.Action == "enrol" {
-		return enrolHosts(ctx, j, &opt)
+	if opt.enrolls() || opt.Action == "admit" {
+		return onServer(ctx, j, &opt)
 	}
 	everywhere := opt.Pattern == ""
 	opt.Pattern = cmp.Or(opt.Pattern, "all")

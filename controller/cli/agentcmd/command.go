@@ -18,6 +18,7 @@ var Command = &cli.Command{
 			"keys lists the authorized controllers and when their leases expire. --revoke removes one immediately, and --rotate replaces this controller's key.",
 			"uninstall stops the agent and its tasks and removes all its files. Without a host pattern, it applies to the whole inventory and asks for confirmation on a terminal.",
 			"enroll prints a command that installs an outbound agent, for hosts that accept no inbound connections. Run enroll on the server. enrol is an alias.",
+			"admit lets jobs with converge run on hosts that are already enrolled, and --withdraw takes that back. It takes host names, not patterns. Run it on the server.",
 			"listen stays connected to the agents and prints a line of JSON when the resources that they watch change, until standard input closes. It installs no agent. The server runs it for jobs with watch.",
 			"drop-undo removes the undo data of the hosts, so that their runs can no longer be undone, and prints how many bytes that freed. It requires a host pattern. It reaches the stores of the login and of the users that its tasks have become; through root, as with --become, it reaches all. It keeps and reports runs that are in progress, are armed for lockout revert, or belong to an open rollout with on_failure: undo.",
 			"release-undo ends the protection of a rollout's undo data, and removes nothing. The server runs it when the rollout ends, and logs the ID if a host was not reached.",

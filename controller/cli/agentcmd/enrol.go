@@ -14,14 +14,16 @@ import (
 	"volant/controller/cli/servecmd"
 	"volant/controller/run"
 	"volant/controller/server"
+	"volant/controller/server/auth"
 	"volant/controller/server/model"
+	"volant/controller/server/projects"
 	"volant/controller/server/relay"
 	"volant/controller/server/settings"
 )
 
-// enrolHosts prints the command that installs the agent on a host that nobody can reach.
-func enrolHosts(ctx context.Context, p *cli.Session, opt *agentOptions) (err error) {
-	if opt.Pattern != "" {
+// onServer carries out enroll or admit, which work on the database of a server.
+func onServer(ctx context.Context, p *cli.Session, opt *agentOptions) (err error) {
+	if opt.enrolls() && opt.Pattern != "" {
 		return &cli.Exit{Code: run.CodeUsage, Err: errors.New("volant agent enroll does not accept a host pattern; it prints a command to run on each host")}
 	}
 	dir, err := servecmd.ServerDir(p, opt.ServerDir)
@@ -40,18 +42,37 @@ func enrolHosts(ctx context.Context, p *cli.Session, opt *agentOptions) (err err
 		return err
 	}
 	defer func() { err = errors.Join(err, db.Close()) }()
-	key, err := server.RelayKey(dir)
+	enrolled := relay.NewHosts(db, servecmd.ServerLog(p))
+	enrolled.Projects = projects.New(projects.Config{Dir: dir, DB: db, Settings: set, Log: enrolled.Log})
+	if opt.enrolls() {
+		return enrolHosts(ctx, p, opt, enrolled)
+	}
+	change := relay.AddJobs(opt.Job)
+	if opt.Withdraw {
+		change = relay.RemoveJobs(opt.Job)
+	}
+	err = enrolled.Admit(auth.With(ctx, &model.User{Name: run.UserName()}), append([]string{opt.Pattern}, opt.More...), change)
+	if errors.As(err, new(auth.InputError)) {
+		return &cli.Exit{Code: run.CodeUsage, Err: err}
+	}
+	return err
+}
+
+// enrolHosts prints the command that installs the agent on a host that nobody can reach.
+func enrolHosts(ctx context.Context, p *cli.Session, opt *agentOptions, enrolled *relay.Hosts) error {
+	key, err := server.RelayKey(enrolled.Projects.Dir)
 	if err != nil {
 		return err
 	}
 	until := time.Now().Add(opt.Within)
-	enrolled := relay.NewHosts(db, servecmd.ServerLog(p))
-	enrolled.HasProject = func(name string) bool { _, ok := set.Projects[name]; return ok }
-	token, err := enrolled.Enroll(ctx, &model.Enrollment{Hosts: opt.Hosts, Groups: opt.Group, Project: opt.Project, Expires: until, Who: run.UserName()})
+	token, err := enrolled.Enroll(ctx, &model.Enrollment{
+		Hosts: opt.Hosts, Groups: opt.Group, Project: opt.Project, Expires: until, Who: run.UserName(),
+		Jobs: opt.Job, Names: opt.Name,
+	})
 	if err != nil {
 		return &cli.Exit{Code: run.CodeUsage, Err: err}
 	}
-	command, err := relay.Command(set.Relay.Address, key.Public().(ed25519.PublicKey), token)
+	command, err := relay.Command(enrolled.Projects.Settings.Relay.Address, key.Public().(ed25519.PublicKey), token)
 	if err != nil {
 		return err
 	}

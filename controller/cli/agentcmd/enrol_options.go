@@ -1,6 +1,10 @@
 package agentcmd
 
-import "time"
+import (
+	"time"
+
+	"volant/controller/cli"
+)
 
 // enrolOptions are those of volant agent enrol.
 type enrolOptions struct {
@@ -9,4 +13,27 @@ type enrolOptions struct {
 	Within    time.Duration `name:"expires-in" aliases:"within" default:"24h" placeholder:"TIME" help:"Time until the command expires, such as 1h or 720h."`
 	Group     []string      `placeholder:"GROUP" help:"Add the hosts to this inventory group. Can be repeated."`
 	Project   string        `placeholder:"NAME" help:"Assign the hosts to this project. Default: none."`
+	Job       []string      `placeholder:"PROJECT/JOB" help:"With enroll or admit: let this job converge on the hosts. JOB is enough if only one project has it. Can be repeated."`
+	Name      []string      `placeholder:"PATTERN" help:"Allow only host names that match, such as 'web-*'. Can be repeated."`
+	Withdraw  bool          `help:"With admit: take the jobs away from the hosts."`
+}
+
+func (o *agentOptions) enrolls() bool { return o.Action == "enroll" || o.Action == "enrol" }
+
+// checkEnrolOptions refuses options that the action would ignore.
+func checkEnrolOptions(o *agentOptions) error {
+	admits, limitsLink := o.Action == "admit", len(o.Name) > 0
+	switch {
+	case admits && (o.Pattern == "" || len(o.Job) == 0):
+		return cli.UsageError("volant agent admit requires the names of enrolled hosts and --job")
+	case admits && (o.Project != "" || len(o.Group) > 0):
+		return cli.UsageError("volant agent admit does not accept --project or --group")
+	case !admits && len(o.More) > 0:
+		return cli.UsageError("unexpected argument %s", o.More[0])
+	case !admits && o.Withdraw:
+		return cli.UsageError("--withdraw can only be used with volant agent admit")
+	case !o.enrolls() && (limitsLink || !admits && len(o.Job) > 0):
+		return cli.UsageError("volant agent %s does not accept the options of an enrollment link", o.Action)
+	}
+	return nil
 }

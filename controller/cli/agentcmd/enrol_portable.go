@@ -10,6 +10,6 @@ import (
 	"volant/controller/run"
 )
 
-func enrolHosts(context.Context, *cli.Session, *agentOptions) error {
-	return &cli.Exit{Code: run.CodeUsage, Err: errors.New("volant agent enroll requires Linux; run it on the server")}
+func onServer(_ context.Context, _ *cli.Session, opt *agentOptions) error {
+	return &cli.Exit{Code: run.CodeUsage, Err: errors.New("volant agent " + opt.Action + " requires Linux; run it on the server")}
 }

@@ -86,7 +86,9 @@ func (a *API) enrollments() {
 	respond(a, operation("list-enrollments", "/access/enrollments", "List valid enrollment links"),
 		func(ctx context.Context, _ *struct{}) ([]enrollment, error) {
 			list, err := a.Access.DB.Enrollments(ctx, time.Now())
-			return each(list, func(e model.Enrollment) enrollment { return enrollment(e) }), err
+			return each(list, func(e model.Enrollment) enrollment {
+				return enrollment{e.ID, e.Hosts, e.Groups, e.Project, e.Who, e.Token, e.Created, e.Expires}
+			}), err
 		})
 	act(a, change(http.MethodDelete, "revoke-enrollment", "/access/enrollments/{id}", "Revoke an enrollment link; hosts that have used it stay enrolled", http.StatusNoContent), func(ctx context.Context, in *struct {
 		ID int64 `path:"id"`

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"volant/controller/server/model"
+	"volant/controller/server/relay"
 )
 
 // Enrollment is a link that lets hosts enroll.
@@ -20,6 +21,13 @@ type Enrollment struct {
 	CreatedAt time.Time    `json:"created_at"`
 	ExpiresAt time.Time    `json:"expires_at"`
 	Command   string       `json:"command,omitempty" doc:"Installs the agent; only in the response that creates the link"`
+	EnrollmentOptions
+}
+
+// EnrollmentOptions say which names and jobs the hosts of a link get.
+type EnrollmentOptions struct {
+	Jobs  List[string] `json:"jobs,omitempty" maxItems:"50" doc:"Jobs that may converge on the hosts, as PROJECT/JOB"`
+	Names List[string] `json:"names,omitempty" maxItems:"50" doc:"Patterns of the allowed host names, such as web-*"`
 }
 
 // NewEnrollment is the input of create-enrollment.
@@ -28,6 +36,7 @@ type NewEnrollment struct {
 	Days    int          `json:"days" minimum:"1" maximum:"399" doc:"How long the link is valid"`
 	Groups  List[string] `json:"groups,omitempty" maxItems:"50" doc:"Inventory groups that the hosts join"`
 	Project string       `json:"project,omitempty" doc:"The project that the hosts belong to"`
+	EnrollmentOptions
 }
 
 // EnrolledHost is a host whose agent connects to the server.
@@ -42,6 +51,8 @@ type EnrolledHost struct {
 	System      string       `json:"system,omitempty"`
 	Version     string       `json:"agent_version"`
 	Key         []byte       `json:"agent_key"`
+	Jobs        List[string] `json:"jobs" doc:"Jobs that may converge on the host"`
+	EnrolledAt  time.Time    `json:"enrolled_at"`
 }
 
 // HostAssignment is the input of assign-enrolled-host.
@@ -49,8 +60,14 @@ type HostAssignment struct {
 	Project string `json:"project" doc:"Empty for none"`
 }
 
+// HostAdmission is the input of admit-enrolled-host.
+type HostAdmission struct {
+	Jobs List[string] `json:"jobs" maxItems:"50" doc:"All jobs that may converge on the host, as PROJECT/JOB; empty for none"`
+}
+
 func enrollmentOf(e model.Enrollment) Enrollment {
-	return Enrollment{ID: e.ID, Remaining: e.Hosts, Groups: e.Groups, Project: e.Project, CreatedBy: e.Who, Token: e.Token, CreatedAt: e.Created, ExpiresAt: e.Expires}
+	options := EnrollmentOptions{e.Jobs, e.Names}
+	return Enrollment{ID: e.ID, Remaining: e.Hosts, Groups: e.Groups, Project: e.Project, CreatedBy: e.Who, Token: e.Token, CreatedAt: e.Created, ExpiresAt: e.Expires, EnrollmentOptions: options}
 }
 
 func (v *v2) enrollments() {
@@ -67,6 +84,7 @@ func (v *v2) enrollments() {
 			return out, "", model.Conflict("Enrollment is disabled: configure relay in server.yml.")
 		}
 		e := &model.Enrollment{Hosts: in.Body.Hosts, Groups: in.Body.Groups, Project: in.Body.Project, Expires: time.Now().AddDate(0, 0, in.Body.Days)}
+		e.Jobs, e.Names = in.Body.Jobs, in.Body.Names
 		command, err := v.Relay.Enroll(ctx, e)
 		out = enrollmentOf(*e)
 		out.Command = command
@@ -86,6 +104,12 @@ func (v *v2) enrollments() {
 		}
 		return v.Relay.Hosts.Assign(ctx, in.ID, in.Body.Project)
 	})
+	act(v, op("PUT /enrolled-hosts/{id}/jobs", "admit-enrolled-host", "Set the jobs that may converge on an enrolled host"), func(ctx context.Context, in *IDBody[string, HostAdmission]) error {
+		if _, err := hosts.find(ctx, in.ID); err != nil {
+			return err
+		}
+		return v.Relay.Hosts.Admit(ctx, []string{in.ID}, relay.SetJobs(in.Body.Jobs))
+	})
 	act(v, op("DELETE /enrolled-hosts/{id}", "delete-enrolled-host", "Remove an enrolled host and end its connection"), func(ctx context.Context, in *ByID[string]) error {
 		if _, err := hosts.find(ctx, in.ID); err != nil {
 			return err
@@ -101,6 +125,6 @@ func (v *v2) enrolledHosts(ctx context.Context) ([]EnrolledHost, error) {
 	list, err := v.Relay.Hosts.List(ctx)
 	return each(list, func(h model.EnrolledHost) EnrolledHost {
 		since := v.Relay.Connected(h.Agent)
-		return EnrolledHost{h.Name, h.Groups, h.Project, !since.IsZero(), since, h.Seen, h.Address, h.System, h.Release, h.Agent}
+		return EnrolledHost{h.Name, h.Groups, h.Project, !since.IsZero(), since, h.Seen, h.Address, h.System, h.Release, h.Agent, h.Jobs, h.Enrolled}
 	}), err
 }

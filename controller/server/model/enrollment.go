@@ -15,6 +15,36 @@ type Enrollment struct {
 	Token   string   // the name of the API token that created it, or ""
 	Created time.Time
 	Expires time.Time
+
+	Jobs  []string // that may converge on its hosts, as PROJECT/JOB
+	Names []string // patterns of the names that it allows, with * and ?; none allows any
+	// Replaces is the one name that it gives, even if that has variables, a history or a host.
+	Replaces  string
+	Ephemeral time.Duration // after which its hosts are removed if they stay away; 0 for never
+	Proof     bool          // the admit command decides about each host
+}
+
+// ChecksNames reports whether the link has an option that release 0.3.0 lacks. Hosts of other
+// links can get names that have variables.
+func (e *Enrollment) ChecksNames() bool {
+	return len(e.Jobs) > 0 || len(e.Names) > 0 || e.Replaces != "" || e.Ephemeral > 0 || e.Proof
+}
+
+// Options describes how the link names, admits and removes its hosts.
+func (e *Enrollment) Options() (out []string) {
+	for _, pattern := range e.Names {
+		out = append(out, "name "+pattern)
+	}
+	if e.Replaces != "" {
+		out = append(out, "replaces "+e.Replaces)
+	}
+	if e.Ephemeral > 0 {
+		out = append(out, "ephemeral "+e.Ephemeral.String())
+	}
+	if e.Proof {
+		out = append(out, "requires a proof")
+	}
+	return out
 }
 
 // EnrolledByRuns is the Who of the server's own enrollment, for agents that runs install over
@@ -36,4 +66,7 @@ type EnrolledHost struct {
 
 	Jobs     []string  // that may converge on it, as PROJECT/JOB
 	Enrolled time.Time // when its agent got the name
+
+	Link      int64         // the ID of its Enrollment
+	Ephemeral time.Duration // see Enrollment
 }

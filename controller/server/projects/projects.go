@@ -210,6 +210,14 @@ func (m *Manager) HasJob(name string) bool {
 	return err == nil
 }
 
+// KnownJobs returns the jobs of a project, from the database if this process cannot read its files.
+func (m *Manager) KnownJobs(project string) []*jobs.Job {
+	if p := m.Get(project); len(p.Jobs) > 0 {
+		return p.Jobs
+	}
+	return m.state(project).lastValid().Jobs
+}
+
 // Notify returns the notification targets of a job or, for the job "", of all jobs of the project.
 func (m *Manager) Notify(project, job string) (targets []string) {
 	p := m.Get(project)

@@ -8,6 +8,8 @@ import (
 	"encoding/hex"
 	"errors"
 	"fmt"
+	"path"
+	"slices"
 	"strings"
 	"time"
 
@@ -22,21 +24,44 @@ const (
 	MostHosts   = 100_000
 	LongestTime = 400 * 24 * time.Hour
 	mostGroups  = 50
+	mostNames   = 50
 )
 
-var groupForm = lazyregexp.New(`^[A-Za-z_][A-Za-z0-9_]{0,99}$`)
+var (
+	groupForm   = lazyregexp.New(`^[A-Za-z_][A-Za-z0-9_]{0,99}$`)
+	patternForm = lazyregexp.New(`^[A-Za-z0-9._*?-]{1,200}$`)
+)
+
+// allows reports whether a name matches the patterns of a link.
+func allows(link *model.Enrollment, name string) bool {
+	return len(link.Names) == 0 || slices.ContainsFunc(link.Names, func(pattern string) bool {
+		matches, _ := path.Match(pattern, name) // a malformed pattern matches nothing
+		return matches
+	})
+}
 
 func checkEnrollment(e *model.Enrollment) error {
-	invalid := func(format string, args ...any) error { return auth.InputError(fmt.Sprintf(format, args...)) }
 	switch {
 	case e.Hosts < 1 || e.Hosts > MostHosts:
 		return invalid("the number of hosts must be between 1 and %d, not %d", MostHosts, e.Hosts)
 	case !e.Expires.After(e.Created) || e.Expires.After(e.Created.Add(LongestTime)):
 		return invalid("an enrollment link must expire within 400 days")
-	case len(e.Groups) > mostGroups:
+	case len(e.Names) > mostNames:
+		return invalid("a link can have at most %d name patterns", mostNames)
+	}
+	for _, pattern := range e.Names {
+		if !patternForm.MatchString(pattern) {
+			return invalid("invalid name pattern %.220q: use letters, digits and . _ - with the wildcards * and ?", pattern)
+		}
+	}
+	return checkGroups(e.Groups)
+}
+
+func checkGroups(groups []string) error {
+	if len(groups) > mostGroups {
 		return invalid("a host can join at most %d groups", mostGroups)
 	}
-	for _, g := range e.Groups {
+	for _, g := range groups {
 		if !groupForm.MatchString(g) || g == "all" || g == "ungrouped" {
 			return invalid("invalid group name %.120q: use letters, digits and _, and do not start with a digit", g)
 		}
@@ -51,8 +76,15 @@ func (h *Hosts) Enroll(ctx context.Context, e *model.Enrollment) (secret string,
 	if err := cmp.Or(checkEnrollment(e), h.checkProject(e.Project)); err != nil {
 		return "", err
 	}
+	if e.Jobs, err = h.checkJobs(ctx, e.Jobs, e.Project); err != nil {
+		return "", err
+	}
 	return secret, h.DB.Update(ctx, func(tx *store.Tx) error {
 		u := auth.From(ctx)
+		if u == nil && e.ChecksNames() { // with ActionEnroll, the link would count as that of an account with this name
+			local := auth.With(ctx, &model.User{Name: e.Who})
+			return errors.Join(tx.AddEnrollment(ctx, digest(secret), e), auth.Audit(local, tx, "enrollment link created on the server", strings.Join(e.Groups, ", "), describe(e)))
+		}
 		if u == nil {
 			return tx.AddEnrollment(ctx, digest(secret), e)
 		}
@@ -63,16 +95,27 @@ func (h *Hosts) Enroll(ctx context.Context, e *model.Enrollment) (secret string,
 				e.Expires = t.Expires
 			}
 		}
-		detail := fmt.Sprintf("%d until %s", e.Hosts, e.Expires.Format(time.DateOnly))
-		if e.Project != "" {
-			detail += ", project " + e.Project
-		}
-		return errors.Join(err, tx.AddEnrollment(ctx, digest(secret), e), auth.Audit(ctx, tx, model.ActionEnroll, strings.Join(e.Groups, ", "), detail))
+		return errors.Join(err, tx.AddEnrollment(ctx, digest(secret), e), auth.Audit(ctx, tx, model.ActionEnroll, strings.Join(e.Groups, ", "), describe(e)))
 	})
 }
 
+// describe returns the details of a link for the audit log.
+func describe(e *model.Enrollment) string {
+	parts := []string{fmt.Sprintf("%d until %s", e.Hosts, e.Expires.Format(time.DateOnly))}
+	if e.Project != "" {
+		parts = append(parts, "project "+e.Project)
+	}
+	for _, job := range e.Jobs {
+		parts = append(parts, "job "+job)
+	}
+	return strings.Join(append(parts, e.Options()...), ", ")
+}
+
 func (h *Hosts) checkProject(project string) error {
-	if project != "" && !h.HasProject(project) {
+	if project == "" {
+		return nil
+	}
+	if _, ok := h.Projects.Settings.Current().Projects[project]; !ok {
 		return auth.InputError(fmt.Sprintf("There is no project %.120q.", project))
 	}
 	return nil
@@ -111,7 +154,8 @@ func (h *Hosts) Revoke(ctx context.Context, id int64) error {
 
 // Good reports whether the secret of a link still admits hosts.
 func (h *Hosts) Good(ctx context.Context, secret string) (bool, error) {
-	return h.DB.EnrollmentValid(ctx, digest(secret), h.Now())
+	link, err := h.DB.ValidEnrollment(ctx, digest(secret), nil, h.Now())
+	return link != nil, err
 }
 
 // digest is what is kept of a token, which is long and random.

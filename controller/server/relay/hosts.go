@@ -4,6 +4,7 @@ import (
 	"context"
 	"crypto/ed25519"
 	"encoding/base64"
+	"errors"
 	"fmt"
 	"log/slog"
 	"maps"
@@ -14,6 +15,7 @@ import (
 	"unicode"
 
 	"volant/controller/server/model"
+	"volant/controller/server/projects"
 	"volant/controller/server/store"
 	"volant/internal/wait"
 	"volant/wire/outbound"
@@ -25,9 +27,9 @@ type Hosts struct {
 	Log *slog.Logger
 	// Changed is called after hosts came or went.
 	Changed func()
-	// HasProject reports whether hosts can be assigned to a project.
-	HasProject func(name string) bool
-	Now        func() time.Time // the clock
+	// Projects has the projects and jobs that links and hosts can name. It may be nil if they name none.
+	Projects *projects.Manager
+	Now      func() time.Time // the clock
 
 	mu      sync.Mutex
 	seen    map[string]time.Time          // by key: what the database does not know yet
@@ -36,7 +38,7 @@ type Hosts struct {
 
 // NewHosts are those of a database.
 func NewHosts(db *store.DB, log *slog.Logger) *Hosts {
-	return &Hosts{DB: db, Log: log, Changed: func() {}, HasProject: func(string) bool { return false }, Now: time.Now, seen: map[string]time.Time{}, unsaved: map[string]model.EnrolledHost{}}
+	return &Hosts{DB: db, Log: log, Changed: func() {}, Now: time.Now, seen: map[string]time.Time{}, unsaved: map[string]model.EnrolledHost{}}
 }
 
 func encoded(key ed25519.PublicKey) string { return base64.StdEncoding.EncodeToString(key) }
@@ -86,7 +88,7 @@ func (h *Hosts) admit(ctx context.Context, key ed25519.PublicKey, from string, h
 		return outbound.Welcome{Name: known.Name}, nil
 	}
 	err = h.DB.Update(ctx, func(tx *store.Tx) error {
-		link, err := tx.UseEnrollment(ctx, digest(hello.Token), key, host.Seen)
+		link, err := tx.ValidEnrollment(ctx, digest(hello.Token), key, host.Seen)
 		if err != nil {
 			return err
 		}
@@ -97,8 +99,13 @@ func (h *Hosts) admit(ctx context.Context, key ed25519.PublicKey, from string, h
 		if host.Name, err = free(ctx, tx, hostName(hello.Name)); err != nil {
 			return err
 		}
+		if !allows(link, host.Name) {
+			w = outbound.Welcome{Refused: "the enrollment link does not allow the name " + host.Name}
+			return nil
+		}
 		w.Name = host.Name
-		return tx.AddEnrolledHost(ctx, host, link)
+		host.Link, host.Groups, host.Project, host.Jobs = link.ID, link.Groups, link.Project, link.Jobs
+		return errors.Join(tx.UseEnrollment(ctx, link.ID), tx.AddEnrolledHost(ctx, host))
 	})
 	if err == nil && w.Refused == "" {
 		h.Log.Info("A host was enrolled", "host", w.Name, "from", from)

@@ -11,13 +11,21 @@ import (
 )
 
 const selectEnrolledHosts = `SELECT name, agent, host_groups, project, seen, address, release, system, account,
-	enrolment IN (SELECT id FROM enrolments WHERE who = '` + model.EnrolledByRuns + `') FROM callers`
+	enrolment IN (SELECT id FROM enrolments WHERE who = '` + model.EnrolledByRuns + `'), job_names, made, enrolment, ephemeral FROM callers`
+
+// relayUptime is the clock by which ephemeral hosts expire.
+const relayUptime = "coalesce((SELECT max(uptime) FROM relay_clock), 0)"
+
+// nextVersion is the version of a row of callers that changes.
+const nextVersion = "(SELECT coalesce(max(version), 0) + 1 FROM callers)"
 
 func agentKey(key ed25519.PublicKey) string { return base64.StdEncoding.EncodeToString(key) }
 
 func scanEnrolledHost(r *sql.Rows, h *model.EnrolledHost) (err error) {
 	var key string
-	if err := r.Scan(&h.Name, &key, jsonColumn{&h.Groups}, &h.Project, unixMillis{&h.Seen}, &h.Address, &h.Release, &h.System, &h.User, &h.ByRun); err != nil {
+	err = r.Scan(&h.Name, &key, jsonColumn{&h.Groups}, &h.Project, unixMillis{&h.Seen}, &h.Address, &h.Release, &h.System, &h.User, &h.ByRun,
+		jsonColumn{&h.Jobs}, unixMillis{&h.Enrolled}, &h.Link, millis{&h.Ephemeral})
+	if err != nil {
 		return err
 	}
 	h.Agent, err = base64.StdEncoding.DecodeString(key)
@@ -34,6 +42,16 @@ func (r Reader) EnrolledHost(ctx context.Context, agent ed25519.PublicKey) (*mod
 	return selectOne(ctx, r, scanEnrolledHost, selectEnrolledHosts+" WHERE agent = $1", agentKey(agent))
 }
 
+// EnrolledHostNamed returns a host, or nil.
+func (r Reader) EnrolledHostNamed(ctx context.Context, name string) (*model.EnrolledHost, error) {
+	return selectOne(ctx, r, scanEnrolledHost, selectEnrolledHosts+" WHERE name = $1", name)
+}
+
+// EnrolledHostsVersion returns a number that changes when a host enrolls or gets other jobs.
+func (r Reader) EnrolledHostsVersion(ctx context.Context) (int64, error) {
+	return selectValue[int64](ctx, r, "SELECT "+nextVersion)
+}
+
 // HasEnrolledHosts reports whether any host is enrolled.
 func (r Reader) HasEnrolledHosts(ctx context.Context) (bool, error) {
 	return selectValue[bool](ctx, r, "SELECT EXISTS (SELECT 1 FROM callers)")
@@ -45,11 +63,12 @@ func (r Reader) HostNameTaken(ctx context.Context, name string) (bool, error) {
 		OR EXISTS (SELECT 1 FROM hosts WHERE name = $1 AND name NOT IN (SELECT name FROM removed_callers))`, name)
 }
 
-// AddEnrolledHost stores a host that used an enrollment link. It joins the link's groups and project.
-func (tx *Tx) AddEnrolledHost(ctx context.Context, h model.EnrolledHost, link *model.Enrollment) error {
-	return tx.execute(ctx, `INSERT INTO callers (agent, name, enrolment, host_groups, made, seen, address, release, system, account, project)
-		VALUES ($1, $2, $3, (SELECT host_groups FROM enrolments WHERE id = $3), $4, $4, $5, $6, $7, $8, $9)`,
-		agentKey(h.Agent), h.Name, link.ID, h.Seen.UnixMilli(), h.Address, h.Release, h.System, h.User, link.Project)
+// AddEnrolledHost stores a host, which enrolled at h.Seen.
+func (tx *Tx) AddEnrolledHost(ctx context.Context, h model.EnrolledHost) error {
+	return tx.execute(ctx, `INSERT INTO callers (agent, name, enrolment, host_groups, made, seen, address, release, system, account, project,
+		job_names, ephemeral, expires, version) VALUES ($1, $2, $3, $4, $5, $5, $6, $7, $8, $9, $10, $11, $12, $12 + `+relayUptime+", "+nextVersion+")",
+		agentKey(h.Agent), h.Name, h.Link, encodeList(h.Groups), h.Seen.UnixMilli(), h.Address, h.Release, h.System, h.User, h.Project,
+		encodeList(h.Jobs), h.Ephemeral.Milliseconds())
 }
 
 // UpdateEnrolledHost stores the address, release and system of a host.
@@ -60,6 +79,12 @@ func (tx *Tx) UpdateEnrolledHost(ctx context.Context, h model.EnrolledHost) erro
 // AssignEnrolledHost sets the project of a host, and reports whether there is such a host.
 func (tx *Tx) AssignEnrolledHost(ctx context.Context, name, project string) (bool, error) {
 	return tx.modifies(ctx, "UPDATE callers SET project = $1 WHERE name = $2", project, name)
+}
+
+// SetEnrolledHostJobs replaces the jobs of a host. It reports false if the host's agent, project or jobs are not those of h.
+func (tx *Tx) SetEnrolledHostJobs(ctx context.Context, h model.EnrolledHost, jobs []string) (bool, error) {
+	return tx.modifies(ctx, "UPDATE callers SET job_names = $1, version = "+nextVersion+" WHERE agent = $2 AND project = $3 AND job_names = $4",
+		encodeList(jobs), agentKey(h.Agent), h.Project, encodeList(h.Jobs))
 }
 
 // SetEnrolledHostsSeen stores when agents were last seen, by the bytes of their keys.

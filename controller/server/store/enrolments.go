@@ -19,11 +19,16 @@ const (
 			WHERE a.who = enrolments.who AND a.action = '` + model.ActionEnroll + `' AND abs(a.at - enrolments.made) < 60000))`
 	// validEnrollment takes the time as $1.
 	validEnrollment   = "hosts > 0 AND expires > $1 AND NOT " + orphanedEnrollment
-	enrollmentColumns = "id, hosts, host_groups, project, who, token, made, expires"
+	enrollmentColumns = "id, hosts, host_groups, project, who, token, made, expires, job_names, names, replaces, ephemeral, proof"
+	// checkedPrefix starts the stored digest of a link that checks names, so that servers of 0.3.0 do not find it.
+	checkedPrefix = "2:"
+	// hasDigest takes the digest as $2.
+	hasDigest = "digest IN ($2, '" + checkedPrefix + "' || $2)"
 )
 
 func scanEnrollment(r *sql.Rows, e *model.Enrollment) error {
-	return r.Scan(&e.ID, &e.Hosts, jsonColumn{&e.Groups}, &e.Project, &e.Who, &e.Token, unixMillis{&e.Created}, unixMillis{&e.Expires})
+	return r.Scan(&e.ID, &e.Hosts, jsonColumn{&e.Groups}, &e.Project, &e.Who, &e.Token, unixMillis{&e.Created}, unixMillis{&e.Expires},
+		jsonColumn{&e.Jobs}, jsonColumn{&e.Names}, &e.Replaces, millis{&e.Ephemeral}, &e.Proof)
 }
 
 // Enrollments returns the valid enrollment links except the server's own, the latest first.
@@ -32,28 +37,33 @@ func (r Reader) Enrollments(ctx context.Context, now time.Time) ([]model.Enrollm
 		now.UnixMilli(), model.EnrolledByRuns)
 }
 
-// EnrollmentValid reports whether the link with a digest still admits hosts.
-func (r Reader) EnrollmentValid(ctx context.Context, digest string, now time.Time) (bool, error) {
-	return selectValue[bool](ctx, r, "SELECT EXISTS (SELECT 1 FROM enrolments WHERE "+validEnrollment+" AND digest = $2)", now.UnixMilli(), digest)
+// ValidEnrollment returns the link with a digest. It returns nil if the link is not valid, or is
+// older than the removal of an agent, which may be nil.
+func (r Reader) ValidEnrollment(ctx context.Context, digest string, agent ed25519.PublicKey, now time.Time) (*model.Enrollment, error) {
+	return selectOne(ctx, r, scanEnrollment, "SELECT "+enrollmentColumns+" FROM enrolments WHERE "+validEnrollment+" AND "+hasDigest+
+		" AND made > coalesce((SELECT at FROM removed_callers WHERE agent = $3), 0)", now.UnixMilli(), digest, agentKey(agent))
 }
 
 // EnrollmentProject returns the project of the link with a digest, or "".
 func (r Reader) EnrollmentProject(ctx context.Context, digest string) (string, error) {
-	return selectValue[string](ctx, r, "SELECT project FROM enrolments WHERE digest = $1", digest)
+	return selectValue[string](ctx, r, "SELECT project FROM enrolments WHERE digest IN ($1, $2)", digest, checkedPrefix+digest)
 }
 
 // AddEnrollment stores an enrollment link and sets e.ID.
 func (tx *Tx) AddEnrollment(ctx context.Context, digest string, e *model.Enrollment) (err error) {
-	e.ID, err = selectValue[int64](ctx, tx.Reader, "INSERT INTO enrolments (digest, hosts, host_groups, who, token, made, expires, project) VALUES ($1, $2, $3, $4, $5, $6, $7, $8) RETURNING id",
-		digest, e.Hosts, encodeList(e.Groups), e.Who, e.Token, e.Created.UnixMilli(), e.Expires.UnixMilli(), e.Project)
+	if e.ChecksNames() {
+		digest = checkedPrefix + digest
+	}
+	e.ID, err = selectValue[int64](ctx, tx.Reader, `INSERT INTO enrolments (digest, hosts, host_groups, who, token, made, expires, project,
+		job_names, names, replaces, ephemeral, proof) VALUES ($1, $2, $3, $4, $5, $6, $7, $8, $9, $10, $11, $12, $13) RETURNING id`,
+		digest, e.Hosts, encodeList(e.Groups), e.Who, e.Token, e.Created.UnixMilli(), e.Expires.UnixMilli(), e.Project,
+		encodeList(e.Jobs), encodeList(e.Names), e.Replaces, e.Ephemeral.Milliseconds(), e.Proof)
 	return err
 }
 
-// UseEnrollment counts a host against a link. It returns nil if the link is not valid, or is
-// older than the removal of that agent.
-func (tx *Tx) UseEnrollment(ctx context.Context, digest string, agent ed25519.PublicKey, now time.Time) (*model.Enrollment, error) {
-	return selectOne(ctx, tx.Reader, scanEnrollment, "UPDATE enrolments SET hosts = hosts - 1 WHERE "+validEnrollment+` AND digest = $2
-		AND made > coalesce((SELECT at FROM removed_callers WHERE agent = $3), 0) RETURNING `+enrollmentColumns, now.UnixMilli(), digest, agentKey(agent))
+// UseEnrollment counts a host against a link that ValidEnrollment has returned in this transaction.
+func (tx *Tx) UseEnrollment(ctx context.Context, id int64) error {
+	return tx.execute(ctx, "UPDATE enrolments SET hosts = hosts - 1 WHERE id = $1", id)
 }
 
 // RevokeEnrollment ends a link and returns it, or nil if there was none to end. The row stays,

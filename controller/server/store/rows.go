@@ -119,3 +119,14 @@ func (c jsonColumn) Scan(value any) error {
 
 // scanJSON scans a row whose only column is JSON.
 func scanJSON[T any](rows *sql.Rows, into *T) error { return rows.Scan(jsonColumn{into}) }
+
+// millis scans a duration in milliseconds.
+type millis struct{ into *time.Duration }
+
+// Scan implements sql.Scanner.
+func (c millis) Scan(value any) error {
+	var n sql.NullInt64
+	err := n.Scan(value)
+	*c.into = time.Duration(n.Int64) * time.Millisecond
+	return err
+}

@@ -13,13 +13,13 @@ func TestEveryTableIsClassified(t *testing.T) {
 		// No data of projects, or only for administrators.
 		"people", "invitations", "sessions", "tokens", "audit", "login_attempts", "pause", "servers", "shared_values", "sealed_secrets", "installation",
 		// Found only by a key from a restricted row.
-		"inventories", "host_sets", "set_hosts", "texts", "packages", "package_sets", "contents", "record_facts",
+		"inventories", "host_sets", "set_hosts", "texts", "packages", "package_sets", "contents", "record_facts", "departures",
 		// Found only by the name of a visible job.
 		"schedules", "firings",
 		// Read only on behalf of the server. runindex.Visible guards records.
 		"project_commits", "project_files", "records", "record_chunks",
 		// Read only in transactions.
-		"alerts",
+		"alerts", "caller_identities", "relay_clock",
 	}
 	tables, _, err := schema(t.Context())
 	if err != nil {

@@ -62,7 +62,7 @@ func (page *callersPage) paginate(r *http.Request) {
 	}
 	page.Hosts = pageOf(page.List, page.Hosts,
 		func(h callerLine) string {
-			return strings.Join(append([]string{h.Name, h.Project, h.Address, h.System, h.Release}, h.Groups...), " ")
+			return strings.Join(slices.Concat([]string{h.Name, h.Project, h.Address, h.System, h.Release}, h.Groups, h.Jobs), " ")
 		},
 		byText("name", func(h callerLine) string { return h.Name }),
 		byNumber("status", func(h callerLine) int64 { return h.Since.Unix() }),
@@ -72,7 +72,7 @@ func (page *callersPage) paginate(r *http.Request) {
 	page.LinkList = listOn(r, "/access/callers", "link_", "Filter links", "links")
 	page.Links = pageOf(page.LinkList, page.Links,
 		func(e model.Enrollment) string {
-			return strings.Join(append([]string{e.Who, e.Project}, e.Groups...), " ")
+			return strings.Join(slices.Concat([]string{e.Who, e.Project}, e.Groups, e.Jobs, e.Options()), " ")
 		},
 		byNumber("-created", func(e model.Enrollment) int64 { return e.Created.UnixMilli() }),
 		byNumber("expires", func(e model.Enrollment) int64 { return e.Expires.Unix() }))
@@ -80,12 +80,16 @@ func (page *callersPage) paginate(r *http.Request) {
 
 // enroll creates the command that installs the agent on hosts.
 func (p *adminPages) enroll(w http.ResponseWriter, r *http.Request) error {
-	values := map[string]string{"hosts": r.PostForm.Get("hosts"), "days": r.PostForm.Get("days"), "groups": r.PostForm.Get("groups"), "project": r.PostForm.Get("project")}
+	values := map[string]string{}
+	for _, field := range []string{"hosts", "days", "groups", "project", "jobs", "names"} {
+		values[field] = r.PostForm.Get(field)
+	}
 	hosts, hostsErr := strconv.Atoi(values["hosts"])
 	days, daysErr := strconv.ParseInt(values["days"], 10, 32)
 	e := &model.Enrollment{
 		Hosts: hosts, Project: values["project"], Expires: time.Now().AddDate(0, 0, int(days)),
 		Groups: strings.FieldsFunc(values["groups"], func(c rune) bool { return c == ',' || c == ' ' }),
+		Jobs:   commaList(values["jobs"]), Names: commaList(values["names"]),
 	}
 	command, err := "", error(auth.InputError("The numbers of hosts and days must be whole numbers."))
 	if hostsErr == nil && daysErr == nil {
@@ -97,6 +101,31 @@ func (p *adminPages) enroll(w http.ResponseWriter, r *http.Request) error {
 		return err
 	}
 	return p.showCallers(w, r, http.StatusCreated, &callersPage{form: form{Secret: command}, Until: e.Expires})
+}
+
+// commaList splits a field at commas only, since the name of a job may have spaces.
+func commaList(text string) (list []string) {
+	for item := range strings.SplitSeq(text, ",") {
+		if item = strings.TrimSpace(item); item != "" {
+			list = append(list, item)
+		}
+	}
+	return list
+}
+
+func (p *adminPages) admitCaller(w http.ResponseWriter, r *http.Request) error {
+	if !r.PostForm.Has("jobs") {
+		return model.UserError("The form lacks the field jobs. Nothing was changed.")
+	}
+	switch err := p.Relay.Hosts.Admit(r.Context(), []string{r.PathValue("host")}, relay.SetJobs(commaList(r.PostForm.Get("jobs")))); {
+	case errors.Is(err, relay.ErrNoHost):
+		return model.NotFoundError(relay.ErrNoHost)
+	case mistaken(err):
+		return p.showCallers(w, r, http.StatusUnprocessableEntity, &callersPage{form: wrong("enrol", err, nil)})
+	case err != nil:
+		return err
+	}
+	return back(w, r, "/access/callers", "admitted")
 }
 
 func (p *adminPages) revokeEnrollment(w http.ResponseWriter, r *http.Request) error {

@@ -182,5 +182,6 @@ func (p *adminPages) register(mux *http.ServeMux) {
 		mux.HandleFunc("POST /access/enrollments/{id}/revoke", p.serve(p.revokeEnrollment))
 		mux.HandleFunc("POST /access/callers/{host}/remove", p.serve(p.removeCaller))
 		mux.HandleFunc("POST /access/callers/{host}/project", p.serve(p.assignCaller))
+		mux.HandleFunc("POST /access/callers/{host}/jobs", p.serve(p.admitCaller))
 	}
 }
