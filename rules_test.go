@@ -287,7 +287,7 @@ func TestModelAndQueueDoNoIO(t *testing.T) {
 			}
 			return true
 		})
-	}, "controller/server/model", "controller/server/queue", "controller/server/remediation")
+	}, "controller/server/model", "controller/server/queue", "controller/server/remediation", "controller/server/converge")
 }
 
 // mayFamily lists the families of commands that a family may import. Others import none.

@@ -20,6 +20,7 @@ func (s *Server) writeInventories(ctx context.Context, hosts *relay.Hosts) {
 	s.inventories.Lock()
 	defer s.inventories.Unlock()
 	defer s.history.Changes.Add()
+	defer s.services.Inventories.Add(1)
 	list, err := hosts.List(ctx)
 	if err == nil {
 		err = s.putInventories(list)

@@ -133,6 +133,10 @@ func Open(ctx context.Context, o Options) (*Server, error) {
 		RemediationStopped: func(ctx context.Context, tx *store.Tx, project, job string, hosts []string, reason string) error {
 			return s.notifier.RemediationStopped(ctx, tx, project, job, hosts, reason)
 		},
+		ConvergenceStopped: func(ctx context.Context, tx *store.Tx, project, job string, hosts []string, reason string) error {
+			return s.notifier.ConvergenceStopped(ctx, tx, project, job, hosts, reason)
+		},
+		Connected: s.connected,
 		AlertsRefused: func(ctx context.Context, tx *store.Tx, project, job, why string, hosts []string) error {
 			return s.notifier.AlertsRefused(ctx, tx, project, job, why, hosts)
 		},

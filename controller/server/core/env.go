@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"io/fs"
 	"log/slog"
+	"sync/atomic"
 	"time"
 
 	"volant/controller/server/auth"
@@ -51,6 +52,9 @@ type Env struct {
 	Connected func() map[string]time.Time
 	// AlertsRefused is optional. It is called in the transaction that stores the refusal.
 	AlertsRefused func(ctx context.Context, tx *store.Tx, project, job, why string, hosts []string) error
+
+	// Inventories counts how often this server has written the files behind volant.enrolled.
+	Inventories atomic.Uint64
 
 	// Work has the background tasks of all services.
 	Work    panics.Group

@@ -186,6 +186,13 @@ func (dq *Queue) forOtherCopy(q *model.Request, servers []model.Server) bool {
 	return origin.Up() && !origin.Draining && !dq.Cluster.Is(origin.ID) && dq.Requests.Outdated(q) != ""
 }
 
+// forOtherRevisions reports whether a convergence request is left to the server that made it, because
+// this one lacks the files or the requirements of the released revision.
+func (dq *Queue) forOtherRevisions(ctx context.Context, q *model.Request, servers []model.Server) bool {
+	origin := cluster.ByID(servers, q.Server)
+	return q.Options.Converge != nil && origin.Up() && !origin.Draining && !dq.Cluster.Is(origin.ID) && !dq.Reconciler.Reproduces(ctx, q)
+}
+
 // leastLoaded is the id of the server that should take the next run; "" if none can. Of equal
 // ones it is the server that was asked, which need not be woken.
 func leastLoaded(servers []model.Server, running []*model.Request, asked string) (best string) {

@@ -54,7 +54,7 @@ func resolveOverlap(ctx context.Context, tx *store.Tx, run model.ScheduledRun, q
 		switch {
 		case old.ID == q.ID || err != nil:
 		case old.Options.Parent != nil, old.Delegated && q.Options.Check && !old.Options.Check: // the queue keeps them apart
-		case old.Requester.Kind == model.ByRemediation, old.Requester.Kind == model.ByWatch: // it delays nothing
+		case old.Requester.Kind == model.ByRemediation, old.Requester.Kind == model.ByWatch, old.Requester.Kind == model.ByConverge: // it delays nothing
 		case old.Options.PlanFor != 0: // the request that it plans counts
 		case old.Options.Schedule != q.Options.Schedule && !run.CatchUp: // it does other work
 		case same && !run.CatchUp && old.Content != q.Content && requests.NeedsApproval(old): // it can never run

@@ -43,7 +43,7 @@ func NewServices(env *core.Env) (s *Services, err error) {
 	s.Alerts = &alerts.Service{Env: env, Requests: s.Requests, Inventory: s.Remote.Inventory}
 	s.Rollouts = &rollouts.Service{Env: env, Executor: s.Executor, Requests: s.Requests, Holds: s.Holds, Evaluate: promgate.Evaluate}
 	s.Reviews = &review.Service{Env: env, Requests: s.Requests, Rollouts: s.Rollouts}
-	s.Reconciler = &reconcile.Service{Env: env, Requests: s.Requests}
+	s.Reconciler = reconcile.New(s.Requests)
 	s.Watch = &watch.JobService{Env: env, Executor: s.Executor, Requests: s.Requests}
 	s.Queue = &Queue{Env: env, Executor: s.Executor, Requests: s.Requests, Holds: s.Holds, Rollouts: s.Rollouts, Reconciler: s.Reconciler, tasks: tasks{}}
 	if s.Requests.Sealer == nil { // a single server: the key exists only in this process
@@ -57,7 +57,8 @@ func (s *Services) Run(ctx context.Context) error {
 	s.Work.Go(func() { s.Loop(ctx, "Processing the queue of runs", s.Queue.pass) })
 	s.Work.Go(func() { s.Loop(ctx, "Releasing holds", s.Holds.Pass) })
 	s.Work.Go(func() { s.Loop(ctx, "Advancing a pipeline", s.Rollouts.Pass) })
-	s.Work.Go(func() { s.Loop(ctx, "Remediating drift", s.Reconciler.Pass) })
+	s.Work.Go(func() { s.Loop(ctx, "Converging hosts and remediating drift", s.Reconciler.Pass) })
+	s.Work.Go(func() { s.Reconciler.WatchReturns(ctx) })
 	s.Remote.Run(ctx)
 	close(s.Stopped)
 	s.Work.Wait()

@@ -29,7 +29,7 @@ type prepared struct {
 // prepare is the task that admits a queued request again and builds its command. If it returns neither a
 // result nor an error, it has closed the request or requested its plan. After an error, the request stays queued.
 func (dq *Queue) prepare(ctx context.Context, q *model.Request, servers []model.Server) (*prepared, error) {
-	if dq.forOtherCopy(q, servers) || dq.forOtherRelease(ctx, q, servers) {
+	if dq.forOtherCopy(q, servers) || dq.forOtherRelease(ctx, q, servers) || dq.forOtherRevisions(ctx, q, servers) {
 		return nil, errLater
 	}
 	held := q.Options.Held
@@ -162,7 +162,7 @@ func (dq *Queue) claim(ctx context.Context, q *model.Request, spec model.RunSpec
 			return dq.Executor.Processes.Get(r).Exited.IsZero() && !queue.Yields(r) && !slices.ContainsFunc(known, func(k *model.Request) bool { return k.ID == r.ID })
 		})
 		for _, r := range running { // one that was left to another server has started with the hosts that it listed
-			if r.Delegated || queue.Concurrent(q, c) && r.FullName() == q.FullName() && slices.ContainsFunc(known, func(k *model.Request) bool { return k.ID == r.ID }) {
+			if r.Delegated || r.Options.Converge != nil && r.FullName() == q.FullName() || queue.Concurrent(q, c) && r.FullName() == q.FullName() && slices.ContainsFunc(known, func(k *model.Request) bool { return k.ID == r.ID }) {
 				c.Running = append(c.Running, queue.Neighbor{Request: r})
 			}
 		}

@@ -78,6 +78,13 @@ func (e *Executor) Command(ctx context.Context, s model.RunSpec, p *projects.Pro
 	if s.Converges() && !s.Options.Limited() && s.Options.Plan == nil {
 		env = append(env, jobenv.MayHaveNoHosts+"=true")
 	}
+	if s.Options.Converge != nil {
+		mode := jobenv.ConvergeGuard
+		if d.Converge != nil && d.Converge.RunOnce {
+			mode = jobenv.ConvergeAllow
+		}
+		env = append(env, jobenv.Converge+"="+mode)
+	}
 	if s.Rules.StrictCheck {
 		env = append(env, "VOLANT_STRICT_CHECK=true")
 	}

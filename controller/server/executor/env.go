@@ -76,7 +76,7 @@ func (e *Executor) RequestEnviron(q *model.Request) []string {
 		awx["user_name"] = q.Requester.Name
 	case model.BySchedule:
 		awx["job_launch_type"], awx["schedule_name"] = "scheduled", cmp.Or(e.scheduleName(q), q.Job)
-	case model.ByWatch, model.ByRemediation:
+	case model.ByWatch, model.ByRemediation, model.ByConverge:
 		awx["job_launch_type"] = "callback"
 	case model.ByPush, model.ByAlert:
 		awx["job_launch_type"] = "webhook"

@@ -50,6 +50,11 @@ type Convergence struct {
 	Misses   int       `json:"misses,omitempty" doc:"Runs that did not reach the host"`
 	RetryAt  time.Time `json:"retry_at,omitzero" doc:"The earliest time of the next attempt"`
 
+	Release    int64 `json:"release,omitempty" doc:"The request that released the revision"`
+	Enrolled   bool  `json:"enrolled,omitempty" doc:"The host is from volant.enrolled"`
+	Counted    bool  `json:"counted,omitempty" doc:"Its failure counts against max_failures"`
+	Unverified bool  `json:"unverified,omitempty" doc:"The name was absent from the inventory for so long that it may belong to another machine"`
+
 	// Version counts the changes of the stored row. It is 0 if there is none.
 	Version int64 `json:"-"`
 }

@@ -18,6 +18,13 @@ func (n *Notifier) RemediationStopped(ctx context.Context, tx *store.Tx, project
 	return n.addEvents(ctx, tx, []event{{out, true}})
 }
 
+// ConvergenceStopped stores the notifications about a stop, in the transaction that makes it.
+func (n *Notifier) ConvergenceStopped(ctx context.Context, tx *store.Tx, project, job string, hosts []string, reason string) error {
+	out := n.describeJob(project, job, settings.OnConvergence, "convergence has stopped", reason, hosts)
+	out.addLine("", "No host is configured until a user resumes it, or the job releases a revision.")
+	return n.addEvents(ctx, tx, []event{{out, true}})
+}
+
 // repairEvents returns the notification for a closed request of remediation, unless that is a check.
 func (n *Notifier) repairEvents(ctx context.Context, o store.RequestResult) []event {
 	if o.Options.Remediation == nil || o.Options.Check {

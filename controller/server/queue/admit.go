@@ -20,7 +20,7 @@ type Conditions struct {
 	Requester, Approver *model.User
 	Pause               *model.Pause
 	Running             []Neighbor
-	// Ahead are the earlier requests that wait only for other runs. Only concurrent jobs need them.
+	// Ahead are the earlier requests that wait only for other runs. Only concurrent jobs and convergence runs need them.
 	Ahead []Neighbor
 }
 
@@ -50,11 +50,13 @@ func Admit(q *model.Request, c Conditions) Decision {
 	rules := c.rulesOf(q)
 	changes := !q.Options.Check
 	automatic := q.Options.Parent != nil && q.Options.Parent.Automatic // the admitted rollout includes its undo
-	closed := changes && !automatic && !q.Options.Force && slices.ContainsFunc(rules, func(r model.Rules) bool { return !r.InWindow(c.Now) })
+	converges := q.Options.Converge != nil                             // the approval of its release covers it
+	anyTime := automatic || q.Options.Force || converges && q.Options.Converge.New
+	closed := changes && !anyTime && slices.ContainsFunc(rules, func(r model.Rules) bool { return !r.InWindow(c.Now) })
 	groups := ApproverGroups(q, c)
 	// Check mode does not restrain code that nobody has reviewed.
 	unreviewed := q.Options.Ref != "" && slices.ContainsFunc(rules, func(r model.Rules) bool { return r.Approve != "" || len(r.Windows) > 0 || r.CheckOnly })
-	d := Decision{Refusal: c.refuseRequester(q, rules), NeedsApproval: (changes || unreviewed) && len(groups) > 0 && q.Approver == "" && !automatic}
+	d := Decision{Refusal: c.refuseRequester(q, rules), NeedsApproval: (changes || unreviewed) && len(groups) > 0 && q.Approver == "" && !automatic && !converges}
 
 	switch {
 	case d.Refusal != "":
@@ -64,6 +66,8 @@ func Admit(q *model.Request, c Conditions) Decision {
 		d.Refusal = "The run was canceled before it started."
 	case q.Options.Parent != nil && q.Options.Undo == nil && q.Content.Directory != c.Content.Directory:
 		d.Refusal = "The project has changed since the pipeline started. Restore it and resume the pipeline, or request the job again."
+	case converges && q.Content.Directory != c.Content.Directory:
+		d.Refusal = "The project's directory has changed since the revision was released."
 	case changes && slices.ContainsFunc(rules, func(r model.Rules) bool { return r.CheckOnly }):
 		d.Refusal = "The job has been restricted to check mode since this run was requested."
 	case !changes && c.Rules.StrictCheck && !q.Rules.StrictCheck && !Follows(q):
@@ -76,7 +80,7 @@ func Admit(q *model.Request, c Conditions) Decision {
 		d.Refusal = "The job now requires approval, and this run was not approved. Request it again."
 	case d.NeedsApproval && c.Policy.Teams[groups[0]].Empty():
 		d.Refusal = fmt.Sprintf("This run cannot be approved: the group %s has no members in server.yml.", groups[0])
-	case closed && q.State == "" && q.Options.Remediation == nil && q.Requester.Kind != model.ByPush: // a push cannot be repeated, so it waits
+	case closed && q.State == "" && !q.Options.Repeats() && q.Requester.Kind != model.ByPush: // a push cannot be repeated, so it waits
 		d.Refusal = "The job is outside its maintenance windows and cannot change hosts now. Check mode is allowed at any time."
 	}
 
@@ -100,7 +104,7 @@ func Admit(q *model.Request, c Conditions) Decision {
 func (c Conditions) rulesOf(q *model.Request) (rules []model.Rules) {
 	if q.Definition != nil {
 		old := q.Rules
-		if Follows(q) || q.Options.Remediation != nil {
+		if Follows(q) || q.Options.Repeats() {
 			old.Windows = nil // or a change of windows could block the schedule forever
 		}
 		rules = append(rules, old)

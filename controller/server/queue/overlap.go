@@ -50,13 +50,24 @@ func ShareHost(these, those []string) bool {
 func overtakes(q, parent *model.Request) bool {
 	o := q.Options
 	switch {
-	case q.Project != parent.Project, parent.Options.Check, o.Check && o.PlanFor == 0, o.Parent != nil && o.Parent.Pipeline == parent.ID:
+	case q.Project != parent.Project, parent.Options.Check, o.Check && o.PlanFor == 0, o.Parent != nil && o.Parent.Pipeline == parent.ID, o.Converge != nil:
 		return false
 	case q.Job == parent.Job:
 		return true
 	}
 	return q.Requester.Kind != model.ByUser && o.Parent == nil && !o.Check && parent.Definition != nil &&
 		slices.ContainsFunc(parent.Definition.Steps, func(s model.Step) bool { return s.Job == q.Job })
+}
+
+// separateBatches reports whether two requests of a job are convergence runs that may overlap.
+func separateBatches(a, b *model.Request) bool {
+	x, y := a.Options.Converge, b.Options.Converge
+	return x != nil && y != nil && !x.Serial && !y.Serial && !ShareHost(a.Options.Hosts, b.Options.Hosts)
+}
+
+// awaitsPipeline reports whether a queued request waits for the end of a pipeline.
+func (c Conditions) awaitsPipeline(q *model.Request) bool {
+	return slices.ContainsFunc(c.Running, func(n Neighbor) bool { return n.Delegated && overtakes(q, n.Request) })
 }
 
 // overlap names a run that may be on the same hosts. Ad hoc commands neither wait nor block.
@@ -74,6 +85,8 @@ func (c Conditions) overlap(q *model.Request, parallel bool) (wait string, unkno
 				return fmt.Sprintf("%s has a pipeline in progress (request %d).", n.FullName(), n.ID), nil
 			}
 		case q.Options.Parent != nil && n.Options.Parent != nil && q.Options.Parent.Pipeline == n.Options.Parent.Pipeline: // slices
+		case n.FullName() == q.FullName() && separateBatches(q, n.Request):
+			joins = true
 		case n.FullName() == q.FullName() && !concurrent:
 			return "Another run of this job is in progress.", nil
 		case n.FullName() == q.FullName():
@@ -90,6 +103,9 @@ func (c Conditions) overlap(q *model.Request, parallel bool) (wait string, unkno
 	// Runs that keep joining each other must not hold up an earlier request forever.
 	for _, n := range c.Ahead {
 		sameJob := n.FullName() == q.FullName()
+		if q.Options.Converge != nil && joins && n.Options.Converge == nil && n.Options.Command == nil && !c.awaitsPipeline(n.Request) && (sameJob || n.HostsShared) {
+			return fmt.Sprintf("Request %d was made earlier, possibly for the same hosts.", n.ID), nil
+		}
 		if concurrent && !behindPipeline && n.Options.Command == nil &&
 			(sameJob && !disjoint(q, n.Request) || !sameJob && joins && !n.Rules.Parallel && (n.HostsShared || !n.HostsKnown)) {
 			return fmt.Sprintf("Request %d was made earlier, possibly for the same hosts.", n.ID), nil

@@ -65,7 +65,7 @@ func (rc *Service) compareCheck(ctx context.Context, id int64) (done bool, _ err
 		if was == nil || was.Definition == nil || was.Unsupported {
 			continue
 		}
-		if _, why := rc.reproduce(ctx, was, p, j); why != "" {
+		if _, why := rc.reproduce(ctx, was, p, j, lastRun); why != "" {
 			continue
 		}
 		s := repetitionOf(was, applied.Run, model.ByWatch, "Pending changes may hide drift, so this checks the revision that the hosts have.", hosts...)

@@ -1,6 +1,6 @@
 // Package reconcile turns the decisions of package revision into ordinary requests.
 //
-// Every server runs remediation.Decide on the stored state of each job. The new state is stored by
+// Convergence follows converge.Decide. Every server runs remediation.Decide on the stored state of each job. The new state is stored by
 // compare-and-set, in the transaction that adds and cancels the requests, so only one server acts.
 package reconcile
 
@@ -12,6 +12,7 @@ import (
 	"maps"
 	"slices"
 	"strings"
+	"sync/atomic"
 	"time"
 
 	"volant/controller/record"
@@ -34,6 +35,13 @@ type Service struct {
 	*core.Env
 	Requests *requests.Service
 	compared map[int64]bool // the checks that need no further comparison; only Pass uses it
+	surveys  surveys
+	offline  atomic.Pointer[[]string] // the hosts that convergence waits for
+}
+
+// New returns a Service, which does nothing until Pass is called.
+func New(r *requests.Service) *Service {
+	return &Service{Env: r.Env, Requests: r, surveys: surveys{latest: map[string]survey{}, running: map[string]bool{}}}
 }
 
 // Remediates reports whether a run of a finding's job on this server can resolve it.
@@ -43,10 +51,14 @@ func (rc *Service) Remediates(f *runindex.Finding) bool {
 	return err == nil && !j.Check && f.State != model.HostUnreachable
 }
 
-// Pass advances the remediation of all jobs, and requests comparisons. It is for core.Env.Loop.
+// Pass advances the convergence and the remediation of all jobs, and requests comparisons. It is for core.Env.Loop.
 func (rc *Service) Pass(ctx context.Context) (time.Duration, error) {
 	const minRest = 100 * time.Millisecond
 	started, wait := time.Now(), core.PollInterval
+	due, convergeErr := rc.convergeAll(ctx)
+	if !due.IsZero() {
+		wait = min(wait, due.Sub(rc.Now()))
+	}
 	names, err := rc.DB.RemediatedJobs(ctx)
 	for project, j := range rc.AllJobs {
 		if name := project + "/" + j.Name; j.Remediate.On && !slices.Contains(names, name) {
@@ -64,7 +76,7 @@ func (rc *Service) Pass(ctx context.Context) (time.Duration, error) {
 			wait = min(wait, next.Sub(rc.Now()))
 		}
 	}
-	err = errors.Join(err, rc.compare(ctx))
+	err = errors.Join(err, convergeErr, rc.compare(ctx))
 	rest := max(minRest, min(core.PollInterval, 4*time.Since(started))) // a large fleet must not keep a core busy
 	select {
 	case <-time.After(rest):

@@ -112,7 +112,7 @@ func (rc *Service) repairOf(ctx context.Context, project, job, host string, drif
 	case last.Claimed && content != was.Content:
 		return refuse("Drift here was acknowledged or silenced, and the job's tasks have changed since the last run here")
 	}
-	p, why := rc.reproduce(ctx, was, p, j)
+	p, why := rc.reproduce(ctx, was, p, j, lastRun)
 	if why != "" {
 		return refuse(why)
 	}
@@ -135,19 +135,25 @@ func repetitionOf(was *model.Request, run string, by model.RequesterKind, reason
 	}
 }
 
+const lastRun = "the last run here"
+
+// sentence capitalizes the start of a sentence.
+func sentence(text string) string { return strings.ToUpper(text[:1]) + text[1:] }
+
 // reproduce returns the project as a request had it, or says why its run cannot be repeated. p and j are current.
-func (rc *Service) reproduce(ctx context.Context, was *model.Request, p *projects.Project, j *jobs.Job) (_ *projects.Project, why string) {
+// what names the run in that text.
+func (rc *Service) reproduce(ctx context.Context, was *model.Request, p *projects.Project, j *jobs.Job, what string) (_ *projects.Project, why string) {
 	switch {
 	case was.Options.Variant():
-		return nil, "The last run here had other tags, another inventory or another ref"
+		return nil, sentence(what) + " had other tags, another inventory or another ref"
 	case len(was.Options.SecretAnswers) > 0:
-		return nil, "The last run here had secret answers, which are not stored"
+		return nil, sentence(what) + " had secret answers, which are not stored"
 	case was.Definition.Limit != j.Limit || !slices.Equal(was.Definition.Inventories, runspec.Values(j.Inventory)):
-		return nil, "The job's inventory or limit has changed since the last run here"
+		return nil, "The job's inventory or limit has changed since " + what
 	case was.Content.Commit == "" || p.Commit == "" || was.Content.Path != p.Directory:
 		content, _, err := rc.Projects.Content(p)
 		if err != nil || content != was.Content {
-			return nil, "The project's directory has changed since the last run here"
+			return nil, "The project's directory has changed since " + what
 		}
 	default:
 		err := rc.Projects.Restore(ctx, p, was.Content.Commit)
@@ -155,11 +161,11 @@ func (rc *Service) reproduce(ctx context.Context, was *model.Request, p *project
 			p, err = rc.Projects.At(p, was.Content.Commit)
 		}
 		if err != nil {
-			return nil, fmt.Sprintf("The commit %.12s of the last run here is not available", was.Content.Commit)
+			return nil, fmt.Sprintf("The commit %.12s of %s is not available", was.Content.Commit, what)
 		}
 	}
 	if _, err := rc.Projects.RunEnviron(p.WithBranches(was.Content.Branches)); err != nil {
-		return nil, "The roles and collections of the last run here are not installed"
+		return nil, "The roles and collections of " + what + " are not installed"
 	}
 	return p, ""
 }
@@ -194,9 +200,12 @@ func (rc *Service) ConfirmStart(ctx context.Context, q *model.Request) error {
 	if err != nil || !rc.Projects.Runnable()[q.Project] {
 		return nil //nolint:nilerr // the start fails
 	}
-	if requests.IsRepair(q) {
+	switch {
+	case requests.IsRepair(q):
 		err = rc.confirmDrift(ctx, q, j)
-	} else {
+	case q.Options.Converge != nil:
+		err = rc.confirmConvergence(ctx, q, j)
+	default:
 		err = rc.RefuseRejected(ctx, q)
 	}
 	why := model.Refusal(err)

@@ -27,15 +27,15 @@ func (rc *Service) ResumeConvergence(ctx context.Context, project, job, reason s
 		}
 		resumed := false
 		for _, c := range rows {
-			switch c.State {
-			case model.ConvergenceStopped:
-				c.State = ""
-			case model.ConvergenceFailed:
-				c.State, c.Why, c.Failures, c.RetryAt = model.ConvergencePending, "", 0, time.Time{}
-			default:
+			switch {
+			case c.State == model.ConvergenceStopped:
+				c.State, resumed = "", true
+			case c.State == model.ConvergenceFailed:
+				c.State, c.Why, c.Failures, c.RetryAt, resumed = model.ConvergencePending, "", 0, time.Time{}, true
+			case !c.Counted:
 				continue
 			}
-			resumed = true
+			c.Counted = false
 			if err := tx.SaveConvergence(ctx, c); err != nil {
 				return err
 			}

@@ -78,7 +78,7 @@ func (rs *Service) Admit(ctx context.Context, q *model.Request) (spec model.RunS
 	current := j
 	at, err := rs.RequestedProject(q, p)
 	if err == nil && (at != p || pinned(q)) {
-		if content = q.Content; q.Options.Ref == "" && q.Options.Undo == nil && q.Options.Remediation == nil {
+		if content = q.Content; q.Options.Ref == "" && q.Options.Undo == nil && !q.Options.Repeats() {
 			content.Branches = rs.Projects.Branches(at)
 		}
 		j, err = at.Job(q.Job)
@@ -89,7 +89,7 @@ func (rs *Service) Admit(ctx context.Context, q *model.Request) (spec model.RunS
 	if err != nil {
 		return spec, nil, err
 	}
-	if q.Options.Undo != nil || q.Options.Remediation != nil || q.Options.Parent != nil { // Admit has applied the current ones too
+	if q.Options.Undo != nil || q.Options.Repeats() || q.Options.Parent != nil { // Admit has applied the current ones too
 		spec.Rules = q.Rules
 	}
 	if err := refuseUnplanned(q, spec, current); err != nil {

@@ -124,7 +124,7 @@ func (rs *Service) PlanOf(ctx context.Context, q *model.Request) (*plan.Report, 
 // refuseUnplanned says why a request must not start as spec, given its job as it is now.
 func refuseUnplanned(q *model.Request, spec model.RunSpec, now *jobs.Job) error {
 	switch o, d := spec.Options, spec.Definition; {
-	case !o.RunsJob():
+	case !o.RunsJob(), o.Converge != nil:
 	case o.Parent == nil && o.Remediation == nil && now.Rollout != nil && d.Rollout == nil:
 		return model.Errorf("The job has been given a rollout since this run was requested. Request it again.")
 	case o.Plan == nil && !d.Plan && (now.Plan || now.Rollout != nil):

@@ -36,7 +36,7 @@ func (rs *Service) Neighbor(ctx context.Context, q, other *model.Request) (n que
 	if other.FullName() == q.FullName() {
 		return n, nil
 	}
-	if !q.Options.OtherHosts() && !other.Options.OtherHosts() {
+	if knownHosts(q) && knownHosts(other) {
 		n.HostsShared, n.HostsKnown, err = rs.DB.JobsShareHosts(ctx, q.FullName(), other.FullName())
 	}
 	if n.HostsKnown || err != nil {
@@ -51,6 +51,9 @@ func (rs *Service) Neighbor(ctx context.Context, q, other *model.Request) (n que
 	n.HostsShared = queue.ShareHost(these.hosts, those.hosts)
 	return n, nil
 }
+
+// knownHosts reports whether earlier runs of its job tell which hosts a request may have.
+func knownHosts(q *model.Request) bool { return !q.Options.OtherHosts() && q.Options.Converge == nil }
 
 // reachOf returns the reach of a request, or nil if it has no current listing.
 func (rs *Service) reachOf(q *model.Request) *reach {

@@ -13,26 +13,31 @@ import (
 	"volant/controller/server/store"
 )
 
-// asRemediation gives the spec of an earlier commit the job's current rules. Its hosts have had that
-// commit, so it needs no waves.
+// asRemediation completes the spec of a repair or a comparison. Its hosts have had that commit, so it needs no waves.
 func (rs *Service) asRemediation(s model.RunSpec) (model.RunSpec, error) {
+	s, j, err := rs.asRepetition(s)
+	if err == nil && !s.Options.IsComparison() {
+		s.Definition.SkipTags = slices.Concat(s.Definition.SkipTags, j.Remediate.SkipTags)
+	}
+	return s, err
+}
+
+// asRepetition gives the spec of an earlier commit the rules of the current job, and returns that too.
+func (rs *Service) asRepetition(s model.RunSpec) (model.RunSpec, *jobs.Job, error) {
 	j, err := rs.Projects.Job(s.Project, s.Job)
 	if err != nil {
-		return s, err
+		return s, nil, err
 	}
 	now, err := runspec.DefinitionOf(j)
 	if err != nil {
-		return s, err
+		return s, nil, err
 	}
 	d := s.Definition
 	d.SSHKey, d.RevertOnLockout, d.Plan, d.Watch, d.Rollout, d.Slices = now.SSHKey, now.RevertOnLockout, now.Plan, now.Watch, nil, 0
 	d.PlanPrivateDiffs = now.PlanPrivateDiffs
-	if !s.Options.IsComparison() {
-		d.SkipTags = slices.Concat(d.SkipTags, j.Remediate.SkipTags)
-	}
 	s.Rules = runspec.RulesOf(j)
 	s.Rules.Retry = false
-	return s, nil
+	return s, j, nil
 }
 
 // Seal encrypts the secrets of a request for its row.
@@ -93,6 +98,9 @@ func (rs *Service) BuildSpec(s model.RunSpec, p *projects.Project, j *jobs.Job, 
 	}
 	if s.Options.Remediation != nil {
 		return rs.asRemediation(s)
+	}
+	if s.Options.Converge != nil {
+		return rs.asConvergence(s)
 	}
 	return s, nil
 }

@@ -117,10 +117,10 @@ func (rs *Service) CompleteUndo(ctx context.Context, s model.RunSpec) (model.Run
 	return s, err
 }
 
-// pinned reports whether a request keeps its commit when the project moves on: an undo and a
-// remediation have that of their run, and a stage that of its pipeline.
+// pinned reports whether a request keeps its commit when the project moves on: an undo, a repair
+// and a convergence run have that of an earlier run, and a stage that of its pipeline.
 func pinned(q *model.Request) bool {
-	return (q.Options.Undo != nil || q.Options.Remediation != nil || q.Options.Parent != nil) && q.Content.Commit != ""
+	return (q.Options.Undo != nil || q.Options.Repeats() || q.Options.Parent != nil) && q.Content.Commit != ""
 }
 
 // UndoneJob returns the job of a request at the commit that defined it.

@@ -33,7 +33,7 @@ func (rs *Service) Decide(ctx context.Context, q *model.Request, pause *model.Pa
 	if err != nil {
 		return d, nil //nolint:nilerr // the start refuses it
 	}
-	if c.Running, err = rs.neighbors(ctx, q, running); err == nil && queue.Concurrent(q, c) && queue.Admit(q, c).Wait == "" {
+	if c.Running, err = rs.neighbors(ctx, q, running); err == nil && (queue.Concurrent(q, c) || q.Options.Converge != nil) && queue.Admit(q, c).Wait == "" {
 		c.Ahead, err = rs.ahead(ctx, q, pause)
 	}
 	if d = queue.Admit(q, c); d.Wait != "" || err != nil {
@@ -203,14 +203,17 @@ func (rs *Service) planWait(ctx context.Context, q *model.Request) (string, erro
 // IsRepair reports whether a request changes hosts to repair their drift.
 func IsRepair(q *model.Request) bool { return q.Options.Remediation != nil && !q.Options.Check }
 
-// remediationWait keeps a remediation from starting before the job's other runs are indexed, because
-// they may have applied a newer commit.
+// remediationWait keeps a repair or a convergence run from starting before the job's other runs are
+// indexed, because they may have applied a newer commit.
 func (rs *Service) remediationWait(ctx context.Context, q *model.Request) (string, error) {
-	if !IsRepair(q) {
+	if !IsRepair(q) && q.Options.Converge == nil {
 		return "", nil
 	}
 	open, err := rs.DB.OpenRequestsOfJob(ctx, q.Project, q.Job)
-	if slices.ContainsFunc(open, func(r *model.Request) bool { return r.State == model.RequestRunning && !r.Options.Check }) {
+	if slices.ContainsFunc(open, func(r *model.Request) bool {
+		beside := q.Options.Converge != nil && (r.Delegated || r.Options.Converge != nil)
+		return r.State == model.RequestRunning && !r.Options.Check && !beside
+	}) {
 		return "Another run of this job is in progress.", err
 	}
 	return "", err

@@ -17,6 +17,7 @@ const (
 	Hint                     // a watched resource may have changed
 	CatchUp                  // the host has missed a scheduled run
 	Automatic                // a schedule, an alert or a push runs the job
+	Converge                 // the job has converge, and the host lacks the released revision
 )
 
 // Facts are what a decision about one host depends on, besides the history of its job.
@@ -49,7 +50,7 @@ type Decision struct {
 	// Rollout is set if the status is Failed because that rollout failed a gate.
 	Rollout int64
 	Action  Action
-	// Applied is what the host has. Check and Apply repeat it, except after CatchUp and Automatic.
+	// Applied is what the host has. Check and Apply repeat it, except after CatchUp, Automatic and Converge.
 	// It is zero if that is unknown.
 	Applied Applied
 	Why     string // for Wait
@@ -74,7 +75,7 @@ func (h History) Decide(f Facts) Decision {
 		if applied != nil && applied != newest && !d.Applied.Incomplete {
 			d.Action = Check
 		}
-	case Drift, CatchUp, Automatic:
+	case Drift, CatchUp, Automatic, Converge:
 		d.Action, d.Why = Apply, h.obstacle(f, d.Applied, applied, newest)
 		if d.Why != "" {
 			d.Action = Wait
@@ -99,10 +100,27 @@ func (h History) obstacle(f Facts, a Applied, applied, newest *Revision) string 
 		return fmt.Sprintf("The revision here is of rollout %d, which has not succeeded.", a.Rollout) + remedy
 	case f.Trigger != Drift && newest.rejected():
 		return "The revision was rejected: " + newest.cause() + " Only a user can request it again."
+	case f.Trigger == Converge && h.Released == nil:
+		return "The job has no released revision yet. Run it on all its hosts, even if it has none."
 	case h.Released.rejected():
 		return "The released revision was rejected: " + h.Released.cause() + " Run the job to release another one."
 	}
 	return ""
+}
+
+// Lacks reports whether a host has neither the released revision nor a newer one.
+func (h History) Lacks(host string) bool {
+	a, known := h.Hosts[host]
+	switch {
+	case !known || h.Released == nil:
+		return !known
+	case a.Revision == h.Released.ID:
+		return a.Incomplete
+	case a.Repeats: // its request does not say how old the revision is
+		r := h.ByID(a.Revision)
+		return r.Status == Superseded || r.Request < h.Released.Request
+	}
+	return a.Request < h.Released.Request
 }
 
 func (r *Revision) rejected() bool { return r != nil && r.Status == Rejected }

@@ -30,7 +30,8 @@ func (s *Scheduler) catchUp(ctx context.Context) error {
 		return err
 	}
 	for _, e := range s.entries() {
-		if e.CatchUp == 0 || e.paused(pauses) != nil {
+		converges := e.job.Converge.On && !e.Check // the hosts get the released revision instead
+		if e.CatchUp == 0 || converges || e.paused(pauses) != nil {
 			continue
 		}
 		missed, err := s.Unreachable(ctx, e.project+"/"+e.job.Name, s.Now().Add(-time.Duration(e.CatchUp)))

@@ -55,17 +55,18 @@ const (
 	OnPipeline    = "pipeline"    // every state of rollouts, steps and slices
 	OnAlert       = "alert"       // refused alerts, and failed runs that alerts requested
 	OnRemediation = "remediation" // stops of automatic remediation
+	OnConvergence = "convergence" // stops of convergence
 	OnRepair      = "repair"      // each run of automatic remediation
 )
 
 // Outcomes are those of jobs that there can be notices of.
-var Outcomes = []string{"ok", "changed", "drifted", "unreachable", "failed", "interrupted", "no hosts", "unknown", OnApproval, OnUndo, OnPipeline, OnRemediation, OnAlert, OnRepair}
+var Outcomes = []string{"ok", "changed", "drifted", "unreachable", "failed", "interrupted", "no hosts", "unknown", OnApproval, OnUndo, OnPipeline, OnRemediation, OnAlert, OnRepair, OnConvergence}
 
 // outcomeAliases are other names that the key on accepts.
 var outcomeAliases = map[string]string{"recovered": "ok", "no_hosts": "no hosts"}
 
 // DefaultOutcomes are told where the settings name none.
-var DefaultOutcomes = []string{"ok", "drifted", "unreachable", "failed", "interrupted", "no hosts", OnApproval, OnUndo, OnPipeline, OnRemediation, OnAlert}
+var DefaultOutcomes = []string{"ok", "drifted", "unreachable", "failed", "interrupted", "no hosts", OnApproval, OnUndo, OnPipeline, OnRemediation, OnAlert, OnConvergence}
 
 // NoNotify are those of some names that are no place where notices go.
 func (s *Settings) NoNotify(names []string) string {

@@ -1,0 +1,319 @@
+package reconcile
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+	"time"
+
+	"volant/controller/record"
+	"volant/controller/server/auth"
+	"volant/controller/server/converge"
+	"volant/controller/server/core"
+	"volant/controller/server/jobs"
+	"volant/controller/server/model"
+	"volant/controller/server/runspec"
+	"volant/controller/server/store"
+	"volant/internal/panics"
+	"volant/internal/wait"
+)
+
+// convergeAll advances the convergence of all jobs, and returns when it has to be called again, or zero.
+func (rc *Service) convergeAll(ctx context.Context) (next time.Time, failures error) {
+	names, failures := rc.DB.ConvergingJobs(ctx)
+	for project, j := range rc.AllJobs {
+		if name := project + "/" + j.Name; j.Converge.On && !slices.Contains(names, name) {
+			names = append(names, name)
+		}
+	}
+	var offline []string
+	for _, name := range names {
+		var d converge.Decision
+		err := panics.Catch(func() (err error) {
+			d, err = rc.converge(ctx, name)
+			return err
+		})
+		failures = errors.Join(failures, core.Ignore(err, store.ErrRequestChanged))
+		offline = append(offline, d.Offline...)
+		if next.IsZero() || !d.Next.IsZero() && d.Next.Before(next) {
+			next = d.Next
+		}
+	}
+	rc.offline.Store(&offline)
+	return next, failures
+}
+
+// WatchReturns starts a pass when a host connects that convergence waits for, until ctx ends.
+func (rc *Service) WatchReturns(ctx context.Context) {
+	for rc.Connected != nil && wait.Sleep(ctx, time.Second) {
+		offline := rc.offline.Load()
+		if offline == nil || len(*offline) == 0 {
+			continue
+		}
+		connected := rc.Connected()
+		if slices.ContainsFunc(*offline, func(host string) bool { return !connected[host].IsZero() }) {
+			rc.Wake()
+		}
+	}
+}
+
+// converge advances the convergence of PROJECT/JOB.
+func (rc *Service) converge(ctx context.Context, name string) (d converge.Decision, _ error) {
+	project, job, _ := strings.Cut(name, "/")
+	j, jobErr := rc.Projects.Job(project, job)
+	_, configured := rc.Settings.Current().Projects[project]
+	behind, err := rc.Projects.Behind(ctx, project)
+	unknown := behind || !rc.Projects.Runnable()[project] || jobErr != nil && !errors.As(jobErr, new(model.NotFoundError))
+	if err != nil || configured && unknown {
+		return d, err
+	}
+	decides, err := rc.decides(ctx, project, configured)
+	if err != nil {
+		return d, err
+	}
+	if jobErr != nil || !j.Converge.On {
+		before, err := rc.convergence(ctx, project, job)
+		if err != nil || !decides {
+			return d, err
+		}
+		return d, rc.storeConvergence(ctx, before, d, nil)
+	}
+	before, f, err := rc.convergenceFacts(ctx, project, j)
+	if err != nil {
+		return d, err
+	}
+	var s survey
+	if f.History.Released != nil {
+		s = rc.surveyOf(ctx, project, j, f.History.Released, decides)
+	}
+	if !decides {
+		return d, nil
+	}
+	f.Listing, f.Wait = s.listing, cmp.Or(f.Wait, s.wait)
+	d = converge.Decide(before, f)
+	var added []*model.Request
+	for _, batch := range d.Batches {
+		q, err := rc.Requests.NewRequest(batchOf(s.spec, batch), nil)
+		if model.Refusal(err) != "" {
+			f.Wait = model.Refusal(err)
+			d, added = converge.Decide(before, f), nil
+			break
+		}
+		if err != nil {
+			return d, err
+		}
+		added = append(added, q)
+	}
+	return d, rc.storeConvergence(ctx, before, d, added)
+}
+
+// batchOf returns the spec of a survey for the hosts of a batch.
+func batchOf(s model.RunSpec, batch converge.Batch) model.RunSpec {
+	run := *s.Options.Converge
+	run.New = batch.New
+	s.Options.Converge, s.Options.Hosts = &run, batch.Hosts
+	s.Reason = fmt.Sprintf("The hosts lack the revision that request %d has released.", run.Release)
+	if batch.New {
+		s.Reason = fmt.Sprintf("New hosts get the revision that request %d has released.", run.Release)
+	}
+	return s
+}
+
+// decides reports whether this server advances the convergence of a project. Servers may see different
+// hosts, so only the first one does. If two believe so for a moment, only one can store its decision.
+func (rc *Service) decides(ctx context.Context, project string, configured bool) (bool, error) {
+	if !rc.DB.Shared() {
+		return true, nil
+	}
+	servers, err := rc.DB.Servers(ctx)
+	i := slices.IndexFunc(servers, func(s model.Server) bool { return rc.Cluster.Is(s.ID) })
+	if i < 0 {
+		return false, err
+	}
+	self := servers[i]
+	return !slices.ContainsFunc(servers, func(s model.Server) bool {
+		precedes := s.Draining == self.Draining && s.ID < self.ID || self.Draining && !s.Draining || !configured
+		return precedes && s.ID != self.ID && s.Up() && s.Release == self.Release && !rc.Cluster.LacksProject(s.ID, project)
+	}), nil
+}
+
+func (rc *Service) convergence(ctx context.Context, project, job string) (converge.State, error) {
+	rows, err := rc.DB.Convergences(ctx, project, job, "")
+	state := make(converge.State, len(rows))
+	for _, c := range rows {
+		state[c.Host] = c
+	}
+	return state, err
+}
+
+// convergenceFacts returns the state of a job and the facts apart from its survey. It reads the
+// requests before the revisions, so that those include the runs of the closed ones.
+func (rc *Service) convergenceFacts(ctx context.Context, project string, j *jobs.Job) (converge.State, converge.Facts, error) {
+	f := converge.Facts{Project: project, Job: j.Name, MaxFailures: j.Converge.MaxFailures, Results: map[int64]converge.Result{}}
+	state, err := rc.convergence(ctx, project, j.Name)
+	if err != nil {
+		return nil, f, err
+	}
+	for _, c := range state {
+		if _, known := f.Results[c.Request]; known || c.State != model.ConvergenceRunning {
+			continue
+		}
+		f.Results[c.Request], err = rc.resultOf(ctx, c)
+		if err != nil {
+			return nil, f, err
+		}
+	}
+	var historyErr, enrolledErr error
+	f.History, historyErr = rc.History.Revisions(ctx, project, j.Name)
+	f.Enrolled, enrolledErr = rc.enrolledHosts(ctx, project, j)
+	holds, holdsErr := rc.DB.Holds(ctx, project, j.Name)
+	pause, pauseErr := rc.DB.Pause(ctx)
+	if pause != nil {
+		f.Wait = fmt.Sprintf("%s has paused all runs: %s", pause.Who, pause.Reason)
+	}
+	if rc.Connected != nil {
+		f.Connected = rc.Connected()
+	}
+	f.Now, f.Held = rc.Now(), model.HoldsByHost(holds)
+	f.InWindow = runspec.RulesOf(j).InWindow(f.Now)
+	return state, f, errors.Join(historyErr, enrolledErr, holdsErr, pauseErr)
+}
+
+// enrolledHosts returns the hosts that volant.enrolled has in a job.
+func (rc *Service) enrolledHosts(ctx context.Context, project string, j *jobs.Job) (map[string]model.EnrolledHost, error) {
+	if !slices.Contains(runspec.Values(j.Inventory), jobs.Enrolled) {
+		return nil, nil
+	}
+	all, err := rc.DB.EnrolledHosts(ctx)
+	hosts, restricted := map[string]model.EnrolledHost{}, rc.Settings.Current().Projects[project].Access != nil
+	for _, h := range all {
+		if !h.ByRun && (h.Project == project || h.Project == "" && !restricted) {
+			hosts[h.Name] = h
+		}
+	}
+	return hosts, err
+}
+
+// resultOf returns how far the request of a running host has come.
+func (rc *Service) resultOf(ctx context.Context, c model.Convergence) (r converge.Result, _ error) {
+	q, err := rc.DB.Request(ctx, c.Request)
+	if q == nil || q.Options.Converge == nil || q.Project != c.Project || q.Job != c.Job { // a repaired database reuses request numbers
+		return r, err
+	}
+	r = converge.Result{Queued: q.State.Pending(), Running: q.State == model.RequestRunning, Run: q.Run}
+	switch q.Cause {
+	case model.CauseCanceled:
+		r.Canceled, r.Failure = true, "A user has canceled the run."
+	case model.CauseStopped, model.CauseNotAdmitted, model.CauseStartFailed:
+		r.Failure = q.Error
+	}
+	if q.State.Open() || q.Run == "" {
+		return r, nil
+	}
+	run, err := rc.DB.RunOutcomes(ctx, q.Run)
+	if run == nil {
+		return r, err
+	}
+	names, err := rc.DB.HostSetNames(ctx, run.HostSet)
+	r.Failed = map[string]bool{}
+	for place, outcome := range run.Outcomes.All {
+		if outcome == record.Failed && q.Cause != model.CauseServerLost {
+			r.Failed[names[place]] = true
+		}
+	}
+	indexed, indexErr := rc.DB.RunsByID(ctx, []string{q.Run})
+	if run := indexed[q.Run]; run != nil && run.State == record.StateFailed && run.Error != "" && run.Counts.Hosts() > 0 { // without hosts, they have just left
+		r.Failure = cmp.Or(r.Failure, "The run ended with an error.")
+	}
+	return r, errors.Join(err, indexErr)
+}
+
+// storeConvergence carries out a decision. added has a request for each of its batches.
+func (rc *Service) storeConvergence(ctx context.Context, before converge.State, d converge.Decision, added []*model.Request) error {
+	if len(added) == 0 && maps.Equal(before, d.State) {
+		return nil
+	}
+	err := rc.DB.Update(ctx, func(tx *store.Tx) error {
+		after := maps.Clone(d.State)
+		for _, q := range added {
+			if err := tx.AddRequest(ctx, q); err != nil {
+				return err
+			}
+			for _, host := range q.Options.Hosts {
+				c := after[host]
+				c.State, c.Why, c.Request, c.Run, c.RetryAt = model.ConvergenceRunning, "", q.ID, "", time.Time{}
+				after[host] = c
+			}
+		}
+		if err := saveChanges(ctx, tx, before, after); err != nil || d.Stopped == nil {
+			return err
+		}
+		return rc.announceStop(ctx, tx, after[""], d.Stopped)
+	})
+	if err != nil {
+		return err
+	}
+	rc.Changed()
+	for _, q := range added {
+		rc.Requests.Announce(ctx, q)
+	}
+	for _, c := range d.Converged {
+		if rc.Converged != nil && !c.Since.IsZero() {
+			rc.Converged(c.Project, c.Job, max(0, rc.Now().Sub(c.Since)), c.New)
+		}
+	}
+	return nil
+}
+
+// saveChanges stores the rows that differ. It returns store.ErrRequestChanged if another writer was first.
+func saveChanges(ctx context.Context, tx *store.Tx, before, after converge.State) error {
+	for host, c := range before {
+		if _, stays := after[host]; stays {
+			continue
+		}
+		c.State = ""
+		if err := tx.SaveConvergence(ctx, c); err != nil {
+			return err
+		}
+	}
+	for host, c := range after {
+		if c == before[host] {
+			continue
+		}
+		c.Version = before[host].Version
+		if err := tx.SaveConvergence(ctx, c); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func (rc *Service) announceStop(ctx context.Context, tx *store.Tx, stop model.Convergence, hosts []string) error {
+	ctx = auth.With(ctx, &model.User{Name: string(model.ByConverge)})
+	err := auth.Audit(ctx, tx, "convergence stopped", stop.Project+"/"+stop.Job, "after failures on "+model.HostList(hosts))
+	if err != nil || rc.ConvergenceStopped == nil {
+		return err
+	}
+	return rc.ConvergenceStopped(ctx, tx, stop.Project, stop.Job, hosts, stop.Why)
+}
+
+// confirmConvergence returns a refusal if a convergence request must not start.
+func (rc *Service) confirmConvergence(ctx context.Context, q *model.Request, j *jobs.Job) error {
+	if !j.Converge.On {
+		return model.Errorf("Convergence was turned off.")
+	}
+	state, f, err := rc.convergenceFacts(ctx, q.Project, j)
+	if err != nil {
+		return err
+	}
+	f.Wait, f.InWindow = "", true // the queue waits for both
+	if why := converge.Confirm(state, f, q); why != "" {
+		return model.UserError(why)
+	}
+	_, err = rc.releaseRequest(ctx, q.Project, q.Job, f.History.Released.Request)
+	return err
+}

@@ -1,0 +1,161 @@
+package reconcile
+
+import (
+	"context"
+	"slices"
+	"sync"
+	"time"
+
+	"volant/controller/server/converge"
+	"volant/controller/server/jobs"
+	"volant/controller/server/model"
+	"volant/controller/server/revision"
+	"volant/controller/server/runspec"
+	"volant/internal/panics"
+)
+
+const (
+	// surveyInterval is how often a dynamic inventory is listed.
+	surveyInterval = 30 * time.Second
+	// surveyRetry replaces it after a failure.
+	surveyRetry = 10 * time.Second
+	// surveyRest is the least time between two surveys of a job, as when many hosts enroll.
+	surveyRest = 500 * time.Millisecond
+)
+
+// survey is what this server has found out about the released revision of a job. That takes
+// checkouts and processes, so it happens in the background.
+type survey struct {
+	subject
+	ended time.Time
+	// wait says why the revision cannot be applied. If it is "", spec repeats the revision on no hosts yet.
+	wait    string
+	spec    model.RunSpec
+	listing *converge.Listing
+	static  bool // only enrollments can change the listing
+}
+
+// subject is what a survey is about. It is repeated at once if that changes.
+type subject struct {
+	release     int64
+	revision    string
+	commit      string // the newest, which has the job's current rules
+	inventories uint64 // core.Env.Inventories, if the job has enrolled hosts
+	lists       bool   // this server decides for the job
+}
+
+// surveys has the latest survey of each job.
+type surveys struct {
+	mu      sync.Mutex
+	latest  map[string]survey
+	running map[string]bool
+}
+
+// surveyOf returns the latest survey of a job's released revision, which is zero if there is none
+// yet, and starts another one when that is due.
+func (rc *Service) surveyOf(ctx context.Context, project string, j *jobs.Job, released *revision.Revision, lists bool) survey {
+	name := project + "/" + j.Name
+	now := subject{release: released.Request, revision: released.ID, commit: rc.Projects.Commit(project), lists: lists}
+	if slices.Contains(runspec.Values(j.Inventory), jobs.Enrolled) {
+		now.inventories = rc.Inventories.Load()
+	}
+	s := &rc.surveys
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	last, interval := s.latest[name], surveyInterval
+	if last.wait != "" {
+		interval = surveyRetry
+	}
+	age := rc.Now().Sub(last.ended).Abs()
+	if !s.running[name] && (last.subject != now || age >= interval) {
+		s.running[name] = true
+		rc.Work.Go(func() { rc.runSurvey(ctx, project, j, last, now, surveyRest-age) }) // ends with ctx
+	}
+	if last.release != now.release {
+		return survey{}
+	}
+	return last
+}
+
+func (rc *Service) runSurvey(ctx context.Context, project string, j *jobs.Job, last survey, now subject, rest time.Duration) {
+	select {
+	case <-time.After(rest):
+	case <-ctx.Done():
+		return
+	}
+	if now.inventories != 0 {
+		now.inventories = rc.Inventories.Load()
+	}
+	next := survey{subject: now}
+	err := panics.Catch(func() error { return rc.survey(ctx, project, j, last, &next) })
+	next.ended, next.wait = rc.Now(), model.Refusal(err)
+	if err != nil && next.wait == "" && ctx.Err() == nil {
+		rc.Log.Warn("Listing the hosts of a converging job failed", "project", project, "job", j.Name, "error", err)
+		next.wait = "The hosts of the job could not be listed. See the server log."
+	}
+	name, s := project+"/"+j.Name, &rc.surveys
+	s.mu.Lock()
+	s.latest[name] = next
+	delete(s.running, name)
+	s.mu.Unlock()
+	rc.Wake()
+}
+
+// survey completes next. Every server repeats it, which also keeps the revision's requirements installed.
+func (rc *Service) survey(ctx context.Context, project string, j *jobs.Job, last survey, next *survey) error {
+	was, err := rc.releaseRequest(ctx, project, j.Name, next.release)
+	if err != nil || !next.lists {
+		return err
+	}
+	next.spec = repetitionOf(was, "", model.ByConverge, "")
+	next.spec.Options.Remediation = nil
+	next.spec.Options.Converge = &model.ConvergenceRun{Release: was.ID, New: true}
+	if last.static && last.subject == next.subject {
+		next.spec, next.listing, next.static = last.spec, last.listing, true
+		return nil
+	}
+	listing := &converge.Listing{Started: rc.Now(), Hosts: map[string]bool{}}
+	hosts, serial, static, err := rc.Requests.ListConverging(ctx, next.spec)
+	if err != nil {
+		return err
+	}
+	for _, host := range hosts {
+		listing.Hosts[host] = true
+	}
+	next.listing, next.static, next.spec.Options.Converge.Serial = listing, static, serial
+	return nil
+}
+
+// releaseRequest returns the request that has released a revision. The error has a refusal if this
+// server cannot apply that to further hosts.
+func (rc *Service) releaseRequest(ctx context.Context, project, job string, id int64) (*model.Request, error) {
+	p, j, err := rc.CurrentJob(&model.Request{RunSpec: model.RunSpec{Project: project, Job: job}})
+	if err != nil {
+		return nil, err
+	}
+	was, err := rc.DB.Request(ctx, id)
+	if err != nil {
+		return nil, err
+	}
+	why := ""
+	switch {
+	case was == nil || was.Project != project || was.Job != job || was.Definition == nil || was.Unsupported:
+		why = "The server does not have the request of the released revision"
+	case was.Definition.Converge == nil:
+		why = "The revision was released before the job had converge"
+	case j.Approve != "" && (was.Approver == "" || was.Rules.Approve != j.Approve):
+		why = "The revision was released without the approval that the job requires"
+	default:
+		_, why = rc.reproduce(ctx, was, p, j, "the released revision")
+	}
+	if why != "" {
+		return nil, model.Errorf("%s. Run the job to release a revision.", why)
+	}
+	return was, nil
+}
+
+// Reproduces reports whether this server can run a convergence request.
+func (rc *Service) Reproduces(ctx context.Context, q *model.Request) bool {
+	_, err := rc.releaseRequest(ctx, q.Project, q.Job, q.Options.Converge.Release)
+	return err == nil
+}
