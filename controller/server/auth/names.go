@@ -23,7 +23,7 @@ func inputErrorf(format string, args ...any) error { return InputError(fmt.Sprin
 func isInputError(err error) bool { return errors.As(err, new(InputError)) }
 
 // reservedNames stand for the server, or for no user, in runs and in the audit log.
-var reservedNames = []string{"schedule", "scheduler", "push", "watch", "remediation", "alert", "webhook", "retry", "system", "somebody", "anonymous"}
+var reservedNames = []string{"schedule", "scheduler", "push", "watch", "remediation", "convergence", "alert", "webhook", "retry", "system", "somebody", "anonymous"}
 
 // checkNewName refuses a name that only existing users may have.
 func checkNewName(name string) error {

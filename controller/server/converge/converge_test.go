@@ -1,7 +1,10 @@
 package converge
 
 import (
+	"encoding/json"
+	"errors"
 	"fmt"
+	"os"
 	"slices"
 	"strings"
 	"testing"
@@ -280,5 +283,16 @@ func TestExpiredHostIsNotTakenForAHostOfAnotherInventory(t *testing.T) {
 	j.expect(keepDeparted + time.Minute)
 	if len(j.state) > 0 {
 		t.Fatalf("expected the departure to be forgotten, got %+v", j.state)
+	}
+}
+
+func TestRowOfFormat1OpensWhole(t *testing.T) {
+	stored, err := os.ReadFile("testdata/row-1.json")
+	var c model.Convergence
+	if err := errors.Join(err, json.Unmarshal(stored, &c)); err != nil {
+		t.Fatal(err)
+	}
+	if text, err := json.Marshal(c); string(text)+"\n" != string(stored) {
+		t.Errorf("expected the same row, got %s, %v", text, err)
 	}
 }
