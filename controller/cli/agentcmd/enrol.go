@@ -76,6 +76,9 @@ func enrolHosts(ctx context.Context, p *cli.Session, opt *agentOptions, enrolled
 	if err != nil {
 		return err
 	}
+	if opt.Wait {
+		command += " -s -- --wait"
+	}
 	_, _ = fmt.Fprintln(p.Stdout, command)
 	hosts := "1 host"
 	if opt.Hosts != 1 {

@@ -16,6 +16,7 @@ type enrolOptions struct {
 	Job       []string      `placeholder:"PROJECT/JOB" help:"With enroll or admit: let this job converge on the hosts. JOB is enough if only one project has it. Can be repeated."`
 	Name      []string      `placeholder:"PATTERN" help:"Allow only host names that match, such as 'web-*'. Can be repeated."`
 	Withdraw  bool          `help:"With admit: take the jobs away from the hosts."`
+	Wait      bool          `help:"Print a command that waits until the jobs have configured the host, and exits with their result."`
 }
 
 func (o *agentOptions) enrolls() bool { return o.Action == "enroll" || o.Action == "enrol" }
@@ -30,6 +31,8 @@ func checkEnrolOptions(o *agentOptions) error {
 		return cli.UsageError("volant agent admit does not accept --project or --group")
 	case !admits && len(o.More) > 0:
 		return cli.UsageError("unexpected argument %s", o.More[0])
+	case o.Wait && (!o.enrolls() || len(o.Job) == 0):
+		return cli.UsageError("--wait can only be used with volant agent enroll --job")
 	case !admits && o.Withdraw:
 		return cli.UsageError("--withdraw can only be used with volant agent admit")
 	case !o.enrolls() && (limitsLink || !admits && len(o.Job) > 0):
