@@ -11,6 +11,7 @@ import (
 	"log/slog"
 	"net"
 	"net/http"
+	"net/netip"
 	"path/filepath"
 	"strings"
 	"sync"
@@ -48,6 +49,7 @@ type site struct {
 	id      *session.Identity
 	address string
 	socket  string
+	stop    func() // ends the relay
 }
 
 func newSite(t *testing.T) *site { return newSiteAt(t, true) }
@@ -62,20 +64,28 @@ func newSiteAt(t *testing.T, overUDP bool) *site {
 	}
 	t.Cleanup(func() { _ = db.Close() })
 	s := &site{t: t, id: identity(t), socket: filepath.Join(t.TempDir(), "s")}
-	s.Relay = relay.New(relay.Options{Identity: s.id, Hosts: relay.NewHosts(db, log), Web: http.NotFoundHandler(), Log: log})
-	udp, err := net.ListenUDP("udp4", net.UDPAddrFromAddrPort(freeport.Address(t).AddrPort()))
+	s.address = freeport.Address(t).String()
+	udpAddress := s.address
+	if !overUDP {
+		udpAddress = freeport.Address(t).String()
+	}
+	s.start(relay.NewHosts(db, log), udpAddress)
+	return s
+}
+
+// start starts a new relay.
+func (s *site) start(hosts *relay.Hosts, udpAddress string) {
+	t := s.t
+	t.Helper()
+	s.Relay = relay.New(relay.Options{Identity: s.id, Hosts: hosts, Web: http.NotFoundHandler(), Log: hosts.Log})
+	udp, err := net.ListenUDP("udp4", net.UDPAddrFromAddrPort(netip.MustParseAddrPort(udpAddress)))
 	if err != nil {
 		t.Fatal(err)
-	}
-	s.address = udp.LocalAddr().String()
-	if !overUDP {
-		s.address = freeport.Address(t).String()
 	}
 	tcp, err := net.Listen("tcp4", s.address)
 	if err != nil {
 		t.Fatal(err)
 	}
-	s.address = tcp.Addr().String()
 	local, err := relay.ListenRuns(s.socket)
 	if err != nil {
 		t.Fatal(err)
@@ -83,13 +93,13 @@ func newSiteAt(t *testing.T, overUDP bool) *site {
 	ctx, cancel := context.WithCancel(t.Context())
 	served := make(chan error, 1)
 	go func() { served <- s.Serve(ctx, udp, tcp, local) }()
-	t.Cleanup(func() {
+	s.stop = sync.OnceFunc(func() {
 		cancel()
 		if err := <-served; err != nil {
 			t.Error(err)
 		}
 	})
-	return s
+	t.Cleanup(s.stop)
 }
 
 func (s *site) token(hosts int) string {
@@ -104,7 +114,11 @@ func (s *site) token(hosts int) string {
 // caller is an agent that sends back what it gets through the relay.
 func (s *site) caller(id *session.Identity, name, token string) home.Home {
 	s.t.Helper()
-	h := home.Home(s.t.TempDir())
+	return s.callerIn(home.Home(s.t.TempDir()), id, name, token)
+}
+
+func (s *site) callerIn(h home.Home, id *session.Identity, name, token string) home.Home {
+	s.t.Helper()
 	err := h.AddCall(home.Call{Addresses: []string{s.address}, Relay: s.id.Public(), Token: token, Controllers: []home.Called{{Key: identity(s.t).Public(), Name: "runs"}}})
 	if err != nil {
 		s.t.Fatal(err)

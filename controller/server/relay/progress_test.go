@@ -1,0 +1,35 @@
+package relay
+
+import (
+	"testing"
+	"time"
+
+	"volant/controller/server/model"
+	"volant/wire/outbound"
+)
+
+func TestProgressSumsUpTheJobsOfTheLink(t *testing.T) {
+	host := &model.EnrolledHost{Name: "web", Jobs: []string{"p/a", "p/b"}, Enrolled: time.Unix(100, 0)}
+	row := func(job string, state model.ConvergenceState, arrived int64) model.Convergence {
+		return model.Convergence{Project: "p", Job: job, Host: "web", State: state, Why: "a reason", Run: "r1", Arrived: time.Unix(arrived, 0)}
+	}
+	done := row("a", model.ConvergenceDone, 100)
+	unseen := outbound.Progress{State: outbound.Pending, Job: "p/b", Why: "the job has not selected this host yet"}
+	for name, c := range map[string]struct {
+		rows []model.Convergence
+		want outbound.Progress
+	}{
+		"all converged":      {[]model.Convergence{done, row("b", model.ConvergenceDone, 101), row("c", model.ConvergenceFailed, 100)}, outbound.Progress{State: outbound.Converged, Job: "p/a, p/b"}},
+		"no row":             {[]model.Convergence{done}, unseen},
+		"departed":           {[]model.Convergence{done, row("b", model.ConvergenceDeparted, 100)}, unseen},
+		"replaced converged": {[]model.Convergence{done, row("b", model.ConvergenceDone, 99)}, unseen},
+		"replaced failed":    {[]model.Convergence{done, row("b", model.ConvergenceFailed, 99)}, unseen},
+		"running":            {[]model.Convergence{done, row("b", model.ConvergenceRunning, 100)}, outbound.Progress{State: outbound.Running, Job: "p/b"}},
+		"pending first":      {[]model.Convergence{row("a", model.ConvergencePending, 100), row("b", model.ConvergenceRunning, 100)}, outbound.Progress{State: outbound.Pending, Job: "p/a", Why: "a reason"}},
+		"failed first":       {[]model.Convergence{row("b", model.ConvergenceFailed, 100)}, outbound.Progress{State: outbound.Failed, Job: "p/b", Run: "r1"}},
+	} {
+		if got := progress(host, c.rows); got != c.want {
+			t.Errorf("%s: expected %+v, got %+v", name, c.want, got)
+		}
+	}
+}
