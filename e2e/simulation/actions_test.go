@@ -38,6 +38,10 @@ var actions = []action{
 	{2, served((*world).cancel), true},
 	{25, served((*world).controlRollout), false},
 	{20, served((*world).releaseHold), true},
+	{25, (*world).leave, false},
+	{8, (*world).arrive, false},
+	{40, when((*world).awaitsRelease, (*world).push), false},
+	{40, when((*world).awaitsArrival, (*world).arrive), false},
 }
 
 // chooseActions returns the actions of a history.
@@ -83,6 +87,9 @@ func (w *world) step() {
 	if w.holdsOutdated && len(w.running()) > 0 { // the files of a directory are polled
 		wait, w.holdsOutdated = 2*core.PollInterval, false
 	}
+	if w.converging { // for the listing and for further arrivals
+		wait, w.converging = max(wait, core.PollInterval), false
+	}
 	if w.settle(wait); len(w.running()) > 0 {
 		w.compare()
 	}
@@ -111,7 +118,11 @@ func (w *world) requireRepair() {
 	if w.released() != w.version || len(w.rejected[w.version]) > 0 || len(w.withdrawn) > 0 || len(w.find(repairOrKilled)) > 0 {
 		return
 	}
-	for _, name := range model.Without(hostNames, w.held(false)) {
+	if len(w.open(anyRequest)) == 0 && w.editHost() { // random histories rarely end with drift
+		w.requestCheck(w.running()[0])
+		w.drain()
+	}
+	for _, name := range model.Without(w.hostsExcept(w.away), w.held(false)) {
 		h := w.hosts[name]
 		if !slices.Equal(h.status, []model.HostStatus{model.HostDrifted}) || h.revision(name) != w.version || len(w.open(anyRequest)) > 0 {
 			continue
@@ -139,7 +150,7 @@ func (w *world) someHosts() []string {
 	if w.chance(75) {
 		return nil
 	}
-	return []string{pick(w, hostNames)}
+	return []string{pick(w, w.hostsExcept(w.away))}
 }
 
 func (w *world) endRun() bool {
@@ -178,7 +189,7 @@ func (w *world) push() bool {
 
 func (w *world) editHost() bool {
 	name := pick(w, hostNames)
-	if !w.hosts[name].motd {
+	if !w.hosts[name].motd || w.away[name] {
 		return false
 	}
 	w.note("%s is edited by hand", name)
@@ -263,7 +274,7 @@ func (w *world) submit(s *server, o model.Options) bool {
 
 func (w *world) catchUp(s *server) bool {
 	var id int64
-	run := model.ScheduledRun{Project: project, Job: job, Hosts: []string{pick(w, hostNames)}, CatchUp: true}
+	run := model.ScheduledRun{Project: project, Job: job, Hosts: []string{pick(w, w.hostsExcept(w.away))}, CatchUp: true}
 	skipped, err := s.Queue.SubmitScheduled(w.t.Context(), run, func(_ *store.Tx, request int64) error { id = request; return nil })
 	w.saw("catch-up of a rejected revision", len(w.rejected[w.version]) > 0)
 	if w.did(err, "%v catches up: %s", run.Hosts, skipped) && skipped == "" {
@@ -276,6 +287,11 @@ func (w *world) requestUndo(s *server) bool {
 	runs := w.find(func(p *process) bool { return p.applies() && len(p.before) > len(p.undone) })
 	if len(runs) == 0 {
 		return false
+	}
+	for name := range runs[len(runs)-1].before {
+		if w.away[name] || !slices.Contains(w.hosts[name].reached, runs[len(runs)-1]) && w.rules.converge { // the simulated undo needs that machine
+			return false
+		}
 	}
 	o := model.Options{Undo: &model.Undo{Run: runs[len(runs)-1].record.ID()}, Hosts: w.someHosts()}
 	_, err := s.Requests.Undo(w.as("ana"), o, "")

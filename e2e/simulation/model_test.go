@@ -34,6 +34,8 @@ type host struct {
 	known   bool               // a run has applied the job, or found the host in sync
 	unclear bool               // that run has failed or was undone, so a difference may count as drift or as pending
 	drifted bool               // in the last check
+
+	replaced bool // the server may show what the machine before it had
 }
 
 // revision returns the version of the last run that reached the host and was not undone there, or 0.
@@ -152,6 +154,10 @@ func (w *world) started(p *process) {
 	if p.check {
 		return
 	}
+	if q.Options.Converge != nil {
+		w.startedConvergence(p)
+		return
+	}
 	w.require(len(w.find(func(o *process) bool { return !o.ended() && !o.check })) == 1, "request %d to wait for the other run of its job", p.id)
 	if p.command == "undo" {
 		approved := w.approved[origin] != 0
@@ -222,6 +228,7 @@ func (w *world) finished(p *process, failing string) {
 		default:
 			h.reached, h.status = append(h.reached, p), []model.HostStatus{model.HostInSync}
 			h.known, h.unclear, h.drifted = true, false, false
+			h.replaced = h.replaced && len(w.find(func(o *process) bool { return o.id != p.id && slices.Contains(o.hosts, name) })) > 0
 		}
 	}
 	switch {

@@ -22,6 +22,9 @@ func (w *world) compare() {
 		if slices.Contains(w.held(true), name) {
 			want = failed
 		}
+		if w.hosts[name].replaced || w.away[name] || w.rules.converge && w.lacks(name) {
+			continue
+		}
 		i := slices.IndexFunc(fleet, func(line *runindex.HostLine) bool { return line.Name == name })
 		if i < 0 {
 			w.require(want == nil, "%s in the list of hosts", name)
@@ -68,6 +71,6 @@ func (w *world) compareRevisions() {
 		if r := revisions.ByID(revisions.Hosts[name].Revision); r != nil {
 			version = w.contents[r.Content]
 		}
-		w.require(version == want, "%s to show version %d, got %d", name, want, version)
+		w.require(version == want || w.hosts[name].replaced, "%s to show version %d, got %d", name, want, version)
 	}
 }

@@ -108,13 +108,16 @@ func (s system) Start(cmd *exec.Cmd, passed *osuser.Files) (wait func() error, e
 }
 
 func (s system) parse(cmd *exec.Cmd, passed *osuser.Files) (p *process, err error) {
-	p = &process{command: cmd.Args[1], check: slices.Contains(cmd.Args, "--check"), hosts: hostNames, exited: make(chan struct{})}
+	p = &process{command: cmd.Args[1], check: slices.Contains(cmd.Args, "--check"), hosts: s.hostsExcept(s.away), exited: make(chan struct{})}
 	for _, variable := range cmd.Env {
 		if text, ok := strings.CutPrefix(variable, "VOLANT_REQUEST="); ok {
 			if p.id, err = strconv.ParseInt(text, 10, 64); err != nil {
 				return nil, err
 			}
 		}
+	}
+	if slices.Contains(cmd.Args, "--list-hosts") {
+		p.hosts = s.hostsExcept(s.departed)
 	}
 	switch p.command {
 	case "undo":
@@ -180,14 +183,14 @@ func (w *world) begin(p *process) {
 	w.started(p)
 	w.jumped.Add(int64(time.Second)) // it orders the records
 	run := sample.Run{
-		Begun: w.now(), Job: project + "/" + job, Request: p.id, Check: p.check, Hosts: p.hosts, Others: model.Without(hostNames, p.hosts),
+		Begun: w.now(), Job: project + "/" + job, Request: p.id, Check: p.check, Hosts: p.hosts, Others: model.Without(w.hostsExcept(w.departed), p.hosts),
 		Files: map[string]string{"site.yml": strconv.Itoa(p.version), "hosts": "unchanged"}, Inputs: map[string]string{},
 		Variables: map[string]string{},
 	}
 	for _, name := range hostNames {
 		run.Variables[name] = "unchanged"
 	}
-	if len(run.Others) > 0 {
+	if len(run.Others) > 0 || p.request.Options.Limited() && w.rules.converge {
 		run.Limit = strings.Join(p.hosts, ",")
 	}
 	if p.command == "undo" {

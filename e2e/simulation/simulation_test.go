@@ -34,6 +34,7 @@ var situations = []string{
 	"drift after a failed gate", "check after a failed gate", "crash during a run", "crash before a start", "crash after a start",
 	"push", "rejected request", "canceled request", "released revision", "passed gate", "skipped gate", "long clock jump", "required repair",
 	"drift on a rejected revision", "catch-up of a rejected revision", "failure after its hold",
+	"arrival", "return", "departure", "batches side by side", "required convergence",
 }
 
 func TestHistoriesFollowTheManual(t *testing.T) {
@@ -92,6 +93,7 @@ func runHistory(t *testing.T, seed uint64) map[string]bool {
 	}
 	w.drain()
 	w.requireRepair()
+	w.requireConvergence()
 	return w.seen
 }
 

@@ -35,10 +35,13 @@ const project, job = "infra", "site"
 var hostNames = []string{"web1", "web2", "web3"}
 
 // rules are the keys of the job in one history.
-type rules struct{ approve, retry, rollout, undoOnFailure bool }
+type rules struct{ approve, retry, rollout, undoOnFailure, converge bool }
 
 func (r rules) yaml() string {
 	keys := fmt.Sprintf("playbook: site.yml, remediate: {grace: 1m, max_hosts: 3}, retry: %t", r.retry)
+	if r.converge {
+		keys += ", inventory: volant.enrolled, converge: true"
+	}
 	if r.approve {
 		keys += ", approve: leads"
 	}
@@ -68,16 +71,18 @@ type world struct {
 	log      []string
 
 	// These steer the choice of actions.
-	actions   []action
-	requested int  // the last version that was requested on all hosts
-	edited    bool // a host, since the last request of a check
-	timed     bool // a wave has ended, or a check has found drift, since the last jump of the clock
+	actions    []action
+	requested  int  // the last version that was requested on all hosts
+	edited     bool // a host, since the last request of a check
+	timed      bool // a wave has ended, or a check has found drift, since the last jump of the clock
+	converging bool // a host has come or gone in this step
 
-	mu        sync.Mutex
-	events    []func()
-	processes []*process
-	verdict   model.Verdict // of the next gate
-	crashAt   string        // the situation in which the next start of a run crashes its server
+	mu             sync.Mutex
+	away, departed map[string]bool // the hosts that cannot be reached, and those of them that are not enrolled
+	events         []func()
+	processes      []*process
+	verdict        model.Verdict // of the next gate
+	crashAt        string        // the situation in which the next start of a run crashes its server
 }
 
 type server struct {
@@ -89,7 +94,8 @@ type server struct {
 
 func newWorld(t *testing.T, seed uint64) *world {
 	w := &world{t: t, random: rand.New(rand.NewPCG(seed, 0)), dir: t.TempDir(), settings: settings.Defaults(), seen: map[string]bool{}, expected: newExpected(), verdict: model.GatePassed}
-	w.rules = rules{approve: w.chance(30), retry: w.chance(50), rollout: w.chance(60), undoOnFailure: w.chance(30)}
+	w.rules = rules{approve: w.chance(30), retry: w.chance(50), rollout: w.chance(60), undoOnFailure: w.chance(30), converge: seed%3 == 0}
+	w.away, w.departed = map[string]bool{}, map[string]bool{}
 	w.actions = w.chooseActions()
 	w.settings.Projects = map[string]settings.Project{project: {Path: t.TempDir()}}
 	w.settings.Groups = map[string][]string{"leads": {"ben"}}
@@ -103,6 +109,16 @@ func newWorld(t *testing.T, seed uint64) *world {
 	w.servers = make([]*server, pick(w, []int{1, 1, 1, 1, 2, 3}))
 	w.note("%d servers, %+v", len(w.servers), w.rules)
 	w.saw("several servers", len(w.servers) > 1)
+	for i, name := range hostNames {
+		switch {
+		case !w.rules.converge:
+		case i == 0 || w.chance(50):
+			w.enroll(name)
+		default:
+			w.hosts[name].replaced = true
+			w.setPresence(name, false, false)
+		}
+	}
 	w.restart()
 	return w
 }
@@ -174,7 +190,7 @@ func (w *world) newServer() *server {
 	manager.Now = w.now
 	s.Services, err = dispatch.NewServices(&core.Env{
 		Dir: w.dir, Program: "/bin/false", DB: w.db, Cluster: cluster.New(cluster.Config{DB: w.db}), History: w.index, Live: live.New(w.index, log),
-		Access: access, Settings: w.settings, Log: log, Projects: manager, Now: w.now,
+		Access: access, Settings: w.settings, Log: log, Projects: manager, Now: w.now, Connected: w.connected,
 	})
 	must(w.t, err)
 	s.Executor.System = system{w, s}
