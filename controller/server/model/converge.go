@@ -58,3 +58,11 @@ type Convergence struct {
 	// Version counts the changes of the stored row. It is 0 if there is none.
 	Version int64 `json:"-"`
 }
+
+// FullName returns PROJECT/JOB.
+func (c Convergence) FullName() string { return c.Project + "/" + c.Job }
+
+// Waits reports whether the host lacks the released revision and has not failed.
+func (c Convergence) Waits() bool {
+	return c.State == ConvergencePending || c.State == ConvergenceRunning
+}

@@ -31,6 +31,7 @@ type Fleet struct {
 	byHost    map[int64]model.HostStatus
 	cells     map[string][]packedCell // by job
 	outOfSync snapshot
+	overlay   overlay
 	trends    *trendCache
 }
 
@@ -160,7 +161,11 @@ func (h *History) loadFleet(ctx context.Context, group string) (*Fleet, error) {
 	if err != nil {
 		return nil, err
 	}
-	f := summarize(s, inSync, hosts, withoutJobs, memberships)
+	convergences, err := h.db.Convergences(ctx, "", "", "")
+	if err != nil {
+		return nil, err
+	}
+	f := summarize(s, newOverlay(convergences, hosts, s.jobs, group == ""), inSync, hosts, withoutJobs, memberships)
 	f.trends = &trendCache{byPeriod: map[Period]*Trend{}}
 	if group == "" {
 		f.Yesterday, err = h.db.HostCountsOn(ctx, time.Now().AddDate(0, 0, -1))
@@ -178,15 +183,16 @@ type cell struct {
 type packedCell int64
 
 // summarize aggregates the results on some hosts.
-func summarize(s snapshot, inSync map[int64][]int64, hosts map[int64]string, withoutJobs []int64, memberships []store.Membership) *Fleet {
-	f := &Fleet{hosts: hosts, byHost: make(map[int64]model.HostStatus, len(hosts)), outOfSync: s}
+func summarize(s snapshot, o overlay, inSync map[int64][]int64, hosts map[int64]string, withoutJobs []int64, memberships []store.Membership) *Fleet {
+	s.results = slices.DeleteFunc(s.results, func(r store.HostJob) bool { return o.departed[cellKey{r.Job, r.Host}] })
+	f := &Fleet{hosts: hosts, byHost: make(map[int64]model.HostStatus, len(hosts)), outOfSync: s, overlay: o}
 	f.Findings, f.Omitted = collect(s.results, s.findings, hosts, s.jobs, fleetScope)
 	for _, host := range withoutJobs {
-		if hosts[host] != "" {
+		if hosts[host] != "" && !o.departedHosts[host] {
 			f.byHost[host] = model.HostNew
 		}
 	}
-	statuses := func(yield func(cell) bool) {
+	statuses := o.apply(func(yield func(cell) bool) {
 		for job, ids := range inSync {
 			for _, host := range ids {
 				if hosts[host] != "" && !yield(cell{job, host, model.HostInSync}) {
@@ -199,11 +205,9 @@ func summarize(s snapshot, inSync map[int64][]int64, hosts map[int64]string, wit
 				return
 			}
 		}
-	}
+	})
 	for c := range statuses {
-		if c.status.Severity() > f.byHost[c.host].Severity() {
-			f.byHost[c.host] = c.status
-		}
+		f.byHost[c.host] = worse(f.byHost[c.host], c.status)
 	}
 	names, groups := make([]string, 0, len(f.byHost)), map[string][]string{}
 	for host, status := range f.byHost {
@@ -229,7 +233,7 @@ func jobLines(statuses iter.Seq[cell], jobs map[int64]store.IndexedJob) ([]*JobL
 	lines, byJob, cells := []*JobLine{}, map[int64]*JobLine{}, map[string][]packedCell{}
 	for c := range statuses {
 		job := jobs[c.job]
-		if job.ID == 0 { // it was added between two queries
+		if job.ID == 0 { // it has no runs, or was added between two queries
 			continue
 		}
 		if byJob[c.job] == nil {

@@ -30,6 +30,8 @@ type Host struct {
 	Jobs      []*HostJob      `json:"jobs"`
 	Facts     *value.Dict     `json:"-"`
 	Packages  []model.Package `json:"packages,omitempty"`
+
+	Convergences []model.Convergence `json:"-"`
 }
 
 // HostJob is the last result of a job on a host.
@@ -50,9 +52,9 @@ type HostJob struct {
 	By      *events.Cause `json:"changed_by,omitempty"`
 }
 
-// Host returns a host, or nil if no run has had it.
+// Host returns a host, or nil if no run and no converging job has had it.
 func (h *History) Host(ctx context.Context, name string) (*Host, error) {
-	row, err := h.db.Host(ctx, name)
+	row, convergences, err := h.findHost(ctx, name)
 	if row == nil {
 		return nil, err
 	}
@@ -64,7 +66,7 @@ func (h *History) Host(ctx context.Context, name string) (*Host, error) {
 	if err != nil {
 		return nil, err
 	}
-	host := &Host{HostLine: *lines[0], FirstSeen: row.FirstSeen}
+	host := &Host{HostLine: *lines[0], FirstSeen: row.FirstSeen, Convergences: convergences}
 	rows := map[string][]store.Finding{}
 	for _, f := range s.findings {
 		rows[f.Run] = append(rows[f.Run], f)
@@ -76,17 +78,27 @@ func (h *History) Host(ctx context.Context, name string) (*Host, error) {
 			first := j.Findings[0]
 			j.Task, j.Message, j.Number, j.By = first.Task, first.Message, first.Number, cmp.Or(first.By...)
 		}
-		if !j.Removed && j.State.Severity() > host.State.Severity() {
-			host.State = j.State
-		}
 		host.Jobs = append(host.Jobs, j)
 	}
+	status, departed, err := h.applyConvergence(ctx, host)
+	if err != nil {
+		return nil, err
+	}
+	for _, j := range host.Jobs {
+		if !j.Removed {
+			status = worse(status, j.State)
+		}
+	}
+	if status == "" && departed {
+		status = model.HostUnknown
+	}
+	host.State = cmp.Or(status, model.HostInSync)
 	slices.SortFunc(host.Jobs, func(a, b *HostJob) int { return cmp.Or(b.State.Severity()-a.State.Severity(), b.At.Compare(a.At)) })
-	if len(host.Jobs) == 0 {
+	if len(host.Jobs) == 0 && !departed {
 		if withoutJobs, err := h.db.HostsWithoutJobs(ctx); err != nil {
 			return nil, err
 		} else if slices.Contains(withoutJobs, row.ID) {
-			host.State = model.HostNew
+			host.State = worse(host.State, model.HostNew)
 		}
 	}
 	host.Facts, _ = h.readFacts(ctx, row.Facts) // damaged facts count as missing
@@ -133,7 +145,7 @@ func (h *History) Hosts(ctx context.Context, q HostQuery) (page []*HostLine, tot
 	if err != nil {
 		return nil, 0, err
 	}
-	status := func(host store.Host) model.HostStatus { return cmp.Or(fleet.byHost[host.ID], model.HostInSync) }
+	hosts, status := fleet.withUnindexed(hosts, q.Text), fleet.statusOf
 	compare := func(a, b store.Host) (c int) {
 		switch q.Order {
 		case "status":

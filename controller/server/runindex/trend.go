@@ -75,7 +75,8 @@ func (h *History) Trend(ctx context.Context, group string, period Period, now ti
 	if err != nil || first.IsZero() {
 		return t, err
 	}
-	p, err := h.newReplay(ctx, t.Start, slices.Collect(maps.Keys(fleet.hosts)), fleet.outOfSync.results, false)
+	indexed := slices.DeleteFunc(slices.Collect(maps.Keys(fleet.hosts)), func(id int64) bool { return id < 0 })
+	p, err := h.newReplay(ctx, t.Start, indexed, fleet.outOfSync.results, false)
 	if err != nil {
 		return nil, err
 	}
@@ -153,9 +154,12 @@ type Span struct {
 // Timeline returns the statuses of a host's jobs during a period, by job name and then by time.
 // It returns a model.NotFoundError for an unknown host.
 func (h *History) Timeline(ctx context.Context, name string, period Period, now time.Time) ([]Span, error) {
-	host, err := h.db.Host(ctx, name)
+	host, convergences, err := h.findHost(ctx, name)
 	if host == nil {
 		return nil, cmp.Or[error](err, model.NotFoundError("There is no such host."))
+	}
+	if host.ID < 0 {
+		return nil, nil
 	}
 	current, err := h.db.HostJobs(ctx, store.HostJobQuery{Host: host.ID})
 	if err != nil {
@@ -190,6 +194,10 @@ func (h *History) Timeline(ctx context.Context, name string, period Period, now 
 	p.rewind()
 	note(slices.MaxFunc([]time.Time{p.start, host.FirstSeen}, time.Time.Compare), "")
 	p.play(func(c *statusChange, _ int) { note(c.At, c.Run) })
+	spans, err = h.endInSync(ctx, spans, convergences, now)
+	if err != nil {
+		return nil, err
+	}
 	spans = slices.DeleteFunc(spans, func(s Span) bool { return !s.End.After(s.Start) && !s.End.Equal(now) })
 	slices.SortStableFunc(spans, func(a, b Span) int { return strings.Compare(a.Job, b.Job) })
 	return spans, nil

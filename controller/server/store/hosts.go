@@ -49,9 +49,11 @@ func (r Reader) hostFilter(group, text string) (f filter) {
 }
 
 // SearchHosts returns the names that contain text: first those that start with it, then the shortest.
+// It includes the hosts of converging jobs that no run has had.
 func (r Reader) SearchHosts(ctx context.Context, text string, limit int) ([]string, error) {
 	pattern := containing(text)
-	return selectAll(ctx, r, scanValue[string], "SELECT name FROM hosts WHERE "+r.matches("name", "$1")+
+	return selectAll(ctx, r, scanValue[string], "SELECT name FROM (SELECT name FROM hosts WHERE "+r.matches("name", "$1")+
+		" UNION SELECT host FROM convergences WHERE "+r.matches("host", "$1")+") found"+
 		" ORDER BY "+r.matches("name", "$2")+" DESC, length(name), name LIMIT $3", pattern, strings.TrimPrefix(pattern, "%"), limit)
 }
 
