@@ -11,7 +11,7 @@ import (
 
 // pageOperations has the operations of /api/v2 that do what each route of the pages does.
 var pageOperations = map[string]string{
-	"GET /{$}":                  "get-fleet get-fleet-history list-findings list-changes list-groups list-marks list-queue list-remediations",
+	"GET /{$}":                  "get-fleet get-fleet-history list-findings list-changes list-groups list-marks list-queue list-remediations list-convergence",
 	"GET /live":                 "follow-updates",
 	"GET /live/{run}":           "follow-run",
 	"GET /search":               "search",
@@ -51,6 +51,7 @@ var pageOperations = map[string]string{
 	"POST /jobs/{project}/{job}/schedules/{schedule}/pause":  "pause-schedule",
 	"POST /jobs/{project}/{job}/schedules/{schedule}/resume": "resume-schedule",
 	"POST /jobs/{project}/{job}/remediation/resume":          "resume-remediation resume-host-remediation",
+	"POST /jobs/{project}/{job}/convergence/resume":          "resume-convergence",
 
 	"GET /ask":                           "list-jobs",
 	"POST /ask":                          "ask-hosts",

@@ -104,6 +104,8 @@ func TestTeamRights(t *testing.T) {
 		want(who, production, "{}", status)
 		want(who, "POST /jobs/shop/production", "what=check", status)
 		want(who, "POST /api/v1/jobs/shop/adhoc/runs", command, status)
+		want(who, "POST /api/v2/jobs/shop/production/convergence/resume", "{}", status)
+		want(who, "POST /jobs/shop/production/convergence/resume", "", status)
 	}
 	want("dev", "GET /jobs/shop/production", "", 404, "There is no job shop/production.")
 	digest := "{" + regexp.MustCompile(`"digest":"[^"]+"`).FindString(want("admin", production, "{}", 202, "Approval is required", ": lead.")) + "}"

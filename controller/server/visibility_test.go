@@ -172,7 +172,7 @@ func (s *teamSite) pagePatterns() (all []string) {
 // state returns what other teams must not be able to change.
 func (s *teamSite) state() (rows []string) {
 	for _, query := range []string{
-		"SELECT state || stop || approved || error FROM requests", "SELECT body FROM pipelines", "SELECT reason FROM marks", "SELECT names FROM holds", "SELECT who FROM schedule_pauses", "SELECT id || owner FROM runs", "SELECT name || project FROM callers",
+		"SELECT state || stop || approved || error FROM requests", "SELECT body FROM pipelines", "SELECT body FROM convergences", "SELECT reason FROM marks", "SELECT names FROM holds", "SELECT who FROM schedule_pauses", "SELECT id || owner FROM runs", "SELECT name || project FROM callers",
 		"SELECT project || hosts FROM enrolments", "SELECT name || role FROM people", "SELECT name FROM tokens WHERE project <> ''",
 		"SELECT who || action FROM audit WHERE target || detail LIKE '%" + hidden + "%'",
 	} {
@@ -190,6 +190,8 @@ func TestOtherTeamsSeeNothing(t *testing.T) {
 		before, err := tx.Remediation(t.Context(), hidden+"/"+hidden+"-job")
 		return cmp.Or(err,
 			tx.UpdateRemediation(t.Context(), hidden+"/"+hidden+"-job", before, remediation.State{"shared": {Stopped: hidden + "-stop"}}),
+			tx.SaveConvergence(t.Context(), model.Convergence{Project: hidden, Job: hidden + "-job", State: model.ConvergenceStopped, Why: hidden + "-failures"}),
+			tx.SaveConvergence(t.Context(), model.Convergence{Project: hidden, Job: hidden + "-job", Host: hidden + "-arrival", State: model.ConvergenceFailed, Failures: 3}),
 			tx.AddHold(t.Context(), &model.Hold{Project: hidden, Job: hidden + "-removed", Hosts: []string{"shared"}, Run: s.finished, User: hidden + "-holder"}, nil),
 			tx.SaveReversal(t.Context(), model.Reversal{Run: s.reported, Target: s.finished, State: "undone", Hosts: []string{hidden + "-host"}}))
 	}))
@@ -214,7 +216,7 @@ func TestOtherTeamsSeeNothing(t *testing.T) {
 			t.Errorf("%s for the owner: status %d, want success: %.1000s", p.route, status, text)
 		}
 	}
-	for marker := range strings.FieldsSeq("job host new adhoc reported group user task error diff fact kernel package live mark offline schedule reason notification failure token holder stop plan pipeline gate") {
+	for marker := range strings.FieldsSeq("job host new adhoc reported group user task error diff fact kernel package live mark offline schedule reason notification failure token holder stop plan pipeline gate failures arrival") {
 		if !strings.Contains(seen.String(), hidden+"-"+marker) {
 			t.Errorf("the owner does not see %s-%s on any route", hidden, marker)
 		}

@@ -42,6 +42,7 @@ type Job struct {
 	Slices       int                     `json:"slices,omitempty"`
 	Watch        *model.Watch            `json:"watch,omitempty" doc:"Absent if the job is not watched"`
 	Remediate    *RemediateOptions       `json:"remediate,omitempty"`
+	Converge     *ConvergeOptions        `json:"converge,omitempty"`
 	Alerts       *AlertOptions           `json:"alerts,omitempty"`
 	Launch       AllowedOptions          `json:"launch" doc:"What a requester may choose"`
 	Rules        Rules                   `json:"rules"`

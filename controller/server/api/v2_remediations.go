@@ -39,10 +39,13 @@ type AlertOptions struct {
 	MaxHosts  int               `json:"max_hosts"`
 }
 
-// setTriggers sets the options of remediation and alerts.
+// setTriggers sets the options of remediation, convergence and alerts.
 func (out *Job) setTriggers(j *jobs.Job) {
 	if r := j.Remediate.Rules(); j.Remediate.On {
 		out.Remediate = &RemediateOptions{r.Grace.Seconds(), r.HostsAtATime, r.MaxHosts, r.MaxRepeats, r.SkipTags}
+	}
+	if c := j.Converge; c.On {
+		out.Converge = &ConvergeOptions{c.SkipTags, c.MaxFailures, c.RunOnce}
 	}
 	if a := j.Alerts; a != nil {
 		out.Alerts = &AlertOptions{a.Match, a.HostLabel, time.Duration(a.Cooldown).Seconds(), a.MaxHosts}

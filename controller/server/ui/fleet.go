@@ -33,6 +33,7 @@ type fleetPage struct {
 	Failures    []model.Failure
 	Holds       []holdView
 	Automatic   remediations
+	Convergence convergence
 }
 
 // tile counts the hosts that have a status.
@@ -128,6 +129,7 @@ func (p *fleetPages) fleet(w http.ResponseWriter, r *http.Request) error {
 	if err != nil {
 		return err
 	}
+	page.Convergence = p.convergence(ctx, f.Convergences(), "/")
 	page.may = model.PermissionsFrom(ctx)
 	return p.show(w, r, http.StatusOK, "fleet", &Page{Title: "Fleet", Section: "fleet", Live: "/live", Version: version, Data: page})
 }

@@ -26,6 +26,8 @@ type hostPage struct {
 	Automatic  remediations
 	Remediate  map[string]string // addresses by job
 	RejectedBy func(job string) int64
+
+	Convergence convergence
 }
 
 type factRow struct{ Name, Value string }
@@ -70,6 +72,7 @@ func (p *fleetPages) host(w http.ResponseWriter, r *http.Request) error {
 	if err != nil {
 		return err
 	}
+	page.Convergence = p.convergence(r.Context(), h.Convergences, hostURL(name))
 	if h.Facts != nil {
 		page.FactRows = factRows("", h.Facts, 0)
 		slices.SortFunc(page.FactRows, func(a, b factRow) int { return strings.Compare(a.Name, b.Name) })

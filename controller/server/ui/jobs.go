@@ -61,6 +61,8 @@ type jobPage struct {
 	Watching  *jobWatching
 	Automatic remediations
 	Inventory *inventoryView // nil if the hosts of the run are given
+
+	Convergence convergence
 }
 
 func (p *jobPages) job(w http.ResponseWriter, r *http.Request) error {
@@ -167,6 +169,11 @@ func (p *jobPages) showJob(w http.ResponseWriter, r *http.Request, status int, p
 	if err == nil {
 		page.Automatic, err = p.remediations(r.Context(), project, name, "", address)
 	}
+	if err == nil && page.Job.Converge.On {
+		var rows []model.Convergence
+		rows, err = p.Services.DB.Convergences(r.Context(), project, name, "")
+		page.Convergence = p.convergence(r.Context(), rows, address)
+	}
 	if err == nil {
 		page.Watching, err = p.jobWatching(r.Context(), page)
 	}
@@ -198,7 +205,7 @@ func (p *jobPages) addJobHistory(ctx context.Context, page *jobPage) (err error)
 		page.Last, page.Strip, page.Durations = recent[0], newStrip(recent), newDurationChart(recent)
 	}
 	whole := slices.DeleteFunc(slices.Clone(recent), func(run *model.Run) bool { // these are for single hosts
-		return slices.Contains([]model.RequesterKind{model.ByWatch, model.ByRemediation, model.ByAlert}, model.RequesterKind(run.User))
+		return slices.Contains([]model.RequesterKind{model.ByWatch, model.ByRemediation, model.ByAlert, model.ByConverge}, model.RequesterKind(run.User))
 	})
 	for _, run := range whole[:min(len(whole), 10)] {
 		if len(page.Job.Launch.Inventories) == 0 { // else the number depends on the choice
@@ -220,7 +227,7 @@ func (page *jobPage) Preselected() bool { return page.Again != "" || page.Select
 // Definition returns how the job is defined, as label and value.
 func (page *jobPage) Definition() ([][2]string, error) {
 	rows, err := jobRows(page.Job)
-	rows = append(rows, triggerRows(page.Job)...)
+	rows = slices.Concat(rows, convergeRows(page.Job), triggerRows(page.Job))
 	if names := page.Job.PromptNames(); len(names) > 0 {
 		rows = append(rows, [2]string{"Prompts", strings.Join(names, ", ")})
 	}

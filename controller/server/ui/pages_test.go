@@ -29,6 +29,7 @@ import (
 // site is pages over made-up records, seen by a person who is logged in.
 type site struct {
 	http.Handler
+	pages    http.Handler // without a user
 	t        testing.TB
 	history  *runindex.History
 	services *dispatch.Services
@@ -63,7 +64,7 @@ func newSite(t testing.TB, infra ...string) *site {
 	}
 	mux := http.NewServeMux()
 	p.Register(mux)
-	return &site{t: t, history: h, services: jobs, Handler: http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+	return &site{t: t, pages: mux, history: h, services: jobs, Handler: http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		mux.ServeHTTP(w, r.WithContext(auth.With(r.Context(), &model.User{Name: "ana", Role: model.Administrator})))
 	})}
 }

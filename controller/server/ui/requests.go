@@ -170,6 +170,9 @@ func specRows(s model.RunSpec) (rows [][2]string) {
 	if o.Remediation != nil {
 		add("Repeats run", o.Remediation.Run)
 	}
+	if o.Converge != nil {
+		add("Repeats request", fmt.Sprint(o.Converge.Release))
+	}
 	add("Commit", s.Content.Commit)
 	add("Job defined by commit", s.Content.Base)
 	add("Directory in the repository", s.Content.Path)
@@ -235,6 +238,10 @@ func specRows(s model.RunSpec) (rows [][2]string) {
 	addIf(d.RevertOnLockout > 0, "Revert on lockout", d.RevertOnLockout)
 	if d.Watch != nil {
 		add("Watch", map[bool]string{false: "yes", true: "yes, and runs install a root watcher"}[d.Watch.Root])
+	}
+	if d.Converge != nil {
+		add("Converge", "yes: hosts that arrive or return later get the released revision")
+		addIf(d.Converge.RunOnce, "Tasks with run_once", "may change something in each convergence run")
 	}
 	add("SSH key", d.SSHKey)
 	add("Vault passwords", d.Vault...)
