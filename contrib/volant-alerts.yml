@@ -87,6 +87,21 @@ groups:
         for: 30m
         annotations:
           summary: "{{ $value }} hosts are unreachable."
+      # Hosts that are offline, held or outside a maintenance window do not count.
+      # With a token, the metrics volant_server_job_convergence_* name the job, here and in the next two rules.
+      - alert: VolantConvergenceSlow
+        expr: volant_server_convergence_delay_seconds > 15 * 60
+        annotations:
+          summary: "A host has been waiting for {{ $value | humanizeDuration }} to get the released revision. See the Fleet page."
+      - alert: VolantConvergenceFailing
+        expr: volant_server_convergence_hosts{state="failed"} > 0
+        for: 10m
+        annotations:
+          summary: "The released revision has failed on {{ $value }} hosts. See the Fleet page."
+      - alert: VolantConvergenceStopped
+        expr: volant_server_convergence_stops > 0
+        annotations:
+          summary: "{{ $value }} jobs configure no new hosts after repeated failures. Resume them on the Fleet page."
       # With a token, volant_server_failure_info names the project and the job.
       - alert: VolantProjectFailure
         expr: volant_server_failures > 0

@@ -105,17 +105,20 @@ func served(t *testing.T) string {
 	s.Request(KindLive, 200, time.Hour)
 	s.Received()
 	s.Alerts("requested", 1)
+	s.Converged(7*time.Second, true)
 	var b strings.Builder
 	err := s.Write(&b, &ServerState{
 		Pipelines: map[string]int{"succeeded": 1, "halted": 1}, JobPipelines: map[JobCount]int{{"infra/site", "succeeded", ""}: 1},
 		JobRemediations: map[JobCount]int{{"infra/site", "stopped", ""}: 1},
 		JobStages:       map[JobCount]int{{"infra/site", "succeeded", ""}: 2}, JobGates: map[JobCount]int{{"infra/site", "passed", "error rate"}: 2},
 		HeldByJob: map[string]int{"infra/site": 1}, Revisions: []Revision{{"infra", "site", "0a1b2c3d4e5f", "", "released", 2}},
-		Runs: map[string]int{"ok": 7}, Hosts: map[string]int{"failing": 2}, IndexDelay: 3 * time.Second, DatabaseBytes: 4096,
+		Convergence: Convergence{Hosts: map[string]int{"pending": 4}, NewHostAge: time.Hour, Delay: time.Minute},
+		Runs:        map[string]int{"ok": 7}, Hosts: map[string]int{"failing": 2}, IndexDelay: 3 * time.Second, DatabaseBytes: 4096,
 		Expires: map[string]time.Time{"certificate": time.Unix(2000, 0)}, ScheduleDelay: 2 * time.Minute, Servers: map[string]int{"up": 1}, Findings: map[string]int{"drifted": 3, "silent": 1, "failing": 2}, Paused: true, Undelivered: 1,
 		Jobs:          []JobState{{"infra/site", time.Unix(1000, 0), map[string]int{"ok": 5, "drifted": 1}, "no hosts", true, time.Unix(900, 0), 4}},
 		FailureCounts: map[string]int{"push": 1, "fetch": 0}, Failures: []Failure{{"infra", "infra/site", "push"}},
-		LastSeen: map[string]time.Time{"web1": time.Unix(1000, 0), "web2": {}},
+		JobConvergence: map[string]Convergence{"infra/site": {Hosts: map[string]int{"pending": 4}, Stops: 1, NewHostAge: time.Hour, Delay: time.Minute}},
+		LastSeen:       map[string]time.Time{"web1": time.Unix(1000, 0), "web2": {}},
 	})
 	if err != nil {
 		t.Fatal(err)
@@ -130,6 +133,8 @@ func TestServer(t *testing.T) {
 		`volant_server_requests_total{kind="live",status="200"} 1`, `volant_server_records_received_total 1`, `volant_server_runs{state="ok"} 7`,
 		`volant_server_hosts{state="failing"} 2`, `volant_server_index_delay_seconds 3`, `volant_server_expires_timestamp_seconds{what="certificate"} 2000`,
 		`volant_server_job_hosts{job="infra/site",state="ok",volant_job="infra/site"} 5`, `volant_server_host_last_seen_timestamp_seconds{host="web2"} 0`,
+		`volant_server_convergence_seconds_bucket{new="true",le="10"} 1`, `volant_server_convergence_seconds_count{new="false"} 0`,
+		`volant_server_job_convergence_hosts{job="infra/site",state="pending",volant_job="infra/site"} 4`,
 		`volant_server_failures{kind="fetch"} 0`, `volant_server_failure_info{kind="push",project="infra",volant_job="infra/site"} 1`,
 		`volant_server_schedule_delay_seconds 120`, `volant_server_finding_hosts{state="drifted"} 3`, `volant_server_paused 1`, `volant_server_notices_undelivered 1`,
 		`volant_server_job_last_success_timestamp_seconds{job="infra/site",volant_job="infra/site"} 900`, `volant_server_job_missed_times{job="infra/site",volant_job="infra/site"} 4`,

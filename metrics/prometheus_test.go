@@ -209,3 +209,10 @@ func TestAlerts(t *testing.T) {
 		t.Errorf("want no series that is identified only by a renamed label: %s", body)
 	}
 }
+
+func TestConvergenceAlerts(t *testing.T) {
+	out, err := exec.CommandContext(t.Context(), program(t, "promtool"), "test", "rules", "testdata/convergence-alerts.yml").CombinedOutput()
+	if err != nil {
+		t.Errorf("expected the rules to pass their tests, got %v:\n%s", err, out)
+	}
+}

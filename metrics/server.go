@@ -19,6 +19,8 @@ type Server struct {
 	received prometheus.Counter
 	alerts   *prometheus.CounterVec
 
+	converged *prometheus.HistogramVec
+
 	Watch *Watch
 }
 
@@ -43,6 +45,7 @@ func NewServer(version string) *Server {
 	info.WithLabelValues(version).Set(1)
 	s.registry.MustRegister(s.requests, s.seconds, s.received, s.alerts, info, collectors.NewProcessCollector(collectors.ProcessCollectorOpts{}))
 	s.Watch = newWatch(s.registry)
+	s.converged = newConvergenceSeconds(s.registry)
 	return s
 }
 
@@ -88,6 +91,8 @@ type ServerState struct {
 
 	RemediationStops int // of jobs and hosts
 
+	Convergence Convergence
+
 	ReloadFailed    bool // server.yml is not in effect
 	RestartRequired bool // it has changes that need a restart
 
@@ -99,6 +104,8 @@ type ServerState struct {
 	LastSeen  map[string]time.Time // by host; the zero time for one that never answered
 
 	JobPipelines, JobStages, JobGates, JobRemediations map[JobCount]int
+
+	JobConvergence map[string]Convergence
 }
 
 // Revision is a revision of a job with the number of hosts that run it.
@@ -267,6 +274,7 @@ func (s *Server) Write(w io.Writer, now *ServerState) error {
 		}
 		seen.WithLabelValues(label(host)).Set(v)
 	}
+	addConvergence(state, now)
 	families, err := prometheus.Gatherers{s.registry, state}.Gather()
 	if err != nil {
 		return err

@@ -67,7 +67,7 @@ type apiReply struct {
 	text   string
 }
 
-func newAPISite(t *testing.T) *apiSite {
+func newAPISite(t *testing.T, changes ...func(*settings.Settings)) *apiSite {
 	t.Helper()
 	o, project, s := options(t), t.TempDir(), &apiSite{t: t}
 	for name, text := range map[string]string{"volant.yml": apiJobs, "site.yml": "- hosts: all\n", "hosts": "web1\n"} {
@@ -80,6 +80,9 @@ func newAPISite(t *testing.T) *apiSite {
 	}
 	o.Settings.Relay.Listen, o.Settings.Relay.Address = freeport.Address(t).String(), "127.0.0.1:1"
 	o.Settings.Projects, o.Settings.Groups = map[string]settings.Project{"infra": {Path: project}}, map[string][]string{"ops": {"ana", "ben"}}
+	for _, change := range changes {
+		change(o.Settings)
+	}
 	hosts := []string{"web1", "web2", "web10"}
 	planned, _ := sample.Plan(plan.Report{Hosts: hosts, Entries: []plan.Entry{{Class: plan.ClassChange}}})
 	for i, outcomes := range []string{"ccc", "ooo", "ccf"} {

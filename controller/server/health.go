@@ -134,6 +134,7 @@ func (s *Server) state(ctx context.Context) (metrics.ServerState, error) {
 		Runs: runs, Hosts: fleet.ByState(), IndexDelay: s.live.Delay(now), ScheduleDelay: s.scheduleDelay(), DatabaseBytes: s.db.Size(ctx), Expires: map[string]time.Time{},
 		Findings: fleet.Open(), Paused: paused != nil, Undelivered: undelivered, Servers: servers, OwnRuns: ownRuns,
 		Undone: undone, Lockouts: lockouts, Pipelines: map[string]int{}, RemediationStops: stops,
+		Convergence: convergenceMetrics(fleet.Convergences(), now),
 	}
 	for _, state := range model.PipelineStates {
 		s.sums.state.Pipelines[string(state)] = 0
@@ -181,6 +182,7 @@ func (s *Server) named(ctx context.Context, state *metrics.ServerState) error {
 	if err != nil {
 		return err
 	}
+	state.JobConvergence = jobConvergenceMetrics(fleet.Convergences(), time.Now())
 	successes, err := s.scheduler.Successes(ctx)
 	if err != nil {
 		return err

@@ -92,3 +92,37 @@ func (s *Server) remediationCounts(ctx context.Context) (counts map[metrics.JobC
 	}
 	return counts, stops, err
 }
+
+// convergenceMetrics summarizes states of convergence.
+func convergenceMetrics(rows []model.Convergence, now time.Time) metrics.Convergence {
+	sum := metrics.Convergence{Hosts: map[string]int{}}
+	for _, state := range []model.ConvergenceState{model.ConvergencePending, model.ConvergenceRunning, model.ConvergenceDone, model.ConvergenceFailed, model.ConvergenceDeparted} {
+		sum.Hosts[string(state)] = 0
+	}
+	for _, c := range rows {
+		if c.State == model.ConvergenceStopped {
+			sum.Stops++
+			continue
+		}
+		sum.Hosts[string(c.State)]++
+		if c.New && !c.Arrived.IsZero() && (c.Waits() || c.State == model.ConvergenceFailed) {
+			sum.NewHostAge = max(sum.NewHostAge, now.Sub(c.Arrived))
+		}
+		if c.Waits() && !c.Since.IsZero() {
+			sum.Delay = max(sum.Delay, now.Sub(c.Since))
+		}
+	}
+	return sum
+}
+
+// jobConvergenceMetrics summarizes states of convergence by PROJECT/JOB.
+func jobConvergenceMetrics(rows []model.Convergence, now time.Time) map[string]metrics.Convergence {
+	byJob, sums := map[string][]model.Convergence{}, map[string]metrics.Convergence{}
+	for _, c := range rows {
+		byJob[c.FullName()] = append(byJob[c.FullName()], c)
+	}
+	for job, own := range byJob {
+		sums[job] = convergenceMetrics(own, now)
+	}
+	return sums
+}

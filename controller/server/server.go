@@ -140,6 +140,7 @@ func Open(ctx context.Context, o Options) (*Server, error) {
 		AlertsRefused: func(ctx context.Context, tx *store.Tx, project, job, why string, hosts []string) error {
 			return s.notifier.AlertsRefused(ctx, tx, project, job, why, hosts)
 		},
+		Converged: func(_, _ string, took time.Duration, isNew bool) { s.metrics.Converged(took, isNew) },
 	}); err != nil {
 		return nil, errors.Join(err, s.Close())
 	}
