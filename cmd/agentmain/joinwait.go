@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"strings"
 	"time"
 
 	"volant/hostagent/home"
@@ -80,15 +81,12 @@ func (c *joinCmd) await(ctx context.Context, h home.Home, call home.Call) error 
 	return err
 }
 
-// describe returns a sentence about a state that is not final.
+// describe returns a line about a state that is not final.
 func describe(p outbound.Progress) string {
-	switch {
-	case p.State == outbound.Running:
+	if p.State == outbound.Running {
 		return "Running " + p.Job + "."
-	case p.Why == "":
-		return "Waiting for " + cmp.Or(p.Job, "the server") + "."
 	}
-	return "Waiting for " + cmp.Or(p.Job, "the server") + ": " + p.Why + "."
+	return strings.TrimSpace("Waiting for " + cmp.Or(p.Job, "the server") + ". " + p.Why)
 }
 
 func unanswered(h home.Home, call home.Call) error {

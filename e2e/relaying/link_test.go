@@ -114,13 +114,16 @@ func (s *site) token(hosts int) string {
 // caller is an agent that sends back what it gets through the relay.
 func (s *site) caller(id *session.Identity, name, token string) home.Home {
 	s.t.Helper()
-	return s.callerIn(home.Home(s.t.TempDir()), id, name, token)
+	return s.callerIn(home.Home(s.t.TempDir()), id, name, s.call(token))
 }
 
-func (s *site) callerIn(h home.Home, id *session.Identity, name, token string) home.Home {
+func (s *site) call(token string) home.Call {
+	return home.Call{Addresses: []string{s.address}, Relay: s.id.Public(), Token: token, Controllers: []home.Called{{Key: identity(s.t).Public(), Name: "runs"}}}
+}
+
+func (s *site) callerIn(h home.Home, id *session.Identity, name string, call home.Call) home.Home {
 	s.t.Helper()
-	err := h.AddCall(home.Call{Addresses: []string{s.address}, Relay: s.id.Public(), Token: token, Controllers: []home.Called{{Key: identity(s.t).Public(), Name: "runs"}}})
-	if err != nil {
+	if err := h.AddCall(call); err != nil {
 		s.t.Fatal(err)
 	}
 	ctx, cancel := context.WithCancel(s.t.Context())

@@ -1,6 +1,8 @@
 package relaying_test
 
 import (
+	"net/http"
+	"net/http/httptest"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -8,6 +10,7 @@ import (
 	"testing"
 
 	"volant/e2e/harness"
+	"volant/hostagent/home"
 	"volant/internal/testneed"
 )
 
@@ -35,6 +38,19 @@ func (n *network) startProxy() {
 	}
 	n.t.Cleanup(func() { _ = cmd.Process.Kill(); _ = cmd.Wait() })
 	n.must(n.router, "for i in $(seq 300); do ss -Hltn | grep -q :8888 && exit; sleep 0.1; done; exit 1")
+}
+
+func TestProxyThatFailsDoesNotHideTheDirectRoute(t *testing.T) {
+	t.Parallel()
+	s := newSiteAt(t, false)
+	proxy := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { w.WriteHeader(http.StatusForbidden) }))
+	defer proxy.Close()
+	h := home.Home(t.TempDir())
+	call := s.call(s.token(1))
+	call.Proxy = proxy.URL
+	if j := s.joined(s.callerIn(h, identity(t), "web", call)); j.Name != "web" || home.FailureFile.Load(h, s.id.Public()).Denied {
+		t.Errorf("expected the host to enroll over TCP, got %+v", j)
+	}
 }
 
 // TestThroughProxy: a host with no route to the server and no name service enrolls with the printed
@@ -69,7 +85,7 @@ func TestThroughProxy(t *testing.T) {
 		}
 	}
 
-	out := n.boot(offline + proxy + line + `
+	out := n.boot(offline + proxy + line + ` -s -- --wait || echo exit $?
 cd ` + agentHome + `
 echo "password in: $(grep -rlF -f - . << END | xargs stat -c '%n %a'
 ` + proxyPassword + `
@@ -83,6 +99,9 @@ cat agent.json log`)
 	t.Cleanup(func() { endAgent(t, out) })
 	if !strings.Contains(out, "This host is enrolled as laptop at relay.test") || !strings.Contains(out, "password in: ./calls.json 600.") {
 		t.Fatalf("expected an enrolled host with the password in one private file, got:\n%s", out)
+	}
+	if !strings.Contains(out, "names no job") {
+		t.Errorf("expected --wait to get the relay's answer, got:\n%s", out)
 	}
 	site := filepath.Join(n.dir, "env.yml")
 	if err := os.WriteFile(site, []byte("- hosts: all\n  gather_facts: false\n  tasks: [{shell: '! env | grep -i -e ^[a-z_]*prox -e pw-'}]\n"), 0o600); err != nil {

@@ -132,11 +132,11 @@ func TestWaitSurvivesARestartOfTheRelay(t *testing.T) {
 	t.Parallel()
 	s := newSite(t)
 	j := s.join(siteJob)
-	j.prints("Waiting for infra/site: the job has not selected this host yet.")
+	j.prints("Waiting for infra/site. The job has not seen the host yet.")
 	s.set("web", model.ConvergenceRunning, "")
 	j.prints("Running infra/site.")
 	s.stop()
-	j.prints("Waiting for the server: the connection to the server was lost.")
+	j.prints("Waiting for the server. The connection was lost.")
 	s.set("web", model.ConvergenceDone, "")
 	s.start(s.Hosts, s.address)
 	j.exits(0, "This host is configured by infra/site.")
@@ -157,8 +157,8 @@ func TestWaitEndsWithTheReasonAfterItsTimeout(t *testing.T) {
 	t.Parallel()
 	s := newSite(t)
 	j := s.join(siteJob, "--timeout", "10s")
-	s.set("web", model.ConvergencePending, "the job is paused")
-	j.exits(124, "not configured after 10s, and the agent keeps running. Waiting for infra/site: the job is paused.")
+	s.set("web", model.ConvergencePending, "The job is paused.")
+	j.exits(124, "not configured after 10s, and the agent keeps running. Waiting for infra/site. The job is paused.")
 }
 
 func TestWaitFailsWithoutAJob(t *testing.T) {
@@ -177,7 +177,7 @@ func TestWaitingHostsLearnTheirOwnStates(t *testing.T) {
 		if err := home.WaitFile.Save(h, s.id.Public(), time.Hour); err != nil {
 			t.Fatal(err)
 		}
-		homes[name] = s.callerIn(h, id, name, "")
+		homes[name] = s.callerIn(h, id, name, s.call(""))
 	}
 	for _, round := range []string{"first ", "second "} {
 		for name := range homes {

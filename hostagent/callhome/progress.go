@@ -39,6 +39,6 @@ func (c *Caller) followProgress(ctx context.Context, conn session.Conn, s home.C
 		}
 	}
 	if ctx.Err() == nil {
-		save(outbound.Progress{State: outbound.Pending, Why: "the connection to the server was lost"})
+		save(outbound.Progress{State: outbound.Pending, Why: "The connection was lost."})
 	}
 }

@@ -101,7 +101,7 @@ func (h Home) forgetCalls() error {
 	if err != nil || len(list) == 0 {
 		return err
 	}
-	if err := h.ForgetJoin(); err != nil {
+	if err := ForgetJoin(h); err != nil {
 		return err
 	}
 	return h.saveCalls(slices.DeleteFunc(list, func(c Call) bool { return c.OverSSH }))

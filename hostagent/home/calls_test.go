@@ -41,3 +41,19 @@ func TestCallsOfAClone(t *testing.T) {
 		t.Error("the clone takes itself for the image")
 	}
 }
+
+func TestOnlyTheHostChangesItsProxy(t *testing.T) {
+	h, key := Home(t.TempDir()), make([]byte, 32)
+	for _, step := range []struct {
+		proxy   string
+		overSSH bool
+		want    string
+	}{{"http://p:1", false, "http://p:1"}, {"", true, "http://p:1"}, {"", false, ""}} {
+		if err := h.AddCall(Call{Addresses: []string{"relay:1"}, Relay: key, Controllers: []Called{{Key: key}}, Proxy: step.proxy, OverSSH: step.overSSH}); err != nil {
+			t.Fatal(err)
+		}
+		if calls, err := h.Calls(); err != nil || calls[0].Proxy != step.want {
+			t.Errorf("after %+v: expected that proxy, got %+v, %v", step, calls, err)
+		}
+	}
+}

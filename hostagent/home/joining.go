@@ -66,6 +66,6 @@ func (f JoinFile[T]) Remove(h Home) error {
 }
 
 // ForgetJoin removes what an earlier `volant-agent join` has left, except the server itself.
-func (h Home) ForgetJoin() error {
+func ForgetJoin(h Home) error {
 	return errors.Join(JoinFile[Joined](JoinedFile).Remove(h), ProofFile.Remove(h), FailureFile.Remove(h), WaitFile.Remove(h), ProgressFile.Remove(h))
 }

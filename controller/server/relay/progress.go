@@ -141,5 +141,5 @@ func jobProgress(host *model.EnrolledHost, job string, states []model.Convergenc
 			return outbound.Progress{State: outbound.Pending, Job: job, Why: short(c.Why)}
 		}
 	}
-	return outbound.Progress{State: outbound.Pending, Job: job, Why: "the job has not selected this host yet"}
+	return outbound.Progress{State: outbound.Pending, Job: job, Why: "The job has not seen the host yet."}
 }

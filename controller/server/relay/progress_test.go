@@ -14,7 +14,7 @@ func TestProgressSumsUpTheJobsOfTheLink(t *testing.T) {
 		return model.Convergence{Project: "p", Job: job, Host: "web", State: state, Why: "a reason", Run: "r1", Arrived: time.Unix(arrived, 0)}
 	}
 	done := row("a", model.ConvergenceDone, 100)
-	unseen := outbound.Progress{State: outbound.Pending, Job: "p/b", Why: "the job has not selected this host yet"}
+	unseen := outbound.Progress{State: outbound.Pending, Job: "p/b", Why: "The job has not seen the host yet."}
 	for name, c := range map[string]struct {
 		rows []model.Convergence
 		want outbound.Progress
