@@ -270,7 +270,7 @@ func TestOnlyStoreHasSQL(t *testing.T) {
 
 func TestModelAndQueueDoNoIO(t *testing.T) {
 	pure := strings.Fields(`bytes cmp context crypto/ed25519 crypto/sha256 encoding/hex encoding/json errors fmt iter maps math regexp slices sort strconv strings
-		time time/tzdata unicode unicode/utf8 volant/controller/record volant/controller/server/model`)
+		time time/tzdata unicode unicode/utf8 volant/controller/record volant/controller/server/model volant/controller/server/revision`)
 	impure := regexp.MustCompile(`^(fmt\.(Print|Fprint|Scan|Fscan)|context\.(After|With[CDT])|time\.(Now|Since|Until|Sleep|After|Tick|NewTi))`)
 	plainTypes := []string{"record.State", "record.Counts"}
 	eachSource(t, func(path string, f *ast.File) {
@@ -287,7 +287,7 @@ func TestModelAndQueueDoNoIO(t *testing.T) {
 			}
 			return true
 		})
-	}, "controller/server/model", "controller/server/queue", "controller/server/remediation", "controller/server/converge")
+	}, "controller/server/model", "controller/server/queue", "controller/server/remediation", "controller/server/converge", "controller/server/revision")
 }
 
 // mayFamily lists the families of commands that a family may import. Others import none.

@@ -220,7 +220,7 @@ func (d *decider) departs(c model.Convergence) bool {
 	unlisted := d.Listing != nil && !d.Listing.Hosts[c.Host] && !d.Listing.Started.Before(c.Arrived)
 	switch {
 	case c.State == model.ConvergenceDeparted:
-		if d.Now.Sub(c.Finished) > keepDeparted && (c.Enrolled || !applied) { // otherwise its return would go unnoticed
+		if d.Now.Sub(c.Finished) > keepDeparted && !applied { // until then, pages would show its last status, and its return would go unnoticed
 			delete(d.State, c.Host)
 		}
 	case c.Enrolled && !enrolled, unlisted && !d.admits(e):

@@ -281,6 +281,9 @@ func TestExpiredHostIsNotTakenForAHostOfAnotherInventory(t *testing.T) {
 	j.expectState("w1", model.ConvergenceDeparted, "")
 	delete(j.Listing.Hosts, "w1")
 	j.expect(keepDeparted + time.Minute)
+	j.expectState("w1", model.ConvergenceDeparted, "")
+	clear(j.History.Hosts) // as after a run on all hosts
+	j.expect(0)
 	if len(j.state) > 0 {
 		t.Fatalf("expected the departure to be forgotten, got %+v", j.state)
 	}

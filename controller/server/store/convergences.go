@@ -6,6 +6,7 @@ import (
 	"database/sql"
 	"encoding/json"
 	"fmt"
+	"strings"
 
 	"volant/controller/server/model"
 )
@@ -17,16 +18,16 @@ func (r Reader) ConvergingJobs(ctx context.Context) ([]string, error) {
 
 // Convergences returns stored states by project, job and host. Empty arguments do not filter.
 func (r Reader) Convergences(ctx context.Context, project, job, host string) ([]model.Convergence, error) {
-	query := "SELECT body, version FROM convergences WHERE TRUE"
+	conditions := []string{"TRUE"}
 	var args []any
 	for _, filter := range [][2]string{{"project", project}, {"job", job}, {"host", host}} {
 		if filter[1] != "" {
 			args = append(args, filter[1])
-			query += fmt.Sprintf(" AND %s = $%d", filter[0], len(args))
+			conditions = append(conditions, fmt.Sprintf("%s = $%d", filter[0], len(args)))
 		}
 	}
 	scan := func(rows *sql.Rows, c *model.Convergence) error { return rows.Scan(jsonColumn{c}, &c.Version) }
-	return selectAll(ctx, r, scan, query+" ORDER BY project, job, host", args...)
+	return selectAll(ctx, r, scan, "SELECT body, version FROM convergences WHERE "+strings.Join(conditions, " AND ")+" ORDER BY project, job, host", args...)
 }
 
 // SaveConvergence stores a state, or deletes it if its State is empty. It returns ErrRequestChanged

@@ -155,11 +155,11 @@ func (tx *Tx) UpdateRequest(ctx context.Context, before, after *model.Request) e
 
 // DeleteRequests deletes the closed requests that were made before a time, except some, and their pipelines.
 func (tx *Tx) DeleteRequests(ctx context.Context, before time.Time, except []int64) error {
-	kept := "0"
+	kept := []string{"0"}
 	for _, id := range except {
-		kept += fmt.Sprint(", ", id)
+		kept = append(kept, fmt.Sprint(id))
 	}
-	if err := tx.execute(ctx, "DELETE FROM requests WHERE asked < $1 AND id NOT IN ("+kept+") AND NOT "+requestIsOpen, before.UnixMilli()); err != nil {
+	if err := tx.execute(ctx, "DELETE FROM requests WHERE asked < $1 AND id NOT IN ("+strings.Join(kept, ", ")+") AND NOT "+requestIsOpen, before.UnixMilli()); err != nil {
 		return err
 	}
 	return tx.deletePipelines(ctx, "NOT IN (SELECT id FROM requests)")
