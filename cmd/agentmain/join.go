@@ -123,7 +123,7 @@ func (c *joinCmd) readProof() (string, error) {
 	if err != nil {
 		return "", fmt.Errorf("reading the proof: %w", err)
 	}
-	defer f.Close()
+	defer f.Close() //nolint:errcheck // nothing was written
 	text, err := io.ReadAll(io.LimitReader(f, outbound.MaxProof+1))
 	if err != nil {
 		return "", fmt.Errorf("reading the proof: %w", err)
