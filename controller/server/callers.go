@@ -18,6 +18,7 @@ import (
 	"volant/controller/server/model"
 	"volant/controller/server/osuser"
 	"volant/controller/server/relay"
+	"volant/controller/server/secrets"
 	"volant/internal/atomicfile"
 	"volant/internal/keyfile"
 	"volant/internal/wait"
@@ -47,7 +48,8 @@ func (s *Server) newRelay(ctx context.Context) error {
 	}
 	hosts := relay.NewHosts(s.db, s.Log)
 	hosts.Changed = func() { s.db.Notify(callersTopic) }
-	hosts.Projects = s.projects
+	hosts.Projects, hosts.Reserved = s.projects, s.services.Remote.ReservedNames
+	hosts.Admitter = relay.NewAdmitter(s.Settings.Relay.Admit, s.Dir, secrets.New(s.Dir, s.Settings, s.Environ).Environ(), s.Log)
 	s.writeInventories(ctx, hosts)
 	access := &relay.Access{Settings: s.Settings, User: s.projectUser, Keys: s.controllerKeys}
 	web := &relay.Web{Hosts: hosts, Agents: s.Agents, Address: s.Settings.Relay.Address, Key: id.Public(), Log: s.Log, Access: access}
@@ -56,7 +58,7 @@ func (s *Server) newRelay(ctx context.Context) error {
 	}
 	s.relay = relay.New(relay.Options{Identity: id, Hosts: hosts, Address: s.Settings.Relay.Address, Web: web.Handler(), Log: s.Log, Access: access})
 	if s.db.Shared() {
-		s.relay.Peers = &relay.Peers{Addresses: s.cluster.Relays, Token: hex.EncodeToString(s.cluster.Sealer.Derive("relay peers"))}
+		s.relay.Peers = &relay.Peers{Addresses: s.cluster.Relays, AllRenew: s.cluster.RelaysRenew, Token: hex.EncodeToString(s.cluster.Sealer.Derive("relay peers"))}
 	}
 	return nil
 }
@@ -95,9 +97,7 @@ func (s *Server) keepInventories(ctx context.Context, changed <-chan struct{}) {
 		begun := time.Now()
 		s.relay.Recheck()
 		s.writeInventories(ctx, s.relay.Hosts)
-		if s.db.Shared() {
-			_ = s.relay.DropRemoved(ctx) // writeInventories has reported a database that fails
-		}
+		_ = s.relay.DropRemoved(ctx) // writeInventories has reported a database that fails
 		took := time.Since(begun)
 		if !wait.Sleep(ctx, min(max(restAfterInventory*took, shortestRest), max(took, longestRest))) {
 			return

@@ -67,7 +67,7 @@ func enrolHosts(ctx context.Context, p *cli.Session, opt *agentOptions, enrolled
 	until := time.Now().Add(opt.Within)
 	token, err := enrolled.Enroll(ctx, &model.Enrollment{
 		Hosts: opt.Hosts, Groups: opt.Group, Project: opt.Project, Expires: until, Who: run.UserName(),
-		Jobs: opt.Job, Names: opt.Name,
+		Jobs: opt.Job, Names: opt.Name, Replaces: opt.Replace, Ephemeral: opt.Ephemeral, Proof: opt.RequireProof,
 	})
 	if err != nil {
 		return &cli.Exit{Code: run.CodeUsage, Err: err}

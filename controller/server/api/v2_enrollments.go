@@ -26,8 +26,11 @@ type Enrollment struct {
 
 // EnrollmentOptions say which names and jobs the hosts of a link get.
 type EnrollmentOptions struct {
-	Jobs  List[string] `json:"jobs,omitempty" maxItems:"50" doc:"Jobs that may converge on the hosts, as PROJECT/JOB"`
-	Names List[string] `json:"names,omitempty" maxItems:"50" doc:"Patterns of the allowed host names, such as web-*"`
+	Jobs      List[string] `json:"jobs,omitempty" maxItems:"50" doc:"Jobs that may converge on the hosts, as PROJECT/JOB"`
+	Names     List[string] `json:"names,omitempty" maxItems:"50" doc:"Patterns of the allowed host names, such as web-*"`
+	Replace   string       `json:"replace,omitempty" maxLength:"200" doc:"The name that the link's one host gets, in place of any host that has it"`
+	Ephemeral int          `json:"ephemeral_seconds,omitempty" minimum:"0" maximum:"34560000" doc:"Remove hosts that stay away for this long; at least 10"`
+	Proof     bool         `json:"require_proof,omitempty" doc:"The admit command of the server decides about each host"`
 }
 
 // NewEnrollment is the input of create-enrollment.
@@ -53,6 +56,7 @@ type EnrolledHost struct {
 	Key         []byte       `json:"agent_key"`
 	Jobs        List[string] `json:"jobs" doc:"Jobs that may converge on the host"`
 	EnrolledAt  time.Time    `json:"enrolled_at"`
+	Ephemeral   int          `json:"ephemeral_seconds,omitempty" doc:"The host is removed when it stays away for this long"`
 }
 
 // HostAssignment is the input of assign-enrolled-host.
@@ -66,7 +70,7 @@ type HostAdmission struct {
 }
 
 func enrollmentOf(e model.Enrollment) Enrollment {
-	options := EnrollmentOptions{e.Jobs, e.Names}
+	options := EnrollmentOptions{e.Jobs, e.Names, e.Replaces, int(e.Ephemeral.Seconds()), e.Proof}
 	return Enrollment{ID: e.ID, Remaining: e.Hosts, Groups: e.Groups, Project: e.Project, CreatedBy: e.Who, Token: e.Token, CreatedAt: e.Created, ExpiresAt: e.Expires, EnrollmentOptions: options}
 }
 
@@ -84,7 +88,8 @@ func (v *v2) enrollments() {
 			return out, "", model.Conflict("Enrollment is disabled: configure relay in server.yml.")
 		}
 		e := &model.Enrollment{Hosts: in.Body.Hosts, Groups: in.Body.Groups, Project: in.Body.Project, Expires: time.Now().AddDate(0, 0, in.Body.Days)}
-		e.Jobs, e.Names = in.Body.Jobs, in.Body.Names
+		e.Jobs, e.Names, e.Replaces, e.Proof = in.Body.Jobs, in.Body.Names, in.Body.Replace, in.Body.Proof
+		e.Ephemeral = time.Duration(in.Body.Ephemeral) * time.Second
 		command, err := v.Relay.Enroll(ctx, e)
 		out = enrollmentOf(*e)
 		out.Command = command
@@ -125,6 +130,6 @@ func (v *v2) enrolledHosts(ctx context.Context) ([]EnrolledHost, error) {
 	list, err := v.Relay.Hosts.List(ctx)
 	return each(list, func(h model.EnrolledHost) EnrolledHost {
 		since := v.Relay.Connected(h.Agent)
-		return EnrolledHost{h.Name, h.Groups, h.Project, !since.IsZero(), since, h.Seen, h.Address, h.System, h.Release, h.Agent, h.Jobs, h.Enrolled}
+		return EnrolledHost{h.Name, h.Groups, h.Project, !since.IsZero(), since, h.Seen, h.Address, h.System, h.Release, h.Agent, h.Jobs, h.Enrolled, int(h.Ephemeral.Seconds())}
 	}), err
 }

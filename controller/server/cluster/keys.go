@@ -47,6 +47,8 @@ type card struct {
 	Projects map[string]bool `json:"projects"`
 	// Listeners is set by releases that run the listeners of watched jobs.
 	Listeners bool `json:"listeners,omitempty"`
+	// Leases is set by releases that renew the leases of ephemeral hosts.
+	Leases bool `json:"leases,omitempty"`
 }
 
 func userName(u *osuser.User) string {
@@ -118,7 +120,7 @@ func (m *Member) exchangeKeys(ctx context.Context) error {
 
 // ownCard signs a voucher for each key that another server has for the same user.
 func (m *Member) ownCard(others map[string]card) (own card, failed error) {
-	own = card{Name: m.Name, Listeners: true, Relay: m.Relay, Projects: m.config().Projects, Keys: map[string]ed25519.PublicKey{}, Vouchers: map[string]session.Voucher{}}
+	own = card{Name: m.Name, Listeners: true, Leases: true, Relay: m.Relay, Projects: m.config().Projects, Keys: map[string]ed25519.PublicKey{}, Vouchers: map[string]session.Voucher{}}
 	expires := time.Now().Truncate(day).Add(voucherLife) // the card changes once a day
 	for dir, u := range m.config().StateDirs {
 		key, err := ControllerKey(dir, u)

@@ -69,4 +69,5 @@ type EnrolledHost struct {
 
 	Link      int64         // the ID of its Enrollment
 	Ephemeral time.Duration // see Enrollment
+	Remaining time.Duration // until an ephemeral host expires, unless it is seen
 }

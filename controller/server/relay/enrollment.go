@@ -46,6 +46,12 @@ func checkEnrollment(e *model.Enrollment) error {
 		return invalid("the number of hosts must be between 1 and %d, not %d", MostHosts, e.Hosts)
 	case !e.Expires.After(e.Created) || e.Expires.After(e.Created.Add(LongestTime)):
 		return invalid("an enrollment link must expire within 400 days")
+	case e.Ephemeral != 0 && (e.Ephemeral < shortestEphemeral || e.Ephemeral > longestEphemeral):
+		return invalid("ephemeral hosts must expire after 10 seconds to 400 days, not %s", e.Ephemeral)
+	case e.Replaces != "" && (e.Hosts != 1 || len(e.Names) > 0 || e.Proof):
+		return invalid("a link that replaces a host is for one host, and has neither name patterns nor a proof")
+	case e.Replaces != "" && hostName(e.Replaces) != e.Replaces:
+		return invalid("invalid host name %.220q: use letters, digits and . _ -", e.Replaces)
 	case len(e.Names) > mostNames:
 		return invalid("a link can have at most %d name patterns", mostNames)
 	}
@@ -76,7 +82,7 @@ func (h *Hosts) Enroll(ctx context.Context, e *model.Enrollment) (secret string,
 	if err := cmp.Or(checkEnrollment(e), h.checkProject(e.Project)); err != nil {
 		return "", err
 	}
-	if e.Jobs, err = h.checkJobs(ctx, e.Jobs, e.Project); err != nil {
+	if err := h.completeLink(ctx, e); err != nil {
 		return "", err
 	}
 	return secret, h.DB.Update(ctx, func(tx *store.Tx) error {
@@ -97,6 +103,30 @@ func (h *Hosts) Enroll(ctx context.Context, e *model.Enrollment) (secret string,
 		}
 		return errors.Join(err, tx.AddEnrollment(ctx, digest(secret), e), auth.Audit(ctx, tx, model.ActionEnroll, strings.Join(e.Groups, ", "), describe(e)))
 	})
+}
+
+// completeLink checks what depends on the server's state, and gives e the full names of its jobs
+// and the project of the host that it replaces.
+func (h *Hosts) completeLink(ctx context.Context, e *model.Enrollment) (err error) {
+	if e.Proof && len(h.Projects.Settings.Current().Relay.Admit) == 0 {
+		return invalid("A link can require a proof only if server.yml has relay.admit.")
+	}
+	var old *model.EnrolledHost
+	if e.Replaces != "" {
+		if old, err = h.DB.LastHostNamed(ctx, e.Replaces); err != nil {
+			return err
+		}
+	}
+	if old != nil {
+		e.Project = cmp.Or(e.Project, old.Project)
+		for _, name := range old.Jobs {
+			if project, job, _ := strings.Cut(name, "/"); len(e.Jobs) == 0 && !model.PermissionsFrom(ctx).May(model.RightRun, project, job) {
+				return invalid("You may not run all jobs of the host %s.", old.Name)
+			}
+		}
+	}
+	e.Jobs, err = h.checkJobs(ctx, e.Jobs, e.Project)
+	return err
 }
 
 // describe returns the details of a link for the audit log.

@@ -29,16 +29,22 @@ type Hosts struct {
 	Changed func()
 	// Projects has the projects and jobs that links and hosts can name. It may be nil if they name none.
 	Projects *projects.Manager
+	// Reserved returns, in lowercase, the names that have variables or an inventory entry in a project.
+	Reserved func(ctx context.Context, project string) (map[string]bool, error)
+	Admitter *Admitter        // nil for none
 	Now      func() time.Time // the clock
 
 	mu      sync.Mutex
 	seen    map[string]time.Time          // by key: what the database does not know yet
 	unsaved map[string]model.EnrolledHost // by key: details that update could not store
+	left    map[string]bool               // by key: see takeLeft
+	updates counter                       // by key
+	groups  groupCache
 }
 
 // NewHosts are those of a database.
 func NewHosts(db *store.DB, log *slog.Logger) *Hosts {
-	return &Hosts{DB: db, Log: log, Changed: func() {}, Now: time.Now, seen: map[string]time.Time{}, unsaved: map[string]model.EnrolledHost{}}
+	return &Hosts{DB: db, Log: log, Changed: func() {}, Now: time.Now, left: map[string]bool{}, seen: map[string]time.Time{}, unsaved: map[string]model.EnrolledHost{}}
 }
 
 func encoded(key ed25519.PublicKey) string { return base64.StdEncoding.EncodeToString(key) }
@@ -85,52 +91,44 @@ func (h *Hosts) admit(ctx context.Context, key ed25519.PublicKey, from string, h
 	if known != nil {
 		h.saw(key)
 		h.update(ctx, *known, host)
-		return outbound.Welcome{Name: known.Name}, nil
+		w.Name, err = known.Name, h.resume(ctx, known)
+	} else {
+		host.Name = hostName(hello.Name)
+		w.Name, err = h.enroll(ctx, &arrival{host: host, hello: hello})
 	}
-	err = h.DB.Update(ctx, func(tx *store.Tx) error {
-		link, err := tx.ValidEnrollment(ctx, digest(hello.Token), key, host.Seen)
-		if err != nil {
-			return err
-		}
-		if link == nil {
-			w = outbound.Welcome{Gone: true, Refused: "this host is not enrolled, and its token is used up, expired or revoked"}
-			return nil
-		}
-		if host.Name, err = free(ctx, tx, hostName(hello.Name)); err != nil {
-			return err
-		}
-		if !allows(link, host.Name) {
-			w = outbound.Welcome{Refused: "the enrollment link does not allow the name " + host.Name}
-			return nil
-		}
-		w.Name = host.Name
-		host.Link, host.Groups, host.Project, host.Jobs = link.ID, link.Groups, link.Project, link.Jobs
-		return errors.Join(tx.UseEnrollment(ctx, link.ID), tx.AddEnrolledHost(ctx, host))
-	})
-	if err == nil && w.Refused == "" {
+	if refused, ok := errors.AsType[refusal](err); ok {
+		return outbound.Welcome(refused), nil
+	}
+	if err == nil && known == nil {
 		h.Log.Info("A host was enrolled", "host", w.Name, "from", from)
 		h.Changed()
 	}
 	return w, err
 }
 
-// updateWithin is how long an enrolled host waits for its details to be stored.
-const updateWithin = time.Second
+const (
+	// updateWithin is how long an enrolled host waits for its details to be stored.
+	updateWithin = time.Second
+	// A host can cause maxUpdates writes in each updateWindow. Later details wait for the next flush.
+	maxUpdates   = 3
+	updateWindow = time.Minute
+)
 
 // update stores a changed address, release or system. If the database is busy, as when a whole
 // fleet reconnects, the next flush stores them: rejecting the agent would only add load.
 func (h *Hosts) update(ctx context.Context, known, host model.EnrolledHost) {
-	var err error
-	if known.Address != host.Address || known.Release != host.Release || known.System != host.System {
+	stored := known.Address == host.Address && known.Release == host.Release && known.System == host.System
+	if !stored && h.updates.add(string(host.Agent), 1, updateWindow) <= maxUpdates {
 		ctx, cancel := context.WithTimeout(ctx, updateWithin)
 		defer cancel()
-		if err = h.DB.Update(ctx, func(tx *store.Tx) error { return tx.UpdateEnrolledHost(ctx, host) }); err != nil {
+		err := h.DB.Update(ctx, func(tx *store.Tx) error { return tx.UpdateEnrolledHost(ctx, host) })
+		if stored = err == nil; !stored {
 			h.Log.Warn("Updating an enrolled host failed and will be retried", "host", known.Name, "error", err)
 		}
 	}
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	if err == nil {
+	if stored {
 		delete(h.unsaved, string(host.Agent))
 		return
 	}
@@ -167,9 +165,9 @@ func hostName(s string) string {
 
 // free is a name that no other host or group has, in any inventory that runs on record had. A
 // host never takes the place of another by its name: playbooks may give that one secrets.
-func free(ctx context.Context, tx *store.Tx, name string) (string, error) {
+func free(ctx context.Context, db store.Reader, name string) (string, error) {
 	for i, try := 2, name; ; i, try = i+1, fmt.Sprintf("%s-%d", name, i) {
-		if taken, err := tx.HostNameTaken(ctx, try); !taken {
+		if taken, err := db.HostNameTaken(ctx, try); !taken {
 			return try, err
 		}
 	}
@@ -199,7 +197,7 @@ func (h *Hosts) absent(ctx context.Context, key ed25519.PublicKey) string {
 func (h *Hosts) saw(key ed25519.PublicKey) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	h.seen[string(key)] = h.Now()
+	h.seen[string(key)], h.left[string(key)] = h.Now(), true
 }
 
 // keepSeen is how often the database learns when hosts were last seen.
@@ -219,6 +217,7 @@ func (h *Hosts) flush(ctx context.Context, present []string) {
 	h.mu.Lock()
 	seen, unsaved := h.seen, maps.Clone(h.unsaved)
 	h.seen = map[string]time.Time{}
+	maps.DeleteFunc(h.left, func(key string, _ bool) bool { return seen[key].IsZero() }) // those that are not ephemeral
 	h.mu.Unlock()
 	for _, key := range present {
 		seen[key] = h.Now()

@@ -15,7 +15,7 @@ import (
 	"volant/controller/server/model"
 	"volant/controller/server/projects"
 	"volant/controller/server/settings"
-	"volant/controller/server/store"
+	"volant/internal/testkit/storetest"
 	"volant/wire/outbound"
 )
 
@@ -44,13 +44,16 @@ func newSite(t *testing.T) site {
 			}
 		}
 	}
-	db, err := store.Open(t.Context(), filepath.Join(dir, "volant.db"))
+	db, err := storetest.Open(t, filepath.Join(dir, "volant.db"))
 	if err != nil {
 		t.Fatal(err)
 	}
 	t.Cleanup(func() { _ = db.Close() })
 	h := NewHosts(db, slog.New(slog.DiscardHandler))
 	h.Projects = projects.New(projects.Config{Dir: dir, DB: db, Settings: set, Log: h.Log})
+	h.Reserved = func(_ context.Context, project string) (map[string]bool, error) {
+		return map[string]bool{project + "-db": true, project + "-db-2": true}, nil
+	}
 	return site{t, h}
 }
 

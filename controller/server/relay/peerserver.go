@@ -82,7 +82,7 @@ func (r *Relay) listFor(version uint64) peerList {
 	return list
 }
 
-// DropRemoved ends the connections of hosts that were removed through another server.
+// DropRemoved ends the connections of hosts that were replaced, or removed through another server.
 func (r *Relay) DropRemoved(ctx context.Context) error {
 	present := r.present() // first: whoever is connected was in the database before
 	known, err := r.Hosts.byKey(ctx)

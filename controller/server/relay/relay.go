@@ -120,6 +120,7 @@ func (r *Relay) Serve(ctx context.Context, udp *net.UDPConn, tcp net.Listener, l
 	}
 	work.Loop(ctx, r.keepAccess)
 	work.Loop(ctx, r.keepPeers)
+	work.Loop(ctx, r.keepLeases)
 	work.Loop(ctx, r.keepProgress)
 	work.Loop(ctx, func(ctx context.Context) { r.Hosts.Keep(ctx, r.present) })
 	for {
@@ -205,13 +206,13 @@ func (r *Relay) keep(ctx context.Context, conn session.Conn, from string) {
 		_, err = beats.Read(beat)
 	}
 	<-conn.Context().Done()
+	r.Hosts.saw(key) // first, so that it never looks absent without having left
 	r.mu.Lock()
 	if r.agents[string(key)] == a {
 		delete(r.agents, string(key))
 		r.version++
 	}
 	r.mu.Unlock()
-	r.Hosts.saw(key)
 }
 
 // greet answers the Hello of an agent. Its heartbeats follow on the same stream.

@@ -28,6 +28,7 @@ type Service struct {
 	Executor    *executor.Executor
 	Requests    *requests.Service
 	inventories inventoryCache
+	names       nameCache
 	questions   atomic.Int32  // calls of AskHosts in progress
 	revocations chan struct{} // receives when hosts must learn of revoked keys
 }

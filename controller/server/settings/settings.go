@@ -67,6 +67,8 @@ type Relay struct {
 	Address string `yaml:"address"` // as hosts reach it
 	// PeerAddress is how other servers reach this one, past the load balancer.
 	PeerAddress string `yaml:"peer_address"`
+	// Admit is a program with its arguments that verifies the proofs of new hosts.
+	Admit []string `yaml:"admit"`
 }
 
 // Project is a folder whose jobs the server runs, or a git repository.
@@ -235,6 +237,9 @@ func (s *Settings) Check() error {
 	}
 	if s.Relay.Address != "" && !relayAddress.MatchString(s.Relay.Address) {
 		return fmt.Errorf("relay.address: %q is not a host and port, such as relay.example.com:8441", s.Relay.Address)
+	}
+	if a := s.Relay.Admit; len(a) > 0 && (s.Relay.Listen == "" || a[0] == "") {
+		return errors.New("relay.admit requires relay.listen and must be a program with its arguments, such as [/etc/volant/admit]")
 	}
 	if a := s.Relay.PeerAddress; a != "" && (s.Relay.Listen == "" || !relayAddress.MatchString(a)) {
 		return fmt.Errorf("relay.peer_address: %q requires relay.listen and must be a host and port, such as 10.0.0.5:8441", a)

@@ -5,16 +5,15 @@ import (
 	"crypto/ed25519"
 	"database/sql"
 	"encoding/base64"
+	"strings"
 	"time"
 
 	"volant/controller/server/model"
 )
 
 const selectEnrolledHosts = `SELECT name, agent, host_groups, project, seen, address, release, system, account,
-	enrolment IN (SELECT id FROM enrolments WHERE who = '` + model.EnrolledByRuns + `'), job_names, made, enrolment, ephemeral FROM callers`
-
-// relayUptime is the clock by which ephemeral hosts expire.
-const relayUptime = "coalesce((SELECT max(uptime) FROM relay_clock), 0)"
+	enrolment IN (SELECT id FROM enrolments WHERE who = '` + model.EnrolledByRuns + `'), job_names, made, enrolment, ephemeral,
+	expires - ` + relayUptime + " FROM callers"
 
 // nextVersion is the version of a row of callers that changes.
 const nextVersion = "(SELECT coalesce(max(version), 0) + 1 FROM callers)"
@@ -24,7 +23,7 @@ func agentKey(key ed25519.PublicKey) string { return base64.StdEncoding.EncodeTo
 func scanEnrolledHost(r *sql.Rows, h *model.EnrolledHost) (err error) {
 	var key string
 	err = r.Scan(&h.Name, &key, jsonColumn{&h.Groups}, &h.Project, unixMillis{&h.Seen}, &h.Address, &h.Release, &h.System, &h.User, &h.ByRun,
-		jsonColumn{&h.Jobs}, unixMillis{&h.Enrolled}, &h.Link, millis{&h.Ephemeral})
+		jsonColumn{&h.Jobs}, unixMillis{&h.Enrolled}, &h.Link, millis{&h.Ephemeral}, millis{&h.Remaining})
 	if err != nil {
 		return err
 	}
@@ -60,11 +59,44 @@ func (r Reader) HasEnrolledHosts(ctx context.Context) (bool, error) {
 // HostNameTaken reports whether an enrolled host, or a host or group of any recorded run, has a name.
 func (r Reader) HostNameTaken(ctx context.Context, name string) (bool, error) {
 	return selectValue[bool](ctx, r, `SELECT EXISTS (SELECT 1 FROM callers WHERE name = $1) OR EXISTS (SELECT 1 FROM host_groups WHERE name = $1)
-		OR EXISTS (SELECT 1 FROM hosts WHERE name = $1 AND name NOT IN (SELECT name FROM removed_callers))`, name)
+		OR EXISTS (SELECT 1 FROM hosts WHERE name = $1 AND name NOT IN (SELECT name FROM removed_callers))
+		OR EXISTS (SELECT 1 FROM departures WHERE name = $1 AND agent <> '')`, name)
+}
+
+// HostNameUsed reports whether any host or group has or had a name, which is in lowercase, in any case.
+func (r Reader) HostNameUsed(ctx context.Context, lower string) (bool, error) {
+	var tests []string
+	for _, table := range []string{"callers", "removed_callers", "departures", "hosts", "host_groups"} {
+		tests = append(tests, "EXISTS (SELECT 1 FROM "+table+" WHERE lower(name) = $1)")
+	}
+	return selectValue[bool](ctx, r, "SELECT "+strings.Join(tests, " OR "), lower)
+}
+
+// EnrolledGroups returns the lists of groups that enrolled hosts and links have.
+func (r Reader) EnrolledGroups(ctx context.Context) ([][]string, error) {
+	return selectAll(ctx, r, scanJSON[[]string], "SELECT host_groups FROM callers UNION SELECT host_groups FROM enrolments WHERE hosts > 0")
+}
+
+// EnrolledNameLike returns the name of an enrolled host that differs from a name at most in case, or "".
+func (r Reader) EnrolledNameLike(ctx context.Context, name string) (string, error) {
+	return selectValue[string](ctx, r, "SELECT name FROM callers WHERE lower(name) = $1 ORDER BY name = $2 DESC LIMIT 1", strings.ToLower(name), name)
+}
+
+// IdentityTaken reports whether an identity is bound to another agent.
+func (r Reader) IdentityTaken(ctx context.Context, identity string, agent ed25519.PublicKey) (bool, error) {
+	return selectValue[bool](ctx, r, "SELECT EXISTS (SELECT 1 FROM caller_identities WHERE name = $1 AND agent <> $2)", identity, agentKey(agent))
+}
+
+// BindIdentity binds an identity that is not taken to an agent.
+func (tx *Tx) BindIdentity(ctx context.Context, identity string, agent ed25519.PublicKey) error {
+	return tx.execute(ctx, "INSERT INTO caller_identities (name, agent) VALUES ($1, $2) ON CONFLICT DO NOTHING", identity, agentKey(agent))
 }
 
 // AddEnrolledHost stores a host, which enrolled at h.Seen.
 func (tx *Tx) AddEnrolledHost(ctx context.Context, h model.EnrolledHost) error {
+	if err := tx.execute(ctx, "UPDATE departures SET agent = '', until = $1 WHERE name = $2 AND agent <> ''", h.Seen.UnixMilli(), h.Name); err != nil {
+		return err
+	}
 	return tx.execute(ctx, `INSERT INTO callers (agent, name, enrolment, host_groups, made, seen, address, release, system, account, project,
 		job_names, ephemeral, expires, version) VALUES ($1, $2, $3, $4, $5, $5, $6, $7, $8, $9, $10, $11, $12, $12 + `+relayUptime+", "+nextVersion+")",
 		agentKey(h.Agent), h.Name, h.Link, encodeList(h.Groups), h.Seen.UnixMilli(), h.Address, h.Release, h.System, h.User, h.Project,

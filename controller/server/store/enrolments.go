@@ -18,8 +18,9 @@ const (
 		OR who IN ` + nonAdministrators + ` AND EXISTS (SELECT 1 FROM audit a
 			WHERE a.who = enrolments.who AND a.action = '` + model.ActionEnroll + `' AND abs(a.at - enrolments.made) < 60000))`
 	// validEnrollment takes the time as $1.
-	validEnrollment   = "hosts > 0 AND expires > $1 AND NOT " + orphanedEnrollment
-	enrollmentColumns = "id, hosts, host_groups, project, who, token, made, expires, job_names, names, replaces, ephemeral, proof"
+	validEnrollment     = "hosts > 0 AND " + unexpiredEnrollment
+	unexpiredEnrollment = "expires > $1 AND NOT " + orphanedEnrollment
+	enrollmentColumns   = "id, hosts, host_groups, project, who, token, made, expires, job_names, names, replaces, ephemeral, proof"
 	// checkedPrefix starts the stored digest of a link that checks names, so that servers of 0.3.0 do not find it.
 	checkedPrefix = "2:"
 	// hasDigest takes the digest as $2.
@@ -38,10 +39,11 @@ func (r Reader) Enrollments(ctx context.Context, now time.Time) ([]model.Enrollm
 }
 
 // ValidEnrollment returns the link with a digest. It returns nil if the link is not valid, or is
-// older than the removal of an agent, which may be nil.
+// older than the removal of an agent, which may be nil. A link that is used up stays valid for its expired hosts.
 func (r Reader) ValidEnrollment(ctx context.Context, digest string, agent ed25519.PublicKey, now time.Time) (*model.Enrollment, error) {
-	return selectOne(ctx, r, scanEnrollment, "SELECT "+enrollmentColumns+" FROM enrolments WHERE "+validEnrollment+" AND "+hasDigest+
-		" AND made > coalesce((SELECT at FROM removed_callers WHERE agent = $3), 0)", now.UnixMilli(), digest, agentKey(agent))
+	return selectOne(ctx, r, scanEnrollment, "SELECT "+enrollmentColumns+" FROM enrolments WHERE "+unexpiredEnrollment+" AND "+hasDigest+`
+		AND (hosts > 0 OR used_up AND id IN (SELECT enrolment FROM departures WHERE agent = $3 AND agent <> ''))
+		AND made > coalesce((SELECT at FROM removed_callers WHERE agent = $3), 0)`, now.UnixMilli(), digest, agentKey(agent))
 }
 
 // EnrollmentProject returns the project of the link with a digest, or "".
@@ -63,7 +65,7 @@ func (tx *Tx) AddEnrollment(ctx context.Context, digest string, e *model.Enrollm
 
 // UseEnrollment counts a host against a link that ValidEnrollment has returned in this transaction.
 func (tx *Tx) UseEnrollment(ctx context.Context, id int64) error {
-	return tx.execute(ctx, "UPDATE enrolments SET hosts = hosts - 1 WHERE id = $1", id)
+	return tx.execute(ctx, "UPDATE enrolments SET hosts = hosts - 1, used_up = (hosts = 1) WHERE id = $1", id)
 }
 
 // RevokeEnrollment ends a link and returns it, or nil if there was none to end. The row stays,
@@ -75,11 +77,11 @@ func (tx *Tx) RevokeEnrollment(ctx context.Context, id int64) (*model.Enrollment
 
 // RevokeEnrollmentsBy ends the links that were created under a name.
 func (tx *Tx) RevokeEnrollmentsBy(ctx context.Context, name string) error {
-	return tx.execute(ctx, "UPDATE enrolments SET hosts = 0 WHERE who = $1", name)
+	return tx.execute(ctx, "UPDATE enrolments SET hosts = 0, used_up = FALSE WHERE who = $1", name)
 }
 
 // RevokeOrphanedEnrollments ends the links that have lost their token or their administrator, so
 // that they stay invalid when either comes back.
 func (tx *Tx) RevokeOrphanedEnrollments(ctx context.Context) error {
-	return tx.execute(ctx, "UPDATE enrolments SET hosts = 0 WHERE hosts > 0 AND "+orphanedEnrollment)
+	return tx.execute(ctx, "UPDATE enrolments SET hosts = 0, used_up = FALSE WHERE (hosts > 0 OR used_up) AND "+orphanedEnrollment)
 }

@@ -30,7 +30,11 @@ type HostJobQuery struct {
 	OutOfSync bool
 }
 
-const hostJobsWithInventories = " FROM host_jobs h LEFT JOIN job_inventories i ON i.job = h.job AND i.inventory = h.inventory"
+const (
+	hostJobsWithInventories = " FROM host_jobs h LEFT JOIN job_inventories i ON i.job = h.job AND i.inventory = h.inventory LEFT JOIN departures d ON d.host = h.host"
+	// currentResult is false for the rows of hosts that have left the job, have expired or were replaced.
+	currentResult = "(h.at >= coalesce(i.whole, 0) AND h.at >= coalesce(d.until, 0))"
+)
 
 // HostJobs returns the results of jobs on hosts. Unless q names a host, it leaves out those
 // that are Removed.
@@ -48,14 +52,14 @@ func (r Reader) HostJobs(ctx context.Context, q HostJobQuery) ([]HostJob, error)
 	if q.Host != 0 {
 		f.add("h.host = ?", q.Host)
 	} else {
-		f.add("h.at >= coalesce(i.whole, 0)")
+		f.add(currentResult)
 	}
 	return selectAll(ctx, r, func(rows *sql.Rows, h *HostJob) error {
 		var answered int64
 		err := rows.Scan(&h.Job, &h.Host, &h.Status, unixMillis{&h.Since}, unixMillis{&h.Started}, &h.Run, &h.Finding, &h.ChangedBy, &h.Removed, &answered)
 		h.Answered = answered > 0
 		return err
-	}, `SELECT h.job, h.host, h.state, h.since, h.at, h.run, coalesce(h.finding, 0), h.changed_by, h.at < coalesce(i.whole, 0),
+	}, `SELECT h.job, h.host, h.state, h.since, h.at, h.run, coalesce(h.finding, 0), h.changed_by, NOT `+currentResult+`,
 		CASE WHEN h.state = 'silent' THEN (SELECT last_seen FROM hosts WHERE id = h.host) - coalesce((SELECT ended FROM runs WHERE id = h.run), h.at)
 		ELSE 0 END`+hostJobsWithInventories+f.where(), f.args...)
 }
@@ -68,7 +72,7 @@ func (r Reader) HostsInSync(ctx context.Context) (map[int64][]int64, error) {
 		err := rows.Scan(&job, &host)
 		byJob[job] = append(byJob[job], host)
 		return err
-	}, "SELECT h.job, h.host"+hostJobsWithInventories+" WHERE h.state = 'ok' AND h.at >= coalesce(i.whole, 0)")
+	}, "SELECT h.job, h.host"+hostJobsWithInventories+" WHERE h.state = 'ok' AND "+currentResult)
 	return byJob, err
 }
 

@@ -66,9 +66,10 @@ func idList(ids []int64) string {
 	return string(list) + ")"
 }
 
-// HostsLastSeen returns when each host last answered; the zero time means never.
+// HostsLastSeen returns when each host last answered; the zero time means never. It leaves out
+// expired hosts, unless another host of that name has answered since.
 func (r Reader) HostsLastSeen(ctx context.Context) (map[string]time.Time, error) {
-	return r.selectTimes(ctx, "SELECT name, last_seen FROM hosts")
+	return r.selectTimes(ctx, "SELECT name, last_seen FROM hosts h WHERE NOT EXISTS (SELECT 1 FROM departures d WHERE d.name = h.name AND d.agent <> '' AND d.until >= h.last_seen)")
 }
 
 func (r Reader) selectTimes(ctx context.Context, query string, args ...any) (map[string]time.Time, error) {
@@ -76,10 +77,12 @@ func (r Reader) selectTimes(ctx context.Context, query string, args ...any) (map
 }
 
 // HostsWithoutJobs returns the hosts on which no job has run, of the inventories that jobs use.
+// A rebuilt host is one of them, and an expired one is not.
 func (r Reader) HostsWithoutJobs(ctx context.Context) ([]int64, error) {
 	return selectAll(ctx, r, scanValue[int64], `SELECT id FROM hosts
 		WHERE inventory IN (SELECT inventory FROM hosts WHERE inventory <> '' AND id IN (SELECT host FROM host_jobs))
-		AND id NOT IN (SELECT host FROM host_jobs)`)
+		AND id NOT IN (SELECT h.host FROM host_jobs h LEFT JOIN departures d ON d.host = h.host WHERE h.at >= coalesce(d.until, 0))
+		AND id NOT IN (SELECT host FROM departures WHERE NOT EXISTS (SELECT 1 FROM callers c WHERE c.name = departures.name))`)
 }
 
 // HostFacts returns the named hosts with only Name, Facts and Packages. These are empty unless

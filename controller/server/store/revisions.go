@@ -42,7 +42,7 @@ func (r Reader) AppliedRequests(ctx context.Context, project, job string, from i
 // FormerHosts returns the hosts that have left PROJECT/JOB.
 func (r Reader) FormerHosts(ctx context.Context, job string) (map[string]bool, error) {
 	return selectMap[string, bool](ctx, r, "SELECT o.name, TRUE"+hostJobsWithInventories+` JOIN hosts o ON o.id = h.host
-		WHERE h.job = (SELECT id FROM jobs WHERE name = $1) AND h.at < i.whole`, job)
+		WHERE h.job = (SELECT id FROM jobs WHERE name = $1) AND NOT `+currentResult, job)
 }
 
 // DifferingChecks returns the requests of the checks that are the last run of a job on a host, and would change it.

@@ -38,8 +38,7 @@ func (r Reader) FirstRunStarted(ctx context.Context) (started time.Time, err err
 
 // RemovedHosts returns the hosts that have a result of a job, but that it does not include any more.
 func (r Reader) RemovedHosts(ctx context.Context, job int64) (map[int64]bool, error) {
-	return selectMap[int64, bool](ctx, r, `SELECT h.host, true FROM job_inventories i
-		JOIN host_jobs h ON h.job = i.job AND h.inventory = i.inventory AND h.at < i.whole WHERE i.job = $1`, job)
+	return selectMap[int64, bool](ctx, r, "SELECT h.host, true"+hostJobsWithInventories+" WHERE h.job = $1 AND NOT "+currentResult, job)
 }
 
 // failedToReach is when the run of a row h of host_jobs ended.

@@ -44,13 +44,13 @@ func (r Reader) WatchedJobs(ctx context.Context) ([][2]string, error) {
 // LastRequests returns the hosts of PROJECT/JOB, each with the request of its last run there, or 0.
 func (r Reader) LastRequests(ctx context.Context, job string) (map[string]int64, error) {
 	return selectMap[string, int64](ctx, r, `SELECT o.name, coalesce((SELECT request FROM runs WHERE id = h.run), 0)`+hostJobsWithInventories+`
-		JOIN hosts o ON o.id = h.host WHERE h.job = (SELECT id FROM jobs WHERE name = $1) AND h.at >= coalesce(i.whole, 0)`, job)
+		JOIN hosts o ON o.id = h.host WHERE h.job = (SELECT id FROM jobs WHERE name = $1) AND `+currentResult, job)
 }
 
 // JobHasDrift reports whether PROJECT/JOB has drifted on any host.
 func (r Reader) JobHasDrift(ctx context.Context, job string) (bool, error) {
 	return selectValue[bool](ctx, r, "SELECT EXISTS (SELECT 1"+hostJobsWithInventories+`
-		WHERE h.job = (SELECT id FROM jobs WHERE name = $1) AND h.state = $2 AND h.at >= coalesce(i.whole, 0))`, job, string(model.HostDrifted))
+		WHERE h.job = (SELECT id FROM jobs WHERE name = $1) AND h.state = $2 AND `+currentResult+")", job, string(model.HostDrifted))
 }
 
 // PutWatchStatus adds or replaces a status.

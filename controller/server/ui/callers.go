@@ -1,6 +1,7 @@
 package ui
 
 import (
+	"cmp"
 	"errors"
 	"net/http"
 	"slices"
@@ -19,6 +20,7 @@ type callersPage struct {
 	Hosts          []callerLine
 	Links          []model.Enrollment
 	Projects       []string
+	HasAdmit       bool
 	Connected      int
 	Enrolled       int
 	List, LinkList *List
@@ -43,6 +45,7 @@ func (p *adminPages) showCallers(w http.ResponseWriter, r *http.Request, status 
 		return err
 	}
 	page.Projects = p.Access.ReportProjects(r.Context())
+	page.HasAdmit = p.Relay.Hosts.Admitter != nil
 	for _, h := range list {
 		since := p.Relay.Connected(h.Agent)
 		if !since.IsZero() {
@@ -81,7 +84,7 @@ func (page *callersPage) paginate(r *http.Request) {
 // enroll creates the command that installs the agent on hosts.
 func (p *adminPages) enroll(w http.ResponseWriter, r *http.Request) error {
 	values := map[string]string{}
-	for _, field := range []string{"hosts", "days", "groups", "project", "jobs", "names"} {
+	for _, field := range []string{"hosts", "days", "groups", "project", "jobs", "names", "replace", "ephemeral", "proof"} {
 		values[field] = r.PostForm.Get(field)
 	}
 	hosts, hostsErr := strconv.Atoi(values["hosts"])
@@ -89,10 +92,16 @@ func (p *adminPages) enroll(w http.ResponseWriter, r *http.Request) error {
 	e := &model.Enrollment{
 		Hosts: hosts, Project: values["project"], Expires: time.Now().AddDate(0, 0, int(days)),
 		Groups: strings.FieldsFunc(values["groups"], func(c rune) bool { return c == ',' || c == ' ' }),
-		Jobs:   commaList(values["jobs"]), Names: commaList(values["names"]),
+		Jobs:   commaList(values["jobs"]), Names: commaList(values["names"]), Replaces: strings.TrimSpace(values["replace"]), Proof: values["proof"] != "",
 	}
-	command, err := "", error(auth.InputError("The numbers of hosts and days must be whole numbers."))
-	if hostsErr == nil && daysErr == nil {
+	var command string
+	var err error
+	switch e.Ephemeral, err = time.ParseDuration(cmp.Or(strings.TrimSpace(values["ephemeral"]), "0")); {
+	case err != nil:
+		err = auth.InputError("The time after which absent hosts are removed must be a duration, such as 30m.")
+	case hostsErr != nil || daysErr != nil:
+		err = auth.InputError("The numbers of hosts and days must be whole numbers.")
+	default:
 		command, err = p.Relay.Enroll(r.Context(), e)
 	}
 	if mistaken(err) {

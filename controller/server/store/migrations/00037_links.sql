@@ -6,6 +6,7 @@ ALTER TABLE enrolments ADD COLUMN names TEXT NOT NULL DEFAULT '[]';       -- pat
 ALTER TABLE enrolments ADD COLUMN replaces TEXT NOT NULL DEFAULT '';      -- the one name that it gives
 ALTER TABLE enrolments ADD COLUMN ephemeral BIGINT NOT NULL DEFAULT 0;    -- milliseconds
 ALTER TABLE enrolments ADD COLUMN proof BOOLEAN NOT NULL DEFAULT FALSE;   -- the admit command decides
+ALTER TABLE enrolments ADD COLUMN used_up BOOLEAN NOT NULL DEFAULT FALSE; -- hosts is 0, but it was not revoked
 ALTER TABLE callers ADD COLUMN job_names TEXT NOT NULL DEFAULT '[]';
 ALTER TABLE callers ADD COLUMN ephemeral BIGINT NOT NULL DEFAULT 0;
 ALTER TABLE callers ADD COLUMN expires BIGINT NOT NULL DEFAULT 0;         -- by relay_clock, if it is ephemeral
@@ -20,14 +21,16 @@ CREATE INDEX host_groups_lower ON host_groups (lower(name));
 -- Names whose host has expired or was replaced.
 CREATE TABLE departures (
   name TEXT PRIMARY KEY,
+  host BIGINT NOT NULL,                 -- 0 if no run had it
   until BIGINT NOT NULL,                -- results of runs that started earlier are not current
-  agent TEXT NOT NULL,                  -- of the expired host; '' once the name is in use again
-  enrolment BIGINT NOT NULL,            -- this and the rest are as they were in callers
-  host_groups TEXT NOT NULL,
-  project TEXT NOT NULL,
-  job_names TEXT NOT NULL,
-  ephemeral BIGINT NOT NULL
+  agent TEXT NOT NULL DEFAULT '',       -- of the expired host; '' once the name is in use again
+  enrolment BIGINT NOT NULL DEFAULT 0,  -- this and the rest are as they were in callers
+  host_groups TEXT NOT NULL DEFAULT '[]',
+  project TEXT NOT NULL DEFAULT '',
+  job_names TEXT NOT NULL DEFAULT '[]',
+  ephemeral BIGINT NOT NULL DEFAULT 0
 );
+CREATE INDEX departures_host ON departures (host);
 CREATE INDEX departures_agent ON departures (agent);
 CREATE INDEX departures_lower ON departures (lower(name));
 

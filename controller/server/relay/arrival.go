@@ -1,0 +1,224 @@
+package relay
+
+import (
+	"cmp"
+	"context"
+	"crypto/sha256"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"sync"
+	"time"
+
+	"volant/controller/server/model"
+	"volant/controller/server/store"
+	"volant/wire/outbound"
+)
+
+// refusal ends an enrollment with a reason that the host may see.
+type refusal outbound.Welcome
+
+func (r refusal) Error() string { return r.Refused }
+
+func refuse(format string, args ...any) error { return refusal{Refused: fmt.Sprintf(format, args...)} }
+
+// postpone is refuse for a cause that may go away.
+func postpone(why string) error { return refusal{Refused: why, Temporary: true} }
+
+// checkWithin bounds the slow checks of an enrollment, so that the agent still gets the answer.
+const checkWithin = outbound.AnswerWithin - 3*time.Second
+
+// arrival is an agent that asks to enroll.
+type arrival struct {
+	host  model.EnrolledHost // what the agent says of itself, with the name that it claims
+	hello outbound.Hello
+
+	reserved []map[string]bool // see Hosts.Reserved
+	admitted *admission
+}
+
+// enroll adds the host of an unknown agent, and returns its name. A refusal writes nothing, so
+// that a host which retries does not hold up other writers.
+func (h *Hosts) enroll(ctx context.Context, a *arrival) (name string, _ error) {
+	link, former, err := a.link(ctx, h.DB.Reader)
+	if err == nil && former == nil && link.ChecksNames() {
+		err = h.prepare(ctx, a, link)
+	}
+	if err != nil {
+		return "", err
+	}
+	err = h.DB.Update(ctx, func(tx *store.Tx) (err error) {
+		name, err = a.store(ctx, tx)
+		return err
+	})
+	return name, err
+}
+
+// link returns the agent's link and, if the agent has used it before and has expired, its host of then.
+func (a *arrival) link(ctx context.Context, db store.Reader) (*model.Enrollment, *model.EnrolledHost, error) {
+	link, err := db.ValidEnrollment(ctx, digest(a.hello.Token), a.host.Agent, a.host.Seen)
+	if link == nil {
+		return nil, nil, cmp.Or[error](err, refusal{Gone: true, Refused: "this host is not enrolled, and its token is used up, expired or revoked"})
+	}
+	former, err := db.ExpiredHostOf(ctx, a.host.Agent, link.ID)
+	return link, former, err
+}
+
+// prepare finds out what takes too long for a transaction, and whether the host would be refused.
+func (h *Hosts) prepare(ctx context.Context, a *arrival, link *model.Enrollment) (err error) {
+	ctx, cancel := context.WithTimeout(ctx, checkWithin)
+	defer cancel()
+	switch {
+	case link.Replaces != "":
+		_, err = a.newHost(ctx, h.DB.Reader, link)
+		return err
+	case link.Proof:
+		a.admitted, err = h.Admitter.ask(ctx, h.DB.Reader, a, link)
+		return err
+	case !allows(link, a.host.Name):
+		return refuse("the enrollment link does not allow the name %s; it allows %s", a.host.Name, strings.Join(link.Names, ", "))
+	}
+	groups, err := h.groups.get(ctx, h.DB.Reader, link.ID)
+	if err != nil {
+		return err
+	}
+	a.reserved = append(a.reserved, groups)
+	set := h.Projects.Settings.Current()
+	for project := range set.Projects {
+		if !sees(set, project, link.Project) {
+			continue
+		}
+		names, err := h.Reserved(ctx, project)
+		if err != nil {
+			h.Log.Warn("A host cannot enroll until the host names of a project are known", "project", project, "error", err)
+			return postpone("the server could not check the name of this host against its inventories; see the server log")
+		}
+		a.reserved = append(a.reserved, names)
+	}
+	_, err = a.unusedName(ctx, h.DB.Reader, link)
+	return err
+}
+
+// store decides again, now that nobody else can write, and adds the host.
+func (a *arrival) store(ctx context.Context, tx *store.Tx) (string, error) {
+	if known, err := tx.EnrolledHost(ctx, a.host.Agent); err != nil {
+		return "", err
+	} else if known != nil { // by another connection
+		return known.Name, nil
+	}
+	link, former, err := a.link(ctx, tx.Reader)
+	if err != nil {
+		return "", err
+	}
+	if former != nil {
+		host := a.host
+		host.Name, host.Link, host.Groups, host.Project, host.Jobs, host.Ephemeral = former.Name, link.ID, former.Groups, former.Project, former.Jobs, former.Ephemeral
+		return host.Name, tx.AddEnrolledHost(ctx, host)
+	}
+	host, err := a.newHost(ctx, tx.Reader, link)
+	if err == nil && link.Replaces != "" {
+		err = tx.RetireHost(ctx, host.Name, host.Seen)
+	}
+	if err == nil && link.Proof {
+		err = tx.BindIdentity(ctx, a.admitted.Identity, host.Agent)
+	}
+	if err != nil {
+		return "", err
+	}
+	return host.Name, errors.Join(tx.UseEnrollment(ctx, link.ID), tx.AddEnrolledHost(ctx, host))
+}
+
+// newHost returns the host that a link makes of the agent.
+func (a *arrival) newHost(ctx context.Context, db store.Reader, link *model.Enrollment) (host model.EnrolledHost, err error) {
+	host = a.host
+	host.Link, host.Groups, host.Project, host.Jobs, host.Ephemeral = link.ID, link.Groups, link.Project, link.Jobs, link.Ephemeral
+	switch {
+	case !link.ChecksNames():
+		host.Name, err = free(ctx, db, host.Name)
+	case link.Replaces != "":
+		err = replace(ctx, db, &host, link.Replaces)
+	case link.Proof && a.admitted != nil:
+		host.Name, host.Groups = a.admitted.Name, sorted(slices.Concat(link.Groups, a.admitted.Groups))
+		err = a.admitted.check(ctx, db, host.Agent, link)
+	case !link.Proof && a.reserved != nil:
+		host.Name, err = a.unusedName(ctx, db, link)
+	default: // it was about to get its former name
+		err = postpone("the former name of this host has just been given to another")
+	}
+	return host, err
+}
+
+// replace gives a host a name, and what its link leaves open of the host that has or had the name.
+func replace(ctx context.Context, db store.Reader, host *model.EnrolledHost, name string) error {
+	if holder, err := db.EnrolledNameLike(ctx, name); err != nil || holder != "" && holder != name {
+		return cmp.Or(err, refuse("the name %s differs only in case from that of the host %s", name, holder))
+	}
+	host.Name = name
+	old, err := db.LastHostNamed(ctx, name)
+	if old == nil {
+		return err
+	}
+	if len(host.Groups) == 0 {
+		host.Groups = old.Groups
+	}
+	if len(host.Jobs) == 0 {
+		host.Jobs = old.Jobs
+	}
+	host.Project, host.Ephemeral = cmp.Or(host.Project, old.Project), cmp.Or(host.Ephemeral, old.Ephemeral)
+	return nil
+}
+
+// unusedName returns the claimed name or a variant of it that the link allows and that nothing
+// else has or had, whatever the case.
+func (a *arrival) unusedName(ctx context.Context, db store.Reader, link *model.Enrollment) (string, error) {
+	for _, name := range a.variants() {
+		lower := strings.ToLower(name)
+		if !allows(link, name) || slices.ContainsFunc(a.reserved, func(names map[string]bool) bool { return names[lower] }) {
+			continue
+		}
+		if used, err := db.HostNameUsed(ctx, lower); !used {
+			return name, err
+		}
+	}
+	return "", refuse("the name %s has variables, an inventory entry, a group or a history, and the enrollment link allows no free variant of it; use a link for this one name", a.host.Name)
+}
+
+// variants are the claimed name, and that name with a suffix before its domain or at its end.
+// After a few numbers the suffix comes from the agent's key: thousands of hosts may claim one name.
+func (a *arrival) variants() []string {
+	name, sum := a.host.Name, sha256.Sum256(a.host.Agent)
+	list := []string{name}
+	for _, suffix := range []string{"-2", "-3", "-4", "-5", fmt.Sprintf("-%x", sum[:4])} {
+		if label, domain, ok := strings.Cut(name, "."); ok {
+			list = append(list, label+suffix+"."+domain)
+		}
+		list = append(list, name+suffix)
+	}
+	return list
+}
+
+// groupCache has the groups of enrolled hosts and links, in lowercase.
+type groupCache struct {
+	mu    sync.Mutex
+	at    time.Time
+	link  int64 // the latest that it was read for
+	names map[string]bool
+}
+
+// get reads the groups at most once a second, and for a newer link.
+func (c *groupCache) get(ctx context.Context, db store.Reader, link int64) (map[string]bool, error) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if time.Since(c.at) > time.Second || link > c.link {
+		lists, err := db.EnrolledGroups(ctx)
+		if err != nil {
+			return nil, err
+		}
+		c.at, c.link, c.names = time.Now(), max(c.link, link), map[string]bool{}
+		for _, group := range slices.Concat(lists...) {
+			c.names[strings.ToLower(group)] = true
+		}
+	}
+	return c.names, nil
+}

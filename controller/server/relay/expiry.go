@@ -1,0 +1,133 @@
+package relay
+
+import (
+	"context"
+	"crypto/ed25519"
+	"errors"
+	"time"
+
+	"volant/controller/server/auth"
+	"volant/controller/server/model"
+	"volant/controller/server/store"
+	"volant/internal/wait"
+)
+
+// An ephemeral host has a lease in the database, by a clock that only running relays advance.
+// Each relay renews the leases of the hosts that it knows to be connected, far enough that a host
+// has its full time left if that relay is killed. Any relay removes the hosts whose leases have run out.
+
+// Limits of Enrollment.Ephemeral.
+const (
+	shortestEphemeral = 10 * time.Second
+	longestEphemeral  = LongestTime
+)
+
+const (
+	// stepsPerLease is how often leases are looked at within the shortest one.
+	stepsPerLease = 10
+	shortestStep  = time.Second
+	longestStep   = time.Minute
+	// staleInventory is how long after its removal a run may still start with a host.
+	staleInventory = 5 * time.Second
+)
+
+// expiry is what one relay remembers from step to step.
+type expiry struct {
+	at     time.Time     // of the last step; zero if the time since does not count
+	uptime time.Duration // of the shared clock at that step
+}
+
+// keepLeases renews and ends leases until ctx ends.
+func (r *Relay) keepLeases(ctx context.Context) {
+	var last expiry
+	for wait.Sleep(ctx, shortestStep) {
+		shortest, err := r.Hosts.DB.ShortestEphemeral(ctx)
+		step := min(max(shortest/stepsPerLease, shortestStep), longestStep)
+		switch {
+		case err != nil || shortest == 0: // the heartbeat reports a database that fails
+			last = expiry{}
+		case time.Since(last.at) >= step:
+			if r.missesHosts() {
+				last.at = time.Time{}
+			}
+			if last, err = r.Hosts.expire(ctx, last, step, r.Connected); err != nil && ctx.Err() == nil {
+				r.Log.Warn("Checking ephemeral hosts failed", "error", err)
+			}
+		}
+	}
+}
+
+// missesHosts reports whether hosts may be connected to a relay that neither renews leases nor answers this one.
+func (r *Relay) missesHosts() bool {
+	if r.Peers == nil || r.Peers.AllRenew == nil || r.Peers.AllRenew() {
+		return false
+	}
+	expected := len(r.Peers.Addresses())
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	return len(r.peers) < expected
+}
+
+// expire advances the clock, renews leases and removes the hosts whose leases have run out.
+func (h *Hosts) expire(ctx context.Context, last expiry, step time.Duration, connected func(ed25519.PublicKey) time.Time) (expiry, error) {
+	var next expiry
+	var expired []string
+	err := h.DB.Update(ctx, func(tx *store.Tx) (err error) {
+		var elapsed time.Duration
+		if next.at = h.Now(); !last.at.IsZero() {
+			elapsed = min(next.at.Sub(last.at), 2*step) // beyond that, this server was stalled
+		}
+		if next.uptime, err = tx.AdvanceRelayClock(ctx, last.uptime+elapsed); err != nil {
+			return err
+		}
+		leases, err := tx.HostLeases(ctx)
+		for _, l := range leases {
+			here := !connected(l.Agent).IsZero()
+			left := h.takeLeft(l.Agent) // second, so that a host which leaves now is one or the other
+			switch {
+			case err != nil:
+				return err
+			case here && l.Remaining < l.Ephemeral+2*step:
+				err = tx.RenewHostLease(ctx, l.Agent, 2*step+l.Ephemeral/4)
+			case here:
+			case left:
+				err = tx.RenewHostLease(ctx, l.Agent, 0)
+			case l.Remaining <= 0:
+				expired = append(expired, l.Name)
+				err = errors.Join(tx.ExpireHost(ctx, l.Name, next.at, next.at.Add(staleInventory)),
+					auth.Audit(auth.With(ctx, &model.User{Name: "server"}), tx, "host expired", l.Name, "it was away for "+l.Ephemeral.String()))
+			}
+		}
+		return err
+	})
+	if err != nil {
+		return expiry{}, err
+	}
+	if len(expired) > 0 {
+		h.Log.Info("Ephemeral hosts were removed", "hosts", model.HostList(expired))
+		h.Changed()
+	}
+	return next, nil
+}
+
+// takeLeft reports whether an agent has connected or disconnected here since the last call.
+func (h *Hosts) takeLeft(key ed25519.PublicKey) bool {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	left := h.left[string(key)]
+	delete(h.left, string(key))
+	return left
+}
+
+// resume renews the lease of a returning host if another relay could end it before the next step of this one.
+func (h *Hosts) resume(ctx context.Context, host *model.EnrolledHost) error {
+	if host.Ephemeral == 0 || host.Remaining > host.Ephemeral/2 {
+		return nil
+	}
+	return h.DB.Update(ctx, func(tx *store.Tx) error {
+		if still, err := tx.EnrolledHost(ctx, host.Agent); still == nil {
+			return errors.Join(err, postpone("this host has just expired"))
+		}
+		return tx.RenewHostLease(ctx, host.Agent, 0)
+	})
+}

@@ -1,0 +1,92 @@
+package store
+
+import (
+	"context"
+	"crypto/ed25519"
+	"database/sql"
+	"time"
+
+	"volant/controller/server/model"
+)
+
+// relayUptime is the clock by which ephemeral hosts expire.
+const relayUptime = "coalesce((SELECT max(uptime) FROM relay_clock), 0)"
+
+// AdvanceRelayClock sets the clock of leases unless it is already later, and returns its time.
+func (tx *Tx) AdvanceRelayClock(ctx context.Context, to time.Duration) (time.Duration, error) {
+	uptime, err := selectValue[int64](ctx, tx.Reader, `INSERT INTO relay_clock (name, uptime) VALUES ('relay', $1) ON CONFLICT (name) DO UPDATE
+		SET uptime = CASE WHEN relay_clock.uptime < excluded.uptime THEN excluded.uptime ELSE relay_clock.uptime END RETURNING uptime`, to.Milliseconds())
+	return time.Duration(uptime) * time.Millisecond, err
+}
+
+// ShortestEphemeral returns the least Ephemeral of the hosts that have one, or 0.
+func (r Reader) ShortestEphemeral(ctx context.Context) (time.Duration, error) {
+	least, err := selectValue[int64](ctx, r, "SELECT coalesce(min(ephemeral), 0) FROM callers WHERE ephemeral > 0")
+	return time.Duration(least) * time.Millisecond, err
+}
+
+// HostLeases returns the ephemeral hosts.
+func (tx *Tx) HostLeases(ctx context.Context) ([]model.EnrolledHost, error) {
+	return selectAll(ctx, tx.Reader, scanEnrolledHost, selectEnrolledHosts+" WHERE ephemeral > 0")
+}
+
+// RenewHostLease gives an ephemeral host its full time, and some more.
+func (tx *Tx) RenewHostLease(ctx context.Context, agent ed25519.PublicKey, more time.Duration) error {
+	return tx.execute(ctx, "UPDATE callers SET expires = "+relayUptime+" + ephemeral + $1 WHERE agent = $2", more.Milliseconds(), agentKey(agent))
+}
+
+// ExpireHost removes a host, which may return with its link. The results of runs that start before until stop being current.
+func (tx *Tx) ExpireHost(ctx context.Context, name string, now, until time.Time) error {
+	if err := tx.addDeparture(ctx, name, now, until); err != nil {
+		return err
+	}
+	return tx.executeAll(ctx, []string{
+		`UPDATE departures SET (agent, enrolment, host_groups, project, job_names, ephemeral) =
+			(SELECT agent, enrolment, host_groups, project, job_names, ephemeral FROM callers WHERE name = $1) WHERE name = $1`,
+		"DELETE FROM callers WHERE name = $1",
+	}, name)
+}
+
+// RetireHost frees a name for a rebuilt host. It removes the enrolled host, if there is one. Its
+// results stop being current, and its facts are forgotten.
+func (tx *Tx) RetireHost(ctx context.Context, name string, now time.Time) error {
+	if _, err := tx.RemoveEnrolledHost(ctx, name, now); err != nil {
+		return err
+	}
+	if err := tx.addDeparture(ctx, name, now, now); err != nil {
+		return err
+	}
+	const forget = " SET facts = '', system = '', kernel = '', packages = '' WHERE "
+	return tx.executeAll(ctx, []string{"UPDATE hosts" + forget + "name = $1", "UPDATE host_owners" + forget + "host = (SELECT id FROM hosts WHERE name = $1)"}, name)
+}
+
+func (tx *Tx) addDeparture(ctx context.Context, name string, now, until time.Time) error {
+	err := tx.execute(ctx, `INSERT INTO status_changes (at, run, job, previous, state, members)
+		SELECT CAST($1 AS BIGINT), h.run, h.job, h.state, '', CAST(h.host AS TEXT)`+hostJobsWithInventories+`
+		WHERE h.host = (SELECT id FROM hosts WHERE name = $2) AND `+currentResult, now.UnixMilli(), name)
+	if err != nil {
+		return err
+	}
+	return tx.execute(ctx, `INSERT INTO departures (name, host, until) VALUES ($1, coalesce((SELECT id FROM hosts WHERE name = $1), 0), $2)
+		ON CONFLICT (name) DO UPDATE SET host = excluded.host, until = excluded.until`, name, until.UnixMilli())
+}
+
+const selectExpiredHosts = "SELECT name, host_groups, project, job_names, ephemeral FROM departures WHERE agent <> '' AND "
+
+func scanExpiredHost(r *sql.Rows, h *model.EnrolledHost) error {
+	return r.Scan(&h.Name, jsonColumn{&h.Groups}, &h.Project, jsonColumn{&h.Jobs}, millis{&h.Ephemeral})
+}
+
+// ExpiredHostOf returns the name, groups, project, jobs and Ephemeral that an agent had when it
+// expired, or nil if it did not enroll with a link or the name is in use again.
+func (r Reader) ExpiredHostOf(ctx context.Context, agent ed25519.PublicKey, link int64) (*model.EnrolledHost, error) {
+	return selectOne(ctx, r, scanExpiredHost, selectExpiredHosts+"agent = $1 AND enrolment = $2", agentKey(agent), link)
+}
+
+// LastHostNamed returns the enrolled host with a name, or else the expired one as ExpiredHostOf does, or nil.
+func (r Reader) LastHostNamed(ctx context.Context, name string) (*model.EnrolledHost, error) {
+	if h, err := r.EnrolledHostNamed(ctx, name); h != nil || err != nil {
+		return h, err
+	}
+	return selectOne(ctx, r, scanExpiredHost, selectExpiredHosts+"name = $1", name)
+}
