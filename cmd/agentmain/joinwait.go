@@ -40,7 +40,7 @@ func (c *joinCmd) await(ctx context.Context, h home.Home, call home.Call) error 
 			continue
 		}
 		switch {
-		case j.Temporary && c.Wait:
+		case j.Temporary: // the agent tries again
 			continue
 		case j.Refused != "":
 			return errors.New("the server rejected this host: " + j.Refused)
@@ -89,7 +89,11 @@ func describe(p outbound.Progress) string {
 	return strings.TrimSpace("Waiting for " + cmp.Or(p.Job, "the server") + ". " + p.Why)
 }
 
+// unanswered says why the host is not enrolled in time.
 func unanswered(h home.Home, call home.Call) error {
+	if j := h.Joined(call.Relay); j != nil {
+		return errors.New("the server has not accepted this host yet, and the agent keeps retrying: " + j.Refused)
+	}
 	err := fmt.Errorf("the agent is running, but %s has not responded yet; the agent keeps retrying, see %s for details", call.Addresses[0], h.Path("log"))
 	if failure := home.FailureFile.Load(h, call.Relay); failure.Error != "" {
 		return errors.Join(err, errors.New(failure.Error))

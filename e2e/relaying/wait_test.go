@@ -189,8 +189,8 @@ func TestWaitingHostsLearnTheirOwnStates(t *testing.T) {
 	}
 }
 
-// The relay of 0.3.0 knows neither proofs nor waiting.
-func TestOlderRelayGetsTheProofOnceAndCannotBeWaitedFor(t *testing.T) {
+// The relay of 0.3.0 does not accept waiting. A temporary refusal before that ends neither join nor the proof.
+func TestOlderRelayGetsTheProofAndCannotBeWaitedFor(t *testing.T) {
 	t.Parallel()
 	udp, err := net.ListenUDP("udp4", &net.UDPAddr{IP: net.IPv4(127, 0, 0, 1)})
 	if err != nil {
@@ -203,13 +203,13 @@ func TestOlderRelayGetsTheProofOnceAndCannotBeWaitedFor(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	welcome := func() (conn session.Conn, hello outbound.Hello) {
+	answer := func(w outbound.Welcome) (conn session.Conn, hello outbound.Hello) {
 		conn, err := listener.Accept(t.Context())
 		if err != nil {
 			t.Fatal(err)
 		}
 		stream, err := conn.AcceptStream(t.Context())
-		if err != nil || outbound.Read(stream, &hello) != nil || outbound.Write(stream, outbound.Welcome{Name: "web"}) != nil {
+		if err != nil || outbound.Read(stream, &hello) != nil || outbound.Write(stream, w) != nil {
 			t.Fatalf("expected a hello, got %v", err)
 		}
 		return conn, hello
@@ -219,11 +219,12 @@ func TestOlderRelayGetsTheProofOnceAndCannotBeWaitedFor(t *testing.T) {
 		t.Fatal(err)
 	}
 	j := join(t, h, udp.LocalAddr().String(), id.Public(), "--wait", "--proof", file)
-	conn, first := welcome()
+	answer(outbound.Welcome{Refused: "busy", Temporary: true})
+	conn, first := answer(outbound.Welcome{Name: "web"})
 	j.exits(1, "the server is too old")
 	_ = conn.Close(session.CodeReconnect, "")
-	if _, second := welcome(); first.Proof != proof || second.Proof != "" || second.Wait {
-		t.Errorf("expected the proof and the wait only in the first hello, got %d bytes and then %+v", len(first.Proof), second)
+	if _, second := answer(outbound.Welcome{Name: "web"}); first.Proof != proof || second.Proof != "" || second.Wait {
+		t.Errorf("expected the proof and the wait only until the host is enrolled, got %d bytes and then %+v", len(first.Proof), second)
 	}
 	if files, _ := exec.Command("grep", "-rl", "signed-doc", string(h)).Output(); len(files) > 0 {
 		t.Errorf("expected the proof in no file, got %s", files)
