@@ -152,6 +152,19 @@ func TestEnrollmentLinkEndsWithToken(t *testing.T) {
 	wantLinks(0)
 }
 
+func TestAPICreatesLinkWithOptions(t *testing.T) {
+	s := newRouteSite(t)
+	for options, want := range map[string]int{
+		`"names":["web-*"],"ephemeral_seconds":60`: http.StatusCreated, `"replace":"web1"`: http.StatusCreated,
+		`"jobs":["none"]`: http.StatusUnprocessableEntity, `"ephemeral_seconds":1`: http.StatusUnprocessableEntity, `"require_proof":true`: http.StatusUnprocessableEntity,
+	} {
+		status, _ := s.send("POST /api/v2/enrollments", `{"max_hosts": 1, "days": 1, `+options+"}", "Content-Type", "application/json")
+		if _, list := s.send("GET /api/v2/enrollments", ""); status != want || strings.Contains(list, options) != (want == http.StatusCreated) {
+			t.Errorf("%s: expected status %d, got %d and the links %s", options, want, status, list)
+		}
+	}
+}
+
 // TestBadBodyChangesNothing sends bodies that are too long or malformed to every route that writes.
 func TestBadBodyChangesNothing(t *testing.T) {
 	s := newRouteSite(t)

@@ -116,11 +116,12 @@ func TestHostCannotChooseAReservedName(t *testing.T) {
 		"cloud.sh": "{}\n",
 	})
 	s.repository.Git("rm", "-qr", "host_vars") // only the released commit has it
-	write(t, listed, `{"`+numbered("4")+`": [], "_meta": {"hostvars": {}}}`)
+	write(t, listed+".next", `{"`+numbered("4")+`": [], "_meta": {"hostvars": {}}}`)
 	if err := os.Chmod(filepath.Join(s.repository.Dir, "cloud.sh"), 0o700); err != nil {
 		t.Fatal(err)
 	}
-	commit := commitFiles(t, s.repository, map[string]string{"cloud.sh": "#!/bin/sh\ncat " + listed + "\n"})
+	script := "#!/bin/sh\ncd " + filepath.Dir(listed) + "\ncat listed || { mv listed.next listed; exit 1; }\n" // the first host has to retry
+	commit := commitFiles(t, s.repository, map[string]string{"cloud.sh": script})
 	s.post("ana", "/jobs/infra", nil)
 	s.says("/jobs", commit[:7])
 	if _, printed := s.enroll(s.volantAgent("enroll", "--job", "web", "--name", own, "--name", numbered("2"))); !strings.Contains(printed, "no free variant") {
@@ -131,6 +132,14 @@ func TestHostCannotChooseAReservedName(t *testing.T) {
 		t.Fatalf("expected the first name that means nothing, got %s", printed)
 	}
 	s.configured(numbered("5") + "-0")
+
+	jobs := "/access/callers/" + numbered("5") + "/jobs"
+	if _, page := s.post("ana", jobs, url.Values{"jobs": {"web, plain"}}); !strings.Contains(page, "infra/plain does not have converge") {
+		t.Errorf("expected the cause of the refusal:\n%s", page)
+	}
+	s.says("/api/v2/enrolled-hosts", `"jobs":["infra/web"]`)
+	s.post("ana", jobs, url.Values{"jobs": {""}})
+	s.says("/api/v2/enrolled-hosts", `"jobs":[]`)
 }
 
 func TestRebuiltHostIsConfiguredAgainAndExpires(t *testing.T) {

@@ -83,7 +83,7 @@ func (ad *Admitter) ask(ctx context.Context, db store.Reader, a *arrival, link *
 	select {
 	case ad.running <- struct{}{}:
 		defer func() { <-ad.running }()
-	case <-ctx.Done():
+	case <-time.After(checkWithin - admitWithin): // the command must have its full time
 		return nil, postpone("too many hosts are waiting for admission")
 	}
 	source := fmt.Sprint(link.ID, " ", a.host.Address)

@@ -80,6 +80,16 @@ func TestEnrollmentWaitsWhileNamesAreUnknown(t *testing.T) {
 	s.wantName(1, token, "a", "a")
 }
 
+func TestExpiredHostGetsAnotherNameIfAnEarlierReleaseGaveItsOwnAway(t *testing.T) {
+	s := newSite(t)
+	token := s.link(model.Enrollment{Ephemeral: time.Minute})
+	s.wantName(1, token, "a", "a")
+	run(2, s.server())
+	s.wantName(2, s.link(model.Enrollment{}), "b", "b")
+	storetest.Exec(t, s.DB, "UPDATE callers SET name = 'a'")
+	s.wantName(1, token, "a", "a-2")
+}
+
 // TestRetriesDoNotWrite holds the write lock, for which any writer would wait.
 func TestRetriesDoNotWrite(t *testing.T) {
 	s := newSite(t)

@@ -80,7 +80,8 @@ func scanExpiredHost(r *sql.Rows, h *model.EnrolledHost) error {
 // ExpiredHostOf returns the name, groups, project, jobs and Ephemeral that an agent had when it
 // expired, or nil if it did not enroll with a link or the name is in use again.
 func (r Reader) ExpiredHostOf(ctx context.Context, agent ed25519.PublicKey, link int64) (*model.EnrolledHost, error) {
-	return selectOne(ctx, r, scanExpiredHost, selectExpiredHosts+"agent = $1 AND enrolment = $2", agentKey(agent), link)
+	return selectOne(ctx, r, scanExpiredHost, selectExpiredHosts+`agent = $1 AND enrolment = $2
+		AND NOT EXISTS (SELECT 1 FROM callers c WHERE lower(c.name) = lower(departures.name))`, agentKey(agent), link)
 }
 
 // LastHostNamed returns the enrolled host with a name, or else the expired one as ExpiredHostOf does, or nil.
