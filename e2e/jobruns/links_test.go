@@ -11,6 +11,7 @@ import (
 	"strings"
 	"syscall"
 	"testing"
+	"time"
 
 	"volant/controller/server/relay"
 	"volant/controller/server/settings"
@@ -60,6 +61,12 @@ func (s linkSite) volantAgent(args ...string) string {
 
 // enroll runs a real agent with the token in a text, and returns its home and what join printed.
 func (s linkSite) enroll(text string) (home, printed string) {
+	home = s.t.TempDir()
+	s.t.Cleanup(func() { _, _ = agentCommand(home, "uninstall").CombinedOutput() })
+	return home, s.joinFrom(home, text)
+}
+
+func (s linkSite) joinFrom(home, text string) (printed string) {
 	s.t.Helper()
 	var join relay.Join
 	call, err := os.ReadFile(filepath.Join(s.dir, "call.json"))
@@ -70,12 +77,10 @@ func (s linkSite) enroll(text string) (home, printed string) {
 	}
 	join.Token, join.Controllers = token[1], []relay.Controller{{Key: key.Public().(ed25519.PublicKey), Name: "runs"}}
 	call, _ = json.Marshal(join) // it was read from JSON
-	home = s.t.TempDir()
-	s.t.Cleanup(func() { _, _ = agentCommand(home, "uninstall").CombinedOutput() })
 	cmd := agentCommand(home, "join")
 	cmd.Stdin = strings.NewReader(string(call))
 	out, _ := cmd.CombinedOutput() // callers check the text
-	return home, string(out)
+	return string(out)
 }
 
 func agentCommand(home, action string) *exec.Cmd {
@@ -124,7 +129,17 @@ func TestHostCannotChooseAReservedName(t *testing.T) {
 	commit := commitFiles(t, s.repository, map[string]string{"cloud.sh": script})
 	s.post("ana", "/jobs/infra", nil)
 	s.says("/jobs", commit[:7])
-	if _, printed := s.enroll(s.volantAgent("enroll", "--job", "web", "--name", own, "--name", numbered("2"))); !strings.Contains(printed, "no free variant") {
+	narrow := s.volantAgent("enroll", "--job", "web", "--name", own, "--name", numbered("2"))
+	home, printed := s.enroll(narrow)
+	if !strings.Contains(printed, "could not check the name") {
+		t.Errorf("expected the host to wait while a listing fails, got %s", printed)
+	}
+	testwait.Until(t, "the next listing", func() bool {
+		time.Sleep(time.Second) // each attempt restarts the agent
+		printed = s.joinFrom(home, narrow)
+		return !strings.Contains(printed, "will retry")
+	})
+	if !strings.Contains(printed, "no free variant") {
 		t.Errorf("expected a refusal, got %s", printed)
 	}
 	_, page := s.post("ana", "/access/callers", url.Values{"hosts": {"1"}, "days": {"1"}, "jobs": {"infra/web"}, "names": {own + ", " + numbered("?")}})

@@ -24,7 +24,9 @@ func (r refusal) Error() string { return r.Refused }
 func refuse(format string, args ...any) error { return refusal{Refused: fmt.Sprintf(format, args...)} }
 
 // postpone is refuse for a cause that may go away.
-func postpone(why string) error { return refusal{Refused: why, Temporary: true} }
+func postpone(why string) error {
+	return refusal{Refused: why + " (the agent will retry)", Temporary: true}
+}
 
 // checkWithin bounds the slow checks of an enrollment, so that the agent still gets the answer.
 const checkWithin = outbound.AnswerWithin - 3*time.Second

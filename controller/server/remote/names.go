@@ -24,7 +24,7 @@ const (
 	// listedAge bounds the age of a listing whose project is unchanged, since it may be dynamic.
 	listedAge = time.Minute
 	// namesErrorAge keeps hosts that retry from repeating a listing that fails.
-	namesErrorAge = 10 * time.Second
+	namesErrorAge = 5 * time.Second
 )
 
 // nameCache has what ReservedNames last found in each project.
