@@ -1,7 +1,6 @@
 package relay
 
 import (
-	"bytes"
 	"cmp"
 	"context"
 	"crypto/ed25519"
@@ -9,10 +8,8 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
-	"os/exec"
 	"slices"
 	"sync"
-	"syscall"
 	"time"
 
 	"volant/controller/server/executor"
@@ -33,9 +30,7 @@ const (
 
 // Admitter runs relay.admit of server.yml, which verifies the proofs of hosts.
 type Admitter struct {
-	command []string
-	dir     string
-	env     []string
+	program executor.Program
 	log     *slog.Logger
 	running chan struct{}
 
@@ -47,7 +42,7 @@ func NewAdmitter(command []string, dir string, env []string, log *slog.Logger) *
 	if len(command) == 0 {
 		return nil
 	}
-	return &Admitter{command: command, dir: dir, env: env, log: log, running: make(chan struct{}, maxAdmitting)}
+	return &Admitter{program: executor.Program{Words: command, Dir: dir, Env: env}, log: log, running: make(chan struct{}, maxAdmitting)}
 }
 
 // admissionRequest is the standard input of the command.
@@ -107,19 +102,16 @@ func (ad *Admitter) run(ctx context.Context, a *arrival, link *model.Enrollment)
 	text, _ := json.Marshal(in) // texts and numbers
 	ctx, cancel := context.WithTimeout(ctx, admitWithin)
 	defer cancel()
-	cmd := exec.CommandContext(ctx, ad.command[0], ad.command[1:]...) //nolint:gosec // from server.yml
-	stdout := &executor.LimitedBuffer{Max: maxAdmission}
-	cmd.Dir, cmd.Env, cmd.Stdin, cmd.Stdout, cmd.WaitDelay = ad.dir, ad.env, bytes.NewReader(text), stdout, time.Second
-	cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true}
-	cmd.Cancel = func() error { return syscall.Kill(-cmd.Process.Pid, syscall.SIGKILL) }
-	err, out := cmd.Run(), &admission{}
+	printed, status, err := ad.program.Output(ctx, text, maxAdmission)
+	out := &admission{}
 	switch {
-	case cmd.ProcessState.ExitCode() == 1:
-		return nil, refuse("the proof of this host was not accepted")
 	case err != nil:
-		err = cmp.Or(ctx.Err(), err)
-	case stdout.Buf.Len() == maxAdmission || json.Unmarshal(stdout.Buf.Bytes(), out) != nil:
-		err = errors.New("its output is not a JSON object of less than 16 KiB")
+	case status == 1:
+		return nil, refuse("the proof of this host was not accepted")
+	case status != 0:
+		err = fmt.Errorf("exit status %d", status)
+	case json.Unmarshal(printed, out) != nil:
+		err = errors.New("its output is not a JSON object with identity, name and groups")
 	case out.Identity == "" || len(out.Identity) > maxIdentity || store.CleanText(out.Identity) != out.Identity:
 		err = errors.New("its output has no valid identity")
 	case hostName(out.Name) != out.Name:

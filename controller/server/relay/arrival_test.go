@@ -147,8 +147,16 @@ func TestLinkReplacesOneHost(t *testing.T) {
 func TestInvalidLinkOptionsAreRefused(t *testing.T) {
 	s := newSite(t)
 	for _, e := range []model.Enrollment{
-		{Names: []string{""}}, {Names: []string{"a[b"}}, {Names: strings.Fields(strings.Repeat("a ", 51))}, {Ephemeral: time.Second}, {Ephemeral: -time.Hour}, {Proof: true},
-		{Hosts: 2, Replaces: "a"}, {Hosts: 1, Replaces: "localhost"}, {Hosts: 1, Replaces: "a*"}, {Hosts: 1, Replaces: "a", Names: []string{"a"}},
+		{Names: []string{""}},
+		{Names: []string{"a[b"}},
+		{Names: strings.Fields(strings.Repeat("a ", 51))},
+		{Ephemeral: time.Second},
+		{Ephemeral: -time.Hour},
+		{Proof: true},
+		{Hosts: 2, Replaces: "a"},
+		{Hosts: 1, Replaces: "localhost"},
+		{Hosts: 1, Replaces: "a*"},
+		{Hosts: 1, Replaces: "a", Names: []string{"a"}},
 	} {
 		if _, err := s.tryLink(t.Context(), &e); err == nil {
 			t.Errorf("expected %+v to be refused", e)
