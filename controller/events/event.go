@@ -262,6 +262,8 @@ type Outcome struct {
 	Input string
 	// NotEvaluated means that strict_check skipped the task or item.
 	NotEvaluated bool
+	// Offline is as in Counts.
+	Offline bool
 	// UniformItems means that Value is the result of a loop whose items are shown like the
 	// result itself: without status keys, and all censored if one has no_log.
 	UniformItems bool

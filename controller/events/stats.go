@@ -10,6 +10,8 @@ import (
 // Counts are the numbers of one host in the recap.
 type Counts struct {
 	OK, Failed, Unreachable, Changed, Skipped, Rescued, Ignored int
+	// Offline marks an unreachable host that a run of a job with converge has neither reached nor changed.
+	Offline bool
 }
 
 // Stats is the recap of a run. It is owned by the coordinator.
@@ -35,6 +37,11 @@ func (s *Stats) Host(host string) *Counts {
 		s.hosts[host] = c
 	}
 	return c
+}
+
+// Offline returns the sorted names of the hosts with Counts.Offline.
+func (s *Stats) Offline() []string {
+	return slices.DeleteFunc(s.Hosts(), func(host string) bool { return !s.hosts[host].Offline })
 }
 
 // Hosts are the names of the processed hosts, sorted.

@@ -56,6 +56,8 @@ func (r *Report) Cause() string {
 		if len(details) > 0 {
 			summary, details = summary+" "+details[0], details[1:]
 		}
+	case (r.State == StateNoHosts || r.State == StateFailed) && len(r.PendingHosts()) > 0 && len(r.Recaps()) == CountOffline(r.Recaps()):
+		return "All hosts are offline."
 	case r.State != StateNoHosts:
 		return ""
 	case r.Hosts != nil && len(r.Hosts.Hosts) == 0:

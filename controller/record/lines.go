@@ -86,6 +86,8 @@ type (
 		// Plan is the ID of the run that made the plan that this run applies, and PlanDigest that plan's digest.
 		Plan       string `json:"plan,omitempty"`
 		PlanDigest string `json:"plan_digest,omitempty"`
+		// Offline are the hosts that an apply has left out, because its check did not reach them.
+		Offline []string `json:"offline,omitempty"`
 		// Shown is how the terminal showed the run.
 		Shown Shown `json:"shown"`
 		// Variables is a digest of those given by -e, made with a key of this controller.
@@ -223,7 +225,8 @@ type (
 		// ChangedBy is who made the change that check mode would change back.
 		ChangedBy *events.Cause `json:"changed_by,omitempty"`
 		// Input is the events.Outcome.Input of a change.
-		Input string `json:"input,omitempty"`
+		Input   string `json:"input,omitempty"`
+		Offline bool   `json:"offline,omitempty"` // see events.Counts
 		// NotEvaluated means that strict_check skipped the task or item.
 		NotEvaluated bool  `json:"not_evaluated,omitempty"`
 		At           int64 `json:"at"`
@@ -294,6 +297,7 @@ type (
 		Skipped     int    `json:"skipped,omitempty"`
 		Rescued     int    `json:"rescued,omitempty"`
 		Ignored     int    `json:"ignored,omitempty"`
+		Offline     bool   `json:"offline,omitempty"` // see events.Counts
 	}
 	// Stopping says that the run was interrupted while these hosts were at work.
 	Stopping struct {

@@ -5,11 +5,13 @@ import (
 	"encoding/json"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"sync"
 	"time"
 
 	"volant/controller/events"
+	"volant/internal/jobenv"
 	"volant/internal/py/value"
 	"volant/metrics"
 )
@@ -284,7 +286,7 @@ func grade(hosts []*HostRecap, code int, err error) State {
 		}
 	}
 	switch {
-	case err != nil, len(hosts) > 0 && failed+unreachable == len(hosts):
+	case err != nil, len(hosts) > 0 && failed+unreachable == len(hosts), CountOffline(hosts) > 0 && !slices.ContainsFunc(hosts, succeededRemotely):
 		return StateFailed
 	case failed > 0:
 		return StateSomeFailed
@@ -300,6 +302,20 @@ func grade(hosts []*HostRecap, code int, err error) State {
 	return StateOK
 }
 
+// CountOffline counts the hosts with HostRecap.Offline.
+func CountOffline(hosts []*HostRecap) (n int) {
+	for _, h := range hosts {
+		if h.Offline {
+			n++
+		}
+	}
+	return n
+}
+
+func succeededRemotely(h *HostRecap) bool {
+	return h.Failed+h.Unreachable == 0 && jobenv.IsManaged(h.Host)
+}
+
 // recapOf are the lines of a recap.
 func recapOf(s *events.Stats) []*HostRecap {
 	out := []*HostRecap{}
@@ -307,7 +323,7 @@ func recapOf(s *events.Stats) []*HostRecap {
 		c := s.Host(h)
 		out = append(out, &HostRecap{
 			Host: h, OK: c.OK, Changed: c.Changed, Unreachable: c.Unreachable, Failed: c.Failed,
-			Skipped: c.Skipped, Rescued: c.Rescued, Ignored: c.Ignored,
+			Skipped: c.Skipped, Rescued: c.Rescued, Ignored: c.Ignored, Offline: c.Offline,
 		})
 	}
 	return out

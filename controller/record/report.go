@@ -37,8 +37,23 @@ type Report struct {
 	Weight int
 	reversals
 
-	warnings []string // before the first task
-	patterns []string // of plays that matched no host
+	warnings []string        // before the first task
+	patterns []string        // of plays that matched no host
+	offline  map[string]bool // see HostRecap
+}
+
+// PendingHosts returns the sorted hosts that a run of a job with converge did not reach.
+func (r *Report) PendingHosts() (hosts []string) {
+	if r.Hosts != nil {
+		hosts = slices.Clone(r.Hosts.Offline)
+	}
+	for _, h := range r.Recaps() {
+		if h.Offline {
+			hosts = append(hosts, h.Host)
+		}
+	}
+	slices.Sort(hosts)
+	return hosts
 }
 
 // StateNotEvaluated is the state of a Finding that strict_check skipped. No run has it.
@@ -162,7 +177,7 @@ func (b *Builder) weigh(some int, texts ...string) {
 
 // NewBuilder begins the report of a run.
 func NewBuilder(s *Summary) *Builder {
-	return &Builder{out: &Report{Summary: s}, tasks: map[uint64]*TaskReport{}, found: map[string]*Finding{}, items: map[string][]*Result{}, names: map[string]string{}}
+	return &Builder{out: &Report{Summary: s, offline: map[string]bool{}}, tasks: map[uint64]*TaskReport{}, found: map[string]*Finding{}, items: map[string][]*Result{}, names: map[string]string{}}
 }
 
 // Report is what the lines so far say. Later lines change it.
@@ -296,6 +311,7 @@ func (b *Builder) result(l *Result) {
 		state = StateFailed
 	case Unreachable:
 		state = StateUnreachable
+		b.out.offline[l.Host] = l.Offline
 	case Changed:
 		for _, it := range items {
 			if l.ChangedBy == nil {
@@ -439,7 +455,7 @@ func (r *Report) recaps() []*HostRecap {
 			if h == nil {
 				name := play.Hosts[i]
 				if h = byHost[name]; h == nil {
-					h = &HostRecap{Host: name}
+					h = &HostRecap{Host: name, Offline: r.offline[name]}
 					byHost[name] = h
 				}
 				places[i] = h

@@ -297,7 +297,7 @@ func (r *Recorder) happened(kind, host string, t *events.Task, o *events.Outcome
 	s := r.step
 	l := &Result{
 		Task: t.ID, Host: host, Kind: kind, Now: now, Outcome: string(rune(c)), At: r.at(), Took: o.Timing.Total.Milliseconds(),
-		ShowDiff: s != nil && s.diff != nil, Error: hider.text(o.Err, 0), NotEvaluated: o.NotEvaluated,
+		ShowDiff: s != nil && s.diff != nil, Error: hider.text(o.Err, 0), NotEvaluated: o.NotEvaluated, Offline: o.Offline,
 	}
 	switch {
 	case s == nil || kind == "" || now:

@@ -277,10 +277,16 @@ func (p *Project) Limit(subset, pattern string) error {
 	if err != nil {
 		return err
 	}
-	if _, allowed := p.Getenv(jobenv.MayHaveNoHosts); len(found) == 0 && !none && !allowed {
+	if len(found) == 0 && !none && !p.HostsComeAndGo() {
 		return &usererr.Error{Msg: "Specified inventory, host pattern and/or --limit leaves us with no hosts to target."}
 	}
 	return nil
+}
+
+// HostsComeAndGo reports whether the run is of a job with converge: see jobenv.HostsComeAndGo.
+func (p *Project) HostsComeAndGo() bool {
+	_, set := p.Getenv(jobenv.HostsComeAndGo)
+	return set
 }
 
 // RequestedLimit returns a limit without the hosts that a server has confined the run to.

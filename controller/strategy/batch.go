@@ -173,7 +173,7 @@ func (b *batch) code(code int) int {
 	if code != CodeOK {
 		return code
 	}
-	if len(b.runner.unreachable) > 0 {
+	if len(b.runner.unreachable) > len(b.runner.offline) {
 		return CodeUnreachable
 	}
 	if len(b.carried) > 0 {

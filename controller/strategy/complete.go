@@ -77,6 +77,11 @@ func (b *batch) apply(j *running, o *task.Outcome) error {
 			b.runner.unreachable[h.name] = true
 			b.remove(h.name)
 			n.Unreachable++
+			o.Offline = b.runner.tasks.Offline(h.name, j.step) && n.Failed == 0 && (n.Changed == 0 || b.runner.opt.Check)
+			n.Offline = o.Offline
+			if o.Offline {
+				b.runner.offline[h.name] = true
+			}
 		}
 		show()
 	case events.Skipped:

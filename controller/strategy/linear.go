@@ -88,7 +88,7 @@ func (b *batch) failRemaining(left []*host, done []finished, fatal bool) {
 		case events.Failed:
 			failed[d.h], bad = true, true
 		case events.Unreachable:
-			bad = true
+			bad = bad || !d.o.Offline || d.o.RunOnce
 		}
 	}
 	if !bad {

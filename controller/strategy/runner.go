@@ -38,6 +38,7 @@ type Runner struct {
 	stats       *events.Stats
 	failed      map[string]bool // of the play before, carried over
 	unreachable map[string]bool
+	offline     map[string]bool // those of unreachable that fail nothing: see events.Counts
 	aborted     map[string]bool // failed for the rest of the run
 	broken      bool            // failures have ended a play for all its hosts
 	startDone   bool
@@ -53,7 +54,7 @@ type Runner struct {
 func New(opt Options) *Runner {
 	return &Runner{
 		opt: opt, stats: events.NewStats(), failed: map[string]bool{}, unreachable: map[string]bool{}, aborted: map[string]bool{}, named: taskNames{},
-		playNames: map[string]int{},
+		playNames: map[string]int{}, offline: map[string]bool{},
 		checkMode: compile.CheckMode{Names: opt.Names, Strict: opt.Config.Bool("VOLANT_STRICT_CHECK")}, tasks: task.NewRunner(opt.Shared), resume: resume.New(opt.Resume, opt.Bus, opt.Behavior),
 	}
 }
@@ -87,6 +88,9 @@ func (r *Runner) Run(ctx context.Context, load func(i int) (*playbook.Playbook, 
 			}
 			break
 		}
+	}
+	if code == CodeOK && len(r.offline) > 0 && len(r.offline) == len(r.stats.Hosts()) {
+		code = CodeUnreachable
 	}
 	if r.opt.StartAt != "" && !r.startDone {
 		r.tasks.Report().Error(fmt.Errorf("No matching task \"%s\" found. Note: --start-at-task can only follow static includes.", r.opt.StartAt)) //nolint:staticcheck // shown to users
@@ -162,8 +166,9 @@ func (r *Runner) play(ctx context.Context, p *playbook.Play, last int) (stop boo
 	if len(batches) > 1 {
 		total = len(hosts)
 	}
-	for i, hosts := range batches {
+	for i := 0; i < len(batches); i++ {
 		var ended bool
+		hosts := batches[i]
 		code, ended, err = r.batch(ctx, p, v, hosts, total)
 		if err != nil {
 			return true, code, err
@@ -183,7 +188,12 @@ func (r *Runner) play(ctx context.Context, p *playbook.Play, last int) (stop boo
 			code, stop, r.broken = CodeFailed, true, true
 			r.tasks.Collector().Stop(hosts...)
 		}
-		if r.opt.Batches == nil && len(r.failed)+len(r.unreachable)-wasFailed-wasUnreachable == len(hosts) {
+		if len(r.offline) > 0 && !slices.ContainsFunc(hosts, func(host string) bool { return !r.offline[host] }) {
+			// The batch has tried nothing, so the next one is no larger.
+			if size := len(hosts); i+1 < len(batches) && size < len(batches[i+1]) {
+				batches = slices.Replace(batches, i+1, i+2, batches[i+1][:size], batches[i+1][size:])
+			}
+		} else if r.opt.Batches == nil && len(r.failed)+len(r.unreachable)-wasFailed-wasUnreachable == len(hosts) {
 			stop, r.stats.Aborted = true, i < len(batches)-1
 			for _, rest := range batches[i:] {
 				r.tasks.Collector().Stop(rest...)

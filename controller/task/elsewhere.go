@@ -75,6 +75,9 @@ func (it *item) inExecutor(ctx context.Context, task actions.Run, e *actions.Els
 		if !e.Reset {
 			it.emit(events.SubTask{Host: it.Host, Action: it.Shown.Action, Module: it.resolved, Path: events.PathAgentless, Work: took, Err: err})
 		}
+		if err == nil && !res.Bool("unreachable") {
+			it.noteConnected()
+		}
 		it.untrustedAnswer = true
 		it.runner.opt.Ahead.Acted()
 		convertException(res)

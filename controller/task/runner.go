@@ -76,6 +76,8 @@ type Shared struct {
 	Plan plan.Hook
 	// Hold, unless nil, holds the run to a plan, and needs Plan. In a check run it only learns of the items and hosts.
 	Hold *plan.Hold
+	// FindOffline makes Runner.Offline work.
+	FindOffline bool
 	// GuardRunOnce stops the run at a task with run_once that would change something. It excludes Hold.
 	GuardRunOnce bool
 	// Lockout arms hosts for --revert-on-lockout and reports earlier reverts; may be nil.
@@ -135,6 +137,7 @@ type Journal interface {
 
 // Runner runs the tasks of a run. It is safe for use by several goroutines.
 type Runner struct {
+	connected     sync.Map // the hosts that the run has connected to, with FindOffline
 	opt           Shared
 	reach         reach.Settings
 	moduleOptions moduleOptionsCache

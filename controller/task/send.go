@@ -201,5 +201,8 @@ func (h *managedHost) connect(ctx context.Context) error {
 	if err != nil {
 		return h.sendError(ctx, h.explainNoAgent(err))
 	}
+	if !t.Local {
+		h.noteConnected()
+	}
 	return nil
 }

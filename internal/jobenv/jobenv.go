@@ -69,6 +69,20 @@ const UndoRecord = "VOLANT_UNDO_RECORD"
 // be reached fails by itself, and does not make the plan stale for the others.
 const PartOfPlan = "VOLANT_PART_OF_PLAN"
 
+// HostsComeAndGo is the environment variable that is set for every run of a job with converge. There, a
+// host that the run never reaches is pending and fails nothing, and a plan outlasts changes to the inventory.
+const HostsComeAndGo = "VOLANT_HOSTS_COME_AND_GO"
+
+// IsManaged reports whether a host is another one than the controller, which even an empty inventory has.
+func IsManaged(host string) bool { return host != "localhost" && host != "127.0.0.1" }
+
+// RequiredHosts is the environment variable that names, one per line, the hosts that an apply under
+// HostsComeAndGo must not leave out, because the plan runs a run_once task on them.
+const RequiredHosts = "VOLANT_REQUIRED_HOSTS"
+
+// Probe is the environment variable that makes --list-hosts connect to the hosts, and omit the unreachable ones.
+const Probe = "VOLANT_PROBE_HOSTS"
+
 // MayHaveNoHosts is the environment variable that is set for an unlimited run of a job with converge.
 // Such a run succeeds without hosts, unless a source of its inventory cannot be read.
 const MayHaveNoHosts = "VOLANT_MAY_HAVE_NO_HOSTS"

@@ -69,6 +69,7 @@ func (c *Collector) Judge(it *Item, t *Trial) (v Verdict) {
 	if acts {
 		p.add(it, t.When.False || t.evaluated(it) && !t.Changed)
 		c.noteLocal(it)
+		h.runsOnce = h.runsOnce || t.RunOnce
 	}
 	if it.Task.Include != playbook.NotInclude && t.Started {
 		c.noteInclude(h, it, t)

@@ -56,6 +56,7 @@ type host struct {
 	notified []string // the handlers that changes have notified
 	last     *Failure // its last error, which rescue may have handled
 	failure  *Failure
+	runsOnce bool // a task with run_once would or may change something
 }
 
 type entryHosts struct {
@@ -150,10 +151,13 @@ func (c *Collector) Stop(names ...string) {
 func (c *Collector) Finish(report Report, opt Options, recap *events.Stats) *Plan {
 	var hosts []*host
 	for _, h := range c.hosts {
-		if h.named {
+		if h.named && recap.Host(h.name).Offline {
+			h.failure, report.Pending = &Failure{}, append(report.Pending, h.name) // so it has no entries
+		} else if h.named {
 			hosts = append(hosts, h)
 		}
 	}
+	slices.Sort(report.Pending)
 	place := func(h *host) int { return cmp.Or(c.places[h.name], len(c.places)+1) }
 	slices.SortFunc(hosts, func(a, b *host) int { return cmp.Or(place(a)-place(b), cmp.Compare(a.name, b.name)) })
 	same := map[[2]string]int{} // places in report.Failures
@@ -161,6 +165,9 @@ func (c *Collector) Finish(report Report, opt Options, recap *events.Stats) *Pla
 		h.place, report.Hosts = i, append(report.Hosts, h.name)
 		if n := recap.Host(h.name); n.Failed+n.Unreachable > 0 {
 			h.failure = cmp.Or(h.last, &Failure{Message: "The host failed."})
+		}
+		if h.runsOnce && c.sources.HostsComeAndGo {
+			report.RunOnceHosts = append(report.RunOnceHosts, h.name)
 		}
 		if f := h.failure; f != nil {
 			key := [2]string{f.Task.ID, f.Message}

@@ -41,6 +41,9 @@ func (h *Hold) Differences(now *Plan, partial bool) (sentences []string) {
 		hosts[text] = append(hosts[text], host)
 	}
 	failed := maps.Clone(h.failed)
+	for _, host := range now.Report.Pending {
+		failed[host] = true
+	}
 	for _, host := range slices.Sorted(maps.Keys(h.unfit)) {
 		if !failed[host] {
 			add(host, "\x00 cannot be held to a plan: "+h.unfit[host])

@@ -43,6 +43,8 @@ type Sources struct {
 	Release     string
 	// RequestVariables are the names of the variables in which a server describes the request.
 	RequestVariables []string
+	// HostsComeAndGo keeps hosts that are new, gone, reconnected or outside the limit from making a plan stale.
+	HostsComeAndGo bool
 }
 
 // Each extra variable may be a secret, whose digest is slow. More than namedVariables share one.
@@ -89,12 +91,15 @@ func (s *Sources) inputs(k *Key) Inputs {
 // credential matches the variables that say how to log in, which may differ between controllers.
 var credential = lazyregexp.New(`^(ansible_(\w+_)?(pass|password|passphrase|private_key|private_key_file|args)|inventory_(file|dir))$`)
 
+// enrollment matches the variables of an enrolled host that change when it reconnects or is rebuilt.
+var enrollment = lazyregexp.New(`^volant_(seen|address|system|agent_key|relay)$`)
+
 // variables returns the text of variables, and apart from it that of those that look like secrets.
 func (s *Sources) variables(vars *value.Dict) (plain, secret string) {
 	var lines [2][]string
 	for k, v := range vars.All() {
 		name := value.Str(k)
-		if credential.MatchString(name) {
+		if credential.MatchString(name) || s.HostsComeAndGo && enrollment.MatchString(name) {
 			continue
 		}
 		line, kind := name+"="+events.Dump(v, -1, true)+"\n", 0
@@ -193,6 +198,15 @@ func (p *Plan) Stale(k *Key, s *Sources) (differences []string) {
 		if was.ExtraVars[name] == "" && was.ExtraVars[allVariables] == "" {
 			add("extra variable %s is new", name)
 		}
+	}
+	if s.HostsComeAndGo {
+		selected, _ := s.Inventory.Select("all") // the run reports a wrong limit
+		for _, h := range selected {
+			if was.Hosts[h.Name] != "" && was.Hosts[h.Name] != now.Hosts[h.Name] {
+				add("the groups or variables of host %s changed", h.Name)
+			}
+		}
+		return differences
 	}
 	for _, name := range p.Report.Hosts {
 		switch digest, ok := now.Hosts[name]; {

@@ -20,6 +20,7 @@ type Summary struct {
 	ChangedHosts   int `json:"changed_hosts"`
 	UncertainHosts int `json:"uncertain_hosts"` // only tasks that check mode cannot evaluate may change them
 	UnchangedHosts int `json:"unchanged_hosts"`
+	PendingHosts   int `json:"pending_hosts,omitempty"` // not among Hosts
 	// The numbers of entries of each class.
 	Changes     int `json:"changes"`
 	Unevaluated int `json:"not_evaluated"`
@@ -40,7 +41,7 @@ type Summary struct {
 func (r *Report) Summary() Summary { return r.summarize(r.Resources()) }
 
 func (r *Report) summarize(resources []TaskResource) Summary {
-	s := Summary{Hosts: len(r.Hosts)}
+	s := Summary{Hosts: len(r.Hosts), PendingHosts: len(r.Pending)}
 	actions := map[Action]*int{
 		ActionAdd: &s.ToAdd, ActionChange: &s.ToChange, ActionRemove: &s.ToRemove, ActionMaybe: &s.MayChange, ActionRun: &s.Commands, ActionRestart: &s.Restarts,
 	}
@@ -107,6 +108,9 @@ func (s Summary) String() string {
 		}
 	case s.FailedHosts > 0:
 		text = fmt.Sprintf("Plan: %d of %s could not be planned.", s.FailedHosts, hosts)
+	}
+	if s.PendingHosts > 0 {
+		text += " Offline and pending: " + counted(s.PendingHosts, "host") + "."
 	}
 	if s.AnyArguments > 0 {
 		text += fmt.Sprintf(" Apply allows %s with any arguments.", counted(s.AnyArguments, "task"))

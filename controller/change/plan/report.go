@@ -39,6 +39,11 @@ type Report struct {
 	Entries []Entry `json:"entries"`
 	// Failures are the hosts that could not be planned. Apply changes nothing on them.
 	Failures []Failure `json:"failures,omitempty"`
+
+	// These are only set for a job with converge. Pending hosts were offline, and are not among Hosts.
+	Pending []string `json:"pending_hosts,omitempty"`
+	// RunOnceHosts are those on which a task with run_once would or may change something.
+	RunOnceHosts []string `json:"run_once_hosts,omitempty"`
 }
 
 // Task identifies a task of a plan.

@@ -61,6 +61,7 @@ type application struct {
 	plan     *plan.Plan
 	check    *plan.Collector        // of the second check
 	coreArgs []string               // for callbacks in Python
+	offline  []string               // sorted; the second check did not reach them
 	limited  bool                   // by --limit
 	partial  bool                   // --continue
 	earlier  map[string]*record.Due // with partial: what earlier applies of the plan left

@@ -178,7 +178,9 @@ func (p *runner) playbooks(ctx context.Context, opt *playbookOptions, log *run.J
 		return err
 	}
 	defer prepared.Close()
-	switch {
+	switch _, probes := p.Getenv(jobenv.Probe); {
+	case opt.ListHosts && probes:
+		return p.listReachable(ctx, prepared)
 	case opt.SyntaxCheck:
 		return p.syntax(prepared.Loader, opt)
 	case opt.listing():
@@ -196,6 +198,24 @@ func (p *runner) playbooks(ctx context.Context, opt *playbookOptions, log *run.J
 			return err
 		})
 	})
+}
+
+// listReachable is --list-hosts with jobenv.Probe. Each play connects to its hosts in its own way.
+func (p *runner) listReachable(ctx context.Context, prepared *run.Prepared) error {
+	prepared.Compile = compile.Options{OnlyPing: true}
+	s, err := prepared.Run(ctx, func(*events.Bus) error { return nil })
+	if err != nil {
+		return err
+	}
+	hosts, err := p.Inventory.Select("all", "localhost")
+	var names []string
+	for _, h := range hosts {
+		if s.Stats.Host(h.Name).Unreachable == 0 {
+			names = append(names, h.Name)
+		}
+	}
+	p.Display.Print(fmt.Sprintf("hosts (%d):\n%s", len(names), strings.Join(names, "\n")), "")
+	return err
 }
 
 // syntax is --syntax-check.

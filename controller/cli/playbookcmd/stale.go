@@ -74,6 +74,11 @@ func (p *runner) checkAgain(ctx context.Context, u *union.Union, r run.Request, 
 	if err != nil {
 		return err
 	}
+	a.offline = s.Stats.Offline()
+	if len(a.offline) > 0 {
+		p.recording.LeavesOut(a.offline)
+		p.Display.Print("These hosts are offline, so they are pending: "+record.Cell(strings.Join(a.offline, ", ")), "")
+	}
 	if differences := r.Hold.Differences(a.check.Finish(plan.Report{}, a.plan.Options, s.Stats), a.partial); len(differences) > 0 {
 		return stale(differences...)
 	}
@@ -120,12 +125,33 @@ func (p *runner) selectPlanned(hold *plan.Hold) error {
 			names = append(names, h.Name)
 		}
 	}
-	if len(names) == 0 || p.Inventory.EmptyLimit() {
-		return &usererr.Error{Msg: "--limit matches no host of the plan."}
+	if p.HostsComeAndGo() {
+		names, err = p.withoutPending(names)
+	} else if len(names) == 0 || p.Inventory.EmptyLimit() {
+		err = &usererr.Error{Msg: "--limit matches no host of the plan."}
+	}
+	if err != nil {
+		return err
 	}
 	p.Inventory.Only(names)
 	hold.Select(names)
 	return nil
+}
+
+// withoutPending removes the offline hosts from those of an apply. It fails if the apply needs a host that it lacks.
+func (p *runner) withoutPending(names []string) ([]string, error) {
+	names = slices.DeleteFunc(names, func(host string) bool { return slices.Contains(p.applying.offline, host) })
+	required, _ := p.Getenv(jobenv.RequiredHosts)
+	for host := range strings.Lines(required) {
+		if host := strings.TrimSuffix(host, "\n"); !slices.Contains(names, host) {
+			return nil, stale("it runs a task with run_once on " + host + ", which is offline or has left the inventory")
+		}
+	}
+	_, isPart := p.Getenv(jobenv.PartOfPlan)
+	if !isPart && !slices.ContainsFunc(names, jobenv.IsManaged) && slices.ContainsFunc(p.applying.plan.Report.Hosts, jobenv.IsManaged) {
+		return nil, nil // success on the controller alone would release the revision
+	}
+	return names, nil
 }
 
 // alreadyApplied names the recorded runs that have applied the plan to selected hosts. The state of a

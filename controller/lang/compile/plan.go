@@ -34,6 +34,7 @@ type Plan struct {
 type Options struct {
 	Tags, SkipTags []string // no Tags means "all"
 	ForceHandlers  bool     // --force-handlers or the setting
+	OnlyPing       bool     // a play has a ping in place of its tasks
 }
 
 // Step is one task in the list of a plan. Steps are linked, so that others can

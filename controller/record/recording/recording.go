@@ -56,6 +56,7 @@ type Recording struct {
 	key              []byte   // of digests; nil before the inventory is known
 	sources          []string // of the inventory
 	plan, planDigest string   // see Applies
+	offline          []string // see LeavesOut
 	// early returns what was said before the run started. It is nil once a bus delivers that.
 	early func() []events.Message
 }
@@ -128,6 +129,9 @@ func (c *Recording) HideArguments(module, args string) {
 
 // Applies notes the plan that the run is held to: the run that made it, and its digest. Call it before Hosts.
 func (c *Recording) Applies(planRun, digest string) { c.plan, c.planDigest = planRun, digest }
+
+// LeavesOut notes record.Hosts.Offline. Call it before Hosts.
+func (c *Recording) LeavesOut(offline []string) { c.offline = offline }
 
 // Watch has a project tell the recording of each file that it reads.
 func (c *Recording) Watch(j *run.Project) {
@@ -249,7 +253,7 @@ func (c *Recording) Hosts(j *run.Project, u *union.Union, r *run.Request, callba
 	} else if len(r.Playbooks) > 0 {
 		l.PlaybookDir = filepath.Dir(j.Absolute(r.Playbooks[0]))
 	}
-	l.Config, l.Plan, l.PlanDigest = j.Config.File, c.plan, c.planDigest
+	l.Config, l.Plan, l.PlanDigest, l.Offline = j.Config.File, c.plan, c.planDigest, c.offline
 	c.r.KeepAll = l.Shown.Verbosity > 0 || j.Config.String("VOLANT_RECORD_RESULTS") == "all" ||
 		l.Shown.Callback != "default" && l.Shown.Callback != "yaml" && l.Shown.Callback != "debug"
 	c.r.Args = j.Config.Bool("DISPLAY_ARGS_TO_STDOUT")

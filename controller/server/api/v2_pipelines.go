@@ -31,6 +31,7 @@ type Pipeline struct {
 	Status     PipelineStatus     `json:"status"`
 	Message    string             `json:"message,omitempty" doc:"Why it waits or has ended"`
 	Held       List[string]       `json:"held_hosts,omitempty" doc:"Left out because the job is held on them, even if the status is succeeded"`
+	Pending    List[string]       `json:"pending_hosts,omitempty" doc:"Left to convergence, because they were offline, gone or changed by convergence before their wave or slice"`
 	StartedAt  time.Time          `json:"started_at"`
 	FinishedAt time.Time          `json:"finished_at,omitzero"`
 }
@@ -82,7 +83,7 @@ type PipelineDecision struct {
 }
 
 func pipelineOf(p *model.Pipeline) Pipeline {
-	return Pipeline{p.ID, p.Project, p.Job, p.Kind, PipelineStatus(p.State), p.Message, p.Held, p.Started, p.Finished}
+	return Pipeline{p.ID, p.Project, p.Job, p.Kind, PipelineStatus(p.State), p.Message, p.Held, p.Pending, p.Started, p.Finished}
 }
 
 func (v *v2) pipelines() {

@@ -15,6 +15,7 @@ type Plan struct {
 	Hosts    List[string]      `json:"hosts"`
 	Entries  List[PlanEntry]   `json:"entries" doc:"In the order of the tasks"`
 	Failures List[PlanFailure] `json:"failures" doc:"The hosts that could not be planned"`
+	Pending  List[string]      `json:"pending_hosts,omitempty" doc:"Offline hosts of a job with converge. They are not among hosts, and get the revision once it is released"`
 
 	Resources List[PlanResource] `json:"resources" doc:"What the entries act on, in the order of the tasks"`
 }
@@ -100,6 +101,7 @@ func planOf(r *plan.Report) Plan {
 				e.Environment, e.BecomeUser, string(e.Check), e.Caveat, e.Unknown, e.AllowsAny(),
 			}
 		}),
+		Pending: r.Pending,
 		Failures: each(r.Failures, func(f plan.Failure) PlanFailure {
 			return PlanFailure{PlanTask(f.Task), f.Hosts, f.Message, f.Unreachable}
 		}),

@@ -23,6 +23,7 @@ type Pipeline struct {
 	Status    model.PipelineState            `json:"status"`
 	Message   string                         `json:"message"`
 	Held      []string                       `json:"held_hosts"`
+	Pending   []string                       `json:"pending_hosts"`
 	StartedAt time.Time                      `json:"started_at"`
 	Hosts     record.Counts                  `json:"host_counts"`
 	Progress  struct{ Total, Succeeded int } `json:"progress"`

@@ -120,7 +120,7 @@ func (dq *Queue) exceeded(ctx context.Context, q *model.Request, r model.Rules) 
 	if run := dq.Live.Get(q.Run); run != nil && q.Options.Undo == nil && (r.StopAboveHosts > 0 || r.StopAbovePercent > 0) {
 		run.View(func(report *record.Report, _ uint64) {
 			c, all := record.Count(report.Recaps()), hostCount(report)
-			bad := c.Failed + c.Unreachable
+			bad := c.Failed + c.Unreachable - record.CountOffline(report.Recaps())
 			if runspec.TooManyFailed(r, bad, all) {
 				if why = fmt.Sprintf("it failed on %d hosts", bad); bad == 1 {
 					why = "it failed on 1 host"

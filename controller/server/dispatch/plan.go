@@ -149,7 +149,7 @@ func (dq *Queue) collectPlan(ctx context.Context, q, check *model.Request) (err 
 // usablePlan returns the plan that a finished check has made for q. With an error, it may return a plan that shows more.
 func (dq *Queue) usablePlan(ctx context.Context, q, check *model.Request) (*runindex.RunPlan, error) {
 	p, err := dq.StoredPlan(ctx, check)
-	if errors.Is(err, runindex.ErrNoPlan) || err == nil && len(p.Report.Hosts) == 0 {
+	if errors.Is(err, runindex.ErrNoPlan) || err == nil && len(p.Report.Hosts) == 0 && (len(p.Report.Pending) == 0 || !q.ReleasesToLaterHosts()) {
 		r, err := dq.History.Report(ctx, check.Run)
 		if err != nil {
 			return nil, err

@@ -18,6 +18,9 @@ func (dq *Queue) refuseHostless(ctx context.Context, q *model.Request, report *p
 	if !q.ReleasesToLaterHosts() || model.HasManagedHost(report.Hosts) {
 		return nil
 	}
+	if len(report.Pending) > 0 {
+		return model.Errorf("All hosts are offline (%s), so nothing was released.", model.HostList(report.Pending))
+	}
 	history, err := dq.History.Revisions(model.Unrestricted(ctx), q.Project, q.Job)
 	if err != nil || history.Released == nil && !model.HasManagedHost(slices.Collect(maps.Keys(history.Hosts))) {
 		return err

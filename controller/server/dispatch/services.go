@@ -41,7 +41,7 @@ func NewServices(env *core.Env) (s *Services, err error) {
 	s.Holds = &holds.Service{Env: env, Requests: s.Requests}
 	s.Remote = remote.New(s.Requests)
 	s.Alerts = &alerts.Service{Env: env, Requests: s.Requests, Inventory: s.Remote.Inventory}
-	s.Rollouts = &rollouts.Service{Env: env, Executor: s.Executor, Requests: s.Requests, Holds: s.Holds, Evaluate: promgate.Evaluate}
+	s.Rollouts = &rollouts.Service{Env: env, Executor: s.Executor, Requests: s.Requests, Holds: s.Holds, Evaluate: promgate.Evaluate, Reachable: s.Requests.ReachableHosts}
 	s.Reviews = &review.Service{Env: env, Requests: s.Requests, Rollouts: s.Rollouts}
 	s.Reconciler = reconcile.New(s.Requests)
 	s.Watch = &watch.JobService{Env: env, Executor: s.Executor, Requests: s.Requests}

@@ -1,6 +1,7 @@
 package executor
 
 import (
+	"cmp"
 	"context"
 	"regexp"
 	"slices"
@@ -41,6 +42,34 @@ func (e *Executor) applyArgs(ctx context.Context, d *model.Definition, o *model.
 		args = append(args, "--continue")
 	}
 	return args, nil
+}
+
+// narrowToPlanned follows applyArgs for a job with converge. It names the hosts of the apply in o, without
+// those that convergence has changed since the plan: it also gives them the next release.
+// required is for jobenv.RequiredHosts.
+func (e *Executor) narrowToPlanned(ctx context.Context, s model.RunSpec, o *model.Options) (required []string, _ error) {
+	if o.Plan == nil {
+		return nil, nil
+	}
+	p, planErr := e.StoredPlan(ctx, &model.Request{RunSpec: s})
+	history, err := e.History.Revisions(model.Unrestricted(ctx), s.Project, s.Job)
+	if err := cmp.Or(planErr, err); err != nil {
+		return nil, err
+	}
+	if o.Hosts == nil {
+		o.Hosts = p.Report.Hosts
+	}
+	o.Hosts = slices.DeleteFunc(model.Without(o.Hosts, o.Held), func(host string) bool {
+		if slices.Contains(p.Report.RunOnceHosts, host) {
+			required = append(required, host)
+			return false
+		}
+		return history.Hosts[host].Repeats && history.Hosts[host].Started.After(p.Report.Created)
+	})
+	if len(o.Hosts) == 0 {
+		o.Limit = "!all"
+	}
+	return required, nil
 }
 
 // maxLimit is the length up to which a list of hosts is an argument. A longer one is a file.

@@ -52,6 +52,13 @@ func (e *Executor) Command(ctx context.Context, s model.RunSpec, p *projects.Pro
 			return nil, nil, err
 		}
 	}
+	if s.Converges() {
+		required, err := e.narrowToPlanned(ctx, s, &selection)
+		if err != nil {
+			return nil, nil, err
+		}
+		env = append(env, jobenv.HostsComeAndGo+"=true", jobenv.RequiredHosts+"="+strings.Join(required, "\n"))
+	}
 	add := func(name, value string) {
 		if value != "" {
 			args = append(args, name, value)

@@ -13,12 +13,15 @@ type Pipeline struct {
 	Cause        Cause  // of its request, once it has ended
 	Stages       []Stage
 	Held         []string // the sorted hosts that its waves or slices have left out
+	// Pending are the sorted hosts that were offline, gone or changed by convergence before their wave or slice.
+	Pending []string `json:",omitempty"`
 
 	// These are fixed when it starts or is prepared.
 	ApprovalTimeout, Bake time.Duration
 	Gated, UndoOnFailure  bool
 	MaxFailures           int  // hosts
 	Unplanned             int  // hosts, which count as failed
+	Converges             bool `json:",omitempty"` // its job has converge
 	Complete              bool // its slices have all hosts of the job
 
 	Canceling  string               // the message of a cancellation that waits for running stages

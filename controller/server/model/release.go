@@ -1,6 +1,10 @@
 package model
 
-import "slices"
+import (
+	"slices"
+
+	"volant/internal/jobenv"
+)
 
 // Converges reports whether a spec runs or checks the playbooks of a job with converge.
 func (s RunSpec) Converges() bool {
@@ -12,7 +16,5 @@ func (s RunSpec) ReleasesToLaterHosts() bool {
 	return s.Converges() && s.Options.RunsJob() && !s.Options.Partial() && !s.Options.Repeats()
 }
 
-// HasManagedHost reports whether hosts has another one than the controller, which even an empty inventory has.
-func HasManagedHost(hosts []string) bool {
-	return slices.ContainsFunc(hosts, func(host string) bool { return host != "localhost" && host != "127.0.0.1" })
-}
+// HasManagedHost reports whether hosts has another one than the controller.
+func HasManagedHost(hosts []string) bool { return slices.ContainsFunc(hosts, jobenv.IsManaged) }

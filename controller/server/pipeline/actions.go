@@ -99,10 +99,10 @@ func undoStages(p *model.Pipeline) (stages []model.Stage) {
 			undone[s.Undoes] = true
 		}
 		for n, a := range slices.Backward(s.Attempts) {
-			if s.Kind == model.StageWave && !a.NotRun && !undone[a.Request] {
+			if s.Kind == model.StageWave && !a.NotRun && !undone[a.Request] && (len(s.Attempts) > 1 || len(Reached(p, s)) > 0) {
 				stages = append(stages, model.Stage{
 					Kind: model.StageUndo, Name: "Undo of " + s.Name, State: model.StageNotStarted, Job: s.Job, Undoes: a.Request, OfUndo: true,
-					Hosts: Hosts(model.Stage{Hosts: s.Hosts, Attempts: s.Attempts[:n]}),
+					Hosts: model.Without(Hosts(model.Stage{Hosts: s.Hosts, Attempts: s.Attempts[:n]}), p.Pending),
 				})
 			}
 		}

@@ -14,7 +14,7 @@ type Prepared struct {
 	Unplanned, MaxFailures int
 	Refusal                string
 	Complete               bool
-	Held                   []string // sorted
+	Held, Pending          []string // sorted
 }
 
 func (e Prepared) apply(m *machine) bool {
@@ -22,7 +22,7 @@ func (e Prepared) apply(m *machine) bool {
 		return false
 	}
 	m.Stages, m.Unplanned, m.MaxFailures, m.Complete = slices.Clone(e.Stages), e.Unplanned, e.MaxFailures, e.Complete
-	m.Held = e.Held
+	m.Held, m.Pending = e.Held, e.Pending
 	for i := range m.Stages {
 		m.Stages[i].State = model.StageNotStarted
 	}
@@ -68,6 +68,7 @@ type Ended struct {
 	Failed  []string // with HostsFailed
 	Due     []string // those of Failed that have handlers due
 	Held    []string // hosts of the stage that its run has left out
+	Pending []string // sorted; as in model.Pipeline
 	Message string
 	Results model.Results // of a step
 	// UndoFailed says with HostsFailed that an undo failed on a host or did not reach it. Leftovers and conflicts do not count.
@@ -81,10 +82,12 @@ func (e Ended) apply(m *machine) bool {
 	s := &m.Stages[e.Stage]
 	if HasRequest(*s) {
 		if e.Outcome == Failed {
-			e.Failed = Hosts(*s)
+			e.Failed = model.Without(Hosts(*s), e.Pending)
 		}
 		m.Held = slices.Concat(model.Without(m.Held, slices.Sorted(slices.Values(Hosts(*s)))), e.Held)
 		slices.Sort(m.Held)
+		m.Pending = slices.Concat(model.Without(m.Pending, slices.Sorted(slices.Values(Hosts(*s)))), e.Pending)
+		slices.Sort(m.Pending)
 		s.Attempts = slices.Clone(s.Attempts)
 		last := &s.Attempts[len(s.Attempts)-1]
 		last.Run, last.Failed, last.HandlersDue, last.NotRun = e.Run, e.Failed, e.Due, e.Outcome == NotRun
@@ -93,6 +96,9 @@ func (e Ended) apply(m *machine) bool {
 	switch wave := s.Kind == model.StageWave; {
 	case e.Outcome == Succeeded && !wave:
 		s.State = model.StageSucceeded
+	case e.Outcome == Succeeded && m.Converges && len(Reached(&m.Pipeline, *s)) == 0:
+		s.State, s.Message = model.StageSucceeded, "It reached no host, so no gate has judged it."
+		m.replaceWave(e.Stage)
 	case wave && len(e.Due) > 0 && m.Canceling == "" && Failures(&m.Pipeline) <= m.MaxFailures: // a gate would judge the old processes
 		m.State, m.Message = model.PipelineHalted, s.Name+" is incomplete. "+e.Message+" Resume runs them, and Skip continues without these hosts."
 	case wave && (e.Outcome == Succeeded || e.Outcome == HostsFailed && Failures(&m.Pipeline) <= m.MaxFailures):
@@ -112,7 +118,10 @@ func (e Ended) apply(m *machine) bool {
 }
 
 // Evaluated has the result of each gate for the wave that GatesDue names.
-type Evaluated struct{ Results []model.GateResult }
+type Evaluated struct {
+	Results []model.GateResult
+	Lost    []string // hosts that were lost during the bake time, within the budget of failures
+}
 
 func (e Evaluated) apply(m *machine) bool {
 	i := GatesDue(&m.Pipeline, m.now)
@@ -120,6 +129,11 @@ func (e Evaluated) apply(m *machine) bool {
 		return false
 	}
 	s := &m.Stages[i]
+	if len(e.Lost) > 0 {
+		s.Attempts = slices.Clone(s.Attempts)
+		last := &s.Attempts[len(s.Attempts)-1]
+		last.Failed = slices.Concat(last.Failed, e.Lost)
+	}
 	earlier := s.Gates
 	s.Gates = e.Results
 	isFailure := func(r model.GateResult) bool { return r.Verdict == model.GateFailed }

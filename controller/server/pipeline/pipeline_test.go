@@ -54,9 +54,9 @@ func eventOf(p *model.Pipeline, name string) (Event, time.Time) {
 		ended.Due = ended.Failed
 		return ended, now
 	case "passed", "failed", "inconclusive":
-		return Evaluated{[]model.GateResult{{Verdict: model.GatePassed}, {Verdict: model.Verdict(name)}}}, later
+		return Evaluated{Results: []model.GateResult{{Verdict: model.GatePassed}, {Verdict: model.Verdict(name)}}}, later
 	case "early":
-		return Evaluated{[]model.GateResult{{Verdict: model.GatePassed}}}, start
+		return Evaluated{Results: []model.GateResult{{Verdict: model.GatePassed}}}, start
 	case "tick":
 		return Tick{}, later
 	case "undo?":

@@ -74,18 +74,23 @@ func (m *machine) finish() {
 		}
 	} else if i := slices.IndexFunc(m.Stages, failed); i >= 0 {
 		m.end(model.PipelineFailed, model.CausePipelineFailed, strings.TrimSpace(m.Stages[i].Name+" failed. "+m.Stages[i].Message))
+	} else if m.provedNothing() {
+		m.end(model.PipelineFailed, model.CausePipelineFailed, strings.TrimSpace("It has not succeeded on any host, so nothing was released. "+m.exceptions()))
 	} else {
 		m.end(model.PipelineSucceeded, "", m.exceptions())
 	}
 }
 
-// exceptions mentions the failures that were within the budget, and the held hosts.
+// exceptions mentions the failures that were within the budget, and the held and the pending hosts.
 func (m *machine) exceptions() (text string) {
 	if n := Failures(&m.Pipeline); n > 0 {
 		text = fmt.Sprintf("%s failed, and max_failures allows %d.", model.Count(n, "host"), m.MaxFailures)
 	}
 	if len(m.Held) > 0 {
 		text += " Held hosts were left out: " + model.HostList(m.Held) + "."
+	}
+	if len(m.Pending) > 0 {
+		text += " Pending hosts were left to convergence: " + model.HostList(m.Pending) + "."
 	}
 	return strings.TrimSpace(text)
 }

@@ -41,6 +41,7 @@ type HostProgress struct {
 	Failed     int `json:"failed" doc:"Including those that were unreachable, could not be planned, failed a gate or were not fully undone"`
 	Undone     int `json:"undone"`
 	Held       int `json:"held"`
+	Pending    int `json:"pending,omitempty" doc:"Left to convergence, mostly because they were offline"`
 	NotStarted int `json:"not_started"`
 }
 
@@ -74,6 +75,7 @@ func ProgressOf(p *model.Pipeline) HostProgress {
 			}
 		}
 	}
+	set(p.Pending, &n.Pending)
 	set(p.Held, &n.Held)
 	for _, counter := range counters {
 		*counter++

@@ -11,6 +11,7 @@ import (
 	"volant/controller/server/executor"
 	"volant/controller/server/model"
 	"volant/controller/server/projects"
+	"volant/internal/jobenv"
 )
 
 const (
@@ -60,8 +61,21 @@ func (rs *Service) ListHosts(ctx context.Context, q *model.Request, complete boo
 	return executor.ParseHosts(bufio.NewScanner(strings.NewReader(text)))
 }
 
+// ReachableHosts connects to the hosts of a queued request, and returns those that answer, sorted.
+func (rs *Service) ReachableHosts(ctx context.Context, q *model.Request) ([]string, error) {
+	spec, p, err := rs.Listable(ctx, q)
+	if err != nil {
+		return nil, err
+	}
+	text, err := rs.listOutput(ctx, q, spec, p, false, jobenv.Probe+"=true", "VOLANT_KEEP_JOURNALS=0")
+	if err != nil {
+		return nil, err
+	}
+	return executor.ParseHosts(bufio.NewScanner(strings.NewReader(text)))
+}
+
 // listOutput returns the output of --list-hosts for the spec of a request. p has its content.
-func (rs *Service) listOutput(ctx context.Context, q *model.Request, spec model.RunSpec, p *projects.Project, complete bool) (string, error) {
+func (rs *Service) listOutput(ctx context.Context, q *model.Request, spec model.RunSpec, p *projects.Project, complete bool, env ...string) (string, error) {
 	spec.Options.Verbosity, spec.Definition.RevertOnLockout = 0, 0
 	spec.Options.PlanFor, spec.Options.PlanOnly, spec.Options.Plan = 0, false, nil
 	cmd, files, err := rs.Executor.Command(ctx, spec, p, rs.Unseal(q))
@@ -73,6 +87,7 @@ func (rs *Service) listOutput(ctx context.Context, q *model.Request, spec model.
 	}
 	cmd.Args = slices.Insert(cmd.Args, 2, "--list-hosts")
 	cmd.Env = append(cmd.Env, "ANSIBLE_FORCE_COLOR=false", "ANSIBLE_NOCOLOR=true", "ANSIBLE_INVENTORY_ANY_UNPARSED_IS_FAILED=true")
+	cmd.Env = append(cmd.Env, env...)
 	out := &executor.LimitedBuffer{Max: executor.MaxListingSize}
 	cmd.Stdout, cmd.WaitDelay, cmd.SysProcAttr = out, time.Second, &syscall.SysProcAttr{Setsid: true}
 	files.User.Prepare(cmd)

@@ -27,11 +27,12 @@ import (
 // Service is safe for concurrent use.
 type Service struct {
 	*core.Env
-	Executor *executor.Executor
-	Requests *requests.Service
-	Holds    *holds.Service
-	Evaluate func(context.Context, promgate.Config, string, model.Gate, []string, time.Time, time.Time) model.GateResult
-	driven   core.Local[driven]
+	Executor  *executor.Executor
+	Requests  *requests.Service
+	Holds     *holds.Service
+	Evaluate  func(context.Context, promgate.Config, string, model.Gate, []string, time.Time, time.Time) model.GateResult
+	Reachable func(context.Context, *model.Request) ([]string, error)
+	driven    core.Local[driven]
 }
 
 // driven is what this server knows about an open pipeline.
@@ -135,7 +136,7 @@ func (ro *Service) advance(ctx context.Context, q *model.Request, p *model.Pipel
 	due, gates := pipeline.Due(p), pipeline.GatesDue(p, ro.Now())
 	if gates >= 0 {
 		ro.inBackground(ctx, q, p, func(ctx context.Context, q *model.Request) (*model.Pipeline, error) {
-			return ro.StoreEvent(ctx, q, p, ro.evaluateGates(ctx, q, p.Stages[gates]))
+			return ro.StoreEvent(ctx, q, p, ro.evaluateGates(ctx, q, p, p.Stages[gates]))
 		})
 	}
 	if due < 0 && !pipeline.Preparing(p) {

@@ -26,8 +26,7 @@ func appliedWaves(p *model.Pipeline) (runs, hosts []string) {
 				runs = append(runs, a.Run)
 			}
 		}
-		failed := slices.Sorted(slices.Values(s.Attempts[len(s.Attempts)-1].Failed))
-		hosts = append(hosts, model.Without(s.Hosts, failed)...)
+		hosts = append(hosts, pipeline.Applied(p, s)...)
 	}
 	slices.Sort(hosts)
 	return runs, hosts
@@ -87,10 +86,15 @@ func releaseGateHold(ctx context.Context, tx *store.Tx, before, after *model.Pip
 
 // evaluateGates evaluates all gates for a wave. Hosts whose failure was within the budget need no
 // series, unless the wave has no others.
-func (ro *Service) evaluateGates(ctx context.Context, q *model.Request, s model.Stage) pipeline.Event {
-	hosts := model.Without(s.Hosts, slices.Sorted(slices.Values(s.Attempts[len(s.Attempts)-1].Failed)))
+func (ro *Service) evaluateGates(ctx context.Context, q *model.Request, p *model.Pipeline, s model.Stage) pipeline.Event {
+	var e pipeline.Evaluated
+	hosts := pipeline.Applied(p, s)
+	if p.Converges && p.Bake > 0 {
+		e = ro.checkPresence(ctx, q, p, hosts)
+		hosts = model.Without(hosts, e.Lost)
+	}
 	if len(hosts) == 0 {
-		hosts = s.Hosts
+		hosts = pipeline.Reached(p, s)
 	}
 	config, gates := promgate.Config{Settings: ro.Settings.Current(), Secret: ro.Projects.OwnSecret}, q.Definition.Rollout.Gates
 	results := make([]model.GateResult, len(gates))
@@ -109,5 +113,30 @@ func (ro *Service) evaluateGates(ctx context.Context, q *model.Request, s model.
 		})
 	}
 	all.Wait()
-	return pipeline.Evaluated{Results: results}
+	e.Results = append(results, e.Results...)
+	return e
+}
+
+// checkPresence is the gate that a job with converge has after each bake time. Hosts of the wave that
+// do not answer then have failed: the change may be the cause, and convergence would spread it.
+func (ro *Service) checkPresence(ctx context.Context, q *model.Request, p *model.Pipeline, hosts []string) (e pipeline.Evaluated) {
+	var reachable []string
+	var err error
+	if len(hosts) > 0 {
+		wave := *q
+		wave.Options.Hosts = hosts
+		reachable, err = ro.Reachable(ctx, probeOf(&wave))
+	}
+	r := model.GateResult{Gate: model.Gate{Name: "hosts are reachable"}, Time: ro.Now(), Verdict: model.GatePassed}
+	switch lost := slices.Sorted(slices.Values(model.Without(hosts, reachable))); {
+	case err != nil:
+		r.Verdict, r.Message = model.GateInconclusive, "The hosts cannot be checked. "+err.Error()
+	case len(lost) == 0:
+	case len(lost) == len(hosts) || pipeline.Failures(p)+len(lost) > p.MaxFailures:
+		r.Verdict, r.Message = model.GateFailed, "Lost during the bake time: "+model.HostList(lost)+"."
+	default:
+		e.Lost, r.Message = lost, "Lost during the bake time, within max_failures: "+model.HostList(lost)+"."
+	}
+	e.Results = []model.GateResult{r}
+	return e
 }

@@ -7,6 +7,7 @@ import (
 
 	"volant/controller/server/executor"
 	"volant/controller/server/model"
+	"volant/controller/server/pipeline"
 	"volant/controller/server/runspec"
 )
 
@@ -43,7 +44,7 @@ func (ro *Service) changedHosts(ctx context.Context, p *model.Pipeline) (hosts [
 				continue
 			}
 			recorded, _ := ro.Requests.UndoHosts(ctx, a.Run) // without a record, the wave's own hosts remain
-			hosts = slices.Concat(hosts, s.Hosts, recorded)
+			hosts = slices.Concat(hosts, pipeline.Reached(p, s), recorded)
 		}
 	}
 	slices.Sort(hosts)

@@ -49,7 +49,7 @@ func (ro *Service) Divide(ctx context.Context, q *model.Request, domainsOf func(
 	for _, host := range slices.Concat(unplanned, held) {
 		delete(changed, host)
 	}
-	prepared.Unplanned, prepared.Held = len(unplanned), held
+	prepared.Unplanned, prepared.Held, prepared.Pending = len(unplanned), held, report.Pending
 	if q.Options.Hosts != nil {
 		prepared.Held = model.Without(held, model.Without(held, slices.Sorted(slices.Values(q.Options.Hosts))))
 	}
@@ -58,6 +58,9 @@ func (ro *Service) Divide(ctx context.Context, q *model.Request, domainsOf func(
 		return prepared, model.Errorf("These hosts could not be planned, and max_failures allows %d: %s.%s Nothing was changed.", prepared.MaxFailures, model.HostList(unplanned), firstError)
 	}
 	hosts := slices.Sorted(maps.Keys(changed))
+	if q.Converges() && !model.HasManagedHost(hosts) && model.HasManagedHost(slices.Collect(maps.Keys(report.Changed()))) { // no gate would judge the revision
+		return prepared, model.Errorf("The job is held on all hosts that would change, so nothing was released.")
+	}
 	if r.Undo && len(hosts) > 0 {
 		if err := ro.requireUndoData(ctx, q, changed); err != nil {
 			return prepared, err

@@ -19,7 +19,7 @@ func (ro *Service) prepareSlices(ctx context.Context, q *model.Request) (prepare
 	if q.Options.Plan == nil {
 		hosts, err = ro.Requests.ListHosts(ctx, probeOf(q), false)
 	} else if report, planErr := ro.Requests.PlanOf(ctx, q); planErr == nil {
-		hosts = report.Hosts
+		hosts, prepared.Pending = report.Hosts, report.Pending
 	} else {
 		err = planErr
 	}
@@ -29,6 +29,9 @@ func (ro *Service) prepareSlices(ctx context.Context, q *model.Request) (prepare
 	prepared.Stages = sliceStages(model.Without(hosts, held), q.Definition.Slices)
 	prepared.Held = model.Without(held, model.Without(held, slices.Sorted(slices.Values(hosts))))
 	prepared.Complete = len(hosts) > 0 && len(held) == 0 && q.Definition.Limit == "" && !q.Options.Partial()
+	if q.Converges() && q.Options.Plan != nil { // hosts may have arrived since the plan
+		prepared.Complete = false
+	}
 	switch {
 	case err != nil || len(prepared.Stages) > 0:
 	case len(hosts) > 0:
@@ -69,11 +72,19 @@ func (ro *Service) SlicesExceeded(ctx context.Context, q *model.Request, r model
 		all += len(s.Hosts)
 	}
 	for _, run := range runs {
-		c := run.Counts
+		c, offline := run.Counts, 0
 		if going := ro.Live.Get(run.ID); going != nil {
-			going.View(func(report *record.Report, _ uint64) { c = record.Count(report.Recaps()) })
+			going.View(func(report *record.Report, _ uint64) {
+				c, offline = record.Count(report.Recaps()), record.CountOffline(report.Recaps())
+			})
+		} else if p.Converges {
+			indexed, _ := ro.DB.RunOutcomes(ctx, run.ID)
+			if indexed == nil {
+				return ""
+			}
+			offline = indexed.Offline
 		}
-		bad += c.Failed + c.Unreachable
+		bad += c.Failed + c.Unreachable - offline
 	}
 	if !runspec.TooManyFailed(r, bad, all) {
 		return ""

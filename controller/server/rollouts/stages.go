@@ -111,11 +111,15 @@ func (ro *Service) outcomeOf(ctx context.Context, parent *model.Request, s model
 		if err != nil {
 			ended.Message = cmp.Or(q.Error, "The record of the run cannot be read.")
 		} else {
-			judgeRun(ended, r, s)
+			leavesPending := q.Converges() && (s.Kind == model.StageWave || s.Kind == model.StageSlice)
+			judgeRun(ended, r, s, leavesPending)
 			judgeDue(ended, r, s)
 			state = r.State
 			if err := ro.explain(ctx, ended, q, r, s); err != nil {
 				return nil, err
+			}
+			if leavesPending {
+				addAbsent(ended, r, s)
 			}
 		}
 	}
@@ -192,18 +196,24 @@ func leftovers(results []*record.Undone) (text string) {
 }
 
 // judgeRun completes the outcome of a stage from the record of its run.
-func judgeRun(ended *pipeline.Ended, r *record.Report, s model.Stage) {
+func judgeRun(ended *pipeline.Ended, r *record.Report, s model.Stage, leavesPending bool) {
 	for _, h := range r.Recaps() {
-		if h.Failed+h.Unreachable > 0 {
+		if h.Failed+h.Unreachable > 0 && !h.Offline {
 			ended.Failed = append(ended.Failed, h.Host)
 		}
+	}
+	offline := r.PendingHosts()
+	if slices.ContainsFunc(s.Attempts, func(a model.Attempt) bool { return len(a.Failed) > 0 }) && leavesPending { // it repeats them, and they are still lost
+		ended.Failed = append(ended.Failed, offline...)
+	} else if leavesPending {
+		ended.Pending = offline
 	}
 	switch {
 	case r.End == nil || r.State == record.StateInterrupted || r.State == record.StateCancelled:
 		ended.Message = cmp.Or(ended.Message, "The run was interrupted.")
 	case r.End.Code == staleCode && r.End.Error != "" && s.Kind == model.StageWave:
 		ended.Outcome, ended.Failed, ended.Message = pipeline.NotRun, nil, fmt.Sprintf("%.1000s", oneLine(r.End.Error))
-	case len(ended.Failed) > 0 && len(ended.Failed) < len(pipeline.Hosts(s)) && (r.Aborted || r.End.Aborted):
+	case len(ended.Failed) > 0 && len(ended.Failed)+len(ended.Pending) < len(pipeline.Hosts(s)) && (r.Aborted || r.End.Aborted):
 		ended.Message = "The run failed on " + model.HostList(ended.Failed) + ", which ended the play for the other hosts."
 	case len(ended.Failed) > 0 && r.End.Error == "":
 		ended.Outcome, ended.Message = pipeline.HostsFailed, "The run failed on "+model.HostList(ended.Failed)+"."
@@ -212,11 +222,28 @@ func judgeRun(ended *pipeline.Ended, r *record.Report, s model.Stage) {
 			ended.UndoFailed = slices.ContainsFunc(r.Undone, func(u *record.Undone) bool { return u.State == record.HostUndoFailed })
 			ended.Message += leftovers(r.Undone)
 		}
-	case r.State == record.StateOK || r.State == record.StateChanged || r.State == record.StateNoHosts && len(s.Hosts) == 0:
+	case r.State == record.StateOK || r.State == record.StateChanged || r.State == record.StateNoHosts && (len(s.Hosts) == 0 || leavesPending),
+		len(offline) > 0 && r.End.Error == "" && (leavesPending || r.State == record.StateSomeUnreachable):
 		ended.Outcome = pipeline.Succeeded
 	default:
 		ended.Message = strings.TrimSpace(fmt.Sprintf("The run ended with the status %q. %.1000s", r.State, r.End.Error))
 	}
+}
+
+// addAbsent adds to the pending hosts those that a complete run did not have: they have left the
+// inventory, or convergence has changed them since the plan.
+func addAbsent(ended *pipeline.Ended, r *record.Report, s model.Stage) {
+	if ended.Outcome != pipeline.Succeeded && ended.Outcome != pipeline.HostsFailed {
+		return
+	}
+	accounted := slices.Concat(ended.Failed, ended.Held)
+	for _, h := range r.Recaps() {
+		if !h.Offline {
+			accounted = append(accounted, h.Host)
+		}
+	}
+	slices.Sort(accounted)
+	ended.Pending = slices.Sorted(slices.Values(model.Without(pipeline.Hosts(s), accounted)))
 }
 
 // judgeDue adds the hosts on which the run of a wave has left a handler due. They count as failed.

@@ -128,6 +128,7 @@ func indexedRun(r *record.Report, recaps []*record.HostRecap) *store.IndexedRun 
 			Undo: r.Command == undoCommand,
 		},
 		Command: r.Command, Inventory: InventoryName(r.Summary), Request: r.Request, File: store.FileVersion{Size: r.Size},
+		Offline: record.CountOffline(recaps),
 	}
 	if r.Hosts != nil {
 		run.Limit, run.Variables, run.Check = clipped(r.Limit, maxTitle), r.Variables, r.Check

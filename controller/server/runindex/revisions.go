@@ -216,13 +216,13 @@ func (r *revisionReader) verdict(run *store.IndexedRun, rules model.Rules, finis
 		counts[outcome]++
 		all++
 	}
-	bad := counts[record.Failed] + counts[record.Unreachable]
-	tolerated := bad <= rules.StopAboveHosts || 100*float64(bad) <= rules.StopAbovePercent*float64(all)
+	bad := counts[record.Failed] + counts[record.Unreachable] - run.Offline
+	tolerated := bad <= rules.StopAboveHosts || 100*float64(bad) <= rules.StopAbovePercent*float64(all-run.Offline)
 	partlyFailed := run.State == record.StateSomeFailed || run.State == record.StateSomeUnreachable
 	switch undone := len(r.reversed[run.ID]); {
 	case undone > 0 && undone >= counts[record.Changed]:
 		return revision.Rejected
-	case finished && (run.State == record.StateOK || run.State == record.StateChanged || partlyFailed && bad > 0 && tolerated):
+	case finished && (run.State == record.StateOK || run.State == record.StateChanged || partlyFailed && bad+run.Offline > 0 && tolerated):
 		return revision.Released
 	}
 	return ""

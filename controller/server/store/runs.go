@@ -21,6 +21,7 @@ type IndexedRun struct {
 	Owner          model.Owner
 	JobID, HostSet int64 // 0 for none
 	Outcomes       Outcomes
+	Offline        int // see record.CountOffline
 	Command        string
 	Inventory      string
 	Request        int64
@@ -134,7 +135,7 @@ func (r Reader) RunFileVersions(ctx context.Context) (map[string]FileVersion, er
 
 var saveRun = upsert("runs", "id", `job, title, command, state, code, begun, ended, who, machine, directory, origin, commit_id, branch, dirty,
 	checked, limited, variables, tasks, ok, changed, failed, unreachable, host_set, states, size, modified, request, error,
-	controller, inventory, files, host_variables, inputs, owner, commit_subject, commit_author, repository`)
+	controller, inventory, files, host_variables, inputs, owner, commit_subject, commit_author, repository, offline`)
 
 // upsert is the statement that inserts or replaces a row. Its arguments are key and columns.
 func upsert(table, key, columns string) string {
@@ -151,7 +152,7 @@ func (tx *Tx) SaveRun(ctx context.Context, r *IndexedRun) error {
 	return tx.execute(ctx, saveRun, r.ID, nullID(r.JobID), r.Title, r.Command, string(r.State), r.Code, r.Started.UnixMilli(), millisOrZero(r.Finished),
 		r.User, r.Machine, r.Directory, r.Sender, r.Commit, r.Branch, r.Dirty, r.Check, r.Limit, r.Variables, r.Tasks,
 		r.OK, r.Changed, r.Failed, r.Unreachable, nullID(r.HostSet), string(r.Outcomes), r.File.Size, r.File.Modified, r.Request, r.Error,
-		r.Controller, r.Inventory, r.Files, r.HostVariables, r.Inputs, string(r.Owner), r.Subject, r.Author, r.Repository)
+		r.Controller, r.Inventory, r.Files, r.HostVariables, r.Inputs, string(r.Owner), r.Subject, r.Author, r.Repository, r.Offline)
 }
 
 // DeleteRun removes a run and its findings.

@@ -105,7 +105,7 @@ func (p *jobPages) pipeline(w http.ResponseWriter, r *http.Request) error {
 	page.ReleaseNote = p.History.ReleaseNote(ctx, q)
 	n := pipeline.ProgressOf(page.Pipeline)
 	page.Hosts, page.Bar = n, bar(share{"ok", "succeeded", n.Succeeded}, share{"waits", "in progress", n.Running}, share{"failed", "failed", n.Failed},
-		share{"changed", "undone", n.Undone}, share{"none", "held", n.Held}, share{"none", "not started", n.NotStarted})
+		share{"changed", "undone", n.Undone}, share{"none", "held", n.Held}, share{"none", "pending", n.Pending}, share{"none", "not started", n.NotStarted})
 	if page.Kind == model.PipelineSlices && page.Counts.Hosts() >= n.Total { // it is one run, and has all its results
 		page.Bar = runBar(page.Counts)
 	}

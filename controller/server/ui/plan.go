@@ -17,6 +17,7 @@ type planView struct {
 	Pages        int
 	Failures     []plan.Failure
 	MoreFailures int
+	Pending      []string
 	List         *List
 	Groups       [][]*plan.TaskResource // by hosts
 }
@@ -42,7 +43,7 @@ func newPlanView(r *http.Request, report *plan.Report, hidden string, err error)
 		v.Error = err.Error()
 		return v
 	}
-	v.Summary = report.Summary()
+	v.Summary, v.Pending = report.Summary(), report.Pending
 	if slices.ContainsFunc(report.Entries, plan.Entry.HidesPrivate) {
 		v.Hidden = "The content of some files is hidden, because they are not known to be readable by everyone. " + hidden
 	}

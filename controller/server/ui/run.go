@@ -36,6 +36,7 @@ type runHead struct {
 	Incomplete     string         // see record.End.Incomplete
 	Cut            bool           // see record.Report
 	ReleaseNote    string
+	PendingHosts   []string
 
 	UndoOf    string           // the run that it undoes
 	Reversals []model.Reversal // that it reports
@@ -103,6 +104,9 @@ func (p *runPages) viewRun(r *http.Request, tab string, diffs bool, do func(*Pag
 	}
 	view(func(report *record.Report, version uint64) {
 		head.fill(report, expected)
+		if head.For != nil && head.For.Converges() {
+			head.PendingHosts = report.PendingHosts()
+		}
 		page.Title, page.Version = head.Title, version
 		do(page, head, report)
 	})

@@ -1,0 +1,52 @@
+package pipeline
+
+import (
+	"slices"
+	"strings"
+
+	"volant/controller/server/model"
+)
+
+// Reached returns the hosts of a wave or slice that are neither pending nor, in a job with converge, held.
+func Reached(p *model.Pipeline, s model.Stage) []string {
+	if !p.Converges {
+		return s.Hosts
+	}
+	return model.Without(model.Without(s.Hosts, p.Pending), p.Held)
+}
+
+// Applied returns the hosts of Reached on which the last attempt of a stage has not failed.
+func Applied(p *model.Pipeline, s model.Stage) []string {
+	if len(s.Attempts) == 0 {
+		return nil
+	}
+	return model.Without(Reached(p, s), slices.Sorted(slices.Values(s.Attempts[len(s.Attempts)-1].Failed)))
+}
+
+// replaceWave gives the place of a wave that reached no host to as many hosts of the next one. The
+// approvals between the two are repeated after those hosts.
+func (m *machine) replaceWave(empty int) {
+	distance := slices.IndexFunc(m.Stages[empty+1:], func(s model.Stage) bool { return s.Kind == model.StageWave })
+	next, size := empty+1+distance, len(m.Stages[empty].Hosts)
+	if distance < 0 || len(m.Stages[next].Hosts) <= size {
+		return
+	}
+	hosts := m.Stages[next].Hosts
+	m.Stages[next].Hosts = hosts[size:]
+	name := strings.TrimSuffix(m.Stages[empty].Name, replacement) + replacement
+	substitute := model.Stage{Kind: model.StageWave, Name: name, State: model.StageNotStarted, Hosts: hosts[:size:size]}
+	m.Stages = slices.Concat(m.Stages[:next], []model.Stage{substitute}, m.Stages[empty+1:])
+}
+
+const replacement = ", replacement"
+
+// provedNothing reports whether a pipeline of a job with converge was to change hosts, and has succeeded on none.
+func (m *machine) provedNothing() bool {
+	var all, applied []string
+	for _, s := range m.Stages {
+		if !s.OfUndo {
+			all, applied = append(all, s.Hosts...), append(applied, Applied(&m.Pipeline, s)...)
+		}
+	}
+	return m.Converges && model.HasManagedHost(all) && !model.HasManagedHost(applied)
+}

@@ -1,0 +1,19 @@
+package task
+
+import (
+	"volant/controller/lang/compile"
+	"volant/controller/lang/playbook"
+)
+
+// noteConnected notes that the run has reached the host on which an item acts.
+func (it *item) noteConnected() {
+	if it.runner.opt.FindOffline {
+		it.runner.connected.Store(it.targetName(), true)
+	}
+}
+
+// Offline reports whether a host that is unreachable at a step has been so for the whole run.
+func (r *Runner) Offline(host string, step *compile.Step) bool {
+	_, connected := r.connected.Load(host)
+	return r.opt.FindOffline && !connected && !step.Keywords.Has(playbook.DelegateTo)
+}
