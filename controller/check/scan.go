@@ -18,7 +18,13 @@ import (
 // open returns the project with its vault secrets. Errors are reported as gaps.
 func Scan(ctx context.Context, dir string, scan jobs.Scan, open func() (*run.Project, error)) *jobs.ScanResult {
 	c := &checker{dir: dir, seen: map[string]bool{}, vaultHint: " The server uses the job's vault key; for volant serve check, set ANSIBLE_VAULT_PASSWORD_FILE."}
-	s := &scanner{c: c}
+	s := &scanner{c: c, texts: splitTexts}
+	if scan.Converge != nil {
+		s.texts = convergeTexts
+		if scan.Converge.RunOnce {
+			s.texts.runOnce = ""
+		}
+	}
 	paths := make([]string, len(scan.Playbooks))
 	for i, path := range scan.Playbooks {
 		paths[i] = filepath.Join(dir, path)
@@ -63,6 +69,7 @@ type scanner struct {
 	c      *checker
 	result jobs.ScanResult
 
+	texts     hazardTexts
 	variables *variableWalker // nil unless the job is split
 	dirs      []string        // where the templates of the current task may be
 }

@@ -16,23 +16,39 @@ const maxTemplateSize = 1 << 20
 var (
 	// hostvarsUse has a group that matches if a host reads only its own variables.
 	hostvarsUse  = lazyregexp.New(`\bhostvars\b(\[\s*inventory_hostname\s*\])?`)
+	playHostsUse = lazyregexp.New(`\b(ansible_play_(hosts(_all)?|batch)|play_hosts)\b`)
 	templateName = lazyregexp.New(`(?:\b(?:include|import|extends|from)\s+|template['"]\s*,\s*)['"]([^'"]+)['"]`)
 )
 
-const hostvarsText = "hostvars lacks the facts and results of hosts in other waves or slices"
+// hazardTexts say how a feature behaves in a run on a part of a job's hosts. One without a text is not reported.
+type hazardTexts struct{ serial, runOnce, hostvars, playHosts string }
+
+var (
+	splitTexts = hazardTexts{
+		serial:   "serial forms its batches within each wave or slice",
+		runOnce:  "run_once runs once in each wave or slice; with a plan, it makes changes only on the planned host",
+		hostvars: "hostvars lacks the facts and results of hosts in other waves or slices",
+	}
+	convergeTexts = hazardTexts{
+		serial:    "serial makes convergence runs wait for each other, and a percentage refers to the hosts of one run",
+		runOnce:   "run_once stops a convergence run if the task would change something; list one of its tags in converge.skip_tags, or set converge.run_once: true",
+		hostvars:  "hostvars lacks the facts and results of hosts outside a convergence run",
+		playHosts: "the list of the play's hosts has only those of one convergence run; use groups instead",
+	}
+)
 
 // splitPlay reports a play that behaves differently if its hosts are divided among runs.
 func (s *scanner) splitPlay(p *playbook.Play) {
 	if p.Keywords.Has(playbook.Serial) {
-		s.add(&s.result.Split, "serial forms its batches within each wave or slice", p.Keywords.PosOf(playbook.Serial))
+		s.add(&s.result.Split, s.texts.serial, p.Keywords.PosOf(playbook.Serial))
 	}
 }
 
 // splitTask is splitPlay for a task, with its variables and templates.
 func (s *scanner) splitTask(t *playbook.Task, kw playbook.Keywords) {
-	if v := kw.Value(playbook.RunOnce); v != nil {
+	if v := kw.Value(playbook.RunOnce); v != nil && s.texts.runOnce != "" {
 		if once, _ := playbook.ToBool(v); once || playbook.MaybeTemplate(v) {
-			s.add(&s.result.Split, "run_once runs once in each wave or slice; with a plan, it makes changes only on the planned host", kw.PosOf(playbook.RunOnce))
+			s.add(&s.result.Split, s.texts.runOnce, kw.PosOf(playbook.RunOnce))
 		}
 	}
 	s.dirs = []string{filepath.Dir(t.Pos.File)}
@@ -78,13 +94,16 @@ func (s *scanner) hostvars(v any) {
 	}
 }
 
-// search reports the first use of hostvars in a text, and follows the template files that it names.
+// search reports the first use of hostvars and of the play's hosts in a text, and follows the template files that it names.
 func (s *scanner) search(text string, place func(offset int) value.Pos) {
 	for _, m := range hostvarsUse.FindAllStringSubmatchIndex(text, -1) {
 		if m[2] < 0 {
-			s.add(&s.result.Split, hostvarsText, place(m[0]))
+			s.add(&s.result.Split, s.texts.hostvars, place(m[0]))
 			break
 		}
+	}
+	if m := playHostsUse.FindStringIndex(text); m != nil && s.texts.playHosts != "" {
+		s.add(&s.result.Split, s.texts.playHosts, place(m[0]))
 	}
 	for _, m := range templateName.FindAllStringSubmatch(text, -1) {
 		s.template(m[1])

@@ -8,6 +8,7 @@ import (
 	"io"
 	"io/fs"
 	"path/filepath"
+	"slices"
 	"strings"
 
 	"volant/controller/cli"
@@ -50,23 +51,26 @@ func checkProject(ctx context.Context, j *cli.Session, opt *serveOptions, more f
 	return err
 }
 
-// jobWarnings describes doubtful schedules, what waves and slices affect, and what check runs of guarded jobs can change.
+// jobWarnings describes doubtful schedules, what waves, slices and convergence affect, and what check runs of guarded jobs can change.
 func jobWarnings(ctx context.Context, p cli.Process, f *jobs.File) string {
 	var b strings.Builder
 	p.Dir = filepath.Dir(f.Path)
 	scans := map[string]*jobs.ScanResult{} // jobs often share their playbooks
+	scan := func(s jobs.Scan) *jobs.ScanResult {
+		key, _ := json.Marshal(s) // jobs.Read has checked the variables
+		if scans[string(key)] == nil {
+			scans[string(key)] = scanJob(ctx, p, s, cli.VaultOptions{})
+		}
+		return scans[string(key)]
+	}
 	for _, j := range f.Jobs {
 		for _, s := range j.Schedules {
 			if text := s.Warning(); text != "" {
 				fmt.Fprintf(&b, "%s:%d:%d: warning: job %s: %s\n", f.Path, s.Line, s.Column, j.Name, text)
 			}
 		}
-		if !j.Guarded() && !j.Split() {
+		if !j.Guarded() && !j.Split() && !j.Converge.On {
 			continue
-		}
-		key, _ := json.Marshal(j.Scan()) // jobs.Read has checked the variables
-		if scans[string(key)] == nil {
-			scans[string(key)] = scanJob(ctx, p, j.Scan(), cli.VaultOptions{})
 		}
 		list := func(remarks []jobs.Remark, heading string) {
 			if len(remarks) > 0 {
@@ -76,8 +80,12 @@ func jobWarnings(ctx context.Context, p cli.Process, f *jobs.File) string {
 				fmt.Fprintf(&b, "  %s\n", record.Cell(strings.TrimPrefix(r.Position()+": "+r.Text, ": ")))
 			}
 		}
-		found := scans[string(key)]
-		for _, r := range found.Split {
+		found := scan(j.Scan())
+		hazards := found.Split
+		if j.Converge.On {
+			hazards = slices.Concat(hazards, scan(j.ConvergeScan()).Split)
+		}
+		for _, r := range hazards {
 			if r.File == "" { // in the job's variables
 				r.File, r.Line, r.Column = jobs.Name, j.Line, 1
 			}
@@ -86,7 +94,7 @@ func jobWarnings(ctx context.Context, p cli.Process, f *jobs.File) string {
 			}
 			fmt.Fprintf(&b, "%s: warning: job %s: %s\n", record.Cell(r.Position()), j.Name, r.Text)
 		}
-		if j.Split() {
+		if j.Split() || j.Converge.On {
 			list(found.Gaps, "warning: job %s: these parts could not be searched for run_once, serial and hostvars:")
 		}
 		if !j.Guarded() {

@@ -208,7 +208,7 @@ var awxReasons = map[string]string{
 	"execution_environment":    "Execution environments are not supported. Playbooks use the server's Python and collections.",
 	"verbosity":                "It has a fixed verbosity. With verbosity under launch, the requester can choose one.",
 	"use_fact_cache":           "It used the fact cache. Set fact_caching in ansible.cfg.",
-	"host_config_key":          "Provisioning callbacks are not supported. Start the job through the API with a token; see docs/jobs.md.",
+	"host_config_key":          "It had provisioning callbacks. Set converge: true instead: each new or returning host then gets the released revision, without a callback or a shared key. See docs/reference/converge.md.",
 	"webhook_service":          "It was triggered by a webhook. Set a branch under push, and a secret under webhook in server.yml.",
 	"webhook_credential":       "",
 	"ask_variables_on_launch":  "It accepted arbitrary variables at launch. Define the required ones under prompts.",

@@ -1,6 +1,11 @@
 package jobs
 
-import "fmt"
+import (
+	"fmt"
+	"slices"
+
+	"volant/controller/server/model"
+)
 
 // Guarded reports whether the job restricts runs that change hosts. Check runs are exempt from
 // these restrictions.
@@ -16,6 +21,8 @@ type Scan struct {
 	// Split asks for ScanResult.Split. It covers the variables of Inventories too.
 	Split       bool     `json:",omitempty"`
 	Inventories []string `json:",omitempty"`
+	// Converge makes ScanResult.Split about convergence runs, instead of waves and slices.
+	Converge *model.Converge `json:",omitempty"`
 }
 
 // Scan returns the input for a scan of the job's playbooks.
@@ -26,6 +33,18 @@ func (j *Job) Scan() Scan {
 	}
 	if s.Split = j.Split(); s.Split {
 		for _, p := range j.Inventory {
+			s.Inventories = append(s.Inventories, p.Value)
+		}
+	}
+	return s
+}
+
+// ConvergeScan returns the input for a scan of what the job's convergence runs do.
+func (j *Job) ConvergeScan() Scan {
+	s := j.Scan()
+	s.Split, s.Converge, s.SkipTags, s.Inventories = true, j.Converge.Model(), slices.Concat(s.SkipTags, j.Converge.SkipTags), nil
+	for _, p := range j.Inventory {
+		if p.Value != Enrolled {
 			s.Inventories = append(s.Inventories, p.Value)
 		}
 	}

@@ -1,0 +1,34 @@
+package main
+
+import (
+	"regexp"
+	"slices"
+	"testing"
+)
+
+func TestServeCheckWarnsAboutWhatConvergenceAffects(t *testing.T) {
+	const playbook = `- hosts: all
+  serial: 2
+  tasks:
+    - {command: migrate, run_once: true, tags: migrate}
+    - debug: {msg: "{{ hostvars[inventory_hostname].a }}"}
+    - {debug: {}, when: "ansible_play_hosts | length > 1"}
+    - template: {src: peers.j2, dest: /etc/peers}
+`
+	others := []string{"site.yml:2 serial", "site.yml:6 the", "peers.j2:2 hostvars"}
+	for converge, want := range map[string][]string{
+		"false": nil, "true": slices.Insert(slices.Clone(others), 1, "site.yml:4 run_once"), "{run_once: true}": others, "{skip_tags: [migrate]}": others,
+	} {
+		out, code := called(t, "serve", "check", writeTree(t, map[string]string{
+			"volant.yml": "jobs:\n  site: {playbook: site.yml, inventory: volant.enrolled, converge: " + converge + "}\n",
+			"site.yml":   playbook, "templates/peers.j2": "peers:\n{{ hostvars['db'].ansible_facts.hostname }}\n",
+		}))
+		var got []string
+		for _, m := range regexp.MustCompile(`([\w.]+:\d+):\d+: warning: job site: (\w+)`).FindAllStringSubmatch(out, -1) {
+			got = append(got, m[1]+" "+m[2])
+		}
+		if code != 0 || !slices.Equal(got, want) {
+			t.Errorf("converge: %s: expected 0 and the warnings %q, got %d and:\n%s", converge, want, code, out)
+		}
+	}
+}
