@@ -127,8 +127,8 @@ func (it *Item) Content() []byte {
 	return text
 }
 
-// localTmp matches the directory that a diff shows for a rendered template. Its name is random.
-var localTmp = lazyregexp.New(`[^\s"]*/\.ansible/tmp/ansible-local-\w+/tmp\w+/`)
+// localTmp matches the directory that a diff shows for a rendered template, or for the content of copy. Its name is random.
+var localTmp = lazyregexp.New(`[^\s"]*/\.ansible/tmp/ansible-local-\w+/(tmp\w+/)?`)
 
 // withoutTimes returns a result whose diffs lack the times of files, which differ between any two checks.
 func withoutTimes(result *value.Dict) *value.Dict {
