@@ -69,6 +69,7 @@ type Outcome struct {
 	After   string
 	Input   string // see events.Outcome
 	By      *events.Cause
+	Offline bool // see events.Counts
 }
 
 // Going is a run that goes on.
@@ -255,6 +256,7 @@ func (g *Going) outcome(host string, o Outcome, took time.Duration) *events.Outc
 		out.Status = events.Unreachable
 		v.Set("unreachable", true)
 		count.Unreachable++
+		count.Offline, out.Offline = o.Offline, o.Offline
 		g.gone[host] = true
 	case record.Skipped:
 		out.Status = events.Skipped
