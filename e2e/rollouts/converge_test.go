@@ -1,6 +1,7 @@
 package rollouts
 
 import (
+	"errors"
 	"fmt"
 	"path/filepath"
 	"slices"
@@ -101,4 +102,43 @@ func TestOfflineHostsGetTheReleasedRevision(t *testing.T) {
 	has("h2", "v2")
 	l.MustExec("h2", "systemctl start volant-agent")
 	has("h2", "v3")
+}
+
+func TestJobsReleaseWithoutHostsAndWithOfflineOnes(t *testing.T) {
+	t.Parallel()
+	l := harness.ProjectWith(t, nil)
+	s := &site{t: t, git: gittest.New(t)}
+	s.commit(map[string]string{
+		"volant.yml": `defaults: {playbook: site.yml, inventory: hosts, limit: web, converge: true}
+jobs: {plain: {}, planned: {plan: true}, sliced: {slices: 2}}
+`,
+		"site.yml": "- {hosts: all, gather_facts: false, tasks: [{command: /bin/true}]}\n",
+		"hosts":    "db1 ansible_connection=local\n",
+	})
+	s.serve(l, "")
+	release := func(page string) {
+		t.Helper()
+		s.shows("/api/v2/projects", s.git.Git("rev-parse", "HEAD"))
+		for _, job := range []string{"plain", "planned", "sliced"} {
+			var request struct {
+				ID  int64
+				Run string `json:"run_id"`
+			}
+			err := s.user.Call(s.url+"/api/v2/jobs/infra/"+job+"/launch", "{}", &request)
+			path := fmt.Sprint("/api/v2/requests/", request.ID)
+			s.shows(path, `"status":"finished"`)
+			if err := errors.Join(err, s.user.Call(s.url+path, "", &request)); err != nil {
+				t.Fatal(err)
+			}
+			path = "/runs/" + request.Run
+			if job == "sliced" {
+				path = fmt.Sprint("/pipelines/", request.ID)
+			}
+			s.shows(path, "This run released its revision")
+			s.shows(path, page)
+		}
+	}
+	release("")
+	s.commit(map[string]string{"hosts": "[web]\nweb1 ansible_connection=local\nweb2 ansible_ssh_common_args='-o ProxyCommand=/bin/false'\n"})
+	release("These hosts are pending")
 }

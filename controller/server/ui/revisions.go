@@ -65,6 +65,18 @@ func (p *runPages) releaseNote(ctx context.Context, q *model.Request) string {
 	return p.History.ReleaseNote(ctx, q)
 }
 
+// pendingInPlan returns the pending hosts of the plan that a request has applied as a whole.
+func (p *runPages) pendingInPlan(ctx context.Context, q *model.Request) []string {
+	if !q.ReleasesToLaterHosts() || q.Options.Plan == nil || q.Options.Plan.Run == q.Run {
+		return nil
+	}
+	report, err := p.Services.Requests.PlanOf(ctx, q)
+	if err != nil { // the plan's own page shows it
+		return nil
+	}
+	return report.Pending
+}
+
 // hostRevisions returns the revision that each of the server's jobs has applied to a host.
 func (p *fleetPages) hostRevisions(ctx context.Context, h *runindex.Host) (views []revisionView, _ error) {
 	for _, j := range h.Jobs {

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"net/http"
 	"path/filepath"
+	"slices"
 	"time"
 
 	"volant/controller/record"
@@ -94,7 +95,7 @@ func (p *runPages) viewRun(r *http.Request, tab string, diffs bool, do func(*Pag
 		head.Later, head.Undoing = p.laterReversals(ctx, id, head.For)
 	}
 	if tab == "run" && head.For != nil {
-		head.ReleaseNote = p.releaseNote(ctx, head.For)
+		head.ReleaseNote, head.PendingHosts = p.releaseNote(ctx, head.For), p.pendingInPlan(ctx, head.For)
 	}
 	expected := 0
 	if page.Live != "" && head.Before != "" {
@@ -105,7 +106,7 @@ func (p *runPages) viewRun(r *http.Request, tab string, diffs bool, do func(*Pag
 	view(func(report *record.Report, version uint64) {
 		head.fill(report, expected)
 		if head.For != nil && head.For.Converges() {
-			head.PendingHosts = report.PendingHosts()
+			head.PendingHosts = slices.Concat(head.PendingHosts, report.PendingHosts())
 		}
 		page.Title, page.Version = head.Title, version
 		do(page, head, report)
