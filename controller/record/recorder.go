@@ -11,7 +11,6 @@ import (
 	"time"
 
 	"volant/controller/events"
-	"volant/internal/jobenv"
 	"volant/internal/py/value"
 	"volant/metrics"
 )
@@ -312,8 +311,11 @@ func CountOffline(hosts []*HostRecap) (n int) {
 	return n
 }
 
+// IsManaged reports whether a host is another one than the controller, which even an empty inventory has.
+func IsManaged(host string) bool { return host != "localhost" && host != "127.0.0.1" }
+
 func succeededRemotely(h *HostRecap) bool {
-	return h.Failed+h.Unreachable == 0 && jobenv.IsManaged(h.Host)
+	return h.Failed+h.Unreachable == 0 && IsManaged(h.Host)
 }
 
 // recapOf are the lines of a recap.

@@ -76,8 +76,8 @@ func (it *item) plannedElsewhere(ctx context.Context) *value.Dict {
 // it may change nothing: its sub-tasks then have NoChange.
 func (it *item) startHeld(ctx context.Context, run *actions.Run) (res actions.Result, onAgent bool, err error) {
 	hold, h := it.runner.opt.Hold, &it.held
-	if it.guardsRunOnce(ctx) {
-		return it.startGuarded(ctx, run)
+	if guard := (onceGuard{it}); guard.applies(ctx) {
+		return guard.startGuarded(ctx, run)
 	}
 	if hold == nil {
 		return it.start(ctx, run)

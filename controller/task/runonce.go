@@ -15,8 +15,11 @@ import (
 	"volant/internal/py/value"
 )
 
-// guardsRunOnce reports whether Shared.GuardRunOnce applies to an item that could change something.
-func (it *item) guardsRunOnce(ctx context.Context) bool {
+// onceGuard enforces Shared.GuardRunOnce on an item.
+type onceGuard struct{ *item }
+
+// applies reports whether the item runs on one host for all, and could change something.
+func (it onceGuard) applies(ctx context.Context) bool {
 	if !it.runner.opt.GuardRunOnce || it.keywords.check {
 		return false
 	}
@@ -37,13 +40,13 @@ func (it *item) guardsRunOnce(ctx context.Context) bool {
 
 // startGuarded is start for an item with run_once that must not change anything. Unless it is
 // declared to only read, it runs in check mode alone, and stops the run if that is not enough.
-func (it *item) startGuarded(ctx context.Context, run *actions.Run) (_ actions.Result, onAgent bool, _ error) {
+func (it onceGuard) startGuarded(ctx context.Context, run *actions.Run) (_ actions.Result, onAgent bool, _ error) {
 	declared := &plan.Item{Task: it.Task, Module: it.resolved, Args: it.args.Dict}
 	switch {
 	case declared.DeclaredReader(false):
 		return it.start(ctx, run)
 	case it.keywords.async > 0: // check mode refuses it
-		return nil, false, it.stopForRunOnce("may make a change")
+		return nil, false, it.stop("may make a change")
 	}
 	res, err := it.trial(ctx, run)
 	message, skipped := value.Str(res.Lookup("msg")), res.Bool("skipped")
@@ -54,17 +57,17 @@ func (it *item) startGuarded(ctx context.Context, run *actions.Run) (_ actions.R
 	unneeded := slices.Contains([]string{"script", "unarchive"}, actions.Short(it.resolved)) && !strings.Contains(strings.ToLower(message), "check mode")
 	switch {
 	case IsChanged(res):
-		return nil, false, it.stopForRunOnce("would make a change")
+		return nil, false, it.stop("would make a change")
 	case !skipped || unneeded:
 		return res, false, err
 	case declared.DeclaredReader(true):
 		return it.start(ctx, run)
 	}
-	return nil, false, it.stopForRunOnce("may make a change")
+	return nil, false, it.stop("may make a change")
 }
 
-// stopForRunOnce ends the run for all hosts, whatever ignore_errors, failed_when and rescue say.
-func (it *item) stopForRunOnce(effect string) error {
+// stop ends the run for all hosts, whatever ignore_errors, failed_when and rescue say.
+func (it onceGuard) stop(effect string) error {
 	at := it.Task.Pos
 	it.fatal = usererr.New(usererr.Generic, at, "A task with run_once at %s:%d %s, which convergence would repeat in each of its runs. "+
 		"List one of its tags in converge.skip_tags, or allow it with converge.run_once: true.", filepath.Base(at.File), at.Line, effect)

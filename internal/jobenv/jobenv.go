@@ -73,9 +73,6 @@ const PartOfPlan = "VOLANT_PART_OF_PLAN"
 // host that the run never reaches is pending and fails nothing, and a plan outlasts changes to the inventory.
 const HostsComeAndGo = "VOLANT_HOSTS_COME_AND_GO"
 
-// IsManaged reports whether a host is another one than the controller, which even an empty inventory has.
-func IsManaged(host string) bool { return host != "localhost" && host != "127.0.0.1" }
-
 // RequiredHosts is the environment variable that names, one per line, the hosts that an apply under
 // HostsComeAndGo must not leave out, because the plan runs a run_once task on them.
 const RequiredHosts = "VOLANT_REQUIRED_HOSTS"

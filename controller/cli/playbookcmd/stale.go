@@ -148,7 +148,7 @@ func (p *runner) withoutPending(names []string) ([]string, error) {
 		}
 	}
 	_, isPart := p.Getenv(jobenv.PartOfPlan)
-	if !isPart && !slices.ContainsFunc(names, jobenv.IsManaged) && slices.ContainsFunc(p.applying.plan.Report.Hosts, jobenv.IsManaged) {
+	if !isPart && !slices.ContainsFunc(names, record.IsManaged) && slices.ContainsFunc(p.applying.plan.Report.Hosts, record.IsManaged) {
 		return nil, nil // success on the controller alone would release the revision
 	}
 	return names, nil

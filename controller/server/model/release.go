@@ -3,7 +3,7 @@ package model
 import (
 	"slices"
 
-	"volant/internal/jobenv"
+	"volant/controller/record"
 )
 
 // Converges reports whether a spec runs or checks the playbooks of a job with converge.
@@ -17,4 +17,4 @@ func (s RunSpec) ReleasesToLaterHosts() bool {
 }
 
 // HasManagedHost reports whether hosts has another one than the controller.
-func HasManagedHost(hosts []string) bool { return slices.ContainsFunc(hosts, jobenv.IsManaged) }
+func HasManagedHost(hosts []string) bool { return slices.ContainsFunc(hosts, record.IsManaged) }
