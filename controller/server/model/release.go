@@ -1,10 +1,6 @@
 package model
 
-import (
-	"slices"
-
-	"volant/controller/record"
-)
+import "slices"
 
 // Converges reports whether a spec runs or checks the playbooks of a job with converge.
 func (s RunSpec) Converges() bool {
@@ -16,5 +12,7 @@ func (s RunSpec) ReleasesToLaterHosts() bool {
 	return s.Converges() && s.Options.RunsJob() && !s.Options.Partial() && !s.Options.Repeats()
 }
 
-// HasManagedHost reports whether hosts has another one than the controller.
-func HasManagedHost(hosts []string) bool { return slices.ContainsFunc(hosts, record.IsManaged) }
+// HasManagedHost reports whether hosts has another one than the controller, as record.IsManaged defines it.
+func HasManagedHost(hosts []string) bool {
+	return slices.ContainsFunc(hosts, func(host string) bool { return host != "localhost" && host != "127.0.0.1" })
+}
