@@ -45,7 +45,7 @@ type Report struct {
 // PendingHosts returns the sorted hosts that a run of a job with converge did not reach.
 func (r *Report) PendingHosts() (hosts []string) {
 	if r.Hosts != nil {
-		hosts = slices.Clone(r.Hosts.Offline)
+		hosts = slices.Clone(r.Offline)
 	}
 	for _, h := range r.Recaps() {
 		if h.Offline {
