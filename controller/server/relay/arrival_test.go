@@ -278,3 +278,18 @@ func TestExpiredHostReturnsWithItsLink(t *testing.T) {
 	}
 	s.wantName(1, single, "a", "used up, expired")
 }
+
+func TestHostsOfALostServerHaveTimeToReconnect(t *testing.T) {
+	s := newSite(t)
+	s.wantName(0, s.link(model.Enrollment{Ephemeral: shortestEphemeral}), "a", "a")
+	r := New(Options{Hosts: s.Hosts})
+	last, err := r.extendLeases(t.Context(), time.Now())
+	if left := s.host("a").Remaining; err != nil || left != shortestEphemeral {
+		t.Fatalf("expected no more time while no server is lost, got %s, %v", left, err)
+	}
+	r.peerLost = last.Add(time.Nanosecond)
+	_, err = r.extendLeases(t.Context(), last)
+	if left := s.host("a").Remaining; err != nil || left != reconnectWithin {
+		t.Errorf("expected %s after the loss of a server, got %s, %v", reconnectWithin, left, err)
+	}
+}

@@ -29,6 +29,8 @@ const (
 	longestStep   = time.Minute
 	// staleInventory is how long after its removal a run may still start with a host.
 	staleInventory = 5 * time.Second
+	// reconnectWithin is how long agents may take to notice that their relay is gone, and to find another.
+	reconnectWithin = 2 * comeBack
 )
 
 // expiry is what one relay remembers from step to step.
@@ -40,8 +42,14 @@ type expiry struct {
 // keepLeases renews and ends leases until ctx ends.
 func (r *Relay) keepLeases(ctx context.Context) {
 	var last expiry
+	var extended time.Time
 	for wait.Sleep(ctx, shortestStep) {
 		shortest, err := r.Hosts.DB.ShortestEphemeral(ctx)
+		if err == nil && shortest > 0 {
+			extended, err = r.extendLeases(ctx, extended)
+		} else if err == nil {
+			extended = time.Now()
+		}
 		step := min(max(shortest/stepsPerLease, shortestStep), longestStep)
 		switch {
 		case err != nil || shortest == 0: // the heartbeat reports a database that fails
@@ -55,6 +63,21 @@ func (r *Relay) keepLeases(ctx context.Context) {
 			}
 		}
 	}
+}
+
+// extendLeases gives all hosts the time to reconnect if this relay has started, or has lost a peer,
+// since the last call. It returns the argument for the next call.
+func (r *Relay) extendLeases(ctx context.Context, last time.Time) (time.Time, error) {
+	r.mu.Lock()
+	now, due := time.Now(), r.Begun.After(last) || r.peerLost.After(last)
+	r.mu.Unlock()
+	if !due {
+		return now, nil
+	}
+	if err := r.Hosts.DB.Update(ctx, func(tx *store.Tx) error { return tx.ExtendHostLeases(ctx, reconnectWithin) }); err != nil {
+		return last, err
+	}
+	return now, nil
 }
 
 // missesHosts reports whether hosts may be connected to a relay that neither renews leases nor answers this one.

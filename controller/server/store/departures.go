@@ -35,6 +35,11 @@ func (tx *Tx) RenewHostLease(ctx context.Context, agent ed25519.PublicKey, more 
 	return tx.execute(ctx, "UPDATE callers SET expires = "+relayUptime+" + ephemeral + $1 WHERE agent = $2", more.Milliseconds(), agentKey(agent))
 }
 
+// ExtendHostLeases gives each ephemeral host at least some time.
+func (tx *Tx) ExtendHostLeases(ctx context.Context, least time.Duration) error {
+	return tx.execute(ctx, "UPDATE callers SET expires = "+relayUptime+" + $1 WHERE ephemeral > 0 AND expires < "+relayUptime+" + $1", least.Milliseconds())
+}
+
 // ExpireHost removes a host, which may return with its link. The results of runs that start before until stop being current.
 func (tx *Tx) ExpireHost(ctx context.Context, name string, now, until time.Time) error {
 	if err := tx.addDeparture(ctx, name, now, until); err != nil {
