@@ -226,7 +226,7 @@ func (rc *Service) resultOf(ctx context.Context, c model.Convergence) (r converg
 		}
 	}
 	indexed, indexErr := rc.DB.RunsByID(ctx, []string{q.Run})
-	if run := indexed[q.Run]; run != nil && run.State == record.StateFailed && run.Error != "" && run.Counts.Hosts() > 0 { // without hosts, they have just left
+	if run := indexed[q.Run]; run != nil && run.State == record.StateFailed && run.Error != "" && run.Hosts() > 0 { // without hosts, they have just left
 		r.Failure = cmp.Or(r.Failure, "The run ended with an error.")
 	}
 	return r, errors.Join(err, indexErr)
