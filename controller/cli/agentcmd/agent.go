@@ -91,7 +91,7 @@ func agentMain(ctx context.Context, p *cli.Process, args []string) error {
 	if (opt.Scope != "") != (opt.Action == "listen") {
 		return &cli.Exit{Code: run.CodeUsage, Err: errors.New("volant agent listen requires --scope, which no other action accepts")}
 	}
-	if err := cmp.Or(checkEnrolOptions(&opt), checkUndoOptions(&opt, args)); err != nil {
+	if err := cmp.Or(refuseEmptyLinkOptions(&opt, args), checkEnrolOptions(&opt), checkUndoOptions(&opt, args)); err != nil {
 		return err
 	}
 	if opt.Action == "listen" {

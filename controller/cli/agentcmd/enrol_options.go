@@ -1,6 +1,7 @@
 package agentcmd
 
 import (
+	"strings"
 	"time"
 
 	"volant/controller/cli"
@@ -23,6 +24,18 @@ type enrolOptions struct {
 }
 
 func (o *agentOptions) enrolls() bool { return o.Action == "enroll" || o.Action == "enrol" }
+
+// refuseEmptyLinkOptions refuses a restriction without a value, as from an unset shell variable.
+func refuseEmptyLinkOptions(o *agentOptions, args []string) error {
+	empty := map[string]bool{"--job": len(o.Job) == 0, "--name": len(o.Name) == 0, "--replace": o.Replace == "", "--ephemeral": o.Ephemeral == 0}
+	for _, arg := range args {
+		option, _, _ := strings.Cut(arg, "=")
+		if empty[option] {
+			return cli.UsageError("%s cannot be empty or zero", option)
+		}
+	}
+	return nil
+}
 
 // checkEnrolOptions refuses options that the action would ignore.
 func checkEnrolOptions(o *agentOptions) error {

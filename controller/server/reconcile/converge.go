@@ -80,7 +80,7 @@ func (rc *Service) converge(ctx context.Context, name string) (d converge.Decisi
 		if err != nil || !decides {
 			return d, err
 		}
-		return d, rc.storeConvergence(ctx, before, d, nil)
+		return d, errors.Join(rc.reportListing(ctx, project, job, survey{}), rc.storeConvergence(ctx, before, d, nil))
 	}
 	before, f, err := rc.convergenceFacts(ctx, project, j)
 	if err != nil {
@@ -92,6 +92,11 @@ func (rc *Service) converge(ctx context.Context, name string) (d converge.Decisi
 	}
 	if !decides {
 		return d, nil
+	}
+	if s.lists {
+		if err := rc.reportListing(ctx, project, job, s); err != nil {
+			return d, err
+		}
 	}
 	f.Listing, f.Wait = s.listing, cmp.Or(f.Wait, s.wait)
 	d = converge.Decide(before, f)
@@ -226,10 +231,15 @@ func (rc *Service) resultOf(ctx context.Context, c model.Convergence) (r converg
 		}
 	}
 	indexed, indexErr := rc.DB.RunsByID(ctx, []string{q.Run})
-	if run := indexed[q.Run]; run != nil && run.State == record.StateFailed && run.Error != "" && run.Hosts() > 0 { // without hosts, they have just left
+	if run := indexed[q.Run]; run != nil && q.Cause != model.CauseServerLost && endedWithError(run) {
 		r.Failure = cmp.Or(r.Failure, "The run ended with an error.")
 	}
 	return r, errors.Join(err, indexErr)
+}
+
+// endedWithError reports whether a run failed as a whole, unless that is because its hosts have left the inventory.
+func endedWithError(run *model.Run) bool {
+	return run.State == record.StateFailed && run.Error != "" && !strings.Contains(run.Error, "leaves us with no hosts to target")
 }
 
 // storeConvergence carries out a decision. added has a request for each of its batches.

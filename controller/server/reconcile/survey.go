@@ -7,10 +7,12 @@ import (
 	"time"
 
 	"volant/controller/server/converge"
+	"volant/controller/server/core"
 	"volant/controller/server/jobs"
 	"volant/controller/server/model"
 	"volant/controller/server/revision"
 	"volant/controller/server/runspec"
+	"volant/controller/server/store"
 	"volant/internal/panics"
 )
 
@@ -29,10 +31,11 @@ type survey struct {
 	subject
 	ended time.Time
 	// wait says why the revision cannot be applied. If it is "", spec repeats the revision on no hosts yet.
-	wait    string
-	spec    model.RunSpec
-	listing *converge.Listing
-	static  bool // only enrollments can change the listing
+	wait     string
+	spec     model.RunSpec
+	listing  *converge.Listing
+	unlisted bool // wait says why the listing has failed
+	static   bool // only enrollments can change the listing
 }
 
 // subject is what a survey is about. It is repeated at once if that changes.
@@ -117,6 +120,7 @@ func (rc *Service) survey(ctx context.Context, project string, j *jobs.Job, last
 	listing := &converge.Listing{Started: rc.Now(), Hosts: map[string]bool{}}
 	hosts, serial, static, err := rc.Requests.ListConverging(ctx, next.spec)
 	if err != nil {
+		next.unlisted = ctx.Err() == nil && !core.Transient(err)
 		return err
 	}
 	for _, host := range hosts {
@@ -124,6 +128,24 @@ func (rc *Service) survey(ctx context.Context, project string, j *jobs.Job, last
 	}
 	next.listing, next.static, next.spec.Options.Converge.Serial = listing, static, serial
 	return nil
+}
+
+// reportListing records the failure of a job whose hosts a survey could not list, or clears it.
+func (rc *Service) reportListing(ctx context.Context, project, job string, s survey) error {
+	f := model.Failure{Project: project, Job: job, Kind: model.FailureConvergence, Since: rc.Now()}
+	if s.unlisted {
+		f.Message = s.wait
+	}
+	current, err := rc.DB.Failures(ctx)
+	recorded := slices.ContainsFunc(current, func(c model.Failure) bool { return c.Project == project && c.Job == job && c.Kind == f.Kind })
+	if err != nil || recorded == s.unlisted {
+		return err
+	}
+	if s.unlisted {
+		rc.Log.Warn("A converging job cannot find new hosts", "project", project, "job", job, "error", s.wait)
+	}
+	defer rc.Changed()
+	return rc.DB.Update(ctx, func(tx *store.Tx) error { return tx.SetFailure(ctx, "", f) })
 }
 
 // releaseRequest returns the request that has released a revision. The error has a refusal if this

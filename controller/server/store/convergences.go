@@ -11,9 +11,10 @@ import (
 	"volant/controller/server/model"
 )
 
-// ConvergingJobs returns the jobs that have a stored state of convergence, as PROJECT/JOB.
+// ConvergingJobs returns the jobs that have a stored state or failure of convergence, as PROJECT/JOB.
 func (r Reader) ConvergingJobs(ctx context.Context) ([]string, error) {
-	return selectAll(ctx, r, scanValue[string], "SELECT DISTINCT project || '/' || job FROM convergences ORDER BY 1")
+	return selectAll(ctx, r, scanValue[string], "SELECT DISTINCT project || '/' || job FROM convergences UNION SELECT project || '/' || job FROM failures WHERE kind = $1 ORDER BY 1",
+		string(model.FailureConvergence))
 }
 
 // Convergences returns stored states by project, job and host. Empty arguments do not filter.
