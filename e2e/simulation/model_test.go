@@ -242,7 +242,7 @@ func (w *world) finished(p *process, failing string) {
 		}
 	case p.check:
 	case o.Parent != nil:
-		w.rollout.hosts, w.rollout.ungated = append(w.rollout.hosts, p.hosts...), failing == ""
+		w.rollout.hosts, w.rollout.ungated = append(w.rollout.hosts, p.hosts...), failing == "" && len(p.hosts) > 0
 		w.timed = true
 	case isWhole(p.request) && failing == "":
 		w.releaseVersion(p)
@@ -270,6 +270,9 @@ func (w *world) checked(h *host, p *process) {
 func (w *world) gateEvaluated(verdict model.Verdict) {
 	r := &w.rollout
 	w.note("  the gate of rollout %d: %s", r.id, verdict)
+	if verdict == model.GatePassed && w.rules.converge && r.version != w.version { // the hosts cannot be probed with a changed directory
+		verdict = model.GateInconclusive
+	}
 	switch verdict {
 	case model.GatePassed:
 		w.saw("passed gate", true)

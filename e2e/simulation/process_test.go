@@ -261,7 +261,7 @@ func (w *world) finish(p *process, failing string) {
 		}
 	}
 	if p.command == "plan" {
-		made := &plan.Plan{Salt: []byte{1}, Options: plan.Options{Playbooks: []string{"site.yml"}}, Report: plan.Report{Hosts: p.hosts}}
+		made := &plan.Plan{Salt: []byte{1}, Options: plan.Options{Playbooks: []string{"site.yml"}}, Report: plan.Report{Hosts: p.hosts, Created: p.request.Started}}
 		if changed != nil {
 			made.Report.Entries = []plan.Entry{{Class: plan.ClassChange, Task: plan.Task{ID: "1"}, Hosts: changed}}
 		}
