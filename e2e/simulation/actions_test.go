@@ -38,6 +38,10 @@ var actions = []action{
 	{2, served((*world).cancel), true},
 	{25, served((*world).controlRollout), false},
 	{20, served((*world).releaseHold), true},
+}
+
+// arrivalActions are added where the job converges.
+var arrivalActions = []action{
 	{25, (*world).leave, false},
 	{8, (*world).arrive, false},
 	{40, when((*world).awaitsRelease, (*world).push), false},
@@ -46,7 +50,11 @@ var actions = []action{
 
 // chooseActions returns the actions of a history.
 func (w *world) chooseActions() []action {
-	return slices.DeleteFunc(slices.Clone(actions), func(a action) bool { return a.optional && w.chance(35) })
+	chosen := slices.DeleteFunc(slices.Clone(actions), func(a action) bool { return a.optional && w.chance(35) })
+	if w.rules.converge {
+		return append(chosen, arrivalActions...)
+	}
+	return chosen
 }
 
 // when makes an action that is possible only in some states.
