@@ -72,6 +72,7 @@ var commands = map[string]*cli.Command{
 	"setup":      setupcmd.Command,
 	"shims":      setupcmd.ShimsCommand,
 	"completion": helpcmd.CompletionCommand,
+	"compare":    playbookcmd.CompareCommand,
 	"bench":      benchcmd.Command,
 	"manual":     helpcmd.ManualCommand,
 	"scan":       servecmd.ScanCommand,

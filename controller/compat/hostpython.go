@@ -77,3 +77,6 @@ func UnknownArguments(core string) []string {
 	}
 	return []string{"_ansible_tracebacks_for", "_ansible_target_log_info", "_ansible_ignore_unknown_opts"}
 }
+
+// Comparable reports whether volant compare can hold an ansible-core version to check mode.
+func Comparable(core string) bool { return minor(core) >= oldestForModules && !TooNew(core) }

@@ -84,6 +84,7 @@ type Inventory struct {
 	processed []string // read so far, for constructed
 	limit     []string
 	only      map[string]bool // hosts that Limit leaves, by name; nil: all
+	omitted   map[string]bool // see Omit
 	dynamic   []dynamic       // to be made again by Refresh
 	derived   bool            // names that are being added may come from a managed host
 

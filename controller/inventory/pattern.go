@@ -106,6 +106,14 @@ func (inv *Inventory) Only(names []string) {
 	}
 }
 
+// Omit leaves the hosts with these names out of every later Select. It is no limit: hosts that a run adds are selected.
+func (inv *Inventory) Omit(names []string) {
+	inv.omitted = make(map[string]bool, len(names))
+	for _, name := range names {
+		inv.omitted[name] = true
+	}
+}
+
 // EmptyLimit reports whether the limit names nothing, and so excludes no host.
 func (inv *Inventory) EmptyLimit() bool {
 	return inv.only == nil && !slices.ContainsFunc(inv.limit, func(p string) bool { return p != "" })
@@ -118,8 +126,8 @@ func (inv *Inventory) Limited() bool { return len(inv.limit) > 0 || inv.only != 
 // ansible-core's order, within the limit.
 func (inv *Inventory) Select(patterns ...string) ([]*Host, error) {
 	hosts, err := inv.Match(patterns...)
-	if inv.only != nil {
-		hosts = slices.DeleteFunc(hosts, func(h *Host) bool { return !inv.only[h.Name] })
+	if inv.only != nil || inv.omitted != nil {
+		hosts = slices.DeleteFunc(hosts, func(h *Host) bool { return inv.only != nil && !inv.only[h.Name] || inv.omitted[h.Name] })
 	}
 	if err != nil || len(inv.limit) == 0 {
 		return hosts, err

@@ -1,4 +1,4 @@
-"""The adapter to ansible-core: every use of its private API on the controller is in this file or in shortcuts.py.
+"""The adapter to ansible-core: every use of its private API on the controller is in this file, in shortcuts.py or in capture.py.
 
 It supports ansible-core 2.16 and newer; callbacks need 2.19. Two changes of that API matter, and both are detected
 by feature: data tags (2.19) and unified task results (2.21). TestPrivateAPI keeps private names out of other files,

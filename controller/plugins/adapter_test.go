@@ -70,7 +70,7 @@ func TestPrivateUses(t *testing.T) {
 	}
 }
 
-// TestPrivateAPI checks that only adapter.py and shortcuts.py use ansible-core's private API on the controller.
+// TestPrivateAPI checks that only adapter.py, shortcuts.py and capture.py use ansible-core's private API on the controller.
 func TestPrivateAPI(t *testing.T) {
 	sources := map[string]string{}
 	var all strings.Builder
@@ -78,7 +78,7 @@ func TestPrivateAPI(t *testing.T) {
 		if err == nil && d.Name() == "testdata" {
 			return fs.SkipDir
 		}
-		if err != nil || filepath.Ext(path) != ".py" || path == "../plugins/adapter.py" || path == "../plugins/shortcuts.py" {
+		if err != nil || filepath.Ext(path) != ".py" || path == "../plugins/adapter.py" || path == "../plugins/shortcuts.py" || path == "../plugins/capture.py" {
 			return err
 		}
 		text, err := os.ReadFile(path)

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"io/fs"
 	"os"
+	"os/exec"
 	"os/user"
 	"path/filepath"
 
@@ -25,6 +26,18 @@ func (p *Project) Core() (*union.Core, error) {
 	return union.FindCore(union.Places{
 		Env: env, Config: configured, Own: p.environment(), PATH: p.withoutSelf(filepath.SplitList(path)), Venvs: p.coreDirs(),
 	})
+}
+
+// UsersCore finds the ansible-core of the ansible-playbook on PATH. Without one, it is Core.
+func (p *Project) UsersCore() (*union.Core, error) {
+	path, _ := p.Getenv("PATH")
+	for _, dir := range p.withoutSelf(filepath.SplitList(path)) {
+		program, err := exec.LookPath(filepath.Join(dir, "ansible-playbook"))
+		if err == nil && filepath.IsAbs(program) {
+			return union.CoreOfProgram(program)
+		}
+	}
+	return p.Core()
 }
 
 // SelectBehavior applies `core_behavior = auto`. Without ansible-core, the default stays.

@@ -21,6 +21,7 @@ import (
 	"volant/controller/task"
 	"volant/controller/union"
 	"volant/internal/jobenv"
+	"volant/internal/py/value"
 	"volant/internal/stopwatch"
 	"volant/stage"
 )
@@ -51,6 +52,9 @@ type Request struct {
 	Hold          *plan.Hold      // nil: the run applies no plan
 	Ledger        *plan.Ledger    // nil without Plan
 	Unsupported   string          // what to do about statements that cannot run: refuse, warn or "" as configured
+
+	// Compare is task.Shared.Compare.
+	Compare func(record *value.Dict)
 
 	// RevertOnLockout is how long a changed host waits for a new login before it undoes the run; 0: it does not.
 	RevertOnLockout time.Duration
@@ -220,7 +224,7 @@ func (r *Prepared) drive(ctx context.Context, bus *events.Bus, dir string, load 
 			Config: p.Config, Store: r.store, Engine: p.Engine, Loader: r.Loader, Names: r.Names, Actions: p.foreignAction, Elsewhere: p.elsewhere(), Files: p.Files,
 			Bus: bus, Transport: tr, Fallbacks: tr.fleet, Lease: p.Lease, Modules: modulesOf(r.modules), Login: *r.login, Becomes: Becomes, Log: p.debugLog(),
 			Check: q.Check, Diff: q.Diff || p.Config.Bool("DIFF_ALWAYS"), Verbosity: p.Display.Verbosity, Keys: p.Ask.Keys, Home: p.Home, Masker: p.Masker, Read: p.Read, Explain: q.Explain,
-			Inputs: q.Inputs, Changes: q.Changes, Plan: q.Plan, Hold: q.Hold, Behavior: p.Config.Behavior,
+			Inputs: q.Inputs, Changes: q.Changes, Plan: q.Plan, Hold: q.Hold, Behavior: p.Config.Behavior, Compare: q.Compare,
 		},
 		Resume:  resume.Options{Journal: j.w, Past: j.past, Unpack: resumelog.Unpacker{Decrypt: p.Vault.DecryptString}, BootID: stage.BootID(), Masker: p.Masker},
 		Compile: r.Compile, FewHosts: p.FewHosts, WaitForRoom: tr.fleet.WaitForRoom, ExpectHosts: tr.fleet.Expect,

@@ -301,8 +301,13 @@ func (b *batch) gathers(h *host) bool {
 // Prepare prepares a task on a host.
 func (b *batch) newExec(s *compile.Step, h *host, shown *events.Task, emit func(events.Event)) *task.HostTask {
 	x := b.runner.tasks.Prepare(b.play, b.vars, s, h.name, shown, emit)
-	x.Rescue = h.exploring()
+	x.Rescue, x.Rescuable = h.exploring(), b.rescuable(h)
 	return x
+}
+
+// rescuable is task.HostTask.Rescuable.
+func (b *batch) rescuable(h *host) bool {
+	return b.runner.opt.Compare != nil && h.cursor != nil && h.cursor.Rescuing()
 }
 
 // exploring reports whether the host is in a rescue section that only a plan enters.

@@ -487,13 +487,13 @@ func (b *batch) start(ctx context.Context, j *running, begin time.Time) {
 		}
 	}
 	changed := j.edits
-	exploring := h.exploring() // the driver must not read the cursor
+	exploring, rescuable := h.exploring(), b.rescuable(h) // the driver must not read the cursor
 	h.jobs.Add(1)
 	h.working.Store(true)
 	b.drivers.do(func() {
 		defer h.jobs.Done()
 		x := b.runner.tasks.Prepare(b.play, b.vars, j.step, h.name, j.task, func(e events.Event) { say(message{ev: e}) })
-		x.Rescue = exploring
+		x.Rescue, x.Rescuable = exploring, rescuable
 		x.CaughtUp = func() {
 			taken := make(chan struct{})
 			say(message{taken: taken})

@@ -21,6 +21,7 @@ func (it *item) attempts(ctx context.Context) (*value.Dict, error) {
 	until := it.Task.Keywords.List(playbook.Until)
 	retries := 1
 	switch {
+	case it.runner.opt.Compare != nil: // waiting would change nothing
 	case it.keywords.retriesSet:
 		retries += max(0, it.keywords.retries)
 	case len(until) > 0:

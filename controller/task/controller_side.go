@@ -181,6 +181,7 @@ func (c *controllerSide) Open(path string, decrypt bool) (actions.Source, error)
 		c.runner.opt.Read(path, func() [32]byte { return f.Hash })
 	}
 	c.addSource(f.Hash, nil)
+	c.noteChecksum(sum)
 	return actions.Source{
 		File: f, Path: path, Mode: uint32(st.Mode().Perm()), SHA1: sum,
 		Data: func() ([]byte, error) { return os.ReadFile(path) },
@@ -198,7 +199,9 @@ func (c *controllerSide) Content(b []byte) actions.Source {
 	sum := sha1.Sum(b) //nolint:gosec // as above
 	file := stage.BytesFile("", "", b)
 	c.addSource(file.Hash, b)
-	return actions.Source{File: file, SHA1: hex.EncodeToString(sum[:]), Data: func() ([]byte, error) { return b, nil }}
+	checksum := hex.EncodeToString(sum[:])
+	c.noteChecksum(checksum)
+	return actions.Source{File: file, SHA1: checksum, Data: func() ([]byte, error) { return b, nil }}
 }
 
 // Render implements actions.Controller.

@@ -8,6 +8,7 @@ import (
 	"path"
 	"slices"
 	"strings"
+	"sync"
 	"sync/atomic"
 
 	"volant/actions"
@@ -25,6 +26,7 @@ type Inputs struct {
 // inputFiles sums up the controller's content that an item has used. Actions read files
 // concurrently, so the order does not count.
 type inputFiles struct {
+	mu       sync.Mutex // guards the checksums of noteChecksum
 	sum      atomic.Uint64
 	source   atomic.Bool // one of them is sent to the host
 	namesDir atomic.Bool // rendered content contains the project's directory

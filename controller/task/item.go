@@ -197,6 +197,7 @@ func (it *item) run(ctx context.Context) (*value.Dict, error) {
 	if err := it.validate(ctx); err != nil {
 		return nil, err
 	}
+	it.noteCall()
 	if it.out.NotEvaluated {
 		return it.notEvaluated(), nil
 	}
@@ -317,6 +318,10 @@ func (it *item) validate(ctx context.Context) error {
 	it.keywords = f
 	it.warnNotTemplatable()
 	skip := it.enforceCheckMode(f)
+	if it.runner.opt.Compare != nil {
+		it.restrainForCompare(f)
+		skip = false // its arguments are compared
+	}
 	it.out.IgnoreErrors, it.out.IgnoreUnreachable = f.ignoreErrors, f.ignoreUnreachable
 	it.out.RunOnce, it.out.DelegateFacts = f.runOnce, f.delegateFacts
 	if was := it.out.Shown; was.Check != f.check || was.Diff != f.diff || was.NoLog != f.noLog || was.IgnoreUnreachable != f.ignoreUnreachable {

@@ -44,6 +44,7 @@ type Outcome struct {
 	Projections       []Variable  // what the mapping form of `register` gave
 	ChangedInventory  bool        // HostTask.ChangeInventory changed something
 
+	call     *value.Dict // see noteCall
 	refused  bool        // see Refused
 	done     bool        // Value does not change anymore
 	exported *value.Dict // what later items of the loop see of it; nil until one asks

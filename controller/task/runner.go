@@ -25,6 +25,7 @@ import (
 	"volant/controller/reach"
 	"volant/controller/union"
 	"volant/internal/masking"
+	"volant/internal/py/value"
 	"volant/wire"
 )
 
@@ -76,6 +77,8 @@ type Shared struct {
 	Plan plan.Hook
 	// Hold, unless nil, holds the run to a plan, and needs Plan. In a check run it only learns of the items and hosts.
 	Hold *plan.Hold
+	// Compare, unless nil, makes this a run of volant compare, and gets the record of each task on each host.
+	Compare func(record *value.Dict)
 	// FindOffline makes Runner.Offline work.
 	FindOffline bool
 	// GuardRunOnce stops the run at a task with run_once that would change something. It excludes Hold.

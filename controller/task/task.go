@@ -66,6 +66,8 @@ type HostTask struct {
 	Silent bool
 	// Rescue is plan.Trial.Rescue.
 	Rescue bool
+	// Rescuable says that a block would rescue a failure. Only volant compare needs it.
+	Rescuable bool
 
 	search   []string // directories that files are looked for in
 	loopErr  error    // an undefined loop, raised once the task was not skipped
@@ -94,6 +96,9 @@ var _ usererr.Sink = (*HostTask)(nil)
 // began on the first host.
 func (x *HostTask) Do(ctx context.Context, begin time.Time) *Outcome {
 	o := x.safely(ctx, begin)
+	if x.runner.opt.Compare != nil {
+		x.reportToCompare(o)
+	}
 	if x.Journal != nil {
 		x.Journal.Keep(o, 0)
 	}

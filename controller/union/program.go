@@ -15,6 +15,19 @@ var programs = map[string]string{
 // script, such code would import modules from the working directory. Python 3.10 has no -P.
 const WithoutWorkingDirectory = "import sys; sys.path[:] = filter(None, sys.path); "
 
+// CoreOfProgram returns the ansible-core that a program such as ansible-playbook belongs to.
+func CoreOfProgram(program string) (*Core, error) {
+	if python := scriptPython(program); python != "" {
+		if c := coreOfPython(python, program); c != nil {
+			return c, nil
+		}
+	}
+	if c := askWrapper(program, program); c != nil {
+		return c, nil
+	}
+	return nil, fmt.Errorf("%s is not a program of ansible-core", program)
+}
+
 // Command is the command line of ansible-core's own ansible-galaxy or ansible-test, and what
 // its environment needs beside the user's.
 func (c *Core) Command(name string, args ...string) (command, environ []string) {

@@ -27,7 +27,7 @@ Runs Ansible playbooks through resident agents.
 Commands:
 `)
 	for _, group := range [][]string{
-		{"playbook", "plan", "apply", "adhoc", "console", "pull", "ask", "check", "explain", "runs", "undo", "blame", "agent", "serve", "pipeline"},
+		{"playbook", "plan", "apply", "adhoc", "console", "pull", "ask", "check", "compare", "explain", "runs", "undo", "blame", "agent", "serve", "pipeline"},
 		{"inventory", "vault", "config", "doc"},
 		{"setup", "shims", "completion", "bench", "version"},
 	} {

@@ -41,6 +41,10 @@ func (c *commandLine) shared(v cli.VerbosityOptions, i cli.InventoryOptions, r c
 	c.texts("private-key", n.PrivateKey)
 	c.texts("user", n.User)
 	c.texts("connection", n.Connection)
+	c.texts("ssh-common-args", n.SSHCommonArgs)
+	c.texts("ssh-extra-args", n.SSHExtraArgs)
+	c.texts("sftp-extra-args", n.SFTPExtraArgs)
+	c.texts("scp-extra-args", n.SCPExtraArgs)
 	if n.Timeout > 0 {
 		c.texts("timeout", strconv.Itoa(n.Timeout))
 	}

@@ -1,6 +1,8 @@
 package compile
 
 import (
+	"maps"
+	"slices"
 	"strings"
 
 	"volant/actions"
@@ -26,6 +28,17 @@ func ReadOnly(t *playbook.Task) (readOnly, certain bool) {
 		return readers[name] || spec.Controller, true
 	}
 	return !strings.HasPrefix(name, "ansible.legacy.") && (strings.HasSuffix(name, "_info") || strings.HasSuffix(name, "_facts")), false
+}
+
+// Readers returns the short names of the built-in actions that are ReadOnly.
+func Readers() []string {
+	names := slices.Collect(maps.Keys(readers))
+	for _, name := range actions.Names() {
+		if spec, _ := actions.Lookup(name); spec.Controller {
+			names = append(names, name)
+		}
+	}
+	return names
 }
 
 // EscapesCheckMode reports whether a task can change a host in a check run, because it sets or

@@ -23,6 +23,9 @@ type CheckMode struct {
 	unsure map[string]string
 }
 
+// DependsOn begins the reason of a task that uses what a skipped task would have found.
+const DependsOn = "It depends on"
+
 // commands run programs. Check mode cannot know what a program would do.
 var commands = map[string]bool{"command": true, "shell": true, "script": true, "raw": true, "expect": true}
 
@@ -36,7 +39,7 @@ func (c *CheckMode) Unjudged(t *playbook.Task, kw playbook.Keywords) string {
 	why, cause := c.depends(t, kw, gives), place
 	if why != "" {
 		cause = c.unsure[why]
-		why = fmt.Sprintf("It depends on %s, which is unknown because check mode skips the task at %s.", why, cause)
+		why = fmt.Sprintf("%s %s, which is unknown because check mode skips the task at %s.", DependsOn, why, cause)
 	} else if !runsAnyway(kw) {
 		why = c.skipped(t, kw)
 	} else if escapes, _ := EscapesCheckMode(t, kw); escapes && c.Strict {

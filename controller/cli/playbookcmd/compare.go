@@ -1,0 +1,360 @@
+package playbookcmd
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"time"
+
+	"volant/controller/callbacks"
+	"volant/controller/change/plan/redact"
+	"volant/controller/cli"
+	"volant/controller/cli/setupcmd"
+	"volant/controller/compare"
+	"volant/controller/compat"
+	"volant/controller/config"
+	"volant/controller/events"
+	"volant/controller/lang/playbook"
+	"volant/controller/run"
+	"volant/controller/union"
+	"volant/internal/manual"
+)
+
+// CompareCommand is volant compare.
+var CompareCommand = &cli.Command{
+	Run: compareMain,
+	Page: manual.Page{
+		Summary: "compare what Volant and ansible-playbook would do",
+		Text: []string{
+			"Runs playbooks in check mode with Volant and with ansible-playbook (ansible-core 2.16 to 2.22). For each task and host, it compares the status, loop items, rendered arguments, file content, facts and registered results. The report has the file and line of each difference, and lists what could not be compared.",
+			"No task changes a host: under both engines, tasks with check_mode: false are skipped unless they only read. Lookups, inventory scripts and plugins still run on the controller. A host continues after a failed task, so that later tasks are compared.",
+			"Without --limit, one host is used for each distinct set of groups. No agent is installed, and the runs are not recorded.",
+		},
+		Environment: cli.ConfigEnvironment,
+		Exit: []manual.Item{
+			{Term: "0", Text: "Everything that was compared is the same."},
+			{Term: "1", Text: "There is a difference."},
+			{Term: "2", Text: "An error occurred, a host is unreachable, or nothing could be compared."},
+		},
+		Examples: []manual.Item{
+			{Term: "volant compare -i inventory site.yml", Text: "compare with the ansible-playbook on PATH"},
+			{Term: "volant compare -i inventory site.yml --limit all --format markdown > report.md", Text: "compare every host, and write a report without values"},
+			{Term: "volant compare -i inventory site.yml --ansible /opt/core-2.16/bin/ansible-playbook", Text: "compare with another installation"},
+		},
+		See: []string{"volant check", "volant playbook", "volant bench"},
+	},
+	Common: map[string][]string{
+		"": {"--inventory", "--format", "--ansible", "--limit", "--tags", "--extra-vars", "--become", "--ask-vault-password", "--verbose"},
+	},
+	Grammar: planGrammar(), Deprecated: Command.Deprecated,
+}
+
+// compareOptions are the options of playbook that make sense for a comparison, and its own.
+type compareOptions struct {
+	Format  string `enum:"text,markdown,json" default:"text" help:"Output format: text, markdown or json. Only text shows values."`
+	Ansible string `placeholder:"PATH" help:"The ansible-playbook to compare with. Default: the one on PATH, or else that of the ansible-core that Volant uses."`
+
+	cli.VerbosityOptions
+	cli.InventoryOptions
+	cli.RunOptions
+	cli.VaultOptions   `group:"Vault options"`
+	cli.ConnectOptions `group:"Connection options"`
+	cli.BecomeOptions  `group:"Privilege escalation options"`
+
+	Unsupported   string   `enum:"refuse,warn," default:"" help:"How to handle unsupported features: refuse or warn."`
+	Tags          []string `short:"t" sep:"none" help:"Only compare plays and tasks with these tags."`
+	SkipTags      []string `sep:"none" help:"Only compare plays and tasks without these tags."`
+	ForceHandlers bool     `help:"Run handlers even if a task fails."`
+	StartAtTask   string   `help:"Start at the task with this name."`
+	Playbook      []string `arg:"" optional:"" help:"Playbooks to compare, in order."`
+}
+
+// playbook returns the options of the check runs.
+func (opt *compareOptions) playbook() *playbookOptions {
+	book := &playbookOptions{
+		InventoryOptions: opt.InventoryOptions, RunOptions: opt.RunOptions, VaultOptions: opt.VaultOptions, ConnectOptions: opt.ConnectOptions,
+		BecomeOptions: opt.BecomeOptions, ownOptions: ownOptions{Unsupported: opt.Unsupported},
+		Tags: opt.Tags, SkipTags: opt.SkipTags, ForceHandlers: opt.ForceHandlers, StartAtTask: opt.StartAtTask, Playbook: opt.Playbook,
+	}
+	book.Check, book.Diff = true, true
+	return book
+}
+
+// comparer makes the runs of volant compare.
+type comparer struct {
+	*runner
+	book    *playbookOptions
+	request run.Request
+	modules *union.Union
+	omitted []string // the hosts that are not in the sample
+	sampled bool
+}
+
+// compareMain is the command `volant compare`.
+func compareMain(ctx context.Context, p *cli.Process, args []string) error {
+	different := false
+	p.ExitCode = func(code int) int {
+		if code == 0 || code == 1 && different {
+			return code
+		}
+		return 2
+	}
+	var opt compareOptions
+	if err := cli.Parse(p, &opt, "Compare what Volant and ansible-playbook would do.", args); err != nil {
+		return err
+	}
+	if opt.ListHosts {
+		return cli.UsageError("--list-hosts cannot be used with volant compare")
+	}
+	if p.Gave("--limit") && strings.TrimSpace(opt.Limit) == "" {
+		return cli.UsageError("--limit is empty")
+	}
+	stdout := p.Stdout
+	p.Stdout, p.Color = p.Stderr, false
+	c, err := newComparer(p, opt.playbook())
+	if err != nil {
+		return err
+	}
+	report, err := c.compare(ctx, opt.Ansible)
+	if err != nil {
+		return err
+	}
+	switch opt.Format {
+	case "json":
+		err = report.WriteJSON(stdout)
+	case "markdown":
+		err = report.WriteMarkdown(stdout, opt.Verbose > 0)
+	default:
+		err = report.WriteText(stdout, opt.Verbose > 0)
+	}
+	if err != nil || report.Verdict == compare.VerdictSame {
+		return err
+	}
+	different = report.Verdict == compare.VerdictDifferent
+	return &cli.Exit{Code: run.CodeError}
+}
+
+// compareEnvironment keeps one run from affecting the hosts or the next run. It is set in the
+// process, so that tasks on the controller have the same environment under both engines.
+var compareEnvironment = map[string]string{
+	"VOLANT_STRICT_CHECK": "true", "VOLANT_KEEP_CONNECTIONS": "no", "VOLANT_KEEP_BECOME": "no", "VOLANT_AGENT_UPGRADE": "manual",
+	"ANSIBLE_CACHE_PLUGIN": "memory", "ANSIBLE_RETRY_FILES_ENABLED": "false", "ANSIBLE_KEEP_REMOTE_FILES": "false", "ANSIBLE_NOCOLOR": "true",
+}
+
+// newComparer loads the configuration.
+func newComparer(p *cli.Process, book *playbookOptions) (*comparer, error) {
+	for name, v := range compareEnvironment {
+		if err := os.Setenv(name, v); err != nil {
+			return nil, err
+		}
+	}
+	s, err := cli.Configure(p, 0)
+	if err != nil {
+		return nil, err
+	}
+	if s.Config.String("VOLANT_AGENT") != "none" {
+		s.Config.Override("VOLANT_AGENT", "transient", "volant compare")
+	}
+	if v, err := s.Config.Value(*config.PluginOption("shell", "sh", "remote_tmp")); err == nil && v.IsDefault() {
+		if err := os.Setenv("ANSIBLE_REMOTE_TMP", "/tmp"); err != nil { // the default directory would be created and left
+			return nil, err
+		}
+	}
+	s.Ask.Line, s.Ask.Input, s.Ask.Keys = nil, nil, nil // ansible-playbook cannot prompt either
+	return &comparer{runner: &runner{Session: s}, book: book, request: book.request()}, nil
+}
+
+// compare runs Volant, then ansible-playbook, and Volant again if they differ.
+func (c *comparer) compare(ctx context.Context, program string) (*compare.Report, error) {
+	core, err := c.reference(program)
+	if err != nil {
+		return nil, err
+	}
+	if err := c.load(ctx); err != nil {
+		return nil, err
+	}
+	secrets := redact.New(c.Masker, "").Task("", nil)
+	in := compare.Input{Core: core.Version, Behavior: c.Config.Behavior, Dir: c.Project.Dir, Mask: secrets.Content}
+	if c.modules != nil {
+		in.Modules = c.modules.Core().Version
+	}
+	in.Volant = c.record(ctx, "Volant", 0, c.runVolant)
+	if in.Volant.Len() == 0 && in.Volant.Err != nil {
+		return nil, in.Volant.Err
+	}
+	in.Omitted = len(c.omitted)
+	in.Ansible = c.record(ctx, "ansible-playbook "+core.Version, in.Volant.Len(), c.ansible(core).Run)
+	report := compare.Compare(in)
+	if report.Verdict == compare.VerdictDifferent {
+		in.Again = c.record(ctx, "Volant again, to find values that vary", in.Volant.Len(), c.runVolant)
+		report = compare.Compare(in)
+	}
+	if ctx.Err() != nil {
+		return nil, ctx.Err()
+	}
+	for _, r := range []*compare.Run{in.Volant, in.Ansible} {
+		if r.Err != nil {
+			c.ShowError(errors.New(c.Masker.Hide(r.Err.Error())))
+		}
+	}
+	return report, nil
+}
+
+// reference finds the ansible-core to compare with.
+func (c *comparer) reference(program string) (core *union.Core, err error) {
+	if program != "" {
+		core, err = union.CoreOfProgram(c.Absolute(program))
+	} else {
+		core, err = c.UsersCore()
+	}
+	if err != nil {
+		return nil, fmt.Errorf("there is no ansible-playbook to compare with; specify one with --ansible: %w", err)
+	}
+	if !compat.Comparable(core.Version) {
+		return nil, fmt.Errorf("cannot hold ansible-core %s to check mode; volant compare requires 2.16 to %s", core.Version, compat.Newest())
+	}
+	return core, nil
+}
+
+// load finds the modules and reads the passwords, once for all runs.
+func (c *comparer) load(ctx context.Context) (err error) {
+	if err := c.forksGiven(c.book.RunOptions); err != nil {
+		return err
+	}
+	for _, name := range c.book.Playbook {
+		if err := findPlaybook(c.runner, name); err != nil {
+			return err
+		}
+	}
+	c.modules, err = setupcmd.FindModules(ctx, c.Session, true, c.book.ModulePath, c.PlaybookDirs(c.book.Playbook)...)
+	if err != nil {
+		return err
+	}
+	if err := c.AskPasswords(ctx, &c.request.Login, c.book.ConnectOptions, c.book.BecomeOptions); err != nil {
+		return err
+	}
+	if err := c.RegisterInputSecrets(ctx); err != nil {
+		return err
+	}
+	return c.LoadSecrets(ctx, c.book.VaultOptions)
+}
+
+// progressInterval is the time between lines of progress where standard error is not a terminal.
+const progressInterval = 10 * time.Second
+
+// record makes one run and shows its progress. expected is the number of its results, if that is known.
+func (c *comparer) record(ctx context.Context, engine string, expected int, do func(context.Context, *compare.Run) error) *compare.Run {
+	r := compare.NewRun()
+	if r.Err = ctx.Err(); r.Err != nil {
+		return r
+	}
+	c.Display.Print("Checking with "+engine, "")
+	terminal := cli.FileOf(c.Process.Stderr) != nil && cli.IsTerminal(cli.FileOf(c.Process.Stderr))
+	shown := time.Now()
+	r.Progress = func(results int) {
+		line := fmt.Sprintf("  %d results", results)
+		if results <= expected {
+			line = fmt.Sprintf("  %d of %d results", results, expected)
+		}
+		if terminal {
+			c.Display.Progress(line)
+		} else if time.Since(shown) >= progressInterval {
+			shown = time.Now()
+			c.Display.Print(line, "")
+		}
+	}
+	r.Err = do(ctx, r)
+	if terminal {
+		c.Display.Progress("")
+	}
+	return r
+}
+
+func (c *comparer) runVolant(ctx context.Context, into *compare.Run) error {
+	c.NewEngine()
+	r := c.request
+	r.Compare = into.Add
+	prepared, err := c.Prepare(ctx, c.modules, r, nil)
+	if err != nil {
+		return err
+	}
+	defer prepared.Close()
+	if !c.sampled {
+		c.sampled = true
+		if err := prepared.Check(ctx); err != nil {
+			return err
+		}
+		if err := c.sample(prepared.Loader); err != nil {
+			return err
+		}
+	}
+	c.Inventory.Omit(c.omitted)
+	python := &callbacks.Python{Args: c.book.coreArgs()}
+	defer python.Close(ctx)
+	summary, err := prepared.Run(ctx, func(bus *events.Bus) error {
+		return c.Callbacks().AddSetters(ctx, bus, c.shown(), python)
+	})
+	if err == nil && summary.Code == run.CodeError {
+		return errors.New("the run of Volant ended early; run volant playbook --check for the cause")
+	}
+	return err
+}
+
+func (c *comparer) shown() *callbacks.PlaybookRun {
+	return &callbacks.PlaybookRun{Playbook: c.book.Playbook, Check: true}
+}
+
+// sample omits the hosts whose groups and plays are those of an earlier host, unless there is a limit.
+func (c *comparer) sample(l *playbook.Loader) error {
+	if c.Inventory.Limited() {
+		return nil
+	}
+	var names []string
+	plays := map[string]string{}
+	for i, name := range c.book.Playbook {
+		book, err := l.Load(name)
+		if err != nil {
+			return err
+		}
+		for j, play := range book.Plays {
+			_, _ = l.Finish(play) // the run reports its errors
+			hosts, _ := c.Inventory.Match(play.Values.Hosts...)
+			for _, h := range hosts {
+				if plays[h.Name] == "" {
+					names = append(names, h.Name)
+				}
+				plays[h.Name] += fmt.Sprint(i, ".", j, " ")
+			}
+		}
+	}
+	seen := map[string]bool{}
+	for _, name := range names {
+		kind := plays[name]
+		for _, g := range c.Inventory.Seen(name).SortedGroups() {
+			kind += "\x00" + g.Name
+		}
+		if seen[kind] {
+			c.omitted = append(c.omitted, name)
+		}
+		seen[kind] = true
+	}
+	return nil
+}
+
+func (c *comparer) ansible(core *union.Core) *compare.Ansible {
+	python, _ := c.Callbacks().InPython("default", c.shown())
+	setters := slices.Clone(python.Setters)
+	for i, file := range setters {
+		if resolved, err := filepath.EvalSymlinks(file); err == nil {
+			setters[i] = resolved
+		}
+	}
+	return &compare.Ansible{
+		Core: core, Dir: c.Project.Dir, Arguments: c.book.coreArgs(), Playbooks: len(c.book.Playbook),
+		OmittedHosts: c.omitted, Callbacks: setters, Vault: c.Vault.Secrets(), Password: c.request.Login.Password, BecomePassword: c.request.Login.BecomePassword,
+	}
+}

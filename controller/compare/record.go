@@ -1,0 +1,146 @@
+// Package compare finds the differences between a check run of ansible-playbook and one of Volant.
+// docs/reference/compare.md has the rules.
+package compare
+
+import (
+	"errors"
+	"path/filepath"
+	"slices"
+	"strconv"
+	"strings"
+	"sync"
+
+	"volant/actions"
+	"volant/internal/py/pyjson"
+	"volant/internal/py/value"
+)
+
+// record is what an engine reports about one task on one host. Both engines send the same JSON
+// object: plugins/capture.py and task/compare.go make it.
+type record struct {
+	key
+	name, action, file string
+	line               int
+	encoded            []byte
+}
+
+// key identifies a record in the runs of both engines.
+type key struct {
+	host, place string
+	// repetition counts the earlier runs of the task on the host.
+	repetition int
+}
+
+// Run collects the records of one run. Its methods are safe for concurrent use.
+type Run struct {
+	// Err says why the run ended early.
+	Err error
+	// Progress, unless nil, is called with the number of records.
+	Progress func(records int)
+
+	mu       sync.Mutex // guards what follows
+	records  []*record
+	byKey    map[key]*record
+	repeats  map[key]int
+	plugins  map[string]bool
+	finished int // playbooks
+}
+
+// NewRun returns a Run without records.
+func NewRun() *Run {
+	return &Run{byKey: map[key]*record{}, repeats: map[key]int{}, plugins: map[string]bool{}}
+}
+
+// Len returns the number of records.
+func (r *Run) Len() int {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	return len(r.records)
+}
+
+// Add takes a record of Volant's engine.
+func (r *Run) Add(d *value.Dict) {
+	encoded, err := pyjson.Encode(d)
+	if err != nil {
+		d.Set("result", nil)
+		d.Set("calls", nil)
+		d.Set("unreadable", true)
+		encoded, _ = pyjson.Encode(d) // only texts and booleans are left
+	}
+	r.add(d, encoded)
+}
+
+// addEncoded takes a message of ansible-playbook.
+func (r *Run) addEncoded(encoded []byte) error {
+	v, err := pyjson.Decode(encoded)
+	d, ok := v.(*value.Dict)
+	if err != nil || !ok {
+		return errors.New("ansible-playbook sent an invalid result")
+	}
+	r.add(d, encoded)
+	return nil
+}
+
+func (r *Run) add(d *value.Dict, encoded []byte) {
+	rec := &record{key: key{host: text(d, "host")}, name: text(d, "name"), action: actions.Short(text(d, "action")), encoded: encoded}
+	rec.locate(text(d, "path"))
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	for _, name := range list(d, "plugins") {
+		r.plugins[value.Str(name)] = true
+	}
+	if d.Bool("finished") {
+		r.finished++
+		return
+	}
+	first := rec.key
+	rec.repetition = r.repeats[first]
+	r.repeats[first]++
+	r.records = append(r.records, rec)
+	r.byKey[rec.key] = rec
+	if r.Progress != nil {
+		r.Progress(len(r.records))
+	}
+}
+
+// implicitActions can be tasks that no file has, whose position differs between versions.
+var implicitActions = []string{"gather_facts", "validate_argument_spec"}
+
+// locate sets the position from FILE:LINE.
+func (r *record) locate(path string) {
+	if i := strings.LastIndexByte(path, ':'); i >= 0 {
+		r.file = path[:i]
+		r.line, _ = strconv.Atoi(path[i+1:]) // 0 if there is none
+	}
+	file, err := filepath.EvalSymlinks(r.file)
+	if err != nil {
+		file = r.file
+	}
+	if _, inCollection, ok := strings.Cut(file, "/ansible_collections/"); ok { // each engine may have its own copy
+		file = inCollection
+	}
+	r.place = file + ":" + strconv.Itoa(r.line)
+	if slices.Contains(implicitActions, r.action) {
+		r.place = r.action
+	}
+}
+
+func text(d *value.Dict, name string) string {
+	s, _ := d.Str(name)
+	return s
+}
+
+func list(d *value.Dict, name string) []any {
+	if l, ok := d.Lookup(name).(*value.List); ok {
+		return l.Items
+	}
+	return nil
+}
+
+// dict returns v, or an empty dictionary if it is none.
+func dict(v any) *value.Dict {
+	if d, ok := v.(*value.Dict); ok {
+		return d
+	}
+	return value.NewDict(0)
+}

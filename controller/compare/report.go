@@ -1,0 +1,298 @@
+package compare
+
+import (
+	"encoding/json"
+	"fmt"
+	"io"
+	"slices"
+	"strconv"
+	"strings"
+	"unicode"
+	"unicode/utf8"
+
+	"volant/internal/py/value"
+)
+
+// The verdicts.
+const (
+	VerdictSame      = "same"
+	VerdictDifferent = "different"
+	VerdictError     = "error"
+)
+
+// Report is the outcome of a comparison. Its exported fields have no values of the playbook or the hosts.
+type Report struct {
+	Verdict      string `json:"verdict"`
+	AnsibleCore  string `json:"ansible_core"`
+	CoreBehavior string `json:"core_behavior"`
+	Hosts        int    `json:"hosts"`
+	OmittedHosts int    `json:"omitted_hosts"`
+	// Results counts each task once for each host. Compared of them are not in NotCompared.
+	Results     int          `json:"results"`
+	Compared    int          `json:"compared"`
+	Differences []Difference `json:"differences"`
+	NotCompared []Gap        `json:"not_compared"`
+	// Plugins ran although check mode does not restrain them.
+	Plugins []string `json:"plugins"`
+	Errors  []string `json:"errors"`
+
+	mask func(string) string
+}
+
+// Location is a task on a host.
+type Location struct {
+	Host string `json:"host"`
+	Task string `json:"task"`
+	File string `json:"file"`
+	Line int    `json:"line"`
+}
+
+// Difference is a task that does not do the same on a host.
+type Difference struct {
+	Location
+	Kind       string  `json:"kind"` // of the first field
+	Fields     []Field `json:"fields"`
+	MoreFields int     `json:"more_fields,omitempty"`
+	Cause      string  `json:"cause,omitempty"`
+
+	message string // of the engine under which the task failed
+}
+
+// Field is a value that differs. Ansible and Volant are statuses, or describe the types.
+type Field struct {
+	Name    string `json:"name"`
+	Item    int    `json:"item,omitempty"` // of the loop, from 1
+	Ansible string `json:"ansible"`
+	Volant  string `json:"volant"`
+
+	values []any // of ansible-playbook and Volant; nil if the task hides them
+}
+
+// Gap is a result that was not compared in full.
+type Gap struct {
+	Location
+	Reason string `json:"reason"`
+}
+
+// WriteJSON writes the report for programs.
+func (r *Report) WriteJSON(w io.Writer) error {
+	e := json.NewEncoder(w)
+	e.SetIndent("", "  ")
+	return e.Encode(r)
+}
+
+// Limits of the reports for people.
+const (
+	shownDifferences = 10
+	shownFields      = 5
+	shownGaps        = 3
+	shownBytes       = 160
+)
+
+// page writes a report for people.
+type page struct {
+	*Report
+	strings.Builder
+	markdown, all bool
+}
+
+// WriteText writes the report for a terminal, with the values that differ. all lifts the limits.
+func (r *Report) WriteText(w io.Writer, all bool) error {
+	return (&page{Report: r, all: all}).write(w)
+}
+
+// WriteMarkdown writes the report for a pull request.
+func (r *Report) WriteMarkdown(w io.Writer, all bool) error {
+	return (&page{Report: r, markdown: true, all: all}).write(w)
+}
+
+func (p *page) write(w io.Writer) error {
+	groups := groupByTask(p.Differences, func(d Difference) (Location, string) { return d.Location, d.Kind })
+	causes := map[string]bool{"": true}
+	for _, g := range limited(p, groups, shownDifferences) {
+		p.heading("Different " + g.first.Kind + " at " + p.task(g.first.Location, g.hosts))
+		p.fields(g.first)
+		if !causes[g.first.Cause] {
+			causes[g.first.Cause] = true
+			p.item(0, g.first.Cause)
+		}
+	}
+	if more := len(groups) - shownDifferences; more > 0 && !p.all {
+		p.heading(fmt.Sprintf("%s more. Use -v to list all.", count(more, "difference")))
+	}
+	p.gaps()
+	if len(p.Plugins) > 0 {
+		p.heading("Plugins that ran, and that check mode does not restrain")
+		p.item(0, p.literal(strings.Join(p.Plugins, ", ")))
+	}
+	if len(p.Errors) > 0 {
+		p.heading("Errors")
+		for _, e := range limited(p, slices.Compact(slices.Sorted(slices.Values(p.Errors))), shownDifferences) {
+			p.item(0, p.literal(e))
+		}
+	}
+	p.heading(p.summary())
+	_, err := io.WriteString(w, strings.TrimLeft(p.String(), "\n"))
+	return err
+}
+
+func (p *page) summary() string {
+	verdict := map[string]string{
+		VerdictSame:      "No differences in what was compared",
+		VerdictDifferent: count(len(p.Differences), "difference"),
+		VerdictError:     "Incomplete",
+	}[p.Verdict]
+	hosts := count(p.Hosts, "host")
+	if p.OmittedHosts > 0 {
+		hosts = fmt.Sprintf("%d of %d hosts", p.Hosts, p.Hosts+p.OmittedHosts)
+	}
+	return fmt.Sprintf("%s. Compared %d of %s (%d%%) on %s with ansible-core %s.",
+		verdict, p.Compared, count(p.Results, "result"), 100*p.Compared/max(1, p.Results), hosts, p.AnsibleCore)
+}
+
+func (p *page) fields(d Difference) {
+	for _, f := range limited(p, d.Fields, shownFields) {
+		name := p.literal(f.Name)
+		if f.Item > 0 {
+			name = fmt.Sprintf("item %d: %s", f.Item, name)
+		}
+		if !p.markdown && f.values != nil && f.Name != KindStatus && f.Name != KindFlow {
+			f.Ansible, f.Volant = p.values(f)
+		}
+		p.item(0, name)
+		p.item(1, "ansible-core: "+f.Ansible)
+		p.item(1, "Volant:       "+f.Volant)
+	}
+	if more := len(d.Fields) - len(limited(p, d.Fields, shownFields)) + d.MoreFields; more > 0 {
+		p.item(0, "and "+count(more, "other field"))
+	}
+	if d.message != "" && !p.markdown {
+		p.item(0, "error: "+p.literal(excerpt(p.mask(d.message), 0, 3*shownBytes)))
+	}
+}
+
+// values returns both values from shortly before their first difference. If one has a secret, the
+// other one probably has a variant of it, so neither is shown.
+func (p *page) values(f Field) (ansible, volant string) {
+	shown := []string{f.Ansible, f.Volant}
+	for i, v := range f.values {
+		if v == (absent{}) {
+			continue
+		}
+		shown[i] = value.Repr(v)
+		for _, s := range []string{f.Name + ": " + value.Str(v), shown[i]} {
+			if p.mask(s) != s {
+				return f.Ansible + " (hidden)", f.Volant + " (hidden)"
+			}
+		}
+	}
+	common := 0
+	for common < min(len(shown[0]), len(shown[1])) && shown[0][common] == shown[1][common] {
+		common++
+	}
+	start := max(0, common-shownBytes/2)
+	return p.literal(excerpt(shown[0], start, shownBytes)), p.literal(excerpt(shown[1], start, shownBytes))
+}
+
+// excerpt returns at most n bytes of s from start, with dots for what is left out.
+func excerpt(s string, start, n int) string {
+	end := min(len(s), start+n)
+	part := strings.ToValidUTF8(s[start:end], "")
+	if start > 0 {
+		part = "..." + part
+	}
+	if end < len(s) {
+		part += "..."
+	}
+	return part
+}
+
+func (p *page) gaps() {
+	byReason := map[string][]Gap{}
+	var reasons []string
+	for _, g := range p.NotCompared {
+		if byReason[g.Reason] == nil {
+			reasons = append(reasons, g.Reason)
+		}
+		byReason[g.Reason] = append(byReason[g.Reason], g)
+	}
+	for _, reason := range reasons {
+		p.heading(fmt.Sprintf("Not compared (%d): %s", len(byReason[reason]), reason))
+		groups := groupByTask(byReason[reason], func(g Gap) (Location, string) { return g.Location, "" })
+		for _, g := range limited(p, groups, shownGaps) {
+			p.item(0, p.task(g.first.Location, g.hosts))
+		}
+		if more := len(groups) - shownGaps; more > 0 && !p.all {
+			p.item(0, "and "+count(more, "other task"))
+		}
+	}
+}
+
+// group is the entries of one task.
+type group[T any] struct {
+	first T
+	hosts map[string]bool
+}
+
+func groupByTask[T any](entries []T, of func(T) (Location, string)) []*group[T] {
+	var groups []*group[T]
+	index := map[string]*group[T]{}
+	for _, e := range entries {
+		at, kind := of(e)
+		k := fmt.Sprint(at.File, ":", at.Line, " ", kind)
+		if index[k] == nil {
+			index[k] = &group[T]{first: e, hosts: map[string]bool{}}
+			groups = append(groups, index[k])
+		}
+		index[k].hosts[at.Host] = true
+	}
+	return groups
+}
+
+func limited[T any](p *page, entries []T, n int) []T {
+	if p.all {
+		return entries
+	}
+	return entries[:min(n, len(entries))]
+}
+
+func (p *page) task(at Location, hosts map[string]bool) string {
+	s := fmt.Sprintf("%s [%s] on %s", p.literal(fmt.Sprint(at.File, ":", at.Line)), p.literal(at.Task), p.literal(at.Host))
+	if len(hosts) > 1 {
+		s += " and " + count(len(hosts)-1, "other host")
+	}
+	return s
+}
+
+func (p *page) heading(s string) {
+	if p.markdown {
+		s = "**" + s + "**\n"
+	}
+	p.WriteString("\n" + s + "\n")
+}
+
+func (p *page) item(depth int, s string) {
+	marker := "  "
+	if p.markdown {
+		marker = "- "
+	}
+	p.WriteString(strings.Repeat("  ", depth) + marker + s + "\n")
+}
+
+// literal keeps text of users and hosts from being read as control sequences or markup.
+func (p *page) literal(s string) string {
+	if !utf8.ValidString(s) || strings.ContainsFunc(s, func(r rune) bool { return !unicode.IsPrint(r) }) {
+		s = strconv.Quote(s)
+	}
+	if p.markdown {
+		return "`" + strings.ReplaceAll(s, "`", "'") + "`"
+	}
+	return s
+}
+
+func count(n int, noun string) string {
+	if n != 1 {
+		noun += "s"
+	}
+	return fmt.Sprintf("%d %s", n, noun)
+}

@@ -1,0 +1,176 @@
+package compare
+
+import (
+	"slices"
+	"strings"
+
+	"volant/internal/py/pyjson"
+	"volant/internal/py/value"
+)
+
+// The kinds of difference. All but KindFlow are keys of an item's view.
+const (
+	KindFlow      = "flow"
+	KindLoop      = "loop"
+	KindKeywords  = "keywords"
+	KindArguments = "arguments"
+	KindStatus    = "status"
+	KindContent   = "content"
+	KindFacts     = "facts"
+	KindResult    = "result"
+)
+
+// The reasons why a result is not compared in full.
+const (
+	reasonCheckMode   = "Check mode skips the task. Its arguments were compared."
+	reasonStrict      = "The task has check_mode: false or pauses, so it did not run. Its arguments were compared."
+	reasonDepends     = "The task uses the result of a task that did not run."
+	reasonFailed      = "The task fails under both engines."
+	reasonUnreachable = "The host is unreachable."
+	reasonVaries      = "A value differs between two runs of Volant."
+	reasonUnreadable  = "A value cannot be represented in JSON."
+	reasonEnded       = "The run of one engine ended before this task."
+)
+
+// view is the part of a record that is compared.
+type view struct {
+	status string
+	loop   bool
+	items  []*value.Dict // by kind; a task without a loop has one
+	// gap is the reason why equal views do not show that the task does the same.
+	gap     string
+	hidden  bool // the task has no_log
+	private bool // the task has diff: false
+	// exact says that the result is made on the controller, so that it has the same keys in every version.
+	exact   bool
+	message string // of a failure
+}
+
+var (
+	// controllerActions return what the playbook computes.
+	controllerActions = []string{"debug", "include_vars", "set_fact"}
+	// ignoredArguments are, by action, arguments that the action renders itself or whose effect is its result.
+	ignoredArguments = map[string][]string{"assert": {"that"}, "debug": {"var"}}
+	// unorderedFacts are sets in ansible-core, so their order varies.
+	unorderedFacts = []string{"ansible_interfaces", "ansible_virtualization_tech_guest", "ansible_virtualization_tech_host"}
+	// ignoredResults are compared as another kind, or describe the execution and not its outcome.
+	ignoredResults = strings.Fields(`ansible_facts ansible_index_var ansible_loop ansible_loop_var attempts changed delta deprecations diff end
+		exception failed failed_when_result changed_when_result invocation skipped start warnings`)
+)
+
+func (r *record) view() *view {
+	decoded, _ := pyjson.Decode(r.encoded) // it was decoded or encoded before
+	d := dict(decoded)
+	result := dict(d.Lookup("result"))
+	v := &view{status: r.status(result), loop: d.Bool("loop"), hidden: d.Bool("hidden"), exact: slices.Contains(controllerActions, r.action)}
+	if d.Bool("unreadable") {
+		v.gap = reasonUnreadable
+		return v
+	}
+	results, calls := []any{result}, list(d, "calls")
+	if v.loop {
+		results = list(result, "results")
+	}
+	for i, res := range results {
+		call := value.NewDict(0)
+		if i < len(calls) {
+			call = dict(calls[i])
+		}
+		v.addItem(r, dict(res), call, d.Bool("registers"))
+	}
+	if d.Bool("depends") && v.gap != reasonUnreachable {
+		v.gap = reasonDepends
+	}
+	return v
+}
+
+func (r *record) status(result *value.Dict) string {
+	for _, status := range []string{"unreachable", "failed", "skipped"} {
+		if value.Truth(result.Lookup(status)) {
+			return status
+		}
+	}
+	if value.Truth(result.Lookup("changed")) && r.action != "add_host" && r.action != "group_by" { // their strategy decides
+		return "changed"
+	}
+	return "ok"
+}
+
+func (v *view) addItem(r *record, result, call *value.Dict, registers bool) {
+	item, status := value.NewDict(8), r.status(result)
+	v.items = append(v.items, item)
+	v.private = v.private || call.Bool("private_diff")
+	if name := text(result, "ansible_loop_var"); v.loop {
+		item.Set(KindLoop, result.Lookup(name))
+		result.Delete(name)
+		result.Delete(text(result, "ansible_index_var"))
+	}
+	arguments, called := call.Lookup("arguments").(*value.Dict)
+	if called && r.action != "set_fact" && !slices.Contains(implicitActions, r.action) {
+		for _, name := range ignoredArguments[r.action] {
+			arguments.Delete(name)
+		}
+		item.Set(KindKeywords, value.DictOf("delegate_to", call.Lookup("delegate_to"), "environment", call.Lookup("environment")))
+		item.Set(KindArguments, arguments)
+	}
+	item.Set(KindStatus, status)
+	switch {
+	case status == "unreachable":
+		v.gap, v.message = reasonUnreachable, text(result, "msg")
+	case status == "failed":
+		v.gap, v.message = reasonFailed, text(result, "msg")
+	case status == "skipped" && call.Bool("not_evaluated") && v.gap == "":
+		v.gap = reasonStrict
+	case status == "skipped" && called && v.gap == "" && !v.exact:
+		v.gap = reasonCheckMode
+	}
+	if status != "ok" && status != "changed" {
+		return
+	}
+	if status == "changed" {
+		item.Set(KindContent, r.content(result, call))
+	}
+	facts := dict(result.Lookup("ansible_facts"))
+	facts.Delete("discovered_interpreter_python") // whichever module runs first returns it
+	for _, name := range unorderedFacts {
+		slices.SortFunc(list(facts, name), func(a, b any) int { return strings.Compare(value.Str(a), value.Str(b)) })
+	}
+	item.Set(KindFacts, facts)
+	if called && (registers || r.action == "debug") {
+		for _, name := range result.Keys() {
+			if s := value.Str(name); strings.HasPrefix(s, "_ansible_") || slices.Contains(ignoredResults, s) {
+				result.Delete(name)
+			}
+		}
+		item.Set(KindResult, result)
+	}
+}
+
+// content returns what a task would write: the new side of its diffs, and the checksums of its files.
+func (r *record) content(result, call *value.Dict) *value.Dict {
+	diffs := list(result, "diff")
+	if one, ok := result.Lookup("diff").(*value.Dict); ok {
+		diffs = []any{one}
+	}
+	var sides []any
+	for _, diff := range diffs {
+		for _, name := range []string{"after", "prepared"} {
+			if side := dict(diff).Lookup(name); value.Truth(side) {
+				sides = append(sides, side)
+			}
+		}
+	}
+	content := value.DictOf("diff", value.ListOf(sides...))
+	if len(sides) == 1 {
+		content.Set("diff", sides[0])
+	}
+	if r.action == "copy" || r.action == "template" {
+		var sums []string
+		for _, sum := range list(call, "checksums") {
+			sums = append(sums, value.Str(sum))
+		}
+		slices.Sort(sums)
+		content.Set("checksum", strings.Join(slices.Compact(sums), " "))
+	}
+	return content
+}
