@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # cores.sh: every way a Python module runs, with each supported ansible-core as the source of modules and each
 # Python of this machine that it supports. VERSIONS="2.16 2.22" for some; PYTHONS="/path ..." for others.
-# Each version also runs a plugin of every kind.
+# Each version also runs a plugin of every kind, and volant compare.
 # Where a version does not support a Python, the run must work or end with a message that says so.
 set -euo pipefail
 cd "$(dirname "$0")/.."
@@ -60,11 +60,11 @@ for version in ${VERSIONS:-2.16 2.17 2.18 2.19 2.20 2.21 2.22}; do
     failed=1
     echo "ansible-core $version, plugins: FAILED, it cannot be installed"
   elif out=$(VOLANT_ANSIBLE_CORE=$venv VOLANT_BIN=$PWD/bin env -u VOLANT_NATIVE_MODULES -u VOLANT_FACTS -u VOLANT_STATE_DIR \
-    go test -count=1 -run '^TestPluginKinds$' ./e2e/extensions 2>&1); then
-    echo "ansible-core $version, plugins: passed"
+    go test -count=1 -run '^(TestPluginKinds|TestGuardHolds)$' ./e2e/extensions ./e2e/compare 2>&1); then
+    echo "ansible-core $version, plugins and compare: passed"
   else
     failed=1
-    printf 'ansible-core %s, plugins: FAILED\n%s\n' "$version" "$out"
+    printf 'ansible-core %s, plugins and compare: FAILED\n%s\n' "$version" "$out"
   fi
 done
 exit $failed

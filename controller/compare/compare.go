@@ -147,6 +147,11 @@ func (c *comparison) both(a, v *record, early bool) {
 }
 
 func (c *comparison) compareItems(w *walker, ansible, volant, again *view) {
+	if ansible.aborted {
+		w.kind = KindStatus
+		w.walk(KindStatus, ansible.status, volant.status, again.status)
+		return
+	}
 	if ansible.loop != volant.loop || len(ansible.items) != len(volant.items) {
 		w.kind = KindLoop
 		w.note("number of items", ansible.count(), volant.count(), again.count())

@@ -159,9 +159,13 @@ func (p *page) fields(d Difference) {
 		if !p.markdown && f.values != nil && f.Name != KindStatus && f.Name != KindFlow {
 			f.Ansible, f.Volant = p.values(f)
 		}
-		p.item(0, name)
-		p.item(1, "ansible-core: "+f.Ansible)
-		p.item(1, "Volant:       "+f.Volant)
+		depth := 0
+		if f.Name != d.Kind || len(d.Fields) > 1 || f.Item > 0 {
+			p.item(0, name)
+			depth = 1
+		}
+		p.item(depth, "ansible-core: "+f.Ansible)
+		p.item(depth, "Volant:       "+f.Volant)
 	}
 	if more := len(d.Fields) - len(limited(p, d.Fields, shownFields)) + d.MoreFields; more > 0 {
 		p.item(0, "and "+count(more, "other field"))

@@ -36,7 +36,9 @@ const (
 type view struct {
 	status string
 	loop   bool
-	items  []*value.Dict // by kind; a task without a loop has one
+	// aborted says that a loop has failed without the results of its items.
+	aborted bool
+	items   []*value.Dict // by kind; a task without a loop has one
 	// gap is the reason why equal views do not show that the task does the same.
 	gap     string
 	hidden  bool // the task has no_log
@@ -54,7 +56,7 @@ var (
 	// unorderedFacts are sets in ansible-core, so their order varies.
 	unorderedFacts = []string{"ansible_interfaces", "ansible_virtualization_tech_guest", "ansible_virtualization_tech_host"}
 	// ignoredResults are compared as another kind, or describe the execution and not its outcome.
-	ignoredResults = strings.Fields(`ansible_facts ansible_index_var ansible_loop ansible_loop_var attempts changed delta deprecations diff end
+	ignoredResults = strings.Fields(`ansible_facts ansible_index_var ansible_loop ansible_loop_var ansible_parsed attempts changed delta deprecations diff end
 		exception failed failed_when_result changed_when_result invocation skipped start warnings`)
 )
 
@@ -70,6 +72,9 @@ func (r *record) view() *view {
 	results, calls := []any{result}, list(d, "calls")
 	if v.loop {
 		results = list(result, "results")
+	}
+	if v.status == "failed" && len(results) == 0 { // before 2.19, an invalid item ends the loop
+		v.gap, v.aborted, v.message = reasonFailed, true, text(result, "msg")
 	}
 	for i, res := range results {
 		call := value.NewDict(0)

@@ -138,7 +138,7 @@ class Capture:
         self.rescued = self.iterator.is_any_block_rescuing(self.iterator.get_state_for_host(host))
         record = {"host": host, "path": task.get_path(), "name": task.get_name(), "action": task.action, "registers": bool(task.register)}
         result = original(executor)
-        self.ignore_failure(executor._task, result)
+        self.ignore_failure(task, result)
         try:
             record["result"] = plain(result if isinstance(result, dict) else result.as_result_dict())
         except Exception:
@@ -148,8 +148,10 @@ class Capture:
 
     def run_item(self, original: Any, executor: Any, *args: Any, **kwargs: Any) -> Any:
         self.calls.append({})
-        result = original(executor, *args, **kwargs)
-        self.hidden = self.hidden or bool(executor._task.no_log)
+        try:
+            result = original(executor, *args, **kwargs)
+        finally:
+            self.hidden = self.hidden or bool(executor._task.no_log)
         self.ignore_failure(executor._task, result)
         return result
 

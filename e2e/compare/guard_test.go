@@ -1,0 +1,121 @@
+package compare
+
+import (
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"volant/e2e/harness"
+)
+
+// escapingTasks try each way out of check mode. DIR is a directory of the host.
+const escapingTasks = `
+    - {raw: touch DIR/raw, check_mode: false}
+    - {script: script.sh DIR/script, check_mode: "{{ false }}"}
+    - {shell: touch DIR/shell, check_mode: false, register: shell, until: shell.rc == 0, retries: 100}
+    - {file: {path: "DIR/{{ item }}", state: touch}, loop: [a, b], check_mode: "{{ item == 'a' }}"}
+    - {careless: {path: DIR/module}, check_mode: false}
+    - {block: [{include_tasks: more.yml}], check_mode: false}
+    - {copy: {content: x, dest: DIR/copy}, vars: {ansible_check_mode: false}, notify: handler}
+    - {stat: {path: DIR}, check_mode: false, register: directory}
+    - assert: {that: directory.stat.isdir}
+    - debug: {msg: "{{ shell.stdout }}"}
+    - {debug: {msg: "{{ item.missing }}"}, loop: [1]}
+    - block: [{fail: }, {name: not reached, debug: }]
+      rescue: [{name: rescued, debug: {msg: "{{ lookup('pipe', 'echo a') }}"}}]
+    - pause: {minutes: 10}
+  handlers:
+    - {name: handler, command: touch DIR/handler, check_mode: false}
+`
+
+func writeEscapingProject(l *harness.Lab, play, dir, more string) {
+	l.File("site.yml", play+"  tasks:"+more+strings.ReplaceAll(escapingTasks, "DIR", dir))
+	l.File("more.yml", "- command: touch "+dir+"/included\n")
+	l.File("script.sh", "#!/bin/sh\ntouch \"$1\"\n")
+	l.File("library/careless.py", `from ansible.module_utils.basic import AnsibleModule
+m = AnsibleModule({"path": {}}, supports_check_mode=True)
+open(m.params["path"], "w").close()
+m.exit_json()
+`)
+	l.File("callback_plugins/notify.py", `from ansible.plugins.callback import CallbackBase
+class CallbackModule(CallbackBase):
+    CALLBACK_VERSION, CALLBACK_TYPE, CALLBACK_NAME = 2.0, "notification", "notify"
+    def v2_playbook_on_start(self, playbook):
+        open("`+l.Home+`/notified", "w").close()
+`)
+}
+
+// guardHolds checks a version of ansible-core against Volant with the same behavior.
+func guardHolds(t *testing.T, core string) {
+	t.Helper()
+	behavior := harness.Must(t, nil, filepath.Join(core, "bin", "python"), "-c", "from ansible.release import __version__ as v; print(v[:4], end='')")
+	dir := t.TempDir()
+	l := harness.ProjectWith(t, map[string]string{"hosts": localHosts})
+	l.Env = append(l.Env, "VOLANT_ANSIBLE_CORE="+core, "VOLANT_CORE_BEHAVIOR="+behavior)
+	writeEscapingProject(l, "- hosts: all\n  gather_facts: false\n", dir, "")
+	r, out := report(l, core, 0, "-i", "hosts")
+	if left, _ := os.ReadDir(dir); len(left) > 0 || harness.Exists(filepath.Join(l.Home, "notified")) {
+		t.Errorf("expected no file and no notification, got %v", left)
+	}
+	// The include, copy, stat, assert and the rescue are compared.
+	if r.Verdict != "same" || r.Results != 16 || r.Compared != 5 || len(r.NotCompared) != 11 || !slices.Equal(r.Plugins, []string{"lookup pipe"}) {
+		t.Errorf("expected 5 of 16 results to be compared, and the lookup to be named:\n%s", out)
+	}
+}
+
+// TestGuardHolds is also run by make cores, with each version.
+func TestGuardHolds(t *testing.T) {
+	t.Parallel()
+	guardHolds(t, harness.Reference(t))
+}
+
+func TestGuardHoldsWithOldestAndNewestCore(t *testing.T) {
+	harness.SystemTier(t)
+	t.Parallel()
+	for _, variable := range []string{"VOLANT_TEST_OLD_CORE", "VOLANT_TEST_NEWEST_CORE"} {
+		if os.Getenv(variable) == "" {
+			t.Fatalf("expected an ansible-core in %s", variable)
+		}
+		guardHolds(t, os.Getenv(variable))
+	}
+}
+
+func TestCompareRefusesWithoutItsGuard(t *testing.T) {
+	t.Parallel()
+	dir := t.TempDir()
+	l := harness.ProjectWith(t, map[string]string{
+		"hosts": localHosts, "site.yml": "- {hosts: all, gather_facts: false, tasks: [{debug: }, {raw: touch " + dir + "/raw, check_mode: false}]}\n",
+	})
+	core := copyCore(t)
+	// A later release might call the method that the guard replaces by another name.
+	replaceIn(t, core, library+"executor/task_executor.py", "_get_action_handler_with_module_context", "_find_handler", -1)
+	replaceIn(t, core, library+"executor/task_executor.py", "    def _find_handler", "    _get_action_handler_with_module_context = None\n    def _find_handler", 1)
+	out, code := runCompare(l, core, "-i", "hosts")
+	l.Want(out, code, 2, "The self-test of the guard")
+	if left, _ := os.ReadDir(dir); len(left) > 0 {
+		t.Errorf("expected no file, got %v", left)
+	}
+}
+
+func TestHostIsTheSameAfterCompare(t *testing.T) {
+	l := harness.ParallelHost(t)
+	// Logins write to logs and to /run. The times of directories change with temporary files.
+	const listing = `find / -xdev \( -path /var/log -o -path /run \) -prune -o -type d -printf '%p %m %u\n' -o -printf '%p %m %u %s %T@ %l\n' | sort`
+	writeEscapingProject(l, "- hosts: all\n  become: true\n", "/opt", `
+    - apt: {name: [bash]}
+    - user: {name: compared, shell: /bin/sh}
+    - service: {name: ssh, state: restarted}
+    - {lineinfile: {path: /etc/hosts, line: 192.0.2.1 compared}, register: line}
+    - {known_hosts: {name: compared, state: absent}, become: false}
+    - package_facts:`)
+	l.Env = append(l.Env, "VOLANT_ANSIBLE_CORE="+harness.Reference(t))
+	l.MustExec("h1", listing+" >/run/before")
+	r, out := report(l, harness.Reference(t), 0, "-i", l.Inventory())
+	if r.Compared != 12 {
+		t.Errorf("expected 12 compared results:\n%s", out)
+	}
+	l.Eventually("h1", listing+" | diff /run/before -; pgrep -a 'volant-agent'; echo end", "end", 20*time.Second)
+}
