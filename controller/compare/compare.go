@@ -212,7 +212,7 @@ func (c *comparison) addDifference(at Location, found []mismatch, ansible, volan
 		f := Field{Name: c.Mask(m.field), Item: m.item, Ansible: describe(m, m.ansible), Volant: describe(m, m.volant)}
 		if hidden {
 			f.Name = m.kind
-		} else if !volant.private {
+		} else if !volant.private && m.field != "content.checksum" {
 			f.values = []any{m.ansible, m.volant}
 		}
 		d.Fields = append(d.Fields, f)

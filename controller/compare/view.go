@@ -42,7 +42,7 @@ type view struct {
 	// gap is the reason why equal views do not show that the task does the same.
 	gap     string
 	hidden  bool // the task has no_log
-	private bool // the task has diff: false
+	private bool // the task has diff: false, or reads a variable that is named like a secret
 	// exact says that the result is made on the controller, so that it has the same keys in every version.
 	exact   bool
 	message string // of a failure
@@ -104,7 +104,7 @@ func (r *record) status(result *value.Dict) string {
 func (v *view) addItem(r *record, result, call *value.Dict, registers bool) {
 	item, status := value.NewDict(8), r.status(result)
 	v.items = append(v.items, item)
-	v.private = v.private || call.Bool("private_diff")
+	v.private = v.private || call.Bool("private")
 	if name := text(result, "ansible_loop_var"); v.loop {
 		item.Set(KindLoop, result.Lookup(name))
 		result.Delete(name)

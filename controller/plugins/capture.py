@@ -136,7 +136,8 @@ class Capture:
     def run_task(self, original: Any, executor: Any) -> Any:
         task, host = executor._task, executor._host.name
         self.rescued = self.iterator.is_any_block_rescuing(self.iterator.get_state_for_host(host))
-        record = {"host": host, "path": task.get_path(), "name": task.get_name(), "action": task.action, "registers": bool(task.register)}
+        name = plain(dict(getattr(task, "_ds", None) or {}).get("name") or task.action)  # as written: a rendered name may have a secret
+        record = {"host": host, "path": task.get_path(), "name": name, "action": task.action, "registers": bool(task.register)}
         result = original(executor)
         self.ignore_failure(task, result)
         try:

@@ -3,6 +3,7 @@ package task
 import (
 	"strings"
 
+	"volant/controller/change/plan/redact"
 	"volant/controller/events"
 	"volant/controller/lang/compile"
 	"volant/controller/lang/playbook"
@@ -25,8 +26,9 @@ func (it *item) noteCall() {
 	for _, v := range it.keywords.environment {
 		environment.Set(v.Name, v.Value)
 	}
+	private := it.keywords.diffOff || redact.ReadsSecret(value.Repr(it.raw))
 	it.out.call = value.DictOf("arguments", it.args.Dict.Clone(), "delegate_to", it.delegate, "environment", environment,
-		"not_evaluated", it.out.NotEvaluated, "private_diff", it.keywords.diffOff, "checksums", value.ListOf())
+		"not_evaluated", it.out.NotEvaluated, "private", private, "checksums", value.ListOf())
 }
 
 // noteChecksum adds the SHA-1 of a file that the action sends to what noteCall has kept.
@@ -57,7 +59,7 @@ func (x *HostTask) reportToCompare(o *Outcome) {
 		hidden = hidden || item.Shown.NoLog
 	}
 	x.runner.opt.Compare(value.DictOf(
-		"host", x.Host, "path", x.Shown.Path, "name", x.Shown.Name, "action", x.Shown.Action, "registers", len(x.Task.RegisteredNames()) > 0,
+		"host", x.Host, "path", x.Shown.Path, "name", x.Task.Title(x.Task.RawName(), true), "action", x.Shown.Action, "registers", len(x.Task.RegisteredNames()) > 0,
 		"result", o.Value, "loop", o.Items != nil, "hidden", hidden, "calls", calls, "depends", strings.HasPrefix(x.Shown.Unjudged, compile.DependsOn),
 	))
 	if o.Status == events.Failed && !x.Rescuable {

@@ -177,8 +177,8 @@ func (c *comparer) compare(ctx context.Context, program string) (*compare.Report
 	if err := c.load(ctx); err != nil {
 		return nil, err
 	}
-	secrets := redact.New(c.Masker, "").Task("", nil)
-	in := compare.Input{Core: core.Version, Behavior: c.Config.Behavior, Dir: c.Project.Dir, Mask: secrets.Content}
+	secrets := redact.New(c.Masker, "\x00").Task("", nil) // no value is unknown here
+	in := compare.Input{Core: core.Version, Behavior: c.Config.Behavior, Dir: c.Project.Dir, Mask: secrets.Message}
 	if c.modules != nil {
 		in.Modules = c.modules.Core().Version
 	}
