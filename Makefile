@@ -75,6 +75,7 @@ system-needs: test-needs
 	@scripts/packages.sh system
 	@scripts/axe.sh $(CACHE)/axe
 	@scripts/reference.sh $(CACHE)/newest latest
+	@scripts/reference.sh $(CACHE)/core-2.16 2.16
 
 diff: build reference ## compare results, output and host state with ansible-core on two systemd hosts (root, half an hour; VOLANT_DIFF_ONLY=^copy selects tests)
 	@mkdir -p $(CACHE)/diff

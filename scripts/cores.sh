@@ -27,7 +27,7 @@ fi
 environment() {
   local venv=$cache/$1-venv python
   if [ ! -x "$venv/bin/ansible" ]; then
-    python=$(scripts/python.sh "2.$((${1#2.} < 19 ? 19 : ${1#2.}))") && "$python" -m venv --clear "$venv" &&
+    python=$(scripts/python.sh "$1") && "$python" -m venv --clear "$venv" &&
       "$venv/bin/pip" install -q --disable-pip-version-check "ansible-core==$1.*" >&2 || return
   fi
   echo "$venv"

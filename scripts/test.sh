@@ -75,7 +75,7 @@ suite() {
   newest) CORE=latest scripts/conformance.sh "" --fast ;;
   # The longest first, so that the packages that wait for timers run beside those that use the processors.
   hosts)
-    VOLANT_TEST_NEWEST_CORE=$PWD/.cache/newest VOLANT_SYSTEMD_LAB=1 TIMEOUT=30m \
+    VOLANT_TEST_NEWEST_CORE=$PWD/.cache/newest VOLANT_TEST_OLD_CORE=$PWD/.cache/core-2.16 VOLANT_SYSTEMD_LAB=1 TIMEOUT=30m \
       listed hosts system -parallel 4 ./e2e/undo ./hostagent/modules ./bootstrap ./e2e/agent ./hostagent/watch
     ;;
   postgres)
@@ -86,7 +86,7 @@ suite() {
   portable) portable ;;
   race) CGO_ENABLED=1 go_test race -race "${concurrent[@]}" ;;
   # One package at a time: the dead mount of one test would block the tests of others.
-  release) VOLANT_TEST_NEWEST_CORE=$PWD/.cache/newest VOLANT_SYSTEMD_LAB=1 VOLANT_TEST_RELEASE=1 TIMEOUT=2h listed release release -p 1 ;;
+  release) VOLANT_TEST_NEWEST_CORE=$PWD/.cache/newest VOLANT_TEST_OLD_CORE=$PWD/.cache/core-2.16 VOLANT_SYSTEMD_LAB=1 VOLANT_TEST_RELEASE=1 TIMEOUT=2h listed release release -p 1 ;;
   vm) VOLANT_TEST_VM=1 TIMEOUT=3h go_test vm ./e2e/vm && no_skips vm ;;
   *) echo "test.sh: unknown suite $1" >&2 && return 2 ;;
   esac

@@ -11,6 +11,7 @@ import (
 	"strings"
 	"time"
 
+	"volant/controller/compat"
 	"volant/controller/config"
 	"volant/controller/inventory"
 	"volant/controller/lang/jinja"
@@ -28,7 +29,8 @@ const caseTime = 30 * time.Second
 type testCase struct {
 	id, cat, line string
 	d             *value.Dict
-	warn          bool
+	warn, native  bool
+	behavior      compat.Behavior
 	dir           string
 	env           map[string]string
 	messages      []string
@@ -238,7 +240,10 @@ func (c *testCase) render(base, in *value.Dict) (any, error) {
 	for k, x := range c.env {
 		env = append(env, k+"="+x)
 	}
-	e := template.New(template.Options{Dir: workingDir(), Stderr: os.Stderr, Vault: v, Sink: c, Settings: settings{conf}, Getenv: getenv, Environ: env})
+	e := template.New(template.Options{
+		Dir: workingDir(), Stderr: os.Stderr, Vault: v, Sink: c, Settings: settings{conf}, Getenv: getenv, Environ: env,
+		Behavior: c.behavior, Jinja2Native: c.native, StringTypeFilters: conf.Strings("STRING_TYPE_FILTERS"),
+	})
 	opt := template.ScopeOptions{SearchPath: []string{c.dir}, Basedir: c.dir}
 	if h.vars != nil {
 		opt.Hosts = h

@@ -10,6 +10,7 @@ import (
 	"time"
 	"unicode/utf8"
 
+	"volant/controller/compat"
 	"volant/controller/lang/vault"
 	"volant/controller/usererr"
 	"volant/internal/py/value"
@@ -264,7 +265,7 @@ func (c *testCase) compare(got any, err error) string {
 				msg = first
 			}
 		}
-		if first == msg && class(err) == kind {
+		if first == msg && class(err) == kind || !c.behavior.Has(compat.ResultsKeepTypes) {
 			return c.messagesDiffer(tmpl)
 		}
 		return fmt.Sprintf("%s\n  want error %s: %s\n  got  error %s: %s", tmpl, kind, msg, class(err), first)

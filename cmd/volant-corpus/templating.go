@@ -10,6 +10,7 @@ import (
 	"strings"
 	"time"
 
+	"volant/controller/compat"
 	"volant/internal/py/pyjson"
 	"volant/internal/py/value"
 )
@@ -18,12 +19,14 @@ import (
 const maxCase = 16 << 20
 
 type templatingCmd struct {
-	Base    string   `required:"" help:"JSON file with the variables shared by all cases." type:"existingfile"`
-	Files   []string `arg:"" help:"Case files, with one JSON object per line." type:"existingfile"`
-	Verbose bool     `short:"v" help:"Show the expected and actual result of each failed case."`
-	Only    string   `help:"Run only categories or IDs with this prefix."`
-	Warn    bool     `help:"Compare warnings and deprecations as well."`
-	Skip    []string `help:"IDs to skip."`
+	Base     string   `required:"" help:"JSON file with the variables shared by all cases." type:"existingfile"`
+	Files    []string `arg:"" help:"Case files, with one JSON object per line." type:"existingfile"`
+	Verbose  bool     `short:"v" help:"Show the expected and actual result of each failed case."`
+	Only     string   `help:"Run only categories or IDs with this prefix."`
+	Warn     bool     `help:"Compare warnings and deprecations as well."`
+	Behavior string   `placeholder:"VERSION" help:"The core_behavior that the cases were recorded for. Before 2.19, any two errors are equal."`
+	Native   bool     `help:"The cases were recorded with jinja2_native."`
+	Skip     []string `help:"IDs to skip."`
 }
 
 // tally counts cases of one category.
@@ -44,7 +47,7 @@ func (t *templatingCmd) run(out io.Writer) (failed int, err error) {
 	}
 	time.Local = time.UTC //nolint:gosmopolitan // the recording's zone
 	cats := map[string]*tally{}
-	var all tally
+	var all, values tally // values counts the cases that have no recorded error
 	for _, name := range t.Files {
 		f, err := os.Open(name)
 		if err != nil {
@@ -68,7 +71,7 @@ func (t *templatingCmd) run(out io.Writer) (failed int, err error) {
 			if t.Only != "" && !strings.HasPrefix(id, t.Only) && !strings.HasPrefix(cat, t.Only) || slices.Contains(t.Skip, id) {
 				continue
 			}
-			c := &testCase{id: id, cat: cat, d: d, line: line, warn: t.Warn}
+			c := &testCase{id: id, cat: cat, d: d, line: line, warn: t.Warn, behavior: compat.Named(t.Behavior), native: t.Native}
 			dir := filepath.Join(tmp, fmt.Sprintf("%06d", n))
 			problem, err := c.check(string(base), dir)
 			if err != nil {
@@ -81,10 +84,16 @@ func (t *templatingCmd) run(out io.Writer) (failed int, err error) {
 			if problem == "" {
 				cats[cat].pass++
 				all.pass++
+				if !d.Has("error") {
+					values.pass++
+				}
 				continue
 			}
 			cats[cat].fail++
 			all.fail++
+			if !d.Has("error") {
+				values.fail++
+			}
 			if t.Verbose {
 				fmt.Fprintf(out, "FAIL %s\n%s\n", id, problem)
 			}
@@ -102,6 +111,9 @@ func (t *templatingCmd) run(out io.Writer) (failed int, err error) {
 	slices.Sort(names)
 	for _, name := range names {
 		fmt.Fprintf(out, "%-24s %4d passed %4d failed\n", name, cats[name].pass, cats[name].fail)
+	}
+	if t.Behavior != "" {
+		fmt.Fprintf(out, "%d of %d recorded values are equal\n", values.pass, values.pass+values.fail)
 	}
 	fmt.Fprintf(out, "%d passed, %d failed\n", all.pass, all.fail)
 	return all.fail, nil

@@ -2,6 +2,7 @@ package main
 
 import (
 	"bytes"
+	"cmp"
 	"fmt"
 	"go/ast"
 	"go/parser"
@@ -92,7 +93,8 @@ func TestVersionShowsBehaviorAndInstalledCore(t *testing.T) {
 	}{
 		{"", "follows ansible-core " + compat.Behavior{}.Release() + ")\ncore_behavior: 2.19 (default)\nansible-core: 2.21.3 (/", 0},
 		{"auto", "follows ansible-core 2.21.3)\ncore_behavior: auto, which is 2.21 (env: VOLANT_CORE_BEHAVIOR)\nansible-core: 2.21.3 (/", 0},
-		{"2.5", "Valid values are: auto, 2.19, 2.20", 5},
+		{"2.16", "follows ansible-core 2.16.20)\ncore_behavior: 2.16 (env: VOLANT_CORE_BEHAVIOR)\n", 0},
+		{"2.5", "Valid values are: auto, 2.16, 2.17, 2.18, 2.19, 2.20", 5},
 	} {
 		p, out := withCore(t, t.TempDir(), "2.21.3", c.behavior)
 		if code := p.Finish(t.Context(), cli.PrintVersion(p)); code != c.code || !strings.Contains(out.String(), c.want) {
@@ -120,6 +122,45 @@ func TestNewerCoreIsMentionedOnce(t *testing.T) {
 		}
 		if strings.Count(said, "core_behavior = auto") != c.auto || strings.Count(said, "Upgrade Volant") != c.unknown {
 			t.Errorf("two runs with %+v say %q", c, said)
+		}
+	}
+}
+
+func TestOlderCoreWarnsOnceAndQualifiesCheck(t *testing.T) {
+	for _, c := range []struct{ installed, behavior, want string }{
+		{"2.16.3", "", "`core_behavior = 2.16`"},
+		{"2.18.1", "auto", "`core_behavior = 2.18`"},
+		{"2.19.1", "2.22", "`core_behavior = 2.19`"},
+		{"2.15.0", "2.16", "The oldest `core_behavior` is 2.16."},
+		{"2.16.3", "2.16", ""},
+		{"2.19.1", "2.16", ""},
+	} {
+		home, warnings := t.TempDir(), &bytes.Buffer{}
+		for range 2 {
+			p, _ := withCore(t, home, c.installed, c.behavior)
+			p.Stderr = warnings
+			s, err := cli.Configure(p, 0)
+			if err == nil {
+				_, err = setupcmd.FindModules(t.Context(), s, true, nil)
+			}
+			if err != nil {
+				t.Fatal(err)
+			}
+		}
+		said := strings.Join(strings.Fields(warnings.String()), " ")
+		if strings.Count(said, "[WARNING]") != min(len(c.want), 1) || !strings.Contains(said, c.want) {
+			t.Errorf("%+v: two runs wrote %q to standard error, want the warning once, or none for an empty one", c, said)
+		}
+		if err := os.WriteFile(home+"/site.yml", []byte("- hosts: all\n"), 0o600); err != nil {
+			t.Fatal(err)
+		}
+		p, _ := withCore(t, home, c.installed, c.behavior)
+		core, _ := p.Getenv("VOLANT_ANSIBLE_CORE")
+		t.Setenv("VOLANT_ANSIBLE_CORE", core)
+		t.Setenv("VOLANT_CORE_BEHAVIOR", cmp.Or(c.behavior, "2.19"))
+		out, _ := called(t, "check", home)
+		if !strings.Contains(out, c.want) || strings.HasSuffix(out, "this will run\n") != (c.want == "") {
+			t.Errorf("%+v: check wrote %q, want a qualified verdict exactly if there is a warning", c, out)
 		}
 	}
 }

@@ -34,6 +34,8 @@ type Report struct {
 	Unfollowed []Fault  `json:"unfollowed"` // includes whose tasks are neither checked nor counted
 	Modules    []Module `json:"modules"`
 	OK         bool     `json:"ok"`
+	// OlderCore is the version of the installed ansible-core, if it is older than core_behavior.
+	OlderCore string `json:"older_core,omitempty"`
 }
 
 // Fault is one finding with its place.
@@ -129,6 +131,10 @@ func (c *checker) prepare(ctx context.Context, in Input) error {
 	if u == nil {
 		c.warn("ansible-core is not installed, so module names are not verified and only native modules can run. Run `volant setup` to install it.", value.Pos{})
 	} else {
+		if warning := c.OlderCoreWarning(u.Core().Version); warning != "" {
+			c.report.OlderCore = u.Core().Version
+			c.warn(warning, value.Pos{})
+		}
 		for _, text := range c.CoreAdvice(u.Core().Version) {
 			c.warn(text, value.Pos{})
 		}

@@ -33,8 +33,8 @@ func (f Fix) In(release string) bool {
 	return true
 }
 
-// TooOld reports whether a version precedes every supported series.
-func TooOld(version string) bool { return minor(version) < oldest }
+// TooOld reports whether a version precedes every series that native modules reproduce.
+func TooOld(version string) bool { return minor(version) < standard }
 
 // TooNew reports whether a version follows every supported series.
 func TooNew(version string) bool { return Of(version).Newer(version) }

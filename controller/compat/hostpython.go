@@ -8,13 +8,10 @@ type Pythons struct{ Oldest, Newest int }
 // hostPythons has what each series supports on managed hosts, from 2.16 on.
 var hostPythons = [...]Pythons{{6, 12}, {7, 12}, {8, 13}, {8, 13}, {9, 14}, {9, 14}, {9, 15}}
 
-// oldestForModules is the minor version of hostPythons[0].
-const oldestForModules = 16
-
 // HostPythons returns the versions of Python that the modules of an ansible-core version support.
 // For a version outside the table it returns those of the closest series.
 func HostPythons(core string) Pythons {
-	return hostPythons[min(max(minor(core)-oldestForModules, 0), len(hostPythons)-1)]
+	return hostPythons[min(max(minor(core)-oldest, 0), len(hostPythons)-1)]
 }
 
 // Contains reports whether Python 3.n is in the range.
@@ -24,7 +21,7 @@ func (p Pythons) Contains(n int) bool { return p.Oldest <= n && n <= p.Newest }
 func SeriesFor(n int) string {
 	for i := len(hostPythons) - 1; i >= 0; i-- {
 		if hostPythons[i].Contains(n) {
-			return fmt.Sprintf("2.%d", i+oldestForModules)
+			return fmt.Sprintf("2.%d", i+oldest)
 		}
 	}
 	return ""
@@ -34,6 +31,7 @@ func SeriesFor(n int) string {
 // that the modules of the installed core cannot use. An older core than b adds its own at the end.
 // core is empty if none is installed.
 func (b Behavior) Interpreters(core string) []string {
+	b = b.ForHosts()
 	own, usable := HostPythons(b.String()), HostPythons(b.String())
 	if core != "" {
 		usable = HostPythons(core)
@@ -44,7 +42,7 @@ func (b Behavior) Interpreters(core string) []string {
 			names = append(names, fmt.Sprintf("python3.%d", n))
 		}
 	}
-	base := HostPythons(releases[0])
+	base := HostPythons(Behavior{}.String())
 	add(min(own.Newest, max(usable.Newest, base.Newest)), max(own.Oldest, usable.Oldest))
 	names = append(names, "/usr/bin/python3", "python3")
 	if usable.Oldest < base.Oldest {

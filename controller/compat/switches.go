@@ -4,6 +4,28 @@ package compat
 // introduced it, so switches of one version are equal: pass them to [Behavior.Has] and nothing else.
 type Switch int
 
+// Values of templates, variables and conditionals.
+const (
+	// NoneSurvivesFilters: `bool` and `from_yaml_all` return None for None.
+	NoneSurvivesFilters Switch = 17
+	// ResultsKeepTypes: the result of a template keeps its type, and text is never parsed. `jinja2_native`, `dont_type_filters`, `null_representation` and the `convert_data` option of the `template` lookup have no effect.
+	ResultsKeepTypes Switch = 19
+	// ConditionsNeedBoolean: a conditional must give a boolean, and braces around a part of it are not rendered first.
+	ConditionsNeedBoolean Switch = 19
+	// OmitIsNotText: `omit` is removed from every list, mapping and text; before, it is a placeholder text that only task arguments and keywords drop.
+	OmitIsNotText Switch = 19
+	// ContainersAreLazy: only the entries of a variable that are read are rendered; before, one undefined entry makes the whole variable undefined.
+	ContainersAreLazy Switch = 19
+	// HostvarsCanBeUndefined: a template in `hostvars` that needs an undefined variable is undefined; before, it is its own text.
+	HostvarsCanBeUndefined Switch = 19
+	// UndefinedShownAsError: task names and `debug` with `var` show an error in place of an undefined value; before, they show the template and "VARIABLE IS NOT DEFINED!".
+	UndefinedShownAsError Switch = 19
+	// SetFactKeepsText: `set_fact` does not convert the texts "yes", "no", "true" and "false" to booleans.
+	SetFactKeepsText Switch = 19
+	// PluginsCheckTypes: type tests such as `string` fail for an undefined value, `bool` and `from_yaml_all` convert None, `type_debug` gives Python's own type names, and coercions are deprecated.
+	PluginsCheckTypes Switch = 19
+)
+
 // Tasks: results, conditionals, loops and retries.
 const (
 	// DelegateShowsConnection: the address of a delegate is shown only if its connection uses one.

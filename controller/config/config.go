@@ -136,7 +136,7 @@ func read(src Source, stop func(error) error) (*Config, error) {
 	}
 	c.values["ANSIBLE_HOME"] = home
 	if v, err := c.lookup(index()["VOLANT_CORE_BEHAVIOR"], ""); err == nil { // first, since the text of errors depends on it
-		c.Behavior = compat.Of(value.Str(v.Value))
+		c.Behavior = compat.Named(value.Str(v.Value))
 	}
 	for _, s := range Settings() {
 		if _, done := c.values[s.Name]; done {
@@ -148,7 +148,7 @@ func read(src Source, stop func(error) error) (*Config, error) {
 		}
 		c.values[s.Name] = v
 	}
-	c.SetBehavior(compat.Of(c.String("VOLANT_CORE_BEHAVIOR")))
+	c.SetBehavior(compat.Named(c.String("VOLANT_CORE_BEHAVIOR")))
 	c.values["CONFIG_FILE"] = Value{nil, ""}
 	if c.File != "" {
 		c.values["CONFIG_FILE"] = Value{c.File, ""}

@@ -20,6 +20,8 @@ var (
 		"ANSIBLE_CONNECTION_PATH":        compat.NoConnectionPathSetting,
 		"DEFAULT_LIBVIRT_LXC_NOSECLABEL": compat.NoConnectionPathSetting,
 	}
+	// valueSettings are deprecated only since 2.19.
+	valueSettings = map[string]bool{"DEFAULT_JINJA2_NATIVE": true, "DEFAULT_NULL_REPRESENTATION": true, "STRING_TYPE_FILTERS": true, "DEFAULT_MANAGED_STR": true}
 )
 
 // Removed reports whether the selected version has dropped a setting that older ones have.
@@ -41,12 +43,15 @@ func (c *Config) Listed(name string) bool {
 func (c *Config) SetBehavior(b compat.Behavior) {
 	c.Behavior = b
 	c.values["INTERPRETER_PYTHON_FALLBACK"] = Value{value.Strings(b.Interpreters("")...), "default"} // only a variable can set it
+	if !c.IsSet("DEFAULT_JINJA2_NATIVE") {
+		c.values["DEFAULT_JINJA2_NATIVE"] = Value{b.Has(compat.ResultsKeepTypes), "default"}
+	}
 }
 
 // removal returns the deprecation of a setting in the selected version, or nil.
 func (c *Config) removal(s *Setting) *Removal {
 	switch {
-	case c.Removed(s.Name):
+	case c.Removed(s.Name), valueSettings[s.Name] && !c.Behavior.Has(compat.ResultsKeepTypes):
 		return nil
 	case s.Name == "AGNOSTIC_BECOME_PROMPT" && c.Behavior.Has(compat.AgnosticPromptDeprecated):
 		return &Removal{"2.26", "All external tools should have been migrated to the method agnostic version of the prompt by now.", "None, there should be no need for one."}

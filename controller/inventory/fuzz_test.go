@@ -7,6 +7,8 @@ import (
 	"testing"
 
 	"volant/controller/usererr"
+
+	"volant/internal/py/pyliteral"
 )
 
 // FuzzSource reads any file as an inventory without a panic, and selects from
@@ -28,7 +30,7 @@ func FuzzSource(f *testing.F) {
 			_ = h.SortedGroups()
 		}
 		_, _ = inv.Select(pattern)
-		_, _ = literal(text)
+		_, _ = pyliteral.Eval(text)
 		_, _ = splitWords(text)
 	})
 }

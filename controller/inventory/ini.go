@@ -11,6 +11,7 @@ import (
 	"volant/controller/usererr"
 	"volant/internal/lazyregexp"
 	"volant/internal/py"
+	"volant/internal/py/pyliteral"
 	"volant/internal/py/value"
 	"volant/internal/source"
 )
@@ -219,7 +220,7 @@ func (p *iniParser) value(text string) any {
 	if plainText(text) {
 		return value.NewTemplate(trust.LoadSource(text), p.pos)
 	}
-	v, err := literal(text)
+	v, err := pyliteral.Eval(text)
 	if err != nil {
 		return value.NewTemplate(trust.LoadSource(text), p.pos)
 	}
@@ -243,7 +244,13 @@ func (p *iniParser) trusted(v any) any {
 	switch v := v.(type) {
 	case string:
 		return value.NewTemplate(trust.LoadSource(v), p.pos)
-	case pyComplex:
+	case []byte:
+		return p.trusted(string(v))
+	case value.Tuple:
+		return p.trusted(value.ListOf(v...))
+	case *value.Set:
+		return p.trusted(value.ListOf(v.Items()...))
+	case pyliteral.Complex:
 		return value.NewTemplate(trust.LoadSource(string(v)), p.pos)
 	case *value.List:
 		pos := p.pos

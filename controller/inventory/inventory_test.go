@@ -13,6 +13,7 @@ import (
 
 	"volant/controller/lang/yaml"
 	"volant/controller/usererr"
+	"volant/internal/py/pyliteral"
 	"volant/internal/py/value"
 )
 
@@ -231,7 +232,7 @@ func TestLiteral(t *testing.T) {
 		"{[1]: 2}": "", "[1, a]": "", "5 # x": "5", "'a' # x": "'a'", "5 x": "", "1 if 2 else 3": "", "": "", "12345678901234567890": "12345678901234567890",
 		"1.0e400": "inf", "192.168.1.1": "", "2024-01-01": "", "10:30": "", "[1": "", "{'a' 1}": "", "...": "'...'", "yes": "", "0.1": "0.1", "08": "",
 	} {
-		v, err := literal(in)
+		v, err := pyliteral.Eval(in)
 		got := ""
 		if err == nil {
 			p := &iniParser{}

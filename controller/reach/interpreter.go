@@ -37,7 +37,7 @@ func (s *Settings) pythonDefaults() *pythonDefaults {
 			return
 		}
 		d.interpreter, d.behavior, d.fallback = c.String("INTERPRETER_PYTHON"), c.Behavior, c.Behavior.Interpreters(s.CoreVersion)
-		if series := c.Behavior.String(); series != (compat.Behavior{}).String() {
+		if series := c.Behavior.ForHosts().String(); series != (compat.Behavior{}).String() {
 			d.series = series
 		}
 		n, _ := toInt(c.Get("PYTHON_MODULE_RLIMIT_NOFILE")) // the setting has no type

@@ -123,7 +123,7 @@ func (j *Journal) seen(path string, data []byte) {
 func (j *Journal) begin(p *Project, playbooks []string) error {
 	behavior := p.Config.Behavior.String()
 	if j.past != nil {
-		if began := compat.Of(j.header.Behavior).String(); began != behavior {
+		if began := compat.Named(j.header.Behavior).String(); began != behavior {
 			return fmt.Errorf("the run used the behavior of ansible-core %s and cannot continue with that of %s: set VOLANT_CORE_BEHAVIOR=%[1]s", began, behavior)
 		}
 	}

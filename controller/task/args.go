@@ -37,7 +37,10 @@ func (it *item) renderArgs(ctx context.Context, s *template.Scope) error {
 	switch actions.Short(it.resolved) {
 	case "set_fact":
 		it.out.FactValues = value.NewDict(out.Dict.Len())
-		for k, v := range out.Dict.All() {
+		for i := range out.Dict.Len() {
+			k, v := out.Dict.At(i)
+			v = s.FactValue(v)
+			out.Dict.SetAt(i, v)
 			it.out.FactValues.Set(k, s.Held(args.Lookup(k), v))
 		}
 		if it.index > 0 {

@@ -49,7 +49,7 @@ func (m *moduleOptionsCache) of(k moduleOptions, r *Runner) *value.Dict {
 
 func (k moduleOptions) dict(r *Runner) *value.Dict {
 	d := value.DictOf(
-		"verbosity", int64(r.opt.Verbosity), "no_log", k.noLog, "version", cmp.Or(r.opt.CoreVersion, r.opt.Behavior.Release()), "module_name", k.name,
+		"verbosity", int64(r.opt.Verbosity), "no_log", k.noLog, "version", cmp.Or(r.opt.CoreVersion, r.opt.Behavior.ForHosts().Release()), "module_name", k.name,
 		"shell_executable", k.shell, "keep_remote_files", false, "remote_tmp", k.remoteTmp,
 		"ignore_unknown_opts", false,
 	)

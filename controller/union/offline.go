@@ -37,7 +37,7 @@ func (b *Bundle) Write(ctx context.Context, file string) ([]string, error) {
 		return nil, err
 	}
 	defer os.RemoveAll(dir)                                 //nolint:errcheck // below the directory of temporary files
-	for _, python := range compat.Of(b.Version).Pythons() { // some dependencies are compiled for one version
+	for _, python := range compat.Named(b.Version).Pythons() { // some dependencies are compiled for one version
 		if err := runTool(ctx, b.Out, b.Core.Python, "-m", "pip", "download", "--quiet", "--disable-pip-version-check", "--only-binary=:all:",
 			"--python-version", python, "--dest", dir, requirement(b.Version)); err != nil {
 			return nil, fmt.Errorf("fetching %s for Python %s: %w", requirement(b.Version), python, err)
@@ -106,7 +106,7 @@ func (s *Setup) InstallOffline(ctx context.Context, dir string) (*Core, []string
 	if err != nil {
 		return nil, nil, err
 	}
-	versions, series := wheelVersions(dir), compat.Of(s.Version).String()
+	versions, series := wheelVersions(dir), compat.Named(s.Version).String()
 	switch {
 	case slices.ContainsFunc(versions, func(v string) bool { return strings.HasPrefix(v, series+".") }):
 	case len(versions) == 0:

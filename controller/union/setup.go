@@ -36,7 +36,7 @@ func (s *Setup) Installed() *Core { return coreAt(s.Dir, "volant setup") }
 
 // requirement returns what pip must install for a series or release.
 func requirement(version string) string {
-	if series := compat.Of(version).String(); version == "" || version == series {
+	if series := compat.Named(version).String(); version == "" || version == series {
 		return "ansible-core==" + series + ".*"
 	}
 	return "ansible-core==" + version
@@ -90,7 +90,7 @@ func (s *Setup) pipInstall(ctx context.Context, env string, more ...string) *exe
 
 // upToDate reports whether pip would leave the installed ansible-core as it is.
 func (s *Setup) upToDate(ctx context.Context, old *Core) bool {
-	if compat.Of(old.Version).String() != compat.Of(s.Version).String() {
+	if compat.Named(old.Version).String() != compat.Named(s.Version).String() {
 		return false
 	}
 	var out bytes.Buffer
@@ -105,7 +105,7 @@ func (s *Setup) upToDate(ctx context.Context, old *Core) bool {
 // findPython returns a Python that ansible-core runs with. It prefers python3, then the newest
 // that ansible-core supports, and takes a later python3 only if there is no other.
 func (s *Setup) findPython(ctx context.Context) (string, error) {
-	b := compat.Of(s.Version)
+	b := compat.Named(s.Version)
 	supported := b.Pythons()
 	needs := fmt.Sprintf("ansible-core %s needs Python %s or newer", b, supported[0])
 	if s.Python != "" {

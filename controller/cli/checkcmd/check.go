@@ -105,6 +105,8 @@ func checkText(p *cli.Process, r *check.Report) {
 	verdict := "this will run"
 	if !r.OK {
 		verdict = "this will not run"
+	} else if r.OlderCore != "" {
+		verdict += ", but values can differ from those of ansible-core " + r.OlderCore + " (see core_behavior)"
 	}
 	fmt.Fprintf(p.Stdout, "\n%d playbooks, %d tasks, %d problems, %d warnings: %s\n", len(r.Playbooks), total, len(r.Problems), len(r.Warnings), verdict)
 }

@@ -176,7 +176,7 @@ func recorded(s *record.Summary, kept *runReport) *runReport {
 			r.Undoes, r.Module, r.Pattern = h.Pattern, "", ""
 		}
 		if h.Core != "" {
-			r.Behavior, r.Core = compat.Of(h.Core).String(), h.InstalledCore
+			r.Behavior, r.Core = compat.Named(h.Core).String(), h.InstalledCore
 		}
 		if !slices.Equal(h.Tags, []string{"all"}) {
 			r.Tags = h.Tags

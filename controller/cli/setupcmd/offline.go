@@ -51,6 +51,6 @@ func bundle(ctx context.Context, p *cli.Session, s *union.Setup, file, requireme
 	}
 	_, _ = fmt.Fprintf(p.Stdout, "%s contains volant, ansible-core %s and %d collections. To install on an offline machine with Python %s:\n"+
 		"  tar -xzf %s && sudo install %s/volant /usr/local/bin/ && volant setup --wheels %s\n",
-		file, b.Version, len(collections), pythonRange(compat.Of(b.Version)), filepath.Base(file), name, name)
+		file, b.Version, len(collections), pythonRange(compat.Named(b.Version)), filepath.Base(file), name, name)
 	return nil
 }

@@ -20,7 +20,7 @@ import (
 // setupMain installs ansible-core into an environment of Volant's own.
 func setupMain(ctx context.Context, p *cli.Process, args []string) error {
 	var opt struct {
-		Core         string `placeholder:"VERSION" help:"The version of ansible-core: a series such as 2.22, a release, or latest for the newest that Volant supports. Default: 2.19."`
+		Core         string `placeholder:"VERSION" help:"The version of ansible-core: a series from 2.16 to 2.22, a release, or latest for the newest that Volant supports. Default: 2.19."`
 		Python       string `help:"Python interpreter for the environment. Default: python3, or another one that this ansible-core supports."`
 		Wheels       string `placeholder:"DIR" help:"Install offline from the wheels and collection archives in this directory."`
 		Bundle       string `placeholder:"FILE" help:"Create an archive (.tar.gz) of volant, ansible-core and collections for offline installation."`
@@ -70,7 +70,7 @@ func coreVersion(given string) (string, error) {
 	if given == "latest" {
 		return compat.Newest().String(), nil
 	}
-	if m := coreFormat.FindStringSubmatch(given); given == "" || m != nil && m[1] == compat.Of(given).String() {
+	if m := coreFormat.FindStringSubmatch(given); given == "" || m != nil && m[1] == compat.Named(given).String() {
 		return given, nil
 	}
 	var choices []string
@@ -118,6 +118,9 @@ func advise(p *cli.Session, core *union.Core) {
 			"To use %[1]s, set VOLANT_ANSIBLE_CORE=%[5]s, or `ansible_core = %[5]s` in the [volant] section of ansible.cfg.",
 			core.Version, used.Version, used.From, compat.Of(used.Version), coreDir(p))
 		return
+	}
+	if warning := p.OlderCoreWarning(core.Version); warning != "" {
+		p.Display.Note("%s", warning)
 	}
 	for _, text := range p.CoreAdvice(core.Version) {
 		p.Display.Note("%s", text)

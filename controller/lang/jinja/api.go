@@ -161,6 +161,8 @@ type Render struct {
 	// Data is the caller's own, for its filters and lookups: Context.Data.
 	Data   any
 	Limits Limits // zero fields mean the default
+	// Results says what the output of a template or macro becomes.
+	Results Results
 }
 
 // Limits bound what a template may use. Exceeding one is an error naming it.

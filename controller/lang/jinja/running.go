@@ -179,7 +179,7 @@ func (c *Context) collected(run exec, f *frame) (any, error) {
 func (o *output) add(c *Context, v any) error {
 	switch x := v.(type) {
 	case nil:
-		if o.all {
+		if o.all || c.r.Results != TypedResults {
 			o.nodes = append(o.nodes, nil)
 		}
 		return nil

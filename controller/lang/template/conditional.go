@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"strings"
 
+	"volant/controller/compat"
 	"volant/controller/lang/jinja"
 	"volant/controller/usererr"
 	"volant/internal/py/value"
@@ -32,6 +33,9 @@ func (s *Scope) holds(v any) (bool, error) {
 	outer := s.mark
 	s.mark = false
 	defer func() { s.mark = outer }()
+	if !s.has(compat.ConditionsNeedBoolean) {
+		return s.truthy(v)
+	}
 	result, origin, err := s.condition(v)
 	if err != nil {
 		return false, err
@@ -158,6 +162,9 @@ func (s *Scope) indirect(expr *value.Template) (any, value.Pos, error) {
 
 // Expression evaluates the text of t as a bare expression (`debug: var`).
 func (s *Scope) Expression(t *value.Template) (out any, marked bool, err error) {
+	if !s.has(compat.ResultsKeepTypes) {
+		return s.Render(value.NewTemplate("{{"+t.Text+"}}", t.Pos))
+	}
 	outer := s.mark
 	s.mark = false
 	err = s.orNested(func() (err error) {
@@ -217,7 +224,9 @@ func (s *Scope) evaluate(t *value.Template, form int) (any, error) {
 // constant renders a string literal that looks like a template, as
 // conditionals and lookups do.
 func (s *Scope) constant(t *value.Template) (any, error) {
-	s.warn(constTemplates, t, "Use inline expressions, for example: `when: \"{{ a_var }}\" == 42` becomes `when: a_var == 42`")
+	if s.has(compat.ConditionsNeedBoolean) {
+		s.warn(constTemplates, t, "Use inline expressions, for example: `when: \"{{ a_var }}\" == 42` becomes `when: a_var == 42`")
+	}
 	return s.Template(t)
 }
 

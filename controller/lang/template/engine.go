@@ -101,6 +101,11 @@ type Options struct {
 	Getenv func(name string) (string, bool)
 	// AllowBrokenConditionals is the setting of that name.
 	AllowBrokenConditionals bool
+	// Jinja2Native, StringTypeFilters and NullRepresentation are the settings of those names.
+	// They count only without compat.ResultsKeepTypes.
+	Jinja2Native       bool
+	StringTypeFilters  []string
+	NullRepresentation any
 	// NoEmbeddedTemplates turns ALLOW_EMBEDDED_TEMPLATES off.
 	NoEmbeddedTemplates bool
 	// UntrustedTemplates is what reading data that looks like a template gives: "warning", "error", or nothing.
@@ -138,7 +143,7 @@ func New(opt Options) *Engine {
 		opt.ManagedString = "Ansible managed"
 	}
 	e := &Engine{opt: opt, paths: pathResolver{opt.Dir, opt.Getenv}}
-	e.table = &table{project: opt.Plugins, overrides: opt.Overrides}
+	e.table = &table{project: opt.Plugins, overrides: opt.Overrides, behavior: opt.Behavior, stringFilters: opt.StringTypeFilters}
 	return e
 }
 
@@ -205,6 +210,8 @@ type Scope struct {
 	at      value.Pos   // of the template being rendered
 	include *fileLoader // for templates in values, made when first needed
 	replace *replacing  // nil: what is undefined fails
+	// inFile says that the scope renders a template file, which ignores jinja2_native.
+	inFile bool
 }
 
 // Scope returns a scope over vars.
@@ -228,6 +235,8 @@ type scopeState struct {
 	volatile int
 	// epoch counts the outermost templates. A volatile value is kept within one.
 	epoch int
+	// guard is not nil while text is rendered that will be evaluated; see operatorText.
+	guard *sourceGuard
 
 	stopwatch *stopwatch.Watch // nil without --profile
 }

@@ -28,6 +28,9 @@ type FileOptions struct {
 	LstripBlocks               bool
 	// OutputEncoding is the encoding of the text returned; empty is utf-8.
 	OutputEncoding string
+
+	// noConversion and native are the lookup's convert_data=false and jinja2_native=true.
+	noConversion, native bool
 }
 
 func (o FileOptions) jinja() jinja.Options {
@@ -78,7 +81,7 @@ func (l layered) Names() iter.Seq[string] {
 // with is a scope of its own with more variables; what it renders is kept
 // apart from what this one renders.
 func (s *Scope) with(top *value.Dict) *Scope {
-	return &Scope{e: s.e, ctx: s.ctx, vars: layered{s.vars, top}, opt: s.opt, state: s.state, depth: s.depth, ofHost: s.ofHost, host: s.host}
+	return &Scope{e: s.e, ctx: s.ctx, vars: layered{s.vars, top}, opt: s.opt, state: s.state, depth: s.depth, ofHost: s.ofHost, host: s.host, inFile: true}
 }
 
 // TemplateFile renders the template at path, found already, as the template
@@ -100,7 +103,7 @@ func (s *Scope) TemplateFile(path, src string, opt FileOptions, extra *value.Dic
 	t := value.NewTemplate(data, value.Pos{File: path})
 	var v any
 	err = sub.orNested(func() (err error) {
-		if v, err = sub.renderText(t, opt.jinja(), paths); err == nil {
+		if v, err = sub.renderText(t, opt.jinja(), paths, min(sub.results(), jinja.TextResults)); err == nil {
 			v, err = sub.finalize(v, t)
 		}
 		return err
@@ -147,7 +150,7 @@ func (s *Scope) templateLookup(path, src string, opt FileOptions, extra *value.D
 	defer func() { s.depth-- }()
 	sub.depth = s.depth
 	t := value.NewTemplate(data, value.Pos{File: path})
-	v, err := sub.renderText(t, opt.jinja(), paths)
+	v, err := sub.renderLookup(t, opt, paths)
 	s.mark = s.mark || sub.mark
 	if err != nil {
 		return nil, err
@@ -204,7 +207,7 @@ func dirName(p string) string {
 
 // renderText renders a file's text: backslashes are not special, and without a
 // start delimiter it is copied as it is.
-func (s *Scope) renderText(t *value.Template, opts jinja.Options, paths []string) (any, error) {
+func (s *Scope) renderText(t *value.Template, opts jinja.Options, paths []string, results jinja.Results) (any, error) {
 	text := t.Text
 	starts := func(d, dflt string) bool {
 		if d == "" {
@@ -231,6 +234,7 @@ func (s *Scope) renderText(t *value.Template, opts jinja.Options, paths []string
 	}
 	defer s.state.stopwatch.Begin(stopwatch.Template, "").End()
 	r := s.render(t.Pos)
+	r.Results = results
 	include := o
 	include.EscapeBackslashes = false
 	r.Load = &fileLoader{s: s, paths: paths, opts: include}

@@ -20,11 +20,14 @@ var dataFilters = map[string]*jinja.Plugin{
 	"rekey_on_member": lazy(def("rekey_on_member(data, key, duplicates='error')", rekeyOnMember)),
 	"subelements":     renamed("subelement_obj", "subelements", def("subelements(obj, subelements, skip_missing=False)", subelementsFilter)),
 	"ternary":         markers(lazy(def("ternary(value, true_val, false_val, none_val=None)", ternary))),
-	"type_debug":      markers(lazy(def("type_debug(obj)", typeDebug))),
+	"type_debug":      texts(markers(lazy(def("type_debug(obj)", typeDebug)))),
 	"bool":            def("to_bool(value)", boolFilter),
 }
 
-func typeDebug(_ *jinja.Context, a []any) (any, error) {
+func typeDebug(c *jinja.Context, a []any) (any, error) {
+	if !has(c, compat.PluginsCheckTypes) {
+		return oldTypeName(c, a[0]), nil
+	}
 	if u, ok := a[0].(*value.Undefined); ok && u.Err != nil && errors.As(u.Err, new(*undecryptable)) {
 		return "VaultExceptionMarker", nil
 	}
@@ -66,6 +69,9 @@ func mandatory(c *jinja.Context, a []any) (any, error) {
 
 func boolFilter(c *jinja.Context, a []any) (any, error) {
 	v := a[0]
+	if v == nil && keepsNone(c) {
+		return nil, nil
+	}
 	var s string
 	switch t := v.(type) {
 	case string:
@@ -84,7 +90,7 @@ func boolFilter(c *jinja.Context, a []any) (any, error) {
 		return false, nil
 	}
 	result := value.Equal(v, int64(1))
-	if sc := of(c); sc != nil {
+	if sc := of(c); sc != nil && sc.has(compat.PluginsCheckTypes) {
 		sc.deprecate(fmt.Sprintf("The `bool` filter coerced invalid value %s (%s) to %s.", repr(c, v), value.TypeName(v), value.Repr(result)), nil, "", "2.23")
 	}
 	return result, nil

@@ -335,7 +335,7 @@ func fromYAML(c *jinja.Context, a []any) (any, error) {
 		out, err := yaml.LoadYAML([]byte(v), loadOptions(c))
 		return out, yamlError(err)
 	}
-	if s := of(c); s != nil {
+	if s := of(c); s != nil && s.has(compat.PluginsCheckTypes) {
 		s.deprecate("The from_yaml filter ignored non-string input of type '"+value.TypeName(a[0])+"'.", ignoredInput(a[0]), "", "2.23")
 	}
 	return a[0], nil
@@ -344,6 +344,9 @@ func fromYAML(c *jinja.Context, a []any) (any, error) {
 func fromYAMLAll(c *jinja.Context, a []any) (any, error) {
 	switch v := a[0].(type) {
 	case nil:
+		if keepsNone(c) {
+			return nil, nil
+		}
 		return value.ListOf(), nil
 	case string:
 		out, err := yaml.LoadAll([]byte(v), loadOptions(c))
@@ -352,7 +355,7 @@ func fromYAMLAll(c *jinja.Context, a []any) (any, error) {
 		}
 		return value.ListOf(out...), nil
 	}
-	if s := of(c); s != nil {
+	if s := of(c); s != nil && s.has(compat.PluginsCheckTypes) {
 		s.deprecate("The from_yaml_all filter ignored non-string input of type '"+value.TypeName(a[0])+"'.", ignoredInput(a[0]), "", "2.23")
 	}
 	return a[0], nil

@@ -3,6 +3,7 @@ package template
 import (
 	"slices"
 
+	"volant/controller/compat"
 	"volant/controller/lang/jinja"
 	"volant/internal/py/value"
 )
@@ -100,6 +101,10 @@ func (v *allVars) Item(c *jinja.Context, key any) (any, bool, error) {
 	}
 	r, err := v.reader.from(v.s, func() (r any, err error) {
 		r, ok, err = v.s.resolve(name)
+		if isUndefined(r) && v.kind == "HostVarsVars" && !v.s.has(compat.HostvarsCanBeUndefined) {
+			raw, _, _ := v.s.vars.Lookup(name)
+			return v.s.undefinedAsText(raw, 0)
+		}
 		return r, err
 	})
 	v.reader.warnInjected(v.s.vars, name, r)

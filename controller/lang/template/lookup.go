@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"strings"
 
+	"volant/controller/compat"
 	"volant/controller/lang/jinja"
 	"volant/controller/lang/trust"
 	"volant/controller/usererr"
@@ -211,6 +212,7 @@ func (s *Scope) lookup(l *LookupCall) (any, error) {
 	if s.e.opt.Withheld != nil && (s.e.mayAct(l.Name) || readsSecrets(l)) {
 		return s.withhold("the " + l.what()), nil
 	}
+	s.state.guard.read(nil, true)
 	wantlist := truth(l.C, l.Opts.Lookup("wantlist"))
 	onError, _ := value.Text(l.Opts.Lookup("errors"))
 	l.tolerant = onError == "warn" || onError == "ignore"
@@ -418,7 +420,9 @@ func (s *Scope) embedded(v any) (any, error) {
 		if !possiblyTemplate(v.Text) || s.e.opt.NoEmbeddedTemplates {
 			return v.Text, nil
 		}
-		s.warn(constTemplates, v, "Use inline expressions, for example: `msg: \"{{ lookup('env', '{{ a_var }}') }}\"` becomes `msg: \"{{ lookup('env', a_var) }}\"`")
+		if s.has(compat.ResultsKeepTypes) {
+			s.warn(constTemplates, v, "Use inline expressions, for example: `msg: \"{{ lookup('env', '{{ a_var }}') }}\"` becomes `msg: \"{{ lookup('env', a_var) }}\"`")
+		}
 		return s.Template(v)
 	}
 	return v, nil

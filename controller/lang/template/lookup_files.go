@@ -3,6 +3,7 @@ package template
 import (
 	"strings"
 
+	"volant/controller/compat"
 	"volant/controller/usererr"
 	"volant/internal/py"
 	"volant/internal/py/value"
@@ -94,8 +95,13 @@ func templateLookup(l *LookupCall) ([]any, error) {
 		return nil, err
 	}
 	o.NoTrimBlocks = !trim
-	l.deprecateTemplateOption("convert_data", ", which is mutually exclusive with this option")
-	l.deprecateTemplateOption("jinja2_native", "")
+	if l.Scope.has(compat.ResultsKeepTypes) {
+		l.deprecateTemplateOption("convert_data", ", which is mutually exclusive with this option")
+		l.deprecateTemplateOption("jinja2_native", "")
+	}
+	convert, _ := l.flag("convert_data", true) // flag never fails
+	o.native, _ = l.flag("jinja2_native", false)
+	o.noConversion = !convert
 	extra, _ := l.Opts.Lookup("template_vars").(*value.Dict)
 	var out []any
 	for _, term := range l.Terms {

@@ -30,9 +30,13 @@ func def(sig string, fn call) *jinja.Plugin {
 
 // has reports whether a switch is on for the render.
 func has(c *jinja.Context, s compat.Switch) bool {
-	scope := of(c)
-	return scope != nil && scope.e.opt.Behavior.Has(s)
+	if scope := of(c); scope != nil {
+		return scope.has(s)
+	}
+	return compat.Behavior{}.Has(s)
 }
+
+func (s *Scope) has(sw compat.Switch) bool { return s.e.opt.Behavior.Has(sw) }
 
 // renamed makes a plugin accept another name for a parameter.
 func renamed(alias, name string, p *jinja.Plugin) *jinja.Plugin {

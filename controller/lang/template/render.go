@@ -5,6 +5,7 @@ import (
 	"math/big"
 	"time"
 
+	"volant/controller/compat"
 	"volant/controller/lang/jinja"
 	"volant/controller/usererr"
 	"volant/internal/py/value"
@@ -22,6 +23,9 @@ func (s *Scope) Render(v any) (out any, marked bool, err error) {
 		return err
 	})
 	out, marked = s.judge(out, s.mark)
+	if s.isOmitText(out, marked) {
+		out = value.Omit
+	}
 	s.mark, s.saw = outer, s.saw || marked
 	if err != nil {
 		err = ofWhole(err, value.PosOf(v))
@@ -246,6 +250,9 @@ func (s *Scope) RenderArgs(args *value.Dict) (Args, error) {
 		if isText {
 			k = name
 		}
+		if !s.has(compat.OmitIsNotText) {
+			s.dropOmitted(r, marked)
+		}
 		out.Dict.Set(k, r)
 		if marked {
 			out.Mark(name)
@@ -263,7 +270,7 @@ func (s *Scope) RenderArgs(args *value.Dict) (Args, error) {
 func (s *Scope) RenderOptions(t *value.Template, o jinja.Options) (out any, marked bool, err error) {
 	outer := s.mark
 	s.mark = false
-	v, err := s.renderText(t, o, []string{s.opt.Basedir})
+	v, err := s.renderText(t, o, []string{s.opt.Basedir}, s.results())
 	if err == nil {
 		out, err = s.finalize(v, t)
 	}

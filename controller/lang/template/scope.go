@@ -4,6 +4,7 @@ import (
 	"errors"
 	"strings"
 
+	"volant/controller/compat"
 	"volant/controller/lang/jinja"
 	"volant/controller/lang/trust"
 	"volant/controller/usererr"
@@ -61,18 +62,24 @@ func (s *Scope) resolve(name string) (any, bool, error) {
 		}
 		return nil, false, nil
 	}
+	s.state.guard.read(v, marked)
 	if f, ok := v.(*Facts); ok {
 		return &factVars{s, f}, true, nil
 	}
 	if marked {
 		s.readHosts(name)
 	}
-	if name == "play_hosts" {
+	if name == "play_hosts" && s.has(compat.ResultsKeepTypes) {
 		s.deprecated("The `play_hosts` magic variable is deprecated.", "Use `ansible_play_batch` instead.", "2.23")
 	}
 	if t, ok := v.(*value.Template); ok {
 		if r := s.done[t]; r != nil && r.volatile {
 			r.epoch = -1 // each template that names the variable gets a value of its own
+		}
+	}
+	if !marked && !s.has(compat.ContainersAreLazy) {
+		if u, err := s.failedEntry(v); u != nil || err != nil {
+			return u, true, err
 		}
 	}
 	v, err := s.Value(v)
@@ -177,6 +184,9 @@ func (s *Scope) run(t *value.Template) (any, error) {
 	if c, _ := t.Program.Load().(*compiled); c != nil && c.expression != nil {
 		return s.project(c.expression)
 	}
+	if v, ok, err := s.soleVariable(t.Text); ok {
+		return v, err
+	}
 	prog, err := s.e.program(t, asValue)
 	if err != nil {
 		return errorMarker(asFault(err, t, false)), nil
@@ -214,9 +224,11 @@ func (s *Scope) render(pos value.Pos) *jinja.Render {
 	s.at = pos
 	r := &jinja.Render{
 		Vars: s, Load: s.loader(), Ctx: s.ctx, Table: s.e.table, Pos: pos, Data: s, Limits: s.e.opt.Limits,
-		Untrusted: &s.mark, Stopwatch: s.state.stopwatch,
+		Untrusted: &s.mark, Stopwatch: s.state.stopwatch, Results: s.results(),
 		Converted: func(from, to string) {
-			s.warn("Type '"+from+"' is unsupported in variable storage, converting to '"+to+"'.", pos, "")
+			if s.has(compat.ResultsKeepTypes) {
+				s.warn("Type '"+from+"' is unsupported in variable storage, converting to '"+to+"'.", pos, "")
+			}
 		},
 	}
 	if s.e.watching() {

@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strings"
 
+	"volant/controller/compat"
 	"volant/controller/lang/jinja"
 )
 
@@ -34,6 +35,9 @@ func named(tables ...map[string]*jinja.Plugin) map[string]*jinja.Plugin {
 type table struct {
 	project   jinja.Table
 	overrides func(kind, name string) bool // may be nil
+
+	behavior      compat.Behavior
+	stringFilters []string // see Options.StringTypeFilters
 }
 
 // own returns the name under which the project's plugins are asked, and whether they are. They are
@@ -56,12 +60,20 @@ func short(name string) (string, bool) {
 
 // Filter implements jinja.Table.
 func (t *table) Filter(name string) (*jinja.Plugin, bool) {
-	return t.find("filter", name, builtinFilters, jinja.Table.Filter)
+	p, ok := t.find("filter", name, builtinFilters, jinja.Table.Filter)
+	if ok && !t.behavior.Has(compat.ResultsKeepTypes) {
+		p = t.taggingFilter(name, p)
+	}
+	return p, ok
 }
 
 // Test implements jinja.Table.
 func (t *table) Test(name string) (*jinja.Plugin, bool) {
-	return t.find("test", name, builtinTests, jinja.Table.Test)
+	p, ok := t.find("test", name, builtinTests, jinja.Table.Test)
+	if ok && !t.behavior.Has(compat.PluginsCheckTypes) {
+		p = tolerantTest(p)
+	}
+	return p, ok
 }
 
 func (t *table) find(kind, name string, ours map[string]*jinja.Plugin, in func(jinja.Table, string) (*jinja.Plugin, bool)) (*jinja.Plugin, bool) {
@@ -78,6 +90,9 @@ func (t *table) find(kind, name string, ours map[string]*jinja.Plugin, in func(j
 
 // Global implements jinja.Table.
 func (t *table) Global(name string) (any, bool) {
+	if name == "omit" && !t.behavior.Has(compat.OmitIsNotText) {
+		return omitText(), true
+	}
 	if v, ok := builtinGlobals[name]; ok {
 		return v, true
 	}

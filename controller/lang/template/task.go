@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"strings"
 
+	"volant/controller/compat"
 	"volant/controller/usererr"
 	"volant/internal/py/value"
 )
@@ -97,6 +98,12 @@ func (s *Scope) RenderReplacing(v any) (out any, marked bool, err error) {
 	if !ok {
 		return s.Render(v)
 	}
+	if !s.has(compat.UndefinedShownAsError) {
+		if out, marked, err = s.Render(t); usererr.Is(err, usererr.Undefined) {
+			return t.Text, false, nil
+		}
+		return out, marked, err
+	}
 	r := &replacing{}
 	n := *s
 	n.replace, n.done = r, nil
@@ -109,6 +116,9 @@ func (s *Scope) RenderReplacing(v any) (out any, marked bool, err error) {
 // another way than by being undefined still fails. A template must give the
 // operator's own text, which is the expression.
 func (s *Scope) ExpressionReplacing(t *value.Template) (out any, marked bool, err error) {
+	if !s.has(compat.UndefinedShownAsError) {
+		return s.debugVariable(t)
+	}
 	if possiblyTemplate(t.Text) {
 		v, err := s.Template(t)
 		if err != nil {
@@ -144,6 +154,9 @@ func (s *Scope) Container(v any) (out any, marked bool, err error) {
 		return err
 	})
 	out, marked = s.judge(out, s.mark)
+	if s.isOmitText(out, marked) {
+		out = value.Omit
+	}
 	s.mark, s.saw = outer, s.saw || marked
 	return out, marked, err
 }

@@ -29,6 +29,5 @@ func Path(text string) bool {
 
 // Movable reports whether a copy of text is as trusted as text: nothing is known of it.
 func Movable(text string) bool {
-	known, _ := find(text)
-	return !known && OriginOf(text).IsZero()
+	return text != "" && blockOf(text).start == 0
 }

@@ -14,6 +14,9 @@ type Tags struct {
 	Source bool
 	// Ciphertext is what the text was decrypted from, or "".
 	Ciphertext string
+	// Verbatim is set for a text that must not be parsed as a list, mapping or other literal.
+	// Unlike the other tags, any text may have it.
+	Verbatim bool
 
 	origin  value.Pos // see WithOrigin
 	foreign bool      // the text has an origin, but is not the operator's
@@ -36,6 +39,17 @@ func WithOrigin(text string, pos value.Pos) string {
 	known, path := find(text)
 	tags := TagsOf(text)
 	tags.origin, tags.foreign = pos, !known
+	return keep(text, path, &tags)
+}
+
+// WithVerbatim returns text with the tag Verbatim set or cleared. It is the operator's only if text is.
+func WithVerbatim(text string, verbatim bool) string {
+	tags := TagsOf(text)
+	if text == "" || tags.Verbatim == verbatim {
+		return text
+	}
+	known, path := find(text)
+	tags.Verbatim, tags.foreign = verbatim, !known
 	return keep(text, path, &tags)
 }
 

@@ -81,6 +81,9 @@ func (k *keeper) text(s string) (string, bool) {
 	case Known(s) || !k.own(s):
 		return s, false
 	}
+	if TagsOf(s).Verbatim {
+		return keep(s, false, &Tags{Verbatim: true}), true
+	}
 	return k.arena.Keep(s), true
 }
 

@@ -188,7 +188,7 @@ func (m *Manager) CoreBehavior(p *Project) (string, error) {
 		_, version, _ = strings.Cut(string(out), "follows ansible-core ")
 		version, _, _ = strings.Cut(version, ")")
 	}
-	if b := compat.Of(version).String(); b != (compat.Behavior{}).String() {
+	if b := compat.Named(version).String(); b != (compat.Behavior{}).String() {
 		return b, nil
 	}
 	return "", nil

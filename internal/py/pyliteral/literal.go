@@ -1,4 +1,5 @@
-package inventory
+// Package pyliteral reads Python literals.
+package pyliteral
 
 import (
 	"errors"
@@ -6,6 +7,7 @@ import (
 	"math/big"
 	"strconv"
 	"strings"
+	"unicode/utf16"
 	"unicode/utf8"
 
 	"volant/internal/py/value"
@@ -13,40 +15,61 @@ import (
 
 var errLiteral = errors.New("not a Python literal")
 
-const maxLiteralDepth = 90 // about that of CPython's parser
+const maxDepth = 90 // about that of CPython's parser
 
-// pyComplex is a complex number as text, since variables have no such type.
-type pyComplex string
+// Complex is a complex number as text, since variables have no such type.
+type Complex string
 
-// literal reads text as Python's ast.literal_eval does: numbers, strings,
-// bytes, tuples, lists, dicts, sets, True, False, None. Tuples and sets become
-// lists, as the INI inventory makes them. Anything else is an error.
-func literal(text string) (any, error) {
-	p := &pyParser{s: strings.TrimLeft(text, " \t")}
+// Eval reads text as Python's ast.literal_eval does: numbers, strings, bytes, tuples, lists,
+// dicts, sets, True, False and None. Anything else is an error. The strings of the result do
+// not share memory with text.
+func Eval(text string) (any, error) { return (&parser{s: strings.TrimLeft(text, " \t")}).all() }
+
+// EvalWithJSONNames is Eval that also accepts true, false and null.
+func EvalWithJSONNames(text string) (any, error) { return (&parser{s: text, json: true}).all() }
+
+type parser struct {
+	s        string
+	i        int
+	depth    int
+	brackets int  // open ones; line breaks inside them are white space
+	json     bool // true, false and null are names
+}
+
+func (p *parser) all() (any, error) {
+	if strings.IndexByte(p.s, 0) >= 0 {
+		return nil, errLiteral
+	}
+	p.s = strings.TrimLeft(strings.NewReplacer("\r\n", "\n", "\r", "\n").Replace(p.s), "\n")
 	v, err := p.tuple()
 	if err != nil {
 		return nil, err
 	}
-	p.space()
-	if p.i < len(p.s) && p.s[p.i] != '#' {
+	p.brackets++ // blank lines and comments may follow
+	if p.peek() != 0 {
 		return nil, errLiteral
 	}
 	return v, nil
 }
 
-type pyParser struct {
-	s     string
-	i     int
-	depth int
-}
-
-func (p *pyParser) space() {
-	for p.i < len(p.s) && strings.IndexByte(" \t\f", p.s[p.i]) >= 0 {
-		p.i++
+// space skips white space and comments.
+func (p *parser) space() {
+	for p.i < len(p.s) {
+		switch c := p.s[p.i]; {
+		case c == ' ', c == '\t', c == '\f', c == '\n' && p.brackets > 0:
+			p.i++
+		case strings.HasPrefix(p.s[p.i:], "\\\n"):
+			p.i += 2
+		case c == '#':
+			comment, _, _ := strings.Cut(p.s[p.i:], "\n")
+			p.i += len(comment)
+		default:
+			return
+		}
 	}
 }
 
-func (p *pyParser) peek() byte {
+func (p *parser) peek() byte {
 	p.space()
 	if p.i < len(p.s) {
 		return p.s[p.i]
@@ -54,7 +77,7 @@ func (p *pyParser) peek() byte {
 	return 0
 }
 
-func (p *pyParser) take(c byte) bool {
+func (p *parser) take(c byte) bool {
 	if p.peek() == c && c != 0 {
 		p.i++
 		return true
@@ -63,26 +86,26 @@ func (p *pyParser) take(c byte) bool {
 }
 
 // tuple reads values separated by commas. A single value without a comma is no tuple.
-func (p *pyParser) tuple() (any, error) {
+func (p *parser) tuple() (any, error) {
 	v, err := p.sum()
 	if err != nil || p.peek() != ',' {
 		return v, err
 	}
-	l := &value.List{Items: []any{v}}
+	items := value.Tuple{v}
 	for p.take(',') {
-		if c := p.peek(); c == 0 || c == ')' || c == '#' {
+		if c := p.peek(); c == 0 || c == ')' || c == '\n' {
 			break
 		}
 		if v, err = p.sum(); err != nil {
 			return nil, err
 		}
-		l.Items = append(l.Items, v)
+		items = append(items, v)
 	}
-	return l, nil
+	return items, nil
 }
 
 // sum reads a value, or a complex number written as real+imaginary.
-func (p *pyParser) sum() (any, error) {
+func (p *parser) sum() (any, error) {
 	v, err := p.signed()
 	if err != nil {
 		return nil, err
@@ -96,7 +119,7 @@ func (p *pyParser) sum() (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	c, ok := im.(pyComplex)
+	c, ok := im.(Complex)
 	if !ok {
 		return nil, errLiteral
 	}
@@ -106,12 +129,12 @@ func (p *pyParser) sum() (any, error) {
 		if f, ok := v.(float64); ok && f == math.Trunc(f) && math.Abs(f) < 1e16 {
 			text = strconv.FormatFloat(f, 'f', -1, 64)
 		}
-		return pyComplex("(" + text + string(op) + string(c) + ")"), nil
+		return Complex("(" + text + string(op) + string(c) + ")"), nil
 	}
 	return nil, errLiteral
 }
 
-func (p *pyParser) signed() (any, error) {
+func (p *parser) signed() (any, error) {
 	switch p.peek() {
 	case '-', '+':
 		neg := p.s[p.i] == '-'
@@ -144,9 +167,9 @@ func (p *pyParser) signed() (any, error) {
 				return -v, nil
 			}
 			return v, nil
-		case pyComplex:
+		case Complex:
 			if neg {
-				return pyComplex("(-0-" + string(v) + ")"), nil
+				return Complex("(-0-" + string(v) + ")"), nil
 			}
 			return v, nil
 		}
@@ -155,18 +178,23 @@ func (p *pyParser) signed() (any, error) {
 	return p.atom()
 }
 
-func (p *pyParser) atom() (any, error) {
-	if p.depth++; p.depth > maxLiteralDepth {
+func (p *parser) atom() (any, error) {
+	if p.depth++; p.depth > maxDepth {
 		return nil, errLiteral
 	}
 	defer func() { p.depth-- }()
-	switch c := p.peek(); {
+	c := p.peek()
+	if c == '(' || c == '[' || c == '{' {
+		p.brackets++
+		defer func() { p.brackets-- }()
+	}
+	switch {
 	case c == 0:
 		return nil, errLiteral
 	case c == '(':
 		p.i++
 		if p.take(')') {
-			return &value.List{}, nil
+			return value.Tuple{}, nil
 		}
 		v, err := p.tuple()
 		if err == nil && !p.take(')') {
@@ -195,24 +223,24 @@ func (p *pyParser) atom() (any, error) {
 	if end < len(p.s) && (p.s[end] == '"' || p.s[end] == '\'') && len(word) <= 2 && word != "" {
 		return p.strings()
 	}
-	switch word {
-	case "None":
+	switch {
+	case word == "None", p.json && word == "null":
 		p.i = end
 		return nil, nil
-	case "True", "False":
+	case word == "True", word == "False", p.json && (word == "true" || word == "false"):
 		p.i = end
-		return word == "True", nil
-	case "set":
+		return word == "True" || word == "true", nil
+	case word == "set":
 		p.i = end
 		if p.take('(') && p.take(')') {
-			return &value.List{}, nil
+			return value.SetOf(), nil
 		}
 	}
 	return nil, errLiteral
 }
 
 // list reads items up to a closing bracket.
-func (p *pyParser) list(closing byte) (any, error) {
+func (p *parser) list(closing byte) (any, error) {
 	l := &value.List{}
 	for {
 		if p.take(closing) {
@@ -233,7 +261,7 @@ func (p *pyParser) list(closing byte) (any, error) {
 }
 
 // braces reads a dict or a set.
-func (p *pyParser) braces() (any, error) {
+func (p *parser) braces() (any, error) {
 	d := value.NewDict(0)
 	if p.take('}') {
 		return d, nil
@@ -247,7 +275,7 @@ func (p *pyParser) braces() (any, error) {
 		if err != nil || !value.Hashable(k) {
 			return nil, errLiteral
 		}
-		if c, ok := k.(pyComplex); ok {
+		if c, ok := k.(Complex); ok {
 			k = string(c)
 		}
 		if first {
@@ -273,12 +301,12 @@ func (p *pyParser) braces() (any, error) {
 		}
 	}
 	if set.Len() > 0 {
-		return value.ListOf(set.Items()...), nil
+		return set, nil
 	}
 	return d, nil
 }
 
-func (p *pyParser) number() (any, error) {
+func (p *parser) number() (any, error) {
 	start := p.i
 	for p.i < len(p.s) {
 		c := p.s[p.i]
@@ -314,7 +342,7 @@ func (p *pyParser) number() (any, error) {
 			return nil, errLiteral
 		}
 		if imaginary {
-			return pyComplex(strconv.FormatFloat(f, 'g', -1, 64) + "j"), nil
+			return Complex(strconv.FormatFloat(f, 'g', -1, 64) + "j"), nil
 		}
 		return f, nil
 	}
@@ -333,7 +361,7 @@ func (p *pyParser) number() (any, error) {
 }
 
 // strings reads one or more string literals that stand side by side.
-func (p *pyParser) strings() (any, error) {
+func (p *parser) strings() (any, error) {
 	var out strings.Builder
 	bytes, first := false, true
 	for {
@@ -373,12 +401,15 @@ func (p *pyParser) strings() (any, error) {
 			break
 		}
 	}
-	return out.String(), nil // bytes become text too
+	if bytes {
+		return []byte(out.String()), nil
+	}
+	return out.String(), nil
 }
 
 var simpleEscapes = map[byte]byte{'n': '\n', 't': '\t', 'r': '\r', '\\': '\\', '\'': '\'', '"': '"', 'a': 7, 'b': 8, 'f': 12, 'v': 11}
 
-func (p *pyParser) quoted(out *strings.Builder, raw, bytes bool) error {
+func (p *parser) quoted(out *strings.Builder, raw, bytes bool) error {
 	q := p.s[p.i : p.i+1]
 	if strings.HasPrefix(p.s[p.i:], strings.Repeat(q, 3)) {
 		q = strings.Repeat(q, 3)
@@ -391,7 +422,7 @@ func (p *pyParser) quoted(out *strings.Builder, raw, bytes bool) error {
 		}
 		c := p.s[p.i]
 		if c != '\\' {
-			if bytes && c >= utf8.RuneSelf {
+			if bytes && c >= utf8.RuneSelf || c == '\n' && len(q) == 1 {
 				return errLiteral
 			}
 			out.WriteByte(c)
@@ -417,6 +448,7 @@ func (p *pyParser) quoted(out *strings.Builder, raw, bytes bool) error {
 			hex['u'], hex['U'] = 4, 8
 		}
 		switch {
+		case e == '\n':
 		case hex[e] > 0:
 			n := hex[e]
 			if p.i+n > len(p.s) {
@@ -426,15 +458,15 @@ func (p *pyParser) quoted(out *strings.Builder, raw, bytes bool) error {
 			if err != nil || r > utf8.MaxRune {
 				return errLiteral
 			}
-			out.WriteRune(rune(r)) //nolint:gosec // bounded above
 			p.i += n
+			writeCode(out, p.paired(rune(r)), bytes) //nolint:gosec // bounded above
 		case e >= '0' && e <= '7':
 			n := 1
 			for n < 3 && p.i-1+n < len(p.s) && p.s[p.i-1+n] >= '0' && p.s[p.i-1+n] <= '7' {
 				n++
 			}
 			r, _ := strconv.ParseUint(p.s[p.i-1:p.i-1+n], 8, 32)
-			out.WriteRune(rune(r)) //nolint:gosec // three octal digits
+			writeCode(out, rune(r), bytes) //nolint:gosec // three octal digits
 			p.i += n - 1
 		case e == 'N' && !bytes:
 			return errLiteral // \N{NAME} is not supported
@@ -444,4 +476,26 @@ func (p *pyParser) quoted(out *strings.Builder, raw, bytes bool) error {
 		}
 	}
 	return errLiteral
+}
+
+// paired joins a surrogate with the escaped one that follows it, as JSON writes such characters.
+func (p *parser) paired(r rune) rune {
+	const size = len(`\udc00`)
+	if !utf16.IsSurrogate(r) || p.i+size > len(p.s) || !strings.HasPrefix(p.s[p.i:], `\u`) {
+		return r
+	}
+	low, _ := strconv.ParseUint(p.s[p.i+2:p.i+size], 16, 16) // 0 is no surrogate
+	both := utf16.DecodeRune(r, rune(low))
+	if both != utf8.RuneError {
+		p.i += size
+	}
+	return both
+}
+
+func writeCode(out *strings.Builder, r rune, bytes bool) {
+	if bytes {
+		out.WriteByte(byte(r)) //nolint:gosec // Python also keeps the low byte
+	} else {
+		out.WriteRune(r)
+	}
 }
