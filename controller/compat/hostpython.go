@@ -77,4 +77,4 @@ func UnknownArguments(core string) []string {
 }
 
 // Comparable reports whether volant compare can hold an ansible-core version to check mode.
-func Comparable(core string) bool { return minor(core) >= oldestForModules && !TooNew(core) }
+func Comparable(core string) bool { return minor(core) >= oldest && !TooNew(core) }
