@@ -56,7 +56,7 @@ func (b *batch) completeWithDebugger(ctx context.Context, j *running, o *task.Ou
 		o.Announced = true
 	}
 	if err == nil {
-		redo, err = b.debugger(ctx, j, o)
+		redo, err = debugger{b, j, o}.interact(ctx)
 	}
 	switch {
 	case err != nil:
@@ -68,18 +68,25 @@ func (b *batch) completeWithDebugger(ctx context.Context, j *running, o *task.Ou
 	return redo, err
 }
 
-// debugger takes commands until one of them ends it.
-func (b *batch) debugger(ctx context.Context, j *running, o *task.Outcome) (redo bool, err error) {
-	tell := events.Reporter{To: b.runner.opt.Bus, Host: j.h.name, Task: j.task}
-	t := j.step.Task
+// debugger is the task debugger, stopped at the outcome of a task on one host.
+type debugger struct {
+	batch   *batch
+	job     *running
+	outcome *task.Outcome
+}
+
+// interact takes commands until one of them ends it.
+func (d debugger) interact(ctx context.Context) (redo bool, err error) {
+	tell := events.Reporter{To: d.batch.runner.opt.Bus, Host: d.job.h.name, Task: d.job.task}
+	t := d.job.step.Task
 	name := "TASK: " + t.Title(t.RawName(), true)
-	prompt := "[" + j.h.name + "] " + name + " (debug)> "
-	if b.runner.opt.Line == nil {
+	prompt := "[" + d.job.h.name + "] " + name + " (debug)> "
+	if d.batch.runner.opt.Line == nil {
 		tell.Print(prompt + ErrQuit.Error())
 		return false, ErrQuit
 	}
 	for {
-		line, err := b.runner.opt.Line(ctx, prompt)
+		line, err := d.batch.runner.opt.Line(ctx, prompt)
 		if errors.Is(err, io.EOF) {
 			err = nil
 			if line == "" {
@@ -104,18 +111,18 @@ func (b *batch) debugger(ctx context.Context, j *running, o *task.Outcome) (redo
 				tell.Print(name)
 				continue
 			}
-			v, err := b.inspect(ctx, j, o, rest)
+			v, err := d.inspect(ctx, rest)
 			if err != nil {
 				tell.Print("***" + usererr.Brief(err))
 				continue
 			}
 			tell.Print(value.Repr(v))
 		case "u", "update_task":
-			if j.edits != nil {
-				j.edits = &task.Edits{Vars: j.edits.Vars}
+			if d.job.edits != nil {
+				d.job.edits = &task.Edits{Vars: d.job.edits.Vars}
 			}
 		default:
-			ok, err := b.edit(ctx, j, o, line)
+			ok, err := d.edit(ctx, line)
 			switch {
 			case err != nil:
 				tell.Print("***" + usererr.Brief(err))
@@ -128,18 +135,18 @@ func (b *batch) debugger(ctx context.Context, j *running, o *task.Outcome) (redo
 }
 
 // inspect evaluates an expression over the task and its outcome.
-func (b *batch) inspect(ctx context.Context, j *running, o *task.Outcome, expr string) (any, error) {
-	x := b.newExec(j.step, j.h, o.Shown, func(events.Event) {})
-	v, err := b.vars.For(ctx, j.h.name, j.step.Task, j.step.Keywords.Value(playbook.Environment))
+func (d debugger) inspect(ctx context.Context, expr string) (any, error) {
+	x := d.batch.newExec(d.job.step, d.job.h, d.outcome.Shown, func(events.Event) {})
+	v, err := d.batch.vars.For(ctx, d.job.h.name, d.job.step.Task, d.job.step.Keywords.Value(playbook.Environment))
 	if err != nil {
 		return nil, err
 	}
-	j.edits.Apply(v)
+	d.job.edits.Apply(v)
 	all := v.Clone()
 	v.SetLazy("task_vars", true, func() any { return all.All() })
-	v.Set("result", events.StripInternal(o.Value), true)
-	v.Set("host", j.h.name, false)
-	v.Set("task", value.DictOf("name", j.step.Task.RawName(), "action", j.step.Task.ActionName(), "args", j.edits.ArgsOf(j.step.Task)), false)
+	v.Set("result", events.StripInternal(d.outcome.Value), true)
+	v.Set("host", d.job.h.name, false)
+	v.Set("task", value.DictOf("name", d.job.step.Task.RawName(), "action", d.job.step.Task.ActionName(), "args", d.job.edits.ArgsOf(d.job.step.Task)), false)
 	out, _, err := x.Scope(ctx, v).Expression(value.NewTemplate(expr, value.Pos{}))
 	return out, err
 }
@@ -152,31 +159,31 @@ var assignment = lazyregexp.New(`^(task\.args|task_vars)\[([^\[\]]+)\]\s*=\s*([^
 var quoted = lazyregexp.New(`^(?:'[^'\\]*'|"[^"\\]*")$`)
 
 // edit carries out a line that is an assignment; ok says that it is one.
-func (b *batch) edit(ctx context.Context, j *running, o *task.Outcome, line string) (ok bool, err error) {
+func (d debugger) edit(ctx context.Context, line string) (ok bool, err error) {
 	m := assignment.FindStringSubmatch(strings.TrimSpace(line))
 	if m == nil {
 		return false, nil
 	}
-	key, err := b.inspect(ctx, j, o, m[2])
+	key, err := d.inspect(ctx, m[2])
 	if err != nil {
 		return true, err
 	}
 	var val any
 	if quoted.MatchString(m[3]) {
 		val = value.NewTemplate(m[3][1:len(m[3])-1], value.Pos{})
-	} else if val, err = b.inspect(ctx, j, o, m[3]); err != nil {
+	} else if val, err = d.inspect(ctx, m[3]); err != nil {
 		return true, err
 	}
 	next := task.Edits{}
-	if j.edits != nil {
-		next = *j.edits
+	if d.job.edits != nil {
+		next = *d.job.edits
 	}
 	if m[1] == "task_vars" {
 		next.Vars = with(next.Vars, key, val)
 	} else {
-		next.Args = with(j.edits.ArgsOf(j.step.Task), key, val)
+		next.Args = with(d.job.edits.ArgsOf(d.job.step.Task), key, val)
 	}
-	j.edits = &next
+	d.job.edits = &next
 	return true, nil
 }
 

@@ -39,7 +39,7 @@ func (it *item) renderArgs(ctx context.Context, s *template.Scope) error {
 		it.out.FactValues = value.NewDict(out.Dict.Len())
 		for i := range out.Dict.Len() {
 			k, v := out.Dict.At(i)
-			v = s.FactValue(v)
+			v = template.FactValue(s, v)
 			out.Dict.SetAt(i, v)
 			it.out.FactValues.Set(k, s.Held(args.Lookup(k), v))
 		}

@@ -10,15 +10,18 @@ import (
 	"volant/internal/py/value"
 )
 
+// comparedItem is an item with the operations that only volant compare needs.
+type comparedItem struct{ *item }
+
 // restrainForCompare makes an item of volant compare run as plugins/capture.py makes it run in
 // ansible-core: in check mode, and without pausing.
-func (it *item) restrainForCompare(f *keywords) {
+func (it comparedItem) restrainForCompare(f *keywords) {
 	f.check = true
 	it.out.NotEvaluated = it.out.NotEvaluated || it.resolved == "ansible.builtin.pause"
 }
 
 // noteCall keeps what the action of an item was given, for volant compare.
-func (it *item) noteCall() {
+func (it comparedItem) noteCall() {
 	if it.runner.opt.Compare == nil || it.Task.Include != playbook.NotInclude {
 		return
 	}
@@ -32,7 +35,7 @@ func (it *item) noteCall() {
 }
 
 // noteChecksum adds the SHA-1 of a file that the action sends to what noteCall has kept.
-func (it *item) noteChecksum(sum string) {
+func (it comparedItem) noteChecksum(sum string) {
 	if it.out.call == nil {
 		return
 	}

@@ -181,7 +181,7 @@ func (c *controllerSide) Open(path string, decrypt bool) (actions.Source, error)
 		c.runner.opt.Read(path, func() [32]byte { return f.Hash })
 	}
 	c.addSource(f.Hash, nil)
-	c.noteChecksum(sum)
+	comparedItem{c.item}.noteChecksum(sum)
 	return actions.Source{
 		File: f, Path: path, Mode: uint32(st.Mode().Perm()), SHA1: sum,
 		Data: func() ([]byte, error) { return os.ReadFile(path) },
@@ -200,7 +200,7 @@ func (c *controllerSide) Content(b []byte) actions.Source {
 	file := stage.BytesFile("", "", b)
 	c.addSource(file.Hash, b)
 	checksum := hex.EncodeToString(sum[:])
-	c.noteChecksum(checksum)
+	comparedItem{c.item}.noteChecksum(checksum)
 	return actions.Source{File: file, SHA1: checksum, Data: func() ([]byte, error) { return b, nil }}
 }
 

@@ -197,7 +197,7 @@ func (it *item) run(ctx context.Context) (*value.Dict, error) {
 	if err := it.validate(ctx); err != nil {
 		return nil, err
 	}
-	it.noteCall()
+	comparedItem{it}.noteCall()
 	if it.out.NotEvaluated {
 		return it.notEvaluated(), nil
 	}
@@ -319,7 +319,7 @@ func (it *item) validate(ctx context.Context) error {
 	it.warnNotTemplatable()
 	skip := it.enforceCheckMode(f)
 	if it.runner.opt.Compare != nil {
-		it.restrainForCompare(f)
+		comparedItem{it}.restrainForCompare(f)
 		skip = false // its arguments are compared
 	}
 	it.out.IgnoreErrors, it.out.IgnoreUnreachable = f.ignoreErrors, f.ignoreUnreachable

@@ -234,7 +234,7 @@ func (c *Context) finalizeItems(items []any, depth int, text bool) (*value.List,
 // it is, several become text. The first marker among several is the result.
 func (c *Context) concat(nodes []any) (any, error) {
 	if c.r.Results != TypedResults {
-		return c.concatAsText(nodes)
+		return textOutput{c}.concatAsText(nodes)
 	}
 	switch len(nodes) {
 	case 0:

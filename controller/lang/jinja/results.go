@@ -57,8 +57,11 @@ func (r Results) parse(text string) (any, bool) {
 	return v, true
 }
 
+// textOutput makes the results of all but TypedResults.
+type textOutput struct{ *Context }
+
 // concatAsText is concat for all but TypedResults.
-func (c *Context) concatAsText(nodes []any) (any, error) {
+func (c textOutput) concatAsText(nodes []any) (any, error) {
 	mode := c.r.Results
 	if len(nodes) == 0 && mode == NativeResults {
 		return nil, nil
@@ -124,7 +127,7 @@ func (r Results) sole(v any) (any, bool) {
 }
 
 // written returns a node with everything in it rendered. The error is the first marker in it.
-func (c *Context) written(node any) (any, error) {
+func (c textOutput) written(node any) (any, error) {
 	node, err := c.settle(node)
 	if err != nil {
 		return nil, err
@@ -133,7 +136,7 @@ func (c *Context) written(node any) (any, error) {
 }
 
 // plain is written for a value at some depth. Unlike finalize, it keeps tuples.
-func (c *Context) plain(v any, depth int) (any, error) {
+func (c textOutput) plain(v any, depth int) (any, error) {
 	if depth > value.MaxDepth {
 		return nil, value.Raise("RecursionError", "maximum recursion depth exceeded")
 	}
@@ -172,7 +175,7 @@ func (c *Context) plain(v any, depth int) (any, error) {
 	return v, nil
 }
 
-func (c *Context) plainItems(items []any, depth int) (out []any, err error) {
+func (c textOutput) plainItems(items []any, depth int) (out []any, err error) {
 	out = make([]any, len(items))
 	for i, e := range items {
 		if out[i], err = c.plain(c.watched(e), depth+1); err != nil {

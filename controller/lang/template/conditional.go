@@ -34,7 +34,7 @@ func (s *Scope) holds(v any) (bool, error) {
 	s.mark = false
 	defer func() { s.mark = outer }()
 	if !s.has(compat.ConditionsNeedBoolean) {
-		return s.truthy(v)
+		return old(s).truthy(v)
 	}
 	result, origin, err := s.condition(v)
 	if err != nil {

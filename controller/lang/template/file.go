@@ -103,7 +103,7 @@ func (s *Scope) TemplateFile(path, src string, opt FileOptions, extra *value.Dic
 	t := value.NewTemplate(data, value.Pos{File: path})
 	var v any
 	err = sub.orNested(func() (err error) {
-		if v, err = sub.renderText(t, opt.jinja(), paths, min(sub.results(), jinja.TextResults)); err == nil {
+		if v, err = sub.renderText(t, opt.jinja(), paths, min(old(sub).results(), jinja.TextResults)); err == nil {
 			v, err = sub.finalize(v, t)
 		}
 		return err
@@ -150,7 +150,7 @@ func (s *Scope) templateLookup(path, src string, opt FileOptions, extra *value.D
 	defer func() { s.depth-- }()
 	sub.depth = s.depth
 	t := value.NewTemplate(data, value.Pos{File: path})
-	v, err := sub.renderLookup(t, opt, paths)
+	v, err := old(sub).renderLookup(t, opt, paths)
 	s.mark = s.mark || sub.mark
 	if err != nil {
 		return nil, err

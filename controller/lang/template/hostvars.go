@@ -103,7 +103,7 @@ func (v *allVars) Item(c *jinja.Context, key any) (any, bool, error) {
 		r, ok, err = v.s.resolve(name)
 		if isUndefined(r) && v.kind == "HostVarsVars" && !v.s.has(compat.HostvarsCanBeUndefined) {
 			raw, _, _ := v.s.vars.Lookup(name)
-			return v.s.undefinedAsText(raw, 0)
+			return old(v.s).undefinedAsText(raw, 0)
 		}
 		return r, err
 	})

@@ -15,7 +15,7 @@ import (
 
 // truthy evaluates a conditional whose result may have any type. Braces in it are rendered
 // first, and the text is then evaluated, if it is all the operator's.
-func (s *Scope) truthy(v any) (bool, error) {
+func (s oldRules) truthy(v any) (bool, error) {
 	v, empty := strip(v)
 	t, isTemplate := v.(*value.Template)
 	if text, isData := v.(string); isData && !empty {
@@ -30,7 +30,7 @@ func (s *Scope) truthy(v any) (bool, error) {
 	return holds, err
 }
 
-func (s *Scope) truthyTemplate(t *value.Template) (bool, error) {
+func (s oldRules) truthyTemplate(t *value.Template) (bool, error) {
 	if !possiblyTemplate(t.Text) {
 		return s.truthyExpression(t)
 	}
@@ -51,7 +51,7 @@ func (s *Scope) truthyTemplate(t *value.Template) (bool, error) {
 	return s.truthyExpression(t)
 }
 
-func (s *Scope) truthyExpression(t *value.Template) (bool, error) {
+func (s oldRules) truthyExpression(t *value.Template) (bool, error) {
 	defer s.state.stopwatch.Begin(stopwatch.Template, "").End()
 	prog, err := s.e.program(t, asCondition)
 	if err != nil {
@@ -73,7 +73,7 @@ func (s *Scope) truthyExpression(t *value.Template) (bool, error) {
 }
 
 // debugVariable is ExpressionReplacing without compat.UndefinedShownAsError.
-func (s *Scope) debugVariable(t *value.Template) (out any, marked bool, err error) {
+func (s oldRules) debugVariable(t *value.Template) (out any, marked bool, err error) {
 	if possiblyTemplate(t.Text) {
 		v, own, err := s.operatorText(t)
 		if err != nil {
@@ -96,9 +96,9 @@ func (s *Scope) debugVariable(t *value.Template) (out any, marked bool, err erro
 
 // operatorText renders t. own reports that the result may be evaluated as an expression, because
 // the render read no text but the operator's: nothing of a host, a lookup or !unsafe.
-func (s *Scope) operatorText(t *value.Template) (v any, own bool, err error) {
+func (s oldRules) operatorText(t *value.Template) (v any, own bool, err error) {
 	guard := &sourceGuard{}
-	fresh := *s // without cached results, whose sources the guard would not see
+	fresh := *s.Scope // without cached results, whose sources the guard would not see
 	fresh.done, fresh.mark = nil, false
 	outer, others := s.state.guard, s.state.others
 	s.state.guard, s.state.others = guard, nil

@@ -15,8 +15,13 @@ import (
 	"volant/internal/py/value"
 )
 
+// oldRules is a scope with the operations that only behaviors before 2.19 need.
+type oldRules struct{ *Scope }
+
+func old(s *Scope) oldRules { return oldRules{s} }
+
 // results says what the output of the scope's templates becomes.
-func (s *Scope) results() jinja.Results {
+func (s oldRules) results() jinja.Results {
 	switch {
 	case s.has(compat.ResultsKeepTypes):
 		return jinja.TypedResults
@@ -30,7 +35,7 @@ var soleName = lazyregexp.New(`^\{\{\s*(\w+)\s*\}\}\n?$`)
 
 // soleVariable returns the value of a template that only names a variable, if that variable is
 // itself a number, a boolean or None. Such a value does not become text.
-func (s *Scope) soleVariable(text string) (v any, ok bool, err error) {
+func (s oldRules) soleVariable(text string) (v any, ok bool, err error) {
 	if s.has(compat.ResultsKeepTypes) {
 		return nil, false, nil
 	}
@@ -57,7 +62,7 @@ func (s *Scope) soleVariable(text string) (v any, ok bool, err error) {
 }
 
 // renderLookup renders the file of a template lookup in the scope that was made for it.
-func (s *Scope) renderLookup(t *value.Template, opt FileOptions, paths []string) (any, error) {
+func (s oldRules) renderLookup(t *value.Template, opt FileOptions, paths []string) (any, error) {
 	s.inFile = !opt.native
 	if v, ok, err := s.soleVariable(t.Text); ok && !opt.noConversion {
 		return v, err
@@ -77,7 +82,7 @@ func (s *Scope) renderLookup(t *value.Template, opt FileOptions, paths []string)
 }
 
 // FactValue returns what set_fact stores for a rendered value.
-func (s *Scope) FactValue(v any) any {
+func FactValue(s *Scope, v any) any {
 	text, ok := v.(string)
 	if !ok || len(text) > len("false") || s.has(compat.SetFactKeepsText) || s.e.opt.Jinja2Native {
 		return v
@@ -121,7 +126,7 @@ func eachEntry(v any, depth int, visit func(any) bool) bool {
 }
 
 // failedEntry renders the templates in a list or mapping, and returns the first that gives no value.
-func (s *Scope) failedEntry(v any) (failed *value.Undefined, err error) {
+func (s oldRules) failedEntry(v any) (failed *value.Undefined, err error) {
 	if _, ok := v.(*value.Template); ok {
 		return nil, nil
 	}
@@ -139,7 +144,7 @@ func (s *Scope) failedEntry(v any) (failed *value.Undefined, err error) {
 }
 
 // undefinedAsText returns v with the templates that are undefined replaced by their text, as data.
-func (s *Scope) undefinedAsText(v any, depth int) (_ any, err error) {
+func (s oldRules) undefinedAsText(v any, depth int) (_ any, err error) {
 	if depth > value.MaxDepth {
 		return v, nil
 	}
@@ -173,7 +178,7 @@ func (s *Scope) undefinedAsText(v any, depth int) (_ any, err error) {
 var omitText = sync.OnceValue(func() string { return trust.Keep("__omit_place_holder__" + strings.Repeat("0", 40)) })
 
 // isOmitText reports whether v is omitText. marked says that v is part of a value with text of a managed host.
-func (s *Scope) isOmitText(v any, marked bool) bool {
+func (s oldRules) isOmitText(v any, marked bool) bool {
 	if s.has(compat.OmitIsNotText) {
 		return false
 	}
@@ -182,7 +187,7 @@ func (s *Scope) isOmitText(v any, marked bool) bool {
 }
 
 // dropOmitted removes the omitted entries from the mappings in a rendered argument. Lists keep theirs.
-func (s *Scope) dropOmitted(v any, marked bool) {
+func (s oldRules) dropOmitted(v any, marked bool) {
 	switch v := v.(type) {
 	case *value.List:
 		for _, e := range v.Items {

@@ -23,7 +23,7 @@ func (s *Scope) Render(v any) (out any, marked bool, err error) {
 		return err
 	})
 	out, marked = s.judge(out, s.mark)
-	if s.isOmitText(out, marked) {
+	if old(s).isOmitText(out, marked) {
 		out = value.Omit
 	}
 	s.mark, s.saw = outer, s.saw || marked
@@ -251,7 +251,7 @@ func (s *Scope) RenderArgs(args *value.Dict) (Args, error) {
 			k = name
 		}
 		if !s.has(compat.OmitIsNotText) {
-			s.dropOmitted(r, marked)
+			old(s).dropOmitted(r, marked)
 		}
 		out.Dict.Set(k, r)
 		if marked {
@@ -270,7 +270,7 @@ func (s *Scope) RenderArgs(args *value.Dict) (Args, error) {
 func (s *Scope) RenderOptions(t *value.Template, o jinja.Options) (out any, marked bool, err error) {
 	outer := s.mark
 	s.mark = false
-	v, err := s.renderText(t, o, []string{s.opt.Basedir}, s.results())
+	v, err := s.renderText(t, o, []string{s.opt.Basedir}, old(s).results())
 	if err == nil {
 		out, err = s.finalize(v, t)
 	}

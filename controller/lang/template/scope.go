@@ -78,7 +78,7 @@ func (s *Scope) resolve(name string) (any, bool, error) {
 		}
 	}
 	if !marked && !s.has(compat.ContainersAreLazy) {
-		if u, err := s.failedEntry(v); u != nil || err != nil {
+		if u, err := old(s).failedEntry(v); u != nil || err != nil {
 			return u, true, err
 		}
 	}
@@ -184,7 +184,7 @@ func (s *Scope) run(t *value.Template) (any, error) {
 	if c, _ := t.Program.Load().(*compiled); c != nil && c.expression != nil {
 		return s.project(c.expression)
 	}
-	if v, ok, err := s.soleVariable(t.Text); ok {
+	if v, ok, err := old(s).soleVariable(t.Text); ok {
 		return v, err
 	}
 	prog, err := s.e.program(t, asValue)
@@ -224,7 +224,7 @@ func (s *Scope) render(pos value.Pos) *jinja.Render {
 	s.at = pos
 	r := &jinja.Render{
 		Vars: s, Load: s.loader(), Ctx: s.ctx, Table: s.e.table, Pos: pos, Data: s, Limits: s.e.opt.Limits,
-		Untrusted: &s.mark, Stopwatch: s.state.stopwatch, Results: s.results(),
+		Untrusted: &s.mark, Stopwatch: s.state.stopwatch, Results: old(s).results(),
 		Converted: func(from, to string) {
 			if s.has(compat.ResultsKeepTypes) {
 				s.warn("Type '"+from+"' is unsupported in variable storage, converting to '"+to+"'.", pos, "")

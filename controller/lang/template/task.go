@@ -117,7 +117,7 @@ func (s *Scope) RenderReplacing(v any) (out any, marked bool, err error) {
 // operator's own text, which is the expression.
 func (s *Scope) ExpressionReplacing(t *value.Template) (out any, marked bool, err error) {
 	if !s.has(compat.UndefinedShownAsError) {
-		return s.debugVariable(t)
+		return old(s).debugVariable(t)
 	}
 	if possiblyTemplate(t.Text) {
 		v, err := s.Template(t)
@@ -154,7 +154,7 @@ func (s *Scope) Container(v any) (out any, marked bool, err error) {
 		return err
 	})
 	out, marked = s.judge(out, s.mark)
-	if s.isOmitText(out, marked) {
+	if old(s).isOmitText(out, marked) {
 		out = value.Omit
 	}
 	s.mark, s.saw = outer, s.saw || marked
