@@ -26,9 +26,11 @@ type batch struct {
 	values *playbook.Values
 	plan   *compile.Plan
 	vars   *vars.Play
-	hosts  []*host
-	byName map[string]*host
-	all    []string // names of every host of the play's pattern
+	// members are the hosts that the batch began with. hosts are those that the play still
+	// selects, which refresh_inventory may change.
+	members, hosts []*host
+	byName         map[string]*host
+	all            []string // names of every host of the play's pattern
 	// removed counts how often a host was taken out; a rescue takes one back.
 	removed map[string]int
 	carried []string // failed in other batches or plays
@@ -48,15 +50,16 @@ type batch struct {
 
 	msgs    chan message
 	drivers drivers
+	reading sync.WaitGroup // tasks that were started and have yet to read their variables
 }
 
 // host is one host of a batch.
 type host struct {
-	name   string
-	index  int
-	cursor *compile.Cursor
-	busy   bool
-	next   *compile.Step // the step it was moved to before its turn; nil: none
+	name    string
+	cursor  *compile.Cursor
+	busy    bool
+	dropped bool          // it is not among batch.hosts
+	next    *compile.Step // the step it was moved to before its turn; nil: none
 	// pending are notifications by name, in order, until the next flush.
 	pending []string
 	handled []*playbook.Task // see handlerEnded
@@ -151,7 +154,7 @@ func (b *batch) run(ctx context.Context, walk func(context.Context) (int, error)
 func (b *batch) stopping() map[*host]bool {
 	out := map[*host]bool{}
 	var names []string
-	for _, h := range b.hosts {
+	for _, h := range b.members {
 		if h.working.Load() {
 			out[h] = true
 			names = append(names, h.name)
@@ -179,7 +182,7 @@ func (b *batch) code(code int) int {
 	if len(b.carried) > 0 {
 		return CodeFailed
 	}
-	for _, h := range b.hosts {
+	for _, h := range b.members {
 		if h.cursor.Failed() {
 			return CodeFailed
 		}

@@ -2,6 +2,7 @@ package strategy
 
 import (
 	"context"
+	"slices"
 	"time"
 
 	"volant/controller/events"
@@ -43,6 +44,9 @@ func (b *batch) free(ctx context.Context) (int, error) {
 	limit := b.runner.opt.Forks
 	for {
 		f.left = b.reachable()
+		if len(b.hosts) < len(b.members) { // the tasks that dropped hosts have started are waited for
+			f.left = slices.Concat(f.left, slices.DeleteFunc(slices.Clone(b.members), func(h *host) bool { return !h.dropped || !h.busy }))
+		}
 		if len(f.left) == 0 {
 			b.runner.opt.Bus.Event(events.NoHostsRemaining{})
 			return CodeOK, nil
@@ -65,7 +69,7 @@ func (b *batch) free(ctx context.Context) (int, error) {
 			if s == nil {
 				s = b.nextStep(h)
 			}
-			if s == nil {
+			if s == nil || h.dropped {
 				continue
 			}
 			work = true
@@ -111,7 +115,7 @@ func (b *batch) free(ctx context.Context) (int, error) {
 func (b *batch) active(begun map[*host]bool) int {
 	n := 0
 	for h := range begun {
-		if h.busy || b.nextStep(h) != nil && !b.runner.unreachable[h.name] {
+		if h.busy || b.nextStep(h) != nil && !b.runner.unreachable[h.name] && !h.dropped {
 			n++
 		}
 	}
@@ -185,7 +189,7 @@ func (f *freeRun) fork(ctx context.Context) error {
 func (f *freeRun) giveSteps() {
 	for i := f.turn + 1; i < len(f.left); i++ {
 		h := f.left[(f.begin+i)%len(f.left)]
-		if h.busy || h.next != nil {
+		if h.busy || h.next != nil || h.dropped {
 			continue
 		}
 		if h.next = f.b.nextStep(h); h.next != nil {

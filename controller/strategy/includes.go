@@ -70,7 +70,7 @@ func (b *batch) includes(ctx context.Context, step *compile.Step, done []finishe
 		}
 		b.runner.opt.Bus.Event(events.Include{File: name, Hosts: inc.Hosts, Label: inc.label, Task: inc.results[0].o.Shown, Vars: inc.Vars})
 	}
-	for _, h := range b.hosts {
+	for _, h := range b.members {
 		if failed[h] {
 			b.runner.failed[h.name] = true
 			b.markFailed(h)

@@ -105,10 +105,10 @@ func (b *batch) failRemaining(left []*host, done []finished, fatal bool) {
 // exceedsMaxFail ends the play when more hosts failed than max_fail_percentage allows.
 func (b *batch) exceedsMaxFail(left []*host, done []finished) bool {
 	limit := b.values.MaxFailPercentage
-	if limit == nil || len(done) == 0 || len(b.hosts) == 0 {
+	if limit == nil || len(done) == 0 || len(b.members) == 0 {
 		return false
 	}
-	if float64(len(b.runner.failed))/float64(len(b.hosts)) <= *limit/100 {
+	if float64(len(b.runner.failed))/float64(len(b.members)) <= *limit/100 {
 		return false
 	}
 	failed := map[*host]bool{}
@@ -489,11 +489,12 @@ func (b *batch) start(ctx context.Context, j *running, begin time.Time) {
 	changed := j.edits
 	exploring, rescuable := h.exploring(), b.rescuable(h) // the driver must not read the cursor
 	h.jobs.Add(1)
+	b.reading.Add(1)
 	h.working.Store(true)
 	b.drivers.do(func() {
 		defer h.jobs.Done()
 		x := b.runner.tasks.Prepare(b.play, b.vars, j.step, h.name, j.task, func(e events.Event) { say(message{ev: e}) })
-		x.Rescue, x.Rescuable = exploring, rescuable
+		x.Rescue, x.Rescuable, x.Reading = exploring, rescuable, &b.reading
 		x.CaughtUp = func() {
 			taken := make(chan struct{})
 			say(message{taken: taken})

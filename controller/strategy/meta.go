@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 
 	"volant/controller/compat"
@@ -187,11 +188,42 @@ func (b *batch) endAll() (any bool) {
 	return any
 }
 
-// reselectHosts brings the list of all hosts of the play up to date.
+// reselectHosts drops the hosts that the play no longer selects, and orders the others anew. A
+// dropped host continues where it stopped if it is selected again. No other host joins the batch.
 func (b *batch) reselectHosts() (err error) {
-	b.all, err = b.runner.patternHosts(b.values)
-	b.hostsChanged = true
-	return err
+	if b.all, err = b.runner.patternHosts(b.values); err != nil {
+		return err
+	}
+	selected := slices.Clone(b.all)
+	if b.values.Order == "shuffle" { // a plan or a resumed run depends on the order that was drawn
+		selected = selected[:0]
+		for _, h := range b.members {
+			selected = append(selected, h.name)
+		}
+		selected = among(selected, b.all)
+	} else if err := b.runner.order(selected, b.values.Order); err != nil {
+		return err
+	}
+	for _, h := range b.members {
+		h.dropped = true
+	}
+	b.hosts, b.hostsChanged = nil, true
+	for _, name := range selected {
+		if h := b.byName[name]; h != nil {
+			h.dropped = false
+			b.hosts = append(b.hosts, h)
+		}
+	}
+	return nil
+}
+
+// among returns the names that are also in all.
+func among(names, all []string) []string {
+	known := make(map[string]bool, len(all))
+	for _, name := range all {
+		known[name] = true
+	}
+	return slices.DeleteFunc(slices.Clone(names), func(name string) bool { return !known[name] })
 }
 
 // resetConnection ends what is kept warm for the host.

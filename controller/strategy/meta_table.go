@@ -52,6 +52,9 @@ func flushHandlers(_ context.Context, m *metaTask) (bool, error) {
 }
 
 func refreshInventory(ctx context.Context, m *metaTask) (did bool, err error) {
+	m.b.reading.Wait()    // with the strategy free, a task of a host that is about to be dropped
+	m.b.updateLogins(ctx) // while such a host still has its variables
+	m.b.runner.refreshed = true
 	m.b.runner.opt.Store.Change(func(inv *inventory.Inventory) { err = inv.Refresh(ctx) })
 	m.b.runner.opt.Store.Renew()
 	if err == nil {

@@ -42,6 +42,7 @@ type Runner struct {
 	aborted     map[string]bool // failed for the rest of the run
 	broken      bool            // failures have ended a play for all its hosts
 	startDone   bool
+	refreshed   bool // refresh_inventory has run in this play
 	tasks       *task.Runner
 	resume      *resume.Run
 	named       taskNames
@@ -142,6 +143,7 @@ func (r *Runner) play(ctx context.Context, p *playbook.Play, last int) (stop boo
 		return true, 0, err
 	}
 	r.beginPlay(v.Name)
+	r.refreshed = false
 	hosts, err := r.selectHosts(v)
 	if err != nil {
 		return true, 0, err
@@ -243,7 +245,12 @@ func (r *Runner) selectHosts(v *playbook.Values) ([]string, error) {
 	if err != nil {
 		return nil, err
 	}
-	switch v.Order {
+	return out, r.order(out, v.Order)
+}
+
+// order sorts hosts as the keyword order of a play says.
+func (r *Runner) order(out []string, by string) error {
+	switch by {
 	case "", "inventory":
 	case "sorted":
 		slices.Sort(out)
@@ -259,9 +266,9 @@ func (r *Runner) selectHosts(v *playbook.Values) ([]string, error) {
 			shuffle(out)
 		}
 	default:
-		return nil, usererr.New(usererr.Options, value.Pos{}, "Invalid 'order' specified for inventory hosts: %s", v.Order)
+		return usererr.New(usererr.Options, value.Pos{}, "Invalid 'order' specified for inventory hosts: %s", by)
 	}
-	return out, nil
+	return nil
 }
 
 // batchesOf cuts hosts by the play's serial: numbers and percentages, the last
@@ -317,6 +324,13 @@ func batchSize(v any, total int) (int, error) {
 // batch runs a play on some of its hosts, with the strategy of the play. ended is true
 // if a `meta` task ended the play.
 func (r *Runner) batch(ctx context.Context, p *playbook.Play, v *playbook.Values, hosts []string, total int) (code int, ended bool, err error) {
+	if r.refreshed {
+		selected, err := r.patternHosts(v)
+		if err != nil {
+			return 0, false, err
+		}
+		hosts = among(hosts, selected)
+	}
 	strategy := r.strategy(v)
 	r.opt.Bus.Event(events.PlayStart{Play: &events.Play{Name: v.Name, Pattern: strings.Join(v.Hosts, ","), Strategy: strategy, Check: r.playCheck(p), Source: p, Hosts: hosts, Total: total}})
 	compiling := stopwatch.Begin(ctx, stopwatch.Compile, "")
@@ -353,7 +367,7 @@ func (r *Runner) batch(ctx context.Context, p *playbook.Play, v *playbook.Values
 	if code, err = b.run(ctx, run); err != nil {
 		return code, false, err
 	}
-	for _, h := range b.hosts {
+	for _, h := range b.members {
 		if h.cursor.Failed() {
 			r.failed[h.name] = true
 		}
@@ -430,10 +444,16 @@ func (r *Runner) newBatch(p *playbook.Play, v *playbook.Values, hosts []string) 
 	if b.all, err = r.patternHosts(v); err != nil {
 		return nil, err
 	}
-	for i, name := range hosts {
-		h := &host{name: name, index: i, cursor: plan.NewCursor(name)}
+	for _, name := range hosts {
+		h := &host{name: name, cursor: plan.NewCursor(name)}
 		b.hosts = append(b.hosts, h)
 		b.byName[name] = h
+	}
+	b.members = b.hosts
+	if r.refreshed {
+		if err := b.reselectHosts(); err != nil {
+			return nil, err
+		}
 	}
 	if r.opt.StartAt != "" && !r.startDone {
 		for _, h := range b.hosts {

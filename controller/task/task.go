@@ -27,6 +27,7 @@ import (
 	"errors"
 	"fmt"
 	"runtime/debug"
+	"sync"
 	"time"
 
 	"volant/controller/change/plan"
@@ -68,6 +69,8 @@ type HostTask struct {
 	Rescue bool
 	// Rescuable says that a block would rescue a failure. Only volant compare needs it.
 	Rescuable bool
+	// Reading, unless nil, is told Done once the task has read the host's variables.
+	Reading *sync.WaitGroup
 
 	search   []string // directories that files are looked for in
 	loopErr  error    // an undefined loop, raised once the task was not skipped
@@ -105,6 +108,13 @@ func (x *HostTask) Do(ctx context.Context, begin time.Time) *Outcome {
 	return o
 }
 
+func (x *HostTask) readVars(ctx context.Context) (*vars.Context, error) {
+	if x.Reading != nil {
+		defer x.Reading.Done()
+	}
+	return x.playVars.For(ctx, x.Host, x.Task, x.Step.Keywords.Value(playbook.Environment))
+}
+
 // safely runs the task. A panic fails it and ends the run.
 func (x *HostTask) safely(ctx context.Context, begin time.Time) (o *Outcome) {
 	defer func() {
@@ -125,7 +135,7 @@ func (x *HostTask) safely(ctx context.Context, begin time.Time) (o *Outcome) {
 			}
 		}()
 	}
-	v, err := x.playVars.For(ctx, x.Host, x.Task, x.Step.Keywords.Value(playbook.Environment))
+	v, err := x.readVars(ctx)
 	if err != nil {
 		o := x.broken(ctx, err)
 		o.Fatal = err
