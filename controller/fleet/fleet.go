@@ -27,6 +27,7 @@ import (
 // Defaults of Config.
 const (
 	defaultReconnect = 60 * time.Second
+	defaultRefused   = 10 * time.Second
 	defaultSilence   = 10 * time.Second
 	defaultMaxSSH    = 32
 	defaultMaxDials  = 64 // more only makes handshakes wait for each other
@@ -39,7 +40,7 @@ type Config struct {
 	Version   string             // release of the controller
 	StateDir  string             // [volant] state_dir: pins live in its directory "pins"
 	Binaries  bootstrap.Binaries // agents to install
-	Reconnect time.Duration      // how long a lost link is tried again; 0: 60 s
+	Reconnect time.Duration      // how long a lost link is tried again; 0: 60 s, or 10 s while the host refuses connections
 	Silence   time.Duration      // without a packet while sub-tasks run, before a link is dialled again; 0: 10 s
 	MaxSSH    int                // SSH sessions at once; 0: 32
 	MaxDials  int                // QUIC handshakes at once; 0: 64
@@ -96,6 +97,8 @@ type Fleet struct {
 	shared *bootstrap.Shared
 	// revoked are the keys of servers that were shut out. Every agent is told.
 	revoked [][]byte
+	// refusedFor replaces the window of a link whose host refuses connections; 0: nothing does.
+	refusedFor time.Duration
 
 	ctx    context.Context // ends with Close; links are built under it
 	cancel context.CancelFunc
@@ -144,8 +147,9 @@ func New(cfg Config) (*Fleet, error) {
 	if err != nil {
 		return nil, err
 	}
+	var refusedFor time.Duration
 	if cfg.Reconnect == 0 {
-		cfg.Reconnect = defaultReconnect
+		cfg.Reconnect, refusedFor = defaultReconnect, defaultRefused
 	}
 	if cfg.Silence == 0 {
 		cfg.Silence = defaultSilence
@@ -172,7 +176,7 @@ func New(cfg Config) (*Fleet, error) {
 		}
 	}
 	f := &Fleet{
-		cfg: cfg, log: cfg.Log, run: wire.NewRunID(), id: id, pins: pinStore{dir: cfg.StateDir},
+		cfg: cfg, log: cfg.Log, run: wire.NewRunID(), id: id, pins: pinStore{dir: cfg.StateDir}, refusedFor: refusedFor,
 		ssh: make(chan struct{}, cfg.MaxSSH), dials: make(chan struct{}, cfg.MaxDials),
 		blobs: newBlobCache(), shared: shared, links: map[linkKey]*hostLink{}, endpoints: map[string]*session.Endpoint{},
 		sockets: map[string]*outbound.Client{}, revoked: cluster.Revoked, backlog: backlog{moved: make(chan struct{}, 1)},
@@ -243,7 +247,7 @@ func (f *Fleet) link(key linkKey, t *Target, set func(*hostLink)) *hostLink {
 		l = &hostLink{f: f}
 		set(l)
 		if l.window == 0 {
-			l.window = f.cfg.Reconnect
+			l.window, l.refusedFor = f.cfg.Reconnect, f.refusedFor
 		}
 		f.links[key] = l
 		f.hosts.Add(1)

@@ -33,14 +33,16 @@ type builder interface {
 
 // hostLink is the link to one agent, over whatever connection is up.
 type hostLink struct {
-	f      *Fleet
-	name   string
-	build  builder
-	window time.Duration // how long a lost link is tried again
+	f          *Fleet
+	name       string
+	build      builder
+	window     time.Duration // how long a lost link is tried again
+	refusedFor time.Duration // see Fleet.refusedFor
 
 	mu               sync.Mutex // guards what follows
 	conn             *conn
 	lastHello        *wire.Hello
+	failures         failures                 // since the link was last up
 	attempt          *attempt                 // under way
 	cancels          map[wire.TaskID]struct{} // to be said again on the next connection
 	union            map[wire.Hash]bool       // union blobs sent
@@ -77,9 +79,14 @@ func (l *hostLink) current() *conn {
 	return nil
 }
 
-// get returns the connection, made when there is none. A link that was up
-// before is tried until the window since the given time is over.
+// get is await for a caller that has sent nothing.
 func (l *hostLink) get(ctx context.Context, since time.Time) (*conn, error) {
+	return l.await(ctx, since, false)
+}
+
+// await returns the connection, made when there is none. A link that was up before is tried
+// until expired says otherwise. sent says that the agent may have a sub-task of the caller.
+func (l *hostLink) await(ctx context.Context, since time.Time, sent bool) (*conn, error) {
 	for n := 0; ; n++ {
 		l.mu.Lock()
 		if l.conn.alive() && !l.conn.draining.Load() {
@@ -93,6 +100,9 @@ func (l *hostLink) get(ctx context.Context, since time.Time) (*conn, error) {
 			bound := time.Duration(0)
 			if again && !since.IsZero() {
 				bound = max(l.window-time.Since(since), callTimeout)
+			}
+			if l.failures.justRefused() && n == 0 {
+				l.build.markPortClosed()
 			}
 			a = &attempt{done: make(chan struct{})}
 			if !l.f.spawn(func() { l.try(a, n, bound) }) { // ends with the attempt, bounded by f.ctx
@@ -114,10 +124,11 @@ func (l *hostLink) get(ctx context.Context, since time.Time) (*conn, error) {
 			n--
 			continue
 		}
-		if !again && !serverRestarts(a.err, since) || final(a.err) || time.Since(since) > l.window || l.f.ctx.Err() != nil {
+		over, longestPause := l.expired(a.err, since, sent)
+		if !again && !serverRestarts(a.err, since) || final(a.err) || over || l.f.ctx.Err() != nil {
 			return nil, &Unreachable{Host: l.name, Err: a.err}
 		}
-		pause := min(100*time.Millisecond<<min(n, 6), 5*time.Second)
+		pause := min(100*time.Millisecond<<min(n, 6), longestPause)
 		select { // full jitter
 		case <-time.After(pause/4 + rand.N(pause)):
 		case <-ctx.Done():
@@ -179,7 +190,9 @@ func (l *hostLink) finish(a *attempt) {
 		for id := range l.cancels {
 			cancels = append(cancels, id)
 		}
-		l.cancels = nil
+		l.cancels, l.failures = nil, failures{}
+	} else if !a.parallel && l.lastHello != nil {
+		l.failures.add(a.err)
 	}
 	l.mu.Unlock()
 	for _, id := range cancels {

@@ -136,7 +136,7 @@ func (x *exchange) deliver(ctx context.Context) (*wire.Outcome, error) {
 	var flaps flapping
 	for {
 		asked := time.Now()
-		c, err := x.l.get(ctx, lost)
+		c, err := x.l.await(ctx, lost, x.sent != nil)
 		x.ans.Connect += time.Since(asked)
 		if err != nil {
 			if ctx.Err() != nil && x.sent != nil {

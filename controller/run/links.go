@@ -35,11 +35,13 @@ func (p *Project) connect(dir string, j *Journal) (*links, error) {
 	}
 	cfg := fleet.Config{
 		Key: key, Name: ControllerName(), Version: p.Release, StateDir: p.StateDir(), Binaries: p.Agents,
-		Reconnect: time.Duration(p.Config.Int("VOLANT_RECONNECT")) * time.Second,
 		MaxResult: uint64(max(0, p.Config.Int("VOLANT_MAX_RESULT"))),
 		Metrics:   p.Metrics, Log: p.debugLog(), Lease: p.Lease, NoFastPaths: !p.fastPaths(),
 		Warn:  func(text string) { p.tell().Warning(errors.New(text)) },
 		Local: func(context.Context) (session.Conn, error) { return t.session(p, dir) },
+	}
+	if p.Config.IsSet("VOLANT_RECONNECT") {
+		cfg.Reconnect = time.Duration(p.Config.Int("VOLANT_RECONNECT")) * time.Second
 	}
 	if cfg.Pooling, err = p.pooling(); err != nil {
 		return nil, err
