@@ -46,6 +46,10 @@ func (h Home) Enrol(ctx context.Context, exe, version string, e Enrolment) (s *S
 	if _, err := os.Stat(exe); err != nil { // before the home is created again
 		return nil, false, fmt.Errorf("the agent has been uninstalled: %w", err)
 	}
+	// Some SSH servers admit such an account, but the agent would refuse every handshake.
+	if err := ownLoginAllowed(time.Now().Unix() / 86400); err != nil {
+		return nil, false, fmt.Errorf("starting the agent: %w", err)
+	}
 	if err := h.Open(); err != nil {
 		return nil, false, err
 	}

@@ -4,7 +4,6 @@ import (
 	"crypto/ed25519"
 	"errors"
 	"log/slog"
-	"os"
 	"sync"
 	"time"
 
@@ -110,10 +109,8 @@ func (g *Gate) accountAllowed(today int64) error {
 	if now == g.accounts && today == g.today {
 		return nil
 	}
-	passwd, _ := os.ReadFile("/etc/passwd")
-	shadow, _ := os.ReadFile("/etc/shadow") // root only; others rely on passwd
-	if !loginAllowed(string(passwd), string(shadow), os.Getuid(), today) {
-		return errors.New("the agent's account is no longer allowed to log in")
+	if err := ownLoginAllowed(today); err != nil {
+		return err
 	}
 	g.accounts, g.today = now, today
 	return nil

@@ -2,6 +2,7 @@ package home
 
 import (
 	"crypto/ed25519"
+	"fmt"
 	"os"
 	"path/filepath"
 	"testing"
@@ -17,10 +18,17 @@ func TestLoginAllowed(t *testing.T) {
 	for _, c := range []struct {
 		uid   int
 		today int64
-		want  bool
-	}{{0, 20500, true}, {1000, 20500, true}, {1001, 20500, false}, {1002, 19999, true}, {1002, 20000, false}, {4242, 20500, true}} {
-		if got := loginAllowed(passwd, shadow, c.uid, c.today); got != c.want {
-			t.Errorf("uid %d on day %d: %v", c.uid, c.today, got)
+		want  string
+	}{
+		{0, 20500, "<nil>"},
+		{1000, 20500, "<nil>"},
+		{1001, 20500, "the account svc has the shell /usr/sbin/nologin, which allows no logins"},
+		{1002, 19999, "<nil>"},
+		{1002, 20000, "the account old has expired"},
+		{4242, 20500, "<nil>"},
+	} {
+		if got := fmt.Sprint(loginAllowed(passwd, shadow, c.uid, c.today)); got != c.want {
+			t.Errorf("uid %d on day %d: got %q, want %q", c.uid, c.today, got, c.want)
 		}
 	}
 }

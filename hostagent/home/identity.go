@@ -65,16 +65,23 @@ func (h Home) LoadKey(machine string) (ed25519.PrivateKey, error) {
 // noLogin are the shells of accounts that may not log in.
 var noLogin = map[string]bool{"nologin": true, "false": true}
 
-// loginAllowed reports whether the account of uid may log in according to passwd and
+// ownLoginAllowed is loginAllowed for the account of this process.
+func ownLoginAllowed(today int64) error {
+	passwd, _ := os.ReadFile("/etc/passwd")
+	shadow, _ := os.ReadFile("/etc/shadow") // root only; others rely on passwd
+	return loginAllowed(string(passwd), string(shadow), os.Getuid(), today)
+}
+
+// loginAllowed reports an error if the account of uid may not log in according to passwd and
 // shadow. shadow is empty where it cannot be read.
-func loginAllowed(passwd, shadow string, uid int, today int64) bool {
+func loginAllowed(passwd, shadow string, uid int, today int64) error {
 	var name string
 	for line := range strings.Lines(passwd) {
 		f := strings.Split(strings.TrimSpace(line), ":")
 		if len(f) == 7 && f[2] == fmt.Sprint(uid) {
 			name = f[0]
 			if noLogin[filepath.Base(f[6])] {
-				return false
+				return fmt.Errorf("the account %s has the shell %s, which allows no logins", name, f[6])
 			}
 			break
 		}
@@ -84,9 +91,9 @@ func loginAllowed(passwd, shadow string, uid int, today int64) bool {
 		if len(f) >= 8 && f[0] == name && f[7] != "" {
 			var expires int64
 			if _, err := fmt.Sscan(f[7], &expires); err == nil && expires >= 0 && today >= expires {
-				return false
+				return fmt.Errorf("the account %s has expired", name)
 			}
 		}
 	}
-	return true
+	return nil
 }
