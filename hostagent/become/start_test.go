@@ -2,6 +2,7 @@ package become
 
 import (
 	"bufio"
+	"bytes"
 	"context"
 	"errors"
 	"fmt"
@@ -9,10 +10,13 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"slices"
 	"strings"
 	"syscall"
 	"testing"
 	"time"
+
+	"volant/internal/shellscript"
 )
 
 // fakeSudo is a sudo as far as the command line and the prompts go, for what
@@ -300,5 +304,28 @@ func TestOtherLanguages(t *testing.T) {
 	cfg.Env = append(cfg.Env, "ASK=")
 	if _, err = Start(t.Context(), cfg, p); !errors.As(err, &e) || !e.Exited || e.Code != 1 {
 		t.Errorf("got %v", err)
+	}
+}
+
+func TestStreamKeepsCopiesOfOtherArchitectures(t *testing.T) {
+	home := t.TempDir()
+	install := func(digest string, machine byte) {
+		t.Helper()
+		program := make([]byte, 64)
+		copy(program, "\x7fELF")
+		program[18] = machine
+		cmd := exec.CommandContext(t.Context(), "/bin/sh", "-c", strings.ReplaceAll(shellscript.Line(streamScript), "DIGEST", digest))
+		cmd.Env, cmd.Stdin = append(os.Environ(), "HOME="+home), bytes.NewReader(program)
+		if out, err := cmd.CombinedOutput(); err != nil {
+			t.Fatalf("installing %s: %v: %s", digest, err, out)
+		}
+	}
+	install("amd64-old", 0x3e)
+	install("arm64", 0xb7)
+	install("amd64-new", 0x3e)
+	bin := filepath.Join(home, ".local/share/volant-agent/bin")
+	got, err := filepath.Glob(bin + "/*")
+	if want := []string{bin + "/worker-amd64-new", bin + "/worker-arm64"}; err != nil || !slices.Equal(got, want) {
+		t.Errorf("got the copies %v (%v), want %v", got, err, want)
 	}
 }

@@ -7,7 +7,7 @@ umask 077
 d="$HOME/.local/share/volant-agent/bin"
 f="$d/worker-DIGEST"
 if ! [ -x "$f" ] || [ -L "$f" ] || ! [ -O "$f" ]; then
-  t="$d/.worker.$$"
+  t="$d/.worker.$(uname -n).$$"
   c=$d
   while [ -n "$c" ] && [ ! -e "$c" ] && [ "$c" != "${c%/*}" ]; do
     c=${c%/*}
@@ -22,7 +22,9 @@ if ! [ -x "$f" ] || [ -L "$f" ] || ! [ -O "$f" ]; then
     exit 1
   }
 fi
+# Hosts that share the home need the copies for their own architectures, which the ELF header names.
+machine() { od -An -tx1 -j18 -N2 "$1" 2> /dev/null; }
 for o in "$d"/worker-*; do
-  [ "$o" = "$f" ] || rm -f "$o"
+  [ "$o" = "$f" ] || [ "$(machine "$o")" != "$(machine "$f")" ] || rm -f "$o"
 done
 echo "$f"
