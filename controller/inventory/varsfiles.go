@@ -82,6 +82,13 @@ func (d *VarsDirs) Quiet() *VarsDirs {
 	return q
 }
 
+// DropPlugins makes a new reader leave out the vars plugins in Python.
+func (d *VarsDirs) DropPlugins() {
+	if d != nil {
+		d.plugins = nil
+	}
+}
+
 // asked are the vars plugins of a reader with their answers.
 type asked struct{ d *VarsDirs }
 

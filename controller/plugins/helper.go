@@ -151,14 +151,14 @@ func New(opt Options) *Helper {
 	}
 }
 
-// AddDir makes the plugins and modules below dir (a playbook's or a role's) known.
-func (h *Helper) AddDir(dir string) {
+// AddDir makes the plugins and modules below dir (a playbook's or a role's) known. It reports
+// whether there are new plugins.
+func (h *Helper) AddDir(dir string) (has bool) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	if slices.Contains(h.dirs, dir) {
-		return
+		return false
 	}
-	has := false
 	entries, _ := os.ReadDir(dir) // what cannot be read has no plugins
 	for _, e := range entries {
 		kind, ok := strings.CutSuffix(e.Name(), "_plugins")
@@ -180,6 +180,7 @@ func (h *Helper) AddDir(dir string) {
 		h.dirs = append(h.dirs, dir)
 		clear(h.found)
 	}
+	return has
 }
 
 func holdsPython(dir string) bool {

@@ -104,7 +104,13 @@ func (p *Project) Names(u *union.Union, dirs ...string) (names *compile.Catalog,
 		opt.Collections = append(opt.Collections, filepath.Join(d, "collections"))
 	}
 	p.plugins = plugins.New(opt)
-	names.Dir, names.Actions = p.plugins.AddDir, p.hasAction
+	helper := p.plugins
+	names.Actions = p.hasAction
+	names.Dir = func(dir string) {
+		if helper.AddDir(dir) {
+			p.Engine.PluginsChanged()
+		}
+	}
 	return names, p.plugins.Close
 }
 

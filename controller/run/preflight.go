@@ -37,18 +37,24 @@ func (p *Project) Have(names *compile.Catalog) *compile.Have {
 // connected. A playbook that does not load is left for the run to report.
 func (r *Prepared) preflight(ctx context.Context) error {
 	p := r.project
-	quiet := r.store.Quiet()
-	support := p.RequiredPlugins(ctx, r.Names, p.Inventory, quiet, r.login)
+	loader, names := *r.Loader, r.Names
 	var plays []*playbook.Play
-	for _, f := range r.request.Playbooks {
-		book, err := r.Loader.Quiet().Load(f)
+	var dirs []string
+	for i, f := range r.request.Playbooks {
+		book, err := loader.Quiet().Load(f)
+		if i == 0 { // only its plugins apply from the start
+			names = names.Fork()
+			loader.Plugins = names
+		}
 		if err != nil {
 			break // nor do those behind it run
 		}
 		plays = append(plays, book.Plays...)
-		support.Dirs = append(support.Dirs, filepath.Dir(p.Absolute(f)))
+		dirs = append(dirs, filepath.Dir(p.Absolute(f)))
 	}
+	support := p.RequiredPlugins(ctx, names, p.Inventory, r.store.WithoutPlugins(), r.login)
+	support.Dirs = dirs
 	hosts := func(play *playbook.Play) bool { return p.Inventory.Any(play.Values.Hosts...) }
 	warn := cmp.Or(r.request.Unsupported, p.Config.String("VOLANT_UNSUPPORTED")) == "warn"
-	return compile.Report(compile.Check(r.Loader, plays, r.Compile, support, hosts), warn, p.tell())
+	return compile.Report(compile.Check(&loader, plays, r.Compile, support, hosts), warn, p.tell())
 }

@@ -2,6 +2,7 @@ package compile
 
 import (
 	"errors"
+	"maps"
 	"os"
 	"path/filepath"
 	"slices"
@@ -77,6 +78,32 @@ func (c *Catalog) AddDir(dir string) {
 			clear(c.resolved)
 		}
 	}
+}
+
+// Fork returns a copy to look ahead with. The directories that are added to it stay unknown to c
+// and to Python, so their plugins do not apply before the run reaches them.
+func (c *Catalog) Fork() *Catalog {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	f := &Catalog{
+		Union: c.Union, Files: c.Files, Lookups: c.Lookups, Sink: c.Sink, UncheckedGroups: c.UncheckedGroups, Rejected: c.Rejected,
+		library: slices.Clone(c.library), utils: slices.Clone(c.utils), pluginDirs: slices.Clone(c.pluginDirs), resolved: maps.Clone(c.resolved),
+	}
+	if c.Actions != nil {
+		f.Actions = func(name string) bool { return c.Actions(name) || f.addedFile("action", name) }
+	}
+	if c.Lookups != nil {
+		f.Lookups = func(name string) bool { return c.Lookups(name) || f.addedFile("lookup", name) }
+	}
+	return f
+}
+
+// addedFile reports whether one of AddDir's directories has a plugin in a file of that name.
+func (c *Catalog) addedFile(kind, name string) bool {
+	return slices.ContainsFunc(c.dirsWithPlugins(), func(dir string) bool {
+		_, err := os.Stat(filepath.Join(dir, kind+"_plugins", strings.TrimPrefix(name, "ansible.legacy.")+".py"))
+		return err == nil
+	})
 }
 
 // dirsWithPlugins are those of AddDir's directories that have plugins.

@@ -1,6 +1,7 @@
 package compile
 
 import (
+	"bytes"
 	"os"
 	"path/filepath"
 	"slices"
@@ -168,9 +169,10 @@ func (h *Have) projectPlugin(kind, name string) string {
 // maxPlugin bounds the plugin files that are searched for a name.
 const maxPlugin = 1 << 20
 
-// defines reports whether a Python file of the directory has the name as a
-// quoted text, as FilterModule.filters lists it.
+// defines reports whether a Python file of the directory has the name where FilterModule.filters
+// may take it from: in a string, a function or a keyword argument.
 func defines(dir, name string) bool {
+	forms := []string{"'" + name + "'", `"` + name + `"`, "def " + name + "(", name + "="}
 	files, _ := filepath.Glob(filepath.Join(dir, "*.py"))
 	for _, f := range files {
 		if st, err := os.Stat(f); err != nil || st.Size() > maxPlugin {
@@ -180,7 +182,7 @@ func defines(dir, name string) bool {
 		if err != nil {
 			continue
 		}
-		if s := string(b); strings.Contains(s, "'"+name+"'") || strings.Contains(s, `"`+name+`"`) {
+		if slices.ContainsFunc(forms, func(form string) bool { return bytes.Contains(b, []byte(form)) }) {
 			return true
 		}
 	}

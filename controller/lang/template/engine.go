@@ -13,6 +13,7 @@ import (
 	"iter"
 	"os"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"volant/controller/compat"
@@ -124,9 +125,14 @@ type Engine struct {
 	table *table
 	paths pathResolver
 	files sync.Map // fileKey -> *fileProgram: template files, by content
+	// plugins counts the calls of PluginsChanged.
+	plugins atomic.Uint64
 
 	deprecated deprecatedValues
 }
+
+// PluginsChanged has templates compiled again, since their filters and tests may now be others.
+func (e *Engine) PluginsChanged() { e.plugins.Add(1) }
 
 // New returns an Engine.
 func New(opt Options) *Engine {

@@ -268,6 +268,7 @@ func distinct(o jinja.Options) error {
 type fileKey struct {
 	text, name string
 	opts       jinja.Options
+	plugins    uint64 // Engine.plugins
 }
 
 type fileProgram struct {
@@ -280,7 +281,7 @@ func (e *Engine) fileProgram(text, name string, o jinja.Options) (*jinja.Templat
 	if e.opt.NoCache {
 		return jinja.Compile(text, name, e.table, o)
 	}
-	key := fileKey{text, name, o}
+	key := fileKey{text, name, o, e.plugins.Load()}
 	if p, ok := e.files.Load(key); ok {
 		fp := p.(*fileProgram)
 		return fp.prog, fp.err

@@ -271,16 +271,18 @@ const (
 
 type program struct {
 	*jinja.Template
-	err error
+	err     error
+	plugins uint64 // Engine.plugins when it was compiled
 }
 
 // program compiles t in a form, once.
 func (e *Engine) program(t *value.Template, form int) (*jinja.Template, error) {
 	have, _ := t.Program.Load().(*compiled)
-	if have != nil && have.e == e && have.forms[form] != nil {
+	plugins := e.plugins.Load()
+	if have != nil && have.e == e && have.forms[form] != nil && have.forms[form].plugins == plugins {
 		return have.forms[form].Template, have.forms[form].err
 	}
-	p := &program{}
+	p := &program{plugins: plugins}
 	opts := valueOptions
 	switch form {
 	case asValue:

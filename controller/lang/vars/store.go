@@ -109,6 +109,13 @@ func (s *Store) Quiet() *Store {
 	return q
 }
 
+// WithoutPlugins is Quiet without the vars plugins in Python, which may be slow or have effects.
+func (s *Store) WithoutPlugins() *Store {
+	q := s.Quiet()
+	q.opt.Dirs.DropPlugins()
+	return q
+}
+
 // Inherit takes over the facts and variables that tasks set in an earlier Store, which must
 // not be used again.
 func (s *Store) Inherit(earlier *Store) {
