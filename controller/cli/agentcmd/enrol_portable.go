@@ -11,5 +11,9 @@ import (
 )
 
 func onServer(_ context.Context, _ *cli.Session, opt *agentOptions) error {
-	return &cli.Exit{Code: run.CodeUsage, Err: errors.New("volant agent " + opt.Action + " requires Linux; run it on the server")}
+	action := opt.Action
+	if opt.enrolls() {
+		action = "enroll"
+	}
+	return &cli.Exit{Code: run.CodeUsage, Err: errors.New("volant agent " + action + " requires Linux; run it on the server")}
 }
