@@ -11,7 +11,6 @@ import (
 	"strings"
 	"syscall"
 	"testing"
-	"time"
 
 	"volant/controller/server/relay"
 	"volant/controller/server/settings"
@@ -60,13 +59,13 @@ func (s linkSite) volantAgent(args ...string) string {
 }
 
 // enroll runs a real agent with the token in a text, and returns its home and what join printed.
-func (s linkSite) enroll(text string) (home, printed string) {
+func (s linkSite) enroll(text string, options ...string) (home, printed string) {
 	home = s.t.TempDir()
 	s.t.Cleanup(func() { _, _ = agentCommand(home, "uninstall").CombinedOutput() })
-	return home, s.joinFrom(home, text)
+	return home, s.joinFrom(home, text, options...)
 }
 
-func (s linkSite) joinFrom(home, text string) (printed string) {
+func (s linkSite) joinFrom(home, text string, options ...string) (printed string) {
 	s.t.Helper()
 	var join relay.Join
 	call, err := os.ReadFile(filepath.Join(s.dir, "call.json"))
@@ -78,6 +77,7 @@ func (s linkSite) joinFrom(home, text string) (printed string) {
 	join.Token, join.Controllers = token[1], []relay.Controller{{Key: key.Public().(ed25519.PublicKey), Name: "runs"}}
 	call, _ = json.Marshal(join) // it was read from JSON
 	cmd := agentCommand(home, "join")
+	cmd.Args = append(cmd.Args, options...)
 	cmd.Stdin = strings.NewReader(string(call))
 	out, _ := cmd.CombinedOutput() // callers check the text
 	return string(out)
@@ -121,24 +121,31 @@ func TestHostCannotChooseAReservedName(t *testing.T) {
 		"cloud.sh": "{}\n",
 	})
 	s.repository.Git("rm", "-qr", "host_vars") // only the released commit has it
-	write(t, listed+".next", `{"`+numbered("4")+`": [], "_meta": {"hostvars": {}}}`)
 	if err := os.Chmod(filepath.Join(s.repository.Dir, "cloud.sh"), 0o700); err != nil {
 		t.Fatal(err)
 	}
-	script := "#!/bin/sh\ncd " + filepath.Dir(listed) + "\ncat listed || { mv listed.next listed; exit 1; }\n" // the first host has to retry
+	script := "#!/bin/sh\nexec cat " + listed + "\n" // it fails until the test writes that file
 	commit := commitFiles(t, s.repository, map[string]string{"cloud.sh": script})
 	s.post("ana", "/jobs/infra", nil)
 	s.says("/jobs", commit[:7])
 	narrow := s.volantAgent("enroll", "--job", "web", "--name", own, "--name", numbered("2"))
-	home, printed := s.enroll(narrow)
-	if !strings.Contains(printed, "could not check the name") {
+	brief := []string{"--wait", "--timeout=2s"} // join reports a temporary refusal only when its time is up
+	home, printed := s.enroll(narrow, brief...)
+	testwait.Until(t, "an answer of the server", func() bool {
+		if !strings.Contains(printed, "has not responded yet") {
+			return true
+		}
+		printed = s.joinFrom(home, narrow, brief...)
+		return false
+	})
+	if !strings.Contains(printed, "could not check the name") || !strings.Contains(printed, "keeps retrying") {
 		t.Errorf("expected the host to wait while a listing fails, got %s", printed)
 	}
-	testwait.Until(t, "the next listing", func() bool {
-		time.Sleep(time.Second) // each attempt restarts the agent
-		printed = s.joinFrom(home, narrow)
-		return !strings.Contains(printed, "will retry")
-	})
+	write(t, listed+".next", `{"`+numbered("4")+`": [], "_meta": {"hostvars": {}}}`)
+	if err := os.Rename(listed+".next", listed); err != nil {
+		t.Fatal(err)
+	}
+	printed = s.joinFrom(home, narrow) // it waits for the next listing
 	if !strings.Contains(printed, "no free variant") {
 		t.Errorf("expected a refusal, got %s", printed)
 	}
