@@ -2,6 +2,7 @@ package benchcmd
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -18,9 +19,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"volant/controller/cli"
-	"volant/controller/run"
 	"volant/internal/atomicfile"
-	"volant/internal/lazyregexp"
 	"volant/metrics"
 )
 
@@ -57,7 +56,9 @@ type benchResult struct {
 	Ratio   float64   `json:"times_volant"` // its median over volant's
 	Exit    int       `json:"exit_code"`
 	Recap   []string  `json:"recap"`
-	Same    bool      `json:"same_recap_as_volant"`
+	Same    bool      `json:"same_recap_as_volant"` // in every run, including the warm-up
+
+	runs []benchRun // the warm-up, then the timed runs
 }
 
 // benchMain runs one playbook on one inventory with Volant and with
@@ -66,6 +67,9 @@ func benchMain(ctx context.Context, p *cli.Process, args []string) error {
 	var opt benchOptions
 	if err := cli.Parse(p, &opt, "Run a playbook with volant and with ansible-core (pipelining on and off, Mitogen where it is installed), compare the recaps and print medians and ratios.", args); err != nil {
 		return err
+	}
+	if opt.Runs < 1 {
+		return cli.UsageError("--runs must be at least 1")
 	}
 	contenders, skipped, err := findContenders(ctx, &opt)
 	if err != nil {
@@ -86,7 +90,10 @@ func benchMain(ctx context.Context, p *cli.Process, args []string) error {
 		}
 		results = append(results, r)
 	}
-	same := compareBench(results)
+	if len(results) == 0 {
+		return errOneEngine
+	}
+	verdict := compareBench(results)
 	if err := printBench(p.Stdout, results); err != nil {
 		return err
 	}
@@ -107,10 +114,7 @@ func benchMain(ctx context.Context, p *cli.Process, args []string) error {
 			return err
 		}
 	}
-	if !same {
-		return &cli.Exit{Code: run.CodeError, Err: errors.New("the recaps differ, so the timings are not comparable")}
-	}
-	return nil
+	return verdict
 }
 
 func findContenders(ctx context.Context, opt *benchOptions) (list []contender, skipped []string, err error) {
@@ -125,20 +129,17 @@ func findContenders(ctx context.Context, opt *benchOptions) (list []contender, s
 	}
 	common = append(append(common, opt.Extra...), opt.Playbook)
 	if wanted("volant") {
-		list = append(list, contender{Name: "volant", argv: append([]string{self, "playbook"}, common...)})
+		list = append(list, contender{Name: volantName, argv: append([]string{self, "playbook"}, common...)})
 	}
-	ansible := opt.Ansible
-	if ansible == "" {
-		ansible, err = exec.LookPath("ansible-playbook")
-		if err == nil {
-			// A link of ours would compare volant with itself.
-			if real, e := filepath.EvalSymlinks(ansible); e == nil && real == self {
-				err = errors.New("ansible-playbook on PATH is a link to volant")
-			}
-		}
-		if err != nil {
-			return list, []string{"no ansible-playbook to compare with: " + err.Error() + "; specify one with --ansible"}, nil
-		}
+	if slices.Equal(opt.Only, []string{"volant"}) {
+		return list, nil, nil
+	}
+	ansible, err := exec.LookPath(cmp.Or(opt.Ansible, "ansible-playbook"))
+	if err == nil && sameFile(ansible, self) {
+		err = errors.New(ansible + " is a link to volant")
+	}
+	if err != nil {
+		return nil, nil, fmt.Errorf("no ansible-playbook to compare with: %w; specify one with --ansible", err)
 	}
 	argv := append([]string{ansible}, common...)
 	if wanted("pipelining") {
@@ -165,6 +166,12 @@ func findContenders(ctx context.Context, opt *benchOptions) (list []contender, s
 	return list, skipped, nil
 }
 
+func sameFile(a, b string) bool {
+	first, firstErr := os.Stat(a)
+	second, secondErr := os.Stat(b)
+	return firstErr == nil && secondErr == nil && os.SameFile(first, second)
+}
+
 // mitogen finds Mitogen's strategy plugins in the Python that ansible-playbook
 // runs with.
 func mitogen(ctx context.Context, ansible string) (string, error) {
@@ -178,9 +185,6 @@ func mitogen(ctx context.Context, ansible string) (string, error) {
 	}
 	return filepath.Join(strings.TrimSpace(string(out)), "plugins", "strategy"), nil
 }
-
-// recapLine is one host's line of a recap.
-var recapLine = lazyregexp.New(`^(\S+)\s+: ((?:\w+=\d+\s*)+)$`)
 
 func benchOne(ctx context.Context, p *cli.Process, opt *benchOptions, c contender) (benchResult, error) {
 	r := benchResult{Name: c.Name, Version: benchVersion(ctx, c)}
@@ -199,16 +203,10 @@ func benchOne(ctx context.Context, p *cli.Process, opt *benchOptions, c contende
 		if err != nil && !errors.As(err, &failed) {
 			return r, err
 		}
-		r.Exit = cmd.ProcessState.ExitCode()
-		r.Recap = nil
-		for _, line := range strings.Split(out.String(), "\n") {
-			if m := recapLine.FindStringSubmatch(line); m != nil {
-				r.Recap = append(r.Recap, m[1]+": "+strings.Join(strings.Fields(m[2]), " "))
-			}
-		}
-		slices.Sort(r.Recap)
+		ended := readRun(out.String(), cmd.ProcessState.ExitCode())
+		r.Exit, r.Recap, r.runs = ended.exit, ended.recap, append(r.runs, ended)
 		if len(r.Recap) == 0 {
-			return r, fmt.Errorf("the run printed no recap; its output ends with:\n%s", tail(out.String(), 20))
+			return r, fmt.Errorf("nothing was compared: the run printed no recap with a host; its output ends with:\n%s", tail(out.String(), 20))
 		}
 		if i > 0 {
 			r.Seconds = append(r.Seconds, took.Seconds())
@@ -245,30 +243,18 @@ func median(v []float64) float64 {
 	return s[len(s)/2]
 }
 
-// compareBench fills in the ratios and whether the recaps are equal.
-func compareBench(results []benchResult) (same bool) {
-	same = true
-	for i := range results {
-		r := &results[i]
-		if results[0].Median > 0 {
-			r.Ratio = r.Median / results[0].Median
-		}
-		r.Same = slices.Equal(r.Recap, results[0].Recap)
-		same = same && r.Same
-	}
-	return same
-}
-
 func printBench(w io.Writer, results []benchResult) error {
 	t := tabwriter.NewWriter(w, 0, 0, 2, ' ', 0)
 	fmt.Fprintln(t, "configuration\tmedian\tfastest\tslowest\tcontroller CPU\tvolant is\trecap")
 	for i, r := range results {
 		ratio := fmt.Sprintf("%.1f times faster", r.Ratio)
-		if i == 0 {
+		if i == 0 || results[0].Name != volantName {
 			ratio = "-"
 		}
 		recap := "same"
-		if !r.Same {
+		if !hasBothEngines(results) || !slices.ContainsFunc(r.runs, benchRun.ranTasks) {
+			recap = "not compared"
+		} else if !r.Same {
 			recap = "DIFFERS"
 		}
 		fmt.Fprintf(t, "%s\t%.3f s\t%.3f s\t%.3f s\t%.3f s\t%s\t%s\n", r.Name, r.Median, slices.Min(r.Seconds), slices.Max(r.Seconds), median(r.CPU), ratio, recap)
@@ -280,9 +266,9 @@ func printBench(w io.Writer, results []benchResult) error {
 		if r.Same && r.Name != results[0].Name {
 			continue
 		}
-		fmt.Fprintf(w, "%s:\n", r.Name)
-		for _, line := range r.Recap {
-			fmt.Fprintf(w, "  %s\n", line)
+		fmt.Fprintf(w, "%s:\n  %s\n", r.Name, strings.Join(r.Recap, "\n  "))
+		if i := r.deviation(); i >= 0 {
+			fmt.Fprintf(w, "%s, %s:\n  %s\n", r.Name, runName(i), strings.Join(r.runs[i].recap, "\n  "))
 		}
 	}
 	return nil

@@ -13,12 +13,12 @@ var Command = &cli.Command{
 		Summary: "compare run times with ansible-core",
 		Text: []string{
 			"Runs a playbook with Volant and with ansible-core: with pipelining, without it, and with Mitogen if it is installed. Each configuration has one warm-up run, followed by --runs timed runs. The command compares the recaps and prints median times and ratios.",
-			"Converge the hosts first, so that every run does the same work.",
+			"Converge the hosts first. Every run, including each warm-up, must end with the same recap, because a change in a warm-up may be a difference between the engines. Equal recaps do not prove equal results.",
 		},
 		Environment: cli.ConfigEnvironment,
 		Exit: []manual.Item{
-			{Term: "0", Text: "All runs ended with the same recap."},
-			{Term: "1", Text: "A run failed, or the recaps differ."},
+			{Term: "0", Text: "Both engines ran tasks, and all runs succeeded with the same recap."},
+			{Term: "1", Text: "A run failed, the recaps differ, or nothing was compared: one engine was missing, or no task ran on any host."},
 			{Term: "2", Text: "Invalid command line."},
 		},
 		Examples: []manual.Item{
