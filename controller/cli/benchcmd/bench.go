@@ -256,6 +256,8 @@ func printBench(w io.Writer, results []benchResult) error {
 			recap = "not compared"
 		} else if !r.Same {
 			recap = "DIFFERS"
+		} else if !slices.ContainsFunc(results[1:], func(other benchResult) bool { return other.Same }) {
+			recap = "-" // volant is the same as itself only
 		}
 		fmt.Fprintf(t, "%s\t%.3f s\t%.3f s\t%.3f s\t%.3f s\t%s\t%s\n", r.Name, r.Median, slices.Min(r.Seconds), slices.Max(r.Seconds), median(r.CPU), ratio, recap)
 	}
