@@ -34,6 +34,9 @@ func (b *Builder) warning(l *Message) {
 	b.out.warnings = append(b.out.warnings, Printable(text))
 }
 
+// AllOffline is the Cause of a run whose hosts are all pending, and that had no error.
+const AllOffline = "All hosts are offline."
+
 // Cause explains why a run ended with an error, had no hosts, or lacked a part of its
 // inventory. It is "" for other runs. The first line is a summary.
 func (r *Report) Cause() string {
@@ -57,7 +60,7 @@ func (r *Report) Cause() string {
 			summary, details = summary+" "+details[0], details[1:]
 		}
 	case (r.State == StateNoHosts || r.State == StateFailed) && len(r.PendingHosts()) > 0 && len(r.Recaps()) == CountOffline(r.Recaps()):
-		return "All hosts are offline."
+		return AllOffline
 	case r.State != StateNoHosts:
 		return ""
 	case r.Hosts != nil && len(r.Hosts.Hosts) == 0:

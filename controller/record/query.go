@@ -106,6 +106,9 @@ func (s State) Bad() bool {
 	return false
 }
 
+// Succeeded reports whether a run succeeded on all its hosts, except those with HostRecap.Offline.
+func (s State) Succeeded() bool { return s == StateOK || s == StateChanged }
+
 // State is how a host did.
 func (h *HostRecap) State() State {
 	switch {

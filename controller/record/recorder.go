@@ -289,7 +289,7 @@ func grade(hosts []*HostRecap, code int, err error) State {
 		return StateFailed
 	case failed > 0:
 		return StateSomeFailed
-	case unreachable > 0:
+	case unreachable > CountOffline(hosts), unreachable > 0 && code != 0: // offline hosts are pending, and fail nothing
 		return StateSomeUnreachable
 	case code != 0:
 		return StateFailed

@@ -14,6 +14,7 @@ import (
 	"volant/e2e/harness"
 	"volant/internal/freeport"
 	"volant/internal/testkit/gittest"
+	"volant/internal/testwait"
 )
 
 const convergingJobs = `jobs:
@@ -141,4 +142,12 @@ jobs: {plain: {}, planned: {plan: true}, sliced: {slices: 2}}
 	release("")
 	s.commit(map[string]string{"hosts": "[web]\nweb1 ansible_connection=local\nweb2 ansible_ssh_common_args='-o ProxyCommand=/bin/false'\n"})
 	release("These hosts are pending")
+	s.shows("/api/v2/runs?job=infra/plain", `"status":"changed"`)
+
+	// The second attempt on the offline host starts only after the first has been judged.
+	testwait.Until(t, "two attempts of convergence", func() bool {
+		return strings.Count(s.user.Get(s.url+"/api/v2/runs?job=infra/plain").Body, "All hosts are offline.") >= 2
+	})
+	s.shows("/metrics", `volant_server_job_convergence_hosts{job="infra/plain",state="failed",volant_job="infra/plain"} 0`)
+	s.shows("/metrics", `volant_server_job_last_run_state{job="infra/plain",state="changed",volant_job="infra/plain"} 1`)
 }

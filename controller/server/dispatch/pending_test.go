@@ -141,6 +141,25 @@ func TestOfflineHostsDoNotPreventTheReleaseOfARun(t *testing.T) {
 	}
 }
 
+func TestStatusOfARunFollowsFromTheHostsThatAreNotPending(t *testing.T) {
+	t.Parallel()
+	for outcomes, want := range map[string]record.State{
+		"web1 web2:offline":             record.StateChanged,
+		"web1 web2:lost web3:offline":   record.StateSomeUnreachable,
+		"web1 web2:failed web3:offline": record.StateSomeFailed,
+		"web1:offline web2:offline":     record.StateFailed,
+		"localhost web1:offline":        record.StateFailed,
+	} {
+		r, _, id := rollingOut(t, "converge: true")
+		r.ends(outcomes)
+		p, err := r.DB.RequestProgress(t.Context(), id)
+		must(t, err)
+		if record.State(p.RunState) != want || p.Unreachable == 0 {
+			t.Errorf("%s: expected the state %q and unreachable hosts, got %+v", outcomes, want, p)
+		}
+	}
+}
+
 func TestOfflineHostsDoNotFailSlices(t *testing.T) {
 	t.Parallel()
 	for second, want := range map[string]model.PipelineState{"web2 web4:offline": model.PipelineSucceeded, "web2:offline web4:offline": model.PipelineFailed} {

@@ -97,3 +97,15 @@ func TestNotificationOfAnEarlierReleaseIsDelivered(t *testing.T) {
 		`{"title":"infra/site failed","text":"no space","job":"infra/site","outcome":"failed","before":"ok","check":false,"url":"u","number_of_hosts":1}`)
 	f.expect("", "infra/site failed|no space")
 }
+
+func TestOfflineHostOfAConvergingJobIsNoFailure(t *testing.T) {
+	f := newFixture(t)
+	f.run(offline, "{}")
+	if got := f.look(); len(got) > 0 {
+		t.Errorf("expected no notification for a pending host, got %q", got)
+	}
+	f.run(lost, "{}")
+	if got := f.look(); len(got) != 1 {
+		t.Errorf("expected a notification for a lost host, got %q", got)
+	}
+}

@@ -113,9 +113,10 @@ func (f *fixture) put(state, run, options, text string) {
 }
 
 var (
-	failed = map[string]sample.Outcome{"web1": {Is: record.Failed, Message: "no space\non /var"}}
-	lost   = map[string]sample.Outcome{"web1": {Is: record.Unreachable, Message: "no route"}}
-	edited = map[string]sample.Outcome{"web1": {Is: record.Changed, File: "/etc/motd", Before: "a\n", After: "b\n"}}
+	failed  = map[string]sample.Outcome{"web1": {Is: record.Failed, Message: "no space\non /var"}}
+	lost    = map[string]sample.Outcome{"web1": {Is: record.Unreachable, Message: "no route"}}
+	offline = map[string]sample.Outcome{"web1": {Is: record.Unreachable, Message: "no route", Offline: true}}
+	edited  = map[string]sample.Outcome{"web1": {Is: record.Changed, File: "/etc/motd", Before: "a\n", After: "b\n"}}
 )
 
 // TestChanges: one notice for each change of the outcome, and none between.

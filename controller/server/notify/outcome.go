@@ -89,7 +89,7 @@ func outcomeOf(o store.RequestResult) string {
 		return ""
 	case o.Failed > 0 && o.Options.Check:
 		return "unknown"
-	case o.Failed == 0 && o.Unreachable > 0:
+	case o.Failed == 0 && o.Unreachable > 0 && !state.Succeeded():
 		return "unreachable"
 	case state == record.StateFailed || state == record.StateSomeFailed:
 		return "failed"

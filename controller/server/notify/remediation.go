@@ -39,7 +39,7 @@ func (n *Notifier) repairEvents(ctx context.Context, o store.RequestResult) []ev
 	}
 	result, title, details := "failed", "%s: remediation failed on %s", "failed"
 	switch {
-	case o.State == model.RequestFailed, o.Cause != "":
+	case o.State == model.RequestFailed, o.Cause != "", o.Unreachable > 0:
 	case state == record.StateChanged:
 		result, title, details = "repaired", "%s: remediation repaired %s", "ok"
 	case state == record.StateOK:

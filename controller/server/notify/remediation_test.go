@@ -24,6 +24,7 @@ func TestEachRepairIsNotified(t *testing.T) {
 		{edited, `{"hosts": ["web1"], "remediation": {"run": "check"}}`, "infra/site: remediation changed nothing on web1|Repeats run: check"}, // run makes it a check, as for an empty plan
 		{failed, repair, "infra/site: remediation failed on web1|Install <nginx> on web1: no space\nRepeats run: earlier"},
 		{lost, repair, "infra/site: remediation failed on web1|Install <nginx> on web1: no route\nRepeats run: earlier"},
+		{offline, repair, "infra/site: remediation failed on web1|Install <nginx> on web1: no route\nRepeats run: earlier"},
 		{edited, `{"check": true, ` + repair[1:], ""}, // its plan
 		{edited, `{"hosts": ["web1"]}`, ""},
 	} {

@@ -82,7 +82,7 @@ func combine(runs []*model.Run) (record.State, record.Counts) {
 		return record.StateFailed, c
 	case c.Failed > 0:
 		return record.StateSomeFailed, c
-	case c.Unreachable > 0:
+	case slices.ContainsFunc(runs, func(r *model.Run) bool { return r.Unreachable > 0 && !r.State.Succeeded() }):
 		return record.StateSomeUnreachable, c
 	case c.Changed > 0:
 		return record.StateChanged, c

@@ -237,9 +237,10 @@ func (rc *Service) resultOf(ctx context.Context, c model.Convergence) (r converg
 	return r, errors.Join(err, indexErr)
 }
 
-// endedWithError reports whether a run failed as a whole, unless that is because its hosts have left the inventory.
+// endedWithError reports whether a run failed as a whole, unless that is because its hosts are offline or have left the inventory.
 func endedWithError(run *model.Run) bool {
-	return run.State == record.StateFailed && run.Error != "" && !strings.Contains(run.Error, "leaves us with no hosts to target")
+	return run.State == record.StateFailed && run.Error != "" && run.Error != record.AllOffline &&
+		!strings.Contains(run.Error, "leaves us with no hosts to target")
 }
 
 // storeConvergence carries out a decision. added has a request for each of its batches.

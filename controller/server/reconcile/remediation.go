@@ -146,7 +146,7 @@ func (rc *Service) remediationFacts(ctx context.Context, project string, j *jobs
 			if p == nil {
 				return f, cmp.Or(err, store.ErrRequestChanged)
 			}
-			succeeded := q.Error == "" && (p.RunState == string(record.StateOK) || p.RunState == string(record.StateChanged))
+			succeeded := q.Error == "" && record.State(p.RunState).Succeeded() && p.Unreachable == 0 // an offline host is not repaired
 			f.Requests[id] = remediation.Request{Request: q, Succeeded: succeeded, Outdated: !q.Unsupported && rc.Requests.Outdated(q) != ""}
 		}
 	}

@@ -94,7 +94,8 @@ func (h *History) LastApplied(ctx context.Context, job, host, applied, check str
 	}
 	a := &Applied{}
 	a.HostRun, err = h.db.LatestHostRun(ctx, id, host, false, func(run *store.HostRun) bool {
-		if a.Incomplete = run.State != record.StateOK && run.State != record.StateChanged; !a.Incomplete {
+		a.Incomplete = !run.State.Succeeded() || run.Outcome == record.Unreachable
+		if !a.Incomplete {
 			return true
 		}
 		r, err := h.Report(ctx, run.ID)

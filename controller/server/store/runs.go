@@ -7,6 +7,7 @@ import (
 	"strings"
 	"time"
 
+	"volant/controller/record"
 	"volant/controller/server/model"
 	"volant/internal/lazyregexp"
 )
@@ -64,8 +65,11 @@ func (r Reader) selectRuns(ctx context.Context, clauses string, args ...any) ([]
 }
 
 // LatestRuns returns the last run of each job, by the job's name. Of slices, it is the one with the worst result.
+// Attempts of convergence that found all their hosts offline do not count.
 func (r Reader) LatestRuns(ctx context.Context) (map[string]*model.Run, error) {
-	runs, err := r.selectRuns(ctx, " WHERE r.id IN (SELECT (SELECT max(id) FROM runs WHERE job = jobs.id) FROM jobs)")
+	runs, err := r.selectRuns(ctx, ` WHERE r.id IN (SELECT (SELECT l.id FROM runs l WHERE l.job = jobs.id
+		AND NOT (l.offline > 0 AND l.error = $1 AND EXISTS (SELECT 1 FROM requests q WHERE q.id = l.request AND q.who = 'convergence'))
+		ORDER BY l.id DESC LIMIT 1) FROM jobs)`, record.AllOffline)
 	byJob := make(map[string]*model.Run, len(runs))
 	for _, run := range runs {
 		byJob[run.Job] = run

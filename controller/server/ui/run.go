@@ -224,6 +224,10 @@ func firstFindings(list []*record.Finding) (shown []*record.Finding, more int) {
 // sentence summarizes the result of a run.
 func sentence(s record.State, c record.Counts) string {
 	switch {
+	case s == record.StateOK && c.Unreachable > 0:
+		return fmt.Sprintf("%s, %d offline", hostsOf(c.OK, c, "ok"), c.Unreachable)
+	case s == record.StateChanged && c.Unreachable > 0:
+		return fmt.Sprintf("%s, %d offline", hostsOf(c.Changed, c, "changed"), c.Unreachable)
 	case s == record.StateOK:
 		return model.Count(c.Hosts(), "host") + " ok"
 	case s == record.StateChanged:

@@ -289,7 +289,7 @@ func (g *Going) End() error {
 	for h := range g.gone {
 		if g.stats.Host(h).Failed > 0 {
 			code = 2
-		} else if code == 0 {
+		} else if code == 0 && (!g.stats.Host(h).Offline || len(g.gone) == len(g.stats.Hosts())) {
 			code = 4
 		}
 	}
