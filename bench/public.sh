@@ -4,7 +4,7 @@
 set -euo pipefail
 root=$(cd "$(dirname "$0")/.." && pwd)
 if [ -z "${DEPS:-}" ]; then
-  export DEPS=$root/.cache/public
+  export DEPS=$root/.cache/public${CORE:+-$CORE}
   "$root/bench/public/install.sh" "$DEPS" >&2
 elif [ ! -x "$DEPS/venv/bin/python" ]; then
   echo "bench-public: $DEPS has no venv: run bench/public/install.sh $DEPS" >&2

@@ -1,8 +1,8 @@
 #!/usr/bin/env bash
 # collections.sh REFERENCE DIR [NAMESPACE/NAME...]: extracts collections from the community package into DIR, once.
-# The default is those that tests use, with the libraries of their filters in DIR/python.
+# The default is those that tests use, with the libraries of their filters in DIR/python. COMMUNITY_VERSION selects another release.
 set -euo pipefail
-reference=$1 dir=$2 version=12.3.0
+reference=$1 dir=$2 version=${COMMUNITY_VERSION:-12.3.0}
 shift 2
 collections=${*:-ansible/posix ansible/utils community/general containers/podman}
 libraries=

@@ -11,7 +11,7 @@ import tempfile
 from collections.abc import Iterator
 from pathlib import Path
 
-from bench.public.project import Project
+from bench.public.project import CORE, Project
 
 ROOT = Path(__file__).resolve().parents[2]
 BIN = Path(os.environ.get('VOLANT_BIN') or ROOT / 'bin').resolve()
@@ -45,7 +45,7 @@ def write_script(file: Path, line: str) -> None:
 
 
 def write_commands(project: Project, work: Path, pid: int) -> None:
-    """Writes work/enter, which runs a command as the controller, a script for each side, which runs one pass, and plan and apply."""
+    """Writes work/enter, which runs a command as the controller, a script that runs one pass for each side, plan, apply and compare."""
     def expand(text: str) -> str:
         for name, path in ('project', work / 'project'), ('checkout', work / 'checkout'), ('deps', DEPS):
             text = text.replace('{' + name + '}', str(path))
@@ -60,7 +60,7 @@ def write_commands(project: Project, work: Path, pid: int) -> None:
         'ANSIBLE_CONFIG': f'{work}/ansible.cfg', 'ANSIBLE_COLLECTIONS_PATH': f'{work}:{DEPS}/collections',
         'ANSIBLE_PIPELINING': '1', 'ANSIBLE_PYTHON_INTERPRETER': '/usr/bin/python3',
         'ANSIBLE_NOCOLOR': '1', 'ANSIBLE_STDOUT_CALLBACK': 'default', 'ANSIBLE_DISPLAY_SKIPPED_HOSTS': '1',
-    } | project.environment
+    } | ({'VOLANT_CORE_BEHAVIOR': CORE} if CORE else {}) | project.environment
     enter = ['nsenter', f'--net=/proc/{pid}/ns/net', f'--mount=/proc/{pid}/ns/mnt', f'--pid=/proc/{pid}/ns/pid_for_children',
              'env', '-i', '-C', expand(project.directory), *(f'{name}={expand(value)}' for name, value in environment.items())]
     write_script(work / 'enter', f'exec {shlex.join(enter)} "$@"')
@@ -77,6 +77,7 @@ def write_commands(project: Project, work: Path, pid: int) -> None:
         'mitogen': [f'ANSIBLE_STRATEGY_PLUGINS={strategies}', 'ANSIBLE_STRATEGY=mitogen_linear', 'ansible-playbook', *arguments],
         'plan': [f'{BIN}/volant', 'plan', '--out', f'{work}/site.plan', *arguments],
         'apply': [f'{BIN}/volant', 'apply', f'{work}/site.plan', *values],
+        'compare': [f'{BIN}/volant', 'compare', '--format', 'json', *arguments],
     }.items():
         write_script(work / name, f'exec {shlex.join(enter)} $EXTRA_ENV {shlex.join(command)} "$@"')
 

@@ -1,5 +1,6 @@
 """Runs the benchmark of public projects. Start it with bench/public.sh; README.md describes the variables."""
 import dataclasses
+import importlib.metadata
 import json
 import os
 import resource
@@ -9,9 +10,9 @@ import sys
 import time
 from pathlib import Path
 
-from bench.public import lab, plans, table
+from bench.public import compare, lab, plans, table
 from bench.public.lab import PASS_LIMIT, say
-from bench.public.project import Project, UsageError, load_projects
+from bench.public.project import CORE, Project, UsageError, load_projects
 
 SIDES = ('volant', 'pipelining', 'mitogen')
 
@@ -99,12 +100,15 @@ def run_side(project: Project, checkout: Path, side: str, out: Path, repeats: in
 def main() -> int:
     for number in lab.SIGNALS:
         signal.signal(number, lambda received, _: sys.exit(128 + received))
+    core = importlib.metadata.version('ansible-core')
+    if CORE and not core.startswith(f'{CORE}.'):
+        raise UsageError(f'CORE is {CORE}, but {lab.DEPS} has ansible-core {core}')
     projects = load_projects()
     found, sides, repeats = checkouts(projects), selected('SIDES', [*SIDES, 'none']), os.environ.get('RUNS', '5')
     if not repeats.isdecimal() or int(repeats) < 1:
         raise UsageError(f'RUNS takes a positive number, not "{repeats}"')
     out = Path(os.environ.get('OUT') or lab.ROOT / 'dist/bench-public').resolve()
-    for switch in 'HOLD', 'PLANS':
+    for switch in 'HOLD', 'PLANS', 'COMPARE':
         if os.environ.get(switch, '') not in ('', '0', '1'):
             raise UsageError(f'{switch} takes 0 or 1, not "{os.environ[switch]}"')
     try:
@@ -115,6 +119,8 @@ def main() -> int:
         raise UsageError(f'{lab.BIN} has no volant-lab: run make native, or set VOLANT_BIN')
     if os.environ.get('PLANS') == '1':
         return plans.run([(projects[name], checkout) for name, checkout in found.items()], out)
+    if os.environ.get('COMPARE') == '1':
+        return compare.run([(projects[name], checkout) for name, checkout in found.items()], out)
     lines, code = [table.HEADER], 0
     for name, checkout in found.items():
         for side in (side for side in sides if side != 'none'):

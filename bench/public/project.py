@@ -1,5 +1,6 @@
 """A project of the benchmark: its project.toml, and the temporary copy of its checkout."""
 import dataclasses
+import os
 import shutil
 import subprocess
 import sys
@@ -8,6 +9,8 @@ from collections.abc import Iterator
 from pathlib import Path
 
 import yaml
+
+CORE = os.environ.get('CORE', '')  # An older series of ansible-core, which selects the old commits.
 
 
 class UsageError(Exception):
@@ -22,6 +25,7 @@ class Project:
     title: str
     repository: str
     commit: str
+    old_commit: str
     variable: str
     collection: str = ''
     collection_directory: str = '.'
@@ -30,6 +34,11 @@ class Project:
     arguments: list[str] = dataclasses.field(default_factory=lambda: ['{project}/playbook.yml'])
     environment: dict[str, str] = dataclasses.field(default_factory=dict)
     leave_out: dict[str, list[str]] = dataclasses.field(default_factory=dict)
+    old_leave_out: dict[str, list[str]] = dataclasses.field(default_factory=dict)
+
+    def __post_init__(self) -> None:
+        if CORE:
+            self.commit, self.leave_out = self.old_commit, self.leave_out | self.old_leave_out
 
     def check(self, checkout: Path) -> None:
         """Fails if the checkout is missing, and warns if it is at another commit."""
@@ -45,6 +54,8 @@ class Project:
     def copy(self, checkout: Path, work: Path) -> None:
         """Creates work/project, work/checkout with tasks switched off, and work/ansible_collections."""
         shutil.copytree(Path(__file__).parent / self.name, work / 'project')
+        for old in work.glob('project/old-*') if CORE else []:
+            old.replace(old.with_name(old.name.removeprefix('old-')))
         copy = shutil.copytree(checkout, work / 'checkout', symlinks=True, ignore=shutil.ignore_patterns('.git'))
         if self.roles:
             shutil.copytree(checkout.parent / self.roles, copy / self.roles, ignore=shutil.ignore_patterns('.git'), dirs_exist_ok=True)

@@ -6,7 +6,7 @@ from pathlib import Path
 
 import yaml
 
-from bench.public import plans, table
+from bench.public import compare, plans, table
 from bench.public.project import UsageError, switch_off
 
 OUTPUT = 'TASK [a] ***\nok: [h1] => (item=1)\nskipping: [h1] => (item=2)\n\nPLAY RECAP ***\nh1   : ok=1    changed=0\n'
@@ -21,6 +21,14 @@ def row(which, **sides):
         for side, runs in sides.items():
             Path(directory, f'{side}.json').write_text(json.dumps({which: runs}))
         return table.row('p', Path(directory), which)
+
+
+class Compare(unittest.TestCase):
+    def test_verdict_needs_a_report_and_its_exit_code(self) -> None:
+        report = json.dumps({'verdict': 'different', 'results': 8, 'compared': 6, 'differences': [{}]})
+        self.assertEqual(compare.cells(1, report), ['different', '1', '6 of 8 (75.0%)'])
+        self.assertEqual(compare.cells(124, report)[0], 'different, but exit code 124')
+        self.assertEqual(compare.cells(0, '')[0], 'no report, exit code 0')
 
 
 class Table(unittest.TestCase):
