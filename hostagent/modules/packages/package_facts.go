@@ -215,6 +215,9 @@ func aptIndexes(ctx context.Context, c *native.Call) ([]aptIndex, error) {
 		if !ok {
 			return nil, errors.New("unexpected output from apt-get")
 		}
+		if origin == "$(ORIGIN)" { // apt leaves the name of a field that no release file gives
+			origin = ""
+		}
 		out = append(out, aptIndex{file, origin})
 	}
 	return out, nil
