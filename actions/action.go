@@ -91,6 +91,8 @@ type Controller interface {
 	LoadVars(path string) (v any, vaulted bool, err error)
 	// Var returns a variable of the host, rendered, or ok false.
 	Var(name string) (v any, ok bool)
+	// RawVar is Var without rendering.
+	RawVar(name string) (v any, ok bool)
 	// Resolve evaluates an operator-written conditional list entry by entry
 	// lazily: a value that is wholly a template is rendered one level deep.
 	Resolve(v any) (any, error)
@@ -151,7 +153,8 @@ type TemplateOptions struct {
 
 // Task is what an action is asked to do.
 type Task struct {
-	Behavior compat.Behavior // the ansible-core version that the action reproduces
+	Behavior    compat.Behavior // the ansible-core version that the action reproduces
+	MergeHashes bool            // hash_behaviour is merge
 
 	Action string      // as written in the playbook
 	Args   *value.Dict // rendered; omitted arguments are gone; free-form text under _raw_params

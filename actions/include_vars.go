@@ -91,7 +91,7 @@ func includeVars(_ context.Context, r *Run) (Result, error) {
 	if problem != "" {
 		res.Set("failed", true)
 		res.Set("message", problem)
-	} else if h, _ := r.Args.Str("hash_behaviour"); h == "merge" {
+	} else if h, _ := r.Args.Str("hash_behaviour"); h == "merge" && !r.MergeHashes {
 		vars = l.mergeExisting(vars)
 	}
 	res.Set("ansible_included_var_files", value.Strings(l.files...))
@@ -419,32 +419,27 @@ func varFiles(dir string) (map[string][]string, error) {
 // mergeExisting lays vars over the host's own variables of the same names,
 // mapping by mapping.
 func (l *varsLoad) mergeExisting(vars *value.Dict) *value.Dict {
-	out := value.NewDict(vars.Len())
-	for k, v := range vars.All() {
-		name, _ := value.Text(k)
-		if old, ok := l.Controller.Var(name); ok {
-			if a, ok := old.(*value.Dict); ok {
-				if b, ok := v.(*value.Dict); ok {
-					merged := a.Clone()
-					mergeDicts(merged, b, 0)
-					v = merged
-				}
-			}
+	existing := value.NewDict(vars.Len())
+	for k := range vars.All() {
+		if old, ok := l.Controller.RawVar(value.Str(k)); ok {
+			existing.Set(k, old)
+		}
+	}
+	return mergeDicts(existing, vars, 0)
+}
+
+// mergeDicts merges b over a, and the mappings within likewise. Neither is changed.
+func mergeDicts(a, b *value.Dict, depth int) *value.Dict {
+	if depth > value.MaxDepth || value.Equal(a, b) {
+		return b
+	}
+	out := a.Clone()
+	for k, v := range b.All() {
+		old, wasDict := out.Lookup(k).(*value.Dict)
+		if d, isDict := v.(*value.Dict); isDict && wasDict {
+			v = mergeDicts(old, d, depth+1)
 		}
 		out.Set(k, v)
 	}
 	return out
-}
-
-func mergeDicts(dst, src *value.Dict, depth int) {
-	for k, v := range src.All() {
-		if b, ok := v.(*value.Dict); ok && depth < 100 {
-			if a, ok := dst.Lookup(k).(*value.Dict); ok {
-				c := a.Clone()
-				mergeDicts(c, b, depth+1)
-				v = c
-			}
-		}
-		dst.Set(k, v)
-	}
 }

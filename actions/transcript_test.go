@@ -291,6 +291,7 @@ func (c *testController) Condition(v any) (bool, error)   { return v == "true", 
 func (c *testController) Resolve(v any) (any, error)      { return v, nil }
 func (c *testController) Expression(v any) (any, error)   { return v, nil }
 func (c *testController) Var(name string) (any, bool)     { return c.vars.Get(name) }
+func (c *testController) RawVar(name string) (any, bool)  { return c.vars.Get(name) }
 func (c *testController) VarOrError(n string) (any, bool, error) {
 	v, ok := c.vars.Get(n)
 	return v, ok, nil

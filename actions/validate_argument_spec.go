@@ -38,7 +38,11 @@ func validateArgumentSpec(_ context.Context, r *Run) (Result, error) {
 			args.Set(name, v)
 		}
 	}
-	args.Update(provided)
+	if r.MergeHashes {
+		args = mergeDicts(args, provided, 0)
+	} else {
+		args.Update(provided)
+	}
 	problems, err := validateRole(r.Masker, spec, args)
 	if err != nil {
 		return nil, err

@@ -65,8 +65,8 @@ func (s *site) definitions(r read, keys []string) []*definition {
 		for _, d := range found {
 			if d.from == nil || !slices.ContainsFunc(out, func(o *definition) bool { return o.from == d.from }) {
 				_, isDict := d.raw.(*value.Dict)
-				merging = merging && isDict
-				d.merged = merging && len(out) > 0
+				merging = merging && (isDict || layer.Replaced)
+				d.merged = merging && len(out) > 0 && !layer.Replaced
 				out = append(out, d)
 			}
 		}

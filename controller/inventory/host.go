@@ -41,7 +41,7 @@ func setVar(vars *value.Dict, key, v any, pos value.Pos, merge bool) {
 	if merge {
 		if a, ok := vars.Lookup(key).(*value.Dict); ok {
 			if b, ok := v.(*value.Dict); ok {
-				v = CombineVars(a, b, true)
+				v = MergeDicts(a, b)
 			}
 		}
 	}
@@ -79,11 +79,19 @@ func CombineVars(a, b *value.Dict, merge bool) *value.Dict {
 		if merge {
 			if old, ok := out.Lookup(k).(*value.Dict); ok {
 				if d, ok := v.(*value.Dict); ok {
-					v = CombineVars(old, d, true)
+					v = MergeDicts(old, d)
 				}
 			}
 		}
 		out.Set(k, v)
 	}
 	return out
+}
+
+// MergeDicts merges b over a, and the dicts within likewise. Neither is changed.
+func MergeDicts(a, b *value.Dict) *value.Dict {
+	if value.Equal(a, b) { // the order of b counts
+		return b
+	}
+	return CombineVars(a, b, true)
 }

@@ -91,6 +91,7 @@ func (it *item) actionRun(ctx context.Context) *actions.Run {
 			t.MaxDiff = -1
 		}
 		t.FactModules = cfg.Strings("FACTS_MODULES")
+		t.MergeHashes = cfg.String("DEFAULT_HASH_BEHAVIOUR") == "merge"
 		t.NetworkFacts, _ = cfg.Get("CONNECTION_FACTS_MODULES").(*value.Dict)
 	}
 	t.NetworkOS = func() string { return it.connText(ctx, "ansible_network_os") }
@@ -246,6 +247,13 @@ func (c *controllerSide) LoadVars(path string) (any, bool, error) {
 func (c *controllerSide) Var(name string) (any, bool) {
 	v, ok, err := c.VarOrError(name)
 	return v, ok && err == nil
+}
+
+// RawVar implements actions.Controller.
+func (c *controllerSide) RawVar(name string) (any, bool) {
+	v, marked, ok := c.vars.Lookup(name)
+	c.read(marked)
+	return v, ok
 }
 
 // Vars implements actions.Controller.

@@ -209,7 +209,8 @@ func (t *Task) Chain() []*value.Dict {
 }
 
 // IncludeParams are the vars of the dynamic includes around the task and its
-// own if it is one, outermost first; they rank above set_fact. parents are the
+// own if it is one, outermost first; they rank above set_fact. The parameters of a
+// role that includes another follow the vars of that statement. parents are the
 // roles of include_role statements, innermost first, for
 // ansible_parent_role_names.
 func (t *Task) IncludeParams() (vars []*value.Dict, parents []*Role) {
@@ -220,6 +221,7 @@ func (t *Task) IncludeParams() (vars []*value.Dict, parents []*Role) {
 		}
 		if inc.RoleArgs != nil && inc.RoleArgs.ParentRole != nil {
 			parents = append(parents, inc.RoleArgs.ParentRole)
+			vars = append(vars, inc.RoleArgs.ParentRole.Params)
 		}
 		if inc.Include != ImportRole {
 			vars = append(vars, inc.Vars)

@@ -256,25 +256,6 @@ func (c *Context) first(name string) (out any, marked, ok bool) {
 	return
 }
 
-// merged merges the dicts of all layers, down to the first value that is no dict. This
-// is hash_behaviour=merge.
-func (c *Context) merged(name string) (out any, marked, ok bool) {
-	c.walk(name, func(v any, m bool) bool {
-		d, isDict := v.(*value.Dict)
-		if !ok {
-			out, marked, ok = v, m, true
-			return isDict
-		}
-		if !isDict {
-			return false
-		}
-		top, _ := out.(*value.Dict)
-		out, marked = mergeDicts(d, top), marked || m
-		return true
-	})
-	return
-}
-
 // walk calls f with the value of each layer that has name, from the top, until
 // f returns false.
 func (c *Context) walk(name string, f func(v any, marked bool) bool) {

@@ -61,6 +61,8 @@ type Definition struct {
 	Value any
 	Level Level
 	From  *value.Dict // nil for a value that is computed
+	// Replaced says that hash_behaviour=merge leaves the value out, as it does with block vars under task vars.
+	Replaced bool
 }
 
 // Definitions returns the layers that define a variable, the winner first. It is meant for a
@@ -77,14 +79,7 @@ func (c *Context) Definitions(name string) []Definition {
 		if levels == nil {
 			levels = c.levels()
 		}
-		if levels[from] == 0 && from != nil && c.task != nil { // see parentRoles
-			_, parents := c.task.IncludeParams()
-			if i := slices.IndexFunc(parents, func(r *playbook.Role) bool { return r.Params.Has(name) }); i >= 0 {
-				from = parents[i].Params
-				levels[from] = RoleParams
-			}
-		}
-		out = append(out, Definition{v, cmp.Or(levels[from], Magic), from})
+		out = append(out, Definition{v, cmp.Or(levels[from], Magic), from, c.step.replaced(from, name)})
 		return true
 	})
 	return out
@@ -121,7 +116,8 @@ func (c *Context) levels() map[*value.Dict]Level {
 				label(TaskVars, s.Vars)
 			}
 		}
-		for _, r := range append(slices.Clip(t.DepChain()), t.Role) {
+		_, parents := t.IncludeParams()
+		for _, r := range append(slices.Concat(parents, t.DepChain()), t.Role) {
 			if r != nil {
 				label(RoleParams, r.Params)
 			}

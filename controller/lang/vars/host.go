@@ -1,6 +1,7 @@
 package vars
 
 import (
+	"slices"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -45,6 +46,7 @@ func (h *hostState) marked(name string) bool {
 // hostLayers are the shared dicts of a host's inventory variables.
 type hostLayers struct {
 	dicts      []*value.Dict // from the top: host_vars, the host's, groups'
+	groups     []group       // of dicts, only for hash_behaviour=merge
 	hostFiles  int           // how many of dicts are from host_vars
 	groupNames *value.List
 	basedir    string // of the plays that they hold for
@@ -98,6 +100,7 @@ func (s *Store) buildHost(name, basedir string, levels map[*value.Dict]Level) (*
 	// up collects from the bottom; dicts is its reverse.
 	var up []*value.Dict
 	var level Level
+	sizes := make([]int, 1, 16) // of up, at the start of each level
 	add := func(d *value.Dict, err error) error {
 		if err == nil && d.Len() > 0 {
 			s.noteReserved(d)
@@ -171,6 +174,7 @@ func (s *Store) buildHost(name, basedir string, levels map[*value.Dict]Level) (*
 		if err != nil {
 			return nil, err
 		}
+		sizes = append(sizes, len(up))
 	}
 	level = InventoryHost
 	if host != nil {
@@ -186,12 +190,16 @@ func (s *Store) buildHost(name, basedir string, levels map[*value.Dict]Level) (*
 	if err := files(bases, host); err != nil {
 		return nil, err
 	}
+	sizes = append(sizes, belowFiles, len(up))
 	level = PlaybookHostVars
 	if err := files(play, host); err != nil {
 		return nil, err
 	}
 	for i := len(up) - 1; i >= 0; i-- {
 		l.dicts = append(l.dicts, up[i])
+	}
+	for _, n := range slices.Backward(sizes) {
+		s.endGroup(&l.groups, l.dicts[:len(up)-n], false)
 	}
 	l.hostFiles, l.groupNames = len(up)-belowFiles, groupNames(host)
 	return l, nil
@@ -247,7 +255,7 @@ func (s *Store) Include(host, name string, v any, marked bool) {
 			a, ok1 := old.v.(*value.Dict)
 			b, ok2 := v.(*value.Dict)
 			if ok1 && ok2 {
-				v = mergeDicts(a, b)
+				v, marked = inventory.MergeDicts(a, b), marked || old.marked
 			}
 		}
 	}

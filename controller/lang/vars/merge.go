@@ -7,20 +7,6 @@ import (
 	"volant/internal/py/value"
 )
 
-// mergeDicts merges b over a, dicts within likewise; neither is changed.
-func mergeDicts(a, b *value.Dict) *value.Dict {
-	out := a.Clone()
-	for k, v := range b.All() {
-		if old, ok := out.Lookup(k).(*value.Dict); ok {
-			if d, ok := v.(*value.Dict); ok {
-				v = mergeDicts(old, d)
-			}
-		}
-		out.Set(k, v)
-	}
-	return out
-}
-
 func sortStrings(s []string) { slices.Sort(s) }
 
 // reserved are the names that play objects and templates use themselves.

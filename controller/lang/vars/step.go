@@ -15,6 +15,8 @@ type stepLayers struct {
 	below  []*value.Dict // role defaults
 	nRoles int           // of the play when they were made
 	shared defaultsIndex // the end of below
+
+	paramGroups, taskGroups, roleGroups, belowGroups []group // of the same layers, only for hash_behaviour=merge
 }
 
 // defaultsIndex spares a lookup the search through the defaults of each of a play's many roles.
@@ -68,13 +70,15 @@ func (p *Play) stepFor(t *playbook.Task) *stepLayers {
 		for _, d := range slices.Backward(t.Chain()) {
 			add(&l.task, d)
 		}
+		p.store.endGroup(&l.taskGroups, l.task, true)
 		params, parents := t.IncludeParams()
-		for _, d := range slices.Backward(params) {
-			add(&l.params, d)
-		}
 		if len(parents) > 0 {
 			add(&l.params, parentRoles(parents))
 		}
+		for _, d := range slices.Backward(params) {
+			add(&l.params, d)
+		}
+		p.store.endGroup(&l.paramGroups, l.params, true)
 		if r := t.Role; r != nil {
 			chain := t.DepChain()
 			if n := len(chain); n > 0 && chain[n-1] == r {
@@ -105,6 +109,9 @@ func (p *Play) stepFor(t *playbook.Task) *stepLayers {
 			}
 		}
 	}
+	p.store.endGroup(&l.paramGroups, l.params, false)
+	p.store.endGroup(&l.taskGroups, l.task, false)
+	p.store.endGroup(&l.belowGroups, l.below, false)
 	own := len(l.below)
 	for i := len(p.play.Roles) - 1; i >= 0; i-- {
 		r := p.play.Roles[i]
@@ -120,6 +127,8 @@ func (p *Play) stepFor(t *playbook.Task) *stepLayers {
 		for j := len(deps) - 1; j >= 0; j-- {
 			add(&l.below, deps[j].Defaults)
 		}
+		p.store.endGroup(&l.roleGroups, l.roles, false)
+		p.store.endGroup(&l.belowGroups, l.below, false)
 	}
 	if shared := l.below[own:]; len(shared) >= minIndexed {
 		if !slices.Equal(shared, p.defaults.dicts) {
@@ -132,16 +141,11 @@ func (p *Play) stepFor(t *playbook.Task) *stepLayers {
 }
 
 // parentRoles are the variables that a role included from other ones gets:
-// the parameters and names of those, the innermost first.
+// the names and paths of those, the innermost first.
 func parentRoles(parents []*playbook.Role) *value.Dict {
 	d := value.NewDict(4)
 	var names, paths []any
 	for _, r := range parents {
-		for k, v := range r.Params.All() {
-			if !d.Has(k) {
-				d.Set(k, v)
-			}
-		}
 		names = append(names, r.FullName(true))
 		paths = append(paths, r.Path)
 	}
