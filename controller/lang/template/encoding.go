@@ -2,6 +2,7 @@ package template
 
 import (
 	"bytes"
+	"slices"
 	"strings"
 	"unicode/utf8"
 
@@ -133,16 +134,22 @@ func decodeLines(b []byte, name string) (text string, err error) {
 	if err != nil {
 		return "", err
 	}
-	if e != nil && e != (asciiCodec{}) {
-		text, err := decode(b, name)
-		if _, isTable := e.(*charmap.Charmap); isTable && err == nil && strings.ContainsRune(text, utf8.RuneError) {
-			at := utf8.RuneCountInString(text[:strings.IndexRune(text, utf8.RuneError)])
+	switch e {
+	case unicode.UTF8BOM:
+		b, name = bytes.TrimPrefix(b, []byte(byteOrderMark)), "utf-8"
+	case nil:
+		name = "utf-8"
+	case asciiCodec{}:
+	case unicode.UTF16(unicode.LittleEndian, unicode.UseBOM):
+		if len(b) > 1 && !bytes.HasPrefix(b, []byte("\xff\xfe")) && !bytes.HasPrefix(b, []byte("\xfe\xff")) {
+			return "", value.Raise("UnicodeError", "UTF-16 stream does not start with BOM")
+		}
+		fallthrough
+	default:
+		if at := unmapped(e, b); at >= 0 {
 			return "", value.Raise("UnicodeDecodeError", "'charmap' codec can't decode byte 0x%02x in position %d: character maps to <undefined>", b[at], at)
 		}
-		return text, err
-	}
-	if e == nil {
-		name = "utf-8"
+		return decode(b, name)
 	}
 	if text, err = jinja.Decode(b, name, "strict"); err == nil {
 		return text, nil
@@ -164,12 +171,32 @@ func decode(b []byte, name string) (string, error) {
 	if err != nil || e == nil {
 		return string(b), err
 	}
-	if e == (asciiCodec{}) {
+	switch e {
+	case asciiCodec{}:
 		return string(b), nil
+	case unicode.UTF8BOM:
+		return strings.TrimPrefix(string(b), byteOrderMark), nil
 	}
 	out, err := e.NewDecoder().Bytes(b)
 	if err != nil {
 		return "", value.Raise("UnicodeDecodeError", "'%s' codec can't decode bytes", name)
 	}
 	return string(out), nil
+}
+
+const byteOrderMark = "\ufeff"
+
+// unmapped is the position of the first byte that a single-byte encoding has no character for, or -1.
+func unmapped(e encoding.Encoding, b []byte) int {
+	table, ok := e.(*charmap.Charmap)
+	if !ok {
+		return -1
+	}
+	return slices.IndexFunc(b, func(c byte) bool { return table.DecodeByte(c) == utf8.RuneError })
+}
+
+// hasEscapes reports whether decoding b, which gave text, left bytes that the encoding does not have.
+func hasEscapes(b []byte, text, name string) bool {
+	e, _ := codec(name)
+	return !utf8.ValidString(text) || unmapped(e, b) >= 0 || e == (asciiCodec{}) && slices.ContainsFunc(b, func(c byte) bool { return c >= utf8.RuneSelf })
 }

@@ -104,7 +104,7 @@ func (l *LookupCall) csvValue(path, key string) (any, error) {
 	}
 	err = bad // unless the row is found in front of it
 	found := l.Opts.Lookup("default")
-	csvRows(text, sep, func(row []string) bool {
+	csvRows(strings.NewReplacer("\r\n", "\n", "\r", "\n").Replace(text), sep, func(row []string) bool {
 		at := func(i int64) (string, bool) {
 			if i < 0 {
 				i += int64(len(row))

@@ -10,6 +10,7 @@ import (
 	"syscall"
 	"time"
 
+	"volant/controller/lang/jinja"
 	"volant/internal/py"
 	"volant/internal/py/value"
 )
@@ -89,6 +90,10 @@ func pipeLookup(l *LookupCall) ([]any, error) {
 		}
 		if rc != 0 {
 			return nil, failf("lookup_plugin.pipe(%s) returned %d", command, rc)
+		}
+		// Where the error would fail the task, the bytes are kept, as in earlier releases of Volant.
+		if _, err := jinja.Decode(data, "utf-8", "strict"); err != nil && l.tolerant {
+			return nil, err
 		}
 		out = append(out, strings.TrimRightFunc(string(data), py.IsSpace))
 	}

@@ -4,7 +4,6 @@ import (
 	"fmt"
 	"os"
 	"strings"
-	"unicode/utf8"
 
 	"lukechampine.com/blake3"
 
@@ -151,7 +150,7 @@ func (s *Scope) readText(path, encoding string) (string, error) {
 		return "", err
 	}
 	text, err := decode(data, encoding)
-	if (encoding == "" || codecIsUTF8(encoding)) && !utf8.Valid(data) {
+	if hasEscapes(data, text, encoding) {
 		name, help := encoding, "Ensure the correct encoding was specified."
 		if name == "" {
 			name, help = "utf-8", "This file must be UTF-8 encoded."
@@ -162,10 +161,4 @@ func (s *Scope) readText(path, encoding string) (string, error) {
 		s.sink().Deprecated(d)
 	}
 	return text, err
-}
-
-// codecIsUTF8 reports whether name means UTF-8.
-func codecIsUTF8(name string) bool {
-	e, err := codec(name)
-	return err == nil && e == nil
 }

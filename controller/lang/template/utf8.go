@@ -2,6 +2,7 @@ package template
 
 import (
 	"fmt"
+	"strings"
 	"unicode/utf8"
 
 	"volant/controller/usererr"
@@ -25,6 +26,9 @@ func CheckUTF8(v any) error {
 
 // decodeJSON decodes the input of from_json. s may be nil.
 func decodeJSON(s *Scope, text string) (any, error) {
+	if strings.HasPrefix(text, byteOrderMark) {
+		return nil, value.Raise("JSONDecodeError", "Unexpected UTF-8 BOM (decode using utf-8-sig): line 1 column 1 (char 0)")
+	}
 	v, err := pyjson.DecodeString(text)
 	if err == nil && (s == nil || !s.e.opt.LaxUTF8) {
 		err = CheckUTF8(v)

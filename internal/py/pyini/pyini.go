@@ -5,8 +5,10 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"unicode/utf8"
 
 	"volant/internal/lazyregexp"
+	"volant/internal/py"
 	"volant/internal/py/value"
 )
 
@@ -63,17 +65,12 @@ func (f *File) Read(text string) error {
 	key := ""
 	indent := 0
 	var bad []string
-	lines := strings.Split(text, "\n")
-	for n, line := range lines {
-		line = strings.TrimSuffix(line, "\r")
-		body := strings.TrimSpace(line)
+	for n, line := range strings.SplitAfter(text, "\n") {
+		body := py.Strip(line)
 		if strings.HasPrefix(body, "#") || strings.HasPrefix(body, ";") {
-			body = ""
-			if strings.TrimSpace(line) != "" {
-				continue
-			}
+			continue
 		}
-		at := len(line) - len(strings.TrimLeft(line, " \t"))
+		at := utf8.RuneCountInString(strings.TrimSuffix(line, strings.TrimLeftFunc(line, py.IsSpace)))
 		if body == "" {
 			if cur != nil && key != "" {
 				if s, ok := cur.vals[key].(string); ok {
@@ -102,14 +99,14 @@ func (f *File) Read(text string) error {
 			continue
 		}
 		if cur == nil {
-			return value.Raise("MissingSectionHeaderError", "File contains no section headers.\nfile: '<???>', line: %d\n%s", n+1, value.Repr(line+"\n"))
+			return value.Raise("MissingSectionHeaderError", "File contains no section headers.\nfile: '<???>', line: %d\n%s", n+1, value.Repr(line))
 		}
 		m := keyLine.FindStringSubmatch(body)
 		if m == nil || m[1] == "" || m[2] == "" && !f.NoValue {
-			bad = append(bad, fmt.Sprintf("\t[line %2d]: %s", n+1, value.Repr(line+"\n")))
+			bad = append(bad, fmt.Sprintf("\t[line %2d]: %s", n+1, value.Repr(line)))
 			continue
 		}
-		key = f.xform(strings.TrimRight(m[1], " \t"))
+		key = f.xform(py.Strip(m[1]))
 		if id := cur.name + "\x00" + key; seenKeys[id] {
 			return &DuplicateOption{fmt.Sprintf("While reading from '<???>' [line %2d]: option %s in section %s already exists", n+1, value.Repr(key), value.Repr(cur.name))}
 		} else {
@@ -124,7 +121,7 @@ func (f *File) Read(text string) error {
 		if m[2] == "" {
 			cur.vals[key] = nil
 		} else {
-			cur.vals[key] = strings.TrimSpace(m[3])
+			cur.vals[key] = py.Strip(m[3])
 		}
 	}
 	if len(bad) > 0 {
