@@ -147,10 +147,10 @@ soak: ## repeat runs for T and check that memory, descriptors and goroutines do 
 	@scripts/soak.sh $(T)
 
 .PHONY: madeup
-madeup: build reference ## run generated projects with ansible-core and volant, and minimize the differences (make madeup SEED=n RUNS=n)
-	@VOLANT_ANSIBLE_CORE=$(REFERENCE) $(GO) test ./e2e/generated -run TestProjects -count=1 -timeout 0 -v -args \
+madeup: build reference ## run generated projects with ansible-core and volant, and minimize the differences (make madeup SEED=n RUNS=n KINDS="mixed merged saved")
+	@for kind in $(or $(KINDS),mixed merged saved); do VOLANT_ANSIBLE_CORE=$(REFERENCE) $(GO) test ./e2e/generated -run TestProjects -count=1 -timeout 0 -v -args \
 		-madeup.seed $(or $(SEED),1) -madeup.runs $(or $(RUNS),50) -madeup.volant $(CURDIR)/bin/volant \
-		-madeup.answers $(CURDIR)/.cache/madeup
+		-madeup.answers $(CURDIR)/.cache/madeup -madeup.kind $$kind || exit; done
 
 golden: ## regenerate the golden files; review the diff
 	$(GO) test ./controller/lang/compile -update

@@ -18,8 +18,11 @@ var (
 	record = flag.String("madeup.record", "", "directory for what differs: the project, both outcomes")
 	volant = flag.String("madeup.volant", "", "volant binary; built when there is none")
 	answer = flag.String("madeup.answers", "", "directory that keeps what ansible-core did with a project")
+	kind   = flag.String("madeup.kind", "mixed", "what the projects are about: mixed, merged or saved")
 	show   = flag.Bool("madeup.show", false, "only show the projects")
 )
+
+var kinds = map[string]func(seed uint64) *Project{"mixed": Generate, "merged": GenerateMerged, "saved": GenerateSaved}
 
 // TestProjects runs made-up projects with both programs.
 func TestProjects(t *testing.T) {
@@ -48,9 +51,13 @@ func TestProjects(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
+	generate := kinds[*kind]
+	if generate == nil {
+		t.Fatalf("-madeup.kind is %q, want mixed, merged or saved", *kind)
+	}
 	differ, endless := 0, 0
 	for s := *seed; s < *seed+uint64(*runs); s++ {
-		project := Generate(s)
+		project := generate(s)
 		if *show {
 			fmt.Println(project)
 			continue
