@@ -87,7 +87,7 @@ func (d dumper) write(v any, depth int) {
 		}
 		quote(d.b, v.Ciphertext)
 	case time.Time:
-		quote(d.b, v.Format("2006-01-02T15:04:05"))
+		quote(d.b, value.FormatTime(v, "T"))
 	case interface{ String() string }:
 		quote(d.b, v.String())
 	default:
@@ -159,6 +159,10 @@ func keyText(k any) string {
 		return k.String()
 	case float64:
 		return floatText(k)
+	case time.Time:
+		return value.FormatTime(k, "T")
+	case value.Date, value.TimeOfDay:
+		return value.Str(k)
 	}
 	var b strings.Builder
 	dumper{b: &b, indent: -1}.write(k, 0)

@@ -81,9 +81,13 @@ func (c codec) encode(v any, depth int) (any, error) {
 	case []byte:
 		return tagged("bytes", base64.StdEncoding.EncodeToString(v)), nil
 	case time.Time:
-		return tagged("datetime", value.FormatTime(v, "T")), nil
-	case value.Date:
-		return tagged("date", v.String()), nil
+		return tagged("datetime", value.FormatTime(v, "T")+zoneSuffix(v)), nil
+	case value.Date, value.TimeOfDay:
+		return tagged(value.TypeName(v), value.Str(v)), nil
+	case value.Delta:
+		return tagged("timedelta", int64(v)), nil
+	case value.Zone:
+		return tagged("timezone", int64(v.Offset)), nil
 	case *value.Undefined:
 		return tagged("undefined", v.Hint), nil
 	case *value.List:
@@ -226,13 +230,24 @@ func (c codec) decodeTagged(kind string, v any, depth int) (any, error) {
 	case "undefined":
 		return &value.Undefined{Hint: text}, nil
 	case "datetime":
-		return parseTime(text)
-	case "date":
-		t, err := time.Parse(time.DateOnly, text)
-		if err != nil {
-			return nil, err
+		iso, name, named := strings.Cut(text, " ")
+		parsed, err := value.ParseTime(time.Time{}, iso)
+		if t, ok := parsed.(time.Time); ok && named {
+			return t.In(time.FixedZone(name, value.ZoneOf(t).Offset)), nil
 		}
-		return value.NewDate(t.Year(), int(t.Month()), t.Day()), nil
+		return parsed, err
+	case "date":
+		return value.ParseTime(value.Date{}, text)
+	case "time":
+		return value.ParseTime(value.TimeOfDay{}, text)
+	case "timedelta":
+		if micros, ok := v.(int64); ok {
+			return value.Delta(micros), nil
+		}
+	case "timezone":
+		if offset, ok := v.(int64); ok {
+			return value.Zone{Offset: int(offset)}, nil
+		}
 	}
 	return nil, fmt.Errorf("the helper sent a value of unknown kind %q", kind)
 }
@@ -259,13 +274,12 @@ func (c codec) decodePairs(list *value.List, depth int) (any, error) {
 	return out, nil
 }
 
-// parseTime reads datetime.isoformat's text; one without a zone is naive.
-func parseTime(text string) (any, error) {
-	layout := "2006-01-02T15:04:05.999999"
-	if i := strings.LastIndexAny(text, "+-Z"); i > len("2006-01-02") {
-		return time.Parse(layout+"Z07:00", text)
+// zoneSuffix is a space and the name of t's zone, if it has one.
+func zoneSuffix(t time.Time) string {
+	if name := value.ZoneOf(t).Name; name != "" && !value.IsNaive(t) {
+		return " " + name
 	}
-	return time.ParseInLocation(layout, text, value.Naive)
+	return ""
 }
 
 // written makes a template or an encrypted string of what the helper sent.

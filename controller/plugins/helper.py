@@ -104,9 +104,16 @@ def encode(v, depth=0, keep=None):
     if isinstance(v, (bytes, bytearray)):
         return tagged('bytes', base64.b64encode(bytes(v)).decode('ascii'))
     if isinstance(v, datetime.datetime):
-        return tagged('datetime', v.isoformat())
+        name = v.tzname() or 'UTC'
+        return tagged('datetime', v.isoformat() + ('' if name.startswith('UTC') else ' ' + name))
     if isinstance(v, datetime.date):
         return tagged('date', v.isoformat())
+    if isinstance(v, datetime.time):
+        return tagged('time', v.isoformat())
+    if isinstance(v, datetime.timedelta):
+        return tagged('timedelta', v // datetime.timedelta.resolution)
+    if isinstance(v, datetime.timezone):
+        return tagged('timezone', int(v.utcoffset(None).total_seconds()))
     if isinstance(v, abc.Mapping):
         if all(isinstance(k, str) and (keep is not tags or tags(k) is None) for k in v) and '~' not in v:
             return {str.__str__(k): encode(v[k], depth + 1, keep) for k in v}
@@ -135,9 +142,17 @@ def decode(v):
     if kind == 'bytes':
         return base64.b64decode(inner)
     if kind == 'datetime':
-        return datetime.datetime.fromisoformat(inner)
+        text, _, name = inner.partition(' ')
+        when = datetime.datetime.fromisoformat(text)
+        return when.replace(tzinfo=datetime.timezone(when.utcoffset(), name)) if name else when
     if kind == 'date':
         return datetime.date.fromisoformat(inner)
+    if kind == 'time':
+        return datetime.time.fromisoformat(inner)
+    if kind == 'timedelta':
+        return datetime.timedelta(microseconds=inner)
+    if kind == 'timezone':
+        return datetime.timezone(datetime.timedelta(seconds=inner))
     if kind == 'dict':
         return {decode(k): decode(i) for k, i in inner}
     if kind == 'tuple':

@@ -70,7 +70,7 @@ func (e *encoder) value(v any, name string, depth int) {
 	case *value.Vault:
 		e.text(Hidden)
 	case time.Time:
-		e.text(v.Format("2006-01-02T15:04:05"))
+		e.text(value.FormatTime(v, "T"))
 	default:
 		text, ok := value.Text(v)
 		if !ok {

@@ -64,6 +64,10 @@ func pack(v any, depth int) (any, error) {
 	case value.Date:
 		return value.Tuple{markDate, int64(v.Year), int64(v.Month), int64(v.Day)}, nil
 	case value.TimeOfDay:
+		if v.Zone != nil {
+			zone := value.ZoneOf(v.Time())
+			return value.Tuple{markTimeOfDay, int64(v.Hour), int64(v.Minute), int64(v.Second), int64(v.Microsecond), zone.String(), int64(zone.Offset)}, nil
+		}
 		return value.Tuple{markTimeOfDay, int64(v.Hour), int64(v.Minute), int64(v.Second), int64(v.Microsecond)}, nil
 	case *value.Undefined:
 		return value.Tuple{markUndefined, v.Name, v.Error()}, nil
@@ -289,7 +293,11 @@ func (u Unpacker) tuple(t value.Tuple, depth int) (any, error) {
 	case markDate:
 		return value.Date{Year: int(num(1)), Month: time.Month(num(2)), Day: int(num(3))}, nil
 	case markTimeOfDay:
-		return value.TimeOfDay{Hour: int(num(1)), Minute: int(num(2)), Second: int(num(3)), Microsecond: int(num(4))}, nil
+		out := value.TimeOfDay{Hour: int(num(1)), Minute: int(num(2)), Second: int(num(3)), Microsecond: int(num(4))}
+		if name := str(5); name != "" {
+			out.Zone = time.FixedZone(name, int(num(6)))
+		}
+		return out, nil
 	case markUndefined:
 		return &value.Undefined{Name: str(1), Hint: str(2)}, nil
 	case markOmit:

@@ -90,7 +90,7 @@ func (h *managedHost) answer(ctx context.Context, req *fleet.Request) (actions.R
 	}
 	if p := req.Task.Python; p != nil && p.Profile != "" {
 		for k, v := range res.Clone().All() {
-			res.Set(k, mapValues(v, unwrapTime, 0))
+			res.Set(k, mapValues(v, value.UnwrapTime, 0))
 		}
 	}
 	if err := h.checked(res); err != nil {

@@ -3,7 +3,6 @@ package task
 import (
 	"slices"
 	"strings"
-	"time"
 
 	"volant/controller/usererr"
 	"volant/internal/py/value"
@@ -28,7 +27,7 @@ func (h *managedHost) announceDiscovery(mode string) {
 func preparePython(t *wire.Task) {
 	t.Native = t.Native && t.Python.Extensions == ""
 	if t.Python.Profile != "" && t.Args.Dict != nil {
-		t.Args.Dict, _ = mapValues(t.Args.Dict, wrapTime, 0).(*value.Dict)
+		t.Args.Dict, _ = mapValues(t.Args.Dict, value.WrapTime, 0).(*value.Dict)
 	}
 }
 
@@ -52,52 +51,6 @@ func mapValues(v any, f func(any) (any, bool), depth int) any {
 		return out
 	}
 	return v
-}
-
-// Dates and times in the serialization profile "modern" are mappings with one of these types.
-const (
-	typeKey      = "__ansible_type"
-	dateType     = "AnsibleSerializableDate"
-	timeType     = "AnsibleSerializableTime"
-	dateTimeType = "AnsibleSerializableDateTime"
-)
-
-func wrapTime(v any) (any, bool) {
-	switch t := v.(type) {
-	case value.Date:
-		return value.DictOf("iso8601", t.String(), typeKey, dateType), true
-	case value.TimeOfDay:
-		return value.DictOf("iso8601", value.Str(t), "fold", int64(0), typeKey, timeType), true
-	case time.Time:
-		return value.DictOf("iso8601", value.FormatTime(t, "T"), "fold", int64(0), typeKey, dateTimeType), true
-	}
-	return v, false
-}
-
-func unwrapTime(v any) (any, bool) {
-	d, ok := v.(*value.Dict)
-	if !ok {
-		return v, false
-	}
-	text, _ := d.Str("iso8601")
-	switch kind, _ := d.Str(typeKey); kind {
-	case dateType:
-		if t, err := time.Parse(time.DateOnly, text); err == nil {
-			return value.NewDate(t.Year(), int(t.Month()), t.Day()), true
-		}
-	case timeType:
-		if t, err := time.Parse(time.TimeOnly, text); err == nil {
-			return value.TimeOfDay{Hour: t.Hour(), Minute: t.Minute(), Second: t.Second(), Microsecond: t.Nanosecond() / 1000}, true
-		}
-	case dateTimeType:
-		if t, err := time.ParseInLocation("2006-01-02T15:04:05", text, value.Naive); err == nil {
-			return t, true
-		}
-		if t, err := time.ParseInLocation(time.RFC3339, text, time.UTC); err == nil {
-			return t, true
-		}
-	}
-	return v, false
 }
 
 // tracebackEvents returns the events for which DISPLAY_TRACEBACK asks modules for a traceback.

@@ -1,7 +1,7 @@
 package jinja
 
 import (
-	"fmt"
+	"maps"
 	"math/big"
 	"strings"
 	"time"
@@ -20,8 +20,10 @@ func otherMethod(v any, name string) *method {
 		return dateMethods[name]
 	case value.TimeOfDay:
 		return clockMethods[name]
-	case time.Duration:
+	case value.Delta:
 		return deltaMethods[name]
+	case value.Zone:
+		return zoneMethods[name]
 	}
 	return nil
 }
@@ -46,285 +48,180 @@ func fieldOf(v any, name string) (any, bool, error) {
 		case "imag":
 			return 0.0, true, nil
 		}
-	case time.Time:
-		switch name {
-		case "year":
-			return int64(x.Year()), true, nil
-		case "month":
-			return int64(x.Month()), true, nil
-		case "day":
-			return int64(x.Day()), true, nil
-		case "hour":
-			return int64(x.Hour()), true, nil
-		case "minute":
-			return int64(x.Minute()), true, nil
-		case "second":
-			return int64(x.Second()), true, nil
-		case "microsecond":
-			return int64(x.Nanosecond() / 1000), true, nil
-		case "fold":
-			return int64(0), true, nil
-		case "tzinfo":
-			if value.IsNaive(x) {
-				return nil, true, nil
-			}
-		}
-	case value.Date:
-		switch name {
-		case "year":
-			return int64(x.Year), true, nil
-		case "month":
-			return int64(x.Month), true, nil
-		case "day":
-			return int64(x.Day), true, nil
-		}
-	case value.TimeOfDay:
-		switch name {
-		case "hour":
-			return int64(x.Hour), true, nil
-		case "minute":
-			return int64(x.Minute), true, nil
-		case "second":
-			return int64(x.Second), true, nil
-		case "microsecond":
-			return int64(x.Microsecond), true, nil
-		}
-	case time.Duration:
-		days, secs, us := value.DeltaParts(x)
-		switch name {
-		case "days":
-			return days, true, nil
-		case "seconds":
-			return secs, true, nil
-		case "microseconds":
-			return us, true, nil
-		}
+	case time.Time, value.Date, value.TimeOfDay:
+		field, ok := timeFields(x)[name]
+		return field, ok, nil
+	case value.Delta:
+		days, secs, us := x.Parts()
+		field, ok := map[string]any{"days": days, "seconds": secs, "microseconds": us, "resolution": value.Delta(1)}[name]
+		return field, ok, nil
+	case value.Zone:
+		return value.Zone{}, name == "utc", nil
+	case value.Tuple:
+		field, ok := x.Field(name)
+		return field, ok, nil
 	}
 	return nil, false, nil
 }
 
+// timeFields are the attributes of a datetime, date or time.
+func timeFields(v any) map[string]any {
+	t, _ := value.AsTime(v)
+	fields := map[string]any{
+		"min": value.TimeLike(v, time.Time{}.In(value.Naive)), "max": value.TimeLike(v, time.Date(9999, 12, 31, 23, 59, 59, 999999000, value.Naive)),
+		"resolution": 86400 * value.Second,
+	}
+	if _, isTime := v.(value.TimeOfDay); !isTime {
+		fields["year"], fields["month"], fields["day"] = int64(t.Year()), int64(t.Month()), int64(t.Day())
+	}
+	if _, isDate := v.(value.Date); !isDate {
+		fields["hour"], fields["minute"], fields["second"] = int64(t.Hour()), int64(t.Minute()), int64(t.Second())
+		fields["microsecond"], fields["fold"], fields["resolution"] = int64(t.Nanosecond()/1000), int64(0), value.Delta(1)
+		fields["tzinfo"] = ofZone(t, value.ZoneOf(t))
+	}
+	return fields
+}
+
+// ofZone is v, or None if t has no zone.
+func ofZone(t time.Time, v any) any {
+	if value.IsNaive(t) {
+		return nil
+	}
+	return v
+}
+
+type methodFuncs = map[string]func(c *Context, recv any, a []any) (any, error)
+
 // timed wraps a method of a point in time; dates are midnight.
 func timed(fn func(t time.Time, a []any) (any, error)) func(*Context, any, []any) (any, error) {
 	return func(_ *Context, r any, a []any) (any, error) {
-		switch x := r.(type) {
-		case value.Date:
-			return fn(x.Time(), a)
-		case value.TimeOfDay:
-			return fn(time.Date(1900, 1, 1, x.Hour, x.Minute, x.Second, x.Microsecond*1000, value.Naive), a)
+		t, _ := value.AsTime(r)
+		return fn(t, a)
+	}
+}
+
+// methodsFrom makes one table of several.
+func methodsFrom(tables ...methodFuncs) map[string]*method {
+	all := methodFuncs{}
+	for _, t := range tables {
+		maps.Copy(all, t)
+	}
+	return methods(all)
+}
+
+// commonFuncs are methods of dates, times and datetimes.
+var commonFuncs = methodFuncs{
+	"strftime(format)": timed(func(t time.Time, a []any) (any, error) {
+		layout, err := wantText(a[0], "strftime() argument 1")
+		return value.DatetimeStrftime(layout, t), err
+	}),
+	"fromisoformat(text, /)": func(_ *Context, r any, a []any) (any, error) {
+		text, ok := value.Text(a[0])
+		if !ok {
+			return nil, value.TypeErrorf("fromisoformat: argument must be str")
 		}
-		return fn(r.(time.Time), a)
-	}
+		return value.ParseTime(r, text)
+	},
+	"replace(*args, **kwargs)": func(_ *Context, r any, a []any) (any, error) {
+		return replaceTime(r, a[0].(value.Tuple), a[1].(*value.Dict))
+	},
 }
 
-func strftime(t time.Time, a []any) (any, error) {
-	f, err := wantText(a[0], "strftime() argument 1")
-	if err != nil {
-		return nil, err
-	}
-	return Strftime(t, f), nil
-}
-
-var calendar = map[string]func(*Context, any, []any) (any, error){
-	"strftime(format, /)": timed(strftime),
-	"weekday()":           timed(func(t time.Time, _ []any) (any, error) { return int64(t.Weekday()+6) % 7, nil }),
-	"isoweekday()":        timed(func(t time.Time, _ []any) (any, error) { return int64(t.Weekday()+6)%7 + 1, nil }),
-	"ctime()":             timed(func(t time.Time, _ []any) (any, error) { return t.Format("Mon Jan _2 15:04:05 2006"), nil }),
+// calendarFuncs are methods of dates and datetimes.
+var calendarFuncs = methodFuncs{
+	"weekday()":    timed(func(t time.Time, _ []any) (any, error) { return int64(t.Weekday()+6) % 7, nil }),
+	"isoweekday()": timed(func(t time.Time, _ []any) (any, error) { return int64(t.Weekday()+6)%7 + 1, nil }),
+	"ctime()":      timed(func(t time.Time, _ []any) (any, error) { return t.Format("Mon Jan _2 15:04:05 2006"), nil }),
 	"isocalendar()": timed(func(t time.Time, _ []any) (any, error) {
 		y, w := t.ISOWeek()
-		return value.Tuple{int64(y), int64(w), int64(t.Weekday()+6)%7 + 1}, nil
+		return value.NamedTuple("year week weekday", int64(y), int64(w), int64(t.Weekday()+6)%7+1), nil
 	}),
-	"timetuple()": timed(func(t time.Time, _ []any) (any, error) {
-		return value.Tuple{
-			int64(t.Year()), int64(t.Month()), int64(t.Day()), int64(t.Hour()), int64(t.Minute()), int64(t.Second()),
-			int64(t.Weekday()+6) % 7, int64(t.YearDay()), int64(-1),
-		}, nil
-	}),
+	"timetuple()": timed(func(t time.Time, _ []any) (any, error) { return timeTuple(t, -1), nil }),
 	"toordinal()": timed(func(t time.Time, _ []any) (any, error) {
-		d := time.Date(t.Year(), t.Month(), t.Day(), 0, 0, 0, 0, time.UTC)
-		return (d.Unix()-time.Date(1, 1, 1, 0, 0, 0, 0, time.UTC).Unix())/86400 + 1, nil
+		return (value.WithZone(t, time.UTC).Unix()-time.Time{}.Unix())/86400 + 1, nil
+	}),
+	"fromordinal(ordinal, /)": func(_ *Context, r any, a []any) (any, error) {
+		days, err := wantInt(a[0])
+		return checkedTime(r, time.Date(1, 1, days, 0, 0, 0, 0, value.Naive), err)
+	},
+	"fromtimestamp(timestamp, tz=None)": func(_ *Context, r any, a []any) (any, error) {
+		t, err := fromTimestamp(a[0])
+		if a[1] == nil || err != nil {
+			return checkedTime(r, value.WithZone(t.Local(), value.Naive), err)
+		}
+		zone, err := wantZone(a[1])
+		return checkedTime(r, t.In(zone), err)
+	},
+	"today()": func(c *Context, r any, _ []any) (any, error) {
+		t, err := c.now(false)
+		return value.TimeLike(r, t), err
+	},
+}
+
+// clockFuncs are methods of times and datetimes.
+var clockFuncs = methodFuncs{
+	"tzname()": timed(func(t time.Time, _ []any) (any, error) { return ofZone(t, value.ZoneOf(t).String()), nil }),
+	"dst()":    timed(func(time.Time, []any) (any, error) { return nil, nil }),
+	"utcoffset()": timed(func(t time.Time, _ []any) (any, error) {
+		return ofZone(t, value.Delta(value.ZoneOf(t).Offset)*value.Second), nil
 	}),
 }
 
-func with(base map[string]func(*Context, any, []any) (any, error), more map[string]func(*Context, any, []any) (any, error)) map[string]*method {
-	for k, v := range base {
-		more[k] = v
-	}
-	return methods(more)
-}
-
-var dateMethods = with(calendar, map[string]func(*Context, any, []any) (any, error){
+var dateMethods = methodsFrom(commonFuncs, calendarFuncs, methodFuncs{
 	"isoformat()": func(_ *Context, r any, _ []any) (any, error) { return value.Str(r), nil },
 })
 
-var clockMethods = methods(map[string]func(*Context, any, []any) (any, error){
-	"isoformat()":         func(_ *Context, r any, _ []any) (any, error) { return value.Str(r), nil },
-	"strftime(format, /)": timed(strftime),
+var clockMethods = methodsFrom(commonFuncs, clockFuncs, methodFuncs{
+	"isoformat(timespec='auto')": timed(func(t time.Time, a []any) (any, error) {
+		text, err := isoFormat(t, "", a[0])
+		return strings.TrimPrefix(text, t.Format(time.DateOnly)), err
+	}),
 })
 
-var timeMethods = with(calendar, map[string]func(*Context, any, []any) (any, error){
+var timeMethods = methodsFrom(commonFuncs, calendarFuncs, clockFuncs, methodFuncs{
 	"isoformat(sep='T', timespec='auto')": timed(func(t time.Time, a []any) (any, error) {
 		sep, _ := value.Text(a[0])
-		return value.FormatTime(t, sep), nil
+		return isoFormat(t, sep, a[1])
 	}),
-	"timestamp()": timed(func(t time.Time, _ []any) (any, error) {
-		if value.IsNaive(t) {
-			t = time.Date(t.Year(), t.Month(), t.Day(), t.Hour(), t.Minute(), t.Second(), t.Nanosecond(), time.Local)
+	"timestamp()":         timed(func(t time.Time, _ []any) (any, error) { return float64(instant(t).UnixMicro()) / 1e6, nil }),
+	"date()":              timed(func(t time.Time, _ []any) (any, error) { return value.TimeLike(value.Date{}, t), nil }),
+	"time()":              timed(func(t time.Time, _ []any) (any, error) { return value.TimeOf(value.WithZone(t, value.Naive)), nil }),
+	"timetz()":            timed(func(t time.Time, _ []any) (any, error) { return value.TimeOf(t), nil }),
+	"utctimetuple()":      timed(func(t time.Time, _ []any) (any, error) { return timeTuple(t.UTC(), 0), nil }),
+	"astimezone(tz=None)": timed(func(t time.Time, a []any) (any, error) { return asTimezone(t, a[0]) }),
+	"utcfromtimestamp(timestamp, /)": func(_ *Context, r any, a []any) (any, error) {
+		t, err := fromTimestamp(a[0])
+		return checkedTime(r, t.In(value.Naive), err)
+	},
+	"utcnow()": func(c *Context, _ any, _ []any) (any, error) { return c.now(true) },
+	"now(tz=None)": func(c *Context, _ any, a []any) (any, error) {
+		t, err := c.now(a[0] != nil)
+		if err != nil || a[0] == nil {
+			return t, err
 		}
-		return float64(t.UnixMicro()) / 1e6, nil
-	}),
-	"date()": timed(func(t time.Time, _ []any) (any, error) { return value.NewDate(t.Year(), int(t.Month()), t.Day()), nil }),
-	"time()": timed(func(t time.Time, _ []any) (any, error) {
-		return value.TimeOfDay{Hour: t.Hour(), Minute: t.Minute(), Second: t.Second(), Microsecond: t.Nanosecond() / 1000}, nil
-	}),
-	"tzname()": timed(func(t time.Time, _ []any) (any, error) {
-		if value.IsNaive(t) {
-			return nil, nil
+		return asTimezone(t.UTC(), a[0])
+	},
+	"strptime(text, format, /)": func(c *Context, _ any, a []any) (any, error) {
+		return c.CallFilter("ansible.builtin.to_datetime", Args{Pos: a})
+	},
+	"combine(date, time)": func(_ *Context, _ any, a []any) (any, error) {
+		day, isDay := value.AsTime(a[0])
+		t, isTime := a[1].(value.TimeOfDay)
+		if !isDay || !isTime {
+			return nil, value.TypeErrorf("combine() takes a date and a time, not %s and %s", typeName(a[0]), typeName(a[1]))
 		}
-		n, _ := t.Zone()
-		return n, nil
-	}),
-	"replace(year=None, month=None, day=None, hour=None, minute=None, second=None, microsecond=None)": timed(func(t time.Time, a []any) (any, error) {
-		p := []int{t.Year(), int(t.Month()), t.Day(), t.Hour(), t.Minute(), t.Second(), t.Nanosecond() / 1000}
-		for i := range p {
-			if a[i] != nil {
-				n, err := wantInt(a[i])
-				if err != nil {
-					return nil, err
-				}
-				p[i] = n
-			}
-		}
-		n := time.Date(p[0], time.Month(p[1]), p[2], p[3], p[4], p[5], p[6]*1000, t.Location())
-		if n.Day() != p[2] || int(n.Month()) != p[1] {
-			return nil, value.ValueErrorf("day is out of range for month")
-		}
-		return n, nil
-	}),
+		return t.Time().AddDate(day.Year()-1900, int(day.Month())-1, day.Day()-1), nil
+	},
 })
 
-var deltaMethods = methods(map[string]func(*Context, any, []any) (any, error){
-	"total_seconds()": func(_ *Context, r any, _ []any) (any, error) { return r.(time.Duration).Seconds(), nil },
+var deltaMethods = methods(methodFuncs{
+	"total_seconds()": func(_ *Context, r any, _ []any) (any, error) { return value.Div(r, value.Second) },
 })
 
-// Strftime is Python's strftime in the C locale.
-func Strftime(t time.Time, f string) string {
-	var b strings.Builder
-	for i := 0; i < len(f); i++ {
-		if f[i] != '%' || i+1 >= len(f) {
-			b.WriteByte(f[i])
-			continue
-		}
-		i++
-		pad := true
-		if f[i] == '-' && i+1 < len(f) {
-			pad = false
-			i++
-		}
-		num := func(n, w int) {
-			if !pad {
-				w = 0
-			}
-			fmt.Fprintf(&b, "%0*d", w, n)
-		}
-		hour12 := (t.Hour()+11)%12 + 1
-		switch f[i] {
-		case 'a':
-			b.WriteString(t.Format("Mon"))
-		case 'A':
-			b.WriteString(t.Format("Monday"))
-		case 'b', 'h':
-			b.WriteString(t.Format("Jan"))
-		case 'B':
-			b.WriteString(t.Format("January"))
-		case 'c':
-			b.WriteString(t.Format("Mon Jan _2 15:04:05 2006"))
-		case 'C':
-			num(t.Year()/100, 2)
-		case 'd':
-			num(t.Day(), 2)
-		case 'D', 'x':
-			b.WriteString(t.Format("01/02/06"))
-		case 'e':
-			fmt.Fprintf(&b, "%2d", t.Day())
-		case 'f':
-			fmt.Fprintf(&b, "%06d", t.Nanosecond()/1000)
-		case 'F':
-			b.WriteString(t.Format("2006-01-02"))
-		case 'g':
-			y, _ := t.ISOWeek()
-			num(y%100, 2)
-		case 'G':
-			y, _ := t.ISOWeek()
-			num(y, 4)
-		case 'H':
-			num(t.Hour(), 2)
-		case 'I':
-			num(hour12, 2)
-		case 'j':
-			num(t.YearDay(), 3)
-		case 'k':
-			fmt.Fprintf(&b, "%2d", t.Hour())
-		case 'l':
-			fmt.Fprintf(&b, "%2d", hour12)
-		case 'm':
-			num(int(t.Month()), 2)
-		case 'M':
-			num(t.Minute(), 2)
-		case 'n':
-			b.WriteByte('\n')
-		case 'p':
-			b.WriteString(t.Format("PM"))
-		case 'P':
-			b.WriteString(t.Format("pm"))
-		case 'r':
-			b.WriteString(t.Format("03:04:05 PM"))
-		case 'R':
-			b.WriteString(t.Format("15:04"))
-		case 's':
-			u := t
-			if value.IsNaive(t) {
-				u = time.Date(t.Year(), t.Month(), t.Day(), t.Hour(), t.Minute(), t.Second(), 0, time.Local)
-			}
-			fmt.Fprintf(&b, "%d", u.Unix())
-		case 'S':
-			num(t.Second(), 2)
-		case 't':
-			b.WriteByte('\t')
-		case 'T', 'X':
-			b.WriteString(t.Format("15:04:05"))
-		case 'u':
-			num(int(t.Weekday()+6)%7+1, 1)
-		case 'U':
-			num((t.YearDay()+6-int(t.Weekday()))/7, 2)
-		case 'V':
-			_, w := t.ISOWeek()
-			num(w, 2)
-		case 'w':
-			num(int(t.Weekday()), 1)
-		case 'W':
-			num((t.YearDay()+6-int(t.Weekday()+6)%7)/7, 2)
-		case 'y':
-			num(t.Year()%100, 2)
-		case 'Y':
-			fmt.Fprintf(&b, "%d", t.Year())
-		case 'z':
-			if !value.IsNaive(t) {
-				b.WriteString(t.Format("-0700"))
-			}
-		case 'Z':
-			if !value.IsNaive(t) {
-				n, _ := t.Zone()
-				b.WriteString(n)
-			}
-		case '%':
-			b.WriteByte('%')
-		default:
-			b.WriteByte('%')
-			if !pad {
-				b.WriteByte('-')
-			}
-			b.WriteByte(f[i])
-		}
-	}
-	return b.String()
-}
+var zoneMethods = methods(methodFuncs{
+	"tzname(dt, /)": func(_ *Context, r any, _ []any) (any, error) { return value.Str(r), nil },
+	"dst(dt, /)":    func(*Context, any, []any) (any, error) { return nil, nil },
+	"utcoffset(dt, /)": func(_ *Context, r any, _ []any) (any, error) {
+		return value.Delta(r.(value.Zone).Offset) * value.Second, nil
+	},
+})

@@ -182,9 +182,9 @@ func (s *Scope) fileScope(path, src string, extra *value.Dict) (*Scope, error) {
 	vars := value.DictOf(
 		"template_host", host,
 		"template_path", src,
-		"template_mtime", timeAt(mtime.Year(), int(mtime.Month()), mtime.Day(), mtime.Hour(), mtime.Minute(), mtime.Second(), mtime.Nanosecond()/1000*1000),
+		"template_mtime", value.WithZone(mtime, value.Naive),
 		"template_uid", owner,
-		"template_run_date", timeAt(now.Year(), int(now.Month()), now.Day(), now.Hour(), now.Minute(), now.Second(), now.Nanosecond()/1000*1000),
+		"template_run_date", value.WithZone(now, value.Naive),
 		"template_destpath", nil,
 		"template_fullpath", path,
 	)
@@ -194,7 +194,7 @@ func (s *Scope) fileScope(path, src string, extra *value.Dict) (*Scope, error) {
 			return nil, err
 		}
 		zone, _ := mtime.Zone()
-		vars.Set("ansible_managed", value.NewTemplate(Strftime(text, mtime, zone), value.Pos{}))
+		vars.Set("ansible_managed", value.NewTemplate(value.Strftime(text, mtime, zone), value.Pos{}))
 	}
 	vars.Update(extra)
 	return s.with(vars), nil

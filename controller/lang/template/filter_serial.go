@@ -86,8 +86,8 @@ func dumpJSON(c *jinja.Context, v any, style value.JSONStyle, kw *value.Dict) (a
 			return nil, v
 		case time.Time:
 			return value.FormatTime(v, "T"), nil
-		case value.Date:
-			return v.String(), nil
+		case value.Date, value.TimeOfDay:
+			return value.Str(v), nil
 		case *value.Set:
 			return value.ListOf(v.Items()...), nil
 		case []byte:
@@ -250,7 +250,9 @@ func plain(c *jinja.Context, v any, behavior string, seen map[any]any) (any, err
 			return tt.Text, nil
 		}
 		return plain(c, r, behavior, seen)
-	case value.Omitted, value.Markup:
+	case *value.Set: // ansible-core writes that of a variable as a list
+		return plain(c, value.ListOf(t.Items()...), behavior, seen)
+	case value.Omitted, value.Markup, value.TimeOfDay, value.Delta, value.Zone:
 		return nil, value.Raise("RepresenterError", "('cannot represent an object', %s)", value.Repr(t))
 	case *value.Undefined:
 		if v := vaulted(c, t); v != nil {

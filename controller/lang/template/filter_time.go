@@ -1,7 +1,6 @@
 package template
 
 import (
-	"fmt"
 	"math"
 	"strconv"
 	"strings"
@@ -54,29 +53,24 @@ func strftimeFilter(c *jinja.Context, a []any) (any, error) {
 		return datetimeStrftime(layout, t, truth(c, a[2]))
 	}
 	if truth(c, a[2]) {
-		return Strftime(layout, t.UTC(), "GMT"), nil
+		return value.Strftime(layout, t.UTC(), "GMT"), nil
 	}
 	t = t.Local()
 	zone, _ := t.Zone()
-	return Strftime(layout, t, zone), nil
+	return value.Strftime(layout, t, zone), nil
 }
 
 // datetimeStrftime formats t as Python's datetime does: in UTC, or in local time without a zone.
 func datetimeStrftime(layout string, t time.Time, utc bool) (any, error) {
-	t = t.Local()
-	zone, offset := "", ""
-	if utc {
-		t, zone, offset = t.UTC(), "UTC", "+00:00"
+	offset := "+00:00"
+	t = t.UTC()
+	if !utc {
+		t, offset = value.WithZone(t.Local(), value.Naive), ""
 	}
 	if t.Year() < 1 || t.Year() > 9999 {
 		return nil, value.ValueErrorf("year %d is out of range", t.Year())
 	}
-	local := time.Date(t.Year(), t.Month(), t.Day(), t.Hour(), t.Minute(), t.Second(), 0, time.Local)
-	own := []string{"%%", "%%", "%f", fmt.Sprintf("%06d", t.Nanosecond()/1000), "%:z", offset}
-	if utc { // the C library reads the fields as local time
-		own = append(own, "%s", strconv.FormatInt(local.Unix(), 10))
-	}
-	return Strftime(strings.NewReplacer(own...).Replace(layout), t, zone), nil
+	return value.DatetimeStrftime(strings.NewReplacer("%%", "%%", "%:z", offset).Replace(layout), t), nil
 }
 
 // argName is what Python's C code calls the type of an argument.
@@ -85,134 +79,6 @@ func argName(v any) string {
 		return "None"
 	}
 	return lazyName(v)
-}
-
-// Strftime is C's strftime in the C locale; zone is what %Z gives.
-func Strftime(layout string, t time.Time, zone string) string {
-	var b strings.Builder
-	for i := 0; i < len(layout); i++ {
-		if layout[i] != '%' || i+1 >= len(layout) {
-			b.WriteByte(layout[i])
-			continue
-		}
-		i++
-		flag := byte(0)
-		if strings.IndexByte("-_0^#", layout[i]) >= 0 && i+1 < len(layout) {
-			flag = layout[i]
-			i++
-		}
-		s, ok := directive(layout[i], t, zone)
-		if !ok {
-			b.WriteString(layout[i-1 : i+1])
-			continue
-		}
-		switch flag {
-		case '-':
-			if t := strings.TrimLeft(s, "0 "); t != "" {
-				s = t
-			} else {
-				s = "0"
-			}
-		case '_':
-			trimmed := strings.TrimLeft(s[:len(s)-1], "0")
-			s = strings.Repeat(" ", len(s)-1-len(trimmed)) + trimmed + s[len(s)-1:]
-		case '^':
-			s = strings.ToUpper(s)
-		case '#':
-			s = strings.ToUpper(s)
-		}
-		b.WriteString(s)
-	}
-	return b.String()
-}
-
-func directive(c byte, t time.Time, zone string) (string, bool) {
-	two := func(n int) string { return fmt.Sprintf("%02d", n) }
-	hour12 := (t.Hour()+11)%12 + 1
-	isoYear, isoWeek := t.ISOWeek()
-	wday, yday := int(t.Weekday()), t.YearDay()-1
-	switch c {
-	case 'a':
-		return t.Format("Mon"), true
-	case 'A':
-		return t.Format("Monday"), true
-	case 'b', 'h':
-		return t.Format("Jan"), true
-	case 'B':
-		return t.Format("January"), true
-	case 'c':
-		return t.Format("Mon Jan _2 15:04:05 2006"), true
-	case 'C':
-		return two(t.Year() / 100), true
-	case 'd':
-		return two(t.Day()), true
-	case 'D', 'x':
-		return t.Format("01/02/06"), true
-	case 'e':
-		return fmt.Sprintf("%2d", t.Day()), true
-	case 'F':
-		return t.Format("2006-01-02"), true
-	case 'g':
-		return two(isoYear % 100), true
-	case 'G':
-		return strconv.Itoa(isoYear), true
-	case 'H':
-		return two(t.Hour()), true
-	case 'I':
-		return two(hour12), true
-	case 'j':
-		return fmt.Sprintf("%03d", t.YearDay()), true
-	case 'k':
-		return fmt.Sprintf("%2d", t.Hour()), true
-	case 'l':
-		return fmt.Sprintf("%2d", hour12), true
-	case 'm':
-		return two(int(t.Month())), true
-	case 'M':
-		return two(t.Minute()), true
-	case 'n':
-		return "\n", true
-	case 'p':
-		return t.Format("PM"), true
-	case 'P':
-		return t.Format("pm"), true
-	case 'r':
-		return t.Format("03:04:05 PM"), true
-	case 'R':
-		return t.Format("15:04"), true
-	case 's':
-		return strconv.FormatInt(t.Unix(), 10), true
-	case 'S':
-		return two(t.Second()), true
-	case 't':
-		return "\t", true
-	case 'T', 'X':
-		return t.Format("15:04:05"), true
-	case 'u':
-		return strconv.Itoa((wday+6)%7 + 1), true
-	case 'U':
-		return two((yday + 7 - wday) / 7), true
-	case 'V':
-		return two(isoWeek), true
-	case 'w':
-		return strconv.Itoa(wday), true
-	case 'W':
-		return two((yday + 7 - (wday+6)%7) / 7), true
-	case 'y':
-		return two(t.Year() % 100), true
-	case 'Y':
-		return strconv.Itoa(t.Year()), true
-	case 'z':
-		if zone == "" {
-			return "", true
-		}
-		return t.Format("-0700"), true
-	case 'Z':
-		return zone, true
-	case '%':
-		return "%", true
-	}
-	return "", false
 }
 
 // parsers are the patterns of strptime's directives.
@@ -374,12 +240,22 @@ func assemble(re *pyregexp.Regexp, m *pyregexp.Match) (any, error) {
 			month, day = int(d.Month()), d.Day()
 		}
 	}
-	if isoY, ok := get('G'); ok {
-		y, _ := strconv.Atoi(isoY)
-		weekday := num('u', 1)
-		jan4 := time.Date(y, 1, 4, 0, 0, 0, 0, time.UTC)
+	weekday := max(name('A', parsers['A']), name('a', parsers['a']), num('u', 0)-1, (num('w', -7)+6)%7) // from Monday, or -1
+	for shift, letter := range []byte("WU") {                                                           // weeks that begin on Monday, and on Sunday
+		if week := num(letter, -1); week >= 0 && weekday >= 0 && num('j', 0) == 0 {
+			first := (int(time.Date(year, 1, 1, 0, 0, 0, 0, time.UTC).Weekday()) + 6 + shift) % 7
+			days := (weekday+shift)%7 - first
+			if week > 0 {
+				days = (7-first)%7 + 7*(week-1) + (weekday+shift)%7
+			}
+			d := time.Date(year, 1, 1+days, 0, 0, 0, 0, time.UTC)
+			year, month, day = d.Year(), int(d.Month()), d.Day()
+		}
+	}
+	if isoYear := num('G', -1); isoYear >= 0 {
+		jan4 := time.Date(isoYear, 1, 4, 0, 0, 0, 0, time.UTC)
 		monday := jan4.AddDate(0, 0, -(int(jan4.Weekday())+6)%7)
-		d := monday.AddDate(0, 0, (num('V', 1)-1)*7+weekday-1)
+		d := monday.AddDate(0, 0, (num('V', 1)-1)*7+max(weekday, 0))
 		year, month, day = d.Year(), int(d.Month()), d.Day()
 	}
 	if year < 1 {
@@ -388,30 +264,10 @@ func assemble(re *pyregexp.Regexp, m *pyregexp.Match) (any, error) {
 	if day > time.Date(year, time.Month(month+1), 0, 0, 0, 0, 0, time.UTC).Day() {
 		return nil, value.ValueErrorf("day is out of range for month")
 	}
-	zone := value.Naive
-	if z, ok := get('z'); ok {
-		zone = parseZone(z)
+	offset, _ := get('z')
+	t := time.Date(year, time.Month(month), day, hour, num('M', 0), sec, micro*1000, value.ParseZone(strings.ToUpper(offset)))
+	if name, ok := get('Z'); ok && offset != "" {
+		t = t.In(time.FixedZone(name, value.ZoneOf(t).Offset))
 	}
-	return time.Date(year, time.Month(month), day, hour, num('M', 0), sec, micro*1000, zone), nil
-}
-
-func parseZone(z string) *time.Location {
-	if z == "Z" {
-		return time.UTC
-	}
-	d := strings.ReplaceAll(z[1:], ":", "")
-	h, _ := strconv.Atoi(d[:2])
-	mi, _ := strconv.Atoi(d[2:4])
-	off := h*3600 + mi*60
-	if len(d) >= 6 {
-		s, _ := strconv.Atoi(d[4:6])
-		off += s
-	}
-	if z[0] == '-' {
-		off = -off
-	}
-	if off == 0 {
-		return time.UTC
-	}
-	return time.FixedZone("", off)
+	return t, nil
 }

@@ -57,8 +57,10 @@ var builtinGlobals = map[string]any{
 	"omit":   value.Omit,
 }
 
-var nowSig = jinja.Sig("_now(utc=False, fmt=None)")
-var undefSig = jinja.Sig("_undef(hint=None)")
+var (
+	nowSig   = jinja.Sig("_now(utc=False, fmt=None)")
+	undefSig = jinja.Sig("_undef(hint=None)")
+)
 
 func nowGlobal(c *jinja.Context, a jinja.Args) (any, error) {
 	v, err := nowSig.Bind(a)
@@ -80,11 +82,9 @@ func nowGlobal(c *jinja.Context, a jinja.Args) (any, error) {
 		if !ok {
 			return nil, value.TypeErrorf("strftime() argument 1 must be str, not %s", value.TypeName(v[1]))
 		}
-		layout = strings.ReplaceAll(layout, "%f", fmt.Sprintf("%06d", t.Nanosecond()/1000)) // datetime's own
-		return Strftime(layout, t, ""), nil
+		return value.DatetimeStrftime(layout, value.WithZone(t, value.Naive)), nil
 	}
-	y, mo, d := t.Date()
-	return timeAt(y, int(mo), d, t.Hour(), t.Minute(), t.Second(), t.Nanosecond()/1000*1000), nil
+	return value.WithZone(t, value.Naive), nil
 }
 
 func undefGlobal(_ *jinja.Context, a jinja.Args) (any, error) {

@@ -40,7 +40,7 @@ func TestStrftime(t *testing.T) {
 		"%F %T %D %R %s %%":                    "2026-03-04 05:06:07 03/04/26 05:06 1772600767 %",
 		"%q %":                                 "%q %",
 	} {
-		if got := Strftime(layout, at, "GMT"); got != want {
+		if got := value.Strftime(layout, at, "GMT"); got != want {
 			t.Errorf("%s: got %q, want %q", layout, got, want)
 		}
 	}

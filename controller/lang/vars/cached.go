@@ -24,7 +24,7 @@ func encodeFacts(facts *value.Dict, plain bool) ([]byte, error) {
 }
 
 // untyped is a copy of v without keys that give a mapping a type. With origins, a text
-// that has an origin is tagged with it.
+// that has an origin is tagged with it, and dates and times keep their types.
 func untyped(v any, origins bool) any {
 	switch v := v.(type) {
 	case string:
@@ -45,6 +45,9 @@ func untyped(v any, origins bool) any {
 			out.Items[i] = untyped(e, origins)
 		}
 		return out
+	}
+	if origins {
+		v, _ = value.WrapTime(v)
 	}
 	return v
 }
@@ -86,10 +89,11 @@ func typed(v any) any {
 			}
 			return v
 		}
+		if t, ok := value.UnwrapTime(v); ok {
+			return t
+		}
 		key := "value"
 		switch kind {
-		case "AnsibleSerializableDate", "AnsibleSerializableTime", "AnsibleSerializableDateTime":
-			key = "iso8601"
 		case "EncryptedString":
 			key = "ciphertext"
 		default:

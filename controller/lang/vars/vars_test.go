@@ -247,7 +247,7 @@ func TestJSONFilesOfTheReference(t *testing.T) {
 	}
 	for text, want := range map[string]string{
 		`{"__payload__": "{\"x\": {\"value\": \"h1\", \"tags\": [{\"path\": \"/a.yml\", \"line_num\": 6, \"col_num\": 21, \"__ansible_type\": \"Origin\"}, {\"__ansible_type\": \"TrustedAsTemplate\"}], \"__ansible_type\": \"_AnsibleTaggedStr\"}}"}`:                                                                                                                                                                                    "{'x': 'h1'}",
-		`{"__payload__": "{\"d\": {\"value\": {\"iso8601\": \"2001-01-01\", \"__ansible_type\": \"AnsibleSerializableDate\"}, \"tags\": [], \"__ansible_type\": \"_AnsibleTaggedDate\"}, \"l\": {\"value\": [{\"value\": 1, \"tags\": [], \"__ansible_type\": \"_AnsibleTaggedInt\"}, {\"value\": {\"a\": null}, \"tags\": [], \"__ansible_type\": \"_AnsibleTaggedDict\"}], \"tags\": [], \"__ansible_type\": \"_AnsibleTaggedList\"}}"}`: "{'d': '2001-01-01', 'l': [1, {'a': None}]}",
+		`{"__payload__": "{\"d\": {\"value\": {\"iso8601\": \"2001-01-01\", \"__ansible_type\": \"AnsibleSerializableDate\"}, \"tags\": [], \"__ansible_type\": \"_AnsibleTaggedDate\"}, \"l\": {\"value\": [{\"value\": 1, \"tags\": [], \"__ansible_type\": \"_AnsibleTaggedInt\"}, {\"value\": {\"a\": null}, \"tags\": [], \"__ansible_type\": \"_AnsibleTaggedDict\"}], \"tags\": [], \"__ansible_type\": \"_AnsibleTaggedList\"}}"}`: "{'d': datetime.date(2001, 1, 1), 'l': [1, {'a': None}]}",
 		`{"__payload__": "{\"a\": {\"__ansible_type\": \"unknown\", \"b\": 1}}"}`: "{'a': {'__ansible_type': 'unknown', 'b': 1}}",
 		`{"x": "of another release"}`: "",
 	} {

@@ -5,7 +5,6 @@ import (
 	"math/big"
 	"math/bits"
 	"strings"
-	"time"
 )
 
 // Int returns i as the smallest kind of int that holds it.
@@ -186,19 +185,8 @@ func Add(a, b any) (any, error) {
 			return append(append([]byte(nil), x...), y...), nil
 		}
 		return nil, TypeErrorf("can't concat %s to bytes", TypeName(b))
-	case time.Time:
-		if d, ok := b.(time.Duration); ok {
-			return x.Add(d), nil
-		}
-	case time.Duration:
-		switch y := b.(type) {
-		case time.Duration:
-			return x + y, nil
-		case time.Time:
-			return y.Add(x), nil
-		}
 	}
-	return nil, unsupported("+", a, b)
+	return timeArith("+", a, b)
 }
 
 func joinItems(x, y []any) ([]any, error) {
@@ -235,37 +223,17 @@ func Sub(a, b any) (any, error) {
 			return checked(new(big.Int).Sub(x, y.(*big.Int)))
 		}
 	}
-	switch x := a.(type) {
-	case *Set:
-		if y, ok := b.(*Set); ok {
-			out := new(Set)
-			for _, m := range x.Items() {
-				if !y.Has(m) {
-					out.Add(m)
-				}
+	from, isSet := a.(*Set)
+	if without, ok := b.(*Set); ok && isSet {
+		out := new(Set)
+		for _, m := range from.Items() {
+			if !without.Has(m) {
+				out.Add(m)
 			}
-			return out, nil
 		}
-	case time.Time:
-		switch y := b.(type) {
-		case time.Time:
-			if IsNaive(x) != IsNaive(y) {
-				return nil, TypeErrorf("can't subtract offset-naive and offset-aware datetimes")
-			}
-			return x.Sub(y), nil
-		case time.Duration:
-			return x.Add(-y), nil
-		}
-	case Date:
-		if y, ok := b.(Date); ok {
-			return x.Time().Sub(y.Time()), nil
-		}
-	case time.Duration:
-		if y, ok := b.(time.Duration); ok {
-			return x - y, nil
-		}
+		return out, nil
 	}
-	return nil, unsupported("-", a, b)
+	return timeArith("-", a, b)
 }
 
 // Mul is Python's a * b, repetition included.
@@ -311,7 +279,7 @@ func Mul(a, b any) (any, error) {
 		case string, *Template, *List, Tuple, []byte:
 			return nil, TypeErrorf("can't multiply sequence by non-int of type '%s'", TypeName(a))
 		}
-		return nil, unsupported("*", a, b)
+		return timeArith("*", a, b)
 	}
 	n, fits := ToInt(b)
 	if !fits {
@@ -344,10 +312,8 @@ func Mul(a, b any) (any, error) {
 	case Tuple:
 		items, err := repeatItems(x, n)
 		return Tuple(items), err
-	case time.Duration:
-		return x * time.Duration(n), nil
 	}
-	return nil, unsupported("*", left, right)
+	return timeArith("*", left, right)
 }
 
 func fit(size int, n int64, limit int, fail func() error) error {

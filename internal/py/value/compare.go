@@ -123,7 +123,9 @@ func equal(a, b any, depth int) bool {
 	case time.Time:
 		y, ok := b.(time.Time)
 		return ok && IsNaive(x) == IsNaive(y) && x.Equal(y)
-	case Date, TimeOfDay, time.Duration, Omitted:
+	case TimeOfDay, Zone:
+		return Hashable(b) && hashKey(a) == hashKey(b)
+	case Date, Delta, Omitted:
 		return a == b
 	}
 	if IsNumber(a) {
@@ -300,31 +302,22 @@ func compare(op string, a, b any, depth int) (bool, error) {
 			return holds(op, x.Compare(y)), nil
 		}
 	case Date:
-		if y, ok := b.(Date); ok {
-			return holds(op, x.Time().Compare(y.Time())), nil
+		if y, _ := AsTime(b); isDated(b) { // up to Python 3.12, a date from YAML compares with a datetime's date
+			return holds(op, x.Time().Compare(WithZone(y, Naive).Truncate(24*time.Hour))), nil
 		}
 	case TimeOfDay:
 		if y, ok := b.(TimeOfDay); ok {
-			return holds(op, compareInts(x.Hour, y.Hour, x.Minute, y.Minute, x.Second, y.Second, x.Microsecond, y.Microsecond)), nil
+			if (x.Zone == nil) != (y.Zone == nil) {
+				return false, TypeErrorf("can't compare offset-naive and offset-aware times")
+			}
+			return holds(op, x.Time().Compare(y.Time())), nil
 		}
-	case time.Duration:
-		if y, ok := b.(time.Duration); ok {
+	case Delta:
+		if y, ok := b.(Delta); ok {
 			return holds(op, cmp.Compare(x, y)), nil
 		}
 	}
 	return false, notSupported(op, a, b)
-}
-
-func compareInts(pairs ...int) int {
-	for i := 0; i+1 < len(pairs); i += 2 {
-		switch {
-		case pairs[i] < pairs[i+1]:
-			return -1
-		case pairs[i] > pairs[i+1]:
-			return 1
-		}
-	}
-	return 0
 }
 
 func compareItems(op string, x, y []any, depth int) (bool, error) {
@@ -337,7 +330,7 @@ func compareItems(op string, x, y []any, depth int) (bool, error) {
 			return compare(op, x[i], y[i], depth+1)
 		}
 	}
-	return holds(op, compareInts(len(x), len(y))), nil
+	return holds(op, cmp.Compare(len(x), len(y))), nil
 }
 
 func holds(op string, c int) bool {

@@ -1,6 +1,7 @@
 package value
 
 import (
+	"fmt"
 	"hash/maphash"
 	"iter"
 	"math"
@@ -111,7 +112,11 @@ func hashKey(key any) any {
 	case []byte:
 		return tupleKey("b" + string(k))
 	case time.Time:
-		return tupleKey("t" + k.String())
+		return tupleKey(fmt.Sprint("t", IsNaive(k), k.UnixMicro()))
+	case TimeOfDay:
+		return tupleKey(fmt.Sprint("c", hashKey(k.Time())))
+	case Zone:
+		return Zone{Offset: k.Offset}
 	case Tuple:
 		var b strings.Builder
 		for _, e := range k {
@@ -128,7 +133,7 @@ func hashKey(key any) any {
 			case bigKey:
 				b.WriteString("I" + string(h) + ";")
 			default:
-				b.WriteString("n;")
+				b.WriteString("n" + Repr(h) + ";")
 			}
 		}
 		return tupleKey("(" + b.String())

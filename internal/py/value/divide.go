@@ -3,7 +3,6 @@ package value
 import (
 	"math"
 	"math/big"
-	"time"
 )
 
 // Div is Python's a / b.
@@ -13,21 +12,7 @@ func Div(a, b any) (any, error) {
 		return nil, err
 	}
 	if !ok {
-		if d, isD := a.(time.Duration); isD {
-			switch y := b.(type) {
-			case time.Duration:
-				if y == 0 {
-					return nil, zeroDivision("division by zero")
-				}
-				return float64(d) / float64(y), nil
-			case int64:
-				if y == 0 {
-					return nil, zeroDivision("division by zero")
-				}
-				return d / time.Duration(y), nil
-			}
-		}
-		return nil, unsupported("/", a, b)
+		return timeArith("/", a, b)
 	}
 	switch x := x.(type) {
 	case float64:
@@ -69,7 +54,7 @@ func FloorDiv(a, b any) (any, error) {
 		return nil, err
 	}
 	if !ok {
-		return nil, unsupported("//", a, b)
+		return timeArith("//", a, b)
 	}
 	switch x := x.(type) {
 	case float64:
@@ -145,7 +130,7 @@ func Mod(a, b any) (any, error) {
 		return nil, err
 	}
 	if !ok {
-		return nil, unsupported("%", a, b)
+		return timeArith("%", a, b)
 	}
 	switch x := x.(type) {
 	case float64:
@@ -240,7 +225,7 @@ func Neg(a any) (any, error) {
 		return -x, nil
 	case *big.Int:
 		return Int(new(big.Int).Neg(x)), nil
-	case time.Duration:
+	case Delta:
 		return -x, nil
 	}
 	return nil, TypeErrorf("bad operand type for unary -: '%s'", TypeName(a))
@@ -249,7 +234,7 @@ func Neg(a any) (any, error) {
 // Positive is Python's +a.
 func Positive(a any) (any, error) {
 	switch x := plainNumber(a).(type) {
-	case int64, float64, *big.Int, time.Duration:
+	case int64, float64, *big.Int, Delta:
 		return x, nil
 	}
 	return nil, TypeErrorf("bad operand type for unary +: '%s'", TypeName(a))
@@ -267,7 +252,7 @@ func Abs(a any) (any, error) {
 		return math.Abs(x), nil
 	case *big.Int:
 		return new(big.Int).Abs(x), nil
-	case time.Duration:
+	case Delta:
 		if x < 0 {
 			x = -x
 		}

@@ -16,7 +16,8 @@
 //	time.Time  datetime; without a zone when its Location is Naive
 //	Date       date
 //	TimeOfDay  time
-//	time.Duration  timedelta
+//	Delta      timedelta
+//	Zone       timezone
 //	*Undefined a marker for something that has no value, with its hint
 //	Omitted    the `omit` placeholder
 //	*Vault     an encrypted string (!vault) that is decrypted when read

@@ -5,6 +5,7 @@ import (
 	"math/big"
 	"strconv"
 	"strings"
+	"time"
 	"unicode/utf8"
 )
 
@@ -156,6 +157,9 @@ func Format(v any, f string) (string, error) {
 			return "", err
 		}
 		return formatFloat(x, s, "float")
+	case time.Time, Date, TimeOfDay:
+		t, _ := AsTime(x)
+		return DatetimeStrftime(f, t), nil
 	}
 	return "", TypeErrorf("unsupported format string passed to %s.__format__", TypeName(v))
 }

@@ -28,21 +28,14 @@ func Str(v any) string {
 		return v.String()
 	case TimeOfDay:
 		return v.String()
-	case time.Duration:
+	case Delta:
 		return deltaText(v)
+	case Zone:
+		return v.String()
 	case interface{ Text() string }:
 		return v.Text()
 	}
 	return Repr(v)
-}
-
-// String is Python's isoformat.
-func (t TimeOfDay) String() string {
-	s := fmt.Sprintf("%02d:%02d:%02d", t.Hour, t.Minute, t.Second)
-	if t.Microsecond != 0 {
-		s += fmt.Sprintf(".%06d", t.Microsecond)
-	}
-	return s
 }
 
 // Repr is Python's repr(v).
@@ -137,20 +130,15 @@ func appendRepr(b []byte, v any, in *chain) []byte {
 		}
 		return append(b, '}')
 	case time.Time:
-		return append(b, timeRepr(v)...)
+		return fmt.Appendf(b, "datetime.datetime(%d, %d, %d, %s)", v.Year(), v.Month(), v.Day(), clockRepr(v))
 	case Date:
 		return fmt.Appendf(b, "datetime.date(%d, %d, %d)", v.Year, v.Month, v.Day)
 	case TimeOfDay:
-		b = fmt.Appendf(b, "datetime.time(%d, %d", v.Hour, v.Minute)
-		if v.Second != 0 || v.Microsecond != 0 {
-			b = fmt.Appendf(b, ", %d", v.Second)
-		}
-		if v.Microsecond != 0 {
-			b = fmt.Appendf(b, ", %d", v.Microsecond)
-		}
-		return append(b, ')')
-	case time.Duration:
+		return fmt.Appendf(b, "datetime.time(%s)", clockRepr(v.Time()))
+	case Delta:
 		return append(b, deltaRepr(v)...)
+	case Zone:
+		return append(b, zoneRepr(v)...)
 	case Omitted:
 		return append(b, "<<Omit>>"...)
 	case *Undefined:
@@ -271,8 +259,9 @@ func appendBytesRepr(b, s []byte) []byte {
 	return append(b, quote)
 }
 
-func timeRepr(t time.Time) string {
-	s := fmt.Sprintf("datetime.datetime(%d, %d, %d, %d, %d", t.Year(), t.Month(), t.Day(), t.Hour(), t.Minute())
+// clockRepr is the part of a repr from the hour on.
+func clockRepr(t time.Time) string {
+	s := fmt.Sprintf("%d, %d", t.Hour(), t.Minute())
 	us := t.Nanosecond() / 1000
 	if t.Second() != 0 || us != 0 {
 		s += fmt.Sprintf(", %d", t.Second())
@@ -281,34 +270,24 @@ func timeRepr(t time.Time) string {
 		s += fmt.Sprintf(", %d", us)
 	}
 	if !IsNaive(t) {
-		if _, off := t.Zone(); off == 0 {
-			s += ", tzinfo=datetime.timezone.utc"
-		} else {
-			s += ", tzinfo=datetime.timezone(" + deltaRepr(time.Duration(off)*time.Second) + ")"
-		}
+		s += ", tzinfo=" + zoneRepr(ZoneOf(t))
 	}
-	return s + ")"
+	return s
 }
 
-// deltaParts splits d as Python's timedelta does: days may be negative, the
-// rest is not.
-func deltaParts(d time.Duration) (days, secs, micros int64) {
-	us := d.Microseconds()
-	const day = 86400 * 1e6
-	days = us / day
-	rest := us % day
-	if rest < 0 {
-		days--
-		rest += day
+func zoneRepr(z Zone) string {
+	if z == (Zone{}) {
+		return "datetime.timezone.utc"
 	}
-	return days, rest / 1e6, rest % 1e6
+	args := deltaRepr(Delta(z.Offset) * Second)
+	if z.Name != "" {
+		args += ", " + Repr(z.Name)
+	}
+	return "datetime.timezone(" + args + ")"
 }
 
-// DeltaParts are the days, seconds and microseconds attributes of a timedelta.
-func DeltaParts(d time.Duration) (days, secs, micros int64) { return deltaParts(d) }
-
-func deltaText(d time.Duration) string {
-	days, secs, us := deltaParts(d)
+func deltaText(d Delta) string {
+	days, secs, us := d.Parts()
 	var s string
 	if days != 0 {
 		s = fmt.Sprintf("%d day", days)
@@ -324,8 +303,8 @@ func deltaText(d time.Duration) string {
 	return s
 }
 
-func deltaRepr(d time.Duration) string {
-	days, secs, us := deltaParts(d)
+func deltaRepr(d Delta) string {
+	days, secs, us := d.Parts()
 	var parts []string
 	if days != 0 {
 		parts = append(parts, fmt.Sprintf("days=%d", days))

@@ -2,11 +2,10 @@ package value
 
 import (
 	"math/big"
+	"slices"
+	"strings"
 	"time"
 )
-
-// TimeOfDay is a Python time without a zone.
-type TimeOfDay struct{ Hour, Minute, Second, Microsecond int }
 
 // Typed is a runtime value of another package that knows its Python type name.
 type Typed interface{ TypeName() string }
@@ -42,8 +41,10 @@ func TypeName(v any) string {
 		return "date"
 	case TimeOfDay:
 		return "time"
-	case time.Duration:
+	case Delta:
 		return "timedelta"
+	case Zone:
+		return "timezone"
 	case *Undefined:
 		if v.Err != nil {
 			return "CapturedExceptionMarker"
@@ -89,7 +90,7 @@ func Truth(v any) bool {
 		return v.Len() > 0
 	case *Set:
 		return v.Len() > 0
-	case time.Duration:
+	case Delta:
 		return v != 0
 	case *Undefined:
 		return false
@@ -147,4 +148,25 @@ func (c *copier) copy(v any) any {
 		return SetOf(v.Items()...)
 	}
 	return v
+}
+
+// fieldNames are the names of the items of a tuple.
+type fieldNames []string
+
+// NamedTuple returns a Tuple whose items have names, which are separated by spaces. The names
+// are stored after its end, in its capacity, so that it is a plain Tuple to all but Field.
+func NamedTuple(names string, items ...any) Tuple {
+	return slices.Clip(append(items, fieldNames(strings.Fields(names))))[:len(items)]
+}
+
+// Field returns an item of a NamedTuple by its name.
+func (t Tuple) Field(name string) (any, bool) {
+	if cap(t) != len(t)+1 {
+		return nil, false
+	}
+	names, _ := t[:cap(t)][len(t)].(fieldNames)
+	if i := slices.Index(names, name); i >= 0 && len(names) == len(t) {
+		return t[i], true
+	}
+	return nil, false
 }

@@ -17,7 +17,7 @@ func TestRepr(t *testing.T) {
 		"1.0": 1.0, "1e+16": 1e16, "1e-05": 1e-5, "0.0001": 0.0001, "123456789012345.6": 123456789012345.6, "-0.0": math.Copysign(0, -1), "nan": math.NaN(), "inf": math.Inf(1),
 		`'a\n\\\x00é'`: "a\n\\\x00é", `"it's"`: "it's", `'it\'s "q"'`: `it's "q"`, `'\udcff'`: "\xff", `'\u200b'`: "\u200b", `b'a\xff'`: []byte("a\xff"),
 		"[1, 'a', (2,), {'k': [None]}, set()]": ListOf(int64(1), "a", Tuple{int64(2)}, DictOf("k", ListOf(nil)), SetOf()), "[1, [...]]": rec, "()": Tuple{},
-		"datetime.datetime(2026, 3, 4, 5, 6)": time.Date(2026, 3, 4, 5, 6, 0, 0, Naive), "datetime.timedelta(days=-1, seconds=86399)": -time.Second,
+		"datetime.datetime(2026, 3, 4, 5, 6)": time.Date(2026, 3, 4, 5, 6, 0, 0, Naive), "datetime.timedelta(days=-1, seconds=86399)": -Second,
 	} {
 		if got := Repr(v); got != want {
 			t.Errorf("Repr = %s, want %s", got, want)
