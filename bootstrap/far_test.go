@@ -7,7 +7,6 @@ import (
 	"strconv"
 	"strings"
 	"testing"
-	"time"
 
 	"volant/internal/netdelay"
 )
@@ -22,9 +21,9 @@ func TestFarHost(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	at := func(roundTrip time.Duration) Options {
+	at := func(relay string) Options {
 		o := o
-		host, port, _ := net.SplitHostPort(netdelay.TCP(t, net.JoinHostPort(o.Host, strconv.Itoa(o.Port)), roundTrip))
+		host, port, _ := net.SplitHostPort(relay)
 		o.Host = host
 		o.Port, _ = strconv.Atoi(port)
 		file := filepath.Join(t.TempDir(), "known_hosts")
@@ -34,15 +33,16 @@ func TestFarHost(t *testing.T) {
 		o.CommonArgs = "-F none -o UserKnownHostsFile=" + file + " -o StrictHostKeyChecking=yes -o IdentitiesOnly=yes"
 		return o
 	}
-	netdelay.AtMost(t, "login", 7.5, func(d time.Duration) { dial(t, at(d)) })
-	netdelay.AtMost(t, "login and installation", 13.2, func(d time.Duration) {
+	server := net.JoinHostPort(o.Host, strconv.Itoa(o.Port))
+	netdelay.CountAtMost(t, "login", 7, server, func(relay string) { dial(t, at(relay)) })
+	netdelay.CountAtMost(t, "login and installation", 13, server, func(relay string) {
 		_ = os.RemoveAll(l.path("hosts/h1/home/.local"))
-		if info, err := ensure(t, at(d)); err != nil || !info.Installed {
+		if info, err := ensure(t, at(relay)); err != nil || !info.Installed {
 			t.Fatalf("%+v, %v", info, err)
 		}
 	})
-	netdelay.AtMost(t, "login and enrolment", 10.5, func(d time.Duration) {
-		if info, err := ensure(t, at(d)); err != nil || info.Installed {
+	netdelay.CountAtMost(t, "login and enrolment", 10, server, func(relay string) {
+		if info, err := ensure(t, at(relay)); err != nil || info.Installed {
 			t.Fatalf("%+v, %v", info, err)
 		}
 	})

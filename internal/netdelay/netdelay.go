@@ -1,6 +1,6 @@
 // Package netdelay puts a distance between two programs of a test: relays on loopback that
-// pass on late what they get. The time that something takes through them, less what it
-// takes without, says how many round trips it waits for.
+// pass on late what they get, to learn how many round trips something waits for. For TCP they
+// are counted. For UDP they are timed, because QUIC also waits for timers.
 package netdelay
 
 import (
@@ -15,91 +15,6 @@ import (
 type chunk struct {
 	due  time.Time
 	data []byte
-}
-
-// TCP relays connections to the address to, and returns the address to dial instead. Each
-// direction takes half of roundTrip, and so does each packet of TCP's own handshake. As the
-// kernels of both ends are near, nothing waits for TCP's congestion window.
-func TCP(t testing.TB, to string, roundTrip time.Duration) string {
-	t.Helper()
-	ln, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
-	var all sync.WaitGroup
-	var mu sync.Mutex // guards open
-	open := map[net.Conn]bool{}
-	keep := func(c net.Conn) {
-		mu.Lock()
-		defer mu.Unlock()
-		open[c] = true
-	}
-	all.Go(func() { // ends with the listener
-		for {
-			near, err := ln.Accept()
-			if err != nil {
-				return
-			}
-			keep(near)
-			all.Go(func() { // ends with either connection
-				defer func() { _ = near.Close() }()
-				time.Sleep(roundTrip + roundTrip/2) // until the server hears that the connection is up
-				far, err := net.Dial("tcp", to)
-				if err != nil {
-					return
-				}
-				keep(far)
-				defer func() { _ = far.Close() }()
-				var both sync.WaitGroup
-				both.Go(func() { relay(near, far, roundTrip/2, true) }) // what the client has sent has waited
-				both.Go(func() { relay(far, near, roundTrip/2, false) })
-				both.Wait()
-			})
-		}
-	})
-	t.Cleanup(func() {
-		_ = ln.Close()
-		mu.Lock()
-		for c := range open {
-			_ = c.Close()
-		}
-		mu.Unlock()
-		all.Wait()
-	})
-	return ln.Addr().String()
-}
-
-// relay passes on what from sends, after a delay. It returns when from has ended and to
-// knows of it. waited says that the first bytes are due at once.
-func relay(from, to net.Conn, delay time.Duration, waited bool) {
-	chunks := make(chan chunk, 1<<16)
-	var sender sync.WaitGroup
-	sender.Go(func() { // ends when chunks is closed
-		for c := range chunks {
-			time.Sleep(time.Until(c.due)) // the simulated latency
-			_, _ = to.Write(c.data)
-		}
-		if tcp, ok := to.(*net.TCPConn); ok {
-			_ = tcp.CloseWrite()
-		}
-	})
-	defer sender.Wait()
-	defer close(chunks)
-	buf := make([]byte, 64<<10)
-	for {
-		n, err := from.Read(buf)
-		if n > 0 {
-			due := time.Now().Add(delay)
-			if waited {
-				due, waited = time.Now(), false
-			}
-			chunks <- chunk{due, append([]byte(nil), buf[:n]...)}
-		}
-		if err != nil {
-			time.Sleep(delay) // the simulated latency
-			return
-		}
-	}
 }
 
 // UDP relays datagrams to and from the address to, and returns the address to send to
