@@ -9,8 +9,8 @@ import (
 )
 
 // probeEvery is how often the agent's port is tried on a host that refuses connections. Its
-// kernel reports a closed UDP port only once a second, which each item of a loop would wait for.
-const probeEvery = 2 * time.Second
+// kernel reports a closed UDP port only once a second, which each loop item or poll would wait for.
+const probeEvery = 10 * time.Second
 
 // failures are what the attempts to restore a lost link have shown.
 type failures struct {
