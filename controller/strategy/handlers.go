@@ -123,4 +123,4 @@ func (b *batch) resolveNotifications(h *host) {
 }
 
 // forgetNotified takes hosts off a handler that ran for all of them at once.
-func (b *batch) forgetNotified(t *playbook.Task, _ []*host) { delete(b.notified, t) }
+func (b *batch) forgetNotified(t *playbook.Task) { delete(b.notified, t) }

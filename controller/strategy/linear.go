@@ -158,7 +158,7 @@ func (b *batch) step(ctx context.Context, step *compile.Step, group []*host) (do
 	}
 	once = once && !x.Rescue // at apply, any of the hosts may be the first that fails
 	if once {
-		b.forgetNotified(step.Task, group)
+		b.forgetNotified(step.Task)
 		group = group[:1]
 	}
 	for _, h := range group {

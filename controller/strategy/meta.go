@@ -41,6 +41,7 @@ func (b *batch) metaStep(ctx context.Context, step *compile.Step, group []*host)
 		}
 		done = append(done, finished{h, o})
 		if once {
+			b.forgetNotified(step.Task)
 			break
 		}
 	}

@@ -70,3 +70,16 @@ func TestRefreshInventoryDropsHosts(t *testing.T) {
 		})
 	}
 }
+
+func TestMetaHandlerRunsOnceForAllHosts(t *testing.T) {
+	for _, action := range []string{"refresh_inventory", "clear_facts", "clear_host_errors", "end_play, when: inventory_hostname == 'b'"} {
+		t.Run(action, func(t *testing.T) {
+			site := "- hosts: all\n  gather_facts: false\n  handlers: [{name: h, meta: " + action + "}]\n" +
+				"  tasks: [{debug: {}, changed_when: true, notify: h}]\n"
+			code, out, err := runIn(t.Context(), t, t.TempDir(), "a\nb\nc\n", site, &scripted{})
+			if n := strings.Count(out, "RUNNING HANDLER [h]"); err != nil || code != 0 || n != 1 {
+				t.Errorf("the handler ran %d times, with code %d (%v), want once and code 0\n%s", n, code, err, out)
+			}
+		})
+	}
+}
