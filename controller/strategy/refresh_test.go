@@ -46,7 +46,7 @@ func TestRefreshInventoryDropsHosts(t *testing.T) {
 				var mu sync.Mutex
 				var got []string
 				s := &scripted{answer: func(ctx context.Context, host string, task *wire.Task) (*value.Dict, error) {
-					data, _ := task.Args.Dict.Str("data")
+					data, _ := task.Args.Str("data")
 					if strings.HasPrefix(data, "slow") && host != "a" {
 						time.Sleep(time.Minute) // on the fake clock, so that the refresh comes first
 					}
