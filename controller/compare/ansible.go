@@ -19,7 +19,6 @@ import (
 	"volant/controller/lang/compile"
 	"volant/controller/lang/vault"
 	"volant/controller/plugins"
-	"volant/controller/task"
 	"volant/controller/union"
 )
 
@@ -134,7 +133,7 @@ func (a *Ansible) request() map[string]any {
 	}
 	return map[string]any{
 		"arguments": a.Arguments, "omitted_hosts": append([]string{}, a.OmittedHosts...), "callbacks": append([]string{}, a.Callbacks...),
-		"vault": secrets, "passwords": []string{a.Password, a.BecomePassword}, "readers": compile.Readers(), "skip_reason": task.NotEvaluatedReason,
+		"vault": secrets, "passwords": []string{a.Password, a.BecomePassword}, "readers": compile.Readers(), "skip_reason": compile.NotEvaluatedReason,
 	}
 }
 

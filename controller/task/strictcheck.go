@@ -11,9 +11,6 @@ import (
 	"volant/internal/py/value"
 )
 
-// NotEvaluatedReason is the skip_reason of an item that strict_check skips.
-const NotEvaluatedReason = "Not evaluated: strict_check skips tasks with `check_mode: false` in check runs."
-
 // enforceCheckMode applies strict_check to an item whose keywords turn check mode off. It
 // returns true if the item must not run.
 func (it *item) enforceCheckMode(f *keywords) (skip bool) {
@@ -38,6 +35,6 @@ func (x *HostTask) notEvaluated() *value.Dict {
 	if at.IsZero() {
 		at = x.Step.Keywords.PosOf(playbook.CheckMode)
 	}
-	x.warn(events.Warning{Msg: fmt.Sprintf("%s (%s:%d)", NotEvaluatedReason, filepath.Base(at.File), at.Line)})
-	return value.DictOf("changed", false, "skipped", true, "not_evaluated", true, "skip_reason", NotEvaluatedReason)
+	x.warn(events.Warning{Msg: fmt.Sprintf("%s (%s:%d)", compile.NotEvaluatedReason, filepath.Base(at.File), at.Line)})
+	return value.DictOf("changed", false, "skipped", true, "not_evaluated", true, "skip_reason", compile.NotEvaluatedReason)
 }

@@ -30,6 +30,9 @@ func ReadOnly(t *playbook.Task) (readOnly, certain bool) {
 	return !strings.HasPrefix(name, "ansible.legacy.") && (strings.HasSuffix(name, "_info") || strings.HasSuffix(name, "_facts")), false
 }
 
+// NotEvaluatedReason is the skip_reason of an item that strict_check skips.
+const NotEvaluatedReason = "Not evaluated: strict_check skips tasks with `check_mode: false` in check runs."
+
 // Readers returns the short names of the built-in actions that are ReadOnly.
 func Readers() []string {
 	names := slices.Collect(maps.Keys(readers))
