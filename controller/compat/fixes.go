@@ -16,6 +16,10 @@ var GitArgumentLists = Fix{19: 15, 21: 6, 22: 0}
 // YumRemoved means that there is no yum module, and the fact pkg_mgr is never "yum".
 var YumRemoved = Fix{17: 0}
 
+// LogicalSectors means that the fact `sectors` of a device is a number of logical sectors, and not
+// the text of its size file, and that `support_discard` is 0 for a device that cannot discard.
+var LogicalSectors = Fix{18: 0}
+
 // In reports whether a release such as "2.19.15" has the fix.
 func (f Fix) In(release string) bool {
 	n := minor(release)

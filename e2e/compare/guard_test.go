@@ -80,6 +80,9 @@ func TestGuardHoldsWithOldestAndNewestCore(t *testing.T) {
 			t.Fatalf("expected an ansible-core in %s", variable)
 		}
 		guardHolds(t, os.Getenv(variable))
+		l := harness.ProjectWith(t, map[string]string{"hosts": localHosts, "site.yml": "- hosts: all\n"})
+		l.Env = append(l.Env, "VOLANT_ANSIBLE_CORE="+os.Getenv(variable))
+		report(l, os.Getenv(variable), 0, "-i", "hosts") // the facts are the same
 	}
 }
 
@@ -112,6 +115,7 @@ func TestHostIsTheSameAfterCompare(t *testing.T) {
     - {known_hosts: {name: compared, state: absent}, become: false}
     - package_facts:`)
 	l.Env = append(l.Env, "VOLANT_ANSIBLE_CORE="+harness.Reference(t))
+	l.MustExec("h1", "apt-cache gencaches") // as every query of apt does on a new host
 	l.MustExec("h1", listing+" >/run/before")
 	r, out := report(l, harness.Reference(t), 0, "-i", l.Inventory())
 	if r.Compared != 12 {

@@ -178,7 +178,7 @@ func (r *run) blockDevice(block string, all links, sgInq string) (*value.Dict, s
 		d.Set("serial", serial)
 	}
 	d.Set("removable", dir.content("removable"))
-	if dir.read("queue/discard_max_hw_bytes") == "0" {
+	if dir.read("queue/discard_max_hw_bytes") == "0" && !r.host.OldDisks {
 		d.Set("support_discard", "0")
 	} else {
 		d.Set("support_discard", dir.content("queue/discard_granularity"))
@@ -196,6 +196,12 @@ func (r *run) blockDevice(block string, all links, sgInq string) (*value.Dict, s
 	d.Set("scheduler_mode", mode)
 	if err := sizes(d, dir, nil); err != nil {
 		return nil, "", err
+	}
+	if r.host.OldDisks {
+		d.Set("sectors", dir.content("size"))
+		for name, part := range parts.All() {
+			part.(*value.Dict).Set("sectors", dir.content(value.Str(name)+"/size"))
+		}
 	}
 	d.Set("holders", holders(dir))
 	return d, target, nil

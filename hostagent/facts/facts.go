@@ -43,13 +43,14 @@ type Request struct {
 
 // Host is the place that facts are gathered of.
 type Host struct {
-	Core    compat.Behavior  // the ansible-core whose setup module is reproduced
-	Environ []string         // environment of the sub-task, KEY=VALUE
-	Python  string           // interpreter that Python modules would run with
-	Now     func() time.Time // nil: time.Now
-	Cache   string           // private directory for the cached output of slow commands; empty: they are cached in memory only
-	NoCache bool             // no cached output is used
-	Yum     bool             // the installed ansible-core has the yum module
+	Core     compat.Behavior  // the ansible-core whose setup module is reproduced
+	Environ  []string         // environment of the sub-task, KEY=VALUE
+	Python   string           // interpreter that Python modules would run with
+	Now      func() time.Time // nil: time.Now
+	Cache    string           // private directory for the cached output of slow commands; empty: they are cached in memory only
+	NoCache  bool             // no cached output is used
+	Yum      bool             // the installed ansible-core has the yum module
+	OldDisks bool             // the installed ansible-core lacks compat.LogicalSectors
 	// NoPython says that the host has no usable Python. Facts that would be handed back are left out, with a warning.
 	NoPython bool
 	// Run runs a script of FactPath; nil: hosts that have one are left to Python.

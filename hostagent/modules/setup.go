@@ -28,7 +28,7 @@ func setup(ctx context.Context, c *native.Call, a *setupArgs) (native.Result, er
 	}
 	out, err := facts.Collect(ctx,
 		&facts.Host{
-			Yum: c.Version != "" && !compat.YumRemoved.In(c.Version), Core: compat.Of(c.Version),
+			Yum: c.Version != "" && !compat.YumRemoved.In(c.Version), OldDisks: c.Version != "" && !compat.LogicalSectors.In(c.Version), Core: compat.Of(c.Version),
 			Environ: c.Environ, Python: c.Python, Now: c.Now, Cache: c.Cache, NoCache: c.NoFastPaths, NoPython: c.NoInterpreter, Run: c.FactScript,
 		},
 		&facts.Request{Subset: a.GatherSubset, Filter: a.Filter, Timeout: time.Duration(a.GatherTimeout) * time.Second, FactPath: a.FactPath})
