@@ -203,6 +203,9 @@ func (c *comparison) count(r *record) Location {
 const maxFields = 20
 
 func (c *comparison) addDifference(at Location, found []mismatch, ansible, volant *view) {
+	if others := slices.DeleteFunc(slices.Clone(found), mismatch.isChecksum); len(others) > 0 {
+		found = others
+	}
 	d := Difference{Location: at, Kind: found[0].kind, MoreFields: max(0, len(found)-maxFields), Cause: c.cause(found[0], volant)}
 	hidden := ansible.hidden || volant.hidden
 	if !hidden && ansible.status != volant.status {
@@ -212,7 +215,7 @@ func (c *comparison) addDifference(at Location, found []mismatch, ansible, volan
 		f := Field{Name: c.Mask(m.field), Item: m.item, Ansible: describe(m, m.ansible), Volant: describe(m, m.volant)}
 		if hidden {
 			f.Name = m.kind
-		} else if !volant.private && m.field != "content.checksum" {
+		} else if !volant.private && !m.isChecksum() {
 			f.values = []any{m.ansible, m.volant}
 		}
 		d.Fields = append(d.Fields, f)
@@ -224,6 +227,9 @@ func (c *comparison) addDifference(at Location, found []mismatch, ansible, volan
 func describe(m mismatch, v any) string {
 	if m.kind == KindFlow || m.kind == KindStatus || m.field == "number of items" {
 		return value.Str(v)
+	}
+	if m.isChecksum() {
+		return "checksum (hidden)"
 	}
 	switch v := v.(type) {
 	case absent:

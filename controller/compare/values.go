@@ -26,6 +26,9 @@ type mismatch struct {
 	ansible, volant any
 }
 
+// isChecksum reports whether the field is the checksum of a file, from which a secret could be guessed.
+func (m mismatch) isChecksum() bool { return m.field == "content.checksum" }
+
 // walker compares the values of one task on one host.
 type walker struct {
 	kind string
