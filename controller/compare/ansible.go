@@ -52,7 +52,8 @@ func (a *Ansible) Run(ctx context.Context, into *Run) error {
 	if err != nil {
 		return err
 	}
-	defer os.RemoveAll(dir) //nolint:errcheck // it holds only the socket
+	defer os.RemoveAll(dir) //nolint:errcheck // it holds only sockets
+	defer closeSSH(context.WithoutCancel(ctx), filepath.Join(dir, "ssh"))
 	address := filepath.Join(dir, "socket")
 	listener, err := new(net.ListenConfig).Listen(ctx, "unix", address)
 	if err != nil {
@@ -90,6 +91,17 @@ func (a *Ansible) Run(ctx context.Context, into *Run) error {
 		return fmt.Errorf("ansible-playbook did not finish: %s", cmp.Or(strings.TrimSpace(string(output.text)), fmt.Sprint(err)))
 	}
 	return nil
+}
+
+// closeSSH ends the connections that ansible-playbook has left open in dir.
+func closeSSH(ctx context.Context, dir string) {
+	ctx, cancel := context.WithTimeout(ctx, stopTimeout)
+	defer cancel()
+	sockets, _ := os.ReadDir(dir) // it does not exist without SSH
+	for _, socket := range sockets {
+		// After an error, the connection ends with ControlPersist.
+		_ = exec.CommandContext(ctx, "ssh", "-F", os.DevNull, "-S", filepath.Join(dir, socket.Name()), "-O", "exit", "host").Run()
+	}
 }
 
 // hostsFailed reports whether ansible-playbook has left out later playbooks because of the hosts' results.

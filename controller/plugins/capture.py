@@ -68,6 +68,7 @@ class Capture:
         from ansible.executor.task_queue_manager import TaskQueueManager
         from ansible.inventory.manager import InventoryManager
         from ansible.parsing.vault import VaultSecret
+        from ansible.plugins import AnsiblePlugin
         from ansible.utils import unsafe_proxy
 
         vault, omitted = self.request["vault"], set(self.request["omitted_hosts"])
@@ -82,6 +83,12 @@ class Capture:
         def get_hosts(original: Any, inventory: Any, pattern: Any = "all", ignore_limits: bool = False, *args: Any, **kwargs: Any) -> Any:
             hosts = original(inventory, pattern, ignore_limits, *args, **kwargs)
             return hosts if ignore_limits else [h for h in hosts if h.name not in omitted]
+
+        @wrap(AnsiblePlugin, "get_option")
+        def get_option(original: Any, plugin: Any, option: str, *args: Any, **kwargs: Any) -> Any:
+            if option == "control_path_dir":  # an SSH connection of an earlier run has the environment and the groups of its time
+                return self.request["ssh_directory"]
+            return original(plugin, option, *args, **kwargs)
 
         @wrap(PlayIterator, "__init__")
         def new_iterator(original: Any, iterator: Any, *args: Any, **kwargs: Any) -> None:
@@ -238,6 +245,7 @@ def capture(address: str) -> None:
     with socket.socket(socket.AF_UNIX) as connection:
         connection.connect(address)
         request = json.load(connection.makefile("rb"))
+    request["ssh_directory"] = os.path.join(os.path.dirname(address), "ssh")
     if not guard_works(request):
         sys.exit("The self-test of the guard that holds ansible-playbook to check mode failed, so the playbook was not started.")
     playbook(request, request["arguments"], send)

@@ -16,6 +16,7 @@ import (
 	"volant/hostagent/home"
 	"volant/hostagent/modules"
 	"volant/hostagent/modules/runner"
+	"volant/hostagent/proc"
 	"volant/wire/session"
 )
 
@@ -31,6 +32,7 @@ func (t *links) session(p *Project, dir string) (session.Conn, error) {
 	}
 	login := home.CurrentLogin()
 	login.Cwd = dir
+	login.Environ = (&proc.Launch{Login: login.Environ, Vars: []string{"PWD=" + dir}}).Environ() // as the shell that starts a module sets it
 	a, err := daemon.New(daemon.Config{
 		Runner: runner.New(runner.Options{}), Version: p.Release, CacheDir: cache, StagingDir: filepath.Join(cache, "staging"),
 		Login: func() home.Login { return login },

@@ -121,5 +121,5 @@ func TestHostIsTheSameAfterCompare(t *testing.T) {
 	if r.Compared != 12 {
 		t.Errorf("expected 12 compared results:\n%s", out)
 	}
-	l.Eventually("h1", listing+" | diff /run/before -; pgrep -a 'volant-agent'; echo end", "end", 20*time.Second)
+	l.Eventually("h1", listing+" | diff /run/before -; pgrep -af '^sshd.*: |^[^ ]*volant-agent' | grep -v listener; echo end", "end", 20*time.Second)
 }
