@@ -28,6 +28,8 @@ type Ansible struct {
 	Dir       string
 	Arguments []string // the command line, with the name of the program
 	Playbooks int      // how many it names
+	// Volant is the finished run of Volant.
+	Volant *Run
 	// OmittedHosts are left out of every play.
 	OmittedHosts []string
 	// Callbacks are the files of the callbacks that may run.
@@ -146,6 +148,7 @@ func (a *Ansible) request() map[string]any {
 	return map[string]any{
 		"arguments": a.Arguments, "omitted_hosts": append([]string{}, a.OmittedHosts...), "callbacks": append([]string{}, a.Callbacks...),
 		"vault": secrets, "passwords": []string{a.Password, a.BecomePassword}, "readers": compile.Readers(), "skip_reason": compile.NotEvaluatedReason,
+		"mounts": a.Volant.mounts,
 	}
 }
 

@@ -43,12 +43,13 @@ type Run struct {
 	byKey    map[key]*record
 	repeats  map[key]int
 	plugins  map[string]bool
-	finished int // playbooks
+	mounts   map[string][]string // by host, the mount points of its facts
+	finished int                 // playbooks
 }
 
 // NewRun returns a Run without records.
 func NewRun() *Run {
-	return &Run{byKey: map[key]*record{}, repeats: map[key]int{}, plugins: map[string]bool{}}
+	return &Run{byKey: map[key]*record{}, repeats: map[key]int{}, plugins: map[string]bool{}, mounts: map[string][]string{}}
 }
 
 // Len returns the number of records.
@@ -92,6 +93,11 @@ func (r *Run) add(d *value.Dict, encoded []byte) {
 	if d.Bool("finished") {
 		r.finished++
 		return
+	}
+	if mounts := list(dict(dict(d.Lookup("result")).Lookup("ansible_facts")), "ansible_mounts"); r.mounts[rec.host] == nil {
+		for _, m := range mounts {
+			r.mounts[rec.host] = append(r.mounts[rec.host], text(dict(m), "mount"))
+		}
 	}
 	first := rec.key
 	rec.repetition = r.repeats[first]

@@ -14,7 +14,8 @@ type absent struct{}
 // unstable matches the fields that change by themselves, or that describe the login and not the host.
 var unstable = lazyregexp.New(`^facts\.ansible_(date_time|uptime_seconds|loadavg|memfree_mb|swapfree_mb|memory_mb\.\w+\.(free|used|cached)` +
 	`|mounts\[\d+\]\.(size|block|inode)_(available|used)` +
-	`|env\.(_|OLDPWD|SHLVL|SSH_\w+|SUDO_COMMAND|TERM|XDG_SESSION_\w+))$|^result\..*\.atime$`)
+	`|env\.(_|OLDPWD|SHLVL|SSH_\w+|SUDO_COMMAND|TERM|XDG_SESSION_\w+))$|^result\..*\.atime$` +
+	`|\.module_args\._original_basename$|_when_suppressed_exception$`)
 
 // temporary matches the temporary directories of a run.
 var temporary = lazyregexp.New(`\S*/ansible-(local|tmp)-[\w.-]+(/(tmp\w+|\.\w+))?`)

@@ -57,8 +57,7 @@ var (
 	unorderedFacts = []string{"ansible_interfaces", "ansible_virtualization_tech_guest", "ansible_virtualization_tech_host"}
 	// ignoredResults are compared as another kind, or describe the execution and not its outcome.
 	ignoredResults = strings.Fields(`ansible_facts ansible_index_var ansible_loop ansible_loop_var ansible_parsed attempts changed delta deprecations diff end
-		exception failed failed_when_result changed_when_result invocation skipped start warnings
-		break_when_suppressed_exception changed_when_suppressed_exception failed_when_suppressed_exception`)
+		exception failed failed_when_result changed_when_result invocation skipped start warnings`)
 )
 
 func (r *record) view() *view {
@@ -141,9 +140,6 @@ func (v *view) addItem(r *record, result, call *value.Dict, registers bool) {
 	for _, name := range unorderedFacts {
 		slices.SortFunc(list(facts, name), func(a, b any) int { return strings.Compare(value.Str(a), value.Str(b)) })
 	}
-	slices.SortStableFunc(list(facts, "ansible_mounts"), func(a, b any) int { // they are listed as their threads finish
-		return strings.Compare(text(dict(a), "mount"), text(dict(b), "mount"))
-	})
 	item.Set(KindFacts, facts)
 	if called && (registers || r.action == "debug") {
 		for _, name := range result.Keys() {

@@ -147,6 +147,7 @@ class Capture:
         record = {"host": host, "path": task.get_path(), "name": name, "action": task.action, "registers": bool(task.register)}
         result = original(executor)
         self.ignore_failure(task, result)
+        self.order_mounts(host, result)
         try:
             record["result"] = plain(result if isinstance(result, dict) else result.as_result_dict())
         except Exception:
@@ -162,6 +163,12 @@ class Capture:
             self.hidden = self.hidden or bool(executor._task.no_log)
         self.ignore_failure(executor._task, result)
         return result
+
+    def order_mounts(self, host: str, result: Any) -> None:
+        """Gives the fact ansible_mounts the order that it has in Volant. In ansible-core, it depends on which thread finishes first."""
+        with contextlib.suppress(AttributeError, LookupError, TypeError, ValueError):  # most results have no mounts
+            facts = result["ansible_facts"] if isinstance(result, dict) else result.ansible_facts
+            facts["ansible_mounts"] = sorted(facts["ansible_mounts"], key=lambda m: self.request["mounts"][host].index(m["mount"]))
 
     def ignore_failure(self, task: Any, result: Any) -> None:
         """Lets the host continue after a failure that no block rescues, so that later tasks are compared."""

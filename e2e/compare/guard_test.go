@@ -75,12 +75,13 @@ func TestGuardHolds(t *testing.T) {
 func TestGuardHoldsWithOldestAndNewestCore(t *testing.T) {
 	harness.SystemTier(t)
 	t.Parallel()
+	const facts = "- {hosts: all, gather_facts: false, tasks: [{setup: {filter: [ansible_devices, ansible_env]}}]}\n"
 	for _, variable := range []string{"VOLANT_TEST_OLD_CORE", "VOLANT_TEST_NEWEST_CORE"} {
 		if os.Getenv(variable) == "" {
 			t.Fatalf("expected an ansible-core in %s", variable)
 		}
 		guardHolds(t, os.Getenv(variable))
-		l := harness.ProjectWith(t, map[string]string{"hosts": localHosts, "site.yml": "- hosts: all\n"})
+		l := harness.ProjectWith(t, map[string]string{"hosts": localHosts, "site.yml": facts})
 		l.Env = append(l.Env, "VOLANT_ANSIBLE_CORE="+os.Getenv(variable))
 		report(l, os.Getenv(variable), 0, "-i", "hosts") // the facts are the same
 	}

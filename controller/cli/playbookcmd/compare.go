@@ -187,7 +187,7 @@ func (c *comparer) compare(ctx context.Context, program string) (*compare.Report
 		return nil, in.Volant.Err
 	}
 	in.Omitted = len(c.omitted)
-	in.Ansible = c.record(ctx, "ansible-playbook "+core.Version, in.Volant.Len(), c.ansible(core).Run)
+	in.Ansible = c.record(ctx, "ansible-playbook "+core.Version, in.Volant.Len(), c.ansible(core, in.Volant).Run)
 	report := compare.Compare(in)
 	if report.Verdict == compare.VerdictDifferent {
 		in.Again = c.record(ctx, "Volant again, to find values that vary", in.Volant.Len(), c.runVolant)
@@ -345,7 +345,7 @@ func (c *comparer) sample(l *playbook.Loader) error {
 	return nil
 }
 
-func (c *comparer) ansible(core *union.Core) *compare.Ansible {
+func (c *comparer) ansible(core *union.Core, volant *compare.Run) *compare.Ansible {
 	python, _ := c.Callbacks().InPython("default", c.shown())
 	setters := slices.Clone(python.Setters)
 	for i, file := range setters {
@@ -354,7 +354,7 @@ func (c *comparer) ansible(core *union.Core) *compare.Ansible {
 		}
 	}
 	return &compare.Ansible{
-		Core: core, Dir: c.Project.Dir, Arguments: c.book.coreArgs(), Playbooks: len(c.book.Playbook),
+		Core: core, Dir: c.Project.Dir, Arguments: c.book.coreArgs(), Playbooks: len(c.book.Playbook), Volant: volant,
 		OmittedHosts: c.omitted, Callbacks: setters, Vault: c.Vault.Secrets(), Password: c.request.Login.Password, BecomePassword: c.request.Login.BecomePassword,
 	}
 }
