@@ -69,6 +69,9 @@ func (w *walker) walk(field string, ansible, volant, again any) {
 
 func (w *walker) walkKeys(field string, ansible, volant, again *value.Dict) {
 	for k, a := range ansible.All() {
+		if ansible.Bool("isdir") && (k == "size" || k == "nlink") { // they change with the temporary files of the runs
+			continue
+		}
 		w.walk(field+"."+value.Str(k), a, entry(volant, k), entry(again, k))
 	}
 	for k, v := range volant.All() {
