@@ -8,7 +8,15 @@ type Switch int
 const (
 	// NoneSurvivesFilters: `bool` and `from_yaml_all` return None for None.
 	NoneSurvivesFilters Switch = 17
-	// ResultsKeepTypes: the result of a template keeps its type, and text is never parsed. `jinja2_native`, `dont_type_filters`, `null_representation` and the `convert_data` option of the `template` lookup have no effect.
+	// SequenceIsDecimal: the `sequence` lookup rejects numbers with a prefix such as `0x`.
+	SequenceIsDecimal Switch = 17
+	// ManagedVariableWins: in a template file, a variable named `ansible_managed` takes precedence over the setting.
+	ManagedVariableWins Switch = 19
+	// HeaderIsChecked: a `#jinja2:` header rejects unknown keys, and values such as "true" where a boolean is expected.
+	HeaderIsChecked Switch = 19
+	// JSONNeedsUTF8: a variable file in JSON must be UTF-8.
+	JSONNeedsUTF8 Switch = 19
+	// ResultsKeepTypes: the result of a template keeps its type, as does a variable that is a tuple, and text is never parsed. `jinja2_native`, `dont_type_filters`, `null_representation` and the `convert_data` option of the `template` lookup have no effect.
 	ResultsKeepTypes Switch = 19
 	// ConditionsNeedBoolean: a conditional must give a boolean, and braces around a part of it are not rendered first.
 	ConditionsNeedBoolean Switch = 19
@@ -18,11 +26,15 @@ const (
 	ContainersAreLazy Switch = 19
 	// HostvarsCanBeUndefined: a template in `hostvars` that needs an undefined variable is undefined; before, it is its own text.
 	HostvarsCanBeUndefined Switch = 19
-	// UndefinedShownAsError: task names and `debug` with `var` show an error in place of an undefined value; before, they show the template and "VARIABLE IS NOT DEFINED!".
+	// HostvarsLacksLocalhost: `hostvars` lists `localhost` only if the inventory does.
+	HostvarsLacksLocalhost Switch = 19
+	// DelegateMustBeDefined: an undefined variable in `delegate_to` also fails a task that `when` would skip.
+	DelegateMustBeDefined Switch = 19
+	// UndefinedShownAsError: an undefined value fails the name of a play, and task names and `debug` with `var` show an error in its place; before, they show the template and "VARIABLE IS NOT DEFINED!".
 	UndefinedShownAsError Switch = 19
 	// SetFactKeepsText: `set_fact` does not convert the texts "yes", "no", "true" and "false" to booleans.
 	SetFactKeepsText Switch = 19
-	// PluginsCheckTypes: type tests such as `string` fail for an undefined value, `bool` and `from_yaml_all` convert None, `type_debug` gives Python's own type names, and coercions are deprecated.
+	// PluginsCheckTypes: type tests such as `string` and the filter `items` fail for an undefined value, `bool` and `from_yaml_all` convert None, `type_debug` gives Python's own type names, and coercions are deprecated.
 	PluginsCheckTypes Switch = 19
 )
 

@@ -172,8 +172,9 @@ func (x *HostTask) noLog(ctx context.Context, it *item) {
 // run finds the host that the item runs on, evaluates `when`, renders keywords and
 // arguments, and runs the action. An error fails the item.
 func (it *item) run(ctx context.Context) (*value.Dict, error) {
-	if err := it.delegation(ctx); err != nil {
-		return nil, err
+	delegateErr := it.delegation(ctx)
+	if delegateErr != nil && (it.has(compat.DelegateMustBeDefined) || !usererr.Is(delegateErr, usererr.Undefined)) {
+		return nil, delegateErr
 	}
 	it.addConnectionVars(ctx)
 	ok, at, err := it.condition(ctx)
@@ -193,6 +194,8 @@ func (it *item) run(ctx context.Context) (*value.Dict, error) {
 		return value.DictOf("changed", false, "skipped", true, "skip_reason", "Conditional result was False", "false_condition", plain(at)), nil
 	case it.loopErr != nil:
 		return nil, it.loopErr
+	case delegateErr != nil:
+		return nil, delegateErr
 	}
 	if err := it.validate(ctx); err != nil {
 		return nil, err

@@ -94,6 +94,11 @@ func (c *Context) GetAttr(v any, name string) (any, error) {
 		return u, nil
 	}
 	unsafe := name[0] == '_' && isUnsafe(v, name)
+	if unsafe && c.old() {
+		if a := specialAttribute(v, name); a != nil {
+			return a, nil
+		}
+	}
 	if !unsafe {
 		if a, ok, err := c.attribute(v, name); ok || err != nil {
 			return a, err

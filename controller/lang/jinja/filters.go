@@ -53,7 +53,9 @@ func filterTable() map[string]*Plugin {
 		"count length(obj)": func(_ *Context, a []any) (any, error) { return length(a[0]) },
 		"d default(value, default_value='', boolean=False)": func(c *Context, a []any) (any, error) {
 			b, ok := a[2].(bool)
-			if !ok {
+			if !ok && c.old() {
+				b = value.Truth(a[2])
+			} else if !ok {
 				return nil, value.TypeErrorf("The 'boolean' argument must be of type 'bool', not '%s'.", typeName(a[2]))
 			}
 			if u, ok := a[0].(*value.Undefined); ok {

@@ -159,6 +159,9 @@ func sortFilter(c *Context, a []any) (any, error) {
 	if err != nil {
 		return nil, err
 	}
+	if len(items) == 1 && c.old() { // its key may be undefined, since nothing compares it
+		return value.ListOf(items[0]), nil
+	}
 	attrs := []any{a[3]}
 	if s, ok := value.Text(a[3]); ok {
 		attrs = nil
@@ -345,7 +348,7 @@ func groupBy(c *Context, a []any) (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	raw := c.getter(a[1], a[2], false)
+	raw := c.getter(a[1], a[2], a[2] != nil && c.old())
 	get := lowered(raw, a[3])
 	items, err = c.sorted(items, get, false)
 	if err != nil {

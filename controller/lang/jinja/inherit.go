@@ -330,6 +330,9 @@ func (b *blockRef) Call(_ *Context, _ Args) (any, error) {
 	if err := b.c.block(b.b, b.depth, &out); err != nil {
 		return nil, err
 	}
+	if b.c.old() {
+		return b.c.concat(out.nodes)
+	}
 	var t strings.Builder
 	for i, n := range out.nodes {
 		s, ok := value.Text(n)

@@ -179,7 +179,7 @@ var listMethods = lazily(methods(map[string]func(*Context, any, []any) (any, err
 	// items not read yet, which equal nothing.
 	"count(value, /)": func(c *Context, r any, a []any) (any, error) {
 		l := r.(*value.List)
-		if !c.run.raw[l] {
+		if !c.run.raw[l] && !c.old() {
 			// ansible-core sees only what was read before
 			var read []any
 			for i := range c.run.read[l] {

@@ -26,6 +26,10 @@ const (
 	NativeResults
 )
 
+// old reports whether the render follows a version before 2.19, which ran Jinja without a sandbox
+// and without lazy containers.
+func (c *Context) old() bool { return c.r.Results != TypedResults }
+
 // Parses reports whether r tries to parse text.
 func (r Results) Parses(text string) bool {
 	switch {

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"volant/controller/compat"
 	"volant/controller/usererr"
 	"volant/internal/py/value"
 )
@@ -64,6 +65,9 @@ func (l *Loader) Finish(p *Play) (*Values, error) {
 		}
 		pos := p.Keywords.PosOf(k)
 		v, err := l.rendered(p, raw)
+		if k == Name && usererr.Is(err, usererr.Undefined) && !l.Behavior.Has(compat.UndefinedShownAsError) {
+			v, err = value.Str(raw), nil
+		}
 		if err == nil {
 			if v == any(value.Omit) {
 				continue

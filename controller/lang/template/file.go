@@ -188,7 +188,7 @@ func (s *Scope) fileScope(path, src string, extra *value.Dict) (*Scope, error) {
 		"template_destpath", nil,
 		"template_fullpath", path,
 	)
-	if _, _, ok := s.vars.Lookup("ansible_managed"); !ok {
+	if _, _, ok := s.vars.Lookup("ansible_managed"); !ok || !s.has(compat.ManagedVariableWins) {
 		text, err := managedText(s.e.opt.ManagedString)
 		if err != nil {
 			return nil, err
@@ -218,10 +218,11 @@ func (s *Scope) renderText(t *value.Template, opts jinja.Options, paths []string
 	if err := distinct(opts); err != nil {
 		return nil, err
 	}
-	if !strings.HasPrefix(text, overridePrefix) && !starts(opts.BlockStart, "{%") && !starts(opts.VariableStart, "{{") && !starts(opts.CommentStart, "{#") {
+	// Before 2.19, the template action also converted the line endings of such a file.
+	if results != jinja.TextResults && !strings.HasPrefix(text, overridePrefix) && !starts(opts.BlockStart, "{%") && !starts(opts.VariableStart, "{{") && !starts(opts.CommentStart, "{#") {
 		return text, nil
 	}
-	body, o, err := header(text, opts)
+	body, o, err := header(text, opts, s.e.opt.Behavior)
 	if err != nil {
 		return nil, asFault(err, t, false)
 	}
@@ -243,6 +244,9 @@ func (s *Scope) renderText(t *value.Template, opts jinja.Options, paths []string
 		return nil, err
 	}
 	nl := opts.NewlineSequence
+	if results != jinja.TypedResults {
+		nl = o.NewlineSequence
+	}
 	if nl == "" {
 		nl = "\n"
 	}

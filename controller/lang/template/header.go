@@ -5,6 +5,7 @@ import (
 	"strconv"
 	"strings"
 
+	"volant/controller/compat"
 	"volant/controller/lang/jinja"
 	"volant/internal/py/value"
 )
@@ -24,7 +25,7 @@ func badHeader(format string, args ...any) error {
 
 // header takes a `#jinja2:` line off text and returns the options with what it
 // says.
-func header(text string, o jinja.Options) (string, jinja.Options, error) {
+func header(text string, o jinja.Options, behavior compat.Behavior) (string, jinja.Options, error) {
 	if !strings.HasPrefix(text, overridePrefix) {
 		return text, o, nil
 	}
@@ -41,7 +42,7 @@ func header(text string, o jinja.Options) (string, jinja.Options, error) {
 			return text, o, badHeader("Missing key-value separator `:` in '#jinja2:' override pair %s.", value.Repr(pair))
 		}
 		key = strings.TrimSpace(key)
-		if err := setOverride(&o, key, val); err != nil {
+		if err := setOverride(&o, key, val, behavior.Has(compat.HeaderIsChecked)); err != nil {
 			return text, o, err
 		}
 	}
@@ -51,7 +52,7 @@ func header(text string, o jinja.Options) (string, jinja.Options, error) {
 	return rest, o, nil
 }
 
-func setOverride(o *jinja.Options, key, val string) error {
+func setOverride(o *jinja.Options, key, val string, checked bool) error {
 	texts := map[string]*string{
 		"block_start_string": &o.BlockStart, "block_end_string": &o.BlockEnd,
 		"variable_start_string": &o.VariableStart, "variable_end_string": &o.VariableEnd,
@@ -63,6 +64,9 @@ func setOverride(o *jinja.Options, key, val string) error {
 	t, isText := texts[key]
 	f, isFlag := flags[key]
 	if !isText && !isFlag {
+		if !checked {
+			return nil
+		}
 		return badHeader("Invalid '#jinja2:' override key %s.", value.Repr(key))
 	}
 	v, err := literal(val)
@@ -70,11 +74,10 @@ func setOverride(o *jinja.Options, key, val string) error {
 		return err
 	}
 	if isFlag {
-		b, ok := v.(bool)
-		if !ok {
+		if _, ok := v.(bool); !ok && checked {
 			return badHeader("TemplateOverrides.%s must be <class 'bool'> instead of <class '%s'>", key, value.TypeName(v))
 		}
-		*f = b
+		*f = value.Truth(v)
 		return nil
 	}
 	s, ok := v.(string)

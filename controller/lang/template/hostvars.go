@@ -52,11 +52,20 @@ func (h *hostVars) Keys(*jinja.Context) ([]any, error) {
 	for i, name := range hosts {
 		out[i] = name
 	}
+	if !h.s.has(compat.HostvarsLacksLocalhost) && !slices.Contains(hosts, "localhost") {
+		out = append(out, "localhost")
+	}
 	return out, nil
 }
 
 // Len implements jinja.Sized.
-func (h *hostVars) Len() int { return len(h.s.opt.Hosts.Hosts()) }
+func (h *hostVars) Len() int {
+	n := len(h.s.opt.Hosts.Hosts())
+	if !h.s.has(compat.HostvarsLacksLocalhost) {
+		n++ // also if the inventory has localhost
+	}
+	return n
+}
 
 // other is the scope of a host whose variables are read through hostvars; nil when
 // there is no such host.

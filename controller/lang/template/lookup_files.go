@@ -94,7 +94,7 @@ func templateLookup(l *LookupCall) ([]any, error) {
 	if err != nil {
 		return nil, err
 	}
-	o.NoTrimBlocks = !trim
+	o.NoTrimBlocks = !trim && l.Scope.has(compat.ResultsKeepTypes) // the option is new in 2.19
 	if l.Scope.has(compat.ResultsKeepTypes) {
 		l.deprecateTemplateOption("convert_data", ", which is mutually exclusive with this option")
 		l.deprecateTemplateOption("jinja2_native", "")

@@ -75,6 +75,8 @@ func firstFoundDirs(l *LookupCall, skip bool) []string {
 	switch {
 	case l.With || has(l.C, compat.FirstFoundSearchesSubdirectory):
 		return []string{dir}
+	case !has(l.C, compat.ResultsKeepTypes):
+		return []string{"files"}
 	case skip || l.tolerant:
 		return []string{none}
 	}

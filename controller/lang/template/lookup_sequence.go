@@ -1,8 +1,10 @@
 package template
 
 import (
+	"strconv"
 	"strings"
 
+	"volant/controller/compat"
 	"volant/internal/py/pyregexp"
 	"volant/internal/py/value"
 )
@@ -75,6 +77,11 @@ func (l *LookupCall) sequenceInt(o *value.Dict, name string) (int64, bool, error
 	v, ok := o.Get(name)
 	if !ok || v == nil {
 		return 0, false, nil
+	}
+	if text, ok := v.(string); ok && !l.Scope.has(compat.SequenceIsDecimal) {
+		if n, err := strconv.ParseInt(text, 0, 64); err == nil && (text[0] != '0' || strings.ContainsAny(text, "xXoObB")) {
+			return n, true, nil
+		}
 	}
 	n, ok := optionInt(v)
 	if !ok {

@@ -32,7 +32,10 @@ func (s oldRules) truthy(v any) (bool, error) {
 
 func (s oldRules) truthyTemplate(t *value.Template) (bool, error) {
 	if !possiblyTemplate(t.Text) {
-		return s.truthyExpression(t)
+		return s.truthyExpression(t, nil)
+	}
+	if _, err := s.e.program(t, asValue); err != nil { // such as braces that are not closed in a string literal
+		return s.truthyExpression(t, nil)
 	}
 	v, own, err := s.operatorText(t)
 	text, isText := v.(string)
@@ -42,23 +45,24 @@ func (s oldRules) truthyTemplate(t *value.Template) (bool, error) {
 	case !isText || text == "":
 		return value.Truth(v), nil
 	case own:
-		return s.truthyExpression(value.NewTemplate(strings.TrimSpace(text), t.Pos))
+		return s.truthyExpression(value.NewTemplate(strings.TrimSpace(text), t.Pos), s.constant)
 	}
 	// Braces inside of string literals can still be rendered as data, as in 2.19.
 	if _, err := s.e.program(t, asCondition); err != nil || allTemplate(t.Text) {
 		return false, untrusted(t)
 	}
-	return s.truthyExpression(t)
+	return s.truthyExpression(t, s.constant)
 }
 
-func (s oldRules) truthyExpression(t *value.Template) (bool, error) {
+// truthyExpression evaluates t. constant renders the string literals that look like templates, and may be nil.
+func (s oldRules) truthyExpression(t *value.Template, constant func(*value.Template) (any, error)) (bool, error) {
 	defer s.state.stopwatch.Begin(stopwatch.Template, "").End()
 	prog, err := s.e.program(t, asCondition)
 	if err != nil {
 		return false, asFault(err, t, true)
 	}
 	r := s.render(t.Pos)
-	r.Const = s.constant
+	r.Const = constant
 	v, err := prog.Render(r)
 	if u, failed := v.(*value.Undefined); failed {
 		err = u

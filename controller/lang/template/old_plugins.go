@@ -23,7 +23,15 @@ func (t *table) taggingFilter(name string, p *jinja.Plugin) *jinja.Plugin {
 		return p
 	}
 	tagging := *p
+	if name == "items" { // which gives no items for an undefined value
+		tagging.Markers = true
+	}
 	tagging.Call = func(c *jinja.Context, a jinja.Args) (any, error) {
+		if name == "items" && len(a.Pos) > 0 {
+			if u, ok := a.Pos[0].(*value.Undefined); ok && u.Err != nil {
+				return u, nil
+			}
+		}
 		v, err := p.Call(c, a)
 		text, isText := v.(string)
 		if _, failed := v.(*value.Undefined); failed || err != nil || !isText && !verbatim {

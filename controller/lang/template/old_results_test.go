@@ -25,27 +25,35 @@ func oldScope(t *testing.T, dir string, vars *value.Dict, hosts ...string) (*tem
 	return e.Scope(t.Context(), varMap{vars, marks}, template.ScopeOptions{Basedir: dir}), sink
 }
 
-// The values are those of ansible-core 2.16.20. The tests of cmd/volant-corpus and e2e/playbooks have more.
+// The values are those of ansible-core 2.16.20, except that `__mro__` stays closed.
 func TestOldResultsAreTextOrParsed(t *testing.T) {
 	vars := value.DictOf("base", int64(80), "n", op("{{ base + 1 }}"), "m", op("{% if false %}x{% endif %}"),
-		"b", op("[{% for p in ['a','b'] %}'{{ p }}',{% endfor %}]"), "nothing", nil, "json", op("{{ {'a': 1} | to_json }}"),
+		"b", op("[{% for p in ['a','b'] %}'{{ p }}',{% endfor %}]"), "nothing", nil, "pair", value.Tuple{int64(1), int64(2)}, "json", op("{{ {'a': 1} | to_json }}"),
 		"broken", value.DictOf("a", int64(1), "b", op("{{ missing }}")))
 	for text, want := range map[string]string{
-		"x {{ {'p': n} | to_json }}":       `'x {"p": "81"}'`,
-		"x {{ {'m': m} | to_json }}":       `'x {"m": ""}'`,
-		"x {{ b | join(' ') }}":            `'x a b'`,
-		"{{ base }}":                       "80",
-		"{{ nothing }}":                    "None",
-		"{{ [nothing][0] }}":               "''",
-		"{{ json }}":                       `'{"a": 1}'`,
-		"{{ json | trim }}":                "{'a': 1}",
-		"{{ broken.a | default(2) }}":      "'2'",
-		"{{ missing is string }}":          "False",
-		"{{ range(2) }}":                   "[0, 1]",
-		"{{ 'maybe' | bool }}":             "False",
-		"{{ missing | default(omit) }}":    "<<Omit>>",
-		"{{ [omit] | length }}":            "'1'",
-		"{{ lookup('list', '{{ n }}') }}.": "'81.'",
+		"x {{ {'p': n} | to_json }}":           `'x {"p": "81"}'`,
+		"x {{ {'m': m} | to_json }}":           `'x {"m": ""}'`,
+		"x {{ b | join(' ') }}":                `'x a b'`,
+		"{{ base }}":                           "80",
+		"{{ nothing }}":                        "None",
+		"{{ [nothing][0] }}":                   "''",
+		"{{ json }}":                           `'{"a": 1}'`,
+		"{{ json | trim }}":                    "{'a': 1}",
+		"{{ broken.a | default(2) }}":          "'2'",
+		"{{ missing is string }}":              "False",
+		"{{ missing | items }}":                "[]",
+		"{{ [5] | sort(attribute='a') }}":      "[5]",
+		"x{{ pair }}":                          "'x[1, 2]'",
+		"{{ b.__class__.__name__ }}":           "'list'",
+		"{{ b.__class__.__mro__ is defined }}": "False",
+		"{{ b.count('a') }}":                   "'1'",
+		"{{ '' | default('d', 1) }}":           "'d'",
+		"{{ query('sequence', '0x2') }}":       "['1', '2']",
+		"{{ range(2) }}":                       "[0, 1]",
+		"{{ 'maybe' | bool }}":                 "False",
+		"{{ missing | default(omit) }}":        "<<Omit>>",
+		"{{ [omit] | length }}":                "'1'",
+		"{{ lookup('list', '{{ n }}') }}.":     "'81.'",
 	} {
 		s, sink := oldScope(t, "", vars)
 		got, _, err := s.Render(op(text))

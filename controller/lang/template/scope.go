@@ -2,6 +2,7 @@ package template
 
 import (
 	"errors"
+	"slices"
 	"strings"
 
 	"volant/controller/compat"
@@ -76,6 +77,9 @@ func (s *Scope) resolve(name string) (any, bool, error) {
 		if r := s.done[t]; r != nil && r.volatile {
 			r.epoch = -1 // each template that names the variable gets a value of its own
 		}
+	}
+	if tuple, ok := v.(value.Tuple); ok && !s.has(compat.ResultsKeepTypes) {
+		v = value.ListOf(slices.Clone(tuple)...)
 	}
 	if !marked && !s.has(compat.ContainersAreLazy) {
 		if u, err := old(s).failedEntry(v); u != nil || err != nil {
@@ -287,7 +291,7 @@ func (e *Engine) program(t *value.Template, form int) (*jinja.Template, error) {
 	switch form {
 	case asValue:
 		text := t.Text
-		if text, opts, p.err = header(text, opts); p.err == nil {
+		if text, opts, p.err = header(text, opts, e.opt.Behavior); p.err == nil {
 			p.Template, p.err = jinja.Compile(text, "", e.table, opts)
 		}
 	case asCondition:

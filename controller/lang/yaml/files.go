@@ -134,6 +134,7 @@ func osError(err error, path string) error {
 // Options are the options with which a file of the operator is read.
 func (f *Files) options(file string, redacted bool, sink usererr.Sink) Options {
 	o := Options{File: file, Trusted: true, Sink: sink, Duplicates: f.Duplicates, Redacted: redacted, Confidential: redacted && f.Behavior.Has(compat.RedactsWholeError)}
+	o.AnyBytesInJSON = !f.Behavior.Has(compat.JSONNeedsUTF8)
 	if f.Vault != nil {
 		o.Decrypt = f.Vault.DecryptString
 	}

@@ -31,7 +31,7 @@ func Load(data []byte, o Options) (any, error) {
 // LoadJSON reads data as JSON only. The error is pyjson's; what it says is not
 // for users.
 func LoadJSON(data []byte, o Options) (any, error) {
-	if checkEncoding(data) != nil { // ansible-core cannot read it as JSON either
+	if !o.AnyBytesInJSON && checkEncoding(data) != nil { // ansible-core cannot read it as JSON either
 		return nil, errors.New("not UTF-8")
 	}
 	head := bytes.TrimLeft(data, " \t\r\n")

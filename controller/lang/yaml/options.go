@@ -30,6 +30,8 @@ type Options struct {
 	Trusted bool
 	// NoAnsibleTags refuses !vault and !unsafe, as the from_yaml filter does.
 	NoAnsibleTags bool
+	// AnyBytesInJSON accepts JSON whose strings are not UTF-8.
+	AnyBytesInJSON bool
 	// Duplicates says what a key written twice does.
 	Duplicates Duplicates
 	// Sink takes warnings; nil drops them.
