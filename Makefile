@@ -152,6 +152,10 @@ madeup: build reference ## run generated projects with ansible-core and volant, 
 		-madeup.seed $(or $(SEED),1) -madeup.runs $(or $(RUNS),50) -madeup.volant $(CURDIR)/bin/volant \
 		-madeup.answers $(CURDIR)/.cache/madeup -madeup.kind $$kind || exit; done
 
+.PHONY: old-values
+old-values: build ## compare the values of templates and generated projects with ansible-core 2.16 and 2.18 (SEED=n RUNS=n CORPUS=dir)
+	@scripts/old-values.sh $(or $(SEED),1) $(or $(RUNS),300) $(CORPUS)
+
 golden: ## regenerate the golden files; review the diff
 	$(GO) test ./controller/lang/compile -update
 	$(GO) test $$(git grep -l 'flag.Bool("update"' -- cmd bootstrap | xargs -n 1 dirname | sort -u | sed 's,^,./,') -run 'Document$$' -update

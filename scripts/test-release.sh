@@ -5,7 +5,7 @@ set -euo pipefail
 cd "$(dirname "$0")/.."
 # Each step is a make target with its arguments.
 steps=(lint "test FULL=1" test-system test-slow test-vm modules diff conformance conformance-newest collections fast-paths cores plugins arm dist-test race
-  chaos chaos-servers e2e-servers sequences undo-property madeup "soak T=10m" "fuzz T=1m")
+  chaos chaos-servers e2e-servers sequences undo-property madeup old-values "soak T=10m" "fuzz T=1m")
 names=" ${steps[*]%% *} "
 for name; do
   [[ $names == *" $name "* ]] || { echo "test-release: unknown step $name; the steps are:$names" >&2; exit 2; }

@@ -53,8 +53,8 @@ type Programs struct {
 	Answers string
 }
 
-// Start readies both programs: volant is ours, work a directory of the test.
-func Start(ctx context.Context, volant, work string) (*Programs, error) {
+// Start readies both programs: volant is ours, work a directory of the test, and env more of their environment.
+func Start(ctx context.Context, volant, work string, env ...string) (*Programs, error) {
 	py, err := difftest.Python()
 	if err != nil {
 		return nil, err
@@ -64,6 +64,7 @@ func Start(ctx context.Context, volant, work string) (*Programs, error) {
 		"HOME=" + filepath.Join(work, "home"), "LC_ALL=C.UTF-8", "PYTHONHASHSEED=0", "COLUMNS=80",
 		"VOLANT_ANSIBLE_CORE=" + filepath.Dir(filepath.Dir(py)), "VOLANT_STATE_DIR=" + filepath.Join(work, "state"),
 	}}
+	p.env = append(p.env, env...)
 	if err := os.MkdirAll(filepath.Join(work, "home"), 0o700); err != nil {
 		return nil, err
 	}

@@ -13,7 +13,7 @@ import ansible.executor.playbook_executor  # noqa: F401
 import ansible.executor.task_queue_manager  # noqa: F401
 import ansible.plugins.strategy.linear  # noqa: F401
 import ansible.plugins.callback.default  # noqa: F401
-import ansible._internal._templating._engine  # noqa: F401
+import ansible.template  # noqa: F401
 
 
 def child(req):
