@@ -223,6 +223,9 @@ func (c *testCase) render(base, in *value.Dict) (any, error) {
 			for _, k := range d.Keys() {
 				h.names = append(h.names, value.Str(k))
 			}
+			if !c.behavior.Has(compat.HostvarsLacksLocalhost) {
+				h.vars.Set("localhost", value.DictOf("inventory_hostname", "localhost"))
+			}
 			base.Delete("hostvars")
 		}
 	}

@@ -34,10 +34,10 @@ loader = DataLoader()
 
 
 class Hosts(HostVars):
-    """hostvars without an inventory."""
+    """hostvars without an inventory. Like the real one, it has the implicit localhost, except in its text."""
 
     def __init__(self, hosts: dict[str, Any]) -> None:
-        self.hosts = hosts
+        self.hosts = {**hosts, 'localhost': {'inventory_hostname': 'localhost'}}
 
     def __getitem__(self, name: str) -> Any:
         return HostVarsVars(self.hosts[name], loader) if name in self.hosts else AnsibleUndefined(name='hostvars[%r]' % name)
@@ -52,7 +52,7 @@ class Hosts(HostVars):
         return len(self.hosts)
 
     def __repr__(self) -> str:
-        return repr(dict(self))
+        return repr({name: self[name] for name in self if name != 'localhost'})
 
 
 def vaulted(text: str) -> Any:
