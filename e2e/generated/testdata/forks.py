@@ -26,6 +26,8 @@ def child(req):
     os.dup2(out, 1)
     os.dup2(err, 2)
     os.environ['PWD'] = req['dir']
+    if os.path.exists('ansible.cfg'):  # this process has read its settings already
+        os.execv(req['argv'][0], req['argv'])
     from ansible.cli.playbook import PlaybookCLI
     PlaybookCLI.cli_executor(req['argv'])
 
