@@ -253,6 +253,10 @@ touch -d 2024-02-03T04:05:06Z /var/lib/apt/lists`)
 
 		{name: "update", args: a("update_cache", true), once: true}, // a second update within a second does not show
 		{name: "update, nothing there", args: a("update_cache", true), once: true, setup: sandbox.Shell("rm -rf /var/lib/apt/lists/*; touch -d 2024-02-03T04:05:06Z /var/lib/apt/lists")},
+		{
+			name: "update, no Release file", args: a("update_cache", true, "update_cache_retries", int64(1), "update_cache_retry_max_delay", int64(0)), once: true,
+			setup: sandbox.Shell("rm -rf /var/lib/apt/lists/*; echo 'deb file:" + repo + " ./' >/etc/apt/sources.list"),
+		},
 		{name: "update, stale", args: a("cache_valid_time", int64(3600), "update_cache", true)},
 		{name: "update, install", args: name("vt-plain", "update_cache", true), once: true, setup: sandbox.Shell("rm -rf /var/lib/apt/lists/*; touch -d 2024-02-03T04:05:06Z /var/lib/apt/lists")},
 		{name: "update, absent", args: name("vt-plain", "update_cache", true, "state", "absent"), once: true, setup: sandbox.Shell(get + "vt-plain")},
@@ -260,21 +264,32 @@ touch -d 2024-02-03T04:05:06Z /var/lib/apt/lists`)
 		{name: "update, unknown", args: name("vt-nothing", "update_cache", true)},
 		{name: "update, odd name", args: name("vt-plain:all", "update_cache", true), handBack: true},
 		{name: "update, stamp", args: a("update_cache", true), setup: sandbox.Shell("mkdir /var/lib/apt/periodic; touch -d 2024-03-04T05:06:07Z /var/lib/apt/periodic/update-success-stamp")},
-		{name: "update fails", args: a("update_cache", true, "update_cache_retries", int64(2), "update_cache_retry_max_delay", int64(0)),
-			setup: sandbox.Shell("echo 'deb file:/nowhere x main' >>/etc/apt/sources.list")},
-		{name: "update fails, package", args: name("vt-plain", "update_cache", true, "update_cache_retries", int64(1), "update_cache_retry_max_delay", int64(0)),
-			setup: sandbox.Shell("echo 'deb [trusted=yes] copy:/nowhere ./' >/etc/apt/sources.list")}, // alone: messages of two methods come in any order
-		{name: "update reaches nobody", args: a("update_cache", true, "update_cache_retries", int64(1), "update_cache_retry_max_delay", int64(0)), once: true,
-			setup: sandbox.Shell("echo 'deb http://127.0.0.1:9/debian x main' >>/etc/apt/sources.list")},
-		{name: "update of two lists alike", args: a("update_cache", true, "update_cache_retries", int64(1)), once: true,
-			setup: sandbox.Shell("cp /etc/apt/sources.list /etc/apt/sources.list.d.list; mkdir -p /etc/apt/sources.list.d; cp /etc/apt/sources.list /etc/apt/sources.list.d/again.list")},
-		{name: "update of a list that cannot be read", args: a("update_cache", true, "update_cache_retries", int64(1), "update_cache_retry_max_delay", int64(0)), handBack: true, once: true,
-			setup: sandbox.Shell("echo 'debt what' >>/etc/apt/sources.list")},
+		{
+			name: "update fails", args: a("update_cache", true, "update_cache_retries", int64(2), "update_cache_retry_max_delay", int64(0)),
+			setup: sandbox.Shell("echo 'deb file:/nowhere x main' >>/etc/apt/sources.list"),
+		},
+		{
+			name: "update fails, package", args: name("vt-plain", "update_cache", true, "update_cache_retries", int64(1), "update_cache_retry_max_delay", int64(0)),
+			setup: sandbox.Shell("echo 'deb [trusted=yes] copy:/nowhere ./' >/etc/apt/sources.list"),
+		}, // alone: messages of two methods come in any order
+		{
+			name: "update reaches nobody", args: a("update_cache", true, "update_cache_retries", int64(1), "update_cache_retry_max_delay", int64(0)), once: true,
+			setup: sandbox.Shell("echo 'deb http://127.0.0.1:9/debian x main' >>/etc/apt/sources.list"),
+		},
+		{
+			name: "update of two lists alike", args: a("update_cache", true, "update_cache_retries", int64(1)), once: true,
+			setup: sandbox.Shell("cp /etc/apt/sources.list /etc/apt/sources.list.d.list; mkdir -p /etc/apt/sources.list.d; cp /etc/apt/sources.list /etc/apt/sources.list.d/again.list"),
+		},
+		{
+			name: "update of a list that cannot be read", args: a("update_cache", true, "update_cache_retries", int64(1), "update_cache_retry_max_delay", int64(0)), handBack: true, once: true,
+			setup: sandbox.Shell("echo 'debt what' >>/etc/apt/sources.list"),
+		},
 		{name: "install, a list that cannot be read", args: name("vt-plain"), handBack: true, setup: sandbox.Shell("echo 'debt what' >>/etc/apt/sources.list")},
 		{name: "upgrade, a list that cannot be read", args: a("upgrade", "dist"), handBack: true, setup: sandbox.Shell("echo 'debt what' >>/etc/apt/sources.list; : >>/var/lib/dpkg/lock; : >>/var/lib/dpkg/lock-frontend")},
 		{name: "valid for ages", args: a("cache_valid_time", int64(1<<40), "update_cache", true), handBack: true},
 	}
 	d.test(t, "apt", cases)
+	d.test(t, "package_facts", []diffCase{{name: "no Release file", args: a(), once: true, setup: sandbox.Shell(get + "vt-plain")}})
 }
 
 func TestAptHandsBack(t *testing.T) {

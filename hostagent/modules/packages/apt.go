@@ -304,7 +304,8 @@ func (m *aptTask) update(before time.Time) (bool, time.Time, error) {
 		if r.RC == 0 && !unreached(r.Stderr) {
 			after := aptCacheTime()
 			_, err := m.aptCache("policy", "apt") // the module opens the cache again
-			return after.Unix() != before.Unix(), after, err
+			// The Python module compares whole seconds, but seldom follows another update as closely.
+			return !after.Equal(before), after, err
 		}
 		if r.RC != 0 {
 			why, notices = aptErrors(notices, string(r.Stderr))
