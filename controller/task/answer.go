@@ -171,7 +171,11 @@ func (h *managedHost) discovered(res *value.Dict) {
 		return
 	}
 	for _, w := range f.Warnings {
-		h.warn(events.Warning{Msg: strings.ReplaceAll(w, "%s", value.Repr(host))})
+		help := ""
+		if at := strings.Index(w, " See https://"); at >= 0 { // printed, but not part of the result
+			w, help = w[:at], w[at+1:]
+		}
+		h.warn(events.Warning{Msg: strings.ReplaceAll(w, "%s", value.Repr(host)), Help: help})
 	}
 	if h.delegate != "" && !h.keywords.delegateFacts { // ansible-core discovers it again for each such task
 		return

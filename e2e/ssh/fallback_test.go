@@ -139,6 +139,20 @@ func TestAgentlessOutput(t *testing.T) {
 	l.Want(out, code, 2, "ASYNC OK on h1: jid=j", "ASYNC POLL on h1: jid=j", "ASYNC FAILED on h1: jid=j", "> ESTABLISH SSH CONNECTION")
 }
 
+// TestInterpreterWarning checks that the link in the warning is printed, but is not in the result.
+func TestInterpreterWarning(t *testing.T) {
+	t.Parallel()
+	l := foreignLab(t, "1")
+	out, code := l.Playbook(`
+- hosts: h1
+  gather_facts: false
+  tasks:
+    - {ping: , register: r}
+    - assert: {that: "r.warnings[0].endswith('to be discovered.')"}
+`, "-e", "ansible_python_interpreter=auto")
+	l.Want(out, code, 0, "to be discovered. See https://docs.ansible.com/")
+}
+
 // TestDelegateInterpreter checks that only delegate_facts puts a delegate's interpreter into the result.
 func TestDelegateInterpreter(t *testing.T) {
 	t.Parallel()
