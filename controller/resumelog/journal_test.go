@@ -465,6 +465,39 @@ func TestPack(t *testing.T) {
 	}
 }
 
+// TestPackKeepsDatesAndTimes also has the forms that release 0.3.0 wrote.
+func TestPackKeepsDatesAndTimes(t *testing.T) {
+	at := time.Date(2024, 3, 1, 10, 0, 0, 5000, time.FixedZone("", 7200))
+	pairs := value.ListOf(value.Tuple{int64(1), "{{ text of a host }}"})
+	for _, c := range []struct{ v, stored any }{
+		{at, value.Tuple{int64(3), int64(1709280000), int64(5000), "", int64(7200)}},
+		{value.TimeOfDay{Hour: 1, Minute: 2}, value.Tuple{int64(5), int64(1), int64(2), int64(0), int64(0)}},
+		{v: at.UTC()},
+		{v: at.In(time.FixedZone("CET", 3600))},
+		{v: value.TimeOf(at)},
+		{v: value.TimeOf(at.UTC())},
+		{v: value.DictOf("before", pairs, value.NewDate(2024, 3, 1), pairs, at, "after")},
+	} {
+		packed, err := Pack(c.v)
+		if err != nil {
+			t.Fatal(err)
+		}
+		if c.stored != nil && !value.Equal(packed, c.stored) {
+			t.Errorf("stored %s, want %s", value.Repr(packed), value.Repr(c.stored))
+		}
+		b, err := wire.EncodeValue(packed)
+		if err != nil {
+			t.Fatal(err)
+		}
+		if packed, err = wire.DecodeValue(b); err != nil {
+			t.Fatal(err)
+		}
+		if got, err := (Unpacker{}).Value(packed); err != nil || value.Repr(got) != value.Repr(c.v) {
+			t.Errorf("read %s, %v, want %s", value.Repr(got), err, value.Repr(c.v))
+		}
+	}
+}
+
 func BenchmarkPut(b *testing.B) {
 	_, key, _ := ed25519.GenerateKey(nil)
 	w, err := Create(filepath.Join(b.TempDir(), "x"+Suffix), key, &Header{})

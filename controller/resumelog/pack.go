@@ -18,7 +18,7 @@ const (
 	markVault     = int64(2) // ciphertext, file, line, column
 	markTime      = int64(3) // seconds, nanoseconds, zone's name, its offset; without a zone: no name
 	markDate      = int64(4)
-	markTimeOfDay = int64(5)
+	markTimeOfDay = int64(5) // hour, minute, second, microsecond; with a zone: its name and offset
 	markUndefined = int64(6) // name, hint
 	markOmit      = int64(7)
 	markMarkup    = int64(8)
@@ -65,8 +65,8 @@ func pack(v any, depth int) (any, error) {
 		return value.Tuple{markDate, int64(v.Year), int64(v.Month), int64(v.Day)}, nil
 	case value.TimeOfDay:
 		if v.Zone != nil {
-			zone := value.ZoneOf(v.Time())
-			return value.Tuple{markTimeOfDay, int64(v.Hour), int64(v.Minute), int64(v.Second), int64(v.Microsecond), zone.String(), int64(zone.Offset)}, nil
+			name, off := v.Time().Zone()
+			return value.Tuple{markTimeOfDay, int64(v.Hour), int64(v.Minute), int64(v.Second), int64(v.Microsecond), name, int64(off)}, nil
 		}
 		return value.Tuple{markTimeOfDay, int64(v.Hour), int64(v.Minute), int64(v.Second), int64(v.Microsecond)}, nil
 	case *value.Undefined:
@@ -209,14 +209,16 @@ func (u Unpacker) value(v any, depth int) (any, error) {
 			v.Items[i] = p
 		}
 	case *value.Dict:
+		for k := range v.All() { // first, because no value may be read twice
+			if _, ok := k.(value.Tuple); ok {
+				return u.rebuilt(v, depth)
+			}
+		}
 		for i := range v.Len() {
-			k, e := v.At(i)
+			_, e := v.At(i)
 			p, err := u.value(e, depth+1)
 			if err != nil {
 				return nil, err
-			}
-			if _, ok := k.(value.Tuple); ok {
-				return u.rebuilt(v, depth)
 			}
 			v.SetAt(i, p)
 		}
@@ -294,8 +296,8 @@ func (u Unpacker) tuple(t value.Tuple, depth int) (any, error) {
 		return value.Date{Year: int(num(1)), Month: time.Month(num(2)), Day: int(num(3))}, nil
 	case markTimeOfDay:
 		out := value.TimeOfDay{Hour: int(num(1)), Minute: int(num(2)), Second: int(num(3)), Microsecond: int(num(4))}
-		if name := str(5); name != "" {
-			out.Zone = time.FixedZone(name, int(num(6)))
+		if len(t) > 5 {
+			out.Zone = time.FixedZone(str(5), int(num(6)))
 		}
 		return out, nil
 	case markUndefined:
