@@ -5,6 +5,7 @@ import (
 	"regexp"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/google/go-cmp/cmp"
 
@@ -12,6 +13,14 @@ import (
 	"volant/internal/py"
 	"volant/internal/py/value"
 )
+
+func TestDumpKeepsZones(t *testing.T) {
+	at := time.Date(2024, 3, 1, 10, 0, 0, 5000, time.FixedZone("", 7200))
+	got := Dump(value.DictOf(value.NewDate(2024, 3, 1), value.ListOf(at, value.TimeOf(at))), -1, true)
+	if want := `{"2024-03-01": ["2024-03-01T10:00:00.000005+02:00", "10:00:00.000005+02:00"]}`; got != want {
+		t.Errorf("got %s, want %s", got, want)
+	}
+}
 
 func TestDump(t *testing.T) {
 	v := value.DictOf("b", value.ListOf(int64(1), 1.5, nil, true), "a", value.DictOf(), "c", "é\n\x01\"")

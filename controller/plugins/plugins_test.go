@@ -320,9 +320,14 @@ func TestCodec(t *testing.T) {
 	d.Set("~", "trick")
 	d.Set("n", int64(-1))
 	for _, v := range []any{
-		nil, true, int64(5), 1.5, "~", []byte{0, 255}, value.ListOf("a", value.Tuple{int64(1), "b"}), value.SetOf("x", int64(2)), d,
+		nil, true, int64(5), 1.5, "~",
+		[]byte{0, 255},
+		value.ListOf("a", value.Tuple{int64(1), "b"}), value.SetOf("x", int64(2)), d,
 		value.NewDate(2024, 2, 29), time.Date(2024, 2, 29, 1, 2, 3, 4000, value.Naive),
-		time.Date(2024, 2, 29, 1, 2, 3, 0, time.FixedZone("", 3600)),
+		time.Date(2024, 2, 29, 1, 2, 3, 0, time.FixedZone("", 3600)), time.Date(2024, 2, 29, 1, 2, 3, 0, time.FixedZone("CET", 3600)),
+		value.TimeOfDay{Hour: 1, Zone: time.FixedZone("", -12600)},
+		-200000 * 86400 * value.Second,
+		value.Zone{Offset: 3600},
 	} {
 		e, err := encode(v, 0)
 		if err != nil {

@@ -413,3 +413,11 @@ func TestListOfManyRuns(t *testing.T) {
 		}
 	}
 }
+
+func TestResultsKeepZones(t *testing.T) {
+	at := time.Date(2024, 3, 1, 10, 0, 0, 0, time.FixedZone("", 7200))
+	got := string((&Secrets{}).body(value.ListOf(at, value.TimeOf(at), value.NewDate(2024, 3, 1))))
+	if want := `["2024-03-01T10:00:00+02:00","10:00:00+02:00","2024-03-01"]`; got != want {
+		t.Errorf("recorded %s, want %s", got, want)
+	}
+}

@@ -54,6 +54,24 @@ func fromTimestamp(v any) (time.Time, error) {
 	return time.Unix(int64(whole), int64(math.RoundToEven(fraction*1e6))*1000), nil
 }
 
+func fromISOCalendar(_ *Context, like any, args []any) (any, error) {
+	var n [3]int
+	for i := range n {
+		var err error
+		if n[i], err = wantInt(args[i]); err != nil {
+			return nil, err
+		}
+	}
+	if n[2] < 1 || n[2] > 7 {
+		return nil, value.ValueErrorf("Invalid day: %d (range is [1, 7])", n[2])
+	}
+	t := value.ISODate(n[0], n[1], n[2])
+	if year, _ := t.ISOWeek(); year != n[0] {
+		return nil, value.ValueErrorf("Invalid week: %d", n[1])
+	}
+	return checkedTime(like, t, nil)
+}
+
 // checkedTime returns t in the type of like, unless there is an error or Python has no such year.
 func checkedTime(like any, t time.Time, err error) (any, error) {
 	if err == nil && (t.Year() < 1 || t.Year() > 9999) {
@@ -77,7 +95,7 @@ func isoFormat(t time.Time, sep string, timespec any) (string, error) {
 }
 
 func timeTuple(t time.Time, dst int64) value.Tuple {
-	return value.NamedTuple("tm_year tm_mon tm_mday tm_hour tm_min tm_sec tm_wday tm_yday tm_isdst",
+	return value.NamedTuple("time.struct_time", "tm_year tm_mon tm_mday tm_hour tm_min tm_sec tm_wday tm_yday tm_isdst",
 		int64(t.Year()), int64(t.Month()), int64(t.Day()), int64(t.Hour()), int64(t.Minute()), int64(t.Second()),
 		int64(t.Weekday()+6)%7, int64(t.YearDay()), dst)
 }

@@ -5,6 +5,7 @@ import (
 	"math/big"
 	"strings"
 	"time"
+	"unicode/utf8"
 
 	"volant/internal/py/value"
 )
@@ -134,7 +135,7 @@ var calendarFuncs = methodFuncs{
 	"ctime()":      timed(func(t time.Time, _ []any) (any, error) { return t.Format("Mon Jan _2 15:04:05 2006"), nil }),
 	"isocalendar()": timed(func(t time.Time, _ []any) (any, error) {
 		y, w := t.ISOWeek()
-		return value.NamedTuple("year week weekday", int64(y), int64(w), int64(t.Weekday()+6)%7+1), nil
+		return value.NamedTuple("datetime.IsoCalendarDate", "year week weekday", int64(y), int64(w), int64(t.Weekday()+6)%7+1), nil
 	}),
 	"timetuple()": timed(func(t time.Time, _ []any) (any, error) { return timeTuple(t, -1), nil }),
 	"toordinal()": timed(func(t time.Time, _ []any) (any, error) {
@@ -144,6 +145,7 @@ var calendarFuncs = methodFuncs{
 		days, err := wantInt(a[0])
 		return checkedTime(r, time.Date(1, 1, days, 0, 0, 0, 0, value.Naive), err)
 	},
+	"fromisocalendar(year, week, day)": fromISOCalendar,
 	"fromtimestamp(timestamp, tz=None)": func(_ *Context, r any, a []any) (any, error) {
 		t, err := fromTimestamp(a[0])
 		if a[1] == nil || err != nil {
@@ -181,6 +183,9 @@ var clockMethods = methodsFrom(commonFuncs, clockFuncs, methodFuncs{
 var timeMethods = methodsFrom(commonFuncs, calendarFuncs, clockFuncs, methodFuncs{
 	"isoformat(sep='T', timespec='auto')": timed(func(t time.Time, a []any) (any, error) {
 		sep, _ := value.Text(a[0])
+		if utf8.RuneCountInString(sep) != 1 {
+			return nil, value.TypeErrorf("isoformat() argument 1 must be a unicode character, not %s", typeName(a[0]))
+		}
 		return isoFormat(t, sep, a[1])
 	}),
 	"timestamp()":         timed(func(t time.Time, _ []any) (any, error) { return float64(instant(t).UnixMicro()) / 1e6, nil }),

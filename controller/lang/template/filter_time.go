@@ -253,9 +253,7 @@ func assemble(re *pyregexp.Regexp, m *pyregexp.Match) (any, error) {
 		}
 	}
 	if isoYear := num('G', -1); isoYear >= 0 {
-		jan4 := time.Date(isoYear, 1, 4, 0, 0, 0, 0, time.UTC)
-		monday := jan4.AddDate(0, 0, -(int(jan4.Weekday())+6)%7)
-		d := monday.AddDate(0, 0, (num('V', 1)-1)*7+max(weekday, 0))
+		d := value.ISODate(isoYear, num('V', 1), max(weekday, 0)+1)
 		year, month, day = d.Year(), int(d.Month()), d.Day()
 	}
 	if year < 1 {

@@ -100,6 +100,13 @@ func appendRepr(b []byte, v any, in *chain) []byte {
 		}
 		return append(appendItems(append(b, '['), v.Items, in.push(v)), ']')
 	case Tuple:
+		if of, ok := v.named(); ok {
+			fields := make([]string, len(v))
+			for i, name := range of.fields {
+				fields[i] = name + "=" + Repr(v[i])
+			}
+			return fmt.Appendf(b, "%s(%s)", of.name, strings.Join(fields, ", "))
+		}
 		if in != nil && in.deep > MaxDepth {
 			return append(b, "(...)"...)
 		}

@@ -33,6 +33,12 @@ func (d Date) String() string { return d.Time().Format(time.DateOnly) }
 // Time is the naive midnight that begins the date.
 func (d Date) Time() time.Time { return time.Date(d.Year, d.Month, d.Day, 0, 0, 0, 0, Naive) }
 
+// ISODate is the naive midnight that begins a day of an ISO 8601 week. Monday is day 1.
+func ISODate(year, week, day int) time.Time {
+	jan4 := time.Date(year, 1, 4, 0, 0, 0, 0, Naive)
+	return jan4.AddDate(0, 0, (week-1)*7+day-1-(int(jan4.Weekday())+6)%7)
+}
+
 // TimeOfDay is a Python time.
 type TimeOfDay struct {
 	Hour, Minute, Second, Microsecond int

@@ -150,22 +150,31 @@ func (c *copier) copy(v any) any {
 	return v
 }
 
-// fieldNames are the names of the items of a tuple.
-type fieldNames []string
+// tupleType describes a NamedTuple.
+type tupleType struct {
+	name   string
+	fields []string
+}
 
-// NamedTuple returns a Tuple whose items have names, which are separated by spaces. The names
-// are stored after its end, in its capacity, so that it is a plain Tuple to all but Field.
-func NamedTuple(names string, items ...any) Tuple {
-	return slices.Clip(append(items, fieldNames(strings.Fields(names))))[:len(items)]
+// NamedTuple returns a Tuple of a Python type whose items have names, which are separated by spaces. The type
+// is stored after its end, in its capacity, so that it is a plain Tuple to all but Field and Repr.
+func NamedTuple(typeName, fields string, items ...any) Tuple {
+	return slices.Clip(append(items, tupleType{typeName, strings.Fields(fields)}))[:len(items)]
+}
+
+// named returns the type of a NamedTuple.
+func (t Tuple) named() (tupleType, bool) {
+	if cap(t) != len(t)+1 {
+		return tupleType{}, false
+	}
+	of, ok := t[:cap(t)][len(t)].(tupleType)
+	return of, ok && len(of.fields) == len(t)
 }
 
 // Field returns an item of a NamedTuple by its name.
 func (t Tuple) Field(name string) (any, bool) {
-	if cap(t) != len(t)+1 {
-		return nil, false
-	}
-	names, _ := t[:cap(t)][len(t)].(fieldNames)
-	if i := slices.Index(names, name); i >= 0 && len(names) == len(t) {
+	of, ok := t.named()
+	if i := slices.Index(of.fields, name); ok && i >= 0 {
 		return t[i], true
 	}
 	return nil, false
