@@ -225,7 +225,8 @@ func (r *Runner) layFacts(v *vars.Context, facts *value.Dict, marked bool) {
 		return
 	}
 	old, _, _ := v.Lookup("ansible_facts")
-	v.Set("ansible_facts", vars.FactsOver(old, facts, marked), marked)
+	merge := r.opt.Config.String("DEFAULT_HASH_BEHAVIOUR") == "merge"
+	v.Set("ansible_facts", vars.FactsOver(old, facts, marked, merge), marked)
 	if r.opt.Config.Bool("INJECT_FACTS_AS_VARS") {
 		for k, f := range vars.CleanFacts(facts, nil).All() {
 			if n, ok := value.Text(k); ok {

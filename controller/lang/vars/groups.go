@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	"volant/controller/inventory"
+	"volant/controller/lang/template"
 	"volant/internal/py/value"
 )
 
@@ -37,11 +38,20 @@ type merger struct {
 }
 
 func (m *merger) add(v any, marked bool) {
-	below, wasDict := m.v.(*value.Dict)
-	if d, isDict := v.(*value.Dict); isDict && wasDict {
+	below, wasDict := asDict(m.v)
+	if d, isDict := asDict(v); isDict && wasDict {
 		v, marked = inventory.MergeDicts(below, d), marked || m.marked
 	}
 	m.v, m.marked, m.ok = v, marked, true
+}
+
+// asDict also accepts ansible_facts. Merged with anything, it is a plain dict, of which no fact is trusted.
+func asDict(v any) (*value.Dict, bool) {
+	if facts, ok := v.(*template.Facts); ok {
+		return facts.Dict, true
+	}
+	d, ok := v.(*value.Dict)
+	return d, ok
 }
 
 func (m *merger) dicts(marked bool, dicts ...*value.Dict) {
@@ -72,14 +82,14 @@ func (g group) counted(name string) []*value.Dict {
 
 // merged is the value of a variable under hash_behaviour=merge. It has the layers of walkFrom, in reverse.
 func (c *Context) merged(name string) (out any, marked, ok bool) {
-	if name == "ansible_facts" {
-		return c.first(name)
-	}
 	m := merger{name: name}
 	m.dicts(false, c.store.opt.Job)
 	m.groups(false, c.step.belowGroups)
 	m.groups(c.state.marked(name), c.layer.groups)
 	if c.host != "" {
+		if name == "ansible_facts" {
+			m.add(c.facts.variable(), c.facts.named.Len() > 0)
+		}
 		if v, ok := hostMagic(c, name); ok {
 			m.add(v, c.state.marked(name))
 		}

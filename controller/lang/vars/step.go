@@ -81,7 +81,7 @@ func (p *Play) stepFor(t *playbook.Task) *stepLayers {
 		p.store.endGroup(&l.paramGroups, l.params, true)
 		if r := t.Role; r != nil {
 			chain := t.DepChain()
-			if n := len(chain); n > 0 && chain[n-1] == r {
+			if n := len(chain); n > 0 && chain[n-1] == r && !p.store.merge { // merged twice, its keys come earlier
 				chain = chain[:n-1]
 			}
 			add(&l.params, r.Params)

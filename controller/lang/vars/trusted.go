@@ -3,6 +3,7 @@ package vars
 import (
 	"strings"
 
+	"volant/controller/inventory"
 	"volant/controller/lang/template"
 	"volant/controller/lang/trust"
 	"volant/internal/py/value"
@@ -109,8 +110,8 @@ func (f *factSet) variable() *template.Facts {
 }
 
 // FactsOver is the variable ansible_facts with what a result says on top of
-// what it was; marked is that of the result.
-func FactsOver(old any, facts *value.Dict, marked bool) *template.Facts {
+// what it was; marked is that of the result. With merge, facts that are dicts are merged.
+func FactsOver(old any, facts *value.Dict, marked, merge bool) *template.Facts {
 	fresh := Named(facts)
 	out := &template.Facts{Dict: value.NewDict(fresh.Len())}
 	below := func(string, any) bool { return false }
@@ -121,8 +122,12 @@ func FactsOver(old any, facts *value.Dict, marked bool) *template.Facts {
 		out.Dict.Update(old.Dict)
 		below = old.Trusted
 	}
-	out.Dict.Update(fresh)
+	before := out.Dict
+	out.Dict = inventory.CombineVars(before, fresh, merge)
 	out.Trusted = func(name string, v any) bool {
+		if _, merged := before.Lookup(name).(*value.Dict); merge && merged && !below(name, v) {
+			return false
+		}
 		if fresh.Has(name) {
 			return !marked || trustedFact(name, v)
 		}

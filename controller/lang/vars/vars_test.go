@@ -330,3 +330,13 @@ func TestJSONFilesNamesAndFormats(t *testing.T) {
 		}
 	}
 }
+
+func TestFactsOverMergesDicts(t *testing.T) {
+	old := value.DictOf("x", value.DictOf("a", int64(1)))
+	for merge, want := range map[bool]string{false: "{'x': {'b': 2}}", true: "{'x': {'a': 1, 'b': 2}}"} {
+		got := vars.FactsOver(old, value.DictOf("ansible_x", value.DictOf("b", int64(2))), false, merge)
+		if value.Repr(got.Dict) != want || got.Trusted("x", got.Dict.Lookup("x")) == merge {
+			t.Errorf("merge %v: got %s, want %s, trusted only without the old part", merge, value.Repr(got.Dict), want)
+		}
+	}
+}
