@@ -197,6 +197,10 @@ func (i *inclusion) equal(o *inclusion) bool {
 func (b *batch) inclusionOf(ctx context.Context, step *compile.Step, f finished, o *task.Outcome) (*inclusion, error) {
 	inc := &inclusion{args: o.Include.Args.Clone()}
 	inc.At = step
+	// Variables of tasks cannot carry the mark of text from hosts, so such text is left to be rendered later.
+	if apply, ok := inc.args.Lookup("apply").(*value.Dict); ok && !o.UntrustedArgs["apply"] {
+		inc.ApplyVars, _ = apply.Lookup("vars").(*value.Dict)
+	}
 	special := value.NewDict(4)
 	res := o.Value
 	loopVar := "item"

@@ -14,7 +14,7 @@ import (
 // Options of inc are rendered but not converted. An error of kind fault.Parser
 // ends the run; any other fails the hosts of the inclusion and is displayed.
 func (p *Plan) Include(inc Inclusion) (*Splice, error) {
-	t := inc.At.Task
+	t := withApplyVars(inc.At.Task, inc.ApplyVars)
 	var loaded *playbook.Included
 	var err error
 	if t.Include == playbook.IncludeRole {
@@ -45,6 +45,20 @@ func (p *Plan) Include(inc Inclusion) (*Splice, error) {
 		}
 	}
 	return sp, nil
+}
+
+// withApplyVars is an include statement with other vars in its `apply`, unless they are nil or the same.
+func withApplyVars(t *playbook.Task, vars *value.Dict) *playbook.Task {
+	written, _ := t.Args.Lookup("apply").(*value.Dict)
+	if vars == nil || written == nil || value.Equal(written.Lookup("vars"), vars) {
+		return t
+	}
+	statement, apply := *t, written.Clone()
+	statement.Args = t.Args.Clone()
+	statement.Args.Places, apply.Places = t.Args.Places, written.Places
+	apply.Set("vars", vars)
+	statement.Args.Set("apply", apply)
+	return &statement
 }
 
 // splice makes an empty splice behind at's earlier ones. New steps go behind

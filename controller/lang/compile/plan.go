@@ -147,4 +147,6 @@ type Inclusion struct {
 	// Options are the rendered public, allow_duplicates, rolespec_validate and rescuable
 	// of include_role, those that were given. May be nil.
 	Options *value.Dict
+	// ApplyVars are the rendered vars of `apply`. If nil, the included tasks render them.
+	ApplyVars *value.Dict
 }
