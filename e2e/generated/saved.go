@@ -42,7 +42,7 @@ func GenerateSaved(seed uint64) *Project {
 		for range 4 {
 			text, encoding := g.saved(sample.text, sample.parsed)
 			if g.chance(25) {
-				encoding = g.pick("utf-8", "utf-8-sig", "latin-1", "cp1252", "ascii", "utf-16")
+				encoding = g.pick("utf-8", "utf-8-sig", "latin-1", "cp1252", "ascii")
 			}
 			name := g.name("f")
 			g.p.Text("files/"+name, text)

@@ -154,6 +154,9 @@ func (l *LookupCall) iniValues(cp *pyini.File, key string, from ...any) ([]any, 
 			if err != nil {
 				return nil, err
 			}
+			if v == nil && cp.Interpolate { // which makes text of a key without a value
+				v = ""
+			}
 			m, err := re.Match(k)
 			if err != nil {
 				return nil, err

@@ -59,6 +59,7 @@ func TestLookupsReadSavedTextAsAnsibleCore(t *testing.T) {
 		"crlf.txt":   "\r\none\r\ntwo\r\n \r\n",
 		"bom.json":   "\ufeff{}",
 		"bom.csv":    "\ufeffcity,Zürich\r\n\r\nlong,\"one\r\ntwo\"\r\n",
+		"flag.ini":   "[main]\r\nflag\r\n",
 		"cr.csv":     "a,1\rb,2\r",
 		"cp1252.csv": "city,Z\xfcrich \x80\r\n",
 		"utf16.csv":  "\xff\xfea\x00,\x001\x00\r\x00\n\x00",
