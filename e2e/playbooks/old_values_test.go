@@ -39,10 +39,14 @@ func TestCoreBehaviorSelectsTheValuesInFiles(t *testing.T) {
 `,
 	})
 	// The values are those of ansible-core 2.16.20 and 2.19.15.
-	old := map[string]string{"n": `x {"p": "81"}`, "m": `x {"m": ""}`, "b": "x a b", "header": "x\n", "braces": "x", "city": "x 6",
-		"delegate": "False True", "hosts": "x ['localhost'] 1"}
-	current := map[string]string{"n": `x {"p": 81}`, "m": `x {"m": null}`, "b": "x [ ' a ' , ' b ' , ]", "header": "", "braces": "", "city": "x 0",
-		"delegate": "True True", "hosts": "x [] 0"}
+	old := map[string]string{
+		"n": `x {"p": "81"}`, "m": `x {"m": ""}`, "b": "x a b", "header": "x\n", "braces": "x", "city": "x 6",
+		"delegate": "False True", "hosts": "x ['localhost'] 1",
+	}
+	current := map[string]string{
+		"n": `x {"p": 81}`, "m": `x {"m": null}`, "b": "x [ ' a ' , ' b ' , ]", "header": "", "braces": "", "city": "x 0",
+		"delegate": "True True", "hosts": "x [] 0",
+	}
 	for behavior, files := range map[string]map[string]string{"2.16": old, "2.17": old, "2.18": old, "2.19": current, "auto": current} {
 		out, code := l.RunEnv(append(l.Env, "VOLANT_CORE_BEHAVIOR="+behavior), time.Minute, "volant", "playbook", "site.yml")
 		l.Want(out, code, 0)

@@ -29,7 +29,9 @@ from ansible.vars.hostvars import HostVars, HostVarsVars
 
 OMIT = '__omit_place_holder__' + '0' * 40
 SECRETS = [('default', VaultSecret(b'corpus-pass')), ('prod', VaultSecret(b'prod-pass'))]
-ENVIRONMENT = {'USER': 'deploy', 'LOGNAME': 'deploy', 'PATH': '/usr/bin:/bin', 'LANG': 'C.UTF-8', 'LC_ALL': 'C.UTF-8', 'TZ': 'UTC', 'SHELL': '/bin/sh'}
+ENVIRONMENT = {
+    'USER': 'deploy', 'LOGNAME': 'deploy', 'PATH': '/usr/bin:/bin', 'LANG': 'C.UTF-8', 'LC_ALL': 'C.UTF-8', 'TZ': 'UTC', 'SHELL': '/bin/sh',
+}
 loader = DataLoader()
 
 
@@ -40,7 +42,7 @@ class Hosts(HostVars):
         self.hosts = {**hosts, 'localhost': {'inventory_hostname': 'localhost'}}
 
     def __getitem__(self, name: str) -> Any:
-        return HostVarsVars(self.hosts[name], loader) if name in self.hosts else AnsibleUndefined(name='hostvars[%r]' % name)
+        return HostVarsVars(self.hosts[name], loader) if name in self.hosts else AnsibleUndefined(name=f'hostvars[{name!r}]')
 
     def __contains__(self, name: object) -> bool:
         return name in self.hosts
@@ -169,7 +171,8 @@ def record(case: dict[str, Any], base: dict[str, Any]) -> dict[str, Any]:
 
 def record_in(directory: str, line: str, base: str) -> str:
     os.chdir(directory)
-    case = {key: value for key, value in json.loads(line).items() if key in ('id', 'cat', 'template', 'vars', 'opts', 'files', 'env', 'mode')}
+    inputs = ('id', 'cat', 'template', 'vars', 'opts', 'files', 'env', 'mode')
+    case = {key: value for key, value in json.loads(line).items() if key in inputs}
     try:
         result = json.dumps(record(*(json.loads(text.replace('$CASE_DIR', directory)) for text in (line, base))))
     except Exception as error:

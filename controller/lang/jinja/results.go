@@ -73,7 +73,7 @@ func (c textOutput) concatAsText(nodes []any) (any, error) {
 	var b strings.Builder
 	for _, node := range nodes {
 		v, err := c.written(node)
-		if u, ok := err.(*value.Undefined); ok {
+		if u, ok := err.(*value.Undefined); ok { //nolint:errorlint // a wrapped marker is an error
 			return u, nil
 		} else if err != nil {
 			return nil, err
