@@ -168,7 +168,8 @@ func (c *comparison) compareItems(w *walker, ansible, volant, again *view) {
 		for name, part := range a.All() {
 			w.kind = value.Str(name)
 			// The modules of another version may return more. A playbook that reads such a key differs later.
-			w.moreKeys = (w.kind == KindFacts || w.kind == KindResult) && !volant.exact && (compat.Predates(c.Core) || !c.sameSeries())
+			fromModule := w.kind == KindLoop || (w.kind == KindFacts || w.kind == KindResult) && !volant.exact
+			w.moreKeys = fromModule && (compat.Predates(c.Core) || !c.sameSeries())
 			if v.Has(name) && (w.kind != KindContent || a.Lookup(KindStatus) == v.Lookup(KindStatus)) {
 				w.walk(w.kind, part, v.Lookup(name), entry(second, name))
 			}

@@ -99,7 +99,8 @@ class Capture:
         def send_callback(original: Any, manager: Any, name: str, *args: Any, **kwargs: Any) -> None:
             if name == "v2_playbook_on_stats":
                 self.send({"finished": True, "plugins": sorted(self.plugins)})
-            for callback in [getattr(manager, "_stdout_callback", None), *manager._callback_plugins]:
+            callbacks: list[Any] = [getattr(manager, "_stdout_callback", None), *manager._callback_plugins]
+            for callback in callbacks:
                 if hasattr(callback, "disabled") and os.path.realpath(callback._original_path) not in self.request["callbacks"]:
                     callback.disabled = True
             original(manager, name, *args, **kwargs)
