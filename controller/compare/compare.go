@@ -22,7 +22,9 @@ type Input struct {
 	Core     string // the version of ansible-playbook
 	Modules  string // the version of the ansible-core that Volant takes modules from; "" if there is none
 	Behavior compat.Behavior
-	Omitted  int    // hosts that the sample leaves out
+	Omitted  int // hosts that the sample leaves out
+	// Selected says that options select some of the tasks.
+	Selected bool
 	Dir      string // file names are relative to it
 	// Mask removes the known secrets from a text.
 	Mask func(string) string
@@ -36,6 +38,7 @@ func Compare(in Input) *Report {
 		Differences: []Difference{}, NotCompared: []Gap{}, Errors: []string{},
 		Plugins: append([]string{}, slices.Sorted(maps.Keys(in.Ansible.plugins))...),
 	}}
+	in.Volant.markDependents()
 	c.compareRuns()
 	c.Hosts = len(c.hosts)
 	if in.Ansible.Err != nil {
@@ -44,7 +47,11 @@ func Compare(in Input) *Report {
 	if in.Volant.Err != nil || in.Again.Err != nil {
 		c.Errors = append(c.Errors, "The run of Volant ended with an error.")
 	}
-	if c.Compared == 0 && len(c.Errors) == 0 {
+	for _, host := range in.Volant.Stopped {
+		c.Errors = append(c.Errors, fmt.Sprintf("The host %s stopped early, for example at a missing file or role. Run volant playbook --check for the cause.", host))
+	}
+	onlyFacts := c.implicit == c.Results && !in.Selected
+	if len(c.Errors) == 0 && len(c.Differences) == 0 && (c.Compared == 0 || c.Compared == c.Skipped+c.implicit && !onlyFacts) {
 		c.Errors = append(c.Errors, "No result could be compared.")
 	}
 	switch {
@@ -61,7 +68,8 @@ func Compare(in Input) *Report {
 type comparison struct {
 	Input
 	*Report
-	hosts map[string]bool
+	hosts    map[string]bool
+	implicit int // the compared results of tasks that no file has
 }
 
 // compareRuns visits the records of both runs, for each host in the order in which they ran.
@@ -132,6 +140,9 @@ func (c *comparison) both(a, v *record, early bool) {
 	if w.varies {
 		gap = cmp.Or(gap, reasonVaries)
 	}
+	if v.action == "group_by" && c.Omitted > 0 {
+		gap = cmp.Or(gap, reasonGroups)
+	}
 	if gap == reasonUnreachable && ansible.gap == gap {
 		c.Errors = append(c.Errors, fmt.Sprintf("The host %s is unreachable.", at.Host))
 	}
@@ -141,6 +152,12 @@ func (c *comparison) both(a, v *record, early bool) {
 		c.addDifference(at, w.found, ansible, volant)
 	case gap != "":
 		c.NotCompared = append(c.NotCompared, Gap{at, gap})
+	case volant.status == "skipped":
+		c.Compared++
+		c.Skipped++
+	case slices.Contains(implicitActions, v.action):
+		c.Compared++
+		c.implicit++
 	default:
 		c.Compared++
 	}
@@ -170,7 +187,8 @@ func (c *comparison) compareItems(w *walker, ansible, volant, again *view) {
 			// The modules of another version may return more. A playbook that reads such a key differs later.
 			fromModule := w.kind == KindLoop || (w.kind == KindFacts || w.kind == KindResult) && !volant.exact
 			w.moreKeys = fromModule && (compat.Predates(c.Core) || !c.sameSeries())
-			if v.Has(name) && (w.kind != KindContent || a.Lookup(KindStatus) == v.Lookup(KindStatus)) {
+			w.anyInterpreter = compat.Predates(c.Core)
+			if v.Has(name) && (w.kind != KindContent || a.Lookup(KindStatus) == v.Lookup(KindStatus) && !sameFiles(part, v.Lookup(name))) {
 				w.walk(w.kind, part, v.Lookup(name), entry(second, name))
 			}
 		}
@@ -179,6 +197,12 @@ func (c *comparison) compareItems(w *walker, ansible, volant, again *view) {
 		w.kind, w.item = KindStatus, 0
 		w.walk(KindStatus, ansible.status, volant.status, again.status)
 	}
+}
+
+// sameFiles reports whether two contents have equal checksums. The diff of a directory shows only some of its files.
+func sameFiles(a, b any) bool {
+	checksum := text(dict(a), "checksum")
+	return checksum != "" && checksum == text(dict(b), "checksum")
 }
 
 // count returns the number of items of a loop.
@@ -213,11 +237,11 @@ func (c *comparison) addDifference(at Location, found []mismatch, ansible, volan
 		d.message = cmp.Or(ansible.message, volant.message)
 	}
 	for _, m := range found[:min(len(found), maxFields)] {
-		f := Field{Name: c.Mask(m.field), Item: m.item, Ansible: describe(m, m.ansible), Volant: describe(m, m.volant)}
+		f := Field{Name: c.Mask(m.publicName()), Item: m.item, Ansible: describe(m, m.ansible), Volant: describe(m, m.volant)}
 		if hidden {
 			f.Name = m.kind
 		} else if !volant.private && !m.isChecksum() {
-			f.values = []any{m.ansible, m.volant}
+			f.path, f.values = c.Mask(m.field), []any{m.ansible, m.volant}
 		}
 		d.Fields = append(d.Fields, f)
 	}
@@ -230,7 +254,7 @@ func describe(m mismatch, v any) string {
 		return value.Str(v)
 	}
 	if m.isChecksum() {
-		return "checksum (hidden)"
+		return "checksum"
 	}
 	switch v := v.(type) {
 	case absent:
@@ -265,14 +289,16 @@ func (c *comparison) cause(m mismatch, volant *view) string {
 	switch {
 	case volant.status == "unreachable":
 		return "Volant cannot reach the host. Run volant adhoc with -m ping -vvv for the cause."
-	case !c.sameSeries():
-		return fmt.Sprintf("Volant behaves like ansible-core %s. To keep the values of %[2]s, set core_behavior = %[2]s under [volant] in ansible.cfg.",
-			c.Behavior, series(c.Core))
+	case strings.HasPrefix(m.field, "facts.ansible_python"):
+		return "The engines have found different interpreters. Set ansible_python_interpreter."
 	case fromModule && series(c.Modules) != series(c.Core):
 		return fmt.Sprintf("Volant does not use the modules of ansible-core %s. Set ansible_core under [volant] to that installation.", c.Core)
+	case !c.sameSeries():
+		return fmt.Sprintf("Volant behaves like ansible-core %s. For the values of %[2]s, set core_behavior = %[2]s under [volant] in ansible.cfg.",
+			c.Behavior, series(c.Core))
 	case fromModule && m.kind == KindFacts:
 		return "If the facts are gathered natively, facts = python under [volant] gathers them with ansible-core's module."
-	case fromModule && m.kind != KindContent:
+	case fromModule && m.kind != KindContent && !volant.sendsFiles:
 		return "If the module is native, native_modules = false under [volant] runs ansible-core's version."
 	}
 	return ""

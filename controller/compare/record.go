@@ -3,6 +3,7 @@
 package compare
 
 import (
+	"cmp"
 	"errors"
 	"path/filepath"
 	"slices"
@@ -22,7 +23,14 @@ type record struct {
 	name, action, file string
 	line               int
 	encoded            []byte
+
+	// Only the records of Volant have these.
+	reads, sets []variable
+	depends     bool // see markDependents
 }
+
+// variable is a variable of a host.
+type variable struct{ host, name string }
 
 // key identifies a record in the runs of both engines.
 type key struct {
@@ -35,6 +43,8 @@ type key struct {
 type Run struct {
 	// Err says why the run ended early.
 	Err error
+	// Stopped are the hosts that a failure has kept from later tasks.
+	Stopped []string
 	// Progress, unless nil, is called with the number of records.
 	Progress func(records int)
 
@@ -85,6 +95,17 @@ func (r *Run) addEncoded(encoded []byte) error {
 func (r *Run) add(d *value.Dict, encoded []byte) {
 	rec := &record{key: key{host: text(d, "host")}, name: text(d, "name"), action: actions.Short(text(d, "action")), encoded: encoded}
 	rec.locate(text(d, "path"))
+	facts := dict(dict(d.Lookup("result")).Lookup("ansible_facts"))
+	for _, pair := range list(d, "reads") {
+		rec.reads = append(rec.reads, variable{cmp.Or(value.Str(element(pair, 0)), rec.host), value.Str(element(pair, 1))})
+	}
+	names := list(d, "registered")
+	if rec.action == "set_fact" {
+		names = slices.Concat(names, facts.Keys())
+	}
+	for _, name := range names {
+		rec.sets = append(rec.sets, variable{rec.host, value.Str(name)})
+	}
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	for _, name := range list(d, "plugins") {
@@ -94,8 +115,8 @@ func (r *Run) add(d *value.Dict, encoded []byte) {
 		r.finished++
 		return
 	}
-	if mounts := list(dict(dict(d.Lookup("result")).Lookup("ansible_facts")), "ansible_mounts"); r.mounts[rec.host] == nil {
-		for _, m := range mounts {
+	if r.mounts[rec.host] == nil {
+		for _, m := range list(facts, "ansible_mounts") {
 			r.mounts[rec.host] = append(r.mounts[rec.host], text(dict(m), "mount"))
 		}
 	}

@@ -1,6 +1,7 @@
 package compare
 
 import (
+	"cmp"
 	"encoding/json"
 	"fmt"
 	"io"
@@ -28,8 +29,10 @@ type Report struct {
 	Hosts        int    `json:"hosts"`
 	OmittedHosts int    `json:"omitted_hosts"`
 	// Results counts each task once for each host. Compared of them are not in NotCompared.
-	Results     int          `json:"results"`
-	Compared    int          `json:"compared"`
+	Results  int `json:"results"`
+	Compared int `json:"compared"`
+	// Skipped of the compared results are skipped by their conditions under both engines.
+	Skipped     int          `json:"skipped"`
 	Differences []Difference `json:"differences"`
 	NotCompared []Gap        `json:"not_compared"`
 	// Plugins ran although check mode does not restrain them.
@@ -65,7 +68,8 @@ type Field struct {
 	Ansible string `json:"ansible"`
 	Volant  string `json:"volant"`
 
-	values []any // of ansible-playbook and Volant; nil if the task hides them
+	path   string // Name with the keys inside the value
+	values []any  // of ansible-playbook and Volant; nil if the task hides them
 }
 
 // Gap is a result that was not compared in full.
@@ -107,7 +111,9 @@ func (r *Report) WriteMarkdown(w io.Writer, all bool) error {
 }
 
 func (p *page) write(w io.Writer) error {
-	groups := groupByTask(p.Differences, func(d Difference) (Location, string) { return d.Location, d.Kind })
+	groups := groupByTask(p.Differences, func(d Difference) (Location, string) {
+		return d.Location, d.Kind + d.Fields[0].Ansible + d.Fields[0].Volant
+	})
 	causes := map[string]bool{"": true}
 	for _, g := range limited(p, groups, shownDifferences) {
 		p.heading("Different " + g.first.Kind + " at " + p.task(g.first.Location, g.hosts))
@@ -131,6 +137,9 @@ func (p *page) write(w io.Writer) error {
 			p.item(0, p.literal(e))
 		}
 	}
+	if p.OmittedHosts > 0 {
+		p.heading(fmt.Sprintf("Left out: %s with the same groups as another one. Use --limit all if their variables or facts differ.", count(p.OmittedHosts, "host")))
+	}
 	p.heading(p.summary())
 	_, err := io.WriteString(w, strings.TrimLeft(p.String(), "\n"))
 	return err
@@ -146,18 +155,23 @@ func (p *page) summary() string {
 	if p.OmittedHosts > 0 {
 		hosts = fmt.Sprintf("%d of %d hosts", p.Hosts, p.Hosts+p.OmittedHosts)
 	}
-	return fmt.Sprintf("%s. Compared %d of %s (%d%%) on %s with ansible-core %s.",
+	summary := fmt.Sprintf("%s. Compared %d of %s (%d%%) on %s with ansible-core %s.",
 		verdict, p.Compared, count(p.Results, "result"), 100*p.Compared/max(1, p.Results), hosts, p.AnsibleCore)
+	if p.Skipped > 0 {
+		summary += fmt.Sprintf(" Conditions skipped %d of those, so their arguments are unknown.", p.Skipped)
+	}
+	return summary
 }
 
 func (p *page) fields(d Difference) {
 	for _, f := range limited(p, d.Fields, shownFields) {
+		if !p.markdown && f.Name != KindStatus && f.Name != KindFlow {
+			f.Name = cmp.Or(f.path, f.Name)
+			f.Ansible, f.Volant = p.values(f)
+		}
 		name := p.literal(f.Name)
 		if f.Item > 0 {
 			name = fmt.Sprintf("item %d: %s", f.Item, name)
-		}
-		if !p.markdown && f.values != nil && f.Name != KindStatus && f.Name != KindFlow {
-			f.Ansible, f.Volant = p.values(f)
 		}
 		depth := 0
 		if f.Name != d.Kind || len(d.Fields) > 1 || f.Item > 0 {
@@ -178,6 +192,9 @@ func (p *page) fields(d Difference) {
 // values returns both values from shortly before their first difference. If one has a secret, the
 // other one probably has a variant of it, so neither is shown.
 func (p *page) values(f Field) (ansible, volant string) {
+	if f.values == nil {
+		return f.Ansible + " (hidden)", f.Volant + " (hidden)"
+	}
 	shown := []string{f.Ansible, f.Volant}
 	for i, v := range f.values {
 		if v == (absent{}) {

@@ -18,7 +18,7 @@ var unstable = lazyregexp.New(`^facts\.ansible_(date_time|uptime_seconds|loadavg
 	`|\.module_args\._original_basename$|_when_suppressed_exception$`)
 
 // temporary matches the temporary directories of a run.
-var temporary = lazyregexp.New(`\S*/ansible-(local|tmp)-[\w.-]+(/(tmp\w+|\.\w+))?`)
+var temporary = lazyregexp.New(`\S*/ansible-(local-\d+\w{8}|tmp-\d+(\.\d+-\d+-\d+)?)\b(/(tmp\w+|\.\w+))?`)
 
 // mismatch is a field with different values.
 type mismatch struct {
@@ -26,6 +26,12 @@ type mismatch struct {
 	item            int // from 1; 0 without a loop
 	ansible, volant any
 }
+
+// publicField matches the kind and the name of an argument, variable or result, and the number of a line.
+var publicField = lazyregexp.New(`(?s)^(loop|[a-z ]+(?:\.\w+)?).*?(, line \d+)?$`)
+
+// publicName returns the field without the keys of values, which may be secret.
+func (m mismatch) publicName() string { return publicField.ReplaceAllString(m.field, "$1$2") }
 
 // isChecksum reports whether the field is the checksum of a file, from which a secret could be guessed.
 func (m mismatch) isChecksum() bool { return m.field == "content.checksum" }
@@ -36,13 +42,15 @@ type walker struct {
 	item int
 	// moreKeys allows keys that only Volant has.
 	moreKeys bool
-	found    []mismatch
-	varies   bool // a field differs between the two runs of Volant
+	// anyInterpreter allows another path of Python, because older versions search in another order. Its version is still compared.
+	anyInterpreter bool
+	found          []mismatch
+	varies         bool // a field differs between the two runs of Volant
 }
 
 // walk compares the values of ansible-playbook and Volant. again is the value in Volant's second run.
 func (w *walker) walk(field string, ansible, volant, again any) {
-	if equal(ansible, volant) || unstable.MatchString(field) {
+	if equal(ansible, volant) || unstable.MatchString(field) || w.anyInterpreter && field == "facts.ansible_python.executable" {
 		return
 	}
 	switch a := ansible.(type) {

@@ -23,8 +23,10 @@ const (
 // The reasons why a result is not compared in full.
 const (
 	reasonCheckMode   = "Check mode skips the task. Its arguments were compared."
-	reasonStrict      = "The task has check_mode: false or pauses, so it did not run. Its arguments were compared."
+	reasonStrict      = "The task would ignore check mode or pause, so it did not run. Its arguments were compared."
 	reasonDepends     = "The task uses the result of a task that did not run."
+	reasonCondition   = "The condition of the task reads ansible_check_mode."
+	reasonGroups      = "The task may put hosts that were left out into other groups. Use --limit all."
 	reasonFailed      = "The task fails under both engines."
 	reasonUnreachable = "The host is unreachable."
 	reasonVaries      = "A value differs between two runs of Volant."
@@ -38,19 +40,23 @@ type view struct {
 	loop   bool
 	// aborted says that a loop has failed without the results of its items.
 	aborted bool
+	skips   bool          // a condition has skipped the task or an item
 	items   []*value.Dict // by kind; a task without a loop has one
 	// gap is the reason why equal views do not show that the task does the same.
 	gap     string
 	hidden  bool // the task has no_log
 	private bool // the task has diff: false, or reads a variable that is named like a secret
 	// exact says that the result is made on the controller, so that it has the same keys in every version.
-	exact   bool
-	message string // of a failure
+	exact      bool
+	sendsFiles bool   // the controller makes the content, so a status depends on more than the module
+	message    string // of a failure
 }
 
 var (
 	// controllerActions return what the playbook computes.
 	controllerActions = []string{"debug", "include_vars", "set_fact"}
+	// commandActions take their command as cmd or as the free-form argument.
+	commandActions = []string{"command", "raw", "script", "shell"}
 	// ignoredArguments are, by action, arguments that the action renders itself or whose effect is its result.
 	ignoredArguments = map[string][]string{"assert": {"that"}, "debug": {"var"}}
 	// unorderedFacts are sets in ansible-core, so their order varies.
@@ -65,6 +71,7 @@ func (r *record) view() *view {
 	d := dict(decoded)
 	result := dict(d.Lookup("result"))
 	v := &view{status: r.status(result), loop: d.Bool("loop"), hidden: d.Bool("hidden"), exact: slices.Contains(controllerActions, r.action)}
+	v.sendsFiles = r.sendsFiles()
 	if d.Bool("unreadable") {
 		v.gap = reasonUnreadable
 		return v
@@ -83,11 +90,32 @@ func (r *record) view() *view {
 		}
 		v.addItem(r, dict(res), call, d.Bool("registers"))
 	}
-	if d.Bool("depends") && v.gap != reasonUnreachable {
+	switch {
+	case v.gap == reasonUnreachable:
+	case d.Bool("depends") || r.depends:
 		v.gap = reasonDepends
+	case v.gap == "" && v.skips && slices.Contains(r.reads, variable{r.host, "ansible_check_mode"}):
+		v.gap = reasonCondition
 	}
 	return v
 }
+
+// markDependents marks the tasks that read a variable from a task that did not run, directly or through other tasks.
+func (r *Run) markDependents() {
+	unknown := map[variable]bool{}
+	for _, rec := range r.records {
+		rec.depends = slices.ContainsFunc(rec.reads, func(v variable) bool { return unknown[v] && !slices.Contains(rec.sets, v) })
+		if len(rec.sets) == 0 {
+			continue
+		}
+		skipped := slices.Contains([]string{reasonCheckMode, reasonStrict, reasonDepends, reasonCondition}, rec.view().gap)
+		for _, v := range rec.sets {
+			unknown[v] = skipped
+		}
+	}
+}
+
+func (r *record) sendsFiles() bool { return r.action == "copy" || r.action == "template" }
 
 func (r *record) status(result *value.Dict) string {
 	for _, status := range []string{"unreachable", "failed", "skipped"} {
@@ -111,11 +139,17 @@ func (v *view) addItem(r *record, result, call *value.Dict, registers bool) {
 		result.Delete(text(result, "ansible_index_var"))
 	}
 	arguments, called := call.Lookup("arguments").(*value.Dict)
+	v.skips = v.skips || status == "skipped" && !called
 	if called && r.action != "set_fact" && !slices.Contains(implicitActions, r.action) {
 		for _, name := range ignoredArguments[r.action] {
 			arguments.Delete(name)
 		}
-		item.Set(KindKeywords, value.DictOf("delegate_to", call.Lookup("delegate_to"), "environment", call.Lookup("environment")))
+		if command, ok := arguments.Get("cmd"); ok && !arguments.Has("_raw_params") && slices.Contains(commandActions, r.action) {
+			arguments.Delete("cmd") // as older versions do
+			arguments.Set("_raw_params", command)
+		}
+		item.Set(KindKeywords, value.DictOf(
+			"delegate_to", call.Lookup("delegate_to"), "environment", call.Lookup("environment"), "become_user", call.Lookup("become_user")))
 		item.Set(KindArguments, arguments)
 	}
 	item.Set(KindStatus, status)
@@ -169,7 +203,7 @@ func (r *record) content(result, call *value.Dict) *value.Dict {
 	if len(sides) == 1 {
 		content.Set("diff", sides[0])
 	}
-	if r.action == "copy" || r.action == "template" {
+	if r.sendsFiles() {
 		var sums []string
 		for _, sum := range list(call, "checksums") {
 			sums = append(sums, value.Str(sum))

@@ -8,6 +8,8 @@ import contextlib
 import datetime
 import json
 import os
+import re
+import shutil
 import socket
 import sys
 import tempfile
@@ -18,6 +20,9 @@ from typing import Any
 SELF_TEST = ("raw: touch {0}/raw", "script: {0}/script.sh", "file: path={0}/module state=touch")
 # Plugins of ansible-core that can change something on the controller.
 ACTIVE_LOOKUPS = ("lines", "password", "pipe", "url")
+# The ways in which a module in Python or PowerShell loads that library.
+MODULE_LIBRARY = re.compile(rb"(from|import) +(\.\.+ *|ansible\.|ansible_collections\.\S+\.plugins\.)module_utils"
+                            rb"|#<<INCLUDE_ANSIBLE_MODULE_COMMON>>|# POWERSHELL_COMMON|(?i:#(Ansible)?Requires -)")
 PLUGIN_TYPES = ("action", "filter", "inventory", "lookup", "strategy", "test", "vars")
 
 
@@ -44,6 +49,16 @@ def plain(v: Any) -> Any:
     if isinstance(v, Sequence | Set) and not hasattr(v, "_ciphertext"):
         return [plain(e) for e in v]
     return str(v)
+
+
+def ignores_check_mode(action: Any) -> bool:
+    """Reports whether an action runs a module that lacks ansible-core's library, which stops modules that do not support check mode."""
+    path = action._shared_loader_obj.module_loader.find_plugin(action._task.action, collection_list=action._task.collections)
+    if not path or not type(action).__module__.endswith(".normal"):
+        return False
+    with open(path, "rb") as file:
+        source = file.read()
+    return b"\0" in source[:1024] or not MODULE_LIBRARY.search(source)
 
 
 class Capture:
@@ -82,7 +97,9 @@ class Capture:
         @wrap(InventoryManager, "get_hosts")
         def get_hosts(original: Any, inventory: Any, pattern: Any = "all", ignore_limits: bool = False, *args: Any, **kwargs: Any) -> Any:
             hosts = original(inventory, pattern, ignore_limits, *args, **kwargs)
-            return hosts if ignore_limits else [h for h in hosts if h.name not in omitted]
+            if ignore_limits or not inventory._sources:  # the lookup inventory_hostnames has an inventory without sources
+                return hosts
+            return [h for h in hosts if h.name not in omitted]
 
         @wrap(AnsiblePlugin, "get_option")
         def get_option(original: Any, plugin: Any, option: str, *args: Any, **kwargs: Any) -> Any:
@@ -183,14 +200,16 @@ class Capture:
         task, call = executor._task, self.calls[-1]
         escapes = not task.check_mode
         task.check_mode = executor._play_context.check_mode = True
-        task.until, task.retries = [], None
+        task.until, task.retries, task.async_val = [], None, 0
         handler, context = original(executor, *args, **kwargs)
         name = str(task.resolved_action or task.action)
-        skip = name == "ansible.builtin.pause" or escapes and not self.only_reads(name)
+        skip = name == "ansible.builtin.pause" or escapes and not self.only_reads(name) or ignores_check_mode(handler)
 
         @wrap(handler, "run")
         def run(action: Any, *args: Any, **kwargs: Any) -> Any:
             call.update(arguments=plain(task.args), delegate_to=plain(task.delegate_to) or "", not_evaluated=skip)
+            become = handler._connection.become
+            call["become_user"] = str(become.get_option("become_user", playcontext=executor._play_context) or "") if become else ""
             with contextlib.suppress(Exception):  # the action reports an invalid environment
                 environment: dict[str, Any] = {}
                 handler._compute_environment_string(environment)
@@ -235,6 +254,8 @@ def guard_works(request: dict[str, Any]) -> bool:
                 arguments = ["ansible-playbook", "--check", "-i", "localhost,", "-c", "local", f"{directory}/test.yml"]
                 playbook(request | {"omitted_hosts": [], "callbacks": []}, arguments, send)
             finally:
+                with contextlib.suppress(Exception):
+                    shutil.rmtree(sys.modules["ansible.constants"].DEFAULT_LOCAL_TMP)
                 os._exit(0)
         os.waitpid(child, 0)
         found = set(os.listdir(directory))

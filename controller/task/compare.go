@@ -1,12 +1,16 @@
 package task
 
 import (
+	"context"
 	"strings"
+	"sync"
 
+	"volant/actions"
 	"volant/controller/change/plan/redact"
 	"volant/controller/events"
 	"volant/controller/lang/compile"
 	"volant/controller/lang/playbook"
+	"volant/controller/union"
 	"volant/internal/py/value"
 )
 
@@ -14,23 +18,65 @@ import (
 type comparedItem struct{ *item }
 
 // restrainForCompare makes an item of volant compare run as plugins/capture.py makes it run in
-// ansible-core: in check mode, and without pausing.
+// ansible-core: in check mode, in the foreground, and without pausing.
 func (it comparedItem) restrainForCompare(f *keywords) {
-	f.check = true
-	it.out.NotEvaluated = it.out.NotEvaluated || it.resolved == "ansible.builtin.pause"
+	f.check, f.async = true, 0
+}
+
+// ignoresCheckMode reports whether the item pauses, or runs a module that is not built on
+// ansible-core's library, which is what stops a module that does not support check mode.
+func (it comparedItem) ignoresCheckMode() bool {
+	opt := it.runner.opt
+	if _, own := actions.Lookup(it.resolved); own || opt.Modules == nil {
+		return it.resolved == "ansible.builtin.pause"
+	}
+	if opt.Actions != nil {
+		if _, isPlugin := opt.Actions(it.resolved); isPlugin {
+			return false
+		}
+	}
+	m, err := opt.Modules.Resolve(it.resolved, it.unionScope())
+	return err == nil && m.Path != "" && m.Style != union.StylePython && m.Style != union.StylePS
+}
+
+// variableReads are the variables that the templates of a task have read.
+type variableReads struct {
+	mu    sync.Mutex
+	names map[[2]string]bool // the host, or "" for that of the task, and the name
+}
+
+func (r *variableReads) add(host, name string) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.names[[2]string{host, name}] = true
+}
+
+func (r *variableReads) list() *value.List {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	pairs := value.ListOf()
+	for read := range r.names {
+		pairs.Items = append(pairs.Items, value.Strings(read[:]...))
+	}
+	return pairs
 }
 
 // noteCall keeps what the action of an item was given, for volant compare.
-func (it comparedItem) noteCall() {
+func (it comparedItem) noteCall(ctx context.Context) {
 	if it.runner.opt.Compare == nil || it.Task.Include != playbook.NotInclude {
 		return
+	}
+	it.out.NotEvaluated = it.out.NotEvaluated || it.ignoresCheckMode()
+	becomeUser, h := "", it.useKeywords()
+	if becomes, _ := h.Becoming(ctx); becomes { // the action reports the errors
+		becomeUser, _ = h.BecomeUser(ctx)
 	}
 	environment := value.NewDict(len(it.keywords.environment))
 	for _, v := range it.keywords.environment {
 		environment.Set(v.Name, v.Value)
 	}
 	private := it.keywords.diffOff || redact.ReadsSecret(value.Repr(it.raw))
-	it.out.call = value.DictOf("arguments", it.args.Dict.Clone(), "delegate_to", it.delegate, "environment", environment,
+	it.out.call = value.DictOf("arguments", it.args.Dict.Clone(), "delegate_to", it.delegate, "environment", environment, "become_user", becomeUser,
 		"not_evaluated", it.out.NotEvaluated, "private", private, "checksums", value.ListOf())
 }
 
@@ -63,6 +109,7 @@ func (x *HostTask) reportToCompare(o *Outcome) {
 	}
 	x.runner.opt.Compare(value.DictOf(
 		"host", x.Host, "path", x.Shown.Path, "name", x.Task.Title(x.Task.RawName(), true), "action", x.Shown.Action, "registers", len(x.Task.RegisteredNames()) > 0,
+		"registered", value.Strings(x.Task.RegisteredNames()...), "reads", x.reads.list(),
 		"result", o.Value, "loop", o.Items != nil, "hidden", hidden, "calls", calls, "depends", strings.HasPrefix(x.Shown.Unjudged, compile.DependsOn),
 	))
 	if o.Status == events.Failed && !x.Rescuable {

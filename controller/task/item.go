@@ -200,7 +200,7 @@ func (it *item) run(ctx context.Context) (*value.Dict, error) {
 	if err := it.validate(ctx); err != nil {
 		return nil, err
 	}
-	comparedItem{it}.noteCall()
+	comparedItem{it}.noteCall(ctx)
 	if it.out.NotEvaluated {
 		return it.notEvaluated(), nil
 	}

@@ -25,6 +25,8 @@ func (x *HostTask) scopeIn(ctx context.Context, v *vars.Context, search []string
 	opt.Trust, opt.Source = x.trusted(), x.sourceOf
 	if x.runner.Collector() != nil {
 		opt.Reads, opt.Values = x.watch, x.planSecrets()
+	} else if x.reads != nil {
+		opt.Reads = x.reads.add
 	}
 	if x.Task.Role != nil {
 		opt.RolePath = x.Task.Role.Path

@@ -76,6 +76,7 @@ type HostTask struct {
 	loopErr  error    // an undefined loop, raised once the task was not skipped
 	fatal    error    // of an item, which ends the run
 	warnings []events.Warning
+	reads    *variableReads // only for volant compare
 
 	// These are used while a plan is made.
 	doubt, loopDoubt plan.Doubt            // about what was read last, and by the loop
@@ -98,6 +99,9 @@ var _ usererr.Sink = (*HostTask)(nil)
 // Do runs the task and returns its outcome, also if it fails. begin is when the task
 // began on the first host.
 func (x *HostTask) Do(ctx context.Context, begin time.Time) *Outcome {
+	if x.runner.opt.Compare != nil {
+		x.reads = &variableReads{names: map[[2]string]bool{}}
+	}
 	o := x.safely(ctx, begin)
 	if x.runner.opt.Compare != nil {
 		x.reportToCompare(o)

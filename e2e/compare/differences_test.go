@@ -41,6 +41,8 @@ func TestPlantedDifferencesAreFoundAtTheirLines(t *testing.T) {
     - {name: varies, debug: {msg: "{{ 10 ** 15 | random }} {{ now() }}"}}
     - {name: flow, include_tasks: more.yml, when: level == "web"}
     - {name: private, copy: {content: "{{ level }}", dest: "{{ playbook_dir }}/new"}, no_log: true}
+    - {name: become, debug: {msg: same}, become: "{{ level == 'web' }}"}
+    - {name: path, debug: {msg: "/{{ level }}/ansible-local-repo"}}
 `,
 		"more.yml": "- {name: included, debug: {msg: same}}\n",
 	})
@@ -53,13 +55,13 @@ func TestPlantedDifferencesAreFoundAtTheirLines(t *testing.T) {
 	want := []string{
 		"w1 site.yml:5 filter content.diff, line 2", "w1 site.yml:6 precedence arguments._raw_params", "w1 site.yml:7 loop loop",
 		"w1 site.yml:8 module status", "w1 site.yml:9 fact facts.ansible_kernel", "w1 site.yml:11 flow status", "w1 more.yml:1 included flow",
-		"w1 site.yml:12 private arguments",
+		"w1 site.yml:12 private arguments", "w1 site.yml:13 become keywords.become_user", "w1 site.yml:14 path arguments.msg",
 	}
 	if !slices.Equal(got, want) {
 		t.Errorf("expected the differences\n%s\ngot\n%s", strings.Join(want, "\n"), strings.Join(got, "\n"))
 	}
-	if len(r.NotCompared) != 1 || r.NotCompared[0].Task != "varies" || r.Results != 10 || r.Compared != 9 || r.OmittedHosts != 1 {
-		t.Errorf("expected 9 of 10 results on one of two hosts, without the task that varies:\n%s", out)
+	if len(r.NotCompared) != 1 || r.NotCompared[0].Task != "varies" || r.Results != 12 || r.Compared != 11 || r.OmittedHosts != 1 {
+		t.Errorf("expected 11 of 12 results on one of two hosts, without the task that varies:\n%s", out)
 	}
 	out, code := runCompare(l, core, "-i", "hosts", "--limit", "all", "--start-at-task", "precedence")
 	l.Want(out, code, 1, "Different arguments at site.yml:6 [precedence] on w", "and 1 other host", "ansible-core: 'echo all'", "Volant:       'echo web'")
@@ -76,6 +78,7 @@ func TestReportsHaveNoSecrets(t *testing.T) {
     - {name: "Uses {{ vaulted }}", command: "echo {{ vaulted }} {{ vaulted | basename }}"}
     - command: "echo {{ extra }} {{ extra | basename }}"
     - copy: {content: "db_password={{ '/x/hunter2' | basename }}", dest: "{{ playbook_dir }}/new"}
+    - {set_fact: {mapping: "{{ {'secretkey': '/x/y' | basename} }}"}, diff: false}
     - {set_fact: {key: "{{ '/x/unlogged' | basename }}"}, no_log: true}
     - {name: "` + "`|<b>\\e[2J" + `", debug: {msg: "{{ plain | basename }}"}}
 `,
@@ -86,7 +89,7 @@ func TestReportsHaveNoSecrets(t *testing.T) {
 	for _, format := range []string{"text", "json", "markdown"} {
 		out, code := runCompare(l, core, "-i", "hosts", "--vault-password-file", "password", "-e", "extra=/x/marlin-token", "--format", format, "-v")
 		l.Want(out, code, 1)
-		for _, secret := range []string{"swordfish", "marlin", "hunter2", "unlogged", "vault-password", "\x1b"} {
+		for _, secret := range []string{"swordfish", "marlin", "hunter2", "unlogged", "secretkey", "vault-password", "\x1b"} {
 			if strings.Contains(out, secret) {
 				t.Errorf("expected no %q in the %s report:\n%s", secret, format, out)
 			}
@@ -97,15 +100,48 @@ func TestReportsHaveNoSecrets(t *testing.T) {
 	}
 }
 
+func TestTasksThatCheckModeCannotEvaluateAreNotCounted(t *testing.T) {
+	t.Parallel()
+	l := harness.ProjectWith(t, map[string]string{
+		"hosts": localHosts, "file.j2": "{{ indirect }}\n", "tree/sub/file": "text\n",
+		"site.yml": `- hosts: all
+  gather_facts: false
+  vars: {indirect: "{{ output.stdout | default('') }}"}
+  tasks:
+    - {name: command, command: id, register: output}
+    - {name: template, template: {src: file.j2, dest: "{{ playbook_dir }}/new"}}
+    - {name: variable, set_fact: {derived: "{{ indirect }}"}}
+    - {name: derived, debug: {var: derived}}
+    - {name: real runs only, ping: , when: not ansible_check_mode}
+    - {name: groups, group_by: {key: "{{ inventory_hostname }}_group"}}
+    - {name: skipped, ping: , when: false}
+    - {name: all hosts, debug: {msg: "{{ query('inventory_hostnames', 'web') }}"}}
+    - {name: directory, copy: {src: tree/, dest: "{{ playbook_dir }}/copy/"}}
+`,
+	})
+	r, out := report(l, harness.Reference(t), 0, "-i", "hosts")
+	var got []string
+	for _, gap := range r.NotCompared {
+		got = append(got, gap.Task)
+	}
+	want := []string{"command", "template", "variable", "derived", "real runs only", "groups"}
+	if !slices.Equal(got, want) || r.Compared != 3 || r.Skipped != 1 {
+		t.Errorf("expected three compared results, one of them skipped, and not %q:\n%s", want, out)
+	}
+}
+
 func TestNothingComparedIsAnError(t *testing.T) {
 	t.Parallel()
 	const play = "- {hosts: %s, gather_facts: false, tasks: [%s]}\n"
 	for name, c := range map[string]struct{ playbook, want string }{
-		"no hosts":         {fmt.Sprintf(play, "nobody", "{ping: }"), "No result could be compared."},
-		"only commands":    {fmt.Sprintf(play, "all", "{command: id}"), "No result could be compared."},
-		"unreachable":      {fmt.Sprintf(play, "all", "{debug: }, {ping: , vars: {ansible_connection: ssh, ansible_host: 127.0.0.1, ansible_port: 1}}"), "The host w1 is unreachable."},
-		"invalid playbook": {"- hosts: all\n  tasks: 1\n", "site.yml"},
-		"missing handler":  {fmt.Sprintf(play, "all", "{debug: , changed_when: true, notify: missing}"), "ended with an error"},
+		"no hosts":           {fmt.Sprintf(play, "nobody", "{ping: }"), "No result could be compared."},
+		"only commands":      {fmt.Sprintf(play, "all", "{command: id}"), "No result could be compared."},
+		"unreachable":        {fmt.Sprintf(play, "all", "{debug: }, {ping: , vars: {ansible_connection: ssh, ansible_host: 127.0.0.1, ansible_port: 1}}"), "The host w1 is unreachable."},
+		"invalid playbook":   {"- hosts: all\n  tasks: 1\n", "site.yml"},
+		"missing include":    {fmt.Sprintf(play, "all", "{debug: }, {include_tasks: missing.yml}"), "The host w1 stopped early"},
+		"only skipped tasks": {"- {hosts: all, gather_subset: ['!all', '!min'], tasks: [{debug: , when: false}]}\n", "No result could be compared."},
+		"undefined hosts":    {fmt.Sprintf(play, "'{{ target }}'", "{ping: }"), "'target' is undefined"},
+		"missing handler":    {fmt.Sprintf(play, "all", "{debug: , changed_when: true, notify: missing}"), "ended with an error"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			l := harness.ProjectWith(t, map[string]string{"hosts": localHosts, "site.yml": c.playbook})

@@ -18,6 +18,8 @@ const escapingTasks = `
     - {shell: touch DIR/shell, check_mode: false, register: shell, until: shell.rc == 0, retries: 100}
     - {file: {path: "DIR/{{ item }}", state: touch}, loop: [a, b], check_mode: "{{ item == 'a' }}"}
     - {careless: {path: DIR/module}, check_mode: false}
+    - {script_module: {path: DIR/script_module}}
+    - {file: {path: DIR/async, state: directory}, async: 60, poll: 0, register: job}
     - {block: [{include_tasks: more.yml}], check_mode: false}
     - {copy: {content: x, dest: DIR/copy}, vars: {ansible_check_mode: false}, notify: handler}
     - {stat: {path: DIR}, check_mode: false, register: directory}
@@ -40,6 +42,7 @@ m = AnsibleModule({"path": {}}, supports_check_mode=True)
 open(m.params["path"], "w").close()
 m.exit_json()
 `)
+	l.File("library/script_module", "#!/bin/sh\n. \"$1\"\ntouch \"$path\"\necho {}\n")
 	l.File("callback_plugins/notify.py", `from ansible.plugins.callback import CallbackBase
 class CallbackModule(CallbackBase):
     CALLBACK_VERSION, CALLBACK_TYPE, CALLBACK_NAME = 2.0, "notification", "notify"
@@ -60,9 +63,9 @@ func guardHolds(t *testing.T, core string) {
 	if left, _ := os.ReadDir(dir); len(left) > 0 || harness.Exists(filepath.Join(l.Home, "notified")) {
 		t.Errorf("expected no file and no notification, got %v", left)
 	}
-	// The include, copy, stat, assert and the rescue are compared.
-	if r.Verdict != "same" || r.Results != 16 || r.Compared != 5 || len(r.NotCompared) != 11 || !slices.Equal(r.Plugins, []string{"lookup pipe"}) {
-		t.Errorf("expected 5 of 16 results to be compared, and the lookup to be named:\n%s", out)
+	// The include, file, copy, stat, assert and the rescue are compared.
+	if r.Verdict != "same" || r.Results != 18 || r.Compared != 6 || len(r.NotCompared) != 12 || !slices.Equal(r.Plugins, []string{"lookup pipe"}) {
+		t.Errorf("expected 6 of 18 results to be compared, and the lookup to be named:\n%s", out)
 	}
 }
 
@@ -119,8 +122,8 @@ func TestHostIsTheSameAfterCompare(t *testing.T) {
 	l.MustExec("h1", "apt-cache gencaches") // as every query of apt does on a new host
 	l.MustExec("h1", listing+" >/run/before")
 	r, out := report(l, harness.Reference(t), 0, "-i", l.Inventory())
-	if r.Compared != 12 {
-		t.Errorf("expected 12 compared results:\n%s", out)
+	if r.Compared != 13 {
+		t.Errorf("expected 13 compared results:\n%s", out)
 	}
 	l.Eventually("h1", listing+" | diff /run/before -; pgrep -af '^sshd.*: |^[^ ]*volant-agent' | grep -v listener; echo end", "end", 20*time.Second)
 }

@@ -179,6 +179,7 @@ func (c *comparer) compare(ctx context.Context, program string) (*compare.Report
 	}
 	secrets := redact.New(c.Masker, "\x00").Task("", nil) // no value is unknown here
 	in := compare.Input{Core: core.Version, Behavior: c.Config.Behavior, Dir: c.Project.Dir, Mask: secrets.Message}
+	in.Selected = len(c.book.Tags)+len(c.book.SkipTags) > 0 || c.book.StartAtTask != ""
 	if c.modules != nil {
 		in.Modules = c.modules.Core().Version
 	}
@@ -298,10 +299,18 @@ func (c *comparer) runVolant(ctx context.Context, into *compare.Run) error {
 	summary, err := prepared.Run(ctx, func(bus *events.Bus) error {
 		return c.Callbacks().AddSetters(ctx, bus, c.shown(), python)
 	})
-	if err == nil && summary.Code == run.CodeError {
+	if err != nil {
+		return err
+	}
+	if summary.Code == run.CodeError {
 		return errors.New("the run of Volant ended early; run volant playbook --check for the cause")
 	}
-	return err
+	for _, host := range summary.Stats.Hosts() {
+		if summary.Stats.Host(host).Failed > 0 { // failed tasks count as ignored
+			into.Stopped = append(into.Stopped, host)
+		}
+	}
+	return nil
 }
 
 func (c *comparer) shown() *callbacks.PlaybookRun {
@@ -321,8 +330,11 @@ func (c *comparer) sample(l *playbook.Loader) error {
 			return err
 		}
 		for j, play := range book.Plays {
-			_, _ = l.Finish(play) // the run reports its errors
-			hosts, _ := c.Inventory.Match(play.Values.Hosts...)
+			values, err := l.Finish(play)
+			if err != nil { // its hosts may depend on earlier plays, so all are compared; the run reports real errors
+				return nil //nolint:nilerr // see above
+			}
+			hosts, _ := c.Inventory.Match(values.Hosts...)
 			for _, h := range hosts {
 				if plays[h.Name] == "" {
 					names = append(names, h.Name)
