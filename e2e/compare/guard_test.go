@@ -78,7 +78,7 @@ func TestGuardHolds(t *testing.T) {
 func TestGuardHoldsWithOldestAndNewestCore(t *testing.T) {
 	harness.SystemTier(t)
 	t.Parallel()
-	const facts = "- {hosts: all, gather_facts: false, tasks: [{setup: {filter: [ansible_devices, ansible_env]}}]}\n"
+	const facts = "- {hosts: all, gather_facts: false, tasks: [{setup: {filter: [ansible_devices, ansible_env]}}, {debug: }]}\n"
 	for _, variable := range []string{"VOLANT_TEST_OLD_CORE", "VOLANT_TEST_NEWEST_CORE"} {
 		if os.Getenv(variable) == "" {
 			t.Fatalf("expected an ansible-core in %s", variable)
@@ -111,7 +111,7 @@ func TestHostIsTheSameAfterCompare(t *testing.T) {
 	l := harness.ParallelHost(t)
 	// Logins write to logs and to /run. The times of directories change with temporary files.
 	const listing = `find / -xdev \( -path /var/log -o -path /run \) -prune -o -type d -printf '%p %m %u\n' -o -printf '%p %m %u %s %T@ %l\n' | sort`
-	writeEscapingProject(l, "- hosts: all\n  become: true\n", "/opt", `
+	writeEscapingProject(l, "- hosts: all\n  become: true\n  gather_subset: ['!all']\n", "/opt", `
     - apt: {name: [bash]}
     - user: {name: compared, shell: /bin/sh}
     - service: {name: ssh, state: restarted}
