@@ -192,7 +192,7 @@ func benchOne(ctx context.Context, p *cli.Process, opt *benchOptions, c contende
 		fmt.Fprintf(p.Stderr, "%s: run %d of %d\n", c.Name, i, opt.Runs)
 		run, cancel := context.WithTimeout(ctx, opt.Timeout)
 		cmd := exec.CommandContext(run, c.argv[0], c.argv[1:]...)
-		cmd.Env = append(append(os.Environ(), "ANSIBLE_NOCOLOR=1"), c.env...)
+		cmd.Env = slices.Concat(os.Environ(), readableOutput, c.env)
 		var out bytes.Buffer
 		cmd.Stdout, cmd.Stderr = &out, &out
 		start := time.Now()
@@ -252,7 +252,7 @@ func printBench(w io.Writer, results []benchResult) error {
 			ratio = "-"
 		}
 		recap := "same"
-		if !hasBothEngines(results) || !slices.ContainsFunc(r.runs, benchRun.ranTasks) {
+		if !hasBothEngines(results) || !r.ranTasks() {
 			recap = "not compared"
 		} else if !r.Same {
 			recap = "DIFFERS"

@@ -14,6 +14,7 @@ var Command = &cli.Command{
 		Text: []string{
 			"Runs a playbook with Volant and with ansible-core: with pipelining, without it, and with Mitogen if it is installed. Each configuration has one warm-up run, followed by --runs timed runs. The command compares the recaps and prints median times and ratios.",
 			"Converge the hosts first. Every run, including each warm-up, must end with the same recap, because a change in a warm-up may be a difference between the engines. Equal recaps do not prove equal results.",
+			"All runs use the default stdout callback and display ok results, to show whether a task ran. Implicit fact gathering, argument validation and includes do not count as tasks.",
 		},
 		Environment: cli.ConfigEnvironment,
 		Exit: []manual.Item{

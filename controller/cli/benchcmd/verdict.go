@@ -16,29 +16,42 @@ var errOneEngine = errors.New("nothing was compared: that takes volant and a con
 // recapLine is one host's line of a recap.
 var recapLine = lazyregexp.New(`^(\S+)\s+: ((?:\w+=\d+\s*)+)$`)
 
+// implicitTask is the banner of a task that the playbook does not list, and that tags do not deselect.
+var implicitTask = lazyregexp.New(`^TASK \[(Gathering Facts|(.* : )?Validating arguments against arg spec )`)
+
+// taskResult is the line of a task that the recap counts as ok. An include has none.
+var taskResult = lazyregexp.New(`^(ok: \[|changed: \[|\.\.\.ignoring$)`)
+
+// readableOutput overrides the settings that would hide from readRun which tasks ran.
+var readableOutput = []string{"ANSIBLE_NOCOLOR=1", "ANSIBLE_NOCOWS=1", "ANSIBLE_STDOUT_CALLBACK=default", "ANSIBLE_DISPLAY_OK_HOSTS=true"}
+
 // benchRun is how one run ended.
 type benchRun struct {
 	exit      int
 	recap     []string // sorted
-	onlyFacts bool     // the output names no task but the implicit gathering of facts
+	succeeded bool     // a task of the playbook has succeeded on a host
 }
 
 func readRun(output string, exit int) benchRun {
 	r := benchRun{exit: exit}
+	listed := false // the current task is one of the playbook
 	for line := range strings.SplitSeq(output, "\n") {
 		if m := recapLine.FindStringSubmatch(line); m != nil {
 			r.recap = append(r.recap, m[1]+": "+strings.Join(strings.Fields(m[2]), " "))
 		}
+		if strings.HasPrefix(line, "TASK [") {
+			listed = !implicitTask.MatchString(line)
+		}
+		if listed && taskResult.MatchString(line) {
+			r.succeeded = true
+		}
 	}
 	slices.Sort(r.recap)
-	gathered := strings.Count(output, "\nTASK [Gathering Facts]")
-	r.onlyFacts = gathered > 0 && gathered == strings.Count(output, "\nTASK [")
 	return r
 }
 
-// ranTasks reports whether a task of the playbook has succeeded on a host.
-func (r benchRun) ranTasks() bool {
-	return !r.onlyFacts && slices.ContainsFunc(r.recap, func(line string) bool { return !strings.Contains(line, ": ok=0 ") })
+func (r *benchResult) ranTasks() bool {
+	return slices.ContainsFunc(r.runs, func(run benchRun) bool { return run.succeeded })
 }
 
 // deviation returns the index of the first run whose recap is not that of the last run, or -1.
@@ -70,7 +83,7 @@ func compareBench(results []benchResult) error {
 			r.Ratio = r.Median / results[0].Median
 		}
 		failed, deviation := slices.IndexFunc(r.runs, func(run benchRun) bool { return run.exit != 0 }), r.deviation()
-		ranTasks, equal := slices.ContainsFunc(r.runs, benchRun.ranTasks), slices.Equal(r.Recap, results[0].Recap)
+		ranTasks, equal := r.ranTasks(), slices.Equal(r.Recap, results[0].Recap)
 		r.Same = hasBothEngines(results) && ranTasks && equal && deviation < 0
 		var problem string
 		switch {

@@ -3,14 +3,18 @@ package benchcmd
 import (
 	"bytes"
 	"fmt"
+	"io"
 	"os"
 	"path/filepath"
 	"strings"
 	"testing"
+	"time"
+
+	"volant/controller/cli"
 )
 
 func ended(ok, changed int) benchRun {
-	return readRun(fmt.Sprintf("\nTASK [Gathering Facts] ***\n\nTASK [copy] ***\n\nPLAY RECAP ***\nh1   : ok=%d    changed=%d    failed=0\n", ok, changed), 0)
+	return readRun(fmt.Sprintf("\nTASK [Gathering Facts] ***\n\nTASK [copy] ***\nok: [h1]\n\nPLAY RECAP ***\nh1   : ok=%d    changed=%d    failed=0\n", ok, changed), 0)
 }
 
 func resultOf(name string, runs []benchRun) benchResult {
@@ -19,7 +23,8 @@ func resultOf(name string, runs []benchRun) benchResult {
 
 func TestOnlyEqualRunsOfBothEnginesPass(t *testing.T) {
 	type runs = []benchRun
-	quiet, changed, skipped, failed := ended(3, 0), ended(3, 2), ended(0, 0), ended(3, 0)
+	quiet, changed, failed := ended(3, 0), ended(3, 2), ended(3, 0)
+	skipped := readRun("\nTASK [copy] ***\nskipping: [h1]\n\nPLAY RECAP ***\nh1 : ok=0 changed=0\n", 0)
 	failed.exit = 2
 	facts := readRun("\nTASK [Gathering Facts] ***\nok: [h1]\n\nPLAY RECAP ***\nh1 : ok=1 changed=0\n", 0)
 	for name, c := range map[string]struct {
@@ -50,6 +55,36 @@ func TestOnlyEqualRunsOfBothEnginesPass(t *testing.T) {
 		if err := printBench(&out, results); err != nil || !strings.Contains(out.String(), c.output) {
 			t.Errorf("%s: expected %q in the output, got %v:\n%s", name, c.output, err, &out)
 		}
+	}
+}
+
+func TestOnlyTasksOfThePlaybookCountAsRun(t *testing.T) {
+	const facts = "\nTASK [Gathering Facts] ***\nok: [h1]\nok: [h2]\n"
+	for output, want := range map[string]bool{
+		"":            false,
+		facts + facts: false,
+		facts + "\nTASK [debug] ***\nskipping: [h1]\n":                                      false,
+		facts + "\nTASK [include_tasks] ***\nincluded: /a.yml for h1\n":                     false,
+		"\nTASK [web : Validating arguments against arg spec 'main' - Web] ***\nok: [h1]\n": false,
+		"\nTASK [Gathering Facts gather_subset=['min']] ***\nok: [h1]\n":                    false,
+		facts + "\nTASK [debug] ***\nskipping: [h1]\nok: [h2] => {\n":                       true,
+		"\nTASK [copy] ***\nchanged: [h1] => (item=a)\n" + facts:                            true,
+		"\nTASK [command] ***\nfatal: [h1]: FAILED! => {}\n...ignoring\n":                   true,
+	} {
+		if got := readRun(output+"\nPLAY RECAP ***\nh1 : ok=1 changed=0\n", 0).succeeded; got != want {
+			t.Errorf("expected that a task ran to be %t for the output:%s", want, output)
+		}
+	}
+}
+
+func TestSettingsDoNotHideTheTasksThatRan(t *testing.T) {
+	t.Setenv("ANSIBLE_DISPLAY_OK_HOSTS", "false")
+	t.Setenv("ANSIBLE_STDOUT_CALLBACK", "minimal")
+	const script = `[ "$ANSIBLE_DISPLAY_OK_HOSTS $ANSIBLE_STDOUT_CALLBACK" != "true default" ] || printf 'TASK [ping]\nok: [h1]\n'; echo 'h1 : ok=1'`
+	opt := &benchOptions{Runs: 1, Timeout: time.Minute}
+	r, err := benchOne(t.Context(), &cli.Process{Stderr: io.Discard}, opt, contender{argv: []string{"/bin/sh", "-c", script}})
+	if err != nil || !r.ranTasks() {
+		t.Errorf("expected that the task is seen, got %+v, %v", r, err)
 	}
 }
 
