@@ -2,14 +2,14 @@ package template
 
 import (
 	"errors"
+	"slices"
 
 	"volant/controller/lang/jinja"
 	"volant/internal/py/value"
 )
 
-// The set filters of ansible-core return items in the order of a Python set, which for
-// text differs between runs. Here they keep the order in which items first appear: in
-// the first list, then in the second.
+// The set filters of ansible-core return items in the order of a Python set, which for text differs
+// between runs. Here numbers have that order, and other items the order in which they first appear.
 var setFilters = map[string]*jinja.Plugin{
 	"unique":               lazy(def("unique(a, case_sensitive=None, attribute=None)", unique)),
 	"union":                lazy(def("union(a, b)", union)),
@@ -130,6 +130,9 @@ func union(c *jinja.Context, a []any) (any, error) {
 	if _, isMarker := err.(*value.Undefined); isMarker { //nolint:errorlint // raised as it is
 		return nil, err
 	}
+	if sx, sy := asNumberSet(c, a[0], x), asNumberSet(c, a[1], y); err == nil && sx != nil && sy != nil {
+		return value.ListOf(numberSetOf().merge(sx).merge(sy).items()...), nil
+	}
 	m := collect(x)
 	for _, v := range y {
 		m.add(v)
@@ -167,6 +170,14 @@ func intersect(c *jinja.Context, a []any) (any, error) {
 		return nil, err
 	}
 	first, second := collect(x), collect(y)
+	shorter, longer := asNumberSet(c, a[1], y), first
+	if len(second.list) > len(first.list) {
+		shorter, longer = asNumberSet(c, a[0], x), second
+	}
+	if shorter != nil && len(longer.odd) == 0 {
+		both, err := pick(a, shorter.items(), longer, true)
+		return value.ListOf(numberSetOf(both...).items()...), err
+	}
 	both, err := pick(a, x, second, true)
 	if err != nil {
 		return nil, err
@@ -184,7 +195,14 @@ func difference(c *jinja.Context, a []any) (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	left, err := pick(a, x, collect(y), false)
+	second := collect(y)
+	if s := asNumberSet(c, a[0], x); s != nil && len(second.odd) == 0 {
+		if s.live/4 > len(second.list) { // Python then deletes from a copy
+			return value.ListOf(slices.DeleteFunc(numberSetOf().merge(s).items(), second.has)...), nil
+		}
+		return value.ListOf(numberSetOf(slices.DeleteFunc(s.items(), second.has)...).items()...), nil
+	}
+	left, err := pick(a, x, second, false)
 	if err != nil {
 		return nil, err
 	}
@@ -210,6 +228,9 @@ func symmetricDifference(c *jinja.Context, a []any) (any, error) {
 	x, y, err := two(c, a)
 	if err != nil {
 		return nil, err
+	}
+	if sx, sy := asNumberSet(c, a[0], x), asNumberSet(c, a[1], y); sx != nil && sy != nil {
+		return value.ListOf(numberSetOf().merge(sy).add(sx.items(), true).items()...), nil
 	}
 	mx, my, out := collect(x), collect(y), &members{}
 	for _, v := range x {

@@ -112,10 +112,10 @@ type Row struct {
 
 // differences are what we do otherwise, on purpose.
 var differences = map[string]string{
-	"filter union":                "keeps the order of first appearance; ansible-core's order changes from run to run",
-	"filter intersect":            "keeps the first list's order",
-	"filter difference":           "keeps the first list's order",
-	"filter symmetric_difference": "keeps the order of first appearance",
+	"filter union":                "text keeps the order of first appearance; ansible-core's order of text changes from run to run",
+	"filter intersect":            "text keeps the first list's order",
+	"filter difference":           "text keeps the first list's order",
+	"filter symmetric_difference": "text keeps the order of first appearance",
 	"filter unique":               "",
 	"filter password_hash":        "needs neither passlib nor libxcrypt, and always offers `yescrypt`",
 	"filter fileglob":             "sorted; ansible-core returns the directory's order",
