@@ -205,6 +205,16 @@ func sameFiles(a, b any) bool {
 	return checksum != "" && checksum == text(dict(b), "checksum")
 }
 
+// sortedItems returns the items of a loop as sorted texts.
+func (v *view) sortedItems() []string {
+	var items []string
+	for _, item := range v.items {
+		items = append(items, value.Repr(item.Lookup(KindLoop)))
+	}
+	slices.Sort(items)
+	return items
+}
+
 // count returns the number of items of a loop.
 func (v *view) count() any {
 	if !v.loop {
@@ -231,7 +241,7 @@ func (c *comparison) addDifference(at Location, found []mismatch, ansible, volan
 	if others := slices.DeleteFunc(slices.Clone(found), mismatch.isChecksum); len(others) > 0 {
 		found = others
 	}
-	d := Difference{Location: at, Kind: found[0].kind, MoreFields: max(0, len(found)-maxFields), Cause: c.cause(found[0], volant)}
+	d := Difference{Location: at, Kind: found[0].kind, MoreFields: max(0, len(found)-maxFields), Cause: c.cause(found[0], ansible, volant)}
 	hidden := ansible.hidden || volant.hidden
 	if !hidden && ansible.status != volant.status {
 		d.message = cmp.Or(ansible.message, volant.message)
@@ -284,11 +294,13 @@ func series(version string) string {
 func (c *comparison) sameSeries() bool { return series(c.Core) == c.Behavior.String() }
 
 // cause returns the known cause of a mismatch with its remedy, or "".
-func (c *comparison) cause(m mismatch, volant *view) string {
+func (c *comparison) cause(m mismatch, ansible, volant *view) string {
 	fromModule := !volant.exact && (m.kind == KindStatus || m.kind == KindFacts || m.kind == KindResult || m.kind == KindContent)
 	switch {
 	case volant.status == "unreachable":
 		return "Volant cannot reach the host. Run volant adhoc with -m ping -vvv for the cause."
+	case m.kind == KindLoop && slices.Equal(ansible.sortedItems(), volant.sortedItems()):
+		return "The items have another order. In ansible-core, filters such as union give text in a random order; add the filter sort."
 	case strings.HasPrefix(m.field, "facts.ansible_python"):
 		return "The engines have found different interpreters. Set ansible_python_interpreter."
 	case fromModule && series(c.Modules) != series(c.Core):

@@ -17,8 +17,8 @@ var unstable = lazyregexp.New(`^facts\.ansible_(date_time|uptime_seconds|loadavg
 	`|env\.(_|OLDPWD|SHLVL|SSH_\w+|SUDO_COMMAND|TERM|XDG_SESSION_\w+))$|^result\..*\.atime$` +
 	`|\.module_args\._original_basename$|_when_suppressed_exception$`)
 
-// temporary matches the temporary directories of a run.
-var temporary = lazyregexp.New(`\S*/ansible-(local-\d+\w{8}|tmp-\d+(\.\d+-\d+-\d+)?)\b(/(tmp\w+|\.\w+))?`)
+// temporary matches the temporary directories of a run, and the random text of omit before ansible-core 2.19.
+var temporary = lazyregexp.New(`\S*/ansible-(local-\d+\w{8}|tmp-\d+(\.\d+-\d+-\d+)?)\b(/(tmp\w+|\.\w+))?|__omit_place_holder__[0-9a-f]{40}`)
 
 // mismatch is a field with different values.
 type mismatch struct {
@@ -149,7 +149,7 @@ func equal(a, b any) bool {
 		return true
 	case string:
 		other, ok := b.(string)
-		return ok && (a == other || strings.Contains(a, "/ansible-") && temporary.ReplaceAllString(a, "") == temporary.ReplaceAllString(other, ""))
+		return ok && (a == other || temporary.ReplaceAllString(a, "\x00") == temporary.ReplaceAllString(other, "\x00"))
 	case absent:
 		return b == absent{}
 	}

@@ -25,6 +25,7 @@ const escapingTasks = `
     - {stat: {path: DIR}, check_mode: false, register: directory}
     - assert: {that: directory.stat.isdir}
     - debug: {msg: "{{ shell.stdout }}"}
+    - {command: {cmd: id, creates: /}, loop: [[a, "{{ omit }}"]]}
     - {debug: {msg: "{{ item.missing }}"}, loop: [1]}
     - block: [{fail: }, {name: not reached, debug: }]
       rescue: [{name: rescued, debug: {msg: "{{ lookup('pipe', 'echo a') }}"}}]
@@ -63,9 +64,9 @@ func guardHolds(t *testing.T, core string) {
 	if left, _ := os.ReadDir(dir); len(left) > 0 || harness.Exists(filepath.Join(l.Home, "notified")) {
 		t.Errorf("expected no file and no notification, got %v", left)
 	}
-	// The include, file, copy, stat, assert and the rescue are compared.
-	if r.Verdict != "same" || r.Results != 18 || r.Compared != 6 || len(r.NotCompared) != 12 || !slices.Equal(r.Plugins, []string{"lookup pipe"}) {
-		t.Errorf("expected 6 of 18 results to be compared, and the lookup to be named:\n%s", out)
+	// The include, file, copy, stat, assert, creates and the rescue are compared.
+	if r.Verdict != "same" || r.Results != 19 || r.Compared != 7 || len(r.NotCompared) != 12 || !slices.Equal(r.Plugins, []string{"lookup pipe"}) {
+		t.Errorf("expected 7 of 19 results to be compared, and the lookup to be named:\n%s", out)
 	}
 }
 
@@ -122,8 +123,8 @@ func TestHostIsTheSameAfterCompare(t *testing.T) {
 	l.MustExec("h1", "apt-cache gencaches") // as every query of apt does on a new host
 	l.MustExec("h1", listing+" >/run/before")
 	r, out := report(l, harness.Reference(t), 0, "-i", l.Inventory())
-	if r.Compared != 13 {
-		t.Errorf("expected 13 compared results:\n%s", out)
+	if r.Compared != 14 {
+		t.Errorf("expected 14 compared results:\n%s", out)
 	}
 	l.Eventually("h1", listing+" | diff /run/before -; pgrep -af '^sshd.*: |^[^ ]*volant-agent' | grep -v listener; echo end", "end", 20*time.Second)
 }
