@@ -5,16 +5,12 @@ import (
 	"context"
 	"encoding/hex"
 	"encoding/json"
-	"errors"
 	"fmt"
 	"io"
 	"net"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"strings"
-	"syscall"
-	"time"
 
 	"volant/controller/lang/compile"
 	"volant/controller/lang/vault"
@@ -43,8 +39,6 @@ const (
 	maxRecord = 512 << 20
 	// maxOutput limits what is kept of the output of ansible-playbook, for the message of an error.
 	maxOutput = 4 << 10
-	// stopTimeout is how long ansible-playbook may take to end after an interrupt.
-	stopTimeout = 10 * time.Second
 )
 
 // Run runs ansible-playbook under the guard of plugins/capture.py, and adds its records to into.
@@ -55,7 +49,6 @@ func (a *Ansible) Run(ctx context.Context, into *Run) error {
 		return err
 	}
 	defer os.RemoveAll(dir) //nolint:errcheck // it holds only sockets
-	defer closeSSH(context.WithoutCancel(ctx), filepath.Join(dir, "ssh"))
 	address := filepath.Join(dir, "socket")
 	listener, err := new(net.ListenConfig).Listen(ctx, "unix", address)
 	if err != nil {
@@ -72,15 +65,7 @@ func (a *Ansible) Run(ctx context.Context, into *Run) error {
 		cancel()
 	}()
 	var output tail
-	cmd := exec.CommandContext(ctx, cmp.Or(a.Core.Python, "python3"), "-c", union.WithoutWorkingDirectory+plugins.CaptureSource, address)
-	cmd.Dir, cmd.Stdout, cmd.Stderr = a.Dir, &output, &output
-	if a.Core.Python == "" {
-		cmd.Env = append(cmd.Environ(), "PYTHONPATH="+filepath.Dir(a.Core.Path))
-	}
-	cmd.SysProcAttr = &syscall.SysProcAttr{Setsid: true} // nothing can prompt, and an interrupt reaches the workers
-	cmd.Cancel = func() error { return syscall.Kill(-cmd.Process.Pid, syscall.SIGINT) }
-	cmd.WaitDelay = stopTimeout
-	err = cmd.Run()
+	code, err := plugins.Capture(ctx, a.Core, a.Dir, address, &output)
 	for range 2 { // the first connection may still wait for the request
 		if end, err := new(net.Dialer).DialContext(context.WithoutCancel(ctx), "unix", address); err == nil {
 			_ = end.Close()
@@ -89,27 +74,11 @@ func (a *Ansible) Run(ctx context.Context, into *Run) error {
 	if err := <-served; err != nil {
 		return err
 	}
-	if into.finished < a.Playbooks && !hostsFailed(err, into) {
+	hostsFailed := code == 2 && into.finished > 0 // so ansible-playbook has left out later playbooks
+	if into.finished < a.Playbooks && !hostsFailed {
 		return fmt.Errorf("ansible-playbook did not finish: %s", cmp.Or(strings.TrimSpace(string(output.text)), fmt.Sprint(err)))
 	}
 	return nil
-}
-
-// closeSSH ends the connections that ansible-playbook has left open in dir.
-func closeSSH(ctx context.Context, dir string) {
-	ctx, cancel := context.WithTimeout(ctx, stopTimeout)
-	defer cancel()
-	sockets, _ := os.ReadDir(dir) // it does not exist without SSH
-	for _, socket := range sockets {
-		// After an error, the connection ends with ControlPersist.
-		_ = exec.CommandContext(ctx, "ssh", "-F", os.DevNull, "-S", filepath.Join(dir, socket.Name()), "-O", "exit", "host").Run()
-	}
-}
-
-// hostsFailed reports whether ansible-playbook has left out later playbooks because of the hosts' results.
-func hostsFailed(err error, run *Run) bool {
-	exit, ok := errors.AsType[*exec.ExitError](err)
-	return ok && run.finished > 0 && exit.ExitCode() == 2
 }
 
 // serve sends the request, and then takes one message from each connection. A host's next task

@@ -29,11 +29,6 @@ var bytecodeSource string
 //go:embed adapter.py
 var adapterSource string
 
-// CaptureSource is the program that runs ansible-playbook for volant compare.
-//
-//go:embed capture.py
-var CaptureSource string
-
 //go:embed shortcuts.py
 var shortcutsSource string
 

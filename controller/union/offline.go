@@ -36,7 +36,7 @@ func (b *Bundle) Write(ctx context.Context, file string) ([]string, error) {
 	if err != nil {
 		return nil, err
 	}
-	defer os.RemoveAll(dir)                                 //nolint:errcheck // below the directory of temporary files
+	defer os.RemoveAll(dir)                                    //nolint:errcheck // below the directory of temporary files
 	for _, python := range compat.Named(b.Version).Pythons() { // some dependencies are compiled for one version
 		if err := runTool(ctx, b.Out, b.Core.Python, "-m", "pip", "download", "--quiet", "--disable-pip-version-check", "--only-binary=:all:",
 			"--python-version", python, "--dest", dir, requirement(b.Version)); err != nil {

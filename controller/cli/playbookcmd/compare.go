@@ -254,7 +254,7 @@ func (c *comparer) record(ctx context.Context, engine string, expected int, do f
 		return r
 	}
 	c.Display.Print("Checking with "+engine, "")
-	terminal := cli.FileOf(c.Process.Stderr) != nil && cli.IsTerminal(cli.FileOf(c.Process.Stderr))
+	terminal := cli.FileOf(c.Stderr) != nil && cli.IsTerminal(cli.FileOf(c.Stderr))
 	shown := time.Now()
 	r.Progress = func(results int) {
 		line := fmt.Sprintf("  %d results", results)
@@ -345,10 +345,11 @@ func (c *comparer) sample(l *playbook.Loader) error {
 	}
 	seen := map[string]bool{}
 	for _, name := range names {
-		kind := plays[name]
+		parts := []string{plays[name]}
 		for _, g := range c.Inventory.Seen(name).SortedGroups() {
-			kind += "\x00" + g.Name
+			parts = append(parts, g.Name)
 		}
+		kind := strings.Join(parts, "\x00")
 		if seen[kind] {
 			c.omitted = append(c.omitted, name)
 		}

@@ -25,6 +25,7 @@
 package vars
 
 import (
+	"slices"
 	"sync"
 	"sync/atomic"
 
@@ -210,5 +211,5 @@ func (t *table) set(name string, v any, marked bool) {
 func (t *table) list() []string {
 	t.mu.RLock()
 	defer t.mu.RUnlock()
-	return t.names[:len(t.names):len(t.names)]
+	return slices.Clip(t.names)
 }
