@@ -398,6 +398,9 @@ func subscriptError(v any) error {
 func dict2items(c *jinja.Context, a []any) (any, error) {
 	d, ok := a[0].(*value.Dict)
 	if m, isMap := a[0].(jinja.Mapping); !ok && isMap {
+		if all, isVars := m.(*allVars); isVars && all.reader == nil && !all.s.has(compat.ContainersAreLazy) {
+			m = unrenderedVars{all}
+		}
 		var err error
 		if d, err = build(c, m); err != nil {
 			return nil, err

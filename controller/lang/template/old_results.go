@@ -143,6 +143,23 @@ func (s oldRules) failedEntry(v any) (failed *value.Undefined, err error) {
 	return failed, err
 }
 
+// unrenderedVars is `vars` with templates that are rendered only if they are read. Before
+// ansible-core 2.19, listing the variables rendered none of them, and projects rely on that for speed.
+type unrenderedVars struct{ *allVars }
+
+// Item implements jinja.Indexer.
+func (v unrenderedVars) Item(c *jinja.Context, key any) (any, bool, error) {
+	raw, marked, _ := v.s.vars.Lookup(value.Str(key))
+	switch raw.(type) {
+	case *value.Template, *value.List, *value.Dict:
+		if !marked {
+			v.s.reads(value.Str(key))
+			return private(c, raw), true, nil
+		}
+	}
+	return v.allVars.Item(c, key)
+}
+
 // undefinedAsText returns v with the templates that are undefined replaced by their text, as data.
 func (s oldRules) undefinedAsText(v any, depth int) (_ any, err error) {
 	if depth > value.MaxDepth {

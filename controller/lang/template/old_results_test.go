@@ -117,3 +117,17 @@ func TestHostCannotOmitAnArgument(t *testing.T) {
 		t.Errorf("got %s, %v; want %s", value.Repr(args.Dict), err, value.Repr(want))
 	}
 }
+
+func TestOldVarsAreListedWithoutRenderingThem(t *testing.T) {
+	trace := filepath.Join(t.TempDir(), "trace")
+	vars := value.DictOf("base", int64(80), "port_a", op("a{{ base }}"), "slow", op("{{ lookup('pipe', 'touch "+trace+"') }}"),
+		"nested", value.ListOf(op("{{ slow }}")), "undefined", op("{{ missing }}"))
+	s, _ := oldScope(t, "", vars)
+	got, _, err := s.Render(op("{{ vars | dict2items | selectattr('key', 'match', 'port_') | list | items2dict }}"))
+	if want := "{'port_a': 'a80'}"; err != nil || value.Repr(got) != want {
+		t.Errorf("expected %s, got %s, %v", want, value.Repr(got), err)
+	}
+	if _, err := os.Stat(trace); err == nil {
+		t.Error("expected no lookup in a variable that is not selected")
+	}
+}
