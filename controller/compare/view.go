@@ -104,7 +104,10 @@ func (r *record) view() *view {
 func (r *Run) markDependents() {
 	unknown := map[variable]bool{}
 	for _, rec := range r.records {
-		rec.depends = slices.ContainsFunc(rec.reads, func(v variable) bool { return unknown[v] && !slices.Contains(rec.sets, v) })
+		rec.depends = slices.ContainsFunc(rec.reads, func(v variable) bool {
+			ownResult := rec.action != "set_fact" && slices.Contains(rec.sets, v) // as in changed_when
+			return unknown[v] && !ownResult
+		})
 		if len(rec.sets) == 0 {
 			continue
 		}

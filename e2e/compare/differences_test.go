@@ -111,6 +111,7 @@ func TestTasksThatCheckModeCannotEvaluateAreNotCounted(t *testing.T) {
     - {name: command, command: id, register: output}
     - {name: template, template: {src: file.j2, dest: "{{ playbook_dir }}/new"}}
     - {name: variable, set_fact: {derived: "{{ indirect }}"}}
+    - {name: extended, set_fact: {derived: "{{ derived }}."}}
     - {name: derived, debug: {var: derived}}
     - {name: real runs only, ping: , when: not ansible_check_mode}
     - {name: groups, group_by: {key: "{{ inventory_hostname }}_group"}}
@@ -124,7 +125,7 @@ func TestTasksThatCheckModeCannotEvaluateAreNotCounted(t *testing.T) {
 	for _, gap := range r.NotCompared {
 		got = append(got, gap.Task)
 	}
-	want := []string{"command", "template", "variable", "derived", "real runs only", "groups"}
+	want := []string{"command", "template", "variable", "extended", "derived", "real runs only", "groups"}
 	if !slices.Equal(got, want) || r.Compared != 3 || r.Skipped != 1 {
 		t.Errorf("expected three compared results, one of them skipped, and not %q:\n%s", want, out)
 	}
