@@ -50,8 +50,7 @@ func Compare(in Input) *Report {
 	for _, host := range in.Volant.Stopped {
 		c.Errors = append(c.Errors, fmt.Sprintf("The host %s stopped early, for example at a missing file or role. Run volant playbook --check for the cause.", host))
 	}
-	onlyFacts := c.implicit == c.Results && !in.Selected
-	if len(c.Errors) == 0 && len(c.Differences) == 0 && (c.Compared == 0 || c.Compared == c.Skipped+c.implicit && !onlyFacts) {
+	if len(c.Errors) == 0 && !c.comparedTask() {
 		c.Errors = append(c.Errors, "No result could be compared.")
 	}
 	switch {
@@ -70,6 +69,14 @@ type comparison struct {
 	*Report
 	hosts    map[string]bool
 	implicit int // the compared results of tasks that no file has
+}
+
+// comparedTask reports whether a task that ran was compared. Fact gathering counts only if the playbook has nothing else.
+func (c *comparison) comparedTask() bool {
+	if c.Compared > c.Skipped+c.implicit {
+		return true
+	}
+	return c.implicit > 0 && c.implicit == c.Results && !c.Selected
 }
 
 // compareRuns visits the records of both runs, for each host in the order in which they ran.
