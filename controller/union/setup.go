@@ -102,27 +102,37 @@ func (s *Setup) upToDate(ctx context.Context, old *Core) bool {
 	return cmd.Run() == nil && json.Unmarshal(out.Bytes(), &report) == nil && len(report.Install) == 0
 }
 
-// findPython returns a Python that ansible-core runs with. It prefers python3, then the newest
-// that ansible-core supports, and takes a later python3 only if there is no other.
+// findPython returns a Python that ansible-core runs with.
 func (s *Setup) findPython(ctx context.Context) (string, error) {
 	b := compat.Named(s.Version)
-	supported := b.Pythons()
-	needs := fmt.Sprintf("ansible-core %s needs Python %s or newer", b, supported[0])
-	if s.Python != "" {
-		version, usable := probePython(ctx, s.Python, supported[0])
+	python, err := FindPython(ctx, b.Pythons(), s.Python, s.Search)
+	if err != nil {
+		return "", fmt.Errorf("ansible-core %s %w", b, err)
+	}
+	return python, nil
+}
+
+// FindPython returns a Python of one of the supported versions, which are sorted oldest first and
+// are at least one. It prefers python3, then the newest on PATH and in the directories that match
+// the patterns of search, and takes a later python3 only if there is no other. If explicit is not
+// empty, only that program is considered. The error lacks its subject: "needs Python 3.11 or newer, ...".
+func FindPython(ctx context.Context, supported []string, explicit string, search []string) (string, error) {
+	needs := fmt.Sprintf("needs Python %s or newer", supported[0])
+	if explicit != "" {
+		version, usable := probePython(ctx, explicit, supported[0])
 		switch {
 		case version == "":
-			return "", fmt.Errorf("%s, and %s cannot be run", needs, s.Python)
+			return "", fmt.Errorf("%s, and %s cannot be run", needs, explicit)
 		case !usable:
-			return "", fmt.Errorf("%s, and %s is Python %s", needs, s.Python, version)
+			return "", fmt.Errorf("%s, and %s is Python %s", needs, explicit, version)
 		}
-		return s.Python, nil
+		return explicit, nil
 	}
 	version, usable := probePython(ctx, "python3", supported[0])
 	if slices.Contains(supported, version) {
 		return "python3", nil
 	}
-	for _, dir := range append([]string{""}, s.Search...) {
+	for _, dir := range append([]string{""}, search...) {
 		for _, version := range slices.Backward(supported) {
 			found := []string{"python" + version}
 			if dir != "" {
