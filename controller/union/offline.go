@@ -3,11 +3,14 @@ package union
 import (
 	"archive/tar"
 	"bytes"
+	"cmp"
 	"compress/gzip"
 	"context"
 	"errors"
 	"fmt"
 	"io"
+	"io/fs"
+	"maps"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -27,70 +30,204 @@ type Bundle struct {
 	Requirements string    // file that names collections, "" for none
 	Name         string    // of the archive's only directory
 	Out          io.Writer // what pip and ansible-galaxy say
+
+	// Packages is the path of a pip requirements file that pins ansible-core and every other package,
+	// or "". Its markers are evaluated for each of Pythons. A package without a wheel is built, so
+	// the hash of its wheel is not among those of the file; see Built.
+	Packages string
+	Pythons  []string          // oldest first; nil for all that Version supports
+	Trees    map[string]string // more files and directories to pack, by their name below Name
+
+	Fit   Fit      // set by Write
+	Built []string // set by Write: the file names of the wheels that it built from source archives
 }
 
 // Write fetches everything and writes the archive. It returns the names of the collections'
 // files.
 func (b *Bundle) Write(ctx context.Context, file string) ([]string, error) {
-	dir, err := os.MkdirTemp("", "volant-bundle-")
+	work, err := os.MkdirTemp("", "volant-bundle-")
 	if err != nil {
 		return nil, err
 	}
-	defer os.RemoveAll(dir)                                    //nolint:errcheck // below the directory of temporary files
-	for _, python := range compat.Named(b.Version).Pythons() { // some dependencies are compiled for one version
-		if err := runTool(ctx, b.Out, b.Core.Python, "-m", "pip", "download", "--quiet", "--disable-pip-version-check", "--only-binary=:all:",
-			"--python-version", python, "--dest", dir, requirement(b.Version)); err != nil {
-			return nil, fmt.Errorf("fetching %s for Python %s: %w", requirement(b.Version), python, err)
-		}
-		if found := wheelVersions(dir); len(found) > 0 {
-			b.Version = found[0]
-		}
+	defer os.RemoveAll(work) //nolint:errcheck // below the directory of temporary files
+	dir := filepath.Join(work, "content")
+	if err := b.fetchWheels(ctx, dir); err != nil {
+		return nil, err
+	}
+	if err := os.WriteFile(filepath.Join(dir, fitFile), []byte(b.Fit.String()+"\n"), 0o600); err != nil {
+		return nil, err
 	}
 	if b.Requirements != "" {
 		if err := galaxy(ctx, b.Out, b.Core, "download", "--requirements-file", b.Requirements, "--download-path", dir); err != nil {
 			return nil, fmt.Errorf("fetching the collections of %s: %w", b.Requirements, err)
 		}
 	}
-	files, err := filepath.Glob(filepath.Join(dir, "*"))
-	if err != nil {
-		return nil, err
-	}
-	var packed bytes.Buffer
-	if err := b.pack(&packed, files); err != nil {
-		return nil, err
-	}
-	return collections(files), atomicfile.Write(file, packed.Bytes(), atomicfile.Options{Mode: 0o666})
+	files := filesIn(dir)
+	return collections(files), atomicfile.Stream(file, 0o666, func(w io.Writer) error { return b.pack(w, files) })
 }
 
-// pack writes the program and the files as one directory.
+// filesIn returns the paths of the entries of a directory. One that cannot be read has none.
+func filesIn(dir string) (files []string) {
+	entries, _ := os.ReadDir(dir)
+	for _, e := range entries {
+		files = append(files, filepath.Join(dir, e.Name()))
+	}
+	return files
+}
+
+// pipFor runs pip with the markers of the Python version in its first argument. With
+// --python-version alone, pip leaves out the dependencies that only that version has.
+const pipFor = WithoutWorkingDirectory + `import platform, runpy
+version = (*sys.argv.pop(1).split("."), "0")
+platform.python_version, platform.python_version_tuple = lambda: ".".join(version), lambda: version
+runpy.run_module("pip", run_name="__main__", alter_sys=True)`
+
+// fetchWheels puts the wheels for every Python into dir, and sets b.Fit.
+func (b *Bundle) fetchWheels(ctx context.Context, dir string) error {
+	local, err := systemOf(ctx, b.Core.Python)
+	if err != nil {
+		return err
+	}
+	download := func(python string, args ...string) error {
+		return runTool(ctx, b.Out, b.Core.Python, slices.Concat([]string{"-c", pipFor, python, "download", "--quiet", "--disable-pip-version-check",
+			"--python-version", python, "--dest", dir}, b.platforms(local), args)...)
+	}
+	pythons := b.Pythons
+	if len(pythons) == 0 {
+		pythons = compat.Named(b.Version).Pythons()
+	}
+	b.Fit, b.Built = Fit{OS: local.OS, Arch: local.Arch, Base: local.Base}, nil
+	for _, python := range pythons { // some dependencies are compiled for one version
+		args := []string{"--only-binary=:all:", requirement(b.Version)}
+		if b.Packages != "" {
+			args = []string{"--no-deps", "--requirement", b.Packages}
+		}
+		if err := download(python, args...); err != nil {
+			return fmt.Errorf("fetching %s for Python %s: %w", args[len(args)-1], python, err)
+		}
+		if found := wheelVersions(dir); len(found) > 0 {
+			b.Version = found[0]
+		}
+		fits, err := b.buildSources(ctx, dir, python == local.Pythons[0])
+		if err != nil {
+			return err
+		}
+		if fits {
+			b.Fit.Pythons = append(b.Fit.Pythons, python)
+		}
+	}
+	if len(b.Fit.Pythons) == 0 {
+		return fmt.Errorf("a package must be compiled, so create the bundle with Python %s, not %s", strings.Join(pythons, " or "), local.Pythons[0])
+	}
+	if download(pythons[0], "--only-binary=:all:", "pip") != nil && ctx.Err() == nil {
+		_, _ = fmt.Fprintln(b.Out, "[WARNING]: pip itself could not be fetched, so installing this bundle needs python3-venv on Debian and Ubuntu.")
+	}
+	b.Fit.Release = oldestRelease(filesIn(dir), local.Release)
+	return ctx.Err()
+}
+
+// platforms returns the options that make pip prefer the wheels for the oldest glibc. Versions that
+// are not pinned are chosen to fit RHEL 8.
+func (b *Bundle) platforms(local Fit) (options []string) {
+	if local.Base != "glibc" {
+		return nil
+	}
+	newest := 28
+	if b.Packages != "" {
+		newest = max(newest, local.Release[1])
+	}
+	options = []string{"--platform=manylinux2014_" + local.Arch} // and the older names
+	for minor := 5; minor <= newest; minor++ {
+		options = append(options, fmt.Sprintf("--platform=manylinux_2_%d_%s", minor, local.Arch))
+	}
+	return append(options, "--platform=linux_"+local.Arch)
+}
+
+// buildSources replaces the source archives in dir with wheels. It reports whether those fit the
+// Python that they were fetched for, which is the one that builds them if native is true.
+func (b *Bundle) buildSources(ctx context.Context, dir string, native bool) (fits bool, err error) {
+	fits = true
+	for _, source := range filesIn(dir) {
+		if strings.HasSuffix(source, ".whl") {
+			continue
+		}
+		built := filepath.Join(filepath.Dir(dir), "built", filepath.Base(source))
+		if len(filesIn(built)) == 0 {
+			if err := runTool(ctx, b.Out, b.Core.Python, "-m", "pip", "wheel", "--quiet", "--disable-pip-version-check", "--no-deps", "--wheel-dir", built, source); err != nil {
+				return false, fmt.Errorf("building %s: %w", filepath.Base(source), err)
+			}
+		}
+		for _, wheel := range filesIn(built) {
+			name := filepath.Base(wheel)
+			if !native && !strings.HasSuffix(name, "-any.whl") {
+				fits = false
+			} else if !slices.Contains(b.Built, name) {
+				b.Built = append(b.Built, name)
+				err = os.Link(wheel, filepath.Join(dir, name))
+			}
+		}
+		if err := errors.Join(err, os.Remove(source)); err != nil {
+			return false, err
+		}
+	}
+	return fits, nil
+}
+
+// pack writes the program, the files and the trees as one directory.
 func (b *Bundle) pack(w io.Writer, files []string) error {
 	packed := gzip.NewWriter(w)
 	archive := tar.NewWriter(packed)
-	for _, path := range append([]string{b.Program}, files...) {
-		content, err := os.ReadFile(path)
-		if err != nil {
-			return fmt.Errorf("packing: %w", err)
+	err := packTree(archive, b.Name+"/volant", b.Program, 0o755)
+	for _, file := range files {
+		if err == nil {
+			err = packTree(archive, b.Name+"/"+filepath.Base(file), file, 0o644)
 		}
-		name, mode := filepath.Base(path), int64(0o644)
-		if path == b.Program {
-			name, mode = "volant", 0o755
+	}
+	for _, name := range slices.Sorted(maps.Keys(b.Trees)) {
+		if err == nil {
+			err = packTree(archive, b.Name+"/"+name, b.Trees[name], 0)
 		}
-		header := &tar.Header{Name: b.Name + "/" + name, Mode: mode, Size: int64(len(content)), ModTime: time.Now().Truncate(time.Second), Typeflag: tar.TypeReg}
-		if err := archive.WriteHeader(header); err != nil {
-			return fmt.Errorf("packing: %w", err)
-		}
-		if _, err := archive.Write(content); err != nil {
-			return fmt.Errorf("packing: %w", err)
-		}
+	}
+	if err != nil {
+		return fmt.Errorf("packing: %w", err)
 	}
 	return errors.Join(archive.Close(), packed.Close())
 }
 
+// packTree adds a file or directory under a name, without owners. A mode of 0 keeps the modes.
+func packTree(archive *tar.Writer, name, root string, mode int64) error {
+	root, err := filepath.EvalSymlinks(root)
+	if err != nil {
+		return err
+	}
+	return filepath.Walk(root, func(path string, info fs.FileInfo, err error) error {
+		if err != nil {
+			return err
+		}
+		link, _ := os.Readlink(path) // "" for other files
+		header, err := tar.FileInfoHeader(info, link)
+		if err != nil {
+			return err
+		}
+		below, _ := filepath.Rel(root, path) // path begins with root
+		header.Name, header.Mode, header.ModTime = filepath.Join(name, below), cmp.Or(mode, header.Mode), header.ModTime.Truncate(time.Second)
+		header.Uid, header.Gid, header.Uname, header.Gname = 0, 0, "", ""
+		if err := archive.WriteHeader(header); err != nil || !info.Mode().IsRegular() {
+			return err
+		}
+		f, err := os.Open(path)
+		if err != nil {
+			return err
+		}
+		_, err = io.Copy(archive, f)
+		return errors.Join(err, f.Close())
+	})
+}
+
 // wheelVersions returns the releases of ansible-core that a directory has wheels of, sorted as text.
 func wheelVersions(dir string) (versions []string) {
-	entries, _ := os.ReadDir(dir) // a directory that cannot be read has none
-	for _, e := range entries {
-		if rest, ok := strings.CutPrefix(e.Name(), "ansible_core-"); ok && strings.HasSuffix(rest, ".whl") {
+	for _, file := range filesIn(dir) {
+		if rest, ok := strings.CutPrefix(filepath.Base(file), "ansible_core-"); ok && strings.HasSuffix(rest, ".whl") {
 			version, _, _ := strings.Cut(rest, "-")
 			versions = append(versions, version)
 		}
@@ -102,10 +239,7 @@ func wheelVersions(dir string) (versions []string) {
 // lie beside them. Nothing is fetched. Without a Version, it installs the default series if the
 // directory has it, or else the series that the directory has.
 func (s *Setup) InstallOffline(ctx context.Context, dir string) (*Core, []string, error) {
-	files, err := filepath.Glob(filepath.Join(dir, "*"))
-	if err != nil {
-		return nil, nil, err
-	}
+	files := filesIn(dir)
 	versions, series := wheelVersions(dir), compat.Named(s.Version).String()
 	switch {
 	case slices.ContainsFunc(versions, func(v string) bool { return strings.HasPrefix(v, series+".") }):
@@ -116,7 +250,7 @@ func (s *Setup) InstallOffline(ctx context.Context, dir string) (*Core, []string
 	default:
 		s.Version = versions[len(versions)-1]
 	}
-	s.source = []string{"--no-index", "--find-links", dir}
+	s.wheels = dir
 	core, err := s.Install(ctx)
 	if err != nil {
 		return nil, nil, err

@@ -28,7 +28,7 @@ type Setup struct {
 	Search  []string  // patterns of directories with Pythons, searched after PATH
 	Out     io.Writer // for the output of the tools
 
-	source []string // options of pip that say where packages come from
+	wheels string // the directory that packages come from; "" for pip's index
 }
 
 // Installed returns the ansible-core in the environment, or nil.
@@ -59,8 +59,8 @@ func (s *Setup) Install(ctx context.Context) (*Core, error) {
 	defer parent.Close() //nolint:errcheck // only read
 	fresh := s.Dir + ".new"
 	defer os.RemoveAll(fresh) //nolint:errcheck // the next attempt clears it
-	if err := runTool(ctx, s.Out, python, "-m", "venv", "--clear", fresh); err != nil {
-		return nil, fmt.Errorf("creating a virtual environment with %s (on Debian and Ubuntu, install python3-venv): %w", python, err)
+	if err := CreateVenv(ctx, s.Out, python, fresh, s.wheels); err != nil {
+		return nil, err
 	}
 	if err := s.pipInstall(ctx, fresh).Run(); err != nil {
 		return nil, fmt.Errorf("installing %s with %s: %w", requirement(s.Version), python, err)
@@ -80,9 +80,34 @@ func (s *Setup) Install(ctx context.Context) (*Core, error) {
 	return s.Installed(), nil
 }
 
+// CreateVenv creates an empty virtual environment with pip. If the directory wheels, which may be
+// "", has a wheel of pip, Python does not need ensurepip, which Debian packages separately.
+func CreateVenv(ctx context.Context, out io.Writer, python, env, wheels string) error {
+	for _, pip := range slices.Backward(filesIn(wheels)) {
+		if !strings.HasPrefix(filepath.Base(pip), "pip-") || !strings.HasSuffix(pip, ".whl") {
+			continue
+		}
+		err := runTool(ctx, out, python, "-m", "venv", "--clear", env, "--without-pip")
+		if err == nil {
+			err = runTool(ctx, out, filepath.Join(env, "bin", "python3"), filepath.Join(pip, "pip"), "install", "--isolated", "--quiet", "--no-index", "--ignore-installed", pip)
+		}
+		if err != nil {
+			return fmt.Errorf("creating a virtual environment with %s and %s: %w", python, pip, err)
+		}
+		return nil
+	}
+	if err := runTool(ctx, out, python, "-m", "venv", "--clear", env); err != nil {
+		return fmt.Errorf("creating a virtual environment with %s (on Debian and Ubuntu, install python3-venv): %w", python, err)
+	}
+	return nil
+}
+
 // pipInstall returns the command that installs ansible-core into env, with more arguments.
 func (s *Setup) pipInstall(ctx context.Context, env string, more ...string) *exec.Cmd {
-	args := slices.Concat([]string{"-m", "pip", "install", "--disable-pip-version-check", requirement(s.Version)}, s.source, more)
+	args := slices.Concat([]string{"-m", "pip", "install", "--disable-pip-version-check", requirement(s.Version)}, more)
+	if s.wheels != "" {
+		args = append(args, "--no-index", "--find-links", s.wheels)
+	}
 	cmd := exec.CommandContext(ctx, filepath.Join(env, "bin", "python3"), args...) //nolint:gosec // the environment's own Python
 	cmd.Stdout, cmd.Stderr = s.Out, s.Out
 	return cmd
@@ -105,6 +130,13 @@ func (s *Setup) upToDate(ctx context.Context, old *Core) bool {
 // findPython returns a Python that ansible-core runs with.
 func (s *Setup) findPython(ctx context.Context) (string, error) {
 	b := compat.Named(s.Version)
+	if s.wheels != "" {
+		python, err := BundlePython(ctx, s.wheels, b.Pythons(), s.Python, s.Search)
+		if err != nil {
+			return "", fmt.Errorf("the bundle in %s %w", s.wheels, err)
+		}
+		return python, nil
+	}
 	python, err := FindPython(ctx, b.Pythons(), s.Python, s.Search)
 	if err != nil {
 		return "", fmt.Errorf("ansible-core %s %w", b, err)

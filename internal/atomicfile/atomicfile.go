@@ -9,6 +9,7 @@ package atomicfile
 import (
 	"errors"
 	"fmt"
+	"io"
 	"io/fs"
 	"math/rand/v2"
 	"os"
@@ -60,11 +61,34 @@ func write(path string, data []byte, opt Options) error {
 			return t.overwrite(data, opt)
 		}
 	}
-	err = t.replace(data, opt)
+	err = t.replace(opt, func(w io.Writer) error {
+		_, err := w.Write(data)
+		return err
+	})
 	if t.info != nil && errors.As(err, new(*cannotReplace)) {
 		return t.overwrite(data, opt)
 	}
 	return err
+}
+
+// Stream is Write for content that does not fit in memory. A file that cannot be replaced is
+// written in place, for which fill may be called a second time.
+func Stream(path string, mode fs.FileMode, fill func(io.Writer) error) error {
+	t, err := find(path)
+	if err != nil {
+		return named(path, err)
+	}
+	if !t.special() && (t.info == nil || unix.Access(t.path, unix.W_OK) == nil && !t.shared()) {
+		err := t.replace(Options{Mode: mode}, fill)
+		if !errors.As(err, new(*cannotReplace)) {
+			return err
+		}
+	}
+	f, err := Create(path, mode)
+	if err != nil {
+		return err
+	}
+	return errors.Join(fill(f), f.Close())
 }
 
 // Check reports why Write could not write path. It leaves nothing behind and
@@ -172,7 +196,7 @@ func (t *target) temporaryName() string {
 }
 
 // replace writes a new file and gives it the target's name.
-func (t *target) replace(data []byte, opt Options) (err error) {
+func (t *target) replace(opt Options, fill func(io.Writer) error) (err error) {
 	mode := opt.Mode
 	if t.info != nil {
 		mode = 0o600 // until it has the owner of the file that was there
@@ -196,7 +220,7 @@ func (t *target) replace(data []byte, opt Options) (err error) {
 	if err != nil {
 		return err
 	}
-	if _, err = f.Write(data); err != nil {
+	if err = fill(f); err != nil {
 		return err
 	}
 	if opt.Sync {

@@ -8,7 +8,6 @@ import (
 	"strings"
 
 	"volant/controller/cli"
-	"volant/controller/compat"
 	"volant/controller/union"
 )
 
@@ -49,8 +48,7 @@ func bundle(ctx context.Context, p *cli.Session, s *union.Setup, file, requireme
 	if err != nil {
 		return err
 	}
-	_, _ = fmt.Fprintf(p.Stdout, "%s contains volant, ansible-core %s and %d collections. To install on an offline machine with Python %s:\n"+
-		"  tar -xzf %s && sudo install %s/volant /usr/local/bin/ && volant setup --wheels %s\n",
-		file, b.Version, len(collections), pythonRange(compat.Named(b.Version)), filepath.Base(file), name, name)
+	_, _ = fmt.Fprintf(p.Stdout, "%s contains volant, ansible-core %s and %d collections.\nIt is for %s. To install it offline:\n"+
+		"  tar -xzf %s && %s/volant setup --wheels %[6]s\n", file, b.Version, len(collections), b.Fit, filepath.Base(file), name)
 	return nil
 }
