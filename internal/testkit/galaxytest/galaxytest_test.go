@@ -76,3 +76,17 @@ func TestPipInstallsOnlyWithThePassword(t *testing.T) {
 		t.Errorf("expected version 1.0 of the dependency, got %q", got)
 	}
 }
+
+func TestPipFindsAnsibleCoreAndItsDependencies(t *testing.T) {
+	t.Parallel()
+	core := os.Getenv("VOLANT_ANSIBLE_CORE")
+	if core == "" {
+		t.Skip("VOLANT_ANSIBLE_CORE is not set")
+	}
+	x := NewIndex(t)
+	x.PublishInstalled(core)
+	out, err := run(t, t.TempDir(), nil, "python3", "-m", "pip", "download", "--disable-pip-version-check", "--index-url", x.URL, "ansible-core")
+	if err != nil {
+		t.Fatalf("expected a download, got %v:\n%s", err, out)
+	}
+}

@@ -5,10 +5,13 @@ import (
 	"bytes"
 	"crypto/sha256"
 	"encoding/base64"
+	"encoding/csv"
 	"fmt"
 	"maps"
 	"net/http"
 	"net/http/httptest"
+	"os"
+	"path/filepath"
 	"slices"
 	"strings"
 	"sync"
@@ -17,7 +20,7 @@ import (
 
 // Index is a Python package index (PEP 503). Its methods may be called concurrently.
 type Index struct {
-	// URL is the value for --extra-index-url, without credentials.
+	// URL is the value for --index-url, without credentials.
 	URL string
 
 	t              testing.TB
@@ -62,15 +65,54 @@ func (x *Index) Publish(name, version string, files Files, requirements ...strin
 	for _, requirement := range requirements {
 		content[info+"METADATA"] += "Requires-Dist: " + requirement + "\n"
 	}
+	x.add(info, "py3-none-any", content)
+}
+
+// PublishInstalled publishes the packages of a virtual environment, such as ansible-core and its dependencies.
+// A test can then use this index alone, and needs no network.
+func (x *Index) PublishInstalled(venv string) {
+	x.t.Helper()
+	records, err := filepath.Glob(filepath.Join(venv, "lib/python3*/site-packages/*.dist-info/RECORD"))
+	if err != nil || len(records) == 0 {
+		x.t.Fatalf("expected Python packages in %s (%v)", venv, err)
+	}
+	for _, path := range records {
+		site, info := filepath.Split(filepath.Dir(path))
+		list, err := os.ReadFile(path)
+		check(x.t, err)
+		rows, err := csv.NewReader(bytes.NewReader(list)).ReadAll()
+		check(x.t, err)
+		content := Files{}
+		for _, row := range rows {
+			name, hash := row[0], row[1]
+			if hash == "" || strings.HasPrefix(name, "../") || name == info+"/INSTALLER" || name == info+"/REQUESTED" {
+				continue // pip created the file
+			}
+			data, err := os.ReadFile(filepath.Join(site, name))
+			check(x.t, err)
+			content[name] = string(data)
+		}
+		_, tag, _ := strings.Cut(content[info+"/WHEEL"], "Tag: ")
+		tag, _, _ = strings.Cut(tag, "\n")
+		x.add(info+"/", strings.Replace(strings.TrimSpace(tag), "py2-", "py3-", 1), content)
+	}
+}
+
+// add publishes a wheel whose metadata is in the directory info, which has the form "NAME-VERSION.dist-info/".
+func (x *Index) add(info, tag string, content Files) {
+	x.t.Helper()
 	content[info+"RECORD"] = record(content) + info + "RECORD,,\n"
 	wheel := zipped(x.t, content)
+	stem := strings.TrimSuffix(info, ".dist-info/")
+	name, _, _ := strings.Cut(stem, "-")
+	name = strings.NewReplacer("_", "-", ".", "-").Replace(strings.ToLower(name))
 
 	x.mu.Lock()
 	defer x.mu.Unlock()
 	if x.wheels[name] == nil {
 		x.wheels[name] = map[string][]byte{}
 	}
-	x.wheels[name][module+"-"+version+"-py3-none-any.whl"] = wheel
+	x.wheels[name][stem+"-"+tag+".whl"] = wheel
 }
 
 // serve sends a wheel, or without a file name the list of a project's wheels.
@@ -115,7 +157,7 @@ func zipped(t testing.TB, files Files) []byte {
 	var buffer bytes.Buffer
 	archive := zip.NewWriter(&buffer)
 	for _, name := range slices.Sorted(maps.Keys(files)) {
-		w, err := archive.Create(name)
+		w, err := archive.CreateHeader(&zip.FileHeader{Name: name, Method: zip.Store})
 		check(t, err)
 		_, err = w.Write([]byte(files[name]))
 		check(t, err)
