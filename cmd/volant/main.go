@@ -70,6 +70,7 @@ var commands = map[string]*cli.Command{
 	"config":     configcmd.Command,
 	"doc":        doccmd.Command,
 	"setup":      setupcmd.Command,
+	"galaxy":     setupcmd.GalaxyCommand,
 	"shims":      setupcmd.ShimsCommand,
 	"completion": helpcmd.CompletionCommand,
 	"compare":    playbookcmd.CompareCommand,

@@ -118,6 +118,9 @@ func TestPassedOn(t *testing.T) {
 	if out, code := program(t, dir, "", env, "ansible-galaxy", "role", "grow"); code != run.CodeUsage || !strings.Contains(out, "usage: ansible-galaxy role") {
 		t.Errorf("exit %d: %s", code, out)
 	}
+	if out, code := program(t, dir, "", env, "volant", "galaxy", "collection", "install", "--help"); code != 0 || !strings.Contains(out, "usage: ansible-galaxy collection install") {
+		t.Errorf("want the help of ansible-galaxy, got exit %d: %s", code, out)
+	}
 	if out, code := program(t, dir, "", env, "ansible-test", "--version"); code != 0 || !strings.HasPrefix(out, "ansible-test version 2.") {
 		t.Errorf("exit %d: %s", code, out)
 	}

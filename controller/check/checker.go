@@ -370,7 +370,7 @@ func (c *checker) problem(err error, pos value.Pos) {
 }
 
 func (c *checker) fault(text string, pos value.Pos) Fault {
-	f := Fault{Text: strings.Join(strings.Fields(text), " ")}
+	f := Fault{Text: strings.Join(strings.Fields(text+" "+c.Remedy(text)), " ")}
 	if !pos.IsZero() {
 		f.File, f.Line, f.Column = c.short(pos.File), pos.Line, pos.Column
 	}

@@ -55,7 +55,9 @@ func Configure(p *Process, verbose int) (*Session, error) {
 	d.VerboseErr = cfg.Bool("VERBOSE_TO_STDERR")
 	d.Debugging = cfg.Bool("DEFAULT_DEBUG")
 	d.Colors = colors(cfg)
+	d.Remedy = j.Remedy
 	j.Display, p.display = d, d
+	j.ExposeCommands()
 	if p.Observer != nil {
 		p.Observer.Configured(j.Project)
 	}

@@ -40,6 +40,8 @@ type Display struct {
 	LogVerbosity int
 	// Filter, unless nil, rewrites all text before it is colored.
 	Filter func(string) string
+	// Remedy, unless nil, returns a line for standard error to follow the error with that message, or "".
+	Remedy func(message string) string
 
 	mu       sync.Mutex
 	out, err io.Writer
@@ -359,6 +361,12 @@ func (d *Display) Note(format string, args ...any) {
 func (d *Display) Error(err error, stderr bool) {
 	if text := "[ERROR]: " + usererr.Verbose(err); d.first(text) {
 		d.print(text, "error", stderr, levelError)
+	}
+	if d.Remedy == nil {
+		return
+	}
+	if text := d.Remedy(usererr.Brief(err)); text != "" && d.first(text) {
+		d.print(text, "warn", true, levelWarning)
 	}
 }
 

@@ -18,14 +18,17 @@ const SystemCore = "/var/lib/volant/ansible-core"
 // Core finds ansible-core. The error is a *union.MissingError if there is none.
 func (p *Project) Core() (*union.Core, error) {
 	path, _ := p.Getenv("PATH")
+	return union.FindCore(p.places(p.withoutSelf(filepath.SplitList(path))))
+}
+
+// places returns where ansible-core is searched for, with path as the directories of PATH.
+func (p *Project) places(path []string) union.Places {
 	env, set := p.Getenv("VOLANT_ANSIBLE_CORE")
 	configured := p.Config.String("VOLANT_ANSIBLE_CORE")
 	if set && env == "" { // which the configuration takes for the working directory
 		configured = ""
 	}
-	return union.FindCore(union.Places{
-		Env: env, Config: configured, Own: p.environment(), PATH: p.withoutSelf(filepath.SplitList(path)), Venvs: p.coreDirs(),
-	})
+	return union.Places{Env: env, Config: configured, Own: p.environment(), PATH: path, Venvs: p.coreDirs()}
 }
 
 // UsersCore finds the ansible-core of the ansible-playbook on PATH. Without one, it is Core.
@@ -86,7 +89,7 @@ func (p *Project) Modules(modulePath []string, playbookDirs ...string) (*union.U
 		pythonPath = append(pythonPath, p.Absolute(d))
 	}
 	natives, facts := p.fastPath("VOLANT_NATIVE_MODULES"), p.Config.String("VOLANT_FACTS")
-	return union.New(union.Options{
+	u := union.New(union.Options{
 		Python: func(short string) bool { return !natives || short == "setup" && facts == "python" },
 		Core:   core, Collections: append(collections, p.Config.Strings("COLLECTIONS_PATHS")...),
 		PythonPath:      pythonPath,
@@ -95,7 +98,9 @@ func (p *Project) Modules(modulePath []string, playbookDirs ...string) (*union.U
 		ModulePath:      append(dirs, p.Config.Strings("DEFAULT_MODULE_PATH")...),
 		ModuleUtilsPath: p.Config.Strings("DEFAULT_MODULE_UTILS_PATH"), CacheDir: cache,
 		Metadata: p.Config.Bool("_MODULE_METADATA"),
-	}), nil
+	})
+	p.modules.Store(u)
+	return u, nil
 }
 
 // activatedPackages returns the package directories of the activated virtual environment that hold collections.
@@ -127,7 +132,7 @@ func (p *Project) environment() string {
 	return prefix
 }
 
-// withoutSelf leaves out directories whose `ansible` is a link to this program.
+// withoutSelf leaves out directories whose `ansible` is a link to this program, and those of ExposeCommands.
 func (p *Project) withoutSelf(dirs []string) []string {
 	self, err := filepath.EvalSymlinks(p.Program)
 	if err != nil {
@@ -135,7 +140,7 @@ func (p *Project) withoutSelf(dirs []string) []string {
 	}
 	var out []string
 	for _, d := range dirs {
-		if link, err := filepath.EvalSymlinks(filepath.Join(d, "ansible")); err == nil && link == self {
+		if link, err := filepath.EvalSymlinks(filepath.Join(d, "ansible")); err == nil && link == self || filepath.Base(filepath.Dir(d)) == commandsDir {
 			continue
 		}
 		out = append(out, d)

@@ -6,6 +6,7 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+	"sync/atomic"
 
 	"lukechampine.com/blake3"
 
@@ -22,6 +23,7 @@ import (
 	"volant/controller/lang/yaml"
 	"volant/controller/lease"
 	"volant/controller/plugins"
+	"volant/controller/union"
 	"volant/controller/usererr"
 	"volant/internal/jobenv"
 	"volant/internal/masking"
@@ -79,6 +81,7 @@ type Project struct {
 	Extra     *value.Dict         // variables of -e
 	Metrics   *metrics.Controller // nil: not measured
 	Watch     *stopwatch.Watch    // nil without --profile
+	Lock      string              // the digest of the active lock file, or ""
 
 	// Trace and Withheld are set by a command that only inspects variables, and nil in runs. See
 	// inventory.Options and template.Options.
@@ -95,6 +98,8 @@ type Project struct {
 	ahead    *ahead.Run // of the run; nil: nothing is read ahead
 
 	jobVars *value.Dict // see vars.Options.Job
+
+	modules atomic.Pointer[union.Union] // the last result of Modules
 }
 
 // Secrets loads the vault's passwords, and makes what reads files and templates.

@@ -41,6 +41,7 @@ var notRun = map[string]string{
 	"tar -xzf site.tar.gz":                 "TestOffline",
 	"volant agent keys -i inventory --rev": "there is one controller: TestKeys",
 	"volant bench":                         "runs ansible-core for a minute: make bench",
+	"volant galaxy":                        "downloads from Galaxy: TestRemedyInstallsWhatIsMissing",
 	"volant playbook --resume":             "no run was interrupted: TestResumeInterrupted",
 	"volant pool":                          "runs start it: TestKeptConnections",
 	"volant serve":                         "goes on until it is interrupted: TestServe",

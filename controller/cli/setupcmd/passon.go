@@ -1,6 +1,7 @@
 package setupcmd
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"os"
@@ -14,6 +15,17 @@ import (
 // PassedOn are the commands of ansible-core that run no tasks of users and that Volant
 // leaves to it.
 var PassedOn = map[string]bool{"ansible-galaxy": true, "ansible-test": true}
+
+// galaxyMain is ansible-galaxy. It interprets no argument.
+func galaxyMain(_ context.Context, p *cli.Process, args []string) error {
+	if p.Describe != nil {
+		return p.Describe(&struct {
+			Argument []string `arg:"" optional:"" help:"The arguments of ansible-galaxy."`
+		}{})
+	}
+	p.Name = "ansible-galaxy"
+	return PassOn(p, args)
+}
 
 // PassOn becomes ansible-core's own command of the name that this program was called by.
 func PassOn(p *cli.Process, args []string) error {
