@@ -173,7 +173,7 @@ install: $(if $(shell command -v $(GO)),build) ## install volant, its man pages 
 uninstall: ## remove the installed files from PREFIX
 	scripts/install.sh --remove $(DESTDIR)$(PREFIX)
 
-dist: every-agent ## .deb, .rpm, .tar.gz and Python wheels in dist/, each for amd64 and arm64; the last two also for macOS
+dist: every-agent ## .deb, .rpm, .tar.gz and Python wheels in dist/, each for amd64 and arm64; the last two also for macOS; SIGNING_KEY=FILE signs the first two
 	@scripts/dist.sh $(VERSION) $(filter-out arm,$(AGENTS))
 
 dist-test: dist ## the packages on new systemd hosts: installed, used, upgraded from the releases, removed (root)

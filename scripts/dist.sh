@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# dist.sh VERSION ARCH...: what users install, in dist/, with its checksums. Two builds of one commit with one Go give the same bytes.
+# dist.sh VERSION ARCH...: what users install, in dist/, with its checksums. Two builds of one commit with one Go give the same bytes, unless signed.
 # bin/volant and the agents in cmd/volant/agents are there (make build).
 set -euo pipefail
 cd "$(dirname "$0")/.."

@@ -75,6 +75,9 @@ func TestWheel(t *testing.T) {
 			program = filepath.Join(harness.Root(t), "scripts/version.sh")
 		}
 		wheel := strings.TrimSpace(harness.Must(t, nil, python, filepath.Join(harness.Root(t), "scripts/dist/volant_wheel.py"), program, arch, version, dist))
+		if tags := strings.Split(strings.TrimSuffix(wheel[strings.LastIndex(wheel, "-")+1:], ".whl"), "."); !slices.IsSorted(tags) {
+			t.Errorf("want the platform tags of %s sorted, as PEP 425 requires", wheel)
+		}
 		if out := pip("install", "--no-index", "--upgrade", filepath.Join(dist, wheel)); !strings.Contains(out, "Successfully installed volant") {
 			t.Fatalf("%s is not newer than what was installed before:\n%s", wheel, out)
 		}
@@ -129,7 +132,7 @@ complete ansible-playbook -i `+inventory+` -l w`)
 }
 
 // TestOffline: an archive of `volant setup --bundle` has all that a machine without a network
-// needs to run a module of a collection.
+// and without ensurepip needs to run a module of a collection.
 func TestOffline(t *testing.T) {
 	harness.ReleaseTier(t) // it downloads ansible-core
 	if os.Getuid() != 0 {
@@ -164,6 +167,7 @@ m.exit_json(msg="hello " + m.params["name"])
 "$2/volant" setup --python "$3" --bundle site.tar.gz -r requirements.yml
 umount /var/lib; mount -t tmpfs none /var/lib
 tar -xzf site.tar.gz
+mount -t tmpfs none "$("$3" -c 'import ensurepip; print(ensurepip.__path__[0])')"
 exec unshare -n sh -exc 'ip link set lo up; site/volant setup --python "$1" --wheels site; site/volant playbook site.yml' sh "$3"`,
 		"sh", dir, bin, filepath.Join(harness.Reference(t), "bin/python3"))
 	if !strings.Contains(out, "ok=2 ") {

@@ -27,8 +27,10 @@ rpm:
   summary: Runs Ansible playbooks through resident agents
   buildhost: localhost
   compression: gzip
+  signature: {key_file: "${SIGNING_KEY}"}
 deb:
   compression: gzip
+  signature: {key_file: "${SIGNING_KEY}"}
 scripts:
   postinstall: postinstall.sh
   preremove: preremove.sh

@@ -1,9 +1,11 @@
 #!/usr/bin/env bash
 # pack.sh PROGRAM GOARCH VERSION DIR: makes .deb, .rpm, .tar.gz and wheel of a program. Files get the time SOURCE_DATE_EPOCH. HELPER is as
-# for scripts/install.sh. With SYSTEM=darwin, the program is for macOS and gets only .tar.gz and wheel.
+# for scripts/install.sh. With SYSTEM=darwin, the program is for macOS and gets only .tar.gz and wheel. SIGNING_KEY names a file
+# with a private OpenPGP key that signs .deb and .rpm; its passphrase is in NFPM_PASSPHRASE.
 set -euo pipefail
 program=$(realpath "$1") arch=$2 version=$3 out=$(realpath "$4") system=${SYSTEM:-linux}
 HELPER=$(realpath "${HELPER:-$program}")
+[ -z "${SIGNING_KEY:-}" ] || SIGNING_KEY=$(realpath -e "$SIGNING_KEY")
 cd "$(dirname "$0")/../.."
 export ARCH=$arch HELPER SOURCE_DATE_EPOCH LC_ALL=C TZ=UTC
 # A commit after 1.2.3 is 1.2.4~dev20260102150405: newer than 1.2.3, older than 1.2.4~rc1 and 1.2.4.

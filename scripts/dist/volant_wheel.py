@@ -103,7 +103,7 @@ def write_wheel(program, goarch, version, directory, copyright=None):
         digest = base64.urlsafe_b64encode(hashlib.sha256(content).digest()).rstrip(b"=").decode()
         record += f"{path},sha256={digest},{len(content)}\n"
     files[f"{info}/RECORD"] = f"{record}{info}/RECORD,,\n".encode()
-    name = f"volant-{version}-py3-none-{'.'.join(PLATFORMS[goarch])}.whl"
+    name = f"volant-{version}-py3-none-{'.'.join(sorted(PLATFORMS[goarch]))}.whl"
     with zipfile.ZipFile(os.path.join(directory, name), "w", zipfile.ZIP_DEFLATED, compresslevel=9) as wheel:
         for path, content in files.items():
             entry = zipfile.ZipInfo(path, time.gmtime(epoch())[:6])
