@@ -89,8 +89,8 @@ func (b *Bundle) fetchWheels(ctx context.Context, dir string) error {
 		return err
 	}
 	download := func(python string, args ...string) error {
-		return runTool(ctx, b.Out, b.Core.Python, slices.Concat([]string{"-c", pipFor, python, "download", "--quiet", "--disable-pip-version-check",
-			"--python-version", python, "--dest", dir}, b.platforms(local), args)...)
+		pip := []string{"-c", pipFor, python, "download", "--quiet", "--disable-pip-version-check", "--python-version", python, "--dest", dir}
+		return runTool(ctx, b.Out, b.Core.Python, slices.Concat(pip, b.platforms(local), args)...)
 	}
 	pythons := b.Pythons
 	if len(pythons) == 0 {

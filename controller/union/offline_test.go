@@ -168,3 +168,19 @@ func TestBundleOfPinnedPackagesStatesWhatItsBuiltWheelsFit(t *testing.T) {
 		t.Errorf("want a link to a/script with mode 0750, got %q, %v and error %v", link, info, err)
 	}
 }
+
+func TestCreateVenvTakesPipFromItsWheel(t *testing.T) {
+	python, _ := bundlePython(t)
+	wheels, env := t.TempDir(), filepath.Join(t.TempDir(), "env")
+	files(t, wheels, map[string]string{"pip-99-py3-none-any.whl/pip/__main__.py": "import sys; print(sys.prefix, sys.argv[1], sys.argv[-1])"})
+	var out strings.Builder
+	if err := CreateVenv(t.Context(), &out, python, env, wheels); err != nil {
+		t.Fatalf("%v\n%s", err, &out)
+	}
+	if want := env + " install " + wheels + "/pip-99-py3-none-any.whl\n"; out.String() != want {
+		t.Errorf("got %q, want %q", &out, want)
+	}
+	if _, err := os.Stat(filepath.Join(env, "bin", "pip")); err == nil {
+		t.Error("want ensurepip not to run")
+	}
+}
