@@ -29,6 +29,7 @@ import (
 	"volant/controller/cli/explaincmd"
 	"volant/controller/cli/helpcmd"
 	"volant/controller/cli/inventorycmd"
+	"volant/controller/cli/lockcmd"
 	"volant/controller/cli/pipelinecmd"
 	"volant/controller/cli/playbookcmd"
 	"volant/controller/cli/pullcmd"
@@ -71,6 +72,7 @@ var commands = map[string]*cli.Command{
 	"doc":        doccmd.Command,
 	"setup":      setupcmd.Command,
 	"galaxy":     setupcmd.GalaxyCommand,
+	"lock":       lockcmd.Command,
 	"shims":      setupcmd.ShimsCommand,
 	"completion": helpcmd.CompletionCommand,
 	"compare":    playbookcmd.CompareCommand,
@@ -89,6 +91,16 @@ func newApp() *cli.App {
 
 // drives are the commands that work on hosts.
 var drives = map[string]bool{"playbook": true, "plan": true, "apply": true, "adhoc": true, "ask": true, "console": true, "undo": true, "blame": true}
+
+// lockUses are the commands that use the environment of a project's lock. The server and pull leave
+// that to the commands that they start.
+var lockUses = map[string]cli.LockUse{
+	"playbook": cli.LockRequired, "plan": cli.LockRequired, "apply": cli.LockRequired, "adhoc": cli.LockRequired, "console": cli.LockRequired,
+	"ask": cli.LockRequired, "check": cli.LockRequired, "explain": cli.LockRequired, "inventory": cli.LockRequired, "doc": cli.LockRequired,
+	"compare": cli.LockRequired, "bench": cli.LockRequired, "scan": cli.LockRequired,
+	"undo": cli.LockIfPossible, "blame": cli.LockIfPossible, "agent": cli.LockIfPossible, "vault": cli.LockIfInstalled,
+	"config": cli.LockIfInstalled, "version": cli.LockIfInstalled, "--version": cli.LockIfInstalled,
+}
 
 func main() {
 	if !ranAsAgent() {
@@ -149,6 +161,7 @@ func start(argv []string) int {
 		name = "volant " + sub
 	}
 	p.Name, p.Command, p.Args = name, sub, args
+	p.UseLock(ctx, lockUses[sub])
 	if drives[sub] || sub == "agent" {
 		private.Files()
 	}

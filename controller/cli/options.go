@@ -53,6 +53,7 @@ type (
 		Diff       bool     `short:"D" help:"Show the differences in changed files."`
 		Forks      *int     `short:"f" help:"Number of hosts to process in parallel."`
 		ModulePath []string `short:"M" sep:"none" help:"Search these directories for modules first."`
+		LockOptions
 	}
 )
 

@@ -39,6 +39,7 @@ func Parse(p *Process, options any, description string, args []string) error {
 		}
 	}
 	_, err = k.Parse(args)
+	p.locked = slices.ContainsFunc(k.Model.Flags, func(f *kong.Flag) bool { return f.Name == "locked" && f.Target.Bool() })
 	if done >= 0 {
 		_, _ = io.WriteString(p.Stdout, out.String())
 		return &Exit{Code: done}
@@ -81,6 +82,9 @@ func (p *Process) grammatical(g argparse.Parser, model *kong.Application, args [
 		}
 		return []string{"--help"}, nil
 	case r.Version:
+		if p.lock != nil && p.lock.use != 0 {
+			p.lock.use = LockIfInstalled
+		}
 		j, err := Configure(p, 0)
 		if err != nil {
 			return nil, err

@@ -52,6 +52,8 @@ type Process struct {
 	TTY       func() (*os.File, error)
 	passwords *Passwords      // made by Passwords
 	masker    *masking.Masker // made by secrets
+	lock      *lockState      // nil: the command ignores locks
+	locked    bool            // --locked
 }
 
 // Finish shows the error that ended a command, tells the observer, and returns the exit code.

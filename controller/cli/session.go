@@ -31,6 +31,7 @@ type Session struct {
 func Configure(p *Process, verbose int) (*Session, error) {
 	src := config.Source{Getenv: p.Getenv, Dir: p.Dir, Home: p.Home}
 	j := newProject(p)
+	p.lock.reset()
 	cfg, err := config.Load(src)
 	if err != nil { // so early ansible-core has another form, too
 		j.Config = config.Salvage(src)
@@ -40,6 +41,7 @@ func Configure(p *Process, verbose int) (*Session, error) {
 		return nil, &Exit{Code: run.CodeOptions}
 	}
 	j.Config = cfg
+	lockErr := j.applyLock()
 	j.SelectBehavior()
 	log := openLog(p, cfg.String("DEFAULT_LOG_PATH"), cfg.Strings("DEFAULT_LOG_FILTER"))
 	d := events.NewDisplay(p.Stdout, p.Stderr, log)
@@ -60,6 +62,9 @@ func Configure(p *Process, verbose int) (*Session, error) {
 	j.ExposeCommands()
 	if p.Observer != nil {
 		p.Observer.Configured(j.Project)
+	}
+	if lockErr != nil {
+		return nil, lockErr
 	}
 	j.warnDeprecatedOptions()
 	return j, nil

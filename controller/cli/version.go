@@ -15,6 +15,7 @@ func PrintVersion(p *Process) error {
 	const setting = "VOLANT_CORE_BEHAVIOR"
 	s := newProject(p)
 	s.Config = config.Salvage(config.Source{Getenv: p.Getenv, Dir: p.Dir, Home: p.Home})
+	_ = s.applyLock() // it only warns
 	s.SelectBehavior()
 	b := s.Config.Behavior
 	_, _ = fmt.Fprintf(p.Stdout, "volant %s (protocol %d, follows ansible-core %s)\n", p.App.Release, wire.Version, b.Release())

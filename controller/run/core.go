@@ -61,6 +61,7 @@ func (p *Project) Modules(modulePath []string, playbookDirs ...string) (*union.U
 	if p.rejected, err = p.rejectedModules(); err != nil {
 		return nil, err
 	}
+	p.warnBesideLock(playbookDirs)
 	core, err := p.Core()
 	var missing *union.MissingError
 	switch {
@@ -106,7 +107,7 @@ func (p *Project) Modules(modulePath []string, playbookDirs ...string) (*union.U
 // activatedPackages returns the package directories of the activated virtual environment that hold collections.
 func (p *Project) activatedPackages() []string {
 	venv, _ := p.Getenv("VIRTUAL_ENV")
-	if venv == "" {
+	if venv == "" || p.Lock != "" {
 		return nil
 	}
 	var dirs []string

@@ -83,6 +83,9 @@ type Project struct {
 	Watch     *stopwatch.Watch    // nil without --profile
 	Lock      string              // the digest of the active lock file, or ""
 
+	// LockDir has the active lock file, and EnvironmentDir what is installed from it.
+	LockDir, EnvironmentDir string
+
 	// Trace and Withheld are set by a command that only inspects variables, and nil in runs. See
 	// inventory.Options and template.Options.
 	Trace    *inventory.Trace

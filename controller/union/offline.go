@@ -42,6 +42,9 @@ type Bundle struct {
 	Built []string // set by Write: the file names of the wheels that it built from source archives
 }
 
+// BuiltFile is the file of a bundle that lists Built, if there are any.
+const BuiltFile = "BUILT.txt"
+
 // Write fetches everything and writes the archive. It returns the names of the collections'
 // files.
 func (b *Bundle) Write(ctx context.Context, file string) ([]string, error) {
@@ -56,6 +59,11 @@ func (b *Bundle) Write(ctx context.Context, file string) ([]string, error) {
 	}
 	if err := os.WriteFile(filepath.Join(dir, fitFile), []byte(b.Fit.String()+"\n"), 0o600); err != nil {
 		return nil, err
+	}
+	if len(b.Built) > 0 {
+		if err := os.WriteFile(filepath.Join(dir, BuiltFile), []byte(strings.Join(b.Built, "\n")+"\n"), 0o600); err != nil {
+			return nil, err
+		}
 	}
 	if b.Requirements != "" {
 		if err := galaxy(ctx, b.Out, b.Core, "download", "--requirements-file", b.Requirements, "--download-path", dir); err != nil {

@@ -24,6 +24,9 @@ func Allocate(f *os.File, offset, size int64) error {
 	return unix.Fallocate(int(f.Fd()), unix.FALLOC_FL_KEEP_SIZE, offset, size)
 }
 
+// SyncFileSystem writes all changes of the file system that has a file to the disk.
+func SyncFileSystem(f *os.File) error { return unix.Syncfs(int(f.Fd())) }
+
 // SyncData writes the content of a file to the disk.
 func SyncData(f *os.File) error { return unix.Fdatasync(int(f.Fd())) }
 

@@ -22,6 +22,12 @@ const OpenFiles = "/dev/fd"
 // Allocate is not supported.
 func Allocate(*os.File, int64, int64) error { return errors.ErrUnsupported }
 
+// SyncFileSystem writes all changes of the file system that has a file to the disk.
+func SyncFileSystem(*os.File) error {
+	syscall.Sync() //nolint:errcheck // it has a result only on macOS, and never fails
+	return nil
+}
+
 // SyncData writes the content of a file to the disk.
 func SyncData(f *os.File) error { return f.Sync() }
 

@@ -20,6 +20,7 @@ import (
 // askOptions are the options of `volant ask`.
 type askOptions struct {
 	cli.VerbosityOptions
+	cli.LockOptions
 	Inventory          []string `short:"i" sep:"none" help:"Inventory file, directory or comma-separated host list. Can be repeated."`
 	Limit              string   `short:"l" help:"Query only the hosts that match this pattern or @FILE."`
 	Hosts              bool     `help:"Print only the matching hosts, one per line, for use with --limit @FILE."`

@@ -19,6 +19,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"volant/controller/cli"
+	"volant/controller/lock"
 	"volant/internal/atomicfile"
 	"volant/metrics"
 )
@@ -70,6 +71,11 @@ func benchMain(ctx context.Context, p *cli.Process, args []string) error {
 	}
 	if opt.Runs < 1 {
 		return cli.UsageError("--runs must be at least 1")
+	}
+	if path, _ := lock.Find(p.Dir); path != "" { // all contenders use its environment; their runs report an error
+		if _, err := cli.Configure(p, 0); err != nil {
+			return err
+		}
 	}
 	contenders, skipped, err := findContenders(ctx, &opt)
 	if err != nil {

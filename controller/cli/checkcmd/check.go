@@ -15,6 +15,7 @@ import (
 // checkOptions are the options of `volant check`.
 type checkOptions struct {
 	cli.VerbosityOptions
+	cli.LockOptions
 	cli.VaultOptions
 	ExtraVars  []string `short:"e" sep:"none" help:"Set variables that file or role names need, as key=value, YAML, JSON or @FILE. Can be repeated."`
 	ModulePath []string `short:"M" sep:"none" help:"Search these directories for modules first."`

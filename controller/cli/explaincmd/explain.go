@@ -13,6 +13,7 @@ import (
 // explainOptions are the options of `volant explain`.
 type explainOptions struct {
 	cli.VerbosityOptions
+	cli.LockOptions
 	cli.VaultOptions
 	Host        string   `help:"The host, by its name in the inventory. Required."`
 	Inventory   []string `short:"i" sep:"none" aliases:"inventory-file" help:"Inventory file, directory or comma-separated host list. Can be repeated."`

@@ -29,7 +29,7 @@ Commands:
 	for _, group := range [][]string{
 		{"playbook", "plan", "apply", "adhoc", "console", "pull", "ask", "check", "compare", "explain", "runs", "undo", "blame", "agent", "serve", "pipeline"},
 		{"inventory", "vault", "config", "doc", "galaxy"},
-		{"setup", "shims", "completion", "bench", "version"},
+		{"setup", "lock", "shims", "completion", "bench", "version"},
 	} {
 		for _, name := range group {
 			summary := "show the version"

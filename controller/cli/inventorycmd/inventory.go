@@ -21,6 +21,7 @@ import (
 func inventoryMain(ctx context.Context, p *cli.Process, args []string) error {
 	var opt struct {
 		cli.VerbosityOptions
+		cli.LockOptions
 		cli.VaultOptions
 		Inventory   []string `short:"i" sep:"none" aliases:"inventory-file" help:"Inventory file, directory or comma-separated host list. Can be repeated."`
 		Limit       string   `short:"l" help:"Further limit the hosts to a pattern."`

@@ -43,6 +43,7 @@ var ApplyCommand = &cli.Command{
 // applyOptions are those of volant apply.
 type applyOptions struct {
 	cli.VerbosityOptions
+	cli.LockOptions
 	Limit              *string  `short:"l" help:"Check and change only those hosts of the plan that match this pattern or @FILE."`
 	Continue           bool     `help:"Apply the rest of a plan: changes that are already made are not stale. Commands run again, and handlers that are due run."`
 	Inventory          []string `short:"i" sep:"none" help:"Read the plan's inventory from here instead. Can be repeated."`

@@ -28,6 +28,7 @@ import (
 // pullOptions are those of ansible-pull.
 type pullOptions struct {
 	cli.VerbosityOptions
+	cli.LockOptions
 	cli.InventoryOptions
 	cli.VaultOptions   `group:"Vault options"`
 	cli.ConnectOptions `group:"Connection options"`
@@ -153,7 +154,7 @@ func pull(ctx context.Context, p *cli.Session, opt *pullOptions, host *Host) err
 	}
 	// Some look for "changed" in what is said, as we do.
 	var said bytes.Buffer
-	code, err := p.RunChild(ctx, p.Dir, io.MultiWriter(p.Stdout, &said), p.Stdout, "ansible", args, "ANSIBLE_CALLBACK_RESULT_FORMAT=json", "ANSIBLE_LOAD_CALLBACK_PLUGINS=0")
+	code, err := p.RunChild(ctx, p.Dir, io.MultiWriter(p.Stdout, &said), p.Stdout, "ansible", args, "ANSIBLE_CALLBACK_RESULT_FORMAT=json", "ANSIBLE_LOAD_CALLBACK_PLUGINS=0", cli.FetchingEnv+"=1")
 	switch {
 	case err != nil:
 		return err
@@ -259,6 +260,7 @@ func pulledArgs(p *cli.Session, opt *pullOptions, host *Host, playbooks []string
 		{"--ask-vault-password", opt.AskVaultPassword},
 		{"--ask-become-pass", opt.AskBecomePass},
 		{"--check", opt.Check},
+		{"--locked", opt.Locked},
 		{"--diff", opt.Diff},
 		{"--flush-cache", opt.FlushCache},
 		{"--list-hosts", opt.ListHosts},

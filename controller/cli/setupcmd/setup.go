@@ -1,7 +1,6 @@
 package setupcmd
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -41,7 +40,7 @@ func setupMain(ctx context.Context, p *cli.Process, args []string) error {
 	case opt.Wheels != "" && opt.Bundle != "":
 		return &cli.Exit{Code: run.CodeUsage, Err: errors.New("--wheels and --bundle cannot be used together")}
 	}
-	version, err := coreVersion(opt.Core)
+	version, err := CoreVersion(opt.Core)
 	if err != nil {
 		return &cli.Exit{Code: run.CodeUsage, Err: err}
 	}
@@ -65,8 +64,8 @@ func setupMain(ctx context.Context, p *cli.Process, args []string) error {
 // coreFormat matches a series or a release, and captures the series.
 var coreFormat = lazyregexp.New(`^(\d+\.\d+)(\.\d+((a|b|rc)\d+)?)?$`)
 
-// coreVersion returns the series or release that the value of --core stands for.
-func coreVersion(given string) (string, error) {
+// CoreVersion returns the series or release that the value of --core stands for.
+func CoreVersion(given string) (string, error) {
 	if given == "latest" {
 		return compat.Newest().String(), nil
 	}
@@ -88,9 +87,7 @@ func pythonRange(b compat.Behavior) string {
 
 // newSetup returns the installation of the default version.
 func newSetup(p *cli.Session) *union.Setup {
-	pyenv, _ := p.Getenv("PYENV_ROOT")
-	pyenv = cmp.Or(pyenv, filepath.Join(p.Home, ".pyenv"))
-	return &union.Setup{Dir: coreDir(p), Search: []string{filepath.Join(pyenv, "versions", "*", "bin")}, Out: p.Stderr}
+	return &union.Setup{Dir: coreDir(p), Search: p.PythonSearch(), Out: p.Stderr}
 }
 
 // coreDir is where setup puts ansible-core.

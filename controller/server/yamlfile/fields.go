@@ -37,7 +37,7 @@ func (f *File) fields(n *yaml.Node, into reflect.Value, name string) {
 // includes, and the keys by their aliases.
 func fieldsOf(v reflect.Value, into map[string]reflect.Value, aliases map[string]string) {
 	for field, value := range v.Fields() {
-		if key := field.Tag.Get("yaml"); key == ",inline" {
+		if key, option, _ := strings.Cut(field.Tag.Get("yaml"), ","); option == "inline" {
 			fieldsOf(value, into, aliases)
 		} else if key != "" && key != "-" {
 			into[key] = value

@@ -1,0 +1,214 @@
+"""Resolves Python packages with pip, and prints the entries of the lock as JSON.
+
+pip resolves for the running interpreter. The packages that other supported interpreters and systems
+need in addition are looked up one by one, and get a marker.
+"""
+
+from __future__ import annotations
+
+import hashlib
+import itertools
+import json
+import os
+import re
+import subprocess
+import sys
+import tempfile
+from typing import Any
+from urllib.parse import urlsplit
+from urllib.request import url2pathname
+
+from pip._internal.commands import create_command
+from pip._vendor.packaging.requirements import InvalidRequirement, Requirement
+from pip._vendor.packaging.specifiers import InvalidSpecifier, SpecifierSet
+from pip._vendor.packaging.utils import canonicalize_name
+
+Report = dict[str, Any]  # the items of pip's installation report, by package
+SYSTEMS = {"linux": "Linux", "darwin": "Darwin"}
+FOREIGN_PLATFORM = {"linux": "manylinux2014_x86_64", "darwin": "macosx_14_0_arm64"}
+RUNNING = "{}.{}".format(*sys.version_info)
+PIP = "import sys, runpy; sys.path[:] = filter(None, sys.path); runpy.run_module('pip', run_name='__main__')"
+
+
+class ResolutionError(Exception):
+    """pip found no solution."""
+
+
+def write(lines: list[str]) -> str:
+    with tempfile.NamedTemporaryFile("w", suffix=".txt", encoding="utf-8", delete=False) as file:
+        file.write("\n".join(lines))
+    return file.name
+
+
+def resolve(wanted: dict[str, list[str]], pins: dict[str, Any], *options: str) -> Report:
+    """Runs pip with the pins as constraints, and gives up those that it reports as conflicting."""
+    pins = dict(pins)
+    while True:
+        report = write([])
+        constraints = wanted["constraints"] + [f"{name}=={pin['Version']}" for name, pin in pins.items()]
+        command = [sys.executable, "-c", PIP, "install", "--dry-run", "--ignore-installed", "--report", report, *options]
+        command += ["-r", write(wanted["options"] + wanted["requirements"]), "-c", write(constraints)]
+        pip = subprocess.run(command, capture_output=True, text=True, errors="replace", check=False, env=dict(os.environ, PIP_QUIET="0"))
+        if pip.returncode == 0:
+            with open(report, encoding="utf-8") as file:
+                return {canonicalize_name(item["metadata"]["name"]): item for item in json.load(file)["install"]}
+        if "no such option: --" in pip.stderr:
+            raise ResolutionError("volant lock needs pip 22.2 or later")
+        named = re.findall(r"\(constraint\) ([\w.-]+)==", pip.stdout) + re.findall(r"Package '([\w.-]+)' requires a different Python", pip.stderr)
+        conflicting = pins.keys() & {canonicalize_name(name) for name in named}
+        if not conflicting:
+            causes = re.findall(r"The conflict is caused by:.*?\n\n", pip.stdout, re.DOTALL)
+            raise ResolutionError(pip.stderr + "".join(causes))
+        for name in conflicting:
+            del pins[name]
+
+
+def parse(lines: list[str]) -> list[Requirement]:
+    """Returns the lines that name a package."""
+    requirements = []
+    for line in lines:
+        try:
+            requirements.append(Requirement(line.split(" #")[0]))
+        except InvalidRequirement:
+            continue
+    return requirements
+
+
+def walk(roots: list[Requirement], found: Report, python: str, system: str) -> tuple[set[str], list[Requirement], bool]:
+    """Returns the packages that a target needs, its requirements that were not found, and whether the versions fit it."""
+    target = {"python_version": python, "python_full_version": python + ".99", "sys_platform": system, "platform_system": SYSTEMS[system]}
+    queue = [(root, "") for root in roots]
+    seen: set[tuple[str, str]] = set()
+    missing, fits = [], True
+    while queue:
+        requirement, parent_extra = queue.pop()
+        name = canonicalize_name(requirement.name)
+        if requirement.marker and not requirement.marker.evaluate({**target, "extra": parent_extra}):
+            continue
+        if name not in found:
+            missing.append(requirement)
+            continue
+        metadata = found[name]["metadata"]
+        fits = fits and allows(str(requirement.specifier), metadata["version"]) and allows(metadata.get("requires_python", ""), python + ".99")
+        for extra in {"", *requirement.extras}:
+            if (name, extra) not in seen:
+                seen.add((name, extra))
+                queue += [(dependency, extra) for dependency in parse(metadata.get("requires_dist", []))]
+    return {name for name, _ in seen}, missing, fits and not missing
+
+
+def allows(specifier: str, version: str) -> bool:
+    try:
+        return bool(SpecifierSet(specifier).contains(version, prereleases=True))
+    except InvalidSpecifier:
+        return True
+
+
+def complete(wanted: dict[str, list[str]], pins: dict[str, Any], roots: list[Requirement], found: Report, python: str, system: str) -> None:
+    """Adds to found what only this target needs, as far as the index has wheels for it."""
+    options = ["--no-deps", "--only-binary=:all:", "--target", tempfile.gettempdir(), "--python-version", python]
+    if system != sys.platform:
+        options += ["--platform", FOREIGN_PLATFORM[system]]
+    while missing := walk(roots, found, python, system)[1]:
+        try:
+            found.update(resolve({**wanted, "requirements": [f"{r.name}{r.specifier}" for r in missing]}, pins, *options))
+        except ResolutionError:
+            return
+
+
+def marker(targets: set[tuple[str, str]], pythons: list[str]) -> str:
+    """Returns a marker that holds on the given targets, or "" if that is everywhere."""
+    terms = []
+    for variable, values, needed in ("python_version", pythons, {t[0] for t in targets}), ("sys_platform", list(SYSTEMS), {t[1] for t in targets}):
+        if needed and needed != set(values):
+            terms.append("(" + " or ".join(f'{variable} == "{value}"' for value in sorted(needed)) + ")")
+    return " and ".join(terms)
+
+
+def local_hash(url: str) -> str:
+    with open(url2pathname(urlsplit(url).path), "rb") as file:
+        return "sha256:" + hashlib.sha256(file.read()).hexdigest()
+
+
+def index_hashes(options: list[str], name: str, version: str) -> set[str]:
+    """Returns the hashes of a release's files for CPython on Linux and macOS. pip has no command for this."""
+    command: Any = create_command("install")
+    values, _ = command.parse_args(["-r", write(options)])
+    session = command._build_session(values)
+    finder = command._build_package_finder(values, session)
+    command.get_requirements(["pip"], values, finder, session)  # applies the options
+    links: list[Any] = []
+
+    def collect(*args: Any, **keywords: Any) -> list[Any]:
+        links.extend(keywords["links"] if "links" in keywords else args[1])
+        return []
+
+    finder.evaluate_links = collect
+    finder.find_all_candidates(name)
+    release = re.compile(name.replace("-", "[-_.]+") + "-" + re.escape(version) + r"(-.*\.whl|\.tar\.\w+|\.zip)$", re.IGNORECASE)
+    hashes = set()
+    for link in links:
+        if not release.match(link.filename) or re.search(r"-(win|ios_|android_|pyodide|pyemscripten|pp3|graalpy|cp3\d-cp)[^-]*(-[^-]+){0,2}\.whl$", link.filename[len(name) :]):
+            continue
+        if link.is_file:
+            hashes.add(local_hash(link.url))
+        elif link.hash_name == "sha256":
+            hashes.add("sha256:" + link.hash)
+        else:
+            response = session.get(link.url_without_fragment, headers={"Accept-Encoding": "identity"})
+            response.raise_for_status()
+            hashes.add("sha256:" + hashlib.sha256(response.content).hexdigest())
+    return hashes
+
+
+def entry(name: str, item: Any, pins: dict[str, Any], options: list[str]) -> dict[str, Any]:
+    version, download = item["metadata"]["version"], item["download_info"]
+    result = {"Name": name, "Version": version}
+    source = download["url"] + ("#subdirectory=" + download["subdirectory"] if "subdirectory" in download else "")
+    if download.get("vcs_info", {}).get("vcs") == "git":
+        return {**result, "Type": "git", "Source": source, "Ref": download["vcs_info"].get("requested_revision"), "Commit": download["vcs_info"]["commit_id"]}
+    if "archive_info" not in download:
+        raise ResolutionError(f"{name} cannot be locked, because {download['url']} is neither an archive nor a git repository; build a wheel and require that file")
+    chosen = {h.replace("=", ":") for h in [download["archive_info"].get("hash", "")] if h.startswith("sha256=")}
+    if item.get("is_direct") and source.startswith("file:"):
+        return {**result, "Type": "path", "Source": os.path.relpath(url2pathname(urlsplit(source).path)), "Hashes": [local_hash(source)]}
+    if item.get("is_direct"):
+        return {**result, "Type": "url", "Source": source, "Hashes": sorted(chosen)}
+    if name in pins and pins[name]["Version"] == version:
+        return {**result, "Hashes": pins[name]["Hashes"]}
+    return {**result, "Hashes": sorted(chosen | index_hashes(options, name, version))}
+
+
+def main() -> None:
+    with open(sys.argv[1], encoding="utf-8") as file:
+        question = json.load(file)
+    wanted = {key: lines or [] for key, lines in question["wanted"].items()}
+    pins = {pin["Name"]: pin for pin in question["pins"] or []}
+    pythons = sorted({*question["pythons"], RUNNING})
+    found = resolve(wanted, pins)
+    roots = parse(wanted["requirements"])
+    roots += [Requirement(name) for name, item in found.items() if item.get("is_direct") and item.get("requested")]
+    targets = list(itertools.product(pythons, SYSTEMS))
+    for target in targets:
+        complete(wanted, pins, roots, found, *target)
+    walks = {target: walk(roots, found, *target) for target in targets}
+    for_core = walk([Requirement("ansible-core")], found, RUNNING, sys.platform)[0]
+    packages = []
+    for name, item in found.items():
+        needed = {target for target in targets if name in walks[target][0]}
+        packages.append({**entry(name, item, pins, wanted["options"]), "Marker": marker(needed, pythons), "ForCore": name in for_core})
+    core = found["ansible-core"]["metadata"]["version"]
+    warnings = [
+        f"The collection {collection} requires ansible-core {specifier}, but the lock has {core}. Require an older version of the collection."
+        for collection, specifier in (question["supported"] or {}).items()
+        if not allows(specifier, re.split(r"[a-z]", core)[0])
+    ]
+    fitting = [python for python in pythons if python == RUNNING or walks[python, sys.platform][2]]
+    json.dump({"Packages": packages, "Python": fitting, "Warnings": warnings}, sys.stdout)
+
+
+if __name__ == "__main__":
+    try:
+        main()
+    except ResolutionError as error:
+        sys.exit(str(error))
