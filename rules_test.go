@@ -294,6 +294,7 @@ func TestModelAndQueueDoNoIO(t *testing.T) {
 var mayFamily = map[string]string{
 	"agentcmd":    "servecmd",         // enrol writes to the server's database
 	"configcmd":   "doccmd",           // settings are described in the plugins' documentation
+	"lockcmd":     "setupcmd",         // both take --core
 	"playbookcmd": "runscmd setupcmd", // --resume and --on show runs; a run offers to install ansible-core
 	"servecmd":    "runscmd",          // both import records
 }

@@ -98,7 +98,8 @@ var lockUses = map[string]cli.LockUse{
 	"playbook": cli.LockRequired, "plan": cli.LockRequired, "apply": cli.LockRequired, "adhoc": cli.LockRequired, "console": cli.LockRequired,
 	"ask": cli.LockRequired, "check": cli.LockRequired, "explain": cli.LockRequired, "inventory": cli.LockRequired, "doc": cli.LockRequired,
 	"compare": cli.LockRequired, "bench": cli.LockRequired, "scan": cli.LockRequired,
-	"undo": cli.LockIfPossible, "blame": cli.LockIfPossible, "agent": cli.LockIfPossible, "vault": cli.LockIfInstalled,
+	"undo": cli.LockIfPossible, "blame": cli.LockIfPossible, "agent": cli.LockIfPossible, "galaxy": cli.LockIfPossible,
+	"vault":  cli.LockIfInstalled,
 	"config": cli.LockIfInstalled, "version": cli.LockIfInstalled, "--version": cli.LockIfInstalled,
 }
 
@@ -149,6 +150,7 @@ func start(argv []string) int {
 	name, args := filepath.Base(argv[0]), argv[1:]
 	if setupcmd.PassedOn[name] {
 		p.Name = name
+		p.UseLock(ctx, lockUses["galaxy"])
 		return p.Finish(ctx, setupcmd.PassOn(p, args))
 	}
 	sub, ok := cli.Aliases[name]

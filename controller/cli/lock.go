@@ -64,6 +64,9 @@ func (l *lockState) reset() {
 	l.environment = nil
 }
 
+// LeaveEnvironment keeps the programs that are started from now on out of the lock's environment.
+func (p *Process) LeaveEnvironment() { p.lock.reset() }
+
 // setPath sets a variable for the programs that this process starts.
 func (l *lockState) setPath(name string, dirs []string) {
 	l.replaced[name] = nil
@@ -201,10 +204,8 @@ func (p *Session) followCore(path, core string) {
 func (p *Session) activate(path, digest string, environment *lock.Environment) {
 	p.Lock, p.LockDir, p.EnvironmentDir = digest, filepath.Dir(path), environment.Dir
 	p.followCore(path, environment.Core)
-	if own := p.Config.Lookup("VOLANT_ANSIBLE_CORE"); p.UsersCoreSetting() == "" {
-		p.Config.Override("VOLANT_ANSIBLE_CORE", environment.Dir, path)
-	} else {
-		p.warnOfLock("ansible_core is set (%s), so the ansible-core and the Python packages of %s are not used.", own.Origin, lock.Name)
+	if p.UsersCoreSetting() != "" {
+		p.warnOfLock("ansible_core is set (%s), so the ansible-core and the Python packages of %s are not used.", p.Config.Lookup("VOLANT_ANSIBLE_CORE").Origin, lock.Name)
 	}
 	for _, v := range []struct{ setting, variable, dir string }{
 		{"COLLECTIONS_PATHS", "ANSIBLE_COLLECTIONS_PATH", "collections"}, {"DEFAULT_ROLES_PATH", "ANSIBLE_ROLES_PATH", "roles"},

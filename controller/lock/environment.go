@@ -11,6 +11,7 @@ import (
 	"path/filepath"
 	"runtime"
 	"slices"
+	"strings"
 	"time"
 
 	"golang.org/x/sys/unix"
@@ -51,10 +52,28 @@ func EnvironmentDir(root, digest string) string {
 
 var environmentName = lazyregexp.New(`^[0-9a-f]{32}-\w+$`)
 
-// Installed reports whether dir is a complete environment whose Python still exists.
+// Installed reports whether dir is a complete environment whose Python still exists, and in which
+// no collection or role was installed or removed since, for example by a playbook.
 func Installed(dir string) bool {
-	_, err := os.Stat(filepath.Join(dir, "bin", "python3"))
-	return err == nil && exists(filepath.Join(dir, stateFile))
+	built, err := os.Stat(filepath.Join(dir, stateFile))
+	if err != nil {
+		return false
+	}
+	if _, err := os.Stat(filepath.Join(dir, "bin", "python3")); err != nil {
+		return false
+	}
+	collections := installPath(dir, kindCollection, "")
+	parents := []string{installPath(dir, kindRole, ""), collections}
+	namespaces, _ := os.ReadDir(collections) // there may be none
+	for _, namespace := range namespaces {
+		if !strings.Contains(namespace.Name(), ".") {
+			parents = append(parents, filepath.Join(collections, namespace.Name()))
+		}
+	}
+	return !slices.ContainsFunc(parents, func(parent string) bool {
+		info, err := os.Stat(parent)
+		return err == nil && info.ModTime().After(built.ModTime())
+	})
 }
 
 // Open returns the environment in dir, or nil if it is not installed. It cannot be removed until it
@@ -139,6 +158,13 @@ func (f *File) Install(ctx context.Context, root string, opt Options) (*Environm
 	dir := EnvironmentDir(root, f.Digest)
 	if e := Open(dir); e != nil {
 		return e, nil
+	}
+	if state, err := os.Open(filepath.Join(dir, stateFile)); err == nil {
+		defer state.Close() //nolint:errcheck // only read
+		if !tryLock(state) {
+			return nil, fmt.Errorf("the environment %s was modified and must be built again, but a command still uses it; try again later", dir)
+		}
+		fmt.Fprintln(opt.Progress, "The environment was modified, or its Python was removed")
 	}
 	if err := discard(dir); err != nil {
 		return nil, err

@@ -23,12 +23,8 @@ func (p *Project) Core() (*union.Core, error) {
 
 // places returns where ansible-core is searched for, with path as the directories of PATH.
 func (p *Project) places(path []string) union.Places {
-	env, set := p.Getenv("VOLANT_ANSIBLE_CORE")
-	configured := p.Config.String("VOLANT_ANSIBLE_CORE")
-	if set && env == "" { // which the configuration takes for the working directory
-		configured = ""
-	}
-	return union.Places{Env: env, Config: configured, Own: p.environment(), PATH: path, Venvs: p.coreDirs()}
+	env, _ := p.Getenv("VOLANT_ANSIBLE_CORE")
+	return union.Places{Env: env, Config: p.UsersCoreSetting(), Locked: p.EnvironmentDir, Own: p.environment(), PATH: path, Venvs: p.coreDirs()}
 }
 
 // UsersCore finds the ansible-core of the ansible-playbook on PATH. Without one, it is Core.
@@ -61,7 +57,7 @@ func (p *Project) Modules(modulePath []string, playbookDirs ...string) (*union.U
 	if p.rejected, err = p.rejectedModules(); err != nil {
 		return nil, err
 	}
-	p.warnBesideLock(playbookDirs)
+	warnBesideLock(p, playbookDirs)
 	core, err := p.Core()
 	var missing *union.MissingError
 	switch {

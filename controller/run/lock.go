@@ -17,7 +17,7 @@ func (p *Project) UsersCoreSetting() string {
 }
 
 // warnBesideLock reports what makes playbooks in some directories run other content than a lock has.
-func (p *Project) warnBesideLock(playbookDirs []string) {
+func warnBesideLock(p *Project, playbookDirs []string) {
 	for _, dir := range playbookDirs {
 		path := filepath.Join(dir, lock.Name)
 		if _, err := os.Lstat(path); err == nil && dir != p.LockDir && dir != p.Dir {

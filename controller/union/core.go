@@ -4,6 +4,7 @@ import (
 	"bufio"
 	"context"
 	"fmt"
+	"io/fs"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -17,6 +18,7 @@ import (
 type Places struct {
 	Env    string   // VOLANT_ANSIBLE_CORE: an `ansible` package directory, its parent, or a virtual environment
 	Config string   // `[volant] ansible_core` of ansible.cfg, likewise
+	Locked string   // the environment of the project's lock, if any
 	Own    string   // the virtual environment that this program was installed into, if any
 	PATH   []string // directories that may hold `ansible` and `python3`
 	Venvs  []string // where `volant setup` puts one
@@ -48,6 +50,12 @@ func FindCore(p Places) (*Core, error) {
 			return nil, fmt.Errorf("%s is set to %s, which does not contain ansible-core", named.from, named.dir)
 		}
 		return c, nil
+	}
+	if p.Locked != "" {
+		if c := coreAt(p.Locked, "volant.lock"); c != nil {
+			return c, nil
+		}
+		return nil, fmt.Errorf("the environment %s does not contain ansible-core; remove it, so that it is built again", p.Locked)
 	}
 	if p.Own != "" {
 		if c := coreAt(p.Own, "volant's virtual environment"); c != nil {
@@ -115,9 +123,9 @@ func coreAt(dir, from string) *Core {
 		}
 	}
 	for _, lib := range []string{"lib", "lib64"} {
-		found, _ := filepath.Glob(filepath.Join(dir, lib, "python3*", "site-packages", "ansible"))
+		found, _ := fs.Glob(os.DirFS(dir), lib+"/python3*/site-packages/ansible") // dir is not a pattern
 		for _, f := range found {
-			if c := coreIn(f, from); c != nil {
+			if c := coreIn(filepath.Join(dir, f), from); c != nil {
 				c.Python = filepath.Join(dir, "bin", "python3")
 				return c
 			}

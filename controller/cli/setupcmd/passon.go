@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"os"
 	"os/exec"
+	"slices"
 
 	"golang.org/x/sys/unix"
 
@@ -39,6 +40,10 @@ func PassOn(p *cli.Process, args []string) error {
 	}
 	if u == nil {
 		return fmt.Errorf("%s requires ansible-core, which is not installed; run `volant setup` to install it", p.Name)
+	}
+	if j.Lock != "" && slices.ContainsFunc(args, func(arg string) bool { return arg == "install" || arg == "remove" }) {
+		j.LeaveEnvironment()
+		j.Warn("This does not change the versions that the project runs with. For that, edit its requirements and run `volant lock`.")
 	}
 	command, environ := u.Core().Command(p.Name, args...)
 	program, err := exec.LookPath(command[0])
