@@ -6,6 +6,7 @@ need in addition are looked up one by one, and get a marker.
 
 from __future__ import annotations
 
+import contextlib
 import hashlib
 import itertools
 import json
@@ -26,6 +27,7 @@ from pip._vendor.packaging.utils import canonicalize_name
 Report = dict[str, Any]  # the items of pip's installation report, by package
 SYSTEMS = {"linux": "Linux", "darwin": "Darwin"}
 FOREIGN_PLATFORM = {"linux": "manylinux2014_x86_64", "darwin": "macosx_14_0_arm64"}
+UNUSED_WHEEL = re.compile(r"-(win|ios_|android_|pyodide|pyemscripten|pp3|graalpy|cp3\d-cp)[^-]*(-[^-]+){0,2}\.whl$")
 RUNNING = "{}.{}".format(*sys.version_info)
 PIP = "import sys, runpy; sys.path[:] = filter(None, sys.path); runpy.run_module('pip', run_name='__main__')"
 
@@ -54,7 +56,8 @@ def resolve(wanted: dict[str, list[str]], pins: dict[str, Any], *options: str) -
                 return {canonicalize_name(item["metadata"]["name"]): item for item in json.load(file)["install"]}
         if "no such option: --" in pip.stderr:
             raise ResolutionError("volant lock needs pip 22.2 or later")
-        named = re.findall(r"\(constraint\) ([\w.-]+)==", pip.stdout) + re.findall(r"Package '([\w.-]+)' requires a different Python", pip.stderr)
+        named = re.findall(r"\(constraint\) ([\w.-]+)==", pip.stdout)
+        named += re.findall(r"Package '([\w.-]+)' requires a different Python", pip.stderr)
         conflicting = pins.keys() & {canonicalize_name(name) for name in named}
         if not conflicting:
             causes = re.findall(r"The conflict is caused by:.*?\n\n", pip.stdout, re.DOTALL)
@@ -89,7 +92,8 @@ def walk(roots: list[Requirement], found: Report, python: str, system: str) -> t
             missing.append(requirement)
             continue
         metadata = found[name]["metadata"]
-        fits = fits and allows(str(requirement.specifier), metadata["version"]) and allows(metadata.get("requires_python", ""), python + ".99")
+        fits = fits and allows(str(requirement.specifier), metadata["version"])
+        fits = fits and allows(metadata.get("requires_python", ""), python + ".99")
         for extra in {"", *requirement.extras}:
             if (name, extra) not in seen:
                 seen.add((name, extra))
@@ -104,14 +108,33 @@ def allows(specifier: str, version: str) -> bool:
         return True
 
 
+def for_target(python: str, system: str) -> list[str]:
+    """Returns the options with which pip looks up packages for a target."""
+    platform = [] if system == sys.platform else ["--platform", FOREIGN_PLATFORM[system]]
+    return ["--no-deps", "--only-binary=:all:", "--target", tempfile.gettempdir(), "--python-version", python, *platform]
+
+
+def resolve_portably(wanted: dict[str, list[str]], pins: dict[str, Any], oldest: str) -> Report:
+    """Resolves, and prefers releases that also support the oldest Python."""
+    preferred, tried = dict(pins), set(pins)
+    while True:
+        found = resolve(wanted, preferred)
+        too_new = {name for name, item in found.items() if not allows(item["metadata"].get("requires_python", ""), oldest + ".99")} - tried
+        if not too_new:
+            return found
+        tried |= too_new
+        for name in too_new:
+            with contextlib.suppress(ResolutionError):
+                older = resolve({**wanted, "requirements": [name]}, {}, *for_target(oldest, sys.platform))
+                preferred[name] = {"Version": older[name]["metadata"]["version"]}
+
+
 def complete(wanted: dict[str, list[str]], pins: dict[str, Any], roots: list[Requirement], found: Report, python: str, system: str) -> None:
     """Adds to found what only this target needs, as far as the index has wheels for it."""
-    options = ["--no-deps", "--only-binary=:all:", "--target", tempfile.gettempdir(), "--python-version", python]
-    if system != sys.platform:
-        options += ["--platform", FOREIGN_PLATFORM[system]]
     while missing := walk(roots, found, python, system)[1]:
+        lines = [f"{requirement.name}{requirement.specifier}" for requirement in missing]
         try:
-            found.update(resolve({**wanted, "requirements": [f"{r.name}{r.specifier}" for r in missing]}, pins, *options))
+            found.update(resolve({**wanted, "requirements": lines}, pins, *for_target(python, system)))
         except ResolutionError:
             return
 
@@ -119,7 +142,8 @@ def complete(wanted: dict[str, list[str]], pins: dict[str, Any], roots: list[Req
 def marker(targets: set[tuple[str, str]], pythons: list[str]) -> str:
     """Returns a marker that holds on the given targets, or "" if that is everywhere."""
     terms = []
-    for variable, values, needed in ("python_version", pythons, {t[0] for t in targets}), ("sys_platform", list(SYSTEMS), {t[1] for t in targets}):
+    for i, (variable, values) in enumerate([("python_version", pythons), ("sys_platform", list(SYSTEMS))]):
+        needed = {target[i] for target in targets}
         if needed and needed != set(values):
             terms.append("(" + " or ".join(f'{variable} == "{value}"' for value in sorted(needed)) + ")")
     return " and ".join(terms)
@@ -148,7 +172,7 @@ def index_hashes(options: list[str], name: str, version: str) -> set[str]:
     release = re.compile(name.replace("-", "[-_.]+") + "-" + re.escape(version) + r"(-.*\.whl|\.tar\.\w+|\.zip)$", re.IGNORECASE)
     hashes = set()
     for link in links:
-        if not release.match(link.filename) or re.search(r"-(win|ios_|android_|pyodide|pyemscripten|pp3|graalpy|cp3\d-cp)[^-]*(-[^-]+){0,2}\.whl$", link.filename[len(name) :]):
+        if not release.match(link.filename) or UNUSED_WHEEL.search(link.filename[len(name) :]):
             continue
         if link.is_file:
             hashes.add(local_hash(link.url))
@@ -165,10 +189,11 @@ def entry(name: str, item: Any, pins: dict[str, Any], options: list[str]) -> dic
     version, download = item["metadata"]["version"], item["download_info"]
     result = {"Name": name, "Version": version}
     source = download["url"] + ("#subdirectory=" + download["subdirectory"] if "subdirectory" in download else "")
-    if download.get("vcs_info", {}).get("vcs") == "git":
-        return {**result, "Type": "git", "Source": source, "Ref": download["vcs_info"].get("requested_revision"), "Commit": download["vcs_info"]["commit_id"]}
+    vcs = download.get("vcs_info", {})
+    if vcs.get("vcs") == "git":
+        return {**result, "Type": "git", "Source": source, "Ref": vcs.get("requested_revision"), "Commit": vcs["commit_id"]}
     if "archive_info" not in download:
-        raise ResolutionError(f"{name} cannot be locked, because {download['url']} is neither an archive nor a git repository; build a wheel and require that file")
+        raise ResolutionError(f"{download['url']} is neither an archive nor a git repository; build a wheel of {name} and require that file")
     chosen = {h.replace("=", ":") for h in [download["archive_info"].get("hash", "")] if h.startswith("sha256=")}
     if item.get("is_direct") and source.startswith("file:"):
         return {**result, "Type": "path", "Source": os.path.relpath(url2pathname(urlsplit(source).path)), "Hashes": [local_hash(source)]}
@@ -185,7 +210,7 @@ def main() -> None:
     wanted = {key: lines or [] for key, lines in question["wanted"].items()}
     pins = {pin["Name"]: pin for pin in question["pins"] or []}
     pythons = sorted({*question["pythons"], RUNNING})
-    found = resolve(wanted, pins)
+    found = resolve_portably(wanted, pins, pythons[0])
     roots = parse(wanted["requirements"])
     roots += [Requirement(name) for name, item in found.items() if item.get("is_direct") and item.get("requested")]
     targets = list(itertools.product(pythons, SYSTEMS))
@@ -199,7 +224,7 @@ def main() -> None:
         packages.append({**entry(name, item, pins, wanted["options"]), "Marker": marker(needed, pythons), "ForCore": name in for_core})
     core = found["ansible-core"]["metadata"]["version"]
     warnings = [
-        f"The collection {collection} requires ansible-core {specifier}, but the lock has {core}. Require an older version of the collection."
+        f"The collection {collection} requires ansible-core {specifier}, but the lock has {core}. Require another version of it."
         for collection, specifier in (question["supported"] or {}).items()
         if not allows(specifier, re.split(r"[a-z]", core)[0])
     ]

@@ -174,7 +174,7 @@ func TestCreateVenvTakesPipFromItsWheel(t *testing.T) {
 	wheels, env := t.TempDir(), filepath.Join(t.TempDir(), "env")
 	files(t, wheels, map[string]string{"pip-99-py3-none-any.whl/pip/__main__.py": "import sys; print(sys.prefix, sys.argv[1], sys.argv[-1])"})
 	var out strings.Builder
-	if err := CreateVenv(t.Context(), &out, python, env, wheels); err != nil {
+	if err := createVenv(t.Context(), &out, python, env, wheels); err != nil {
 		t.Fatalf("%v\n%s", err, &out)
 	}
 	if want := env + " install " + wheels + "/pip-99-py3-none-any.whl\n"; out.String() != want {

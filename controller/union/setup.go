@@ -59,7 +59,7 @@ func (s *Setup) Install(ctx context.Context) (*Core, error) {
 	defer parent.Close() //nolint:errcheck // only read
 	fresh := s.Dir + ".new"
 	defer os.RemoveAll(fresh) //nolint:errcheck // the next attempt clears it
-	if err := CreateVenv(ctx, s.Out, python, fresh, s.wheels); err != nil {
+	if err := createVenv(ctx, s.Out, python, fresh, s.wheels); err != nil {
 		return nil, err
 	}
 	if err := s.pipInstall(ctx, fresh).Run(); err != nil {
@@ -80,9 +80,9 @@ func (s *Setup) Install(ctx context.Context) (*Core, error) {
 	return s.Installed(), nil
 }
 
-// CreateVenv creates an empty virtual environment with pip. If the directory wheels, which may be
+// createVenv creates an empty virtual environment with pip. If the directory wheels, which may be
 // "", has a wheel of pip, Python does not need ensurepip, which Debian packages separately.
-func CreateVenv(ctx context.Context, out io.Writer, python, env, wheels string) error {
+func createVenv(ctx context.Context, out io.Writer, python, env, wheels string) error {
 	for _, pip := range slices.Backward(filesIn(wheels)) {
 		if !strings.HasPrefix(filepath.Base(pip), "pip-") || !strings.HasSuffix(pip, ".whl") {
 			continue
