@@ -18,6 +18,7 @@ BIN = Path(os.environ.get('VOLANT_BIN') or ROOT / 'bin').resolve()
 DEPS = Path(os.environ['DEPS']).resolve()
 SIGNALS = (signal.SIGINT, signal.SIGTERM, signal.SIGHUP)
 PASS_LIMIT = 1800  # seconds
+SYSTEM_PATH = '/usr/sbin:/usr/bin:/sbin:/bin'
 
 # The first process of the controller's namespaces. It ends with its input, and the kernel then ends all others.
 # Projects delegate tasks to localhost, so the system's directories are read-only.
@@ -45,7 +46,7 @@ def write_script(file: Path, line: str) -> None:
 
 
 def write_commands(project: Project, work: Path, pid: int) -> None:
-    """Writes work/enter, which runs a command as the controller, a script that runs one pass for each side, plan, apply and compare."""
+    """Writes work/enter, which runs a command as the controller, and a script for each side, plan, apply, compare and locked."""
     def expand(text: str) -> str:
         for name, path in ('project', work / 'project'), ('checkout', work / 'checkout'), ('deps', DEPS):
             text = text.replace('{' + name + '}', str(path))
@@ -54,7 +55,7 @@ def write_commands(project: Project, work: Path, pid: int) -> None:
     (work / 'home').mkdir()
     (work / 'ansible.cfg').touch()
     environment = {
-        'PATH': f'{DEPS}/venv/bin:/usr/sbin:/usr/bin:/sbin:/bin', 'HOME': f'{work}/home', 'USER': 'root', 'LC_ALL': 'C.UTF-8',
+        'PATH': f'{DEPS}/venv/bin:{SYSTEM_PATH}', 'HOME': f'{work}/home', 'USER': 'root', 'LC_ALL': 'C.UTF-8',
         'CHECKOUT': '{checkout}', 'PROJECT': '{project}', 'DEPS': '{deps}',
         'VOLANT_ANSIBLE_CORE': f'{DEPS}/venv', 'VOLANT_STATE_DIR': f'{work}/state',
         'ANSIBLE_CONFIG': f'{work}/ansible.cfg', 'ANSIBLE_COLLECTIONS_PATH': f'{work}:{DEPS}/collections',
@@ -78,6 +79,8 @@ def write_commands(project: Project, work: Path, pid: int) -> None:
         'plan': [f'{BIN}/volant', 'plan', '--out', f'{work}/site.plan', *arguments],
         'apply': [f'{BIN}/volant', 'apply', f'{work}/site.plan', *values],
         'compare': [f'{BIN}/volant', 'compare', '--format', 'json', *arguments],
+        'locked': ['env', '--unset=VOLANT_ANSIBLE_CORE', '--unset=VOLANT_CORE_BEHAVIOR', f'PATH={SYSTEM_PATH}',
+                   f'ANSIBLE_COLLECTIONS_PATH={work}', f'{BIN}/volant', 'playbook', '--locked', *arguments],
     }.items():
         write_script(work / name, f'exec {shlex.join(enter)} $EXTRA_ENV {shlex.join(command)} "$@"')
 

@@ -10,7 +10,7 @@ import sys
 import time
 from pathlib import Path
 
-from bench.public import compare, lab, plans, table
+from bench.public import compare, lab, locks, plans, table
 from bench.public.lab import PASS_LIMIT, say
 from bench.public.project import CORE, Project, UsageError, load_projects
 
@@ -108,7 +108,7 @@ def main() -> int:
     if not repeats.isdecimal() or int(repeats) < 1:
         raise UsageError(f'RUNS takes a positive number, not "{repeats}"')
     out = Path(os.environ.get('OUT') or lab.ROOT / 'dist/bench-public').resolve()
-    for switch in 'HOLD', 'PLANS', 'COMPARE':
+    for switch in 'HOLD', 'PLANS', 'COMPARE', 'LOCK':
         if os.environ.get(switch, '') not in ('', '0', '1'):
             raise UsageError(f'{switch} takes 0 or 1, not "{os.environ[switch]}"')
     try:
@@ -121,6 +121,8 @@ def main() -> int:
         return plans.run([(projects[name], checkout) for name, checkout in found.items()], out)
     if os.environ.get('COMPARE') == '1':
         return compare.run([(projects[name], checkout) for name, checkout in found.items()], out)
+    if os.environ.get('LOCK') == '1':
+        return locks.run([(projects[name], checkout) for name, checkout in found.items()], out)
     lines, code = [table.HEADER], 0
     for name, checkout in found.items():
         for side in (side for side in sides if side != 'none'):
