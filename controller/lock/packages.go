@@ -92,7 +92,7 @@ func (t *tools) pipLine(e Entry) string {
 	case t.Offline != "", e.Type == "":
 	case e.Type == typeGit:
 		address, fragment, _ := strings.Cut(source, "#")
-		line = strings.TrimSuffix(e.Name+" @ git+"+address+"@"+e.Commit+"#"+fragment, "#")
+		line = strings.TrimSuffix("git+"+address+"@"+e.Commit+"#"+fragment, "#")
 	case e.Type == typePath:
 		line = inDir(t.project.dir, source)
 	default:

@@ -85,6 +85,8 @@ func (p pipRequirements) unconditional() (entries []Entry) {
 	return entries
 }
 
+const originComment = " # from the collection "
+
 // development is what collections list for their own tests, and what the project decides itself.
 var development = strings.Fields(`ansible ansible-base ansible-core ansible-lint ansible-test black coverage flake8 galaxy-importer mock
 	molecule pycodestyle pylint pytest pytest-ansible pytest-cov pytest-forked pytest-mock pytest-xdist python tox voluptuous yaml yamllint`)
@@ -113,7 +115,7 @@ func (r *requirements) addCollection(name, dir string) error {
 	for _, line := range own.python.Lines {
 		required := requiredName(line)
 		if !slices.Contains(development, required) && !excluded(r.exclude.Python, required) {
-			r.python.Lines = append(r.python.Lines, line+" # from the collection "+name)
+			r.python.Lines = append(r.python.Lines, line+originComment+name)
 		}
 	}
 	for _, line := range own.system {

@@ -156,9 +156,24 @@ func (r *resolver) content(ctx context.Context, f *File) (err error) {
 		supported[e.Name+" "+e.Pin()] = runtime.Requires
 	}
 	if err := r.packages(ctx, f, f.Core, supported); err != nil {
-		return fmt.Errorf("%w\nTo do without a collection's Python requirements, list them under dependencies.exclude in execution-environment.yml", err)
+		return r.withOrigins(err)
 	}
 	return nil
+}
+
+// withOrigins adds the collections' requirements that an error of pip names.
+func (r *resolver) withOrigins(err error) error {
+	var origins []string
+	for _, line := range r.project.python.Lines {
+		if name := requiredName(line); name != "" && strings.Contains(line, originComment) && strings.Contains(normalize(err.Error()), name) {
+			origins = append(origins, Redact(line))
+		}
+	}
+	if len(origins) == 0 {
+		return err
+	}
+	return fmt.Errorf("%w\nCollections require:\n  %s\nTo do without such a package, list it under dependencies.exclude.python in execution-environment.yml",
+		err, strings.Join(origins, "\n  "))
 }
 
 // decodeFile reads a YAML or JSON file of installed content.

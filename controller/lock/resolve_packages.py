@@ -193,7 +193,7 @@ def entry(name: str, item: Any, pins: dict[str, Any], options: list[str]) -> dic
     if vcs.get("vcs") == "git":
         return {**result, "Type": "git", "Source": source, "Ref": vcs.get("requested_revision"), "Commit": vcs["commit_id"]}
     if "archive_info" not in download:
-        raise ResolutionError(f"{download['url']} is neither an archive nor a git repository; build a wheel of {name} and require that file")
+        raise ResolutionError(f"{download['url']} is neither an archive nor a git repository; build a wheel of {name} and require that")
     chosen = {h.replace("=", ":") for h in [download["archive_info"].get("hash", "")] if h.startswith("sha256=")}
     if item.get("is_direct") and source.startswith("file:"):
         return {**result, "Type": "path", "Source": os.path.relpath(url2pathname(urlsplit(source).path)), "Hashes": [local_hash(source)]}

@@ -132,10 +132,10 @@ func (t *tools) run(ctx context.Context, environ []string, program string, args 
 }
 
 var (
-	errorStart  = lazyregexp.New(`(?m)^(\[ERROR\]: |ERROR[:!] |\[WARNING\]: - |fatal: )`)
-	errorLabel  = lazyregexp.New(`(?m)^(\[ERROR\]:|ERROR[:!]|\[WARNING\]: -) `)
-	emptyLines  = lazyregexp.New(`\n\s*\n`)
-	controlCode = lazyregexp.New(`[\x00-\x08\x0b-\x1f\x7f]`)
+	errorStart = lazyregexp.New(`(?m)^(\[ERROR\]: |ERROR[:!] |\[WARNING\]: - |fatal: )`)
+	errorLabel = lazyregexp.New(`(?m)^(\[ERROR\]:|ERROR[:!]|\[WARNING\]: -) `)
+	emptyLines = lazyregexp.New(`\n\s*\n`)
+	noise      = lazyregexp.New(`[\x00-\x08\x0b-\x1f\x7f]| \(from (line \d+ of|-r) \S*volant-lock-\S+( \(line \d+\)\))?|-r \S*volant-lock-\S+ \(line \d+\)`)
 )
 
 // cause shortens the output of a program that failed.
@@ -145,7 +145,7 @@ func cause(output string) string {
 		output = output[at[0]:]
 	}
 	output = errorLabel.ReplaceAllString(Redact(output), "")
-	output = emptyLines.ReplaceAllString(controlCode.ReplaceAllString(output, ""), "\n")
+	output = emptyLines.ReplaceAllString(noise.ReplaceAllString(output, ""), "\n")
 	if len(output) > limit {
 		output = output[:limit/2] + "\n...\n" + output[len(output)-limit/2:]
 	}
