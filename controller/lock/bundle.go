@@ -38,9 +38,9 @@ func (f *File) WriteBundle(ctx context.Context, b *union.Bundle, file string, op
 	}
 	b.Core, b.Version, b.Pythons = &union.Core{Python: filepath.Join(root, "bin", "python3")}, f.Core, f.Python
 	b.Trees = map[string]string{Name: f.Path}
-	for _, name := range []string{"collections", "roles"} {
-		if exists(filepath.Join(root, name)) {
-			b.Trees[name] = filepath.Join(root, name)
+	for _, s := range f.Sections()[:2] {
+		for _, e := range s.Entries { // not what ansible-galaxy writes beside them, which has the addresses of servers
+			b.Trees[installPath("", s.Kind, e.Name)] = installPath(root, s.Kind, e.Name)
 		}
 	}
 	const exposePip = "import site; open(site.getsitepackages()[0] + '/pip.pth', 'w').write(sys.argv[1])"
