@@ -76,6 +76,8 @@ type (
 		Core      string   `json:"ansible_core,omitempty"` // the release that the run behaves like
 		// InstalledCore is the version of the ansible-core that gave modules and plugins, if any.
 		InstalledCore string `json:"installed_core,omitempty"`
+		// Lock is the digest of the project's volant.lock, if it has one.
+		Lock string `json:"lock,omitempty"`
 		// UnreadInventory are the inventory sources that could not be parsed.
 		UnreadInventory []string `json:"unread_inventory,omitempty"`
 		// Config is the configuration file. PlaybookDir is the directory of the first playbook, or what stands for it.

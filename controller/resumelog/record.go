@@ -41,6 +41,8 @@ type Header struct {
 	Command    string     `cbor:"9,keyasint"` // name it was called by
 	// Behavior is the ansible-core version that the run behaves like, "" for the default.
 	Behavior string `cbor:"10,keyasint,omitempty"`
+	// Lock is the digest of the project's volant.lock, "" for none.
+	Lock string `cbor:"11,keyasint,omitempty"`
 }
 
 // File is a file the run read: playbooks, roles, variables, inventory.

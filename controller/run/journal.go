@@ -123,6 +123,12 @@ func (j *Journal) seen(path string, data []byte) {
 func (j *Journal) begin(p *Project, playbooks []string) error {
 	behavior := p.Config.Behavior.String()
 	if j.past != nil {
+		if j.header.Lock != p.Lock {
+			return &usererr.Error{
+				Msg:  "The run cannot be resumed: volant.lock was changed, added or removed since the run began.",
+				Help: "Restore its earlier state, or start a new run, for example with --start-at-task.",
+			}
+		}
 		if began := compat.Named(j.header.Behavior).String(); began != behavior {
 			return fmt.Errorf("the run used the behavior of ansible-core %s and cannot continue with that of %s: set VOLANT_CORE_BEHAVIOR=%[1]s", began, behavior)
 		}
@@ -141,7 +147,7 @@ func (j *Journal) begin(p *Project, playbooks []string) error {
 	}
 	h := &resumelog.Header{
 		Run: j.Run, SessionKey: make([]byte, wire.SessionKeyLen), Created: j.Begun.UnixNano(),
-		Args: j.Args, Dir: p.Dir, Playbooks: playbooks, BootID: stage.BootID(), Release: p.Release, Command: j.Command,
+		Args: j.Args, Dir: p.Dir, Playbooks: playbooks, BootID: stage.BootID(), Release: p.Release, Command: j.Command, Lock: p.Lock,
 	}
 	if behavior != (compat.Behavior{}).String() {
 		h.Behavior = behavior

@@ -25,6 +25,12 @@ func (p *Project) PlanProject() plan.Project {
 			}
 		}
 	}
+	resolved, _ := filepath.EvalSymlinks(p.EnvironmentDir) // "" after an error
+	for _, dir := range []string{p.EnvironmentDir, resolved} {
+		if filepath.IsAbs(dir) {
+			where.Environment = append(where.Environment, filepath.Join(dir, "roles"), filepath.Join(dir, "collections"), dir)
+		}
+	}
 	return where
 }
 
@@ -45,6 +51,6 @@ func (r *Prepared) PlanSources() *plan.Sources {
 	}
 	return &plan.Sources{
 		Project: p.PlanProject(), PlaybookDir: p.PlaybookDirs(r.request.Playbooks), Inventory: p.Inventory, Extra: p.Extra,
-		Behavior: p.Config.Behavior.String(), Release: p.Release, RequestVariables: request, HostsComeAndGo: p.HostsComeAndGo(),
+		Behavior: p.Config.Behavior.String(), Release: p.Release, Lock: p.Lock, RequestVariables: request, HostsComeAndGo: p.HostsComeAndGo(),
 	}
 }

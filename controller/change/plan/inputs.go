@@ -31,6 +31,7 @@ type Inputs struct {
 	ExtraVars map[string]string `json:"extra_vars,omitempty"`
 	Behavior  string            `json:"core_behavior"`
 	Release   string            `json:"release"`
+	Lock      string            `json:"lock,omitempty"` // the digest of volant.lock
 }
 
 // Sources are what a run is made from, before its first task.
@@ -41,6 +42,7 @@ type Sources struct {
 	Extra       *value.Dict
 	Behavior    string
 	Release     string
+	Lock        string
 	// RequestVariables are the names of the variables in which a server describes the request.
 	RequestVariables []string
 	// HostsComeAndGo keeps hosts that are new, gone, reconnected or outside the limit from making a plan stale.
@@ -55,7 +57,7 @@ const (
 
 // inputs returns the inputs that are known before a run.
 func (s *Sources) inputs(k *Key) Inputs {
-	in := Inputs{Files: map[string]string{}, Hosts: map[string]string{}, ExtraVars: map[string]string{}, Behavior: s.Behavior, Release: s.Release}
+	in := Inputs{Files: map[string]string{}, Hosts: map[string]string{}, ExtraVars: map[string]string{}, Behavior: s.Behavior, Release: s.Release, Lock: s.Lock}
 	for _, base := range slices.Concat(s.PlaybookDir, s.Inventory.Bases()) {
 		for _, dir := range []string{base + "/group_vars", base + "/host_vars"} {
 			// Elsewhere, a missing one may be beside a temporary inventory.
@@ -160,6 +162,13 @@ func hashFile(path string) (hash []byte, sensitive bool, err error) {
 	return h.Sum(nil), rest == 0 && (oneWord || mayAssignSecret(string(head))), err
 }
 
+func withLock(digest string) string {
+	if digest == "" {
+		return "without a lock"
+	}
+	return fmt.Sprintf("with the lock %.12s", digest)
+}
+
 // Stale names the inputs of the plan that differ in s, in sentences without a final period.
 // Hosts that are outside the plan count only if they are new and within its limit.
 func (p *Plan) Stale(k *Key, s *Sources) (differences []string) {
@@ -170,6 +179,9 @@ func (p *Plan) Stale(k *Key, s *Sources) (differences []string) {
 	}
 	if was.Behavior != now.Behavior {
 		add("core_behavior changed from %s to %s", was.Behavior, now.Behavior)
+	}
+	if was.Lock != now.Lock {
+		add("the plan was made %s, and this run is %s", withLock(was.Lock), withLock(now.Lock))
 	}
 	for _, name := range slices.Sorted(maps.Keys(was.Files)) {
 		path := s.Project.locate(name)

@@ -175,6 +175,7 @@ func recorded(s *record.Summary, kept *runReport) *runReport {
 		if r.Plan = h.Plan; s.Command == undoCommand {
 			r.Undoes, r.Module, r.Pattern = h.Pattern, "", ""
 		}
+		r.Lock = h.Lock
 		if h.Core != "" {
 			r.Behavior, r.Core = compat.Named(h.Core).String(), h.InstalledCore
 		}

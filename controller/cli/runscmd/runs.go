@@ -36,6 +36,7 @@ type runReport struct {
 	Source    *record.Source       `json:"source,omitempty"`
 	Behavior  string               `json:"core_behavior,omitempty"`
 	Core      string               `json:"installed_core,omitempty"`
+	Lock      string               `json:"lock,omitempty"`
 	Inventory []string             `json:"inventory,omitempty"`
 	Limit     string               `json:"limit,omitempty"`
 	Tags      []string             `json:"tags,omitempty"`

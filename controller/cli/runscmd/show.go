@@ -111,6 +111,9 @@ func (r *runReport) printHead(w io.Writer, source *record.Source) error {
 	if r.Core != "" {
 		_, _ = fmt.Fprintf(t, "core\t%s\n", record.Cell(r.Core))
 	}
+	if r.Lock != "" {
+		_, _ = fmt.Fprintf(t, "lock\t%s\n", record.Cell(r.Lock))
+	}
 	where := r.Directory
 	if source != nil && source.Commit != "" {
 		where += ", commit " + source.Commit[:min(12, len(source.Commit))]

@@ -232,7 +232,7 @@ func (c *Recording) Hosts(j *run.Project, u *union.Union, r *run.Request, callba
 	l := &record.Hosts{
 		Playbooks: r.Playbooks, Inventory: r.Inventory, Limit: j.RequestedLimit(r.Limit), Tags: run.TagList(j.Config.Strings("TAGS_RUN"), r.Tags),
 		SkipTags: run.TagList(j.Config.Strings("TAGS_SKIP"), r.SkipTags), Check: r.Check, Diff: r.Diff || j.Config.Bool("DIFF_ALWAYS"), Core: j.Config.Behavior.Release(),
-		Shown: record.Shown{Callback: callback, Verbosity: j.Display.Verbosity, Columns: j.Display.Columns},
+		Shown: record.Shown{Callback: callback, Verbosity: j.Display.Verbosity, Columns: j.Display.Columns}, Lock: j.Lock,
 	}
 	if l.Undo = "off"; r.Changes != nil && r.Changes.Off == "" {
 		l.Undo = "on"

@@ -58,6 +58,7 @@ type RunDetail struct {
 	Stats      *record.Stats              `json:"stats,omitempty" doc:"The results of set_stats; secrets are masked"`
 	Request    int64                      `json:"request_id,omitempty"`
 	Answers    map[string]json.RawMessage `json:"answers,omitempty" doc:"The values of its prompts; secrets are masked"`
+	Lock       string                     `json:"lock,omitempty" doc:"The digest of the project's volant.lock"`
 }
 
 // Progress is how far a run is.
@@ -189,7 +190,7 @@ func runDetailOf(r *record.Report) *RunDetail {
 	s := r.Spent
 	return &RunDetail{
 		Run: runOf(runindex.RunOf(r)), Command: r.Args, Incomplete: r.End.Incomplete(), Truncated: r.Cut, Request: r.Request,
-		Stats: cmp.Or(r.End, &record.End{}).Stats,
+		Stats: cmp.Or(r.End, &record.End{}).Stats, Lock: cmp.Or(r.Hosts, &record.Hosts{}).Lock,
 		Spent: map[string]float64{"render": seconds(s.Render), "connect": seconds(s.Connect), "network": seconds(s.Wire), "host": seconds(s.Host), "wait": seconds(s.Wait)},
 	}
 }

@@ -154,6 +154,7 @@ func (p *runPages) runParameters(w http.ResponseWriter, r *http.Request) error {
 			add("Check mode", map[bool]string{false: "no", true: "yes"}[h.Check])
 			add("Diff mode", map[bool]string{false: "no", true: "yes"}[h.Diff])
 			add("ansible-core version", cmp.Or(h.InstalledCore, h.Core))
+			add("Lock digest", h.Lock)
 		}
 		add("Volant version", report.Release)
 		add("Controller", report.Machine)
