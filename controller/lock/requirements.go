@@ -106,17 +106,16 @@ func (r *requirements) galaxy(name string, top *yaml.Node) error {
 	if top.Decode(&lists.Roles) != nil && (top.Decode(&lists) != nil || len(lists.Other) > 0) { // a list has only roles
 		return fmt.Errorf("%s:%d: expected a list of roles, or the lists roles and collections", name, top.Line)
 	}
+	var invalid error // the first; GitSources also needs the entries after it
 	for _, n := range lists.Roles {
 		spec, ok := decodeRole(&n)
 		if spec.Include != "" {
-			if err := r.galaxyFile(spec.Include); err != nil {
-				return err
-			}
+			invalid = cmp.Or(invalid, r.galaxyFile(spec.Include))
 			continue
 		}
 		e := spec.entry()
 		if !ok || e.Source == "" || !filepath.IsLocal(e.Name) || e.Name == "." {
-			return fmt.Errorf("%s:%d: a role needs a valid name or src", name, n.Line)
+			invalid = cmp.Or(invalid, fmt.Errorf("%s:%d: a role needs a valid name or src", name, n.Line))
 		}
 		r.roles = append(r.roles, e)
 	}
@@ -125,14 +124,14 @@ func (r *requirements) galaxy(name string, top *yaml.Node) error {
 		ok := n.Decode(&spec.Name) == nil || n.Decode(&spec) == nil
 		e := spec.entry()
 		if !ok || e.Type == "" && !collectionName.MatchString(e.Name) || e.Type != "" && e.Source == "" {
-			return fmt.Errorf("%s:%d: a collection needs a name such as community.general, or a source", name, n.Line)
+			invalid = cmp.Or(invalid, fmt.Errorf("%s:%d: a collection needs a name such as community.general, or a source", name, n.Line))
 		}
 		r.collections = append(r.collections, e)
 	}
 	if max(len(r.roles), len(r.collections)) > maxEntries {
 		return fmt.Errorf("%s: more than %d roles or collections are required", name, maxEntries)
 	}
-	return nil
+	return invalid
 }
 
 // roleSpec is a role in a requirements file, or a dependency of a role.
@@ -279,7 +278,7 @@ type GitSource struct {
 	Version string // a branch, a tag, a commit or HEAD
 }
 
-// GitSources returns the git sources of a requirements file, up to its first error.
+// GitSources returns the git sources of a requirements file, also if it has invalid entries.
 func GitSources(projectDir, file string) (sources []GitSource) {
 	r := &requirements{dir: projectDir}
 	_ = r.galaxyFile(file) // ansible-galaxy reports it

@@ -22,6 +22,7 @@ import (
 
 	"go.yaml.in/yaml/v4"
 
+	"volant/controller/lock"
 	"volant/controller/server/yamlfile"
 )
 
@@ -168,11 +169,6 @@ func Parse(dir string, text []byte) (_ *File, mistakes []error) {
 	return out, mistakes
 }
 
-// wellKnown are requirements that need not be named.
-var wellKnown = []string{
-	"requirements.yml", "requirements.yaml", "roles/requirements.yml", "roles/requirements.yaml", "collections/requirements.yml", "collections/requirements.yaml", "requirements.txt",
-}
-
 // requirements are the files that are named, or else those that have a usual name.
 func requirements(f *yamlfile.File, dir string, named []yamlfile.At[string]) []string {
 	var out []string
@@ -185,7 +181,7 @@ func requirements(f *yamlfile.File, dir string, named []yamlfile.At[string]) []s
 	if named != nil {
 		return out
 	}
-	for _, name := range wellKnown {
+	for _, name := range lock.UsualFiles {
 		if st, err := os.Stat(filepath.Join(dir, name)); err == nil && st.Mode().IsRegular() && inside(dir, name) == "" {
 			out = append(out, name)
 		}

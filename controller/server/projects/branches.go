@@ -9,6 +9,7 @@ import (
 	"strings"
 	"time"
 
+	"volant/controller/lock"
 	"volant/controller/server/settings"
 	"volant/controller/server/store"
 	"volant/internal/atomicfile"
@@ -52,11 +53,11 @@ func (w *workspace) branches(base string) (text string, known bool) {
 
 // remoteBranches asks the git hosts where the branches are now.
 func (w *workspace) remoteBranches(ctx context.Context, p *Project, base string) (string, error) {
-	var sources []gitSource
+	var sources []lock.GitSource
 	_ = w.user.Do(func() error {
 		for _, name := range p.requirements {
 			if !strings.HasSuffix(name, ".txt") {
-				sources = append(sources, gitSources(p.Path, filepath.Join(p.Path, name))...)
+				sources = append(sources, lock.GitSources(p.Path, name)...)
 			}
 		}
 		return nil
@@ -67,7 +68,8 @@ func (w *workspace) remoteBranches(ctx context.Context, p *Project, base string)
 	installed, known := w.branches(base)
 	var lines []string
 	for i, g := range sources {
-		fixed := commitForm.MatchString(g.version) || known && !strings.Contains("\n"+installed, "\n"+g.String()+" ")
+		name := userinfo.ReplaceAllString(g.URL, "$1") + " " + g.Version
+		fixed := commitForm.MatchString(g.Version) || known && !strings.Contains("\n"+installed, "\n"+name+" ")
 		if fixed || slices.Contains(sources[:i], g) {
 			continue
 		}
@@ -76,10 +78,10 @@ func (w *workspace) remoteBranches(ctx context.Context, p *Project, base string)
 			err = errors.New("the branch does not exist")
 		}
 		if err != nil {
-			return "", fmt.Errorf("checking %s for new commits: %w", g, err)
+			return "", fmt.Errorf("checking %s for new commits: %w", name, err)
 		}
 		if commit != "" {
-			lines = append(lines, g.String()+" "+commit)
+			lines = append(lines, name+" "+commit)
 		}
 	}
 	return strings.Join(lines, "\n"), nil
@@ -99,17 +101,17 @@ func (m *Manager) RemoteBranches(ctx context.Context, p *Project) (string, error
 }
 
 // branchHead returns the commit of a source, or "" if its version is not a branch.
-func (w *workspace) branchHead(ctx context.Context, p *Project, g gitSource) (string, error) {
+func (w *workspace) branchHead(ctx context.Context, p *Project, g lock.GitSource) (string, error) {
 	ctx, cancel := context.WithTimeoutCause(ctx, lsRemoteTimeout, fmt.Errorf("timed out after %s", lsRemoteTimeout))
 	defer cancel()
-	ref := g.version
+	ref := g.Version
 	if ref != "HEAD" {
 		ref = "refs/heads/" + strings.TrimPrefix(ref, "origin/")
 	}
 	var out string
 	err := w.withLogin(func(login bool) (err error) {
 		// In "/", the configuration of a repository around the project does not apply, as for a clone.
-		out, err = w.download(ctx, p, login, "git", "-C", "/", "ls-remote", "--", g.url, ref)
+		out, err = w.download(ctx, p, login, "git", "-C", "/", "ls-remote", "--", g.URL, ref)
 		return err
 	})
 	for line := range strings.Lines(out) {

@@ -7,6 +7,7 @@ import (
 	"strings"
 	"testing"
 
+	"volant/controller/lock"
 	"volant/controller/server/settings"
 	"volant/internal/testkit/gittest"
 	"volant/internal/testwait"
@@ -16,14 +17,15 @@ func TestGitSources(t *testing.T) {
 	dir := t.TempDir()
 	must(t, os.WriteFile(filepath.Join(dir, "more.yml"), []byte("- git+https://h/more\n- include: more.yml\n"), 0o600))
 	for text, want := range map[string]string{
-		"- a.b\n- git+https://u:pw@h/a,dev,name\n- {src: 'git@h:b', scm: git, version: 1.10}\n- include: more.yml":                                   "[https://h/a dev git@h:b 1.10 https://h/more HEAD]",
+		"- a.b\n- git+https://u:pw@h/a,dev,name\n- {src: 'git@h:b', scm: git, version: 1.10}\n- include: more.yml":                                   "[https://u:pw@h/a dev git@h:b 1.10 https://h/more HEAD]",
 		"roles: [{src: 'https://github.com/a/b'}, {src: 'https://github.com/a/b.tar.gz'}, {name: 'https://h/c', scm: git}, {src: 'hg+https://h/d'}]": "[https://github.com/a/b HEAD https://h/c HEAD]",
 		"collections: [a.b, 'git+https://h/a#/sub,dev', {name: 'git@h:b', version: '*'}, {name: a.b, source: 'https://h/c', type: git, version: x}]": "[https://h/a dev git@h:b HEAD https://h/c x]",
 		"collections: [{name: a.b, source: 'https://h/api'}, {name: ./local, type: git}, [1]]\nroles:":                                               "[]",
+		"roles: [{src: /opt/r.tar.gz}, {src: ../r.tar.gz}, 'git+https://h/a']\ncollections: [/opt/c.tar.gz, 'a.b:>=1', 'git+https://h/b']":           "[https://h/a HEAD https://h/b HEAD]",
 		"{": "[]",
 	} {
 		must(t, os.WriteFile(filepath.Join(dir, "r.yml"), []byte(text), 0o600))
-		if got := fmt.Sprint(gitSources(dir, filepath.Join(dir, "r.yml"))); got != want {
+		if got := strings.NewReplacer("{", "", "}", "").Replace(fmt.Sprint(lock.GitSources(dir, "r.yml"))); got != want {
 			t.Errorf("%s: expected %s, got %s", text, want, got)
 		}
 	}
