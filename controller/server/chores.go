@@ -31,6 +31,7 @@ func (s *Server) chores() []chore {
 			return s.history.Clean(ctx, s.Settings.Current().Keep.Records(), now)
 		}},
 		{"deleting old requests", day, s.services.Requests.Forget},
+		{"deleting unused environments", day, s.services.Reconciler.PruneEnvironments},
 		{"deleting the statuses of unwatched jobs", time.Hour, s.services.Watch.ForgetWatches},
 		{"deleting old alerts", day, s.services.Alerts.ForgetAlerts},
 		{"deleting old firings", day, s.scheduler.Prune},

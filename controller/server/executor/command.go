@@ -29,10 +29,7 @@ import (
 // sealed with it. Variables, keys and passwords are passed as files in memory.
 func (e *Executor) Command(ctx context.Context, s model.RunSpec, p *projects.Project, secrets map[string]string) (*exec.Cmd, *osuser.Files, error) {
 	u, userErr := e.Projects.User(s.Project)
-	env, err := e.Projects.RunEnviron(p.WithBranches(s.Content.Branches))
-	if err != nil && s.Options.Undo != nil { // the requirements of an earlier commit may be gone
-		env, err = e.Projects.RunEnviron(e.Projects.Get(s.Project))
-	}
+	env, err := e.Projects.SpecEnviron(ctx, s, p)
 	if err := cmp.Or(userErr, err); err != nil {
 		return nil, nil, err
 	}
@@ -194,7 +191,7 @@ func (e *Executor) HostCommand(ctx context.Context, p *projects.Project, d *mode
 	if err := errors.Join(err, keysErr, envErr); err != nil {
 		return nil, nil, err
 	}
-	env, _ := e.Projects.RunEnviron(p)                                                                            // the inventory may do without the requirements
+	env, _ := e.Projects.AwaitEnviron(ctx, p)                                                                     // the inventory may do without the requirements
 	cmd := exec.CommandContext(ctx, e.Program, slices.Concat(before, e.inventoryArgs(p.Name, d), keys, after)...) //nolint:gosec // this program
 	cmd.Dir, cmd.Env, cmd.WaitDelay = p.Path, slices.Concat(e.Projects.Environ(p.Name), env, own), time.Second
 	u.Prepare(cmd)

@@ -35,6 +35,7 @@ type Content struct {
 	Branches  string `json:"branches,omitempty" doc:"A line with URL, branch and commit for each role or collection that follows a branch"`
 	Path      string `json:"path,omitempty" doc:"The project's directory in its repository"`
 	Base      string `json:"base,omitempty" doc:"For a run of another ref: the commit of the configured ref, which defines the job"`
+	Lock      string `json:"lock,omitempty" doc:"The digest of the project's volant.lock"`
 }
 
 // Definition is the part of a job that determines the command of a run.

@@ -47,9 +47,10 @@ func (m *Manager) At(current *Project, commit string) (*Project, error) {
 // links and what they point to. It leaves out what Python, git and runs write there.
 func (m *Manager) Content(p *Project) (c model.Content, newest string, err error) {
 	s := m.state(p.Name)
-	c.Branches = m.Branches(p)
+	c.Branches, c.Lock = m.Branches(p), m.Lock(p)
 	if s.Git != "" {
-		return model.Content{Commit: p.Commit, Path: p.Directory, Branches: c.Branches}, "", nil
+		c.Commit, c.Path = p.Commit, p.Directory
+		return c, "", nil
 	}
 	w := &walk{root: p.Path, visited: map[[2]uint64]bool{}}
 	cached := *cmp.Or(s.digests.Load(), new(map[fileid.ID][]byte))
@@ -73,7 +74,8 @@ func (m *Manager) Content(p *Project) (c model.Content, newest string, err error
 		return c, "", err
 	}
 	s.digests.Store(&digests)
-	return model.Content{Directory: hex.EncodeToString(sum.Sum(nil)), Branches: c.Branches}, w.newest, nil
+	c.Directory = hex.EncodeToString(sum.Sum(nil))
+	return c, w.newest, nil
 }
 
 // outputs returns the paths, relative to the project, that the server or Ansible's settings write to.

@@ -13,6 +13,7 @@ import (
 
 	"volant/controller/compat"
 	"volant/controller/config"
+	"volant/controller/lock"
 	"volant/controller/server/model"
 	"volant/controller/server/secrets"
 )
@@ -77,7 +78,7 @@ func (m *Manager) RunEnviron(p *Project) ([]string, error) {
 	dir, err := s.requirementsDir(p)
 	if dir != "" && err == nil {
 		now := time.Now() // the time of last use keeps them from being removed
-		if s.user.Do(func() error { return os.Chtimes(dir, now, now) }) != nil {
+		if !s.complete(dir) || s.user.Do(func() error { return os.Chtimes(dir, now, now) }) != nil {
 			err = cmp.Or(s.lastInstall(dir).err, errors.New("the installation has not finished"))
 		}
 	}
@@ -85,6 +86,21 @@ func (m *Manager) RunEnviron(p *Project) ([]string, error) {
 		return nil, model.Errorf("The project's requirements are not installed. %s", err)
 	}
 	return s.ansibleEnviron(p, dir), nil
+}
+
+// SpecEnviron is AwaitEnviron for the run of a spec. p has its content.
+func (m *Manager) SpecEnviron(ctx context.Context, spec model.RunSpec, p *Project) ([]string, error) {
+	s, undo := m.state(p.Name), spec.Options.Undo != nil
+	environ, err := m.AwaitEnviron(ctx, p.WithBranches(spec.Content.Branches))
+	switch {
+	case err == nil && !undo && spec.Content.Lock != m.Lock(p):
+		return nil, model.Errorf("This run was not requested with the project's %s. Request it again.", lock.Name)
+	case err == nil || !undo:
+		return environ, err
+	case s.locked(p) || s.locked(s.get()): // an undo can do without requirements
+		return s.ansibleEnviron(p, ""), ctx.Err()
+	}
+	return m.RunEnviron(s.get()) // those of an earlier commit may be gone
 }
 
 // config returns the settings of a project, or nil if the server cannot run as its user.
@@ -101,8 +117,11 @@ func (w *workspace) config(p *Project) *config.Config {
 
 // ansibleEnviron returns the variables that select ansible-core, collections and roles. Variables
 // override ansible.cfg, so each path has the installed requirements, then what the project
-// configures, then the server's own path, and then the defaults.
+// configures, then the server's own path, and then the defaults. With a lock, the process selects all of them.
 func (w *workspace) ansibleEnviron(p *Project, requirements string) (out []string) {
+	if w.locked(p) {
+		return []string{"VOLANT_ENVIRONMENTS_DIR=" + w.environments(), "VOLANT_LOCKED=true"}
+	}
 	c := w.config(p)
 	if c == nil { // the server cannot run as the user, which the start of the program reports
 		return nil
@@ -172,8 +191,12 @@ func (m *Manager) CoreBehavior(p *Project) (string, error) {
 	if c == nil {
 		return "", nil
 	}
+	f, _ := s.readLock(p) // the run reports the error
 	version := c.String(coreBehavior)
-	if !c.IsSet(coreBehavior) {
+	switch {
+	case f != nil && (!c.IsSet(coreBehavior) || version == compat.Auto && !c.IsSet(ansibleCore)):
+		version = f.Core
+	case !c.IsSet(coreBehavior):
 		version = cmp.Or(m.getenv(coreBehavior), version)
 	}
 	if version == compat.Auto { // only a process with the user and the environment of a run finds the same ansible-core

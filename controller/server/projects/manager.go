@@ -14,6 +14,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"volant/controller/lock"
 	"volant/controller/record"
 	"volant/controller/server/model"
 	"volant/controller/server/osuser"
@@ -81,6 +82,8 @@ type state struct {
 	retired chan struct{} // closed when a reload has replaced or removed it
 
 	digests atomic.Pointer[map[fileid.ID][]byte] // of the files of a directory project
+	// validLock is the last lock that was complete and up to date. Parsing one takes milliseconds.
+	validLock atomic.Pointer[lock.File]
 
 	lfsCommit string // that was last searched for Git LFS pointers
 	lfsErr    error
@@ -94,13 +97,14 @@ type state struct {
 
 	mu       sync.Mutex // guards the rest
 	current  *Project
-	file     fileid.ID          // of the volant.yml of current
-	reread   time.Time          // when a directory is read again although that file is unchanged
-	due      time.Time          // of the next sync
-	retries  int                // consecutive syncs that did not succeed
-	seen     string             // the inputs of the last sync
-	installs map[string]install // those that are running or have failed, by directory
-	launches map[int64]launch   // by request
+	file     fileid.ID           // of the volant.yml of current
+	reread   time.Time           // when a directory is read again although that file is unchanged
+	due      time.Time           // of the next sync
+	retries  int                 // consecutive syncs that did not succeed
+	seen     string              // the inputs of the last sync
+	installs map[string]install  // those that are running or have failed, by directory
+	wanted   map[string]*Project // earlier commits whose environments are to be built, by directory
+	launches map[int64]launch    // by request
 }
 
 // New returns a Manager. It fetches nothing before Run or Sync.

@@ -61,7 +61,7 @@ func (m *Manager) newState(name string, p settings.Project) *state {
 	s := &state{
 		workspace: workspace{services: m.services, Project: p, name: name, locks: m.locks[name]},
 		wake:      make(chan struct{}, 1), retired: make(chan struct{}),
-		logged: map[model.FailureKind]string{}, installs: map[string]install{}, launches: map[int64]launch{},
+		logged: map[model.FailureKind]string{}, installs: map[string]install{}, wanted: map[string]*Project{}, launches: map[int64]launch{},
 	}
 	source := fmt.Appendf(nil, "%q %q %q", name, cmp.Or(p.Git, p.Path), p.ConfiguredRef())
 	if p.Directory != "" {

@@ -14,6 +14,7 @@ import (
 	"strings"
 	"time"
 
+	"volant/controller/lock"
 	"volant/controller/server/model"
 	"volant/internal/wait"
 )
@@ -27,6 +28,8 @@ import (
 //	projects/NAME/requirements/DIGEST.branches        see branches.go
 
 const (
+	requirementsDirectory = "requirements"
+
 	installTimeout   = 15 * time.Minute
 	maxInstalled     = 4 << 30 // bytes
 	maxRequirements  = 1 << 20 // bytes of one file
@@ -43,9 +46,16 @@ type install struct {
 }
 
 // requirementsDir returns the directory for the requirements of a project, or "" if it has none.
-func (w *workspace) requirementsDir(p *Project) (string, error) {
-	base, err := w.requirementsBase(p)
-	current, _ := w.branches(base)
+func (s *state) requirementsDir(p *Project) (string, error) {
+	f, err := s.readLock(p)
+	if err != nil {
+		return "", err
+	}
+	if f != nil {
+		return lock.EnvironmentDir(s.environments(), f.Digest), nil
+	}
+	base, err := s.requirementsBase(p)
+	current, _ := s.branches(base)
 	return installationDir(base, cmp.Or(p.branches, current)), err
 }
 
@@ -61,9 +71,9 @@ func branchesDigest(branches string) string {
 	return "-" + hex.EncodeToString(sum[:16])
 }
 
-// requirementsBase is requirementsDir without the part that depends on branches.
+// requirementsBase is requirementsDir without the part that depends on branches. It is "" with a lock.
 func (w *workspace) requirementsBase(p *Project) (string, error) {
-	if len(p.requirements) == 0 {
+	if len(p.requirements) == 0 || w.locked(p) {
 		return "", nil
 	}
 	sum := sha256.New()
@@ -78,7 +88,7 @@ func (w *workspace) requirementsBase(p *Project) (string, error) {
 		}
 		return nil
 	})
-	return filepath.Join(w.directory(), "requirements", hex.EncodeToString(sum.Sum(nil)[:16])), err
+	return filepath.Join(w.directory(), requirementsDirectory, hex.EncodeToString(sum.Sum(nil)[:16])), err
 }
 
 func readRequirements(path string) ([]byte, error) {
@@ -97,15 +107,21 @@ func readRequirements(path string) ([]byte, error) {
 func (m *Manager) Ready(p *Project, since time.Time) bool {
 	s := m.state(p.Name)
 	dir, err := s.requirementsDir(p)
-	if dir == "" || err != nil || s.userErr != nil || s.user.Exists(dir) || p.Commit != m.Commit(p.Name) {
+	current, usable := p.Commit == m.Commit(p.Name), s.source != "" && s.userErr == nil
+	if dir == "" || err != nil || !usable || s.complete(dir) || !current && !s.locked(p) {
 		return true
 	}
 	last := s.lastInstall(dir)
 	if last.ended.After(since) {
 		return true
 	}
-	if !last.running {
+	if !last.running && current {
 		s.syncAfter(0)
+	} else if !last.running {
+		s.mu.Lock()
+		s.wanted[dir] = p
+		s.mu.Unlock()
+		wait.Signal(s.wake)
 	}
 	return false
 }
@@ -117,14 +133,26 @@ func (s *state) lastInstall(dir string) install {
 }
 
 // installed reports whether a project has an installation, although perhaps not of the newest commits.
-func (w *workspace) installed(p *Project) bool {
-	dir, err := w.requirementsDir(p)
-	return err == nil && (dir == "" || w.user.Exists(dir))
+func (s *state) installed(p *Project) bool {
+	dir, err := s.requirementsDir(p)
+	return err == nil && (dir == "" || s.complete(dir))
+}
+
+// complete reports whether runs can use a directory that requirementsDir has returned.
+func (w *workspace) complete(dir string) (ok bool) {
+	if filepath.Dir(dir) != w.environments() {
+		return w.user.Exists(dir)
+	}
+	_ = w.user.Do(func() error { ok = lock.Installed(dir); return nil })
+	return ok
 }
 
 // install installs the requirements of a project unless they are there, at the heads of the
 // branches that they follow. After an error, an earlier installation stays in use.
 func (s *state) install(ctx context.Context, p *Project) error {
+	if s.locked(p) {
+		return s.buildEnvironment(ctx, p)
+	}
 	base, err := s.requirementsBase(p)
 	if base == "" || err != nil {
 		return err
@@ -137,22 +165,28 @@ func (s *state) install(ctx context.Context, p *Project) error {
 		return s.setBranches(ctx, base, branches)
 	}
 	current, _ := s.branches(base)
-	dir := installationDir(base, current) // which Ready asks for
-	attempt := s.lastInstall(dir)
-	attempt.running = true
-	s.mu.Lock()
-	s.installs[dir] = attempt
-	s.mu.Unlock()
-	switch {
-	case lookupErr == nil:
-		if err = s.installInto(ctx, p, base, branches); err == nil {
-			err = s.setBranches(ctx, base, branches)
+	return s.attempt(ctx, installationDir(base, current), func() error {
+		switch {
+		case lookupErr == nil:
+			if err := s.installInto(ctx, p, base, branches); err != nil {
+				return err
+			}
+			return s.setBranches(ctx, base, branches)
+		case current == "": // ansible-galaxy may succeed, or explain the error better
+			return cmp.Or(s.installInto(ctx, p, base, ""), lookupErr)
 		}
-	case current == "": // ansible-galaxy may succeed, or explain the error better
-		err = cmp.Or(s.installInto(ctx, p, base, ""), lookupErr)
-	default:
-		err = lookupErr
-	}
+		return lookupErr
+	})
+}
+
+// attempt runs an installation, and keeps its state for Ready, which asks for dir.
+func (s *state) attempt(ctx context.Context, dir string, do func() error) error {
+	last := s.lastInstall(dir)
+	last.running = true
+	s.mu.Lock()
+	s.installs[dir] = last
+	s.mu.Unlock()
+	err := do()
 	s.mu.Lock()
 	if s.installs[dir] = (install{err: err, ended: s.Now()}); err == nil || ctx.Err() != nil {
 		delete(s.installs, dir)
@@ -162,20 +196,26 @@ func (s *state) install(ctx context.Context, p *Project) error {
 	return err
 }
 
-func (w *workspace) installInto(ctx context.Context, p *Project, base, branches string) error {
-	fresh := base + ".new"
-	defer w.remove(fresh) //nolint:errcheck // the next attempt removes it
-	ctx, cancel := context.WithTimeoutCause(ctx, installTimeout, fmt.Errorf("timed out after %s", installTimeout))
-	defer cancel()
+// limitInstall returns a context that also ends when an installation into dir takes too long or gets too large.
+func (w *workspace) limitInstall(ctx context.Context, dir string) (context.Context, context.CancelFunc) {
 	ctx, stop := context.WithCancelCause(ctx)
-	defer stop(nil)
+	ctx, cancel := context.WithTimeoutCause(ctx, installTimeout, fmt.Errorf("timed out after %s", installTimeout))
 	go func() { // ends with ctx
+		defer stop(nil)
 		for wait.Sleep(ctx, checkSizeEvery) {
-			if w.size(fresh) > maxInstalled {
+			if w.size(dir) > maxInstalled {
 				stop(fmt.Errorf("the installation is larger than %d GB", maxInstalled>>30))
 			}
 		}
 	}()
+	return ctx, cancel
+}
+
+func (w *workspace) installInto(ctx context.Context, p *Project, base, branches string) error {
+	fresh := base + ".new"
+	defer w.remove(fresh) //nolint:errcheck // the next attempt removes it
+	ctx, cancel := w.limitInstall(ctx, fresh)
+	defer cancel()
 	if err := w.withLogin(func(login bool) error { return w.installFiles(ctx, p, fresh, login) }); err != nil {
 		return err
 	}

@@ -45,6 +45,7 @@ func (s *state) follow(ctx context.Context) {
 		s.checkDirectory(ctx)
 		_, _ = s.behindBranches(ctx) // it schedules a sync, and is asked again after an error
 		s.prepareRefs(ctx)
+		s.buildWanted(ctx)
 		inputs, err := s.inputs(ctx)
 		s.mu.Lock()
 		left, changed := time.Until(s.due), err == nil && inputs != s.seen
@@ -138,6 +139,9 @@ func (s *state) sync(ctx context.Context) error {
 		r.set(model.FailureRequirements, "", s.install(ctx, s.get()))
 	case s.Git != "":
 		commit, err = s.syncGit(ctx, r)
+	}
+	if f, reached := r[model.FailureRequirements]; reached && f.Message == "" {
+		r.set(model.FailureRequirements, f.Commit, s.ignoredLock(ctx))
 	}
 	var failures []model.Failure
 	if err = cmp.Or(ctx.Err(), err); err == nil {

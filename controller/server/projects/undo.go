@@ -48,7 +48,7 @@ func (m *Manager) Restore(ctx context.Context, current *Project, commit string) 
 func (m *Manager) FilesDigest(p *Project, names []string) (string, error) {
 	s, sum := m.state(p.Name), sha256.New()
 	w, installed := &walk{root: p.Path, visited: map[[2]uint64]bool{}}, false
-	branches := m.Branches(p)
+	versions := m.Branches(p) + m.Lock(p)
 	err := s.user.Do(func() error {
 		visit := func(name string) error {
 			if filepath.IsAbs(name) || !filepath.IsLocal(filepath.Join(p.Directory, name)) {
@@ -64,7 +64,7 @@ func (m *Manager) FilesDigest(p *Project, names []string) (string, error) {
 			installed = installed || len(w.entries) == before && (strings.HasPrefix(name, "roles/") || strings.HasPrefix(name, "ansible_collections/"))
 		}
 		if installed {
-			sum.Write([]byte(branches))
+			sum.Write([]byte(versions))
 			for _, name := range slices.Sorted(slices.Values(p.requirements)) {
 				if err := visit(name); err != nil {
 					return err

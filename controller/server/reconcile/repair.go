@@ -164,7 +164,7 @@ func (rc *Service) reproduce(ctx context.Context, was *model.Request, p *project
 			return nil, fmt.Sprintf("The commit %.12s of %s is not available", was.Content.Commit, what)
 		}
 	}
-	if _, err := rc.Projects.RunEnviron(p.WithBranches(was.Content.Branches)); err != nil {
+	if !rc.Projects.Provides(p, was.Content) {
 		return nil, "The roles and collections of " + what + " are not installed"
 	}
 	return p, ""

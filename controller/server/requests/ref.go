@@ -27,7 +27,7 @@ func (rs *Service) pinRef(ctx context.Context, q *model.Request) error {
 		return err
 	}
 	secrets := rs.Unseal(q)
-	q.Content = model.Content{Commit: p.Commit, Path: p.Directory, Base: base.Commit}
+	q.Content = model.Content{Commit: p.Commit, Path: p.Directory, Base: base.Commit, Lock: rs.Projects.Lock(p)}
 	if q.State == model.RequestAwaitingApproval {
 		if q.Content.Branches, err = rs.Projects.RemoteBranches(ctx, p); err != nil {
 			return err
@@ -44,7 +44,7 @@ func (rs *Service) contentFor(q *model.Request, p *projects.Project) (c model.Co
 		return q.Content, "", nil
 	}
 	if c, newest, err = rs.Projects.Content(p); q.Options.Ref != "" {
-		c.Commit, c.Branches, c.Base = q.Content.Commit, q.Content.Branches, c.Commit
+		c.Commit, c.Branches, c.Lock, c.Base = q.Content.Commit, q.Content.Branches, q.Content.Lock, c.Commit
 	}
 	return c, newest, err
 }

@@ -27,6 +27,7 @@ const legacyRefusal = "@this-run-needs-a-newer-Volant"
 // what that release knows, so a new field of Options or Definition counts as soon as it is set.
 func legacyCanRun(s model.RunSpec) bool {
 	known, o := s, s.Options
+	known.Content.Lock = ""
 	known.Rules.StrictCheck = s.Rules.StrictCheck && !o.Check
 	known.Options = model.Options{Limit: o.Limit, Hosts: o.Hosts, Check: o.Check, Answers: o.Answers, SecretAnswers: o.SecretAnswers, Force: o.Force, Command: o.Command}
 	if d := s.Definition; d != nil {

@@ -117,6 +117,22 @@ func (r Reader) RecentRequests(ctx context.Context, project, job string, after t
 		AND asked > $3 ORDER BY id`, project, job, after.UnixMilli())
 }
 
+// RequestedLocks returns the digests of the locks of a project's open requests, and of those that
+// started after a time and are not known to be checks. They may repeat.
+func (r Reader) RequestedLocks(ctx context.Context, project string, after time.Time) ([]string, error) {
+	return selectAll(ctx, r, func(rows *sql.Rows, digest *string) error {
+		var text []byte
+		var spec struct{ Content model.Content }
+		if err := rows.Scan(&text); err != nil {
+			return err
+		}
+		err := json.Unmarshal(text, &spec)
+		*digest = spec.Content.Lock
+		return err
+	}, `SELECT spec FROM requests WHERE project = $1 AND spec LIKE '%"lock":%' AND (`+requestIsOpen+` OR begun > $2
+		AND NOT EXISTS (SELECT 1 FROM runs r WHERE r.id = requests.run AND r.checked AND r.request = requests.id))`, project, after.UnixMilli())
+}
+
 // AddRequest stores a new request and sets its ID.
 func (tx *Tx) AddRequest(ctx context.Context, q *model.Request) error {
 	options, err := encodeLegacyOptions(q)

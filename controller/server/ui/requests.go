@@ -177,6 +177,7 @@ func specRows(s model.RunSpec) (rows [][2]string) {
 	add("Job defined by commit", s.Content.Base)
 	add("Directory in the repository", s.Content.Path)
 	add("Directory digest", s.Content.Directory)
+	add("Lock digest", s.Content.Lock)
 	for line := range strings.SplitSeq(s.Content.Branches, "\n") {
 		add("Requirement", line)
 	}
@@ -218,7 +219,9 @@ func specRows(s model.RunSpec) (rows [][2]string) {
 	}
 	add("Playbooks", d.Playbooks...)
 	addPipelineRows(d, add)
-	add("Behaves like ansible-core", d.CoreBehavior)
+	if s.Options.Ref == "" || s.Content.Lock == "" { // otherwise the lock of that ref selects it
+		add("Behaves like ansible-core", d.CoreBehavior)
+	}
 	addIf(o.Inventory == "", "Inventories", strings.Join(d.Inventories, ", "))
 	add("Job limit", d.Limit)
 	addIf(o.Tags == nil, "Tags", strings.Join(d.Tags, ", "))

@@ -1,0 +1,42 @@
+// Package locktest provides lock files, and a stand-in for the program that builds their environments.
+package locktest
+
+import (
+	"crypto/sha256"
+	"fmt"
+	"os"
+	"path/filepath"
+	"runtime"
+	"strings"
+	"testing"
+)
+
+// Write writes a volant.lock that has only a release of ansible-core, and returns its digest.
+func Write(t testing.TB, dir, core string) string {
+	t.Helper()
+	text := fmt.Appendf(nil, "format: 1\nansible_core: %s\npython: ['3.12']\npython_packages:\n- {name: ansible-core, version: %[1]s, hashes: ['sha256:%s']}\n",
+		core, strings.Repeat("0", 64))
+	if err := os.WriteFile(filepath.Join(dir, "volant.lock"), text, 0o600); err != nil {
+		t.Fatal(err)
+	}
+	return fmt.Sprintf("%x", sha256.Sum256(text))
+}
+
+// Builder returns a program that takes the place of `volant lock --install`. Its environments are
+// empty, except for the file login with the git credentials that it got.
+func Builder(t testing.TB) string {
+	t.Helper()
+	script := `#!/bin/sh
+set -e
+[ "$VOLANT_LOCKED" = true ]
+dir=${VOLANT_ENVIRONMENTS_DIR:?}/$(sha256sum volant.lock | cut -c1-32)-` + runtime.GOARCH + `
+mkdir -p "$dir/bin"
+cat "${VOLANT_GIT_LOGIN:-/dev/null}" > "$dir/login"
+touch "$dir/bin/python3" "$dir/volant.json"
+`
+	path := filepath.Join(t.TempDir(), "volant")
+	if err := os.WriteFile(path, []byte(script), 0o700); err != nil { //nolint:gosec // a program
+		t.Fatal(err)
+	}
+	return path
+}
