@@ -119,11 +119,22 @@ func (r *requirements) addCollection(name, dir string) error {
 		}
 	}
 	for _, line := range own.system {
-		if !excluded(r.exclude.System, strings.Fields(line)[0]) {
+		if !forDevelopment(line) && !excluded(r.exclude.System, strings.Fields(line)[0]) {
 			r.system = append(r.system, line)
 		}
 	}
 	return nil
+}
+
+// forDevelopment reports whether a line of bindep.txt has only profiles such as test or doc.
+func forDevelopment(line string) bool {
+	_, selectors, _ := strings.Cut(line, "[")
+	selectors, _, _ = strings.Cut(selectors, "]")
+	profiles := slices.DeleteFunc(strings.Fields(selectors), func(s string) bool { return strings.Contains(s, "platform:") })
+	return len(profiles) > 0 && !slices.ContainsFunc(profiles, func(profile string) bool {
+		profile = strings.Trim(profile, "()")
+		return profile == "default" || profile == "compile" || profile == "epel" || strings.HasPrefix(profile, "!")
+	})
 }
 
 // excluded reports whether a list has a name. An item that starts with ~ is a regular expression.

@@ -9,6 +9,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"runtime"
 	"slices"
 	"strings"
 	"time"
@@ -107,12 +108,31 @@ func (t *tools) pip(ctx context.Context, args ...string) error {
 	return err
 }
 
+// redirecting are the variables that make Python, pip or git work in another place. git sets its
+// own for hooks, where they would apply ansible-galaxy's checkouts to the user's repository.
+var redirecting = []string{
+	"PYTHONPATH", "PYTHONHOME", "PIP_TARGET", "PIP_PREFIX", "PIP_ROOT", "PIP_PYTHON",
+	"GIT_DIR", "GIT_COMMON_DIR", "GIT_WORK_TREE", "GIT_INDEX_FILE", "GIT_OBJECT_DIRECTORY", "GIT_QUARANTINE_PATH",
+}
+
+// inherited returns the environment for the tools. ansible-galaxy needs an installed UTF-8 locale.
+func inherited() []string {
+	environ := slices.DeleteFunc(os.Environ(), func(variable string) bool {
+		name, _, _ := strings.Cut(variable, "=")
+		return slices.Contains(redirecting, name)
+	})
+	if runtime.GOOS == "darwin" {
+		return append(environ, "LC_ALL=en_US.UTF-8")
+	}
+	return append(environ, "LC_ALL=C.UTF-8")
+}
+
 // run runs a program in the project's directory and returns its standard output.
 func (t *tools) run(ctx context.Context, environ []string, program string, args ...string) (string, error) {
 	var stdout, stderr bytes.Buffer
 	cmd := exec.CommandContext(ctx, program, args...)
 	cmd.Dir, cmd.Stdout, cmd.Stderr = t.project.dir, &stdout, &stderr
-	cmd.Env = slices.Concat(os.Environ(), []string{"PYTHONPATH=", "PYTHONHOME=", "TMPDIR=" + t.temp}, environ)
+	cmd.Env = slices.Concat(inherited(), []string{"TMPDIR=" + t.temp}, environ)
 	cmd.WaitDelay = time.Second // a background process of git or ssh may hold the pipes
 	if t.held != nil && program != "git" {
 		cmd.ExtraFiles = []*os.File{t.held}
@@ -134,6 +154,7 @@ func (t *tools) run(ctx context.Context, environ []string, program string, args 
 var (
 	errorStart = lazyregexp.New(`(?m)^(\[ERROR\]: |ERROR[:!] |\[WARNING\]: - |fatal: )`)
 	errorLabel = lazyregexp.New(`(?m)^(\[ERROR\]:|ERROR[:!]|\[WARNING\]: -) `)
+	galaxyHint = lazyregexp.New(`(?m)^(Hint: Pre-releases|.*you can use --ignore-errors).*`) // volant lock lacks these options
 	emptyLines = lazyregexp.New(`\n\s*\n`)
 	noise      = lazyregexp.New(`[\x00-\x08\x0b-\x1f\x7f]| \(from (line \d+ of|-r) \S*volant-lock-\S+( \(line \d+\)\))?|-r \S*volant-lock-\S+ \(line \d+\)`)
 )
@@ -144,7 +165,7 @@ func cause(output string) string {
 	if at := errorStart.FindStringIndex(output); at != nil {
 		output = output[at[0]:]
 	}
-	output = errorLabel.ReplaceAllString(Redact(output), "")
+	output = errorLabel.ReplaceAllString(galaxyHint.ReplaceAllString(Redact(output), ""), "")
 	output = emptyLines.ReplaceAllString(noise.ReplaceAllString(output, ""), "\n")
 	if len(output) > limit {
 		output = output[:limit/2] + "\n...\n" + output[len(output)-limit/2:]

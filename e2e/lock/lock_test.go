@@ -44,13 +44,14 @@ func TestCloneRunsTheLockedVersions(t *testing.T) {
 				t.Errorf("expected %q in the lock:\n%s", word, locked)
 			}
 		}
-		if strings.Contains(locked, secret) {
-			t.Errorf("expected no credentials in the lock:\n%s", locked)
+		if strings.Contains(locked, secret) || strings.Contains(locked, "acme-linter") {
+			t.Errorf("expected neither credentials nor packages for a collection's tests in the lock:\n%s", locked)
 		}
 	})
 
 	s.publish("1.1.0")
-	u := clone(t, project, s.env())
+	// A git hook or a cron job may have such variables. They must not affect a build.
+	u := clone(t, project, append(s.env(), "LC_ALL=C", "PIP_TARGET="+t.TempDir(), "GIT_DIR="+project.Dir+"/.git", "GIT_WORK_TREE="+project.Dir))
 	built := t.Run("concurrent first runs share one build", func(t *testing.T) {
 		var downloads atomic.Int32
 		s.galaxy.OnDownload(func(file string) {

@@ -89,7 +89,7 @@ func gitCollection(version, reported string) files {
 func (s *sources) publish(version string) {
 	s.galaxy.PublishCollection("acme.web", version, map[string]string{"acme.base": ">=1.0.0"}, files{
 		"requirements.txt":            "acme-client>=1\n",
-		"bindep.txt":                  "libacme-dev [platform:dpkg]\n",
+		"bindep.txt":                  "libacme-dev [platform:dpkg]\nacme-linter [doc test platform:dpkg]\n",
 		"roles/report/tasks/main.yml": report("acme.web", version) + report("acme-client", "{{ 0 | acme.web.client_version }}"),
 		"plugins/filter/client.py": "import acme_client\n\nclass FilterModule:\n" +
 			"    def filters(self):\n        return {'client_version': lambda _: acme_client.VERSION}\n",
