@@ -1,6 +1,7 @@
 package lock
 
 import (
+	"path/filepath"
 	"sync"
 	"syscall"
 	"testing"
@@ -36,23 +37,35 @@ func TestFailedBuildsLeaveNoEnvironment(t *testing.T) {
 		u.refused(t, "lock", "acme.motd", "hash")
 	})
 
-	t.Run("a killed build is repeated", func(t *testing.T) {
+	// stop signals a build while it downloads collections, after it has installed the Python packages.
+	stop := func(t *testing.T, signal syscall.Signal) {
+		t.Helper()
 		downloading := make(chan struct{})
 		reached := sync.OnceFunc(func() { close(downloading) })
 		s.galaxy.OnDownload(func(string) {
 			reached()
 			<-t.Context().Done()
 		})
+		defer s.galaxy.OnDownload(nil)
 		p := u.start(t, "playbook", "site.yml")
 		select {
 		case <-downloading:
 		case <-time.After(testwait.Timeout):
 			t.Error("expected the build to download from Galaxy")
 		}
-		check(t, p.signal(syscall.SIGKILL))
+		check(t, p.signal(signal))
 		p.wait(t, false)
-		s.galaxy.OnDownload(nil)
-
+	}
+	t.Run("an interrupted build removes its files", func(t *testing.T) {
+		stop(t, syscall.SIGINT)
+		temporary, err := filepath.Glob(filepath.Join(u.temp, "volant-lock-*"))
+		check(t, err)
+		if left := append(temporary, u.environments(t)...); len(left) > 0 {
+			t.Errorf("expected no environment and no temporary files, got %v", left)
+		}
+	})
+	t.Run("a killed build is repeated", func(t *testing.T) {
+		stop(t, syscall.SIGKILL)
 		u.run(t, play).wantVersions(t, versions("1.0.0"))
 		if found := u.environments(t); len(found) != 1 {
 			t.Errorf("expected one environment, got %v", found)

@@ -20,9 +20,9 @@ import (
 
 // user works in a checkout, and starts with an empty home directory and no ansible-core.
 type user struct {
-	dir, home string
-	program   string
-	env       []string
+	dir, home, temp string
+	program         string
+	env             []string
 }
 
 func newUser(t *testing.T, dir string, env []string) *user {
@@ -31,9 +31,9 @@ func newUser(t *testing.T, dir string, env []string) *user {
 	check(t, err)
 	python, err := filepath.EvalSymlinks(filepath.Join(harness.Reference(t), "bin/python3"))
 	check(t, err)
-	u := &user{dir: dir, home: t.TempDir(), program: filepath.Join(bin, "volant")}
+	u := &user{dir: dir, home: t.TempDir(), temp: t.TempDir(), program: filepath.Join(bin, "volant")}
 	u.env = append([]string{
-		"HOME=" + u.home, "TMPDIR=" + t.TempDir(), "PATH=" + filepath.Dir(python) + ":/usr/bin:/bin", "LC_ALL=C.UTF-8",
+		"HOME=" + u.home, "TMPDIR=" + u.temp, "PATH=" + filepath.Dir(python) + ":/usr/bin:/bin", "LC_ALL=C.UTF-8",
 		"VOLANT_STATE_DIR=" + filepath.Join(u.home, "state"), "GOCOVERDIR=" + os.Getenv("GOCOVERDIR"),
 	}, env...)
 	return u
