@@ -1,6 +1,7 @@
 package cli
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -158,7 +159,7 @@ func (p *Session) activateLock() error {
 		p.lock.environment = environment
 		environment.UsedBy(path)
 		p.activate(path, digest, environment)
-		return p.reportStale(environment.Stale(path))
+		return p.reportStale(cmp.Or(environment.Stale(path), p.hiddenPackages()))
 	}
 	f, err := lock.Read(path)
 	if err != nil {
@@ -175,6 +176,15 @@ func (p *Session) activateLock() error {
 		return err
 	}
 	p.activate(path, f.Digest, p.lock.environment)
+	return p.reportStale(p.hiddenPackages())
+}
+
+// hiddenPackages returns an error if PYTHONPATH replaces locked Python packages.
+func (p *Session) hiddenPackages() error {
+	list, _ := p.Getenv("PYTHONPATH")
+	if hidden := lock.HiddenPackages(p.EnvironmentDir, filepath.SplitList(list)); len(hidden) > 0 {
+		return fmt.Errorf("PYTHONPATH replaces packages of %s with %s; unset it", lock.Name, strings.Join(hidden, ", "))
+	}
 	return nil
 }
 
@@ -202,7 +212,7 @@ func (p *Session) followCore(path, core string) {
 // activate makes this process and its children use an environment. Its collections and roles come
 // before the configured paths, and replace the default ones.
 func (p *Session) activate(path, digest string, environment *lock.Environment) {
-	p.Lock, p.LockDir, p.EnvironmentDir = digest, filepath.Dir(path), environment.Dir
+	p.Lock, p.EnvironmentDir = digest, environment.Dir
 	p.followCore(path, environment.Core)
 	if p.UsersCoreSetting() != "" {
 		p.warnOfLock("ansible_core is set (%s), so the ansible-core and the Python packages of %s are not used.", p.Config.Lookup("VOLANT_ANSIBLE_CORE").Origin, lock.Name)

@@ -1,6 +1,7 @@
 package lock
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"fmt"
@@ -34,8 +35,9 @@ func (r *resolver) collections(ctx context.Context) ([]Entry, error) {
 	}
 	for _, e := range r.old.Collections {
 		_, direct := find(pins, e.Name)
-		w, _ := find(wanted, e.Name)
-		if e.Type == "" && !direct && w.Source == e.Source {
+		if e.Type == "" && !direct {
+			w, _ := find(wanted, e.Name)
+			e.Source = w.Source // another server must have the same content
 			pins = append(pins, e)
 		}
 	}
@@ -107,6 +109,12 @@ func (r *resolver) fetchSource(ctx context.Context, source Entry) (entries []Ent
 			return nil, err
 		}
 	}
+	if source.Type == typePath {
+		ignored, _ := r.run(ctx, nil, "git", "ls-files", "--others", "--ignored", "--exclude-standard", "--", source.Source, ":!*.pyc") // fails outside git
+		if first, _, ok := strings.Cut(ignored, "\n"); ok {
+			r.request.Warn(fmt.Sprintf("The hash of %s covers files that git ignores, such as %s. A clone cannot install it.", source.Source, first))
+		}
+	}
 	root, err := os.MkdirTemp(r.temp, "source-")
 	if err != nil {
 		return nil, err
@@ -151,7 +159,7 @@ func (r *resolver) pinCollection(root string, e Entry) (Entry, error) {
 func writeManifest(dir string, e Entry) error {
 	var m manifest
 	m.Info.Namespace, m.Info.Name, _ = strings.Cut(e.Name, ".")
-	m.Info.Version, m.Info.Dependencies = e.Version, map[string]string{}
+	m.Info.Version, m.Info.Dependencies = cmp.Or(e.Version, "*"), map[string]string{}
 	for name, version := range e.Dependencies {
 		if collectionName.MatchString(name) { // the others are pinned
 			m.Info.Dependencies[name] = version
@@ -180,6 +188,9 @@ func (r *resolver) closure(root string, wanted, pins []Entry) (all, missing []En
 		case exists(filepath.Join(installPath(root, kindCollection, w.Name), "FILES.json")): // it was downloaded
 			if e, err = r.pinCollection(root, Entry{Name: w.Name, Source: w.Source}); err != nil {
 				return nil, nil, err
+			}
+			if old, _ := find(r.old.Collections, e.Name); old.Type == "" && old.Version == e.Version && old.Hash != e.Hash {
+				return nil, nil, r.old.verify(root, kindCollection, old)
 			}
 		case !pinned:
 			missing = append(missing, w)

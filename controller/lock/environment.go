@@ -126,7 +126,7 @@ func Hidden(environment, dir string) (paths []string) {
 // lockRoot waits until no other process builds or removes an environment below root.
 func lockRoot(ctx context.Context, root string, progress io.Writer) (*os.File, error) {
 	if err := os.MkdirAll(root, 0o755); err != nil { //nolint:gosec // an image's users may share environments
-		return nil, err
+		return nil, fmt.Errorf("%w; set VOLANT_ENVIRONMENTS_DIR to a directory that you can write to", err)
 	}
 	f, err := os.Open(root)
 	if err != nil {
@@ -180,12 +180,10 @@ func (f *File) Install(ctx context.Context, root string, opt Options) (*Environm
 }
 
 // tools returns the tools for installing the lock. The project's files only supply credentials and
-// indexes, so errors in them matter only if they are the lock's inputs.
+// indexes, so errors in them do not matter.
 func (f *File) tools(opt Options) (*tools, error) {
-	if opt.Offline == "" && f.Changed() == nil {
-		if err := f.incomplete(); err != nil {
-			return nil, err
-		}
+	if f.edited != nil {
+		return nil, f.edited
 	}
 	project, _ := readProject(filepath.Dir(f.Path), f.addedFiles())
 	return newTools(opt, project)
@@ -229,7 +227,39 @@ func (f *File) populate(ctx context.Context, t *tools, dir string) error {
 	if err := t.pip(ctx, "check"); err != nil {
 		return fmt.Errorf("the Python packages of %s are incomplete on this system; run `volant lock`: %w", f.Path, err)
 	}
-	return f.fetch(ctx, t, dir)
+	if !exists(filepath.Join(dir, "bin", "ansible-galaxy")) {
+		return fmt.Errorf("pip did not install into %s; remove target, prefix and root from its configuration", dir)
+	}
+	err := f.fetch(ctx, t, dir)
+	for _, pattern := range []string{"collections/ansible_collections/*.info", sitePackages + "/*.dist-info/direct_url.json"} {
+		notes, _ := fs.Glob(os.DirFS(dir), pattern) // they have URLs with credentials
+		for _, name := range notes {
+			err = errors.Join(err, os.RemoveAll(filepath.Join(dir, name)))
+		}
+	}
+	return err
+}
+
+const sitePackages = "lib/python3*/site-packages"
+
+// HiddenPackages returns the modules in the directories of PYTHONPATH that take precedence over
+// those of an environment.
+func HiddenPackages(environment string, pythonPath []string) (paths []string) {
+	if len(pythonPath) == 0 {
+		return nil
+	}
+	installed, _ := fs.Glob(os.DirFS(environment), sitePackages+"/[^_]*") // the pattern is valid
+	for _, dir := range pythonPath {
+		for _, name := range installed {
+			module := filepath.Join(dir, strings.TrimSuffix(filepath.Base(name), ".py"))
+			for _, path := range []string{module + ".py", filepath.Join(module, "__init__.py")} {
+				if exists(path) {
+					paths = append(paths, path)
+				}
+			}
+		}
+	}
+	return paths
 }
 
 // discard removes a directory so that no part of it is ever taken for an environment.

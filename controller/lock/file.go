@@ -51,9 +51,11 @@ type File struct {
 	Roles       []Entry  `yaml:"roles,omitempty"`
 	System      []string `yaml:"system_packages,omitempty"` // lines in bindep's format
 	Packages    []Entry  `yaml:"python_packages"`
+	Checksum    string   `yaml:"checksum,omitempty"` // of the other lines
 
 	Path   string `yaml:"-"`
 	Digest string `yaml:"-"`
+	edited error  // set if Checksum is wrong: the entries may not fit the inputs or each other
 }
 
 // Entry is a collection, a role or a Python package. Before it is resolved, Version may be a range.
@@ -164,12 +166,21 @@ func (f *File) Bytes() ([]byte, error) {
 	text := bytes.NewBufferString(header)
 	encoder := yaml.NewEncoder(text)
 	encoder.SetIndent(2)
-	err := errors.Join(encoder.Encode(f), encoder.Close())
+	content := *f
+	content.Checksum = ""
+	err := errors.Join(encoder.Encode(&content), encoder.Close())
+	fmt.Fprintf(text, "checksum: %s\n", checksum(text.Bytes()))
 	return text.Bytes(), err
 }
 
+// checksum returns the hash of a lock's text without comments, blank lines and the checksum itself.
+func checksum(text []byte) string {
+	before, _, _ := bytes.Cut(text, []byte("\nchecksum:"))
+	return textHash(before)
+}
+
 var (
-	conflictMarker = lazyregexp.New(`(?m)^(<{7}|={7}|>{7})`)
+	conflictMarker = lazyregexp.New(`(?m)^(<{7}|\|{7}|={7}|>{7})`)
 	laterFormat    = lazyregexp.New(`(?m)^format: *([2-9]|\d\d+) *$`)
 	hashForm       = lazyregexp.New(`^sha256:[0-9a-f]{64}$`)
 	commitForm     = lazyregexp.New(`^([0-9a-f]{40}|[0-9a-f]{64})$`)
@@ -186,10 +197,14 @@ func Read(path string) (*File, error) {
 	if err != nil {
 		return nil, err
 	}
+	return parse(path, text)
+}
+
+func parse(path string, text []byte) (*File, error) {
 	f := &File{Path: path, Digest: sum(text)}
 	lineAt := func(offset int) int { return 1 + bytes.Count(text[:max(offset, 0)], []byte("\n")) }
 	if at := conflictMarker.Regexp().FindIndex(text); at != nil {
-		return nil, f.errorAt(lineAt(at[0]), "the file has a merge conflict; take either side (`git checkout --theirs %s`) and run `volant lock`", Name)
+		return nil, f.errorAt(lineAt(at[0]), "the file has a merge conflict; resolve those of the requirements files, and run `volant lock --merge`")
 	}
 	if at := laterFormat.Regexp().FindIndex(text); at != nil {
 		return nil, f.errorAt(lineAt(at[0]), "a later release of Volant wrote this format; upgrade Volant")
@@ -214,6 +229,10 @@ func Read(path string) (*File, error) {
 			}
 			seen[e.Name] = e.line
 		}
+	}
+	if f.Checksum != checksum(text) {
+		line := lineAt(bytes.Index(text, []byte("\nchecksum:")) + 1)
+		f.edited = f.errorAt(line, "the hash of the file differs from its checksum, so it was edited or merged by hand; run `volant lock`")
 	}
 	return f, nil
 }

@@ -46,7 +46,7 @@ func projectFiles(dir string) []string {
 	}
 	var named []string
 	for _, n := range append(jobs.Requirements.Content, &jobs.Requirements) {
-		if n.Kind == yaml.ScalarNode {
+		if n.Kind == yaml.ScalarNode && n.Value != "" {
 			named = append(named, filepath.Clean(n.Value))
 		}
 	}
@@ -75,13 +75,17 @@ func inputHash(path string) (string, error) {
 	if err != nil {
 		return "", err
 	}
+	return textHash(text), nil
+}
+
+func textHash(text []byte) string {
 	var kept []byte
 	for line := range strings.Lines(string(text)) {
 		if trimmed := strings.TrimSpace(line); trimmed != "" && trimmed[0] != '#' {
 			kept = append(kept, Redact(strings.TrimRight(line, " \t\n"))+"\n"...)
 		}
 	}
-	return "sha256:" + sum(kept), nil
+	return "sha256:" + sum(kept)
 }
 
 func fileHash(path string) (string, error) {
@@ -159,13 +163,8 @@ func staleness(path string, inputs []Input) error {
 // Changed returns an error if the project's requirements have changed since the lock was written.
 func (f *File) Changed() error { return staleness(f.Path, f.Inputs) }
 
-// Stale returns an error if the requirements have changed, or the lock lacks one of them.
-func (f *File) Stale() error {
-	if err := f.Changed(); err != nil {
-		return err
-	}
-	return f.incomplete()
-}
+// Stale returns an error if the requirements have changed, or the lock was edited.
+func (f *File) Stale() error { return cmp.Or(f.edited, f.Changed()) }
 
 // addedFiles returns the inputs that were named with --requirements and still exist.
 func (f *File) addedFiles() (names []string) {
@@ -175,29 +174,6 @@ func (f *File) addedFiles() (names []string) {
 		}
 	}
 	return names
-}
-
-// incomplete returns an error if an entry was lost, as in a merge. The inputs must be unchanged.
-func (f *File) incomplete() error {
-	wanted, err := readProject(filepath.Dir(f.Path), f.addedFiles())
-	if err != nil {
-		return err
-	}
-	for _, e := range f.Collections {
-		for name, version := range e.Dependencies {
-			wanted.collections = append(wanted.collections, collectionSpec{Name: name, Version: version}.entry())
-		}
-	}
-	required := [][]Entry{wanted.collections, wanted.roles, wanted.python.unconditional()}
-	for i, s := range f.Sections() {
-		for _, w := range required[i] {
-			locked := func(e Entry) bool { return e.Name == w.Name || w.Name == "" && e.Source == w.Source }
-			if !slices.ContainsFunc(s.Entries, locked) {
-				return fmt.Errorf("%s lacks the %s %s; run `volant lock`", f.Path, s.Kind, cmp.Or(w.Name, w.Source))
-			}
-		}
-	}
-	return nil
 }
 
 var (

@@ -94,8 +94,8 @@ func TestStaleReportsOnlyChangesThatMatter(t *testing.T) {
 		{"requirements.yml", "acme.web", "acme.web, acme.db", "requirements.yml has changed"},
 		{"requirements.txt", "", "six", "requirements.txt is new"},
 		{"volant.yml", "", "requirements: other.yml", "other.yml is new"},
-		{Name, "name: acme.base", "name: acme.other", "lacks the collection acme.base"},
-		{Name, "name: base", "name: other", "lacks the role base"},
+		{Name, "version: 2.0.0", "version: 1.0.0", ":28: the hash of the file differs"},
+		{Name, "roles:", "# a comment\n\nroles:", ""},
 	} {
 		dir, _ := lockedProject(t)
 		text, _ := os.ReadFile(filepath.Join(dir, c.file)) // some are new
@@ -169,6 +169,28 @@ collections:
 	}
 	if diff := cmp.Diff(want, []any{r.roles, r.collections, r.python, r.system}, cmpopts.IgnoreUnexported(Entry{})); diff != "" {
 		t.Errorf("requirements (-want +got):\n%s", diff)
+	}
+}
+
+func TestFileCanBeConstraintsAndRequirements(t *testing.T) {
+	r, err := readProject(writeFiles(t, t.TempDir(), map[string]string{
+		"requirements.txt": "-c req/base.txt\n-r req/base.txt\n", "req/base.txt": "-f wheels\nsix\n", "req/wheels/x": "",
+	}), nil)
+	if err != nil || !slices.Equal(r.python.Lines, []string{"six"}) || r.python.Options[0] != `--find-links "req/wheels"` {
+		t.Errorf("want six from req/wheels, got %+v and %v", r.python, err)
+	}
+}
+
+func TestSourcesOfPackagesKeepVariablesAndSSHUsers(t *testing.T) {
+	t.Setenv("TOKEN", "secret")
+	p := pipRequirements{Lines: []string{"six", "a @ https://example.com/${TOKEN}/a.whl", "b @ git+ssh://deploy@example.com/b@main"}}
+	for reported, want := range map[string]string{
+		"https://example.com/secret/a.whl":   "https://example.com/${TOKEN}/a.whl",
+		"ssh://example.com/b#subdirectory=x": "ssh://deploy@example.com/b#subdirectory=x",
+	} {
+		if got := p.asWritten(reported); got != want {
+			t.Errorf("%s: want %s, got %s", reported, want, got)
+		}
 	}
 }
 
@@ -250,5 +272,19 @@ func TestTreeHashCoversContentNamesModesAndLinks(t *testing.T) {
 			t.Errorf("changing %s: want a new hash, got that of %q and %v", name, seen[hash], err)
 		}
 		seen[hash] = name
+	}
+}
+
+func TestMergeKeepsThePinsThatDoNotConflict(t *testing.T) {
+	dir, text := lockedProject(t)
+	added := "  - name: acme.db\n    version: 1.0.0\n    hash: " + someHash + "\n"
+	text = strings.Replace(text, "    version: 2.0.0\n", "<<<<<<< ours\n    version: 2.1.0\n||||||| base\n    version: 2.0.0\n=======\n    version: 3.0.0\n>>>>>>> theirs\n", 1)
+	text = strings.Replace(text, "roles:\n", "<<<<<<< ours\n=======\n"+added+">>>>>>> theirs\nroles:\n", 1)
+	f, dropped, err := ReadConflicted(filepath.Join(writeFiles(t, dir, map[string]string{Name: text}), Name))
+	if err != nil {
+		t.Fatal(err)
+	}
+	if len(f.Collections) != 2 || f.Collections[0].Name != "acme.base" || f.Collections[1].Name != "acme.db" || !slices.Equal(dropped, []string{"acme.web"}) {
+		t.Errorf("want acme.base and acme.db kept and acme.web dropped, got %+v and %v", f.Collections, dropped)
 	}
 }

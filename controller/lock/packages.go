@@ -5,6 +5,8 @@ import (
 	_ "embed" // for resolve_packages.py
 	"encoding/json"
 	"fmt"
+	"net/url"
+	"os"
 	"slices"
 	"strings"
 
@@ -62,7 +64,7 @@ func (r *resolver) packages(ctx context.Context, f *File, core string, supported
 	}
 	for i := range answer.Packages {
 		e := &answer.Packages[i]
-		e.Source = Redact(e.Source)
+		e.Source = r.project.python.asWritten(e.Source)
 		if ref, ok := refs[e.Commit]; ok {
 			e.Ref = ref
 		}
@@ -77,6 +79,28 @@ func (r *resolver) packages(ctx context.Context, f *File, core string, supported
 	locked, _ := find(answer.Packages, corePackage)
 	f.Packages, f.Python, f.Core = answer.Packages, answer.Python, locked.Version
 	return nil
+}
+
+var (
+	urlUser     = lazyregexp.New(`://[^/\s]*@`)
+	pipVariable = lazyregexp.New(`\$\{[A-Z0-9_]+\}`)
+)
+
+// asWritten returns a source from pip's report as the requirements have it, without credentials.
+// pip reports it with the values of variables, and without the user of ssh.
+func (p pipRequirements) asWritten(source string) string {
+	reported, fragment, _ := strings.Cut(source, "#")
+	for _, line := range p.Lines {
+		written, _, _ := strings.Cut(anyURL.FindString(line), "#")
+		if m := gitRequirement.FindStringSubmatch(line); m != nil {
+			written = m[1]
+		}
+		expanded := pipVariable.ReplaceAllStringFunc(written, os.ExpandEnv)
+		if urlUser.ReplaceAllString(expanded, "://") == urlUser.ReplaceAllString(reported, "://") {
+			return Redact(strings.TrimSuffix(written+"#"+fragment, "#"))
+		}
+	}
+	return Redact(source)
 }
 
 // corePackages returns the packages that ansible-galaxy needs.
@@ -94,7 +118,7 @@ func (t *tools) pipLine(e Entry) string {
 		address, fragment, _ := strings.Cut(source, "#")
 		line = strings.TrimSuffix("git+"+address+"@"+e.Commit+"#"+fragment, "#")
 	case e.Type == typePath:
-		line = inDir(t.project.dir, source)
+		line = e.Name + " @ " + (&url.URL{Scheme: "file", Path: inDir(t.project.dir, source)}).String()
 	default:
 		line = e.Name + " @ " + source
 	}

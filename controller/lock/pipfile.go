@@ -20,6 +20,7 @@ type pipRequirements struct {
 var (
 	pipComment    = lazyregexp.New(`(^|\s)#.*|\s--hash[= ]\S+`)
 	pipInclude    = lazyregexp.New(`^(-r|--requirement|-c|--constraint)[ =]*(\S.*)$`)
+	pipFindLinks  = lazyregexp.New(`^(-f|--find-links)[ =]*(\S+)$`)
 	pipEditable   = lazyregexp.New(`^(-e|--editable)[ =]*`)
 	pipName       = lazyregexp.New(`^([A-Za-z0-9][\w.-]*) *($|[\[(<>=!~;@])`)
 	nameSeparator = lazyregexp.New(`[-_.]+`)
@@ -27,8 +28,19 @@ var (
 
 func (r *requirements) pipFile(name string) error { return r.pipFileInto(name, &r.python.Lines) }
 
+// pipFile is a file that was read as requirements or as constraints. One file may be both.
+type pipFile struct {
+	name string
+	into *[]string
+}
+
 func (r *requirements) pipFileInto(name string, lines *[]string) error {
-	text, err := r.read(name)
+	name = filepath.Clean(name)
+	if slices.Contains(r.pipFiles, pipFile{name, lines}) {
+		return nil
+	}
+	r.pipFiles, r.files = append(r.pipFiles, pipFile{name, lines}), append(r.files, name)
+	text, err := r.readAgain(name)
 	if err != nil {
 		return err
 	}
@@ -52,6 +64,9 @@ func (r *requirements) pipText(name, text string, lines *[]string) error {
 				return fmt.Errorf("%s: %w", name, err)
 			}
 		case include == nil && line[0] == '-':
+			if m := pipFindLinks.FindStringSubmatch(line); m != nil && exists(filepath.Join(r.dir, filepath.Dir(name), m[2])) {
+				line = fmt.Sprintf("--find-links %q", filepath.Join(filepath.Dir(name), m[2]))
+			}
 			r.python.Options = append(r.python.Options, line)
 		default:
 			*lines = append(*lines, line)
@@ -73,16 +88,6 @@ func requiredName(line string) string {
 		return ""
 	}
 	return normalize(m[1])
-}
-
-// unconditional returns the named packages that have no marker.
-func (p pipRequirements) unconditional() (entries []Entry) {
-	for _, line := range p.Lines {
-		if name := requiredName(line); name != "" && !strings.Contains(line, ";") {
-			entries = append(entries, Entry{Name: name})
-		}
-	}
-	return entries
 }
 
 const originComment = " # from the collection "

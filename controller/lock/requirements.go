@@ -18,6 +18,7 @@ const maxEntries = 2000 // of each kind
 type requirements struct {
 	dir         string
 	files       []string // that were read, relative to dir
+	pipFiles    []pipFile
 	collections []Entry
 	roles       []Entry
 	python      pipRequirements
@@ -60,6 +61,10 @@ func (r *requirements) read(name string) ([]byte, error) {
 		return nil, nil
 	}
 	r.files = append(r.files, name)
+	return r.readAgain(name)
+}
+
+func (r *requirements) readAgain(name string) ([]byte, error) {
 	text, err := readText(inDir(r.dir, name))
 	r.credentials.collect(text)
 	return text, err
@@ -224,7 +229,9 @@ func (r *requirements) definition(name string) error {
 	if strings.HasPrefix(name, "meta/") { // a collection's paths start at its root
 		base = "."
 	}
-	isFile := func(n yaml.Node) bool { return n.ShortTag() == "!!str" && !strings.Contains(n.Value, "\n") }
+	isFile := func(n yaml.Node) bool {
+		return n.ShortTag() == "!!str" && n.Value != "" && !strings.Contains(n.Value, "\n")
+	}
 	inline := func(n yaml.Node) (text string) {
 		for _, item := range append(n.Content, &n) {
 			if item.ShortTag() == "!!str" {

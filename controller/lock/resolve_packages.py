@@ -8,9 +8,9 @@ from __future__ import annotations
 
 import contextlib
 import hashlib
-import itertools
 import json
 import os
+import platform
 import re
 import subprocess
 import sys
@@ -25,8 +25,10 @@ from pip._vendor.packaging.specifiers import InvalidSpecifier, SpecifierSet
 from pip._vendor.packaging.utils import canonicalize_name
 
 Report = dict[str, Any]  # the items of pip's installation report, by package
-SYSTEMS = {"linux": "Linux", "darwin": "Darwin"}
-FOREIGN_PLATFORM = {"linux": "manylinux2014_x86_64", "darwin": "macosx_14_0_arm64"}
+Target = tuple[str, str, str]  # the values of VARIABLES
+VARIABLES = ("python_version", "sys_platform", "platform_machine")
+NATIVE = (sys.platform, platform.machine())
+SYSTEMS = sorted({("linux", "x86_64"), ("linux", "aarch64"), ("darwin", "x86_64"), ("darwin", "arm64"), NATIVE})
 UNUSED_WHEEL = re.compile(r"-(win|ios_|android_|pyodide|pyemscripten|pp3|graalpy|cp3\d-cp)[^-]*(-[^-]+){0,2}\.whl$")
 RUNNING = "{}.{}".format(*sys.version_info)
 PIP = "import sys, runpy; sys.path[:] = filter(None, sys.path); runpy.run_module('pip', run_name='__main__')"
@@ -63,7 +65,9 @@ def resolve(wanted: dict[str, list[str]], pins: dict[str, Any], *options: str) -
             causes = re.findall(r"The conflict is caused by:.*?\n\n", pip.stdout, re.DOTALL)
             raise ResolutionError(pip.stderr + "".join(causes))
         for name in conflicting:
-            del pins[name]
+            pin = pins.pop(name)
+            if "Hashes" in pin and not index_hashes(wanted["options"], name, pin["Version"]):
+                sys.exit(f"the locked {name} {pin['Version']} is not available; if it was withdrawn, run `volant lock --upgrade {name}`")
 
 
 def parse(lines: list[str]) -> list[Requirement]:
@@ -77,23 +81,24 @@ def parse(lines: list[str]) -> list[Requirement]:
     return requirements
 
 
-def walk(roots: list[Requirement], found: Report, python: str, system: str) -> tuple[set[str], list[Requirement], bool]:
+def walk(roots: list[Requirement], found: Report, target: Target) -> tuple[set[str], list[Requirement], bool]:
     """Returns the packages that a target needs, its requirements that were not found, and whether the versions fit it."""
-    target = {"python_version": python, "python_full_version": python + ".99", "sys_platform": system, "platform_system": SYSTEMS[system]}
+    python = target[0] + ".99"
+    environment = {**dict(zip(VARIABLES, target, strict=True)), "python_full_version": python, "platform_system": target[1].title()}
     queue = [(root, "") for root in roots]
     seen: set[tuple[str, str]] = set()
     missing, fits = [], True
     while queue:
         requirement, parent_extra = queue.pop()
         name = canonicalize_name(requirement.name)
-        if requirement.marker and not requirement.marker.evaluate({**target, "extra": parent_extra}):
+        if requirement.marker and not requirement.marker.evaluate({**environment, "extra": parent_extra}):
             continue
         if name not in found:
             missing.append(requirement)
             continue
         metadata = found[name]["metadata"]
         fits = fits and allows(str(requirement.specifier), metadata["version"])
-        fits = fits and allows(metadata.get("requires_python", ""), python + ".99")
+        fits = fits and allows(metadata.get("requires_python", ""), python)
         for extra in {"", *requirement.extras}:
             if (name, extra) not in seen:
                 seen.add((name, extra))
@@ -108,10 +113,11 @@ def allows(specifier: str, version: str) -> bool:
         return True
 
 
-def for_target(python: str, system: str) -> list[str]:
+def for_target(python: str, system: str, machine: str) -> list[str]:
     """Returns the options with which pip looks up packages for a target."""
-    platform = [] if system == sys.platform else ["--platform", FOREIGN_PLATFORM[system]]
-    return ["--no-deps", "--only-binary=:all:", "--target", tempfile.gettempdir(), "--python-version", python, *platform]
+    tags = ["macosx_14_0"] if system == "darwin" else ["manylinux2014", "manylinux_2_28"]
+    foreign = [f"--platform={tag}_{machine}" for tag in tags if (system, machine) != NATIVE]
+    return ["--no-deps", "--only-binary=:all:", "--target", tempfile.gettempdir(), "--python-version", python, *foreign]
 
 
 def resolve_portably(wanted: dict[str, list[str]], pins: dict[str, Any], oldest: str) -> Report:
@@ -125,26 +131,27 @@ def resolve_portably(wanted: dict[str, list[str]], pins: dict[str, Any], oldest:
         tried |= too_new
         for name in too_new:
             with contextlib.suppress(ResolutionError):
-                older = resolve({**wanted, "requirements": [name]}, {}, *for_target(oldest, sys.platform))
+                older = resolve({**wanted, "requirements": [name]}, {}, *for_target(oldest, *NATIVE))
                 preferred[name] = {"Version": older[name]["metadata"]["version"]}
 
 
-def complete(wanted: dict[str, list[str]], pins: dict[str, Any], roots: list[Requirement], found: Report, python: str, system: str) -> None:
+def complete(wanted: dict[str, list[str]], pins: dict[str, Any], roots: list[Requirement], found: Report, target: Target) -> None:
     """Adds to found what only this target needs, as far as the index has wheels for it."""
-    while missing := walk(roots, found, python, system)[1]:
+    while missing := walk(roots, found, target)[1]:
         lines = [f"{requirement.name}{requirement.specifier}" for requirement in missing]
         try:
-            found.update(resolve({**wanted, "requirements": lines}, pins, *for_target(python, system)))
+            found.update(resolve({**wanted, "requirements": lines}, pins, *for_target(*target)))
         except ResolutionError:
             return
 
 
-def marker(targets: set[tuple[str, str]], pythons: list[str]) -> str:
+def marker(targets: set[Target], everywhere: list[Target]) -> str:
     """Returns a marker that holds on the given targets, or "" if that is everywhere."""
     terms = []
-    for i, (variable, values) in enumerate([("python_version", pythons), ("sys_platform", list(SYSTEMS))]):
+    for i, variable in enumerate(VARIABLES):
         needed = {target[i] for target in targets}
-        if needed and needed != set(values):
+        if needed and needed != {target[i] for target in everywhere}:
+            everywhere = [target for target in everywhere if target[i] in needed]
             terms.append("(" + " or ".join(f'{variable} == "{value}"' for value in sorted(needed)) + ")")
     return " and ".join(terms)
 
@@ -200,6 +207,9 @@ def entry(name: str, item: Any, pins: dict[str, Any], options: list[str]) -> dic
     if item.get("is_direct"):
         return {**result, "Type": "url", "Source": source, "Hashes": sorted(chosen)}
     if name in pins and pins[name]["Version"] == version:
+        locked = set(pins[name]["Hashes"])
+        if chosen - locked and locked - index_hashes(options, name, version):
+            sys.exit(f"the hashes of {name} {version} have changed; if you trust the new files, run `volant lock --upgrade {name}`")
         return {**result, "Hashes": pins[name]["Hashes"]}
     return {**result, "Hashes": sorted(chosen | index_hashes(options, name, version))}
 
@@ -213,22 +223,22 @@ def main() -> None:
     found = resolve_portably(wanted, pins, pythons[0])
     roots = parse(wanted["requirements"])
     roots += [Requirement(name) for name, item in found.items() if item.get("is_direct") and item.get("requested")]
-    targets = list(itertools.product(pythons, SYSTEMS))
+    targets = [(python, *system) for python in pythons for system in SYSTEMS]
     for target in targets:
-        complete(wanted, pins, roots, found, *target)
-    walks = {target: walk(roots, found, *target) for target in targets}
-    for_core = walk([Requirement("ansible-core")], found, RUNNING, sys.platform)[0]
+        complete(wanted, pins, roots, found, target)
+    walks = {target: walk(roots, found, target) for target in targets}
+    for_core = walk([Requirement("ansible-core")], found, (RUNNING, *NATIVE))[0]
     packages = []
     for name, item in found.items():
         needed = {target for target in targets if name in walks[target][0]}
-        packages.append({**entry(name, item, pins, wanted["options"]), "Marker": marker(needed, pythons), "ForCore": name in for_core})
+        packages.append({**entry(name, item, pins, wanted["options"]), "Marker": marker(needed, targets), "ForCore": name in for_core})
     core = found["ansible-core"]["metadata"]["version"]
     warnings = [
         f"The collection {collection} requires ansible-core {specifier}, but the lock has {core}. Require another version of it."
         for collection, specifier in (question["supported"] or {}).items()
         if not allows(specifier, re.split(r"[a-z]", core)[0])
     ]
-    fitting = [python for python in pythons if python == RUNNING or walks[python, sys.platform][2]]
+    fitting = [python for python in pythons if python == RUNNING or walks[python, NATIVE[0], NATIVE[1]][2]]
     json.dump({"Packages": packages, "Python": fitting, "Warnings": warnings}, sys.stdout)
 
 

@@ -34,8 +34,8 @@ func (r *resolver) roles(ctx context.Context) (all []Entry, err error) {
 		if len(all) > maxEntries {
 			return nil, fmt.Errorf("more than %d roles are required", maxEntries)
 		}
-		if len(all) > done {
-			r.report("Resolving %s", count(len(all)-done, kindRole))
+		if done == 0 {
+			r.report("Resolving roles")
 		}
 		if err := r.galaxy(ctx, root, kindRole, all[done:], "--no-deps"); err != nil {
 			return nil, err

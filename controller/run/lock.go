@@ -1,7 +1,6 @@
 package run
 
 import (
-	"os"
 	"path/filepath"
 	"strings"
 
@@ -16,12 +15,22 @@ func (p *Project) UsersCoreSetting() string {
 	return p.Config.String("VOLANT_ANSIBLE_CORE")
 }
 
+// warnOfOtherLock reports the lock of a playbook's directory if the working directory does not select it.
+func warnOfOtherLock(p *Project, dir string) {
+	path, _ := lock.Find(dir) // "" after an error
+	if path == "" {
+		return
+	}
+	if selected, _ := lock.Find(p.Dir); selected != path {
+		p.Display.Note("%s is not used, because the working directory selects the lock. To use it, run Volant in %s.", path, filepath.Dir(path))
+	}
+}
+
 // warnBesideLock reports what makes playbooks in some directories run other content than a lock has.
 func warnBesideLock(p *Project, playbookDirs []string) {
 	for _, dir := range playbookDirs {
-		path := filepath.Join(dir, lock.Name)
-		if _, err := os.Lstat(path); err == nil && dir != p.LockDir && dir != p.Dir {
-			p.Display.Note("%s is not used, because the working directory selects the lock. To use it, run Volant in %s.", path, dir)
+		if dir != p.Dir {
+			warnOfOtherLock(p, dir)
 		}
 		if p.Lock == "" {
 			continue

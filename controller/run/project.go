@@ -83,8 +83,7 @@ type Project struct {
 	Watch     *stopwatch.Watch    // nil without --profile
 	Lock      string              // the digest of the active lock file, or ""
 
-	// LockDir has the active lock file, and EnvironmentDir what is installed from it.
-	LockDir, EnvironmentDir string
+	EnvironmentDir string // has what is installed from the active lock file
 
 	// Trace and Withheld are set by a command that only inspects variables, and nil in runs. See
 	// inventory.Options and template.Options.

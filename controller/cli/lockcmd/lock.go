@@ -41,6 +41,7 @@ type options struct {
 	Check        bool     `xor:"check,core,python,file" help:"Fail if the lock is missing, invalid or out of date. Uses no network."`
 	Install      bool     `xor:"check,core,file" help:"Build the environment of the existing lock."`
 	Prune        bool     `xor:"check,core,python,file" help:"Remove the environments that no lock file describes now."`
+	Merge        bool     `xor:"check" help:"Resolve merge conflicts in the lock. Pins that the two sides disagree on are resolved again."`
 	Core         string   `xor:"core" placeholder:"VERSION" help:"The version of ansible-core: a series from 2.16 to 2.22, a release, or latest."`
 	Python       string   `xor:"python" help:"Python interpreter that resolves or builds. Default: python3, or another one that fits."`
 	Requirements []string `xor:"file" short:"r" sep:"none" placeholder:"FILE" help:"Also read this requirements file. The lock remembers it. Can be repeated."`
@@ -77,7 +78,7 @@ func lockMain(ctx context.Context, p *cli.Process, args []string) error {
 	}
 	if path != "" {
 		request.Dir = filepath.Dir(path)
-		if request.Old, err = lock.Read(path); err != nil {
+		if request.Old, err = read(s, path, opt.Merge); err != nil {
 			return err
 		}
 	}
@@ -97,6 +98,17 @@ func lockMain(ctx context.Context, p *cli.Process, args []string) error {
 		request.Added = append(request.Added, name)
 	}
 	return update(ctx, s, request)
+}
+
+func read(s *cli.Session, path string, merge bool) (*lock.File, error) {
+	if !merge {
+		return lock.Read(path)
+	}
+	f, dropped, err := lock.ReadConflicted(path)
+	if len(dropped) > 0 {
+		s.Warn("The two sides pin different versions, so these get the newest allowed ones: " + strings.Join(dropped, ", "))
+	}
+	return f, err
 }
 
 func check(s *cli.Session, f *lock.File) error {
