@@ -61,7 +61,7 @@ func TestReadNamesTheLineOfAnError(t *testing.T) {
 		{"    version: 2.0.0\n", "<<<<<<< HEAD\n    version: 2.0.0\n=======\n    version: 3.0.0\n>>>>>>> b\n", ":13: the file has a merge conflict"},
 		{"    version: 2.0.0\n", "    version: 2.0.0\n    version: 3.0.0\n", ":14: collections.version is defined twice"},
 		{"name: acme.web", "name: acme.base", `:12: the collection "acme.base" is already listed on line 9`},
-		{"version: 2.0.0", "verison: 2.0.0", ":13: Unknown key collections.verison"},
+		{"version: 2.0.0", "release: 2.0.0", ":13: Unknown key collections.release"},
 		{"version: 2.0.0", "version: '>=2'", `:12: the collection "acme.web" has no exact version`},
 		{"    hash: " + someHash + "\n    dep", "    dep", `:12: the collection "acme.web" has no valid hash`},
 		{"name: base", "name: ../base", `:18: the role "../base" has an invalid name`},

@@ -9,13 +9,21 @@ import (
 	"runtime"
 	"strings"
 	"testing"
+
+	"volant/controller/lock"
 )
 
 // Write writes a volant.lock that has only a release of ansible-core, and returns its digest.
 func Write(t testing.TB, dir, core string) string {
 	t.Helper()
-	text := fmt.Appendf(nil, "format: 1\nansible_core: %s\npython: ['3.12']\npython_packages:\n- {name: ansible-core, version: %[1]s, hashes: ['sha256:%s']}\n",
-		core, strings.Repeat("0", 64))
+	f := lock.File{
+		Format: 1, Core: core, Python: []string{"3.12"},
+		Packages: []lock.Entry{{Name: "ansible-core", Version: core, Hashes: []string{"sha256:" + strings.Repeat("0", 64)}}},
+	}
+	text, err := f.Bytes()
+	if err != nil {
+		t.Fatal(err)
+	}
 	if err := os.WriteFile(filepath.Join(dir, "volant.lock"), text, 0o600); err != nil {
 		t.Fatal(err)
 	}
