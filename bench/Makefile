@@ -28,6 +28,10 @@ bench-links: build ## connects, memory a link, reconnect storm with 1,000 and 10
 bench-sizing: native ## memory and CPU of controller, pool and server with 30,000 simulated hosts (HOSTS="1000 10000" for other numbers)
 	@bench/sizing.sh $(HOSTS)
 
+.PHONY: bench-fleet
+bench-fleet: native reference ## the controller's cost of converged checks on simulated hosts with recorded results (root; HOSTS="1000 10000" FORMS=names BEFORE=path/volant)
+	@bench/fleet.sh $(HOSTS)
+
 .PHONY: bench-undo
 bench-undo: build reference ## a converged and a changing run with and without undo data, on a systemd host (root; RUNS=n)
 	@VOLANT_ANSIBLE_CORE=$(REFERENCE) bench/undo.sh

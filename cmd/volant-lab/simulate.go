@@ -18,6 +18,7 @@ import (
 	"volant/hostagent/home"
 	"volant/hostagent/modules/runner"
 	"volant/hostagent/sim"
+	"volant/hostagent/subtask"
 	"volant/internal/heap"
 )
 
@@ -30,11 +31,12 @@ const (
 
 type simulateCmd struct {
 	dirFlag
-	Agents  int    `help:"Number of agents." default:"100"`
-	Memory  bool   `help:"Keep no journal on disk."`
-	Modules bool   `help:"Run native modules on this machine. By default, every module returns the result of ping."`
-	Call    string `help:"JSON file that describes a server to which the agents also connect." hidden:""`
-	First   int    `help:"Index of the first agent, for a child process. It prints its hosts and exits when standard input closes." hidden:""`
+	Agents   int    `help:"Number of agents." default:"100"`
+	Memory   bool   `help:"Keep no journal on disk."`
+	Modules  bool   `xor:"results" help:"Run native modules on this machine. By default, every module returns the result of ping."`
+	Recorded bool   `xor:"results" help:"Run each distinct module call once on this machine, as the host s00000, and vary its result for each agent."`
+	Call     string `help:"JSON file that describes a server to which the agents also connect." hidden:""`
+	First    int    `help:"Index of the first agent, for a child process. It prints its hosts and exits when standard input closes." hidden:""`
 }
 
 // Help is shown by --help.
@@ -89,6 +91,10 @@ func (c *simulateCmd) Run(ctx context.Context) error {
 	opt := sim.Options{Agents: here, Dir: filepath.Join(agents, strconv.Itoa(first)), Memory: c.Memory, Call: call}
 	if c.Modules {
 		opt.Runner = runner.New(runner.Options{})
+	}
+	if c.Recorded {
+		recording := &sim.Recording{Runner: runner.New(runner.Options{}), Name: simHost(0)}
+		opt.RunnerOf = func(i int) subtask.Runner { return recording.Host(simHost(first+i), first+i) }
 	}
 	if here >= heap.ManyLinks {
 		heap.PreferHugePages()
@@ -149,6 +155,9 @@ func (c *simulateCmd) startRest(first, n int) (*simRest, error) {
 	args := []string{"simulate", "--dir", c.Dir, "--agents", strconv.Itoa(n), "--first", strconv.Itoa(first), "--call=" + c.Call}
 	if c.Modules {
 		args = append(args, "--modules")
+	}
+	if c.Recorded {
+		args = append(args, "--recorded")
 	}
 	if c.Memory {
 		args = append(args, "--memory")

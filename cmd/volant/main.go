@@ -117,6 +117,7 @@ const sameSignal = 500 * time.Millisecond
 // second ends at once.
 func start(argv []string) int {
 	private.Keep()
+	defer debugProfile()()
 	if socket := os.Getenv(bootstrap.AskpassEnv); socket != "" && len(argv) == 2 { // ssh asks through us
 		if err := bootstrap.AnswerAskpass(socket, argv[1], os.Stdout); err != nil {
 			return run.CodeError

@@ -31,13 +31,15 @@ const callEvery = 10 * time.Millisecond
 // Options say what to run.
 type Options struct {
 	Agents int
-	Dir    string                        // for caches, staging and journals
-	Runner subtask.Runner                // nil: Ping
-	Allow  func(ed25519.PublicKey) error // nil: everybody
-	Ports  int                           // first port; 0: any free ones
-	Memory bool                          // no journal on disk
-	Call   *home.Call                    // a server that all of them call besides; nil: none
-	Log    *slog.Logger
+	Dir    string         // for caches, staging and journals
+	Runner subtask.Runner // nil: Ping
+	// RunnerOf, if set, replaces Runner with one for each agent.
+	RunnerOf func(agent int) subtask.Runner
+	Allow    func(ed25519.PublicKey) error // nil: everybody
+	Ports    int                           // first port; 0: any free ones
+	Memory   bool                          // no journal on disk
+	Call     *home.Call                    // a server that all of them call besides; nil: none
+	Log      *slog.Logger
 }
 
 // Sim is the running agents.
@@ -85,6 +87,9 @@ func (s *Sim) start(ctx context.Context, i int, opt Options) error {
 	}
 	dir := filepath.Join(opt.Dir, fmt.Sprintf("agent%d", i))
 	h := &host{Runner: opt.Runner, sets: map[string]wire.Hint{}}
+	if opt.RunnerOf != nil {
+		h.Runner = opt.RunnerOf(i)
+	}
 	cfg := daemon.Config{
 		Runner: h, Version: wire.Release(), CacheDir: filepath.Join(dir, "cache"), StagingDir: filepath.Join(dir, "staging"),
 		Log: opt.Log, Watcher: h, HintInterval: time.Millisecond, // lets a test flood

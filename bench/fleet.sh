@@ -1,0 +1,88 @@
+#!/usr/bin/env bash
+# fleet.sh [HOSTS...]: the controller's cost of converged check runs on simulated hosts (root; default 1000 hosts).
+# The hosts answer with recorded results of this machine or, for the four public roles, of a systemd host.
+#
+#   FORMS='ping same different roles'  the playbooks: those in bench/fleet, and bench/roles.yml
+#   BEFORE=path/volant                 an earlier build to measure as well
+#   RUNS=2                             timed runs after the first, which has no read-ahead
+#   PROFILE=DIR                        write Go profiles of this build's last run to DIR/FORM
+set -euo pipefail
+cd "$(dirname "$0")/.."
+root=$PWD bin=${VOLANT_BIN:-$PWD/bin} forms=${FORMS:-ping same different roles}
+export VOLANT_ANSIBLE_CORE=${VOLANT_ANSIBLE_CORE:-$root/.cache/reference} ANSIBLE_ROLES_PATH=${ANSIBLE_ROLES_PATH:-$root/.cache/roles}
+export ANSIBLE_NOCOLOR=1 ANSIBLE_PYTHON_INTERPRETER=/usr/bin/python3
+
+if [ "${1-}" != --inside ]; then
+  for n; do
+    [[ $n =~ ^[1-9][0-9]{0,4}$ ]] || { echo "fleet.sh: $n is not a number of hosts" >&2; exit 2; }
+  done
+  work=$(mktemp -d) host=0
+  trap '[ ! -d "$work/lab" ] || "$bin/volant-lab" down --dir "$work/lab" >/dev/null; rm -rf "$work"' EXIT
+  if [[ $forms = *roles* ]]; then
+    bench/roles.sh "$ANSIBLE_ROLES_PATH"
+    "$bin/volant-lab" systemd up --hosts 1 --dir "$work/lab" >/dev/null
+    VOLANT_STATE_DIR=$work/state "$bin/volant" playbook -i "$work/lab/inventory.ini" bench/roles.yml >"$work/out" 2>&1 || { tail "$work/out"; exit 1; }
+    host=$(grep -om 1 '"pid": *[0-9]*' "$work/lab/lab.json" | tr -dc 0-9)
+    mkdir -p "/proc/$host/root$work"
+    cp "$bin/volant-lab" "/proc/$host/root$work/"
+  fi
+  unshare --net bench/fleet.sh --inside "$work" "$host" "${@:-1000}"
+  exit
+fi
+
+work=$2 host=$3 simulator=
+shift 3
+trap '[ -z "$simulator" ] || kill "$simulator"; wait' EXIT
+ip link set lo up
+ulimit -n "$(ulimit -Hn)"
+export XDG_CACHE_HOME=$work/cache
+mkdir "$work/files"
+
+# simulate FORM HOSTS starts the hosts, and sets playbook and lab.
+simulate() {
+  playbook=$root/bench/fleet/$1.yml lab=$work/$1-$2
+  : >"$work/simulator"
+  if [ "$1" = roles ]; then
+    nsenter -t "$host" --mount --uts --root --wd "$work/volant-lab" simulate --agents "$2" --recorded --memory --dir "$lab" >"$work/simulator" 2>&1 &
+    playbook=$root/bench/roles.yml lab=/proc/$host/root$lab
+  else
+    VOLANT_STATE_DIR=$work/state "$bin/volant" playbook -i s00000, -c local -e "fleet_dir=$work/files" "$playbook" >"$work/out" 2>&1 || { tail "$work/out"; exit 1; }
+    "$bin/volant-lab" simulate --agents "$2" --recorded --memory --dir "$lab" >"$work/simulator" 2>&1 &
+  fi
+  simulator=$!
+  until grep -q simulated "$work/simulator"; do
+    kill -0 "$simulator" || { cat "$work/simulator"; exit 1; }
+    sleep 0.2
+  done
+}
+
+# measure NAME PROGRAM FORM HOSTS prints a row for each run.
+measure() {
+  rm -rf "$work/run"
+  cp -r "$lab/state" "$work/run"
+  for pass in $(seq 0 "${RUNS:-2}"); do
+    profile=
+    if [ -n "${PROFILE-}" ] && [ "$1" = this ] && [ "$pass" = "${RUNS:-2}" ]; then profile=$PROFILE/$3 && mkdir -p "$profile"; fi
+    VOLANT_DEBUG_PROFILE=$profile VOLANT_STATE_DIR=$work/run /usr/bin/time -f '%e %U %S %M' -o "$work/time" \
+      "$2" playbook -i "$lab/inventory.ini" -e "fleet_dir=$work/files" "$playbook" --check >"$work/out" 2>&1 || true
+    converged=$(grep -c 'changed=0 *unreachable=0 *failed=0' "$work/out" || true)
+    [ "$converged" = "$4" ] || { echo "$1 $3: only $converged of $4 hosts are converged"; grep -m 3 '^fatal\|^changed\|ERROR' "$work/out" | cut -c 1-300; status=1; }
+    tasks=$(grep -m 1 'failed=' "$work/out" | awk -F '[= ]+' '{print $4 + $12}')
+    tail -n 1 "$work/time" | awk -v row="$(printf '%-7s %-10s %6d %5d %5d' "$1" "$3" "$4" "$tasks" $((pass + 1)))" -v n=$(($4 * ${tasks:-1})) \
+      '{printf "%s %8.1f %8.1f %7d %8.0f\n", row, $1, $2 + $3, $4 / 1024, ($2 + $3) * 1e6 / n}'
+  done
+}
+
+status=0
+echo "build   form        hosts tasks   run   wall s    CPU s     MiB  us/task"
+for n; do
+  for form in $forms; do
+    simulate "$form" "$n"
+    [ -z "${BEFORE-}" ] || measure before "$BEFORE" "$form" "$n"
+    measure this "$bin/volant" "$form" "$n"
+    kill "$simulator"
+    wait "$simulator" || true
+    simulator=
+  done
+done
+exit $status
