@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"volant/internal/py/value"
+	"volant/internal/throttle"
 )
 
 // gatherFacts runs the fact modules configured (setup unless told otherwise)
@@ -98,7 +99,7 @@ func factsOf(ctx context.Context, r *Run, module string, args *value.Dict, limit
 	if limit <= 0 || args.Has("gather_timeout") {
 		return r.Host.Module(ctx, module, args)
 	}
-	bounded, cancel := context.WithTimeout(ctx, limit)
+	bounded, cancel := throttle.WithTimeout(ctx, limit, context.DeadlineExceeded)
 	defer cancel()
 	got, err := r.Host.Module(bounded, module, args)
 	if err != nil && ctx.Err() == nil && bounded.Err() != nil {

@@ -15,6 +15,7 @@ import (
 	"volant/internal/py/shlex"
 	"volant/internal/rootcopy"
 	"volant/internal/shellscript"
+	"volant/internal/throttle"
 	"volant/wire"
 	"volant/wire/becomecmd"
 )
@@ -92,12 +93,10 @@ func (c *Client) asRoot(ctx context.Context, e Enrolment, line string, input []b
 		return "", err
 	}
 	password := e.AsRoot.Password
-	limited, cancel := context.WithCancel(ctx)
+	limited, late, cancel := throttle.WithTimer(ctx, becomeWithin, context.DeadlineExceeded)
 	defer cancel()
-	late := time.AfterFunc(becomeWithin, cancel)
-	defer late.Stop()
 	talk := &becoming{
-		plan: command, password: password, preamble: command.Input, body: io.MultiReader(strings.NewReader(line), bytes.NewReader(input)),
+		plan: command, password: password, preamble: command.Input, body: io.MultiReader(strings.NewReader(line), throttle.Reader(limited, bytes.NewReader(input))),
 		next: make(chan io.Reader, 3), began: func() { late.Reset(uploadWithin) },
 	}
 	defer talk.end()

@@ -17,6 +17,7 @@ import (
 	"volant/bootstrap/enrol"
 	"volant/internal/py/shlex"
 	"volant/internal/shellscript"
+	"volant/internal/throttle"
 	"volant/wire"
 )
 
@@ -228,10 +229,11 @@ func (c *Client) scriptWith(ctx context.Context, within time.Duration, script st
 	if strings.ContainsAny(script, "\n\x00") {
 		return Output{}, hostError(KindConfig, nil, "A directory on this host has a newline in its name")
 	}
-	limited, cancel := context.WithCancel(ctx)
+	limited, late, cancel := throttle.WithTimer(ctx, within, context.DeadlineExceeded)
 	defer cancel()
-	late := time.AfterFunc(within, cancel)
-	defer late.Stop()
+	if within == uploadWithin {
+		stdin = throttle.Reader(limited, stdin)
+	}
 	in := []io.Reader{strings.NewReader(script + "\n"), stdin}
 	var seen func([]byte)
 	if agent != nil {
@@ -240,7 +242,7 @@ func (c *Client) scriptWith(ctx context.Context, within time.Duration, script st
 			late.Reset(within)
 		}
 		defer agent.settle(nil, nil)
-		in, seen = append(in, agent), agent.seen
+		in, seen = append(in, throttle.Reader(limited, agent)), agent.seen
 	}
 	out, err := c.run(limited, `exec /bin/sh -c 'IFS= read -r l && eval "$l"'`, io.MultiReader(in...), maxChatter, seen)
 	if err != nil && ctx.Err() == nil && limited.Err() != nil {

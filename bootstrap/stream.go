@@ -13,6 +13,7 @@ import (
 
 	"volant/bootstrap/enrol"
 	"volant/internal/py/shlex"
+	"volant/internal/throttle"
 )
 
 // bridgeWithin bounds the wait for the agent's end of a bridge.
@@ -134,7 +135,7 @@ func (c *Client) streamOn(ctx context.Context, ready func(channel) error, script
 	in, out, err := sess.start(`exec /bin/sh -c 'IFS= read -r l && eval "$l"'`, st.stderr)
 	if err == nil {
 		st.in, st.out = in, bufio.NewReaderSize(out, 64<<10)
-		_, err = in.Write(append([]byte(script+"\n"), input...))
+		_, err = io.Copy(in, io.MultiReader(strings.NewReader(script+"\n"), throttle.Reader(ctx, bytes.NewReader(input))))
 	}
 	if err != nil {
 		sess.Close()

@@ -15,6 +15,7 @@ import (
 	"volant/internal/agenthome"
 	"volant/internal/py/shlex"
 	"volant/internal/shellscript"
+	"volant/internal/throttle"
 )
 
 // cleanupWithin bounds the wait for a transient agent to remove its files. It continues without
@@ -41,7 +42,7 @@ func (c *Client) startPrivate(ctx context.Context, bin Binary, p *probed, reques
 		"HOME_DIR", shlex.Quote(p.home), "RUN_NAME", agenthome.TransientPrefix+strings.ToLower(rand.Text()[:12]),
 		"SHORT", short(bin), "DIGEST", bin.SHA256, "SIZE", strconv.Itoa(len(body)), "UNPACK", unpack,
 	).Replace(shellscript.Line(transientScript))
-	upload, cancel := context.WithTimeout(ctx, uploadWithin)
+	upload, cancel := throttle.WithTimeout(ctx, uploadWithin, context.DeadlineExceeded)
 	defer cancel()
 	st, err := c.stream(upload, script, body)
 	if err != nil {

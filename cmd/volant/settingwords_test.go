@@ -24,6 +24,7 @@ var wordsOf = map[string]settingWords{
 	"VOLANT_FAST_PATHS":        {"off", ""},
 	"VOLANT_STRICT_CHECK":      {"true", ""},
 	"VOLANT_KEEP_JOURNALS":     {"50", ""},
+	"VOLANT_MAX_TRANSFER_RATE": {"10MB", ""},
 	"VOLANT_MAX_RESULT":        {"16777216", ""},
 	"VOLANT_METRICS_FILE":      {"/var/lib/prometheus/node-exporter/site.prom", ""},
 	"VOLANT_METRICS_HOSTS":     {"true", ""},

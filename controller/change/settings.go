@@ -34,7 +34,7 @@ func ReadSettings(c *config.Config) (*Settings, error) {
 		return nil, invalid("undo_max_age is %q. It must be a duration from 1s to 3650d, such as 14d or 36h.", text)
 	}
 	text = c.String("VOLANT_UNDO_MAX_SIZE")
-	if s.MaxBytes, ok = parseSize(text); !ok {
+	if s.MaxBytes, ok = config.ParseSize(text); !ok {
 		return nil, invalid("undo_max_size is %q. It must be a number of bytes or a size such as 256MiB or 1GB.", text)
 	}
 	for _, dir := range c.Strings("VOLANT_UNDO_TRACKED") {
@@ -77,20 +77,4 @@ func parseAge(text string) (time.Duration, bool) {
 		d = time.Duration(n) * day
 	}
 	return d, err == nil && d >= time.Second && d <= 3650*day
-}
-
-var sizeUnits = map[string]int64{
-	"": 1, "b": 1, "kb": 1e3, "mb": 1e6, "gb": 1e9,
-	"k": 1 << 10, "m": 1 << 20, "g": 1 << 30, "kib": 1 << 10, "mib": 1 << 20, "gib": 1 << 30,
-}
-
-// parseSize reads a positive size of at most 1 TiB.
-func parseSize(text string) (int64, bool) {
-	unit := strings.TrimLeft(text, "0123456789")
-	n, err := strconv.ParseInt(strings.TrimSuffix(text, unit), 10, 64)
-	factor := sizeUnits[strings.ToLower(strings.TrimSpace(unit))]
-	if err != nil || factor == 0 || n < 1 || n > (1<<40)/factor {
-		return 0, false
-	}
-	return n * factor, true
 }

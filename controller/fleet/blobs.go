@@ -11,8 +11,10 @@ import (
 	"github.com/klauspost/compress/zstd"
 
 	"volant/internal/procs"
+	"volant/internal/throttle"
 	"volant/stage"
 	"volant/wire"
+	"volant/wire/frame"
 )
 
 const (
@@ -27,6 +29,9 @@ const (
 func (x *exchange) serve(ctx context.Context, s *slot, b *budget, want *wire.Want) error {
 	if n := len(want.Hashes); n == 0 || n > wire.MaxWant {
 		return violation("requested %d files in one message", n)
+	}
+	if x.l.limited() {
+		s = &slot{w: frame.NewWriter(throttle.Writer(ctx, s.s))}
 	}
 	flushedAt := x.ans.Sent
 	for _, h := range want.Hashes {

@@ -45,6 +45,8 @@ type conn struct {
 	heldWelcome atomic.Pointer[time.Timer]
 
 	active atomic.Int32 // sub-tasks under way
+	// heldBack counts files that are not read because of the transfer limit. A Pong may be stuck behind them.
+	heldBack atomic.Int32
 	// suspected: somebody looks whether the agent is still there.
 	suspected atomic.Bool
 	// draining: the agent ends soon, nothing new is to start here.
@@ -408,7 +410,7 @@ func (c *conn) expectEnded(id wire.TaskID) <-chan struct{} {
 // narrower than it was, small packets still pass, small answers among them, while
 // all that carry more are lost.
 func (c *conn) probe(now time.Time) {
-	if c.active.Load() == 0 || c.quic.Peer() == nil || !c.alive() {
+	if c.active.Load() == 0 || c.heldBack.Load() > 0 || c.quic.Peer() == nil || !c.alive() {
 		c.mu.Lock()
 		c.heard, c.answered, c.asked = now, now, time.Time{}
 		c.mu.Unlock()

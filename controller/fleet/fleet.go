@@ -14,9 +14,12 @@ import (
 	"sync/atomic"
 	"time"
 
+	"golang.org/x/time/rate"
+
 	"volant/bootstrap"
 	"volant/controller/lease"
 	"volant/controller/pool"
+	"volant/internal/throttle"
 	"volant/metrics"
 	"volant/stage"
 	"volant/wire"
@@ -50,6 +53,8 @@ type Config struct {
 	// there; zero: random ones. A run that is resumed has those it began with.
 	Run        wire.RunID
 	SessionKey []byte
+	// Limit is the limit in the contexts of the run's sub-tasks; agents are installed within it. nil: none.
+	Limit *rate.Limiter
 	// Lease ties the run to one of several servers; nil for other runs.
 	Lease *lease.Lease
 	// KeepBecome is how long a worker that needed a password may serve later runs.
@@ -84,6 +89,7 @@ type Fleet struct {
 	dials   chan struct{} // a token per QUIC handshake
 	probes  chan struct{} // a token per silent link that is probed
 	opens   chan struct{} // a token per link that is opened through the pool
+	fetches chan struct{} // a token per file that is fetched within Config.Limit
 	pool    *pool.Client  // nil without Config.Pooling
 	blobs   *blobCache
 	guesses atomic.Pointer[guesses]
@@ -177,7 +183,7 @@ func New(cfg Config) (*Fleet, error) {
 	}
 	f := &Fleet{
 		cfg: cfg, log: cfg.Log, run: wire.NewRunID(), id: id, pins: pinStore{dir: cfg.StateDir}, refusedFor: refusedFor,
-		ssh: make(chan struct{}, cfg.MaxSSH), dials: make(chan struct{}, cfg.MaxDials),
+		ssh: make(chan struct{}, cfg.MaxSSH), dials: make(chan struct{}, cfg.MaxDials), fetches: make(chan struct{}, maxFetches),
 		blobs: newBlobCache(), shared: shared, links: map[linkKey]*hostLink{}, endpoints: map[string]*session.Endpoint{},
 		sockets: map[string]*outbound.Client{}, revoked: cluster.Revoked, backlog: backlog{moved: make(chan struct{}, 1)},
 	}
@@ -192,7 +198,7 @@ func New(cfg Config) (*Fleet, error) {
 	if copy(f.key[:], f.cfg.SessionKey) == 0 {
 		_, _ = rand.Read(f.key[:]) // never fails, see crypto/rand
 	}
-	f.ctx, f.cancel = context.WithCancel(context.Background())
+	f.ctx, f.cancel = context.WithCancel(throttle.With(context.Background(), cfg.Limit))
 	if !cfg.Listener {
 		f.wg.Go(f.watch) // ends with ctx
 	}
@@ -391,6 +397,12 @@ func acquire(ctx context.Context, tokens chan struct{}) (release func(), err err
 	case <-ctx.Done():
 		return nil, ctx.Err()
 	}
+}
+
+// acquireBehindTransfers is acquire for tokens that transfers hold: the wait does not count toward timeouts.
+func acquireBehindTransfers(ctx context.Context, tokens chan struct{}) (release func(), err error) {
+	defer throttle.Pause(ctx)()
+	return acquire(ctx, tokens)
 }
 
 // Opener reads blobs named in manifests, and manifests themselves.

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"volant/bootstrap"
+	"volant/internal/throttle"
 	"volant/wire"
 	"volant/wire/session"
 )
@@ -57,6 +58,17 @@ type attempt struct {
 	// parallel: the attempt began while a connection was up. Its failure does not count
 	// if that connection is lost meanwhile.
 	parallel bool
+}
+
+// wait waits for the end of the attempt, which may install the agent within the transfer limit.
+func (a *attempt) wait(ctx context.Context) error {
+	defer throttle.Pause(ctx)()
+	select {
+	case <-a.done:
+		return nil
+	case <-ctx.Done():
+		return context.Cause(ctx)
+	}
 }
 
 // Info implements Link.
@@ -112,10 +124,8 @@ func (l *hostLink) await(ctx context.Context, since time.Time, sent bool) (*conn
 			l.attempt = a
 		}
 		l.mu.Unlock()
-		select {
-		case <-a.done:
-		case <-ctx.Done():
-			return nil, context.Cause(ctx)
+		if err := a.wait(ctx); err != nil {
+			return nil, err
 		}
 		if a.err == nil {
 			return a.conn, nil
@@ -155,7 +165,7 @@ func (l *hostLink) try(a *attempt, n int, bound time.Duration) {
 	ctx := l.f.ctx
 	if bound > 0 {
 		var cancel context.CancelFunc
-		ctx, cancel = context.WithTimeoutCause(ctx, bound, errors.New("the connection was not restored in time"))
+		ctx, cancel = throttle.WithTimeout(ctx, bound, errors.New("the connection was not restored in time"))
 		defer cancel()
 	}
 	a.conn, a.err = l.build.build(ctx, n)

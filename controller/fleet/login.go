@@ -41,7 +41,7 @@ func (d *dialer) bootstrap(ctx context.Context, callErr error) (ssh bootstrap.Se
 	if d.noLogin {
 		return nil, info, errNoLogin
 	}
-	release, err := acquire(ctx, d.f.ssh)
+	release, err := acquireBehindTransfers(ctx, d.f.ssh)
 	if err != nil {
 		return nil, info, err
 	}
@@ -152,7 +152,7 @@ func (d *dialer) upgrade(ctx context.Context, c *conn) (*conn, error) {
 // transient starts an agent for this run over SSH, or, when that is wanted only
 // where none serves, meets the one that does.
 func (d *dialer) transient(ctx context.Context) (*conn, error) {
-	release, err := acquire(ctx, d.f.ssh)
+	release, err := acquireBehindTransfers(ctx, d.f.ssh)
 	if err != nil {
 		return nil, err
 	}

@@ -47,6 +47,13 @@ type exchange struct {
 func (l *hostLink) Run(ctx context.Context, r *Request) (*Answer, error) {
 	begin := time.Now()
 	x := &exchange{l: l, r: r, sent: r.Before}
+	if r.Sink != nil && l.limited() {
+		release, err := acquireBehindTransfers(ctx, l.f.fetches)
+		if err != nil {
+			return nil, x.closeSink(context.Cause(ctx))
+		}
+		defer release()
+	}
 	x.ans.Collected = r.Before != nil
 	r.Task.Live = r.Output != nil
 	if usesAgent(&r.Task) {
@@ -390,6 +397,9 @@ func (x *exchange) listen(ctx context.Context, c *conn, s *slot) ([]byte, error)
 		case *wire.Data:
 			if x.receive(m.Data); x.got.err != nil {
 				return nil, x.got.err
+			}
+			if err := c.waitForLimit(ctx, len(m.Data)); err != nil {
+				return nil, err
 			}
 		case *wire.FileDone:
 			x.got.done = m

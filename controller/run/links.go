@@ -8,14 +8,21 @@ import (
 	"sync/atomic"
 	"time"
 
+	"golang.org/x/time/rate"
+
+	"volant/controller/config"
 	"volant/controller/fleet"
 	"volant/controller/task"
+	"volant/controller/usererr"
+	"volant/internal/py/value"
+	"volant/internal/throttle"
 	"volant/wire/session"
 )
 
 // links are the connections of a run to agents, and to the one in this process.
 type links struct {
 	fleet *fleet.Fleet
+	limit *rate.Limiter  // nil: transfers are not limited
 	local sync.WaitGroup // the local session
 	tmp   string         // directory of the local session, removed at the end
 
@@ -49,6 +56,10 @@ func (p *Project) connect(dir string, j *Journal) (*links, error) {
 	if cfg.KeepBecome, err = parseKeepBecome(p.Config.String("VOLANT_KEEP_BECOME")); err != nil {
 		return nil, err
 	}
+	if t.limit, err = TransferLimit(p.Config); err != nil {
+		return nil, err
+	}
+	cfg.Limit = t.limit
 	if !p.fastPaths() {
 		cfg.KeepBecome = 0
 	}
@@ -57,6 +68,16 @@ func (p *Project) connect(dir string, j *Journal) (*links, error) {
 	}
 	t.fleet, err = fleet.New(cfg)
 	return t, err
+}
+
+// TransferLimit returns a limiter for max_transfer_rate, or nil if there is no limit.
+func TransferLimit(c *config.Config) (*rate.Limiter, error) {
+	text := c.String("VOLANT_MAX_TRANSFER_RATE")
+	n, _ := config.ParseSize(text)
+	if n < 1000 && text != "0" {
+		return nil, usererr.New(usererr.Options, value.Pos{}, "max_transfer_rate is %q. It must be 0 or a size of at least 1kB, such as 10MB for ten megabytes per second.", text)
+	}
+	return throttle.New(n), nil
 }
 
 // Local implements execute.Transports.

@@ -23,6 +23,7 @@ import (
 	"volant/internal/jobenv"
 	"volant/internal/py/value"
 	"volant/internal/stopwatch"
+	"volant/internal/throttle"
 	"volant/stage"
 )
 
@@ -97,6 +98,9 @@ type Prepared struct {
 // journal to write, nil for none. The caller closes the result.
 func (p *Project) Prepare(ctx context.Context, u *union.Union, r Request, j *Journal) (*Prepared, error) {
 	if err := r.checkLockout(); err != nil {
+		return nil, err
+	}
+	if _, err := TransferLimit(p.Config); err != nil {
 		return nil, err
 	}
 	dirs := p.PlaybookDirs(r.Playbooks)
@@ -219,6 +223,7 @@ func (r *Prepared) drive(ctx context.Context, bus *events.Bus, dir string, load 
 	}
 	release := sync.OnceFunc(func() { p.releaseLinks(ctx, tr) })
 	defer release()
+	ctx = throttle.With(ctx, tr.limit)
 	opt := strategy.Options{
 		Shared: task.Shared{
 			Config: p.Config, Store: r.store, Engine: p.Engine, Loader: r.Loader, Names: r.Names, Actions: p.foreignAction, Elsewhere: p.elsewhere(), Files: p.Files,

@@ -48,6 +48,9 @@ func (p *Project) PrepareTask(ctx context.Context, u *union.Union, r Request) (*
 	if err := r.checkLockout(); err != nil {
 		return nil, err
 	}
+	if _, err := TransferLimit(p.Config); err != nil {
+		return nil, err
+	}
 	base := cmp.Or(r.Task.Dir, p.Dir)
 	so := p.StoreOptions(ctx, filepath.Clean(base), p.RunVars(&r))
 	if r.Task.Dir == "" {

@@ -13,6 +13,7 @@ import (
 	"volant/controller/lang/playbook"
 	"volant/controller/lang/vars"
 	"volant/internal/py/value"
+	"volant/internal/throttle"
 )
 
 // attempts repeats the action until `until` is true, or without `until` until it
@@ -318,7 +319,7 @@ func (it *item) act(ctx context.Context) (*value.Dict, error) {
 	}
 	tctx, cancel := ctx, context.CancelFunc(func() {})
 	if timeout > 0 {
-		tctx, cancel = context.WithTimeout(ctx, timeout)
+		tctx, cancel = throttle.WithTimeout(ctx, timeout, context.DeadlineExceeded)
 	}
 	defer cancel()
 	it.host = &managedHost{item: it}

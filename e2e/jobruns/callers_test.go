@@ -2,6 +2,7 @@ package jobruns_test
 
 import (
 	"crypto/ed25519"
+	"crypto/rand"
 	"encoding/json"
 	"net/url"
 	"os"
@@ -11,6 +12,7 @@ import (
 	"strings"
 	"syscall"
 	"testing"
+	"time"
 
 	"volant/controller/server/relay"
 	"volant/controller/server/settings"
@@ -19,7 +21,7 @@ import (
 )
 
 // TestCatchUp runs a job on a host that calls the server and was away when the job came: once
-// it is back, without anybody asking.
+// it is back, without anybody asking. A job's transfer limit applies through the relay.
 func TestCatchUp(t *testing.T) {
 	t.Run("unassigned", func(t *testing.T) { catchUp(t, "", "enrolled.yml") })
 	t.Run("assigned", func(t *testing.T) { catchUp(t, "infra", "enrolled.d/infra.yml") })
@@ -31,9 +33,14 @@ func catchUp(t *testing.T, project, inventory string) {
 	f.database = "" // the test works with the files of the data directory
 	port := freeport.Address(t).String()
 	f.with = func(s *settings.Settings) { s.Relay = settings.Relay{Listen: port, Address: port} }
+	random := make([]byte, 200_000)
+	_, _ = rand.Read(random)
 	f.write(map[string]string{
-		"volant.yml": "jobs: {laptops: {playbook: p.yml, inventory: volant.enrolled, schedules: [{cron: '0 0 29 2 *', zone: UTC, catch_up: 7d}]}}\n",
-		"p.yml":      "- hosts: all\n  gather_facts: false\n  tasks: [{command: 'true'}]\n",
+		"volant.yml": "jobs: {laptops: {playbook: p.yml, inventory: volant.enrolled, schedules: [{cron: '0 0 29 2 *', zone: UTC, catch_up: 7d}]},\n" +
+			"  limited: {playbook: copy.yml, inventory: volant.enrolled, env: {VOLANT_MAX_TRANSFER_RATE: 100kB}}}\n",
+		"copy.yml": "- hosts: all\n  gather_facts: false\n  tasks: [{copy: {src: random, dest: '" + t.TempDir() + "/'}}]\n",
+		"random":   string(random),
+		"p.yml":    "- hosts: all\n  gather_facts: false\n  tasks: [{command: 'true'}]\n",
 	})
 	f.start()
 	t.Cleanup(func() { f.stop() })
@@ -96,5 +103,12 @@ func catchUp(t *testing.T, project, inventory string) {
 	})
 	if text, err := os.ReadFile(filepath.Join(f.dir, inventory)); !strings.Contains(string(text), "volant_agent_key") {
 		t.Errorf("%s: %s, %v; want the host", inventory, text, err)
+	}
+
+	begin := time.Now()
+	at, _ = f.post("ana", "/jobs/infra/limited", url.Values{"what": {"run"}})
+	f.until(at, "1 changed")
+	if took := time.Since(begin); took < 1900*time.Millisecond {
+		t.Errorf("200 kB passed the relay in %s, want the job's limit of 100 kB per second", took)
 	}
 }

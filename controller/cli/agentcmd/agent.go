@@ -25,6 +25,7 @@ import (
 	"volant/controller/reach"
 	"volant/controller/run"
 	"volant/internal/agenthome"
+	"volant/internal/throttle"
 	"volant/wire"
 	"volant/wire/session"
 )
@@ -123,13 +124,17 @@ func agentMain(ctx context.Context, p *cli.Process, args []string) error {
 	if err != nil {
 		return err
 	}
+	limit, err := run.TransferLimit(j.Config)
+	if err != nil {
+		return err
+	}
 	w := agentWork{j: j, opt: &opt, key: key}
 	if opt.Rotate {
 		if _, w.next, err = ed25519.GenerateKey(rand.Reader); err != nil {
 			return err
 		}
 	}
-	states := withAgentless(w.all(ctx, targets), agentless)
+	states := withAgentless(w.all(throttle.With(ctx, limit), targets), agentless)
 	sort.Slice(states, func(a, b int) bool { return states[a].Host < states[b].Host })
 	if w.next != nil {
 		if err := j.ReplaceIdentity(w.next); err != nil {

@@ -49,6 +49,8 @@ func reservedEnv(name string) string {
 		return "a run uses the project's ansible.cfg"
 	case "ANSIBLE_COLLECTIONS_PATH", "ANSIBLE_ROLES_PATH":
 		return "it would hide the project's requirements; set the path in ansible.cfg"
+	case "VOLANT_MAX_TRANSFER_RATE":
+		return ""
 	case "PYTHONPATH":
 		return "it would hide the project's requirements; list the packages in requirements.txt"
 	}
