@@ -37,6 +37,7 @@ ip link set lo up
 ulimit -n "$(ulimit -Hn)"
 export XDG_CACHE_HOME=$work/cache
 mkdir "$work/files"
+printf '[all:vars]\nfleet_dir=%s/files\n[empty]\n' "$work" >"$work/vars.ini" # the value of -e would be masked as a secret
 
 # simulate FORM HOSTS starts the hosts, and sets playbook and lab.
 simulate() {
@@ -64,7 +65,7 @@ measure() {
     profile=
     if [ -n "${PROFILE-}" ] && [ "$1" = this ] && [ "$pass" = "${RUNS:-2}" ]; then profile=$PROFILE/$3 && mkdir -p "$profile"; fi
     VOLANT_DEBUG_PROFILE=$profile VOLANT_STATE_DIR=$work/run /usr/bin/time -f '%e %U %S %M' -o "$work/time" \
-      "$2" playbook -i "$lab/inventory.ini" -e "fleet_dir=$work/files" "$playbook" --check >"$work/out" 2>&1 || true
+      "$2" playbook -i "$lab/inventory.ini" -i "$work/vars.ini" "$playbook" --check >"$work/out" 2>&1 || true
     converged=$(grep -c 'changed=0 *unreachable=0 *failed=0' "$work/out" || true)
     [ "$converged" = "$4" ] || { echo "$1 $3: only $converged of $4 hosts are converged"; grep -m 3 '^fatal\|^changed\|ERROR' "$work/out" | cut -c 1-300; status=1; }
     tasks=$(grep -m 1 'failed=' "$work/out" | awk -F '[= ]+' '{print $4 + $12}')

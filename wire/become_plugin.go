@@ -28,8 +28,8 @@ func (m *BecomePlugin) append(b []byte) []byte {
 	f.Text(1, m.Name)
 	f.Text(2, m.Line)
 	f.Text(3, m.Prompt)
-	f.texts(4, m.Fail)
-	f.texts(5, m.Missing)
+	f.Texts(4, m.Fail)
+	f.Texts(5, m.Missing)
 	f.Bool(6, m.Terminal)
 	return f.B
 }

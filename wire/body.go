@@ -71,7 +71,20 @@ func (m *Ahead) AppendBody(b []byte) ([]byte, error) {
 	f := NewFields(b)
 	f.Int(1, int64(m.N))
 	f.Bytes(2, m.Data)
+	f.Int(3, int64(m.Count))
 	return f.B, nil
+}
+
+// Append appends the encoding to b.
+func (m *Guesses) Append(b []byte) []byte {
+	f := NewFields(b)
+	f.key(1)
+	f.B = appendHead(f.B, 4, uint64(len(m.Tasks)))
+	for _, task := range m.Tasks {
+		f.B = append(appendHead(f.B, 2, uint64(len(task))), task...)
+	}
+	f.Bool(2, m.Together)
+	return f.B
 }
 
 // ParseBody implements Body.
@@ -88,6 +101,8 @@ func (m *Ahead) ParseBody(b []byte) error {
 			return err
 		case 2:
 			return p.Bytes(&m.Data)
+		case 3:
+			return p.uint32(&m.Count)
 		}
 		return p.Skip()
 	})

@@ -3,7 +3,7 @@ package wire
 // AppendBody implements Body.
 func (m *Outcome) AppendBody(b []byte) ([]byte, error) {
 	f := NewFields(b)
-	if err := f.dict(1, m.Result.Dict); err != nil {
+	if err := f.Dict(1, m.Result.Dict); err != nil {
 		return nil, err
 	}
 	f.Text(2, m.Path)
@@ -21,7 +21,7 @@ func (m *Outcome) AppendBody(b []byte) ([]byte, error) {
 	}
 	f.Text(6, m.Became)
 	if m.Then.Dict != nil {
-		if err := f.dict(7, m.Then.Dict); err != nil {
+		if err := f.Dict(7, m.Then.Dict); err != nil {
 			return nil, err
 		}
 	}
@@ -48,19 +48,23 @@ func (m *Outcome) AppendBody(b []byte) ([]byte, error) {
 			f.B = m.Spent[i].append(f.B)
 		}
 	}
-	f.texts(20, m.Guards)
+	f.Texts(20, m.Guards)
 	f.Bool(21, m.Verdicts)
 	return f.B, nil
 }
 
 // ParseBody implements Body.
-func (m *Outcome) ParseBody(b []byte) error { return m.parse(b, true) }
+func (m *Outcome) ParseBody(b []byte) error { return m.parse(b, true, nil) }
+
+// ParseWith is ParseBody with shapes, which may be nil.
+func (m *Outcome) ParseWith(b []byte, shapes *Shapes) error { return m.parse(b, true, shapes) }
 
 // ParseHead reads an outcome without its result, whose encoding is only checked.
-func (m *Outcome) ParseHead(b []byte) error { return m.parse(b, false) }
+func (m *Outcome) ParseHead(b []byte) error { return m.parse(b, false, nil) }
 
-func (m *Outcome) parse(b []byte, whole bool) error {
+func (m *Outcome) parse(b []byte, whole bool, shapes *Shapes) error {
 	return Parse(b, func(p *Parser, key uint64) error {
+		p.d.shapes, p.d.place = shapes, key
 		switch {
 		case key == 1 && whole:
 			return p.dict(&m.Result)
@@ -181,7 +185,7 @@ func (f *Fault) parse(p *Parser) error {
 func (i *Interpreter) append(b []byte) []byte {
 	f := NewFields(b)
 	f.TextAlways(1, i.Path)
-	f.texts(2, i.Warnings)
+	f.Texts(2, i.Warnings)
 	f.Bool(3, i.Absent)
 	return f.B
 }

@@ -5,10 +5,10 @@ func (m *Task) AppendBody(b []byte) ([]byte, error) {
 	f := NewFields(b)
 	f.ID(1, &m.ID)
 	f.TextAlways(2, m.Module)
-	if err := f.dict(3, m.Args.Dict); err != nil {
+	if err := f.Dict(3, m.Args.Dict); err != nil {
 		return nil, err
 	}
-	if err := f.dict(4, m.Options.Dict); err != nil {
+	if err := f.Dict(4, m.Options.Dict); err != nil {
 		return nil, err
 	}
 	if m.Python != nil {
@@ -44,9 +44,9 @@ func (m *Task) AppendBody(b []byte) ([]byte, error) {
 	f.Int(17, int64(m.Mode))
 	f.Bytes(18, m.Ahead)
 	f.Bool(19, m.NoFastPaths)
-	f.texts(20, m.Secrets)
+	f.Texts(20, m.Secrets)
 	f.Int(22, int64(m.Session))
-	f.texts(23, m.Registered)
+	f.Texts(23, m.Registered)
 	if m.Undo != nil {
 		f.key(24)
 		f.B = m.Undo.append(f.B)
@@ -160,7 +160,7 @@ func (t *Then) append(b []byte) ([]byte, error) {
 		if d.Dict == nil {
 			continue
 		}
-		if err := f.dict(byte(2+i), d.Dict); err != nil {
+		if err := f.Dict(byte(2+i), d.Dict); err != nil {
 			return nil, err
 		}
 	}
@@ -226,7 +226,7 @@ func (y *Python) append(b []byte) []byte {
 	f.Text(6, y.Shebang)
 	f.Text(7, y.Core)
 	f.Text(8, y.Interpreter)
-	f.texts(9, y.Fallback)
+	f.Texts(9, y.Fallback)
 	f.vars(10, y.Overrides)
 	f.Int(11, y.NoFile)
 	f.Text(12, y.Behavior)
@@ -282,7 +282,7 @@ func (m *Become) append(b []byte) []byte {
 	}
 	f.Text(5, m.Password)
 	f.Text(6, m.Chdir)
-	f.texts(7, m.Prompts)
+	f.Texts(7, m.Prompts)
 	f.Bool(8, m.Wrap)
 	f.Int(9, m.Timeout)
 	if m.Plugin != nil {

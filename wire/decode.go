@@ -31,6 +31,9 @@ type decoder struct {
 	b     []byte
 	count int
 	whole string // ends where b ends; empty: texts have memory of their own
+
+	shapes *Shapes // may be nil
+	place  uint64  // a hash of the path to the value that is read, for shapes
 }
 
 // head reads one initial byte and its argument. Indefinite lengths are refused.
@@ -108,6 +111,12 @@ func (d *decoder) value(depth int) (any, error) {
 		items, err := d.items(n, depth)
 		return value.ListOf(items...), err
 	case 5:
+		if n > uint64(len(d.b)/2) {
+			return nil, errShort
+		}
+		if d.shapes != nil {
+			return d.shaped(n, depth)
+		}
 		return d.dict(n, depth)
 	case 6:
 		return d.tagged(n, depth)
@@ -157,7 +166,9 @@ func (d *decoder) items(n uint64, depth int) ([]any, error) {
 		return nil, errShort
 	}
 	items := make([]any, 0, min(n, 1024)) // grown as items really arrive
-	for range n {
+	place := d.place * 31
+	for i := range n {
+		d.place = place + min(i, 32)
 		v, err := d.value(depth + 1)
 		if err != nil {
 			return nil, err
@@ -168,27 +179,29 @@ func (d *decoder) items(n uint64, depth int) ([]any, error) {
 }
 
 func (d *decoder) dict(n uint64, depth int) (any, error) {
-	if n > uint64(len(d.b)/2) {
-		return nil, errShort
-	}
 	m := value.NewDict(int(min(n, 1024)))
+	return m, d.entries(m, n, depth)
+}
+
+// entries reads n more entries of a mapping.
+func (d *decoder) entries(m *value.Dict, n uint64, depth int) error {
 	for range n {
 		k, err := d.key(depth + 1)
 		if err != nil {
-			return nil, err
+			return err
 		}
 		if !value.Hashable(k) {
-			return nil, errors.New("invalid mapping key")
+			return errors.New("invalid mapping key")
 		}
 		v, err := d.value(depth + 1)
 		if err != nil {
-			return nil, err
+			return err
 		}
 		if !m.Add(k, v) {
-			return nil, errors.New("duplicate mapping key")
+			return errors.New("duplicate mapping key")
 		}
 	}
-	return m, nil
+	return nil
 }
 
 // key reads a mapping's key.

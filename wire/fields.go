@@ -101,8 +101,8 @@ func (f *Fields) ID(k byte, id *TaskID) {
 	f.B = id.append(f.B)
 }
 
-// texts writes a list unless it is empty.
-func (f *Fields) texts(k byte, list []string) {
+// Texts writes a list unless it is empty.
+func (f *Fields) Texts(k byte, list []string) {
 	if len(list) == 0 {
 		return
 	}
@@ -124,7 +124,8 @@ func (f *Fields) vars(k byte, list []EnvVar) {
 	}
 }
 
-func (f *Fields) dict(k byte, d *value.Dict) (err error) {
+// Dict writes a mapping; nil is null.
+func (f *Fields) Dict(k byte, d *value.Dict) (err error) {
 	f.key(k)
 	if d == nil {
 		f.B = append(f.B, 0xf6)

@@ -42,7 +42,7 @@ func TestTaskSkipsUnknownHighKeys(t *testing.T) {
 	f := NewFields(nil)
 	f.Text(2, "ping")
 	for k := 200; k <= 255; k++ {
-		f.texts(byte(k), []string{"unknown"})
+		f.Texts(byte(k), []string{"unknown"})
 	}
 	var task Task
 	if err := task.ParseBody(f.B); err != nil || task.Module != "ping" {

@@ -70,6 +70,8 @@ func (m *Task) Quiet() bool {
 // Guesses are the sub-tasks that will probably come next: encoded Tasks without IDs.
 type Guesses struct {
 	Tasks [][]byte `cbor:"1,keyasint,omitempty"`
+	// Together allows Ahead messages with a Count, which come later but are smaller.
+	Together bool `cbor:"2,keyasint,omitempty"`
 }
 
 // Mode is how a sub-task runs.
@@ -222,6 +224,8 @@ type Ahead struct {
 	// Data is the encoded Outcome, compressed by package compress. It is empty where the
 	// sub-task would change something: it is the last answer then.
 	Data []byte `cbor:"2,keyasint,omitempty"`
+	// Count, unless 0, is the number of outcomes in Data. Each follows its length, a varint.
+	Count uint32 `cbor:"3,keyasint,omitempty"`
 }
 
 // Used says which answers of Ahead messages took the place of sub-tasks. The agent then

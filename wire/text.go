@@ -35,7 +35,7 @@ var errText = errors.New("the text is not UTF-8")
 // share makes one text of what is left of the message, for texts in it to be
 // parts of.
 func (d *decoder) share() {
-	if n := len(d.b); d.whole == "" && n >= worthSharing && n <= shared {
+	if n := len(d.b); d.whole == "" && d.shapes == nil && n >= worthSharing && n <= shared {
 		d.whole = string(d.b)
 	}
 }

@@ -61,8 +61,8 @@ func (s *UndoScope) append(b []byte) []byte {
 	f := NewFields(b)
 	f.TextAlways(1, s.Run)
 	f.TextAlways(2, s.Host)
-	f.texts(3, s.Recipients)
-	f.texts(4, s.Tracked)
+	f.Texts(3, s.Recipients)
+	f.Texts(4, s.Tracked)
 	f.Int(5, s.MaxAge)
 	f.Int(6, s.MaxBytes)
 	f.Text(7, s.User)
@@ -139,7 +139,7 @@ func (r *UndoRequest) append(b []byte) ([]byte, error) {
 	if err := f.undoItems(14, r.Keep); err != nil {
 		return nil, err
 	}
-	f.texts(15, r.Logins)
+	f.Texts(15, r.Logins)
 	f.Bool(16, r.Lockout)
 	return f.B, nil
 }
@@ -266,7 +266,7 @@ func (i *UndoItem) append(b []byte) ([]byte, error) {
 	f.TextAlways(3, string(i.Status))
 	f.Text(4, i.Reason)
 	if i.Diff.Dict != nil {
-		if err := f.dict(5, i.Diff.Dict); err != nil {
+		if err := f.Dict(5, i.Diff.Dict); err != nil {
 			return nil, err
 		}
 	}

@@ -9,6 +9,7 @@ import (
 	"crypto/sha256"
 	"encoding/hex"
 	"fmt"
+	"hash/maphash"
 	"os"
 	"path/filepath"
 	"slices"
@@ -40,6 +41,9 @@ type keptRequest struct {
 	Body     []byte `cbor:"1,keyasint"`
 	Password bool   `cbor:"2,keyasint,omitempty"`
 	Acts     bool   `cbor:"3,keyasint,omitempty"`
+	Base     uint32 `cbor:"4,keyasint,omitempty"` // 1 + its place in Requests, which is earlier
+	Prefix   uint32 `cbor:"5,keyasint,omitempty"`
+	Suffix   uint32 `cbor:"6,keyasint,omitempty"`
 }
 
 type keptHost struct {
@@ -51,7 +55,7 @@ type keptHost struct {
 // File is where the requests of a run are kept that is told apart by words: its playbooks
 // and what changes its requests.
 func File(dir string, words ...string) string {
-	sum := sha256.Sum256([]byte(strings.Join(words, "\x00")))
+	sum := sha256.Sum256([]byte(strings.Join(words, "\x00") + "\x002")) // releases before 0.4.0 cannot read requests with a base
 	return filepath.Join(dir, hex.EncodeToString(sum[:16])+suffix)
 }
 
@@ -94,17 +98,26 @@ func load(path string, key ed25519.PrivateKey) *contents {
 }
 
 // fill gives the hosts of the file their requests.
-func (r *Run) fill() {
-	requests := make([]*request, len(r.last.Requests))
-	for i, q := range r.last.Requests {
-		requests[i] = r.intern(q.Body, q.Password, q.Acts)
+func (r *Run) fill(last *contents) {
+	requests := make([]*request, len(last.Requests))
+	for i, k := range last.Requests {
+		q := &request{own: k.Body, prefix: k.Prefix, suffix: k.Suffix, password: k.Password, actedBefore: k.Acts}
+		if k.Base > 0 {
+			if int(k.Base) > i || requests[k.Base-1].base != nil || int(max(k.Prefix, k.Suffix)) > len(requests[k.Base-1].own) {
+				return
+			}
+			q.base = requests[k.Base-1]
+		}
+		requests[i] = q
+		r.add(q, maphash.Bytes(r.seed, q.body()))
 	}
-	for _, k := range r.last.Hosts {
-		if int(k.List) >= len(r.last.Lists) {
+	r.lastHosts = len(last.Hosts)
+	for _, k := range last.Hosts {
+		if int(k.List) >= len(last.Lists) {
 			continue
 		}
 		h := newHost(r)
-		list := r.last.Lists[k.List]
+		list := last.Lists[k.List]
 		agents := make([]string, len(k.Agents))
 		for i, key := range k.Agents {
 			agents[i] = string(key)
@@ -139,7 +152,7 @@ func (r *Run) Save() error {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	names := make([]string, 0, len(r.hosts))
-	same := len(r.hosts) == len(r.last.Hosts)
+	same := len(r.hosts) == r.lastHosts
 	for name, h := range r.hosts {
 		names = append(names, name)
 		same = same && slices.Equal(h.kept(), h.last) && !slices.ContainsFunc(h.last, func(s step) bool { return s.acts.Load() != s.actedBefore })
@@ -171,16 +184,24 @@ func (r *Run) Save() error {
 func (r *Run) collect(names []string) *contents {
 	c := &contents{}
 	requests, lists := map[*request]uint32{}, map[string]uint32{}
+	var place func(q *request) uint32
+	place = func(q *request) uint32 {
+		if at, ok := requests[q]; ok {
+			return at
+		}
+		k := keptRequest{Body: q.own, Password: q.password, Acts: q.acts.Load(), Prefix: q.prefix, Suffix: q.suffix}
+		if q.base != nil {
+			k.Base = 1 + place(q.base)
+		}
+		requests[q] = uint32(len(c.Requests))
+		c.Requests = append(c.Requests, k)
+		return requests[q]
+	}
 	for _, name := range names {
 		k := keptHost{Name: name}
 		var list []uint32
 		for _, s := range r.hosts[name].kept() {
-			at, ok := requests[s.request]
-			if !ok {
-				at = uint32(len(c.Requests))
-				requests[s.request] = at
-				c.Requests = append(c.Requests, keptRequest{Body: s.body, Password: s.password, Acts: s.acts.Load()})
-			}
+			at := place(s.request)
 			agent := slices.IndexFunc(k.Agents, func(b []byte) bool { return bytes.Equal(b, []byte(s.agent)) })
 			if agent < 0 {
 				agent = len(k.Agents)

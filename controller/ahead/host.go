@@ -15,9 +15,10 @@ import (
 )
 
 const (
-	// maxAge is how old an answer may be: modules look at the clock, and other people work
-	// on hosts, too.
-	maxAge = 5 * time.Second
+	// See Run.maxAge.
+	usualAge   = 5 * time.Second
+	agePerHost = 5 * time.Millisecond
+	longestAge = time.Minute
 	// maxWork is how long a request may have taken to be read ahead the next time. The fleet
 	// waits no longer for such an answer, and the host would begin the work again.
 	maxWork = time.Second
@@ -67,6 +68,9 @@ func (h *Host) Via(link any) *Host {
 		return h
 	}
 	defer h.mu.Unlock()
+	if h.link == nil {
+		h.r.active.Add(1)
+	}
 	if h.link != link {
 		h.link = link
 		h.closeWindow()
@@ -155,7 +159,7 @@ func (h *Host) request(req *fleet.Request, password bool) *request {
 	if *buf, err = task.AppendBody((*buf)[:0]); err != nil {
 		return nil
 	}
-	return h.r.intern(*buf, password, acts(req))
+	return h.r.intern(*buf, len(h.made), password, acts(req))
 }
 
 // buffers are what requests are encoded in, to be compared.
@@ -211,6 +215,7 @@ func (h *Host) use(ctx context.Context, q *request, password string) *fleet.Answ
 			return nil
 		}
 		w.reading.Use(i)
+		ans.Age = time.Since(w.sent)
 		w.next, h.at = i+1, w.places[i]+1
 		w.used++
 		h.r.used.Add(1)
@@ -222,8 +227,10 @@ func (h *Host) use(ctx context.Context, q *request, password string) *fleet.Answ
 
 // valid reports whether the answers of a window are still what the host would answer.
 func (r *Run) valid(w *window) bool {
-	return r.acted.Load() == w.acted && r.jobs.Load() == 0 && time.Since(w.sent) < maxAge
+	return r.undisturbed(w) && time.Since(w.sent) < r.maxAge()
 }
+
+func (r *Run) undisturbed(w *window) bool { return r.acted.Load() == w.acted && r.jobs.Load() == 0 }
 
 // closeWindow ends the window before a request is made. What a host answered ahead is older than
 // what it answers now, so none of it is used after that.
@@ -239,8 +246,10 @@ func (h *Host) closeWindow() {
 		h.r.opt.Metrics.ReadAhead("dropped", wasted)
 	}
 	switch {
-	case !h.r.valid(w):
+	case !h.r.undisturbed(w):
 		h.size = 1
+	case !h.r.valid(w): // the next window will get about as far
+		h.size = min(w.used+2, wire.MaxAhead)
 	case wasted > 0:
 		h.size = min(2*max(w.used, 1), wire.MaxAhead)
 	default:
@@ -274,7 +283,7 @@ func (h *Host) guess(q *request, password string) *fleet.Reading {
 		if s.password && password == "" {
 			break
 		}
-		body := s.body
+		body := s.body()
 		if s.password {
 			var task wire.Task
 			if task.ParseBody(body) != nil || task.Become == nil {

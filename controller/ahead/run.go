@@ -12,11 +12,11 @@
 package ahead
 
 import (
-	"bytes"
 	"crypto/ed25519"
 	"hash/maphash"
 	"sync"
 	"sync/atomic"
+	"time"
 
 	"volant/metrics"
 )
@@ -26,39 +26,30 @@ type Options struct {
 	File    string             // where the requests of the last run are
 	Key     ed25519.PrivateKey // seals the file
 	Metrics *metrics.Controller
+	Check   bool // the run is in check mode
 }
 
 // Run is one run.
 type Run struct {
-	opt   Options
-	acted atomic.Uint64 // grows whenever something may have changed what a host would answer
-	jobs  atomic.Int64  // in the background, which may change hosts at any time
-	used  atomic.Int64
-	spare atomic.Int64 // answers that were not used
-	seed  maphash.Seed
+	opt    Options
+	acted  atomic.Uint64 // grows whenever something may have changed what a host would answer
+	jobs   atomic.Int64  // in the background, which may change hosts at any time
+	used   atomic.Int64
+	spare  atomic.Int64 // answers that were not used
+	active atomic.Int64 // hosts that have made a request
+	seed   maphash.Seed
 
-	mu       sync.Mutex // guards what follows
-	hosts    map[string]*Host
-	requests map[uint64][]*request // of both runs, each once
-	last     *contents             // of the file
-}
-
-// request is what was asked of a host.
-type request struct {
-	body []byte // the encoded Task, without its ID and without a password
-	// password: the task became another user with a password.
-	password bool
-	// acts: it is no use to send it ahead, as no agent answers it without acting, or in time.
-	acts atomic.Bool
-	// actedBefore is what acts was at first.
-	actedBefore bool
+	mu        sync.Mutex // guards what follows
+	hosts     map[string]*Host
+	requests  map[uint64]*request // of both runs, each once, by hash
+	bases     map[int]*request    // the latest whole request at each place of a host's requests
+	lastHosts int                 // in the file
 }
 
 // New reads the requests of the last run. A file that is missing or cannot be read is none.
 func New(opt Options) *Run {
-	r := &Run{opt: opt, seed: maphash.MakeSeed(), hosts: map[string]*Host{}, requests: map[uint64][]*request{}}
-	r.last = load(opt.File, opt.Key)
-	r.fill()
+	r := &Run{opt: opt, seed: maphash.MakeSeed(), hosts: map[string]*Host{}, requests: map[uint64]*request{}, bases: map[int]*request{}}
+	r.fill(load(opt.File, opt.Key))
 	return r
 }
 
@@ -102,20 +93,11 @@ func (r *Run) Host(name string) *Host {
 	return h
 }
 
-// intern returns the request with that body, which is one for all hosts. The body is
-// copied if it is new.
-func (r *Run) intern(body []byte, password, acts bool) *request {
-	sum := maphash.Bytes(r.seed, body)
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	for _, q := range r.requests[sum] {
-		if q.password == password && bytes.Equal(q.body, body) {
-			return q
-		}
+// maxAge is how old an answer may be: modules look at the clock, and other people work on hosts,
+// too. A check run acts on no answer, so it accepts older ones if its hosts take long for each task.
+func (r *Run) maxAge() time.Duration {
+	if !r.opt.Check {
+		return usualAge
 	}
-	q := &request{body: bytes.Clone(body), password: password}
-	q.actedBefore = acts
-	q.acts.Store(acts)
-	r.requests[sum] = append(r.requests[sum], q)
-	return q
+	return min(usualAge+time.Duration(r.active.Load())*agePerHost, longestAge)
 }

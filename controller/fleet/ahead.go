@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"context"
 	"crypto/ed25519"
+	"encoding/binary"
 	"errors"
 	"fmt"
 	"slices"
@@ -12,7 +13,6 @@ import (
 
 	"volant/internal/compress"
 	"volant/wire"
-	"volant/wire/frame"
 )
 
 // Reading is what an agent reads ahead after a sub-task: the answers to requests that will
@@ -24,8 +24,11 @@ type Reading struct {
 	mu      sync.Mutex // guards what follows
 	c       *conn      // they were sent over; nil: they were not
 	id      wire.TaskID
-	bodies  [][]byte // outcomes so far
-	size    int
+	parts   []*wire.Ahead // that were received and not decompressed
+	count   int           // of the outcomes that were received
+	size    int           // of the parts that were received
+	first   int           // the guess that bodies[0] answers
+	bodies  [][]byte      // the outcomes of the part that was decompressed last
 	ended   bool          // nothing more comes
 	changed chan struct{} // closed with the next change; nil: nobody waits
 }
@@ -38,17 +41,18 @@ const aheadPatience = time.Second
 func (r *Reading) begin(c *conn, id wire.TaskID) []byte {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	r.c, r.bodies, r.ended = nil, nil, true
+	r.c, r.parts, r.bodies, r.count, r.ended = nil, nil, nil, 0, true
 	if len(r.Tasks) == 0 || len(r.Agent) == 0 || !r.Agent.Equal(c.quic.Peer()) {
 		return nil
 	}
 	g := c.f.guesses.Load()
 	if g == nil || !slices.EqualFunc(g.tasks, r.Tasks, bytes.Equal) {
-		b, err := frame.Marshal(&wire.Guesses{Tasks: r.Tasks})
-		if err != nil {
-			return nil
-		}
-		g = &guesses{r.Tasks, compress.Encode(b)}
+		g = &guesses{tasks: r.Tasks}
+		_, _ = wire.Encoded(func(b []byte) ([]byte, error) { // only for its buffer
+			b = (&wire.Guesses{Tasks: r.Tasks, Together: c.f.manyHosts()}).Append(b)
+			g.encoded = compress.Encode(b)
+			return b[:0], nil
+		})
 		c.f.guesses.Store(g)
 	}
 	r.c, r.id, r.ended = c, id, false
@@ -97,9 +101,11 @@ func (c *conn) follow(s *slot, r *Reading) {
 	}
 }
 
+// sentOver is called when the sub-task is done.
 func (r *Reading) sentOver(c *conn) bool {
 	r.mu.Lock()
 	defer r.mu.Unlock()
+	r.Tasks = make([][]byte, len(r.Tasks)) // they are not sent again, and may take much memory
 	return r.c == c
 }
 
@@ -107,20 +113,48 @@ func (r *Reading) sentOver(c *conn) bool {
 func (r *Reading) take(m *wire.Ahead) error {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	if r.ended || int(m.N) != len(r.bodies) || len(r.bodies) >= len(r.Tasks) {
+	if r.ended || int(m.N) != r.count || uint64(max(m.Count, 1)) > uint64(len(r.Tasks)-r.count) {
 		return errors.New("unsolicited response")
+	}
+	r.size += len(m.Data)
+	if r.size > 2*wire.MaxAheadBytes {
+		return errors.New("the responses are too large")
 	}
 	if len(m.Data) == 0 {
 		r.ended = true
 	} else {
-		b, err := compress.Decode(m.Data, wire.MaxAheadBytes-r.size)
-		if err != nil {
-			return err
-		}
-		r.bodies, r.size = append(r.bodies, b), r.size+len(b)
+		r.parts, r.count = append(r.parts, m), r.count+int(max(m.Count, 1))
 	}
 	r.tell()
 	return nil
+}
+
+// body returns the encoded outcome of guess i, which was received, or nil if it is malformed.
+// Outcomes stay compressed until they are needed, and earlier ones are dropped. mu is held.
+func (r *Reading) body(i int) []byte {
+	for len(r.parts) > 0 && int(r.parts[0].N) <= i {
+		m := r.parts[0]
+		r.parts[0], r.parts = nil, r.parts[1:]
+		r.first, r.bodies = int(m.N), nil
+		if i >= int(m.N+max(m.Count, 1)) {
+			continue
+		}
+		b, _ := compress.Decode(m.Data, wire.MaxAheadBytes) // nil after an error
+		if m.Count == 0 {
+			r.bodies = [][]byte{b}
+		}
+		for range m.Count {
+			size, n := binary.Uvarint(b)
+			if n <= 0 || size > uint64(len(b)-n) {
+				break
+			}
+			r.bodies, b = append(r.bodies, b[n:][:size]), b[n:][size:]
+		}
+	}
+	if i < r.first || i-r.first >= len(r.bodies) {
+		return nil
+	}
+	return r.bodies[i-r.first]
 }
 
 // tell wakes who waits. mu is held.
@@ -144,8 +178,8 @@ func (r *Reading) Answer(ctx context.Context, i int) *Answer {
 	begin := time.Now()
 	for {
 		r.mu.Lock()
-		if i < len(r.bodies) {
-			out, body := readable(r.bodies[i])
+		if i < r.count {
+			out, body := r.c.f.readable(r.body(i))
 			r.mu.Unlock()
 			if out.Fault != nil || !out.ReadOnly {
 				return nil
@@ -178,7 +212,7 @@ func (r *Reading) Answer(ctx context.Context, i int) *Answer {
 func (r *Reading) Count() int {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	return len(r.bodies)
+	return r.count
 }
 
 // Use tells the agent, with the next sub-task or in a while, that answer i took the place of

@@ -83,6 +83,7 @@ type Answer struct {
 	Total         time.Duration // from Run to the answer, on the controller
 	Connect       time.Duration // of it, until the link was up
 	Wait          time.Duration // of it, waiting for a slot
+	Age           time.Duration // of an answer that was read ahead: at most this long ago
 	Installed     bool          // the agent was installed for it; set only with Task.Profile
 	Reconnects    int           // links lost on the way
 	// RoundTrips is how often one side waited for the other: once for the

@@ -85,6 +85,7 @@ type Fleet struct {
 	id      *session.Identity
 	pins    pinStore
 	choices choices
+	shapes  wire.Shapes
 	ssh     chan struct{} // a token per SSH session
 	dials   chan struct{} // a token per QUIC handshake
 	probes  chan struct{} // a token per silent link that is probed

@@ -31,9 +31,13 @@ func (f *Fleet) join(body []byte, m *wire.Result) ([]byte, error) {
 // readable decodes an outcome. If it cannot be decoded, or has neither a result nor a
 // fault, a fault that says so replaces it. The sub-task is not sent again for that,
 // since it ran.
-func readable(body []byte) (*wire.Outcome, []byte) {
+func (f *Fleet) readable(body []byte) (*wire.Outcome, []byte) {
+	var shapes *wire.Shapes
+	if f.manyHosts() {
+		shapes = &f.shapes
+	}
 	out := new(wire.Outcome)
-	err := frame.Unmarshal(body, out)
+	err := out.ParseWith(body, shapes)
 	switch {
 	case err != nil:
 		err = fmt.Errorf("the host's result cannot be read: %w", err)

@@ -207,7 +207,7 @@ func (x *exchange) tryConn(ctx context.Context, c *conn) (*wire.Outcome, error) 
 		case err == nil && !again:
 			c.follow(s, x.r.Ahead)
 			x.ans.Agent = c.quic.Peer()
-			out, body := readable(body)
+			out, body := c.f.readable(body)
 			if f := out.Fault; f == nil || f.Code != wire.FaultWithdrawn {
 				if id := x.r.Task.ID; x.r.Hold {
 					x.ans.Body = body
@@ -489,7 +489,7 @@ func (x *exchange) settle(ctx context.Context, c *conn) {
 	}
 	c.put(s)
 	id := x.r.Task.ID
-	x.ans.Outcome, x.ans.Body = readable(body)
+	x.ans.Outcome, x.ans.Body = c.f.readable(body)
 	if x.r.Hold {
 		x.ans.Acknowledge = func() { c.ack(id) }
 	} else {

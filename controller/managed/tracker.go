@@ -66,6 +66,9 @@ func (t *Tracker) Note(name string, it *Item) {
 	if it.Acted && it.Elsewhere == "" {
 		h.acted = now
 	}
+	if !it.Acted {
+		now -= it.Age.Milliseconds()
+	}
 	for _, r := range found {
 		i, ok := t.index[r]
 		if !ok {

@@ -31,6 +31,7 @@ type facts struct {
 	work    chan hostFacts
 	done    sync.WaitGroup
 	line    func(Line)
+	buffer  []byte // for the facts that are being written
 }
 
 type hostFacts struct {
@@ -109,7 +110,10 @@ func (f *facts) write(host string, d *value.Dict) string {
 		}
 		lasting.Set(name, v)
 	}
-	body := f.secrets.of(host).body(lasting)
+	e := encoder{secrets: f.secrets.of(host), b: f.buffer[:0]}
+	e.value(lasting, "", 0)
+	body := e.b
+	f.buffer = body
 	sum := blake3.Sum256(body)
 	name := hex.EncodeToString(sum[:16])
 	path := filepath.Join(f.dir, name+".json.zst")

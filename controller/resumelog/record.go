@@ -2,6 +2,7 @@ package resumelog
 
 import (
 	"fmt"
+	"sync"
 
 	"volant/internal/py/value"
 	"volant/wire"
@@ -225,8 +226,21 @@ var records = map[kind]func() Record{
 }
 
 // encode is the body of a record; its kind and length stand before it in a frame.
-func encode(r Record) ([]byte, error) {
-	body, err := frame.Marshal(r)
+// drafts are buffers that records are encoded in.
+var drafts = sync.Pool{New: func() any { return new([]byte) }}
+
+// encode returns the encoding of a record, which may use the memory of draft.
+func encode(r Record, draft *[]byte) (body []byte, err error) {
+	usual := false
+	if o, ok := r.(*Outcome); ok {
+		body, usual, err = o.appendUsual((*draft)[:0])
+		if cap(body) <= keptBuffer {
+			*draft = body
+		}
+	}
+	if !usual {
+		body, err = frame.Marshal(r)
+	}
 	if err != nil {
 		return nil, fmt.Errorf("encoding a journal entry: %w", err)
 	}

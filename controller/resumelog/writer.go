@@ -180,7 +180,9 @@ func (w *Writer) PutThen(r Record, then func()) {
 		}
 		return
 	}
-	body, err := encode(r)
+	draft := drafts.Get().(*[]byte)
+	defer drafts.Put(draft)
+	body, err := encode(r, draft)
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	if err != nil {
@@ -193,6 +195,9 @@ func (w *Writer) PutThen(r Record, then func()) {
 	}
 	if then != nil {
 		w.later = append(w.later, pending{w.put, then})
+	}
+	if len(w.buf) > keptBuffer/2 && !w.writing && !w.closed { // the buffers stay small enough to be reused
+		w.write()
 	}
 	if !w.wake && !w.closed {
 		w.wake = true

@@ -27,7 +27,7 @@ func (r *Prepared) readAhead(opt *strategy.Options) (save func()) {
 	for _, name := range q.Playbooks {
 		words = append(words, p.Absolute(name))
 	}
-	a := ahead.New(ahead.Options{File: ahead.File(filepath.Join(dir, "ahead"), words...), Key: key, Metrics: p.Metrics})
+	a := ahead.New(ahead.Options{File: ahead.File(filepath.Join(dir, "ahead"), words...), Key: key, Metrics: p.Metrics, Check: opt.Check})
 	p.ahead, opt.Ahead = a, a
 	askedAPerson(opt, a)
 	return func() {

@@ -172,8 +172,11 @@ func zeroRC(rc any) bool {
 // conditions and projections see whether it changed anything. Older versions leave that to the
 // strategy, once the task has succeeded.
 func (it *item) changeInventory(res *value.Dict) error {
+	if it.ChangeInventory == nil || !it.has(compat.InventoryChangesAtOnce) && it.Task.Projections() == nil {
+		return nil
+	}
 	ask := Outcome{Outcome: events.Outcome{Value: res}, Shown: it.out.Shown, UntrustedArgs: it.args.Marked}
-	if it.ChangeInventory == nil || !ask.AsksForInventory() || !it.has(compat.InventoryChangesAtOnce) && it.Task.Projections() == nil {
+	if !ask.AsksForInventory() {
 		return nil
 	}
 	if it.position != nil { // later items see the groups as they were when the task began
@@ -229,11 +232,7 @@ func (r *Runner) layFacts(v *vars.Context, facts *value.Dict, marked bool) {
 	merge := r.opt.Config.String("DEFAULT_HASH_BEHAVIOUR") == "merge"
 	v.Set("ansible_facts", vars.FactsOver(old, facts, marked, merge), marked)
 	if r.opt.Config.Bool("INJECT_FACTS_AS_VARS") {
-		for k, f := range vars.CleanFacts(facts, nil).All() {
-			if n, ok := value.Text(k); ok {
-				v.SetInjected(n, f, marked)
-			}
-		}
+		v.Inject(facts, marked)
 	}
 }
 

@@ -37,6 +37,7 @@ type managedHost struct {
 	undoReply  *wire.UndoReply // of the last sub-task
 	undoPlay   record.PlayRef  // of the login that an undo repeats
 	readAhead  bool            // the last answer was read ahead
+	age        time.Duration   // of the oldest answer that was read ahead
 	noUndo     string          // why the sub-tasks keep no undo data; "" if they do
 	noTree     bool            // directories are copied entry by entry
 	// destinations are the files that a copy manages, if the run tracks them.

@@ -23,7 +23,7 @@ func (it *item) noteManaged(ctx context.Context, tracker *managed.Tracker, res *
 		}
 		return
 	}
-	m := &managed.Item{Module: it.resolved, Args: it.args.Dict, Result: res, Files: h.destinations, NoLog: it.keywords.noLog}
+	m := &managed.Item{Module: it.resolved, Args: it.args.Dict, Result: res, Files: h.destinations, NoLog: it.keywords.noLog, Age: h.age}
 	switch t := h.target; {
 	case !own:
 		m.Elsewhere = "the task is delegated to another host"

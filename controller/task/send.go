@@ -122,6 +122,9 @@ func (h *managedHost) exchange(ctx context.Context, req *fleet.Request) (*fleet.
 	}
 	ans, early, err := h.runner.opt.Ahead.Host(h.Host).Via(h.transport).Send(ctx, req, h.keywords.noLog, h.transport.Run)
 	h.readAhead = early
+	if early {
+		h.age = max(h.age, ans.Age)
+	}
 	return ans, err
 }
 

@@ -2,6 +2,8 @@ package daemon
 
 import (
 	"context"
+	"encoding/binary"
+	"errors"
 	"io"
 	"sync"
 	"time"
@@ -16,6 +18,10 @@ const (
 	// answersTogether is how long answers that were read ahead wait for others, to travel
 	// in one packet.
 	answersTogether = 200 * time.Microsecond
+	// batchesTogether replaces it if the controller has many hosts. batchSize is how many bytes of
+	// answers are then compressed together.
+	batchesTogether = 100 * time.Millisecond
+	batchSize       = 8 << 10
 	// stopWithin is how long a sub-task waits for what is read ahead to end, which may hold
 	// the worker that it needs.
 	stopWithin = 50 * time.Millisecond
@@ -71,7 +77,7 @@ func (l *link) readAhead(ctx context.Context, t *subtask.Conversation, m *wire.T
 	defer l.agent.busy.add(-1)
 	list := &readList{id: m.ID}
 	apart := apartFromLink()
-	flushed, size := time.Now(), 0
+	out, size := &answers{to: t, together: guesses.Together, flushed: time.Now()}, 0
 	for i, raw := range guesses.Tasks[:min(len(guesses.Tasks), wire.MaxAhead)] {
 		task := new(wire.Task)
 		if err := task.ParseBody(raw); err != nil {
@@ -84,22 +90,57 @@ func (l *link) readAhead(ctx context.Context, t *subtask.Conversation, m *wire.T
 		if size += len(body); ctx.Err() != nil || size > wire.MaxAheadBytes {
 			break
 		}
-		answer := &wire.Ahead{N: uint32(i)}
-		if body != nil {
-			answer.Data = compress.Encode(body)
-			l.ahead.remember(list, task)
+		if body == nil {
+			return errors.Join(out.put(), t.Put(&wire.Ahead{N: uint32(i)}))
 		}
-		if err := t.Put(answer); err != nil || body == nil {
+		l.ahead.remember(list, task)
+		if err := out.add(body); err != nil {
 			return err
 		}
-		if time.Since(flushed) > answersTogether {
-			if err := t.Flush(); err != nil {
-				return err
-			}
-			flushed = time.Now()
-		}
 	}
-	return nil
+	return out.put()
+}
+
+// answers sends the outcomes that were read ahead.
+type answers struct {
+	to       *subtask.Conversation
+	together bool
+	flushed  time.Time
+	sent     uint32
+	waiting  uint32 // outcomes in batch
+	batch    []byte
+}
+
+func (a *answers) add(body []byte) error {
+	wait := answersTogether
+	if a.together {
+		wait = batchesTogether
+		a.batch = binary.AppendUvarint(a.batch, uint64(len(body)))
+	}
+	a.batch = append(a.batch, body...)
+	a.waiting++
+	due := time.Since(a.flushed) > wait
+	if a.together && len(a.batch) < batchSize && !due {
+		return nil
+	}
+	if err := a.put(); err != nil || !due {
+		return err
+	}
+	a.flushed = time.Now()
+	return a.to.Flush()
+}
+
+// put makes a message of the waiting outcomes.
+func (a *answers) put() error {
+	if a.waiting == 0 {
+		return nil
+	}
+	m := &wire.Ahead{N: a.sent, Data: compress.Encode(a.batch)}
+	if a.together {
+		m.Count = a.waiting
+	}
+	a.sent, a.waiting, a.batch = a.sent+a.waiting, 0, a.batch[:0]
+	return a.to.Put(m)
 }
 
 // unjournalled are the hooks of sub-tasks that no journal has.

@@ -18,7 +18,7 @@ import (
 
 // codec finds an encoding by Python's name for it; nil is UTF-8.
 func codec(name string) (encoding.Encoding, error) {
-	n := strings.ToLower(strings.NewReplacer("_", "-", " ", "-").Replace(name))
+	n := strings.ToLower(strings.ReplaceAll(strings.ReplaceAll(name, "_", "-"), " ", "-"))
 	switch n {
 	case "", "utf-8", "utf8", "u8":
 		return nil, nil

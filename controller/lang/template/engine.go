@@ -121,10 +121,11 @@ type Options struct {
 
 // Engine is the templating of one run. It is safe for concurrent use.
 type Engine struct {
-	opt   Options
-	table *table
-	paths pathResolver
-	files sync.Map // fileKey -> *fileProgram: template files, by content
+	opt      Options
+	table    *table
+	paths    pathResolver
+	files    sync.Map // fileKey -> *fileProgram: template files, by content
+	contents fileCache
 	// plugins counts the calls of PluginsChanged.
 	plugins atomic.Uint64
 

@@ -17,7 +17,7 @@ func TestPipeNobodyWritesTo(t *testing.T) {
 	}
 	ctx, cancel := context.WithTimeout(t.Context(), 50*time.Millisecond)
 	defer cancel()
-	s := &Scope{ctx: ctx}
+	s := &Scope{e: New(Options{}), ctx: ctx}
 	if _, err := s.readFile(p); err != context.DeadlineExceeded {
 		t.Errorf("reading it ended with %v", err)
 	}

@@ -118,7 +118,13 @@ func (l *LookupCall) find(dir string, term any, from ...any) (string, bool, erro
 // readFile returns a controller file's bytes, decrypted when it is vaulted.
 func (s *Scope) readFile(path string) ([]byte, error) {
 	path = normPath(path)
-	data, err := source.Read(s.ctx.Done(), path, maxFile)
+	var data []byte
+	var err error
+	if s.e.opt.NoCache {
+		data, err = source.Read(s.ctx.Done(), path, maxFile)
+	} else {
+		data, err = s.e.contents.read(s.ctx.Done(), path)
+	}
 	if err != nil {
 		if err := s.ctx.Err(); err != nil {
 			return nil, err

@@ -55,7 +55,7 @@ type overlay struct {
 	lazy   func() any
 	marked bool
 	gone   bool
-	fact   bool // see SetInjected
+	fact   bool // see Inject
 }
 
 var _ template.Vars = (*Context)(nil)
@@ -129,9 +129,15 @@ func (c *Context) Set(name string, v any, marked bool) {
 	c.lay(overlay{name: name, v: v, marked: marked})
 }
 
-// SetInjected is Set for a fact that is injected as a variable.
-func (c *Context) SetInjected(name string, v any, marked bool) {
-	c.lay(overlay{name: name, v: v, marked: marked, fact: true})
+// Inject sets the facts that may be variables.
+func (c *Context) Inject(facts *value.Dict, marked bool) {
+	c.overlay = slices.DeleteFunc(c.overlay, func(o overlay) bool { return injectable(o.name) && facts.Has(o.name) })
+	c.overlay = slices.Grow(c.overlay, facts.Len())
+	for k, v := range facts.All() {
+		if name, ok := value.Text(k); ok && injectable(name) {
+			c.overlay = append(c.overlay, overlay{name: name, v: v, marked: marked, fact: true})
+		}
+	}
 }
 
 // lay adds o to the overlay, and replaces an earlier variable of that name. So a loop

@@ -28,7 +28,7 @@ func newFactSet(raw *value.Dict, own map[string]bool, inject bool, sink usererr.
 	}
 	f := &factSet{raw: raw, named: Named(raw), own: own, ownNamed: map[string]bool{}}
 	for k := range raw.All() {
-		if name, ok := value.Text(k); ok {
+		if name, ok := value.Text(k); ok && len(own) > 0 {
 			f.ownNamed[nameIn(name)] = own[name]
 		}
 	}
@@ -112,6 +112,8 @@ func Restricted(name string) bool {
 	return false
 }
 
+func injectable(name string) bool { return !Restricted(name) && !strings.HasPrefix(name, "_ansible_") }
+
 // CleanFacts returns facts without the names they must not set and without
 // internal keys. Each drop is a warning.
 func CleanFacts(facts *value.Dict, sink usererr.Sink) *value.Dict {
@@ -138,26 +140,78 @@ func CleanFacts(facts *value.Dict, sink usererr.Sink) *value.Dict {
 func (s *Store) SetFacts(host string, facts *value.Dict, marked bool) {
 	h := s.host(host)
 	old := h.facts.Load()
-	raw, own := old.raw.Clone(), maps.Clone(old.own)
-	raw.Update(facts)
-	if own == nil {
-		own = map[string]bool{}
+	raw := facts
+	if old.raw.Len() > 0 {
+		raw = old.raw.Clone()
+		raw.Update(facts)
 	}
-	for k := range facts.All() {
-		if name, ok := value.Text(k); ok {
-			own[name] = !marked
-		}
-	}
-	h.facts.Store(newFactSet(raw, own, s.inject, s.opt.Sink))
+	h.facts.Store(s.factSetOf(raw, old, facts, marked))
 	switch {
 	case s.opt.Cache == nil:
 	case !s.opt.CacheOnlyGathered:
-		s.opt.Cache.Set(host, raw)
+		s.opt.Cache.Set(host, raw.Clone())
 	case facts.Bool("_ansible_facts_gathered") || facts.Bool("module_setup"):
 		cached := s.opt.Cache.Get(host).Clone()
 		cached.Update(facts)
 		s.opt.Cache.Set(host, cached)
 	}
+}
+
+// factLayout is the names of a host's facts, which other hosts probably have too.
+type factLayout struct {
+	*factSet
+	injected []int // the places in raw of the values of top
+}
+
+// factSetOf returns the facts raw, which are old with the added ones. It does not keep raw.
+func (s *Store) factSetOf(raw *value.Dict, old *factSet, added *value.Dict, marked bool) *factSet {
+	usual := marked && s.inject && len(old.own) == 0 && s.opt.Files != nil && !s.opt.Files.NoFastPaths
+	if l := s.factLayout.Load(); usual && l != nil && l.raw.SameKeys(raw) {
+		return l.with(raw)
+	}
+	own := maps.Clone(old.own)
+	for k := range added.All() {
+		name, ok := value.Text(k)
+		switch {
+		case marked:
+			delete(own, name)
+		case ok && own == nil:
+			own = map[string]bool{name: true}
+		case ok:
+			own[name] = true
+		}
+	}
+	f := newFactSet(raw.Clone(), own, s.inject, s.opt.Sink)
+	l := &factLayout{factSet: f}
+	for i := range raw.Len() {
+		k, _ := raw.At(i)
+		name, _ := value.Text(k)
+		usual = usual && !Restricted(name) // each host gets the warning
+		if usual && injectable(name) {
+			l.injected = append(l.injected, i)
+		}
+	}
+	if usual && f.named.Len() == raw.Len() {
+		s.factLayout.Store(l)
+		return l.with(raw)
+	}
+	return f
+}
+
+// with returns facts that have the names of l, and the values of raw.
+func (l *factLayout) with(raw *value.Dict) *factSet {
+	all, top := make([]any, raw.Len()), make([]any, len(l.injected))
+	for i := range all {
+		k, v := raw.At(i)
+		if k == "ansible_lsb" {
+			v = lsb(v)
+		}
+		all[i] = v
+	}
+	for i, at := range l.injected {
+		top[i] = all[at]
+	}
+	return &factSet{raw: l.raw.WithValues(all), named: l.named.WithValues(all), top: l.top.WithValues(top)}
 }
 
 // ClearFacts forgets the facts of a host (meta: clear_facts).

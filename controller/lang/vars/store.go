@@ -82,6 +82,8 @@ type Store struct {
 	distrusted      table // names that callbacks set after they had seen text of a managed host
 	// named: a managed host influenced the name of a host or group.
 	named atomic.Bool
+
+	factLayout atomic.Pointer[factLayout] // of the latest facts with new names
 }
 
 // New returns a Store.

@@ -29,6 +29,8 @@ type Dict struct {
 	// filter has the bit of each key that is a text, see filterBit. A variable is looked for
 	// in many mappings, and most of them do not have it.
 	filter uint64
+	// borrowed says that keys and index are shared, and must be copied before they change.
+	borrowed bool
 	// Places is where the mapping was written, when a file loader made it.
 	Places *Places
 }
@@ -277,6 +279,7 @@ func (d *Dict) Set(key, v any) {
 
 // put puts v under key, which is not there.
 func (d *Dict) put(key, v any) {
+	d.own()
 	d.note(key)
 	d.keys = append(d.keys, key)
 	d.vals = append(d.vals, v)
@@ -331,6 +334,7 @@ func (d *Dict) Delete(key any) bool {
 	if i < 0 {
 		return false
 	}
+	d.own()
 	d.keys = append(d.keys[:i], d.keys[i+1:]...)
 	d.vals = append(d.vals[:i], d.vals[i+1:]...)
 	d.filter = 0
@@ -374,6 +378,9 @@ func (d *Dict) Keys() []any {
 
 // Clone returns a shallow copy: a new Dict with the same values.
 func (d *Dict) Clone() *Dict {
+	if d != nil && d.borrowed {
+		return d.WithValues(slices.Clone(d.vals))
+	}
 	c := NewDict(d.Len())
 	if d == nil {
 		return c
@@ -385,6 +392,28 @@ func (d *Dict) Clone() *Dict {
 		c.reindex() // see Sharer
 	}
 	return c
+}
+
+// WithValues returns a Dict with the keys of d and these values, of which it takes ownership. It
+// borrows the keys until its own change, so those of d must never change, unless d borrows them too.
+func (d *Dict) WithValues(vals []any) *Dict {
+	return &Dict{keys: slices.Clip(d.keys), vals: vals, index: d.index, filter: d.filter, borrowed: true}
+}
+
+// SameKeys reports whether two Dicts have the same strings as keys, in the same order.
+func (d *Dict) SameKeys(o *Dict) bool {
+	return slices.EqualFunc(d.keys, o.keys, func(a, b any) bool {
+		x, ok := a.(string)
+		return ok && b == x
+	})
+}
+
+// own ends the borrowing of keys.
+func (d *Dict) own() {
+	if d.borrowed {
+		d.keys = append(make([]any, 0, len(d.keys)+2), d.keys...)
+		d.index, d.borrowed = slices.Clone(d.index), false
+	}
 }
 
 // Update sets every entry of o, in o's order.
