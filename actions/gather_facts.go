@@ -31,7 +31,7 @@ func gatherFacts(ctx context.Context, r *Run) (Result, error) {
 			return nil, err
 		}
 	}
-	facts := value.NewDict(64)
+	facts := value.NewDict(128)
 	res := value.DictOf("ansible_facts", facts)
 	failed, skipped := value.NewDict(0), value.NewDict(0)
 	said := value.ListOf() // what each of the failed had to say

@@ -49,7 +49,7 @@ func (d *decoder) shaped(n uint64, depth int) (any, error) {
 	if s == nil || s.misses.Load() >= replaceAfter {
 		return d.learn(slot, place, n, depth)
 	}
-	vals := make([]any, 0, n)
+	vals := make([]any, 0, int(n)+max(0, 1-depth)) // the controller adds a key to most results
 	for i := 0; s.keys.Len() == int(n) && i < int(n) && d.consume(s.fields[i].key); i++ {
 		f := &s.fields[i]
 		var v any

@@ -275,7 +275,7 @@ func (c *Default) fileDiff(e FileDiff) {
 
 // result shows the result of a task on a host, such as `ok: [web1]`.
 func (c *Default) result(e Result) {
-	shown := Shown(e.Task, e.Outcome)
+	shown := c.shownPart(e)
 	switch e.Status {
 	case Failed:
 		c.failed(e, shown)
@@ -292,6 +292,15 @@ func (c *Default) result(e Result) {
 	default:
 		c.ok(e, shown)
 	}
+}
+
+// shownPart is Shown, without copying a result of which only the status is printed.
+func (c *Default) shownPart(e Result) *value.Dict {
+	v := e.Value
+	if e.Status != OK && e.Status != Skipped || c.d.Verbosity > 0 || e.Task.Loop || v.Has("_ansible_verbose_always") || v.Has("_ansible_delegated_vars") {
+		return Shown(e.Task, e.Outcome)
+	}
+	return value.DictOf("changed", v.Lookup("changed"))
 }
 
 func (c *Default) failed(e Result, shown *value.Dict) {

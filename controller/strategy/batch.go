@@ -91,6 +91,7 @@ type running struct {
 	place int    // in lockstep.all
 	held  []events.Event
 	done  *task.Outcome
+	ended bool // done was applied
 
 	edits *task.Edits // what the operator changed in the debugger
 }

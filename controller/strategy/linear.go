@@ -20,6 +20,10 @@ import (
 // shown.
 const holdBack = time.Second
 
+// roundsFrom is the number of hosts from which late results are shown in rounds, each in the order
+// of the hosts. A record needs a line with all hosts each time that the order is broken.
+const roundsFrom = 100
+
 // linear runs the play task by task: no host begins a task before all have finished the
 // one before.
 func (b *batch) linear(ctx context.Context) (int, error) {
@@ -269,9 +273,10 @@ type lockstep struct {
 	begin time.Time
 
 	all       []*running
-	turn      int // index in all of the host whose events are shown at once
-	lastHeld  int // the highest index in all of which something was held back
-	unordered bool
+	turn      int       // index in all of the host whose events are shown at once
+	lastHeld  int       // the highest index in all of which something was held back
+	unordered bool      // the turn no longer counts
+	inRounds  bool      // when unordered, events are still held back until the next round
 	oldest    time.Time // when the oldest event that is held back came
 	done      []finished
 	finished  int
@@ -282,6 +287,7 @@ type lockstep struct {
 // handles their messages until all are done.
 func (l *lockstep) run(ctx context.Context, group []*host) ([]finished, error) {
 	l.all, l.done = make([]*running, 0, len(group)), make([]finished, 0, len(group))
+	l.inRounds = len(group) >= roundsFrom
 	next := 0
 	tick := time.NewTimer(holdBack)
 	defer tick.Stop()
@@ -300,6 +306,11 @@ func (l *lockstep) run(ctx context.Context, group []*host) ([]finished, error) {
 				continue
 			}
 			if err := l.takeOver(ctx, j, o); err != nil {
+				return l.done, err
+			}
+		}
+		if l.unordered && l.inRounds && l.working == 0 { // the last round
+			if err := l.showHeld(ctx); err != nil {
 				return l.done, err
 			}
 		}
@@ -359,7 +370,7 @@ func (l *lockstep) take(ctx context.Context, m message) error {
 		return nil
 	}
 	j := m.job
-	if l.unordered || l.turn < len(l.all) && l.all[l.turn] == j {
+	if l.unordered && !l.inRounds || !l.unordered && l.turn < len(l.all) && l.all[l.turn] == j {
 		if m.turn != nil {
 			close(m.turn)
 			return nil
@@ -422,7 +433,7 @@ func (l *lockstep) show(ctx context.Context, j *running) error {
 		close(j.turn)
 		j.turn = nil
 	}
-	if j.done == nil {
+	if j.done == nil || j.ended {
 		return nil
 	}
 	return l.end(ctx, j)
@@ -430,10 +441,15 @@ func (l *lockstep) show(ctx context.Context, j *running) error {
 
 // showLate stops keeping the order of the hosts if an event was held back for too long.
 func (l *lockstep) showLate(ctx context.Context) error {
-	if l.unordered || l.limit == 1 || l.oldest.IsZero() || time.Since(l.oldest) < holdBack {
+	if !l.unordered && (l.limit == 1 || l.oldest.IsZero() || time.Since(l.oldest) < holdBack) {
 		return nil
 	}
 	l.unordered = true
+	return l.showHeld(ctx)
+}
+
+// showHeld shows everything that is held back.
+func (l *lockstep) showHeld(ctx context.Context) error {
 	for _, j := range l.all[l.turn:] {
 		if err := l.show(ctx, j); err != nil {
 			return err
@@ -458,6 +474,7 @@ func (l *lockstep) end(ctx context.Context, j *running) error {
 		return nil
 	}
 	l.finished++
+	j.ended = true
 	l.done = append(l.done, finished{j.h, o})
 	return nil
 }

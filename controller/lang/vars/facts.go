@@ -206,7 +206,8 @@ func (l *factLayout) with(raw *value.Dict) *factSet {
 		if k == "ansible_lsb" {
 			v = lsb(v)
 		}
-		all[i] = v
+		_, model := l.raw.At(i)
+		all[i] = value.Reuse(model, v)
 	}
 	for i, at := range l.injected {
 		top[i] = all[at]
