@@ -90,6 +90,7 @@ func (d *dialer) callNow(ctx context.Context, timeout time.Duration, suspected f
 	}
 	defer release()
 	began()
+	start := time.Now()
 	defer d.f.countConnect("call", time.Now(), &err)
 	ctx, cancel := context.WithTimeout(ctx, timeout+time.Duration(len(d.f.dials))*extraPerHandshake)
 	defer cancel()
@@ -119,6 +120,9 @@ func (d *dialer) callNow(ctx context.Context, timeout time.Duration, suspected f
 		return nil, err
 	}
 	c.udp = addr
+	if time.Since(start) > slowHandshake {
+		d.f.overload.note()
+	}
 	d.f.cfg.Metrics.RoundTrip(conn.RTT())
 	return c, nil
 }

@@ -78,22 +78,24 @@ type Config struct {
 
 // Fleet keeps the links of one run.
 type Fleet struct {
-	cfg     Config
-	log     *slog.Logger
-	run     wire.RunID
-	key     [wire.SessionKeyLen]byte // seals results that wait on agents
-	id      *session.Identity
-	pins    pinStore
-	choices choices
-	shapes  wire.Shapes
-	ssh     chan struct{} // a token per SSH session
-	dials   chan struct{} // a token per QUIC handshake
-	probes  chan struct{} // a token per silent link that is probed
-	opens   chan struct{} // a token per link that is opened through the pool
-	fetches chan struct{} // a token per file that is fetched within Config.Limit
-	pool    *pool.Client  // nil without Config.Pooling
-	blobs   *blobCache
-	guesses atomic.Pointer[guesses]
+	cfg      Config
+	log      *slog.Logger
+	run      wire.RunID
+	key      [wire.SessionKeyLen]byte // seals results that wait on agents
+	id       *session.Identity
+	pins     pinStore
+	choices  choices
+	overload overload
+	many     atomic.Bool // see manyHosts
+	shapes   wire.Shapes
+	ssh      chan struct{} // a token per SSH session
+	dials    chan struct{} // a token per QUIC handshake
+	probes   chan struct{} // a token per silent link that is probed
+	opens    chan struct{} // a token per link that is opened through the pool
+	fetches  chan struct{} // a token per file that is fetched within Config.Limit
+	pool     *pool.Client  // nil without Config.Pooling
+	blobs    *blobCache
+	guesses  atomic.Pointer[guesses]
 	// unanswered has a token per request that waits for its first answer; see pace.
 	unanswered chan struct{}
 	backlog    backlog      // who waits for dials, opens and unanswered
@@ -201,7 +203,8 @@ func New(cfg Config) (*Fleet, error) {
 	}
 	f.ctx, f.cancel = context.WithCancel(throttle.With(context.Background(), cfg.Limit))
 	if !cfg.Listener {
-		f.wg.Go(f.watch) // ends with ctx
+		f.wg.Go(f.watch)                            // ends with ctx
+		f.wg.Go(func() { f.overload.watch(f.ctx) }) // likewise
 	}
 	return f, nil
 }

@@ -52,9 +52,10 @@ type hostLink struct {
 
 // attempt is one try to connect that any number of callers wait for.
 type attempt struct {
-	done chan struct{}
-	conn *conn
-	err  error
+	done  chan struct{}
+	conn  *conn
+	err   error
+	began time.Time
 	// parallel: the attempt began while a connection was up. Its failure does not count
 	// if that connection is lost meanwhile.
 	parallel bool
@@ -99,6 +100,7 @@ func (l *hostLink) get(ctx context.Context, since time.Time) (*conn, error) {
 // await returns the connection, made when there is none. A link that was up before is tried
 // until expired says otherwise. sent says that the agent may have a sub-task of the caller.
 func (l *hostLink) await(ctx context.Context, since time.Time, sent bool) (*conn, error) {
+	excused := 0
 	for n := 0; ; n++ {
 		l.mu.Lock()
 		if l.conn.alive() && !l.conn.draining.Load() {
@@ -116,7 +118,7 @@ func (l *hostLink) await(ctx context.Context, since time.Time, sent bool) (*conn
 			if l.failures.justRefused() && n == 0 {
 				l.build.markPortClosed()
 			}
-			a = &attempt{done: make(chan struct{})}
+			a = &attempt{done: make(chan struct{}), began: time.Now()}
 			if !l.f.spawn(func() { l.try(a, n, bound) }) { // ends with the attempt, bounded by f.ctx
 				l.mu.Unlock()
 				return nil, &Unreachable{Host: l.name, Err: errOver}
@@ -132,6 +134,14 @@ func (l *hostLink) await(ctx context.Context, since time.Time, sent bool) (*conn
 		}
 		if a.parallel {
 			n--
+			continue
+		}
+		if excused < maxExcused && !final(a.err) && time.Since(a.began) >= callTimeout && l.f.overload.since(a.began) && l.f.ctx.Err() == nil {
+			excused++
+			n--
+			if !since.IsZero() {
+				since = since.Add(time.Since(a.began))
+			}
 			continue
 		}
 		over, longestPause := l.expired(a.err, since, sent)

@@ -77,3 +77,34 @@ func TestBackAfterAnOutage(t *testing.T) {
 		}
 	}
 }
+
+func TestFirstConnectionIsRetriedOnlyDuringAnOverload(t *testing.T) {
+	_, key, err := ed25519.GenerateKey(nil)
+	if err != nil {
+		t.Fatal(err)
+	}
+	for _, c := range []struct {
+		overloaded bool
+		lasts      time.Duration
+		attempts   int
+		reached    bool
+	}{{false, 8 * time.Second, 1, false}, {true, 8 * time.Second, 3, true}, {true, time.Hour, 1 + maxExcused, false}} {
+		synctest.Test(t, func(t *testing.T) {
+			f, err := New(Config{Key: key})
+			if err != nil {
+				t.Fatal(err)
+			}
+			if c.overloaded {
+				f.overload.noticed.Store(new(time.Now().Add(time.Hour)))
+			}
+			o := &outage{localBuilder: localBuilder{f}, until: time.Now().Add(c.lasts), takes: 5 * time.Second}
+			_, err = (&hostLink{f: f, name: "h", build: o, window: time.Minute}).get(t.Context(), time.Now())
+			if (err == nil) != c.reached || o.attempts != c.attempts {
+				t.Errorf("want %+v, got %d attempts and %v", c, o.attempts, err)
+			}
+			if err := f.Close(); err != nil {
+				t.Error(err)
+			}
+		})
+	}
+}

@@ -130,6 +130,17 @@ func TestAgeEndsAtTheRunsLastChangeExceptForContent(t *testing.T) {
 	})
 }
 
+func TestAgeOfAnAnswerThatWasReadAheadCounts(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		tracker := New()
+		time.Sleep(time.Minute) // fake time
+		tracker.Note("h", task("copy", "dest", "/a").with(func(it *Item) { it.Age = 4 * time.Second }))
+		if got := tracker.managed(tracker.host("h"), func(string) bool { return false })[0].Age; got != 4*time.Second {
+			t.Errorf("want an edit of the last 4 s to count as later than the task, got %s", got)
+		}
+	})
+}
+
 func TestHostsShareResources(t *testing.T) {
 	tracker := New()
 	for i := range 500 {

@@ -171,7 +171,7 @@ func (g playGenerator) subject() subject { return subjects[g.IntN(len(subjects))
 func (g playGenerator) playbook(n int) string {
 	var b strings.Builder
 	for play := range n {
-		fmt.Fprintf(&b, "- hosts: all\n  gather_facts: false\n  ignore_errors: true\n  tasks:\n")
+		fmt.Fprintf(&b, "- hosts: all:!idle\n  gather_facts: false\n  ignore_errors: true\n  tasks:\n")
 		s := g.subject()
 		context := g.pick(s.contexts...)
 		observe := g.pick(s.tasks...) + ", " + context

@@ -34,6 +34,9 @@ func TestFastPathsChangeNothing(t *testing.T) {
 		t.Run(fmt.Sprint("seed ", seed), func(t *testing.T) {
 			g := playGenerator{rand.New(rand.NewPCG(uint64(seed), 0))}
 			playbook := g.playbook(playsPerSeed)
+			if seed%2 == 1 { // turns on the fast paths for many hosts
+				playbook = "- {hosts: idle, gather_facts: false, tasks: [meta: noop]}\n" + playbook
+			}
 			compareFastPaths(t, playbook, g.changesBetweenRuns(), g.changesBetweenRuns())
 		})
 	}
@@ -42,7 +45,7 @@ func TestFastPathsChangeNothing(t *testing.T) {
 // These plays are reduced from generated ones that showed a difference.
 func TestFastPathsAgreeOnGroupsAndFailedTimes(t *testing.T) {
 	compareFastPaths(t, `
-- hosts: all
+- hosts: all:!idle
   gather_facts: false
   ignore_errors: true
   tasks:
@@ -141,7 +144,7 @@ func (w world) play(change, playbook string) map[string]any {
 	if out, code := w.Run(time.Minute, "/bin/sh", "-c", change+`; cp "$0" /run/w/project; rm -f "$VOLANT_JSONL_FILE"`, w.File("site.yml", playbook)); code != 0 {
 		w.T.Errorf("expected the change to succeed: %s", out)
 	}
-	if out, code := w.Run(5*time.Minute, "volant", "playbook", "-i", w.Inventory(), "/run/w/project/site.yml"); code != 0 {
+	if out, code := w.Run(5*time.Minute, "volant", "playbook", "-i", w.Inventory(), "-i", w.File("idle.ini", "[idle]\nidle[1:8]\n"), "/run/w/project/site.yml"); code != 0 {
 		w.T.Errorf("expected exit code 0, got %d:\n%s", code, out)
 	}
 	events, err := os.ReadFile(filepath.Join(w.Home, "events.jsonl"))
