@@ -69,6 +69,7 @@ func (h heapState) gives(before heapState) bool {
 // Steer steers the garbage collector until the function it returns is called. GOGC in the
 // environment has precedence.
 func Steer() (stop func()) {
+	markFirstPages()
 	ctx, stop := context.WithCancel(context.Background())
 	if os.Getenv("GOGC") == "" {
 		steering.Lock()

@@ -74,3 +74,35 @@ func reservable() int {
 	}
 	return int(min(hugeRange, uint64(system.Totalram)*uint64(system.Unit)/4))
 }
+
+// markFirstPages marks what the heap uses before the first collection for huge pages, which saves
+// a short run almost half of its page faults. A collection would cost as much as that saves, so the
+// block is the stack of a goroutine, which Go frees when the goroutine ends.
+func markFirstPages() {
+	if !hugeOnRequest() || reservable() < collectorSlack {
+		return
+	}
+	done := make(chan struct{})
+	go markStack(done, nil) // ends at once
+	<-done
+}
+
+// frame is an argument for whose two copies Go allocates a stack of collectorSlack.
+type frame [collectorSlack * 3 / 8]byte
+
+// markStack marks the heap from its current end to the top of the goroutine's stack. unused is nil,
+// so the stack is not written to.
+//
+//go:noinline
+func markStack(done chan<- struct{}, unused *frame) {
+	defer close(done)
+	if unused != nil {
+		take(*unused)
+	}
+	const hugePage = 2 << 20
+	top := uintptr(unsafe.Pointer(&unused)) &^ (hugePage - 1)                                           //nolint:gosec // only the kernel gets the address
+	_, _, _ = unix.RawSyscall(unix.SYS_MADVISE, top-collectorSlack, collectorSlack, unix.MADV_HUGEPAGE) // without it, only slower
+}
+
+//go:noinline
+func take(frame) {}

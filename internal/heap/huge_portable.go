@@ -4,3 +4,5 @@ package heap
 
 // PreferHugePages does nothing, since only Linux gives huge pages on request.
 func PreferHugePages() {}
+
+func markFirstPages() {}
