@@ -160,6 +160,10 @@ golden: ## regenerate the golden files; review the diff
 	$(GO) test ./controller/lang/compile -update
 	$(GO) test $$(git grep -l 'flag.Bool("update"' -- cmd bootstrap | xargs -n 1 dirname | sort -u | sed 's,^,./,') -run 'Document$$' -update
 
+.PHONY: cost-baseline
+cost-baseline: system-needs native ## count allocations, system calls, round trips and processes again for e2e/cost (root); review the diff
+	@VOLANT_SYSTEMD_LAB=1 VOLANT_BIN=$(CURDIR)/bin VOLANT_ANSIBLE_CORE=$(REFERENCE) VOLANT_TEST_COLLECTIONS=$(CACHE)/collections scripts/isolate.sh $(GO) test -trimpath ./e2e/cost -count=1 -update
+
 docs: build ## man pages of every program in dist/man
 	@for program in volant volant-agent volant-lab volant-corpus; do bin/$$program manual --man dist/man || exit 1; done
 

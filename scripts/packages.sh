@@ -8,7 +8,7 @@ declare -A sets=(
   [test]="acl bzip2 chromium cron curl debconf dpkg-dev e2fsprogs fonts-dejavu-core git gnupg iproute2 jq libcap2-bin nftables openssh-client openssl postgresql procps
     python3-apt python3-packaging rsync slapd sudo tzdata unzip xz-utils zstd"
   [system]="createrepo-c debian-archive-keyring debootstrap gcc libc6-dev prometheus prometheus-alertmanager prometheus-node-exporter
-    python3-dnf rpm samba-ad-dc samba-ad-provision systemd-container tinyproxy-bin victoria-metrics"
+    python3-dnf rpm samba-ad-dc samba-ad-provision strace systemd-container tinyproxy-bin victoria-metrics"
   [arm]="cpio debian-archive-keyring openssh-client qemu-system-arm qemu-user-static xz-utils"
   [release]="pgbouncer"
   [npm]="npm"

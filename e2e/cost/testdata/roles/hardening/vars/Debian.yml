@@ -1,0 +1,2 @@
+hardening_service: ssh
+hardening_packages: [sudo, ca-certificates]

@@ -1,0 +1,1 @@
+web_default_user: www-data
