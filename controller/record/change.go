@@ -10,8 +10,20 @@ import (
 	"volant/internal/py/value"
 )
 
-// localTmp matches the directory that a diff shows for a rendered template. Its name is random.
-var localTmp = lazyregexp.New(`[^\s"]*/\.ansible/tmp/ansible-local-\w+/tmp\w+/`)
+// localTmp matches the end of the directory that a diff shows for a rendered template. Its name is random.
+var localTmp = lazyregexp.New(`/\.ansible/tmp/ansible-local-\w+/tmp\w+/`)
+
+// withoutLocalTmp removes those directories from a diff. A pattern for the whole path would be tried at every byte.
+func withoutLocalTmp(diff []byte) (out []byte) {
+	for {
+		at := localTmp.Regexp().FindIndex(diff)
+		if at == nil {
+			return append(out, diff...)
+		}
+		out = append(out, diff[:bytes.LastIndexAny(diff[:at[0]], "\" \t\n\f\r")+1]...)
+		diff = diff[at[1]:]
+	}
+}
 
 // impliedDiff returns a diff for the results of systemd and dnf, which have none, or nil.
 func impliedDiff(result []byte) json.RawMessage {
@@ -62,7 +74,7 @@ func (b *Builder) change(f *Finding, results []*Result) {
 			}
 		}
 		if bytes.Contains(body.Diff, []byte("/ansible-local-")) {
-			body.Diff = []byte(localTmp.ReplaceAllString(string(body.Diff), ""))
+			body.Diff = withoutLocalTmp(body.Diff)
 		}
 		if first && len(f.Diff) <= maxMessage {
 			f.Diff += Printable(events.DiffText(decode(body.Diff)))
