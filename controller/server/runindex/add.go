@@ -21,6 +21,9 @@ import (
 // maxTasks bounds the searchable task names of one run.
 const maxTasks = 5000
 
+// factsBatch is how many facts are read in one transaction, for which schedules and requests wait.
+const factsBatch = 500
+
 // ErrRecord means that a record cannot be read.
 var ErrRecord = errors.New("the record cannot be read")
 
@@ -68,10 +71,13 @@ func (h *History) add(ctx context.Context, id string) error {
 	if h.projects.Facts != nil {
 		h.projects.Facts(r)
 	}
-	if len(r.Facts) == 0 {
-		return nil
+	slices.SortStableFunc(r.Facts, func(a, b *record.Facts) int { return strings.Compare(a.Host, b.Host) })
+	for batch := range slices.Chunk(r.Facts, factsBatch) {
+		if err := h.write(ctx, func(tx *store.Tx) error { return h.addFacts(ctx, tx, ownerOf(h.records, id, r.Job), batch) }); err != nil {
+			return err
+		}
 	}
-	return h.write(ctx, func(tx *store.Tx) error { return h.addFacts(ctx, tx, ownerOf(h.records, id, r.Job), r.Facts) })
+	return nil
 }
 
 // indexer writes one run to the index.

@@ -32,25 +32,14 @@ func (h *History) addFacts(ctx context.Context, tx *store.Tx, owner model.Owner,
 	if err != nil {
 		return err
 	}
-	read := map[string]*value.Dict{} // many hosts have the same packages
-	changed := func(k key, stored string) (string, *value.Dict) {
-		name := latest[k]
-		if _, ok := read[name]; !ok && name != "" && name != stored {
-			read[name], _ = h.readFacts(ctx, name) // damaged facts count as missing
-		}
-		return name, read[name]
-	}
 	for _, host := range hosts {
-		// Facts without both of these are a subset that some task asked for.
-		if name, facts := changed(key{"", host.Name}, host.Facts); facts != nil && (facts.Has("kernel") || facts.Has("distribution")) {
-			text := func(key string) string { s, _ := facts.Str(key); return clipped(s, maxTitle) }
-			system := strings.TrimSpace(text("distribution") + " " + text("distribution_version"))
-			if err := tx.SetHostFacts(ctx, owner, host.Name, name, system, text("kernel")); err != nil {
+		if name := latest[key{"", host.Name}]; name != "" && name != host.Facts {
+			if err := h.addSystem(ctx, tx, owner, host.Name, name); err != nil {
 				return err
 			}
 		}
-		if name, facts := changed(key{record.PackageFacts, host.Name}, host.Packages); facts != nil {
-			if err := addPackages(ctx, tx, owner, host.Name, name, facts); err != nil {
+		if name := latest[key{record.PackageFacts, host.Name}]; name != "" && name != host.Packages {
+			if err := h.addPackages(ctx, tx, owner, host.Name, name); err != nil {
 				return err
 			}
 		}
@@ -58,9 +47,24 @@ func (h *History) addFacts(ctx context.Context, tx *store.Tx, owner model.Owner,
 	return nil
 }
 
-func addPackages(ctx context.Context, tx *store.Tx, owner model.Owner, host, set string, facts *value.Dict) error {
-	known, err := tx.HasPackageSet(ctx, set)
+func (h *History) addSystem(ctx context.Context, tx *store.Tx, owner model.Owner, host, name string) error {
+	facts, _ := h.readFacts(ctx, name) // damaged facts count as missing
+	// Facts without both of these are a subset that some task asked for.
+	if facts == nil || !facts.Has("kernel") && !facts.Has("distribution") {
+		return nil
+	}
+	text := func(key string) string { s, _ := facts.Str(key); return clipped(s, maxTitle) }
+	system := strings.TrimSpace(text("distribution") + " " + text("distribution_version"))
+	return tx.SetHostFacts(ctx, owner, host, name, system, text("kernel"))
+}
+
+func (h *History) addPackages(ctx context.Context, tx *store.Tx, owner model.Owner, host, set string) error {
+	known, err := tx.HasPackageSet(ctx, set) // many hosts have the same packages
 	if err == nil && !known {
+		facts, _ := h.readFacts(ctx, set) // damaged facts count as missing
+		if facts == nil {
+			return nil
+		}
 		err = tx.AddPackageSet(ctx, set, packagesOf(facts))
 	}
 	if err != nil {
