@@ -50,6 +50,10 @@ bench-serve: build ## schedules of `volant serve` on 500 simulated hosts for T (
 bench-watch: build ## 1,000 simulated hosts of a watched job drift at once while one floods: all are shown within 60 s, and no schedule is late (WATCHED=n)
 	@bench/measure.sh ./bench/schedules TestWatch -serve.watch $(or $(WATCHED),1000)
 
+.PHONY: bench-check
+bench-check: native reference ## the fleet workload as a scheduled check: time until Fleet is current, the server's CPU time and memory (HOSTS=n PROFILE=dir)
+	@VOLANT_ANSIBLE_CORE=$(REFERENCE) bench/measure.sh ./bench/schedules TestCheck -serve.check $(or $(HOSTS),1000) -serve.profile "$(abspath $(PROFILE))"
+
 bench-relay: build ## 1,000 and 10,000 simulated agents that call `volant serve`, which is killed and started again (AGENTS_CALLING=n for one number)
 	@bench/measure.sh ./bench/reconnect TestComeBack -relay.agents $(or $(AGENTS_CALLING),1000$(comma)10000)
 

@@ -135,10 +135,10 @@ func (b *bench) near(at time.Time, r *rand.Rand) time.Time {
 }
 
 // simulate starts the hosts. Their keys are in the data directory of the server.
-func (b *bench) simulate(hosts int) {
+func (b *bench) simulate(hosts int, options ...string) {
 	dir := b.t.TempDir()
 	b.dir = filepath.Join(dir, "state")
-	cmd := exec.Command(filepath.Join(b.bin, "volant-lab"), "simulate", "--agents", fmt.Sprint(hosts), "--memory", "--dir", dir)
+	cmd := exec.Command(filepath.Join(b.bin, "volant-lab"), append([]string{"simulate", "--agents", fmt.Sprint(hosts), "--memory", "--dir", dir}, options...)...)
 	out, err := cmd.StdoutPipe()
 	if err == nil {
 		err = cmd.Start()

@@ -27,6 +27,16 @@ const (
 	otherJobs = 11
 )
 
+// checked are tasks of an ordinary playbook: each has something to render.
+const checked = `
+  - file: {path: "/srv/{{ app }}", state: directory, owner: "{{ owner }}", mode: "0755"}
+  - apt: {name: "{{ app }}", state: present}
+  - lineinfile: {path: "/etc/{{ app }}.conf", regexp: "^port=", line: "port={{ port }}"}
+  - service: {name: "{{ app }}", state: started, enabled: true}
+  - user: {name: "{{ owner }}", shell: /bin/false}
+    when: owner != 'root'
+`
+
 // TestWatch lets all hosts drift at once while one floods the server with hints and schedules fire.
 func TestWatch(t *testing.T) {
 	if *watched == 0 {
