@@ -12,10 +12,13 @@ import (
 	"modernc.org/sqlite"
 )
 
-// options of every connection. auto_vacuum must stand first: it counts for a new file
-// alone.
-const options = "?_pragma=auto_vacuum(2)&_pragma=journal_mode(WAL)&_pragma=synchronous(NORMAL)&_pragma=busy_timeout(10000)" +
+// options of every connection.
+const options = "_pragma=journal_mode(WAL)&_pragma=synchronous(NORMAL)&_pragma=busy_timeout(10000)" +
 	"&_pragma=foreign_keys(1)&_pragma=journal_size_limit(67108864)&_txlock=immediate"
+
+// writerOptions have auto_vacuum first: it counts for a new file alone. Setting it takes the
+// write lock, for which a new reader must not wait.
+const writerOptions = "?_pragma=auto_vacuum(2)&" + options
 
 // readers is how many queries run at a time.
 const readers = 4
@@ -33,11 +36,11 @@ func Open(ctx context.Context, path string) (*DB, error) {
 		return nil, fmt.Errorf("opening the database: %w", err)
 	}
 	d := &DB{path: path}
-	if d.write, err = openFile(path, options); err != nil {
+	if d.write, err = openFile(path, writerOptions); err != nil {
 		return nil, fmt.Errorf("opening the database: %w", err)
 	}
 	d.write.SetMaxOpenConns(1)
-	if d.read, err = openFile(path, options+"&_pragma=query_only(1)"); err != nil {
+	if d.read, err = openFile(path, "?"+options+"&_pragma=query_only(1)"); err != nil {
 		return nil, errors.Join(fmt.Errorf("opening the database: %w", err), d.write.Close())
 	}
 	d.read.SetMaxOpenConns(readers)
@@ -84,7 +87,7 @@ func (d *DB) fileSize() int64 {
 // Copy writes a sound copy of a database to a new file, while others write to it, also
 // other processes.
 func Copy(ctx context.Context, from, to string) error {
-	db, err := openFile(from, options)
+	db, err := openFile(from, "?"+options)
 	if err != nil {
 		return fmt.Errorf("copying the database: %w", err)
 	}
