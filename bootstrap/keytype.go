@@ -9,20 +9,18 @@ import (
 	"slices"
 
 	"golang.org/x/crypto/ssh"
-
-	"volant/internal/fileid"
 )
 
 // keysBeyond names a private key that only the ssh program can use. Where there
 // are others our own client tries those first.
-func (s *Shared) keysBeyond(set *settings) string {
+func keysBeyond(set *settings) string {
 	if !set.publicKey {
 		return ""
 	}
 	others := set.authSock != ""
 	name := ""
 	for _, id := range set.identities {
-		switch kind := s.keyUse(id.path); {
+		switch kind := keyUse(id.path); {
 		case kind == usable:
 			others = true
 		case kind != absent && name == "":
@@ -42,13 +40,8 @@ const (
 	usable = "usable"
 )
 
-type keyUse struct {
-	id  fileid.ID
-	use string
-}
-
 // keyUse says whether a private key is one that our own client can use.
-func (s *Shared) keyUse(path string) string {
+func keyUse(path string) string {
 	if path == givenKeyFile {
 		return usable
 	}
@@ -56,18 +49,7 @@ func (s *Shared) keyUse(path string) string {
 	if err != nil || !st.Mode().IsRegular() {
 		return absent
 	}
-	s.useMu.Lock()
-	defer s.useMu.Unlock()
-	id := fileid.Of(st).Key()
-	if k, ok := s.uses[path]; ok && k.id == id {
-		return k.use
-	}
-	if s.uses == nil {
-		s.uses = map[string]keyUse{}
-	}
-	use := useOf(path)
-	s.uses[path] = keyUse{id, use}
-	return use
+	return useOf(path)
 }
 
 // useOf reads a key file for what it holds, which also an encrypted one tells.

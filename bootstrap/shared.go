@@ -19,7 +19,4 @@ type Shared struct {
 
 	keyMu sync.Mutex // guards keys; locked while the user is asked, so that he is asked once
 	keys  map[string]*unlocked
-
-	useMu sync.Mutex // guards uses
-	uses  map[string]keyUse
 }
