@@ -8,9 +8,6 @@ func Forget() {
 	roots.Lock()
 	roots.pool = nil
 	roots.Unlock()
-	plain.Lock()
-	plain.stamp = 0
-	plain.Unlock()
 	compiled.Lock()
 	clear(compiled.ids)
 	compiled.Unlock()

@@ -63,29 +63,12 @@ func OpenSSLFiles() []string {
 // than distributions have them do, which any current TLS library does: at least
 // TLS 1.2, and keys of 2048 bits.
 func PlainOpenSSL() bool {
-	plain.Lock()
-	defer plain.Unlock()
-	if plain.files == nil {
-		plain.files = NewFiles(OpenSSLFiles()...)
-	}
-	if now := plain.files.Stamp(); now != plain.stamp {
-		plain.stamp, plain.is = now, true
-		for _, dir := range opensslDirs {
-			text, err := os.ReadFile(filepath.Join(dir, "openssl.cnf"))
-			if err == nil {
-				plain.is = plainSettings(string(text))
-				break
-			}
+	for _, dir := range opensslDirs {
+		if text, err := os.ReadFile(filepath.Join(dir, "openssl.cnf")); err == nil {
+			return plainSettings(string(text))
 		}
 	}
-	return plain.is
-}
-
-var plain struct {
-	sync.Mutex // guards what follows
-	files      *Files
-	stamp      uint64
-	is         bool
+	return true
 }
 
 // plainSettings looks for settings of connections that go beyond the usual.
