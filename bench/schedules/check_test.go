@@ -97,7 +97,8 @@ func (b *bench) measureCheck(client *harness.ServerClient, name string, due time
 	took := time.Since(due)
 	tile := regexp.MustCompile(`(?s)href="/hosts\?state=` + string(status) + `".*?<b class="n">(\d+)`).FindStringSubmatch(page.Body)
 	if tile == nil || tile[1] != strconv.Itoa(*fleetOf) {
-		t.Fatalf("expected %d hosts with the status %s on the page, got %q", *fleetOf, status, tile)
+		text := strings.Join(strings.Fields(regexp.MustCompile(`<[^>]*>`).ReplaceAllString(page.Body, " ")), " ")
+		t.Errorf("expected %d hosts with the status %s, but the page says: %.1500s", *fleetOf, status, text)
 	}
 	time.Sleep(3 * time.Second) // work that follows a run counts too
 	server, runs := b.server.CPUTime()
