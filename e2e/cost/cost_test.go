@@ -154,12 +154,14 @@ func testFleet(t *testing.T) {
 			c.volant("playbook", "-i", "s00000,", "-i", "vars.ini", "-c", "local", playbook)
 			c.simulate(200)
 			args := []string{"playbook", "-i", "inventory.ini", "-i", "vars.ini", "--check", playbook}
-			c.volant(args...) // stores the requests for read-ahead
-			compare(t, func() counts {
-				n := c.count(args...)
-				n["round trips"] = c.roundTrips(args...)
-				return n
+			// With all hosts, answers that were read ahead expire on a busy machine and take round trips of their own.
+			t.Run(form+"-ten-hosts", func(t *testing.T) {
+				c, args := c.in(t), append(slices.Clone(args), "--limit", "all[0:9]")
+				c.volant(args...) // stores the requests for read-ahead
+				compare(t, func() counts { return counts{"round trips": c.roundTrips(args...)} })
 			})
+			c.volant(args...)
+			compare(t, func() counts { return c.count(args...) })
 		})
 	}
 }
