@@ -253,6 +253,10 @@ func (x *Executor) run(ctx context.Context, t *tether, task *wire.Task, dir *sta
 		Forked: t.forked, Output: output, Send: t.sendFile, Abandoned: t.cut.Load,
 	}
 	if t.recorder != nil {
+		env.Forked = func(group int) {
+			t.forked(group)
+			t.recorder.Started(group)
+		}
 		env.Describe = func(c resource.Change) {
 			defer stopwatch.Begin(ctx, stopwatch.Undo, "").End()
 			t.recorder.Describe(ctx, c)

@@ -48,6 +48,15 @@ func (r *Recorder) observeProgram(ctx context.Context, c resource.Change) {
 	w.window = r.store.observer.Begin(ctx, withPAMState(r.scope.Tracked), task)
 }
 
+// Started tells the observation which process the sub-task has started.
+func (r *Recorder) Started(pid int) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if !r.ended && r.watch.window != nil {
+		r.watch.window.Started(pid)
+	}
+}
+
 // pamState is where Debian's pam-auth-update keeps what it wrote to /etc/pam.d. If undo restored only
 // the latter, it would refuse to take a purged module out of the configuration.
 const pamState = "/var/lib/pam"

@@ -30,6 +30,16 @@ func sampleActivity(since int64) (activity, bool) {
 	return a, ok && a == again
 }
 
+// busy reports whether the process of the span's sub-task runs, so that sampleActivity would fail.
+func (s *span) busy() bool {
+	pid := s.window.process.Load()
+	if pid == 0 || s.ended.Load() {
+		return false
+	}
+	p, ok := readProcess("/proc/" + strconv.FormatInt(pid, 10))
+	return ok && p.state == "R"
+}
+
 // readText reads a file of /proc with four system calls; os.ReadFile takes ten.
 func readText(path string) (string, bool) {
 	var text strings.Builder

@@ -78,6 +78,9 @@ func (a *alibi) note(path string, ev event, foreign map[string]string) {
 func (w *watch) judge() {
 	a := w.alibi
 	w.drain()
+	if slices.ContainsFunc(w.spans, (*span).busy) {
+		return
+	}
 	now, ok := sampleActivity(a.since)
 	if !ok {
 		return

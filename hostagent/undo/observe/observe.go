@@ -100,9 +100,10 @@ type Task struct {
 
 // Window is the time in which a sub-task runs programs.
 type Window struct {
-	task   Task
-	spans  []*span
-	missed atomic.Bool // something changed during a report
+	task    Task
+	spans   []*span
+	missed  atomic.Bool  // something changed during a report
+	process atomic.Int64 // see Started
 
 	mu       sync.Mutex // guards what follows, and is held during Task.Progress
 	ended    bool
@@ -136,6 +137,10 @@ func (o *Observer) Begin(ctx context.Context, tracked []string, task Task) *Wind
 	w.timer = time.AfterFunc(pollInterval, w.report)
 	return w
 }
+
+// Started names the sub-task's latest process, a descendant of this one. While that runs, the
+// others need not be examined.
+func (w *Window) Started(pid int) { w.process.Store(int64(pid)) }
 
 // End closes the window and returns its changes, in an order in which they can be undone backward.
 // Later calls return nothing.

@@ -108,6 +108,26 @@ func TestChangesWhileTheTaskWritesNothingAreUnrestorable(t *testing.T) {
 	}
 }
 
+func TestOnlyARunningProcessPreventsASample(t *testing.T) {
+	r := newRig(t, "true")
+	w := r.begin()
+	defer w.End()
+	if w.spans[0].busy() {
+		t.Error("expected a task without a process not to be busy")
+	}
+	for script, want := range map[string]bool{"while :; do :; done": true, "exec sleep 600": false} {
+		task := exec.CommandContext(t.Context(), "sh", "-c", script)
+		r.must(task.Start())
+		w.Started(task.Process.Pid)
+		testwait.Until(t, "the state of "+script, func() bool { return w.spans[0].busy() == want })
+		r.must(task.Process.Kill())
+		_ = task.Wait() // it was killed
+		if w.spans[0].busy() {
+			t.Errorf("expected the task not to be busy after %q has ended", script)
+		}
+	}
+}
+
 func TestSlowTaskKeepsItsOwnChanges(t *testing.T) {
 	r := newRig(t, "echo 1 | tee a b c d")
 	r.useWatch("inotify")
