@@ -4,6 +4,7 @@ package config
 
 import (
 	"fmt"
+	"slices"
 	"sort"
 	"strings"
 	"sync"
@@ -323,16 +324,13 @@ func PluginOptions(kind, plugin string) []Setting { return plugins[kind][plugin]
 func Settings() []Setting { return table() }
 
 var table = sync.OnceValue(func() []Setting {
-	var all []Setting
-	for _, part := range [][]Setting{settingsAToD, settingsDefault, settingsDToZ, settingsVolant} {
-		all = append(all, part...)
-	}
+	all := slices.Concat(settingsAToD, settingsDefault, settingsDToZ, settingsVolant)
 	sort.Slice(all, func(i, j int) bool { return all[i].Name < all[j].Name })
 	return all
 })
 
 var index = sync.OnceValue(func() map[string]Setting {
-	m := map[string]Setting{}
+	m := make(map[string]Setting, len(table()))
 	for _, s := range table() {
 		m[s.Name] = s
 	}

@@ -137,12 +137,20 @@ func (p *Project) withoutSelf(dirs []string) []string {
 	}
 	var out []string
 	for _, d := range dirs {
-		if link, err := filepath.EvalSymlinks(filepath.Join(d, "ansible")); err == nil && link == self || filepath.Base(filepath.Dir(d)) == commandsDir {
-			continue
+		if !leadsTo(filepath.Join(d, "ansible"), self) && filepath.Base(filepath.Dir(d)) != commandsDir {
+			out = append(out, d)
 		}
-		out = append(out, d)
 	}
 	return out
+}
+
+// leadsTo reports whether path is target after its links are resolved.
+func leadsTo(path, target string) bool {
+	if _, err := os.Lstat(path); err != nil { // one system call instead of one for each directory
+		return false
+	}
+	resolved, err := filepath.EvalSymlinks(path)
+	return err == nil && resolved == target
 }
 
 // coreDirs are the places that setup may have put ansible-core: for this user

@@ -8,7 +8,6 @@ import (
 	"strings"
 
 	"volant/controller/lang/jinja"
-	"volant/internal/py/pyregexp"
 	"volant/internal/py/value"
 )
 
@@ -193,7 +192,7 @@ func humanReadable(c *jinja.Context, a []any) (any, error) {
 	return nil, nil
 }
 
-var humanPattern, _ = pyregexp.Compile(`^([0-9]*\.?[0-9]+)(?:\s*([A-Za-z]+))?\s*$`, 0)
+var humanPattern = lazyPattern(`^([0-9]*\.?[0-9]+)(?:\s*([A-Za-z]+))?\s*$`, 0)
 
 func humanToBytes(c *jinja.Context, a []any) (any, error) {
 	fail := func(format string, args ...any) error {
@@ -203,7 +202,7 @@ func humanToBytes(c *jinja.Context, a []any) (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	m, err := humanPattern.Search(in)
+	m, err := humanPattern().Search(in)
 	if err != nil {
 		return nil, err
 	}

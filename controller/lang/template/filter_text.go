@@ -4,6 +4,7 @@ import (
 	"encoding/base64"
 	"fmt"
 	"strings"
+	"sync"
 
 	"volant/controller/lang/jinja"
 	"volant/controller/usererr"
@@ -139,9 +140,17 @@ func found(re *pyregexp.Regexp, m *pyregexp.Match) any {
 	return t
 }
 
+// lazyPattern compiles a valid pattern at its first use, because every command pays for package initialization.
+func lazyPattern(pattern string, flags pyregexp.Flags) func() *pyregexp.Regexp {
+	return sync.OnceValue(func() *pyregexp.Regexp {
+		re, _ := pyregexp.Compile(pattern, flags)
+		return re
+	})
+}
+
 var (
-	groupArg, _  = pyregexp.Compile(`\\g<(\S+)>`, 0)
-	numberArg, _ = pyregexp.Compile(`\\(\d+)`, 0)
+	groupArg  = lazyPattern(`\\g<(\S+)>`, 0)
+	numberArg = lazyPattern(`\\(\d+)`, 0)
 )
 
 func regexSearch(c *jinja.Context, a []any) (any, error) {
@@ -156,10 +165,10 @@ func regexSearch(c *jinja.Context, a []any) (any, error) {
 		if !ok {
 			return nil, value.Raise("AttributeError", "'%s' object has no attribute 'startswith'", lazyName(arg))
 		}
-		re := numberArg
+		re := numberArg()
 		switch {
 		case strings.HasPrefix(s, `\g`):
-			re = groupArg
+			re = groupArg()
 		case !strings.HasPrefix(s, `\`):
 			return nil, failf("Unknown argument")
 		}
@@ -168,7 +177,7 @@ func regexSearch(c *jinja.Context, a []any) (any, error) {
 			return nil, noGroup
 		}
 		g, _ := m.Group(1)
-		if re == groupArg {
+		if re == groupArg() {
 			groups = append(groups, g)
 			continue
 		}

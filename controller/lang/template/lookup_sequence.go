@@ -9,7 +9,7 @@ import (
 	"volant/internal/py/value"
 )
 
-var sequenceShort, _ = pyregexp.Compile(`^((0?x?[0-9a-f]+)-)?(0?x?[0-9a-f]+)(/(0?x?[0-9a-f]+))?(:(.+))?$`, pyregexp.IgnoreCase)
+var sequenceShort = lazyPattern(`^((0?x?[0-9a-f]+)-)?(0?x?[0-9a-f]+)(/(0?x?[0-9a-f]+))?(:(.+))?$`, pyregexp.IgnoreCase)
 
 var sequenceFields = []string{"start", "end", "stride", "count", "format"}
 
@@ -30,7 +30,7 @@ func sequence(l *LookupCall) ([]any, error) {
 		if !ok {
 			return nil, failWhile("unknown error parsing with_sequence arguments: %s. Error was: expected string or bytes-like object, got '%s'", value.Repr(term), lazyName(term))
 		}
-		m, err := sequenceShort.Match(t)
+		m, err := sequenceShort().Match(t)
 		if err != nil {
 			return nil, err
 		}
