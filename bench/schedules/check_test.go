@@ -9,7 +9,6 @@ import (
 	"os"
 	"path/filepath"
 	"regexp"
-	"strconv"
 	"strings"
 	"testing"
 	"time"
@@ -17,6 +16,7 @@ import (
 	"volant/controller/record"
 	"volant/controller/server/model"
 	"volant/e2e/harness"
+	"volant/internal/testwait"
 )
 
 var (
@@ -72,7 +72,7 @@ func (b *bench) measureCheck(client *harness.ServerClient, name string, due time
 	if err != nil {
 		t.Fatal(err)
 	}
-	defer db.Close() //nolint:errcheck // only read
+	defer db.Close()            //nolint:errcheck // only read
 	time.Sleep(time.Until(due)) // the planned time
 	proc := fmt.Sprint("/proc/", b.server.Process.Pid)
 	b.put(proc, "clear_refs", "5") // resets the peak memory
@@ -94,9 +94,13 @@ func (b *bench) measureCheck(client *harness.ServerClient, name string, due time
 			page = client.Get(b.server.URL + "/")
 		}
 	}
+	tile := regexp.MustCompile(fmt.Sprintf(`href="/hosts\?state=%s">\s*<span[^<]*</span> <b class="n">%d<`, status, *fleetOf))
+	shows := tile.MatchString(page.Body) || testwait.Poll(time.Minute, func() bool { // the server reuses a page for a moment
+		page = client.Get(b.server.URL + "/")
+		return tile.MatchString(page.Body)
+	})
 	took := time.Since(due)
-	tile := regexp.MustCompile(`(?s)href="/hosts\?state=` + string(status) + `".*?<b class="n">(\d+)`).FindStringSubmatch(page.Body)
-	if tile == nil || tile[1] != strconv.Itoa(*fleetOf) {
+	if !shows {
 		text := strings.Join(strings.Fields(regexp.MustCompile(`<[^>]*>`).ReplaceAllString(page.Body, " ")), " ")
 		t.Errorf("expected %d hosts with the status %s, but the page says: %.1500s", *fleetOf, status, text)
 	}
