@@ -48,6 +48,9 @@ var steering struct {
 	ctx        context.Context // ends with Steer; nil: the percentage is left alone
 	expected   uint64          // see Expect
 	percent    int             // as last set
+	// highest is the largest size that a large heap was allowed since memory was last given back.
+	// Collecting below it would cost time and not lower the peak.
+	highest uint64
 }
 
 // percent is how much garbage may pile up over what lives, in a heap that will grow to expected.
@@ -74,7 +77,7 @@ func Steer() (stop func()) {
 	if os.Getenv("GOGC") == "" {
 		steering.Lock()
 		defer steering.Unlock()
-		steering.ctx, steering.expected, steering.percent = ctx, 0, heapState{}.percent(0)
+		steering.ctx, steering.expected, steering.highest, steering.percent = ctx, 0, 0, heapState{}.percent(0)
 		debug.SetGCPercent(steering.percent)
 		steerAfterCollection(ctx)
 	}
@@ -107,7 +110,11 @@ func steerGrowth(ctx context.Context) {
 func steer(ctx context.Context) {
 	steering.Lock()
 	defer steering.Unlock()
-	if p := readHeap().percent(steering.expected); p != steering.percent && ctx.Err() == nil { // setting it stops all goroutines
+	h := readHeap()
+	if h.live > largeHeap {
+		steering.highest = max(steering.highest, h.live+(h.live+h.roots)*largePercent/100)
+	}
+	if p := h.percent(max(steering.expected, steering.highest)); p != steering.percent && ctx.Err() == nil { // setting it stops all goroutines
 		steering.percent = p
 		debug.SetGCPercent(p)
 	}
@@ -136,6 +143,9 @@ func giveBack(ctx context.Context) {
 		now := readHeap()
 		// Again only after as much was allocated as made it worth it.
 		if now.gives(before) && now.allocated-given > worthGiving {
+			steering.Lock()
+			steering.highest = 0
+			steering.Unlock()
 			debug.FreeOSMemory()
 			now = readHeap()
 			given = now.allocated

@@ -67,7 +67,7 @@ func TestExpectEnds(t *testing.T) {
 	runtime.GC()
 	synctest.Test(t, func(t *testing.T) {
 		steering.Lock()
-		steering.ctx = context.Background()
+		steering.ctx, steering.highest = context.Background(), 0
 		steering.Unlock()
 		goal := []metrics.Sample{{Name: "/gc/heap/goal:bytes"}}
 		Expect(1 << 30)
