@@ -37,7 +37,8 @@ ip link set lo up
 ulimit -n "$(ulimit -Hn)"
 export XDG_CACHE_HOME=$work/cache
 mkdir "$work/files"
-printf '[all:vars]\nfleet_dir=%s/files\n[empty]\n' "$work" >"$work/vars.ini" # the value of -e would be masked as a secret
+# The value of -e would be masked as a secret. Simulated hosts have no other user to become.
+printf '[all:vars]\nfleet_dir=%s/files\nansible_become_user=sim\n[empty]\n' "$work" >"$work/vars.ini"
 
 # simulate FORM HOSTS starts the hosts, and sets playbook and lab.
 simulate() {
@@ -67,7 +68,7 @@ measure() {
     VOLANT_DEBUG_PROFILE=$profile VOLANT_STATE_DIR=$work/run /usr/bin/time -f '%e %U %S %M' -o "$work/time" \
       "$2" playbook -i "$lab/inventory.ini" -i "$work/vars.ini" "$playbook" --check >"$work/out" 2>&1 || true
     converged=$(grep -c 'changed=0 *unreachable=0 *failed=0' "$work/out" || true)
-    [ "$converged" = "$4" ] || { echo "$1 $3: only $converged of $4 hosts are converged"; grep -m 3 '^fatal\|^changed\|ERROR' "$work/out" | cut -c 1-300; status=1; }
+    [ "$converged" = "$4" ] || { echo "$1 $3: only $converged of $4 hosts are converged"; grep -B 1 -m 6 '^fatal: .s00001\|^changed: .s00001\|ERROR' "$work/out" | cut -c 1-300; status=1; }
     tasks=$(grep -m 1 'failed=' "$work/out" | awk -F '[= ]+' '{print $4 + $12}')
     tail -n 1 "$work/time" | awk -v row="$(printf '%-7s %-10s %6d %5d %5d' "$1" "$3" "$4" "$tasks" $((pass + 1)))" -v n=$(($4 * ${tasks:-1})) \
       '{printf "%s %8.1f %8.1f %7d %8.0f\n", row, $1, $2 + $3, $4 / 1024, ($2 + $3) * 1e6 / n}'
