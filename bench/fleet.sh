@@ -23,6 +23,7 @@ if [ "${1-}" != --inside ]; then
     "$bin/volant-lab" systemd up --hosts 1 --dir "$work/lab" >/dev/null
     VOLANT_STATE_DIR=$work/state "$bin/volant" playbook -i "$work/lab/inventory.ini" bench/roles.yml >"$work/out" 2>&1 || { tail "$work/out"; exit 1; }
     host=$(grep -om 1 '"pid": *[0-9]*' "$work/lab/lab.json" | tr -dc 0-9)
+    until grep -qE '^NSpid:.*[[:space:]]1$' "/proc/$host/status"; do host=$(pgrep -oP "$host"); done # the host's init
     mkdir -p "/proc/$host/root$work"
     cp "$bin/volant-lab" "/proc/$host/root$work/"
   fi
@@ -32,7 +33,8 @@ fi
 
 work=$2 host=$3 simulator=
 shift 3
-trap '[ -z "$simulator" ] || kill "$simulator"; wait' EXIT
+stop() { [ -z "$simulator" ] || { pgrep -P "$simulator" | xargs -r kill; kill "$simulator"; wait "$simulator"; } 2>/dev/null || true; simulator=; }
+trap stop EXIT
 ip link set lo up
 ulimit -n "$(ulimit -Hn)"
 export XDG_CACHE_HOME=$work/cache
@@ -45,7 +47,7 @@ simulate() {
   playbook=$root/bench/fleet/$1.yml lab=$work/$1-$2
   : >"$work/simulator"
   if [ "$1" = roles ]; then
-    nsenter -t "$host" --mount --uts --root --wd "$work/volant-lab" simulate --agents "$2" --recorded --memory --dir "$lab" >"$work/simulator" 2>&1 &
+    nsenter -t "$host" --mount --uts --pid --cgroup --root --wd "$work/volant-lab" simulate --agents "$2" --recorded --memory --dir "$lab" >"$work/simulator" 2>&1 &
     playbook=$root/bench/roles.yml lab=/proc/$host/root$lab
   else
     VOLANT_STATE_DIR=$work/state "$bin/volant" playbook -i s00000, -c local -e "fleet_dir=$work/files" "$playbook" >"$work/out" 2>&1 || { tail "$work/out"; exit 1; }
@@ -82,9 +84,7 @@ for n; do
     simulate "$form" "$n"
     [ -z "${BEFORE-}" ] || measure before "$BEFORE" "$form" "$n"
     measure this "$bin/volant" "$form" "$n"
-    kill "$simulator"
-    wait "$simulator" || true
-    simulator=
+    stop
   done
 done
 exit $status
