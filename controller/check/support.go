@@ -148,6 +148,9 @@ func (w *watching) Step(t *playbook.Task, kw playbook.Keywords) {
 			w.c.tasks[name] = &Module{Name: name, Path: w.path(t, name)}
 		}
 		w.c.tasks[name].Tasks++
+		if t.Resolved == "" && w.c.tasks[name].Path == "nothing" && !playbook.MaybeTemplate(t.Action) { // the value of `action` is resolved late
+			w.c.warn("Cannot resolve '"+name+"' to an action or module. The task fails if it is reached.", t.Pos)
+		}
 	}
 	if why := w.c.mode.Unjudged(t, kw); why != "" {
 		if f := w.c.fault(why, t.Pos); !w.c.twice(f) {
