@@ -82,6 +82,9 @@ func TestPrivateAPI(t *testing.T) {
 			return err
 		}
 		text, err := os.ReadFile(path)
+		if path == "../lock/resolve_packages.py" && !strings.Contains(string(text), "import ansible") && !strings.Contains(string(text), "from ansible") {
+			return err // its private names are pip's
+		}
 		sources[path] = string(text)
 		all.Write(text)
 		return err

@@ -162,7 +162,7 @@ func TestBundleOfPinnedPackagesStatesWhatItsBuiltWheelsFit(t *testing.T) {
 	}
 	b := &Bundle{Core: &Core{Python: python}, Packages: filepath.Join(source, "packages.txt"), Pythons: []string{"3.10", local.Pythons[0]}, Trees: map[string]string{"roles": tree}}
 	dir := unpacked(t, b, index)
-	checkBundle(t, dir, local.String(), "compiled-1-"+tag+".whl", "roles")
+	checkBundle(t, dir, local.String(), "compiled-1-"+tag+".whl", "roles", BuiltFile)
 	link, _ := os.Readlink(filepath.Join(dir, "roles/link"))
 	if info, err := os.Stat(filepath.Join(dir, "roles/link")); err != nil || info.Mode() != 0o750 || link != "a/script" {
 		t.Errorf("want a link to a/script with mode 0750, got %q, %v and error %v", link, info, err)
