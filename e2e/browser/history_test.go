@@ -62,13 +62,12 @@ func TestChartsShowRealRuns(t *testing.T) {
 
 	s.Open("/hosts/web1")
 	s.shows("#status-changes .state", "Drifted", "In sync")
-	s.click("24 hours")
+	s.follow("24 hours", "24 hours")
 	s.shows(".periods [aria-current]", "24 hours")
 	if got := s.collect("#timeline a", link); len(got) != 2 || got[0] != fleet.First {
 		t.Errorf("expected two spans, the first of the run %s, got %q", fleet.First, got)
 	}
-	s.click("Remediate on this host…")
-	s.says("Remediate on web1")
+	s.follow("Remediate on this host…", "Remediate on web1")
 	s.says("worker_connections")
 	s.shows("form.form button", "Preview", "Run on 1 host")
 	for _, query := range []string{"", "?limit=web2", "?limit=all", "?finding=0"} {

@@ -203,7 +203,7 @@ func TestTwoTeams(t *testing.T) {
 	s.logInAs("ana")
 	s.lacks(lists, "/bank", "ledger")
 	s.reloadUntil("/jobs", "rollout")
-	s.click("rollout")
+	s.follow("rollout", "rollout")
 	s.do(chromedp.SendKeys(`input[name="prompt.version"]`, "release-1.2.3"), chromedp.Click("button[name=what][value=run]"))
 	s.says("/requests/")
 	s.says("release-1.2.3")
