@@ -61,7 +61,7 @@ func isUsageError(err error) bool {
 func TestEveryOptionWithOn(t *testing.T) {
 	const shared = `--private-key --user --connection --timeout --ssh-common-args --sftp-extra-args --scp-extra-args --ssh-extra-args --ask-pass
 		--connection-password-file --become-method --ask-become-pass --become-password-file --inventory --list-hosts --flush-cache --vault-id
-		--ask-vault-password --vault-password-file --module-path --metrics-file --report --profile --unsupported --revert-on-lockout `
+		--ask-vault-password --vault-password-file --module-path --metrics-file --report --profile --unsupported --revert-on-lockout --locked `
 	tables := map[string]struct {
 		target    string
 		forwarded map[string]string // what the request has; "" for options of the local display

@@ -19,6 +19,8 @@ var wordsOf = map[string]settingWords{
 	"VOLANT_CORE_BEHAVIOR":     {"auto", ""},
 	"VOLANT_ANSIBLE_CORE":      {"/opt/ansible", ""},
 	"VOLANT_CACHE_DIR":         {"/var/cache/volant", ""},
+	"VOLANT_LOCKED":            {"true", ""},
+	"VOLANT_ENVIRONMENTS_DIR":  {"/var/cache/environments", ""},
 	"VOLANT_ENROLLMENT_TTL":    {"7", ""},
 	"VOLANT_FACTS":             {"python", ""},
 	"VOLANT_FAST_PATHS":        {"off", ""},

@@ -28,8 +28,7 @@ Commands:
 `)
 	for _, group := range [][]string{
 		{"playbook", "plan", "apply", "adhoc", "console", "pull", "ask", "check", "compare", "explain", "runs", "undo", "blame", "agent", "serve", "pipeline"},
-		{"inventory", "vault", "config", "doc", "galaxy"},
-		{"setup", "lock", "shims", "completion", "bench", "version"},
+		{"inventory", "vault", "config", "doc", "galaxy", "setup", "lock", "shims", "completion", "bench", "version"},
 	} {
 		for _, name := range group {
 			summary := "show the version"
@@ -41,8 +40,7 @@ Commands:
 		fmt.Fprintln(w)
 	}
 	fmt.Fprint(w, `Run "volant COMMAND --help" for common options. For all options, use --help-all
-or the man page. To run Volant as ansible-playbook and the other ansible-core
-commands, create links with "volant shims DIR".
+or the man page.
 `)
 }
 

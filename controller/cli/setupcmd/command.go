@@ -37,7 +37,8 @@ var GalaxyCommand = &cli.Command{
 	Run: galaxyMain,
 	Page: manual.Page{
 		Summary:  "install collections and roles with ansible-galaxy",
-		Text:     []string{"Runs the ansible-galaxy of the ansible-core that Volant uses, which need not be on PATH. It receives all arguments, including --help, and its exit code is that of this command."},
+		Text:     []string{"Runs the ansible-galaxy of the ansible-core that Volant uses, which need not be on PATH. It receives all arguments, and its exit code is that of this command. For its own help, run volant galaxy collection --help or volant galaxy role --help."},
+		Exit:     cli.PlainExit[:3],
 		Examples: []manual.Item{{Term: "volant galaxy collection install community.general", Text: "install a collection"}, {Term: "volant galaxy install -r requirements.yml", Text: "install the collections and roles of a project"}},
 	},
 }

@@ -17,12 +17,13 @@ import (
 // leaves to it.
 var PassedOn = map[string]bool{"ansible-galaxy": true, "ansible-test": true}
 
-// galaxyMain is ansible-galaxy. It interprets no argument.
+// galaxyMain is ansible-galaxy. It interprets only a request for help without an action.
 func galaxyMain(_ context.Context, p *cli.Process, args []string) error {
-	if p.Describe != nil {
-		return p.Describe(&struct {
+	if p.Describe != nil || len(args) == 1 && slices.Contains([]string{"-h", "--help", "--help-all"}, args[0]) {
+		var options struct {
 			Argument []string `arg:"" optional:"" help:"The arguments of ansible-galaxy."`
-		}{})
+		}
+		return cli.Parse(p, &options, "Run ansible-galaxy.", args)
 	}
 	p.Name = "ansible-galaxy"
 	return PassOn(p, args)
