@@ -1,8 +1,8 @@
 #!/usr/bin/env python3
 """runs.py [SECTION...]: whole runs beside ansible-core, for docs/reference/performance.md, as text and as JSON in dist/bench.json.
 
-Sections: roles ordinary cold modules community budget before memory many fleet first. Needs root (systemd hosts), and what
-bench/runs.sh prepares. RUNS (3), TASKS (100), MODULES and FLEET (10,100,1000) change how much is measured.
+Sections: roles ordinary cold modules community budget before memory many workload fleet first. Needs root (systemd hosts), and what
+bench/runs.sh prepares. RUNS (3), HOSTS (20), TASKS (100), MODULES and FLEET (10,100,1000) change how much is measured.
 """
 import json
 import os
@@ -264,6 +264,21 @@ def many():
         lab.down()
 
 
+def workload() -> None:
+    """The playbook of bench/fleet.sh on process hosts, where ansible-core can run it too."""
+    lab = Lab('process', int(ENV.get('HOSTS', '20')))
+    try:
+        with tempfile.TemporaryDirectory() as files:
+            os.chmod(files, 0o777)
+            variables = os.path.join(SCRATCH, 'workload.ini')
+            with open(variables, 'w') as f:
+                f.write(f'[all:vars]\nfleet_dir={files}\n')
+            volant(lab, 'bench/fleet/same.yml', '-i', variables, '--limit', 'all[0]')  # the hosts share their files
+            compare('workload', lab, 'bench/fleet/same.yml', '--only', 'volant,pipelining,mitogen', '--arg=--check', '--arg=--inventory=' + variables)
+    finally:
+        lab.down()
+
+
 def fleet():
     """Simulated agents: what a task costs the controller, per host."""
     rows, out = [], {}
@@ -379,7 +394,7 @@ def budget():
     RESULTS['budget'] = steps
 
 
-SECTIONS = (roles, ordinary, cold, modules, community, budget, before, memory, many, fleet, first)
+SECTIONS = (roles, ordinary, cold, modules, community, budget, before, memory, many, workload, fleet, first)
 
 
 def main():
