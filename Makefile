@@ -32,7 +32,7 @@ endef
 
 build: needs ## build all programs into bin/, with the amd64 and arm64 agents embedded in volant
 	$(call programs,$(AGENTS))
-	$(BUILD) -o $(BIN)/ ./cmd/volant-corpus
+	$(BUILD) -o $(BIN)/ ./e2e/cmd/volant-corpus
 
 .PHONY: native test-system test-release test-slow test-needs system-needs
 native: needs ## like build, with only this machine's agent and without volant-corpus
@@ -158,7 +158,7 @@ old-values: build ## compare the values of templates and generated projects with
 
 golden: ## regenerate the golden files; review the diff
 	$(GO) test ./controller/lang/compile -update
-	$(GO) test $$(git grep -l 'flag.Bool("update"' -- cmd bootstrap | xargs -n 1 dirname | sort -u | sed 's,^,./,') -run 'Document$$' -update
+	$(GO) test $$(git grep -l 'flag.Bool("update"' -- cmd e2e/cmd bootstrap | xargs -n 1 dirname | sort -u | sed 's,^,./,') -run 'Document$$' -update
 
 .PHONY: cost-baseline
 cost-baseline: system-needs native ## count allocations, system calls, round trips and processes again for e2e/cost (root); review the diff

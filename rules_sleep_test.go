@@ -7,7 +7,7 @@ import (
 	"testing"
 )
 
-// A test waits for a condition, with internal/testwait or testing/synctest. Where elapsed time
+// A test waits for a condition, with internal/testkit/testwait or testing/synctest. Where elapsed time
 // is the input, a comment on the line of the sleep or above it says so.
 func TestEverySleepInATestHasAReason(t *testing.T) {
 	const call = "time.Sleep" + "(" // in two parts, so that this line is no match

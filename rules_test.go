@@ -52,7 +52,7 @@ var mayInside = map[string]string{
 // journal that may wrap it.
 var only = map[string]string{
 	"controller/cli":      "cmd/volant controller/cli",
-	"controller/run":      "cmd/volant controller/cli controller/callbacks controller/change/reversal controller/check controller/explain controller/meter controller/record/recording",
+	"controller/run":      "cmd/volant controller/cli controller/callbacks controller/change/undo controller/check controller/explain controller/meter controller/record/recording",
 	"controller/strategy": "controller/run",
 	"controller/resume":   "controller/run controller/strategy",
 	"controller/task":     "controller/run controller/strategy controller/resume",

@@ -9,7 +9,7 @@ import (
 	"path/filepath"
 	"testing"
 
-	"volant/internal/testneed"
+	"volant/internal/testkit/testneed"
 
 	"golang.org/x/crypto/ssh"
 	"golang.org/x/crypto/ssh/agent"

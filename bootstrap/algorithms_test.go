@@ -7,7 +7,7 @@ import (
 	"strings"
 	"testing"
 
-	"volant/internal/testneed"
+	"volant/internal/testkit/testneed"
 
 	"golang.org/x/crypto/ssh"
 )

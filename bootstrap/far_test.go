@@ -8,7 +8,7 @@ import (
 	"strings"
 	"testing"
 
-	"volant/internal/netdelay"
+	"volant/internal/testkit/netdelay"
 )
 
 // TestFarHost holds how many round trips a login takes, and an installation behind it. What

@@ -17,7 +17,7 @@ import (
 	"time"
 
 	"volant/bootstrap/enrol"
-	"volant/internal/testwait"
+	"volant/internal/testkit/testwait"
 )
 
 // TestMain lets the test binary be the agent that the tests install: it is

@@ -24,7 +24,7 @@ import (
 	"time"
 
 	"volant/bootstrap/knownhosts"
-	"volant/internal/testneed"
+	"volant/internal/testkit/testneed"
 
 	"golang.org/x/crypto/ssh"
 )

@@ -9,8 +9,8 @@ import (
 	"testing"
 	"time"
 
-	"volant/internal/testneed"
-	"volant/internal/testwait"
+	"volant/internal/testkit/testneed"
+	"volant/internal/testkit/testwait"
 )
 
 // open is o with the system's ssh.

@@ -9,7 +9,7 @@ import (
 	"testing"
 	"time"
 
-	"volant/internal/testwait"
+	"volant/internal/testkit/testwait"
 )
 
 // TestSSHRefusal: what ssh says may speak of several things, and one of them is

@@ -9,7 +9,7 @@ import (
 
 	"golang.org/x/crypto/ssh"
 
-	"volant/internal/testneed"
+	"volant/internal/testkit/testneed"
 )
 
 func TestSSHAgentGetsAKeyOnceAndEnds(t *testing.T) {

@@ -9,8 +9,8 @@ import (
 
 	"golang.org/x/crypto/ssh"
 
-	"volant/internal/testneed"
-	"volant/internal/testwait"
+	"volant/internal/testkit/testneed"
+	"volant/internal/testkit/testwait"
 )
 
 // TestLoginKey: the agent is told the key that the host let in, whoever logs in

@@ -22,7 +22,7 @@ import (
 	"github.com/prometheus/common/model"
 
 	"volant/internal/freeport"
-	"volant/internal/testwait"
+	"volant/internal/testkit/testwait"
 )
 
 // program finds an installed program by one of its names.

@@ -21,7 +21,7 @@ VOLANT_TEST_COVER=$dir VOLANT_BIN=$dir/bin "$@"
 GOFLAGS="${GOFLAGS:-} -trimpath" go tool covdata textfmt -i "$dir/tests,$dir/programs" -o .cache/results/cover.out
 # Lines are "volant/path/file.go:position statements count". Code that exists only for tests is left out.
 echo "Statement coverage, end-to-end tests included:"
-awk 'NR > 1 && $1 !~ /^volant\/(e2e|bench|cmd\/volant-(lab|corpus))\/|\/([a-z]*test|test[a-z]*|netdelay|sample|sandbox)\// {
+awk 'NR > 1 && $1 !~ /^volant\/(e2e|bench|cmd\/volant-lab)\/|\/([a-z]*test|test[a-z]*|sample|sandbox)\// {
   split($1, path, "/")
   top = path[3] == "server" || path[3] == "modules" ? path[2] "/" path[3] : path[2]
   all[top] += $2; all["total"] += $2

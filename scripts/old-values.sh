@@ -5,7 +5,7 @@
 set -euo pipefail
 cd "$(dirname "$0")/.."
 seed=$1 runs=$2 corpus=${3-}
-data=cmd/volant-corpus/testdata
+data=e2e/cmd/volant-corpus/testdata
 work=$(mktemp -d)
 trap 'rm -rf "$work"' EXIT
 

@@ -20,7 +20,7 @@ results=.cache/results
 concurrent=(./controller/server/dispatch ./controller/change/plan ./hostagent/undo
   ./wire/{session,multistore} ./hostagent/{daemon,workers,dedup} ./controller/{ahead,fleet,pool,strategy,lang/trust}
   ./controller/server/{cluster,live,relay}
-  ./hostagent/{undo/...,lockout/...,watch,rootwatch} ./controller/{change/...,cli/undocmd,confirmation,listen,managed}
+  ./hostagent/{undo/...,lockout/...,watch,rootwatch} ./controller/{change/...,cli/undocmd,watch/...}
   ./controller/server/{watch,remediation})
 
 # go_test SUITE ARGUMENT...: many tests wait for timeouts, so more packages run at once than there are processors.
@@ -54,7 +54,7 @@ portable() {
   go build -tags release,portable -ldflags "-s -w -X volant/wire.Build=$version -X main.version=$version" -o "$bin/" ./cmd/volant || return
   go test -vet=off -tags portable -run TestPortableLists ./controller/run || return
   ln -sf "$VOLANT_BIN/volant-lab" "$bin/"
-  VOLANT_BIN=$bin VOLANT_TEST_COVER="" go_test portable -tags portable ./e2e/portable ./internal/{platform,atomicfile,unixsock} ./controller/resumelog
+  VOLANT_BIN=$bin VOLANT_TEST_COVER="" go_test portable -tags portable ./e2e/portable ./internal/{platform,atomicfile,unixsock} ./controller/resume/journal
 }
 
 # default: the longest packages come first.
@@ -93,7 +93,7 @@ suite() {
 }
 
 mkdir -p $results
-go build -o $results/testreport ./internal/testreport
+go build -o $results/testreport ./internal/testkit/testreport
 failed=() files=()
 for name; do
   echo "== $name"

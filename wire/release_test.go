@@ -7,7 +7,7 @@ import (
 	"strings"
 	"testing"
 
-	"volant/internal/testneed"
+	"volant/internal/testkit/testneed"
 )
 
 func TestNumberIsTheFirstHeadingOfTheChangelog(t *testing.T) {

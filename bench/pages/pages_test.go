@@ -25,7 +25,7 @@ import (
 	"volant/e2e/harness"
 	"volant/internal/testkit/sample"
 	"volant/internal/testkit/storetest"
-	"volant/internal/testwait"
+	"volant/internal/testkit/testwait"
 )
 
 var (

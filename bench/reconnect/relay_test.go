@@ -20,7 +20,7 @@ import (
 
 	"volant/e2e/harness"
 	"volant/internal/freeport"
-	"volant/internal/testwait"
+	"volant/internal/testkit/testwait"
 )
 
 var (

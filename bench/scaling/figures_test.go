@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"volant/e2e/multiserver"
-	"volant/internal/testwait"
+	"volant/internal/testkit/testwait"
 )
 
 var figures = flag.Int("servers.figures", 0, "of how many servers TestFigures measures")

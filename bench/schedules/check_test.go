@@ -16,7 +16,7 @@ import (
 	"volant/controller/record"
 	"volant/controller/server/model"
 	"volant/e2e/harness"
-	"volant/internal/testwait"
+	"volant/internal/testkit/testwait"
 )
 
 var (

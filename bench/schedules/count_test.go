@@ -10,7 +10,7 @@ import (
 	"volant/controller/record"
 	_ "volant/controller/server/store" // has the engine
 	"volant/e2e/harness"
-	"volant/internal/testwait"
+	"volant/internal/testkit/testwait"
 )
 
 // sums are what came of planned times.

@@ -8,7 +8,7 @@ import (
 	"volant/controller/server/secrets"
 	"volant/controller/server/settings"
 	"volant/internal/testkit/storetest"
-	"volant/internal/testwait"
+	"volant/internal/testkit/testwait"
 )
 
 var servers = flag.Int("serve.servers", 0, "how many servers share PostgreSQL; 0: one on SQLite")

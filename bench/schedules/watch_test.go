@@ -13,7 +13,7 @@ import (
 
 	"volant/controller/record"
 	"volant/e2e/harness"
-	"volant/internal/testwait"
+	"volant/internal/testkit/testwait"
 )
 
 var watched = flag.Int("serve.watch", 0, "how many watched hosts drift at once")

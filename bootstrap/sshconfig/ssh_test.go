@@ -17,8 +17,8 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"volant/internal/fileid"
-	"volant/internal/testneed"
-	"volant/internal/testwait"
+	"volant/internal/testkit/testneed"
+	"volant/internal/testkit/testwait"
 )
 
 // machine is this one, as ssh sees it.

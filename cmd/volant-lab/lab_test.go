@@ -13,7 +13,7 @@ import (
 	"testing"
 	"time"
 
-	"volant/internal/testwait"
+	"volant/internal/testkit/testwait"
 )
 
 // TestMain lets the test binary be volant-lab: its background processes are itself.

@@ -13,7 +13,7 @@ import (
 	"volant/controller/cli"
 	"volant/controller/cli/runscmd"
 	"volant/controller/record"
-	"volant/controller/resumelog"
+	"volant/controller/resume/journal"
 )
 
 // TestRuns: runs are told apart by what they did and with which options; variables
@@ -50,16 +50,16 @@ func TestRuns(t *testing.T) {
 		t.Fatal(err)
 	}
 	begun := time.Now().Add(-time.Minute)
-	w, err := resumelog.Create(j.JournalFile("20260102-1"), key, &resumelog.Header{
+	w, err := journal.Create(j.JournalFile("20260102-1"), key, &journal.Header{
 		Created: begun.UnixNano(), Command: "ansible-playbook", Playbooks: []string{"site.yml"},
 		Args: []string{"-i", "prod", "--check", "-l", "web", "-e", "password=sesame", "site.yml"},
 	})
 	if err != nil {
 		t.Fatal(err)
 	}
-	if err := w.End(&resumelog.End{
-		Time: begun.Add(30 * time.Second).UnixNano(), Code: 2, Hosts: []*resumelog.HostEnd{{Name: "w1", OK: 3, Failed: 1}},
-		Failures: []*resumelog.Failure{{Host: "w1", Task: "start it", Path: "site.yml:7"}},
+	if err := w.End(&journal.End{
+		Time: begun.Add(30 * time.Second).UnixNano(), Code: 2, Hosts: []*journal.HostEnd{{Name: "w1", OK: 3, Failed: 1}},
+		Failures: []*journal.Failure{{Host: "w1", Task: "start it", Path: "site.yml:7"}},
 	}); err != nil {
 		t.Fatal(err)
 	}
@@ -75,7 +75,7 @@ func TestRuns(t *testing.T) {
 			}
 		}
 	}
-	var reports []struct{ Hosts []resumelog.HostEnd }
+	var reports []struct{ Hosts []journal.HostEnd }
 	if err := json.Unmarshal([]byte(own("--json")), &reports); err != nil || len(reports) != 1 || reports[0].Hosts[0].OK != 3 {
 		t.Errorf("%+v, %v", reports, err)
 	}
@@ -135,9 +135,9 @@ func TestFindRun(t *testing.T) {
 		key  ed25519.PrivateKey
 		over bool
 	}{{"20260101-1", key, false}, {"20260102-1", key, false}, {"20260102-12", key, true}, {"20260103-1", ed25519.NewKeyFromSeed(make([]byte, 32)), false}} {
-		w, err := resumelog.Create(j.JournalFile(run.name), run.key, &resumelog.Header{})
+		w, err := journal.Create(j.JournalFile(run.name), run.key, &journal.Header{})
 		if err == nil && run.over {
-			err = w.End(&resumelog.End{})
+			err = w.End(&journal.End{})
 		} else if err == nil {
 			err = w.Close()
 		}

@@ -14,7 +14,7 @@ import (
 	"golang.org/x/term"
 
 	"volant/actions"
-	"volant/internal/testwait"
+	"volant/internal/testkit/testwait"
 )
 
 // screen is what a prompt wrote.

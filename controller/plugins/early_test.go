@@ -6,7 +6,7 @@ import (
 	"path/filepath"
 	"testing"
 
-	"volant/internal/testwait"
+	"volant/internal/testkit/testwait"
 )
 
 func TestHelperStartsEarlyIfTheLastRunNeededIt(t *testing.T) {

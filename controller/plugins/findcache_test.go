@@ -8,7 +8,7 @@ import (
 
 	"volant/internal/fileid"
 	"volant/internal/py/value"
-	"volant/internal/testwait"
+	"volant/internal/testkit/testwait"
 )
 
 // rendered is the value of an expression as Python shows it, or its error.

@@ -13,7 +13,7 @@ import (
 	"volant/controller/lang/template"
 	"volant/controller/lang/trust"
 	"volant/internal/py/value"
-	"volant/internal/testneed"
+	"volant/internal/testkit/testneed"
 	"volant/stage"
 )
 

@@ -16,7 +16,7 @@ import (
 	"volant/controller/usererr"
 	"volant/internal/fileid"
 	"volant/internal/py/value"
-	"volant/internal/testwait"
+	"volant/internal/testkit/testwait"
 )
 
 // nativeOptions are the options of a helper that has the test collections and their libraries.

@@ -13,9 +13,9 @@ import (
 
 	"volant/controller/lang/template"
 	"volant/controller/union"
-	"volant/internal/leaktest"
 	"volant/internal/py/pyjson"
 	"volant/internal/py/value"
+	"volant/internal/testkit/leaktest"
 )
 
 func TestMain(m *testing.M) {

@@ -7,7 +7,7 @@ import (
 	"testing"
 
 	"volant/bootstrap"
-	"volant/internal/testneed"
+	"volant/internal/testkit/testneed"
 )
 
 // TestNoAgentForwarding: a kept connection does not forward the ssh-agent, whatever the run did.

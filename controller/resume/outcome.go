@@ -8,7 +8,7 @@ import (
 	"volant/controller/fleet"
 	"volant/controller/lang/compile"
 	"volant/controller/lang/trust"
-	"volant/controller/resumelog"
+	"volant/controller/resume/journal"
 	"volant/controller/task"
 	"volant/controller/usererr"
 	"volant/internal/py/value"
@@ -70,14 +70,14 @@ func (t *hostTask) keepAnswer() {
 		return
 	}
 	t.last = nil
-	t.r.opt.Journal.PutThen(&resumelog.Answer{ID: p.id, Body: p.ans.Body}, p.ans.Acknowledge)
+	t.r.opt.Journal.PutThen(&journal.Answer{ID: p.id, Body: p.ans.Body}, p.ans.Acknowledge)
 }
 
 // keepLost writes down that nobody will hear of a sub-task that was sent.
 func (t *hostTask) keepLost(id wire.TaskID) {
 	body, err := frame.Marshal(&wire.Outcome{Fault: &wire.Fault{Code: wire.FaultLost, Text: "cancelled", Started: true}})
 	if err == nil {
-		t.r.opt.Journal.Put(&resumelog.Answer{ID: id, Body: body})
+		t.r.opt.Journal.Put(&journal.Answer{ID: id, Body: body})
 	}
 }
 
@@ -103,17 +103,17 @@ func (t *hostTask) Keep(o *task.Outcome, item int) {
 }
 
 // record is an outcome as the journal has it.
-func (t *hostTask) record(o *task.Outcome, item int) (*resumelog.Outcome, error) {
-	rec := &resumelog.Outcome{
+func (t *hostTask) record(o *task.Outcome, item int) (*journal.Outcome, error) {
+	rec := &journal.Outcome{
 		Host: t.host, Seq: t.seq, Item: uint32(item), Where: t.place, Loop: o.Loop, Joined: o.Loop && len(o.Items) > 0,
 		Status: int64(o.Status), Marked: o.Untrusted, IgnoreErrors: o.IgnoreErrors, IgnoreUnreach: o.IgnoreUnreachable,
 		Delegate: o.Delegate, DelegateFacts: o.DelegateFacts, Notify: o.Notify, RunOnce: o.RunOnce,
 		Check: o.Shown.Check, Diff: o.Shown.Diff, NoLog: o.Shown.NoLog, ShownUnreachable: o.Shown.IgnoreUnreachable, ShownDelegate: o.Shown.DelegateTo,
 	}
 	for _, v := range o.Projections {
-		kept := &resumelog.Variable{Marked: v.Untrusted}
+		kept := &journal.Variable{Marked: v.Untrusted}
 		var err error
-		if kept.Value.Dict, err = resumelog.PackDict(value.DictOf(v.Name, v.Value)); err != nil {
+		if kept.Value.Dict, err = journal.PackDict(value.DictOf(v.Name, v.Value)); err != nil {
 			return rec, err
 		}
 		if v.Untrusted {
@@ -126,8 +126,8 @@ func (t *hostTask) record(o *task.Outcome, item int) (*resumelog.Outcome, error)
 		return rec, nil // its items are there
 	}
 	var errs [3]error
-	rec.Value.Dict, errs[0] = resumelog.PackDict(o.Value)
-	rec.Held.Dict, errs[1] = resumelog.PackDict(o.FactValues)
+	rec.Value.Dict, errs[0] = journal.PackDict(o.Value)
+	rec.Held.Dict, errs[1] = journal.PackDict(o.FactValues)
 	switch name, looped := o.Value.Str("ansible_loop_var"); {
 	case !o.Untrusted: // all of it is the operator's
 	case !o.UntrustedAnswer:
@@ -140,10 +140,10 @@ func (t *hostTask) record(o *task.Outcome, item int) (*resumelog.Outcome, error)
 	}
 	if inc := o.Include; inc != nil {
 		rec.Includes, rec.IncludeFile = true, inc.File
-		rec.IncludeArgs.Dict, errs[2] = resumelog.PackDict(inc.Args)
+		rec.IncludeArgs.Dict, errs[2] = journal.PackDict(inc.Args)
 	}
 	for _, w := range o.Warnings {
-		rec.Warnings = append(rec.Warnings, &resumelog.Text{
+		rec.Warnings = append(rec.Warnings, &journal.Text{
 			Msg: w.Msg, Help: w.Help, File: w.Pos.File, Line: w.Pos.Line, Column: w.Pos.Column, Excerpt: w.Excerpt, Cause: keptText(w.Cause, 0),
 		})
 	}
@@ -157,15 +157,15 @@ func (t *hostTask) record(o *task.Outcome, item int) (*resumelog.Outcome, error)
 const maxKeptCauses = 10
 
 // keptText is an error as it is shown.
-func keptText(err error, depth int) *resumelog.Text {
+func keptText(err error, depth int) *journal.Text {
 	if err == nil || depth > maxKeptCauses {
 		return nil
 	}
 	e, ok := err.(*usererr.Error) //nolint:errorlint // this link alone
 	if !ok {
-		return &resumelog.Text{Msg: err.Error()}
+		return &journal.Text{Msg: err.Error()}
 	}
-	t := &resumelog.Text{
+	t := &journal.Text{
 		Msg: e.Msg, Help: e.Help, File: e.Pos.File, Line: e.Pos.Line, Column: e.Pos.Column, Excerpt: e.Excerpt,
 		During: e.During, AsIs: e.AsIs, Kind: int(e.Kind),
 	}
@@ -180,7 +180,7 @@ func keptText(err error, depth int) *resumelog.Text {
 	return t
 }
 
-func shownText(t *resumelog.Text) error {
+func shownText(t *journal.Text) error {
 	if t == nil {
 		return nil
 	}
@@ -197,7 +197,7 @@ func shownText(t *resumelog.Text) error {
 
 // restore is the outcome that was written down, of a task that callbacks know as
 // shown; items are those of a loop.
-func (r *Run) restore(shown *events.Task, rec *resumelog.Outcome, items []*resumelog.Outcome) (*task.Outcome, error) {
+func (r *Run) restore(shown *events.Task, rec *journal.Outcome, items []*journal.Outcome) (*task.Outcome, error) {
 	ev := *shown
 	ev.Check, ev.Diff, ev.NoLog, ev.IgnoreUnreachable, ev.DelegateTo = rec.Check, rec.Diff, rec.NoLog, rec.ShownUnreachable, rec.ShownDelegate
 	o := &task.Outcome{

@@ -28,7 +28,7 @@ import (
 	"volant/controller/compat"
 	"volant/controller/events"
 	"volant/controller/lang/compile"
-	"volant/controller/resumelog"
+	"volant/controller/resume/journal"
 	"volant/controller/task"
 	"volant/controller/usererr"
 	"volant/internal/masking"
@@ -39,9 +39,9 @@ import (
 // Options say where a run is written down, and what is known of it from
 // before it was broken off.
 type Options struct {
-	Journal *resumelog.Writer // nil: nothing is kept
-	Past    *resumelog.Past   // nil: the run is a new one
-	Unpack  resumelog.Unpacker
+	Journal *journal.Writer // nil: nothing is kept
+	Past    *journal.Past   // nil: the run is a new one
+	Unpack  journal.Unpacker
 	BootID  string          // of the controller's machine
 	Masker  *masking.Masker // may be nil
 }
@@ -129,7 +129,7 @@ func (r *Run) Knows(host string, s *compile.Step) (known, next bool) {
 	return past.Meta(host, r.taskCounts[host]+1) != nil, false
 }
 
-func place(s *compile.Step) uint32 { return resumelog.Place(s.Task.Pos, s.Task.ActionName()) }
+func place(s *compile.Step) uint32 { return journal.Place(s.Task.Pos, s.Task.ActionName()) }
 
 // AnotherWay is the error of a run that does not do again what it did; pos is
 // zero where no task is to blame.
@@ -174,7 +174,7 @@ func (r *Run) DoneBefore(host string, s *compile.Step, shown *events.Task, inBat
 
 // KeepRedo writes down that a task runs again.
 func (r *Run) KeepRedo(host string, seq uint32) {
-	r.opt.Journal.Put(&resumelog.Redo{Host: host, Seq: seq})
+	r.opt.Journal.Put(&journal.Redo{Host: host, Seq: seq})
 }
 
 // MetaDecided is what a meta task decided before on a host, and whether it did.
@@ -201,11 +201,11 @@ func (r *Run) MetaDecided(s *compile.Step, host string) (ok, decided bool, err e
 
 // KeepMeta writes down what a meta task decided on a host.
 func (r *Run) KeepMeta(s *compile.Step, host string, ok bool) {
-	r.opt.Journal.Put(&resumelog.Meta{Host: host, Seq: r.taskCounts[host], Where: place(s), OK: ok})
+	r.opt.Journal.Put(&journal.Meta{Host: host, Seq: r.taskCounts[host], Where: place(s), OK: ok})
 }
 
 // PlayBefore is what a play began with before, nil when it did not begin.
-func (r *Run) PlayBefore() *resumelog.Play {
+func (r *Run) PlayBefore() *journal.Play {
 	r.plays++
 	if r.opt.Past == nil {
 		return nil
@@ -214,7 +214,7 @@ func (r *Run) PlayBefore() *resumelog.Play {
 }
 
 // Prompted are the answers to the play's vars_prompt that were given before.
-func (r *Run) Prompted(before *resumelog.Play) (*value.Dict, error) {
+func (r *Run) Prompted(before *journal.Play) (*value.Dict, error) {
 	d, err := r.opt.Unpack.Dict(before.Prompted.Dict)
 	if d == nil {
 		d = value.NewDict(0)
@@ -224,16 +224,16 @@ func (r *Run) Prompted(before *resumelog.Play) (*value.Dict, error) {
 
 // BeginPlay writes down what a play begins with, and returns its hosts: those it
 // had when it began before, in their order.
-func (r *Run) BeginPlay(before *resumelog.Play, hosts []string, prompted *value.Dict) ([]string, error) {
+func (r *Run) BeginPlay(before *journal.Play, hosts []string, prompted *value.Dict) ([]string, error) {
 	if before != nil {
 		return sameHosts(before.Hosts, hosts)
 	}
 	r.unmute()
-	packed, err := resumelog.PackDict(prompted)
+	packed, err := journal.PackDict(prompted)
 	if err != nil {
 		return nil, err
 	}
-	rec := &resumelog.Play{Index: r.plays, Hosts: hosts, Prompted: wire.Dict{Dict: packed}}
+	rec := &journal.Play{Index: r.plays, Hosts: hosts, Prompted: wire.Dict{Dict: packed}}
 	r.putWithSecrets(rec, &rec.Secrets, nil)
 	return hosts, nil
 }

@@ -1,6 +1,6 @@
 package resume
 
-import "volant/controller/resumelog"
+import "volant/controller/resume/journal"
 
 // restoreSecrets registers the secrets of the tasks that are not run again.
 func (r *Run) restoreSecrets() {
@@ -18,14 +18,14 @@ func (r *Run) restoreSecrets() {
 }
 
 // putWithSecrets writes a record, after adding to its list the secrets that were registered since the last one.
-func (r *Run) putWithSecrets(rec resumelog.Record, list *[]resumelog.Secret, then func()) {
+func (r *Run) putWithSecrets(rec journal.Record, list *[]journal.Secret, then func()) {
 	if r.opt.Masker.Active() {
 		r.secretsMu.Lock() // no record is written before the secrets that it may contain
 		defer r.secretsMu.Unlock()
 		for _, e := range r.opt.Masker.Since(r.keptSecrets) {
 			r.keptSecrets++
 			if !e.Password {
-				*list = append(*list, resumelog.Secret{Text: []byte(e.Text), Host: e.Host})
+				*list = append(*list, journal.Secret{Text: []byte(e.Text), Host: e.Host})
 			}
 		}
 	}

@@ -6,7 +6,7 @@ import (
 
 	"volant/actions"
 	"volant/controller/fleet"
-	"volant/controller/resumelog"
+	"volant/controller/resume/journal"
 	"volant/wire"
 	"volant/wire/frame"
 )
@@ -113,7 +113,7 @@ func (t *hostTask) Send(ctx context.Context, req *fleet.Request, run func(contex
 	req.Hold = true
 	req.Sending = func(agent *wire.Hello, ends bool) {
 		sent, mortal = true, ends
-		j.Put(&resumelog.Sent{ID: req.Task.ID, Module: req.Task.Module, BootID: agent.BootID, JournalID: agent.JournalID, Mortal: ends})
+		j.Put(&journal.Sent{ID: req.Task.ID, Module: req.Task.Module, BootID: agent.BootID, JournalID: agent.JournalID, Mortal: ends})
 		// The first of a host is on the disk before it goes, so that a host
 		// nothing is known of is one that nothing was sent to. When it fails
 		// nothing is kept any more.

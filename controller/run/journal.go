@@ -17,7 +17,7 @@ import (
 
 	"volant/controller/compat"
 	"volant/controller/events"
-	"volant/controller/resumelog"
+	"volant/controller/resume/journal"
 	"volant/controller/usererr"
 	"volant/stage"
 	"volant/wire"
@@ -32,14 +32,14 @@ type Journal struct {
 	Run     wire.RunID // of a new run
 	Request int64      // of the server that started it; 0: none did
 
-	header *resumelog.Header
-	w      *resumelog.Writer // nil: nothing is kept
-	past   *resumelog.Past   // of a run that is resumed
+	header *journal.Header
+	w      *journal.Writer // nil: nothing is kept
+	past   *journal.Past   // of a run that is resumed
 
 	mu    sync.Mutex // guards files
 	files map[string]wire.Hash
 
-	failures []*resumelog.Failure
+	failures []*journal.Failure
 }
 
 // maxFailures is how many failed tasks are kept of a run that is over.
@@ -49,16 +49,16 @@ const maxFailures = 100
 func (j *Journal) Event(e events.Event) {
 	r, ok := e.(events.Result)
 	if ok && (r.Status == events.Failed || r.Status == events.Unreachable) && !r.IgnoreErrors && len(j.failures) < maxFailures {
-		j.failures = append(j.failures, &resumelog.Failure{Host: r.Host, Task: r.Task.Name, Path: r.Task.Path})
+		j.failures = append(j.failures, &journal.Failure{Host: r.Host, Task: r.Task.Name, Path: r.Task.Path})
 	}
 }
 
 // hostEnds are the lines of the recap.
-func hostEnds(s *events.Stats) []*resumelog.HostEnd {
-	var out []*resumelog.HostEnd
+func hostEnds(s *events.Stats) []*journal.HostEnd {
+	var out []*journal.HostEnd
 	for _, h := range s.Hosts() {
 		c := s.Host(h)
-		out = append(out, &resumelog.HostEnd{
+		out = append(out, &journal.HostEnd{
 			Name: h, OK: c.OK, Changed: c.Changed, Unreachable: c.Unreachable, Failed: c.Failed,
 			Skipped: c.Skipped, Rescued: c.Rescued, Ignored: c.Ignored,
 		})
@@ -71,13 +71,13 @@ func (p *Project) JournalDir() string { return filepath.Join(p.StateDir(), "runs
 
 // JournalFile is the journal of the run of a name.
 func (p *Project) JournalFile(name string) string {
-	return filepath.Join(p.JournalDir(), name+resumelog.Suffix)
+	return filepath.Join(p.JournalDir(), name+journal.Suffix)
 }
 
 // ResumeJournal opens the journal of a run that was broken off. The journal is nil
 // when the run came to its end, which past tells of.
-func (p *Project) ResumeJournal(name string, key ed25519.PrivateKey) (*Journal, *resumelog.Past, error) {
-	past, w, err := resumelog.Resume(p.JournalFile(name), key, stage.BootID(), time.Now().UnixNano())
+func (p *Project) ResumeJournal(name string, key ed25519.PrivateKey) (*Journal, *journal.Past, error) {
+	past, w, err := journal.Resume(p.JournalFile(name), key, stage.BootID(), time.Now().UnixNano())
 	if err != nil || w == nil {
 		return nil, past, err
 	}
@@ -95,7 +95,7 @@ func (j *Journal) Name() string {
 	if j.w == nil {
 		return ""
 	}
-	return strings.TrimSuffix(filepath.Base(j.w.Path()), resumelog.Suffix)
+	return strings.TrimSuffix(filepath.Base(j.w.Path()), journal.Suffix)
 }
 
 // kept reports whether the run is written down, or will be.
@@ -105,7 +105,7 @@ func (j *Journal) kept(p *Project) bool {
 
 // seen notes a file that the run read.
 func (j *Journal) seen(path string, data []byte) {
-	f := &resumelog.File{Path: path, Hash: blake3.Sum256(data)}
+	f := &journal.File{Path: path, Hash: blake3.Sum256(data)}
 	j.mu.Lock()
 	defer j.mu.Unlock()
 	if j.files == nil {
@@ -145,7 +145,7 @@ func (j *Journal) begin(p *Project, playbooks []string) error {
 	if j.Begun.IsZero() {
 		j.Begun, j.Run = time.Now(), wire.NewRunID()
 	}
-	h := &resumelog.Header{
+	h := &journal.Header{
 		Run: j.Run, SessionKey: make([]byte, wire.SessionKeyLen), Created: j.Begun.UnixNano(),
 		Args: j.Args, Dir: p.Dir, Playbooks: playbooks, BootID: stage.BootID(), Release: p.Release, Command: j.Command, Lock: p.Lock,
 	}
@@ -154,11 +154,11 @@ func (j *Journal) begin(p *Project, playbooks []string) error {
 	}
 	_, _ = rand.Read(h.SessionKey) // never fails, see crypto/rand
 	if err = os.MkdirAll(dir, 0o700); err == nil {
-		err = resumelog.Prune(dir, keep-1, time.Now())
+		err = journal.Prune(dir, keep-1, time.Now())
 	}
-	var w *resumelog.Writer
+	var w *journal.Writer
 	if err == nil {
-		w, err = resumelog.Create(filepath.Join(dir, resumelog.Name(j.Begun, h.Run, j.Request)+resumelog.Suffix), key, h)
+		w, err = journal.Create(filepath.Join(dir, journal.Name(j.Begun, h.Run, j.Request)+journal.Suffix), key, h)
 	}
 	if err != nil {
 		p.tell().Verbose(1, "This run cannot be resumed: "+err.Error())
@@ -168,7 +168,7 @@ func (j *Journal) begin(p *Project, playbooks []string) error {
 	defer j.mu.Unlock()
 	j.header, j.w = h, w
 	for path, hash := range j.files {
-		w.Put(&resumelog.File{Path: path, Hash: hash})
+		w.Put(&journal.File{Path: path, Hash: hash})
 	}
 	return nil
 }
@@ -183,7 +183,7 @@ func (j *Journal) end(p *Project, code int, err error, recap *events.Stats) bool
 	lost := j.w.Err()
 	hosts := hostEnds(recap)
 	interrupted := err != nil && (len(hosts) > 0 || j.past != nil || errors.Is(err, context.Canceled))
-	if e := j.w.End(&resumelog.End{Time: time.Now().UnixNano(), Code: int64(ExitCode(code, err)), Interrupted: interrupted, Hosts: hosts, Failures: j.failures}); lost == nil {
+	if e := j.w.End(&journal.End{Time: time.Now().UnixNano(), Code: int64(ExitCode(code, err)), Interrupted: interrupted, Hosts: hosts, Failures: j.failures}); lost == nil {
 		lost = e
 	}
 	if lost != nil {
@@ -194,7 +194,7 @@ func (j *Journal) end(p *Project, code int, err error, recap *events.Stats) bool
 }
 
 // changed refuses a run whose files are not what they were.
-func changed(files []*resumelog.File) error {
+func changed(files []*journal.File) error {
 	last := map[string]wire.Hash{}
 	var order []string
 	for _, f := range files {

@@ -5,10 +5,10 @@ import (
 	"fmt"
 
 	"volant/controller/change"
-	"volant/controller/confirmation"
+	"volant/controller/change/lockout"
 	"volant/controller/fleet"
 	"volant/controller/record"
-	"volant/controller/resumelog"
+	"volant/controller/resume/journal"
 	"volant/controller/usererr"
 )
 
@@ -27,20 +27,20 @@ func (q *Request) checkLockout() error {
 	return &usererr.Error{Kind: usererr.Options, Msg: "--revert-on-lockout requires undo data, but " + reason + "."}
 }
 
-func (r *Prepared) keeper(f *fleet.Fleet) *confirmation.Keeper {
+func (r *Prepared) keeper(f *fleet.Fleet) *lockout.Keeper {
 	p := r.project
-	opt := confirmation.Options{
+	opt := lockout.Options{
 		Within: r.request.RevertOnLockout, Logins: f, Journal: r.journal.w,
 		Record: func(*record.Lockout) {}, Warn: func(text string) { p.tell().Warning(errors.New(text)) },
 	}
 	if t := r.request.Changes; t != nil {
 		opt.Run, opt.Record = t.Recorder().ID(), t.Recorder().Lockout
 	}
-	return confirmation.New(opt)
+	return lockout.New(opt)
 }
 
 // unconfirmed refuses to resume a run that a host has reverted, or is about to.
-func unconfirmed(past *resumelog.Past) error {
+func unconfirmed(past *journal.Past) error {
 	hosts := past.Unconfirmed()
 	if len(hosts) == 0 {
 		return nil

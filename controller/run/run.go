@@ -16,7 +16,7 @@ import (
 	"volant/controller/lang/vars"
 	"volant/controller/reach"
 	"volant/controller/resume"
-	"volant/controller/resumelog"
+	"volant/controller/resume/journal"
 	"volant/controller/strategy"
 	"volant/controller/task"
 	"volant/controller/union"
@@ -231,7 +231,7 @@ func (r *Prepared) drive(ctx context.Context, bus *events.Bus, dir string, load 
 			Check: q.Check, Diff: q.Diff || p.Config.Bool("DIFF_ALWAYS"), Verbosity: p.Display.Verbosity, Keys: p.Ask.Keys, Home: p.Home, Masker: p.Masker, Read: p.Read, Explain: q.Explain,
 			Inputs: q.Inputs, Changes: q.Changes, Plan: q.Plan, Hold: q.Hold, Behavior: p.Config.Behavior, Compare: q.Compare,
 		},
-		Resume:  resume.Options{Journal: j.w, Past: j.past, Unpack: resumelog.Unpacker{Decrypt: p.Vault.DecryptString}, BootID: stage.BootID(), Masker: p.Masker},
+		Resume:  resume.Options{Journal: j.w, Past: j.past, Unpack: journal.Unpacker{Decrypt: p.Vault.DecryptString}, BootID: stage.BootID(), Masker: p.Masker},
 		Compile: r.Compile, FewHosts: p.FewHosts, WaitForRoom: tr.fleet.WaitForRoom, ExpectHosts: tr.fleet.Expect,
 		Forks: p.forks(q), StartAt: q.StartAt, Step: q.Step, Prompt: p.Ask.Line, Line: p.Ask.Input, Ledger: q.Ledger,
 	}

@@ -3,8 +3,8 @@ package run
 import (
 	"context"
 
-	"volant/controller/managed"
 	"volant/controller/strategy"
+	"volant/controller/watch"
 	"volant/internal/jobenv"
 	"volant/wire"
 )
@@ -17,7 +17,7 @@ func (r *Prepared) watch(opt *strategy.Options) (register func(context.Context, 
 	if scope == "" || r.task != nil {
 		return func(context.Context, *strategy.Runner, error) {}
 	}
-	tracker := managed.New()
+	tracker := watch.New()
 	opt.Managed = tracker
 	_, ownTags := p.Getenv(jobenv.WatchOwnTags)
 	// A resumed run does not repeat the tasks that had ended.
@@ -29,7 +29,7 @@ func (r *Prepared) watch(opt *strategy.Options) (register func(context.Context, 
 		root = wire.RootInstall
 	}
 	return func(ctx context.Context, runner *strategy.Runner, err error) {
-		warning := tracker.Register(ctx, managed.Options{
+		warning := tracker.Register(ctx, watch.Options{
 			Scope: scope, Root: root, Masker: p.Masker, Log: p.debugLog(),
 			Complete: func(host string) bool { return whole && err == nil && runner.Completed(host) },
 		})

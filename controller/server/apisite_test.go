@@ -23,7 +23,7 @@ import (
 	"volant/internal/freeport"
 	"volant/internal/testkit/sample"
 	"volant/internal/testkit/storetest"
-	"volant/internal/testwait"
+	"volant/internal/testkit/testwait"
 )
 
 const apiJobs = `

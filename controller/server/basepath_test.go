@@ -25,7 +25,7 @@ import (
 	"volant/controller/server/settings"
 	"volant/internal/freeport"
 	"volant/internal/testkit/sample"
-	"volant/internal/testwait"
+	"volant/internal/testkit/testwait"
 )
 
 const basePath = "/tools/volant"

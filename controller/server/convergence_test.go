@@ -14,7 +14,7 @@ import (
 	"volant/controller/server/model"
 	"volant/controller/server/settings"
 	"volant/controller/server/store"
-	"volant/internal/testwait"
+	"volant/internal/testkit/testwait"
 )
 
 func TestConvergenceInTheAPIAndInMetrics(t *testing.T) {

@@ -9,7 +9,7 @@ import (
 
 	"volant/controller/server/importer"
 	"volant/controller/server/settings"
-	"volant/internal/testwait"
+	"volant/internal/testkit/testwait"
 )
 
 func TestConvertedTeamsSeeOnlyTheirJobs(t *testing.T) {

@@ -13,7 +13,7 @@ import (
 	"volant/controller/server"
 	"volant/controller/server/settings"
 	"volant/internal/testkit/sample"
-	"volant/internal/testwait"
+	"volant/internal/testkit/testwait"
 	"volant/stage/disktest"
 )
 

@@ -9,7 +9,7 @@ import (
 
 	"volant/controller/server/settings"
 	"volant/internal/testkit/gittest"
-	"volant/internal/testwait"
+	"volant/internal/testkit/testwait"
 )
 
 func TestReload(t *testing.T) {

@@ -18,7 +18,7 @@ import (
 	"volant/controller/server/datadir"
 	"volant/controller/server/settings"
 	"volant/internal/testkit/sample"
-	"volant/internal/testwait"
+	"volant/internal/testkit/testwait"
 )
 
 func options(t *testing.T) server.Options {

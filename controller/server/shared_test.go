@@ -14,7 +14,7 @@ import (
 	"volant/controller/server"
 	"volant/internal/testkit/sample"
 	"volant/internal/testkit/storetest"
-	"volant/internal/testwait"
+	"volant/internal/testkit/testwait"
 )
 
 // pair is two servers on one database, and a browser whose cookies reach both.

@@ -10,7 +10,7 @@ import (
 
 	"volant/controller/server/settings"
 	"volant/internal/testkit/sample"
-	"volant/internal/testwait"
+	"volant/internal/testkit/testwait"
 )
 
 // TestStreamsEndWithRights revokes access in several ways while users follow a run.

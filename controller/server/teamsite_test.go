@@ -23,7 +23,7 @@ import (
 	"volant/internal/freeport"
 	"volant/internal/testkit/sample"
 	"volant/internal/testkit/storetest"
-	"volant/internal/testwait"
+	"volant/internal/testkit/testwait"
 )
 
 // hidden is the name of a project, and a part of every name and text that belongs to it. absent

@@ -17,7 +17,7 @@ import (
 	"testing"
 	"time"
 
-	"volant/internal/testwait"
+	"volant/internal/testkit/testwait"
 )
 
 // certificate writes a certificate for this machine with a serial number.

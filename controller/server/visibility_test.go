@@ -21,7 +21,7 @@ import (
 	"volant/controller/server/store"
 	"volant/internal/testkit/sample"
 	"volant/internal/testkit/storetest"
-	"volant/internal/testwait"
+	"volant/internal/testkit/testwait"
 )
 
 // probe is a request that names objects of the hidden project.

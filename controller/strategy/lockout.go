@@ -5,7 +5,7 @@ import (
 	"math"
 	"slices"
 
-	"volant/controller/confirmation"
+	"volant/controller/change/lockout"
 	"volant/controller/events"
 	"volant/controller/lang/compile"
 	"volant/controller/lang/playbook"
@@ -36,7 +36,7 @@ func (b *batch) updateLogins(ctx context.Context) {
 // another run has armed, fail in a task of their own. It returns the run's new code, and whether a host is locked out.
 func (r *Runner) confirmLogins(ctx context.Context, code int) (_ int, lockedOut bool) {
 	defer stopwatch.Begin(ctx, stopwatch.Finish, "confirming logins").End()
-	failures := slices.DeleteFunc(r.opt.Lockout.Confirm(ctx), func(f confirmation.Failure) bool {
+	failures := slices.DeleteFunc(r.opt.Lockout.Confirm(ctx), func(f lockout.Failure) bool {
 		return f.Refused && (r.failed[f.Host] || r.unreachable[f.Host])
 	})
 	if len(failures) == 0 {

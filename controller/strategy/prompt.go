@@ -8,13 +8,13 @@ import (
 
 	"volant/controller/events"
 	"volant/controller/lang/playbook"
-	"volant/controller/resumelog"
+	"volant/controller/resume/journal"
 	"volant/internal/py/value"
 	"volant/internal/stopwatch"
 )
 
 // answers are those to the play's vars_prompt, given before or asked for now.
-func (r *Runner) answers(ctx context.Context, p *playbook.Play, before *resumelog.Play) (*value.Dict, error) {
+func (r *Runner) answers(ctx context.Context, p *playbook.Play, before *journal.Play) (*value.Dict, error) {
 	defer stopwatch.Begin(ctx, stopwatch.Pause, "prompt").End()
 	if before == nil {
 		return r.prompts(ctx, p)

@@ -15,11 +15,11 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"volant/controller/fleet"
-	"volant/controller/resumelog"
+	"volant/controller/resume/journal"
 	"volant/controller/strategy"
 	"volant/controller/task"
 	"volant/internal/py/value"
-	"volant/internal/testwait"
+	"volant/internal/testkit/testwait"
 	"volant/wire"
 	"volant/wire/frame"
 )
@@ -238,7 +238,7 @@ func resumeEverywhere(t *testing.T, site string, random bool, stride int) {
 	}
 	_, key, _ := ed25519.GenerateKey(nil)
 	path := filepath.Join(state, "whole.run")
-	j, err := resumelog.Create(path, key, &resumelog.Header{BootID: "controller"})
+	j, err := journal.Create(path, key, &journal.Header{BootID: "controller"})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -272,7 +272,7 @@ func resumeEverywhere(t *testing.T, site string, random bool, stride int) {
 		if err := os.WriteFile(path, m.journal[:len(m.journal)-torn], 0o600); err != nil {
 			t.Fatal(err)
 		}
-		past, w, err := resumelog.Resume(path, key, boot, 0)
+		past, w, err := journal.Resume(path, key, boot, 0)
 		if err != nil {
 			t.Fatalf("%s: %v", m.what, err)
 		}
@@ -309,7 +309,7 @@ func resumeEverywhere(t *testing.T, site string, random bool, stride int) {
 func resumable(ctx context.Context, t *testing.T, dir, hosts, site string, s task.Transports, key ed25519.PrivateKey, change ...func(*strategy.Options)) (path string, err error) {
 	t.Helper()
 	path = filepath.Join(t.TempDir(), "one.run")
-	j, err := resumelog.Create(path, key, &resumelog.Header{BootID: "controller"})
+	j, err := journal.Create(path, key, &journal.Header{BootID: "controller"})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -365,7 +365,7 @@ func (l interruptedLink) Run(ctx context.Context, r *fleet.Request) (*fleet.Answ
 
 // cutShort is what is known of a run that the operator ended, and the journal of
 // the one that goes on.
-func cutShort(t *testing.T, dir, site string, key ed25519.PrivateKey, change ...func(*strategy.Options)) (*resumelog.Past, *resumelog.Writer) {
+func cutShort(t *testing.T, dir, site string, key ed25519.PrivateKey, change ...func(*strategy.Options)) (*journal.Past, *journal.Writer) {
 	t.Helper()
 	ctx, cancel := context.WithCancel(t.Context())
 	path, err := resumable(ctx, t, dir, "a\n", site, interrupted{newWorld(), cancel, false}, key, change...)
@@ -373,7 +373,7 @@ func cutShort(t *testing.T, dir, site string, key ed25519.PrivateKey, change ...
 	if !errors.Is(err, context.Canceled) {
 		t.Fatal(err)
 	}
-	past, w, err := resumelog.Resume(path, key, "controller", 0)
+	past, w, err := journal.Resume(path, key, "controller", 0)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -424,7 +424,7 @@ func TestCutTwice(t *testing.T) {
 		if !errors.Is(err, context.Canceled) {
 			t.Fatal(err, out)
 		}
-		if past, w, err = resumelog.Resume(w.Path(), key, "controller", 0); err != nil {
+		if past, w, err = journal.Resume(w.Path(), key, "controller", 0); err != nil {
 			t.Fatal(err)
 		}
 	}
@@ -466,7 +466,7 @@ func TestUnheardChange(t *testing.T) {
 func TestAnswerAfterTheJournalFailed(t *testing.T) {
 	_, key, _ := ed25519.GenerateKey(nil)
 	w := newWorld()
-	var j *resumelog.Writer // set before anything runs
+	var j *journal.Writer // set before anything runs
 	w.answer = func(host string, task *wire.Task) *value.Dict {
 		if line, _ := task.Args.Str("_raw_params"); line == "fills the disk" {
 			j.Fail(errors.New("the disk is full"))
@@ -498,7 +498,7 @@ func TestAnotherWayWithoutFacts(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	past, w, err := resumelog.Resume(path, key, "controller", 0)
+	past, w, err := journal.Resume(path, key, "controller", 0)
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -8,7 +8,7 @@ import (
 	"testing"
 
 	"volant/controller/events"
-	"volant/controller/resumelog"
+	"volant/controller/resume/journal"
 	"volant/controller/strategy"
 	"volant/internal/masking"
 	"volant/internal/py/value"
@@ -58,7 +58,7 @@ func TestResultWithTooLongSecretIsRefused(t *testing.T) {
 func TestResumedRunKnowsSecrets(t *testing.T) {
 	dir, path := t.TempDir(), filepath.Join(t.TempDir(), "journal")
 	_, key, _ := ed25519.GenerateKey(nil)
-	journal, err := resumelog.Create(path, key, &resumelog.Header{BootID: "controller"})
+	writer, err := journal.Create(path, key, &journal.Header{BootID: "controller"})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -69,19 +69,19 @@ func TestResumedRunKnowsSecrets(t *testing.T) {
 		m.DiscoverPassword("of-a-login")
 		return registering("of-a-module")
 	}}
-	attempt := func(m *masking.Masker, past *resumelog.Past) {
+	attempt := func(m *masking.Masker, past *journal.Past) {
 		t.Helper()
 		_, out, err := runIn(t.Context(), t, dir, "h1\n", pings, w, func(o *strategy.Options) {
 			o.Masker, o.CoreVersion = m, "2.22.0"
-			o.Resume.Journal, o.Resume.Past, o.Resume.Masker, o.Resume.BootID = journal, past, m, "controller"
+			o.Resume.Journal, o.Resume.Past, o.Resume.Masker, o.Resume.BootID = writer, past, m, "controller"
 		})
-		if err != nil || journal.Close() != nil {
+		if err != nil || writer.Close() != nil {
 			t.Fatalf("got the error %v, want a run and a closed journal:\n%s", err, out)
 		}
 	}
 	attempt(m, nil)
-	var past *resumelog.Past
-	if past, journal, err = resumelog.Resume(path, key, "controller", 0); err != nil {
+	var past *journal.Past
+	if past, writer, err = journal.Resume(path, key, "controller", 0); err != nil {
 		t.Fatal(err)
 	}
 	resumed := masking.New()

@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"volant/controller/change"
-	"volant/controller/confirmation"
+	"volant/controller/change/lockout"
 	"volant/controller/fleet"
 	"volant/controller/lang/playbook"
 	"volant/controller/reach"
@@ -51,7 +51,7 @@ func (h *managedHost) admit(ctx context.Context, task *wire.Task) error {
 		return keeper.Refuse(h.targetName(), err.Error())
 	}
 	h.runner.loginKeywords.Store(h.targetName(), h.keywords.Keywords)
-	return keeper.Admit(ctx, link, &confirmation.Login{Target: t.Fleet, Become: t.Become}, task.Undo)
+	return keeper.Admit(ctx, link, &lockout.Login{Target: t.Fleet, Become: t.Become}, task.Undo)
 }
 
 // checkGuards returns the error of a sub-task, which fails if another run's guard may have reverted what it relied on.
@@ -87,7 +87,7 @@ func (x *HostTask) UpdateLogin(ctx context.Context) {
 	}
 	it := &item{HostTask: x, vars: x.Vars, connVars: x.Vars}
 	if t, err := x.runner.reach.Host(x.Host, &keywords, (*connVars)(it)).RootTarget(ctx); err == nil && !t.Local {
-		x.runner.opt.Lockout.Update(x.Host, &confirmation.Login{Target: t.Fleet, Become: t.Become})
+		x.runner.opt.Lockout.Update(x.Host, &lockout.Login{Target: t.Fleet, Become: t.Become})
 	}
 }
 

@@ -9,13 +9,13 @@ import (
 	"volant/controller/fleet"
 	"volant/controller/lang/compile"
 	"volant/controller/lang/playbook"
-	"volant/controller/managed"
+	"volant/controller/watch"
 	"volant/internal/py/value"
 	"volant/wire"
 )
 
 // noteManaged tells the tracker what an item whose action ran manages, and how its host was reached.
-func (it *item) noteManaged(ctx context.Context, tracker *managed.Tracker, res *value.Dict, status events.Status) {
+func (it *item) noteManaged(ctx context.Context, tracker *watch.Tracker, res *value.Dict, status events.Status) {
 	h, own := it.host, it.targetName() == it.Host
 	if status == events.Unreachable {
 		if own {
@@ -23,7 +23,7 @@ func (it *item) noteManaged(ctx context.Context, tracker *managed.Tracker, res *
 		}
 		return
 	}
-	m := &managed.Item{Module: it.resolved, Args: it.args.Dict, Result: res, Files: h.destinations, NoLog: it.keywords.noLog, Age: h.age}
+	m := &watch.Item{Module: it.resolved, Args: it.args.Dict, Result: res, Files: h.destinations, NoLog: it.keywords.noLog, Age: h.age}
 	switch t := h.target; {
 	case !own:
 		m.Elsewhere = "the task is delegated to another host"

@@ -8,10 +8,10 @@ import (
 	"volant/actions"
 	"volant/controller/ahead"
 	"volant/controller/change"
+	"volant/controller/change/lockout"
 	"volant/controller/change/plan"
 	"volant/controller/compat"
 	"volant/controller/config"
-	"volant/controller/confirmation"
 	"volant/controller/events"
 	"volant/controller/fleet"
 	"volant/controller/inventory"
@@ -21,9 +21,9 @@ import (
 	"volant/controller/lang/vars"
 	"volant/controller/lang/yaml"
 	"volant/controller/lease"
-	"volant/controller/managed"
 	"volant/controller/reach"
 	"volant/controller/union"
+	"volant/controller/watch"
 	"volant/internal/masking"
 	"volant/internal/py/value"
 	"volant/wire"
@@ -72,7 +72,7 @@ type Shared struct {
 	// Changes, unless nil, asks agents for undo data and records what tasks change.
 	Changes *change.Tracker
 	// Managed, unless nil, collects the resources that tasks manage.
-	Managed *managed.Tracker
+	Managed *watch.Tracker
 	// Plan, unless nil, sees each item, to make a plan or to hold the run to one.
 	Plan plan.Hook
 	// Hold, unless nil, holds the run to a plan, and needs Plan. In a check run it only learns of the items and hosts.
@@ -84,7 +84,7 @@ type Shared struct {
 	// GuardRunOnce stops the run at a task with run_once that would change something. It excludes Hold.
 	GuardRunOnce bool
 	// Lockout arms hosts for --revert-on-lockout and reports earlier reverts; may be nil.
-	Lockout *confirmation.Keeper
+	Lockout *lockout.Keeper
 	// Read is told of the controller's files that actions read; may be nil.
 	Read func(path string, digest func() [32]byte)
 

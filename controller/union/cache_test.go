@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"volant/internal/fileid"
-	"volant/internal/testwait"
+	"volant/internal/testkit/testwait"
 )
 
 // TestCacheSurvives holds that what one run learned is there for the next, also

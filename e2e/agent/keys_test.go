@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"volant/e2e/harness"
-	"volant/internal/testwait"
+	"volant/internal/testkit/testwait"
 )
 
 // newOperator is another controller on the same lab, with a key of its own.

@@ -11,7 +11,7 @@ import (
 
 	"volant/e2e/harness"
 	"volant/internal/jobenv"
-	"volant/internal/testwait"
+	"volant/internal/testkit/testwait"
 )
 
 // manage runs a play that manages one file and has the host watch it.

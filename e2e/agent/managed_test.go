@@ -10,10 +10,10 @@ import (
 	"testing"
 	"time"
 
-	"volant/controller/listen"
+	"volant/controller/watch/listen"
 	"volant/e2e/harness"
 	"volant/internal/jobenv"
-	"volant/internal/testwait"
+	"volant/internal/testkit/testwait"
 	"volant/wire"
 )
 

@@ -11,7 +11,7 @@ import (
 	"time"
 
 	"volant/e2e/harness"
-	"volant/internal/testwait"
+	"volant/internal/testkit/testwait"
 )
 
 // killAgent ends the agent of a lab host as a crash would.

@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"volant/e2e/harness"
-	"volant/internal/testwait"
+	"volant/internal/testkit/testwait"
 )
 
 // ownProcesses are the command lines of processes that mention dir.

@@ -12,7 +12,7 @@ import (
 
 	"volant/e2e/harness"
 	"volant/internal/freeport"
-	"volant/internal/testwait"
+	"volant/internal/testkit/testwait"
 )
 
 // kernels are the Debian packages of the kernels, by architecture.

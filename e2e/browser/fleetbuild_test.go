@@ -16,7 +16,7 @@ import (
 	"volant/controller/server/model"
 	"volant/e2e/harness"
 	"volant/internal/testkit/gittest"
-	"volant/internal/testwait"
+	"volant/internal/testkit/testwait"
 )
 
 const fleetPlaybook = `- name: Base system

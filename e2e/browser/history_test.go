@@ -9,7 +9,7 @@ import (
 
 	"github.com/chromedp/chromedp"
 
-	"volant/internal/testwait"
+	"volant/internal/testkit/testwait"
 )
 
 // collect returns a JavaScript expression of e for each element that matches a selector.

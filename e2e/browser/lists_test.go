@@ -16,7 +16,7 @@ import (
 	"volant/controller/server/settings"
 	"volant/e2e/harness"
 	"volant/internal/testkit/sample"
-	"volant/internal/testwait"
+	"volant/internal/testkit/testwait"
 )
 
 // follow clicks on a link or button and waits for the next page to have a text.

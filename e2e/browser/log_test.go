@@ -12,7 +12,7 @@ import (
 
 	"volant/controller/server/settings"
 	"volant/e2e/harness"
-	"volant/internal/testwait"
+	"volant/internal/testkit/testwait"
 )
 
 // holds waits until a JavaScript expression is true. fold(NAME) is the fold of a task.

@@ -24,7 +24,7 @@ import (
 	"volant/e2e/harness"
 	"volant/e2e/harness/inprocess"
 	"volant/internal/testkit/sample"
-	"volant/internal/testwait"
+	"volant/internal/testkit/testwait"
 )
 
 // programs are names of the browser.

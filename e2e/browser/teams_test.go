@@ -17,7 +17,7 @@ import (
 	"volant/e2e/harness"
 	"volant/internal/testkit/gittest"
 	"volant/internal/testkit/ldaptest"
-	"volant/internal/testwait"
+	"volant/internal/testkit/testwait"
 )
 
 const (

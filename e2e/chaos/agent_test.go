@@ -19,7 +19,7 @@ import (
 
 	"volant/bootstrap"
 	"volant/bootstrap/enrol"
-	"volant/internal/testwait"
+	"volant/internal/testkit/testwait"
 	"volant/wire"
 )
 

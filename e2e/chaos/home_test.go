@@ -19,7 +19,7 @@ import (
 	"volant/controller/server/store"
 	"volant/hostagent/home"
 	"volant/internal/freeport"
-	"volant/internal/testwait"
+	"volant/internal/testkit/testwait"
 	"volant/wire/outbound"
 	"volant/wire/session"
 )

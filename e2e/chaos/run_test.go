@@ -22,7 +22,7 @@ import (
 	"volant/bootstrap"
 	"volant/controller/fleet"
 	"volant/internal/py/value"
-	"volant/internal/testwait"
+	"volant/internal/testkit/testwait"
 	"volant/stage"
 	"volant/wire"
 )

@@ -15,7 +15,7 @@ import (
 	"time"
 
 	"volant/e2e/harness"
-	"volant/internal/testneed"
+	"volant/internal/testkit/testneed"
 )
 
 var (

@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"volant/e2e/harness"
-	"volant/internal/testneed"
+	"volant/internal/testkit/testneed"
 )
 
 // gateLab is a host and a project whose become plugins run the program testdata/become/gate.

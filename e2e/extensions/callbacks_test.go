@@ -14,7 +14,7 @@ import (
 	"testing"
 
 	"volant/e2e/harness"
-	"volant/internal/testneed"
+	"volant/internal/testkit/testneed"
 )
 
 // TestCallbacksAsInCore compares what a callback in Python is told of a run, and in which

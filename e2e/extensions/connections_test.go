@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"volant/e2e/harness"
-	"volant/internal/testneed"
+	"volant/internal/testkit/testneed"
 )
 
 // changing is what two runs never have in common.

@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"volant/e2e/harness"
-	"volant/internal/testneed"
+	"volant/internal/testkit/testneed"
 )
 
 func interpreterPlay(l *harness.Lab, name string) (string, int) {

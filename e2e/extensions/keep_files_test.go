@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"volant/e2e/harness"
-	"volant/internal/testneed"
+	"volant/internal/testkit/testneed"
 )
 
 // TestKeepRemoteFiles checks which tasks leave their module file, and that the others still run.

@@ -11,7 +11,7 @@ import (
 	"volant/controller/compat"
 	"volant/controller/union"
 	"volant/e2e/harness"
-	"volant/internal/testneed"
+	"volant/internal/testkit/testneed"
 )
 
 // TestPluginKinds runs a plugin of every kind with the ansible-core that VOLANT_ANSIBLE_CORE names.

@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"volant/e2e/harness"
-	"volant/internal/testneed"
+	"volant/internal/testkit/testneed"
 )
 
 type profile struct {

@@ -13,7 +13,7 @@ import (
 	"time"
 
 	"volant/internal/lazyregexp"
-	"volant/internal/testwait"
+	"volant/internal/testkit/testwait"
 )
 
 // Lab is a set of hosts and a controller's own state.

@@ -13,8 +13,8 @@ import (
 	"testing"
 	"time"
 
-	"volant/controller/listen"
-	"volant/internal/testwait"
+	"volant/controller/watch/listen"
+	"volant/internal/testkit/testwait"
 	"volant/wire"
 )
 

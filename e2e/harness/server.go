@@ -12,7 +12,7 @@ import (
 	"testing"
 	"time"
 
-	"volant/internal/testwait"
+	"volant/internal/testkit/testwait"
 )
 
 // Server is a process of `volant serve`.

@@ -12,7 +12,7 @@ import (
 	"time"
 
 	"volant/e2e/harness"
-	"volant/internal/testneed"
+	"volant/internal/testkit/testneed"
 )
 
 // firstWeek are the pages that a new user reads, in this order.

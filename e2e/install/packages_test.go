@@ -8,7 +8,7 @@ import (
 	"testing"
 
 	"volant/e2e/harness"
-	"volant/internal/testneed"
+	"volant/internal/testkit/testneed"
 )
 
 // TestPackageScriptsHonorPolicy runs the scripts with a systemctl that prints its arguments.

@@ -8,7 +8,7 @@ import (
 
 	"volant/controller/server/secrets"
 	"volant/controller/server/settings"
-	"volant/internal/testneed"
+	"volant/internal/testkit/testneed"
 )
 
 // TestAgentlessJob checks that ansible-core's ssh logs in with a job's key, which is in no file.

@@ -15,8 +15,8 @@ import (
 
 	"volant/controller/server/settings"
 	"volant/internal/freeport"
-	"volant/internal/testneed"
-	"volant/internal/testwait"
+	"volant/internal/testkit/testneed"
+	"volant/internal/testkit/testwait"
 )
 
 // alertFixture is a server whose job heal appends the host and its alerts to a file.

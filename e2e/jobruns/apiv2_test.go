@@ -6,7 +6,7 @@ import (
 	"strings"
 	"testing"
 
-	"volant/internal/testwait"
+	"volant/internal/testkit/testwait"
 )
 
 func TestAPIFollowsAndCancelsRun(t *testing.T) {

@@ -15,7 +15,7 @@ import (
 	"volant/e2e/harness"
 	"volant/hostagent/home"
 	"volant/internal/freeport"
-	"volant/internal/testwait"
+	"volant/internal/testkit/testwait"
 )
 
 // TestAssignedHostIsIsolated has two projects name the same enrolled host in inventories of

@@ -17,7 +17,7 @@ import (
 	"volant/controller/server/notify"
 	"volant/controller/server/settings"
 	"volant/e2e/harness"
-	"volant/internal/testwait"
+	"volant/internal/testkit/testwait"
 )
 
 // gatedProject writes a project whose runs create TAG-HOST in a directory, and then wait there for the file TAG.

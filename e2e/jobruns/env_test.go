@@ -11,7 +11,7 @@ import (
 	"testing"
 
 	"volant/controller/server/settings"
-	"volant/internal/testwait"
+	"volant/internal/testkit/testwait"
 )
 
 const (

@@ -13,7 +13,7 @@ import (
 
 	"volant/controller/server/settings"
 	"volant/e2e/harness"
-	"volant/internal/testwait"
+	"volant/internal/testkit/testwait"
 )
 
 // processesOf returns the IDs of a user's processes.

@@ -12,7 +12,7 @@ import (
 	"strings"
 	"testing"
 
-	"volant/internal/testwait"
+	"volant/internal/testkit/testwait"
 )
 
 // fleetFiles make the project one of several hosts, all on this machine. On those whose name

@@ -22,7 +22,7 @@ import (
 	"volant/e2e/harness"
 	"volant/e2e/harness/inprocess"
 	"volant/internal/testkit/storetest"
-	"volant/internal/testwait"
+	"volant/internal/testkit/testwait"
 )
 
 // fixture is a server with a project.

@@ -18,7 +18,7 @@ import (
 	"volant/internal/freeport"
 	"volant/internal/keyfile"
 	"volant/internal/testkit/gittest"
-	"volant/internal/testwait"
+	"volant/internal/testkit/testwait"
 )
 
 // linkSite is a server with a relay, and a project in git whose job web has a released revision.

@@ -14,7 +14,7 @@ import (
 
 	"volant/controller/server/settings"
 	"volant/e2e/harness"
-	"volant/internal/testwait"
+	"volant/internal/testkit/testwait"
 )
 
 const pipelineJobs = `defaults: {inventory: hosts, notify: ops, vars: {root: %q}}

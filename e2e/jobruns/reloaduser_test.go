@@ -15,7 +15,7 @@ import (
 
 	"volant/controller/fleet"
 	"volant/e2e/harness"
-	"volant/internal/testwait"
+	"volant/internal/testkit/testwait"
 )
 
 // TestReloadChangesUser gives a project another user while it has a run. The server has the

@@ -11,7 +11,7 @@ import (
 	"testing"
 
 	"volant/e2e/harness"
-	"volant/internal/testwait"
+	"volant/internal/testkit/testwait"
 )
 
 // manyJobs is how many runs go on while the server is killed.

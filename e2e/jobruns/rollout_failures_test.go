@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"volant/e2e/harness"
-	"volant/internal/testwait"
+	"volant/internal/testkit/testwait"
 )
 
 // TestRolloutFailures has the local hosts a1 and z1, and h1 with an agent.

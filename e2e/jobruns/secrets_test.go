@@ -13,7 +13,7 @@ import (
 
 	"volant/controller/server/secrets"
 	"volant/controller/server/settings"
-	"volant/internal/testneed"
+	"volant/internal/testkit/testneed"
 )
 
 // Secrets of the test below. Each comes from another place.

@@ -16,7 +16,7 @@ import (
 	"volant/controller/server/notify"
 	"volant/controller/server/settings"
 	"volant/e2e/harness"
-	"volant/internal/testwait"
+	"volant/internal/testkit/testwait"
 )
 
 // stagesSite is a server whose playbooks append lines to a log.

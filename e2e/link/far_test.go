@@ -7,7 +7,7 @@ import (
 
 	"volant/controller/fleet"
 	"volant/hostagent/sim"
-	"volant/internal/netdelay"
+	"volant/internal/testkit/netdelay"
 )
 
 // TestFarAgent holds how many round trips the first answer of an agent takes that is known:

@@ -12,7 +12,7 @@ import (
 
 	"volant/controller/fleet"
 	"volant/hostagent/sim"
-	"volant/internal/testwait"
+	"volant/internal/testkit/testwait"
 )
 
 // garbage fills b as somebody would who knows QUIC's headers and no key, and

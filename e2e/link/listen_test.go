@@ -11,7 +11,7 @@ import (
 
 	"volant/bootstrap"
 	"volant/controller/fleet"
-	"volant/controller/listen"
+	"volant/controller/watch/listen"
 	"volant/e2e/harness"
 	"volant/hostagent/sim"
 	"volant/wire"

@@ -15,7 +15,7 @@ import (
 	"volant/controller/pool"
 	"volant/hostagent/dedup"
 	"volant/hostagent/sim"
-	"volant/internal/testwait"
+	"volant/internal/testkit/testwait"
 )
 
 // TestPooledGoodbye: a large run that closes its pooled links together with Goodbye still ends

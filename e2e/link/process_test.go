@@ -17,7 +17,7 @@ import (
 	"volant/cmd/agentmain"
 	"volant/controller/fleet"
 	"volant/hostagent/subtask"
-	"volant/internal/leaktest"
+	"volant/internal/testkit/leaktest"
 )
 
 // asAgent, when set, makes the test binary the agent binary, with scripted

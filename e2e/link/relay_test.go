@@ -8,7 +8,7 @@ import (
 	"testing"
 	"time"
 
-	"volant/internal/testwait"
+	"volant/internal/testkit/testwait"
 )
 
 // relay passes datagrams between a controller and an agent until it is cut.

@@ -23,7 +23,7 @@ import (
 	"volant/bootstrap"
 	"volant/bootstrap/enrol"
 	"volant/controller/fleet"
-	"volant/internal/testwait"
+	"volant/internal/testkit/testwait"
 )
 
 // sshProcess is SSH to a process's home: commands run as the SSH server runs

@@ -10,7 +10,7 @@ import (
 	"volant/e2e/harness"
 	"volant/internal/testkit/galaxytest"
 	"volant/internal/testkit/gittest"
-	"volant/internal/testneed"
+	"volant/internal/testkit/testneed"
 )
 
 // pypi returns the variables by which pip reaches PyPI, or the mirror that the machine uses.

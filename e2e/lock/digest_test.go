@@ -9,7 +9,7 @@ import (
 
 	"volant/controller/lock"
 	"volant/e2e/harness"
-	"volant/internal/testwait"
+	"volant/internal/testkit/testwait"
 )
 
 const (

@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"volant/e2e/harness"
-	"volant/internal/testwait"
+	"volant/internal/testkit/testwait"
 )
 
 // One user meets every fault, and each must leave nothing that the next command accepts.

@@ -12,7 +12,7 @@ import (
 	"testing"
 	"time"
 
-	"volant/internal/testwait"
+	"volant/internal/testkit/testwait"
 )
 
 var (

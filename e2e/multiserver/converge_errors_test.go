@@ -7,7 +7,7 @@ import (
 	"strings"
 	"testing"
 
-	"volant/internal/testwait"
+	"volant/internal/testkit/testwait"
 )
 
 func TestErrorsOfConvergenceAreShown(t *testing.T) {

@@ -18,7 +18,7 @@ import (
 	"volant/hostagent/home"
 	"volant/hostagent/sim"
 	"volant/hostagent/subtask"
-	"volant/internal/testwait"
+	"volant/internal/testkit/testwait"
 	"volant/wire"
 )
 

@@ -11,7 +11,7 @@ import (
 	"time"
 
 	"volant/controller/lease"
-	"volant/internal/testwait"
+	"volant/internal/testkit/testwait"
 )
 
 var outage = flag.Duration("servers.outage", 0, "for how long TestOutage stops PostgreSQL; also enables the other slow tests")

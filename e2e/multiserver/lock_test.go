@@ -15,7 +15,7 @@ import (
 	"volant/e2e/harness"
 	"volant/internal/testkit/galaxytest"
 	"volant/internal/testkit/gittest"
-	"volant/internal/testwait"
+	"volant/internal/testkit/testwait"
 )
 
 const (

@@ -16,7 +16,7 @@ import (
 	"volant/controller/record"
 	"volant/e2e/harness"
 	"volant/internal/freeport"
-	"volant/internal/testwait"
+	"volant/internal/testkit/testwait"
 )
 
 // Node is one server. It reaches PostgreSQL through a proxy of its own.

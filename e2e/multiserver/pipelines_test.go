@@ -6,7 +6,7 @@ import (
 	"strings"
 	"testing"
 
-	"volant/internal/testwait"
+	"volant/internal/testkit/testwait"
 )
 
 // pipelineJobs run on the hosts h6 to h8. Each stage writes "TAG NAME" to pipelines.log when it

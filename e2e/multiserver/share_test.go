@@ -14,7 +14,7 @@ import (
 	"volant/controller/server/relay"
 	"volant/e2e/harness"
 	"volant/internal/keyfile"
-	"volant/internal/testwait"
+	"volant/internal/testkit/testwait"
 )
 
 // TestShare uses two servers as one, and then shuts the first out. Only the first ever logs in.

@@ -15,7 +15,7 @@ import (
 
 	"volant/e2e/harness"
 	"volant/internal/testkit/storetest"
-	"volant/internal/testwait"
+	"volant/internal/testkit/testwait"
 )
 
 // Site is a database, its servers, a project and hosts.

@@ -5,7 +5,7 @@ import (
 	"net/url"
 	"time"
 
-	"volant/internal/testwait"
+	"volant/internal/testkit/testwait"
 )
 
 // pair adds a server of this build beside the released one.

@@ -16,7 +16,7 @@ import (
 	"testing"
 
 	"volant/e2e/harness"
-	"volant/internal/testwait"
+	"volant/internal/testkit/testwait"
 )
 
 var older = flag.String("servers.older", "", "the released volant that TestUpgrade uses; default: it builds commits a5dd2967 and f896a2db")

@@ -10,7 +10,7 @@ import (
 
 	"volant/controller/server/datadir"
 	"volant/e2e/harness"
-	"volant/internal/testwait"
+	"volant/internal/testkit/testwait"
 )
 
 // TestWatch edits the files of a dialed host and of an outbound agent, before and after the server that listens is killed.

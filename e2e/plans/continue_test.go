@@ -9,7 +9,7 @@ import (
 	"testing"
 
 	"volant/e2e/harness"
-	"volant/internal/testwait"
+	"volant/internal/testkit/testwait"
 )
 
 // change returns a task that writes a file of the host.

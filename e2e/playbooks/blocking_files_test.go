@@ -12,7 +12,7 @@ import (
 
 	"volant/e2e/harness"
 	"volant/hostagent/home"
-	"volant/internal/testwait"
+	"volant/internal/testkit/testwait"
 	"volant/stage"
 )
 

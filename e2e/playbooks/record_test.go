@@ -14,7 +14,7 @@ import (
 	"github.com/klauspost/compress/zstd"
 
 	"volant/e2e/harness"
-	"volant/internal/testwait"
+	"volant/internal/testkit/testwait"
 )
 
 // TestRecordShowsTheRun: what the terminal showed can be shown again, for each way that

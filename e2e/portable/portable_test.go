@@ -13,7 +13,7 @@ import (
 	"time"
 
 	"volant/e2e/harness"
-	"volant/internal/testwait"
+	"volant/internal/testkit/testwait"
 )
 
 func volant(l *harness.Lab, code int, args string, texts ...string) {

@@ -12,7 +12,7 @@ import (
 
 	"volant/e2e/harness"
 	"volant/internal/freeport"
-	"volant/internal/testwait"
+	"volant/internal/testkit/testwait"
 )
 
 // cloudPlaybook marks the start of its first task and the end of its last.

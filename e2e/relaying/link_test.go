@@ -24,7 +24,7 @@ import (
 	"volant/hostagent/callhome"
 	"volant/hostagent/home"
 	"volant/internal/freeport"
-	"volant/internal/testwait"
+	"volant/internal/testkit/testwait"
 	"volant/wire/outbound"
 	"volant/wire/session"
 )

@@ -5,7 +5,7 @@ import (
 	"testing"
 
 	"volant/controller/fleet"
-	"volant/controller/listen"
+	"volant/controller/watch/listen"
 	"volant/e2e/harness"
 	"volant/hostagent/home"
 	"volant/hostagent/sim"

@@ -15,7 +15,7 @@ import (
 
 	"volant/controller/record"
 	"volant/e2e/harness"
-	"volant/internal/testwait"
+	"volant/internal/testkit/testwait"
 )
 
 // network is three machines: a server, a router that lets nobody in, and a host behind it.

@@ -11,7 +11,7 @@ import (
 
 	"volant/e2e/harness"
 	"volant/hostagent/home"
-	"volant/internal/testneed"
+	"volant/internal/testkit/testneed"
 )
 
 const (

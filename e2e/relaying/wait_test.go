@@ -17,7 +17,7 @@ import (
 	"volant/controller/server/store"
 	"volant/e2e/harness"
 	"volant/hostagent/home"
-	"volant/internal/testwait"
+	"volant/internal/testkit/testwait"
 	"volant/wire/outbound"
 	"volant/wire/session"
 )

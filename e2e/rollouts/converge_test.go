@@ -14,7 +14,7 @@ import (
 	"volant/e2e/harness"
 	"volant/internal/freeport"
 	"volant/internal/testkit/gittest"
-	"volant/internal/testwait"
+	"volant/internal/testkit/testwait"
 )
 
 const convergingJobs = `jobs:

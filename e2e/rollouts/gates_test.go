@@ -14,7 +14,7 @@ import (
 
 	"volant/controller/server/model"
 	"volant/e2e/harness"
-	"volant/internal/testwait"
+	"volant/internal/testkit/testwait"
 )
 
 const nginxPlaybook = `- hosts: all

@@ -13,7 +13,7 @@ import (
 
 	"volant/e2e/harness"
 	"volant/internal/testkit/gittest"
-	"volant/internal/testwait"
+	"volant/internal/testkit/testwait"
 )
 
 // TestEditIsFoundAndRepaired starts no check itself: the host's agent reports the edit.

@@ -11,7 +11,7 @@ import (
 	"volant/controller/server/model"
 	"volant/e2e/browser"
 	"volant/e2e/harness"
-	"volant/internal/testwait"
+	"volant/internal/testkit/testwait"
 )
 
 // newHaltingSite returns a site whose job halts on a failure, and has remediation. Its hosts serve a file.

@@ -18,7 +18,7 @@ import (
 	"volant/e2e/harness"
 	"volant/internal/testkit/gittest"
 	"volant/internal/testkit/promtest"
-	"volant/internal/testwait"
+	"volant/internal/testkit/testwait"
 )
 
 func TestMain(m *testing.M) { harness.Main(m) }

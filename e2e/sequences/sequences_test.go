@@ -27,8 +27,8 @@ import (
 
 	"volant/e2e/harness"
 	"volant/internal/testkit/storetest"
-	"volant/internal/testneed"
-	"volant/internal/testwait"
+	"volant/internal/testkit/testneed"
+	"volant/internal/testkit/testwait"
 )
 
 var (

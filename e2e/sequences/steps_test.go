@@ -11,7 +11,7 @@ import (
 	"strings"
 	"time"
 
-	"volant/internal/testwait"
+	"volant/internal/testkit/testwait"
 )
 
 // step does one random thing. Each step updates the model before it acts on the server.

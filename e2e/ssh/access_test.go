@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"volant/e2e/harness"
-	"volant/internal/testwait"
+	"volant/internal/testkit/testwait"
 )
 
 // TestAccessLost: whoever may no longer log in over SSH may no longer use the

@@ -15,8 +15,8 @@ import (
 	"golang.org/x/sys/unix"
 
 	"volant/e2e/harness"
-	"volant/internal/testneed"
-	"volant/internal/testwait"
+	"volant/internal/testkit/testneed"
+	"volant/internal/testkit/testwait"
 )
 
 // TestAliases: ten names of one machine in an inventory have one agent and one

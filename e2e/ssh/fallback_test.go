@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"volant/e2e/harness"
-	"volant/internal/testneed"
+	"volant/internal/testkit/testneed"
 )
 
 const fallbackWarning = "runs without an agent"

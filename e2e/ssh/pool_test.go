@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"volant/e2e/harness"
-	"volant/internal/testwait"
+	"volant/internal/testkit/testwait"
 )
 
 // TestKeptConnections: a later run uses the connection that the pool has kept, through SSH or

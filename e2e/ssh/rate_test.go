@@ -11,7 +11,7 @@ import (
 	"time"
 
 	"volant/e2e/harness"
-	"volant/internal/testwait"
+	"volant/internal/testkit/testwait"
 )
 
 // TestTransferRate measures real transfers. Each would take a fraction of its time without the limit.

@@ -12,7 +12,7 @@ import (
 	"time"
 
 	"volant/e2e/harness"
-	"volant/internal/testwait"
+	"volant/internal/testkit/testwait"
 )
 
 const (

@@ -7,7 +7,7 @@ import (
 	"testing"
 
 	"volant/e2e/harness"
-	"volant/internal/testwait"
+	"volant/internal/testkit/testwait"
 )
 
 // wantLine fails unless one line of out has all texts.

@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"volant/e2e/harness"
-	"volant/internal/testwait"
+	"volant/internal/testkit/testwait"
 )
 
 // TestStoresOfAllUsers follows the stores of a login, root and another become user from a run to the uninstall.

@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"volant/e2e/harness"
-	"volant/internal/testwait"
+	"volant/internal/testkit/testwait"
 )
 
 func TestUnfinishedRun(t *testing.T) {

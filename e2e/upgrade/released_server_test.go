@@ -23,7 +23,7 @@ import (
 
 	"volant/e2e/harness"
 	"volant/internal/testkit/storetest"
-	"volant/internal/testwait"
+	"volant/internal/testkit/testwait"
 )
 
 // TestReleasedServer starts today's server on what commit a5dd2967 stored. The script beside

@@ -12,7 +12,7 @@ import (
 
 	"golang.org/x/crypto/ssh"
 
-	"volant/internal/testwait"
+	"volant/internal/testkit/testwait"
 )
 
 // newKey is a line of authorized keys, and the key's fingerprint.

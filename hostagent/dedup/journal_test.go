@@ -11,7 +11,7 @@ import (
 	"sync/atomic"
 	"testing"
 
-	"volant/internal/testwait"
+	"volant/internal/testkit/testwait"
 	"volant/stage"
 	"volant/wire"
 	"volant/wire/frame"

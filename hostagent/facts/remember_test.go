@@ -6,7 +6,7 @@ import (
 	"testing"
 
 	"volant/internal/fileid"
-	"volant/internal/testwait"
+	"volant/internal/testkit/testwait"
 )
 
 func TestRememberedOnDisk(t *testing.T) {

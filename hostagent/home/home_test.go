@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"volant/internal/fileid"
-	"volant/internal/testwait"
+	"volant/internal/testkit/testwait"
 )
 
 func TestLoginAllowed(t *testing.T) {

@@ -4,7 +4,7 @@ import (
 	"os"
 	"testing"
 
-	"volant/internal/testneed"
+	"volant/internal/testkit/testneed"
 )
 
 func TestInteractiveOnly(t *testing.T) {

@@ -6,7 +6,7 @@ import (
 	"testing"
 
 	"volant/internal/fileid"
-	"volant/internal/testwait"
+	"volant/internal/testkit/testwait"
 )
 
 func TestProgramOverwrittenByScriptIsNotCompiled(t *testing.T) {

@@ -6,7 +6,7 @@ import (
 
 	"volant/hostagent/modules/sandbox"
 	"volant/internal/py/value"
-	"volant/internal/testneed"
+	"volant/internal/testkit/testneed"
 )
 
 func TestCronIsThePythonModule(t *testing.T) {

@@ -5,7 +5,7 @@ import (
 
 	"volant/hostagent/modules/sandbox"
 	"volant/internal/py/value"
-	"volant/internal/testneed"
+	"volant/internal/testkit/testneed"
 )
 
 func TestDebconfIsThePythonModule(t *testing.T) {

@@ -8,7 +8,7 @@ import (
 	"volant/hostagent/modules/native"
 	"volant/hostagent/modules/sandbox"
 	"volant/internal/py/value"
-	"volant/internal/testneed"
+	"volant/internal/testkit/testneed"
 )
 
 // What dnf is asked for besides names goes to the Python module.

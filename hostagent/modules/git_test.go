@@ -7,7 +7,7 @@ import (
 	"volant/controller/compat"
 	"volant/hostagent/modules/sandbox"
 	"volant/internal/py/value"
-	"volant/internal/testneed"
+	"volant/internal/testkit/testneed"
 )
 
 func TestGitIsThePythonModule(t *testing.T) {

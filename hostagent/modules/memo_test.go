@@ -8,8 +8,8 @@ import (
 	"volant/hostagent/modules/sandbox"
 	"volant/internal/fileid"
 	"volant/internal/py/value"
-	"volant/internal/testneed"
-	"volant/internal/testwait"
+	"volant/internal/testkit/testneed"
+	"volant/internal/testkit/testwait"
 )
 
 // settleFiles waits until the files that were written so far have settled.

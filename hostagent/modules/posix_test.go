@@ -11,7 +11,7 @@ import (
 	"volant/hostagent/modules/sandbox"
 	"volant/hostagent/python/coretest"
 	"volant/internal/py/value"
-	"volant/internal/testneed"
+	"volant/internal/testkit/testneed"
 )
 
 // posix is a differ for modules of ansible.posix, which is in ansible-core's

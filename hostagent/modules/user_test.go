@@ -6,7 +6,7 @@ import (
 
 	"volant/hostagent/modules/sandbox"
 	"volant/internal/py/value"
-	"volant/internal/testneed"
+	"volant/internal/testkit/testneed"
 )
 
 const someHash = "$6$abcdefgh$iIwJqWGWPRTlGOGpjwEkLJgz8b5pNxpFaLqAoaKbgwZb0dWz2d5gGQqkqUcNA1EpJIgVQHmO1T0A6zQrYkS6b0"

@@ -9,7 +9,7 @@ import (
 	"testing"
 
 	"volant/internal/py/value"
-	"volant/internal/testwait"
+	"volant/internal/testkit/testwait"
 )
 
 // ahead waits for the child that the rig's only server has forked ahead.

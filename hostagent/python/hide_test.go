@@ -4,7 +4,7 @@ import (
 	"os/exec"
 	"testing"
 
-	"volant/internal/testneed"
+	"volant/internal/testkit/testneed"
 )
 
 // TestHideInLog expects the log to lack a secret, and the module to keep it.

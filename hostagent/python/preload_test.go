@@ -7,7 +7,7 @@ import (
 	"testing"
 
 	"volant/internal/py/value"
-	"volant/internal/testwait"
+	"volant/internal/testkit/testwait"
 )
 
 // withLibrary returns a module that imports the library "mine" and returns result, and a

@@ -16,7 +16,7 @@ import (
 
 	"volant/hostagent/python/coretest"
 	"volant/internal/py/value"
-	"volant/internal/testwait"
+	"volant/internal/testkit/testwait"
 	"volant/wire"
 )
 

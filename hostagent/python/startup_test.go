@@ -10,7 +10,7 @@ import (
 	"volant/hostagent/proc"
 	"volant/hostagent/python/coretest"
 	"volant/internal/py/value"
-	"volant/internal/testwait"
+	"volant/internal/testkit/testwait"
 )
 
 // newVenv returns a request for a new virtual environment, and its directory of packages.

@@ -15,7 +15,7 @@ import (
 	"volant/hostagent/undo/files"
 	"volant/hostagent/undo/resource"
 	"volant/hostagent/undo/space"
-	"volant/internal/testwait"
+	"volant/internal/testkit/testwait"
 	"volant/wire"
 )
 

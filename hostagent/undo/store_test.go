@@ -16,7 +16,7 @@ import (
 	"filippo.io/age"
 
 	"volant/hostagent/undo/resource"
-	"volant/internal/testwait"
+	"volant/internal/testkit/testwait"
 	"volant/wire"
 )
 

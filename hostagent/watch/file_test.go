@@ -12,7 +12,7 @@ import (
 
 	"volant/hostagent/modules/sandbox"
 	"volant/internal/fileid"
-	"volant/internal/testwait"
+	"volant/internal/testkit/testwait"
 	"volant/wire"
 )
 

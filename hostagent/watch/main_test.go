@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"volant/hostagent/modules/sandbox"
-	"volant/internal/testwait"
+	"volant/internal/testkit/testwait"
 	"volant/wire"
 )
 

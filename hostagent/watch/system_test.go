@@ -7,7 +7,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"volant/hostagent/modules/sandbox"
-	"volant/internal/testwait"
+	"volant/internal/testkit/testwait"
 	"volant/wire"
 )
 

@@ -8,7 +8,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"volant/internal/testwait"
+	"volant/internal/testkit/testwait"
 )
 
 func TestIDChangesWhenSizeAndModificationTimeAreKept(t *testing.T) {

@@ -9,7 +9,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"volant/internal/testwait"
+	"volant/internal/testkit/testwait"
 )
 
 func TestCollector(t *testing.T) {

@@ -12,7 +12,7 @@ import (
 	"testing"
 	"time"
 
-	"volant/internal/leaktest"
+	"volant/internal/testkit/leaktest"
 )
 
 func TestMain(m *testing.M) {

@@ -9,8 +9,8 @@ import (
 	"volant/bootstrap/enrol"
 	"volant/controller/cli"
 	"volant/controller/fleet"
-	"volant/controller/listen"
 	"volant/controller/run"
+	"volant/controller/watch/listen"
 	"volant/wire"
 )
 

@@ -9,12 +9,12 @@ import (
 	"strings"
 	"time"
 
-	"volant/controller/change/reversal"
+	"volant/controller/change/undo"
 	"volant/controller/cli"
 	"volant/controller/cli/runscmd"
 	"volant/controller/record"
 	"volant/controller/record/recording"
-	"volant/controller/resumelog"
+	"volant/controller/resume/journal"
 	"volant/controller/usererr"
 )
 
@@ -72,7 +72,7 @@ func resumeMain(ctx context.Context, p *cli.Process, t *tracker, name string, ar
 	}
 	log, past, err := j.ResumeJournal(id, key)
 	switch {
-	case errors.Is(err, resumelog.ErrBusy):
+	case errors.Is(err, journal.ErrBusy):
 		return &usererr.Error{Msg: fmt.Sprintf("Run %s is still in progress in another process.", id)}
 	case err != nil:
 		return err
@@ -84,9 +84,9 @@ func resumeMain(ctx context.Context, p *cli.Process, t *tracker, name string, ar
 		}
 		return nil
 	}
-	if undo := reversal.UndoOf(record.Dir(filepath.Join(j.StateDir(), "records")), id); undo != "" {
+	if undoRun := undo.UndoOf(record.Dir(filepath.Join(j.StateDir(), "records")), id); undoRun != "" {
 		return errors.Join(&usererr.Error{
-			Msg: fmt.Sprintf("Run %s cannot be resumed, because run %s has undone its tasks.", id, undo), Help: "Start a new run.",
+			Msg: fmt.Sprintf("Run %s cannot be resumed, because run %s has undone its tasks.", id, undoRun), Help: "Start a new run.",
 		}, log.Close())
 	}
 	h := past.Header

@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"volant/controller/cli"
-	"volant/controller/resumelog"
+	"volant/controller/resume/journal"
 	"volant/controller/usererr"
 )
 
@@ -22,7 +22,7 @@ func FindRun(p *cli.Session, name string) (string, error) {
 	if name == "last" {
 		return lastBroken(p)
 	}
-	names, err := resumelog.Names(p.JournalDir())
+	names, err := journal.Names(p.JournalDir())
 	if err != nil {
 		return "", err
 	}
@@ -42,7 +42,7 @@ func lastBroken(p *cli.Session) (string, error) {
 	if err != nil {
 		return "", err
 	}
-	runs, err := resumelog.List(p.JournalDir(), key)
+	runs, err := journal.List(p.JournalDir(), key)
 	if err != nil {
 		return "", err
 	}
@@ -55,8 +55,8 @@ func lastBroken(p *cli.Session) (string, error) {
 }
 
 func removeJournal(j *cli.Session, run string) error {
-	err := resumelog.Remove(j.JournalFile(run))
-	if errors.Is(err, resumelog.ErrBusy) {
+	err := journal.Remove(j.JournalFile(run))
+	if errors.Is(err, journal.ErrBusy) {
 		return &usererr.Error{Msg: fmt.Sprintf("Cannot delete run %s: it is still in progress.", run)}
 	}
 	return err

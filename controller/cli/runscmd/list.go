@@ -13,7 +13,7 @@ import (
 	"volant/controller/cli"
 	"volant/controller/compat"
 	"volant/controller/record"
-	"volant/controller/resumelog"
+	"volant/controller/resume/journal"
 	"volant/controller/usererr"
 	"volant/internal/py/value"
 )
@@ -159,7 +159,7 @@ func (r *runReport) fits(q *record.Query) bool {
 	return s.Fits(q)
 }
 
-func recapOfJournal(h *resumelog.HostEnd) *record.HostRecap {
+func recapOfJournal(h *journal.HostEnd) *record.HostRecap {
 	return &record.HostRecap{
 		Host: h.Name, OK: h.OK, Changed: h.Changed, Unreachable: h.Unreachable, Failed: h.Failed, Skipped: h.Skipped, Rescued: h.Rescued, Ignored: h.Ignored,
 	}
@@ -192,7 +192,7 @@ func recorded(s *record.Summary, kept *runReport) *runReport {
 			r.State = fmt.Sprintf("ended with code %d", code)
 		}
 		for _, h := range e.Hosts {
-			r.Hosts = append(r.Hosts, &resumelog.HostEnd{
+			r.Hosts = append(r.Hosts, &journal.HostEnd{
 				Name: h.Host, OK: h.OK, Changed: h.Changed, Unreachable: h.Unreachable, Failed: h.Failed, Skipped: h.Skipped, Rescued: h.Rescued, Ignored: h.Ignored,
 			})
 		}

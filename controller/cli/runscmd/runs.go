@@ -10,40 +10,40 @@ import (
 
 	"volant/controller/cli"
 	"volant/controller/record"
-	"volant/controller/resumelog"
+	"volant/controller/resume/journal"
 	"volant/controller/run"
 )
 
 // runReport is what is known of a run, for people and programs.
 type runReport struct {
-	Run       string               `json:"run"`
-	State     string               `json:"state"`
-	Outcome   record.State         `json:"outcome,omitempty"` // of runs on record
-	Who       string               `json:"who,omitempty"`
-	Machine   string               `json:"machine,omitempty"`
-	Module    string               `json:"module,omitempty"` // of an ad-hoc command
-	Pattern   string               `json:"pattern,omitempty"`
-	Undoes    string               `json:"undoes,omitempty"`    // the run that this one undid
-	Plan      string               `json:"plan,omitempty"`      // the run whose plan this one applied
-	UndoneBy  []laterUndo          `json:"undone_by,omitempty"` // only show has it
-	Resumable bool                 `json:"resumable"`
-	Error     string               `json:"error,omitempty"` // why nothing more is known
-	Begun     *time.Time           `json:"begun,omitempty"`
-	Ended     *time.Time           `json:"ended,omitempty"`
-	Code      *int64               `json:"code,omitempty"`
-	Playbooks []string             `json:"playbooks,omitempty"`
-	Directory string               `json:"directory,omitempty"`
-	Source    *record.Source       `json:"source,omitempty"`
-	Behavior  string               `json:"core_behavior,omitempty"`
-	Core      string               `json:"installed_core,omitempty"`
-	Lock      string               `json:"lock,omitempty"`
-	Inventory []string             `json:"inventory,omitempty"`
-	Limit     string               `json:"limit,omitempty"`
-	Tags      []string             `json:"tags,omitempty"`
-	Check     bool                 `json:"check"`
-	Tasks     int                  `json:"tasks_done,omitempty"` // of one that can be resumed
-	Hosts     []*resumelog.HostEnd `json:"hosts,omitempty"`
-	Failures  []*resumelog.Failure `json:"failures,omitempty"`
+	Run       string             `json:"run"`
+	State     string             `json:"state"`
+	Outcome   record.State       `json:"outcome,omitempty"` // of runs on record
+	Who       string             `json:"who,omitempty"`
+	Machine   string             `json:"machine,omitempty"`
+	Module    string             `json:"module,omitempty"` // of an ad-hoc command
+	Pattern   string             `json:"pattern,omitempty"`
+	Undoes    string             `json:"undoes,omitempty"`    // the run that this one undid
+	Plan      string             `json:"plan,omitempty"`      // the run whose plan this one applied
+	UndoneBy  []laterUndo        `json:"undone_by,omitempty"` // only show has it
+	Resumable bool               `json:"resumable"`
+	Error     string             `json:"error,omitempty"` // why nothing more is known
+	Begun     *time.Time         `json:"begun,omitempty"`
+	Ended     *time.Time         `json:"ended,omitempty"`
+	Code      *int64             `json:"code,omitempty"`
+	Playbooks []string           `json:"playbooks,omitempty"`
+	Directory string             `json:"directory,omitempty"`
+	Source    *record.Source     `json:"source,omitempty"`
+	Behavior  string             `json:"core_behavior,omitempty"`
+	Core      string             `json:"installed_core,omitempty"`
+	Lock      string             `json:"lock,omitempty"`
+	Inventory []string           `json:"inventory,omitempty"`
+	Limit     string             `json:"limit,omitempty"`
+	Tags      []string           `json:"tags,omitempty"`
+	Check     bool               `json:"check"`
+	Tasks     int                `json:"tasks_done,omitempty"` // of one that can be resumed
+	Hosts     []*journal.HostEnd `json:"hosts,omitempty"`
+	Failures  []*journal.Failure `json:"failures,omitempty"`
 }
 
 // runsOptions are those of volant runs.
@@ -120,7 +120,7 @@ func runReports(p *cli.Session) ([]*runReport, error) {
 	if err != nil {
 		return nil, err
 	}
-	runs, err := resumelog.List(p.JournalDir(), key)
+	runs, err := journal.List(p.JournalDir(), key)
 	reports := []*runReport{} // an empty list in JSON
 	for _, r := range runs {
 		reports = append(reports, reportOf(p, r))
@@ -128,7 +128,7 @@ func runReports(p *cli.Session) ([]*runReport, error) {
 	return reports, err
 }
 
-func reportOf(p *cli.Session, r *resumelog.Run) *runReport {
+func reportOf(p *cli.Session, r *journal.Run) *runReport {
 	out := &runReport{Run: r.Name, State: "broken off"}
 	if r.Err != nil {
 		out.State, out.Error = "unknown", r.Err.Error()

@@ -10,7 +10,7 @@ import (
 	"text/tabwriter"
 	"time"
 
-	"volant/controller/change/reversal"
+	"volant/controller/change/undo"
 	"volant/controller/cli"
 	"volant/controller/record"
 	"volant/controller/run"
@@ -42,7 +42,7 @@ func blameMain(ctx context.Context, p *cli.Process, args []string) error {
 	if err != nil {
 		return err
 	}
-	history, err := reversal.HistoryOf(records(j), opt.Host)
+	history, err := undo.HistoryOf(records(j), opt.Host)
 	if err != nil {
 		return err
 	}
@@ -58,10 +58,10 @@ func blameMain(ctx context.Context, p *cli.Process, args []string) error {
 		dir = history.Last.PlaybookDir()
 	}
 	j.Printable(opt.JSON)
-	var found *reversal.Finding
+	var found *undo.Finding
 	r, err := gather(ctx, j, &opt.hostOptions, dir)
 	if err == nil {
-		found, err = reversal.Blame(ctx, j.Project, r, cli.Login(given.ConnectOptions, given.BecomeOptions), history, dir, opt.Path)
+		found, err = undo.Blame(ctx, j.Project, r, cli.Login(given.ConnectOptions, given.BecomeOptions), history, dir, opt.Path)
 	}
 	if len(missing) > 0 && (err != nil || len(found.Unread) > 0) {
 		warnMissing(j, history.Last.ID, missing)
@@ -72,7 +72,7 @@ func blameMain(ctx context.Context, p *cli.Process, args []string) error {
 	return showFinding(j, &opt, found)
 }
 
-func showFinding(j *cli.Session, opt *blameOptions, f *reversal.Finding) error {
+func showFinding(j *cli.Session, opt *blameOptions, f *undo.Finding) error {
 	for _, text := range f.Unread {
 		j.Display.Note("Cannot read the undo store of %s", record.Cell(text))
 	}

@@ -4,7 +4,7 @@ import (
 	"cmp"
 	"context"
 
-	"volant/controller/change/reversal"
+	"volant/controller/change/undo"
 	"volant/controller/cli"
 	"volant/controller/meter"
 	"volant/controller/record"
@@ -20,7 +20,7 @@ const codeNotUndone = 2
 type undoCall struct {
 	opt      *undoOptions
 	given    hostOptions // those of the command line
-	plan     *reversal.Plan
+	plan     *undo.Plan
 	notes    []string // see choiceNotes
 	observer *observer
 	onServer bool
@@ -30,8 +30,8 @@ type undoCall struct {
 // observe begins the record and the metrics of an undo that no server has started.
 func (c *undoCall) observe(p *cli.Process) {
 	o, args := c.observer, c.opt.recorded(c.plan.ID)
-	o.recording, p.Observer = recording.New(p.Environment(), reversal.Command, args, true), o
-	o.meter = meter.New(reversal.Command)
+	o.recording, p.Observer = recording.New(p.Environment(), undo.Command, args, true), o
+	o.meter = meter.New(undo.Command)
 	o.meter.Look(&meteredOptions, append(c.opt.recorded(c.plan.ID), "--metrics-file="+c.opt.MetricsFile))
 }
 
@@ -78,7 +78,7 @@ func (c *undoCall) run(ctx context.Context, j *cli.Session) (failed bool, err er
 	if err != nil {
 		return false, err
 	}
-	how := &reversal.Options{
+	how := &undo.Options{
 		Request: r, Keys: keys, Given: cli.Login(c.given.ConnectOptions, c.given.BecomeOptions),
 		Credentials: opt.RestoreCredentials, Handlers: opt.RunHandlers, Purge: opt.Purge,
 	}
@@ -96,7 +96,7 @@ func (c *undoCall) run(ctx context.Context, j *cli.Session) (failed bool, err er
 }
 
 // carryOut is the recorded part of run.
-func (c *undoCall) carryOut(ctx context.Context, j *cli.Session, how *reversal.Options) (failed bool, err error) {
+func (c *undoCall) carryOut(ctx context.Context, j *cli.Session, how *undo.Options) (failed bool, err error) {
 	plan, rec, r := c.plan, c.observer.recording, &how.Request
 	if r.Changes, err = rec.Changes(j.Project); err != nil {
 		return false, err
@@ -104,10 +104,10 @@ func (c *undoCall) carryOut(ctx context.Context, j *cli.Session, how *reversal.O
 	r.Task = &run.Task{Module: wire.UndoModule, Pattern: plan.ID, Dir: plan.PlaybookDir()}
 	rec.Hosts(j.Project, nil, r, "default")
 	// The run's secrets may be in files that everybody can read, and this process does not know them.
-	how.RecordDiffs = plan.Hosts != nil && (plan.Variables == "" || plan.Variables == recording.Variables(j.Project)) && plan.Command != reversal.Command &&
+	how.RecordDiffs = plan.Hosts != nil && (plan.Variables == "" || plan.Variables == recording.Variables(j.Project)) && plan.Command != undo.Command &&
 		len(j.Vault.Secrets()) == 0 && !recordedOptions(j.App, plan.Summary).hasVault()
 	how.Listen = rec.Listen
-	report, err := reversal.Run(ctx, j.Project, plan, how)
+	report, err := undo.Run(ctx, j.Project, plan, how)
 	if len(report.Hosts) == 0 {
 		if err != nil {
 			return false, err

@@ -12,7 +12,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"volant/controller/change/reversal"
+	"volant/controller/change/undo"
 	"volant/controller/cli"
 	"volant/controller/events"
 	"volant/controller/record"
@@ -41,10 +41,10 @@ func (o *undoOptions) asks(p *cli.Process) bool {
 }
 
 // confirm previews an undo without a record, and asks whether to carry it out. failed says that the preview failed on a host.
-func confirm(ctx context.Context, j *cli.Session, opt *undoOptions, plan *reversal.Plan, how reversal.Options) (failed bool, err error) {
+func confirm(ctx context.Context, j *cli.Session, opt *undoOptions, plan *undo.Plan, how undo.Options) (failed bool, err error) {
 	how.Request.Check, how.Listen = true, func(*events.Bus) {}
 	defer rememberPassphrases(&j.Ask)()
-	report, err := reversal.Run(ctx, j.Project, plan, &how)
+	report, err := undo.Run(ctx, j.Project, plan, &how)
 	if err != nil || len(report.Hosts) == 0 {
 		return false, err
 	}
@@ -52,7 +52,7 @@ func confirm(ctx context.Context, j *cli.Session, opt *undoOptions, plan *revers
 }
 
 // ask shows a preview, and returns nil if the user confirms it.
-func ask(ctx context.Context, j *cli.Session, opt *undoOptions, id string, preview []*record.Undone, later []reversal.Other) error {
+func ask(ctx context.Context, j *cli.Session, opt *undoOptions, id string, preview []*record.Undone, later []undo.Other) error {
 	sayLater(j, opt, later)
 	printReport(j, preview, true)
 	answer, err := j.Prompt.Ask(ctx, fmt.Sprintf("\nUndo run %s on %s? [y/N] ", record.Cell(id), countHosts(len(preview))), true, 0)

@@ -7,7 +7,7 @@ import (
 	"strings"
 	"time"
 
-	"volant/controller/change/reversal"
+	"volant/controller/change/undo"
 	"volant/controller/cli"
 	"volant/controller/record"
 )
@@ -19,7 +19,7 @@ func describe(s *record.Summary) string {
 	what := s.Command
 	switch {
 	case s.Hosts == nil:
-	case s.Command == reversal.Command:
+	case s.Command == undo.Command:
 		what = "undo of " + s.Pattern
 	case s.Module != "":
 		what = s.Pattern + " -m " + s.Module
@@ -38,7 +38,7 @@ func sayOrigin(j *cli.Session, opt *undoOptions, s *record.Summary) {
 }
 
 // choiceNotes says why a run may not be the one that the user means. It must be called in the user's directory.
-func choiceNotes(j *cli.Session, opt *undoOptions, plan *reversal.Plan) (notes []string) {
+func choiceNotes(j *cli.Session, opt *undoOptions, plan *undo.Plan) (notes []string) {
 	here := j.Dir
 	elsewhere := plan.Dir != "" && !sameDirectory(plan.Dir, here) && opt.Directory == ""
 	if elsewhere {
@@ -47,7 +47,7 @@ func choiceNotes(j *cli.Session, opt *undoOptions, plan *reversal.Plan) (notes [
 	if opt.Run != "last" {
 		return notes
 	}
-	isUndo := plan.Command == reversal.Command && plan.Hosts != nil
+	isUndo := plan.Command == undo.Command && plan.Hosts != nil
 	if isUndo {
 		notes = append(notes, fmt.Sprintf("The last run is itself an undo. Undoing it applies the changes of run %s again.", plan.Pattern))
 	}
@@ -67,9 +67,9 @@ func choiceNotes(j *cli.Session, opt *undoOptions, plan *reversal.Plan) (notes [
 
 // meantRun returns the latest run besides id that has changes and is not an undo, or nil. It prefers those of the directory here.
 func meantRun(dir record.Dir, id, here string) (meant *record.Summary) {
-	for run := range reversal.InEffect(dir, "") {
+	for run := range undo.InEffect(dir, "") {
 		switch {
-		case run.Command == reversal.Command || run.ID == id:
+		case run.Command == undo.Command || run.ID == id:
 		case sameDirectory(run.Dir, here):
 			return run.Summary
 		case meant == nil:
@@ -86,15 +86,15 @@ func sameDirectory(a, b string) bool {
 }
 
 // laterRuns returns the runs in dir that have changed the hosts of an undo since the run id.
-func laterRuns(dir record.Dir, id string, results []*record.Undone) []reversal.Other {
+func laterRuns(dir record.Dir, id string, results []*record.Undone) []undo.Other {
 	var hosts []string
 	for _, r := range results {
 		hosts = append(hosts, r.Host)
 	}
-	return reversal.Later(dir, id, hosts)
+	return undo.Later(dir, id, hosts)
 }
 
-func sayLater(j *cli.Session, opt *undoOptions, runs []reversal.Other) {
+func sayLater(j *cli.Session, opt *undoOptions, runs []undo.Other) {
 	if len(runs) > 0 {
 		say(j, opt, "Later runs have changed these hosts. Their changes stay unless you undo them first:")
 	}

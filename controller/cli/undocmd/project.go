@@ -7,7 +7,7 @@ import (
 	"path/filepath"
 	"strings"
 
-	"volant/controller/change/reversal"
+	"volant/controller/change/undo"
 	"volant/controller/cli"
 	"volant/controller/record"
 	"volant/controller/run"
@@ -18,7 +18,7 @@ func records(j *cli.Session) record.Dir { return record.Dir(filepath.Join(j.Stat
 // enter moves the process into the project of a recorded run, and completes opt with the run's
 // options. dir replaces the recorded directory unless it is empty. It returns the options that
 // could not be repeated, and leaves those of the command line in given. The configuration has to be loaded again afterward.
-func enter(j *cli.Session, plan *reversal.Plan, dir string, opt, given *hostOptions) (missing []string, err error) {
+func enter(j *cli.Session, plan *undo.Plan, dir string, opt, given *hostOptions) (missing []string, err error) {
 	p := j.Process
 	opt.resolve(j.Absolute)
 	*given = *opt

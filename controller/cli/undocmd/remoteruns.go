@@ -7,7 +7,7 @@ import (
 	"slices"
 	"strings"
 
-	"volant/controller/change/reversal"
+	"volant/controller/change/undo"
 	"volant/controller/record"
 	"volant/controller/server/client"
 )
@@ -37,7 +37,7 @@ func (r remoteRuns) fetch(ctx context.Context, id string) (*record.Summary, erro
 }
 
 // later returns the run id, and the runs that have changed the hosts of its undo since.
-func (r remoteRuns) later(ctx context.Context, id string, results []*record.Undone) (*record.Summary, []reversal.Other, error) {
+func (r remoteRuns) later(ctx context.Context, id string, results []*record.Undone) (*record.Summary, []undo.Other, error) {
 	s, err := r.fetch(ctx, id)
 	if err != nil {
 		return nil, nil, err

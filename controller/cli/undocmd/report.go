@@ -6,8 +6,8 @@ import (
 	"slices"
 	"strings"
 
-	"volant/controller/change/reversal"
 	"volant/controller/change/summary"
+	"volant/controller/change/undo"
 	"volant/controller/cli"
 	"volant/controller/events"
 	"volant/controller/record"
@@ -33,7 +33,7 @@ var states = []struct {
 type outcome struct {
 	run, own string // the IDs of the run and of its undo; the latter is "" if it is not recorded
 	hosts    []*record.Undone
-	later    []reversal.Other
+	later    []undo.Other
 	asked    bool // the user has seen the later runs
 }
 
@@ -171,7 +171,7 @@ func say(j *cli.Session, opt *undoOptions, format string, args ...any) {
 	}
 }
 
-func nothingToUndo(j *cli.Session, plan *reversal.Plan, opt *undoOptions) error {
+func nothingToUndo(j *cli.Session, plan *undo.Plan, opt *undoOptions) error {
 	why := "changed nothing"
 	switch {
 	case !plan.Changed() && plan.Incomplete != "" && (plan.Hosts == nil || !plan.Check):

@@ -9,7 +9,7 @@ import (
 	"strconv"
 	"strings"
 
-	"volant/controller/change/reversal"
+	"volant/controller/change/undo"
 	"volant/controller/cli"
 	"volant/controller/inventory"
 	"volant/controller/meter"
@@ -87,7 +87,7 @@ func undoMain(ctx context.Context, p *cli.Process, args []string) error {
 	o := &observer{}
 	onServer := recording.ServerRequest(p.Environment()) != 0
 	if onServer { // which expects a record whatever happens, and has checked out the project here
-		o.recording, p.Observer = recording.New(p.Environment(), reversal.Command, args, true), o
+		o.recording, p.Observer = recording.New(p.Environment(), undo.Command, args, true), o
 		opt.Directory = cmp.Or(opt.Directory, p.Dir)
 	}
 	j, err := cli.Configure(p, opt.Verbose)
@@ -95,7 +95,7 @@ func undoMain(ctx context.Context, p *cli.Process, args []string) error {
 		return err
 	}
 	file, _ := p.Getenv(jobenv.UndoRecord)
-	plan, err := reversal.Find(records(j), cmp.Or(file, opt.Run))
+	plan, err := undo.Find(records(j), cmp.Or(file, opt.Run))
 	if err != nil {
 		return err
 	}

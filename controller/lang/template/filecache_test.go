@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"volant/internal/fileid"
-	"volant/internal/testwait"
+	"volant/internal/testkit/testwait"
 )
 
 func TestCachedFileIsReadAgainDespiteSameSizeAndTime(t *testing.T) {

@@ -11,7 +11,7 @@ import (
 
 	"volant/controller/lang/template"
 	"volant/internal/py/value"
-	"volant/internal/testwait"
+	"volant/internal/testkit/testwait"
 )
 
 // TestPipeEnds: a command that ignores SIGTERM is killed two seconds after its task is canceled.

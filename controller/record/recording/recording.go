@@ -23,7 +23,7 @@ import (
 	"volant/controller/events"
 	"volant/controller/fleet"
 	"volant/controller/record"
-	"volant/controller/resumelog"
+	"volant/controller/resume/journal"
 	"volant/controller/run"
 	"volant/controller/union"
 	"volant/controller/usererr"
@@ -75,11 +75,11 @@ func New(env run.Surroundings, command string, args []string, runs bool) *Record
 	if f, begun := lentRecord(); f != nil {
 		c.lent, c.Begun = f, begun
 	}
-	c.RunID = resumelog.RunID(c.Begun)
+	c.RunID = journal.RunID(c.Begun)
 	if c.off = !runs; c.off {
 		return c
 	}
-	c.start(env, command, args, resumelog.Name(c.Begun, c.RunID, ServerRequest(env)), false)
+	c.start(env, command, args, journal.Name(c.Begun, c.RunID, ServerRequest(env)), false)
 	return c
 }
 
@@ -412,7 +412,7 @@ func SecretsOnly(j *run.Project) *Recording {
 // Another begins the record of one more task of this process, which has the same secrets.
 func (c *Recording) Another(env run.Surroundings, command string, args []string) *Recording {
 	n := &Recording{Begun: time.Now(), secrets: c.secrets}
-	n.RunID = resumelog.RunID(n.Begun)
-	n.start(env, command, args, resumelog.Name(n.Begun, n.RunID, 0), false)
+	n.RunID = journal.RunID(n.Begun)
+	n.start(env, command, args, journal.Name(n.Begun, n.RunID, 0), false)
 	return n
 }

@@ -23,7 +23,7 @@ import (
 	"volant/controller/server/runindex"
 	"volant/internal/testkit/sample"
 	"volant/internal/testkit/storetest"
-	"volant/internal/testwait"
+	"volant/internal/testkit/testwait"
 )
 
 // collecting is a mux that remembers what it serves.

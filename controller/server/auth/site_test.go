@@ -31,7 +31,7 @@ import (
 	"volant/controller/server/settings"
 	"volant/controller/server/store"
 	"volant/controller/server/ui"
-	"volant/internal/leaktest"
+	"volant/internal/testkit/leaktest"
 	"volant/internal/testkit/storetest"
 	"volant/wire/session"
 )

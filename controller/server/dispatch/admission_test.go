@@ -10,7 +10,7 @@ import (
 	"volant/controller/server/requests"
 	"volant/internal/fileid"
 	"volant/internal/testkit/storetest"
-	"volant/internal/testwait"
+	"volant/internal/testkit/testwait"
 )
 
 func site(keys string) string { return "jobs:\n  site: {playbook: site.yml, " + keys + "}\n" }

@@ -9,7 +9,7 @@ import (
 	"volant/controller/record"
 	"volant/controller/server/model"
 	"volant/internal/testkit/storetest"
-	"volant/internal/testwait"
+	"volant/internal/testkit/testwait"
 )
 
 // TestRetryNeedsAnInterruptedProcess gives each process a record without an end, as a full disk does.

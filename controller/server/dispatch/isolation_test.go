@@ -17,7 +17,7 @@ import (
 	"volant/controller/server/osuser"
 	"volant/controller/server/settings"
 	"volant/internal/testkit/storetest"
-	"volant/internal/testwait"
+	"volant/internal/testkit/testwait"
 )
 
 func TestFailureOfOneRequestDoesNotHoldUpOthers(t *testing.T) {

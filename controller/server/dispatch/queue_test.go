@@ -21,7 +21,7 @@ import (
 	"volant/controller/server/runspec"
 	"volant/controller/server/store"
 	"volant/internal/testkit/storetest"
-	"volant/internal/testwait"
+	"volant/internal/testkit/testwait"
 )
 
 // TestWindowAtStart: a run that somebody agrees to after the window waits for the next one.

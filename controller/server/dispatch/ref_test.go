@@ -10,7 +10,7 @@ import (
 	"volant/controller/server/model"
 	"volant/controller/server/settings"
 	"volant/internal/testkit/gittest"
-	"volant/internal/testwait"
+	"volant/internal/testkit/testwait"
 )
 
 func TestLaunchRef(t *testing.T) {

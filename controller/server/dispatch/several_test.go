@@ -12,7 +12,7 @@ import (
 	"volant/controller/server/store"
 	"volant/internal/testkit/gittest"
 	"volant/internal/testkit/storetest"
-	"volant/internal/testwait"
+	"volant/internal/testkit/testwait"
 )
 
 // pair are two servers on one PostgreSQL database.

@@ -12,7 +12,7 @@ import (
 
 	"volant/controller/lease"
 	"volant/controller/record"
-	"volant/controller/resumelog"
+	"volant/controller/resume/journal"
 	"volant/controller/server/model"
 	"volant/controller/server/osuser"
 	"volant/wire"
@@ -74,7 +74,7 @@ func (e *Executor) passRecord(q *model.Request, cmd *exec.Cmd, files *osuser.Fil
 	}
 	for range 100 { // runs that start at the same time need different IDs
 		begun := time.Now()
-		id = resumelog.Name(begun, resumelog.RunID(begun), q.ID)
+		id = journal.Name(begun, journal.RunID(begun), q.ID)
 		var f *os.File
 		f, err = e.History.Records().Begin(id, record.Started{Job: q.FullName(), Request: q.ID, User: q.Initiator(), Begun: begun})
 		if errors.Is(err, fs.ErrExist) {

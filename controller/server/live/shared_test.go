@@ -20,7 +20,7 @@ import (
 	"volant/controller/server/store"
 	"volant/internal/testkit/sample"
 	"volant/internal/testkit/storetest"
-	"volant/internal/testwait"
+	"volant/internal/testkit/testwait"
 )
 
 func must(t *testing.T, err error) {

@@ -10,7 +10,7 @@ import (
 	"volant/controller/lock"
 	"volant/controller/server/settings"
 	"volant/internal/testkit/gittest"
-	"volant/internal/testwait"
+	"volant/internal/testkit/testwait"
 )
 
 func TestGitSources(t *testing.T) {

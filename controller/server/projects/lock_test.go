@@ -14,7 +14,7 @@ import (
 	"volant/internal/testkit/gittest"
 	"volant/internal/testkit/locktest"
 	"volant/internal/testkit/storetest"
-	"volant/internal/testwait"
+	"volant/internal/testkit/testwait"
 )
 
 func commitLock(t *testing.T, g *gittest.Remote, core string) (commit, digest string) {

@@ -13,7 +13,7 @@ import (
 	"volant/controller/server/settings"
 	"volant/controller/server/store"
 	"volant/internal/testkit/gittest"
-	"volant/internal/testwait"
+	"volant/internal/testkit/testwait"
 )
 
 // reload replaces the settings of the project infra; nil removes it.

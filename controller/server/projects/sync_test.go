@@ -16,7 +16,7 @@ import (
 	"volant/controller/server/store"
 	"volant/internal/testkit/gittest"
 	"volant/internal/testkit/storetest"
-	"volant/internal/testwait"
+	"volant/internal/testkit/testwait"
 )
 
 const siteJob = "jobs:\n  site: {playbook: site.yml, notify: ops}\n"

@@ -12,7 +12,7 @@ import (
 
 	"volant/controller/server/settings"
 	"volant/internal/testkit/gittest"
-	"volant/internal/testwait"
+	"volant/internal/testkit/testwait"
 )
 
 func TestWebhookSignatures(t *testing.T) {

@@ -18,7 +18,7 @@ import (
 	"time"
 
 	"volant/controller/server/model"
-	"volant/internal/testneed"
+	"volant/internal/testkit/testneed"
 	"volant/wire/outbound"
 )
 

@@ -16,7 +16,7 @@ import (
 	"volant/controller/server/store"
 	"volant/internal/testkit/sample"
 	"volant/internal/testkit/storetest"
-	"volant/internal/testwait"
+	"volant/internal/testkit/testwait"
 )
 
 // fixture is an index, and a way to run things an hour ago, one a minute.

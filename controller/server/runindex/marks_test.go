@@ -9,7 +9,7 @@ import (
 	"volant/controller/server/model"
 	"volant/controller/server/runindex"
 	"volant/internal/testkit/sample"
-	"volant/internal/testwait"
+	"volant/internal/testkit/testwait"
 )
 
 // TestMarks: who looks after a finding is said as long as it lasts, and a silenced one needs

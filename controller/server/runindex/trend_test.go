@@ -14,7 +14,7 @@ import (
 	"volant/controller/server/runindex"
 	"volant/internal/testkit/sample"
 	"volant/internal/testkit/storetest"
-	"volant/internal/testwait"
+	"volant/internal/testkit/testwait"
 )
 
 type outcomes = map[string]sample.Outcome

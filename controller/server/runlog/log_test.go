@@ -8,7 +8,7 @@ import (
 
 	"volant/controller/record"
 	"volant/internal/testkit/sample"
-	"volant/internal/testwait"
+	"volant/internal/testkit/testwait"
 )
 
 func open(t *testing.T, c *Cache, dir, id string) *Log {

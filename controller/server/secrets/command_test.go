@@ -9,7 +9,7 @@ import (
 	"testing"
 
 	"volant/controller/server/settings"
-	"volant/internal/testwait"
+	"volant/internal/testkit/testwait"
 )
 
 func TestCancelEndsTheChildrenOfAProgram(t *testing.T) {

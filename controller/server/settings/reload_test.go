@@ -9,7 +9,7 @@ import (
 	"strings"
 	"testing"
 
-	"volant/internal/testwait"
+	"volant/internal/testkit/testwait"
 )
 
 func parsed(t *testing.T, text string) *Settings {

@@ -14,7 +14,7 @@ import (
 	"volant/controller/server/model"
 	"volant/controller/server/store"
 	"volant/internal/testkit/storetest"
-	"volant/internal/testwait"
+	"volant/internal/testkit/testwait"
 )
 
 func releaseTier(t *testing.T) {

@@ -10,7 +10,7 @@ import (
 
 	"volant/controller/server/store"
 	"volant/internal/testkit/storetest"
-	"volant/internal/testwait"
+	"volant/internal/testkit/testwait"
 )
 
 func must(t *testing.T, err error) {

@@ -13,7 +13,7 @@ import (
 	"volant/controller/server/model"
 	"volant/controller/server/store"
 	"volant/internal/testkit/sample"
-	"volant/internal/testwait"
+	"volant/internal/testkit/testwait"
 )
 
 const convergingJob = "jobs:\n  site: {playbook: site.yml, converge: {skip_tags: [migrate], max_failures: 2}}\n  plain: {playbook: site.yml}\n"

@@ -12,9 +12,9 @@ import (
 	"testing"
 	"time"
 
-	"volant/controller/listen"
 	"volant/controller/server/model"
 	"volant/controller/server/runindex"
+	"volant/controller/watch/listen"
 	"volant/internal/testkit/storetest"
 	"volant/metrics"
 	"volant/wire"

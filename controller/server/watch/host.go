@@ -3,8 +3,8 @@ package watch
 import (
 	"time"
 
-	"volant/controller/listen"
 	"volant/controller/server/model"
+	"volant/controller/watch/listen"
 )
 
 // The limits of one host. It gets quickChecks at once. Each further one doubles the pause before

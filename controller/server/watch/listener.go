@@ -10,7 +10,7 @@ import (
 	"sync"
 	"time"
 
-	"volant/controller/listen"
+	"volant/controller/watch/listen"
 )
 
 const (

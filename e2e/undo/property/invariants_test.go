@@ -17,7 +17,7 @@ import (
 	"volant/controller/record"
 	"volant/e2e/harness"
 	"volant/hostagent/modules/sandbox"
-	"volant/internal/testneed"
+	"volant/internal/testkit/testneed"
 	"volant/wire"
 )
 

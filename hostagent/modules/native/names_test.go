@@ -6,7 +6,7 @@ import (
 
 	"volant/hostagent/modules/sandbox"
 	"volant/internal/fileid"
-	"volant/internal/testwait"
+	"volant/internal/testkit/testwait"
 )
 
 func TestWithoutNIS(t *testing.T) {

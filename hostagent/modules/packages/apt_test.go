@@ -9,8 +9,8 @@ import (
 	"volant/hostagent/modules/native"
 	"volant/hostagent/modules/sandbox"
 	"volant/internal/fileid"
-	"volant/internal/testneed"
-	"volant/internal/testwait"
+	"volant/internal/testkit/testneed"
+	"volant/internal/testkit/testwait"
 )
 
 // TestAptUnreached: apt-get counts lists that it could not fetch as updated; the

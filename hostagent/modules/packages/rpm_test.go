@@ -11,7 +11,7 @@ import (
 	"volant/hostagent/modules/native"
 	"volant/hostagent/modules/sandbox"
 	"volant/internal/py/value"
-	"volant/internal/testneed"
+	"volant/internal/testkit/testneed"
 )
 
 // TestReadRPM compares a database as we read it with what rpm lists.

@@ -9,7 +9,7 @@ import (
 
 	"volant/internal/py/pyjson"
 	"volant/internal/py/value"
-	"volant/internal/testwait"
+	"volant/internal/testkit/testwait"
 	"volant/wire"
 )
 

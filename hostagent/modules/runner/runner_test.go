@@ -13,7 +13,7 @@ import (
 	"volant/hostagent/python/coretest"
 	"volant/hostagent/subtask"
 	"volant/internal/py/value"
-	"volant/internal/testwait"
+	"volant/internal/testkit/testwait"
 	"volant/stage"
 	"volant/wire"
 	"volant/wire/frame"

@@ -18,7 +18,7 @@ import (
 
 	"volant/hostagent/undo/files"
 	"volant/hostagent/undo/resource"
-	"volant/internal/testwait"
+	"volant/internal/testkit/testwait"
 )
 
 // rig is a tracked directory, etc, beside one that is not, out.

@@ -9,7 +9,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"volant/internal/testwait"
+	"volant/internal/testkit/testwait"
 )
 
 // stranger starts a shell that does not descend from this process. The result runs a line in it.

@@ -15,7 +15,7 @@ import (
 	"volant/hostagent/modules/sandbox"
 	"volant/hostagent/undo/files"
 	"volant/hostagent/undo/resource"
-	"volant/internal/testneed"
+	"volant/internal/testkit/testneed"
 	"volant/wire"
 )
 

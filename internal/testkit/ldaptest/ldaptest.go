@@ -17,7 +17,7 @@ import (
 
 	"volant/controller/server/auth/directory"
 	"volant/internal/freeport"
-	"volant/internal/testwait"
+	"volant/internal/testkit/testwait"
 )
 
 // The bases of users and groups.

@@ -10,7 +10,7 @@ import (
 	"testing"
 
 	"volant/controller/server/auth/directory"
-	"volant/internal/testneed"
+	"volant/internal/testkit/testneed"
 )
 
 // StartSamba starts an Active Directory domain without users or groups below Users and Groups. It needs root.

@@ -10,8 +10,8 @@ import (
 	"testing"
 
 	"volant/internal/freeport"
-	"volant/internal/testneed"
-	"volant/internal/testwait"
+	"volant/internal/testkit/testneed"
+	"volant/internal/testkit/testwait"
 )
 
 // Server is a Prometheus on loopback. It keeps its address and its data when it is restarted.

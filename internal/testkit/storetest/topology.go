@@ -9,7 +9,7 @@ import (
 	"testing"
 
 	"volant/internal/freeport"
-	"volant/internal/testwait"
+	"volant/internal/testkit/testwait"
 )
 
 // Standby starts a server that replicates p until the test ends.

@@ -8,8 +8,8 @@ import (
 	"time"
 
 	"volant/internal/freeport"
-	"volant/internal/testneed"
-	"volant/internal/testwait"
+	"volant/internal/testkit/testneed"
+	"volant/internal/testkit/testwait"
 )
 
 func TestWithVictoriaMetrics(t *testing.T) {

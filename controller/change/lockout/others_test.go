@@ -1,0 +1,95 @@
+package lockout
+
+import (
+	"context"
+	"encoding/json"
+	"strings"
+	"testing"
+
+	"volant/controller/fleet"
+	"volant/controller/record"
+	"volant/internal/py/value"
+	"volant/wire"
+)
+
+const otherGuard = "0123456789abcdef"
+
+// agent is a link to a host that gives one reply to every lockout request.
+type agent struct {
+	fleet.Link
+	hello    wire.Hello
+	reply    wire.LockoutReply
+	units    []any // the result of find
+	requests int
+}
+
+func (a *agent) Info() wire.Hello { return a.hello }
+
+func (a *agent) Run(context.Context, *fleet.Request) (*fleet.Answer, error) {
+	a.requests++
+	reply, err := json.Marshal(a.reply)
+	result := value.DictOf("reply", string(reply), "files", value.ListOf(a.units...))
+	return &fleet.Answer{Outcome: &wire.Outcome{Result: wire.Dict{Dict: result}}}, err
+}
+
+func TestGuardsOfOtherRuns(t *testing.T) {
+	current := wire.Hello{Features: wire.FeatureLockout | wire.FeatureGuards}
+	armed := current
+	armed.Guards = []string{otherGuard}
+	ended := func(state wire.LockoutState) wire.LockoutReply {
+		return wire.LockoutReply{Ended: map[string]wire.LockoutState{otherGuard: state}}
+	}
+	unit := value.DictOf("path", "/etc/systemd/system/volant-agent-lockout-"+otherGuard+".service")
+	for name, c := range map[string]struct {
+		agent    agent
+		guards   []string // after the sub-task
+		fault    error
+		requests int
+		reason   string
+	}{
+		"unarmed host":               {agent: agent{hello: current}},
+		"own guard":                  {agent: agent{hello: current}, guards: []string{"own"}},
+		"reverted before the task":   {agent: agent{hello: armed, reply: ended(wire.LockoutReverted)}, requests: 1},
+		"distant deadline":           {agent: agent{hello: armed, reply: wire.LockoutReply{Error: "in 1h"}}, requests: 1, reason: "in 1h"},
+		"confirmed after the task":   {agent: agent{hello: current, reply: ended(wire.LockoutDisarmed)}, guards: armed.Guards, requests: 1},
+		"reverted after the task":    {agent: agent{hello: current, reply: ended(wire.LockoutReverted)}, guards: armed.Guards, requests: 1, reason: "during this task"},
+		"unknown end after the task": {agent: agent{hello: current}, guards: armed.Guards, requests: 1, reason: "during this task"},
+		"refused sub-task":           {agent: agent{hello: current}, fault: &wire.Fault{Code: wire.FaultArmed, Text: "in 1h"}, reason: "in 1h"},
+		"unarmed agent of 0.3.0":     {agent: agent{hello: wire.Hello{Features: wire.FeatureLockout}}, requests: 1},
+		"armed agent of 0.3.0":       {agent: agent{hello: wire.Hello{Features: wire.FeatureLockout}, units: []any{unit}}, requests: 1, reason: "armed for another run"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			k := New(Options{Warn: func(string) {}, Record: func(*record.Lockout) {}})
+			k.guards.Store("own", true)
+			link := &c.agent
+			err := k.Before(t.Context(), "web1", link)
+			if err == nil {
+				err = k.After(t.Context(), "web1", func() (fleet.Link, error) { return link, nil }, &wire.Outcome{Guards: c.guards}, c.fault)
+			}
+			next := k.Before(t.Context(), "web1", link)
+			failures := k.Confirm(t.Context())
+			if link.requests != c.requests {
+				t.Errorf("%d requests, want %d", link.requests, c.requests)
+			}
+			if c.reason == "" && (err != nil || next != nil || len(failures) > 0) {
+				t.Errorf("expected no failure, got %v, %v and %v", err, next, failures)
+			}
+			if c.reason != "" && (err == nil || next == nil || len(failures) != 1 || !strings.Contains(err.Error(), c.reason)) {
+				t.Errorf("expected the task, the next one and the run to fail with %q, got %v, %v and %v", c.reason, err, next, failures)
+			}
+		})
+	}
+}
+
+func TestWarningListsAllButFiles(t *testing.T) {
+	v := &wire.LockoutVerdict{Remaining: 20}
+	for _, kind := range []wire.ChangeKind{wire.ChangeFile, wire.ChangeUser} {
+		for range 10 {
+			v.Items = append(v.Items, wire.UndoItem{Change: wire.Change{Kind: kind, Name: "x"}, Status: wire.UndoConflict})
+		}
+	}
+	text := describe("web1", v)
+	if strings.Count(text, "user x") != 10 || strings.Count(text, "file x") != shownItems || !strings.Contains(text, "5 more") {
+		t.Errorf("expected all users, 5 files and 5 more, got: %s", text)
+	}
+}

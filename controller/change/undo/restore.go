@@ -1,0 +1,154 @@
+package undo
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"slices"
+
+	"volant/wire"
+	"volant/wire/multistore"
+)
+
+// ask sends a request to the store that a login reaches.
+type ask func(ctx context.Context, via *login, req wire.UndoRequest) (*wire.UndoReply, error)
+
+// store is one user's undo store on a host.
+type store struct {
+	logins []*login // that reach it
+	uid    int64
+	dir    string
+	keys   [][]byte
+	times  []int64
+}
+
+// hostUndo undoes a run on one host.
+type hostUndo struct {
+	*hostPlan
+	logins []*login
+	run    string
+	opt    *Options
+	ask    ask
+	unwrap func(file []byte) ([]byte, error)
+
+	stores   []*store
+	accounts []string // of the logins that work
+	items    []wire.UndoItem
+	omitted  int      // items that the host left out
+	gaps     []string // why the stores may lack changes
+}
+
+// undo restores the host's changes, the latest first. After an error, items has what was done.
+func (u *hostUndo) undo(ctx context.Context) error {
+	if err := u.list(ctx); err != nil {
+		return err
+	}
+	var stores []multistore.Store
+	for _, s := range u.stores {
+		stores = append(stores, multistore.Store{Times: s.times, Send: func(ctx context.Context, req wire.UndoRequest) (*wire.UndoReply, error) {
+			if req.Op != wire.UndoFinish {
+				return u.send(ctx, s, req)
+			}
+			if !u.repeats(s) {
+				return &wire.UndoReply{}, nil
+			}
+			reply, err := u.send(ctx, s, req)
+			if err != nil {
+				return nil, fmt.Errorf("repeating restarts and reloads: %w", err)
+			}
+			return reply, nil
+		}})
+	}
+	return multistore.Undo(ctx, stores)
+}
+
+// list finds the stores that have changes of the run, and decrypts their keys. It fails if one that
+// is known to have changes cannot be read, because the others may depend on those.
+func (u *hostUndo) list(ctx context.Context) error {
+	read, unread := map[string]bool{}, map[*login]error{}
+	for _, via := range u.logins {
+		reply, err := u.ask(ctx, via, wire.UndoRequest{Op: wire.UndoList, Run: u.run, Host: u.name})
+		if err != nil {
+			unread[via] = err
+			continue
+		}
+		read[via.owner()] = true
+		if account := cmp.Or(u.opt.Given.User, via.User); account != "" && !slices.Contains(u.accounts, account) {
+			u.accounts = append(u.accounts, account)
+		}
+		if err := u.add(via, reply); err != nil {
+			return err
+		}
+	}
+	for _, via := range u.logins {
+		switch err := unread[via]; {
+		case err == nil, read[via.owner()]:
+		case lacksStore(err):
+			u.note(err.Error())
+		case via.lacksUser(err):
+			u.note(fmt.Sprintf("the user %s does not exist, and a user's undo data is removed with the user", via.owner()))
+		case via.used || len(read) == 0:
+			return via.explain(err)
+		default:
+			u.note(via.explain(err).Error())
+		}
+	}
+	return ctx.Err()
+}
+
+func (u *hostUndo) add(via *login, reply *wire.UndoReply) error {
+	if i := slices.IndexFunc(u.stores, func(s *store) bool { return s.uid == reply.UID && s.dir == reply.Store }); i >= 0 {
+		u.stores[i].logins = append(u.stores[i].logins, via)
+		return nil
+	}
+	u.note(reply.Incomplete)
+	if len(reply.Keys) == 0 {
+		return nil
+	}
+	s := &store{logins: []*login{via}, uid: reply.UID, dir: reply.Store, times: reply.Times}
+	for _, file := range reply.Keys {
+		key, err := u.unwrap(file)
+		if err != nil {
+			return err
+		}
+		s.keys = append(s.keys, key)
+	}
+	u.stores = append(u.stores, s)
+	return nil
+}
+
+func (u *hostUndo) note(gap string) {
+	if gap != "" && !slices.Contains(u.gaps, gap) {
+		u.gaps = append(u.gaps, gap)
+	}
+}
+
+// send tries each login of a store, since the undo itself may have revoked one. Restoring twice is harmless.
+func (u *hostUndo) send(ctx context.Context, s *store, req wire.UndoRequest) (*wire.UndoReply, error) {
+	req.Run, req.Host, req.Keys, req.Logins = u.run, u.name, s.keys, u.accounts
+	req.Credentials, req.Handlers, req.Purge = u.opt.Credentials, u.opt.Handlers, u.opt.Purge
+	var first error
+	for _, via := range s.logins {
+		reply, err := u.ask(ctx, via, req)
+		if err != nil {
+			first = cmp.Or(first, via.explain(err))
+			continue
+		}
+		if req.Op != wire.UndoPlan {
+			u.items = append(u.items, reply.Items...)
+			u.omitted += reply.Omitted
+		}
+		u.note(reply.Incomplete)
+		return reply, nil
+	}
+	return nil, first
+}
+
+// repeats reports whether a store may have restarts, reloads or handlers. Others need no
+// further request, which would fail if the undo has removed their user.
+func (u *hostUndo) repeats(s *store) bool {
+	gone := slices.ContainsFunc(u.items, func(it wire.UndoItem) bool {
+		return it.Change.Kind == wire.ChangeUser && it.Change.Name == s.logins[0].owner() && it.Change.Before == "" && it.Status == wire.UndoRestored
+	})
+	return u.unsure && !gone || slices.ContainsFunc(s.logins, func(l *login) bool { return l.repeats })
+}

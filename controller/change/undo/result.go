@@ -1,0 +1,170 @@
+package undo
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	"volant/actions"
+	"volant/controller/change"
+	"volant/controller/record"
+	"volant/wire"
+)
+
+const noData = "the host has no undo data of this change: it has expired or was removed, or this is another machine"
+
+// Succeeded reports whether a change is as it was before the run.
+func Succeeded(it wire.UndoItem) bool { return record.Succeeded(it) }
+
+// result grades the undo of a host. err is what stopped it, if anything.
+func (u *hostUndo) result(err error) *record.Undone {
+	out := &record.Undone{Run: u.run, Host: u.name, Items: u.items, Omitted: u.omitted}
+	out.Cover(u.omittedFiles())
+	if err != nil {
+		out.State, out.Reason = record.HostUndoFailed, err.Error()
+		return out
+	}
+	recorded, lacking := u.unreversed()
+	out.Items = append(out.Items, recorded...)
+	u.excuseCacheUpdates(out.Items)
+	u.note(u.lost)
+	out.Reason = strings.Join(u.gaps, "; ")
+	has := func(status wire.UndoStatus) bool {
+		return slices.ContainsFunc(out.Items, func(it wire.UndoItem) bool { return it.Status == status })
+	}
+	switch {
+	case has(wire.UndoFailed):
+		out.State = record.HostUndoFailed
+	case has(wire.UndoConflict):
+		out.State = record.HostConflict
+	case len(u.stores) == 0 && (lacking || out.Reason != ""):
+		out.State = record.HostNotUndoable
+	case out.Reason != "" || slices.ContainsFunc(out.Items, func(it wire.UndoItem) bool { return !Succeeded(it) && !record.Harmless(it) }):
+		out.State = record.HostPartlyUndone
+	default:
+		out.State = record.HostUndone
+	}
+	return out
+}
+
+// itemKey identifies a change in the record and in a store.
+type itemKey struct {
+	kind       wire.ChangeKind
+	name, task string
+	missing    bool // its store is gone, so what another store did to the same resource does not reverse it
+}
+
+func keyOf(c wire.Change, task string) itemKey {
+	if c.Kind != wire.ChangeProgram && c.Kind != wire.ChangeExternal {
+		task = ""
+	}
+	return itemKey{kind: c.Kind, name: c.Name, task: task}
+}
+
+// unreversed returns the changes of the record that no store has reported. lacking says that
+// some of them should have had undo data.
+func (u *hostUndo) unreversed() (items []wire.UndoItem, lacking bool) {
+	seen, unnamed := map[itemKey]bool{}, map[itemKey]bool{}
+	for _, it := range u.items {
+		seen[keyOf(it.Change, it.Task)] = true
+		if it.Change.Reversal == wire.ReversalNone || !Succeeded(it) {
+			unnamed[itemKey{kind: it.Change.Kind, task: it.Task}] = true
+		}
+	}
+	add := func(c wire.Change, task, reason string) {
+		key := keyOf(c, task)
+		if key.missing = reason == noData; !seen[key] {
+			seen[key] = true
+			items = append(items, wire.UndoItem{Change: c, Task: task, Status: wire.UndoNotReversed, Reason: reason})
+		}
+	}
+	expected, stored := 0, 0
+	for _, s := range slices.Backward(u.steps) {
+		kept := u.hasStore(s)
+		reversible := s.Omitted > 0
+		for _, c := range slices.Backward(s.Changes) {
+			switch {
+			case c.Reversal != wire.ReversalNone:
+				if reversible = true; !kept {
+					add(c, s.Task, noData)
+				}
+			case c.Observed && kept && u.omitted > 0: // the store has judged it, and omits problems last
+			case !s.Private || !unnamed[itemKey{kind: c.Kind, task: s.Task}]:
+				add(c, s.Task, c.Note)
+			}
+		}
+		if s.NotUndoable != "" {
+			add(wire.Change{Kind: wire.ChangeExternal, Name: "task", Reversal: wire.ReversalNone}, s.Task, s.NotUndoable)
+		}
+		if s.Omitted > 0 && !kept {
+			u.note(noData)
+		}
+		if reversible && kept {
+			expected++
+		}
+		lacking = lacking || s.NotUndoable != "" || reversible && !kept
+	}
+	for _, s := range u.stores {
+		stored += len(s.times)
+	}
+	if stored < expected {
+		u.note(fmt.Sprintf("the record has changes of %d tasks, but the host has undo data of only %d", expected, stored))
+	}
+	for _, l := range u.hostPlan.logins {
+		if u.unsure {
+			u.note(l.NotUndoable)
+		}
+	}
+	return items, lacking
+}
+
+// omittedFiles returns the files of the record that the stores had no room to report.
+func (u *hostUndo) omittedFiles() (files []string) {
+	if u.omitted == 0 {
+		return nil
+	}
+	seen := map[string]bool{"": true}
+	for _, it := range u.items {
+		seen[it.Change.Name] = true
+	}
+	for _, s := range u.steps {
+		for _, c := range s.Changes {
+			if c.Kind == wire.ChangeFile && !seen[c.Name] {
+				files = append(files, c.Name)
+			}
+		}
+	}
+	return files
+}
+
+// excuseCacheUpdates marks the items of apt tasks that only updated the package lists or cleaned the cache.
+// Agents report any other apt task by its packages, and not as a program.
+func (u *hostUndo) excuseCacheUpdates(items []wire.UndoItem) {
+	isApt := map[string]bool{} // by the name of a task, which others may share
+	for _, s := range u.steps {
+		if slices.ContainsFunc(s.Changes, runsApt) {
+			earlier, known := isApt[s.Task]
+			isApt[s.Task] = (earlier || !known) && slices.Contains([]string{"apt", "package"}, actions.Short(s.Action))
+		}
+	}
+	for i, it := range items {
+		if it.Status == wire.UndoNotReversed && isApt[it.Task] && runsApt(it.Change) {
+			items[i].Harmless, items[i].Reason = true, "it only updated the package lists or the cache"
+		}
+	}
+}
+
+// runsApt reports whether a change is a run of apt that has ended.
+func runsApt(c wire.Change) bool {
+	named := (c.Name == "apt-get" || c.Name == "apt") && strings.Contains(c.Note, "outside tracked directories")
+	return c.Kind == wire.ChangeProgram && named
+}
+
+// hasStore reports whether the user who ran a step still has undo data of the run.
+func (u *hostUndo) hasStore(step change.Step) bool {
+	return slices.ContainsFunc(u.logins, func(via *login) bool {
+		return via.BecomeUser == step.User && slices.ContainsFunc(u.stores, func(s *store) bool {
+			return slices.ContainsFunc(s.logins, func(l *login) bool { return l.owner() == via.owner() })
+		})
+	})
+}

@@ -1,0 +1,248 @@
+package undo
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"sync"
+	"syscall"
+
+	"volant/actions"
+	"volant/controller/change"
+	"volant/controller/change/summary"
+	"volant/controller/events"
+	"volant/controller/inventory"
+	"volant/controller/reach"
+	"volant/controller/record"
+	"volant/controller/run"
+	"volant/internal/py/value"
+	"volant/wire"
+)
+
+// Options say how to undo a run.
+type Options struct {
+	// Request has the limit, the login, the check and diff modes and the tracker of the undo.
+	Request run.Request
+	Keys    *change.Keys // see Plan.Keys
+	// Given are the login options that take precedence over the recorded logins.
+	Given                        reach.Login
+	Credentials, Handlers, Purge bool // see wire.UndoRequest
+	// RecordDiffs allows the diffs of world-readable files into the task's result, and so into the record.
+	RecordDiffs bool
+	Listen      func(*events.Bus) // adds the callbacks
+}
+
+// Report is how an undo ended.
+type Report struct {
+	*run.Summary                  // nil if no task ran
+	Hosts        []*record.Undone // the selected hosts that the run changed, by name
+}
+
+// undoing is an undo in progress.
+type undoing struct {
+	plan    *Plan
+	opt     *Options
+	project *run.Project
+	plays   plays
+	added   map[string]bool // hosts that the inventory lacks
+	batchOf map[string]int  // see record.Undone.Batch
+
+	mu           sync.Mutex // guards what follows
+	results      map[string]*record.Undone
+	firstFailure *record.Undone
+}
+
+// Run undoes the plan's run. p has read its inventory. The report is also returned with an error
+// that interrupted the undo. A preview and then the undo can use the same project.
+func Run(ctx context.Context, p *run.Project, plan *Plan, opt *Options) (*Report, error) {
+	u := &undoing{plan: plan, opt: opt, project: p, added: map[string]bool{}, results: map[string]*record.Undone{}}
+	defer u.removeAdded(p.Inventory)
+	names, err := u.selectHosts(p.Inventory)
+	if err != nil || len(names) == 0 {
+		return &Report{}, err
+	}
+	r, batches := opt.Request, plan.listing.UndoBatches(names)
+	u.useBatches(batches)
+	r.Task = &run.Task{Name: "Undo run " + plan.ID, Module: wire.UndoModule, Pattern: "all", Dir: plan.PlaybookDir(), Action: u.action, Batches: batches}
+	prepared, err := p.PrepareTask(ctx, nil, r) // the agents need no ansible-core for this
+	if err != nil {
+		return &Report{}, err
+	}
+	defer prepared.Close()
+	u.plays.prepared = prepared
+	report := &Report{}
+	report.Summary, err = prepared.RunTask(ctx, func(bus *events.Bus) error {
+		bus.Add(u)
+		opt.Listen(bus)
+		return nil
+	})
+	for _, name := range names {
+		u.report(u.unreached(name, "the undo stopped before it reached this host"))
+		report.Hosts = append(report.Hosts, u.results[name])
+	}
+	return report, err
+}
+
+// selectHosts confines the inventory to the changed hosts within the limit. It adds those that it
+// lacks, so that they are matched and reported.
+func (u *undoing) selectHosts(inv *inventory.Inventory) (names []string, err error) {
+	known := map[string]bool{}
+	for _, h := range inv.Hosts() {
+		known[h.Name] = true
+	}
+	groups := map[string][]string{}
+	if recorded := u.plan.Hosts; recorded != nil {
+		for _, group := range slices.Sorted(maps.Keys(recorded.Groups)) {
+			for _, name := range recorded.Members(group) {
+				if !known[name] {
+					groups[name] = append(groups[name], group)
+				}
+			}
+		}
+	}
+	for _, name := range slices.Sorted(maps.Keys(u.plan.hosts)) {
+		if u.added[name] = !known[name]; !known[name] {
+			if _, err := inv.AddHost(name, groups[name], value.NewDict(0)); err != nil {
+				return nil, fmt.Errorf("host %q of run %s: %w", name, u.plan.ID, err)
+			}
+		}
+	}
+	limit := u.opt.Request.Limit
+	if err := u.project.Limit(limit, "all"); err != nil {
+		return nil, err
+	}
+	selected, err := inv.Select("all")
+	if err != nil {
+		return nil, err
+	}
+	selected = slices.DeleteFunc(selected, func(h *inventory.Host) bool { return u.plan.hosts[h.Name] == nil })
+	if limit != "" && (len(selected) == 0 || inv.EmptyLimit()) {
+		return nil, fmt.Errorf("the limit %q matches no host of run %s", limit, u.plan.ID)
+	}
+	for _, h := range selected {
+		if u.plan.hosts[h.Name].changed() {
+			names = append(names, h.Name)
+		}
+	}
+	inv.Only(names)
+	slices.Sort(names)
+	return names, nil
+}
+
+func (u *undoing) removeAdded(inv *inventory.Inventory) {
+	inv.RemoveHosts(slices.DeleteFunc(slices.Collect(maps.Keys(u.added)), func(name string) bool { return !u.added[name] }))
+}
+
+// action undoes the run on one host. It implements actions.Action.
+func (u *undoing) action(ctx context.Context, r *actions.Run) (actions.Result, error) {
+	if done := u.notReached(r.Hostname); done != nil {
+		u.report(done)
+		return u.taskResult(done), nil
+	}
+	plan := u.plan.hosts[r.Hostname]
+	h := &hostUndo{hostPlan: plan, run: u.plan.ID, opt: u.opt, ask: asker(r, &u.plays)}
+	h.logins = route{given: u.opt.Given, locate: u.plan.Locate, added: u.added[plan.name]}.logins(plan)
+	h.unwrap = func(file []byte) ([]byte, error) { return u.opt.Keys.Unwrap(file, u.plan.ID, plan.name) }
+	var err error
+	if u.added[plan.name] && plan.listed && len(h.logins) > 0 {
+		err = errors.New("the host has left the inventory; pass an inventory that has it with -i")
+	} else if err = h.undo(ctx); err != nil && ctx.Err() != nil {
+		err = fmt.Errorf("the undo was interrupted; `volant undo %s` continues it", u.plan.ID) // "last" would undo this undo
+	}
+	done := h.result(err)
+	u.report(done)
+	if gone, ok := errors.AsType[*actions.Unreachable](err); ok {
+		return nil, gone
+	}
+	return u.taskResult(done), nil
+}
+
+func asker(r *actions.Run, p *plays) ask {
+	type sshLogin struct {
+		address, user, key string
+		port               int
+	}
+	unreachable := map[sshLogin]error{} // so that each become user does not wait for the same timeout
+	return func(ctx context.Context, via *login, req wire.UndoRequest) (*wire.UndoReply, error) {
+		host, ok := r.Host.(actions.UndoHost)
+		ssh := sshLogin{via.Address, via.User, via.KeyFile, via.Port}
+		if err := cmp.Or(via.err, unreachable[ssh]); !ok || err != nil {
+			return nil, cmp.Or(err, errors.ErrUnsupported)
+		}
+		if !via.completed {
+			via.completed = true
+			p.complete(ctx, r.Hostname, via)
+		}
+		reply, err := host.Undo(ctx, actions.Login{Variables: via.variables, PlayFile: via.Play.File, PlayDir: via.Play.Dir, PlayKey: via.Play.Key}, &req)
+		if errors.As(err, new(*actions.Unreachable)) {
+			unreachable[ssh] = err
+		}
+		return reply, err
+	}
+}
+
+// report keeps and records the first result of a host.
+func (u *undoing) report(done *record.Undone) {
+	u.mu.Lock()
+	defer u.mu.Unlock()
+	if u.results[done.Host] != nil {
+		return
+	}
+	done.Classify()
+	done.Batch, u.results[done.Host] = u.batchOf[done.Host], done
+	if done.State == record.HostUndoFailed && u.firstFailure == nil {
+		u.firstFailure = done
+	}
+	if t := u.opt.Request.Changes; t != nil {
+		t.Recorder().Undone(done)
+	}
+}
+
+// Event reports the hosts that failed before the action, such as for an error in their variables.
+// It implements events.Callback.
+func (u *undoing) Event(e events.Event) {
+	if r, ok := e.(events.Result); ok && r.Status != events.OK {
+		u.report(&record.Undone{Run: u.plan.ID, Host: r.Host, State: record.HostUndoFailed, Reason: failure(r)})
+	}
+}
+
+func failure(r events.Result) string {
+	if msg, _ := r.Value.Str("msg"); msg != "" || r.Err == nil {
+		return cmp.Or(msg, r.Status.String())
+	}
+	return r.Err.Error()
+}
+
+// taskResult is a host's result as that of a task.
+func (u *undoing) taskResult(done *record.Undone) actions.Result {
+	changed, diffs := false, value.ListOf()
+	for _, it := range done.Items {
+		changed = changed || it.Status == wire.UndoRestored
+		if it.Diff.Dict != nil && u.opt.RecordDiffs && it.Mode&syscall.S_IROTH != 0 {
+			diffs.Items = append(diffs.Items, u.hidden(it.Diff.Dict))
+		}
+	}
+	msg := summary.State(done, u.opt.Request.Check)
+	if done.Reason != "" {
+		msg += ": " + done.Reason
+	}
+	res := value.DictOf("changed", changed, "failed", done.State != record.HostUndone, "msg", msg)
+	if len(diffs.Items) > 0 {
+		res.Set("diff", diffs)
+	}
+	return res
+}
+
+// hidden is the text of a diff without known secrets, which would not be recognized between its markers.
+func (u *undoing) hidden(diff *value.Dict) *value.Dict {
+	diff = diff.Clone()
+	for _, side := range []string{"before", "after"} {
+		if text, ok := diff.Str(side); ok {
+			diff.Set(side, u.project.Masker.Hide(text))
+		}
+	}
+	return value.DictOf("prepared", events.DiffText(diff))
+}

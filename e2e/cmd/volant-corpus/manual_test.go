@@ -1,0 +1,36 @@
+package main
+
+import (
+	"flag"
+	"os"
+	"testing"
+
+	"github.com/alecthomas/kong"
+
+	"volant/internal/manual/manualtest"
+)
+
+var update = flag.Bool("update", false, "write the generated parts of docs")
+
+func TestCommandsDocument(t *testing.T) {
+	var c cli
+	k, err := kong.New(&c, kong.Name("volant-corpus"))
+	if err != nil {
+		t.Fatal(err)
+	}
+	const file = "../../../docs/reference/commands.md"
+	text := manualtest.Text(k, pages)
+	if *update {
+		if err := manualtest.Replace(file, "volant-corpus", text); err != nil {
+			t.Fatal(err)
+		}
+		return
+	}
+	b, err := os.ReadFile(file)
+	if err != nil {
+		t.Fatal(err)
+	}
+	if part, ok := manualtest.Part(string(b), "volant-corpus"); !ok || part != text {
+		t.Errorf("%s is not what the code says; make golden writes it anew", file)
+	}
+}
