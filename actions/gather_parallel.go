@@ -45,7 +45,8 @@ func factsInParallel(ctx context.Context, r *Run, h ParallelHost, modules []stri
 			if err != nil {
 				return nil, err
 			}
-			if results[i] = got; value.Truth(got.Lookup("finished")) || got.Bool("failed") {
+			results[i] = got
+			if value.Truth(got.Lookup("finished")) || got.Bool("failed") {
 				break
 			}
 			if err := sleep(ctx, "parallel facts", factJobPoll); err != nil {

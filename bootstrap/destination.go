@@ -189,7 +189,8 @@ func destinationOf(o Options, a *sshconfig.Answer, via *Destination) Destination
 		case "addressfamily":
 			usual = "any"
 		case "proxyjump":
-			if v = ""; via != nil {
+			v = ""
+			if via != nil {
 				v, d.Opaque = via.Route, via.Opaque
 			}
 		case "proxycommand":

@@ -80,7 +80,8 @@ func serveLogins(t *testing.T, user ssh.PublicKey, types string, change func(*ss
 		PasswordCallback: func(c ssh.ConnMetadata, password []byte) (*ssh.Permissions, error) {
 			s.mu.Lock()
 			defer s.mu.Unlock()
-			if s.passwords = append(s.passwords, string(password)); string(password) != "right" {
+			s.passwords = append(s.passwords, string(password))
+			if string(password) != "right" {
 				return nil, errors.New("wrong")
 			}
 			return nil, nil

@@ -101,7 +101,8 @@ func TestMergeRules(t *testing.T) {
 				if from[s] != "" {
 					t.Errorf("%s is in %s and %s", s, from[s], file)
 				}
-				if from[s] = file; m.TimestampMs != nil {
+				from[s] = file
+				if m.TimestampMs != nil {
 					t.Errorf("%s has a timestamp", s)
 				}
 			}

@@ -94,11 +94,13 @@ func TestWatch(t *testing.T) {
 			if at.Before(drifted) || at.After(until) {
 				continue
 			}
-			if runs++; len(records[f.request]) == 0 {
+			runs++
+			if len(records[f.request]) == 0 {
 				t.Fatalf("%s of %s did not run: %s", job, at.Format(time.TimeOnly), f.why)
 			}
 			delay := records[f.request][0].Begun.Sub(at)
-			if worst = max(worst, delay); delay > lateAfter {
+			worst = max(worst, delay)
+			if delay > lateAfter {
 				late++
 			}
 		}

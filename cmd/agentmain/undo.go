@@ -63,7 +63,8 @@ func inAllStores(ctx context.Context, h home.Home, job undo.Job, credential agen
 			}
 		}
 	}
-	if add(job.Run(h.Undo())); os.Geteuid() == 0 {
+	add(job.Run(h.Undo()))
+	if os.Geteuid() == 0 {
 		return stores
 	}
 	text, _ := json.Marshal(job) // it has only plain fields

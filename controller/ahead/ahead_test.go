@@ -84,12 +84,11 @@ func TestGuesses(t *testing.T) {
 	if after, err := os.ReadFile(opt.File); err != nil || !bytes.Equal(after, b) {
 		t.Errorf("a run of the same requests wrote the file anew: %v", err)
 	}
-	if acting := (&host{}); true {
-		play(acting)
-		for i, n := range acting.guesses {
-			if i > 0 && n != 0 {
-				t.Errorf("request %d after a change: %d guesses", i, n)
-			}
+	acting := &host{}
+	play(acting)
+	for i, n := range acting.guesses {
+		if i > 0 && n != 0 {
+			t.Errorf("request %d after a change: %d guesses", i, n)
 		}
 	}
 	_, other, _ := ed25519.GenerateKey(nil)

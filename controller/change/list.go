@@ -109,7 +109,8 @@ func List(path string) (*Listing, error) {
 		if line == nil {
 			return l.finish(running), nil
 		}
-		if l.add(line); l.weight > maxWeight {
+		l.add(line)
+		if l.weight > maxWeight {
 			return nil, errors.New("the run has too many hosts and tasks to list its changes")
 		}
 	}
@@ -197,7 +198,8 @@ func (l *lister) add(line record.Line) {
 		l.Tracked = true
 		l.step(line)
 	case *record.End:
-		if l.ended = true; line.Lost > 0 {
+		l.ended = true
+		if line.Lost > 0 {
 			l.Incomplete = "a part of the record could not be written"
 		}
 	}

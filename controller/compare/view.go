@@ -136,7 +136,8 @@ func (v *view) addItem(r *record, result, call *value.Dict, registers bool) {
 	item, status := value.NewDict(8), r.status(result)
 	v.items = append(v.items, item)
 	v.private = v.private || call.Bool("private")
-	if name := text(result, "ansible_loop_var"); v.loop {
+	if v.loop {
+		name := text(result, "ansible_loop_var")
 		item.Set(KindLoop, result.Lookup(name))
 		result.Delete(name)
 		result.Delete(text(result, "ansible_index_var"))

@@ -145,7 +145,8 @@ func (w *walk) mayJoin(pattern string, like setter) {
 		like.def.level = vars.InventoryGroup
 		w.setters.add(w.settersOf(g.Vars, like)...)
 		for i, base := range bases {
-			if like.def.level = vars.InventoryGroupVars; i >= len(inv.Bases()) {
+			like.def.level = vars.InventoryGroupVars
+			if i >= len(inv.Bases()) {
 				like.def.level = vars.PlaybookGroupVars
 			}
 			found, err := w.dirs.Vars(base, nil, g)

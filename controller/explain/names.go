@@ -93,7 +93,8 @@ func (e *explainer) noteVarsFiles(ctx context.Context, play *playbook.Play, host
 		})
 	}
 	play.VarsFiles = all
-	if _ = e.secrets.lockedFile(); locked != nil {
+	_ = e.secrets.lockedFile()
+	if locked != nil {
 		return locked
 	}
 	return err
@@ -147,7 +148,8 @@ func (r *Report) eachText(f func(...*string)) {
 		}
 	}
 	for _, s := range r.Scopes {
-		if variable(s.Variable); s.Play != nil {
+		variable(s.Variable)
+		if s.Play != nil {
 			f(&s.Play.File)
 		}
 		for _, t := range s.Tasks {

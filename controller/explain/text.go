@@ -140,7 +140,8 @@ func (p *printer) details(v *Variable, depth int, root bool) {
 	}
 	listed := 0
 	for _, c := range v.RunTime {
-		if listed++; !root && c.Variable != "" && c.Variable != v.Name {
+		listed++
+		if !root && c.Variable != "" && c.Variable != v.Name {
 			listed--
 		} else if listed <= maxCauses {
 			p.cause(c, depth)

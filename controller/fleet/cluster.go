@@ -57,7 +57,8 @@ func (l *hostLink) fenced(c *conn) error {
 	if !ok || closed.Code != session.CodeFenced {
 		return nil
 	}
-	if l.f.cfg.Lease.Refused(); l.f.cfg.Lease.Lost() {
+	l.f.cfg.Lease.Refused()
+	if l.f.cfg.Lease.Lost() {
 		return context.Canceled
 	}
 	return &Unreachable{Host: l.name, Err: errors.New("the agent reports that the lease of this run has expired")}

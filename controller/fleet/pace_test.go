@@ -40,7 +40,8 @@ func TestPace(t *testing.T) {
 			c.f.hosts.Store(tc.hosts)
 			begin := time.Now()
 			first, _ := c.pace(t.Context())
-			if link.received.Add(tc.packets); tc.answered {
+			link.received.Add(tc.packets)
+			if tc.answered {
 				first()
 			}
 			second, err := c.pace(t.Context())

@@ -28,7 +28,8 @@ func TestSlowWayIsToldOnce(t *testing.T) {
 		for _, host := range hosts {
 			d := &dialer{f: f, key: linkKey{host, 22, "u", ""}}
 			d.load()
-			if d.remember(way); way == waySSH {
+			d.remember(way)
+			if way == waySSH {
 				d.warnSlowPath()
 			}
 		}

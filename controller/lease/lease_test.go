@@ -53,13 +53,16 @@ func TestSilentServer(t *testing.T) {
 func TestLyingHost(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		l, write := held(t)
-		if l.Refused(); l.Lost() {
+		l.Refused()
+		if l.Lost() {
 			t.Error("the host has ended the run")
 		}
-		if write(7, time.Hour); l.Wait(t.Context()) != nil {
+		write(7, time.Hour)
+		if l.Wait(t.Context()) != nil {
 			t.Error("the run does not go on without the database")
 		}
-		if l.Refused(); !l.Lost() {
+		l.Refused()
+		if !l.Lost() {
 			t.Error("a run that is cut off goes on after a refusal")
 		}
 	})

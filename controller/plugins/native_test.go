@@ -106,7 +106,8 @@ func TestNativeFiltersAreThePythonPlugins(t *testing.T) {
 				t.Errorf("%s of %s: got %s, want %s", name, value.Repr(value.ListOf(args...)), got, want)
 			}
 		}
-		if t.Logf("%s: %d of %d compared", name, answered, total); answered < total/3 {
+		t.Logf("%s: %d of %d compared", name, answered, total)
+		if answered < total/3 {
 			t.Errorf("%s: expected the native version to answer a third of the cases", name)
 		}
 	}

@@ -56,7 +56,8 @@ func (b *bridge) takeSecrets(frame *value.Dict) error {
 // sendSecrets gives the callbacks the secrets that were registered since the last event.
 func (c *Callbacks) sendSecrets() {
 	list, sent := c.p.unsentSecrets()
-	if c.p.secretsSent = sent; len(list) == 0 {
+	c.p.secretsSent = sent
+	if len(list) == 0 {
 		return
 	}
 	if data, err := pyjson.Encode(value.DictOf("op", "secrets", secretsKey, value.ListOf(list...))); err == nil {

@@ -123,7 +123,8 @@ func (p *pool) add(ctx context.Context, h Host) {
 		heap.PreferHugePages()
 		platform.RelaxTimers()
 	}
-	if p.queue = append(p.queue, h); p.dialers < maxDials {
+	p.queue = append(p.queue, h)
+	if p.dialers < maxDials {
 		p.dialers++
 		p.work.Go(func() { p.dialQueued(ctx) }) // ends with the queue
 	}
@@ -158,7 +159,8 @@ func (p *pool) sweep(all bool) (empty bool) {
 	now := time.Now()
 	for id, e := range p.entries {
 		if all || e.lost() || e.users == 0 && now.Sub(e.used) >= e.idle {
-			if delete(p.entries, id); e.conn != nil {
+			delete(p.entries, id)
+			if e.conn != nil {
 				p.work.Go(func() { _ = e.conn.Close(session.CodeDone, "") }) // ends when the agent was told
 			}
 		}

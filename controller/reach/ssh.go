@@ -52,12 +52,14 @@ func (h *Host) sshOptions(ctx context.Context, plugin string, o *bootstrap.Optio
 	var err error
 	if own == "ssh" {
 		mechanism, err := h.optionText(ctx, "connection", own, "password_mechanism", nil)
-		if bad.keep(err); mechanism == "disable" {
+		bad.keep(err)
+		if mechanism == "disable" {
 			o.Password = ""
 		}
 	} else {
 		command, err := h.optionText(ctx, "connection", own, "proxy_command", nil)
-		if bad.keep(err); command != "" { // first, so that it counts
+		bad.keep(err)
+		if command != "" { // first, so that it counts
 			o.SSHArgs = "-o " + shlex.Quote("ProxyCommand="+command) + " " + o.SSHArgs
 		}
 	}

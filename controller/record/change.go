@@ -84,10 +84,12 @@ func (b *Builder) change(f *Finding, results []*Result) {
 		}
 		sum.Write(body.Diff)
 	}
-	if same := [sha256.Size]byte(sum.Sum(nil)); !first {
+	same := [sha256.Size]byte(sum.Sum(nil))
+	if !first {
 		f.Varied = f.Varied || same != f.same && f.Diff != ""
 	} else {
-		if f.same = same; len(f.Diff) > maxMessage {
+		f.same = same
+		if len(f.Diff) > maxMessage {
 			f.Diff = clipTo(f.Diff, maxMessage) + "\n"
 		}
 		b.weigh(len(f.Diff))

@@ -68,7 +68,8 @@ func (l *Changes) Bound() {
 	for _, reversible := range []bool{false, true} {
 		for i := range l.Changes {
 			c := &l.Changes[i]
-			if *c = validChange(*c); (c.Reversal != wire.ReversalNone) != reversible {
+			*c = validChange(*c)
+			if (c.Reversal != wire.ReversalNone) != reversible {
 				continue
 			}
 			n := min(len(c.Name), maxChangeName) + min(len(c.Before)+len(c.After)+len(c.Note), 3*maxChangeText)

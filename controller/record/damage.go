@@ -67,7 +67,8 @@ func (d Dir) Import(path string, prepare func(path string) error) (id string, wh
 	}
 	if old, err := Open(d.Path(id)); err == nil {
 		replace := in.supersedes(old, whole)
-		if _ = old.Close(); !replace { // only read
+		_ = old.Close()
+		if !replace { // only read
 			return id, false, ErrExists
 		}
 	} else if !errors.Is(err, fs.ErrNotExist) {

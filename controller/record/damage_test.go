@@ -161,7 +161,8 @@ func TestRecordOnFullDisk(t *testing.T) {
 				t.Errorf("state %s, %d lines, %q; want the end, and %d lines written or counted", s.State, len(lines), s.End.Incomplete(), c.lines+2)
 			}
 			var st syscall.Stat_t
-			if noError(t, syscall.Stat(s.Path, &st)); st.Blocks*512 > s.Size+endReserve/2 {
+			noError(t, syscall.Stat(s.Path, &st))
+			if st.Blocks*512 > s.Size+endReserve/2 {
 				t.Errorf("%d bytes take %d blocks, want the reserve to be released", s.Size, st.Blocks)
 			}
 		})

@@ -18,7 +18,8 @@ func (s *Secrets) AddDocument(text string) {
 		s.AddShort(strings.TrimSpace(line))
 	}
 	for _, m := range field.FindAllStringSubmatch(text, -1) {
-		if name, value := m[1], m[2]; SecretName(name) || strings.Contains(strings.ToLower(name), "key") {
+		name, value := m[1], m[2]
+		if SecretName(name) || strings.Contains(strings.ToLower(name), "key") {
 			if value[0] != '"' || json.Unmarshal([]byte(m[2]), &value) != nil {
 				value = strings.Trim(value, `"'`)
 			}

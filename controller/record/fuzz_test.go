@@ -87,7 +87,8 @@ func fileChecker(tb testing.TB) func(t *testing.T, text string, raw []byte) {
 			_, _, _ = dir.HostDetails(id, "web2")
 		}
 		var shown bytes.Buffer
-		if _ = dir.WriteText(t.Context(), &shown, id); bytes.Contains(shown.Bytes(), []byte(secret)) {
+		_ = dir.WriteText(t.Context(), &shown, id)
+		if bytes.Contains(shown.Bytes(), []byte(secret)) {
 			t.Errorf("the text quotes a file of this machine, want only what the record has:\n%s", &shown)
 		}
 		// Raw bytes may unpack to a full segment, which each reader decodes.

@@ -127,7 +127,8 @@ func (m *Masked) json(args string, shell bool) string {
 			m.Secrets = append(m.Secrets, text)
 			rest := text[inert(text):]
 			m.Ambiguous = m.Ambiguous || parsed || rest != "" || option && n > 1 && wantsValue(words[n-2])
-			if shown = Hidden; !m.whole && (parsed || key != "argv") {
+			shown = Hidden
+			if !m.whole && (parsed || key != "argv") {
 				shown += rest
 			}
 		}
@@ -179,7 +180,8 @@ func (m *Masked) text(text string, shell bool) string {
 		if decoded, err := url.PathUnescape(secret); l.kind == leadURL && err == nil && decoded != secret {
 			m.Secrets = append(m.Secrets, decoded)
 		}
-		if done = end; !m.whole {
+		done = end
+		if !m.whole {
 			n, ambiguous := s.maskable(l, secret, quote)
 			end, m.Ambiguous = begin+n, m.Ambiguous || ambiguous
 		}

@@ -176,7 +176,8 @@ func (p *Replay) outcomes(l *Outcomes) {
 		}
 		p.items = results
 		_, done := p.next(host, "", 0)
-		if p.items = nil; done {
+		p.items = nil
+		if done {
 			continue
 		}
 		v := plainValue(l.Outcomes[i], task.NoLog)

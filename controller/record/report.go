@@ -283,7 +283,8 @@ func (b *Builder) outcomes(l *Outcomes) {
 		}
 		t.Outcomes[i] = l.Outcomes[i]
 	}
-	if s, sum := l.Spent, &b.out.Spent; s != nil {
+	s, sum := l.Spent, &b.out.Spent
+	if s != nil {
 		sum.Render, sum.Connect, sum.Wire, sum.Host, sum.Wait = sum.Render+s.Render, sum.Connect+s.Connect, sum.Wire+s.Wire, sum.Host+s.Host, sum.Wait+s.Wait
 	}
 }

@@ -49,7 +49,8 @@ func (s *Secrets) ofName(templated bool) *Secrets {
 
 // stats encodes the custom statistics. Short secrets of hosts do not change the host names in them.
 func (s *Secrets) stats(stats *events.Stats) json.RawMessage {
-	if stats = stats.WithoutNoLog(Hidden); s.Active() {
+	stats = stats.WithoutNoLog(Hidden)
+	if s.Active() {
 		stats = events.MaskedStats(s.With(Hidden), stats)
 	}
 	return s.body(stats.Custom())

@@ -106,7 +106,8 @@ func (w *writer) put(line []byte) {
 // lose counts lost lines and keeps the first cause. mu is held, or w is closed.
 func (w *writer) lose(lines int, cause error) {
 	if w.lost.lines == 0 {
-		if w.lost.cause = "the disk was too slow"; cause != nil {
+		w.lost.cause = "the disk was too slow"
+		if cause != nil {
 			if failed, ok := errors.AsType[*fs.PathError](cause); ok {
 				cause = failed.Err
 			}

@@ -81,7 +81,8 @@ func (r *Run) generation() uint32 { return uint32(r.opt.Past.Resumed+1) << 16 }
 func (r *Run) lastID(id wire.TaskID) wire.TaskID {
 	for g := r.opt.Past.Resumed; g > 0; g-- {
 		last := id
-		if last.N += uint32(g) << 16; r.opt.Past.Sent(last) != nil {
+		last.N += uint32(g) << 16
+		if r.opt.Past.Sent(last) != nil {
 			return last
 		}
 	}

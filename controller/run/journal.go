@@ -183,7 +183,8 @@ func (j *Journal) end(p *Project, code int, err error, recap *events.Stats) bool
 	lost := j.w.Err()
 	hosts := hostEnds(recap)
 	interrupted := err != nil && (len(hosts) > 0 || j.past != nil || errors.Is(err, context.Canceled))
-	if e := j.w.End(&journal.End{Time: time.Now().UnixNano(), Code: int64(ExitCode(code, err)), Interrupted: interrupted, Hosts: hosts, Failures: j.failures}); lost == nil {
+	e := j.w.End(&journal.End{Time: time.Now().UnixNano(), Code: int64(ExitCode(code, err)), Interrupted: interrupted, Hosts: hosts, Failures: j.failures})
+	if lost == nil {
 		lost = e
 	}
 	if lost != nil {

@@ -75,7 +75,8 @@ func newAPISite(t *testing.T, changes ...func(*settings.Settings)) *apiSite {
 			t.Fatal(err)
 		}
 	}
-	if o.Program = "/bin/false"; storetest.OnPostgres() {
+	o.Program = "/bin/false"
+	if storetest.OnPostgres() {
 		o.Settings.Database = storetest.URL(t)
 	}
 	o.Settings.Relay.Listen, o.Settings.Relay.Address = freeport.Address(t).String(), "127.0.0.1:1"
@@ -96,7 +97,8 @@ func newAPISite(t *testing.T, changes ...func(*settings.Settings)) *apiSite {
 				return map[byte]sample.Outcome{'c': {Is: record.Changed}, 'f': {Is: record.Failed, Message: "no space"}}[letter]
 			}}},
 		})
-		if s.runs = append(s.runs, id); err != nil {
+		s.runs = append(s.runs, id)
+		if err != nil {
 			t.Fatal(err)
 		}
 	}
@@ -153,7 +155,8 @@ func (c apiCaller) call(want int, route, body string) apiReply {
 	if err != nil {
 		c.t.Fatal(err)
 	}
-	if req.Header.Set("Content-Type", "application/json"); c.bearer != "" {
+	req.Header.Set("Content-Type", "application/json")
+	if c.bearer != "" {
 		req.Header.Set("Authorization", "Bearer "+c.bearer)
 	}
 	r, err := c.client.Do(req)

@@ -145,7 +145,8 @@ func crawl(t *testing.T, browser *http.Client, origin string) map[string]string 
 			continue
 		}
 		status, page := getBy(t, browser, origin+todo[0])
-		if pages[path] = page; status != http.StatusOK {
+		pages[path] = page
+		if status != http.StatusOK {
 			t.Errorf("GET %s: status %d, want 200", todo[0], status)
 		}
 		if !strings.HasPrefix(page, "<!doctype html>") {
@@ -188,7 +189,8 @@ func TestBasePathIsNoRoute(t *testing.T) {
 	for _, route := range newRouteSite(t).routes() {
 		set := settings.Defaults()
 		first := strings.Split(route, "/")[1]
-		if set.URL = "https://example.com/" + first; first != "" && set.Check() == nil {
+		set.URL = "https://example.com/" + first
+		if first != "" && set.Check() == nil {
 			t.Errorf("url: %s is accepted, want an error; add it to ownPaths in settings/basepath.go", set.URL)
 		}
 	}

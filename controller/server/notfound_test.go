@@ -61,7 +61,8 @@ func TestHiddenAndAbsentObjectsAreNotFound(t *testing.T) {
 	values, wildcard := s.wildcardValues(), regexp.MustCompile(`\{(.*?)\}`)
 	valuesOf := func(pattern, wildcard string) objects {
 		name := strings.Trim(wildcard, "{}")
-		if before, _, _ := strings.Cut(pattern, "/{id}"); name == "id" {
+		before, _, _ := strings.Cut(pattern, "/{id}")
+		if name == "id" {
 			name = path.Base(before)
 		}
 		o, ok := values[name]

@@ -53,7 +53,8 @@ func TestTeamRights(t *testing.T) {
 		t.Helper()
 		method, path, _ := strings.Cut(route, " ")
 		r, _ := http.NewRequestWithContext(t.Context(), method, address+path, strings.NewReader(body)) // the URL is valid
-		if r.Header.Set("Content-Type", formType); strings.HasPrefix(body, "{") {
+		r.Header.Set("Content-Type", formType)
+		if strings.HasPrefix(body, "{") {
 			r.Header.Set("Content-Type", "application/json")
 		}
 		client := users[who]

@@ -302,7 +302,8 @@ func TestOtherTeamsSeeNothing(t *testing.T) {
 		const route = "PUT /api/v1/access/callers/" + hidden + "-host/project"
 		s.want(http.StatusUnprocessableEntity, route, `{"project": "none"}`)
 		for project := range files {
-			switch body := `{"project": "` + project + `"}`; project {
+			body := `{"project": "` + project + `"}`
+			switch project {
 			case "":
 				s.want(http.StatusNoContent, route, body)
 			case "shop":

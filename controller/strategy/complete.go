@@ -329,7 +329,8 @@ func (b *batch) notifyHost(t *playbook.Task, h *host) {
 func (b *batch) changeInventory(host string, it *task.Outcome) (changed bool, err error) {
 	for _, request := range it.InventoryRequests() {
 		added, err := b.addToInventory(host, it, request)
-		if changed = changed || added; err != nil {
+		changed = changed || added
+		if err != nil {
 			return changed, err
 		}
 	}

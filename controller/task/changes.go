@@ -133,7 +133,8 @@ func (h *managedHost) noteChanges(ctx context.Context, req *fleet.Request, ans *
 		return
 	}
 	task, c := &req.Task, &h.changes
-	if c.ran = true; h.planned != nil && req.SentTo != nil && h.target != nil {
+	c.ran = true
+	if h.planned != nil && req.SentTo != nil && h.target != nil {
 		reason := change.Unsupported(req.SentTo)
 		if req.SentTo.Transient && h.target.Fleet.Transient == enrol.TransientAbsent {
 			reason = "" // a check run installs no agent, but applying the plan does
@@ -183,7 +184,8 @@ func (h *managedHost) becomeUser(ctx context.Context) string {
 func (it *item) noteExecutor(ctx context.Context) {
 	tracker := it.runner.opt.Changes
 	it.notePlannedUndo(ctx, change.ReasonAgentless)
-	if it.changes.ran = true; tracker == nil || it.keywords.check || inspecting[actions.Short(it.resolved)] {
+	it.changes.ran = true
+	if tracker == nil || it.keywords.check || inspecting[actions.Short(it.resolved)] {
 		return
 	}
 	it.changes.Uncovered(change.ReasonAgentless, false)

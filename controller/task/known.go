@@ -135,7 +135,8 @@ func (p *partial) value(ctx context.Context, raw any, place string) any {
 		return v
 	}
 	before := len(p.places)
-	if rest := p.withoutExpressions(ctx, raw, place); len(p.places) > before {
+	rest := p.withoutExpressions(ctx, raw, place)
+	if len(p.places) > before {
 		if v, known := p.render(ctx, rest); known && v != plan.UnknownValue {
 			return v
 		}

@@ -31,7 +31,8 @@ func (it *item) noteManaged(ctx context.Context, tracker *watch.Tracker, res *va
 	case t.Local:
 		m.Elsewhere = "the task runs on the controller"
 	default:
-		if m.User = t.Fleet.SSH.User; t.Become != nil {
+		m.User = t.Fleet.SSH.User
+		if t.Become != nil {
 			m.User = t.Become.User
 		}
 		if link, ok := h.transport.(fleet.Link); ok && !h.agentless {

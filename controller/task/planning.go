@@ -177,7 +177,8 @@ func (it *item) judge(ctx context.Context, res *value.Dict) *value.Dict {
 		status = events.Failed
 	}
 	t.Skipped = t.Skipped || t.Started && t.Mode != plan.NotAtAll && status == events.Skipped // an action may skip with an error
-	if late := it.takeDoubt(); status == events.Failed {                                      // else it is of changed_when and the like
+	late := it.takeDoubt()
+	if status == events.Failed { // else it is of changed_when and the like
 		t.Args = t.Args.Or(late)
 	}
 	if !t.Started && status == events.Failed && p.MayChange() {
@@ -192,7 +193,8 @@ func (it *item) judge(ctx context.Context, res *value.Dict) *value.Dict {
 		t.Notify = slices.DeleteFunc(playbook.TextList(it.Step.Keywords.Value(playbook.Notify)), func(name string) bool { return strings.Contains(name, "{{") })
 	}
 	if at := it.position; at != nil && t.Started && (t.Changed || t.Skipped) && t.Known == nil && at.opt.label != plan.UnknownValue {
-		if t.Label = at.value; at.opt.label != nil {
+		t.Label = at.value
+		if at.opt.label != nil {
 			t.Label, _, _ = it.Scope(ctx, it.vars).Render(at.opt.label) // label reports the error
 		}
 	}

@@ -75,8 +75,10 @@ func TestResolveUnusualModules(t *testing.T) {
 		var got string
 		if m, err := u.Resolve(name, Scope{}); err != nil {
 			got = err.Error()
-		} else if got = m.Name; len(m.Deprecations) > 0 {
-			got += ": " + m.Deprecations[0].Msg
+		} else if len(m.Deprecations) > 0 {
+			got = m.Name + ": " + m.Deprecations[0].Msg
+		} else {
+			got = m.Name
 		}
 		if !strings.HasSuffix(got, want) {
 			t.Errorf("Resolve(%q) = %q, want it to end with %q", name, got, want)

@@ -228,7 +228,8 @@ func (s *Setup) keepAdditions(ctx context.Context, oldSite, env, site string) er
 		if slices.Contains([]string{"ansible_core", "pip", "setuptools"}, name) {
 			continue
 		}
-		if err := s.pipInstall(ctx, env, name).Run(); ctx.Err() != nil {
+		err := s.pipInstall(ctx, env, name).Run()
+		if ctx.Err() != nil {
 			return ctx.Err()
 		} else if err != nil {
 			_, _ = fmt.Fprintf(s.Out, "[WARNING]: The Python package %s could not be reinstalled. Run: %s/bin/pip install %[1]s\n", name, s.Dir)

@@ -118,7 +118,8 @@ func (d *deriver) command() {
 	for _, key := range []string{"creates", "removes"} {
 		if name := d.arg(key); name != "" {
 			f := d.file(below(d.arg("chdir"), name))
-			if f.Shallow = true; strings.ContainsAny(name, "*?[") {
+			f.Shallow = true
+			if strings.ContainsAny(name, "*?[") {
 				f.Skip = reasonPattern
 			}
 		}
@@ -157,7 +158,8 @@ func (d *deriver) unit() {
 		return
 	}
 	u := d.named(wire.ChangeUnit, name)
-	if u.Shallow = !running; !unitSuffix.MatchString(name) {
+	u.Shallow = !running
+	if !unitSuffix.MatchString(name) {
 		u.Resource.Name += ".service"
 	}
 	if scope := d.arg("scope"); scope != "" && scope != "system" {
@@ -199,7 +201,8 @@ func (d *deriver) packages() {
 			if name == "" {
 				continue
 			}
-			if p := d.named(wire.ChangePackage, name); strings.ContainsAny(name, "*?[") {
+			p := d.named(wire.ChangePackage, name)
+			if strings.ContainsAny(name, "*?[") {
 				p.Skip = reasonPattern
 			}
 		}

@@ -109,7 +109,8 @@ func buildFleet(t *testing.T, dir string) *Fleet {
 	testwait.Within(t, 5*time.Minute, "the last check to finish", func() bool {
 		var open struct{ Items []struct{} }
 		for _, state := range []string{"queued", "running"} {
-			if b.call("/api/v2/requests?status="+state, "", &open); len(open.Items) > 0 {
+			b.call("/api/v2/requests?status="+state, "", &open)
+			if len(open.Items) > 0 {
 				return false
 			}
 		}

@@ -173,7 +173,8 @@ func TestWatchAndRemediate(t *testing.T) {
 		w.sudo(host, "touch /etc/greeting")
 		w.sudo(host, `sh -c "cp -p /etc/greeting /etc/greeting.new; mv /etc/greeting.new /etc/greeting"`)
 	}
-	if w.settle(); w.runsBy("watch", true) > 0 {
+	w.settle()
+	if w.runsBy("watch", true) > 0 {
 		t.Errorf("expected no check after the job's own changes, a touch and a rename, got %+v", w.b.runs())
 	}
 
@@ -214,7 +215,8 @@ func TestWatchAndRemediate(t *testing.T) {
 			t.Logf("%s on %s: remediated after %.2f s, with a grace period of 5 s", c.name, host, time.Since(changed).Seconds())
 		}
 	}
-	if w.settle(); w.runsBy("remediation", false) != 2*len(handChanges) {
+	w.settle()
+	if w.runsBy("remediation", false) != 2*len(handChanges) {
 		t.Errorf("expected one remediation for each change, got %+v", w.b.runs())
 	}
 

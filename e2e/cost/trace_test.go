@@ -29,7 +29,8 @@ func readTrace(t *testing.T, path string) (n calls) {
 	t.Helper()
 	seen := map[string]bool{} // the files of a module count once, because a run checks them again as time passes
 	for _, m := range traceLine.FindAllStringSubmatch(readText(t, path), -1) {
-		switch name, args := m[1], m[2]; name {
+		name, args := m[1], m[2]
+		switch name {
 		case "execve":
 			n.programs++
 		case "clone", "clone3", "fork", "vfork":

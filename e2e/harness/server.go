@@ -62,7 +62,8 @@ func StartServer(t *testing.T, cmd *exec.Cmd) *Server {
 	t.Cleanup(func() {
 		kill := time.AfterFunc(testwait.Timeout, func() { _ = s.Process.Kill() })
 		defer kill.Stop()
-		if s.Stop(syscall.SIGTERM); t.Failed() {
+		s.Stop(syscall.SIGTERM)
+		if t.Failed() {
 			text := s.Log()
 			t.Logf("the output of %s ends with:\n%s", cmd, text[max(0, len(text)-5000):])
 		}

@@ -91,7 +91,8 @@ func TestFirstRunOffersSetup(t *testing.T) {
 	b := make([]byte, 4096)
 	for {
 		n, err := user.Read(b)
-		if shown += string(b[:n]); err != nil {
+		shown += string(b[:n])
+		if err != nil {
 			break
 		}
 		if !answered && strings.Contains(shown, "a private copy of ansible-core 2.19? [Y/n]:") {

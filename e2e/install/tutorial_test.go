@@ -55,7 +55,8 @@ func TestTutorial(t *testing.T) {
 	})
 	remediated := false
 	for _, block := range regexp.MustCompile("(?ms)^```(\\w+)\n(.*?)^```$").FindAllStringSubmatch(string(page), -1) {
-		switch kind, text := block[1], block[2]; kind {
+		kind, text := block[1], block[2]
+		switch kind {
 		case "sh":
 			t.Logf("not run, because it builds and downloads:\n%s", text)
 		case "ini", "yaml":
@@ -154,7 +155,8 @@ func (r *tutorial) remediate(diff string) {
 		}
 	}
 	var findings struct{ Items []struct{ ID any } }
-	if r.call("findings", "", &findings); len(findings.Items) != 1 {
+	r.call("findings", "", &findings)
+	if len(findings.Items) != 1 {
 		r.t.Fatalf("expected one finding, got %v", findings)
 	}
 	r.launch(fmt.Sprintf("findings/%v/remediate", findings.Items[0].ID))

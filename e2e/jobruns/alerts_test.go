@@ -145,7 +145,8 @@ receivers:
 	fire("web2:9100", "web3:9100")
 	f.awaitNotification("Alerts fire for 3 hosts, but max_hosts is 2.")
 	var requests struct{ Items []any }
-	if f.call("/requests", "", &requests); len(requests.Items) != 1 {
+	f.call("/requests", "", &requests)
+	if len(requests.Items) != 1 {
 		t.Errorf("got %d requests, want 1", len(requests.Items))
 	}
 	f.wantRuns("1-web1", summary)

@@ -19,7 +19,8 @@ func TestAPIFollowsAndCancelsRun(t *testing.T) {
 		}
 	}
 	var answers struct{ Asked, Matching int }
-	if call("/jobs/infra/slow/ask", `{"question": "file /"}`, &answers); answers.Asked != 1 || answers.Matching != 1 {
+	call("/jobs/infra/slow/ask", `{"question": "file /"}`, &answers)
+	if answers.Asked != 1 || answers.Matching != 1 {
 		t.Errorf("want one host with the file, got %+v", answers)
 	}
 	var request struct {
@@ -50,7 +51,8 @@ func TestAPIFollowsAndCancelsRun(t *testing.T) {
 	call("/runs/"+request.Run+"/cancel", "{}", nil)
 	await("event: finished")
 	var run struct{ Status string }
-	if call("/runs/"+request.Run, "", &run); run.Status != "interrupted" {
+	call("/runs/"+request.Run, "", &run)
+	if run.Status != "interrupted" {
 		t.Errorf("want the status interrupted, got %s", run.Status)
 	}
 	testwait.Until(t, "a finished request", func() bool { call("/requests/1", "", &request); return request.Status == "finished" })

@@ -114,7 +114,8 @@ func TestEnvReachesTheRunAcrossARestartAndIsMasked(t *testing.T) {
 	at, _ = f.post("ana", "/jobs/infra/hostless", url.Values{"what": {"run"}})
 	text += f.says(at, "Cannot read the inventory", "rejected ********")
 	_, body := f.post("ana", "/ask", url.Values{"job": {"infra/broken"}, "question": {"kernel"}})
-	if text += body; !strings.Contains(body, "rejected ********") {
+	text += body
+	if !strings.Contains(body, "rejected ********") {
 		t.Errorf("expected the masked error of the inventory script:\n%s", body)
 	}
 	f.stop()

@@ -27,7 +27,8 @@ func (f *fixture) field(path, name string) string {
 		for _, item := range page.Items {
 			values = append(values, fmt.Sprint(item[name]))
 		}
-		if cursor = "&cursor=" + page.Next; page.Next == "" {
+		cursor = "&cursor=" + page.Next
+		if page.Next == "" {
 			return strings.Join(values, " ")
 		}
 	}

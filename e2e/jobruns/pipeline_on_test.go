@@ -87,7 +87,8 @@ func TestPipelinesFromTheCommandLine(t *testing.T) {
 	volant("pipeline approve "+id, 1, "rejected the request") // her own
 	volant("pipeline cancel "+id+" --stage 1", 1, "stage 1")
 	volant("pipeline cancel "+id+" --stage 2", 0)
-	if err := cmd.Wait(); cmd.ProcessState.ExitCode() != 2 || !strings.Contains(shown(), ": canceled.") {
+	err := cmd.Wait()
+	if cmd.ProcessState.ExitCode() != 2 || !strings.Contains(shown(), ": canceled.") {
 		t.Errorf("expected exit code 2 after the cancellation, got %v:\n%s", err, shown())
 	}
 	volant("pipeline show 999", 1, "999")
@@ -138,8 +139,9 @@ func TestRolloutIsApprovedAndUndone(t *testing.T) {
 		t.Fatalf("expected an outdated form to be refused, got:\n%s", body)
 	}
 	s.post("ben", page+"/approve", url.Values{"stage": {"2"}})
-	if err := cmd.Wait(); cmd.ProcessState.ExitCode() != 2 || !strings.Contains(shown(), ": halted.") {
-		t.Fatalf("expected exit code 2 after the halt, got %v:\n%s", err, shown())
+	exit := cmd.Wait()
+	if cmd.ProcessState.ExitCode() != 2 || !strings.Contains(shown(), ": halted.") {
+		t.Fatalf("expected exit code 2 after the halt, got %v:\n%s", exit, shown())
 	}
 	if out, err := laptop("pipeline", "undo", id).CombinedOutput(); err != nil {
 		t.Fatalf("expected the undo to start, got %v:\n%s", err, out)

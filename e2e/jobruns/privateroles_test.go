@@ -46,7 +46,8 @@ func TestPrivateRequirements(t *testing.T) {
 	git, _ := exec.LookPath("git") // gittest has found it
 	var refused atomic.Int32
 	other := httptest.NewTLSServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		if refused.Add(1); r.Header.Get("Authorization") != "" {
+		refused.Add(1)
+		if r.Header.Get("Authorization") != "" {
 			t.Errorf("expected no credentials for %s on the other host", r.URL)
 		}
 		w.Header().Set("WWW-Authenticate", "Basic")
@@ -104,7 +105,8 @@ func TestPrivateRequirements(t *testing.T) {
 		refused.Store(0)
 		commitFiles(t, project, map[string]string{"requirements.yml": "- {src: 'git+" + source + "', name: web}\n"})
 		f.post("ana", "/jobs/infra", nil)
-		if f.says("/jobs", "web was NOT installed", source); refused.Load() == 0 {
+		f.says("/jobs", "web was NOT installed", source)
+		if refused.Load() == 0 {
 			t.Errorf("%s: expected the other host to be called", source)
 		}
 	}

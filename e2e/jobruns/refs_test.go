@@ -78,7 +78,8 @@ func TestRefsAndReload(t *testing.T) {
 		}
 		cmd := harness.ServerCommand(dir)
 		cmd.Env = harness.ServerEnviron(f.home)
-		if servers = append(servers, harness.StartServer(t, cmd)); dir == f.dir {
+		servers = append(servers, harness.StartServer(t, cmd))
+		if dir == f.dir {
 			f.address = servers[0].URL
 			f.join("ana", servers[0].FirstLink())
 		}

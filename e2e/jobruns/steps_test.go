@@ -83,7 +83,8 @@ func (s *stagesSite) expectLog(want ...string) {
 	s.t.Helper()
 	text, _ := os.ReadFile(filepath.Join(s.work, "log")) // missing if nothing ran
 	got := slices.DeleteFunc(strings.Split(string(text), "\n"), func(line string) bool { return line == "" })
-	if slices.Sort(got); !slices.Equal(got, slices.Sorted(slices.Values(want))) {
+	slices.Sort(got)
+	if !slices.Equal(got, slices.Sorted(slices.Values(want))) {
 		s.t.Fatalf("got the log %q, want %q", got, want)
 	}
 	s.putFile(filepath.Join(s.work, "log"), "")
@@ -190,7 +191,8 @@ func TestSlicesAreOneRunOfTheJob(t *testing.T) {
 	var job struct {
 		Last struct{ Status string } `json:"last_run"`
 	}
-	if s.api("ana", "/jobs/infra/site", "", &job); job.Last.Status != "failed" {
+	s.api("ana", "/jobs/infra/site", "", &job)
+	if job.Last.Status != "failed" {
 		t.Errorf("expected the failed slice as the job's last run, got %+v", job)
 	}
 	s.putFile(filepath.Join(s.work, "fixed"), "")
@@ -232,7 +234,8 @@ func TestSlicesNotifyDriftOnce(t *testing.T) {
 	s.reaches(s.launch("site", `{"check": true}`), "succeeded")
 	select {
 	case n := <-got:
-		if slices.Sort(n.Hosts); n.Outcome != "drifted" || !slices.Equal(n.Hosts, []string{"h2", "h3"}) {
+		slices.Sort(n.Hosts)
+		if n.Outcome != "drifted" || !slices.Equal(n.Hosts, []string{"h2", "h3"}) {
 			t.Errorf("expected one notification of drift on h2 and h3, got %+v", n)
 		}
 	case <-time.After(testwait.Timeout):

@@ -31,7 +31,8 @@ func TestStrictCheck(t *testing.T) {
 	}
 	f.says("/jobs/infra/site", "Check runs can change hosts", "Leave &lt;a&gt; mark (command)", "play.yml:4:7", "days: any")
 	before := loads()
-	if f.get("ana", "/jobs/infra/site"); loads() != before {
+	f.get("ana", "/jobs/infra/site")
+	if loads() != before {
 		t.Error("a second view must not load the playbook")
 	}
 	f.write(map[string]string{"play.yml": play + "    - include_tasks: '{{ file }}'\n"})

@@ -44,7 +44,8 @@ func newUndoSite(t *testing.T, database, keys string) *undoSite {
 		"hosts": string(inventory), "site.yml": undoPlaybook, "motd.j2": "bad\n", "ansible.cfg": "[volant]\nundo_tracked = " + s.root + "\n",
 	})
 	config := fmt.Sprintf("listen: 127.0.0.1:0\ngroups: {leads: [ana, ben]}\nprojects: {infra: {git: %q, poll: 1s, launch_refs: mine}}\n", s.git.Dir)
-	if s.dirs = []string{s.dir}; database != "" {
+	s.dirs = []string{s.dir}
+	if database != "" {
 		s.dirs, config = append(s.dirs, t.TempDir()), config+fmt.Sprintf("database: %q\n", database)
 	}
 	for _, dir := range s.dirs {
@@ -54,7 +55,8 @@ func newUndoSite(t *testing.T, database, keys string) *undoSite {
 		}
 		cmd := harness.ServerCommand(dir)
 		cmd.Env = harness.ServerEnviron(s.home)
-		if server := harness.StartServer(t, cmd); dir == s.dir {
+		server := harness.StartServer(t, cmd)
+		if dir == s.dir {
 			s.address = server.URL
 			s.join("ana", server.FirstLink())
 		}
@@ -183,7 +185,8 @@ func TestUndoOnAnotherServer(t *testing.T) {
 
 	writeTree(t, s.root, map[string]string{"h2": "edited\n"})
 	undo, second := request("/runs/"+run+"/undo", "{}", "Conflict: 1 host")
-	if s.expectFiles("after the undo", "old edited"); first == second {
+	s.expectFiles("after the undo", "old edited")
+	if first == second {
 		t.Errorf("expected another server than %s to undo the run", first)
 	}
 	s.says("/api/v2/runs/"+undo, `"status":"failed"`, `"undo":true`)

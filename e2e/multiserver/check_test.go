@@ -126,7 +126,8 @@ func (c *chaos) checkFirings(job string, end time.Time) (n int) {
 		}
 		last = at
 	}
-	if c.must(rows.Err()); end.Sub(last) > time.Minute {
+	c.must(rows.Err())
+	if end.Sub(last) > time.Minute {
 		c.violation("%s has not fired since %s", job, last)
 	}
 	return n

@@ -99,7 +99,10 @@ func (c *chaos) checkPipeline(p pipeline) (repeats int) {
 		requests := c.stageRequests(p.id, fmt.Sprint(i))
 		if ends[name] == 0 || starts[name] > len(requests) || !slices.ContainsFunc(requests, func(q Request) bool { return q.outcome == "changed" }) {
 			c.violation("%+v: %s started %d times and ended %d times in %+v", p, name, starts[name], ends[name], requests)
-		} else if repeats += len(requests) - 1; slices.ContainsFunc(requests[:len(requests)-1], func(q Request) bool { return !c.wasHit(q) }) {
+			continue
+		}
+		repeats += len(requests) - 1
+		if slices.ContainsFunc(requests[:len(requests)-1], func(q Request) bool { return !c.wasHit(q) }) {
 			c.violation("%+v: %s was repeated without a fault of its server: %+v", p, name, requests)
 		}
 	}

@@ -40,7 +40,8 @@ func TestShare(t *testing.T) {
 	s.must(b.call("/api/v1/servers/"+a.id+"/undrain", "{}", nil))
 	next := a.Ask("site")
 	var waiting struct{ Waits string }
-	if s.must(a.call(fmt.Sprint("/api/v1/requests/", next), "", &waiting)); waiting.Waits != "Another run of this job is in progress." {
+	s.must(a.call(fmt.Sprint("/api/v1/requests/", next), "", &waiting))
+	if waiting.Waits != "Another run of this job is in progress." {
 		t.Errorf("the second run waits for %q", waiting.Waits)
 	}
 	s.must(a.call(fmt.Sprintf("/api/v1/requests/%d/cancel", held), "{}", nil))
@@ -79,10 +80,12 @@ func TestAccessEndsWithSSH(t *testing.T) {
 	s.Ends(s.Add().Ask("site"), "changed")
 	s.command("volant-lab", "sshd", "--dir", s.lab, "stop")
 	b := s.Add()
-	if b.awaitSharing(); !b.reaches() {
+	b.awaitSharing()
+	if !b.reaches() {
 		t.Fatal("the voucher does not open the host")
 	}
-	if onHost(": > ~/.ssh/authorized_keys"); b.reaches() {
+	onHost(": > ~/.ssh/authorized_keys")
+	if b.reaches() {
 		t.Error("the host is open although the SSH key is gone")
 	}
 }

@@ -359,7 +359,8 @@ func TestLyingRelayOnStreams(t *testing.T) {
 		if !errors.Is(err, tc.want) {
 			t.Errorf("%s: %v", tc.name, err)
 		}
-		if all.Wait(); seen.Len() == 0 || strings.Contains(seen.String(), secret) {
+		all.Wait()
+		if seen.Len() == 0 || strings.Contains(seen.String(), secret) {
 			t.Errorf("%s: the relay saw %q", tc.name, seen.String())
 		}
 	}

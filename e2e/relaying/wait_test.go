@@ -76,7 +76,8 @@ func (j *joining) prints(text string) {
 func (j *joining) exits(code int, text string) {
 	j.t.Helper()
 	j.prints(text)
-	if _ = j.cmd.Wait(); j.cmd.ProcessState.ExitCode() != code {
+	_ = j.cmd.Wait()
+	if j.cmd.ProcessState.ExitCode() != code {
 		j.t.Errorf("expected exit code %d, got %s:\n%s", code, j.cmd.ProcessState, j.output())
 	}
 }

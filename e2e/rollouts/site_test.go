@@ -146,7 +146,8 @@ func (s *site) await(path string, want model.PipelineState) (p client.Pipeline, 
 	s.t.Helper()
 	testwait.Poll(3*time.Minute, func() bool {
 		r := s.user.Get(s.url + path + "?charts=true")
-		if p, body = (client.Pipeline{}), r.Body; r.Err() != nil { // it has not started
+		p, body = (client.Pipeline{}), r.Body
+		if r.Err() != nil { // it has not started
 			body = s.user.Get(s.url + strings.Replace(path, "pipelines", "requests", 1)).Body
 			return false
 		}

@@ -94,7 +94,8 @@ func (s *sequence) runGit(args ...string) {
 // hold keeps runs of a job in their task, or lets them finish.
 func (s *sequence) hold(job int, hold bool) {
 	how := syscall.LOCK_UN
-	if s.held[job] = hold; hold {
+	s.held[job] = hold
+	if hold {
 		how = syscall.LOCK_EX
 	}
 	s.must(syscall.Flock(int(s.locks[job].Fd()), how))
@@ -127,7 +128,8 @@ func (s *sequence) executions() map[int64]execution {
 		e := all[id]
 		e.expected, err = strconv.Atoi(fields[1])
 		s.must(err)
-		if e.hosts = append(e.hosts, fields[2]); !slices.Contains(e.details, fields[3]) {
+		e.hosts = append(e.hosts, fields[2])
+		if !slices.Contains(e.details, fields[3]) {
 			e.details = append(e.details, fields[3])
 		}
 		all[id] = e

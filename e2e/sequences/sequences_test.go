@@ -97,7 +97,8 @@ func (s *sequence) note(format string, args ...any) {
 func (s *sequence) run(seed uint64, r *rand.Rand) {
 	s.setUp(r)
 	s.t.Cleanup(func() {
-		if s.stop(); s.t.Failed() {
+		s.stop()
+		if s.t.Failed() {
 			s.t.Logf("make sequences SEED=%d RUNS=1 LENGTH=%d repeats this sequence:\n%s\n\nThe server's log:\n%s", seed, *length, strings.Join(s.history, "\n"), &s.log)
 		}
 	})
@@ -183,7 +184,8 @@ func (s *sequence) observe() (expected string) {
 	}
 	rows := map[int64]row{}
 	for _, r := range s.rows(from) {
-		if rows[r.id] = r; r.id > s.lastID() {
+		rows[r.id] = r
+		if r.id > s.lastID() {
 			s.t.Fatalf("expected no request that no action caused, got %+v", r)
 		}
 	}

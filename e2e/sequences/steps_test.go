@@ -244,7 +244,8 @@ func (s *sequence) deliverPush(webhook bool) {
 	for _, q := range s.adopt(push) {
 		requested = append(requested, q.job)
 	}
-	if slices.Sort(requested); !slices.Equal(requested, []int{0, 1}) {
+	slices.Sort(requested)
+	if !slices.Equal(requested, []int{0, 1}) {
 		s.t.Fatalf("expected the push to request each job once, got the jobs %v", requested)
 	}
 }

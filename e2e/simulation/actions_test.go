@@ -98,7 +98,8 @@ func (w *world) step() {
 	if w.converging { // for the listing and for further arrivals
 		wait, w.converging = max(wait, core.PollInterval), false
 	}
-	if w.settle(wait); len(w.running()) > 0 {
+	w.settle(wait)
+	if len(w.running()) > 0 {
 		w.compare()
 	}
 }

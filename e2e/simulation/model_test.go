@@ -280,7 +280,8 @@ func (w *world) gateEvaluated(verdict model.Verdict) {
 	case model.GateFailed:
 		w.saw("failed gate", true)
 		w.reject(r.version, r.id, true)
-		if r.failed = true; !w.rules.undoOnFailure {
+		r.failed = true
+		if !w.rules.undoOnFailure {
 			w.holds = append(w.holds, &hold{hosts: slices.Clone(r.hosts), gate: r.id})
 		}
 	}
@@ -310,7 +311,8 @@ func (w *world) noteSuccesses() {
 			version := w.contents[q.Content] // the directory may have changed since the plan
 			w.reject(version, id, w.rejected[version][id])
 		}
-		if delete(w.plans, id); q.State != model.RequestFinished || q.Error != "" {
+		delete(w.plans, id)
+		if q.State != model.RequestFinished || q.Error != "" {
 			continue
 		}
 		for _, name := range p.hosts {

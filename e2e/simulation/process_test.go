@@ -91,7 +91,8 @@ func (s system) Start(cmd *exec.Cmd, passed *osuser.Files) (wait func() error, e
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	crash := s.crashAt
-	if s.crashAt = ""; crash != "" {
+	s.crashAt = ""
+	if crash != "" {
 		s.server.crash()
 		s.events = append(s.events, func() {
 			s.note("  %s of request %d", crash, p.id)

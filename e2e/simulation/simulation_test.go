@@ -70,7 +70,8 @@ func TestHistoriesFollowTheManual(t *testing.T) {
 			}
 		})
 	}
-	if workers.Wait(); t.Failed() {
+	workers.Wait()
+	if t.Failed() {
 		return
 	}
 	t.Logf("%d histories of %d steps took %.1f s, and %.1f s of CPU time", *histories, *length, time.Since(started).Seconds(), (cpuTime(t) - before).Seconds())

@@ -50,7 +50,8 @@ func TestFallback(t *testing.T) {
 		return l.Run(time.Minute, "volant", append(args, "-i", l.Inventory())...)
 	}
 	out, code = volant("adhoc", "h2", "-m", "raw", "-a", "true")
-	if l.Want(out, code, 0); strings.Contains(out, fallbackWarning) {
+	l.Want(out, code, 0)
+	if strings.Contains(out, fallbackWarning) {
 		t.Errorf("the second run warned again:\n%s", out)
 	}
 	wantOnHost(l, "h2", "test -e ~/probes || echo not probed", "not probed")
@@ -190,7 +191,8 @@ func TestAgentNone(t *testing.T) {
 	t.Parallel()
 	l := foreignLab(t, "1")
 	out, code := l.RunEnv(append(l.Env, "VOLANT_AGENT=none"), time.Minute, "volant", "adhoc", "all", "-i", l.Inventory(), "-m", "raw", "-a", "true")
-	if l.Want(out, code, 0); strings.Contains(out, "WARNING") {
+	l.Want(out, code, 0)
+	if strings.Contains(out, "WARNING") {
 		t.Errorf("got a warning, want none:\n%s", out)
 	}
 	wantOnHost(l, "h1", "test -e ~/.local/share/volant-agent || echo absent", "absent")
@@ -209,7 +211,8 @@ func TestFallbackToTransient(t *testing.T) {
 	out, code = ping()
 	l.Want(out, code, 0, "gets a temporary agent for each run", "pong")
 	out, code = ping()
-	if l.Want(out, code, 0, "pong"); strings.Contains(out, "temporary agent for each run") {
+	l.Want(out, code, 0, "pong")
+	if strings.Contains(out, "temporary agent for each run") {
 		t.Errorf("the second run warned again:\n%s", out)
 	}
 }

@@ -44,7 +44,8 @@ func differingSubjects(before, after string) (subjects []string) {
 		}
 	}
 	for line, n := range counts {
-		if subject, _, _ := strings.Cut(line, "\t"); n != 0 {
+		subject, _, _ := strings.Cut(line, "\t")
+		if n != 0 {
 			subjects = append(subjects, subject)
 		}
 	}
@@ -67,7 +68,8 @@ func wantOnlyReported(l *harness.Lab, before string, code int, args ...string) {
 		}
 		text := fmt.Sprintf("%s: %s %s (%s): %s", item.Status, item.Change.Kind, item.Change.Name, item.Task, item.Reason)
 		// os_hardening creates this directory, and the next login puts a file into it.
-		if l.T.Log(text); item.Status != wire.UndoNotReversed && item.Change.Name != "/run/faillock" {
+		l.T.Log(text)
+		if item.Status != wire.UndoNotReversed && item.Change.Name != "/run/faillock" {
 			l.T.Errorf("expected no conflict or failure, got %s", text)
 		}
 		named[item.Change.Name] = true
@@ -76,7 +78,8 @@ func wantOnlyReported(l *harness.Lab, before string, code int, args ...string) {
 		}
 	}
 	for _, subject := range changedSince(l, before) {
-		if l.T.Log("differs:", subject); !named[subject] {
+		l.T.Log("differs:", subject)
+		if !named[subject] {
 			l.T.Errorf("expected %s to be restored or reported", subject)
 		}
 	}

@@ -179,7 +179,8 @@ func (s *releasedServer) check(db *sql.DB) {
 	server.Stop(syscall.SIGTERM)
 
 	var schedules int
-	if s.must(db.QueryRowContext(t.Context(), "SELECT count(*) FROM schedules").Scan(&schedules)); schedules != 1 {
+	s.must(db.QueryRowContext(t.Context(), "SELECT count(*) FROM schedules").Scan(&schedules))
+	if schedules != 1 {
 		t.Errorf("expected the stored schedule to be continued, got %d schedules", schedules)
 	}
 }

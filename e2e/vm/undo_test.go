@@ -18,7 +18,8 @@ func TestUndoKeepsTheLabelsOfAccountFiles(t *testing.T) {
 		l.Want(out, code, 0)
 	}
 	after := l.MustExec(harness.VM, labels)
-	if t.Log(after); after != before {
+	t.Log(after)
+	if after != before {
 		t.Errorf("expected the labels of before the run:\n%s", before)
 	}
 	t.Log(l.MustExec(harness.VM, `test "$(getenforce)" = Enforcing && ! id app && printf 'Lab-4-secret\nLab-4-secret\n' | passwd other && userdel other`))

@@ -46,7 +46,8 @@ const (
 func readSSHD(f *files, a Account) *sshd {
 	s := &sshd{files: f, account: a}
 	for _, file := range sshdFiles {
-		if s.file(file, always, 0); len(s.text) > 0 {
+		s.file(file, always, 0)
+		if len(s.text) > 0 {
 			break
 		}
 	}

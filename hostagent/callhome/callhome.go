@@ -86,7 +86,8 @@ func (c *Caller) keep(ctx context.Context, s home.Call) {
 	for try := 0; ; try++ {
 		begun := time.Now()
 		conn, err := c.dial(ctx, s, tcp)
-		if tcp = tcp || err != nil; err == nil {
+		tcp = tcp || err != nil
+		if err == nil {
 			tcp = conn.RemoteAddr() == session.TunnelAddr.String() // else UDP works again
 			err = c.hold(ctx, s, conn)
 		} else if s.Proxy != "" && ctx.Err() == nil {

@@ -59,7 +59,8 @@ func (w *homeWatcher) open() (*watch.Watcher, error) {
 func (w *homeWatcher) close() {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	if w.closed = true; w.stop != nil {
+	w.closed = true
+	if w.stop != nil {
 		w.stop()
 	}
 }

@@ -40,7 +40,8 @@ func Listen(ctx context.Context, changed func(path string)) error {
 	defer c.Close() //nolint:errcheck // nothing is left to send
 	defer context.AfterFunc(ctx, func() { _ = c.Close() })()
 	var calls []byte
-	if serial := uint32(3); destination != "" {
+	serial := uint32(3)
+	if destination != "" {
 		for _, match := range matches {
 			calls = append(calls, call(serial, "org.freedesktop.DBus", "/org/freedesktop/DBus", "org.freedesktop.DBus", "AddMatch", match)...)
 			serial++

@@ -23,10 +23,12 @@ func TestLastUserRemovesTransientHome(t *testing.T) {
 	first, agent := hold("volant-run-a")
 	_, job := hold("volant-run-a")
 	second, otherAgent := hold("volant-run-b")
-	if agent(); !exists(first) {
+	agent()
+	if !exists(first) {
 		t.Error("expected the directory to stay for the background job")
 	}
-	if job(); exists(first) || !exists(second) {
+	job()
+	if exists(first) || !exists(second) {
 		t.Error("expected only the directory of the other run to stay")
 	}
 	otherAgent()

@@ -35,7 +35,8 @@ func WorkerUndo(agent Home) string {
 // purgeUndo removes the undo store of this user's workers. Root's stays if root has an agent, which shares it.
 func purgeUndo() error {
 	dirs := []string{idle.UndoOf(os.Getuid())}
-	if h := DefaultHome(0, ""); os.Getuid() == 0 {
+	h := DefaultHome(0, "")
+	if os.Getuid() == 0 {
 		if _, err := os.Lstat(h.Path("key")); errors.Is(err, fs.ErrNotExist) {
 			dirs = append(dirs, h.Undo())
 		}

@@ -34,7 +34,8 @@ func Zone(tz string, set bool) *time.Location {
 	file := localtime
 	if set {
 		tz = strings.TrimPrefix(tz, ":")
-		if file = tz; !filepath.IsAbs(tz) {
+		file = tz
+		if !filepath.IsAbs(tz) {
 			file = filepath.Join(zoneinfo, tz)
 		}
 		if tz == "" {

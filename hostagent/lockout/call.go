@@ -44,11 +44,13 @@ func Call(ctx context.Context, cfg become.Config, r wire.LockoutRequest) *wire.L
 }
 
 func call(ctx context.Context, cfg become.Config, r wire.LockoutRequest) (*wire.LockoutReply, error) {
-	if r.UID, r.Home = os.Getuid(), cfg.Dir; r.UID == 0 {
+	r.UID, r.Home = os.Getuid(), cfg.Dir
+	if r.UID == 0 {
 		return Serve(ctx, r), nil
 	}
 	b := r.Become
-	if r.Become = nil; b == nil {
+	r.Become = nil
+	if b == nil {
 		return nil, errors.New("the login user is not root, and become is not configured")
 	}
 	params := becomecmd.ParamsOf(b)

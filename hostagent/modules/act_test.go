@@ -180,7 +180,8 @@ func (g *guard) node(n ast.Node, acted bool) {
 				}
 			}
 			if name != "" && changes[pkg][name] {
-				if g.found++; !acted {
+				g.found++
+				if !acted {
 					g.report(n, strings.TrimPrefix(pkg+"."+name, "."))
 				}
 			}

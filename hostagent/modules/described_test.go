@@ -126,7 +126,8 @@ func (a *audit) findings(module, staged string, system []string) (found []string
 func (r *caseRun) audited(t *testing.T) (check func()) {
 	t.Helper()
 	a, staged := newAudit(t.Context(), r.dir), ""
-	if src, _ := r.args.Str("src"); r.module == "copy" && !r.args.Bool("remote_src") {
+	src, _ := r.args.Str("src")
+	if r.module == "copy" && !r.args.Bool("remote_src") {
 		staged = files.Resolve((&native.Env{Cwd: r.dir}).AbsPath(src))
 	}
 	system := func() []string {

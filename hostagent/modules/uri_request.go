@@ -152,7 +152,8 @@ func newURIRequest(a *uriArgs, method string, body *string) (*uriRequest, error)
 		if given.Has("authorization") || !utf8.ValidString(credentials) {
 			return nil, native.HandBack("unsupported credentials")
 		}
-		if basic := "Basic " + base64.StdEncoding.EncodeToString([]byte(credentials)); a.ForceBasic {
+		basic := "Basic " + base64.StdEncoding.EncodeToString([]byte(credentials))
+		if a.ForceBasic {
 			given.Set("authorization", basic)
 		} else if a.Password != nil {
 			r.basic = basic

@@ -114,7 +114,8 @@ func (w *web) authorities(path string) (*x509.CertPool, error) {
 		}
 		var c *x509.Certificate
 		if c, err = x509.ParseCertificate(block.Bytes); err == nil {
-			if pool.AddCert(c); blocks == 1 {
+			pool.AddCert(c)
+			if blocks == 1 {
 				return pool, nil
 			}
 		}

@@ -43,7 +43,8 @@ func Sample(w *stopwatch.Watch, pid int, launching bool) (stop func()) {
 			}
 			if p != current {
 				span.End()
-				if current = p; p == wrapper {
+				current = p
+				if p == wrapper {
 					span = w.Begin(stopwatch.HostPython, "shell or wrapper")
 				} else if p.name != "" {
 					span = w.Begin(stopwatch.Program, p.name)

@@ -100,7 +100,8 @@ func (p *preloads) consider(general *server, k preloadKey, r *Request, imports i
 		if c.server != s {
 			return
 		}
-		if c.ready = ok; !ok {
+		c.ready = ok
+		if !ok {
 			c.drop()
 		}
 	}()
@@ -117,7 +118,10 @@ func (p *preloads) makeRoom(imports int) bool {
 		}
 		if _, _, gone := c.server.busy(); gone {
 			c.drop()
-		} else if n++; least == nil || c.imports < least.imports {
+			continue
+		}
+		n++
+		if least == nil || c.imports < least.imports {
 			least = c
 		}
 	}

@@ -106,14 +106,16 @@ func (p *Pool) inspect(ctx context.Context, r *Request) *Startup {
 	if s == nil || s.Key != key || !s.current(r.Environ) {
 		var lasting bool
 		s, lasting = trace(ctx, path, r.Environ)
-		if s.Key = key; !lasting {
+		s.Key = key
+		if !lasting {
 			s.IDs = nil
 			return s
 		}
 		p.store(file, s)
 	}
 	watch := hostenv.NewFiles(s.Files...)
-	if stamp := watch.Stamp(); s.current(r.Environ) {
+	stamp := watch.Stamp()
+	if s.current(r.Environ) {
 		s.watch, s.stamp = watch, stamp
 	}
 	p.mu.Lock()

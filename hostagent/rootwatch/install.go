@@ -190,7 +190,8 @@ func (s service) install(ctx context.Context, home string) error {
 		if err = write(unit, text, 0o644); err == nil && missing == nil {
 			err = systemctl(ctx, "daemon-reload")
 		}
-		if verb = "restart"; err != nil {
+		verb = "restart"
+		if err != nil {
 			return err
 		}
 	}

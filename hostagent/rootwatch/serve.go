@@ -143,7 +143,8 @@ func (s *server) count(n int) bool {
 	if s.agents+n > maxAgents {
 		return false
 	}
-	if s.agents += n; n < 0 {
+	s.agents += n
+	if n < 0 {
 		s.left = time.Now()
 	}
 	signal(s.changed)

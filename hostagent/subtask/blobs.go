@@ -28,7 +28,8 @@ func (t *Conversation) fetch(ctx context.Context, want []stage.Hash, each func(i
 			if err == nil && failed == nil {
 				failed = each(i, b)
 			}
-			if derr := b.drain(); err == nil {
+			derr := b.drain()
+			if err == nil {
 				err = derr
 			}
 			switch {

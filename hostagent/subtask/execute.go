@@ -328,7 +328,8 @@ func stageFiles(ctx context.Context, t *tether, dir *stage.Dir, files ...wire.Ta
 			return err
 		}
 		_, err = stage.Receive(f, r, spec.Hash, spec.Size)
-		if cerr := f.Close(); err == nil {
+		cerr := f.Close()
+		if err == nil {
 			err = cerr
 		}
 		if err != nil {

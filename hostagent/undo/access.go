@@ -86,7 +86,8 @@ func (u *undoer) withheld(e *entry, now resource.State) (here, earlier bool) {
 	chain := u.chains[e.subject()]
 	var states []resource.State
 	for _, c := range chain {
-		if states = append(states, c.Before, c.After); !c.settled {
+		states = append(states, c.Before, c.After)
+		if !c.settled {
 			states[len(states)-1] = c.Before
 		}
 	}

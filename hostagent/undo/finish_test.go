@@ -23,7 +23,8 @@ echo "$1 $(cat `+h.path("conf")+`)" >>log
 case $1 in start) grep -q good `+h.path("conf")+` && touch up;; stop) rm up;; esac
 `), 0o700))
 	set := func(up bool) {
-		if _ = os.Remove(dir + "/up"); up {
+		_ = os.Remove(dir + "/up")
+		if up {
 			h.check(os.WriteFile(dir+"/up", nil, 0o600))
 		}
 	}

@@ -151,7 +151,8 @@ func (s *scanner) read(at, n int64) []byte {
 			s.buf = make([]byte, want)
 		}
 		got, _ := s.file.ReadAt(s.buf[:want], at)
-		if s.buf, s.bufAt = s.buf[:got], at; int64(got) < n {
+		s.buf, s.bufAt = s.buf[:got], at
+		if int64(got) < n {
 			return nil
 		}
 	}

@@ -124,7 +124,8 @@ func (h *history) index(size int64) bool {
 			}
 			steps[id], h.steps = s, append(h.steps, s)
 		}
-		switch f.plain = bytes.Clone(f.plain); plain.Kind {
+		f.plain = bytes.Clone(f.plain)
+		switch plain.Kind {
 		case frameContent:
 			s.content[[2]int{plain.Entry, plain.Part}] = f
 		case frameBefore:

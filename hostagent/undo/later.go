@@ -93,7 +93,8 @@ func (p *plan) addLaterRuns(ctx context.Context, d *directory, log string) {
 		run := changes[s].run
 		p.blameLater(s, run, "the later run "+run+" changed it")
 		it := decide.Item{Key: decide.Key{Kind: s.kind, Name: s.name}, Origin: decide.LaterRun, Run: run}
-		switch _, own := p.index[s]; {
+		_, own := p.index[s]
+		switch {
 		case s.kind == wire.ChangeFile:
 			for dir := filepath.Dir(s.name); len(dir) > 1; dir = filepath.Dir(dir) {
 				p.blameLater(subject{s.kind, dir}, run, "the later run "+run+" has files in it")

@@ -107,7 +107,8 @@ func (r *Recorder) buffer(e *entry, h head, secret []byte) {
 	}
 	h.Key, h.Time = o.key.id, o.time
 	o.buf, o.waiting = appendFrame(o.buf, &h, o.key, secret), append(o.waiting, e)
-	if o.content = o.content || h.Kind == frameContent; len(o.buf) >= chunkSize {
+	o.content = o.content || h.Kind == frameContent
+	if len(o.buf) >= chunkSize {
 		r.flush(false)
 	}
 }
@@ -128,7 +129,8 @@ func (r *Recorder) flush(changeFollows bool) {
 		o.unsynced = o.unsynced || err == nil
 	}
 	if o.unsynced && changeFollows && r.scope.Armed {
-		if o.unsynced = false; o.log.sync() != nil {
+		o.unsynced = false
+		if o.log.sync() != nil {
 			o.log.incomplete()
 		}
 	}
@@ -163,10 +165,12 @@ func (r *Recorder) saveContent(e *entry, content []byte) {
 func (w *contentWriter) Write(p []byte) (int, error) {
 	for rest := p; len(rest) > 0; {
 		n := min(len(rest), chunkSize-len(w.buf))
-		if w.buf, rest = append(w.buf, rest[:n]...), rest[n:]; len(w.buf) < chunkSize {
+		w.buf, rest = append(w.buf, rest[:n]...), rest[n:]
+		if len(w.buf) < chunkSize {
 			break
 		}
-		if w.emit(); w.e.Reversal == wire.ReversalNone {
+		w.emit()
+		if w.e.Reversal == wire.ReversalNone {
 			return 0, os.ErrClosed
 		}
 	}

@@ -152,7 +152,8 @@ func (p *plan) addReplacements(ctx context.Context, removed []string) {
 	found := system.Replacements(ctx, p.packages, removed)
 	for _, old := range removed {
 		names := found[old]
-		if first := p.sim.chains[subject{wire.ChangePackage, old}][0]; names == nil { // rpm does not say what a removed package provided
+		first := p.sim.chains[subject{wire.ChangePackage, old}][0]
+		if names == nil { // rpm does not say what a removed package provided
 			for _, e := range first.step.entries {
 				if e.installs() && p.packages[e.Name] != nil && p.packages[e.Name].RPM {
 					names = append(names, e.Name)

@@ -178,7 +178,8 @@ func (u *undoer) diff(ctx context.Context, e *entry, now resource.State) (wire.D
 	}
 	u.diffBytes += len(from) + len(to)
 	mode := files.Mode(now)
-	if old := files.Mode(e.Before); mode == 0 || isRegular(e.Before) && !isRegular(now) {
+	old := files.Mode(e.Before)
+	if mode == 0 || isRegular(e.Before) && !isRegular(now) {
 		mode = old
 	} else if isRegular(e.Before) {
 		mode &= old

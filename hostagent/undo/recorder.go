@@ -187,7 +187,8 @@ func (r *Recorder) save(ctx context.Context, c resource.Change) *entry {
 	}
 	e.Reversal = kind.Reversal()
 	var err error
-	if r.out.incoming = 0; c.Source != "" {
+	r.out.incoming = 0
+	if c.Source != "" {
 		r.expect(e, c.Source)
 	}
 	if e.Kind == wire.ChangeFile && first && r.inSavedTree(e.Name) { // it is new, even if it exists by now
@@ -238,7 +239,8 @@ func (r *Recorder) expect(e *entry, source string) {
 	if err != nil || !st.Mode().IsRegular() {
 		return
 	}
-	if r.out.incoming = st.Size(); st.Size() <= maxExpected || r.scope.Armed {
+	r.out.incoming = st.Size()
+	if st.Size() <= maxExpected || r.scope.Armed {
 		if sum := sha256.New(); fileio.CopyFile(sum, source, st.Size()+1) == nil {
 			e.Expected = sum.Sum(nil)
 		}

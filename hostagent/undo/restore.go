@@ -105,7 +105,8 @@ func (u *undoer) carryOut(ctx context.Context, p *plan, batch []*entry) {
 
 // recorded records what f changes as one sub-task.
 func (u *undoer) recorded(ctx context.Context, private bool, f func()) {
-	if u.recorder = nil; u.opt.Scope != nil && !u.opt.Check {
+	u.recorder = nil
+	if u.opt.Scope != nil && !u.opt.Check {
 		scope := *u.opt.Scope
 		scope.Private = scope.Private || private
 		u.recorder = &Recorder{store: u.store, session: u.opt.Session, scope: &scope, module: wire.UndoModule}
@@ -145,7 +146,8 @@ func undoOrder(entries []*entry) []*entry {
 		end := start
 		for ; end < len(list) && list[end].Kind == wire.ChangeFile; end++ {
 			e := list[end]
-			if rank[e] = strings.Count(e.Name, "/"); !e.Before.Exists() || isDir(e.After) && !isDir(e.Before) {
+			rank[e] = strings.Count(e.Name, "/")
+			if !e.Before.Exists() || isDir(e.After) && !isDir(e.Before) {
 				rank[e] = -rank[e]
 			} else if !e.Metadata && files.Linked(e.Before) {
 				rank[e] = math.MaxInt // its other names must have their old state

@@ -40,7 +40,8 @@ func TestConvergedTaskCostsOneAllocation(t *testing.T) {
 	if n > 1 || h.exists(h.store.path) {
 		t.Errorf("got %v allocations, want one and no store", n)
 	}
-	if task.Check = true; h.store.Record("session", task) != nil {
+	task.Check = true
+	if h.store.Record("session", task) != nil {
 		t.Error("want no recorder in check mode")
 	}
 }
@@ -67,7 +68,8 @@ func TestStoreRevealsNoContent(t *testing.T) {
 		t.Errorf("got %+v without keys, want nothing restored and the reason", reply)
 	}
 	held := h.store.logs[logName("run", "web")].key.raw
-	if h.next("other"); len(h.store.logs) != 0 || bytes.Equal(held, key) {
+	h.next("other")
+	if len(h.store.logs) != 0 || bytes.Equal(held, key) {
 		t.Error("want the key forgotten at the end of the session")
 	}
 }
@@ -149,7 +151,8 @@ func TestDamageIsReported(t *testing.T) {
 	}
 	h.check(os.WriteFile(h.log("run"), intact[:len(intact)-1], 0o600))
 	h.next("run")
-	if h.write("d", "new"); h.serve(h.request("run"), Options{Check: true}).Incomplete == "" {
+	h.write("d", "new")
+	if h.serve(h.request("run"), Options{Check: true}).Incomplete == "" {
 		t.Error("a later change hid the truncation")
 	}
 }

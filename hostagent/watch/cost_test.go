@@ -53,7 +53,8 @@ func TestMemoryAndIdleCPU(t *testing.T) {
 			f.expect("file-7.conf")
 			expectIdle(t, f)
 			grown := resident(t) - before
-			if t.Logf("%d kB more", grown); grown > 5000*count/2000 {
+			t.Logf("%d kB more", grown)
+			if grown > 5000*count/2000 {
 				t.Error("expected at most 5 MB more for each 2,000 files")
 			}
 		})
@@ -75,7 +76,8 @@ func expectIdle(t *testing.T, f *fixture) {
 	time.Sleep(10 * time.Second) // the measurement
 	laterWakeups, laterCPU := usage()
 	wakeups, cpu = laterWakeups-wakeups, laterCPU-cpu
-	if t.Logf("10 idle seconds: %d wakeups, %v of CPU", wakeups, cpu); wakeups > 0 || cpu > 10*time.Millisecond {
+	t.Logf("10 idle seconds: %d wakeups, %v of CPU", wakeups, cpu)
+	if wakeups > 0 || cpu > 10*time.Millisecond {
 		t.Error("expected no wakeup, and at most 10 ms for the runtime and the test")
 	}
 }

@@ -204,7 +204,8 @@ func TestSchedule(t *testing.T) {
 	var readings []time.Duration
 	for at := time.Duration(0); at < 2*time.Hour; at += 100 * time.Millisecond {
 		now := begin.Add(at)
-		if s.postpone(now, defaultTiming); !s.due.After(now) {
+		s.postpone(now, defaultTiming)
+		if !s.due.After(now) {
 			readings = append(readings, at)
 			s.charge(now, 0, defaultTiming)
 			s.first = time.Time{}
@@ -215,7 +216,8 @@ func TestSchedule(t *testing.T) {
 	}
 	s.first = time.Time{}
 	now := begin.Add(3 * time.Hour)
-	if s.postpone(now, defaultTiming); s.due.Sub(now) != defaultTiming.quiet {
+	s.postpone(now, defaultTiming)
+	if s.due.Sub(now) != defaultTiming.quiet {
 		t.Errorf("expected only the quiet period after a pause, got %v", s.due.Sub(now))
 	}
 }

@@ -35,7 +35,8 @@ func TestSystemdHost(t *testing.T) {
 	lab := func(args ...string) {
 		t.Helper()
 		out, err := exec.Command(filepath.Join(os.Getenv("VOLANT_BIN"), "volant-lab"), args...).CombinedOutput()
-		if t.Logf("%s", out); err != nil {
+		t.Logf("%s", out)
+		if err != nil {
 			t.Fatalf("volant-lab %s: %v", strings.Join(args, " "), err)
 		}
 	}
@@ -66,7 +67,8 @@ sudo cp lab.service slow.service /etc/systemd/system; sudo systemctl daemon-relo
 	f.Subscribe(func(string) { calls.Add(1) })
 	// As during a boot, the unit is inactive while it waits for another.
 	f.shell("sudo systemctl restart slow lab; sudo systemctl daemon-reload")
-	if f.expect(""); calls.Load() != 0 {
+	f.expect("")
+	if calls.Load() != 0 {
 		t.Error("expected no hint for a restart")
 	}
 	const link = "/etc/systemd/system/multi-user.target.wants/lab.service"
@@ -101,7 +103,8 @@ printf '#!/bin/sh\nsleep 1\n' >p/DEBIAN/postinst; chmod 755 p/DEBIAN/postinst; d
 	var calls atomic.Int32
 	f.Subscribe(func(string) { calls.Add(1) })
 	f.shell("sudo dpkg -i lab.deb")
-	if f.expect(""); calls.Load() != 0 {
+	f.expect("")
+	if calls.Load() != 0 {
 		t.Error("expected no hint for a reinstallation")
 	}
 	f.shell("sudo apt-get -y remove lab")

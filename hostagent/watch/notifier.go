@@ -105,7 +105,8 @@ func (n *notifier) add(path string, events uint32) (*source, error) {
 		}
 		n.sources[wd] = s
 	}
-	if s.events |= events; !s.file {
+	s.events |= events
+	if !s.file {
 		s.path = path
 	}
 	return s, nil

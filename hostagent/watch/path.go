@@ -90,10 +90,12 @@ func (p *pass) resolve(r *reading, path string, link func(node) error) (node, er
 		var name string
 		name, rest, _ = strings.Cut(strings.Trim(rest, "/"), "/")
 		if name == "" || name == "." || name == ".." {
-			if at = filepath.Join(at, name); rest != "" {
+			at = filepath.Join(at, name)
+			if rest != "" {
 				continue
 			}
-			if name = filepath.Base(at); at == "/" {
+			name = filepath.Base(at)
+			if at == "/" {
 				name = itself
 			}
 			at = filepath.Dir(at)
@@ -126,7 +128,8 @@ func (p *pass) resolve(r *reading, path string, link func(node) error) (node, er
 		if err != nil {
 			return node{}, errBusy
 		}
-		if links++; filepath.IsAbs(target) {
+		links++
+		if filepath.IsAbs(target) {
 			at = "/"
 		}
 		rest = target + "/" + rest

@@ -170,11 +170,13 @@ func TestFullStore(t *testing.T) {
 	f.open(dir, fast)
 	f.watch(f.path("a"))
 	f.shell("touch a")
-	if f.expect("a"); Stored(dir) {
+	f.expect("a")
+	if Stored(dir) {
 		t.Fatal("expected the store to be full")
 	}
 	f.shell("rm " + dir + "/filler")
-	if f.watch(f.path("a")); !Stored(dir) {
+	f.watch(f.path("a"))
+	if !Stored(dir) {
 		t.Error("expected the next registration to be stored")
 	}
 }

@@ -81,7 +81,8 @@ func (w *Watcher) Run(ctx context.Context) {
 	}()
 	defer context.AfterFunc(ctx, w.interrupt)()
 	for mounted := true; ctx.Err() == nil && w.lock(ctx) == nil; {
-		if w.wakeups++; mounted {
+		w.wakeups++
+		if mounted {
 			w.notifier.readMounts()
 		}
 		events := w.collect()

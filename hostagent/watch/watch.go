@@ -142,8 +142,11 @@ func (w *Watcher) publish(key string, used time.Time) {
 	old := w.statuses[key]
 	if now == nil {
 		delete(w.statuses, key)
-	} else if w.statuses[key] = now; old != nil {
-		now.used = old.used
+	} else {
+		w.statuses[key] = now
+		if old != nil {
+			now.used = old.used
+		}
 	}
 	var subscribers []*func(string)
 	if !reflect.DeepEqual(old, now) {

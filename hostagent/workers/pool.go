@@ -148,7 +148,8 @@ func (p *Pool) evict() bool {
 	for key, list := range p.warm {
 		if len(list) > 0 && list[0].idle.Stop() {
 			go list[0].proc.Close() //nolint:errcheck // ends with the process, which is bounded
-			if p.warm[key] = list[1:]; len(list) == 1 {
+			p.warm[key] = list[1:]
+			if len(list) == 1 {
 				delete(p.warm, key)
 			}
 			p.count--
@@ -355,7 +356,8 @@ func (p *Pool) Execute(ctx context.Context, o Client, t *subtask.Conversation, t
 			}
 			p.noteUsage(ctx, o.Session, task, out)
 			ending := time.Now()
-			if p.release(w, o, task); unknown != "" { // it served only this sub-task
+			p.release(w, o, task)
+			if unknown != "" { // it served only this sub-task
 				queue += time.Since(ending)
 			}
 			break

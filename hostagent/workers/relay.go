@@ -128,7 +128,8 @@ func (r *relay) relayMessages(task *wire.Task) (body []byte, err error) {
 			if len(body)+len(m.Data) > wire.MaxResult+4096 {
 				return nil, errors.New("the result exceeds the size limit")
 			}
-			if body = append(body, m.Data...); !m.More {
+			body = append(body, m.Data...)
+			if !m.More {
 				return body, nil
 			}
 		default:

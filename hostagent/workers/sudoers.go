@@ -105,7 +105,8 @@ func includedBy(line, dir string) string {
 	if path = strings.NewReplacer("\x00", " ", `\\`, `\`, "%h", host).Replace(path); filepath.IsAbs(path) {
 		dir = "/"
 	}
-	if path = filepath.Join(dir, path); strings.HasSuffix(line[:end], "dir") {
+	path = filepath.Join(dir, path)
+	if strings.HasSuffix(line[:end], "dir") {
 		return path + "/"
 	}
 	return path

@@ -33,7 +33,8 @@ func Run(ctx context.Context, agent home.Home, runner subtask.Runner, log *slog.
 	}
 	dismissed := false
 	defer func() {
-		if dirs.Release(); dismissed {
+		dirs.Release()
+		if dismissed {
 			_ = frame.NewWriter(w).Send(&wire.Goodbye{}) // see Pool.dismiss
 		}
 	}()

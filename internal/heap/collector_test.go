@@ -72,11 +72,13 @@ func TestExpectEnds(t *testing.T) {
 		goal := []metrics.Sample{{Name: "/gc/heap/goal:bytes"}}
 		Expect(1 << 30)
 		time.Sleep(time.Second) // within the period of expected growth
-		if metrics.Read(goal); goal[0].Value.Uint64()>>20 < 800 {
+		metrics.Read(goal)
+		if goal[0].Value.Uint64()>>20 < 800 {
 			t.Errorf("the next collection is at %d bytes", goal[0].Value.Uint64())
 		}
 		time.Sleep(growthLasts) // the period expires
-		if metrics.Read(goal); goal[0].Value.Uint64() > 2*collectorSlack {
+		metrics.Read(goal)
+		if goal[0].Value.Uint64() > 2*collectorSlack {
 			t.Errorf("the next collection is still at %d bytes", goal[0].Value.Uint64())
 		}
 	})

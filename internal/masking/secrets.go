@@ -195,7 +195,8 @@ func (m *Masker) AddShort(texts ...string) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	for _, text := range texts {
-		if m.add(text); len(text) >= MinWord && len(text) < MinLength {
+		m.add(text)
+		if len(text) >= MinWord && len(text) < MinLength {
 			m.insert(&m.texts, text, addedWord)
 		}
 	}

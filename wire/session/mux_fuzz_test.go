@@ -179,7 +179,8 @@ func (x *muxModel) sendFrame(kind byte, id, n uint32) {
 		s.peerEnded.Store(true)
 	}
 	_, _ = x.peer.Write(frame)
-	if synctest.Wait(); Cause(x.m) != nil {
+	synctest.Wait()
+	if Cause(x.m) != nil {
 		x.stall(false)
 	}
 }

@@ -100,7 +100,8 @@ func (s *muxStream) Close() error {
 func (s *muxStream) Reset() {
 	s.m.mu.Lock()
 	defer s.m.mu.Unlock()
-	if s.unread = nil; s.err == nil {
+	s.unread = nil
+	if s.err == nil {
 		s.m.send(frameReset, s.id, 0, nil)
 		s.fail(net.ErrClosed)
 	}
@@ -110,7 +111,8 @@ func (s *muxStream) Context() context.Context {
 	s.m.mu.Lock()
 	defer s.m.mu.Unlock()
 	if s.ctx == nil {
-		if s.ctx, s.cancel = context.WithCancelCause(context.Background()); s.err != nil {
+		s.ctx, s.cancel = context.WithCancelCause(context.Background())
+		if s.err != nil {
 			s.cancel(s.err)
 		}
 	}

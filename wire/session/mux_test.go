@@ -70,7 +70,8 @@ func TestMuxForgetsStreams(t *testing.T) {
 			if err != nil {
 				t.Fatal(err)
 			}
-			if _ = near.Close(); i%2 == 0 {
+			_ = near.Close()
+			if i%2 == 0 {
 				far.Reset()
 			}
 			_ = far.Close()
@@ -99,7 +100,8 @@ func TestMuxRefuses(t *testing.T) {
 		c := NewMux(x, MuxOptions{Accept: 1})
 		_, _ = y.Write(slices.Concat(frames...))
 		_ = y.Close()
-		if <-c.Context().Done(); !errors.Is(Cause(c), errMuxProtocol) {
+		<-c.Context().Done()
+		if !errors.Is(Cause(c), errMuxProtocol) {
 			t.Errorf("%s: %v", name, Cause(c))
 		}
 	}

@@ -24,7 +24,8 @@ func (q *quicStream) Context() context.Context {
 		own := q.Stream.Context()
 		ctx, cancel := context.WithCancelCause(context.Background())
 		end := func() { cancel(mapErr(context.Cause(own))) }
-		if q.ctx = ctx; own.Err() != nil {
+		q.ctx = ctx
+		if own.Err() != nil {
 			end()
 			return
 		}

@@ -76,7 +76,8 @@ func (s *Sources) inputs(k *Key) Inputs {
 		for _, g := range h.SortedGroups() {
 			plain, secret = plain+groups[g][0], secret+groups[g][1]
 		}
-		if in.Hosts[h.Name] = k.Digest([]byte(plain), false); secret != "" {
+		in.Hosts[h.Name] = k.Digest([]byte(plain), false)
+		if secret != "" {
 			in.Hosts[h.Name] += " " + k.Digest([]byte(secret), true)
 		}
 	}

@@ -73,7 +73,8 @@ func (u *hostUndo) unreversed() (items []wire.UndoItem, lacking bool) {
 	}
 	add := func(c wire.Change, task, reason string) {
 		key := keyOf(c, task)
-		if key.missing = reason == noData; !seen[key] {
+		key.missing = reason == noData
+		if !seen[key] {
 			seen[key] = true
 			items = append(items, wire.UndoItem{Change: c, Task: task, Status: wire.UndoNotReversed, Reason: reason})
 		}
@@ -85,7 +86,8 @@ func (u *hostUndo) unreversed() (items []wire.UndoItem, lacking bool) {
 		for _, c := range slices.Backward(s.Changes) {
 			switch {
 			case c.Reversal != wire.ReversalNone:
-				if reversible = true; !kept {
+				reversible = true
+				if !kept {
 					add(c, s.Task, noData)
 				}
 			case c.Observed && kept && u.omitted > 0: // the store has judged it, and omits problems last

@@ -104,7 +104,8 @@ func (u *undoing) selectHosts(inv *inventory.Inventory) (names []string, err err
 		}
 	}
 	for _, name := range slices.Sorted(maps.Keys(u.plan.hosts)) {
-		if u.added[name] = !known[name]; !known[name] {
+		u.added[name] = !known[name]
+		if !known[name] {
 			if _, err := inv.AddHost(name, groups[name], value.NewDict(0)); err != nil {
 				return nil, fmt.Errorf("host %q of run %s: %w", name, u.plan.ID, err)
 			}

@@ -232,7 +232,8 @@ func agentTargets(ctx context.Context, p *cli.Session, opt *agentOptions) (targe
 		if err != nil {
 			return nil, nil, fmt.Errorf("%s: %w", h.Name, err)
 		}
-		if k.Become = true; t.Fleet.Enrol.AsRoot == nil && (opt.Action == "upgrade" || opt.Action == "uninstall" || opt.onUndoStores()) {
+		k.Become = true
+		if t.Fleet.Enrol.AsRoot == nil && (opt.Action == "upgrade" || opt.Action == "uninstall" || opt.onUndoStores()) {
 			// A play has let root install the program; it is replaced and removed the same way.
 			if root, err := settings.Host(h.Name, &k, variables).Target(ctx); err == nil {
 				t.Fleet.Enrol.AsRoot, t.Fleet.Enrol.RootCopyOnly = root.Fleet.Enrol.AsRoot, true
@@ -317,7 +318,8 @@ func (w *agentWork) one(ctx context.Context, t fleet.Target, s *agentState) erro
 		return w.undoOverSSH(ctx, c, t, s)
 	}
 	if chosen := fleet.ChoiceOf(ctx, w.j.StateDir(), w.j.Release, t); chosen != nil && t.Fallback != fleet.NoFallback {
-		if s.Cause = chosen.Cause; chosen.To == fleet.ToAgentless {
+		s.Cause = chosen.Cause
+		if chosen.To == fleet.ToAgentless {
 			s.State = "agentless"
 		}
 	}

@@ -93,7 +93,8 @@ func (w *agentWork) readUndoStores(s *agentState, list []byte, diagnostics strin
 	}
 	sum := agenthome.SumUndoStores(stores)
 	failure := sum.Error
-	if sum.Error = ""; w.opt.Action == dropUndo {
+	sum.Error = ""
+	if w.opt.Action == dropUndo {
 		s.Undo = &sum
 	}
 	if failure != "" {

@@ -33,7 +33,8 @@ func checkMain(ctx context.Context, p *cli.Process, args []string) error {
 	}
 	paths := make([]string, len(opt.Path))
 	for i, path := range opt.Path {
-		if paths[i] = path; !filepath.IsAbs(path) {
+		paths[i] = path
+		if !filepath.IsAbs(path) {
 			paths[i] = filepath.Join(p.Dir, path)
 		}
 	}

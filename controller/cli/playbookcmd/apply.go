@@ -110,7 +110,8 @@ func (a *applyOptions) with(p *plan.Plan) *playbookOptions {
 	o.RunOptions = cli.RunOptions{ExtraVars: slices.Concat(saved.ExtraVars, a.ExtraVars), Diff: a.Diff, Forks: a.Forks, ModulePath: saved.ModulePath}
 	o.Unsupported, o.User, o.Connection = cmp.Or(a.Unsupported, saved.Unsupported), cmp.Or(a.User, saved.User), cmp.Or(a.Connection, saved.Connection)
 	o.Become, o.BecomeMethod, o.BecomeUser = a.Become || saved.Become, cmp.Or(a.BecomeMethod, saved.BecomeMethod), cmp.Or(a.BecomeUser, saved.BecomeUser)
-	if o.Inventory = a.Inventory; len(a.Inventory) == 0 {
+	o.Inventory = a.Inventory
+	if len(a.Inventory) == 0 {
 		o.Inventory = saved.Inventory
 	}
 	switch o.Limit = saved.Limit; {

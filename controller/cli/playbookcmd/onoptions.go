@@ -173,7 +173,8 @@ func (p *runner) promptValues(ctx context.Context, c *client.Client, l *client.L
 			if err != nil {
 				return err
 			}
-			if texts = append(texts, value.Str(item)); kind != jobs.Text {
+			texts = append(texts, value.Str(item))
+			if kind != jobs.Text {
 				typed[name] = kind
 			}
 		}

@@ -74,7 +74,8 @@ func (p *runner) showPipeline(ctx context.Context, c *client.Client, id int64) e
 		switch {
 		case outdated:
 		case pipeline.Status.Open() && pipeline.Status != model.PipelineHalted:
-			if text := pipeline.Summary(); pipeline.Status != model.PipelineRunning {
+			text := pipeline.Summary()
+			if pipeline.Status != model.PipelineRunning {
 				update(0, text)
 			} else {
 				delete(printed, 0)

@@ -223,7 +223,8 @@ func (p *runner) newCollector() *plan.Collector {
 	c := plan.NewCollector(p.recording.Secrets())
 	others := p.Read
 	p.Read = func(path string, digest func() [32]byte) {
-		if c.FileRead(path); others != nil {
+		c.FileRead(path)
+		if others != nil {
 			others(path, digest)
 		}
 	}

@@ -152,7 +152,8 @@ func (r *runReport) fits(q *record.Query) bool {
 		for _, h := range r.Hosts {
 			s.End.Hosts = append(s.End.Hosts, recapOfJournal(h))
 		}
-		if s.State = record.StateOK; *r.Code != 0 {
+		s.State = record.StateOK
+		if *r.Code != 0 {
 			s.State = record.StateFailed
 		}
 	}
@@ -172,7 +173,8 @@ func recorded(s *record.Summary, kept *runReport) *runReport {
 	}
 	if h := s.Hosts; h != nil {
 		r.Playbooks, r.Inventory, r.Limit, r.Check, r.Module, r.Pattern = h.Playbooks, h.Inventory, h.Limit, h.Check, h.Module, h.Pattern
-		if r.Plan = h.Plan; s.Command == undoCommand {
+		r.Plan = h.Plan
+		if s.Command == undoCommand {
 			r.Undoes, r.Module, r.Pattern = h.Pattern, "", ""
 		}
 		r.Lock = h.Lock

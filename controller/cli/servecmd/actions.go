@@ -144,7 +144,8 @@ var tableNames = map[string]string{
 func printRepair(w io.Writer, r *backup.Repair) {
 	var saved, lost []string
 	for _, t := range r.Tables {
-		if entry := fmt.Sprintf("%s (%d)", cmp.Or(tableNames[t.Table], t.Table), t.Rows); !t.Complete {
+		entry := fmt.Sprintf("%s (%d)", cmp.Or(tableNames[t.Table], t.Table), t.Rows)
+		if !t.Complete {
 			lost = append(lost, entry)
 		} else if t.Rows > 0 {
 			saved = append(saved, entry)

@@ -136,7 +136,8 @@ func (o *hostOptions) inherit(from *hostOptions) (missing []string) {
 			*t.value = was
 		}
 	}
-	if o.Become = o.Become || from.Become; o.Timeout == 0 {
+	o.Become = o.Become || from.Become
+	if o.Timeout == 0 {
 		o.Timeout = from.Timeout
 	}
 	if from.AskPass && !o.AskPass && o.ConnectionPasswordFile == "" {

@@ -164,7 +164,8 @@ func verb(preview bool) string {
 
 // say prints a line for people, on standard error if the output is JSON.
 func say(j *cli.Session, opt *undoOptions, format string, args ...any) {
-	if text := record.Cell(fmt.Sprintf(format, args...)); opt.JSON {
+	text := record.Cell(fmt.Sprintf(format, args...))
+	if opt.JSON {
 		j.Display.PrintErr(text, "")
 	} else {
 		j.Display.Print(text, "")

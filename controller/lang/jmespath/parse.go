@@ -148,7 +148,8 @@ func (p *parser) bracket(open string) step {
 		return project(p.projected(power["*"]))
 	}
 	i, err := strconv.Atoi(p.next())
-	if p.expect("]"); err != nil {
+	p.expect("]")
+	if err != nil {
 		return p.fail()
 	}
 	return index(i)
@@ -192,7 +193,8 @@ func (p *parser) object() step {
 	var items []step
 	for more := true; more; more = p.accept(",") {
 		name, ok := identifier(p.next())
-		if p.expect(":"); !ok {
+		p.expect(":")
+		if !ok {
 			return p.fail()
 		}
 		names, items = append(names, name), append(items, p.expression(0))

@@ -33,7 +33,8 @@ func blankMarks(data []byte) ([]byte, error) {
 			return data, nil
 		}
 		i += at
-		if at = i + len(mark); data[i-1] != '\n' {
+		at = i + len(mark)
+		if data[i-1] != '\n' {
 			continue
 		}
 		line, _, _ := bytes.Cut(data[at:], []byte("\n"))

@@ -147,7 +147,8 @@ func (p *Profile) aboutPlugins() (out []advice) {
 			}
 		}
 	}
-	if _, took := p.time.of(stopwatch.PythonStart); len(inPython) > 0 && len(inPython) <= maxNamed {
+	_, took := p.time.of(stopwatch.PythonStart)
+	if len(inPython) > 0 && len(inPython) <= maxNamed {
 		out = append(out, advice{"python_start", took, fmt.Sprintf("The controller starts Python for a few plugins (%s). Replace them with built-in ones to avoid that.", some(inPython))})
 	}
 	list, _ := p.time.of(stopwatch.PythonCallback)

@@ -31,7 +31,8 @@ func find(e events.Result, note func(finding, time.Duration)) {
 	for _, i := range e.Spent {
 		switch i.Kind {
 		case stopwatch.Program:
-			if onHost += i.Time; i.Time > longest.Time {
+			onHost += i.Time
+			if i.Time > longest.Time {
 				longest = i
 			}
 			if strings.HasSuffix(i.Name, ".fact") {

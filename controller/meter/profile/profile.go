@@ -118,7 +118,8 @@ func (p *Profile) Event(e events.Event) {
 		if e.ReadAhead {
 			early = 1
 		} else if e.RoundTrips > 0 {
-			if p.trips++; e.Wire >= slowTrip*time.Duration(e.RoundTrips) {
+			p.trips++
+			if e.Wire >= slowTrip*time.Duration(e.RoundTrips) {
 				p.slowTrips++
 			}
 		}

@@ -145,7 +145,8 @@ func (c *Recording) Open(j *run.Project) {
 	if c == nil || c.off || c.dir != "" {
 		return
 	}
-	if c.configure(j); c.off {
+	c.configure(j)
+	if c.off {
 		return
 	}
 	if key, err := j.Identity(); err == nil { // else the run says so
@@ -234,7 +235,8 @@ func (c *Recording) Hosts(j *run.Project, u *union.Union, r *run.Request, callba
 		SkipTags: run.TagList(j.Config.Strings("TAGS_SKIP"), r.SkipTags), Check: r.Check, Diff: r.Diff || j.Config.Bool("DIFF_ALWAYS"), Core: j.Config.Behavior.Release(),
 		Shown: record.Shown{Callback: callback, Verbosity: j.Display.Verbosity, Columns: j.Display.Columns}, Lock: j.Lock,
 	}
-	if l.Undo = "off"; r.Changes != nil && r.Changes.Off == "" {
+	l.Undo = "off"
+	if r.Changes != nil && r.Changes.Off == "" {
 		l.Undo = "on"
 	}
 	if u != nil {

@@ -54,7 +54,8 @@ func (c *Recording) source(dir, ref string) {
 		if forge.IsHash(s.Commit) {
 			c.head.Store(new(s.Commit))
 		}
-		if noted(); !forge.IsHash(s.Commit) { // the end of a run does not wait for the rest
+		noted()
+		if !forge.IsHash(s.Commit) { // the end of a run does not wait for the rest
 			return
 		}
 		_, s.Author, s.Subject = record.ParseCommit(git("log", "-1", "--no-show-signature", record.CommitFormat, s.Commit, "--"))

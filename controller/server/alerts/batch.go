@@ -139,7 +139,8 @@ func (b *alertBatch) fire(ctx context.Context, tx *store.Tx) (statuses []model.A
 		if s.Request == 0 {
 			s.Host = a.Host
 		}
-		if statuses = append(statuses, s); s.Result != model.AlertResolved {
+		statuses = append(statuses, s)
+		if s.Result != model.AlertResolved {
 			firing[s.Host] = true
 		}
 	}
@@ -184,7 +185,8 @@ func (b *alertBatch) fire(ctx context.Context, tx *store.Tx) (statuses []model.A
 		} else if s.Result == model.AlertRequested {
 			s.Request = b.request.ID
 		}
-		if err = tx.SaveAlertStatus(ctx, *s, now); s.Result != before[i].Result {
+		err = tx.SaveAlertStatus(ctx, *s, now)
+		if s.Result != before[i].Result {
 			refused[s.Result] = append(refused[s.Result], cmp.Or(s.Host, fmt.Sprintf("%.100q", b.group.Firing[i].Labels[b.job.Alerts.HostLabel])))
 		}
 	}

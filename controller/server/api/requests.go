@@ -193,7 +193,8 @@ func (a *API) rerun(ctx context.Context, run string, in againInput, values map[s
 	answers := map[string]string{}
 	maps.Copy(answers, o.Answers)
 	maps.Copy(answers, in.Answers)
-	if o.Answers, o.Values, o.Force = answers, values, in.Anyway; in.Check != nil {
+	o.Answers, o.Values, o.Force = answers, values, in.Anyway
+	if in.Check != nil {
 		o.Check = *in.Check
 	}
 	return a.Services.Requests.Submit(ctx, before.Project, before.Job, o, in.Reason)

@@ -151,7 +151,8 @@ func (a *API) follow(ctx context.Context, id string, send sse.Sender, event func
 		}
 		var data any
 		run.View(func(r *record.Report, _ uint64) { data = event(r) })
-		if known = version; send.Data(data) != nil {
+		known = version
+		if send.Data(data) != nil {
 			return false
 		}
 		if over || !wait.Sleep(ctx, eventInterval) {

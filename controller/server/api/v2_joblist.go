@@ -43,7 +43,8 @@ func (v *v2) listJobs(ctx context.Context, in *jobFilter) (Page[Job], error) {
 				continue
 			}
 			key := map[string]string{"status": string(status), "last_run": last.ID, "next_run": next[name].UTC().Format(time.RFC3339)}[order]
-			if key += " " + name; !ascending {
+			key += " " + name
+			if !ascending {
 				key = inverted(key)
 			}
 			list = append(list, entry{p.Name, key, j})

@@ -41,7 +41,8 @@ type AlertOptions struct {
 
 // setTriggers sets the options of remediation, convergence and alerts.
 func (out *Job) setTriggers(j *jobs.Job) {
-	if r := j.Remediate.Rules(); j.Remediate.On {
+	r := j.Remediate.Rules()
+	if j.Remediate.On {
 		out.Remediate = &RemediateOptions{r.Grace.Seconds(), r.HostsAtATime, r.MaxHosts, r.MaxRepeats, r.SkipTags}
 	}
 	if c := j.Converge; c.On {

@@ -215,7 +215,8 @@ func (v *v2) listRequests(ctx context.Context, in *struct {
 		for q.After, q.Limit = after, n; len(out) < n; {
 			list, err := v.Services.DB.Requests(ctx, q)
 			for _, r := range list {
-				if q.After = r.ID; !differs(in.Status, requestStatusOf(r)) { // several statuses share a stored state
+				q.After = r.ID
+				if !differs(in.Status, requestStatusOf(r)) { // several statuses share a stored state
 					out = append(out, v.listedRequest(ctx, r))
 				}
 			}

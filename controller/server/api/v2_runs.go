@@ -180,7 +180,8 @@ func (v *v2) getRun(ctx context.Context, in *RunInput) (*RunDetail, error) {
 		out.Job, out.Subject, out.Author, out.CommitURL = r.JobOrAdhoc(), r.Subject, r.Author, r.CommitURL
 	}
 	q := v.requestOfRun(ctx, out.Request, out.ID, out.StartedAt)
-	if out.Request = 0; q != nil {
+	out.Request = 0
+	if q != nil {
 		out.Request, out.Reason, out.Answers = q.ID, q.Reason, answersOf(q.RunSpec)
 	}
 	return out, nil

@@ -186,7 +186,8 @@ func allowed(l *login, permissions *model.Permissions, r rule, method string) er
 		needs = model.Member
 	}
 	if needs == granted {
-		if needs = model.Operator; permissions.MayAnywhere(model.AllRights &^ model.RightView) {
+		needs = model.Operator
+		if permissions.MayAnywhere(model.AllRights &^ model.RightView) {
 			needs = model.Member
 		}
 	}

@@ -205,7 +205,8 @@ func (p *Provider) noRole(name string, id identity) error {
 	}
 	sent := "no groups"
 	if n := len(id.groups); n > 0 {
-		if sent = strings.Join(id.groups[:min(n, maxListedGroups)], ", "); n > maxListedGroups {
+		sent = strings.Join(id.groups[:min(n, maxListedGroups)], ", ")
+		if n > maxListedGroups {
 			sent += " and more"
 		}
 	}

@@ -112,7 +112,8 @@ func TestLDAPConnections(t *testing.T) {
 		"missing identifier":          {func(c *directory.Config) { c.IDAttribute = "objectGUID" }, false},
 	} {
 		t.Run(name, func(t *testing.T) {
-			if s := ldapSite(t, d, c.change); c.works {
+			s := ldapSite(t, d, c.change)
+			if c.works {
 				s.ldapLogin("ben").get("/api/v1/who").want(t, http.StatusOK, "ben operator")
 			} else {
 				s.refused("ben", ldapPassword, unavailable)

@@ -80,7 +80,8 @@ var common = []string{
 func checkPassword(name, password string) error {
 	kinds := map[rune]bool{}
 	for _, r := range password {
-		if kinds[r] = true; len(kinds) >= minVariety {
+		kinds[r] = true
+		if len(kinds) >= minVariety {
 			break
 		}
 	}

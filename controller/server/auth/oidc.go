@@ -151,7 +151,8 @@ func (p *Provider) Finish(w http.ResponseWriter, r *http.Request) (*model.User, 
 		return nil, "", errProvider
 	}
 	var who *model.User
-	if id := p.identity(claims); f.Connect != 0 {
+	id := p.identity(claims)
+	if f.Connect != 0 {
 		who, err = p.connect(r.Context(), f.Connect, id)
 	} else {
 		who, err = p.login(r.Context(), id)

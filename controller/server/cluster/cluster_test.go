@@ -51,7 +51,8 @@ func TestLeaseNumbers(t *testing.T) {
 	first, err := join(t, url, dir, "key")
 	must(t, err)
 	m, err := join(t, url, dir, "key")
-	if must(t, err); m.number() != first.number() {
+	must(t, err)
+	if m.number() != first.number() {
 		t.Error("a restart has changed the lease")
 	}
 	storetest.Exec(t, m.DB, "UPDATE servers SET expired = lease")
@@ -62,7 +63,8 @@ func TestLeaseNumbers(t *testing.T) {
 		}
 		return err
 	}))
-	if must(t, m.renew(t.Context())); m.number() <= first.number() {
+	must(t, m.renew(t.Context()))
+	if m.number() <= first.number() {
 		t.Error("an expired lease was renewed")
 	}
 	storetest.Exec(t, m.DB, "UPDATE servers SET place = 'elsewhere'")
@@ -96,7 +98,8 @@ func TestDatabaseIsNotTrusted(t *testing.T) {
 	}
 	a, b := all[0], all[1]
 	storetest.Exec(t, a.DB, "UPDATE shared_values SET key_id = $1", a.Sealer.ID())
-	if must(t, a.exchangeKeys(ctx)); len(a.cards) != 1 || a.cards[b.ID].Keys == nil || len(fleet.ReadCluster(a.Dir).Vouchers) != 1 {
+	must(t, a.exchangeKeys(ctx))
+	if len(a.cards) != 1 || a.cards[b.ID].Keys == nil || len(fleet.ReadCluster(a.Dir).Vouchers) != 1 {
 		t.Errorf("it vouches for %v", a.cards)
 	}
 	_, err := ShutOut(ctx, a.DB, a.Sealer, b.ID)
@@ -106,7 +109,8 @@ func TestDatabaseIsNotTrusted(t *testing.T) {
 	}
 	storetest.Exec(t, a.DB, "DELETE FROM shared_values WHERE kind = $1", kindRevoked)
 	storetest.Exec(t, a.DB, "UPDATE servers SET shut_out = FALSE")
-	if must(t, a.exchangeKeys(ctx)); len(a.cards) != 0 || len(fleet.ReadCluster(a.Dir).Revoked) != 1 {
+	must(t, a.exchangeKeys(ctx))
+	if len(a.cards) != 0 || len(fleet.ReadCluster(a.Dir).Revoked) != 1 {
 		t.Errorf("after the rows were deleted, it vouches for %v", a.cards)
 	}
 }

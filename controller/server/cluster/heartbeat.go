@@ -32,7 +32,8 @@ func (m *Member) heartbeats(ctx context.Context) error {
 			return err
 		}
 		if err != nil && ctx.Err() == nil {
-			if err = errors.Join(err, m.extend()); !failing {
+			err = errors.Join(err, m.extend())
+			if !failing {
 				m.Log.Warn("Renewing the lease failed", "error", err)
 			}
 		}

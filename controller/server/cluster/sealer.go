@@ -97,7 +97,8 @@ func values[T any](ctx context.Context, s *Sealer, from store.Reader, kind strin
 	out, version = map[string]T{}, after
 	for _, row := range rows {
 		var v T
-		if version = row.Version; s.Open(kind+" "+row.Name, row.Sealed, &v) == nil {
+		version = row.Version
+		if s.Open(kind+" "+row.Name, row.Sealed, &v) == nil {
 			out[row.Name] = v
 		}
 	}

@@ -181,7 +181,8 @@ func TestSenderOfAlertsCannotApprove(t *testing.T) {
 		t.Errorf("got %v, want the owner of the token to be refused", err)
 	}
 	digest := q.Digest()
-	if q.Options.Alerts[0].Labels["path"] = "/"; q.Digest() == digest {
+	q.Options.Alerts[0].Labels["path"] = "/"
+	if q.Digest() == digest {
 		t.Error("want the digest to cover the labels")
 	}
 	must(t, a.Requests.Approve(as(t, "ana"), 1, digest))

@@ -63,7 +63,8 @@ func TestApprovedRunAppliesItsPlan(t *testing.T) {
 	spec, p, err := e.Requests.Admit(ctx, e.stateOf(t, q.ID))
 	must(t, err)
 	for _, c := range []struct{ hosts, held, limit string }{{"", "", ""}, {"", "web1", "web2"}, {"web2 db1", "", "web2"}} {
-		if spec.Options.Hosts, spec.Options.Held = nil, strings.Fields(c.held); c.hosts != "" {
+		spec.Options.Hosts, spec.Options.Held = nil, strings.Fields(c.held)
+		if c.hosts != "" {
 			spec.Options.Hosts = strings.Fields(c.hosts)
 		}
 		cmd, files, err := e.Executor.Command(ctx, spec, p, e.Requests.Unseal(q))

@@ -31,7 +31,8 @@ func (dq *Queue) Cancel(ctx context.Context, id int64) error {
 		return dq.Rollouts.Act(ctx, id, model.PipelineCancel, "")
 	}
 	user := auth.From(ctx)
-	switch message := "Canceled by " + user.Name + "."; {
+	message := "Canceled by " + user.Name + "."
+	switch {
 	case q.State.Pending():
 		err = dq.Requests.Apply(ctx, q, queue.Cancel, requests.Because(model.CauseCanceled, message))
 	case q.State == model.RequestRunning:
@@ -54,7 +55,8 @@ func (dq *Queue) stop(ctx context.Context, q *model.Request, cause model.Cause, 
 	own := dq.Cluster.Is(q.Server) && (q.Run != "" || dq.Executor.Processes.Get(q).Child != nil)
 	err := dq.Requests.Apply(ctx, q, queue.Interrupt, func(next *model.Request) {
 		next.Cause, next.Error = cause, message
-		if next.Interrupts++; own {
+		next.Interrupts++
+		if own {
 			next.InterruptsSent = next.Interrupts
 		}
 	})
@@ -122,7 +124,8 @@ func (dq *Queue) exceeded(ctx context.Context, q *model.Request, r model.Rules) 
 			c, all := record.Count(report.Recaps()), hostCount(report)
 			bad := c.Failed + c.Unreachable - record.CountOffline(report.Recaps())
 			if runspec.TooManyFailed(r, bad, all) {
-				if why = fmt.Sprintf("it failed on %d hosts", bad); bad == 1 {
+				why = fmt.Sprintf("it failed on %d hosts", bad)
+				if bad == 1 {
 					why = "it failed on 1 host"
 				}
 			}

@@ -30,7 +30,8 @@ func (dq *Queue) link(ctx context.Context) error {
 	for _, f := range found {
 		if err == nil {
 			err = core.Ignore(dq.Requests.Apply(ctx, &model.Request{ID: f.Request}, queue.Link, func(q *model.Request) {
-				if q.Run = f.Run; q.Interrupts == 0 {
+				q.Run = f.Run
+				if q.Interrupts == 0 {
 					q.Cause, q.Error = "", ""
 				}
 			}), store.ErrRequestChanged)
@@ -153,7 +154,8 @@ func (dq *Queue) finish(ctx context.Context, q *model.Request, p *store.RequestR
 			lost += fmt.Sprintf(" Its retry is request %d.", retry)
 		}
 		return requests.Transition(ctx, tx, q, event, func(next *model.Request) {
-			if next.Retry = retry; incomplete(p) && p.Orphaned && next.Error == "" {
+			next.Retry = retry
+			if incomplete(p) && p.Orphaned && next.Error == "" {
 				next.Cause, next.Error = model.CauseServerLost, lost
 			} else if endLost && next.Error == "" {
 				next.Error = "The end of this run could not be written to its record; the disk may have been full. The run may have finished, so it is not retried."

@@ -29,7 +29,8 @@ func (dq *Queue) listForApprover(ctx context.Context, q *model.Request) {
 // run starts only with a fresh one: a dynamic inventory may have changed.
 func (dq *Queue) awaitsListing(ctx context.Context, q *model.Request, pause *model.Pause, waits, fresh bool) bool {
 	c := dq.Requests.Conditions(q)
-	if c.Pause = pause; fresh || q.Unsupported {
+	c.Pause = pause
+	if fresh || q.Unsupported {
 		return false
 	}
 	if !dq.confinable(q) {

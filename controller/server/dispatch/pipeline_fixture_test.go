@@ -91,7 +91,8 @@ func (r *rig) record(q *model.Request, hosts, failed []string, lines ...record.L
 func (r *rig) plan(unplanned []string, lines ...record.Line) {
 	r.t.Helper()
 	p := &plan.Plan{Salt: []byte{1}, Options: plan.Options{Playbooks: []string{"site.yml"}}, Report: plan.Report{Hosts: strings.Fields("db1 web1 web2 web3 web4")}}
-	if p.Report.Entries = []plan.Entry{{Class: plan.ClassChange, Task: plan.Task{ID: "1"}, Hosts: p.Report.Hosts[1:]}}; unplanned != nil {
+	p.Report.Entries = []plan.Entry{{Class: plan.ClassChange, Task: plan.Task{ID: "1"}, Hosts: p.Report.Hosts[1:]}}
+	if unplanned != nil {
 		p.Report.Failures = []plan.Failure{{Task: plan.Task{Name: "Write"}, Hosts: unplanned, Message: "No."}}
 	}
 	r.record(r.running(), p.Report.Hosts, unplanned, append(lines, &record.Plan{Data: p.Encode()})...)

@@ -108,8 +108,11 @@ func (dq *Queue) collectPlan(ctx context.Context, q, check *model.Request) (err 
 			return err
 		} else if err != nil {
 			message += err.Error()
-		} else if event, cause, message = queue.Bind, "", ""; len(p.Report.Changed()) == 0 && (q.State == model.RequestQueued || !q.ReleasesToLaterHosts()) {
-			event = queue.EmptyPlan
+		} else {
+			event, cause, message = queue.Bind, "", ""
+			if len(p.Report.Changed()) == 0 && (q.State == model.RequestQueued || !q.ReleasesToLaterHosts()) {
+				event = queue.EmptyPlan
+			}
 		}
 	}
 	if p != nil && dq.Requests.MustReplan(q, p.Inputs.Release) { // also if it is empty: this release may find changes
@@ -127,7 +130,8 @@ func (dq *Queue) collectPlan(ctx context.Context, q, check *model.Request) (err 
 			return nil, cmp.Or(err, store.ErrRequestChanged)
 		}
 		return requests.Transition(ctx, tx, q, event, func(next *model.Request) {
-			if next.Cause, next.Error = cause, message; p != nil {
+			next.Cause, next.Error = cause, message
+			if p != nil {
 				next.Options.Plan = new(p.Ref)
 			}
 			if reserved {
@@ -173,7 +177,8 @@ func replan(retry *model.Request, now time.Time) {
 	if retry.Options.Plan == nil || retry.Options.Parent != nil {
 		return
 	}
-	if retry.RunSpec, retry.ApprovedDigest = retry.WithoutPlan(), ""; retry.Approver != "" {
+	retry.RunSpec, retry.ApprovedDigest = retry.WithoutPlan(), ""
+	if retry.Approver != "" {
 		retry.State, retry.Approver, retry.AwaitingSince = model.RequestAwaitingApproval, "", now
 	}
 }

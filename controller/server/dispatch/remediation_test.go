@@ -74,7 +74,8 @@ func (e *Services) remediates(t *testing.T, now *time.Time) (q *model.Request, s
 	}
 	open, err := e.DB.OpenRequests(t.Context())
 	list, listErr := e.Reconciler.RemediationStatuses(t.Context(), "infra", "", "web1")
-	if must(t, err, listErr); len(open) > 1 {
+	must(t, err, listErr)
+	if len(open) > 1 {
 		t.Fatalf("expected at most one open request, got %d", len(open))
 	}
 	return append(open, nil)[0], append(list, s)[0]

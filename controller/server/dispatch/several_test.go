@@ -28,7 +28,8 @@ func TestClaimRace(t *testing.T) {
 	a, b := pair(t, single.Settings)
 	first := ask(ana, t, a, model.Options{})
 	second, err := b.Requests.SubmitOnce(ana, "infra", "site", model.Options{}, "another one")
-	if must(t, err); !a.claims(t, first.ID) || b.claims(t, first.ID) || b.claims(t, second.ID) {
+	must(t, err)
+	if !a.claims(t, first.ID) || b.claims(t, first.ID) || b.claims(t, second.ID) {
 		t.Error("not exactly one claim has succeeded")
 	}
 }
@@ -71,7 +72,8 @@ func TestRetries(t *testing.T) {
 			e.Queue.awaitTasks()
 		}
 		q := b.stateOf(t, id)
-		if id = q.Retry; q.Sealed != "" || q.Cause != model.CauseServerLost {
+		id = q.Retry
+		if q.Sealed != "" || q.Cause != model.CauseServerLost {
 			t.Errorf("%+v", q)
 		}
 	}
@@ -105,7 +107,8 @@ func TestPushOnce(t *testing.T) {
 	must(t, b.Projects.Sync(ctx, "infra"))
 	behind, err := b.Projects.Behind(ctx, "infra")
 	open, oerr := b.DB.OpenRequests(ctx)
-	if must(t, err, oerr); behind || len(open) != 1 {
+	must(t, err, oerr)
+	if behind || len(open) != 1 {
 		t.Errorf("behind: %t, %d requests", behind, len(open))
 	}
 }

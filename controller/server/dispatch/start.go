@@ -200,7 +200,8 @@ func (dq *Queue) pipelineStep(ctx context.Context, q *model.Request, spec model.
 		ID: q.ID, Project: q.Project, Job: q.Job, Kind: spec.PipelineKind(), State: model.PipelineRunning, Started: dq.Now(),
 		ApprovalTimeout: cmp.Or(spec.Rules.ApprovalTimeout, queue.DefaultApprovalTimeout), Converges: spec.Converges(),
 	}
-	if r := spec.Definition.Rollout; p.Kind == model.PipelineRollout {
+	r := spec.Definition.Rollout
+	if p.Kind == model.PipelineRollout {
 		p.Bake, p.Gated, p.UndoOnFailure = r.Bake, len(r.Gates) > 0 || p.Converges && r.Bake > 0, r.Undo
 	}
 	return func(tx *store.Tx) error { return dq.Rollouts.StorePipeline(ctx, tx, nil, p) }

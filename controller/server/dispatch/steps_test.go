@@ -77,7 +77,8 @@ func TestNestedStepGetsPromptsAndResults(t *testing.T) {
 	p, j, err := e.CurrentJob(q)
 	must(t, err)
 	spec, err := e.Requests.BuildSpec(q.RunSpec, p, j, q.Content)
-	if must(t, err); spec.Digest() != q.Digest() {
+	must(t, err)
+	if spec.Digest() != q.Digest() {
 		t.Errorf("expected the same spec at the start:\n%s\n%s", q.Encode(), spec.Encode())
 	}
 }

@@ -102,7 +102,8 @@ func TestWatchStatusIsStaleWithoutAListener(t *testing.T) {
 		_, err := e.Requests.Drain(as(t, "carla"), e.Cluster.ID, drained)
 		here, hereErr := e.Watch.WatchedHere(ctx)
 		list, listErr := e.Watch.WatchStatuses(ctx, "", "", "web1")
-		if must(t, err, hereErr, listErr); len(list) != 1 || (list[0].Problem != "") != drained || (len(here) == 0) != drained {
+		must(t, err, hereErr, listErr)
+		if len(list) != 1 || (list[0].Problem != "") != drained || (len(here) == 0) != drained {
 			t.Errorf("drained = %v: got %+v and the listeners %v, want one status, and either a problem or a listener", drained, list, here)
 		}
 	}

@@ -26,7 +26,8 @@ func (e *Executor) applyArgs(ctx context.Context, d *model.Definition, o *model.
 		return nil, model.UserError(e.OldPlan(p.Inputs.Release))
 	}
 	planned := p.Report.Hosts
-	if d.Limit, d.Tags, d.SkipTags, o.Limit = "", nil, nil, ""; o.Hosts != nil {
+	d.Limit, d.Tags, d.SkipTags, o.Limit = "", nil, nil, ""
+	if o.Hosts != nil {
 		chosen := slices.Sorted(slices.Values(o.Hosts))
 		o.Hosts = slices.DeleteFunc(slices.Clone(planned), func(h string) bool { _, found := slices.BinarySearch(chosen, h); return !found })
 		if len(o.Hosts) == 0 {
@@ -143,7 +144,8 @@ func withoutHeld(limit string, held []string, files *osuser.Files) string {
 	}
 	plain, lines := true, make([]string, len(held))
 	for i, host := range held {
-		if lines[i] = "!" + host; !plainHost(host) {
+		lines[i] = "!" + host
+		if !plainHost(host) {
 			lines[i], plain = "!~^"+regexp.QuoteMeta(host)+"$", false
 		}
 	}

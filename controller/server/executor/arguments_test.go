@@ -74,7 +74,8 @@ func TestLimitLeavesOutHeldHosts(t *testing.T) {
 	} {
 		files := &osuser.Files{}
 		got, _, err := limitOf(c.own, c.o, files)
-		if got += strings.Join(files.Texts, ""); err != nil {
+		got += strings.Join(files.Texts, "")
+		if err != nil {
 			got = "error"
 		}
 		if got != c.want {

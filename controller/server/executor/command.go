@@ -66,7 +66,8 @@ func (e *Executor) Command(ctx context.Context, s model.RunSpec, p *projects.Pro
 	if err != nil {
 		return nil, nil, err
 	}
-	if add("--limit", limit); names {
+	add("--limit", limit)
+	if names {
 		env = append(env, inventory.HostNamesVariable+"="+limit)
 	}
 	env = append(env, jobenv.PublicVariables+"="+strings.Join(runspec.PublicVariables(&d), "\n"))

@@ -39,7 +39,8 @@ const interruptedCode = 99
 // MarkExited records that the process of a request is gone.
 func (e *Executor) MarkExited(q *model.Request, status error) {
 	e.Processes.Update(q, func(l *Process) {
-		if l.Child, l.Exited = nil, time.Now(); status != nil {
+		l.Child, l.Exited = nil, time.Now()
+		if status != nil {
 			l.Status = status.Error()
 		}
 	})

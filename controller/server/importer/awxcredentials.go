@@ -93,7 +93,8 @@ func (c *credential) public(name string) (string, bool) {
 
 func (c *credential) set(name string, v envVar) {
 	old, ok := c.j.env[name]
-	if v.source = old.source; ok && old != v && (old.source || c.source) {
+	v.source = old.source
+	if ok && old != v && (old.source || c.source) {
 		c.j.lack("The credential %s conflicts with another one in %s: a run and its inventory share one environment.", c.title, name)
 	}
 	v.source = v.source || c.source

@@ -128,7 +128,8 @@ func (a *awx) mail(about string, config *object) *settings.Notify {
 		a.note(about, "It is invalid: %s.", err)
 		return nil
 	case a.smtp == nil:
-		if a.smtp = &smtp; smtp.User != "" {
+		a.smtp = &smtp
+		if smtp.User != "" {
 			a.note(about, "Write the mail server password to the file %s.", smtp.PasswordFile)
 		}
 	case *a.smtp != smtp:

@@ -10,7 +10,8 @@ func (a *awx) schedule(s *object, id string) {
 	target := s.object("unified_job_template")
 	title, kind := target.text("name"), target.text("type")
 	if id == "" {
-		if _, id = identity(target); kind == awxWorkflow {
+		_, id = identity(target)
+		if kind == awxWorkflow {
 			id += workflowSuffix
 		}
 	}

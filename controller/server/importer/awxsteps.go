@@ -106,7 +106,8 @@ func (a *awx) steps(w *object, nodes []*object) (c *converted, why string) {
 		j.steps, j.approvalSeconds = append(j.steps, map[string]string{"approve": j.stepApprovers}), max(j.approvalSeconds, approvalOf(n).number("timeout"))
 	}
 	if failure != nil {
-		if j.onFailure = a.step(p, j, w, failure); !every {
+		j.onFailure = a.step(p, j, w, failure)
+		if !every {
 			j.lack("on_failure runs after any job fails. In the workflow, its failure edges started from other nodes.")
 		}
 	}

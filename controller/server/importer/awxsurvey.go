@@ -15,7 +15,8 @@ var surveyTypes = map[string]jobs.Kind{
 
 // survey converts the questions of a job template or workflow.
 func (a *awx) survey(j *job, t *object) {
-	if spec := t.object("related").object("survey_spec"); t.flag("survey_enabled") {
+	spec := t.object("related").object("survey_spec")
+	if t.flag("survey_enabled") {
 		for _, q := range spec.objects("spec") {
 			a.question(j, q)
 		}

@@ -113,7 +113,8 @@ func (j *job) addSchedule(title string, s schedule) {
 	names := taken{}
 	for _, other := range j.schedules {
 		names[other.Name] = 1
-		if other.Name, other.differs = "", s.differs; reflect.DeepEqual(other, s) {
+		other.Name, other.differs = "", s.differs
+		if reflect.DeepEqual(other, s) {
 			j.note("The schedule %s was omitted: it duplicates another one.", title)
 			return
 		}

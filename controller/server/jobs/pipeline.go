@@ -55,7 +55,8 @@ func (j *Job) checkPipeline(f *yamlfile.File, n *yaml.Node) {
 		}
 		return
 	}
-	if j.OnFailure = (yamlfile.At[string]{}); own["on_failure"] != nil {
+	j.OnFailure = (yamlfile.At[string]{})
+	if own["on_failure"] != nil {
 		wrong("on_failure", "requires steps. To halt or undo a rollout, set it under rollout")
 	}
 	if j.Check {
@@ -79,7 +80,8 @@ func (j *Job) checkPipeline(f *yamlfile.File, n *yaml.Node) {
 	case j.Split() && j.Concurrent && own["concurrent"] != nil:
 		wrong("concurrent", "cannot be combined with rollout or slices")
 	}
-	if j.Concurrent = j.Concurrent && !j.Split(); j.Rollout != nil {
+	j.Concurrent = j.Concurrent && !j.Split()
+	if j.Rollout != nil {
 		j.Plan = true
 		j.checkRollout(f)
 	}

@@ -30,10 +30,12 @@ func (r *Remediate) ReadYAML(f *yamlfile.File, n *yaml.Node, name string) {
 	if !on && n.Decode(&on) != nil {
 		f.Wrong(n.Line, n.Column, "%s must be true, false or a mapping such as {grace: 10m}.", name)
 	}
-	if *r = (Remediate{}); !on {
+	*r = (Remediate{})
+	if !on {
 		return
 	}
-	if *r = (Remediate{On: true, Grace: yamlfile.Duration(5 * time.Minute), HostsAtATime: 1, MaxHosts: unset, MaxRepeats: 3}); n.Kind == yaml.MappingNode {
+	*r = (Remediate{On: true, Grace: yamlfile.Duration(5 * time.Minute), HostsAtATime: 1, MaxHosts: unset, MaxRepeats: 3})
+	if n.Kind == yaml.MappingNode {
 		f.ReadNode(n, (*options)(r), name)
 	}
 	if r.HostsAtATime < 1 || r.MaxRepeats < 1 || r.MaxHosts == (Share{}) || max(r.HostsAtATime, r.MaxHosts.Hosts) > maxCount {

@@ -75,7 +75,8 @@ func readApproval(f *yamlfile.File, n *yaml.Node, name string) string {
 		Approve string `yaml:"approve"`
 	}
 	before := len(f.Mistakes())
-	if f.ReadNode(n, &entry, name); strings.TrimSpace(entry.Approve) == "" && len(f.Mistakes()) == before {
+	f.ReadNode(n, &entry, name)
+	if strings.TrimSpace(entry.Approve) == "" && len(f.Mistakes()) == before {
 		f.Wrong(n.Line, n.Column, "%s: an approval must name a team, as in {approve: leads}.", name)
 	}
 	return entry.Approve

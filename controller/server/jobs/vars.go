@@ -16,7 +16,8 @@ func asAnsible(job *yaml.Node) {
 		if job.Kind == yaml.MappingNode && job.Content[i].Value == "vars" {
 			convert(job.Content[i+1])
 		}
-		if list := job.Content[i+1]; job.Kind == yaml.MappingNode && job.Content[i].Value == "schedules" {
+		list := job.Content[i+1]
+		if job.Kind == yaml.MappingNode && job.Content[i].Value == "schedules" {
 			asAnsible(list) // a single schedule needs no list
 			for _, schedule := range list.Content {
 				asAnsible(schedule)

@@ -16,7 +16,8 @@ type Watch struct {
 // ReadYAML implements yamlfile.Reader.
 func (w *Watch) ReadYAML(f *yamlfile.File, n *yaml.Node, name string) {
 	type options Watch // without this method
-	if *w = (Watch{}); n.Kind == yaml.MappingNode {
+	*w = (Watch{})
+	if n.Kind == yaml.MappingNode {
 		w.On = true
 		f.ReadNode(n, (*options)(w), name)
 	} else if n.Decode(&w.On) != nil {

@@ -94,7 +94,8 @@ func (w *Watcher) retry(ctx context.Context) {
 				run.touch() // its page says so
 			}
 		}
-		if wasDown = down; down {
+		wasDown = down
+		if down {
 			w.behind.Store(true)
 			next = time.Time{}
 			continue

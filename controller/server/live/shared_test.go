@@ -90,7 +90,8 @@ func (n *node) has(id, original string) {
 	must(n.t, err)
 	got, err := os.ReadFile(dir.Path(id))
 	want, werr := os.ReadFile(record.Dir(original).Path(id))
-	if must(n.t, errors.Join(err, werr)); !bytes.Equal(got, want) {
+	must(n.t, errors.Join(err, werr))
+	if !bytes.Equal(got, want) {
 		n.t.Errorf("%s has %d bytes, and the original %d", id, len(got), len(want))
 	}
 }

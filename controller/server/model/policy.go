@@ -66,7 +66,8 @@ func (p Policy) Permissions(u *User) *Permissions {
 	for name, grants := range p.Restricted {
 		r := ProjectRights{Jobs: map[string]Rights{}}
 		for _, g := range grants {
-			switch rights := (g.Rights | RightView) & limit; {
+			rights := (g.Rights | RightView) & limit
+			switch {
 			case !slices.Contains(teams, g.Team):
 			case g.Job == "":
 				r.Project |= rights

@@ -26,7 +26,8 @@ type Results struct {
 // Add replaces results with later ones of the same names.
 func (r *Results) Add(later Results) {
 	for name, v := range later.Values {
-		if delete(r.Withheld, name); r.Values == nil {
+		delete(r.Withheld, name)
+		if r.Values == nil {
 			r.Values = map[string]json.RawMessage{}
 		}
 		r.Values[name] = v
@@ -38,7 +39,8 @@ func (r *Results) Add(later Results) {
 
 // Withhold keeps a result from being passed on.
 func (r *Results) Withhold(name, why string) {
-	if delete(r.Values, name); r.Withheld == nil {
+	delete(r.Values, name)
+	if r.Withheld == nil {
 		r.Withheld = map[string]string{}
 	}
 	r.Withheld[name] = why

@@ -56,7 +56,8 @@ func (n *Notifier) describe(ctx context.Context, o store.RequestResult, outcome 
 			n.Log.Warn("A notification has no details because the record cannot be read", "run", run, "error", err)
 			return out
 		}
-		if changed = append(changed, r.Changed...); outcome == "drifted" {
+		changed = append(changed, r.Changed...)
+		if outcome == "drifted" {
 			findings = append(findings, n.drift(ctx, run)...)
 		} else if outcome != "changed" {
 			findings = append(findings, r.Wrong...)

@@ -119,7 +119,8 @@ func (n *Notifier) watchedDrift(ctx context.Context, o store.RequestResult) (cha
 			c.notification = n.describe(ctx, o, outcome)
 			c.notification.Before = last
 		}
-		if changes = append(changes, c); last == "ok" || last == "drifted" { // another outcome stands until a check of all hosts
+		changes = append(changes, c)
+		if last == "ok" || last == "drifted" { // another outcome stands until a check of all hosts
 			changes = append(changes, change{Notified: store.Notified{Subject: job, Check: true, Target: target, Outcome: outcome}})
 		}
 	}

@@ -38,7 +38,8 @@ func (n *Notifier) failureChanges(ctx context.Context, db store.Reader) (changes
 	}
 	for _, f := range failures {
 		subject := f.Project + "/" + f.Job + "/" + string(f.Kind)
-		if current[subject] = true; f.Kind == model.FailureInventory {
+		current[subject] = true
+		if f.Kind == model.FailureInventory {
 			continue
 		}
 		for target, to := range n.targets(f.Project, f.Job) {
@@ -51,7 +52,8 @@ func (n *Notifier) failureChanges(ctx context.Context, db store.Reader) (changes
 	for _, k := range notified {
 		if to, ok := n.Settings.Current().Notify[k.Target]; ok && !current[k.Subject] {
 			parts, c := strings.SplitN(k.Subject, "/", 3), change{Notified: k}
-			if c.Outcome = "ok"; to.Wants("ok") && to.Allows(parts[0]) {
+			c.Outcome = "ok"
+			if to.Wants("ok") && to.Allows(parts[0]) {
 				c.notification = n.describeFailure(model.Failure{Project: parts[0], Job: parts[1], Kind: model.FailureKind(parts[2])}, "failed", "ok")
 			}
 			changes = append(changes, c)
@@ -65,7 +67,8 @@ func (n *Notifier) describeFailure(f model.Failure, before, outcome string) *Not
 	if f.Job != "" {
 		out.Job, out.URL = f.Project+"/"+f.Job, out.URL+"/"+url.PathEscape(f.Project)+"/"+url.PathEscape(f.Job)
 	}
-	if out.Title = cmp.Or(out.Job, f.Project) + ": " + f.Kind.Summary(); outcome == "ok" {
+	out.Title = cmp.Or(out.Job, f.Project) + ": " + f.Kind.Summary()
+	if outcome == "ok" {
 		out.Title += " (resolved)"
 	} else if f.Commit != "" {
 		out.Text += fmt.Sprintf("\nCommit: %.12s", f.Commit)
@@ -90,7 +93,8 @@ func recordFailures(ctx context.Context, tx *store.Tx, o store.RequestResult, in
 			err = tx.SetFailure(ctx, "", f) // another rejection starts anew
 		}
 		f.Message, f.Commit = message, o.Content.Commit
-		if err = cmp.Or(err, tx.SetFailure(ctx, "", f)); i < 0 || message == "" || kind == model.FailurePush {
+		err = cmp.Or(err, tx.SetFailure(ctx, "", f))
+		if i < 0 || message == "" || kind == model.FailurePush {
 			changed = append(changed, f)
 		}
 	}

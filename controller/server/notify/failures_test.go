@@ -29,7 +29,8 @@ func (f *fixture) expect(kinds string, notifications ...string) {
 	for _, failure := range failures {
 		current = append(current, string(failure.Kind))
 	}
-	if slices.Sort(got); err != nil || strings.Join(current, " ") != kinds || !slices.Equal(got, notifications) {
+	slices.Sort(got)
+	if err != nil || strings.Join(current, " ") != kinds || !slices.Equal(got, notifications) {
 		f.t.Errorf("expected failures %q and notifications %q, got %q and %q, %v", kinds, notifications, current, got, err)
 	}
 }

@@ -123,7 +123,8 @@ func (n *Notifier) mail(ctx context.Context, w *pending, to []string, handed fun
 		if refused {
 			refusals = append(refusals, fmt.Sprintf("%s (%s)", a, reply))
 		}
-		if accepted = accepted || !refused; refused && reply.Code < 500 {
+		accepted = accepted || !refused
+		if refused && reply.Code < 500 {
 			deferred = true
 		} else {
 			done = append(done, a)

@@ -85,7 +85,8 @@ func (o *office) serve(c net.Conn) {
 		verb, rest, _ := strings.Cut(line, " ")
 		switch strings.ToUpper(verb) {
 		case "EHLO":
-			if say("250-post"); !secure && o.tls != nil {
+			say("250-post")
+			if !secure && o.tls != nil {
 				say("250-STARTTLS")
 			}
 			say("250 AUTH " + o.ways)

@@ -225,7 +225,8 @@ func (n *Notifier) evaluateRequest(ctx context.Context, o store.RequestResult) e
 		return err
 	}
 	for _, f := range failures {
-		if log := n.Log.With("project", f.Project, "job", f.Job, "kind", f.Kind); f.Message == "" {
+		log := n.Log.With("project", f.Project, "job", f.Job, "kind", f.Kind)
+		if f.Message == "" {
 			log.Info("A job has recovered from a failure")
 		} else {
 			log.Error("A job has a failure", "request", o.ID, "error", f.Message)

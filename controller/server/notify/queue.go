@@ -47,7 +47,8 @@ func (n *Notifier) add(ctx context.Context, tx *store.Tx, target string, notific
 	}
 	to := n.Settings.Current().Notify[target]
 	for channel, used := range map[string]bool{"mail": len(to.Mail) > 0, "webhook": to.Webhook != nil} {
-		if row.Channel = channel; used && err == nil {
+		row.Channel = channel
+		if used && err == nil {
 			err = tx.AddNotification(ctx, row)
 		}
 	}
@@ -123,7 +124,8 @@ func (n *Notifier) attempt(ctx context.Context, w *pending) error {
 	due, pause := result.At, min(lastPause, firstPause<<min(w.Attempts, 10))
 	if err != nil {
 		result.Error = err.Error()
-		switch log := n.Log.With("target", w.Target, "way", w.Channel, "title", w.content.Title, "error", err); {
+		log := n.Log.With("target", w.Target, "way", w.Channel, "title", w.content.Title, "error", err)
+		switch {
 		case errors.Is(err, errSomeRejected):
 			log.Warn("The mail server rejected some recipients")
 		case errors.Is(err, errUnsure):

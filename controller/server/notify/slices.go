@@ -23,7 +23,8 @@ func (n *Notifier) combineSlices(ctx context.Context, o store.RequestResult) (st
 	if err != nil {
 		return o, err
 	}
-	if o.Pipeline, o.Cause, o.Finished = "", "", p.Finished; len(runs) == 0 || len(runs) < len(p.Stages) { // a slice did not start
+	o.Pipeline, o.Cause, o.Finished = "", "", p.Finished
+	if len(runs) == 0 || len(runs) < len(p.Stages) { // a slice did not start
 		return o, nil
 	}
 	state, counts := combine(runs)
@@ -46,11 +47,13 @@ func (n *Notifier) combineSlices(ctx context.Context, o store.RequestResult) (st
 			if err != nil {
 				return o, err
 			}
-			if rank = 2; quiet {
+			rank = 2
+			if quiet {
 				rank = 1
 			}
 		}
-		if o.Slices = append(o.Slices, run.ID); rank > highest {
+		o.Slices = append(o.Slices, run.ID)
+		if rank > highest {
 			o.Run, highest = run.ID, rank
 		}
 	}

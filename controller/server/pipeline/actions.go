@@ -47,7 +47,8 @@ func (e Action) apply(m *machine) bool {
 	}
 	by := func(done string) string { return strings.TrimSpace(done + " by " + e.User + ". " + e.Reason) }
 	m.LastAction = model.PipelineAct{Action: e.Action, User: e.User, Time: m.now}
-	switch i := Current(&m.Pipeline); e.Action {
+	i := Current(&m.Pipeline)
+	switch e.Action {
 	case model.PipelinePause:
 		m.State, m.Message = model.PipelinePaused, by("Paused")
 	case model.PipelineResume:
@@ -67,7 +68,8 @@ func (e Action) apply(m *machine) bool {
 		m.startUndo(model.PipelineUndoRequest{User: e.User, Reason: e.Reason, Message: by("Undo requested")}, e.Team)
 	case model.PipelineApprove:
 		m.Stages[i].State, m.Stages[i].User, m.Stages[i].Message, m.Stages[i].Finished = model.StageSucceeded, e.User, e.Reason, m.now
-		if m.State, m.Message = model.PipelineRunning, ""; m.Undo != nil {
+		m.State, m.Message = model.PipelineRunning, ""
+		if m.Undo != nil {
 			m.State, m.Message = model.PipelineUndoing, m.Undo.Message
 		}
 	case model.PipelineReject:
@@ -131,10 +133,13 @@ func (m *machine) deny(cause model.Cause, message string) {
 		m.end(model.PipelineCanceled, cause, message)
 		return
 	}
-	if m.closeUndo(); !u.Before.Open() {
+	m.closeUndo()
+	if !u.Before.Open() {
 		m.end(u.Before, u.BeforeCause, u.BeforeMessage)
-	} else if m.State, m.Message = model.PipelinePaused, "The undo did not start. "+message; u.Before == model.PipelineHalted {
+	} else if u.Before == model.PipelineHalted {
 		m.State, m.Message = u.Before, u.BeforeMessage
+	} else {
+		m.State, m.Message = model.PipelinePaused, "The undo did not start. "+message
 	}
 }
 

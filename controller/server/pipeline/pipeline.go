@@ -25,7 +25,8 @@ type machine struct {
 // Next returns the pipeline that follows an event. ok is false if the event cannot happen. p is not modified.
 func Next(p *model.Pipeline, e Event, now time.Time) (next *model.Pipeline, ok bool) {
 	m := &machine{*p, now}
-	if m.Stages = slices.Clone(p.Stages); !e.apply(m) {
+	m.Stages = slices.Clone(p.Stages)
+	if !e.apply(m) {
 		return p, false
 	}
 	m.settle()

@@ -44,7 +44,8 @@ func (m *machine) cancel() {
 	m.Canceling = ""
 	switch {
 	case m.Undo != nil && m.State == model.PipelineAwaitingApproval:
-		if m.deny(model.CauseCanceled, message); !m.State.Open() {
+		m.deny(model.CauseCanceled, message)
+		if !m.State.Open() {
 			return
 		}
 	case m.Undo != nil:
@@ -97,7 +98,8 @@ func (m *machine) exceptions() (text string) {
 
 // fail halts a rollout or undoes it.
 func (m *machine) fail(message string) {
-	if m.State, m.Message = model.PipelineHalted, strings.TrimSpace(message); m.UndoOnFailure {
+	m.State, m.Message = model.PipelineHalted, strings.TrimSpace(message)
+	if m.UndoOnFailure {
 		m.startUndo(model.PipelineUndoRequest{Message: m.Message + " The undo started automatically."}, "")
 	}
 }

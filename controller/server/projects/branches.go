@@ -126,7 +126,8 @@ func (w *workspace) branchHead(ctx context.Context, p *Project, g lock.GitSource
 func (w *workspace) setBranches(ctx context.Context, base, text string) error {
 	if old, known := w.branches(base); !known || old != text {
 		err := w.user.Do(func() error { return atomicfile.Replace(base+branchesSuffix, []byte(text), 0o600) })
-		if w.Changed(); err != nil {
+		w.Changed()
+		if err != nil {
 			return err
 		}
 	}

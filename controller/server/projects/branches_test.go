@@ -65,7 +65,8 @@ func TestRequirementsFollowABranch(t *testing.T) {
 	sync("/bin/true", second, "")
 	before, err := m.RunEnviron(old)
 	after, afterErr := m.RunEnviron(m.Get("infra"))
-	if must(t, err, afterErr); fmt.Sprint(before) == fmt.Sprint(after) {
+	must(t, err, afterErr)
+	if fmt.Sprint(before) == fmt.Sprint(after) {
 		t.Errorf("expected two installations, got %v twice", after)
 	}
 	role.Git("branch", "-m", "other")
@@ -78,7 +79,8 @@ func TestATagIsLookedUpOnce(t *testing.T) {
 	role.Git("tag", "v1")
 	m, g := requiring(t, role, "v1")
 	must(t, os.RemoveAll(role.Dir), m.Sync(t.Context(), "infra"))
-	if expect(t, m, g.Git("rev-parse", "HEAD"), ""); m.Branches(m.Get("infra")) != "" {
+	expect(t, m, g.Git("rev-parse", "HEAD"), "")
+	if m.Branches(m.Get("infra")) != "" {
 		t.Error("expected a tag not to be followed")
 	}
 }

@@ -148,7 +148,8 @@ func (s *state) prepareRefs(ctx context.Context) {
 		if ctx.Err() != nil {
 			return
 		}
-		if l.done, l.err = true, refError(l.ref, err); err == nil {
+		l.done, l.err = true, refError(l.ref, err)
+		if err == nil {
 			l.project = p
 		}
 		s.mu.Lock()

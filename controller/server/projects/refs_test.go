@@ -151,7 +151,8 @@ func TestPrepareRefOnAnotherServer(t *testing.T) {
 	}
 	old := time.Now().Add(-2 * keepLaunched)
 	must(t, os.Chtimes(p.Path, old, old))
-	if s.prepareRefs(t.Context()); s.user.Exists(p.Path) || len(s.launches) > 0 {
+	s.prepareRefs(t.Context())
+	if s.user.Exists(p.Path) || len(s.launches) > 0 {
 		t.Error("expected the unused checkout to be removed")
 	}
 }

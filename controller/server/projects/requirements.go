@@ -188,7 +188,8 @@ func (s *state) attempt(ctx context.Context, dir string, do func() error) error 
 	s.mu.Unlock()
 	err := do()
 	s.mu.Lock()
-	if s.installs[dir] = (install{err: err, ended: s.Now()}); err == nil || ctx.Err() != nil {
+	s.installs[dir] = (install{err: err, ended: s.Now()})
+	if err == nil || ctx.Err() != nil {
 		delete(s.installs, dir)
 	}
 	s.mu.Unlock()

@@ -160,7 +160,8 @@ func (s *state) sync(ctx context.Context) error {
 	})
 	s.mu.Lock()
 	delay := min(lastRetry, firstRetry<<min(s.retries, 10))
-	if s.seen, s.retries = seen, s.retries+1; !retry {
+	s.seen, s.retries = seen, s.retries+1
+	if !retry {
 		s.retries, delay = 0, never
 	}
 	s.mu.Unlock()
@@ -178,7 +179,8 @@ func (s *state) sync(ctx context.Context) error {
 // commit. It returns the commit that the database has afterward.
 func (s *state) syncGit(ctx context.Context, r results) (string, error) {
 	stored, err := s.DB.ProjectCommit(ctx, s.source)
-	if r.set(model.FailureConfiguration, "", s.userErr); err != nil || s.userErr != nil {
+	r.set(model.FailureConfiguration, "", s.userErr)
+	if err != nil || s.userErr != nil {
 		return stored, err
 	}
 	local := s.linkedCommit()
@@ -239,7 +241,8 @@ func (s *state) syncGit(ctx context.Context, r results) (string, error) {
 		if s.lfsCommit != p.Commit {
 			s.lfsErr = s.lfsPointers(ctx, p)
 		}
-		if r.set(model.FailureLFS, p.Commit, s.lfsErr); ctx.Err() == nil {
+		r.set(model.FailureLFS, p.Commit, s.lfsErr)
+		if ctx.Err() == nil {
 			s.lfsCommit = p.Commit
 		}
 	}
@@ -254,7 +257,8 @@ func (s *state) candidate(ctx context.Context, head, good string, r results) *Pr
 		return nil
 	}
 	p, err := s.checkout(ctx, head)
-	if r.set(model.FailureFetch, head, err); err != nil {
+	r.set(model.FailureFetch, head, err)
+	if err != nil {
 		return nil
 	}
 	r.set(model.FailureRequirements, head, nil)
@@ -264,11 +268,13 @@ func (s *state) candidate(ctx context.Context, head, good string, r results) *Pr
 	}
 	r.set(model.FailureCommit, head, nil)
 	if head != good && s.get().Path != "" {
-		if err = s.install(ctx, p); s.installed(p) { // a branch that cannot be followed does not hold up the project
+		err = s.install(ctx, p)
+		if s.installed(p) { // a branch that cannot be followed does not hold up the project
 			err = nil
 		}
 	}
-	if r.set(model.FailureRequirements, head, err); err != nil {
+	r.set(model.FailureRequirements, head, err)
+	if err != nil {
 		return nil
 	}
 	return p

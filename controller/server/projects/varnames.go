@@ -39,7 +39,8 @@ func (m *Manager) VariableNames(p *Project) (names []string, _ error) {
 		if errors.Is(err, fs.ErrPermission) { // runs cannot list it either
 			return nil
 		}
-		if seen[dir] = true; len(seen) > maxDigestEntries {
+		seen[dir] = true
+		if len(seen) > maxDigestEntries {
 			return errTooLarge
 		}
 		err = cmp.Or(err, read(dir))

@@ -81,7 +81,8 @@ func (c Conditions) overlap(q *model.Request, parallel bool) (wait string, unkno
 				return "Another run of this job is in progress.", nil
 			}
 		case n.Delegated:
-			if behindPipeline = behindPipeline || n.FullName() == q.FullName(); overtakes(q, n.Request) {
+			behindPipeline = behindPipeline || n.FullName() == q.FullName()
+			if overtakes(q, n.Request) {
 				return fmt.Sprintf("%s has a pipeline in progress (request %d).", n.FullName(), n.ID), nil
 			}
 		case q.Options.Parent != nil && n.Options.Parent != nil && q.Options.Parent.Pipeline == n.Options.Parent.Pipeline: // slices
@@ -90,7 +91,8 @@ func (c Conditions) overlap(q *model.Request, parallel bool) (wait string, unkno
 		case n.FullName() == q.FullName() && !concurrent:
 			return "Another run of this job is in progress.", nil
 		case n.FullName() == q.FullName():
-			if joins = true; !disjoint(q, n.Request) {
+			joins = true
+			if !disjoint(q, n.Request) {
 				return "Another run of this job is in progress, possibly on the same hosts.", nil
 			}
 		case parallel, q.PipelineKind() != "": // its stages wait

@@ -155,7 +155,8 @@ func TestSameRun(t *testing.T) {
 	} {
 		q, _ := admissible()
 		s := q.RunSpec
-		if change(&s); SameRun(q.RunSpec, s) != (i == 0) || s.Digest() == q.Digest() {
+		change(&s)
+		if SameRun(q.RunSpec, s) != (i == 0) || s.Digest() == q.Digest() {
 			t.Errorf("expected another digest, and the same run only for another commit: %s", s.Encode())
 		}
 	}

@@ -119,7 +119,8 @@ func (rc *Service) Reconcile(ctx context.Context, name string) (next time.Time, 
 	if err := rc.DB.Update(ctx, func(tx *store.Tx) error { return rc.storeDecision(ctx, tx, name, before, d, added) }); err != nil {
 		return next, err
 	}
-	if rc.Changed(); added != nil {
+	rc.Changed()
+	if added != nil {
 		rc.Requests.Announce(ctx, added)
 	}
 	return d.Next, nil

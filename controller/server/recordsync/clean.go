@@ -59,7 +59,8 @@ func (a *Archive) Clean(ctx context.Context, keep record.Keep, now time.Time) er
 	}
 	var failed error
 	for _, id := range slices.DeleteFunc(ids, func(id string) bool { return slices.Contains(keep.Needed, id) }) {
-		if err := a.strip(ctx, id); ctx.Err() != nil {
+		err := a.strip(ctx, id)
+		if ctx.Err() != nil {
 			return ctx.Err()
 		} else if err != nil && !errors.Is(err, errRaced) && !errors.Is(err, errReplaced) && !record.IsDamaged(err) {
 			failed = fmt.Errorf("removing the results of %s: %w", id, err)

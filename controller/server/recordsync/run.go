@@ -127,7 +127,8 @@ func (a *Archive) expirer() func(context.Context) error {
 		case now.Sub(last) > a.Lease/2 && graceEnd.Before(now.Add(a.Lease)):
 			graceEnd = now.Add(a.Lease)
 		}
-		if last = now; now.Before(graceEnd) {
+		last = now
+		if now.Before(graceEnd) {
 			return nil
 		}
 		ids, err := a.db.AbandonRecords(ctx, now)

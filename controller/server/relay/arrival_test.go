@@ -106,7 +106,8 @@ func TestRetriesDoNotWrite(t *testing.T) {
 		s.join(1, outbound.Hello{System: "last"})
 		return nil
 	})
-	if s.flush(t.Context(), nil); err != nil || s.host("web-1").System != "last" {
+	s.flush(t.Context(), nil)
+	if err != nil || s.host("web-1").System != "last" {
 		t.Errorf("expected the flush to store the last details, got %+v, %v", s.host("web-1"), err)
 	}
 }

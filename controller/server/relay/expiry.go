@@ -97,7 +97,8 @@ func (h *Hosts) expire(ctx context.Context, last expiry, step time.Duration, con
 	var expired []string
 	err := h.DB.Update(ctx, func(tx *store.Tx) (err error) {
 		var elapsed time.Duration
-		if next.at = h.Now(); !last.at.IsZero() {
+		next.at = h.Now()
+		if !last.at.IsZero() {
 			elapsed = min(next.at.Sub(last.at), 2*step) // beyond that, this server was stalled
 		}
 		if next.uptime, err = tx.AdvanceRelayClock(ctx, last.uptime+elapsed); err != nil {

@@ -234,7 +234,8 @@ func (r *Relay) greet(ctx context.Context, conn session.Conn, from string) (w ou
 	}
 	w.Streams, w.Wait = hello.Streams, hello.Wait
 	beats = &greeting{Stream: stream, nonce: hello.Nonce}
-	if err = outbound.Write(stream, w); hello.Nonce == "" || w.Refused != "" {
+	err = outbound.Write(stream, w)
+	if hello.Nonce == "" || w.Refused != "" {
 		err = errors.Join(err, stream.Close())
 	}
 	return w, beats, err

@@ -135,7 +135,8 @@ func (d *Decision) collect(name string, h *Host, f Facts) {
 	if q.Request != nil && q.State.Open() {
 		return
 	}
-	switch h.Request = 0; {
+	h.Request = 0
+	switch {
 	case q.Request == nil, q.Cause == model.CauseSuperseded, q.Cause == model.CauseHeld:
 	case q.Cause == model.CauseNotAdmitted:
 		h.Block(fmt.Sprintf("Request %d was not admitted. %s", q.ID, q.Error), finding.Run, f.Now)
@@ -154,7 +155,8 @@ func (d *Decision) observe(name string, h *Host, f Facts) {
 	finding, unresolved := f.Findings[name]
 	drift := &h.Drift
 	if finding.Status != model.HostDrifted {
-		if drift.Since, drift.Due = (time.Time{}), (time.Time{}); !unresolved {
+		drift.Since, drift.Due = (time.Time{}), (time.Time{})
+		if !unresolved {
 			*drift = Drift{}
 		}
 		return
@@ -176,7 +178,8 @@ func (d *Decision) observe(name string, h *Host, f Facts) {
 		return
 	}
 	if drift.Due.IsZero() {
-		if drift.Due = f.Now.Add(f.Rules.Grace); h.Request != 0 {
+		drift.Due = f.Now.Add(f.Rules.Grace)
+		if h.Request != 0 {
 			d.Cancel[h.Request] = "The drift on " + name + " has changed."
 		}
 	}

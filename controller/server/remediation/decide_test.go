@@ -44,7 +44,8 @@ func (w *world) wait(d time.Duration) {
 // after waits, and expects the hosts that are due.
 func (w *world) after(d time.Duration, due ...string) {
 	w.t.Helper()
-	if w.wait(d); !slices.Equal(w.last.Due, due) {
+	w.wait(d)
+	if !slices.Equal(w.last.Due, due) {
 		w.t.Fatalf("expected %q to be due, got %q with %+v", due, w.last.Due, w.state.Statuses("", ""))
 	}
 }
@@ -66,11 +67,13 @@ func (w *world) repair(host string, left ...string) {
 	w.t.Helper()
 	w.request(host, false).State = model.RequestFinished
 	delete(w.Findings, host)
-	if w.after(time.Second); !slices.Equal(w.last.Verify, []string{host}) {
+	w.after(time.Second)
+	if !slices.Equal(w.last.Verify, []string{host}) {
 		w.t.Fatalf("expected a check of %s, got %q", host, w.last.Verify)
 	}
 	check := w.request(host, true)
-	if w.after(time.Second); left != nil {
+	w.after(time.Second)
+	if left != nil {
 		w.drift(host, left...)
 	}
 	check.State = model.RequestFinished
@@ -81,7 +84,8 @@ func (w *world) expectStop(text string, hosts ...string) {
 	w.t.Helper()
 	for reason, stopped := range w.last.Stops {
 		if strings.Contains(reason, text) && slices.Equal(stopped, hosts) {
-			if w.after(48 * time.Hour); len(w.last.Stops) > 0 {
+			w.after(48 * time.Hour)
+			if len(w.last.Stops) > 0 {
 				w.t.Errorf("expected one report of the stop, got %v", w.last.Stops)
 			}
 			return
@@ -93,7 +97,8 @@ func (w *world) expectStop(text string, hosts ...string) {
 func TestGraceStartsWhenDriftIsSeenAndWhenItGrows(t *testing.T) {
 	w := newWorld(t)
 	w.Findings["a"] = Finding{Status: model.HostDrifted, Since: w.Now.AddDate(0, -1, 0), Tasks: []string{"motd"}}
-	if w.after(0); !w.last.Next.Equal(w.Now.Add(5 * time.Minute)) {
+	w.after(0)
+	if !w.last.Next.Equal(w.Now.Add(5 * time.Minute)) {
 		t.Errorf("expected a full grace period for old drift, got %s", w.last.Next)
 	}
 	w.after(4 * time.Minute)
@@ -128,7 +133,8 @@ func TestSuspensionCancelsAndIsFollowedByGrace(t *testing.T) {
 		w.after(5*time.Minute, "a")
 		q := w.request("a", false)
 		suspend(w)
-		if w.after(0); !strings.Contains(w.last.Cancel[q.ID], want) {
+		w.after(0)
+		if !strings.Contains(w.last.Cancel[q.ID], want) {
 			t.Errorf("expected a cancellation with %q, got %v", want, w.last.Cancel)
 		}
 		q.State, q.Cause = model.RequestCanceled, model.CauseSuperseded
@@ -232,17 +238,20 @@ func TestManyDriftedHostsStopTheJob(t *testing.T) {
 		for i := range c.allowed {
 			w.drift(fmt.Sprint("web", i), "motd")
 		}
-		if w.wait(5 * time.Minute); len(w.last.Due) != c.allowed {
+		w.wait(5 * time.Minute)
+		if len(w.last.Due) != c.allowed {
 			t.Errorf("%+v: expected all hosts to be due, got %q", c, w.last.Due)
 		}
 		q := w.request("web0", false)
-		if w.drift("db", "motd"); w.last.Cancel[q.ID] == "" {
+		w.drift("db", "motd")
+		if w.last.Cancel[q.ID] == "" {
 			t.Errorf("%+v: expected the stop to cancel the pending request", c)
 		}
 		q.State, q.Cause = model.RequestCanceled, model.CauseSuperseded
 		w.expectStop("at once")
 		w.state.Resume(Job)
-		if w.wait(0); len(w.last.Due) != c.allowed+1 {
+		w.wait(0)
+		if len(w.last.Due) != c.allowed+1 {
 			t.Errorf("%+v: expected all hosts to be due after resuming, got %q", c, w.last.Due)
 		}
 	}

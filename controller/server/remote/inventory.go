@@ -150,7 +150,8 @@ func (rm *Service) refreshInventory(ctx context.Context, r inventoryRequest, ent
 	var addresses map[string]string
 	if err == nil && r.job.Alerts != nil {
 		listed, err := rm.Executor.DomainsOf(ctx, r.project, *runspec.AccessOf(r.job), runspec.PlaybookDir(r.job), "ansible_host")
-		if addresses = executor.SingleValues(listed); err != nil { // names still match
+		addresses = executor.SingleValues(listed)
+		if err != nil { // names still match
 			rm.Log.Warn("Listing the addresses of hosts for alerts failed", "project", r.project.Name, "job", r.job.Name, "error", err)
 		}
 	}
@@ -208,7 +209,8 @@ func parseGraph(text string) map[string][]string {
 		if !ok || strings.Trim(indent, " |") != "" || depth > len(parents) {
 			continue
 		}
-		if parents = parents[:depth]; strings.HasPrefix(name, "@") && strings.HasSuffix(name, ":") {
+		parents = parents[:depth]
+		if strings.HasPrefix(name, "@") && strings.HasSuffix(name, ":") {
 			parents = append(parents, name[1:len(name)-1])
 		} else {
 			groups[name] = slices.DeleteFunc(append(groups[name], parents...), func(g string) bool { return g == "ungrouped" })

@@ -78,7 +78,8 @@ func (rs *Service) Admit(ctx context.Context, q *model.Request) (spec model.RunS
 	current := j
 	at, err := rs.RequestedProject(q, p)
 	if err == nil && (at != p || pinned(q)) {
-		if content = q.Content; q.Options.Ref == "" && q.Options.Undo == nil && !q.Options.Repeats() {
+		content = q.Content
+		if q.Options.Ref == "" && q.Options.Undo == nil && !q.Options.Repeats() {
 			content.Branches = rs.Projects.Branches(at)
 		}
 		j, err = at.Job(q.Job)

@@ -43,7 +43,8 @@ func (rs *Service) contentFor(q *model.Request, p *projects.Project) (c model.Co
 	if pinned(q) {
 		return q.Content, "", nil
 	}
-	if c, newest, err = rs.Projects.Content(p); q.Options.Ref != "" {
+	c, newest, err = rs.Projects.Content(p)
+	if q.Options.Ref != "" {
 		c.Commit, c.Branches, c.Lock, c.Base = q.Content.Commit, q.Content.Branches, q.Content.Lock, c.Commit
 	}
 	return c, newest, err

@@ -93,7 +93,8 @@ func (rs *Service) BuildSpec(s model.RunSpec, p *projects.Project, j *jobs.Job, 
 	}
 	runspec.AddAlerts(d, s.Options.Alerts, j)
 	s.Options.Step = runspec.AddInputs(d, s.Options.Step)
-	if s.Definition = d; s.Options.Undo != nil {
+	s.Definition = d
+	if s.Options.Undo != nil {
 		return rs.asUndo(s)
 	}
 	if s.Options.Remediation != nil {

@@ -99,7 +99,8 @@ func (rs *Service) CompleteUndo(ctx context.Context, s model.RunSpec) (model.Run
 	s.Options = model.Options{
 		Undo: new(*o.Undo), Hosts: o.Hosts, Check: o.Check, Force: o.Force, Ref: was.Ref, Inventory: was.Inventory, Answers: map[string]string{},
 	}
-	if s.Options.Undo.Adhoc = was.Adhoc(); was.Schedule != "" && j.Schedule(was.Schedule) != nil {
+	s.Options.Undo.Adhoc = was.Adhoc()
+	if was.Schedule != "" && j.Schedule(was.Schedule) != nil {
 		s.Options.Schedule = was.Schedule
 	}
 	given, err := runspec.AnswersOf(o, j)

@@ -53,7 +53,8 @@ func (ro *Service) change(ctx context.Context, q *model.Request, p *model.Pipeli
 				return nil, err
 			}
 			return requests.Transition(ctx, tx, q, closingEvent(next.State), func(r *model.Request) {
-				if r.Cause, r.Error = next.Cause, ""; next.Cause != "" {
+				r.Cause, r.Error = next.Cause, ""
+				if next.Cause != "" {
 					r.Error = next.Message
 				}
 			})

@@ -105,7 +105,8 @@ func (ro *Service) evaluateGates(ctx context.Context, q *model.Request, p *model
 		all.Go(func() {
 			r := ro.Evaluate(ctx, config, q.Project, g, hosts, s.Started, s.Finished)
 			// The label may have addresses instead of names. They cost a listing of the inventory.
-			if c := config; r.Verdict == model.GateInconclusive && len(r.Missing) > 0 && len(addresses()) > 0 {
+			c := config
+			if r.Verdict == model.GateInconclusive && len(r.Missing) > 0 && len(addresses()) > 0 {
 				c.Addresses = addresses()
 				r = ro.Evaluate(ctx, c, q.Project, g, hosts, s.Started, s.Finished)
 			}

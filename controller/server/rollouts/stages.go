@@ -30,7 +30,8 @@ func (ro *Service) StartStage(ctx context.Context, q *model.Request, p *model.Pi
 	default:
 		spec := q.RunSpec
 		spec.Options.Hosts = pipeline.Hosts(s)
-		if child = ro.childOf(q, p, i, spec); len(spec.Options.Hosts) == 0 { // it would run on all
+		child = ro.childOf(q, p, i, spec)
+		if len(spec.Options.Hosts) == 0 { // it would run on all
 			err = model.Errorf("The stage has no hosts.")
 		} else {
 			child.Sealed, err = ro.Requests.Seal(child.RunSpec, ro.Requests.Unseal(q))
@@ -65,7 +66,8 @@ func (ro *Service) childOf(q *model.Request, p *model.Pipeline, i int, spec mode
 
 // approveAs gives a request whose spec is complete the approval of a user, or none for "".
 func approveAs(q *model.Request, approver string) {
-	if q.Approver, q.ApprovedDigest = approver, ""; approver != "" {
+	q.Approver, q.ApprovedDigest = approver, ""
+	if approver != "" {
 		q.ApprovedDigest = q.Digest()
 	}
 }

@@ -20,7 +20,8 @@ func (ro *Service) StepRequest(ctx context.Context, parent *model.Request, pl *m
 	in.Add(outer.Results)
 	in.Add(pl.ResultsBefore(stage))
 	if i := slices.IndexFunc(pl.Stages[:stage], func(s model.Stage) bool { return s.State == model.StageFailed }); i >= 0 {
-		if in.FailedStep, in.FailedRequest = pl.Stages[i].Name, 0; len(pl.Stages[i].Attempts) > 0 {
+		in.FailedStep, in.FailedRequest = pl.Stages[i].Name, 0
+		if len(pl.Stages[i].Attempts) > 0 {
 			in.FailedRequest = pl.Stages[i].Attempts[len(pl.Stages[i].Attempts)-1].Request
 		}
 	}

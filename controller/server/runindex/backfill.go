@@ -90,7 +90,8 @@ func (b *backfill) apply(run *store.IndexedRun, hosts []int64) []store.StatusCha
 		if status != r.status || status == model.HostUnreachable && r.answered {
 			t.add(host, r.status, status)
 		}
-		switch r.status, r.last, r.answered = status, run, false; status {
+		r.status, r.last, r.answered = status, run, false
+		switch status {
 		case model.HostInSync:
 			r.baseline = run
 		case model.HostUnreachable:

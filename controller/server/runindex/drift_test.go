@@ -18,7 +18,8 @@ func TestDrift(t *testing.T) {
 	files := map[string]string{"site.yml": "1", "roles/nginx/templates/nginx.conf.j2": "2", "group_vars/db.yml": "3", "host_vars/web2.yml": "4"}
 	with := func(path, digest string) map[string]string {
 		out := maps.Clone(files)
-		if out[path] = digest; digest == "" {
+		out[path] = digest
+		if digest == "" {
 			delete(out, path)
 		}
 		return out

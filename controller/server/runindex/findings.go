@@ -96,7 +96,8 @@ func currentStatus(r *store.HostJob) model.HostStatus {
 func collect(results []store.HostJob, rows []store.Finding, hosts map[int64]string, jobs map[int64]store.IndexedJob, s scope) ([]*Finding, []Omitted) {
 	byID, changes := map[int64]*findingRow{}, map[string][]*findingRow{}
 	for _, f := range rows {
-		if byID[f.ID] = newFindingRow(f); f.State == record.StateChanged && (s.incidental || !f.Incidental) {
+		byID[f.ID] = newFindingRow(f)
+		if f.State == record.StateChanged && (s.incidental || !f.Incidental) {
 			changes[f.Run] = append(changes[f.Run], byID[f.ID])
 		}
 	}
@@ -156,11 +157,13 @@ func (c *collector) add(r *store.HostJob, status model.HostStatus, row *findingR
 		if row.merged != nil {
 			row.merged[status] = f
 		}
-		if f.Varied = f.Varied || row.Varied; r.Run > f.Run {
+		f.Varied = f.Varied || row.Varied
+		if r.Run > f.Run {
 			f.Job, f.Owner, f.Run, f.Number = c.jobs[r.Job].Name, c.jobs[r.Job].Owner, r.Run, row.Number
 		}
 	}
-	if f.listed = f.listed || listed; r.Since.Before(f.Since) {
+	f.listed = f.listed || listed
+	if r.Since.Before(f.Since) {
 		f.Since = r.Since
 	}
 	if host := c.hosts[r.Host]; len(f.Hosts) == 0 || f.Hosts[len(f.Hosts)-1] != host {

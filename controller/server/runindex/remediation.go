@@ -52,7 +52,8 @@ func (h *History) Unresolved(ctx context.Context, job string, now time.Time) (ma
 			if !row.members.has(int(r.Host)) {
 				continue
 			}
-			if tasks = append(tasks, row.Task); row.pending.has(int(r.Host)) {
+			tasks = append(tasks, row.Task)
+			if row.pending.has(int(r.Host)) {
 				f.Pending = true
 			} else if len(f.Tasks) < maxDriftedTasks {
 				f.Tasks = append(f.Tasks, row.Task)
@@ -125,7 +126,8 @@ func (h *History) LastApplied(ctx context.Context, job, host, applied, check str
 		return nil, err
 	}
 	undone, err := h.db.UndoneHosts(ctx, id, "~")
-	if a.Undone = undone[host] >= a.ID; err != nil {
+	a.Undone = undone[host] >= a.ID
+	if err != nil {
 		return nil, err
 	}
 	was, err := h.db.Content(ctx, a.Inputs)
@@ -134,7 +136,8 @@ func (h *History) LastApplied(ctx context.Context, job, host, applied, check str
 	}
 	if inSync != nil && inSync.ID > a.ID && inSync.Commit != a.Commit {
 		later, err := h.db.Content(ctx, inSync.Inputs)
-		if a.Overtaken = hasOtherInput(was, later, host) && hasOtherInput(later, was, host); err != nil {
+		a.Overtaken = hasOtherInput(was, later, host) && hasOtherInput(later, was, host)
+		if err != nil {
 			return nil, err
 		}
 	}

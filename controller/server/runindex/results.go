@@ -34,7 +34,8 @@ func (x *indexer) evaluate(ctx context.Context) (err error) {
 		case outcome == record.StateUnreachable:
 			status = model.HostUnreachable
 		case outcome == record.StateFailed && run.Check: // often because check mode skipped what the task needs
-			if status = model.HostUnknown; host.Changed > 0 {
+			status = model.HostUnknown
+			if host.Changed > 0 {
 				differing = append(differing, host.Host)
 			}
 		case outcome == record.StateFailed:
@@ -148,7 +149,8 @@ func (x *indexer) saveFinding(ctx context.Context, f *record.Finding) error {
 	}
 	for _, host := range explained {
 		result := x.results[host]
-		if result.Finding = row.ID; f.By[host] != nil {
+		result.Finding = row.ID
+		if f.By[host] != nil {
 			result.ChangedBy = encode(f.By[host])
 		}
 	}

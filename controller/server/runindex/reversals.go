@@ -98,7 +98,8 @@ func (x *indexer) saveReversals(ctx context.Context) error {
 			return err
 		}
 		explaining, effect := *x.run, reversalEffects[v.State]
-		if explaining.JobID = target.JobID; v.Lockout {
+		explaining.JobID = target.JobID
+		if v.Lockout {
 			explaining = *target
 		}
 		if effect.status != "" && !v.Check {
@@ -147,7 +148,8 @@ func (x *indexer) setStatus(ctx context.Context, run *store.IndexedRun, hosts []
 		return !ok || b.Run > run.ID || explained
 	})
 	for _, id := range ids {
-		if members = append(members, int(id)); before[id].Status != status {
+		members = append(members, int(id))
+		if before[id].Status != status {
 			changes.add(id, before[id].Status, status)
 		}
 	}

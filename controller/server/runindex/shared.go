@@ -40,7 +40,8 @@ func (h *History) Down() (since time.Time, down bool) { return h.db.Down() }
 // Record returns the directory in which the record of any server's run can be read now. A
 // record that the caller may not view does not exist.
 func (h *History) Record(ctx context.Context, id string) (dir record.Dir, err error) {
-	if dir = h.records; h.archive != nil {
+	dir = h.records
+	if h.archive != nil {
 		dir, err = h.archive.Dir(model.Unrestricted(ctx), id)
 	}
 	if err == nil && !Visible(ctx, dir, id) {

@@ -68,7 +68,8 @@ func TestPagesReachEveryTask(t *testing.T) {
 					t.Fatalf("search %q: got %s, want t%d", text, v.ID, seen)
 				}
 			}
-			if q.From = p.Next; p.Next == 0 {
+			q.From = p.Next
+			if p.Next == 0 {
 				break
 			}
 		}

@@ -80,7 +80,8 @@ func (l *Log) Page(ctx context.Context, q Query) (*Page, error) {
 		p.Missing = p.target < 0
 	}
 	end := len(l.Folds)
-	switch p.From = min(q.From, end); {
+	p.From = min(q.From, end)
+	switch {
 	case q.Only:
 		p.From, end = max(p.target, 0), p.target+1
 	case p.target >= 0 && p.filter.narrow():
@@ -95,7 +96,8 @@ func (l *Log) Page(ctx context.Context, q Query) (*Page, error) {
 		p.From, p.Next, p.parsed, p.size = p.target, 0, 0, 0
 		views, err = p.choose(ctx, end)
 	}
-	if p.Previous = max(0, p.From-pageFolds); p.From == 0 {
+	p.Previous = max(0, p.From-pageFolds)
+	if p.From == 0 {
 		p.Previous = -1
 	}
 	if err == nil {
@@ -182,7 +184,8 @@ func (p *pager) rows(v *View, target bool) (int, error) {
 		}
 		if linked >= 0 {
 			rows[linked].Expanded = true
-			if v.Before = 0; linked >= firstRows {
+			v.Before = 0
+			if linked >= firstRows {
 				v.Before = linked - 2
 			}
 		} else if p.query.Skip > 0 || !p.query.Only {

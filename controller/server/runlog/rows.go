@@ -129,7 +129,8 @@ func (g *grouping) line(raw []byte, at span) error {
 		if !g.filter.host(string(h.Host)) {
 			return nil
 		}
-		switch host := string(h.Host); string(h.Kind) {
+		host := string(h.Host)
+		switch string(h.Kind) {
 		case "":
 			g.told[slot{host, -1}] = true
 		case "item":
@@ -271,7 +272,8 @@ func (r *reader) fill(f *Fold, row *Row) (size int, err error) {
 		}
 		e = r.describe(f, line)
 	}
-	if row.Label = cmp.Or(e.label, wordIn(f.Check || f.Kind == Recap && r.Hosts != nil && r.Check, row.outcome)); e.label == "warning" || e.label == "deprecation" {
+	row.Label = cmp.Or(e.label, wordIn(f.Check || f.Kind == Recap && r.Hosts != nil && r.Check, row.outcome))
+	if e.label == "warning" || e.label == "deprecation" {
 		row.Result = "warning"
 	}
 	for _, p := range e.parts {

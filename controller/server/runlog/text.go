@@ -87,7 +87,8 @@ func (l *Log) describe(f *Fold, line record.Line) (e entry) {
 		}
 		e.add(note, l.Paths.File(line.File))
 	case *record.NoHosts:
-		if e.label = "No hosts matched"; line.Left {
+		e.label = "No hosts matched"
+		if line.Left {
 			e.label = "No hosts left"
 		}
 	case *record.End:

@@ -62,7 +62,8 @@ func AddPrompts(d *model.Definition, o model.Options, j *jobs.Job) error {
 			if v, err = prompt.Value(text); err != nil {
 				return model.Errorf("%s: %s.", name, err)
 			}
-			if variable = v; len(prompt.Choices) == 0 { // the project wrote the choices
+			variable = v
+			if len(prompt.Choices) == 0 { // the project wrote the choices
 				variable = Literal(v)
 			}
 		}

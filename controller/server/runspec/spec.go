@@ -179,7 +179,8 @@ func EnvOf(j *jobs.Job) map[string]model.EnvVar {
 	for name, v := range j.Env {
 		env := model.EnvVar{Secret: v.Secret, File: v.File}
 		if v.Value != nil {
-			if env.Text, env.Value = *v.Value, new(record.Secrets).Hide(*v.Value); record.SecretName(name) {
+			env.Text, env.Value = *v.Value, new(record.Secrets).Hide(*v.Value)
+			if record.SecretName(name) {
 				env.Value = record.Hidden
 			}
 		}

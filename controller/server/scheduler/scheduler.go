@@ -150,7 +150,8 @@ func (s *Scheduler) logWarnings(entries []entry) {
 	warned := map[string]bool{}
 	for _, e := range entries {
 		if text := e.Warning(); text != "" {
-			if warned[e.name] = true; !s.warned[e.name] {
+			warned[e.name] = true
+			if !s.warned[e.name] {
 				s.Log.Warn("A schedule needs attention", "project", e.project, "job", e.job.Name, "warning", text)
 			}
 		}
@@ -257,7 +258,8 @@ func (s *Scheduler) cursors(ctx context.Context, entries []entry, now time.Time)
 		c, known := cursors[e.name]
 		if !known || c.Spread < 0 {
 			first := e.cursorAt(now)
-			if c.Spread = first.Spread; !known {
+			c.Spread = first.Spread
+			if !known {
 				c = first
 			}
 			writes = append(writes, func(tx *store.Tx) error { return tx.AddSchedule(ctx, e.name, first) })

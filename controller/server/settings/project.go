@@ -96,7 +96,8 @@ func (d *Subdirectory) UnmarshalText(text []byte) error {
 	if !filepath.IsLocal(clean) || len(clean) > 1000 || strings.ContainsFunc(clean, invisible) || slices.Contains(strings.Split(clean, "/"), ".git") {
 		return fmt.Errorf("%.100q is not a relative path inside the repository", text)
 	}
-	if *d = Subdirectory(clean); clean == "." {
+	*d = Subdirectory(clean)
+	if clean == "." {
 		*d = ""
 	}
 	return nil

@@ -156,7 +156,8 @@ func Parse(dir string, text []byte) (*Settings, error) {
 	s := Defaults()
 	s.text = text
 	f := yamlfile.File{Path: filepath.Join(dir, Name), Noun: "setting"}
-	if f.Read(text, s); len(f.Mistakes()) > 0 {
+	f.Read(text, s)
+	if len(f.Mistakes()) > 0 {
 		return nil, withoutPassword(source.UTF8(text), f.Mistakes()[0])
 	}
 	if s.LDAP != nil {
@@ -166,7 +167,8 @@ func Parse(dir string, text []byte) (*Settings, error) {
 		s.LDAP.Stands(0, 0) // a section that only moved has not changed
 	}
 	s.checkPrometheus(&f, dir)
-	if s.checkAccess(&f); len(f.Mistakes()) > 0 {
+	s.checkAccess(&f)
+	if len(f.Mistakes()) > 0 {
 		return nil, withoutPassword(source.UTF8(text), f.Mistakes()[0])
 	}
 	names := []*string{&s.TLS.Certificate, &s.TLS.Key}

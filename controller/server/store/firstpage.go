@@ -102,7 +102,8 @@ func schemaLeaf(page []byte) (rowid uint64, ok bool) {
 // varint reads one of SQLite's integers, which are big-endian.
 func varint(b []byte) (value uint64, rest []byte) {
 	for i, c := range b {
-		if value = value<<7 | uint64(c&0x7f); c < 0x80 {
+		value = value<<7 | uint64(c&0x7f)
+		if c < 0x80 {
 			return value, b[i+1:]
 		}
 	}

@@ -17,7 +17,8 @@ func encodeList(list []string) string {
 // Holds returns the holds of a job or, if project is "", of all jobs. The oldest comes first.
 func (r Reader) Holds(ctx context.Context, project, job string) ([]model.Hold, error) {
 	var f filter
-	if f.add("names <> '[]'"); project != "" {
+	f.add("names <> '[]'")
+	if project != "" {
 		f.add("project = ? AND job = ?", project, job)
 	}
 	return selectAll(ctx, r, func(rows *sql.Rows, h *model.Hold) error {

@@ -27,7 +27,8 @@ func (r Reader) Marks(ctx context.Context, now time.Time) ([]model.Mark, error) 
 	visible, err := selectMap[string, int](ctx, r, "SELECT name, 1 FROM hosts")
 	for i := range marks {
 		m := &marks[i]
-		if m.Key.Hosts = slices.DeleteFunc(m.Key.Hosts, func(host string) bool { return visible[host] == 0 }); m.Key.Job == "" {
+		m.Key.Hosts = slices.DeleteFunc(m.Key.Hosts, func(host string) bool { return visible[host] == 0 })
+		if m.Key.Job == "" {
 			m.Reason = ""
 		}
 	}

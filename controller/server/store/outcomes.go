@@ -46,7 +46,10 @@ func (o Outcomes) at(place int) byte {
 	for _, c := range []byte(o) {
 		if c >= '0' && c <= '9' {
 			n = 10*n + int(c-'0')
-		} else if place, n = place-max(n, 1), 0; place < 0 {
+			continue
+		}
+		place, n = place-max(n, 1), 0
+		if place < 0 {
 			return c
 		}
 	}

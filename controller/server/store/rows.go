@@ -71,7 +71,8 @@ type unixMillis struct{ t *time.Time }
 func (m unixMillis) Scan(value any) error {
 	var ms sql.NullInt64
 	err := ms.Scan(value)
-	if *m.t = (time.Time{}); ms.Int64 != 0 {
+	*m.t = (time.Time{})
+	if ms.Int64 != 0 {
 		*m.t = time.UnixMilli(ms.Int64)
 	}
 	return err

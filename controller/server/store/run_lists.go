@@ -71,7 +71,8 @@ func (r Reader) runFilter(q model.RunQuery) (f filter) {
 	} else {
 		f.addIf("r.job = (SELECT id FROM jobs WHERE name = ?)", q.Job)
 	}
-	if name := "/" + q.JobName; q.JobName != "" {
+	name := "/" + q.JobName
+	if q.JobName != "" {
 		f.add("r.job IN (SELECT id FROM jobs WHERE "+endsWith("'/' || name", name)+")", name)
 	}
 	if q.Project != "" {

@@ -110,7 +110,8 @@ func (r Reader) FinishedRunsBefore(ctx context.Context, id string, job int64, in
 		mode = "checked AND ok > 0 AND (who <> 'watch' OR id IN (SELECT id FROM runs WHERE job = $1 AND id < $2 AND who = 'watch' ORDER BY id DESC LIMIT 100))"
 	}
 	same := "inventory = $3"
-	if pattern := containing(inventory); enrolledPath.MatchString(inventory) { // each server has the file in its own data directory
+	pattern := containing(inventory)
+	if enrolledPath.MatchString(inventory) { // each server has the file in its own data directory
 		same, inventory = `inventory LIKE $3 ESCAPE '\'`, enrolledPath.ReplaceAllString(pattern[1:len(pattern)-1], "${1}/%/enrolled.yml")
 	}
 	return selectAll(ctx, r, func(rows *sql.Rows, run *IndexedRun) error {

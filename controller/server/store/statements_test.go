@@ -24,7 +24,8 @@ func TestReusedStatementsGiveTheSameResults(t *testing.T) {
 					return err
 				}
 				inner, err := queryStrings(ctx, tx.q, query, outer)
-				if got = append(got, inner...); err != nil {
+				got = append(got, inner...)
+				if err != nil {
 					return err
 				}
 				return tx.execute(ctx, fmt.Sprintf("SELECT %d", i))

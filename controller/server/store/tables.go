@@ -79,11 +79,13 @@ func (t *table) read(r *sql.Rows) (values []any, size int, err error) {
 				values[i] = v != 0
 			}
 		case string:
-			if size += len(v); c.kind == "BLOB" {
+			size += len(v)
+			if c.kind == "BLOB" {
 				values[i] = []byte(v)
 			}
 		case []byte:
-			if size += len(v); c.kind == "TEXT" {
+			size += len(v)
+			if c.kind == "TEXT" {
 				values[i] = string(v)
 			} else if v == nil && c.notNull {
 				values[i] = []byte{}

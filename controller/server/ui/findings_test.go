@@ -23,7 +23,8 @@ func TestSilence(t *testing.T) {
 		r := httptest.NewRequest(http.MethodPost, path, strings.NewReader(form.Encode()))
 		r.Header.Set("Content-Type", "application/x-www-form-urlencoded")
 		w := httptest.NewRecorder()
-		if s.ServeHTTP(w, r); w.Code != want {
+		s.ServeHTTP(w, r)
+		if w.Code != want {
 			t.Errorf("%s %v: status %d, want %d: %s", path, form, w.Code, want, w.Body)
 		}
 	}

@@ -47,7 +47,8 @@ func (p *fleetPages) hosts(w http.ResponseWriter, r *http.Request) error {
 	l.Size = hostsPerPage
 	q.Offset, q.Limit = l.Offset(), l.Size
 	hosts, total, err := p.History.Hosts(ctx, q)
-	if l.setTotal(total); err == nil && l.Offset() != q.Offset { // the page was past the end
+	l.setTotal(total)
+	if err == nil && l.Offset() != q.Offset { // the page was past the end
 		q.Offset = l.Offset()
 		hosts, _, err = p.History.Hosts(ctx, q)
 	}

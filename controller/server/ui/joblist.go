@@ -167,7 +167,8 @@ func (p *jobPages) listProjects(ctx context.Context, page *jobsPage, visible []*
 	for _, project := range visible {
 		line := &projectLine{Project: project}
 		line.Failures = slices.DeleteFunc(slices.Clone(failures), func(f model.Failure) bool { return f.Project != project.Name })
-		if lines = append(lines, line); len(line.Failures)+len(project.Errors)+len(project.Warnings) > 0 {
+		lines = append(lines, line)
+		if len(line.Failures)+len(project.Errors)+len(project.Warnings) > 0 {
 			page.Problems = append(page.Problems, line)
 		}
 	}

@@ -114,7 +114,8 @@ func (p *jobPages) showJob(w http.ResponseWriter, r *http.Request, status int, p
 	if page.Job, err = p.Services.Projects.VisibleJob(r.Context(), project, name); err != nil {
 		return err
 	}
-	if page.Project = project; page.Job.Steps != nil {
+	page.Project = project
+	if page.Job.Steps != nil {
 		page.Inventory = nil
 	}
 	if err := p.repeats(r.Context(), page); err != nil {

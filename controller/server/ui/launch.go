@@ -25,7 +25,8 @@ func readLaunch(form url.Values, o *model.Options) {
 		if !ok {
 			continue
 		}
-		if o.Answers[name] = values[0]; len(values) > 1 {
+		o.Answers[name] = values[0]
+		if len(values) > 1 {
 			if values[0] == "" { // the hidden field of a multiselect prompt
 				values = values[1:]
 			}

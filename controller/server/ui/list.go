@@ -112,7 +112,8 @@ func (l *List) choose(name, label string, options ...string) string {
 	for pair := range slices.Chunk(options, 2) {
 		s.Options, values = append(s.Options, selectOption{pair[0], pair[1], pair[0] == value}), append(values, pair[0])
 	}
-	if l.Selects = append(l.Selects, s); !slices.Contains(values, value) {
+	l.Selects = append(l.Selects, s)
+	if !slices.Contains(values, value) {
 		l.fail("The parameter %s must be one of: %s.", s.Name, strings.Join(values[1:], ", "))
 	}
 	return value

@@ -128,7 +128,8 @@ func (s *site) postForm(path string, form url.Values, want int) string {
 	s.t.Helper()
 	w, r := httptest.NewRecorder(), httptest.NewRequest(http.MethodPost, path, strings.NewReader(form.Encode()))
 	r.Header.Set("Content-Type", "application/x-www-form-urlencoded")
-	if s.ServeHTTP(w, r); w.Code != want {
+	s.ServeHTTP(w, r)
+	if w.Code != want {
 		s.t.Errorf("POST %s with %.200v: status %d, want %d\n%s", path, form, w.Code, want, w.Body)
 	}
 	return w.Body.String()

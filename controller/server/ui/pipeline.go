@@ -88,7 +88,8 @@ func (p *jobPages) pipeline(w http.ResponseWriter, r *http.Request) error {
 	page.addStages()
 	lists := []*List{page.List}
 	live := "/live"
-	if page.addActions(p.Services.Rollouts.Actions(ctx, page.Pipeline)); page.Confirm != nil {
+	page.addActions(p.Services.Rollouts.Actions(ctx, page.Pipeline))
+	if page.Confirm != nil {
 		live = "" // the form is about the state that the reader sees
 	}
 	if report, err := p.Services.Requests.PlanOf(ctx, q); err == nil { // its own page shows an error
@@ -152,7 +153,8 @@ func (page *pipelinePage) addActions(allowed []model.PipelineAction) {
 		if b.Action == model.PipelineUndo {
 			b.Label += " " + model.Count(pipeline.HostsToUndo(page.Pipeline), "host")
 		}
-		if page.Actions = append(page.Actions, b); b.Effect != "" && string(b.Action) == page.List.Value("action") {
+		page.Actions = append(page.Actions, b)
+		if b.Effect != "" && string(b.Action) == page.List.Value("action") {
 			page.Confirm = &b
 		}
 	}
@@ -182,7 +184,8 @@ func (page *pipelinePage) Progress() string {
 	done, all := 0, 0
 	for _, s := range page.Stages {
 		if !s.OfUndo && s.Kind != model.StageOnFailure {
-			if all++; s.State == model.StageSucceeded {
+			all++
+			if s.State == model.StageSucceeded {
 				done++
 			}
 		}

@@ -37,7 +37,8 @@ func (p *jobPages) pipelines(w http.ResponseWriter, r *http.Request) error {
 	}
 	l.setTotal(total)
 	page := &pipelinesPage{List: l}
-	if q.Offset, q.Limit = l.Offset(), l.Size; err == nil && total > 0 {
+	q.Offset, q.Limit = l.Offset(), l.Size
+	if err == nil && total > 0 {
 		page.Pipelines, err = p.Services.Rollouts.Pipelines(ctx, q)
 	}
 	if err != nil {

@@ -13,7 +13,8 @@ func addPipelineRows(d *model.Definition, add func(label string, values ...strin
 	number := func(n int) string { return amountText(model.Amount{Hosts: n}) }
 	var steps, waves []string
 	for _, s := range d.Steps {
-		if steps = append(steps, s.Job); s.Approve != "" {
+		steps = append(steps, s.Job)
+		if s.Approve != "" {
 			steps[len(steps)-1] = "approval by " + s.Approve
 		}
 	}
@@ -53,7 +54,8 @@ func addPipelineRows(d *model.Definition, add func(label string, values ...strin
 		if g.Max != nil {
 			parts = append(parts, fmt.Sprint("max ", *g.Max))
 		}
-		if parts = append(parts, "host label "+g.HostLabel); g.Prometheus != "" {
+		parts = append(parts, "host label "+g.HostLabel)
+		if g.Prometheus != "" {
 			parts = append(parts, "Prometheus "+g.Prometheus)
 		}
 		add("Gate "+g.Name, parts...)

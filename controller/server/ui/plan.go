@@ -87,7 +87,8 @@ func (p *runPages) runPlan(w http.ResponseWriter, r *http.Request) error {
 		return err
 	}
 	report, hidden, err := p.Services.Reviews.ShownPlan(r.Context(), tab.ID, tab.For, true)
-	if tab.Plan = newPlanView(r, report, hidden, err); err != nil && tab.Going != nil && tab.Check {
+	tab.Plan = newPlanView(r, report, hidden, err)
+	if err != nil && tab.Going != nil && tab.Check {
 		tab.Plan.Error = "The plan is shown when the run has finished."
 	}
 	page.Data = tab

@@ -47,7 +47,8 @@ func (p *views) remediations(ctx context.Context, project, job, host, back strin
 	list, err := p.Services.Reconciler.RemediationStatuses(ctx, project, job, host)
 	out.Back, out.byHost = back, make(map[[2]string]model.RemediationStatus, len(list))
 	for _, s := range list {
-		if out.byHost[[2]string{s.Project + "/" + s.Job, s.Host}] = s; s.Stopped {
+		out.byHost[[2]string{s.Project + "/" + s.Job, s.Host}] = s
+		if s.Stopped {
 			out.Stops = append(out.Stops, stopView{RemediationStatus: s})
 		}
 	}
@@ -74,7 +75,8 @@ func (r remediations) Of(f *runindex.Finding) (notes []remediationNote) {
 		switch i := slices.IndexFunc(notes, func(n remediationNote) bool { return n.Reason == s.Reason && n.Request == s.Request }); {
 		case !ok:
 		case i >= 0:
-			if notes[i].Hosts = append(notes[i].Hosts, host); s.Due.Before(notes[i].Due) {
+			notes[i].Hosts = append(notes[i].Hosts, host)
+			if s.Due.Before(notes[i].Due) {
 				notes[i].Due = s.Due
 			}
 		case len(notes) < shownNotes:

@@ -36,7 +36,8 @@ func (p *jobPages) submitOn(w http.ResponseWriter, r *http.Request, selected *se
 			return err
 		}
 	}
-	if page.Selection = selected; selected != nil {
+	page.Selection = selected
+	if selected != nil {
 		o.Hosts = selected.Hosts
 	}
 	if form.Has("module") {
@@ -124,7 +125,8 @@ func (p *jobPages) request(w http.ResponseWriter, r *http.Request) error {
 // decide approves, rejects or cancels a request and shows it again.
 func (p *jobPages) decide(w http.ResponseWriter, r *http.Request) error {
 	var err error
-	switch id := requestID(r); r.PathValue("action") {
+	id := requestID(r)
+	switch r.PathValue("action") {
 	case "approve":
 		err = p.Services.Requests.Approve(r.Context(), id, r.PostFormValue("digest"))
 	case "reject":

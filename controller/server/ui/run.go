@@ -147,7 +147,8 @@ func (h *runHead) fill(r *record.Report, expectedTasks int) {
 	} else if h.Check && r.State == record.StateChanged {
 		h.Sentence = hostsOf(h.Counts.Changed, h.Counts, "would change")
 	}
-	if h.Reversals = runindex.ReversalsOf(r); len(r.Undone) > 0 {
+	h.Reversals = runindex.ReversalsOf(r)
+	if len(r.Undone) > 0 {
 		h.UndoOf, h.Sentence = r.Undone[0].Run, undoSentence(h.Reversals)
 	}
 	if r.State == record.StateRunning {

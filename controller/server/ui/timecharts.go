@@ -88,7 +88,8 @@ func newTrendChart(t *runindex.Trend, group string) *trendChart {
 	counts := func(p runindex.TrendPoint) string {
 		return fmt.Sprintf("%d drifted, %d failed, %d unreachable", p.Drifted, p.Failed, p.Unreachable)
 	}
-	if c.Summary = "Highest counts: " + counts(peak) + "."; highest == 0 {
+	c.Summary = "Highest counts: " + counts(peak) + "."
+	if highest == 0 {
 		c.Summary = "No host was drifted, failed or unreachable in this period."
 	}
 	step := roundUp((highest + 1) / 2)
@@ -151,7 +152,8 @@ func newTimeline(host string, spans []runindex.Span, period runindex.Period, now
 			Run: s.Run, Class: label.Class, Title: fmt.Sprintf("%s from %s to %s", label.Word, s.Start.Format(chartTime), end),
 			Left: percent(left), Width: percent(max(narrowest, position(s.End)-left)),
 		}
-		if row := &t.Rows[len(t.Rows)-1]; s.Status == model.HostInSync { // drawn first, so that it covers no short span
+		row := &t.Rows[len(t.Rows)-1]
+		if s.Status == model.HostInSync { // drawn first, so that it covers no short span
 			row.Spans = slices.Insert(row.Spans, 0, drawn)
 		} else {
 			row.Spans = append(row.Spans, drawn)

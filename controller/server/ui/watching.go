@@ -63,7 +63,8 @@ func (p *jobPages) jobWatching(ctx context.Context, page *jobPage) (out *jobWatc
 		return nil, nil
 	}
 	out = &jobWatching{}
-	if out.WatchCounts, err = p.Services.Watch.WatchCounts(ctx, page.Project, page.Job.Name); out.Problems > 0 {
+	out.WatchCounts, err = p.Services.Watch.WatchCounts(ctx, page.Project, page.Job.Name)
+	if out.Problems > 0 {
 		out.Shown, err = p.History.Index.WatchPage(ctx, page.Project, page.Job.Name, true, "", shownWatchProblems)
 	}
 	return out, err

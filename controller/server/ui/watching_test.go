@@ -94,7 +94,8 @@ func TestFindingsSayWhatRemediationDoes(t *testing.T) {
 	}{{url.Values{}, http.StatusUnprocessableEntity}, {url.Values{"host": {"%3Ce%3E"}}, http.StatusSeeOther}} {
 		r, w := httptest.NewRequest(http.MethodPost, "/jobs/infra/site/remediation/resume", strings.NewReader(c.form.Encode())), httptest.NewRecorder()
 		r.Header.Set("Content-Type", "application/x-www-form-urlencoded")
-		if s.ServeHTTP(w, r); w.Code != c.want {
+		s.ServeHTTP(w, r)
+		if w.Code != c.want {
 			t.Errorf("resuming with %v: expected status %d, got %d: %s", c.form, c.want, w.Code, w.Body)
 		}
 	}

@@ -40,7 +40,8 @@ func (s *Service) follow(ctx context.Context, j *job, open []*model.Request, now
 			return err
 		}
 	}
-	if j.open = others; ended {
+	j.open = others
+	if ended {
 		j.settled = now.Add(settleFor)
 		time.AfterFunc(settleFor, s.wake)
 		j.retryHosts()
@@ -53,7 +54,8 @@ func (s *Service) follow(ctx context.Context, j *job, open []*model.Request, now
 		if err != nil {
 			return err
 		}
-		if j.checks = slices.Delete(j.checks, i, i+1); q != nil {
+		j.checks = slices.Delete(j.checks, i, i+1)
+		if q != nil {
 			j.checked(q, now)
 		}
 	}
@@ -78,7 +80,10 @@ func (s *Service) due(j *job, open []*model.Request, now time.Time) (names []str
 	for name, h := range j.hosts {
 		if !h.wantsCheck(now) {
 			h.since, h.delayed = time.Time{}, false
-		} else if h.since = cmp.Or(h.since, now); h.limited(now) {
+			continue
+		}
+		h.since = cmp.Or(h.since, now)
+		if h.limited(now) {
 			s.delay(h)
 		} else {
 			names = append(names, name)
@@ -132,7 +137,8 @@ func (s *Service) check(ctx context.Context, j *job, open []*model.Request, now 
 	s.hosts.take(now, fleetHostPeriod, len(taken))
 	j.lastCheck = now
 	for _, name := range taken {
-		if j.hosts[name].requested(now, string(refusal)); refused {
+		j.hosts[name].requested(now, string(refusal))
+		if refused {
 			j.hosts[name].checked(now, retryFinished)
 		}
 	}

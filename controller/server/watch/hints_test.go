@@ -43,7 +43,8 @@ func newFixture(t *testing.T, hosts ...string) *fixture {
 	f := &fixture{t: t, now: time.Now(), here: map[Name]string{site: "a"}, fail: make(chan error)}
 	f.Service = New(Config{DB: db, Jobs: f, Changes: &runindex.Counter{}, Metrics: metrics.NewServer("").Watch, Log: slog.New(slog.DiscardHandler)})
 	t.Cleanup(func() {
-		if f.work.Wait(); db.Close() != nil {
+		f.work.Wait()
+		if db.Close() != nil {
 			t.Error("closing the database failed")
 		}
 	})
@@ -200,12 +201,14 @@ func TestHintThatStaysIsCheckedThreeTimes(t *testing.T) {
 		f.after(retryFinished)
 		f.finish()
 	}
-	if f.expect("with one hint", "a", "a", "a"); !strings.Contains(f.status("a").Problem, "checks have not reached") {
+	f.expect("with one hint", "a", "a", "a")
+	if !strings.Contains(f.status("a").Problem, "checks have not reached") {
 		t.Errorf("got %+v, want a problem about the checks", f.status("a"))
 	}
 	f.refusal = model.UserError("token: a value is required.")
 	f.hint("a", 2)
-	if f.after(time.Second); !strings.Contains(f.status("a").Problem, "token: a value is required.") {
+	f.after(time.Second)
+	if !strings.Contains(f.status("a").Problem, "token: a value is required.") {
 		t.Errorf("got %+v, want the refusal", f.status("a"))
 	}
 	f.refusal = nil
@@ -241,10 +244,12 @@ func TestStatusSaysUntilWhenACheckIsDelayed(t *testing.T) {
 	}
 	want := f.now.Add(firstPause).Truncate(time.Second)
 	f.hint("a", quickChecks+1)
-	if f.after(storeEvery); !f.status("a").DelayedUntil.Equal(want) {
+	f.after(storeEvery)
+	if !f.status("a").DelayedUntil.Equal(want) {
 		t.Errorf("got %+v, want a delay until %s", f.status("a"), want)
 	}
-	if f.after(firstPause); !f.status("a").DelayedUntil.IsZero() {
+	f.after(firstPause)
+	if !f.status("a").DelayedUntil.IsZero() {
 		t.Errorf("got %+v, want no delay after the pause", f.status("a"))
 	}
 }
@@ -274,7 +279,8 @@ func TestHostWithoutASetIsCheckedThreeTimesIfTheJobHasRunThere(t *testing.T) {
 		f.after(retryFinished)
 		f.finish()
 	}
-	if f.expect("without sets", "a", "a", "a"); f.status("a").Problem == "" || f.status("other").Host != "" {
+	f.expect("without sets", "a", "a", "a")
+	if f.status("a").Problem == "" || f.status("other").Host != "" {
 		t.Errorf("got %+v and %+v, want a problem and no status", f.status("a"), f.status("other"))
 	}
 }
@@ -285,11 +291,13 @@ func TestStatusIsWrittenWhenItChanges(t *testing.T) {
 	f.after(storeEvery)
 	first := f.status("a")
 	f.hint("a", 1)
-	if f.after(storeEvery); first.Watched != 2 || !f.status("a").Updated.Equal(first.Updated) {
+	f.after(storeEvery)
+	if first.Watched != 2 || !f.status("a").Updated.Equal(first.Updated) {
 		t.Errorf("got %+v and then %+v, want 2 resources and one write", first, f.status("a"))
 	}
 	storetest.Exec(t, f.DB, "DELETE FROM host_jobs")
-	if f.after(refreshAfter); f.status("a").Host != "" {
+	f.after(refreshAfter)
+	if f.status("a").Host != "" {
 		t.Error("want no status for a host that has left the job")
 	}
 }
@@ -300,7 +308,8 @@ func TestListenerIsReplaced(t *testing.T) {
 	replaced := func(why string, d time.Duration, want bool) {
 		t.Helper()
 		before := j.listener
-		if f.after(d); (j.listener != before) != want {
+		f.after(d)
+		if (j.listener != before) != want {
 			t.Fatalf("%s: got replaced = %v, want %v", why, !want, want)
 		}
 	}

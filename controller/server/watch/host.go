@@ -62,7 +62,8 @@ type host struct {
 
 // receive takes a line of the listener, and reports whether it is about a new change.
 func (h *host) receive(line listen.Line) bool {
-	if h.line, h.heard = line, true; line.Hint == nil {
+	h.line, h.heard = line, true
+	if line.Hint == nil {
 		return false
 	}
 	if line.Hint.Registered {

@@ -108,10 +108,12 @@ func (s *Service) supervise(ctx context.Context, j *job, now time.Time) {
 		}
 		switch age := now.Sub(l.started); {
 		case ended:
-			if j.pause = min(longestRestart, max(firstRestart, 2*j.pause)); age > longestRestart {
+			j.pause = min(longestRestart, max(firstRestart, 2*j.pause))
+			if age > longestRestart {
 				j.pause = firstRestart
 			}
-			if j.restart = now.Add(j.pause); j.failure == "" {
+			j.restart = now.Add(j.pause)
+			if j.failure == "" {
 				s.Log.Warn("The listener of a watched job failed", "project", j.Project, "job", j.Job, "error", l.err)
 			}
 			j.failure = "The server cannot listen to the hosts of the job: " + strings.TrimSuffix(l.err.Error(), ".") + "."

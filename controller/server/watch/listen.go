@@ -138,7 +138,8 @@ func (js *JobService) WatchStatuses(ctx context.Context, project, job, host stri
 	servers, err := js.DB.Servers(ctx)
 	watched, listening := map[string]bool{}, map[string]bool{}
 	for project, j := range js.AllJobs {
-		if watched[project+"/"+j.Name] = j.Watch.On; j.Watch.On {
+		watched[project+"/"+j.Name] = j.Watch.On
+		if j.Watch.On {
 			listening[project] = js.listeningServer(servers, project) != ""
 		}
 	}

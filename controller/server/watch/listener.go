@@ -64,7 +64,8 @@ func (l *listener) read(r io.Reader, wake func()) error {
 		l.lines[line.Host] = line
 		n := len(l.lines)
 		l.mu.Unlock()
-		if wake(); n > maxHosts {
+		wake()
+		if n > maxHosts {
 			return errors.New("the job has too many hosts")
 		}
 	}

@@ -80,7 +80,8 @@ func (s *Service) storeStatuses(ctx context.Context, now time.Time) error {
 			}
 		}
 	}
-	if s.Metrics.SetHosts(listening, problems); len(changes) == 0 {
+	s.Metrics.SetHosts(listening, problems)
+	if len(changes) == 0 {
 		return nil
 	}
 	err := s.DB.Update(ctx, func(tx *store.Tx) (err error) {

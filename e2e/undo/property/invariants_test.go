@@ -85,7 +85,8 @@ func newHistory(t *testing.T, seed uint64) *history {
 	h.id, _, _ = h.run("last", "--check")
 	h.applied = hostState(t)
 	for _, e := range h.events {
-		if shell(t, e.script); e.tasks != "" {
+		shell(t, e.script)
+		if e.tasks != "" {
 			h.play(e.tasks)
 		}
 	}

@@ -85,13 +85,15 @@ func testClosing(t *testing.T, dir string, task *wire.Task, locked string) {
 	if err := os.Rename(filepath.Join(dir, Open), filepath.Join(dir, Closed)); err != nil {
 		t.Fatal(err)
 	}
-	if <-ctx.Done(); !errors.Is(context.Cause(ctx), ErrClosed) {
+	<-ctx.Done()
+	if !errors.Is(context.Cause(ctx), ErrClosed) {
 		t.Errorf("the sub-task ended with %v, want ErrClosed", context.Cause(ctx))
 	}
 	if unix.Flock(int(f.Fd()), unix.LOCK_EX|unix.LOCK_NB) == nil {
 		t.Error("expected the sub-task to hold the lock until it leaves")
 	}
-	if leave(); unix.Flock(int(f.Fd()), unix.LOCK_EX|unix.LOCK_NB) != nil {
+	leave()
+	if unix.Flock(int(f.Fd()), unix.LOCK_EX|unix.LOCK_NB) != nil {
 		t.Error("expected the lock to be free after the sub-task has left")
 	}
 	if _, _, err := enter(t.Context(), dir, task, ""); !errors.Is(err, ErrClosed) {

@@ -93,7 +93,8 @@ func (e *Env) empty(parent int, name string) {
 			return
 		}
 		if unix.Unlinkat(fd, entry, 0) == unix.EISDIR {
-			if e.empty(fd, entry); e.Act(resource.Scratch()) == nil {
+			e.empty(fd, entry)
+			if e.Act(resource.Scratch()) == nil {
 				_ = unix.Unlinkat(fd, entry, unix.AT_REMOVEDIR)
 			}
 		}

@@ -142,7 +142,8 @@ func TestAptIsAskedOnce(t *testing.T) {
 		testwait.Until(t, "files to settle", fileid.Stat(dir+"/calls").Settled)
 		for range 2 {
 			r, err := runApt(t.Context(), c, &native.Command{Argv: []string{dir + "/apt", step.argument}})
-			if must(t, err); string(r.Stdout) != "out\n" || string(r.Stderr) != "err\n" {
+			must(t, err)
+			if string(r.Stdout) != "out\n" || string(r.Stderr) != "err\n" {
 				t.Errorf("%s: got %q and %q, expected the program's output", step.name, r.Stdout, r.Stderr)
 			}
 		}

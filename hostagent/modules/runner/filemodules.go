@@ -122,7 +122,8 @@ func (m fileModule) path(env *native.Env, args *value.Dict) string {
 	switch {
 	case !m.into:
 	case m.states:
-		if name := cmp.Or(original, filepath.Base(src)); state != "link" && state != "absent" && original+src != "" && native.IsDir(path) {
+		name := cmp.Or(original, filepath.Base(src))
+		if state != "link" && state != "absent" && original+src != "" && native.IsDir(path) {
 			path += "/" + name
 		}
 	case native.IsDir(env.AbsPath(env.ArgEnv().ExpandPath(src))):

@@ -127,7 +127,8 @@ func (x *restorer) twin(ctx context.Context, path string) *handle {
 		return nil
 	}
 	if f, err := (Kind{}).read(ctx, h, path, nil); err == nil && f.Inode != x.from.Inode {
-		if f.Parent = x.to.Parent; bytes.Equal(encode(f.node), encode(x.to.node)) {
+		f.Parent = x.to.Parent
+		if bytes.Equal(encode(f.node), encode(x.to.node)) {
 			return h
 		}
 	}

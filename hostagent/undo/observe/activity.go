@@ -84,7 +84,8 @@ func (a *activity) addWrites(dir string, sign int64) bool {
 	text, ok := readText(dir + "/io")
 	for line := range strings.Lines(text) {
 		name, number, _ := strings.Cut(strings.TrimSpace(line), ": ")
-		switch n, _ := strconv.ParseInt(number, 10, 64); name {
+		n, _ := strconv.ParseInt(number, 10, 64)
+		switch name {
 		case "syscw":
 			a.writes += sign * n
 		case "wchar":

@@ -47,7 +47,8 @@ func (w *watch) newAlibi(since int64) *alibi {
 			return
 		}
 		start, wait := time.Now(), sampleOften
-		if w.judge(); time.Duration(sinceBoot()-since) > longRunning {
+		w.judge()
+		if time.Duration(sinceBoot()-since) > longRunning {
 			wait = sampleSeldom
 		}
 		a.timer.Reset(max(wait, min(20*time.Since(start), sampleSeldom)))
@@ -69,7 +70,8 @@ func (a *alibi) note(path string, ev event, foreign map[string]string) {
 			foreign[path] = who
 		}
 	}
-	if a.changed[path], a.moved = wrote, ""; ev.mask&unix.IN_MOVED_FROM != 0 {
+	a.changed[path], a.moved = wrote, ""
+	if ev.mask&unix.IN_MOVED_FROM != 0 {
 		a.moved = path
 	}
 }

@@ -92,7 +92,8 @@ func (w *watch) foreigners() map[string]string {
 	}
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	if w.drain(); w.alibi != nil && w.alibi.last.program && len(w.alibi.changed) > 0 {
+	w.drain()
+	if w.alibi != nil && w.alibi.last.program && len(w.alibi.changed) > 0 {
 		w.judge()
 	}
 	return maps.Clone(w.foreign)

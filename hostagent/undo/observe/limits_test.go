@@ -124,7 +124,8 @@ func TestRootConfirmsItsSubTasksToOtherUsers(t *testing.T) {
 	if !user.rootWasBusy(time.Now().Add(time.Hour)) {
 		t.Error("expected root to be marked as busy while one of its processes has a sub-task")
 	}
-	if visit.leave(); !user.rootWasBusy(start) {
+	visit.leave()
+	if !user.rootWasBusy(start) {
 		t.Error("expected the mark to cover a sub-task that has ended")
 	}
 }
@@ -155,7 +156,8 @@ func TestBaselineLeavesAccessTimes(t *testing.T) {
 	r.expect(r.observe("true"), nil)
 	for _, name := range []string{"d", "d/f"} {
 		var st unix.Stat_t
-		if r.must(unix.Stat(r.dir+"/"+name, &st)); st.Atim.Sec != 1000000000 {
+		r.must(unix.Stat(r.dir+"/"+name, &st))
+		if st.Atim.Sec != 1000000000 {
 			t.Errorf("%s has the access time %d, expected it unchanged", name, st.Atim.Sec)
 		}
 	}

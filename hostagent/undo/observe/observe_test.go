@@ -68,7 +68,8 @@ func (r *rig) expect(found []resource.Observation, want map[string]string) {
 	got := map[string]string{}
 	for _, o := range found {
 		name := strings.TrimPrefix(o.Name, r.dir+"/")
-		if got[name] = o.Unrestorable; want[name] != "" && strings.Contains(o.Unrestorable, want[name]) {
+		got[name] = o.Unrestorable
+		if want[name] != "" && strings.Contains(o.Unrestorable, want[name]) {
 			got[name] = want[name]
 		}
 	}

@@ -126,10 +126,12 @@ func (t *tree) warm() {
 	select {
 	case t.busy <- struct{}{}:
 		t.start(func() {
-			if t.concurrent = true; t.offLimits() {
+			t.concurrent = true
+			if t.offLimits() {
 				return
 			}
-			if t.prepare(); !t.crowded {
+			t.prepare()
+			if !t.crowded {
 				defer procs.All()() // beside the sub-task, not in turns with it
 				t.refresh(true)
 			}
@@ -151,12 +153,14 @@ func (t *tree) close() {
 func (t *tree) begin(s *span) {
 	overlap := s.visit.check()
 	alone := overlap.all == ""
-	if t.concurrent = !alone; t.offLimits() {
+	t.concurrent = !alone
+	if t.offLimits() {
 		s.skipped = true
 		return
 	}
 	// All those agents would scan the same directory, only to report the others' changes.
-	if t.prepare(); t.crowded && (!alone || overlap.shared && unix.Access(t.root, unix.W_OK) != nil) {
+	t.prepare()
+	if t.crowded && (!alone || overlap.shared && unix.Access(t.root, unix.W_OK) != nil) {
 		s.skipped = true
 		return
 	}
@@ -179,7 +183,8 @@ func (t *tree) collect(s *span, last bool) ([]resource.Observation, bool) {
 			t.watch.leave()
 		}()
 	}
-	if t.concurrent = !last || s.visit.check().all != ""; !t.offLimits() {
+	t.concurrent = !last || s.visit.check().all != ""
+	if !t.offLimits() {
 		t.prepare()
 		t.refresh(last && s.window.task.NoFastPaths)
 	}

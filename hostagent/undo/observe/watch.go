@@ -114,7 +114,8 @@ func (w *watch) drain() (some bool) {
 				break
 			}
 			w.note(ev, identify)
-			if b = b[size:]; ev.pidfd >= 0 {
+			b = b[size:]
+			if ev.pidfd >= 0 {
 				_ = unix.Close(ev.pidfd)
 			}
 		}
@@ -135,7 +136,8 @@ func (w *watch) note(ev event, identify bool) {
 	if ev.name != "" {
 		path = join(dir, ev.name)
 	}
-	if entries := ev.mask&entryEvents != 0; len(w.dirty) < maxDirty {
+	entries := ev.mask&entryEvents != 0
+	if len(w.dirty) < maxDirty {
 		w.dirty[path] = w.dirty[path] || entries
 		if entries && !w.dirty[dir] {
 			w.dirty[dir] = false
@@ -167,7 +169,8 @@ func (w *watch) take() (dirty map[string]bool, lost bool) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	w.drain()
-	if lost, w.lost = w.lost, false; len(w.dirty) > 0 {
+	lost, w.lost = w.lost, false
+	if len(w.dirty) > 0 {
 		dirty, w.dirty = w.dirty, map[string]bool{}
 	}
 	return dirty, lost

@@ -31,7 +31,8 @@ type verdict struct {
 func (w *writers) foreign(pid, pidfd int) (who string, ok bool) {
 	v, known := w.verdict[pid]
 	if !known {
-		if v = w.judge(pid, pidfd); w.verdict == nil || len(w.verdict) >= maxDirty {
+		v = w.judge(pid, pidfd)
+		if w.verdict == nil || len(w.verdict) >= maxDirty {
 			w.verdict = map[int]verdict{}
 		}
 		w.verdict[pid] = v

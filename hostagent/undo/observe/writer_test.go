@@ -97,7 +97,8 @@ func TestChangesWhileTheTaskWritesNothingAreUnrestorable(t *testing.T) {
 			return err == nil && ok && now.writes == watch.alibi.last.writes && len(watch.alibi.changed) == 0 && (want["gone"] == "" || now == watch.alibi.last)
 		}
 		testwait.Until(t, "a sample of the waiting task", sampled)
-		if stranger("sed -i s/1/2/ theirs; echo 2 > new"); want["gone"] != "" {
+		stranger("sed -i s/1/2/ theirs; echo 2 > new")
+		if want["gone"] != "" {
 			stranger("rm gone")
 		}
 		watch.foreigners() // reads the events

@@ -115,7 +115,8 @@ func (t *table) layout(other *table) string {
 		case name == "" || seen[name]:
 			b.WriteString(strings.Join(line, ":") + "\n")
 		default:
-			if seen[name] = true; common[name] {
+			seen[name] = true
+			if common[name] {
 				b.WriteString(name + "\n")
 			}
 		}

@@ -14,7 +14,8 @@ import (
 // Undo reverses each list from its end. A nil list means that the changes are not known.
 
 func scoped(name, scope string) string {
-	if name = strings.TrimSuffix(name, ".service"); scope == "user" {
+	name = strings.TrimSuffix(name, ".service")
+	if scope == "user" {
 		return userScope + name
 	}
 	return name

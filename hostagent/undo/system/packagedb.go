@@ -90,7 +90,8 @@ func parseDpkg(status string) packageList {
 			}
 			var text string
 			field, text, _ = strings.Cut(line, ":")
-			switch text = strings.TrimSpace(text); field {
+			text = strings.TrimSpace(text)
+			switch field {
 			case "Package":
 				e.name = text
 			case "Architecture":

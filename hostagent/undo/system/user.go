@@ -110,7 +110,8 @@ func (db database) user(name string, live bool) resource.State {
 	slices.SortFunc(u.Lists, func(a, b memberList) int { return strings.Compare(fmt.Sprint(a), fmt.Sprint(b)) })
 	var summary, groups []string
 	for _, l := range u.Lists {
-		if extra.Successors = append(extra.Successors, successors[l]); l.File == groupFile {
+		extra.Successors = append(extra.Successors, successors[l])
+		if l.File == groupFile {
 			groups = append(groups, l.Group)
 		}
 	}
@@ -278,7 +279,8 @@ func (c *userChange) apply(db database) {
 	db[passwdFile].put(c.Name, c.to.Passwd, c.extra.Followers[passwdFile])
 	db[shadowFile].put(c.Name, shadow, c.extra.Followers[shadowFile])
 	for file, ranges := range map[string][2][][]string{subuidFile: {c.from.SubUID, c.to.SubUID}, subgidFile: {c.from.SubGID, c.to.SubGID}} {
-		if t := db[file]; !slices.EqualFunc(ranges[0], ranges[1], slices.Equal) {
+		t := db[file]
+		if !slices.EqualFunc(ranges[0], ranges[1], slices.Equal) {
 			t.lines = slices.DeleteFunc(t.lines, func(line []string) bool { return t.name(line) == c.Name })
 			t.insert(c.extra.Followers[file], ranges[1]...)
 		}

@@ -25,7 +25,8 @@ func Rollout(project, job string, waves, size, at int) *model.Pipeline {
 			s.State, s.Attempts = model.StageSucceeded, []model.Attempt{{Request: 1}}
 			s.Started = start.Add(time.Duration(n-1) * 10 * time.Minute)
 			s.Finished = s.Started.Add(40 * time.Second)
-			if s.Gates = []model.GateResult{errorRate(s, n == at)}; n == at {
+			s.Gates = []model.GateResult{errorRate(s, n == at)}
+			if n == at {
 				s.State = model.StageFailed
 			}
 		}
@@ -60,7 +61,8 @@ func AddPipeline(ctx context.Context, db *store.DB, p *model.Pipeline, spec mode
 		if err := tx.AddRequest(ctx, q); err != nil {
 			return err
 		}
-		if p.ID = q.ID; p.State.Open() {
+		p.ID = q.ID
+		if p.State.Open() {
 			running := *q
 			running.State, running.Cause, running.Delegated = model.RequestRunning, "", true
 			if err := tx.UpdateRequest(ctx, q, &running); err != nil {

@@ -30,7 +30,8 @@ func reading(secret string) *Task {
 func expect(marked string) (raw, want string) {
 	for {
 		before, rest, found := strings.Cut(marked, "«")
-		if raw, want = raw+before, want+before; !found {
+		raw, want = raw+before, want+before
+		if !found {
 			return raw, want
 		}
 		var secret string

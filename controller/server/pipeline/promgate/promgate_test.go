@@ -56,7 +56,8 @@ func TestResultIsBounded(t *testing.T) {
 	var hosts []string
 	var found []series
 	for i := range 1000 {
-		if hosts = append(hosts, fmt.Sprint("h", i)); i >= 500 {
+		hosts = append(hosts, fmt.Sprint("h", i))
+		if i >= 500 {
 			found = append(found, series{host: hosts[i], value: float64(i / 999)})
 		}
 	}
@@ -98,7 +99,8 @@ func TestResponses(t *testing.T) {
 			vector(w, r, false, `"a store\nis down"`)
 		}},
 		"redirect": {"inconclusive: Querying Prometheus failed: the server answered with a redirect", func(w http.ResponseWriter, r *http.Request, n int64) {
-			if http.Redirect(w, r, "/elsewhere", http.StatusTemporaryRedirect); n > 1 {
+			http.Redirect(w, r, "/elsewhere", http.StatusTemporaryRedirect)
+			if n > 1 {
 				t.Error("expected no request after a redirect")
 			}
 		}},
@@ -122,7 +124,8 @@ func TestResponses(t *testing.T) {
 			s := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) { c.answer(w, r, requests.Add(1)) }))
 			defer s.Close()
 			config := configure(t, "", "url: '"+s.URL+"', token_secret: token, headers: {X-Scope-OrgID: web}")
-			if p := config.Settings.Prometheus["default"]; name == "timeout" {
+			p := config.Settings.Prometheus["default"]
+			if name == "timeout" {
 				p.Value.Timeout = settings.Duration(50 * time.Millisecond)
 				config.Settings.Prometheus["default"] = p
 			}

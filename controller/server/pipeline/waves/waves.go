@@ -100,7 +100,8 @@ func byDomain(hosts []string, domain map[string]string, limit int) (parts [][]st
 		} else if count[d] == 0 {
 			position[d] = len(parts)
 		}
-		if count[d]++; position[d] == len(parts) {
+		count[d]++
+		if position[d] == len(parts) {
 			parts = append(parts, nil)
 		}
 		parts[position[d]] = append(parts[position[d]], h)

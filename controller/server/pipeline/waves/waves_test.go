@@ -107,7 +107,8 @@ func TestSplitProperties(t *testing.T) {
 				expect(len(done) == max(len(first), share*len(changed)/100), "the share before the second approval")
 			}
 			expect((len(s.Hosts) > 0) == (s.Kind == model.StageWave), "hosts in waves only")
-			if done = append(done, s.Hosts...); strings.HasPrefix(s.Name, "Canary") {
+			done = append(done, s.Hosts...)
+			if strings.HasPrefix(s.Name, "Canary") {
 				first = append(first, s.Hosts...)
 			}
 			per := map[string]int{}
