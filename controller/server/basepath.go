@@ -81,5 +81,5 @@ func (b *baseWriter) Write(p []byte) (int, error) {
 	return len(p), nil
 }
 
-// Unwrap gives http.ResponseController the writer behind.
+// Unwrap returns the underlying writer for http.ResponseController.
 func (b *baseWriter) Unwrap() http.ResponseWriter { return b.ResponseWriter }

@@ -25,15 +25,15 @@ import (
 	"volant/wire/session"
 )
 
-// relayKey is the file with the key that agents know the relay by.
+// relayKey is the file with the key that identifies the relay to agents.
 const relayKey = "relay.key"
 
-// RelayKey is the key that agents know the relay of a data directory by.
+// RelayKey returns the key that identifies the relay of a data directory to agents.
 func RelayKey(dir string) (ed25519.PrivateKey, error) {
 	return keyfile.Load(filepath.Join(dir, relayKey))
 }
 
-// newRelay makes the relay. Without its setting there is none.
+// newRelay creates the relay, if the settings enable it.
 func (s *Server) newRelay(ctx context.Context) error {
 	if s.Settings.Relay.Listen == "" {
 		return nil
@@ -63,12 +63,12 @@ func (s *Server) newRelay(ctx context.Context) error {
 	return nil
 }
 
-// callersTopic is notified when hosts that call came or went, on any server.
+// callersTopic is notified when enrolled hosts are added or removed, on any server.
 const callersTopic = "callers"
 
 const (
-	// restAfterInventory says how long after an inventory was written the next one waits, so many
-	// times as long as it took: thousands of hosts may be enrolled at once.
+	// restAfterInventory times the duration of writing an inventory is the pause before the next write. Thousands
+	// of hosts may enroll at once.
 	restAfterInventory = 10
 	shortestRest       = 100 * time.Millisecond
 	longestRest        = 500 * time.Millisecond // unless writing takes longer: new hosts wait for it
@@ -76,8 +76,7 @@ const (
 	pollHosts = time.Second
 )
 
-// keepInventories writes the inventories of hosts that call when some came or went, until ctx
-// ends.
+// keepInventories rewrites the inventories of enrolled hosts when those change, until ctx ends.
 func (s *Server) keepInventories(ctx context.Context, changed <-chan struct{}) {
 	var written int64
 	for {
@@ -115,7 +114,7 @@ func put(u *osuser.User, path string, text []byte) error {
 	})
 }
 
-// writeCall writes what agents have to know to call, for runs that install some over SSH.
+// writeCall writes what agents need to connect to the relay, for runs that install them over SSH.
 func (s *Server) writeCall(ctx context.Context, hosts *relay.Hosts, key ed25519.PublicKey) error {
 	call := relay.Join{Addresses: []string{s.Settings.Relay.Address}, Relay: key}
 	var had relay.Join
@@ -146,7 +145,7 @@ func (s *Server) writeCall(ctx context.Context, hosts *relay.Hosts, key ed25519.
 	return nil
 }
 
-// connected are the hosts that call, and since when.
+// connected returns the connected enrolled hosts, and when each connected.
 func (s *Server) connected() map[string]time.Time {
 	if s.relay == nil {
 		return nil
@@ -154,7 +153,7 @@ func (s *Server) connected() map[string]time.Time {
 	return s.relay.Names()
 }
 
-// serveRelay lets agents call until ctx ends.
+// serveRelay accepts connections from agents until ctx ends.
 func (s *Server) serveRelay(ctx context.Context) error {
 	if s.relay == nil {
 		<-ctx.Done()

@@ -11,7 +11,7 @@ import (
 	"volant/controller/server/settings"
 )
 
-// Sealer protects what the server of a data directory tells the others.
+// Sealer returns the sealer for the values that the server of a data directory shares with other servers.
 func Sealer(dir string, set *settings.Settings) (*cluster.Sealer, error) {
 	secret, err := secrets.NewSealed(dir, set).Derive("volant servers")
 	if err != nil {
@@ -20,7 +20,7 @@ func Sealer(dir string, set *settings.Settings) (*cluster.Sealer, error) {
 	return cluster.NewSealer(secret)
 }
 
-// join makes this server one of those that use the database.
+// join registers this server among those that share the database.
 func (s *Server) join(ctx context.Context) (err error) {
 	machine, _ := os.Hostname()                        // its id tells servers apart in any case
 	_, port, _ := net.SplitHostPort(s.Settings.Listen) // Listen reports a wrong address

@@ -17,8 +17,8 @@ import (
 	"volant/stage/disktest"
 )
 
-// TestFullDisk: on a full disk pages are still shown, reports are answered so that senders
-// try again, and with room again everything goes on by itself.
+// TestFullDisk: on a full disk, pages are still served and senders of reports are told to retry. The server
+// recovers by itself when space is freed.
 func TestFullDisk(t *testing.T) {
 	disk := disktest.New(t, 32<<10)
 	o := options(t)

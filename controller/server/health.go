@@ -21,10 +21,10 @@ import (
 	"volant/metrics"
 )
 
-// healthWithin is how long the database may take to answer.
+// healthWithin is the timeout of the database check.
 const healthWithin = 5 * time.Second
 
-// healthy answers whoever watches the server. It tells nothing about runs and hosts.
+// healthy serves the health check. It reveals nothing about runs and hosts.
 func (s *Server) healthy(w http.ResponseWriter, r *http.Request) {
 	ctx, cancel := context.WithTimeout(r.Context(), healthWithin)
 	defer cancel()
@@ -57,7 +57,7 @@ func (s *Server) damage(ctx context.Context) error {
 	return err
 }
 
-// sums keeps what /metrics told last. It is open, so that asking often must cost little.
+// sums caches the last public metrics. /metrics needs no login, so frequent requests must be cheap.
 type sums struct {
 	mu    sync.Mutex
 	until time.Time
@@ -66,11 +66,10 @@ type sums struct {
 	damaged atomic.Bool // the damage of the database is logged
 }
 
-// sumsFor is how long an answer is used.
+// sumsFor is how long the metrics are cached.
 const sumsFor = 5 * time.Second
 
-// measured answers Prometheus. Names of jobs and hosts are for people and programs that
-// are logged in.
+// measured serves the Prometheus metrics. Only authenticated callers get the names of jobs and hosts.
 func (s *Server) measured(w http.ResponseWriter, r *http.Request) {
 	state, err := s.state(model.Unrestricted(r.Context()))
 	if err == nil && auth.From(r.Context()) != nil {
@@ -104,10 +103,10 @@ func (s *Server) measured(w http.ResponseWriter, r *http.Request) {
 	_, _ = w.Write(body.Bytes()) // a client that left
 }
 
-// tokensWithin is how long before its end metrics tell of a token.
+// tokensWithin is how long before its expiry a token appears in the metrics.
 const tokensWithin = 30 * 24 * time.Hour
 
-// state is what everybody may know.
+// state returns the public metrics.
 func (s *Server) state(ctx context.Context) (metrics.ServerState, error) {
 	s.sums.mu.Lock()
 	defer s.sums.mu.Unlock()
@@ -162,7 +161,7 @@ func (s *Server) state(ctx context.Context) (metrics.ServerState, error) {
 	return s.sums.state, nil
 }
 
-// named adds what has names.
+// named adds the metrics that contain names.
 func (s *Server) named(ctx context.Context, state *metrics.ServerState) error {
 	tokens, err := s.db.ExpiringTokens(ctx, tokensWithin)
 	if err != nil {

@@ -13,11 +13,11 @@ import (
 	"volant/metrics"
 )
 
-// policy lets a page load nothing but what this server serves, and run no script but its
-// own file: whatever text of a host might get into a page can do nothing there.
+// policy is the Content-Security-Policy. A page loads only this server's resources and runs only its script
+// file, so text from a host cannot execute there.
 const policy = "default-src 'none'; script-src 'self'; style-src 'self'; img-src 'self'; connect-src 'self'; form-action 'self'; frame-ancestors 'none'; base-uri 'none'"
 
-// hardened sets the headers that tell browsers what a page may do.
+// hardened sets the security headers.
 func hardened(next http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		h := w.Header()
@@ -33,7 +33,7 @@ func hardened(next http.Handler) http.Handler {
 	})
 }
 
-// recovered logs a fault of ours, and answers that there was one.
+// recovered logs a panic in a handler and responds with an internal error.
 func (s *Server) recovered(next http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		defer func() {
@@ -50,8 +50,7 @@ func (s *Server) recovered(next http.Handler) http.Handler {
 	})
 }
 
-// forwarded gives requests the host name that the browser used, where a proxy of ours
-// passes it on.
+// forwarded sets the host of a request to the one that a trusted proxy forwards.
 func (s *Server) forwarded(next http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		from, _ := netip.ParseAddrPort(r.RemoteAddr) // else it is no address of a proxy
@@ -62,7 +61,7 @@ func (s *Server) forwarded(next http.Handler) http.Handler {
 	})
 }
 
-// counted measures requests.
+// counted records the metrics of requests.
 func (s *Server) counted(next http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		begun := time.Now()
@@ -76,7 +75,7 @@ func (s *Server) counted(next http.Handler) http.Handler {
 	})
 }
 
-// kindOf sorts requests for metrics.
+// kindOf classifies a request for the metrics.
 func kindOf(path string) string {
 	for _, k := range [][2]string{
 		{"/live", metrics.KindLive},
@@ -95,7 +94,7 @@ func kindOf(path string) string {
 	return "page"
 }
 
-// statusNoted remembers how a request was answered.
+// statusNoted records the status of a response.
 type statusNoted struct {
 	http.ResponseWriter
 	status int
@@ -110,10 +109,10 @@ func (s *statusNoted) WriteHeader(status int) {
 	s.ResponseWriter.WriteHeader(status)
 }
 
-// Unwrap gives http.ResponseController the writer behind.
+// Unwrap returns the underlying writer for http.ResponseController.
 func (s *statusNoted) Unwrap() http.ResponseWriter { return s.ResponseWriter }
 
-// compressed compresses texts for clients that take it.
+// compressed compresses text responses for clients that accept it.
 func compressed(next http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if !strings.Contains(r.Header.Get("Accept-Encoding"), "gzip") {
@@ -131,8 +130,7 @@ var zippers = sync.Pool{New: func() any {
 	return w
 }}
 
-// zipped compresses an answer whose type says that it is a text. Events go out as they
-// are: they must not wait.
+// zipped compresses a response whose content type is text. Events are not compressed, because they must not be buffered.
 type zipped struct {
 	http.ResponseWriter
 	out   *gzip.Writer
@@ -167,7 +165,7 @@ func (z *zipped) Write(b []byte) (int, error) {
 	return z.ResponseWriter.Write(b)
 }
 
-// Unwrap gives http.ResponseController the writer behind.
+// Unwrap returns the underlying writer for http.ResponseController.
 func (z *zipped) Unwrap() http.ResponseWriter { return z.ResponseWriter }
 
 func (z *zipped) close() {

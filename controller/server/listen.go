@@ -12,8 +12,8 @@ import (
 	"volant/controller/server/settings"
 )
 
-// Listen opens the port that the settings name. Without TLS it has to be one of this
-// machine alone, unless they say that the network may be trusted.
+// Listen opens the configured port. Without TLS, the address must be a loopback address, unless the settings
+// declare the network trusted.
 func Listen(ctx context.Context, s *settings.Settings) (net.Listener, error) {
 	address := s.Listen
 	host, port, err := net.SplitHostPort(address)
@@ -32,7 +32,7 @@ func Listen(ctx context.Context, s *settings.Settings) (net.Listener, error) {
 	case err != nil:
 		return nil, fmt.Errorf("listening on %s: %w", address, err)
 	}
-	// Nothing is accepted yet.
+	// No connection is accepted yet.
 	if at, ok := l.Addr().(*net.TCPAddr); ok && !at.IP.IsLoopback() && s.TLS.Certificate == "" && !s.PlainHTTP {
 		return nil, errors.Join(fmt.Errorf("%s is reachable from other machines, and passwords would be sent unencrypted; "+
 			"use --certificate and --key, or a TLS proxy, or allow this with --plain-http", address), l.Close())

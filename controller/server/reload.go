@@ -133,7 +133,7 @@ func (r *reloader) apply(ctx context.Context, text []byte, requested bool, statu
 	return changed, nil
 }
 
-// extendRelay lets the runs of new users reach the hosts that call.
+// extendRelay lets the runs of new users reach the enrolled hosts.
 func (r *reloader) extendRelay(ctx context.Context) (failed error) {
 	if r.relay == nil {
 		return nil

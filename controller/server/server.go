@@ -1,4 +1,4 @@
-// Package server is `volant serve`: it connects the packages below it, and runs their loops and the
+// Package server implements `volant serve`: it connects the packages below it, and runs their loops and the
 // HTTP server. docs/develop/server.md describes them.
 package server
 
@@ -183,13 +183,13 @@ func (listening) Network() string { return "tcp" }
 // String implements net.Addr.
 func (l listening) String() string { return string(l) }
 
-// FirstLink is the path with which the first administrator logs in, and how long it
-// counts. It is "" where there is one; see auth.FirstLink.
+// FirstLink returns the path at which the first administrator logs in, and how long it is valid. The path is
+// "" if there is an administrator; see auth.FirstLink.
 func (s *Server) FirstLink(ctx context.Context) (path string, expires time.Time, err error) {
 	return s.access.FirstLink(ctx)
 }
 
-// Separates tells whether some project works as another user of the machine.
+// Separates reports whether some project works as another user of the machine.
 func (s *Server) Separates() bool { return s.projects.Separates() }
 
 // Close closes the data directory.

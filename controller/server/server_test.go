@@ -216,7 +216,7 @@ func TestListen(t *testing.T) {
 	}
 }
 
-// TestEnd: a server ends at once, also while browsers wait for changes.
+// TestEnd: a server stops at once, even while browsers wait for changes.
 func TestEnd(t *testing.T) {
 	o := options(t)
 	s, err := server.Open(t.Context(), o)
@@ -247,7 +247,7 @@ func TestEnd(t *testing.T) {
 	}
 }
 
-// TestRestored: who was logged in still is, on a server made of a backup.
+// TestRestored: sessions stay valid on a server that is restored from a backup.
 func TestRestored(t *testing.T) {
 	o := options(t)
 	address, s := started(t, o)

@@ -31,10 +31,10 @@ type certificates struct {
 	looked time.Time
 }
 
-// lookAgain is how often the files are looked at, at most.
+// lookAgain is the minimum interval between checks of the files.
 const lookAgain = time.Second
 
-// newCertificates reads the files for the first time, when errors are the user's.
+// newCertificates reads the files for the first time, so that errors are reported to the user.
 func newCertificates(files settings.TLS, log *slog.Logger) (*certificates, error) {
 	c := &certificates{files: files, log: log, looked: time.Now()}
 	var err error
@@ -71,8 +71,8 @@ func (c *certificates) read() (*tls.Certificate, error) {
 	return &pair, err
 }
 
-// get is the certificate for a new connection. A file that cannot be used leaves the one
-// before in place: it may be half written.
+// get returns the certificate for a new connection. An unusable file, which may be partly written, leaves the
+// previous certificate in place.
 func (c *certificates) get(*tls.ClientHelloInfo) (*tls.Certificate, error) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -102,19 +102,18 @@ func (c *certificates) get(*tls.ClientHelloInfo) (*tls.Certificate, error) {
 	return c.now, nil
 }
 
-// expires is when the certificate does.
+// expires returns when the certificate expires.
 func (c *certificates) expires() time.Time {
 	pair, _ := c.get(nil) // there is always one
 	return pair.Leaf.NotAfter
 }
 
-// config is TLS as browsers of today speak it.
+// config returns a TLS configuration for current browsers.
 func (c *certificates) config() *tls.Config {
 	return &tls.Config{MinVersion: tls.VersionTLS12, GetCertificate: c.get}
 }
 
-// redirecting is a listener for TLS that sends browsers which speak HTTP to the same
-// address with https.
+// redirecting is a TLS listener that redirects plain HTTP requests to the same address with https.
 type redirecting struct{ net.Listener }
 
 // Accept implements net.Listener.
@@ -151,7 +150,7 @@ func (c *firstByte) Read(b []byte) (int, error) {
 
 var hostForm = lazyregexp.New(`^[\w.-]+(:\d+)?$|^\[[0-9a-fA-F:]+\](:\d+)?$`)
 
-// redirect answers a request that came without TLS.
+// redirect answers a request that arrived without TLS.
 func (c *firstByte) redirect() {
 	r, err := http.ReadRequest(bufio.NewReader(io.LimitReader(c.in, maxHello)))
 	if err != nil || !hostForm.MatchString(r.Host) {

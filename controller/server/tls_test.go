@@ -49,8 +49,8 @@ func put(t *testing.T, path string, text []byte) {
 	}
 }
 
-// TestTLS: a renewed certificate is used without a restart, a broken one is not, and who
-// comes with http is sent to https.
+// TestTLS: a renewed certificate is used without a restart, a broken one is not, and HTTP requests are
+// redirected to HTTPS.
 func TestTLS(t *testing.T) {
 	o := options(t)
 	certificate(t, o.Dir, 1)

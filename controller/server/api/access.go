@@ -7,7 +7,7 @@ import (
 	"volant/controller/server/model"
 )
 
-// person is somebody who has access, or had it.
+// person is a current or removed user.
 type person struct {
 	Name        string     `json:"name"`
 	Role        model.Role `json:"role"`
@@ -17,7 +17,7 @@ type person struct {
 	OIDCGroups  []string   `json:"oidc_groups,omitempty" doc:"The groups that the provider sent at the last login"`
 }
 
-// token is what is known of a token: not its secret.
+// token describes an API token, without its secret.
 type token struct {
 	Name    string      `json:"name"`
 	Person  string      `json:"person"`
@@ -26,7 +26,7 @@ type token struct {
 	Used    time.Time   `json:"last_used,omitzero"`
 }
 
-// entry is a line of the log.
+// entry is an entry of the audit log.
 type entry struct {
 	ID      int64     `json:"id"`
 	At      time.Time `json:"at"`

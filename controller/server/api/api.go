@@ -30,7 +30,7 @@ import (
 	"volant/controller/server/store"
 )
 
-// Options are what the API needs.
+// Options are the dependencies of the API.
 type Options struct {
 	History   *runindex.History
 	Live      *live.Watcher
@@ -48,13 +48,13 @@ type Options struct {
 	CountAlerts func(result string, n int)
 }
 
-// API answers programs.
+// API serves the HTTP API.
 type API struct {
 	Options
 	huma huma.API
 }
 
-// security is how every operation is guarded; the middleware of package access does it.
+// security describes the authentication of every operation. The middleware of package auth enforces it.
 var security = []map[string][]string{{"token": {}}, {"session": {}}}
 
 func (a *API) config(description string) huma.Config {
@@ -99,8 +99,7 @@ func Register(mux humago.Mux, o Options) *API {
 	return a
 }
 
-// quiet keeps huma's errors, for which it has one place, from repeating what was sent:
-// that may be secret.
+// quiet keeps huma's errors, which are configured globally, from echoing the input, which may be secret.
 var quiet = sync.OnceFunc(func() {
 	plain := huma.NewError
 	huma.NewError = func(status int, msg string, errs ...error) huma.StatusError {
@@ -114,7 +113,7 @@ var quiet = sync.OnceFunc(func() {
 	}
 })
 
-// failed is the answer for an error of ours.
+// failed returns the response for an internal error.
 func (a *API) failed(err error) huma.StatusError {
 	if _, down := a.History.Down(); down || errors.Is(err, store.ErrUnavailable) {
 		return huma.Error503ServiceUnavailable("The database is unavailable. Try again later.")

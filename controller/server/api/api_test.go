@@ -26,7 +26,7 @@ import (
 	"volant/internal/testkit/testwait"
 )
 
-// collecting is a mux that remembers what it serves.
+// collecting is a mux that records its routes.
 type collecting struct {
 	*http.ServeMux
 	patterns []string
@@ -37,7 +37,7 @@ func (c *collecting) HandleFunc(pattern string, do func(http.ResponseWriter, *ht
 	c.ServeMux.HandleFunc(pattern, do)
 }
 
-// service is the API over a directory of records. The header Who says who asks.
+// service is the API over a directory of records. The header Who names the user.
 type service struct {
 	*httptest.Server
 	t       *testing.T
@@ -79,7 +79,7 @@ func newService(t *testing.T) *service {
 	return s
 }
 
-// get asks for a path and reads the answer into v.
+// get requests a path and decodes the response into v.
 func (s *service) get(path string, want int, v any) {
 	s.t.Helper()
 	resp, err := http.Get(s.URL + path)
@@ -99,7 +99,7 @@ func (s *service) get(path string, want int, v any) {
 	}
 }
 
-// TestDescription compares the OpenAPI description with what is served.
+// TestDescription compares the OpenAPI document with the registered routes.
 func TestDescription(t *testing.T) {
 	s := newService(t)
 	var described struct {
@@ -130,7 +130,7 @@ func TestDescription(t *testing.T) {
 	}
 }
 
-// TestAnswers asks every reading operation about a run.
+// TestAnswers calls every reading operation for a run.
 func TestAnswers(t *testing.T) {
 	s := newService(t)
 	hosts := append(sample.Names("web", 2), "a/b")
@@ -175,7 +175,7 @@ func TestAnswers(t *testing.T) {
 	}
 }
 
-// TestRemove removes a record: what was done is on the log.
+// TestRemove removes a record and expects an entry in the audit log.
 func TestRemove(t *testing.T) {
 	s := newService(t)
 	id, err := sample.Write(s.records, sample.Run{Hosts: sample.Names("web", 2)})
@@ -206,7 +206,7 @@ func TestRemove(t *testing.T) {
 	}
 }
 
-// TestReport sends a record while its run goes on, as --report does.
+// TestReport sends a record while its run is in progress, as --report does.
 func TestReport(t *testing.T) {
 	s := newService(t)
 	dir := t.TempDir()
@@ -270,7 +270,7 @@ func TestReport(t *testing.T) {
 		t.Errorf("sent by %q", from)
 	}
 
-	// Sent again it is known; by another person it is refused.
+	// Sending it again is accepted from the same user, and refused from another.
 	again, err := record.Dir(dir).SenderOf(run.ID(), record.Server{URL: s.URL, TokenFile: token})
 	if err == nil {
 		err = again.More(t.Context())
@@ -287,7 +287,7 @@ func TestReport(t *testing.T) {
 	}
 }
 
-// TestRefusedRecords sends what no run writes.
+// TestRefusedRecords sends records that no run writes.
 func TestRefusedRecords(t *testing.T) {
 	s := newService(t)
 	dir := t.TempDir()

@@ -14,7 +14,7 @@ import (
 	"volant/controller/server/relay"
 )
 
-// caller is a host that nobody can reach, whose agent calls the server.
+// caller is an enrolled host, whose agent connects to the server.
 type caller struct {
 	Name      string    `json:"name"`
 	Groups    []string  `json:"groups"`
@@ -27,7 +27,7 @@ type caller struct {
 	Agent     string    `json:"agent" doc:"The agent's public key, in base64"`
 }
 
-// enrolled is a command that lets hosts in.
+// enrolled is the command that enrolls hosts.
 type enrolled struct {
 	ID      int64     `json:"id" doc:"The ID of the enrollment link"`
 	Command string    `json:"command" doc:"The command that installs the agent on a host"`

@@ -9,7 +9,7 @@ import (
 	"volant/controller/server/model"
 )
 
-// detail is what a task did, on hosts where it did the same.
+// detail is the result of a task on the hosts where it was the same.
 type detail struct {
 	Number   int             `json:"task_number"`
 	Task     string          `json:"task"`

@@ -14,7 +14,7 @@ import (
 	"volant/internal/testkit/sample"
 )
 
-// TestMarks takes a finding, silences it and lets it speak again.
+// TestMarks acknowledges a finding, silences it and removes the mark.
 func TestMarks(t *testing.T) {
 	s := newService(t)
 	id, err := sample.Write(s.records, sample.Run{Begun: time.Now().Add(-time.Minute), Hosts: []string{"web1", "web2"}, Tasks: []sample.Task{

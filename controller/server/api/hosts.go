@@ -9,7 +9,7 @@ import (
 	"volant/controller/server/runindex"
 )
 
-// host is what is known of one, with its facts.
+// host describes a host, with its facts.
 type host struct {
 	*runindex.Host
 	Facts json.RawMessage `json:"facts,omitempty"`

@@ -10,7 +10,7 @@ import (
 	"volant/controller/server/runspec"
 )
 
-// job is one of a project.
+// job is a job of a project.
 type job struct {
 	Project     string   `json:"project"`
 	Name        string   `json:"job"`

@@ -16,7 +16,7 @@ import (
 	"volant/controller/server/damage"
 )
 
-// received tells a sender how much of a record is here.
+// received tells a sender how much of a record the server has stored.
 type received struct {
 	Size  int64    `json:"size" doc:"The number of bytes of the record that the server has"`
 	Facts []string `json:"facts,omitempty" doc:"Digests of facts that the record refers to and the server lacks"`
@@ -86,7 +86,7 @@ func (a *API) takeFacts(ctx context.Context, name string, body []byte) error {
 	return a.Receiver.TakeFacts(name, bytes.NewReader(body))
 }
 
-// sender is who sends a record: the person, not the token, which may be renewed.
+// sender identifies who sends a record: the user, not the token, which may be renewed.
 func sender(ctx context.Context) string {
 	if p := auth.From(ctx); p != nil {
 		return p.Sender()
@@ -94,8 +94,7 @@ func sender(ctx context.Context) string {
 	return "somebody"
 }
 
-// refused answers for a record that is not taken. Senders try again later where the
-// fault is the server's.
+// refused returns the response for a record that is not accepted. Senders retry after a server error.
 func (a *API) refused(err error) error {
 	if refused, ok := errors.AsType[*record.Refused](err); ok {
 		return huma.Error422UnprocessableEntity(refused.Reason)

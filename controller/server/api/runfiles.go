@@ -86,12 +86,12 @@ func (a *API) deleteRun(ctx context.Context, in *RunInput) error {
 	return nil
 }
 
-// binary describes an answer that is no JSON.
+// binary describes a response that is not JSON.
 func binary(kind, what string) map[string]*huma.Response {
 	return map[string]*huma.Response{"200": {Description: what, Content: map[string]*huma.MediaType{kind: {Schema: &huma.Schema{Type: "string"}}}}}
 }
 
-// copyFile sends a record. follow sends what is added, too, until the run has ended.
+// copyFile sends a record. With follow, it also sends what is appended until the run ends.
 func (a *API) copyFile(ctx huma.Context, id, path string, follow bool) {
 	f, err := os.Open(path)
 	if err != nil {
@@ -118,7 +118,7 @@ func (a *API) copyFile(ctx huma.Context, id, path string, follow bool) {
 	_, _ = f.WriteTo(ctx.BodyWriter()) // a client that left
 }
 
-// followEvery is how often a record is looked at that grows.
+// followEvery is how often a growing record is polled.
 const followEvery = 100 * time.Millisecond
 
 // recheckEvery is how often a stream checks the rights of its caller.

@@ -14,7 +14,7 @@ import (
 	"volant/controller/server/runspec"
 )
 
-// runsInput says which runs are wanted.
+// runsInput filters the list of runs.
 type runsInput struct {
 	Job    string    `query:"job" doc:"Filter by job"`
 	Host   string    `query:"host" doc:"Filter by host"`
@@ -41,7 +41,7 @@ type RunBody[B any] struct {
 	Body B
 }
 
-// task is one of a run.
+// task is a task of a run.
 type task struct {
 	Number       int            `json:"number"`
 	Name         string         `json:"task"`
@@ -61,7 +61,7 @@ type finding struct {
 	Hosts   []string `json:"hosts"`
 }
 
-// runReport is what came of a run.
+// runReport is the result of a run.
 type runReport struct {
 	Run          string              `json:"run"`
 	Title        string              `json:"title"`
@@ -148,7 +148,7 @@ func findingOf(f *record.Finding) finding {
 	return finding{f.Number, f.Task, f.Path, string(f.State), f.Message, append([]string(nil), f.Hosts...)}
 }
 
-// progress is how far a run is.
+// progress is the progress of a run.
 type progress struct {
 	State  record.State  `json:"state"`
 	Task   string        `json:"task,omitempty"`
@@ -156,7 +156,7 @@ type progress struct {
 	Counts record.Counts `json:"counts"`
 }
 
-// ended says that a run does not go on.
+// ended reports that a run has ended.
 type ended struct {
 	Run string `json:"run"`
 }

@@ -14,7 +14,7 @@ import (
 	"volant/controller/server/runspec"
 )
 
-// Request is a requested run: what it runs, and how far it is.
+// Request is a requested run: what it runs, and its progress.
 type Request struct {
 	ID          int64                      `json:"id"`
 	Project     string                     `json:"project"`

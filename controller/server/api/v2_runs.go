@@ -61,7 +61,7 @@ type RunDetail struct {
 	Lock       string                     `json:"lock,omitempty" doc:"The digest of the project's volant.lock"`
 }
 
-// Progress is how far a run is.
+// Progress is the progress of a run.
 type Progress struct {
 	Status RunStatus     `json:"status"`
 	Task   string        `json:"task,omitempty"`

@@ -6,7 +6,7 @@
 //	Login       checks a name and a password; Begin gives the browser a session
 //	Provider    logs users in with OpenID Connect
 //	Log         adds to the audit log
-//	Keep        runs deferred writes, and deletes what has expired
+//	Run         runs deferred writes, and deletes what has expired
 //
 // No secret is stored: passwords are hashed, and tokens, sessions and links are kept as digests.
 package auth
@@ -30,17 +30,15 @@ import (
 
 // Options are what the settings of the server say about logins.
 type Options struct {
-	// OIDC lets users log in with the account that they have elsewhere; nil for nobody.
-	// Accounts of this server go on working beside it.
+	// OIDC lets users log in with an external account; nil disables it. Local accounts keep working.
 	OIDC *OIDC
 	// LDAP checks the passwords of users who have no other account here; nil for none.
 	LDAP *directory.Config
-	// URL is the address that users know the server by. "" stands for the one they ask for.
+	// URL is the public address of the server. If it is "", the address of each request is used.
 	URL string
 	// BasePath is the path of URL, such as /volant, to which cookies are limited.
 	BasePath string
-	// Proxies tells whose X-Forwarded-For and X-Forwarded-Proto are believed; nil for
-	// nobody's.
+	// Proxies selects the peers whose X-Forwarded-For and X-Forwarded-Proto are trusted; nil trusts none.
 	Proxies func(netip.Addr) bool
 	// Session is how long a login in a browser lasts at most. 0 is two weeks.
 	Session time.Duration
@@ -48,7 +46,7 @@ type Options struct {
 	Policy func() model.Policy
 }
 
-// Access is who may do what. Several goroutines may use it.
+// Access authenticates users and enforces their roles. It is safe for concurrent use.
 type Access struct {
 	// ErrorPage answers a browser whose request is refused; nil answers with a text.
 	ErrorPage func(w http.ResponseWriter, r *http.Request, status int, err error)
@@ -65,7 +63,7 @@ type Access struct {
 	unverified sync.Map
 }
 
-// New makes the access to a server with this database.
+// New returns the Access for a server's database.
 func New(db *store.DB, log *slog.Logger, o Options) (*Access, error) {
 	if o.Session <= 0 {
 		o.Session = sessionLasts
@@ -91,15 +89,14 @@ func (a *Access) Policy() model.Policy {
 	return a.o.Policy()
 }
 
-// Provider is where people log in by OpenID Connect, nil where that is not set up.
+// Provider returns the OpenID Connect provider, or nil if none is configured.
 func (a *Access) Provider() *Provider { return a.provider }
 
 const (
 	keepEvery = time.Minute
 	auditDays = 400
 	day       = 24 * time.Hour
-	// A token that has expired stays in the lists for a while, as the reason why a
-	// program does not get in any more.
+	// An expired token stays listed for a while, to explain why a program is refused.
 	expiredTokens = 30 * day
 )
 
@@ -132,14 +129,13 @@ func (a *Access) Run(ctx context.Context) error {
 	}
 }
 
-// Flush writes down what could wait: when sessions and tokens were last used, and what a
-// full disk or a busy database held up.
+// Flush stores deferred writes: the last use of sessions and tokens, and what a full disk or a busy database delayed.
 func (a *Access) Flush(ctx context.Context) {
 	a.known.used()
 	a.later.flush(ctx)
 }
 
-// Clean forgets what is old.
+// Clean deletes expired data.
 func (a *Access) Clean(ctx context.Context) error {
 	now := time.Now()
 	return a.DB.Update(ctx, func(tx *store.Tx) error {
@@ -150,10 +146,10 @@ func (a *Access) Clean(ctx context.Context) error {
 	})
 }
 
-// newSecret is a secret that cannot be guessed.
+// newSecret returns a random secret.
 func newSecret() string { return rand.Text() + rand.Text()[:14] }
 
-// digest is what is kept of a secret. Secrets are random, so nobody finds them by trying.
+// digest returns the stored form of a secret. Secrets are random, so brute force cannot recover them.
 func digest(secret string) string {
 	sum := sha256.Sum256([]byte(secret))
 	return hex.EncodeToString(sum[:])

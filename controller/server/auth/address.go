@@ -7,8 +7,7 @@ import (
 	"strings"
 )
 
-// addressOf is where a request comes from, as far as it can be believed: behind a proxy
-// that the settings name, what that says.
+// addressOf returns the client address of a request. Behind a trusted proxy, that is the address it forwards.
 func (a *Access) addressOf(r *http.Request) string {
 	at := peer(r)
 	said := strings.Split(strings.Join(r.Header.Values("X-Forwarded-For"), ","), ",")
@@ -34,8 +33,8 @@ func (a *Access) trusted(at netip.Addr) bool {
 	return at.IsValid() && a.o.Proxies != nil && a.o.Proxies(at)
 }
 
-// network is what counts as one address when attempts are counted: whoever has one of
-// IPv6 has the 64 bits behind it, too.
+// network returns the address under which attempts are counted. For IPv6 that is the /64 network, which one
+// client controls.
 func network(address string) string {
 	at, err := netip.ParseAddr(address)
 	if err != nil || at.Is4() {
@@ -48,13 +47,12 @@ func network(address string) string {
 	return p.String()
 }
 
-// secure tells whether the browser has an encrypted connection.
+// secure reports whether the browser has an encrypted connection.
 func (a *Access) secure(r *http.Request) bool {
 	return r.TLS != nil || a.trusted(peer(r)) && strings.EqualFold(r.Header.Get("X-Forwarded-Proto"), "https")
 }
 
-// Base is the address of this server, as the browser of a request knows it unless the
-// settings name one.
+// Base returns the URL of this server: the configured one, or else the one that the browser used.
 func (a *Access) Base(r *http.Request) string {
 	if a.o.URL != "" {
 		return strings.TrimSuffix(a.o.URL, "/")
@@ -68,14 +66,13 @@ func (a *Access) Base(r *http.Request) string {
 	return "http://" + r.Host
 }
 
-// addressIn is where the request of a context comes from.
+// addressIn returns the client address of the request in a context.
 func addressIn(ctx context.Context) string {
 	s, _ := ctx.Value(addressKey{}).(string)
 	return s
 }
 
-// Local is next if that is a path of this server, and / otherwise: a login leads to no
-// other site.
+// Local returns next if it is a path on this server, and / otherwise, so that a login never redirects to another site.
 func Local(next string) string {
 	const longest = 2000
 	if len(next) > longest || !strings.HasPrefix(next, "/") || strings.HasPrefix(next, "//") ||

@@ -23,9 +23,9 @@ func auditEntry(ctx context.Context, action, target, detail string) model.AuditE
 	return model.AuditEntry{At: time.Now(), Who: u.Name, Token: u.Token, Address: addressIn(ctx), Action: clip(action), Target: clip(target), Detail: clip(detail)}
 }
 
-// Log adds what the user of ctx did to the audit log: an action such as "record removed", its
-// target, and how or why. None of them may hold a secret. It never fails: what the database does
-// not take now is written later.
+// Log adds an action of the user of ctx to the audit log: an action such as "record removed", its target, and
+// a detail. None of them may hold a secret. It never fails: if the database is unavailable, the entry is
+// written later.
 func (a *Access) Log(ctx context.Context, action, target, detail string) {
 	a.logEntry(ctx, auditEntry(ctx, action, target, detail))
 }

@@ -10,13 +10,12 @@ import (
 )
 
 const (
-	// freshFor is how long a session or token is not looked up again. Changes that are
-	// made here count at once; this is for those of a command. With PostgreSQL, each
-	// request looks it up.
+	// freshFor is how long a session or token is cached. Changes by this server apply at once; the limit is for
+	// changes from the command line. With PostgreSQL, each request looks it up.
 	freshFor   = 5 * time.Second
 	maxCached  = 10_000
 	maxUnsaved = 1000 // sessions that the database has not taken yet
-	// usedEvery is how often it is written down that a session or token was used.
+	// usedEvery is how often the last use of a session or token is stored.
 	usedEvery = 10 * time.Minute
 )
 
@@ -30,7 +29,7 @@ type login struct {
 	unsaved bool      // the database has not taken it yet
 }
 
-// cache are the logins that were used last, by digest.
+// cache holds the recently used logins, by digest.
 type cache struct {
 	later *queue
 
@@ -39,7 +38,7 @@ type cache struct {
 	changes int // counts calls of forget
 }
 
-// get finds a login, and tells whether it need not be looked up again. change is for put.
+// get returns a login and whether it is still fresh. The caller passes change to put.
 func (c *cache) get(digest string) (l *login, fresh bool, change int) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -50,7 +49,7 @@ func (c *cache) get(digest string) (l *login, fresh bool, change int) {
 	return l, fresh, c.changes
 }
 
-// put keeps what the database said, unless something has changed since get.
+// put caches a login from the database, unless something has changed since get.
 func (c *cache) put(digest string, l *login, change int) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -68,7 +67,7 @@ func (c *cache) put(digest string, l *login, change int) {
 	c.logins[digest] = &copied
 }
 
-// room makes room for one more. Which one goes does not matter: it is read again.
+// room makes room for one more entry. Any entry may be evicted, since it can be read again.
 func (c *cache) room() {
 	if len(c.logins) < maxUnsaved {
 		return
@@ -126,7 +125,7 @@ func (c *cache) saved(digest string) {
 	}
 }
 
-// touch notes that a login is used.
+// touch records that a login was used.
 func (c *cache) touch(digest, address string) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -135,7 +134,7 @@ func (c *cache) touch(digest, address string) {
 	}
 }
 
-// used writes down which logins were used, if that is not known to the database.
+// used stores the uses of logins that the database does not have yet.
 func (c *cache) used() {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -156,8 +155,7 @@ func (c *cache) note(digest string, l *login) {
 	c.later.add(write{do: func(ctx context.Context, tx *store.Tx) error { return touch(tx, ctx, digest, used, address) }})
 }
 
-// forget has every login looked up again, and drops those that are gone: they may be
-// known here alone.
+// forget marks all logins as stale, and drops the revoked ones, which may exist only in the cache.
 func (c *cache) forget(gone func(digest string, l *login) bool) {
 	c.mu.Lock()
 	defer c.mu.Unlock()

@@ -15,8 +15,7 @@ import (
 	"volant/controller/server/model"
 )
 
-// open are the paths that need no login, with what is below them. /metrics decides
-// itself what it tells whom.
+// open lists the paths that need no login, including those below them. /metrics does its own authorization.
 var open = []string{"/static", "/login", "/first", "/invite", "/oidc", "/healthz", "/metrics", "/hooks"}
 
 // rule is what a path and those below it require.
@@ -94,7 +93,7 @@ var rules = []rule{
 	{"/runs", model.Member, granted, tokensWrite},
 }
 
-// below tells whether a path is another one or below it. Paths are compared as
+// below reports whether a path is another one or below it. Paths are compared as
 // http.ServeMux does: part by part, each decoded.
 func below(path []string, top string) bool {
 	parts := strings.Split(top, "/")[1:]
@@ -132,8 +131,7 @@ func isOpen(path []string) bool {
 	return slices.ContainsFunc(open, func(top string) bool { return below(path, top) })
 }
 
-// Guard finds out who makes a request, and passes it on with the user if the role
-// allows it. On the open paths there may be none.
+// Guard authenticates a request, and passes it on with its user if the role allows it. Open paths may have no user.
 func (a *Access) Guard(next http.Handler) http.Handler {
 	sameSite := http.NewCrossOriginProtection()
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
@@ -206,8 +204,7 @@ func allowed(l *login, permissions *model.Permissions, r rule, method string) er
 	return nil
 }
 
-// who finds the user of a request, nil for nobody. An InputError says why a token does not
-// count.
+// who returns the user of a request, or nil. An InputError says why a token is invalid.
 func (a *Access) who(r *http.Request) (*login, error) {
 	ctx := r.Context()
 	if header := r.Header.Get("Authorization"); header != "" {
@@ -246,7 +243,7 @@ func (a *Access) who(r *http.Request) (*login, error) {
 	return l, nil
 }
 
-// find looks a login up. Where the database does not answer, what it said last counts.
+// find looks up a login. If the database is unavailable, it uses the cached result.
 func (a *Access) find(ctx context.Context, sum string, look func(context.Context, string) (*model.Credential, error)) (*login, error) {
 	l, fresh, change := a.known.get(sum)
 	if !fresh || a.DB.Shared() && !l.unsaved { // another server may have ended it just now
@@ -280,12 +277,12 @@ func (a *Access) find(ctx context.Context, sum string, look func(context.Context
 	return l, nil
 }
 
-// inBrowser tells whether a user sees the answer, and not a program.
+// inBrowser reports whether the request comes from a browser rather than a program.
 func inBrowser(r *http.Request) bool {
 	return r.Header.Get("Authorization") == "" && strings.Contains(r.Header.Get("Accept"), "text/html") && !below(partsOf(r.URL), "/api")
 }
 
-// ask sends a browser to the login, and from there back.
+// ask redirects a browser to the login page, which returns it to the requested page.
 func (a *Access) ask(w http.ResponseWriter, r *http.Request, reason error) {
 	if !inBrowser(r) {
 		w.Header().Set("WWW-Authenticate", `Bearer realm="volant"`)
@@ -328,7 +325,7 @@ func (e databaseError) Error() string {
 	return cmp.Or(message, "The database is unavailable. See the server log for details.")
 }
 
-// Problem answers a program with an error, as RFC 9457 says.
+// Problem writes an error response in the format of RFC 9457.
 func Problem(w http.ResponseWriter, status int, detail string) {
 	w.Header().Set("Content-Type", "application/problem+json")
 	w.Header().Set("Cache-Control", "no-store")

@@ -14,14 +14,14 @@ import (
 	"volant/controller/server/model"
 )
 
-// bearer asks as a program with a token.
+// bearer sends a request with a token.
 func (b *browser) bearer(token, method, path string) answer {
 	b.t.Helper()
 	program := newBrowser(b.t, b.url)
 	return program.do(method, path, nil, "Authorization", "Bearer "+token, "Accept", "*/*", "Origin", "", "Sec-Fetch-Site", "")
 }
 
-// TestRoles asks for each kind of path in each role.
+// TestRoles requests each kind of path in each role.
 func TestRoles(t *testing.T) {
 	s := newSite(t, auth.Options{})
 	admin := s.first()
@@ -75,7 +75,7 @@ func TestRoles(t *testing.T) {
 	viewer.post("/account/tokens", "name", "x", "scope", "report", "days", "30").want(t, http.StatusUnprocessableEntity, "does not allow")
 	operator.post("/account/tokens", "name", "x", "scope", "read", "days", "0").want(t, http.StatusUnprocessableEntity, "Only administrators")
 
-	// A role counts at once, for tokens, too.
+	// A new role applies at once, also to tokens.
 	admin.post("/access/people/ops/role", "role", "viewer", "reason", "holidays").want(t, http.StatusSeeOther)
 	operator.do("POST", "/api/v1/jobs", nil).want(t, no)
 	nobody.bearer(weak, "POST", "/api/v1/jobs").want(t, no, "has the role viewer")
@@ -128,7 +128,7 @@ func TestCookies(t *testing.T) {
 	defer encrypted.Close()
 	for to, want := range map[string]string{s.url: "volant", encrypted.URL: "__Host-volant"} {
 		b := newBrowser(t, to)
-		// Whoever gives a browser a session before the login does not know the one after it.
+		// A session that was planted before the login must not be valid after it.
 		known := http.Cookie{Name: want, Value: "fixed"}
 		got := b.do("POST", "/login", url.Values{"name": {"ana"}, "password": {password}}, "Cookie", known.String()).want(t, http.StatusSeeOther)
 		cookies := got.Cookies()
@@ -138,7 +138,7 @@ func TestCookies(t *testing.T) {
 		}
 		b.get("/").want(t, http.StatusOK)
 		newBrowser(t, to).do("GET", "/", nil, "Cookie", known.String()).want(t, http.StatusSeeOther)
-		// A new login ends the session before.
+		// A new login ends the previous session.
 		first := http.Cookie{Name: c.Name, Value: c.Value}
 		b.post("/login", "name", "ana", "password", password).want(t, http.StatusSeeOther)
 		newBrowser(t, to).do("GET", "/", nil, "Cookie", first.String()).want(t, http.StatusSeeOther)
@@ -164,7 +164,7 @@ func TestSessions(t *testing.T) {
 	here.get("/account?done=sessions").want(t, http.StatusOK, "other sessions have ended")
 }
 
-// TestProxy believes what a proxy says of its clients if the settings name it.
+// TestProxy expects forwarded client addresses to be trusted only from a configured proxy.
 func TestProxy(t *testing.T) {
 	for proxy, want := range map[string]string{"127.0.0.1": "198.51.100.7", "10.0.0.1": "127.0.0.1"} {
 		s := newSite(t, auth.Options{Proxies: func(a netip.Addr) bool { return a.String() == proxy }})

@@ -17,7 +17,7 @@ const (
 	linkLasts    = day // all others
 )
 
-// errLink does not tell links that were used from those that never existed.
+// errLink does not distinguish used links from those that never existed.
 const errLink = InputError("This link is no longer valid. It was used, revoked or replaced, or it has expired.")
 
 // FirstLink creates the link with which the first administrator chooses a name and a password.
@@ -101,7 +101,7 @@ func invitee(ctx context.Context, tx *store.Tx, kind model.InvitationKind, name 
 	return u, nil
 }
 
-// Withdraw ends an invitation.
+// Withdraw deletes an invitation.
 func (a *Access) Withdraw(ctx context.Context, id int64) error {
 	return a.DB.Update(ctx, func(tx *store.Tx) error {
 		name, err := tx.DeleteInvitation(ctx, id)

@@ -7,14 +7,13 @@ import (
 	"volant/controller/server/model"
 )
 
-// Key is the key of a controller: agents serve who has it. It is known from the records
-// of runs.
+// Key is a controller's key, which agents accept. It is known from the records of runs.
 type Key struct {
 	Fingerprint string
 	Uses        []model.KeyUse // the latest first
 }
 
-// Command takes the key off the hosts of an inventory.
+// Command removes the key from the hosts of an inventory.
 func (k Key) Command() string { return "volant agent keys --revoke " + k.Fingerprint }
 
 // Others are users other than name who use the key: they cannot reach hosts either once

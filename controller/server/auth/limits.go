@@ -5,7 +5,7 @@ import (
 	"time"
 )
 
-// allowance is how many attempts there are at once, and how soon there is another one.
+// allowance is the burst size and the refill interval of attempts.
 type allowance struct {
 	burst int
 	every time.Duration
@@ -26,8 +26,7 @@ type limiter struct {
 	next map[string]time.Time // when the allowance is whole again
 }
 
-// take takes one attempt from each key's allowance, or from none, and tells how long to
-// wait then.
+// take takes one attempt from the allowance of every key, or takes none and returns how long to wait.
 func (l *limiter) take(keys map[string]allowance) (wait time.Duration) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -57,7 +56,7 @@ func (l *limiter) from(key string, now time.Time) time.Time {
 	return now
 }
 
-// give gives an attempt back.
+// give returns an attempt to the allowance.
 func (l *limiter) give(keys map[string]allowance) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -68,8 +67,7 @@ func (l *limiter) give(keys map[string]allowance) {
 	}
 }
 
-// clean drops keys whose allowance is whole, and others if there are too many all the
-// same.
+// clean drops keys with a full allowance, and others if too many remain.
 func (l *limiter) clean(now time.Time) {
 	for key, next := range l.next {
 		if next.Before(now) {

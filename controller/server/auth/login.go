@@ -9,14 +9,13 @@ import (
 	"volant/controller/server/store"
 )
 
-// errWrong does not say which of the two is wrong.
+// errWrong does not reveal whether the name or the password is wrong.
 const errWrong = InputError("Incorrect username or password.")
 
-// knownFor is how long an address counts as one that a user logs in from.
+// knownFor is how long an address stays known as one that a user logs in from.
 const knownFor = 60 * day
 
-// Login finds the user of a name and a password. It takes as long for names that do
-// not exist, and says the same.
+// Login returns the user for a name and a password. An unknown name takes as long and gets the same error.
 //
 // Attempts are counted by address and by account. Those from addresses that the user
 // logs in from are counted apart, so that strangers cannot lock the user out.
@@ -67,8 +66,7 @@ func (a *Access) Login(ctx context.Context, typed, password string) (*model.User
 	return &u.User, nil
 }
 
-// failed notes a failed login. What was typed as a name may be a password, so that only
-// names of users are kept.
+// failed logs a failed login. The typed name may be a password, so only names of existing users are stored.
 func (a *Access) failed(ctx context.Context, u *model.Account) {
 	if !u.Active() {
 		a.logFailure(ctx, "", "unknown user")

@@ -35,8 +35,7 @@ func checkNewName(name string) error {
 
 const maxName = 64
 
-// NameOf is the form in which the name of a user is kept: names that differ in capital
-// letters alone are the same.
+// NameOf returns the stored form of a username. Names that differ only in case are the same.
 func NameOf(typed string) (string, error) {
 	if len(typed) > 8*maxName { // before it is worked on
 		return "", inputErrorf("The name must be at most %d characters long.", maxName)
@@ -68,15 +67,14 @@ const (
 	minVariety  = 5    // different characters
 )
 
-// common are passwords of the lists that are tried first. Shorter ones are refused
-// anyhow.
+// common are passwords that attackers try first. Shorter ones are refused for their length.
 var common = []string{
 	"password1234", "passwordpassword", "password12345", "password123456", "123456789012", "1234567890123", "123456789123", "qwertyuiop12", "qwertyuiop123",
 	"qwertyuiopasdf", "1q2w3e4r5t6y", "1qaz2wsx3edc", "administrator", "administrator1", "adminadminadmin", "letmeinletmein", "iloveyou1234", "changemechangeme",
 	"changeme1234", "welcome12345", "welcome123456", "ansibleansible", "correcthorsebatterystaple",
 }
 
-// checkPassword tells whether a user of this name may have the password.
+// checkPassword reports whether a user of this name may have the password.
 func checkPassword(name, password string) error {
 	kinds := map[rune]bool{}
 	for _, r := range password {

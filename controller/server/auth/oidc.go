@@ -23,30 +23,28 @@ import (
 	"volant/internal/source"
 )
 
-// OIDC is a provider of OpenID Connect, such as Keycloak, Entra ID or GitLab. The
-// address to register there is that of this server with /oidc/callback behind it.
+// OIDC configures an OpenID Connect provider, such as Keycloak, Entra ID or GitLab. The redirect URL to
+// register there is this server's address followed by /oidc/callback.
 type OIDC struct {
-	// Name is what the login page calls it. Default: single sign-on.
+	// Name is the label on the login page. Default: single sign-on.
 	Name string `yaml:"name"`
-	// Issuer is its address, as it calls itself: https://sso.example.com/realms/main.
+	// Issuer is the provider's issuer URL, such as https://sso.example.com/realms/main.
 	Issuer string `yaml:"issuer"`
-	// ClientID is what it calls this server.
+	// ClientID identifies this server at the provider.
 	ClientID string `yaml:"client_id"`
-	// SecretFile has the secret that goes with it. None: a public client.
+	// SecretFile contains the client secret. Without it, the client is public.
 	SecretFile string `yaml:"client_secret_file"`
-	// Scopes are asked for beside openid, profile and email. Some providers tell groups
-	// only then.
+	// Scopes are requested in addition to openid, profile and email. Some providers need one to send groups.
 	Scopes []string `yaml:"scopes"`
-	// NameClaim is what has the name of the user. Default: preferred_username.
+	// NameClaim is the claim with the username. Default: preferred_username.
 	NameClaim string `yaml:"name_claim"`
 	// TrustNames declares that users cannot choose that name at the provider, so that it counts
 	// for the groups of server.yml without an administrator's confirmation.
 	TrustNames bool `yaml:"trust_names"`
-	// GroupsClaim is what has the groups of the user. Default: groups. Dots lead into
-	// objects: realm_access.roles.
+	// GroupsClaim is the claim with the user's groups. Default: groups. Dots select nested fields: realm_access.roles.
 	GroupsClaim string `yaml:"groups_claim"`
-	// Groups says which role the members of a group have: viewer, operator or
-	// administrator. The highest counts. "*" is everybody whom the provider knows.
+	// Groups maps each group to the role of its members: viewer, operator or administrator. The highest applies.
+	// "*" matches every user of the provider.
 	Groups map[string]model.Role `yaml:"groups"`
 }
 
@@ -67,7 +65,7 @@ type Provider struct {
 	found *oidc.Provider
 }
 
-// Check refuses settings with which nobody could log in.
+// Check refuses settings with which no user could log in.
 func (o *OIDC) Check() error {
 	u, err := url.Parse(o.Issuer)
 	switch {
@@ -94,14 +92,13 @@ func newProvider(a *Access, o OIDC) (*Provider, error) {
 	return &Provider{a: a, o: o}, nil
 }
 
-// Name is what users call the provider.
+// Name returns the display name of the provider.
 func (p *Provider) Name() string { return p.o.Name }
 
-// errProvider is of a provider that does not answer as it should. The log has the cause.
+// errProvider reports an invalid response from the provider. The log has the cause.
 const errProvider = InputError("The identity provider is unavailable or misconfigured. Try again later, or see the server log for details.")
 
-// flow is a login that has begun. The browser keeps it in a cookie, so that nobody else
-// can end it.
+// flow is a login in progress. The browser keeps it in a cookie, so that no other browser can complete it.
 type flow struct {
 	State    string `json:"s"`
 	Nonce    string `json:"n"`
@@ -110,8 +107,8 @@ type flow struct {
 	Connect  int64  `json:"c,omitempty"` // the user whose account it is for, 0 for a login
 }
 
-// Start returns the page of the provider where the browser logs in. connect is for who is
-// logged in already, and wants to do so with the provider from now on.
+// Start returns the URL of the provider's login page. With connect, the login links the provider to the
+// current user's account.
 func (p *Provider) Start(w http.ResponseWriter, r *http.Request, next string, connect bool) (string, error) {
 	ctx, cancel := p.context(r.Context())
 	defer cancel()
@@ -132,7 +129,7 @@ func (p *Provider) Start(w http.ResponseWriter, r *http.Request, next string, co
 	return c.AuthCodeURL(f.State, oidc.Nonce(f.Nonce), oauth2.S256ChallengeOption(f.Verifier)), nil
 }
 
-// Finish finds the user whom the provider sends back, and where the browser was to go.
+// Finish handles the provider's callback, and returns the user and the page that the browser had requested.
 func (p *Provider) Finish(w http.ResponseWriter, r *http.Request) (*model.User, string, error) {
 	f, err := p.flow(w, r)
 	if err != nil {
@@ -177,7 +174,7 @@ func (p *Provider) flow(w http.ResponseWriter, r *http.Request) (*flow, error) {
 	return &f, nil
 }
 
-// context has a client that waits and reads for a limited time.
+// context returns a context whose HTTP client has limits on time and size.
 func (p *Provider) context(ctx context.Context) (context.Context, context.CancelFunc) {
 	ctx, cancel := context.WithTimeout(ctx, oidcPatience)
 	return oidc.ClientContext(ctx, &http.Client{Timeout: oidcPatience, Transport: bounded{http.DefaultTransport}}), cancel
@@ -198,7 +195,7 @@ func (b bounded) RoundTrip(r *http.Request) (*http.Response, error) {
 	return resp, err
 }
 
-// config asks the provider what it offers, once: this server starts without it, too.
+// config runs the provider's discovery on first use, so that the server can start without the provider.
 func (p *Provider) config(ctx context.Context, r *http.Request) (*oauth2.Config, *oidc.Provider, error) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -225,7 +222,7 @@ func (p *Provider) config(ctx context.Context, r *http.Request) (*oauth2.Config,
 	return c, p.found, nil
 }
 
-// claims are what the provider says of the user who logged in.
+// claims returns the provider's claims about the user who logged in.
 func (p *Provider) claims(ctx context.Context, r *http.Request, f *flow, code string) (claims, error) {
 	c, provider, err := p.config(ctx, r)
 	if err != nil {

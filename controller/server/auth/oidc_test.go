@@ -26,8 +26,7 @@ import (
 	"volant/controller/server/model"
 )
 
-// provider is a small OpenID Connect provider: whoever comes is logged in as the person
-// whose claims it has.
+// provider is a small OpenID Connect provider. It logs in every visitor with its configured claims.
 type provider struct {
 	t      *testing.T
 	key    *ecdsa.PrivateKey
@@ -108,7 +107,7 @@ func (p *provider) token(w http.ResponseWriter, r *http.Request) {
 	p.write(w, map[string]any{"access_token": "a", "token_type": "Bearer", "id_token": oidctest.SignIDToken(crypto.PrivateKey(p.key), "k", oidc.ES256, string(text))})
 }
 
-// login goes the way of a browser, from the login page back to this server.
+// login follows the redirects of a browser, from the login page back to this server.
 func (p *provider) login(b *browser, next string) answer {
 	b.t.Helper()
 	return b.get(p.visit(b, next))
@@ -166,7 +165,7 @@ func TestOIDC(t *testing.T) {
 	p.login(cora, "//evil.example").want(t, http.StatusSeeOther).wantLocation(t, "/")
 	cora.get("/access").want(t, http.StatusOK, "corp_cora_script_")
 
-	// Who is removed stays out, whatever the groups say, until somebody lets him in.
+	// A removed user cannot log in, whatever the groups say, until the account is restored.
 	cora.post("/access/people/ben/remove").want(t, http.StatusSeeOther)
 	as("1", "ben", "ops")
 	p.login(s.browser(), "/").want(t, http.StatusForbidden, "removed your access")
@@ -174,7 +173,7 @@ func TestOIDC(t *testing.T) {
 	admin.post("/access/people/ben/restored").want(t, http.StatusSeeOther)
 	p.login(s.browser(), "/").want(t, http.StatusSeeOther)
 
-	// Groups can be in the answer about the person alone.
+	// Groups may be in the userinfo response only.
 	p.claims = map[string]any{"sub": "5", "preferred_username": "dan"}
 	p.info = map[string]any{"sub": "5", "realm_access": map[string]any{"roles": []string{"ops"}}}
 	p.login(s.browser(), "/").want(t, http.StatusSeeOther)
@@ -189,7 +188,7 @@ func (a answer) wantLocation(t *testing.T, want string) {
 	}
 }
 
-// TestOIDCRefused: answers that are of another login, or not of the provider.
+// TestOIDCRefused sends responses that belong to another login or do not come from the provider.
 func TestOIDCRefused(t *testing.T) {
 	p := newProvider(t)
 	secret := filepath.Join(t.TempDir(), "secret")
@@ -231,8 +230,8 @@ func TestOIDCRefused(t *testing.T) {
 	newSite(t, auth.Options{}).browser().get("/oidc/login").want(t, http.StatusNotFound)
 }
 
-// TestConnect: somebody with a password logs in with the provider, too. The only
-// administrator stays one, whatever the groups say.
+// TestConnect: a user with a password can also log in with the provider. The only administrator keeps that
+// role, whatever the groups say.
 func TestConnect(t *testing.T) {
 	p := newProvider(t)
 	secret := filepath.Join(t.TempDir(), "secret")

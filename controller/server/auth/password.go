@@ -13,8 +13,7 @@ import (
 	"golang.org/x/text/unicode/norm"
 )
 
-// The work of one password: 19 MB twice, as OWASP recommends where logins compete for
-// memory.
+// The cost of one hash: two passes over 19 MB, as OWASP recommends where logins compete for memory.
 const (
 	hashMemory = 19 << 10 // KB
 	hashRounds = 2
@@ -28,7 +27,7 @@ const hashesAtOnce = 2
 // hashWithin is how long a login waits for others.
 const hashWithin = 10 * time.Second
 
-// ErrBusy is of a login that waited too long for others.
+// ErrBusy means that a login waited too long for others.
 const ErrBusy = InputError("Too many logins are in progress. Try again in a minute.")
 
 var encoding = base64.RawStdEncoding
@@ -56,7 +55,7 @@ func (h hasher) compute(ctx context.Context, password string, salt []byte, memor
 	return argon2.IDKey([]byte(norm.NFC.String(password)), salt, rounds, memory, 1, hashSize), nil
 }
 
-// hash is what is kept of a password.
+// hash returns the stored form of a password.
 func (h hasher) hash(ctx context.Context, password string) (string, error) {
 	salt := make([]byte, saltSize)
 	_, _ = rand.Read(salt) // never fails
@@ -67,8 +66,7 @@ func (h hasher) hash(ctx context.Context, password string) (string, error) {
 	return fmt.Sprintf("$argon2id$v=%d$m=%d,t=%d,p=1$%s$%s", argon2.Version, h.memory, h.rounds, encoding.EncodeToString(salt), encoding.EncodeToString(sum)), nil
 }
 
-// matches tells whether a hash is of this password. For "", which is of none, it takes
-// as long as for any other.
+// matches reports whether a hash belongs to the password. The empty hash matches none, but takes as long as any other.
 func (h hasher) matches(ctx context.Context, hash, password string) (bool, error) {
 	if len(password) > maxPassword {
 		password = password[:maxPassword] // longer than any that was taken

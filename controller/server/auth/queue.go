@@ -10,16 +10,15 @@ import (
 )
 
 const (
-	// patience is how long a request waits for the database to take what can be written
-	// later.
+	// patience is how long a request waits for a write that can be deferred.
 	patience = time.Second
-	// pause is how long nobody waits after it did not.
+	// pause is how long requests skip that wait after a write has failed.
 	pause      = 5 * time.Second
 	maxWaiting = 10_000 // writes
 )
 
-// queue holds writes that must not hold up a request. They are written in their
-// order, at once where the database takes them, and otherwise as soon as it does.
+// queue holds writes that must not block a request. They are written in order, at once if the database is
+// available, and otherwise as soon as it is.
 type queue struct {
 	db  *store.DB
 	log *slog.Logger
@@ -49,7 +48,7 @@ func (q *queue) add(s write) {
 	q.waiting = append(q.waiting, s)
 }
 
-// flush writes what waits, or leaves it for later.
+// flush stores the pending writes, or leaves them for later.
 func (q *queue) flush(ctx context.Context) {
 	q.flushing.Lock()
 	defer q.flushing.Unlock()
@@ -79,7 +78,7 @@ func (q *queue) flush(ctx context.Context) {
 }
 
 func (q *queue) commit(ctx context.Context, list []write) error {
-	// A reader who leaves does not undo the request.
+	// A client that disconnects does not cancel the write.
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), patience)
 	defer cancel()
 	return q.db.UpdateUnlocked(ctx, func(tx *store.Tx) error {

@@ -96,7 +96,7 @@ func TestActiveDirectory(t *testing.T) {
 			s.wantLogged("role changed", staysName, remedy)
 			local.get("/access").want(t, http.StatusOK)
 
-			// The domain controller judges a login, which counts until the next refresh.
+			// The domain controller decides about a login, which is valid until the next refresh.
 			s.refused(goneName, ldapPassword, wrongLogin)
 			s.ldapLogin(staysName).get("/access").want(t, http.StatusOK)
 			s.refresh(remedy)

@@ -13,15 +13,14 @@ import (
 )
 
 const (
-	// idle is how long a session lasts that nobody uses: a long weekend.
+	// idle is how long an unused session lasts: a long weekend.
 	idle         = 4 * day
 	sessionLasts = 14 * day
-	// Roles follow the groups at each login by OIDC, so there is one each day.
+	// Roles are updated from the groups at each OIDC login, so users must log in every day.
 	oidcSession = day
 )
 
-// Browsers take a cookie of the first name only over TLS, for this host alone, and from
-// nobody else.
+// Browsers accept a cookie with the first name only over TLS, from this host and for this host.
 const (
 	secureCookie = "__Host-volant"
 	plainCookie  = "volant"
@@ -46,8 +45,8 @@ func (a *Access) cookieName(r *http.Request) string {
 	return secureCookie
 }
 
-// Begin logs a user in: the browser gets a new session, and the one that it had ends.
-// It works without the database, too.
+// Begin logs a user in: the browser gets a new session, which replaces its previous one. It also works without
+// the database.
 func (a *Access) Begin(w http.ResponseWriter, r *http.Request, p *model.User, how string) {
 	ctx := r.Context()
 	a.End(w, r)
@@ -76,7 +75,7 @@ func (a *Access) Begin(w http.ResponseWriter, r *http.Request, p *model.User, ho
 	http.SetCookie(w, a.cookie(r, a.cookieName(r), secret, lasts))
 }
 
-// How somebody logged in.
+// The login methods.
 const (
 	ByPassword = "by password"
 	ByOIDC     = "by OIDC"
@@ -123,7 +122,7 @@ func (a *Access) EndSession(ctx context.Context, u *model.User, id int64) error 
 	})
 }
 
-// current is the session of a request.
+// current returns the session of a request.
 func current(ctx context.Context) string {
 	sum, _ := ctx.Value(sessionKey{}).(string)
 	return sum
@@ -138,8 +137,7 @@ func (a *Access) endingSessions(ctx context.Context, user int64, do func(*store.
 	return a.DB.Update(ctx, do)
 }
 
-// browserOf names a browser and its system. What it says of itself is not kept: anybody
-// can write anything there.
+// browserOf names a browser and its operating system. The raw User-Agent is not stored, because clients control it.
 func browserOf(agent string) string {
 	find := func(names ...string) string {
 		for i := 0; i < len(names); i += 2 {

@@ -10,11 +10,11 @@ import (
 
 // This file has what differs when several servers share the database.
 
-// topic is that of notifications about logins that were taken away.
+// topic is notified when logins are revoked.
 const topic = "logins"
 
-// revoked drops cached logins here and on the other servers. They look every login up anyway,
-// but fall back on their caches when the database is gone.
+// revoked drops cached logins on this and the other servers. They look up every login anyway, but fall back on
+// their caches when the database is unavailable.
 func (a *Access) revoked(gone func(digest string, l *login) bool) {
 	a.known.forget(gone)
 	a.DB.NotifyOthers(topic)

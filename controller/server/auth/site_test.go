@@ -112,7 +112,7 @@ func newSite(t *testing.T, o auth.Options) *site {
 	return s
 }
 
-// browser is a person with a browser, which keeps cookies and follows no redirect.
+// browser is an HTTP client that keeps cookies and follows no redirect.
 type browser struct {
 	t      *testing.T
 	url    string
@@ -131,7 +131,7 @@ func newBrowser(t *testing.T, to string) *browser {
 	return &browser{t: t, url: to, client: &http.Client{Jar: jar, Transport: tr, CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse }}}
 }
 
-// answer is what came back; Location is where a redirect leads.
+// answer is a response. Location is the target of a redirect.
 type answer struct {
 	*http.Response
 	Body, Location string
@@ -176,7 +176,7 @@ func (b *browser) post(path string, fields ...string) answer {
 	return b.do(http.MethodPost, path, form)
 }
 
-// want checks the status of an answer, and that its text has all these.
+// want checks the status of a response, and that its body contains all the given texts.
 func (a answer) want(t *testing.T, status int, texts ...string) answer {
 	t.Helper()
 	_, shown, ok := strings.Cut(a.Body, "<main")
@@ -222,7 +222,7 @@ func (s *site) first() *browser {
 	return b
 }
 
-// add invites somebody, who logs in.
+// add invites a user and logs that user in.
 func (s *site) add(admin *browser, name string, role model.Role) *browser {
 	s.t.Helper()
 	path := admin.post("/access/invitations", "name", name, "role", string(role)).want(s.t, http.StatusCreated).secret(s.t)

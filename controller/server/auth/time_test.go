@@ -18,7 +18,7 @@ import (
 
 const password = "three blue kettles"
 
-// opened is the access to a new server. Its clock is that of the test, where that has one.
+// opened returns the Access of a new server. It uses the test's clock, if there is one.
 func opened(t *testing.T) *Access {
 	t.Helper()
 	db, err := store.Open(t.Context(), filepath.Join(t.TempDir(), "volant.db"))
@@ -38,7 +38,7 @@ func opened(t *testing.T) *Access {
 	return a
 }
 
-// Hasten makes hashes of passwords cheap: a test computes hundreds.
+// Hasten makes password hashes cheap, because a test computes hundreds.
 func (a *Access) Hasten() { a.hasher.memory, a.hasher.rounds = 64, 1 }
 
 // from is a request's context.
@@ -60,7 +60,7 @@ func (a *Access) first(t *testing.T) *model.User {
 	return p
 }
 
-// begin logs a person in and returns a request of the browser.
+// begin logs a user in and returns a request of the browser.
 func (a *Access) begin(t *testing.T, p *model.User, address string) *http.Request {
 	t.Helper()
 	w := httptest.NewRecorder()
@@ -70,8 +70,8 @@ func (a *Access) begin(t *testing.T, p *model.User, address string) *http.Reques
 	return r
 }
 
-// TestAttempts: strangers guess ana's password from many addresses for half an hour. She
-// logs in from where she always does, and they have few attempts.
+// TestAttempts: attackers guess ana's password from many addresses for half an hour. She can still log in from
+// her usual address, and they get few attempts.
 func TestAttempts(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		a := opened(t)
@@ -106,15 +106,14 @@ func TestAttempts(t *testing.T) {
 		if _, err := a.Login(from(t, "203.0.113.5"), "ana", password); err != nil {
 			t.Errorf("a minute after the attack ana is locked out elsewhere: %v", err)
 		}
-		// Names that nobody has are limited alike.
+		// Unknown names have the same limit.
 		for i := range perAccount.burst + 1 {
 			_, err := a.Login(from(t, fmt.Sprintf("198.51.100.%d", i)), "nobody", "wrong")
 			if limited := err != errWrong; limited != (i == perAccount.burst) { //nolint:errorlint // as it is
 				t.Errorf("attempt %d for a name that nobody has: %v", i, err)
 			}
 		}
-		// One address has few attempts for all names together, and all of a network of IPv6
-		// count as one.
+		// One address has few attempts for all names together, and an IPv6 network counts as one address.
 		n := 0
 		for i := range 100 {
 			if _, err := a.Login(from(t, fmt.Sprintf("2001:db8::%x", i)), fmt.Sprintf("name%d", i), "wrong"); err == errWrong { //nolint:errorlint // as it is
@@ -137,7 +136,7 @@ func TestLimiterForgets(t *testing.T) {
 	}
 }
 
-// TestExpiry lets time pass.
+// TestExpiry advances the clock.
 func TestExpiry(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		a := opened(t)
@@ -185,7 +184,7 @@ func TestExpiry(t *testing.T) {
 			a.Flush(t.Context())
 			time.Sleep(day) // sessions and tokens age
 		}
-		// A token that is used once a day, a moment before somebody logs in.
+		// A token that is used once a day, just before a user logs in.
 		if !here(program(forever)) {
 			t.Error("a token for ever does not count")
 		}
@@ -226,8 +225,8 @@ func TestExpiry(t *testing.T) {
 	})
 }
 
-// TestLockedDatabase logs somebody in while another program holds the database. Pages
-// and logins go on, and what they wrote is there afterwards.
+// TestLockedDatabase logs a user in while another program locks the database. Pages and logins keep working,
+// and their writes are stored afterward.
 func TestLockedDatabase(t *testing.T) {
 	a := opened(t)
 	ana := a.first(t)
@@ -272,8 +271,7 @@ func TestLockedDatabase(t *testing.T) {
 	}
 }
 
-// TestEndedBeforeItIsKept: a session that ended while the database was locked is not
-// written down afterwards.
+// TestEndedBeforeItIsKept: a session that ended while the database was locked is not stored afterward.
 func TestEndedBeforeItIsKept(t *testing.T) {
 	a := opened(t)
 	ana := a.first(t)
@@ -295,7 +293,7 @@ func TestPasswordHash(t *testing.T) {
 	if err != nil || !strings.HasPrefix(hash, "$argon2id$v=19$m=19456,t=2,p=1$") {
 		t.Fatalf("%q, %v", hash, err)
 	}
-	// The parameters are those of the hash, whatever new ones have.
+	// Verification uses the parameters in the hash, not those for new hashes.
 	h.memory, h.rounds = 64, 1
 	for _, c := range []struct {
 		hash, password string

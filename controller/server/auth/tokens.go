@@ -19,8 +19,8 @@ import (
 	"volant/controller/server/store"
 )
 
-// Tokens look like volant_ABC...: 130 random bits and a checksum of them, by which
-// scanners tell tokens in files from other texts, and typing errors are noticed.
+// Tokens look like volant_ABC...: 130 random bits and their checksum, which lets secret scanners recognize
+// tokens and detects typing errors.
 const (
 	tokenPrefix = "volant_"
 	tokenLength = len(tokenPrefix) + 26 + 7
@@ -36,14 +36,14 @@ func checksum(secret string) string {
 	return base32.StdEncoding.WithPadding(base32.NoPadding).EncodeToString(sum)
 }
 
-// isToken tells whether a text can be a token.
+// isToken reports whether a text can be a token.
 func isToken(text string) bool {
 	secret, ok := strings.CutPrefix(text, tokenPrefix)
 	return ok && len(text) == tokenLength && checksum(secret[:26]) == secret[26:]
 }
 
 const (
-	// TokenDays is how long a token lasts unless somebody wants otherwise.
+	// TokenDays is the default lifetime of a token.
 	TokenDays     = 90
 	maxTokenDays  = 400
 	maxTokenName  = 100

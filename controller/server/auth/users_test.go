@@ -15,7 +15,7 @@ import (
 	"volant/internal/testkit/sample"
 )
 
-// TestFirstStart makes the first administrator: several at once, of whom one wins.
+// TestFirstStart creates the first administrator several times at once. Only one attempt succeeds.
 func TestFirstStart(t *testing.T) {
 	s := newSite(t, auth.Options{})
 	old, _, err := s.access.FirstLink(t.Context())
@@ -89,7 +89,7 @@ func TestLogin(t *testing.T) {
 	}
 }
 
-// TestNext sends nobody to another site.
+// TestNext expects that a login never redirects to another site.
 func TestNext(t *testing.T) {
 	s := newSite(t, auth.Options{})
 	s.first()
@@ -149,7 +149,7 @@ func TestPasswords(t *testing.T) {
 	other.post("/login", "name", "ana", "password", changed).want(t, http.StatusSeeOther)
 }
 
-// TestRemove takes everything from a person.
+// TestRemove expects a removed user to lose all access.
 func TestRemove(t *testing.T) {
 	s := newSite(t, auth.Options{})
 	admin := s.first()
@@ -195,7 +195,7 @@ func TestRemove(t *testing.T) {
 	s.add(admin, "ben", model.Viewer).get("/runs").want(t, http.StatusOK) // comes back
 }
 
-// TestForgottenPassword lets a person choose a new one by a link.
+// TestForgottenPassword lets a user choose a new password through a link.
 func TestForgottenPassword(t *testing.T) {
 	s := newSite(t, auth.Options{})
 	admin := s.first()
@@ -211,7 +211,7 @@ func TestForgottenPassword(t *testing.T) {
 	again.post(link, "password", changed, "again", changed).want(t, http.StatusNotFound)
 }
 
-// TestWayBackIn: whoever has the server's machine makes an administrator.
+// TestWayBackIn: anyone with access to the server's machine can create an administrator.
 func TestWayBackIn(t *testing.T) {
 	s := newSite(t, auth.Options{})
 	vera := s.add(s.first(), "vera", model.Viewer)

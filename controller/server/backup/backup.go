@@ -1,5 +1,5 @@
-// Package backup makes one encrypted file of the server's data directory, while the
-// server runs, and a data directory of that file.
+// Package backup writes the server's data directory to one encrypted file, also while the server runs, and
+// restores a data directory from such a file.
 //
 // The file is a tar archive, compressed by zstd and encrypted by age with a passphrase.
 // So it can be opened without Volant, too: age -d FILE | zstd -d | tar -x
@@ -25,7 +25,7 @@ import (
 	"volant/controller/server/store"
 )
 
-// Write writes the data directory to out. It returns how many files that were.
+// Write writes a backup of the data directory to out, and returns the number of files.
 func Write(ctx context.Context, dir string, out io.Writer, passphrase string) (files int, err error) {
 	database := filepath.Join(dir, datadir.Database)
 	if _, err := os.Stat(database); err != nil {
@@ -70,8 +70,7 @@ func (w *writer) all(dir string, out io.Writer, passphrase string, copyTo func(p
 		return 0, fmt.Errorf("creating the backup: %w", err)
 	}
 	w.tar = tar.NewWriter(packed)
-	// The database comes first: what runs add meanwhile is in the records, and the index
-	// catches up with them.
+	// The database comes first: what runs add meanwhile is in the records, from which the index catches up.
 	err = w.file(w.database, database)
 	if err == nil {
 		err = w.tree(dir)
@@ -88,7 +87,7 @@ func (w *writer) all(dir string, out io.Writer, passphrase string, copyTo func(p
 	return w.files, nil
 }
 
-// copyOf is a sound copy of the database, which has no name any more.
+// copyOf returns a consistent copy of the database as an unlinked file.
 func copyOf(dir string, copyTo func(path string) error) (*os.File, error) {
 	work, remove, err := datadir.WorkDir(dir)
 	if err != nil {
@@ -160,8 +159,7 @@ func (w *writer) directory(name string) error {
 	return w.tar.WriteHeader(&tar.Header{Typeflag: tar.TypeDir, Name: name + "/", Mode: 0o700, Format: tar.FormatPAX})
 }
 
-// sealKey writes the key of sealed secrets where it is not in the data directory: they would
-// be lost without it.
+// sealKey writes the seal key if it is outside the data directory. The sealed secrets would be lost without it.
 func (w *writer) sealKey(dir string) error {
 	if _, err := os.Stat(filepath.Join(dir, secrets.SealedName)); errors.Is(err, fs.ErrNotExist) && w.database != datadir.Export {
 		return nil
@@ -181,8 +179,7 @@ func (w *writer) sealKey(dir string) error {
 	return errors.Join(w.file(settings.SealKeyName, f), f.Close())
 }
 
-// file writes a file as long as it is now: records grow while their runs go on, and what
-// comes later is not part of the backup.
+// file writes a file up to its current size. What a running job appends later is not part of the backup.
 func (w *writer) file(name string, f *os.File) error {
 	st, err := f.Stat()
 	if err != nil {
@@ -203,7 +200,7 @@ func (w *writer) file(name string, f *os.File) error {
 	return nil
 }
 
-// reader ends with its context.
+// reader stops reading when its context ends.
 type reader struct {
 	ctx context.Context //nolint:containedctx // of the one call that it is made for
 	r   io.Reader

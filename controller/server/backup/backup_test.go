@@ -49,7 +49,7 @@ func write(t *testing.T, path, text string) {
 	}
 }
 
-// TestBackup makes a backup while runs come in, and restores it elsewhere.
+// TestBackup makes a backup while runs are added, and restores it elsewhere.
 func TestBackup(t *testing.T) {
 	dir := t.TempDir()
 	h, db := opened(t, dir)

@@ -21,7 +21,7 @@ import (
 	"volant/controller/server/store"
 )
 
-// What is wrong with a backup, or with how it is opened.
+// Errors about a backup or its passphrase.
 var (
 	ErrPassphrase = errors.New("incorrect passphrase for this backup")
 	ErrDamaged    = errors.New("the backup is damaged or incomplete")
@@ -29,19 +29,18 @@ var (
 	ErrNotEmpty   = errors.New("the directory is not empty; restore into a new directory")
 )
 
-// keepFree is room that a restored server needs to begin with.
+// keepFree is the free space that a restored server needs to start.
 const keepFree = 16 << 20
 
 // Restored describes a finished restore.
 type Restored struct {
 	Files int
-	// Replaced has what the directory held beside an unfinished restore; "" if that was nothing.
+	// Replaced is the directory with what was there besides an unfinished restore, or "" if there was nothing.
 	Replaced string
 }
 
-// Restore makes a data directory of a backup that opens with one of the passphrases. The directory
-// is missing, empty, or that of a restore that did not finish. After an error it is as before, or
-// has datadir.Restoring.
+// Restore restores a data directory from a backup that one of the passphrases opens. The directory must be
+// missing, empty, or left by an unfinished restore. After an error it is unchanged, or has datadir.Restoring.
 func Restore(ctx context.Context, in io.Reader, dir string, passphrases ...string) (r Restored, err error) {
 	var identities []age.Identity
 	for _, passphrase := range passphrases {
@@ -80,8 +79,8 @@ func Restore(ctx context.Context, in io.Reader, dir string, passphrases ...strin
 	return r, nil
 }
 
-// install moves the unpacked files into place. What is there already is usually of an earlier
-// attempt, but a server of an earlier release may have used it since, so it is only moved aside.
+// install moves the unpacked files into place. Existing files are usually from an earlier attempt, but a
+// server of an earlier release may have used them since, so they are only moved aside.
 func install(dir string, fd int) (replaced string, err error) {
 	if old := contents(dir); len(old) > 0 {
 		if replaced, err = os.MkdirTemp(dir, datadir.Restoring+"-replaced-"); err != nil {
@@ -175,7 +174,7 @@ func unpack(in io.Reader, identities []age.Identity, dir string) (files int, err
 			files++
 		}
 	}
-	// The seal of the last piece says whether anything is missing behind the archive.
+	// Only the authentication of the last chunk detects a file that is truncated after the archive.
 	if _, err := io.Copy(io.Discard, packed); err != nil {
 		return 0, damaged(err)
 	}
@@ -218,7 +217,7 @@ func put(root *os.Root, dir string, h *tar.Header, content io.Reader) error {
 	if err = errors.Join(err, f.Close()); err != nil {
 		return fmt.Errorf("restoring %s: %w", h.Name, err)
 	}
-	// The index knows records by their times.
+	// The index detects changed records by their modification times.
 	if err := root.Chtimes(name, h.ModTime, h.ModTime); err != nil {
 		return fmt.Errorf("restoring: %w", err)
 	}
@@ -248,7 +247,7 @@ func checked(ctx context.Context, dir string) error {
 	return db.Close()
 }
 
-// noted remembers why reading ended, to tell a broken disk from a damaged backup.
+// noted remembers the last read error, to distinguish a failing disk from a damaged backup.
 type noted struct {
 	r   io.Reader
 	err error
@@ -263,7 +262,7 @@ func (n *noted) Read(b []byte) (int, error) {
 	return c, err
 }
 
-// cause is why the file could not be read, if that was it, else err.
+// cause returns the read error if there was one, and err otherwise.
 func (n *noted) cause(err error) error {
 	if n.err != nil {
 		return fmt.Errorf("reading the backup: %w", n.err)

@@ -14,15 +14,13 @@ import (
 	"volant/controller/server/settings"
 )
 
-// Projects that work as users of their own have keys, and what they know of agents, in the
-// homes of these users. A backup has that below the name of the user, and a restored server
-// hands it over when it starts.
+// A project with its own user keeps its keys and known agents in that user's home. A backup stores them under
+// the user's name, and a restored server copies them back when it starts.
 
-// usersName is the directory of it in a backup.
+// usersName is the directory of those files in a backup.
 const usersName = "users"
 
-// users writes what the users of projects have. It is read as these users, who may have put
-// links there.
+// users writes the state of the projects' users. It reads as each user, who may have placed symbolic links there.
 func (w *writer) users(dir string) error {
 	set, err := settings.Read(dir)
 	if err != nil {
@@ -59,7 +57,7 @@ func (w *writer) users(dir string) error {
 	return nil
 }
 
-// HandOver gives a user what a backup has of it, unless the user has a key already.
+// HandOver copies a user's restored state to that user, unless the user already has a key.
 func HandOver(dir string, u *osuser.User) error {
 	from := filepath.Join(dir, usersName, u.Name)
 	if _, err := os.Stat(from); errors.Is(err, fs.ErrNotExist) {
@@ -91,10 +89,10 @@ func HandOver(dir string, u *osuser.User) error {
 	return nil
 }
 
-// keyName is the key that agents know a controller by.
+// keyName is the file with the key that identifies a controller to agents.
 const keyName = "controller.key"
 
-// give copies a file of the server to one of a user.
+// give copies a file of the server to a file owned by a user.
 func give(u *osuser.User, path, to string) error {
 	in, err := os.Open(path)
 	if err != nil {
@@ -114,5 +112,5 @@ func give(u *osuser.User, path, to string) error {
 	})
 }
 
-// kept tells whether a part of a user's state is worth a backup. The server has the records.
+// kept reports whether a part of a user's state belongs in a backup. The server has the records.
 func kept(name string) bool { return name != datadir.Projects && name != datadir.Records }

@@ -33,7 +33,7 @@ import (
 // Topic is notified when a server comes, goes or is drained.
 const Topic = "servers"
 
-// idLength is that of the IDs of servers on PostgreSQL.
+// idLength is the length of server IDs on PostgreSQL.
 const idLength = 12
 
 // Config describes this server.
@@ -51,11 +51,11 @@ type Config struct {
 	StateDirs map[string]*osuser.User
 	// Projects are those that it can run.
 	Projects map[string]bool
-	// Revoked is called when runs have new keys to take off the hosts.
+	// Revoked is called when runs have new keys to remove from the hosts.
 	Revoked func()
 }
 
-// Member is this server. Several goroutines may use it.
+// Member is this server. It is safe for concurrent use.
 type Member struct {
 	Config
 	ID   string
@@ -68,7 +68,7 @@ type Member struct {
 	cards   map[string]card // of servers that are trusted, by id
 }
 
-// New makes a member, which begins with Join.
+// New returns a member, which does nothing until Join is called.
 func New(c Config) *Member { return &Member{Config: c, ID: store.LocalServer} }
 
 // ID reads the id of the server of a data directory.
@@ -199,7 +199,7 @@ func (m *Member) Run(ctx context.Context) error {
 	return m.heartbeats(ctx)
 }
 
-// Is tells whether an id is that of this server. On SQLite every id is.
+// Is reports whether an id is that of this server. On SQLite every id is.
 func (m *Member) Is(id string) bool { return id == m.ID || !m.DB.Shared() }
 
 // Reload replaces Slots, StateDirs and Projects, and tells the other servers.

@@ -7,8 +7,8 @@ import (
 )
 
 const (
-	// graceAfterGap replaces the lease timeout for servers that were not heard since the observer itself
-	// had no database. They may need longer to connect again.
+	// graceAfterGap replaces the lease timeout for servers that have sent no heartbeat since the observer itself
+	// lost the database. They may need longer to reconnect.
 	graceAfterGap = 20 * time.Second
 	// maxGap is the longest time between two observations that count as continuous.
 	maxGap = 3500 * time.Millisecond

@@ -28,14 +28,14 @@ import (
 
 const (
 	day = 24 * time.Hour
-	// voucherLife is how long the enrolments of a server that is gone still open hosts to others.
+	// voucherLife is how long other servers can still reach the hosts that a server enrolled before it left.
 	voucherLife = 30 * day
 	// exchangeEvery is how often shared values are read without a notification.
 	exchangeEvery = 30 * time.Second
 	maxFile       = 1 << 20 // bytes of a file in a state directory
 )
 
-// card is what a server tells the others about itself.
+// card is the information that a server publishes to the others.
 type card struct {
 	Name  string `json:"name"`
 	Relay string `json:"relay,omitempty"`
@@ -43,7 +43,7 @@ type card struct {
 	Keys map[string]ed25519.PublicKey `json:"keys"`
 	// Vouchers are those that it has signed, by server id and user.
 	Vouchers map[string]session.Voucher `json:"vouchers"`
-	// Projects are those that it can run; nil: it does not say.
+	// Projects are those that it can run, or nil if that is unknown.
 	Projects map[string]bool `json:"projects"`
 	// Listeners is set by releases that run the listeners of watched jobs.
 	Listeners bool `json:"listeners,omitempty"`
@@ -58,7 +58,7 @@ func userName(u *osuser.User) string {
 	return u.Name
 }
 
-// keyName is what agents call a key of the server.
+// keyName is the name under which agents list a key of the server.
 func (c card) keyName(user string) string { return cmp.Or(user, "server") + "@" + c.Name }
 
 // exchange shares keys and pins with the other servers until ctx ends.
@@ -152,8 +152,8 @@ func ControllerKey(dir string, u *osuser.User) (key ed25519.PrivateKey, err erro
 	return key, err
 }
 
-// forRuns is what the runs of a user show to agents. Vouchers of a server that was shut out
-// stay: they open the hosts on which its key is to be revoked.
+// forRuns returns what the runs of a user present to agents. Vouchers of a server that was shut out stay: they
+// give access to the hosts on which its key is to be revoked.
 func (m *Member) forRuns(user string, cards map[string]card, revoked map[string]revocation) fleet.Cluster {
 	out := fleet.Cluster{DigestKey: m.Sealer.Derive("digests " + user)}
 	for _, id := range slices.Sorted(maps.Keys(cards)) {
@@ -198,7 +198,7 @@ func (m *Member) Vouchers() (out []session.Voucher) {
 	return out
 }
 
-// LacksProject tells whether another server is known to be unable to run a project.
+// LacksProject reports whether another server is known to be unable to run a project.
 func (m *Member) LacksProject(id, project string) bool {
 	m.mu.Lock()
 	defer m.mu.Unlock()

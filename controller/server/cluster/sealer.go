@@ -38,7 +38,7 @@ func (s *Sealer) Derive(purpose string) []byte {
 	return mac.Sum(nil)
 }
 
-// ID names the key without giving it away. It is "" for a nil Sealer.
+// ID identifies the key without revealing it. It is "" for a nil Sealer.
 func (s *Sealer) ID() string {
 	if s == nil {
 		return ""

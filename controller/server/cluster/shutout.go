@@ -26,8 +26,8 @@ type revocation struct {
 	Keys map[string]ed25519.PublicKey `json:"keys"`
 }
 
-// ShutOut ends the lease of a server for good, and has the others take its keys off the hosts.
-// It returns these keys. There are none if the server has another seal key.
+// ShutOut ends the lease of a server permanently, and has the others remove its keys from the hosts. It
+// returns these keys. There are none if the server has another seal key.
 func ShutOut(ctx context.Context, db *store.DB, sealer *Sealer, id string) (keys map[string]ed25519.PublicKey, err error) {
 	defer db.Notify(Topic)
 	defer db.Notify(valuesTopic)
@@ -79,7 +79,7 @@ func (m *Member) remembered() (known map[string]revocation, err error) {
 	return known, nil
 }
 
-// remember writes new revocations to the file, and has the hosts told of them.
+// remember writes new revocations to the file, and has them sent to the hosts.
 func (m *Member) remember(all map[string]revocation) error {
 	known, err := m.remembered()
 	if err != nil || len(known) == len(all) {

@@ -1,5 +1,4 @@
-// Package core has what the services of the server share: their dependencies, their kind of loop,
-// and the handling of panics.
+// Package core provides what the services of the server share: their dependencies, the service loop, and panic handling.
 package core
 
 import (

@@ -11,7 +11,7 @@ import (
 	"volant/controller/record"
 )
 
-// What a command leaves in the directory until it has finished.
+// Entries that exist in the directory while a command is unfinished.
 const (
 	// Restoring has the files of a backup until all of them are checked and in place.
 	Restoring = ".restoring"

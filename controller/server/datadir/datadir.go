@@ -1,4 +1,4 @@
-// Package datadir is the server's data directory: what is where, and who uses it.
+// Package datadir defines the layout of the server's data directory, and locks and checks it.
 package datadir
 
 import (
@@ -34,16 +34,14 @@ const (
 	ClusterID = "cluster.id"
 	// Lease tells runs whether their server still owns them.
 	Lease = "server.lease"
-	// lockName is a file whose lock the server holds. It goes with the process, however
-	// that ends.
+	// lockName is the file that the server locks. The lock is released however the process exits.
 	lockName = "server.lock"
 )
 
 // ErrInUse says that a server runs on the directory.
 var ErrInUse = errors.New("another server is using this directory; stop it first, or specify another directory with --dir")
 
-// Lock makes the directory where there is none, and takes it for this process until the
-// file is closed.
+// Lock creates the directory if necessary, and locks it for this process until the file is closed.
 func Lock(dir string) (*os.File, error) {
 	if err := os.MkdirAll(dir, 0o700); err != nil {
 		return nil, fmt.Errorf("creating the data directory: %w", err)
@@ -67,7 +65,7 @@ func Lock(dir string) (*os.File, error) {
 	return f, nil
 }
 
-// InUse tells whether a server runs on the directory.
+// InUse reports whether a server runs on the directory.
 func InUse(dir string) bool {
 	f, err := Lock(dir)
 	if err == nil {
@@ -96,13 +94,11 @@ func Own(dir, path string) error {
 	return nil
 }
 
-// scratch begins the names of what is there for a while only: unfinished files, and what
-// can be made again. The directory may be the home of the server's user, so that other
-// hidden names count, such as .ssh.
+// scratch is the prefix of temporary files: unfinished ones, and those that can be recreated. The directory
+// may be the home of the server's user, so other hidden names, such as .ssh, count as data.
 var scratch = []string{workPrefix, Restoring, DamagedDatabase, ".volant-", ".import-", ".cache"}
 
-// Scratch tells whether a name in the directory is no part of the server's data, or
-// belongs to one process.
+// Scratch reports whether a name in the directory is not part of the server's data, or belongs to one process.
 func Scratch(name string) bool {
 	base := filepath.Base(name)
 	switch base {

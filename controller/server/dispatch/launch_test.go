@@ -91,7 +91,7 @@ func TestEarlierReleaseRefusesUnknownFields(t *testing.T) {
 		q := ask(ana, t, e, c.o)
 		var old model.Options
 		must(t, json.Unmarshal(storetest.Value[[]byte](t, e.DB, "SELECT options FROM requests ORDER BY id DESC LIMIT 1"), &old))
-		if _, err := runspec.Within("", old.Limit); (err != nil) != c.refused || e.stateOf(t, q.ID).Options.Limit != "web" { // a5dd2967 has the same check
+		if _, err := runspec.Within("", old.Limit); (err != nil) != c.refused || e.stateOf(t, q.ID).Options.Limit != "web" { // 0.2.0 has the same check
 			t.Errorf("%+v: expected refused to be %t, got the limit %q", c.o, c.refused, old.Limit)
 		}
 	}

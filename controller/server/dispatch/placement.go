@@ -15,8 +15,8 @@ import (
 	"volant/controller/server/store"
 )
 
-// Every server reads the whole queue and comes to the same choice: a run goes to the server with
-// the fewest hosts at work. The claim in the database decides where they disagree.
+// Every server reads the whole queue and makes the same choice: a run goes to the server with the fewest
+// active hosts. If they disagree, the claim in the database decides.
 
 // yieldFor is how long a request is left to a server with less load. That one may have died, or
 // lack the project.

@@ -106,7 +106,7 @@ func TestPlanKeyAppliesToWaitingRequests(t *testing.T) {
 func TestApprovalWithoutPlanIsRefused(t *testing.T) {
 	e, ana, _ := inDirectory(t, plannedJob)
 	q := ask(ana, t, e, model.Options{Answers: map[string]string{"token": "hunter22"}})
-	must(t, e.Requests.Apply(ana, q, queue.Approve, func(next *model.Request) { next.Approver = "ben" }), e.Queue.start(ana, q, nil)) // as a5dd2967 approves
+	must(t, e.Requests.Apply(ana, q, queue.Approve, func(next *model.Request) { next.Approver = "ben" }), e.Queue.start(ana, q, nil)) // as 0.2.0 approves
 	e.expect(t, q.ID, model.RequestFailed, "approved without its plan")
 }
 

@@ -1,5 +1,5 @@
-// Package dispatch is the loop of the queue: it starts admitted requests on one of the servers,
-// supervises their runs and closes them. Services connects it to the other services.
+// Package dispatch runs the queue loop: it starts admitted requests on one of the servers, supervises their
+// runs and closes them. Services connects it to the other services.
 package dispatch
 
 import (

@@ -24,7 +24,7 @@ import (
 	"volant/internal/testkit/testwait"
 )
 
-// TestWindowAtStart: a run that somebody agrees to after the window waits for the next one.
+// TestWindowAtStart: a run that is approved after the window waits for the next one.
 func TestWindowAtStart(t *testing.T) {
 	r, ana, now := inDirectory(t, "jobs:\n  site: {playbook: site.yml, approve: leads, windows: [\"sat 01:00-05:00 UTC\"]}\n")
 	q := ask(ana, t, r, model.Options{})
@@ -47,7 +47,7 @@ func TestWindowAtStart(t *testing.T) {
 	}
 }
 
-// TestWithdrawn: what was withdrawn after the queue was read does not run.
+// TestWithdrawn: a request that was canceled after the queue was read does not run.
 func TestWithdrawn(t *testing.T) {
 	r, ana, _ := inDirectory(t, "jobs:\n  site: {playbook: site.yml}\n")
 	q := ask(ana, t, r, model.Options{})
@@ -63,8 +63,7 @@ func TestWithdrawn(t *testing.T) {
 	}
 }
 
-// TestKilledAtStart: a server that was killed between the note and the start of a run is
-// followed by one that starts it.
+// TestKilledAtStart: if a server is killed between claiming a run and starting it, the next server starts it.
 func TestKilledAtStart(t *testing.T) {
 	r, ana, _ := inDirectory(t, "jobs:\n  site: {playbook: site.yml}\n")
 	q := ask(ana, t, r, model.Options{})
@@ -77,8 +76,7 @@ func TestKilledAtStart(t *testing.T) {
 	}
 }
 
-// TestNoRecord: a run that began and left no record does not begin again. The next one of
-// the job has its turn.
+// TestNoRecord: a run that started and left no record does not start again. The job's next run proceeds.
 func TestNoRecord(t *testing.T) {
 	r, ana, now := inDirectory(t, "jobs:\n  site: {playbook: site.yml}\n")
 	q := ask(ana, t, r, model.Options{})
@@ -156,7 +154,7 @@ func TestOtherServersRecord(t *testing.T) {
 	}
 }
 
-// TestNoTemplates: whoever answers a question gives a text, not a program for the server.
+// TestNoTemplates: the answer to a prompt is text, and is never evaluated on the server.
 func TestNoTemplates(t *testing.T) {
 	r, ana, _ := inDirectory(t, `jobs:
   site:
@@ -190,7 +188,7 @@ func TestNoTemplates(t *testing.T) {
 	}
 }
 
-// TestWhoAgrees: a request waits for the others of the group, and says what it waits for.
+// TestWhoAgrees: a request waits for approval by another member of the group, and says so.
 func TestWhoAgrees(t *testing.T) {
 	r, ana, _ := inDirectory(t, "jobs:\n  site: {playbook: site.yml, approve: leads}\n")
 	r.Settings.Groups["leads"] = []string{"ana", "ben"}
@@ -216,8 +214,7 @@ func TestWhoAgrees(t *testing.T) {
 	}
 }
 
-// TestFirstRuns: on which hosts a job runs is not known before its first run, so that it
-// runs alone.
+// TestFirstRuns: the hosts of a job are unknown before its first run, so it runs alone.
 func TestFirstRuns(t *testing.T) {
 	r, ana, _ := inDirectory(t, "jobs:\n  site: {playbook: site.yml}\n  other: {playbook: site.yml}\n  beside: {playbook: site.yml, parallel: true}\n")
 	running := r.stateOf(t, ask(ana, t, r, model.Options{}).ID)
@@ -254,7 +251,7 @@ func TestTwice(t *testing.T) {
 	}
 }
 
-// TestSensible: what no run could be given is refused when it is asked for.
+// TestSensible: options that no run could be given are refused when they are requested.
 func TestSensible(t *testing.T) {
 	r, ana, _ := inDirectory(t, "jobs:\n  site: {playbook: site.yml}\n")
 	for want, o := range map[string]model.Options{
@@ -275,7 +272,7 @@ func TestSensible(t *testing.T) {
 	}
 }
 
-// TestBrokenFile: what waits is not lost when the server starts while volant.yml has a mistake.
+// TestBrokenFile: pending requests survive a server start while volant.yml has an error.
 func TestBrokenFile(t *testing.T) {
 	r, ana, now := inDirectory(t, "jobs:\n  site: {playbook: site.yml}\n")
 	q := ask(ana, t, r, model.Options{})
@@ -306,7 +303,7 @@ func TestBrokenFile(t *testing.T) {
 // echoArguments begins a script that prints the arguments that volant would get from its environment.
 const echoArguments = "#!/bin/sh\necho $(for i in $(seq 0 $((${1#*=} - 1))); do printenv VOLANT_ARGUMENT_$i; done)"
 
-// TestAskEnrolled: hosts that call the server can be asked, too.
+// TestAskEnrolled: enrolled hosts can be queried too.
 func TestAskEnrolled(t *testing.T) {
 	r, ana, _ := inDirectory(t, "jobs:\n  site: {playbook: site.yml, inventory: volant.enrolled}\n")
 	r.Program = filepath.Join(t.TempDir(), "says")
@@ -319,8 +316,8 @@ func TestAskEnrolled(t *testing.T) {
 	}
 }
 
-// TestUnnoted: a run whose process could not be noted, since the disk was full, does not
-// begin again when it has ended.
+// TestUnnoted: a run whose process could not be recorded, because the disk was full, does not start again when
+// it has ended.
 func TestUnnoted(t *testing.T) {
 	r, ana, _ := inDirectory(t, "jobs:\n  site: {playbook: site.yml}\n")
 	q := ask(ana, t, r, model.Options{})
@@ -334,7 +331,7 @@ func TestUnnoted(t *testing.T) {
 	}
 }
 
-// TestMended: a mistake that another file had is gone without a change of volant.yml.
+// TestMended: an error caused by another file clears without a change of volant.yml.
 func TestMended(t *testing.T) {
 	r, _, now := inDirectory(t, "jobs:\n  site: {playbook: [site.yml, more.yml]}\n")
 	p := r.Projects.List()[0]
@@ -350,7 +347,7 @@ func TestMended(t *testing.T) {
 	}
 }
 
-// TestNobodyAgrees: a run to which nobody can agree is refused.
+// TestNobodyAgrees: a run that no user can approve is refused.
 func TestNobodyAgrees(t *testing.T) {
 	r, ana, _ := inDirectory(t, "jobs:\n  site: {playbook: site.yml, approve: nobody}\n")
 	if _, err := r.Requests.Submit(ana, "infra", "site", model.Options{}, ""); err == nil || !strings.Contains(err.Error(), "the group nobody has no members") {
@@ -403,7 +400,7 @@ func TestTooLong(t *testing.T) {
 	}
 }
 
-// TestBusyDatabase: a run that cannot be noted yet waits, with its secret answers.
+// TestBusyDatabase: a run that cannot be recorded yet waits, with its secret answers.
 func TestBusyDatabase(t *testing.T) {
 	r, ana, _ := inDirectory(t, "jobs:\n  site: {playbook: site.yml, prompts: {pin: {type: secret}}}\n")
 	q := ask(ana, t, r, model.Options{Answers: map[string]string{"pin": "4711"}})
@@ -421,8 +418,7 @@ func TestBusyDatabase(t *testing.T) {
 	}
 }
 
-// TestRevoke takes the key of somebody who left off the hosts of a project, and keeps the
-// server's own.
+// TestRevoke removes the key of a former user from the hosts of a project, and keeps the server's own.
 func TestRevoke(t *testing.T) {
 	r, ana, _ := inDirectory(t, "jobs:\n  site: {playbook: site.yml, inventory: \"web1,\"}\n  other: {playbook: site.yml, inventory: \"web1,\"}\n")
 	heard := filepath.Join(t.TempDir(), "heard")

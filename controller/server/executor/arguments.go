@@ -76,7 +76,7 @@ func (e *Executor) narrowToPlanned(ctx context.Context, s model.RunSpec, o *mode
 // maxLimit is the length up to which a list of hosts is an argument. A longer one is a file.
 const maxLimit = 2000
 
-// plainHost tells whether a host's name stands for itself alone in a pattern.
+// plainHost reports whether a host's name matches only that host when used as a pattern.
 func plainHost(name string) bool {
 	return name != "" && !strings.ContainsAny(name[:1], "!&~@-") && !strings.ContainsAny(name, "*?[]:, \t\r\n\\")
 }

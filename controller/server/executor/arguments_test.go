@@ -14,7 +14,7 @@ import (
 	"volant/controller/server/osuser"
 )
 
-// TestManyHosts: a limit to thousands of hosts is a file, and stays within that of the job.
+// TestManyHosts: a limit with thousands of hosts is passed as a file, and stays within the job's limit.
 func TestManyHosts(t *testing.T) {
 	dir := t.TempDir()
 	text := "[web]\n"
@@ -84,5 +84,5 @@ func TestLimitLeavesOutHeldHosts(t *testing.T) {
 	}
 }
 
-// many is how many hosts somebody can run a job on again.
+// many is how many hosts a rerun must support.
 const many = 10_000

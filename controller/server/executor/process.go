@@ -63,7 +63,7 @@ func (e *Executor) AdoptOnce(q *model.Request) {
 	})
 }
 
-// HasRecord tells whether a run has left a record that the index may not have yet.
+// HasRecord reports whether a run has left a record that the index may not have yet.
 func (e *Executor) HasRecord(q *model.Request) bool {
 	ids, err := e.History.Records().IDs()
 	if err != nil {

@@ -27,7 +27,7 @@ type System interface {
 	Await(q *model.Request) bool
 	// Interrupt does what Ctrl-C does on a terminal. child is nil for an adopted run.
 	Interrupt(q *model.Request, child *os.Process) error
-	// HasProcess tells whether a process works for a request, or might.
+	// HasProcess reports whether a process works for a request, or might.
 	HasProcess(request int64) bool
 }
 

@@ -19,7 +19,7 @@ var valueOptions = slices.AppendSeq(strings.Fields(`--skip-tags --vault-id --vau
 	--ssh-common-args --ssh-extra-args --sftp-extra-args --scp-extra-args --become-password-file --connection-password-file --key-file
 	--inventory-file --vault-pass-file`), maps.Values(longOptions))
 
-// arguments follows the command line that a job was given.
+// arguments converts the command-line arguments of a job.
 func (c *conversion) arguments(p *project, j *job, args []string) {
 	for i := 0; i < len(args); i++ {
 		name, v, has := strings.Cut(args[i], "=")

@@ -63,7 +63,7 @@ func ref(o *object, key string) (name, id string) {
 	return identity(o.object(key))
 }
 
-// identity is that of an object, or of a key that leads to one.
+// identity returns the identity of an object, or of a key that refers to one.
 func identity(k *object) (name, id string) {
 	k.get("name")
 	k.get("organization")
@@ -147,7 +147,7 @@ func (a *awx) convert() {
 	a.noteUnused("credentials", a.credential, "inputs")
 }
 
-// project is the one that a project of AWX becomes.
+// project returns the project that an AWX project is converted to.
 func (a *awx) project(name, id string) *project {
 	if p := a.projects[id]; p != nil {
 		return p
@@ -198,7 +198,7 @@ func (a *awx) project(name, id string) *project {
 	return p
 }
 
-// awxReasons are for what a job template has and a job has not. What is "" needs no word.
+// awxReasons explain the fields of a job template that a job lacks. A field with "" gets no note.
 var awxReasons = map[string]string{
 	"natural_key": "", "related": "", "organization": "", "ask_limit_on_launch": "", "ask_diff_mode_on_launch": "", "ask_job_type_on_launch": "",
 	"ask_labels_on_launch": "", "ask_instance_groups_on_launch": "", "ask_execution_environment_on_launch": "", "ask_job_slice_count_on_launch": "",

@@ -11,7 +11,7 @@ var isRange = lazyregexp.New(`\[\w*:\w+(:\d+)?\]`).MatchString
 // disabled reports whether a host or schedule is turned off.
 func disabled(o *object) bool { return o.get("enabled") == false }
 
-// inventory gives a job the inventory that one of AWX becomes.
+// inventory converts an AWX inventory for a job.
 func (a *awx) inventory(p *project, j *job, name, id string) {
 	o := a.inventoryOf[id]
 	if o == nil {

@@ -4,7 +4,7 @@ import (
 	"strings"
 )
 
-// schedule follows one. id is that of its template, if it stands there.
+// schedule converts a schedule. id identifies its template if the schedule is nested in one.
 func (a *awx) schedule(s *object, id string) {
 	name := s.text("name")
 	target := s.object("unified_job_template")

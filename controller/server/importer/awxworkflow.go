@@ -3,8 +3,8 @@ package importer
 // workflowSuffix tells a workflow from a job template of the same name.
 const workflowSuffix = "\x00workflow"
 
-// workflow follows a workflow job template. One with a single job becomes a job, also where
-// somebody has to approve it first. Other linear ones become steps.
+// workflow converts a workflow job template. One with a single job becomes a job, even if an approval precedes
+// it. Other linear ones become steps.
 func (a *awx) workflow(w *object) {
 	title, id := identity(w)
 	related := w.object("related")

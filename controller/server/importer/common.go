@@ -11,7 +11,7 @@ import (
 	"volant/controller/server/jobs"
 )
 
-// local is a path within a project, "" if it leads elsewhere.
+// local returns a path within a project, or "" if it leads outside.
 func local(name string) string {
 	name = strings.TrimSpace(name)
 	if name == "" || !filepath.IsLocal(name) || line(name) != name {
@@ -20,7 +20,7 @@ func local(name string) string {
 	return path.Clean(name)
 }
 
-// description is a text for people, unless there is a secret in it.
+// description returns a description, unless it contains a secret.
 func (j *job) describe(text string) {
 	if secretValues.MatchString(text) {
 		j.note("Its description contains a secret and was omitted.")
@@ -73,7 +73,7 @@ func (j *job) ask(name string, p jobs.Prompt) {
 	put(&j.prompts, name, p)
 }
 
-// answer sets variables for good, also those that somebody would be asked for.
+// answer sets variables to fixed values, including those that have a prompt.
 func (c *conversion) answer(p *project, j *job, vars map[string]any, owner string) {
 	for name := range vars {
 		delete(j.prompts, name)
@@ -81,7 +81,7 @@ func (c *conversion) answer(p *project, j *job, vars map[string]any, owner strin
 	c.setVars(p, j, vars, owner)
 }
 
-// clone is a job that can be changed without the other. Notes and schedules are not copied.
+// clone returns an independent copy of a job, without its notes and schedules.
 func (j *job) clone() *job {
 	out := *j
 	out.vars, out.prompts, out.secrets = cloneMap(j.vars), cloneMap(j.prompts), cloneMap(j.secrets)
@@ -99,10 +99,10 @@ func cloneMap[V any](m map[string]V) map[string]V {
 	return maps.Clone(m)
 }
 
-// same tells whether two jobs do the same.
+// same reports whether two jobs run the same thing.
 func (j *job) same(other *job) bool { return reflect.DeepEqual(j.clone(), other.clone()) }
 
-// timed is a schedule of a job as it was found, with what it changes.
+// timed is a schedule as it was read, with the changes that it makes to its job.
 type timed struct {
 	name  string
 	with  *job // a clone of the job with the schedule's own answers
@@ -110,8 +110,7 @@ type timed struct {
 	why   string // there is no schedule with just these times, or there should be none
 }
 
-// setSchedule gives a schedule to the job. One that changes more than a schedule can
-// becomes a job of its own.
+// setSchedule adds a schedule to the job. One that changes more than a schedule can becomes a separate job.
 func (c *conversion) setSchedule(p *project, j *job, t timed) {
 	name := line(t.name)
 	for _, s := range t.times {

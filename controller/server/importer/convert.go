@@ -1,11 +1,11 @@
-// Package importer makes a volant.yml of what other servers for Ansible write out: a project
-// backup of Semaphore UI, or an export of AWX and Ansible Automation Platform.
+// Package importer converts a project backup of Semaphore UI, or an export of AWX or Ansible Automation
+// Platform, to volant.yml.
 //
-//	Convert  finds out what a text is and gives the files to write, with notes
+//	Convert  detects the format and returns the files to write, with notes
 //	Note     is something that has no counterpart, with the reason
 //
 // Nothing is dropped without a note. Passwords and keys never reach the files: they become
-// names of secrets, which the server's settings lead to files.
+// names of secrets, which the server's settings map to files.
 package importer
 
 import (
@@ -25,41 +25,41 @@ import (
 // MaxSize bounds a text to convert.
 const MaxSize = 64 << 20
 
-// deepest is how deep lists and objects may be within each other.
+// deepest bounds the nesting of lists and objects.
 const deepest = 60
 
-// Result are the files that a conversion makes.
+// Result holds the files that a conversion produces.
 type Result struct {
 	From     string // the program that wrote the text
 	Projects []Project
-	// Server are the settings that server.yml needs for the projects.
+	// Server holds the settings that server.yml needs for the projects.
 	Server []byte
 	Notes  []Note
 }
 
-// Project is a folder or repository with its own volant.yml.
+// Project is a directory or repository with its own volant.yml.
 type Project struct {
 	Name  string
 	Jobs  int
 	Files []File // the first is volant.yml; the others are inventories
 }
 
-// File is one to write. Its path is relative to the project.
+// File is a file to write. Its path is relative to the project.
 type File struct {
 	Path string
 	Text []byte
 }
 
-// Note names something that was not taken over as it was, and why.
+// Note names something that was not converted exactly, and why.
 type Note struct {
 	About string // such as: job Patch
 	Text  string
 }
 
-// String is the note in one line.
+// String formats the note as one line.
 func (n Note) String() string { return n.About + ": " + n.Text }
 
-// Convert reads a backup or an export. now decides which schedules are over.
+// Convert reads a backup or an export. now determines which schedules have ended.
 func Convert(text []byte, now time.Time) (*Result, error) {
 	if len(text) > MaxSize {
 		return nil, fmt.Errorf("it is larger than %d MiB", MaxSize>>20)
@@ -110,7 +110,7 @@ func Convert(text []byte, now time.Time) (*Result, error) {
 
 var errUnknown = errors.New("it is neither a Semaphore project backup (with templates and repositories) nor an AWX export (with job_templates)")
 
-// maxJobs is far above what people have. It bounds memory and time.
+// maxJobs is far above real installations. It bounds memory and time.
 const maxJobs = 5000
 
 var errMany = fmt.Errorf("it would produce more than %d jobs", maxJobs)
@@ -168,13 +168,13 @@ type project struct {
 	access   map[string]grants   // by job, and "" for all; nil: roles decide
 }
 
-// secret is a file that somebody has to fill in.
+// secret is a file that the user has to fill in.
 type secret struct {
 	name, what string
 	projects   []string
 }
 
-// schedule is one of a job.
+// schedule is a schedule of a job.
 type schedule struct {
 	Name  string         `yaml:"name,omitempty"`
 	At    string         `yaml:"at,omitempty"`
@@ -206,7 +206,7 @@ type run struct {
 	lacks                  bool // something of the above is missing, so the job gets no schedules
 }
 
-// job is one of volant.yml.
+// job is a job of volant.yml.
 type job struct {
 	run
 	name, description string
@@ -224,7 +224,7 @@ type job struct {
 	onFailure, stepApprovers string
 }
 
-// stop counts a job. It tells whether there is no use in going on.
+// stop counts a job, and reports whether the conversion must stop.
 func (c *conversion) stop() bool {
 	if c.count++; c.count > maxJobs && c.wrong == nil {
 		c.wrong = errMany
@@ -293,13 +293,13 @@ func (j *job) dropNotes(original *job) {
 	j.notes = slices.DeleteFunc(j.notes, func(text string) bool { return slices.Contains(original.notes, text) })
 }
 
-// lack is a note for what a job had better not run without.
+// lack adds a note about something without which a job should not run.
 func (j *job) lack(format string, args ...any) {
 	j.note(format, args...)
 	j.lacks = true
 }
 
-// rest notes what an object has that nobody read. reasons say why it has no counterpart.
+// rest adds notes for the unread keys of an object. reasons say why they have no counterpart.
 func (j *job) rest(o *object, reasons map[string]string) {
 	for _, key := range o.left() {
 		if why, ok := reasons[key]; !ok {
@@ -310,14 +310,14 @@ func (j *job) rest(o *object, reasons map[string]string) {
 	}
 }
 
-// addProject makes a project with a name of its own.
+// addProject adds a project with a unique name.
 func (c *conversion) addProject(title, about string) *project {
 	p := &project{name: c.taken.free(slug(title), "-"), about: line(about), names: taken{}, paths: map[string]string{}, folder: taken{}, branches: map[string]*project{}}
 	c.projects = append(c.projects, p)
 	return p
 }
 
-// add gives a job to the project. Names have fewer letters than elsewhere.
+// add adds a job to the project. Job names allow fewer characters than the source does.
 func (p *project) add(j *job, title string) {
 	j.name = p.names.free(jobName(title), " ")
 	if j.name != title {
@@ -326,8 +326,8 @@ func (p *project) add(j *job, title string) {
 	p.jobs = append(p.jobs, j)
 }
 
-// secretFor is the name of a secret that a project uses. key tells apart what has the same
-// title, and what says what belongs into the file. p is nil for a secret of the server.
+// secretFor returns the name of a secret that a project uses. key distinguishes secrets with the same title,
+// and what describes the content of the file. p is nil for a secret of the server.
 func (c *conversion) secretFor(p *project, key, title, what string) string {
 	s := c.secrets[key]
 	if s == nil {

@@ -71,7 +71,7 @@ func read(t *testing.T, r *Result) map[string]*jobs.Job {
 	return out
 }
 
-// all is everything that a conversion says.
+// all returns all output of a conversion.
 func all(r *Result) string {
 	var b strings.Builder
 	for _, p := range r.Projects {
@@ -86,8 +86,7 @@ func all(r *Result) string {
 	return b.String()
 }
 
-// TestFiles converts a file of each program, and reads what comes out. testdata has the texts
-// that are expected; -update writes them.
+// TestFiles converts a file of each program, and reads the result. testdata has the expected texts; -update writes them.
 func TestFiles(t *testing.T) {
 	for _, name := range []string{"semaphore", "awx", "awx-teams"} {
 		text, err := os.ReadFile("testdata/" + name + ".json")
@@ -116,7 +115,7 @@ func TestFiles(t *testing.T) {
 	}
 }
 
-// TestRefused: an input that cannot be right gives one error, which says what is wrong.
+// TestRefused: invalid input gives one error, which says what is wrong.
 func TestRefused(t *testing.T) {
 	for text, want := range map[string]string{
 		" \n":                            "it is empty",
@@ -141,7 +140,7 @@ func TestRefused(t *testing.T) {
 	}
 }
 
-// TestStrangeNames: whatever names and values have in them, the file has the same jobs.
+// TestStrangeNames: the file has the same jobs whatever characters names and values contain.
 func TestStrangeNames(t *testing.T) {
 	strange := "a: b\n  evil: {playbook: x}\n# - \"'\u2028\u0085\x00é %s"
 	input := map[string]any{
@@ -188,7 +187,7 @@ func TestStrangeNames(t *testing.T) {
 	}
 }
 
-// TestAnchors: variables that repeat each other endlessly are left out with a note.
+// TestAnchors: variables whose aliases expand endlessly are left out with a note.
 func TestAnchors(t *testing.T) {
 	var b strings.Builder
 	b.WriteString("a0: &a0 [x, x, x, x, x, x, x, x, x, x]\n")

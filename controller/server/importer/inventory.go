@@ -6,8 +6,8 @@ import (
 	"volant/controller/lang/playbook"
 )
 
-// folder is where inventories are written. It is no usual name, so that an ansible.cfg with a
-// folder of inventories does not read them, too.
+// folder is the directory for inventories. Its name is unusual, so that an ansible.cfg that names an inventory
+// directory does not pick them up.
 const folder = "imported-inventories"
 
 // file adds an inventory to the project, once for each key.
@@ -40,7 +40,7 @@ func structured(vars map[string]any) (text []byte, out []string, err error) {
 	return text, out, err
 }
 
-// plainInventory takes secrets out of an inventory in the form of INI.
+// plainInventory removes secrets from an inventory in INI format.
 func plainInventory(text string) (clean string, left []string) {
 	var b strings.Builder
 	variables := false // in a section of variables

@@ -12,10 +12,10 @@ import (
 	"volant/controller/server/model"
 )
 
-// longestName leaves room for a number behind it.
+// longestName leaves room for a numeric suffix.
 const longestName = 80
 
-// letters keeps ASCII letters, digits and some more; é becomes e, and the rest a blank.
+// letters keeps ASCII letters, digits and some other characters. é becomes e, and the rest become spaces.
 func letters(text, more string) string {
 	var b strings.Builder
 	for _, r := range norm.NFD.String(text) {
@@ -30,7 +30,7 @@ func letters(text, more string) string {
 	return strings.Join(strings.Fields(b.String()), " ")
 }
 
-// jobName is a name as volant.yml takes it.
+// jobName converts a name to a valid job name.
 func jobName(text string) string {
 	name := cmp.Or(letters(text, "._-"), "job")
 	return strings.TrimSpace(name[:min(len(name), longestName)])
@@ -42,10 +42,10 @@ func slug(text string) string {
 	return strings.Trim(name[:min(len(name), longestName)], "-._")
 }
 
-// taken are names that somebody has, with how often each was asked for.
+// taken holds the names in use, with how often each was requested.
 type taken map[string]int
 
-// free is a name that nobody has yet.
+// free returns an unused name.
 func (t taken) free(name, between string) string {
 	out := name
 	for t[out] > 0 {
@@ -59,7 +59,7 @@ func (t taken) free(name, between string) string {
 // longestLine bounds what a note quotes.
 const longestLine = 400
 
-// line makes one line of a text that may have anything in it.
+// line reduces arbitrary text to one line.
 func line(text string) string {
 	text = strings.Join(strings.FieldsFunc(text, func(r rune) bool {
 		return unicode.IsSpace(r) || !unicode.IsPrint(r) || r == utf8.RuneError
@@ -67,7 +67,7 @@ func line(text string) string {
 	return model.Shorten(text, longestLine)
 }
 
-// quoted are names, one after the other.
+// quoted returns a list of quoted names.
 func quoted(names []string) string {
 	const most = 20
 	if len(names) > most {

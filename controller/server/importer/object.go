@@ -17,7 +17,7 @@ type object struct {
 	read   map[string]bool
 }
 
-// get gives a value, nil if there is none.
+// get returns a value, or nil.
 func (o *object) get(key string) any {
 	o.read[key] = true
 	return o.fields[key]
@@ -36,7 +36,7 @@ func (o *object) wrong(key, want string) {
 	}
 }
 
-// text gives a text, also of a number.
+// text returns a string or a number as text.
 func (o *object) text(key string) string {
 	switch v := o.get(key).(type) {
 	case nil:
@@ -50,7 +50,7 @@ func (o *object) text(key string) string {
 	return ""
 }
 
-// word gives a text, or none where there is something else.
+// word returns a string, or "" for a value of another type.
 func (o *object) word(key string) string {
 	s, _ := o.get(key).(string)
 	return s
@@ -80,7 +80,7 @@ func (o *object) number(key string) int {
 	return int(n)
 }
 
-// object gives an empty one where there is none.
+// object returns a nested object, or an empty one.
 func (o *object) object(key string) *object {
 	fields := typed[map[string]any](o, key, "an object")
 	return &object{first: o.first, path: o.at(key), fields: fields, read: map[string]bool{}}
@@ -102,7 +102,7 @@ func (o *object) objects(key string) []*object {
 	return out
 }
 
-// texts gives a list of texts; a single text is a list of one.
+// texts returns a list of strings. A single string is a list of one.
 func (o *object) texts(key string) []string {
 	if s, ok := o.get(key).(string); ok {
 		if s == "" {
@@ -124,7 +124,7 @@ func (o *object) texts(key string) []string {
 	return out
 }
 
-// left are the keys that say something and were not read.
+// left returns the unread keys whose values are not empty.
 func (o *object) left() []string {
 	var out []string
 	for _, key := range sortedKeys(o.fields) {
@@ -135,7 +135,7 @@ func (o *object) left() []string {
 	return out
 }
 
-// empty tells whether a value is the one that means nothing.
+// empty reports whether a value is empty.
 func empty(v any) bool {
 	switch v := v.(type) {
 	case nil:

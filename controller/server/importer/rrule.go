@@ -18,9 +18,8 @@ const maxRule = 10_000
 
 var errRule = "its rule cannot be parsed"
 
-// fromRules turns the recurrence rules of a schedule of AWX (RFC 5545) into schedules that
-// come at the same times. Where there are none, why says so, and what is returned is the
-// nearest, if there is one.
+// fromRules converts the recurrence rules of an AWX schedule (RFC 5545) to schedules with the same times. If
+// that is impossible, why has the reason, and the result is the closest approximation, if any.
 func fromRules(text string, now time.Time) (out []schedule, why string) {
 	var (
 		start time.Time
@@ -127,7 +126,7 @@ func readRule(text string) (*rule, error) {
 	return r, nil
 }
 
-// ends says that a rule comes to an end, which schedules here do not.
+// ends reports that a rule has an end, which Volant's schedules do not.
 func (r *rule) ends(start, now time.Time) string {
 	if r.count == 1 {
 		return "it runs only once, on " + start.Format("2006-01-02 15:04")
@@ -154,7 +153,7 @@ type fields struct {
 	days, weekdays         []string
 }
 
-// schedule gives the times of a rule, or says why there is no schedule with just these.
+// schedule returns the schedule of a rule, or says why no schedule has exactly its times.
 func (r *rule) schedule(start time.Time) (schedule, string) {
 	for key := range r.by {
 		if !slices.Contains([]string{"BYMINUTE", "BYHOUR", "BYDAY", "BYMONTHDAY", "BYMONTH", "BYSETPOS"}, key) {
@@ -198,8 +197,7 @@ func misaligned(every string, start time.Time) string {
 	return fmt.Sprintf("it counted from %s, but every counts from midnight UTC and ignores daylight saving time", start.Format("2006-01-02 15:04 MST"))
 }
 
-// every is the interval of a rule that says nothing else, for those that do not fit into an
-// hour or a day.
+// every returns the interval of a rule that has no other parts, for intervals that do not divide an hour or a day.
 func (r *rule) every() string {
 	unit := map[string]string{"MINUTELY": "m", "HOURLY": "h"}[r.freq]
 	if unit == "" || len(r.by) > 0 {
@@ -310,7 +308,7 @@ func (r *rule) days(start time.Time, f *fields) string {
 	return ""
 }
 
-// position is that of BYSETPOS: the first monday, or the last day.
+// position is the value of BYSETPOS, as in the first Monday or the last day.
 func (r *rule) position(f *fields) string {
 	byDay, position := r.by["BYDAY"], r.by["BYSETPOS"]
 	const other = "cron has no equivalent of its BYSETPOS"
@@ -344,7 +342,7 @@ func (r *rule) position(f *fields) string {
 	return other
 }
 
-// occurrence is how cron says the first or last day of its kind in a month.
+// occurrence returns the cron syntax for the first or last day of its kind in a month.
 func occurrence(text string) string {
 	n, err := strconv.Atoi(text)
 	switch {
@@ -365,7 +363,7 @@ func steps(from, interval, least, most int) []int {
 	return out
 }
 
-// both are the values of a list that the other has, too. An empty one restricts nothing.
+// both returns the intersection of two lists. An empty list restricts nothing.
 func both(list, other []int) []int {
 	if len(other) == 0 {
 		return list

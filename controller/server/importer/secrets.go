@@ -12,16 +12,16 @@ import (
 var (
 	// secretNames are those of variables that hold passwords and keys.
 	secretNames = lazyregexp.New(`(?i)passw|passphrase|secret|token|credential|(api|access|private|auth|encryption|host_config)_?key|(^|[_-])(pass|pwd|pw|psk)([_-]|$)`)
-	// leads are names of variables that say where a secret is, not what it is.
+	// leads matches the names of variables that hold the location of a secret, not its value.
 	leads = lazyregexp.New(`(?i)[_-](file|path|dir|url|name|id|ttl|length)$`)
-	// secretValues are passwords in addresses and commands, keys, and what other programs
-	// write in the place of a secret.
+	// secretValues matches passwords in URLs and commands, keys, and the placeholders that other programs write
+	// for a secret.
 	secretValues = lazyregexp.New(`PRIVATE KEY-----|\$encrypted\$|\$ANSIBLE_VAULT|://[^/\s@]*:[^/\s@]+@|sshpass\s+-p|(?i:bearer|basic)\s+[\w.=+/-]{16}|\b(gh[pousr]_|github_pat_|glpat-|xox[abprs]-|AKIA|hvs\.)\w`)
 	// reference is a template that only names another variable.
 	reference = lazyregexp.New(`^\s*\{\{[\w\s.\[\]]+\}\}\s*$`)
 )
 
-// hides tells whether a variable holds a secret, by its name or its value.
+// hides reports whether a variable holds a secret, by its name or its value.
 func hides(name string, v any) bool {
 	switch v := v.(type) {
 	case nil, bool:
@@ -43,13 +43,13 @@ func hides(name string, v any) bool {
 	return secretNames.MatchString(name) && !leads.MatchString(name)
 }
 
-// removed is a variable that was taken out.
+// removed is a variable that was removed.
 type removed struct {
 	path   string
 	nested bool // within another, or of several values
 }
 
-// strip takes secrets out of variables, in place.
+// strip removes secrets from variables, in place.
 func strip(vars map[string]any, within string) []removed {
 	var out []removed
 	for _, name := range sortedKeys(vars) {
@@ -84,7 +84,7 @@ func stripWithin(v any, path string) []removed {
 	return nil
 }
 
-// gitURL is an address without the password that may be in it.
+// gitURL returns a URL without its password.
 func gitURL(text string) (clean string, hadPassword bool) {
 	text = line(text)
 	if !strings.Contains(text, "://") { // a path, or USER@HOST:PATH

@@ -95,7 +95,7 @@ func (s *semaphore) convert() {
 	s.noteNames("keys", unusedNote, keys)
 }
 
-// project is the one that a repository becomes.
+// project returns the project that a repository is converted to.
 func (s *semaphore) project(name string) *project {
 	if p := s.projects[name]; p != nil {
 		return p
@@ -151,13 +151,13 @@ func (c *conversion) setGit(p *project, about, address, branch string) {
 	}
 }
 
-// key is the secret that a key of Semaphore becomes.
+// key returns the secret that a Semaphore key is converted to.
 func (s *semaphore) key(p *project, name string) string {
 	what := cmp.Or(map[string]string{"ssh": "the private SSH key ", "login_password": "the password of the key "}[s.keys[name]], "the key ")
 	return s.secretFor(p, "key "+name, name, what+name)
 }
 
-// templateReasons are for what a template has and a job has not. What is "" needs no word.
+// templateReasons explain the fields of a template that a job lacks. A field with "" gets no note.
 var templateReasons = map[string]string{
 	"view": "", "suppress_success_alerts": "", "project_id": "",
 	"type":                        "Build and deploy versions are not supported.",
@@ -257,7 +257,7 @@ func (s *semaphore) inventoryChoices(p *project, j *job, own string) {
 	}
 }
 
-// unfold makes a list of one that stands in a text, as releases up to 2.12 write it.
+// unfold decodes a list that is stored as a string, as in Semaphore up to 2.12.
 func unfold(o *object, key string) {
 	text, ok := o.fields[key].(string)
 	if !ok || text == "" {
@@ -271,7 +271,7 @@ func unfold(o *object, key string) {
 	}
 }
 
-// texts reads arguments, which are a list in a text.
+// texts reads arguments, which are a list encoded as a string.
 func (s *semaphore) texts(p *project, j *job, v any) {
 	text, ok := v.(string)
 	if !ok || text == "" {

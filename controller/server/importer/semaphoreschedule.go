@@ -6,7 +6,7 @@ import (
 	"time"
 )
 
-// schedule reads one of newer backups, where they stand by themselves.
+// schedule reads a schedule of a newer backup, in which schedules are separate objects.
 func (s *semaphore) schedule(o *object) {
 	name, template := o.text("name"), o.text("template")
 	if name == "" && template == "" { // in place of one whose template is gone

@@ -34,7 +34,7 @@ func (c *conversion) varsOf(j *job, o *object, key string) map[string]any {
 	return vars
 }
 
-// variables reads variables as both programs keep them: a text of YAML or JSON.
+// variables reads variables as both programs store them: a string of YAML or JSON.
 func (c *conversion) variables(v any) (map[string]any, error) {
 	var text []byte
 	switch v := v.(type) {
@@ -68,7 +68,7 @@ func (c *conversion) variables(v any) (map[string]any, error) {
 	return nil, errors.New("they are not a mapping of names to values")
 }
 
-// plain is a value as Go's encoders take it.
+// plain converts a value to the types that Go's encoders accept.
 func (c *conversion) plain(v any, deep int) (any, error) {
 	if c.values--; c.values < 0 || deep < 0 {
 		return nil, errors.New("there are too many, or they are nested too deeply")

@@ -41,8 +41,8 @@ func (m *mapping) add(key string, v any, comment ...string) {
 	m.Content = append(m.Content, &k, &n)
 }
 
-// simple are texts that need no quotes whoever reads them. No word of YAML has an underscore,
-// a slash or a dot within.
+// simple matches strings that need no quotes in any YAML version. No YAML keyword contains an underscore, a
+// slash or a dot.
 var simple = lazyregexp.New(`^[a-z]+[_/.][a-z_/.]*[a-z]$|^(playbook|inventory|description|vars|prompts|secrets|vault|limit|text|type|default)$`)
 
 // encode is Node.Encode, which is slow for what most of the file consists of.
@@ -80,7 +80,7 @@ func omitted(v any) bool {
 // last is the value that was added last.
 func (m *mapping) last() *yaml.Node { return m.Content[len(m.Content)-1] }
 
-// some adds a list as people write it: one value alone is no list.
+// some adds a list, or a scalar if there is only one value.
 func (m *mapping) some(key string, list []string) {
 	if len(list) == 1 {
 		m.add(key, list[0])
@@ -110,7 +110,7 @@ func (m *mapping) flow() *mapping {
 	return m
 }
 
-// bytes is the mapping as a file, below a comment.
+// bytes returns the mapping as a file that starts with a comment.
 func (m *mapping) bytes(comment ...string) ([]byte, error) {
 	if m.err != nil {
 		return nil, m.err
@@ -123,7 +123,7 @@ func (m *mapping) bytes(comment ...string) ([]byte, error) {
 	return append(head, text...), err
 }
 
-// node is a job as volant.yml has it.
+// node returns a job as a YAML node of volant.yml.
 func (j *job) node() *mapping {
 	m := newMapping()
 	m.set("description", j.description)

@@ -9,7 +9,7 @@ import (
 	"volant/controller/server/yamlfile"
 )
 
-// AdhocName is what the ad-hoc commands of a project are called among its jobs.
+// AdhocName is the job name of a project's ad hoc commands.
 const AdhocName = "adhoc"
 
 // Adhoc says who may run single commands on the hosts of a project, and how these are
@@ -33,23 +33,23 @@ type Adhoc struct {
 	Notify          []string          `yaml:"notify" doc:"Targets that are notified of approvals"`
 }
 
-// onHosts are modules that do all their work on the hosts. Others, such as copy, read files
-// of the server or evaluate expressions there.
+// onHosts are modules that do all their work on the hosts. Others, such as copy, read files of the server or
+// evaluate expressions there.
 var onHosts = strings.Fields(`apt apt_key apt_repository async_status blockinfile command cron deb822_repository debconf dnf dnf5 dpkg_selections
 	file find gather_facts getent git group hostname iptables known_hosts lineinfile mount_facts package package_facts ping pip raw reboot replace
 	rpm_key service service_facts setup shell slurp stat subversion systemd systemd_service sysvinit tempfile user wait_for wait_for_connection
 	yum yum_repository`)
 
-// OnHosts are the modules that every ad-hoc command may have.
+// OnHosts are the modules that every ad hoc command may have.
 func OnHosts() []string { return slices.Clone(onHosts) }
 
-// May tells whether commands may have a module.
+// May reports whether commands may use a module.
 func (a *Adhoc) May(module string) bool {
 	short := strings.TrimPrefix(strings.TrimPrefix(module, "ansible.builtin."), "ansible.legacy.")
 	return slices.Contains(onHosts, short) || slices.Contains(a.Modules, module)
 }
 
-// readAdhoc reads the part of the file about ad-hoc commands, as one more job.
+// readAdhoc reads the part of the file about ad hoc commands, as one more job.
 func readAdhoc(f *yamlfile.File, dir string, top *file) *Job {
 	j := &Job{Name: AdhocName, Line: top.Adhoc.Line}
 	if top.Defaults.Kind != 0 {

@@ -6,7 +6,7 @@ import (
 	"testing"
 )
 
-// TestAdhoc reads who may run single commands, with what all jobs have.
+// TestAdhoc reads who may run ad hoc commands, together with the defaults of all jobs.
 func TestAdhoc(t *testing.T) {
 	f, mistakes, err := Read(project(t, "defaults: {inventory: hosts, ssh_key: deploy, playbook: site.yml}\nadhoc: {groups: ops, limit: web, modules: [my.own.module]}\n"))
 	if err != nil || len(mistakes) > 0 || len(f.Jobs) != 1 {
@@ -26,7 +26,7 @@ func TestAdhoc(t *testing.T) {
 	}
 }
 
-// TestNeeds: requirements are those that are named, or that have a usual name.
+// TestNeeds: requirements are the files that are named, or that have a conventional name.
 func TestNeeds(t *testing.T) {
 	for text, want := range map[string]string{
 		"jobs: {site: {playbook: site.yml}}\nrequirements: [hosts]\n": "hosts",

@@ -1,10 +1,10 @@
-// Package jobs reads volant.yml, the file of a project that says what the server runs, and
-// when. It stands next to the playbooks, so that it changes with them.
+// Package jobs reads volant.yml, the project file that defines what the server runs and when. The file is
+// stored next to the playbooks, so that it changes with them.
 //
-//	Read      reads the file and names every mistake with its place
-//	Job       is what is run
-//	Schedule  is when
-//	Window    is when it may be
+//	Read      parses the file and reports every error with its position
+//	Job       defines what runs
+//	Schedule  defines when it runs
+//	Window    restricts when it may run
 //	Schema    describes the file to editors
 package jobs
 
@@ -36,7 +36,7 @@ const Enrolled = "volant.enrolled"
 // MaxSize bounds the file.
 const MaxSize = 4 << 20
 
-// Job is a playbook with all that it is run with.
+// Job is a playbook with all its run settings.
 type Job struct {
 	Name  string `yaml:"-"`
 	Line  int    `yaml:"-"` // where it stands
@@ -87,7 +87,7 @@ type Job struct {
 	Alerts    *Alerts   `yaml:"alerts" doc:"Run the job on the hosts of matching alerts from Alertmanager"`
 }
 
-// file is all that volant.yml may have.
+// file is the structure of volant.yml.
 type file struct {
 	Defaults yaml.Node            `yaml:"defaults" doc:"Default values for all jobs"`
 	Jobs     map[string]yaml.Node `yaml:"jobs" doc:"Jobs by name"`
@@ -96,7 +96,7 @@ type file struct {
 	Requirements []yamlfile.At[string] `yaml:"requirements" doc:"Requirements files for roles, collections and Python packages"`
 }
 
-// File is a volant.yml that was read.
+// File is a parsed volant.yml.
 type File struct {
 	Path string
 	Text []byte
@@ -105,8 +105,7 @@ type File struct {
 	Requirements []string
 }
 
-// Read reads the file of a project, and returns all mistakes that are in it. err says that
-// there is none to be read.
+// Read reads the volant.yml of a project, and returns all errors in it. err means that the file cannot be read.
 func Read(dir string) (_ *File, mistakes []error, err error) {
 	path := filepath.Join(dir, Name)
 	st, err := os.Stat(path)
@@ -169,7 +168,7 @@ func Parse(dir string, text []byte) (_ *File, mistakes []error) {
 	return out, mistakes
 }
 
-// requirements are the files that are named, or else those that have a usual name.
+// requirements returns the files that are named, or else those with a conventional name.
 func requirements(f *yamlfile.File, dir string, named []yamlfile.At[string]) []string {
 	var out []string
 	for _, p := range named {
@@ -197,7 +196,7 @@ func nameForm(name string) bool {
 		})
 }
 
-// check finds what the form alone does not show.
+// check finds the errors that decoding does not detect.
 func (j *Job) check(f *yamlfile.File, dir string, n *yaml.Node) {
 	wrong := func(format string, args ...any) {
 		f.Wrong(n.Line, n.Column, "The job "+j.Name+" "+format, args...)
@@ -236,7 +235,7 @@ func (j *Job) check(f *yamlfile.File, dir string, n *yaml.Node) {
 	j.checkAlerts(f, n)
 }
 
-// inside says why a path cannot be used: it has to be there, within the project.
+// inside says why a path cannot be used: it must exist within the project.
 func inside(dir, path string) string {
 	if filepath.IsAbs(path) || !filepath.IsLocal(path) {
 		return "is outside the project"

@@ -76,7 +76,7 @@ jobs:
 	}
 }
 
-// TestMistakes: each is named with its place, and one does not hide another.
+// TestMistakes: each error is reported with its position, and one does not hide another.
 func TestMistakes(t *testing.T) {
 	const job = "jobs:\n  a:\n    playbook: site.yml\n    "
 	for text, want := range map[string]string{
@@ -163,7 +163,7 @@ func TestWindow(t *testing.T) {
 	}
 }
 
-// TestSchema: the schema has every key of a job, each with what it is for.
+// TestSchema: the schema has every key of a job, each with a description.
 func TestSchema(t *testing.T) {
 	b, err := Schema()
 	if err != nil {

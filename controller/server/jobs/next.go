@@ -5,12 +5,12 @@ import (
 	"time"
 )
 
-// Next is the first time after another at which the schedule comes; zero is never. name
-// tells schedules apart whose beginnings are spread.
+// Next returns the first scheduled time after another, or zero if there is none. name determines the offset of
+// a schedule with a spread.
 //
-// Where clocks change, a time of the day that does not exist comes at the first minute that
-// does, and one that comes twice counts once. Schedules that have no hour, such as
-// "*/30 * * * *", follow time itself.
+// Where clocks change, a time of day that does not exist fires at the first minute that
+// does, and one that occurs twice fires once. Schedules that have no hour, such as
+// "*/30 * * * *", follow elapsed time.
 func (s *Schedule) Next(name string, after time.Time) time.Time {
 	late := s.Offset(name)
 	after = after.Add(-late)
@@ -53,7 +53,7 @@ func (s *Schedule) next(after time.Time) time.Time {
 	if !s.namesHours() {
 		return times.Next(after.In(zone))
 	}
-	// The clock on the wall, as if there were no zones: each of its times comes once.
+	// Wall-clock time without a zone, in which each time occurs once.
 	wall := after.In(zone)
 	wall = time.Date(wall.Year(), wall.Month(), wall.Day(), wall.Hour(), wall.Minute(), wall.Second(), 0, time.UTC)
 	for from := wall.Add(-3 * time.Hour); ; { // clocks may have been put back since
@@ -68,13 +68,13 @@ func (s *Schedule) next(after time.Time) time.Time {
 	}
 }
 
-// onWall is when a clock in a zone shows a time first, or the first moment after a gap.
+// onWall returns when a wall-clock time first occurs in a zone, or the first moment after a gap.
 func onWall(wall time.Time, zone *time.Location) time.Time {
 	shows := func(t time.Time) time.Time {
 		t = t.In(zone)
 		return time.Date(t.Year(), t.Month(), t.Day(), t.Hour(), t.Minute(), t.Second(), 0, time.UTC)
 	}
-	// No zone is more than a day away from UTC, and none puts its clocks twice in two days.
+	// No zone is more than a day away from UTC, and none changes its offset twice in two days.
 	low, high := wall.Add(-26*time.Hour), wall.Add(26*time.Hour)
 	_, before := low.In(zone).Zone()
 	_, then := high.In(zone).Zone()
@@ -97,5 +97,5 @@ func onWall(wall time.Time, zone *time.Location) time.Time {
 	return high.Truncate(time.Second).In(zone)
 }
 
-// Period is how often it comes, 0 where cron says that.
+// Period returns the interval of the schedule, or 0 for a cron schedule.
 func (s *Schedule) Period() time.Duration { return time.Duration(s.Every) }

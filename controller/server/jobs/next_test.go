@@ -7,18 +7,18 @@ import (
 	"volant/controller/server/yamlfile"
 )
 
-// TestClocks: both changes of clocks in zones that do it differently.
+// TestClocks covers both daylight saving changes, in zones with different rules.
 func TestClocks(t *testing.T) {
 	for _, c := range []struct {
 		zone, cron, after string
 		want              []string
 	}{
-		// Spring: 02:30 does not exist, and comes at the first minute that does.
+		// Spring: 02:30 does not exist, so the schedule fires at the first minute that does.
 		{"Europe/Berlin", "30 2 * * *", "2026-03-28T12:00:00+01:00", []string{"2026-03-29T03:00:00+02:00", "2026-03-30T02:30:00+02:00"}},
 		{"America/New_York", "30 2 * * *", "2026-03-07T12:00:00-05:00", []string{"2026-03-08T03:00:00-04:00", "2026-03-09T02:30:00-04:00"}},
 		{"Australia/Lord_Howe", "15 2 * * *", "2026-10-03T12:00:00+10:30", []string{"2026-10-04T02:30:00+11:00", "2026-10-05T02:15:00+11:00"}}, // half an hour
 		{"America/Santiago", "30 0 * * *", "2026-09-05T12:00:00-04:00", []string{"2026-09-06T01:00:00-03:00", "2026-09-07T00:30:00-03:00"}},    // at midnight
-		// Autumn: 02:30 comes twice, and counts once.
+		// Fall: 02:30 occurs twice, and fires once.
 		{"Europe/Berlin", "30 2 * * *", "2026-10-24T12:00:00+02:00", []string{"2026-10-25T02:30:00+02:00", "2026-10-26T02:30:00+01:00"}},
 		{"America/New_York", "30 1 * * *", "2026-10-31T12:00:00-04:00", []string{"2026-11-01T01:30:00-04:00", "2026-11-02T01:30:00-05:00"}},
 		{"Australia/Lord_Howe", "45 1 * * *", "2026-04-04T12:00:00+11:00", []string{"2026-04-05T01:45:00+11:00", "2026-04-06T01:45:00+10:30"}},
@@ -31,7 +31,7 @@ func TestClocks(t *testing.T) {
 		{"America/Havana", "@daily", "2026-10-31T12:00:00-04:00", []string{"2026-11-01T00:00:00-04:00", "2026-11-02T00:00:00-05:00"}},
 		{"America/Santiago", "@weekly", "2026-09-05T12:00:00-04:00", []string{"2026-09-06T01:00:00-03:00", "2026-09-13T00:00:00-03:00"}},
 		{"America/Santiago", "0 */12 * * sun", "2026-09-04T12:00:00-04:00", []string{"2026-09-06T12:00:00-03:00", "2026-09-13T00:00:00-03:00"}},
-		// Without an hour, time itself counts.
+		// A schedule without an hour follows elapsed time.
 		{"Europe/Berlin", "*/30 * * * *", "2026-10-25T02:15:00+02:00", []string{"2026-10-25T02:30:00+02:00", "2026-10-25T02:00:00+01:00", "2026-10-25T02:30:00+01:00", "2026-10-25T03:00:00+01:00"}},
 		{"Europe/Berlin", "0 * * * *", "2026-03-29T01:30:00+01:00", []string{"2026-03-29T03:00:00+02:00", "2026-03-29T04:00:00+02:00"}},
 	} {

@@ -32,7 +32,7 @@ type Prompt struct {
 	key      *yaml.Node
 }
 
-// Kind is what a prompt takes.
+// Kind is the type of a prompt's value.
 type Kind string
 
 // The kinds of prompts.
@@ -82,7 +82,7 @@ func (j *Job) placePrompts(nodes ...*yaml.Node) {
 	}
 }
 
-// Mistake says what is wrong with a prompt; "" is nothing. It fills in the type.
+// Mistake says what is wrong with a prompt, or returns "". It fills in the type.
 func (p *Prompt) Mistake() string {
 	if p.Type == "" {
 		p.Type = Text

@@ -10,7 +10,7 @@ import (
 	"volant/controller/server/yamlfile"
 )
 
-// Schedule says when a job runs by itself.
+// Schedule says when a job runs automatically.
 type Schedule struct {
 	Line   int `yaml:"-"`
 	Column int `yaml:"-"`
@@ -35,13 +35,13 @@ type Schedule struct {
 // Stands implements yamlfile.Placed.
 func (s *Schedule) Stands(line, column int) { s.Line, s.Column = line, column }
 
-// Missed is what becomes of a time at which the server did not run.
+// Missed is the policy for a scheduled time at which no server was running.
 type Missed string
 
 // UnmarshalText implements encoding.TextUnmarshaler.
 func (m *Missed) UnmarshalText(text []byte) error { return choose(m, text, "skip", "once") }
 
-// Overlap is what becomes of a time at which the last run still goes on.
+// Overlap is the policy for a scheduled time at which the previous run is still in progress.
 type Overlap string
 
 // UnmarshalText implements encoding.TextUnmarshaler.
@@ -58,10 +58,10 @@ func choose[T ~string](into *T, text []byte, from ...T) error {
 	return nil
 }
 
-// shortest is how often something may be repeated.
+// shortest is the minimum interval of a schedule.
 const shortest = yamlfile.Duration(time.Minute)
 
-// Mistake says what is wrong with a schedule; "" is nothing.
+// Mistake says what is wrong with a schedule, or returns "".
 func (s *Schedule) Mistake() string {
 	switch {
 	case s.Within != 0 && s.Missed != "once":
@@ -101,7 +101,7 @@ func (s *Schedule) Mistake() string {
 // zones caches time zones by name: loading one reads a file.
 var zones sync.Map
 
-// zoneOf is a time zone by its name. "Local" would be another one on each server.
+// zoneOf returns a time zone by name. "Local" would differ between servers.
 func zoneOf(name string) (*time.Location, error) {
 	if zone, ok := zones.Load(name); ok {
 		return zone.(*time.Location), nil

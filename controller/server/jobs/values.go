@@ -32,7 +32,7 @@ func (s *Share) UnmarshalText(text []byte) error {
 	return fmt.Errorf("%q is not a number of hosts or a percentage, such as 2%%", text)
 }
 
-// byPlace orders mistakes as they stand in the file.
+// byPlace sorts errors by their position in the file.
 func byPlace(a, b error) int {
 	var x, y *usererr.Error
 	if !errors.As(a, &x) || !errors.As(b, &y) {
@@ -41,7 +41,7 @@ func byPlace(a, b error) int {
 	return cmp.Or(cmp.Compare(x.Pos.Line, y.Pos.Line), cmp.Compare(x.Pos.Column, y.Pos.Column))
 }
 
-// Line is a mistake in one line: FILE:LINE:COLUMN: REASON.
+// Line formats an error as FILE:LINE:COLUMN: REASON.
 func Line(err error) string {
 	e, ok := errors.AsType[*usererr.Error](err)
 	if !ok {

@@ -9,8 +9,8 @@ import (
 // ansibleTags are tags of Ansible's YAML, with the keys that stand for them in its JSON.
 var ansibleTags = map[string]string{"!vault": "__ansible_vault", "!vault-encrypted": "__ansible_vault", "!unsafe": "__ansible_unsafe"}
 
-// asAnsible makes the variables of a job, or of the defaults, what they would be in a file
-// with variables of Ansible: it reads YAML 1.1, where yes is true, and has tags of its own.
+// asAnsible decodes the variables of a job, or of the defaults, as Ansible decodes a variables file: as YAML
+// 1.1, where yes is true, and with its own tags.
 func asAnsible(job *yaml.Node) {
 	for i := 0; i+1 < len(job.Content); i += 2 {
 		if job.Kind == yaml.MappingNode && job.Content[i].Value == "vars" {

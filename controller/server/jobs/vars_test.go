@@ -7,7 +7,7 @@ import (
 	"testing"
 )
 
-// TestVars: variables are what they are in a file with variables of Ansible.
+// TestVars: variables are decoded as in an Ansible variables file.
 func TestVars(t *testing.T) {
 	dir := t.TempDir()
 	read := func(vars string) (string, []error) {

@@ -1,5 +1,5 @@
-// Package live watches the directory of records. It follows runs that go on, for pages
-// that are open, and puts a run into the index when it has ended.
+// Package live watches the records directory. It follows runs in progress for open pages, and indexes each run
+// when it ends.
 package live
 
 import (
@@ -27,23 +27,21 @@ import (
 const (
 	// settle is how long lines are collected before readers are told.
 	settle = 100 * time.Millisecond
-	// lookEvery is how often a run that says nothing is asked whether it still is.
+	// lookEvery is how often a run without new output is checked for having ended.
 	lookEvery = 2 * time.Second
 	// maxRetryPause bounds the pause between attempts to index records, as on a full disk.
 	maxRetryPause = time.Minute
-	// Where changes cannot be watched, all records are looked at so often, and it is tried
-	// again so much later.
+	// Without file notifications, these are the intervals of polling all records and of retrying the watch.
 	catchUpEvery = 2 * time.Second
 	listenAgain  = time.Minute
 )
 
-// Watcher knows the runs that go on. Several goroutines may use it.
+// Watcher tracks the runs in progress. It is safe for concurrent use.
 type Watcher struct {
 	history *runindex.History
 	log     *slog.Logger
 	work    panics.Group
-	// adding is held while a record is read and put into the index: else what was read
-	// first could be written last.
+	// adding is held while a record is read and indexed. Otherwise an older state could be written last.
 	adding sync.Mutex
 
 	mu      sync.Mutex
@@ -58,7 +56,7 @@ type Watcher struct {
 	copied     chan struct{} // holds one when there are some
 }
 
-// New makes a watcher, which begins with Watch.
+// New returns a watcher, which does nothing until Watch is called.
 func New(h *runindex.History, log *slog.Logger) *Watcher {
 	w := &Watcher{history: h, log: log, work: panics.Group{Log: log}, runs: map[string]*Run{}, waiting: map[string]time.Time{}, failed: map[string]bool{}, ready: make(chan struct{})}
 	if a := h.Archive(); a != nil {
@@ -67,17 +65,17 @@ func New(h *runindex.History, log *slog.Logger) *Watcher {
 	return w
 }
 
-// Ready is closed when the index has all records that were there at the start.
+// Ready is closed when the index has all records that existed at the start.
 func (w *Watcher) Ready() <-chan struct{} { return w.ready }
 
-// Get is a run that goes on, or nil.
+// Get returns a run in progress, or nil.
 func (w *Watcher) Get(id string) *Run {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	return w.runs[id]
 }
 
-// Running are the runs that go on, the latest first.
+// Running returns the runs in progress, the latest first.
 func (w *Watcher) Running() []*Run {
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -126,7 +124,7 @@ func (w *Watcher) Watch(ctx context.Context) error {
 		if err == nil {
 			return nil
 		}
-		// The machine has no more inotify, for example. The records are looked at now and then.
+		// For example, the inotify limit is reached. The records are polled instead.
 		w.log.Warn("Watching the records failed; pages may update with a delay", "error", err)
 		for range listenAgain / catchUpEvery {
 			w.catchUp(ctx)
@@ -138,8 +136,7 @@ func (w *Watcher) Watch(ctx context.Context) error {
 	}
 }
 
-// listen takes changes as they happen, until ctx ends. ready is called when the records that
-// were there before are in the index.
+// listen handles changes as they happen, until ctx ends. ready is called when the existing records are indexed.
 func (w *Watcher) listen(ctx context.Context, dir string, ready func()) error {
 	changes, err := fsnotify.NewWatcher()
 	if err != nil {
@@ -168,7 +165,7 @@ func (w *Watcher) listen(ctx context.Context, dir string, ready func()) error {
 	}
 }
 
-// catchUp adds the records that the index has not, or has otherwise.
+// catchUp indexes the records that are missing from the index or have changed.
 func (w *Watcher) catchUp(ctx context.Context) {
 	if _, down := w.history.Down(); down {
 		w.behind.Store(true)
@@ -187,7 +184,7 @@ func (w *Watcher) catchUp(ctx context.Context) {
 	}
 }
 
-// changed is told that something happened to a record.
+// changed handles a change of a record.
 func (w *Watcher) changed(ctx context.Context, id string, op fsnotify.Op) {
 	if op.Has(fsnotify.Remove) || op.Has(fsnotify.Rename) || op == fsnotify.Chmod {
 		return
@@ -199,7 +196,7 @@ func (w *Watcher) changed(ctx context.Context, id string, op fsnotify.Op) {
 	w.work.Go(func() { w.look(ctx, id) }) // ends with ctx
 }
 
-// look follows a record if its run goes on; else it is put into the index.
+// look follows a record if its run is in progress, and otherwise indexes it.
 func (w *Watcher) look(ctx context.Context, id string) {
 	r, err := record.Open(w.history.Records().Path(id))
 	if err != nil {
@@ -262,8 +259,7 @@ func (w *Watcher) follow(ctx context.Context, run *Run) {
 	run.tell(true)
 }
 
-// add puts a run into the index. If the disk is full, it is tried again later; pages of
-// other runs go on.
+// add indexes a run. If the disk is full, it retries later; the pages of other runs keep updating.
 func (w *Watcher) add(ctx context.Context, id string) {
 	first := w.waits(id, true)
 	w.adding.Lock()

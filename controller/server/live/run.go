@@ -10,7 +10,7 @@ import (
 	"volant/internal/wait"
 )
 
-// Run is a run that goes on.
+// Run is a run in progress.
 type Run struct {
 	ID     string
 	dir    record.Dir
@@ -45,7 +45,7 @@ func (r *Run) sleep(ctx context.Context) bool {
 	return true
 }
 
-// read takes the lines that have come.
+// read reads the new lines.
 func (r *Run) read() error {
 	changed := false
 	for {
@@ -72,7 +72,7 @@ func (r *Run) tell(ended bool) {
 	r.changes.Add()
 }
 
-// touch has open pages load again.
+// touch makes open pages reload.
 func (r *Run) touch() {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -80,22 +80,21 @@ func (r *Run) touch() {
 	r.changes.Add()
 }
 
-// known tells whether it is known what is run where.
+// known reports whether it is known yet what the run executes, and on which hosts.
 func (r *Run) known() bool {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	return r.builder.Report().Hosts != nil
 }
 
-// View gives what is known so far to do, which keeps nothing of it: it changes.
+// View calls do with the current state. do must not retain it, because it changes.
 func (r *Run) View(do func(report *record.Report, version uint64)) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	do(r.builder.Report(), r.version)
 }
 
-// Wait waits until there is a later version than one that is known. ended says that no
-// other will come.
+// Wait blocks until there is a version after the known one. ended reports that no more will follow.
 func (r *Run) Wait(ctx context.Context, known uint64) (version uint64, ended bool, err error) {
 	for {
 		r.mu.Lock()

@@ -13,7 +13,7 @@ import (
 
 // This file has what differs when several servers share the database.
 
-// retryEvery is how soon a record is tried again that the database did not take.
+// retryEvery is how soon a record is retried that could not be stored in the database.
 const retryEvery = time.Second
 
 // Find is Get for a caller that shows a run's state. It asks the record, which the view lags
@@ -58,7 +58,7 @@ func (w *Watcher) share(ctx context.Context) {
 	}
 }
 
-// copyChanged is told that the copy of another server's record has grown or ended.
+// copyChanged is called when the copy of another server's record has grown or ended.
 func (w *Watcher) copyChanged(dir record.Dir, id string) {
 	if run := w.Get(id); run != nil {
 		run.wake()

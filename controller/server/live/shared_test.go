@@ -154,7 +154,7 @@ func TestFindAfterEnd(t *testing.T) {
 	}
 }
 
-// TestOutage has runs end, begin and go on while PostgreSQL is gone for longer than a lease.
+// TestOutage ends, starts and continues runs while PostgreSQL is down for longer than a lease.
 func TestOutage(t *testing.T) {
 	t.Parallel()
 	pg := storetest.Start(t)

@@ -5,8 +5,8 @@ import (
 	"strings"
 )
 
-// Owner says whose a run is, with all that is derived from it: "PROJECT/JOB" for a job of the
-// server, "PROJECT/" for the project as a whole, and "" for what belongs to no project.
+// Owner identifies what a run and its derived data belong to: "PROJECT/JOB" for a job of the server,
+// "PROJECT/" for the project as a whole, and "" for what belongs to no project.
 type Owner string
 
 // OwnerOf returns the owner for a project and a job. Both may be empty.

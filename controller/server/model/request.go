@@ -60,7 +60,7 @@ type Request struct {
 
 	Requested, Started time.Time
 	Approver           string
-	// ApprovedDigest is the digest of the approved spec, or "" if a5dd2967 recorded the approval.
+	// ApprovedDigest is the digest of the approved spec, or "" if 0.2.0 recorded the approval.
 	ApprovedDigest string
 	// AwaitingSince is when its approval timeout began. It is zero if it never awaited approval.
 	AwaitingSince time.Time

@@ -20,7 +20,7 @@ type RunSpec struct {
 	Project string  `json:"project"`
 	Job     string  `json:"job"`
 	Content Content `json:"content"`
-	// Definition is nil in a request that a5dd2967 wrote, until it is bound to the project.
+	// Definition is nil in a request that 0.2.0 wrote, until it is bound to the project.
 	Definition *Definition `json:"definition,omitempty"`
 	Rules      Rules       `json:"rules"`
 	Options    Options     `json:"options"`

@@ -64,7 +64,7 @@ func weekday(name string) int {
 	return slices.Index(weekdays, name)
 }
 
-// minute reads a time of the day; 24:00 is its end.
+// minute parses a time of day. 24:00 is the end of the day.
 func minute(text string) (int, error) {
 	if text == "24:00" {
 		return 24 * 60, nil
@@ -73,8 +73,8 @@ func minute(text string) (int, error) {
 	return t.Hour()*60 + t.Minute(), err
 }
 
-// Open tells whether the window is open at a time. The hours are those of clocks: on a day
-// on which they change it may be an hour longer or shorter.
+// Open reports whether the window is open at a time. It uses wall-clock time, so it may be an hour longer or
+// shorter on a day on which clocks change.
 func (w *Window) Open(at time.Time) bool {
 	at = at.In(w.Zone)
 	now := at.Hour()*60 + at.Minute()
@@ -84,7 +84,7 @@ func (w *Window) Open(at time.Time) bool {
 	return w.Days[at.Weekday()] && now >= w.From || w.Days[(at.Weekday()+6)%7] && now < w.To
 }
 
-// String writes the window as it is read.
+// String formats the window as it is parsed.
 func (w Window) String() string {
 	var days []string
 	for i := range 7 {

@@ -43,8 +43,8 @@ func writeHeader(b *bytes.Buffer, name, value string) {
 	b.WriteString("\r\n")
 }
 
-// letter writes the mail about a notice. Its subject may have texts of users, which stay
-// text: control characters are gone, and others are encoded.
+// letter builds the mail for a notification. The subject may contain user input, so control characters are
+// removed and others are encoded.
 func letter(w *pending, from string, to []string, now time.Time) []byte {
 	var b bytes.Buffer
 	subject := model.Shorten(record.Cell(w.content.Title), maxSubject)
@@ -69,7 +69,7 @@ func letter(w *pending, from string, to []string, now time.Time) []byte {
 	return b.Bytes()
 }
 
-// plain is a notice as a text.
+// plain renders a notification as plain text.
 func (n *Notification) plain() string {
 	parts := []string{record.Cell(n.Title)}
 	if n.Text != "" {
@@ -162,7 +162,7 @@ func (n *Notifier) mail(ctx context.Context, w *pending, to []string, handed fun
 	return nil
 }
 
-// connect opens a connection that is encrypted, unless the settings say otherwise.
+// connect opens an encrypted connection, unless the settings say otherwise.
 func connect(ctx context.Context, s *settings.SMTP, roots *x509.CertPool) (*smtp.Client, error) {
 	host, _, err := net.SplitHostPort(s.Server)
 	if err != nil {
@@ -200,7 +200,7 @@ func connect(ctx context.Context, s *settings.SMTP, roots *x509.CertPool) (*smtp
 	return c, nil
 }
 
-// authOf is PLAIN, or LOGIN where the server knows that alone.
+// authOf returns PLAIN authentication, or LOGIN if the server supports only that.
 func authOf(c *smtp.Client, s *settings.SMTP, password string) smtp.Auth {
 	host, _, _ := net.SplitHostPort(s.Server) // it was connected
 	_, ways := c.Extension("AUTH")

@@ -25,7 +25,7 @@ import (
 	"volant/controller/server/store"
 )
 
-// office is a server for mail with one account, ana with the password hunter22.
+// office is a mail server with one account, ana with the password hunter22.
 type office struct {
 	address string
 	ways    string // of AUTH

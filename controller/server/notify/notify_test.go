@@ -74,7 +74,7 @@ func newFixture(t *testing.T, on ...string) *fixture {
 	return f
 }
 
-// look makes and sends notices, and returns what came since the last look.
+// look creates and sends notifications, and returns those received since the last call.
 func (f *fixture) look() []string {
 	f.t.Helper()
 	if err := f.evaluate(f.t.Context()); err != nil {
@@ -119,7 +119,7 @@ var (
 	edited  = map[string]sample.Outcome{"web1": {Is: record.Changed, File: "/etc/motd", Before: "a\n", After: "b\n"}}
 )
 
-// TestChanges: one notice for each change of the outcome, and none between.
+// TestChanges: each change of the outcome sends one notification, and an unchanged outcome none.
 func TestChanges(t *testing.T) {
 	f := newFixture(t)
 	for i, c := range []struct {
@@ -167,7 +167,7 @@ func TestChanges(t *testing.T) {
 	}
 }
 
-// TestSilenced: what is wrong on hosts where it is known is no news.
+// TestSilenced: silenced findings cause no notification.
 func TestSilenced(t *testing.T) {
 	f := newFixture(t)
 	f.now = time.Now()
@@ -190,7 +190,7 @@ func TestSilenced(t *testing.T) {
 	}
 }
 
-// TestNext: what somebody is told who wants to know of some outcomes only.
+// TestNext covers targets that want only some outcomes.
 func TestNext(t *testing.T) {
 	for _, c := range []struct {
 		on            []string
@@ -216,8 +216,7 @@ func TestNext(t *testing.T) {
 	}
 }
 
-// TestTries: a server that does not take a notice gets it again, later and later, and at
-// last not any more.
+// TestTries: a refused notification is retried at growing intervals, and finally given up.
 func TestTries(t *testing.T) {
 	f := newFixture(t)
 	f.answer = func(w http.ResponseWriter, r *http.Request) {
@@ -244,7 +243,7 @@ func TestTries(t *testing.T) {
 	}
 }
 
-// TestRepeated: a server that repeats what it was asked tells nobody the secrets of a webhook.
+// TestRepeated: a receiver that echoes the request does not expose the secrets of a webhook.
 func TestRepeated(t *testing.T) {
 	f := newFixture(t)
 	hook := f.Settings.Notify["ops"].Webhook
@@ -274,7 +273,7 @@ func TestRepeated(t *testing.T) {
 	}
 }
 
-// TestOnce: what could have arrived is not sent again.
+// TestOnce: a notification that may have arrived is not sent again.
 func TestOnce(t *testing.T) {
 	f := newFixture(t)
 	f.answer = func(w http.ResponseWriter, _ *http.Request) {
@@ -301,7 +300,7 @@ func TestOnce(t *testing.T) {
 	}
 }
 
-// TestRestart: a new server sends what waits, and not what was being sent.
+// TestRestart: a new server sends queued notifications, but not one that was being sent.
 func TestRestart(t *testing.T) {
 	f := newFixture(t)
 	for _, title := range []string{"waits", "was being sent"} {
@@ -321,8 +320,7 @@ func TestRestart(t *testing.T) {
 	}
 }
 
-// TestElsewhere: a webhook that leads elsewhere is not followed, and its address is told to
-// nobody.
+// TestElsewhere: the redirect of a webhook is not followed, and its URL is not disclosed.
 func TestElsewhere(t *testing.T) {
 	f := newFixture(t)
 	other := httptest.NewServer(http.HandlerFunc(func(http.ResponseWriter, *http.Request) { t.Error("the notice went elsewhere") }))
@@ -351,7 +349,7 @@ func TestElsewhere(t *testing.T) {
 	}
 }
 
-// TestFull: the queue has an end.
+// TestFull: the queue is bounded.
 func TestFull(t *testing.T) {
 	f := newFixture(t)
 	err := f.DB.Update(t.Context(), func(tx *store.Tx) error {
@@ -367,8 +365,8 @@ func TestFull(t *testing.T) {
 	}
 }
 
-// TestExamples: whatever hosts and users write, the ready templates make what the services
-// expect, in which it is a text.
+// TestExamples: the built-in templates produce what the services expect, with any input from hosts and users
+// as literal text.
 func TestExamples(t *testing.T) {
 	const nasty = "\"}<!channel> [a](http://b) ```\n````@all` \x1b[31m\u202e é"
 	for name := range examples {

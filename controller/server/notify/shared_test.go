@@ -8,7 +8,7 @@ import (
 	"volant/controller/server/model"
 )
 
-// TestSentOnce lets several servers judge the same runs and send the same notices.
+// TestSentOnce lets several servers evaluate the same runs and send the same notifications.
 func TestSentOnce(t *testing.T) {
 	t.Setenv("VOLANT_TEST_POSTGRES", "1")
 	f := newFixture(t)

@@ -9,8 +9,8 @@ import (
 	"text/template"
 )
 
-// examples are the templates that settings can name. Texts of hosts and users stay text in
-// each: they call nobody, link nowhere and have no colours.
+// examples are the built-in templates that settings can name. Each shows text from hosts and users literally,
+// without mentions, links or colors.
 var examples = map[string]string{
 	"json":       `{{json .}}`,
 	"slack":      `{"text": {{json (printf "%s\n%s\n%s" (escape .Title) (escape .Text) .URL)}}, "mrkdwn": false, "link_names": false, "unfurl_links": false}`,
@@ -37,7 +37,7 @@ func asJSON(v any) (string, error) {
 	return string(b), err
 }
 
-// code is a block in Markdown that shows a text as it is.
+// code returns a Markdown code block that shows a text literally.
 func code(text string) string {
 	longest, n := 0, 0
 	for _, r := range text {
@@ -52,7 +52,7 @@ func code(text string) string {
 	return fence + "\n" + strings.TrimRight(text, "\n") + "\n" + fence
 }
 
-// parse reads a template, or finds one by its name, and tries it.
+// parse parses a template, or looks one up by name, and tests it.
 func parse(text string) (*template.Template, error) {
 	if !strings.Contains(text, "{{") {
 		known, ok := examples[cmp.Or(text, "json")]

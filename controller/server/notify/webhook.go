@@ -30,7 +30,7 @@ const (
 	maxRead   = 8 << 10 // of that, so that a secret in it is found whole
 )
 
-// post sends a notification to a webhook. handed is called before that could have any of it.
+// post sends a notification to a webhook. It calls handed before the receiver can have any of it.
 func (n *Notifier) post(ctx context.Context, w *pending, to *settings.Webhook, handed func() error) error {
 	address := to.URL
 	hidden := record.Secrets{Masker: masking.New()} // that the other side may repeat
@@ -103,7 +103,7 @@ func (n *Notifier) post(ctx context.Context, w *pending, to *settings.Webhook, h
 	}
 }
 
-// partsOf are the parts of a secret address by which somebody could use it.
+// partsOf returns the parts of a secret URL that would let someone use it.
 func partsOf(address string) []string {
 	out := []string{address}
 	u, err := url.Parse(address)

@@ -13,8 +13,8 @@ import (
 
 const role = "OSUSER_TEST_ROLE"
 
-// TestMain lets the test binary be a server of the packages: no root, but with capabilities
-// that whatever it starts would have, too.
+// TestMain lets the test binary act as a packaged server: not root, but with capabilities that its children
+// would inherit.
 func TestMain(m *testing.M) {
 	change := os.Getenv(role)
 	if change == "" {
@@ -49,8 +49,8 @@ func TestMain(m *testing.M) {
 	os.Exit(0)
 }
 
-// TestConfine: a server that is not root keeps what it needs to work as other users, if it
-// does, and nothing that it starts has any of it.
+// TestConfine: a server that is not root keeps the capabilities to act as other users if it needs them, and
+// its children get none.
 func TestConfine(t *testing.T) {
 	stranger(t)
 	program, err := os.CreateTemp("", "osuser-test-") //nolint:usetesting // others cannot enter the directory of a test

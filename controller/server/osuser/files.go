@@ -12,9 +12,9 @@ import (
 	"volant/internal/jobenv"
 )
 
-// Files are texts that a process gets as open files. They are in memory alone, and gone with
-// the last process that has them, however that ends. So secrets are in no argument, no
-// environment and no directory, and a run needs nothing of the server after its start.
+// Files are texts that a process inherits as open files. They exist only in memory, and disappear with the
+// last process that holds them, however it exits. Secrets therefore appear in no argument, environment or
+// directory, and a run needs nothing from the server after it starts.
 type Files struct {
 	Texts  []string
 	files  []*os.File // behind the texts: the lease and the record
@@ -30,7 +30,7 @@ func (g *Files) Add(text string) string {
 	return fmt.Sprintf("/proc/self/fd/%d", g.next()-1)
 }
 
-// next is the number of the next open file: three are standard input and output.
+// next returns the next file descriptor number. The first three are the standard streams.
 func (g *Files) next() int { return 3 + len(g.Texts) + len(g.files) }
 
 // AddFile takes over an open file and returns its number in the process. No text may follow.
@@ -77,7 +77,7 @@ func (g *Files) Run(cmd *exec.Cmd) error {
 	return cmd.Wait()
 }
 
-// memoryFile is a file in memory that cannot be changed, and that nobody else can open.
+// memoryFile returns a read-only file in memory that no other user can open.
 func memoryFile(text string) (*os.File, error) {
 	fd, err := unix.MemfdCreate("volant", unix.MFD_CLOEXEC|unix.MFD_ALLOW_SEALING)
 	if err != nil {

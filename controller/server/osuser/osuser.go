@@ -1,5 +1,5 @@
-// Package osuser lets the server work as other users of its machine, so that a project's
-// files and processes are apart from those of the server and of other projects.
+// Package osuser lets the server act as other operating system users, which isolates a project's files and
+// processes from those of the server and of other projects.
 //
 // A nil *User is the server's own.
 package osuser
@@ -29,7 +29,7 @@ type User struct {
 	groups   []uint32 // all of them
 }
 
-// Find finds a user that the server can work as, and that can do less than the server.
+// Find looks up a user that the server can act as, and that has fewer privileges than the server.
 func Find(name string) (*User, error) {
 	if err := able(); err != nil {
 		return nil, err
@@ -67,7 +67,7 @@ func Find(name string) (*User, error) {
 	return u, u.Do(func() error { return u.checkHome() })
 }
 
-// checkHome refuses a home that others could fill.
+// checkHome refuses a home directory that other users can write to.
 func (u *User) checkHome() error {
 	st, err := os.Stat(u.Home)
 	if err != nil {
@@ -82,10 +82,10 @@ func (u *User) checkHome() error {
 // ID returns the user ID.
 func (u *User) ID() int { return u.uid }
 
-// StateDir is where `volant` of this user keeps keys, journals and what it knows of agents.
+// StateDir returns the directory in which this user's `volant` keeps keys, journals and known agents.
 func (u *User) StateDir() string { return filepath.Join(u.Home, ".local", "state", "volant") }
 
-// Environ is the environment of a process of the user, made of one of the server.
+// Environ derives the environment of a user's process from that of the server.
 func (u *User) Environ(env []string) []string {
 	if u == nil {
 		return env
@@ -97,7 +97,7 @@ func (u *User) Environ(env []string) []string {
 	return append(out, "HOME="+u.Home, "USER="+u.Name, "LOGNAME="+u.Name)
 }
 
-// Prepare has a command run as the user, with the groups of the user alone.
+// Prepare sets up a command to run as the user, with only the user's groups.
 func (u *User) Prepare(cmd *exec.Cmd) {
 	if u == nil {
 		return
@@ -112,7 +112,7 @@ func (u *User) Prepare(cmd *exec.Cmd) {
 	}
 }
 
-// Signal sends a signal to a process, if it is one of the user.
+// Signal sends a signal to a process if it belongs to the user.
 func (u *User) Signal(pid int, s syscall.Signal) error {
 	if u == nil {
 		return syscall.Kill(pid, s)
@@ -126,9 +126,9 @@ func (u *User) Signal(pid int, s syscall.Signal) error {
 	return nil
 }
 
-// Do works with files as the user: it can open what the user can, and what it makes belongs
-// to the user. So no link in a directory of the user leads the server astray. do starts
-// neither goroutines nor processes.
+// Do accesses files as the user: it has the user's permissions, and the user owns what it creates. A symbolic
+// link in the user's directory therefore gives no access to the server's files. do must start neither
+// goroutines nor processes.
 func (u *User) Do(do func() error) error {
 	if u == nil {
 		return do()
@@ -138,18 +138,18 @@ func (u *User) Do(do func() error) error {
 	return <-done
 }
 
-// errUnchanged says that the kernel did not do what it was asked for.
+// errUnchanged means that the kernel did not apply the change.
 var errUnchanged = errors.New("the server cannot switch to another user")
 
-// Exists tells whether a path is there, for a user.
+// Exists reports whether a path exists for a user.
 func (u *User) Exists(path string) bool {
 	return !errors.Is(u.Do(func() error { _, err := os.Stat(path); return err }), fs.ErrNotExist)
 }
 
-// ErrUnable says that this process can work as no other user.
+// ErrUnable means that this process cannot act as another user.
 var ErrUnable = errors.New("switching users requires root, or the capabilities CAP_SETUID and CAP_SETGID")
 
-// able tells why this process cannot become other users.
+// able returns an error if this process cannot act as other users.
 func able() error {
 	have, err := capabilities()
 	if err != nil || have[0].Effective&changing != changing {

@@ -23,7 +23,7 @@ func stranger(t *testing.T) *User {
 	return &User{Name: "stranger", Home: "/", uid: 64873, gid: 64874}
 }
 
-// TestDo: files are opened and made as the user, while other goroutines go on as the server.
+// TestDo: files are opened and created as the user, while other goroutines continue as the server.
 func TestDo(t *testing.T) {
 	u := stranger(t)
 	top, err := os.MkdirTemp("", "osuser-") //nolint:usetesting // others cannot enter that of a test
@@ -65,8 +65,7 @@ func TestDo(t *testing.T) {
 	}
 }
 
-// TestCommand: a process has the user, the groups and the environment of nobody else, and is
-// ended by nobody else.
+// TestCommand: a process has only its own user, groups and environment, and is not signaled on behalf of another user.
 func TestCommand(t *testing.T) {
 	u := stranger(t)
 	cmd := exec.Command("/bin/sh", "-c", "id -u; id -G; echo $HOME $TMPDIR; grep CapEff /proc/self/status; sleep 60")
@@ -99,7 +98,7 @@ func TestCommand(t *testing.T) {
 	_ = cmd.Wait() // it was ended
 }
 
-// TestFind refuses users that separate nothing.
+// TestFind refuses users that provide no isolation.
 func TestFind(t *testing.T) {
 	stranger(t)
 	for name, want := range map[string]string{"root": "root cannot be used", "volant-nobody": "has no user", "daemon": "must be a directory that only this user owns"} {

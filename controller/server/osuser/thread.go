@@ -11,9 +11,8 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// onThread changes whose files the thread of this goroutine works with. Linux keeps that for
-// each thread; Go starts no thread from one that is locked. The server's memory stays closed
-// to the user: see package private.
+// onThread changes the file system user of this goroutine's thread. Linux keeps that per thread, and Go starts
+// no thread from a locked one. The server's memory stays inaccessible to the user: see package private.
 func (u *User) onThread(do func() error) error {
 	runtime.LockOSThread()
 	groups, err := unix.Getgroups()
@@ -35,7 +34,7 @@ func (u *User) onThread(do func() error) error {
 	return err
 }
 
-// become changes the ids for files of this thread alone.
+// become changes the file system IDs of this thread only.
 func become(uid, gid int, groups []uint32) error {
 	var first unsafe.Pointer
 	if len(groups) > 0 {
@@ -50,7 +49,7 @@ func become(uid, gid int, groups []uint32) error {
 	if err := errors.Join(gerr, uerr); err != nil {
 		return fmt.Errorf("%w: %w", errUnchanged, err)
 	}
-	// These calls say nothing of failures. They tell the last id, and -1 is none.
+	// These calls report no errors. They return the previous ID, and -1 changes nothing.
 	nowGID, _ := unix.SetfsgidRetGid(-1)
 	nowUID, _ := unix.SetfsuidRetUid(-1)
 	if nowGID != gid || nowUID != uid {
@@ -65,8 +64,8 @@ func capabilities() (have [2]unix.CapUserData, err error) {
 	return have, err
 }
 
-// Confine gives up what the server does not need any more once it listens, and keeps the rest
-// from what it starts. change says that it works as other users. Root stays root.
+// Confine drops the capabilities that the server no longer needs once it listens, and keeps child processes
+// from inheriting the rest. change says that it acts as other users. Root stays root.
 func Confine(change bool) error {
 	if os.Geteuid() == 0 {
 		return nil

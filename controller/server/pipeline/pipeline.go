@@ -1,6 +1,6 @@
-// Package pipeline defines the life of a rollout, of steps and of slices as pure functions. Next is
-// the state machine. The executor starts the stages that Due names, evaluates the gates that
-// GatesDue names, and reports the results as events.
+// Package pipeline defines the lifecycle of rollouts, steps and slices as pure functions. Next is the state
+// machine. The executor starts the stages that Due names, evaluates the gates that GatesDue names, and reports
+// the results as events.
 package pipeline
 
 import (

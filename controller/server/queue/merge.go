@@ -13,7 +13,7 @@ func SameRun(a, b model.RunSpec) bool {
 
 // Follows reports whether a request runs the project as it is at the start. A schedule does, so
 // that a correction made during a pause takes effect. So do the check after a hint or a remediation,
-// the retry of a push, which may come after a later push, and a request of a5dd2967, which names no
+// the retry of a push, which may come after a later push, and a request of 0.2.0, which names no
 // content. An approval always fixes the content, and so do a plan and a pipeline.
 func Follows(q *model.Request) bool {
 	return q.Approver == "" && !q.Options.Planned() && q.Options.Parent == nil && !q.Options.IsComparison() &&

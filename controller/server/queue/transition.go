@@ -1,5 +1,5 @@
-// Package queue defines the life of a request as pure functions: Next is its state machine, Admit
-// decides whether it may run, and SameRun whether two requests are one.
+// Package queue defines the lifecycle of a request as pure functions: Next is its state machine, Admit decides
+// whether it may run, and SameRun whether two requests are equivalent.
 package queue
 
 import (
@@ -13,7 +13,7 @@ type Event string
 
 // The events.
 const (
-	Bind      Event = "bind"      // a request of a5dd2967 gets its spec or its approval timeout
+	Bind      Event = "bind"      // a request of 0.2.0 gets its spec or its approval timeout
 	Approve   Event = "approve"   // by an approver
 	Reject    Event = "reject"    // by an approver
 	Expire    Event = "expire"    // nobody has approved it in time

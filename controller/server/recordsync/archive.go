@@ -37,12 +37,12 @@ const (
 	topicRemoved = "records removed"
 )
 
-// ErrUnusable is of a file that cannot be stored, now or later.
+// ErrUnusable means that a file cannot be stored, now or later.
 var ErrUnusable = errors.New("the record cannot be stored")
 
-// Archive is the records of all servers, as one server sees them. Several goroutines may use it.
+// Archive holds the records of all servers, as one server sees them. It is safe for concurrent use.
 type Archive struct {
-	// Lease is how long a record counts as running after its server's last sign of life.
+	// Lease is how long a record counts as running after its server last renewed it.
 	Lease time.Duration
 	// CacheSize is how many bytes the copies of finished runs may take.
 	CacheSize int64
@@ -62,7 +62,7 @@ type Archive struct {
 	tracked map[string]bool // records that processes here write; true: there is something to upload
 }
 
-// New makes the archive of a server whose runs write to a directory. The cache is beside it.
+// New returns the archive of a server whose runs write to a directory. The cache is next to it.
 func New(db *store.DB, own record.Dir) *Archive {
 	cache := filepath.Join(filepath.Dir(string(own)), datadir.RecordCache)
 	return &Archive{

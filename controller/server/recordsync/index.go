@@ -9,8 +9,8 @@ import (
 	"time"
 )
 
-// Postpone has servers try a record that could not be read only once an hour. One of a later
-// release may be able to.
+// Postpone makes servers retry an unreadable record only once an hour. A server of a later release may be able
+// to read it.
 func (a *Archive) Postpone(ctx context.Context, id string) error {
 	return a.db.PostponeRecord(ctx, id, time.Hour)
 }

@@ -93,8 +93,8 @@ func (a *Archive) uploadTracked(ctx context.Context) (failed error) {
 	return failed
 }
 
-// renew renews the leases of all tracked records. One that is not open in the database, or not
-// written any more, is uploaded again, which puts its state right.
+// renew renews the leases of all tracked records. One that is not open in the database, or no longer written,
+// is uploaded again, which corrects its state.
 func (a *Archive) renew(ctx context.Context) error {
 	a.mu.Lock()
 	ids := slices.Collect(maps.Keys(a.tracked))

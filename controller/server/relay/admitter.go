@@ -67,7 +67,7 @@ type admission struct {
 	Groups   []string `json:"groups"`
 }
 
-// ask returns what the command says of a host, if the host can have that. ad may be nil.
+// ask returns the command's result for a host, if the host may have it. ad may be nil.
 func (ad *Admitter) ask(ctx context.Context, db store.Reader, a *arrival, link *model.Enrollment) (*admission, error) {
 	switch {
 	case ad == nil:

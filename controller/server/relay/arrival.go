@@ -151,7 +151,7 @@ func (a *arrival) newHost(ctx context.Context, db store.Reader, link *model.Enro
 	return host, err
 }
 
-// replace gives a host a name, and what its link leaves open of the host that has or had the name.
+// replace gives a host a name. What its link does not specify comes from the host that has or had the name.
 func replace(ctx context.Context, db store.Reader, host *model.EnrolledHost, name string) error {
 	if holder, err := db.EnrolledNameLike(ctx, name); err != nil || holder != "" && holder != name {
 		return cmp.Or(err, refuse("the name %s differs only in case from that of the host %s", name, holder))

@@ -188,7 +188,7 @@ func (h *Hosts) Good(ctx context.Context, secret string) (bool, error) {
 	return link != nil, err
 }
 
-// digest is what is kept of a token, which is long and random.
+// digest returns the stored form of a token, which is long and random.
 func digest(token string) string {
 	sum := sha256.Sum256([]byte("volant enrolment\x00" + token))
 	return hex.EncodeToString(sum[:])

@@ -21,11 +21,11 @@ import (
 	"volant/wire/outbound"
 )
 
-// Hosts are those whose agents may call, in the database.
+// Hosts manages the enrolled hosts in the database.
 type Hosts struct {
 	DB  *store.DB
 	Log *slog.Logger
-	// Changed is called after hosts came or went.
+	// Changed is called after hosts were added or removed.
 	Changed func()
 	// Projects has the projects and jobs that links and hosts can name. It may be nil if they name none.
 	Projects *projects.Manager
@@ -42,7 +42,7 @@ type Hosts struct {
 	groups  groupCache
 }
 
-// NewHosts are those of a database.
+// NewHosts returns the enrolled hosts of a database.
 func NewHosts(db *store.DB, log *slog.Logger) *Hosts {
 	return &Hosts{DB: db, Log: log, Changed: func() {}, Now: time.Now, left: map[string]bool{}, seen: map[string]time.Time{}, unsaved: map[string]model.EnrolledHost{}}
 }
@@ -135,7 +135,7 @@ func (h *Hosts) update(ctx context.Context, known, host model.EnrolledHost) {
 	h.unsaved[string(host.Agent)] = host
 }
 
-// maxText bounds what a host says of itself.
+// maxText bounds the texts that a host reports about itself.
 const maxText = 200
 
 func short(s string) string {
@@ -148,8 +148,8 @@ func short(s string) string {
 	return s[:min(len(s), maxText)]
 }
 
-// hostName makes a name for the inventory of what a host calls itself. Patterns have a
-// meaning for other characters, and a host named 127.0.0.1 would get the tasks for localhost.
+// hostName converts the name that a host reports to an inventory name. Other characters have a meaning in
+// patterns, and a host named 127.0.0.1 would get the tasks for localhost.
 func hostName(s string) string {
 	s = strings.Map(func(r rune) rune {
 		if r >= 'a' && r <= 'z' || r >= 'A' && r <= 'Z' || r >= '0' && r <= '9' || strings.ContainsRune("._-", r) {
@@ -163,8 +163,8 @@ func hostName(s string) string {
 	return s[:min(len(s), maxText)]
 }
 
-// free is a name that no other host or group has, in any inventory that runs on record had. A
-// host never takes the place of another by its name: playbooks may give that one secrets.
+// free returns a name that no other host or group has in the inventory of any recorded run. A host must not
+// take over another's name, because playbooks may give that one secrets.
 func free(ctx context.Context, db store.Reader, name string) (string, error) {
 	for i, try := 2, name; ; i, try = i+1, fmt.Sprintf("%s-%d", name, i) {
 		if taken, err := db.HostNameTaken(ctx, try); !taken {
@@ -173,7 +173,7 @@ func free(ctx context.Context, db store.Reader, name string) (string, error) {
 	}
 }
 
-// Remove takes a host out. Its agent is not let in again without a new token.
+// Remove removes a host. Its agent needs a new token to connect again.
 func (h *Hosts) Remove(ctx context.Context, name string) (key ed25519.PublicKey, err error) {
 	err = h.DB.Update(ctx, func(tx *store.Tx) (err error) {
 		key, err = tx.RemoveEnrolledHost(ctx, name, h.Now())
@@ -185,7 +185,7 @@ func (h *Hosts) Remove(ctx context.Context, name string) (key ed25519.PublicKey,
 	return key, err
 }
 
-// absent says why a run cannot be led to an agent.
+// absent says why a run cannot be connected to an agent.
 func (h *Hosts) absent(ctx context.Context, key ed25519.PublicKey) string {
 	host, _ := h.DB.EnrolledHost(ctx, key) // nil on an error
 	if host == nil {
@@ -200,11 +200,10 @@ func (h *Hosts) saw(key ed25519.PublicKey) {
 	h.seen[string(key)], h.left[string(key)] = h.Now(), true
 }
 
-// keepSeen is how often the database learns when hosts were last seen.
+// keepSeen is how often the times at which hosts were last seen are stored.
 const keepSeen = 5 * time.Minute
 
-// Keep writes down when hosts were last seen, until ctx ends. present are those that are
-// connected.
+// Keep stores when hosts were last seen, until ctx ends. present returns the connected ones.
 func (h *Hosts) Keep(ctx context.Context, present func() []string) {
 	for wait.Sleep(ctx, keepSeen) {
 		h.flush(ctx, present())

@@ -12,12 +12,12 @@ type group struct {
 	Hosts map[string]map[string]string `json:"hosts"`
 }
 
-// plain takes what begins a template out of a text. Variables of an inventory are templates,
-// which run on the server, and a host says what it likes.
+// plain removes template delimiters from a text. Inventory variables are templates that run on the server, and
+// hosts are not trusted.
 var plain = strings.NewReplacer("{", "", "}", "")
 
-// Inventory is an inventory of enrolled hosts, for runs that find the relay's socket at
-// a path. It is YAML, which JSON is.
+// Inventory returns an inventory of enrolled hosts, for runs that find the relay's socket at a path. It is
+// JSON, which is valid YAML.
 func Inventory(list []model.EnrolledHost, socket string) ([]byte, error) {
 	all := struct {
 		group

@@ -14,7 +14,7 @@ import (
 	"volant/wire/outbound"
 )
 
-// TestNoTemplates: what a host says of itself is no template in the inventory.
+// TestNoTemplates: text that a host reports is not a template in the inventory.
 func TestNoTemplates(t *testing.T) {
 	db, err := store.Open(t.Context(), filepath.Join(t.TempDir(), "volant.db"))
 	if err != nil {

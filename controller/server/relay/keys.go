@@ -34,8 +34,8 @@ func (k *Keys) list(set *settings.Settings, project string) outbound.KeyList {
 	return list
 }
 
-// greeting is the stream on which an agent said hello. It carries heartbeats from the agent, and
-// lists of keys to it.
+// greeting is the stream on which an agent sent its Hello. It carries heartbeats from the agent, and lists of
+// keys to it.
 type greeting struct {
 	session.Stream
 	nonce string // empty if the agent takes no lists

@@ -15,8 +15,8 @@ import (
 	"volant/wire/outbound"
 )
 
-// ListenRuns opens the socket by which runs ask for agents. Every user of the machine may
-// connect to it: Access decides, and agents let in only those whose keys they know.
+// ListenRuns opens the socket through which runs ask for agents. Every user of the machine may connect to it:
+// Access decides, and agents accept only keys that they know.
 func ListenRuns(path string) (*net.UnixListener, error) {
 	if err := os.Remove(path); err != nil && !errors.Is(err, fs.ErrNotExist) { // left by a server that was killed
 		return nil, fmt.Errorf("opening the socket for runs: %w", err)
@@ -37,7 +37,7 @@ func (r *Relay) ServeRuns(ctx context.Context, l *net.UnixListener) {
 	r.acceptRuns(ctx, l)
 }
 
-// acceptRuns leads runs to agents, until l is closed.
+// acceptRuns connects runs to agents until l is closed.
 func (r *Relay) acceptRuns(ctx context.Context, l *net.UnixListener) {
 	places := make(chan struct{}, maxRuns)
 	runs := panics.Group{Log: r.Log}

@@ -18,9 +18,9 @@ import (
 	"volant/wire/session"
 )
 
-// An agent calls one server, and runs of all servers need it. So each relay keeps a TLS
-// connection to the TCP port of each other one. It learns there which agents are connected,
-// and opens a stream for each link to one of them. This works without the database.
+// An agent connects to one server, but runs of all servers need it. So each relay keeps a TLS connection to
+// the TCP port of each other one. It learns there which agents are connected, and opens a stream for each link
+// to one of them. This works without the database.
 
 const (
 	peerPoll    = 500 * time.Millisecond

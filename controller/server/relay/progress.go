@@ -27,7 +27,7 @@ type waiter struct {
 	next chan outbound.Progress // holds one; keepProgress skips a waiter that has not taken it
 }
 
-// sendProgress tells an agent how far its own jobs are, until they have ended or it stops listening.
+// sendProgress reports the progress of its own jobs to an agent, until they have ended or it stops listening.
 func (r *Relay) sendProgress(conn session.Conn) {
 	stream, err := conn.AcceptStream(conn.Context())
 	if err != nil {

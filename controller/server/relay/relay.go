@@ -1,10 +1,10 @@
-// Package relay is where agents call that nobody can reach. It keeps one connection to each,
-// and leads the runs of this server to them. What travels inside is encrypted between run
-// and agent with keys of theirs, so the relay can neither read it nor speak for either.
+// Package relay accepts outbound connections from agents that the server cannot reach. It keeps one connection
+// to each agent, and forwards this server's runs to it. The traffic is encrypted end to end between run and
+// agent, so the relay can neither read it nor impersonate either side.
 //
-//	Relay.Serve    accepts agents over UDP, and over TCP with TLS; runs come by a local socket
-//	Hosts          who may call, kept in the database
-//	Hosts.Enroll   lets new hosts in, by a token
+//	Relay.Serve    accepts agents over UDP, and over TCP with TLS; runs use a local socket
+//	Hosts          manages the enrolled hosts in the database
+//	Hosts.Enroll   creates a token with which new hosts enroll
 package relay
 
 import (
@@ -26,21 +26,21 @@ import (
 	"volant/wire/session"
 )
 
-// Options are what a relay works with.
+// Options configure a relay.
 type Options struct {
 	Identity *session.Identity
 	Hosts    *Hosts
 	Address  string // as hosts reach it: host:port
-	// Web answers clients of the TCP port that speak HTTP: new hosts get the agent there.
+	// Web serves HTTP clients on the TCP port, from which new hosts download the agent.
 	Web http.Handler
 	Log *slog.Logger
-	// Begun is when the server started, zero for now: agents take a while to come back.
+	// Begun is when the server started, or zero for now. Agents take a while to reconnect.
 	Begun  time.Time
 	Peers  *Peers // nil for a single server
 	Access *Access
 }
 
-// Relay knows which agents are connected.
+// Relay tracks the connected agents.
 type Relay struct {
 	Options
 
@@ -56,7 +56,7 @@ type Relay struct {
 	peerLost time.Time // when a peer last stopped answering
 }
 
-// agent is one that is connected.
+// agent is a connected agent.
 type agent struct {
 	conn     session.Conn
 	name     string // of the host
@@ -76,9 +76,9 @@ func New(o Options) *Relay {
 const (
 	maxRuns = 4096 // that are connected at a time
 	maxNew  = 1024 // agents that have not said yet who they are
-	// comeBack is how long after the start of the relay its agents may take to call again.
+	// comeBack is how long agents may take to reconnect after the relay starts.
 	comeBack = time.Minute
-	// waitFor is how long a run waits for an agent then.
+	// waitFor is how long a run waits for an agent during that time.
 	waitFor      = 40 * time.Second
 	httpWithin   = 5 * time.Minute
 	headerWithin = 10 * time.Second
@@ -135,10 +135,10 @@ func (r *Relay) Serve(ctx context.Context, udp *net.UDPConn, tcp net.Listener, l
 	}
 }
 
-// anybody may prove a key. What it is good for is decided when the agent says hello.
+// anybody accepts every key in the handshake. The agent is authorized when it sends its Hello.
 func anybody(ed25519.PublicKey) error { return nil }
 
-// acceptTCP serves agents that UDP does not let through, and clients that speak HTTP.
+// acceptTCP serves agents that cannot use UDP, and HTTP clients.
 func (r *Relay) acceptTCP(ctx context.Context, l net.Listener, web *pool) {
 	config := r.Identity.TLSConfig()
 	for {
@@ -241,7 +241,7 @@ func (r *Relay) greet(ctx context.Context, conn session.Conn, from string) (w ou
 	return w, beats, err
 }
 
-// endAll tells all agents that the server ends, so that they come back soon.
+// endAll tells all agents that the server is stopping, so that they reconnect soon.
 func (r *Relay) endAll() {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -266,14 +266,14 @@ func (r *Relay) agent(key ed25519.PublicKey) *agent {
 	return r.agents[string(key)]
 }
 
-// Withdraw ends the connection of an agent.
+// Withdraw closes the connection of an agent.
 func (r *Relay) Withdraw(key ed25519.PublicKey) {
 	if a := r.agent(key); a != nil {
 		_ = a.conn.Close(session.CodeRefused, "this host was removed from the server")
 	}
 }
 
-// Connected tells since when an agent is connected to any server; zero: it is not.
+// Connected returns when an agent connected to any server, or zero if it is not connected.
 func (r *Relay) Connected(key ed25519.PublicKey) time.Time {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -281,7 +281,7 @@ func (r *Relay) Connected(key ed25519.PublicKey) time.Time {
 	return since
 }
 
-// Names are the hosts that are connected, and since when.
+// Names returns the connected hosts, and when each connected.
 func (r *Relay) Names() map[string]time.Time {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -304,7 +304,7 @@ func (r *Relay) Count() int {
 	return len(r.agents)
 }
 
-// present are the keys of all agents that are connected.
+// present returns the keys of all connected agents.
 func (r *Relay) present() []string {
 	r.mu.Lock()
 	defer r.mu.Unlock()

@@ -22,7 +22,7 @@ import (
 //go:embed install.sh
 var installScript string
 
-// Web gives new hosts the agent, on the TCP port of the relay.
+// Web serves the agent to new hosts, on the TCP port of the relay.
 type Web struct {
 	Hosts   *Hosts
 	Agents  bootstrap.Binaries
@@ -32,17 +32,17 @@ type Web struct {
 	Log     *slog.Logger
 }
 
-// pin names the relay's key as curl wants it.
+// pin returns the relay's key in the format that curl uses for pinning.
 func pin(key ed25519.PublicKey) (string, error) {
 	der, err := x509.MarshalPKIXPublicKey(key)
 	sum := sha256.Sum256(der)
 	return "sha256//" + base64.StdEncoding.EncodeToString(sum[:]), err
 }
 
-// Command is what installs the agent on a host with a token: one line for a shell. The token
-// is no argument of a program, so that others on the host do not see it. The key in the line
-// makes sure that the answer is the server's. Without an answer the line fails. sudo drops the
-// proxy variables, and logs those that it is told to keep, so they travel with the script.
+// Command returns the shell line that installs the agent on a host with a token. The token is not a program
+// argument, so other users on the host cannot see it. The pinned key authenticates the server, and the line
+// fails without a response. sudo drops the proxy variables, and logs those that it is told to keep, so they
+// are passed with the script.
 func Command(address string, key ed25519.PublicKey, token string) (string, error) {
 	p, err := pin(key)
 	download := `s=$(printf 'url="https://` + address + `/enrol/` + token + `"' | curl -fsSk --pinnedpubkey '` + p + `' -K -)`

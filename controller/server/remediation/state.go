@@ -1,5 +1,5 @@
-// Package remediation has the rules of automatic remediation as pure functions. Decide derives the
-// next State of a job, and what to request or cancel, from its stored State and the Facts.
+// Package remediation implements the rules of automatic remediation as pure functions. Decide derives the next
+// State of a job, and what to request or cancel, from its stored State and the Facts.
 package remediation
 
 import (

@@ -16,9 +16,9 @@ import (
 )
 
 const (
-	// askedWithin is how long the hosts may take. Those that are silent cost the longest.
+	// askedWithin is how long the hosts may take to answer. Unresponsive ones take the longest.
 	askedWithin = time.Minute
-	// mostQuestions is how many are asked at a time.
+	// mostQuestions bounds the concurrent questions.
 	mostQuestions = 4
 	maxAnswers    = 64 << 20
 )

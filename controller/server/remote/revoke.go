@@ -15,9 +15,8 @@ import (
 	"volant/internal/wait"
 )
 
-// Revoke takes keys of controllers off the hosts of all projects, so that whoever has them
-// has to log in over SSH again. It goes on after it returned; the log says how it ended. The
-// keys of this server stay.
+// Revoke removes controller keys from the hosts of all projects, so that their holders must log in over SSH
+// again. It continues in the background and logs the result. The keys of this server stay.
 func (rm *Service) Revoke(ctx context.Context, keys []string) error {
 	own, err := rm.OwnKeys(ctx)
 	if err != nil {
@@ -36,8 +35,8 @@ func (rm *Service) Revoke(ctx context.Context, keys []string) error {
 	return nil
 }
 
-// OwnKeys are those that runs of this server used. A run that works as another user can name
-// any, so that its keys are those of its project alone; the others are under "".
+// OwnKeys returns the keys that this server's runs used. A run as another user can claim any key, so its keys
+// count only for its project; the others are under "".
 func (rm *Service) OwnKeys(ctx context.Context) (map[string][]string, error) {
 	keys, err := rm.DB.RequestedRunKeys(ctx)
 	out := map[string][]string{}
@@ -50,7 +49,7 @@ func (rm *Service) OwnKeys(ctx context.Context) (map[string][]string, error) {
 	return out, err
 }
 
-// reaches are the different ways in which the jobs of a project reach hosts.
+// reaches returns the distinct ways in which the jobs of a project reach hosts.
 func reaches(p *projects.Project) (out []*model.Definition) {
 	for _, j := range p.Jobs {
 		if d := runspec.AccessOf(j); !slices.ContainsFunc(out, func(o *model.Definition) bool { return reflect.DeepEqual(o, d) }) {
@@ -64,11 +63,10 @@ func (rm *Service) revoke(ctx context.Context, p *projects.Project, key string, 
 	rm.Access.Log(ctx, "key revoked", key, rm.onHosts(ctx, p, j, "agent", "keys", "--revoke", key))
 }
 
-// SpreadRevocations has all hosts told at once of a server that was shut out. Each later run
-// tells its hosts, too.
+// SpreadRevocations immediately tells all hosts about a server that was shut out. Each later run also tells its hosts.
 func (rm *Service) SpreadRevocations() { wait.Signal(rm.revocations) }
 
-// contactHosts asks all hosts a question. The revoked keys travel with every link.
+// contactHosts sends a question to all hosts. Every connection carries the revoked keys.
 func (rm *Service) contactHosts(ctx context.Context) {
 	for _, p := range rm.Projects.List() {
 		for _, j := range reaches(p) {
@@ -77,7 +75,7 @@ func (rm *Service) contactHosts(ctx context.Context) {
 	}
 }
 
-// onHosts runs a command of volant on the inventory of a job, and says for the log where it worked.
+// onHosts runs a command of volant on the inventory of a job, and describes the result for the log.
 func (rm *Service) onHosts(ctx context.Context, p *projects.Project, j *model.Definition, command ...string) string {
 	ctx, cancel := context.WithTimeout(ctx, executor.RevokeWithin)
 	defer cancel()

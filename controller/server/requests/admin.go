@@ -12,7 +12,7 @@ import (
 	"volant/controller/server/store"
 )
 
-// Drain keeps a server from starting runs, or lets it start them again, for the person of ctx.
+// Drain keeps a server from starting runs, or lets it start them again, for the user of ctx.
 func (rs *Service) Drain(ctx context.Context, server string, drain bool) (model.Server, error) {
 	if p := auth.From(ctx); p == nil || !p.Role.May(model.Administrator) {
 		return model.Server{}, model.Errorf("This requires the role administrator.")

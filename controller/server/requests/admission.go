@@ -117,7 +117,7 @@ func newestFile(path string) string {
 	return fmt.Sprintf(" The most recent change is to %q.", path)
 }
 
-// withSecretAnswers returns the spec of a request. One of a5dd2967 does not list its secret answers,
+// withSecretAnswers returns the spec of a request. One of 0.2.0 does not list its secret answers,
 // but has one for every secret prompt.
 func withSecretAnswers(q *model.Request, j *jobs.Job) model.RunSpec {
 	s := q.RunSpec

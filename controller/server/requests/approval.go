@@ -46,7 +46,7 @@ func (rs *Service) Approve(ctx context.Context, id int64, digest string) error {
 	if q.NeedsPlan() {
 		return model.Conflict("The plan of this run is not ready. Review it before you approve.")
 	}
-	if err := runspec.Reviewable(q.Options, rs.Unseal(q)); err != nil { // a5dd2967 may have stored it
+	if err := runspec.Reviewable(q.Options, rs.Unseal(q)); err != nil { // 0.2.0 may have stored it
 		return err
 	}
 	if digest != "" && digest != q.Digest() {
@@ -148,7 +148,7 @@ func (rs *Service) approvers(ctx context.Context, q *model.Request) (string, err
 // Unbound reports whether Bind has yet to give a request its spec.
 func Unbound(q *model.Request) bool { return q.Definition == nil && !q.Unsupported && NeedsApproval(q) }
 
-// Bind gives a request that a5dd2967 wrote its spec, if it needs approval: from then on, a change
+// Bind gives a request that 0.2.0 wrote its spec, if it needs approval: from then on, a change
 // to the project is noticed. Other requests of that release get theirs when they start.
 func (rs *Service) Bind(ctx context.Context, q *model.Request) error {
 	if !Unbound(q) {

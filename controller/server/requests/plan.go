@@ -129,7 +129,7 @@ func refuseUnplanned(q *model.Request, spec model.RunSpec, now *jobs.Job) error 
 		return model.Errorf("The job has been given a rollout since this run was requested. Request it again.")
 	case o.Plan == nil && !d.Plan && (now.Plan || now.Rollout != nil):
 		return model.Errorf("The job now requires a plan, and this run has none. Request it again.")
-	case q.Approver != "" && spec.NeedsPlan(): // by a5dd2967
+	case q.Approver != "" && spec.NeedsPlan(): // by 0.2.0
 		return model.Errorf("This run was approved without its plan. Request it again.")
 	}
 	return nil

@@ -50,7 +50,7 @@ func (rs *Service) SubmitPush(ctx context.Context, project, branch string, recor
 }
 
 // RecoverPush replaces a queued push that a later one has passed without a request of its own.
-// a5dd2967 makes none while another is pending, because it expects that one to run the newest commit.
+// 0.2.0 makes none while another is pending, because it expects that one to run the newest commit.
 // RecoverPush returns store.ErrRequestChanged if q must not start now.
 func (rs *Service) RecoverPush(ctx context.Context, q *model.Request) error {
 	if q.Requester.Kind != model.ByPush || q.Definition == nil || q.Approver != "" || q.Attempt > 1 || q.Options.Parent != nil || q.Options.Planned() || q.Content.Commit == rs.Projects.Commit(q.Project) {

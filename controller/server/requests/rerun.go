@@ -12,7 +12,7 @@ import (
 	"volant/controller/server/model"
 )
 
-// Which names hosts of a run, for another one.
+// Which selects hosts of a run for a rerun.
 type Which string
 
 // The hosts of a run. Other values are those of Marked.
@@ -68,7 +68,7 @@ func (rs *Service) Rerun(ctx context.Context, run string, which Which, only []st
 	return before, o, nil
 }
 
-// Took are the hosts that took part in a run, by name.
+// Took returns the names of the hosts that took part in a run.
 func Took(report *record.Report) []string {
 	var out []string
 	for _, h := range report.Recaps() {
@@ -78,7 +78,7 @@ func Took(report *record.Report) []string {
 	return out
 }
 
-// Chosen are the hosts of a run that which names, by name.
+// Chosen returns the names of the hosts of a run that which selects.
 func Chosen(report *record.Report, which Which) ([]string, error) {
 	if which != "" && which[0] >= '0' && which[0] <= '9' {
 		return which.marked(Took(report))
@@ -108,9 +108,8 @@ func Chosen(report *record.Report, which Which) ([]string, error) {
 	return out, nil
 }
 
-// Marked names hosts by their places among those of Took. It is short enough for the address
-// of a page, also with many hosts: how many there are, a letter, and their places, as
-// ranges or as bits.
+// Marked encodes hosts by their positions in the result of Took. It is short enough for a URL, even with many
+// hosts: their number, a letter, and the positions as ranges or as bits.
 func Marked(places []int, all int) Which {
 	places = slices.DeleteFunc(slices.Clone(places), func(i int) bool { return i < 0 || i >= all })
 	if len(places) == 0 {

@@ -6,7 +6,7 @@ import (
 	"testing"
 )
 
-// TestMarked: marks are short enough for an address, and mean the same hosts again.
+// TestMarked: the encoding is short enough for a URL, and decodes to the same hosts.
 func TestMarked(t *testing.T) {
 	names := make([]string, many)
 	for i := range names {
@@ -38,5 +38,5 @@ func TestMarked(t *testing.T) {
 	}
 }
 
-// many is how many hosts somebody can run a job on again.
+// many is how many hosts a rerun must support.
 const many = 10_000

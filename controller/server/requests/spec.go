@@ -50,7 +50,7 @@ func (rs *Service) Seal(s model.RunSpec, secrets map[string]string) (string, err
 
 // Unseal returns the secrets of a request, or nil if this server does not have the key.
 func (rs *Service) Unseal(q *model.Request) (secrets map[string]string) {
-	for _, o := range []model.Options{store.LegacyOptions(q.RunSpec), q.Options} { // the second if a5dd2967 sealed them
+	for _, o := range []model.Options{store.LegacyOptions(q.RunSpec), q.Options} { // the second if 0.2.0 sealed them
 		if q.Sealed != "" && rs.Sealer.Open(sealLabel(q.RunSpec, o), q.Sealed, &secrets) == nil {
 			return secrets
 		}

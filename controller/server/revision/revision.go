@@ -1,6 +1,6 @@
-// Package revision says which revisions a job has had, which one each host runs, and what follows
-// from that for the host. A revision is what a job would apply: its content, variables and prompt values.
-// All functions are pure.
+// Package revision derives the revisions of a job, the one that each host runs, and the resulting status and
+// action for the host. A revision is what a job would apply: its content, variables and prompt values. All
+// functions are pure.
 package revision
 
 import (
@@ -15,7 +15,7 @@ import (
 	"volant/controller/server/model"
 )
 
-// Status says how far a revision has come. The values are part of the API.
+// Status is the progress of a revision. The values are part of the API.
 type Status string
 
 // The statuses.

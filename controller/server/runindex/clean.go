@@ -11,7 +11,7 @@ import (
 	"volant/controller/server/store"
 )
 
-// Clean removes records and their rows of the index, as far as keep says.
+// Clean removes records and their rows in the index, according to keep.
 func (h *History) Clean(ctx context.Context, keep record.Keep, now time.Time) error {
 	keep, err := h.withPlans(ctx, keep, now)
 	if err != nil {

@@ -16,8 +16,8 @@ type Column struct {
 // maxColumns is how many groups are named.
 const maxColumns = 12
 
-// Arrange puts each host into the largest of its groups that does not have nearly all
-// hosts: those tell little. groups has the hosts of each group, also others.
+// Arrange puts each host into its largest group, ignoring groups that contain nearly all hosts. groups has the
+// members of each group, which may include other hosts.
 func Arrange(hosts []string, groups map[string][]string) []*Column {
 	left := setOf(hosts)
 	members := map[string][]string{}

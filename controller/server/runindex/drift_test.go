@@ -12,8 +12,7 @@ import (
 // key is that of a controller.
 const key = "SHA256:0123456789012345678901234567890123456789012"
 
-// TestDrift: a check run that would change a host says why the host is not as the project
-// wants it.
+// TestDrift: a check run that would change a host says why the host differs from the project.
 func TestDrift(t *testing.T) {
 	files := map[string]string{"site.yml": "1", "roles/nginx/templates/nginx.conf.j2": "2", "group_vars/db.yml": "3", "host_vars/web2.yml": "4"}
 	with := func(path, digest string) map[string]string {
@@ -58,8 +57,7 @@ func TestDrift(t *testing.T) {
 	}
 }
 
-// TestStillDrifted: what had drifted before the project changed is not taken for a part of
-// the change.
+// TestStillDrifted: drift from before a change of the project is not attributed to that change.
 func TestStillDrifted(t *testing.T) {
 	f := newFixture(t)
 	applied := site(four, nil)
@@ -76,8 +74,7 @@ func TestStillDrifted(t *testing.T) {
 	f.states("after the project changed", model.States{Hosts: 4, InSync: 1, Drifted: 1, Pending: 2})
 }
 
-// TestNew: what was never applied on a host has not drifted, and a host of the inventory
-// that no job knows is new, too.
+// TestNew: a host on which a job was never applied is new, not drifted. So is a host of the inventory that is in no job.
 func TestNew(t *testing.T) {
 	f := newFixture(t)
 	f.run(site([]string{"web1"}, nil))

@@ -5,7 +5,7 @@ import (
 	"testing"
 )
 
-// TestGroupsOfTwoInventories: a host that stands in two inventories has the groups of both.
+// TestGroupsOfTwoInventories: a host in two inventories has the groups of both.
 func TestGroupsOfTwoInventories(t *testing.T) {
 	f := newFixture(t)
 	has := func(when string, want ...string) {

@@ -19,7 +19,7 @@ import (
 	"volant/internal/testkit/testwait"
 )
 
-// fixture is an index, and a way to run things an hour ago, one a minute.
+// fixture is an index whose runs start an hour ago, one per minute.
 type fixture struct {
 	*runindex.History
 	t    testing.TB
@@ -60,7 +60,7 @@ func (f *fixture) run(r sample.Run) string {
 	return id
 }
 
-// states waits until the fleet is so: an answer is used for a little while.
+// states waits until the fleet has these states, because results are cached briefly.
 func (f *fixture) states(when string, want model.States) {
 	f.t.Helper()
 	var diff string
@@ -76,7 +76,7 @@ func (f *fixture) states(when string, want model.States) {
 	}
 }
 
-// site is a run of one task, which ends so on some hosts.
+// site returns a run of one task, with the given outcomes on some hosts.
 func site(hosts []string, ends map[string]sample.Outcome) sample.Run {
 	return sample.Run{
 		Hosts: hosts, Groups: map[string][]string{"web": {"web1", "web2", "web3"}, "db": {"db1"}},
@@ -126,13 +126,13 @@ func TestFleet(t *testing.T) {
 		t.Errorf("cells: %q", got)
 	}
 
-	// A run that changes them mends them, and a host that is not asked for stays as it is.
+	// A run that changes the hosts brings them in sync, and a host outside its limit keeps its status.
 	mend := site([]string{"web1", "web2"}, map[string]sample.Outcome{"web1": changed, "web2": failed})
 	mend.Limit = "web1,web2"
 	f.run(mend)
 	f.states("after mending", model.States{Hosts: 4, InSync: 2, Failed: 1, Unreachable: 1})
 
-	// A host that a whole run does not have any more is left out.
+	// A host that is missing from a complete run is left out.
 	f.run(site([]string{"web1", "web2", "web3"}, nil))
 	f.states("without db1", model.States{Hosts: 3, InSync: 3})
 
@@ -280,7 +280,7 @@ func TestSearch(t *testing.T) {
 	}
 }
 
-// TestReindex: the index is the same when it was made again.
+// TestReindex: a rebuilt index equals the original.
 func TestReindex(t *testing.T) {
 	f := newFixture(t)
 	f.run(site(four, map[string]sample.Outcome{"db1": failed}))
@@ -307,7 +307,7 @@ func TestReindex(t *testing.T) {
 	}
 }
 
-// TestRecordThatComes: a record that is sent here has nothing in it when it is first seen.
+// TestRecordThatComes: a record that is being received is empty when it is first seen.
 func TestRecordThatComes(t *testing.T) {
 	f := newFixture(t)
 	const key = "SHA256:AAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAA"
@@ -337,8 +337,7 @@ func TestRecordThatComes(t *testing.T) {
 	}
 }
 
-// TestClean: old runs leave the records and the index; of others what happened on hosts
-// goes first.
+// TestClean: old runs are removed from the records and the index. Newer ones first lose their results.
 func TestClean(t *testing.T) {
 	f := newFixture(t)
 	f.next = time.Now().Add(-50 * time.Hour)
@@ -375,7 +374,7 @@ func TestClean(t *testing.T) {
 	}
 }
 
-// TestClaimedJob: a run that somebody sends is none of this server's, whatever it says.
+// TestClaimedJob: a reported run does not belong to a job of this server, whatever job it names.
 func TestClaimedJob(t *testing.T) {
 	f := newFixture(t)
 	run := site(sample.Names("web", 2), nil)

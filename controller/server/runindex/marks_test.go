@@ -12,8 +12,8 @@ import (
 	"volant/internal/testkit/testwait"
 )
 
-// TestMarks: who looks after a finding is said as long as it lasts, and a silenced one needs
-// no look until its time, on the hosts that it had.
+// TestMarks: an acknowledgment is shown as long as the finding lasts, and a silence hides it until it expires,
+// on the hosts that it had.
 func TestMarks(t *testing.T) {
 	f := newFixture(t)
 	failing := func(hosts ...string) string {
@@ -23,7 +23,7 @@ func TestMarks(t *testing.T) {
 		}
 		return f.run(site(four, ends))
 	}
-	// fleet waits until it is so: an answer is used for a little while.
+	// fleet waits until the fleet is as expected, because results are cached briefly.
 	fleet := func(when string, good func(*runindex.Fleet) bool) *runindex.Fleet {
 		t.Helper()
 		var got *runindex.Fleet

@@ -19,8 +19,8 @@ const (
 	maxKey = 2000
 )
 
-// JobName is what a run counts as a run of: a playbook of a project, with tags where
-// only a part of it is run. It is "" for what is run once, such as ad-hoc commands.
+// JobName returns the job that a run belongs to: a playbook of a project, with the tags if only a part is run.
+// It is "" for one-off runs, such as ad hoc commands.
 func JobName(s *record.Summary) string {
 	if s.Command == "adhoc" || s.Command == undoCommand && (s.Job == "" || strings.HasSuffix(s.Job, "/adhoc")) {
 		return ""
@@ -31,7 +31,7 @@ func JobName(s *record.Summary) string {
 	if s.Hosts == nil || len(s.Playbooks) == 0 {
 		return ""
 	}
-	// A checkout of CI has another path than that of a colleague.
+	// Checkouts of the same project have different paths, for example in CI.
 	project := filepath.Base(s.Dir)
 	var names []string
 	for _, p := range s.Playbooks {
@@ -53,7 +53,7 @@ func JobName(s *record.Summary) string {
 	return clipped(name, maxTitle)
 }
 
-// InventoryName tells the inventories of a project apart, wherever its checkout is.
+// InventoryName identifies an inventory of a project, wherever its checkout is.
 func InventoryName(s *record.Summary) string {
 	if s.Hosts == nil {
 		return ""

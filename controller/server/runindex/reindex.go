@@ -8,8 +8,8 @@ import (
 	"volant/controller/server/store"
 )
 
-// Reindex makes the index again from the records. done is told how many of them are in it.
-// Records that cannot be read are left out, and named in the error.
+// Reindex rebuilds the index from the records. done is called with the number indexed. Unreadable records are
+// left out, and named in the error.
 func (h *History) Reindex(ctx context.Context, done func(n, of int)) error {
 	if err := h.write(ctx, func(tx *store.Tx) error { return tx.ClearIndex(ctx) }); err != nil {
 		return err

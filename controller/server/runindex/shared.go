@@ -22,7 +22,7 @@ import (
 // topic is that of notifications about Changes.
 const topic = "changes"
 
-// outageCheck is how soon open pages hear that the database is gone.
+// outageCheck is how soon open pages are notified of a database outage.
 const outageCheck = 250 * time.Millisecond
 
 func (h *History) share() {
@@ -34,7 +34,7 @@ func (h *History) share() {
 // Archive has the records of all servers. It is nil with SQLite.
 func (h *History) Archive() *recordsync.Archive { return h.archive }
 
-// Down tells whether the database has stopped answering, and when.
+// Down reports whether the database has stopped answering, and when.
 func (h *History) Down() (since time.Time, down bool) { return h.db.Down() }
 
 // Record returns the directory in which the record of any server's run can be read now. A

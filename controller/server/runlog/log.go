@@ -76,7 +76,7 @@ type Log struct {
 // Large reports whether parsing all results would take too long for a page.
 func (l *Log) Large() bool { return l.results > 10_000 || l.bytes > 8<<20 }
 
-// Cache keeps the outlines of the records that were read last. Several goroutines may use it.
+// Cache keeps the outlines of the records that were read last. It is safe for concurrent use.
 type Cache struct {
 	mu   sync.Mutex
 	list []*cached // the latest first

@@ -16,7 +16,7 @@ const twoDayFields = `{cron: "30 0 5,10,12 * sat", zone: UTC, missed: once`
 
 func TestSettingDaysRepeatsNothing(t *testing.T) {
 	f := newFixture(t, twoDayFields+"}")
-	// As a5dd2967 left it, with the name that it uses.
+	// As 0.2.0 left it, with the name that it uses.
 	storetest.Exec(t, f.DB, "INSERT INTO schedules (name, seen) VALUES ('infra/site 0s30 0 5,10,12 * sat UTC false', $1)", start.UnixMilli())
 	f.schedule(twoDayFields + ", days: any}")
 	f.expect(3*day, 0) // 5 January has passed under the old meaning

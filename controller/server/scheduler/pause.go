@@ -83,7 +83,7 @@ func (s *Scheduler) setPaused(ctx context.Context, project, job, id string, paus
 	})
 }
 
-// oneRelease fails during a rolling upgrade: a5dd2967 would fire a paused schedule.
+// oneRelease fails during a rolling upgrade: 0.2.0 would fire a paused schedule.
 func oneRelease(ctx context.Context, tx *store.Tx) error {
 	servers, err := tx.Servers(ctx)
 	servers = slices.DeleteFunc(servers, func(s model.Server) bool { return !s.Up() })

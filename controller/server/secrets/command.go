@@ -13,8 +13,8 @@ import (
 
 const (
 	commandWithin = 30 * time.Second
-	// keepFor is how long it is believed what a command has printed. Webhooks, which anybody
-	// may send, then start it once a minute at most.
+	// keepFor is how long the output of a command is cached. Webhooks, which anyone may send, thus start it at
+	// most once a minute.
 	keepFor  = time.Minute
 	maxError = 300
 )
@@ -70,7 +70,7 @@ func (s *Store) run(ctx context.Context, words []string) (string, error) {
 	return string(out.text), nil
 }
 
-// bounded keeps the beginning of what is written to it.
+// bounded keeps only the beginning of what is written to it.
 type bounded struct {
 	text []byte
 	most int

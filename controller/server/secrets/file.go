@@ -11,8 +11,8 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// credentials is where systemd puts those of services. It sees to it that nobody else reads
-// them, by access lists that look like a mode for a group.
+// credentials is systemd's directory for the credentials of services. systemd protects them with ACLs, which
+// look like group permissions in the mode.
 const credentials = "/run/credentials/"
 
 // readPrivate reads a file that nobody else may read.

@@ -37,14 +37,13 @@ type Entry struct {
 	Text     []byte   `json:"text"`
 }
 
-// Sealed are the secrets that the data directory has. The server and commands may use them
-// at the same time.
+// Sealed holds the sealed secrets of a data directory. The server and commands may use them concurrently.
 type Sealed struct {
 	dir, path, key string
 	db             *store.DB // nil: they are in the file at path
 }
 
-// NewSealed are those of a data directory.
+// NewSealed returns the sealed secrets of a data directory.
 func NewSealed(dir string, s *settings.Settings) *Sealed {
 	sealed := &Sealed{dir: dir, path: filepath.Join(dir, SealedName), key: s.SealKeyPath(dir)}
 	// A backup has the key in the directory, wherever it was before.
@@ -114,7 +113,7 @@ func (s *Sealed) decrypt(b []byte) (map[string]Entry, error) {
 	return out, nil
 }
 
-// Change lets do change the sealed secrets. The first change makes the key.
+// Change calls do to change the sealed secrets. The first change creates the key.
 func (s *Sealed) Change(do func(all map[string]Entry) error) error {
 	return s.change(func(all map[string]Entry) error {
 		defer maps.Copy(all, takeIdentities(all))
@@ -155,8 +154,7 @@ func (s *Sealed) change(do func(all map[string]Entry) error) error {
 	})
 }
 
-// Rekey seals the secrets with a new key. Whenever it is broken off, the key that is there
-// opens them.
+// Rekey seals the secrets with a new key. If it is interrupted at any point, the key on disk still opens them.
 func (s *Sealed) Rekey() error { return s.locked(s.rekey) }
 
 func (s *Sealed) rekey(all map[string]Entry, encrypted []byte) error {
@@ -218,7 +216,7 @@ func (s *Sealed) put(path string, text []byte) error {
 	return datadir.Own(s.dir, path)
 }
 
-// identity is the key; fs.ErrNotExist where there is none.
+// identity returns the key, or fs.ErrNotExist.
 func (s *Sealed) identity() (*age.X25519Identity, error) {
 	b, err := readPrivate(s.key)
 	if err != nil {

@@ -1,6 +1,5 @@
-// Package secrets has the private keys, passwords and tokens of jobs. They come from files,
-// programs or the environment, as the server's settings say, or are sealed in the data
-// directory:
+// Package secrets provides the private keys, passwords and tokens of jobs. They come from files, programs or
+// the environment, according to the server's settings, or are sealed in the data directory:
 //
 //	secrets.age   all sealed secrets, encrypted by age
 //	seal.key      the key that opens them, unless the settings name another place
@@ -28,10 +27,10 @@ import (
 // Max bounds a secret.
 const Max = 1 << 20
 
-// ErrUnknown is of a secret that there is not, or not for this project.
+// ErrUnknown means that a secret does not exist, or that the project may not use it.
 var ErrUnknown = errors.New("there is no such secret")
 
-// Store reads secrets. Several goroutines may use it.
+// Store reads secrets. It is safe for concurrent use.
 type Store struct {
 	settings *settings.Settings
 	dir      string
@@ -141,7 +140,7 @@ func (s *Store) variable(name string) string {
 	return ""
 }
 
-// Check tells why the sealed secrets cannot be opened, before a job needs one.
+// Check returns an error if the sealed secrets cannot be opened, so that this is known before a job needs one.
 func (s *Store) Check() error {
 	_, err := s.sealed.All()
 	return err
@@ -156,7 +155,7 @@ func (s *Store) Environ() []string {
 	})
 }
 
-// said is what a command printed.
+// said is the cached output of a command.
 type said struct {
 	turn  chan struct{} // full while the command runs; it guards text, err and at
 	words []string      // of the command

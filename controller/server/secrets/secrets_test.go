@@ -24,7 +24,7 @@ func write(t *testing.T, path, text string, mode os.FileMode) string {
 	return path
 }
 
-// TestRead reads secrets of each kind, and refuses what is none.
+// TestRead reads secrets of each kind, and refuses invalid ones.
 func TestRead(t *testing.T) {
 	dir := t.TempDir()
 	write(t, filepath.Join(dir, "own"), "from a file\r\n", 0o600)

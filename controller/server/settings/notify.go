@@ -11,7 +11,7 @@ import (
 	"volant/internal/lazyregexp"
 )
 
-// SMTP is the server that takes mail.
+// SMTP configures the mail server.
 type SMTP struct {
 	Server       string `yaml:"server"` // its name and port
 	From         string `yaml:"from"`
@@ -40,7 +40,7 @@ func (n Notify) Wants(outcomes ...string) bool {
 	})
 }
 
-// Webhook is an address that is told by HTTP.
+// Webhook is a URL that receives notifications over HTTP.
 type Webhook struct {
 	URL      string            `yaml:"url"`
 	Secret   string            `yaml:"secret"`   // that has the address, where who knows it may use it
@@ -59,16 +59,16 @@ const (
 	OnRepair      = "repair"      // each run of automatic remediation
 )
 
-// Outcomes are those of jobs that there can be notices of.
+// Outcomes are the outcomes of jobs that can be notified.
 var Outcomes = []string{"ok", "changed", "drifted", "unreachable", "failed", "interrupted", "no hosts", "unknown", OnApproval, OnUndo, OnPipeline, OnRemediation, OnAlert, OnRepair, OnConvergence}
 
 // outcomeAliases are other names that the key on accepts.
 var outcomeAliases = map[string]string{"recovered": "ok", "no_hosts": "no hosts"}
 
-// DefaultOutcomes are told where the settings name none.
+// DefaultOutcomes are notified if the settings name none.
 var DefaultOutcomes = []string{"ok", "drifted", "unreachable", "failed", "interrupted", "no hosts", OnApproval, OnUndo, OnPipeline, OnRemediation, OnAlert, OnConvergence}
 
-// NoNotify are those of some names that are no place where notices go.
+// NoNotify returns those of the names that are not notification targets.
 func (s *Settings) NoNotify(names []string) string {
 	return strings.Join(slices.DeleteFunc(slices.Clone(names), func(name string) bool { _, ok := s.Notify[name]; return ok }), ", ")
 }
@@ -139,7 +139,7 @@ func (s *Settings) checkNotify() error {
 	return nil
 }
 
-// CheckWebhook refuses what is no address of a webhook. It does not repeat it.
+// CheckWebhook refuses an invalid webhook URL. The error does not quote it.
 func CheckWebhook(address string) error {
 	u, err := url.Parse(address)
 	if err != nil || u.Scheme != "http" && u.Scheme != "https" || u.Host == "" {

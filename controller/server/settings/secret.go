@@ -9,7 +9,7 @@ import (
 	"volant/internal/lazyregexp"
 )
 
-// Secret says where a private key, a password or a token comes from: one of the three.
+// Secret says where a private key, a password or a token comes from. Exactly one source is set.
 type Secret struct {
 	File     string   `yaml:"file"`
 	Command  []string `yaml:"command"`  // a program with its arguments, which prints it
@@ -21,7 +21,7 @@ type Secret struct {
 // settings name another one.
 const SealKeyName = "seal.key"
 
-// secretForm is what secrets may be called: their names are parts of options.
+// secretForm matches valid names of secrets, which become parts of command-line options.
 var secretForm = lazyregexp.New(`^[A-Za-z0-9_][A-Za-z0-9_.-]{0,99}$`)
 
 // CheckSecretName refuses a name that no secret can have.

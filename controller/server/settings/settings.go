@@ -26,8 +26,7 @@ import (
 // Name is the file's name in the data directory.
 const Name = "server.yml"
 
-// Settings are what the file may say. docs/reference/server-yml.md explains every key; a test compares
-// the two.
+// Settings is the content of server.yml. docs/reference/server-yml.md explains every key; a test compares the two.
 type Settings struct {
 	Listen    string     `yaml:"listen"`
 	URL       string     `yaml:"url"` // the address that people know the server by
@@ -61,17 +60,17 @@ type Settings struct {
 	replaced atomic.Pointer[Settings] // see Current
 }
 
-// Relay is where agents call that nobody can reach.
+// Relay is the address for agents that connect outbound.
 type Relay struct {
 	Listen  string `yaml:"listen"`  // address and port, for UDP and TCP; "": there is no relay
 	Address string `yaml:"address"` // as hosts reach it
-	// PeerAddress is how other servers reach this one, past the load balancer.
+	// PeerAddress is how other servers reach this one, bypassing the load balancer.
 	PeerAddress string `yaml:"peer_address"`
 	// Admit is a program with its arguments that verifies the proofs of new hosts.
 	Admit []string `yaml:"admit"`
 }
 
-// Project is a folder whose jobs the server runs, or a git repository.
+// Project is a directory or a git repository whose jobs the server runs.
 type Project struct {
 	Path     string   `yaml:"path"`
 	User     string   `yaml:"user"`     // of the machine, that it works as; default: the server's own
@@ -103,7 +102,7 @@ type Keep struct {
 	Runs    Duration `yaml:"runs"`
 }
 
-// Records is the same as package record has it.
+// Records converts the setting to the type of package record.
 func (k Keep) Records() record.Keep {
 	return record.Keep{Results: time.Duration(k.Results), Size: int64(k.Size), Runs: time.Duration(k.Runs)}
 }
@@ -124,8 +123,7 @@ func Defaults() *Settings {
 	}
 }
 
-// Read reads the file of a data directory, which need not be there. Names of files in it
-// are relative to the directory.
+// Read reads the file of a data directory, which need not exist. File names in it are relative to the directory.
 func Read(dir string) (*Settings, error) {
 	text, err := ReadFile(dir)
 	if err != nil {
@@ -195,7 +193,7 @@ func Parse(dir string, text []byte) (*Settings, error) {
 	return s, s.Check()
 }
 
-// Check refuses settings that do not go together.
+// Check refuses settings that conflict.
 func (s *Settings) Check() error {
 	if (s.TLS.Certificate == "") != (s.TLS.Key == "") {
 		return errors.New("TLS requires both a certificate and a key")
@@ -259,7 +257,7 @@ func (s *Settings) Check() error {
 	return s.checkBasePath(u)
 }
 
-// Address is where people find the server, which listens at an address.
+// Address returns the public URL of a server that listens at an address.
 func (s *Settings) Address(at net.Addr) string {
 	switch {
 	case s.URL != "":

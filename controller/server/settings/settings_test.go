@@ -130,7 +130,7 @@ func TestDocumented(t *testing.T) {
 	}
 }
 
-// TestNotify refuses places where no notice can go.
+// TestNotify refuses invalid notification targets.
 func TestNotify(t *testing.T) {
 	const smtp = "smtp: {server: 'a:25', from: v@example.com}\n"
 	for text, want := range map[string]string{

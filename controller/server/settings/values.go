@@ -30,7 +30,7 @@ func (s *Size) UnmarshalText(text []byte) error {
 // Networks are addresses, one by one or as networks.
 type Networks []Network
 
-// Contains tells whether an address is one of them.
+// Contains reports whether an address is one of them.
 func (n Networks) Contains(a netip.Addr) bool {
 	return slices.ContainsFunc(n, func(n Network) bool { return n.Contains(a.Unmap()) })
 }

@@ -38,7 +38,7 @@ func (d *DB) Close() error {
 	return errors.Join(err, d.read.Close(), d.write.Close())
 }
 
-// Shared tells whether this is PostgreSQL, which other servers may use at the same time.
+// Shared reports whether this is PostgreSQL, which other servers may use at the same time.
 func (d *DB) Shared() bool { return d.pg != nil }
 
 // nowSQL is an SQL expression for the database's clock, in milliseconds since 1970.
@@ -58,7 +58,7 @@ func (d *DB) Now(ctx context.Context) (time.Time, error) {
 	return time.UnixMilli(ms), nil
 }
 
-// Down tells whether PostgreSQL has stopped answering, and when. Meanwhile all calls fail at
+// Down reports whether PostgreSQL has stopped answering, and when. Meanwhile all calls fail at
 // once with ErrUnavailable.
 func (d *DB) Down() (since time.Time, down bool) {
 	if d.pg != nil {

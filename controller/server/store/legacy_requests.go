@@ -8,8 +8,8 @@ import (
 	"volant/controller/server/model"
 )
 
-// This file is all that is known about how a5dd2967 reads and writes requests. It has no spec and
-// no cause, and may share the table during a rolling upgrade.
+// This file contains all knowledge of how 0.2.0 reads and writes requests. That release has no spec and no
+// cause, and may share the table during a rolling upgrade.
 
 // legacyOptions is the column options.
 type legacyOptions struct {
@@ -19,11 +19,11 @@ type legacyOptions struct {
 	RealLimit *string `json:"real_limit,omitempty"`
 }
 
-// legacyRefusal is a limit that a5dd2967 refuses at the start, because it names a file. Its pages
+// legacyRefusal is a limit that 0.2.0 refuses at the start, because it names a file. Its pages
 // show the limit, and its retries copy it.
 const legacyRefusal = "@this-run-needs-a-newer-Volant"
 
-// legacyCanRun reports whether a5dd2967 honors all that a spec says about its command. It lists
+// legacyCanRun reports whether 0.2.0 honors all that a spec says about its command. It lists
 // what that release knows, so a new field of Options or Definition counts as soon as it is set.
 func legacyCanRun(s model.RunSpec) bool {
 	known, o := s, s.Options
@@ -44,7 +44,7 @@ func legacyCanRun(s model.RunSpec) bool {
 	return known.Encode() == s.Encode()
 }
 
-// LegacyOptions returns the options that make a5dd2967 run no more than a spec asks for.
+// LegacyOptions returns the options that make 0.2.0 run no more than a spec asks for.
 func LegacyOptions(s model.RunSpec) model.Options {
 	o := s.Options
 	if s.Definition != nil && len(o.Hosts) > 0 {
@@ -81,7 +81,7 @@ func decodeLegacySpec(s *model.RunSpec, options string, isUser bool) error {
 }
 
 // RequestCause returns the cause of a request from its columns state, cause and error. Where
-// a5dd2967 made the last change, only the message has it.
+// 0.2.0 made the last change, only the message has it.
 func RequestCause(state model.RequestState, cause model.Cause, message string) model.Cause {
 	switch {
 	case message == "": // it clears the message when a record arrives late

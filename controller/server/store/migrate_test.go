@@ -39,7 +39,7 @@ func TestLaterRelease(t *testing.T) {
 	}
 }
 
-// TestMigrationsOnlyAdd holds migrations to what the release before can run on.
+// TestMigrationsOnlyAdd checks that the previous release can run on the migrated schema.
 func TestMigrationsOnlyAdd(t *testing.T) {
 	comment := regexp.MustCompile(`--.*`)
 	additive := regexp.MustCompile(`^($|CREATE TABLE |CREATE INDEX |DROP INDEX |UPDATE |ALTER TABLE \w+ ADD COLUMN \w+ (\S+$|.* DEFAULT ))`)

@@ -18,7 +18,7 @@ var ErrRequestChanged = errors.New("the request has changed")
 // requestIsOpen is the condition of the index requests_open_all. Without it, SQLite reads all requests.
 const requestIsOpen = "state IN ('asked', 'waiting', 'running', 'pipeline')"
 
-// stateDelegated is the stored state of a request that runs as a pipeline. To a5dd2967, 'running'
+// stateDelegated is the stored state of a request that runs as a pipeline. To 0.2.0, 'running'
 // without a live server would be an orphan.
 const stateDelegated = "pipeline"
 

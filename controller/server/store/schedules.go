@@ -19,7 +19,7 @@ var ErrFired = errors.New("the scheduled time is already recorded")
 type ScheduleCursor struct {
 	Time   time.Time
 	Days   string
-	Spread time.Duration // negative in a row that a5dd2967 added
+	Spread time.Duration // negative in a row that 0.2.0 added
 }
 
 // ScheduleCursors returns the cursors by schedule name.

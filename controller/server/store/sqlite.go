@@ -12,12 +12,12 @@ import (
 	"modernc.org/sqlite"
 )
 
-// options of every connection.
+// options apply to every connection.
 const options = "_pragma=journal_mode(WAL)&_pragma=synchronous(NORMAL)&_pragma=busy_timeout(10000)" +
 	"&_pragma=foreign_keys(1)&_pragma=journal_size_limit(67108864)&_txlock=immediate"
 
-// writerOptions have auto_vacuum first: it counts for a new file alone. Setting it takes the
-// write lock, for which a new reader must not wait.
+// writerOptions set auto_vacuum first, which affects only a new file. Setting it takes the write lock, for
+// which a new reader must not wait.
 const writerOptions = "?_pragma=auto_vacuum(2)&" + options
 
 // readers is how many queries run at a time.
@@ -84,8 +84,7 @@ func (d *DB) fileSize() int64 {
 	return sum
 }
 
-// Copy writes a sound copy of a database to a new file, while others write to it, also
-// other processes.
+// Copy writes a consistent copy of a database to a new file, even while this or other processes write to it.
 func Copy(ctx context.Context, from, to string) error {
 	db, err := openFile(from, "?"+options)
 	if err != nil {

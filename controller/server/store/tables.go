@@ -7,7 +7,7 @@ import (
 	"strings"
 )
 
-// table describes one that has data.
+// table describes a table that holds data.
 type table struct {
 	name    string
 	columns []column

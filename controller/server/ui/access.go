@@ -10,7 +10,7 @@ import (
 	"volant/controller/server/model"
 )
 
-// form are the problems and the results of the forms of a page, by the name of the form.
+// form holds the errors and the results of a page's forms, by the name of the form.
 type form struct {
 	Problem map[string]string
 	Secret  string // a token or a link, which is shown once
@@ -32,7 +32,7 @@ func pathID(r *http.Request, wildcard string) int64 {
 	return id
 }
 
-// done are what pages say after a form did something and sent the reader back.
+// done has the confirmations that pages show after a form's redirect.
 var done = map[string]string{
 	"password":   "Your password was changed, and your other sessions were ended.",
 	"session":    "The session has ended.",
@@ -49,7 +49,7 @@ var done = map[string]string{
 	"enrollment": "The enrollment link is revoked. Hosts that have used it stay enrolled.",
 }
 
-// back sends the reader to a page that says what was done.
+// back redirects to a page that shows a confirmation.
 func back(w http.ResponseWriter, r *http.Request, path, what string) error {
 	return redirect(w, r, path+"?done="+what)
 }
@@ -95,7 +95,7 @@ func (p *accountPages) loggingIn(w http.ResponseWriter, r *http.Request) error {
 	return redirect(w, r, next)
 }
 
-// clipped is what is shown again of a text that somebody typed.
+// clipped shortens user input that is shown again.
 func clipped(s string) string { return s[:min(len(s), 200)] }
 
 func (p *accountPages) logout(w http.ResponseWriter, r *http.Request) error {
@@ -134,7 +134,7 @@ func (p *accountPages) oidcCallback(w http.ResponseWriter, r *http.Request) erro
 	return redirect(w, r, next)
 }
 
-// invitedPage lets somebody choose a password.
+// invitedPage lets a user choose a password.
 type invitedPage struct {
 	form
 	*model.Invitation // nil for a link that does not count
@@ -180,7 +180,7 @@ func (p *accountPages) accept(w http.ResponseWriter, r *http.Request) error {
 	return redirect(w, r, "/")
 }
 
-// scopes are what a person may make tokens for, with what they mean.
+// scopes are the token scopes that a user may choose, with their descriptions.
 func scopes(r model.Role, may *model.Permissions) []choice {
 	all := []choice{
 		{string(model.ScopeReport), "report: upload runs"},
@@ -197,7 +197,7 @@ func scopes(r model.Role, may *model.Permissions) []choice {
 
 type choice struct{ Value, Text string }
 
-// lasting are the times that a token can last.
+// lasting returns the lifetimes that a token can have.
 func lasting(r model.Role) []choice {
 	var out []choice
 	for _, days := range []int{7, 30, auth.TokenDays, 365} {

@@ -10,7 +10,7 @@ import (
 	"volant/controller/server/model"
 )
 
-// accountPage is what a person sees of his own login.
+// accountPage shows the user's own account.
 type accountPage struct {
 	form
 	*model.Account
@@ -72,7 +72,7 @@ func (p *accountPages) changePassword(w http.ResponseWriter, r *http.Request) er
 	return back(w, r, "/account", "password")
 }
 
-// connectOIDC lets somebody with a password log in with the provider, too.
+// connectOIDC links the provider to the account of a user with a password.
 func (p *accountPages) connectOIDC(w http.ResponseWriter, r *http.Request) error {
 	o := p.Access.Provider()
 	if o == nil {
@@ -84,7 +84,7 @@ func (p *accountPages) connectOIDC(w http.ResponseWriter, r *http.Request) error
 	} else if err != nil {
 		return err
 	}
-	// Browsers do not follow a form to another site, as the policy of these pages asks.
+	// The Content-Security-Policy keeps browsers from following a form's redirect to another site.
 	w.Header().Set("Refresh", "0; url="+to)
 	return p.show(w, r, http.StatusOK, "continue", &Page{Title: o.Name(), Section: "account", Data: map[string]string{"Name": o.Name(), "To": to}})
 }
@@ -104,7 +104,7 @@ func (p *accountPages) makeToken(w http.ResponseWriter, r *http.Request) error {
 	return p.showAccount(w, r, http.StatusCreated, form{Secret: secret})
 }
 
-// removeToken is for the page of all tokens, too.
+// removeToken also serves the page of all tokens.
 func (p *accountPages) removeToken(w http.ResponseWriter, r *http.Request) error {
 	if err := p.Access.RemoveToken(r.Context(), pathID(r, "id")); err != nil {
 		return notFoundIfMistaken(err)

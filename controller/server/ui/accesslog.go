@@ -88,7 +88,7 @@ func (p *adminPages) auditList(r *http.Request) (*List, error) {
 	return l, nil
 }
 
-// logSpreadsheet gives the log as CSV.
+// logSpreadsheet writes the audit log as CSV.
 func (p *adminPages) logSpreadsheet(w http.ResponseWriter, r *http.Request) error {
 	q, err := logQuery(r.URL.Query())
 	if err != nil {

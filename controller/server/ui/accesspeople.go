@@ -12,7 +12,7 @@ import (
 	"volant/controller/server/model"
 )
 
-// accessPage is who may do what.
+// accessPage lists users and their access.
 type accessPage struct {
 	form
 	People      []model.Account
@@ -93,7 +93,7 @@ func (p *adminPages) withdraw(w http.ResponseWriter, r *http.Request) error {
 	return back(w, r, "/access", "invitation")
 }
 
-// personPage is one of the people.
+// personPage shows one user.
 type personPage struct {
 	form
 	*model.Account
@@ -145,7 +145,7 @@ func (p *adminPages) showPerson(w http.ResponseWriter, r *http.Request, status i
 	return p.show(w, r, status, "person", &Page{Title: name, Section: "admin", Tab: "Users", Data: page}, page.List)
 }
 
-// changePerson does what a form of a person's page asks for.
+// changePerson handles the forms on a user's page.
 func (p *adminPages) changePerson(w http.ResponseWriter, r *http.Request) error {
 	ctx, name, action := r.Context(), r.PathValue("name"), r.PathValue("action")
 	reason := r.PostForm.Get("reason")
@@ -178,7 +178,7 @@ func (p *adminPages) changePerson(w http.ResponseWriter, r *http.Request) error 
 	return back(w, r, page, action)
 }
 
-// soon is how long before its end a token is pointed out.
+// soon is how long before its expiry a token is highlighted.
 const soon = 14 * 24 * time.Hour
 
 // tokensPage lists the tokens of all users.

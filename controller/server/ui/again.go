@@ -51,7 +51,7 @@ func (p *runPages) again(w http.ResponseWriter, r *http.Request) error {
 	return p.show(w, r, http.StatusOK, "again", &Page{Title: "Rerun " + page.Title, Section: "runs", Data: page})
 }
 
-// marked leads from marked hosts to the preview of a run on them, whose address names them.
+// marked redirects to the preview of a run on the marked hosts, which its URL encodes.
 func (p *runPages) marked(w http.ResponseWriter, r *http.Request) error {
 	report, err := p.report(r.Context(), r.PathValue("run"))
 	if err != nil {
@@ -72,7 +72,7 @@ func (p *runPages) marked(w http.ResponseWriter, r *http.Request) error {
 	return redirect(w, r, againURL(report.Summary, which))
 }
 
-// againOn leads to the preview of a run on the hosts of a kind.
+// againOn redirects to the preview of a run on the hosts of a kind.
 func (p *runPages) againOn(w http.ResponseWriter, r *http.Request) error {
 	_, s, err := p.History.Summary(r.Context(), r.PathValue("run"))
 	if err != nil {
@@ -96,8 +96,8 @@ type expected struct {
 	Clean    bool
 }
 
-// expect finds what the last check of a job found on some hosts; nil hosts are all. It is
-// nil where there was no check, or the last one had other launch options.
+// expect returns what the last check of a job found on some hosts; nil selects all. It returns nil if there
+// was no check, or if the last one had other launch options.
 func (p *jobPages) expect(ctx context.Context, job string, hosts []string, variant record.Variant) (*expected, error) {
 	checks, err := p.History.Index.Runs(ctx, model.RunQuery{Job: job, Check: "yes", NoUndo: true, Limit: 1})
 	if err != nil || len(checks) == 0 || checks[0].Finished.IsZero() {

@@ -6,8 +6,7 @@ import (
 	"volant/controller/record"
 )
 
-// keptReports is how many reports of ended runs wait in memory for the next reader, as long
-// as they are not larger than keptWeight together.
+// keptReports is how many reports of finished runs are cached, as long as their total size is within keptWeight.
 const (
 	keptReports = 8
 	keptWeight  = 64 << 20

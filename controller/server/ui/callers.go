@@ -14,7 +14,7 @@ import (
 	"volant/controller/server/relay"
 )
 
-// callersPage lists the hosts that call the server.
+// callersPage lists the enrolled hosts.
 type callersPage struct {
 	form
 	Hosts          []callerLine

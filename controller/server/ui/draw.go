@@ -16,7 +16,7 @@ type share struct {
 	n           int
 }
 
-// bar draws shares of a whole. A few hosts of very many are still seen.
+// bar draws shares of a whole. Very small shares stay visible.
 func bar(shares ...share) template.HTML {
 	sum := 0
 	for _, s := range shares {
@@ -41,13 +41,13 @@ func bar(shares ...share) template.HTML {
 		x-2, strings.Join(words, ", "), strings.Join(parts, "")))
 }
 
-// runBar draws how many hosts did how.
+// runBar draws the numbers of hosts by outcome.
 func runBar(c record.Counts) template.HTML {
 	return bar(share{"ok", "ok", c.OK}, share{"changed", "changed", c.Changed}, share{"failed", "failed", c.Failed}, share{"lost", "unreachable", c.Unreachable})
 }
 
-// grid draws outcomes of many tasks or jobs on the same hosts, one line each. Where there
-// are many hosts, a cell is several of them, and the worst one shows.
+// grid draws outcomes of many tasks or jobs on the same hosts, one line each. With many hosts, a cell covers
+// several and shows the worst outcome.
 type grid struct {
 	columns []*runindex.Column
 	buckets []int // cells of each column
@@ -77,7 +77,7 @@ func newGrid(columns []*runindex.Column) *grid {
 	return g
 }
 
-// severity orders outcomes: the worst of a cell's hosts shows.
+// severity orders outcomes, so that a cell can show the worst of its hosts.
 const severity = " s.ipncuf"
 
 // classes of outcomes.

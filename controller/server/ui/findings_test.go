@@ -12,7 +12,7 @@ import (
 	"volant/internal/testkit/sample"
 )
 
-// TestSilence silences a finding on the first page, and lets it speak again.
+// TestSilence silences a finding on the home page, and removes the silence.
 func TestSilence(t *testing.T) {
 	s := newSite(t)
 	s.add(sample.Run{Begun: time.Now().Add(-time.Minute), Hosts: sample.Names("web", 3), Tasks: []sample.Task{

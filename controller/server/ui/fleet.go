@@ -14,7 +14,7 @@ import (
 	"volant/controller/server/runindex"
 )
 
-// fleetPage is the first page.
+// fleetPage is the home page.
 type fleetPage struct {
 	*runindex.Fleet
 	Group       string
@@ -69,7 +69,7 @@ type jobLine struct {
 	Strip *strip
 }
 
-// goingRun is a run that goes on, in one line.
+// goingRun summarizes a run in progress in one line.
 type goingRun struct {
 	ID, Title, Who string
 	Begun          time.Time
@@ -166,7 +166,7 @@ func (p *fleetPages) addHistory(ctx context.Context, page *fleetPage, period run
 	return err
 }
 
-// running are the runs that go on.
+// running returns the runs in progress.
 func (p *fleetPages) running(ctx context.Context) []*goingRun {
 	var out []*goingRun
 	for _, run := range p.Live.Visible(ctx) {
@@ -175,7 +175,7 @@ func (p *fleetPages) running(ctx context.Context) []*goingRun {
 	return out
 }
 
-// goingOf says where a run is.
+// goingOf returns the progress of a run.
 func goingOf(r *record.Report) *goingRun {
 	g := &goingRun{ID: r.ID, Title: runindex.Title(r.Summary), Who: r.User, Begun: r.Begun, Number: len(r.Tasks), Counts: record.Count(r.Recaps())}
 	if g.Number > 0 {
@@ -188,7 +188,7 @@ func goingOf(r *record.Report) *goingRun {
 	return g
 }
 
-// mark notes that the reader looks after a finding, or silences it.
+// mark acknowledges or silences a finding.
 func (p *fleetPages) mark(w http.ResponseWriter, r *http.Request) error {
 	m := &model.Mark{
 		Reason: strings.TrimSpace(r.PostForm.Get("reason")),
@@ -207,7 +207,7 @@ func (p *fleetPages) mark(w http.ResponseWriter, r *http.Request) error {
 	return redirect(w, r, "/")
 }
 
-// unmark takes a mark back.
+// unmark removes a mark.
 func (p *fleetPages) unmark(w http.ResponseWriter, r *http.Request) error {
 	if err := p.History.Unmark(r.Context(), pathID(r, "mark")); err != nil {
 		return err

@@ -69,10 +69,10 @@ func hostURL(parts ...string) string {
 	return "/runs/" + url.PathEscape(parts[0]) + "/hosts/" + name
 }
 
-// hostOf is the name that hostURL wrote.
+// hostOf decodes the name that hostURL encoded.
 func hostOf(value string) string { return strings.TrimPrefix(value, "\x00") }
 
-// at is a time, which a script shows in the reader's zone.
+// at renders a time, which a script converts to the reader's zone.
 func at(t time.Time) template.HTML {
 	if t.IsZero() {
 		return "never"
@@ -100,7 +100,7 @@ func ago(d time.Duration) string {
 	return unit(int(d.Hours()/24), "day")
 }
 
-// took is a duration for people.
+// took formats a duration.
 func took(d time.Duration) string {
 	switch {
 	case d == 0:
@@ -115,7 +115,7 @@ func took(d time.Duration) string {
 	return strings.TrimSuffix(fmt.Sprintf("%d h %d min", int(d.Hours()), int(d.Minutes())%60), " 0 min")
 }
 
-// class is how a state looks: each has a colour and a shape.
+// class returns the CSS class of a state. Each has a color and a shape.
 func class(state any) string {
 	switch fmt.Sprint(state) {
 	case string(record.StateFailed), string(record.StateSomeFailed), string(record.StateNoHosts), string(model.HostFailed):
@@ -134,7 +134,7 @@ func class(state any) string {
 	return "none"
 }
 
-// limited is a limit as people read it: a long list of hosts was a file.
+// limited formats a limit for display. A long list of hosts was passed as a file.
 func limited(limit string) string {
 	const chosen = "individually selected hosts"
 	if own, _, ok := strings.Cut(limit, ",@/proc/self/fd/"); ok {
@@ -187,7 +187,7 @@ func options(names []string, selected string) template.HTML {
 
 func first(n int, names []string) []string { return names[:min(n, len(names))] }
 
-// oneLine is the beginning of a message.
+// oneLine returns the beginning of a message.
 func oneLine(s string) string { return model.Shorten(record.Headline(s), 300) }
 
 // loginHint says how to let a job log in to hosts that refused it, "" for other messages.
@@ -203,7 +203,7 @@ func loginHint(message string) string {
 	return ""
 }
 
-// markedCode shows what stands between backticks as code.
+// markedCode renders the text between backticks as code.
 func markedCode(s string) template.HTML {
 	var out strings.Builder
 	for i, part := range strings.Split(s, "`") {
@@ -216,7 +216,7 @@ func markedCode(s string) template.HTML {
 	return template.HTML(out.String()) //nolint:gosec // escaped above
 }
 
-// diffClass is how a line of a difference looks.
+// diffClass returns the CSS class of a line of a diff.
 func diffClass(line string) string {
 	switch {
 	case strings.HasPrefix(line, "+++"), strings.HasPrefix(line, "---"), strings.HasPrefix(line, "@@"):

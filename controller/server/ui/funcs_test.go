@@ -10,7 +10,7 @@ import (
 	"volant/wire"
 )
 
-// TestLoginHint: whoever starts the first job learns what the server lacks.
+// TestLoginHint: a failed login to the hosts explains what the server lacks.
 func TestLoginHint(t *testing.T) {
 	for message, want := range map[string]string{
 		"Failed to connect to the host via ssh: Host key verification failed.":                        "StrictHostKeyChecking=accept-new",
@@ -24,7 +24,7 @@ func TestLoginHint(t *testing.T) {
 	}
 }
 
-// TestTook: whole minutes and hours have no rest.
+// TestTook: whole minutes and hours are shown without a remainder.
 func TestTook(t *testing.T) {
 	for d, want := range map[time.Duration]string{
 		time.Minute: "1 min", 70 * time.Second: "1 min 10 s", 2 * time.Hour: "2 h", 90 * time.Minute: "1 h 30 min",

@@ -65,7 +65,7 @@ func (p *renderer) fail(w http.ResponseWriter, r *http.Request, err error) {
 	}
 }
 
-// mistaken reports whether an error is about what the reader has entered in a form of an account.
+// mistaken reports whether an error is about the input of an account form.
 func mistaken(err error) bool { return errors.As(err, new(auth.InputError)) }
 
 // notFoundIfMistaken is for calls whose only input is in the path.

@@ -13,7 +13,7 @@ import (
 	"volant/internal/py/value"
 )
 
-// hostPage is what is known of a host.
+// hostPage shows a host.
 type hostPage struct {
 	*runindex.Host
 	Runs       []*model.Run

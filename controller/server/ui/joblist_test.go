@@ -8,8 +8,7 @@ import (
 	"testing"
 )
 
-// TestJobPages: the list has the next planned time, and hosts that somebody chose are those
-// of a single command, too.
+// TestJobPages: the list has the next scheduled time, and the selected hosts also apply to an ad hoc command.
 func TestJobPages(t *testing.T) {
 	dir := t.TempDir()
 	for name, text := range map[string]string{

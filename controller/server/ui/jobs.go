@@ -17,7 +17,7 @@ import (
 	"volant/controller/server/scheduler"
 )
 
-// jobPage is a job before it is started: what it would do where.
+// jobPage shows a job before it is started: what it would do on which hosts.
 type jobPage struct {
 	Project    string
 	Job        *jobs.Job
@@ -78,7 +78,7 @@ func (p *jobPages) job(w http.ResponseWriter, r *http.Request) error {
 	return p.showJob(w, r, http.StatusOK, page)
 }
 
-// repeats fills in what a run that is asked for once more has from the one before.
+// repeats fills in the options that a rerun takes from the earlier run.
 func (p *jobPages) repeats(ctx context.Context, page *jobPage) error {
 	if page.Again == "" {
 		return nil

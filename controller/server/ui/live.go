@@ -15,14 +15,13 @@ import (
 )
 
 const (
-	// tellEvery is how often a page hears of changes at most.
+	// tellEvery is the minimum interval between the change events of a page.
 	tellEvery = 500 * time.Millisecond
-	// stillHere is how often something is sent at least, so that proxies keep the
-	// connection.
+	// stillHere is the interval of keepalives, so that proxies keep the connection open.
 	stillHere = 15 * time.Second
 )
 
-// news says that a page has changed.
+// news is the event that a page has changed.
 type news struct {
 	Version uint64 `json:"version"`
 	Ended   bool   `json:"ended,omitempty"` // no more will come
@@ -31,7 +30,7 @@ type news struct {
 // waiter waits for a version after one that is known.
 type waiter func(ctx context.Context, known uint64) (news, error)
 
-// liveFleet tells of changes of the index, and of runs that begin or go on.
+// liveFleet streams changes of the index, and of runs that start or are in progress.
 func (p *fleetPages) liveFleet(w http.ResponseWriter, r *http.Request) {
 	tell(w, r, func(ctx context.Context, known uint64) (news, error) {
 		for {
@@ -48,7 +47,7 @@ func (p *fleetPages) liveFleet(w http.ResponseWriter, r *http.Request) {
 	})
 }
 
-// liveRun tells of changes of a run that goes on.
+// liveRun streams changes of a run in progress.
 func (p *runPages) liveRun(w http.ResponseWriter, r *http.Request) error {
 	id := r.PathValue("run")
 	run := p.Live.Find(r.Context(), id)
@@ -73,9 +72,8 @@ func (p *runPages) liveRun(w http.ResponseWriter, r *http.Request) error {
 	return nil
 }
 
-// tell sends news as server-sent events, each with its version as id, so that a
-// connection that broke goes on where it was. With ?poll it answers at once: for proxies
-// that hold events back.
+// tell sends changes as server-sent events, each with its version as the ID, so that a broken connection can
+// resume. With ?poll it responds at once, for proxies that buffer events.
 func tell(w http.ResponseWriter, r *http.Request, next waiter) {
 	known, _ := strconv.ParseUint(r.URL.Query().Get("version"), 10, 64)
 	if last := r.Header.Get("Last-Event-ID"); last != "" {

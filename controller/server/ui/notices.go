@@ -11,7 +11,7 @@ import (
 // shownNotices is how many the list filters and sorts. A link leads to older ones.
 const shownNotices = 1000
 
-// noticesPage lists what people were told.
+// noticesPage lists the notifications.
 type noticesPage struct {
 	Deliveries []*notify.Delivery
 	List       *List
@@ -43,7 +43,7 @@ func (p *adminPages) notices(w http.ResponseWriter, r *http.Request) error {
 	return p.show(w, r, http.StatusOK, "notices", adminPage("Notifications", page), page.List)
 }
 
-// testNotice lets an administrator see whether notices arrive.
+// testNotice sends a test notification for an administrator.
 func (p *adminPages) testNotice(w http.ResponseWriter, r *http.Request) error {
 	if !isAdmin(r.Context()) {
 		return errRole

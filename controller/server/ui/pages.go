@@ -1,5 +1,4 @@
-// Package ui is what the server shows in a browser. Pages are made here as HTML, and
-// work without scripts but for live updates.
+// Package ui serves the web interface. Pages are rendered as HTML on the server, and need scripts only for live updates.
 //
 // Texts of hosts and users are never trusted: html/template escapes them, and the few
 // places that make HTML themselves (draw.go) write numbers and fixed names alone.
@@ -102,7 +101,7 @@ type Page struct {
 	Section string // of the navigation: fleet, runs, jobs, hosts, admin or account
 	Tab     string // within the section admin
 	Admin   []adminTab
-	// Live is where the page hears of changes; "" for one that has none.
+	// Live is the URL of the page's change events, or "" for a static page.
 	Live    string
 	Version uint64 // of what it shows, where there is a Live
 	Person  *model.User
@@ -113,8 +112,7 @@ type Page struct {
 	Data    any
 }
 
-// partOnly is the header of requests for the main part of a page, which scripts put in
-// place of the one that is shown.
+// partOnly is the header of requests for only the main part of a page, which scripts swap in.
 const partOnly = "Volant-Part"
 
 // Render writes a page.
@@ -153,8 +151,7 @@ func (p *renderer) execute(name string, page *Page, part bool) ([]byte, error) {
 	return bytes.Map(visible, b.Bytes()), err
 }
 
-// visible replaces what changes the order in which a browser shows the text around it:
-// names and messages come from hosts.
+// visible replaces bidirectional control characters, because names and messages come from hosts.
 func visible(r rune) rune {
 	if r < 0x80 && r >= ' ' || r == '\n' || r == '\t' || r == '\r' {
 		return r
@@ -172,8 +169,7 @@ func write(w http.ResponseWriter, status int, body []byte) {
 	_, _ = w.Write(body) // a reader who left
 }
 
-// Error writes a page that says what went wrong. err goes to the log where the server is
-// at fault, and to the reader otherwise.
+// Error writes an error page. err is logged if it is a server error, and shown to the reader otherwise.
 func (p *renderer) Error(w http.ResponseWriter, r *http.Request, status int, err error) {
 	if r.Context().Err() != nil { // the reader left
 		return
@@ -209,7 +205,7 @@ func errorPage(title, text string) *Page {
 	return &Page{Title: title, Data: struct{ Title, Text string }{title, text}}
 }
 
-// outage answers for a page that needs the database. It loads again when that is back.
+// outage answers for a page that needs the database. The page reloads when the database is back.
 func (p *renderer) outage(w http.ResponseWriter, r *http.Request) {
 	page := errorPage("Database unavailable", "This page requires the database. Try again when it is available.")
 	if r.Method == http.MethodGet && auth.From(r.Context()) != nil {

@@ -26,7 +26,7 @@ import (
 	"volant/internal/testkit/storetest"
 )
 
-// site is pages over made-up records, seen by a person who is logged in.
+// site serves the pages over sample records, for a user who is logged in.
 type site struct {
 	http.Handler
 	pages    http.Handler // without a user
@@ -103,7 +103,7 @@ func TestNoJobs(t *testing.T) {
 	}
 }
 
-// TestHostileNames: names that hosts and users chose are texts and nothing else.
+// TestHostileNames: names that hosts and users chose are rendered as plain text.
 func TestHostileNames(t *testing.T) {
 	s := newSite(t)
 	names := []string{"<script>alert(1)</script>", `a"b onload=x`, "rtl\u202egnp.exe", "esc\x1b[31m", "..", "new\nline"}
@@ -126,7 +126,7 @@ func TestHostileNames(t *testing.T) {
 	}
 }
 
-// TestPages looks at every page about one failed run.
+// TestPages visits every page about one failed run.
 func TestPages(t *testing.T) {
 	if got := newSite(t).get("/", http.StatusOK); !strings.Contains(got, "There are no runs yet") {
 		t.Errorf("the first page of a new server: %s", got)

@@ -65,7 +65,7 @@ func newPlanView(r *http.Request, report *plan.Report, hidden string, err error)
 	return v
 }
 
-// detailClass is how a line of plan.Resource.Details looks.
+// detailClass returns the CSS class of a line of plan.Resource.Details.
 func detailClass(line string) string {
 	return map[string]string{"+": "add", "-": "del"}[line[:min(1, len(line))]]
 }

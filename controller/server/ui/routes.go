@@ -15,8 +15,7 @@ import (
 	"volant/controller/server/scheduler"
 )
 
-// Register adds the pages to a mux. What it serves is for people who are logged in, but
-// for /static/.
+// Register adds the pages to a mux. All but /static/ are for users who are logged in.
 func (p *Pages) Register(root *http.ServeMux) {
 	mux, o := http.NewServeMux(), p.o
 	root.Handle("/", p.withForm(mux))

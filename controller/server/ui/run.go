@@ -193,7 +193,7 @@ func (p *runPages) runTab(w http.ResponseWriter, r *http.Request, tab string, da
 	return nil
 }
 
-// requestOfRun is the request that this server made a run for, nil for none.
+// requestOfRun returns the request for which this server started a run, or nil.
 func (p *views) requestOfRun(r *http.Request, id string, number int64) *model.Request {
 	if number == 0 {
 		return nil

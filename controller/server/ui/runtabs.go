@@ -11,7 +11,7 @@ import (
 	"volant/controller/server/runlog"
 )
 
-// summaryTab is what came of a run.
+// summaryTab shows the result of a run.
 type summaryTab struct {
 	*runHead
 	Bar   template.HTML

@@ -1,8 +1,8 @@
-// Package yamlfile reads the server's YAML files into structs, and names every mistake
-// with its place. Nothing is passed over: a key that nobody knows is a mistake, too.
+// Package yamlfile decodes the server's YAML files into structs, and reports every error with its position. An
+// unknown key is an error too.
 //
 // Fields have the tag yaml, and may have the tag alias with an older name of their key.
-// Where a list is asked for, a single value is a list of one.
+// Where a list is expected, a single value is a list of one.
 package yamlfile
 
 import (
@@ -23,7 +23,7 @@ import (
 	"volant/internal/source"
 )
 
-// At is a value with its place in the file, for mistakes that are found later.
+// At is a value with its position in the file, for errors that are found later.
 type At[T any] struct {
 	Value        T
 	Line, Column int
@@ -36,7 +36,7 @@ func (a *At[T]) inner(n *yaml.Node) any {
 
 type placed interface{ inner(n *yaml.Node) any }
 
-// Placed is a struct that is told where it stands.
+// Placed is a struct that receives its position in the file.
 type Placed interface{ Stands(line, column int) }
 
 // Reader is a value that reads its own node. name is that of its key.
@@ -47,7 +47,7 @@ type Reader interface {
 // Short is a struct that may be written as a single value.
 type Short interface{ Expand(scalar *yaml.Node) }
 
-// File is one that is read.
+// File is a file that is being read.
 type File struct {
 	Path string
 	// Noun is what a key is called in messages, such as "setting".
@@ -56,10 +56,10 @@ type File struct {
 	once     []string // see WrongOnce
 }
 
-// Mistakes are all that were found, in order.
+// Mistakes has all errors found, in order.
 func (f *File) Mistakes() []error { return f.mistakes }
 
-// Wrong notes a mistake.
+// Wrong records an error.
 func (f *File) Wrong(line, column int, format string, args ...any) {
 	f.mistakes = append(f.mistakes, usererr.New(usererr.Options, value.Pos{File: f.Path, Line: line, Column: column}, format, args...))
 }
@@ -76,7 +76,7 @@ func (f *File) wrong(n *yaml.Node, format string, args ...any) {
 	f.Wrong(n.Line, n.Column, format, args...)
 }
 
-// Read reads YAML into a struct. What is not in the text stays as it is.
+// Read decodes YAML into a struct. Fields that the text does not set are unchanged.
 func (f *File) Read(text []byte, into any) {
 	text = source.UTF8(text)
 	var doc yaml.Node
@@ -99,7 +99,7 @@ func (f *File) Read(text []byte, into any) {
 	}
 }
 
-// unreadable finds the first character that no text has; 0 for none.
+// unreadable locates the first character that is not valid in text, or returns 0.
 func unreadable(text []byte) (line, column int) {
 	line, column = 1, 1
 	for len(text) > 0 {
@@ -115,7 +115,7 @@ func unreadable(text []byte) (line, column int) {
 	return 0, 0
 }
 
-// secondDocument is the line at which one begins that has something in it; 0 for none.
+// secondDocument returns the line at which a further nonempty document begins, or 0.
 func secondDocument(text []byte) int {
 	if !bytes.Contains(text, []byte("\n---")) {
 		return 0
@@ -193,7 +193,7 @@ func (f *File) read(n *yaml.Node, into reflect.Value, name string) {
 	}
 }
 
-// kinds say what a key takes.
+// kinds describes the type of value that a key takes.
 var kinds = map[reflect.Kind]string{reflect.String: "a string", reflect.Bool: "true or false", reflect.Int: "a number", reflect.Float64: "a number", reflect.Interface: "a value"}
 
 // keys gives each key of a mapping once.
@@ -215,7 +215,7 @@ func (f *File) keys(n *yaml.Node, name string, do func(key, v *yaml.Node, full s
 	}
 }
 
-// entries reads a map. What it has already stays, but for keys that are in the file.
+// entries reads a map. Existing entries stay, unless the file has their keys.
 func (f *File) entries(n *yaml.Node, into reflect.Value, name string) {
 	out := reflect.MakeMap(into.Type())
 	for it := into.MapRange(); it.Next(); {

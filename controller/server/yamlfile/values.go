@@ -13,7 +13,7 @@ type Duration time.Duration
 
 const (
 	day = 24 * time.Hour
-	// longest keeps spans far from the ends of time.
+	// longest bounds durations so that time arithmetic does not overflow.
 	longest = 100 * 365 * day
 )
 
