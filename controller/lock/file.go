@@ -77,8 +77,8 @@ type Entry struct {
 	signatures []string // that a requirement of a collection names
 }
 
-// Stands implements yamlfile.Placed.
-func (e *Entry) Stands(line, _ int) { e.line = line }
+// SetPosition implements yamlfile.Placed.
+func (e *Entry) SetPosition(line, _ int) { e.line = line }
 
 // Pin returns the version of an entry, with its commit if it has one.
 func (e Entry) Pin() string {

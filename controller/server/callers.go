@@ -67,11 +67,11 @@ func (s *Server) newRelay(ctx context.Context) error {
 const callersTopic = "callers"
 
 const (
-	// restAfterInventory times the duration of writing an inventory is the pause before the next write. Thousands
+	// inventoryPauseFactor times the duration of writing an inventory is the pause before the next write. Thousands
 	// of hosts may enroll at once.
-	restAfterInventory = 10
-	shortestRest       = 100 * time.Millisecond
-	longestRest        = 500 * time.Millisecond // unless writing takes longer: new hosts wait for it
+	inventoryPauseFactor = 10
+	shortestRest         = 100 * time.Millisecond
+	longestRest          = 500 * time.Millisecond // unless writing takes longer: new hosts wait for it
 	// pollHosts is how soon a change is noticed that comes without a notification, as from the command line.
 	pollHosts = time.Second
 )
@@ -98,7 +98,7 @@ func (s *Server) keepInventories(ctx context.Context, changed <-chan struct{}) {
 		s.writeInventories(ctx, s.relay.Hosts)
 		_ = s.relay.DropRemoved(ctx) // writeInventories has reported a database that fails
 		took := time.Since(begun)
-		if !wait.Sleep(ctx, min(max(restAfterInventory*took, shortestRest), max(took, longestRest))) {
+		if !wait.Sleep(ctx, min(max(inventoryPauseFactor*took, shortestRest), max(took, longestRest))) {
 			return
 		}
 	}
@@ -119,7 +119,7 @@ func (s *Server) writeCall(ctx context.Context, hosts *relay.Hosts, key ed25519.
 	call := relay.Join{Addresses: []string{s.Settings.Relay.Address}, Relay: key}
 	var had relay.Join
 	if text, err := os.ReadFile(filepath.Join(s.Dir, fleet.CallFile)); err == nil && json.Unmarshal(text, &had) == nil {
-		good, err := hosts.Good(ctx, had.Token)
+		good, err := hosts.ValidLink(ctx, had.Token)
 		if err != nil {
 			return err
 		}

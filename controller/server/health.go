@@ -21,12 +21,12 @@ import (
 	"volant/metrics"
 )
 
-// healthWithin is the timeout of the database check.
-const healthWithin = 5 * time.Second
+// healthTimeout is the timeout of the database check.
+const healthTimeout = 5 * time.Second
 
-// healthy serves the health check. It reveals nothing about runs and hosts.
-func (s *Server) healthy(w http.ResponseWriter, r *http.Request) {
-	ctx, cancel := context.WithTimeout(r.Context(), healthWithin)
+// serveHealth serves the health check. It reveals nothing about runs and hosts.
+func (s *Server) serveHealth(w http.ResponseWriter, r *http.Request) {
+	ctx, cancel := context.WithTimeout(r.Context(), healthTimeout)
 	defer cancel()
 	w.Header().Set("Cache-Control", "no-store")
 	w.Header().Set("Content-Type", "text/plain; charset=utf-8")
@@ -50,15 +50,15 @@ func (s *Server) healthy(w http.ResponseWriter, r *http.Request) {
 // damage returns the error that showed the database to be damaged, and logs it once.
 func (s *Server) damage(ctx context.Context) error {
 	err := s.db.Damage(ctx)
-	if logged := s.sums.damaged.Swap(err != nil); err != nil && !logged {
+	if logged := s.metricsCache.damaged.Swap(err != nil); err != nil && !logged {
 		_, message := damage.Explain(err)
 		s.Log.Error("The database is damaged", "error", err, "remedy", message)
 	}
 	return err
 }
 
-// sums caches the last public metrics. /metrics needs no login, so frequent requests must be cheap.
-type sums struct {
+// metricsCache caches the last public metrics. /metrics needs no login, so frequent requests must be cheap.
+type metricsCache struct {
 	mu    sync.Mutex
 	until time.Time
 	state metrics.ServerState
@@ -66,11 +66,11 @@ type sums struct {
 	damaged atomic.Bool // the damage of the database is logged
 }
 
-// sumsFor is how long the metrics are cached.
-const sumsFor = 5 * time.Second
+// metricsTTL is how long the metrics are cached.
+const metricsTTL = 5 * time.Second
 
-// measured serves the Prometheus metrics. Only authenticated callers get the names of jobs and hosts.
-func (s *Server) measured(w http.ResponseWriter, r *http.Request) {
+// serveMetrics serves the Prometheus metrics. Only authenticated callers get the names of jobs and hosts.
+func (s *Server) serveMetrics(w http.ResponseWriter, r *http.Request) {
 	state, err := s.state(model.Unrestricted(r.Context()))
 	if err == nil && auth.From(r.Context()) != nil {
 		err = s.named(r.Context(), &state)
@@ -78,9 +78,9 @@ func (s *Server) measured(w http.ResponseWriter, r *http.Request) {
 	fault := store.FaultOf(cmp.Or(s.damage(r.Context()), err))
 	damaged := fault == store.Damaged || fault == store.PostgresDamaged
 	if _, down := s.db.Down(); down || damaged || errors.Is(err, store.ErrUnavailable) { // the alert needs an answer
-		s.sums.mu.Lock()
-		state, err = s.sums.state, nil
-		s.sums.mu.Unlock()
+		s.metricsCache.mu.Lock()
+		state, err = s.metricsCache.state, nil
+		s.metricsCache.mu.Unlock()
 		state.Damaged = damaged
 		state.DatabaseDown, state.IndexDelay, state.ScheduleDelay = true, s.live.Delay(time.Now()), s.scheduleDelay()
 	}
@@ -103,20 +103,20 @@ func (s *Server) measured(w http.ResponseWriter, r *http.Request) {
 	_, _ = w.Write(body.Bytes()) // a client that left
 }
 
-// tokensWithin is how long before its expiry a token appears in the metrics.
-const tokensWithin = 30 * 24 * time.Hour
+// tokenExpiryWarning is how long before its expiry a token appears in the metrics.
+const tokenExpiryWarning = 30 * 24 * time.Hour
 
 // state returns the public metrics.
 func (s *Server) state(ctx context.Context) (metrics.ServerState, error) {
-	s.sums.mu.Lock()
-	defer s.sums.mu.Unlock()
+	s.metricsCache.mu.Lock()
+	defer s.metricsCache.mu.Unlock()
 	now := time.Now()
-	if now.Before(s.sums.until) {
-		return s.sums.state, nil
+	if now.Before(s.metricsCache.until) {
+		return s.metricsCache.state, nil
 	}
 	runs, err := s.db.RunCounts(ctx)
 	fleet, ferr := s.history.Fleet(ctx, "")
-	tokens, terr := s.db.ExpiringTokens(ctx, tokensWithin)
+	tokens, terr := s.db.ExpiringTokens(ctx, tokenExpiryWarning)
 	paused, perr := s.db.Pause(ctx)
 	undelivered, nerr := s.notifier.Undelivered(ctx)
 	servers, ownRuns, serr := s.serversByState(ctx)
@@ -129,41 +129,41 @@ func (s *Server) state(ctx context.Context) (metrics.ServerState, error) {
 	if err = errors.Join(err, rerr, plerr, herr, uerr, lerr, flerr, ferr, terr, perr, nerr, serr); err != nil {
 		return metrics.ServerState{}, err
 	}
-	s.sums.state = metrics.ServerState{
+	s.metricsCache.state = metrics.ServerState{
 		Runs: runs, Hosts: fleet.ByState(), IndexDelay: s.live.Delay(now), ScheduleDelay: s.scheduleDelay(), DatabaseBytes: s.db.Size(ctx), Expires: map[string]time.Time{},
 		Findings: fleet.Open(), Paused: paused != nil, Undelivered: undelivered, Servers: servers, OwnRuns: ownRuns,
 		Undone: undone, Lockouts: lockouts, Pipelines: map[string]int{}, RemediationStops: stops,
 		Convergence: convergenceMetrics(fleet.Convergences(), now),
 	}
 	for _, state := range model.PipelineStates {
-		s.sums.state.Pipelines[string(state)] = 0
+		s.metricsCache.state.Pipelines[string(state)] = 0
 	}
 	for _, c := range pipelines {
-		s.sums.state.Pipelines[string(c.State)] += c.Count
+		s.metricsCache.state.Pipelines[string(c.State)] += c.Count
 	}
 	for _, h := range holds {
-		s.sums.state.Held += len(h.Hosts)
+		s.metricsCache.state.Held += len(h.Hosts)
 	}
-	s.sums.state.FailureCounts = map[string]int{}
+	s.metricsCache.state.FailureCounts = map[string]int{}
 	for _, kind := range model.FailureKinds {
-		s.sums.state.FailureCounts[string(kind)] = 0
+		s.metricsCache.state.FailureCounts[string(kind)] = 0
 	}
 	for _, f := range failures {
-		s.sums.state.FailureCounts[string(f.Kind)]++
+		s.metricsCache.state.FailureCounts[string(f.Kind)]++
 	}
 	if s.certificates != nil {
-		s.sums.state.Expires["certificate"] = s.certificates.expires()
+		s.metricsCache.state.Expires["certificate"] = s.certificates.expires()
 	}
 	if len(tokens) > 0 {
-		s.sums.state.Expires["token"] = tokens[0].Expires
+		s.metricsCache.state.Expires["token"] = tokens[0].Expires
 	}
-	s.sums.until = now.Add(sumsFor)
-	return s.sums.state, nil
+	s.metricsCache.until = now.Add(metricsTTL)
+	return s.metricsCache.state, nil
 }
 
 // named adds the metrics that contain names.
 func (s *Server) named(ctx context.Context, state *metrics.ServerState) error {
-	tokens, err := s.db.ExpiringTokens(ctx, tokensWithin)
+	tokens, err := s.db.ExpiringTokens(ctx, tokenExpiryWarning)
 	if err != nil {
 		return err
 	}

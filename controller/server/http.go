@@ -17,8 +17,8 @@ import (
 // file, so text from a host cannot execute there.
 const policy = "default-src 'none'; script-src 'self'; style-src 'self'; img-src 'self'; connect-src 'self'; form-action 'self'; frame-ancestors 'none'; base-uri 'none'"
 
-// hardened sets the security headers.
-func hardened(next http.Handler) http.Handler {
+// withSecurityHeaders sets the security headers.
+func withSecurityHeaders(next http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		h := w.Header()
 		h.Set("Content-Security-Policy", policy)
@@ -33,8 +33,8 @@ func hardened(next http.Handler) http.Handler {
 	})
 }
 
-// recovered logs a panic in a handler and responds with an internal error.
-func (s *Server) recovered(next http.Handler) http.Handler {
+// withRecovery logs a panic in a handler and responds with an internal error.
+func (s *Server) withRecovery(next http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		defer func() {
 			switch fault := recover(); fault {
@@ -61,11 +61,11 @@ func (s *Server) forwarded(next http.Handler) http.Handler {
 	})
 }
 
-// counted records the metrics of requests.
-func (s *Server) counted(next http.Handler) http.Handler {
+// withMetrics records the metrics of requests.
+func (s *Server) withMetrics(next http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		begun := time.Now()
-		c := &statusNoted{ResponseWriter: w, status: http.StatusOK}
+		c := &statusRecorder{ResponseWriter: w, status: http.StatusOK}
 		next.ServeHTTP(c, r)
 		kind := kindOf(r.URL.Path)
 		s.metrics.Request(kind, c.status, time.Since(begun))
@@ -94,15 +94,15 @@ func kindOf(path string) string {
 	return "page"
 }
 
-// statusNoted records the status of a response.
-type statusNoted struct {
+// statusRecorder records the status of a response.
+type statusRecorder struct {
 	http.ResponseWriter
 	status int
 	begun  bool
 }
 
 // WriteHeader implements http.ResponseWriter.
-func (s *statusNoted) WriteHeader(status int) {
+func (s *statusRecorder) WriteHeader(status int) {
 	if !s.begun && status >= http.StatusOK {
 		s.status, s.begun = status, true
 	}
@@ -110,7 +110,7 @@ func (s *statusNoted) WriteHeader(status int) {
 }
 
 // Unwrap returns the underlying writer for http.ResponseController.
-func (s *statusNoted) Unwrap() http.ResponseWriter { return s.ResponseWriter }
+func (s *statusRecorder) Unwrap() http.ResponseWriter { return s.ResponseWriter }
 
 // compressed compresses text responses for clients that accept it.
 func compressed(next http.Handler) http.Handler {
@@ -119,26 +119,26 @@ func compressed(next http.Handler) http.Handler {
 			next.ServeHTTP(w, r)
 			return
 		}
-		z := &zipped{ResponseWriter: w}
+		z := &gzipResponse{ResponseWriter: w}
 		defer z.close()
 		next.ServeHTTP(z, r)
 	})
 }
 
-var zippers = sync.Pool{New: func() any {
+var gzipWriters = sync.Pool{New: func() any {
 	w, _ := gzip.NewWriterLevel(nil, gzip.BestSpeed) // the level is known
 	return w
 }}
 
-// zipped compresses a response whose content type is text. Events are not compressed, because they must not be buffered.
-type zipped struct {
+// gzipResponse compresses a response whose content type is text. Events are not compressed, because they must not be buffered.
+type gzipResponse struct {
 	http.ResponseWriter
 	out   *gzip.Writer
 	begun bool
 }
 
 // WriteHeader implements http.ResponseWriter.
-func (z *zipped) WriteHeader(status int) {
+func (z *gzipResponse) WriteHeader(status int) {
 	h := z.Header()
 	kind := h.Get("Content-Type")
 	text := strings.HasPrefix(kind, "text/") || strings.HasPrefix(kind, "application/json") || strings.HasPrefix(kind, "application/problem+json")
@@ -147,7 +147,7 @@ func (z *zipped) WriteHeader(status int) {
 		h.Set("Content-Encoding", "gzip")
 		h.Add("Vary", "Accept-Encoding")
 		h.Del("Content-Length")
-		z.out, _ = zippers.Get().(*gzip.Writer)
+		z.out, _ = gzipWriters.Get().(*gzip.Writer)
 		z.out.Reset(z.ResponseWriter)
 	}
 	z.begun = true
@@ -155,7 +155,7 @@ func (z *zipped) WriteHeader(status int) {
 }
 
 // Write implements io.Writer.
-func (z *zipped) Write(b []byte) (int, error) {
+func (z *gzipResponse) Write(b []byte) (int, error) {
 	if !z.begun {
 		z.WriteHeader(http.StatusOK)
 	}
@@ -166,11 +166,11 @@ func (z *zipped) Write(b []byte) (int, error) {
 }
 
 // Unwrap returns the underlying writer for http.ResponseController.
-func (z *zipped) Unwrap() http.ResponseWriter { return z.ResponseWriter }
+func (z *gzipResponse) Unwrap() http.ResponseWriter { return z.ResponseWriter }
 
-func (z *zipped) close() {
+func (z *gzipResponse) close() {
 	if z.out != nil {
 		_ = z.out.Close() // a reader who left
-		zippers.Put(z.out)
+		gzipWriters.Put(z.out)
 	}
 }

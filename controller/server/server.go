@@ -79,7 +79,7 @@ type Server struct {
 	access       *auth.Access
 	certificates *certificates // nil without TLS
 	metrics      *metrics.Server
-	sums         sums
+	metricsCache metricsCache
 	revisions    revisionCounts
 	inventories  sync.Mutex // held while those of enrolled hosts are written
 	reloaded     atomic.Pointer[model.ReloadStatus]
@@ -168,9 +168,9 @@ func Open(ctx context.Context, o Options) (*Server, error) {
 	mux := http.NewServeMux()
 	p.Register(mux)
 	api.Register(mux, api.Options{Reload: s.reloadStatus, Services: s.services, Scheduler: s.scheduler, Relay: s.relay, Notifier: s.notifier, Access: s.access, History: s.history, Live: s.live, Receiver: s.receiver, Log: o.Log, Release: o.Release, BasePath: o.Settings.BasePath(), CountAlerts: s.metrics.Alerts})
-	mux.HandleFunc("GET /healthz", s.healthy)
-	mux.HandleFunc("GET /metrics", s.measured)
-	s.handler = compressed(mounted(o.Settings.BasePath(), s.counted(hardened(s.recovered(s.forwarded(s.access.Guard(mux)))))))
+	mux.HandleFunc("GET /healthz", s.serveHealth)
+	mux.HandleFunc("GET /metrics", s.serveMetrics)
+	s.handler = compressed(mounted(o.Settings.BasePath(), s.withMetrics(withSecurityHeaders(s.withRecovery(s.forwarded(s.access.Guard(mux)))))))
 	return s, nil
 }
 
@@ -237,7 +237,7 @@ func (s *Server) Serve(ctx context.Context, l net.Listener) error {
 			}
 		})
 	}
-	s.services.Queue.Awaited()
+	s.services.Queue.StartLateClock()
 	start(func(ctx context.Context) error { return s.serveHTTP(ctx, l) })
 	start(s.serveRelay)
 	start(s.cluster.Run)

@@ -31,14 +31,14 @@ type certificates struct {
 	looked time.Time
 }
 
-// lookAgain is the minimum interval between checks of the files.
-const lookAgain = time.Second
+// certificateCheckInterval is the minimum interval between checks of the files.
+const certificateCheckInterval = time.Second
 
 // newCertificates reads the files for the first time, so that errors are reported to the user.
 func newCertificates(files settings.TLS, log *slog.Logger) (*certificates, error) {
 	c := &certificates{files: files, log: log, looked: time.Now()}
 	var err error
-	if c.state, err = c.look(); err == nil {
+	if c.state, err = c.fileIDs(); err == nil {
 		c.now, err = c.read()
 	}
 	if err != nil {
@@ -47,7 +47,7 @@ func newCertificates(files settings.TLS, log *slog.Logger) (*certificates, error
 	return c, nil
 }
 
-func (c *certificates) look() (state [2]fileid.ID, err error) {
+func (c *certificates) fileIDs() (state [2]fileid.ID, err error) {
 	for i, name := range []string{c.files.Certificate, c.files.Key} {
 		st, err := os.Stat(name)
 		if err != nil {
@@ -76,11 +76,11 @@ func (c *certificates) read() (*tls.Certificate, error) {
 func (c *certificates) get(*tls.ClientHelloInfo) (*tls.Certificate, error) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if time.Since(c.looked) < lookAgain {
+	if time.Since(c.looked) < certificateCheckInterval {
 		return c.now, nil
 	}
 	c.looked = time.Now()
-	state, err := c.look()
+	state, err := c.fileIDs()
 	if err == nil && state == c.state {
 		return c.now, nil
 	}

@@ -75,7 +75,7 @@ func (a *API) config(description string) huma.Config {
 
 // Register adds the API to a mux.
 func Register(mux humago.Mux, o Options) *API {
-	quiet()
+	hideInputInErrors()
 	a := &API{Options: o}
 	a.registerV2(mux)
 	config := a.config("Recorded runs, hosts and findings. Errors are application/problem+json.")
@@ -99,8 +99,8 @@ func Register(mux humago.Mux, o Options) *API {
 	return a
 }
 
-// quiet keeps huma's errors, which are configured globally, from echoing the input, which may be secret.
-var quiet = sync.OnceFunc(func() {
+// hideInputInErrors keeps huma's errors, which are configured globally, from echoing the input, which may be secret.
+var hideInputInErrors = sync.OnceFunc(func() {
 	plain := huma.NewError
 	huma.NewError = func(status int, msg string, errs ...error) huma.StatusError {
 		e := plain(status, msg, errs...)

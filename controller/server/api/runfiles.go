@@ -110,7 +110,7 @@ func (a *API) copyFile(ctx huma.Context, id, path string, follow bool) {
 		if !going {
 			break
 		}
-		follow = wait.Sleep(ctx.Context(), followEvery)
+		follow = wait.Sleep(ctx.Context(), followInterval)
 		if revoked() {
 			return
 		}
@@ -118,8 +118,8 @@ func (a *API) copyFile(ctx huma.Context, id, path string, follow bool) {
 	_, _ = f.WriteTo(ctx.BodyWriter()) // a client that left
 }
 
-// followEvery is how often a growing record is polled.
-const followEvery = 100 * time.Millisecond
+// followInterval is how often a growing record is polled.
+const followInterval = 100 * time.Millisecond
 
 // recheckEvery is how often a stream checks the rights of its caller.
 const recheckEvery = time.Second

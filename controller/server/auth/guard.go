@@ -247,7 +247,7 @@ func (a *Access) who(r *http.Request) (*login, error) {
 func (a *Access) find(ctx context.Context, sum string, look func(context.Context, string) (*model.Credential, error)) (*login, error) {
 	l, fresh, change := a.known.get(sum)
 	if !fresh || a.DB.Shared() && !l.unsaved { // another server may have ended it just now
-		ctx, cancel := context.WithTimeout(ctx, patience)
+		ctx, cancel := context.WithTimeout(ctx, writeTimeout)
 		defer cancel()
 		c, err := look(ctx, sum)
 		switch {
@@ -277,14 +277,14 @@ func (a *Access) find(ctx context.Context, sum string, look func(context.Context
 	return l, nil
 }
 
-// inBrowser reports whether the request comes from a browser rather than a program.
-func inBrowser(r *http.Request) bool {
+// isBrowser reports whether the request comes from a browser rather than a program.
+func isBrowser(r *http.Request) bool {
 	return r.Header.Get("Authorization") == "" && strings.Contains(r.Header.Get("Accept"), "text/html") && !below(partsOf(r.URL), "/api")
 }
 
 // ask redirects a browser to the login page, which returns it to the requested page.
 func (a *Access) ask(w http.ResponseWriter, r *http.Request, reason error) {
-	if !inBrowser(r) {
+	if !isBrowser(r) {
 		w.Header().Set("WWW-Authenticate", `Bearer realm="volant"`)
 		if reason == nil {
 			reason = inputErrorf("Log in, or send a token: Authorization: Bearer TOKEN")
@@ -308,7 +308,7 @@ func (a *Access) ask(w http.ResponseWriter, r *http.Request, reason error) {
 }
 
 func (a *Access) refuse(w http.ResponseWriter, r *http.Request, status int, err error) {
-	if a.ErrorPage != nil && inBrowser(r) {
+	if a.ErrorPage != nil && isBrowser(r) {
 		a.ErrorPage(w, r, status, err)
 		return
 	}

@@ -32,7 +32,7 @@ func (a *Access) loginLDAP(ctx context.Context, name, password string) (*model.U
 			name = "" // it may be a password
 		}
 		a.logFailure(ctx, name, ByLDAP+": "+string(refusal))
-		return nil, errWrong
+		return nil, errBadCredentials
 	}
 	if err != nil {
 		a.log.Warn("An LDAP login failed", "error", err)
@@ -54,13 +54,13 @@ func (a *Access) loginLDAP(ctx context.Context, name, password string) (*model.U
 // wrongLocalLogin returns the error that a name without a local account would get now.
 func (a *Access) wrongLocalLogin(ctx context.Context) error {
 	if !a.HasLDAP() {
-		return errWrong
+		return errBadCredentials
 	}
 	_, err := a.o.LDAP.Authenticate(ctx, rand.Text(), rand.Text())
 	if _, refused := errors.AsType[directory.Refusal](err); !refused {
 		return errDirectory
 	}
-	return errWrong
+	return errBadCredentials
 }
 
 // withEntry returns u with the role and groups of a directory entry. Nil gives none.

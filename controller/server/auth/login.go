@@ -9,8 +9,8 @@ import (
 	"volant/controller/server/store"
 )
 
-// errWrong does not reveal whether the name or the password is wrong.
-const errWrong = InputError("Incorrect username or password.")
+// errBadCredentials does not reveal whether the name or the password is wrong.
+const errBadCredentials = InputError("Incorrect username or password.")
 
 // knownFor is how long an address stays known as one that a user logs in from.
 const knownFor = 60 * day
@@ -58,7 +58,7 @@ func (a *Access) Login(ctx context.Context, typed, password string) (*model.User
 	if !ok || nameErr != nil || !u.Active() {
 		a.failed(ctx, u)
 		if nameErr != nil || password == "" { // the directory is not asked about these
-			return nil, errWrong
+			return nil, errBadCredentials
 		}
 		return nil, a.wrongLocalLogin(ctx)
 	}
@@ -92,7 +92,7 @@ func (a *Access) SetPassword(ctx context.Context, old, password string) error {
 		return errLDAPUser
 	}
 	if _, err := a.Login(With(ctx, nil), p.Name, old); err != nil {
-		if errors.Is(err, errWrong) {
+		if errors.Is(err, errBadCredentials) {
 			return inputErrorf("The current password is incorrect.")
 		}
 		return err

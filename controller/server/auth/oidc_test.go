@@ -36,8 +36,8 @@ type provider struct {
 	claims map[string]any
 	info   map[string]any // of /userinfo
 	codes  map[string]url.Values
-	// spoil changes the claims of a token before it is signed.
-	spoil func(map[string]any)
+	// tamper changes the claims of a token before it is signed.
+	tamper func(map[string]any)
 }
 
 func newProvider(t *testing.T) *provider {
@@ -97,8 +97,8 @@ func (p *provider) token(w http.ResponseWriter, r *http.Request) {
 	}
 	claims := map[string]any{"iss": p.server.URL, "aud": "volant", "nonce": asked.Get("nonce"), "exp": time.Now().Add(time.Hour).Unix(), "iat": time.Now().Unix()}
 	maps.Copy(claims, p.claims)
-	if p.spoil != nil {
-		p.spoil(claims)
+	if p.tamper != nil {
+		p.tamper(claims)
 	}
 	text, err := json.Marshal(claims)
 	if err != nil {
@@ -210,16 +210,16 @@ func TestOIDCRefused(t *testing.T) {
 	p.visit(b, "/")
 	b.get("/oidc/callback?error=access_denied").want(t, http.StatusForbidden)
 
-	for name, spoil := range map[string]func(map[string]any){
+	for name, tamper := range map[string]func(map[string]any){
 		"nonce": func(c map[string]any) { c["nonce"] = "x" }, "audience": func(c map[string]any) { c["aud"] = "other" },
 		"issuer": func(c map[string]any) { c["iss"] = "https://evil.example" }, "time": func(c map[string]any) { c["exp"] = time.Now().Add(-time.Hour).Unix() },
 	} {
-		p.spoil = spoil
+		p.tamper = tamper
 		if got := p.login(s.browser(), "/"); got.StatusCode != http.StatusForbidden || !strings.Contains(got.Body, wrong) {
 			t.Errorf("a token with another %s: status %d", name, got.StatusCode)
 		}
 	}
-	p.spoil = nil
+	p.tamper = nil
 	p.login(s.browser(), "/").want(t, http.StatusSeeOther)
 
 	p.server.Close()

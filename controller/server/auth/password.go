@@ -21,8 +21,8 @@ const (
 	saltSize   = 16
 )
 
-// hashesAtOnce bounds the memory that logins take together.
-const hashesAtOnce = 2
+// maxConcurrentHashes bounds the memory that logins take together.
+const maxConcurrentHashes = 2
 
 // hashWithin is how long a login waits for others.
 const hashWithin = 10 * time.Second
@@ -39,7 +39,7 @@ type hasher struct {
 }
 
 func newHasher() hasher {
-	return hasher{turns: make(chan struct{}, hashesAtOnce), memory: hashMemory, rounds: hashRounds}
+	return hasher{turns: make(chan struct{}, maxConcurrentHashes), memory: hashMemory, rounds: hashRounds}
 }
 
 func (h hasher) compute(ctx context.Context, password string, salt []byte, memory, rounds uint32) ([]byte, error) {

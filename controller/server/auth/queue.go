@@ -10,8 +10,8 @@ import (
 )
 
 const (
-	// patience is how long a request waits for a write that can be deferred.
-	patience = time.Second
+	// writeTimeout is how long a request waits for a write that can be deferred.
+	writeTimeout = time.Second
 	// pause is how long requests skip that wait after a write has failed.
 	pause      = 5 * time.Second
 	maxWaiting = 10_000 // writes
@@ -79,7 +79,7 @@ func (q *queue) flush(ctx context.Context) {
 
 func (q *queue) commit(ctx context.Context, list []write) error {
 	// A client that disconnects does not cancel the write.
-	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), patience)
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), writeTimeout)
 	defer cancel()
 	return q.db.UpdateUnlocked(ctx, func(tx *store.Tx) error {
 		for _, s := range list {

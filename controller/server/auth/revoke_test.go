@@ -21,7 +21,7 @@ func (b *browser) enroll() string {
 
 func (s *site) wantEnrollment(secret string, want bool) {
 	s.t.Helper()
-	if got, err := s.hosts.Good(s.t.Context(), secret); got != want || err != nil {
+	if got, err := s.hosts.ValidLink(s.t.Context(), secret); got != want || err != nil {
 		s.t.Errorf("enrollment link valid = %v, %v; want %v", got, err, want)
 	}
 }

@@ -68,7 +68,7 @@ func newSite(t *testing.T, o auth.Options) *site {
 	if s.access, err = auth.New(s.db, log, o); err != nil {
 		t.Fatal(err)
 	}
-	s.access.Hasten()
+	s.access.UseCheapHashes()
 	s.history = runindex.New(s.db, record.Dir(filepath.Join(s.dir, "records")))
 	_, key, err := ed25519.GenerateKey(nil)
 	if err != nil {

@@ -34,12 +34,12 @@ func opened(t *testing.T) *Access {
 	if err != nil {
 		t.Fatal(err)
 	}
-	a.Hasten()
+	a.UseCheapHashes()
 	return a
 }
 
-// Hasten makes password hashes cheap, because a test computes hundreds.
-func (a *Access) Hasten() { a.hasher.memory, a.hasher.rounds = 64, 1 }
+// UseCheapHashes makes password hashes cheap, because a test computes hundreds.
+func (a *Access) UseCheapHashes() { a.hasher.memory, a.hasher.rounds = 64, 1 }
 
 // from is a request's context.
 func from(t *testing.T, address string) context.Context {
@@ -83,7 +83,7 @@ func TestAttempts(t *testing.T) {
 			for j := range 3 {
 				_, err := a.Login(from(t, fmt.Sprintf("198.51.100.%d", (3*i+j)%250)), "ana", "wrong")
 				switch {
-				case err == errWrong: //nolint:errorlint // as it is
+				case err == errBadCredentials: //nolint:errorlint // as it is
 					guesses++
 				case err != nil && strings.HasPrefix(err.Error(), "Too many attempts"):
 					refused++
@@ -109,14 +109,14 @@ func TestAttempts(t *testing.T) {
 		// Unknown names have the same limit.
 		for i := range perAccount.burst + 1 {
 			_, err := a.Login(from(t, fmt.Sprintf("198.51.100.%d", i)), "nobody", "wrong")
-			if limited := err != errWrong; limited != (i == perAccount.burst) { //nolint:errorlint // as it is
+			if limited := err != errBadCredentials; limited != (i == perAccount.burst) { //nolint:errorlint // as it is
 				t.Errorf("attempt %d for a name that nobody has: %v", i, err)
 			}
 		}
 		// One address has few attempts for all names together, and an IPv6 network counts as one address.
 		n := 0
 		for i := range 100 {
-			if _, err := a.Login(from(t, fmt.Sprintf("2001:db8::%x", i)), fmt.Sprintf("name%d", i), "wrong"); err == errWrong { //nolint:errorlint // as it is
+			if _, err := a.Login(from(t, fmt.Sprintf("2001:db8::%x", i)), fmt.Sprintf("name%d", i), "wrong"); err == errBadCredentials { //nolint:errorlint // as it is
 				n++
 			}
 		}

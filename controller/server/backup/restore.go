@@ -29,8 +29,8 @@ var (
 	ErrNotEmpty   = errors.New("the directory is not empty; restore into a new directory")
 )
 
-// keepFree is the free space that a restored server needs to start.
-const keepFree = 16 << 20
+// minFreeSpace is the free space that a restored server needs to start.
+const minFreeSpace = 16 << 20
 
 // Restored describes a finished restore.
 type Restored struct {
@@ -60,7 +60,7 @@ func Restore(ctx context.Context, in io.Reader, dir string, passphrases ...strin
 	}
 	defer func() { err = errors.Join(err, lock.Close()) }()
 	staging := filepath.Join(dir, datadir.Restoring)
-	source := &noted{r: reader{ctx, in}}
+	source := &errorRecorder{r: reader{ctx, in}}
 	if err = errors.Join(os.MkdirAll(staging, 0o700), removeContents(staging)); err == nil {
 		r.Files, err = unpack(source, identities, dir)
 	}
@@ -202,14 +202,14 @@ func put(root *os.Root, dir string, h *tar.Header, content io.Reader) error {
 	if err := unix.Statfs(root.Name(), &disk); err != nil {
 		return fmt.Errorf("restoring: %w", err)
 	}
-	if free := int64(disk.Bavail)*disk.Bsize - keepFree; h.Size > free {
+	if free := int64(disk.Bavail)*disk.Bsize - minFreeSpace; h.Size > free {
 		return fmt.Errorf("not enough disk space for the backup: %s needs %d MB, but only %d MB are free", h.Name, h.Size>>20, max(free, 0)>>20)
 	}
 	f, err := root.OpenFile(name, os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o600)
 	if err != nil {
 		return fmt.Errorf("restoring: %w", err)
 	}
-	c := &noted{r: content}
+	c := &errorRecorder{r: content}
 	_, err = io.Copy(f, c)
 	if c.err != nil {
 		err = damaged(c.err)
@@ -247,14 +247,14 @@ func checked(ctx context.Context, dir string) error {
 	return db.Close()
 }
 
-// noted remembers the last read error, to distinguish a failing disk from a damaged backup.
-type noted struct {
+// errorRecorder remembers the last read error, to distinguish a failing disk from a damaged backup.
+type errorRecorder struct {
 	r   io.Reader
 	err error
 }
 
 // Read implements io.Reader.
-func (n *noted) Read(b []byte) (int, error) {
+func (n *errorRecorder) Read(b []byte) (int, error) {
 	c, err := n.r.Read(b)
 	if err != nil && !errors.Is(err, io.EOF) {
 		n.err = err
@@ -263,7 +263,7 @@ func (n *noted) Read(b []byte) (int, error) {
 }
 
 // cause returns the read error if there was one, and err otherwise.
-func (n *noted) cause(err error) error {
+func (n *errorRecorder) cause(err error) error {
 	if n.err != nil {
 		return fmt.Errorf("reading the backup: %w", n.err)
 	}

@@ -76,7 +76,7 @@ func HandOver(dir string, u *osuser.User) error {
 			if d.IsDir() {
 				return u.Do(func() error { return os.MkdirAll(to, 0o700) })
 			}
-			return give(u, path, to)
+			return copyToUser(u, path, to)
 		})
 		if err != nil {
 			return fmt.Errorf("restoring the files of user %s: %w", u.Name, err)
@@ -92,8 +92,8 @@ func HandOver(dir string, u *osuser.User) error {
 // keyName is the file with the key that identifies a controller to agents.
 const keyName = "controller.key"
 
-// give copies a file of the server to a file owned by a user.
-func give(u *osuser.User, path, to string) error {
+// copyToUser copies a file of the server to a file owned by a user.
+func copyToUser(u *osuser.User, path, to string) error {
 	in, err := os.Open(path)
 	if err != nil {
 		return err

@@ -63,9 +63,9 @@ type Member struct {
 
 	mu      sync.Mutex
 	state   lease.State
-	servers []model.Server  // at the last heartbeat
-	skew    time.Duration   // of this machine's clock, then
-	cards   map[string]card // of servers that are trusted, by id
+	servers []model.Server          // at the last heartbeat
+	skew    time.Duration           // of this machine's clock, then
+	cards   map[string]announcement // of servers that are trusted, by id
 }
 
 // New returns a member, which does nothing until Join is called.

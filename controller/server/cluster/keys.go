@@ -35,8 +35,8 @@ const (
 	maxFile       = 1 << 20 // bytes of a file in a state directory
 )
 
-// card is the information that a server publishes to the others.
-type card struct {
+// announcement is the information that a server publishes to the others.
+type announcement struct {
 	Name  string `json:"name"`
 	Relay string `json:"relay,omitempty"`
 	// Keys are its controller keys, by the user that projects run as; "" is the server's own.
@@ -59,7 +59,7 @@ func userName(u *osuser.User) string {
 }
 
 // keyName is the name under which agents list a key of the server.
-func (c card) keyName(user string) string { return cmp.Or(user, "server") + "@" + c.Name }
+func (c announcement) keyName(user string) string { return cmp.Or(user, "server") + "@" + c.Name }
 
 // exchange shares keys and pins with the other servers until ctx ends.
 func (m *Member) exchange(ctx context.Context) {
@@ -92,7 +92,7 @@ func (m *Member) exchange(ctx context.Context) {
 
 // exchangeKeys vouches for the other servers, and gives their vouchers to this one's runs.
 func (m *Member) exchangeKeys(ctx context.Context) error {
-	cards, _, err := values[card](ctx, m.Sealer, m.DB.Reader, kindCard, 0)
+	cards, _, err := values[announcement](ctx, m.Sealer, m.DB.Reader, kindCard, 0)
 	if err != nil {
 		return err
 	}
@@ -101,11 +101,11 @@ func (m *Member) exchangeKeys(ctx context.Context) error {
 		return err
 	}
 	trusted := maps.Clone(cards)
-	maps.DeleteFunc(trusted, func(id string, _ card) bool { _, out := revoked[id]; return out || id == m.ID })
+	maps.DeleteFunc(trusted, func(id string, _ announcement) bool { _, out := revoked[id]; return out || id == m.ID })
 	m.mu.Lock()
 	m.cards = trusted
 	m.mu.Unlock()
-	own, err := m.ownCard(trusted) // one project's broken key does not stop the others
+	own, err := m.ownAnnouncement(trusted) // one project's broken key does not stop the others
 	if !reflect.DeepEqual(own, cards[m.ID]) {
 		if err := m.DB.Update(ctx, func(tx *store.Tx) error { return m.Sealer.put(ctx, tx, kindCard, m.ID, own) }); err != nil {
 			return err
@@ -118,9 +118,9 @@ func (m *Member) exchangeKeys(ctx context.Context) error {
 	return errors.Join(err, m.remember(revoked))
 }
 
-// ownCard signs a voucher for each key that another server has for the same user.
-func (m *Member) ownCard(others map[string]card) (own card, failed error) {
-	own = card{Name: m.Name, Listeners: true, Leases: true, Relay: m.Relay, Projects: m.config().Projects, Keys: map[string]ed25519.PublicKey{}, Vouchers: map[string]session.Voucher{}}
+// ownAnnouncement signs a voucher for each key that another server has for the same user.
+func (m *Member) ownAnnouncement(others map[string]announcement) (own announcement, failed error) {
+	own = announcement{Name: m.Name, Listeners: true, Leases: true, Relay: m.Relay, Projects: m.config().Projects, Keys: map[string]ed25519.PublicKey{}, Vouchers: map[string]session.Voucher{}}
 	expires := time.Now().Truncate(day).Add(voucherLife) // the card changes once a day
 	for dir, u := range m.config().StateDirs {
 		key, err := ControllerKey(dir, u)
@@ -154,7 +154,7 @@ func ControllerKey(dir string, u *osuser.User) (key ed25519.PrivateKey, err erro
 
 // forRuns returns what the runs of a user present to agents. Vouchers of a server that was shut out stay: they
 // give access to the hosts on which its key is to be revoked.
-func (m *Member) forRuns(user string, cards map[string]card, revoked map[string]revocation) fleet.Cluster {
+func (m *Member) forRuns(user string, cards map[string]announcement, revoked map[string]revocation) fleet.Cluster {
 	out := fleet.Cluster{DigestKey: m.Sealer.Derive("digests " + user)}
 	for _, id := range slices.Sorted(maps.Keys(cards)) {
 		if v, ok := cards[id].Vouchers[m.ID+"/"+user]; ok && v.Expires > time.Now().Unix() {

@@ -32,7 +32,7 @@ func ShutOut(ctx context.Context, db *store.DB, sealer *Sealer, id string) (keys
 	defer db.Notify(Topic)
 	defer db.Notify(valuesTopic)
 	err = db.Update(ctx, func(tx *store.Tx) error {
-		cards, _, err := values[card](ctx, sealer, tx.Reader, kindCard, 0)
+		cards, _, err := values[announcement](ctx, sealer, tx.Reader, kindCard, 0)
 		if err != nil {
 			return err
 		}

@@ -31,8 +31,8 @@ type Queue struct {
 	yielding    core.Local[time.Time] // since when a request is left to a server with less load
 }
 
-// Awaited starts the clock of Late, although Run may be called later.
-func (dq *Queue) Awaited() { dq.behindSince.CompareAndSwap(nil, new(dq.Now())) }
+// StartLateClock starts the clock of Late, although Run may be called later.
+func (dq *Queue) StartLateClock() { dq.behindSince.CompareAndSwap(nil, new(dq.Now())) }
 
 // Late is how long the queue has been behind. Runs that wait for other runs, a window or an
 // approval do not count.
@@ -46,7 +46,7 @@ func (dq *Queue) Late() time.Duration {
 // pass advances all open requests. It returns the time until the next pass, or 0 if only an event
 // can change anything. It writes only what has changed, because all servers share one writer.
 func (dq *Queue) pass(ctx context.Context) (time.Duration, error) {
-	dq.Awaited()
+	dq.StartLateClock()
 	dq.tasks.collect()
 	next, err := dq.decide(ctx)
 	retry, failures := dq.tasks.sweep()

@@ -86,9 +86,9 @@ func (c *credential) public(name string) (string, bool) {
 		return map[bool]string{true: "True", false: "False"}[on], true
 	}
 	if !set || v == nil {
-		return "", c.inputs != nil && !c.hidden[name] && !hides(name, "x")
+		return "", c.inputs != nil && !c.hidden[name] && !holdsSecret(name, "x")
 	}
-	return fmt.Sprint(v), !c.hidden[name] && !hides(name, v) && !hides(name, "x")
+	return fmt.Sprint(v), !c.hidden[name] && !holdsSecret(name, v) && !holdsSecret(name, "x")
 }
 
 func (c *credential) set(name string, v envVar) {
@@ -245,7 +245,7 @@ func (c *credential) render(name, template string) envVar {
 		return text
 	})
 	jinja := slices.ContainsFunc([]string{"{{", "{%", "{#"}, func(s string) bool { return strings.Contains(text, s) })
-	if known && !jinja && !hides(name, text) && !secretNames.MatchString(text) {
+	if known && !jinja && !holdsSecret(name, text) && !secretNames.MatchString(text) {
 		return envVar{Value: text}
 	}
 	return envVar{Secret: c.secret(" "+name, "rendered template for "+name)}

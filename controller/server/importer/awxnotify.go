@@ -89,7 +89,7 @@ func (a *awx) target(id, title string) *settings.Notify {
 			headers = append(headers, "Authorization")
 		}
 		for _, name := range headers {
-			if name != "" && len(name) < longestName && letters(name, "-") == name && name[0] != '-' && !strings.Contains(name, " ") {
+			if name != "" && len(name) < maxNameLength && letters(name, "-") == name && name[0] != '-' && !strings.Contains(name, " ") {
 				n.Webhook.Headers[name] = secret(name, "the whole value of the header "+name)
 			} else {
 				a.note(about, "A header with an invalid name was omitted.")

@@ -50,7 +50,7 @@ func (j *job) ask(name string, p jobs.Prompt) {
 		p.Choices = slices.DeleteFunc(p.Choices, secretValues.MatchString)
 		j.note("Some choices of the prompt %s are secrets and were omitted.", name)
 	}
-	if p.Default != nil && (p.Type == jobs.Secret || hides(name, p.Default)) {
+	if p.Default != nil && (p.Type == jobs.Secret || holdsSecret(name, p.Default)) {
 		p.Default = nil
 		j.note("The default of the prompt %s is a secret and was omitted.", name)
 	}

@@ -25,8 +25,8 @@ import (
 // MaxSize bounds a text to convert.
 const MaxSize = 64 << 20
 
-// deepest bounds the nesting of lists and objects.
-const deepest = 60
+// maxDepth bounds the nesting of lists and objects.
+const maxDepth = 60
 
 // Result holds the files that a conversion produces.
 type Result struct {
@@ -80,8 +80,8 @@ func Convert(text []byte, now time.Time) (*Result, error) {
 	if !ok {
 		return nil, errUnknown
 	}
-	if tooDeep(v, deepest) {
-		return nil, fmt.Errorf("it is nested more than %d levels deep", deepest)
+	if tooDeep(v, maxDepth) {
+		return nil, fmt.Errorf("it is nested more than %d levels deep", maxDepth)
 	}
 	c := &conversion{now: now, secrets: map[string]*secret{}, taken: taken{}, groups: map[string]bool{}, values: maxValues}
 	c.teamNames, c.notify, c.noted = taken{}, map[string]settings.Notify{}, map[Note]bool{}

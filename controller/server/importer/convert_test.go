@@ -216,7 +216,7 @@ func TestSecrets(t *testing.T) {
 		"db_password={{ 'abc' }}": true, "keyboard=de": false, "bypass=x": false, "db_password=": false,
 	} {
 		name, v, _ := strings.Cut(text, "=")
-		if got := hides(name, v); got != want {
+		if got := holdsSecret(name, v); got != want {
 			t.Errorf("%s: %v", text, got)
 		}
 	}

@@ -62,7 +62,7 @@ func plainInventory(text string) (clean string, left []string) {
 			continue
 		case variables:
 			name, v, _ := strings.Cut(trimmed, "=")
-			if name = strings.TrimSpace(name); hides(name, strings.TrimSpace(v)) {
+			if name = strings.TrimSpace(name); holdsSecret(name, strings.TrimSpace(v)) {
 				left = append(left, name)
 			} else {
 				b.WriteString(trimmed + "\n")
@@ -80,7 +80,7 @@ func plainInventory(text string) (clean string, left []string) {
 				break
 			}
 			name, v, pair := strings.Cut(part, "=")
-			if i > 0 && (pair && hides(name, strings.Trim(v, `"'`)) || !pair && (secretNames.MatchString(part) || secretValues.MatchString(part))) {
+			if i > 0 && (pair && holdsSecret(name, strings.Trim(v, `"'`)) || !pair && (secretNames.MatchString(part) || secretValues.MatchString(part))) {
 				left = append(left, parts[0]+"."+name)
 				continue
 			}

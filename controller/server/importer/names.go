@@ -12,8 +12,8 @@ import (
 	"volant/controller/server/model"
 )
 
-// longestName leaves room for a numeric suffix.
-const longestName = 80
+// maxNameLength leaves room for a numeric suffix.
+const maxNameLength = 80
 
 // letters keeps ASCII letters, digits and some other characters. é becomes e, and the rest become spaces.
 func letters(text, more string) string {
@@ -33,13 +33,13 @@ func letters(text, more string) string {
 // jobName converts a name to a valid job name.
 func jobName(text string) string {
 	name := cmp.Or(letters(text, "._-"), "job")
-	return strings.TrimSpace(name[:min(len(name), longestName)])
+	return strings.TrimSpace(name[:min(len(name), maxNameLength)])
 }
 
 // slug is a name for projects, secrets and files.
 func slug(text string) string {
 	name := cmp.Or(strings.Trim(strings.ReplaceAll(letters(strings.ToLower(text), "._-"), " ", "-"), "-._"), "unnamed")
-	return strings.Trim(name[:min(len(name), longestName)], "-._")
+	return strings.Trim(name[:min(len(name), maxNameLength)], "-._")
 }
 
 // taken holds the names in use, with how often each was requested.
@@ -56,15 +56,15 @@ func (t taken) free(name, between string) string {
 	return out
 }
 
-// longestLine bounds what a note quotes.
-const longestLine = 400
+// maxLineLength bounds what a note quotes.
+const maxLineLength = 400
 
 // line reduces arbitrary text to one line.
 func line(text string) string {
 	text = strings.Join(strings.FieldsFunc(text, func(r rune) bool {
 		return unicode.IsSpace(r) || !unicode.IsPrint(r) || r == utf8.RuneError
 	}), " ")
-	return model.Shorten(text, longestLine)
+	return model.Shorten(text, maxLineLength)
 }
 
 // quoted returns a list of quoted names.

@@ -41,7 +41,7 @@ func (c *conversion) environ(p *project, j *job, group string, vars map[string]a
 		case nil, []any, map[string]any:
 			j.note("The environment variable %s was omitted: it is not a string.", name)
 		default:
-			if hides(name, v) && jobs.SettableEnv(name) {
+			if holdsSecret(name, v) && jobs.SettableEnv(name) {
 				j.setEnv(name, envVar{Secret: c.secretFor(p, "env "+group+"\x00"+name, group+" "+name, "the environment variable "+name+" of "+group)})
 			} else {
 				j.setEnv(name, envVar{Value: fmt.Sprint(v)})

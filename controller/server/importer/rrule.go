@@ -221,14 +221,14 @@ func (r *rule) clock(start time.Time, f *fields) string {
 		if 60%interval != 0 {
 			return uneven
 		}
-		if f.minutes = both(steps(start.Minute(), interval, 0, 59), f.minutes); len(f.minutes) == 0 {
+		if f.minutes = intersect(steps(start.Minute(), interval, 0, 59), f.minutes); len(f.minutes) == 0 {
 			return "it never matches a date"
 		}
 	case "HOURLY":
 		if 24%interval != 0 {
 			return uneven
 		}
-		if f.hours = both(steps(start.Hour(), interval, 0, 23), f.hours); len(f.hours) == 0 {
+		if f.hours = intersect(steps(start.Hour(), interval, 0, 23), f.hours); len(f.hours) == 0 {
 			return "it never matches a date"
 		}
 	case "DAILY", "WEEKLY", "MONTHLY", "YEARLY":
@@ -255,7 +255,7 @@ func (r *rule) days(start time.Time, f *fields) string {
 	case r.freq == "MONTHLY" && 12%r.interval != 0:
 		return fmt.Sprintf("cron cannot express an interval of %d months", r.interval)
 	case r.freq == "MONTHLY" && r.interval > 1:
-		if f.months = both(steps(int(start.Month()), r.interval, 1, 12), f.months); len(f.months) == 0 {
+		if f.months = intersect(steps(int(start.Month()), r.interval, 1, 12), f.months); len(f.months) == 0 {
 			return "it never matches a date"
 		}
 	}
@@ -363,8 +363,8 @@ func steps(from, interval, least, most int) []int {
 	return out
 }
 
-// both returns the intersection of two lists. An empty list restricts nothing.
-func both(list, other []int) []int {
+// intersect returns the intersection of two lists. An empty list restricts nothing.
+func intersect(list, other []int) []int {
 	if len(other) == 0 {
 		return list
 	}

@@ -12,8 +12,8 @@ import (
 var (
 	// secretNames are those of variables that hold passwords and keys.
 	secretNames = lazyregexp.New(`(?i)passw|passphrase|secret|token|credential|(api|access|private|auth|encryption|host_config)_?key|(^|[_-])(pass|pwd|pw|psk)([_-]|$)`)
-	// leads matches the names of variables that hold the location of a secret, not its value.
-	leads = lazyregexp.New(`(?i)[_-](file|path|dir|url|name|id|ttl|length)$`)
+	// secretLocations matches the names of variables that hold the location of a secret, not its value.
+	secretLocations = lazyregexp.New(`(?i)[_-](file|path|dir|url|name|id|ttl|length)$`)
 	// secretValues matches passwords in URLs and commands, keys, and the placeholders that other programs write
 	// for a secret.
 	secretValues = lazyregexp.New(`PRIVATE KEY-----|\$encrypted\$|\$ANSIBLE_VAULT|://[^/\s@]*:[^/\s@]+@|sshpass\s+-p|(?i:bearer|basic)\s+[\w.=+/-]{16}|\b(gh[pousr]_|github_pat_|glpat-|xox[abprs]-|AKIA|hvs\.)\w`)
@@ -21,8 +21,8 @@ var (
 	reference = lazyregexp.New(`^\s*\{\{[\w\s.\[\]]+\}\}\s*$`)
 )
 
-// hides reports whether a variable holds a secret, by its name or its value.
-func hides(name string, v any) bool {
+// holdsSecret reports whether a variable holds a secret, by its name or its value.
+func holdsSecret(name string, v any) bool {
 	switch v := v.(type) {
 	case nil, bool:
 		return false
@@ -36,11 +36,11 @@ func hides(name string, v any) bool {
 			return false
 		}
 	case []any:
-		return slices.ContainsFunc(v, func(e any) bool { return hides(name, e) })
+		return slices.ContainsFunc(v, func(e any) bool { return holdsSecret(name, e) })
 	case map[string]any:
 		return false
 	}
-	return secretNames.MatchString(name) && !leads.MatchString(name)
+	return secretNames.MatchString(name) && !secretLocations.MatchString(name)
 }
 
 // removed is a variable that was removed.
@@ -55,7 +55,7 @@ func strip(vars map[string]any, within string) []removed {
 	for _, name := range sortedKeys(vars) {
 		path := strings.TrimPrefix(within+"."+name, ".")
 		v := vars[name]
-		if hides(name, v) {
+		if holdsSecret(name, v) {
 			_, text := v.(string)
 			_, cipher := v.(encrypted)
 			_, several := v.([]any)
@@ -115,7 +115,7 @@ func gitUser(credential *object) string {
 		return ""
 	}
 	inputs := credential.object("inputs")
-	if name := line(inputs.word("username")); !empty(inputs.fields["password"]) && len(name) <= 32 && !hides("username", name) {
+	if name := line(inputs.word("username")); !empty(inputs.fields["password"]) && len(name) <= 32 && !holdsSecret("username", name) {
 		return name
 	}
 	return ""

@@ -218,7 +218,7 @@ func (s *semaphore) template(t *object) {
 	}
 	s.params(j, params)
 	s.texts(p, j, t.get("arguments"))
-	unfold(t, "survey_vars")
+	decodeList(t, "survey_vars")
 	for _, v := range t.objects("survey_vars") {
 		s.survey(j, v)
 	}
@@ -257,8 +257,8 @@ func (s *semaphore) inventoryChoices(p *project, j *job, own string) {
 	}
 }
 
-// unfold decodes a list that is stored as a string, as in Semaphore up to 2.12.
-func unfold(o *object, key string) {
+// decodeList decodes a list that is stored as a string, as in Semaphore up to 2.12.
+func decodeList(o *object, key string) {
 	text, ok := o.fields[key].(string)
 	if !ok || text == "" {
 		return

@@ -55,7 +55,7 @@ func (c *conversion) variables(v any) (map[string]any, error) {
 	if err != nil {
 		return nil, errors.New("they are neither YAML nor JSON")
 	}
-	plain, err := c.plain(loaded, deepest)
+	plain, err := c.plain(loaded, maxDepth)
 	if err != nil {
 		return nil, err
 	}

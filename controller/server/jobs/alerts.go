@@ -26,8 +26,8 @@ type Alerts struct {
 	line, column int
 }
 
-// Stands implements yamlfile.Placed. It precedes the keys, so it sets their defaults.
-func (a *Alerts) Stands(line, column int) {
+// SetPosition implements yamlfile.Placed. It precedes the keys, so it sets their defaults.
+func (a *Alerts) SetPosition(line, column int) {
 	*a = Alerts{HostLabel: "instance", Cooldown: yamlfile.Duration(30 * time.Minute), MaxHosts: 3, line: line, column: column}
 }
 

@@ -28,8 +28,8 @@ type EnvVar struct {
 	File   bool    `yaml:"file" doc:"Write the value to a temporary file and set the variable to its path"`
 }
 
-// Stands implements yamlfile.Placed.
-func (v *EnvVar) Stands(line, column int) { v.Line, v.Column = line, column }
+// SetPosition implements yamlfile.Placed.
+func (v *EnvVar) SetPosition(line, column int) { v.Line, v.Column = line, column }
 
 // Expand implements yamlfile.Short.
 func (v *EnvVar) Expand(n *yaml.Node) {

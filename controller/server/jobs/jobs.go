@@ -164,7 +164,7 @@ func Parse(dir string, text []byte) (_ *File, mistakes []error) {
 		checkSteps(f, out.Jobs)
 	}
 	mistakes = f.Mistakes()
-	slices.SortStableFunc(mistakes, byPlace)
+	slices.SortStableFunc(mistakes, byPosition)
 	return out, mistakes
 }
 

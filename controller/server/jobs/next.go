@@ -61,15 +61,15 @@ func (s *Schedule) next(after time.Time) time.Time {
 		if next.IsZero() {
 			return next
 		}
-		if at := onWall(next, zone); at.After(after) {
+		if at := fromWallClock(next, zone); at.After(after) {
 			return at
 		}
 		from = next
 	}
 }
 
-// onWall returns when a wall-clock time first occurs in a zone, or the first moment after a gap.
-func onWall(wall time.Time, zone *time.Location) time.Time {
+// fromWallClock returns when a wall-clock time first occurs in a zone, or the first moment after a gap.
+func fromWallClock(wall time.Time, zone *time.Location) time.Time {
 	shows := func(t time.Time) time.Time {
 		t = t.In(zone)
 		return time.Date(t.Year(), t.Month(), t.Day(), t.Hour(), t.Minute(), t.Second(), 0, time.UTC)

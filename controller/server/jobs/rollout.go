@@ -39,8 +39,8 @@ type Rollout struct {
 	scalar       *yaml.Node // false turns off the rollout of the defaults
 }
 
-// Stands implements yamlfile.Placed.
-func (r *Rollout) Stands(line, column int) { r.line, r.column = line, column }
+// SetPosition implements yamlfile.Placed.
+func (r *Rollout) SetPosition(line, column int) { r.line, r.column = line, column }
 
 // Expand implements yamlfile.Short.
 func (r *Rollout) Expand(scalar *yaml.Node) { r.scalar = scalar }
@@ -95,8 +95,8 @@ type Gate struct {
 	Max        *float64 `yaml:"max" doc:"The highest value that passes"`
 }
 
-// Stands implements yamlfile.Placed.
-func (g *Gate) Stands(line, column int) { g.Line, g.Column = line, column }
+// SetPosition implements yamlfile.Placed.
+func (g *Gate) SetPosition(line, column int) { g.Line, g.Column = line, column }
 
 // Model returns the rollout as a definition has it. It returns nil for nil.
 func (r *Rollout) Model() *model.Rollout {

@@ -32,8 +32,8 @@ type Schedule struct {
 	CatchUp yamlfile.Duration `yaml:"catch_up" doc:"Run on hosts that missed a run if they reconnect within this duration, such as 7d"`
 }
 
-// Stands implements yamlfile.Placed.
-func (s *Schedule) Stands(line, column int) { s.Line, s.Column = line, column }
+// SetPosition implements yamlfile.Placed.
+func (s *Schedule) SetPosition(line, column int) { s.Line, s.Column = line, column }
 
 // Missed is the policy for a scheduled time at which no server was running.
 type Missed string
@@ -58,8 +58,8 @@ func choose[T ~string](into *T, text []byte, from ...T) error {
 	return nil
 }
 
-// shortest is the minimum interval of a schedule.
-const shortest = yamlfile.Duration(time.Minute)
+// minInterval is the minimum interval of a schedule.
+const minInterval = yamlfile.Duration(time.Minute)
 
 // Mistake says what is wrong with a schedule, or returns "".
 func (s *Schedule) Mistake() string {
@@ -70,7 +70,7 @@ func (s *Schedule) Mistake() string {
 		return s.onceError()
 	case (s.Every == 0) == (s.Cron == ""):
 		return "set exactly one of every, cron and at"
-	case s.Every != 0 && s.Every < shortest:
+	case s.Every != 0 && s.Every < minInterval:
 		return "the interval must be at least one minute"
 	case s.Every != 0 && s.Zone != "":
 		return "zone requires cron or at"

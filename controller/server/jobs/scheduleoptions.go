@@ -71,7 +71,7 @@ func (s *Schedule) once() time.Time {
 	zone, zoneErr := zoneOf(s.Zone)
 	for _, layout := range []string{"2006-01-02 15:04", time.DateTime} {
 		if wall, err := time.Parse(layout, strings.Replace(s.At, "T", " ", 1)); err == nil && zoneErr == nil {
-			return onWall(wall, zone)
+			return fromWallClock(wall, zone)
 		}
 	}
 	return time.Time{}

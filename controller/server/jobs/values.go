@@ -32,8 +32,8 @@ func (s *Share) UnmarshalText(text []byte) error {
 	return fmt.Errorf("%q is not a number of hosts or a percentage, such as 2%%", text)
 }
 
-// byPlace sorts errors by their position in the file.
-func byPlace(a, b error) int {
+// byPosition sorts errors by their position in the file.
+func byPosition(a, b error) int {
 	var x, y *usererr.Error
 	if !errors.As(a, &x) || !errors.As(b, &y) {
 		return 0

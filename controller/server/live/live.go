@@ -27,8 +27,8 @@ import (
 const (
 	// settle is how long lines are collected before readers are told.
 	settle = 100 * time.Millisecond
-	// lookEvery is how often a run without new output is checked for having ended.
-	lookEvery = 2 * time.Second
+	// checkInterval is how often a run without new output is checked for having ended.
+	checkInterval = 2 * time.Second
 	// maxRetryPause bounds the pause between attempts to index records, as on a full disk.
 	maxRetryPause = time.Minute
 	// Without file notifications, these are the intervals of polling all records and of retrying the watch.
@@ -180,7 +180,7 @@ func (w *Watcher) catchUp(ctx context.Context) {
 		if ctx.Err() != nil {
 			return
 		}
-		w.look(ctx, id)
+		w.inspect(ctx, id)
 	}
 }
 
@@ -193,11 +193,11 @@ func (w *Watcher) changed(ctx context.Context, id string, op fsnotify.Op) {
 		r.wake()
 		return
 	}
-	w.work.Go(func() { w.look(ctx, id) }) // ends with ctx
+	w.work.Go(func() { w.inspect(ctx, id) }) // ends with ctx
 }
 
-// look follows a record if its run is in progress, and otherwise indexes it.
-func (w *Watcher) look(ctx context.Context, id string) {
+// inspect follows a record if its run is in progress, and otherwise indexes it.
+func (w *Watcher) inspect(ctx context.Context, id string) {
 	r, err := record.Open(w.history.Records().Path(id))
 	if err != nil {
 		if !errors.Is(err, os.ErrNotExist) {
@@ -256,7 +256,7 @@ func (w *Watcher) follow(ctx context.Context, run *Run) {
 	w.mu.Lock()
 	delete(w.runs, run.ID)
 	w.mu.Unlock()
-	run.tell(true)
+	run.notifyReaders(true)
 }
 
 // add indexes a run. If the disk is full, it retries later; the pages of other runs keep updating.

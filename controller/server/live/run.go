@@ -38,7 +38,7 @@ func (r *Run) sleep(ctx context.Context) bool {
 	select {
 	case <-r.more:
 		time.Sleep(settle)
-	case <-time.After(lookEvery):
+	case <-time.After(checkInterval):
 	case <-ctx.Done():
 		return false
 	}
@@ -52,7 +52,7 @@ func (r *Run) read() error {
 		l, err := r.reader.Next()
 		if l == nil || err != nil {
 			if changed {
-				r.tell(false)
+				r.notifyReaders(false)
 			}
 			return err
 		}
@@ -64,7 +64,7 @@ func (r *Run) read() error {
 	}
 }
 
-func (r *Run) tell(ended bool) {
+func (r *Run) notifyReaders(ended bool) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	r.ended = r.ended || ended

@@ -43,9 +43,9 @@ func writeHeader(b *bytes.Buffer, name, value string) {
 	b.WriteString("\r\n")
 }
 
-// letter builds the mail for a notification. The subject may contain user input, so control characters are
+// composeMail builds the mail for a notification. The subject may contain user input, so control characters are
 // removed and others are encoded.
-func letter(w *pending, from string, to []string, now time.Time) []byte {
+func composeMail(w *pending, from string, to []string, now time.Time) []byte {
 	var b bytes.Buffer
 	subject := model.Shorten(record.Cell(w.content.Title), maxSubject)
 	_, domain, _ := strings.Cut(from, "@")
@@ -140,7 +140,7 @@ func (n *Notifier) mail(ctx context.Context, w *pending, to []string, handed fun
 	if err != nil {
 		return fmt.Errorf("%s did not accept the message: %w", s.Server, err)
 	}
-	if _, err := body.Write(letter(w, s.From, to, n.Now())); err != nil {
+	if _, err := body.Write(composeMail(w, s.From, to, n.Now())); err != nil {
 		return fmt.Errorf("sending mail: %w", err)
 	}
 	if err := handed(); err != nil {

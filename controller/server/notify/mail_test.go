@@ -25,8 +25,8 @@ import (
 	"volant/controller/server/store"
 )
 
-// office is a mail server with one account, ana with the password hunter22.
-type office struct {
+// mailServer is a mail server with one account, ana with the password hunter22.
+type mailServer struct {
 	address string
 	ways    string // of AUTH
 	tls     *tls.Config
@@ -38,7 +38,7 @@ type office struct {
 	delivered []string          // recipients
 }
 
-func newOffice(t *testing.T) (*office, *x509.CertPool) {
+func newMailServer(t *testing.T) (*mailServer, *x509.CertPool) {
 	t.Helper()
 	web := httptest.NewTLSServer(nil) // has a certificate for 127.0.0.1
 	defer web.Close()
@@ -48,7 +48,7 @@ func newOffice(t *testing.T) (*office, *x509.CertPool) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	o := &office{address: l.Addr().String(), ways: "PLAIN", tls: &tls.Config{Certificates: web.TLS.Certificates}}
+	o := &mailServer{address: l.Addr().String(), ways: "PLAIN", tls: &tls.Config{Certificates: web.TLS.Certificates}}
 	var all sync.WaitGroup
 	all.Go(func() { // ends with the listener
 		for {
@@ -66,7 +66,7 @@ func newOffice(t *testing.T) (*office, *x509.CertPool) {
 	return o, roots
 }
 
-func (o *office) serve(c net.Conn) {
+func (o *mailServer) serve(c net.Conn) {
 	defer func() { _ = c.Close() }()
 	in := bufio.NewReader(c)
 	say := func(text string) { _, _ = io.WriteString(c, text+"\r\n") }
@@ -152,7 +152,7 @@ func (o *office) serve(c net.Conn) {
 // TestMail sends mail over an encrypted connection, after a login.
 func TestMail(t *testing.T) {
 	f := newFixture(t)
-	o, roots := newOffice(t)
+	o, roots := newMailServer(t)
 	password := filepath.Join(t.TempDir(), "password")
 	if err := os.WriteFile(password, []byte("hunter22\n"), 0o600); err != nil {
 		t.Fatal(err)

@@ -21,9 +21,9 @@ func TestMain(m *testing.M) {
 		os.Exit(m.Run())
 	}
 	u := &User{Name: "stranger", Home: "/", uid: 64873, gid: 64874}
-	fmt.Println("able", able() == nil)
+	fmt.Println("able", checkPrivileges() == nil)
 	fmt.Println("confined", Confine(change == "yes"))
-	fmt.Println("able", able() == nil)
+	fmt.Println("able", checkPrivileges() == nil)
 	show := func(u *User) {
 		cmd := exec.Command("/bin/sh", "-c", "id -u; grep -E 'Cap(Prm|Eff|Amb|Inh)' /proc/self/status | sort -u -k2 | cut -f2")
 		u.Prepare(cmd)
@@ -52,7 +52,7 @@ func TestMain(m *testing.M) {
 // TestConfine: a server that is not root keeps the capabilities to act as other users if it needs them, and
 // its children get none.
 func TestConfine(t *testing.T) {
-	stranger(t)
+	unknownUser(t)
 	program, err := os.CreateTemp("", "osuser-test-") //nolint:usetesting // others cannot enter the directory of a test
 	if err != nil {
 		t.Fatal(err)

@@ -31,7 +31,7 @@ type User struct {
 
 // Find looks up a user that the server can act as, and that has fewer privileges than the server.
 func Find(name string) (*User, error) {
-	if err := able(); err != nil {
+	if err := checkPrivileges(); err != nil {
 		return nil, err
 	}
 	found, err := user.Lookup(name)
@@ -149,8 +149,8 @@ func (u *User) Exists(path string) bool {
 // ErrUnable means that this process cannot act as another user.
 var ErrUnable = errors.New("switching users requires root, or the capabilities CAP_SETUID and CAP_SETGID")
 
-// able returns an error if this process cannot act as other users.
-func able() error {
+// checkPrivileges returns an error if this process cannot act as other users.
+func checkPrivileges() error {
 	have, err := capabilities()
 	if err != nil || have[0].Effective&changing != changing {
 		return ErrUnable

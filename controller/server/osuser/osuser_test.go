@@ -14,8 +14,8 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// stranger is a user that this machine does not have.
-func stranger(t *testing.T) *User {
+// unknownUser is a user that this machine does not have.
+func unknownUser(t *testing.T) *User {
 	t.Helper()
 	if os.Getuid() != 0 {
 		t.Skip("needs root to run as another user")
@@ -25,7 +25,7 @@ func stranger(t *testing.T) *User {
 
 // TestDo: files are opened and created as the user, while other goroutines continue as the server.
 func TestDo(t *testing.T) {
-	u := stranger(t)
+	u := unknownUser(t)
 	top, err := os.MkdirTemp("", "osuser-") //nolint:usetesting // others cannot enter that of a test
 	if err != nil {
 		t.Fatal(err)
@@ -67,7 +67,7 @@ func TestDo(t *testing.T) {
 
 // TestCommand: a process has only its own user, groups and environment, and is not signaled on behalf of another user.
 func TestCommand(t *testing.T) {
-	u := stranger(t)
+	u := unknownUser(t)
 	cmd := exec.Command("/bin/sh", "-c", "id -u; id -G; echo $HOME $TMPDIR; grep CapEff /proc/self/status; sleep 60")
 	cmd.Env, cmd.Dir = u.Environ([]string{"HOME=/root", "TMPDIR=/x", "PATH=/usr/bin:/bin"}), "/"
 	u.Prepare(cmd)
@@ -100,7 +100,7 @@ func TestCommand(t *testing.T) {
 
 // TestFind refuses users that provide no isolation.
 func TestFind(t *testing.T) {
-	stranger(t)
+	unknownUser(t)
 	for name, want := range map[string]string{"root": "root cannot be used", "volant-nobody": "has no user", "daemon": "must be a directory that only this user owns"} {
 		if _, err := Find(name); err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("%s: %v, want %q", name, err, want)

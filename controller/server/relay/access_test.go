@@ -34,7 +34,7 @@ func TestAccess(t *testing.T) {
 			if user == "" {
 				name = []byte("?")
 			}
-			local += string(forwarded(r, func() { r.lead(user)(t.Context(), scripted{in: bytes.NewReader(name)}, fuzzKey) }))
+			local += string(forwarded(r, func() { r.forwarder(user)(t.Context(), scripted{in: bytes.NewReader(name)}, fuzzKey) }))
 			peer += string(forwarded(r, func() {
 				var in bytes.Buffer
 				if err := outbound.Write(&in, peerRequest{Agent: fuzzKey, User: user}); err != nil {

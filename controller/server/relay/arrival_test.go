@@ -227,7 +227,7 @@ func TestAbsenceCountsOnlyWhileARelayIsUp(t *testing.T) {
 	s.wantHosts("while each is connected to one server", "a b c d")
 
 	delete(two.connected, 2)
-	two.saw(agentKey(2))
+	two.markSeen(agentKey(2))
 	run(12, one, two)
 	s.wantHosts("just before the time of c is up", "a b c d")
 	run(1, one, two)

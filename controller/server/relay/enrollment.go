@@ -182,8 +182,8 @@ func (h *Hosts) Revoke(ctx context.Context, id int64) error {
 	})
 }
 
-// Good reports whether the secret of a link still admits hosts.
-func (h *Hosts) Good(ctx context.Context, secret string) (bool, error) {
+// ValidLink reports whether the secret of a link still admits hosts.
+func (h *Hosts) ValidLink(ctx context.Context, secret string) (bool, error) {
 	link, err := h.DB.ValidEnrollment(ctx, digest(secret), nil, h.Now())
 	return link != nil, err
 }

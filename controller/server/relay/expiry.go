@@ -30,7 +30,7 @@ const (
 	// staleInventory is how long after its removal a run may still start with a host.
 	staleInventory = 5 * time.Second
 	// reconnectWithin is how long agents may take to notice that their relay is gone, and to find another.
-	reconnectWithin = 2 * comeBack
+	reconnectWithin = 2 * reconnectGrace
 )
 
 // expiry is what one relay remembers from step to step.
@@ -107,7 +107,7 @@ func (h *Hosts) expire(ctx context.Context, last expiry, step time.Duration, con
 		leases, err := tx.HostLeases(ctx)
 		for _, l := range leases {
 			here := !connected(l.Agent).IsZero()
-			left := h.takeLeft(l.Agent) // second, so that a host which leaves now is one or the other
+			left := h.takeConnectionChange(l.Agent) // second, so that a host which leaves now is one or the other
 			switch {
 			case err != nil:
 				return err
@@ -134,8 +134,8 @@ func (h *Hosts) expire(ctx context.Context, last expiry, step time.Duration, con
 	return next, nil
 }
 
-// takeLeft reports whether an agent has connected or disconnected here since the last call.
-func (h *Hosts) takeLeft(key ed25519.PublicKey) bool {
+// takeConnectionChange reports whether an agent has connected or disconnected here since the last call.
+func (h *Hosts) takeConnectionChange(key ed25519.PublicKey) bool {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	left := h.left[string(key)]

@@ -59,7 +59,7 @@ func FuzzRelay(f *testing.F) {
 		digest(token), int64(1)<<40, time.Now().Add(LongestTime).UnixMilli())
 	f.Fuzz(func(t *testing.T, sender uint8, in []byte) {
 		in = in[:min(len(in), 2*outbound.MaxLine)] // fits into a pipe
-		r := New(Options{Hosts: hosts, Log: log, Begun: time.Now().Add(-2 * comeBack)})
+		r := New(Options{Hosts: hosts, Log: log, Begun: time.Now().Add(-2 * reconnectGrace)})
 		line, rest, whole := bytes.Cut(in, []byte("\n"))
 		whole = whole && len(line) <= outbound.MaxLine
 		switch sender % senders {
@@ -81,7 +81,7 @@ func FuzzRelay(f *testing.F) {
 				t.Errorf("the agent got %q from a peer, want %q", got, rest)
 			}
 		case fromRun:
-			got := forwarded(r, func() { outbound.ServeLocal(t.Context(), scripted{in: bytes.NewReader(in)}, r.lead("")) })
+			got := forwarded(r, func() { outbound.ServeLocal(t.Context(), scripted{in: bytes.NewReader(in)}, r.forwarder("")) })
 			want, asked := bytes.CutPrefix(in, fuzzKey)
 			if !asked {
 				want = nil

@@ -37,7 +37,7 @@ type Hosts struct {
 	mu      sync.Mutex
 	seen    map[string]time.Time          // by key: what the database does not know yet
 	unsaved map[string]model.EnrolledHost // by key: details that update could not store
-	left    map[string]bool               // by key: see takeLeft
+	left    map[string]bool               // by key: see takeConnectionChange
 	updates counter                       // by key
 	groups  groupCache
 }
@@ -89,7 +89,7 @@ func (h *Hosts) admit(ctx context.Context, key ed25519.PublicKey, from string, h
 	}
 	host := model.EnrolledHost{Agent: key, Seen: h.Now(), Address: from, Release: short(hello.Release), System: short(hello.System), User: hostName(hello.User)}
 	if known != nil {
-		h.saw(key)
+		h.markSeen(key)
 		h.update(ctx, *known, host)
 		w.Name, err = known.Name, h.resume(ctx, known)
 	} else {
@@ -194,7 +194,7 @@ func (h *Hosts) absent(ctx context.Context, key ed25519.PublicKey) string {
 	return "this host is not connected to the server; it was last seen on " + h.lastSeen(*host).UTC().Format("2006-01-02 15:04 MST")
 }
 
-func (h *Hosts) saw(key ed25519.PublicKey) {
+func (h *Hosts) markSeen(key ed25519.PublicKey) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	h.seen[string(key)], h.left[string(key)] = h.Now(), true

@@ -15,7 +15,7 @@ import (
 	"volant/controller/server/store"
 )
 
-const mostJobs = 50 // of a host
+const maxJobs = 50 // of a host
 
 func invalid(format string, args ...any) error { return auth.InputError(fmt.Sprintf(format, args...)) }
 
@@ -46,8 +46,8 @@ func (h *Hosts) findJob(ctx context.Context, name string) (project string, job *
 // checkJobs returns the sorted full names of jobs, if the caller may let them converge on hosts
 // that are assigned to a project.
 func (h *Hosts) checkJobs(ctx context.Context, names []string, assigned string) (full []string, _ error) {
-	if len(names) > mostJobs {
-		return nil, invalid("A host can have at most %d jobs.", mostJobs)
+	if len(names) > maxJobs {
+		return nil, invalid("A host can have at most %d jobs.", maxJobs)
 	}
 	for _, given := range names {
 		project, j, err := h.findJob(ctx, given)
@@ -145,8 +145,8 @@ func (h *Hosts) changedJobs(ctx context.Context, host *model.EnrolledHost, chang
 		}
 	}
 	added, err = h.checkJobs(ctx, added, host.Project)
-	if len(kept)+len(added) > mostJobs {
-		return nil, invalid("A host can have at most %d jobs.", mostJobs)
+	if len(kept)+len(added) > maxJobs {
+		return nil, invalid("A host can have at most %d jobs.", maxJobs)
 	}
 	return sorted(append(kept, added...)), err
 }

@@ -55,13 +55,13 @@ func (r *Relay) acceptRuns(ctx context.Context, l *net.UnixListener) {
 		places <- struct{}{}
 		runs.Go(func() { // ends with the run's connection, or with ctx
 			defer func() { <-places }()
-			outbound.ServeLocal(ctx, c, r.lead(r.Access.peerUser(c)))
+			outbound.ServeLocal(ctx, c, r.forwarder(r.Access.peerUser(c)))
 		})
 	}
 }
 
-// lead returns a function that connects a user's run with an agent until either ends.
-func (r *Relay) lead(user string) func(context.Context, io.ReadWriteCloser, ed25519.PublicKey) {
+// forwarder returns a function that connects a user's run with an agent until either ends.
+func (r *Relay) forwarder(user string) func(context.Context, io.ReadWriteCloser, ed25519.PublicKey) {
 	return func(ctx context.Context, run io.ReadWriteCloser, key ed25519.PublicKey) {
 		r.connect(ctx, user, run, key, func(ctx context.Context) (io.ReadWriteCloser, outbound.Welcome) { return r.open(ctx, user, key) })
 	}
@@ -108,7 +108,7 @@ func (a *agent) open(ctx context.Context) (io.ReadWriteCloser, outbound.Welcome)
 func (r *Relay) find(ctx context.Context, key ed25519.PublicKey) (here *agent, at *peer) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	if here, at, _ = r.locate(key); here != nil || at != nil || time.Since(r.Begun) > comeBack && time.Since(r.peerLost) > comeBack {
+	if here, at, _ = r.locate(key); here != nil || at != nil || time.Since(r.Begun) > reconnectGrace && time.Since(r.peerLost) > reconnectGrace {
 		return here, at
 	}
 	came := r.awaited[string(key)]

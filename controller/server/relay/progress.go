@@ -15,8 +15,8 @@ const (
 	// The shortest and the longest pause between looks at the states of waiting hosts.
 	progressEvery  = 500 * time.Millisecond
 	progressLatest = 10 * time.Second
-	// restAfterProgress makes the pause that many times as long as a slow look took.
-	restAfterProgress = 10
+	// progressPauseFactor makes the pause that many times as long as a slow look took.
+	progressPauseFactor = 10
 	// fewWaiters is how many hosts get a query each. More of them share one for all states.
 	fewWaiters = 20
 )
@@ -83,7 +83,7 @@ func (r *Relay) keepProgress(ctx context.Context) {
 				}
 			}
 		}
-		pause = min(max(progressEvery, restAfterProgress*time.Since(begun)), progressLatest)
+		pause = min(max(progressEvery, progressPauseFactor*time.Since(begun)), progressLatest)
 	}
 }
 

@@ -76,8 +76,8 @@ func New(o Options) *Relay {
 const (
 	maxRuns = 4096 // that are connected at a time
 	maxNew  = 1024 // agents that have not said yet who they are
-	// comeBack is how long agents may take to reconnect after the relay starts.
-	comeBack = time.Minute
+	// reconnectGrace is how long agents may take to reconnect after the relay starts.
+	reconnectGrace = time.Minute
 	// waitFor is how long a run waits for an agent during that time.
 	waitFor      = 40 * time.Second
 	httpWithin   = 5 * time.Minute
@@ -95,7 +95,7 @@ func (r *Relay) Serve(ctx context.Context, udp *net.UDPConn, tcp net.Listener, l
 			_ = l.Close()
 		}
 	}
-	l, err := e.Listen(anybody)
+	l, err := e.Listen(acceptAnyKey)
 	if err != nil {
 		cancel()
 		closeLocal()
@@ -135,8 +135,8 @@ func (r *Relay) Serve(ctx context.Context, udp *net.UDPConn, tcp net.Listener, l
 	}
 }
 
-// anybody accepts every key in the handshake. The agent is authorized when it sends its Hello.
-func anybody(ed25519.PublicKey) error { return nil }
+// acceptAnyKey accepts every key in the handshake. The agent is authorized when it sends its Hello.
+func acceptAnyKey(ed25519.PublicKey) error { return nil }
 
 // acceptTCP serves agents that cannot use UDP, and HTTP clients.
 func (r *Relay) acceptTCP(ctx context.Context, l net.Listener, web *pool) {
@@ -163,7 +163,7 @@ func (r *Relay) acceptTCP(ctx context.Context, l net.Listener, web *pool) {
 				web.give(t)
 				return
 			}
-			conn, err := r.Identity.AcceptTLS(ctx, t, anybody)
+			conn, err := r.Identity.AcceptTLS(ctx, t, acceptAnyKey)
 			if err != nil {
 				return
 			}
@@ -206,7 +206,7 @@ func (r *Relay) keep(ctx context.Context, conn session.Conn, from string) {
 		_, err = beats.Read(beat)
 	}
 	<-conn.Context().Done()
-	r.Hosts.saw(key) // first, so that it never looks absent without having left
+	r.Hosts.markSeen(key) // first, so that it never looks absent without having left
 	r.mu.Lock()
 	if r.agents[string(key)] == a {
 		delete(r.agents, string(key))

@@ -66,7 +66,7 @@ func (w *Web) Handler() http.Handler {
 		}
 	})
 	mux.HandleFunc("GET /enrol/{token}/{arch}", func(out http.ResponseWriter, r *http.Request) {
-		if ok, err := w.Hosts.Good(r.Context(), r.PathValue("token")); err != nil || !ok {
+		if ok, err := w.Hosts.ValidLink(r.Context(), r.PathValue("token")); err != nil || !ok {
 			http.Error(out, errToken.Error(), http.StatusForbidden)
 			return
 		}
@@ -103,7 +103,7 @@ type Controller = outbound.Controller
 
 func (w *Web) script(r *http.Request) (string, error) {
 	token := r.PathValue("token")
-	if ok, err := w.Hosts.Good(r.Context(), token); err != nil || !ok {
+	if ok, err := w.Hosts.ValidLink(r.Context(), token); err != nil || !ok {
 		return "", errors.Join(err, errToken)
 	}
 	project, err := w.Hosts.DB.EnrollmentProject(r.Context(), digest(token))

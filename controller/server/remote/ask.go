@@ -16,11 +16,11 @@ import (
 )
 
 const (
-	// askedWithin is how long the hosts may take to answer. Unresponsive ones take the longest.
-	askedWithin = time.Minute
-	// mostQuestions bounds the concurrent questions.
-	mostQuestions = 4
-	maxAnswers    = 64 << 20
+	// askTimeout is how long the hosts may take to answer. Unresponsive ones take the longest.
+	askTimeout = time.Minute
+	// maxQuestions bounds the concurrent questions.
+	maxQuestions = 4
+	maxAnswers   = 64 << 20
 )
 
 // AskHosts puts a question to the hosts of a job, as `volant ask` does, with the job's
@@ -41,7 +41,7 @@ func (rm *Service) AskHosts(ctx context.Context, project, job, question string) 
 	if err != nil {
 		return nil, model.Errorf("Invalid query: %s.", err)
 	}
-	if rm.questions.Add(1) > mostQuestions {
+	if rm.questions.Add(1) > maxQuestions {
 		rm.questions.Add(-1)
 		return nil, model.Errorf("Too many queries are in progress. Try again in a moment.")
 	}
@@ -54,7 +54,7 @@ func (rm *Service) AskHosts(ctx context.Context, project, job, question string) 
 	if j.Forks > 0 {
 		args = append(args, "--forks", strconv.Itoa(j.Forks))
 	}
-	ctx, cancel := context.WithTimeout(ctx, askedWithin)
+	ctx, cancel := context.WithTimeout(ctx, askTimeout)
 	defer cancel()
 	cmd, files, err := rm.Executor.HostCommand(ctx, p, runspec.AccessOf(j), args, "--", q.Text)
 	if err != nil {
@@ -67,7 +67,7 @@ func (rm *Service) AskHosts(ctx context.Context, project, job, question string) 
 	}
 	err = cmd.Wait()
 	if ctx.Err() != nil {
-		return nil, model.Errorf("The hosts did not respond within %s.", askedWithin)
+		return nil, model.Errorf("The hosts did not respond within %s.", askTimeout)
 	}
 	var answers questions.Result
 	if wrong := json.Unmarshal(out.Buf.Bytes(), &answers); wrong != nil {

@@ -68,8 +68,8 @@ func (rs *Service) Rerun(ctx context.Context, run string, which Which, only []st
 	return before, o, nil
 }
 
-// Took returns the names of the hosts that took part in a run.
-func Took(report *record.Report) []string {
+// Participants returns the names of the hosts that took part in a run.
+func Participants(report *record.Report) []string {
 	var out []string
 	for _, h := range report.Recaps() {
 		out = append(out, h.Host)
@@ -81,7 +81,7 @@ func Took(report *record.Report) []string {
 // Chosen returns the names of the hosts of a run that which selects.
 func Chosen(report *record.Report, which Which) ([]string, error) {
 	if which != "" && which[0] >= '0' && which[0] <= '9' {
-		return which.marked(Took(report))
+		return which.marked(Participants(report))
 	}
 	var out []string
 	for _, h := range report.Recaps() {
@@ -108,7 +108,7 @@ func Chosen(report *record.Report, which Which) ([]string, error) {
 	return out, nil
 }
 
-// Marked encodes hosts by their positions in the result of Took. It is short enough for a URL, even with many
+// Marked encodes hosts by their positions in the result of Participants. It is short enough for a URL, even with many
 // hosts: their number, a letter, and the positions as ranges or as bits.
 func Marked(places []int, all int) Which {
 	places = slices.DeleteFunc(slices.Clone(places), func(i int) bool { return i < 0 || i >= all })

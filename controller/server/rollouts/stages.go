@@ -114,8 +114,8 @@ func (ro *Service) outcomeOf(ctx context.Context, parent *model.Request, s model
 			ended.Message = cmp.Or(q.Error, "The record of the run cannot be read.")
 		} else {
 			leavesPending := q.Converges() && (s.Kind == model.StageWave || s.Kind == model.StageSlice)
-			judgeRun(ended, r, s, leavesPending)
-			judgeDue(ended, r, s)
+			evaluateRun(ended, r, s, leavesPending)
+			addDueHandlers(ended, r, s)
 			state = r.State
 			if err := ro.explain(ctx, ended, q, r, s); err != nil {
 				return nil, err
@@ -129,7 +129,7 @@ func (ro *Service) outcomeOf(ctx context.Context, parent *model.Request, s model
 		ended.Message = fmt.Sprintf("Request %d has the error.", q.ID) // only for the viewers of the step's job
 	}
 	if s.Kind == model.StageStep {
-		judgeStep(ended, q, state)
+		evaluateStep(ended, q, state)
 	}
 	if s.Kind == model.StageStep && ended.Outcome != pipeline.NotRun {
 		if ended.Results, err = ro.stepResults(ctx, q); core.Transient(err) {
@@ -197,8 +197,8 @@ func leftovers(results []*record.Undone) (text string) {
 	return text
 }
 
-// judgeRun completes the outcome of a stage from the record of its run.
-func judgeRun(ended *pipeline.Ended, r *record.Report, s model.Stage, leavesPending bool) {
+// evaluateRun completes the outcome of a stage from the record of its run.
+func evaluateRun(ended *pipeline.Ended, r *record.Report, s model.Stage, leavesPending bool) {
 	for _, h := range r.Recaps() {
 		if h.Failed+h.Unreachable > 0 && !h.Offline {
 			ended.Failed = append(ended.Failed, h.Host)
@@ -248,8 +248,8 @@ func addAbsent(ended *pipeline.Ended, r *record.Report, s model.Stage) {
 	ended.Pending = slices.Sorted(slices.Values(model.Without(pipeline.Hosts(s), accounted)))
 }
 
-// judgeDue adds the hosts on which the run of a wave has left a handler due. They count as failed.
-func judgeDue(ended *pipeline.Ended, r *record.Report, s model.Stage) {
+// addDueHandlers adds the hosts on which the run of a wave has left a handler due. They count as failed.
+func addDueHandlers(ended *pipeline.Ended, r *record.Report, s model.Stage) {
 	if s.Kind != model.StageWave || ended.Outcome != pipeline.HostsFailed {
 		return
 	}

@@ -13,7 +13,7 @@ import (
 func TestStaleWaveHasAMessageOfOneLine(t *testing.T) {
 	var ended pipeline.Ended
 	end := record.End{Code: staleCode, State: record.StateFailed, Error: "Stale:\n  - file a changed\n  - file b changed\nResolve this."}
-	judgeRun(&ended, &record.Report{Summary: &record.Summary{Run: &record.Run{}, End: &end, State: end.State}}, model.Stage{Kind: model.StageWave}, false)
+	evaluateRun(&ended, &record.Report{Summary: &record.Summary{Run: &record.Run{}, End: &end, State: end.State}}, model.Stage{Kind: model.StageWave}, false)
 	if want := "Stale: file a changed; file b changed. Resolve this."; ended.Message != want {
 		t.Errorf("expected %q, got %q", want, ended.Message)
 	}
@@ -46,7 +46,7 @@ func TestUnfinishedHostsDoNotCountAsApplied(t *testing.T) {
 		"stale":            {record.End{Code: staleCode, State: record.StateFailed, Error: "Stale."}, false, pipeline.NotRun},
 	} {
 		ended := &pipeline.Ended{Outcome: pipeline.Failed}
-		judgeRun(ended, &record.Report{Summary: &record.Summary{Run: &record.Run{}, End: &c.end, State: c.end.State}, Aborted: c.aborted}, model.Stage{Kind: model.StageWave, Hosts: []string{"a", "b"}}, false)
+		evaluateRun(ended, &record.Report{Summary: &record.Summary{Run: &record.Run{}, End: &c.end, State: c.end.State}, Aborted: c.aborted}, model.Stage{Kind: model.StageWave, Hosts: []string{"a", "b"}}, false)
 		if ended.Outcome != c.want {
 			t.Errorf("%s: expected the outcome %d, got %+v", name, c.want, ended)
 		}

@@ -60,8 +60,8 @@ func (ro *Service) StepRequest(ctx context.Context, parent *model.Request, pl *m
 // limitedStep reports whether a request is a step that its requester's limit may leave without hosts.
 func limitedStep(q *model.Request) bool { return q.Options.Step != nil && q.Options.Limited() }
 
-// judgeStep fails a step that did nothing by accident, because later steps rely on it.
-func judgeStep(ended *pipeline.Ended, q *model.Request, state record.State) {
+// evaluateStep fails a step that did nothing by accident, because later steps rely on it.
+func evaluateStep(ended *pipeline.Ended, q *model.Request, state record.State) {
 	switch {
 	case q.Cause == model.CauseHeld:
 		ended.Outcome = pipeline.NotRun

@@ -22,10 +22,10 @@ const (
 // command runs a program that prints a secret, one at a time for each secret.
 func (s *Store) command(ctx context.Context, name string, words []string) (string, error) {
 	s.mu.Lock()
-	last := s.said[name]
+	last := s.cachedOutput[name]
 	if last == nil || !slices.Equal(last.words, words) {
-		last = &said{words: words, turn: make(chan struct{}, 1)}
-		s.said[name] = last
+		last = &cachedOutput{words: words, turn: make(chan struct{}, 1)}
+		s.cachedOutput[name] = last
 	}
 	s.mu.Unlock()
 	asked := time.Now()

@@ -37,13 +37,13 @@ type Store struct {
 	environ  []string
 	sealed   *Sealed
 
-	mu   sync.Mutex
-	said map[string]*said // what commands printed, by the names of secrets
+	mu           sync.Mutex
+	cachedOutput map[string]*cachedOutput // what commands printed, by the names of secrets
 }
 
 // New makes a store for a data directory. environ is the environment of the server.
 func New(dir string, s *settings.Settings, environ []string) *Store {
-	return &Store{settings: s, dir: dir, environ: environ, sealed: NewSealed(dir, s), said: map[string]*said{}}
+	return &Store{settings: s, dir: dir, environ: environ, sealed: NewSealed(dir, s), cachedOutput: map[string]*cachedOutput{}}
 }
 
 // Read returns a secret as text, if the project may use it.
@@ -155,8 +155,8 @@ func (s *Store) Environ() []string {
 	})
 }
 
-// said is the cached output of a command.
-type said struct {
+// cachedOutput is the cached output of a command.
+type cachedOutput struct {
 	turn  chan struct{} // full while the command runs; it guards text, err and at
 	words []string      // of the command
 	text  string

@@ -162,7 +162,7 @@ func Parse(dir string, text []byte) (*Settings, error) {
 		if err := s.LDAP.Check(); err != nil {
 			f.Wrong(s.LDAP.Line, s.LDAP.Column, "%s.", err)
 		}
-		s.LDAP.Stands(0, 0) // a section that only moved has not changed
+		s.LDAP.SetPosition(0, 0) // a section that only moved has not changed
 	}
 	s.checkPrometheus(&f, dir)
 	s.checkAccess(&f)

@@ -80,13 +80,13 @@ func (p *accountPages) login(w http.ResponseWriter, r *http.Request) error {
 	return p.showLogin(w, r, http.StatusOK, &loginPage{Next: next})
 }
 
-func (p *accountPages) loggingIn(w http.ResponseWriter, r *http.Request) error {
+func (p *accountPages) submitLogin(w http.ResponseWriter, r *http.Request) error {
 	next, name := auth.Local(r.PostForm.Get("next")), r.PostForm.Get("name")
 	who, err := p.Access.Login(r.Context(), name, r.PostForm.Get("password"))
 	if err == nil && who.Role == "" {
 		err = auth.ErrNoRole
 	}
-	if mistaken(err) {
+	if isInputError(err) {
 		return p.showLogin(w, r, http.StatusUnprocessableEntity, &loginPage{Next: next, form: wrong("login", err, map[string]string{"name": clipped(name)})})
 	} else if err != nil {
 		return err
@@ -111,7 +111,7 @@ func (p *accountPages) oidcLogin(w http.ResponseWriter, r *http.Request) error {
 	}
 	next := auth.Local(r.URL.Query().Get("next"))
 	to, err := o.Start(w, r, next, false)
-	if mistaken(err) {
+	if isInputError(err) {
 		return p.showLogin(w, r, http.StatusBadGateway, &loginPage{Next: next, form: wrong("oidc", err, nil)})
 	} else if err != nil {
 		return err
@@ -125,7 +125,7 @@ func (p *accountPages) oidcCallback(w http.ResponseWriter, r *http.Request) erro
 		return errNoPage
 	}
 	who, next, err := o.Finish(w, r)
-	if mistaken(err) {
+	if isInputError(err) {
 		return p.showLogin(w, r, http.StatusForbidden, &loginPage{Next: auth.Local(next), form: wrong("oidc", err, nil)})
 	} else if err != nil {
 		return err
@@ -155,7 +155,7 @@ func (p *accountPages) showInvitation(w http.ResponseWriter, r *http.Request, st
 	hideSecret(r)
 	i, err := p.Access.Invited(r.Context(), r.PathValue("secret"))
 	if err != nil {
-		return notFoundIfMistaken(err)
+		return notFoundIfInvalid(err)
 	}
 	return p.show(w, r, status, "invited", &Page{Title: "Choose a password", Data: &invitedPage{f, i}})
 }
@@ -169,7 +169,7 @@ func (p *accountPages) accept(w http.ResponseWriter, r *http.Request) error {
 		who, err = p.Access.Accept(r.Context(), r.PathValue("secret"), name, password)
 	}
 	switch {
-	case mistaken(err):
+	case isInputError(err):
 		return p.showInvitation(w, r, http.StatusUnprocessableEntity, wrong("password", err, map[string]string{"name": clipped(name)}))
 	case err != nil:
 		return err
@@ -197,8 +197,8 @@ func scopes(r model.Role, may *model.Permissions) []choice {
 
 type choice struct{ Value, Text string }
 
-// lasting returns the lifetimes that a token can have.
-func lasting(r model.Role) []choice {
+// tokenLifetimes returns the lifetimes that a token can have.
+func tokenLifetimes(r model.Role) []choice {
 	var out []choice
 	for _, days := range []int{7, 30, auth.TokenDays, 365} {
 		out = append(out, choice{strconv.Itoa(days), fmt.Sprintf("%d days", days)})

@@ -32,7 +32,7 @@ func (p *accountPages) account(w http.ResponseWriter, r *http.Request) error {
 
 func (p *accountPages) showAccount(w http.ResponseWriter, r *http.Request, status int, f form) error {
 	ctx, me := r.Context(), auth.From(r.Context())
-	page := &accountPage{form: f, Scopes: scopes(me.Role, model.PermissionsFrom(ctx)), Lasting: lasting(me.Role), Server: p.Access.Base(r), Pending: p.Access.PendingGroups(*me)}
+	page := &accountPage{form: f, Scopes: scopes(me.Role, model.PermissionsFrom(ctx)), Lasting: tokenLifetimes(me.Role), Server: p.Access.Base(r), Pending: p.Access.PendingGroups(*me)}
 	page.Rights = rightsOf(p.Access.Policy(), me)
 	if page.Projects = p.Access.ReportProjects(ctx); len(page.Projects) > 0 && !me.Role.May(model.Operator) {
 		page.Scopes = scopes(model.Operator, nil)
@@ -64,7 +64,7 @@ func (p *accountPages) changePassword(w http.ResponseWriter, r *http.Request) er
 	if password == r.PostForm.Get("again") {
 		err = p.Access.SetPassword(r.Context(), r.PostForm.Get("old"), password)
 	}
-	if mistaken(err) {
+	if isInputError(err) {
 		return p.showAccount(w, r, http.StatusUnprocessableEntity, wrong("password", err, nil))
 	} else if err != nil {
 		return err
@@ -79,7 +79,7 @@ func (p *accountPages) connectOIDC(w http.ResponseWriter, r *http.Request) error
 		return errNoPage
 	}
 	to, err := o.Start(w, r, "/account?done=connected", true)
-	if mistaken(err) {
+	if isInputError(err) {
 		return p.showAccount(w, r, http.StatusBadGateway, wrong("oidc", err, nil))
 	} else if err != nil {
 		return err
@@ -96,7 +96,7 @@ func (p *accountPages) makeToken(w http.ResponseWriter, r *http.Request) error {
 		days = -1 // NewToken names the range
 	}
 	secret, err := p.Access.NewToken(r.Context(), name, model.Scope(scope), r.PostForm.Get("project"), days)
-	if mistaken(err) {
+	if isInputError(err) {
 		return p.showAccount(w, r, http.StatusUnprocessableEntity, wrong("token", err, map[string]string{"token": clipped(name), "scope": scope, "project": clipped(r.PostForm.Get("project"))}))
 	} else if err != nil {
 		return err
@@ -107,7 +107,7 @@ func (p *accountPages) makeToken(w http.ResponseWriter, r *http.Request) error {
 // removeToken also serves the page of all tokens.
 func (p *accountPages) removeToken(w http.ResponseWriter, r *http.Request) error {
 	if err := p.Access.RemoveToken(r.Context(), pathID(r, "id")); err != nil {
-		return notFoundIfMistaken(err)
+		return notFoundIfInvalid(err)
 	}
 	page := "/account"
 	if strings.HasPrefix(r.URL.Path, "/access/") {

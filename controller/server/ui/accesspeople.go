@@ -78,7 +78,7 @@ func (page *accessPage) paginate(r *http.Request) {
 func (p *adminPages) invite(w http.ResponseWriter, r *http.Request) error {
 	name, role := r.PostForm.Get("name"), r.PostForm.Get("role")
 	link, err := p.Access.Invite(r.Context(), name, model.Role(role))
-	if mistaken(err) {
+	if isInputError(err) {
 		return p.showAccess(w, r, http.StatusUnprocessableEntity, &accessPage{form: wrong("invite", err, map[string]string{"name": clipped(name), "role": role})})
 	} else if err != nil {
 		return err
@@ -170,7 +170,7 @@ func (p *adminPages) changePerson(w http.ResponseWriter, r *http.Request) error 
 	default:
 		return errNoPage
 	}
-	if mistaken(err) {
+	if isInputError(err) {
 		return p.showPerson(w, r, http.StatusUnprocessableEntity, wrong(action, err, map[string]string{"reason": clipped(reason)}))
 	} else if err != nil {
 		return err
@@ -178,8 +178,8 @@ func (p *adminPages) changePerson(w http.ResponseWriter, r *http.Request) error 
 	return back(w, r, page, action)
 }
 
-// soon is how long before its expiry a token is highlighted.
-const soon = 14 * 24 * time.Hour
+// expiryWarning is how long before its expiry a token is highlighted.
+const expiryWarning = 14 * 24 * time.Hour
 
 // tokensPage lists the tokens of all users.
 type tokensPage struct {
@@ -193,7 +193,7 @@ func (p *adminPages) tokens(w http.ResponseWriter, r *http.Request) error {
 	all, err := p.Access.DB.Tokens(r.Context())
 	var expiring []model.Token
 	if err == nil {
-		expiring, err = p.Access.DB.ExpiringTokens(r.Context(), soon)
+		expiring, err = p.Access.DB.ExpiringTokens(r.Context(), expiryWarning)
 	}
 	if err != nil {
 		return err

@@ -34,7 +34,7 @@ func (p *runPages) again(w http.ResponseWriter, r *http.Request) error {
 	}
 	page := &againPage{ID: report.ID, Title: runindex.Title(report.Summary)}
 	places := map[string]int{}
-	for i, h := range requests.Took(report) {
+	for i, h := range requests.Participants(report) {
 		places[h] = i
 	}
 	for _, h := range report.Recaps() {
@@ -65,7 +65,7 @@ func (p *runPages) marked(w http.ResponseWriter, r *http.Request) error {
 		}
 		places = append(places, i)
 	}
-	which := requests.Marked(places, len(requests.Took(report)))
+	which := requests.Marked(places, len(requests.Participants(report)))
 	if which == "" {
 		return model.UserError("Select at least one host.")
 	}

@@ -104,7 +104,7 @@ func (p *adminPages) enroll(w http.ResponseWriter, r *http.Request) error {
 	default:
 		command, err = p.Relay.Enroll(r.Context(), e)
 	}
-	if mistaken(err) {
+	if isInputError(err) {
 		return p.showCallers(w, r, http.StatusUnprocessableEntity, &callersPage{form: wrong("enrol", err, values)})
 	} else if err != nil {
 		return err
@@ -129,7 +129,7 @@ func (p *adminPages) admitCaller(w http.ResponseWriter, r *http.Request) error {
 	switch err := p.Relay.Hosts.Admit(r.Context(), []string{r.PathValue("host")}, relay.SetJobs(commaList(r.PostForm.Get("jobs")))); {
 	case errors.Is(err, relay.ErrNoHost):
 		return model.NotFoundError(relay.ErrNoHost)
-	case mistaken(err):
+	case isInputError(err):
 		return p.showCallers(w, r, http.StatusUnprocessableEntity, &callersPage{form: wrong("enrol", err, nil)})
 	case err != nil:
 		return err
@@ -139,7 +139,7 @@ func (p *adminPages) admitCaller(w http.ResponseWriter, r *http.Request) error {
 
 func (p *adminPages) revokeEnrollment(w http.ResponseWriter, r *http.Request) error {
 	if err := p.Relay.Hosts.Revoke(r.Context(), pathID(r, "id")); err != nil {
-		return notFoundIfMistaken(err)
+		return notFoundIfInvalid(err)
 	}
 	return back(w, r, "/access/callers", "enrollment")
 }

@@ -57,7 +57,7 @@ func TestLate(t *testing.T) {
 	s := newSite(t)
 	now := time.Now()
 	s.services.Now = func() time.Time { return now }
-	s.services.Queue.Awaited()
+	s.services.Queue.StartLateClock()
 	const text = "Scheduled runs are delayed by 2 min"
 	if page := s.get("/runs", http.StatusOK); strings.Contains(page, text) {
 		t.Error("at first they are late")

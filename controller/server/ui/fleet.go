@@ -22,7 +22,7 @@ type fleetPage struct {
 	Tiles       []tile
 	Trend       *trendChart
 	Shown       []fleetFinding // the first of Findings
-	Running     []*goingRun
+	Running     []*activeRun
 	Changes     []model.Change
 	MoreChanges int
 	ForMe       []*model.Request  // runs that wait for the reader's approval
@@ -69,8 +69,8 @@ type jobLine struct {
 	Strip *strip
 }
 
-// goingRun summarizes a run in progress in one line.
-type goingRun struct {
+// activeRun summarizes a run in progress in one line.
+type activeRun struct {
 	ID, Title, Who string
 	Begun          time.Time
 	Task           string // that it is at
@@ -167,17 +167,17 @@ func (p *fleetPages) addHistory(ctx context.Context, page *fleetPage, period run
 }
 
 // running returns the runs in progress.
-func (p *fleetPages) running(ctx context.Context) []*goingRun {
-	var out []*goingRun
+func (p *fleetPages) running(ctx context.Context) []*activeRun {
+	var out []*activeRun
 	for _, run := range p.Live.Visible(ctx) {
-		run.View(func(r *record.Report, _ uint64) { out = append(out, goingOf(r)) })
+		run.View(func(r *record.Report, _ uint64) { out = append(out, activeRunOf(r)) })
 	}
 	return out
 }
 
-// goingOf returns the progress of a run.
-func goingOf(r *record.Report) *goingRun {
-	g := &goingRun{ID: r.ID, Title: runindex.Title(r.Summary), Who: r.User, Begun: r.Begun, Number: len(r.Tasks), Counts: record.Count(r.Recaps())}
+// activeRunOf returns the progress of a run.
+func activeRunOf(r *record.Report) *activeRun {
+	g := &activeRun{ID: r.ID, Title: runindex.Title(r.Summary), Who: r.User, Begun: r.Begun, Number: len(r.Tasks), Counts: record.Count(r.Recaps())}
 	if g.Number > 0 {
 		t := r.Tasks[g.Number-1]
 		g.Task, g.Hosts = t.Name, len(t.Play.Hosts)

@@ -58,19 +58,19 @@ func (p *renderer) fail(w http.ResponseWriter, r *http.Request, err error) {
 		p.Error(w, r, http.StatusNotFound, err)
 	case errors.As(err, new(model.ForbiddenError)):
 		p.Error(w, r, http.StatusForbidden, err)
-	case errors.As(err, new(model.UserError)), mistaken(err):
+	case errors.As(err, new(model.UserError)), isInputError(err):
 		p.Error(w, r, http.StatusUnprocessableEntity, err)
 	default:
 		p.Error(w, r, http.StatusInternalServerError, err)
 	}
 }
 
-// mistaken reports whether an error is about the input of an account form.
-func mistaken(err error) bool { return errors.As(err, new(auth.InputError)) }
+// isInputError reports whether an error is about the input of an account form.
+func isInputError(err error) bool { return errors.As(err, new(auth.InputError)) }
 
-// notFoundIfMistaken is for calls whose only input is in the path.
-func notFoundIfMistaken(err error) error {
-	if mistaken(err) {
+// notFoundIfInvalid is for calls whose only input is in the path.
+func notFoundIfInvalid(err error) error {
+	if isInputError(err) {
 		return model.NotFoundError(err.Error())
 	}
 	return err

@@ -15,33 +15,33 @@ import (
 )
 
 const (
-	// tellEvery is the minimum interval between the change events of a page.
-	tellEvery = 500 * time.Millisecond
-	// stillHere is the interval of keepalives, so that proxies keep the connection open.
-	stillHere = 15 * time.Second
+	// minEventInterval is the minimum interval between the change events of a page.
+	minEventInterval = 500 * time.Millisecond
+	// keepaliveInterval is the interval of keepalives, so that proxies keep the connection open.
+	keepaliveInterval = 15 * time.Second
 )
 
-// news is the event that a page has changed.
-type news struct {
+// changeEvent is the event that a page has changed.
+type changeEvent struct {
 	Version uint64 `json:"version"`
 	Ended   bool   `json:"ended,omitempty"` // no more will come
 }
 
 // waiter waits for a version after one that is known.
-type waiter func(ctx context.Context, known uint64) (news, error)
+type waiter func(ctx context.Context, known uint64) (changeEvent, error)
 
 // liveFleet streams changes of the index, and of runs that start or are in progress.
 func (p *fleetPages) liveFleet(w http.ResponseWriter, r *http.Request) {
-	tell(w, r, func(ctx context.Context, known uint64) (news, error) {
+	streamChanges(w, r, func(ctx context.Context, known uint64) (changeEvent, error) {
 		for {
 			n, next := p.History.Changes.Value()
 			if n != known {
-				return news{Version: n}, nil
+				return changeEvent{Version: n}, nil
 			}
 			select {
 			case <-next:
 			case <-ctx.Done():
-				return news{Version: n}, ctx.Err()
+				return changeEvent{Version: n}, ctx.Err()
 			}
 		}
 	})
@@ -56,25 +56,25 @@ func (p *runPages) liveRun(w http.ResponseWriter, r *http.Request) error {
 			return err
 		}
 	}
-	tell(w, r, func(ctx context.Context, known uint64) (news, error) {
+	streamChanges(w, r, func(ctx context.Context, known uint64) (changeEvent, error) {
 		for run == nil {
 			if _, s, err := p.History.Summary(r.Context(), id); err != nil || s.State != record.StateRunning {
-				return news{Version: known + 1, Ended: true}, nil //nolint:nilerr // the page shows what became of it
+				return changeEvent{Version: known + 1, Ended: true}, nil //nolint:nilerr // the page shows what became of it
 			}
-			if !wait.Sleep(ctx, tellEvery) { // the watcher has yet to notice it
-				return news{Version: known}, ctx.Err()
+			if !wait.Sleep(ctx, minEventInterval) { // the watcher has yet to notice it
+				return changeEvent{Version: known}, ctx.Err()
 			}
 			run = p.Live.Find(r.Context(), id)
 		}
 		version, ended, err := run.Wait(ctx, known)
-		return news{version, ended}, err
+		return changeEvent{version, ended}, err
 	})
 	return nil
 }
 
-// tell sends changes as server-sent events, each with its version as the ID, so that a broken connection can
+// streamChanges sends changes as server-sent events, each with its version as the ID, so that a broken connection can
 // resume. With ?poll it responds at once, for proxies that buffer events.
-func tell(w http.ResponseWriter, r *http.Request, next waiter) {
+func streamChanges(w http.ResponseWriter, r *http.Request, next waiter) {
 	known, _ := strconv.ParseUint(r.URL.Query().Get("version"), 10, 64)
 	if last := r.Header.Get("Last-Event-ID"); last != "" {
 		known, _ = strconv.ParseUint(last, 10, 64)
@@ -98,7 +98,7 @@ func tell(w http.ResponseWriter, r *http.Request, next waiter) {
 		return
 	}
 	for {
-		ctx, cancel := context.WithTimeout(r.Context(), stillHere)
+		ctx, cancel := context.WithTimeout(r.Context(), keepaliveInterval)
 		n, err := next(ctx, known)
 		cancel()
 		text := here
@@ -113,7 +113,7 @@ func tell(w http.ResponseWriter, r *http.Request, next waiter) {
 		if _, err := fmt.Fprint(w, text); err != nil || out.Flush() != nil || n.Ended {
 			return
 		}
-		if !wait.Sleep(r.Context(), tellEvery) {
+		if !wait.Sleep(r.Context(), minEventInterval) {
 			return
 		}
 	}

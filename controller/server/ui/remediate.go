@@ -12,8 +12,8 @@ import (
 	"volant/controller/server/runspec"
 )
 
-// longestLimit is how long a list of hosts in an address may be: proxies cut longer ones.
-const longestLimit = 4000
+// maxLimitLength is how long a list of hosts in an address may be: proxies cut longer ones.
+const maxLimitLength = 4000
 
 // remediation returns the address of the preview of a finding's job on its hosts, which are those of
 // a group unless it is "". It is "" if no job of this server can remediate the finding, or if the
@@ -27,7 +27,7 @@ func (p *fleetPages) remediation(ctx context.Context, f *runindex.Finding, group
 		return ""
 	}
 	to := jobURL(project, name) + "/remediate?"
-	if limit := strings.Join(f.Hosts, ","); len(limit) <= longestLimit {
+	if limit := strings.Join(f.Hosts, ","); len(limit) <= maxLimitLength {
 		if strings.Count(limit, ",") >= len(f.Hosts) { // a name has a comma
 			return to + url.Values{"host": f.Hosts}.Encode()
 		}

@@ -129,7 +129,7 @@ type accountPages struct {
 
 func (p *accountPages) register(mux *http.ServeMux) {
 	mux.HandleFunc("GET /login", p.serve(p.login))
-	mux.HandleFunc("POST /login", p.serve(p.loggingIn))
+	mux.HandleFunc("POST /login", p.serve(p.submitLogin))
 	mux.HandleFunc("POST /logout", p.serve(p.logout))
 	mux.HandleFunc("GET /oidc/login", p.serve(p.oidcLogin))
 	mux.HandleFunc("GET /oidc/callback", p.serve(p.oidcCallback))

@@ -33,7 +33,7 @@ type runHead struct {
 	For            *model.Request // that this server ran it for; nil for none
 	Before         string         // the previous run of the same job on the same inventory
 	May            bool           // the reader may cancel it, or once it has ended, rerun it
-	Going          *goingRun      // nil: it has ended
+	Going          *activeRun     // nil: it has ended
 	Incomplete     string         // see record.End.Incomplete
 	Cut            bool           // see record.Report
 	ReleaseNote    string
@@ -152,7 +152,7 @@ func (h *runHead) fill(r *record.Report, expectedTasks int) {
 		h.UndoOf, h.Sentence = r.Undone[0].Run, undoSentence(h.Reversals)
 	}
 	if r.State == record.StateRunning {
-		if h.Going = goingOf(r); h.Going.Number <= expectedTasks {
+		if h.Going = activeRunOf(r); h.Going.Number <= expectedTasks {
 			h.Going.Of = expectedTasks
 		}
 	}

@@ -18,8 +18,8 @@ const (
 	// A listener that has failed starts again after a pause, which doubles up to longestRestart.
 	firstRestart   = time.Second
 	longestRestart = time.Minute
-	// heardWithin is how long a listener may take to report a host.
-	heardWithin = 2 * time.Minute
+	// reportTimeout is how long a listener may take to report a host.
+	reportTimeout = 2 * time.Minute
 )
 
 // job is a watched job whose listener this server runs.

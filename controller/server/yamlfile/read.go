@@ -37,7 +37,7 @@ func (a *At[T]) inner(n *yaml.Node) any {
 type placed interface{ inner(n *yaml.Node) any }
 
 // Placed is a struct that receives its position in the file.
-type Placed interface{ Stands(line, column int) }
+type Placed interface{ SetPosition(line, column int) }
 
 // Reader is a value that reads its own node. name is that of its key.
 type Reader interface {
@@ -155,7 +155,7 @@ func (f *File) read(n *yaml.Node, into reflect.Value, name string) {
 		v.ReadYAML(f, n, name)
 		return
 	case Placed:
-		v.Stands(n.Line, n.Column)
+		v.SetPosition(n.Line, n.Column)
 	case placed:
 		f.read(n, reflect.ValueOf(v.inner(n)).Elem(), name)
 		return

@@ -40,8 +40,8 @@ type Config struct {
 	Line, Column int // of the section
 }
 
-// Stands implements yamlfile.Placed.
-func (c *Config) Stands(line, column int) { c.Line, c.Column = line, column }
+// SetPosition implements yamlfile.Placed.
+func (c *Config) SetPosition(line, column int) { c.Line, c.Column = line, column }
 
 // Interval returns how often users are looked up again.
 func (c *Config) Interval() time.Duration { return cmp.Or(time.Duration(c.Refresh), 5*time.Minute) }

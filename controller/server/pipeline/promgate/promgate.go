@@ -64,7 +64,7 @@ func Evaluate(ctx context.Context, config Config, project string, g model.Gate, 
 		if err != nil {
 			return inconclusive("Querying Prometheus failed: %s.", strings.TrimSuffix(err.Error(), "."))
 		}
-		r, since := e.judge(hosts, found, total), time.Since(waveFinished)
+		r, since := e.decide(hosts, found, total), time.Since(waveFinished)
 		early := r.Verdict == model.GateInconclusive && since.Abs() < firstScrape && slices.ContainsFunc(found, func(s series) bool { return s.old })
 		if !early || !wait.Sleep(ctx, min(max(since/4, retryDelay), 5*time.Second)) {
 			r.Chart = e.chart(ctx, waveStarted, r.Time)
@@ -75,8 +75,8 @@ func Evaluate(ctx context.Context, config Config, project string, g model.Gate, 
 
 func (e *evaluation) hostOf(m prom.Metric) string { return e.matcher.host(string(m[e.label])) }
 
-// judge decides on the series of a wave. total is the number of series of all hosts.
-func (e *evaluation) judge(hosts []string, found []series, total int) model.GateResult {
+// decide decides on the series of a wave. total is the number of series of all hosts.
+func (e *evaluation) decide(hosts []string, found []series, total int) model.GateResult {
 	worst, problems := map[string]float64{}, map[string]string{}
 	for _, s := range found {
 		switch {

@@ -61,7 +61,7 @@ func TestResultIsBounded(t *testing.T) {
 			found = append(found, series{host: hosts[i], value: float64(i / 999)})
 		}
 	}
-	r := (&evaluation{gate: gate("errors")}).judge(hosts, found, len(found))
+	r := (&evaluation{gate: gate("errors")}).decide(hosts, found, len(found))
 	if r.Verdict != model.GateFailed || len(r.Values) != maxHosts || len(r.Missing) != maxHosts || r.Values[0].Host != "h999" {
 		t.Errorf("expected a failure with short lists that start with h999, got %+v", r)
 	}
