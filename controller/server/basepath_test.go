@@ -30,8 +30,8 @@ import (
 
 const basePath = "/tools/volant"
 
-// TestBasePath uses a server through a proxy that serves nothing outside the base path.
-func TestBasePath(t *testing.T) {
+// TestLinksStayUnderBasePath uses a server through a proxy that serves nothing outside the base path.
+func TestLinksStayUnderBasePath(t *testing.T) {
 	for name, strips := range map[string]bool{"proxy strips the path": true, "proxy keeps the path": false} {
 		t.Run(name, func(t *testing.T) { testBasePath(t, strips) })
 	}

@@ -8,8 +8,8 @@ import (
 	"volant/controller/server/settings"
 )
 
-// TestForwarded: only a configured proxy may set the host name of a request.
-func TestForwarded(t *testing.T) {
+// TestOnlyProxyForwardsHost: only a configured proxy may set the host name of a request.
+func TestOnlyProxyForwardsHost(t *testing.T) {
 	var proxies settings.Networks = make([]settings.Network, 1)
 	if err := proxies[0].UnmarshalText([]byte("192.0.2.0/24")); err != nil {
 		t.Fatal(err)

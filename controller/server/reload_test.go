@@ -12,7 +12,7 @@ import (
 	"volant/internal/testkit/testwait"
 )
 
-func TestReload(t *testing.T) {
+func TestReloadAppliesNewSettings(t *testing.T) {
 	g := gittest.New(t)
 	g.Commit("jobs:\n  nightly: {playbook: site.yml}\n")
 	o, reload := options(t), make(chan os.Signal)

@@ -216,8 +216,8 @@ func TestListen(t *testing.T) {
 	}
 }
 
-// TestEnd: a server stops at once, even while browsers wait for changes.
-func TestEnd(t *testing.T) {
+// TestShutdownDoesNotWaitForBrowsers: a server stops at once, even while browsers wait for changes.
+func TestShutdownDoesNotWaitForBrowsers(t *testing.T) {
 	o := options(t)
 	s, err := server.Open(t.Context(), o)
 	if err != nil {
@@ -247,8 +247,8 @@ func TestEnd(t *testing.T) {
 	}
 }
 
-// TestRestored: sessions stay valid on a server that is restored from a backup.
-func TestRestored(t *testing.T) {
+// TestSessionsSurviveRestore: sessions stay valid on a server that is restored from a backup.
+func TestSessionsSurviveRestore(t *testing.T) {
 	o := options(t)
 	address, s := started(t, o)
 	ana := administrator(t, address, s)

@@ -99,8 +99,8 @@ func (s *service) get(path string, want int, v any) {
 	}
 }
 
-// TestDescription compares the OpenAPI document with the registered routes.
-func TestDescription(t *testing.T) {
+// TestOpenAPIMatchesRoutes compares the OpenAPI document with the registered routes.
+func TestOpenAPIMatchesRoutes(t *testing.T) {
 	s := newService(t)
 	var described struct {
 		Paths map[string]map[string]struct {
@@ -130,8 +130,8 @@ func TestDescription(t *testing.T) {
 	}
 }
 
-// TestAnswers calls every reading operation for a run.
-func TestAnswers(t *testing.T) {
+// TestReadOperationsDescribeRun calls every reading operation for a run.
+func TestReadOperationsDescribeRun(t *testing.T) {
 	s := newService(t)
 	hosts := append(sample.Names("web", 2), "a/b")
 	id, err := sample.Write(s.records, sample.Run{
@@ -175,8 +175,8 @@ func TestAnswers(t *testing.T) {
 	}
 }
 
-// TestRemove removes a record and expects an entry in the audit log.
-func TestRemove(t *testing.T) {
+// TestRemovingRecordIsAudited removes a record and expects an entry in the audit log.
+func TestRemovingRecordIsAudited(t *testing.T) {
 	s := newService(t)
 	id, err := sample.Write(s.records, sample.Run{Hosts: sample.Names("web", 2)})
 	if err == nil {
@@ -206,8 +206,8 @@ func TestRemove(t *testing.T) {
 	}
 }
 
-// TestReport sends a record while its run is in progress, as --report does.
-func TestReport(t *testing.T) {
+// TestRecordIsReceivedDuringRun sends a record while its run is in progress, as --report does.
+func TestRecordIsReceivedDuringRun(t *testing.T) {
 	s := newService(t)
 	dir := t.TempDir()
 	step := sample.Task{Name: "Install", On: func(string) sample.Outcome { return sample.Outcome{Is: record.Changed, Message: "done"} }}
@@ -287,8 +287,8 @@ func TestReport(t *testing.T) {
 	}
 }
 
-// TestRefusedRecords sends records that no run writes.
-func TestRefusedRecords(t *testing.T) {
+// TestInvalidRecordsAreRefused sends records that no run writes.
+func TestInvalidRecordsAreRefused(t *testing.T) {
 	s := newService(t)
 	dir := t.TempDir()
 	id, err := sample.Write(dir, sample.Run{Hosts: sample.Names("web", 3)})

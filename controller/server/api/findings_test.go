@@ -14,8 +14,8 @@ import (
 	"volant/internal/testkit/sample"
 )
 
-// TestMarks acknowledges a finding, silences it and removes the mark.
-func TestMarks(t *testing.T) {
+// TestFindingCanBeMarkedAndUnmarked acknowledges a finding, silences it and removes the mark.
+func TestFindingCanBeMarkedAndUnmarked(t *testing.T) {
 	s := newService(t)
 	id, err := sample.Write(s.records, sample.Run{Begun: time.Now().Add(-time.Minute), Hosts: []string{"web1", "web2"}, Tasks: []sample.Task{
 		{Name: "Install", On: func(string) sample.Outcome { return sample.Outcome{Is: record.Failed, Message: "no space"} }},

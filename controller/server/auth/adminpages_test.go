@@ -42,7 +42,7 @@ func TestAuditLogList(t *testing.T) {
 	admin.get("/access/log?sort=detail").want(t, http.StatusBadRequest, "time, user, action")
 }
 
-func TestAdminLists(t *testing.T) {
+func TestAdminListsCanBeFiltered(t *testing.T) {
 	s := newSite(t, auth.Options{})
 	admin := s.first()
 	vera := s.add(admin, "vera", model.Viewer)

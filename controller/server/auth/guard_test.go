@@ -21,8 +21,8 @@ func (b *browser) bearer(token, method, path string) answer {
 	return program.do(method, path, nil, "Authorization", "Bearer "+token, "Accept", "*/*", "Origin", "", "Sec-Fetch-Site", "")
 }
 
-// TestRoles requests each kind of path in each role.
-func TestRoles(t *testing.T) {
+// TestPathsRequireTheirRoles requests each kind of path in each role.
+func TestPathsRequireTheirRoles(t *testing.T) {
 	s := newSite(t, auth.Options{})
 	admin := s.first()
 	operator, viewer, nobody := s.add(admin, "ops", model.Operator), s.add(admin, "vera", model.Viewer), s.browser()
@@ -108,8 +108,8 @@ func TestProgramsAreToldWhy(t *testing.T) {
 	admin.post("/account/tokens", "name", "CI", "scope", "read", "days", "30").want(t, http.StatusUnprocessableEntity, "already have a token with this name")
 }
 
-// TestOtherSites sends forms from pages of other sites.
-func TestOtherSites(t *testing.T) {
+// TestCrossSiteFormsAreRefused sends forms from pages of other sites.
+func TestCrossSiteFormsAreRefused(t *testing.T) {
 	s := newSite(t, auth.Options{})
 	admin := s.first()
 	form := url.Values{"name": {"eve"}, "role": {"administrator"}}
@@ -121,7 +121,7 @@ func TestOtherSites(t *testing.T) {
 	}
 }
 
-func TestCookies(t *testing.T) {
+func TestLoginSetsNewSessionCookie(t *testing.T) {
 	s := newSite(t, auth.Options{})
 	s.first()
 	encrypted := httptest.NewTLSServer(s.handler)
@@ -145,7 +145,7 @@ func TestCookies(t *testing.T) {
 	}
 }
 
-func TestSessions(t *testing.T) {
+func TestSessionsCanBeListedAndEnded(t *testing.T) {
 	s := newSite(t, auth.Options{})
 	here := s.first()
 	there, third := s.browser(), s.browser()
@@ -164,8 +164,8 @@ func TestSessions(t *testing.T) {
 	here.get("/account?done=sessions").want(t, http.StatusOK, "other sessions have ended")
 }
 
-// TestProxy expects forwarded client addresses to be trusted only from a configured proxy.
-func TestProxy(t *testing.T) {
+// TestOnlyConfiguredProxyIsTrusted expects forwarded client addresses to be trusted only from a configured proxy.
+func TestOnlyConfiguredProxyIsTrusted(t *testing.T) {
 	for proxy, want := range map[string]string{"127.0.0.1": "198.51.100.7", "10.0.0.1": "127.0.0.1"} {
 		s := newSite(t, auth.Options{Proxies: func(a netip.Addr) bool { return a.String() == proxy }})
 		s.first()

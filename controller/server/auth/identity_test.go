@@ -95,7 +95,7 @@ func TestChosenNameGrantsNoGroup(t *testing.T) {
 	p.as(s.browser(), "1", "ben", nil).want(t, http.StatusForbidden, "not linked to your")
 }
 
-func TestTrustedNames(t *testing.T) {
+func TestTrustedNameGrantsMembership(t *testing.T) {
 	p, s := newOIDCSite(t, auth.Options{}, func(o *auth.OIDC) { o.TrustNames = true })
 	p.as(s.browser(), "1", "ben", nil).want(t, http.StatusSeeOther)
 	s.wantMember("ben", true)
@@ -160,7 +160,7 @@ func TestFirstLinkEndsWithAProvidersAdministrator(t *testing.T) {
 	s.browser().get(first).want(t, http.StatusNotFound, "no longer valid")
 }
 
-func TestReservedNames(t *testing.T) {
+func TestReservedNamesAreRefused(t *testing.T) {
 	p, s := newOIDCSite(t, auth.Options{}, func(*auth.OIDC) {})
 	first, _, err := s.access.FirstLink(t.Context())
 	if err != nil {

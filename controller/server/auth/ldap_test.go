@@ -91,7 +91,7 @@ func (s *site) refresh(want string) {
 	}
 }
 
-func TestLDAPConnections(t *testing.T) {
+func TestLDAPConnectsOnlyWithValidSettings(t *testing.T) {
 	d := ldaptest.Start(t)
 	d.AddGroup("ops", d.AddUser("ben", ldapPassword))
 	use := func(urls ...directory.URL) func(*directory.Config) {
@@ -136,7 +136,7 @@ func TestLDAPSilentServerTimesOut(t *testing.T) {
 	}).ldapLogin("ben")
 }
 
-func TestLDAPLogin(t *testing.T) {
+func TestLDAPLoginFollowsDirectory(t *testing.T) {
 	d := ldaptest.Start(t)
 	ben := d.AddUser("Ben", ldapPassword)
 	d.AddGroup("ops", ben, d.AddUser("ana", ldapPassword), d.AddUser("twin", ldapPassword), d.AddUser("system", ldapPassword), d.AddUser("ｅｖｅ", ldapPassword))
@@ -180,7 +180,7 @@ func TestLDAPLogin(t *testing.T) {
 	s.refused("CY", ldapPassword, "Too many attempts")
 }
 
-func TestLDAPRefresh(t *testing.T) {
+func TestLDAPRefreshUpdatesRights(t *testing.T) {
 	d := ldaptest.Start(t)
 	dn := map[string]string{}
 	for _, name := range []string{"deleted", "locked", "demoted", "moved", "stays"} {

@@ -12,7 +12,7 @@ import (
 	"volant/controller/server/model"
 )
 
-func TestLog(t *testing.T) {
+func TestAuditLogIsPagedAndEscaped(t *testing.T) {
 	s := newSite(t, auth.Options{})
 	admin := s.first()
 	vera := s.add(admin, "vera", model.Viewer)

@@ -125,7 +125,7 @@ func (p *provider) sent(b *browser, to string) (back string) {
 	return strings.TrimPrefix(there.get(strings.TrimPrefix(to, p.server.URL)).want(b.t, http.StatusFound).Location, b.url)
 }
 
-func TestOIDC(t *testing.T) {
+func TestOIDCRolesFollowGroups(t *testing.T) {
 	p := newProvider(t)
 	secret := filepath.Join(t.TempDir(), "secret")
 	if err := os.WriteFile(secret, []byte("s3cret\n"), 0o600); err != nil {
@@ -188,8 +188,8 @@ func (a answer) wantLocation(t *testing.T, want string) {
 	}
 }
 
-// TestOIDCRefused sends responses that belong to another login or do not come from the provider.
-func TestOIDCRefused(t *testing.T) {
+// TestOIDCRefusesForeignResponses sends responses that belong to another login or do not come from the provider.
+func TestOIDCRefusesForeignResponses(t *testing.T) {
 	p := newProvider(t)
 	secret := filepath.Join(t.TempDir(), "secret")
 	if err := os.WriteFile(secret, []byte("s3cret"), 0o600); err != nil {
@@ -230,9 +230,9 @@ func TestOIDCRefused(t *testing.T) {
 	newSite(t, auth.Options{}).browser().get("/oidc/login").want(t, http.StatusNotFound)
 }
 
-// TestConnect: a user with a password can also log in with the provider. The only administrator keeps that
+// TestLocalUserCanLinkOIDC: a user with a password can also log in with the provider. The only administrator keeps that
 // role, whatever the groups say.
-func TestConnect(t *testing.T) {
+func TestLocalUserCanLinkOIDC(t *testing.T) {
 	p := newProvider(t)
 	secret := filepath.Join(t.TempDir(), "secret")
 	if err := os.WriteFile(secret, []byte("s3cret"), 0o600); err != nil {

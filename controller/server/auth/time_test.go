@@ -70,9 +70,9 @@ func (a *Access) begin(t *testing.T, p *model.User, address string) *http.Reques
 	return r
 }
 
-// TestAttempts: attackers guess ana's password from many addresses for half an hour. She can still log in from
+// TestLoginAttemptsAreLimited: attackers guess ana's password from many addresses for half an hour. She can still log in from
 // her usual address, and they get few attempts.
-func TestAttempts(t *testing.T) {
+func TestLoginAttemptsAreLimited(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		a := opened(t)
 		ana := a.first(t)
@@ -136,8 +136,8 @@ func TestLimiterForgets(t *testing.T) {
 	}
 }
 
-// TestExpiry advances the clock.
-func TestExpiry(t *testing.T) {
+// TestCredentialsExpire advances the clock.
+func TestCredentialsExpire(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		a := opened(t)
 		ana := a.first(t)
@@ -225,9 +225,9 @@ func TestExpiry(t *testing.T) {
 	})
 }
 
-// TestLockedDatabase logs a user in while another program locks the database. Pages and logins keep working,
+// TestLoginWorksWithLockedDatabase logs a user in while another program locks the database. Pages and logins keep working,
 // and their writes are stored afterward.
-func TestLockedDatabase(t *testing.T) {
+func TestLoginWorksWithLockedDatabase(t *testing.T) {
 	a := opened(t)
 	ana := a.first(t)
 	before := a.begin(t, ana, "192.0.2.1")
@@ -287,7 +287,7 @@ func TestEndedBeforeItIsKept(t *testing.T) {
 	}
 }
 
-func TestPasswordHash(t *testing.T) {
+func TestHashMatchesOnlyItsPassword(t *testing.T) {
 	h := newHasher()
 	hash, err := h.hash(t.Context(), "caf\u00e9 and two kettles")
 	if err != nil || !strings.HasPrefix(hash, "$argon2id$v=19$m=19456,t=2,p=1$") {

@@ -15,8 +15,8 @@ import (
 	"volant/internal/testkit/sample"
 )
 
-// TestFirstStart creates the first administrator several times at once. Only one attempt succeeds.
-func TestFirstStart(t *testing.T) {
+// TestOnlyOneFirstAdministrator creates the first administrator several times at once. Only one attempt succeeds.
+func TestOnlyOneFirstAdministrator(t *testing.T) {
 	s := newSite(t, auth.Options{})
 	old, _, err := s.access.FirstLink(t.Context())
 	if err != nil {
@@ -89,8 +89,8 @@ func TestLogin(t *testing.T) {
 	}
 }
 
-// TestNext expects that a login never redirects to another site.
-func TestNext(t *testing.T) {
+// TestLoginRedirectStaysOnSite expects that a login never redirects to another site.
+func TestLoginRedirectStaysOnSite(t *testing.T) {
 	s := newSite(t, auth.Options{})
 	s.first()
 	for _, next := range []string{
@@ -106,7 +106,7 @@ func TestNext(t *testing.T) {
 	}
 }
 
-func TestNames(t *testing.T) {
+func TestInvalidNamesAreRefused(t *testing.T) {
 	s := newSite(t, auth.Options{})
 	admin := s.first()
 	for _, name := range []string{
@@ -126,7 +126,7 @@ func TestNames(t *testing.T) {
 	}
 }
 
-func TestPasswords(t *testing.T) {
+func TestWeakPasswordsAreRefused(t *testing.T) {
 	s := newSite(t, auth.Options{})
 	admin := s.first()
 	path := admin.post("/access/invitations", "name", "benedict", "role", "viewer").secret(t)
@@ -149,8 +149,8 @@ func TestPasswords(t *testing.T) {
 	other.post("/login", "name", "ana", "password", changed).want(t, http.StatusSeeOther)
 }
 
-// TestRemove expects a removed user to lose all access.
-func TestRemove(t *testing.T) {
+// TestRemovedUserLosesAccess expects a removed user to lose all access.
+func TestRemovedUserLosesAccess(t *testing.T) {
 	s := newSite(t, auth.Options{})
 	admin := s.first()
 	ben := s.add(admin, "ben", model.Administrator)
@@ -195,8 +195,8 @@ func TestRemove(t *testing.T) {
 	s.add(admin, "ben", model.Viewer).get("/runs").want(t, http.StatusOK) // comes back
 }
 
-// TestForgottenPassword lets a user choose a new password through a link.
-func TestForgottenPassword(t *testing.T) {
+// TestLinkResetsPassword lets a user choose a new password through a link.
+func TestLinkResetsPassword(t *testing.T) {
 	s := newSite(t, auth.Options{})
 	admin := s.first()
 	ben := s.add(admin, "ben", model.Operator)
@@ -211,8 +211,8 @@ func TestForgottenPassword(t *testing.T) {
 	again.post(link, "password", changed, "again", changed).want(t, http.StatusNotFound)
 }
 
-// TestWayBackIn: anyone with access to the server's machine can create an administrator.
-func TestWayBackIn(t *testing.T) {
+// TestCommandLineCreatesAdministrator: anyone with access to the server's machine can create an administrator.
+func TestCommandLineCreatesAdministrator(t *testing.T) {
 	s := newSite(t, auth.Options{})
 	vera := s.add(s.first(), "vera", model.Viewer)
 	for _, name := range []string{"vera", "new"} {

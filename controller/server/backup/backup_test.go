@@ -49,8 +49,8 @@ func write(t *testing.T, path, text string) {
 	}
 }
 
-// TestBackup makes a backup while runs are added, and restores it elsewhere.
-func TestBackup(t *testing.T) {
+// TestBackupDuringRunsRestores makes a backup while runs are added, and restores it elsewhere.
+func TestBackupDuringRunsRestores(t *testing.T) {
 	dir := t.TempDir()
 	h, db := opened(t, dir)
 	begun := time.Now().Add(-time.Hour)
@@ -183,8 +183,8 @@ func changed(b []byte) []byte {
 	return b
 }
 
-// TestForeignArchives: names and kinds of files that no backup has are refused.
-func TestForeignArchives(t *testing.T) {
+// TestForeignArchivesAreRefused: names and kinds of files that no backup has are refused.
+func TestForeignArchivesAreRefused(t *testing.T) {
 	for _, h := range []tar.Header{
 		{Typeflag: tar.TypeReg, Name: "../outside", Size: 1},
 		{Typeflag: tar.TypeReg, Name: "/etc/cron.d/x", Size: 1},
@@ -238,8 +238,8 @@ func sealed(t *testing.T, h *tar.Header) io.Reader {
 	return &b
 }
 
-// TestSealedSecrets: a restored server opens them, wherever their key was.
-func TestSealedSecrets(t *testing.T) {
+// TestRestoreKeepsSealedSecrets: a restored server opens them, wherever their key was.
+func TestRestoreKeepsSealedSecrets(t *testing.T) {
 	dir, elsewhere := t.TempDir(), filepath.Join(t.TempDir(), "new")
 	_, db := opened(t, dir)
 	if err := db.Close(); err != nil {

@@ -16,8 +16,8 @@ import (
 	"volant/internal/testkit/storetest"
 )
 
-// TestFirstExport imports a file that commit 127ec27 wrote, where the format began.
-func TestFirstExport(t *testing.T) {
+// TestOldestExportFormatImports imports a file that commit 127ec27 wrote, where the format began.
+func TestOldestExportFormatImports(t *testing.T) {
 	dir := t.TempDir()
 	path := filepath.Join(dir, "first.db")
 	packed, err := os.ReadFile("testdata/export-127ec27.db.zst")

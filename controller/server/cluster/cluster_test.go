@@ -20,8 +20,8 @@ func must(t *testing.T, err error) {
 	}
 }
 
-// TestDetector: time without the database does not count against another server.
-func TestDetector(t *testing.T) {
+// TestDetectorIgnoresOwnOutage: time without the database does not count against another server.
+func TestDetectorIgnoresOwnOutage(t *testing.T) {
 	for _, c := range []struct{ from, to, want time.Duration }{{0, 0, 7}, {2, 300, 320}} {
 		var d detector
 		at := time.Duration(0)
@@ -45,8 +45,8 @@ func join(t *testing.T, url, dir, secret string) (*Member, error) {
 	return m, m.Join(t.Context())
 }
 
-// TestLeaseNumbers: a restart keeps the number, and an expiry raises it.
-func TestLeaseNumbers(t *testing.T) {
+// TestOnlyExpiryRaisesLeaseNumber: a restart keeps the number, and an expiry raises it.
+func TestOnlyExpiryRaisesLeaseNumber(t *testing.T) {
 	url, dir := storetest.URL(t), t.TempDir()
 	first, err := join(t, url, dir, "key")
 	must(t, err)

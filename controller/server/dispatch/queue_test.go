@@ -47,8 +47,8 @@ func TestWindowAtStart(t *testing.T) {
 	}
 }
 
-// TestWithdrawn: a request that was canceled after the queue was read does not run.
-func TestWithdrawn(t *testing.T) {
+// TestCanceledRequestDoesNotRun: a request that was canceled after the queue was read does not run.
+func TestCanceledRequestDoesNotRun(t *testing.T) {
 	r, ana, _ := inDirectory(t, "jobs:\n  site: {playbook: site.yml}\n")
 	q := ask(ana, t, r, model.Options{})
 	read := r.stateOf(t, q.ID)
@@ -76,8 +76,8 @@ func TestKilledAtStart(t *testing.T) {
 	}
 }
 
-// TestNoRecord: a run that started and left no record does not start again. The job's next run proceeds.
-func TestNoRecord(t *testing.T) {
+// TestRunWithoutRecordIsNotRepeated: a run that started and left no record does not start again. The job's next run proceeds.
+func TestRunWithoutRecordIsNotRepeated(t *testing.T) {
 	r, ana, now := inDirectory(t, "jobs:\n  site: {playbook: site.yml}\n")
 	q := ask(ana, t, r, model.Options{})
 	if !r.claims(t, q.ID) {
@@ -99,8 +99,8 @@ func TestNoRecord(t *testing.T) {
 	}
 }
 
-// TestStillStarting: a process that an earlier server started has no record yet.
-func TestStillStarting(t *testing.T) {
+// TestStartingProcessIsAwaited: a process that an earlier server started has no record yet.
+func TestStartingProcessIsAwaited(t *testing.T) {
 	r, ana, _ := inDirectory(t, "jobs:\n  site: {playbook: site.yml}\n")
 	q := ask(ana, t, r, model.Options{})
 	if !r.claims(t, q.ID) {
@@ -154,8 +154,8 @@ func TestOtherServersRecord(t *testing.T) {
 	}
 }
 
-// TestNoTemplates: the answer to a prompt is text, and is never evaluated on the server.
-func TestNoTemplates(t *testing.T) {
+// TestAnswersAreNotTemplates: the answer to a prompt is text, and is never evaluated on the server.
+func TestAnswersAreNotTemplates(t *testing.T) {
 	r, ana, _ := inDirectory(t, `jobs:
   site:
     playbook: site.yml
@@ -188,8 +188,8 @@ func TestNoTemplates(t *testing.T) {
 	}
 }
 
-// TestWhoAgrees: a request waits for approval by another member of the group, and says so.
-func TestWhoAgrees(t *testing.T) {
+// TestRequestAwaitsAnotherApprover: a request waits for approval by another member of the group, and says so.
+func TestRequestAwaitsAnotherApprover(t *testing.T) {
 	r, ana, _ := inDirectory(t, "jobs:\n  site: {playbook: site.yml, approve: leads}\n")
 	r.Settings.Groups["leads"] = []string{"ana", "ben"}
 	q := ask(ana, t, r, model.Options{})
@@ -214,8 +214,8 @@ func TestWhoAgrees(t *testing.T) {
 	}
 }
 
-// TestFirstRuns: the hosts of a job are unknown before its first run, so it runs alone.
-func TestFirstRuns(t *testing.T) {
+// TestFirstRunOfJobRunsAlone: the hosts of a job are unknown before its first run, so it runs alone.
+func TestFirstRunOfJobRunsAlone(t *testing.T) {
 	r, ana, _ := inDirectory(t, "jobs:\n  site: {playbook: site.yml}\n  other: {playbook: site.yml}\n  beside: {playbook: site.yml, parallel: true}\n")
 	running := r.stateOf(t, ask(ana, t, r, model.Options{}).ID)
 	for job, free := range map[string]bool{"site": false, "other": false, "beside": true} {
@@ -226,8 +226,8 @@ func TestFirstRuns(t *testing.T) {
 	}
 }
 
-// TestTwice: a double click is one run, and one interrupt. A program may ask for equal runs.
-func TestTwice(t *testing.T) {
+// TestDoubleClickCountsOnce: a double click is one run, and one interrupt. A program may ask for equal runs.
+func TestDoubleClickCountsOnce(t *testing.T) {
 	r, ana, now := inDirectory(t, "jobs:\n  site: {playbook: site.yml, prompts: {a: {}}}\n")
 	form := func(a string) int64 {
 		t.Helper()
@@ -251,8 +251,8 @@ func TestTwice(t *testing.T) {
 	}
 }
 
-// TestSensible: options that no run could be given are refused when they are requested.
-func TestSensible(t *testing.T) {
+// TestInvalidOptionsAreRefused: options that no run could be given are refused when they are requested.
+func TestInvalidOptionsAreRefused(t *testing.T) {
 	r, ana, _ := inDirectory(t, "jobs:\n  site: {playbook: site.yml}\n")
 	for want, o := range map[string]model.Options{
 		"100000 characters":        {Limit: strings.Repeat("a,", 50_000)},
@@ -272,8 +272,8 @@ func TestSensible(t *testing.T) {
 	}
 }
 
-// TestBrokenFile: pending requests survive a server start while volant.yml has an error.
-func TestBrokenFile(t *testing.T) {
+// TestRequestsSurviveInvalidFile: pending requests survive a server start while volant.yml has an error.
+func TestRequestsSurviveInvalidFile(t *testing.T) {
 	r, ana, now := inDirectory(t, "jobs:\n  site: {playbook: site.yml}\n")
 	q := ask(ana, t, r, model.Options{})
 	path := filepath.Join(r.Settings.Projects["infra"].Path, "volant.yml")
@@ -303,8 +303,8 @@ func TestBrokenFile(t *testing.T) {
 // echoArguments begins a script that prints the arguments that volant would get from its environment.
 const echoArguments = "#!/bin/sh\necho $(for i in $(seq 0 $((${1#*=} - 1))); do printenv VOLANT_ARGUMENT_$i; done)"
 
-// TestAskEnrolled: enrolled hosts can be queried too.
-func TestAskEnrolled(t *testing.T) {
+// TestEnrolledHostsCanBeAsked: enrolled hosts can be queried too.
+func TestEnrolledHostsCanBeAsked(t *testing.T) {
 	r, ana, _ := inDirectory(t, "jobs:\n  site: {playbook: site.yml, inventory: volant.enrolled}\n")
 	r.Program = filepath.Join(t.TempDir(), "says")
 	if err := os.WriteFile(r.Program, []byte(echoArguments+" >&2\n"), 0o700); err != nil { //nolint:gosec // a program
@@ -316,9 +316,9 @@ func TestAskEnrolled(t *testing.T) {
 	}
 }
 
-// TestUnnoted: a run whose process could not be recorded, because the disk was full, does not start again when
+// TestUnrecordedProcessIsNotRepeated: a run whose process could not be recorded, because the disk was full, does not start again when
 // it has ended.
-func TestUnnoted(t *testing.T) {
+func TestUnrecordedProcessIsNotRepeated(t *testing.T) {
 	r, ana, _ := inDirectory(t, "jobs:\n  site: {playbook: site.yml}\n")
 	q := ask(ana, t, r, model.Options{})
 	if !r.claims(t, q.ID) {
@@ -331,8 +331,8 @@ func TestUnnoted(t *testing.T) {
 	}
 }
 
-// TestMended: an error caused by another file clears without a change of volant.yml.
-func TestMended(t *testing.T) {
+// TestErrorClearsWhenOtherFileIsFixed: an error caused by another file clears without a change of volant.yml.
+func TestErrorClearsWhenOtherFileIsFixed(t *testing.T) {
 	r, _, now := inDirectory(t, "jobs:\n  site: {playbook: [site.yml, more.yml]}\n")
 	p := r.Projects.List()[0]
 	if len(p.Errors) != 1 {
@@ -347,8 +347,8 @@ func TestMended(t *testing.T) {
 	}
 }
 
-// TestNobodyAgrees: a run that no user can approve is refused.
-func TestNobodyAgrees(t *testing.T) {
+// TestRunWithoutApproverIsRefused: a run that no user can approve is refused.
+func TestRunWithoutApproverIsRefused(t *testing.T) {
 	r, ana, _ := inDirectory(t, "jobs:\n  site: {playbook: site.yml, approve: nobody}\n")
 	if _, err := r.Requests.Submit(ana, "infra", "site", model.Options{}, ""); err == nil || !strings.Contains(err.Error(), "the group nobody has no members") {
 		t.Error(err)
@@ -358,8 +358,8 @@ func TestNobodyAgrees(t *testing.T) {
 	}
 }
 
-// TestTooLong: a run that takes too long is interrupted once, and has time to end.
-func TestTooLong(t *testing.T) {
+// TestTimeoutInterruptsOnce: a run that takes too long is interrupted once, and has time to end.
+func TestTimeoutInterruptsOnce(t *testing.T) {
 	r, ana, now := inDirectory(t, "jobs:\n  site: {playbook: site.yml, timeout: 1h}\n")
 	heard := filepath.Join(t.TempDir(), "heard")
 	cmd := exec.Command("sh", "-c", `trap 'echo . >> "$0"' INT; echo; while :; do sleep 0.02; done`, heard)
@@ -400,8 +400,8 @@ func TestTooLong(t *testing.T) {
 	}
 }
 
-// TestBusyDatabase: a run that cannot be recorded yet waits, with its secret answers.
-func TestBusyDatabase(t *testing.T) {
+// TestRunWaitsForBusyDatabase: a run that cannot be recorded yet waits, with its secret answers.
+func TestRunWaitsForBusyDatabase(t *testing.T) {
 	r, ana, _ := inDirectory(t, "jobs:\n  site: {playbook: site.yml, prompts: {pin: {type: secret}}}\n")
 	q := ask(ana, t, r, model.Options{Answers: map[string]string{"pin": "4711"}})
 	busy, cancel := context.WithCancel(t.Context())
@@ -418,8 +418,8 @@ func TestBusyDatabase(t *testing.T) {
 	}
 }
 
-// TestRevoke removes the key of a former user from the hosts of a project, and keeps the server's own.
-func TestRevoke(t *testing.T) {
+// TestRevokeKeepsServerKey removes the key of a former user from the hosts of a project, and keeps the server's own.
+func TestRevokeKeepsServerKey(t *testing.T) {
 	r, ana, _ := inDirectory(t, "jobs:\n  site: {playbook: site.yml, inventory: \"web1,\"}\n  other: {playbook: site.yml, inventory: \"web1,\"}\n")
 	heard := filepath.Join(t.TempDir(), "heard")
 	r.Program = filepath.Join(t.TempDir(), "volant")

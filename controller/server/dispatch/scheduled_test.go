@@ -19,8 +19,8 @@ func submit(t *testing.T, r *Services, run model.ScheduledRun) (rejected string)
 	return rejected
 }
 
-// TestScheduleObeys: a scheduled run is rejected outside the windows and waits during a pause.
-func TestScheduleObeys(t *testing.T) {
+// TestScheduleObeysWindowsAndPause: a scheduled run is rejected outside the windows and waits during a pause.
+func TestScheduleObeysWindowsAndPause(t *testing.T) {
 	r, ana, now := inDirectory(t, "jobs:\n  site: {playbook: site.yml, windows: [\"sat 03:00-05:00 UTC\"]}\n")
 	if got := submit(t, r, model.ScheduledRun{}); !strings.Contains(got, "windows") {
 		t.Errorf("outside the window: got %q, want a rejection that names it", got)
@@ -53,9 +53,9 @@ func TestScheduleObeys(t *testing.T) {
 	}
 }
 
-// TestOverlap: the policy decides about a firing while the previous run is running. A firing that
+// TestOverlapPolicyDecidesFiring: the policy decides about a firing while the previous run is running. A firing that
 // another server has already recorded cancels nothing.
-func TestOverlap(t *testing.T) {
+func TestOverlapPolicyDecidesFiring(t *testing.T) {
 	for overlap, want := range map[string]int{"skip": 1, "queue": 2, "cancel": 2} {
 		r, ctx, now := inDirectory(t, "jobs:\n  site: {playbook: site.yml}\n")
 		run := model.ScheduledRun{Project: "infra", Job: "site", Overlap: overlap}

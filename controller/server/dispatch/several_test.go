@@ -22,8 +22,8 @@ func pair(t *testing.T, set *settings.Settings) (a, b *Services) {
 	return onDatabase(t, storetest.Connect(t, url), set), onDatabase(t, storetest.Connect(t, url), set)
 }
 
-// TestClaimRace: of two servers that both saw nothing run, only one starts a run.
-func TestClaimRace(t *testing.T) {
+// TestOnlyOneServerClaimsRun: of two servers that both saw nothing run, only one starts a run.
+func TestOnlyOneServerClaimsRun(t *testing.T) {
 	single, ana, _ := inDirectory(t, "jobs:\n  site: {playbook: site.yml}\n")
 	a, b := pair(t, single.Settings)
 	first := ask(ana, t, a, model.Options{})
@@ -34,8 +34,8 @@ func TestClaimRace(t *testing.T) {
 	}
 }
 
-// TestProjectRemoved: a request waits for a server that has its project, and fails if none has.
-func TestProjectRemoved(t *testing.T) {
+// TestRequestNeedsServerWithProject: a request waits for a server that has its project, and fails if none has.
+func TestRequestNeedsServerWithProject(t *testing.T) {
 	single, ana, _ := inDirectory(t, "jobs:\n  site: {playbook: site.yml}\n")
 	for want, other := range map[model.RequestState]*settings.Settings{model.RequestQueued: single.Settings, model.RequestFailed: settings.Defaults()} {
 		a, b := pair(t, single.Settings)
@@ -56,8 +56,8 @@ func TestProjectRemoved(t *testing.T) {
 	}
 }
 
-// TestRetries: a retry has the secret answers, and the third attempt is the last.
-func TestRetries(t *testing.T) {
+// TestRetriesEndAfterThirdAttempt: a retry has the secret answers, and the third attempt is the last.
+func TestRetriesEndAfterThirdAttempt(t *testing.T) {
 	single, ana, _ := inDirectory(t, "jobs:\n  site: {playbook: site.yml, retry: true, prompts: {word: {type: secret}}}\n")
 	a, b := pair(t, single.Settings)
 	attempts := 0
@@ -90,8 +90,8 @@ func TestCleanupOnPostgres(t *testing.T) {
 	must(t, err, b.Requests.Forget(ctx, time.Now()), b.Cluster.Forget(ctx, time.Now()))
 }
 
-// TestPushOnce: a push runs its jobs once, and not on a server that still has the old commit.
-func TestPushOnce(t *testing.T) {
+// TestPushRunsJobsOnce: a push runs its jobs once, and not on a server that still has the old commit.
+func TestPushRunsJobsOnce(t *testing.T) {
 	const jobs = "jobs:\n  site: {playbook: site.yml, push: main}\n"
 	g, set, ctx := gittest.New(t), settings.Defaults(), t.Context()
 	g.Commit(jobs)

@@ -14,8 +14,8 @@ import (
 	"volant/controller/server/osuser"
 )
 
-// TestManyHosts: a limit with thousands of hosts is passed as a file, and stays within the job's limit.
-func TestManyHosts(t *testing.T) {
+// TestLongLimitIsPassedAsFile: a limit with thousands of hosts is passed as a file, and stays within the job's limit.
+func TestLongLimitIsPassedAsFile(t *testing.T) {
 	dir := t.TempDir()
 	text := "[web]\n"
 	var chosen []string

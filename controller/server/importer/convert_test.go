@@ -86,8 +86,8 @@ func all(r *Result) string {
 	return b.String()
 }
 
-// TestFiles converts a file of each program, and reads the result. testdata has the expected texts; -update writes them.
-func TestFiles(t *testing.T) {
+// TestConversionMatchesGoldenFiles converts a file of each program, and reads the result. testdata has the expected texts; -update writes them.
+func TestConversionMatchesGoldenFiles(t *testing.T) {
 	for _, name := range []string{"semaphore", "awx", "awx-teams"} {
 		text, err := os.ReadFile("testdata/" + name + ".json")
 		if err != nil {
@@ -115,8 +115,8 @@ func TestFiles(t *testing.T) {
 	}
 }
 
-// TestRefused: invalid input gives one error, which says what is wrong.
-func TestRefused(t *testing.T) {
+// TestInvalidInputGivesOneError: invalid input gives one error, which says what is wrong.
+func TestInvalidInputGivesOneError(t *testing.T) {
 	for text, want := range map[string]string{
 		" \n":                            "it is empty",
 		"{":                              "not valid JSON",
@@ -140,8 +140,8 @@ func TestRefused(t *testing.T) {
 	}
 }
 
-// TestStrangeNames: the file has the same jobs whatever characters names and values contain.
-func TestStrangeNames(t *testing.T) {
+// TestOddNamesKeepSameJobs: the file has the same jobs whatever characters names and values contain.
+func TestOddNamesKeepSameJobs(t *testing.T) {
 	strange := "a: b\n  evil: {playbook: x}\n# - \"'\u2028\u0085\x00é %s"
 	input := map[string]any{
 		"meta": map[string]any{"name": strange},
@@ -187,8 +187,8 @@ func TestStrangeNames(t *testing.T) {
 	}
 }
 
-// TestAnchors: variables whose aliases expand endlessly are left out with a note.
-func TestAnchors(t *testing.T) {
+// TestEndlessAnchorsAreLeftOut: variables whose aliases expand endlessly are left out with a note.
+func TestEndlessAnchorsAreLeftOut(t *testing.T) {
 	var b strings.Builder
 	b.WriteString("a0: &a0 [x, x, x, x, x, x, x, x, x, x]\n")
 	for i := 1; i < 12; i++ {
@@ -208,7 +208,7 @@ func TestAnchors(t *testing.T) {
 	}
 }
 
-func TestSecrets(t *testing.T) {
+func TestSecretVariablesAreDetected(t *testing.T) {
 	for text, want := range map[string]bool{
 		"db_password=x": true, "DB_PASS=x": true, "apiToken=x": true, "aws_secret_access_key=x": true, "ansible_become_pass=x": true, "note=https://a:b@c/": true,
 		"key=-----BEGIN RSA PRIVATE KEY-----": true, "x=$encrypted$": true, "args=-o ProxyCommand='sshpass -p x ssh'": true,

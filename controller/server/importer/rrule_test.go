@@ -8,8 +8,8 @@ import (
 	"github.com/netresearch/go-cron"
 )
 
-// TestRules: the schedule of a rule, or why there is none.
-func TestRules(t *testing.T) {
+// TestRulesConvertOrGiveReason: the schedule of a rule, or why there is none.
+func TestRulesConvertOrGiveReason(t *testing.T) {
 	const start = "DTSTART;TZID=Europe/Berlin:20240115T033000 RRULE:" // a Monday
 	for rule, want := range map[string]string{
 		"FREQ=DAILY;INTERVAL=1":                                   "30 3 * * *",
@@ -85,8 +85,8 @@ func TestRules(t *testing.T) {
 	}
 }
 
-// TestTimes compares the times of schedules with those that the rules mean.
-func TestTimes(t *testing.T) {
+// TestSchedulesKeepTimesOfRules compares the times of schedules with those that the rules mean.
+func TestSchedulesKeepTimesOfRules(t *testing.T) {
 	parser := cron.MustNewParser(cron.Minute | cron.Hour | cron.Dom | cron.Month | cron.Dow | cron.DowNth | cron.DowLast | cron.DomL)
 	for rule, want := range map[string]string{
 		"FREQ=MONTHLY;BYSETPOS=2;BYDAY=TU":  "2026-06-09 03:30, 2026-07-14 03:30, 2026-08-11 03:30",
@@ -128,7 +128,7 @@ func TestIntervalWithOtherTimesIsNoted(t *testing.T) {
 	}
 }
 
-func TestCron(t *testing.T) {
+func TestSemaphoreCronKeepsMeaning(t *testing.T) {
 	for text, want := range map[string]schedule{
 		"30 3 * * *":                   {Cron: "30 3 * * *", Zone: "UTC"},
 		"CRON_TZ=Asia/Tokyo 0 6 * * *": {Cron: "0 6 * * *", Zone: "Asia/Tokyo"},

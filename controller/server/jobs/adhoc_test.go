@@ -6,8 +6,8 @@ import (
 	"testing"
 )
 
-// TestAdhoc reads who may run ad hoc commands, together with the defaults of all jobs.
-func TestAdhoc(t *testing.T) {
+// TestAdhocSectionIsReadWithDefaults reads who may run ad hoc commands, together with the defaults of all jobs.
+func TestAdhocSectionIsReadWithDefaults(t *testing.T) {
 	f, mistakes, err := Read(project(t, "defaults: {inventory: hosts, ssh_key: deploy, playbook: site.yml}\nadhoc: {groups: ops, limit: web, modules: [my.own.module]}\n"))
 	if err != nil || len(mistakes) > 0 || len(f.Jobs) != 1 {
 		t.Fatalf("%v, %v, %+v", err, mistakes, f)
@@ -26,8 +26,8 @@ func TestAdhoc(t *testing.T) {
 	}
 }
 
-// TestNeeds: requirements are the files that are named, or that have a conventional name.
-func TestNeeds(t *testing.T) {
+// TestRequirementsFilesAreFound: requirements are the files that are named, or that have a conventional name.
+func TestRequirementsFilesAreFound(t *testing.T) {
 	for text, want := range map[string]string{
 		"jobs: {site: {playbook: site.yml}}\nrequirements: [hosts]\n": "hosts",
 		"jobs: {site: {playbook: site.yml}}\nrequirements: []\n":      "",

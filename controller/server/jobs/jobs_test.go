@@ -26,8 +26,8 @@ func project(t *testing.T, text string) string {
 	return dir
 }
 
-// TestExample reads the file that the design shows.
-func TestExample(t *testing.T) {
+// TestExampleFileIsRead reads the file that the design shows.
+func TestExampleFileIsRead(t *testing.T) {
 	f, mistakes, err := Read(project(t, `
 defaults: {inventory: hosts, ssh_key: deploy, vault: prod, notify: ops, vars: {colour: blue}}
 jobs:
@@ -76,8 +76,8 @@ jobs:
 	}
 }
 
-// TestMistakes: each error is reported with its position, and one does not hide another.
-func TestMistakes(t *testing.T) {
+// TestEveryErrorHasPosition: each error is reported with its position, and one does not hide another.
+func TestEveryErrorHasPosition(t *testing.T) {
 	const job = "jobs:\n  a:\n    playbook: site.yml\n    "
 	for text, want := range map[string]string{
 		"jobs: {}":                                                            "1:1: The file defines no jobs.",
@@ -142,7 +142,7 @@ func TestChoicesApplyWithoutType(t *testing.T) {
 	}
 }
 
-func TestWindow(t *testing.T) {
+func TestWindowIsOpenAtItsTimes(t *testing.T) {
 	for text, times := range map[string]map[string]bool{
 		"sat,sun 01:00-05:00 Europe/Berlin": {"2026-01-03T00:30:00Z": true, "2026-01-02T23:30:00Z": false, "2026-01-05T00:30:00Z": false, "2026-07-04T00:30:00Z": true},
 		"fri 22:00-02:00 UTC":               {"2026-01-02T23:00:00Z": true, "2026-01-03T01:00:00Z": true, "2026-01-03T23:00:00Z": false, "2026-01-02T01:00:00Z": false},
@@ -163,8 +163,8 @@ func TestWindow(t *testing.T) {
 	}
 }
 
-// TestSchema: the schema has every key of a job, each with a description.
-func TestSchema(t *testing.T) {
+// TestSchemaDescribesEveryKey: the schema has every key of a job, each with a description.
+func TestSchemaDescribesEveryKey(t *testing.T) {
 	b, err := Schema()
 	if err != nil {
 		t.Fatal(err)

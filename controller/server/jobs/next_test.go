@@ -7,8 +7,8 @@ import (
 	"volant/controller/server/yamlfile"
 )
 
-// TestClocks covers both daylight saving changes, in zones with different rules.
-func TestClocks(t *testing.T) {
+// TestNextHandlesClockChanges covers both daylight saving changes, in zones with different rules.
+func TestNextHandlesClockChanges(t *testing.T) {
 	for _, c := range []struct {
 		zone, cron, after string
 		want              []string
@@ -50,7 +50,7 @@ func TestClocks(t *testing.T) {
 	}
 }
 
-func TestEvery(t *testing.T) {
+func TestEveryKeepsIntervalWithSpread(t *testing.T) {
 	at := time.Date(2026, 1, 2, 3, 4, 5, 0, time.UTC)
 	s := &Schedule{Every: yamlfile.Duration(10 * time.Minute)}
 	if got := s.Next("a", at); !got.Equal(time.Date(2026, 1, 2, 3, 10, 0, 0, time.UTC)) {

@@ -7,8 +7,8 @@ import (
 	"testing"
 )
 
-// TestVars: variables are decoded as in an Ansible variables file.
-func TestVars(t *testing.T) {
+// TestVarsDecodeAsInAnsible: variables are decoded as in an Ansible variables file.
+func TestVarsDecodeAsInAnsible(t *testing.T) {
 	dir := t.TempDir()
 	read := func(vars string) (string, []error) {
 		t.Helper()

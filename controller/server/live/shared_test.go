@@ -101,8 +101,8 @@ func changing(hosts ...string) sample.Run {
 	return sample.Run{Hosts: hosts, Tasks: []sample.Task{task, task}, Facts: func(string) map[string]string { return map[string]string{"kernel": "6.1"} }}
 }
 
-// TestDeadServer follows a run of another server, which dies and comes back.
-func TestDeadServer(t *testing.T) {
+// TestRunOfDeadServerIsFollowed follows a run of another server, which dies and comes back.
+func TestRunOfDeadServerIsFollowed(t *testing.T) {
 	t.Parallel()
 	url := storetest.URL(t)
 	a, b := startNode(t, url, ""), startNode(t, url, "")
@@ -191,8 +191,8 @@ func TestOutage(t *testing.T) {
 	must(t, goesOn.End())
 }
 
-// TestReceived sends each segment of a record to another server.
-func TestReceived(t *testing.T) {
+// TestSegmentsMayReachAnyServer sends each segment of a record to another server.
+func TestSegmentsMayReachAnyServer(t *testing.T) {
 	t.Parallel()
 	url, laptop := storetest.URL(t), t.TempDir()
 	nodes := []*node{startNode(t, url, ""), startNode(t, url, "")}

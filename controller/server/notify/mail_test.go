@@ -149,8 +149,8 @@ func (o *mailServer) serve(c net.Conn) {
 	}
 }
 
-// TestMail sends mail over an encrypted connection, after a login.
-func TestMail(t *testing.T) {
+// TestMailIsSentWithTLSAndLogin sends mail over an encrypted connection, after a login.
+func TestMailIsSentWithTLSAndLogin(t *testing.T) {
 	f := newFixture(t)
 	o, roots := newMailServer(t)
 	password := filepath.Join(t.TempDir(), "password")

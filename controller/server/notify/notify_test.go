@@ -119,8 +119,8 @@ var (
 	edited  = map[string]sample.Outcome{"web1": {Is: record.Changed, File: "/etc/motd", Before: "a\n", After: "b\n"}}
 )
 
-// TestChanges: each change of the outcome sends one notification, and an unchanged outcome none.
-func TestChanges(t *testing.T) {
+// TestEachOutcomeChangeNotifiesOnce: each change of the outcome sends one notification, and an unchanged outcome none.
+func TestEachOutcomeChangeNotifiesOnce(t *testing.T) {
 	f := newFixture(t)
 	for i, c := range []struct {
 		ends    map[string]sample.Outcome
@@ -167,8 +167,8 @@ func TestChanges(t *testing.T) {
 	}
 }
 
-// TestSilenced: silenced findings cause no notification.
-func TestSilenced(t *testing.T) {
+// TestSilencedFindingsDoNotNotify: silenced findings cause no notification.
+func TestSilencedFindingsDoNotNotify(t *testing.T) {
 	f := newFixture(t)
 	f.now = time.Now()
 	f.run(failed, "{}")
@@ -190,8 +190,8 @@ func TestSilenced(t *testing.T) {
 	}
 }
 
-// TestNext covers targets that want only some outcomes.
-func TestNext(t *testing.T) {
+// TestTargetGetsOnlyWantedOutcomes covers targets that want only some outcomes.
+func TestTargetGetsOnlyWantedOutcomes(t *testing.T) {
 	for _, c := range []struct {
 		on            []string
 		last, outcome string
@@ -216,8 +216,8 @@ func TestNext(t *testing.T) {
 	}
 }
 
-// TestTries: a refused notification is retried at growing intervals, and finally given up.
-func TestTries(t *testing.T) {
+// TestRetriesBackOffAndEnd: a refused notification is retried at growing intervals, and finally given up.
+func TestRetriesBackOffAndEnd(t *testing.T) {
 	f := newFixture(t)
 	f.answer = func(w http.ResponseWriter, r *http.Request) {
 		if r.Header.Get("Authorization") != "secret token" {
@@ -243,8 +243,8 @@ func TestTries(t *testing.T) {
 	}
 }
 
-// TestRepeated: a receiver that echoes the request does not expose the secrets of a webhook.
-func TestRepeated(t *testing.T) {
+// TestEchoedSecretsAreHidden: a receiver that echoes the request does not expose the secrets of a webhook.
+func TestEchoedSecretsAreHidden(t *testing.T) {
 	f := newFixture(t)
 	hook := f.Settings.Notify["ops"].Webhook
 	address := hook.URL + "/services/T0123/walnut-cabinet-17?key=lantern-cellar-9"
@@ -273,8 +273,8 @@ func TestRepeated(t *testing.T) {
 	}
 }
 
-// TestOnce: a notification that may have arrived is not sent again.
-func TestOnce(t *testing.T) {
+// TestPossibleDeliveryIsNotRepeated: a notification that may have arrived is not sent again.
+func TestPossibleDeliveryIsNotRepeated(t *testing.T) {
 	f := newFixture(t)
 	f.answer = func(w http.ResponseWriter, _ *http.Request) {
 		conn, _, err := http.NewResponseController(w).Hijack()
@@ -320,8 +320,8 @@ func TestRestart(t *testing.T) {
 	}
 }
 
-// TestElsewhere: the redirect of a webhook is not followed, and its URL is not disclosed.
-func TestElsewhere(t *testing.T) {
+// TestWebhookRedirectIsNotFollowed: the redirect of a webhook is not followed, and its URL is not disclosed.
+func TestWebhookRedirectIsNotFollowed(t *testing.T) {
 	f := newFixture(t)
 	other := httptest.NewServer(http.HandlerFunc(func(http.ResponseWriter, *http.Request) { t.Error("the notice went elsewhere") }))
 	defer other.Close()
@@ -349,8 +349,8 @@ func TestElsewhere(t *testing.T) {
 	}
 }
 
-// TestFull: the queue is bounded.
-func TestFull(t *testing.T) {
+// TestQueueIsBounded: the queue is bounded.
+func TestQueueIsBounded(t *testing.T) {
 	f := newFixture(t)
 	err := f.DB.Update(t.Context(), func(tx *store.Tx) error {
 		for range maxQueued + 1 {
@@ -365,9 +365,9 @@ func TestFull(t *testing.T) {
 	}
 }
 
-// TestExamples: the built-in templates produce what the services expect, with any input from hosts and users
+// TestBuiltinTemplatesEscapeText: the built-in templates produce what the services expect, with any input from hosts and users
 // as literal text.
-func TestExamples(t *testing.T) {
+func TestBuiltinTemplatesEscapeText(t *testing.T) {
 	const nasty = "\"}<!channel> [a](http://b) ```\n````@all` \x1b[31m\u202e é"
 	for name := range examples {
 		tmpl, err := parse(name)

@@ -8,8 +8,8 @@ import (
 	"volant/controller/server/model"
 )
 
-// TestSentOnce lets several servers evaluate the same runs and send the same notifications.
-func TestSentOnce(t *testing.T) {
+// TestSeveralServersSendOnce lets several servers evaluate the same runs and send the same notifications.
+func TestSeveralServersSendOnce(t *testing.T) {
 	t.Setenv("VOLANT_TEST_POSTGRES", "1")
 	f := newFixture(t)
 	f.run(failed, "{}")
@@ -38,8 +38,8 @@ func TestSentOnce(t *testing.T) {
 	}
 }
 
-// TestFrozenSender: a server that wakes after its claim has run out sends nothing.
-func TestFrozenSender(t *testing.T) {
+// TestExpiredClaimSendsNothing: a server that wakes after its claim has run out sends nothing.
+func TestExpiredClaimSendsNothing(t *testing.T) {
 	t.Setenv("VOLANT_TEST_POSTGRES", "1")
 	f := newFixture(t)
 	err := f.Test(t.Context(), "ops", "ana")

@@ -49,9 +49,9 @@ func TestMain(m *testing.M) {
 	os.Exit(0)
 }
 
-// TestConfine: a server that is not root keeps the capabilities to act as other users if it needs them, and
+// TestChildrenInheritNoCapabilities: a server that is not root keeps the capabilities to act as other users if it needs them, and
 // its children get none.
-func TestConfine(t *testing.T) {
+func TestChildrenInheritNoCapabilities(t *testing.T) {
 	unknownUser(t)
 	program, err := os.CreateTemp("", "osuser-test-") //nolint:usetesting // others cannot enter the directory of a test
 	if err != nil {

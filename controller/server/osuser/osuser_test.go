@@ -23,8 +23,8 @@ func unknownUser(t *testing.T) *User {
 	return &User{Name: "stranger", Home: "/", uid: 64873, gid: 64874}
 }
 
-// TestDo: files are opened and created as the user, while other goroutines continue as the server.
-func TestDo(t *testing.T) {
+// TestDoAccessesFilesAsUser: files are opened and created as the user, while other goroutines continue as the server.
+func TestDoAccessesFilesAsUser(t *testing.T) {
 	u := unknownUser(t)
 	top, err := os.MkdirTemp("", "osuser-") //nolint:usetesting // others cannot enter that of a test
 	if err != nil {
@@ -65,8 +65,8 @@ func TestDo(t *testing.T) {
 	}
 }
 
-// TestCommand: a process has only its own user, groups and environment, and is not signaled on behalf of another user.
-func TestCommand(t *testing.T) {
+// TestCommandRunsAsUser: a process has only its own user, groups and environment, and is not signaled on behalf of another user.
+func TestCommandRunsAsUser(t *testing.T) {
 	u := unknownUser(t)
 	cmd := exec.Command("/bin/sh", "-c", "id -u; id -G; echo $HOME $TMPDIR; grep CapEff /proc/self/status; sleep 60")
 	cmd.Env, cmd.Dir = u.Environ([]string{"HOME=/root", "TMPDIR=/x", "PATH=/usr/bin:/bin"}), "/"
@@ -98,8 +98,8 @@ func TestCommand(t *testing.T) {
 	_ = cmd.Wait() // it was ended
 }
 
-// TestFind refuses users that provide no isolation.
-func TestFind(t *testing.T) {
+// TestFindRefusesUnisolatedUsers refuses users that provide no isolation.
+func TestFindRefusesUnisolatedUsers(t *testing.T) {
 	unknownUser(t)
 	for name, want := range map[string]string{"root": "root cannot be used", "volant-nobody": "has no user", "daemon": "must be a directory that only this user owns"} {
 		if _, err := Find(name); err == nil || !strings.Contains(err.Error(), want) {

@@ -164,7 +164,7 @@ func TestLFSPointersAreReported(t *testing.T) {
 	}
 }
 
-func TestEnvironment(t *testing.T) {
+func TestOnlyAllowedVariablesArePassed(t *testing.T) {
 	dir := t.TempDir()
 	m := newManager(t, infra(t, settings.Project{Path: dir}, ""),
 		"https_proxy=http://proxy", "GIT_SSL_CAINFO=/ca", "OTHER=1", "VOLANT_ANSIBLE_CORE=/core", "ANSIBLE_COLLECTIONS_PATH=/shared")

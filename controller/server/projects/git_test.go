@@ -12,8 +12,8 @@ import (
 	"volant/internal/testkit/gittest"
 )
 
-// TestMovedBranch checks out a relative submodule, and follows a change of the default branch.
-func TestMovedBranch(t *testing.T) {
+// TestDefaultBranchChangeIsFollowed checks out a relative submodule, and follows a change of the default branch.
+func TestDefaultBranchChangeIsFollowed(t *testing.T) {
 	part := gittest.New(t)
 	part.Commit("jobs: {}\n")
 	g := gittest.New(t)

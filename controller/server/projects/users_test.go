@@ -7,8 +7,8 @@ import (
 	"volant/controller/server/settings"
 )
 
-// TestTrust: the server says which projects can read the secrets of others.
-func TestTrust(t *testing.T) {
+// TestTrustWarnsOfUnisolatedProjects: the server says which projects can read the secrets of others.
+func TestTrustWarnsOfUnisolatedProjects(t *testing.T) {
 	for users, want := range map[string][]string{
 		"a": nil, "": nil, "a b": nil,
 		"- -":     {"Projects are not isolated: they all run"},

@@ -43,7 +43,7 @@ func admissible() (*model.Request, *Conditions) {
 	}
 }
 
-func TestAdmit(t *testing.T) {
+func TestAdmitAppliesRulesAndRights(t *testing.T) {
 	type change = func(*model.Request, *Conditions)
 	closed := []model.Window{{Zone: time.UTC}}
 	other := func(job string, known, shared bool) change {

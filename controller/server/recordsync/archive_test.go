@@ -57,7 +57,7 @@ func results(t *testing.T, h *runindex.History, id string) (n int) {
 	return n
 }
 
-func TestRetention(t *testing.T) {
+func TestCleanAppliesRetention(t *testing.T) {
 	a, b := twoServers(t)
 	const day = 24 * time.Hour
 	recent := add(t, a, time.Hour)
@@ -107,7 +107,7 @@ func TestRemoved(t *testing.T) {
 	}
 }
 
-func TestSameName(t *testing.T) {
+func TestOtherRecordOfSameNameIsRefused(t *testing.T) {
 	a, b := twoServers(t)
 	id := add(t, a, time.Hour)
 	_, err := sample.Write(string(b.Records()), sample.Run{ID: id, Hosts: sample.Names("db", 300)})
@@ -122,8 +122,8 @@ func TestSameName(t *testing.T) {
 	}
 }
 
-// TestLargeAndTorn uploads a record in several batches. A resumed run replaces its torn end.
-func TestLargeAndTorn(t *testing.T) {
+// TestResumedRunReplacesTruncatedEnd uploads a record in several batches. A resumed run replaces its torn end.
+func TestResumedRunReplacesTruncatedEnd(t *testing.T) {
 	a, b := twoServers(t)
 	id := add(t, a, time.Hour)
 	whole, err := os.ReadFile(a.Records().Path(id))

@@ -10,8 +10,8 @@ import (
 	"volant/wire/outbound"
 )
 
-// TestAccess asks for a host as a local run, and as the run of another server.
-func TestAccess(t *testing.T) {
+// TestOnlyAllowedUsersReachHost asks for a host as a local run, and as the run of another server.
+func TestOnlyAllowedUsersReachHost(t *testing.T) {
 	set := &settings.Settings{Projects: map[string]settings.Project{
 		"a": {User: "a", Access: &settings.Access{}}, "b": {User: "b", Access: &settings.Access{}}, "c": {User: "c"}, "d": {User: "d"},
 	}}

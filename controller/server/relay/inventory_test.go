@@ -14,8 +14,8 @@ import (
 	"volant/wire/outbound"
 )
 
-// TestNoTemplates: text that a host reports is not a template in the inventory.
-func TestNoTemplates(t *testing.T) {
+// TestHostTextIsNotTemplate: text that a host reports is not a template in the inventory.
+func TestHostTextIsNotTemplate(t *testing.T) {
 	db, err := store.Open(t.Context(), filepath.Join(t.TempDir(), "volant.db"))
 	if err != nil {
 		t.Fatal(err)

@@ -6,8 +6,8 @@ import (
 	"testing"
 )
 
-// TestMarked: the encoding is short enough for a URL, and decodes to the same hosts.
-func TestMarked(t *testing.T) {
+// TestMarkedIsShortAndRoundTrips: the encoding is short enough for a URL, and decodes to the same hosts.
+func TestMarkedIsShortAndRoundTrips(t *testing.T) {
 	names := make([]string, many)
 	for i := range names {
 		names[i] = fmt.Sprint(i)

@@ -12,8 +12,8 @@ import (
 // key is that of a controller.
 const key = "SHA256:0123456789012345678901234567890123456789012"
 
-// TestDrift: a check run that would change a host says why the host differs from the project.
-func TestDrift(t *testing.T) {
+// TestCheckClassifiesChanges: a check run that would change a host says why the host differs from the project.
+func TestCheckClassifiesChanges(t *testing.T) {
 	files := map[string]string{"site.yml": "1", "roles/nginx/templates/nginx.conf.j2": "2", "group_vars/db.yml": "3", "host_vars/web2.yml": "4"}
 	with := func(path, digest string) map[string]string {
 		out := maps.Clone(files)
@@ -57,8 +57,8 @@ func TestDrift(t *testing.T) {
 	}
 }
 
-// TestStillDrifted: drift from before a change of the project is not attributed to that change.
-func TestStillDrifted(t *testing.T) {
+// TestDriftOutlastsProjectChange: drift from before a change of the project is not attributed to that change.
+func TestDriftOutlastsProjectChange(t *testing.T) {
 	f := newFixture(t)
 	applied := site(four, nil)
 	applied.Key, applied.Files = key, map[string]string{"site.yml": "1"}
@@ -74,8 +74,8 @@ func TestStillDrifted(t *testing.T) {
 	f.states("after the project changed", model.States{Hosts: 4, InSync: 1, Drifted: 1, Pending: 2})
 }
 
-// TestNew: a host on which a job was never applied is new, not drifted. So is a host of the inventory that is in no job.
-func TestNew(t *testing.T) {
+// TestNeverAppliedHostIsNew: a host on which a job was never applied is new, not drifted. So is a host of the inventory that is in no job.
+func TestNeverAppliedHostIsNew(t *testing.T) {
 	f := newFixture(t)
 	f.run(site([]string{"web1"}, nil))
 	check := site([]string{"web1", "web2"}, map[string]sample.Outcome{"web2": changed})

@@ -93,7 +93,7 @@ var (
 	lost    = sample.Outcome{Is: record.Unreachable, Message: "No route to host"}
 )
 
-func TestFleet(t *testing.T) {
+func TestFleetFollowsLastRuns(t *testing.T) {
 	f := newFixture(t)
 	f.run(site(four, nil))
 	check := site(four, map[string]sample.Outcome{"web1": changed, "web2": changed, "db1": lost})
@@ -172,7 +172,7 @@ func sinceOf(t *testing.T, f *fixture, id string) time.Time {
 	return time.Time{}
 }
 
-func TestRuns(t *testing.T) {
+func TestRunsCanBeFiltered(t *testing.T) {
 	f := newFixture(t)
 	good := f.run(site(four, nil))
 	other := site([]string{"db1"}, map[string]sample.Outcome{"db1": failed})
@@ -215,7 +215,7 @@ func TestRuns(t *testing.T) {
 	}
 }
 
-func TestHost(t *testing.T) {
+func TestHostHasFactsAndStatus(t *testing.T) {
 	f := newFixture(t)
 	r := site(four, map[string]sample.Outcome{"db1": failed})
 	r.Facts = func(string) map[string]string {
@@ -245,7 +245,7 @@ func TestHost(t *testing.T) {
 	}
 }
 
-func TestSearch(t *testing.T) {
+func TestSearchFindsEachKind(t *testing.T) {
 	f := newFixture(t)
 	r := site(four, map[string]sample.Outcome{"db1": failed})
 	r.Packages = func(string) map[string]string { return map[string]string{"openssl": "3.0.16-1"} }
@@ -280,8 +280,8 @@ func TestSearch(t *testing.T) {
 	}
 }
 
-// TestReindex: a rebuilt index equals the original.
-func TestReindex(t *testing.T) {
+// TestRebuiltIndexIsEqual: a rebuilt index equals the original.
+func TestRebuiltIndexIsEqual(t *testing.T) {
 	f := newFixture(t)
 	f.run(site(four, map[string]sample.Outcome{"db1": failed}))
 	f.run(site(four, map[string]sample.Outcome{"db1": failed, "web1": changed}))
@@ -307,8 +307,8 @@ func TestReindex(t *testing.T) {
 	}
 }
 
-// TestRecordThatComes: a record that is being received is empty when it is first seen.
-func TestRecordThatComes(t *testing.T) {
+// TestInitiallyEmptyRecordIsIndexed: a record that is being received is empty when it is first seen.
+func TestInitiallyEmptyRecordIsIndexed(t *testing.T) {
 	f := newFixture(t)
 	const key = "SHA256:AAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAA"
 	from := record.Dir(t.TempDir())
@@ -337,8 +337,8 @@ func TestRecordThatComes(t *testing.T) {
 	}
 }
 
-// TestClean: old runs are removed from the records and the index. Newer ones first lose their results.
-func TestClean(t *testing.T) {
+// TestCleanRemovesOldRuns: old runs are removed from the records and the index. Newer ones first lose their results.
+func TestCleanRemovesOldRuns(t *testing.T) {
 	f := newFixture(t)
 	f.next = time.Now().Add(-50 * time.Hour)
 	f.run(site(four, map[string]sample.Outcome{"db1": failed}))
@@ -374,8 +374,8 @@ func TestClean(t *testing.T) {
 	}
 }
 
-// TestClaimedJob: a reported run does not belong to a job of this server, whatever job it names.
-func TestClaimedJob(t *testing.T) {
+// TestReportedRunCannotClaimJob: a reported run does not belong to a job of this server, whatever job it names.
+func TestReportedRunCannotClaimJob(t *testing.T) {
 	f := newFixture(t)
 	run := site(sample.Names("web", 2), nil)
 	own := f.run(run)

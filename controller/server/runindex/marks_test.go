@@ -12,9 +12,9 @@ import (
 	"volant/internal/testkit/testwait"
 )
 
-// TestMarks: an acknowledgment is shown as long as the finding lasts, and a silence hides it until it expires,
+// TestMarksAcknowledgeAndSilence: an acknowledgment is shown as long as the finding lasts, and a silence hides it until it expires,
 // on the hosts that it had.
-func TestMarks(t *testing.T) {
+func TestMarksAcknowledgeAndSilence(t *testing.T) {
 	f := newFixture(t)
 	failing := func(hosts ...string) string {
 		ends := map[string]sample.Outcome{}

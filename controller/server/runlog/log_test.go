@@ -171,7 +171,7 @@ func TestDamageIsReported(t *testing.T) {
 	}
 }
 
-func TestPaths(t *testing.T) {
+func TestPathsBecomeRelative(t *testing.T) {
 	for _, c := range []struct{ dir, text, want string }{
 		{"/srv/infra", "Could not find '/srv/infra/files/a' or /srv/infra/b", "Could not find 'files/a' or b"},
 		{"/srv/infra", "/backup/srv/infra/a /srv/infra2/a", "/backup/srv/infra/a /srv/infra2/a"},

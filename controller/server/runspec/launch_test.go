@@ -4,7 +4,7 @@ import (
 	"testing"
 )
 
-func TestWithin(t *testing.T) {
+func TestWithinIntersectsPatterns(t *testing.T) {
 	for _, c := range [][3]string{
 		{"", "", ""},
 		{"web", "", "web"},

@@ -73,8 +73,8 @@ func TestRead(t *testing.T) {
 	}
 }
 
-// TestSealed seals secrets, changes their key, and reads them as a job does.
-func TestSealed(t *testing.T) {
+// TestSealedSecretsSurviveRekey seals secrets, changes their key, and reads them as a job does.
+func TestSealedSecretsSurviveRekey(t *testing.T) {
 	dir := t.TempDir()
 	set := settings.Defaults()
 	s := NewSealed(dir, set)

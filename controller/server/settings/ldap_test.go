@@ -8,7 +8,7 @@ import (
 	"volant/controller/server/jobs"
 )
 
-func TestLDAP(t *testing.T) {
+func TestLDAPSettingsAreValidated(t *testing.T) {
 	const valid = "ldap:\n  url: ldaps://a\n  bind_dn: volant@example.com\n  bind_password_file: secret\n  user_base: dc=example\n"
 	dir := write(t, valid)
 	if s, err := Read(dir); err != nil || s.LDAP.PasswordFile != filepath.Join(dir, "secret") {

@@ -70,7 +70,7 @@ oidc: {issuer: "https://sso.example.com", client_id: volant, client_secret_file:
 	}
 }
 
-func TestRefused(t *testing.T) {
+func TestInvalidSettingsAreRefused(t *testing.T) {
 	for text, want := range map[string]string{
 		"url: x\nlistn: y":                          `server.yml:2:1`,
 		"listn: y":                                  `Unknown setting listn, did you mean "listen"?`,
@@ -130,8 +130,8 @@ func TestDocumented(t *testing.T) {
 	}
 }
 
-// TestNotify refuses invalid notification targets.
-func TestNotify(t *testing.T) {
+// TestInvalidTargetsAreRefused refuses invalid notification targets.
+func TestInvalidTargetsAreRefused(t *testing.T) {
 	const smtp = "smtp: {server: 'a:25', from: v@example.com}\n"
 	for text, want := range map[string]string{
 		smtp + "notify: {ops: {mail: o@example.com, webhook: {url: 'https://a/b', headers: {Authorization: c}}, on: [ok, failed]}}": "",

@@ -12,8 +12,8 @@ import (
 	"volant/internal/testkit/storetest"
 )
 
-// TestLaterRelease uses a database that a later release has migrated.
-func TestLaterRelease(t *testing.T) {
+// TestDatabaseOfLaterReleaseIsUsable uses a database that a later release has migrated.
+func TestDatabaseOfLaterReleaseIsUsable(t *testing.T) {
 	t.Parallel()
 	url, path := storetest.URL(t), filepath.Join(t.TempDir(), "volant.db")
 	for _, open := range []func() (*store.DB, error){

@@ -36,8 +36,8 @@ func receive(t *testing.T, c <-chan struct{}) {
 	}
 }
 
-// TestOneWriter lets three servers migrate at once, and then read and write without row locks.
-func TestOneWriter(t *testing.T) {
+// TestOneWriterAtATime lets three servers migrate at once, and then read and write without row locks.
+func TestOneWriterAtATime(t *testing.T) {
 	t.Parallel()
 	url := storetest.URL(t)
 	var all sync.WaitGroup
@@ -64,8 +64,8 @@ func TestOneWriter(t *testing.T) {
 	}
 }
 
-// TestFrozenWriter stops a server between two statements, and in the middle of one.
-func TestFrozenWriter(t *testing.T) {
+// TestFrozenWriterLosesLock stops a server between two statements, and in the middle of one.
+func TestFrozenWriterLosesLock(t *testing.T) {
 	t.Parallel()
 	for name, query := range map[string]string{"idle": "SELECT 1", "unread rows": "SELECT repeat('x', 100000) FROM generate_series(1, 10000)"} {
 		t.Run(name, func(t *testing.T) {

@@ -14,9 +14,9 @@ import (
 	"volant/internal/testkit/storetest"
 )
 
-// TestTransfer fills every column of every table that PostgreSQL knows, also of future
+// TestTransferCopiesEveryColumn fills every column of every table that PostgreSQL knows, also of future
 // migrations, and copies them to SQLite and back.
-func TestTransfer(t *testing.T) {
+func TestTransferCopiesEveryColumn(t *testing.T) {
 	t.Parallel()
 	from, to := storetest.Connect(t, storetest.URL(t)), storetest.Connect(t, storetest.URL(t))
 	file, err := store.Open(t.Context(), filepath.Join(t.TempDir(), "volant.db"))

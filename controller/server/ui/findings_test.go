@@ -12,8 +12,8 @@ import (
 	"volant/internal/testkit/sample"
 )
 
-// TestSilence silences a finding on the home page, and removes the silence.
-func TestSilence(t *testing.T) {
+// TestFindingCanBeSilenced silences a finding on the home page, and removes the silence.
+func TestFindingCanBeSilenced(t *testing.T) {
 	s := newSite(t)
 	s.add(sample.Run{Begun: time.Now().Add(-time.Minute), Hosts: sample.Names("web", 3), Tasks: []sample.Task{
 		{Name: "Install <nginx>", On: func(string) sample.Outcome { return sample.Outcome{Is: record.Failed, Message: "no space"} }},
@@ -52,8 +52,8 @@ func TestSilence(t *testing.T) {
 	look("Acknowledged by ana")
 }
 
-// TestLate: every page says that schedules are late.
-func TestLate(t *testing.T) {
+// TestPagesWarnOfLateSchedules: every page says that schedules are late.
+func TestPagesWarnOfLateSchedules(t *testing.T) {
 	s := newSite(t)
 	now := time.Now()
 	s.services.Now = func() time.Time { return now }

@@ -10,8 +10,8 @@ import (
 	"volant/wire"
 )
 
-// TestLoginHint: a failed login to the hosts explains what the server lacks.
-func TestLoginHint(t *testing.T) {
+// TestLoginHintNamesRemedy: a failed login to the hosts explains what the server lacks.
+func TestLoginHintNamesRemedy(t *testing.T) {
 	for message, want := range map[string]string{
 		"Failed to connect to the host via ssh: Host key verification failed.":                        "StrictHostKeyChecking=accept-new",
 		"Failed to connect to the host via ssh: deploy@web1: Permission denied (publickey,password).": "`ssh_key`",
@@ -24,8 +24,8 @@ func TestLoginHint(t *testing.T) {
 	}
 }
 
-// TestTook: whole minutes and hours are shown without a remainder.
-func TestTook(t *testing.T) {
+// TestTookOmitsZeroRemainder: whole minutes and hours are shown without a remainder.
+func TestTookOmitsZeroRemainder(t *testing.T) {
 	for d, want := range map[time.Duration]string{
 		time.Minute: "1 min", 70 * time.Second: "1 min 10 s", 2 * time.Hour: "2 h", 90 * time.Minute: "1 h 30 min",
 	} {

@@ -91,8 +91,8 @@ func (s *site) get(path string, want int) string {
 	return w.Body.String()
 }
 
-// TestNoJobs: a server without projects says how to get the first one.
-func TestNoJobs(t *testing.T) {
+// TestEmptyServerExplainsFirstProject: a server without projects says how to get the first one.
+func TestEmptyServerExplainsFirstProject(t *testing.T) {
 	s := newSite(t)
 	if page := s.get("/jobs", http.StatusOK); !strings.Contains(page, "/srv/volant/server.yml") || !strings.Contains(page, "volant.yml") {
 		t.Errorf("it does not name the files:\n%s", page)
@@ -103,8 +103,8 @@ func TestNoJobs(t *testing.T) {
 	}
 }
 
-// TestHostileNames: names that hosts and users chose are rendered as plain text.
-func TestHostileNames(t *testing.T) {
+// TestHostileNamesAreEscaped: names that hosts and users chose are rendered as plain text.
+func TestHostileNamesAreEscaped(t *testing.T) {
 	s := newSite(t)
 	names := []string{"<script>alert(1)</script>", `a"b onload=x`, "rtl\u202egnp.exe", "esc\x1b[31m", "..", "new\nline"}
 	for i, name := range names {
@@ -126,8 +126,8 @@ func TestHostileNames(t *testing.T) {
 	}
 }
 
-// TestPages visits every page about one failed run.
-func TestPages(t *testing.T) {
+// TestPagesShowFailedRun visits every page about one failed run.
+func TestPagesShowFailedRun(t *testing.T) {
 	if got := newSite(t).get("/", http.StatusOK); !strings.Contains(got, "There are no runs yet") {
 		t.Errorf("the first page of a new server: %s", got)
 	}

@@ -7,7 +7,7 @@ import (
 	"github.com/go-ldap/ldap/v3"
 )
 
-func TestDisabled(t *testing.T) {
+func TestDisabledEntriesAreRecognized(t *testing.T) {
 	for _, c := range []struct {
 		attribute, value string
 		want             bool

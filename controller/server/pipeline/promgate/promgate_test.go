@@ -67,8 +67,8 @@ func TestResultIsBounded(t *testing.T) {
 	}
 }
 
-// TestResponses covers what only proxies and other implementations of the API answer.
-func TestResponses(t *testing.T) {
+// TestUnusualResponsesAreHandled covers what only proxies and other implementations of the API answer.
+func TestUnusualResponsesAreHandled(t *testing.T) {
 	vector := func(w http.ResponseWriter, r *http.Request, old bool, warning string) {
 		if r.FormValue("deny_partial_response") != "1" {
 			t.Error("expected every query to refuse partial responses")

@@ -16,7 +16,7 @@ import (
 func percent(p float64) model.WaveSize { return model.WaveSize{Amount: model.Amount{Percent: p}} }
 func count(n int) model.WaveSize       { return model.WaveSize{Amount: model.Amount{Hosts: n}} }
 
-func TestSplit(t *testing.T) {
+func TestSplitReturnsExpectedWaves(t *testing.T) {
 	canary, approve, all := model.WaveSize{Canary: true}, model.WaveSize{Approve: "leads"}, percent(100)
 	changed := map[string][]string{"a1": {"x"}, "a2": {"x", "y"}, "a10": {"x"}, "b1": {"x"}, "b2": {"z"}, "b3": {"x"}, "c1": {"x"}, "n1": {"x"}}
 	domain := map[string]string{"a1": "a", "a2": "a", "a10": "a", "b1": "b", "b2": "b", "b3": "b", "c1": "zone_c"}
@@ -148,7 +148,7 @@ func TestSplitLargeFleet(t *testing.T) {
 	}
 }
 
-func TestDomains(t *testing.T) {
+func TestInvalidDomainsAreRefused(t *testing.T) {
 	listed := map[string][]string{"one": {"a"}, "two": {"a", "b"}, "odd": {"a\x1b[2J"}}
 	for hosts, want := range map[string]string{"one none": "map[one:a]", "none": "none of its hosts", "one two": "several failure domains", "odd": "printable"} {
 		if got := fmt.Sprint(Domains("zone", listed, strings.Fields(hosts))); !strings.Contains(got, want) {
