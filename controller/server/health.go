@@ -33,7 +33,7 @@ func (s *Server) serveHealth(w http.ResponseWriter, r *http.Request) {
 	if err := s.damage(ctx); err != nil {
 		status, message := damage.Explain(err)
 		w.WriteHeader(status)
-		_, _ = io.WriteString(w, message+"\n") // a client that left
+		_, _ = io.WriteString(w, message+"\n") // the client disconnected
 		return
 	}
 	if _, err := s.db.Used(ctx); err != nil {
@@ -41,7 +41,7 @@ func (s *Server) serveHealth(w http.ResponseWriter, r *http.Request) {
 			s.Log.Error("The database is unavailable", "error", err)
 		}
 		w.WriteHeader(http.StatusServiceUnavailable)
-		_, _ = io.WriteString(w, "The database is unavailable. See the server log for details.\n") // a client that left
+		_, _ = io.WriteString(w, "The database is unavailable. See the server log for details.\n") // the client disconnected
 		return
 	}
 	_, _ = io.WriteString(w, "ok\n") // as above
@@ -100,7 +100,7 @@ func (s *Server) serveMetrics(w http.ResponseWriter, r *http.Request) {
 	}
 	w.Header().Set("Cache-Control", "no-store")
 	w.Header().Set("Content-Type", metrics.ServerType)
-	_, _ = w.Write(body.Bytes()) // a client that left
+	_, _ = w.Write(body.Bytes()) // the client disconnected
 }
 
 // tokenExpiryWarning is how long before its expiry a token appears in the metrics.

@@ -53,7 +53,7 @@ func (s *Server) withRecovery(next http.Handler) http.Handler {
 // forwarded sets the host of a request to the one that a trusted proxy forwards.
 func (s *Server) forwarded(next http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		from, _ := netip.ParseAddrPort(r.RemoteAddr) // else it is no address of a proxy
+		from, _ := netip.ParseAddrPort(r.RemoteAddr) // otherwise it is not the address of a proxy
 		if host := r.Header.Get("X-Forwarded-Host"); hostForm.MatchString(host) && s.Settings.Proxies.Contains(from.Addr()) {
 			r.Host = host
 		}
@@ -126,7 +126,7 @@ func compressed(next http.Handler) http.Handler {
 }
 
 var gzipWriters = sync.Pool{New: func() any {
-	w, _ := gzip.NewWriterLevel(nil, gzip.BestSpeed) // the level is known
+	w, _ := gzip.NewWriterLevel(nil, gzip.BestSpeed) // the level is valid
 	return w
 }}
 
@@ -170,7 +170,7 @@ func (z *gzipResponse) Unwrap() http.ResponseWriter { return z.ResponseWriter }
 
 func (z *gzipResponse) close() {
 	if z.out != nil {
-		_ = z.out.Close() // a reader who left
+		_ = z.out.Close() // the client disconnected
 		gzipWriters.Put(z.out)
 	}
 }

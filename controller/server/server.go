@@ -72,7 +72,7 @@ type Server struct {
 	services     *dispatch.Services
 	scheduler    *scheduler.Scheduler
 	notifier     *notify.Notifier
-	relay        *relay.Relay // nil: no agent calls
+	relay        *relay.Relay // nil without a relay
 	cluster      *cluster.Member
 	live         *live.Watcher
 	receiver     *record.Receiver

@@ -89,7 +89,7 @@ func (c *certificates) get(*tls.ClientHelloInfo) (*tls.Certificate, error) {
 		pair, err = c.read()
 	}
 	if err != nil {
-		if state != c.state { // said once for each change
+		if state != c.state { // logged once for each change
 			c.log.Error("The new certificate is invalid; keeping the previous one", "error", err)
 		}
 		c.state = state
@@ -154,7 +154,7 @@ var hostForm = lazyregexp.New(`^[\w.-]+(:\d+)?$|^\[[0-9a-fA-F:]+\](:\d+)?$`)
 func (c *firstByte) redirect() {
 	r, err := http.ReadRequest(bufio.NewReader(io.LimitReader(c.in, maxHello)))
 	if err != nil || !hostForm.MatchString(r.Host) {
-		_, _ = io.WriteString(c.Conn, "HTTP/1.1 400 Bad Request\r\nContent-Type: text/plain\r\nConnection: close\r\n\r\nThis server requires HTTPS.\n") // a client that left
+		_, _ = io.WriteString(c.Conn, "HTTP/1.1 400 Bad Request\r\nContent-Type: text/plain\r\nConnection: close\r\n\r\nThis server requires HTTPS.\n") // the client disconnected
 		return
 	}
 	to := url.URL{Scheme: "https", Host: r.Host, Path: r.URL.Path, RawPath: r.URL.RawPath, RawQuery: r.URL.RawQuery}

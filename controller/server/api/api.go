@@ -39,7 +39,7 @@ type Options struct {
 	Services  *dispatch.Services
 	Scheduler *scheduler.Scheduler
 	Notifier  *notify.Notifier
-	Relay     *relay.Relay // nil: no host calls
+	Relay     *relay.Relay // nil without a relay
 	Log       *slog.Logger
 	Release   string
 	Reload    func() model.ReloadStatus

@@ -28,7 +28,7 @@ type receipt struct {
 }
 
 const (
-	maxBody    = 80 << 20 // what senders send at most
+	maxBody    = 80 << 20 // the most that senders send
 	bodyWithin = time.Minute
 )
 

@@ -101,11 +101,11 @@ func (a *API) copyFile(ctx huma.Context, id, path string, follow bool) {
 	defer f.Close() //nolint:errcheck // only read
 	_, w := humago.Unwrap(ctx)
 	out, revoked := http.NewResponseController(w), a.revoked(ctx.Context(), id)
-	_ = out.SetWriteDeadline(time.Time{}) // a long run takes its time
+	_ = out.SetWriteDeadline(time.Time{}) // a run may be long
 	for follow {
 		going := record.Going(path) // before the rest is read: it is complete then
 		if _, err := f.WriteTo(ctx.BodyWriter()); err != nil || out.Flush() != nil {
-			break // a client that left
+			break // the client disconnected
 		}
 		if !going {
 			break
@@ -115,7 +115,7 @@ func (a *API) copyFile(ctx huma.Context, id, path string, follow bool) {
 			return
 		}
 	}
-	_, _ = f.WriteTo(ctx.BodyWriter()) // a client that left
+	_, _ = f.WriteTo(ctx.BodyWriter()) // the client disconnected
 }
 
 // followInterval is how often a growing record is polled.

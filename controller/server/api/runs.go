@@ -168,7 +168,7 @@ func (a *API) events() {
 		map[string]any{"progress": progress{}, "ended": ended{}},
 		func(ctx context.Context, in *RunInput, send sse.Sender) {
 			if a.follow(ctx, in.Run, send, func(r *record.Report) any { return progressOf(r) }) {
-				_ = send.Data(ended{in.Run}) // a client that left
+				_ = send.Data(ended{in.Run}) // the client disconnected
 			}
 		})
 }

@@ -123,7 +123,7 @@ func (v *v2) runs() {
 			p := progressOf(r)
 			return Progress{runStatusOf(p.State, r.Hosts != nil && r.Check), p.Task, p.Number, p.Counts}
 		}) {
-			_ = send.Data(Finished{in.Run}) // the client may have left
+			_ = send.Data(Finished{in.Run}) // the client may have disconnected
 		}
 	})
 }

@@ -11,7 +11,7 @@ import (
 func (a *Access) addressOf(r *http.Request) string {
 	at := peer(r)
 	said := strings.Split(strings.Join(r.Header.Values("X-Forwarded-For"), ","), ",")
-	for i := len(said) - 1; i >= 0 && a.trusted(at); i-- { // the last one is what our proxy wrote
+	for i := len(said) - 1; i >= 0 && a.trusted(at); i-- { // the trusted proxy wrote the last one
 		next, err := netip.ParseAddr(strings.TrimSpace(said[i]))
 		if err != nil {
 			break

@@ -14,7 +14,7 @@ const (
 	// changes from the command line. With PostgreSQL, each request looks it up.
 	freshFor   = 5 * time.Second
 	maxCached  = 10_000
-	maxUnsaved = 1000 // sessions that the database has not taken yet
+	maxUnsaved = 1000 // sessions that are not stored yet
 	// usedEvery is how often the last use of a session or token is stored.
 	usedEvery = 10 * time.Minute
 )
@@ -24,9 +24,9 @@ type login struct {
 	model.Credential
 	session string // its digest, "" for a token
 
-	read    time.Time // when the database said so
-	written time.Time // what the database has as used
-	unsaved bool      // the database has not taken it yet
+	read    time.Time // when it was read from the database
+	written time.Time // the last use that is stored
+	unsaved bool      // it is not stored yet
 }
 
 // cache holds the recently used logins, by digest.

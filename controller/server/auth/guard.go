@@ -267,7 +267,7 @@ func (a *Access) find(ctx context.Context, sum string, look func(context.Context
 			if c.User.Token == "" {
 				now.session = sum
 			}
-			if l != nil && l.Used.After(now.Used) { // that waits to be written down
+			if l != nil && l.Used.After(now.Used) { // its write is pending
 				now.Used = l.Used
 			}
 			a.known.put(sum, now, change)
@@ -330,5 +330,5 @@ func Problem(w http.ResponseWriter, status int, detail string) {
 	w.Header().Set("Content-Type", "application/problem+json")
 	w.Header().Set("Cache-Control", "no-store")
 	w.WriteHeader(status)
-	_ = json.NewEncoder(w).Encode(map[string]any{"title": http.StatusText(status), "status": status, "detail": detail}) // a client that left
+	_ = json.NewEncoder(w).Encode(map[string]any{"title": http.StatusText(status), "status": status, "detail": detail}) // the client disconnected
 }

@@ -23,7 +23,7 @@ const maxKeys = 20_000
 // limiter counts attempts by key.
 type limiter struct {
 	mu   sync.Mutex
-	next map[string]time.Time // when the allowance is whole again
+	next map[string]time.Time // when the allowance is full again
 }
 
 // take takes one attempt from the allowance of every key, or takes none and returns how long to wait.

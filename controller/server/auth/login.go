@@ -21,7 +21,7 @@ const knownFor = 60 * day
 // logs in from are counted apart, so that strangers cannot lock the user out.
 func (a *Access) Login(ctx context.Context, typed, password string) (*model.User, error) {
 	address := addressIn(ctx)
-	name, nameErr := NameOf(typed) // "" where nobody can have it
+	name, nameErr := NameOf(typed) // "" for an invalid name
 	account := "account " + name
 	familiar, err := a.DB.LoggedInFrom(ctx, name, address, time.Now().Add(-knownFor))
 	if err != nil {

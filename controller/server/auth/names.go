@@ -37,7 +37,7 @@ const maxName = 64
 
 // NameOf returns the stored form of a username. Names that differ only in case are the same.
 func NameOf(typed string) (string, error) {
-	if len(typed) > 8*maxName { // before it is worked on
+	if len(typed) > 8*maxName { // before it is processed
 		return "", inputErrorf("The name must be at most %d characters long.", maxName)
 	}
 	name := strings.ToLower(norm.NFKC.String(strings.TrimSpace(typed)))

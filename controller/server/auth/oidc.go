@@ -164,7 +164,7 @@ func (p *Provider) flow(w http.ResponseWriter, r *http.Request) (*flow, error) {
 	if err != nil {
 		return nil, old
 	}
-	http.SetCookie(w, p.a.cookie(r, name, "", 0)) // it counts once
+	http.SetCookie(w, p.a.cookie(r, name, "", 0)) // it is valid once
 	b, err := base64.RawURLEncoding.DecodeString(c.Value)
 	var f flow
 	if err != nil || json.Unmarshal(b, &f) != nil || f.State == "" || subtle.ConstantTimeCompare([]byte(f.State), []byte(r.URL.Query().Get("state"))) != 1 {

@@ -201,7 +201,7 @@ func TestOIDCRefusesForeignResponses(t *testing.T) {
 	const again, wrong = "started in another browser", "unavailable or misconfigured"
 
 	back := p.visit(s.browser(), "/")
-	s.browser().get(back).want(t, http.StatusForbidden, again) // a link that somebody was sent
+	s.browser().get(back).want(t, http.StatusForbidden, again) // a link that a user was sent
 	b := s.browser()
 	back = p.visit(b, "/")
 	b.get(strings.Replace(back, "state=", "state=x", 1)).want(t, http.StatusForbidden, again)

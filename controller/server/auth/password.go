@@ -69,7 +69,7 @@ func (h hasher) hash(ctx context.Context, password string) (string, error) {
 // matches reports whether a hash belongs to the password. The empty hash matches none, but takes as long as any other.
 func (h hasher) matches(ctx context.Context, hash, password string) (bool, error) {
 	if len(password) > maxPassword {
-		password = password[:maxPassword] // longer than any that was taken
+		password = password[:maxPassword] // longer than any accepted password
 		hash = ""
 	}
 	salt, sum := make([]byte, saltSize), make([]byte, hashSize)

@@ -58,7 +58,7 @@ func (a *Access) giveAttempt(ctx context.Context, keys map[string]allowance) {
 		a.attempts.give(keys)
 		return
 	}
-	_ = a.DB.Update(ctx, func(tx *store.Tx) (err error) { // else the attempt comes back with time
+	_ = a.DB.Update(ctx, func(tx *store.Tx) (err error) { // otherwise the allowance refills over time
 		for key, allowed := range keys {
 			err = errors.Join(err, tx.DelayLoginAttemptsRefill(ctx, key, -allowed.every))
 		}

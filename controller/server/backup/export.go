@@ -28,7 +28,7 @@ const exportIDOffset = 68
 
 // IsExport tells an export from a record and from other files.
 func IsExport(path string) bool {
-	f, err := os.OpenFile(path, os.O_RDONLY|unix.O_NONBLOCK, 0) // a pipe is not waited for
+	f, err := os.OpenFile(path, os.O_RDONLY|unix.O_NONBLOCK, 0) // does not block on a pipe
 	if err != nil {
 		return false
 	}

@@ -40,7 +40,7 @@ const idLength = 12
 type Config struct {
 	DB      *store.DB
 	Dir     string // the data directory
-	Name    string // for people
+	Name    string // for display
 	Release string
 	Slots   int     // runs at a time
 	Sealer  *Sealer // nil on SQLite

@@ -121,7 +121,7 @@ func (m *Member) exchangeKeys(ctx context.Context) error {
 // ownAnnouncement signs a voucher for each key that another server has for the same user.
 func (m *Member) ownAnnouncement(others map[string]announcement) (own announcement, failed error) {
 	own = announcement{Name: m.Name, Listeners: true, Leases: true, Relay: m.Relay, Projects: m.config().Projects, Keys: map[string]ed25519.PublicKey{}, Vouchers: map[string]session.Voucher{}}
-	expires := time.Now().Truncate(day).Add(voucherLife) // the card changes once a day
+	expires := time.Now().Truncate(day).Add(voucherLife) // the announcement changes once a day
 	for dir, u := range m.config().StateDirs {
 		key, err := ControllerKey(dir, u)
 		if err != nil {

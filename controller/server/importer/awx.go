@@ -19,7 +19,7 @@ type awx struct {
 	projects    map[string]*project
 	jobs        map[string]*converted // templates and workflows
 	ambiguous   map[string]bool       // credentials that share a name and a type
-	seen        map[string]bool       // schedules, which stand in two places
+	seen        map[string]bool       // schedules, which appear in two places
 
 	typeOf, notifierOf, organizations map[string]*object
 	targets                           map[string]*settings.Notify // by notification template; nil: not converted

@@ -135,14 +135,14 @@ func tooDeep(v any, most int) bool {
 type conversion struct {
 	now      time.Time
 	from     string
-	wrong    error // the first mistake in the input
+	wrong    error // the first error in the input
 	projects []*project
 	taken    taken // names of projects and secrets
 	count    int   // of jobs
 	values   int   // how many variables may still be read
 	secrets  map[string]*secret
 	order    []*secret
-	groups   map[string]bool // of people who approve
+	groups   map[string]bool // of approvers
 	notes    []Note
 	noted    map[Note]bool // by noteOnce
 

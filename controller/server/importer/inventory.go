@@ -27,7 +27,7 @@ func structured(vars map[string]any) (text []byte, out []string, err error) {
 		out = append(out, r.path)
 	}
 	m := newMapping()
-	if all, ok := vars["all"]; ok { // first, as people write it
+	if all, ok := vars["all"]; ok { // first, as is customary
 		m.add("all", all)
 		delete(vars, "all")
 	}

@@ -11,8 +11,8 @@ import (
 // object is a JSON object that knows which of its keys were read, so that the others can be
 // named.
 type object struct {
-	first  *error // the first mistake of the whole text
-	path   string // where it stands, such as templates[2]
+	first  *error // the first error of the whole text
+	path   string // its position, such as templates[2]
 	fields map[string]any
 	read   map[string]bool
 }

@@ -266,7 +266,7 @@ func decodeList(o *object, key string) {
 	var list []any
 	d := json.NewDecoder(strings.NewReader(text))
 	d.UseNumber()
-	if d.Decode(&list) == nil { // else it is no list
+	if d.Decode(&list) == nil { // otherwise it is not a list
 		o.fields[key] = list
 	}
 }

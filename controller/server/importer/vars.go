@@ -103,7 +103,7 @@ func (c *conversion) plain(v any, deep int) (any, error) {
 	case nil, bool, int, int64, string:
 		return v, nil
 	case float64:
-		if math.IsNaN(v) || math.IsInf(v, 0) { // which JSON has not
+		if math.IsNaN(v) || math.IsInf(v, 0) { // which JSON lacks
 			return fmt.Sprint(v), nil
 		}
 		return v, nil

@@ -39,8 +39,8 @@ const MaxSize = 4 << 20
 // Job is a playbook with all its run settings.
 type Job struct {
 	Name  string `yaml:"-"`
-	Line  int    `yaml:"-"` // where it stands
-	Adhoc *Adhoc `yaml:"-"` // not nil: it is whatever command somebody asks for
+	Line  int    `yaml:"-"` // its position in the file
+	Adhoc *Adhoc `yaml:"-"` // if not nil, the job runs ad hoc commands
 
 	Description string                `yaml:"description" doc:"A description of the job"`
 	Playbook    []yamlfile.At[string] `yaml:"playbook" doc:"One or more playbooks, relative to this file"`
@@ -189,7 +189,7 @@ func requirements(f *yamlfile.File, dir string, named []yamlfile.At[string]) []s
 }
 
 func nameForm(name string) bool {
-	return name != "" && strings.Trim(name, ".") != "" && // which would lead elsewhere in an address
+	return name != "" && strings.Trim(name, ".") != "" && // which would change the path of a URL
 		len(name) <= 100 && utf8.ValidString(name) && strings.Trim(name, " ") == name &&
 		!strings.ContainsFunc(name, func(r rune) bool {
 			return (r < 'a' || r > 'z') && (r < 'A' || r > 'Z') && (r < '0' || r > '9') && !strings.ContainsRune(" ._-", r)

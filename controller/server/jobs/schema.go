@@ -95,7 +95,7 @@ func schemaOf(t reflect.Type) map[string]any {
 		return schema
 	case reflect.Map:
 		return map[string]any{"type": "object", "additionalProperties": schemaOf(t.Elem())}
-	case reflect.Slice: // one is a list of one
+	case reflect.Slice: // a single value is a list of one
 		one := schemaOf(t.Elem())
 		return map[string]any{"anyOf": []any{one, map[string]any{"type": "array", "items": one}}}
 	case reflect.Pointer:

@@ -42,7 +42,7 @@ func convert(n *yaml.Node) {
 	}
 	plain := n.Style&(yaml.SingleQuotedStyle|yaml.DoubleQuotedStyle|yaml.LiteralStyle|yaml.FoldedStyle|yaml.TaggedStyle) == 0
 	switch {
-	case n.ShortTag() == "!!timestamp": // JSON has no form of them
+	case n.ShortTag() == "!!timestamp": // JSON cannot represent them
 		n.Tag = "!!str"
 	case plain && slices.Contains([]string{"yes", "Yes", "YES", "on", "On", "ON"}, n.Value):
 		n.Tag, n.Value = "!!bool", "true"

@@ -176,7 +176,7 @@ func (w *Watcher) catchUp(ctx context.Context) {
 		w.log.Error("Comparing the records with the index failed", "error", err)
 		w.behind.Store(true)
 	}
-	for _, id := range stale { // the oldest first: since when a host is so is told by their order
+	for _, id := range stale { // the oldest first: their order determines since when a host has its status
 		if ctx.Err() != nil {
 			return
 		}

@@ -15,7 +15,7 @@ type Run struct {
 	ID     string
 	dir    record.Dir
 	reader *record.Reader
-	more   chan struct{} // has an element when the file has changed
+	more   chan struct{} // receives when the file has changed
 	remote bool          // it runs on another server
 	lines  uint64        // read so far
 

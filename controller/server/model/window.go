@@ -11,7 +11,7 @@ import (
 // Window is a part of the week in which hosts may be changed, such as
 // "sat,sun 01:00-05:00 Europe/Berlin". One that ends before it begins ends the next day.
 type Window struct {
-	Days     [7]bool // from Sunday on: those on which it begins
+	Days     [7]bool // the days on which it begins, from Sunday
 	From, To int     // minutes of the day
 	Zone     *time.Location
 }

@@ -64,7 +64,7 @@ func composeMail(w *pending, from string, to []string, now time.Time) []byte {
 	}
 	b.WriteString("\r\n")
 	q := quotedprintable.NewWriter(&b)
-	_, _ = io.WriteString(q, strings.ReplaceAll(w.content.plain(), "\n", "\r\n")) // a buffer takes all
+	_, _ = io.WriteString(q, strings.ReplaceAll(w.content.plain(), "\n", "\r\n")) // writes to a buffer never fail
 	_ = q.Close()
 	return b.Bytes()
 }

@@ -254,7 +254,7 @@ func TestEchoedSecretsAreHidden(t *testing.T) {
 	}
 	f.answer = func(w http.ResponseWriter, r *http.Request) {
 		w.WriteHeader(http.StatusNotFound)
-		_, _ = fmt.Fprintf(w, "Cannot POST %s with %s (%q)%s", r.URL, r.Header.Get("Authorization"), r.URL.Query(), strings.Repeat(".", 280)+r.URL.Path) // a client that left
+		_, _ = fmt.Fprintf(w, "Cannot POST %s with %s (%q)%s", r.URL, r.Header.Get("Authorization"), r.URL.Query(), strings.Repeat(".", 280)+r.URL.Path) // the client disconnected
 	}
 	f.run(failed, "{}")
 	f.look()

@@ -26,14 +26,14 @@ var client = &http.Client{
 
 const (
 	maxBody   = 64 << 10
-	maxAnswer = 300     // of what the other side says about a fault
+	maxAnswer = 300     // of the receiver's error response
 	maxRead   = 8 << 10 // of that, so that a secret in it is found whole
 )
 
 // post sends a notification to a webhook. It calls handed before the receiver can have any of it.
 func (n *Notifier) post(ctx context.Context, w *pending, to *settings.Webhook, handed func() error) error {
 	address := to.URL
-	hidden := record.Secrets{Masker: masking.New()} // that the other side may repeat
+	hidden := record.Secrets{Masker: masking.New()} // that the receiver may echo
 	if to.Secret != "" {
 		var err error
 		if address, err = n.Secret(ctx, to.Secret); err != nil {

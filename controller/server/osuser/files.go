@@ -17,7 +17,7 @@ import (
 // directory, and a run needs nothing from the server after it starts.
 type Files struct {
 	Texts  []string
-	files  []*os.File // behind the texts: the lease and the record
+	files  []*os.File // after the texts: the lease and the record
 	User   *User      // that the process works as
 	Volant bool       // the process is volant, whose arguments Start hides from other users
 

@@ -33,7 +33,7 @@ const checkWithin = outbound.AnswerWithin - 3*time.Second
 
 // arrival is an agent that asks to enroll.
 type arrival struct {
-	host  model.EnrolledHost // what the agent says of itself, with the name that it claims
+	host  model.EnrolledHost // what the agent reports, with the name that it claims
 	hello outbound.Hello
 
 	reserved []map[string]bool // see Hosts.Reserved

@@ -137,7 +137,7 @@ func (r *Relay) follow(ctx context.Context, p *peer) error {
 		r.mu.Lock()
 		defer r.mu.Unlock()
 		delete(r.peers, p)
-		r.peerLost = time.Now() // its agents will call another server
+		r.peerLost = time.Now() // its agents will connect to another server
 	}()
 	for version := uint64(0); ; wait.Sleep(ctx, peerPoll) {
 		var list peerList

@@ -44,7 +44,7 @@ type Options struct {
 type Relay struct {
 	Options
 
-	greeted chan struct{} // holds one for each agent that has not said yet who it is
+	greeted chan struct{} // has an element for each agent that has not identified itself yet
 	recheck chan struct{}
 	waiters sync.Map // of *waiter
 
@@ -75,7 +75,7 @@ func New(o Options) *Relay {
 
 const (
 	maxRuns = 4096 // that are connected at a time
-	maxNew  = 1024 // agents that have not said yet who they are
+	maxNew  = 1024 // agents that have not identified themselves yet
 	// reconnectGrace is how long agents may take to reconnect after the relay starts.
 	reconnectGrace = time.Minute
 	// waitFor is how long a run waits for an agent during that time.

@@ -120,6 +120,6 @@ func (w *Web) script(r *http.Request) (string, error) {
 		return "", err
 	}
 	p, err := pin(w.Key)
-	quoted := strings.ReplaceAll(string(text), "'", `\u0027`) // it stands between quotes of the shell
+	quoted := strings.ReplaceAll(string(text), "'", `\u0027`) // it appears inside shell quotes
 	return strings.NewReplacer("PIN", p, "ADDRESS", w.Address, "TOKEN", token, "JOIN", quoted).Replace(shellscript.Line(installScript)) + "\n", err
 }

@@ -166,7 +166,7 @@ func (d *Decision) observe(name string, h *Host, f Facts) {
 	}
 	drift.Since = finding.Since
 	for _, task := range finding.Tasks {
-		if !slices.Contains(drift.Tasks, task) { // somebody is still at work
+		if !slices.Contains(drift.Tasks, task) { // the host is still being changed
 			drift.Tasks, drift.Due, drift.Declined = append(slices.Clip(drift.Tasks), task), time.Time{}, ""
 		}
 	}

@@ -135,7 +135,7 @@ func (l *Log) result(f *Fold, r *record.Result) entry {
 	switch {
 	case hidden:
 		e.add(note, censored)
-	case task.Loop && r.Kind == "" && v.Has("results") && !failed: // the items have said it all
+	case task.Loop && r.Kind == "" && v.Has("results") && !failed: // the items have all the details
 	case playbook.Is(task.Action, "debug") && !failed && e.outcome != record.Skipped:
 		e.add(plain, events.DebugText(v))
 	default:

@@ -13,7 +13,7 @@ import (
 
 // SMTP configures the mail server.
 type SMTP struct {
-	Server       string `yaml:"server"` // its name and port
+	Server       string `yaml:"server"` // its host and port
 	From         string `yaml:"from"`
 	User         string `yaml:"user"`
 	PasswordFile string `yaml:"password_file"`
@@ -43,8 +43,8 @@ func (n Notify) Wants(outcomes ...string) bool {
 // Webhook is a URL that receives notifications over HTTP.
 type Webhook struct {
 	URL      string            `yaml:"url"`
-	Secret   string            `yaml:"secret"`   // that has the address, where who knows it may use it
-	Template string            `yaml:"template"` // the name of one that there is, or a text with {{
+	Secret   string            `yaml:"secret"`   // that has the URL, if the URL is itself a credential
+	Template string            `yaml:"template"` // the name of a built-in one, or a text with {{
 	Headers  map[string]string `yaml:"headers"`  // with the names of secrets that have their values
 }
 

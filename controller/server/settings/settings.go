@@ -29,12 +29,12 @@ const Name = "server.yml"
 // Settings is the content of server.yml. docs/reference/server-yml.md explains every key; a test compares the two.
 type Settings struct {
 	Listen    string     `yaml:"listen"`
-	URL       string     `yaml:"url"` // the address that people know the server by
+	URL       string     `yaml:"url"` // the public address of the server
 	TLS       TLS        `yaml:"tls"`
 	PlainHTTP bool       `yaml:"plain_http"`
-	Proxies   Networks   `yaml:"trusted_proxies" alias:"proxies"`   // whose X-Forwarded-* headers are believed
+	Proxies   Networks   `yaml:"trusted_proxies" alias:"proxies"`   // whose X-Forwarded-* headers are trusted
 	Sessions  Duration   `yaml:"session_lifetime" alias:"sessions"` // how long a login in a browser lasts
-	OIDC      *auth.OIDC `yaml:"oidc"`                              // nil: people log in with passwords alone
+	OIDC      *auth.OIDC `yaml:"oidc"`                              // nil: users log in only with passwords
 	Keep      Keep       `yaml:"retention" alias:"keep"`
 
 	LDAP *directory.Config `yaml:"ldap"` // nil: no directory
@@ -45,12 +45,12 @@ type Settings struct {
 	Projects   map[string]Project                 `yaml:"projects"`
 	Secrets    map[string]Secret                  `yaml:"secrets"`
 	SealKey    string                             `yaml:"encryption_key_file" alias:"seal_key"` // file; "": SealKeyName
-	Groups     map[string][]string                `yaml:"groups"`                               // of people
+	Groups     map[string][]string                `yaml:"groups"`                               // of users
 	Teams      map[string]yamlfile.At[model.Team] `yaml:"teams"`
 	RunsAtOnce int                                `yaml:"max_concurrent_runs" alias:"runs_at_once"`
 
 	SMTP   *SMTP             `yaml:"smtp"`   // nil: no mail
-	Notify map[string]Notify `yaml:"notify"` // where notices go
+	Notify map[string]Notify `yaml:"notify"` // notification targets
 
 	Relay Relay `yaml:"relay"`
 
@@ -91,7 +91,7 @@ type Project struct {
 
 // TLS names files in PEM form.
 type TLS struct {
-	Certificate string `yaml:"certificate"` // with those between it and the authority
+	Certificate string `yaml:"certificate"` // with its intermediate certificates
 	Key         string `yaml:"key"`
 }
 
@@ -219,7 +219,7 @@ func (s *Settings) Check() error {
 		if p.Username != "" && (p.Token == "" || strings.ContainsFunc(p.Username, unicode.IsControl)) {
 			return fmt.Errorf("projects: %q: username requires token, and must be one line", name)
 		}
-		if strings.Trim(name, ".") == "" || strings.ContainsFunc(name, unicode.IsControl) || len(name) > 100 { // it is part of addresses and the name of a folder
+		if strings.Trim(name, ".") == "" || strings.ContainsFunc(name, unicode.IsControl) || len(name) > 100 { // it is part of URLs and the name of a directory
 			return fmt.Errorf("projects: %q is not a valid project name", name)
 		}
 	}

@@ -137,7 +137,7 @@ func (p *accountPages) oidcCallback(w http.ResponseWriter, r *http.Request) erro
 // invitedPage lets a user choose a password.
 type invitedPage struct {
 	form
-	*model.Invitation // nil for a link that does not count
+	*model.Invitation // nil for an invalid link
 }
 
 // hideSecret removes the secret of a link from the path of a request, which an error would log.

@@ -50,7 +50,7 @@ func (p *accountPages) showAccount(w http.ResponseWriter, r *http.Request, statu
 	if err != nil {
 		return err
 	}
-	if page.Account == nil { // removed in this moment
+	if page.Account == nil { // it was just removed
 		return redirect(w, r, "/login")
 	}
 	page.List = listOn(r, "/account", "", "Filter tokens", "tokens")

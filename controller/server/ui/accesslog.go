@@ -105,7 +105,7 @@ func (p *adminPages) logSpreadsheet(w http.ResponseWriter, r *http.Request) erro
 	})
 	if err != nil {
 		p.Log.Warn("The audit log export is incomplete", "error", err)
-		_, _ = fmt.Fprintln(w, "The remaining entries could not be read. See the server log.") // the reader may have left
+		_, _ = fmt.Fprintln(w, "The remaining entries could not be read. See the server log.") // the client may have disconnected
 	}
 	return nil
 }

@@ -24,12 +24,12 @@ type callersPage struct {
 	Connected      int
 	Enrolled       int
 	List, LinkList *List
-	Until          time.Time // how long the command is good
+	Until          time.Time // how long the command is valid
 }
 
 type callerLine struct {
 	model.EnrolledHost
-	Since time.Time // connected since; zero: it is away
+	Since time.Time // connected since; zero if it is offline
 }
 
 func (p *adminPages) callers(w http.ResponseWriter, r *http.Request) error {

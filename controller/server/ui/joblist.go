@@ -32,7 +32,7 @@ type jobsPage struct {
 
 	Paused   *model.Pause
 	Settings string // the file that names projects
-	Trust    string // which projects are not apart; "" for none
+	Trust    string // which projects are not isolated; "" for none
 	Shared   bool   // the database is PostgreSQL
 	Admin    bool
 	SeesAll  bool

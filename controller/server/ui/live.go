@@ -82,18 +82,18 @@ func streamChanges(w http.ResponseWriter, r *http.Request, next waiter) {
 	if r.URL.Query().Has("poll") {
 		ctx, cancel := context.WithTimeout(r.Context(), 0)
 		defer cancel()
-		n, _ := next(ctx, known) // an answer without news
+		n, _ := next(ctx, known) // a response without changes
 		w.Header().Set("Content-Type", "application/json")
 		w.Header().Set("Cache-Control", "no-store")
-		_ = json.NewEncoder(w).Encode(n) // a reader who left
+		_ = json.NewEncoder(w).Encode(n) // the client disconnected
 		return
 	}
 	w.Header().Set("Content-Type", "text/event-stream")
 	w.Header().Set("Cache-Control", "no-store")
-	w.Header().Set("X-Accel-Buffering", "no") // nginx would collect them
+	w.Header().Set("X-Accel-Buffering", "no") // nginx would buffer them
 	out := http.NewResponseController(w)
 	_ = out.SetWriteDeadline(time.Time{})
-	const here = "event: here\ndata: {}\n\n" // the script asks by itself where none of these arrive
+	const here = "event: here\ndata: {}\n\n" // the script polls if none of these arrive
 	if _, err := fmt.Fprint(w, here); err != nil || out.Flush() != nil {
 		return
 	}

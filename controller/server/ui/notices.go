@@ -16,13 +16,13 @@ type noticesPage struct {
 	Deliveries []*notify.Delivery
 	List       *List
 	Window     int
-	Older      int64 // than this one there may be more; 0: there are none
+	Older      int64 // there may be entries older than this one; 0 if there are none
 	Targets    []string
 	Admin      bool
 }
 
 func (p *adminPages) notices(w http.ResponseWriter, r *http.Request) error {
-	before, _ := strconv.ParseInt(r.URL.Query().Get("before"), 10, 64) // else from the latest on
+	before, _ := strconv.ParseInt(r.URL.Query().Get("before"), 10, 64) // otherwise it starts at the latest
 	list, err := p.Notifier.List(r.Context(), before, shownNotices)
 	if err != nil {
 		return err

@@ -40,9 +40,9 @@ type Options struct {
 	Live      *live.Watcher
 	Services  *dispatch.Services
 	Scheduler *scheduler.Scheduler
-	Notifier  *notify.Notifier // nil: nobody is told
+	Notifier  *notify.Notifier // nil without notifications
 	Access    *auth.Access     // nil for pages without logins
-	Relay     *relay.Relay     // nil: no host calls
+	Relay     *relay.Relay     // nil without a relay
 	Log       *slog.Logger
 
 	Reload func() model.ReloadStatus // nil: the settings are never reloaded
@@ -166,12 +166,12 @@ func write(w http.ResponseWriter, status int, body []byte) {
 	w.Header().Set("Content-Type", "text/html; charset=utf-8")
 	w.Header().Set("Cache-Control", "no-store")
 	w.WriteHeader(status)
-	_, _ = w.Write(body) // a reader who left
+	_, _ = w.Write(body) // the client disconnected
 }
 
 // Error writes an error page. err is logged if it is a server error, and shown to the reader otherwise.
 func (p *renderer) Error(w http.ResponseWriter, r *http.Request, status int, err error) {
-	if r.Context().Err() != nil { // the reader left
+	if r.Context().Err() != nil { // the client disconnected
 		return
 	}
 	if _, down := p.o.History.Down(); status >= http.StatusInternalServerError && (down || errors.Is(err, store.ErrUnavailable)) {

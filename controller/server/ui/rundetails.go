@@ -134,7 +134,7 @@ func (p *runPages) text(w http.ResponseWriter, r *http.Request) error {
 		_, _ = fmt.Fprintln(w, damage.Unreadable(err))
 	}
 	if download && s.End != nil && s.End.Error != "" {
-		_, _ = fmt.Fprintln(w, "[ERROR]:", record.Printable(s.End.Error)) // a reader who left
+		_, _ = fmt.Fprintln(w, "[ERROR]:", record.Printable(s.End.Error)) // the client disconnected
 	}
 	return nil
 }

@@ -157,7 +157,7 @@ func (p *runPages) spreadsheet(w http.ResponseWriter, r *http.Request) error {
 	})
 	if err != nil {
 		p.Log.Warn("Exporting runs failed", "error", err)
-		_, _ = fmt.Fprintln(w, "The rest cannot be read.") // the reader may have left
+		_, _ = fmt.Fprintln(w, "The rest cannot be read.") // the client may have disconnected
 	}
 	return nil
 }
@@ -171,7 +171,7 @@ func writeCSV(w http.ResponseWriter, name string, header []string, next func() (
 		for i, row := range rows {
 			rows[i] = safeCells(row...)
 		}
-		if out.WriteAll(rows) != nil { // the reader left
+		if out.WriteAll(rows) != nil { // the client disconnected
 			break
 		}
 	}

@@ -24,7 +24,7 @@ type summaryTab struct {
 
 	Grid     *taskGrid
 	Tasks    int
-	Stopping []string // hosts that were at work when it was interrupted, and still are
+	Stopping []string // hosts that were busy when it was interrupted, and still are
 	Silent   []string // those that did not confirm that they stopped
 	Stopped  int      // those that did
 }
