@@ -147,7 +147,7 @@ func TestPasswords(t *testing.T) {
 	}
 }
 
-// TestNothing: a run without reading ahead, and files that are none of ours.
+// TestNothing: a nil Run reads nothing ahead, and invalid files are ignored.
 func TestNothing(t *testing.T) {
 	var none *Run
 	h := &host{}

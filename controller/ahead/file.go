@@ -21,7 +21,7 @@ import (
 	"volant/wire/frame"
 )
 
-// Bounds of the files.
+// Limits of the files.
 const (
 	maxFile   = 64 << 20 // bytes of one, decoded
 	keptFiles = 100
@@ -29,8 +29,8 @@ const (
 	suffix    = ".ahead"
 )
 
-// contents are what a file holds, compressed and sealed: the requests of each host, those
-// that hosts have in common once.
+// contents is the data of a file, which is stored compressed and encrypted: the requests of each host.
+// Requests that hosts share are stored once.
 type contents struct {
 	Requests []keptRequest `cbor:"1,keyasint,omitempty"`
 	Lists    [][]uint32    `cbor:"2,keyasint,omitempty"` // in turn: place in Requests, place in keptHost.Agents
@@ -52,14 +52,14 @@ type keptHost struct {
 	List   uint32   `cbor:"3,keyasint"` // place in Lists
 }
 
-// File is where the requests of a run are kept that is told apart by words: its playbooks
-// and what changes its requests.
+// File returns the path of the file that stores the requests of a run. words identify the run: its
+// playbooks and the options that affect its requests.
 func File(dir string, words ...string) string {
 	sum := sha256.Sum256([]byte(strings.Join(words, "\x00") + "\x002")) // releases before 0.4.0 cannot read requests with a base
 	return filepath.Join(dir, hex.EncodeToString(sum[:16])+suffix)
 }
 
-// sealer makes the cipher of the files: its key comes from the controller's.
+// sealer returns the cipher for the files. Its key is derived from the controller's key.
 func sealer(key ed25519.PrivateKey) (cipher.AEAD, error) {
 	k, err := hkdf.Key(sha256.New, key.Seed(), nil, "volant requests of the last run", 32)
 	if err != nil {
@@ -72,7 +72,7 @@ func sealer(key ed25519.PrivateKey) (cipher.AEAD, error) {
 	return cipher.NewGCMWithRandomNonce(b)
 }
 
-// load reads a file. What cannot be read is as good as none: it costs time only.
+// load reads a file. An unreadable file is treated as missing, which only costs time.
 func load(path string, key ed25519.PrivateKey) *contents {
 	info, err := os.Stat(path)
 	if err != nil || !info.Mode().IsRegular() || info.Size() > maxFile {
@@ -132,8 +132,8 @@ func (r *Run) fill(last *contents) {
 	}
 }
 
-// kept is what is kept of a host: what it was asked in this run, or in the last one where it
-// took no part in this one or did not get further.
+// kept returns the requests to store for a host: those of this run, or those of the last run if the
+// host was not in this one or did not get further.
 func (h *Host) kept() []step {
 	h.mu.Lock()
 	defer h.mu.Unlock()
@@ -143,8 +143,8 @@ func (h *Host) kept() []step {
 	return h.made
 }
 
-// Save keeps the requests of this run for the next one. The file is left alone where they are
-// the same.
+// Save stores the requests of this run for the next one. It does not rewrite the file if they are
+// unchanged.
 func (r *Run) Save() error {
 	if r == nil {
 		return nil
@@ -222,7 +222,8 @@ func (r *Run) collect(names []string) *contents {
 	return c
 }
 
-// prune removes files that nobody used for long, and the oldest where there are many.
+// prune removes files that have been unused for a long time, and the oldest ones if there are too
+// many.
 func prune(dir string, now time.Time) {
 	type file struct {
 		path string

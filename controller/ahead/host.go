@@ -28,7 +28,7 @@ const (
 	maxGuessBytes = 512 << 10
 )
 
-// Host is what an inventory host was asked, in turn. Its tasks run one after another.
+// Host holds the requests to an inventory host, in order. Its tasks run one after another.
 type Host struct {
 	r *Run
 
@@ -162,10 +162,10 @@ func (h *Host) request(req *fleet.Request, password bool) *request {
 	return h.r.intern(*buf, len(h.made), password, acts(req))
 }
 
-// buffers are what requests are encoded in, to be compared.
+// buffers are used to encode requests for comparison.
 var buffers = sync.Pool{New: func() any { return new([]byte) }}
 
-// programs are the modules that run a program of anybody's choice.
+// programs are the modules that run an arbitrary program.
 var programs = map[string]bool{"command": true, "shell": true, "raw": true}
 
 // acts reports whether no agent can answer a request without acting.
@@ -270,7 +270,7 @@ func (h *Host) find(q *request) {
 	}
 }
 
-// guess is what the agent is to read ahead after a request; nil: nothing.
+// guess returns what the agent should read ahead after a request, or nil.
 func (h *Host) guess(q *request, password string) *fleet.Reading {
 	if h.acting || q != nil && q.acts.Load() || h.at >= len(h.last) {
 		return nil

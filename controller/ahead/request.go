@@ -6,16 +6,17 @@ import (
 	"sync/atomic"
 )
 
-// request is what was asked of a host: the encoded Task, without its ID and without a password.
-// The requests of hosts often differ only in a name or a checksum, so one may be stored as the
-// beginning of another, a part of its own, and the end of the other.
+// request is a request to a host: the encoded Task, without its ID and without a password. The
+// requests of hosts often differ only in a name or a checksum, so one may be stored as the beginning
+// of another, a part of its own, and the end of the other.
 type request struct {
 	own            []byte
 	base           *request // nil if own is the whole; it has no base itself
 	prefix, suffix uint32   // bytes of base
 	// password: the task became another user with a password.
 	password bool
-	// acts: it is no use to send it ahead, as no agent answers it without acting, or in time.
+	// acts: sending the request ahead is useless, because no agent can answer it in time and without
+	// side effects.
 	acts atomic.Bool
 	// actedBefore is what acts was at first.
 	actedBefore bool
@@ -61,8 +62,8 @@ func (q *request) store(body []byte, base *request) {
 	q.own = bytes.Clone(body)
 }
 
-// intern returns the request with that body, which is one for all hosts. place counts the
-// requests that the host has made before.
+// intern returns the request with that body, which all hosts share. place counts the requests that the
+// host has made before.
 func (r *Run) intern(body []byte, place int, password, acts bool) *request {
 	sum := maphash.Bytes(r.seed, body)
 	r.mu.Lock()

@@ -1,8 +1,8 @@
-// Package ahead has agents answer requests before they are made. With each request that is
-// due it sends those that the last run made next; an agent answers them as far as that
-// changes nothing on its host. An answer counts only if the request that is made later is
-// the same, and if nothing has changed a host, waited or asked a person since. So a wrong
-// guess costs time and changes nothing. docs/adr/0010-reading-ahead.md has the reasons.
+// Package ahead lets agents answer requests before they are made. With each request it sends those
+// that followed it in the last run, and the agent answers the ones that change nothing on its host. An
+// answer is used only if the later request is identical, and if nothing has changed a host, waited or
+// prompted the user since. So a wrong guess only costs time. docs/adr/0010-reading-ahead.md has the
+// reasons.
 //
 //	Run         one run; it knows whether anything acted
 //	Host        the requests of one inventory host: of the last run, and of this one
@@ -21,7 +21,7 @@ import (
 	"volant/metrics"
 )
 
-// Options say where the requests of the last run are.
+// Options locate the requests of the last run.
 type Options struct {
 	File    string             // where the requests of the last run are
 	Key     ed25519.PrivateKey // seals the file
@@ -46,15 +46,15 @@ type Run struct {
 	lastHosts int                 // in the file
 }
 
-// New reads the requests of the last run. A file that is missing or cannot be read is none.
+// New reads the requests of the last run. A missing or unreadable file is ignored.
 func New(opt Options) *Run {
 	r := &Run{opt: opt, seed: maphash.MakeSeed(), hosts: map[string]*Host{}, requests: map[uint64]*request{}, bases: map[int]*request{}}
 	r.fill(load(opt.File, opt.Key))
 	return r
 }
 
-// Acted voids what was read ahead: something changed a host or the controller, or time went
-// by, or a person was asked.
+// Acted invalidates the answers that were read ahead, because a host or the controller changed, time
+// passed, or the user was prompted.
 func (r *Run) Acted() {
 	if r != nil {
 		r.acted.Add(1)
@@ -69,8 +69,7 @@ func (r *Run) JobDone() {
 	}
 }
 
-// Counts tells how many answers that were read ahead took the place of requests, and how
-// many were of no use.
+// Counts returns the numbers of used and unused answers that were read ahead.
 func (r *Run) Counts() (used, dropped int) {
 	if r == nil {
 		return 0, 0

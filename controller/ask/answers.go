@@ -10,7 +10,7 @@ import (
 	"volant/internal/py/value"
 )
 
-// Answer is what one host said.
+// Answer is the answer of one host.
 type Answer struct {
 	Host    string `json:"host"`
 	Text    string `json:"answer,omitempty"`
@@ -18,7 +18,7 @@ type Answer struct {
 	Error   string `json:"error,omitempty"` // why there is no answer
 }
 
-// Answers collect those of a run. They are an events.Callback.
+// Answers collects the answers of a run. It implements events.Callback.
 type Answers struct{ List []Answer }
 
 // maxAnswer bounds what is kept of an answer.
@@ -59,7 +59,7 @@ func (a *Answers) Event(e events.Event) {
 	a.List = append(a.List, out)
 }
 
-// Group are the hosts with the same answer.
+// Group is a set of hosts with the same answer.
 type Group struct {
 	Text    string   `json:"answer,omitempty"`
 	Matches bool     `json:"matches"`
@@ -67,7 +67,7 @@ type Group struct {
 	Hosts   []string `json:"hosts"`
 }
 
-// Groups sorts the answers: those that match first, then those of most hosts.
+// Groups returns the groups of equal answers: matching ones first, then the largest.
 func (a *Answers) Groups() []*Group {
 	found := map[Answer]*Group{}
 	out := []*Group{}
@@ -97,7 +97,7 @@ func (a *Answers) Groups() []*Group {
 	return out
 }
 
-// Matching are the hosts that match.
+// Matching returns the hosts that match.
 func (a *Answers) Matching() []string {
 	var out []string
 	for _, it := range a.List {
@@ -116,7 +116,7 @@ type Result struct {
 	Answers  []*Group `json:"answers"`
 }
 
-// Result are the answers to a question.
+// Result returns the answers to a question.
 func (a *Answers) Result(q *Question) *Result {
 	return &Result{Question: q.Text, Asked: len(a.List), Matching: len(a.Matching()), Answers: a.Groups()}
 }

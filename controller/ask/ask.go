@@ -1,5 +1,5 @@
-// Package ask reads questions to a whole fleet, such as "openssl older than 3.0.16", and
-// sorts the answers. The hosts answer themselves: the agent has the module for it.
+// Package ask parses questions about a fleet, such as "openssl older than 3.0.16", and groups the
+// answers. A module of the agent computes the answer on each host.
 package ask
 
 import (
@@ -13,7 +13,7 @@ import (
 	"volant/internal/suggest"
 )
 
-// Module is what the agents answer with.
+// Module is the agent's module that answers questions.
 const Module = "volant.fleet.ask"
 
 // Question is one question, of one or several terms. A host matches when all of them do.
@@ -30,7 +30,7 @@ type Term struct {
 	Value string
 }
 
-// Forms is the grammar, for the manual and for mistakes.
+// Forms is the grammar, for the manual and for error messages.
 var Forms = []struct{ Form, Example, Asks string }{
 	{"`NAME`, `package NAME`", "openssl", "the installed version of a package; `*` is a wildcard"},
 	{"`kernel`, `runs kernel V`", "runs kernel 6.1", "the running kernel"},
@@ -79,7 +79,7 @@ func Parse(text string) (*Question, error) {
 	}
 }
 
-// word is one of a question. Quoted ones are never taken for a word of the grammar.
+// word is a word of a question. A quoted word is never a keyword.
 type word struct {
 	text   string
 	quoted bool
@@ -87,7 +87,7 @@ type word struct {
 
 func (w word) is(text string) bool { return !w.quoted && strings.EqualFold(w.text, text) }
 
-// split cuts a question at blanks and around signs such as <.
+// split splits a question at spaces and around operators such as <.
 func split(text string) ([]word, error) {
 	var out []word
 	r := []rune(text)
@@ -167,7 +167,7 @@ func term(words []word) (Term, error) {
 	return compared(t, words)
 }
 
-// named refuses names that nothing can have.
+// named rejects invalid names.
 func named(t Term) error {
 	switch t.Kind {
 	case "file":
@@ -187,7 +187,7 @@ func named(t Term) error {
 	return nil
 }
 
-// comparisons are written with these words. Longer ones stand first.
+// comparisons are the comparison operators, the longer ones first.
 var comparisons = []struct {
 	words []string
 	op    string
@@ -251,7 +251,7 @@ var unitStates = []string{"active", "inactive", "failed", "activating", "deactiv
 // fileKinds are what a file can be.
 var fileKinds = []string{"file", "directory", "link", "empty"}
 
-// check refuses comparisons that say nothing.
+// check rejects meaningless comparisons.
 func (t *Term) check(words int) error {
 	order := strings.ContainsAny(t.Op, "<>")
 	switch {

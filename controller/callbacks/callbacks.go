@@ -19,7 +19,7 @@ import (
 	"volant/internal/py/value"
 )
 
-// The callbacks that there are.
+// The built-in callbacks.
 var (
 	ForStdout = []string{"default", "yaml", "debug", "minimal", "oneline", "json", "volant.jsonl"}   // for standard output
 	Notifiers = []string{"tree", "junit", "timer", "profile_tasks", "profile_roles", "volant.jsonl"} // beside one of these
@@ -50,8 +50,7 @@ type PlaybookRun struct {
 	Check    bool
 }
 
-// ShortName is the name of a callback without the collection that the ones
-// built in here come from.
+// ShortName returns the name of a callback without the collection prefix of the built-in ones.
 func ShortName(name string) string {
 	for _, c := range []string{"ansible.builtin.", "ansible.posix.", "community.general."} {
 		if rest, ok := strings.CutPrefix(name, c); ok {
@@ -131,8 +130,8 @@ func (p *Loader) Screen(stdout string, opt *PlaybookRun) (events.Callback, error
 	return nil, e
 }
 
-// notifier makes a callback that writes beside the one for standard output, nil
-// when there is none of that name.
+// notifier creates a notification callback, which runs in addition to the stdout callback. It returns
+// nil for an unknown name.
 func (p *Loader) notifier(name string) (events.Callback, error) {
 	switch name {
 	case "tree":

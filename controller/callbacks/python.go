@@ -14,7 +14,7 @@ import (
 	"volant/internal/lazyregexp"
 )
 
-// Python are the callbacks in Python of a command that runs tasks.
+// Python holds the Python callbacks of a command that runs tasks.
 type Python struct {
 	Args    []string // what ansible-core's command would have been given
 	AdHoc   bool
@@ -119,8 +119,8 @@ func (c *Python) Close(ctx context.Context) {
 	}
 }
 
-// asksToBeEnabled is what a callback has that does nothing unless it is
-// enabled, or that is for standard output.
+// asksToBeEnabled matches the source of a callback that must be enabled explicitly, or that is a
+// stdout callback.
 var asksToBeEnabled = lazyregexp.New(`(?m)^\s*(?:CALLBACK_NEEDS_(?:ENABLED|WHITELIST)\s*=\s*True|CALLBACK_TYPE\s*=\s*['"]stdout['"])`)
 
 // setsVariables matches the source of a callback that may set variables, and hearsOfTasks that of one
@@ -239,7 +239,7 @@ func (p *Loader) notLoaded(name string) {
 	p.Display.Note("Skipping callback plugin '%s': %s", name, p.obstacle())
 }
 
-// unknownCallback warns, in ansible-core's words, of a callback that is nowhere.
+// unknownCallback warns about a callback that is not found, with ansible-core's message.
 func (p *Loader) unknownCallback(name string) {
 	if h := p.Python(); h != nil {
 		if _, err := h.Follow("callback", name); err != nil {

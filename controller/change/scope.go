@@ -1,6 +1,6 @@
-// Package change is the controller's side of undo. During a run, a Tracker asks agents to keep
-// what sub-tasks replace and records what they report. List reads that from a record, and Keys
-// decrypt the data on the hosts.
+// Package change implements the controller's side of undo. During a run, a Tracker asks agents to keep
+// what sub-tasks replace and records what they report. List reads that from a record, and Keys decrypt
+// the data on the hosts.
 package change
 
 import (

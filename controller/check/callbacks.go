@@ -12,7 +12,7 @@ import (
 	"volant/internal/py/value"
 )
 
-// sharedText takes what several write at once.
+// sharedText is a buffer that is safe for concurrent writes.
 type sharedText struct {
 	mu sync.Mutex
 	b  bytes.Buffer

@@ -25,7 +25,7 @@ import (
 	"volant/internal/py/value"
 )
 
-// Report is what check found; --json prints it so.
+// Report is the result of a check, in the form that --json prints.
 type Report struct {
 	Playbooks  []string `json:"playbooks"`
 	Problems   []Fault  `json:"problems"` // the project cannot run with them
@@ -87,7 +87,7 @@ func Project(ctx context.Context, loader *callbacks.Loader, in Input) (*Report, 
 	return c.finish(), nil
 }
 
-// checker looks at a project.
+// checker checks a project.
 type checker struct {
 	*run.Project
 	dir     string // file names are shown relative to it

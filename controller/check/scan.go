@@ -64,7 +64,7 @@ func Scan(ctx context.Context, dir string, scan jobs.Scan, open func() (*run.Pro
 	return &s.result
 }
 
-// scanner is told each task of the playbooks. It accepts all plugins, so that none is loaded.
+// scanner is called for each task of the playbooks. It accepts all plugins, so that none is loaded.
 type scanner struct {
 	c      *checker
 	result jobs.ScanResult

@@ -11,7 +11,7 @@ import (
 	"volant/controller/run"
 )
 
-// patience is how long a command that was interrupted may take to end.
+// patience is how long an interrupted command may take to exit.
 const patience = time.Minute
 
 // RunChild runs this program again, as the command of ansible-core called name, and returns its

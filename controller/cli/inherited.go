@@ -8,9 +8,9 @@ import (
 // maxKeyFile bounds a private key.
 const maxKeyFile = 1 << 20
 
-// inheritedText is the text of a file that this process was started with, such as
-// /dev/fd/3. Programs that are started from here could not open it. It is "" for other
-// files, and for one that cannot be read: the login says so then.
+// inheritedText returns the content of an inherited file descriptor such as /dev/fd/3, which child
+// processes could not open. It returns "" for other files, and for one that cannot be read: the login
+// reports that error.
 func inheritedText(path string) string {
 	if path == "" || atomicfile.Descriptor(path) < 0 {
 		return ""

@@ -15,8 +15,8 @@ import (
 type bufferedStdout struct {
 	f      *os.File
 	cancel func()
-	// inBackground: what is written is passed on in the background, as a run of tasks is not
-	// to wait for who reads what it says: to wake him takes 50 µs.
+	// inBackground: a goroutine writes the output, so that a run does not wait for the reader. Waking
+	// the reader takes 50 µs.
 	inBackground bool
 
 	mu    sync.Mutex // guards what follows
@@ -27,7 +27,7 @@ type bufferedStdout struct {
 	idle  sync.Cond // busy may have ended; its lock is mu
 }
 
-// stdoutBuffer is how much may wait; who writes more waits for the reader.
+// stdoutBuffer is the size of the buffer. When it is full, writes block.
 const stdoutBuffer = 256 << 10
 
 func newBufferedStdout(f *os.File, cancel func()) *bufferedStdout {
@@ -58,7 +58,7 @@ func (o *bufferedStdout) Write(p []byte) (int, error) {
 	return len(p), nil
 }
 
-// pass writes what waits until nothing does.
+// pass writes buffered output until the buffer is empty.
 func (o *bufferedStdout) pass() {
 	o.mu.Lock()
 	defer o.mu.Unlock()
@@ -76,7 +76,7 @@ func (o *bufferedStdout) pass() {
 	o.idle.Broadcast()
 }
 
-// wrote takes note of how a write ended. mu is held.
+// wrote records the result of a write. mu is held.
 func (o *bufferedStdout) wrote(err error) {
 	if err == nil || o.err != nil {
 		return
@@ -87,7 +87,7 @@ func (o *bufferedStdout) wrote(err error) {
 	}
 }
 
-// flush returns once everything was passed on.
+// flush returns once all buffered output is written.
 func (o *bufferedStdout) flush() {
 	o.mu.Lock()
 	defer o.mu.Unlock()
@@ -96,8 +96,8 @@ func (o *bufferedStdout) flush() {
 	}
 }
 
-// orderedStderr is standard error: what is written to it comes after what was written to
-// standard output before, also where both are the same file.
+// orderedStderr is standard error. Its writes follow all earlier writes to standard output, which
+// matters if both are the same file.
 type orderedStderr struct {
 	f   *os.File
 	out *bufferedStdout
@@ -109,7 +109,7 @@ func (b orderedStderr) Write(p []byte) (int, error) {
 	return b.f.Write(p)
 }
 
-// FileOf is the file that is written to, nil where there is none.
+// FileOf returns the underlying file of a writer, or nil.
 func FileOf(w io.Writer) *os.File {
 	switch w := w.(type) {
 	case *os.File:
@@ -120,8 +120,8 @@ func FileOf(w io.Writer) *os.File {
 	return nil
 }
 
-// failed is why standard output could not be written, nil when it could or
-// nobody wanted it.
+// failed returns the error of writing standard output. It is nil if there was none, or if the reader
+// closed the output.
 func (o *bufferedStdout) failed() error {
 	o.flush()
 	o.mu.Lock()
@@ -136,7 +136,7 @@ func (o *bufferedStdout) failed() error {
 	return fmt.Errorf("cannot write to standard output: %w", err)
 }
 
-// Direct is standard output for a program that is run and may want a terminal.
+// Direct returns standard output for a child process, which may need a terminal.
 func (p *Process) Direct() io.Writer {
 	if p.out != nil {
 		p.out.flush()
@@ -145,7 +145,7 @@ func (p *Process) Direct() io.Writer {
 	return p.Stdout
 }
 
-// DirectError is the same of standard error.
+// DirectError is Direct for standard error.
 func (p *Process) DirectError() io.Writer {
 	if f := FileOf(p.Stderr); f != nil {
 		return f
@@ -153,7 +153,7 @@ func (p *Process) DirectError() io.Writer {
 	return p.Stderr
 }
 
-// Flush returns once everything that was written to standard output was passed on.
+// Flush returns once all buffered standard output is written.
 func (p *Process) Flush() {
 	if p.out != nil {
 		p.out.flush()

@@ -16,8 +16,8 @@ import (
 	"volant/internal/atomicfile"
 )
 
-// Standard is the standard output or error that path stands for, nil for any
-// other file: what is written there stays in order with what the command prints.
+// Standard returns the standard output or error that path refers to, or nil for any other file. Writes
+// to it stay in order with the command's own output.
 func (p *Process) Standard(path string) io.Writer {
 	switch atomicfile.Descriptor(path) {
 	case 1:
@@ -48,9 +48,8 @@ func (p *Process) WriteFile(path string, data []byte, opt atomicfile.Options) er
 	return atomicfile.Write(path, data, opt)
 }
 
-// Stream opens a file that the user named for output that is written bit by bit;
-// open is atomicfile.Create or Append. The file stays open until the process
-// ends.
+// Stream opens a file that the user named for output that is written incrementally; open is
+// atomicfile.Create or Append. The file stays open until the process ends.
 func (p *Process) Stream(path string, open func(string, fs.FileMode) (*os.File, error)) (io.Writer, error) {
 	if w := p.Standard(path); w != nil {
 		return w, nil

@@ -115,8 +115,8 @@ func (p *Process) grammatical(g argparse.Parser, model *kong.Application, args [
 	return append(append(full, "--"), r.Arguments...), nil
 }
 
-// ownGrammar are the options of the model that g lacks. Under the names of
-// ansible-core's commands they are taken and not spoken of.
+// ownGrammar are the options of the model that g lacks. Under the names of ansible-core's commands
+// they are accepted but not listed.
 func (p *Process) ownGrammar(g argparse.Parser, model *kong.Application) []argparse.Option {
 	known := map[string]bool{}
 	for _, o := range g.Options {

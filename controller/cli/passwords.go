@@ -28,9 +28,8 @@ import (
 	"volant/internal/stopwatch"
 )
 
-// Passwords asks for what nobody may read along: on the terminal that the
-// command belongs to, wherever standard input comes from; without one it reads
-// lines of standard input, as Python's getpass does.
+// Passwords prompts for secrets on the controlling terminal, even if standard input is redirected.
+// Without a terminal it reads lines of standard input, as Python's getpass does.
 type Passwords struct {
 	p *Process
 
@@ -38,7 +37,7 @@ type Passwords struct {
 	Lines *bufio.Reader
 }
 
-// Passwords returns the one asker of the process.
+// Passwords returns the process's only Passwords.
 func (p *Process) Passwords() *Passwords {
 	if p.passwords == nil {
 		p.passwords = &Passwords{p: p, Lines: bufio.NewReader(p.Stdin)}
@@ -84,8 +83,7 @@ func (a *Passwords) Line(ctx context.Context) (string, error) {
 	})
 }
 
-// unseen reads a line of a terminal without echo, which comes back when the
-// context ends, too.
+// unseen reads a line from a terminal without echo. It restores echo even if the context ends.
 func unseen(ctx context.Context, tty *os.File, out io.Writer, text string) (string, error) {
 	fd := int(tty.Fd())
 	before, err := unix.IoctlGetTermios(fd, platform.GetTermios)
@@ -106,8 +104,8 @@ func unseen(ctx context.Context, tty *os.File, out io.Writer, text string) (stri
 	return answer, err
 }
 
-// ttyLine reads the line that the terminal hands out, byte by byte, so that
-// nothing of the next one is taken.
+// ttyLine reads one line from the terminal, byte by byte, so that it consumes nothing of the next
+// line.
 func ttyLine(tty *os.File) (string, error) {
 	var line []byte
 	for b := make([]byte, 1); ; {
@@ -142,7 +140,7 @@ func oneLine(ctx context.Context, read func() (string, error)) (string, error) {
 	}
 }
 
-// asker is passwords for one context, as the vault asks.
+// asker binds Passwords to a context, for the vault's prompts.
 type asker struct {
 	*Passwords
 	ctx context.Context //nolint:containedctx // of the one call that it is made for
@@ -164,15 +162,15 @@ func (a asker) Prompt(msg string, secret bool) (string, error) {
 	return a.Line(a.ctx)
 }
 
-// rest is what is left on standard input.
+// rest returns the remaining standard input.
 func (a *Passwords) rest() ([]byte, error) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	return io.ReadAll(io.LimitReader(a.Lines, MaxPassword))
 }
 
-// AskPasswords are the passwords of a run, from questions and files. Whoever
-// ends the input has said all.
+// AskPasswords gets the passwords of a run from prompts and files. The end of the input is not an
+// error.
 func (p *Session) AskPasswords(ctx context.Context, l *reach.Login, c ConnectOptions, b BecomeOptions) error {
 	defer stopwatch.Begin(ctx, stopwatch.Pause, "passwords").End()
 	cfg := p.Config
@@ -276,8 +274,7 @@ func (p *Session) passwordScript(ctx context.Context, path string) ([]byte, erro
 	return out.Bytes(), nil
 }
 
-// unfrack is an absolute path without links, as options that name files have
-// it.
+// unfrack returns an absolute path with symbolic links resolved, for options that name files.
 func (p *Session) unfrack(path string) string {
 	path = p.Absolute(path)
 	if real, err := filepath.EvalSymlinks(path); err == nil {
@@ -286,7 +283,7 @@ func (p *Session) unfrack(path string) string {
 	return path
 }
 
-// VaultWanted is where the secrets of a command come from.
+// VaultWanted returns the sources of a command's vault secrets.
 func VaultWanted(p *Process, c *config.Config, o VaultOptions) vault.Wanted {
 	w := vault.Wanted{
 		IDs:           append(c.Strings("DEFAULT_VAULT_IDENTITY_LIST"), o.VaultID...),

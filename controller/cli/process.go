@@ -1,5 +1,6 @@
-// Package cli is what the commands of volant share: the process they run in, option parsing and
-// help, prompts, and the loading of the configuration. The commands are in the packages below it.
+// Package cli provides the code that the commands of volant share: the process environment, option
+// parsing and help, prompts, and the loading of the configuration. The commands are in the packages
+// below it.
 package cli
 
 import (
@@ -17,7 +18,7 @@ import (
 	"volant/internal/py/argparse"
 )
 
-// Process is the surroundings of a command. Package main fills it in.
+// Process is the environment of a command. Package main fills it in.
 type Process struct {
 	App            *App
 	Name           string // the name it was called by, for messages
@@ -31,8 +32,8 @@ type Process struct {
 	SharedCores    bool // see run.Surroundings
 	Color          bool // standard output is a terminal
 	width          int  // of the terminal, 0 when there is none
-	// Describe, where set, is given the options of a command instead of their
-	// being read: for its manual.
+	// Describe, if set, receives the options of a command, which are then not parsed. The manual uses
+	// it.
 	Describe func(options any) error
 	helpAll  bool // --help-all: the long help is wanted
 	// What the command line said, where one of ansible-core's grammars was used.

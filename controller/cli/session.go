@@ -130,7 +130,7 @@ func (p *Session) passphrases() func(ctx context.Context, prompt string) (string
 	}
 }
 
-// colorNames are the events whose colours can be set.
+// colorNames are the events whose colors can be set.
 var colorNames = []string{
 	"changed", "debug", "deprecate", "diff_add", "diff_lines", "diff_remove", "error", "highlight", "included", "ok",
 	"skip", "unreachable", "verbose", "warn",
@@ -180,8 +180,8 @@ func (p *Session) LoadSecrets(ctx context.Context, opt VaultOptions) error {
 	return p.Secrets(ctx, VaultWanted(p.Process, p.Config, opt), p.Passwords().Terminal(ctx))
 }
 
-// PlaybookDir is the directory that stands for a playbook's; given is the
-// option's.
+// PlaybookDir returns the directory that is used as the playbook directory. given is the value of the
+// option.
 func (p *Session) PlaybookDir(given string) string {
 	dir := cmp.Or(given, p.Config.String("PLAYBOOK_DIR"))
 	if dir == "" {
@@ -190,7 +190,7 @@ func (p *Session) PlaybookDir(given string) string {
 	return p.Absolute(dir)
 }
 
-// warnDeprecatedOptions tells of options given that go away.
+// warnDeprecatedOptions warns about deprecated options on the command line.
 func (p *Session) warnDeprecatedOptions() {
 	for _, name := range p.optionsGiven {
 		if use := p.App.Commands[p.Command].Deprecated[name]; use != "" {

@@ -7,12 +7,12 @@ import (
 	"volant/internal/suggest"
 )
 
-// ownName reports whether the command was called as Volant's: what is said under
-// the names of ansible-core's commands is what those say.
+// ownName reports whether the command was called by Volant's name. Under the names of ansible-core's
+// commands, messages match theirs.
 func (p *Process) ownName() bool { return strings.HasPrefix(p.Name, "volant ") }
 
-// meantOption is the end of a message about arguments that nobody knows: what
-// the first of them may have been meant to be.
+// meantOption returns the suggestion that ends a message about unknown arguments: the option that is
+// closest to the first of them.
 func (p *Process) meantOption(refused *argparse.Error) string {
 	list, ok := strings.CutPrefix(refused.Msg, "unrecognized arguments: ")
 	if !ok || !p.ownName() {

@@ -1,5 +1,5 @@
-// Package config has every setting: where it can be set, its type and default,
-// its value in this process and where that came from.
+// Package config defines and loads the settings: where each can be set, its type
+// and default, its value in this process and the origin of that value.
 package config
 
 import (

@@ -1,7 +1,7 @@
 package config
 
-// ignored are settings that we do not act on and that a user may miss: setting
-// one gives a warning, which ends with the reason.
+// ignored are unsupported settings that users may rely on. Setting one gives a warning, which ends
+// with the reason.
 var ignored = map[string]string{
 	"ANSIBLE_COW_ACCEPTLIST":                  noCows,
 	"ANSIBLE_COW_PATH":                        noCows,
@@ -17,8 +17,8 @@ var ignored = map[string]string{
 	"_TEMPLAR_UNKNOWN_TYPE_ENCOUNTERED":       "templates cannot access Python objects",
 }
 
-// withoutEffect are settings that nothing here acts on and nobody misses: they concern
-// other commands, ansible-core's own workings, or nothing any more.
+// withoutEffect are unsupported settings that need no warning: they concern other commands or
+// ansible-core's internals, or are obsolete.
 var withoutEffect = map[string]string{
 	"ACTION_WARNINGS":                              "ansible-core also ignores it",
 	"COLOR_CONSOLE_PROMPT":                         "the prompt uses the highlight color",
@@ -80,8 +80,8 @@ const (
 	forTests  = "for ansible-core's own tests"
 )
 
-// Standing says whether a setting is acted on, and if not, why; warned tells that
-// setting it gives a warning.
+// Standing returns whether a setting is supported, and if not, why. warned reports that setting it
+// gives a warning.
 func Standing(name string) (acted bool, why string, warned bool) {
 	if why, ok := ignored[name]; ok {
 		return false, why, true

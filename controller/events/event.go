@@ -1,5 +1,5 @@
-// Package events has the events of a run, such as the result of a task on a host, and
-// the callbacks that make output of them. Callbacks get one event at a time, in the
+// Package events defines the events of a run, such as the result of a task on a host, and
+// the callbacks that format them. Callbacks get one event at a time, in the
 // order in which users see them.
 package events
 

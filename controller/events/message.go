@@ -46,8 +46,8 @@ func (k MessageKind) String() string {
 	return fmt.Sprintf("kind %d", int(k))
 }
 
-// Message is what the operator is told beside the results of tasks. It may come
-// from any goroutine, before results of its host that wait for their turn.
+// Message is output for the operator other than the result of a task. It may come from any goroutine,
+// and may overtake queued results of its host.
 type Message struct {
 	Kind  MessageKind
 	Level int    // of a VerboseMessage: how many -v show it
@@ -61,9 +61,8 @@ type Message struct {
 
 func (Message) event() {}
 
-// Reporter makes messages of what it is told and hands them to a bus, or to
-// whatever else takes events. It is a usererr.Sink, and safe for use by several
-// goroutines when To is.
+// Reporter creates messages and sends them to a bus or another receiver of events. It is a
+// usererr.Sink, and is safe for concurrent use if To is.
 type Reporter struct {
 	To   Callback
 	Host string // that the messages are about, see Message
@@ -80,7 +79,7 @@ func (r Reporter) send(m Message) {
 // Print reports a line of text.
 func (r Reporter) Print(text string) { r.send(Message{Kind: TextMessage, Text: text}) }
 
-// Heading reports a line that stars follow.
+// Heading reports a banner line, which is padded with asterisks.
 func (r Reporter) Heading(text string) { r.send(Message{Kind: HeadingMessage, Text: text}) }
 
 // Verbose implements usererr.Sink.
@@ -88,7 +87,7 @@ func (r Reporter) Verbose(level int, text string) {
 	r.send(Message{Kind: VerboseMessage, Level: level, Text: text})
 }
 
-// Debug reports what goes on inside.
+// Debug reports a debug message.
 func (r Reporter) Debug(text string) { r.send(Message{Kind: DebugMessage, Text: text}) }
 
 // Warning implements usererr.Sink.

@@ -43,7 +43,7 @@ func NewRunner(w io.Writer, ident string, now func() time.Time, opt DefaultOptio
 	return r
 }
 
-// id is a name in the form of a UUID that is the same each time.
+// id returns a deterministic name in the form of a UUID.
 func (r *Runner) id(of ...any) string {
 	sum := sha256.Sum256([]byte(r.ident + "\x00" + fmt.Sprint(of...)))
 	h := hex.EncodeToString(sum[:16])

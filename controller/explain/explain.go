@@ -1,4 +1,4 @@
-// Package explain tells where the value of a variable comes from, without running a task.
+// Package explain reports where the value of a variable comes from, without running a task.
 //
 // Values come from the layers and the template engine of runs. The package walks the plays and
 // notes the statements that may define variables in a run. A value whose rendering reads such a

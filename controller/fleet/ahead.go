@@ -33,11 +33,11 @@ type Reading struct {
 	changed chan struct{} // closed with the next change; nil: nobody waits
 }
 
-// aheadPatience is how long an answer that is on its way is waited for after the last one
-// before the request is made after all.
+// aheadPatience is how long to wait for an expected answer, counted from the previous one, before the
+// request is sent normally.
 const aheadPatience = time.Second
 
-// begin returns the guesses as they travel, nil where the connection leads to another agent.
+// begin returns the encoded guesses, or nil if the connection leads to another agent.
 func (r *Reading) begin(c *conn, id wire.TaskID) []byte {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -109,7 +109,7 @@ func (r *Reading) sentOver(c *conn) bool {
 	return r.c == c
 }
 
-// take takes the next answer in.
+// take stores the next answer.
 func (r *Reading) take(m *wire.Ahead) error {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -157,7 +157,7 @@ func (r *Reading) body(i int) []byte {
 	return r.bodies[i-r.first]
 }
 
-// tell wakes who waits. mu is held.
+// tell wakes the waiting goroutines. mu is held.
 func (r *Reading) tell() {
 	if r.changed != nil {
 		close(r.changed)
@@ -172,8 +172,8 @@ func (r *Reading) end() {
 	r.tell()
 }
 
-// Answer returns the answer to guess i, and waits for it while it is on its way. It is nil
-// where the agent gave none: the request is to be made.
+// Answer returns the answer to guess i, and waits for it while it is expected. It returns nil if the
+// agent gave none, and the caller must then make the request.
 func (r *Reading) Answer(ctx context.Context, i int) *Answer {
 	begin := time.Now()
 	for {

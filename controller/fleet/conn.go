@@ -28,7 +28,7 @@ func (f *Fleet) ackDelay() time.Duration {
 	return min(minAckDelay+time.Duration(f.hosts.Load())*ackDelayPerHost, maxAckDelay)
 }
 
-// conn is one connection that is up.
+// conn is an established connection.
 type conn struct {
 	f     *Fleet
 	quic  session.Conn
@@ -41,15 +41,15 @@ type conn struct {
 
 	ctlMu sync.Mutex // guards ctl
 	ctl   *frame.Writer
-	// heldWelcome sends a Welcome that no sub-task took along; nil: none is held.
+	// heldWelcome sends a Welcome that was not sent with a sub-task. It is nil if none is pending.
 	heldWelcome atomic.Pointer[time.Timer]
 
 	active atomic.Int32 // sub-tasks under way
 	// heldBack counts files that are not read because of the transfer limit. A Pong may be stuck behind them.
 	heldBack atomic.Int32
-	// suspected: somebody looks whether the agent is still there.
+	// suspected: a check whether the agent is still alive is in progress.
 	suspected atomic.Bool
-	// draining: the agent ends soon, nothing new is to start here.
+	// draining: the agent is about to exit, so no new sub-task may start here.
 	draining atomic.Bool
 
 	watch watch // over what is sent and not answered
@@ -79,9 +79,8 @@ type slot struct {
 	pulled bool
 }
 
-// handshake shakes hands on a new connection. The link is up only when the
-// agent's first frame has come.
-// A link beside another goes no further when still says that it is not needed.
+// handshake performs the handshake on a new connection. The link is up only when the agent's first
+// frame has arrived. A parallel attempt stops if still reports that it is no longer needed.
 func (f *Fleet) handshake(ctx context.Context, quic session.Conn, sshConnection string, suspected func() bool) (*conn, error) {
 	ctx, cancel := context.WithTimeoutCause(ctx, helloTimeout, errors.New("the agent does not respond"))
 	defer cancel()
@@ -221,7 +220,7 @@ func (c *conn) put(s *slot) {
 	c.idle = append(c.idle, s)
 }
 
-// errLink says that the connection went away; the sub-task's state is to be asked.
+// errLink means that the connection was lost, so the state of the sub-task must be queried.
 var errLink = errors.New("connection lost")
 
 // take returns a slot on which the agent has pulled.
@@ -297,7 +296,7 @@ func (c *conn) next(ctx context.Context) (*slot, error) {
 	}
 }
 
-// control reads what the agent says on the control stream.
+// control reads the agent's messages on the control stream.
 func (c *conn) control(r *frame.Reader) {
 	for {
 		m, err := r.Read()
@@ -347,7 +346,7 @@ func (c *conn) ack(id wire.TaskID) {
 	c.wakeAcks()
 }
 
-// wakeAcks has the acks, and what was used, sent in a while. mu is held.
+// wakeAcks schedules the sending of the acks and of the used answers. mu is held.
 func (c *conn) wakeAcks() {
 	if c.ackTimer == nil { // as it is while Tasks carry them: setting a timer wakes a thread
 		c.ackTimer = time.AfterFunc(c.f.ackDelay(), c.flushAcks)
@@ -362,7 +361,7 @@ func (c *conn) takeAcks() []wire.TaskID {
 	return acks
 }
 
-// flushAcks sends what no Task carried for so long. It is ackTimer's.
+// flushAcks sends the acks that no Task has carried in time. ackTimer calls it.
 func (c *conn) flushAcks() {
 	c.mu.Lock()
 	acks, used, rest := c.acks, c.used, c.f.ackDelay()-time.Since(c.ackSince)
@@ -391,8 +390,8 @@ func (c *conn) flushAcks() {
 	_ = c.ctl.Flush()
 }
 
-// expectEnded returns a channel that is closed when the agent says Ended of id
-// or the connection goes.
+// expectEnded returns a channel that is closed when the agent sends Ended for id or the connection is
+// lost.
 func (c *conn) expectEnded(id wire.TaskID) <-chan struct{} {
 	done := make(chan struct{})
 	c.mu.Lock()
@@ -405,10 +404,9 @@ func (c *conn) expectEnded(id wire.TaskID) <-chan struct{} {
 	return done
 }
 
-// probe looks whether a link with sub-tasks under way is still heard of, and
-// whether whole datagrams arrive, in both directions: where the path became
-// narrower than it was, small packets still pass, small answers among them, while
-// all that carry more are lost.
+// probe checks that a link with running sub-tasks still responds, and that full-size datagrams arrive
+// in both directions. If the path MTU has decreased, small packets, including small answers, still
+// pass while all larger ones are lost.
 func (c *conn) probe(now time.Time) {
 	if c.active.Load() == 0 || c.heldBack.Load() > 0 || c.quic.Peer() == nil || !c.alive() {
 		c.mu.Lock()

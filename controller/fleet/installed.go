@@ -5,11 +5,10 @@ import (
 	"time"
 )
 
-// Somebody may use an older release with the same login account. Its controllers would bring
-// back their agent as often as ours replaces it, and every run would install one. So the
-// release of an agent that was installed is noted beside the pin. An older agent that is there
-// afterwards stays for a day. The note is a file of its own, since older
-// releases write pins, too.
+// Another controller may use an older release with the same login account. The two would replace each
+// other's agent in every run. So the release of an installed agent is recorded beside the pin, and an
+// older agent that appears afterward stays for a day. The record is a separate file, since older
+// releases also write pins.
 
 const leaveOlderFor = 24 * time.Hour
 

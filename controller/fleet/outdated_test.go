@@ -17,8 +17,8 @@ func (c carried) Open(string) (bootstrap.Binary, error) { return bootstrap.Binar
 func (c carried) Version() string                       { return c.release }
 func (c carried) Digest(string) (string, error)         { return strings.Repeat(c.digest, 64), nil }
 
-// TestOutdated: an agent makes way for a newer one, and for another build of the
-// controller that put it there, but not for that of any other controller.
+// TestOutdated: an agent is replaced by a newer one, and by another build of the controller that
+// installed it, but not by that of any other controller.
 func TestOutdated(t *testing.T) {
 	build := func(digit string) string { return strings.Repeat(digit, 16) }
 	for _, tc := range []struct {
@@ -50,8 +50,8 @@ func TestOutdated(t *testing.T) {
 	}
 }
 
-// TestOlderAgentReturns: an older agent that takes the place of ours again, since somebody
-// uses an older release with the same account, is replaced once a day alone.
+// TestOlderAgentReturns: an older agent that replaces ours, because another controller uses an older
+// release with the same account, is replaced at most once a day.
 func TestOlderAgentReturns(t *testing.T) {
 	pins := pinStore{dir: t.TempDir()}
 	run := func(release string) *dialer {

@@ -5,8 +5,8 @@ import (
 	"testing"
 )
 
-// TestSlowWayIsToldOnce: that UDP does not reach a host is said in one run, and
-// again when it was reached meanwhile.
+// TestSlowWayIsToldOnce: the warning that UDP does not reach a host is shown in one run, and again
+// only after UDP has worked.
 func TestSlowWayIsToldOnce(t *testing.T) {
 	state := t.TempDir()
 	public, key, err := ed25519.GenerateKey(nil)

@@ -38,8 +38,8 @@ func (p *pin) throughSSH() bool {
 	return p.Address == "" || strings.HasSuffix(p.Address, ":0") || p.Way == waySSH && time.Since(p.Called) < retryDirectAfter
 }
 
-// pooledHost describes the way to the pinned agent for the pool. Its ID changes with whatever
-// could lead a login to another host, as far as that is known here.
+// pooledHost describes the route to the pinned agent for the pool. Its ID changes with whatever could
+// lead a login to another host, as far as that is known here.
 func (d *dialer) pooledHost(ctx context.Context, p *pin) pool.Host {
 	h := pool.Host{Agent: p.Agent}
 	if !p.throughSSH() {

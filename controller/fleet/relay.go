@@ -15,7 +15,8 @@ import (
 	"volant/wire/session"
 )
 
-// Relay is the way to an agent that calls the server, since nobody can reach its host.
+// Relay is the route to an outbound agent, which connects to the server because its host accepts no
+// connections.
 type Relay struct {
 	Socket string            // of the server
 	Agent  ed25519.PublicKey // its key
@@ -35,7 +36,7 @@ const (
 
 const maxCall = 32 << 10
 
-// serverCall is what an agent has to know to call the server; nil: there is none.
+// serverCall returns what an agent needs to connect to the server, or nil if there is none.
 func (f *Fleet) serverCall() json.RawMessage {
 	file, err := os.Open(filepath.Join(f.cfg.StateDir, CallFile))
 	if err == nil {
@@ -49,8 +50,8 @@ func (f *Fleet) serverCall() json.RawMessage {
 	return nil
 }
 
-// anyWay reaches an agent that was installed over SSH and calls the server: through that, or
-// whichever way answers first.
+// anyWay connects to an agent that was installed over SSH and also connects to the server: through the
+// server, or by whichever route answers first.
 func (d *dialer) anyWay(ctx context.Context, p *pin) (*conn, error) {
 	relayed := func(ctx context.Context) (*conn, error) {
 		return d.viaRelay(ctx, &Relay{Socket: filepath.Join(d.f.cfg.StateDir, RelaySocket), Agent: p.Agent})
@@ -115,7 +116,7 @@ func (d *dialer) viaRelay(ctx context.Context, r *Relay) (*conn, error) {
 	return c, nil
 }
 
-// overRelay shakes hands with the agent at the other end of a stream of the relay.
+// overRelay performs the handshake with the agent at the other end of a stream of the relay.
 func (f *Fleet) overRelay(ctx context.Context, rw io.ReadWriteCloser, agent ed25519.PublicKey, streams bool) (c *conn, err error) {
 	release, err := f.backlog.acquire(ctx, f.dials)
 	if err != nil {

@@ -11,10 +11,9 @@ import (
 	"volant/internal/source"
 )
 
-// encodingError is the reason why a source that nothing could read has to end
-// the run: it is text that somebody wrote, in another encoding than UTF-8. ansible-core
-// goes on without its hosts. Files that may be anything, such as a
-// picture in an inventory directory, are none of that: nil.
+// encodingError returns an error that ends the run if an unreadable source is text in another encoding
+// than UTF-8. ansible-core would continue without its hosts. It returns nil for other files, such as
+// an image in an inventory directory.
 func (inv *Inventory) encodingError(path string) error {
 	data, _, err := inv.opt.Files.Read(path)
 	if err != nil {

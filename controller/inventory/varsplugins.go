@@ -74,7 +74,7 @@ func (d *VarsDirs) Vars(base string, host *Host, groups ...*Group) ([]*value.Dic
 	return out, nil
 }
 
-// answer is what plugins said to a query, once they have.
+// answer is the cached reply of the plugins to a query.
 type answer struct {
 	done chan struct{}
 	said []*value.Dict
@@ -107,7 +107,7 @@ func (d *VarsDirs) ask(q VarsQuery) ([]*value.Dict, error) {
 	return a.said, a.err
 }
 
-// Renew has the plugins asked again: they may say something else by now.
+// Renew discards the cached replies of the plugins, which may be out of date.
 func (d *VarsDirs) Renew() {
 	if d == nil {
 		return

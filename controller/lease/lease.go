@@ -22,7 +22,7 @@ type Grant struct {
 // ErrLost is why a run stops itself.
 var ErrLost = errors.New("the run stopped because its server lost the lease or did not recover")
 
-// poll is how often the file is read while nothing else asks.
+// poll is the interval at which the file is read in the background.
 const poll = 200 * time.Millisecond
 
 // Lease is the run's side. A nil Lease is that of a run which needs none.

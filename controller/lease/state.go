@@ -31,8 +31,8 @@ type State struct {
 	Until     time.Duration // sub-tasks may start before this
 }
 
-// Now is the time since the machine booted. All processes share it, nobody sets it, and it
-// includes a suspend.
+// Now is the time since the machine booted. All processes share it, it cannot be set, and it includes
+// a suspend.
 func Now() time.Duration {
 	var t unix.Timespec
 	_ = unix.ClockGettime(platform.BootClock, &t) // every supported kernel has this clock

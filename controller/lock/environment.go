@@ -288,8 +288,8 @@ func Remove(dir string) (bool, error) {
 	return true, discard(dir)
 }
 
-// Prune removes the environments below root that no lock file describes and that were last used
-// longer ago than keep, and the rests of interrupted builds. It returns their directories.
+// Prune removes the environments below root that no lock file describes and that were last used longer
+// ago than keep, and the remains of interrupted builds. It returns their directories.
 func Prune(root string, keep time.Duration) (removed []string, err error) {
 	entries, _ := os.ReadDir(root) // there may be none
 	for _, entry := range entries {

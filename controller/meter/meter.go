@@ -37,7 +37,7 @@ type Meter struct {
 // New starts the clock for a command.
 func New(command string) *Meter { return &Meter{command: command, begin: time.Now()} }
 
-// Look reads the labels of the run from a command line, even from a wrong one.
+// Look reads the labels of the run from a command line, even an invalid one.
 func (m *Meter) Look(grammar *argparse.Parser, args []string) {
 	if m != nil && grammar != nil {
 		m.line = grammar.Glance(args)
@@ -239,8 +239,7 @@ func (m *Meter) hosts() (states map[string]int, changed int) {
 	return states, changed
 }
 
-// pipeWait is how long the end of a run waits until somebody opens a named pipe for
-// reading.
+// pipeWait is how long the end of a run waits for a reader to open a named pipe.
 const pipeWait = 10 * time.Second
 
 func (m *Meter) write(out Output) error {

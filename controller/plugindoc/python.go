@@ -1,5 +1,5 @@
 // Package plugindoc reads the documentation of modules and plugins from their
-// files and writes it as ansible-doc does.
+// files and formats it as ansible-doc does.
 package plugindoc
 
 import (

@@ -70,7 +70,7 @@ func (c *Callbacks) Event(e events.Event) {
 	}
 }
 
-// result tells of an event that has a result.
+// result sends an event that has a result.
 func (c *Callbacks) result(e events.Event) {
 	switch e := e.(type) {
 	case events.Item:
@@ -138,7 +138,7 @@ func (c *Callbacks) send(frame *value.Dict) {
 	c.feed.add(data, nil)
 }
 
-// plainest is v with text in place of values that JSON has no word for.
+// plainest returns v with text in place of values that JSON cannot represent.
 func plainest(v any, depth int) any {
 	if depth > maxDepth {
 		return "..."
@@ -163,7 +163,7 @@ func plainest(v any, depth int) any {
 	return v
 }
 
-// outcome tells of a result on a host.
+// outcome sends the result of a host.
 func (c *Callbacks) outcome(op, method, host string, t *events.Task, o *events.Outcome, more ...any) {
 	if !c.wants(method) || t == nil {
 		return

@@ -179,7 +179,7 @@ func (c *Callbacks) Close(ctx context.Context) {
 	}
 }
 
-// talk sends the process what it is to know.
+// talk sends the queued frames to the process.
 func (c *Callbacks) talk() {
 	defer c.end.Done()
 	defer c.p.to.Close() //nolint:errcheck // a pipe
@@ -196,7 +196,7 @@ func (c *Callbacks) talk() {
 	}
 }
 
-// listen takes what the process says, until it ends.
+// listen reads from the process until it exits.
 func (c *Callbacks) listen() {
 	defer c.end.Done()
 	interrupted, err := c.hear()
@@ -231,7 +231,7 @@ func (c *Callbacks) ended() bool {
 	return c.feed.closed
 }
 
-// hear handles frames until there are no more. It returns the error that the process told.
+// hear handles frames until there are no more. It returns the error that the process reported.
 func (c *Callbacks) hear() (interrupted bool, failed error) {
 	for {
 		frame, err := c.p.next()
@@ -287,7 +287,7 @@ func (c *Callbacks) answer(frame *value.Dict) *value.Dict {
 	return value.DictOf("value", all)
 }
 
-// relay gives what is to be shown to the callback that has the screen.
+// relay passes output to the stdout callback.
 func (c *Callbacks) relay(l events.Line, write func()) {
 	data, err := pyjson.Encode(value.DictOf("op", "show", "text", l.Text, "color", l.Event, "stderr", l.Stderr, "piece", l.Piece, "level", int64(l.Verbosity)))
 	if err != nil {
@@ -321,7 +321,7 @@ func (h *Helper) Routed(kind, name string) string {
 	return h.opt.Routed(kind, name)
 }
 
-// CollectionDir is where a collection (namespace.name) is installed, "" for nowhere.
+// CollectionDir is where a collection (namespace.name) is installed, or "" if it is not.
 func (h *Helper) CollectionDir(name string) string {
 	if h.opt.CollectionDir == nil {
 		return ""

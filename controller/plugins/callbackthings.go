@@ -8,7 +8,7 @@ import (
 	"volant/internal/py/value"
 )
 
-// play tells that a play, or one batch of it, begins.
+// play sends the start of a play, or of one batch of it.
 func (c *Callbacks) play(p *events.Play) {
 	source, ok := p.Source.(*playbook.Play)
 	if !ok {
@@ -21,7 +21,7 @@ func (c *Callbacks) play(p *events.Play) {
 	c.tell("play", "", "play", c.playID(source), "name", p.Name, "hosts", hostsOf(p))
 }
 
-// define describes a thing once, and returns its number: 0 for nothing.
+// define sends the description of an object once, and returns its number, or 0 for none.
 func (c *Callbacks) define(thing any, kind string, pos value.Pos, kw playbook.Keywords, vars *value.Dict, more func() *value.Dict) int64 {
 	if id, known := c.things[thing]; known {
 		return id

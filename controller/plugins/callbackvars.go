@@ -86,7 +86,7 @@ func (c *Callbacks) warnOf(what string, changes []VariableChange) {
 	}
 }
 
-// heardSync takes the answer to a sync frame.
+// heardSync handles the reply to a sync frame.
 func (c *Callbacks) heardSync(frame *value.Dict) {
 	got, err := codec{raw: true, vault: c.h.opt.Vault}.decode(frame.Lookup("changes"), 0)
 	if err != nil {

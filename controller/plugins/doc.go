@@ -1,5 +1,5 @@
 // Package plugins runs the Python filter, test, lookup, action, inventory and
-// vars plugins that projects, roles and collections bring, in helper processes
+// vars plugins that projects, roles and collections provide, in helper processes
 // of the controller's own ansible-core. See docs/adr/0003-python-plugins.md.
 //
 // # Protocol

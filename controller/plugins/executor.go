@@ -7,8 +7,7 @@ import (
 	"volant/internal/py/value"
 )
 
-// executors are helpers of their own: those that ran action plugins have another idea of how
-// a host is reached.
+// executors are separate helpers, because those that ran action plugins connect to hosts differently.
 func (h *Helper) executors() *Helper {
 	h.mu.Lock()
 	defer h.mu.Unlock()

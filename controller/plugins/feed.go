@@ -12,7 +12,7 @@ import (
 //	put  -> frames -> sent -> the callbacks work -> done
 //	hold -> held: written when the frames from before it are done, or after lag
 //
-// So hosts wait for callbacks only when too much is kept.
+// So hosts wait for callbacks only when the buffer is full.
 type feed struct {
 	lag time.Duration // how long the screen waits for callbacks
 
@@ -34,14 +34,14 @@ type feed struct {
 	writing bool // a held text is being written
 }
 
-// frame is one for the process. otherwise, where set, is called when the process ends before
-// it is done with the frame.
+// frame is a queued frame for the process. otherwise, if set, is called if the process exits before it
+// has handled the frame.
 type frame struct {
 	data      []byte
 	otherwise func()
 }
 
-// held is a text for the screen.
+// held is output that is being held back.
 type held struct {
 	write func()
 	after int // of the frames, this many are done first
@@ -141,7 +141,7 @@ func (f *feed) finished(n int) {
 	f.changed.Broadcast()
 }
 
-// hold has write called when the callbacks are done with what they were told so far.
+// hold calls write once the callbacks have handled all frames so far.
 func (f *feed) hold(write func()) {
 	f.mu.Lock()
 	if f.gone && len(f.held) == 0 && !f.writing {
@@ -154,8 +154,8 @@ func (f *feed) hold(write func()) {
 	f.mu.Unlock()
 }
 
-// insert puts what a callback prints, while it is told of the frame behind the first n,
-// between the held texts from before that frame and those from after it.
+// insert places what a callback prints while it handles frame n+1 between the held output from before
+// that frame and that from after it.
 func (f *feed) insert(n int, write func()) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
@@ -205,14 +205,14 @@ func (f *feed) show() {
 	}
 }
 
-// settle waits until all is shown that was to be shown so far, for at most f.lag.
+// settle waits at most f.lag until all output that is held so far has been written.
 func (f *feed) settle() {
 	shown := make(chan struct{})
 	f.hold(func() { close(shown) })
 	<-shown
 }
 
-// lost says that the process ended: what it left undone is done otherwise.
+// lost notes that the process has exited, and runs the fallbacks of the frames that it did not handle.
 func (f *feed) lost() {
 	f.mu.Lock()
 	if f.gone {

@@ -31,7 +31,7 @@ func textsOf(vs ...any) *ownTexts {
 	return t
 }
 
-// keep takes v for the operator's, whatever is known of its texts.
+// keep treats v as the operator's, regardless of the trust of its texts.
 func (t *ownTexts) keep(v any) { t.add(v, func(string) bool { return true }, 0) }
 
 func (t *ownTexts) add(v any, known func(string) bool, depth int) {
@@ -86,8 +86,8 @@ func (t *ownTexts) tell(frame *value.Dict) {
 	frame.Set("own", value.Strings(own...))
 }
 
-// relink makes those texts of a result known as the operator's that he gave to
-// the call. Any other may be a host's.
+// relink marks the texts of a result as the operator's if they were the operator's in the call. Any
+// other may come from a host.
 func (t *ownTexts) relink(v any) any {
 	return trust.KeepIf(v, func(text string) bool {
 		_, ok := t.own[text]
@@ -95,7 +95,7 @@ func (t *ownTexts) relink(v any) any {
 	})
 }
 
-// chosen is the refusal of what a managed host chose.
+// chosen is the error for a file or command that a managed host chose.
 type chosen struct{ kind, name string }
 
 func (c *chosen) Error() string { return c.text("plugin") }

@@ -196,8 +196,8 @@ func TestPiecesOfText(t *testing.T) {
 	g.want(t, "lookup('reads', host, where=own)", g.dir+"/private/secret.txt", "'text of own.txt'")
 }
 
-// TestReadsNothing: plugins that read no file of a host's choice get any text,
-// and what they hand on of the operator's stays his.
+// TestReadsNothing: plugins that read no file of a host's choice get any text, and the operator's text
+// stays trusted in their results.
 func TestReadsNothing(t *testing.T) {
 	g := guardedProject(t)
 	for _, host := range []string{"", "/", "/etc/passwd", "a//b", "../..", "https://example.org/a?b=c", "echo", "/tmp", g.dir, "-c", "cat | sh"} {

@@ -86,7 +86,7 @@ func place(d, known *value.Dict) {
 	}
 }
 
-// family are the hosts and groups that plugins were told of, by kind and name.
+// family holds the hosts and groups that were sent to plugins, by kind and name.
 type family map[string]any
 
 func (f family) host(h *inventory.Host) any {
@@ -99,7 +99,7 @@ func (f family) group(g *inventory.Group) any {
 	return g.Name
 }
 
-// answer tells more of a host or group.
+// answer returns further details of a host or group.
 func (f family) answer(frame *value.Dict) *value.Dict {
 	kind, _ := frame.Str("kind")
 	name, _ := frame.Str("name")

@@ -15,7 +15,7 @@ import (
 	"volant/wire/session"
 )
 
-// socket is where the pool of a controller listens. The number changes with what is said there.
+// socket is where the pool of a controller listens. The number is the version of its protocol.
 func socket(cfg Config) string {
 	return filepath.Join(cfg.StateDir, fmt.Sprintf("pool1-%x.sock", cfg.Key.Public().(ed25519.PublicKey)[:6]))
 }

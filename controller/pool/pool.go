@@ -1,6 +1,6 @@
-// Package pool keeps connections to agents open between runs, as ControlPersist does for ssh.
-// It is a process of its own, and only a cache: a run that finds no connection there connects
-// by itself, and tells the pool about the host when it ends.
+// Package pool keeps connections to agents open between runs, as ControlPersist does for ssh. It runs
+// as a separate process and is only a cache: a run that finds no connection there connects directly,
+// and adds the host to the pool when it ends.
 //
 //	run --local socket--> pool --QUIC, directly or inside SSH--> agent
 //
@@ -46,7 +46,8 @@ const (
 	maxHosts    = 1 << 18
 	maxAddBytes = 1 << 30
 	maxDials    = 16 // at a time: no run waits for them
-	// failedFor is how long a failed login is not repeated, at most. Hosts may ban who fails often.
+	// failedFor is how long a failed login is not repeated, at most. Hosts may ban clients that fail
+	// often.
 	failedFor = 15 * time.Minute
 )
 
@@ -111,7 +112,7 @@ func (p *pool) link(ctx context.Context, run io.ReadWriteCloser, id ID) {
 	p.mu.Unlock()
 }
 
-// add has a host dialled, unless it is known.
+// add connects to a host, unless it is already in the pool.
 func (p *pool) add(ctx context.Context, h Host) {
 	p.mu.Lock()
 	defer p.mu.Unlock()

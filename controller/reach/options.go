@@ -29,7 +29,7 @@ type options struct {
 	known map[optionKey]*option
 }
 
-// of finds out about an option, once.
+// of looks up an option and caches it.
 func (p *options) of(c *config.Config, key optionKey) *option {
 	p.mu.RLock()
 	o := p.known[key]
@@ -91,7 +91,7 @@ func (h *Host) optionText(ctx context.Context, kind, plugin, name string, given 
 	return value.Str(v), nil
 }
 
-// optionInt is option as a whole number.
+// optionInt is option as an integer.
 func (h *Host) optionInt(ctx context.Context, kind, plugin, name string, given any) (int, error) {
 	v, err := h.option(ctx, kind, plugin, name, given)
 	if err != nil || v == nil {
@@ -112,7 +112,7 @@ func toInt(v any) (int, bool) {
 	return int(n), ok
 }
 
-// optionBool is option as a truth.
+// optionBool is option as a boolean.
 func (h *Host) optionBool(ctx context.Context, kind, plugin, name string) (bool, error) {
 	v, err := h.option(ctx, kind, plugin, name, nil)
 	if err != nil || v == nil {
@@ -146,7 +146,7 @@ func (h *Host) optionList(ctx context.Context, kind, plugin, name string) ([]str
 	return out, nil
 }
 
-// given makes nothing of an empty text: what no command line or keyword gave.
+// given returns nil for an empty text, which means that neither the command line nor a keyword set it.
 func given(s string) any {
 	if s == "" {
 		return nil

@@ -1,8 +1,6 @@
-// Package reach answers how a task reaches a host: by which connection, at
-// which address, as which user, with which Python. It reads what the host's
-// variables, the task's keywords, the command line and the configuration say,
-// with the precedence of ansible-core, and does nothing else: it opens no
-// connection and reads no file.
+// Package reach resolves how a task connects to a host: the connection plugin, address, user and
+// Python interpreter. It reads the host's variables, the task's keywords, the command line and the
+// configuration, with the precedence of ansible-core. It opens no connection and reads no file.
 //
 //	Settings (one a run) --Host--> Host (one a task and host) --Target--> Target
 //	                                    |--Become, Interpreter, Variable
@@ -35,7 +33,7 @@ type Settings struct {
 	Becomes []string       // the become methods there are; nil for any
 	Check   bool           // a check run, which installs nothing
 	Log     *slog.Logger
-	// Secret is told the passwords that hosts are reached with; nil for nobody.
+	// Secret receives the passwords of connections. May be nil.
 	Secret func(texts ...string)
 	// BecomePlugins has the methods that are not among Becomes; may be nil.
 	BecomePlugins BecomePlugins
@@ -102,14 +100,14 @@ var connections = []string{
 	"community.general.chroot", "community.docker.docker", "containers.podman.podman", "volant.command", "volant.relay",
 }
 
-// Ours tells whether we have a connection plugin. All others are ansible-core's.
+// Ours reports whether Volant implements a connection plugin. ansible-core runs all others.
 func Ours(plugin string) bool {
 	short := builtin(plugin)
 	_, piped := pipePlugins[short]
 	return piped || logsIn(short) || short == "local" || short == "relay"
 }
 
-// logsIn tells whether our SSH client stands for a connection plugin.
+// logsIn reports whether Volant's SSH client implements a connection plugin.
 func logsIn(short string) bool {
 	switch short {
 	case "ssh", "smart", "paramiko", "paramiko_ssh", "volant":
@@ -131,7 +129,7 @@ func (h *Host) Local(ctx context.Context) bool {
 	return err == nil && builtin(plugin) == "local"
 }
 
-// User is who logs in, "" where that is left to ssh.
+// User returns the login user, or "" if that is left to ssh.
 func (h *Host) User(ctx context.Context) (string, error) {
 	plugin, err := h.Connection(ctx)
 	if err != nil {
@@ -287,7 +285,7 @@ func invalid(v any, variable string) error {
 	return fmt.Errorf("Invalid value %q for %s.", value.Str(v), variable) //nolint:staticcheck // shown to users
 }
 
-// secret tells of passwords, where somebody wants to know them.
+// secret passes passwords to Settings.Secret, if that is set.
 func (h *Host) secret(texts ...string) {
 	if h.set.Secret != nil && slices.ContainsFunc(texts, func(text string) bool { return text != "" }) {
 		h.set.Secret(texts...)

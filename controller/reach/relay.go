@@ -10,7 +10,7 @@ import (
 	"volant/controller/fleet"
 )
 
-// relay is a host that nobody can reach, whose agent calls the server. Its inventory has
+// relay is the target of an outbound agent, which connects to the server. The server's inventory has
 // the variables.
 func (h *Host) relay(ctx context.Context) (*Target, error) {
 	var bad firstError

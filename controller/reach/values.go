@@ -82,7 +82,7 @@ func texts(l *value.List) []string {
 	return out
 }
 
-// firstError is what went wrong first where several values are read.
+// firstError keeps the first error while several values are read.
 type firstError struct{ err error }
 
 func (f *firstError) keep(err error) {

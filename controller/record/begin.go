@@ -13,16 +13,15 @@ import (
 	"volant/internal/platform"
 )
 
-// Some runs of a server work as users who cannot see its records. The server makes their
-// records then, and gives each run the open file of its own. What a server knows of such a
-// run counts more than what the record says: whoever can change the playbooks can write
-// anything there.
+// Some runs of a server work as users who cannot see its records. The server then creates the record
+// and passes the open file to the run. The server's data about such a run takes precedence over the
+// record, because anyone who can change the playbooks can write anything there.
 
 // startedAfter follows the name of such a record.
 const startedAfter = ".started"
 
-// These variables of the environment tell a run of its record: the number of the open file,
-// and when the run began, which the record is called after.
+// These environment variables describe a run's record: its file descriptor, and the start time of the
+// run, from which the record's name is derived.
 const (
 	FileVariable  = "VOLANT_RECORD_FILE"
 	BegunVariable = "VOLANT_RECORD_BEGUN"
@@ -36,8 +35,8 @@ type Started struct {
 	Begun   time.Time `json:"begun"`
 }
 
-// correct puts what the server knows in the place of what a line says, and refuses what no
-// run writes, as in records from elsewhere.
+// correct overwrites the fields of a line with the server's data, and rejects lines that no run
+// writes, as for received records.
 func (s *Started) correct(l Line) error {
 	if run, ok := l.(*Run); ok {
 		run.Job, run.Request, run.User, run.Begun = s.Job, s.Request, s.User, s.Begun
@@ -61,7 +60,7 @@ func (d Dir) Begin(id string, s Started) (f *os.File, err error) {
 		return nil, err
 	}
 	path := d.Path(id)
-	// Nobody sees the record before it is locked and it is known what it belongs to.
+	// The record becomes visible only after it is locked and its owner is recorded.
 	if f, err = os.OpenFile(path+".new", os.O_CREATE|os.O_EXCL|os.O_RDWR, 0o600); err != nil {
 		return nil, err
 	}
@@ -71,14 +70,14 @@ func (d Dir) Begin(id string, s Started) (f *os.File, err error) {
 	if err != nil {
 		return nil, errors.Join(err, f.Close(), os.Remove(path+".new"))
 	}
-	// The open file keeps the name that it had last, by which its changes are told.
+	// The open file keeps its last name, and change notifications use that name.
 	if err = moveNew(path+".new", path); err != nil {
 		return nil, errors.Join(err, f.Close(), os.Remove(path+".new"), os.Remove(path+startedAfter))
 	}
 	return f, nil
 }
 
-// moveNew gives a file a name that no other has.
+// moveNew renames a file, and fails if the new name exists.
 func moveNew(from, to string) error {
 	err := platform.RenameNew(from, to)
 	if !errors.Is(err, unix.EINVAL) && !errors.Is(err, unix.ENOSYS) {

@@ -16,11 +16,11 @@ const (
 	maxResultLine = 4 * maxBody
 	maxLine       = 32 << 20
 	maxObjects    = 2 * maxHosts // of a line that is no result
-	// clockOff is how wrong the clock of another machine may be.
+	// clockOff is the tolerated clock skew of another machine.
 	clockOff = 24 * time.Hour
 )
 
-// brought is what the receiver has to know of the lines that a request brought.
+// brought is what the receiver needs to know about the lines of a request.
 type brought struct {
 	bytes int      // of the segments that are taken
 	facts []string // that the lines name
@@ -30,9 +30,9 @@ type brought struct {
 	identity string // of the record, if they begin it
 }
 
-// checked reads the lines of whole segments, and refuses what no run writes. It keeps none
-// of them: few bytes may bring very many. Segments behind the first most bytes of lines are
-// left for later.
+// checked reads the lines of whole segments, and rejects those that no run writes. It keeps none of
+// them, since a few bytes may expand to very many lines. Segments after the first most bytes of lines
+// are left for later.
 func checked(b []byte, id string, first bool, most int) (out brought, err error) {
 	dec, err := theDecoder()
 	if err != nil {
@@ -109,8 +109,8 @@ func sized(raw []byte) error {
 	return nil
 }
 
-// beginning checks the first line. Lists of runs are in the order of their names, so that
-// one of a later year would stand above all others.
+// beginning checks the first line. Runs are listed in the order of their names, so one with a future
+// date would always come first.
 func beginning(run *Run, id string) error {
 	if run == nil || run.ID != id {
 		return refuse("the first line does not belong to run %s", id)

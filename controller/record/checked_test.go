@@ -82,7 +82,7 @@ func TestManyLines(t *testing.T) {
 	}
 }
 
-// TestName: a record says that it is that of another run.
+// TestName: a record that has the ID of another run cannot take that name.
 func TestName(t *testing.T) {
 	dir := Dir(t.TempDir())
 	id, first := begun(time.Now())

@@ -21,7 +21,7 @@ func (d Dir) CleanDaily(keep Keep, now time.Time) {
 	}
 }
 
-// Tended says that somebody looks after old records. For a day runs leave them alone.
+// Tended notes that another process removes old records. Runs then leave them alone for a day.
 func (d Dir) Tended(now time.Time) error {
 	mark := filepath.Join(string(d), cleanedName)
 	if err := os.WriteFile(mark, nil, 0o600); err != nil {

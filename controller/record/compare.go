@@ -6,7 +6,7 @@ import (
 	"slices"
 )
 
-// Difference is a task that ended otherwise in another run.
+// Difference is a task whose outcome differs between two runs.
 type Difference struct {
 	Task  string   `json:"task"`
 	Path  string   `json:"path,omitempty"`
@@ -15,8 +15,8 @@ type Difference struct {
 	Hosts []string `json:"hosts"`
 }
 
-// Compare tells which tasks of b ended otherwise than in a, on which hosts. Tasks are
-// the same when they have the same name and follow in the same order.
+// Compare returns the tasks of b whose outcomes differ from those in a, with their hosts. Tasks are
+// matched by name and order.
 func Compare(a, b *Report) []*Difference {
 	type place struct {
 		name string

@@ -113,7 +113,7 @@ func detailOf(t *TaskReport, l *Result) *Detail {
 	return it
 }
 
-// commandOf is a command as somebody would type it, but for quotes.
+// commandOf returns a command as it would be typed, except for quoting.
 func commandOf(cmd any) string {
 	list, ok := cmd.(*value.List)
 	if !ok {
@@ -139,5 +139,5 @@ func Headline(message string) string {
 
 func bounded(s string) string { return abridge(s, maxDetail) }
 
-// rank orders outcomes by how much they need a look.
+// rank orders outcomes by severity.
 func rank(c byte) int { return strings.IndexByte(" s.ciuf", c) }

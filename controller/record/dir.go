@@ -20,7 +20,7 @@ type Dir string
 // idTime is how names of runs begin: with their time, in UTC.
 const idTime = "20060102-150405"
 
-// Summary is what a record says in few words.
+// Summary is the brief description of a record.
 type Summary struct {
 	*Run
 	*Hosts      // nil: the run ended before it knew them
@@ -145,7 +145,7 @@ type Keep struct {
 	Needed  []string      // runs whose records stay whole
 }
 
-// Clean forgets what is too old or too much. Runs that go on are left alone.
+// Clean removes what exceeds the limits of age or size. It skips runs in progress.
 func (d Dir) Clean(keep Keep, now time.Time) error {
 	ids, err := d.IDs()
 	if err != nil {
@@ -257,7 +257,7 @@ func (d Dir) strip(id string, st fs.FileInfo) error {
 	return err
 }
 
-// Find is the run whose name begins so; "last" is the latest.
+// Find returns the run whose name has a prefix; "last" is the latest.
 func (d Dir) Find(name string) (string, error) {
 	ids, err := d.IDs()
 	if err != nil {

@@ -1,4 +1,4 @@
-// Package record keeps what a run did, for whoever asks later.
+// Package record writes and reads the records of runs.
 //
 // A record is one file: lines of JSON, compressed by zstd, only ever appended to.
 // It can be read while the run goes on and after a crash, and with

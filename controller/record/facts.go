@@ -16,10 +16,10 @@ import (
 	"volant/internal/py/value"
 )
 
-// Facts of a host are written once for each content, into a file that is called after
-// it; a record names the file. What changes from minute to minute is left out.
+// The facts of a host are written once for each distinct content, to a file that is named by its
+// digest. A record refers to that file. Facts that change constantly are omitted.
 
-// passing are facts that say nothing an hour later.
+// passing are the facts that change constantly.
 var passing = []string{
 	"date_time", "uptime_seconds", "memfree_mb", "memory_mb", "swapfree_mb", "loadavg", "discovered_interpreter_python", "local", "env", "cmdline", "proc_cmdline",
 }
@@ -96,7 +96,7 @@ func (f *facts) run() {
 	}
 }
 
-// write keeps facts, and returns what they are called.
+// write stores facts and returns their name.
 func (f *facts) write(host string, d *value.Dict) string {
 	lasting := value.NewDict(d.Len())
 	for k, v := range d.All() {

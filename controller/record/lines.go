@@ -57,8 +57,7 @@ type (
 		Variant Variant `json:"variant,omitzero"`
 		// Controller is the fingerprint of the key that agents know the controller by.
 		Controller string `json:"controller,omitempty"`
-		// Resumed says that the lines from here on are of a process that went on with
-		// the run.
+		// Resumed says that the lines from here on are of a process that resumed the run.
 		Resumed bool `json:"resumed,omitempty"`
 	}
 	// Hosts are the hosts of the inventory with their groups, and what the run was
@@ -245,7 +244,7 @@ type (
 		Host    string `json:"host"`
 		Handler string `json:"handler"`
 	}
-	// Facts says what the facts of a host were called that the run gathered.
+	// Facts has the name of the facts that the run gathered from a host.
 	Facts struct {
 		Host  string `json:"host"`
 		Facts string `json:"facts"`          // see Dir.FactsOf
@@ -312,8 +311,7 @@ type (
 		Silent bool   `json:"silent,omitempty"`
 		At     int64  `json:"at"`
 	}
-	// End ends a record. A record without one is of a run that goes on, or that was
-	// interrupted.
+	// End ends a record. A record without one is of a run that is in progress or was interrupted.
 	End struct {
 		Ended time.Time `json:"ended"`
 		Code  int       `json:"code"`

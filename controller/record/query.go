@@ -7,7 +7,7 @@ import (
 	"time"
 )
 
-// Query says which runs are wanted. Zero fields ask for nothing.
+// Query selects runs. Zero fields match all runs.
 type Query struct {
 	Host     string // that took part
 	Group    string // of which a host took part
@@ -20,8 +20,8 @@ type Query struct {
 	Most     int // runs; 0 for all
 }
 
-// List gives the runs that are wanted, the latest first. A record that cannot be read
-// is told to bad and left out.
+// List returns the matching runs, the latest first. A record that cannot be read is passed to bad and
+// omitted.
 func (d Dir) List(q Query, bad func(id string, err error)) ([]*Summary, error) {
 	ids, err := d.IDs()
 	if err != nil {
@@ -66,7 +66,7 @@ func (s *Summary) Recap(host string) *HostRecap {
 	return nil
 }
 
-// Fits tells whether a run is one of those wanted.
+// Fits reports whether a run matches the query.
 func (s *Summary) Fits(q *Query) bool {
 	took := func(host string) bool {
 		return s.Recap(host) != nil || s.End == nil && s.Hosts != nil && slices.Contains(s.Hosts.Hosts, host)
@@ -97,7 +97,7 @@ func (s *Summary) plays(name string) bool {
 	})
 }
 
-// Bad tells whether somebody should look at a run that ended so.
+// Bad reports whether a run with this state needs attention.
 func (s State) Bad() bool {
 	switch s {
 	case StateSomeFailed, StateSomeUnreachable, StateFailed, StateInterrupted, StateCancelled:

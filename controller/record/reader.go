@@ -143,8 +143,8 @@ func Parse(raw []byte) (Line, error) {
 	return line, nil
 }
 
-// hollow tells whether a line has null in a list of objects, which no run writes. Readers
-// need not look for it then.
+// hollow reports whether a line has null in a list of objects, which no run writes. Readers then need
+// no nil checks.
 func hollow(l Line) bool {
 	switch l := l.(type) {
 	case *End:
@@ -192,10 +192,10 @@ func (r *Reader) end() (*End, error) {
 	return end, r.damaged(offset, err)
 }
 
-// Writing tells whether a run has the file.
+// Writing reports whether a run is writing the file.
 func (r *Reader) Writing() bool { return filelock.Held(r.f) }
 
-// Going tells whether a run writes the record of this path.
+// Going reports whether a run is writing the record at path.
 func Going(path string) bool {
 	f, err := os.Open(path)
 	if err != nil {
@@ -208,7 +208,7 @@ func Going(path string) bool {
 // pollEvery is how often a growing record is looked at.
 const pollEvery = 200 * time.Millisecond
 
-// Follow gives the lines to do, as they are written, until the run has ended.
+// Follow calls do for each line as it is written, until the run has ended.
 func (r *Reader) Follow(ctx context.Context, do func(Line) error) error {
 	tick := time.NewTicker(pollEvery)
 	defer tick.Stop()
@@ -237,7 +237,7 @@ func (r *Reader) Follow(ctx context.Context, do func(Line) error) error {
 	}
 }
 
-// factsForm is what facts are called.
+// factsForm matches the names of facts.
 var factsForm = lazyregexp.New(`^[0-9a-f]{32}$`)
 
 // IsID reports whether a name has the form of a run's ID.

@@ -30,8 +30,8 @@ const (
 	fromAfter   = ".from"  // follows the name of a record that was received: who sent it
 )
 
-// quiet is how long nothing may come of a record before its run counts as interrupted.
-// Senders wait a minute at most after an error.
+// quiet is how long a record may receive no data before its run counts as interrupted. Senders wait a
+// minute at most after an error.
 const quiet = 3 * time.Minute
 
 // Refused says why a record from elsewhere is not taken.
@@ -53,7 +53,7 @@ func refuse(format string, args ...any) error {
 type Receiver struct {
 	dir Dir
 	mu  sync.Mutex
-	// coming are records that are not whole yet. Their files are locked, as by a run.
+	// coming are the records that are still incomplete. Their files are locked, as by a run.
 	coming map[string]*coming
 	// checking has an element for each request whose lines are read.
 	checking chan struct{}
@@ -199,8 +199,7 @@ func (r *Receiver) open(id, from string) (*coming, error) {
 	return c, nil
 }
 
-// rest ends a request. A record that is over is closed now, others when nothing has come
-// for long.
+// rest ends a request. A complete record is closed now, and others after an idle timeout.
 func (r *Receiver) rest(id string, c *coming, over bool) {
 	if over {
 		r.close(id, c)
@@ -214,8 +213,8 @@ func (r *Receiver) rest(id string, c *coming, over bool) {
 	})
 }
 
-// close gives up the lock on a record. c.mu is held; r.mu is not, and who holds that one
-// never waits for a c.mu.
+// close releases the lock on a record. c.mu is held. r.mu is not, and its holder never waits for a
+// c.mu.
 func (r *Receiver) close(id string, c *coming) {
 	_ = c.f.Close()
 	r.mu.Lock()

@@ -33,7 +33,7 @@ type Recorder struct {
 	Elapsed func() time.Duration
 	// Args keeps the arguments of tasks, which the terminal shows then, too.
 	Args bool
-	// Controller is that of the first line, for who learns it after New. It is set before
+	// Controller is that of the first line, for callers that learn it after New. It is set before
 	// Open.
 	Controller string
 	// Metrics counts the results of undo and of lockout timers. It may be nil, and is set before the first event.
@@ -239,7 +239,7 @@ func (r *Recorder) Event(e events.Event) {
 func (r *Recorder) Close(code int, recap *events.Stats, err error, state State) error {
 	r.endStep()
 	r.facts.close()
-	// The end is reckoned from the beginning: the clock may have been set since.
+	// The end time is computed from the start time, since the clock may have been set.
 	end := &End{Ended: r.begun.Add(r.elapsed()), Code: code, State: state, Hosts: []*HostRecap{}, Tasks: r.tasks}
 	if recap != nil {
 		end.Hosts, end.Aborted = recapOf(recap), recap.Aborted

@@ -14,8 +14,8 @@ import (
 	"volant/internal/py/value"
 )
 
-// Replay makes events of the lines of a record again. What was not kept of a result
-// is not in them either.
+// Replay turns the lines of a record back into events. They lack the parts of results that were not
+// recorded.
 type Replay struct {
 	// Bus is told the events.
 	Bus *events.Bus
@@ -112,8 +112,8 @@ func (p *Replay) begin(l *Task) {
 	p.Bus.Event(events.TaskStart{Task: t})
 }
 
-// Flush tells of results that no Outcomes line has come for: those of hosts that are
-// not of the play, of a run that was interrupted or goes on.
+// Flush emits the results that have no Outcomes line yet: those of hosts outside the play, and of a
+// run that was interrupted or is in progress.
 func (p *Replay) Flush() {
 	for _, r := range p.waiting {
 		p.result(r)
@@ -138,8 +138,8 @@ func (p *Replay) taskOf(r *Result) *events.Task {
 	return t
 }
 
-// outcomes tells of each host of the line, in order: its items and its end, each as it
-// was kept or as its character.
+// outcomes emits the events of each host of the line, in order: its items and its result, each from a
+// Result line or from its character.
 func (p *Replay) outcomes(l *Outcomes) {
 	task := p.tasks[l.Task]
 	if task == nil {
@@ -203,8 +203,8 @@ func itemOf(o *events.Outcome) *value.Dict {
 	return item
 }
 
-// next tells of what comes next on the host where it was kept: an item, counted from 0,
-// or the end, with the attempts in front of it and the handlers that it notified.
+// next emits the host's next recorded result, if there is one: an item, counted from 0, or the task's
+// result, with the preceding attempts and the handlers that it notified.
 func (p *Replay) next(host, kind string, item int) (o *events.Outcome, kept bool) {
 	for len(p.waiting) > 0 && !kept {
 		p.polls(host, item)
@@ -239,7 +239,7 @@ func (p *Replay) polls(host string, item int) {
 	p.waiting = p.waiting[n:]
 }
 
-// result tells of a result that was kept.
+// result emits a recorded result.
 func (p *Replay) result(r *Result) *events.Outcome {
 	if r.Kind == typeNotify {
 		p.Bus.Event(events.Notify{Host: r.Host, Handler: r.Outcome})
@@ -317,7 +317,7 @@ func tookOf(c byte) time.Duration {
 	return time.Millisecond << (c - 'b')
 }
 
-// decode reads a value; nil of what is none.
+// decode decodes a value, or returns nil if it is invalid.
 func decode(raw []byte) any {
 	if len(raw) == 0 {
 		return nil
@@ -351,8 +351,8 @@ func statsOf(l *Recap) *events.Stats {
 	return s
 }
 
-// WriteText writes a run as the terminal showed it, without colours, until ctx ends. It
-// does not quote the source of errors: a record from elsewhere could name any file of a server.
+// WriteText writes a run as the terminal showed it, without colors, until ctx ends. It does not quote
+// the source of errors: a record from elsewhere could name any file of a server.
 func (d Dir) WriteText(ctx context.Context, w io.Writer, id string) error {
 	s, err := d.Summary(id)
 	if err != nil {

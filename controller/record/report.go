@@ -12,7 +12,7 @@ import (
 	"volant/internal/py/value"
 )
 
-// Report is what a run's record says to somebody who asks what happened.
+// Report summarizes what happened in a recorded run.
 type Report struct {
 	*Summary
 	Source *Source // nil where the project is in no repository
@@ -385,7 +385,7 @@ func (b *Builder) add(l *Result, state State, message string) *Finding {
 // maxMessage bounds a message in a report.
 const maxMessage = 2000
 
-// MessageOf is why a result is not well, in few lines.
+// MessageOf returns the error message of a result, in a few lines.
 func MessageOf(l *Result) string {
 	v, _ := decode(l.Result).(*value.Dict)
 	return messageOf(l, v)

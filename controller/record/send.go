@@ -78,7 +78,7 @@ func (d Dir) SenderOf(id string, server Server) (*Sender, error) {
 	return &Sender{dir: d, id: id, server: server, client: newClient()}, nil
 }
 
-// Unsent are senders of the records that a server has not whole, the latest first.
+// Unsent returns senders for the records that the server does not have completely, the latest first.
 func (d Dir) Unsent() ([]*Sender, error) {
 	ids, err := d.IDs()
 	var out []*Sender
@@ -144,8 +144,8 @@ func (s *Sender) More(ctx context.Context) error {
 	}
 }
 
-// newClient makes requests that end where they were sent to: a record is posted to no
-// other address.
+// newClient returns a client that follows no redirects, so that a record is posted to no other
+// address.
 func newClient() *http.Client {
 	return &http.Client{Timeout: sendWithin, CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse }}
 }
@@ -284,7 +284,7 @@ func (s *Sender) Run(ctx context.Context, ended <-chan struct{}) error {
 	return err
 }
 
-// ended tells whether the run of the record does not go on.
+// ended reports whether the run of the record has ended.
 func (s *Sender) ended() bool {
 	r, err := Open(s.dir.Path(s.id))
 	if err != nil {

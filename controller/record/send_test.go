@@ -178,7 +178,7 @@ func TestSize(t *testing.T) {
 	}
 }
 
-// TestRefusal: who has set no token is told how to, and who has one reads the answer.
+// x
 func TestRefusal(t *testing.T) {
 	asks := &http.Response{Status: "401 Unauthorized", StatusCode: http.StatusUnauthorized}
 	without, with := Server{URL: "https://runs.example.com"}, Server{URL: "https://runs.example.com", TokenFile: "token"}

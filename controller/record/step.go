@@ -276,8 +276,7 @@ func (r *Recorder) plain(s *step, host string, t *events.Task, o *events.Outcome
 	return o.Value == nil || o.Value.Lookup("_ansible_verbose_always") != true
 }
 
-// happened writes a Result line, for an outcome of which a character does not say
-// enough.
+// happened writes a Result line for an outcome that needs more than its character.
 func (r *Recorder) happened(kind, host string, t *events.Task, o *events.Outcome, c byte) {
 	now := r.turns && kind != ""
 	if now {

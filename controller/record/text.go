@@ -38,8 +38,7 @@ func (s *Secrets) text(err error, depth int) *Text {
 	return t
 }
 
-// unsaid is what is kept of an error or a warning of a task with no_log: that there was
-// one.
+// unsaid is the placeholder that is recorded for an error or a warning of a task with no_log.
 func (t *Text) unsaid() *Text {
 	if t == nil {
 		return nil
@@ -47,10 +46,10 @@ func (t *Text) unsaid() *Text {
 	return &Text{Msg: Hidden, File: t.File, Line: t.Line, Column: t.Column, Kind: t.Kind}
 }
 
-// Err is the error again, nil of none.
+// Err converts the text back to an error. It returns nil for nil.
 func (t *Text) Err() error { return t.err() }
 
-// err is the error again, nil of none.
+// err converts the text back to an error. It returns nil for nil.
 func (t *Text) err() error {
 	if t == nil {
 		return nil

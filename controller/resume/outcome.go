@@ -38,7 +38,7 @@ func (r *Run) Task(s *compile.Step, host string, seq uint32, shown *events.Task)
 	return &hostTask{r: r, host: host, seq: seq, place: place(s), shown: shown}
 }
 
-// Item implements Journal: it takes over an item of a loop that was broken off.
+// Item implements Journal: it takes over an item of a loop that was interrupted.
 func (t *hostTask) Item(i int, name string, item any) (*task.Outcome, error) {
 	items := t.r.opt.Past.Items(t.host, t.seq)
 	if i >= len(items) {
@@ -62,8 +62,8 @@ type heldAnswer struct {
 	ans *fleet.Answer
 }
 
-// keepAnswer writes down the last answer, before another sub-task is sent or
-// because nothing else of the task will be.
+// keepAnswer journals the last answer, before another sub-task is sent or because nothing else of the
+// task will be journaled.
 func (t *hostTask) keepAnswer() {
 	p := t.last
 	if p == nil {
@@ -73,7 +73,7 @@ func (t *hostTask) keepAnswer() {
 	t.r.opt.Journal.PutThen(&journal.Answer{ID: p.id, Body: p.ans.Body}, p.ans.Acknowledge)
 }
 
-// keepLost writes down that nobody will hear of a sub-task that was sent.
+// keepLost journals that the result of a sent sub-task is lost.
 func (t *hostTask) keepLost(id wire.TaskID) {
 	body, err := frame.Marshal(&wire.Outcome{Fault: &wire.Fault{Code: wire.FaultLost, Text: "cancelled", Started: true}})
 	if err == nil {
@@ -81,12 +81,12 @@ func (t *hostTask) keepLost(id wire.TaskID) {
 	}
 }
 
-// Keep implements Journal: it writes down what the task, or an item of its loop counted from 1, ended
-// with.
+// Keep implements Journal. It journals the outcome of the task, or of an item of its loop counted from
+// 1.
 func (t *hostTask) Keep(o *task.Outcome, item int) {
 	j := t.r.opt.Journal
-	// The run ends: what was answered must not be asked for again. Or nothing is
-	// kept any more: the agent must not, either.
+	// Either the run is ending, and answered sub-tasks must not be repeated, or journaling has
+	// stopped, and the agent must not keep the answer either.
 	if o.Fatal != nil || !j.On() {
 		t.keepAnswer()
 		return
@@ -195,8 +195,8 @@ func shownText(t *journal.Text) error {
 	return e
 }
 
-// restore is the outcome that was written down, of a task that callbacks know as
-// shown; items are those of a loop.
+// restore returns the journaled outcome of a task that callbacks know as shown; items are those of a
+// loop.
 func (r *Run) restore(shown *events.Task, rec *journal.Outcome, items []*journal.Outcome) (*task.Outcome, error) {
 	ev := *shown
 	ev.Check, ev.Diff, ev.NoLog, ev.IgnoreUnreachable, ev.DelegateTo = rec.Check, rec.Diff, rec.NoLog, rec.ShownUnreachable, rec.ShownDelegate

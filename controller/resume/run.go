@@ -1,15 +1,14 @@
-// Package resume writes a run down as it goes, and goes on with one that was broken
-// off. It wraps two things of a task: sending a sub-task and keeping what it ended
-// with. A run without a journal does both without it.
+// Package resume writes the journal of a run, and resumes an interrupted run from it. It wraps two
+// operations of a task: sending a sub-task and storing the outcome. A run without a journal does not
+// use this package.
 //
 //	Run          the run as its journal has it; the strategy asks it what was done
 //	hostTask     the same of one task on one host; package task calls it
 //
-// A run that is resumed walks its plays from their beginning, silently, and
-// takes over the outcomes of the journal where tasks were done before: so it
-// comes to stand where it was broken off, with every variable, handler, block,
-// batch and count, and cannot stand anywhere else. From the first task on that
-// is not known to be done it runs, and shows, what it does.
+// A resumed run silently replays its plays from the start, and takes the outcomes of completed tasks
+// from the journal. So it reaches exactly the state in which it was interrupted, with every variable,
+// handler, block, batch and count. From the first task that is not known to be complete, it runs and
+// prints normally.
 //
 //	start --task known--> taken over, not shown     --+
 //	  ^                                               |
@@ -36,8 +35,7 @@ import (
 	"volant/wire"
 )
 
-// Options say where a run is written down, and what is known of it from
-// before it was broken off.
+// Options have the journal of a run, and its content from before an interruption.
 type Options struct {
 	Journal *journal.Writer // nil: nothing is kept
 	Past    *journal.Past   // nil: the run is a new one
@@ -46,8 +44,8 @@ type Options struct {
 	Masker  *masking.Masker // may be nil
 }
 
-// Run is a run as its journal has it. But for the tasks that it gives, it
-// belongs to the coordinator.
+// Run is the journaled state of a run. Apart from the tasks that it returns, only the coordinator uses
+// it.
 type Run struct {
 	opt             Options
 	bus             *events.Bus
@@ -62,7 +60,7 @@ type Run struct {
 	keptSecrets int // how many registered secrets were considered for the journal
 }
 
-// New returns what writes down a run, or goes on with one, as opt says.
+// New returns a Run that journals a new run or resumes one, according to opt.
 func New(opt Options, bus *events.Bus, behavior compat.Behavior) *Run {
 	r := &Run{opt: opt, bus: bus, behavior: behavior, taskCounts: map[string]uint32{}}
 	r.restoreSecrets()
@@ -101,8 +99,7 @@ func (r *Run) PlaybookEnded() {
 	}
 }
 
-// Next is the host that did the next thing that is known; more is false when nothing
-// is.
+// Next returns the host of the next journal entry; more is false if there is none.
 func (r *Run) Next() (host string, more bool) { return r.opt.Past.Next() }
 
 // ShowFrom ends the silent part when the next task is not known to be done on the
@@ -131,17 +128,17 @@ func (r *Run) Knows(host string, s *compile.Step) (known, next bool) {
 
 func place(s *compile.Step) uint32 { return journal.Place(s.Task.Pos, s.Task.ActionName()) }
 
-// AnotherWay is the error of a run that does not do again what it did; pos is
-// zero where no task is to blame.
+// AnotherWay is the error of a resumed run that diverges from its journal; pos is zero if no task is
+// the cause.
 func anotherWay(pos value.Pos, host string) error {
 	return usererr.New(usererr.Generic, pos, "The run cannot be resumed: on %s it reaches different tasks than before it was interrupted.", host).
 		WithHelp("An input that determines which tasks run has changed, such as an inventory script, a lookup, the time or a random number.")
 }
 
-// AnotherWay is the error of a run whose hosts do nothing that is known next.
+// AnotherWay returns the error of a run in which no host matches the next journal entry.
 func (r *Run) AnotherWay(host string) error { return anotherWay(value.Pos{}, host) }
 
-// Done is a task as it was done on a host before the run was broken off.
+// Done is a task that completed on a host before the run was interrupted.
 type Done struct {
 	Outcome *task.Outcome
 	Seq     uint32
@@ -172,7 +169,7 @@ func (r *Run) DoneBefore(host string, s *compile.Step, shown *events.Task, inBat
 	return &Done{Outcome: o, Seq: seq, Again: past.Redone(host, seq)}, err
 }
 
-// KeepRedo writes down that a task runs again.
+// KeepRedo journals that a task runs again.
 func (r *Run) KeepRedo(host string, seq uint32) {
 	r.opt.Journal.Put(&journal.Redo{Host: host, Seq: seq})
 }
@@ -199,7 +196,7 @@ func (r *Run) MetaDecided(s *compile.Step, host string) (ok, decided bool, err e
 	return rec.OK, true, nil
 }
 
-// KeepMeta writes down what a meta task decided on a host.
+// KeepMeta journals what a meta task decided on a host.
 func (r *Run) KeepMeta(s *compile.Step, host string, ok bool) {
 	r.opt.Journal.Put(&journal.Meta{Host: host, Seq: r.taskCounts[host], Where: place(s), OK: ok})
 }
@@ -222,8 +219,8 @@ func (r *Run) Prompted(before *journal.Play) (*value.Dict, error) {
 	return d, err
 }
 
-// BeginPlay writes down what a play begins with, and returns its hosts: those it
-// had when it began before, in their order.
+// BeginPlay journals what a play begins with, and returns its hosts: those it had when it began
+// before, in their order.
 func (r *Run) BeginPlay(before *journal.Play, hosts []string, prompted *value.Dict) ([]string, error) {
 	if before != nil {
 		return sameHosts(before.Hosts, hosts)

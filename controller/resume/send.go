@@ -11,8 +11,7 @@ import (
 	"volant/wire/frame"
 )
 
-// readOnly are modules that change nothing: when nobody knows what became of
-// one, it is run again.
+// readOnly are the modules that change nothing. One whose result is unknown is run again.
 var readOnly = map[string]bool{
 	"stat": true, "setup": true, "gather_facts": true, "ping": true, "slurp": true, "find": true, "getent": true,
 	"service_facts": true, "package_facts": true, "mount_facts": true, "wait_for": true, wire.GetModule: true,
@@ -59,7 +58,7 @@ func (t *hostTask) answerFromJournal(req *fleet.Request) (ans *fleet.Answer, aga
 		req.Task.ID = id
 		req.Before = &wire.Hello{BootID: sent.BootID, JournalID: sent.JournalID}
 	case past.Rebooted(t.r.opt.BootID) && !t.r.isUpToDate(t.host):
-		// The end of the journal may be missing: the agent knows better.
+		// The end of the journal may be missing, so the agent's state takes precedence.
 		if last := past.LastSent(t.host); last != nil && !last.Mortal {
 			req.Before = &wire.Hello{BootID: last.BootID, JournalID: last.JournalID}
 		}
@@ -74,7 +73,7 @@ func (r *Run) isUpToDate(host string) bool {
 	return ok
 }
 
-// generation sets ids of what runs again apart from those before.
+// generation distinguishes the IDs of repeated sub-tasks from the earlier ones.
 func (r *Run) generation() uint32 { return uint32(r.opt.Past.Resumed+1) << 16 }
 
 // lastID is the id under which a sub-task ran last.
@@ -89,8 +88,8 @@ func (r *Run) lastID(id wire.TaskID) wire.TaskID {
 	return id
 }
 
-// Send implements Journal: it sends a sub-task, or finds out what became of it when
-// it was sent before the run was broken off.
+// Send implements Journal: it sends a sub-task, or finds out what became of it when it was sent before
+// the run was interrupted.
 func (t *hostTask) Send(ctx context.Context, req *fleet.Request, run func(context.Context, *fleet.Request) (*fleet.Answer, error)) (*fleet.Answer, error) {
 	t.keepAnswer()
 	j := t.r.opt.Journal
@@ -115,9 +114,8 @@ func (t *hostTask) Send(ctx context.Context, req *fleet.Request, run func(contex
 	req.Sending = func(agent *wire.Hello, ends bool) {
 		sent, mortal = true, ends
 		j.Put(&journal.Sent{ID: req.Task.ID, Module: req.Task.Module, BootID: agent.BootID, JournalID: agent.JournalID, Mortal: ends})
-		// The first of a host is on the disk before it goes, so that a host
-		// nothing is known of is one that nothing was sent to. When it fails
-		// nothing is kept any more.
+		// A host's first sub-task is on disk before it is sent, so a host without journal entries has
+		// been sent nothing. If the write fails, journaling stops.
 		if _, met := t.r.everSentTo.LoadOrStore(t.host, true); met {
 			_ = j.Commit()
 		} else {

@@ -37,8 +37,8 @@ func (r *Prepared) readAhead(opt *strategy.Options) (save func()) {
 	}
 }
 
-// askedAPerson voids what was read ahead whenever somebody is asked: the answer takes time,
-// in which he may have worked on a host.
+// askedAPerson invalidates what was read ahead at every prompt, since the user may work on a host
+// before answering.
 func askedAPerson(opt *strategy.Options, a *ahead.Run) {
 	if ask := opt.Keys; ask != nil {
 		opt.Keys = func(ctx context.Context, text string, keys actions.Keys) (string, bool, error) {

@@ -11,7 +11,7 @@ import (
 // ErrNoStateDir is the error of a command that must write to StateDir if there is none.
 var ErrNoStateDir = errors.New("there is no home directory for keys and records; set HOME or VOLANT_STATE_DIR")
 
-// CacheDir is where what can be made again is kept; "" for nowhere.
+// CacheDir returns the cache directory, or "" if there is none.
 func (p *Project) CacheDir() string {
 	if d := p.Config.String("VOLANT_CACHE_DIR"); d != "" {
 		return d

@@ -8,7 +8,6 @@
 //	Prepared       a run whose playbooks can be listed, checked or started
 //	Summary        how the run ended
 //
-// Two runs in one process do not disturb each other. Nothing here ends the
-// process, changes its directory or reads its terminal: who calls says how
-// questions are answered.
+// Two runs in one process do not disturb each other. Nothing here ends the process, changes its
+// directory or reads its terminal: the caller decides how prompts are answered.
 package run

@@ -18,7 +18,7 @@ const (
 	CodeUnexpected  = 250
 )
 
-// Errors that end a run and are none of its files.
+// Errors that end a run and are not about one of its files.
 var (
 	ErrQuit   = strategy.ErrQuit   // the operator quit in the task debugger
 	ErrNoLine = strategy.ErrNoLine // a question was asked, and standard input had ended

@@ -15,7 +15,7 @@ import (
 	"volant/internal/py/value"
 )
 
-// cache is where facts are kept between runs, nil for nowhere.
+// cache returns the fact cache, or nil if there is none.
 func (p *Project) cache() vars.Cache {
 	name := p.Config.String("CACHE_PLUGIN")
 	switch strings.TrimPrefix(name, "ansible.builtin.") {

@@ -23,8 +23,8 @@ import (
 	"volant/wire"
 )
 
-// Journal writes a run down as it goes, so that it can be resumed. That of a new run
-// has the fields that can be set.
+// Journal records the progress of a run, so that it can be resumed. The exported fields are set for a
+// new run.
 type Journal struct {
 	Args    []string // of the command line
 	Command string   // the name that the program was called by
@@ -74,8 +74,8 @@ func (p *Project) JournalFile(name string) string {
 	return filepath.Join(p.JournalDir(), name+journal.Suffix)
 }
 
-// ResumeJournal opens the journal of a run that was broken off. The journal is nil
-// when the run came to its end, which past tells of.
+// ResumeJournal opens the journal of an interrupted run. The journal is nil if the run has finished,
+// and past then describes it.
 func (p *Project) ResumeJournal(name string, key ed25519.PrivateKey) (*Journal, *journal.Past, error) {
 	past, w, err := journal.Resume(p.JournalFile(name), key, stage.BootID(), time.Now().UnixNano())
 	if err != nil || w == nil {
@@ -87,7 +87,7 @@ func (p *Project) ResumeJournal(name string, key ed25519.PrivateKey) (*Journal, 
 	return &Journal{Args: past.Header.Args, Command: past.Header.Command, header: past.Header, w: w, past: past}, past, nil
 }
 
-// Close leaves the journal as it is: the run stays broken off.
+// Close closes the journal without ending it, so the run stays resumable.
 func (j *Journal) Close() error { return j.w.Close() }
 
 // Name is that of the run; "" where nothing is kept.
@@ -98,7 +98,7 @@ func (j *Journal) Name() string {
 	return strings.TrimSuffix(filepath.Base(j.w.Path()), journal.Suffix)
 }
 
-// kept reports whether the run is written down, or will be.
+// kept reports whether the run is or will be journaled.
 func (j *Journal) kept(p *Project) bool {
 	return j.w != nil || p.Config.Int("VOLANT_KEEP_JOURNALS") > 0
 }
@@ -118,8 +118,7 @@ func (j *Journal) seen(path string, data []byte) {
 	j.w.Put(f)
 }
 
-// begin makes the journal of a new run. Where none can be kept the run goes on
-// without.
+// begin creates the journal of a new run. If that fails, the run continues without one.
 func (j *Journal) begin(p *Project, playbooks []string) error {
 	behavior := p.Config.Behavior.String()
 	if j.past != nil {
@@ -173,9 +172,8 @@ func (j *Journal) begin(p *Project, playbooks []string) error {
 	return nil
 }
 
-// end writes down how the run ended: by itself, or before it was done. One that an
-// error ended before any host did anything has nothing that could be gone on with.
-// It reports whether the run can be resumed.
+// end journals whether the run finished or was interrupted. A run that an error ended before any host
+// did anything has nothing to resume. It reports whether the run can be resumed.
 func (j *Journal) end(p *Project, code int, err error, recap *events.Stats) bool {
 	if j.w == nil {
 		return false
@@ -194,7 +192,7 @@ func (j *Journal) end(p *Project, code int, err error, recap *events.Stats) bool
 	return interrupted
 }
 
-// changed refuses a run whose files are not what they were.
+// changed refuses to resume a run whose files have changed.
 func changed(files []*journal.File) error {
 	last := map[string]wire.Hash{}
 	var order []string

@@ -105,7 +105,7 @@ func (t *links) Reset(ctx context.Context, tr task.Transport) error {
 	return err
 }
 
-// Close says goodbye to every agent.
+// Close disconnects from every agent.
 func (t *links) Close() {
 	_ = t.fleet.Close()
 	t.local.Wait()

@@ -19,8 +19,8 @@ func (p *Project) Login(l reach.Login) *reach.Login {
 	return &l
 }
 
-// sshDefaults returns what fills in what bootstrap must know of this machine. It is
-// called for every task of every host, so the looking is done once.
+// sshDefaults returns a function that fills in the local defaults for bootstrap. That is called for
+// every task of every host, so the defaults are looked up once.
 func (p *Project) sshDefaults() func(*bootstrap.Options) {
 	of := sync.OnceValue(func() bootstrap.Options {
 		o := bootstrap.Options{HomeDir: bootstrap.Home(p.Home), LocalUser: UserName(), Kerberos: p.kerberos(), Ask: p.Ask.Passphrase}

@@ -7,8 +7,8 @@ import (
 	"volant/controller/events"
 )
 
-// messages are what the parts of a project tell the operator: events of the run in
-// progress, and, while there is none, of the run that follows.
+// messages passes the messages of a project to the current run as events, or buffers them for the next
+// run.
 type messages struct {
 	mu   sync.Mutex // guards what follows
 	bus  *events.Bus

@@ -27,7 +27,7 @@ import (
 const (
 	// scheduledIdle is how long the connections of a scheduled run are kept, unless it is set.
 	scheduledIdle = 15 * time.Minute
-	// pooledFrom is from how many hosts on their handshakes cost more than holding connections.
+	// pooledFrom is the number of hosts from which handshakes cost more than keeping connections.
 	pooledFrom = 1000
 )
 

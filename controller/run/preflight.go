@@ -10,7 +10,7 @@ import (
 	"volant/controller/reach"
 )
 
-// The plugins of these kinds that there are.
+// The built-in plugins of these kinds.
 var (
 	Connections = reach.Connections()
 	Becomes     = becomeMethods()

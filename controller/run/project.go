@@ -33,7 +33,7 @@ import (
 	"volant/metrics"
 )
 
-// Surroundings are what a run sees of the process it is in.
+// Surroundings describe the process environment of a run.
 type Surroundings struct {
 	Dir, Home string
 	Getenv    func(string) (string, bool)
@@ -57,7 +57,7 @@ type Surroundings struct {
 	Read func(path string, digest func() [32]byte)
 }
 
-// Questions ask the person who started a run. Each may be nil: nobody can answer.
+// Questions prompt the user who started a run. Each may be nil if prompting is impossible.
 type Questions struct {
 	// Line shows text and reads a line, for at most seconds when above 0.
 	Line func(ctx context.Context, text string, echo bool, seconds int) (string, error)
@@ -65,11 +65,11 @@ type Questions struct {
 	Input func(ctx context.Context, text string) (string, error)
 	// Keys reads key by key.
 	Keys func(ctx context.Context, text string, keys actions.Keys) (typed string, interactive bool, err error)
-	// Passphrase asks for what opens a key.
+	// Passphrase prompts for the passphrase of a key.
 	Passphrase func(ctx context.Context, text string) (string, error)
 }
 
-// Project is what every command works with that knows hosts and files.
+// Project is the state that all commands with hosts and files share.
 type Project struct {
 	Surroundings
 	Config    *config.Config

@@ -68,7 +68,7 @@ type Request struct {
 type Summary struct {
 	Code  int
 	Stats *events.Stats
-	// Resumable reports whether the run was interrupted and can be gone on with.
+	// Resumable reports whether the run was interrupted and can be resumed.
 	Resumable bool
 }
 

@@ -163,8 +163,7 @@ func trusted(v any, pos value.Pos) any {
 	return v
 }
 
-// lateNames leaves a name that nothing stands for to the run: the one task fails on
-// each host.
+// lateNames defers an unknown module name to the run, where the task fails on each host.
 type lateNames struct {
 	playbook.Plugins
 	loading bool

@@ -70,8 +70,8 @@ type host struct {
 	silent  bool           // it did not say that it stopped; belongs to its driver
 }
 
-// message is what a driver tells the coordinator: an event, or that its job is
-// done. With taken set it says nothing: the driver waits until it is closed.
+// message is sent by a driver to the coordinator: an event, or the end of its job. If taken is set it
+// has neither, and the driver waits until taken is closed.
 type message struct {
 	h     *host
 	taken chan struct{}
@@ -234,9 +234,8 @@ func (b *batch) remove(name string) {
 	b.hostsChanged = true
 }
 
-// nextStep is the host's next step, after those that are nothing to it. The cursor
-// stays where the last step left it, so that a failure from outside meets the
-// block of that step.
+// nextStep returns the host's next step, skipping those that do not apply to it. The cursor stays at
+// the last step, so that an external failure is handled by the block of that step.
 func (b *batch) nextStep(h *host) *compile.Step {
 	c := h.cursor.Clone()
 	for {

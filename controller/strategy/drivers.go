@@ -24,7 +24,7 @@ func (d *drivers) do(job func()) {
 	d.wake()
 }
 
-// wake sees to it that a driver will take the next job. mu is held.
+// wake ensures that a driver will take the next job. mu is held.
 func (d *drivers) wake() {
 	if d.waking || len(d.jobs) == 0 {
 		return

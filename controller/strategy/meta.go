@@ -24,8 +24,8 @@ func (b *batch) metaStep(ctx context.Context, step *compile.Step, group []*host)
 	fatal = (value.Truth(step.Keywords.Value(playbook.AnyErrorsFatal)) || once) && !value.Truth(step.Keywords.Value(playbook.IgnoreErrors))
 	var flush []string
 	for _, h := range group {
-		// A host whose variables cannot be read ends the run at its first task of
-		// any kind, be it one that nobody wrote.
+		// A host whose variables cannot be read ends the run at its first task of any kind, even an
+		// implicit one.
 		if !h.read {
 			if _, err := b.vars.For(ctx, h.name, step.Task, nil); err != nil {
 				return nil, false, err

@@ -7,8 +7,7 @@ import (
 	"volant/controller/inventory"
 )
 
-// metaAction is what a meta task may ask for. In its words HOST and ROLE stand
-// for the task's.
+// metaAction is an action of the meta module. In its messages, HOST and ROLE are placeholders.
 type metaAction struct {
 	perHost bool // done for every host at the step; otherwise once
 	// whenFalse ends the message of a task that its condition skipped. Where it is
@@ -17,11 +16,11 @@ type metaAction struct {
 	ignoresWhen bool   // the operator is warned that `when` is ignored
 	didNothing  string // its message when nothing was done; "": its name
 	didIt       string // its message when something was
-	// do does it and reports whether there was something to do.
+	// do performs the action and reports whether there was anything to do.
 	do func(ctx context.Context, m *metaTask) (did bool, err error)
 }
 
-// metaActions are all, by name.
+// metaActions are the meta actions by name.
 var metaActions = map[string]metaAction{
 	"noop":              {perHost: true, ignoresWhen: true, do: func(context.Context, *metaTask) (bool, error) { return false, nil }},
 	"flush_handlers":    {perHost: true, whenFalse: ", not running handlers for HOST", didIt: "triggered running handlers for HOST", do: flushHandlers},

@@ -1,4 +1,4 @@
-// Package strategy runs the plays of playbooks: which host does which task next.
+// Package strategy runs the plays of playbooks, and decides which host runs which task next.
 //
 //	Runner     the playbooks of one command, play after play
 //	batch      one play on the hosts that `serial` gives it at once

@@ -6,8 +6,7 @@ import (
 	"volant/controller/task"
 )
 
-// resumed takes over what the task of j ended with before the run was broken off;
-// nil when that is not known.
+// resumed returns the journaled outcome of the task of j, or nil if there is none.
 func (b *batch) resumed(j *running) (*task.Outcome, error) {
 	inBatch := func(host string) bool { return b.byName[host] != nil }
 	for {
@@ -46,8 +45,8 @@ func (b *batch) itemEvents(j *running, o *task.Outcome) []events.Event {
 	return out
 }
 
-// metaKept reports whether a meta task's decision is written down: where there
-// is one, and where it is one for all hosts, whose order matters then.
+// metaKept reports whether a meta task's decision is journaled: if it has one, or if it applies to all
+// hosts, whose order then matters.
 func metaKept(s *compile.Step) bool {
 	return !metaActions[s.Task.Meta()].perHost || len(s.Keywords.Conditions()) > 0
 }

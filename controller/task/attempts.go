@@ -69,8 +69,8 @@ func (it *item) attempts(ctx context.Context) (*value.Dict, error) {
 	return res, nil
 }
 
-// askFailedWhen asks failed_when of an action that ended in an error. What it does not
-// forgive stays the error.
+// askFailedWhen evaluates failed_when for an action that ended in an error. The error stays unless
+// failed_when is false.
 func (it *item) askFailedWhen(ctx context.Context, err error) (*value.Dict, error) {
 	if len(it.conditionsOf(playbook.FailedWhen)) == 0 || it.out.refused || isCancel(ctx, err) || it.runner.opt.Behavior.Has(compat.TemplateReturnsMissingSource) ||
 		errors.As(err, new(*actions.Skip)) || errors.As(err, new(*actions.Unreachable)) || errors.As(err, new(*timedOut)) {
@@ -292,8 +292,7 @@ func (it *item) badName() error {
 	return nil
 }
 
-// throughHost are the actions that change nothing, and wait for nothing, but by what they ask
-// of the host.
+// throughHost are the actions that change nothing and wait for nothing except through their sub-tasks.
 var throughHost = map[string]bool{
 	"add_host": true, "assemble": true, "assert": true, "command": true, "copy": true, "debug": true, "dnf": true, "fail": true,
 	"gather_facts": true, "group_by": true, "include_vars": true, "package": true, "raw": true, "script": true, "service": true,

@@ -13,7 +13,7 @@ import (
 	"volant/internal/py/value"
 )
 
-// whoWithin is how long a host may look for who changed something.
+// whoWithin is how long a host may take to find the author of a change.
 const whoWithin = 4 * time.Second
 
 // changedBy asks the host who made the change that check mode would change back. It is nil

@@ -11,9 +11,9 @@ import (
 	"volant/internal/py/value"
 )
 
-// What an action reads on the controller is checked here, at the last moment:
-// actions.Task.MayRead and the controller's Find ask before they look whether a
-// file exists, since that is already an answer to a host that named it.
+// What an action reads on the controller is checked here, as late as possible. actions.Task.MayRead
+// and the controller's Find check a name before they test whether the file exists, since that alone
+// would leak information to the host that named it.
 
 // mayRead returns an error when text of a managed host, in the argument arg,
 // chose the controller file name. A host may influence the names of files,

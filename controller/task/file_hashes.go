@@ -136,8 +136,8 @@ func (h *hashed) update(path string) error {
 	return nil
 }
 
-// feed writes what r has to both, of a long file to each in a goroutine of its
-// own, which ends with feed.
+// feed copies r to both writers. For a large file each writer has its own goroutine, which ends before
+// feed returns.
 func feed(r io.Reader, size int64, a, b io.Writer) (n int64, err error) {
 	const piece = 1 << 20
 	if size < 4*piece {

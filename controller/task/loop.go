@@ -217,7 +217,7 @@ func (x *HostTask) runLoopItem(ctx context.Context, v *vars.Context, at *loopIte
 	return io
 }
 
-// label tells in an item's result which item it is of.
+// label adds the loop item to the item's result.
 func (x *HostTask) label(ctx context.Context, v *vars.Context, at *loopItem, res *value.Dict) {
 	lv := at.opt
 	res.Set(lv.name, at.value)
@@ -250,8 +250,8 @@ func (x *HostTask) label(ctx context.Context, v *vars.Context, at *loopItem, res
 	}
 }
 
-// doneItem is what an item of the loop ended with before the run was broken off,
-// nil when that is not known.
+// doneItem is what an item of the loop ended with before the run was interrupted, nil when that is not
+// known.
 func (x *HostTask) doneItem(i int, name string, item any) (*Outcome, error) {
 	if x.Journal == nil {
 		return nil, nil

@@ -126,8 +126,8 @@ type Modules interface {
 	fleet.Opener
 }
 
-// Journal remembers what a task did on a host, so that a run that is broken off
-// can be resumed. Package resume has one.
+// Journal remembers what a task did on a host, so that a run that is interrupted can be resumed.
+// Package resume has one.
 type Journal interface {
 	// Send runs a sub-task with run, unless its answer is known from before.
 	Send(ctx context.Context, req *fleet.Request, run func(context.Context, *fleet.Request) (*fleet.Answer, error)) (*fleet.Answer, error)

@@ -58,7 +58,7 @@ type HostTask struct {
 	Edits   *Edits        // what the operator changed in the debugger; nil: nothing
 	Journal Journal       // nil: nothing is kept
 	emit    func(events.Event)
-	// CaughtUp waits until what the task said so far is taken for the screen. It may be nil.
+	// CaughtUp waits until the task's messages so far have been passed to the display. It may be nil.
 	CaughtUp func()
 	// ChangeInventory adds the host or group that a result asks for, and reports whether that
 	// changed anything. It may be nil.
@@ -229,7 +229,7 @@ func (x *HostTask) newOutcome(res *value.Dict) *Outcome {
 	return &Outcome{Outcome: events.Outcome{Value: res, Status: StatusOf(res)}, Shown: x.Shown}
 }
 
-// sleep waits for d and reports whether ctx lasted. why names the wait in a profile.
+// sleep waits for d and reports whether ctx is still active. why names the wait in a profile.
 func sleep(ctx context.Context, why string, d time.Duration) bool {
 	defer stopwatch.Begin(ctx, stopwatch.Pause, why).End()
 	t := time.NewTimer(d)

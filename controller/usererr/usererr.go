@@ -1,5 +1,6 @@
-// Package usererr has the error type that the controller shows to users: a message,
-// the position in the operator's file, a hint, and a cause of the same type. Every controller package that refuses something the operator wrote
+// Package usererr defines the error type that the controller shows to users: a message,
+// the position in the operator's file, a hint, and a cause of the same type.
+// Every controller package that refuses something the operator wrote
 // returns a *Error; brief and verbose texts are ansible-core's.
 package usererr
 

@@ -1,6 +1,7 @@
-// Package lockout is the controller's side of --revert-on-lockout. A Keeper arms each host before its
-// first sub-task, renews the deadline while the run goes on, and disarms the host at the end. All three
-// go through a new login. In every run, it also waits for the guards of other runs, and reports their verdicts.
+// Package lockout implements the controller's side of --revert-on-lockout. A Keeper arms each host
+// before its first sub-task, renews the deadline while the run goes on, and disarms the host at the
+// end. All three go through a new login. In every run, it also waits for the guards of other runs, and
+// reports their verdicts.
 package lockout
 
 import (

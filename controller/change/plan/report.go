@@ -1,4 +1,4 @@
-// Package plan saves the changes that a check run found, and holds a later run to them.
+// Package plan saves the changes that a check run found, and restricts a later run to them.
 package plan
 
 import "time"

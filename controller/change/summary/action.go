@@ -1,4 +1,4 @@
-// Package summary puts the results of an undo into words, for the terminal and the server's pages.
+// Package summary formats the results of an undo for the terminal and the server's pages.
 package summary
 
 import (

@@ -162,7 +162,7 @@ func withAgentless(states, agentless []agentState) []agentState {
 	return states
 }
 
-// sure asks a question where there is a terminal; elsewhere the answer is yes.
+// sure asks for confirmation if there is a terminal. Otherwise the answer is yes.
 func sure(ctx context.Context, p *cli.Session, question string) (bool, error) {
 	if p.Prompt == nil || !p.Color { // nobody would see the question
 		return true, nil
@@ -262,7 +262,7 @@ func (v *agentVars) Render(_ context.Context, written any) (any, bool, error) {
 	return v.scope.Render(written)
 }
 
-// agentWork looks after the agents of many hosts.
+// agentWork manages the agents of many hosts.
 type agentWork struct {
 	j      *cli.Session
 	opt    *agentOptions
@@ -326,7 +326,7 @@ func (w *agentWork) one(ctx context.Context, t fleet.Target, s *agentState) erro
 	return nil
 }
 
-// look fills in what the agent says of itself.
+// look fills in the status that the agent reports.
 func (w *agentWork) look(ctx context.Context, c *bootstrap.Client, s *agentState) error {
 	out, err := c.Agent(ctx, "status", "--json")
 	if errors.Is(err, bootstrap.ErrNoAgent) {
@@ -446,7 +446,7 @@ func (w *agentWork) keys(ctx context.Context, c *bootstrap.Client, t fleet.Targe
 	return w.look(ctx, c, s)
 }
 
-// tell runs a command of the agent program that has nothing to say.
+// tell runs a command of the agent program that prints no output.
 func (w *agentWork) tell(ctx context.Context, c *bootstrap.Client, args ...string) error {
 	out, err := c.Agent(ctx, args...)
 	if err == nil && out.Code != 0 {

@@ -21,14 +21,14 @@ import (
 	"volant/wire"
 )
 
-// askWithin bounds what one agent that calls the server is asked for.
+// askWithin is the timeout of a request to an outbound agent.
 const askWithin = 2 * time.Minute
 
-// throughServer is in place of the address that such an agent listens at.
+// throughServer is shown instead of the listening address of an outbound agent.
 const throughServer = "server"
 
-// calling looks after the agent of a host that nobody can reach: it calls the server, so
-// there is no SSH, and all goes through the agent itself.
+// calling manages an outbound agent. The host accepts no connections, so all operations go through the
+// agent instead of SSH.
 func (w *agentWork) calling(ctx context.Context, t fleet.Target, s *agentState) error {
 	if w.opt.Action == "keys" || w.opt.Action == "uninstall" {
 		return fmt.Errorf("this host has an outbound agent; run volant-agent %s on the host", w.opt.Action)
@@ -81,7 +81,7 @@ func (w *agentWork) calling(ctx context.Context, t fleet.Target, s *agentState) 
 	return look()
 }
 
-// shell runs a line of the shell through an agent.
+// shell runs a shell command line through an agent.
 func shell(ctx context.Context, l fleet.Link, host, line string, files ...stage.File) error {
 	stdout, stderr, code, err := shellOutput(ctx, l, host, line, files...)
 	if err == nil && code != "0" {

@@ -58,7 +58,7 @@ func onServer(ctx context.Context, p *cli.Session, opt *agentOptions) (err error
 	return err
 }
 
-// enrolHosts prints the command that installs the agent on a host that nobody can reach.
+// enrolHosts prints the command that installs the agent on a host that accepts no inbound connections.
 func enrolHosts(ctx context.Context, p *cli.Session, opt *agentOptions, enrolled *relay.Hosts) error {
 	key, err := server.RelayKey(enrolled.Projects.Dir)
 	if err != nil {

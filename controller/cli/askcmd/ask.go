@@ -65,7 +65,7 @@ func askMain(ctx context.Context, p *cli.Process, args []string) error {
 	return answered(j, &opt, q, answers, time.Since(begun))
 }
 
-// askHosts puts the question to the hosts.
+// askHosts sends the question to the hosts.
 func askHosts(ctx context.Context, p *cli.Session, opt *askOptions, q *ask.Question) (*ask.Answers, error) {
 	r := run.Request{Login: cli.Login(opt.ConnectOptions, opt.BecomeOptions), Inventory: opt.Inventory, Limit: opt.Limit, ExtraVars: opt.ExtraVars}
 	if opt.Forks != nil {

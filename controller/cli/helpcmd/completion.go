@@ -35,7 +35,7 @@ func completionMain(_ context.Context, p *cli.Process, args []string) error {
 		fmt.Fprint(p.Stdout, "#compdef volant "+strings.Join(slices.Sorted(maps.Keys(cli.Aliases)), " ")+"\n"+
 			"autoload -U +X bashcompinit && bashcompinit\n")
 		bashCompletion(p.Stdout, list)
-		// Where zsh loads this by itself, it does so because somebody waits for an answer.
+		// When zsh autoloads this file, a completion is already pending.
 		fmt.Fprint(p.Stdout, "if [ -n \"$CURRENT\" ]; then _bash_complete -o filenames -F _volant; fi\n")
 	default:
 		bashCompletion(p.Stdout, list)
@@ -82,8 +82,8 @@ func takesHosts(c *manual.Command) bool {
 	return slices.ContainsFunc(c.Args, func(a manual.Item) bool { return strings.Trim(a.Term, "[]") == "PATTERN" })
 }
 
-// bashHosts lists the hosts and groups of the inventory that the line names so far, if
-// they are found soon.
+// bashHosts lists the hosts and groups of the inventory that the command line names so far, with a
+// timeout.
 const bashHosts = `_volant_hosts() {
 	local i word program=volant inventory=()
 	[ "${COMP_WORDS[0]##*/}" = volant ] && program=${COMP_WORDS[0]}
@@ -165,7 +165,7 @@ complete -o filenames -F _volant volant %s
 `, strings.Join(slices.Sorted(maps.Keys(cli.Aliases)), " "))
 }
 
-// fishHosts is as bashHosts.
+// fishHosts is bashHosts for fish.
 const fishHosts = `function __volant_hosts
 	set -l inventory
 	set -l words (commandline -opc)

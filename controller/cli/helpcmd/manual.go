@@ -25,10 +25,10 @@ func CommandNames(commands map[string]*cli.Command) []string {
 	return out
 }
 
-// errDescribed ends a command whose options were asked for.
+// errDescribed ends a command that was only asked to describe its options.
 var errDescribed = errors.New("described")
 
-// CommandPage is everything there is to say of a command, called by that name.
+// CommandPage returns the full help page of the command with that name.
 func CommandPage(p *cli.Process, sub, name string) (*manual.Command, error) {
 	do := p.App.Commands[sub]
 	if do == nil || do.Hidden {

@@ -104,7 +104,7 @@ func (c *console) loop(ctx context.Context) error {
 	return ctx.Err()
 }
 
-// prompt says as whom, where and how the next task runs.
+// prompt shows the user, the hosts and the options of the next task.
 func (c *console) prompt() string {
 	hosts, _ := c.Inventory.Select(c.task.Pattern) // none match if it cannot be read
 	text := fmt.Sprintf("%s@%s (%d)[f:%d]", cmp.Or(c.task.User, run.UserName()), c.task.Pattern, len(hosts), c.forks())
@@ -121,7 +121,7 @@ func (c *console) forks() int {
 	return c.Config.Int("DEFAULT_FORKS")
 }
 
-// command does one line, and reports whether to go on.
+// command runs one line, and reports whether to continue.
 func (c *console) command(ctx context.Context, line string) bool {
 	word := line[:len(line)-len(strings.TrimLeft(line, "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789_"))]
 	arg := strings.TrimSpace(line[len(word):])
@@ -189,7 +189,7 @@ func (c *console) run(ctx context.Context, module, args string) {
 	(&tracker{recording: c.recording}).End(c.Process, c.ShowResult(ctx, err), err)
 }
 
-// consoleSettings are the commands that run nothing. Each returns what to say.
+// consoleSettings are the commands that run nothing. Each returns the message to print.
 var consoleSettings = map[string]func(c *console, arg string) string{
 	"cd": func(c *console, arg string) string {
 		if arg == "" || arg == "/" || arg == "*" {
@@ -240,7 +240,7 @@ func forksCommand(c *console, arg string) string {
 	return number(arg, 1, "forks", func(n int) { c.task.Forks = &n })
 }
 
-// number sets a whole number that is at least least.
+// number sets an integer option whose minimum is least.
 func number(arg string, least int, name string, set func(int)) string {
 	n, err := strconv.Atoi(arg)
 	if err != nil || n < least {
@@ -260,7 +260,7 @@ func text(name string, of func(*console) *string) func(*console, string) string 
 	}
 }
 
-// toggle sets a yes or no, and says so after the text of said, if there is one.
+// toggle sets a boolean option. If said is not empty, it prints that text and the new value.
 func toggle(name, said string, of func(*console) *bool) func(*console, string) string {
 	return func(c *console, arg string) string {
 		if arg == "" {

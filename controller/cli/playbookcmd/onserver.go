@@ -57,20 +57,20 @@ func (p *runner) onServer(ctx context.Context, address string, launch func(*clie
 
 const pollEvery = 100 * time.Millisecond
 
-// tellOf says on standard error how a run of a server stands.
+// tellOf prints the status of a server's run on standard error.
 func (p *runner) tellOf(format string, args ...any) {
 	p.Flush()
 	_, _ = fmt.Fprintf(p.Stderr, format+"\n", args...) // nobody reads it
 }
 
-// stopping tells which hosts have not stopped after a run was interrupted.
+// stopping reports the hosts that have not stopped after a run was interrupted.
 type stopping struct {
 	tell  func(format string, args ...any)
 	hosts []string
 	told  time.Time
 }
 
-// stoppingEvery is how often the hosts are named that have not stopped.
+// stoppingEvery is the interval between those reports.
 const stoppingEvery = time.Second
 
 func (s *stopping) line(l record.Line) {
@@ -133,7 +133,7 @@ func (p *runner) showRemote(ctx context.Context, c *client.Client, id string) er
 		err := c.Follow(ctx, id, f)
 		copied <- errors.Join(err, f.Close())
 	}()
-	// How it is shown is known as soon as its hosts are. A run that ended before has none.
+	// The display settings arrive with the hosts. A run that ended earlier has neither.
 	s, err := record.Summarize(path)
 	for over := false; !over && (err != nil || s.Hosts == nil); s, err = record.Summarize(path) {
 		select {

@@ -103,7 +103,7 @@ func (p *runner) begin(opt *playbookOptions) error {
 	return nil
 }
 
-// findPlaybook refuses what is no file and no playbook of a collection.
+// findPlaybook rejects a name that is neither a file nor a playbook of a collection.
 func findPlaybook(j *runner, name string) error {
 	st, err := os.Stat(j.Absolute(name))
 	switch {
@@ -137,7 +137,7 @@ func (p *runner) prepare(ctx context.Context, opt *playbookOptions, r run.Reques
 	if err != nil {
 		return nil, err
 	}
-	// Whoever reads the record of a server wants to know.
+	// A server's record needs this information.
 	_, asked := p.Getenv("VOLANT_JOB")
 	if asked || opt.Report != "" || p.Config.String("VOLANT_REPORT") != "" {
 		r.Explain, r.Inputs = r.Check, p.recording.Inputs(p.Project)

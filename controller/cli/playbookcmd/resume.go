@@ -18,8 +18,8 @@ import (
 	"volant/controller/usererr"
 )
 
-// takeResume takes --resume and the run it names, if any, out of args: what
-// else they say is that run's.
+// takeResume removes --resume and the run it names, if any, from args. The remaining arguments apply
+// to that run.
 func takeResume(args []string) (name string, rest []string, ok bool) {
 	for i, a := range args {
 		value, given := strings.CutPrefix(a, "--resume=")
@@ -37,8 +37,7 @@ func takeResume(args []string) (name string, rest []string, ok bool) {
 	return "", args, false
 }
 
-// resumeMain goes on with a run that was broken off, with the options it was
-// started with and those given now.
+// resumeMain resumes an interrupted run, with its original options and those given now.
 func resumeMain(ctx context.Context, p *cli.Process, t *tracker, name string, args []string) error {
 	var given playbookOptions
 	now := *p

@@ -12,8 +12,7 @@ import (
 	"volant/controller/run"
 )
 
-// TestRunsThatNeverBeganAreOver: what died before any host did anything is no
-// run to go on with.
+// TestRunsThatNeverBeganAreOver: a run that ended before any host did anything cannot be resumed.
 func TestRunsThatNeverBeganAreOver(t *testing.T) {
 	for name, c := range map[string]struct {
 		text  string

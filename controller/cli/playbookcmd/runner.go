@@ -138,7 +138,7 @@ func (p *runner) finish(log *run.Journal, do func(more func(*events.Bus)) (*run.
 	return nil
 }
 
-// forksGiven refuses less than one host at once.
+// forksGiven rejects a number of forks below 1.
 func (p *runner) forksGiven(opt cli.RunOptions) error {
 	forks := p.Config.Int("DEFAULT_FORKS")
 	if opt.Forks != nil {

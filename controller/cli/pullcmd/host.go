@@ -9,10 +9,10 @@ import (
 	"time"
 )
 
-// Host is what this machine is called.
+// Host has the names of this machine.
 type Host struct{ node, Full string }
 
-// resolving is how long the name service may take to tell the domain.
+// resolving is the timeout for looking up the domain name.
 const resolving = 5 * time.Second
 
 // ThisHost finds the names of this machine.

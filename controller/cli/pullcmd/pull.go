@@ -152,7 +152,7 @@ func pull(ctx context.Context, p *cli.Session, opt *pullOptions, host *Host) err
 	if err != nil {
 		return err
 	}
-	// Some look for "changed" in what is said, as we do.
+	// Some scripts search the output for "changed", as this code does.
 	var said bytes.Buffer
 	code, err := p.RunChild(ctx, p.Dir, io.MultiWriter(p.Stdout, &said), p.Stdout, "ansible", args, "ANSIBLE_CALLBACK_RESULT_FORMAT=json", "ANSIBLE_LOAD_CALLBACK_PLUGINS=0", cli.FetchingEnv+"=1")
 	switch {
@@ -222,7 +222,7 @@ func fetchArgs(p *cli.Session, opt *pullOptions, host *Host) ([]string, error) {
 	return append(append(args, pullCommon(opt)...), "all"), nil
 }
 
-// ownPython is the Python of this machine that fetching may need. Nobody has to search for it.
+// ownPython is the local Python that the fetch may need, so that no discovery is necessary.
 func ownPython(p *cli.Session) string {
 	if u, err := p.Modules(nil); err == nil && u != nil && u.Core().Python != "" {
 		return u.Core().Python
@@ -284,8 +284,8 @@ func pullCommon(opt *pullOptions) []string {
 	return args
 }
 
-// pullInventory are the inventories that there are, seen from a directory: some come with
-// the repository.
+// pullInventory returns the inventories that exist, relative to a directory: some are in the
+// repository.
 func pullInventory(p *cli.Session, opt *pullOptions, dir string) []string {
 	var args []string
 	for _, source := range opt.Inventory {

@@ -15,9 +15,8 @@ import (
 // LocalTime formats a time of a journal, in nanoseconds since the epoch.
 func LocalTime(ns int64) string { return time.Unix(0, ns).Format("2006-01-02 15:04:05") }
 
-// FindRun is the name of the run that is called so, of the only one whose name
-// begins so, or of the last that was broken off: only this one is looked for in
-// the files.
+// FindRun returns the run with that name, the only run with that prefix, or the last interrupted run.
+// Only the last case reads the journals.
 func FindRun(p *cli.Session, name string) (string, error) {
 	if name == "last" {
 		return lastBroken(p)
@@ -36,7 +35,7 @@ func FindRun(p *cli.Session, name string) (string, error) {
 	return "", &usererr.Error{Msg: fmt.Sprintf("No resumable run matches %q.", name), Help: "Use --resume without a value to list the runs."}
 }
 
-// lastBroken is the name of the last run that was broken off.
+// lastBroken returns the name of the last interrupted run.
 func lastBroken(p *cli.Session) (string, error) {
 	key, err := p.Identity()
 	if err != nil {

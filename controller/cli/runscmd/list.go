@@ -141,7 +141,7 @@ func withJournals(p *cli.Session, list []*record.Summary, q record.Query) ([]*ru
 	return reports, nil
 }
 
-// fits tells whether a run that only a journal knows is wanted.
+// fits reports whether a run that has only a journal matches the query.
 func (r *runReport) fits(q *record.Query) bool {
 	s := &record.Summary{Run: &record.Run{ID: r.Run, Dir: r.Directory}, Hosts: &record.Hosts{Playbooks: r.Playbooks}, State: record.StateInterrupted}
 	if r.Begun != nil && (!q.Since.IsZero() && r.Begun.Before(q.Since) || !q.Until.IsZero() && r.Begun.After(q.Until)) {
@@ -166,7 +166,7 @@ func recapOfJournal(h *journal.HostEnd) *record.HostRecap {
 	}
 }
 
-// recorded is what a record and, where there is one, the run's journal tell.
+// recorded combines the record of a run with its journal, if it has one.
 func recorded(s *record.Summary, kept *runReport) *runReport {
 	r := &runReport{
 		Run: s.ID, Outcome: s.State, State: string(s.State), Begun: &s.Begun, Directory: s.Dir, Who: s.User, Machine: s.Machine,
@@ -230,7 +230,7 @@ func (r *runReport) took() string {
 	return duration(r.Ended.Sub(*r.Begun))
 }
 
-// duration is a time for people.
+// duration formats a duration for display.
 func duration(d time.Duration) string {
 	switch {
 	case d < time.Second:

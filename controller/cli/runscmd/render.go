@@ -17,7 +17,7 @@ import (
 	"volant/internal/atomicfile"
 )
 
-// ScreenOf is what shows a run again as the terminal did.
+// ScreenOf returns the callback that replays a run as the terminal showed it.
 func ScreenOf(p *cli.Session, s *record.Summary) *record.Replay {
 	d := p.Display
 	callback := "default"
@@ -47,7 +47,7 @@ func ScreenOf(p *cli.Session, s *record.Summary) *record.Replay {
 	return &record.Replay{Bus: bus}
 }
 
-// eachLine gives the lines of a run to do.
+// eachLine calls do for each line of a run's record.
 func eachLine(p *cli.Session, name string, do func(s *record.Summary) func(record.Line) error) error {
 	id, err := findRecord(p, name)
 	if err != nil {
@@ -105,7 +105,7 @@ func ShowEnd(p *cli.Session, end *record.End) {
 	}
 }
 
-// followRun shows a run that goes on, from its beginning to its end.
+// followRun shows a run in progress, from its beginning to its end.
 func followRun(ctx context.Context, j *cli.Session, opt *runsOptions) error {
 	name := "last"
 	if len(opt.Names) > 0 {
@@ -200,7 +200,7 @@ func exportRun(_ context.Context, j *cli.Session, opt *runsOptions) error {
 	return atomicfile.Write(j.Absolute(opt.Names[1]), b, atomicfile.Options{Mode: 0o600})
 }
 
-// importRuns takes over records of elsewhere.
+// importRuns imports records from another controller.
 func importRuns(_ context.Context, j *cli.Session, opt *runsOptions) error {
 	if j.StateDir() == "" {
 		return run.ErrNoStateDir

@@ -67,8 +67,7 @@ type runsOptions struct {
 	Names  []string `arg:"" optional:"" sep:"none" help:"Arguments of the action: runs (an ID, a prefix or last), a host or files."`
 }
 
-// runsActions are what volant runs can do besides listing, with the names that each
-// wants.
+// runsActions are what volant runs can do besides listing, with the names that each takes.
 var runsActions = map[string]struct {
 	least, most int
 	do          func(ctx context.Context, j *cli.Session, opt *runsOptions) error

@@ -18,7 +18,7 @@ import (
 	"volant/controller/usererr"
 )
 
-// findRecord finds the run on record that is called so.
+// findRecord finds a recorded run by name.
 func findRecord(p *cli.Session, name string) (string, error) {
 	id, err := records(p).Find(name)
 	if err != nil {
@@ -27,7 +27,7 @@ func findRecord(p *cli.Session, name string) (string, error) {
 	return id, nil
 }
 
-// showRun tells what a run did.
+// showRun prints what a run did.
 func showRun(_ context.Context, j *cli.Session, opt *runsOptions) error {
 	id, err := findRecord(j, opt.Names[0])
 	if err != nil {
@@ -145,7 +145,7 @@ const (
 	shownTasks = 5  // slowest ones
 )
 
-// printReport writes what happened: first what needs a look.
+// printReport prints the report of a run, problems first.
 func printReport(w io.Writer, r *record.Report, report *runReport, allFiles bool) error {
 	b := &strings.Builder{}
 	findings := func(title string, list []*record.Finding) {
@@ -217,7 +217,7 @@ func someHosts(hosts []string) string {
 	return fmt.Sprintf("%d hosts: %s and others", len(hosts), record.Cell(strings.Join(hosts[:shownHosts], ", ")))
 }
 
-// diffRuns tells what came out differently in the second run.
+// diffRuns prints how the results of the second run differ.
 func diffRuns(_ context.Context, j *cli.Session, opt *runsOptions) error {
 	var both [2]*record.Report
 	for i, name := range opt.Names {
@@ -247,7 +247,7 @@ func diffRuns(_ context.Context, j *cli.Session, opt *runsOptions) error {
 	return t.Flush()
 }
 
-// hostRuns shows the last result of each playbook on a host, and since when it is so.
+// hostRuns shows the last result of each playbook on a host, and since when it has had that result.
 func hostRuns(_ context.Context, j *cli.Session, opt *runsOptions) error {
 	q, err := opt.query(time.Now())
 	if err != nil {

@@ -24,7 +24,7 @@ import (
 	"volant/internal/source"
 )
 
-// backupServer writes the data directory into one encrypted file. The server may run.
+// backupServer writes the data directory into one encrypted file. The server may be running.
 func backupServer(ctx context.Context, j *cli.Session, dir string, opt *serveOptions) error {
 	name := opt.Files[0]
 	if name == standardStream {

@@ -13,8 +13,7 @@ import (
 	"volant/controller/server/settings"
 )
 
-// admitAdministrator prints a link with which somebody is an administrator. The server may
-// run.
+// admitAdministrator prints a link that grants administrator access. The server may be running.
 func admitAdministrator(ctx context.Context, j *cli.Session, dir string, opt *serveOptions) (err error) {
 	set, err := settings.Read(dir)
 	if err != nil {

@@ -17,8 +17,8 @@ import (
 	"volant/controller/server/settings"
 )
 
-// convertJobs makes a volant.yml of a backup of Semaphore or an export of AWX. Without a
-// folder it is printed. What has no counterpart is said on standard error.
+// convertJobs makes a volant.yml of a backup of Semaphore or an export of AWX. Without a folder it is
+// printed. Anything without a counterpart is reported on standard error.
 func convertJobs(_ context.Context, j *cli.Session, _ string, opt *serveOptions) error {
 	name := opt.Files[0]
 	text, err := readConverted(j, name)

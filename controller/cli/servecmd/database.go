@@ -25,7 +25,7 @@ func ServerDatabase(ctx context.Context, dir string, set *settings.Settings, fla
 	return server.OpenExistingDatabase(ctx, dir, set, os.Environ(), flag)
 }
 
-// exportServer writes the database and the records into one file. The server may run.
+// exportServer writes the database and the records into one file. The server may be running.
 func exportServer(ctx context.Context, j *cli.Session, dir string, opt *serveOptions) (err error) {
 	if opt.Files[0] == standardStream {
 		return &cli.Exit{Code: run.CodeUsage, Err: errors.New("cannot write an export to standard output; specify a file")}

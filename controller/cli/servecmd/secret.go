@@ -39,7 +39,7 @@ type secretWork struct {
 	projects []string
 }
 
-// changeSecrets seals secrets, lists or removes them. The server may run.
+// changeSecrets seals secrets, lists or removes them. The server may be running.
 func changeSecrets(ctx context.Context, j *cli.Session, dir string, opt *serveOptions) error {
 	action, ok := secretActions[opt.Files[0]]
 	if !ok {

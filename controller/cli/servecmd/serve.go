@@ -86,7 +86,7 @@ func ServerDir(p *cli.Session, given string) (string, error) {
 	return p.Absolute(dir), nil
 }
 
-// serve answers browsers until it is interrupted.
+// serve serves HTTP requests until it is interrupted.
 func serve(ctx context.Context, p *cli.Session, dir string, opt *serveOptions) (err error) {
 	reload := make(chan os.Signal, 1)
 	signal.Notify(reload, syscall.SIGHUP)

@@ -12,7 +12,7 @@ import (
 	"volant/controller/union"
 )
 
-// installOffline is setup without internet.
+// installOffline runs setup without network access.
 func installOffline(ctx context.Context, p *cli.Session, s *union.Setup, dir string) error {
 	if path := filepath.Join(p.Absolute(dir), lock.Name); exists(path) {
 		return installLocked(ctx, p, s, path)
@@ -26,7 +26,7 @@ func installOffline(ctx context.Context, p *cli.Session, s *union.Setup, dir str
 	return nil
 }
 
-// bundle writes the archive that such a setup is done from.
+// bundle writes the archive for an offline setup.
 func bundle(ctx context.Context, p *cli.Session, s *union.Setup, file, requirements string) error {
 	if requirements != "" {
 		requirements = p.Absolute(requirements)

@@ -29,7 +29,7 @@ func galaxyMain(_ context.Context, p *cli.Process, args []string) error {
 	return PassOn(p, args)
 }
 
-// PassOn becomes ansible-core's own command of the name that this program was called by.
+// PassOn replaces this process with the ansible-core command whose name this program was called by.
 func PassOn(p *cli.Process, args []string) error {
 	j, err := cli.Configure(p, 0)
 	if err != nil {

@@ -44,6 +44,6 @@ func installRequirements(ctx context.Context, p *cli.Session, file, into, instal
 	if err := cmd.Run(); err != nil {
 		return fmt.Errorf("cannot install the requirements in %s: %w", file, err)
 	}
-	// Many files name ansible, too. The one that Volant follows is the one it found.
+	// Many files also list ansible. Volant keeps using the installation that it found.
 	return os.RemoveAll(filepath.Join(packages, "ansible"))
 }

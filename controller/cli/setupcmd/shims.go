@@ -11,8 +11,8 @@ import (
 	"volant/controller/cli"
 )
 
-// shimsMain writes links named as ansible-core's commands into a directory, so
-// that whoever calls those runs Volant. Those that Volant leaves to ansible-core start its own.
+// shimsMain creates links with the names of ansible-core's commands in a directory, so that those
+// commands run Volant. Commands that Volant does not implement start ansible-core's.
 func shimsMain(_ context.Context, p *cli.Process, args []string) error {
 	var opt struct {
 		Dir string `arg:"" help:"Directory for the links. It is created if necessary."`

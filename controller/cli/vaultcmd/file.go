@@ -23,7 +23,7 @@ import (
 	"volant/internal/py/value"
 )
 
-// path is a file's real path; - stays.
+// path returns a file's real path, or "-" unchanged.
 func (r *vaultRun) path(name string) string {
 	if name == "-" {
 		return name
@@ -56,8 +56,7 @@ func (r *vaultRun) read(name, shown string) ([]byte, error) {
 	return data, nil
 }
 
-// write puts data into a file, which nobody else may read then. shred destroys
-// what the file held before.
+// write writes data to a file that only its owner may read. shred destroys the previous content.
 func (r *vaultRun) write(data []byte, path string, shred bool) error {
 	return r.put(data, path, atomicfile.Options{Mode: 0o600, Anew: true, Shred: shred, Sync: true})
 }
@@ -85,7 +84,7 @@ func (r *vaultRun) put(data []byte, path string, opt atomicfile.Options) error {
 	return cli.PlainError("Unable to write to temporary vault file: %s", value.OSError(err, path))
 }
 
-// withEditor lets the operator edit text and returns what it became.
+// withEditor lets the operator edit text and returns the result.
 func (r *vaultRun) withEditor(ctx context.Context, name string, text []byte) (edited []byte, err error) {
 	base := r.c.String("DEFAULT_LOCAL_TMP")
 	if err := os.MkdirAll(base, 0o700); err != nil {

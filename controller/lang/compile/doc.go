@@ -1,4 +1,4 @@
-// Package compile makes one numbered list of steps of a play: fact gathering,
+// Package compile turns a play into one numbered list of steps: fact gathering,
 // pre_tasks, roles, tasks, post_tasks, with a handler flush after each part.
 // Every host walks the same list; blocks are spans over it, and rescue, always
 // and handlers are jumps (see Cursor). Dynamic includes and handler flushes

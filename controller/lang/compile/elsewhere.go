@@ -48,7 +48,7 @@ var variables = []struct{ kind, name string }{
 	{"connection", "ansible_connection"}, {"become", "ansible_become_method"}, {"shell", "ansible_shell_type"},
 }
 
-// reached judges the variables of a play or task that name plugins.
+// reached checks the variables of a play or task that name plugins.
 func (f *preflight) reached(t *playbook.Task, vars *value.Dict, become bool) {
 	for _, v := range variables {
 		if v.kind == "become" && !become {
@@ -65,7 +65,7 @@ func (f *preflight) reached(t *playbook.Task, vars *value.Dict, become bool) {
 	}
 }
 
-// elsewhere judges what a play uses that nothing in it names.
+// elsewhere checks the plugins that a play uses without naming them.
 func (f *preflight) elsewhere(p *playbook.Play) {
 	f.reached(nil, p.Vars, f.needs.Become)
 	r, ok := f.support.(Reacher)
@@ -95,7 +95,7 @@ func Strategy(name string) string {
 	return name
 }
 
-// strategy judges a strategy, and says what one of Mitogen's means.
+// strategy checks a strategy, and reports which built-in one replaces a Mitogen strategy.
 func (f *preflight) strategy(name, from string, pos value.Pos) {
 	if own := Strategy(name); own != name && !f.seen["strategy "+name] {
 		f.report(nil, "strategy", name, "", true, pos)

@@ -13,8 +13,8 @@ import (
 	"volant/internal/py/value"
 )
 
-// CheckMode tells of which tasks check mode cannot say what they would do: it skips some,
-// and others depend on what those would have found. It is told the tasks in their order.
+// CheckMode finds the tasks whose effects check mode cannot predict: those that it skips, and those
+// that depend on their results. It must get the tasks in order.
 type CheckMode struct {
 	Names  *Catalog
 	Strict bool // strict_check is set
@@ -63,7 +63,7 @@ func (c *CheckMode) Unjudged(t *playbook.Task, kw playbook.Keywords) string {
 	return why
 }
 
-// runsAnyway tells whether check mode does not count for the task.
+// runsAnyway reports whether the task runs normally in check mode.
 func runsAnyway(kw playbook.Keywords) bool {
 	v, set := kw.Get(playbook.CheckMode) // without a value, it is false
 	if !set || playbook.MaybeTemplate(v) {
@@ -136,7 +136,7 @@ func (c *CheckMode) depends(t *playbook.Task, kw playbook.Keywords, registered [
 	return found
 }
 
-// variablesOf gives the names in an expression to do, not those of attributes.
+// variablesOf calls do for each name in an expression, except those of attributes.
 func variablesOf(s string, do func(name string)) {
 	prev := byte(0)
 	for i := 0; i < len(s); {
@@ -163,8 +163,8 @@ func variablesOf(s string, do func(name string)) {
 	}
 }
 
-// ChecksMode tells whether an action or module works in check mode, as far as its text
-// says so. The others are skipped there.
+// ChecksMode reports whether an action or module supports check mode, as far as its source shows.
+// Check mode skips the others.
 func (c *Catalog) ChecksMode(resolved string, collections []string) bool {
 	if c.Union == nil || resolved == "" {
 		return true
@@ -190,8 +190,8 @@ func (c *Catalog) ChecksMode(resolved string, collections []string) bool {
 	return known
 }
 
-// checksMode reads it off the code of a module, or off its documentation where an action
-// does the work.
+// checksMode determines this from the code of a module, or from its documentation if an action does
+// the work.
 func checksMode(text []byte) bool {
 	if i := bytes.Index(text, []byte("\n    check_mode:")); i >= 0 { // of the attributes in its documentation
 		_, support, ok := bytes.Cut(text[i:], []byte("support:"))

@@ -1,5 +1,5 @@
-// Package jinja is the template language: Jinja2 3.1 as ansible-core's
-// environment speaks it, parsed to an AST with positions and compiled to
+// Package jinja implements the template language: Jinja2 3.1 as ansible-core
+// configures it, parsed to an AST with positions and compiled to
 // closures over values in Python's shape (package value). It knows nothing of
 // playbooks: variables come through a Resolver, filters, tests and globals
 // through a Table, and what a *value.Template inside data means is decided by

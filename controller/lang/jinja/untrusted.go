@@ -18,8 +18,8 @@ import (
 type taint struct {
 	untrusted *bool // Render.Untrusted, or unasked
 	unasked   bool
-	// spoilt: text of a host was put into a container or namespace of the
-	// template, so that all of its own names may hold some.
+	// spoilt: text of a host was put into a container or namespace of the template, so any of its
+	// local names may hold some.
 	spoilt bool
 	// slashes: text of a host that has a slash was put into the output, see
 	// trust.KeepPath.

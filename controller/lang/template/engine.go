@@ -1,5 +1,5 @@
-// Package template has what ansible-core adds to Jinja: its filters, tests and
-// lookups, variables that are templates themselves, conditionals and `omit`.
+// Package template implements what ansible-core adds to Jinja: its filters, tests and lookups,
+// variables that are templates themselves, conditionals and `omit`.
 //
 // Only a *value.Template is ever rendered; every other string is data. An
 // Engine serves a run; a Scope is one task on one host and renders for it.
@@ -82,7 +82,7 @@ type Options struct {
 	Overrides func(kind, name string) bool
 	// Masker gets the secrets that filters and lookups register or read; may be nil.
 	Masker *masking.Masker
-	// Read is told of each file that templates and lookups read; nil for nobody.
+	// Read is called for each file that templates and lookups read. May be nil.
 	Read func(path string, digest func() [32]byte)
 	// Acted is told that a lookup ran which may have changed something, such as one that
 	// runs a program. May be nil.
@@ -181,8 +181,8 @@ type ScopeOptions struct {
 	Sink usererr.Sink
 	// Trust names variables whose text the operator trusts here, whoever sent it.
 	Trust []string
-	// Source says where a variable that a managed host sent came from, in words
-	// that follow its name; "" when nobody knows. May be nil.
+	// Source says where a variable that a managed host sent came from, in words that follow its name;
+	// "" if that is unknown. May be nil.
 	Source func(variable string) string
 	// Reads is told of each variable that is read: of another host, or of the scope's own if host
 	// is "". A fact has the prefix ansible_. May be nil.
@@ -211,7 +211,7 @@ type Scope struct {
 	mark bool
 	// source is the last variable that was read of what a managed host sent.
 	source string
-	// saw says that a render that is over did.
+	// saw says that a finished render read such data.
 	saw     bool
 	depth   int
 	at      value.Pos   // of the template being rendered

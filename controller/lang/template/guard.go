@@ -8,9 +8,9 @@ import (
 	"volant/internal/py/value"
 )
 
-// A managed host must never choose what the controller reads or runs. What a
-// lookup reads is checked here, at the last moment: when options, separators and
-// directories to search were taken apart, and the name of one file is left.
+// A managed host must never choose what the controller reads or runs. What a lookup reads is checked
+// here, as late as possible: after options, separators and search directories have been parsed, when
+// only the name of one file remains.
 
 // MayRead returns an error when a managed host chose a controller file. name is
 // the file's name as it is looked for, from the texts it was taken out of, who

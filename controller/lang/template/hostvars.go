@@ -20,7 +20,7 @@ var (
 // TypeName implements jinja.Object.
 func (h *hostVars) TypeName() string { return "HostVars" }
 
-// Item implements jinja.Indexer. A host nobody knows is undefined.
+// Item implements jinja.Indexer. An unknown host is undefined.
 func (h *hostVars) Item(_ *jinja.Context, key any) (any, bool, error) {
 	name, ok := value.Text(key)
 	if !ok {

@@ -19,7 +19,7 @@ func (s *Scope) withhold(plugin string) *value.Undefined {
 	return &value.Undefined{Hint: plugin + " was not run"}
 }
 
-// readsSecrets tells whether what a lookup gives is not for everybody.
+// readsSecrets reports whether the result of a lookup is confidential.
 func readsSecrets(l *LookupCall) bool {
 	if base := l.Name[strings.LastIndexByte(l.Name, '.')+1:]; base == "env" {
 		for _, t := range l.Terms {

@@ -50,7 +50,7 @@ func (t *table) own(kind, name string, builtin bool) (string, bool) {
 	return name, !builtin || t.overrides != nil && t.overrides(kind, name)
 }
 
-// short takes the prefixes off that name what is built in.
+// short removes the prefixes of built-in names.
 func short(name string) (string, bool) {
 	if s, ok := strings.CutPrefix(name, "ansible.builtin."); ok {
 		return s, true
@@ -110,7 +110,7 @@ type Row struct {
 	Differs    string // what is not as in ansible-core, "" when nothing
 }
 
-// differences are what we do otherwise, on purpose.
+// differences are the intentional differences from ansible-core.
 var differences = map[string]string{
 	"filter union":                "text keeps the order of first appearance; ansible-core's order of text changes from run to run",
 	"filter intersect":            "text keeps the first list's order",

@@ -1,7 +1,6 @@
-// Package trust tells the operator's own text from text that a managed host
-// sent. A host must never choose what the controller reads or runs, but the
-// names that stand in playbooks, inventories and variables are the operator's
-// wherever they travel: through loops, registered results, filters and lookups.
+// Package trust distinguishes the operator's own text from text that a managed host sent. A host must
+// never choose what the controller reads or runs. Names that are written in playbooks, inventories and
+// variables stay trusted when they pass through loops, registered results, filters and lookups.
 //
 // The operator's texts are copied to memory that this package knows (Arena, Keep). A
 // string in Go is an address and a length. Both stay the same when the string is put
@@ -27,8 +26,7 @@ type block struct {
 	start, end uintptr
 	path       bool  // it holds a text of KeepPath instead
 	tags       *Tags // of all its texts; may be nil
-	// first is gone once nothing refers to the block any more. Its address may
-	// then be that of something else.
+	// first becomes nil once nothing refers to the block. Its address may then be reused.
 	first weak.Pointer[byte]
 }
 
@@ -65,7 +63,7 @@ func newBlock(size int, path bool, tags *Tags) []byte {
 	return buf
 }
 
-// forget takes a block that is gone out of the index.
+// forget removes a garbage-collected block from the index.
 func forget(b block) {
 	for page := b.start >> pageBits; page <= (b.end-1)>>pageBits; page++ {
 		s := &index[page%shards]
@@ -88,8 +86,8 @@ func forget(b block) {
 	}
 }
 
-// Known reports whether text is the operator's own, whole as it was kept. The
-// empty text says nothing and is always known.
+// Known reports whether text is a complete text of the operator, as it was kept. The empty text is
+// always known.
 func Known(text string) bool {
 	known, path := find(text)
 	return known && !path

@@ -13,8 +13,8 @@ import (
 // typeKey tells what a mapping of a cached file stands for.
 const typeKey = "__ansible_type"
 
-// encodeFacts are facts as a cached file has them. What would be read as more
-// than data is left out: no host may write it.
+// encodeFacts encodes facts for a cache file. It omits keys that would be read as more than data,
+// which a host must not be able to write.
 func encodeFacts(facts *value.Dict, plain bool) ([]byte, error) {
 	inner, err := pyjson.Append(nil, untyped(facts, !plain))
 	if err != nil || plain {
@@ -76,8 +76,8 @@ func decodeFacts(b []byte, plain bool) (*value.Dict, error) {
 	return facts, nil
 }
 
-// typed is v with what mappings of a type stand for in their place. A text keeps
-// its origin. Whether it was trusted is forgotten: facts are data.
+// typed returns v with typed mappings replaced by the values that they encode. A text keeps its origin
+// but not its trust: facts are data.
 func typed(v any) any {
 	switch v := v.(type) {
 	case *value.Dict:

@@ -1,7 +1,6 @@
-// Package vars finds the value of a variable for a task on a host. It has the
-// variables of the inventory and the play, the magic variables, and what a run
-// learns of its hosts: facts, set_fact, registered results and include_vars. It
-// also remembers which of them a managed host sent.
+// Package vars finds the value of a variable for a task on a host. It holds the variables of the
+// inventory and the play, the magic variables, and those that a run sets: facts, set_fact, registered
+// results and include_vars. It also tracks which of them a managed host sent.
 //
 // The layers are shared dicts, in ansible-core's order of precedence. The first that
 // has the name counts:
@@ -102,8 +101,8 @@ func New(opt Options) *Store {
 	return s
 }
 
-// Quiet returns a Store of the same inventory that says nothing of what it finds
-// and knows no facts, to look ahead with.
+// Quiet returns a Store of the same inventory that reports no messages and has no facts, for looking
+// ahead.
 func (s *Store) Quiet() *Store {
 	opt := s.opt
 	opt.Sink, opt.Cache, opt.Dirs = usererr.Discard, nil, s.opt.Dirs.Quiet()
@@ -133,8 +132,8 @@ func (s *Store) Inherit(earlier *Store) {
 // Extra are the variables of -e. They must not be changed while tasks run.
 func (s *Store) Extra() *value.Dict { return s.extra }
 
-// Change runs f with the inventory to itself; every host's layers are built
-// again afterwards.
+// Change runs f with exclusive access to the inventory. The layers of every host are rebuilt
+// afterward.
 func (s *Store) Change(f func(inv *inventory.Inventory)) {
 	s.invMu.Lock()
 	defer s.invMu.Unlock()
@@ -145,10 +144,10 @@ func (s *Store) Change(f func(inv *inventory.Inventory)) {
 // Distrust has every variable of that name count as text of a managed host.
 func (s *Store) Distrust(name string) { s.distrusted.set(name, nil, true) }
 
-// Renew has vars plugins asked again.
+// Renew discards the cached results of vars plugins.
 func (s *Store) Renew() { s.opt.Dirs.Renew() }
 
-// Inventory runs f while nobody changes the inventory.
+// Inventory runs f while the inventory cannot change.
 func (s *Store) Inventory(f func(inv *inventory.Inventory)) {
 	s.invMu.RLock()
 	defer s.invMu.RUnlock()

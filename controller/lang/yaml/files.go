@@ -40,7 +40,7 @@ type Files struct {
 	Seen func(path string, data []byte)
 	// Secret, when set, is told what an encrypted file holds.
 	Secret func(v any)
-	// Done, when closed, ends the waiting for pipes; nil waits for ever.
+	// Done, when closed, ends the waiting for pipes; nil waits forever.
 	Done <-chan struct{}
 	// NoFastPaths turns off Prefetch, and has files read where their metadata would be compared.
 	NoFastPaths bool
@@ -63,7 +63,7 @@ type loaded struct {
 	stream    bool      // a pipe or device, which can be read only once
 }
 
-// notes keeps what was to be said of a file until somebody wants to hear it.
+// notes buffers the messages about a file until they are reported.
 type notes []func(usererr.Sink)
 
 func (n *notes) Warning(err error) {
@@ -141,7 +141,7 @@ func (f *Files) options(file string, redacted bool, sink usererr.Sink) Options {
 	return o
 }
 
-// text is Read for what is to be text: that it is none is said.
+// text is Read for a text file. It fails for content that is not text.
 func (f *Files) text(path string, sink usererr.Sink) (data []byte, encrypted bool, err error) {
 	data, encrypted, err = f.Read(path)
 	if err == nil && sink != nil && !utf8.Valid(data) {

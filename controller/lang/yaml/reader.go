@@ -6,12 +6,11 @@ import (
 	"unicode/utf8"
 )
 
-// mark is U+FEFF: a byte order mark in front of a text, anywhere else a blank
-// of no width.
+// mark is U+FEFF: a byte order mark at the start of a text, and a zero-width space elsewhere.
 var mark = []byte("\ufeff")
 
-// readable returns data as the parser takes it, or what in it is no YAML for
-// libyaml's reader.
+// readable returns data in the form that the parser accepts, or the error that libyaml's reader would
+// report.
 func readable(data []byte) ([]byte, error) {
 	if err := checkEncoding(data); err != nil {
 		return nil, err
@@ -22,9 +21,9 @@ func readable(data []byte) ([]byte, error) {
 	return blankMarks(data)
 }
 
-// blankMarks makes a blank of each mark that begins a line without content, as
-// files have that were joined. libyaml does so with each mark that begins a
-// line; in front of content that makes another indent, and is refused here.
+// blankMarks replaces each mark that begins an otherwise empty line with a space. Concatenated files
+// have such marks. libyaml does this for every mark that begins a line; before content that changes
+// the indentation, so it is rejected here.
 func blankMarks(data []byte) ([]byte, error) {
 	copied := false
 	for at := 1; ; {

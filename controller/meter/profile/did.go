@@ -7,7 +7,7 @@ import (
 	"volant/internal/stopwatch"
 )
 
-// did is what was asked of hosts.
+// did counts the requests to hosts.
 type did struct {
 	ways           map[string]int // how sub-tasks ran -> how many
 	subTasks       int
@@ -27,7 +27,7 @@ func (d *did) add(o *did) {
 	d.received += o.received
 }
 
-// moved says how many bytes of files travelled; empty when none did.
+// moved describes how many bytes of files were transferred. It is empty if none were.
 func (d *did) moved() string {
 	out := ""
 	if d.sent > 0 {
@@ -39,7 +39,7 @@ func (d *did) moved() string {
 	return out
 }
 
-// size is a number of bytes for people.
+// size formats a number of bytes for display.
 func size(n int64) string {
 	switch {
 	case n < 10_000:

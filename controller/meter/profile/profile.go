@@ -15,7 +15,7 @@ import (
 	"volant/internal/stopwatch"
 )
 
-// began is when the process did.
+// began is the start time of the process.
 var began = time.Now()
 
 // phases are where the time of a host went, in the order shown.
@@ -69,7 +69,7 @@ type Profile struct {
 	trips, slowTrips int // sub-tasks that were sent, and those with slow round trips
 }
 
-// ended is a host done with the step in progress.
+// ended notes that a host has finished the current step.
 type ended struct {
 	host string
 	took time.Duration
@@ -296,7 +296,7 @@ func (p *Profile) json(w io.Writer) {
 	fmt.Fprintln(w, strings.ToValidUTF8(events.Dump(doc, -1, false), "?"))
 }
 
-// secs is a duration for people.
+// secs formats a duration for display.
 func secs(d time.Duration) string {
 	switch {
 	case d < time.Second:

@@ -139,8 +139,7 @@ func contentName(dir, path string) string {
 	return path
 }
 
-// keyed is a digest that nobody can make without the key. Else short secrets could be
-// guessed.
+// keyed returns a keyed digest. With a plain one, short secrets could be guessed.
 func keyed(key, text []byte) string {
 	mac := hmac.New(sha256.New, key)
 	mac.Write(text)

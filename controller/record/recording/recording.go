@@ -61,7 +61,7 @@ type Recording struct {
 	early func() []events.Message
 }
 
-// sending is a record on its way to a server.
+// sending is a record that is being sent to a server.
 type sending struct {
 	cancel context.CancelFunc
 	ended  chan struct{} // closed when the record is whole
@@ -96,7 +96,7 @@ func (c *Recording) start(env run.Surroundings, command string, args []string, i
 		c.secrets.AddDocument(text)
 	}
 	user, _ := env.Getenv("SUDO_USER")
-	// A server tells by these whom it works for.
+	// A server sets these to say on whose behalf the run works.
 	if asked, _ := env.Getenv("VOLANT_REQUESTED_BY"); asked != "" {
 		user = asked
 	}
@@ -197,7 +197,7 @@ func (c *Recording) Report(j *run.Project, given string) error {
 // sentWithin is how long the end of a run waits for the server.
 const sentWithin = time.Second
 
-// end tells that the record is whole, and what became of the sending.
+// end notes that the record is complete, and reports the result of sending it.
 func (s *sending) end() error {
 	if s == nil {
 		return nil
@@ -389,8 +389,8 @@ func (c *Recording) End(env run.Surroundings, code int, err error) string {
 	return text
 }
 
-// lentRecord is the open file of a record that a server has made for this run, and when the
-// run began there; nil for none. What is started from here has neither.
+// lentRecord returns the open file of a record that a server has created for this run, and the run's
+// start time there; nil for none. Child processes inherit neither.
 func lentRecord() (f *os.File, begun time.Time) {
 	fd, err := strconv.ParseUint(os.Getenv(record.FileVariable), 10, 31)
 	if err != nil || fd < 3 {

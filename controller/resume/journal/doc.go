@@ -1,5 +1,5 @@
-// Package journal keeps what a run has done so far in a file, so that another
-// process can go on where the one that ran it was killed.
+// Package journal stores a run's progress in a file, so that another process
+// can resume the run after it was killed.
 //
 // A file is the run's key material sealed with the controller's own key, then
 // frames. A frame holds records, compressed and sealed; a torn or foreign one

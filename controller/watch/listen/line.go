@@ -1,4 +1,5 @@
-// Package listen holds links to the agents of an inventory and reports their hints. A server runs it as
+// Package listen keeps connections to the agents of an inventory and reports their hints. A server
+// runs it as
 //
 //	volant agent listen --scope=SCOPE [-i INVENTORY] [--limit PATTERN] [--playbook-dir DIR] [-e VARS] [vault and connection options]
 //

@@ -1,6 +1,6 @@
 // Package difftest compares the template language with that of an installed
-// ansible-core: it makes up templates, has both sides render them and says
-// where value or error differ. Nothing but its own tests uses it; see
+// ansible-core: it generates templates, renders them with both and reports
+// where the value or error differs. Nothing but its own tests uses it; see
 // docs/reference/templates.md for how to run it longer.
 package difftest
 
