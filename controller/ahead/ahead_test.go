@@ -16,7 +16,7 @@ import (
 
 var agent = ed25519.PublicKey(bytes.Repeat([]byte{7}, ed25519.PublicKeySize))
 
-// host answers as an agent of its own, and notes what it is sent along.
+// host simulates an agent, and records the guesses that it is sent.
 type host struct {
 	readOnly bool
 	guesses  []int
@@ -44,8 +44,8 @@ func (h *host) send(t *testing.T, r *Run, secret bool, req *fleet.Request) {
 	}
 }
 
-// TestGuesses: the requests of the last run go along, up to the first that no agent answers
-// ahead, without what is secret.
+// TestGuesses: the requests of the last run are sent as guesses, without secrets, up to the first that
+// no agent answers ahead.
 func TestGuesses(t *testing.T) {
 	_, key, err := ed25519.GenerateKey(nil)
 	if err != nil {
@@ -118,7 +118,8 @@ func TestSlowRequestsAreNotGuessed(t *testing.T) {
 	}
 }
 
-// TestPasswords: a request is kept without the password, and goes out with the one of the run.
+// TestPasswords: a request is stored without its password, and sent with the password of the current
+// run.
 func TestPasswords(t *testing.T) {
 	_, key, _ := ed25519.GenerateKey(nil)
 	opt := Options{File: File(t.TempDir(), "x"), Key: key}

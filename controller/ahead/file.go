@@ -97,7 +97,7 @@ func load(path string, key ed25519.PrivateKey) *contents {
 	return c
 }
 
-// fill gives the hosts of the file their requests.
+// fill assigns the requests in the file to their hosts.
 func (r *Run) fill(last *contents) {
 	requests := make([]*request, len(last.Requests))
 	for i, k := range last.Requests {
@@ -180,7 +180,7 @@ func (r *Run) Save() error {
 	return atomicfile.Write(r.opt.File, aead.Seal(nil, nil, compress.Encode(plain), nil), atomicfile.Options{Mode: 0o600})
 }
 
-// collect makes the contents of the file.
+// collect builds the contents of the file.
 func (r *Run) collect(names []string) *contents {
 	c := &contents{}
 	requests, lists := map[*request]uint32{}, map[string]uint32{}

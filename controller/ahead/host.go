@@ -79,7 +79,7 @@ func (h *Host) Via(link any) *Host {
 }
 
 // Send makes a request with run, unless its answer was read ahead. secret says that nothing
-// of the request may be kept. early tells whether the answer was read ahead.
+// of the request may be kept. early reports whether the answer was read ahead.
 func (h *Host) Send(ctx context.Context, req *fleet.Request, secret bool, run func(context.Context, *fleet.Request) (*fleet.Answer, error)) (ans *fleet.Answer, early bool, err error) {
 	if h == nil {
 		ans, err = run(ctx, req)
@@ -129,7 +129,7 @@ func (h *Host) Send(ctx context.Context, req *fleet.Request, secret bool, run fu
 	return ans, false, err
 }
 
-// Note voids what was read ahead if a request that was made may have changed something.
+// Note invalidates what was read ahead if a completed request may have changed something.
 func (r *Run) Note(req *fleet.Request, ans *fleet.Answer, err error) {
 	if r == nil {
 		return
@@ -196,8 +196,7 @@ func (h *Host) keep(q *request, agent ed25519.PublicKey) {
 	}
 }
 
-// use returns the answer to a request that was read ahead, nil where there is none that
-// counts.
+// use returns the answer to a request that was read ahead, or nil if there is no valid one.
 func (h *Host) use(ctx context.Context, q *request, password string) *fleet.Answer {
 	w := h.window
 	if w == nil || q == nil || password != w.password {
@@ -257,7 +256,7 @@ func (h *Host) closeWindow() {
 	}
 }
 
-// find looks for the request in the last run, at first from where it is expected.
+// find searches the last run for the request, starting at the expected position.
 func (h *Host) find(q *request) {
 	if q == nil {
 		return
@@ -306,7 +305,7 @@ func (h *Host) guess(q *request, password string) *fleet.Reading {
 	return r
 }
 
-// next are the places of the requests that probably follow, up to the first that acts.
+// next returns the positions of the requests that probably follow, up to the first that acts.
 func (h *Host) next(agent string) []int {
 	var out []int
 	for i := h.at; i < len(h.last) && len(out) < h.size && !h.last[i].acts.Load(); i++ {
@@ -317,7 +316,8 @@ func (h *Host) next(agent string) []int {
 	return out
 }
 
-// places are those of a reading's guesses. Unlike next it ignores acts, which may have been set since the guess.
+// places returns the positions of a reading's guesses. Unlike next it ignores acts, which may have
+// been set since the guess.
 func (h *Host) places(r *fleet.Reading) []int {
 	out := make([]int, 0, len(r.Tasks))
 	for i := h.at; i < len(h.last) && len(out) < len(r.Tasks); i++ {

@@ -83,7 +83,7 @@ func (r *Run) intern(body []byte, place int, password, acts bool) *request {
 	return q
 }
 
-// add makes a request known by the hash of its body. mu is held, or r is not shared yet.
+// add registers a request under the hash of its body. mu is held, or r is not shared yet.
 func (r *Run) add(q *request, sum uint64) {
 	q.acts.Store(q.actedBefore)
 	q.next, r.requests[sum] = r.requests[sum], q

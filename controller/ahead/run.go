@@ -92,8 +92,8 @@ func (r *Run) Host(name string) *Host {
 	return h
 }
 
-// maxAge is how old an answer may be: modules look at the clock, and other people work on hosts,
-// too. A check run acts on no answer, so it accepts older ones if its hosts take long for each task.
+// maxAge is how old an answer may be: modules read the clock, and other users may change hosts. A
+// check run acts on no answer, so it accepts older ones if its hosts take long for each task.
 func (r *Run) maxAge() time.Duration {
 	if !r.opt.Check {
 		return usualAge

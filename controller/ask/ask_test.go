@@ -53,7 +53,7 @@ func TestParse(t *testing.T) {
 	}
 }
 
-// TestNoTemplate: a question is a text, whatever it looks like.
+// TestNoTemplate: a question is never rendered as a template.
 func TestNoTemplate(t *testing.T) {
 	q, err := Parse("/etc/motd contains '{{ lookup(\"pipe\", \"id\") }}{% x %}'")
 	if err != nil {

@@ -53,7 +53,7 @@ var (
 	BasedirOption    = argparse.Option{Names: []string{"--playbook-dir"}, Metavar: "BASEDIR"}
 )
 
-// JoinOptions puts options and groups of options together.
+// JoinOptions concatenates options and groups of options.
 func JoinOptions(parts ...any) []argparse.Option {
 	var out []argparse.Option
 	for _, p := range parts {

@@ -11,7 +11,7 @@ import (
 
 // bufferedStdout is standard output. If the reader has closed it, the run goes on to its
 // end, as with ansible-core. If a write fails for another reason, the command is
-// cancelled and ends with an error, since its output would be incomplete.
+// canceled and ends with an error, since its output would be incomplete.
 type bufferedStdout struct {
 	f      *os.File
 	cancel func()

@@ -81,7 +81,7 @@ func newProject(p *Process) *Session {
 	return j
 }
 
-// questions are how a run asks on this process's terminal.
+// questions returns the prompts of a run on this process's terminal.
 func (p *Session) questions() run.Questions {
 	q := run.Questions{Passphrase: p.passphrases()}
 	t := p.Prompt

@@ -208,8 +208,8 @@ func (r *Runner) onHost(e Event) {
 	}
 }
 
-// write writes an event with what the terminal showed for it. own is its id where it is
-// one that others name.
+// write writes an event with what the terminal showed for it. own is its ID if other events refer to
+// it.
 func (r *Runner) write(event, own, parent string, data *value.Dict) {
 	r.counter++
 	if own == "" {

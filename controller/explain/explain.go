@@ -147,7 +147,7 @@ func (e *explainer) explain(ctx context.Context, r Request) error {
 	return nil
 }
 
-// withhold is told of a plugin that was not run.
+// withhold is called for a plugin that was not run.
 func (e *explainer) withhold(plugin string) {
 	if e.current != nil {
 		e.current.add(Cause{Reason: plugin + " is not run"})

@@ -59,13 +59,14 @@ func (r *Reading) begin(c *conn, id wire.TaskID) []byte {
 	return g.encoded
 }
 
-// guesses are the latest that were encoded. Most hosts of a play get the same.
+// guesses are the most recently encoded guesses. Most hosts of a play get the same ones.
 type guesses struct {
 	tasks   [][]byte
 	encoded []byte
 }
 
-// follow makes a slot available whose sub-task is done, once what is read ahead has come.
+// follow makes the slot of a finished sub-task available, once the answers that are read ahead have
+// arrived.
 func (c *conn) follow(s *slot, r *Reading) {
 	if r == nil || !r.sentOver(c) {
 		c.put(s)
@@ -208,15 +209,14 @@ func (r *Reading) Answer(ctx context.Context, i int) *Answer {
 	}
 }
 
-// Count is how many answers have come so far.
+// Count returns how many answers have arrived so far.
 func (r *Reading) Count() int {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	return r.count
 }
 
-// Use tells the agent, with the next sub-task or in a while, that answer i took the place of
-// a request.
+// Use tells the agent, with the next sub-task or after a delay, that answer i replaced a request.
 func (r *Reading) Use(i int) {
 	r.mu.Lock()
 	c, id := r.c, r.id

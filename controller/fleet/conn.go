@@ -17,8 +17,8 @@ import (
 const (
 	helloTimeout   = 5 * time.Second
 	holdWelcomeFor = time.Second // agents wait 15 s for it
-	// An Ack that no Task carried is sent alone after a while. With many hosts it takes longer
-	// until each gets its next Task.
+	// An Ack that no Task has carried is sent separately after a delay. With many hosts it takes
+	// longer until each gets its next Task.
 	minAckDelay     = time.Second
 	ackDelayPerHost = 3 * time.Millisecond
 	maxAckDelay     = 30 * time.Second
@@ -75,12 +75,12 @@ type slot struct {
 	s session.Stream
 	r *frame.Reader
 	w *frame.Writer
-	// pulled: its Pull was read, with what was read ahead in front of it.
+	// pulled: its Pull was read, and so were the read-ahead answers before it.
 	pulled bool
 }
 
 // handshake performs the handshake on a new connection. The link is up only when the agent's first
-// frame has arrived. A parallel attempt stops if still reports that it is no longer needed.
+// frame has arrived. An attempt to replace a link stops if suspected reports false.
 func (f *Fleet) handshake(ctx context.Context, quic session.Conn, sshConnection string, suspected func() bool) (*conn, error) {
 	ctx, cancel := context.WithTimeoutCause(ctx, helloTimeout, errors.New("the agent does not respond"))
 	defer cancel()
@@ -148,7 +148,7 @@ func (c *conn) releaseWelcome() {
 	}
 }
 
-// versionError says that the agent speaks another protocol: it is replaced over SSH.
+// versionError means that the agent uses another protocol version. It is then replaced over SSH.
 type versionError struct{ agent *wire.Hello }
 
 func (e *versionError) Error() string {
@@ -170,7 +170,7 @@ func (c *conn) send(messages ...wire.Message) {
 
 // accept takes the slots the agent opens, until the connection or the fleet ends.
 func (c *conn) accept(ctx context.Context) {
-	// A connection that comes up while the fleet closes gets no Goodbye.
+	// A connection that is established while the fleet closes gets no Goodbye.
 	defer context.AfterFunc(c.f.ctx, func() { _ = c.quic.Close(session.CodeDone, "") })()
 	n := 0
 	for {

@@ -112,7 +112,7 @@ func ForgetChoice(ctx context.Context, stateDir string, t Target) error {
 	return pinStore{dir: stateDir}.removeChoice(k)
 }
 
-// HasFallbacks reports whether Agentless may be true for any host. It costs next to nothing.
+// HasFallbacks reports whether Agentless may be true for any host. It is cheap.
 func (f *Fleet) HasFallbacks() bool { return f.choices.exist.Load() }
 
 // Agentless reports, without connecting, whether Link is known to return ErrAgentless for t.

@@ -11,7 +11,7 @@ const (
 	heapPerLink = 56 << 10
 )
 
-// Expect tells how many hosts are about to be worked on.
+// Expect announces how many hosts are about to be used.
 func (f *Fleet) Expect(hosts int) {
 	f.expected.Store(int64(hosts))
 	if hosts >= manyFrom && !f.cfg.NoFastPaths {

@@ -14,8 +14,8 @@ const (
 	maxExcused = 5
 )
 
-// overload notices when a timeout says little about a host: this process was not run in time, or
-// even the handshakes that succeeded were slow.
+// overload detects when a timeout is not the host's fault: this process was not scheduled in time, or
+// even the successful handshakes were slow.
 type overload struct {
 	tick, noticed atomic.Pointer[time.Time] // the last of each
 }

@@ -68,8 +68,8 @@ func (d *dialer) anyWay(ctx context.Context, p *pin) (*conn, error) {
 	}, relayed)
 }
 
-// relayWithin bounds the wait for the relay, whose agents may still be coming back after a
-// start.
+// relayWithin bounds the wait for the relay, whose agents may still be reconnecting after it has
+// started.
 const relayWithin = 45 * time.Second
 
 // relayError says why the relay does not lead to an agent.

@@ -9,7 +9,7 @@ import (
 	"time"
 )
 
-// TestServerAway: the first link to a host that calls waits for the server, but not for long.
+// TestServerAway: the first link to an outbound agent waits a limited time for the server.
 func TestServerAway(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		agent, key, _ := ed25519.GenerateKey(nil)

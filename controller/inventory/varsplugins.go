@@ -81,7 +81,7 @@ type answer struct {
 	err  error
 }
 
-// ask asks the plugins, once for each query until Renew.
+// ask calls the plugins, once for each query until Renew.
 func (d *VarsDirs) ask(q VarsQuery) ([]*value.Dict, error) {
 	names := []string{q.Path, ""}
 	if q.Host != nil {

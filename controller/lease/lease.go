@@ -13,7 +13,7 @@ import (
 // Variable is the environment variable with the Grant of a run, as JSON.
 const Variable = "VOLANT_LEASE"
 
-// Grant is what a run is told of its lease when it starts.
+// Grant describes the lease of a run when it starts.
 type Grant struct {
 	File  int        `json:"file"` // descriptor of the file with the State
 	Fence wire.Fence `json:"fence"`
@@ -22,7 +22,7 @@ type Grant struct {
 // ErrLost is why a run stops itself.
 var ErrLost = errors.New("the run stopped because its server lost the lease or did not recover")
 
-// poll is the interval at which the file is read in the background.
+// poll is the interval at which the file is polled.
 const poll = 200 * time.Millisecond
 
 // Lease is the run's side. A nil Lease is that of a run which needs none.
@@ -42,7 +42,7 @@ func New(fence wire.Fence, file io.ReaderAt, stop func()) *Lease {
 	return &Lease{fence: fence, file: file, stop: stop, now: Now, state: State{Number: fence.Number, Written: Now()}}
 }
 
-// Fence is what agents are told.
+// Fence returns the lease data that is sent to agents.
 func (l *Lease) Fence() *wire.Fence {
 	if l == nil {
 		return nil

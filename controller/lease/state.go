@@ -19,7 +19,7 @@ const (
 	// PauseAfter is how long after the last sign of its server a run starts no sub-task.
 	// Other servers wait longer before they take over.
 	PauseAfter = 5 * time.Second
-	// StopAfter is how long after that sign a run gives up.
+	// StopAfter is how long after that sign a run stops.
 	StopAfter = time.Minute
 )
 
@@ -51,7 +51,7 @@ func (s State) Write(w io.WriterAt) error {
 	return err
 }
 
-// Read reads a state. It fails when it meets a write that is half done.
+// Read reads a state. It fails if a write is only partly done.
 func Read(r io.ReaderAt) (s State, err error) {
 	var b [size + crc32.Size]byte
 	if _, err := r.ReadAt(b[:], 0); err != nil {

@@ -67,7 +67,7 @@ func (m *Meter) Configure(env run.Surroundings, cfg *config.Config) {
 	m.c.RunStarted(m.begin)
 }
 
-// Runs tells whether the command line asks for a run and not only for a list or
+// Runs reports whether the command line asks for a run and not only for a list or
 // for help.
 func (m *Meter) Runs() bool {
 	if m.line == nil || m.line.Help != nil || m.line.Version {

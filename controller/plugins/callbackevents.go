@@ -12,8 +12,8 @@ import (
 	"volant/internal/py/value"
 )
 
-// Event implements events.Callback. It makes a frame of the event, since what an event
-// holds may change afterwards.
+// Event implements events.Callback. It encodes the event at once, since its content may change
+// afterward.
 func (c *Callbacks) Event(e events.Event) {
 	defer c.measure().End()
 	switch e := e.(type) {

@@ -50,7 +50,7 @@ type CallbackOptions struct {
 }
 
 // Callbacks are the callback plugins in Python of a run, in a process of their own. They
-// are told of the events in order, and hosts do not wait for them.
+// are notified of the events in order, and hosts do not wait for them.
 type Callbacks struct {
 	h    *Helper
 	opt  CallbackOptions
@@ -149,10 +149,10 @@ func (c *Callbacks) Ready(ctx context.Context) error {
 	}
 }
 
-// Settle waits until the screen shows what it was to show so far, which the feed limits in time.
+// Settle waits until the pending output is written. The feed limits that time.
 func (c *Callbacks) Settle() { c.feed.settle() }
 
-// closeWithin is how long callbacks have to end when the run was interrupted.
+// closeWithin is how long callbacks may take to finish after the run was interrupted.
 const closeWithin = 5 * time.Second
 
 // Close waits until the callbacks are done, and ends them.
@@ -271,7 +271,7 @@ func (c *Callbacks) hear() (interrupted bool, failed error) {
 	}
 }
 
-// answer answers what a callback asks.
+// answer answers a callback's request.
 func (c *Callbacks) answer(frame *value.Dict) *value.Dict {
 	if what, _ := frame.Str("ask"); what != "inventory" {
 		return c.h.sources()(frame)
@@ -313,7 +313,8 @@ func (h *Helper) Follow(kind, name string) (string, error) {
 	return h.opt.Follow(kind, name)
 }
 
-// Routed is where ansible-core's routing sends a plugin without a collection in its name.
+// Routed returns the name to which ansible-core's routing redirects a plugin name without a
+// collection.
 func (h *Helper) Routed(kind, name string) string {
 	if h.opt.Routed == nil {
 		return ""

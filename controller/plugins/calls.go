@@ -41,7 +41,7 @@ func (h *Helper) plugin(kind, name string) (*jinja.Plugin, bool) {
 	}}, true
 }
 
-// loadError is a plugin that is there and does not load.
+// loadError is the error of a plugin that exists but does not load.
 func loadError(kind, name string, err error) error {
 	return &usererr.Error{Kind: usererr.Template, Class: "AnsibleTemplatePluginLoadError", Msg: "The " + kind + " plugin " + value.Repr(name) + " failed to load.", Cause: err}
 }

@@ -10,8 +10,8 @@ import (
 	"volant/internal/py/value"
 )
 
-// simple has the variables that can be sent. Others, such as those of all hosts, the executor
-// asks for.
+// simple returns the variables that can be sent. The executor requests others, such as those of all
+// hosts.
 func simple(vars *value.Dict) *value.Dict {
 	out := value.NewDict(0)
 	if vars == nil {

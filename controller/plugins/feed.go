@@ -49,7 +49,7 @@ type held struct {
 }
 
 const (
-	// maxKept is how much may wait for callbacks, in bytes.
+	// maxKept is the size of the buffer for callbacks, in bytes.
 	maxKept = 64 << 20
 	// maxLag is how long the screen waits for callbacks, maxLoad until they are loaded.
 	maxLag, maxLoad = 2 * time.Second, 10 * time.Second
@@ -66,7 +66,7 @@ func newFeed(prints bool) *feed {
 	return f
 }
 
-// add puts a frame behind the others, once there is room for it.
+// add appends a frame, once there is room for it.
 func (f *feed) add(data []byte, otherwise func()) {
 	f.mu.Lock()
 	if f.size > 0 && f.size+len(data) > maxKept && !f.gone {
@@ -98,7 +98,7 @@ func (f *feed) answer(data []byte) {
 	f.changed.Broadcast()
 }
 
-// next returns what is to be sent next, nil when nothing more comes.
+// next returns the next data to send, or nil at the end.
 func (f *feed) next() []byte {
 	f.mu.Lock()
 	defer f.mu.Unlock()
@@ -170,8 +170,7 @@ func (f *feed) insert(n int, write func()) {
 	f.changed.Broadcast()
 }
 
-// show writes held texts when their time has come. It returns when the process is gone
-// and none is left.
+// show writes held output when it is due. It returns when the process has exited and none is left.
 func (f *feed) show() {
 	f.mu.Lock()
 	defer f.mu.Unlock()

@@ -32,8 +32,8 @@ func (s *screen) want(t *testing.T, lines ...string) {
 	}
 }
 
-// TestFeedOrder: what is shown after an event waits for the callbacks to be done with it,
-// for two seconds at most.
+// TestFeedOrder: the output that follows an event waits until the callbacks have handled it, for at
+// most two seconds.
 func TestFeedOrder(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		f, s := newFeed(false), &screen{}
@@ -94,8 +94,8 @@ func TestFeedKeepsOrderOfPrintingCallbacks(t *testing.T) {
 	})
 }
 
-// TestFeedFull: events wait for the callbacks only when too much is kept, and the feed
-// tells how long they did.
+// TestFeedFull: events wait for the callbacks only when the buffer is full, and the feed reports how
+// long they waited.
 func TestFeedFull(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		f := newFeed(false)
@@ -115,7 +115,7 @@ func TestFeedFull(t *testing.T) {
 	})
 }
 
-// TestFeedLost: when the process ends, what it was to show is shown without it, in order.
+// TestFeedLost: when the process exits, its pending output is written without it, in order.
 func TestFeedLost(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		f, s := newFeed(false), &screen{}

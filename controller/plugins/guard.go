@@ -10,10 +10,9 @@ import (
 	"volant/internal/py/value"
 )
 
-// A call whose values hold text of a managed host is watched in the helper
-// (guard.py): what the host chose, the plugin may not read or run on the
-// controller. The helper is told which texts are the operator's; all others in
-// the call are the host's.
+// A call whose values contain text of a managed host is monitored in the helper (guard.py): the plugin
+// may not read or run anything on the controller that the host chose. The helper gets a list of the
+// operator's texts, and treats all others in the call as the host's.
 
 // ownTexts are those of a call that are known as the operator's.
 type ownTexts struct {
@@ -22,7 +21,7 @@ type ownTexts struct {
 	untrusted bool
 }
 
-// textsOf sorts the texts in values.
+// textsOf classifies the texts in values.
 func textsOf(vs ...any) *ownTexts {
 	t := &ownTexts{own: map[string]struct{}{}}
 	for _, v := range vs {
@@ -77,7 +76,7 @@ func (t *ownTexts) add(v any, known func(string) bool, depth int) {
 	}
 }
 
-// tell puts the operator's texts into a frame whose values hold a host's too.
+// tell adds the operator's texts to a frame whose values also contain a host's.
 func (t *ownTexts) tell(frame *value.Dict) {
 	own := make([]string, 0, len(t.own))
 	for s := range t.own {
@@ -108,8 +107,7 @@ func (c *chosen) text(who string) string {
 	return "the " + c.kind + " " + value.Repr(c.name) + " of this " + who + " was named by a managed host, and " + what
 }
 
-// explain names the plugin in a refusal, and says what to do. data is what the
-// plugin renders with.
+// explain names the plugin in a refusal, and gives advice. data is what the plugin renders with.
 func explain(err error, who string, data any) error {
 	c, ok := err.(*chosen) //nolint:errorlint // it is never wrapped
 	if !ok {

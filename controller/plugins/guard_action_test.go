@@ -102,8 +102,8 @@ func checkAction(t *testing.T, what, out string, err error, want string) {
 	}
 }
 
-// TestActionsThatRead: an action plugin reads and sends what the operator named,
-// and nothing that a host did.
+// TestActionsThatRead: an action plugin reads and sends what the operator named, and nothing that a
+// host named.
 func TestActionsThatRead(t *testing.T) {
 	g := guardedProject(t)
 	own, secret := g.dir+"/data/own.txt", g.dir+"/private/secret.txt"
@@ -145,7 +145,7 @@ func TestCollectionActionsReadOnlyOperatorPaths(t *testing.T) {
 	}
 	own, secret := g.dir+"/data/own.txt", g.dir+"/private/secret.txt"
 	none := value.NewDict(0)
-	// In place of rsync: it tells what it was asked for.
+	// In place of rsync: it prints its arguments.
 	if err := os.WriteFile(g.dir+"/rsync", []byte("#!/bin/sh\necho \"$@\"\n"), 0o700); err != nil { //nolint:gosec // it is run
 		t.Fatal(err)
 	}

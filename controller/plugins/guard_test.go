@@ -120,8 +120,8 @@ func (g *guarded) refused(t *testing.T, expr string, host any) {
 	}
 }
 
-// TestWaysToRead: however a plugin reads, what the operator named is read beside
-// a host's data, and what a host named is not.
+// TestWaysToRead: however a plugin reads, it can read what the operator named, even beside a host's
+// data, but not what a host named.
 func TestWaysToRead(t *testing.T) {
 	g := guardedProject(t)
 	secret := g.dir + "/private/secret.txt"
@@ -145,8 +145,8 @@ func TestWaysToRead(t *testing.T) {
 	g.refused(t, "lookup('reads', own, host, way='program')", g.dir+"/private/secret.sh")
 }
 
-// TestPiecesOfText: a host names a file with a part of a text, or in another
-// spelling, too.
+// TestPiecesOfText: a part of a host's text, or another spelling of it, also counts as a name that the
+// host chose.
 func TestPiecesOfText(t *testing.T) {
 	g := guardedProject(t)
 	for _, c := range []struct{ take, host string }{

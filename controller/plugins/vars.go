@@ -15,7 +15,7 @@ func HoldsPython(dir string) bool { return holdsPython(dir) }
 // VarsPlaces counts the directories of the project that hold vars plugins.
 func (h *Helper) VarsPlaces() int { return int(h.vars.Load()) }
 
-// Vars asks the vars plugins, as inventory.VarsPlugins has it.
+// Vars calls the vars plugins; see inventory.VarsPlugins.
 func (h *Helper) Vars(ctx context.Context, q inventory.VarsQuery) ([]*value.Dict, error) {
 	defer h.opt.Watch.BeginShared(stopwatch.PythonVars, "")()
 	kind, names := "group", &value.List{}

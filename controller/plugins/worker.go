@@ -17,9 +17,9 @@ import (
 )
 
 // ansible-core forks a worker for each task on each host, so that what a filter, test, lookup or
-// action changes in its process lasts until that task ends. Here a session stands for that
-// worker. Its calls go to a fork of a helper. The fork serves another session only if it has
-// proved that it is as it was when it was forked (state.py).
+// action changes in its process lasts until that task ends. Here a session stands for that worker. Its
+// calls go to a fork of a helper. The fork serves another session only if it has verified that its
+// state is unchanged since the fork (state.py).
 
 const (
 	// maxWorkers bounds the forks that exist at a time, maxIdle those that no task uses.
@@ -165,7 +165,7 @@ func (s *session) call(ctx context.Context, plugin string, frame *value.Dict, on
 	return v, err
 }
 
-// learn notes how a call left its worker.
+// learn records the state in which a call left its worker.
 func (w *workers) learn(plugin string, watched, usedUp bool, last *value.Dict) {
 	w.mu.Lock()
 	defer w.mu.Unlock()

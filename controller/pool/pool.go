@@ -25,13 +25,13 @@ import (
 	"volant/wire/session"
 )
 
-// ID names an agent together with the way to it.
+// ID identifies an agent together with the route to it.
 type ID [32]byte
 
-// adding stands in place of an ID on a stream that carries Hosts.
+// adding is sent instead of an ID on a stream that carries Hosts.
 var adding ID
 
-// Host is a connection that a run wants to be kept.
+// Host describes a connection that a run asks the pool to keep.
 type Host struct {
 	ID      ID
 	Agent   ed25519.PublicKey
@@ -51,7 +51,7 @@ const (
 	failedFor = 15 * time.Minute
 )
 
-// pool is the connections.
+// pool holds the connections.
 type pool struct {
 	dial func(context.Context, Host) (session.Conn, error)
 	work sync.WaitGroup

@@ -8,8 +8,8 @@ import (
 	"volant/controller/config"
 )
 
-// Login are connection options of the command line and its passwords. Zero is
-// what was not given.
+// Login has the connection options of the command line and its passwords. Options that were not given
+// are zero.
 type Login struct {
 	User, Connection, PrivateKey string
 	// KeyAgent serves PrivateKeyText to the ssh that ansible-core starts; may be nil.
@@ -40,8 +40,8 @@ type Keywords struct {
 	BecomeChosen bool
 }
 
-// Configure sets what the command line left open as the configuration has it.
-// Whom to become stays open: each become plugin has settings of its own for it.
+// Configure fills in from the configuration what the command line did not set. The become user stays
+// unset: each become plugin has its own settings for it.
 func (l *Login) Configure(c *config.Config) {
 	l.User = cmp.Or(l.User, c.String("DEFAULT_REMOTE_USER"))
 	l.Connection = cmp.Or(l.Connection, c.String("DEFAULT_TRANSPORT"))

@@ -154,7 +154,7 @@ func given(s string) any {
 	return s
 }
 
-// orNothing is what a keyword gave, nil where it was not set.
+// orNothing returns the value of a keyword, or nil if it was not set.
 func orNothing(s *string) any {
 	if s == nil {
 		return nil
@@ -162,7 +162,8 @@ func orNothing(s *string) any {
 	return *s
 }
 
-// configured is what the environment or the file sets a connection plugin's option to, nil for nothing.
+// configured returns the value of a connection plugin's option in the environment or the configuration
+// file, or nil.
 func (h *Host) configured(plugin, name string) any {
 	return h.set.options.of(h.set.Config, optionKey{"connection", plugin, name}).set
 }

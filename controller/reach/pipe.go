@@ -22,13 +22,13 @@ var pipePlugins = map[string]func(p *pipe) []string{
 	"podman": func(p *pipe) []string {
 		return p.container(cmp.Or(p.text("ansible_podman_executable"), "podman"), "ansible_podman_extra_args", "--user")
 	},
-	// command is Volant's own: volant_command is the program with its
-	// arguments, the command line for the target's sh comes behind it.
+	// command is Volant's own: volant_command is the program with its arguments, and the command line
+	// for the target's sh is appended.
 	"command": func(p *pipe) []string { return p.words("volant_command") },
 }
 
-// builtin is the short name of a connection or become plugin that we have: of
-// ansible-core's, and of the collections that ours are modelled on.
+// builtin returns the short name of a connection or become plugin that Volant implements, whether it
+// is from ansible-core or from a collection.
 func builtin(name string) string {
 	short := actions.Short(name)
 	for _, c := range []string{"community.general.", "community.docker.", "containers.podman.", "volant."} {

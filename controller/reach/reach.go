@@ -65,8 +65,7 @@ type Host struct {
 	untrusted bool
 }
 
-// Host returns the answers for one host, by its name in the inventory. For a delegated
-// task this is the host that it is delegated to.
+// Host returns the Host with that inventory name. For a delegated task this is the delegate.
 func (s *Settings) Host(name string, k *Keywords, v Variables) *Host {
 	return &Host{set: s, name: name, keywords: k, vars: v}
 }
@@ -77,7 +76,7 @@ func (h *Host) Use(k *Keywords) { h.keywords = k }
 // Name is the host's name in the inventory.
 func (h *Host) Name() string { return h.name }
 
-// Untrusted tells whether any of the variables read so far was computed from
+// Untrusted reports whether any of the variables read so far was computed from
 // data that a managed host sent.
 func (h *Host) Untrusted() bool { return h.untrusted }
 
@@ -91,8 +90,8 @@ type Target struct {
 	NoFallback string
 }
 
-// Connections are the connection plugins that there are, by the names that a
-// playbook may use (also with ansible.builtin in front).
+// Connections are the built-in connection plugins, by the names that a playbook may use (also with the
+// prefix ansible.builtin).
 func Connections() []string { return slices.Clone(connections) }
 
 var connections = []string{
@@ -122,7 +121,7 @@ func (h *Host) Connection(ctx context.Context) (string, error) {
 	return cmp.Or(s, h.keywords.Connection, "ssh"), err
 }
 
-// Local tells whether the host is the controller itself. A connection that is
+// Local reports whether the host is the controller itself. A connection that is
 // in error is not.
 func (h *Host) Local(ctx context.Context) bool {
 	plugin, err := h.Connection(ctx)
@@ -145,7 +144,7 @@ func (h *Host) User(ctx context.Context) (string, error) {
 	return h.optionText(ctx, "connection", aliases(plugin), "remote_user", given(h.keywords.RemoteUser))
 }
 
-// becomePatience is how much longer than a connection becoming a user may take.
+// becomePatience is how much the timeout of become exceeds that of the connection.
 const becomePatience = 2 * time.Second
 
 // Target says how to log in to the host, which agent it needs, and as which user modules

@@ -96,7 +96,7 @@ func aliases(plugin string) string {
 	return "ssh"
 }
 
-// address is where the host is: its name where no variable says otherwise.
+// address returns the host's address, which defaults to its name.
 func (h *Host) address(ctx context.Context, plugin string, bad *firstError) string {
 	names := []string{"ansible_paramiko_host", "ansible_ssh_host", "ansible_host"}
 	if plugin == "ssh" {
@@ -107,7 +107,7 @@ func (h *Host) address(ctx context.Context, plugin string, bad *firstError) stri
 	return cmp.Or(s, h.name)
 }
 
-// port is 0 where nothing sets it: ssh_config may then.
+// port returns 0 if nothing sets it, so that ssh_config may.
 func (h *Host) port(ctx context.Context, plugin string) (int, error) {
 	var v any
 	var err error

@@ -73,8 +73,8 @@ func (w words) Render(_ context.Context, v any) (any, bool, error) {
 	return out, out != text, nil
 }
 
-// TestChosen: a host names no file or command that the controller uses to log in,
-// or that runs on the controller.
+// TestChosen: a host cannot name a file or command that the controller uses to log in, or that runs on
+// the controller.
 func TestChosen(t *testing.T) {
 	for name, tc := range map[string]struct {
 		vars    words

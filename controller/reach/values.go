@@ -16,7 +16,7 @@ type rendered struct {
 }
 
 // get returns a variable of the host, rendered: nil when it is null or omitted.
-// set tells whether there is one of that name at all.
+// set reports whether there is one of that name at all.
 func (h *Host) get(ctx context.Context, name string) (v any, set bool, err error) {
 	written, untrusted, ok := h.vars.Own(name)
 	if !ok || written == nil {

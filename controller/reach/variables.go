@@ -46,7 +46,7 @@ var properties = []property{
 	{name: "docker_extra_args", vars: []string{"ansible_docker_extra_args"}},
 }
 
-// becoming are properties that are no variables unless they are set.
+// becoming are the properties that are variables only if they are set.
 var becoming = []property{
 	{name: "become", vars: []string{"ansible_become"}},
 	{name: "become_method", vars: []string{"ansible_become_method"}},
@@ -73,7 +73,7 @@ var propertyOf, keywordOf = func() (map[string]*property, map[string]string) {
 	return m, names
 }()
 
-// HasVariable tells whether Variable may know a variable of this name.
+// HasVariable reports whether Variable may know a variable of this name.
 func HasVariable(name string) bool { return propertyOf[name] != nil }
 
 // VariableNames returns the names that HasVariable accepts. The slice must not be changed.

@@ -13,7 +13,7 @@ import (
 // withValue are the short options that take a value, besides -e and -a.
 const withValue = "iltfucTMmBP"
 
-// secretOption tells whether an argument is an option whose value is variables (-e) or
+// secretOption reports whether an argument is an option whose value is variables (-e) or
 // arguments of a module (-a), and where in it the value begins: at its end for one that
 // follows.
 func secretOption(arg string) (option byte, at int) {

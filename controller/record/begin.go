@@ -89,7 +89,7 @@ func moveNew(from, to string) error {
 	return os.Rename(from, to)
 }
 
-// writeNew writes a file that is not there yet.
+// writeNew writes a file that must not exist yet.
 func writeNew(path string, text []byte) error {
 	f, err := os.OpenFile(path, os.O_CREATE|os.O_EXCL|os.O_WRONLY, 0o600)
 	if err != nil {
@@ -104,8 +104,7 @@ func (d Dir) Discard(id string) error {
 	return errors.Join(os.Remove(d.Path(id)), os.Remove(d.Path(id)+startedAfter))
 }
 
-// started is what a server knows of the run of a record; nil where it knows nothing else than
-// the record.
+// started returns the server's data about the run of a record, or nil if there is only the record.
 func started(path string) *Started {
 	b, err := os.ReadFile(path + startedAfter)
 	if err != nil {
@@ -118,7 +117,7 @@ func started(path string) *Started {
 	return s
 }
 
-// Started tells whether the run of a record works as another user, and for which job.
+// Started reports whether the run of a record works as another user, and for which job.
 func (d Dir) Started(id string) *Started { return started(d.Path(id)) }
 
 // OpenFile is Open for a record that a server has made, see Begin. What belongs to it, such as

@@ -11,8 +11,8 @@ import (
 	"github.com/fsnotify/fsnotify"
 )
 
-// TestBegin: a run writes into a file that a server has made, and whatever it says there, it
-// belongs to the job that the server started.
+// TestBegin: a run writes into a file that a server has created, and belongs to the job that the
+// server started, whatever it writes there.
 func TestBegin(t *testing.T) {
 	d, own := Dir(t.TempDir()), t.TempDir()
 	const id = "20260103-020000-abcd"
@@ -66,8 +66,8 @@ func TestBegin(t *testing.T) {
 	}
 }
 
-// TestBeginIsWatched: whoever watches the directory is told what the run writes, by the name
-// of its record.
+// TestBeginIsWatched: a watcher of the directory is notified of the run's writes under the name of its
+// record.
 func TestBeginIsWatched(t *testing.T) {
 	d := Dir(t.TempDir())
 	w, err := fsnotify.NewWatcher()

@@ -125,7 +125,7 @@ func beginning(run *Run, id string) error {
 	return nil
 }
 
-// plausible refuses lines whose size alone would do harm.
+// plausible rejects lines that are harmful by their size alone.
 func plausible(l Line) error {
 	var hosts []string
 	switch l := l.(type) {

@@ -26,7 +26,7 @@ func begun(at time.Time) (id, line string) {
 	return id, fmt.Sprintf(`{"type":"run","run":%q,"begun":%q}`, id, at.UTC().Format(time.RFC3339))
 }
 
-// TestLies sends lines that no run writes.
+// TestLies expects lines that no run writes to be rejected.
 func TestLies(t *testing.T) {
 	now := time.Now()
 	id, first := begun(now)
@@ -125,7 +125,7 @@ func TestVeryLong(t *testing.T) {
 	}
 }
 
-// FuzzLines: no line of a record, whoever wrote it, ends the process that reads it.
+// FuzzLines: no line of a record, whoever wrote it, crashes the process that reads it.
 func FuzzLines(f *testing.F) {
 	for _, s := range []string{
 		`{"type":"run","run":"x"}`, `{"type":"play","hosts":["a","b"]}` + "\n" + `{"type":"task","task":1,"name":"t"}` + "\n" + `{"type":"result","task":1,"host":"a","outcome":"f","result":{"msg":"m"}}` + "\n" + `{"type":"outcomes","task":1,"outcomes":"fcc"}`,

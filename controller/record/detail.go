@@ -30,9 +30,8 @@ type Detail struct {
 // maxDetail bounds the texts of a Detail.
 const maxDetail = 256 << 10
 
-// TaskDetails tells what a task did, by its number in the report: hosts with the same
-// result together, and those of most hosts first. Hosts where it found nothing to do are
-// in the report alone.
+// TaskDetails returns the results of a task, by its number in the report. Hosts with the same result
+// are grouped, the largest group first. Hosts on which it had nothing to do appear only in the report.
 func (d Dir) TaskDetails(id string, number int) (*Report, []*Detail, error) {
 	found := map[string]*Detail{}
 	var out []*Detail
@@ -77,8 +76,8 @@ func (d Dir) HostDetails(id, host string) (*Report, []*Detail, error) {
 	return r, out, err
 }
 
-// shown tells whether a result is one that a page shows: a task's or an item's, not an
-// attempt that others follow. Of a loop the items say what the task's says again.
+// shown reports whether pages show a result: that of a task or an item, but not an attempt that others
+// follow. A loop's own result only repeats those of its items.
 func (l *Result) shown() bool {
 	return l.Outcome != "" && (l.Kind == "" || l.Kind == kindItem)
 }
@@ -127,8 +126,8 @@ func commandOf(cmd any) string {
 	return strings.Join(words, " ")
 }
 
-// Headline is a message of MessageOf in one line. That a command failed says little, so the
-// last line that it wrote follows.
+// Headline is a message of MessageOf in one line. For a failed command it adds the last line of the
+// output.
 func Headline(message string) string {
 	first, rest, _ := strings.Cut(strings.TrimSpace(message), "\n")
 	if rest = strings.TrimSpace(rest); rest != "" && strings.HasPrefix(first, "non-zero return code") {

@@ -134,7 +134,7 @@ func Summarize(path string) (*Summary, error) {
 	return s, nil
 }
 
-// errNoBeginning is of a run that was killed, or looked at, before it wrote a line.
+// errNoBeginning is the error for a run that was killed, or read, before it wrote a line.
 var errNoBeginning = errors.New("this record has no header")
 
 // Keep says how long records are kept.

@@ -6,8 +6,8 @@ import (
 	"time"
 )
 
-// TestSummaryOfFiles: a file is called by its name, whatever it says, and a run that has
-// written nothing yet is one.
+// TestSummaryOfFiles: a run's ID comes from its file name, whatever the content says, and an empty
+// file counts as a run.
 func TestSummaryOfFiles(t *testing.T) {
 	dir := Dir(t.TempDir())
 	r := New(Run{ID: "20260102-030405-abcd", Begun: time.Now(), User: "joe"}, nil)

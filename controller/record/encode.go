@@ -127,8 +127,8 @@ func runeStart(text string, at int) int {
 	return at
 }
 
-// leastPIN is from how many digits on a number that is called a secret is one, not a
-// count.
+// leastPIN is the number of digits from which a number with the name of a secret is treated as one,
+// and not as a count.
 const leastPIN = 4
 
 // number writes a number, or hides it where it is a secret.
@@ -159,8 +159,8 @@ func (e *encoder) list(items []any, name string, depth int) {
 	e.b = append(e.b, ']')
 }
 
-// dict writes a dictionary. All in one that is called a secret is secret, but for lists
-// of accounts such as getent_passwd.
+// dict writes a dictionary. Everything in one with the name of a secret is secret, except in lists of
+// accounts such as getent_passwd.
 func (e *encoder) dict(d *value.Dict, called string, depth int) {
 	secret := called != "" && SecretName(called) && !strings.HasSuffix(called, "passwd")
 	e.b = append(e.b, '{')
@@ -208,7 +208,7 @@ func (e *encoder) comma() {
 	}
 }
 
-// text writes a string. What is no UTF-8 is replaced.
+// text writes a string. Invalid UTF-8 is replaced.
 func (e *encoder) text(s string) {
 	if !utf8.ValidString(s) {
 		s = strings.ToValidUTF8(s, "?")

@@ -42,7 +42,7 @@ type hostFacts struct {
 // PackageFacts is the kind of a Facts line that names the packages of a host.
 const PackageFacts = "packages"
 
-// gathers tells whether a task gathers facts, and of which kind.
+// gathers reports whether a task gathers facts, and of which kind.
 func gathers(t *events.Task) (kind string, ok bool) {
 	switch t.Action[strings.LastIndexByte(t.Action, '.')+1:] {
 	case "setup", "gather_facts":
@@ -56,8 +56,7 @@ func gathers(t *events.Task) (kind string, ok bool) {
 // factsWaiting bounds the facts that wait to be written.
 const factsWaiting = 1000
 
-// gathered takes the facts of a result that has some. A run that is faster than the
-// disk goes on without them.
+// gathered queues the facts of a result, if it has any. They are dropped if the disk cannot keep up.
 func (r *Recorder) gathered(e *events.Result) {
 	kind, ok := gathers(e.Task)
 	if !ok || e.Status != events.OK || e.Task.NoLog || e.Value == nil {
@@ -84,7 +83,7 @@ func (r *Recorder) gathered(e *events.Result) {
 }
 
 func (f *facts) run() {
-	if os.MkdirAll(f.dir, 0o700) != nil { // a full disk is told of by the record
+	if os.MkdirAll(f.dir, 0o700) != nil { // a full disk is notified of by the record
 		for range f.work {
 		}
 		return
@@ -170,7 +169,7 @@ func (d Dir) factsPath(name string) string {
 	return filepath.Join(string(d), "facts", name+".json.zst")
 }
 
-// HasFacts tells whether facts that a record names are here.
+// HasFacts reports whether the facts that a record names are stored.
 func (d Dir) HasFacts(name string) bool {
 	if !factsForm.MatchString(name) {
 		return false

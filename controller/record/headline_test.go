@@ -6,7 +6,7 @@ import (
 	"volant/controller/record"
 )
 
-// TestHeadline: of a command that failed, one line says what it wrote.
+// TestHeadline: the one-line message of a failed command includes its output.
 func TestHeadline(t *testing.T) {
 	for message, want := range map[string]string{
 		"":                                   "",

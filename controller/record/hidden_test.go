@@ -16,7 +16,7 @@ import (
 	"volant/internal/py/value"
 )
 
-// TestArguments: of a command line the names of variables stay, however they are given.
+// TestArguments: a recorded command line keeps only the names of variables, in every form.
 func TestArguments(t *testing.T) {
 	for _, c := range []struct{ given, want []string }{
 		{[]string{"site.yml", "-e", "a=hunter2 b='x y=hunter2'"}, []string{"site.yml", "-e", "a=******** b=********"}},
@@ -72,7 +72,7 @@ func TestWrappedBase64(t *testing.T) {
 	}
 }
 
-// TestSecretsByPlace: what a text is called, or where it stands, makes it a secret.
+// TestSecretsByPlace: the name or the position of a text makes it a secret.
 func TestSecretsByPlace(t *testing.T) {
 	s := &Secrets{masking.New()}
 	for text, want := range map[string]string{
@@ -108,8 +108,8 @@ func TestSecretsByPlace(t *testing.T) {
 	}
 }
 
-// TestNoLog: of a task with no_log not even errors and warnings are kept, which may
-// quote its arguments.
+// TestNoLog: the errors and warnings of a task with no_log are not recorded, since they may quote its
+// arguments.
 func TestNoLog(t *testing.T) {
 	dir := Dir(t.TempDir())
 	r := New(Run{ID: "20260102-030405-abcd", Begun: time.Now()}, &Secrets{})
@@ -160,7 +160,7 @@ func TestNoLog(t *testing.T) {
 	}
 }
 
-// TestPipe: what is no file is refused at once.
+// TestPipe: anything but a regular file is rejected without blocking.
 func TestPipe(t *testing.T) {
 	pipe := filepath.Join(t.TempDir(), "pipe")
 	if err := unix.Mkfifo(pipe, 0o600); err != nil {
@@ -173,7 +173,7 @@ func TestPipe(t *testing.T) {
 	}
 }
 
-// TestCell: a name from elsewhere can neither move the cursor nor make up a row.
+// TestCell: a name from elsewhere can neither move the cursor nor forge a row.
 func TestCell(t *testing.T) {
 	if got := Cell("a\x1b]0;x\x07\nb\tc\u202e"); got != "a?]0;x? b c?" {
 		t.Errorf("%q", got)

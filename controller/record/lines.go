@@ -7,8 +7,8 @@ import (
 	"volant/controller/events"
 )
 
-// Version is the version of the format that is written. Lines and keys may be added
-// without a new one; readers leave out what they do not know.
+// Version is the version of the format that is written. Lines and keys may be added without a new one;
+// readers ignore unknown ones.
 const Version = 1
 
 // The types of lines.
@@ -274,7 +274,7 @@ type (
 		Plugin     string `json:"plugin,omitempty"`
 		PluginType string `json:"plugin_type,omitempty"`
 	}
-	// Message is what the operator was told beside the results of tasks.
+	// Message is output for the operator other than the result of a task.
 	Message struct {
 		Kind  string `json:"kind"`            // "text", "heading", "verbose", "warning", "deprecation", "error", "output", "debug"
 		Level int    `json:"level,omitempty"` // of a verbose one: how many -v show it
@@ -300,7 +300,7 @@ type (
 		Ignored     int    `json:"ignored,omitempty"`
 		Offline     bool   `json:"offline,omitempty"` // see events.Counts
 	}
-	// Stopping says that the run was interrupted while these hosts were at work.
+	// Stopping says that the run was interrupted while these hosts were running tasks.
 	Stopping struct {
 		Hosts []string `json:"hosts"`
 		At    int64    `json:"at"`

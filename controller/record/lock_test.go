@@ -9,8 +9,8 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// TestProbedWhileCreated: a server that probes the lock of a new record does not cost the run
-// its record. A second writer is refused.
+// TestProbedWhileCreated: a run still gets its record if a server probes the lock during its creation.
+// A second writer is refused.
 func TestProbedWhileCreated(t *testing.T) {
 	path := filepath.Join(t.TempDir(), "run"+Suffix)
 	probe, err := os.Create(path)

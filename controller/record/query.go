@@ -53,7 +53,7 @@ func (d Dir) List(q Query, bad func(id string, err error)) ([]*Summary, error) {
 	return out, nil
 }
 
-// Recap is how a host did in the run, nil where it took no part.
+// Recap returns a host's recap, or nil if it was not in the run.
 func (s *Summary) Recap(host string) *HostRecap {
 	if s.End == nil {
 		return nil
@@ -109,7 +109,7 @@ func (s State) Bad() bool {
 // Succeeded reports whether a run succeeded on all its hosts, except those with HostRecap.Offline.
 func (s State) Succeeded() bool { return s == StateOK || s == StateChanged }
 
-// State is how a host did.
+// State returns the state of a host.
 func (h *HostRecap) State() State {
 	switch {
 	case h.Failed > 0:

@@ -46,8 +46,8 @@ func Open(path string) (*Reader, error) {
 // Close closes the file.
 func (r *Reader) Close() error { return r.f.Close() }
 
-// Raw returns the next line as it is written; nil at the end of what there is. A
-// later call may find more, where the run goes on.
+// Raw returns the next line as it is written, or nil at the current end. A later call may find more if
+// the run is in progress.
 func (r *Reader) Raw() ([]byte, error) {
 	for len(r.lines) == 0 {
 		st, err := r.f.Stat()
@@ -86,8 +86,7 @@ func (r *Reader) segment(offset, n int64) ([]byte, error) {
 	return lines, r.damaged(offset, err)
 }
 
-// Next returns the next line; nil at the end of what there is. Lines of types that are
-// not known are left out.
+// Next returns the next line, or nil at the current end. It skips lines of unknown types.
 func (r *Reader) Next() (Line, error) {
 	for {
 		raw, err := r.Raw()
@@ -205,7 +204,7 @@ func Going(path string) bool {
 	return (&Reader{f: f}).Writing()
 }
 
-// pollEvery is how often a growing record is looked at.
+// pollEvery is how often a growing record is polled.
 const pollEvery = 200 * time.Millisecond
 
 // Follow calls do for each line as it is written, until the run has ended.
@@ -243,5 +242,5 @@ var factsForm = lazyregexp.New(`^[0-9a-f]{32}$`)
 // IsID reports whether a name has the form of a run's ID.
 func IsID(name string) bool { return idForm.MatchString(name) }
 
-// idForm is what names of runs look like.
+// idForm matches the names of runs.
 var idForm = lazyregexp.New(`^[0-9]{8}-[0-9]{6}-[0-9a-f]{4,32}$`)

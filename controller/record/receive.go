@@ -72,10 +72,9 @@ func NewReceiver(dir Dir) *Receiver {
 	return &Receiver{dir: dir, coming: map[string]*coming{}, checking: make(chan struct{}, checkers), atOnce: maxUnpacked}
 }
 
-// Take adds bytes to the record of a run: whole segments from an offset on. from is who
-// sends it; nobody else may add to it. It returns the size of what is here, which is less
-// than was sent where that is very much, and the facts that the new lines name and that
-// are missing.
+// Take appends whole segments at an offset to the record of a run. from is the sender; no other may
+// add to that record. It returns the stored size, which is less than was sent if that is very large,
+// and the missing facts that the new lines name.
 func (r *Receiver) Take(id, from string, offset int64, body io.Reader) (size int64, missing []string, err error) {
 	if !idForm.MatchString(id) {
 		return 0, nil, refuse("%q is not a valid run ID", clip(id))
@@ -132,10 +131,10 @@ func (r *Receiver) Take(id, from string, offset int64, body io.Reader) (size int
 	return offset + int64(len(b)), missing, nil
 }
 
-// errOwn is of a record that was written here, or imported.
+// errOwn is the error for a record that was written here, or imported.
 var errOwn = refuse("the server has a different record with this ID")
 
-// has tells whether a record has these bytes.
+// has reports whether a record has these bytes.
 func (d Dir) has(id string, offset int64, b []byte) bool {
 	f, err := os.Open(d.Path(id))
 	if err != nil {
@@ -224,7 +223,7 @@ func (r *Receiver) close(id string, c *coming) {
 	}
 }
 
-// Close ends the receiving. Records that are not whole can go on with another receiver.
+// Close stops receiving. Another receiver can continue incomplete records.
 func (r *Receiver) Close() {
 	r.mu.Lock()
 	all := maps.Clone(r.coming)
@@ -239,8 +238,8 @@ func (r *Receiver) Close() {
 	}
 }
 
-// TakeFacts keeps facts that a record names. Their name is their digest, so that nobody
-// can give those of another host.
+// TakeFacts stores facts that a record names. Their name is their digest, so a sender cannot
+// substitute those of another host.
 func (r *Receiver) TakeFacts(name string, body io.Reader) error {
 	b, err := io.ReadAll(io.LimitReader(body, maxFactFile+1))
 	if err != nil {
@@ -280,7 +279,7 @@ func CheckFacts(name string, b []byte) error {
 	return nil
 }
 
-// From is who sent a record; "" of one that was written here or imported.
+// From returns the sender of a record, or "" for one that was written here or imported.
 func (d Dir) From(id string) string {
 	b, err := os.ReadFile(d.Path(id) + fromAfter)
 	if err != nil {

@@ -17,7 +17,7 @@ import (
 	"volant/internal/py/value"
 )
 
-// madeUp tells a bus of a run on some hosts that nobody planned.
+// madeUp sends the events of a random run on some hosts to a bus.
 func madeUp(rnd *rand.Rand, bus *events.Bus) *events.Stats {
 	stats := events.NewStats()
 	bus.Event(events.PlaybookStart{Path: "site.yml"})
@@ -71,8 +71,8 @@ func madeUp(rnd *rand.Rand, bus *events.Bus) *events.Stats {
 	return stats
 }
 
-// takeTurns tells of a task whose hosts do not wait for each other: what comes of them is
-// mixed.
+// takeTurns sends the events of a task whose hosts do not wait for each other, so that their results
+// are interleaved.
 func takeTurns(rnd *rand.Rand, bus *events.Bus, hosts []string, t *events.Task) {
 	var all [][]events.Event
 	for _, h := range hosts {
@@ -225,8 +225,8 @@ func TestReplay(t *testing.T) {
 	}
 }
 
-// TestTorn cuts a record at every byte: all that is whole is read, and a process that
-// goes on with the run adds to it.
+// TestTorn truncates a record at every byte: all complete segments are read, and a process that
+// resumes the run appends to it.
 func TestTorn(t *testing.T) {
 	dir := Dir(t.TempDir())
 	const id = "20260102-030405-abcd"
@@ -317,7 +317,7 @@ func TestSecrets(t *testing.T) {
 	}
 }
 
-// TestClean forgets results first, then runs.
+// TestClean expects results to be removed first, then runs.
 func TestClean(t *testing.T) {
 	dir := Dir(t.TempDir())
 	now := time.Now()
@@ -365,7 +365,7 @@ func TestClean(t *testing.T) {
 		t.Errorf("its mode is %s, so that it is read again tomorrow", after.Mode())
 	}
 
-	// Runs leave the records alone for a day after somebody else said to look after them.
+	// Runs leave the records alone for a day after another process has called Tended.
 	keep := Keep{Results: day, Size: 1 << 30, Runs: 3 * day}
 	if err := dir.Tended(now); err != nil {
 		t.Fatal(err)

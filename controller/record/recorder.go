@@ -15,8 +15,8 @@ import (
 	"volant/metrics"
 )
 
-// Recorder writes the record of a run. It is an events.Callback; its other methods
-// may be called by several goroutines. Until Open what it is told waits in memory.
+// Recorder writes the record of a run. It is an events.Callback; its other methods may be called by
+// several goroutines. Until Open, lines are buffered in memory.
 type Recorder struct {
 	// Secrets are taken out of all that is written.
 	Secrets *Secrets

@@ -17,9 +17,9 @@ import (
 // Replay turns the lines of a record back into events. They lack the parts of results that were not
 // recorded.
 type Replay struct {
-	// Bus is told the events.
+	// Bus receives the events.
 	Bus *events.Bus
-	// Time, unless nil, is told the time of the event that follows.
+	// Time, unless nil, is called with the time of the next event.
 	Time func(time.Time)
 
 	begun   time.Time
@@ -301,7 +301,7 @@ func statusOf(c byte) events.Status {
 	return events.OK
 }
 
-// plainValue is what is known of a result that only a character was kept of.
+// plainValue returns the result for an outcome of which only the character was recorded.
 func plainValue(c byte, noLog bool) *value.Dict {
 	v := value.DictOf("changed", c == Changed)
 	if noLog {

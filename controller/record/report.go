@@ -16,8 +16,8 @@ import (
 type Report struct {
 	*Summary
 	Source *Source // nil where the project is in no repository
-	// Wrong is what failed or was unreachable, Changed what changed: each thing once,
-	// with its hosts, those of most hosts first.
+	// Wrong has the failures and unreachable hosts, and Changed the changes: each once, with its
+	// hosts, those with the most hosts first.
 	Wrong, Changed []*Finding
 	NotEvaluated   []*Finding    // the tasks that strict_check skipped, in order
 	Tasks          []*TaskReport // in order
@@ -25,7 +25,7 @@ type Report struct {
 	Facts          []*Facts
 	// Files and Inputs are those of the Files line.
 	Files, Inputs map[string]string
-	// Stopping are the hosts that were at work when the run was interrupted, and have not
+	// Stopping are the hosts that were running tasks when the run was interrupted, and have not
 	// stopped; Silent are those that did not answer.
 	Stopping, Silent []string
 	Interrupted      int // how many were at work then
@@ -344,7 +344,7 @@ func (b *Builder) add(l *Result, state State, message string) *Finding {
 	if t == nil {
 		t = &TaskReport{}
 	}
-	// What differs between hosts only by their names is the same.
+	// Results that differ only by the names of their hosts count as equal.
 	if len(l.Host) >= 3 {
 		message = strings.ReplaceAll(message, l.Host, "HOST")
 	}

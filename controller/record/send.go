@@ -36,8 +36,8 @@ func (s *Server) Parse(text string) error {
 	return nil
 }
 
-// Refusal says why the server refuses a request. Where it asks for a token and none is
-// set, that is how to set one.
+// Refusal says why the server refuses a request. If it requires a token and none is set, the message
+// says how to set one.
 func (s *Server) Refusal(resp *http.Response, detail string) string {
 	if resp.StatusCode == http.StatusUnauthorized && s.TokenFile == "" {
 		return fmt.Sprintf("a token is required. Create one at %s/account, save it to a file, and set VOLANT_REPORT_TOKEN_FILE or report_token_file to that file", s.URL)
@@ -52,7 +52,7 @@ const (
 	unsentAfter = ".unsent" // follows the name of a record that the server has not whole
 )
 
-// errRefused says that the server will not take the record later either.
+// errRefused means that the server has rejected the record permanently.
 var errRefused = errors.New("the server rejected the record")
 
 // Sender sends a record while it grows: whole segments, so that what the server has
@@ -65,8 +65,8 @@ type Sender struct {
 	sent   int64
 }
 
-// SenderOf readies the sending of a run's record. Until it is whole at the server, a
-// file beside the record says so.
+// SenderOf prepares the sending of a run's record. A marker file stays beside the record until the
+// server has all of it.
 func (d Dir) SenderOf(id string, server Server) (*Sender, error) {
 	b, err := json.Marshal(server)
 	if err == nil {
@@ -150,8 +150,8 @@ func newClient() *http.Client {
 	return &http.Client{Timeout: sendWithin, CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse }}
 }
 
-// post sends bytes from s.sent on, and returns how many the server has then. Where it
-// has others than we thought, that is no error.
+// post sends the bytes from s.sent on, and returns how many the server then has. An unexpected count
+// is not an error.
 func (s *Sender) post(ctx context.Context, body []byte) (has int64, err error) {
 	resp, err := s.request(ctx, fmt.Sprintf("/api/v1/records/%s?offset=%d", url.PathEscape(s.id), s.sent), body)
 	if err != nil {

@@ -106,8 +106,8 @@ func TestSend(t *testing.T) {
 	}
 }
 
-// TestServerThatKeepsNothing: it is not asked again and again, and a login page that it
-// leads to gets nothing.
+// TestServerThatKeepsNothing: the sender does not retry endlessly, and sends nothing to a login page
+// that it is redirected to.
 func TestServerThatKeepsNothing(t *testing.T) {
 	dir := Dir(t.TempDir())
 	r := New(Run{ID: "20260102-030405-abcd", Begun: time.Now()}, nil)
@@ -139,7 +139,7 @@ func TestServerThatKeepsNothing(t *testing.T) {
 	}
 }
 
-// TestSize holds the size of an ordinary run: 500 hosts, 200 tasks that change nothing.
+// TestSize bounds the size of an ordinary run: 500 hosts, 200 tasks that change nothing.
 func TestSize(t *testing.T) {
 	dir := Dir(t.TempDir())
 	r := New(Run{ID: "x", Begun: time.Now()}, nil)
@@ -178,7 +178,7 @@ func TestSize(t *testing.T) {
 	}
 }
 
-// x
+// TestRefusal: without a token, the message says how to set one. With a token, it has the server's reply.
 func TestRefusal(t *testing.T) {
 	asks := &http.Response{Status: "401 Unauthorized", StatusCode: http.StatusUnauthorized}
 	without, with := Server{URL: "https://runs.example.com"}, Server{URL: "https://runs.example.com", TokenFile: "token"}

@@ -53,8 +53,7 @@ func (r *Recorder) stepOf(t *events.Task) *step {
 	return r.step
 }
 
-// split writes a line of the outcomes so far, and goes on with the same task on a new
-// one.
+// split writes a line of the outcomes so far, and continues the same task on a new one.
 func (r *Recorder) split() *step {
 	s := r.step
 	if s == nil || s.last < 0 {

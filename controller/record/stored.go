@@ -120,7 +120,7 @@ func CheckPiece(id string, offset int64, b []byte) (*Piece, error) {
 	return &Piece{Bytes: b[:lines.bytes], Identity: lines.identity, Facts: lines.facts, Hosts: lines.hosts, Last: lines.whole}, nil
 }
 
-// Has tells whether a record has these bytes at an offset.
+// Has reports whether a record has these bytes at an offset.
 func (d Dir) Has(id string, offset int64, b []byte) bool { return d.has(id, offset, b) }
 
 // FactsPath is the file of facts; ok is false for a name that no facts have.

@@ -104,8 +104,7 @@ func (t *Text) withoutSource() {
 // name=value.
 var secretArgument = lazyregexp.New(`(?i)(\b[\w.-]*(?:pass|` + secretWords + `)=)('[^']*'|"(?:[^"\\]|\\.)*"|\S*[^\s,])`)
 
-// message writes what the operator was told. The results in front of it are written
-// first, so that it stays in its place.
+// message writes a message for the operator. Earlier results are written first, to keep the order.
 func (r *Recorder) message(m events.Message) {
 	if m.Kind == events.VerboseMessage && m.Level > r.Verbosity || m.Kind == events.DebugMessage && !r.Debugging {
 		return

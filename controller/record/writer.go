@@ -117,7 +117,7 @@ func (w *writer) lose(lines int, cause error) {
 	w.lost.lines += lines
 }
 
-// soon has what is buffered written without waiting for more.
+// soon requests that the buffer be written without waiting for more lines.
 func (w *writer) soon() {
 	select {
 	case w.wake <- struct{}{}:

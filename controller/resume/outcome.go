@@ -16,8 +16,7 @@ import (
 	"volant/wire/frame"
 )
 
-// hostTask is a task on a host as the journal of its run has it. It belongs to the
-// host's driver.
+// hostTask is the journal of a task on a host. Only the host's driver uses it.
 type hostTask struct {
 	r     *Run
 	host  string

@@ -73,7 +73,7 @@ func (r *Run) NextSeq(host string) uint32 {
 	return r.taskCounts[host]
 }
 
-// Start begins the silent part of a run that is resumed; end ends it at the latest.
+// Start begins the silent replay of a resumed run; end ends it at the latest.
 func (r *Run) Start() (end func()) {
 	if r.opt.Past != nil {
 		r.Muted = true
@@ -91,8 +91,7 @@ func (r *Run) unmute() {
 	r.bus.Mute(false)
 }
 
-// PlaybookEnded ends the silent part where nothing more is known than the playbook that
-// ended.
+// PlaybookEnded ends the silent part if the journal has nothing after the playbook that ended.
 func (r *Run) PlaybookEnded() {
 	if _, more := r.Next(); !more {
 		r.unmute()
@@ -113,7 +112,7 @@ func (r *Run) ShowFrom(host string) {
 	}
 }
 
-// Knows reports whether anything more is known of the host, and whether that is the
+// Knows reports whether the journal has further entries for the host, and whether the next is the
 // step.
 func (r *Run) Knows(host string, s *compile.Step) (known, next bool) {
 	past := r.opt.Past
@@ -145,8 +144,8 @@ type Done struct {
 	Again   bool // the operator had the debugger run it again
 }
 
-// DoneBefore is what the step ended with on a host before; nil when that is not known.
-// inBatch tells whether a host takes part in the batch.
+// DoneBefore returns the journaled outcome of the step on a host, or nil. inBatch reports whether a
+// host is in the batch.
 func (r *Run) DoneBefore(host string, s *compile.Step, shown *events.Task, inBatch func(host string) bool) (*Done, error) {
 	past := r.opt.Past
 	if past == nil {
@@ -174,7 +173,7 @@ func (r *Run) KeepRedo(host string, seq uint32) {
 	r.opt.Journal.Put(&journal.Redo{Host: host, Seq: seq})
 }
 
-// MetaDecided is what a meta task decided before on a host, and whether it did.
+// MetaDecided returns the journaled decision of a meta task on a host, and whether there is one.
 func (r *Run) MetaDecided(s *compile.Step, host string) (ok, decided bool, err error) {
 	past := r.opt.Past
 	seq := r.NextSeq(host)
@@ -201,7 +200,7 @@ func (r *Run) KeepMeta(s *compile.Step, host string, ok bool) {
 	r.opt.Journal.Put(&journal.Meta{Host: host, Seq: r.taskCounts[host], Where: place(s), OK: ok})
 }
 
-// PlayBefore is what a play began with before, nil when it did not begin.
+// PlayBefore returns the journaled start of a play, or nil if it did not begin.
 func (r *Run) PlayBefore() *journal.Play {
 	r.plays++
 	if r.opt.Past == nil {
@@ -254,7 +253,7 @@ func sameHosts(before, now []string) ([]string, error) {
 	return nil, &usererr.Error{Msg: msg}
 }
 
-// missingFrom are those of a that are not in b.
+// missingFrom returns the elements of a that are not in b.
 func missingFrom(a, b []string) (out []string) {
 	in := make(map[string]bool, len(b))
 	for _, s := range b {

@@ -66,8 +66,8 @@ func (t *hostTask) answerFromJournal(req *fleet.Request) (ans *fleet.Answer, aga
 	return nil, harmless && req.Before != nil, nil
 }
 
-// isUpToDate reports whether an agent was asked for something of the host that it
-// had never seen: then it has seen nothing of what follows.
+// isUpToDate reports whether an agent was asked about a sub-task of the host that it had never seen.
+// It has then seen none of the later ones.
 func (r *Run) isUpToDate(host string) bool {
 	_, ok := r.journalUpToDate.Load(host)
 	return ok
@@ -146,7 +146,7 @@ func (t *hostTask) Send(ctx context.Context, req *fleet.Request, run func(contex
 	return ans, err
 }
 
-// cancelled tells whether a sub-task was ended because its run was interrupted.
+// cancelled reports whether a sub-task was ended because its run was interrupted.
 func cancelled(err error) bool {
 	var f *wire.Fault
 	return errors.As(err, &f) && f.Code == wire.FaultCancelled

@@ -10,9 +10,8 @@ import (
 	"volant/controller/strategy"
 )
 
-// readAhead has the run read ahead what its last run asked of the hosts. save is called when
-// it is over. Nothing is read ahead where nothing is kept from run to run, and for a single
-// task.
+// readAhead makes the run read ahead the requests of its last run. save is called when it ends.
+// Nothing is read ahead if no state is kept between runs, or for a single task.
 func (r *Prepared) readAhead(opt *strategy.Options) (save func()) {
 	p, q := r.project, &r.request
 	dir := p.CacheDir()

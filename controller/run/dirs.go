@@ -30,7 +30,7 @@ func (p *Project) StateDir() string {
 // DataDir is where Volant installs things for this user.
 func (p *Project) DataDir() string { return p.xdg("XDG_DATA_HOME", ".local/share") }
 
-// xdg is Volant's directory below one of the user's.
+// xdg returns Volant's directory below one of the user's XDG directories.
 func (p *Project) xdg(env, below string) string {
 	if d, ok := p.Getenv(env); ok && filepath.IsAbs(d) {
 		return filepath.Join(d, "volant")

@@ -58,8 +58,8 @@ func (p *Project) cache() vars.Cache {
 	return &pythonCache{p: p, name: name}
 }
 
-// cacheDirFault makes the directory of cached facts and says why it cannot be
-// used, in ansible-core's words; "" when it can.
+// cacheDirFault creates the directory of cached facts, and returns ansible-core's message if it cannot
+// be used, or "".
 func cacheDirFault(dir string) string {
 	_, err := os.Stat(dir)
 	if errors.Is(err, fs.ErrNotExist) {

@@ -18,7 +18,7 @@ func UserName() string {
 	return "unknown"
 }
 
-// ControllerName is how this controller is called in the lists of agents.
+// ControllerName returns the name under which agents list this controller.
 func ControllerName() string { return UserName() + "@" + hostName() }
 
 func hostName() string {

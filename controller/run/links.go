@@ -32,8 +32,8 @@ type links struct {
 
 var _ task.Transports = (*links)(nil)
 
-// connect readies the links of a run whose playbooks are in dir; each is made when
-// it is needed. The journal tells which run it is.
+// connect prepares the links of a run whose playbooks are in dir; each is made when it is needed. The
+// journal identifies the run.
 func (p *Project) connect(dir string, j *Journal) (*links, error) {
 	t := &links{}
 	key, err := p.Identity()
@@ -95,8 +95,8 @@ func (t *links) Remote(ctx context.Context, target fleet.Target) (task.Transport
 	return t.forRun(l, err)
 }
 
-// Reset implements execute.Transports: the next sub-task finds a new connection,
-// and nothing of the old is warm.
+// Reset implements execute.Transports: the next sub-task finds a new connection, and no warm process
+// of the old one.
 func (t *links) Reset(ctx context.Context, tr task.Transport) error {
 	if l, ok := tr.(fleet.Link); ok {
 		return l.Reset(ctx)

@@ -49,9 +49,8 @@ func (t *links) session(p *Project, dir string) (session.Conn, error) {
 	return mine, nil
 }
 
-// localDir is where the local session keeps its files: below the user's cache,
-// or, where that cannot be written, in a directory of its own that goes with
-// the run.
+// localDir is where the local session keeps its files: below the user's cache, or, where that cannot
+// be written, in a directory of its own that is removed when the run ends.
 func (t *links) localDir(p *Project) (string, error) {
 	if d := p.CacheDir(); d != "" {
 		d = filepath.Join(d, "local")

@@ -11,8 +11,8 @@ import (
 	"volant/controller/reach"
 )
 
-// Login completes how hosts are logged in to, which the command line began, by the
-// configuration and by what is known of this machine.
+// Login completes the login options of the command line from the configuration and the defaults of
+// this machine.
 func (p *Project) Login(l reach.Login) *reach.Login {
 	l.Configure(p.Config)
 	l.Host, l.LocalUser = p.sshDefaults(), UserName()
@@ -40,7 +40,7 @@ func (p *Project) sshDefaults() func(*bootstrap.Options) {
 	}
 }
 
-// kerberos tells whether the user seems to have a ticket.
+// kerberos reports whether the user seems to have a ticket.
 func (p *Project) kerberos() bool {
 	cache, ok := p.Getenv("KRB5CCNAME")
 	if !ok {

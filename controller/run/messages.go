@@ -18,7 +18,7 @@ type messages struct {
 // maxKept bounds the messages that are kept for the run that follows.
 const maxKept = 1000
 
-// tell reports to the operator, and to whoever records the run.
+// tell reports to the operator and to the run's record.
 func (p *Project) tell() events.Reporter { return events.Reporter{To: projectMessages{p}} }
 
 type projectMessages struct{ p *Project }

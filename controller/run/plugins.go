@@ -54,7 +54,7 @@ func (l latePlugins) lookup(name string) (*template.Lookup, bool) {
 	return l.p.plugins.Lookup(name)
 }
 
-// Names makes the catalog of a run and, where there is ansible-core, readies its
+// Names makes the catalog of a run and, where there is ansible-core, prepares its
 // Python for plugins; dirs are the playbooks'. The caller calls end when the run
 // is over.
 func (p *Project) Names(u *union.Union, dirs ...string) (names *compile.Catalog, end func()) {

@@ -19,7 +19,7 @@ var (
 	Caches      = []string{"memory", "jsonfile"}
 )
 
-// Have is what can run here.
+// Have describes what can run here.
 func (p *Project) Have(names *compile.Catalog) *compile.Have {
 	return &compile.Have{
 		Catalog: names, Natives: nativeModules(),
@@ -33,8 +33,8 @@ func (p *Project) Have(names *compile.Catalog) *compile.Have {
 	}
 }
 
-// preflight names what of the playbooks cannot run here, before anything is
-// connected. A playbook that does not load is left for the run to report.
+// preflight reports the parts of the playbooks that cannot run here, before any host is connected. A
+// playbook that does not load is left for the run to report.
 func (r *Prepared) preflight(ctx context.Context) error {
 	p := r.project
 	loader, names := *r.Loader, r.Names

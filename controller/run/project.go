@@ -48,11 +48,11 @@ type Surroundings struct {
 	// SharedCores says that ansible-core is also looked for where `volant setup` puts it for
 	// the machine and for the user's account, whatever Home and Getenv say.
 	SharedCores bool
-	// FewHosts, where set, is told of plays on few hosts, see strategy.Options.
+	// FewHosts, where set, is notified of plays on few hosts, see strategy.Options.
 	FewHosts func() (over func())
 	// Masker, where set, collects the secrets of the run.
 	Masker *masking.Masker
-	// Read, where set, is told of each file of the operator's that the run reads. digest
+	// Read, where set, is notified of each file of the operator's that the run reads. digest
 	// is that of its bytes.
 	Read func(path string, digest func() [32]byte)
 }
@@ -224,8 +224,8 @@ func (s Surroundings) Absolute(path string) string {
 	return filepath.Clean(path)
 }
 
-// Gather reads the variables of -e and the inventory; what is wrong with the
-// variables is reported after what is wrong with the inventory.
+// Gather reads the variables of -e and the inventory. Errors in the variables are reported after those
+// in the inventory.
 func (p *Project) Gather(ctx context.Context, extra, sources []string, playbookDir string, fresh bool) error {
 	bad := p.Variables(extra)
 	if err := p.Load(ctx, sources, playbookDir, fresh); err != nil {

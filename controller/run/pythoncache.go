@@ -9,8 +9,8 @@ import (
 	"volant/internal/py/value"
 )
 
-// pythonCache keeps facts with a cache plugin in Python. After its first fault nothing is
-// kept, so that not every host waits for a server that is not there.
+// pythonCache keeps facts with a cache plugin in Python. After its first fault nothing is kept, so
+// that not every host waits for an unavailable server.
 type pythonCache struct {
 	p    *Project
 	name string

@@ -11,7 +11,7 @@ import (
 	"volant/controller/lang/vault"
 )
 
-// TestPreflightIsQuiet: what is warned of in plays comes when they are reached.
+// TestPreflightIsQuiet: the warnings about plays appear only when the plays are reached.
 func TestPreflightIsQuiet(t *testing.T) {
 	dir := t.TempDir()
 	for name, text := range map[string]string{

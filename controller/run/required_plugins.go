@@ -86,7 +86,7 @@ func (u *RequiredPlugins) settings(p *playbook.Play) []compile.Use {
 	return out
 }
 
-// origin says where a setting, or the option that stands above it, comes from.
+// origin returns where a setting, or the option that overrides it, comes from.
 func (u *RequiredPlugins) origin(setting, option string) string {
 	if !u.p.Config.IsSet(setting) {
 		return option
@@ -94,8 +94,8 @@ func (u *RequiredPlugins) origin(setting, option string) string {
 	return "setting " + setting + ", " + strings.TrimPrefix(u.p.Config.Lookup(setting).Origin, "env: ")
 }
 
-// host reads what a host's variables name. What does not render fails where it
-// is reached.
+// host reads the plugin names in a host's variables. One that does not render fails later, when it is
+// used.
 func (u *RequiredPlugins) host(name, dir string) *named {
 	key := dir + "\x00" + name
 	if v := u.hosts[key]; v != nil {

@@ -72,8 +72,7 @@ type Summary struct {
 	Resumable bool
 }
 
-// Prepared is a run that has its inventory and variables, and that nothing was
-// connected for yet.
+// Prepared is a run that has its inventory and variables, but no connections yet.
 type Prepared struct {
 	Loader  *playbook.Loader
 	Names   *compile.Catalog
@@ -178,7 +177,7 @@ func (r *Prepared) Close() {
 	}
 }
 
-// Check names what of the playbooks cannot run here.
+// Check reports the parts of the playbooks that cannot run here.
 func (r *Prepared) Check(ctx context.Context) error {
 	defer stopwatch.Begin(ctx, stopwatch.Load, "preflight").End()
 	return r.preflight(ctx)
@@ -276,7 +275,7 @@ func modulesOf(u *union.Union) task.Modules {
 	return u
 }
 
-// forks is how many hosts are worked on at once where the operator said so, or 0.
+// forks returns the number of forks if the operator has set it, or 0.
 func (p *Project) forks(r *Request) int {
 	switch {
 	case r.Forks != 0:

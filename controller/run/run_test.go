@@ -76,8 +76,8 @@ func record(t *testing.T, playbook string, request run.Request) (*run.Summary, *
 	return s, &got, err
 }
 
-// TestMessages: what the operator is told beside results are events, with the host
-// and task that they are about, also from before the run.
+// TestMessages: messages for the operator are events with their host and task, including those from
+// before the run.
 func TestMessages(t *testing.T) {
 	const playbook = `
 - hosts: localhost
@@ -112,8 +112,7 @@ func TestMessages(t *testing.T) {
 	}
 }
 
-// TestTiming: the time until a host was connected and its module found is not that
-// of the way there.
+// TestTiming: connecting to a host and resolving its module do not count as network time.
 func TestTiming(t *testing.T) {
 	_, got, err := record(t, "- hosts: localhost\n  gather_facts: false\n  tasks: [{command: 'true'}]\n", run.Request{})
 	if err != nil {
@@ -126,8 +125,8 @@ func TestTiming(t *testing.T) {
 	}
 }
 
-// TestTwoRuns: runs in one process have nothing to do with each other: directory,
-// variables, facts and files are each one's own.
+// TestTwoRuns: runs in one process are independent: each has its own directory, variables, facts and
+// files.
 func TestTwoRuns(t *testing.T) {
 	const playbook = `
 - hosts: localhost
@@ -155,7 +154,7 @@ func TestTwoRuns(t *testing.T) {
 	wg.Wait()
 }
 
-// TestSummary: how a run ended is data.
+// TestSummary: the summary has the exit code and the counts of a run.
 func TestSummary(t *testing.T) {
 	s, _, err := start(t, "- hosts: localhost\n  gather_facts: false\n  tasks: [{fail: {msg: no}}]\n", run.Request{})
 	if err != nil || s.Code != run.CodeUsage || s.Stats.Host("localhost").Failed != 1 {

@@ -41,9 +41,8 @@ type taskPlay struct {
 	shown string // the task, as messages show it
 }
 
-// PrepareTask readies the run of r.Task, once the inventory is read and limited.
-// u are the modules, nil where there is no ansible-core. The caller closes what it
-// gets.
+// PrepareTask prepares the run of r.Task, once the inventory is read and limited. u finds modules, and
+// is nil without ansible-core. The caller closes the result.
 func (p *Project) PrepareTask(ctx context.Context, u *union.Union, r Request) (*Prepared, error) {
 	if err := r.checkLockout(); err != nil {
 		return nil, err
@@ -86,7 +85,7 @@ func (p *Project) PrepareTask(ctx context.Context, u *union.Union, r Request) (*
 	return out, nil
 }
 
-// RunTask runs the task. listen adds who wants the events.
+// RunTask runs the task. listen adds the callbacks.
 func (r *Prepared) RunTask(ctx context.Context, listen func(*events.Bus) error) (*Summary, error) {
 	bus, end := r.project.newBus()
 	defer end()

@@ -96,8 +96,8 @@ type running struct {
 	edits *task.Edits // what the operator changed in the debugger
 }
 
-// fewHosts is up to how many hosts one processor is enough for. Their tasks take as
-// long, and a quarter less processor time. See docs/adr/0006-one-processor.md.
+// fewHosts is the number of hosts up to which one processor is enough. Their tasks take as long, and
+// use a quarter less CPU time. See docs/adr/0006-one-processor.md.
 const fewHosts = 32
 
 // run walks the plan and ends the drivers.
@@ -151,7 +151,7 @@ func (b *batch) run(ctx context.Context, walk func(context.Context) (int, error)
 	return b.code(code), nil
 }
 
-// stopping tells which hosts were at work when the run was interrupted.
+// stopping reports the hosts that were running tasks when the run was interrupted.
 func (b *batch) stopping() map[*host]bool {
 	out := map[*host]bool{}
 	var names []string
@@ -191,7 +191,7 @@ func (b *batch) code(code int) int {
 	return CodeOK
 }
 
-// publishPlayHosts updates the magic variables about who takes part.
+// publishPlayHosts updates the magic variables that list the play's hosts.
 func (b *batch) publishPlayHosts() {
 	v := &vars.Batch{All: b.all, Removed: make(map[string]bool, len(b.removed))}
 	for h, n := range b.removed {
@@ -318,7 +318,7 @@ func (h *host) exploring() bool {
 	return h.cursor != nil && h.cursor.Exploring()
 }
 
-// eventTask is what callbacks are told of a task, named in the scope of x.
+// eventTask is what callbacks are notified of a task, named in the scope of x.
 func (b *batch) eventTask(ctx context.Context, x *task.HostTask) (*events.Task, error) {
 	t := x.Task
 	ev := &events.Task{

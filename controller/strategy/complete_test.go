@@ -5,9 +5,8 @@ import (
 	"testing"
 )
 
-// TestNotifyInLoop: add_host says only on the controller that it changed something,
-// so that from its second item on a loop notifies. One alone does not, as in
-// ansible-core 2.19.
+// TestNotifyInLoop: add_host reports a change only on the controller, so a loop notifies from its
+// second item on. A single item does not, as in ansible-core 2.19.
 func TestNotifyInLoop(t *testing.T) {
 	const site = `- hosts: all
   gather_facts: false
@@ -22,8 +21,8 @@ func TestNotifyInLoop(t *testing.T) {
 	}
 }
 
-// TestVarsFilesAfterFacts: a name in vars_files that is undefined when the facts are
-// there ends the run; before that it is passed over.
+// TestVarsFilesAfterFacts: an undefined name in vars_files is skipped before facts are gathered, and
+// ends the run afterward.
 func TestVarsFilesAfterFacts(t *testing.T) {
 	const site = `- hosts: all
   gather_facts: false

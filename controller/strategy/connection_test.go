@@ -14,8 +14,7 @@ import (
 	"volant/wire"
 )
 
-// TestPort: what is no port is refused as it is written, not as far as it can be
-// read.
+// TestPort: an invalid port is rejected, not parsed in part.
 func TestPort(t *testing.T) {
 	for written, want := range map[string]int{"2222": 2222, "' 2222 '": 2222, "2222.0": 2222, "22x": -1, "'2 2'": -1, "''": -1, "65536": -1, "-1": -1, "22.5": -1} {
 		s := &scripted{answer: good}
@@ -35,8 +34,8 @@ func TestPort(t *testing.T) {
 	}
 }
 
-// TestDelegates: whom a task that is delegated logs in to, and what its
-// arguments see of that. The answers are ansible-core's.
+// TestDelegates checks the login of a delegated task, and what its arguments see of it. The expected
+// values are ansible-core's.
 func TestDelegates(t *testing.T) {
 	const hosts = `a ansible_user=ua ansible_port=11 ansible_host=ha ansible_ssh_pass=pa
 b
@@ -82,8 +81,8 @@ l ansible_connection=local
 	}
 }
 
-// TestDelegateLogins: where and as whom delegated tasks are run, by what stands on
-// the task. The answers are ansible-core's.
+// TestDelegateLogins checks where and as whom delegated tasks run, depending on their keywords. The
+// expected values are ansible-core's.
 func TestDelegateLogins(t *testing.T) {
 	const hosts = `a ansible_user=ua ansible_port=11 ansible_host=ha v=c
 b
@@ -124,8 +123,7 @@ l ansible_connection=local
 	}
 }
 
-// TestUndefinedAddress: a host whose address cannot be told is not looked for
-// under its name.
+// TestUndefinedAddress: a host with an undefined address is not contacted by its name instead.
 func TestUndefinedAddress(t *testing.T) {
 	s := &scripted{answer: good}
 	code, out, err := run(t.Context(), t, "a ansible_host='{{ nope }}'\n", pings, s)
@@ -198,8 +196,8 @@ func TestActionOfDelegate(t *testing.T) {
 	}
 }
 
-// TestUntrustedAddress: what a host says its address is stays untrusted under
-// every name that the address has.
+// TestUntrustedAddress: an address that a host sent stays untrusted in every variable that has the
+// address.
 func TestUntrustedAddress(t *testing.T) {
 	s := &scripted{answer: func(context.Context, string, *wire.Task) (*value.Dict, error) {
 		return value.DictOf("changed", false, "rc", int64(0), "stdout", "/nosuch/tasks.yml"), nil

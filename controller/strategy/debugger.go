@@ -75,7 +75,7 @@ type debugger struct {
 	outcome *task.Outcome
 }
 
-// interact takes commands until one of them ends it.
+// interact reads commands until one of them ends the debugger.
 func (d debugger) interact(ctx context.Context) (redo bool, err error) {
 	tell := events.Reporter{To: d.batch.runner.opt.Bus, Host: d.job.h.name, Task: d.job.task}
 	t := d.job.step.Task
@@ -155,7 +155,7 @@ func (d debugger) inspect(ctx context.Context, expr string) (any, error) {
 // assignment to an item of the arguments or of the variables.
 var assignment = lazyregexp.New(`^(task\.args|task_vars)\[([^\[\]]+)\]\s*=\s*([^=].*)$`)
 
-// quoted is a string that is nothing else: what an operator wrote, so a template.
+// quoted matches a plain string literal. The operator wrote it, so it is a template.
 var quoted = lazyregexp.New(`^(?:'[^'\\]*'|"[^"\\]*")$`)
 
 // edit carries out a line that is an assignment; ok says that it is one.

@@ -2,8 +2,7 @@ package strategy_test
 
 import "testing"
 
-// TestExitCodeOfPlays: a play that no host matches does not make up for a failure in the
-// play before.
+// TestExitCodeOfPlays: a play that no host matches does not clear a failure in the play before.
 func TestExitCodeOfPlays(t *testing.T) {
 	const failing = "- hosts: a:b\n  gather_facts: false\n  tasks: [{fail: , when: inventory_hostname == 'a'}]\n"
 	for site, want := range map[string]int{

@@ -14,10 +14,9 @@ import (
 	"volant/internal/stopwatch"
 )
 
-// freeRun is the free strategy on a batch. It goes in rounds: each host that is not at
-// work is given its next task, and waits for a fork where all are used. Results
-// take effect after the round, so that a failure never keeps a task from the hosts
-// whose turn comes later in the round.
+// freeRun is the free strategy on a batch. It goes in rounds: each host that is idle is given its next
+// task, and waits for a fork where all are used. Results take effect after the round, so that a
+// failure never keeps a task from the hosts whose turn comes later in the round.
 type freeRun struct {
 	b         *batch
 	working   int
@@ -30,10 +29,9 @@ type freeRun struct {
 	turn  int     // how many had theirs
 }
 
-// free lets every host go through the plan on its own. With pinned set, a host
-// that began keeps its place among the forks until it is through, and no host waits for
-// a fork. Where a step is throttled, the next round begins at the host that had to
-// wait; hosts that keep their places are always looked at first.
+// free lets every host go through the plan independently. With pinned set, a host that has started
+// keeps its fork until it has finished, and no host waits for a fork. If a step is throttled, the next
+// round begins at the host that had to wait; hosts that keep their forks are always considered first.
 func (b *batch) free(ctx context.Context) (int, error) {
 	if b.values.MaxFailPercentage != nil {
 		b.runner.tasks.Report().Note("Using max_fail_percentage with the free strategy is not supported, as tasks are executed independently on each host")
@@ -111,7 +109,7 @@ func (b *batch) free(ctx context.Context) (int, error) {
 	}
 }
 
-// active counts the hosts that began and are not through.
+// active counts the hosts that have started and not finished.
 func (b *batch) active(begun map[*host]bool) int {
 	n := 0
 	for h := range begun {

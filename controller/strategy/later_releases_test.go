@@ -7,8 +7,8 @@ import (
 	"testing"
 )
 
-// TestMended: where ansible-core 2.19 has a bug that a later release mended, that
-// release is followed; docs/reference/compatibility.md lists them.
+// TestMended: if a later release has fixed a bug of ansible-core 2.19, Volant follows that release;
+// docs/reference/compatibility.md lists the cases.
 func TestMended(t *testing.T) {
 	const site = `- hosts: h1
   gather_facts: false

@@ -341,7 +341,7 @@ func (l *lockstep) run(ctx context.Context, group []*host) ([]finished, error) {
 	return l.done, nil
 }
 
-// wait measures a wait for the hosts at work. queued says that others have yet to start.
+// wait measures a wait for the running hosts. queued says that others have yet to start.
 func (l *lockstep) wait(ctx context.Context, queued bool) stopwatch.Span {
 	switch {
 	case !queued:

@@ -138,8 +138,8 @@ func (b *batch) meta(ctx context.Context, step *compile.Step, h *host) (o *task.
 	return o, m.flush, nil
 }
 
-// result is what the action ends with, and what the operator reads of it; ok
-// says that its condition held.
+// result returns the action's result and its message for the operator; ok says that its condition
+// held.
 func (a metaAction) result(m *metaTask, ok, did bool) (res *value.Dict, header string) {
 	name := m.step.Task.Meta()
 	words := strings.NewReplacer("HOST", m.h.name, "ROLE", roleName(m.step.Task))

@@ -4,10 +4,9 @@
 //	batch      one play on the hosts that `serial` gives it at once
 //	step       one task of the play, with its place in the plan (package compile)
 //
-// One goroutine, the coordinator, walks the plan. It alone decides who does what
-// next, changes variables and inventory, counts, and emits events. Each host has a
-// driver, a goroutine that runs one task at a time (package task) and sends back what
-// came of it.
+// One goroutine, the coordinator, walks the plan. It alone decides which host runs what next, changes
+// variables and inventory, counts, and emits events. Each host has a driver, a goroutine that runs one
+// task at a time (package task) and sends back what came of it.
 //
 //	coordinator --task--> driver (one per host) --sub-tasks--> host
 //	     ^                  |
@@ -36,7 +35,7 @@ type Options struct {
 	Ledger *plan.Ledger
 
 	// FewHosts is called before a play works on few hosts, which one processor does
-	// best, and what it returns afterwards. May be nil.
+	// best, and what it returns afterward. May be nil.
 	FewHosts func() (over func())
 	// WaitForRoom is called before the number of tasks under way grows. It may block while
 	// connections have a backlog. May be nil.

@@ -8,8 +8,8 @@ import (
 	"testing"
 )
 
-// TestReservedNames: a reserved name is warned of once, where it is written first
-// among the variables of a host, and where a task registers it.
+// TestReservedNames: a reserved name causes one warning, at its first definition among the variables
+// of a host, and where a task registers it.
 func TestReservedNames(t *testing.T) {
 	dir := t.TempDir()
 	for name, text := range map[string]string{

@@ -32,7 +32,7 @@ func (b *batch) resumed(j *running) (*task.Outcome, error) {
 	}
 }
 
-// ItemEvents are what callbacks are told of the items of a loop that was taken
+// ItemEvents are what callbacks are notified of the items of a loop that was taken
 // over in a step that is shown.
 func (b *batch) itemEvents(j *running, o *task.Outcome) []events.Event {
 	if b.runner.resume.Muted || !o.Loop {

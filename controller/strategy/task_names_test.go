@@ -57,8 +57,8 @@ func TestDelegateOfItems(t *testing.T) {
 	}
 }
 
-// TestUnreadableHostVariables: what is wrong with a host's file of variables is
-// said below the task that wants them.
+// TestUnreadableHostVariables: an error in a host's variables file is shown below the task that needs
+// them.
 func TestUnreadableHostVariables(t *testing.T) {
 	const site = `- hosts: h1
   gather_facts: false
@@ -82,8 +82,8 @@ func TestUnreadableHostVariables(t *testing.T) {
 	}
 }
 
-// TestUnreadableHostWithoutTasks: with force_handlers, a play has tasks that nobody wrote,
-// and the variables of its hosts are read for them.
+// TestUnreadableHostWithoutTasks: with force_handlers, a play has implicit tasks, and the variables of
+// its hosts are read for them.
 func TestUnreadableHostWithoutTasks(t *testing.T) {
 	dir := t.TempDir()
 	if err := os.Mkdir(filepath.Join(dir, "host_vars"), 0o700); err != nil {
@@ -127,8 +127,8 @@ func TestBrokenLoopIsHidden(t *testing.T) {
 	}
 }
 
-// TestNamesWithSecrets: a vaulted value that cannot be read is told in a task's name, but
-// ends the run where a statement of the name needs it.
+// TestNamesWithSecrets: a vaulted value that cannot be read is reported in a task's name, but ends the
+// run where a statement of the name needs it.
 func TestNamesWithSecrets(t *testing.T) {
 	const site = `- hosts: a
   gather_facts: false

@@ -71,7 +71,7 @@ func TestHashes(t *testing.T) {
 	}
 }
 
-// TestHashesKept: what is settled is not read again.
+// TestHashesKept: a file that has settled is not read again.
 func TestHashesKept(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		path := filepath.Join(t.TempDir(), "f")

@@ -125,7 +125,7 @@ func (h *managedHost) StatThen(ctx context.Context, args *value.Dict, next actio
 	return stat, then, nil
 }
 
-// builtins tells whether the names stand for ansible-core's own modules.
+// builtins reports whether the names stand for ansible-core's own modules.
 func (h *managedHost) builtins(names ...string) bool {
 	for _, name := range names {
 		if mod, err := h.resolve(name); err != nil || mod != nil && !mod.Builtin {
@@ -218,8 +218,7 @@ func (h *managedHost) optionsKey(ctx context.Context, name string) moduleOptions
 	return k
 }
 
-// quiet tells whether modules leave nothing of their arguments in the log of
-// the host.
+// quiet reports whether modules must not log their arguments on the host.
 func (h *managedHost) quiet(ctx context.Context) bool {
 	if v, ok := h.connVar(ctx, "ansible_no_target_syslog"); ok {
 		b, _ := playbook.ToBool(v)

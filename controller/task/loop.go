@@ -293,7 +293,7 @@ func inventoryAction(name string) bool {
 	return s == "add_host" || s == "group_by"
 }
 
-// ItemEvents are what callbacks are told of an item of a loop.
+// ItemEvents returns the events for an item of a loop.
 func ItemEvents(host string, io *Outcome) (out []events.Event) {
 	if io.Status == events.OK {
 		if io.Shown.Diff {
@@ -306,7 +306,7 @@ func ItemEvents(host string, io *Outcome) (out []events.Event) {
 	return append(out, events.Item{Host: host, Task: io.Shown, Outcome: &io.Outcome})
 }
 
-// JoinItems makes a loop's result of its items'.
+// JoinItems builds a loop's result from those of its items.
 func (o *Outcome) JoinItems(shown *events.Task, behavior compat.Behavior) {
 	for _, io := range o.Items {
 		o.Untrusted = o.Untrusted || io.Untrusted
@@ -393,7 +393,7 @@ func (o *Outcome) joinValues() {
 	o.Status = StatusOf(res)
 }
 
-// lacking is a result less one key.
+// lacking returns a result without one key.
 func lacking(v any, key string) any {
 	d, ok := v.(*value.Dict)
 	if !ok {

@@ -29,7 +29,7 @@ import (
 	"volant/wire"
 )
 
-// Shared are what tasks need of a run.
+// Shared is the state of a run that its tasks share.
 type Shared struct {
 	// Behavior is the ansible-core version that the engine reproduces.
 	Behavior compat.Behavior
@@ -85,7 +85,7 @@ type Shared struct {
 	GuardRunOnce bool
 	// Lockout arms hosts for --revert-on-lockout and reports earlier reverts; may be nil.
 	Lockout *lockout.Keeper
-	// Read is told of the controller's files that actions read; may be nil.
+	// Read is notified of the controller's files that actions read; may be nil.
 	Read func(path string, digest func() [32]byte)
 
 	Check, Diff bool
@@ -163,8 +163,8 @@ func NewRunner(opt Shared) *Runner {
 	}
 }
 
-// HostNamed is the inventory's name for a delegate. Only those of localhost have
-// several: a host's address does not name it.
+// HostNamed returns the inventory name of a delegate. Only localhost has several names: a host's
+// address does not name it.
 func (r *Runner) HostNamed(name string) string {
 	out := name
 	r.opt.Store.Inventory(func(inv *inventory.Inventory) {

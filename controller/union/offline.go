@@ -290,8 +290,8 @@ func collections(files []string) []string {
 	return found
 }
 
-// galaxy runs `ansible-galaxy collection` of an ansible-core, with the user's settings.
-// What it says is shown only if it fails: it warns of the place that we choose.
+// galaxy runs `ansible-galaxy collection` of an ansible-core, with the user's settings. Its output is
+// shown only if it fails, since it warns about the directory that Volant chooses.
 func galaxy(ctx context.Context, out io.Writer, core *Core, args ...string) error {
 	var said bytes.Buffer
 	command, _ := core.Command("ansible-galaxy", append([]string{"collection"}, args...)...)

@@ -6,8 +6,8 @@ import (
 	"time"
 )
 
-// recent remembers what names stood for, as long as routingFor. Every host asks for the same
-// ones, and finding one looks at the directories of collections.
+// recent caches resolved names for routingFor. Every host asks for the same ones, and resolving one
+// searches the directories of collections.
 type recent[T any] struct {
 	answers sync.Map // name -> *recentAnswer[T]
 }

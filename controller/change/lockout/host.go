@@ -89,7 +89,7 @@ func (l *Login) same(o *Login) bool {
 	return reflect.DeepEqual(key(l), key(o))
 }
 
-// patience is how long one login may take.
+// patience is the timeout of one login.
 func (h *host) patience() time.Duration { return max(h.k.opt.Within/3, wire.MinLockout) }
 
 // attempt renews or disarms through the first login that succeeds. It returns the error of the first login.

@@ -34,7 +34,7 @@ const (
 	armAttempts = 5
 )
 
-// Logins reaches hosts anew; *fleet.Fleet is one.
+// Logins makes new logins to hosts; *fleet.Fleet implements it.
 type Logins interface {
 	AgentHome(ctx context.Context, t fleet.Target) string
 	Lockout(ctx context.Context, t fleet.Target, home, program string, r *wire.LockoutRequest) (*wire.LockoutReply, error)
@@ -201,7 +201,7 @@ func (h *host) arm(ctx context.Context, login *Login) error {
 	return nil
 }
 
-// Update tells how the host's variables now say to log in.
+// Update sets the login that the host's variables now describe.
 func (k *Keeper) Update(name string, login *Login) {
 	h := k.host(name)
 	h.mu.Lock()

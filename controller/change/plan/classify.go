@@ -19,7 +19,7 @@ const (
 	CaveatRescue = "runs if an earlier task fails"
 )
 
-// Verdict is what a Collector makes of an item.
+// Verdict is a Collector's classification of an item.
 type Verdict struct {
 	// Excused, unless "", is why the item's failure does not end the host's run.
 	Excused string
@@ -195,7 +195,7 @@ func alreadyDone(it *Item, result *value.Dict) bool {
 	return strings.HasPrefix(msg, "skipped, since") || it.short() == "script" && strings.Contains(msg, ", matching ")
 }
 
-// missing reports whether an item failed for want of a file on the controller.
+// missing reports whether an item failed because a file is missing on the controller.
 func missing(it *Item) bool {
 	msg := strings.ToLower(value.Str(it.Outcome.Value.Lookup("msg")))
 	return strings.Contains(msg, "could not find") || strings.Contains(msg, "not found") || strings.Contains(msg, "unable to access the file")

@@ -127,8 +127,8 @@ func (c *Collector) Event(e events.Event) {
 	}
 }
 
-// Stop notes that errors on other hosts have ended the run before these hosts were through. Without
-// names, it stands for all hosts so far. c may be nil.
+// Stop notes that errors on other hosts have ended the run before these hosts finished. Without names,
+// it stands for all hosts so far. c may be nil.
 func (c *Collector) Stop(names ...string) {
 	if c == nil {
 		return

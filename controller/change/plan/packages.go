@@ -53,7 +53,8 @@ func (it *Item) followsPackages() bool {
 	return it.upgrades() || it.managesPackages() && it.enabled("autoremove")
 }
 
-// lacksAptLibrary reports whether an item failed because check mode does not install python3-apt, as a run does.
+// lacksAptLibrary reports whether an item failed because check mode does not install python3-apt, as a
+// run does.
 func lacksAptLibrary(it *Item) bool {
 	return strings.Contains(value.Str(it.Outcome.Value.Lookup("msg")), "must be installed to use check mode")
 }

@@ -79,7 +79,7 @@ func describePackages(d *draft, names []string) {
 	}
 }
 
-// describeRequestedPackages describes packages by the arguments, for want of apt's lists.
+// describeRequestedPackages describes packages by the arguments, when apt's lists are missing.
 func describeRequestedPackages(d *draft, names []string) {
 	d.Name = d.args.take(append(slices.Clip(names), "deb")...).label()
 	transaction := record.Printable(d.entry.Observed.Packages)

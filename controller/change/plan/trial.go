@@ -11,7 +11,7 @@ import (
 	"volant/internal/py/value"
 )
 
-// Trial is how an item fared in the check run of a plan. Package task fills it in.
+// Trial is the outcome of an item in the check run of a plan. Package task fills it in.
 type Trial struct {
 	// The doubts about what the loop, the condition, and the arguments and templates have read.
 	Loop, When, Args Doubt

@@ -53,7 +53,7 @@ type agentOptions struct {
 	enrolOptions `group:"Enrollment options"`
 }
 
-// agentState is what is known of a host's agent.
+// agentState is the known state of a host's agent.
 type agentState struct {
 	Host        string       `json:"host"`
 	State       string       `json:"state"` // running, stopped, absent, agentless, removed, unreachable, failed

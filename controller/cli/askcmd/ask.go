@@ -104,7 +104,7 @@ func askHosts(ctx context.Context, p *cli.Session, opt *askOptions, q *ask.Quest
 	return answers, err
 }
 
-// answered shows the answers. The exit code says whether all hosts gave one.
+// answered prints the answers. The exit code says whether all hosts answered.
 func answered(p *cli.Session, opt *askOptions, q *ask.Question, answers *ask.Answers, took time.Duration) error {
 	groups := answers.Groups()
 	matching := answers.Matching()

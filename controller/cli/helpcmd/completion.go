@@ -43,7 +43,7 @@ func completionMain(_ context.Context, p *cli.Process, args []string) error {
 	return nil
 }
 
-// choices are what the first argument of a command may be.
+// choices returns the possible first arguments of a command.
 var choices = map[string][]string{
 	"volant agent":      {"status", "upgrade", "keys", "uninstall", "enroll"},
 	"volant completion": {"bash", "zsh", "fish"},
@@ -77,7 +77,7 @@ func words(c *manual.Command) (options, valued, children []string) {
 	return slices.Compact(options), slices.Compact(valued), append(children, choices[c.Name]...)
 }
 
-// takesHosts tells whether an argument of the command is a pattern of hosts.
+// takesHosts reports whether an argument of the command is a pattern of hosts.
 func takesHosts(c *manual.Command) bool {
 	return slices.ContainsFunc(c.Args, func(a manual.Item) bool { return strings.Trim(a.Term, "[]") == "PATTERN" })
 }

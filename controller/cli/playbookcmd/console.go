@@ -104,7 +104,7 @@ func (c *console) loop(ctx context.Context) error {
 	return ctx.Err()
 }
 
-// prompt shows the user, the hosts and the options of the next task.
+// prompt returns the prompt, which has the user, the hosts and the forks of the next task.
 func (c *console) prompt() string {
 	hosts, _ := c.Inventory.Select(c.task.Pattern) // none match if it cannot be read
 	text := fmt.Sprintf("%s@%s (%d)[f:%d]", cmp.Or(c.task.User, run.UserName()), c.task.Pattern, len(hosts), c.forks())
@@ -260,7 +260,7 @@ func text(name string, of func(*console) *string) func(*console, string) string 
 	}
 }
 
-// toggle sets a boolean option. If said is not empty, it prints that text and the new value.
+// toggle sets a boolean option. If said is not empty, the reply is that text and the new value.
 func toggle(name, said string, of func(*console) *bool) func(*console, string) string {
 	return func(c *console, arg string) string {
 		if arg == "" {

@@ -54,8 +54,8 @@ func (o *playbookOptions) listing() bool {
 	return o.SyntaxCheck || o.ListHosts || o.ListTasks || o.ListTags
 }
 
-// playbookMain is the command `volant playbook`. It reads the options and the
-// configuration, and looks whether the playbooks exist.
+// playbookMain is the command `volant playbook`. It reads the options and the configuration, and
+// checks that the playbooks exist.
 func playbookMain(ctx context.Context, p *cli.Process, args []string) error {
 	var opt playbookOptions
 	t := track(p)
@@ -119,7 +119,7 @@ func collectionName(s string) bool {
 	return strings.Count(s, ".") >= 2 && !strings.ContainsAny(s, "/ ")
 }
 
-// request is what the options ask for.
+// request returns the request that the options describe.
 func (o *playbookOptions) request() run.Request {
 	r := run.Request{
 		Playbooks: o.Playbook, Tags: o.Tags, SkipTags: o.SkipTags, ForceHandlers: o.ForceHandlers, StartAt: o.StartAtTask, Step: o.Step,
@@ -137,7 +137,7 @@ func (p *runner) prepare(ctx context.Context, opt *playbookOptions, r run.Reques
 	if err != nil {
 		return nil, err
 	}
-	// A server's record needs this information.
+	// A record that a server reads also has the authors of changes and the inputs of tasks.
 	_, asked := p.Getenv("VOLANT_JOB")
 	if asked || opt.Report != "" || p.Config.String("VOLANT_REPORT") != "" {
 		r.Explain, r.Inputs = r.Check, p.recording.Inputs(p.Project)

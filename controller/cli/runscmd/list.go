@@ -36,7 +36,7 @@ func (o *runsOptions) query(now time.Time) (q record.Query, err error) {
 	return q, err
 }
 
-// timeGiven reads a date, a time, or how long ago it was.
+// timeGiven parses a date, a time, or a duration before now.
 func timeGiven(option, text string, now time.Time) (time.Time, error) {
 	if text == "" {
 		return time.Time{}, nil
@@ -56,7 +56,7 @@ func timeGiven(option, text string, now time.Time) (time.Time, error) {
 	return time.Time{}, usererr.New(usererr.Options, value.Pos{}, "%s must be a date (2026-01-31), a time (\"2026-01-31 14:00\") or an age (36h, 7d), not %q", option, text)
 }
 
-// listRecorded lists runs.
+// listRecorded lists the recorded runs.
 func listRecorded(p *cli.Session, opt *runsOptions) error {
 	q, err := opt.query(time.Now())
 	if err != nil {
@@ -211,7 +211,7 @@ func recorded(s *record.Summary, kept *runReport) *runReport {
 // interrupted reports whether the run can be resumed for another reason than an error that ended it.
 func (r *runReport) interrupted() bool { return r.Resumable && r.Outcome != record.StateFailed }
 
-// where is the directory of the run, and the commit that it was at.
+// where returns the directory of the run and its commit.
 func (r *runReport) where() string {
 	if r.Source == nil || r.Source.Commit == "" {
 		return r.Directory

@@ -142,7 +142,7 @@ func followRun(ctx context.Context, j *cli.Session, opt *runsOptions) error {
 	return err
 }
 
-// eventsOfRun prints a run for other programs.
+// eventsOfRun prints the events of a run for other programs.
 func eventsOfRun(_ context.Context, j *cli.Session, opt *runsOptions) error {
 	id, err := findRecord(j, opt.Names[0])
 	if err != nil {

@@ -135,7 +135,7 @@ func reportOf(p *cli.Session, r *journal.Run) *runReport {
 	}
 	at := func(ns int64) *time.Time { t := time.Unix(0, ns); return &t }
 	out.Begun, out.Playbooks, out.Directory = at(r.Header.Created), r.Header.Playbooks, r.Header.Dir
-	// Only what tells runs apart is shown: variables may be secret.
+	// Only the options that distinguish runs are shown: variables may be secret.
 	line := p.App.Commands["playbook"].Grammar.Glance(r.Header.Args)
 	out.Inventory, out.Tags, out.Check = line.Values("--inventory"), line.Values("--tags"), len(line.Values("--check")) > 0
 	out.Limit = line.Last("--limit")
@@ -156,7 +156,7 @@ func reportOf(p *cli.Session, r *journal.Run) *runReport {
 	return out
 }
 
-// what is the run's playbooks and the options that matter most.
+// what returns the run's playbooks and its most important options.
 func (r *runReport) what() string {
 	text := strings.Join(r.Playbooks, ", ")
 	if r.Module != "" {

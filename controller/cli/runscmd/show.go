@@ -305,7 +305,7 @@ func hostRuns(_ context.Context, j *cli.Session, opt *runsOptions) error {
 	return t.Flush()
 }
 
-// removeRuns removes what is kept of runs.
+// removeRuns removes the stored data of runs.
 func removeRuns(_ context.Context, j *cli.Session, opt *runsOptions) error {
 	for _, name := range opt.Names {
 		id, missing := findRecord(j, name)

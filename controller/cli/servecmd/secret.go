@@ -20,7 +20,7 @@ import (
 	"volant/internal/suggest"
 )
 
-// secretActions are what volant serve secret can do, and whether it wants a name.
+// secretActions are what volant serve secret can do, and whether it takes a name.
 var secretActions = map[string]struct {
 	named bool
 	do    func(ctx context.Context, j *cli.Session, w *secretWork) error

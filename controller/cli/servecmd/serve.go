@@ -24,8 +24,7 @@ import (
 	"volant/internal/suggest"
 )
 
-// serveActions are what volant serve can do besides serving, with how many files each
-// wants.
+// serveActions are what volant serve can do besides serving, with how many files each takes.
 var serveActions = map[string]struct {
 	least, most int
 	do          func(ctx context.Context, j *cli.Session, dir string, opt *serveOptions) error

@@ -10,7 +10,7 @@ import (
 	"volant/controller/run"
 )
 
-// projectActions are the actions that need no server, with how many files each wants.
+// projectActions are the actions that need no server, with how many files each takes.
 var projectActions = map[string]struct {
 	least, most int
 	do          func(ctx context.Context, j *cli.Session, dir string, opt *serveOptions) error

@@ -124,7 +124,7 @@ func advise(p *cli.Session, core *union.Core) {
 	}
 }
 
-// offered is how long a run waits for the answer whether to install ansible-core.
+// offered is how long a run waits for an answer to the offer to install ansible-core.
 const offered = time.Minute
 
 // FindModules is Modules for a command that may run tasks. Where there is no ansible-core

@@ -16,7 +16,7 @@ type Use struct {
 	Pos        value.Pos
 }
 
-// Needs are what the tasks of a play leave to settings and variables.
+// Needs are the plugin choices that the tasks of a play leave to settings and variables.
 type Needs struct {
 	Connection bool // some task names no connection
 	Become     bool // some task becomes another user
@@ -28,7 +28,7 @@ type Reacher interface {
 	Uses(p *playbook.Play, n Needs) []Use
 }
 
-// need notes what a step leaves open, and returns whether it becomes another user.
+// need notes the choices that a step leaves open, and reports whether it becomes another user.
 func (n *Needs) need(kw playbook.Keywords) (become bool) {
 	set := func(k playbook.Keyword) bool {
 		v, ok := kw.Get(k)
@@ -95,7 +95,7 @@ func Strategy(name string) string {
 	return name
 }
 
-// strategy checks a strategy, and reports which built-in one replaces a Mitogen strategy.
+// strategy checks a strategy, and reports which built-in one replaces it, if any.
 func (f *preflight) strategy(name, from string, pos value.Pos) {
 	if own := Strategy(name); own != name && !f.seen["strategy "+name] {
 		f.report(nil, "strategy", name, "", true, pos)

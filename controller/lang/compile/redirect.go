@@ -4,16 +4,15 @@ import (
 	"strings"
 )
 
-// movedLookup is where ansible-core's routing sends a lookup that left it, or
-// "". A collection that is not there is warned of, as in ansible-core.
+// movedLookup returns the name to which ansible-core's routing redirects a lookup, or "". A missing
+// collection causes a warning, as in ansible-core.
 func (c *Catalog) movedLookup(name string) string {
 	to := c.Routed("lookup", name)
 	c.warnMissing(to, to)
 	return to
 }
 
-// Routed is where ansible-core's routing sends a filter, test or lookup that
-// left it, or "".
+// Routed returns the name to which ansible-core's routing redirects a filter, test or lookup, or "".
 func (c *Catalog) Routed(kind, name string) string {
 	if c.Union == nil || c.Files == nil || strings.Contains(name, ".") {
 		return ""

@@ -29,7 +29,7 @@ const DependsOn = "It depends on"
 // commands run programs. Check mode cannot know what a program would do.
 var commands = map[string]bool{"command": true, "shell": true, "script": true, "raw": true, "expect": true}
 
-// Unjudged says why check mode cannot tell what the task would do, "" where it can.
+// Unjudged returns why check mode cannot predict what the task would do, or "" if it can.
 func (c *CheckMode) Unjudged(t *playbook.Task, kw playbook.Keywords) string {
 	if t.Implicit || t.Include != playbook.NotInclude || t.Meta() != "" {
 		return ""

@@ -26,7 +26,7 @@ type taint struct {
 	slashes bool
 }
 
-// asked reports to a render what it reads.
+// asked reports the variables that are read to a render.
 func (t *taint) asked(r *Render) {
 	t.untrusted = r.Untrusted
 	if t.untrusted == nil {
@@ -116,7 +116,7 @@ func (p *parts) add(i int, untrusted bool) {
 	}
 }
 
-// keep marks the texts of all other parts as the operator's. Afterwards they are in one
+// keep marks the texts of all other parts as the operator's. Afterward they are in one
 // value with text of a managed host, and could not be told apart without the mark.
 func (p *parts) keep(vs []any) {
 	if !p.any {

@@ -87,7 +87,7 @@ type Options struct {
 	// Acted is told that a lookup ran which may have changed something, such as one that
 	// runs a program. May be nil.
 	Acted func()
-	// Withheld, unless nil, keeps plugins from running that act or read secrets. It is told of each
+	// Withheld, unless nil, keeps plugins from running that act or read secrets. It is notified of each
 	// call, whose result is undefined.
 	Withheld func(plugin string)
 	// Now is the clock; nil is time.Now.
@@ -184,10 +184,10 @@ type ScopeOptions struct {
 	// Source says where a variable that a managed host sent came from, in words that follow its name;
 	// "" if that is unknown. May be nil.
 	Source func(variable string) string
-	// Reads is told of each variable that is read: of another host, or of the scope's own if host
+	// Reads is notified of each variable that is read: of another host, or of the scope's own if host
 	// is "". A fact has the prefix ansible_. May be nil.
 	Reads func(host, name string)
-	// Values is told of the values that templates read. May be nil.
+	// Values is notified of the values that templates read. May be nil.
 	Values ValueWatcher
 }
 

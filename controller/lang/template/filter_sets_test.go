@@ -11,8 +11,8 @@ import (
 	"volant/internal/py/value"
 )
 
-// TestUniqueOfUndefined: where an item is undefined, Jinja's filter gives up with a
-// warning. It says nothing of items before that one that fit into no set.
+// TestUniqueOfUndefined: if an item is undefined, Jinja's filter stops with a warning. It does not
+// report earlier items that are unhashable.
 func TestUniqueOfUndefined(t *testing.T) {
 	const cannot = "The filter plugin 'ansible.builtin.unique' failed: Jinja2's unique filter failed and we cannot fall back to Ansible's version " +
 		"as it does not support the parameters supplied: "
@@ -40,7 +40,7 @@ func TestUniqueOfUndefined(t *testing.T) {
 	}
 }
 
-// TestUnhashable: of a tuple, the error names the first item that fits into no set.
+// TestUnhashable: the error for a tuple names its first unhashable item.
 func TestUnhashable(t *testing.T) {
 	for text, want := range map[string]string{
 		"{{ [('a', (1, {}), [])] is superset([]) }}": "unhashable type: '_AnsibleLazyTemplateDict'",

@@ -42,8 +42,8 @@ func (s *Scope) refusal(msg string) error {
 	return &usererr.Error{Msg: msg}
 }
 
-// Advice says where untrusted text came from, and how the operator allows it:
-// variable held it, where tells of its source and may be "".
+// Advice says where untrusted text came from, and how the operator can allow it. variable held the
+// text, and where describes its source and may be "".
 func Advice(variable, where string) string {
 	from := "The variable " + value.Repr(variable)
 	if where != "" {

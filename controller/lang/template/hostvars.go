@@ -120,7 +120,7 @@ func (v *allVars) Item(c *jinja.Context, key any) (any, bool, error) {
 	return private(c, r), ok, err
 }
 
-// private is a copy of what a template that changes containers is given.
+// private returns a copy for a template that modifies containers.
 func private(c *jinja.Context, v any) any {
 	if c == nil || !c.Mutates() {
 		return v
@@ -156,7 +156,7 @@ func (v *allVars) Keys(*jinja.Context) ([]any, error) {
 	return out, nil
 }
 
-// nameSet is Vars that tells whether Names has a name, without listing them.
+// nameSet is Vars that reports whether Names has a name, without listing them.
 type nameSet interface{ Has(name string) bool }
 
 // Has implements nameSet.

@@ -11,7 +11,7 @@ import (
 	"volant/controller/usererr"
 )
 
-// TestURLErrors: what Go's HTTP client says is told as Python's urllib does.
+// TestURLErrors: the errors of Go's HTTP client are worded like those of Python's urllib.
 func TestURLErrors(t *testing.T) {
 	refused := &net.OpError{Op: "dial", Err: fmt.Errorf("connect: %w", syscall.ECONNREFUSED)}
 	reset := &net.OpError{Op: "read", Err: fmt.Errorf("read: %w", syscall.ECONNRESET)}

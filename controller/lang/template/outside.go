@@ -86,7 +86,7 @@ func (o Outside) Raw(vars Vars, name string) (v any, ok bool) {
 // Hosts are the hosts of hostvars; nil where there is no hostvars.
 func (o Outside) Hosts() Hosts { return o.s.opt.Hosts }
 
-// Decrypt opens what a vaulted file holds.
+// Decrypt decrypts the content of a vaulted file.
 func (o Outside) Decrypt(data []byte) ([]byte, error) {
 	v := o.s.e.opt.Vault
 	if v == nil {

@@ -53,7 +53,7 @@ func (r pathResolver) realPath(p string) string {
 	return out
 }
 
-// home is the home directory of a user, of our own for "".
+// home returns the home directory of a user, or of the current user for "".
 func (r pathResolver) home(name string) (string, bool) {
 	if name == "" {
 		if h, ok := r.getenv("HOME"); ok {

@@ -18,7 +18,8 @@ type deprecatedValues struct {
 	byID  sync.Map // textID, *value.List or *value.Dict -> usererr.Deprecation
 }
 
-// identity tells v from an equal value. It is nil for values that have no identity, such as numbers.
+// identity distinguishes v from an equal value. It is nil for values that have no identity, such as
+// numbers.
 func identity(v any) any {
 	switch v := v.(type) {
 	case string:

@@ -20,8 +20,8 @@ import (
 	"weak"
 )
 
-// A block is memory that holds texts of the operator, each between two zero
-// bytes, so that a whole text can be told from a part of one.
+// A block is memory that holds texts of the operator, each between two zero bytes, so that a whole
+// text can be distinguished from a part of one.
 type block struct {
 	start, end uintptr
 	path       bool  // it holds a text of KeepPath instead

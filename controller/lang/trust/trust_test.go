@@ -41,8 +41,7 @@ func TestPath(t *testing.T) {
 	}
 }
 
-// TestReused: memory that held the operator's text and holds other text now is
-// not known any more.
+// TestReused: memory that held the operator's text is no longer trusted once it holds other text.
 func TestReused(t *testing.T) {
 	for range 20 {
 		for i := range 2000 {

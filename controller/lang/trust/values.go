@@ -192,9 +192,8 @@ func forgetItems(items []any) []any {
 	return out
 }
 
-// Marks are bits, one for each text in v in the order of a walk, that tell which
-// are known as the operator's; nil when none is. Apply gives them back to a copy
-// of v that was read from a file.
+// Marks returns one bit for each text in v, in traversal order, that says whether it is the
+// operator's; nil if none is. Apply restores them on a copy of v that was read from a file.
 func Marks(v any) []byte {
 	var bits []byte
 	n, found := 0, false
@@ -217,8 +216,7 @@ func Marks(v any) []byte {
 	return bits
 }
 
-// Apply returns v with those texts known as the operator's that bits say are,
-// see Marks.
+// Apply returns v with the texts that bits select marked as the operator's. See Marks.
 func Apply(v any, bits []byte) any {
 	if bits == nil {
 		return v

@@ -10,7 +10,7 @@ import (
 	"volant/internal/py/value"
 )
 
-// typeKey tells what a mapping of a cached file stands for.
+// typeKey is the key that gives the type of a mapping in a cache file.
 const typeKey = "__ansible_type"
 
 // encodeFacts encodes facts for a cache file. It omits keys that would be read as more than data,
@@ -52,7 +52,7 @@ func untyped(v any, origins bool) any {
 	return v
 }
 
-// decodeFacts reads a cached file; nil where it is of another form.
+// decodeFacts decodes a cache file. It returns nil for another format.
 func decodeFacts(b []byte, plain bool) (*value.Dict, error) {
 	v, err := pyjson.Decode(b)
 	if err != nil {

@@ -141,7 +141,7 @@ func (s *Store) Change(f func(inv *inventory.Inventory)) {
 	s.gen.Add(1)
 }
 
-// Distrust has every variable of that name count as text of a managed host.
+// Distrust makes every variable of that name count as text of a managed host.
 func (s *Store) Distrust(name string) { s.distrusted.set(name, nil, true) }
 
 // Renew discards the cached results of vars plugins.

@@ -20,7 +20,7 @@ import (
 	"volant/internal/source"
 )
 
-// Decrypter opens vault-encrypted data; controller/lang/vault has it.
+// Decrypter decrypts vault data; controller/lang/vault implements it.
 type Decrypter interface {
 	// Decrypt returns the text of data, which is encrypted; file is for messages.
 	Decrypt(data []byte, file string) ([]byte, error)
@@ -35,10 +35,9 @@ type Files struct {
 	Vault      Decrypter // nil refuses encrypted files
 	Sink       usererr.Sink
 	Duplicates Duplicates
-	// Seen, when set, is told of every file that is read, with its bytes as they
-	// are on the disk.
+	// Seen, if set, is called for every file that is read, with its bytes as they are on disk.
 	Seen func(path string, data []byte)
-	// Secret, when set, is told what an encrypted file holds.
+	// Secret, if set, is called with the plaintext of each encrypted file.
 	Secret func(v any)
 	// Done, when closed, ends the waiting for pipes; nil waits forever.
 	Done <-chan struct{}
@@ -59,7 +58,7 @@ type loaded struct {
 	err       error
 	said      atomic.Pointer[notes] // nil once it was shown
 	digest    [sha256.Size]byte
-	id        fileid.ID // zero: only the content tells whether the file has changed
+	id        fileid.ID // zero: only the content reports whether the file has changed
 	stream    bool      // a pipe or device, which can be read only once
 }
 
@@ -141,7 +140,7 @@ func (f *Files) options(file string, redacted bool, sink usererr.Sink) Options {
 	return o
 }
 
-// text is Read for a text file. It fails for content that is not text.
+// text is Read for a text file. It reports a deprecation if the content is not UTF-8.
 func (f *Files) text(path string, sink usererr.Sink) (data []byte, encrypted bool, err error) {
 	data, encrypted, err = f.Read(path)
 	if err == nil && sink != nil && !utf8.Valid(data) {

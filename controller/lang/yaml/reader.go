@@ -67,8 +67,8 @@ func checkCharacters(data []byte) error {
 	return nil
 }
 
-// checkEncoding names the first bytes that are no UTF-8 in ansible-core's
-// words, which decodes them as lone surrogates and then cannot encode those.
+// checkEncoding names the first bytes that are not UTF-8 in ansible-core's words, which decodes them
+// as lone surrogates and then cannot encode those.
 func checkEncoding(data []byte) error {
 	if utf8.Valid(data) {
 		return nil

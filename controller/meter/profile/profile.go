@@ -240,8 +240,8 @@ func (p *Profile) Report(w io.Writer) {
 	writeAdvice(w, p.advise())
 }
 
-// took is the task's time: from its start until every host was done, or, where
-// hosts go on their own, the sum over hosts.
+// took is the task's time: from its start until every host was done, or, if hosts run independently,
+// the sum over hosts.
 func (t *taskProfile) took() time.Duration {
 	if t.wall > 0 {
 		return t.wall

@@ -16,8 +16,8 @@ import (
 	"volant/internal/py/value"
 )
 
-// content is what a run is made of: the files that it read. With it later runs can tell
-// whether a host changed or the project did.
+// content tracks the files that a run has read. With it, later runs can tell whether a host or the
+// project has changed.
 type content struct {
 	// checkout is the server's checkout, whose path differs for each commit. It may have files outside the project.
 	checkout string
@@ -94,8 +94,8 @@ func (c *content) read(path string, digest func() [32]byte) {
 	}
 }
 
-// line tells of the files of a project. Those of the inventory's sources are left out:
-// what they say of each host is on record.
+// line returns the line about the files of a project. It omits the inventory's sources, whose data
+// about each host is recorded separately.
 func (c *content) line(key []byte, dir string, sources []string) *record.Files {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -146,9 +146,9 @@ func keyed(key, text []byte) string {
 	return hex.EncodeToString(mac.Sum(nil)[:8])
 }
 
-// hostVariables tells apart what an inventory says of its hosts: the hosts with the same
-// groups and variables have one digest. How hosts are reached does not count, nor does
-// dir where values contain it, as inventory_file does.
+// hostVariables digests the inventory's data about its hosts: hosts with the same groups and variables
+// have the same digest. Connection variables do not count, nor does dir in values such as
+// inventory_file.
 func hostVariables(key []byte, inv *inventory.Inventory, dir string) map[string]string {
 	if key == nil {
 		return nil

@@ -68,8 +68,8 @@ type sending struct {
 	done   chan error
 }
 
-// New begins the record of a command line, which may be a wrong one. Nothing is
-// recorded unless it runs tasks.
+// New begins the record of a command line, which may be invalid. Nothing is recorded unless it runs
+// tasks.
 func New(env run.Surroundings, command string, args []string, runs bool) *Recording {
 	c := &Recording{Begun: time.Now(), secrets: &record.Secrets{Masker: env.Masker}}
 	if f, begun := lentRecord(); f != nil {
@@ -140,7 +140,7 @@ func (c *Recording) Watch(j *run.Project) {
 	}
 }
 
-// Open makes the file where the configuration wants one.
+// Open creates the file if the configuration enables recording.
 func (c *Recording) Open(j *run.Project) {
 	if c == nil || c.off || c.dir != "" {
 		return
@@ -289,8 +289,8 @@ func (c *Recording) Hosts(j *run.Project, u *union.Union, r *run.Request, callba
 	c.r.Line(l)
 }
 
-// digestKey is for digests that tell values apart without giving them away: only this
-// controller has it, or the servers that share a fleet. It is nil where there is none.
+// digestKey returns the key for digests that distinguish values without revealing them. Only this
+// controller has it, or the servers that share a fleet. It is nil if there is none.
 func digestKey(j *run.Project) []byte {
 	if shared := fleet.ReadCluster(j.StateDir()).DigestKey; shared != nil {
 		return shared
