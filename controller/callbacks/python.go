@@ -71,7 +71,7 @@ func (p *Loader) InPython(stdout string, opt *PlaybookRun) (python plugins.Callb
 		python.Prints = python.Prints || printsLines.Match(text.Bytes())
 		if setsVariables.Match(text.Bytes()) {
 			python.SetsVariables, python.Setters = true, append(python.Setters, p.callbackFile(n, opt))
-			python.SetsVariablesLater = python.SetsVariablesLater || hearsOfTasks.Match(text.Bytes())
+			python.SetsVariablesLater = python.SetsVariablesLater || handlesTaskEvents.Match(text.Bytes())
 		}
 	}
 	return python, builtIn
@@ -119,15 +119,15 @@ func (c *Python) Close(ctx context.Context) {
 	}
 }
 
-// asksToBeEnabled matches the source of a callback that must be enabled explicitly, or that is a
+// needsEnabling matches the source of a callback that must be enabled explicitly, or that is a
 // stdout callback.
-var asksToBeEnabled = lazyregexp.New(`(?m)^\s*(?:CALLBACK_NEEDS_(?:ENABLED|WHITELIST)\s*=\s*True|CALLBACK_TYPE\s*=\s*['"]stdout['"])`)
+var needsEnabling = lazyregexp.New(`(?m)^\s*(?:CALLBACK_NEEDS_(?:ENABLED|WHITELIST)\s*=\s*True|CALLBACK_TYPE\s*=\s*['"]stdout['"])`)
 
-// setsVariables matches the source of a callback that may set variables, and hearsOfTasks that of one
+// setsVariables matches the source of a callback that may set variables, and handlesTaskEvents that of one
 // that may do so during a play. Where they miss one, the run warns and then waits for it.
 var (
-	setsVariables = lazyregexp.New(`\.vars\b|\bset_(?:variable|host_variable|host_facts|nonpersistent_facts)\b|extra_vars(?:\[[^\]\n]*\]\s*=[^=]|\.update\b)`)
-	hearsOfTasks  = lazyregexp.New(`\bv2_(?:runner_\w+|playbook_on_(?:handler_)?task_start|on_any)\b`)
+	setsVariables     = lazyregexp.New(`\.vars\b|\bset_(?:variable|host_variable|host_facts|nonpersistent_facts)\b|extra_vars(?:\[[^\]\n]*\]\s*=[^=]|\.update\b)`)
+	handlesTaskEvents = lazyregexp.New(`\bv2_(?:runner_\w+|playbook_on_(?:handler_)?task_start|on_any)\b`)
 )
 
 // printsLines matches the source of a callback that writes to the screen.
@@ -148,7 +148,7 @@ func (p *Loader) silentCallbacks(opt *PlaybookRun, seen map[string]bool) []strin
 				continue
 			}
 			seen[name] = true
-			if text, err := os.ReadFile(f); err == nil && !asksToBeEnabled.Match(text) {
+			if text, err := os.ReadFile(f); err == nil && !needsEnabling.Match(text) {
 				out = append(out, name)
 			}
 		}

@@ -11,8 +11,8 @@ import (
 	"volant/controller/run"
 )
 
-// patience is how long an interrupted command may take to exit.
-const patience = time.Minute
+// childExitTimeout is how long an interrupted command may take to exit.
+const childExitTimeout = time.Minute
 
 // RunChild runs this program again, as the command of ansible-core called name, and returns its
 // exit code.
@@ -28,7 +28,7 @@ func (p *Session) RunChild(ctx context.Context, dir string, out, errs io.Writer,
 	}
 	cmd.Stdout, cmd.Stderr = out, errs
 	cmd.Cancel = func() error { return cmd.Process.Signal(os.Interrupt) }
-	cmd.WaitDelay = patience
+	cmd.WaitDelay = childExitTimeout
 	err := cmd.Run()
 	var ended *exec.ExitError
 	switch {

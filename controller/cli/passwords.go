@@ -58,11 +58,11 @@ func (a *Passwords) Ask(ctx context.Context, text string) (answer string, err er
 	if a.p.TTY != nil {
 		if tty, err := a.p.TTY(); err == nil {
 			defer tty.Close() //nolint:errcheck // nothing is buffered
-			return unseen(ctx, tty, tty, text)
+			return readWithoutEcho(ctx, tty, tty, text)
 		}
 	}
 	if a.p.Stdin != nil && term.IsTerminal(int(a.p.Stdin.Fd())) {
-		return unseen(ctx, a.p.Stdin, a.p.Stderr, text)
+		return readWithoutEcho(ctx, a.p.Stdin, a.p.Stderr, text)
 	}
 	fmt.Fprintf(a.p.Stderr, "Warning: Password input may be echoed.\n%s", text)
 	answer, err = a.Line(ctx)
@@ -83,8 +83,8 @@ func (a *Passwords) Line(ctx context.Context) (string, error) {
 	})
 }
 
-// unseen reads a line from a terminal without echo. It restores echo even if the context ends.
-func unseen(ctx context.Context, tty *os.File, out io.Writer, text string) (string, error) {
+// readWithoutEcho reads a line from a terminal without echo. It restores echo even if the context ends.
+func readWithoutEcho(ctx context.Context, tty *os.File, out io.Writer, text string) (string, error) {
 	fd := int(tty.Fd())
 	before, err := unix.IoctlGetTermios(fd, platform.GetTermios)
 	if err != nil {

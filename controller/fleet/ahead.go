@@ -33,9 +33,9 @@ type Reading struct {
 	changed chan struct{} // closed with the next change; nil: nobody waits
 }
 
-// aheadPatience is how long to wait for an expected answer, counted from the previous one, before the
+// aheadTimeout is how long to wait for an expected answer, counted from the previous one, before the
 // request is sent normally.
-const aheadPatience = time.Second
+const aheadTimeout = time.Second
 
 // begin returns the encoded guesses, or nil if the connection leads to another agent.
 func (r *Reading) begin(c *conn, id wire.TaskID) []byte {
@@ -126,7 +126,7 @@ func (r *Reading) take(m *wire.Ahead) error {
 	} else {
 		r.parts, r.count = append(r.parts, m), r.count+int(max(m.Count, 1))
 	}
-	r.tell()
+	r.wakeWaiters()
 	return nil
 }
 
@@ -158,8 +158,8 @@ func (r *Reading) body(i int) []byte {
 	return r.bodies[i-r.first]
 }
 
-// tell wakes the waiting goroutines. mu is held.
-func (r *Reading) tell() {
+// wakeWaiters wakes the callers of Answer. mu is held.
+func (r *Reading) wakeWaiters() {
 	if r.changed != nil {
 		close(r.changed)
 		r.changed = nil
@@ -170,7 +170,7 @@ func (r *Reading) end() {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	r.ended = true
-	r.tell()
+	r.wakeWaiters()
 }
 
 // Answer returns the answer to guess i, and waits for it while it is expected. It returns nil if the
@@ -196,7 +196,7 @@ func (r *Reading) Answer(ctx context.Context, i int) *Answer {
 		}
 		changed := r.changed
 		r.mu.Unlock()
-		late := time.NewTimer(aheadPatience)
+		late := time.NewTimer(aheadTimeout)
 		select {
 		case <-changed:
 			late.Stop()

@@ -124,7 +124,7 @@ func (c *Callbacks) send(frame *value.Dict) {
 	c.sendSecrets()
 	data, err := pyjson.Encode(frame)
 	if err != nil {
-		if frame, ok := plainest(frame, 0).(*value.Dict); ok {
+		if frame, ok := jsonCompatible(frame, 0).(*value.Dict); ok {
 			data, err = pyjson.Encode(frame)
 		}
 	}
@@ -138,8 +138,8 @@ func (c *Callbacks) send(frame *value.Dict) {
 	c.feed.add(data, nil)
 }
 
-// plainest returns v with text in place of values that JSON cannot represent.
-func plainest(v any, depth int) any {
+// jsonCompatible returns v with text in place of values that JSON cannot represent.
+func jsonCompatible(v any, depth int) any {
 	if depth > maxDepth {
 		return "..."
 	}
@@ -147,13 +147,13 @@ func plainest(v any, depth int) any {
 	case *value.Dict:
 		out := value.NewDict(v.Len())
 		for k, e := range v.All() {
-			out.Set(value.Str(k), plainest(e, depth+1))
+			out.Set(value.Str(k), jsonCompatible(e, depth+1))
 		}
 		return out
 	case *value.List:
 		out := &value.List{Items: make([]any, len(v.Items))}
 		for i, e := range v.Items {
-			out.Items[i] = plainest(e, depth+1)
+			out.Items[i] = jsonCompatible(e, depth+1)
 		}
 		return out
 	}

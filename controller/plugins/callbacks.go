@@ -119,9 +119,9 @@ func (h *Helper) Callbacks(opt CallbackOptions) (*Callbacks, error) {
 		opt.Display.Through(func(_ events.Line, write func()) { c.feed.hold(write) })
 	}
 	c.end.Add(3)
-	go c.listen() // ends with the process
-	go c.talk()   // ends when the feed does, with the process
-	go func() {   // likewise
+	go c.listen()     // ends with the process
+	go c.sendFrames() // ends when the feed does, with the process
+	go func() {       // likewise
 		defer c.end.Done()
 		c.feed.show()
 	}()
@@ -179,8 +179,8 @@ func (c *Callbacks) Close(ctx context.Context) {
 	}
 }
 
-// talk sends the queued frames to the process.
-func (c *Callbacks) talk() {
+// sendFrames sends the queued frames to the process.
+func (c *Callbacks) sendFrames() {
 	defer c.end.Done()
 	defer c.p.to.Close() //nolint:errcheck // a pipe
 	var head [4]byte
@@ -199,7 +199,7 @@ func (c *Callbacks) talk() {
 // listen reads from the process until it exits.
 func (c *Callbacks) listen() {
 	defer c.end.Done()
-	interrupted, err := c.hear()
+	interrupted, err := c.readFrames()
 	code := c.p.cmd.Wait()
 	_ = c.p.raw.Close()
 	if err == nil && !interrupted && !c.ended() {
@@ -231,8 +231,8 @@ func (c *Callbacks) ended() bool {
 	return c.feed.closed
 }
 
-// hear handles frames until there are no more. It returns the error that the process reported.
-func (c *Callbacks) hear() (interrupted bool, failed error) {
+// readFrames handles frames until there are no more. It returns the error that the process reported.
+func (c *Callbacks) readFrames() (interrupted bool, failed error) {
 	for {
 		frame, err := c.p.next()
 		if err != nil {
@@ -242,7 +242,7 @@ func (c *Callbacks) hear() (interrupted bool, failed error) {
 		case frame.Has("interrupted"):
 			interrupted = true
 		case frame.Has("synced"):
-			c.heardSync(frame)
+			c.handleSync(frame)
 		case frame.Has("done"):
 			n, _ := value.ToInt(frame.Lookup("done"))
 			c.feed.finished(int(n))

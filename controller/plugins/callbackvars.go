@@ -86,8 +86,8 @@ func (c *Callbacks) warnOf(what string, changes []VariableChange) {
 	}
 }
 
-// heardSync handles the reply to a sync frame.
-func (c *Callbacks) heardSync(frame *value.Dict) {
+// handleSync handles the reply to a sync frame.
+func (c *Callbacks) handleSync(frame *value.Dict) {
 	got, err := codec{raw: true, vault: c.h.opt.Vault}.decode(frame.Lookup("changes"), 0)
 	if err != nil {
 		c.opt.Display.Warning(&usererr.Error{Msg: "Variables that a callback plugin set are ignored.", Cause: err})

@@ -24,8 +24,8 @@ import (
 const (
 	// maxWorkers bounds the forks that exist at a time, maxIdle those that no task uses.
 	maxWorkers, maxIdle = 256, 64
-	// workerPatience is how long a call waits for a worker before another is forked.
-	workerPatience = 5 * time.Millisecond
+	// workerWait is how long a call waits for a worker before another is forked.
+	workerWait = 5 * time.Millisecond
 	// maxMisses is how many workers in a row a plugin may use up before its calls are no longer watched.
 	maxMisses = 4
 )
@@ -206,7 +206,7 @@ func (h *Helper) worker(ctx context.Context, usesUp bool) (*process, error) {
 		if len(w.slots) == 0 || idle == nil {
 			turn = w.forking
 		} else {
-			wait = time.After(workerPatience)
+			wait = time.After(workerWait)
 		}
 		for p == nil {
 			select {

@@ -144,8 +144,8 @@ func (h *Host) User(ctx context.Context) (string, error) {
 	return h.optionText(ctx, "connection", aliases(plugin), "remote_user", given(h.keywords.RemoteUser))
 }
 
-// becomePatience is how much the timeout of become exceeds that of the connection.
-const becomePatience = 2 * time.Second
+// becomeExtraTimeout is how much the timeout of become exceeds that of the connection.
+const becomeExtraTimeout = 2 * time.Second
 
 // Target says how to log in to the host, which agent it needs, and as which user modules
 // run. Its errors are shown to users.
@@ -182,7 +182,7 @@ func (h *Host) Target(ctx context.Context) (*Target, error) {
 	if h.set.Login.Host != nil {
 		h.set.Login.Host(o)
 	}
-	if t.Become, err = h.become(ctx, o.User, o.Timeout+becomePatience); err != nil {
+	if t.Become, err = h.become(ctx, o.User, o.Timeout+becomeExtraTimeout); err != nil {
 		return nil, err
 	}
 	if err := h.agent(ctx, &t.Fleet); err != nil {

@@ -16,12 +16,12 @@ const (
 	maxResultLine = 4 * maxBody
 	maxLine       = 32 << 20
 	maxObjects    = 2 * maxHosts // of a line that is no result
-	// clockOff is the tolerated clock skew of another machine.
-	clockOff = 24 * time.Hour
+	// maxClockSkew is the tolerated clock skew of another machine.
+	maxClockSkew = 24 * time.Hour
 )
 
-// brought is what the receiver needs to know about the lines of a request.
-type brought struct {
+// checkedLines is what the receiver needs to know about the lines of a request.
+type checkedLines struct {
 	bytes int      // of the segments that are taken
 	facts []string // that the lines name
 	whole bool     // the record ends with them
@@ -33,7 +33,7 @@ type brought struct {
 // checked reads the lines of whole segments, and rejects those that no run writes. It keeps none of
 // them, since a few bytes may expand to very many lines. Segments after the first most bytes of lines
 // are left for later.
-func checked(b []byte, id string, first bool, most int) (out brought, err error) {
+func checked(b []byte, id string, first bool, most int) (out checkedLines, err error) {
 	dec, err := theDecoder()
 	if err != nil {
 		return out, err
@@ -64,7 +64,7 @@ func checked(b []byte, id string, first bool, most int) (out brought, err error)
 }
 
 // line reads one line of the run id.
-func (b *brought) line(raw []byte, id string, first bool) error {
+func (b *checkedLines) line(raw []byte, id string, first bool) error {
 	if err := sized(raw); err != nil {
 		return err
 	}
@@ -117,9 +117,9 @@ func beginning(run *Run, id string) error {
 	}
 	begun, err := time.Parse(idTime, id[:len(idTime)])
 	switch {
-	case err != nil || run.Begun.Sub(begun).Abs() > clockOff:
+	case err != nil || run.Begun.Sub(begun).Abs() > maxClockSkew:
 		return refuse("the start time of run %s does not match its ID", id)
-	case time.Until(begun) > clockOff:
+	case time.Until(begun) > maxClockSkew:
 		return refuse("run %s starts in the future: check the clock of its controller", id)
 	}
 	return nil

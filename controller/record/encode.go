@@ -127,13 +127,13 @@ func runeStart(text string, at int) int {
 	return at
 }
 
-// leastPIN is the number of digits from which a number with the name of a secret is treated as one,
+// minSecretDigits is the number of digits from which a number with the name of a secret is treated as one,
 // and not as a count.
-const leastPIN = 4
+const minSecretDigits = 4
 
 // number writes a number, or hides it where it is a secret.
 func (e *encoder) number(text, name string) {
-	if len(text) >= leastPIN && SecretName(name) || e.secrets.Hide(text) != text {
+	if len(text) >= minSecretDigits && SecretName(name) || e.secrets.Hide(text) != text {
 		e.text(Hidden)
 		return
 	}

@@ -19,8 +19,8 @@ import (
 // The facts of a host are written once for each distinct content, to a file that is named by its
 // digest. A record refers to that file. Facts that change constantly are omitted.
 
-// passing are the facts that change constantly.
-var passing = []string{
+// volatileFacts are the facts that change constantly.
+var volatileFacts = []string{
 	"date_time", "uptime_seconds", "memfree_mb", "memory_mb", "swapfree_mb", "loadavg", "discovered_interpreter_python", "local", "env", "cmdline", "proc_cmdline",
 }
 
@@ -101,7 +101,7 @@ func (f *facts) write(host string, d *value.Dict) string {
 	for k, v := range d.All() {
 		name, _ := value.Text(k)
 		name = strings.TrimPrefix(name, "ansible_")
-		if slices.Contains(passing, name) {
+		if slices.Contains(volatileFacts, name) {
 			continue
 		}
 		if name == "mounts" {

@@ -55,7 +55,7 @@ func written(args *value.Dict, diffs []*value.Dict) []string {
 	for _, d := range diffs {
 		after, _ := d.Str("after")
 		for name, v := range args.All() {
-			if text, _ := value.Text(v); len(text) >= leastPIN && strings.Contains(after, text) {
+			if text, _ := value.Text(v); len(text) >= minSecretDigits && strings.Contains(after, text) {
 				names = append(names, value.Str(name))
 			}
 		}

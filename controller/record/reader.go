@@ -133,7 +133,7 @@ func Parse(raw []byte) (Line, error) {
 	if err := json.Unmarshal(raw, line); err != nil {
 		return nil, fmt.Errorf("a line of the record cannot be read: %w", err)
 	}
-	if hollow(line) {
+	if hasNullObject(line) {
 		return nil, errors.New("a line of the record has null instead of a value")
 	}
 	if run, ok := line.(*Run); ok && run.Version > Version {
@@ -142,26 +142,26 @@ func Parse(raw []byte) (Line, error) {
 	return line, nil
 }
 
-// hollow reports whether a line has null in a list of objects, which no run writes. Readers then need
+// hasNullObject reports whether a line has null in a list of objects, which no run writes. Readers then need
 // no nil checks.
-func hollow(l Line) bool {
+func hasNullObject(l Line) bool {
 	switch l := l.(type) {
 	case *End:
-		return slices.Contains(l.Hosts, nil) || l.Shown.hollow()
+		return slices.Contains(l.Hosts, nil) || l.Shown.hasNullObject()
 	case *Recap:
 		return slices.Contains(l.Hosts, nil)
 	case *Message:
-		return l.Error.hollow()
+		return l.Error.hasNullObject()
 	case *Result:
-		return l.Error.hollow() || slices.ContainsFunc(l.Warnings, func(t *Text) bool { return t == nil || t.hollow() }) ||
-			slices.ContainsFunc(l.Deprecations, func(d *Deprecation) bool { return d == nil || d.hollow() })
+		return l.Error.hasNullObject() || slices.ContainsFunc(l.Warnings, func(t *Text) bool { return t == nil || t.hasNullObject() }) ||
+			slices.ContainsFunc(l.Deprecations, func(d *Deprecation) bool { return d == nil || d.hasNullObject() })
 	}
 	return false
 }
 
-func (t *Text) hollow() bool {
+func (t *Text) hasNullObject() bool {
 	for ; t != nil; t = t.Cause {
-		if slices.ContainsFunc(t.Parts, func(p *Text) bool { return p == nil || p.hollow() }) {
+		if slices.ContainsFunc(t.Parts, func(p *Text) bool { return p == nil || p.hasNullObject() }) {
 			return true
 		}
 	}

@@ -53,14 +53,14 @@ func refuse(format string, args ...any) error {
 type Receiver struct {
 	dir Dir
 	mu  sync.Mutex
-	// coming are the records that are still incomplete. Their files are locked, as by a run.
-	coming map[string]*coming
+	// incoming are the records that are still incomplete. Their files are locked, as by a run.
+	incoming map[string]*incoming
 	// checking has an element for each request whose lines are read.
 	checking chan struct{}
 	atOnce   int // bytes of lines that a request brings
 }
 
-type coming struct {
+type incoming struct {
 	from  string
 	mu    sync.Mutex // held while bytes are written
 	f     *os.File
@@ -69,7 +69,7 @@ type coming struct {
 
 // NewReceiver makes a receiver for a directory of records.
 func NewReceiver(dir Dir) *Receiver {
-	return &Receiver{dir: dir, coming: map[string]*coming{}, checking: make(chan struct{}, checkers), atOnce: maxUnpacked}
+	return &Receiver{dir: dir, incoming: map[string]*incoming{}, checking: make(chan struct{}, checkers), atOnce: maxUnpacked}
 }
 
 // Take appends whole segments at an offset to the record of a run. from is the sender; no other may
@@ -147,7 +147,7 @@ func (d Dir) has(id string, offset int64, b []byte) bool {
 }
 
 // open finds or opens the file of a record, locks it and returns with c.mu held.
-func (r *Receiver) open(id, from string) (*coming, error) {
+func (r *Receiver) open(id, from string) (*incoming, error) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	path := r.dir.Path(id)
@@ -168,10 +168,10 @@ func (r *Receiver) open(id, from string) (*coming, error) {
 	case err != nil:
 		return nil, fmt.Errorf("receiving a record: %w", err)
 	}
-	c := r.coming[id]
+	c := r.incoming[id]
 	if c == nil {
 		n := 0
-		for _, other := range r.coming {
+		for _, other := range r.incoming {
 			if other.from == from {
 				n++
 			}
@@ -186,8 +186,8 @@ func (r *Receiver) open(id, from string) (*coming, error) {
 		if err := filelock.Hold(f); err != nil {
 			return nil, errors.Join(fmt.Errorf("receiving a record: %w", err), f.Close())
 		}
-		c = &coming{from: from, f: f}
-		r.coming[id] = c
+		c = &incoming{from: from, f: f}
+		r.incoming[id] = c
 	}
 	if !c.mu.TryLock() {
 		return nil, errors.New("another request is appending to this record")
@@ -199,7 +199,7 @@ func (r *Receiver) open(id, from string) (*coming, error) {
 }
 
 // rest ends a request. A complete record is closed now, and others after an idle timeout.
-func (r *Receiver) rest(id string, c *coming, over bool) {
+func (r *Receiver) rest(id string, c *incoming, over bool) {
 	if over {
 		r.close(id, c)
 		return
@@ -214,19 +214,19 @@ func (r *Receiver) rest(id string, c *coming, over bool) {
 
 // close releases the lock on a record. c.mu is held. r.mu is not, and its holder never waits for a
 // c.mu.
-func (r *Receiver) close(id string, c *coming) {
+func (r *Receiver) close(id string, c *incoming) {
 	_ = c.f.Close()
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	if r.coming[id] == c {
-		delete(r.coming, id)
+	if r.incoming[id] == c {
+		delete(r.incoming, id)
 	}
 }
 
 // Close stops receiving. Another receiver can continue incomplete records.
 func (r *Receiver) Close() {
 	r.mu.Lock()
-	all := maps.Clone(r.coming)
+	all := maps.Clone(r.incoming)
 	r.mu.Unlock()
 	for id, c := range all {
 		c.mu.Lock()

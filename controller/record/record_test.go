@@ -17,8 +17,8 @@ import (
 	"volant/internal/py/value"
 )
 
-// madeUp sends the events of a random run on some hosts to a bus.
-func madeUp(rnd *rand.Rand, bus *events.Bus) *events.Stats {
+// emitRandomRun sends the events of a random run on some hosts to a bus.
+func emitRandomRun(rnd *rand.Rand, bus *events.Bus) *events.Stats {
 	stats := events.NewStats()
 	bus.Event(events.PlaybookStart{Path: "site.yml"})
 	id := uint64(0)
@@ -49,7 +49,7 @@ func madeUp(rnd *rand.Rand, bus *events.Bus) *events.Stats {
 				rnd.Shuffle(len(order), func(i, j int) { order[i], order[j] = order[j], order[i] })
 			}
 			if strategy != "linear" {
-				takeTurns(rnd, bus, order, t)
+				emitInterleavedTask(rnd, bus, order, t)
 				continue
 			}
 			for _, h := range order {
@@ -71,9 +71,9 @@ func madeUp(rnd *rand.Rand, bus *events.Bus) *events.Stats {
 	return stats
 }
 
-// takeTurns sends the events of a task whose hosts do not wait for each other, so that their results
+// emitInterleavedTask sends the events of a task whose hosts do not wait for each other, so that their results
 // are interleaved.
-func takeTurns(rnd *rand.Rand, bus *events.Bus, hosts []string, t *events.Task) {
+func emitInterleavedTask(rnd *rand.Rand, bus *events.Bus, hosts []string, t *events.Task) {
 	var all [][]events.Event
 	for _, h := range hosts {
 		var own eventList
@@ -177,7 +177,7 @@ func TestReplay(t *testing.T) {
 			}
 		}
 		live, want := screen(r)
-		stats := madeUp(rnd, live)
+		stats := emitRandomRun(rnd, live)
 		if err := r.Open(string(dir)); err != nil {
 			t.Fatal(err)
 		}
@@ -235,7 +235,7 @@ func TestTorn(t *testing.T) {
 		if err := r.Open(string(dir)); err != nil {
 			t.Fatal(err)
 		}
-		madeUp(rand.New(rand.NewPCG(7, 1)), events.NewBus(r))
+		emitRandomRun(rand.New(rand.NewPCG(7, 1)), events.NewBus(r))
 		if err := r.Close(0, nil, nil, ""); err != nil {
 			t.Fatal(err)
 		}
@@ -326,7 +326,7 @@ func TestClean(t *testing.T) {
 		if err := r.Open(string(dir)); err != nil {
 			t.Fatal(err)
 		}
-		stats := madeUp(rand.New(rand.NewPCG(7, 1)), events.NewBus(r))
+		stats := emitRandomRun(rand.New(rand.NewPCG(7, 1)), events.NewBus(r))
 		if err := r.Close(2, stats, nil, ""); err != nil {
 			t.Fatal(err)
 		}
@@ -391,7 +391,7 @@ func TestListOfManyRuns(t *testing.T) {
 			t.Fatal(err)
 		}
 		r.Line(&Hosts{Playbooks: []string{"site.yml"}, Hosts: []string{"web0", "web1"}, Groups: map[string]string{"web": "0-1"}})
-		stats := madeUp(rand.New(rand.NewPCG(uint64(i), 1)), events.NewBus(r))
+		stats := emitRandomRun(rand.New(rand.NewPCG(uint64(i), 1)), events.NewBus(r))
 		if err := r.Close(0, stats, nil, ""); err != nil {
 			t.Fatal(err)
 		}

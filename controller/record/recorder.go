@@ -196,13 +196,13 @@ func (r *Recorder) Event(e events.Event) {
 	case events.Result:
 		r.result(e)
 	case events.Retry:
-		r.happened(kindRetry, e.Host, e.Task, e.Outcome, Failed)
+		r.writeResult(kindRetry, e.Host, e.Task, e.Outcome, Failed)
 	case events.AsyncPoll:
-		r.happened(kindPoll, e.Host, r.current(), e.Outcome, OK)
+		r.writeResult(kindPoll, e.Host, r.current(), e.Outcome, OK)
 	case events.AsyncOK:
-		r.happened(kindAsyncOK, e.Host, r.current(), e.Outcome, OK)
+		r.writeResult(kindAsyncOK, e.Host, r.current(), e.Outcome, OK)
 	case events.AsyncFailed:
-		r.happened(kindAsyncFailed, e.Host, r.current(), e.Outcome, Failed)
+		r.writeResult(kindAsyncFailed, e.Host, r.current(), e.Outcome, Failed)
 	case events.Include:
 		r.endStep()
 		l := &Include{File: r.Secrets.Hide(e.File), Hosts: e.Hosts}

@@ -74,7 +74,7 @@ func TestSend(t *testing.T) {
 		}
 		ended, done := make(chan struct{}), make(chan error)
 		go func() { done <- s.Run(t.Context(), ended) }()
-		madeUp(rand.New(rand.NewPCG(7, 1)), events.NewBus(r))
+		emitRandomRun(rand.New(rand.NewPCG(7, 1)), events.NewBus(r))
 		if err := r.Close(0, nil, nil, ""); err != nil {
 			t.Fatal(err)
 		}

@@ -135,14 +135,14 @@ func (r *Recorder) item(e events.Item) {
 			short.Value = value.DictOf("changed", c == Changed, "_ansible_item_label", label(o), "_ansible_no_log", o.Value != nil && value.Truth(o.Value.Lookup("_ansible_no_log")))
 			o = &short
 		}
-		r.happened(kindItem, e.Host, e.Task, o, c)
+		r.writeResult(kindItem, e.Host, e.Task, o, c)
 		r.step.diff = nil
 		return
 	}
 	s.name(label(e.Outcome))
 	s.item = append(s.item, c)
 	if !r.plain(s, e.Host, e.Task, e.Outcome, c) {
-		r.happened(kindItem, e.Host, e.Task, e.Outcome, c)
+		r.writeResult(kindItem, e.Host, e.Task, e.Outcome, c)
 	}
 	s.diff = nil
 }
@@ -182,7 +182,7 @@ func (r *Recorder) result(e events.Result) {
 	}
 	c := outcomeOf(e.Outcome, e.IgnoreErrors)
 	if at < 0 || !r.plain(s, e.Host, e.Task, e.Outcome, c) {
-		r.happened("", e.Host, e.Task, e.Outcome, c)
+		r.writeResult("", e.Host, e.Task, e.Outcome, c)
 	}
 	s.diff = nil
 	if at < 0 {
@@ -275,8 +275,8 @@ func (r *Recorder) plain(s *step, host string, t *events.Task, o *events.Outcome
 	return o.Value == nil || o.Value.Lookup("_ansible_verbose_always") != true
 }
 
-// happened writes a Result line for an outcome that needs more than its character.
-func (r *Recorder) happened(kind, host string, t *events.Task, o *events.Outcome, c byte) {
+// writeResult writes a Result line for an outcome that needs more than its character.
+func (r *Recorder) writeResult(kind, host string, t *events.Task, o *events.Outcome, c byte) {
 	now := r.turns && kind != ""
 	if now {
 		r.split()
@@ -330,12 +330,12 @@ func (r *Recorder) happened(kind, host string, t *events.Task, o *events.Outcome
 		})
 	}
 	if t.NoLog || o.Value != nil && value.Truth(o.Value.Lookup("_ansible_no_log")) {
-		l.Error = l.Error.unsaid()
+		l.Error = l.Error.redacted()
 		for i, w := range l.Warnings {
-			l.Warnings[i] = w.unsaid()
+			l.Warnings[i] = w.redacted()
 		}
 		for _, d := range l.Deprecations {
-			d.Text = *d.unsaid()
+			d.Text = *d.redacted()
 		}
 	}
 	for _, k := range []string{"exception", "warnings", "deprecations"} {

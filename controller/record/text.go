@@ -38,8 +38,8 @@ func (s *Secrets) text(err error, depth int) *Text {
 	return t
 }
 
-// unsaid is the placeholder that is recorded for an error or a warning of a task with no_log.
-func (t *Text) unsaid() *Text {
+// redacted is the placeholder that is recorded for an error or a warning of a task with no_log.
+func (t *Text) redacted() *Text {
 	if t == nil {
 		return nil
 	}

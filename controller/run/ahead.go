@@ -28,7 +28,7 @@ func (r *Prepared) readAhead(opt *strategy.Options) (save func()) {
 	}
 	a := ahead.New(ahead.Options{File: ahead.File(filepath.Join(dir, "ahead"), words...), Key: key, Metrics: p.Metrics, Check: opt.Check})
 	p.ahead, opt.Ahead = a, a
-	askedAPerson(opt, a)
+	invalidateOnPrompt(opt, a)
 	return func() {
 		if err := a.Save(); err != nil {
 			p.tell().Verbose(1, "Read-ahead is disabled for the next run: "+err.Error())
@@ -36,9 +36,9 @@ func (r *Prepared) readAhead(opt *strategy.Options) (save func()) {
 	}
 }
 
-// askedAPerson invalidates what was read ahead at every prompt, since the user may work on a host
+// invalidateOnPrompt invalidates what was read ahead at every prompt, since the user may work on a host
 // before answering.
-func askedAPerson(opt *strategy.Options, a *ahead.Run) {
+func invalidateOnPrompt(opt *strategy.Options, a *ahead.Run) {
 	if ask := opt.Keys; ask != nil {
 		opt.Keys = func(ctx context.Context, text string, keys actions.Keys) (string, bool, error) {
 			defer a.Acted()

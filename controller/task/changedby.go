@@ -13,8 +13,8 @@ import (
 	"volant/internal/py/value"
 )
 
-// whoWithin is how long a host may take to find the author of a change.
-const whoWithin = 4 * time.Second
+// changedByTimeout is how long a host may take to find the author of a change.
+const changedByTimeout = 4 * time.Second
 
 // changedBy asks the host who made the change that check mode would change back. It is nil
 // where there is nothing to ask for.
@@ -26,7 +26,7 @@ func (it *item) changedBy(ctx context.Context, res *value.Dict) *events.Cause {
 	if name == "" {
 		return nil
 	}
-	ctx, cancel := context.WithTimeout(ctx, whoWithin)
+	ctx, cancel := context.WithTimeout(ctx, changedByTimeout)
 	defer cancel()
 	got, err := it.host.Module(ctx, "volant.fleet.who", value.DictOf("kind", kind, "name", name))
 	if err != nil || value.Truth(got.Lookup("failed")) { // an older agent, or one that is busy: the run goes on

@@ -46,9 +46,9 @@ func (p *partial) terms(ctx context.Context) (t plan.Terms) {
 	if p.resolved == "" {
 		return t
 	}
-	p.takeDoubt()
+	p.takeUncertainty()
 	raw, _, err := p.rawArgs(ctx, p.Scope(ctx, p.scopeVars))
-	if doubt := p.takeDoubt(); err != nil || doubt.Level > plan.Certain {
+	if uncertainty := p.takeUncertainty(); err != nil || uncertainty.Level > plan.Certain {
 		return t
 	}
 	t.Args = value.NewDict(raw.Len())
@@ -148,8 +148,8 @@ func (p *partial) value(ctx context.Context, raw any, place string) any {
 // render returns a value, and whether it is the same at apply.
 func (p *partial) render(ctx context.Context, raw any) (v any, known bool) {
 	v, _, err := p.Scope(ctx, p.scopeVars).Render(raw)
-	doubt := p.takeDoubt()
-	return v, err == nil && doubt.Level == plan.Certain
+	uncertainty := p.takeUncertainty()
+	return v, err == nil && uncertainty.Level == plan.Certain
 }
 
 // expression matches the expressions of a template. A wrong match does not render, so that the
@@ -168,7 +168,7 @@ func (p *partial) withoutExpressions(ctx context.Context, raw any, place string)
 		at := fmt.Sprint(place, "#", number)
 		if !p.applying {
 			_, _, err := p.Scope(ctx, p.scopeVars).Render(value.NewTemplate(match, t.Pos))
-			if p.takeDoubt().Level > plan.Certain || err != nil && !statements { // a statement may define its variables
+			if p.takeUncertainty().Level > plan.Certain || err != nil && !statements { // a statement may define its variables
 				p.places = append(p.places, at)
 			}
 		}

@@ -149,7 +149,7 @@ func (x *HostTask) loop(ctx context.Context, items []any) *Outcome {
 		if i > 0 && lv.pause > 0 && io == nil && !sleep(ctx, "loop pause", lv.pause) {
 			break
 		}
-		x.doubtItem(at)
+		x.noteItemUncertainty(at)
 		v := x.itemVars(at)
 		if io == nil {
 			io = x.runLoopItem(ctx, v, at)

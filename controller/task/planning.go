@@ -25,34 +25,34 @@ func (r *Runner) Collector() *plan.Collector {
 
 // watch notes that a template has read a variable. host is "" for the task's own.
 func (x *HostTask) watch(host, name string) {
-	d, inLoop := x.loopDoubts[name]
+	d, inLoop := x.localUncertainties[name]
 	switch {
 	case x.asAtApply && name == "ansible_check_mode":
 		return
 	case !inLoop || host != "":
 		d = x.runner.Collector().Read(cmp.Or(host, x.Host), name)
 	}
-	x.doubt = x.doubt.Or(d)
+	x.uncertainty = x.uncertainty.Or(d)
 }
 
-// takeDoubt returns the doubt about what was read since the last call.
-func (x *HostTask) takeDoubt() plan.Doubt {
-	d := x.doubt
-	x.doubt = plan.Doubt{}
+// takeUncertainty returns the uncertainty about what was read since the last call.
+func (x *HostTask) takeUncertainty() plan.Uncertainty {
+	d := x.uncertainty
+	x.uncertainty = plan.Uncertainty{}
 	return d
 }
 
-// beginDoubts prepares the task for tracking what it reads.
-func (x *HostTask) beginDoubts() {
+// trackUncertainty prepares the task for tracking what it reads.
+func (x *HostTask) trackUncertainty() {
 	if c := x.runner.Collector(); c != nil {
-		x.doubt, x.loopDoubts = plan.Doubt{}, c.LocalDoubts(x.planItem(), x.Step)
+		x.uncertainty, x.localUncertainties = plan.Uncertainty{}, c.LocalUncertainties(x.planItem(), x.Step)
 	}
 }
 
-// around returns the doubt whether the host reaches an item at all.
-func (x *HostTask) around(it *plan.Item) plan.Doubt {
+// around returns the uncertainty about whether the host reaches an item at all.
+func (x *HostTask) around(it *plan.Item) plan.Uncertainty {
 	if x.Rescue {
-		return plan.Doubt{Level: plan.Unknown, Reason: plan.CaveatRescue, False: true}
+		return plan.Uncertainty{Level: plan.Unknown, Reason: plan.CaveatRescue, False: true}
 	}
 	return x.runner.Collector().Around(it)
 }
@@ -62,8 +62,8 @@ func (it *item) newTrial() *plan.Trial {
 	if it.runner.Collector() == nil {
 		return nil
 	}
-	it.takeDoubt()
-	t := &plan.Trial{Loop: it.loopDoubt, When: it.around(it.planned), LoopVariables: it.loopDoubts, Rescue: it.Rescue, Step: it.Step, Strict: it.runner.strictCheck}
+	it.takeUncertainty()
+	t := &plan.Trial{Loop: it.loopUncertainty, When: it.around(it.planned), LoopVariables: it.localUncertainties, Rescue: it.Rescue, Step: it.Step, Strict: it.runner.strictCheck}
 	t.Assumed = t.When.Level > plan.Certain
 	return t
 }
@@ -73,7 +73,7 @@ func (it *item) condition(ctx context.Context) (ok bool, at any, err error) {
 	if it.try == nil {
 		return it.when(ctx, it.vars, it.Step.Keywords.Conditions())
 	}
-	it.try.Args = it.takeDoubt() // of delegate_to
+	it.try.Args = it.takeUncertainty() // of delegate_to
 	return it.tryConditions(ctx, it.vars, it.Step.Keywords.Conditions(), it.try)
 }
 
@@ -81,20 +81,20 @@ func (it *item) condition(ctx context.Context) (ok bool, at any, err error) {
 func (x *HostTask) tryConditions(ctx context.Context, v *vars.Context, list []any, t *plan.Trial) (ok bool, at any, err error) {
 	for i, condition := range list {
 		ok, _, err = x.when(ctx, v, list[i:i+1])
-		doubt := x.takeDoubt()
-		if !ok && doubt.Level > plan.Certain && strings.Contains(value.Str(condition), "ansible_check_mode") || !ok && doubt.Level == plan.CheckMode {
+		uncertainty := x.takeUncertainty()
+		if !ok && uncertainty.Level > plan.Certain && strings.Contains(value.Str(condition), "ansible_check_mode") || !ok && uncertainty.Level == plan.CheckMode {
 			real := v.Clone()
 			real.Set("ansible_check_mode", false, false)
 			ok, _, err = x.when(ctx, real, list[i:i+1])
-			doubt, t.Guarded = doubt.Or(x.takeDoubt()), true
+			uncertainty, t.Guarded = uncertainty.Or(x.takeUncertainty()), true
 		}
-		switch settled := doubt.Settles(condition); {
+		switch settled := uncertainty.Settles(condition); {
 		case ctx.Err() != nil:
 			return false, condition, ctx.Err()
 		case ok && settled:
-		case ok, !settled, err != nil && (doubt.Level == plan.Predicted || t.Assumed):
-			doubt.Level, doubt.False = plan.Unknown, !ok
-			t.When, t.Assumed = t.When.Or(doubt), t.Assumed || !ok
+		case ok, !settled, err != nil && (uncertainty.Level == plan.Predicted || t.Assumed):
+			uncertainty.Level, uncertainty.False = plan.Unknown, !ok
+			t.When, t.Assumed = t.When.Or(uncertainty), t.Assumed || !ok
 		default:
 			return false, condition, err
 		}
@@ -112,7 +112,7 @@ func (x *HostTask) MetaCondition(ctx context.Context, v *vars.Context) (bool, er
 	if x.Rescue {
 		return false, nil
 	}
-	x.beginDoubts()
+	x.trackUncertainty()
 	t := &plan.Trial{When: x.around(x.planItem())}
 	ok, _, err := x.tryConditions(ctx, v, list, t)
 	if !ok || t.When.Level == plan.Certain || !strings.HasPrefix(x.Task.Meta(), "end_") {
@@ -131,11 +131,11 @@ func (it *item) startTrial(ctx context.Context) *value.Dict {
 	if t == nil {
 		return nil
 	}
-	t.Started, t.Async, t.Args = true, k.async > 0, t.Args.Or(it.takeDoubt())
+	t.Started, t.Async, t.Args = true, k.async > 0, t.Args.Or(it.takeUncertainty())
 	if t.Args.Level > plan.Certain && (it.planned.MayChange() || actions.Short(it.resolved) == "set_fact") {
 		t.Known = it.knownTerms(ctx)
-		if t.Known.Complete(it.planned) { // the doubt is about a keyword such as delay
-			t.Args, t.Known = plan.Doubt{}, nil
+		if t.Known.Complete(it.planned) { // the uncertainty is about a keyword such as delay
+			t.Args, t.Known = plan.Uncertainty{}, nil
 		}
 	}
 	if it.runner.opt.Actions != nil {
@@ -148,7 +148,7 @@ func (it *item) startTrial(ctx context.Context) *value.Dict {
 		k.check = false
 	case plan.InCheckMode:
 		if t.Args.Level == plan.CheckMode && t.Known.Check(it.planned) {
-			it.args.Dict, t.Args, t.Known = t.Known.Args, plan.Doubt{}, nil
+			it.args.Dict, t.Args, t.Known = t.Known.Args, plan.Uncertainty{}, nil
 		}
 	}
 	return nil
@@ -160,7 +160,7 @@ func (it *item) tried(res *value.Dict) bool {
 	if t == nil {
 		return false
 	}
-	t.Content = t.Content.Or(it.takeDoubt()).Or(it.runner.Collector().Source(it.planned))
+	t.Content = t.Content.Or(it.takeUncertainty()).Or(it.runner.Collector().Source(it.planned))
 	t.Args, t.Changed, t.Skipped = t.Args.Or(t.Content), res.Bool("changed"), res.Bool("skipped")
 	plan.MarkOutput(it.planned, t, res)
 	return it.runner.Collector().Unsettled(it.planned, t)
@@ -177,7 +177,7 @@ func (it *item) judge(ctx context.Context, res *value.Dict) *value.Dict {
 		status = events.Failed
 	}
 	t.Skipped = t.Skipped || t.Started && t.Mode != plan.NotAtAll && status == events.Skipped // an action may skip with an error
-	late := it.takeDoubt()
+	late := it.takeUncertainty()
 	if status == events.Failed { // else it is of changed_when and the like
 		t.Args = t.Args.Or(late)
 	}

@@ -16,8 +16,8 @@ import (
 func (it *item) enforceCheckMode(f *keywords) (skip bool) {
 	if t := it.try; t != nil { // startTrial decides
 		t.Forced, f.check = !f.check, true
-		if it.doubt.Level == plan.CheckMode { // as in ignore_errors
-			it.takeDoubt()
+		if it.uncertainty.Level == plan.CheckMode { // as in ignore_errors
+			it.takeUncertainty()
 		}
 	}
 	if f.check || !it.runner.strictCheck {

@@ -79,11 +79,11 @@ type HostTask struct {
 	reads    *variableReads // only for volant compare
 
 	// These are used while a plan is made.
-	doubt, loopDoubt plan.Doubt            // about what was read last, and by the loop
-	loopDoubts       map[string]plan.Doubt // see plan.Trial.LoopVariables
-	itemDoubts       []plan.Doubt          // by item, if they differ
-	asAtApply        bool                  // ansible_check_mode is false
-	secrets          *redact.Task          // see planSecrets
+	uncertainty, loopUncertainty plan.Uncertainty            // about what was read last, and by the loop
+	localUncertainties           map[string]plan.Uncertainty // see plan.Trial.LoopVariables
+	itemUncertainties            []plan.Uncertainty          // by item, if they differ
+	asAtApply                    bool                        // ansible_check_mode is false
+	secrets                      *redact.Task                // see planSecrets
 
 	accumulator     accumulator
 	progress        progress
@@ -172,9 +172,9 @@ func (x *HostTask) safely(ctx context.Context, begin time.Time) (o *Outcome) {
 
 // run is the whole task: its loop, or its only item.
 func (x *HostTask) run(ctx context.Context) *Outcome {
-	x.beginDoubts()
+	x.trackUncertainty()
 	items, loop, err := x.items(ctx)
-	items, err = x.doubtLoop(ctx, items, loop, err)
+	items, err = x.planLoopItems(ctx, items, loop, err)
 	switch {
 	case err != nil && usererr.Is(err, usererr.Undefined):
 		x.loopErr = err

@@ -89,11 +89,11 @@ func (l *Login) same(o *Login) bool {
 	return reflect.DeepEqual(key(l), key(o))
 }
 
-// patience is the timeout of one login.
-func (h *host) patience() time.Duration { return max(h.k.opt.Within/3, wire.MinLockout) }
+// loginTimeout is the timeout of one login.
+func (h *host) loginTimeout() time.Duration { return max(h.k.opt.Within/3, wire.MinLockout) }
 
 // attempt renews or disarms through the first login that succeeds. It returns the error of the first login.
-func (h *host) attempt(ctx context.Context, op wire.LockoutOp, patience time.Duration) (state wire.LockoutState, first error) {
+func (h *host) attempt(ctx context.Context, op wire.LockoutOp, loginTimeout time.Duration) (state wire.LockoutState, first error) {
 	h.mu.Lock()
 	tokens := h.k.renewing
 	if h.failing {
@@ -108,7 +108,7 @@ func (h *host) attempt(ctx context.Context, op wire.LockoutOp, patience time.Dur
 	logins := h.logins()
 	for i, l := range logins {
 		start, within := time.Now(), h.startLogin()
-		limit := patience
+		limit := loginTimeout
 		if i < len(logins)-1 { // leave time for the others
 			limit = min(limit, h.k.opt.Within/3)
 		}
@@ -186,7 +186,7 @@ func (h *host) renew(ctx context.Context) {
 		case <-h.kick:
 		case <-time.After(max(h.pause(err), time.Second)):
 		}
-		state, err = h.attempt(ctx, wire.LockoutRenew, h.patience())
+		state, err = h.attempt(ctx, wire.LockoutRenew, h.loginTimeout())
 	}
 }
 
@@ -196,7 +196,7 @@ func (h *host) disarm(ctx context.Context, waiting func()) error {
 	h.renewer.Wait()
 	state, err := wire.LockoutReverted, error(nil)
 	if !h.reverted {
-		state, err = h.attempt(ctx, wire.LockoutDisarm, h.patience())
+		state, err = h.attempt(ctx, wire.LockoutDisarm, h.loginTimeout())
 	}
 	for cause := err; err != nil; {
 		pause := h.pause(err)
@@ -207,7 +207,7 @@ func (h *host) disarm(ctx context.Context, waiting func()) error {
 		waiting()
 		time.Sleep(pause) // the host may still be restarting a service
 		limited, cancel := context.WithTimeout(ctx, h.left())
-		state, err = h.attempt(limited, wire.LockoutDisarm, h.patience())
+		state, err = h.attempt(limited, wire.LockoutDisarm, h.loginTimeout())
 		cancel()
 	}
 	opt := &h.k.opt

@@ -218,7 +218,7 @@ func (k *Keeper) Extend(ctx context.Context, name string, d time.Duration) (end 
 	h.extended = time.Now().Add(min(d, wire.MaxLockout))
 	h.mu.Unlock()
 	if armed {
-		if _, err := h.attempt(ctx, wire.LockoutRenew, h.patience()); err != nil && ctx.Err() == nil {
+		if _, err := h.attempt(ctx, wire.LockoutRenew, h.loginTimeout()); err != nil && ctx.Err() == nil {
 			k.opt.Warn(fmt.Sprintf("The deadline of %s (--revert-on-lockout) was not extended for its reboot: %s", name, err))
 		}
 	}

@@ -10,7 +10,7 @@ import (
 // blockState is what a plan knows of a block with rescue or always, once one of its tasks may fail at apply.
 type blockState struct {
 	// variables are set by that task or after it, so a failure leaves them with other values.
-	variables map[string]Doubt
+	variables map[string]Uncertainty
 	// opaque says that the effects of one of its tasks are unknown.
 	opaque  bool
 	changes pending
@@ -26,8 +26,8 @@ func enclosing(step *compile.Step) iter.Seq2[*compile.Span, compile.Part] {
 	}
 }
 
-// noteInBlocks notes an item in the blocks around it. It reports whether there are doubts about one of them.
-func (h *host) noteInBlocks(it *Item, t *Trial, mayFail, acts bool) (doubted bool) {
+// noteInBlocks notes an item in the blocks around it. It reports whether one of them is uncertain.
+func (h *host) noteInBlocks(it *Item, t *Trial, mayFail, acts bool) (hasUncertainty bool) {
 	for span, part := range enclosing(t.Step) {
 		if part == compile.InAlways || !span.HasRescue() && !span.HasAlways() {
 			continue
@@ -37,20 +37,20 @@ func (h *host) noteInBlocks(it *Item, t *Trial, mayFail, acts bool) (doubted boo
 			continue
 		}
 		if state == nil {
-			failure := Doubt{Level: Unknown, Reason: CaveatRescue}
-			state = &blockState{variables: map[string]Doubt{"ansible_failed_task": failure, "ansible_failed_result": failure}}
+			failure := Uncertainty{Level: Unknown, Reason: CaveatRescue}
+			state = &blockState{variables: map[string]Uncertainty{"ansible_failed_task": failure, "ansible_failed_result": failure}}
 			h.blocks[span.Block] = state
 		}
 		for _, name := range produced(it, it.Outcome.Value) {
-			state.variables[name] = Doubt{Level: Unknown, Reason: "depends on " + name}
+			state.variables[name] = Uncertainty{Level: Unknown, Reason: "depends on " + name}
 		}
 		if acts {
 			state.opaque = state.opaque || !it.confined() && !t.evaluated(it)
 			state.changes.note(it, false)
 		}
-		doubted = true
+		hasUncertainty = true
 	}
-	return doubted
+	return hasUncertainty
 }
 
 // cleansUp reports whether an item is under always, in a block that changes the item's files or
@@ -65,30 +65,30 @@ func (h *host) cleansUp(it *Item, t *Trial) bool {
 	return false
 }
 
-// LocalDoubts returns the doubts that hold only where a task stands: about the loop variables of the
+// LocalUncertainties returns the uncertainties that hold only where a task stands: about the loop variables of the
 // includes around it and, under rescue or always, about the variables that the block sets.
-func (c *Collector) LocalDoubts(it *Item, step *compile.Step) map[string]Doubt {
-	if !c.doubted.Load() {
+func (c *Collector) LocalUncertainties(it *Item, step *compile.Step) map[string]Uncertainty {
+	if !c.hasUncertainty.Load() {
 		return nil
 	}
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	h, doubts := c.host(it.Host), map[string]Doubt{}
+	h, uncertainties := c.host(it.Host), map[string]Uncertainty{}
 	for _, id := range it.Within {
-		maps.Copy(doubts, h.loops[id])
+		maps.Copy(uncertainties, h.loops[id])
 	}
 	for span, part := range enclosing(step) {
 		switch state := h.blocks[span.Block]; {
 		case state == nil:
 		case part == compile.InAlways:
-			maps.Copy(doubts, state.variables)
-		case part == compile.InRescue: // the host continues afterward, so these doubts remain
-			maps.Copy(h.doubts, state.variables)
+			maps.Copy(uncertainties, state.variables)
+		case part == compile.InRescue: // the host continues afterward, so these uncertainties remain
+			maps.Copy(h.uncertainties, state.variables)
 			clear(state.variables)
 		}
 	}
-	if len(doubts) == 0 {
+	if len(uncertainties) == 0 {
 		return nil
 	}
-	return doubts
+	return uncertainties
 }

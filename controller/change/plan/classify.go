@@ -33,9 +33,9 @@ type Verdict struct {
 type finding struct {
 	class    Class // "": the plan has nothing about it
 	caveat   string
-	advice   string // a sentence
-	result   Doubt  // about the variables that it sets
-	unlisted bool   // it needs a binding, but no entry
+	advice   string      // a sentence
+	result   Uncertainty // about the variables that it sets
+	unlisted bool        // it needs a binding, but no entry
 	excused  bool
 }
 
@@ -63,7 +63,7 @@ func (c *Collector) Judge(it *Item, t *Trial) (v Verdict) {
 	}
 	f := c.classify(h, it, t, readsOnly)
 	f.unlisted = f.unlisted || readsOnly && (it.knownReader() || it.onlyRefreshes()) && (t.Known == nil || t.Known.Places == "")
-	c.doubt(h, it, t, it.Outcome.Value, f.result)
+	c.noteUncertainty(h, it, t, it.Outcome.Value, f.result)
 	acts := f.class != "" && !readsOnly
 	p.refresh = p.refresh || it.refreshes()
 	if acts {
@@ -82,7 +82,7 @@ func (c *Collector) Judge(it *Item, t *Trial) (v Verdict) {
 	}
 	v.MayFail = (acts || f.result.Level >= Predicted) && !it.Task.Handler
 	if h.noteInBlocks(it, t, v.MayFail, acts) {
-		c.doubted.Store(true)
+		c.hasUncertainty.Store(true)
 	}
 	c.mu.Unlock()
 	if f.excused {
@@ -94,15 +94,15 @@ func (c *Collector) Judge(it *Item, t *Trial) (v Verdict) {
 	return v
 }
 
-// noteInclude notes the doubts that an include passes on to its tasks. c.mu is held.
+// noteInclude notes the uncertainties that an include passes on to its tasks. c.mu is held.
 func (c *Collector) noteInclude(h *host, it *Item, t *Trial) {
 	if d := t.When.Or(t.Loop); d.Level >= Predicted {
-		h.assumed[it.ID] = Doubt{Level: Unknown, Reason: d.Reason, False: d.False}
-		c.doubted.Store(true)
+		h.assumed[it.ID] = Uncertainty{Level: Unknown, Reason: d.Reason, False: d.False}
+		c.hasUncertainty.Store(true)
 	}
 	if t.LoopVariables != nil {
 		h.loops[it.ID] = t.LoopVariables
-		c.doubted.Store(true)
+		c.hasUncertainty.Store(true)
 	}
 }
 
@@ -114,13 +114,13 @@ func (t *Trial) evaluated(it *Item) bool {
 // classify decides what the plan says about an item. c.mu is held.
 func (c *Collector) classify(h *host, it *Item, t *Trial, readsOnly bool) finding {
 	p, input := &c.host(it.target()).pending, t.Loop.Or(t.Args)
-	doubt := input.Or(t.When)
+	uncertainty := input.Or(t.When)
 	failed := it.Outcome.Status == events.Failed
 	include := it.Task.Include != playbook.NotInclude
 	reader := !it.MayChange()
 	refreshed := it.managesPackages() && (p.refresh || it.refreshes())
 	open := func(caveat string) finding {
-		f := finding{caveat: caveat, result: Doubt{Level: Unknown, Reason: caveat}, excused: failed}
+		f := finding{caveat: caveat, result: Uncertainty{Level: Unknown, Reason: caveat}, excused: failed}
 		if !reader {
 			f.class = ClassAtApply
 		}
@@ -129,8 +129,8 @@ func (c *Collector) classify(h *host, it *Item, t *Trial, readsOnly bool) findin
 	switch {
 	case it.Outcome.Status == events.Unreachable, !t.Started && !failed:
 		return finding{}
-	case failed && doubt.Level >= Predicted:
-		return open(doubt.Reason)
+	case failed && uncertainty.Level >= Predicted:
+		return open(uncertainty.Reason)
 	case failed && t.Mode == ForReal && !reader && (!p.any || t.Ignored && !p.affectsReader(it)):
 		return finding{class: ClassUnevaluated, unlisted: true}
 	case failed && reader && t.Ignored && !p.affectsReader(it):
@@ -140,11 +140,11 @@ func (c *Collector) classify(h *host, it *Item, t *Trial, readsOnly bool) findin
 	case failed:
 		return finding{}
 	case include && (t.Args.Level >= Predicted || t.Mode == NotAtAll):
-		return open(doubt.Reason)
+		return open(uncertainty.Reason)
 	case include:
 		return finding{}
 	case reader && (t.When.Level == Unknown || input.Level >= Predicted):
-		return open(doubt.Reason)
+		return open(uncertainty.Reason)
 	case reader && (t.Mode == NotAtAll || t.Skipped && !it.onController() || t.Reached && p.affectsReader(it)):
 		return open(p.cause())
 	case reader:
@@ -152,7 +152,7 @@ func (c *Collector) classify(h *host, it *Item, t *Trial, readsOnly bool) findin
 	case input.Level >= Predicted:
 		return open(input.Reason)
 	case it.onlyRefreshes():
-		return finding{class: ClassUnevaluated, result: Doubt{Level: Unknown}}
+		return finding{class: ClassUnevaluated, result: Uncertainty{Level: Unknown}}
 	}
 	evaluated := t.evaluated(it)
 	converged := evaluated && !t.Changed && (t.Known == nil || t.Known.allow(it.terms()))
@@ -166,27 +166,27 @@ func (c *Collector) classify(h *host, it *Item, t *Trial, readsOnly bool) findin
 	case converged:
 		return finding{result: t.When}
 	case t.When.Level == Unknown || input.Level > Certain:
-		f := open(doubt.Reason)
+		f := open(uncertainty.Reason)
 		f.unlisted = t.Mode == ForReal
 		return f
 	case t.Mode == ForReal:
 		f := finding{class: ClassUnevaluated, unlisted: true}
 		if p.affectsReader(it) {
-			f.result = Doubt{Level: Unknown, Reason: p.cause()}
+			f.result = Uncertainty{Level: Unknown, Reason: p.cause()}
 		} else if unrepeatable.MatchString(it.commandLine()) {
-			f.result = Doubt{Level: Volatile}
+			f.result = Uncertainty{Level: Volatile}
 		}
 		return f
 	case it.Task.Handler && !h.certainlyRuns(it) && evaluated:
 		return open(caveatNotified)
 	case !evaluated:
-		return finding{class: ClassUnevaluated, advice: whyUnevaluated(it, t, readsOnly), result: Doubt{Level: Unknown}}
+		return finding{class: ClassUnevaluated, advice: whyUnevaluated(it, t, readsOnly), result: Uncertainty{Level: Unknown}}
 	case p.affects(it, true):
-		return finding{class: ClassChange, caveat: p.cause(), result: Doubt{Level: Unknown}}
+		return finding{class: ClassChange, caveat: p.cause(), result: Uncertainty{Level: Unknown}}
 	case refreshed && it.upgrades():
-		return finding{class: ClassChange, caveat: caveatRefresh, result: Doubt{Level: Predicted}}
+		return finding{class: ClassChange, caveat: caveatRefresh, result: Uncertainty{Level: Predicted}}
 	}
-	return finding{class: ClassChange, result: Doubt{Level: Predicted}}
+	return finding{class: ClassChange, result: Uncertainty{Level: Predicted}}
 }
 
 // alreadyDone reports whether creates or removes has skipped an item.

@@ -27,9 +27,9 @@ type Collector struct {
 	sources *Sources
 	inputs  Inputs
 	places  map[string]int // in the inventory
-	always  map[string]Doubt
+	always  map[string]Uncertainty
 
-	doubted atomic.Bool // a host has doubts
+	hasUncertainty atomic.Bool // a host has an uncertain value
 
 	mu       sync.RWMutex // guards what follows, and the hosts
 	hosts    map[string]*host
@@ -44,19 +44,19 @@ type Collector struct {
 
 // host is what a Collector knows of a host.
 type host struct {
-	name     string
-	named    bool // by a play, rather than only by delegate_to
-	place    int  // in Report.Hosts
-	play     string
-	pending  pending
-	doubts   map[string]Doubt            // about its variables
-	assumed  map[string]Doubt            // by the ID of an include, or by play
-	loops    map[string]map[string]Doubt // by the ID of an include: Trial.LoopVariables
-	blocks   map[*playbook.Block]*blockState
-	notified []string // the handlers that changes have notified
-	last     *Failure // its last error, which rescue may have handled
-	failure  *Failure
-	runsOnce bool // a task with run_once would or may change something
+	name          string
+	named         bool // by a play, rather than only by delegate_to
+	place         int  // in Report.Hosts
+	play          string
+	pending       pending
+	uncertainties map[string]Uncertainty            // about its variables
+	assumed       map[string]Uncertainty            // by the ID of an include, or by play
+	loops         map[string]map[string]Uncertainty // by the ID of an include: Trial.LoopVariables
+	blocks        map[*playbook.Block]*blockState
+	notified      []string // the handlers that changes have notified
+	last          *Failure // its last error, which rescue may have handled
+	failure       *Failure
+	runsOnce      bool // a task with run_once would or may change something
 }
 
 type entryHosts struct {
@@ -74,7 +74,7 @@ func NewCollector(secrets *record.Secrets) *Collector {
 
 // Begin notes the inputs of the run, before its first task.
 func (c *Collector) Begin(key *Key, s *Sources) {
-	c.key, c.sources, c.inputs, c.always, c.places = key, s, s.inputs(key), initialDoubts(s.RequestVariables), map[string]int{}
+	c.key, c.sources, c.inputs, c.always, c.places = key, s, s.inputs(key), initialUncertainties(s.RequestVariables), map[string]int{}
 	c.noteExtra(s.Extra)
 	for i, h := range s.Inventory.Hosts() {
 		c.places[h.Name] = i + 1
@@ -97,7 +97,7 @@ func (*Collector) After(*Item) {}
 func (c *Collector) host(name string) *host {
 	h := c.hosts[name]
 	if h == nil {
-		h = &host{name: name, doubts: map[string]Doubt{}, assumed: map[string]Doubt{}, loops: map[string]map[string]Doubt{}, blocks: map[*playbook.Block]*blockState{}}
+		h = &host{name: name, uncertainties: map[string]Uncertainty{}, assumed: map[string]Uncertainty{}, loops: map[string]map[string]Uncertainty{}, blocks: map[*playbook.Block]*blockState{}}
 		c.hosts[name] = h
 	}
 	return h

@@ -34,21 +34,21 @@ func (c *Collector) localPaths(name string) (paths []string) {
 	return paths
 }
 
-// localFile returns the doubt about the content of a file or directory on the controller.
-func (c *Collector) localFile(name string) Doubt {
+// localFile returns the uncertainty about the content of a file or directory on the controller.
+func (c *Collector) localFile(name string) Uncertainty {
 	c.mu.RLock()
 	defer c.mu.RUnlock()
 	if !c.local || c.written.touches(c.localPaths(name), true) <= attributes {
-		return Doubt{}
+		return Uncertainty{}
 	}
-	return Doubt{Level: Unknown, Reason: "reads a file that an earlier task writes"}
+	return Uncertainty{Level: Unknown, Reason: "reads a file that an earlier task writes"}
 }
 
-// Source returns the doubt about the file that an item sends to its host.
-func (c *Collector) Source(it *Item) Doubt {
+// Source returns the uncertainty about the file that an item sends to its host.
+func (c *Collector) Source(it *Item) Uncertainty {
 	src, _ := it.Args.Str("src")
 	if src == "" || !slices.Contains([]string{"copy", "template", "unarchive"}, it.short()) || value.Truth(it.Args.Lookup("remote_src")) {
-		return Doubt{}
+		return Uncertainty{}
 	}
 	return c.localFile(src)
 }

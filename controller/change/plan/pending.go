@@ -99,7 +99,7 @@ func (it *Item) reach() reach {
 }
 
 // add notes an item that will or may change the host. A removal of packages that is unlikely to
-// happen is taken to affect only those, since the doubt would otherwise spread to all later tasks.
+// happen is taken to affect only those, since the uncertainty would otherwise spread to all later tasks.
 func (p *pending) add(it *Item, unlikely bool) {
 	if p.foreseen == nil {
 		p.foreseen = &pending{}

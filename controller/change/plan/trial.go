@@ -13,17 +13,17 @@ import (
 
 // Trial is the outcome of an item in the check run of a plan. Package task fills it in.
 type Trial struct {
-	// The doubts about what the loop, the condition, and the arguments and templates have read.
-	Loop, When, Args Doubt
+	// The uncertainties about what the loop, the condition, and the arguments and templates have read.
+	Loop, When, Args Uncertainty
 	// Content is the part of Args that the action has read, such as the variables of a template.
-	Content Doubt
-	// Known is set if Args is in doubt, or if the terms were not rendered.
+	Content Uncertainty
+	// Known is set if Args is uncertain, or if the terms were not rendered.
 	Known *Known
-	// LoopVariables are the doubts about the variables of its loop, and Collector.LocalDoubts.
-	LoopVariables map[string]Doubt
+	// LoopVariables are the uncertainties about the variables of its loop, and Collector.LocalUncertainties.
+	LoopVariables map[string]Uncertainty
 	// Rescue says that it is in a rescue section that the plan enters without a failure.
 	Rescue bool
-	// Assumed: the condition is false or fails now, and was taken to hold because it is in doubt.
+	// Assumed: the condition is false or fails now, and was taken to hold because it is uncertain.
 	Assumed bool
 	// Guarded: the condition holds only outside check mode.
 	Guarded bool

@@ -25,12 +25,12 @@ var errHalted = &cli.Exit{Code: codeUnsuccessful}
 
 // showRequest shows the run or the pipeline of a request until it ends.
 func (p *runner) showRequest(ctx context.Context, c *client.Client, r *client.Request) error {
-	id, err := c.Await(ctx, r, func(text string) { p.tellOf("%s", text) })
+	id, err := c.Await(ctx, r, func(text string) { p.printStatus("%s", text) })
 	if err != nil {
 		return err
 	}
 	if o := r.Spec.Options; o.Plan != nil && o.Parent == nil {
-		p.tellOf("Plan: %s/runs/%s/plan", c.URL, url.PathEscape(o.Plan.Run))
+		p.printStatus("Plan: %s/runs/%s/plan", c.URL, url.PathEscape(o.Plan.Run))
 	}
 	if r.Pipeline != "" {
 		return p.showPipeline(ctx, c, r.ID)
@@ -41,12 +41,12 @@ func (p *runner) showRequest(ctx context.Context, c *client.Client, r *client.Re
 // showPipeline shows the stages of a pipeline and their runs, one after another, until it has ended
 // or halted. It waits through pauses and approvals.
 func (p *runner) showPipeline(ctx context.Context, c *client.Client, id int64) error {
-	p.tellOf("Pipeline: %s/pipelines/%d", c.URL, id)
+	p.printStatus("Pipeline: %s/pipelines/%d", c.URL, id)
 	printed, shown := map[int]string{}, map[int64]bool{}
 	update := func(stage int, text string) { // 0 is the pipeline itself
 		if printed[stage] != text {
 			printed[stage] = text
-			p.tellOf("%s", text)
+			p.printStatus("%s", text)
 		}
 	}
 	for ; ; time.Sleep(pollPipelineEvery) { // the API does not announce which pipeline has changed
@@ -66,7 +66,7 @@ func (p *runner) showPipeline(ctx context.Context, c *client.Client, id int64) e
 					if err := p.showRequest(ctx, c, &client.Request{ID: a.Request}); errors.Is(err, errHalted) {
 						return err
 					} else if err != nil && !errors.As(err, new(*cli.Exit)) {
-						p.tellOf("%s", err) // the pipeline decides what follows
+						p.printStatus("%s", err) // the pipeline decides what follows
 					}
 				}
 			}
@@ -95,7 +95,7 @@ func (p *runner) fetchPipeline(ctx context.Context, c *client.Client, id int64) 
 		} else if time.Since(since) > serverReturnsWithin {
 			return nil, fmt.Errorf("pipeline %d continues on the server, but cannot be followed: %w", id, err)
 		} else if first {
-			p.tellOf("Retrying: %s", err)
+			p.printStatus("Retrying: %s", err)
 		}
 		time.Sleep(time.Second) // between retries
 	}
@@ -103,11 +103,11 @@ func (p *runner) fetchPipeline(ctx context.Context, c *client.Client, id int64) 
 
 func (p *runner) endPipeline(pipeline *client.Pipeline) error {
 	if hosts := pipeline.HostSummary(); hosts != "" {
-		p.tellOf("%s", hosts)
+		p.printStatus("%s", hosts)
 	}
-	p.tellOf("%s", pipeline.Summary())
+	p.printStatus("%s", pipeline.Summary())
 	if pipeline.Status == model.PipelineHalted {
-		p.tellOf("Other runs of the job wait until it is resumed, canceled or undone: see volant pipeline --help.")
+		p.printStatus("Other runs of the job wait until it is resumed, canceled or undone: see volant pipeline --help.")
 		return errHalted
 	}
 	if pipeline.Status != model.PipelineSucceeded {

@@ -25,9 +25,9 @@ func (p *runner) planOnServer(ctx context.Context, opt *planOptions) (made *plan
 		return l, err
 	}
 	err = p.onServer(ctx, opt.On, launch, func(ctx context.Context, c *client.Client, r *client.Request) error {
-		id, err := c.Await(ctx, r, func(text string) { p.tellOf("%s", text) })
+		id, err := c.Await(ctx, r, func(text string) { p.printStatus("%s", text) })
 		if err == nil {
-			p.tellOf("Plan: %s/runs/%s/plan", c.URL, url.PathEscape(id))
+			p.printStatus("Plan: %s/runs/%s/plan", c.URL, url.PathEscape(id))
 			made, err = fetchPlan(ctx, c, id)
 		}
 		return err

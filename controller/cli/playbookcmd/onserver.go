@@ -57,8 +57,8 @@ func (p *runner) onServer(ctx context.Context, address string, launch func(*clie
 
 const pollEvery = 100 * time.Millisecond
 
-// tellOf prints the status of a server's run on standard error.
-func (p *runner) tellOf(format string, args ...any) {
+// printStatus prints the status of a server's run on standard error.
+func (p *runner) printStatus(format string, args ...any) {
 	p.Flush()
 	_, _ = fmt.Fprintf(p.Stderr, format+"\n", args...) // nobody reads it
 }
@@ -155,7 +155,7 @@ func (p *runner) showRemote(ctx context.Context, c *client.Client, id string) er
 	screen := runscmd.ScreenOf(p.Session, s)
 	p.Display.Verbosity = max(p.Display.Verbosity, verbosity)
 	var end *record.End
-	stops := &stopping{tell: p.tellOf}
+	stops := &stopping{tell: p.printStatus}
 	err = r.Follow(ctx, func(l record.Line) error {
 		stops.line(l)
 		if e, ok := l.(*record.End); ok {

@@ -239,7 +239,7 @@ func (p *compiler) method(x *attrExpr, args *compiledArgs) (eval, error) {
 				return nil, err
 			}
 			if as.Untrusted && mutators[name] {
-				c.run.spoilt = true
+				c.run.localsTainted = true
 			} else if as.Untrusted && !untrusted {
 				v = trust.KeepAll(v)
 			}

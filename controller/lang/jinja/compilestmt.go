@@ -176,7 +176,7 @@ func (p *compiler) store(target expr) (assign, error) {
 			return func(c *Context, f *frame, v any) error {
 				s := c.run.local(v)
 				f.slots[i] = s
-				c.run.spoilt = c.run.spoilt || s.untrusted
+				c.run.localsTainted = c.run.localsTainted || s.untrusted
 				c.export(name, v)
 				return nil
 			}, nil
@@ -189,7 +189,7 @@ func (p *compiler) store(target expr) (assign, error) {
 		ns := p.load(x.name)
 		attr := x.attr
 		return func(c *Context, f *frame, v any) error {
-			c.run.spoil()
+			c.run.taintLocals()
 			o, err := ns(c, f)
 			if err != nil {
 				return err

@@ -63,7 +63,7 @@ func (c *Context) snapshot(f *frame, visible map[string][]place) map[string]any 
 		for _, at := range places {
 			if s := f.at(at); s.set {
 				m[name] = s.v
-				c.run.spoilt = c.run.spoilt || s.untrusted
+				c.run.localsTainted = c.run.localsTainted || s.untrusted
 				break
 			}
 		}

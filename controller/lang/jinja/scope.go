@@ -18,7 +18,7 @@ type slot struct {
 
 // read returns the value and notes whose text it is.
 func (s *slot) read(c *Context) any {
-	if s.untrusted || c.run.spoilt {
+	if s.untrusted || c.run.localsTainted {
 		*c.run.untrusted = true
 	}
 	return s.v

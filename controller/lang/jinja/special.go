@@ -23,7 +23,7 @@ func specialAttribute(v any, name string) any {
 			return native(name, Bound("__setitem__(key, value, /)", func(c *Context, a []any) (any, error) {
 				key, err := hashable(a[0])
 				if err == nil {
-					c.run.spoil()
+					c.run.taintLocals()
 					d.Set(key, a[1])
 				}
 				return nil, err

@@ -18,9 +18,9 @@ import (
 type taint struct {
 	untrusted *bool // Render.Untrusted, or unasked
 	unasked   bool
-	// spoilt: text of a host was put into a container or namespace of the template, so any of its
+	// localsTainted: text of a host was put into a container or namespace of the template, so any of its
 	// local names may hold some.
-	spoilt bool
+	localsTainted bool
 	// slashes: text of a host that has a slash was put into the output, see
 	// trust.KeepPath.
 	slashes bool
@@ -156,15 +156,15 @@ func (t *taint) derived(v any, a Args) any {
 // reread is called when a name is read from another template. Whether its value came
 // from a managed host is not known there, so it counts as such if any value did.
 func (t *taint) reread() {
-	if t.spoilt {
+	if t.localsTainted {
 		*t.untrusted = true
 	}
 }
 
-// spoil notes that a container of the template may now contain text of a managed host.
-func (t *taint) spoil() {
+// taintLocals notes that a container of the template may now contain text of a managed host.
+func (t *taint) taintLocals() {
 	if *t.untrusted {
-		t.spoilt = true
+		t.localsTainted = true
 	}
 }
 

@@ -14,13 +14,13 @@ import (
 )
 
 // oldScope returns a scope that behaves like 2.16, in which the variables named in hosts came from a host.
-func oldScope(t *testing.T, dir string, vars *value.Dict, hosts ...string) (*template.Scope, *heard) {
+func oldScope(t *testing.T, dir string, vars *value.Dict, hosts ...string) (*template.Scope, *recordingSink) {
 	t.Helper()
 	marks := map[string]bool{}
 	for _, name := range hosts {
 		marks[name] = true
 	}
-	sink := &heard{Sink: usererr.Discard}
+	sink := &recordingSink{Sink: usererr.Discard}
 	e := template.New(template.Options{Behavior: compat.Named("2.16"), Sink: sink, StringTypeFilters: []string{"string", "to_json"}})
 	return e.Scope(t.Context(), varMap{vars, marks}, template.ScopeOptions{Basedir: dir}), sink
 }

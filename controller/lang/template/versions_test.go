@@ -14,14 +14,14 @@ import (
 	"volant/internal/py/value"
 )
 
-// heard collects warnings and deprecations.
-type heard struct {
+// recordingSink collects warnings and deprecations.
+type recordingSink struct {
 	usererr.Sink
 	texts []string
 }
 
-func (h *heard) Warning(err error)                { h.texts = append(h.texts, err.Error()) }
-func (h *heard) Deprecated(d usererr.Deprecation) { h.texts = append(h.texts, d.Msg) }
+func (h *recordingSink) Warning(err error)                { h.texts = append(h.texts, err.Error()) }
+func (h *recordingSink) Deprecated(d usererr.Deprecation) { h.texts = append(h.texts, d.Msg) }
 
 // evaluate returns the text of an expression's value or error.
 func evaluate(t *testing.T, e *template.Engine, vars *value.Dict, dir, expression string) string {
@@ -106,7 +106,7 @@ func TestSyntaxErrorInFileHasItsLine(t *testing.T) {
 
 func TestReadingDeprecatedValueWarns(t *testing.T) {
 	for expression, want := range map[string]bool{"r.old": true, "r": true, "r.list[0]": true, "r.same": false, "r.keys() | length": false} {
-		sink := &heard{Sink: usererr.Discard}
+		sink := &recordingSink{Sink: usererr.Discard}
 		e := template.New(template.Options{Sink: sink})
 		gone := usererr.Deprecation{Error: usererr.Error{Msg: "gone"}}
 		r := value.DictOf("old", e.DeprecateValue("text", gone), "same", "text", "list", e.DeprecateValue(value.Strings("a"), gone))
@@ -121,7 +121,7 @@ func TestUntrustedTemplateIsNeverRendered(t *testing.T) {
 	for setting, want := range map[string]string{
 		"ignore": "{{ 1 }}", "warning": "{{ 1 }}Encountered untrusted template or expression.", "error": "error: Encountered untrusted template or expression.",
 	} {
-		sink := &heard{Sink: usererr.Discard}
+		sink := &recordingSink{Sink: usererr.Discard}
 		e := template.New(template.Options{Sink: sink, UntrustedTemplates: setting})
 		got := evaluate(t, e, value.DictOf("r", value.DictOf("sent", "{{ 1 }}")), "", "r.sent")
 		if got += strings.Join(sink.texts, ""); got != want {

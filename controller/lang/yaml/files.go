@@ -158,7 +158,7 @@ func (f *Files) text(path string, sink usererr.Sink) (data []byte, encrypted boo
 func (f *Files) LoadFile(path string) (v any, encrypted bool, err error) {
 	l := f.load(path)
 	f.pin(path, l)
-	return f.told(l)
+	return f.withWarnings(l)
 }
 
 // LoadVarsFile is LoadFile for vars_files, of which only encrypted ones are kept.
@@ -167,12 +167,12 @@ func (f *Files) LoadVarsFile(path string) (v any, encrypted bool, err error) {
 	if l.encrypted {
 		f.pin(path, l)
 	}
-	return f.told(l)
+	return f.withWarnings(l)
 }
 
 // LoadCurrent is LoadFile for the version of the file that is there now.
 func (f *Files) LoadCurrent(path string) (v any, encrypted bool, err error) {
-	return f.told(f.current(path))
+	return f.withWarnings(f.current(path))
 }
 
 // LoadQuietly is LoadFile for looking ahead. It leaves warnings, and the choice of the
@@ -182,8 +182,8 @@ func (f *Files) LoadQuietly(path string) (v any, encrypted bool, err error) {
 	return l.v, l.encrypted, l.err
 }
 
-// told shows the warnings about a file once.
-func (f *Files) told(l *loaded) (v any, encrypted bool, err error) {
+// withWarnings shows the warnings about a file once.
+func (f *Files) withWarnings(l *loaded) (v any, encrypted bool, err error) {
 	if said := l.said.Swap(nil); said != nil && f.Sink != nil {
 		for _, say := range *said {
 			say(f.Sink)

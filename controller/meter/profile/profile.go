@@ -45,7 +45,7 @@ type taskProfile struct {
 	hosts              int
 	spent              spent
 	parts              map[stopwatch.Kind]time.Duration
-	did
+	requestCounts
 }
 
 // Profile collects where the time of a run went.
@@ -62,7 +62,7 @@ type Profile struct {
 	ahead     events.ReadAhead
 	tasks     []*taskProfile
 	byID      map[uint64]*taskProfile
-	doing     map[string]*did // each host's task in progress
+	doing     map[string]*requestCounts // each host's task in progress
 	step      []ended
 	time      breakdown
 
@@ -84,7 +84,7 @@ func New(form string) *Profile {
 	}
 	return &Profile{
 		form: form, hosts: map[string]spent{}, counts: map[string]int{}, agentless: map[string]bool{},
-		byID: map[uint64]*taskProfile{}, doing: map[string]*did{}, time: newBreakdown(),
+		byID: map[uint64]*taskProfile{}, doing: map[string]*requestCounts{}, time: newBreakdown(),
 	}
 }
 
@@ -104,7 +104,7 @@ func (p *Profile) Event(e events.Event) {
 	case events.SubTask:
 		d := p.doing[e.Host]
 		if d == nil {
-			d = &did{ways: map[string]int{}}
+			d = &requestCounts{ways: map[string]int{}}
 			p.doing[e.Host] = d
 		}
 		if e.Path == events.PathAgentless {
@@ -123,7 +123,7 @@ func (p *Profile) Event(e events.Event) {
 				p.slowTrips++
 			}
 		}
-		d.add(&did{ways: map[string]int{way: 1}, subTasks: 1, readAhead: early, trips: e.RoundTrips, sent: e.Sent, received: e.Received})
+		d.add(&requestCounts{ways: map[string]int{way: 1}, subTasks: 1, readAhead: early, trips: e.RoundTrips, sent: e.Sent, received: e.Received})
 	case events.ReadAhead:
 		p.ahead = e
 	case events.Result:
@@ -145,7 +145,7 @@ func (p *Profile) Event(e events.Event) {
 func (p *Profile) task(t *events.Task) *taskProfile {
 	out := p.byID[t.ID]
 	if out == nil {
-		out = &taskProfile{name: t.Name, action: t.Action, path: t.Path, spent: spent{}, parts: map[stopwatch.Kind]time.Duration{}, did: did{ways: map[string]int{}}}
+		out = &taskProfile{name: t.Name, action: t.Action, path: t.Path, spent: spent{}, parts: map[stopwatch.Kind]time.Duration{}, requestCounts: requestCounts{ways: map[string]int{}}}
 		p.byID[t.ID] = out
 		p.tasks = append(p.tasks, out)
 	}
@@ -179,9 +179,9 @@ func (p *Profile) result(e events.Result) {
 	switch {
 	case d != nil:
 	case e.Status == events.Skipped:
-		d = &did{ways: map[string]int{"skipped": 1}}
+		d = &requestCounts{ways: map[string]int{"skipped": 1}}
 	default:
-		d = &did{ways: map[string]int{"controller": 1}}
+		d = &requestCounts{ways: map[string]int{"controller": 1}}
 	}
 	if e.Task.NoLog || e.Value.Bool("_ansible_no_log") {
 		d.hideReasons()

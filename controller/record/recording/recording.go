@@ -72,7 +72,7 @@ type sending struct {
 // tasks.
 func New(env run.Surroundings, command string, args []string, runs bool) *Recording {
 	c := &Recording{Begun: time.Now(), secrets: &record.Secrets{Masker: env.Masker}}
-	if f, begun := lentRecord(); f != nil {
+	if f, begun := inheritedRecord(); f != nil {
 		c.lent, c.Begun = f, begun
 	}
 	c.RunID = journal.RunID(c.Begun)
@@ -194,8 +194,8 @@ func (c *Recording) Report(j *run.Project, given string) error {
 	return nil
 }
 
-// sentWithin is how long the end of a run waits for the server.
-const sentWithin = time.Second
+// sendTimeout is how long the end of a run waits for the server.
+const sendTimeout = time.Second
 
 // end notes that the record is complete, and reports the result of sending it.
 func (s *sending) end() error {
@@ -207,7 +207,7 @@ func (s *sending) end() error {
 	select {
 	case err := <-s.done:
 		return err
-	case <-time.After(sentWithin):
+	case <-time.After(sendTimeout):
 		return errors.New("the server did not respond in time; a later run will send it")
 	}
 }
@@ -338,8 +338,8 @@ func (c *Recording) Ended(recap *events.Stats) {
 	}
 }
 
-// gitWithin is how long the end of a run waits for git.
-const gitWithin = 200 * time.Millisecond
+// gitTimeout is how long the end of a run waits for git.
+const gitTimeout = 200 * time.Millisecond
 
 // End closes the record of a command that ended with a code, and err. It returns a warning for
 // the user, or "".
@@ -357,7 +357,7 @@ func (c *Recording) End(env run.Surroundings, code int, err error) string {
 	if c.git != nil {
 		select {
 		case <-c.gitDone:
-		case <-time.After(gitWithin):
+		case <-time.After(gitTimeout):
 		}
 		c.git()
 	}
@@ -389,9 +389,9 @@ func (c *Recording) End(env run.Surroundings, code int, err error) string {
 	return text
 }
 
-// lentRecord returns the open file of a record that a server has created for this run, and the run's
+// inheritedRecord returns the open file of a record that a server has created for this run, and the run's
 // start time there; nil for none. Child processes inherit neither.
-func lentRecord() (f *os.File, begun time.Time) {
+func inheritedRecord() (f *os.File, begun time.Time) {
 	fd, err := strconv.ParseUint(os.Getenv(record.FileVariable), 10, 31)
 	if err != nil || fd < 3 {
 		return nil, begun

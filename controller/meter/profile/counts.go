@@ -7,8 +7,8 @@ import (
 	"volant/internal/stopwatch"
 )
 
-// did counts the requests to hosts.
-type did struct {
+// requestCounts counts the requests to hosts.
+type requestCounts struct {
 	ways           map[string]int // how sub-tasks ran -> how many
 	subTasks       int
 	readAhead      int // sub-tasks that the host had answered before
@@ -16,7 +16,7 @@ type did struct {
 	sent, received int64
 }
 
-func (d *did) add(o *did) {
+func (d *requestCounts) add(o *requestCounts) {
 	for w, n := range o.ways {
 		d.ways[w] += n
 	}
@@ -28,7 +28,7 @@ func (d *did) add(o *did) {
 }
 
 // moved describes how many bytes of files were transferred. It is empty if none were.
-func (d *did) moved() string {
+func (d *requestCounts) moved() string {
 	out := ""
 	if d.sent > 0 {
 		out += ", " + size(d.sent) + " sent"
@@ -51,7 +51,7 @@ func size(n int64) string {
 }
 
 // hideReasons removes the reasons of fallbacks, which may quote an argument.
-func (d *did) hideReasons() {
+func (d *requestCounts) hideReasons() {
 	const fallback = "python (handed back: "
 	ways := map[string]int{}
 	for way, n := range d.ways {

@@ -23,16 +23,16 @@ const (
 	Unknown         // it is the result of a task that was not evaluated, or that earlier changes affect
 )
 
-// Doubt is why a value may differ at apply.
-type Doubt struct {
+// Uncertainty is why a value may differ at apply.
+type Uncertainty struct {
 	Level  Level
 	Reason string // it completes a sentence that begins with "It"
-	// False says, of a doubt about a condition, that the condition does not hold now.
+	// False says, of an uncertainty about a condition, that the condition does not hold now.
 	False bool
 }
 
-// Or returns the greater doubt.
-func (d Doubt) Or(other Doubt) Doubt {
+// Or returns the greater uncertainty.
+func (d Uncertainty) Or(other Uncertainty) Uncertainty {
 	if other.Level > d.Level {
 		d.Level, d.Reason = other.Level, other.Reason
 	}
@@ -46,52 +46,52 @@ var volatileNames = []string{
 	"ansible_diff_mode", "ansible_limit", "template_run_date", "template_mtime", "template_host", "template_uid",
 }
 
-// initialDoubts returns the doubts that hold on every host.
-func initialDoubts(requestVariables []string) map[string]Doubt {
-	doubts := map[string]Doubt{"ansible_check_mode": {Level: CheckMode, Reason: "depends on ansible_check_mode"}}
+// initialUncertainties returns the uncertainties that hold on every host.
+func initialUncertainties(requestVariables []string) map[string]Uncertainty {
+	uncertainties := map[string]Uncertainty{"ansible_check_mode": {Level: CheckMode, Reason: "depends on ansible_check_mode"}}
 	for _, name := range slices.Concat(volatileNames, requestVariables) {
-		doubts[name] = Doubt{Level: Volatile, Reason: "uses " + name + ", which differs between runs"}
+		uncertainties[name] = Uncertainty{Level: Volatile, Reason: "uses " + name + ", which differs between runs"}
 	}
-	doubts[template.Unrepeatable] = Doubt{Level: Volatile, Reason: "uses the time or a random value"}
-	return doubts
+	uncertainties[template.Unrepeatable] = Uncertainty{Level: Volatile, Reason: "uses the time or a random value"}
+	return uncertainties
 }
 
-// Read returns the doubt about a variable of a host. A fact is named ansible_NAME.
-func (c *Collector) Read(host, name string) Doubt {
+// Read returns the uncertainty about a variable of a host. A fact is named ansible_NAME.
+func (c *Collector) Read(host, name string) Uncertainty {
 	if file, ok := strings.CutPrefix(name, template.FilePrefix); ok {
 		return c.localFile(file)
 	}
-	if d, ok := c.always[name]; ok || !c.doubted.Load() {
+	if d, ok := c.always[name]; ok || !c.hasUncertainty.Load() {
 		return d
 	}
 	c.mu.RLock()
 	defer c.mu.RUnlock()
 	if h := c.hosts[host]; h != nil {
-		return h.doubts[name]
+		return h.uncertainties[name]
 	}
-	return Doubt{}
+	return Uncertainty{}
 }
 
 // testsStatus matches a condition that asks how another task ended.
 var testsStatus = lazyregexp.New(`(\.|\bis\s+(not\s+)?|["'])(changed?|failed|failure|skipped|succeeded|success(ful)?)\b`)
 
-// Settles reports whether the value of a condition that was read with the doubt holds at apply.
-func (d Doubt) Settles(condition any) bool {
+// Settles reports whether the value of a condition that was read with the uncertainty holds at apply.
+func (d Uncertainty) Settles(condition any) bool {
 	text, _ := value.Text(condition)
 	return d.Level < Predicted || d.Level == Predicted && testsStatus.MatchString(text)
 }
 
-// Around returns the doubt whether the host reaches an item at all: the plan may have assumed the
+// Around returns the uncertainty about whether the host reaches an item at all: the plan may have assumed the
 // condition of an include around it, or passed over the end of the play.
-func (c *Collector) Around(it *Item) Doubt {
-	if !c.doubted.Load() {
-		return Doubt{}
+func (c *Collector) Around(it *Item) Uncertainty {
+	if !c.hasUncertainty.Load() {
+		return Uncertainty{}
 	}
 	c.mu.RLock()
 	defer c.mu.RUnlock()
 	h := c.hosts[it.Host]
 	if h == nil {
-		return Doubt{}
+		return Uncertainty{}
 	}
 	d := h.assumed[h.play]
 	for _, id := range it.Within {
@@ -107,8 +107,8 @@ func (c *Collector) PassOver(host string) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	h := c.host(host)
-	h.assumed[h.play] = Doubt{Level: Unknown, Reason: "follows a meta task whose condition is not known"}
-	c.doubted.Store(true)
+	h.assumed[h.play] = Uncertainty{Level: Unknown, Reason: "follows a meta task whose condition is not known"}
+	c.hasUncertainty.Store(true)
 }
 
 // produced returns the names of the variables that an item sets.
@@ -146,9 +146,9 @@ func (t *Trial) setsKnownValue(it *Item, name string) bool {
 	return set && !hasUnknown(v) && fits(v, it.Args.Lookup(name))
 }
 
-// doubt notes the doubt about the variables that an item sets. c.mu is held.
-func (c *Collector) doubt(h *host, it *Item, t *Trial, result *value.Dict, d Doubt) {
-	if d.Level == Certain && len(h.doubts) == 0 {
+// noteUncertainty notes the uncertainty about the variables that an item sets. c.mu is held.
+func (c *Collector) noteUncertainty(h *host, it *Item, t *Trial, result *value.Dict, d Uncertainty) {
+	if d.Level == Certain && len(h.uncertainties) == 0 {
 		return
 	}
 	hosts := []*host{h}
@@ -160,7 +160,7 @@ func (c *Collector) doubt(h *host, it *Item, t *Trial, result *value.Dict, d Dou
 		names = it.Task.RegisteredNames()
 	}
 	for _, name := range names {
-		own := Doubt{Level: d.Level, Reason: d.Reason}
+		own := Uncertainty{Level: d.Level, Reason: d.Reason}
 		if d.Level >= Predicted || d.Reason == "" {
 			own.Reason = "depends on " + name
 		}
@@ -169,10 +169,10 @@ func (c *Collector) doubt(h *host, it *Item, t *Trial, result *value.Dict, d Dou
 		}
 		for _, h := range hosts {
 			if own.Level > Certain {
-				h.doubts[name] = h.doubts[name].Or(own)
-				c.doubted.Store(true)
-			} else if it.Task.Keywords.Value(playbook.Loop) == nil { // else an earlier item may be in doubt
-				delete(h.doubts, name)
+				h.uncertainties[name] = h.uncertainties[name].Or(own)
+				c.hasUncertainty.Store(true)
+			} else if it.Task.Keywords.Value(playbook.Loop) == nil { // else an earlier item may be uncertain
+				delete(h.uncertainties, name)
 			}
 		}
 	}
