@@ -118,9 +118,9 @@ func TestSlowRequestsAreNotGuessed(t *testing.T) {
 	}
 }
 
-// TestPasswords: a request is stored without its password, and sent with the password of the current
+// TestPasswordsAreNotStored: a request is stored without its password, and sent with the password of the current
 // run.
-func TestPasswords(t *testing.T) {
+func TestPasswordsAreNotStored(t *testing.T) {
 	_, key, _ := ed25519.GenerateKey(nil)
 	opt := Options{File: File(t.TempDir(), "x"), Key: key}
 	become := func(password string, path string) *fleet.Request {
@@ -148,8 +148,8 @@ func TestPasswords(t *testing.T) {
 	}
 }
 
-// TestNothing: a nil Run reads nothing ahead, and invalid files are ignored.
-func TestNothing(t *testing.T) {
+// TestNilRunAndBadFilesAreIgnored: a nil Run reads nothing ahead, and invalid files are ignored.
+func TestNilRunAndBadFilesAreIgnored(t *testing.T) {
 	var none *Run
 	h := &host{}
 	h.send(t, none, false, asking("ping"))

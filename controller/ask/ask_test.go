@@ -7,7 +7,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 )
 
-func TestParse(t *testing.T) {
+func TestParseReturnsTermsOrError(t *testing.T) {
 	for text, want := range map[string][]Term{
 		"openssl":                             {{"package", "openssl", "", ""}},
 		"openssl older than 3.0.16":           {{"package", "openssl", "<", "3.0.16"}},
@@ -53,8 +53,8 @@ func TestParse(t *testing.T) {
 	}
 }
 
-// TestNoTemplate: a question is never rendered as a template.
-func TestNoTemplate(t *testing.T) {
+// TestQuestionIsNotATemplate: a question is never rendered as a template.
+func TestQuestionIsNotATemplate(t *testing.T) {
 	q, err := Parse("/etc/motd contains '{{ lookup(\"pipe\", \"id\") }}{% x %}'")
 	if err != nil {
 		t.Fatal(err)

@@ -43,7 +43,7 @@ func testOptions(t *testing.T, dir string, env map[string]string) Options {
 	}
 }
 
-func TestScope(t *testing.T) {
+func TestScopeHasSettingsAndNoSecrets(t *testing.T) {
 	dir := t.TempDir()
 	tracker, err := NewTracker(testOptions(t, dir, nil))
 	if err != nil {
@@ -79,7 +79,7 @@ func TestAgentsPrepareOnlyForRunsWithPrograms(t *testing.T) {
 	}
 }
 
-func TestSettings(t *testing.T) {
+func TestSettingsAreValidated(t *testing.T) {
 	for _, tc := range []struct{ name, text, want string }{
 		{"VOLANT_UNDO", "off", "off"},
 		{"VOLANT_UNDO_MAX_AGE", "36h", "129600 268435456 [/etc] 1"},

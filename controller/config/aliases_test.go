@@ -8,7 +8,7 @@ import (
 	"testing"
 )
 
-func TestAliases(t *testing.T) {
+func TestAliasesSetTheSameSetting(t *testing.T) {
 	load := func(variable, text, keys string) (*Config, error) {
 		dir := t.TempDir()
 		file := filepath.Join(dir, "ansible.cfg")

@@ -5,7 +5,7 @@ import (
 	"testing"
 )
 
-func TestDeprecatedSources(t *testing.T) {
+func TestDeprecatedSourcesWarn(t *testing.T) {
 	for _, c := range []struct{ ini, env, want string }{
 		{ini: "valid=1"},
 		{ini: "deprecated=1", want: "[testing]deprecated"},

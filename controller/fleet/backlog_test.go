@@ -7,8 +7,8 @@ import (
 	"time"
 )
 
-// TestBacklog: new tasks wait while a full backlog moves, and only once while it stands still.
-func TestBacklog(t *testing.T) {
+// TestFullBacklogDelaysNewTasks: new tasks wait while a full backlog moves, and only once while it stands still.
+func TestFullBacklogDelaysNewTasks(t *testing.T) {
 	const beyond = 9
 	for name, tt := range map[string]struct{ held, want time.Duration }{
 		"moving":  {stalledAfter / 2, beyond * stalledAfter / 2},

@@ -17,9 +17,9 @@ func (c carried) Open(string) (bootstrap.Binary, error) { return bootstrap.Binar
 func (c carried) Version() string                       { return c.release }
 func (c carried) Digest(string) (string, error)         { return strings.Repeat(c.digest, 64), nil }
 
-// TestOutdated: an agent is replaced by a newer one, and by another build of the controller that
+// TestOnlyOutdatedAgentsAreReplaced: an agent is replaced by a newer one, and by another build of the controller that
 // installed it, but not by that of any other controller.
-func TestOutdated(t *testing.T) {
+func TestOnlyOutdatedAgentsAreReplaced(t *testing.T) {
 	build := func(digit string) string { return strings.Repeat(digit, 16) }
 	for _, tc := range []struct {
 		name   string

@@ -21,8 +21,8 @@ func (*packetCounter) Peer() ed25519.PublicKey            { return make([]byte, 
 func (*packetCounter) RTT() time.Duration                 { return 0 }
 func (c *packetCounter) Packets() (received, sent uint64) { return c.received.Load(), 0 }
 
-// TestPace: how long a request holds up the next one, where only one may be unanswered.
-func TestPace(t *testing.T) {
+// TestUnansweredRequestDelaysTheNext: how long a request holds up the next one, where only one may be unanswered.
+func TestUnansweredRequestDelaysTheNext(t *testing.T) {
 	for name, tc := range map[string]struct {
 		hosts    int32
 		answered bool

@@ -9,8 +9,8 @@ import (
 	"time"
 )
 
-// TestServerAway: the first link to an outbound agent waits a limited time for the server.
-func TestServerAway(t *testing.T) {
+// TestFirstLinkWaitsForTheServer: the first link to an outbound agent waits a limited time for the server.
+func TestFirstLinkWaitsForTheServer(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		agent, key, _ := ed25519.GenerateKey(nil)
 		f, err := New(Config{Key: key})

@@ -12,8 +12,8 @@ import (
 	"volant/wire/frame"
 )
 
-// TestHeldWelcome: a Welcome that waits for a sub-task is sent once and first, whatever comes next.
-func TestHeldWelcome(t *testing.T) {
+// TestHeldWelcomeIsSentOnceAndFirst: a Welcome that waits for a sub-task is sent once and first, whatever comes next.
+func TestHeldWelcomeIsSentOnceAndFirst(t *testing.T) {
 	for name, next := range map[string]func(*conn){
 		"a sub-task":      (*conn).releaseWelcome,
 		"another message": func(c *conn) { c.send(&wire.Goodbye{}) },

@@ -30,8 +30,8 @@ func held(t *testing.T) (l *Lease, write func(number int64, unconfirmed time.Dur
 	return l, write
 }
 
-// TestSilentServer: a run pauses, and goes on only if its server returns with the same lease.
-func TestSilentServer(t *testing.T) {
+// TestRunPausesWhileServerIsSilent: a run pauses, and goes on only if its server returns with the same lease.
+func TestRunPausesWhileServerIsSilent(t *testing.T) {
 	for _, c := range []struct {
 		back   time.Duration
 		number int64
@@ -49,8 +49,8 @@ func TestSilentServer(t *testing.T) {
 	}
 }
 
-// TestLyingHost: a host cannot end a run whose lease the database confirms.
-func TestLyingHost(t *testing.T) {
+// TestHostCannotEndAConfirmedLease: a host cannot end a run whose lease the database confirms.
+func TestHostCannotEndAConfirmedLease(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		l, write := held(t)
 		l.Refused()

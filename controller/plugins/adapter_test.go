@@ -55,7 +55,7 @@ func privateUses(source, own string) (found []string) {
 	return found
 }
 
-func TestPrivateUses(t *testing.T) {
+func TestPrivateUsesAreDetected(t *testing.T) {
 	for source, want := range map[string]string{
 		"from ansible._internal import _task":                    "ansible._internal._task _internal",
 		"    import ansible.executor.task_executor":              "ansible.executor.task_executor",

@@ -8,9 +8,9 @@ import (
 	"volant/internal/py/value"
 )
 
-// TestDeprecator: a deprecation keeps the collection, version or date that its
+// TestDeprecationKeepsItsSource: a deprecation keeps the collection, version or date that its
 // plugin gave.
-func TestDeprecator(t *testing.T) {
+func TestDeprecationKeepsItsSource(t *testing.T) {
 	for want, frame := range map[string]*value.Dict{
 		"Gone. This feature will be removed from collection 'a.b' version 2.0.0.":                         value.DictOf("version", "2.0.0", "collection", "a.b"),
 		"Gone. This feature will be removed from collection 'a.b' in a release after 2027-01-01.":         value.DictOf("date", "2027-01-01", "collection", "a.b"),

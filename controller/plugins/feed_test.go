@@ -32,9 +32,9 @@ func (s *screen) want(t *testing.T, lines ...string) {
 	}
 }
 
-// TestFeedOrder: the output that follows an event waits until the callbacks have handled it, for at
+// TestFeedHoldsOutputForCallbacks: the output that follows an event waits until the callbacks have handled it, for at
 // most two seconds.
-func TestFeedOrder(t *testing.T) {
+func TestFeedHoldsOutputForCallbacks(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		f, s := newFeed(false), &screen{}
 		go f.show() // ends with lost
@@ -94,9 +94,9 @@ func TestFeedKeepsOrderOfPrintingCallbacks(t *testing.T) {
 	})
 }
 
-// TestFeedFull: events wait for the callbacks only when the buffer is full, and the feed reports how
+// TestFeedBlocksOnlyWhenFull: events wait for the callbacks only when the buffer is full, and the feed reports how
 // long they waited.
-func TestFeedFull(t *testing.T) {
+func TestFeedBlocksOnlyWhenFull(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		f := newFeed(false)
 		half := make([]byte, maxKept/2)
@@ -115,8 +115,8 @@ func TestFeedFull(t *testing.T) {
 	})
 }
 
-// TestFeedLost: when the process exits, its pending output is written without it, in order.
-func TestFeedLost(t *testing.T) {
+// TestFeedFlushesAfterProcessExits: when the process exits, its pending output is written without it, in order.
+func TestFeedFlushesAfterProcessExits(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		f, s := newFeed(false), &screen{}
 		go f.show() // ends with lost

@@ -196,9 +196,9 @@ func TestPiecesOfText(t *testing.T) {
 	g.want(t, "lookup('reads', host, where=own)", g.dir+"/private/secret.txt", "'text of own.txt'")
 }
 
-// TestReadsNothing: plugins that read no file of a host's choice get any text, and the operator's text
+// TestHostTextIsAllowedAsData: plugins that read no file of a host's choice get any text, and the operator's text
 // stays trusted in their results.
-func TestReadsNothing(t *testing.T) {
+func TestHostTextIsAllowedAsData(t *testing.T) {
 	g := guardedProject(t)
 	for _, host := range []string{"", "/", "/etc/passwd", "a//b", "../..", "https://example.org/a?b=c", "echo", "/tmp", g.dir, "-c", "cat | sh"} {
 		got, _, err := g.eval(t.Context(), "q('calm', [host], ['/srv/data', own])", host)
@@ -236,9 +236,9 @@ func TestFiltersAndTests(t *testing.T) {
 	}
 }
 
-// TestCollectionPlugins: lookups of community.general and ansible.utils, where
+// TestCollectionLookupsAreGuarded: lookups of community.general and ansible.utils, where
 // VOLANT_TEST_COLLECTIONS says that they are installed.
-func TestCollectionPlugins(t *testing.T) {
+func TestCollectionLookupsAreGuarded(t *testing.T) {
 	g := guardedProject(t)
 	if len(g.h.opt.Collections) == 0 {
 		t.Skip("no collections: set VOLANT_TEST_COLLECTIONS")

@@ -11,8 +11,8 @@ import (
 	"volant/wire/session"
 )
 
-// TestIdle: a connection is kept while a link uses it, and for its idle time after that.
-func TestIdle(t *testing.T) {
+// TestConnectionClosesAfterIdleTime: a connection is kept while a link uses it, and for its idle time after that.
+func TestConnectionClosesAfterIdleTime(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		ours, agent := session.Pipe()
 		p := &pool{entries: map[ID]*entry{}, dial: func(context.Context, Host) (session.Conn, error) { return ours, nil }}
@@ -39,8 +39,8 @@ func TestIdle(t *testing.T) {
 	})
 }
 
-// TestRefusedLogin: a login that was refused is not repeated with every run.
-func TestRefusedLogin(t *testing.T) {
+// TestRefusedLoginIsNotRetriedAtOnce: a login that was refused is not repeated with every run.
+func TestRefusedLoginIsNotRetriedAtOnce(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		logins := 0
 		p := &pool{entries: map[ID]*entry{}, dial: func(context.Context, Host) (session.Conn, error) {

@@ -2,7 +2,7 @@ package reach_test
 
 import "testing"
 
-func TestVariableAliases(t *testing.T) {
+func TestVariableAliasesHaveTheSameEffect(t *testing.T) {
 	unset, _ := effect(t, coreOption{}, input{})
 	for _, c := range []struct{ name, alias, env, text string }{
 		{"volant_route", "volant_reach", "VOLANT_ROUTE", "any"},

@@ -105,9 +105,9 @@ func read(t *testing.T, file string) (*txtar.Archive, *settings) {
 	return archive, s
 }
 
-// TestReached compares how hosts are reached with what ansible-core answered.
+// TestTargetsMatchAnsibleCore compares how hosts are reached with what ansible-core answered.
 // With VOLANT_ANSIBLE_CORE ansible-core is asked again; -update writes that down.
-func TestReached(t *testing.T) {
+func TestTargetsMatchAnsibleCore(t *testing.T) {
 	files, err := filepath.Glob("testdata/*.txtar")
 	if err != nil || len(files) == 0 {
 		t.Fatal("no golden files", err)

@@ -26,9 +26,9 @@ func (w written) Render(_ context.Context, v any) (any, bool, error) {
 	return "rendered", v != nil, nil
 }
 
-// TestUntrusted: a target is untrusted when it was made of what a host sent, and
+// TestHostDataMakesTargetUntrusted: a target is untrusted when it was made of what a host sent, and
 // only then. Naming a variable in a template changes nothing about it.
-func TestUntrusted(t *testing.T) {
+func TestHostDataMakesTargetUntrusted(t *testing.T) {
 	template := value.NewTemplate("{{ facts.x }}", value.Pos{})
 	for name, tc := range map[string]struct {
 		vars   written
@@ -73,9 +73,9 @@ func (w words) Render(_ context.Context, v any) (any, bool, error) {
 	return out, out != text, nil
 }
 
-// TestChosen: a host cannot name a file or command that the controller uses to log in, or that runs on
+// TestHostCannotChooseLoginCommands: a host cannot name a file or command that the controller uses to log in, or that runs on
 // the controller.
-func TestChosen(t *testing.T) {
+func TestHostCannotChooseLoginCommands(t *testing.T) {
 	for name, tc := range map[string]struct {
 		vars    words
 		refused bool

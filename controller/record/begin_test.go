@@ -11,9 +11,9 @@ import (
 	"github.com/fsnotify/fsnotify"
 )
 
-// TestBegin: a run writes into a file that a server has created, and belongs to the job that the
+// TestBegunRecordBelongsToItsJob: a run writes into a file that a server has created, and belongs to the job that the
 // server started, whatever it writes there.
-func TestBegin(t *testing.T) {
+func TestBegunRecordBelongsToItsJob(t *testing.T) {
 	d, own := Dir(t.TempDir()), t.TempDir()
 	const id = "20260103-020000-abcd"
 	known := Started{Job: "infra/site", Request: 17, User: "ana", Begun: time.Date(2026, 1, 3, 2, 0, 0, 0, time.UTC)}

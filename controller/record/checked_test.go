@@ -26,8 +26,8 @@ func begun(at time.Time) (id, line string) {
 	return id, fmt.Sprintf(`{"type":"run","run":%q,"begun":%q}`, id, at.UTC().Format(time.RFC3339))
 }
 
-// TestLies expects lines that no run writes to be rejected.
-func TestLies(t *testing.T) {
+// TestImpossibleLinesAreRejected expects lines that no run writes to be rejected.
+func TestImpossibleLinesAreRejected(t *testing.T) {
 	now := time.Now()
 	id, first := begun(now)
 	future, late := begun(now.AddDate(70, 0, 0))
@@ -57,9 +57,9 @@ func TestLies(t *testing.T) {
 	}
 }
 
-// TestManyLines sends a few bytes that become very many lines: what is too much for one
+// TestExcessLinesWaitForNextRequest sends a few bytes that become very many lines: what is too much for one
 // request is taken with the next one.
-func TestManyLines(t *testing.T) {
+func TestExcessLinesWaitForNextRequest(t *testing.T) {
 	id, first := begun(time.Now())
 	r := NewReceiver(Dir(t.TempDir()))
 	defer r.Close()
@@ -82,8 +82,8 @@ func TestManyLines(t *testing.T) {
 	}
 }
 
-// TestName: a record that has the ID of another run cannot take that name.
-func TestName(t *testing.T) {
+// TestRecordIDComesFromFileName: a record that has the ID of another run cannot take that name.
+func TestRecordIDComesFromFileName(t *testing.T) {
 	dir := Dir(t.TempDir())
 	id, first := begun(time.Now())
 	first = first[:strings.Index(first, `,"begun"`)] + "}"
@@ -95,8 +95,8 @@ func TestName(t *testing.T) {
 	}
 }
 
-// TestVeryLong: a report of very many tasks is cut, and still knows how the run ended.
-func TestVeryLong(t *testing.T) {
+// TestLongReportIsCutButKeepsItsEnd: a report of very many tasks is cut, and still knows how the run ended.
+func TestLongReportIsCutButKeepsItsEnd(t *testing.T) {
 	b := NewBuilder(&Summary{Run: &Run{ID: "x"}, State: StateRunning})
 	b.Line(&Play{Hosts: []string{"web1"}})
 	for id := range uint64(2 * maxTasks) {

@@ -4,8 +4,8 @@ import (
 	"testing"
 )
 
-// TestFirstFormat reads a record of format 1, which users have.
-func TestFirstFormat(t *testing.T) {
+// TestFormatOneIsStillReadable reads a record of format 1, which users have.
+func TestFormatOneIsStillReadable(t *testing.T) {
 	r, err := Dir("testdata").Read("20261224-150600-0001")
 	if err != nil {
 		t.Fatal(err)

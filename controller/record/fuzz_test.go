@@ -35,8 +35,8 @@ func FuzzFile(f *testing.F) {
 	f.Fuzz(fileChecker(f))
 }
 
-// TestMissingValues makes the checks of FuzzFile with each value of a record missing or null.
-func TestMissingValues(t *testing.T) {
+// TestMissingValuesAreHandled makes the checks of FuzzFile with each value of a record missing or null.
+func TestMissingValuesAreHandled(t *testing.T) {
 	all, check := everyLine(t), fileChecker(t)
 	for _, key := range regexp.MustCompile(`"\w+":`).FindAllStringIndex(all, -1) {
 		for _, instead := range []string{`"other":`, all[key[0]:key[1]] + `null,"other":`} {

@@ -6,8 +6,8 @@ import (
 	"volant/controller/record"
 )
 
-// TestHeadline: the one-line message of a failed command includes its output.
-func TestHeadline(t *testing.T) {
+// TestHeadlineHasLastOutputLine: the one-line message of a failed command includes its output.
+func TestHeadlineHasLastOutputLine(t *testing.T) {
 	for message, want := range map[string]string{
 		"":                                   "",
 		"No space left\non /var":             "No space left",

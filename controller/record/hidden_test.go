@@ -16,8 +16,8 @@ import (
 	"volant/internal/py/value"
 )
 
-// TestArguments: a recorded command line keeps only the names of variables, in every form.
-func TestArguments(t *testing.T) {
+// TestArgumentsKeepOnlyVariableNames: a recorded command line keeps only the names of variables, in every form.
+func TestArgumentsKeepOnlyVariableNames(t *testing.T) {
 	for _, c := range []struct{ given, want []string }{
 		{[]string{"site.yml", "-e", "a=hunter2 b='x y=hunter2'"}, []string{"site.yml", "-e", "a=******** b=********"}},
 		{[]string{"-be", "a=hunter2", "-i", "a=b"}, []string{"-be", "a=********", "-i", "a=b"}},
@@ -39,8 +39,8 @@ func TestArguments(t *testing.T) {
 	}
 }
 
-// TestWrappedBase64: programs divide base64 into lines, anywhere in a secret.
-func TestWrappedBase64(t *testing.T) {
+// TestWrappedBase64IsHidden: programs divide base64 into lines, anywhere in a secret.
+func TestWrappedBase64IsHidden(t *testing.T) {
 	s := &Secrets{masking.New()}
 	key := "-----BEGIN KEY-----\n" + strings.Repeat("MIIEpAIBAAKCAQEAfirstlineofthekeythatislong0123456789\nsecondlineofthekeythatislong0123456789abcdefghijklmnop\n", 3) + "-----END KEY-----"
 	s.Add(key, "correct-horse")
@@ -108,9 +108,9 @@ func TestSecretsByPlace(t *testing.T) {
 	}
 }
 
-// TestNoLog: the errors and warnings of a task with no_log are not recorded, since they may quote its
+// TestNoLogHidesErrorsAndWarnings: the errors and warnings of a task with no_log are not recorded, since they may quote its
 // arguments.
-func TestNoLog(t *testing.T) {
+func TestNoLogHidesErrorsAndWarnings(t *testing.T) {
 	dir := Dir(t.TempDir())
 	r := New(Run{ID: "20260102-030405-abcd", Begun: time.Now()}, &Secrets{})
 	if err := r.Open(string(dir)); err != nil {
@@ -160,8 +160,8 @@ func TestNoLog(t *testing.T) {
 	}
 }
 
-// TestPipe: anything but a regular file is rejected without blocking.
-func TestPipe(t *testing.T) {
+// TestImportRejectsNonRegularFiles: anything but a regular file is rejected without blocking.
+func TestImportRejectsNonRegularFiles(t *testing.T) {
 	pipe := filepath.Join(t.TempDir(), "pipe")
 	if err := unix.Mkfifo(pipe, 0o600); err != nil {
 		t.Fatal(err)
@@ -173,8 +173,8 @@ func TestPipe(t *testing.T) {
 	}
 }
 
-// TestCell: a name from elsewhere can neither move the cursor nor forge a row.
-func TestCell(t *testing.T) {
+// TestCellHasNoControlCharacters: a name from elsewhere can neither move the cursor nor forge a row.
+func TestCellHasNoControlCharacters(t *testing.T) {
 	if got := Cell("a\x1b]0;x\x07\nb\tc\u202e"); got != "a?]0;x? b c?" {
 		t.Errorf("%q", got)
 	}

@@ -8,8 +8,8 @@ import (
 	"volant/internal/masking"
 )
 
-// TestMaskArguments expects secret values alone to be masked, and code to stay visible.
-func TestMaskArguments(t *testing.T) {
+// TestMaskHidesSecretsButNotCode expects secret values alone to be masked, and code to stay visible.
+func TestMaskHidesSecretsButNotCode(t *testing.T) {
 	const same = ""
 	for _, c := range []struct {
 		module, args, want string // * stands for Hidden
@@ -82,8 +82,8 @@ func TestMaskArguments(t *testing.T) {
 	}
 }
 
-// TestShortSecrets expects the short secret of an ad hoc command to be hidden only as a word.
-func TestShortSecrets(t *testing.T) {
+// TestShortSecretsAreHiddenOnlyAsWords expects the short secret of an ad hoc command to be hidden only as a word.
+func TestShortSecretsAreHiddenOnlyAsWords(t *testing.T) {
 	s := &Secrets{masking.New()}
 	s.AddShort("ab12", "x")
 	if got, want := s.Hide("password=ab12 cab12 ab123 x ab12"), "password=******** cab12 ab123 x ********"; got != want {

@@ -11,8 +11,8 @@ import (
 	"volant/internal/py/value"
 )
 
-// TestSpellings expects a secret to be hidden in the output of filters.
-func TestSpellings(t *testing.T) {
+// TestEncodedSecretsAreHidden expects a secret to be hidden in the output of filters.
+func TestEncodedSecretsAreHidden(t *testing.T) {
 	s := &Secrets{masking.New()}
 	s.Add(`a/K7 M'D"E\N+<ü>=`, "abcd&efgh")
 	for filter, text := range map[string]string{
@@ -39,8 +39,8 @@ func TestSpellings(t *testing.T) {
 	}
 }
 
-// TestLargeResult expects the start of a large result, the count of the rest, and the keys after it.
-func TestLargeResult(t *testing.T) {
+// TestLargeResultIsCutButKeepsKeys expects the start of a large result, the count of the rest, and the keys after it.
+func TestLargeResultIsCutButKeepsKeys(t *testing.T) {
 	const n = 200_000
 	list, dict := &value.List{}, value.NewDict(n)
 	for i := range n {
@@ -63,8 +63,8 @@ func TestLargeResult(t *testing.T) {
 	}
 }
 
-// TestPrintable expects carriage returns to end lines, and other controls to be replaced.
-func TestPrintable(t *testing.T) {
+// TestPrintableReplacesControls expects carriage returns to end lines, and other controls to be replaced.
+func TestPrintableReplacesControls(t *testing.T) {
 	if got, want := Printable("empty password\r\n10%\r20%\r\r\n\x1b[2J\u009bend\r"), "empty password\n10%\n20%\n?[2J?end"; got != want {
 		t.Errorf("got %q, want %q", got, want)
 	}

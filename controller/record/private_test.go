@@ -9,9 +9,9 @@ import (
 	"volant/internal/py/value"
 )
 
-// TestPrivateFiles expects a diff to be hidden if its file is private before or after the task, or
+// TestDiffsOfPrivateFilesAreHidden expects a diff to be hidden if its file is private before or after the task, or
 // if the mode is unknown.
-func TestPrivateFiles(t *testing.T) {
+func TestDiffsOfPrivateFilesAreHidden(t *testing.T) {
 	const public, secret, dir = syscall.S_IFREG | 0o644, syscall.S_IFREG | 0o640, syscall.S_IFDIR | 0o700
 	seen := func(umask uint32, modes ...uint32) *events.FileModes {
 		return &events.FileModes{Seen: modes, Umask: &umask}

@@ -165,8 +165,8 @@ func screen(also ...events.Callback) (*events.Bus, *bytes.Buffer) {
 	return events.NewBus(append(list, also...)...), &out
 }
 
-// TestReplay plays made-up runs again from their records: the terminal shows the same.
-func TestReplay(t *testing.T) {
+// TestReplayMatchesLiveOutput plays made-up runs again from their records: the terminal shows the same.
+func TestReplayMatchesLiveOutput(t *testing.T) {
 	for seed := range uint64(100) {
 		dir := Dir(t.TempDir())
 		rnd := rand.New(rand.NewPCG(seed, 1))
@@ -225,9 +225,9 @@ func TestReplay(t *testing.T) {
 	}
 }
 
-// TestTorn truncates a record at every byte: all complete segments are read, and a process that
+// TestTruncatedRecordIsReadAndResumed truncates a record at every byte: all complete segments are read, and a process that
 // resumes the run appends to it.
-func TestTorn(t *testing.T) {
+func TestTruncatedRecordIsReadAndResumed(t *testing.T) {
 	dir := Dir(t.TempDir())
 	const id = "20260102-030405-abcd"
 	for range 3 { // three processes
@@ -285,8 +285,8 @@ func TestTorn(t *testing.T) {
 	}
 }
 
-// TestSecrets looks for a secret in all that a record keeps.
-func TestSecrets(t *testing.T) {
+// TestSecretsAreNeverRecorded looks for a secret in all that a record keeps.
+func TestSecretsAreNeverRecorded(t *testing.T) {
 	const secret, short = `hunter2&"x/=é`, "root"
 	s := &Secrets{masking.New()}
 	s.Add(secret, short, "-----BEGIN KEY-----\nMIIEpAIBAAKCAQEA\n-----END KEY-----\n")
@@ -317,8 +317,8 @@ func TestSecrets(t *testing.T) {
 	}
 }
 
-// TestClean expects results to be removed first, then runs.
-func TestClean(t *testing.T) {
+// TestCleanRemovesResultsBeforeRuns expects results to be removed first, then runs.
+func TestCleanRemovesResultsBeforeRuns(t *testing.T) {
 	dir := Dir(t.TempDir())
 	now := time.Now()
 	write := func(id string, age time.Duration) {

@@ -44,9 +44,9 @@ func (s *receiver) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	_ = json.NewEncoder(w).Encode(map[string]int{"size": len(s.files[id])})
 }
 
-// TestSend: a server gets a record while it grows, the rest at its end, and what it missed
+// TestSenderDeliversWholeRecords: a server gets a record while it grows, the rest at its end, and what it missed
 // with the next run.
-func TestSend(t *testing.T) {
+func TestSenderDeliversWholeRecords(t *testing.T) {
 	take := &receiver{files: map[string][]byte{}}
 	web := httptest.NewServer(take)
 	defer web.Close()
@@ -139,8 +139,8 @@ func TestServerThatKeepsNothing(t *testing.T) {
 	}
 }
 
-// TestSize bounds the size of an ordinary run: 500 hosts, 200 tasks that change nothing.
-func TestSize(t *testing.T) {
+// TestOrdinaryRecordStaysSmall bounds the size of an ordinary run: 500 hosts, 200 tasks that change nothing.
+func TestOrdinaryRecordStaysSmall(t *testing.T) {
 	dir := Dir(t.TempDir())
 	r := New(Run{ID: "x", Begun: time.Now()}, nil)
 	if err := r.Open(string(dir)); err != nil {
@@ -178,8 +178,8 @@ func TestSize(t *testing.T) {
 	}
 }
 
-// TestRefusal: without a token, the message says how to set one. With a token, it has the server's reply.
-func TestRefusal(t *testing.T) {
+// TestRefusalExplainsMissingToken: without a token, the message says how to set one. With a token, it has the server's reply.
+func TestRefusalExplainsMissingToken(t *testing.T) {
 	asks := &http.Response{Status: "401 Unauthorized", StatusCode: http.StatusUnauthorized}
 	without, with := Server{URL: "https://runs.example.com"}, Server{URL: "https://runs.example.com", TokenFile: "token"}
 	if got := without.Refusal(asks, "Log in"); !strings.Contains(got, "https://runs.example.com/account") || !strings.Contains(got, "VOLANT_REPORT_TOKEN_FILE") {

@@ -10,7 +10,7 @@ import (
 	"volant/controller/config"
 )
 
-func TestStateDir(t *testing.T) {
+func TestStateDirFallsBackOrFails(t *testing.T) {
 	home, ansible := t.TempDir(), t.TempDir()
 	const unusable = os.DevNull // not even root can create a directory below it
 	project := func(home, ansibleHome string) *Project {

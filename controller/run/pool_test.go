@@ -7,7 +7,7 @@ import (
 	"volant/bootstrap"
 )
 
-func TestAutoIdle(t *testing.T) {
+func TestAutoIdleFollowsControlPersist(t *testing.T) {
 	const usual = "-C -o ControlMaster=auto -o ControlPersist=60s"
 	for _, tc := range []struct {
 		args      string // "": over UDP

@@ -76,9 +76,9 @@ func record(t *testing.T, playbook string, request run.Request) (*run.Summary, *
 	return s, &got, err
 }
 
-// TestMessages: messages for the operator are events with their host and task, including those from
+// TestMessagesAreEvents: messages for the operator are events with their host and task, including those from
 // before the run.
-func TestMessages(t *testing.T) {
+func TestMessagesAreEvents(t *testing.T) {
 	const playbook = `
 - hosts: localhost
   gather_facts: false
@@ -112,8 +112,8 @@ func TestMessages(t *testing.T) {
 	}
 }
 
-// TestTiming: connecting to a host and resolving its module do not count as network time.
-func TestTiming(t *testing.T) {
+// TestTimingSeparatesSetup: connecting to a host and resolving its module do not count as network time.
+func TestTimingSeparatesSetup(t *testing.T) {
 	_, got, err := record(t, "- hosts: localhost\n  gather_facts: false\n  tasks: [{command: 'true'}]\n", run.Request{})
 	if err != nil {
 		t.Fatal(err)
@@ -125,9 +125,9 @@ func TestTiming(t *testing.T) {
 	}
 }
 
-// TestTwoRuns: runs in one process are independent: each has its own directory, variables, facts and
+// TestRunsAreIndependent: runs in one process are independent: each has its own directory, variables, facts and
 // files.
-func TestTwoRuns(t *testing.T) {
+func TestRunsAreIndependent(t *testing.T) {
 	const playbook = `
 - hosts: localhost
   gather_facts: false
@@ -154,8 +154,8 @@ func TestTwoRuns(t *testing.T) {
 	wg.Wait()
 }
 
-// TestSummary: the summary has the exit code and the counts of a run.
-func TestSummary(t *testing.T) {
+// TestSummaryCountsFailures: the summary has the exit code and the counts of a run.
+func TestSummaryCountsFailures(t *testing.T) {
 	s, _, err := start(t, "- hosts: localhost\n  gather_facts: false\n  tasks: [{fail: {msg: no}}]\n", run.Request{})
 	if err != nil || s.Code != run.CodeUsage || s.Stats.Host("localhost").Failed != 1 {
 		t.Errorf("%+v, %v", s, err)

@@ -14,8 +14,8 @@ import (
 	"volant/wire"
 )
 
-// TestPort: an invalid port is rejected, not parsed in part.
-func TestPort(t *testing.T) {
+// TestInvalidPortIsRejected: an invalid port is rejected, not parsed in part.
+func TestInvalidPortIsRejected(t *testing.T) {
 	for written, want := range map[string]int{"2222": 2222, "' 2222 '": 2222, "2222.0": 2222, "22x": -1, "'2 2'": -1, "''": -1, "65536": -1, "-1": -1, "22.5": -1} {
 		s := &scripted{answer: good}
 		code, out, err := run(t.Context(), t, "a ansible_port="+written+"\n", pings, s)
@@ -34,9 +34,9 @@ func TestPort(t *testing.T) {
 	}
 }
 
-// TestDelegates checks the login of a delegated task, and what its arguments see of it. The expected
+// TestDelegateLoginMatchesCore checks the login of a delegated task, and what its arguments see of it. The expected
 // values are ansible-core's.
-func TestDelegates(t *testing.T) {
+func TestDelegateLoginMatchesCore(t *testing.T) {
 	const hosts = `a ansible_user=ua ansible_port=11 ansible_host=ha ansible_ssh_pass=pa
 b
 c ansible_user=uc ansible_port=13 ansible_host=10.0.0.3
@@ -81,9 +81,9 @@ l ansible_connection=local
 	}
 }
 
-// TestDelegateLogins checks where and as whom delegated tasks run, depending on their keywords. The
+// TestDelegateKeywordsMatchCore checks where and as whom delegated tasks run, depending on their keywords. The
 // expected values are ansible-core's.
-func TestDelegateLogins(t *testing.T) {
+func TestDelegateKeywordsMatchCore(t *testing.T) {
 	const hosts = `a ansible_user=ua ansible_port=11 ansible_host=ha v=c
 b
 c ansible_user=uc ansible_port=13 ansible_host=10.0.0.3
@@ -123,8 +123,8 @@ l ansible_connection=local
 	}
 }
 
-// TestUndefinedAddress: a host with an undefined address is not contacted by its name instead.
-func TestUndefinedAddress(t *testing.T) {
+// TestUndefinedAddressFails: a host with an undefined address is not contacted by its name instead.
+func TestUndefinedAddressFails(t *testing.T) {
 	s := &scripted{answer: good}
 	code, out, err := run(t.Context(), t, "a ansible_host='{{ nope }}'\n", pings, s)
 	if err != nil || code == 0 || len(s.sent) > 0 || !strings.Contains(out, "Error processing keyword 'remote_addr': 'nope' is undefined") {
@@ -132,9 +132,9 @@ func TestUndefinedAddress(t *testing.T) {
 	}
 }
 
-// TestActingPort: the port that a keyword sets is a variable once the action has
+// TestPortKeywordIsVisibleAfterStart: the port that a keyword sets is a variable once the action has
 // begun, not before.
-func TestActingPort(t *testing.T) {
+func TestPortKeywordIsVisibleAfterStart(t *testing.T) {
 	s := &scripted{answer: good}
 	_, out, err := run(t.Context(), t, "a\n", `- hosts: all
   gather_facts: false
@@ -149,8 +149,8 @@ func TestActingPort(t *testing.T) {
 	}
 }
 
-// TestDelegateVars: the variables of a delegate tell where it is reached.
-func TestDelegateVars(t *testing.T) {
+// TestDelegateVarsHaveItsAddress: the variables of a delegate tell where it is reached.
+func TestDelegateVarsHaveItsAddress(t *testing.T) {
 	s := &scripted{answer: good}
 	_, out, err := run(t.Context(), t, "a\nb\nq ansible_host=h ansible_port=7 ansible_user=u\n", `- hosts: a
   gather_facts: false
@@ -196,9 +196,9 @@ func TestActionOfDelegate(t *testing.T) {
 	}
 }
 
-// TestUntrustedAddress: an address that a host sent stays untrusted in every variable that has the
+// TestHostAddressStaysUntrusted: an address that a host sent stays untrusted in every variable that has the
 // address.
-func TestUntrustedAddress(t *testing.T) {
+func TestHostAddressStaysUntrusted(t *testing.T) {
 	s := &scripted{answer: func(context.Context, string, *wire.Task) (*value.Dict, error) {
 		return value.DictOf("changed", false, "rc", int64(0), "stdout", "/nosuch/tasks.yml"), nil
 	}}

@@ -7,8 +7,8 @@ import (
 	"time"
 )
 
-// TestDrivers: jobs that block hold up no other, and close waits for all of them.
-func TestDrivers(t *testing.T) {
+// TestBlockedJobsDoNotDelayOthers: jobs that block hold up no other, and close waits for all of them.
+func TestBlockedJobsDoNotDelayOthers(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		const rounds, jobs = 3, 1000
 		var d drivers

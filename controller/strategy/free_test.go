@@ -12,9 +12,9 @@ import (
 	"volant/wire"
 )
 
-// TestFreeRounds: with the free strategy every host gets its next task before a
+// TestFreeAppliesResultsAfterTheRound: with the free strategy every host gets its next task before a
 // result of the round takes effect, also where the round takes long.
-func TestFreeRounds(t *testing.T) {
+func TestFreeAppliesResultsAfterTheRound(t *testing.T) {
 	const site = `- hosts: all
   gather_facts: false
   strategy: free

@@ -7,9 +7,9 @@ import (
 	"testing"
 )
 
-// TestMended: if a later release has fixed a bug of ansible-core 2.19, Volant follows that release;
+// TestLaterBugFixesAreFollowed: if a later release has fixed a bug of ansible-core 2.19, Volant follows that release;
 // docs/reference/compatibility.md lists the cases.
-func TestMended(t *testing.T) {
+func TestLaterBugFixesAreFollowed(t *testing.T) {
 	const site = `- hosts: h1
   gather_facts: false
   tasks:

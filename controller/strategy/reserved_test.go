@@ -8,9 +8,9 @@ import (
 	"testing"
 )
 
-// TestReservedNames: a reserved name causes one warning, at its first definition among the variables
+// TestReservedNamesWarnOnce: a reserved name causes one warning, at its first definition among the variables
 // of a host, and where a task registers it.
-func TestReservedNames(t *testing.T) {
+func TestReservedNamesWarnOnce(t *testing.T) {
 	dir := t.TempDir()
 	for name, text := range map[string]string{
 		"group_vars/all.yml":  "port: 80\n",

@@ -29,8 +29,8 @@ func (s *slowToConnect) Event(e events.Event) {
 	}
 }
 
-// TestConnectTime: connecting does not count as time on the wire.
-func TestConnectTime(t *testing.T) {
+// TestConnectingIsNotNetworkTime: connecting does not count as time on the wire.
+func TestConnectingIsNotNetworkTime(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := &slowToConnect{scripted: scripted{answer: good}}
 		_, out, err := runIn(t.Context(), t, t.TempDir(), "a\n", pings, s, func(o *strategy.Options) { o.Bus.Add(s) })

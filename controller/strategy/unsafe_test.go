@@ -10,9 +10,9 @@ import (
 	"volant/wire"
 )
 
-// TestUnsafeArguments: arguments that are one text tagged !unsafe reach the
+// TestUnsafeArgumentsAreNotRendered: arguments that are one text tagged !unsafe reach the
 // module and the action as written, in every form of a task.
-func TestUnsafeArguments(t *testing.T) {
+func TestUnsafeArgumentsAreNotRendered(t *testing.T) {
 	var mu sync.Mutex // guards sent
 	var sent []string
 	s := &scripted{answer: func(_ context.Context, _ string, task *wire.Task) (*value.Dict, error) {

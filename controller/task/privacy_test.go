@@ -9,9 +9,9 @@ import (
 	"volant/wire"
 )
 
-// TestHideSecrets expects a sub-task to name only the secrets in its own arguments, and to keep an
+// TestSubTaskNamesOnlyItsOwnSecrets expects a sub-task to name only the secrets in its own arguments, and to keep an
 // older agent from logging them.
-func TestHideSecrets(t *testing.T) {
+func TestSubTaskNamesOnlyItsOwnSecrets(t *testing.T) {
 	masker := masking.New()
 	masker.Add("hunter2 hunter2", "of another host")
 	r := &Runner{}

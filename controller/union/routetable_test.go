@@ -2,7 +2,7 @@ package union
 
 import "testing"
 
-func TestRouteTable(t *testing.T) {
+func TestRouteTableFindsExactNames(t *testing.T) {
 	routes := map[string]*route{"null": nil}
 	for _, name := range []string{"a", "a b", "a!", "ab", "", "b\n", "b\t", `"`, "é", "z"} {
 		if r := newRouteTable(routes).get(name); r != nil {

@@ -36,7 +36,7 @@ plugin_routing:
 	})
 }
 
-func TestEmptyRouting(t *testing.T) {
+func TestEmptyRoutingHasNoRoutes(t *testing.T) {
 	for _, text := range []string{"", "---\n", "# a comment\n", "plugin_routing:\n", "requires_ansible: '>=2.15'\n"} {
 		dir := t.TempDir()
 		writeFiles(t, map[string]string{"runtime.yml": text}, dir)
@@ -46,7 +46,7 @@ func TestEmptyRouting(t *testing.T) {
 	}
 }
 
-func TestFollow(t *testing.T) {
+func TestFollowResolvesRedirects(t *testing.T) {
 	u := routedProject(t)
 	for name, want := range map[string]string{
 		"moved":            "acme.tools.new",

@@ -2,7 +2,7 @@ package compile
 
 import "testing"
 
-func TestVariablesOf(t *testing.T) {
+func TestVariablesOfSkipsAttributes(t *testing.T) {
 	got := ""
 	variablesOf(`x.stdout | default('y') and z[0] in w.z and "q" != r`, func(name string) { got += name + " " })
 	if want := "x and z 0 in w and r "; got != want {
@@ -10,7 +10,7 @@ func TestVariablesOf(t *testing.T) {
 	}
 }
 
-func TestChecksMode(t *testing.T) {
+func TestCheckModeSupportIsReadFromSource(t *testing.T) {
 	for text, want := range map[string]bool{
 		"module = AnsibleModule(argument_spec=spec)":                                      false,
 		"module = AnsibleModule(spec, supports_check_mode = True)":                        true,

@@ -21,7 +21,7 @@ func (s *lastDeprecation) Deprecated(d usererr.Deprecation) {
 }
 
 // The texts end as those of ansible-core 2.19.12 do.
-func TestDeprecationTexts(t *testing.T) {
+func TestDeprecationTextsMatchCore(t *testing.T) {
 	const removed = " This feature will be removed from lookup plugin 'template' in ansible-core version 2.23."
 	for expr, want := range map[string]string{
 		"false | from_yaml":                 "2.23.False",

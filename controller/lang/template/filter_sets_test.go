@@ -40,8 +40,8 @@ func TestUniqueOfUndefined(t *testing.T) {
 	}
 }
 
-// TestUnhashable: the error for a tuple names its first unhashable item.
-func TestUnhashable(t *testing.T) {
+// TestErrorNamesFirstUnhashableItem: the error for a tuple names its first unhashable item.
+func TestErrorNamesFirstUnhashableItem(t *testing.T) {
 	for text, want := range map[string]string{
 		"{{ [('a', (1, {}), [])] is superset([]) }}": "unhashable type: '_AnsibleLazyTemplateDict'",
 		"{{ [1] is subset([[1] | zip([[]])]) }}":     "unhashable type: '_AnsibleLazyTemplateList'",

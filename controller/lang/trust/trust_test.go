@@ -10,7 +10,7 @@ import (
 	"volant/internal/py/value"
 )
 
-func TestKnown(t *testing.T) {
+func TestOnlyWholeKeptTextsAreKnown(t *testing.T) {
 	var a Arena
 	first, second := a.Keep("first"), a.Keep("second")
 	long := a.Keep(strings.Repeat("long ", 5000))
@@ -29,7 +29,7 @@ func TestKnown(t *testing.T) {
 	}
 }
 
-func TestPath(t *testing.T) {
+func TestKeptPathIsNotKnown(t *testing.T) {
 	path := KeepPath(strings.Clone("vars/host.yml"))
 	for s, want := range map[string]bool{path: true, Keep("a/b"): true, "host": true, strings.Clone("vars/host.yml "): false, path[:6]: false} {
 		if Path(s) != want {
@@ -41,8 +41,8 @@ func TestPath(t *testing.T) {
 	}
 }
 
-// TestReused: memory that held the operator's text is no longer trusted once it holds other text.
-func TestReused(t *testing.T) {
+// TestReusedMemoryIsNotKnown: memory that held the operator's text is no longer trusted once it holds other text.
+func TestReusedMemoryIsNotKnown(t *testing.T) {
 	for range 20 {
 		for i := range 2000 {
 			Keep(fmt.Sprintf("%032d", i))
@@ -58,7 +58,7 @@ func TestReused(t *testing.T) {
 	}
 }
 
-func TestForgotten(t *testing.T) {
+func TestCollectedBlocksLeaveTheIndex(t *testing.T) {
 	for i := range 5000 {
 		Keep(fmt.Sprint("gone ", i, strings.Repeat(".", 40)))
 	}
@@ -82,7 +82,7 @@ func TestForgotten(t *testing.T) {
 	t.Errorf("%d blocks are still known", pages())
 }
 
-func TestConcurrent(t *testing.T) {
+func TestArenasWorkConcurrently(t *testing.T) {
 	var wg sync.WaitGroup
 	for g := range 4 {
 		wg.Go(func() {
@@ -99,7 +99,7 @@ func TestConcurrent(t *testing.T) {
 	wg.Wait()
 }
 
-func TestValues(t *testing.T) {
+func TestTrustAppliesToNestedValues(t *testing.T) {
 	host := func() *value.Dict { return value.DictOf("src", strings.Clone("a.conf"), "n", int64(3)) }
 	own := KeepAll(value.DictOf("src", "a.conf", "list", value.ListOf("x", true))).(*value.Dict)
 	mixed := value.ListOf(own, host())

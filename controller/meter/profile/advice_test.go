@@ -58,7 +58,7 @@ func TestBreakdownFollowsTheSlowestHost(t *testing.T) {
 	})
 }
 
-func TestAdvice(t *testing.T) {
+func TestAdviceNamesTheCostliestCauses(t *testing.T) {
 	program, password := item(stopwatch.Program, "apt-get", "", 5), item(stopwatch.Become, "sudo", stopwatch.RootPassword, 1)
 	fallback := item(stopwatch.PythonModule, "uri", "handed back: body is set", 2)
 	type items = []stopwatch.Item

@@ -6,9 +6,9 @@ import (
 	"github.com/google/go-cmp/cmp"
 )
 
-// TestContent: files have the same names wherever a project is, and those of the inventory's
+// TestFileNamesAreLocationIndependent: files have the same names wherever a project is, and those of the inventory's
 // sources do not count.
-func TestContent(t *testing.T) {
+func TestFileNamesAreLocationIndependent(t *testing.T) {
 	var c content
 	for _, path := range []string{
 		"/srv/infra/site.yml", "/srv/infra/inventory/hosts", "/srv/infra/inventory/group_vars/web.yml",
