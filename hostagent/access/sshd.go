@@ -60,7 +60,7 @@ func readSSHD(f *files, a Account) *sshd {
 	for _, pattern := range sshdStart {
 		for _, file := range f.list(pattern) {
 			text, _ := f.read(file)
-			s.text = append(s.text, meaning(text)...)
+			s.text = append(s.text, significantLines(text)...)
 		}
 	}
 	return s
@@ -80,7 +80,7 @@ func (s *sshd) file(name string, in scope, depth int) {
 		s.text = append(s.text, text)
 		return
 	}
-	for _, line := range meaning(text) {
+	for _, line := range significantLines(text) {
 		s.text = append(s.text, line)
 		words := settingWords(line)
 		switch keyword := strings.ToLower(words[0]); keyword {
@@ -178,8 +178,8 @@ func (s *sshd) expand(names []string) (paths []string) {
 	return paths
 }
 
-// meaning returns the lines that are not empty or comments.
-func meaning(text string) (lines []string) {
+// significantLines returns the lines that are not empty or comments.
+func significantLines(text string) (lines []string) {
 	for line := range strings.Lines(text) {
 		if line = strings.TrimSpace(line); line != "" && line[0] != '#' {
 			lines = append(lines, line)

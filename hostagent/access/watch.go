@@ -40,7 +40,7 @@ func read(f *files, a Account, now time.Time) *Host {
 	rules := slices.Clone(s.text)
 	for _, file := range append(slices.Clone(ruleFiles), s.expand(s.revoked)...) {
 		text, _ := f.read(file)
-		rules = append(append(rules, file), meaning(text)...)
+		rules = append(append(rules, file), significantLines(text)...)
 	}
 	if a.UID != 0 { // root may log in all the same
 		rules = append(rules, "nologin "+strconv.FormatBool(f.look("/etc/nologin").err == 0))
@@ -67,7 +67,7 @@ func read(f *files, a Account, now time.Time) *Host {
 			s.hide("its authorized keys cannot be read")
 			all = append(all, text)
 		}
-		for _, line := range meaning(text) {
+		for _, line := range significantLines(text) {
 			all = append(all, line)
 			k, ok := parseKey(line)
 			switch {
@@ -86,7 +86,7 @@ func read(f *files, a Account, now time.Time) *Host {
 	}
 	for _, file := range append(s.expand(s.others), a.Home+"/.k5login") {
 		text, _ := f.read(file)
-		all = append(append(all, file), meaning(text)...)
+		all = append(append(all, file), significantLines(text)...)
 	}
 	h.All, h.Rules, h.Hidden, h.Changed = digest(all), digest(rules), s.hidden, f.latest
 	return h
@@ -123,16 +123,16 @@ func readAccount(f *files, a Account, now time.Time) (local bool, rules []string
 		if e[0] == a.Name {
 			secret = e[1]
 			rules = append(rules, "locked "+strconv.FormatBool(strings.HasPrefix(secret, "!")), "expires "+e[7],
-				"aged "+strconv.FormatBool(aged(e[2], e[4], now)))
+				"aged "+strconv.FormatBool(passwordExpired(e[2], e[4], now)))
 			break
 		}
 	}
 	return local, rules, secret
 }
 
-// aged reports whether a password has expired: it was last changed on day last and is valid
+// passwordExpired reports whether a password has expired: it was last changed on day last and is valid
 // for most days.
-func aged(last, most string, now time.Time) bool {
+func passwordExpired(last, most string, now time.Time) bool {
 	from, err := strconv.ParseInt(last, 10, 64)
 	if err != nil {
 		return false

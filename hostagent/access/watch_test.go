@@ -238,7 +238,7 @@ func FuzzFiles(f *testing.F) {
 	f.Add(`no-pty,command="x" ssh-ed25519 AAAA comment`)
 	f.Add("Match User \"a b\" # x")
 	f.Fuzz(func(t *testing.T, text string) {
-		for _, line := range meaning(text) {
+		for _, line := range significantLines(text) {
 			parseKey(line)
 			if len(settingWords(line)) == 0 {
 				t.Error("no words")

@@ -28,8 +28,8 @@ var ownPassword = []string{"sudo", "doas", "dzdo"}
 // has asked for it, and the host would report the attempt.
 var becameRoot atomic.Bool
 
-// refusalLasts is how long a refused installation is not repeated, as the host logs each.
-const refusalLasts = 10 * time.Minute
+// retryInstallAfter is how long a refused installation is not repeated, as the host logs each.
+const retryInstallAfter = 10 * time.Minute
 
 // refusal is the last failure to install root's copy.
 var refusal struct {
@@ -68,7 +68,7 @@ func installRootCopy(ctx context.Context, cfg Config, p Params, digest string) (
 	if path := findRootCopy(digest); path != "" {
 		return path, nil
 	}
-	if refusal.err != nil && time.Since(refusal.at) < refusalLasts {
+	if refusal.err != nil && time.Since(refusal.at) < retryInstallAfter {
 		return "", refusal.err
 	}
 	line := rootcopy.Install(os.Geteuid(), digest, false)

@@ -160,7 +160,7 @@ func (c *Caller) hold(ctx context.Context, s home.Call, conn session.Conn) error
 	defer end()
 	work.Go(func() { c.renew(ctx, s) })                     // ends with ctx
 	work.Go(func() { c.follow(ctx, conn, s.Addresses[0]) }) // as above
-	work.Go(func() { beat(ctx, beats) })                    // as above
+	work.Go(func() { sendHeartbeats(ctx, beats) })          // as above
 	work.Go(func() { c.followKeys(s, nonce, beats) })       // ends when beat resets the stream
 	links := make(chan struct{}, maxLinks)
 	for {
@@ -189,7 +189,7 @@ func (c *Caller) follow(ctx context.Context, conn session.Conn, server string) {
 	if p, ok := conn.(proxied); ok {
 		server = p.proxy
 	}
-	from, moved := source(server), moves(ctx)
+	from, moved := source(server), networkChanges(ctx)
 	for {
 		select {
 		case <-moved:
@@ -240,9 +240,9 @@ func greet(ctx context.Context, conn session.Conn, hello outbound.Hello) (w outb
 	return w, stream, err
 }
 
-// beat sends heartbeats until ctx ends. Their intervals vary, so that agents which a run has
+// sendHeartbeats sends heartbeats until ctx ends. Their intervals vary, so that agents which a run has
 // brought into step fall out of it again.
-func beat(ctx context.Context, stream session.Stream) {
+func sendHeartbeats(ctx context.Context, stream session.Stream) {
 	context.AfterFunc(ctx, stream.Reset)
 	for {
 		select {

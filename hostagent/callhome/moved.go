@@ -12,9 +12,9 @@ import (
 // settle is how long a network needs to come up after the first sign of it.
 const settle = 500 * time.Millisecond
 
-// moves tells when an address or a route of this host has changed, until ctx ends: a laptop
+// networkChanges tells when an address or a route of this host has changed, until ctx ends: a laptop
 // was taken to another network. Without netlink it never does, and timeouts tell.
-func moves(ctx context.Context) <-chan struct{} {
+func networkChanges(ctx context.Context) <-chan struct{} {
 	out := make(chan struct{}, 1)
 	fd, err := unix.Socket(unix.AF_NETLINK, unix.SOCK_RAW|unix.SOCK_CLOEXEC|unix.SOCK_NONBLOCK, unix.NETLINK_ROUTE)
 	if err != nil {

@@ -15,13 +15,13 @@ import (
 )
 
 const (
-	// answersTogether is how long answers that were read ahead wait for others, to travel
+	// answerDelay is how long answers that were read ahead wait for others, to travel
 	// in one packet.
-	answersTogether = 200 * time.Microsecond
-	// batchesTogether replaces it if the controller has many hosts. batchSize is how many bytes of
+	answerDelay = 200 * time.Microsecond
+	// batchDelay replaces it if the controller has many hosts. batchSize is how many bytes of
 	// answers are then compressed together.
-	batchesTogether = 100 * time.Millisecond
-	batchSize       = 8 << 10
+	batchDelay = 100 * time.Millisecond
+	batchSize  = 8 << 10
 	// stopWithin is how long a sub-task waits for what is read ahead to end, which may hold
 	// the worker that it needs.
 	stopWithin = 50 * time.Millisecond
@@ -76,7 +76,7 @@ func (l *link) readAhead(ctx context.Context, t *subtask.Conversation, m *wire.T
 	l.agent.busy.add(1) // else a command that a module runs may ask the agent to make way
 	defer l.agent.busy.add(-1)
 	list := &readList{id: m.ID}
-	apart := apartFromLink()
+	apart := detachedConversation()
 	out, size := &answers{to: t, together: guesses.Together, flushed: time.Now()}, 0
 	for i, raw := range guesses.Tasks[:min(len(guesses.Tasks), wire.MaxAhead)] {
 		task := new(wire.Task)
@@ -112,9 +112,9 @@ type answers struct {
 }
 
 func (a *answers) add(body []byte) error {
-	wait := answersTogether
+	wait := answerDelay
 	if a.together {
-		wait = batchesTogether
+		wait = batchDelay
 		a.batch = binary.AppendUvarint(a.batch, uint64(len(body)))
 	}
 	a.batch = append(a.batch, body...)
@@ -143,18 +143,18 @@ func (a *answers) put() error {
 	return a.to.Put(m)
 }
 
-// unjournalled are the hooks of sub-tasks that no journal has.
-var unjournalled = subtask.Hooks{Started: func() error { return nil }, Forked: func(int) {}}
+// noJournalHooks are the hooks of sub-tasks that no journal has.
+var noJournalHooks = subtask.Hooks{Started: func() error { return nil }, Forked: func(int) {}}
 
-// apartFromLink is a conversation with nobody.
-func apartFromLink() *subtask.Conversation {
+// detachedConversation is a conversation with nobody.
+func detachedConversation() *subtask.Conversation {
 	return subtask.NewConversation(func() (wire.Message, error) { return nil, io.EOF }, frame.NewWriter(io.Discard))
 }
 
 // readOnly runs a sub-task in ModeRead or ModeLog and returns its encoded outcome, nil where
 // it would change something.
 func (s *agentSession) readOnly(ctx context.Context, t *subtask.Conversation, task *wire.Task, sshConnection string) []byte {
-	out, body := s.execute(ctx, t, task, sshConnection, unjournalled)
+	out, body := s.execute(ctx, t, task, sshConnection, noJournalHooks)
 	if out.Fault != nil || !out.ReadOnly {
 		return nil
 	}
@@ -288,7 +288,7 @@ func (a *readAhead) waitBriefly() {
 func (a *readAhead) log(s *agentSession) {
 	s.agent.busy.add(1)
 	defer s.agent.busy.add(-1)
-	apart := apartFromLink()
+	apart := detachedConversation()
 	for {
 		a.mu.Lock()
 		lines := a.lines
@@ -303,7 +303,7 @@ func (a *readAhead) log(s *agentSession) {
 		ctx, cancel := context.WithTimeout(s.ctx, logWithin)
 		for _, task := range lines {
 			if ctx.Err() == nil {
-				s.execute(ctx, apart, task, "", unjournalled)
+				s.execute(ctx, apart, task, "", noJournalHooks)
 			}
 		}
 		cancel()

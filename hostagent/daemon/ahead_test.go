@@ -15,15 +15,15 @@ import (
 	"volant/wire/frame"
 )
 
-// noting is a Runner that notes how sub-tasks come, and changes something in those of the
+// recordingRunner is a Runner that notes how sub-tasks come, and changes something in those of the
 // module "acts".
-type noting struct {
+type recordingRunner struct {
 	agent *Agent
 	ran   []string
 	idle  bool // the agent looked idle while one ran
 }
 
-func (n *noting) Run(_ context.Context, _ *subtask.Env, t *wire.Task) (*wire.Outcome, error) {
+func (n *recordingRunner) Run(_ context.Context, _ *subtask.Env, t *wire.Task) (*wire.Outcome, error) {
 	n.ran = append(n.ran, t.Module+[]string{"", " ahead", " logged"}[t.Mode])
 	n.agent.busy.mu.Lock()
 	n.idle = n.idle || n.agent.busy.running == 0
@@ -34,12 +34,12 @@ func (n *noting) Run(_ context.Context, _ *subtask.Env, t *wire.Task) (*wire.Out
 	return &wire.Outcome{Result: wire.Dict{Dict: value.DictOf("changed", false)}, Path: "native", ReadOnly: true}, nil
 }
 
-func (*noting) Close() error { return nil }
+func (*recordingRunner) Close() error { return nil }
 
 // TestReadAhead: guesses are answered up to the first that acts; what was used leaves its line,
 // once; and the agent counts as busy all the while.
 func TestReadAhead(t *testing.T) {
-	n := &noting{}
+	n := &recordingRunner{}
 	dir := t.TempDir()
 	a, err := New(Config{Runner: n, CacheDir: filepath.Join(dir, "cache"), StagingDir: filepath.Join(dir, "staging")})
 	if err != nil {

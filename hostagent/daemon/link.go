@@ -128,9 +128,9 @@ func (l *link) greet(ctx context.Context) (control *frame.Reader, err error) {
 	return frame.NewReader(streams[0]), nil
 }
 
-// greeted waits for the controller's Welcome. It reports false when the connection ended
+// awaitWelcome waits for the controller's Welcome. It reports false when the connection ended
 // without.
-func (l *link) greeted() bool {
+func (l *link) awaitWelcome() bool {
 	select {
 	case <-l.welcomed:
 		return true

@@ -47,7 +47,7 @@ func (l *link) slot(s session.Stream) {
 	t := subtask.NewConversation(r.Read, frame.NewWriter(s))
 	for {
 		m, err := r.Read()
-		if !l.greeted() {
+		if !l.awaitWelcome() {
 			return
 		}
 		if err != nil {

@@ -88,7 +88,7 @@ func (s selinux) label(ctx context.Context, dir string) {
 	if !s.on() {
 		return
 	}
-	if programs := s.mislabelled(dir); len(programs) > 0 {
+	if programs := s.mislabeled(dir); len(programs) > 0 {
 		_ = s.run(ctx, "chcon", append([]string{"-t", programType}, programs...)...)
 	}
 }
@@ -98,8 +98,8 @@ func (s selinux) on() bool {
 	return err == nil
 }
 
-// mislabelled lists the programs in dir that have another type.
-func (s selinux) mislabelled(dir string) (list []string) {
+// mislabeled lists the programs in dir that have another type.
+func (s selinux) mislabeled(dir string) (list []string) {
 	programs, _ := filepath.Glob(filepath.Join(dir, "volant-agent*"))
 	for _, p := range programs {
 		if s.typeOf(p) != programType {

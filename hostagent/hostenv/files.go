@@ -15,10 +15,10 @@ import (
 	"volant/internal/fileio"
 )
 
-// lookAgain is how long the state of the files is trusted without a report of the kernel.
+// recheckAfter is how long the state of the files is trusted without a report of the kernel.
 // It does not report what another machine changes on a network file system, nor what is
 // mounted over a file.
-const lookAgain = time.Second
+const recheckAfter = time.Second
 
 // watchAfter is the number of stat calls after which Files begins to use inotify. The exit of
 // a process that used it takes about 10 ms longer, and a run may wait for a worker's exit.
@@ -73,7 +73,7 @@ func NewPolledFiles(paths ...string) *Files {
 func (f *Files) Stamp() uint64 {
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	if f.watch != nil && time.Since(f.looked) < lookAgain && f.watch.quiet() && f.sameBlind() {
+	if f.watch != nil && time.Since(f.looked) < recheckAfter && f.watch.quiet() && f.sameBlind() {
 		return f.stamp
 	}
 	if f.watch == nil && f.unwatched <= 0 {

@@ -143,7 +143,7 @@ func (w *watch) coverAbove(path string, done map[string]bool) {
 	const replaced = unix.IN_MOVE_SELF | unix.IN_DELETE_SELF | unix.IN_MASK_ADD
 	for dir := filepath.Dir(path); !done[dir]; dir = filepath.Dir(dir) {
 		done[dir] = true
-		if _, err := unix.InotifyAddWatch(w.fd, dir, replaced); err == nil { // else lookAgain bounds the delay
+		if _, err := unix.InotifyAddWatch(w.fd, dir, replaced); err == nil { // else recheckAfter bounds the delay
 			_, _ = unix.InotifyAddWatch(w.fd, dir, replaced|unix.IN_DONT_FOLLOW)
 		}
 		if target, err := os.Readlink(dir); err == nil && len(done) < maxAbove {

@@ -25,7 +25,7 @@ const BusyFile = "busy"
 
 // freeUsers ends the idle processes of the users that a command is about.
 func freeUsers(ctx context.Context, n need, list []process) {
-	all := n.unnamed || n.removes && !n.namesAnybody()
+	all := n.unnamed || n.removes && !n.namesNonRootUser()
 	var ending []process
 	freed := map[int]string{} // users by number
 	for _, p := range list {
@@ -57,8 +57,8 @@ func freeUsers(ctx context.Context, n need, list []process) {
 	}
 }
 
-// namesAnybody reports whether a word is the name of a user other than root.
-func (n need) namesAnybody() bool {
+// namesNonRootUser reports whether a word is the name of a user other than root.
+func (n need) namesNonRootUser() bool {
 	for w := range n.words {
 		if u, err := user.Lookup(w); err == nil && u.Uid != "0" {
 			return true

@@ -66,7 +66,7 @@ var unguarded = map[string]string{
 	"sweepJobs":             jobFiles,
 	"askFile":               "opens a file for reading",
 	"labelStaging":          "the agent's own directory",
-	"(r *tether) await":     "ends the sub-task's own processes",
+	"(r *taskHandle) await": "ends the sub-task's own processes",
 }
 
 // sources lists the Go files of this package, of all below it and of package subtask, without tests and their sandbox.

@@ -108,7 +108,7 @@ func (f *fileRun) setTimes(p string, diff *value.Dict) (bool, error) {
 		return false, nil
 	}
 	if !f.Check {
-		unchanged := !f.MustGoOn()
+		unchanged := !f.CannotHandBack()
 		if err := f.Act(resource.Attributes(native.Realpath(f.AbsPath(p)))); err != nil {
 			return false, err
 		}

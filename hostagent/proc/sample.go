@@ -37,7 +37,7 @@ func Sample(w *stopwatch.Watch, pid int, launching bool) (stop func()) {
 				return
 			case <-time.After(min(max(time.Since(begin)/50, time.Millisecond), 20*time.Millisecond)):
 			}
-			p, module := awaited(strconv.Itoa(pid), "", 0, launching)
+			p, module := foregroundProgram(strconv.Itoa(pid), "", 0, launching)
 			if launching = launching && !module; launching {
 				p = wrapper
 			}
@@ -69,10 +69,10 @@ func IsShell(name string) bool {
 	return slices.Contains([]string{"sh", "bash", "dash", "ash", "ksh", "zsh"}, name)
 }
 
-// awaited returns the first program at or below a process that is neither a shell nor the
+// foregroundProgram returns the first program at or below a process that is neither a shell nor the
 // interpreter of a module. parent is the command line of the process above. While launching, it looks
 // only for that interpreter, and module reports whether it found one.
-func awaited(pid, parent string, depth int, launching bool) (p process, module bool) {
+func foregroundProgram(pid, parent string, depth int, launching bool) (p process, module bool) {
 	dir := "/proc/" + pid
 	stat, _ := os.ReadFile(dir + "/stat") // the process may have ended
 	first, last := strings.IndexByte(string(stat), '('), strings.LastIndex(string(stat), ") ")
@@ -96,7 +96,7 @@ func awaited(pid, parent string, depth int, launching bool) (p process, module b
 	for _, thread := range threads {
 		children, _ := os.ReadFile(dir + "/task/" + thread.Name() + "/children")
 		for child := range strings.FieldsSeq(string(children)) {
-			if p, below := awaited(child, line, depth+1, launching); p.name != "" || below {
+			if p, below := foregroundProgram(child, line, depth+1, launching); p.name != "" || below {
 				return p, module || below
 			}
 		}

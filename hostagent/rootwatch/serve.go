@@ -20,11 +20,11 @@ import (
 
 const (
 	maxAgents = 8 // connections of the agent's user; agents overlap during an upgrade
-	// aloneEvery is how often a service without an agent or without a set asks itself whether to end.
-	aloneEvery = 2 * time.Second
-	firstSet   = time.Minute         // for the set that follows the installation
-	homeMount  = time.Hour           // for the agent's home to appear after a boot
-	maxAlone   = 30 * 24 * time.Hour // root cannot look into every network file system
+	// unusedCheckInterval is how often a service without an agent or without a set asks itself whether to end.
+	unusedCheckInterval = 2 * time.Second
+	firstSet            = time.Minute         // for the set that follows the installation
+	homeMount           = time.Hour           // for the agent's home to appear after a boot
+	maxAlone            = 30 * 24 * time.Hour // root cannot look into every network file system
 )
 
 // server is the running service.
@@ -167,7 +167,7 @@ func (s *server) endWhenUnused(ctx context.Context) {
 		}
 		var again <-chan time.Time
 		if alone || len(keys) == 0 {
-			again = time.After(aloneEvery)
+			again = time.After(unusedCheckInterval)
 		}
 		select {
 		case <-again:

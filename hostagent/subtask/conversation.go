@@ -167,7 +167,7 @@ func (t *Conversation) withdrawn(ctx context.Context, err error) error {
 }
 
 // sendFile sends a file to the controller.
-func (r *tether) sendFile(ctx context.Context, path string) (int64, error) {
+func (r *taskHandle) sendFile(ctx context.Context, path string) (int64, error) {
 	f, err := os.Open(path)
 	if err != nil {
 		return 0, err

@@ -130,7 +130,7 @@ func (x *Executor) Execute(ctx context.Context, t *Conversation, task *wire.Task
 	}
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
-	r := &tether{t: t, hooks: h, recorder: x.undo.Record(x.session, task)}
+	r := &taskHandle{t: t, hooks: h, recorder: x.undo.Record(x.session, task)}
 	done := make(chan *wire.Outcome, 1)
 	go func() { // ends with the module, or with the process
 		growStack()
@@ -180,7 +180,7 @@ func (x *Executor) Execute(ctx context.Context, t *Conversation, task *wire.Task
 // releases what it holds.
 func (x *Executor) Blocked() bool { return x.abandoned.Load() > 0 }
 
-func (x *Executor) execute(ctx context.Context, cancel context.CancelCauseFunc, t *tether, task *wire.Task, output func(uint8, []byte)) (out *wire.Outcome) {
+func (x *Executor) execute(ctx context.Context, cancel context.CancelCauseFunc, t *taskHandle, task *wire.Task, output func(uint8, []byte)) (out *wire.Outcome) {
 	begin := time.Now()
 	defer func() {
 		if p := recover(); p != nil {
@@ -240,7 +240,7 @@ func (x *Executor) execute(ctx context.Context, cancel context.CancelCauseFunc, 
 	return out
 }
 
-func (x *Executor) run(ctx context.Context, t *tether, task *wire.Task, dir *stage.Dir, output func(uint8, []byte), tr *tree, later string) (*wire.Outcome, error) {
+func (x *Executor) run(ctx context.Context, t *taskHandle, task *wire.Task, dir *stage.Dir, output func(uint8, []byte), tr *tree, later string) (*wire.Outcome, error) {
 	defer stopwatch.Begin(ctx, stopwatch.Module, "").End()
 	l := x.login()
 	env := &Env{
@@ -280,7 +280,7 @@ func (x *Executor) run(ctx context.Context, t *tether, task *wire.Task, dir *sta
 
 // stage puts the sub-task's files into dir and their paths into its arguments. Of a tree it
 // stages only the files that the host lacks.
-func (x *Executor) stage(ctx context.Context, t *tether, task *wire.Task, dir *stage.Dir, tr *tree) error {
+func (x *Executor) stage(ctx context.Context, t *taskHandle, task *wire.Task, dir *stage.Dir, tr *tree) error {
 	if len(task.Files) == 0 {
 		return nil
 	}
@@ -315,7 +315,7 @@ func (x *Executor) fits(f *wire.TaskFile) error {
 }
 
 // stageFiles puts files into dir and returns their paths.
-func stageFiles(ctx context.Context, t *tether, dir *stage.Dir, files ...wire.TaskFile) ([]string, error) {
+func stageFiles(ctx context.Context, t *taskHandle, dir *stage.Dir, files ...wire.TaskFile) ([]string, error) {
 	want := make([]stage.Hash, len(files))
 	for i := range files {
 		want[i] = files[i].Hash

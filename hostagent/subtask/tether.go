@@ -29,10 +29,10 @@ const (
 // ErrAbandoned ends a module whose sub-task has already been reported as failed.
 var ErrAbandoned = errors.New("the sub-task was abandoned")
 
-// tether is all that the goroutine of a sub-task may use of its conversation and hooks. A blocked
+// taskHandle is all that the goroutine of a sub-task may use of its conversation and hooks. A blocked
 // system call cannot be interrupted, so a canceled sub-task that does not end is abandoned: its
-// tether is cut, and the conversation goes on with the next sub-task.
-type tether struct {
+// taskHandle is cut, and the conversation goes on with the next sub-task.
+type taskHandle struct {
 	t        *Conversation
 	hooks    Hooks
 	recorder *undo.Recorder // nil: the sub-task keeps no undo data
@@ -44,7 +44,7 @@ type tether struct {
 }
 
 // use calls f unless the sub-task was abandoned.
-func (r *tether) use(f func() error) error {
+func (r *taskHandle) use(f func() error) error {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	if r.cut.Load() {
@@ -53,19 +53,19 @@ func (r *tether) use(f func() error) error {
 	return f()
 }
 
-func (r *tether) fetch(ctx context.Context, want []stage.Hash, each func(int, io.Reader) error) error {
+func (r *taskHandle) fetch(ctx context.Context, want []stage.Hash, each func(int, io.Reader) error) error {
 	return r.use(func() error { return r.t.fetch(ctx, want, each) })
 }
 
 // send sends a message with size bytes of a file.
-func (r *tether) send(m wire.Message, size int) error {
+func (r *taskHandle) send(m wire.Message, size int) error {
 	return r.use(func() error {
 		r.t.CountContent(size)
 		return r.t.Send(m)
 	})
 }
 
-func (r *tether) start() error {
+func (r *taskHandle) start() error {
 	return r.use(func() error {
 		if err := r.hooks.Started(); err != nil {
 			return err
@@ -76,7 +76,7 @@ func (r *tether) start() error {
 	})
 }
 
-func (r *tether) forked(group int) {
+func (r *taskHandle) forked(group int) {
 	r.group.Store(int64(group))
 	if r.hooks.Forked != nil {
 		_ = r.use(func() error {
@@ -87,7 +87,7 @@ func (r *tether) forked(group int) {
 }
 
 // await returns the outcome of a canceled sub-task, or nil after abandoning it.
-func (r *tether) await(done <-chan *wire.Outcome) *wire.Outcome {
+func (r *taskHandle) await(done <-chan *wire.Outcome) *wire.Outcome {
 	for begin := time.Now(); ; {
 		group := int(r.group.Load())
 		last := group == 0 || errors.Is(syscall.Kill(-group, 0), syscall.ESRCH) || time.Since(begin) > killedWithin

@@ -12,7 +12,7 @@ import (
 
 // stageThen stages the file that copy will need if stat finds another one. It returns an
 // empty path when the host has the same file, or when that cannot be told yet.
-func (x *Executor) stageThen(ctx context.Context, t *tether, task *wire.Task, dir *stage.Dir) (string, error) {
+func (x *Executor) stageThen(ctx context.Context, t *taskHandle, task *wire.Task, dir *stage.Dir) (string, error) {
 	next := task.Then
 	if next == nil || next.File == nil || task.Check || next.Differs.Len() == 0 {
 		return "", nil

@@ -16,8 +16,8 @@ import (
 	"volant/wire"
 )
 
-// culprit is the last change of a file in the plain parts of the logs.
-type culprit struct {
+// loggedChange is the last change of a file in the plain parts of the logs.
+type loggedChange struct {
 	log  string
 	step stepID
 	author
@@ -68,7 +68,7 @@ func blame(ctx context.Context, d *directory, req *wire.UndoRequest, reply *wire
 }
 
 // lastChange reads the logs from the latest back, until none can have a later change of any of the names.
-func lastChange(ctx context.Context, d *directory, names []string) (last *culprit, err error) {
+func lastChange(ctx context.Context, d *directory, names []string) (last *loggedChange, err error) {
 	cbor := decoder()
 	var s scanner
 	for _, log := range slices.Backward(d.list(logSuffix)) {
@@ -90,7 +90,7 @@ func lastChange(ctx context.Context, d *directory, names []string) (last *culpri
 			}
 			for _, b := range h.Files {
 				if slices.Contains(names, b.Change.Name) {
-					last = &culprit{log.name, stepID{h.Key, h.Time}, *h.Author, b}
+					last = &loggedChange{log.name, stepID{h.Key, h.Time}, *h.Author, b}
 				}
 			}
 		})

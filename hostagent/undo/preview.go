@@ -94,8 +94,8 @@ func (p *preview) unforeseeable(e *entry) bool {
 	return other != nil && other.Name != e.Name && (files.Linked(e.After) || files.SameInode(other.Before, e.After)) || slices.ContainsFunc(p.homes, func(home string) bool { return within(e.Name, home) })
 }
 
-// inCrowd reports whether another store may have changed a file without saying so.
-func (p *preview) inCrowd(e *entry) bool {
+// inUnlistedDirectory reports whether another store may have changed a file without saying so.
+func (p *preview) inUnlistedDirectory(e *entry) bool {
 	for dir := filepath.Dir(e.Name); e.Kind == wire.ChangeFile && e.settled && len(p.crowded) > 0 && len(dir) > 1; dir = filepath.Dir(dir) {
 		if p.crowded[dir] && len(p.others[subject{e.Kind, dir}]) > 0 {
 			return true
@@ -130,7 +130,7 @@ func (u *undoer) current(ctx context.Context, e *entry) (resource.State, error) 
 		return resource.State{}, nil
 	}
 	now, err := u.kinds.of(e).Read(ctx, e.Name, nil)
-	if err == nil && p.inCrowd(e) && !slices.ContainsFunc(u.earlier(e), now.Equal) {
+	if err == nil && p.inUnlistedDirectory(e) && !slices.ContainsFunc(u.earlier(e), now.Equal) {
 		return e.After, nil // the undo itself compares again
 	}
 	return now, err

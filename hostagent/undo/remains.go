@@ -130,7 +130,7 @@ func (p *plan) filledDirectories(in installation, listed map[string]bool) []stri
 	isNew := func(path string) bool {
 		f, err := files.Find(path)
 		_, own := p.index[subject{wire.ChangeFile, path}]
-		return listed[path] && !own && !within(path, "/etc") && err == nil && f.Dir && bornSince(f, in.from)
+		return listed[path] && !own && !within(path, "/etc") && err == nil && f.Dir && createdSince(f, in.from)
 	}
 	filled := map[string]bool{}
 	for _, e := range in.step.entries {
@@ -153,9 +153,9 @@ func (p *plan) filledDirectories(in installation, listed map[string]bool) []stri
 	return slices.Sorted(maps.Keys(filled))
 }
 
-// bornSince reports whether a file did not exist before a time. An overlay file system gives an old directory a new time
+// createdSince reports whether a file did not exist before a time. An overlay file system gives an old directory a new time
 // when its entries change, so the first of those must be new too.
-func bornSince(f files.Found, since time.Time) bool {
+func createdSince(f files.Found, since time.Time) bool {
 	const examined = 200
 	if f.Born.Before(since) || !f.Dir {
 		return !f.Born.Before(since)
@@ -186,7 +186,7 @@ func (p *plan) creator(installations []installation, f files.Found) *step {
 		return nil
 	}
 	for _, in := range installations {
-		if !bornSince(f, in.from) {
+		if !createdSince(f, in.from) {
 			continue
 		}
 		owners := p.owners(f.UID, f.GID)

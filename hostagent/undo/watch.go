@@ -112,12 +112,12 @@ func (w *watch) end() (seen []resource.Observation) {
 	}
 	if w.window != nil {
 		found := w.window.End()
-		doubts := w.window.Doubts()
+		uncertainty := w.window.Uncertainty()
 		for i, o := range seen {
 			if ofPackage(o) {
-				seen[i].Unrestorable = cmp.Or(o.Unrestorable, doubts.Packages)
+				seen[i].Unrestorable = cmp.Or(o.Unrestorable, uncertainty.Packages)
 			} else {
-				seen[i].Unrestorable = cmp.Or(o.Unrestorable, doubts.Accounts)
+				seen[i].Unrestorable = cmp.Or(o.Unrestorable, uncertainty.Accounts)
 			}
 		}
 		seen = append(seen, found...)

@@ -77,7 +77,7 @@ func Ask(rw io.ReadWriter, agent ed25519.PublicKey) (w Welcome, err error) {
 func ServeLocal(ctx context.Context, c net.Conn, serve func(ctx context.Context, run io.ReadWriteCloser, agent ed25519.PublicKey)) {
 	defer c.Close() //nolint:errcheck // the run has gone
 	defer context.AfterFunc(ctx, func() { _ = c.Close() })()
-	key, err := asked(c)
+	key, err := readRequest(c)
 	if err != nil {
 		return
 	}
@@ -95,15 +95,15 @@ func ServeLocal(ctx context.Context, c net.Conn, serve func(ctx context.Context,
 		}
 		links.Go(func() { // ends with the stream
 			defer s.Reset()
-			if key, err := asked(s); err == nil {
+			if key, err := readRequest(s); err == nil {
 				serve(s.Context(), Local{s}, key)
 			}
 		})
 	}
 }
 
-// asked reads which agent a run asks for.
-func asked(r io.Reader) (ed25519.PublicKey, error) {
+// readRequest reads which agent a run asks for.
+func readRequest(r io.Reader) (ed25519.PublicKey, error) {
 	key := make(ed25519.PublicKey, ed25519.PublicKeySize)
 	_, err := io.ReadFull(r, key)
 	return key, err

@@ -9,8 +9,8 @@ import (
 	"volant/wire/session"
 )
 
-// lastBytes is how long a stream has for what was written to it when it is closed.
-const lastBytes = time.Second
+// closeGrace is how long a stream has for what was written to it when it is closed.
+const closeGrace = time.Second
 
 // Channel is a QUIC stream that carries a link. Close ends both directions.
 type Channel struct{ session.Stream }
@@ -18,7 +18,7 @@ type Channel struct{ session.Stream }
 // Close implements io.Closer.
 func (c Channel) Close() error {
 	err := c.Stream.Close()
-	time.AfterFunc(lastBytes, c.Reset)
+	time.AfterFunc(closeGrace, c.Reset)
 	return err
 }
 
@@ -26,7 +26,7 @@ func (c Channel) Close() error {
 func Splice(ctx context.Context, run, agent io.ReadWriteCloser) {
 	closeAgent := sync.OnceFunc(func() { _ = agent.Close() })
 	// A write to an agent that does not read would not notice that the run has gone.
-	defer context.AfterFunc(ctx, func() { time.AfterFunc(lastBytes, closeAgent) })()
+	defer context.AfterFunc(ctx, func() { time.AfterFunc(closeGrace, closeAgent) })()
 	var toAgent sync.WaitGroup
 	toAgent.Go(func() { // ends with run or agent, which are closed below
 		forward(agent, run)

@@ -12,12 +12,12 @@ import (
 )
 
 // Bounds on peers that have not proved a key yet. A packet from an unknown address costs a
-// look-up. Beyond calmStarts connections a second, an address has to answer a Retry before
+// look-up. Beyond retryThreshold connections a second, an address has to answer a Retry before
 // a handshake begins, and nothing is stored for it until then.
 const (
-	calmStarts   = 32  // handshakes in a second before new addresses have to answer a Retry
-	maxHalfOpen  = 512 // unfinished handshakes of all addresses
-	maxHalfOpen1 = 64  // of one address, behind which many controllers may be
+	retryThreshold = 32  // handshakes in a second before new addresses have to answer a Retry
+	maxHalfOpen    = 512 // unfinished handshakes of all addresses
+	maxHalfOpen1   = 64  // of one address, behind which many controllers may be
 )
 
 // handshakes counts the unfinished handshakes and refuses too many.
@@ -52,7 +52,7 @@ func (d *handshakes) needsRetry(net.Addr) bool {
 		d.second, d.starts = now, 0
 	}
 	d.starts++
-	return d.starts > calmStarts || d.half > calmStarts
+	return d.starts > retryThreshold || d.half > retryThreshold
 }
 
 var errTooMany = errors.New("too many concurrent handshakes")

@@ -13,8 +13,8 @@ import (
 // Some networks let only TCP with TLS out. There the datagrams of a connection travel inside
 // a TLS connection, and both sides prove their keys as always.
 
-// lastPackets is how long the TLS connection outlives the one inside, for what it says last.
-const lastPackets = 100 * time.Millisecond
+// tlsLinger is how long the TLS connection outlives the one inside, for what it says last.
+const tlsLinger = 100 * time.Millisecond
 
 // DialTLS connects over TCP to a side that owns the pinned key.
 func (id *Identity) DialTLS(ctx context.Context, address string, pin ed25519.PublicKey) (Conn, error) {
@@ -82,7 +82,7 @@ func (id *Identity) AcceptTLS(ctx context.Context, c *tls.Conn, allow func(ed255
 // EndWith closes the endpoint after its only connection.
 func (e *Endpoint) EndWith(c Conn) {
 	context.AfterFunc(c.Context(), func() {
-		time.Sleep(lastPackets)
+		time.Sleep(tlsLinger)
 		_ = e.Close()
 	})
 }

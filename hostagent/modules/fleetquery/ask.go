@@ -35,8 +35,8 @@ type askArgs struct {
 	Terms string `arg:"terms,required"`
 }
 
-// said is what there is to say about one term.
-type said struct {
+// termResult is what there is to say about one term.
+type termResult struct {
 	text    string
 	matches bool
 }
@@ -46,13 +46,13 @@ type errUnknown struct{ error }
 
 func unknown(format string, args ...any) error { return errUnknown{fmt.Errorf(format, args...)} }
 
-const mostTerms = 10
+const maxTerms = 10
 
 // Ask is the module volant.fleet.ask.
 func Ask(ctx context.Context, c *native.Call, a *askArgs) (native.Result, error) {
 	v, err := pyjson.DecodeString(a.Terms)
 	list, ok := v.(*value.List)
-	if err != nil || !ok || len(list.Items) == 0 || len(list.Items) > mostTerms {
+	if err != nil || !ok || len(list.Items) == 0 || len(list.Items) > maxTerms {
 		return nil, native.Fail("terms is not a list of queries")
 	}
 	var texts []string
@@ -81,21 +81,21 @@ func Ask(ctx context.Context, c *native.Call, a *askArgs) (native.Result, error)
 	return value.DictOf("changed", false, "matches", matches, "answer", strings.Join(texts, ", ")), nil
 }
 
-func term(ctx context.Context, c *native.Call, kind, name, op, want string) (said, error) {
+func term(ctx context.Context, c *native.Call, kind, name, op, want string) (termResult, error) {
 	switch kind {
 	case "package":
 		return askPackage(ctx, c, name, op, want)
 	case "kernel":
 		var u unix.Utsname
 		if err := unix.Uname(&u); err != nil {
-			return said{}, unknown("cannot query the kernel: %w", err)
+			return termResult{}, unknown("cannot query the kernel: %w", err)
 		}
 		have := unix.ByteSliceToString(u.Release[:])
 		bare := have
 		if strings.Trim(want, "0123456789.") == "" { // a distribution's ending does not count then
 			bare = have[:len(have)-len(strings.TrimLeft(have, "0123456789."))]
 		}
-		return said{have, compared(bare, op, want, packages.CompareDeb) || op == "contains" && strings.Contains(have, want)}, nil
+		return termResult{have, compared(bare, op, want, packages.CompareDeb) || op == "contains" && strings.Contains(have, want)}, nil
 	case "fact":
 		return askFact(ctx, c, name, op, want)
 	case "unit":
@@ -103,7 +103,7 @@ func term(ctx context.Context, c *native.Call, kind, name, op, want string) (sai
 	case "file":
 		return askFile(ctx, c, name, op, want)
 	}
-	return said{}, unknown("this agent does not support queries about a %s", kind)
+	return termResult{}, unknown("this agent does not support queries about a %s", kind)
 }
 
 // compared tells whether a value that there is compares so.
@@ -131,15 +131,15 @@ func compared(have, op, want string, compare func(a, b string) int) bool {
 	return false
 }
 
-const mostVersions = 10
+const maxVersions = 10
 
-func askPackage(ctx context.Context, c *native.Call, name, op, want string) (said, error) {
+func askPackage(ctx context.Context, c *native.Call, name, op, want string) (termResult, error) {
 	found, compare, err := installedVersions(ctx, c, name)
 	if err != nil {
-		return said{}, unknown("%w", err)
+		return termResult{}, unknown("%w", err)
 	}
 	if len(found) == 0 {
-		return said{"not installed", op == "missing" || op == "!="}, nil
+		return termResult{"not installed", op == "missing" || op == "!="}, nil
 	}
 	var texts []string
 	matches := false
@@ -160,10 +160,10 @@ func askPackage(ctx context.Context, c *native.Call, name, op, want string) (sai
 		}
 		matches = matches || compared(have, op, want, compare) || op == "contains" && strings.Contains(p.version, want)
 	}
-	if len(texts) > mostVersions {
-		texts = append(texts[:mostVersions], fmt.Sprintf("and %d others", len(texts)-mostVersions))
+	if len(texts) > maxVersions {
+		texts = append(texts[:maxVersions], fmt.Sprintf("and %d others", len(texts)-maxVersions))
 	}
-	return said{strings.Join(texts, ", "), matches}, nil
+	return termResult{strings.Join(texts, ", "), matches}, nil
 }
 
 type installedPackage struct{ name, version string }
@@ -243,7 +243,7 @@ func apkVersions(name string) ([]installedPackage, error) {
 	return out, nil
 }
 
-func askFact(ctx context.Context, c *native.Call, name, op, want string) (said, error) {
+func askFact(ctx context.Context, c *native.Call, name, op, want string) (termResult, error) {
 	name = strings.TrimPrefix(name, "ansible_")
 	subset := []string{"all", "!local", "!facter", "!ohai"}
 	if strings.HasPrefix(name, "local") {
@@ -256,13 +256,13 @@ func askFact(ctx context.Context, c *native.Call, name, op, want string) (said, 
 	out, err := facts.Collect(ctx, &facts.Host{Environ: c.Environ, Python: python, NoPython: python == "", Now: c.Now, Cache: c.Cache, Run: c.FactScript},
 		&facts.Request{Subset: subset, Timeout: 10 * time.Second, FactPath: "/etc/ansible/facts.d"})
 	if back := (*facts.HandBack)(nil); errors.As(err, &back) {
-		return said{}, unknown("gathering the facts of this host requires Python: %s", back.Reason)
+		return termResult{}, unknown("gathering the facts of this host requires Python: %s", back.Reason)
 	}
 	if err != nil {
-		return said{}, err
+		return termResult{}, err
 	}
 	if python == "" && len(out.Warnings) > 0 { // the fact may be among the missing ones
-		return said{}, unknown("%s", out.Warnings[len(out.Warnings)-1])
+		return termResult{}, unknown("%s", out.Warnings[len(out.Warnings)-1])
 	}
 	var v any = out.Facts
 	for i, part := range strings.Split(name, ".") {
@@ -277,7 +277,7 @@ func askFact(ctx context.Context, c *native.Call, name, op, want string) (said, 
 		v = d.Lookup(part)
 	}
 	if v == nil {
-		return said{"there is no such fact", op == "missing" || op == "!="}, nil
+		return termResult{"there is no such fact", op == "missing" || op == "!="}, nil
 	}
 	text := value.Str(v)
 	if l, ok := v.(*value.List); ok {
@@ -290,19 +290,19 @@ func askFact(ctx context.Context, c *native.Call, name, op, want string) (said, 
 	if strings.EqualFold(text, want) {
 		want = text
 	}
-	return said{text, compared(text, op, want, packages.CompareDeb)}, nil
+	return termResult{text, compared(text, op, want, packages.CompareDeb)}, nil
 }
 
-func askUnit(name, op, want string) (said, error) {
+func askUnit(name, op, want string) (termResult, error) {
 	if !services.UnitSuffixes[filepath.Ext(name)] {
 		name += ".service"
 	}
 	p, err := dbus.Unit(name)
 	if err != nil {
-		return said{}, unknown("systemd does not respond: %w", err)
+		return termResult{}, unknown("systemd does not respond: %w", err)
 	}
 	if services.PlainText(p["LoadState"]) == "not-found" {
-		return said{"there is no such unit", op == "missing" || op == "!="}, nil
+		return termResult{"there is no such unit", op == "missing" || op == "!="}, nil
 	}
 	active, sub := services.PlainText(p["ActiveState"]), services.PlainText(p["SubState"])
 	file, err := dbus.FileState(name)
@@ -325,19 +325,19 @@ func askUnit(name, op, want string) (said, error) {
 	default:
 		is = false
 	}
-	return said{text, is}, nil
+	return termResult{text, is}, nil
 }
 
 // maxSearched bounds how much of a file is searched or digested.
 const maxSearched = 64 << 20
 
-func askFile(ctx context.Context, c *native.Call, name, op, want string) (said, error) {
+func askFile(ctx context.Context, c *native.Call, name, op, want string) (termResult, error) {
 	st, err := os.Lstat(name)
 	if errors.Is(err, os.ErrNotExist) || errors.Is(err, syscall.ENOTDIR) {
-		return said{"there is none", op == "missing" || op == "!="}, nil
+		return termResult{"there is none", op == "missing" || op == "!="}, nil
 	}
 	if err != nil {
-		return said{}, unknown("%w", err)
+		return termResult{}, unknown("%w", err)
 	}
 	sys, _ := st.Sys().(*syscall.Stat_t)
 	kind := "special file"
@@ -375,16 +375,16 @@ func askFile(ctx context.Context, c *native.Call, name, op, want string) (said, 
 		is = old == (op[0] == '<') // older is less
 	case "contains":
 		if kind != "file" {
-			return said{text, false}, nil
+			return termResult{text, false}, nil
 		}
 		f, err := os.OpenFile(name, os.O_RDONLY|syscall.O_NONBLOCK, 0)
 		if err != nil {
-			return said{}, unknown("%w", err)
+			return termResult{}, unknown("%w", err)
 		}
 		defer f.Close() //nolint:errcheck // only read
 		b, err := io.ReadAll(io.LimitReader(f, maxSearched))
 		if err != nil {
-			return said{}, unknown("%w", err)
+			return termResult{}, unknown("%w", err)
 		}
 		if is = strings.Contains(string(b), want); is {
 			text = "contains it"
@@ -392,5 +392,5 @@ func askFile(ctx context.Context, c *native.Call, name, op, want string) (said, 
 			text = "does not contain it"
 		}
 	}
-	return said{text, is}, nil
+	return termResult{text, is}, nil
 }

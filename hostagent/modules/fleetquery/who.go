@@ -59,7 +59,7 @@ func Who(ctx context.Context, c *native.Call, a *whoArgs) (native.Result, error)
 	item := attribution.Item{Kind: a.Kind, Name: a.Name}
 	var found *change
 	if a.Kind == "file" {
-		found = audited(logEnd("/var/log/audit/audit.log"), a.Name)
+		found = findAuditEvent(logEnd("/var/log/audit/audit.log"), a.Name)
 		if found != nil && (at.Sub(found.at) > took || !at.IsZero() && found.at.Sub(at) > after) { // it was another access
 			found = nil
 		}
@@ -68,7 +68,7 @@ func Who(ctx context.Context, c *native.Call, a *whoArgs) (native.Result, error)
 		found = aptHistory(logEnd("/var/log/apt/history.log"), a.Kind, a.Name, at, c.Zone())
 	}
 	if found == nil || found.guess {
-		found = likelier(found, commanded(loggedCommands(ctx, c, at), item, at, took), at)
+		found = likelier(found, findCommand(loggedCommands(ctx, c, at), item, at, took), at)
 	}
 	if found == nil {
 		found = &change{at: at}
@@ -152,9 +152,9 @@ func logEnd(path string) []byte {
 	return b
 }
 
-// audited finds the last event of the audit log that wrote the file. Its lines have the
+// findAuditEvent finds the last event of the audit log that wrote the file. Its lines have the
 // form type=PATH msg=audit(1700000000.123:456): name="/etc/x".
-func audited(log []byte, path string) *change {
+func findAuditEvent(log []byte, path string) *change {
 	named := []byte(`name="` + path + `"`)
 	if bytes.ContainsAny([]byte(path), " \"") { // such names stand there as hexadecimal digits
 		named = []byte("name=" + strings.ToUpper(hex.EncodeToString([]byte(path))) + " ")

@@ -17,7 +17,7 @@ import (
 )
 
 // command of somebody who worked on the host.
-type ranBy struct {
+type loggedCommand struct {
 	at            time.Time
 	who, line     string
 	dir           string
@@ -26,12 +26,12 @@ type ranBy struct {
 
 // loggedCommands are what sudo and logins left in the journal before a time, or in the log of
 // hosts without one.
-func loggedCommands(ctx context.Context, c *native.Call, at time.Time) []ranBy {
+func loggedCommands(ctx context.Context, c *native.Call, at time.Time) []loggedCommand {
 	until := at
 	if at.IsZero() {
 		until = c.LocalNow()
 	}
-	var out []ranBy
+	var out []loggedCommand
 	if bin, ok := c.BinPath("journalctl"); ok {
 		argv := []string{
 			bin, "-q", "--no-pager", "-o", "json", "--output-fields=MESSAGE,SYSLOG_IDENTIFIER", "-r", "-n", "2000",
@@ -49,7 +49,7 @@ func loggedCommands(ctx context.Context, c *native.Call, at time.Time) []ranBy {
 				}
 				text, _ := e.Message.(string)
 				micros, _ := strconv.ParseInt(e.Time, 10, 64)
-				if one, ok := ranOf(text, time.UnixMicro(micros)); ok {
+				if one, ok := parseLogMessage(text, time.UnixMicro(micros)); ok {
 					out = append(out, one)
 				}
 			}
@@ -66,7 +66,7 @@ func loggedCommands(ctx context.Context, c *native.Call, at time.Time) []ranBy {
 				continue
 			}
 			if _, message, ok := strings.Cut(text, ": "); ok {
-				if one, ok := ranOf(message, stamp); ok {
+				if one, ok := parseLogMessage(message, stamp); ok {
 					out = append(out, one)
 				}
 			}
@@ -89,26 +89,26 @@ func loggedAt(line string, about time.Time, zone *time.Location) (time.Time, str
 	return t, line[len(time.Stamp):], err == nil
 }
 
-// ranOf reads a message of sudo, such as "ana : TTY=pts/0 ; PWD=/ ; USER=root ; COMMAND=/usr/bin/vim x",
+// parseLogMessage reads a message of sudo, such as "ana : TTY=pts/0 ; PWD=/ ; USER=root ; COMMAND=/usr/bin/vim x",
 // or of sshd about a login.
-func ranOf(message string, at time.Time) (ranBy, bool) {
+func parseLogMessage(message string, at time.Time) (loggedCommand, bool) {
 	if rest, ok := strings.CutPrefix(message, "Accepted "); ok {
 		_, rest, _ = strings.Cut(rest, " for ")
 		name, from, _ := strings.Cut(rest, " from ")
 		from, _, _ = strings.Cut(from, " ")
-		return ranBy{at: at, who: name, line: attribution.LoginPrefix + from, session: true, root: name == "root"}, name != ""
+		return loggedCommand{at: at, who: name, line: attribution.LoginPrefix + from, session: true, root: name == "root"}, name != ""
 	}
 	name, rest, ok := strings.Cut(strings.TrimSpace(message), " : ")
 	fields, line, command := strings.Cut(rest, "COMMAND=")
 	refused := strings.Contains(rest, "NOT in sudoers") || strings.Contains(rest, "not allowed ;") || strings.Contains(rest, "password attempt") ||
 		strings.Contains(rest, "a password is required")
 	if !ok || !command || refused || automated(line) {
-		return ranBy{}, false
+		return loggedCommand{}, false
 	}
 	program, args, _ := strings.Cut(strings.TrimSpace(line), " ")
 	_, dir, _ := strings.Cut(fields, "PWD=")
 	dir, _, _ = strings.Cut(dir, " ; ")
-	return ranBy{at: at, who: name, dir: dir, line: strings.TrimSpace("sudo " + filepath.Base(program) + " " + args)}, true
+	return loggedCommand{at: at, who: name, dir: dir, line: strings.TrimSpace("sudo " + filepath.Base(program) + " " + args)}, true
 }
 
 // automated reports whether a command line is that of Volant or Ansible.
@@ -140,9 +140,9 @@ func reads(program, args string) bool {
 // shells begin a session in which other commands run that nobody logs.
 var shells = map[string]bool{"-i": true, "-s": true, "su": true, "bash": true, "sh": true, "zsh": true, "fish": true}
 
-// commanded finds the command that changed an item: the last that names it and started
+// findCommand finds the command that changed an item: the last that names it and started
 // at most took before, else one that ran at about that time, else who was logged in as root.
-func commanded(list []ranBy, item attribution.Item, at time.Time, took time.Duration) *change {
+func findCommand(list []loggedCommand, item attribution.Item, at time.Time, took time.Duration) *change {
 	var named, near, open *change
 	for _, r := range slices.Backward(list) {
 		program, args, _ := strings.Cut(strings.TrimPrefix(r.line, "sudo "), " ")

@@ -9,49 +9,49 @@ import (
 
 func TestCommanded(t *testing.T) {
 	at := time.Date(2026, 3, 1, 14, 2, 10, 0, time.UTC)
-	sudo := func(before time.Duration, who, line string) ranBy {
-		r, ok := ranOf(who+" : TTY=pts/0 ; PWD=/etc/ssh ; USER=root ; COMMAND="+line, at.Add(-before))
+	sudo := func(before time.Duration, who, line string) loggedCommand {
+		r, ok := parseLogMessage(who+" : TTY=pts/0 ; PWD=/etc/ssh ; USER=root ; COMMAND="+line, at.Add(-before))
 		if !ok {
 			t.Fatalf("%s is no command", line)
 		}
 		return r
 	}
-	login, ok := ranOf("Accepted publickey for root from 10.0.0.5 port 5000 ssh2: ED25519 SHA256:x", at.Add(-time.Hour))
+	login, ok := parseLogMessage("Accepted publickey for root from 10.0.0.5 port 5000 ssh2: ED25519 SHA256:x", at.Add(-time.Hour))
 	if !ok {
 		t.Fatal("a login is not read")
 	}
-	if _, ok := ranOf("deploy : PWD=/ ; USER=root ; COMMAND=/bin/sh -c echo BECOME-SUCCESS-x ; /usr/bin/python3", at); ok {
+	if _, ok := parseLogMessage("deploy : PWD=/ ; USER=root ; COMMAND=/bin/sh -c echo BECOME-SUCCESS-x ; /usr/bin/python3", at); ok {
 		t.Error("what Ansible runs counts for somebody's command")
 	}
-	if _, ok := ranOf("eve : user NOT in sudoers ; PWD=/ ; USER=root ; COMMAND=/usr/bin/vim /etc/motd", at); ok {
+	if _, ok := parseLogMessage("eve : user NOT in sudoers ; PWD=/ ; USER=root ; COMMAND=/usr/bin/vim /etc/motd", at); ok {
 		t.Error("expected a command that sudo refused not to count")
 	}
 	for _, c := range []struct {
 		name  string
-		list  []ranBy
+		list  []loggedCommand
 		what  string
 		want  string
 		guess bool
 	}{
-		{"it names the file", []ranBy{sudo(time.Hour, "ana", "/usr/bin/vim /etc/ssh/sshd_config"), sudo(time.Minute, "ben", "/usr/bin/apt update")}, "/etc/ssh/sshd_config", "ana sudo vim /etc/ssh/sshd_config", false},
-		{"in its directory", []ranBy{sudo(time.Minute, "ana", "/usr/bin/vim sshd_config")}, "/etc/ssh/sshd_config", "ana sudo vim sshd_config", false},
-		{"a unit", []ranBy{sudo(time.Second, "ana", "/usr/bin/systemctl stop nginx"), sudo(0, "ben", "/usr/bin/systemctl -l status nginx")}, "nginx.service", "ana sudo systemctl stop nginx", false},
-		{"a reader", []ranBy{sudo(time.Second, "ana", "/usr/bin/sed -i s/a/b/ /etc/motd"), sudo(0, "ben", "/usr/bin/cat /etc/motd")}, "/etc/motd", "ana sudo sed -i s/a/b/ /etc/motd", false},
-		{"an earlier edit", []ranBy{sudo(time.Hour, "ana", "/usr/bin/sed -i s/a/b/ /etc/motd")}, "/etc/motd", "", false},
-		{"a slow edit", []ranBy{sudo(time.Minute, "ana", "/usr/bin/tee /etc/motd"), sudo(0, "ben", "/usr/bin/sync")}, "/etc/motd", "ana sudo tee /etc/motd", true},
-		{"at that time", []ranBy{login, sudo(time.Minute, "ben", "/usr/bin/make")}, "/etc/motd", "ben sudo make", true},
-		{"another file", []ranBy{sudo(0, "ben", "/usr/bin/sed -i s/a/b/ /srv/shop/x")}, "/etc/motd", "", false},
-		{"the same name in another directory", []ranBy{sudo(0, "ben", "/usr/bin/vim motd /srv/shop/motd")}, "/etc/motd", "", false},
-		{"its parent", []ranBy{sudo(0, "ben", "/usr/bin/chmod -R o-r /etc/")}, "/etc/motd", "ben sudo chmod -R o-r /etc/", true},
-		{"a shell of root", []ranBy{sudo(2*time.Hour, "ben", "/usr/bin/bash"), sudo(3*time.Hour, "ana", "/usr/bin/ls")}, "/etc/motd", "ben sudo bash", true},
-		{"logged in", []ranBy{login}, "/etc/motd", "root ssh from 10.0.0.5", true},
+		{"it names the file", []loggedCommand{sudo(time.Hour, "ana", "/usr/bin/vim /etc/ssh/sshd_config"), sudo(time.Minute, "ben", "/usr/bin/apt update")}, "/etc/ssh/sshd_config", "ana sudo vim /etc/ssh/sshd_config", false},
+		{"in its directory", []loggedCommand{sudo(time.Minute, "ana", "/usr/bin/vim sshd_config")}, "/etc/ssh/sshd_config", "ana sudo vim sshd_config", false},
+		{"a unit", []loggedCommand{sudo(time.Second, "ana", "/usr/bin/systemctl stop nginx"), sudo(0, "ben", "/usr/bin/systemctl -l status nginx")}, "nginx.service", "ana sudo systemctl stop nginx", false},
+		{"a reader", []loggedCommand{sudo(time.Second, "ana", "/usr/bin/sed -i s/a/b/ /etc/motd"), sudo(0, "ben", "/usr/bin/cat /etc/motd")}, "/etc/motd", "ana sudo sed -i s/a/b/ /etc/motd", false},
+		{"an earlier edit", []loggedCommand{sudo(time.Hour, "ana", "/usr/bin/sed -i s/a/b/ /etc/motd")}, "/etc/motd", "", false},
+		{"a slow edit", []loggedCommand{sudo(time.Minute, "ana", "/usr/bin/tee /etc/motd"), sudo(0, "ben", "/usr/bin/sync")}, "/etc/motd", "ana sudo tee /etc/motd", true},
+		{"at that time", []loggedCommand{login, sudo(time.Minute, "ben", "/usr/bin/make")}, "/etc/motd", "ben sudo make", true},
+		{"another file", []loggedCommand{sudo(0, "ben", "/usr/bin/sed -i s/a/b/ /srv/shop/x")}, "/etc/motd", "", false},
+		{"the same name in another directory", []loggedCommand{sudo(0, "ben", "/usr/bin/vim motd /srv/shop/motd")}, "/etc/motd", "", false},
+		{"its parent", []loggedCommand{sudo(0, "ben", "/usr/bin/chmod -R o-r /etc/")}, "/etc/motd", "ben sudo chmod -R o-r /etc/", true},
+		{"a shell of root", []loggedCommand{sudo(2*time.Hour, "ben", "/usr/bin/bash"), sudo(3*time.Hour, "ana", "/usr/bin/ls")}, "/etc/motd", "ben sudo bash", true},
+		{"logged in", []loggedCommand{login}, "/etc/motd", "root ssh from 10.0.0.5", true},
 		{"nobody", nil, "/etc/motd", "", false},
 	} {
 		item := attribution.Item{Kind: "file", Name: c.what}
 		if c.what[0] != '/' {
 			item.Kind = "unit"
 		}
-		got := commanded(c.list, item, at, instant)
+		got := findCommand(c.list, item, at, instant)
 		if got == nil {
 			got = &change{}
 		}
@@ -72,11 +72,11 @@ type=PROCTITLE msg=audit(1772373730.250:77): proctitle=76696D002F6574632F6D6F746
 type=SYSCALL msg=audit(1772373731.250:78): auid=0 uid=0 exe="/usr/bin/ls"
 type=PROCTITLE msg=audit(1772373730.250:771): proctitle=6C73
 `)
-	got := audited(log, "/etc/motd")
+	got := findAuditEvent(log, "/etc/motd")
 	if got == nil || got.who != "root" || got.command != "vim /etc/motd" || got.at.Unix() != 1772373730 || got.guess {
 		t.Errorf("%+v", got)
 	}
-	if got := audited(log, "/etc/issue"); got != nil {
+	if got := findAuditEvent(log, "/etc/issue"); got != nil {
 		t.Errorf("of another file: %+v", got)
 	}
 }

@@ -17,12 +17,12 @@ import (
 // A native module that blocks in a system call cannot be stopped, only abandoned. So tasks that
 // may block are handed back to Python, whose process can be killed, and are never read ahead.
 
-// MustGoOn reports whether handing the task back would fail it.
-func (e *Env) MustGoOn() bool { return e.Acted || e.NoPython && !e.ReadOnly }
+// CannotHandBack reports whether handing the task back would fail it.
+func (e *Env) CannotHandBack() bool { return e.Acted || e.NoPython && !e.ReadOnly }
 
 // OnlyLocal hands the task back if a path is on a remote file system.
 func (e *Env) OnlyLocal(path string) error {
-	if !e.MustGoOn() && mounts.Current().Holds(e.AbsPath(path)) {
+	if !e.CannotHandBack() && mounts.Current().Holds(e.AbsPath(path)) {
 		return HandBack("a path is on a network or FUSE file system")
 	}
 	return nil
@@ -31,7 +31,7 @@ func (e *Env) OnlyLocal(path string) error {
 // OnlyPlain hands the task back if reading the file may block. It does not open the file, which
 // would release a writer that waits at a pipe.
 func (e *Env) OnlyPlain(path string) error {
-	if err := e.OnlyLocal(path); err != nil || e.MustGoOn() {
+	if err := e.OnlyLocal(path); err != nil || e.CannotHandBack() {
 		return err
 	}
 	var st syscall.Stat_t
@@ -44,7 +44,7 @@ func (e *Env) OnlyPlain(path string) error {
 // onlyLocalArgs is OnlyLocal for every argument that is a path or looks like one.
 func (c *Call) onlyLocalArgs(spec *argspec.Spec) error {
 	remote := mounts.Current()
-	if len(remote) == 0 || c.MustGoOn() {
+	if len(remote) == 0 || c.CannotHandBack() {
 		return nil
 	}
 	reaches := remote.Holds

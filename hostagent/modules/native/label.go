@@ -54,7 +54,7 @@ func (c *Call) onlyKnownLabels(spec *argspec.Spec) error {
 	for i := range spec.Options {
 		switch spec.Options[i].Name {
 		case "path", "dest", "cron_file", "sysctl_file":
-			if c.MustGoOn() || !c.labeled() {
+			if c.CannotHandBack() || !c.labeled() {
 				return nil
 			}
 			if why := selinux.Unsupported(); why != "" {

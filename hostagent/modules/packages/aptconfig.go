@@ -11,8 +11,8 @@ import (
 )
 
 var (
-	// aptProse is what names no setting in apt's configuration: values and comments.
-	aptProse = lazyregexp.New(`"[^"\n]*"|//.*|/\*(?s:.*?)\*/|#.*`)
+	// aptValuesAndComments is what names no setting in apt's configuration: values and comments.
+	aptValuesAndComments = lazyregexp.New(`"[^"\n]*"|//.*|/\*(?s:.*?)\*/|#.*`)
 	// aptMoves matches settings that change where the sources, the lists or dpkg's status are, or
 	// which packages are the host's own.
 	aptMoves = lazyregexp.New(`(?i)\b(rootdir|architecture)\b|\bdir(::etc)?\b([^:]|$)|\bdir::state|\bdir::etc::(main|parts|source|preferences)`)
@@ -42,7 +42,7 @@ func aptSettings(c *native.Call) aptConfig {
 			if native.IsHandBack(err) || movesApt(string(b)) {
 				return aptConfig{f, true}, nil
 			}
-			config.hooks = config.hooks || aptHooks.MatchString(aptProse.ReplaceAllString(string(b), " "))
+			config.hooks = config.hooks || aptHooks.MatchString(aptValuesAndComments.ReplaceAllString(string(b), " "))
 		}
 		return config, nil
 	})
@@ -64,7 +64,7 @@ func plainApt(c *native.Call, programs ...string) error {
 }
 
 func movesApt(conf string) bool {
-	return strings.Contains(conf, "#include") || aptMoves.MatchString(aptProse.ReplaceAllString(conf, " "))
+	return strings.Contains(conf, "#include") || aptMoves.MatchString(aptValuesAndComments.ReplaceAllString(conf, " "))
 }
 
 // readable hands back if apt rejects its configuration, sources or preferences. The Python module

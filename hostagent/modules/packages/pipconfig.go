@@ -24,8 +24,8 @@ var harmlessPipOptions = []string{
 var harmlessPythonVariables = []string{"PYTHONDONTWRITEBYTECODE", "PYTHONIOENCODING", "PYTHONUNBUFFERED", "PYTHONUTF8"}
 
 var (
-	// pipEasy is a line of requirements that names a package of an index, or has only hashes or a comment.
-	pipEasy = lazyregexp.New(`^\s*([A-Za-z0-9][\w.-]*\s*(\[[\w., -]*\])?\s*([<>=!~][\w.*+!<>=~, ]*)?(;[\w\s.'"<>=!~()]*)?)?(\s*--hash=\w+:\w+)*\s*(\\|#.*)?$`)
+	// pipSimpleLine is a line of requirements that names a package of an index, or has only hashes or a comment.
+	pipSimpleLine = lazyregexp.New(`^\s*([A-Za-z0-9][\w.-]*\s*(\[[\w., -]*\])?\s*([<>=!~][\w.*+!<>=~, ]*)?(;[\w\s.'"<>=!~()]*)?)?(\s*--hash=\w+:\w+)*\s*(\\|#.*)?$`)
 	// pipArchive is a requirement that pip takes for a file.
 	pipArchive = lazyregexp.New(`(?i)^\s*[\w.-]+\.(whl|zip|tar|tgz|tbz|txz|tlz)\b`)
 	// pipLauncher is the script that installers write for pip, after its first line.
@@ -59,7 +59,7 @@ func (p *pipTask) configuration() []string {
 		}
 	}
 	if list := native.Deref(p.a.Requirements); list != "" {
-		easy := func(line string) bool { return pipEasy.MatchString(line) && !pipArchive.MatchString(line) }
+		easy := func(line string) bool { return pipSimpleLine.MatchString(line) && !pipArchive.MatchString(line) }
 		if strings.ContainsAny(list, "~$:") || !p.allLines(py.Join(p.dir, list), easy) {
 			return nil
 		}

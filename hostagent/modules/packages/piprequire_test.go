@@ -15,7 +15,7 @@ func TestPipRequirementsThatAreUnderstood(t *testing.T) {
 		"-r more.txt": false, "-c c.txt": false, "-e .": false, "./src": false, "a @ file:///a.whl": false, "a==${V}": false,
 		"a-1-py3-none-any.whl": false, "a.tar.gz": false, "--find-links /x": false, "a --config-settings x=y": false,
 	} {
-		if got := pipEasy.MatchString(line) && !pipArchive.MatchString(line); got != want {
+		if got := pipSimpleLine.MatchString(line) && !pipArchive.MatchString(line); got != want {
 			t.Errorf("%q: got %v, expected %v", line, got, want)
 		}
 	}

@@ -62,7 +62,7 @@ func (x *restorer) otherName(ctx context.Context) *handle {
 	}
 	searches.Lock()
 	defer searches.Unlock()
-	if h := x.twin(ctx, searches.restored[origin{x.to.Inode, x.to.Mtime}]); h != nil {
+	if h := x.openIfSaved(ctx, searches.restored[origin{x.to.Inode, x.to.Mtime}]); h != nil {
 		return h
 	}
 	if time.Since(searches.since) > time.Minute {
@@ -74,10 +74,10 @@ func (x *restorer) otherName(ctx context.Context) *handle {
 		sec, nsec := st.Mtim.Unix()
 		changed := time.Unix(st.Ctim.Unix())
 		if st.Ino == x.to.Inode {
-			found = x.twin(ctx, path)
+			found = x.openIfSaved(ctx, path)
 		} else if [2]int64{sec, nsec} == x.to.Mtime && nsec != 0 && st.Size == x.to.Size &&
 			time.Since(changed) < recently && changed.After(time.Unix(x.to.Ctime[0], x.to.Ctime[1])) {
-			if h := x.twin(ctx, path); h != nil {
+			if h := x.openIfSaved(ctx, path); h != nil {
 				h.close()
 				restored[st.Ino] = path
 			}
@@ -86,7 +86,7 @@ func (x *restorer) otherName(ctx context.Context) *handle {
 	})
 	for _, path := range restored {
 		if found == nil && len(restored) == 1 {
-			found = x.twin(ctx, path)
+			found = x.openIfSaved(ctx, path)
 		}
 	}
 	return found
@@ -120,8 +120,8 @@ func (x *restorer) search(visit func(path string, st *syscall.Stat_t) bool) {
 	}
 }
 
-// twin returns a handle of the file at path if it has the saved state and is not the present file.
-func (x *restorer) twin(ctx context.Context, path string) *handle {
+// openIfSaved returns a handle of the file at path if it has the saved state and is not the present file.
+func (x *restorer) openIfSaved(ctx context.Context, path string) *handle {
 	h, err := hold(unix.AT_FDCWD, path)
 	if err != nil {
 		return nil

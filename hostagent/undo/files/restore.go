@@ -50,7 +50,7 @@ func (Kind) Restore(ctx context.Context, r resource.Restoration) error {
 		return fmt.Errorf("%w: it belonged to %s, and the task's user cannot give files away", resource.ErrNotReversed, to.owner())
 	}
 	if r.Check {
-		return x.foresee(r.Gone)
+		return x.predictConflict(r.Gone)
 	}
 	if err := x.restore(ctx); err != nil {
 		return err
@@ -128,8 +128,8 @@ func anyGone(gone func(string) bool, dir string) bool {
 	return false
 }
 
-// foresee returns the conflict of a directory that could not be removed.
-func (x *restorer) foresee(gone func(string) bool) error {
+// predictConflict returns the conflict of a directory that could not be removed.
+func (x *restorer) predictConflict(gone func(string) bool) error {
 	if gone == nil || x.held == nil || x.held.kind() != unix.S_IFDIR || x.from.kind() != unix.S_IFDIR || x.to.kind() == unix.S_IFDIR {
 		return nil
 	}

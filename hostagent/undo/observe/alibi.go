@@ -24,13 +24,13 @@ var helperPaths = []string{
 	"/etc/machine-info", "/etc/netplan", "/etc/sysconfig/network-scripts", "/etc/systemd", "/etc/vconsole.conf",
 }
 
-// inferred is who changed a file, if an alibi tells.
+// inferred is who changed a file, if an inference tells.
 const inferred = " (the task was not writing)"
 
-// alibi finds the changes of other processes where events do not name the writer: a change is not
+// inference finds the changes of other processes where events do not name the writer: a change is not
 // the sub-task's if its processes slept at the time, and new content is not if they wrote nothing.
 // The mutex of its watch guards it.
-type alibi struct {
+type inference struct {
 	since   int64
 	timer   *time.Timer
 	last    activity
@@ -38,12 +38,12 @@ type alibi struct {
 	moved   string          // the path of the latest IN_MOVED_FROM
 }
 
-func (w *watch) newAlibi(since int64) *alibi {
-	a := &alibi{since: since, changed: map[string]bool{}}
+func (w *watch) newInference(since int64) *inference {
+	a := &inference{since: since, changed: map[string]bool{}}
 	a.timer = time.AfterFunc(sampleOften, func() {
 		w.mu.Lock()
 		defer w.mu.Unlock()
-		if w.alibi != a || !w.attended() {
+		if w.inference != a || !w.hasOpenSpan() {
 			return
 		}
 		start, wait := time.Now(), sampleOften
@@ -56,7 +56,7 @@ func (w *watch) newAlibi(since int64) *alibi {
 	return a
 }
 
-func (a *alibi) note(path string, ev event, foreign map[string]string) {
+func (a *inference) note(path string, ev event, foreign map[string]string) {
 	if len(a.changed) >= maxDirty {
 		return
 	}
@@ -78,7 +78,7 @@ func (a *alibi) note(path string, ev event, foreign map[string]string) {
 
 // judge compares the sub-task's activity with the last sample, and attributes the changes in between.
 func (w *watch) judge() {
-	a := w.alibi
+	a := w.inference
 	w.drain()
 	if slices.ContainsFunc(w.spans, (*span).busy) {
 		return

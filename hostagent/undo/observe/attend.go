@@ -13,49 +13,49 @@ func (w *watch) listen() {
 		return
 	}
 	for range w.wake {
-		if conn.Read(func(uintptr) bool { return !w.hear() }) != nil {
+		if conn.Read(func(uintptr) bool { return !w.readIfOpen() }) != nil {
 			return
 		}
 	}
 }
 
-// hear reads the events if a window is open, and reports whether one is.
-func (w *watch) hear() bool {
+// readIfOpen reads the events if a window is open, and reports whether one is.
+func (w *watch) readIfOpen() bool {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	if !w.attended() {
+	if !w.hasOpenSpan() {
 		return false
 	}
 	if w.drain() {
 		for _, s := range w.spans {
 			s.visit.check()
-			s.window.hurry()
+			s.window.reportSoon()
 		}
 	}
 	return true
 }
 
-func (w *watch) attended() bool {
+func (w *watch) hasOpenSpan() bool {
 	w.spans = slices.DeleteFunc(w.spans, func(s *span) bool { return s.ended.Load() })
 	return len(w.spans) > 0
 }
 
-// attend identifies the writers of events until the span ends. That is worth an effort only if its
+// addSpan identifies the writers of events until the span ends. That is worth an effort only if its
 // changes can be restorable.
-func (w *watch) attend(s *span, restorable bool) {
+func (w *watch) addSpan(s *span, restorable bool) {
 	if w == nil {
 		return
 	}
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	if !w.attended() {
+	if !w.hasOpenSpan() {
 		w.stopIdentifying()
 		w.writers = writers{since: sinceBoot()}
 		clear(w.foreign)
 		if restorable && w.source == (fanotify{}) {
 			w.writers.lineage = openLineage()
 		} else if restorable {
-			w.alibi = w.newAlibi(w.writers.since)
+			w.inference = w.newInference(w.writers.since)
 		}
 	}
 	w.spans = append(w.spans, s)
@@ -72,28 +72,28 @@ func (w *watch) leave() {
 	}
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	if !w.attended() {
+	if !w.hasOpenSpan() {
 		w.stopIdentifying()
 	}
 }
 
 func (w *watch) stopIdentifying() {
-	if w.alibi != nil {
-		w.alibi.timer.Stop()
+	if w.inference != nil {
+		w.inference.timer.Stop()
 	}
 	w.writers.lineage.close()
-	w.writers.lineage, w.alibi = nil, nil
+	w.writers.lineage, w.inference = nil, nil
 }
 
-// foreigners returns the paths that other processes changed since the first open window began.
-func (w *watch) foreigners() map[string]string {
+// foreignChanges returns the paths that other processes changed since the first open window began.
+func (w *watch) foreignChanges() map[string]string {
 	if w == nil {
 		return nil
 	}
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	w.drain()
-	if w.alibi != nil && w.alibi.last.program && len(w.alibi.changed) > 0 {
+	if w.inference != nil && w.inference.last.program && len(w.inference.changed) > 0 {
 		w.judge()
 	}
 	return maps.Clone(w.foreign)

@@ -103,8 +103,8 @@ func TestLockOnRootDirectoryAffectsOnlyFilesThatOthersCanWrite(t *testing.T) {
 	lockRootDirectory(t, w.spans[0].visit)
 	r.sh("echo 2 | tee own open new")
 	r.expect(w.End(), map[string]string{"own": "", "new": "", "open": overlapped})
-	if doubts := w.Doubts(); doubts != (Doubts{}) {
-		t.Errorf("got %+v, expected no doubt about accounts and packages", doubts)
+	if uncertainty := w.Uncertainty(); uncertainty != (Uncertainty{}) {
+		t.Errorf("got %+v, expected no doubt about accounts and packages", uncertainty)
 	}
 }
 

@@ -167,9 +167,9 @@ func (t *tree) trim() {
 	}
 }
 
-// restock reads the content that is missing, before a window opens: that of the files which changed
+// readMissing reads the content that is missing, before a window opens: that of the files which changed
 // during the last one, and that for which there is room again.
-func (t *tree) restock() {
+func (t *tree) readMissing() {
 	if t.trimmed {
 		t.trimmed, t.trimmedAt = false, t.fileBytes
 		debug.FreeOSMemory() // what was read and then forgotten

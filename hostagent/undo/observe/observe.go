@@ -174,8 +174,8 @@ func (w *Window) collect(last bool) (found []resource.Observation, news bool) {
 	return found, news
 }
 
-// hurry makes the next report early, because something changed.
-func (w *Window) hurry() {
+// reportSoon makes the next report early, because something changed.
+func (w *Window) reportSoon() {
 	if !w.mu.TryLock() {
 		w.missed.Store(true)
 		return

@@ -48,8 +48,8 @@ func removable(path string) bool {
 	return false
 }
 
-// offLimits reports whether the tracked directory itself must not be touched now.
-func (t *tree) offLimits() bool {
+// mustNotTouch reports whether the tracked directory itself must not be touched now.
+func (t *tree) mustNotTouch() bool {
 	return t.concurrent && (removable(t.dir) || t.root != "" && removable(t.root))
 }
 

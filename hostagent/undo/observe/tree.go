@@ -50,7 +50,7 @@ type tree struct {
 
 	used, fixed int             // memory, see entry.cost
 	largest     int             // the size of compressed content up to which it is kept
-	trimmed     bool            // since the last restock
+	trimmed     bool            // since the last readMissing
 	fileBytes   int64           // of the files whose content could be kept
 	trimmedAt   int64           // fileBytes after the last trim
 	buf         []byte          // see packer
@@ -59,7 +59,7 @@ type tree struct {
 
 // span is what a Window knows of one tree. Only the holder of the tree uses the fields after ended.
 type span struct {
-	doubts atomic.Pointer[Doubts]
+	uncertainty atomic.Pointer[Uncertainty]
 
 	tree   *tree
 	window *Window
@@ -127,7 +127,7 @@ func (t *tree) warm() {
 	case t.busy <- struct{}{}:
 		t.start(func() {
 			t.concurrent = true
-			if t.offLimits() {
+			if t.mustNotTouch() {
 				return
 			}
 			t.prepare()
@@ -154,7 +154,7 @@ func (t *tree) begin(s *span) {
 	overlap := s.visit.check()
 	alone := overlap.all == ""
 	t.concurrent = !alone
-	if t.offLimits() {
+	if t.mustNotTouch() {
 		s.skipped = true
 		return
 	}
@@ -166,10 +166,10 @@ func (t *tree) begin(s *span) {
 	}
 	t.refresh(s.window.task.NoFastPaths || t.stale())
 	if len(t.spans) == 0 {
-		t.restock()
+		t.readMissing()
 	}
 	t.spans = append(t.spans, s)
-	t.watch.attend(s, alone && (t.fileBytes > 0 || t.entries[t.root] != nil && t.entries[t.root].mutable))
+	t.watch.addSpan(s, alone && (t.fileBytes > 0 || t.entries[t.root] != nil && t.entries[t.root].mutable))
 }
 
 // collect returns the changes of a span so far, and whether anything was read since the last call.
@@ -184,19 +184,19 @@ func (t *tree) collect(s *span, last bool) ([]resource.Observation, bool) {
 		}()
 	}
 	t.concurrent = !last || s.visit.check().all != ""
-	if !t.offLimits() {
+	if !t.mustNotTouch() {
 		t.prepare()
 		t.refresh(last && s.window.task.NoFastPaths)
 	}
 	overlap, news := s.visit.check(), s.news
 	s.news = false
 	if last {
-		s.doubts.Store(doubtsOf(overlap.all, t.watch.foreigners()))
+		s.uncertainty.Store(uncertaintyOf(overlap.all, t.watch.foreignChanges()))
 	}
 	if len(s.before) == 0 || !last && !news {
 		return nil, false
 	}
-	return t.difference(s, overlap, t.watch.foreigners()), news
+	return t.difference(s, overlap, t.watch.foreignChanges()), news
 }
 
 // prepare comes before refresh. It finds the tracked directory, and starts to watch it.

@@ -36,17 +36,17 @@ type watch struct {
 	release func()
 	wake    chan struct{} // has a value after a window began
 
-	mu      sync.Mutex // guards what follows
-	fd      int        // -1 after close
-	buf     []byte
-	paths   map[string]string // by key
-	keys    map[string]string // by path
-	dirty   map[string]bool   // true: a directory there may be another one
-	lost    bool
-	spans   []*span
-	writers writers
-	alibi   *alibi            // nil if events name their writers
-	foreign map[string]string // by path, see writers.foreign; "/" stands for all
+	mu        sync.Mutex // guards what follows
+	fd        int        // -1 after close
+	buf       []byte
+	paths     map[string]string // by key
+	keys      map[string]string // by path
+	dirty     map[string]bool   // true: a directory there may be another one
+	lost      bool
+	spans     []*span
+	writers   writers
+	inference *inference        // nil if events name their writers
+	foreign   map[string]string // by path, see writers.foreign; "/" stands for all
 }
 
 // newWatch returns nil if root cannot be watched. crowded says that other observers have taken
@@ -97,7 +97,7 @@ func (w *watch) close() {
 
 // drain reads the queued events and reports whether there were any.
 func (w *watch) drain() (some bool) {
-	identify := w.attended()
+	identify := w.hasOpenSpan()
 	for range maxDirty / 32 { // a writer may be faster than we are
 		n, err := unix.Read(w.fd, w.buf)
 		if errors.Is(err, unix.EINTR) {
@@ -145,8 +145,8 @@ func (w *watch) note(ev event, identify bool) {
 	}
 	switch {
 	case !identify:
-	case w.alibi != nil:
-		w.alibi.note(path, ev, w.foreign)
+	case w.inference != nil:
+		w.inference.note(path, ev, w.foreign)
 	case ev.pid >= 0:
 		if who, ok := w.writers.foreign(ev.pid, ev.pidfd); ok {
 			w.blame(path, who)

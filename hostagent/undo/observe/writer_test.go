@@ -12,8 +12,8 @@ import (
 	"volant/internal/testkit/testwait"
 )
 
-// stranger starts a shell that does not descend from this process. The result runs a line in it.
-func (r *rig) stranger() func(line string) {
+// unrelatedShell starts a shell that does not descend from this process. The result runs a line in it.
+func (r *rig) unrelatedShell() func(line string) {
 	commands, in, err := os.Pipe()
 	r.must(err)
 	answers, out, err := os.Pipe()
@@ -50,10 +50,10 @@ func (r *rig) beginIdentifying() (*Window, *watch) {
 
 func TestChangesOfOtherProcessesAreUnrestorable(t *testing.T) {
 	r := newRig(t, "echo 1 > ours; echo 1 > theirs; echo 1 > both")
-	stranger := r.stranger()
+	unrelatedShell := r.unrelatedShell()
 	w, _ := r.beginIdentifying()
 	r.sh("sed -i s/1/2/ ours both")
-	stranger("echo 2 > theirs; echo 3 >> both")
+	unrelatedShell("echo 2 > theirs; echo 3 >> both")
 	r.sh("mkfifo ../out/done; ( (sleep 0.02; echo 2 > orphan; echo > ../out/done) & ); cat ../out/done")
 	const other = `changed by another process ("sh")`
 	r.expect(w.End(), map[string]string{"ours": "", "orphan": "", "theirs": other, "both": other})
@@ -62,12 +62,12 @@ func TestChangesOfOtherProcessesAreUnrestorable(t *testing.T) {
 
 func TestWritersAreIdentifiedAfterTheirExit(t *testing.T) {
 	r := newRig(t, "echo 1 > ours; echo 1 > theirs")
-	stranger := r.stranger()
+	unrelatedShell := r.unrelatedShell()
 	w, watch := r.beginIdentifying()
 	watch.mu.Lock() // no event is read before the writers are gone
 	known := watch.writers.lineage != nil
 	r.sh("sed -i s/1/2/ ours; true")
-	stranger("sh -c 'sed -i s/1/2/ theirs; mkdir d; touch d/e'")
+	unrelatedShell("sh -c 'sed -i s/1/2/ theirs; mkdir d; touch d/e'")
 	watch.mu.Unlock()
 	found := w.End()
 	if !known {
@@ -84,7 +84,7 @@ func TestChangesWhileTheTaskWritesNothingAreUnrestorable(t *testing.T) {
 	} {
 		r := newRig(t, "echo 1 | tee ours theirs gone; mkfifo ../out/fifo")
 		r.useWatch("inotify")
-		stranger, w := r.stranger(), r.begin()
+		unrelatedShell, w := r.unrelatedShell(), r.begin()
 		watch := w.spans[0].tree.watch
 		task := exec.CommandContext(t.Context(), "sh", "-c", "sed -i s/1/2/ ours; touch ../out/waits; "+wait+"; cp ours late")
 		task.Dir = r.dir
@@ -93,17 +93,17 @@ func TestChangesWhileTheTaskWritesNothingAreUnrestorable(t *testing.T) {
 			_, err := os.Stat(r.dir + "/../out/waits")
 			watch.mu.Lock()
 			defer watch.mu.Unlock()
-			now, ok := sampleActivity(watch.alibi.since)
-			return err == nil && ok && now.writes == watch.alibi.last.writes && len(watch.alibi.changed) == 0 && (want["gone"] == "" || now == watch.alibi.last)
+			now, ok := sampleActivity(watch.inference.since)
+			return err == nil && ok && now.writes == watch.inference.last.writes && len(watch.inference.changed) == 0 && (want["gone"] == "" || now == watch.inference.last)
 		}
 		testwait.Until(t, "a sample of the waiting task", sampled)
-		stranger("sed -i s/1/2/ theirs; echo 2 > new")
+		unrelatedShell("sed -i s/1/2/ theirs; echo 2 > new")
 		if want["gone"] != "" {
-			stranger("rm gone")
+			unrelatedShell("rm gone")
 		}
-		watch.foreigners() // reads the events
+		watch.foreignChanges() // reads the events
 		testwait.Until(t, "the changes to be attributed", sampled)
-		stranger("touch ../out/open; echo 1<> ../out/fifo")
+		unrelatedShell("touch ../out/open; echo 1<> ../out/fifo")
 		r.must(task.Wait())
 		r.expect(w.End(), want)
 	}

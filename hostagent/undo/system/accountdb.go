@@ -131,8 +131,8 @@ func readAccount(content io.Writer, state func(database) resource.State) (resour
 // editing serializes this process's edits, which its lock on lockFile does not.
 var editing sync.Mutex
 
-// lockPatience is that of lckpwdf(3).
-const lockPatience = 15 * time.Second
+// accountLockTimeout is that of lckpwdf(3).
+const accountLockTimeout = 15 * time.Second
 
 func lockAccounts(ctx context.Context) (unlock func(), err error) {
 	editing.Lock()
@@ -141,7 +141,7 @@ func lockAccounts(ctx context.Context) (unlock func(), err error) {
 		_ = f.Close()
 		editing.Unlock()
 	}
-	for deadline := time.Now().Add(lockPatience); err == nil; {
+	for deadline := time.Now().Add(accountLockTimeout); err == nil; {
 		if err = syscall.FcntlFlock(f.Fd(), syscall.F_SETLK, &syscall.Flock_t{Type: syscall.F_WRLCK}); err == nil {
 			return unlock, nil
 		}

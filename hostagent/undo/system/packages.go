@@ -180,11 +180,11 @@ func dependents(stderr string) string {
 	return strings.Join(lines[:min(len(lines), 3)], "; ")
 }
 
-// dpkgPatience is how long another package manager may hold the lock, as in the apt module.
-const dpkgPatience = time.Minute
+// dpkgLockTimeout is how long another package manager may hold the lock, as in the apt module.
+const dpkgLockTimeout = time.Minute
 
 func dpkg(ctx context.Context, action string, names []string) error {
-	for deadline := time.Now().Add(dpkgPatience); len(names) > 0; {
+	for deadline := time.Now().Add(dpkgLockTimeout); len(names) > 0; {
 		err := act(ctx, append([]string{"dpkg", action, "--"}, names...)...)
 		exit, ok := errors.AsType[*exitError](err)
 		if !ok || exit.code != 2 || !strings.Contains(exit.stderr, "locked by") || time.Now().After(deadline) {
