@@ -1,5 +1,5 @@
-// Package stage is what controller and agent share about files in transit:
-// blobs named by their BLAKE3 hash, staging directories and union manifests.
+// Package stage implements the file transfer formats that controller and agent share: blobs named by their
+// BLAKE3 hash, staging directories and union manifests.
 package stage
 
 import (

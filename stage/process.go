@@ -15,8 +15,8 @@ import (
 // BootID is the kernel's id of this boot; empty where there is none.
 func BootID() string { return platform.BootID() }
 
-// ProcessStart is the start time of a process in the kernel's ticks since
-// boot: with the pid it names a process for ever. Empty when there is none.
+// ProcessStart returns the start time of a process in clock ticks since boot. Together with the PID, it
+// identifies the process. It is empty if there is no such process.
 func ProcessStart(pid int) string {
 	if fields := processStat(pid); len(fields) >= 20 {
 		return fields[19]
@@ -24,14 +24,13 @@ func ProcessStart(pid int) string {
 	return ""
 }
 
-// Zombie tells whether a process has ended and its parent has not noticed yet.
+// Zombie reports whether a process has exited and has not been reaped yet.
 func Zombie(pid int) bool {
 	fields := processStat(pid)
 	return len(fields) > 0 && (fields[0] == "Z" || fields[0] == "X")
 }
 
-// processStat are the fields of /proc/PID/stat behind the name; none when there
-// is no such process.
+// processStat returns the fields of /proc/PID/stat after the name, or none if there is no such process.
 func processStat(pid int) []string {
 	f, err := os.Open(fmt.Sprintf("/proc/%d/stat", pid))
 	if err != nil {
@@ -46,7 +45,7 @@ func processStat(pid int) []string {
 	return strings.Fields(string(b)[strings.LastIndexByte(string(b), ')')+1:])
 }
 
-// Alive reports whether the process runs that had this start time.
+// Alive reports whether the process with this start time is still running.
 func Alive(pid int, start string) bool {
 	if pid <= 1 || start == "" || Zombie(pid) {
 		return false
@@ -54,9 +53,8 @@ func Alive(pid int, start string) bool {
 	if now := ProcessStart(pid); now != "" {
 		return now == start
 	}
-	// With hidepid /proc hides an agent from its own user, as it is not
-	// dumpable; that there is a process of that number is then all there is to
-	// know.
+	// With hidepid, /proc hides an agent from its own user, because it is not dumpable. Then only the
+	// existence of the PID can be checked.
 	err := unix.Kill(pid, 0)
 	return err == nil || errors.Is(err, unix.EPERM)
 }

@@ -17,7 +17,7 @@ import (
 	"volant/wire/outbound"
 )
 
-// joinCmd is what the command of `volant agent enrol` ends with.
+// joinCmd is the last step of the command that `volant agent enroll` prints.
 type joinCmd struct {
 	homeFlag
 	Proof   string         `help:"Send this file to the server's admit command: UTF-8 text of at most 12 KiB." placeholder:"FILE"`
@@ -49,7 +49,7 @@ func (c *joinCmd) timeout() time.Duration {
 	return joinWithin
 }
 
-// Run installs the agent without a port, and waits until the server has let it in.
+// Run installs the agent without a port, and waits until the server has admitted it.
 func (c *joinCmd) Run() error {
 	text, err := io.ReadAll(io.LimitReader(os.Stdin, maxJoin))
 	if err != nil {
@@ -99,7 +99,7 @@ func (c *joinCmd) Run() error {
 	}
 	_ = os.Remove(h.Path(home.JoinedFile)) // of an earlier call
 	e := home.Enrolment{Local: true, Listen: "none", Restart: true}
-	if s := h.Serving(); s != nil && s.Port != 0 { // others reach it, and go on doing so
+	if s := h.Serving(); s != nil && s.Port != 0 { // controllers still connect to it directly
 		e.Listen = s.Listen
 	}
 	ctx, cancel := context.WithTimeout(interrupted, enrolTimeout)
@@ -134,8 +134,8 @@ func (c *joinCmd) readProof() (string, error) {
 	return string(text), outbound.CheckProof(string(text))
 }
 
-// addCall has the agent call the server of a controller that came over SSH. It reports
-// whether the agent has to start again for that.
+// addCall makes the agent call the server of a controller that connected over SSH. It reports whether the
+// agent must restart for that.
 func addCall(h home.Home, req *enrol.Request) (again bool, err error) {
 	if len(req.Call) == 0 {
 		return false, nil
@@ -153,5 +153,5 @@ func addCall(h home.Home, req *enrol.Request) (again bool, err error) {
 	if err != nil {
 		return false, err
 	}
-	return len(before) == 0, h.AddCall(call) // an agent that calls somebody sees the change
+	return len(before) == 0, h.AddCall(call) // an agent that already calls a server sees the change
 }

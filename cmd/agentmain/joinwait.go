@@ -19,14 +19,14 @@ const (
 	exitTimeout   = 124 // as timeout(1)
 )
 
-// exitError ends the program with another code than 1.
+// exitError ends the program with an exit code other than 1.
 type exitError struct {
 	error
 	code int
 }
 
-// await follows what the agent writes down until the host is enrolled and, with --wait, configured.
-// The agent has the only connection, and restores it when it is lost.
+// await polls the agent's status files until the host is enrolled and, with --wait, configured. The agent has
+// the only connection, and restores it when it is lost.
 func (c *joinCmd) await(ctx context.Context, h home.Home, call home.Call) error {
 	ctx, cancel := context.WithTimeout(ctx, c.timeout())
 	defer cancel()
@@ -89,7 +89,7 @@ func describe(p outbound.Progress) string {
 	return strings.TrimSpace("Waiting for " + cmp.Or(p.Job, "the server") + ". " + p.Why)
 }
 
-// unanswered says why the host is not enrolled in time.
+// unanswered explains why the host was not enrolled in time.
 func unanswered(h home.Home, call home.Call) error {
 	if j := h.Joined(call.Relay); j != nil {
 		return errors.New("the server has not accepted this host yet, and the agent keeps retrying: " + j.Refused)

@@ -1,16 +1,16 @@
-// Package agentmain is the program volant-agent, the agent on a managed host. Command
-// volant has it, too, and is it where its file has that name.
+// Package agentmain implements volant-agent, the agent on a managed host. The volant command includes it too,
+// and acts as the agent when it is started under that name.
 //
-//	volant-agent enrol      read a controller's wishes on stdin (package bootstrap/enrol), see that an agent serves it
-//	volant-agent bridge     pass a controller's datagrams on from an SSH session
+//	volant-agent enroll     read a controller's request on stdin (package bootstrap/enrol) and make sure that an agent serves it
+//	volant-agent bridge     forward a controller's datagrams from an SSH session
 //	volant-agent serve      run the agent of a home until SIGTERM
-//	volant-agent worker     speak frames on stdin and stdout, as another user's helper of an agent
+//	volant-agent worker     run sub-tasks for an agent as another user, with frames on stdin and stdout
 //	volant-agent install    put this binary into a home and start it
-//	volant-agent status     what serves, whom, since when
+//	volant-agent status     show the running agent, its controllers and its start time
 //	volant-agent keys       list or revoke the controllers an agent serves
 //	volant-agent uninstall  end the agent and remove everything
 //	volant-agent drop-undo  remove undo data
-//	volant-agent version    release and protocol of this binary
+//	volant-agent version    show the release and protocol of this binary
 package agentmain
 
 import (
@@ -55,9 +55,9 @@ type cli struct {
 // Name is the program's name.
 const Name = "volant-agent"
 
-// Called tells whether a program that was started by this name is to be the agent. On
-// a host its file is volant-agent-DIGEST, .new.PID while it arrives (package bootstrap),
-// and worker-DIGEST in the home of another user (package hostagent/become).
+// Called reports whether a program that was started under this name acts as the agent. On a host its file is
+// volant-agent-DIGEST, .new.PID during the upload (package bootstrap), and worker-DIGEST in the home of
+// another user (package hostagent/become).
 func Called(argv0 string) bool {
 	name := filepath.Base(argv0)
 	return name == Name || slices.ContainsFunc([]string{Name + "-", ".new.", "worker-"}, func(prefix string) bool { return strings.HasPrefix(name, prefix) })
@@ -68,7 +68,7 @@ type Options struct {
 	Runner func() subtask.Runner // what runs modules; nil for the real one
 }
 
-// Main is the program. It returns when all went well and ends the process otherwise.
+// Main runs the program. It returns on success and exits the process on failure.
 func Main(args []string, opt Options) {
 	makeRunner = opt.Runner
 	private.Keep()

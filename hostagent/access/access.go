@@ -1,17 +1,16 @@
-// Package access tells whether a controller that logged in over SSH once still
-// could. It reads the files of the host that decide over logins to an account:
-// sshd's settings, authorized keys, the account itself, PAM's rules.
+// Package access checks whether a controller that once logged in over SSH could still log in. It reads the
+// host's files that control logins to an account: sshd's settings, authorized keys, the account itself and
+// PAM's rules.
 //
-//	Watch.Host  what the files say now; they are read again only after a change
-//	Host.Login  what a login rested on, kept beside the controller's key
+//	Watch.Host  the current state of the files; they are read again only after a change
+//	Host.Login  what allowed a login, stored with the controller's key
 //	Host.Ended  whether that controller has to log in again, and why
 package access
 
 import "time"
 
-// Again is how long a login is valid where no file tells that the access has ended: where a
-// certificate, a command or a directory service allowed it, or where settings are not
-// readable.
+// Again is how long a login is valid if no file would show that access has ended: when a certificate, a
+// command or a directory service allowed it, or when the settings are not readable.
 const Again = 24 * time.Hour
 
 // Account is the account that controllers log in to.
@@ -54,12 +53,12 @@ func (h *Host) Login(key string) Login {
 	return Login{Proof: h.All, Rules: h.Rules}
 }
 
-// Ended tells why a controller has to log in again, and is empty while it need not. login
-// is the time of its last login and l what allowed it (nil: the agent of then did not
-// record it). up is when the link in question was accepted; zero stands for a new link.
+// Ended returns why a controller has to log in again, or "" if it need not. login is the time of its last
+// login and l is what allowed it (nil if an older agent did not record that). up is when the link was
+// accepted; zero stands for a new link.
 //
-// As with ssh, changed rules apply to new connections only: a playbook may change how its
-// own host is logged in to. Only the removal of the key ends a link that is up.
+// As with ssh, changed rules apply to new connections only: a playbook may change the login settings of its
+// own host. Only the removal of the key ends an open link.
 func (h *Host) Ended(l *Login, login, up, now time.Time) string {
 	fresh := up.IsZero() || now.Sub(up) > Again // a link that stays up is checked like a new one each day
 	old := now.Sub(login).Abs() > Again         // a login in the future was before the clock was set

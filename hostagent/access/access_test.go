@@ -6,7 +6,7 @@ import (
 	"time"
 )
 
-// TestEnded is the rule: who has to log in again, and why.
+// TestEnded checks which controllers have to log in again, and the reason.
 func TestEnded(t *testing.T) {
 	now := time.Date(2026, 5, 4, 12, 0, 0, 0, time.UTC)
 	const mine = "SHA256:mine"

@@ -47,7 +47,7 @@ func stampOf(path string) stamp {
 	return stamp{ID: fileid.OfStat(&st), mode: st.Mode, uid: st.Uid}
 }
 
-// owned is the stamp with owner and mode alone.
+// owned returns the stamp with only the owner and mode.
 func (s stamp) owned() stamp {
 	s.ID = fileid.ID{Ino: s.Ino}
 	return s
@@ -87,8 +87,8 @@ func (f *files) look(path string) stamp {
 	return s
 }
 
-// read returns the file's text. Where that cannot be read, whole is false and the
-// text is one that changes with the file. A file that is not there is empty.
+// read returns the file's text. If the file cannot be read, whole is false and the text is a placeholder that
+// changes with the file. A missing file is empty.
 func (f *files) read(path string) (text string, whole bool) {
 	if len(f.seen) >= maxFiles {
 		return "", false
@@ -110,8 +110,8 @@ func (f *files) read(path string) (text string, whole bool) {
 		s.Dev, s.Ino, s.Size, s.Mtime, s.Ctime, s.mode, s.uid, s.err), false
 }
 
-// list returns the files that a pattern names, in order, and sees it when there
-// are others.
+// list returns the files that match a pattern, in order. It stamps their directories, so that added and
+// removed files are noticed.
 func (f *files) list(pattern string) []string {
 	dir := pattern
 	for strings.ContainsAny(dir, "*?[") {

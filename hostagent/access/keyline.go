@@ -15,8 +15,8 @@ type keyLine struct {
 	expires     time.Time
 }
 
-// parseKey reads a line of authorized keys: perhaps options, the kind of key, the
-// key, perhaps a comment.
+// parseKey parses a line of authorized keys: options, key type, key and comment. The options and the comment
+// may be absent.
 func parseKey(line string) (k keyLine, ok bool) {
 	if k.fingerprint = fingerprint(line); k.fingerprint != "" {
 		return k, true
@@ -37,7 +37,7 @@ func parseKey(line string) (k keyLine, ok bool) {
 	return k, true
 }
 
-// fingerprint is that of the key that text begins with; "" where it does not.
+// fingerprint returns the fingerprint of the key at the start of text, or "" if there is none.
 func fingerprint(text string) string {
 	f := strings.Fields(text)
 	if len(f) < 2 {

@@ -21,7 +21,7 @@ var defaultKeys = []string{".ssh/authorized_keys", ".ssh/authorized_keys2"}
 // maxInclude bounds how deep settings include others, as sshd does.
 const maxInclude = 16
 
-// sshd is what its settings say about one account.
+// sshd holds the settings of sshd that apply to one account.
 type sshd struct {
 	files   *files
 	account Account
@@ -126,7 +126,7 @@ func (s *sshd) set(keyword string, values []string, in scope) {
 	}
 }
 
-// match is the scope of what follows a Match.
+// match returns the scope of the lines that follow a Match.
 func (s *sshd) match(criteria []string) scope {
 	switch {
 	case len(criteria) == 1 && strings.EqualFold(criteria[0], "all"):

@@ -24,8 +24,8 @@ type Watch struct {
 // NewWatch makes a Watch. It reads nothing yet.
 func NewWatch(a Account) *Watch { return &Watch{account: a} }
 
-// Host is what the files say now. It reads those that have changed. The caller must not
-// change the answer.
+// Host returns the current state of the files. It reads those that have changed. The caller must not modify
+// the result.
 func (w *Watch) Host(now time.Time) *Host {
 	if w.host == nil || !now.Before(w.host.until) || w.files.changed() {
 		w.files = newFiles(w.account.root)

@@ -74,8 +74,8 @@ func newTree(t *testing.T, mine string) tree {
 	return r
 }
 
-// TestChanges: one change of the host's files after a login, and whether that
-// ends the access of who came by a key, and of who came in an unknown way.
+// TestChanges makes one change to the host's files after a login. It checks whether that ends the access of a
+// login with a known key, and of one with an unknown method.
 func TestChanges(t *testing.T) {
 	mine, key := newKey(t)
 	added, _ := newKey(t)
@@ -137,7 +137,7 @@ func TestChanges(t *testing.T) {
 	}
 }
 
-// TestHidden: where the files do not tell everything, that is known.
+// TestHidden expects a reason wherever the files alone do not decide access.
 func TestHidden(t *testing.T) {
 	mine, key := newKey(t)
 	for name, c := range map[string]struct {
@@ -207,7 +207,7 @@ func TestReadAgain(t *testing.T) {
 	}
 }
 
-// TestFingerprints: they are those of ssh-keygen.
+// TestFingerprints compares the fingerprints with those of ssh-keygen.
 func TestFingerprints(t *testing.T) {
 	if _, err := exec.LookPath("ssh-keygen"); err != nil {
 		t.Skip("ssh-keygen is not installed")

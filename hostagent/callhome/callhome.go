@@ -1,5 +1,5 @@
-// Package callhome keeps a connection from an agent to each server that it calls, for hosts
-// that nobody can reach. Links of controllers come through it; see wire/outbound.
+// Package callhome keeps an outbound connection from an agent to each of its servers, for hosts that accept
+// no inbound connections. It carries the links of controllers; see wire/outbound.
 package callhome
 
 import (
@@ -25,14 +25,13 @@ type Caller struct {
 	// Serve serves the links that come over one stream, and closes it.
 	Serve func(context.Context, io.ReadWriteCloser)
 	Log   *slog.Logger
-	// Steady leaves out the watch for changes of the servers to call: the kernel allows a user
-	// only some 100 of them, and simulated agents are more.
+	// Steady disables the inotify watch on the list of servers. The kernel allows a user only about 100
+	// instances, and a simulation has more agents than that.
 	Steady bool
 }
 
-// Times of calls. Many agents lose a server at the same moment. They must not come back at
-// the same moment, nor in step with each other later, so each pause is a random part of its
-// bound.
+// Timing of calls. Many agents lose a server at the same moment. They must not reconnect at the same moment
+// or stay synchronized later, so each pause is a random fraction of its bound.
 const (
 	firstPause  = time.Second
 	longPause   = 30 * time.Second // between attempts, at most
@@ -80,9 +79,9 @@ func (c *Caller) Run(ctx context.Context) {
 	}
 }
 
-// keep calls one server again and again.
+// keep connects to one server, and reconnects whenever the connection ends.
 func (c *Caller) keep(ctx context.Context, s home.Call) {
-	tcp := false // UDP was no use
+	tcp := false // UDP failed
 	for try := 0; ; try++ {
 		begun := time.Now()
 		conn, err := c.dial(ctx, s, tcp)
@@ -109,7 +108,7 @@ func (c *Caller) keep(ctx context.Context, s home.Call) {
 	}
 }
 
-// pause is how long to wait after a connection ended, or none came about.
+// pause returns how long to wait after a connection ended or failed.
 func pause(try int, err error) time.Duration {
 	most := min(firstPause<<min(try, 10), longPause)
 	var closed *session.ClosedError
@@ -161,7 +160,7 @@ func (c *Caller) hold(ctx context.Context, s home.Call, conn session.Conn) error
 	work.Go(func() { c.renew(ctx, s) })                     // ends with ctx
 	work.Go(func() { c.follow(ctx, conn, s.Addresses[0]) }) // as above
 	work.Go(func() { sendHeartbeats(ctx, beats) })          // as above
-	work.Go(func() { c.followKeys(s, nonce, beats) })       // ends when beat resets the stream
+	work.Go(func() { c.followKeys(s, nonce, beats) })       // ends when sendHeartbeats resets the stream
 	links := make(chan struct{}, maxLinks)
 	for {
 		stream, err := conn.AcceptStream(ctx)
@@ -180,8 +179,8 @@ func (c *Caller) hold(ctx context.Context, s home.Call, conn session.Conn) error
 	}
 }
 
-// follow ends the connection when packets to the server leave from another address than
-// before, so that the next one begins at once.
+// follow closes the connection when the source address of packets to the server changes, so that the agent
+// reconnects at once.
 func (c *Caller) follow(ctx context.Context, conn session.Conn, server string) {
 	if c.Steady {
 		return
@@ -203,7 +202,7 @@ func (c *Caller) follow(ctx context.Context, conn session.Conn, server string) {
 	}
 }
 
-// note writes down an answer, if it is another one than before.
+// note saves the server's answer if it differs from the previous one.
 func (c *Caller) note(s home.Call, w outbound.Welcome) {
 	if j := c.Home.Joined(s.Relay); j != nil && j.Name == w.Name && j.Refused == w.Refused {
 		return
@@ -213,7 +212,7 @@ func (c *Caller) note(s home.Call, w outbound.Welcome) {
 	}
 }
 
-// noteFailure writes down why the server cannot be reached, until it has answered once.
+// noteFailure saves why the server cannot be reached, until it has answered once.
 func (c *Caller) noteFailure(s home.Call, err error) {
 	if c.Home.Joined(s.Relay) != nil {
 		return
@@ -224,7 +223,7 @@ func (c *Caller) noteFailure(s home.Call, err error) {
 	}
 }
 
-// greet says who calls, on a stream that then carries the heartbeats.
+// greet identifies the agent to the server, on a stream that then carries the heartbeats.
 func greet(ctx context.Context, conn session.Conn, hello outbound.Hello) (w outbound.Welcome, stream session.Stream, err error) {
 	ctx, cancel := context.WithTimeout(ctx, outbound.AnswerWithin)
 	defer cancel()
@@ -240,8 +239,8 @@ func greet(ctx context.Context, conn session.Conn, hello outbound.Hello) (w outb
 	return w, stream, err
 }
 
-// sendHeartbeats sends heartbeats until ctx ends. Their intervals vary, so that agents which a run has
-// brought into step fall out of it again.
+// sendHeartbeats sends heartbeats until ctx ends. The intervals vary, so that agents that a run has
+// synchronized drift apart again.
 func sendHeartbeats(ctx context.Context, stream session.Stream) {
 	context.AfterFunc(ctx, stream.Reset)
 	for {
@@ -256,7 +255,7 @@ func sendHeartbeats(ctx context.Context, stream session.Stream) {
 	}
 }
 
-// renew keeps up the leases of the server's controllers.
+// renew renews the leases of the server's controllers.
 func (c *Caller) renew(ctx context.Context, s home.Call) {
 	for {
 		if err := c.Home.Renew(s); err != nil {

@@ -10,8 +10,8 @@ import (
 	"volant/wire/session"
 )
 
-// TestPause: agents that lose a server at the same moment come back spread over a time, and
-// nobody waits longer than the server may take for all to be back.
+// TestPause expects agents that lose a server at the same moment to reconnect at evenly spread times, within
+// a bound.
 func TestPause(t *testing.T) {
 	const agents = 10_000
 	for _, tc := range []struct {

@@ -14,7 +14,7 @@ import (
 
 const (
 	dialWithin = 15 * time.Second
-	tcpAfter   = time.Second // once UDP was no use
+	tcpAfter   = time.Second // after UDP has failed
 )
 
 // proxied is a connection through a proxy.
@@ -23,10 +23,9 @@ type proxied struct {
 	proxy string // host:port
 }
 
-// dial connects to the server over UDP, and where tcp is set also over TCP with TLS: a server
-// that many agents call at once should not have twice the work with them. A proxy is tried
-// beside both, since a host may have one that the server does not need. Names are looked up
-// each time, since servers move.
+// dial connects to the server over UDP, and over TCP with TLS only if tcp is set, so that many agents that
+// call at once do not double the server's work. A proxy is tried in parallel, since a host may have one that
+// is not needed for this server. Names are looked up each time, since addresses change.
 func (c *Caller) dial(ctx context.Context, s home.Call, tcp bool) (session.Conn, error) {
 	ctx, cancel := context.WithTimeout(ctx, dialWithin)
 	defer cancel()

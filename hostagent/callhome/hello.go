@@ -8,10 +8,10 @@ import (
 	"volant/wire/outbound"
 )
 
-// maxName bounds what is said of a host.
+// maxName bounds the texts that describe a host.
 const maxName = 253
 
-// Hello is what this host says of itself.
+// Hello returns the description of this host for a server.
 func Hello(release string) outbound.Hello {
 	name, err := os.Hostname()
 	if err != nil || name == "" {

@@ -12,8 +12,8 @@ import (
 // settle is how long a network needs to come up after the first sign of it.
 const settle = 500 * time.Millisecond
 
-// networkChanges tells when an address or a route of this host has changed, until ctx ends: a laptop
-// was taken to another network. Without netlink it never does, and timeouts tell.
+// networkChanges signals each change of an address or a route of this host until ctx ends, as when a laptop
+// joins another network. Without netlink it never signals, and timeouts detect the change.
 func networkChanges(ctx context.Context) <-chan struct{} {
 	out := make(chan struct{}, 1)
 	fd, err := unix.Socket(unix.AF_NETLINK, unix.SOCK_RAW|unix.SOCK_CLOEXEC|unix.SOCK_NONBLOCK, unix.NETLINK_ROUTE)
@@ -47,7 +47,7 @@ func networkChanges(ctx context.Context) <-chan struct{} {
 	return out
 }
 
-// source is the address that packets to another one leave from. None is sent.
+// source returns the local address of packets to a remote address. It sends no packet.
 func source(to string) string {
 	c, err := net.Dial("udp", to) //nolint:noctx // it only asks the kernel
 	if err != nil {

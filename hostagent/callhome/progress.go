@@ -9,8 +9,8 @@ import (
 	"volant/wire/session"
 )
 
-// followProgress writes down for `volant-agent join --wait` how far the host's jobs are. It ends
-// with them, with the connection, with ctx, or after the timeout.
+// followProgress saves the progress of the host's jobs for `volant-agent join --wait`. It returns when the
+// jobs, the connection or ctx end, or after the timeout.
 func (c *Caller) followProgress(ctx context.Context, conn session.Conn, s home.Call, w outbound.Welcome, timeout time.Duration) {
 	save := func(p outbound.Progress) {
 		if err := home.ProgressFile.Save(c.Home, s.Relay, p); err != nil {

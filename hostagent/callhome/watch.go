@@ -10,8 +10,8 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// watch tells when a file of a directory is written or replaced, until ctx ends. An agent
-// that has nothing to do takes no processor time, so the kernel is asked and not the file.
+// watch signals when a file in a directory is written or replaced, until ctx ends. It uses inotify instead of
+// polling, so that an idle agent takes no CPU time.
 func watch(ctx context.Context, dir, name string) (<-chan struct{}, error) {
 	fd, err := unix.InotifyInit1(unix.IN_CLOEXEC | unix.IN_NONBLOCK)
 	if err != nil {

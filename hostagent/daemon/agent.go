@@ -1,7 +1,6 @@
-// Package daemon serves controllers. A session is one run of one controller. Its
-// link is the connection that the controller has at the moment; sub-tasks go on when
-// it breaks. On each slot, a stream of the link, the agent pulls one sub-task after
-// another.
+// Package daemon is the agent's server: it accepts controllers and runs their sub-tasks. A session is one run
+// of one controller. Its link is the controller's current connection; sub-tasks continue when it breaks. On
+// each slot, a stream of the link, the agent pulls one sub-task after another.
 package daemon
 
 import (
@@ -125,9 +124,9 @@ func New(cfg Config) (*Agent, error) {
 	return a, nil
 }
 
-// refreshLogin runs the login shell's startup files before a sub-task, if their effect may have
-// changed. Little of that effect passes become, so there a change by an earlier task counts only
-// if it is to one of the usual files.
+// refreshLogin runs the login shell's startup files before a sub-task, if their effect may have changed.
+// Become discards most of that effect, so with become a change by an earlier task counts only if it is to one
+// of the usual files.
 func (a *Agent) refreshLogin(ctx context.Context, session string, task *wire.Task) {
 	var changes uint64
 	if task.Become == nil {
@@ -138,7 +137,7 @@ func (a *Agent) refreshLogin(ctx context.Context, session string, task *wire.Tas
 	}
 }
 
-// session returns the session of key, made if it is new, with l as its link.
+// session returns the session of key, with l as its link. It creates the session if needed.
 func (a *Agent) session(key sessionKey, w *wire.Welcome, l *link) (*agentSession, error) {
 	a.mu.Lock()
 	defer a.mu.Unlock()

@@ -15,26 +15,24 @@ import (
 )
 
 const (
-	// answerDelay is how long answers that were read ahead wait for others, to travel
-	// in one packet.
+	// answerDelay is how long answers that were read ahead wait for others, so that they share a packet.
 	answerDelay = 200 * time.Microsecond
 	// batchDelay replaces it if the controller has many hosts. batchSize is how many bytes of
 	// answers are then compressed together.
 	batchDelay = 100 * time.Millisecond
 	batchSize  = 8 << 10
-	// stopWithin is how long a sub-task waits for what is read ahead to end, which may hold
-	// the worker that it needs.
+	// stopWithin is how long a sub-task waits for reading ahead to stop, since that may hold the worker that
+	// it needs.
 	stopWithin = 50 * time.Millisecond
 	// readWithin bounds the work on one list. The controller uses no older answers.
 	readWithin = 5 * time.Second
 	// logWithin bounds how long the lines of one Used take.
 	logWithin = 5 * time.Second
-	// maxReadLists bounds the lists that a link remembers until the controller says what it
-	// used of them.
+	// maxReadLists bounds the lists that a link keeps until the controller reports which answers it used.
 	maxReadLists = 64
 )
 
-// readAhead is what a link reads before it is asked for.
+// readAhead holds the state of the sub-tasks that a link runs before they are requested.
 type readAhead struct {
 	mu      sync.Mutex // guards what follows
 	running map[*reading]struct{}
@@ -43,7 +41,7 @@ type readAhead struct {
 	logged  chan struct{} // closed when they are; nil: there are none
 }
 
-// reading is one list of guesses that is worked on.
+// reading is a list of guesses in progress.
 type reading struct {
 	cancel context.CancelFunc
 	done   chan struct{}
@@ -55,9 +53,8 @@ type readList struct {
 	tasks []*wire.Task
 }
 
-// readAhead answers the sub-tasks that will probably come next, after the result of m, up
-// to the first that would change something. None of it is journalled: what gets lost is
-// asked for again.
+// readAhead answers the sub-tasks that will probably follow m, up to the first that would change something.
+// Nothing is written to the journal: the controller requests a lost answer again.
 func (l *link) readAhead(ctx context.Context, t *subtask.Conversation, m *wire.Task) error {
 	if err := t.Flush(); err != nil {
 		return err
@@ -73,7 +70,7 @@ func (l *link) readAhead(ctx context.Context, t *subtask.Conversation, m *wire.T
 	}
 	ctx, end := l.ahead.begin(ctx)
 	defer end()
-	l.agent.busy.add(1) // else a command that a module runs may ask the agent to make way
+	l.agent.busy.add(1) // else a command that a module runs may ask the idle agent to exit
 	defer l.agent.busy.add(-1)
 	list := &readList{id: m.ID}
 	apart := detachedConversation()
@@ -143,10 +140,10 @@ func (a *answers) put() error {
 	return a.to.Put(m)
 }
 
-// noJournalHooks are the hooks of sub-tasks that no journal has.
+// noJournalHooks are the hooks of sub-tasks that are not written to a journal.
 var noJournalHooks = subtask.Hooks{Started: func() error { return nil }, Forked: func(int) {}}
 
-// detachedConversation is a conversation with nobody.
+// detachedConversation returns a conversation that receives nothing and discards what is sent.
 func detachedConversation() *subtask.Conversation {
 	return subtask.NewConversation(func() (wire.Message, error) { return nil, io.EOF }, frame.NewWriter(io.Discard))
 }
@@ -178,7 +175,7 @@ func (s *agentSession) readOnly(ctx context.Context, t *subtask.Conversation, ta
 	return body
 }
 
-// begin counts a list that is worked on, until end is called.
+// begin marks a list as in progress, until end is called.
 func (a *readAhead) begin(ctx context.Context) (_ context.Context, end func()) {
 	ctx, cancel := context.WithTimeout(ctx, readWithin)
 	r := &reading{cancel: cancel, done: make(chan struct{})}
@@ -197,7 +194,7 @@ func (a *readAhead) begin(ctx context.Context) (_ context.Context, end func()) {
 	}
 }
 
-// stop ends what is read ahead: a sub-task came, so the guesses were wrong.
+// stop cancels reading ahead: a sub-task has arrived, so the guesses were wrong.
 func (a *readAhead) stop() {
 	a.mu.Lock()
 	running := make([]*reading, 0, len(a.running))
@@ -233,8 +230,8 @@ func (a *readAhead) remember(list *readList, task *wire.Task) {
 	}
 }
 
-// used has the lines written into the host's log that the used answers stand for. They come
-// when the answers are used, not when they were read: the log shows what the play did.
+// used writes the host's log lines for the answers that the controller used. They are written on use, not
+// when the answers were read, so that the log shows what the play did.
 func (a *readAhead) used(l *link, m *wire.Used) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
@@ -247,7 +244,7 @@ func (a *readAhead) used(l *link, m *wire.Used) {
 				continue
 			}
 			task := *list.tasks[n]
-			list.tasks[n] = nil // its line comes once
+			list.tasks[n] = nil // its line is written only once
 			if !task.Quiet() {
 				task.Mode = wire.ModeLog
 				a.lines = append(a.lines, &task)
@@ -260,7 +257,7 @@ func (a *readAhead) used(l *link, m *wire.Used) {
 	}
 }
 
-// wait returns when the lines of all that was used are written.
+// wait returns when the log lines of all used answers are written.
 func (a *readAhead) wait() {
 	a.mu.Lock()
 	logged := a.logged

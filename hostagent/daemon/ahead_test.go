@@ -15,8 +15,7 @@ import (
 	"volant/wire/frame"
 )
 
-// recordingRunner is a Runner that notes how sub-tasks come, and changes something in those of the
-// module "acts".
+// recordingRunner is a Runner that records its sub-tasks. Those of the module "acts" make a change.
 type recordingRunner struct {
 	agent *Agent
 	ran   []string
@@ -36,8 +35,8 @@ func (n *recordingRunner) Run(_ context.Context, _ *subtask.Env, t *wire.Task) (
 
 func (*recordingRunner) Close() error { return nil }
 
-// TestReadAhead: guesses are answered up to the first that acts; what was used leaves its line,
-// once; and the agent counts as busy all the while.
+// TestReadAhead expects guesses to be answered up to the first that makes a change, each used answer to be
+// logged once, and the agent to count as busy throughout.
 func TestReadAhead(t *testing.T) {
 	n := &recordingRunner{}
 	dir := t.TempDir()

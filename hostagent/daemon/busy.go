@@ -8,7 +8,7 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// busyFile is locked while sub-tasks run. Who wants to end an idle agent tries to lock it.
+// busyFile is locked while sub-tasks run. A process that wants to stop an idle agent tries to lock it first.
 // Without a file it does nothing.
 type busyFile struct {
 	mu      sync.Mutex // guards what follows

@@ -93,7 +93,7 @@ func (a *Agent) ServeConn(ctx context.Context, conn session.Conn) error {
 	defer stop()
 	goodbye := l.control(r)
 	if goodbye {
-		l.ahead.wait() // the lines of what was used need the session's workers
+		l.ahead.wait() // logging the used answers needs the session's workers
 		a.end(sess, true)
 		_ = conn.Close(session.CodeDone, "")
 	} else {
@@ -128,8 +128,7 @@ func (l *link) greet(ctx context.Context) (control *frame.Reader, err error) {
 	return frame.NewReader(streams[0]), nil
 }
 
-// awaitWelcome waits for the controller's Welcome. It reports false when the connection ended
-// without.
+// awaitWelcome waits for the controller's Welcome. It reports false if the connection ended first.
 func (l *link) awaitWelcome() bool {
 	select {
 	case <-l.welcomed:
@@ -165,9 +164,8 @@ func (l *link) welcome(ctx context.Context, r *frame.Reader) (*wire.Welcome, err
 	return nil, fmt.Errorf("got %s, expected Welcome", m.Kind())
 }
 
-// maxControlWork bounds the requests of the control stream that are worked on at the same
-// time. It is more than a link has slots. Beyond it, the stream is not read until one is
-// done.
+// maxControlWork bounds the concurrent requests on the control stream. It exceeds the number of slots of a
+// link. At the limit, the stream is not read until a request is done.
 const maxControlWork = 2 * wire.MaxSlots
 
 // control reads the control stream until it ends. It reports whether it ended with Goodbye.
@@ -257,8 +255,8 @@ func (l *link) slotBusy() {
 	}
 }
 
-// slotIdle counts a slot that is free again. It reports whether the slot shall wait for
-// more work; enough others may already.
+// slotIdle counts a slot that is free again. It reports whether the slot should wait for more work, which it
+// need not if enough others are idle.
 func (l *link) slotIdle() bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()

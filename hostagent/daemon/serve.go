@@ -31,8 +31,8 @@ const (
 type ServeOptions struct {
 	Port   int    // 0: the last one used, else a free one above 20000
 	Listen string // address to bind; empty: all; "none": no socket
-	// Unit is the kind of systemd unit it runs in, "system" or "user". Port and Listen are
-	// then those of the last enrolment.
+	// Unit is the kind of systemd unit it runs in, "system" or "user". Port and Listen are then those of the
+	// last enrollment.
 	Unit string
 	// Handover asks the agent to make way for a successor, which Succeed starts.
 	Handover <-chan os.Signal

@@ -50,7 +50,7 @@ type agentSession struct {
 	mu             sync.Mutex // guards what follows
 	link           *link
 	jobs           map[wire.TaskID]*job
-	cancelledEarly map[wire.TaskID]bool // cancelled before the agent got them
+	cancelledEarly map[wire.TaskID]bool // canceled before the agent got them
 	idle           *time.Timer
 	closed         bool
 }
@@ -121,7 +121,7 @@ func (s *agentSession) armIdle() {
 }
 
 // close ends the session's workers and sub-tasks. After Goodbye the sub-tasks count as
-// cancelled and the journal is deleted, as nobody will ask for results. Otherwise the
+// canceled and the journal is deleted, as nobody will ask for results. Otherwise the
 // sub-tasks count as lost.
 func (s *agentSession) close(goodbye bool) {
 	s.mu.Lock()
@@ -147,7 +147,7 @@ func (s *agentSession) close(goodbye bool) {
 	go s.exec.ReleaseUndo() // ends when the disk has the undo data
 }
 
-// errSeenBefore refuses a sub-task whose id came before: it must not run again.
+// errSeenBefore refuses a sub-task whose ID was already received: it must not run again.
 var errSeenBefore = errors.New("duplicate sub-task ID")
 
 // start makes the job of a sub-task.
@@ -189,7 +189,7 @@ func (s *agentSession) finished(id wire.TaskID, j *job) {
 
 // run runs one sub-task and writes its outcome to the journal. It returns the encoded
 // outcome, and whether nothing was changed on the host. watch is the context of the
-// slot: if the controller resets the slot, the sub-task is cancelled.
+// slot: if the controller resets the slot, the sub-task is canceled.
 func (s *agentSession) run(t *subtask.Conversation, task *wire.Task, sshConnection string, watch context.Context) (body []byte, readOnly bool, err error) {
 	j, ctx, err := s.start(task.ID)
 	if err != nil {
@@ -279,8 +279,7 @@ func (s *agentSession) encode(out *wire.Outcome, body []byte) (_ []byte, err err
 	return body, nil
 }
 
-// await returns the encoded outcome of a sub-task that came before, and waits while it
-// runs.
+// await returns the encoded outcome of a sub-task that was received earlier, and waits while it runs.
 func (s *agentSession) await(ctx context.Context, id wire.TaskID) ([]byte, error) {
 	for {
 		s.mu.Lock()

@@ -134,7 +134,7 @@ func (l *link) checkPermission() error {
 // task runs one sub-task. Its result is buffered, and sent with the next Pull.
 func (l *link) task(s session.Stream, t *subtask.Conversation, m *wire.Task) error {
 	body, readOnly, err := l.sess.run(t, m, l.sshConnection, s.Context())
-	if errors.Is(err, errSeenBefore) { // it came before: send the outcome of then
+	if errors.Is(err, errSeenBefore) { // it was received before: send the earlier outcome
 		body, err = l.outcome(s.Context(), m.ID)
 	}
 	if err == nil {
@@ -176,8 +176,8 @@ func (l *link) putResult(t *subtask.Conversation, body []byte) error {
 	return t.PutResult(body, false)
 }
 
-// outcome waits for the encoded outcome of a sub-task that came before. That it was lost is
-// an outcome, too.
+// outcome waits for the encoded outcome of a sub-task that was received earlier. A lost sub-task also has an
+// outcome.
 func (l *link) outcome(ctx context.Context, id wire.TaskID) ([]byte, error) {
 	body, err := l.sess.await(ctx, id)
 	switch {

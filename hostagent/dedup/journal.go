@@ -1,12 +1,11 @@
-// Package dedup remembers what an agent was asked to do, so that nothing runs twice
-// and no result is lost.
+// Package dedup keeps a journal of an agent's sub-tasks, so that none runs twice and no result is lost.
 //
-//	entry    what is known of one sub-task: started, ended with a result, or lost
-//	record   what the file consists of: started, forked, result, withdrawn, acknowledged
+//	entry    the state of one sub-task: started, ended with a result, or lost
+//	record   one item of the file: started, forked, result, withdrawn, acknowledged
 //	header   a record that says which agent process wrote those after it, and when
 //
-// Results are encrypted with a key that exists in the agent's memory only. While a
-// newer agent replaces an older one, both may write to one file. They lock it.
+// Results are encrypted with a key that exists only in the agent's memory. While a newer agent replaces an
+// older one, both may write to one file, so they lock it.
 package dedup
 
 import (

@@ -27,7 +27,7 @@ func TestSweepJournals(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	// A clock that was set makes all of them look old: not so soon after a boot.
+	// Setting the clock makes all journals look old, but none is removed so soon after a boot.
 	if id, err := sweep(dir, time.Now().AddDate(30, 0, 0), "boot", time.Hour, nil); err != nil || id != "" {
 		t.Fatalf("removed an hour after the boot: %q, %v", id, err)
 	}
@@ -44,8 +44,8 @@ func TestSweepJournals(t *testing.T) {
 	}
 }
 
-// TestSweepUnderASetClock: a journal says itself when it was written last, by what
-// no clock that is set changes.
+// TestSweepUnderASetClock expects a journal to record its last write in a form that setting the clock does
+// not affect.
 func TestSweepUnderASetClock(t *testing.T) {
 	if stage.BootID() == "" || uptime() == 0 {
 		t.Skip("this kernel does not say which boot it is")
@@ -108,7 +108,7 @@ func TestSweepUnderASetClock(t *testing.T) {
 			t.Errorf("%s: %q, %v, %v", name, id, err, serr)
 		}
 	}
-	// What agents of before wrote says nothing of that.
+	// The headers of older agents do not have that record.
 	old, err := encodeRecord(nil, recHeader, record{PID: 1, Start: "1", Version: version})
 	if err == nil {
 		err = os.WriteFile(path, old, 0o600)

@@ -1,7 +1,6 @@
-// Package facts gathers what ansible-core's setup module says of a Linux
-// host, key for key, without Python: collectors run in parallel, each bounded,
-// so that a hung mount or a slow command delays nothing else. What it does not
-// cover it hands back before it begins, with the reason.
+// Package facts gathers the same facts about a Linux host as ansible-core's setup module, without Python.
+// Collectors run in parallel, each with a bound, so that a hung mount or a slow command delays nothing else.
+// A request that it does not support is handed back before it starts, with the reason.
 package facts
 
 import (

@@ -130,7 +130,7 @@ var (
 	releaseLine = lazyregexp.New(`^(?:[^)]*\)(.*)\()? *(?:STL )?([\d.+\-a-z]*\d) *(?:esaeler *)?(.+)`)
 )
 
-// otherReleaseFiles are named like release files and are none.
+// otherReleaseFiles are named like release files but are not.
 var otherReleaseFiles = []string{
 	"debian_version", "lsb-release", "oem-release", "os-release", "system-release", "plesk-release",
 	"iredmail-release", "board-release", "ec2_version",

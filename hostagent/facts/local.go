@@ -14,8 +14,7 @@ import (
 	"volant/internal/py/value"
 )
 
-// wordPath is a path that the shell's rules for words, by which ansible-core splits it,
-// leave as it is.
+// wordPath matches a path that is unchanged by shell word splitting, which ansible-core applies to it.
 var wordPath = lazyregexp.New(`^/[A-Za-z0-9_./@:+,=-]*$`)
 
 // local reads facts.d: the output of scripts, the content of other files.
@@ -26,7 +25,7 @@ func local(r *run) (*value.Dict, error) {
 	}
 	files, _ := filepath.Glob(r.req.FactPath + "/*.fact")
 	files = slices.DeleteFunc(files, func(f string) bool { return strings.HasPrefix(filepath.Base(f), ".") })
-	// What is not for us is found before a script runs: Python would run it again.
+	// Find unsupported files before any script runs: after a hand-back, Python would run the script again.
 	texts := make(map[string]string, len(files)) // of files that are no scripts
 	var usable []string
 	for _, f := range files {

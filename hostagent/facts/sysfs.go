@@ -54,7 +54,7 @@ func (d sysDir) read(name string) string {
 	return string(bytes.TrimSpace(buf[:max(n, 0)]))
 }
 
-// content is read with None for what is not there.
+// content is like read, but returns nil (None) for a missing or empty attribute.
 func (d sysDir) content(name string) any {
 	if s := d.read(name); s != "" {
 		return s

@@ -14,18 +14,18 @@ import (
 // CallsFile has the servers that the agent calls.
 const CallsFile = "calls.json"
 
-// Call is a server that the agent calls, since nobody can reach the host.
+// Call is a server that the agent connects to, because the host accepts no inbound connections.
 type Call struct {
 	Addresses []string          `json:"addresses"` // of its relay: host:port
 	Relay     ed25519.PublicKey `json:"relay"`     // the key that the relay has to prove
 	// Controllers are the keys of the server's runs. The connection renews their leases.
 	Controllers []Called `json:"controllers"`
-	// Token lets the agent in at first. It stays, since an image may be made of this host.
+	// Token admits the agent on first contact. It is kept, since an image may be made of this host.
 	Token string `json:"token,omitempty"`
 	// Proxy is the URL of an HTTP proxy that leads to the relay. It may contain a password.
 	Proxy string `json:"proxy,omitempty"`
-	// OverSSH is set where a controller that logged in over SSH asked for it. Whether that
-	// may still log in goes on counting.
+	// OverSSH is set if a controller that logged in over SSH requested the call. That controller's SSH access
+	// is still checked.
 	OverSSH bool `json:"over_ssh,omitempty"`
 	// Restricted says that Controllers are only some of the server's; see ReplaceKeys.
 	Restricted bool `json:"restricted,omitempty"`
@@ -37,7 +37,7 @@ type Called struct {
 	Name string            `json:"name,omitempty"`
 }
 
-// Check refuses what cannot be called.
+// Check returns an error for an invalid call.
 func (c *Call) Check() error {
 	if len(c.Addresses) == 0 || len(c.Relay) != ed25519.PublicKeySize || len(c.Controllers) == 0 {
 		return errors.New("a server entry requires an address, a relay key and a controller key")
@@ -66,8 +66,7 @@ func (h Home) Calls() ([]Call, error) {
 	return slices.DeleteFunc(list, func(c Call) bool { return c.Check() != nil }), nil
 }
 
-// AddCall adds a server to call, in place of what was known of it. Other controllers of the
-// same server stay.
+// AddCall adds a server to call, or replaces its entry. Other controllers of the same server stay.
 func (h Home) AddCall(c Call) error {
 	if err := c.Check(); err != nil {
 		return err
@@ -94,8 +93,8 @@ func (h Home) AddCall(c Call) error {
 	return h.saveCalls(append(list, c))
 }
 
-// forgetCalls leaves the servers that the host was enrolled to call, as images are, and
-// forgets those that a controller asked for over SSH: it knows another host.
+// forgetCalls removes the servers that a controller requested over SSH, since that controller knows a
+// different host. It keeps those that the host was enrolled to call, as images are.
 func (h Home) forgetCalls() error {
 	list, err := h.Calls()
 	if err != nil || len(list) == 0 {
@@ -129,7 +128,7 @@ func (h Home) saveCalls(list []Call) error {
 	return writeFile(h.Path(CallsFile), b)
 }
 
-// Renew keeps up the leases of a server's controllers while the agent is connected to it.
+// Renew renews the leases of a server's controllers while the agent is connected to it.
 func (h Home) Renew(c Call) error {
 	return h.changeControllers(func(list []Controller) []Controller {
 		if calls, err := h.Calls(); err == nil { // controllers come and go while the connection lasts
@@ -155,7 +154,7 @@ func (c *Call) renew(list []Controller) []Controller {
 	return list
 }
 
-// JoinedFile says what servers answered last.
+// JoinedFile holds the last answer of each server.
 const JoinedFile = "called.json"
 
 // Joined is what a server answered to the agent.
@@ -168,7 +167,7 @@ type Joined struct {
 	Temporary bool `json:"temporary,omitempty"`
 }
 
-// SaveJoined notes an answer.
+// SaveJoined saves a server's answer.
 func (h Home) SaveJoined(j Joined) error {
 	list := slices.DeleteFunc(h.readJoined(), func(o Joined) bool { return o.Relay.Equal(j.Relay) })
 	b, err := json.MarshalIndent(append(list, j), "", "  ")
@@ -178,7 +177,7 @@ func (h Home) SaveJoined(j Joined) error {
 	return writeFile(h.Path(JoinedFile), b)
 }
 
-// Joined is what a server answered last; nil: nothing yet.
+// Joined returns a server's last answer, or nil if there is none yet.
 func (h Home) Joined(relay ed25519.PublicKey) *Joined {
 	for _, j := range h.readJoined() {
 		if j.Relay.Equal(relay) {

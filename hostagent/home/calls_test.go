@@ -6,8 +6,8 @@ import (
 	"testing"
 )
 
-// TestCallsOfAClone: a machine made of an image calls the server that the image was enrolled
-// at, as another host, and no server of which a controller told the first machine over SSH.
+// TestCallsOfAClone expects a clone of an image to call the server that the image was enrolled at, as a new
+// host, and no server that a controller added over SSH.
 func TestCallsOfAClone(t *testing.T) {
 	h := Home(filepath.Join(t.TempDir(), "home"))
 	if err := h.Open(); err != nil {

@@ -53,7 +53,7 @@ func (h Home) Enrol(ctx context.Context, exe, version string, e Enrolment) (s *S
 	if err := h.Open(); err != nil {
 		return nil, false, err
 	}
-	// Two controllers may enrol at the same moment: the lock lets one of them make the key
+	// Two controllers may enroll at the same moment: the lock lets one of them make the key
 	// and start the agent.
 	lock, err := h.lock(ctx, "enrol.lock", startTimeout)
 	if err != nil {

@@ -48,20 +48,20 @@ func NewGate(h Home, log *slog.Logger) *Gate { return &Gate{home: h, log: log} }
 // it reads only what has changed.
 func (g *Gate) Allow(key ed25519.PublicKey) error { return g.Serves(key, time.Time{}) }
 
-// Serves reports an error when a controller may not use a link that was accepted at up, or
-// open a new one (zero). Links ask while they have sub-tasks.
+// Serves returns an error if a controller may not use a link that was accepted at up, or may not open a new
+// one if up is zero. Links call it while they have sub-tasks.
 func (g *Gate) Serves(key ed25519.PublicKey, up time.Time) error {
 	g.mu.Lock()
 	defer g.mu.Unlock()
-	// Links that are up go on when something removed the home: sub-tasks do not need it. An
-	// uninstall ends the agent before it removes the home.
+	// Open links continue if the home was removed: sub-tasks do not need it. An uninstall ends the agent
+	// before it removes the home.
 	if now := fileid.Stat(g.home.Path("keys")).Key(); now != g.listStamp && (up.IsZero() || now != (fileid.ID{})) {
 		list, err := g.home.readControllers()
 		if err != nil {
 			return ErrNotServed
 		}
 		g.list, g.listStamp, g.hostCheckedAt = list, now, time.Time{}
-		if a := g.home.account(); g.watch == nil || a != g.account { // enrolment records the login before the key
+		if a := g.home.account(); g.watch == nil || a != g.account { // enrollment records the login before the key
 			g.account, g.watch = a, access.NewWatch(a)
 		}
 	}

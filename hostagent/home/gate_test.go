@@ -10,7 +10,7 @@ import (
 	"volant/internal/fileid"
 )
 
-// openGate is the gate of a home of the test's own.
+// openGate returns a temporary home and its gate.
 func openGate(t *testing.T) (Home, *Gate) {
 	t.Helper()
 	h := Home(t.TempDir())
@@ -18,13 +18,13 @@ func openGate(t *testing.T) (Home, *Gate) {
 		t.Fatal(err)
 	}
 	g := &Gate{home: h}
-	// Whoever runs the tests counts as somebody who may log in; TestLoginAllowed has the others.
+	// The user who runs the tests may log in; TestLoginAllowed covers other accounts.
 	g.accounts, g.today = [2]fileid.ID{fileid.Stat("/etc/passwd"), fileid.Stat("/etc/shadow")}, time.Now().Unix()/86400
 	return h, g
 }
 
-// TestKeysOfFormat1 opens the list of controllers as agents wrote it that noted
-// nothing of the logins: its entries count for a day after their last login.
+// TestKeysOfFormat1 reads a list of controllers from an agent that did not record logins. Its entries are
+// valid for a day after their last login.
 func TestKeysOfFormat1(t *testing.T) {
 	h, g := openGate(t)
 	text, err := os.ReadFile("testdata/home-1/keys")
@@ -68,7 +68,7 @@ func TestKeysOfFormat1(t *testing.T) {
 	}
 }
 
-// TestEnrolledOnTheHost: who was enrolled by volant-agent install needs no SSH.
+// TestEnrolledOnTheHost expects a controller that volant-agent install enrolled to need no SSH access.
 func TestEnrolledOnTheHost(t *testing.T) {
 	h, g := openGate(t)
 	key, _, err := ed25519.GenerateKey(nil)
@@ -89,8 +89,8 @@ func TestEnrolledOnTheHost(t *testing.T) {
 	}
 }
 
-// TestHomeRemoved: where something removes the agent's home while a run goes on, the
-// run goes on too; a new link has to log in.
+// TestHomeRemoved expects a run to continue after the agent's home is removed, and a new link to need a
+// login.
 func TestHomeRemoved(t *testing.T) {
 	h, g := openGate(t)
 	key, _, err := ed25519.GenerateKey(nil)

@@ -1,6 +1,6 @@
-// Package home is the agent's directory on a managed host and all that lives in it:
-// the agent's key, the controllers it serves, the environment of a login, and the
-// systemd unit that keeps the agent running. Enrolment makes it, uninstall removes it.
+// Package home manages the agent's directory on a managed host: the agent's key, the controllers it serves,
+// the login environment, and the systemd unit that keeps the agent running. Enrollment creates the directory,
+// and uninstall removes it.
 package home
 
 import (

@@ -80,7 +80,7 @@ func TestHome(t *testing.T) {
 		t.Fatal(err)
 	}
 	g := &Gate{home: h}
-	// Whoever runs the tests counts as somebody who may log in; TestLoginAllowed has the others.
+	// The user who runs the tests may log in; TestLoginAllowed covers other accounts.
 	g.accounts, g.today = [2]fileid.ID{fileid.Stat("/etc/passwd"), fileid.Stat("/etc/shadow")}, time.Now().Unix()/86400
 	if g.Allow(pub) == nil {
 		t.Error("an unknown key is served")

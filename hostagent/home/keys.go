@@ -49,7 +49,7 @@ func (h Home) readControllers() ([]Controller, error) {
 	return list, nil
 }
 
-// changeControllers rewrites the list under a lock, so that concurrent enrolments keep each
+// changeControllers rewrites the list under a lock, so that concurrent enrollments keep each
 // other's entries.
 func (h Home) changeControllers(change func([]Controller) []Controller) error {
 	lock, err := os.OpenFile(h.Path("keys.lock"), os.O_RDWR|os.O_CREATE, 0o600)
@@ -62,7 +62,7 @@ func (h Home) changeControllers(change func([]Controller) []Controller) error {
 	}
 	list, err := h.readControllers()
 	if err != nil {
-		list = nil // damaged: controllers enrol again over SSH
+		list = nil // damaged: controllers enroll again over SSH
 	}
 	b, err := json.MarshalIndent(change(list), "", "  ")
 	if err != nil {
@@ -71,8 +71,7 @@ func (h Home) changeControllers(change func([]Controller) []Controller) error {
 	return writeFile(h.Path("keys"), b)
 }
 
-// Grant serves the controller for ttl from now on, in place of an earlier lease. It fills
-// in the times of c.
+// Grant allows the controller for ttl from now, replacing an earlier lease. It fills in the times of c.
 func (h Home) Grant(c Controller, ttl time.Duration) error {
 	if ttl <= 0 {
 		ttl = DefaultLease
@@ -96,7 +95,7 @@ func (h Home) Grant(c Controller, ttl time.Duration) error {
 // Revoke removes the controllers for which match is true, and no longer calls their servers.
 func (h Home) Revoke(match func(Controller) bool) error { return h.revoke(match, nil) }
 
-// revoke also keeps vouchers from letting in what it removes, and the keys of gone.
+// revoke also prevents vouchers from admitting the removed keys and those in gone.
 func (h Home) revoke(match func(Controller) bool, gone []ed25519.PublicKey) error {
 	var failed error
 	err := h.changeControllers(func(list []Controller) []Controller {

@@ -11,7 +11,7 @@ import (
 	"syscall"
 )
 
-// ListenSettings are the port and address of the last enrolment, for an agent that systemd
+// ListenSettings are the port and address of the last enrollment, for an agent that systemd
 // starts.
 type ListenSettings struct {
 	Port   int    `json:"port,omitempty"`

@@ -11,7 +11,7 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// Login is the environment of a login to the host, in which sub-tasks run. Each enrolment
+// Login is the environment of a login to the host, in which sub-tasks run. Each enrollment
 // over SSH records it.
 type Login struct {
 	Environ []string `json:"environ"`

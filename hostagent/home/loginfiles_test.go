@@ -10,8 +10,8 @@ import (
 	"time"
 )
 
-// TestLoginEnvironmentChanges: after a change of what a login's environment is made
-// from, the next run logs in again; one that is going on does not.
+// TestLoginEnvironmentChanges expects the next run to log in again after a login file changes, and a run in
+// progress to continue.
 func TestLoginEnvironmentChanges(t *testing.T) {
 	h, g := openGate(t)
 	home := t.TempDir()
@@ -50,8 +50,8 @@ func TestLoginEnvironmentChanges(t *testing.T) {
 	}
 }
 
-// TestGroupsOfProcesses: an agent whose login has other groups now is told by what
-// the kernel says of its process.
+// TestGroupsOfProcesses checks that the groups of an agent's process are read from the kernel and compared
+// with those of a login.
 func TestGroupsOfProcesses(t *testing.T) {
 	groups, err := os.Getgroups()
 	if err != nil {

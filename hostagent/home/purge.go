@@ -30,8 +30,8 @@ const (
 // maxBecame bounds the list of users that workers ran as.
 const maxBecame = 64
 
-// BecomeRecord tells how workers became another user. With it uninstall can remove what
-// they cached as that user. It has no password.
+// BecomeRecord records how workers became another user, so that uninstall can remove what they cached as that
+// user. It has no password.
 type BecomeRecord struct {
 	Method   string  `json:"method,omitempty"`
 	User     string  `json:"user,omitempty"`
@@ -144,9 +144,9 @@ func runWorker(ctx context.Context, cfg become.Config, b BecomeRecord, password 
 	return string(said), err
 }
 
-// PurgeWorker runs as another user while an agent is uninstalled. It ends the user's
-// background jobs of that agent and removes what workers cached and saved for undo, unless the user has an
-// agent of his own. agentHome is as for NewWorkerDirs.
+// PurgeWorker runs as another user while an agent is uninstalled. It ends the user's background jobs of that
+// agent and removes what workers cached and saved for undo, unless the user also has an agent. agentHome is
+// as for NewWorkerDirs.
 func PurgeWorker(agentHome Home, keepUndo bool) error {
 	if exe, err := proc.Executable(); err == nil {
 		agent := Home(filepath.Dir(filepath.Dir(exe)))

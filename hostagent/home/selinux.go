@@ -83,7 +83,7 @@ func selinuxType(path string) string {
 func (s selinux) rule(dir string) string { return regexp.QuoteMeta(dir) + "(/.*)?" }
 
 // label labels the programs in dir, best effort. It adds no rule to the policy, as semanage is
-// slow and causes denials of its own. The unit restores the label after a relabelling.
+// slow and causes denials of its own. The unit restores the label after a relabeling.
 func (s selinux) label(ctx context.Context, dir string) {
 	if !s.on() {
 		return

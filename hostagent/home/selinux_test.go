@@ -39,7 +39,7 @@ func (p *policy) selinux() selinux {
 	}
 }
 
-// The agent's programs are labelled whenever they are not. The rule of an earlier release is removed.
+// The agent's programs are labeled whenever they are not. The rule of an earlier release is removed.
 func TestSELinuxLabels(t *testing.T) {
 	for _, withRules := range []bool{false, true} {
 		t.Run(fmt.Sprint("rules=", withRules), func(t *testing.T) {

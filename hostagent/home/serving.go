@@ -13,7 +13,7 @@ import (
 	"volant/stage"
 )
 
-const lockWait = 10 * time.Second // for the agent before us to let go
+const lockWait = 10 * time.Second // for the previous agent to release the lock
 
 // Serving describes the agent that serves a home, as recorded in agent.json.
 type Serving struct {
@@ -87,7 +87,7 @@ func (h Home) Serving() *Serving {
 	}
 	defer f.Close() //nolint:errcheck // nothing was written
 	if unix.Flock(int(f.Fd()), unix.LOCK_EX|unix.LOCK_NB) == nil {
-		return nil // it let go: it is ending
+		return nil // it released the lock and is exiting
 	}
 	return s
 }

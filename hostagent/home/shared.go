@@ -53,7 +53,7 @@ func (h Home) identify() (string, error) {
 	return id, err
 }
 
-// claim records that h belongs to this host. The caller holds the enrolment lock.
+// claim records that h belongs to this host. The caller holds the enrollment lock.
 func (h Home) claim() error {
 	if _, ok := h.userDir(); !ok || os.Getenv("VOLANT_AGENT_HOME") != "" {
 		return nil

@@ -96,7 +96,7 @@ func (h Home) stillLocked(lock *os.File, name string) bool {
 	return err == nil && os.SameFile(a, b)
 }
 
-// process is one that runs, named so that no other is meant by its number.
+// process identifies a running process by its PID and start time, since PIDs are reused.
 type process struct {
 	pid   int
 	start string
@@ -114,7 +114,7 @@ func (h Home) processes() (list []process) {
 	}
 	for pid, words := range proc.Commands("/proc") {
 		if len(words) < 2 || !h.hasProgram(words[0]) || words[1] == "uninstall" || words[1] == "enrol" || words[1] == "enroll" {
-			continue // who enrols waits for our lock, and then gives up
+			continue // an enrolling process waits for our lock, and then gives up
 		}
 		p := process{pid, stage.ProcessStart(pid), words[1] == "job"}
 		if p.job && errors.Is(syscall.Kill(pid, 0), syscall.EPERM) {
@@ -139,8 +139,8 @@ func (h Home) hasProgram(path string) bool {
 	return err == nil && filepath.Dir(target) == filepath.Dir(path)
 }
 
-// endOrphans ends agents that run without their home, which something else than an
-// uninstall removed. An agent that serves, or is about to, holds the home's lock.
+// endOrphans ends agents whose home was removed by something other than an uninstall. An agent that serves,
+// or is about to, holds the home's lock.
 func (h Home) endOrphans(ctx context.Context) {
 	lock, err := h.lock(ctx, "lock", 0)
 	if err != nil {
@@ -149,12 +149,12 @@ func (h Home) endOrphans(ctx context.Context) {
 	defer lock.Close() //nolint:errcheck // nothing was written
 	for _, p := range h.processes() {
 		if b, err := os.ReadFile(fmt.Sprintf("/proc/%d/cmdline", p.pid)); err == nil && strings.Contains(string(b), "\x00serve\x00") {
-			_ = syscall.Kill(p.pid, syscall.SIGTERM) // one that finishes what it runs does not mind
+			_ = syscall.Kill(p.pid, syscall.SIGTERM) // an agent that is finishing its sub-tasks is not affected
 		}
 	}
 }
 
-// descendants are the processes that those of the list started, and so on.
+// descendants returns all descendants of the listed processes.
 func descendants(list []process) (started []process) {
 	parents := parentsOf()
 	for pid := range parents {
@@ -168,8 +168,8 @@ func descendants(list []process) (started []process) {
 	return started
 }
 
-// end asks the processes of the list to end, which takes what they started with
-// them. What is left of both when that took too long is killed.
+// end asks the listed processes to exit, which also ends their descendants. It kills those that remain after
+// the timeout.
 func end(ctx context.Context, list, started []process) {
 	for _, p := range list {
 		switch {
@@ -209,7 +209,7 @@ func parentsOf() map[int]int {
 	return parents
 }
 
-// ancestors are the processes by which pid was started.
+// ancestors returns the parent of pid, its parent, and so on.
 func ancestors(pid int) (list []int) {
 	parents := parentsOf()
 	for p := parents[pid]; p > 1 && len(list) < 1000; p = parents[p] {

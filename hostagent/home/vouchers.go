@@ -14,13 +14,13 @@ import (
 	"volant/wire/session"
 )
 
-// revokedFile lists keys that no voucher lets in. A login over SSH still does.
+// revokedFile lists the keys that no voucher admits. A login over SSH still does.
 const revokedFile = "revoked.json"
 
 // maxRevoked bounds that list. The oldest keys go first.
 const maxRevoked = 1024
 
-// Redeem enrols a controller for which another one vouches, if that one may connect now. The
+// Redeem enrolls a controller for which another one vouches, if that one may connect now. The
 // new entry has the login and the expiry of the issuer's, so it ends with the same SSH access.
 func (g *Gate) Redeem(key ed25519.PublicKey, vouchers []session.Voucher) bool {
 	for _, v := range vouchers {

@@ -44,7 +44,7 @@ type Files struct {
 	newest    int64
 }
 
-// listing is the names in a directory while the directory is the same.
+// listing caches the names in a directory while the directory is unchanged.
 type listing struct {
 	id    fileid.ID
 	names []string
@@ -56,8 +56,8 @@ type unsettled struct {
 	content [sha256.Size]byte
 }
 
-// NewFiles watches the paths, none of which needs to exist. Of a directory it sees
-// which files are there, and with a slash behind its name also what happens to them.
+// NewFiles watches the paths, which need not exist. For a directory it detects added and removed files, and
+// with a trailing slash also changes to those files.
 func NewFiles(paths ...string) *Files {
 	return &Files{paths: paths, dirs: map[string]listing{}, blind: map[string]fileid.ID{}, unsettled: map[string]unsettled{}, unwatched: watchAfter}
 }
@@ -69,7 +69,7 @@ func NewPolledFiles(paths ...string) *Files {
 	return f
 }
 
-// Stamp is another number after any of the files changed.
+// Stamp returns a number that changes whenever one of the files changes.
 func (f *Files) Stamp() uint64 {
 	f.mu.Lock()
 	defer f.mu.Unlock()
@@ -150,7 +150,7 @@ func (f *Files) sameBlind() bool {
 	return true
 }
 
-// list is the paths of what is in a directory.
+// list returns the paths of a directory's entries.
 func (f *Files) list(dir string, s fileid.ID) []string {
 	if l, ok := f.dirs[dir]; ok && l.id == s {
 		return l.names

@@ -9,7 +9,7 @@ import (
 	"time"
 )
 
-// TestFiles: each of these changes gives another stamp, and doing nothing none.
+// TestFiles expects the stamp to change after each of these changes, and only then.
 func TestFiles(t *testing.T) {
 	t.Run("new", func(t *testing.T) { testFiles(t, NewFiles) })
 	t.Run("watched", func(t *testing.T) { testFiles(t, watchedFiles) })

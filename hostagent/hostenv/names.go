@@ -26,10 +26,9 @@ type NotFoundError struct{ Name string }
 // Error implements error with the text of the C library.
 func (e *NotFoundError) Error() string { return "Name or service not known" }
 
-// Lookup returns the addresses of a host in the order in which a program tries
-// them. It asks the host's name service: nsswitch.conf(5) may name other sources
-// than the hosts file and DNS. The net package would ask neither those nor, for
-// some seconds after a change, today's files.
+// Lookup returns the addresses of a host in the order in which a program tries them. It asks the host's name
+// service: nsswitch.conf(5) may name sources other than the hosts file and DNS. The net package would ignore
+// those, and would use outdated files for some seconds after a change.
 func Lookup(ctx context.Context, environ []string, name string) ([]netip.Addr, error) {
 	if ip, err := netip.ParseAddr(name); err == nil {
 		return []netip.Addr{ip}, nil
@@ -81,9 +80,8 @@ func addresses(out []byte) (list []netip.Addr) {
 	return list
 }
 
-// fromFile is the address that the hosts file gives a name, where the name service
-// asks that file first and nothing has to be put in order: nil in every other case.
-// It saves a process for localhost and the like.
+// fromFile returns a name's address from the hosts file, if the name service reads that file first and no
+// sorting is needed. Otherwise it returns nil. It saves a process for names such as localhost.
 func fromFile(name string) []netip.Addr {
 	conf, err := os.ReadFile("/etc/nsswitch.conf")
 	if err == nil && !filesFirst(string(conf)) {
@@ -107,8 +105,8 @@ func filesFirst(conf string) bool {
 	return false
 }
 
-// inHosts returns the one address of a name in the text of a hosts file. Where
-// there are several, only both of the loopback interface have a known order.
+// inHosts returns the only address of a name in the text of a hosts file. It returns several only if they are
+// the two loopback addresses, whose order is known.
 func inHosts(text, name string) []netip.Addr {
 	var list []netip.Addr
 	for line := range strings.Lines(text) {

@@ -59,9 +59,8 @@ func OpenSSLFiles() []string {
 	return list
 }
 
-// PlainOpenSSL reports whether OpenSSL's settings ask for no more of a connection
-// than distributions have them do, which any current TLS library does: at least
-// TLS 1.2, and keys of 2048 bits.
+// PlainOpenSSL reports whether OpenSSL's settings require no more than the defaults of distributions, which
+// any current TLS library enforces: at least TLS 1.2, and keys of 2048 bits.
 func PlainOpenSSL() bool {
 	for _, dir := range opensslDirs {
 		if text, err := os.ReadFile(filepath.Join(dir, "openssl.cnf")); err == nil {
@@ -71,7 +70,7 @@ func PlainOpenSSL() bool {
 	return true
 }
 
-// plainSettings looks for settings of connections that go beyond the usual.
+// plainSettings reports whether a configuration has no connection settings beyond those defaults.
 func plainSettings(text string) bool {
 	for line := range strings.Lines(text) {
 		line, _, _ = strings.Cut(line, "#")

@@ -32,7 +32,7 @@ type entry struct {
 	name string
 }
 
-// newWatch is nil where the user may have no more instances.
+// newWatch returns nil if the user has reached the limit of inotify instances.
 func newWatch() *watch {
 	fd, err := unix.InotifyInit1(unix.IN_CLOEXEC | unix.IN_NONBLOCK)
 	if err != nil {
@@ -77,9 +77,8 @@ func (w *watch) matters(b []byte) bool {
 // maxLinks is how many symbolic links are followed from a path.
 const maxLinks = 8
 
-// cover watches a path, the directories that it and its links are in, and of a path
-// that is not there the lowest directory that is. It reports whether every change
-// is seen. above is for coverAbove.
+// cover watches a path and the directories that hold it and its links. For a missing path it watches the
+// deepest existing directory. It reports whether every change is seen. above is for coverAbove.
 func (w *watch) cover(path string, above map[string]bool) bool {
 	defer runtime.KeepAlive(w)
 	for range maxLinks {

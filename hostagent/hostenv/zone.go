@@ -67,7 +67,7 @@ func Zone(tz string, set bool) *time.Location {
 	return z.loc
 }
 
-// zoneName is the name of the zone that the file, perhaps a link, is of.
+// zoneName returns the name of the zone in a file, which may be a link.
 func zoneName(file string) string {
 	if link, err := os.Readlink(file); err == nil {
 		file = link
@@ -76,8 +76,8 @@ func zoneName(file string) string {
 	return name
 }
 
-// ruleZone is the zone of a rule such as CET-1CEST,M3.5.0,M10.5.0/3. Text that is
-// no rule is the name of a zone without an offset.
+// ruleZone returns the zone for a rule such as CET-1CEST,M3.5.0,M10.5.0/3. Text that is not a rule is the
+// name of a zone without an offset.
 func ruleZone(rule string) *time.Location {
 	data := ruleData(rule)
 	loc, err := time.LoadLocationFromTZData("", data)
@@ -94,7 +94,7 @@ func ruleZone(rule string) *time.Location {
 	return time.FixedZone(name, 0)
 }
 
-// unread names the zone that is in force where the rule is not.
+// unread names the zone that applies if the time package ignores the rule.
 const unread = "?"
 
 // ruleData is a time zone file (RFC 8536) that holds nothing but the rule.
@@ -120,7 +120,7 @@ func ZoneNames(t time.Time) (standard, summer string) {
 	start := t.Unix() / year * year
 	january, east := time.Unix(start, 0).In(t.Location()).Zone()
 	july, eastThen := time.Unix(start+year/2, 0).In(t.Location()).Zone()
-	if east > eastThen { // in the south
+	if east > eastThen { // in the southern hemisphere
 		return july, january
 	}
 	return january, july

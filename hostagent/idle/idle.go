@@ -1,12 +1,10 @@
-// Package idle ends idle processes of ours that would make a command fail. userdel and
-// usermod refuse to change a user who has a process, umount fails for a file system with an
-// open file, and pgrep finds every process. ansible-core leaves no process behind, so there
-// these commands succeed.
+// Package idle stops Volant's idle processes before a command that they would make fail. userdel and usermod
+// refuse to change a user who has a process, umount fails for a file system with an open file, and pgrep
+// finds every process. ansible-core leaves no process behind, so with it these commands succeed.
 //
-// Three kinds of our processes wait for work: workers of other users, their Python servers,
-// and the resident agents of users who once logged in. Signal ends a worker that has
-// nothing to do. An idle agent is uninstalled; the next login of its user installs it
-// again.
+// Three kinds of processes wait for work: workers of other users, their Python servers, and the resident
+// agents of users who once logged in. Signal ends an idle worker. An idle agent is uninstalled; the next
+// login of its user installs it again.
 package idle
 
 import (

@@ -35,7 +35,7 @@ func freeMounts(ctx context.Context, n need, list []process) {
 			stopped = append(stopped, p)
 		}
 	}
-	// A server that holds something ends with who started it.
+	// A Python server that holds a file is stopped through the worker that started it.
 	for _, p := range list {
 		if p.kind == worker && slices.ContainsFunc(ending, func(s process) bool { return s.kind == server && s.parent == p.pid }) && !slices.ContainsFunc(ending, func(e process) bool { return e.pid == p.pid }) {
 			ending = append(ending, p)
@@ -44,8 +44,8 @@ func freeMounts(ctx context.Context, n need, list []process) {
 	wait(ctx, append(end(ending), stopped...))
 }
 
-// mountPoints are those that the words name, by directory, device or unit. Where
-// they name none, as with umount -a, they are all but the system's.
+// mountPoints returns the mount points that the words name, by directory, device or unit. If they name none,
+// as with umount -a, it returns all but the system's.
 func mountPoints(n need, info string) []string {
 	var named, others []string
 	for line := range strings.Lines(info) {
@@ -92,7 +92,7 @@ func (n need) names(point, source string) bool {
 	return false
 }
 
-// unescape undoes what the kernel does to blanks in names.
+// unescape decodes the kernel's escapes for white space in names.
 func unescape(s string) string {
 	return strings.NewReplacer(`\040`, " ", `\011`, "\t", `\012`, "\n", `\134`, `\`).Replace(s)
 }

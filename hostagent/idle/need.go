@@ -7,11 +7,11 @@ import (
 	"strings"
 )
 
-// need is what a command wants to be free of our processes.
+// need describes the users and file systems that a command needs to be free of our processes.
 type need struct {
 	users   bool            // users who have no process
 	removes bool            // and it may remove or change them
-	unnamed bool            // which users these are does not stand in the words
+	unnamed bool            // the command does not name the users
 	mounts  bool            // file systems on which no file is open
 	words   map[string]bool // of the command and the script that it runs
 }
@@ -45,7 +45,7 @@ func changesUsers(n *need) {
 	}
 }
 
-// namesUsers: processes are chosen by their user.
+// namesUsers reports whether the command selects processes by user.
 func namesUsers(n *need) {
 	if n.hasOption("uU", "--user", "--User", "--euid", "--uid") {
 		n.users = true
@@ -121,7 +121,7 @@ func needOf(argv []string, dir string) need {
 	return n
 }
 
-// add takes the words out of a text: what a shell's signs and quotes separate.
+// add splits a text into words at shell operators and quotes, and adds them.
 func (n need) add(text string) {
 	for _, w := range strings.FieldsFunc(text, func(r rune) bool { return r <= ' ' || strings.ContainsRune("\"'`;|&()<>{}$=,\\", r) }) {
 		n.words[w] = true
@@ -131,7 +131,7 @@ func (n need) add(text string) {
 	}
 }
 
-// script is the beginning of the file, if it is a script.
+// script returns the beginning of the file, if it is a script.
 func script(path, dir string) string {
 	if !strings.Contains(path, "/") {
 		return "" // found by PATH: programs of the system

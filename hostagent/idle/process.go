@@ -116,8 +116,8 @@ func end(list []process) (ending []process) {
 	return ending
 }
 
-// wait returns when the processes have ended, or after a time: one that is busy
-// stays, as the process of a module would.
+// wait returns when the processes have ended, or after a timeout. A busy process stays, as the process of a
+// module would.
 func wait(ctx context.Context, list []process) {
 	ctx, cancel := context.WithTimeout(ctx, workersEnd)
 	defer cancel()

@@ -110,7 +110,8 @@ func uninstall(ctx context.Context, p process) {
 	}
 }
 
-// KeepUndoFlag makes an uninstall leave the undo stores of become users. The run that has the agent make way may be using one.
+// KeepUndoFlag makes an uninstall keep the undo stores of become users. The run that causes the uninstall may
+// be using one.
 const KeepUndoFlag = "--keep-undo"
 
 // as runs a program as the user of p, with nothing of this process's environment.
@@ -133,9 +134,8 @@ func (p process) as(ctx context.Context, name string, args ...string) error {
 	return cmd.Run()
 }
 
-// endManager ends the systemd instance of a user who has nothing else running and
-// whose services are not to run without a login. systemd does so itself, ten
-// seconds after the last session.
+// endManager stops the systemd instance of a user who has no other process and no lingering. systemd would do
+// so itself, ten seconds after the last session.
 func endManager(ctx context.Context, uid int, name string) {
 	unit := "user@" + strconv.Itoa(uid) + ".service"
 	if _, err := os.Stat("/run/systemd/users/" + strconv.Itoa(uid)); err != nil {

@@ -1,9 +1,9 @@
 // Package lockout undoes a run on this host unless a new login confirms it in time.
 //
-//	Call    the login user becomes root anew, and passes a request on to
-//	Serve   which arms, renews or disarms a guard
-//	Guard   is a systemd service of root that waits for the deadline and reverts
-//	Await   makes other runs wait for its end
+//	Call    becomes root again as the login user, and passes a request to Serve
+//	Serve   arms, renews or disarms a guard
+//	Guard   runs as a systemd service of root, waits for the deadline and reverts
+//	Await   makes other runs wait until a guard has ended
 //	Collect gives the verdicts of reverts to the next controller
 //
 // Each guard has its own directory, unit and copy of the program. Package gate admits the run's sub-tasks.

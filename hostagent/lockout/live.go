@@ -116,7 +116,8 @@ func (g *guard) restored(ctx context.Context, undone []wire.UndoItem) func(prefi
 	}
 }
 
-// changedSinceDecision reports whether a file whose path has a prefix is newer than the closed gate. In doubt, one is.
+// changedSinceDecision reports whether a file whose path has a prefix is newer than the closed gate. It
+// returns true if it cannot tell.
 func (g *guard) changedSinceDecision(ctx context.Context, prefix string) bool {
 	var decision unix.Stat_t
 	changed := unix.Lstat(g.file(gate.Closed), &decision) != nil

@@ -14,7 +14,7 @@ import (
 	"volant/wire"
 )
 
-// Times for which canceled sub-tasks may take to end: before the network is restored, and before the files are.
+// How long to wait for canceled sub-tasks to end: before the network is restored, and before the files are.
 const (
 	drainBriefly = 2 * time.Second
 	drainWithin  = 15 * time.Second

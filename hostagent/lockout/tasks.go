@@ -77,7 +77,7 @@ func irreversible(r io.Reader) (items []wire.UndoItem) {
 	lines := bufio.NewScanner(io.LimitReader(r, maxTasksBytes))
 	for lines.Buffer(nil, maxTasksBytes); lines.Scan(); {
 		var n taskNote
-		if json.Unmarshal(lines.Bytes(), &n) != nil { // a crash tore it
+		if json.Unmarshal(lines.Bytes(), &n) != nil { // a crash left the line incomplete
 			continue
 		}
 		if i, ok := places[n.ID]; ok {

@@ -190,7 +190,7 @@ func (g *guard) node(n ast.Node, acted bool) {
 	})
 }
 
-// TestGuardsAreFound: the walk sees what it is for.
+// TestGuardsAreFound checks that the walk tells guarded calls from unguarded ones.
 func TestGuardsAreFound(t *testing.T) {
 	for body, want := range map[string]int{
 		`os.Remove("x")`: 1,
@@ -213,7 +213,7 @@ func TestGuardsAreFound(t *testing.T) {
 	}
 }
 
-// TestEveryReaderIsNative: a name that is misspelt would never be read ahead.
+// TestEveryReaderIsNative: a name that is misspelled would never be read ahead.
 func TestEveryReaderIsNative(t *testing.T) {
 	for name := range ReadsFirst {
 		if Table[name] == nil {

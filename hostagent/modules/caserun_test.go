@@ -16,7 +16,7 @@ import (
 	"volant/internal/py/value"
 )
 
-// caseRun is one case on its way through both paths.
+// caseRun is one case while it runs through the native and the Python module.
 type caseRun struct {
 	*differ
 	*diffCase
@@ -28,14 +28,14 @@ type caseRun struct {
 	answers  []answer // of the Python module that changed nothing
 }
 
-// outcome is what a case left of one path: its results and the states after
-// check mode, the first and the second run.
+// outcome holds the results of a case on one path, and the states after check mode, the first run and the
+// second run.
 type outcome struct {
 	results [3]*value.Dict
 	states  [3][]string
 }
 
-// answer is what the Python module says of files, which it leaves as they are.
+// answer is the result of a Python module that left the files unchanged.
 type answer struct {
 	check  bool
 	files  []string
@@ -135,7 +135,7 @@ func (r *caseRun) ask(t *testing.T, check bool) *value.Dict {
 	return res
 }
 
-// prepare sets the case up, unless nobody touched a file since that was done.
+// prepare sets the case up, unless no file has changed since the last setup.
 func (r *caseRun) prepare(t *testing.T) {
 	t.Helper()
 	if r.prepared != nil && slices.Equal(r.prepared, r.files(t)) {

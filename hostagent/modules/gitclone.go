@@ -35,7 +35,7 @@ func (g *gitTask) clone() (native.Result, error) {
 	if err := g.ActAll(append(g.NewParents(g.dest), resource.Tree(native.Realpath(g.dest)))); err != nil {
 		return nil, err
 	}
-	_ = os.MkdirAll(parent, 0o777) // git says it better
+	_ = os.MkdirAll(parent, 0o777) // git reports a clearer error
 	words := []string{"clone", "--origin", a.Remote}
 	branch, err := g.refsOf(g.repo, "-h", "refs/heads/"+a.Version)
 	if err != nil {
@@ -93,7 +93,7 @@ func (g *gitTask) clone() (native.Result, error) {
 	return g.res, nil
 }
 
-// fetching are the words of the command that fetches what the version needs.
+// fetching returns the arguments of the command that fetches what the version needs.
 func (g *gitTask) fetching() ([]string, error) {
 	a, words := g.a, []string{"fetch"}
 	refs, err := g.shallowRefs()
@@ -144,7 +144,7 @@ func (g *gitTask) shallowRefs() ([]string, error) {
 	return []string{"+refs/tags/" + v + ":refs/tags/" + v}, nil
 }
 
-// deepBranch fetches a branch that a shallow clone has not.
+// deepBranch fetches a branch that a shallow clone lacks.
 func (g *gitTask) deepBranch(v string) error {
 	r, err := g.ask("fetch", "--depth="+g.depth(), g.a.Remote, "+refs/heads/"+v+":refs/heads/"+v, "+refs/heads/"+v+":refs/remotes/"+g.a.Remote+"/"+v)
 	if err == nil && r.RC != 0 {

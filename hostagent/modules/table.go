@@ -1,11 +1,10 @@
-// Package modules holds the native modules: Go code that does the work of
-// ansible-core's Python modules, with the same results key for key. Each has a file,
-// and a line in table.go. A native module first reads what there is to do, and only
-// then changes something. Before that it may hand the task back, if it does not cover
-// the case: then the Python module runs instead.
+// Package modules holds the native modules: Go implementations of ansible-core's Python modules, with
+// identical results. Each has a file, and a line in table.go. A native module reads the current state before
+// it changes anything. Until then it may hand back a task that it does not support, and the Python module
+// runs instead.
 //
-// Further modules are in the subpackages packages, services and fleetquery. All are written
-// with package native. Package runner runs them, and falls back to Python.
+// Further modules are in the subpackages packages, services and fleetquery. All are written with package
+// native. Package runner runs them, and falls back to Python.
 package modules
 
 import (

@@ -51,12 +51,12 @@ func (x *exchange) Close() error {
 	return x.socket.Close()
 }
 
-// timedOut is a timeout in Python's words.
+// timedOut is a timeout with Python's message.
 type timedOut string
 
 func (t timedOut) Error() string { return string(t) }
 
-// pythonError words the error of a read or a write as Python does.
+// pythonError gives the error of a read or a write Python's message.
 func (x *exchange) pythonError(operation string, err error) error {
 	switch errno, isErrno := errors.AsType[syscall.Errno](err); {
 	case errors.Is(err, io.EOF), errors.Is(err, io.ErrUnexpectedEOF):

@@ -37,8 +37,7 @@ var ownNames = map[string]bool{
 	"invocation": true, "exception": true, "skipped": true, "rc": true, "dest": true, "set_cookie": true, "set_cookie2": true, "content_encoding": true, "ansible_facts": true,
 }
 
-// answered takes over the answer's headers, and its content where that is of
-// interest.
+// answered adds the response's headers to the result, and its content if that is needed.
 func (q *question) answered(r *uriResponse) (string, error) {
 	bad := r.code >= 400
 	if !bad && r.code >= 300 || r.code == http.StatusUnauthorized && native.Deref(q.a.Username) != "" && !q.a.ForceBasic {
@@ -89,8 +88,8 @@ func (q *question) answered(r *uriResponse) (string, error) {
 // maxContent bounds the bytes of an answer that are in memory.
 const maxContent = 16 << 20
 
-// isJSON reports whether the module tries to read an answer of that type as
-// JSON; types in a way of their own are handed back.
+// isJSON reports whether the module parses a response of that content type as JSON. It hands back unusual
+// types.
 func isJSON(contentType string) (bool, error) {
 	if contentType == "" {
 		return false, nil

@@ -1,7 +1,6 @@
-// Package python runs ansible-core's Python modules: in a warm server that
-// forks per sub-task (new-style Python, where the shell and the interpreter are known
-// to add nothing), or as a process of their own. It also finds the interpreter and turns
-// what a module printed into its result, as ansible-core does.
+// Package python runs ansible-core's Python modules, each in a new process or in a fork of a warm server. The
+// server is used for new-style modules if the shell and the interpreter are known to add nothing. The package
+// also finds the interpreter and converts a module's output into its result, as ansible-core does.
 package python
 
 import (

@@ -155,7 +155,7 @@ func runCommand(ctx context.Context, r *Request, c *command, forked func(int), o
 	}
 	gone := make(chan struct{})
 	stop := context.AfterFunc(ctx, func() { proc.KillGroup(cmd.Process.Pid, gone) })
-	_ = cmd.Wait() // the state says it all
+	_ = cmd.Wait() // the process state has the result
 	close(gone)
 	stop()
 	out = outs.finish()

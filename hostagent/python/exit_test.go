@@ -8,7 +8,7 @@ import (
 	"volant/internal/py/value"
 )
 
-// TestExitFinalizes: what a module leaves to the interpreter's exit is done, and once.
+// TestExitFinalizes expects the cleanup that a module leaves to the interpreter's exit to run exactly once.
 func TestExitFinalizes(t *testing.T) {
 	r, dir := newRig(t), t.TempDir()
 	got := r.run(t, r.source(t, "untidy", head+`import tempfile

@@ -127,8 +127,8 @@ func (p *Pool) inspect(ctx context.Context, r *Request) *Startup {
 	return s
 }
 
-// atStart reports whether Python reads a variable when it starts, to an effect that startup.py sees or
-// that only Python code notices.
+// atStart reports whether Python reads a variable at startup, with an effect that startup.py sees or that
+// only Python code notices.
 func atStart(name string) bool {
 	switch name {
 	case "HOME", "LANG", "PYTHON", "PYTHONDONTWRITEBYTECODE", "PYTHONHASHSEED", "PYTHONNOUSERSITE", "PYTHONPATH", "PYTHONSTARTUP",
@@ -168,7 +168,7 @@ func values(names, environ []string) string {
 	return digest(set)
 }
 
-// Same reports whether both are starts that add nothing, with the same files and variables.
+// Same reports whether both startups add nothing, and have the same files and variables.
 func (s *Startup) Same(o *Startup) bool {
 	return s.Why == "" && o.Why == "" && s.Key == o.Key && s.Values == o.Values && s.IDs != nil && slices.Equal(s.IDs, o.IDs)
 }

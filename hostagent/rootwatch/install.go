@@ -1,8 +1,8 @@
 // Package rootwatch watches, as root, the resources that an agent's user cannot read.
 //
-//	Client    is part of the agent. It merges the service's hints, and becomes root for
-//	Register  which installs the service and passes a set on to
-//	Serve     the systemd service, one for each agent's user
+//	Client    is part of the agent; it merges the service's hints, and becomes root to call Register
+//	Register  installs the service and passes a set to it
+//	Serve     is the systemd service, one for each agent's user
 //	Clean     removes the service after it has ended without a set
 //
 // The service has one socket. It reads only from root, and writes hints only to the agent's user.

@@ -20,7 +20,7 @@ import (
 
 const (
 	maxAgents = 8 // connections of the agent's user; agents overlap during an upgrade
-	// unusedCheckInterval is how often a service without an agent or without a set asks itself whether to end.
+	// unusedCheckInterval is how often a service without an agent or without a set checks whether to exit.
 	unusedCheckInterval = 2 * time.Second
 	firstSet            = time.Minute         // for the set that follows the installation
 	homeMount           = time.Hour           // for the agent's home to appear after a boot

@@ -63,7 +63,7 @@ func noBlob(m *wire.NoBlob) error {
 	return fmt.Errorf("%w: %s", errNoBlob, m.Text)
 }
 
-// decoders are unused ones. They have buffers, but no goroutines.
+// decoders holds unused decoders. They have buffers, but no goroutines.
 var decoders sync.Pool
 
 // blobReader reads the content of one blob from the conversation.

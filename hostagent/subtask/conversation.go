@@ -139,8 +139,8 @@ func (t *Conversation) PutResult(body []byte, compressed bool) error {
 	return t.err
 }
 
-// manyProcsAbove is how many bytes of files are worth more than one processor: then
-// packets, checksums and files are worked on in parallel.
+// manyProcsAbove is the amount of file content, in bytes, above which more than one processor is used.
+// Packets, checksums and files are then processed in parallel.
 const manyProcsAbove = 1 << 20
 
 // CountContent counts bytes of files that were sent or received.

@@ -22,7 +22,7 @@ type Runner interface {
 	// changed nothing on the host: the sub-task then counts as not started, and the
 	// controller sends it again.
 	//
-	// ctx ends when the sub-task is cancelled or times out. Run returns when every process
+	// ctx ends when the sub-task is canceled or times out. Run returns when every process
 	// that it started has ended (TERM, then KILL).
 	Run(ctx context.Context, env *Env, t *wire.Task) (*wire.Outcome, error)
 	// Close ends warm Python servers and other idle processes. Run may be called again

@@ -29,9 +29,9 @@ const (
 // ErrAbandoned ends a module whose sub-task has already been reported as failed.
 var ErrAbandoned = errors.New("the sub-task was abandoned")
 
-// taskHandle is all that the goroutine of a sub-task may use of its conversation and hooks. A blocked
-// system call cannot be interrupted, so a canceled sub-task that does not end is abandoned: its
-// taskHandle is cut, and the conversation goes on with the next sub-task.
+// taskHandle is the only access that a sub-task's goroutine has to its conversation and hooks. A blocked
+// system call cannot be interrupted, so a canceled sub-task that does not end is abandoned: its handle is
+// disabled, and the conversation continues with the next sub-task.
 type taskHandle struct {
 	t        *Conversation
 	hooks    Hooks

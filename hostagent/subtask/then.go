@@ -40,8 +40,8 @@ func (x *Executor) stageThen(ctx context.Context, t *taskHandle, task *wire.Task
 	return paths[0], nil
 }
 
-// notStaged stands for the path of a file that is not fetched, as the sub-task is to read
-// only. No path looks like that.
+// notStaged replaces the path of a file that is not fetched because the sub-task is read-only. It is not a
+// valid path.
 const notStaged = "\x00"
 
 // runNext runs the module that the result of stat calls for. It leaves that to the

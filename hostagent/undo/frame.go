@@ -68,7 +68,7 @@ type named struct {
 	Name string          `cbor:"2,keyasint,omitempty"`
 }
 
-// blamed is a changed file, and what tells without a key that it has not changed since.
+// blamed is a changed file, with a stamp that shows without a key whether it has changed since.
 type blamed struct {
 	Change wire.Change `cbor:"1,keyasint"`
 	Stamp  [3]int64    `cbor:"2,keyasint"`

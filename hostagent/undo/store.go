@@ -1,7 +1,6 @@
-// Package undo keeps what sub-tasks replace, and puts it back. Each user has a Store, a private
-// directory with one encrypted log for each run and host. A Recorder appends to the log before
-// and after the changes of a sub-task, and Serve reads it. docs/develop/stored-formats.md
-// describes the files.
+// Package undo saves the state that sub-tasks replace, and restores it. Each user has a Store, a private
+// directory with one encrypted log for each run and host. A Recorder appends to the log before and after the
+// changes of a sub-task, and Serve reads it. docs/develop/stored-formats.md describes the files.
 package undo
 
 import (

@@ -48,7 +48,7 @@ func (w *Watcher) newPass(registering bool) *pass {
 	}
 }
 
-// end returns the garbage of a large pass to the system. An idle process would keep it for minutes.
+// end returns the memory of a large pass to the system. An idle process would keep it for minutes.
 func (p *pass) end() {
 	if p.compared >= 500 {
 		time.AfterFunc(time.Second, debug.FreeOSMemory)

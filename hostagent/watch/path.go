@@ -136,8 +136,8 @@ func (p *pass) resolve(r *reading, path string, link func(node) error) (node, er
 	}
 }
 
-// markWrites marks the content of a regular file. A watch of its own sees writes through hard links
-// and bind mounts, and none to its neighbors; when watches get scarce, its directory has to do.
+// markWrites marks the content of a regular file. A watch on the file itself sees writes through hard links
+// and bind mounts, and none to other files. When few watches are left, its directory is watched instead.
 func (p *pass) markWrites(r *reading, n node) error {
 	st, _ := n.info.Sys().(*syscall.Stat_t)
 	if notifier := p.notifier; len(notifier.sources) < notifier.limit/4 || st != nil && st.Nlink > 1 {

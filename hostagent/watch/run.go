@@ -15,8 +15,8 @@ type timing struct {
 	quiet   time.Duration // without events, before a resource is read
 	longest time.Duration // from the first event, if they do not stop
 	gather  time.Duration // between two reads of events
-	// Reading a resource that has changed costs it this much time. It may run burst into debt; after
-	// that it waits, and the cost doubles up to maxBackoff.
+	// Each reading of a changed resource is charged cost. Once the charges exceed the elapsed time by burst,
+	// readings are delayed, and the cost doubles up to maxBackoff.
 	cost, burst time.Duration
 }
 

@@ -69,7 +69,7 @@ func Open(dir string) (*Watcher, error) {
 	return w, nil
 }
 
-// lock takes the turn, unless ctx ends first or Run has returned.
+// lock acquires w.turn, unless ctx ends first or Run has returned.
 func (w *Watcher) lock(ctx context.Context) error {
 	select {
 	case w.turn <- struct{}{}:

@@ -12,7 +12,7 @@ import (
 	"volant/wire/frame"
 )
 
-// TestKeptPassword: which later run gets the worker that an earlier one opened with a password.
+// TestKeptPassword checks which later runs reuse a worker that an earlier run started with a password.
 func TestKeptPassword(t *testing.T) {
 	const keep = 20 * time.Second // less than directoryAge
 	synctest.Test(t, func(t *testing.T) {

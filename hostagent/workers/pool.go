@@ -1,7 +1,6 @@
-// Package workers runs sub-tasks as another user. A worker is a process of this
-// program that sudo, su or their kin started for that user. The agent keeps idle
-// workers in a Pool and passes messages between the controller and a worker, which
-// is not trusted: its user can do with it what he likes.
+// Package workers runs sub-tasks as another user. A worker is a process of this program that sudo, su or
+// another become method started for that user. The agent keeps idle workers in a Pool and passes messages
+// between the controller and a worker. A worker is not trusted, because its user has full control of it.
 package workers
 
 import (
@@ -32,7 +31,7 @@ const (
 	workerHello      = 15 * time.Second // from the mark on its output to its first message
 	workerEnd        = 25 * time.Second // from Cancel to the worker's Result
 	maxWorkers       = 64               // workers of one agent
-	maxForked        = 1000             // process groups of one sub-task that are journalled
+	maxForked        = 1000             // process groups of one sub-task that are journaled
 	maxExitedWorkers = 3                // new workers that turn out to have exited before one sub-task fails
 	reportBecomeAt   = 4                // verbosity from which the outcome has the command that started the worker
 	stderrInText     = 1000             // bytes of a worker's standard error in an error message
@@ -46,8 +45,8 @@ type worker struct {
 	w    *frame.Writer
 	wmu  sync.Mutex // guards w: Cancel is sent by another goroutine
 	idle *time.Timer
-	// rules identifies the system's settings when the worker started. Workers of older
-	// settings are replaced: they have the groups, umask, limits and environment of then.
+	// rules identifies the system's settings when the worker started. A worker is replaced when they change,
+	// since it has the old groups, umask, limits and environment.
 	rules   ruleStamp
 	started time.Time
 	login   home.Login // from which it was started

@@ -1,11 +1,10 @@
-// Package frame puts messages of package wire on a byte stream and takes them
-// off again. A frame is
+// Package frame writes the messages of package wire to a byte stream and reads them back. A frame is
 //
 //	length  4 bytes, big endian: of what follows, at most wire.MaxFrame
 //	kind    1 byte
 //	body    a CBOR map with integer keys
 //
-// Every bound is checked before anything is allocated on the other side's word.
+// Every length from the peer is checked against its bound before memory is allocated.
 package frame
 
 import (

@@ -73,7 +73,7 @@ func Ask(rw io.ReadWriter, agent ed25519.PublicKey) (w Welcome, err error) {
 }
 
 // ServeLocal calls serve for each agent that a run asks for on a local connection, and closes
-// what it gave to serve afterwards. It returns when the run has gone or ctx has ended.
+// what it gave to serve afterward. It returns when the run has gone or ctx has ended.
 func ServeLocal(ctx context.Context, c net.Conn, serve func(ctx context.Context, run io.ReadWriteCloser, agent ed25519.PublicKey)) {
 	defer c.Close() //nolint:errcheck // the run has gone
 	defer context.AfterFunc(ctx, func() { _ = c.Close() })()

@@ -1,13 +1,12 @@
-// Package outbound is what agents that call home and the relay of a server say to each other.
+// Package outbound defines the protocol between a server's relay and the agents that connect to it.
 //
-// An agent dials the relay and keeps that connection. It opens one stream, on which it says
-// a Hello and gets a Welcome; its heartbeats follow there. For each link that a run of the
-// server wants to the agent, the relay opens a stream, which carries that link (see
-// session.Identity.DialStream). The link is authenticated and encrypted end to end, so the
-// relay sees none of it and can speak for neither side.
+// An agent dials the relay and keeps that connection. It opens one stream, on which it sends a Hello,
+// receives a Welcome, and then sends heartbeats. For each link from a run of the server to the agent, the
+// relay opens a stream that carries the link (see session.Identity.DialStream). The link is authenticated and
+// encrypted end to end, so the relay can neither read it nor impersonate either side.
 //
-// A run asks the relay through a local socket: with the agent's key, to which a Welcome
-// answers. Then the link follows.
+// A run connects to the relay through a local socket. It sends the agent's key and receives a Welcome. Then
+// the link follows.
 package outbound
 
 import (
@@ -30,13 +29,13 @@ const AnswerWithin = 10 * time.Second
 // short, so the agent would only notice by its timeout.
 const HeartbeatSize = 48
 
-// Hello is what an agent says of itself.
+// Hello describes an agent to the relay.
 type Hello struct {
 	Name    string `json:"name"` // of the host
 	Release string `json:"release"`
 	User    string `json:"user"`             // that the agent runs as
 	System  string `json:"system,omitempty"` // such as Debian GNU/Linux 13 (trixie)
-	// Token lets an agent in that the server does not know yet.
+	// Token admits an agent that the server does not know yet.
 	Token string `json:"token,omitempty"`
 	// Proof is a document for the server's admit command; see CheckProof. It is sent until the
 	// host is enrolled, and must not be logged.
@@ -73,10 +72,10 @@ func CheckProof(proof string) error {
 // Welcome answers a Hello.
 type Welcome struct {
 	Name string `json:"name,omitempty"` // of the host in the server's inventory
-	// Refused says why the connection is of no use.
+	// Refused says why the server refuses the connection.
 	Refused string `json:"refused,omitempty"`
-	// Gone says that the server does not know the agent and its token is of no use: calling
-	// again soon is in vain.
+	// Gone says that the server does not know the agent and does not accept its token, so an early retry is
+	// pointless.
 	Gone bool `json:"gone,omitempty"`
 	// Temporary says that the refusal is due to an error of the server, not to a decision.
 	Temporary bool `json:"temporary,omitempty"`

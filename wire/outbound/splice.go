@@ -9,7 +9,7 @@ import (
 	"volant/wire/session"
 )
 
-// closeGrace is how long a stream has for what was written to it when it is closed.
+// closeGrace is how long a closed stream has to deliver what was written to it.
 const closeGrace = time.Second
 
 // Channel is a QUIC stream that carries a link. Close ends both directions.

@@ -8,8 +8,8 @@ import (
 	"time"
 )
 
-// TestEndpointCloseTells: whoever is connected to an endpoint that closes hears
-// of it at once, on either side.
+// TestEndpointCloseTells expects the peers of an endpoint to be notified at once when it closes, on either
+// side.
 func TestEndpointCloseTells(t *testing.T) {
 	ends := map[string]func(t *testing.T, agent, controller *Identity) (*Endpoint, *Endpoint, net.Addr){
 		"UDP": func(t *testing.T, agent, controller *Identity) (*Endpoint, *Endpoint, net.Addr) {
@@ -52,7 +52,8 @@ func TestEndpointCloseTells(t *testing.T) {
 				case <-time.After(5 * time.Second): // an idle connection is given up after 40
 					t.Fatal("the other side was not told")
 				}
-				// A tunnel's stream ends right behind the packet that says why, and may be noticed first.
+				// A tunnel's stream ends right after the packet with the reason, and the end may be noticed
+				// first.
 				var told *ClosedError
 				if err := Cause(other); way == "UDP" && (!errors.As(err, &told) || told.Code != CodeShutdown) {
 					t.Errorf("the other side ended with: %v", err)

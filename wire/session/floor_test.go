@@ -12,8 +12,8 @@ import (
 	"volant/internal/heap"
 )
 
-// BenchmarkBareLinks is the floor of a large run: QUIC and TLS with nothing on top. It connects to
-// b.N endpoints and has each echo a byte, and then a second one. Both ends are in this process.
+// BenchmarkBareLinks measures the minimum cost of a large run: QUIC and TLS with nothing on top. It connects
+// to b.N endpoints and has each echo a byte, and then a second one. Both ends are in this process.
 func BenchmarkBareLinks(b *testing.B) {
 	heap.PreferHugePages()
 	controller := endpoint(b, identity(b))

@@ -27,7 +27,7 @@ type handshakes struct {
 	mu     sync.Mutex // guards what follows
 	half   int
 	from   map[netip.Addr]int
-	second int64 // the one that starts counts
+	second int64 // the second that starts refers to
 	starts int
 	// refused counts the handshakes that were refused.
 	refused uint64
@@ -79,7 +79,7 @@ func (d *handshakes) begin(ctx context.Context, info *quic.ClientInfo) (context.
 	return context.WithValue(ctx, halfOpenKey{}, h), nil
 }
 
-// over ends the count of the handshake.
+// over stops counting the handshake.
 func (h *halfOpen) over() {
 	h.once.Do(func() {
 		h.d.mu.Lock()
@@ -91,7 +91,7 @@ func (h *halfOpen) over() {
 	})
 }
 
-// handshakeDone tells that the peer of a connection has proved its key.
+// handshakeDone records that the peer of a connection has proved its key.
 func handshakeDone(ctx context.Context) {
 	if h, ok := ctx.Value(halfOpenKey{}).(*halfOpen); ok {
 		h.over()

@@ -121,7 +121,7 @@ func (m *mux) RTT() time.Duration       { return m.opt.RTT }
 func (m *mux) RemoteAddr() string       { return m.opt.Remote }
 func (m *mux) Context() context.Context { return m.ctx }
 
-// Packets counts the frames received. No frame needs an acknowledgement, so none counts as sent.
+// Packets counts the frames received. No frame needs an acknowledgment, so none counts as sent.
 func (m *mux) Packets() (received, sent uint64) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -147,7 +147,7 @@ func (m *mux) end(cause error) {
 	if m.ctx.Err() != nil {
 		return
 	}
-	// These two would tell a stream that the other side has ended or cancelled it on purpose.
+	// These two would tell a stream that the other side has ended or canceled it on purpose.
 	if errors.Is(cause, io.EOF) || errors.Is(cause, ErrReset) {
 		cause = ErrLost
 	}

@@ -52,7 +52,7 @@ func (s *muxStream) Read(p []byte) (int, error) {
 	if s.unread = s.unread[n:]; len(s.unread) == 0 {
 		s.unread = nil
 	}
-	// Credit goes out often: on a slow upload it is the only sign of life.
+	// Credit is sent often: on a slow upload it is the only evidence that the peer is alive.
 	if s.consumed += n; s.consumed >= firstWindow/2 && s.err == nil {
 		growth := max(0, min(3*s.consumed, s.m.opt.Window-s.window))
 		s.m.send(frameCredit, s.id, s.consumed+growth, nil)

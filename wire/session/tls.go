@@ -10,10 +10,10 @@ import (
 	"time"
 )
 
-// Some networks let only TCP with TLS out. There the datagrams of a connection travel inside
-// a TLS connection, and both sides prove their keys as always.
+// Some networks allow only outbound TCP with TLS. There the datagrams of a connection are sent inside a TLS
+// connection, and both sides prove their keys as usual.
 
-// tlsLinger is how long the TLS connection outlives the one inside, for what it says last.
+// tlsLinger is how long the TLS connection outlives the one inside, so that its last packets are delivered.
 const tlsLinger = 100 * time.Millisecond
 
 // DialTLS connects over TCP to a side that owns the pinned key.

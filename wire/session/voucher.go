@@ -9,7 +9,7 @@ import (
 	"time"
 )
 
-// Voucher lets one controller use the enrolment of another, which has signed it. Servers that
+// Voucher lets one controller use the enrollment of another, which has signed it. Servers that
 // share a fleet sign one for each other, so that only one of them has to log in over SSH.
 type Voucher struct {
 	Issuer    []byte `json:"issuer"`           // Ed25519 key

@@ -1,5 +1,5 @@
-// Package gate keeps the sub-tasks of an armed run apart from its revert. A sub-task holds a shared
-// lock on the guard's private directory. The guard renames its gate file when it decides to revert,
+// Package gate prevents the sub-tasks of an armed run from running during its revert. A sub-task holds a
+// shared lock on the guard's private directory. The guard renames its gate file when it decides to revert,
 // which cancels the sub-tasks, and then waits for the lock.
 package gate
 

@@ -27,21 +27,21 @@ import (
 	"volant/internal/py/value"
 )
 
-// volant.fleet.ask answers what `volant ask` wants to know of a host: packages, facts, the
-// kernel, units and files. It changes nothing. ansible-core has no such module.
+// volant.fleet.ask answers the queries of `volant ask` about a host: packages, facts, the kernel, units and
+// files. It changes nothing. ansible-core has no such module.
 
 type askArgs struct {
 	// Terms are a JSON list of terms, each a list of kind, name, comparison and value.
 	Terms string `arg:"terms,required"`
 }
 
-// termResult is what there is to say about one term.
+// termResult is the answer to one term.
 type termResult struct {
 	text    string
 	matches bool
 }
 
-// errUnknown is of what the host cannot tell.
+// errUnknown marks a term that the host cannot answer.
 type errUnknown struct{ error }
 
 func unknown(format string, args ...any) error { return errUnknown{fmt.Errorf(format, args...)} }
@@ -92,7 +92,7 @@ func term(ctx context.Context, c *native.Call, kind, name, op, want string) (ter
 		}
 		have := unix.ByteSliceToString(u.Release[:])
 		bare := have
-		if strings.Trim(want, "0123456789.") == "" { // a distribution's ending does not count then
+		if strings.Trim(want, "0123456789.") == "" { // the distribution's suffix is then ignored
 			bare = have[:len(have)-len(strings.TrimLeft(have, "0123456789."))]
 		}
 		return termResult{have, compared(bare, op, want, packages.CompareDeb) || op == "contains" && strings.Contains(have, want)}, nil
@@ -106,9 +106,9 @@ func term(ctx context.Context, c *native.Call, kind, name, op, want string) (ter
 	return termResult{}, unknown("this agent does not support queries about a %s", kind)
 }
 
-// compared tells whether a value that there is compares so.
+// compared reports whether the host's value satisfies a comparison.
 func compared(have, op, want string, compare func(a, b string) int) bool {
-	// 6.1 is 6.1.9, too, but not 6.10.
+	// 6.1 matches 6.1.9, but not 6.10.
 	same := have == want || strings.HasPrefix(have, want) && want != "" && !packages.Alphanumeric(have[len(want)])
 	switch op {
 	case "", "there":
@@ -168,8 +168,8 @@ func askPackage(ctx context.Context, c *native.Call, name, op, want string) (ter
 
 type installedPackage struct{ name, version string }
 
-// installedVersions are those of installed packages, by a name or pattern, with what compares them
-// as the host's own package manager does.
+// installedVersions returns the versions of the installed packages that match a name or pattern, and a
+// function that compares them as the host's package manager does.
 func installedVersions(ctx context.Context, c *native.Call, name string) ([]installedPackage, func(a, b string) int, error) {
 	var out []installedPackage
 	if native.Exists(packages.DpkgStatus) {

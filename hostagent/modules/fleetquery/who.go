@@ -20,17 +20,16 @@ import (
 	"volant/internal/py/value"
 )
 
-// volant.fleet.who tells who changed a file, a unit or a package, as far as the host knows:
-// by the audit log, the package manager's log, what sudo logged, and who was logged in. The
-// first that knows it counts. It changes nothing.
+// volant.fleet.who reports who changed a file, a unit or a package. It consults the audit log, the package
+// manager's log, sudo's log and the logins, and uses the first that has an answer. It changes nothing.
 
 type whoArgs struct {
 	Kind string `arg:"kind,required,choices=file|unit|package|name"`
 	Name string `arg:"name,required"`
 }
 
-// change is who did it. guess says that the command ran at that time, and that nothing says
-// what it did.
+// change identifies who made a change. guess means that the command ran at that time, but that its effect is
+// unknown.
 type change struct {
 	who, command string
 	dir          string // of the command, if known
@@ -41,11 +40,11 @@ type change struct {
 const (
 	// before is how long before a change the session may have begun in which it was made.
 	sessionBefore = 12 * time.Hour
-	// nearBy is how long before a change a command ran that may have made it.
+	// nearBy is how long before a change a command may have run and still be its cause.
 	nearBy = 10 * time.Minute
 	// instant is how long a command takes to write a file or to begin stopping a unit.
 	instant = 5 * time.Second
-	// after is how far the clocks of logs and file systems are apart.
+	// after is the tolerance between the timestamps of logs and file systems.
 	after = 2 * time.Second
 	// maxLog bounds what is read of the end of a log.
 	maxLog = 4 << 20
@@ -88,8 +87,8 @@ func likelier(transaction, command *change, at time.Time) *change {
 	return transaction
 }
 
-// changedAt is when it was changed last, the zero time where that is not known. The command
-// that changed it, unless it is an editor, started at most took before.
+// changedAt returns the time of an item's last change, or the zero time if that is unknown. The command that
+// changed it, unless it is an editor, started at most took before.
 func changedAt(kind, name string, zone *time.Location) (at time.Time, took time.Duration) {
 	switch kind {
 	case "file":
@@ -131,7 +130,7 @@ func dpkgChange(log []byte, name string, zone *time.Location) (at time.Time) {
 	return at
 }
 
-// logEnd reads the end of a log, nothing where there is none.
+// logEnd returns the end of a log, or nothing if the log is missing.
 func logEnd(path string) []byte {
 	f, err := os.Open(path)
 	if err != nil {
@@ -156,7 +155,7 @@ func logEnd(path string) []byte {
 // form type=PATH msg=audit(1700000000.123:456): name="/etc/x".
 func findAuditEvent(log []byte, path string) *change {
 	named := []byte(`name="` + path + `"`)
-	if bytes.ContainsAny([]byte(path), " \"") { // such names stand there as hexadecimal digits
+	if bytes.ContainsAny([]byte(path), " \"") { // the log has such names in hexadecimal
 		named = []byte("name=" + strings.ToUpper(hex.EncodeToString([]byte(path))) + " ")
 	}
 	event := []byte{}
@@ -188,7 +187,7 @@ func findAuditEvent(log []byte, path string) *change {
 		}
 		switch {
 		case bytes.HasPrefix(line, []byte("type=SYSCALL ")):
-			id := field(line, "auid") // who logged in, whoever he became since
+			id := field(line, "auid") // the login user, even after a change of user
 			if n, err := strconv.ParseUint(id, 10, 32); err == nil && n != 1<<32-1 {
 				out.who = native.UserName(uint32(n))
 			} else if n, err := strconv.ParseUint(field(line, "uid"), 10, 32); err == nil {

@@ -16,7 +16,7 @@ import (
 	"volant/internal/attribution"
 )
 
-// command of somebody who worked on the host.
+// loggedCommand is a command or a login that was found in the host's logs.
 type loggedCommand struct {
 	at            time.Time
 	who, line     string
@@ -24,8 +24,8 @@ type loggedCommand struct {
 	session, root bool // no command: a login
 }
 
-// loggedCommands are what sudo and logins left in the journal before a time, or in the log of
-// hosts without one.
+// loggedCommands returns the sudo commands and logins before a time, from the journal or, without one, from
+// the log file.
 func loggedCommands(ctx context.Context, c *native.Call, at time.Time) []loggedCommand {
 	until := at
 	if at.IsZero() {
@@ -75,7 +75,7 @@ func loggedCommands(ctx context.Context, c *native.Call, at time.Time) []loggedC
 	return out
 }
 
-// loggedAt reads the time that a line of a log begins with, in either form that there is.
+// loggedAt parses the timestamp at the start of a log line, in either of its formats.
 func loggedAt(line string, about time.Time, zone *time.Location) (time.Time, string, bool) {
 	if stamp, rest, ok := strings.Cut(line, " "); ok {
 		if t, err := time.Parse(time.RFC3339Nano, stamp); err == nil {
@@ -137,7 +137,7 @@ func reads(program, args string) bool {
 	return verb < 0 || readers[words[verb]]
 }
 
-// shells begin a session in which other commands run that nobody logs.
+// shells start a session whose commands are not logged.
 var shells = map[string]bool{"-i": true, "-s": true, "su": true, "bash": true, "sh": true, "zsh": true, "fish": true}
 
 // findCommand finds the command that changed an item: the last that names it and started

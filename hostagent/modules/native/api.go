@@ -1,7 +1,7 @@
-// Package native is what native modules are written with, the counterpart of ansible-core's
-// AnsibleModule. [Define] makes a [Module] of a function over an argument struct. Its [Call] runs
-// programs, edits files and sets their attributes in the [Env] of one sub-task. [Env.Act] must
-// precede every change, and [HandBack] leaves the task to the Python module.
+// Package native provides the API for writing native modules, like ansible-core's AnsibleModule. [Define]
+// makes a [Module] of a function over an argument struct. Its [Call] runs programs, edits files and sets
+// their attributes in the [Env] of one sub-task. [Env.Act] must precede every change, and [HandBack] leaves
+// the task to the Python module.
 package native
 
 import (
@@ -24,8 +24,8 @@ import (
 // Result is a module's result dict, as the Python module would print it.
 type Result = *value.Dict
 
-// Module is one native module. Its error is a *HandBackError, or a fault of ours
-// or of the host that is no result: a module that fails says so in its Result.
+// Module is one native module. Its error is a *HandBackError, or a fault of the agent or the host. An
+// ordinary failure of the module is reported in its Result.
 type Module func(ctx context.Context, env *Env, args *value.Dict) (Result, error)
 
 // HandBackError is the error of a native module that leaves the case to the Python
@@ -43,7 +43,7 @@ func HandBack(format string, args ...any) error {
 	return &HandBackError{Reason: fmt.Sprintf(format, args...)}
 }
 
-// AfterChange makes a failure of a hand-back that comes too late.
+// AfterChange turns a hand-back into a failure, for use after the host was changed.
 func AfterChange(err error) error {
 	if h, ok := errors.AsType[*HandBackError](err); ok {
 		return Fail(h.Reason)
@@ -140,11 +140,10 @@ func (e *Env) Warn(format string, args ...any) {
 	e.Warnings = append(e.Warnings, fmt.Sprintf(format, args...))
 }
 
-// ArgEnv is what argument types expand ~ and $VAR with.
+// ArgEnv returns the environment in which argument types expand ~ and $VAR.
 func (e *Env) ArgEnv() argspec.Environment { return argspec.Environment{Getenv: e.Getenv} }
 
-// AbsPath is path as system calls of this process need it: the sub-task's working
-// directory is not the process's.
+// AbsPath resolves path against the sub-task's working directory, which is not that of the process.
 func (e *Env) AbsPath(path string) string {
 	if filepath.IsAbs(path) || e.Cwd == "" {
 		return path

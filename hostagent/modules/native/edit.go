@@ -46,7 +46,7 @@ func (c *Call) ReadPlain(path string) (string, error) {
 	return string(b), err
 }
 
-// Edited is a file's new content and how it gets there.
+// Edited is a file's new content, with the options for installing it.
 type Edited struct {
 	Content  []byte
 	Path     string // as the task has it; what it links to is replaced
@@ -55,8 +55,7 @@ type Edited struct {
 	Unsafe   bool
 }
 
-// Install puts the content in the place of the file, once `validate` had no
-// objection.
+// Install replaces the file with the content, after `validate` has accepted it.
 func (c *Call) Install(ctx context.Context, e *Edited) error {
 	if err := c.Act(resource.Scratch()); err != nil {
 		return err
@@ -92,8 +91,7 @@ func (c *Call) Install(ctx context.Context, e *Edited) error {
 	})
 }
 
-// Placement is content that takes the place of a file by way of a temporary
-// one, of which nothing is left however it ends.
+// Placement is content that replaces a file through a temporary file, which is always cleaned up.
 type Placement struct {
 	Content []byte
 	Dest    string

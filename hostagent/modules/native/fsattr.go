@@ -52,7 +52,7 @@ func (c *Call) CommonArgs(f *FileCommon, path string, follow bool) Attrs {
 	return a
 }
 
-// part returns diff's dict of that name, making it.
+// part returns the dict of that name in diff, and creates it if needed.
 func part(diff *value.Dict, name string) *value.Dict {
 	d, ok := diff.Lookup(name).(*value.Dict)
 	if !ok {
@@ -73,8 +73,8 @@ func Note(diff *value.Dict, key string, before, after any) {
 // absentInCheck is check_file_absent_if_check_mode.
 func (c *Call) absentInCheck(path string) bool { return c.Check && !Exists(c.AbsPath(path)) }
 
-// SetAttrs is set_fs_attributes_if_different. It returns whether anything
-// changed, changed being what did before; in check mode nothing is done.
+// SetAttrs is set_fs_attributes_if_different. It returns true if it made a change or changed was true. In
+// check mode it changes nothing.
 func (c *Call) SetAttrs(ctx context.Context, a Attrs, changed bool, diff *value.Dict) (bool, error) {
 	if a.labelErr != nil {
 		return changed, a.labelErr
@@ -124,7 +124,7 @@ var (
 	}
 )
 
-// setID gives a file another owner or group, which want names or numbers.
+// setID changes the owner or group of a file. want is a name or a number.
 func (c *Call) setID(path string, want *string, f fileID, changed bool, diff *value.Dict) (bool, error) {
 	if want == nil {
 		return changed, nil

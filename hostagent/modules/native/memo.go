@@ -69,7 +69,7 @@ func (e *Env) Unwrapped(names ...string) error {
 	return nil
 }
 
-// Identities is what files, and those that are missing, are like.
+// Identities returns a cache key with the identity of each file, which also covers missing files.
 func Identities(paths []string) string {
 	var b strings.Builder
 	for _, p := range paths {

@@ -16,7 +16,7 @@ import (
 	"volant/internal/py/value"
 )
 
-// TemporaryCopy copies a file and what it is like into dir, for a rename.
+// TemporaryCopy copies a file and its metadata into dir, for a rename.
 func (c *Call) TemporaryCopy(from, dir string) (string, error) {
 	if err := c.Act(resource.Scratch()); err != nil {
 		return "", err
@@ -113,7 +113,7 @@ func touchNow(path string) error {
 	return syscall.UtimesNano(path, []syscall.Timespec{{Nsec: UtimeNow}, {Nsec: UtimeNow}})
 }
 
-// BackupLocal copies a file within its directory, to a name with process and time.
+// BackupLocal copies a file within its directory, to a name with a process ID and the time.
 func (c *Call) BackupLocal(ctx context.Context, fn string) (string, error) {
 	name, stamp := "", c.LocalNow().Format("2006-01-02@15:04:05~")
 	for n := os.Getpid(); ; n++ { // every module is a process to ansible-core: no two write one file
@@ -163,17 +163,17 @@ func (c *Call) copyLabel(from, to string) error {
 	return err
 }
 
-// Mover is how a file is put in the place of another.
+// Mover holds the options for replacing one file with another.
 type Mover struct {
 	*Call
-	Unsafe bool // write in place where a rename cannot be
-	// Raised makes the module's error of an OSError that nothing else explains.
+	Unsafe bool // write in place if a rename is not possible
+	// Raised converts an otherwise unhandled OSError into the module's error.
 	Raised func(err error, path string) error
 }
 
-// AtomicMove renames from to dest. With keep, a dest that is there hands its
-// owner, mode, label and attributes on; a new file gets what the umask leaves, and the
-// default label. shown is the name of the source in messages.
+// AtomicMove renames from to dest. With keep, an existing dest passes on its owner, mode, label and
+// attributes; a new file gets the mode that the umask allows, and the default label. shown is the name of the
+// source in messages.
 func (r *Mover) AtomicMove(from, shown, dest string, keep bool) error {
 	if err := r.Act(resource.Replace(dest, from)); err != nil {
 		return err
@@ -227,7 +227,7 @@ func (r *Mover) AtomicMove(from, shown, dest string, keep bool) error {
 	return err
 }
 
-// newFile gives a file that was not there before what creating it would have.
+// newFile gives a new file the attributes that creating it in place would have given it.
 func (r *Mover) newFile(to, dest string) error {
 	if err := syscall.Chmod(to, 0o666&^r.EffectiveUmask()); err != nil {
 		return r.Raised(err, dest)
@@ -237,7 +237,7 @@ func (r *Mover) newFile(to, dest string) error {
 	if err := syscall.Stat(filepath.Dir(to), &dir); err == nil && dir.Mode&syscall.S_ISGID != 0 {
 		gid = int(dir.Gid)
 	}
-	_ = syscall.Chown(to, os.Geteuid(), gid) // as good as it gets without being root
+	_ = syscall.Chown(to, os.Geteuid(), gid) // best effort without root
 	return nil
 }
 

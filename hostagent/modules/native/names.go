@@ -192,7 +192,7 @@ func GroupName(gid uint32) string {
 	return strconv.FormatUint(uint64(gid), 10)
 }
 
-// Entry is the record of a name, nil when there is none.
+// Entry returns the record of a name, or nil if there is none.
 func (d *database) Entry(name string) []string {
 	d.mu.Lock()
 	defer d.mu.Unlock()
@@ -209,7 +209,7 @@ func (d *database) Entry(name string) []string {
 	return nil
 }
 
-// Of is the groups that list a user, in the group file.
+// Of returns the groups that list a user in the group file.
 func (d *database) Of(user string) map[string]bool {
 	d.mu.Lock()
 	defer d.mu.Unlock()

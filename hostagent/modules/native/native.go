@@ -20,8 +20,8 @@ import (
 	"volant/wire"
 )
 
-// Failure is a module that ends with fail_json: msg, what else the result has,
-// and the exception it was given.
+// Failure is the error of a module that ends with fail_json: the message, the other keys of the result, and
+// the exception.
 type Failure struct {
 	Msg   string
 	Extra *value.Dict
@@ -40,8 +40,8 @@ func FailBecause(cause error, msg string, kv ...any) error {
 	return &Failure{Msg: msg, Extra: value.DictOf(kv...), Cause: cause}
 }
 
-// Raised is an exception that the Python module does not catch; msgs are it
-// and its causes, outermost first.
+// Raised is an exception that the Python module does not catch; msgs are its message and those of its causes,
+// outermost first.
 type Raised struct{ msgs []string }
 
 func (r *Raised) Error() string { return strings.Join(r.msgs, ": ") }
@@ -49,12 +49,12 @@ func (r *Raised) Error() string { return strings.Join(r.msgs, ": ") }
 // Raise ends a module with an exception that the Python module does not catch.
 func Raise(msgs ...string) error { return &Raised{msgs} }
 
-// Printed is a module that prints its result itself, and no more is added.
+// Printed is the result of a module that prints it itself. Nothing is added to it.
 type Printed struct{ Result Result }
 
 func (p *Printed) Error() string { return "the module printed its result" }
 
-// Skip is a module that does nothing in check mode, and says so.
+// Skip is the result of a module that reports that it was skipped in check mode.
 type Skip struct{ Msg string }
 
 func (s *Skip) Error() string { return s.Msg }
@@ -84,7 +84,7 @@ func (e *OSError) Error() string {
 	return s
 }
 
-// AsOSError gives err, of a call on path, as Python's exception.
+// AsOSError converts the error of a call on path to Python's exception.
 func AsOSError(err error, path string, bytes bool) *OSError {
 	return &OSError{ErrnoOf(err), path, bytes}
 }
@@ -247,7 +247,7 @@ func firstError(env *Env, checked *argspec.Result) string {
 	return e.Text
 }
 
-// finish is what exit_json and fail_json add to a result.
+// finish adds to a result what exit_json and fail_json add.
 func (c *Call) finish(res Result, noLog []string) Result {
 	c.AddPathInfo(res)
 	if !res.Has("invocation") && (c.Invocation || !c.Has(compat.ModulesOmitInvocation)) {
@@ -269,10 +269,10 @@ func (c *Call) finish(res Result, noLog []string) Result {
 	return res
 }
 
-// hidden stands for what must not be shown.
+// hidden replaces values that must not be shown.
 const hidden = "VALUE_SPECIFIED_IN_NO_LOG_PARAMETER"
 
-// maxDepth bounds how deep results are looked into.
+// maxDepth bounds the recursion into results.
 const maxDepth = 64
 
 // censor takes no_log texts out of a value, longest first. Like ansible-core before 2.22, it replaces one
@@ -313,7 +313,7 @@ func censor(v any, secrets []string, depth int) any {
 	return v
 }
 
-// AddPathInfo completes a result that names a file with what the file is like.
+// AddPathInfo adds a file's attributes to a result that names the file.
 func (c *Call) AddPathInfo(res Result) {
 	path, ok := res.Str("path")
 	if !ok {

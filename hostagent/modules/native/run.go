@@ -46,11 +46,11 @@ type Ran struct {
 	Stdout, Stderr []byte
 }
 
-// quiet is how long the streams of an ended command may be quiet before what
-// still holds them open is left alone, as run_command does.
+// quiet is how long to wait for more output after a command has exited. A process that still holds the
+// streams open is then left alone, as run_command does.
 const quiet = time.Second
 
-// EffectiveUmask is the sub-task's.
+// EffectiveUmask returns the sub-task's umask.
 func (e *Env) EffectiveUmask() uint32 {
 	if e.Umask >= 0 {
 		return uint32(e.Umask)
@@ -193,7 +193,7 @@ func (e *Env) start(ctx context.Context, c *Command, cmd *exec.Cmd) (*Ran, error
 		}
 		proc.KillGroup(cmd.Process.Pid, gone)
 	})
-	_ = cmd.Wait() // the state says it all
+	_ = cmd.Wait() // the process state has the result
 	close(gone)
 	stop()
 	r := &Ran{RC: cmd.ProcessState.ExitCode()}
@@ -239,8 +239,7 @@ func (c *Call) FactScript(ctx context.Context, path string) (rc int, stdout, std
 	return r.RC, r.Stdout, r.Stderr, nil
 }
 
-// CommandFailed is what run_command ends a module with when a program cannot
-// be started.
+// CommandFailed returns run_command's failure for a program that cannot be started.
 func CommandFailed(err error, argv []string) error {
 	oe, ok := err.(*OSError) //nolint:errorlint // as run makes it
 	if !ok {
@@ -249,7 +248,7 @@ func CommandFailed(err error, argv []string) error {
 	return &Failure{Msg: "Error executing command.", Cause: oe, Command: argv, Extra: value.DictOf("rc", int64(oe.Errno), "stdout", "", "stderr", "", "cmd", nil)}
 }
 
-// FailedCommand is how run_command with check_rc ends a module.
+// FailedCommand returns run_command's failure for a nonzero exit code with check_rc.
 func FailedCommand(r *Ran, argv []string) error {
 	msg := strings.TrimRightFunc(string(r.Stderr), py.IsSpace)
 	return &Failure{Msg: msg, Command: argv, Extra: value.DictOf("cmd", nil, "rc", int64(r.RC), "stdout", string(r.Stdout), "stderr", string(r.Stderr))}

@@ -22,8 +22,8 @@ var facilities = map[string]int{
 // informational is the priority LOG_INFO.
 const informational = 6
 
-// logInvocation leaves the line in the host's log that every module of ansible-core
-// leaves, once: a module that hands back after it has Python leave none.
+// logInvocation writes the line that every module of ansible-core writes to the host's log. It is written
+// once: if the module hands back afterward, Python writes none.
 func (c *Call) logInvocation(params *value.Dict, secrets []string, hiddenOptions map[string]bool) {
 	if c.NoLog || c.Logged || c.ReadOnly {
 		return
@@ -122,7 +122,7 @@ func (l *logLine) write() {
 	hostenv.Journal(fields)
 }
 
-// reservedFields are names of the journal's that no argument may have.
+// reservedFields are journal fields that an argument must not set.
 var reservedFields = map[string]bool{
 	"PRIORITY": true, "MESSAGE": true, "MESSAGE_ID": true, "CODE_FILE": true, "CODE_LINE": true, "CODE_FUNC": true,
 	"SYSLOG_FACILITY": true, "SYSLOG_IDENTIFIER": true, "SYSLOG_PID": true,
@@ -137,9 +137,9 @@ func loggedText(text string, secrets []string) string {
 	return text
 }
 
-// withoutPasswords hides what looks like the password in user:password@host, with or
-// without a scheme before it. It is heuristic_log_sanitize of
-// ansible/module_utils/basic.py, with what that hides too much.
+// withoutPasswords hides what looks like the password in user:password@host, with or without a scheme before
+// it. It matches heuristic_log_sanitize of ansible/module_utils/basic.py, including the cases in which that
+// hides too much.
 func withoutPasswords(s string) string {
 	out, begin, before := "", len(s), len(s)
 	for {

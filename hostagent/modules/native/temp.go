@@ -16,7 +16,7 @@ import (
 // tempLetters are the characters of a random name.
 const tempLetters = "abcdefghijklmnopqrstuvwxyz0123456789_"
 
-// RandomName is eight characters as Python's tempfile takes them.
+// RandomName returns eight random characters, as Python's tempfile does.
 func RandomName() string {
 	var b [8]byte
 	_, _ = rand.Read(b[:]) // never fails

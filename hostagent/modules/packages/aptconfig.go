@@ -11,7 +11,7 @@ import (
 )
 
 var (
-	// aptValuesAndComments is what names no setting in apt's configuration: values and comments.
+	// aptValuesAndComments matches the parts of apt's configuration that are not names of settings.
 	aptValuesAndComments = lazyregexp.New(`"[^"\n]*"|//.*|/\*(?s:.*?)\*/|#.*`)
 	// aptMoves matches settings that change where the sources, the lists or dpkg's status are, or
 	// which packages are the host's own.
@@ -26,7 +26,7 @@ var aptFiles = hostenv.NewPolledFiles("/etc/apt/apt.conf", "/etc/apt/apt.conf.d/
 
 func aptFilesKey() string { return strconv.FormatUint(aptFiles.Stamp(), 16) }
 
-// aptConfig is what matters of apt's configuration.
+// aptConfig holds the relevant parts of apt's configuration.
 type aptConfig struct {
 	moved string // a file that aptMoves matches
 	hooks bool   // aptHooks matches a file

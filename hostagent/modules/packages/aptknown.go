@@ -18,7 +18,7 @@ import (
 	"volant/hostagent/modules/native"
 )
 
-// ask has into hold what apt knows of packages by name; what it does not know is left out.
+// ask stores apt's information about the named packages in into. Unknown packages are left out.
 func (m *aptTask) ask(names []string, into map[string]*aptPackage) error {
 	release := native.Deref(m.a.DefaultRelease)
 	args := []string{"policy"}
@@ -103,13 +103,12 @@ func runApt(ctx context.Context, c *native.Call, cmd *native.Command) (*native.R
 	return r, err
 }
 
-// maxAptFiles bounds how many files are looked at to see whether apt would
-// still tell the same.
+// maxAptFiles bounds the files that are examined to decide whether a cached answer of apt is still valid.
 const maxAptFiles = 1000
 
-// aptState is what apt decides from: the configuration of apt and dpkg, the lists, dpkg's status, the
-// marks, the machine ID for phased updates, and the running kernel, which is never removed.
-// Empty: that is not known.
+// aptState identifies apt's inputs: the configuration of apt and dpkg, the lists, dpkg's status, the marks,
+// the machine ID for phased updates, and the running kernel, which is never removed. It is empty if they are
+// not known.
 func aptState(c *native.Call) string {
 	var system unix.Utsname
 	lists, err := os.ReadDir(aptLists)

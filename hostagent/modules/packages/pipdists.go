@@ -12,8 +12,8 @@ import (
 // pipList is the versions of packages, by canonical name, that pip would list.
 type pipList map[string]string
 
-// pipInstalled reads what is installed in directories of packages; the first
-// directory counts. It is nil where there is something that is not plain.
+// pipInstalled reads the packages that are installed in some directories; the first directory takes
+// precedence. It returns nil if it finds anything unusual.
 func pipInstalled(dirs []string) pipList {
 	all := pipList{}
 	for _, dir := range dirs {

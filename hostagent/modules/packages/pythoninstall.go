@@ -10,7 +10,7 @@ import (
 	"volant/hostagent/python"
 )
 
-// pythonInstall is what is asked of an interpreter.
+// pythonInstall is an interpreter's description of its installation.
 type pythonInstall struct {
 	executable string          // as it names itself
 	prefix     string          // sys.prefix

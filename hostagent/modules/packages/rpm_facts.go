@@ -37,8 +37,7 @@ func rpmPackageFacts(ctx context.Context, c *native.Call) (*value.Dict, error) {
 	})
 }
 
-// readRPMFacts reads rpm's list; what a package does not have is Python's None
-// there, as a text.
+// readRPMFacts parses rpm's list. A field that a package lacks is Python's None, as text.
 func readRPMFacts(out string) (*value.Dict, error) {
 	facts := value.NewDict(strings.Count(out, "\n"))
 	for line := range strings.Lines(out) {

@@ -21,8 +21,8 @@ func CompareRPM(a, b string) int {
 	return compareRPMPart(ra, rb)
 }
 
-// compareRPMPart compares runs of digits or letters; what separates them does not count. A
-// tilde comes before everything, the end too, and a caret before all but the end.
+// compareRPMPart compares runs of digits or letters, and ignores separators. A tilde sorts before everything,
+// including the end, and a caret before everything but the end.
 func compareRPMPart(a, b string) int {
 	other := func(r rune) bool { return r != '~' && r != '^' && (r > 127 || !Alphanumeric(byte(r))) }
 	for {
@@ -70,7 +70,7 @@ func compareRPMPart(a, b string) int {
 	}
 }
 
-// apkWords are endings of Alpine's versions that come before the version itself.
+// apkWords are the suffixes of Alpine versions that sort before the plain version.
 var apkWords = strings.NewReplacer("_alpha", "~alpha", "_beta", "~beta", "_pre", "~pre", "_rc", "~rc", "_", "+")
 
 // CompareApk compares versions of Alpine packages.

@@ -216,14 +216,13 @@ func (r *runner) raw(ctx context.Context, henv *subtask.Env, t *wire.Task, args 
 	return &wire.Outcome{Result: wire.Dict{Dict: res}, Path: "raw"}, nil
 }
 
-// discovery is the interpreter of a sub-task and what finding it has to say.
+// discovery is the interpreter of a sub-task, with the messages from finding it.
 type discovery struct {
 	python.Discovered
 	asked bool
 }
 
-// discover settles the interpreter, looking for one when the configured value
-// asks for that.
+// discover determines the interpreter, and searches for one if the configured value asks for that.
 func discover(ctx context.Context, p *wire.Python, launch proc.Launch) discovery {
 	if p == nil {
 		return discovery{}
@@ -239,7 +238,7 @@ func discover(ctx context.Context, p *wire.Python, launch proc.Launch) discovery
 	return discovery{Discovered: python.Discover(ctx, b, mode, p.Fallback, launch), asked: true}
 }
 
-// wire is the discovery as the controller gets it; nil when it did not ask for one.
+// wire converts the discovery for the controller. It returns nil if none was requested.
 func (d discovery) wire() *wire.Interpreter {
 	if !d.asked {
 		return nil

@@ -13,10 +13,9 @@ const (
 	maxStartWait = 2 * time.Minute // units with a longer limit fail, as with ansible-core
 )
 
-// WhenAllowed calls start, which reports whether it failed, again for as long as
-// systemd refuses it because the unit was started too often. ansible-core is slow
-// enough not to meet that limit, systemd.unit(5), with five restarts in a play.
-// systemctl runs systemctl with further words.
+// WhenAllowed calls start, which reports whether it failed, and retries while systemd refuses because of the
+// start limit (systemd.unit(5)). ansible-core is slow enough not to reach that limit with five restarts in a
+// play. systemctl runs systemctl with further arguments.
 func WhenAllowed(ctx context.Context, e *native.Env, unit string, systemctl func(words ...string) (*native.Ran, error), start func() (failed bool, err error)) error {
 	failed, err := start()
 	if err != nil || !failed {

@@ -14,8 +14,7 @@ import (
 
 func count(n uint64) string { return "t:" + string(binary.LittleEndian.AppendUint64(nil, n)) }
 
-// TestShownAgain holds when an output of systemctl show may be given again, and
-// what is put in anew.
+// TestShownAgain checks when a cached output of systemctl show may be reused, and which values are updated.
 func TestShownAgain(t *testing.T) {
 	kept := &shownUnit{
 		properties: dbus.Properties{"Id": "s:\x05\x00\x00\x00a.svc", "MemoryCurrent": count(5), "CPUUsageNSec": count(1<<64 - 1), "MainPID": "u:\x01\x00\x00\x00"},

@@ -8,7 +8,7 @@ import (
 	"volant/wire"
 )
 
-// decision is a Plan in the making. Items only ever move from Restore to Keep.
+// decision is a Plan under construction. Items only ever move from Restore to Keep.
 type decision struct {
 	*Host
 	plan  Plan

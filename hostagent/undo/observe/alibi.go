@@ -24,7 +24,7 @@ var helperPaths = []string{
 	"/etc/machine-info", "/etc/netplan", "/etc/sysconfig/network-scripts", "/etc/systemd", "/etc/vconsole.conf",
 }
 
-// inferred is who changed a file, if an inference tells.
+// inferred stands for the writer of a change that an inference attributed to another process.
 const inferred = " (the task was not writing)"
 
 // inference finds the changes of other processes where events do not name the writer: a change is not

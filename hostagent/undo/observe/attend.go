@@ -40,8 +40,8 @@ func (w *watch) hasOpenSpan() bool {
 	return len(w.spans) > 0
 }
 
-// addSpan identifies the writers of events until the span ends. That is worth an effort only if its
-// changes can be restorable.
+// addSpan starts to identify the writers of events, until the span ends. It makes the extra effort only if
+// the span's changes can be restored.
 func (w *watch) addSpan(s *span, restorable bool) {
 	if w == nil {
 		return

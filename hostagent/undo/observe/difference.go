@@ -45,7 +45,7 @@ func (t *tree) difference(s *span, overlap overlap, foreign map[string]string) [
 		if o.Unrestorable == "" && overlap.shared && t.shared(s, path) {
 			o.Unrestorable = overlapped
 		}
-		if who, ok := foreign[path]; ok && who != inferred { // this process's own writes have no inference
+		if who, ok := foreign[path]; ok && who != inferred { // the inference does not cover this process's own writes
 			o.Foreign, o.Unrestorable = true, byOther+who
 		}
 		if after != nil {

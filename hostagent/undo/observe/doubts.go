@@ -6,7 +6,8 @@ import (
 	"volant/hostagent/undo/system"
 )
 
-// Uncertainty say why changes of accounts and packages may not be a sub-task's own. They are empty without evidence of that.
+// Uncertainty holds the reasons why changes of accounts and packages may not be a sub-task's own. They are
+// empty without evidence of that.
 type Uncertainty struct{ Accounts, Packages string }
 
 func uncertaintyOf(overlap string, foreign map[string]string) *Uncertainty {
@@ -19,7 +20,7 @@ func uncertaintyOf(overlap string, foreign map[string]string) *Uncertainty {
 	return d
 }
 
-// Uncertainty may be called after End.
+// Uncertainty returns the first reasons that the window's spans have. It may be called after End.
 func (w *Window) Uncertainty() (all Uncertainty) {
 	for _, s := range w.spans {
 		if d := s.uncertainty.Load(); d != nil {

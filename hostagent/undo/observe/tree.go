@@ -80,8 +80,8 @@ func newTree(dir string, o *Observer) *tree {
 	}
 }
 
-// run calls f with the tree to itself, and reports whether f has returned. It gives up on a file
-// system that is slow or does not answer, and then waits no more until that call is over.
+// run calls f with exclusive access to the tree, and reports whether f has returned. It gives up on a file
+// system that is slow or does not answer, and does not wait again until that call has returned.
 func (t *tree) run(ctx context.Context, f func()) bool {
 	wait := t.o.limits.wait
 	if since := t.busySince.Load(); since != 0 && time.Duration(sinceBoot()-since) > wait {

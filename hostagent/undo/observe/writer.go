@@ -81,7 +81,7 @@ func (w *writers) judge(pid, pidfd int) verdict {
 	return other
 }
 
-// process describes a process with its first parent, or with that alone after its exit.
+// process describes a process, with its original parent. After its exit, only the parent is known.
 func (w *writers) process(pid int) (process, bool) {
 	p, running := readProcess("/proc/" + strconv.Itoa(pid))
 	p.pid = pid
@@ -92,7 +92,8 @@ func (w *writers) process(pid int) (process, bool) {
 	return p, running || known
 }
 
-// inOtherCgroup reports whether the kernel says so of a process, which recent ones do even after its exit.
+// inOtherCgroup reports whether the kernel places a process in another cgroup. Recent kernels answer even
+// after its exit.
 func inOtherCgroup(pidfd int) bool {
 	cgroup := func(fd int) uint64 {
 		info := unix.PidfdInfo{Mask: unix.PIDFD_INFO_CGROUPID | unix.PIDFD_INFO_EXIT}

@@ -1,5 +1,5 @@
-// Package resource has the types with which modules describe their changes, and with which the
-// undo store reads and restores the things that they change.
+// Package resource defines the types that modules use to describe their changes, and that the undo store uses
+// to read and restore the changed resources.
 package resource
 
 import (

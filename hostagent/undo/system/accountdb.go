@@ -131,7 +131,7 @@ func readAccount(content io.Writer, state func(database) resource.State) (resour
 // editing serializes this process's edits, which its lock on lockFile does not.
 var editing sync.Mutex
 
-// accountLockTimeout is that of lckpwdf(3).
+// accountLockTimeout is the timeout of lckpwdf(3).
 const accountLockTimeout = 15 * time.Second
 
 func lockAccounts(ctx context.Context) (unlock func(), err error) {
