@@ -45,7 +45,7 @@ func TestReleaseOfAPlainBuild(t *testing.T) {
 	}
 }
 
-func TestVersionScript(t *testing.T) {
+func TestVersionScriptNamesEachBuild(t *testing.T) {
 	testneed.Programs(t, "git")
 	cmd := exec.CommandContext(t.Context(), "sh", "-ec", `
 		cp ../.gitattributes "$1"; mkdir "$1/scripts" "$1/wire"; cp ../scripts/version.sh "$1/scripts"; cd "$1"

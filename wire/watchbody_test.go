@@ -54,7 +54,7 @@ func TestLargeWatchSetsFitAFrame(t *testing.T) {
 	}
 }
 
-func TestHintLimits(t *testing.T) {
+func TestHintLimitsAreEnforced(t *testing.T) {
 	for name, h := range map[string]Hint{
 		"changed":   {Changed: make([]Resource, MaxHintChanged+1)},
 		"unwatched": {Unwatched: make([]Unwatched, MaxHintExcluded+1)},

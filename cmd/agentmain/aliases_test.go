@@ -7,7 +7,7 @@ import (
 )
 
 // Controllers of every release call enroll by its alias.
-func TestEnrollAlias(t *testing.T) {
+func TestEnrollAcceptsItsAlias(t *testing.T) {
 	for _, name := range []string{"enroll", "enrol"} {
 		k, err := kong.New(&cli{})
 		if err != nil {

@@ -2,7 +2,7 @@ package agentmain
 
 import "testing"
 
-func TestCalled(t *testing.T) {
+func TestCalledRecognizesAgentNames(t *testing.T) {
 	for name, want := range map[string]bool{
 		"/var/lib/volant-agent/bin/volant-agent-0123456789abcdef": true,
 		"volant-agent":                  true,

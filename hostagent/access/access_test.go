@@ -6,8 +6,8 @@ import (
 	"time"
 )
 
-// TestEnded checks which controllers have to log in again, and the reason.
-func TestEnded(t *testing.T) {
+// TestEndedSaysWhyALoginIsNeeded checks which controllers have to log in again, and the reason.
+func TestEndedSaysWhyALoginIsNeeded(t *testing.T) {
 	now := time.Date(2026, 5, 4, 12, 0, 0, 0, time.UTC)
 	const mine = "SHA256:mine"
 	then := &Host{Keys: map[string]string{mine: "line", "SHA256:other": "line"}, All: "all", Rules: "rules", Changed: now.Add(-time.Hour * 24 * 90)}

@@ -74,9 +74,9 @@ func newTree(t *testing.T, mine string) tree {
 	return r
 }
 
-// TestChanges makes one change to the host's files after a login. It checks whether that ends the access of a
+// TestOnlyRelevantChangesEndAccess makes one change to the host's files after a login. It checks whether that ends the access of a
 // login with a known key, and of one with an unknown method.
-func TestChanges(t *testing.T) {
+func TestOnlyRelevantChangesEndAccess(t *testing.T) {
 	mine, key := newKey(t)
 	added, _ := newKey(t)
 	now := time.Now()
@@ -137,8 +137,8 @@ func TestChanges(t *testing.T) {
 	}
 }
 
-// TestHidden expects a reason wherever the files alone do not decide access.
-func TestHidden(t *testing.T) {
+// TestHiddenAccessRulesAreReported expects a reason wherever the files alone do not decide access.
+func TestHiddenAccessRulesAreReported(t *testing.T) {
 	mine, key := newKey(t)
 	for name, c := range map[string]struct {
 		config, want string
@@ -178,8 +178,8 @@ func TestHidden(t *testing.T) {
 	}
 }
 
-// TestExpiryTime: a key that expires does so without a change of any file.
-func TestExpiryTime(t *testing.T) {
+// TestKeyExpiresWithoutAFileChange: a key that expires does so without a change of any file.
+func TestKeyExpiresWithoutAFileChange(t *testing.T) {
 	mine, key := newKey(t)
 	r := newTree(t, mine)
 	r.edit(keysFile, mine, `restrict,expiry-time="20300102030405Z" `+mine)
@@ -207,8 +207,8 @@ func TestReadAgain(t *testing.T) {
 	}
 }
 
-// TestFingerprints compares the fingerprints with those of ssh-keygen.
-func TestFingerprints(t *testing.T) {
+// TestFingerprintsMatchSSHKeygen compares the fingerprints with those of ssh-keygen.
+func TestFingerprintsMatchSSHKeygen(t *testing.T) {
 	if _, err := exec.LookPath("ssh-keygen"); err != nil {
 		t.Skip("ssh-keygen is not installed")
 	}

@@ -10,9 +10,9 @@ import (
 	"volant/wire/session"
 )
 
-// TestPause expects agents that lose a server at the same moment to reconnect at evenly spread times, within
+// TestReconnectsAreSpreadAndBounded expects agents that lose a server at the same moment to reconnect at evenly spread times, within
 // a bound.
-func TestPause(t *testing.T) {
+func TestReconnectsAreSpreadAndBounded(t *testing.T) {
 	const agents = 10_000
 	for _, tc := range []struct {
 		name string

@@ -35,9 +35,9 @@ func (n *recordingRunner) Run(_ context.Context, _ *subtask.Env, t *wire.Task) (
 
 func (*recordingRunner) Close() error { return nil }
 
-// TestReadAhead expects guesses to be answered up to the first that makes a change, each used answer to be
+// TestReadAheadStopsAtAChange expects guesses to be answered up to the first that makes a change, each used answer to be
 // logged once, and the agent to count as busy throughout.
-func TestReadAhead(t *testing.T) {
+func TestReadAheadStopsAtAChange(t *testing.T) {
 	n := &recordingRunner{}
 	dir := t.TempDir()
 	a, err := New(Config{Runner: n, CacheDir: filepath.Join(dir, "cache"), StagingDir: filepath.Join(dir, "staging")})

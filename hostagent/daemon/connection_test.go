@@ -7,7 +7,7 @@ import (
 	"volant/wire"
 )
 
-func TestWithConnection(t *testing.T) {
+func TestTaskGetsSSHConnectionOfItsLink(t *testing.T) {
 	login := []string{"SSH_CONNECTION=10.0.0.9 4000 10.0.0.1 22"}
 	for connection, added := range map[string]bool{
 		"10.0.0.9 4001 10.0.0.2 22":   true,

@@ -11,7 +11,7 @@ import (
 	"volant/wire"
 )
 
-func TestSweepJournals(t *testing.T) {
+func TestSweepRemovesOnlyOldJournals(t *testing.T) {
 	dir := t.TempDir()
 	for name, age := range map[string]time.Duration{"old": 25 * time.Hour, "young": time.Hour, "live": 48 * time.Hour} {
 		path := filepath.Join(dir, name+Suffix)
@@ -44,9 +44,9 @@ func TestSweepJournals(t *testing.T) {
 	}
 }
 
-// TestSweepUnderASetClock expects a journal to record its last write in a form that setting the clock does
+// TestSweepIgnoresClockChanges expects a journal to record its last write in a form that setting the clock does
 // not affect.
-func TestSweepUnderASetClock(t *testing.T) {
+func TestSweepIgnoresClockChanges(t *testing.T) {
 	if stage.BootID() == "" || uptime() == 0 {
 		t.Skip("this kernel does not say which boot it is")
 	}

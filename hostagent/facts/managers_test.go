@@ -6,7 +6,7 @@ import (
 	"volant/internal/py/value"
 )
 
-func TestPrecedesDNF(t *testing.T) {
+func TestReleasesBeforeDNFAreRecognized(t *testing.T) {
 	for c, want := range map[[2]string]bool{
 		{"CentOS", "7"}: true, {"CentOS", "8"}: false, {"Amazon", "2"}: true, {"Amazon", "2023"}: false, {"Fedora", "22"}: true, {"RedHat", "NA"}: false,
 	} {

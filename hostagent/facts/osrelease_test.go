@@ -7,8 +7,8 @@ import (
 	"testing"
 )
 
-// TestShellWords: the values are those of Python's shlex.
-func TestShellWords(t *testing.T) {
+// TestShellWordsMatchShlex: the values are those of Python's shlex.
+func TestShellWordsMatchShlex(t *testing.T) {
 	for in, want := range map[string][]string{
 		"ID=debian\nVERSION_ID=\"12\"\n":  {"ID=debian", "VERSION_ID=12"},
 		"VERSION_ID=\"1.0\" # the first":  {"VERSION_ID=1.0"},

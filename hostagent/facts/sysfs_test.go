@@ -8,7 +8,7 @@ import (
 	"volant/internal/py/value"
 )
 
-func TestPartitions(t *testing.T) {
+func TestPartitionsAreReadFromSysfs(t *testing.T) {
 	root := t.TempDir()
 	err := os.CopyFS(root, fstest.MapFS{
 		"size":                      {Data: []byte("8192\n")},

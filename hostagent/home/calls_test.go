@@ -6,9 +6,9 @@ import (
 	"testing"
 )
 
-// TestCallsOfAClone expects a clone of an image to call the server that the image was enrolled at, as a new
+// TestCloneCallsOnlyItsImageServer expects a clone of an image to call the server that the image was enrolled at, as a new
 // host, and no server that a controller added over SSH.
-func TestCallsOfAClone(t *testing.T) {
+func TestCloneCallsOnlyItsImageServer(t *testing.T) {
 	h := Home(filepath.Join(t.TempDir(), "home"))
 	if err := h.Open(); err != nil {
 		t.Fatal(err)

@@ -42,9 +42,9 @@ func startLookalike(t *testing.T, h Home, setup string) (pid int) {
 	return cmd.Process.Pid
 }
 
-// TestAgentsInContainers: a host sees the agents of its containers, whose homes have the same
+// TestAgentsInContainersAreLeftAlone: a host sees the agents of its containers, whose homes have the same
 // path as its own. Installing or removing its agent must not end them.
-func TestAgentsInContainers(t *testing.T) {
+func TestAgentsInContainersAreLeftAlone(t *testing.T) {
 	h := Home(filepath.Join(t.TempDir(), "home"))
 	own := startLookalike(t, h, "true")
 	startLookalike(t, h, `mount -t tmpfs none "${1%/*}" && mkdir "$1"`)

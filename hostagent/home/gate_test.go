@@ -23,9 +23,9 @@ func openGate(t *testing.T) (Home, *Gate) {
 	return h, g
 }
 
-// TestKeysOfFormat1 reads a list of controllers from an agent that did not record logins. Its entries are
+// TestKeysOfFormat1LastADay reads a list of controllers from an agent that did not record logins. Its entries are
 // valid for a day after their last login.
-func TestKeysOfFormat1(t *testing.T) {
+func TestKeysOfFormat1LastADay(t *testing.T) {
 	h, g := openGate(t)
 	text, err := os.ReadFile("testdata/home-1/keys")
 	if err != nil {
@@ -89,9 +89,9 @@ func TestEnrolledOnTheHost(t *testing.T) {
 	}
 }
 
-// TestHomeRemoved expects a run to continue after the agent's home is removed, and a new link to need a
+// TestOpenLinkSurvivesHomeRemoval expects a run to continue after the agent's home is removed, and a new link to need a
 // login.
-func TestHomeRemoved(t *testing.T) {
+func TestOpenLinkSurvivesHomeRemoval(t *testing.T) {
 	h, g := openGate(t)
 	key, _, err := ed25519.GenerateKey(nil)
 	if err != nil {

@@ -50,9 +50,9 @@ func TestLoginEnvironmentChanges(t *testing.T) {
 	}
 }
 
-// TestGroupsOfProcesses checks that the groups of an agent's process are read from the kernel and compared
+// TestProcessGroupsComeFromTheKernel checks that the groups of an agent's process are read from the kernel and compared
 // with those of a login.
-func TestGroupsOfProcesses(t *testing.T) {
+func TestProcessGroupsComeFromTheKernel(t *testing.T) {
 	groups, err := os.Getgroups()
 	if err != nil {
 		t.Fatal(err)

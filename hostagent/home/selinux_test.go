@@ -40,7 +40,7 @@ func (p *policy) selinux() selinux {
 }
 
 // The agent's programs are labeled whenever they are not. The rule of an earlier release is removed.
-func TestSELinuxLabels(t *testing.T) {
+func TestProgramsGetTheirSELinuxLabel(t *testing.T) {
 	for _, withRules := range []bool{false, true} {
 		t.Run(fmt.Sprint("rules=", withRules), func(t *testing.T) {
 			p := &policy{t: t, dir: t.TempDir(), labels: map[string]string{"volant-agent-1": "var_lib_t", "volant-agent": "var_lib_t"}}

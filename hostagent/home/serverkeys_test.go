@@ -12,7 +12,7 @@ import (
 	"volant/wire/session"
 )
 
-func TestReplaceKeys(t *testing.T) {
+func TestReplaceKeysNeedsAValidSigner(t *testing.T) {
 	private := func(name rune) ed25519.PrivateKey {
 		return ed25519.NewKeyFromSeed(bytes.Repeat([]byte{byte(name)}, ed25519.SeedSize))
 	}

@@ -11,9 +11,9 @@ import (
 	"volant/wire/session"
 )
 
-// TestVouchers: only a controller that is served can vouch, only for the key that it names, and
+// TestOnlyValidVouchersAdmitAKey: only a controller that is served can vouch, only for the key that it names, and
 // never for longer than its own lease.
-func TestVouchers(t *testing.T) {
+func TestOnlyValidVouchersAdmitAKey(t *testing.T) {
 	private := func(n byte) ed25519.PrivateKey {
 		return ed25519.NewKeyFromSeed(bytes.Repeat([]byte{n}, ed25519.SeedSize))
 	}

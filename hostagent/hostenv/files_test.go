@@ -9,8 +9,8 @@ import (
 	"time"
 )
 
-// TestFiles expects the stamp to change after each of these changes, and only then.
-func TestFiles(t *testing.T) {
+// TestStampChangesWithTheFiles expects the stamp to change after each of these changes, and only then.
+func TestStampChangesWithTheFiles(t *testing.T) {
 	t.Run("new", func(t *testing.T) { testFiles(t, NewFiles) })
 	t.Run("watched", func(t *testing.T) { testFiles(t, watchedFiles) })
 }
@@ -155,9 +155,9 @@ func TestFilesFollowRelativeLinksInLinkedDirectories(t *testing.T) {
 	}
 }
 
-// TestClockBehindFiles: a host without a battery may boot with a clock that is behind its
+// TestFutureFileTimesAreNotChanges: a host without a battery may boot with a clock that is behind its
 // files. They have not changed since any moment of that boot.
-func TestClockBehindFiles(t *testing.T) {
+func TestFutureFileTimesAreNotChanges(t *testing.T) {
 	dir := t.TempDir()
 	if !NewFiles(dir).ChangedSince(time.Now().Add(-time.Hour)) {
 		t.Error("a new directory has not changed in the last hour")

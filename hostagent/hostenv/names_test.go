@@ -6,7 +6,7 @@ import (
 	"testing"
 )
 
-func TestInHosts(t *testing.T) {
+func TestInHostsFindsUnambiguousAddresses(t *testing.T) {
 	const text = "127.0.0.1 localhost\n::1 localhost ip6-localhost\n# 10.0.0.9 old\n10.0.0.1\tDB01 db # the first\n10.0.0.2 web\nfd00::2 web\n"
 	for name, want := range map[string][]string{
 		"localhost": {"::1", "127.0.0.1"}, "ip6-localhost": {"::1"}, "db01": {"10.0.0.1"}, "DB": {"10.0.0.1"}, "old": nil, "first": nil,
@@ -22,7 +22,7 @@ func TestInHosts(t *testing.T) {
 	}
 }
 
-func TestFilesFirst(t *testing.T) {
+func TestFilesFirstFollowsNSSwitch(t *testing.T) {
 	for conf, want := range map[string]bool{
 		"passwd: files\nhosts:  files dns\n": true, "hosts: files": true, "hosts: files myhostname resolve [!UNAVAIL=return] dns": true,
 		"hosts: myhostname files dns": false, "hosts: files [SUCCESS=continue] dns": false, "hosts: dns files # files": false, "": false,
@@ -33,8 +33,8 @@ func TestFilesFirst(t *testing.T) {
 	}
 }
 
-// TestLookup asks the name service of this host.
-func TestLookup(t *testing.T) {
+// TestLookupParsesAddresses asks the name service of this host.
+func TestLookupParsesAddresses(t *testing.T) {
 	for name, want := range map[string]string{"127.0.0.1": "127.0.0.1", "::1": "::1"} {
 		if list, err := Lookup(t.Context(), nil, name); err != nil || len(list) != 1 || list[0].String() != want {
 			t.Errorf("%s: %v %v", name, list, err)

@@ -5,8 +5,8 @@ import (
 	"time"
 )
 
-// TestZone: the values are those of Python's time module on the same day.
-func TestZone(t *testing.T) {
+// TestZoneMatchesPython: the values are those of Python's time module on the same day.
+func TestZoneMatchesPython(t *testing.T) {
 	day := time.Date(2024, 12, 24, 10, 0, 0, 0, time.UTC) // in the past: tzdata revises future rules
 	for _, c := range []struct{ tz, standard, summer, now string }{
 		{"Europe/Dublin", "GMT", "IST", "GMT +0000"},

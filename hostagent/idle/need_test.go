@@ -58,7 +58,7 @@ func TestNeedOfCommands(t *testing.T) {
 	}
 }
 
-func TestMountPoints(t *testing.T) {
+func TestMountPointsFollowTheCommand(t *testing.T) {
 	const info = `22 1 8:1 / / rw - ext4 /dev/sda1 rw
 23 22 0:5 / /proc rw - proc proc rw
 30 22 8:2 / /home rw - ext4 /dev/sda2 rw

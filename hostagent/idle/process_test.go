@@ -5,7 +5,7 @@ import (
 	"testing"
 )
 
-func TestKindOf(t *testing.T) {
+func TestKindOfRecognizesAgentsAndWorkers(t *testing.T) {
 	for line, want := range map[string]kind{
 		"/h/bin/volant-agent-0123456789abcdef serve --home /h": agent,
 		"/usr/bin/volant worker " + WorkerFlag:                 worker,

@@ -196,7 +196,7 @@ func TestHostBelongsToOneRun(t *testing.T) {
 	}
 }
 
-func TestAwait(t *testing.T) {
+func TestAwaitWaitsForOtherGuards(t *testing.T) {
 	for name, c := range map[string]struct {
 		left      time.Duration
 		meanwhile func(*fakeHost)

@@ -97,7 +97,7 @@ func TestHiddenPartsOfATable(t *testing.T) {
 	}
 }
 
-func TestNetworkSettings(t *testing.T) {
+func TestNetworkSettingsAreParsedFromIP(t *testing.T) {
 	got := append(parseAddresses("2: eth0    inet 192.0.2.7/24 metric 100 brd 192.0.2.255 scope global dynamic eth0\\  valid_lft 9sec\n"+
 		"2: eth0    inet6 2001:db8::7/64 scope global dynamic mngtmpaddr \\  valid_lft 9sec\n"),
 		parseRoutes("default via 192.0.2.1 dev eth0 linkdown \n192.0.2.1 dev eth0 scope link \n", "-4", "static")...)

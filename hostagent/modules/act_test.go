@@ -237,8 +237,8 @@ func readAhead(t *testing.T, env *native.Env, module string, args *value.Dict) (
 	return res, false
 }
 
-// TestSwallowedRefusal: a module that goes on after Act refused gives no result.
-func TestSwallowedRefusal(t *testing.T) {
+// TestIgnoredRefusalGivesNoResult: a module that goes on after Act refused gives no result.
+func TestIgnoredRefusalGivesNoResult(t *testing.T) {
 	env := &native.Env{Name: "x", ReadOnly: true}
 	if err := env.Act(resource.Scratch()); err == nil || !env.Refused || env.Acted {
 		t.Errorf("%v, %+v", err, env)

@@ -10,7 +10,7 @@ import (
 	"volant/internal/py/value"
 )
 
-func TestAsk(t *testing.T) {
+func TestAskAnswersEachTerm(t *testing.T) {
 	file := filepath.Join(t.TempDir(), "motd")
 	if err := os.WriteFile(file, []byte("hello {{ x }}\n"), 0o640); err != nil {
 		t.Fatal(err)

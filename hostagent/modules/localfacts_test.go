@@ -8,8 +8,8 @@ import (
 	"volant/internal/py/value"
 )
 
-// TestLocalFacts has both setups read the same directory of local facts.
-func TestLocalFacts(t *testing.T) {
+// TestLocalFactsMatchPython has both setups read the same directory of local facts.
+func TestLocalFactsMatchPython(t *testing.T) {
 	d := newDiffer(t)
 	d.python = systemPython(t)
 	var cases []diffCase

@@ -6,7 +6,7 @@ import (
 	"testing"
 )
 
-func TestCommands(t *testing.T) {
+func TestCommandsListsThisProcess(t *testing.T) {
 	for pid, argv := range Commands("/proc") {
 		if pid == os.Getpid() {
 			if !slices.Equal(argv, os.Args) {

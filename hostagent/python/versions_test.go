@@ -65,7 +65,7 @@ func TestWarningOfAnImportStaysWithItsTask(t *testing.T) {
 	}
 }
 
-func TestDiscoveryWarnings(t *testing.T) {
+func TestDiscoveryWarnsByVersion(t *testing.T) {
 	for _, c := range []struct {
 		behavior, mode, candidate, path string
 		want                            []string

@@ -20,7 +20,7 @@ func policy(t *testing.T, files map[string]string) string {
 	return base
 }
 
-func TestLookup(t *testing.T) {
+func TestLookupAppliesRulePrecedence(t *testing.T) {
 	c, err := Load(policy(t, map[string]string{
 		"": `# a comment
 /.*	default
@@ -104,7 +104,7 @@ func TestLoadChecksCompiledFile(t *testing.T) {
 	}
 }
 
-func TestLocate(t *testing.T) {
+func TestLocateFindsTheConfiguredPolicy(t *testing.T) {
 	for config, name := range map[string]string{"# SELINUXTYPE=mls\n": "targeted", "SELINUXTYPE=a\n selinuxtype= b \n": "b"} {
 		dir := t.TempDir()
 		if err := os.WriteFile(dir+"/config", []byte(config), 0o644); err != nil {

@@ -8,7 +8,7 @@ import (
 	"volant/wire"
 )
 
-func TestBlame(t *testing.T) {
+func TestBlameNamesTheLastRun(t *testing.T) {
 	h := newHost(t)
 	h.write("dir/conf", "a")
 	h.next("second")

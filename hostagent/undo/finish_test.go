@@ -33,7 +33,7 @@ case $1 in start) grep -q good `+h.path("conf")+` && touch up;; stop) rm up;; es
 	return name, func(kind wire.ChangeKind, up bool) { h.task(resource.Named(kind, name), func() { set(up) }) }
 }
 
-func TestServices(t *testing.T) {
+func TestServicesStartWithRestoredFiles(t *testing.T) {
 	type step struct {
 		kind wire.ChangeKind // empty for a change of the configuration
 		up   bool

@@ -134,7 +134,7 @@ func TestTaskThatDidNotEnd(t *testing.T) {
 	h.undo("run", "untouched unchanged, unknown conflict, known restored")
 }
 
-func TestObservedChanges(t *testing.T) {
+func TestProgramChangesAreObserved(t *testing.T) {
 	h := newHost(t)
 	h.scope.Tracked = []string{h.root}
 	h.put("conf", "a")

@@ -16,7 +16,7 @@ import (
 	"volant/wire"
 )
 
-func TestFiles(t *testing.T) {
+func TestFileChangesAreReported(t *testing.T) {
 	const setup = "mkdir -p d/e; echo a >d/e/f; chmod 644 d/e/f; chmod 755 d d/e; ln -s d/e/f link; ln -s d/e via; ln -s loop loop; ln -s /proc/uptime proc"
 	for _, c := range []struct {
 		name, path    string
@@ -73,7 +73,7 @@ func TestFiles(t *testing.T) {
 	}
 }
 
-func TestUnwatched(t *testing.T) {
+func TestUnwatchedResourcesAreListed(t *testing.T) {
 	f := start(t, "touch f")
 	skipped := f.path("secret")
 	skipped.Skip, skipped.Private = "the task was delegated", true
@@ -198,7 +198,7 @@ func TestBusyFileBacksOffAlone(t *testing.T) {
 	testwait.Until(t, "a hint for the other file", func() bool { write(); return changedNames(f.Status(key)) == "f log" })
 }
 
-func TestSchedule(t *testing.T) {
+func TestContinuousEventsBackOff(t *testing.T) {
 	var s schedule
 	begin := time.Now()
 	var readings []time.Duration

@@ -51,7 +51,7 @@ func TestSerialAndPartial(t *testing.T) {
 	})
 }
 
-func TestAge(t *testing.T) {
+func TestChangesAfterTheTaskAreReported(t *testing.T) {
 	f := start(t, "touch old new gone touched")
 	settle := func(name string) time.Time {
 		testwait.Until(t, "a settled file", fileid.Stat(f.root+"/"+name).Settled)
@@ -87,7 +87,7 @@ func TestAge(t *testing.T) {
 	}
 }
 
-func TestRefusedRegistrations(t *testing.T) {
+func TestBadRegistrationsAreRefused(t *testing.T) {
 	f := start(t, "")
 	want := f.watch(f.path("f"))
 	canceled, cancel := context.WithCancel(t.Context())
@@ -159,7 +159,7 @@ func TestTwoAgentsShareTheStore(t *testing.T) {
 	testwait.Until(t, "the removal to reach the other agent", func() bool { return !f.Status(key).Registered })
 }
 
-func TestFullStore(t *testing.T) {
+func TestFullStoreKeepsWatching(t *testing.T) {
 	if sandbox.ErrUnavailable != nil {
 		t.Skipf("changes the system: %v", sandbox.ErrUnavailable)
 	}
@@ -181,7 +181,7 @@ func TestFullStore(t *testing.T) {
 	}
 }
 
-func TestStoredFormat(t *testing.T) {
+func TestStoredFormat1IsRead(t *testing.T) {
 	f := &fixture{t: t}
 	dir := t.TempDir()
 	must(t, os.CopyFS(dir, os.DirFS("testdata/store-1")))

@@ -11,7 +11,7 @@ import (
 	"volant/wire"
 )
 
-func TestAccounts(t *testing.T) {
+func TestAccountChangesAreReported(t *testing.T) {
 	sandbox.New(t)
 	f := start(t, `echo ann:x:7001:7001::/:/bin/sh >>/etc/passwd; echo 'ann:!:1::::::' >>/etc/shadow; echo team:x:7002:ann,bin >>/etc/group`)
 	for _, c := range [][2]string{
@@ -29,7 +29,7 @@ func TestAccounts(t *testing.T) {
 	}
 }
 
-func TestDpkgAndAPK(t *testing.T) {
+func TestDpkgAndAPKChangesAreReported(t *testing.T) {
 	sandbox.New(t, "/usr/lib")
 	f := start(t, `cd /var/lib; mkdir -p dpkg /lib/apk/db; touch dpkg/lock-frontend
 printf 'Package: %s\nStatus: install ok installed\nArchitecture: amd64\nVersion: 1\n\n' dpkg one two >dpkg/status
@@ -55,7 +55,7 @@ printf 'P:%s\nV:1\n\n' musl busybox >/lib/apk/db/installed`)
 	f.expect("musl")
 }
 
-func TestSelects(t *testing.T) {
+func TestNamesAndPatternsSelectPackages(t *testing.T) {
 	for name, want := range map[string]bool{
 		"nginx": true, "nginx.x86_64": true, "nginx:amd64": true, "ngi*": true, "nginx-1.20": true, "nginx-1.20.1-4.x86_64": true,
 		"nginx-core": false, "ngin": false, "nginx-2": false, "[": false,

@@ -12,8 +12,8 @@ import (
 	"volant/wire/frame"
 )
 
-// TestKeptPassword checks which later runs reuse a worker that an earlier run started with a password.
-func TestKeptPassword(t *testing.T) {
+// TestKeptWorkerNeedsTheSamePassword checks which later runs reuse a worker that an earlier run started with a password.
+func TestKeptWorkerNeedsTheSamePassword(t *testing.T) {
 	const keep = 20 * time.Second // less than directoryAge
 	synctest.Test(t, func(t *testing.T) {
 		started := 0

@@ -7,7 +7,7 @@ import (
 	"testing"
 )
 
-func TestIncludedBy(t *testing.T) {
+func TestIncludeLinesAreParsed(t *testing.T) {
 	for line, want := range map[string]string{
 		"@includedir /etc/sudoers.d\n":  "/etc/sudoers.d/",
 		"#includedir\t/opt/rules/ \r\n": "/opt/rules/",
@@ -24,8 +24,8 @@ func TestIncludedBy(t *testing.T) {
 	}
 }
 
-// TestIncludedRules: includes are followed through directories, also in a circle.
-func TestIncludedRules(t *testing.T) {
+// TestIncludesAreFollowed: includes are followed through directories, also in a circle.
+func TestIncludesAreFollowed(t *testing.T) {
 	dir := t.TempDir()
 	if err := os.Mkdir(dir+"/rules", 0o700); err != nil {
 		t.Fatal(err)

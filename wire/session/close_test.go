@@ -8,9 +8,9 @@ import (
 	"time"
 )
 
-// TestEndpointCloseTells expects the peers of an endpoint to be notified at once when it closes, on either
+// TestEndpointCloseNotifiesPeers expects the peers of an endpoint to be notified at once when it closes, on either
 // side.
-func TestEndpointCloseTells(t *testing.T) {
+func TestEndpointCloseNotifiesPeers(t *testing.T) {
 	ends := map[string]func(t *testing.T, agent, controller *Identity) (*Endpoint, *Endpoint, net.Addr){
 		"UDP": func(t *testing.T, agent, controller *Identity) (*Endpoint, *Endpoint, net.Addr) {
 			a := endpoint(t, agent)

@@ -25,8 +25,8 @@ func muxPair(t *testing.T, o MuxOptions) (opens, accepts Conn) {
 	return opens, accepts
 }
 
-// TestMuxEcho: many streams carry their own bytes both ways, while others are reset or never read.
-func TestMuxEcho(t *testing.T) {
+// TestMuxKeepsStreamsSeparate: many streams carry their own bytes both ways, while others are reset or never read.
+func TestMuxKeepsStreamsSeparate(t *testing.T) {
 	for seed := range uint64(10) {
 		synctest.Test(t, func(t *testing.T) {
 			const streams = 60
@@ -83,8 +83,8 @@ func muxFrame(kind byte, stream, n uint32, data int) []byte {
 	return append(binary.BigEndian.AppendUint32(binary.BigEndian.AppendUint32([]byte{kind}, stream), n), make([]byte, data)...)
 }
 
-// TestMuxRefuses: a peer cannot make a mux hold more than its limits.
-func TestMuxRefuses(t *testing.T) {
+// TestMuxRefusesFramesBeyondLimits: a peer cannot make a mux hold more than its limits.
+func TestMuxRefusesFramesBeyondLimits(t *testing.T) {
 	open := muxFrame(frameOpen, 1, 0, 0)
 	for name, frames := range map[string][][]byte{
 		"a long frame":       {open, muxFrame(frameData, 1, 1<<31, 0)},
@@ -107,9 +107,9 @@ func TestMuxRefuses(t *testing.T) {
 	}
 }
 
-// TestMuxLost: a connection that breaks is neither the end nor a reset of its streams, which
+// TestMuxLossIsNotEOFOrReset: a connection that breaks is neither the end nor a reset of its streams, which
 // would cancel their sub-tasks.
-func TestMuxLost(t *testing.T) {
+func TestMuxLossIsNotEOFOrReset(t *testing.T) {
 	x, y := net.Pipe()
 	s, err := NewMux(x, MuxOptions{}).OpenStream(t.Context())
 	if err != nil {
@@ -121,8 +121,8 @@ func TestMuxLost(t *testing.T) {
 	}
 }
 
-// TestMuxCarrierReset is TestMuxLost for a mux whose own stream is reset.
-func TestMuxCarrierReset(t *testing.T) {
+// TestMuxCarrierResetIsALoss is TestMuxLossIsNotEOFOrReset for a mux whose own stream is reset.
+func TestMuxCarrierResetIsALoss(t *testing.T) {
 	a, b := Pipe()
 	defer a.Close(CodeDone, "") //nolint:errcheck // it cannot fail
 	near, _ := a.OpenStream(t.Context())

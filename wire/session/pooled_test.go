@@ -9,8 +9,8 @@ import (
 	"volant/wire"
 )
 
-// TestStreamCredit: a listener allows new streams in place of those that ended, also in batches.
-func TestStreamCredit(t *testing.T) {
+// TestEndedStreamsReturnCredit: a listener allows new streams in place of those that ended, also in batches.
+func TestEndedStreamsReturnCredit(t *testing.T) {
 	for _, protocol := range []string{alpn, pooledALPN} {
 		t.Run(protocol, func(t *testing.T) {
 			ctx, cancel := context.WithTimeout(t.Context(), time.Minute)

@@ -6,7 +6,7 @@ import (
 	"volant/hostagent/modules/packages"
 )
 
-func TestCompared(t *testing.T) {
+func TestComparedAppliesEachOperator(t *testing.T) {
 	for _, c := range []struct {
 		have, op, want string
 		is             bool

@@ -7,7 +7,7 @@ import (
 	"volant/internal/attribution"
 )
 
-func TestCommanded(t *testing.T) {
+func TestFindCommandPicksTheLikelyCause(t *testing.T) {
 	at := time.Date(2026, 3, 1, 14, 2, 10, 0, time.UTC)
 	sudo := func(before time.Duration, who, line string) loggedCommand {
 		r, ok := parseLogMessage(who+" : TTY=pts/0 ; PWD=/etc/ssh ; USER=root ; COMMAND="+line, at.Add(-before))
@@ -65,7 +65,7 @@ func TestCommanded(t *testing.T) {
 	}
 }
 
-func TestAudited(t *testing.T) {
+func TestAuditLogNamesTheWriter(t *testing.T) {
 	log := []byte(`type=SYSCALL msg=audit(1772373730.250:77): arch=c000003e syscall=257 success=yes exit=3 ppid=1 pid=2 auid=0 uid=0 comm="vim" exe="/usr/bin/vim.basic" key="etc"
 type=PATH msg=audit(1772373730.250:77): item=1 name="/etc/motd" inode=5 nametype=NORMAL
 type=PROCTITLE msg=audit(1772373730.250:77): proctitle=76696D002F6574632F6D6F7464
@@ -81,7 +81,7 @@ type=PROCTITLE msg=audit(1772373730.250:771): proctitle=6C73
 	}
 }
 
-func TestAptHistory(t *testing.T) {
+func TestAptHistoryNamesTheRequester(t *testing.T) {
 	log := []byte(`
 Start-Date: 2026-03-01  14:00:00
 Commandline: apt remove nginx

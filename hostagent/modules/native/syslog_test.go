@@ -17,8 +17,8 @@ func TestLogHidesSecrets(t *testing.T) {
 	}
 }
 
-// TestWithoutPasswords: the values are those of heuristic_log_sanitize.
-func TestWithoutPasswords(t *testing.T) {
+// TestPasswordsAreHiddenAsInPython: the values are those of heuristic_log_sanitize.
+func TestPasswordsAreHiddenAsInPython(t *testing.T) {
 	for in, want := range map[string]string{
 		"":                             "",
 		"plain: text":                  "plain: text",

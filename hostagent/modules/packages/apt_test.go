@@ -13,9 +13,9 @@ import (
 	"volant/internal/testkit/testwait"
 )
 
-// TestAptUnreached: apt-get counts lists that it could not fetch as updated; the
+// TestAptFetchFailuresAreDetected: apt-get counts lists that it could not fetch as updated; the
 // Python module does not.
-func TestAptUnreached(t *testing.T) {
+func TestAptFetchFailuresAreDetected(t *testing.T) {
 	for text, want := range map[string]bool{
 		"": false,
 		"W: http://deb/dists/sid/InRelease: Key is stored in legacy trusted.gpg keyring\n":                              false,
@@ -44,7 +44,7 @@ func TestSplitAptSpec(t *testing.T) {
 	}
 }
 
-func TestAptErrors(t *testing.T) {
+func TestAptErrorsAreCollectedInOrder(t *testing.T) {
 	for in, want := range map[string]string{
 		"E: one\n":                       "E:one",
 		"A: audit\nE: one\n":             "W:audit, E:one",
@@ -164,7 +164,7 @@ func TestAptSettingsThatRunPrograms(t *testing.T) {
 	}
 }
 
-func TestAptBest(t *testing.T) {
+func TestAptPicksTheBestMatchingVersion(t *testing.T) {
 	k := &aptPackage{versions: []aptVersion{{"2.0", 500, false}, {"1.1", 500, true}, {"1.0", 100, false}, {"0.9", -1, false}}}
 	for spec, want := range map[string]string{"a=1.0": "1.0", "a=2.*": "2.0", "a=3": "", "a=1.1": "back", "a=0.9": "back"} {
 		s := splitAptSpec(spec)
@@ -178,7 +178,7 @@ func TestAptBest(t *testing.T) {
 	}
 }
 
-func TestCompareDeb(t *testing.T) {
+func TestCompareDebMatchesDpkg(t *testing.T) {
 	bin, err := exec.LookPath("dpkg")
 	if err != nil {
 		t.Skip("needs dpkg")

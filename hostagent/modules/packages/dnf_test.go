@@ -8,7 +8,7 @@ import (
 	"volant/hostagent/modules/native"
 )
 
-func TestOnlyPackage(t *testing.T) {
+func TestOnlyPlainPackageNamesAreAccepted(t *testing.T) {
 	for name, want := range map[string]bool{
 		"bash": true, "gcc-c++": true, "python3.11": true, "python3-dnf": true, "java-11-openjdk": true, "java-1.8.0-openjdk-devel": true,
 		"compat-openssl10": true, "xorg-x11-fonts": true, "mysql8.0-server": true,

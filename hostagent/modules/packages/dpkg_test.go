@@ -6,7 +6,7 @@ import (
 	"testing"
 )
 
-func TestReadDpkg(t *testing.T) {
+func TestReadDpkgFindsInstalledPackages(t *testing.T) {
 	path := filepath.Join(t.TempDir(), "status")
 	const text = `Package: dpkg
 Status: install ok installed

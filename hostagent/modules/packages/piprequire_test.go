@@ -21,7 +21,7 @@ func TestPipRequirementsThatAreUnderstood(t *testing.T) {
 	}
 }
 
-func TestParsePip(t *testing.T) {
+func TestParsePipNormalizesOrHandsBack(t *testing.T) {
 	for in, want := range map[string]string{
 		"a": "a", " A.b_c ": "A.b_c", "a>=1": "a>=1", "a >= 1 , <2": "a<2,>=1", "a[y, x]==1.*": "a[x,y]==1.*", "a~=1.2rc1": "a~=1.2rc1",
 		"/x/y": "/x/y", "git+https://e.org/x@v1": "git+https://e.org/x@v1",
@@ -39,7 +39,7 @@ func TestParsePip(t *testing.T) {
 	}
 }
 
-func TestPipNames(t *testing.T) {
+func TestPipNamesAreSplitByRequirement(t *testing.T) {
 	for in, want := range map[string]string{
 		"django>1.11.1|<1.11.3|ipaddress|x>1|<2": "django>1.11.1,<1.11.3|ipaddress|x>1,<2",
 		"a>1,<2,b":                               "a>1,<2|b",
@@ -53,7 +53,7 @@ func TestPipNames(t *testing.T) {
 	}
 }
 
-func TestPipTakes(t *testing.T) {
+func TestPipSpecifiersMatchVersions(t *testing.T) {
 	for in, want := range map[string]string{
 		"a 1": "yes", "a==1 1.0": "yes", "a==1.0.0 1": "yes", "a==1.1 1": "no", "a==1.* 1.5.2": "yes", "a==1.* 10": "no", "a!=1.* 1": "no", "a>=1.9 1.10": "yes", "a<2,>1 1.5": "yes",
 		"a<2,>1 1.0": "no", "a~=1.4.2 1.4.9": "yes", "a~=1.4.2 1.5": "no", "a~=1.4 1.9": "yes", "a~=1.4 2.0": "no", "a>=1 1.0rc1": "unsure", "a==1rc1 1": "unsure", "a x": "yes",

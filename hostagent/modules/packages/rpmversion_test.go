@@ -4,8 +4,8 @@ import (
 	"testing"
 )
 
-// TestCompareRPM has the cases of rpm's own tests that tell rules apart.
-func TestCompareRPM(t *testing.T) {
+// TestCompareRPMOrdersAsRPMDoes has the cases of rpm's own tests that tell rules apart.
+func TestCompareRPMOrdersAsRPMDoes(t *testing.T) {
 	for _, c := range []struct {
 		a, b string
 		want int

@@ -9,7 +9,7 @@ import (
 	"volant/wire"
 )
 
-func TestNoChange(t *testing.T) {
+func TestNoChangeRefusesChanges(t *testing.T) {
 	rig := newRunnerRig(t, Options{})
 	path := filepath.Join(t.TempDir(), "conf")
 	if err := os.WriteFile(path, []byte("a\n"), 0o600); err != nil {

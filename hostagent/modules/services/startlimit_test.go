@@ -10,8 +10,8 @@ import (
 	"volant/hostagent/modules/native"
 )
 
-// TestWhenAllowed: a start is tried again while systemd refuses it, and only then.
-func TestWhenAllowed(t *testing.T) {
+// TestStartIsRetriedWhileRateLimited: a start is tried again while systemd refuses it, and only then.
+func TestStartIsRetriedWhileRateLimited(t *testing.T) {
 	const hit = "Result=start-limit-hit\nStartLimitBurst=5\nStartLimitIntervalUSec="
 	for _, c := range []struct {
 		name, show string

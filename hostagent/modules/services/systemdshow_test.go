@@ -43,7 +43,7 @@ func TestShownAgain(t *testing.T) {
 	}
 }
 
-func TestParseShow(t *testing.T) {
+func TestParseShowJoinsMultilineValues(t *testing.T) {
 	got := parseShow("Id=ssh.service\nExecStart={ path=/bin/x ;\n argv }\nExecStop={ path=/bin/y }\nnoise\nEnvironment=A=1 B=2\n")
 	const want = "{'Id': 'ssh.service', 'ExecStart': '{ path=/bin/x ;\\n argv }', 'ExecStop': '{ path=/bin/y }', 'Environment': 'A=1 B=2'}"
 	if r := value.Repr(got); r != want {

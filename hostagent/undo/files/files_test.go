@@ -98,7 +98,7 @@ func content(t *testing.T, path string) string {
 	return string(b)
 }
 
-func TestRestore(t *testing.T) {
+func TestRestoreBringsBackTheOldState(t *testing.T) {
 	for name, c := range map[string]struct {
 		setup, change, names string // names in the order of restoring
 		root                 bool

@@ -18,7 +18,7 @@ useradd -m -u 4001 -G team,crew -p '$6$salt$ann' ann; useradd -u 4002 -G team bo
 stat -c '%n %u:%g' /home/ann /home/ann/.profile || true`
 )
 
-func TestAccounts(t *testing.T) {
+func TestAccountsAreRestored(t *testing.T) {
 	box := sandbox.New(t)
 	box.Start(t, accounts)
 	ann := func() []resource.Change { return User("ann") }
@@ -111,7 +111,7 @@ func TestAccountFilesKeepExtendedAttributes(t *testing.T) {
 	}
 }
 
-func TestOwns(t *testing.T) {
+func TestOwnsMatchesOnlyAccountFiles(t *testing.T) {
 	for name, want := range map[string]bool{
 		"/etc/shadow": true, "/etc/shadow-": true, "/etc/group.lock": true, "/etc/passwd.123": true, "/etc/.pwd.lock": true,
 		"/etc/passwd.bak": false, "/etc/group.conf": false, "/etc/passwd.12.2026-01-01@00:00:00~": false, "/srv/etc/passwd": false,

@@ -18,7 +18,7 @@ build() { # NAME VERSION DEPENDS POSTINST
 build lib 1 tar; build lib 2 tar; build app 1 lib; build other 1 lib; build stale 1 tar; build daemon 1 tar 'groupadd -r lab'
 `
 
-func TestDebianPackages(t *testing.T) {
+func TestNewDebianPackagesAreRemoved(t *testing.T) {
 	box := sandbox.New(t)
 	box.Start(t, sandbox.AptSystem+debs)
 	const both = "dpkg --force-confold -i /srv/lib1.deb /srv/app1.deb"

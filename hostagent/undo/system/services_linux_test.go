@@ -18,7 +18,7 @@ END
 chmod +x /etc/init.d/lab
 `
 
-func TestInitScripts(t *testing.T) {
+func TestInitScriptStatesAreRestored(t *testing.T) {
 	box, service := sandbox.New(t), named(wire.ChangeUnit, "/etc/init.d/lab")
 	play(t, box, "ls /srv/up || true", []scenario{
 		{name: "started", setup: initScript, changes: service, change: "touch /srv/up"},
@@ -45,7 +45,7 @@ func TestInitScripts(t *testing.T) {
 	}
 }
 
-func TestExpected(t *testing.T) {
+func TestExpectedChangesFollowArguments(t *testing.T) {
 	for _, c := range []struct {
 		module string
 		args   *value.Dict

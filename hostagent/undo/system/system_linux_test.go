@@ -165,7 +165,7 @@ func named(kind wire.ChangeKind, name string) func() []resource.Change {
 	return func() []resource.Change { return []resource.Change{resource.Named(kind, name)} }
 }
 
-func TestMounts(t *testing.T) {
+func TestMountsAreRestored(t *testing.T) {
 	const tmpfs = "mkdir /srv/m; mount -t tmpfs -o size=1m lab /srv/m\n"
 	point := named(wire.ChangeMount, "/srv/m")
 	play(t, sandbox.New(t), "grep ' /srv/m' /proc/self/mountinfo | cut -d' ' -f4-; find /srv/m /srv/d || true", []scenario{
@@ -189,7 +189,7 @@ func TestMounts(t *testing.T) {
 	})
 }
 
-func TestKernelAndCrontabs(t *testing.T) {
+func TestKernelAndCrontabsAreRestored(t *testing.T) {
 	testneed.Programs(t, "crontab")
 	const state = "hostname; cat /proc/sys/net/ipv4/ip_local_port_range /proc/sys/net/ipv4/conf/lo/log_martians; crontab -u daemon -l || true"
 	play(t, sandbox.New(t), state, []scenario{
