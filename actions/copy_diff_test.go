@@ -6,8 +6,8 @@ import (
 	"volant/internal/py/value"
 )
 
-// TestDiffOfContent: a diff names the destination as what content writes, unless the
-// content is an empty list: then it names the temporary file, as ansible-core does.
+// TestDiffOfContent expects the diff of content to name the destination. If the content is an empty
+// list, it names the temporary file, as in ansible-core.
 func TestDiffOfContent(t *testing.T) {
 	for _, tt := range []struct {
 		content any

@@ -7,8 +7,8 @@ import (
 	"volant/internal/py/value"
 )
 
-// ErrAgentless is the error of a Host on which no agent can run. Nothing was sent to it. The action
-// gives up, and ansible-core runs the task instead, or it continues through ExecutorHost.
+// ErrAgentless is returned by a Host on which no agent can run. Nothing was sent to it. The action
+// then returns so that ansible-core runs the task, or continues through ExecutorHost.
 var ErrAgentless = errors.New("no agent can run on this host")
 
 // Elsewhere is a host that no agent serves, such as a switch: ansible-core itself runs tasks
@@ -22,7 +22,7 @@ type Elsewhere struct {
 	Keywords *value.Dict
 	// SearchPath is where the task's files and templates are looked for.
 	SearchPath []string
-	// Library and ModuleUtils are the directories of that kind that roles and playbooks bring.
+	// Library and ModuleUtils are the library and module_utils directories of roles and playbooks.
 	Library, ModuleUtils []string
 	// Direct is set for a local task that the built-in agent would run if this build had one. Like
 	// that agent, the executor then passes text of managed hosts to modules.
@@ -31,7 +31,7 @@ type Elsewhere struct {
 	Call *value.Dict
 	// Async receives the executor's callbacks about a background job, by their names in ansible-core.
 	Async func(callback string, res Result)
-	// Reset asks that the connection is reset after the task.
+	// Reset requests a reset of the connection after the task.
 	Reset bool
 	// Refused is set if the task was stopped because it used text of a managed host on the controller.
 	Refused bool

@@ -8,8 +8,7 @@ import (
 	"testing"
 )
 
-// TestFetchIntoPipe: what is fetched goes through a pipe, which stays one, as a
-// device does.
+// TestFetchIntoPipe expects fetch to write to a pipe without replacing it.
 func TestFetchIntoPipe(t *testing.T) {
 	dir := t.TempDir()
 	path := filepath.Join(dir, "pipe")

@@ -1,8 +1,8 @@
 package actions
 
-// refuse returns an error when a managed host chose a controller path: name, as
-// the argument arg gives it. Actions ask right before they look for the file:
-// whether it exists is already an answer to the host.
+// refuse returns an error if a managed host chose name, the controller path in the argument arg.
+// Actions call it before they look for the file, because even its existence must not be revealed to
+// the host.
 func (t *Task) refuse(arg, name string) error {
 	if !t.Marked(arg) {
 		return nil
@@ -13,8 +13,7 @@ func (t *Task) refuse(arg, name string) error {
 	return t.Chosen(arg, name)
 }
 
-// refuseSent is refuse for a file that is sent to the host, which may name those
-// that fetch brought from it.
+// refuseSent is refuse for a file that is sent to the host. A host may name files that were fetched from it.
 func (t *Task) refuseSent(arg, name string) error {
 	if t.Fetched != nil && t.Fetched(name) {
 		return nil
@@ -22,8 +21,7 @@ func (t *Task) refuseSent(arg, name string) error {
 	return t.refuse(arg, name)
 }
 
-// refuseBelow is refuse for files of variables and scripts: a host may have a say
-// in their names, see SafeName.
+// refuseBelow is refuse for variable files and scripts, whose names a host may influence. See SafeName.
 func (t *Task) refuseBelow(arg, name string) error {
 	if t.SafeName != nil && t.SafeName(name) {
 		return nil

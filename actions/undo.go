@@ -6,7 +6,8 @@ import (
 	"volant/wire"
 )
 
-// UndoHost is a Host whose undo stores can be asked. No action of the table uses it, so playbooks cannot.
+// UndoHost is a Host that accepts requests for its undo stores. No action in the table uses it, so
+// playbooks cannot.
 type UndoHost interface {
 	Host
 	// Undo sends a request to the store of the user that modules run as with a login.

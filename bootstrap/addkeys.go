@@ -17,9 +17,8 @@ type fileKey struct {
 	public ssh.PublicKey
 }
 
-// addUsedToAgent adds the key that logged in to the user's ssh-agent where
-// AddKeysToAgent wants that, so that its passphrase is not asked for again. As
-// with ssh, an agent that refuses it is no reason to fail.
+// addUsedToAgent adds the key that logged in to the user's ssh-agent if AddKeysToAgent is set, so
+// that its passphrase is not asked for again. As in ssh, a refusal by the agent is not an error.
 func (a *authenticator) addUsedToAgent() {
 	lifetime, confirm, wanted := addKeysToAgent(a.s.addKeys)
 	used := a.used.last()
@@ -44,9 +43,8 @@ func (a *authenticator) addUsedToAgent() {
 	}
 }
 
-// addKeysToAgent reads the value as "ssh -G" prints it: yes, confirm, a number of
-// seconds, or the last two. For "ask" somebody would have to agree each time: no
-// key is added.
+// addKeysToAgent parses the value as "ssh -G" prints it: yes, confirm, a number of seconds, or the
+// last two. With "ask", which needs a prompt each time, no key is added.
 func addKeysToAgent(v string) (lifetime uint32, confirm, wanted bool) {
 	for w := range strings.FieldsSeq(v) {
 		switch seconds, err := strconv.ParseUint(w, 10, 32); {

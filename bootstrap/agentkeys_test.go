@@ -15,8 +15,8 @@ import (
 	"golang.org/x/crypto/ssh/agent"
 )
 
-// boundAgent signs only for those who say which host it is for, as ssh does and as
-// keys want that were added by "ssh-add -h".
+// boundAgent signs only for clients that identify the destination host, as ssh does. Keys added
+// with "ssh-add -h" require that.
 type boundAgent struct {
 	agent.ExtendedAgent
 	bound bool
@@ -34,8 +34,8 @@ func (b *boundAgent) SignWithFlags(key ssh.PublicKey, data []byte, flags agent.S
 	return b.ExtendedAgent.SignWithFlags(key, data, flags)
 }
 
-// TestAgentKeys: keys of an ssh-agent get in where ssh gets in with them, and a key
-// that cannot sign leaves the others their turn.
+// TestAgentKeys expects keys of an ssh-agent to log in wherever they do with ssh. If a key cannot
+// sign, the others are tried.
 func TestAgentKeys(t *testing.T) {
 	testneed.Programs(t, "ssh")
 	dir := t.TempDir()
@@ -89,8 +89,7 @@ func TestAgentKeys(t *testing.T) {
 	}
 }
 
-// TestAddKeysToAgent: the key that logged in goes to the ssh-agent where ssh_config
-// wants that, and not otherwise.
+// TestAddKeysToAgent: the key that logged in goes to the ssh-agent only if ssh_config says so.
 func TestAddKeysToAgent(t *testing.T) {
 	file := filepath.Join(t.TempDir(), "key")
 	writeKey(t, file, "")
@@ -107,8 +106,8 @@ func TestAddKeysToAgent(t *testing.T) {
 	}
 }
 
-// TestAddressIsNoted: with CheckHostIP a host's address is noted beside its name,
-// and for a known name alone, as ssh writes them.
+// TestAddressIsNoted: with CheckHostIP, a host's address is added with its name, or alone if the
+// name is known, as ssh does.
 func TestAddressIsNoted(t *testing.T) {
 	key := hostKeys()["ED"].PublicKey()
 	line := " " + public(hostKeys()["ED"]) + "\n"

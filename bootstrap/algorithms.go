@@ -9,15 +9,15 @@ import (
 	"golang.org/x/crypto/ssh"
 )
 
-// algorithms are those of one kind that a login offers, in order of preference.
+// algorithms are the algorithms of one kind that a login offers, in order of preference.
 type algorithms struct {
-	offered []string // nil: what the library does by itself
-	none    bool     // ssh_config leaves none that our own client has
+	offered []string // nil: the library's default
+	none    bool     // ssh_config leaves none that the built-in client supports
 }
 
-// chooseAlgorithms takes of ssh_config's list what our own client has: good ones,
-// and weak ones that are asked for by name. The list may change the default, by
-// a leading +, - or ^.
+// chooseAlgorithms returns the algorithms in ssh_config's list that the built-in client supports:
+// secure ones, and weak ones that are named explicitly. A leading +, - or ^ modifies the default
+// list.
 func chooseAlgorithms(list string, good, weak []string) algorithms {
 	if list == "" {
 		return algorithms{offered: good}
@@ -47,22 +47,22 @@ func chooseAlgorithms(list string, good, weak []string) algorithms {
 	return a
 }
 
-// offer is all that a login offers.
+// offer holds all algorithms that a login offers.
 type offer struct {
 	kex, ciphers, macs, hostKeys, userKeys algorithms
 	authorities                            []string // that may have signed a certificate; nil: any that the library takes
 }
 
-// offerKey is what an offer is made of.
+// offerKey holds the settings that determine an offer.
 type offerKey struct{ kex, ciphers, macs, hostKeys, userKeys, authorities string }
 
-// offer is what the answer allows, worked out once for all hosts with the same.
+// offer returns the algorithms that the answer allows. The result is cached for hosts with the same settings.
 func (s *Shared) offer(a *sshconfig.Answer) offer {
 	key := offerKey{
 		a.First("kexalgorithms"), a.First("ciphers"), a.First("macs"), a.First("hostkeyalgorithms"), a.First("pubkeyacceptedalgorithms"),
 		a.First("casignaturealgorithms"),
 	}
-	if a.Default("ciphers") { // AES-GCM costs our own client less than ssh's first choice
+	if a.Default("ciphers") { // AES-GCM costs the built-in client less than ssh's first choice
 		key.ciphers = ""
 	}
 	if a.Default("kexalgorithms") {
@@ -101,7 +101,7 @@ func (k offerKey) choose() offer {
 	return o
 }
 
-// userKeyAlgorithms are those for keys and for their certificates.
+// userKeyAlgorithms returns the algorithms for user keys and their certificates.
 func userKeyAlgorithms(a ssh.Algorithms) []string {
 	all := slices.Clone(a.PublicKeyAuths)
 	for _, h := range a.HostKeys {
@@ -117,7 +117,7 @@ func userKeyAlgorithms(a ssh.Algorithms) []string {
 	return all
 }
 
-// missing names a kind of which nothing is left.
+// missing names a kind for which no algorithm is left.
 func (o offer) missing() string {
 	for _, k := range []struct {
 		name string
@@ -130,7 +130,7 @@ func (o offer) missing() string {
 	return ""
 }
 
-// forKey are the algorithms by which a key of this type signs.
+// forKey returns the signature algorithms of a key type.
 func forKey(keyType string) []string {
 	switch keyType {
 	case ssh.KeyAlgoRSA:
@@ -141,8 +141,8 @@ func forKey(keyType string) []string {
 	return []string{keyType}
 }
 
-// hostKeyOrder puts first what a known key of the host can answer: a host that
-// has several shows that one.
+// hostKeyOrder puts the algorithms of the host's known keys first, so that a host with several keys
+// presents a known one.
 func (o offer) hostKeyOrder(known []string, authority bool) []string {
 	var first, rest []string
 	for _, a := range o.hostKeys.offered {
@@ -160,8 +160,8 @@ func (o offer) hostKeyOrder(known []string, authority bool) []string {
 	return append(first, rest...)
 }
 
-// accepted is a signer that signs only as PubkeyAcceptedAlgorithms has it; nil
-// for one that may not sign at all.
+// accepted restricts a signer to PubkeyAcceptedAlgorithms. It returns nil if none of its algorithms
+// is accepted.
 func (o offer) accepted(s ssh.Signer) ssh.Signer {
 	keyType := s.PublicKey().Type()
 	var left []string

@@ -15,8 +15,8 @@ const givenKeyFile = "/ansible_ssh_private_key"
 // defaultTimeout is how long a host may take to answer.
 const defaultTimeout = 10 * time.Second
 
-// arguments are the options of ssh as ansible-core's connection plugin puts
-// them; the first value of most keywords counts. Passwords have no part in it.
+// arguments returns the options of ssh in the order of ansible-core's connection plugin. For most
+// keywords, the first value wins. Passwords are not included.
 func arguments(o Options) ([]string, error) {
 	var args []string
 	add := func(k, v string) { args = append(args, "-o", k+"="+v) }
@@ -75,10 +75,10 @@ func arguments(o Options) ([]string, error) {
 	return args, nil
 }
 
-// quoted is a value of ssh_config that may hold blanks.
+// quoted quotes an ssh_config value that may contain spaces.
 func quoted(s string) string { return `"` + s + `"` }
 
-// fromHome is a path that may begin with ~.
+// fromHome expands a leading ~ in a path.
 func fromHome(home, path string) string {
 	if path == "~" || strings.HasPrefix(path, "~/") {
 		return home + path[1:]

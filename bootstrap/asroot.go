@@ -20,14 +20,14 @@ import (
 	"volant/wire/becomecmd"
 )
 
-// ErrBecome is the cause where the become method refused to install the agent, as for lack of a terminal.
+// ErrBecome means that the become method refused to install the agent, for example without a terminal.
 var ErrBecome = errors.New("becoming root failed")
 
 // becomeWithin bounds the wait for a become method to succeed.
 const becomeWithin = 30 * time.Second
 
-// installAsRoot has root install the agent's program for the login, and checks that the login
-// can run it. An error that is no *Error says why root could not do so.
+// installAsRoot installs the agent's program for the login as root, and checks that the login can
+// run it. An error that is not an *Error says why root could not do so.
 func (c *Client) installAsRoot(ctx context.Context, bins Binaries, p *probed, e Enrolment) error {
 	uid, err := strconv.Atoi(p.uid)
 	if err != nil {
@@ -126,8 +126,8 @@ func (c *Client) asRoot(ctx context.Context, e Enrolment, line string, input []b
 // becomeEnd is printed when the become method has ended.
 const becomeEnd = "VOLANT-BECOME-END"
 
-// becoming is the standard input of a become method: the password when it asks, and the body
-// once the command has started.
+// becoming is the standard input of a become method: the password at its prompt, and the body once
+// the command has started.
 type becoming struct {
 	plan     *becomecmd.Plan
 	password string
@@ -142,7 +142,7 @@ type becoming struct {
 	answered, over bool
 }
 
-// seen takes what the host prints.
+// seen processes output of the host.
 func (b *becoming) seen(p []byte) {
 	b.mu.Lock()
 	defer b.mu.Unlock()

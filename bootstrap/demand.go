@@ -7,24 +7,24 @@ import (
 	"sync"
 )
 
-// agentOnDemand is what a probe reads behind the request: the agent, once the host has said
-// that it installs one, and nothing where it says anything else.
+// agentOnDemand is the input of a probe after the request: the agent if the host reports that it
+// will install one, and otherwise nothing.
 type agentOnDemand struct {
 	agents map[string]Binary // by their short digests
 	asked  func()            // called when the host wants one
 
 	mu      sync.Mutex // guards what follows
-	said    []byte     // by the host so far, until it is known what it wants
-	over    bool       // that is known
+	said    []byte     // the host's output, until its request is known
+	over    bool       // the request is known
 	chosen  Binary
 	body    io.Reader
-	settled chan struct{} // closed when it is known
+	settled chan struct{} // closed when the request is known
 }
 
-// probeEnd ends what the probe says of the host.
+// probeEnd marks the end of the probe's report.
 var probeEnd = []byte("VOLANT-PROBE-END")
 
-// seen takes what the host prints.
+// seen processes output of the host.
 func (a *agentOnDemand) seen(p []byte) {
 	a.mu.Lock()
 	if a.over {
@@ -49,7 +49,7 @@ func (a *agentOnDemand) seen(p []byte) {
 	a.settle(wanted, host)
 }
 
-// settle ends the wait for the host's word: it gets this agent, or none where that is nil.
+// settle unblocks Read, which then returns the agent b, or nothing if b is nil.
 func (a *agentOnDemand) settle(b *Binary, host *probed) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
@@ -64,7 +64,7 @@ func (a *agentOnDemand) settle(b *Binary, host *probed) {
 	close(a.settled)
 }
 
-// sent is the agent that the host got.
+// sent returns the agent that was sent to the host.
 func (a *agentOnDemand) sent() Binary {
 	a.mu.Lock()
 	defer a.mu.Unlock()

@@ -16,18 +16,18 @@ import (
 
 // Destination is where a login leads once ssh_config and the arguments of ssh are applied.
 type Destination struct {
-	// Route tells apart logins with the same Host, Port and User that lead to different
-	// machines or accounts. It is "" if those three say it all.
+	// Route distinguishes logins with the same Host, Port and User that lead to different machines
+	// or accounts. It is "" if those three identify the destination.
 	Route string
 	// HostName is the name or address that is connected to.
 	HostName string
-	// Opaque says that a program of the user's chooses the machine, or that the configuration
-	// is in error. Only a login tells where it leads.
+	// Opaque is set if a user's program chooses the machine, or if the configuration is invalid.
+	// The destination is then known only after a login.
 	Opaque bool
 }
 
 const (
-	// recheckAfter bounds how long one look at the files serves the hosts of one task.
+	// recheckAfter bounds how long the hosts of one task share one check of the files.
 	recheckAfter = 10 * time.Millisecond
 	maxAsking    = 16 // ssh programs at a time
 )
@@ -38,12 +38,12 @@ type destinations struct {
 	files    *sshconfig.Snapshot
 	known    map[loginKey]*destinationEntry
 	unrouted map[loginKey]bool // by the arguments alone; see sshconfig.Answer.Unrouted
-	check    uint64            // counts the looks at the files
+	check    uint64            // counts the checks of the files
 	checked  time.Time
 	asking   chan struct{} // a token per ssh program
 }
 
-// loginKey is what of Options can change the destination.
+// loginKey holds the fields of Options that can change the destination.
 type loginKey struct {
 	host, user, args, common, extra, executable string
 	port                                        int
@@ -51,12 +51,12 @@ type loginKey struct {
 
 type destinationEntry struct {
 	Destination
-	check uint64 // the look at the files that it was last used with
+	check uint64 // the check of the files that it was last used with
 }
 
-// Destination returns where a login with these options leads now. It is called for every
-// task of every host. The hosts of a task share one look at the files; a host's next task
-// takes a new one.
+// Destination returns where a login with these options leads now. It is called for every task of
+// every host. The hosts of a task share one check of the files; a host's next task checks them
+// again.
 func (s *Shared) Destination(ctx context.Context, o Options) Destination {
 	if len(o.Command) > 0 {
 		return Destination{Route: digest(o.Command), HostName: o.Host, Opaque: true}
@@ -117,14 +117,14 @@ func (ds *destinations) isUnrouted(o Options) bool {
 	return unrouted && !strings.Contains(o.Host, "@")
 }
 
-// ForgetDestinations has the commands and name lookups of ssh_config evaluated again.
+// ForgetDestinations causes the commands and name lookups of ssh_config to be evaluated again.
 func (s *Shared) ForgetDestinations() {
 	s.destinations.mu.Lock()
 	defer s.destinations.mu.Unlock()
 	s.destinations.files = nil
 }
 
-// AlwaysAsk has the ssh program asked about each host. Call it before the first use.
+// AlwaysAsk makes s query the ssh program for each host. Call it before the first use.
 func (s *Shared) AlwaysAsk() { s.config.Uncached = true }
 
 // routing answers from the files where they alone decide the route, and asks ssh otherwise.

@@ -7,8 +7,8 @@ import (
 	"testing"
 )
 
-// TestDestination: each configuration leads elsewhere, a change is seen by the next call, and
-// the route is the one that a login finds.
+// TestDestination: each configuration has a different destination, a change is seen by the next
+// call, and the route is the one that a login finds.
 func TestDestination(t *testing.T) {
 	dir := t.TempDir()
 	main, included := filepath.Join(dir, "config"), filepath.Join(dir, "d", "site", "a.conf")

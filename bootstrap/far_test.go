@@ -11,9 +11,9 @@ import (
 	"volant/internal/testkit/netdelay"
 )
 
-// TestFarHost holds how many round trips a login takes, and an installation behind it. What
-// TCP's congestion window adds to the upload is not counted. The login is that of
-// x/crypto/ssh, which takes seven (ADR 0011).
+// TestFarHost limits the round trips of a login and of the installation that follows. What TCP's
+// congestion window adds to the upload is not counted. The login is that of x/crypto/ssh, which
+// takes seven (ADR 0011).
 func TestFarHost(t *testing.T) {
 	l := newLab(t, "process", 1)
 	o := l.options("h1")

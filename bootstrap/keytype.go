@@ -11,8 +11,8 @@ import (
 	"golang.org/x/crypto/ssh"
 )
 
-// keysBeyond names a private key that only the ssh program can use. Where there
-// are others our own client tries those first.
+// keysBeyond names a private key that only the ssh program can use. If there are other keys, the
+// built-in client tries those first.
 func keysBeyond(set *settings) string {
 	if !set.publicKey {
 		return ""
@@ -34,13 +34,13 @@ func keysBeyond(set *settings) string {
 	return name
 }
 
-// What keyUse says of a file; anything else is why our own client cannot use it.
+// Results of keyUse. Any other result is the reason why the built-in client cannot use the key.
 const (
 	absent = ""
 	usable = "usable"
 )
 
-// keyUse says whether a private key is one that our own client can use.
+// keyUse reports whether the built-in client can use a private key.
 func keyUse(path string) string {
 	if path == givenKeyFile {
 		return usable
@@ -52,7 +52,7 @@ func keyUse(path string) string {
 	return useOf(path)
 }
 
-// useOf reads a key file for what it holds, which also an encrypted one tells.
+// useOf determines the type of a key file, even if it is encrypted.
 func useOf(path string) string {
 	f, err := os.Open(path)
 	if err != nil {
@@ -97,7 +97,7 @@ func useOf(path string) string {
 	return "the key"
 }
 
-// rsaBits is the length of an RSA key, also of a certified one; 0 for others.
+// rsaBits returns the length of an RSA key or certificate, and 0 for other types.
 func rsaBits(key ssh.PublicKey) int {
 	if cert, ok := key.(*ssh.Certificate); ok {
 		key = cert.Key

@@ -2,12 +2,12 @@ package bootstrap
 
 import "errors"
 
-// ErrNotResident is the cause of a KindStart error where the agent's program runs on the host,
-// but could not be started to stay there.
+// ErrNotResident is the cause of a KindStart error if the agent's program runs on the host, but
+// could not be started as a resident agent.
 var ErrNotResident = errors.New("the agent cannot remain installed on this host")
 
 // Lasting returns the error in err's chain that says why no agent can run on a host that accepted
-// the login, or nil if the failure may pass or has another cause.
+// the login, or nil if the failure may be temporary or has another cause.
 func Lasting(err error) *Error {
 	if e, ok := errors.AsType[*Error](err); ok && (e.Kind == KindArch || e.Kind == KindHome || e.Kind == KindDiskFull || e.Kind == KindExec) {
 		return e

@@ -29,7 +29,7 @@ import (
 	"golang.org/x/crypto/ssh"
 )
 
-// loginServer is an SSH server in this process that notes what it is given.
+// loginServer is an SSH server in this process that records the credentials it receives.
 type loginServer struct {
 	port int
 	keys map[string]ssh.Signer // host keys by type
@@ -47,7 +47,7 @@ func (s *loginServer) reset() {
 	s.passwords, s.users, s.offered, s.agent = nil, nil, nil, false
 }
 
-// hostKeys are made once: RSA takes its time.
+// hostKeys are generated once, because RSA is slow.
 var hostKeys = sync.OnceValue(func() map[string]ssh.Signer {
 	r, err1 := rsa.GenerateKey(rand.Reader, 2048)
 	_, e, err2 := ed25519.GenerateKey(rand.Reader)
@@ -150,7 +150,7 @@ func (s *loginServer) serve(c net.Conn, config *ssh.ServerConfig) {
 	}
 }
 
-// outcome is what became of a login, and what the host was given for it.
+// outcome is the result of a login, and the credentials that the host received.
 type outcome struct {
 	In        bool   `json:"in"`
 	Passwords string `json:"passwords,omitempty"`
@@ -183,11 +183,9 @@ func recordedOutcomes(t *testing.T) map[string]outcome {
 	return outcomes
 }
 
-// TestLogin: our own client gets in where ssh gets in, gives away what ssh gives
-// away, and notes what ssh notes.
+// TestLogin: the built-in client logs in, sends credentials and adds host keys exactly when ssh does.
 //
-// In known_hosts NAME is the host's with its port, and RSA, ED, EC its keys;
-// OTHER is another key.
+// In known_hosts NAME is the host's name and port, and RSA, ED and EC are its keys; OTHER is another key.
 func TestLogin(t *testing.T) {
 	testneed.Programs(t, "ssh")
 	outcomes := recordedOutcomes(t)
@@ -401,8 +399,7 @@ func sshLogin(t *testing.T, port int, key, password, args string, more ...string
 	return nil
 }
 
-// TestAgentOfChangedHost: a host whose key has changed gets no ssh-agent, whoever
-// logs in.
+// TestAgentOfChangedHost: a host whose key has changed gets no ssh-agent, with either client.
 func TestAgentOfChangedHost(t *testing.T) {
 	testneed.Programs(t, "ssh")
 	key := filepath.Join(t.TempDir(), "key")
@@ -444,8 +441,8 @@ func relay(port string) int {
 	return 0
 }
 
-// TestProxyCommand: the command is the rest of the line, quotes too, for the
-// user's shell, and what it says is in the message.
+// TestProxyCommand: the user's shell runs the rest of the line, including quotes, and its output is
+// in the error message.
 func TestProxyCommand(t *testing.T) {
 	key := filepath.Join(t.TempDir(), "key")
 	writeKey(t, key, "")

@@ -33,8 +33,8 @@ func LookupHost(ctx context.Context, name string) ([]string, error) {
 	return addresses, nil
 }
 
-// dialFound connects to a host whose name only the system's name service knows.
-// It returns neither a connection nor an error where that does not know it either.
+// dialFound connects to a host whose name only the system's name service knows. It returns neither
+// a connection nor an error if the name is unknown there too.
 func dialFound(ctx context.Context, d *net.Dialer, s *settings) (conn net.Conn, err error) {
 	addresses, _ := LookupHost(ctx, s.hostName)
 	for _, a := range addresses {

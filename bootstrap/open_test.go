@@ -198,7 +198,7 @@ func TestLongTemporaryDirectory(t *testing.T) {
 	}
 }
 
-// TestPIN: a smart card's PIN answers the card, and no host.
+// TestPIN: a smart card's PIN is never sent to a host.
 func TestPIN(t *testing.T) {
 	s := serveLogins(t, nil, "ED", nil)
 	for _, way := range []string{SSHAuto, SSHNative} {
@@ -227,8 +227,8 @@ func TestPIN(t *testing.T) {
 	}
 }
 
-// TestOtherKeys: a key that only the ssh program can use is left to it, behind
-// those that our own client has.
+// TestOtherKeys: a key that only the ssh program can use is left to it, after those that the
+// built-in client supports.
 func TestOtherKeys(t *testing.T) {
 	dir := t.TempDir()
 	plain, fido := filepath.Join(dir, "id_ed25519"), filepath.Join(dir, "id_ed25519_sk")
@@ -264,7 +264,7 @@ func TestOtherKeys(t *testing.T) {
 	}
 }
 
-// TestHardenedServer: what our own client lacks is left to the ssh program.
+// TestHardenedServer: algorithms that the built-in client lacks are left to the ssh program.
 func TestHardenedServer(t *testing.T) {
 	r := &route{s: &settings{}}
 	if r.better(fmt.Errorf("x: %w", &ssh.AlgorithmNegotiationError{})) == "" || r.better(errors.New("x")) != "" || r.better(nil) != "" {

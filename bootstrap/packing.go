@@ -17,7 +17,7 @@ const gzipUploads = 2
 type repacked struct {
 	uploads atomic.Int64 // to hosts that have zstd
 	once    sync.Once    // fills data
-	data    []byte       // nil: gzip has to do
+	data    []byte       // nil: use gzip
 }
 
 // packedFor returns the compressed agent for a host, and the line that tells upload.sh which

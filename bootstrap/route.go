@@ -21,13 +21,13 @@ import (
 // maxJumps bounds the jump hosts of one login.
 const maxJumps = 8
 
-// route is the way to a host.
+// route describes how to reach a host.
 type route struct {
 	o   Options
 	s   *settings
 	via *route // the jump host that comes before; nil for none
-	// beyond says what of it only the ssh program can do; "" where our own client
-	// can do everything.
+	// beyond names the part of the route that only the ssh program supports, or is "" if the
+	// built-in client supports all of it.
 	beyond string
 	to     Destination
 }
@@ -64,8 +64,8 @@ func findRoute(ctx context.Context, o Options, depth int) (*route, error) {
 	return r, nil
 }
 
-// jumpOptions are how ssh reaches the last of the jump hosts: by ssh_config, and
-// through the others. Of the target's options only -F counts.
+// jumpOptions returns the options for reaching the last jump host through the others. Of the
+// target's options, only -F applies.
 func jumpOptions(o Options, jumps []string) (Options, error) {
 	last := jumps[len(jumps)-1]
 	user, host, port, err := splitJump(last)
@@ -115,7 +115,7 @@ func splitJump(s string) (user, host string, port int, err error) {
 	return user, host, port, nil
 }
 
-// question is what ssh is asked about the host.
+// question returns the ssh_config query for the host.
 func question(o Options) (sshconfig.Question, error) {
 	args, err := arguments(o)
 	if err == nil && (o.Host == "" || o.Host[0] == '-') { // it would be an option
@@ -124,8 +124,8 @@ func question(o Options) (sshconfig.Question, error) {
 	return sshconfig.Question{Machine: o.machine(), Host: o.Host, Args: args}, err
 }
 
-// answer is what ssh_config says of the host: in the words of the ssh program
-// where there is one, else by our own reading.
+// answer returns the ssh_config settings of the host: from the ssh program if there is one, and
+// otherwise from the built-in parser.
 func answer(ctx context.Context, o Options) (*sshconfig.Answer, error) {
 	q, err := question(o)
 	if err != nil {
@@ -152,8 +152,8 @@ func answer(ctx context.Context, o Options) (*sshconfig.Answer, error) {
 	case !refused:
 		return nil, viaSSH(KindConfig, err, "%v", err)
 	}
-	// An account that the system does not know has no ssh, and a program that is
-	// only like ssh may not know the question.
+	// ssh does not run for an account that the system does not know, and a replacement for ssh may
+	// not support -G.
 	exit, ended := errors.AsType[*exec.ExitError](refusal.Err)
 	if !ended || exit.ExitCode() != 255 || strings.Contains(refusal.Stderr, "No user exists for uid") || strings.Contains(refusal.Stderr, "nknown option -- G") {
 		if _, missing := errors.AsType[*exec.Error](refusal.Err); missing {
@@ -164,7 +164,7 @@ func answer(ctx context.Context, o Options) (*sshconfig.Answer, error) {
 	return nil, sshRefusal(255, refusal.Stderr)
 }
 
-// read is our own reading. It runs the commands of a Match exec itself.
+// read uses the built-in parser. It runs the commands of a Match exec itself.
 func read(o Options, q sshconfig.Question) (*sshconfig.Answer, error) {
 	q.Exec = func(command string) bool {
 		ctx, cancel := context.WithTimeout(context.Background(), defaultTimeout)
@@ -178,7 +178,7 @@ func read(o Options, q sshconfig.Question) (*sshconfig.Answer, error) {
 	return a, nil
 }
 
-// shell runs the commands of ssh_config.
+// shell returns the shell that runs the commands of ssh_config.
 func (o Options) shell() string {
 	if o.Getenv != nil {
 		if s, ok := o.Getenv("SHELL"); ok && s != "" {
@@ -197,7 +197,7 @@ func (o Options) mayAsk() bool {
 	return openThere() && o.HomeDir == accountHome()
 }
 
-// accountHome is where ssh looks for .ssh: what HOME says does not count.
+// accountHome returns the directory in which ssh looks for .ssh, regardless of HOME.
 var accountHome = sync.OnceValue(func() string {
 	u, err := user.Current()
 	if err != nil {
@@ -206,9 +206,9 @@ var accountHome = sync.OnceValue(func() string {
 	return u.HomeDir
 })
 
-// Home is the directory of the account that Options.HomeDir wants, where env is
-// what HOME says. ssh reads the account's own .ssh whatever HOME says; env counts
-// where there is no ssh program, or where only env has a .ssh.
+// Home returns the value for Options.HomeDir, given the value env of HOME. ssh reads the account's
+// own .ssh regardless of HOME, so env is used only if there is no ssh program, or if only env has a
+// .ssh.
 func Home(env string) string {
 	home := accountHome()
 	if home == "" || home == env || !openThere() {
@@ -222,7 +222,7 @@ func Home(env string) string {
 	return home
 }
 
-// openThere says whether the system has an ssh program.
+// openThere reports whether the system has an ssh program.
 var openThere = sync.OnceValue(func() bool {
 	_, err := exec.LookPath("ssh")
 	return err == nil
@@ -231,5 +231,5 @@ var openThere = sync.OnceValue(func() bool {
 // HasOpenSSH reports whether the system has an ssh program.
 func HasOpenSSH() bool { return openThere() }
 
-// forwardWithin bounds the question whether an agent is forwarded.
+// forwardWithin bounds the check whether an agent is forwarded.
 const forwardWithin = 10 * time.Second

@@ -9,7 +9,7 @@ import (
 	"golang.org/x/crypto/ssh"
 )
 
-// TestCiphers: the order of ssh_config counts, and without one what is fastest.
+// TestCiphers: the order in ssh_config applies, and by default the fastest cipher comes first.
 func TestCiphers(t *testing.T) {
 	shared := new(Shared)
 	for _, tc := range []struct{ host, args, want string }{
@@ -25,8 +25,7 @@ func TestCiphers(t *testing.T) {
 	}
 }
 
-// BenchmarkRoutes: what it takes to know the way to 1,000 hosts, which ssh is
-// asked about once.
+// BenchmarkRoutes measures finding the routes to 1,000 hosts with one query of ssh.
 func BenchmarkRoutes(b *testing.B) {
 	file := filepath.Join(b.TempDir(), "config")
 	text := "Host web*\n  User deploy\n  StrictHostKeyChecking accept-new\nHost db*\n  Port 2222\nHost *\n  ServerAliveInterval 30\n"

@@ -112,7 +112,8 @@ func (a *SSHAgent) request(do func(agent.Agent) error) error {
 	return do(agent.NewClient(conn))
 }
 
-// Add gives the agent a private key for lifetime seconds, or for good with 0, unless it has that key.
+// Add gives the agent a private key for lifetime seconds, or indefinitely for 0, unless it already
+// has that key.
 func (a *SSHAgent) Add(text, passphrase string, lifetime int) (fingerprint string, added bool, err error) {
 	a.mu.Lock()
 	defer a.mu.Unlock()

@@ -13,7 +13,7 @@ import (
 // maxCandidates bounds the directories that an upload is tried in.
 const maxCandidates = 6
 
-// unwritten is the cause of a failed upload that another directory may not have.
+// unwritten is the cause of a failed upload that may succeed in another directory.
 type unwritten struct {
 	candidate string // as the probe skips it
 	reason    string
@@ -21,13 +21,14 @@ type unwritten struct {
 
 func (u *unwritten) Error() string { return u.reason }
 
-// homeless is the cause where the login cannot install the program itself.
+// homeless is the cause of an error if the login has no usable directory for the program.
 type homeless struct{ host *probed }
 
 func (*homeless) Error() string { return "no directory is usable for the agent's program" }
 
-// place calls attempt until the agent's program has a place. It skips a directory where the
-// upload fails, as a quota does not show before. As a last resort, root installs the program.
+// place calls attempt until the agent's program is installed. It skips a directory in which the
+// upload fails, since a quota cannot be detected beforehand. As a last resort, root installs the
+// program.
 func (c *Client) place(ctx context.Context, bins Binaries, e Enrolment, attempt func(skip []string) error) error {
 	var skip, reasons []string
 	err := attempt(nil)
@@ -149,7 +150,7 @@ func failedToRun(report string) *Error {
 	return cannotExecute(said)
 }
 
-// uploaded is the error of an upload that failed, by what the host printed.
+// uploaded returns the error of a failed upload, based on the host's output.
 func uploaded(out Output, bin Binary, p *probed) error {
 	_, why, failed := strings.Cut(string(out.Stdout), "VOLANT-UPLOAD ")
 	if !failed {

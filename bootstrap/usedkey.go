@@ -10,16 +10,15 @@ import (
 	"golang.org/x/crypto/ssh"
 )
 
-// usedKey notes which key logged in: the last one that signed. The agent serves this
-// controller only while the host authorizes that key.
+// usedKey records which key logged in: the last one that signed. The agent serves this controller
+// only while the host authorizes that key.
 type usedKey struct {
 	mu     sync.Mutex // guards what follows
 	key    ssh.PublicKey
 	failed ssh.PublicKey // could not sign; nil: none since failure was called
 }
 
-// failure returns the key that could not sign since it was last called, nil for
-// none.
+// failure returns the key that failed to sign since the last call, or nil.
 func (u *usedKey) failure() ssh.PublicKey {
 	u.mu.Lock()
 	defer u.mu.Unlock()
@@ -28,7 +27,7 @@ func (u *usedKey) failure() ssh.PublicKey {
 	return key
 }
 
-// watch returns the same signers, noted when they sign.
+// watch wraps the signers so that their use is recorded.
 func (u *usedKey) watch(signers []ssh.Signer) []ssh.Signer {
 	watched := make([]ssh.Signer, len(signers))
 	for i, s := range signers {
@@ -52,7 +51,7 @@ func (u *usedKey) last() ssh.PublicKey {
 	return u.key
 }
 
-// fingerprint is that of the key as ssh-keygen prints it; "" when none signed.
+// fingerprint returns the key's fingerprint as ssh-keygen prints it, or "" if no key has signed.
 func (u *usedKey) fingerprint() string {
 	if key := u.last(); key != nil {
 		return ssh.FingerprintSHA256(key)
@@ -60,8 +59,8 @@ func (u *usedKey) fingerprint() string {
 	return ""
 }
 
-// watchedSigner notes that it signed. What more a signer can do decides which
-// algorithms are tried, so each kind has one of its own.
+// watchedSigner records that it has signed. The interfaces of a signer decide which algorithms are
+// tried, so each kind has its own wrapper.
 type watchedSigner struct {
 	ssh.Signer
 	used *usedKey
@@ -109,8 +108,8 @@ var (
 	usingLine   = lazyregexp.New(`(?m)^(?:debug1: )?Authenticated to .* using "([^"]+)"`)
 )
 
-// usedFingerprint is the fingerprint of the key that ssh -v says it logged in with; ""
-// where it was no key. Behind a jump host the last login is the target's.
+// usedFingerprint returns the fingerprint of the login key from the output of ssh -v, or "" if no
+// key was used. With jump hosts, the last login is the target's.
 func usedFingerprint(said string) string {
 	said = strings.ReplaceAll(said, "\r", "")
 	using := usingLine.FindAllStringSubmatch(said, 8)

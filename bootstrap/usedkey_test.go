@@ -13,8 +13,8 @@ import (
 	"volant/internal/testkit/testwait"
 )
 
-// TestLoginKey: the agent is told the key that the host let in, whoever logs in
-// and however many others were offered first.
+// TestLoginKey: the agent is told the key that the host accepted, with either client and however
+// many keys were offered first.
 func TestLoginKey(t *testing.T) {
 	testneed.Programs(t, "ssh")
 	l := newLab(t, "process", 2)

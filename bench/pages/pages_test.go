@@ -190,7 +190,7 @@ func (s *program) times(t *testing.T, path string, n int) (median, slowest time.
 	return all[n/2], all[n-1]
 }
 
-// idle measures a server that nobody asks.
+// idle measures a server that gets no requests.
 func (s *program) idle(t *testing.T) {
 	t.Helper()
 	time.Sleep(2 * *idleFor) // memory goes back to the system
@@ -200,7 +200,7 @@ func (s *program) idle(t *testing.T) {
 	t.Logf("idle: %d MB, %d ms of processor time in %s (wanted: 60 MB, none)", s.Memory()>>20, (after - before).Milliseconds(), *idleFor)
 }
 
-// crowd measures many readers while many runs go on.
+// crowd measures many readers during many runs.
 func (s *program) crowd(t *testing.T, records string, hosts []string, groups map[string][]string) {
 	t.Helper()
 	var work sync.WaitGroup

@@ -1,5 +1,5 @@
-// Package reconnect_test measures agents that call `volant serve`: whether all come back after
-// the server was killed, without coming at once, what an idle one costs, and how long runs take.
+// Package reconnect_test measures outbound agents of `volant serve`: whether all reconnect after
+// the server is killed, without doing so at once, what an idle agent costs, and how long runs take.
 package reconnect_test
 
 import (
@@ -31,7 +31,7 @@ var (
 // backWithin is how long all agents may take to come back.
 const backWithin = time.Minute
 
-// TestComeBack has agents call a server, kills it and starts it again.
+// TestComeBack connects outbound agents to a server, kills it and restarts it.
 func TestComeBack(t *testing.T) {
 	if *counts == "" {
 		t.Skip("make bench-relay measures this")

@@ -1,5 +1,5 @@
-// Package schedules_test measures `volant serve` while it is killed again and again: whether
-// schedules lose a run, double it or are late.
+// Package schedules_test measures whether `volant serve` loses, repeats or delays scheduled runs
+// when it is killed repeatedly.
 package schedules_test
 
 import (
@@ -31,7 +31,7 @@ const (
 	playbooks = 30
 	// minutely and slowly are jobs: 30 x 60 + 10 x 20 runs are 2,000 an hour.
 	minutely, slowly = 30, 10
-	// lateAfter is how long after its time a run may begin, time without a server left out.
+	// lateAfter is how late a run may start, not counting time without a server.
 	lateAfter = time.Second
 	// settled is how old a planned time is before it counts while the server is measured.
 	settled = 20 * time.Second
@@ -53,8 +53,8 @@ type bench struct {
 	runs     time.Duration              // and of their runs
 }
 
-// span is a time without a server: from the kill until the next process has begun. What
-// that one needs until it works counts against it.
+// span is a period without a server, from the kill until the next process starts. That process's
+// startup time counts as delay.
 type span struct{ from, to time.Time }
 
 // TestSchedules runs schedules for a while and kills the server every minute. Its last line
@@ -115,8 +115,7 @@ func TestSchedules(t *testing.T) {
 	}
 }
 
-// near is a moment soon after a time at which a run begins: a server that is killed then is
-// in the middle of it.
+// near returns a moment shortly after a scheduled time, so that a kill hits the server while it starts a run.
 func (b *bench) near(at time.Time, r *rand.Rand) time.Time {
 	var offsets []time.Duration
 	for job, planned := range b.firings() {
@@ -198,7 +197,7 @@ func (b *bench) configure() {
 	b.put(b.dir, "server.yml", fmt.Sprintf("listen: %s\ndatabase: %q\nprojects:\n  bench: {path: %s}\n", freeport.Address(b.t), b.database, b.project))
 }
 
-// first runs each job once: on which hosts it runs is known then.
+// first runs each job once, so that its hosts are known.
 func (b *bench) first() {
 	var used time.Duration
 	for i := range minutely + slowly {

@@ -13,7 +13,7 @@ import (
 	"volant/internal/testkit/testwait"
 )
 
-// sums are what came of planned times.
+// sums counts the outcomes of scheduled times.
 type sums struct {
 	runs, late, lost, doubled int
 
@@ -28,15 +28,15 @@ func (s *sums) String() string {
 
 func (s *sums) bad() int { return s.late + s.lost + s.doubled }
 
-// firing is a planned time as the server noted it.
+// firing is a scheduled time as the server recorded it.
 type firing struct {
 	request    int64
 	begun      time.Time // when the server was about to start the process
 	state, why string
 }
 
-// count compares the times at which jobs had to run, which follow from their periods, with
-// the records that runs have left. What the server notes only tells which belong together.
+// count compares the times at which jobs were due, computed from their periods, with the records of
+// runs. The server's data is used only to match them.
 func (b *bench) count(until time.Time) *sums {
 	s := &sums{}
 	byRequest := b.records()

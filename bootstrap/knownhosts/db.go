@@ -18,7 +18,7 @@ import (
 	"volant/internal/fileid"
 )
 
-// Status is what known_hosts files say of a host's key.
+// Status is the result of looking up a host's key in known_hosts files.
 type Status int
 
 // The values of Status.
@@ -29,15 +29,15 @@ const (
 	Revoked               // the key is marked as revoked
 )
 
-// Entry is where a key stands.
+// Entry is the location of a key in a file.
 type Entry struct {
 	File string
 	Line int // from 1
 	Key  ssh.PublicKey
 }
 
-// DB answers from known_hosts files. It reads a file again when it has changed.
-// The zero value is ready; it is safe for concurrent use.
+// DB looks up keys in known_hosts files. It reads a file again when it has changed. The zero value
+// is ready; it is safe for concurrent use.
 type DB struct {
 	mu    sync.RWMutex // guards files and what they hold
 	files map[string]*cached
@@ -49,7 +49,7 @@ type cached struct {
 	racy bool      // it had not settled then
 }
 
-// current says whether the file is as it was read.
+// current reports whether the file is unchanged since it was read.
 func (c *cached) current(st os.FileInfo) bool {
 	return c != nil && !c.racy && c.id == fileid.Of(st)
 }
@@ -98,7 +98,7 @@ func (d *DB) refresh(path string) {
 		delete(d.files, path)
 		return
 	}
-	if d.files[path].current(st) { // somebody else was faster
+	if d.files[path].current(st) { // another goroutine has read it
 		return
 	}
 	if d.files == nil {
@@ -109,9 +109,8 @@ func (d *DB) refresh(path string) {
 	d.files[path] = &cached{load(path), id, racy}
 }
 
-// Check says what is known of the key that the host showed. A certificate is
-// checked against the authorities alone. Where the status is Changed, entry is
-// the last key that is known for the host.
+// Check returns the status of the key that the host presented. A certificate is checked against the
+// authorities alone. Where the status is Changed, entry is the last key that is known for the host.
 func (h Host) Check(key ssh.PublicKey) (status Status, entry Entry) {
 	cert, _ := key.(*ssh.Certificate)
 	for _, l := range h.lines {
@@ -130,8 +129,8 @@ func (h Host) Check(key ssh.PublicKey) (status Status, entry Entry) {
 	return status, entry
 }
 
-// Types are the types of the keys that are known for the host. authority says
-// that there is one for its certificates, too.
+// Types returns the types of the host's known keys. authority reports whether a certificate
+// authority is known for it too.
 func (h Host) Types() (types []string, authority bool) {
 	for _, l := range h.lines {
 		switch l.marker {
@@ -179,7 +178,7 @@ func (d *DB) Add(path, name string, key ssh.PublicKey, hash bool) error {
 	}
 	_, err = io.WriteString(f, text)
 	after, serr := f.Stat()
-	// A thousand new hosts must not read the file a thousand times.
+	// Avoid reading the file again for each new host.
 	if c := d.files[path]; err == nil && serr == nil && c != nil && c.id == fileid.Of(before) && after.Size() == before.Size()+int64(len(text)) {
 		l := parse([]byte(text))
 		l.file, l.number = path, c.lines+1
@@ -190,5 +189,5 @@ func (d *DB) Add(path, name string, key ssh.PublicKey, hash bool) error {
 	return errors.Join(err, f.Close())
 }
 
-// Describe is the name of an entry's place, for messages.
+// Describe returns the location of an entry, for messages.
 func (e Entry) Describe() string { return fmt.Sprintf("%s:%d", e.File, e.Line) }

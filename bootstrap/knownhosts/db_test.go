@@ -20,8 +20,7 @@ func key(t *testing.T, n byte) ssh.PublicKey {
 	return k
 }
 
-// TestAdd: what is added counts at once, in the place where it stands, and so
-// does what others write.
+// TestAdd: added keys are found at once with their location, as are keys that other programs write.
 func TestAdd(t *testing.T) {
 	file := filepath.Join(t.TempDir(), "dir", "known_hosts")
 	var d DB

@@ -1,5 +1,4 @@
-// Package knownhosts reads and extends known_hosts files, with the answers that
-// ssh gives for them.
+// Package knownhosts looks up and adds host keys in known_hosts files, as ssh does.
 package knownhosts
 
 import (
@@ -37,8 +36,7 @@ type file struct {
 	lines  int                // of the text
 }
 
-// load reads a file. As with ssh, a file that cannot be read holds nothing, and
-// lines that are no entries are skipped.
+// load reads a file. As in ssh, an unreadable file counts as empty, and invalid lines are skipped.
 func load(path string) *file {
 	f := &file{byName: map[string][]*line{}}
 	r, err := os.Open(path)
@@ -73,7 +71,7 @@ func (f *file) add(l *line) {
 	}
 }
 
-// parse reads an entry; nil if b is none.
+// parse parses an entry. It returns nil if b is not one.
 func parse(b []byte) *line {
 	marker, hosts, key, _, _, err := ssh.ParseKnownHosts(b)
 	if err != nil || marker != "" && marker != "cert-authority" && marker != "revoked" {

@@ -67,7 +67,7 @@ func ask(ctx context.Context, program string, q Question) (*Answer, error) {
 	return a, nil
 }
 
-// reason is the system's own text of an error, as C programs print it.
+// reason returns the system's message for an error, as C programs print it.
 func reason(err error) string {
 	if no, ok := errors.AsType[syscall.Errno](err); ok {
 		t := no.Error()

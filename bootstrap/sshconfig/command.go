@@ -5,14 +5,13 @@ import (
 	"strings"
 )
 
-// Command is what the options of an ssh command line amount to.
+// Command holds the parsed options of an ssh command line.
 type Command struct {
 	Options [][2]string // keyword in lower case, value; of most keywords the first counts
 	File    string      // -F; "none" for no file at all
 }
 
-// Short options of ssh that stand for a keyword, and those that take a value
-// which is none.
+// Short options of ssh that stand for a keyword, and other short options that take a value.
 var (
 	shortKeywords = map[byte]string{
 		'i': "identityfile", 'p': "port", 'l': "user", 'J': "proxyjump", 'b': "bindaddress", 'B': "bindinterface",
@@ -74,7 +73,7 @@ func (c *Command) option(o byte, keyword, value string) error {
 	return nil
 }
 
-// quote makes one word of a value, as ssh_config has it.
+// quote quotes a value as one word of ssh_config.
 func quote(value string) string {
 	if strings.ContainsAny(value, blank+`"'\#`) {
 		return `"` + strings.NewReplacer(`\`, `\\`, `"`, `\"`).Replace(value) + `"`

@@ -22,7 +22,7 @@ const (
 type statement struct {
 	number  int // from 1
 	keyword string
-	rest    string   // behind the keyword
+	rest    string   // after the keyword
 	hosts   []string // the patterns of a Host line; nil if they do not parse
 }
 
@@ -38,10 +38,10 @@ type loadedFile struct {
 	statements []statement
 }
 
-// seen is what a path was when a file was read; zero: there was none.
+// seen maps paths to their state when a file was read. The zero ID stands for a missing file.
 type seen map[string]fileid.ID
 
-// unchanged says whether all paths are as they were.
+// unchanged reports whether all paths are unchanged.
 func (s seen) unchanged() bool {
 	for path, was := range s {
 		if fileid.Stat(path) != was {
@@ -51,7 +51,7 @@ func (s seen) unchanged() bool {
 	return true
 }
 
-// load reads a file. What was found there is noted in s.
+// load reads a file and records its state in s.
 func (f *Files) load(path string, s seen) ([]statement, error) {
 	st, err := os.Stat(path)
 	id := fileid.Of(st).Key()
@@ -92,8 +92,7 @@ func (f *Files) load(path string, s seen) ([]statement, error) {
 	return l.statements, nil
 }
 
-// included are the files that a pattern of Include names. The directories that
-// were looked at are noted in s.
+// included returns the files that an Include pattern matches, and records the searched directories in s.
 func (*Files) included(pattern string, s seen) []string {
 	dir := pattern
 	for strings.ContainsAny(dir, "*?[") {

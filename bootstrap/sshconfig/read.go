@@ -16,7 +16,7 @@ type Question struct {
 	Machine
 	Host string
 	Args []string // options of ssh, a word each
-	// Exec runs the command of a Match exec; nil: that is taken for a no.
+	// Exec runs the command of a Match exec. If it is nil, the condition is false.
 	Exec func(command string) bool
 }
 
@@ -24,11 +24,11 @@ type Question struct {
 // "ssh -G" prints them. A keyword without a value has ssh's default.
 type Answer struct {
 	Values map[string][]string
-	seen   seen                // what was looked at for it
+	seen   seen                // the paths that it depends on
 	read   map[string]bool     // the files among it that could be read
 	blocks string              // the Host and Match lines that applied
-	set    map[string][]string // what our own reading found; nil: ssh alone knows
-	// skipped holds the keywords of blocks that our own reading did not apply. In an answer of
+	set    map[string][]string // what the built-in parser found; nil: only ssh knows
+	// skipped holds the keywords of blocks that the built-in parser did not apply. In an answer of
 	// ssh it is nil unless ssh may have applied them.
 	skipped map[string]bool
 	// guessed says that only ssh can tell whether a Match applied.
@@ -36,8 +36,7 @@ type Answer struct {
 	// routeGuessed says that a keyword of Routing may depend on such a Match, or on a file that only ssh finds.
 	routeGuessed bool
 	routeSet     bool // an argument or a block that applied sets a keyword of Routing
-	// exec is set when a command had a part in the answer, which may therefore change at
-	// any time.
+	// exec is set if the answer depends on a command, and may therefore change at any time.
 	exec bool
 }
 
@@ -55,7 +54,7 @@ func (a *Answer) Default(keyword string) bool {
 	return a.set != nil && a.set[keyword] == nil && !a.skipped[keyword]
 }
 
-// repeated are keywords whose later values count, too.
+// repeated are the keywords whose values accumulate.
 var repeated = map[string]bool{"identityfile": true, "certificatefile": true, "sendenv": true, "localforward": true, "remoteforward": true, "dynamicforward": true}
 
 // listed are keywords that take several words for one value.
@@ -72,7 +71,7 @@ var aliases = map[string]string{
 	"dsaauthentication": "pubkeyauthentication", "keepalive": "tcpkeepalive",
 }
 
-// reading is one question on its way through the files.
+// reading is the state of one query while the files are evaluated.
 type reading struct {
 	q      Question
 	files  fileSource
@@ -81,7 +80,7 @@ type reading struct {
 	final  bool   // this is the second pass
 	again  bool   // something asks for a second pass
 	read   int
-	active bool // what stands here applies
+	active bool // the current block applies
 	blocks strings.Builder
 }
 
@@ -154,7 +153,7 @@ type syntaxError struct {
 func (e *syntaxError) Error() string { return fmt.Sprintf("%s line %d: %v", e.file, e.line, e.err) }
 func (e *syntaxError) Unwrap() error { return e.err }
 
-// file goes through a file. system says that it is the machine's, not the user's.
+// file evaluates a file. system is set for the system-wide configuration.
 func (r *reading) file(path string, depth int, system bool) error {
 	if r.read++; depth > maxDepth || r.read > maxFiles {
 		return &syntaxError{path, 0, errors.New("too many include files")}
@@ -228,21 +227,21 @@ func (r *reading) hostBlock(path string, s statement, outer bool) error {
 	return nil
 }
 
-// applied notes a block that counts.
+// applied records a block that matched.
 func (r *reading) applied(path string, s statement) {
 	if r.active {
 		fmt.Fprintf(&r.blocks, "%t %s %d\n", r.final, path, s.number)
 	}
 }
 
-// set takes a value unless an earlier one counts.
+// set stores a value unless an earlier one takes precedence.
 func (r *reading) set(keyword, rest string) error {
 	if k, ok := aliases[keyword]; ok {
 		keyword = k
 	}
 	have := r.a.Values[keyword]
 	if whole[keyword] {
-		// The first of ProxyJump and ProxyCommand counts; "ProxyJump none" leaves room for a command.
+		// The first of ProxyJump and ProxyCommand wins, but "ProxyJump none" still allows a command.
 		jump := r.a.First("proxyjump")
 		if keyword == "proxyjump" && r.a.Values["proxycommand"] != nil || keyword == "proxycommand" && jump != "" && jump != "none" {
 			return nil
@@ -270,7 +269,7 @@ func (r *reading) set(keyword, rest string) error {
 	return nil
 }
 
-// tokens are the values of the percent tokens as far as they are known by now.
+// tokens returns the values of the percent tokens that are known so far.
 func (r *reading) tokens() Tokens {
 	t := Tokens{Machine: r.q.Machine, Original: r.q.Host, Host: r.q.Host, User: r.a.First("user"), KeyAlias: r.a.First("hostkeyalias")}
 	if t.User == "" {
@@ -293,7 +292,7 @@ func (r *reading) tokens() Tokens {
 	return t
 }
 
-// finish makes of the values what ssh -G makes of them.
+// finish normalizes the values as ssh -G does.
 func (r *reading) finish() error {
 	t := r.tokens()
 	if h := strings.NewReplacer("%%", "", "%h", "").Replace(r.a.First("hostname")); strings.Contains(h, "%") {
@@ -358,7 +357,7 @@ func portOf(v string) (int, error) {
 	return n, nil
 }
 
-// units are the letters behind a number of a time, in seconds.
+// units maps the suffixes of a duration to seconds.
 var units = map[byte]int{'s': 1, 'm': 60, 'h': 3600, 'd': 86400, 'w': 604800}
 
 // secondsOf reads a time such as 90, 1m30 or 2h.

@@ -5,7 +5,7 @@ import (
 	"sync"
 )
 
-// fileSource gives a reading its files.
+// fileSource provides the files for a reading.
 type fileSource interface {
 	load(path string, s seen) ([]statement, error)
 	included(pattern string, s seen) []string

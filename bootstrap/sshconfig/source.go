@@ -1,5 +1,5 @@
-// Package sshconfig answers how ssh would reach a host: by ssh_config files and
-// the options of a command line. Where there is an ssh program, that is asked.
+// Package sshconfig determines how ssh would reach a host, from ssh_config files and command-line
+// options. It queries the ssh program if there is one.
 //
 //	Source.Answer   "ssh -G", once for all hosts to which the same blocks apply
 //	Files.Read      the same answer without the program
@@ -17,7 +17,7 @@ import (
 // for concurrent use.
 type Source struct {
 	Files
-	// Uncached has ssh asked every question.
+	// Uncached makes every question go to ssh.
 	Uncached bool
 
 	cacheMu sync.Mutex // guards kept
@@ -28,9 +28,9 @@ type Source struct {
 // the same files apply, apart from values with the host's name.
 type cachedAnswer struct {
 	mu      sync.Mutex // locked while ssh is asked, so that it is asked once
-	own     *Answer    // our own reading for the host that ssh was asked about
+	own     *Answer    // the built-in parser's answer for the host that ssh was asked about
 	ssh     *Answer    // nil: not asked yet
-	perHost bool       // ssh reads what we do not see: each host is asked about
+	perHost bool       // ssh reads other files too, so it is asked for each host
 }
 
 func (k *cachedAnswer) valid() bool {
@@ -70,7 +70,7 @@ func (s *Source) Answer(ctx context.Context, program string, q Question) (*Answe
 	return k.ssh, nil
 }
 
-// shared derives the answer for a host from that for another one. nil: ssh has to be asked.
+// shared derives the answer for a host from that of another host. It returns nil if ssh must be asked.
 func (s *Source) shared(ctx context.Context, program string, q Question, own *Answer) (*Answer, error) {
 	args := append([]string(nil), q.Args...)
 	for i, a := range args { // the values that each host may have for itself
@@ -118,13 +118,13 @@ func canonical(a *Answer) bool {
 	return v != "" && v != "no" && v != "false" && v != "none"
 }
 
-// complete says whether our own reading saw the files that ssh read: else it
-// cannot tell for which hosts the answer holds.
+// complete reports whether the built-in parser read the same files as ssh. Otherwise it is unknown
+// for which hosts the answer holds.
 func complete(own, ssh *Answer) bool { return maps.Equal(own.read, ssh.read) }
 
-// answerFor derives the answer for another host. Where our own reading has the same value for
-// both hosts, ssh's value applies. Where it differs, our own applies if it was right for
-// the first host. nil: only ssh can tell.
+// answerFor derives the answer for another host. If the built-in parser gives both hosts the same
+// value, ssh's value applies. Otherwise the parser's value applies, provided that it was right for
+// the first host. The result is nil if ssh must be asked.
 func (k *cachedAnswer) answerFor(own *Answer) *Answer {
 	a := &Answer{Values: maps.Clone(k.ssh.Values), read: k.ssh.read}
 	for keyword, v := range own.Values {
@@ -143,8 +143,8 @@ func (k *cachedAnswer) answerFor(own *Answer) *Answer {
 // fileLists are keywords whose value is a list of files. ssh prints them in one line.
 var fileLists = []string{"userknownhostsfile", "globalknownhostsfile"}
 
-// with adds what our own reading knows better: what was set at all, and where the
-// names in a list of files end, since they may hold blanks.
+// with adds what only the built-in parser knows: which keywords were set, and where the names in a
+// list of files end, since they may contain spaces.
 func (a *Answer) with(own *Answer) *Answer {
 	if complete(own, a) {
 		a.set = own.Values
@@ -160,7 +160,7 @@ func (a *Answer) with(own *Answer) *Answer {
 	return a
 }
 
-// Mentions says whether anything may set a keyword for the host. It asks nobody.
+// Mentions reports whether anything may set a keyword for the host. It runs no program.
 func (s *Source) Mentions(q Question, keyword string) bool {
 	own, err := s.Read(q)
 	return err != nil || own.exec || own.guessed || canonical(own) || own.Values[keyword] != nil

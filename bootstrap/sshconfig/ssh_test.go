@@ -21,7 +21,7 @@ import (
 	"volant/internal/testkit/testwait"
 )
 
-// machine is this one, as ssh sees it.
+// machine describes the local machine as ssh sees it.
 func machine(t *testing.T) Machine {
 	t.Helper()
 	u, err := user.Current()
@@ -118,7 +118,7 @@ var configs = map[string]string{
 	"a block below another file": "Host web\n Include DIR/block\n User after\nHost *\n User last\n",
 }
 
-// compared are the keywords for which our own reading has to say what ssh does.
+// compared are the keywords on which the built-in parser must agree with ssh.
 var compared = []string{
 	"host", "hostname", "user", "port", "identityfile", "certificatefile", "proxyjump", "proxycommand", "userknownhostsfile",
 	"globalknownhostsfile", "controlpath", "identityagent", "forwardagent", "connecttimeout", "connectionattempts", "hostkeyalias",
@@ -235,7 +235,7 @@ func TestAnswerFollowsProgram(t *testing.T) {
 	}
 }
 
-// counting is an ssh that notes each question.
+// counting returns an ssh program that counts its invocations.
 func counting(t *testing.T) (program string, asked func() int) {
 	t.Helper()
 	dir := t.TempDir()
@@ -253,8 +253,8 @@ func counting(t *testing.T) (program string, asked func() int) {
 	}
 }
 
-// TestAnswer: for every text and host the answer is that of ssh, also where it
-// was made of what ssh said of another host.
+// TestAnswer: for every text and host the answer is that of ssh, even if it was derived from the
+// answer for another host.
 func TestAnswer(t *testing.T) {
 	testneed.Programs(t, "ssh")
 	m := machine(t)

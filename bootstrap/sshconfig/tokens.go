@@ -8,8 +8,7 @@ import (
 	"strings"
 )
 
-// Machine is what ssh_config may ask of the machine and the account that ssh
-// runs on.
+// Machine describes the local machine and account, as far as ssh_config can refer to them.
 type Machine struct {
 	Home   string // of the account: ~ and %d
 	User   string // name of the account: %u

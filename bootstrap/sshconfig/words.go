@@ -5,14 +5,14 @@ import (
 	"strings"
 )
 
-// blank are the bytes between words.
+// blank lists the bytes that separate words.
 const blank = " \t\r\n\f"
 
 // errQuote is a value with a quote that is not closed.
 var errQuote = errors.New("invalid quotes")
 
-// splitKeyword splits a line into its keyword in lower case and the rest behind
-// white space and at most one equals sign; "" for lines without one.
+// splitKeyword splits a line into its keyword, in lower case, and the text after white space and at
+// most one equals sign. The keyword is "" if the line has none.
 func splitKeyword(line string) (keyword, rest string) {
 	line = strings.Trim(line, blank)
 	if line == "" || line[0] == '#' {
@@ -27,9 +27,8 @@ func splitKeyword(line string) (keyword, rest string) {
 	return strings.ToLower(strings.Trim(line[:i], `"`)), rest
 }
 
-// splitWords splits a value as ssh does: quotes keep white space together, a
-// backslash stands before a quote, a backslash or a blank, and a word that begins
-// with # begins a comment.
+// splitWords splits a value as ssh does: quotes keep white space together, a backslash escapes a
+// quote, a backslash or a blank, and a word that begins with # begins a comment.
 func splitWords(s string) ([]string, error) {
 	var words []string
 	for {

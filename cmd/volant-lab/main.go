@@ -1,6 +1,5 @@
-// Command volant-lab makes hosts to try, test and measure Volant on: SSH servers
-// in this process's own directories (no root needed), or real Debian hosts with
-// systemd in their own namespaces (root).
+// Command volant-lab creates hosts for trying, testing and measuring Volant: SSH servers in private
+// directories (no root needed), or Debian hosts with systemd in their own namespaces (as root).
 package main
 
 import (

@@ -43,9 +43,9 @@ func enrolledKeys(l *harness.Lab, hosts int) (keys []string) {
 	return keys
 }
 
-// TestKeys: over an inventory the controllers that agents serve are listed; one
-// that is revoked is refused, also on a link that is up, until SSH lets it in
-// again; a key that was rotated is worth nothing to whoever copied the old one.
+// TestKeys lists the controllers that the agents of an inventory serve. A revoked controller is
+// refused, even on an open link, until it logs in over SSH again. After a rotation, a copy of the
+// old key gives no access.
 func TestKeys(t *testing.T) {
 	l := harness.NewLab(t, "process", "2")
 	a, b := newOperator(l, "a"), newOperator(l, "b")

@@ -11,7 +11,7 @@ import (
 	"volant/e2e/harness"
 )
 
-// harsh makes a host end whatever a user left running when they log out.
+// harsh makes a host kill a user's processes at logout.
 const harsh = `mkdir -p /etc/systemd/logind.conf.d && printf '[Login]\nKillUserProcesses=yes\nUserStopDelaySec=0\n' > /etc/systemd/logind.conf.d/harsh.conf && systemctl restart systemd-logind`
 
 // lingers lets deploy's services run without a login, as loginctl would.
@@ -44,7 +44,7 @@ func forEachOwner(t *testing.T, l *harness.Lab, test func(t *testing.T, l *harne
 	}
 }
 
-// agentStates are what volant agent says of hosts.
+// agentStates returns the hosts' states as volant agent reports them.
 func agentStates(l *harness.Lab, action string, args ...string) []map[string]any {
 	l.T.Helper()
 	out, code := l.Run(time.Minute, "volant", append([]string{"agent", action, "--json", "-i", l.Inventory()}, args...)...)
@@ -56,8 +56,8 @@ func agentStates(l *harness.Lab, action string, args ...string) []map[string]any
 	return states
 }
 
-// TestLogout: an agent that systemd ends with its login has that kept open for
-// the run; a command that runs on is not ended, and nothing is run twice.
+// TestLogout: if systemd would end the agent at logout, the login stays open for the run. A running
+// command is not ended, and nothing runs twice.
 func TestLogout(t *testing.T) {
 	l := harness.ParallelHost(t)
 	if out, code := l.Exec("h1", harsh); code != 0 {
@@ -81,14 +81,14 @@ func TestLogout(t *testing.T) {
 			if ssh == "openssh" {
 				return // its connection persists a minute, as ssh_args say
 			}
-			// The login is over with the run, and the agent with it.
+			// The login ends with the run, and so does the agent.
 			l.Eventually("h1", "pgrep -c ^volant-agent || true", "0", 20*time.Second)
 		})
 	}
 }
 
-// TestLingering: where a user's services may run on, the agent is one of them:
-// it outlives logout, sshd, the network and a boot, and is met without SSH.
+// TestLingering: with lingering enabled, the agent is a user service. It survives logout, restarts
+// of sshd and the network, and a reboot, and is reached without SSH.
 func TestLingering(t *testing.T) {
 	l := harness.ParallelHost(t)
 	if out, code := l.Exec("h1", lingers+" && "+harsh); code != 0 {
@@ -142,7 +142,7 @@ func TestLingering(t *testing.T) {
 	})
 }
 
-// TestDetachedReboot: an agent that nothing keeps is started again over SSH.
+// TestDetachedReboot: an agent without a unit is started again over SSH.
 func TestDetachedReboot(t *testing.T) {
 	l := harness.ParallelHost(t)
 	for range 2 {
@@ -157,8 +157,8 @@ func TestDetachedReboot(t *testing.T) {
 	}
 }
 
-// TestUninstallLeavesNothing: after uninstall a host has the files it had before
-// the agent ever came, whoever the agent belonged to and became.
+// TestUninstallLeavesNothing: after uninstall, a host has the files that it had before the
+// installation, for any owner and become user.
 func TestUninstallLeavesNothing(t *testing.T) {
 	l := harness.ParallelHost(t)
 	forEachOwner(t, l, func(t *testing.T, l *harness.Lab, inv string, unit any) {

@@ -120,7 +120,7 @@ func TestHomeBecomesNoexec(t *testing.T) {
 	}
 }
 
-// TestUninstallWithPassword: root's cache goes with the password, also in a second attempt.
+// TestUninstallWithPassword: the password allows removing root's cache, also in a second attempt.
 func TestUninstallWithPassword(t *testing.T) {
 	l := harness.ParallelHost(t)
 	hostOutput(t, l, "install -d -o ops -m 700 /home/ops/.ssh; install -o ops -m 600 /home/deploy/.ssh/authorized_keys /home/ops/.ssh/")
@@ -168,7 +168,7 @@ func TestNoexecTemporary(t *testing.T) {
 	hostOutput(t, l, "test ! -e /var/lib/volant-agent-$(id -u deploy)")
 }
 
-// TestSmallHome: a home without room is passed over, and the agent stays where it is.
+// TestSmallHome: a home without free space is skipped, and the agent stays where it is.
 func TestSmallHome(t *testing.T) {
 	l := harness.ParallelHost(t)
 	hostOutput(t, l, "cd /home; cp -a deploy kept && mount -t tmpfs -o size=8m tmpfs deploy && cp -a kept/. deploy")

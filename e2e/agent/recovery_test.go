@@ -90,8 +90,8 @@ func TestHiddenProcesses(t *testing.T) {
 	}
 }
 
-// TestUnit: root's agent is kept by a unit: it comes back after a crash and a
-// reboot without SSH, is replaced without losing what runs, and leaves nothing.
+// TestUnit: root's agent runs as a unit. It returns after a crash and a reboot without SSH, is
+// upgraded without losing running tasks, and leaves nothing behind.
 func TestUnit(t *testing.T) {
 	l := harness.ParallelHost(t)
 	root := filepath.Join(l.Dir, "inventory-root.ini")
@@ -146,8 +146,7 @@ func TestUnit(t *testing.T) {
 	})
 }
 
-// TestAgentKilledDuringTask: what ran may or may not have completed; it is said
-// so and never run again.
+// TestAgentKilledDuringTask: the task's outcome is reported as unknown, and it never runs again.
 func TestAgentKilledDuringTask(t *testing.T) {
 	l := harness.ParallelHost(t)
 	l.PlaybookBackground(t, `
@@ -168,8 +167,8 @@ func TestAgentKilledDuringTask(t *testing.T) {
 	})
 }
 
-// TestCutLink: the cable is out for seven seconds in the middle of a command;
-// its result arrives, and it ran once.
+// TestCutLink: the network is down for seven seconds during a command. The command runs once, and
+// its result arrives.
 func TestCutLink(t *testing.T) {
 	l := harness.ParallelHost(t)
 	l.PlaybookBackground(t, `
@@ -197,7 +196,7 @@ func TestCutLink(t *testing.T) {
 	})
 }
 
-// TestRestartSSHD: the link does not depend on the SSH that made it.
+// TestRestartSSHD: the link does not depend on the SSH connection that set it up.
 func TestRestartSSHD(t *testing.T) {
 	l := harness.ParallelHost(t)
 	l.PlaybookBackground(t, `
@@ -215,9 +214,8 @@ func TestRestartSSHD(t *testing.T) {
 	}, func(out string, code int) { l.Want(out, code, 0, "failed=0", "unreachable=0") })
 }
 
-// TestResume: a controller that is killed in the middle of a run goes on where
-// it stood; nothing runs twice. What changed since is named, and a run that
-// ended says so.
+// TestResume: a run whose controller was killed resumes where it stopped, and nothing runs twice.
+// Changes since then are reported, as is a run that has already ended.
 func TestResume(t *testing.T) {
 	l := harness.NewLab(t, "process", "2")
 	ran, killed := filepath.Join(l.Home, "ran"), filepath.Join(l.Home, "killed")
@@ -303,9 +301,8 @@ func TestResume(t *testing.T) {
 	}
 }
 
-// TestResumeInterrupted: a run that timeout(1) ended, with one signal for the process
-// and one for its group, goes on from its first task on: what was cut short runs
-// again, what was done does not.
+// TestResumeInterrupted: a run that timeout(1) ended, with one signal for the process and one for
+// its group, can be resumed. Interrupted tasks run again; completed ones do not.
 func TestResumeInterrupted(t *testing.T) {
 	l := harness.NewLab(t, "process", "2")
 	ran, on := filepath.Join(l.Home, "ran"), filepath.Join(l.Home, "on")

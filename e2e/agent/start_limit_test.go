@@ -8,9 +8,8 @@ import (
 	"volant/e2e/harness"
 )
 
-// TestRestartedTooOften: systemd refuses to start a service more often than its
-// unit allows, five times in ten seconds without more, which ansible-core is too slow
-// to meet. We wait and say so.
+// TestRestartedTooOften: systemd limits how often a service starts, by default to five times in ten
+// seconds. ansible-core is too slow to reach that limit. Volant waits and reports it.
 func TestRestartedTooOften(t *testing.T) {
 	l := harness.ParallelHost(t)
 	if out, code := l.Exec("h1", `for n in a b c d; do printf '[Unit]\nStartLimitBurst=2\nStartLimitIntervalSec=5\n[Service]\nExecStart=/bin/sleep 1000\n[Install]\nWantedBy=multi-user.target\n' >/etc/systemd/system/often-$n.service; done

@@ -27,8 +27,7 @@ func ownProcesses(t *testing.T, dir string) (list []string) {
 	return list
 }
 
-// TestUninstallWhileATaskRuns: nothing of the agent is left, what it ran has
-// ended, and the run that used it does not bring it back. The next one does.
+// TestUninstallWhileATaskRuns: the agent and its tasks are gone, and only the next run installs it again.
 func TestUninstallWhileATaskRuns(t *testing.T) {
 	l := harness.NewLab(t, "process", "1")
 	home := filepath.Join(l.Dir, "hosts", "h1", "home")

@@ -9,9 +9,9 @@ import (
 	"volant/e2e/harness"
 )
 
-// TestUsersChangeAfterUse: processes of ours that wait for work are not in the way
-// of whoever removes or changes their user, by a module or a command, whether tasks
-// became the user or logged in as them. Nothing of ours is left in their homes.
+// TestUsersChangeAfterUse: idle workers do not prevent a module or a command from removing or
+// changing their user, whether tasks became that user or logged in as it. Volant leaves no files in
+// the user's home.
 func TestUsersChangeAfterUse(t *testing.T) {
 	l := harness.ParallelHost(t)
 	l.File("library/mine.py", "from ansible.module_utils.basic import AnsibleModule\nAnsibleModule({}).exit_json()\n")

@@ -13,9 +13,9 @@ import (
 	"volant/controller/server/settings"
 )
 
-// hosts starts two hosts, with systemd where that is allowed, and returns what runs a
-// command on one as root. VOLANT_HOSTS may name an inventory of hosts h1 and h2 that run
-// already, with systemd and sudo.
+// hosts starts two hosts, with systemd if that is allowed, and returns a function that runs a
+// command on one as root. VOLANT_HOSTS may name an inventory of running hosts h1 and h2, with
+// systemd and sudo.
 func hosts(t *testing.T) (inventory string, systemd bool, on func(host, command string)) {
 	t.Helper()
 	bin := os.Getenv("VOLANT_BIN")
@@ -51,8 +51,8 @@ func hosts(t *testing.T) (inventory string, systemd bool, on func(host, command 
 	}
 }
 
-// TestDriftMended goes from a clean fleet to a host that somebody changed, finds out who, and
-// mends exactly this host.
+// TestDriftMended changes one host of a fleet that is in sync, finds out who did it, and remediates
+// only that host.
 func TestDriftMended(t *testing.T) {
 	inventory, systemd, on := hosts(t)
 	list, err := os.ReadFile(inventory)
@@ -132,7 +132,7 @@ func TestDriftMended(t *testing.T) {
 	s.Open("/hosts/h2")
 	s.shows("#status-changes .state", "In sync")
 
-	// What changes in the project is no drift.
+	// A change to the project is not drift.
 	if err := os.WriteFile(filepath.Join(project, "greeting.j2"), []byte("good morning\n"), 0o600); err != nil {
 		t.Fatal(err)
 	}

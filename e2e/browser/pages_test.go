@@ -14,8 +14,8 @@ import (
 	"volant/internal/testkit/sample"
 )
 
-// TestPages is a morning with the pages: the first login, a live run, a failed run to its
-// cause, a search, and how pages look.
+// TestPages covers the first login, a live run, the way from a failed run to its cause, a search,
+// and the layout.
 func TestPages(t *testing.T) {
 	s := NewSite(t)
 	s.look(1280, "light")
@@ -31,7 +31,7 @@ func TestPages(t *testing.T) {
 	s.says("The replica is 4 hours behind its primary.")
 	s.says("db7")
 
-	// The search has the focus after a stroke of the key "/".
+	// Pressing "/" focuses the search field.
 	focus, err := chromedp.Run(s.Ctx, chromedp.Evaluate[string](`document.body.dispatchEvent(new KeyboardEvent("keydown", { key: "/", bubbles: true })), document.activeElement.name`))
 	if err != nil || focus != "q" {
 		t.Errorf("after / the focus is on %q: %v", focus, err)
@@ -51,7 +51,7 @@ func TestPages(t *testing.T) {
 	}
 }
 
-// watch looks at a run while it goes on: its page follows without being loaded again.
+// watch expects the page of a running run to update without a reload.
 func (s *Site) watch() {
 	s.t.Helper()
 	run, err := sample.Begin(s.Records, sample.Run{Playbook: "slow.yml", Hosts: sample.Names("web", 50), Tasks: []sample.Task{{Name: "First step"}, {Name: "Second step"}, {Name: "Third step"}}})
@@ -79,7 +79,7 @@ func (s *Site) watch() {
 	}
 }
 
-// behind looks at a run through a proxy that holds events back: the page asks for them.
+// behind opens a run through a proxy that buffers events, so that the page has to poll.
 func (s *Site) behind() {
 	s.t.Helper()
 	to, err := url.Parse(s.address)
@@ -118,7 +118,7 @@ func (s *Site) behind() {
 	s.address = direct
 }
 
-// plain looks at pages without scripts.
+// plain checks pages with scripts disabled.
 func (s *Site) plain() {
 	s.t.Helper()
 	s.do(command(emulation.SetScriptExecutionDisabled, emulation.SetScriptExecutionDisabledParams{Value: true}))

@@ -1,4 +1,4 @@
-// Package browser looks at the pages of `volant serve` with a real browser.
+// Package browser tests the pages of `volant serve` with a real browser.
 package browser
 
 import (
@@ -114,7 +114,7 @@ func command[P, R any](c cdp.Command[P, R], params P) chromedp.Action[chromedp.V
 	})
 }
 
-// heard notes what no page may do.
+// heard records browser events that no page may cause, such as script errors.
 func (s *Site) heard(event any) {
 	text := ""
 	switch e := event.(type) {
@@ -165,7 +165,7 @@ func (s *Site) says(text string) {
 	}
 }
 
-// click clicks on the first link or button with a text, or that begins so.
+// click clicks on the first link or button whose text is or begins with text.
 func (s *Site) click(text string) {
 	s.t.Helper()
 	found, err := chromedp.Run(s.Ctx, chromedp.Evaluate[bool](fmt.Sprintf(
@@ -186,7 +186,7 @@ func (s *Site) Login() {
 	s.says("Fleet")
 }
 
-// look says how the pages are shown: on a phone, or dark.
+// look sets the width of the window and the color scheme.
 func (s *Site) look(width int64, scheme string) {
 	s.t.Helper()
 	s.do(chromedp.EmulateViewport(width, 900), command(emulation.SetEmulatedMedia, emulation.SetEmulatedMediaParams{

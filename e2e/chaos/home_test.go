@@ -24,8 +24,8 @@ import (
 	"volant/wire/session"
 )
 
-// server is where the agent of some runs calls, since nobody can reach it. The weather is on
-// the way between them.
+// server is the relay for runs with an outbound agent. Network faults are injected between the
+// agent and the server.
 type server struct {
 	dir     string
 	db      *store.DB
@@ -63,7 +63,7 @@ func (s *server) start() error {
 		return err
 	}
 	s.address = udp.LocalAddr().(*net.UDPAddr)
-	tcp, err := net.Listen("tcp4", "127.0.0.1:0") // nobody comes: the weather is of datagrams
+	tcp, err := net.Listen("tcp4", "127.0.0.1:0") // unused: faults are injected only into UDP
 	if err != nil {
 		return err
 	}
@@ -82,7 +82,7 @@ func (s *server) start() error {
 	return nil
 }
 
-// again ends the server and starts it, as an upgrade does.
+// again restarts the server, as an upgrade does.
 func (s *server) again(r *chaosRun) {
 	s.stop()
 	r.pause(10, 2000)
@@ -100,7 +100,8 @@ func (s *server) close() {
 	_ = s.db.Close()
 }
 
-// call is what the agent has to know. way is where the weather begins.
+// call returns the agent's settings for connecting. way is the address of the proxy that injects
+// network faults.
 func (s *server) call(way string) (json.RawMessage, error) {
 	token, err := s.hosts().Enroll(context.Background(), &model.Enrollment{Hosts: 1, Expires: time.Now().Add(time.Hour)})
 	if err != nil {
@@ -123,7 +124,7 @@ func (s *server) bridge(ctx context.Context, agent ed25519.PublicKey) (io.ReadWr
 	return nil, &bootstrap.Error{Kind: bootstrap.KindConnect, Msg: err.Error()}
 }
 
-// link lets a controller with a state directory of its own find the server.
+// link lets a controller with a state directory of its own reach the server.
 func (s *server) link(state string) error {
 	if err := os.MkdirAll(state, 0o700); err != nil {
 		return err

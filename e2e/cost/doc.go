@@ -1,3 +1,2 @@
-// Package cost has the test that counts the work of runs, and fails when it rises. See
-// docs/develop/performance.md.
+// Package cost counts the work that runs do, and fails if it increases. See docs/develop/performance.md.
 package cost

@@ -13,7 +13,7 @@ import (
 	"volant/e2e/harness"
 )
 
-// probe is a Python module that tells what its process sees of the host.
+// probe is a Python module that reports what its process sees of the host.
 const probe = `
 import grp, importlib, locale, os, platform, pwd, resource, signal, socket, ssl, subprocess, sys, time
 from ansible.module_utils.basic import AnsibleModule
@@ -57,8 +57,8 @@ def main():
 main()
 `
 
-// look is what is asked between two changes: of built-in modules, of a Python
-// module, and of both as another user.
+// look has the tasks that run between two changes: built-in modules, a Python module, and both as
+// another user.
 const look = `
 - file: {path: /tmp/zone, state: touch, modification_time: "202601010000.00", access_time: "202601010000.00"}
 - stat: {path: /tmp/zone}
@@ -101,7 +101,7 @@ const look = `
 - file: {path: /tmp/looked, state: touch}
 `
 
-// hostChanges are made one after the other, each between two looks.
+// hostChanges are made in order, with the tasks of look before and after each.
 var hostChanges = []struct{ name, shell string }{
 	{"nothing", "true"},
 	{"daemons told to reload", "kill -HUP $(cat /tmp/daemon-*.pid); sleep 1"},
@@ -127,7 +127,7 @@ var hostChanges = []struct{ name, shell string }{
 	{"environment", "printf 'VOLANT_PROBE=1\\nPATH=/opt/tools:/usr/bin:/bin:/usr/sbin:/sbin\\n' >/etc/environment"},
 	{"sudo rule revoked", "echo 'deploy ALL=(ALL, !changed) NOPASSWD: ALL' >/etc/sudoers.d/deploy"},
 	{"sudo rule granted", "echo 'deploy ALL=(ALL) NOPASSWD: ALL' >/etc/sudoers.d/deploy"},
-	// Until it was looked at: who is expired cannot undo it by sudo.
+	// This lasts until it has been observed, because an expired user cannot use sudo to undo it.
 	{"login user expired", "rm -f /tmp/looked; chage -E 1 deploy; systemd-run -q sh -c 'until [ -e /tmp/looked ]; do sleep 0.1; done; chage -E -1 deploy'"},
 	{"home of the login user tidied", "rm -rf /home/deploy/.local /home/deploy/.cache /home/deploy/.ansible"},
 	{"groups and limits of the login user", "usermod -aG games deploy; echo 'deploy - nofile 2500' >>/etc/security/limits.d/probe.conf"}, // for another run
@@ -135,7 +135,7 @@ var hostChanges = []struct{ name, shell string }{
 	{"the user removed", "kill $(cat /tmp/daemon-user*.pid); sleep 0.5; userdel changed"},
 }
 
-// restore undoes the changes and starts what is looked at.
+// restore undoes the changes and starts what the tasks observe.
 const restore = `ln -sf /usr/share/zoneinfo/Etc/UTC /etc/localtime; sed -i /moved/d /etc/hosts; hostname h1; : >/etc/resolv.conf; : >/etc/environment
 [ ! -e /etc/nsswitch.old ] || mv /etc/nsswitch.old /etc/nsswitch.conf
 rm -rf /opt/linked $(python3 -c 'import site; print(site.getsitepackages()[0])') /home/*/.local/lib /etc/security/limits.d/probe.conf /etc/default/locale /etc/sudoers.d/umask
@@ -177,11 +177,10 @@ const daemons = `
     - {probe: {daemon: user-python}, become: true, become_user: changed}
 `
 
-// TestHostChangesBetweenTasks: whatever changes on a host between two tasks, the
-// second sees it, as with ansible-core, which starts a process for each module. A
-// second run sees what counts for logins. VOLANT_DIFF_CACHE is a directory where
-// what ansible-core saw is kept: asking it takes ten minutes on a busy machine, so
-// -timeout has to be longer.
+// TestHostChangesBetweenTasks: a task sees every change to its host since the previous task, as
+// with ansible-core, which starts a process for each module. A second run sees changes that affect
+// logins. VOLANT_DIFF_CACHE is a directory that caches ansible-core's results. Without them, the
+// test takes ten minutes on a busy machine and needs a longer -timeout.
 func TestHostChangesBetweenTasks(t *testing.T) {
 	harness.ReleaseTier(t)
 	l := harness.NewLab(t, "systemd", "1")
@@ -235,7 +234,7 @@ func TestHostChangesBetweenTasks(t *testing.T) {
 	}
 }
 
-// recorded is what ask returned for the same question before, if that was kept.
+// recorded returns the cached result for the question, or calls ask.
 func recorded(t *testing.T, question string, ask func() []map[string]any) (answer []map[string]any) {
 	t.Helper()
 	dir := os.Getenv("VOLANT_DIFF_CACHE")

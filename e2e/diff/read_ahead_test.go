@@ -23,13 +23,12 @@ var (
 	aheadSeed  = flag.Uint64("ahead.seed", 1, "the first seed of made-up plays")
 )
 
-// playsTogether are the plays of one playbook.
+// playsTogether is the number of plays in one playbook.
 const playsTogether = 40
 
-// TestReadAheadChangesNothing: made-up plays on hosts that begin as the plays want them, in
-// part, or not at all give the same output and leave the same files with reading ahead and
-// without. The hosts of the lab share the files of this machine, so what one does in the
-// common directory is what others read next.
+// TestReadAheadChangesNothing: generated plays give the same output and leave the same files with
+// and without reading ahead, on hosts that are fully, partly or not converged. The lab's hosts
+// share this machine's files, so each sees the others' changes in the common directory.
 func TestReadAheadChangesNothing(t *testing.T) {
 	l := harness.BecomeLab(t, "3")
 	if os.Getuid() != 0 {
@@ -139,7 +138,7 @@ func settleOutput(out string) []string {
 	return all
 }
 
-// aheadPlay makes up playbooks whose tasks depend on each other through a few files.
+// aheadPlay generates playbooks whose tasks depend on each other through a few files.
 type aheadPlay struct {
 	r    *rand.Rand
 	dir  string
@@ -149,7 +148,7 @@ type aheadPlay struct {
 
 func (g *aheadPlay) pick(from ...string) string { return from[g.r.IntN(len(from))] }
 
-// own is a file of the host alone, common one that all hosts see.
+// own returns a file of one host, and common a file that all hosts share.
 func (g *aheadPlay) own() string    { return "{{ d }}/" + g.pick("a", "b", "c") }
 func (g *aheadPlay) common() string { return "{{ c }}/" + g.pick("a", "b", "c") }
 
@@ -182,7 +181,7 @@ func (g *aheadPlay) task(indent string) {
 	g.n++
 	reg := fmt.Sprintf("r%d", g.n)
 	write := func(format string, args ...any) { fmt.Fprintf(&g.text, indent+format+"\n", args...) }
-	// Tasks in which hosts meet in a common file have one host act.
+	// Only one host runs a task on a common file.
 	file, alone := g.own(), ""
 	if g.r.IntN(3) == 0 {
 		file = g.common()
@@ -245,7 +244,7 @@ func (g *aheadPlay) task(indent string) {
 	}
 }
 
-// begin makes the hosts anew, with some of the files that the plays work on.
+// begin resets the hosts, with some of the files that the plays work on.
 func (g *aheadPlay) begin(t *testing.T) {
 	t.Helper()
 	r := rand.New(rand.NewPCG(uint64(g.n), 8)) // the same each time
@@ -264,7 +263,7 @@ func (g *aheadPlay) begin(t *testing.T) {
 	}
 }
 
-// disturb changes some files behind the plays' back.
+// disturb changes some files outside of any play.
 func (g *aheadPlay) disturb(t *testing.T) {
 	t.Helper()
 	tree := readTree(t, g.dir)
@@ -276,7 +275,7 @@ func (g *aheadPlay) disturb(t *testing.T) {
 	writeTree(t, g.dir, tree)
 }
 
-// readTree is what is below a directory: modes, and contents of files behind a space.
+// readTree returns the mode of everything below a directory, followed for a file by a space and its content.
 func readTree(t *testing.T, dir string) map[string]string {
 	t.Helper()
 	out := map[string]string{}
@@ -305,7 +304,7 @@ func readTree(t *testing.T, dir string) map[string]string {
 	return out
 }
 
-// writeTree makes the directory what readTree said it was.
+// writeTree restores a directory from the result of readTree.
 func writeTree(t *testing.T, dir string, tree map[string]string) {
 	t.Helper()
 	if err := os.RemoveAll(dir); err != nil {

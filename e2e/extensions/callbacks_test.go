@@ -17,8 +17,8 @@ import (
 	"volant/internal/testkit/testneed"
 )
 
-// TestCallbacksAsInCore compares what a callback in Python is told of a run, and in which
-// order, with what ansible-core tells it.
+// TestCallbacksAsInCore compares the calls that a Python callback gets, and their order, with those
+// under ansible-core.
 func TestCallbacksAsInCore(t *testing.T) {
 	testneed.Programs(t, "ssh")
 	core := harness.Reference(t)

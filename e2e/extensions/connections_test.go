@@ -13,11 +13,11 @@ import (
 	"volant/internal/testkit/testneed"
 )
 
-// changing is what two runs never have in common.
+// changing matches values that differ between runs.
 var changing = regexp.MustCompile(`"(delta|end|start)": "[^"]*"`)
 
-// TestElsewhere: hosts whose connection plugin is ansible-core's or the project's own stand
-// beside hosts with an agent in one run. What is printed of them is ansible-core's.
+// TestElsewhere: one run has hosts with an agent and hosts that use a connection plugin of
+// ansible-core or of the project. The output for the latter matches ansible-core's.
 func TestElsewhere(t *testing.T) {
 	core := harness.Reference(t)
 	l := harness.NewLab(t, "process", "1")

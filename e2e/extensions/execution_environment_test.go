@@ -13,9 +13,9 @@ import (
 	"volant/e2e/harness"
 )
 
-// TestExecutionEnvironment makes what an execution environment of AWX contains, and has it
-// work as AWX does: the project is sent to `ansible-runner worker`, which sends the events
-// back. They are those that the same playbook gives with ansible-core.
+// TestExecutionEnvironment builds the content of an AWX execution environment and uses it as AWX
+// does: it sends the project to `ansible-runner worker`, which returns the events. They must match
+// those of ansible-core.
 func TestExecutionEnvironment(t *testing.T) {
 	core := harness.Reference(t)
 	bin, err := harness.Binaries()

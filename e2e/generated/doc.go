@@ -1,4 +1,3 @@
-// Package generated makes up whole projects (playbooks, roles, inventories,
-// options) from a seed, runs each with ansible-core and with Volant, and makes
-// what they disagree on as small as it can.
+// Package generated generates whole projects (playbooks, roles, inventories, options) from a seed,
+// runs each with ansible-core and with Volant, and minimizes those whose results differ.
 package generated

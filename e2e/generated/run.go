@@ -53,7 +53,8 @@ type Programs struct {
 	Answers string
 }
 
-// Start readies both programs: volant is ours, work a directory of the test, and env more of their environment.
+// Start prepares both programs. volant is the path of Volant, work a directory of the test, and env
+// has additional environment variables.
 func Start(ctx context.Context, volant, work string, env ...string) (*Programs, error) {
 	py, err := difftest.Python()
 	if err != nil {
@@ -163,7 +164,7 @@ func (p *Programs) reference(project *Project) (Outcome, error) {
 	return p.gather(o)
 }
 
-// Volant runs a project with ours.
+// Volant runs a project with Volant.
 func (p *Programs) Volant(ctx context.Context, project *Project) (Outcome, error) {
 	if err := project.Write(p.dir()); err != nil {
 		return Outcome{}, err
@@ -191,7 +192,7 @@ func (p *Programs) Volant(ctx context.Context, project *Project) (Outcome, error
 	return p.settled(o), err
 }
 
-// same are texts that may differ without a difference.
+// same lists the differences in output that are ignored.
 var same = []struct {
 	find *lazyregexp.Pattern
 	put  string
@@ -221,7 +222,7 @@ var same = []struct {
 	{lazyregexp.New(`(was derived from value of type '\w+' at) (?:'[^']*'|\\?"[^"]*")`), "$1 PLACE"},
 }
 
-// gather adds the written files to an outcome, and takes out where it ran.
+// gather adds the written files to an outcome, and removes the path of the working directory.
 func (p *Programs) gather(o Outcome) (Outcome, error) {
 	files, err := written(p.dir())
 	o.Files = map[string]string{}
@@ -259,20 +260,19 @@ func (p *Programs) Both(ctx context.Context, project *Project) (ref, ours Outcom
 	return ref, ours, err
 }
 
-// crashed is ansible-core's exit code after an error that it did not expect, which
-// it tells with the lines of its own source. Volant ends as after any error.
+// crashed is ansible-core's exit code after an unexpected error, for which it prints a traceback.
+// Volant exits as after any other error.
 const crashed = 250
 
-// cutShort tells whether ansible-core ended in the middle of a task, where it is
-// chance how many results of other hosts it still shows.
+// cutShort reports whether ansible-core ended in the middle of a task. The number of results that
+// it still shows for other hosts is then random.
 func cutShort(ref, ours Outcome) bool {
 	return ref.Code == ours.Code && strings.Contains(ref.Stdout, "\nTASK [") && !strings.Contains(ref.Stdout, "\nPLAY RECAP ") &&
 		strings.HasPrefix(ours.Stdout, ref.Stdout)
 }
 
-// outline is an outcome without the words about it: which hosts did what. How much
-// of a template that refers to itself ansible-core renders, and what it says of
-// that, is how much room its stack had; docs/reference/compatibility.md says so.
+// outline returns an outcome without messages: only which hosts did what. For a recursive template,
+// ansible-core's output depends on its stack size; see docs/reference/compatibility.md.
 func (o Outcome) outline() Outcome {
 	var b strings.Builder
 	for line := range strings.Lines(o.Stdout) {

@@ -6,9 +6,9 @@ import (
 	"unicode/utf16"
 )
 
-// untidy adds what people write that no YAML tree here holds: merge keys, text
-// that is never a template, files in other encodings, several files of a group,
-// the names of localhost, and plugins. Its play is a playbook of its own.
+// untidy adds input that the generator's YAML trees cannot express: merge keys, text that is never
+// a template, files in other encodings, several files of a group, the names of localhost, and
+// plugins. Its play is a separate playbook.
 func (g *gen) untidy() {
 	var vars, tasks strings.Builder
 	task := func(format string, args ...any) { fmt.Fprintf(&tasks, "    - "+format+"\n", args...) }
@@ -61,7 +61,7 @@ func (g *gen) merges(b *strings.Builder) {
 	fmt.Fprintf(b, "    inner: {a: {<<: *%s}, <<: {b: {<<: [*two, *one]}}}\n", g.pick("one", "three"))
 }
 
-// groupFiles writes several files of one group, which say some things twice.
+// groupFiles writes several files of one group, which define some variables twice.
 func (g *gen) groupFiles() {
 	for _, name := range []string{"a.yml", "b.yaml", "c.json", "d", "sub/e.yml", "skipped.txt", ".hidden.yml", "z.yml~"} {
 		if g.chance(60) {

@@ -106,8 +106,7 @@ func (l *Lab) up(limit time.Duration, args ...string) {
 	}
 }
 
-// Patience is how many times longer than on a machine that does nothing else a
-// command may take.
+// Patience is how many times longer a command may take than on an idle machine.
 const Patience = 3
 
 // Run runs one of our commands and returns everything it printed and its exit code.
@@ -142,7 +141,7 @@ func (l *Lab) RunEnv(env []string, limit time.Duration, name string, args ...str
 	return out.String(), cmd.ProcessState.ExitCode()
 }
 
-// Interrupted runs volant and, once ready says so, interrupts it as Ctrl-C does.
+// Interrupted runs volant and, once ready returns true, interrupts it as Ctrl-C does.
 func (l *Lab) Interrupted(ready func() bool, args ...string) (string, int) {
 	l.T.Helper()
 	ctx, cancel := context.WithTimeout(context.Background(), Patience*time.Minute)
@@ -253,7 +252,7 @@ func (l *Lab) With(dir string) *Lab {
 	return &other
 }
 
-// PlaybookBackground runs a playbook, meanwhile during, then checks its end.
+// PlaybookBackground runs a playbook, calls during while it runs, and then checks its result.
 func (l *Lab) PlaybookBackground(t *testing.T, text string, during func(), after func(out string, code int), args ...string) {
 	t.Helper()
 	type end struct {
@@ -274,8 +273,8 @@ func (l *Lab) PlaybookBackground(t *testing.T, text string, during func(), after
 	}
 }
 
-// ListFiles lists every file of a host that outlives a boot, but for what the system
-// itself notes of logins and services.
+// ListFiles lists every file of a host that survives a reboot, except the system's own records of
+// logins and services.
 const ListFiles = `find / -xdev \( -path /proc -o -path /sys -o -path /dev -o -path /run -o -path /tmp -o -path /var/log -o -path /var/lib/systemd -o -path /var/cache \) -prune ` +
 	`-o -printf '%p %y %m %u\n' | sort; ls -A /tmp /var/tmp /dev/shm | grep -i volant; ls -A /var/lib/systemd/linger 2>/dev/null`
 

@@ -1,6 +1,5 @@
-// Package hostile is an agent that keeps to the handshake and then answers
-// whatever a test tells it to: what a managed host in the wrong hands could
-// send. It speaks the real protocol over real QUIC.
+// Package hostile provides a test agent that completes the handshake and then sends whatever a test
+// specifies, as a compromised host could. It uses the real protocol over QUIC.
 package hostile
 
 import (

@@ -20,8 +20,8 @@ import (
 	"volant/internal/keyfile"
 )
 
-// TestCatchUp runs a job on a host that calls the server and was away when the job came: once
-// it is back, without anybody asking. A job's transfer limit applies through the relay.
+// TestCatchUp expects a job to run automatically when an outbound agent that was offline
+// reconnects. The job's transfer limit applies through the relay.
 func TestCatchUp(t *testing.T) {
 	t.Run("unassigned", func(t *testing.T) { catchUp(t, "", "enrolled.yml") })
 	t.Run("assigned", func(t *testing.T) { catchUp(t, "infra", "enrolled.d/infra.yml") })

@@ -15,8 +15,7 @@ import (
 	"volant/internal/testkit/testwait"
 )
 
-// fleetFiles make the project one of several hosts, all on this machine. On those whose name
-// is in the file broken a run fails.
+// fleetFiles give the project several local hosts. A run fails on those named in the file broken.
 var fleetFiles = map[string]string{
 	"hosts": "[web]\nweb1\nweb2\nweb3\n[db]\ndb1\n[all:vars]\nansible_connection=local\n",
 	"fleet.yml": "- hosts: all\n  gather_facts: false\n  tasks:\n" +
@@ -42,7 +41,7 @@ func (f *fixture) write(files map[string]string) {
 	}
 }
 
-// laptop makes a command that lets the server run things, with a token of ana.
+// laptop returns a function that builds client commands for the server, with ana's token.
 func (f *fixture) laptop() func(args ...string) *exec.Cmd {
 	f.t.Helper()
 	_, body := f.post("ana", "/account/tokens", url.Values{"name": {"laptop"}, "scope": {"admin"}, "days": {"1"}})
@@ -59,15 +58,14 @@ func (f *fixture) laptop() func(args ...string) *exec.Cmd {
 	}
 }
 
-// TestCommands lets the server run single commands: on the hosts of the project alone, with
-// arguments as they stand there.
+// TestCommands runs ad hoc commands on the server: only on the project's hosts, and with literal arguments.
 func TestCommands(t *testing.T) {
 	f := newFixture(t)
 	f.write(fleetFiles)
 	laptop := f.laptop()
 	run := func(args ...string) (string, int) {
 		cmd := laptop(append([]string{"adhoc"}, args...)...)
-		out, _ := cmd.CombinedOutput() // its code is looked at
+		out, _ := cmd.CombinedOutput() // the caller checks the exit code
 		return string(out), cmd.ProcessState.ExitCode()
 	}
 	for _, c := range []struct {
@@ -113,8 +111,8 @@ func TestCommands(t *testing.T) {
 	}
 }
 
-// TestAgain repeats a run on the hosts on which it failed, and on marked ones. It shows first
-// what would happen, and stays within the limit of the job.
+// TestAgain repeats a run on its failed hosts, and on selected ones. It shows a preview first, and
+// stays within the job's limit.
 func TestAgain(t *testing.T) {
 	f := newFixture(t)
 	f.write(fleetFiles)
@@ -145,7 +143,7 @@ func TestAgain(t *testing.T) {
 		t.Errorf("on marked hosts it says:\n%s", text)
 	}
 
-	// The limit of the job counts, whoever names a host.
+	// The job's limit applies to every requester.
 	if at, body := f.api("ana", "/api/v1/jobs/infra/fleet/runs", map[string]any{"hosts": []string{"db1", "web3"}}); at == "" {
 		t.Errorf("the API says:\n%s", body)
 	} else if run := f.until(at, "1 host"); run == "" {
@@ -187,7 +185,7 @@ func TestStopped(t *testing.T) {
 	if err := cmd.Process.Signal(os.Interrupt); err != nil {
 		t.Fatal(err)
 	}
-	_ = cmd.Wait() // its code is looked at
+	_ = cmd.Wait() // the caller checks the exit code
 	text := shown()
 	if code := cmd.ProcessState.ExitCode(); code != 99 || !strings.Contains(text, "Interrupted. 3 hosts are still running: web1, web2, web3\n") || !strings.Contains(text, "All hosts have stopped.\n") {
 		t.Errorf("after Ctrl-C: exit %d\n%s", code, text)

@@ -1,4 +1,4 @@
-// Package jobruns_test lets a server run jobs with the real program, on this machine.
+// Package jobruns_test tests jobs that a server runs with the real program on the local machine.
 package jobruns_test
 
 import (
@@ -76,7 +76,7 @@ func newFixture(t *testing.T) *fixture {
 	return f
 }
 
-// bareFixture has no project yet, and does not run.
+// bareFixture returns a fixture without a project, whose server is not started.
 func bareFixture(t *testing.T) *fixture {
 	t.Helper()
 	if os.Getenv("VOLANT_BIN") == "" {
@@ -89,7 +89,7 @@ func bareFixture(t *testing.T) *fixture {
 	return f
 }
 
-// start starts the server, again after stop.
+// start starts the server, also after stop.
 func (f *fixture) start() {
 	f.t.Helper()
 	set := settings.Defaults()
@@ -109,13 +109,13 @@ func (f *fixture) start() {
 	}
 }
 
-// join logs somebody in by a link.
+// join logs a user in with a link.
 func (f *fixture) join(name, link string) {
 	f.t.Helper()
 	f.people[name] = harness.ServerLogin(f.t, &http.Client{}, f.address+link, name)
 }
 
-// post sends a form and returns where it leads to, and what is there.
+// post submits a form, and returns the address and the content of the resulting page.
 func (f *fixture) post(who, path string, v url.Values) (at, body string) {
 	f.t.Helper()
 	r := f.people[who].PostForm(f.address+path, v)
@@ -239,7 +239,7 @@ func TestOutlives(t *testing.T) {
 	f.until(at, "interrupted")
 }
 
-// TestOn lets the server run a job from a command line, which shows it as if it ran here.
+// TestOn runs a job on the server from the command line, which shows the output as for a local run.
 func TestOn(t *testing.T) {
 	f := newFixture(t)
 	_, body := f.post("ana", "/account/tokens", url.Values{"name": {"laptop"}, "scope": {"admin"}, "days": {"1"}})
@@ -280,7 +280,7 @@ func TestOn(t *testing.T) {
 	f.await("/jobs", "no running job", func(_, body string) bool { return !strings.Contains(body, "state going") })
 }
 
-// TestPause holds what has not begun.
+// TestPause expects a pause to hold requests that have not started.
 func TestPause(t *testing.T) {
 	f := newFixture(t)
 	if _, body := f.post("ana", "/pause", url.Values{"hold": {"yes"}, "reason": {"the network is being mended"}}); !strings.Contains(body, "ana paused all runs") {
@@ -302,7 +302,7 @@ func TestPause(t *testing.T) {
 	}
 }
 
-// TestSecondPerson: who asks for a guarded run cannot agree to it.
+// TestSecondPerson: the requester of a run cannot approve it.
 func TestSecondPerson(t *testing.T) {
 	f := newFixture(t)
 	_, body := f.post("ana", "/access/invitations", url.Values{"name": {"ben"}, "role": {"operator"}})
@@ -329,7 +329,7 @@ func TestSecondPerson(t *testing.T) {
 	f.until(at, "interrupted")
 }
 
-// TestRemoved: what somebody asked for who was removed meanwhile does not begin.
+// TestRemoved: the request of a user who has since been removed does not start.
 func TestRemoved(t *testing.T) {
 	f := newFixture(t)
 	_, body := f.post("ana", "/access/invitations", url.Values{"name": {"ben"}, "role": {"operator"}})
@@ -341,7 +341,7 @@ func TestRemoved(t *testing.T) {
 	f.says(at, "ben no longer has access to this server")
 }
 
-// TestWindows: outside its windows a job changes nothing, unless an administrator says why.
+// TestWindows: outside its windows a job changes nothing, unless an administrator gives a reason.
 func TestWindows(t *testing.T) {
 	f := newFixture(t)
 	if _, body := f.post("ana", "/jobs/infra/closed", url.Values{"what": {"run"}}); !strings.Contains(body, "outside its maintenance windows and cannot change hosts") {

@@ -14,8 +14,8 @@ import (
 	"volant/controller/server/settings"
 )
 
-// TestNotices: a webhook is told when a job fails and when it works again, and not when
-// somebody cancels it. What takes too long has failed.
+// TestNotices: a webhook is notified when a job fails and when it recovers, but not when it is
+// canceled. A timeout counts as a failure.
 func TestNotices(t *testing.T) {
 	got := make(chan string, 10)
 	hook := httptest.NewServer(http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) {

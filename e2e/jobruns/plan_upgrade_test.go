@@ -56,7 +56,7 @@ func newUpgradedSite(t *testing.T, database string) *upgradedSite {
 	return s
 }
 
-// serve starts a server, to which the users then turn.
+// serve starts a server and points the users at it.
 func (s *upgradedSite) serve(cmd *exec.Cmd, dir string) *harness.Server {
 	s.t.Helper()
 	writeTree(s.t, dir, map[string]string{"server.yml": s.config})

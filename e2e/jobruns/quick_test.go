@@ -13,15 +13,14 @@ import (
 	"time"
 )
 
-// How soon things happen. On a busy machine a single measurement says little, so that the
-// best of several counts.
+// Time limits. A single measurement is unreliable on a busy machine, so the best of several counts.
 const (
 	clickToTask  = 200 * time.Millisecond // from the click to the first task on a host
 	freeToBegun  = 100 * time.Millisecond // from a free place to the next run
 	measurements = 12
 )
 
-// idle tells whether this machine has a processor for what is measured.
+// idle reports whether a processor is free for the measurement.
 func idle(t *testing.T) bool {
 	t.Helper()
 	text, err := os.ReadFile("/proc/loadavg")
@@ -37,9 +36,8 @@ func idle(t *testing.T) bool {
 
 var taskBegan = regexp.MustCompile(`"r\.stdout": "(\d+)"`)
 
-// TestQuick measures how long a run waits for the server. On a machine that is busy with
-// other things it only tells the figures. VOLANT_HOSTS names an inventory of other hosts than
-// this machine, with the same clock.
+// TestQuick measures how long a run waits for the server. On a busy machine it only logs the
+// figures. VOLANT_HOSTS may name an inventory of other hosts with the same clock.
 func TestQuick(t *testing.T) {
 	f := newFixture(t)
 	hosts := "web1 ansible_connection=local\n"

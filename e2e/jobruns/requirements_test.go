@@ -21,8 +21,8 @@ func needsCore(t *testing.T) {
 	}
 }
 
-// TestRequirements: a role from git, a collection and a Python package are there when a job
-// runs, and are installed once. What cannot be had is said.
+// TestRequirements: a role from git, a collection and a Python package are installed once, before a
+// job runs. An unavailable requirement is reported.
 func TestRequirements(t *testing.T) {
 	needsCore(t)
 	f := newFixture(t)
@@ -78,7 +78,7 @@ func TestRequirements(t *testing.T) {
 	}
 }
 
-// TestRequirementsOfCommit: a commit that names what cannot be had is not used.
+// TestRequirementsOfCommit: a commit with an unavailable requirement is not used.
 func TestRequirementsOfCommit(t *testing.T) {
 	needsCore(t)
 	repository := t.TempDir()

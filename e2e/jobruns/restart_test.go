@@ -14,10 +14,10 @@ import (
 	"volant/internal/testkit/testwait"
 )
 
-// manyJobs is how many runs go on while the server is killed.
+// manyJobs is how many runs are in progress when the server is killed.
 const manyJobs = 20
 
-// nextRelease is what the build calls itself that takes the place of the first.
+// nextRelease is the version of the build that replaces the first.
 const nextRelease = "99.1.2"
 
 // builds makes a copy of the program, and another build of it.
@@ -39,8 +39,8 @@ func builds(t *testing.T) (program, next string) {
 	return program, next
 }
 
-// TestKilled kills, restarts and upgrades the server under many runs: none ends, none begins
-// twice, and every record is whole.
+// TestKilled kills, restarts and upgrades the server during many runs. No run is interrupted or
+// starts twice, and every record is complete.
 func TestKilled(t *testing.T) {
 	if os.Getenv("VOLANT_BIN") == "" {
 		t.Skip("VOLANT_BIN names no directory with volant")

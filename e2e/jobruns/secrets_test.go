@@ -23,8 +23,7 @@ const (
 	vaultSecret    = "copper-lantern-42"
 )
 
-// secretSite says where it finds secrets that it must not find: not its own process alone is
-// looked at, but all, while the run goes on.
+// secretSite reports where it finds leaked secrets. It searches all processes during the run.
 const secretSite = `
 - hosts: lab
   gather_facts: false
@@ -54,7 +53,7 @@ const lateSite = `
     - {name: Use it, assert: {that: "sealed == 'walnut-' ~ 'cabinet-17'"}, delegate_to: localhost}
 `
 
-// keeps restarts the server under a run, and takes the sealed secrets away. The run has its own.
+// keeps restarts the server during a run and removes the sealed secrets. The run has its own copy.
 func (f *fixture) keeps() {
 	f.t.Helper()
 	at, _ := f.post("ana", "/jobs/infra/late", url.Values{"what": {"run"}})
@@ -95,7 +94,7 @@ func lab(t *testing.T, project string) (key, inventory string) {
 	return string(b), string(text)
 }
 
-// repository makes one of a project, and returns where the host of an inventory serves it.
+// repository creates a git repository from a project, and returns its address on the inventory's host.
 func repository(t *testing.T, project, inventory string) string {
 	t.Helper()
 	for _, args := range [][]string{{"init", "-q"}, {"add", "*.yml", "*.ini"}, {"-c", "user.name=ana", "-c", "user.email=ana@example.com", "commit", "-q", "-m", "first"}} {
@@ -114,13 +113,13 @@ func write(t *testing.T, path, text string) {
 	}
 }
 
-// recap waits for the end of a run, and returns what it said.
+// recap waits for the end of a run, and returns its output.
 func (f *fixture) recap(at string) string {
 	f.t.Helper()
 	return f.says("/runs/"+f.during(at, "")+"/text", "PLAY RECAP")
 }
 
-// holds fails where a file below dir has one of the texts.
+// holds fails the test if a file below dir contains one of the texts.
 func holds(t *testing.T, dir string, texts ...string) {
 	t.Helper()
 	err := filepath.WalkDir(dir, func(path string, d fs.DirEntry, err error) error {

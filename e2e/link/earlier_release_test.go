@@ -17,9 +17,9 @@ import (
 	"volant/internal/freeport"
 )
 
-// TestEarlierHome: an agent that takes over the home of an earlier release keeps
-// its key, its port and the controllers it served. The files are those that an
-// agent of commit 4848190 left; machine, port, controller and times are today's.
+// TestEarlierHome: an agent that takes over the home of an earlier release keeps its key, its port
+// and the controllers it served. The files are those that an agent of 0.1.0 left; the machine,
+// port, controller and times are replaced with current ones.
 func TestEarlierHome(t *testing.T) {
 	p := startProcess(t)
 	const from = "../../hostagent/home/testdata/home-1"

@@ -10,8 +10,8 @@ import (
 	"volant/internal/testkit/netdelay"
 )
 
-// TestFarAgent holds how many round trips the first answer of an agent takes that is known:
-// QUIC's handshake, the agent's Hello, and the sub-task. A result of any usual length takes one.
+// TestFarAgent limits the round trips until a known agent's first answer: QUIC's handshake, the
+// agent's Hello, and the sub-task. A result of ordinary length takes one.
 func TestFarAgent(t *testing.T) {
 	agent := startSim(t, sim.Options{Agents: 1, Runner: new(scripted)}).Agents[0]
 	far := func(d time.Duration) fleet.Link {
@@ -21,7 +21,7 @@ func TestFarAgent(t *testing.T) {
 	netdelay.AtMost(t, "connection and first answer", 3.4, func(d time.Duration) {
 		run(t, far(d), task("echo"))
 	})
-	// What QUIC sends at first without hearing of its arrival is about 40 KB.
+	// QUIC sends about 40 KB before it waits for the first acknowledgment.
 	netdelay.AtMost(t, "the same, and a long result", 4.4, func(d time.Duration) {
 		l := far(d)
 		run(t, l, task("echo"))

@@ -94,7 +94,7 @@ func startProcess(t *testing.T) *process {
 	return p
 }
 
-// linkTo makes a fleet whose SSH enrols with p.
+// linkTo returns a fleet that enrolls with p in place of SSH.
 func (p *process) linkTo(change ...func(*fleet.Config)) (fleet.Link, *int) {
 	calls := 0
 	var pub ed25519.PublicKey

@@ -12,7 +12,7 @@ import (
 	"volant/hostagent/sim"
 )
 
-// quick are settings under which a lost link is noticed within a test's patience.
+// quick shortens the timeouts, so that a test soon detects a lost link.
 func quick(c *fleet.Config) { c.Silence, c.Reconnect = 500*time.Millisecond, 40*time.Second }
 
 func TestLinkCut(t *testing.T) {
@@ -54,8 +54,8 @@ func TestLinkCut(t *testing.T) {
 	})
 }
 
-// TestStray: what was on its way when the link was cut is not taken for an
-// answer: the cut is noticed as soon as without it.
+// TestStray: a packet that was in flight when the link was cut does not count as an answer, and
+// does not delay detecting the cut.
 func TestStray(t *testing.T) {
 	s := startSim(t, sim.Options{Agents: 1, Runner: new(scripted)})
 	rel := newRelay(t, s.Agents[0].Addr)

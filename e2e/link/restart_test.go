@@ -80,8 +80,8 @@ func TestAgentStaysAlive(t *testing.T) {
 		r := p.enrol(pub)
 		return r.Agent, net.JoinHostPort(r.Address, strconv.Itoa(r.Port))
 	}}
-	// meets links with a new fleet and runs a sub-task. SSH is asked want times by
-	// then; more are its due only where the agent was slow to answer.
+	// meets connects with a new fleet and runs a sub-task. It expects want SSH calls in total, and
+	// allows more only if the agent was slow to answer.
 	meets := func(t *testing.T, want int, change ...func(*fleet.Config)) *fleet.Fleet {
 		t.Helper()
 		f := newFleet(t, ssh, append([]func(*fleet.Config){quick, same}, change...)...)

@@ -33,7 +33,7 @@ func TestMain(m *testing.M) {
 // A third of them last longer than a lease.
 const chaosJobs, chaosHosts = 10, 5
 
-// chaos is what was done to a site.
+// chaos records the faults that were injected into a site.
 type chaos struct {
 	*Site
 	begun      time.Time

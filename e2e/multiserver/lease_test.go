@@ -51,7 +51,8 @@ func TestCutOff(t *testing.T) {
 	a.stoppedItself(first)
 }
 
-// TestFrozen: a machine that wakes does not go on, although no other run has been on the host.
+// TestFrozen: a frozen server does not continue its run after it resumes, even if no other run has
+// used the host.
 func TestFrozen(t *testing.T) {
 	slow(t)
 	s := NewSite(t, 1, "  site: {}\n")

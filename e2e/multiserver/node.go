@@ -68,7 +68,7 @@ func (n *Node) Start() {
 	n.t.Cleanup(func() { n.Kill(true) }) // runs before the harness stops the server, which would leave its runs
 }
 
-// signal signals the server, and its runs if they are to share its fate.
+// signal sends a signal to the server, and to its runs if runs is true.
 func (n *Node) signal(sig syscall.Signal, runs bool) {
 	if n.Server.Process.Signal(syscall.SIGSTOP) == nil { // it starts no more
 		n.findRuns()

@@ -17,7 +17,7 @@ import (
 	"volant/internal/testkit/testwait"
 )
 
-// TestShare uses two servers as one, and then shuts the first out. Only the first ever logs in.
+// TestShare uses two servers as one, and then revokes the first one's access. Only the first ever logs in.
 func TestShare(t *testing.T) {
 	t.Parallel()
 	s := NewSite(t, 1, "  site: {retry: true}\n  laptops: {inventory: volant.enrolled}\n  secret: {prompts: {pause: {type: secret}}}\n")
@@ -71,7 +71,7 @@ func TestShare(t *testing.T) {
 	}
 }
 
-// TestAccessEndsWithSSH: a voucher is worth no more than the login behind it.
+// TestAccessEndsWithSSH: a voucher gives access only as long as the login behind it does.
 func TestAccessEndsWithSSH(t *testing.T) {
 	slow(t)
 	s := NewSite(t, 1, retried)
@@ -97,7 +97,7 @@ func (n *Node) awaitSharing() {
 	})
 }
 
-// reaches tells whether the files of this server open the hosts.
+// reaches reports whether this server's files give access to the hosts.
 func (n *Node) reaches() bool {
 	cmd := exec.Command(program("volant"), "ask", "-i", "hosts", "kernel")
 	cmd.Dir, cmd.Env = n.project, append(harness.ServerEnviron(n.home), "VOLANT_STATE_DIR="+n.dir)

@@ -1,5 +1,5 @@
-// Package multiserver runs several real servers on a real PostgreSQL, with real agents behind
-// SSH, and kills, freezes and cuts them off.
+// Package multiserver tests several servers that share a PostgreSQL database, with real agents
+// behind SSH. It kills, freezes and disconnects the servers.
 package multiserver
 
 import (
@@ -189,7 +189,7 @@ func (n *Node) AskHeld(job string) (id int64, release func()) {
 	return id, func() { n.must(os.Remove(filepath.Join(n.work, hold))) }
 }
 
-// Done are the steps that a request has begun on a host, such as "123".
+// Done returns the steps that a request has started on a host, such as "123".
 func (s *Site) Done(host string, id int64) (out string) {
 	for line := range strings.Lines(s.read(s.work, host+".log")) {
 		if step, ok := strings.CutPrefix(line, fmt.Sprint(id, " ")); ok {

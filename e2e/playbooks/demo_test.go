@@ -21,9 +21,9 @@ func demo(t *testing.T) string {
 	return p
 }
 
-// TestDemoPlaybook is the whole road: bootstrap over SSH, a role over QUIC, a
-// second pass that changes nothing and makes no SSH connection, and the same
-// recaps as the reference gives on the same hosts.
+// TestDemoPlaybook covers the whole path: bootstrap over SSH, a role over QUIC, and a second run
+// that changes nothing and makes no SSH connection. The recaps match those of ansible-core on the
+// same hosts.
 func TestDemoPlaybook(t *testing.T) {
 	testneed.Programs(t, "ssh")
 	l := harness.NewLab(t, "process", "3")
@@ -61,7 +61,7 @@ func TestDemoPlaybook(t *testing.T) {
 	}
 }
 
-// TestVersions: every binary says what it is.
+// TestVersions: every binary prints its version.
 func TestVersions(t *testing.T) {
 	bin, err := harness.Binaries()
 	if err != nil {

@@ -17,8 +17,7 @@ import (
 	"volant/internal/testkit/testwait"
 )
 
-// TestRecordShowsTheRun: what the terminal showed can be shown again, for each way that
-// a run is shown.
+// TestRecordShowsTheRun: the record reproduces the terminal output in each output format.
 func TestRecordShowsTheRun(t *testing.T) {
 	l := harness.NewLab(t, "process", "3")
 	l.File("site.yml", `
@@ -87,7 +86,7 @@ func TestRecordShowsTheRun(t *testing.T) {
 	}
 }
 
-// same compares two outputs. What is said of the configuration before a run is not of it.
+// same compares two outputs, ignoring messages about the configuration before the run.
 func same(t *testing.T, what, shown, again string) {
 	t.Helper()
 	a, b := strings.Split(shown, "\n"), strings.Split(again, "\n")
@@ -196,8 +195,7 @@ func TestRecordHasNoSecrets(t *testing.T) {
 	l.Want(out, code, 0, "\n+first\n", "\n+second\n") // the diffs of a public file
 }
 
-// TestRecordOfBrokenRuns: runs that never began, that were killed and that go on are on
-// record.
+// TestRecordOfBrokenRuns: runs that never started, were killed or are in progress all have a record.
 func TestRecordOfBrokenRuns(t *testing.T) {
 	l := harness.NewLab(t, "process", "1")
 	l.File("site.yml", "- hosts: all\n  gather_facts: false\n  tasks:\n    - ping:\n    - shell: until [ -e "+l.Home+"/go ]; do sleep 0.1; done\n    - ping:\n")

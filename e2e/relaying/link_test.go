@@ -54,7 +54,7 @@ type site struct {
 
 func newSite(t *testing.T) *site { return newSiteAt(t, true) }
 
-// newSiteAt makes a relay that UDP reaches or not.
+// newSiteAt creates a relay that is reachable over UDP only if overUDP is set.
 func newSiteAt(t *testing.T, overUDP bool) *site {
 	t.Helper()
 	log := slog.New(slog.DiscardHandler)
@@ -158,7 +158,7 @@ func (s *site) ask(key ed25519.PublicKey) (net.Conn, error) {
 	return c, err
 }
 
-// TestCall: an agent is let in with a token, gets a name that nobody has, and is led to.
+// TestCall: an agent enrolls with a token, gets a unique name, and is reachable through the relay.
 func TestCall(t *testing.T) {
 	s := newSite(t)
 	token := s.token(2)
@@ -196,7 +196,7 @@ func TestCall(t *testing.T) {
 	}
 }
 
-// TestWithoutUDP: an agent whose network lets only TCP with TLS out is led to as well.
+// TestWithoutUDP: an agent whose network allows only outgoing TLS over TCP is reachable too.
 func TestWithoutUDP(t *testing.T) {
 	s := newSiteAt(t, false)
 	id := identity(t)
@@ -220,8 +220,7 @@ func TestWithoutUDP(t *testing.T) {
 	}
 }
 
-// TestRemove: a host that is taken out is cut off, and not let in again by the token that it
-// has.
+// TestRemove: a removed host is disconnected, and cannot enroll again with its token.
 func TestRemove(t *testing.T) {
 	s := newSite(t)
 	id := identity(t)
@@ -240,7 +239,7 @@ func TestRemove(t *testing.T) {
 	}
 }
 
-// TestRevoked: a host whose controller was revoked there calls the server no longer.
+// TestRevoked: a host that has revoked its controller no longer connects to the server.
 func TestRevoked(t *testing.T) {
 	s := newSite(t)
 	id := identity(t)
@@ -259,8 +258,8 @@ func TestRevoked(t *testing.T) {
 	}
 }
 
-// TestLyingRelay: a relay that leads a run to somebody else, or an agent to somebody who is
-// no controller of it, gets nothing: both sides prove their keys to each other.
+// TestLyingRelay: a relay gains nothing by connecting a run to another agent, or an agent to an
+// unknown controller, because both sides authenticate each other.
 func TestLyingRelay(t *testing.T) {
 	controller, agent, liar := identity(t), identity(t), identity(t)
 	for _, tc := range []struct {
@@ -309,8 +308,8 @@ func TestLyingRelay(t *testing.T) {
 	}
 }
 
-// TestLyingRelayOnStreams is TestLyingRelay for links that are TLS inside the relay's stream.
-// The relay also reads along.
+// TestLyingRelayOnStreams is TestLyingRelay for links that are TLS inside the relay's stream. The
+// relay also reads the traffic.
 func TestLyingRelayOnStreams(t *testing.T) {
 	const secret = "the result of a task"
 	controller, agent, liar := identity(t), identity(t), identity(t)

@@ -18,8 +18,8 @@ import (
 	"volant/internal/testkit/testwait"
 )
 
-// network is three machines: a server, a router that lets nobody in, and a host behind it.
-// Each is a network namespace of its own.
+// network is three machines: a server, a router that blocks incoming connections, and a host behind
+// it. Each is a network namespace of its own.
 type network struct {
 	t                    *testing.T
 	server, router, host string
@@ -120,8 +120,8 @@ func (n *network) serve() {
 	n.must(n.server, "for i in $(seq 300); do curl -fs http://127.0.0.1:8440/healthz > /dev/null && exit; sleep 0.1; done; exit 1")
 }
 
-// boot makes the host a machine of its own, as far as the agent is concerned: with its own
-// id and directories. A shell in it runs what is written to the pipe.
+// boot gives the host its own machine ID and directories, so that the agent sees a separate
+// machine. A shell in it runs what is written to the pipe.
 func (n *network) boot(script string) string {
 	n.t.Helper()
 	id := filepath.Join(n.dir, "machine-id")
@@ -200,7 +200,7 @@ func (n *network) move(data string) {
 	}
 }
 
-// ran reports whether a run went through on the host.
+// ran reports whether a run completed on the host.
 func ran(records record.Dir) bool {
 	ids, _ := records.IDs() // none yet
 	for _, id := range ids {
@@ -213,7 +213,7 @@ func ran(records record.Dir) bool {
 
 var agentPID = regexp.MustCompile(`"pid": (\d+)`)
 
-// endAgent ends the agent that the printed command started, by what its home says.
+// endAgent ends the agent that the printed command started, using the information in its home.
 func endAgent(t *testing.T, home string) {
 	found := agentPID.FindStringSubmatch(home)
 	if found == nil {

@@ -12,8 +12,8 @@ import (
 	"volant/internal/testkit/testwait"
 )
 
-// TestAccessLost: whoever may no longer log in over SSH may no longer use the
-// agent, and nobody logs in again for the sake of somebody else's key.
+// TestAccessLost: a controller that can no longer log in over SSH can no longer use the agent. A
+// change to another controller's key causes no new login.
 func TestAccessLost(t *testing.T) {
 	l := harness.NewLab(t, "process", "1")
 	l.Env = append(l.Env, "VOLANT_RECONNECT=3")
@@ -107,8 +107,8 @@ func TestAccessLost(t *testing.T) {
 	})
 }
 
-// TestAccessOfSSHD is the same with a real SSH server: one change after the other,
-// whether it costs a login, and whether the agent still serves.
+// TestAccessOfSSHD is the same with a real SSH server. After each change, it checks whether a new
+// login is needed and whether the agent still serves the controller.
 func TestAccessOfSSHD(t *testing.T) {
 	l := harness.ParallelHost(t)
 	l.Env = append(l.Env, "VOLANT_RECONNECT=3")

@@ -8,9 +8,9 @@ import (
 	"volant/e2e/hostile"
 )
 
-// TestNamesInDirectories: a host may have a say in the names of files that are
-// read in a directory that the operator wrote, but not choose the directory. It
-// could name a file that fetch brought from it, whose templates would be rendered.
+// TestNamesInDirectories: a host may influence the names of files in a directory that the operator
+// specified, but may not choose the directory. Otherwise it could name a file that was fetched from
+// it, whose templates would be rendered.
 func TestNamesInDirectories(t *testing.T) {
 	l, _ := newEvil(t, func(tk *hostile.Talk) error {
 		for _, f := range tk.Task.Files {

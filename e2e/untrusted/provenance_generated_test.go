@@ -9,15 +9,15 @@ import (
 	"volant/e2e/hostile"
 )
 
-// journey makes up how a text gets from where it stands to the task that uses
-// it, with another text beside it all the way.
+// journey generates a path by which a text reaches the task that uses it, with a second text next
+// to it at each step.
 type journey struct {
 	*rand.Rand
 	tasks []string // before the one that uses the text
 	name  string   // that variables of these begin with
 }
 
-// expressions give {E}, and have {O} beside it.
+// expressions evaluate to {E}, and also contain {O}.
 var expressions = []string{
 	`{'a': {E}, 'b': {O}}.a`, `{'a': {E}, 'b': {O}}['a']`, `[{O}, {E}][1]`, `({O}, {E})[1]`, `([{O}, {E}] | last)`, `([{E}, {O}] | first)`,
 	`([{'k': {E}, 'o': {O}}] | map(attribute='k') | first)`, `([{'k': {E}, 'o': {O}}] | selectattr('o', 'defined') | first).k`,
@@ -32,7 +32,8 @@ var expressions = []string{
 	`({'o': {O}, 'k': {E}}.values() | list | last)`, `{'o': {O}, 'k': {E}}.get('k')`, `([{E}, {O}] | slice(2) | first | first)`,
 }
 
-// tasks carry {E} and {O} under the name {N}; what is behind the bar gives {E}.
+// carriers are tasks that store {E} and {O} under the name {N}. The expression after the bar
+// evaluates to {E}.
 var carriers = []string{
 	`set_fact: {{N}: {a: "{{ {E} }}", b: "{{ {O} }}"}} | {N}.a`,
 	`set_fact: {{N}: "{{ {'a': {E}, 'b': {O}} }}"} | hostvars[inventory_hostname].{N}.a`,
@@ -59,7 +60,7 @@ func (j *journey) step(expr, other string) string {
 	return out
 }
 
-// TestMadeUpJourneys is TestWhoNamedIt for ways that nobody thought of.
+// TestMadeUpJourneys is TestWhoNamedIt for generated paths.
 func TestMadeUpJourneys(t *testing.T) {
 	var secret, seen string
 	l, _ := newEvil(t, func(tk *hostile.Talk) error {

@@ -47,15 +47,14 @@ var readers = map[string]reader{
 	"filter fileglob":     {file: "f.txt", text: "%s", task: `debug: {msg: "{{ %s | fileglob }}"}`},
 }
 
-// harmless are those that read no file that they are given the name of.
+// harmless are the actions and lookups that read no file named in their arguments.
 var harmless = map[string]string{
 	"action": "add_host assert async_status command debug dnf fail fetch gather_facts group_by normal package pause raw reboot service set_fact set_stats shell validate_argument_spec wait_for_connection yum",
 	"lookup": "config dict env indexed_items inventory_hostnames items list nested random_choice sequence subelements together varnames vars",
 }
 
-// ways are how a name gets from where it stands to the task that uses it. NAME
-// stands for an expression that gives it, TASK for the task that uses NAME
-// again. On each way a host's text travels with it.
+// ways are the paths by which a name reaches the task that uses it. NAME stands for an expression
+// that gives the name, and TASK for the task that uses it. Each path also carries text from a host.
 var ways = map[string]string{
 	"loop of dicts":      `{loop: [{n: "{{ NAME }}", h: "{{ answer.msg }}"}], USE: item.n}`,
 	"with_items":         `{with_items: [{n: "{{ NAME }}", h: "{{ answer.msg }}"}], USE: item.n}`,
@@ -76,8 +75,8 @@ var ways = map[string]string{
 	"built in a loop":    `{vars: {v: "{% set l = [] %}{% for n in [NAME] %}{{ l.append({'n': n, 'h': answer.msg}) }}{% endfor %}{{ l }}"}, USE: "v[0].n"}`,
 }
 
-// TestWhoNamedIt: the controller reads what the operator named, whatever lies
-// beside it, and nothing that a managed host named, on whatever way.
+// TestWhoNamedIt: the controller reads what the operator named, even next to a host's text, and
+// nothing that a managed host named by any path.
 func TestWhoNamedIt(t *testing.T) {
 	var secrets *value.Dict
 	l, agents := newEvil(t, func(tk *hostile.Talk) error {
@@ -136,7 +135,7 @@ func TestWhoNamedIt(t *testing.T) {
 	}
 }
 
-// task is the tasks of one way for one reader: they say whether it was refused.
+// task returns the tasks for one way and one reader, which report whether the read was refused.
 func task(way, use, name, label string) string {
 	way = strings.ReplaceAll(way, "NAME", name)
 	way = strings.TrimSuffix(strings.TrimPrefix(way, "{"), "}")
@@ -169,8 +168,7 @@ func task(way, use, name, label string) string {
 	return out
 }
 
-// TestReadersAreKnown: who adds an action or a lookup says here whether it reads
-// on the controller.
+// TestReadersAreKnown requires each action and lookup to be listed as reading on the controller or not.
 func TestReadersAreKnown(t *testing.T) {
 	check := func(kind string, names []string) {
 		for _, name := range names {

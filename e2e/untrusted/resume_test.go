@@ -11,8 +11,7 @@ import (
 	"volant/internal/testkit/testwait"
 )
 
-// TestResumedTrust: what a run that is gone on with reads on the controller, and
-// refuses to read, is what it would have been in the first pass.
+// TestResumedTrust: a resumed run reads and refuses the same controller files as the original run would.
 func TestResumedTrust(t *testing.T) {
 	l := harness.NewLab(t, "process", "1")
 	own, secret := l.File("own.txt", "PLAIN\n"), l.File("secret.txt", "SECRET\n")

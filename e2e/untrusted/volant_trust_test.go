@@ -7,8 +7,8 @@ import (
 	"volant/e2e/hostile"
 )
 
-// TestTrustedByTheTask: a refusal says which variable holds a host's text, where
-// that came from and how the operator allows it. He does so for one task.
+// TestTrustedByTheTask: a refusal names the variable with a host's text, its origin, and how to
+// allow it. The operator then allows it for one task.
 func TestTrustedByTheTask(t *testing.T) {
 	var named string
 	l, agents := newEvil(t, func(tk *hostile.Talk) error {

@@ -11,8 +11,7 @@ import (
 	"volant/e2e/harness"
 )
 
-// older packs the program of that commit and returns the program's directory and that of
-// the packages.
+// older builds packages of a commit, and returns the directories of the program and of the packages.
 func older(t *testing.T, l *harness.Lab, commit string) (bin, packages string) {
 	t.Helper()
 	source, packages := t.TempDir(), t.TempDir()
@@ -34,8 +33,8 @@ func one(t *testing.T, pattern string) string {
 	return found[0]
 }
 
-// TestPackages: the packages of `make dist`, each on a host that is new: installed over
-// one of the latest release, a playbook run on another host by both, removed.
+// TestPackages installs each package of `make dist` on a new host, over that of the latest release.
+// Both versions run a playbook on another host, and then the package is removed.
 func TestPackages(t *testing.T) {
 	harness.ReleaseTier(t)
 	dist := os.Getenv("VOLANT_DIST")
@@ -116,8 +115,8 @@ systemctl daemon-reload && systemctl enable -q --now volant-site.timer && system
 	}
 }
 
-// TestUpgradeAndBack: a controller of each release leaves an agent, its keys, a journal
-// and caches. This build works with all of them, and that one again after it.
+// TestUpgradeAndBack: a controller of each release leaves an agent, its keys, a journal and caches.
+// This build works with all of them, and so does that release afterward.
 func TestUpgradeAndBack(t *testing.T) {
 	harness.ReleaseTier(t)
 	for _, r := range releasedCommits {
@@ -157,7 +156,7 @@ func upgradeAndBack(t *testing.T, commit string) {
 		t.Log(out)
 	}
 
-	// Both have replaced the other's agent. Now the one that is there stays.
+	// Each has replaced the other's agent. From now on, the installed one stays.
 	serving := func() string {
 		out, _ := l.Exec("h1", "pgrep -f '[v]olant-agent.* serve'")
 		return out
@@ -173,7 +172,7 @@ func upgradeAndBack(t *testing.T, commit string) {
 		}
 	}
 
-	// A run that was cut off goes on with the other build.
+	// An interrupted run resumes with the other build.
 	site := first.File("long.yml", `
 - hosts: all
   gather_facts: false

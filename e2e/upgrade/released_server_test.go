@@ -26,8 +26,8 @@ import (
 	"volant/internal/testkit/testwait"
 )
 
-// TestReleasedServer starts today's server on what commit a5dd2967 stored. The script beside
-// the fixtures shows their content.
+// TestReleasedServer starts the current server on data that 0.2.0 stored. The script next to the
+// fixtures shows their content.
 func TestReleasedServer(t *testing.T) {
 	t.Run("SQLite", func(t *testing.T) {
 		s := unpackServer(t, "sqlite")

@@ -13,15 +13,14 @@ import (
 	"volant/e2e/harness"
 )
 
-// releasedCommits are the commits that users have, each with the directory of what it wrote
-// and offered, and the number of tasks that its killed run had done.
+// releasedCommits are the released commits, each with the directory of its fixtures and the number
+// of tasks that its killed run had completed.
 var releasedCommits = []struct{ commit, fixtures, tasksDone string }{
 	{"4848190", "testdata/released", "2"},
 	{"a5dd2967", "testdata/released-a5dd2967", "4"},
 }
 
-// TestReleased: what a released version stored opens, and what it offered is
-// there: options by their names, and metrics.
+// TestReleased: data of a released version can be opened, and its options and metrics still exist.
 func TestReleased(t *testing.T) {
 	l := harness.NewLab(t, "process", "1")
 	file := filepath.Join(l.Home, "run.prom")

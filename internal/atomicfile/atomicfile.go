@@ -21,10 +21,10 @@ import (
 	"volant/internal/platform"
 )
 
-// Options say how Write leaves a regular file.
+// Options control how Write writes a regular file.
 type Options struct {
-	// Mode are the permissions of a new file, less the umask. A file that was
-	// there keeps its mode, owner, hard links and access list.
+	// Mode is the permissions of a new file, before the umask. An existing file keeps its mode,
+	// owner, hard links and access list.
 	Mode fs.FileMode
 	// Anew makes a new file with exactly Mode, whatever the umask. Mode, owner and hard
 	// links of an existing file are lost.
@@ -91,8 +91,8 @@ func Stream(path string, mode fs.FileMode, fill func(io.Writer) error) error {
 	return errors.Join(fill(f), f.Close())
 }
 
-// Check reports why Write could not write path. It leaves nothing behind and
-// opens no pipe, whose reader would take that for the end.
+// Check reports why Write could not write path. It leaves nothing behind and opens no pipe, whose
+// reader would then get an end of file.
 func Check(path string) error { return named(path, check(path)) }
 
 func check(path string) error {
@@ -147,7 +147,7 @@ func stream(path string, flag int, mode fs.FileMode) (*os.File, error) {
 	return f, named(path, err)
 }
 
-// named makes err an error of the path that the user gave.
+// named returns err as an error for the path that the user gave.
 func named(path string, err error) error {
 	if err == nil {
 		return nil
@@ -162,8 +162,7 @@ func named(path string, err error) error {
 	return &fs.PathError{Op: op, Path: path, Err: err}
 }
 
-// cannotReplace says that a file can be put in the place of no other here. The
-// other may still be written.
+// cannotReplace means that the target cannot be replaced by another file. It may still be writable in place.
 type cannotReplace struct{ err error }
 
 func (e *cannotReplace) Error() string { return e.err.Error() }
@@ -258,7 +257,7 @@ func (t *target) inherit(f *os.File) error {
 	return f.Chmod(t.info.Mode())
 }
 
-// overwrite writes data into the file that is there.
+// overwrite writes data into the existing file.
 func (t *target) overwrite(data []byte, opt Options) error {
 	f, err := os.OpenFile(t.path, os.O_WRONLY|syscall.O_NOFOLLOW, 0)
 	if err != nil {

@@ -37,8 +37,7 @@ func holds(t *testing.T, path, text string, mode fs.FileMode) {
 	}
 }
 
-// TestRegular: a file that was there keeps all but its content, and links stay
-// links.
+// TestRegular: only the content of an existing file changes, and links stay links.
 func TestRegular(t *testing.T) {
 	defer syscall.Umask(syscall.Umask(0o027))
 	dir := t.TempDir()
@@ -104,8 +103,7 @@ func link(t *testing.T, to, path string) {
 	}
 }
 
-// TestPipe: a named pipe is written to, and looking at it before does not end its
-// reader.
+// TestPipe: a named pipe is written to, and checking it first does not end its reader.
 func TestPipe(t *testing.T) {
 	path := filepath.Join(t.TempDir(), "pipe")
 	if err := syscall.Mkfifo(path, 0o600); err != nil {
@@ -133,7 +131,7 @@ func TestPipe(t *testing.T) {
 	}
 }
 
-// TestDevices: devices stay what they are, and a full one is an error.
+// TestDevices: devices are not replaced, and a full one is an error.
 func TestDevices(t *testing.T) {
 	dir := t.TempDir()
 	link(t, "/dev/null", filepath.Join(dir, "null"))
@@ -150,8 +148,7 @@ func TestDevices(t *testing.T) {
 	}
 }
 
-// TestDescriptor: /dev/fd/N goes on where the process that opened the file left
-// off, also where that is a regular file.
+// TestDescriptor: writing to /dev/fd/N continues at the descriptor's offset, also for a regular file.
 func TestDescriptor(t *testing.T) {
 	f, err := os.Create(filepath.Join(t.TempDir(), "out"))
 	if err != nil {
@@ -213,7 +210,7 @@ func TestRefused(t *testing.T) {
 	}
 }
 
-// TestFill: a file that could not be written whole leaves the one before.
+// TestFill: an incomplete write leaves the previous file.
 func TestFill(t *testing.T) {
 	path := filepath.Join(t.TempDir(), "backup")
 	put(t, path, "old", 0o644)

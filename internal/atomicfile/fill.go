@@ -13,9 +13,9 @@ import (
 	"volant/internal/platform"
 )
 
-// Fill has write write the file that path names, for content that does not fit into
-// memory. A regular file is new, has exactly this mode, and gets its name only when all of
-// it is on the disk. An error of write is returned as it is.
+// Fill calls write to produce the file at path, for content that does not fit in memory. A regular
+// file is created anew with exactly this mode, and gets its name only when it is completely on the
+// disk. An error of write is returned unchanged.
 func Fill(path string, mode fs.FileMode, write func(io.Writer) error) (err error) {
 	t, err := find(path)
 	if err != nil {

@@ -7,8 +7,8 @@ import (
 	"path/filepath"
 )
 
-// Replace gives a file of our own new content with exactly this mode. Readers see the old
-// content or the new one, never a part. Unlike Write it replaces a symbolic link.
+// Replace writes one of Volant's own files, with exactly this mode. Readers see the old content or
+// the new one, never a part. Unlike Write it replaces a symbolic link.
 func Replace(path string, data []byte, mode fs.FileMode) error {
 	f, err := (&target{path: filepath.Clean(path)}).temporary(0o600)
 	if err != nil {

@@ -6,8 +6,8 @@ import (
 	"os"
 )
 
-// Shred writes random bytes over a file three times. It is a courtesy: many
-// file systems keep what was overwritten.
+// Shred overwrites a file with random bytes three times. This is best effort: many file systems
+// keep the old data.
 func Shred(f *os.File) {
 	st, err := f.Stat()
 	if err != nil || !st.Mode().IsRegular() {

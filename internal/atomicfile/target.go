@@ -105,8 +105,7 @@ func inherited(fd int) error {
 	return err
 }
 
-// shared tells whether the file is more than its name, mode and owner: a new
-// file in its place would lose its other names or who may use it.
+// shared reports whether replacing the file would lose its hard links or its access list.
 func (t *target) shared() bool {
 	if st, ok := t.info.Sys().(*syscall.Stat_t); ok && st.Nlink > 1 {
 		return true

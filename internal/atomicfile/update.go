@@ -11,14 +11,13 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// updateWait bounds the wait for another update of a file in the same directory.
-// Then the file is written all the same: nobody is to hang for it.
+// updateWait bounds the wait for another update of a file in the same directory. After that the
+// file is written anyway, so that no process hangs.
 const updateWait = 5 * time.Second
 
-// Update writes what change makes of the content of a file. Updates by several
-// processes come one after the other. change is given nothing where there is no
-// file, where path is special, and where the file has more than limit bytes or
-// cannot be read.
+// Update replaces the content of a file with the result of change. Updates by several processes are
+// serialized. change gets no content if the file is missing, special, unreadable or larger than
+// limit bytes.
 func Update(path string, limit int64, opt Options, change func(old []byte) ([]byte, error)) error {
 	t, err := find(path)
 	if err != nil {

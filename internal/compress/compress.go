@@ -1,4 +1,4 @@
-// Package compress makes byte strings smaller that travel or are kept, where that pays.
+// Package compress compresses byte strings for transfer or storage, unless they are too small to benefit.
 package compress
 
 import (
@@ -8,13 +8,13 @@ import (
 	"github.com/klauspost/compress/zstd"
 )
 
-// How a byte string is encoded, which its first byte says. Numbers are never reused.
+// Encodings of a byte string, stored in its first byte. Numbers are never reused.
 const (
 	plain byte = 0
 	zstd1 byte = 1
 )
 
-// worthwhile is the size from which compressing pays.
+// worthwhile is the smallest size that is compressed.
 const worthwhile = 512
 
 // window is how far back the encoder looks. It bounds what it keeps in memory.
@@ -45,8 +45,7 @@ func Encode(b []byte) []byte {
 
 var errMalformed = errors.New("malformed compressed data")
 
-// Decode returns what Encode was given. It refuses more than limit bytes before it makes
-// room for them.
+// Decode reverses Encode. It rejects a result of more than limit bytes before allocating it.
 func Decode(b []byte, limit int) ([]byte, error) {
 	if len(b) == 0 {
 		return nil, errMalformed

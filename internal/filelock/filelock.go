@@ -1,5 +1,5 @@
-// Package filelock tells whether a process is working on a file. That process holds an
-// exclusive flock. Others find out by taking a shared lock and releasing it at once.
+// Package filelock reports whether a process is working on a file. That process holds an exclusive
+// flock. Others find out by taking a shared lock and releasing it at once.
 package filelock
 
 import (
@@ -24,7 +24,7 @@ func Hold(f *os.File) error {
 	}
 }
 
-// Held reports whether somebody holds the file. The caller must not hold it through f.
+// Held reports whether a process holds the file. The caller must not hold it through f.
 func Held(f *os.File) bool {
 	if unix.Flock(int(f.Fd()), unix.LOCK_SH|unix.LOCK_NB) != nil {
 		return true

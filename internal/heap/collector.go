@@ -12,29 +12,28 @@ import (
 )
 
 const (
-	// collectorSlack is how much garbage may pile up besides the usual share. Most runs end
-	// before the first collection.
+	// collectorSlack is how much garbage may accumulate in addition to the usual share. Most runs
+	// end before the first collection.
 	collectorSlack = 64 << 20
 	// smallestHeap is the size at which Go collects for the first time, at 100 percent.
 	smallestHeap = 4 << 20
-	// largeHeap is from where the collector may not let as much again pile up: a
-	// run with so much has thousands of hosts, and memory matters more than a few
-	// seconds of it.
+	// largeHeap is the size above which the heap may no longer double between collections. Such a
+	// run has thousands of hosts, and memory matters more than a few seconds of CPU time.
 	largeHeap      = 192 << 20
 	largePercent   = 40
 	collectorLooks = 2 * time.Second
-	// While the heap grows towards an expected size, it is looked at more often. The cleanup
-	// that follows a collection comes too late in a busy process.
+	// While the heap grows towards an expected size, it is checked more often. The cleanup that
+	// follows a collection comes too late in a busy process.
 	growthLooks = 50 * time.Millisecond
 	growthLasts = time.Minute
-	// Between two looks, less than quietBytes or a thirty-second of the live heap is no
-	// burst: that much is allocated to keep thousands of links alive. After a burst
-	// memory is given back to the system from worthGiving on.
+	// Allocating less than quietBytes or 1/32 of the live heap between two checks is not a burst:
+	// keeping thousands of links alive takes that much. After a burst, memory is returned to the
+	// system if more than minRelease bytes are unused.
 	quietBytes  = 4 << 20
 	worthGiving = 64 << 20
 )
 
-// heapState is what the collector is steered by, in bytes.
+// heapState holds the measurements by which the collector is tuned, in bytes.
 type heapState struct {
 	live      uint64 // marked by the last collection
 	held      uint64 // of the heap, used or not, and not given back to the system
@@ -53,7 +52,7 @@ var steering struct {
 	highest uint64
 }
 
-// percent is how much garbage may pile up over what lives, in a heap that will grow to expected.
+// percent returns the collector's percentage for a heap that will grow to expected.
 func (h heapState) percent(expected uint64) int {
 	live := max(h.live, smallestHeap)
 	usual := largePercent
@@ -63,13 +62,13 @@ func (h heapState) percent(expected uint64) int {
 	return max(usual, int(100*(max(expected, live)-live)/(live+h.roots)))
 }
 
-// gives tells whether memory is to be given back: what a burst of connections
-// needed is over and would be kept for as long as the run lasts.
+// gives reports whether memory should be returned to the system. After a burst of connections, it
+// would otherwise be held until the run ends.
 func (h heapState) gives(before heapState) bool {
 	return h.allocated-before.allocated < max(quietBytes, h.live/32) && h.held > h.live+worthGiving
 }
 
-// Steer steers the garbage collector until the function it returns is called. GOGC in the
+// Steer tunes the garbage collector until the function it returns is called. GOGC in the
 // environment has precedence.
 func Steer() (stop func()) {
 	markFirstPages()
@@ -85,7 +84,7 @@ func Steer() (stop func()) {
 	return stop
 }
 
-// Expect tells that the heap is about to grow to size bytes. Collecting before that would cost
+// Expect announces that the heap is about to grow to size bytes. Collecting before that would cost
 // time and not lower the peak. It does nothing without Steer.
 func Expect(size uint64) {
 	steering.Lock()
@@ -141,7 +140,7 @@ func giveBack(ctx context.Context) {
 		case <-ticks:
 		}
 		now := readHeap()
-		// Again only after as much was allocated as made it worth it.
+		// Release memory again only after enough new allocations.
 		if now.gives(before) && now.allocated-given > worthGiving {
 			steering.Lock()
 			steering.highest = 0

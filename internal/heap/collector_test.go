@@ -36,7 +36,7 @@ func TestCollector(t *testing.T) {
 	}
 }
 
-// TestCollectorFollowsHeap: the generous percentage of the start does not last once much lives.
+// TestCollectorFollowsHeap: the high initial percentage drops once the live heap is large.
 func TestCollectorFollowsHeap(t *testing.T) {
 	t.Setenv("GOGC", "")
 	defer debug.SetGCPercent(debug.SetGCPercent(100))

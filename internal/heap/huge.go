@@ -47,7 +47,8 @@ func markHuge(size int) {
 	_ = unix.Madvise(unsafe.Slice(unsafe.StringData(block.String()), size), unix.MADV_HUGEPAGE) // without it, only slower
 }
 
-// hugeOnRequest reports whether the kernel wants to be asked, and GODEBUG does not forbid it.
+// hugeOnRequest reports whether the kernel provides huge pages only on request, and GODEBUG does
+// not forbid them.
 func hugeOnRequest() bool {
 	const dir = "/sys/kernel/mm/transparent_hugepage/"
 	mode, _ := os.ReadFile(dir + "enabled")

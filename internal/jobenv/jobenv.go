@@ -1,4 +1,4 @@
-// Package jobenv has the environment variables by which a server describes a job to its run.
+// Package jobenv defines the environment variables by which a server describes a job to its run.
 package jobenv
 
 import (

@@ -15,8 +15,7 @@ import (
 	"volant/internal/atomicfile"
 )
 
-// Load reads a key, and makes it where there is no file. Of several processes that do so at
-// the same moment, all get the same key.
+// Load reads a key, or creates it if the file is missing. Concurrent processes all get the same key.
 func Load(path string) (ed25519.PrivateKey, error) {
 	b, err := os.ReadFile(path)
 	if errors.Is(err, fs.ErrNotExist) {

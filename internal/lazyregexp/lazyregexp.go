@@ -1,6 +1,6 @@
-// Package lazyregexp has regular expressions that are compiled when they are first
-// used: most commands need few of the patterns the program knows, and
-// compiling all of them at start took longer than the work of a short command.
+// Package lazyregexp provides regular expressions that are compiled when they are first used: most
+// commands need few of the patterns the program knows, and compiling all of them at start took
+// longer than the work of a short command.
 //
 // Every pattern of the source is compiled by a test (rules_test.go), so one
 // that does not compile fails there and not at its first use.

@@ -6,14 +6,15 @@ import (
 	"volant/internal/py/value"
 )
 
-// leastLine is how long a line of base64 is at least that goes on in the next one.
+// leastLine is the minimum length of a line of base64 that continues on the next line.
 const leastLine = 48
 
 func inBase64(c byte) bool {
 	return isAlphanumeric(c) || c == '+' || c == '/' || c == '='
 }
 
-// base64Tail is how much of the end of a text is base64; base64Head, of its beginning.
+// base64Tail returns the length of the base64 at the end of a text. base64Head does the same for
+// its beginning.
 func base64Tail(s string) int {
 	n := 0
 	for n < len(s) && inBase64(s[len(s)-1-n]) {
@@ -30,8 +31,8 @@ func base64Head(s string) int {
 	return n
 }
 
-// hideWrapped takes out secrets in base64 that goes over several lines, which may
-// divide them anywhere. Lines with a secret become one.
+// hideWrapped hides secrets in base64 that spans several lines, which may split them anywhere.
+// Lines with a secret are joined.
 func (m *Masker) hideWrapped(text string) string {
 	var out strings.Builder
 	from := 0

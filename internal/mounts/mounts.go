@@ -1,6 +1,6 @@
-// Package mounts tells whether a path leads to a remote file system, without touching that file
-// system. Remote are those that a server or another process answers for: network file systems,
-// FUSE and automount points. A system call on one that does not answer ends only with its process.
+// Package mounts reports whether a path leads to a remote file system, without accessing that file
+// system. Remote file systems are those served by another machine or process: network file systems,
+// FUSE and automount points. A system call on an unresponsive one ends only with its process.
 package mounts
 
 import (

@@ -1,4 +1,4 @@
-// Package platform has the system calls of the controller that differ between Linux and macOS.
+// Package platform wraps the system calls of the controller that differ between Linux and macOS.
 //
 // native.go uses what only Linux has, and portable.go has the same functions for other systems.
 // The build tag portable selects portable.go on Linux too, so that tests can run it. The files

@@ -1,10 +1,9 @@
-// Package procs decides on how many processors this process runs Go code at once.
+// Package procs sets the number of processors on which this process runs Go code.
 //
-// An agent, a worker and the controller of one host mostly do one small thing
-// after another, each handed from goroutine to goroutine. With a processor for
-// each, the Go runtime wakes a thread on another one at every such step, which
-// takes longer than what it is woken for: 30 to 60 µs on a virtual machine. So
-// such a process stays on one (Limit), but for what is worth more (All).
+// An agent, a worker and the controller of one host mostly do small steps in sequence, each passed
+// from goroutine to goroutine. With several processors, the Go runtime wakes another thread at
+// every step. That takes 30 to 60 µs on a virtual machine, longer than the step itself. So such a
+// process uses one processor (Limit), except for work that benefits from more (All).
 package procs
 
 import (

@@ -1,3 +1,3 @@
-// Package py does what functions of Python do, so that results are ansible-core's
-// to the byte. Each is here once.
+// Package py implements functions of Python's standard library, so that results match those of
+// ansible-core exactly.
 package py

@@ -2,10 +2,10 @@ package py
 
 import "unicode/utf8"
 
-// Fnmatch is fnmatch.fnmatchcase: *, ?, [seq] and [!seq] over the whole name, where *
-// also matches slashes. It takes time of at most both lengths multiplied.
+// Fnmatch is fnmatch.fnmatchcase: *, ?, [seq] and [!seq] over the whole name, where * also matches
+// slashes. Its time is at most proportional to the product of both lengths.
 func Fnmatch(pattern, name string) bool {
-	// After a * both are gone on with from there, one character later each time.
+	// After a mismatch, matching resumes at the last *, one character further in the name.
 	star, from := -1, 0
 	p, n := 0, 0
 	for {
@@ -31,8 +31,8 @@ func Fnmatch(pattern, name string) bool {
 	}
 }
 
-// one matches what pattern begins with, which is no *, against the first character
-// of name. width is the length of the one, size that of the other.
+// one matches the first element of pattern, which is not *, against the first character of name.
+// width is the length of the element, and size that of the character.
 func one(pattern, name string) (ok bool, width, size int) {
 	if name == "" {
 		return false, 0, 0
@@ -49,8 +49,8 @@ func one(pattern, name string) (ok bool, width, size int) {
 	return pattern[0] == name[0], 1, 1
 }
 
-// class matches r against the bracket expression that pattern begins with. width is
-// the expression's length; 0: it has no end, and the bracket is itself.
+// class matches r against the bracket expression that pattern begins with. width is the
+// expression's length, or 0 if it is not closed and the bracket is a literal.
 func class(pattern string, r rune) (ok bool, width int) {
 	i := 1
 	negate := i < len(pattern) && pattern[i] == '!'

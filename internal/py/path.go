@@ -37,8 +37,7 @@ func Ext(p string) string {
 	return base[dot:]
 }
 
-// ExpandUser is os.path.expanduser. home has the home directory of a user, "" being the
-// one whose process it is.
+// ExpandUser is os.path.expanduser. home returns the home directory of a user, or of the current user for "".
 func ExpandUser(s string, home func(user string) (string, bool)) string {
 	if !strings.HasPrefix(s, "~") {
 		return s

@@ -6,7 +6,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 )
 
-// TestPaths has what os.path gives.
+// TestPaths expects the results of os.path.
 func TestPaths(t *testing.T) {
 	got := [][]string{}
 	for _, p := range []string{"/etc/nginx/site.conf", "//x", "/", "a", "", "a/", ".bashrc", "/a.b/c", "x.tar.gz", "..x", "a.", "/x//y"} {
@@ -30,7 +30,7 @@ func TestPaths(t *testing.T) {
 	}
 }
 
-// TestExpand has what os.path.expandvars and expanduser give.
+// TestExpand expects the results of os.path.expandvars and expanduser.
 func TestExpand(t *testing.T) {
 	env := func(name string) (string, bool) { return "<" + name + ">", name == "HOME" || name == "a b" }
 	home := func(user string) (string, bool) {

@@ -1,6 +1,6 @@
-// Package rootcopy is the copy of the agent's program that root installs for a login on a host
-// with noexec mounts: BASE/volant-agent-UID/bin/volant-agent-SHORT, where SHORT is the first 16
-// hex digits of its SHA-256. Every user can run it, and only root can write it.
+// Package rootcopy manages the copy of the agent's program that root installs for a login on a host
+// with noexec mounts: BASE/volant-agent-UID/bin/volant-agent-SHORT, where SHORT is the first 16 hex
+// digits of its SHA-256. Every user can run it, and only root can write it.
 package rootcopy
 
 import (

@@ -1,10 +1,9 @@
-// Package suggest finds what a mistyped word may have been meant to be.
+// Package suggest finds the known word that is closest to a mistyped one.
 package suggest
 
 import "fmt"
 
-// Meant is the end of a message about a word that nobody knows, empty where none
-// of those known is like it.
+// Meant returns a suggestion to append to a message about an unknown word, or "" if no known word is similar.
 func Meant(word string, known []string) string {
 	best, least := "", 1+min(len(word), 9)/3 // farther words are others
 	for _, k := range known {
@@ -21,8 +20,8 @@ func Meant(word string, known []string) string {
 // maxWord bounds the words that are compared.
 const maxWord = 64
 
-// distance is how many bytes are to be put in, taken out, changed or swapped with
-// their neighbour to make b of a.
+// distance returns the number of insertions, deletions, substitutions and swaps of adjacent bytes
+// that turn a into b.
 func distance(a, b string) int {
 	if len(a) > maxWord || len(b) > maxWord {
 		return maxWord

@@ -1,4 +1,4 @@
-// Package wait has the two steps that background loops share: pausing, and waking another loop.
+// Package wait provides two helpers for background loops: pausing, and waking another loop.
 package wait
 
 import (

@@ -9,8 +9,8 @@ import (
 	"volant/internal/platform"
 )
 
-// Files keeps open files that this process was started with from what it starts. They may
-// be secrets, or locks that must end with this process.
+// Files prevents child processes from inheriting the open files that this process was started with.
+// They may be secrets, or locks that must end with this process.
 func Files() {
 	if platform.CloseAllOnExec() == nil {
 		return

@@ -1,5 +1,4 @@
-// Package private keeps other processes from reading this one's memory, which may
-// contain passwords.
+// Package private prevents other processes from reading this process's memory, which may contain passwords.
 package private
 
 import (

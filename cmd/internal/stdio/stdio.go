@@ -1,5 +1,5 @@
-// Package stdio is for programs whose standard input and output carry messages. It
-// takes both over, so that no other output gets between the messages.
+// Package stdio reserves standard input and output for a program's protocol messages, so that no
+// other output is mixed with them.
 package stdio
 
 import (

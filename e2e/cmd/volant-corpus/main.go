@@ -1,5 +1,4 @@
-// Command volant-corpus runs recorded behaviour of ansible-core against this
-// implementation and says what differs.
+// Command volant-corpus runs recorded test cases of ansible-core against Volant and reports the differences.
 package main
 
 import (

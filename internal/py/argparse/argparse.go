@@ -1,6 +1,6 @@
-// Package argparse reads command lines by the rules of Python's argparse, which
-// ansible-core's commands are built on: which abbreviations are taken, how
-// options and arguments may be mixed, what is refused and in which words.
+// Package argparse parses command lines by the rules of Python's argparse, which ansible-core's
+// commands use. It accepts the same abbreviations and order of options and arguments, and gives the
+// same error messages.
 package argparse
 
 import (

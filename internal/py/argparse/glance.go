@@ -2,9 +2,8 @@ package argparse
 
 import "strings"
 
-// Glance reads what it can of a command line, whether Parse takes it or not:
-// known options with their values, and arguments. Nothing is checked. It is for
-// parsers without commands.
+// Glance extracts the known options and the arguments from a command line, even one that Parse
+// rejects. It validates nothing, and is for parsers without subcommands.
 func (p *Parser) Glance(args []string) *Result {
 	r := &Result{}
 	for i := 0; i < len(args); i++ {

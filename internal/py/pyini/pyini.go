@@ -12,7 +12,7 @@ import (
 	"volant/internal/py/value"
 )
 
-// File is a configparser.ConfigParser as far as reading goes.
+// File implements the reading part of configparser.ConfigParser.
 type File struct {
 	NoValue     bool // keys may stand without a value
 	Interpolate bool // %(key)s in values is replaced
@@ -57,7 +57,7 @@ var (
 	sectionLine = lazyregexp.New(`^\[(.+)\]`)
 )
 
-// Read adds what text says; the same file may be read again.
+// Read parses text and adds its options. The same file may be read again.
 func (f *File) Read(text string) error {
 	var cur *section
 	seenSections := map[string]bool{}
@@ -137,7 +137,7 @@ func (f *File) Read(text string) error {
 	return nil
 }
 
-// Has says whether there is a section; there always is DEFAULT.
+// Has reports whether a section exists. DEFAULT always does.
 func (f *File) Has(section string) bool { return f.find(section) != nil }
 
 // Sections are the names of the sections but DEFAULT.

@@ -1,6 +1,6 @@
-// Package pyregexp is Python's re module for str patterns: its syntax, its error
-// texts, its matching rules. A pattern runs on Go's linear-time engine where
-// that gives the same answer, else on a backtracking engine with a time limit.
+// Package pyregexp implements Python's re module for str patterns: its syntax, its error texts, its
+// matching rules. A pattern runs on Go's linear-time engine where that gives the same answer, else
+// on a backtracking engine with a time limit.
 package pyregexp
 
 import (

@@ -22,7 +22,6 @@
 //	Omitted    the `omit` placeholder
 //	*Vault     an encrypted string (!vault) that is decrypted when read
 //
-// No other dynamic types enter variables, arguments or results. Slices and
-// maps of Go never do. Values from layers shared between hosts are immutable:
-// whoever wants to change one clones it first.
+// No other dynamic types enter variables, arguments or results. Slices and maps of Go never do.
+// Values from layers shared between hosts are immutable: clone one before changing it.
 package value

@@ -32,9 +32,9 @@ type counter struct {
 }
 
 // CountAtMost fails the test if f waits for more round trips than limit on one TCP connection to
-// the address to. f dials relay instead. TCP's handshake counts, and its congestion window does not.
-// The time that either end takes to answer does not matter. An end that stalls between two
-// independent messages can add to the count, so a high one is taken again with more patience.
+// the address to. f dials relay instead. TCP's handshake counts, and its congestion window does
+// not. The time that either end takes to answer does not matter. An end that stalls between two
+// independent messages can add to the count, so a high one is measured again with longer silences.
 func CountAtMost(t testing.TB, what string, limit float64, to string, f func(relay string)) {
 	t.Helper()
 	var trips float64

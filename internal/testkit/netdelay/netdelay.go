@@ -1,6 +1,6 @@
-// Package netdelay puts a distance between two programs of a test: relays on loopback that
-// pass on late what they get, to learn how many round trips something waits for. For TCP they
-// are counted. For UDP they are timed, because QUIC also waits for timers.
+// Package netdelay simulates network latency between two programs of a test, to find out how many
+// round trips an operation takes. It relays their traffic on loopback. For TCP, round trips are
+// counted. For UDP they are timed, because QUIC also waits for timers.
 package netdelay
 
 import (
@@ -11,7 +11,7 @@ import (
 	"time"
 )
 
-// chunk is what one read gave, and when it is to be passed on.
+// chunk is the data of one read, and the time at which to forward it.
 type chunk struct {
 	due  time.Time
 	data []byte
@@ -28,7 +28,7 @@ func UDP(t testing.TB, to string, roundTrip time.Duration) string {
 	var all sync.WaitGroup
 	var backs []net.PacketConn // read once heard is closed
 	heard := make(chan struct{})
-	// pass returns a function that passes on datagrams late. It ends with the channel.
+	// pass returns a channel whose datagrams are forwarded with a delay, until it is closed.
 	pass := func(write func([]byte)) chan<- chunk {
 		datagrams := make(chan chunk, 1<<12)
 		all.Go(func() {
@@ -91,12 +91,12 @@ func UDP(t testing.TB, to string, roundTrip time.Duration) string {
 	return front.LocalAddr().String()
 }
 
-// maxTries is how often AtMost measures before it takes the result for true.
+// maxTries is how often AtMost measures before it accepts the result.
 const maxTries = 4
 
-// AtMost fails the test if f waits for more round trips than limit. f gets a distance, and is
-// run without one to learn what it takes by itself. A busy machine makes f slower, never
-// faster, so it is measured again when the result is too high.
+// AtMost fails the test if f waits for more round trips than limit. f gets a latency, and also runs
+// without one as a baseline. A busy machine makes f slower, never faster, so it is measured again
+// when the result is too high.
 func AtMost(t testing.TB, what string, limit float64, f func(roundTrip time.Duration)) {
 	t.Helper()
 	const far = 200 * time.Millisecond

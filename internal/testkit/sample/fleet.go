@@ -73,7 +73,7 @@ func History(dir string, now time.Time, days int, seed uint64) ([]string, error)
 	return out, nil
 }
 
-// tasks are those of a playbook; on says what happens on a host.
+// tasks returns the tasks of a playbook. on decides what happens on a host.
 func tasks(playbook string, rnd *rand.Rand, on func(task, host string) Outcome) []Task {
 	var out []Task
 	for i, name := range playbooks[playbook] {

@@ -1,5 +1,5 @@
-// Package sample makes records of runs that never were: for tests, measurements and
-// pictures of the server's pages. They are written by the recorder of real runs.
+// Package sample creates records of fictitious runs, for tests, benchmarks and screenshots of the
+// server's pages. It writes them with the recorder of real runs.
 package sample
 
 import (
@@ -39,8 +39,8 @@ type Run struct {
 	Tasks     []Task
 	Facts     func(host string) map[string]string // of a first task that gathers them; nil for none
 	Packages  func(host string) map[string]string // names with versions; nil for none
-	// Files are digests of what the run read, Variables those of what the inventory says of
-	// hosts. They count for runs with the same Key.
+	// Files has the digests of the files that the run read, and Variables those of the hosts'
+	// inventory variables. They are compared between runs with the same Key.
 	Files     map[string]string
 	Variables map[string]string
 	// Inputs is record.Files.Inputs. With it, Variables are portable too.
@@ -72,7 +72,7 @@ type Outcome struct {
 	Offline bool // see events.Counts
 }
 
-// Going is a run that goes on.
+// Going is a run in progress.
 type Going struct {
 	run   Run
 	r     *record.Recorder
@@ -94,7 +94,7 @@ func Write(dir string, run Run) (string, error) {
 	return g.r.ID(), g.End()
 }
 
-// Begin begins the record of a run that goes on now, task by task.
+// Begin starts the record of a run in progress, which is then written task by task.
 func Begin(dir string, run Run) (*Going, error) {
 	defaults(&run)
 	g := &Going{run: run, stats: events.NewStats(), gone: map[string]bool{}}
@@ -296,7 +296,7 @@ func (g *Going) End() error {
 	return g.r.Close(code, g.stats, nil, "")
 }
 
-// Break ends the writing as the death of a process does: the record has no end.
+// Break stops writing as if the process had died, so the record is incomplete.
 func (g *Going) Break(dir string) error {
 	path := record.Dir(dir).Path(g.r.ID())
 	if err := g.End(); err != nil {

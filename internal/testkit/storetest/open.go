@@ -27,8 +27,9 @@ func URL(t testing.TB) string {
 // either engine.
 func OnPostgres() bool { return os.Getenv("VOLANT_TEST_POSTGRES") != "" }
 
-// Open opens the SQLite file at path, or an empty PostgreSQL database if OnPostgres. The
-// caller closes it. It is not for synctest, whose clock stands still beside a socket.
+// Open opens the SQLite file at path, or an empty PostgreSQL database if OnPostgres. The caller
+// closes it. It is not for synctest, whose clock does not advance while a goroutine waits on a
+// socket.
 func Open(t testing.TB, path string) (*store.DB, error) {
 	t.Helper()
 	if OnPostgres() {

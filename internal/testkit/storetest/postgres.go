@@ -19,7 +19,7 @@ import (
 	"volant/internal/freeport"
 )
 
-// nobody runs PostgreSQL for root, as which it refuses to start.
+// nobody is the user that runs PostgreSQL in tests run by root, because PostgreSQL refuses to run as root.
 const nobody = 65534
 
 // Postgres is a server on a loopback port.
