@@ -23,8 +23,8 @@ import (
 // ErrBecome means that the become method refused to install the agent, for example without a terminal.
 var ErrBecome = errors.New("becoming root failed")
 
-// becomeWithin bounds the wait for a become method to succeed.
-const becomeWithin = 30 * time.Second
+// becomeTimeout bounds the wait for a become method to succeed.
+const becomeTimeout = 30 * time.Second
 
 // installAsRoot installs the agent's program for the login as root, and checks that the login can
 // run it. An error that is not an *Error says why root could not do so.
@@ -93,9 +93,9 @@ func (c *Client) asRoot(ctx context.Context, e Enrolment, line string, input []b
 		return "", err
 	}
 	password := e.AsRoot.Password
-	limited, late, cancel := throttle.WithTimer(ctx, becomeWithin, context.DeadlineExceeded)
+	limited, late, cancel := throttle.WithTimer(ctx, becomeTimeout, context.DeadlineExceeded)
 	defer cancel()
-	talk := &becoming{
+	talk := &becomeInput{
 		plan: command, password: password, preamble: command.Input, body: io.MultiReader(strings.NewReader(line), throttle.Reader(limited, bytes.NewReader(input))),
 		next: make(chan io.Reader, 3), began: func() { late.Reset(uploadWithin) },
 	}
@@ -126,9 +126,9 @@ func (c *Client) asRoot(ctx context.Context, e Enrolment, line string, input []b
 // becomeEnd is printed when the become method has ended.
 const becomeEnd = "VOLANT-BECOME-END"
 
-// becoming is the standard input of a become method: the password at its prompt, and the body once
+// becomeInput is the standard input of a become method: the password at its prompt, and the body once
 // the command has started.
-type becoming struct {
+type becomeInput struct {
 	plan     *becomecmd.Plan
 	password string
 	body     io.Reader
@@ -143,7 +143,7 @@ type becoming struct {
 }
 
 // seen processes output of the host.
-func (b *becoming) seen(p []byte) {
+func (b *becomeInput) seen(p []byte) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	if b.over {
@@ -173,7 +173,7 @@ func (b *becoming) seen(p []byte) {
 
 // passwordFailure returns ansible-core's message if the method, which printed said, failed
 // because of the password.
-func (b *becoming) passwordFailure(said string) string {
+func (b *becomeInput) passwordFailure(said string) string {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	inOutput := func(text string) bool { return strings.Contains(said, text) }
@@ -187,7 +187,7 @@ func (b *becoming) passwordFailure(said string) string {
 }
 
 // end ends the input.
-func (b *becoming) end() {
+func (b *becomeInput) end() {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	if !b.over {
@@ -197,7 +197,7 @@ func (b *becoming) end() {
 }
 
 // Read implements io.Reader.
-func (b *becoming) Read(p []byte) (int, error) {
+func (b *becomeInput) Read(p []byte) (int, error) {
 	for {
 		if b.current != nil {
 			if n, err := b.current.Read(p); n > 0 || err == nil {

@@ -70,7 +70,7 @@ func beyond(o Options, a *sshconfig.Answer, s *settings) string {
 	if !o.Unshared && s.sharedLive() {
 		return "a shared connection (ControlPath)"
 	}
-	return keysBeyond(s)
+	return unsupportedKey(s)
 }
 
 // otherProgram reports whether ansible_ssh_executable names something other than the ssh of PATH.

@@ -71,7 +71,7 @@ func dialOnce(ctx context.Context, o Options) (c *Client, err error) {
 			o.Told(fmt.Sprintf("<%s> SSH: using the system's ssh client because of %s", o.Host, why))
 		}
 	}
-	there := o.Executable != "" || openThere()
+	there := o.Executable != "" || sshInstalled()
 	switch {
 	case o.SSH == SSHOpen:
 		return dialOpen(ctx, r)

@@ -30,7 +30,7 @@ func Forwards(o Options) bool {
 	if err != nil || !o.Shared.config.Mentions(q, "forwardagent") { // asked for every host: most need no more than this
 		return false
 	}
-	ctx, cancel := context.WithTimeout(context.Background(), forwardWithin)
+	ctx, cancel := context.WithTimeout(context.Background(), forwardTimeout)
 	defer cancel()
 	a, err := answer(ctx, o)
 	if err != nil {

@@ -211,7 +211,7 @@ func (c *Client) upload(ctx context.Context, bin Binary, p *probed, request []by
 	if err != nil {
 		return out, err
 	}
-	return out, uploaded(out, bin, p)
+	return out, uploadError(out, bin, p)
 }
 
 // script runs a one-line shell script through the host's login shell, whatever

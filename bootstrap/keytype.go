@@ -11,9 +11,9 @@ import (
 	"golang.org/x/crypto/ssh"
 )
 
-// keysBeyond names a private key that only the ssh program can use. If there are other keys, the
+// unsupportedKey names a private key that only the ssh program can use. If there are other keys, the
 // built-in client tries those first.
-func keysBeyond(set *settings) string {
+func unsupportedKey(set *settings) string {
 	if !set.publicKey {
 		return ""
 	}

@@ -92,7 +92,7 @@ func (c *Client) probe(ctx context.Context, bins Binaries, request []byte, then,
 	p, err := parseProbe(string(out.Stdout))
 	if err == nil && p.installs {
 		p.sent = agent.sent()
-		return p, out, uploaded(out, p.sent, p)
+		return p, out, uploadError(out, p.sent, p)
 	}
 	if err != nil {
 		return nil, out, hostError(KindNoise, err, "The login shell of %s on this host does not run commands correctly: %s", c.s.user, printed(out))

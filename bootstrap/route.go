@@ -194,7 +194,7 @@ func (o Options) mayAsk() bool {
 	if o.Executable != "" && o.Executable != "ssh" {
 		return true
 	}
-	return openThere() && o.HomeDir == accountHome()
+	return sshInstalled() && o.HomeDir == accountHome()
 }
 
 // accountHome returns the directory in which ssh looks for .ssh, regardless of HOME.
@@ -211,7 +211,7 @@ var accountHome = sync.OnceValue(func() string {
 // .ssh.
 func Home(env string) string {
 	home := accountHome()
-	if home == "" || home == env || !openThere() {
+	if home == "" || home == env || !sshInstalled() {
 		return env
 	}
 	if _, err := os.Stat(filepath.Join(home, ".ssh")); err != nil {
@@ -222,14 +222,14 @@ func Home(env string) string {
 	return home
 }
 
-// openThere reports whether the system has an ssh program.
-var openThere = sync.OnceValue(func() bool {
+// sshInstalled reports whether the system has an ssh program.
+var sshInstalled = sync.OnceValue(func() bool {
 	_, err := exec.LookPath("ssh")
 	return err == nil
 })
 
 // HasOpenSSH reports whether the system has an ssh program.
-func HasOpenSSH() bool { return openThere() }
+func HasOpenSSH() bool { return sshInstalled() }
 
-// forwardWithin bounds the check whether an agent is forwarded.
-const forwardWithin = 10 * time.Second
+// forwardTimeout bounds the check whether an agent is forwarded.
+const forwardTimeout = 10 * time.Second

@@ -18,9 +18,9 @@ import (
 	"volant/internal/throttle"
 )
 
-// cleanupWithin bounds the wait for a transient agent to remove its files. It continues without
+// cleanupTimeout bounds the wait for a transient agent to remove its files. It continues without
 // the connection.
-const cleanupWithin = 3 * time.Second
+const cleanupTimeout = 3 * time.Second
 
 // transientScript uploads and runs an agent that leaves no files.
 //
@@ -50,7 +50,7 @@ func (c *Client) startPrivate(ctx context.Context, bin Binary, p *probed, reques
 	}
 	if _, out, err := st.untilWithin(ctx, uploadWithin, "VOLANT-UPLOADED"); err != nil {
 		_ = st.Close()
-		return nil, cmp.Or(ctx.Err(), uploaded(out, bin, p), error(hostError(KindUpload, err, "Uploading the agent failed: %s", printed(out))))
+		return nil, cmp.Or(ctx.Err(), uploadError(out, bin, p), error(hostError(KindUpload, err, "Uploading the agent failed: %s", printed(out))))
 	}
 	_, _ = st.Write(append(request, '\n')) // a failure shows in the missing reply
 	line, out, err := st.until(ctx, strings.TrimSpace(enrol.Mark))
@@ -88,7 +88,7 @@ func (t *transientStream) Close() error {
 	}()
 	select {
 	case <-ended:
-	case <-time.After(cleanupWithin):
+	case <-time.After(cleanupTimeout):
 	}
 	return t.stream.Close()
 }

@@ -13,18 +13,18 @@ import (
 // maxCandidates bounds the directories that an upload is tried in.
 const maxCandidates = 6
 
-// unwritten is the cause of a failed upload that may succeed in another directory.
-type unwritten struct {
+// writeError is the cause of a failed upload that may succeed in another directory.
+type writeError struct {
 	candidate string // as the probe skips it
 	reason    string
 }
 
-func (u *unwritten) Error() string { return u.reason }
+func (u *writeError) Error() string { return u.reason }
 
-// homeless is the cause of an error if the login has no usable directory for the program.
-type homeless struct{ host *probed }
+// noDirectoryError is the cause of an error if the login has no usable directory for the program.
+type noDirectoryError struct{ host *probed }
 
-func (*homeless) Error() string { return "no directory is usable for the agent's program" }
+func (*noDirectoryError) Error() string { return "no directory is usable for the agent's program" }
 
 // place calls attempt until the agent's program is installed. It skips a directory in which the
 // upload fails, since a quota cannot be detected beforehand. As a last resort, root installs the
@@ -32,30 +32,30 @@ func (*homeless) Error() string { return "no directory is usable for the agent's
 func (c *Client) place(ctx context.Context, bins Binaries, e Enrolment, attempt func(skip []string) error) error {
 	var skip, reasons []string
 	err := attempt(nil)
-	for u := (*unwritten)(nil); errors.As(err, &u) && len(skip) < maxCandidates; {
+	for u := (*writeError)(nil); errors.As(err, &u) && len(skip) < maxCandidates; {
 		skip, reasons = append(skip, u.candidate), append(reasons, u.reason)
 		err = attempt(skip)
 	}
-	h, ok := errors.AsType[*homeless](err)
+	h, ok := errors.AsType[*noDirectoryError](err)
 	if !ok {
 		return err
 	}
 	p := h.host
 	p.refused = append(reasons, p.refused...)
 	if e.AsRoot == nil || p.uid == "0" || !p.linked && (!p.writable || e.RootCopyOnly) {
-		return p.noHome()
+		return p.noHomeError()
 	}
 	if err := c.installAsRoot(ctx, bins, p, e); err != nil {
 		if errors.As(err, new(*Error)) || ctx.Err() != nil {
 			return err
 		}
 		p.refused = append(p.refused, "with become: "+clip(err.Error(), 500))
-		failed := p.noHome()
+		failed := p.noHomeError()
 		failed.Err = err
 		return failed
 	}
 	if err = attempt(skip); errors.As(err, &h) {
-		return h.host.noHome()
+		return h.host.noHomeError()
 	}
 	return err
 }
@@ -73,7 +73,7 @@ func (c *Client) choose(bins Binaries, p *probed) (Binary, error) {
 		return Binary{}, hostError(KindArch, err, "Reading the agent for %s: %v", p.goarch, err)
 	}
 	if p.home == "" || p.linked && !p.installed {
-		return Binary{}, &homeless{p}
+		return Binary{}, &noDirectoryError{p}
 	}
 	if need := bin.room(); !p.installed && !p.installs && p.freeKiB >= 0 && p.freeKiB<<10 < need {
 		return Binary{}, hostError(KindDiskFull, nil, "Not enough disk space for the agent in %s: %.1f MB are free, %.1f MB are needed. Free some space there.",
@@ -85,8 +85,8 @@ func (c *Client) choose(bins Binaries, p *probed) (Binary, error) {
 // room is how many bytes have to be free on the host for the agent.
 func (b Binary) room() int64 { return b.Size + b.Size/8 + 256<<10 }
 
-// noHome says why no directory can hold the agent, and what would help.
-func (p *probed) noHome() *Error {
+// noHomeError says why no directory can hold the agent, and what would help.
+func (p *probed) noHomeError() *Error {
 	list := strings.Join(append([]string{""}, p.reasons()...), "\n  ")
 	switch {
 	case p.linked:
@@ -150,8 +150,8 @@ func failedToRun(report string) *Error {
 	return cannotExecute(said)
 }
 
-// uploaded returns the error of a failed upload, based on the host's output.
-func uploaded(out Output, bin Binary, p *probed) error {
+// uploadError returns the error of a failed upload, based on the host's output.
+func uploadError(out Output, bin Binary, p *probed) error {
 	_, why, failed := strings.Cut(string(out.Stdout), "VOLANT-UPLOAD ")
 	if !failed {
 		return nil
@@ -175,7 +175,7 @@ func uploaded(out Output, bin Binary, p *probed) error {
 		if strings.HasPrefix(path.Base(candidate), "volant-agent-"+p.uid+"-") && slices.Contains([]string{"/var/tmp", "/dev/shm", "/tmp"}, path.Dir(candidate)) {
 			candidate = path.Dir(candidate)
 		}
-		cause = &unwritten{candidate, clip(p.home, 300) + ": " + said}
+		cause = &writeError{candidate, clip(p.home, 300) + ": " + said}
 	}
 	return hostError(kind, cause, "The agent cannot be written to %s: %s", p.home, said)
 }

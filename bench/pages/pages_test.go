@@ -86,7 +86,7 @@ func TestMeasure(t *testing.T) {
 	if *idleFor > 0 {
 		s.idle(t)
 	}
-	s.crowd(t, records, hosts, groups)
+	s.measureUnderLoad(t, records, hosts, groups)
 }
 
 func ms(d time.Duration) float64 { return float64(d.Microseconds()) / 1000 }
@@ -200,8 +200,8 @@ func (s *program) idle(t *testing.T) {
 	t.Logf("idle: %d MB, %d ms of processor time in %s (wanted: 60 MB, none)", s.Memory()>>20, (after - before).Milliseconds(), *idleFor)
 }
 
-// crowd measures many readers during many runs.
-func (s *program) crowd(t *testing.T, records string, hosts []string, groups map[string][]string) {
+// measureUnderLoad measures many readers during many runs.
+func (s *program) measureUnderLoad(t *testing.T, records string, hosts []string, groups map[string][]string) {
 	t.Helper()
 	var work sync.WaitGroup
 	ctx, cancel := context.WithTimeout(t.Context(), 30*time.Second)

@@ -48,7 +48,7 @@ func TestSharedHome(t *testing.T) {
 		mustExec(t, l, host, "echo 0123456789abcdef0123456789abcdef > /etc/machine-id")
 		out, code := l.Run(3*time.Minute, "volant-lab", "reboot", "--dir", l.Dir, host)
 		l.Want(out, code, 0)
-		mustExec(t, l, host, "mountpoint /home/deploy && "+lingers)
+		mustExec(t, l, host, "mountpoint /home/deploy && "+enableLinger)
 	}
 	out, code := l.Playbook(becomePlay)
 	l.Want(out, code, 0)
@@ -82,7 +82,7 @@ func TestSharedHome(t *testing.T) {
 func TestAddressGone(t *testing.T) {
 	l := harness.ParallelHost(t)
 	const sockets = "ss -Hlunp | awk '/volant/ {print $4}' | cut -d: -f1"
-	mustExec(t, l, "h1", lingers)
+	mustExec(t, l, "h1", enableLinger)
 	out, code := l.Playbook(becomePlay)
 	l.Want(out, code, 0)
 	address := mustExec(t, l, "h1", sockets)

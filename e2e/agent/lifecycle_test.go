@@ -11,11 +11,11 @@ import (
 	"volant/e2e/harness"
 )
 
-// harsh makes a host kill a user's processes at logout.
-const harsh = `mkdir -p /etc/systemd/logind.conf.d && printf '[Login]\nKillUserProcesses=yes\nUserStopDelaySec=0\n' > /etc/systemd/logind.conf.d/harsh.conf && systemctl restart systemd-logind`
+// killAtLogout makes a host kill a user's processes at logout.
+const killAtLogout = `mkdir -p /etc/systemd/logind.conf.d && printf '[Login]\nKillUserProcesses=yes\nUserStopDelaySec=0\n' > /etc/systemd/logind.conf.d/harsh.conf && systemctl restart systemd-logind`
 
-// lingers lets deploy's services run without a login, as loginctl would.
-const lingers = `mkdir -p /var/lib/systemd/linger && touch /var/lib/systemd/linger/deploy`
+// enableLinger lets deploy's services run without a login, as loginctl would.
+const enableLinger = `mkdir -p /var/lib/systemd/linger && touch /var/lib/systemd/linger/deploy`
 
 // loggedOut waits until h1 has no login session.
 func loggedOut(l *harness.Lab) {
@@ -32,7 +32,7 @@ func forEachOwner(t *testing.T, l *harness.Lab, test func(t *testing.T, l *harne
 	}{
 		{"root's", "inventory-root.ini", "true", "system"},
 		{"a user's, no unit", "inventory.ini", "true", nil},
-		{"a user's, a unit", "inventory.ini", lingers, "user"},
+		{"a user's, a unit", "inventory.ini", enableLinger, "user"},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			l := *l
@@ -60,7 +60,7 @@ func agentStates(l *harness.Lab, action string, args ...string) []map[string]any
 // command is not ended, and nothing runs twice.
 func TestLogout(t *testing.T) {
 	l := harness.ParallelHost(t)
-	if out, code := l.Exec("h1", harsh); code != 0 {
+	if out, code := l.Exec("h1", killAtLogout); code != 0 {
 		t.Fatal(out)
 	}
 	for _, ssh := range []string{"native", "openssh"} {
@@ -91,7 +91,7 @@ func TestLogout(t *testing.T) {
 // of sshd and the network, and a reboot, and is reached without SSH.
 func TestLingering(t *testing.T) {
 	l := harness.ParallelHost(t)
-	if out, code := l.Exec("h1", lingers+" && "+harsh); code != 0 {
+	if out, code := l.Exec("h1", enableLinger+" && "+killAtLogout); code != 0 {
 		t.Fatal(out)
 	}
 	ping := func() {

@@ -46,9 +46,9 @@ func TestServiceRestarts(t *testing.T) {
 		{"root", "inventory-root.ini", "true", ""},
 		{"user", "inventory.ini", "true", ""},
 		{"user with OpenSSH", "inventory.ini", "true", "VOLANT_SSH=openssh"},
-		{"lingering user", "inventory.ini", lingers, ""},
+		{"lingering user", "inventory.ini", enableLinger, ""},
 		{"no stop delay", "inventory.ini", stopDelay(0), ""},
-		{"KillUserProcesses", "inventory.ini", harsh, ""},
+		{"KillUserProcesses", "inventory.ini", killAtLogout, ""},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			l := harness.ParallelHost(t)

@@ -100,7 +100,7 @@ func (s *Site) browse(program string) {
 	browser, late := context.WithTimeout(browser, 15*time.Minute)
 	t.Cleanup(late)
 	s.Ctx = browser
-	if err := chromedp.Listen(browser, s.heard); err != nil {
+	if err := chromedp.Listen(browser, s.recordProblem); err != nil {
 		t.Fatal(err)
 	}
 	s.do(command(weblog.Enable, cdp.Empty{}), command(network.Enable, network.EnableParams{}), command(runtime.Enable, cdp.Empty{}))
@@ -114,8 +114,8 @@ func command[P, R any](c cdp.Command[P, R], params P) chromedp.Action[chromedp.V
 	})
 }
 
-// heard records browser events that no page may cause, such as script errors.
-func (s *Site) heard(event any) {
+// recordProblem records browser events that no page may cause, such as script errors.
+func (s *Site) recordProblem(event any) {
 	text := ""
 	switch e := event.(type) {
 	case *runtime.EventExceptionThrown:

@@ -23,8 +23,8 @@ var (
 	aheadSeed  = flag.Uint64("ahead.seed", 1, "the first seed of made-up plays")
 )
 
-// playsTogether is the number of plays in one playbook.
-const playsTogether = 40
+// playsPerPlaybook is the number of plays in one playbook.
+const playsPerPlaybook = 40
 
 // TestReadAheadChangesNothing: generated plays give the same output and leave the same files with
 // and without reading ahead, on hosts that are fully, partly or not converged. The lab's hosts
@@ -35,7 +35,7 @@ func TestReadAheadChangesNothing(t *testing.T) {
 		t.Run("plays with become", func(t *testing.T) { t.Skip("su without a password needs root") })
 	}
 	used := 0
-	for seed := *aheadSeed; seed < *aheadSeed+uint64((*aheadPlays+playsTogether-1)/playsTogether); seed++ {
+	for seed := *aheadSeed; seed < *aheadSeed+uint64((*aheadPlays+playsPerPlaybook-1)/playsPerPlaybook); seed++ {
 		g := &aheadPlay{r: rand.New(rand.NewPCG(seed, 7)), dir: filepath.Join(l.Home, "w")}
 		site := l.File(fmt.Sprintf("seed%d.yml", seed), g.playbook())
 		run := func(ahead string) string {
@@ -153,7 +153,7 @@ func (g *aheadPlay) own() string    { return "{{ d }}/" + g.pick("a", "b", "c") 
 func (g *aheadPlay) common() string { return "{{ c }}/" + g.pick("a", "b", "c") }
 
 func (g *aheadPlay) playbook() string {
-	for range playsTogether {
+	for range playsPerPlaybook {
 		g.play()
 	}
 	return g.text.String()

@@ -92,7 +92,7 @@ func TestCallbacksAsInCore(t *testing.T) {
 func callsOf(t *testing.T, text string) []string {
 	t.Helper()
 	// How ssh words a connection that is closed at once depends on its version and on timing.
-	passing := regexp.MustCompile(`"(start|end|delta|jid|ansible_job_id|results_file|after_header|src|_uses_shell)": ("[^"]*"|true)(, )?|(kex_exchange|Connection (closed|reset) by 127)[^"]*`)
+	volatileFields := regexp.MustCompile(`"(start|end|delta|jid|ansible_job_id|results_file|after_header|src|_uses_shell)": ("[^"]*"|true)(, )?|(kex_exchange|Connection (closed|reset) by 127)[^"]*`)
 	var out []string
 	from := 0
 	for line := range strings.Lines(text) {
@@ -107,7 +107,7 @@ func callsOf(t *testing.T, text string) []string {
 		if call.Method == "v2_runner_on_async_poll" { // the slower the machine, the more there are
 			continue
 		}
-		shown := call.Host + " " + call.Method + " " + passing.ReplaceAllString(string(call.Args), "")
+		shown := call.Host + " " + call.Method + " " + volatileFields.ReplaceAllString(string(call.Args), "")
 		shown = strings.ReplaceAll(shown, `["h2", "h1"]`, `["h1", "h2"]`) // as they answered
 		if call.Host == "" {
 			slices.SortStableFunc(out[from:], byHost)

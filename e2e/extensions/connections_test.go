@@ -13,8 +13,8 @@ import (
 	"volant/internal/testkit/testneed"
 )
 
-// changing matches values that differ between runs.
-var changing = regexp.MustCompile(`"(delta|end|start)": "[^"]*"`)
+// volatileTimes matches values that differ between runs.
+var volatileTimes = regexp.MustCompile(`"(delta|end|start)": "[^"]*"`)
 
 // TestElsewhere: one run has hosts with an agent and hosts that use a connection plugin of
 // ansible-core or of the project. The output for the latter matches ansible-core's.
@@ -37,7 +37,7 @@ func TestElsewhere(t *testing.T) {
 		t.Helper()
 		_ = os.Remove(filepath.Join(project, "sw1.txt"))
 		out, _ := l.RunEnv(env, 3*time.Minute, program[0], append(program[1:], "-i", devices, site)...)
-		return strings.Split(changing.ReplaceAllString(out, "$1"), "\n")
+		return strings.Split(volatileTimes.ReplaceAllString(out, "$1"), "\n")
 	}
 	want, got := lines(filepath.Join(core, "bin", "ansible-playbook")), lines("volant", "playbook")
 	slices.Sort(want) // hosts answer in any order

@@ -44,8 +44,8 @@ func TestRunnerEvents(t *testing.T) {
 	}
 }
 
-// passing are keys whose values differ from run to run.
-var passing = []string{"uuid", "playbook_uuid", "play_uuid", "task_uuid", "start", "end", "delta", "duration", "exception", "_ansible_no_log", "discovered_interpreter_python", "ansible_facts"}
+// volatileKeys are keys whose values differ from run to run.
+var volatileKeys = []string{"uuid", "playbook_uuid", "play_uuid", "task_uuid", "start", "end", "delta", "duration", "exception", "_ansible_no_log", "discovered_interpreter_python", "ansible_facts"}
 
 // runnerEvents are events without what differs from run to run. Those of one task are in
 // the order of hosts: ansible-core works on some hosts at once.
@@ -94,7 +94,7 @@ func runnerEvents(t *testing.T, text string) []string {
 func strip(v any) {
 	switch v := v.(type) {
 	case map[string]any:
-		for _, k := range passing {
+		for _, k := range volatileKeys {
 			delete(v, k)
 		}
 		for _, e := range v {

@@ -250,7 +250,7 @@ func (p *Programs) Both(ctx context.Context, project *Project) (ref, ours Outcom
 		return ref, ours, err
 	}
 	switch {
-	case cutShort(ref, ours):
+	case endedMidTask(ref, ours):
 		ours.Stdout = ref.Stdout
 	case strings.Contains(ref.Stdout+ref.Stderr, "maximum recursion depth exceeded"):
 		ref, ours = ref.outline(), ours.outline()
@@ -264,9 +264,9 @@ func (p *Programs) Both(ctx context.Context, project *Project) (ref, ours Outcom
 // Volant exits as after any other error.
 const crashed = 250
 
-// cutShort reports whether ansible-core ended in the middle of a task. The number of results that
+// endedMidTask reports whether ansible-core ended in the middle of a task. The number of results that
 // it still shows for other hosts is then random.
-func cutShort(ref, ours Outcome) bool {
+func endedMidTask(ref, ours Outcome) bool {
 	return ref.Code == ours.Code && strings.Contains(ref.Stdout, "\nTASK [") && !strings.Contains(ref.Stdout, "\nPLAY RECAP ") &&
 		strings.HasPrefix(ours.Stdout, ref.Stdout)
 }

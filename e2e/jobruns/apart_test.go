@@ -179,12 +179,12 @@ func TestApart(t *testing.T) {
 		holds(t, home, sealedSecret, vaultSecret)
 	}
 	holds(t, f.dir, sealedSecret, vaultSecret)
-	f.moves(names["infra"], homes["infra"])
+	f.checkRestoreElsewhere(names["infra"], homes["infra"])
 }
 
-// moves restores a backup of the server on a machine where the user of a project is new. The
+// checkRestoreElsewhere restores a backup of the server on a machine where the user of a project is new. The
 // project has its key again.
-func (f *fixture) moves(name, home string) {
+func (f *fixture) checkRestoreElsewhere(name, home string) {
 	f.t.Helper()
 	f.stop()
 	write(f.t, filepath.Join(f.dir, "server.yml"), fmt.Sprintf("projects: {infra: {path: /srv, user: %s}}\n", name))

@@ -85,7 +85,7 @@ echo '{"cloud": {"hosts": ["of-'$(id -un)'"], "vars": {"ansible_connection": "lo
 	if text := f.recap(at); strings.Count(text, "ok=1") != 2 {
 		t.Errorf("expected two hosts to succeed:\n%s", text)
 	}
-	out, err := f.laptop()("adhoc", "infra/cloud", "-m", "shell", "-a", "echo got $CLOUD").CombinedOutput()
+	out, err := f.remoteCommand()("adhoc", "infra/cloud", "-m", "shell", "-a", "echo got $CLOUD").CombinedOutput()
 	if err != nil || !strings.Contains(string(out), "got ********") {
 		t.Errorf("expected the masked secret from the command, got %v:\n%s", err, out)
 	}

@@ -41,8 +41,8 @@ func (f *fixture) write(files map[string]string) {
 	}
 }
 
-// laptop returns a function that builds client commands for the server, with ana's token.
-func (f *fixture) laptop() func(args ...string) *exec.Cmd {
+// remoteCommand returns a function that builds client commands for the server, with ana's token.
+func (f *fixture) remoteCommand() func(args ...string) *exec.Cmd {
 	f.t.Helper()
 	_, body := f.post("ana", "/account/tokens", url.Values{"name": {"laptop"}, "scope": {"admin"}, "days": {"1"}})
 	token := regexp.MustCompile(`volant_[A-Z2-7]{33}`).FindString(body)
@@ -62,9 +62,9 @@ func (f *fixture) laptop() func(args ...string) *exec.Cmd {
 func TestCommands(t *testing.T) {
 	f := newFixture(t)
 	f.write(fleetFiles)
-	laptop := f.laptop()
+	remoteCommand := f.remoteCommand()
 	run := func(args ...string) (string, int) {
-		cmd := laptop(append([]string{"adhoc"}, args...)...)
+		cmd := remoteCommand(append([]string{"adhoc"}, args...)...)
 		out, _ := cmd.CombinedOutput() // the caller checks the exit code
 		return string(out), cmd.ProcessState.ExitCode()
 	}
@@ -176,7 +176,7 @@ func (f *fixture) api(who, path string, body any) (at, text string) {
 func TestStopped(t *testing.T) {
 	f := newFixture(t)
 	f.write(fleetFiles)
-	cmd := f.laptop()("playbook", "infra/linger")
+	cmd := f.remoteCommand()("playbook", "infra/linger")
 	shown := startShowing(t, cmd, "TASK [Linger]")
 	testwait.Until(t, "the task to start on three hosts", func() bool {
 		started, _ := filepath.Glob(filepath.Join(f.project, "*.started"))

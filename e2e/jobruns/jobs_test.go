@@ -286,7 +286,7 @@ func TestPause(t *testing.T) {
 	if _, body := f.post("ana", "/pause", url.Values{"hold": {"yes"}, "reason": {"the network is being mended"}}); !strings.Contains(body, "ana paused all runs") {
 		t.Errorf("paused:\n%s", body)
 	}
-	cmd := f.laptop()("playbook", "infra/slow", "--reason", "a test")
+	cmd := f.remoteCommand()("playbook", "infra/slow", "--reason", "a test")
 	shown := startShowing(t, cmd, "Waiting: ")
 	at := "/requests/1"
 	if _, body := f.get("ana", at); !strings.Contains(body, "ana has paused all runs: the network is being mended") || !strings.Contains(body, "a test") {
@@ -350,8 +350,8 @@ func TestWindows(t *testing.T) {
 	if _, body := f.post("ana", "/jobs/infra/closed", url.Values{"what": {"run"}, "anyway": {"yes"}}); !strings.Contains(body, "Enter a reason") {
 		t.Errorf("without a reason:\n%s", body)
 	}
-	laptop := f.laptop()
-	if out, err := laptop("playbook", "infra/closed", "--anyway").CombinedOutput(); err == nil || !strings.Contains(string(out), "Enter a reason") {
+	remoteCommand := f.remoteCommand()
+	if out, err := remoteCommand("playbook", "infra/closed", "--anyway").CombinedOutput(); err == nil || !strings.Contains(string(out), "Enter a reason") {
 		t.Errorf("from a terminal, without a reason: %v\n%s", err, out)
 	}
 	at, _ := f.post("ana", "/jobs/infra/closed", url.Values{"what": {"run"}, "anyway": {"yes"}, "reason": {"the site is down"}})

@@ -100,8 +100,8 @@ func TestLaunchOptions(t *testing.T) {
 	f.says("/access/log", "inventory production, tags app,wipe, verbosity 2")
 	expectState("a run on another inventory", "drifted")
 
-	laptop := f.laptop()
-	out, err := laptop("playbook", "infra/tagged", "--skip-tags", "config", "-i", "staging", "-v").CombinedOutput()
+	remoteCommand := f.remoteCommand()
+	out, err := remoteCommand("playbook", "infra/tagged", "--skip-tags", "config", "-i", "staging", "-v").CombinedOutput()
 	if err != nil {
 		t.Errorf("expected the run to succeed: %v", err)
 	}
@@ -149,7 +149,7 @@ func TestPromptsAndStats(t *testing.T) {
 	expectTexts(t, "the audit log", html.UnescapeString(log), `release="<b>7</b>" web1:ports="[80,443]"`, `zone="eu" services=`)
 	expectNoTexts(t, "the run", page+report+log+f.says(run+"/text", "echo"), "opensesame", "q7x9z", "hunter22", "unlisted")
 
-	if out, err := f.laptop()("playbook", "infra/asks", "-e", `{"services": [], "batch": 0}`).CombinedOutput(); err != nil {
+	if out, err := f.remoteCommand()("playbook", "infra/asks", "-e", `{"services": [], "batch": 0}`).CombinedOutput(); err != nil {
 		t.Errorf("expected the run to succeed: %v\n%s", err, out)
 	}
 	expectVariables(`[[], 0, "", false]`)

@@ -55,10 +55,10 @@ func TestPipelinesFromTheCommandLine(t *testing.T) {
 	f.start()
 	t.Cleanup(func() { f.stop() })
 	f.says("/jobs", "/jobs/infra/site")
-	laptop := f.laptop()
+	remoteCommand := f.remoteCommand()
 	volant := func(args string, code int, texts ...string) (id string) {
 		t.Helper()
-		cmd := laptop(strings.Fields(args)...)
+		cmd := remoteCommand(strings.Fields(args)...)
 		out, _ := cmd.CombinedOutput() // its code is checked
 		if got := cmd.ProcessState.ExitCode(); got != code || slices.ContainsFunc(texts, func(text string) bool { return !strings.Contains(string(out), text) }) {
 			t.Fatalf("volant %s: expected exit code %d and %q, got %d:\n%s", args, code, texts, got, out)
@@ -81,7 +81,7 @@ func TestPipelinesFromTheCommandLine(t *testing.T) {
 	f.says("/runs", "/pipelines/"+id)
 	f.says("/jobs/infra/site", "/pipelines/"+id)
 
-	cmd := laptop("playbook", "infra/gated")
+	cmd := remoteCommand("playbook", "infra/gated")
 	shown := startShowing(t, cmd, "awaiting approval")
 	id = pipelineID(shown())
 	volant("pipeline approve "+id, 1, "rejected the request") // her own
@@ -123,8 +123,8 @@ func TestRolloutIsApprovedAndUndone(t *testing.T) {
 	})
 	_, body := s.post("ana", "/access/invitations", url.Values{"name": {"ben"}, "role": {"operator"}})
 	s.join("ben", harness.ServerInvitation(body))
-	laptop := s.laptop()
-	cmd := laptop("playbook", "infra/site")
+	remoteCommand := s.remoteCommand()
+	cmd := remoteCommand("playbook", "infra/site")
 	shown := startShowing(t, cmd, "Approval is required")
 	id := pipelineID(shown())
 	page := "/pipelines/" + id
@@ -143,7 +143,7 @@ func TestRolloutIsApprovedAndUndone(t *testing.T) {
 	if cmd.ProcessState.ExitCode() != 2 || !strings.Contains(shown(), ": halted.") {
 		t.Fatalf("expected exit code 2 after the halt, got %v:\n%s", exit, shown())
 	}
-	if out, err := laptop("pipeline", "undo", id).CombinedOutput(); err != nil {
+	if out, err := remoteCommand("pipeline", "undo", id).CombinedOutput(); err != nil {
 		t.Fatalf("expected the undo to start, got %v:\n%s", err, out)
 	}
 	s.says("/api/v2/pipelines/"+id, `"status":"partly_undone"`) // a command cannot be undone

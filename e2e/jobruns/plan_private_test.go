@@ -83,7 +83,7 @@ func TestPrivateDiffsAreOnlyForApprovers(t *testing.T) {
 	if _, page := s.get("cy", at+"?text="+private[5:]); !strings.Contains(page, "Nothing matches the filter") {
 		t.Errorf("expected the filter not to search private diffs for a viewer:\n%s", page)
 	}
-	out, err := s.laptop()("plan", "infra/site", "--format", "json").CombinedOutput()
+	out, err := s.remoteCommand()("plan", "infra/site", "--format", "json").CombinedOutput()
 	if err != nil || bytes.Contains(out, []byte(private)) {
 		t.Errorf("expected a plan without the private diff from --on, got %v:\n%s", err, out)
 	}

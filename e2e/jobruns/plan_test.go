@@ -39,7 +39,7 @@ func TestApproverSeesThePlan(t *testing.T) {
 	const launch = "/jobs/infra/site/launch"
 	const added = "\n+             bad\n" // Markdown has the sign in the first column, where forges color it
 
-	cmd := s.laptop()("plan", "infra/site", "-e", "token=hunter22", "--limit", "h1", "--format", "markdown", "--detailed-exitcode")
+	cmd := s.remoteCommand()("plan", "infra/site", "-e", "token=hunter22", "--limit", "h1", "--format", "markdown", "--detailed-exitcode")
 	if out, _ := cmd.Output(); cmd.ProcessState.ExitCode() != 2 || !strings.Contains(string(out), added) || !strings.Contains(string(out), "on 1 of 1 host.") {
 		t.Errorf("expected exit code 2 and the plan of h1 from --on, got %d:\n%s", cmd.ProcessState.ExitCode(), out)
 	}
@@ -92,7 +92,7 @@ func TestPlanOnAnotherServer(t *testing.T) {
 	_, body := s.post("ana", "/access/invitations", url.Values{"name": {"ben"}, "role": {"operator"}})
 	s.join("ben", harness.ServerInvitation(body))
 	s.serve(s.dirs[1], "drain")
-	cmd := s.laptop()("playbook", "infra/site", "--limit", "h1")
+	cmd := s.remoteCommand()("playbook", "infra/site", "--limit", "h1")
 	shown := startShowing(t, cmd, "Approval is required")
 	s.serve(s.dirs[1], "undrain")
 	s.serve(s.dirs[0], "drain")

@@ -53,8 +53,8 @@ const lateSite = `
     - {name: Use it, assert: {that: "sealed == 'walnut-' ~ 'cabinet-17'"}, delegate_to: localhost}
 `
 
-// keeps restarts the server during a run and removes the sealed secrets. The run has its own copy.
-func (f *fixture) keeps() {
+// checkSecretsAfterRestart restarts the server during a run and removes the sealed secrets. The run has its own copy.
+func (f *fixture) checkSecretsAfterRestart() {
 	f.t.Helper()
 	at, _ := f.post("ana", "/jobs/infra/late", url.Values{"what": {"run"}})
 	f.during(at, "Wait for the server")
@@ -195,7 +195,7 @@ jobs:
 			t.Errorf("%s:\n%s", job, text)
 		}
 	}
-	f.keeps()
+	f.checkSecretsAfterRestart()
 	f.stop()
 	line := strings.Split(key, "\n")[2]
 	write(t, filepath.Join(f.dir, "log"), f.log.String())

@@ -13,7 +13,7 @@ func TestUndoFromTheCommandLine(t *testing.T) {
 	t.Parallel()
 	s := newUndoSite(t, "", "diff: true")
 	at, _ := s.post("ana", "/jobs/infra/site", url.Values{"what": {"run"}})
-	run, laptop := s.until(at, "2 hosts changed"), s.laptop()
+	run, remoteCommand := s.until(at, "2 hosts changed"), s.remoteCommand()
 	for _, tc := range []struct {
 		args        string
 		code        int
@@ -26,7 +26,7 @@ func TestUndoFromTheCommandLine(t *testing.T) {
 		{run + " --limit h1 --reason test", 0, "Hosts: 1 undone.", "old bad"},
 		{run + " --json", 0, `"state": "undone"`, "old old"},
 	} {
-		cmd := laptop(append([]string{"undo"}, strings.Fields(tc.args)...)...)
+		cmd := remoteCommand(append([]string{"undo"}, strings.Fields(tc.args)...)...)
 		out, _ := cmd.CombinedOutput() // its code is checked
 		if code := cmd.ProcessState.ExitCode(); code != tc.code || !strings.Contains(string(out), tc.text) {
 			t.Fatalf("undo %s: expected exit code %d and %q, got %d:\n%s", tc.args, tc.code, tc.text, code, out)

@@ -81,13 +81,13 @@ func TestRolloutUndoIsReviewed(t *testing.T) {
 	s.says("/api/v2/runs/"+undo+"/reversals", `"unknown_effects":["h1","h2"]`)
 	s.says("/api/v2/runs/"+undo+"/undo-items", `"action":"repeated"`)
 
-	laptop := s.laptop()
+	remoteCommand := s.remoteCommand()
 	const question = "on 2 hosts? [y/N] "
-	if out, code := harness.Typed(t, laptop("undo", undo), question, "n\n"); code != 1 || !strings.Contains(out, "Inventory: ") || !strings.Contains(out, "would restore") {
+	if out, code := harness.Typed(t, remoteCommand("undo", undo), question, "n\n"); code != 1 || !strings.Contains(out, "Inventory: ") || !strings.Contains(out, "would restore") {
 		t.Errorf("expected the run, a preview and exit code 1, got %d:\n%s", code, out)
 	}
 	s.expectFiles("after a declined undo", "old old")
-	if out, code := harness.Typed(t, laptop("undo", undo, "--run-handlers"), question, "y\n"); code != 0 || !strings.Contains(out, "Hosts: 2 undone.") {
+	if out, code := harness.Typed(t, remoteCommand("undo", undo, "--run-handlers"), question, "y\n"); code != 0 || !strings.Contains(out, "Hosts: 2 undone.") {
 		t.Errorf("expected the undo to be undone, got %d:\n%s", code, out)
 	}
 	s.expectFiles("after a confirmed undo", "bad bad")
@@ -95,7 +95,7 @@ func TestRolloutUndoIsReviewed(t *testing.T) {
 	s.commit("diff: true", map[string]string{"motd.j2": "later\n"})
 	at, _ := s.post("ana", "/jobs/infra/site", url.Values{"what": {"run"}})
 	later := s.until(at, "2 hosts changed")
-	if out, _ := laptop("undo", wave, "--check").CombinedOutput(); !strings.Contains(string(out), "Later runs") || !strings.Contains(string(out), later) {
+	if out, _ := remoteCommand("undo", wave, "--check").CombinedOutput(); !strings.Contains(string(out), "Later runs") || !strings.Contains(string(out), later) {
 		t.Errorf("expected the later run %s to be named:\n%s", later, out)
 	}
 }

@@ -80,9 +80,9 @@ func TestAgentStaysAlive(t *testing.T) {
 		r := p.enrol(pub)
 		return r.Agent, net.JoinHostPort(r.Address, strconv.Itoa(r.Port))
 	}}
-	// meets connects with a new fleet and runs a sub-task. It expects want SSH calls in total, and
+	// connectAndRun connects with a new fleet and runs a sub-task. It expects want SSH calls in total, and
 	// allows more only if the agent was slow to answer.
-	meets := func(t *testing.T, want int, change ...func(*fleet.Config)) *fleet.Fleet {
+	connectAndRun := func(t *testing.T, want int, change ...func(*fleet.Config)) *fleet.Fleet {
 		t.Helper()
 		f := newFleet(t, ssh, append([]func(*fleet.Config){quick, same}, change...)...)
 		begin := time.Now()
@@ -94,13 +94,13 @@ func TestAgentStaysAlive(t *testing.T) {
 		return f
 	}
 	for range 3 {
-		if err := meets(t, 1).Close(); err != nil {
+		if err := connectAndRun(t, 1).Close(); err != nil {
 			t.Fatal(err)
 		}
 	}
 	t.Run("of another release", func(t *testing.T) {
 		for _, want := range []int{2, 3} { // asked once a run; here SSH has nothing newer
-			meets(t, want, func(c *fleet.Config) { c.Binaries = release("9.9.9") })
+			connectAndRun(t, want, func(c *fleet.Config) { c.Binaries = release("9.9.9") })
 		}
 		f := newFleet(t, ssh, quick, same, func(c *fleet.Config) { c.Binaries = release("0.0.0") })
 		run(t, link(t, f), task("echo"))
@@ -110,7 +110,7 @@ func TestAgentStaysAlive(t *testing.T) {
 		if out, err := p.command("keys", "--revoke", "test").CombinedOutput(); err != nil {
 			t.Fatalf("%v %s", err, out)
 		}
-		meets(t, 2)
+		connectAndRun(t, 2)
 	})
 	t.Run("status", func(t *testing.T) {
 		out, err := p.command("status").CombinedOutput()
@@ -127,7 +127,7 @@ func TestAgentStaysAlive(t *testing.T) {
 		for i := range 2000 {
 			_, _ = c.Write(bytes.Repeat([]byte{byte(i), 0xc0, 0xff}, 1+i%400))
 		}
-		meets(t, 2)
+		connectAndRun(t, 2)
 	})
 }
 

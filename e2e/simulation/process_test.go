@@ -35,7 +35,7 @@ type process struct {
 	exited  chan struct{}
 
 	request       *model.Request
-	record        *sample.Going
+	record        *sample.ActiveRun
 	lines         []record.Line
 	outcomes      map[string][2]byte // of both tasks, by host
 	before, after map[string]files   // of the hosts that it has changed

@@ -9,9 +9,9 @@ import (
 	"volant/e2e/hostile"
 )
 
-// journey generates a path by which a text reaches the task that uses it, with a second text next
+// pathGenerator generates a path by which a text reaches the task that uses it, with a second text next
 // to it at each step.
-type journey struct {
+type pathGenerator struct {
 	*rand.Rand
 	tasks []string // before the one that uses the text
 	name  string   // that variables of these begin with
@@ -44,7 +44,7 @@ var carriers = []string{
 	`add_host: {name: {N}, inner: {a: "{{ {E} }}", b: "{{ {O} }}"}} | hostvars.{N}.inner.a`,
 }
 
-func (j *journey) step(expr, other string) string {
+func (j *pathGenerator) step(expr, other string) string {
 	fill := func(s string) string {
 		return strings.NewReplacer("{E}", expr, "{O}", other, "{N}", fmt.Sprintf("%s_%d", j.name, len(j.tasks))).Replace(s)
 	}
@@ -74,7 +74,7 @@ func TestMadeUpJourneys(t *testing.T) {
 	var ways []string
 	for i := range journeys {
 		for _, who := range []struct{ name, other string }{{"mine", "answer.other"}, {"answer.stdout", "word"}} {
-			j := &journey{Rand: rand.New(rand.NewPCG(15, uint64(i))), name: fmt.Sprintf("kept%d", len(ways))}
+			j := &pathGenerator{Rand: rand.New(rand.NewPCG(15, uint64(i))), name: fmt.Sprintf("kept%d", len(ways))}
 			expr := who.name
 			for range 1 + j.IntN(3) {
 				expr = j.step(expr, who.other)

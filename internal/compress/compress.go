@@ -14,8 +14,8 @@ const (
 	zstd1 byte = 1
 )
 
-// worthwhile is the smallest size that is compressed.
-const worthwhile = 512
+// minSize is the smallest size that is compressed.
+const minSize = 512
 
 // window is how far back the encoder looks. It bounds what it keeps in memory.
 const window = 256 << 10
@@ -35,7 +35,7 @@ var (
 
 // Encode returns b encoded for Decode.
 func Encode(b []byte) []byte {
-	if len(b) >= worthwhile {
+	if len(b) >= minSize {
 		if z := encoder().EncodeAll(b, []byte{zstd1}); len(z) < len(b) {
 			return z
 		}

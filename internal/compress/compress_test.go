@@ -6,13 +6,13 @@ import (
 )
 
 func TestRoundTrip(t *testing.T) {
-	for _, n := range []int{0, 1, worthwhile - 1, worthwhile, 1 << 20} {
+	for _, n := range []int{0, 1, minSize - 1, minSize, 1 << 20} {
 		b := bytes.Repeat([]byte("text"), n/4+1)[:n]
 		e := Encode(b)
 		if got, err := Decode(e, n); err != nil || !bytes.Equal(got, b) {
 			t.Errorf("%d bytes: %v", n, err)
 		}
-		if n >= worthwhile && len(e) > n/4 {
+		if n >= minSize && len(e) > n/4 {
 			t.Errorf("%d bytes became %d", n, len(e))
 		}
 		if n > 0 {

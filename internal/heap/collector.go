@@ -19,18 +19,18 @@ const (
 	smallestHeap = 4 << 20
 	// largeHeap is the size above which the heap may no longer double between collections. Such a
 	// run has thousands of hosts, and memory matters more than a few seconds of CPU time.
-	largeHeap      = 192 << 20
-	largePercent   = 40
-	collectorLooks = 2 * time.Second
+	largeHeap         = 192 << 20
+	largePercent      = 40
+	collectorInterval = 2 * time.Second
 	// While the heap grows towards an expected size, it is checked more often. The cleanup that
 	// follows a collection comes too late in a busy process.
-	growthLooks = 50 * time.Millisecond
-	growthLasts = time.Minute
+	growthInterval = 50 * time.Millisecond
+	growthDuration = time.Minute
 	// Allocating less than quietBytes or 1/32 of the live heap between two checks is not a burst:
 	// keeping thousands of links alive takes that much. After a burst, memory is returned to the
 	// system if more than minRelease bytes are unused.
-	quietBytes  = 4 << 20
-	worthGiving = 64 << 20
+	quietBytes = 4 << 20
+	minRelease = 64 << 20
 )
 
 // heapState holds the measurements by which the collector is tuned, in bytes.
@@ -62,10 +62,10 @@ func (h heapState) percent(expected uint64) int {
 	return max(usual, int(100*(max(expected, live)-live)/(live+h.roots)))
 }
 
-// gives reports whether memory should be returned to the system. After a burst of connections, it
+// shouldRelease reports whether memory should be returned to the system. After a burst of connections, it
 // would otherwise be held until the run ends.
-func (h heapState) gives(before heapState) bool {
-	return h.allocated-before.allocated < max(quietBytes, h.live/32) && h.held > h.live+worthGiving
+func (h heapState) shouldRelease(before heapState) bool {
+	return h.allocated-before.allocated < max(quietBytes, h.live/32) && h.held > h.live+minRelease
 }
 
 // Steer tunes the garbage collector until the function it returns is called. GOGC in the
@@ -80,7 +80,7 @@ func Steer() (stop func()) {
 		debug.SetGCPercent(steering.percent)
 		steerAfterCollection(ctx)
 	}
-	go giveBack(ctx) // ends with ctx
+	go releaseMemory(ctx) // ends with ctx
 	return stop
 }
 
@@ -91,12 +91,12 @@ func Expect(size uint64) {
 	defer steering.Unlock()
 	if steering.ctx != nil && size > 0 {
 		steering.expected = size
-		go steerGrowth(steering.ctx) // ends after growthLasts
+		go steerGrowth(steering.ctx) // ends after growthDuration
 	}
 }
 
 func steerGrowth(ctx context.Context) {
-	for end := time.Now().Add(growthLasts); ctx.Err() == nil && time.Now().Before(end); time.Sleep(growthLooks) {
+	for end := time.Now().Add(growthDuration); ctx.Err() == nil && time.Now().Before(end); time.Sleep(growthInterval) {
 		steer(ctx)
 	}
 	steering.Lock()
@@ -129,11 +129,11 @@ func steerAfterCollection(ctx context.Context) {
 	}, ctx)
 }
 
-// giveBack returns memory to the system after bursts, until ctx ends.
-func giveBack(ctx context.Context) {
+// releaseMemory returns memory to the system after bursts, until ctx ends.
+func releaseMemory(ctx context.Context) {
 	var before heapState
 	var given uint64
-	for ticks := time.Tick(collectorLooks); ; {
+	for ticks := time.Tick(collectorInterval); ; {
 		select {
 		case <-ctx.Done():
 			return
@@ -141,7 +141,7 @@ func giveBack(ctx context.Context) {
 		}
 		now := readHeap()
 		// Release memory again only after enough new allocations.
-		if now.gives(before) && now.allocated-given > worthGiving {
+		if now.shouldRelease(before) && now.allocated-given > minRelease {
 			steering.Lock()
 			steering.highest = 0
 			steering.Unlock()

@@ -14,9 +14,9 @@ import (
 
 func TestCollector(t *testing.T) {
 	for name, c := range map[string]struct {
-		before, now heapState
-		percent     int
-		gives       bool
+		before, now   heapState
+		percent       int
+		shouldRelease bool
 	}{
 		"small":            {heapState{70 << 20, 80 << 20, 1 << 30, 0}, heapState{70 << 20, 100 << 20, 1 << 30, 0}, 191, false},
 		"at the start":     {heapState{}, heapState{}, 1700, false},
@@ -27,7 +27,7 @@ func TestCollector(t *testing.T) {
 		if got := c.now.percent(0); got != c.percent {
 			t.Errorf("%s: %d percent", name, got)
 		}
-		if got := c.now.gives(c.before); got != c.gives {
+		if got := c.now.shouldRelease(c.before); got != c.shouldRelease {
 			t.Errorf("%s: gives %v", name, got)
 		}
 	}
@@ -76,7 +76,7 @@ func TestExpectEnds(t *testing.T) {
 		if goal[0].Value.Uint64()>>20 < 800 {
 			t.Errorf("the next collection is at %d bytes", goal[0].Value.Uint64())
 		}
-		time.Sleep(growthLasts) // the period expires
+		time.Sleep(growthDuration) // the period expires
 		metrics.Read(goal)
 		if goal[0].Value.Uint64() > 2*collectorSlack {
 			t.Errorf("the next collection is still at %d bytes", goal[0].Value.Uint64())

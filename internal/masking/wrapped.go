@@ -6,8 +6,8 @@ import (
 	"volant/internal/py/value"
 )
 
-// leastLine is the minimum length of a line of base64 that continues on the next line.
-const leastLine = 48
+// minWrappedLine is the minimum length of a line of base64 that continues on the next line.
+const minWrappedLine = 48
 
 func inBase64(c byte) bool {
 	return isAlphanumeric(c) || c == '+' || c == '/' || c == '='
@@ -44,7 +44,7 @@ func (m *Masker) hideWrapped(text string) string {
 		line := strings.TrimSuffix(text[at:at+n], "\r")
 		begin, end := at+len(line)-base64Tail(line), at+len(line)
 		at += n + 1
-		if end-begin < leastLine {
+		if end-begin < minWrappedLine {
 			continue
 		}
 		joined := []byte(text[begin:end])
@@ -56,7 +56,7 @@ func (m *Masker) hideWrapped(text string) string {
 			joined = append(joined, last...)
 			end = next + n
 			rest := strings.TrimPrefix(text[end:], "\r")
-			if n < leastLine || text[end-1] == '=' || !strings.HasPrefix(rest, "\n") { // the last line
+			if n < minWrappedLine || text[end-1] == '=' || !strings.HasPrefix(rest, "\n") { // the last line
 				break
 			}
 			at = len(text) - len(rest) + 1
@@ -90,7 +90,7 @@ func (m *Masker) HideWrapped(items []any) []any {
 		if !ok {
 			return items
 		}
-		wrapped = wrapped || len(line) >= leastLine && base64Tail(line) >= leastLine
+		wrapped = wrapped || len(line) >= minWrappedLine && base64Tail(line) >= minWrappedLine
 	}
 	if !wrapped {
 		return items

@@ -72,8 +72,8 @@ type Outcome struct {
 	Offline bool // see events.Counts
 }
 
-// Going is a run in progress.
-type Going struct {
+// ActiveRun is a run in progress.
+type ActiveRun struct {
 	run   Run
 	r     *record.Recorder
 	bus   *events.Bus
@@ -95,9 +95,9 @@ func Write(dir string, run Run) (string, error) {
 }
 
 // Begin starts the record of a run in progress, which is then written task by task.
-func Begin(dir string, run Run) (*Going, error) {
+func Begin(dir string, run Run) (*ActiveRun, error) {
 	defaults(&run)
-	g := &Going{run: run, stats: events.NewStats(), gone: map[string]bool{}}
+	g := &ActiveRun{run: run, stats: events.NewStats(), gone: map[string]bool{}}
 	g.r = record.New(record.Run{
 		ID: run.ID, Begun: run.Begun, Command: cmp.Or(run.Command, "playbook"), Args: []string{run.Playbook}, User: run.Who, Machine: run.Machine, Dir: run.Directory,
 		Release: "sample", Job: run.Job, Request: run.Request, Variant: run.Variant, Controller: run.Key,
@@ -184,12 +184,12 @@ func defaults(run *Run) {
 }
 
 // task makes the next task.
-func (g *Going) task(name, action, path string) *events.Task {
+func (g *ActiveRun) task(name, action, path string) *events.Task {
 	g.next++
 	return &events.Task{ID: uint64(g.next), Name: name, Action: action, Path: path, Check: g.run.Check}
 }
 
-func (g *Going) gather(name, action string, facts func(host string) *value.Dict) {
+func (g *ActiveRun) gather(name, action string, facts func(host string) *value.Dict) {
 	t := g.task(name, action, g.run.Playbook+":1")
 	g.bus.Event(events.TaskStart{Task: t})
 	for _, h := range g.run.Hosts {
@@ -201,7 +201,7 @@ func (g *Going) gather(name, action string, facts func(host string) *value.Dict)
 }
 
 // Step runs the next task on all hosts; it returns false after the last one.
-func (g *Going) Step() bool {
+func (g *ActiveRun) Step() bool {
 	if len(g.run.Tasks) == 0 {
 		return false
 	}
@@ -236,7 +236,7 @@ func (g *Going) Step() bool {
 	return true
 }
 
-func (g *Going) outcome(host string, o Outcome, took time.Duration) *events.Outcome {
+func (g *ActiveRun) outcome(host string, o Outcome, took time.Duration) *events.Outcome {
 	v := value.DictOf("changed", o.Is == record.Changed)
 	if o.Message != "" {
 		v.Set("msg", o.Message)
@@ -271,13 +271,13 @@ func (g *Going) outcome(host string, o Outcome, took time.Duration) *events.Outc
 }
 
 // ID is the name of the run.
-func (g *Going) ID() string { return g.r.ID() }
+func (g *ActiveRun) ID() string { return g.r.ID() }
 
 // Line adds a line to the record.
-func (g *Going) Line(l record.Line) { g.r.Line(l) }
+func (g *ActiveRun) Line(l record.Line) { g.r.Line(l) }
 
 // End ends the run.
-func (g *Going) End() error {
+func (g *ActiveRun) End() error {
 	if g.run.Files != nil {
 		g.r.Line(&record.Files{Files: g.run.Files, Inputs: g.run.Inputs})
 	}
@@ -297,7 +297,7 @@ func (g *Going) End() error {
 }
 
 // Break stops writing as if the process had died, so the record is incomplete.
-func (g *Going) Break(dir string) error {
+func (g *ActiveRun) Break(dir string) error {
 	path := record.Dir(dir).Path(g.r.ID())
 	if err := g.End(); err != nil {
 		return err
