@@ -6,9 +6,9 @@ import (
 	"volant/internal/py/value"
 )
 
-// TestDiffOfContent expects the diff of content to name the destination. If the content is an empty
+// TestContentDiffNamesDestination expects the diff of content to name the destination. If the content is an empty
 // list, it names the temporary file, as in ansible-core.
-func TestDiffOfContent(t *testing.T) {
+func TestContentDiffNamesDestination(t *testing.T) {
 	for _, tt := range []struct {
 		content any
 		want    string

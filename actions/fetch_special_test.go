@@ -8,8 +8,8 @@ import (
 	"testing"
 )
 
-// TestFetchIntoPipe expects fetch to write to a pipe without replacing it.
-func TestFetchIntoPipe(t *testing.T) {
+// TestFetchKeepsPipe expects fetch to write to a pipe without replacing it.
+func TestFetchKeepsPipe(t *testing.T) {
 	dir := t.TempDir()
 	path := filepath.Join(dir, "pipe")
 	if err := syscall.Mkfifo(path, 0o600); err != nil {

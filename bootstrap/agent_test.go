@@ -10,9 +10,9 @@ import (
 	"volant/internal/shellscript"
 )
 
-// TestNamedHomeOnly: a login with VOLANT_AGENT_HOME must not find, and then uninstall, the
+// TestOnlyNamedHomeIsUsed: a login with VOLANT_AGENT_HOME must not find, and then uninstall, the
 // agent of another home.
-func TestNamedHomeOnly(t *testing.T) {
+func TestOnlyNamedHomeIsUsed(t *testing.T) {
 	home := t.TempDir()
 	installed := filepath.Join(home, ".local/share/volant-agent")
 	if err := os.MkdirAll(filepath.Join(installed, "bin"), 0o700); err != nil {

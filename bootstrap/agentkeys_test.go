@@ -34,9 +34,9 @@ func (b *boundAgent) SignWithFlags(key ssh.PublicKey, data []byte, flags agent.S
 	return b.ExtendedAgent.SignWithFlags(key, data, flags)
 }
 
-// TestAgentKeys expects keys of an ssh-agent to log in wherever they do with ssh. If a key cannot
+// TestAgentKeysLogInAsWithSSH expects keys of an ssh-agent to log in wherever they do with ssh. If a key cannot
 // sign, the others are tried.
-func TestAgentKeys(t *testing.T) {
+func TestAgentKeysLogInAsWithSSH(t *testing.T) {
 	testneed.Programs(t, "ssh")
 	dir := t.TempDir()
 	file, locked := filepath.Join(dir, "key"), filepath.Join(dir, "locked")

@@ -441,9 +441,9 @@ func relay(port string) int {
 	return 0
 }
 
-// TestProxyCommand: the user's shell runs the rest of the line, including quotes, and its output is
+// TestProxyCommandRunsInShell: the user's shell runs the rest of the line, including quotes, and its output is
 // in the error message.
-func TestProxyCommand(t *testing.T) {
+func TestProxyCommandRunsInShell(t *testing.T) {
 	key := filepath.Join(t.TempDir(), "key")
 	writeKey(t, key, "")
 	s := serveLogins(t, signerOf(t, key).PublicKey(), "ED", nil)

@@ -85,9 +85,9 @@ func newKey(t *testing.T) ed25519.PrivateKey {
 	return k
 }
 
-// TestManyAgentKeys: the agent's keys are tried in its order, and a key that is
+// TestAgentKeysAreTriedInOrder: the agent's keys are tried in its order, and a key that is
 // given in a variable is the only one.
-func TestManyAgentKeys(t *testing.T) {
+func TestAgentKeysAreTriedInOrder(t *testing.T) {
 	var keys []any
 	for range 12 {
 		keys = append(keys, newKey(t))
@@ -198,8 +198,8 @@ func TestLongTemporaryDirectory(t *testing.T) {
 	}
 }
 
-// TestPIN: a smart card's PIN is never sent to a host.
-func TestPIN(t *testing.T) {
+// TestPINIsNotSentToHost: a smart card's PIN is never sent to a host.
+func TestPINIsNotSentToHost(t *testing.T) {
 	s := serveLogins(t, nil, "ED", nil)
 	for _, way := range []string{SSHAuto, SSHNative} {
 		o := forServer(t, s, "")
@@ -227,9 +227,9 @@ func TestPIN(t *testing.T) {
 	}
 }
 
-// TestOtherKeys: a key that only the ssh program can use is left to it, after those that the
+// TestUnsupportedKeysUseSSH: a key that only the ssh program can use is left to it, after those that the
 // built-in client supports.
-func TestOtherKeys(t *testing.T) {
+func TestUnsupportedKeysUseSSH(t *testing.T) {
 	dir := t.TempDir()
 	plain, fido := filepath.Join(dir, "id_ed25519"), filepath.Join(dir, "id_ed25519_sk")
 	writeKey(t, plain, "")
@@ -264,8 +264,8 @@ func TestOtherKeys(t *testing.T) {
 	}
 }
 
-// TestHardenedServer: algorithms that the built-in client lacks are left to the ssh program.
-func TestHardenedServer(t *testing.T) {
+// TestHardenedServerUsesSSH: algorithms that the built-in client lacks are left to the ssh program.
+func TestHardenedServerUsesSSH(t *testing.T) {
 	r := &route{s: &settings{}}
 	if r.better(fmt.Errorf("x: %w", &ssh.AlgorithmNegotiationError{})) == "" || r.better(errors.New("x")) != "" || r.better(nil) != "" {
 		t.Error("only a missing algorithm is a reason to ask the ssh program")

@@ -8,8 +8,8 @@ import (
 	"testing"
 )
 
-// TestUploadByZstd: the agent arrives whole, and one that is damaged in any way is not installed.
-func TestUploadByZstd(t *testing.T) {
+// TestZstdUploadIsVerified: the agent arrives whole, and one that is damaged in any way is not installed.
+func TestZstdUploadIsVerified(t *testing.T) {
 	if _, err := exec.LookPath("zstd"); err != nil {
 		t.Skip("needs the zstd program")
 	}

@@ -19,8 +19,8 @@ func (a fixedAgent) Open(string) (Binary, error) {
 	return Binary{Gzip: z, Size: d.Size, SHA256: d.SHA256}, err
 }
 
-// TestLastingReasons runs the probe in a local shell. A host that gets no agent keeps no files.
-func TestLastingReasons(t *testing.T) {
+// TestLastingFailureLeavesNoFiles runs the probe in a local shell. A host that gets no agent keeps no files.
+func TestLastingFailureLeavesNoFiles(t *testing.T) {
 	const shell = "#!/bin/sh\n"
 	for name, tc := range map[string]struct {
 		agent    fixedAgent

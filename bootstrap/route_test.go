@@ -9,8 +9,8 @@ import (
 	"golang.org/x/crypto/ssh"
 )
 
-// TestCiphers: the order in ssh_config applies, and by default the fastest cipher comes first.
-func TestCiphers(t *testing.T) {
+// TestCiphersFollowConfig: the order in ssh_config applies, and by default the fastest cipher comes first.
+func TestCiphersFollowConfig(t *testing.T) {
 	shared := new(Shared)
 	for _, tc := range []struct{ host, args, want string }{
 		{"a", "", ssh.CipherAES128GCM},

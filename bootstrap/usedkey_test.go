@@ -60,7 +60,7 @@ func TestLoginKey(t *testing.T) {
 	}
 }
 
-func TestSaidKey(t *testing.T) {
+func TestFingerprintIsReadFromSSHOutput(t *testing.T) {
 	const accepts = "debug1: Server accepts key: /home/me/.ssh/id ED25519 SHA256:abc+/1 explicit\r\n"
 	for name, c := range map[string]struct{ said, want string }{
 		"a key":                       {accepts + "Authenticated to h ([127.0.0.1]:22) using \"publickey\".\r\n", "SHA256:abc+/1"},

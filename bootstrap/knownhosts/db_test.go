@@ -20,8 +20,8 @@ func key(t *testing.T, n byte) ssh.PublicKey {
 	return k
 }
 
-// TestAdd: added keys are found at once with their location, as are keys that other programs write.
-func TestAdd(t *testing.T) {
+// TestAddedKeysAreFound: added keys are found at once with their location, as are keys that other programs write.
+func TestAddedKeysAreFound(t *testing.T) {
 	file := filepath.Join(t.TempDir(), "dir", "known_hosts")
 	var d DB
 	files := []string{file}

@@ -214,9 +214,9 @@ func TestRestartSSHD(t *testing.T) {
 	}, func(out string, code int) { l.Want(out, code, 0, "failed=0", "unreachable=0") })
 }
 
-// TestResume: a run whose controller was killed resumes where it stopped, and nothing runs twice.
+// TestResumeRepeatsNoTask: a run whose controller was killed resumes where it stopped, and nothing runs twice.
 // Changes since then are reported, as is a run that has already ended.
-func TestResume(t *testing.T) {
+func TestResumeRepeatsNoTask(t *testing.T) {
 	l := harness.NewLab(t, "process", "2")
 	ran, killed := filepath.Join(l.Home, "ran"), filepath.Join(l.Home, "killed")
 	site := l.File("site.yml", `

@@ -29,9 +29,9 @@ func serve(t *testing.T, settings string) *Site {
 	return s
 }
 
-// TestApproved goes from an empty server to a run that a second person approved, on the
+// TestApprovedJobRuns goes from an empty server to a run that a second person approved, on the
 // payment hosts alone.
-func TestApproved(t *testing.T) {
+func TestApprovedJobRuns(t *testing.T) {
 	if os.Getenv("VOLANT_BIN") == "" {
 		t.Skip("VOLANT_BIN names no directory with volant")
 	}

@@ -8,7 +8,7 @@ import (
 )
 
 // A rewrite removes something from the output of TestDiff's two sides before they are compared.
-// Each one makes the comparison blind to what it matches, so TestRewrites requires all fields.
+// Each one makes the comparison blind to what it matches, so TestRewritesHideOnlyTheirExamples requires all fields.
 type rewrite struct {
 	why   string
 	apply func(string) string
@@ -323,7 +323,7 @@ func normalText(s string) string { return rewritten(s, textRewrites) }
 
 func normalPrinted(s string) string { return normalText(rewritten(s, printedRewrites)) }
 
-func TestRewrites(t *testing.T) {
+func TestRewritesHideOnlyTheirExamples(t *testing.T) {
 	for i, r := range slices.Concat(printedRewrites, textRewrites, []rewrite{passwordRewrite}) {
 		if r.why == "" || r.same[0] == r.same[1] {
 			t.Errorf("rewrite %d: want a reason and an example of two different texts", i)

@@ -16,9 +16,9 @@ import (
 // volatileTimes matches values that differ between runs.
 var volatileTimes = regexp.MustCompile(`"(delta|end|start)": "[^"]*"`)
 
-// TestElsewhere: one run has hosts with an agent and hosts that use a connection plugin of
+// TestConnectionPluginsMatchCore: one run has hosts with an agent and hosts that use a connection plugin of
 // ansible-core or of the project. The output for the latter matches ansible-core's.
-func TestElsewhere(t *testing.T) {
+func TestConnectionPluginsMatchCore(t *testing.T) {
 	core := harness.Reference(t)
 	l := harness.NewLab(t, "process", "1")
 	project := filepath.Join(l.Home, "project")
@@ -53,9 +53,9 @@ func TestElsewhere(t *testing.T) {
 	l.Want(out, code, 0, "changed: [h1]", "changed: [sw1]", "changed: [box]")
 }
 
-// TestAgentless: a host with volant_agent=none is reached by ansible-core's ssh plugin. Its
+// TestAgentlessHostUsesSSHPlugin: a host with volant_agent=none is reached by ansible-core's ssh plugin. Its
 // tasks find encrypted files of their role, and its answers are untrusted.
-func TestAgentless(t *testing.T) {
+func TestAgentlessHostUsesSSHPlugin(t *testing.T) {
 	testneed.Programs(t, "ssh")
 	l := harness.NewLab(t, "process", "1")
 	l.File("ansible.cfg", "[defaults]\nvault_password_file = "+l.File("password", "of-the-vault")+"\n[ssh_connection]\nssh_args = -o ControlMaster=no\nusetty = false\ntransfer_method = piped\n")

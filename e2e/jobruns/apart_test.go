@@ -63,10 +63,10 @@ func shareProgram(t *testing.T) {
 	t.Setenv("VOLANT_BIN", dir)
 }
 
-// TestApart: a job of one project tries to read what belongs to the server and to another
+// TestProjectsAreIsolated: a job of one project tries to read what belongs to the server and to another
 // project, whose job runs meanwhile. Its own secrets work, and so does all that the server does
 // with its runs.
-func TestApart(t *testing.T) {
+func TestProjectsAreIsolated(t *testing.T) {
 	if !inPrivateEtc(t) {
 		return
 	}

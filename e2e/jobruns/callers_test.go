@@ -20,9 +20,9 @@ import (
 	"volant/internal/keyfile"
 )
 
-// TestCatchUp expects a job to run automatically when an outbound agent that was offline
+// TestReturningHostCatchesUp expects a job to run automatically when an outbound agent that was offline
 // reconnects. The job's transfer limit applies through the relay.
-func TestCatchUp(t *testing.T) {
+func TestReturningHostCatchesUp(t *testing.T) {
 	t.Run("unassigned", func(t *testing.T) { catchUp(t, "", "enrolled.yml") })
 	t.Run("assigned", func(t *testing.T) { catchUp(t, "infra", "enrolled.d/infra.yml") })
 }

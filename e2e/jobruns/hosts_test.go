@@ -58,8 +58,8 @@ func (f *fixture) remoteCommand() func(args ...string) *exec.Cmd {
 	}
 }
 
-// TestCommands runs ad hoc commands on the server: only on the project's hosts, and with literal arguments.
-func TestCommands(t *testing.T) {
+// TestAdHocStaysInProject runs ad hoc commands on the server: only on the project's hosts, and with literal arguments.
+func TestAdHocStaysInProject(t *testing.T) {
 	f := newFixture(t)
 	f.write(fleetFiles)
 	remoteCommand := f.remoteCommand()
@@ -111,9 +111,9 @@ func TestCommands(t *testing.T) {
 	}
 }
 
-// TestAgain repeats a run on its failed hosts, and on selected ones. It shows a preview first, and
+// TestRerunStaysInLimit repeats a run on its failed hosts, and on selected ones. It shows a preview first, and
 // stays within the job's limit.
-func TestAgain(t *testing.T) {
+func TestRerunStaysInLimit(t *testing.T) {
 	f := newFixture(t)
 	f.write(fleetFiles)
 	at, _ := f.post("ana", "/jobs/infra/fleet", url.Values{"what": {"run"}})
@@ -171,9 +171,9 @@ func (f *fixture) api(who, path string, body any) (at, text string) {
 	return fmt.Sprintf("/requests/%d", asked.Request), text
 }
 
-// TestStopped: after a run was cancelled, the terminal and the page say which hosts have
+// TestCancelListsStoppedHosts: after a run was cancelled, the terminal and the page say which hosts have
 // stopped.
-func TestStopped(t *testing.T) {
+func TestCancelListsStoppedHosts(t *testing.T) {
 	f := newFixture(t)
 	f.write(fleetFiles)
 	cmd := f.remoteCommand()("playbook", "infra/linger")
@@ -193,9 +193,9 @@ func TestStopped(t *testing.T) {
 	f.until("/requests/1", "All hosts have stopped.")
 }
 
-// TestTenThousand repeats a run on every second of ten thousand hosts. The address of the
+// TestRerunSelectsAmong10000 repeats a run on every second of ten thousand hosts. The address of the
 // preview names them.
-func TestTenThousand(t *testing.T) {
+func TestRerunSelectsAmong10000(t *testing.T) {
 	f := newFixture(t)
 	hosts := "[web]\n"
 	for i := range 10_001 {

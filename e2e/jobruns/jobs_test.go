@@ -221,9 +221,9 @@ func TestRun(t *testing.T) {
 	}
 }
 
-// TestOutlives restarts the server under a run, which goes on, is found again and can be
+// TestRunOutlivesServer restarts the server under a run, which goes on, is found again and can be
 // cancelled.
-func TestOutlives(t *testing.T) {
+func TestRunOutlivesServer(t *testing.T) {
 	f := newFixture(t)
 	at, _ := f.post("ana", "/jobs/infra/slow", url.Values{"what": {"run"}})
 	run := f.during(at, "Take a while")
@@ -239,8 +239,8 @@ func TestOutlives(t *testing.T) {
 	f.until(at, "interrupted")
 }
 
-// TestOn runs a job on the server from the command line, which shows the output as for a local run.
-func TestOn(t *testing.T) {
+// TestOnShowsRemoteRun runs a job on the server from the command line, which shows the output as for a local run.
+func TestOnShowsRemoteRun(t *testing.T) {
 	f := newFixture(t)
 	_, body := f.post("ana", "/account/tokens", url.Values{"name": {"laptop"}, "scope": {"admin"}, "days": {"1"}})
 	token := regexp.MustCompile(`volant_[A-Z2-7]{33}`).FindString(body)
@@ -280,8 +280,8 @@ func TestOn(t *testing.T) {
 	f.await("/jobs", "no running job", func(_, body string) bool { return !strings.Contains(body, "state going") })
 }
 
-// TestPause expects a pause to hold requests that have not started.
-func TestPause(t *testing.T) {
+// TestPauseHoldsRequests expects a pause to hold requests that have not started.
+func TestPauseHoldsRequests(t *testing.T) {
 	f := newFixture(t)
 	if _, body := f.post("ana", "/pause", url.Values{"hold": {"yes"}, "reason": {"the network is being mended"}}); !strings.Contains(body, "ana paused all runs") {
 		t.Errorf("paused:\n%s", body)
@@ -302,8 +302,8 @@ func TestPause(t *testing.T) {
 	}
 }
 
-// TestSecondPerson: the requester of a run cannot approve it.
-func TestSecondPerson(t *testing.T) {
+// TestRequesterCannotApprove: the requester of a run cannot approve it.
+func TestRequesterCannotApprove(t *testing.T) {
 	f := newFixture(t)
 	_, body := f.post("ana", "/access/invitations", url.Values{"name": {"ben"}, "role": {"operator"}})
 	link := harness.ServerInvitation(body)
@@ -341,8 +341,8 @@ func TestRemoved(t *testing.T) {
 	f.says(at, "ben no longer has access to this server")
 }
 
-// TestWindows: outside its windows a job changes nothing, unless an administrator gives a reason.
-func TestWindows(t *testing.T) {
+// TestJobObeysWindows: outside its windows a job changes nothing, unless an administrator gives a reason.
+func TestJobObeysWindows(t *testing.T) {
 	f := newFixture(t)
 	if _, body := f.post("ana", "/jobs/infra/closed", url.Values{"what": {"run"}}); !strings.Contains(body, "outside its maintenance windows and cannot change hosts") {
 		t.Errorf("outside the window:\n%s", body)

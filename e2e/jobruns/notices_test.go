@@ -14,9 +14,9 @@ import (
 	"volant/controller/server/settings"
 )
 
-// TestNotices: a webhook is notified when a job fails and when it recovers, but not when it is
+// TestWebhookReportsFailures: a webhook is notified when a job fails and when it recovers, but not when it is
 // canceled. A timeout counts as a failure.
-func TestNotices(t *testing.T) {
+func TestWebhookReportsFailures(t *testing.T) {
 	got := make(chan string, 10)
 	hook := httptest.NewServer(http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) {
 		body, _ := io.ReadAll(r.Body) // the test says what came

@@ -36,9 +36,9 @@ func idle(t *testing.T) bool {
 
 var taskBegan = regexp.MustCompile(`"r\.stdout": "(\d+)"`)
 
-// TestQuick measures how long a run waits for the server. On a busy machine it only logs the
+// TestRunsStartPromptly measures how long a run waits for the server. On a busy machine it only logs the
 // figures. VOLANT_HOSTS may name an inventory of other hosts with the same clock.
-func TestQuick(t *testing.T) {
+func TestRunsStartPromptly(t *testing.T) {
 	f := newFixture(t)
 	hosts := "web1 ansible_connection=local\n"
 	if path := os.Getenv("VOLANT_HOSTS"); path != "" {

@@ -21,9 +21,9 @@ func needsCore(t *testing.T) {
 	}
 }
 
-// TestRequirements: a role from git, a collection and a Python package are installed once, before a
+// TestRequirementsInstallOnce: a role from git, a collection and a Python package are installed once, before a
 // job runs. An unavailable requirement is reported.
-func TestRequirements(t *testing.T) {
+func TestRequirementsInstallOnce(t *testing.T) {
 	needsCore(t)
 	f := newFixture(t)
 	elsewhere := t.TempDir()

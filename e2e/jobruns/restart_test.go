@@ -39,9 +39,9 @@ func builds(t *testing.T) (program, next string) {
 	return program, next
 }
 
-// TestKilled kills, restarts and upgrades the server during many runs. No run is interrupted or
+// TestRunsSurviveServerKill kills, restarts and upgrades the server during many runs. No run is interrupted or
 // starts twice, and every record is complete.
-func TestKilled(t *testing.T) {
+func TestRunsSurviveServerKill(t *testing.T) {
 	if os.Getenv("VOLANT_BIN") == "" {
 		t.Skip("VOLANT_BIN names no directory with volant")
 	}

@@ -5,8 +5,8 @@ import (
 	"testing"
 )
 
-// TestRetry: a single server runs a job with retry again when its process was killed.
-func TestRetry(t *testing.T) {
+// TestKilledRunIsRetried: a single server runs a job with retry again when its process was killed.
+func TestKilledRunIsRetried(t *testing.T) {
 	f := newFixture(t)
 	f.write(map[string]string{
 		"volant.yml": "jobs: {site: {playbook: dies.yml, inventory: hosts, retry: true}}\n",

@@ -139,10 +139,10 @@ func holds(t *testing.T, dir string, texts ...string) {
 	}
 }
 
-// TestSecrets gives a run secrets from each source: a key for logins, a password of the vault
+// TestSecretsDoNotLeak gives a run secrets from each source: a key for logins, a password of the vault
 // and variables. They are in no file, argument, environment or record; only the server's own
 // environment has the one that was put there.
-func TestSecrets(t *testing.T) {
+func TestSecretsDoNotLeak(t *testing.T) {
 	testneed.Programs(t, "ssh")
 	f := bareFixture(t)
 	f.database = "" // the test works with the files of the data directory

@@ -17,10 +17,10 @@ import (
 	"volant/internal/freeport"
 )
 
-// TestEarlierHome: an agent that takes over the home of an earlier release keeps its key, its port
+// TestUpgradeKeepsAgentIdentity: an agent that takes over the home of an earlier release keeps its key, its port
 // and the controllers it served. The files are those that an agent of 0.1.0 left; the machine,
 // port, controller and times are replaced with current ones.
-func TestEarlierHome(t *testing.T) {
+func TestUpgradeKeepsAgentIdentity(t *testing.T) {
 	p := startProcess(t)
 	const from = "../../hostagent/home/testdata/home-1"
 	if err := os.CopyFS(p.home, os.DirFS(from)); err != nil {

@@ -18,9 +18,9 @@ import (
 	"volant/internal/testkit/testwait"
 )
 
-// TestPooledGoodbye: a large run that closes its pooled links together with Goodbye still ends
+// TestPooledGoodbyeEndsSessions: a large run that closes its pooled links together with Goodbye still ends
 // the session on every agent.
-func TestPooledGoodbye(t *testing.T) {
+func TestPooledGoodbyeEndsSessions(t *testing.T) {
 	const hosts = 100 // the smallest large fleet
 	var handshakes atomic.Int32
 	dir, state := t.TempDir(), t.TempDir()

@@ -15,7 +15,7 @@ import (
 // quick shortens the timeouts, so that a test soon detects a lost link.
 func quick(c *fleet.Config) { c.Silence, c.Reconnect = 500*time.Millisecond, 40*time.Second }
 
-func TestLinkCut(t *testing.T) {
+func TestCutLinkRunsTaskOnce(t *testing.T) {
 	r := new(scripted)
 	s := startSim(t, sim.Options{Agents: 1, Runner: r})
 	rel := newRelay(t, s.Agents[0].Addr)
@@ -54,9 +54,9 @@ func TestLinkCut(t *testing.T) {
 	})
 }
 
-// TestStray: a packet that was in flight when the link was cut does not count as an answer, and
+// TestStrayPacketIsNoAnswer: a packet that was in flight when the link was cut does not count as an answer, and
 // does not delay detecting the cut.
-func TestStray(t *testing.T) {
+func TestStrayPacketIsNoAnswer(t *testing.T) {
 	s := startSim(t, sim.Options{Agents: 1, Runner: new(scripted)})
 	rel := newRelay(t, s.Agents[0].Addr)
 	ssh := sshTo{agent: func() (ed25519.PublicKey, string) { return s.Agents[0].Key, rel.addr() }}

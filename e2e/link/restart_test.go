@@ -21,7 +21,7 @@ import (
 	"volant/stage"
 )
 
-func TestAgentKilled(t *testing.T) {
+func TestKilledAgentIsRestarted(t *testing.T) {
 	p := startProcess(t)
 	l, calls := p.linkTo()
 	first := p.last()
@@ -131,7 +131,7 @@ func TestAgentStaysAlive(t *testing.T) {
 	})
 }
 
-func TestEnrolAtOnce(t *testing.T) {
+func TestEnrollmentsShareOneAgent(t *testing.T) {
 	p := startProcess(t)
 	var wg sync.WaitGroup
 	replies := make([]enrol.Reply, 4)
@@ -157,7 +157,7 @@ func TestEnrolAtOnce(t *testing.T) {
 	}
 }
 
-func TestDamagedJournal(t *testing.T) {
+func TestDamagedJournalLosesTask(t *testing.T) {
 	p := startProcess(t)
 	l, _ := p.linkTo()
 	q := onceAsleep(task("sleep", "ms", int64(120000)), func() {

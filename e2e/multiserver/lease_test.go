@@ -35,9 +35,9 @@ func (n *Node) stoppedItself(q Request) {
 	}
 }
 
-// TestCutOff: a server that is cut off cannot know that it was replaced. The agent stops its run
+// TestCutOffRunIsStopped: a server that is cut off cannot know that it was replaced. The agent stops its run
 // when the retry arrives.
-func TestCutOff(t *testing.T) {
+func TestCutOffRunIsStopped(t *testing.T) {
 	t.Parallel()
 	s := NewSite(t, 1, retried)
 	a := s.Add()

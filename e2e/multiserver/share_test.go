@@ -17,8 +17,8 @@ import (
 	"volant/internal/testkit/testwait"
 )
 
-// TestShare uses two servers as one, and then revokes the first one's access. Only the first ever logs in.
-func TestShare(t *testing.T) {
+// TestServersShareAccess uses two servers as one, and then revokes the first one's access. Only the first ever logs in.
+func TestServersShareAccess(t *testing.T) {
 	t.Parallel()
 	s := NewSite(t, 1, "  site: {retry: true}\n  laptops: {inventory: volant.enrolled}\n  secret: {prompts: {pause: {type: secret}}}\n")
 	a := s.Add()

@@ -31,7 +31,7 @@ func planConf(s *site) {
 	s.plan(confPlay, "-e port=80")
 }
 
-func TestApply(t *testing.T) {
+func TestPlanAppliesOnlyOnce(t *testing.T) {
 	s := localSite(t)
 	planConf(s)
 	s.put("h2/same", "edited\n")

@@ -61,8 +61,8 @@ func TestDemoPlaybook(t *testing.T) {
 	}
 }
 
-// TestVersions: every binary prints its version.
-func TestVersions(t *testing.T) {
+// TestProgramsPrintVersion: every binary prints its version.
+func TestProgramsPrintVersion(t *testing.T) {
 	bin, err := harness.Binaries()
 	if err != nil {
 		t.Fatal(err)

@@ -158,8 +158,8 @@ func (s *site) ask(key ed25519.PublicKey) (net.Conn, error) {
 	return c, err
 }
 
-// TestCall: an agent enrolls with a token, gets a unique name, and is reachable through the relay.
-func TestCall(t *testing.T) {
+// TestAgentEnrollsWithToken: an agent enrolls with a token, gets a unique name, and is reachable through the relay.
+func TestAgentEnrollsWithToken(t *testing.T) {
 	s := newSite(t)
 	token := s.token(2)
 	a, b := identity(t), identity(t)
@@ -220,8 +220,8 @@ func TestWithoutUDP(t *testing.T) {
 	}
 }
 
-// TestRemove: a removed host is disconnected, and cannot enroll again with its token.
-func TestRemove(t *testing.T) {
+// TestRemovedHostIsRefused: a removed host is disconnected, and cannot enroll again with its token.
+func TestRemovedHostIsRefused(t *testing.T) {
 	s := newSite(t)
 	id := identity(t)
 	h := s.caller(id, "web", s.token(10))
@@ -239,8 +239,8 @@ func TestRemove(t *testing.T) {
 	}
 }
 
-// TestRevoked: a host that has revoked its controller no longer connects to the server.
-func TestRevoked(t *testing.T) {
+// TestRevokedServerIsNotCalled: a host that has revoked its controller no longer connects to the server.
+func TestRevokedServerIsNotCalled(t *testing.T) {
 	s := newSite(t)
 	id := identity(t)
 	h := s.caller(id, "web", s.token(1))
@@ -365,8 +365,8 @@ func TestLyingRelayOnStreams(t *testing.T) {
 	}
 }
 
-// TestManyLinks: one run has more links through a local socket than it could have sockets.
-func TestManyLinks(t *testing.T) {
+// TestLinksExceedSocketLimit: one run has more links through a local socket than it could have sockets.
+func TestLinksExceedSocketLimit(t *testing.T) {
 	const agents, each = 20, 250
 	s := newSite(t)
 	token := s.token(agents)

@@ -43,7 +43,7 @@ const owner = "ana"
 
 var users = []string{"ben", "cy", "dan"}
 
-func TestSequences(t *testing.T) {
+func TestSequencesMatchModel(t *testing.T) {
 	if os.Getenv("VOLANT_BIN") == "" {
 		t.Skip("VOLANT_BIN names no directory with volant")
 	}

@@ -12,9 +12,9 @@ import (
 	"volant/internal/testkit/testwait"
 )
 
-// TestAccessLost: a controller that can no longer log in over SSH can no longer use the agent. A
+// TestAccessEndsWithLogin: a controller that can no longer log in over SSH can no longer use the agent. A
 // change to another controller's key causes no new login.
-func TestAccessLost(t *testing.T) {
+func TestAccessEndsWithLogin(t *testing.T) {
 	l := harness.NewLab(t, "process", "1")
 	l.Env = append(l.Env, "VOLANT_RECONNECT=3")
 	mine, err := os.ReadFile(filepath.Join(l.Dir, "keys", "id.pub"))

@@ -33,8 +33,8 @@ func wantOnHost(l *harness.Lab, host, command, want string) {
 	}
 }
 
-// TestFallback checks that hosts without an agent run each task once, with one warning, and that the choice is remembered and expires.
-func TestFallback(t *testing.T) {
+// TestFallbackRunsTasksOnce checks that hosts without an agent run each task once, with one warning, and that the choice is remembered and expires.
+func TestFallbackRunsTasksOnce(t *testing.T) {
 	t.Parallel()
 	l := foreignLab(t, "3", "h2", "h3")
 	const site = "- {hosts: all, gather_facts: false, strategy: free, tasks: [{raw: 'echo {{ item }} >> ~/ran', loop: [a, b]}]}\n"

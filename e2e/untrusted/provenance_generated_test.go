@@ -60,8 +60,8 @@ func (j *pathGenerator) step(expr, other string) string {
 	return out
 }
 
-// TestMadeUpJourneys is TestWhoNamedIt for generated paths.
-func TestMadeUpJourneys(t *testing.T) {
+// TestGeneratedPathsKeepOrigin is TestWhoNamedIt for generated paths.
+func TestGeneratedPathsKeepOrigin(t *testing.T) {
 	var secret, seen string
 	l, _ := newEvil(t, func(tk *hostile.Talk) error {
 		return tk.Result("changed", false, "rc", 0, "stdout", secret, "other", seen)

@@ -11,8 +11,8 @@ import (
 	"volant/internal/testkit/testwait"
 )
 
-// TestResumedTrust: a resumed run reads and refuses the same controller files as the original run would.
-func TestResumedTrust(t *testing.T) {
+// TestResumeKeepsTrust: a resumed run reads and refuses the same controller files as the original run would.
+func TestResumeKeepsTrust(t *testing.T) {
 	l := harness.NewLab(t, "process", "1")
 	own, secret := l.File("own.txt", "PLAIN\n"), l.File("secret.txt", "SECRET\n")
 	waits, goOn := filepath.Join(l.Home, "waits"), filepath.Join(l.Home, "go")

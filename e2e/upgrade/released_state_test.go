@@ -20,8 +20,8 @@ var releasedCommits = []struct{ commit, fixtures, tasksDone string }{
 	{"a5dd2967", "testdata/released-a5dd2967", "4"},
 }
 
-// TestReleased: data of a released version can be opened, and its options and metrics still exist.
-func TestReleased(t *testing.T) {
+// TestReleasedStateOpens: data of a released version can be opened, and its options and metrics still exist.
+func TestReleasedStateOpens(t *testing.T) {
 	l := harness.NewLab(t, "process", "1")
 	file := filepath.Join(l.Home, "run.prom")
 	out, code := l.Playbook("- hosts: all\n  tasks:\n    - copy: {content: x, dest: ./x}\n", "--metrics-file", file)

@@ -37,8 +37,8 @@ func holds(t *testing.T, path, text string, mode fs.FileMode) {
 	}
 }
 
-// TestRegular: only the content of an existing file changes, and links stay links.
-func TestRegular(t *testing.T) {
+// TestOnlyContentChanges: only the content of an existing file changes, and links stay links.
+func TestOnlyContentChanges(t *testing.T) {
 	defer syscall.Umask(syscall.Umask(0o027))
 	dir := t.TempDir()
 	t.Chdir(dir)
@@ -103,8 +103,8 @@ func link(t *testing.T, to, path string) {
 	}
 }
 
-// TestPipe: a named pipe is written to, and checking it first does not end its reader.
-func TestPipe(t *testing.T) {
+// TestPipeIsWrittenTo: a named pipe is written to, and checking it first does not end its reader.
+func TestPipeIsWrittenTo(t *testing.T) {
 	path := filepath.Join(t.TempDir(), "pipe")
 	if err := syscall.Mkfifo(path, 0o600); err != nil {
 		t.Fatal(err)
@@ -131,8 +131,8 @@ func TestPipe(t *testing.T) {
 	}
 }
 
-// TestDevices: devices are not replaced, and a full one is an error.
-func TestDevices(t *testing.T) {
+// TestDevicesAreNotReplaced: devices are not replaced, and a full one is an error.
+func TestDevicesAreNotReplaced(t *testing.T) {
 	dir := t.TempDir()
 	link(t, "/dev/null", filepath.Join(dir, "null"))
 	for _, path := range []string{"/dev/null", filepath.Join(dir, "null")} {
@@ -148,8 +148,8 @@ func TestDevices(t *testing.T) {
 	}
 }
 
-// TestDescriptor: writing to /dev/fd/N continues at the descriptor's offset, also for a regular file.
-func TestDescriptor(t *testing.T) {
+// TestDescriptorKeepsOffset: writing to /dev/fd/N continues at the descriptor's offset, also for a regular file.
+func TestDescriptorKeepsOffset(t *testing.T) {
 	f, err := os.Create(filepath.Join(t.TempDir(), "out"))
 	if err != nil {
 		t.Fatal(err)
@@ -193,8 +193,8 @@ func umask() fs.FileMode {
 	return fs.FileMode(m)
 }
 
-// TestRefused: errors name the path as it was given.
-func TestRefused(t *testing.T) {
+// TestErrorsNameGivenPath: errors name the path as it was given.
+func TestErrorsNameGivenPath(t *testing.T) {
 	dir := t.TempDir()
 	t.Chdir(dir)
 	link(t, "loop", "loop")
@@ -210,8 +210,8 @@ func TestRefused(t *testing.T) {
 	}
 }
 
-// TestFill: an incomplete write leaves the previous file.
-func TestFill(t *testing.T) {
+// TestFailedFillKeepsOldFile: an incomplete write leaves the previous file.
+func TestFailedFillKeepsOldFile(t *testing.T) {
 	path := filepath.Join(t.TempDir(), "backup")
 	put(t, path, "old", 0o644)
 	broken := errors.New("the source is broken")

@@ -6,7 +6,7 @@ import (
 	"testing"
 )
 
-func TestReplace(t *testing.T) {
+func TestReplaceLeavesNoTemporaryFile(t *testing.T) {
 	dir := t.TempDir()
 	path, other := filepath.Join(dir, "a"), filepath.Join(dir, "b")
 	put(t, other, "other", 0o644)

@@ -5,7 +5,7 @@ import (
 	"testing"
 )
 
-func TestRoundTrip(t *testing.T) {
+func TestDecodeReversesEncode(t *testing.T) {
 	for _, n := range []int{0, 1, minSize - 1, minSize, 1 << 20} {
 		b := bytes.Repeat([]byte("text"), n/4+1)[:n]
 		e := Encode(b)
@@ -23,8 +23,8 @@ func TestRoundTrip(t *testing.T) {
 	}
 }
 
-// TestSecondFrame: the size that the first frame announces bounds all that follows it, too.
-func TestSecondFrame(t *testing.T) {
+// TestLimitCoversSecondFrame: the size that the first frame announces bounds all that follows it, too.
+func TestLimitCoversSecondFrame(t *testing.T) {
 	b := append(Encode(make([]byte, 1024)), Encode(make([]byte, 1<<20))[1:]...)
 	if out, err := Decode(b, 4<<20); err == nil {
 		t.Errorf("%d bytes were decoded where 1024 were announced", len(out))

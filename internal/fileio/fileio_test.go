@@ -10,7 +10,7 @@ import (
 	"testing"
 )
 
-func TestCopyFile(t *testing.T) {
+func TestCopyFileObeysLimit(t *testing.T) {
 	path, text := filepath.Join(t.TempDir(), "f"), strings.Repeat("abcdefg", 10000)
 	_, want := os.Open(path)
 	if _, err := Open(path); err == nil || err.Error() != want.Error() {

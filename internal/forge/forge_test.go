@@ -5,7 +5,7 @@ import (
 	"testing"
 )
 
-func TestLink(t *testing.T) {
+func TestLinkIsDerivedFromGitURL(t *testing.T) {
 	hash := strings.Repeat("a1", 20)
 	for address, want := range map[string]string{
 		"https://github.com/acme/infra.git":                    "https://github.com/acme/infra/commit/",

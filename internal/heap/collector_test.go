@@ -12,7 +12,7 @@ import (
 	"volant/internal/testkit/testwait"
 )
 
-func TestCollector(t *testing.T) {
+func TestPercentAndReleaseFollowHeapState(t *testing.T) {
 	for name, c := range map[string]struct {
 		before, now   heapState
 		percent       int

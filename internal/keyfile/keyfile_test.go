@@ -8,9 +8,9 @@ import (
 	"testing"
 )
 
-// TestLoadAtOnce: processes that need the key for the first time at the same moment get the
+// TestConcurrentLoadsGetOneKey: processes that need the key for the first time at the same moment get the
 // same one.
-func TestLoadAtOnce(t *testing.T) {
+func TestConcurrentLoadsGetOneKey(t *testing.T) {
 	path := filepath.Join(t.TempDir(), "state", "controller.key")
 	keys := make([]ed25519.PrivateKey, 20)
 	var all sync.WaitGroup
@@ -37,7 +37,7 @@ func TestLoadAtOnce(t *testing.T) {
 	}
 }
 
-func TestLoadRefuses(t *testing.T) {
+func TestLoadRefusesFileWithoutKey(t *testing.T) {
 	path := filepath.Join(t.TempDir(), "k")
 	if err := os.WriteFile(path, []byte("no key"), 0o600); err != nil {
 		t.Fatal(err)

@@ -6,8 +6,8 @@ import (
 	"github.com/google/go-cmp/cmp"
 )
 
-// TestPaths expects the results of os.path.
-func TestPaths(t *testing.T) {
+// TestPathsMatchPython expects the results of os.path.
+func TestPathsMatchPython(t *testing.T) {
 	got := [][]string{}
 	for _, p := range []string{"/etc/nginx/site.conf", "//x", "/", "a", "", "a/", ".bashrc", "/a.b/c", "x.tar.gz", "..x", "a.", "/x//y"} {
 		got = append(got, []string{p, Dirname(p), Ext(p), Join("/base", p), Join(p, "z")})
@@ -30,8 +30,8 @@ func TestPaths(t *testing.T) {
 	}
 }
 
-// TestExpand expects the results of os.path.expandvars and expanduser.
-func TestExpand(t *testing.T) {
+// TestExpandMatchesPython expects the results of os.path.expandvars and expanduser.
+func TestExpandMatchesPython(t *testing.T) {
 	env := func(name string) (string, bool) { return "<" + name + ">", name == "HOME" || name == "a b" }
 	home := func(user string) (string, bool) {
 		return map[string]string{"": "/root/", "slash": "/"}[user], user != "none"
@@ -50,7 +50,7 @@ func TestExpand(t *testing.T) {
 	}
 }
 
-func TestInt(t *testing.T) {
+func TestIntMatchesPython(t *testing.T) {
 	for in, want := range map[string]int64{"12": 12, " -1_000\n": -1000, "+5": 5, "007": 7} {
 		if got, ok := Int(in, 10); got != want || !ok {
 			t.Errorf("%q: %d, %v", in, got, ok)

@@ -8,7 +8,7 @@ import (
 	"time"
 )
 
-func TestFnmatch(t *testing.T) {
+func TestFnmatchMatchesPython(t *testing.T) {
 	for _, tt := range []struct {
 		pattern, name string
 		want          bool
@@ -42,7 +42,7 @@ func TestFnmatch(t *testing.T) {
 	}
 }
 
-func TestSplitLines(t *testing.T) {
+func TestSplitLinesMatchesPython(t *testing.T) {
 	const text = "a\r\nb\rc\vd\u2028e\x1cf\u0085\n"
 	if got := SplitLines(text, false); !slices.Equal(got, []string{"a", "b", "c", "d", "e", "f", ""}) {
 		t.Errorf("%q", got)

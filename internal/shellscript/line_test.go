@@ -9,7 +9,7 @@ import (
 	"testing"
 )
 
-func TestLine(t *testing.T) {
+func TestLineJoinsProgram(t *testing.T) {
 	const program = `#!/bin/sh
 # words
 
@@ -23,9 +23,9 @@ f() {
 	}
 }
 
-// TestPrograms: every program of the tree is one that Line can join, and the shell reads
+// TestAllProgramsCanBeJoined: every program of the tree is one that Line can join, and the shell reads
 // both alike.
-func TestPrograms(t *testing.T) {
+func TestAllProgramsCanBeJoined(t *testing.T) {
 	comment := regexp.MustCompile(`[^$\s]\s+#|<<`)
 	files := 0
 	for _, pattern := range []string{"../../bootstrap/*.sh", "../../hostagent/*/*.sh", "../agenthome/*.sh", "../rootcopy/*.sh"} {

@@ -5,7 +5,7 @@ import (
 	"testing"
 )
 
-func TestFile(t *testing.T) {
+func TestFileMatchesConfigparser(t *testing.T) {
 	f := &File{Interpolate: true}
 	err := f.Read("[DEFAULT]\nshared = yes\n[a]\nport: 80\nUrl = http://h:%(port)s/\nlong = one\n  two\n; note\n[b]\nx=1\n")
 	if err != nil {
