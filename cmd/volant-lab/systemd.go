@@ -14,6 +14,8 @@ import (
 	"strings"
 	"sync"
 	"time"
+
+	"volant/internal/mounts"
 )
 
 type systemdCmd struct {
@@ -285,7 +287,7 @@ func innerPID(pid int) int {
 func mounted(path string) bool {
 	b, _ := os.ReadFile("/proc/self/mountinfo")
 	for line := range strings.Lines(string(b)) {
-		if f := strings.Fields(line); len(f) > 4 && f[4] == path {
+		if f := strings.Fields(line); len(f) > 4 && mounts.Unescape(f[4]) == path {
 			return true
 		}
 	}

@@ -9,6 +9,8 @@ import (
 	"strings"
 
 	"golang.org/x/sys/unix"
+
+	"volant/internal/mounts"
 )
 
 // system are mount points that no command frees while the host runs.
@@ -54,7 +56,7 @@ func mountPoints(n need, info string) []string {
 		if len(f) < 5 || dash < 0 || dash+2 >= len(f) {
 			continue
 		}
-		point, source := unescape(f[4]), unescape(f[dash+2])
+		point, source := mounts.Unescape(f[4]), mounts.Unescape(f[dash+2])
 		if point == "/" {
 			continue
 		}
@@ -90,11 +92,6 @@ func (n need) names(point, source string) bool {
 		}
 	}
 	return false
-}
-
-// unescape decodes the kernel's escapes for white space in names.
-func unescape(s string) string {
-	return strings.NewReplacer(`\040`, " ", `\011`, "\t", `\012`, "\n", `\134`, `\`).Replace(s)
 }
 
 // holds reports whether a process has its directory, its program or an open or

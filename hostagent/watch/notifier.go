@@ -176,8 +176,8 @@ func (n *notifier) readMounts() {
 	for _, table := range []map[mounts.Mount]int{now, n.mounts} {
 		for m := range table {
 			if now[m] != n.mounts[m] {
-				point := strings.ReplaceAll(m.Point, `\040`, " ")
-				names[filepath.Dir(point)] = append(names[filepath.Dir(point)], filepath.Base(point))
+				dir := filepath.Dir(m.Point)
+				names[dir] = append(names[dir], filepath.Base(m.Point))
 			}
 		}
 	}

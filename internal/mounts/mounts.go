@@ -30,7 +30,7 @@ var table struct {
 	all        []Mount
 }
 
-// Mount is a mounted file system. White space in Point is escaped, as in /proc/mounts.
+// Mount is a mounted file system.
 type Mount struct{ Point, Type string }
 
 // All returns every file system of this process, at the same cost as Current.
@@ -46,7 +46,7 @@ func parseAll(text string) (all []Mount) {
 		mount, source, _ := strings.Cut(line, " - ")
 		kind, _, _ := strings.Cut(source, " ")
 		if f := strings.Split(mount, " "); len(f) > 4 {
-			all = append(all, Mount{f[4], kind})
+			all = append(all, Mount{Unescape(f[4]), kind})
 		}
 	}
 	return all
@@ -77,13 +77,21 @@ const maxTable = 64 << 20 // bytes of mountinfo
 
 var unescape = strings.NewReplacer(`\040`, " ", `\011`, "\t", `\012`, "\n", `\134`, `\`)
 
+// Unescape decodes a field of mountinfo, in which the kernel escapes white space and backslashes.
+func Unescape(field string) string {
+	if !strings.Contains(field, `\`) {
+		return field // without an allocation
+	}
+	return unescape.Replace(field)
+}
+
 // parse reads mountinfo. It leaves out the root and what lies in /proc and /sys, without which no
 // process works.
 func parse(text string) (r Remote) {
 	for _, m := range parseAll(text) {
 		kind, _, _ := strings.Cut(m.Type, ".") // fuse.sshfs
 		if slices.Contains(remoteTypes, kind) && m.Point != "/" && !below(m.Point, "/proc") && !below(m.Point, "/sys") {
-			r = append(r, unescape.Replace(m.Point))
+			r = append(r, m.Point)
 		}
 	}
 	return r

@@ -22,6 +22,13 @@ malformed - nfs
 	}
 }
 
+func TestMountPointsAreDecodedOnce(t *testing.T) {
+	got := parseAll(`1 0 0:1 / /a\040b\011c\012d\134040 rw - tmpfs tmpfs rw`)
+	if want := []Mount{{"/a b\tc\nd\\040", "tmpfs"}}; !slices.Equal(got, want) {
+		t.Errorf("got %q, expected %q", got, want)
+	}
+}
+
 func TestPathsAreFollowedUpToTheMountPoint(t *testing.T) {
 	dir, err := filepath.EvalSymlinks(t.TempDir())
 	if err != nil {

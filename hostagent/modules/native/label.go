@@ -203,7 +203,8 @@ func (c *Call) specialMount(path string) string {
 		if resolved == "" {
 			resolved = Realpath(c.AbsPath(c.ArgEnv().ExpandPath(path)))
 		}
-		if strings.HasPrefix(resolved, m.Point) && mountPointOf(resolved) == m.Point {
+		// ansible-core does not decode /proc/mounts, so it finds no mount point that is escaped there.
+		if strings.HasPrefix(resolved, m.Point) && !strings.ContainsAny(m.Point, " \t\n\\") && mountPointOf(resolved) == m.Point {
 			return m.Point
 		}
 	}

@@ -25,8 +25,8 @@ func (t *tree) locate() (moved bool) {
 	}
 	var points, exchanged []string
 	for _, m := range table {
-		if point := unescape.Replace(m.Point); within(point, root) || within(root, point) {
-			points = append(points, point)
+		if within(m.Point, root) || within(root, m.Point) {
+			points = append(points, m.Point)
 		}
 	}
 	count := map[string]int{}

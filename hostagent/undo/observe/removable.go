@@ -4,7 +4,6 @@ import (
 	"maps"
 	"path/filepath"
 	"slices"
-	"strings"
 	"sync/atomic"
 
 	"volant/internal/mounts"
@@ -16,8 +15,6 @@ import (
 
 // permanentMounts stay mounted while the host runs.
 var permanentMounts = []string{"/", "/etc", "/run", "/tmp", "/usr", "/var", "/var/lib"}
-
-var unescape = strings.NewReplacer(`\040`, " ", `\011`, "\t", `\012`, "\n", `\134`, `\`)
 
 // mountPoints are those of a table of mounts that can be unmounted.
 type mountPoints struct {
@@ -35,8 +32,7 @@ func removable(path string) bool {
 	if points == nil || !sameTable(table, points.table) {
 		points = &mountPoints{table: table, removable: map[string]bool{}}
 		for _, m := range table {
-			point := unescape.Replace(m.Point)
-			points.removable[point] = !slices.Contains(permanentMounts, point)
+			points.removable[m.Point] = !slices.Contains(permanentMounts, m.Point)
 		}
 		latestMounts.Store(points)
 	}

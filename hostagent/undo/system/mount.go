@@ -30,8 +30,6 @@ type mountExtra struct {
 	Missing int    // how many of the last elements of the path do not exist
 }
 
-var unescapeMount = strings.NewReplacer(`\040`, " ", `\011`, "\t", `\012`, "\n", `\134`, `\`)
-
 // resolved follows links in the existing part of a path, unless a remote file system could block that.
 func resolved(name string) (path string, absent int) {
 	name = filepath.Clean(name)
@@ -65,12 +63,12 @@ func (mountKind) Read(_ context.Context, name string, _ io.Writer) (resource.Sta
 		if len(f) < 6 || len(fs) < 3 {
 			continue
 		}
-		at := place{unescapeMount.Replace(f[3]), unescapeMount.Replace(f[4])}
+		at := place{mounts.Unescape(f[3]), mounts.Unescape(f[4])}
 		if at.point != name {
 			earlier[f[2]] = append(earlier[f[2]], at)
 			continue
 		}
-		m, extra.Bind = mountState{m.Depth + 1, unescapeMount.Replace(fs[1]), fs[0], at.root, f[5], fs[2]}, ""
+		m, extra.Bind = mountState{m.Depth + 1, mounts.Unescape(fs[1]), fs[0], at.root, f[5], fs[2]}, ""
 		for _, other := range earlier[f[2]] {
 			if rest, err := filepath.Rel(other.root, at.root); err == nil && filepath.IsLocal(rest) && extra.Bind == "" {
 				extra.Bind = filepath.Join(other.point, rest)
