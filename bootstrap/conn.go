@@ -11,6 +11,8 @@ import (
 	"sync/atomic"
 	"syscall"
 	"time"
+
+	"volant/internal/capped"
 )
 
 // firstByte is a connection that remembers the first bytes that came.
@@ -54,13 +56,13 @@ type commandConn struct {
 	cmd    *exec.Cmd
 	in     io.WriteCloser
 	out    io.ReadCloser
-	stderr *tailBuffer
+	stderr *capped.Tail
 	once   sync.Once
 }
 
 func dialCommand(shell, command string) (net.Conn, error) {
 	cmd := exec.Command(shell, "-c", "exec "+command)
-	said := new(tailBuffer)
+	said := &capped.Tail{Max: maxStderr}
 	cmd.Stderr, cmd.WaitDelay = said, lateOutput
 	in, err1 := cmd.StdinPipe()
 	out, err2 := cmd.StdoutPipe()

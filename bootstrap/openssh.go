@@ -13,10 +13,11 @@ import (
 	"strings"
 	"sync"
 
-	"volant/internal/lazyregexp"
-
 	"golang.org/x/crypto/ssh"
 	"golang.org/x/crypto/ssh/agent"
+
+	"volant/internal/capped"
+	"volant/internal/lazyregexp"
 )
 
 // dialOpen logs in with the system's ssh.
@@ -147,7 +148,7 @@ func (p *program) addKeyToAgent(o Options, options []string) ([]string, error) {
 func (p *program) login(ctx context.Context, args []string) (string, error) {
 	cmd := inSession(ctx, args)
 	cmd.Env = p.env
-	var said tailBuffer
+	said := capped.Tail{Max: maxStderr}
 	out := &bounded{limit: maxChatter, full: sync.OnceFunc(func() { _ = cmd.Cancel() })}
 	cmd.Stdout, cmd.Stderr = out, &said
 	err := cmd.Run()

@@ -11,6 +11,8 @@ import (
 	"sync"
 	"syscall"
 	"time"
+
+	"volant/internal/capped"
 )
 
 // program is a command of this machine that runs commands on the host: the
@@ -134,7 +136,7 @@ func (c *programChannel) begin(cmd *exec.Cmd) error {
 
 func (c *programChannel) run(command string, stdin io.Reader, stdout, stderr io.Writer) error {
 	cmd := c.prepare(command)
-	var said tailBuffer
+	said := capped.Tail{Max: maxStderr}
 	// The command may end well before it has read all of its input: what feeds
 	// it must not hold us up, so the pipe is ours and closed with the process.
 	in, err := cmd.StdinPipe()
@@ -224,27 +226,8 @@ func (p *program) judge(err error, stderr string) error {
 	return &exitError{code}
 }
 
-// tailBuffer keeps the last bytes that were written.
-type tailBuffer struct {
-	mu sync.Mutex
-	b  []byte
-}
-
-func (t *tailBuffer) Write(p []byte) (int, error) {
-	t.mu.Lock()
-	defer t.mu.Unlock()
-	t.b = append(t.b, p...)
-	if n := len(t.b) - 32<<10; n > 0 {
-		t.b = append(t.b[:0], t.b[n:]...)
-	}
-	return len(p), nil
-}
-
-func (t *tailBuffer) String() string {
-	t.mu.Lock()
-	defer t.mu.Unlock()
-	return string(t.b)
-}
+// maxStderr is how much is kept of the end of a program's standard error.
+const maxStderr = 32 << 10
 
 // dialPipe makes a connection of a program that runs commands at the target:
 // of a container engine, chroot, or anything like it. Whether that works is

@@ -16,6 +16,7 @@ import (
 	"volant/controller/lang/vault"
 	"volant/controller/plugins"
 	"volant/controller/union"
+	"volant/internal/capped"
 )
 
 // Ansible describes a run of ansible-playbook.
@@ -64,7 +65,7 @@ func (a *Ansible) Run(ctx context.Context, into *Run) error {
 		served <- err
 		cancel()
 	}()
-	var output tail
+	output := capped.Tail{Max: maxOutput}
 	code, err := plugins.Capture(ctx, a.Core, a.Dir, address, &output)
 	for range 2 { // the first connection may still wait for the request
 		if end, err := new(net.Dialer).DialContext(context.WithoutCancel(ctx), "unix", address); err == nil {
@@ -76,7 +77,7 @@ func (a *Ansible) Run(ctx context.Context, into *Run) error {
 	}
 	hostsFailed := code == 2 && into.finished > 0 // so ansible-playbook has left out later playbooks
 	if into.finished < a.Playbooks && !hostsFailed {
-		return fmt.Errorf("ansible-playbook did not finish: %s", cmp.Or(strings.TrimSpace(string(output.text)), fmt.Sprint(err)))
+		return fmt.Errorf("ansible-playbook did not finish: %s", cmp.Or(strings.TrimSpace(output.String()), fmt.Sprint(err)))
 	}
 	return nil
 }
@@ -119,14 +120,4 @@ func (a *Ansible) request() map[string]any {
 		"vault": secrets, "passwords": []string{a.Password, a.BecomePassword}, "readers": compile.Readers(), "skip_reason": compile.NotEvaluatedReason,
 		"mounts": a.Volant.mounts,
 	}
-}
-
-// tail keeps the last maxOutput bytes that are written to it.
-type tail struct{ text []byte }
-
-// Write implements io.Writer.
-func (t *tail) Write(b []byte) (int, error) {
-	t.text = append(t.text, b...)
-	t.text = t.text[max(0, len(t.text)-maxOutput):]
-	return len(b), nil
 }

@@ -14,6 +14,7 @@ import (
 
 	"volant/controller/lang/trust"
 	"volant/controller/usererr"
+	"volant/internal/capped"
 	"volant/internal/py/pyjson"
 	"volant/internal/py/shlex"
 	"volant/internal/py/value"
@@ -34,28 +35,6 @@ const scriptPlugin = "inventory plugin 'script'"
 // maxScriptOutput bounds what an inventory script may say; less in tests.
 var maxScriptOutput = 512 << 20
 
-// output keeps the first bytes written to it and remembers whether more came. It
-// has no ReadFrom, which would read past the limit.
-type output struct {
-	kept     bytes.Buffer
-	limit    int
-	overflow bool
-	full     func() // called when more came; may be nil
-}
-
-func (o *output) Write(p []byte) (int, error) {
-	room := o.limit - o.kept.Len()
-	if len(p) <= room {
-		return o.kept.Write(p)
-	}
-	o.kept.Write(p[:room])
-	if !o.overflow && o.full != nil {
-		o.full()
-	}
-	o.overflow = true
-	return len(p), nil
-}
-
 // scriptGrace is how long what a script started may keep its output open once
 // the script was ended.
 const scriptGrace = time.Second
@@ -66,11 +45,11 @@ func runScript(ctx context.Context, path string, args ...string) (out []byte, st
 	ctx, stop := context.WithCancel(ctx)
 	defer stop()
 	cmd := exec.CommandContext(ctx, path, args...)
-	stdout, errors2 := &output{limit: maxScriptOutput, full: stop}, &output{limit: 1 << 20}
+	stdout, errors2 := &capped.Head{Max: maxScriptOutput, Full: stop}, &capped.Head{Max: 1 << 20}
 	cmd.Stdout, cmd.Stderr = stdout, errors2
 	cmd.WaitDelay = scriptGrace
 	err = cmd.Run()
-	stderr = errors2.kept.String()
+	stderr = errors2.Buf.String()
 	if stderr != "" && !strings.HasSuffix(stderr, "\n") {
 		stderr += "\n"
 	}
@@ -79,16 +58,16 @@ func runScript(ctx context.Context, path string, args ...string) (out []byte, st
 	}
 	var exit *exec.ExitError
 	switch {
-	case stdout.overflow:
-		return nil, stderr, help, &usererr.Error{Msg: fmt.Sprintf("Inventory script result is larger than %d bytes.", stdout.limit), Help: help}
+	case stdout.Over:
+		return nil, stderr, help, &usererr.Error{Msg: fmt.Sprintf("Inventory script result is larger than %d bytes.", stdout.Max), Help: help}
 	case errors.As(err, &exit):
 		return nil, stderr, help, &usererr.Error{Msg: fmt.Sprintf("Inventory script returned non-zero exit code %d.", exitStatus(exit)), Help: help}
 	case err != nil:
 		return nil, stderr, help, &usererr.Error{Msg: fmt.Sprintf("Failed to execute inventory script command '%s'.", commandLine(path, args)), Cause: startError(err, path)}
-	case !utf8.Valid(stdout.kept.Bytes()):
-		return nil, stderr, help, &usererr.Error{Msg: "Inventory script result contained characters that cannot be interpreted as UTF-8.", Help: help, Cause: decodeError(stdout.kept.Bytes())}
+	case !utf8.Valid(stdout.Buf.Bytes()):
+		return nil, stderr, help, &usererr.Error{Msg: "Inventory script result contained characters that cannot be interpreted as UTF-8.", Help: help, Cause: decodeError(stdout.Buf.Bytes())}
 	}
-	return stdout.kept.Bytes(), stderr, help, nil
+	return stdout.Buf.Bytes(), stderr, help, nil
 }
 
 // decodeError is Python's text about the first byte that is not UTF-8.

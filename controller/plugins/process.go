@@ -17,6 +17,7 @@ import (
 	"time"
 
 	"volant/controller/union"
+	"volant/internal/capped"
 	"volant/internal/masking"
 	"volant/internal/py/pyjson"
 	"volant/internal/py/value"
@@ -89,7 +90,7 @@ type process struct {
 	to   *os.File
 	from *bufio.Reader
 	raw  *os.File
-	errs *tail
+	errs *capped.Tail
 	dirs int // how many of the directories it knows
 	// limit bounds what is sent: maxFrame, less in tests.
 	limit int
@@ -119,7 +120,7 @@ func (h *Helper) launch(source string, stdout, stderr io.Writer, more ...*os.Fil
 		_ = theirs.Close()
 		return nil, err
 	}
-	p := &process{to: to, raw: ours, from: bufio.NewReaderSize(ours, 64<<10), errs: &tail{}, limit: maxFrame, vault: h.opt.Vault, masker: h.opt.Masker}
+	p := &process{to: to, raw: ours, from: bufio.NewReaderSize(ours, 64<<10), errs: &capped.Tail{Max: maxTail}, limit: maxFrame, vault: h.opt.Vault, masker: h.opt.Masker}
 	if stderr == nil {
 		stderr = p.errs
 	}
@@ -341,7 +342,7 @@ func (p *process) died(err error) error {
 	if p.cmd.ProcessState != nil && !p.cmd.ProcessState.Exited() {
 		why += " (" + p.cmd.ProcessState.String() + ")"
 	}
-	if text := p.errs.last(); text != "" {
+	if text := lastErrorLine(p.errs); text != "" {
 		return &errDied{why + ": " + text}
 	}
 	return &errDied{fmt.Sprintf("%s: %s", why, err)}
@@ -353,21 +354,11 @@ func refusal(text string) *value.Dict {
 	return d
 }
 
-// tail keeps the end of what a helper wrote to its standard error.
-type tail struct{ b []byte }
-
+// maxTail is how much is kept of the end of a helper's standard error.
 const maxTail = 8 << 10
 
-func (t *tail) Write(b []byte) (int, error) {
-	t.b = append(t.b, b...)
-	if n := len(t.b) - maxTail; n > 0 {
-		t.b = append(t.b[:0], t.b[n:]...)
-	}
-	return len(b), nil
-}
-
-// last is the last line that says something.
-func (t *tail) last() string {
-	text := strings.TrimSpace(string(t.b))
+// lastErrorLine returns the last line that is not blank.
+func lastErrorLine(stderr *capped.Tail) string {
+	text := strings.TrimSpace(stderr.String())
 	return text[strings.LastIndexByte(text, '\n')+1:]
 }

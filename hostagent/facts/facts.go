@@ -4,11 +4,9 @@
 package facts
 
 import (
-	"bytes"
 	"cmp"
 	"context"
 	"fmt"
-	"io"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -19,6 +17,7 @@ import (
 	"time"
 
 	"volant/controller/compat"
+	"volant/internal/capped"
 	"volant/internal/fileio"
 	"volant/internal/procs"
 	"volant/internal/py"
@@ -378,25 +377,10 @@ func (r *run) command(path string, args ...string) (out string, ok bool) {
 	cmd := exec.CommandContext(ctx, path, args...)
 	cmd.Env = append(append([]string(nil), r.host.Environ...), "LANG="+r.locale, "LC_ALL="+r.locale, "LC_NUMERIC="+r.locale, "LC_MESSAGES="+r.locale)
 	cmd.WaitDelay = time.Second
-	var stdout bytes.Buffer
-	cmd.Stdout = &limited{w: &stdout, left: maxFile}
+	stdout := &capped.Head{Max: maxFile}
+	cmd.Stdout = stdout
 	err := cmd.Run()
-	return strings.ToValidUTF8(stdout.String(), "\uFFFD"), err == nil
-}
-
-// limited passes on what fits and swallows the rest.
-type limited struct {
-	w    io.Writer
-	left int
-}
-
-func (l *limited) Write(p []byte) (int, error) {
-	n := min(len(p), l.left)
-	l.left -= n
-	if _, err := l.w.Write(p[:n]); err != nil {
-		return 0, err
-	}
-	return len(p), nil
+	return strings.ToValidUTF8(stdout.Buf.String(), "\uFFFD"), err == nil
 }
 
 // absentTool is a collector that has nothing to say while none of the tools is

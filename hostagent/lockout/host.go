@@ -18,6 +18,7 @@ import (
 
 	"volant/hostagent/lockout/gate"
 	"volant/internal/atomicfile"
+	"volant/internal/capped"
 	"volant/internal/rootcopy"
 	"volant/stage"
 )
@@ -79,7 +80,7 @@ var errNotInstalled = errors.New("it is not installed")
 func runCommand(ctx context.Context, c command) ([]byte, error) {
 	ctx, cancel := context.WithTimeout(ctx, cmp.Or(c.within, commandWithin))
 	defer cancel()
-	stdout, stderr := &limited{limit: cmp.Or(c.limit, maxOutput)}, &limited{limit: 500}
+	stdout, stderr := &capped.Head{Max: cmp.Or(c.limit, maxOutput)}, &capped.Head{Max: 500}
 	done := make(chan error, 1)
 	go func() { // ends with the process
 		path := find(c.args[0])
@@ -96,11 +97,11 @@ func runCommand(ctx context.Context, c command) ([]byte, error) {
 	var err error
 	select {
 	case err = <-done:
-		if err == nil && stdout.exceeded {
+		if err == nil && stdout.Over {
 			err = errors.New("its output is too long")
 		}
-		if err != nil && len(stderr.kept) > 0 {
-			err = fmt.Errorf("%w: %s", err, bytes.TrimSpace(stderr.kept))
+		if err != nil && stderr.Buf.Len() > 0 {
+			err = fmt.Errorf("%w: %s", err, bytes.TrimSpace(stderr.Buf.Bytes()))
 		}
 	case <-ctx.Done():
 		err = ctx.Err()
@@ -108,7 +109,7 @@ func runCommand(ctx context.Context, c command) ([]byte, error) {
 	if err != nil {
 		return nil, fmt.Errorf("%s: %w", strings.Join(c.args, " "), cmp.Or(ctx.Err(), err))
 	}
-	return stdout.kept, nil
+	return stdout.Buf.Bytes(), nil
 }
 
 // find returns the path of a program, or "".
@@ -123,19 +124,6 @@ func find(name string) string {
 		}
 	}
 	return ""
-}
-
-// limited keeps the beginning of a process's output.
-type limited struct {
-	kept     []byte
-	limit    int
-	exceeded bool
-}
-
-func (l *limited) Write(p []byte) (int, error) {
-	room := l.limit - len(l.kept)
-	l.kept, l.exceeded = append(l.kept, p[:min(len(p), room)]...), l.exceeded || len(p) > room
-	return len(p), nil
 }
 
 type clock interface {

@@ -19,6 +19,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"volant/hostagent/hostenv"
+	"volant/internal/capped"
 	"volant/internal/fileid"
 )
 
@@ -36,7 +37,7 @@ var errOtherEnvironment = errors.New("the Python server has a different environm
 type server struct {
 	cmd     *exec.Cmd
 	control *net.UnixConn
-	stderr  *tail
+	stderr  *capped.Tail
 
 	write sync.Mutex // guards writing to control
 
@@ -100,29 +101,8 @@ type spawnRequest struct {
 	Preload  string         `json:"preload,omitempty"` // preload.py: asks for a server instead of a run
 }
 
-// tail keeps the last bytes written to it.
-type tail struct {
-	mu sync.Mutex
-	b  []byte
-}
-
+// tailSize is how much is kept of the end of an interpreter's own output.
 const tailSize = 64 << 10
-
-func (t *tail) Write(p []byte) (int, error) {
-	t.mu.Lock()
-	defer t.mu.Unlock()
-	t.b = append(t.b, p...)
-	if len(t.b) > tailSize {
-		t.b = append([]byte(nil), t.b[len(t.b)-tailSize:]...)
-	}
-	return len(p), nil
-}
-
-func (t *tail) Bytes() []byte {
-	t.mu.Lock()
-	defer t.mu.Unlock()
-	return append([]byte(nil), t.b...)
-}
 
 // startError is how an interpreter failed to become a server: what it printed,
 // as if the module had been run by it.
@@ -146,7 +126,7 @@ func newServer() (*server, *os.File, error) {
 		return nil, nil, fmt.Errorf("using the control socket: %w", err)
 	}
 	return &server{
-		control: conn.(*net.UnixConn), stderr: new(tail), waiting: make(map[int]chan event),
+		control: conn.(*net.UnixConn), stderr: &capped.Tail{Max: tailSize}, waiting: make(map[int]chan event),
 		ready: make(chan event, 1), done: make(chan struct{}), used: time.Now(),
 		preloads: preloads{modules: map[preloadKey]*candidate{}},
 	}, theirs, nil
@@ -192,7 +172,7 @@ func startServer(ctx context.Context, r *Request, start *Startup, script string,
 		}
 		<-s.done
 		rc := s.cmd.ProcessState.ExitCode()
-		return nil, &startError{Output{RC: rc, Stderr: s.stderr.Bytes()}}
+		return nil, &startError{Output{RC: rc, Stderr: []byte(s.stderr.String())}}
 	case <-ctx.Done():
 		s.kill()
 		return nil, ctx.Err()

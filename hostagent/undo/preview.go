@@ -14,6 +14,7 @@ import (
 	"volant/hostagent/undo/files"
 	"volant/hostagent/undo/resource"
 	"volant/hostagent/undo/system"
+	"volant/internal/capped"
 	"volant/wire"
 )
 
@@ -164,7 +165,7 @@ func (u *undoer) diff(ctx context.Context, e *entry, now resource.State) (wire.D
 	if !u.opt.Diff || e.Kind != wire.ChangeFile || u.hidesDiff(e) || u.diffBytes > maxDiffBytes {
 		return wire.Dict{}, 0
 	}
-	var from, to limitedBuffer
+	from, to := capped.Head{Max: files.MaxDiff, Err: io.ErrShortBuffer}, capped.Head{Max: files.MaxDiff, Err: io.ErrShortBuffer}
 	if !e.Metadata && files.Size(now) <= files.MaxDiff && files.Size(e.Before) <= files.MaxDiff {
 		_, err := io.Copy(&to, u.h.content(e))
 		if later := u.preview.contentOf(u.chains[e.subject()], e); later != nil && err == nil {
@@ -176,7 +177,7 @@ func (u *undoer) diff(ctx context.Context, e *entry, now resource.State) (wire.D
 			return wire.Dict{}, 0
 		}
 	}
-	u.diffBytes += len(from) + len(to)
+	u.diffBytes += from.Buf.Len() + to.Buf.Len()
 	mode := files.Mode(now)
 	old := files.Mode(e.Before)
 	if mode == 0 || isRegular(e.Before) && !isRegular(now) {
@@ -187,7 +188,7 @@ func (u *undoer) diff(ctx context.Context, e *entry, now resource.State) (wire.D
 	if !u.reachable(e.Name) {
 		mode &^= unix.S_IRWXO
 	}
-	return files.Diff(e.Name, now, e.Before, from, to), mode
+	return files.Diff(e.Name, now, e.Before, from.Buf.Bytes(), to.Buf.Bytes()), mode
 }
 
 // contentOf returns the entry after e whose old content the file would have by now, or nil.
@@ -200,15 +201,4 @@ func (p *preview) contentOf(chain []*entry, e *entry) *entry {
 		}
 	}
 	return nil
-}
-
-// limitedBuffer holds what a difference can show.
-type limitedBuffer []byte
-
-func (b *limitedBuffer) Write(p []byte) (int, error) {
-	if len(*b)+len(p) > files.MaxDiff {
-		return 0, io.ErrShortBuffer
-	}
-	*b = append(*b, p...)
-	return len(p), nil
 }

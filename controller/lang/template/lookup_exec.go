@@ -1,7 +1,6 @@
 package template
 
 import (
-	"bytes"
 	"context"
 	"errors"
 	"io"
@@ -11,6 +10,7 @@ import (
 	"time"
 
 	"volant/controller/lang/jinja"
+	"volant/internal/capped"
 	"volant/internal/py"
 	"volant/internal/py/value"
 )
@@ -28,20 +28,6 @@ const (
 
 var errCommandOutput = errors.New("output is larger than the limit of 64 MiB")
 
-// limitWriter keeps output up to a limit.
-type limitWriter struct {
-	buf  bytes.Buffer
-	over bool
-}
-
-func (w *limitWriter) Write(p []byte) (int, error) {
-	if w.buf.Len()+len(p) > maxCommandOutput {
-		w.over = true
-		return 0, errCommandOutput
-	}
-	return w.buf.Write(p)
-}
-
 // shell runs a command as ansible-core does: /bin/sh, in the playbook's
 // directory, its errors on Options.Stderr unless that is detached. It ends with ctx, all of its
 // process group.
@@ -57,24 +43,24 @@ func (s *Scope) shell(ctx context.Context, command string) (out []byte, rc int, 
 	if s.e.opt.Environ != nil {
 		cmd.Env = s.e.opt.Environ
 	}
-	w := &limitWriter{}
+	w := &capped.Head{Max: maxCommandOutput, Err: errCommandOutput}
 	cmd.Stdout = w
 	err = cmd.Run()
 	if ctx.Err() != nil {
 		_ = syscall.Kill(-cmd.Process.Pid, syscall.SIGKILL) // whatever ignored TERM
 		return nil, 0, ctx.Err()
 	}
-	if w.over {
+	if w.Over {
 		return nil, 0, errCommandOutput
 	}
 	var exit *exec.ExitError
 	if errors.As(err, &exit) {
 		if ws, ok := exit.Sys().(syscall.WaitStatus); ok && ws.Signaled() {
-			return w.buf.Bytes(), -int(ws.Signal()), nil
+			return w.Buf.Bytes(), -int(ws.Signal()), nil
 		}
-		return w.buf.Bytes(), exit.ExitCode(), nil
+		return w.Buf.Bytes(), exit.ExitCode(), nil
 	}
-	return w.buf.Bytes(), 0, err
+	return w.Buf.Bytes(), 0, err
 }
 
 func pipeLookup(l *LookupCall) ([]any, error) {

@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"volant/controller/usererr"
+	"volant/internal/capped"
 	"volant/internal/py/value"
 	"volant/internal/source"
 )
@@ -206,8 +207,8 @@ func runScript(ctx context.Context, w *Wanted, path, source, id string, sink use
 	client := strings.HasSuffix(stem, "-client")
 	cmd := exec.CommandContext(ctx, path)
 	cmd.WaitDelay = time.Second // for what the program started
-	var stdout, stderr bytes.Buffer
-	cmd.Stdout = &limited{b: &stdout}
+	stdout, stderr := &capped.Head{Max: maxPassword}, &capped.Head{Max: maxPassword}
+	cmd.Stdout = stdout
 	if w.Stdin != nil {
 		cmd.Stdin = w.Stdin
 	}
@@ -222,7 +223,7 @@ func runScript(ctx context.Context, w *Wanted, path, source, id string, sink use
 		if id != "" {
 			cmd.Args = append(cmd.Args, "--vault-id", id)
 		}
-		cmd.Stderr = &limited{b: &stderr}
+		cmd.Stderr = stderr
 	}
 	err := cmd.Run()
 	var exit *exec.ExitError
@@ -232,13 +233,13 @@ func runScript(ctx context.Context, w *Wanted, path, source, id string, sink use
 		return nil, &usererr.Error{Msg: fmt.Sprintf("Problem running vault password %s %s (%s). If this is not a script, remove the executable bit from the file.",
 			kind, path, startError(err, path))}
 	case client && exit.ExitCode() == unknownIDStatus:
-		return nil, &usererr.Error{Msg: fmt.Sprintf("Vault password client script %s did not find a secret for vault-id=%s: b'%s'", path, idText(id), escaped(stderr.String()))}
+		return nil, &usererr.Error{Msg: fmt.Sprintf("Vault password client script %s did not find a secret for vault-id=%s: b'%s'", path, idText(id), escaped(stderr.Buf.String()))}
 	case client:
-		return nil, &usererr.Error{Msg: fmt.Sprintf("Vault password client script %s returned non-zero (%d) when getting secret for vault-id=%s: b'%s'", path, exit.ExitCode(), idText(id), escaped(stderr.String()))}
+		return nil, &usererr.Error{Msg: fmt.Sprintf("Vault password client script %s returned non-zero (%d) when getting secret for vault-id=%s: b'%s'", path, exit.ExitCode(), idText(id), escaped(stderr.Buf.String()))}
 	default:
 		return nil, &usererr.Error{Msg: fmt.Sprintf("Vault password script %s returned non-zero (%d): None", path, exit.ExitCode())}
 	}
-	key := bytes.Trim(stdout.Bytes(), "\r\n")
+	key := bytes.Trim(stdout.Buf.Bytes(), "\r\n")
 	if len(key) == 0 {
 		return nil, &usererr.Error{Msg: "Invalid vault password was provided from script (" + path + ")"}
 	}
@@ -267,14 +268,4 @@ func startError(err error, path string) string {
 		}
 	}
 	return err.Error()
-}
-
-// limited is a writer that keeps no more than a password can be long.
-type limited struct{ b *bytes.Buffer }
-
-func (l *limited) Write(p []byte) (int, error) {
-	if room := maxPassword - l.b.Len(); room > 0 {
-		l.b.Write(p[:min(room, len(p))])
-	}
-	return len(p), nil
 }

@@ -2,7 +2,6 @@ package executor
 
 import (
 	"bufio"
-	"bytes"
 	"cmp"
 	"context"
 	"encoding/json"
@@ -17,21 +16,8 @@ import (
 	"volant/controller/server/model"
 	"volant/controller/server/projects"
 	"volant/controller/server/runspec"
+	"volant/internal/capped"
 )
-
-// LimitedBuffer keeps the beginning of what is written.
-type LimitedBuffer struct {
-	Buf bytes.Buffer // not embedded: its ReadFrom would bypass Write
-	Max int
-}
-
-// Write implements io.Writer.
-func (l *LimitedBuffer) Write(b []byte) (int, error) {
-	if room := l.Max - l.Buf.Len(); room > 0 {
-		l.Buf.Write(b[:min(room, len(b))])
-	}
-	return len(b), nil
-}
 
 // SingleValues returns the value of each host that has exactly one.
 func SingleValues(listed map[string][]string) map[string]string {
@@ -73,7 +59,7 @@ func (e *Executor) ListOutput(ctx context.Context, p *projects.Project, d model.
 		return "", err
 	}
 	cmd.Env = append(cmd.Env, "ANSIBLE_FORCE_COLOR=false", "ANSIBLE_NOCOLOR=true", "ANSIBLE_VERBOSITY=0", "ANSIBLE_INVENTORY_ANY_UNPARSED_IS_FAILED=true", "VOLANT_RECORD=false")
-	out := &LimitedBuffer{Max: MaxListingSize}
+	out := &capped.Head{Max: MaxListingSize}
 	cmd.Stdout, cmd.SysProcAttr = out, cmp.Or(cmd.SysProcAttr, &syscall.SysProcAttr{})
 	cmd.SysProcAttr.Setsid = true
 	cmd.Cancel = func() error { return files.User.Signal(-cmd.Process.Pid, syscall.SIGKILL) } // with its inventory scripts

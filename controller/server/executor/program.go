@@ -7,6 +7,8 @@ import (
 	"os/exec"
 	"syscall"
 	"time"
+
+	"volant/internal/capped"
 )
 
 // Program is a command from server.yml, which runs as the server's user.
@@ -21,7 +23,7 @@ type Program struct {
 // exit by itself: when ctx ends, it is killed with the programs that it has started.
 func (p Program) Output(ctx context.Context, input []byte, most int) (output []byte, status int, _ error) {
 	cmd := exec.CommandContext(ctx, p.Words[0], p.Words[1:]...) //nolint:gosec // from server.yml
-	stdout := &LimitedBuffer{Max: most + 1}
+	stdout := &capped.Head{Max: most + 1}
 	cmd.Dir, cmd.Env, cmd.Stdin, cmd.Stdout, cmd.WaitDelay = p.Dir, p.Env, bytes.NewReader(input), stdout, time.Second
 	cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true}
 	cmd.Cancel = func() error { return syscall.Kill(-cmd.Process.Pid, syscall.SIGKILL) }

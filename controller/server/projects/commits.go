@@ -11,6 +11,7 @@ import (
 
 	"volant/controller/record"
 	"volant/controller/server/model"
+	"volant/internal/capped"
 	"volant/internal/forge"
 )
 
@@ -75,12 +76,12 @@ func (w *workspace) readGit(ctx context.Context, args ...string) string {
 		return ""
 	}
 	cmd := w.command(ctx, "git", append([]string{"-C", cmp.Or(w.Path, filepath.Join(w.directory(), mirror))}, args...)...)
-	var out output
+	out := capped.Tail{Max: maxOutput}
 	cmd.Dir, cmd.Env, cmd.Stdout = "/", append(w.environ(), "GIT_NO_LAZY_FETCH=1", "GIT_ALLOW_PROTOCOL=none"), &out
 	if cmd.Run() != nil {
 		return ""
 	}
-	return string(out)
+	return out.String()
 }
 
 // DescribeRuns sets the subject, author and link of the commits of runs. What a record lacks comes

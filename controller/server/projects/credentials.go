@@ -9,6 +9,7 @@ import (
 
 	"volant/controller/record"
 	"volant/controller/server/osuser"
+	"volant/internal/capped"
 	"volant/internal/masking"
 )
 
@@ -67,14 +68,14 @@ func (w *workspace) download(ctx context.Context, p *Project, login bool, progra
 		files, credentials = &osuser.Files{User: w.user}, nil
 	}
 	files.Volant = program == w.Program
-	var out output
+	out := capped.Tail{Max: maxOutput}
 	cmd := w.command(ctx, program, args...)
 	cmd.Dir, cmd.Env, cmd.Stdout, cmd.Stderr = p.Path, append(w.installEnviron(p), credentials...), &out, &out
 	err = files.Run(cmd)
 	if err == nil || errors.Is(err, exec.ErrWaitDelay) { // a background process of git or ssh may hold the pipes
-		return string(out), nil
+		return out.String(), nil
 	}
-	if text := installError(hidden.Masker.Hide(string(out))); text != "" {
+	if text := installError(hidden.Masker.Hide(out.String())); text != "" {
 		err = errors.New(printable(text))
 	}
 	return "", cmp.Or(context.Cause(ctx), err)

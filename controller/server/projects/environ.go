@@ -16,6 +16,7 @@ import (
 	"volant/controller/lock"
 	"volant/controller/server/model"
 	"volant/controller/server/secrets"
+	"volant/internal/capped"
 )
 
 // passed are the variables of the server's environment that git, pip, ansible-galaxy and runs get.
@@ -203,12 +204,12 @@ func (m *Manager) CoreBehavior(p *Project) (string, error) {
 		ctx, cancel := context.WithTimeout(context.Background(), time.Minute)
 		defer cancel()
 		cmd := s.command(ctx, m.Program, "version")
-		var out output
+		out := capped.Tail{Max: maxOutput}
 		cmd.Dir, cmd.Env, cmd.Stdout = p.Path, append(s.environ(), s.ansibleEnviron(p, "")...), &out
 		if err := cmd.Run(); err != nil {
 			return "", fmt.Errorf("finding the version of ansible-core: %w", err)
 		}
-		_, version, _ = strings.Cut(string(out), "follows ansible-core ")
+		_, version, _ = strings.Cut(out.String(), "follows ansible-core ")
 		version, _, _ = strings.Cut(version, ")")
 	}
 	if b := compat.Named(version).String(); b != (compat.Behavior{}).String() {

@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"volant/controller/server/osuser"
+	"volant/internal/capped"
 	"volant/internal/lazyregexp"
 )
 
@@ -96,14 +97,14 @@ func (w *workspace) git(ctx context.Context, args ...string) (string, error) {
 		options = append(options, "-c", c)
 	}
 	cmd := w.command(ctx, "git", append(options, args...)...)
-	var out, stderr output
+	out, stderr := capped.Tail{Max: maxOutput}, capped.Tail{Max: maxOutput}
 	cmd.Dir, cmd.Env, cmd.Stdout, cmd.Stderr = w.directory(), append(env, credentials...), &out, &stderr
 	err = files.Run(cmd)
 	if err != nil && !errors.Is(err, exec.ErrWaitDelay) { // a background process of git or ssh may hold the pipes
-		text := strings.TrimSpace(hidden.Masker.Hide(string(stderr))) // the host may echo a password
+		text := strings.TrimSpace(hidden.Masker.Hide(stderr.String())) // the host may echo a password
 		return "", fmt.Errorf("git: %s (%w)", text, cmp.Or(context.Cause(ctx), err))
 	}
-	return strings.TrimSpace(string(out)), nil
+	return strings.TrimSpace(out.String()), nil
 }
 
 // command returns a command that runs as the project's user. The end of ctx also ends its children.
@@ -114,14 +115,4 @@ func (w *workspace) command(ctx context.Context, program string, args ...string)
 	cmd.Cancel = func() error { return w.user.Signal(-cmd.Process.Pid, syscall.SIGTERM) } // git removes its lock files
 	cmd.WaitDelay = time.Second
 	return cmd
-}
-
-// output keeps the last maxOutput bytes that a program writes.
-type output []byte
-
-// Write implements io.Writer.
-func (o *output) Write(b []byte) (int, error) {
-	*o = append(*o, b...)
-	*o = (*o)[max(0, len(*o)-maxOutput):]
-	return len(b), nil
 }

@@ -13,6 +13,7 @@ import (
 	"volant/controller/server/jobs"
 	"volant/controller/server/model"
 	"volant/controller/server/osuser"
+	"volant/internal/capped"
 )
 
 const (
@@ -87,22 +88,10 @@ func (m *Manager) scan(ctx context.Context, p *Project, input string, vault []st
 	defer cancel()
 	cmd := m.state(p.Name).command(ctx, m.Program, args...)
 	cmd.Dir, cmd.Env = p.Path, slices.Concat(m.Environ(p.Name), environ)
-	out := &boundedBuffer{}
+	out := &capped.Head{Max: maxScanOutput, Err: errors.New("the result is too large")}
 	cmd.Stdout = out
 	if err := files.Run(cmd); err != nil {
 		return cmp.Or(ctx.Err(), err)
 	}
-	return json.Unmarshal(*out, result)
-}
-
-// boundedBuffer fails writes beyond maxScanOutput.
-type boundedBuffer []byte
-
-// Write implements io.Writer.
-func (b *boundedBuffer) Write(p []byte) (int, error) {
-	if len(*b)+len(p) > maxScanOutput {
-		return 0, errors.New("the result is too large")
-	}
-	*b = append(*b, p...)
-	return len(p), nil
+	return json.Unmarshal(out.Buf.Bytes(), result)
 }

@@ -10,9 +10,9 @@ import (
 	"time"
 
 	questions "volant/controller/ask"
-	"volant/controller/server/executor"
 	"volant/controller/server/model"
 	"volant/controller/server/runspec"
+	"volant/internal/capped"
 )
 
 const (
@@ -60,7 +60,7 @@ func (rm *Service) AskHosts(ctx context.Context, project, job, question string) 
 	if err != nil {
 		return nil, err
 	}
-	out, said := &executor.LimitedBuffer{Max: maxAnswers}, &executor.LimitedBuffer{Max: 4096}
+	out, said := &capped.Head{Max: maxAnswers}, &capped.Head{Max: 4096}
 	cmd.Stdout, cmd.Stderr = out, said
 	if err := files.Start(cmd); err != nil {
 		return nil, err

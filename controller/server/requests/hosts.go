@@ -11,6 +11,7 @@ import (
 	"volant/controller/server/executor"
 	"volant/controller/server/model"
 	"volant/controller/server/projects"
+	"volant/internal/capped"
 	"volant/internal/jobenv"
 )
 
@@ -88,7 +89,7 @@ func (rs *Service) listOutput(ctx context.Context, q *model.Request, spec model.
 	cmd.Args = slices.Insert(cmd.Args, 2, "--list-hosts")
 	cmd.Env = append(cmd.Env, "ANSIBLE_FORCE_COLOR=false", "ANSIBLE_NOCOLOR=true", "ANSIBLE_INVENTORY_ANY_UNPARSED_IS_FAILED=true")
 	cmd.Env = append(cmd.Env, env...)
-	out := &executor.LimitedBuffer{Max: executor.MaxListingSize}
+	out := &capped.Head{Max: executor.MaxListingSize}
 	cmd.Stdout, cmd.WaitDelay, cmd.SysProcAttr = out, time.Second, &syscall.SysProcAttr{Setsid: true}
 	files.User.Prepare(cmd)
 	wait, err := rs.Executor.Start(cmd, files)

@@ -9,6 +9,8 @@ import (
 	"strings"
 	"syscall"
 	"time"
+
+	"volant/internal/capped"
 )
 
 const (
@@ -55,36 +57,17 @@ func (s *Store) run(ctx context.Context, words []string) (string, error) {
 	cmd.Dir, cmd.Env, cmd.WaitDelay = s.dir, s.Environ(), time.Second
 	cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true}
 	cmd.Cancel = func() error { return syscall.Kill(-cmd.Process.Pid, syscall.SIGKILL) }
-	out, errs := &bounded{most: Max, ends: true}, &bounded{most: maxError}
+	out, errs := &capped.Head{Max: Max, Err: io.ErrShortWrite}, &capped.Head{Max: maxError}
 	cmd.Stdout, cmd.Stderr = out, errs
 	err := cmd.Run()
 	switch {
 	case ctx.Err() != nil:
 		return "", fmt.Errorf("%s timed out after %s", words[0], commandWithin)
-	case out.over:
+	case out.Over:
 		return "", fmt.Errorf("%s printed more than %d bytes", words[0], Max)
 	case err != nil:
-		text, _, _ := strings.Cut(strings.TrimSpace(string(errs.text)), "\n")
+		text, _, _ := strings.Cut(strings.TrimSpace(errs.Buf.String()), "\n")
 		return "", fmt.Errorf("%s: %s (%w)", words[0], text, err)
 	}
-	return string(out.text), nil
-}
-
-// bounded keeps only the beginning of what is written to it.
-type bounded struct {
-	text []byte
-	most int
-	ends bool // whoever writes more
-	over bool
-}
-
-// Write implements io.Writer.
-func (b *bounded) Write(text []byte) (int, error) {
-	kept := text[:min(len(text), b.most-len(b.text))]
-	b.over = b.over || len(kept) < len(text)
-	b.text = append(b.text, kept...)
-	if b.over && b.ends {
-		return len(kept), io.ErrShortWrite
-	}
-	return len(text), nil
+	return out.Buf.String(), nil
 }
