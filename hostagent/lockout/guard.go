@@ -11,6 +11,7 @@ import (
 
 	"volant/hostagent/home"
 	"volant/hostagent/lockout/gate"
+	"volant/internal/filelock"
 	"volant/wire"
 )
 
@@ -52,7 +53,7 @@ func (h *host) watch(ctx context.Context, id string, log *slog.Logger) error {
 // check decides to revert if the deadline has passed. It holds the lock that renewing and disarming
 // hold, so the host decides once.
 func (h *host) check(id string) (*guard, error) {
-	unlock, err := lock(h.guardDir(id))
+	unlock, err := filelock.Dir(h.guardDir(id), 0)
 	if err != nil {
 		return &guard{host: h, ID: id}, err
 	}

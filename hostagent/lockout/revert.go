@@ -11,6 +11,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"volant/hostagent/lockout/gate"
+	"volant/internal/filelock"
 	"volant/wire"
 )
 
@@ -38,7 +39,7 @@ func (g *guard) revert(ctx context.Context) (items []wire.UndoItem) {
 	if err := g.drain(ctx, drainWithin); err != nil {
 		items = append(items, result(wire.ChangeExternal, "running task", err))
 	}
-	unlock, err := lock(g.path(gate.Root)) // one revert at a time
+	unlock, err := filelock.Dir(g.path(gate.Root), 0) // one revert at a time
 	if err == nil {
 		defer unlock()
 	}

@@ -12,6 +12,7 @@ import (
 	"filippo.io/age"
 
 	"volant/hostagent/lockout/gate"
+	"volant/internal/filelock"
 	"volant/wire"
 )
 
@@ -63,7 +64,7 @@ func (h *host) serve(ctx context.Context, r wire.LockoutRequest) (*wire.LockoutR
 		}
 	}
 	var g *guard
-	unlock, err := lock(dir)
+	unlock, err := filelock.Dir(dir, 0)
 	if err == nil {
 		defer unlock()
 		g, err = h.load(r.Guard)
@@ -132,7 +133,7 @@ func (g *guard) arm(ctx context.Context, within time.Duration) error {
 	if len(g.otherGuards(g.Run, g.ID)) > 0 { // its revert may hold the next lock for long
 		return errBusy
 	}
-	unlock, err := lock(g.path(gate.Root))
+	unlock, err := filelock.Dir(g.path(gate.Root), 0)
 	if err != nil {
 		return err
 	}
@@ -215,7 +216,7 @@ func Purge() error {
 		g := &guard{host: thisHost(), ID: e.Name()}
 		if gate.Dir(g.ID) == "" {
 			errs = append(errs, os.RemoveAll(filepath.Join(gate.Root, e.Name())))
-		} else if unlock, err := lock(g.file("")); err == nil {
+		} else if unlock, err := filelock.Dir(g.file(""), 0); err == nil {
 			if !g.decided() {
 				errs = append(errs, g.remove())
 			}

@@ -2,12 +2,9 @@ package lockout
 
 import (
 	"encoding/json"
-	"fmt"
 	"os"
 	"path/filepath"
 	"time"
-
-	"golang.org/x/sys/unix"
 
 	"volant/hostagent/lockout/gate"
 )
@@ -78,19 +75,6 @@ func (g *guard) decided() bool { return exists(g.file(gate.Closed)) }
 func (h *host) load(id string) (*guard, error) {
 	g := &guard{host: h, ID: id}
 	return g, readJSON(g.file(stateFile), g)
-}
-
-// lock locks a directory against other processes. Only root can open those that it is used for.
-func lock(dir string) (unlock func(), err error) {
-	f, err := os.Open(dir)
-	if err != nil {
-		return nil, err
-	}
-	if err := unix.Flock(int(f.Fd()), unix.LOCK_EX); err != nil {
-		_ = f.Close()
-		return nil, fmt.Errorf("locking %s: %w", dir, err)
-	}
-	return func() { _ = f.Close() }, nil
 }
 
 func exists(path string) bool {

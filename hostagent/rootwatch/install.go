@@ -24,6 +24,7 @@ import (
 
 	"volant/hostagent/watch"
 	"volant/internal/atomicfile"
+	"volant/internal/filelock"
 	"volant/internal/rootcopy"
 	"volant/internal/unixsock"
 	"volant/wire"
@@ -157,7 +158,7 @@ func (s service) install(ctx context.Context, home string) error {
 			return err
 		}
 	}
-	unlock, err := s.lock(0)
+	unlock, err := filelock.Dir(s.dir, 0)
 	if err != nil {
 		return err
 	}
@@ -207,7 +208,7 @@ func (s service) install(ctx context.Context, home string) error {
 // Clean removes the files of the service of user uid, unless it has a set or is being installed.
 func Clean(uid int) error {
 	s := serviceOf(uid)
-	unlock, err := s.lock(unix.LOCK_NB)
+	unlock, err := filelock.Dir(s.dir, unix.LOCK_NB)
 	if err != nil {
 		return nil //nolint:nilerr // it is gone, or being installed
 	}
@@ -221,17 +222,6 @@ func Clean(uid int) error {
 		errs = append(errs, os.RemoveAll(path))
 	}
 	return errors.Join(errs...)
-}
-
-func (s service) lock(flags int) (unlock func(), err error) {
-	f, err := os.Open(s.dir)
-	if err != nil {
-		return nil, err
-	}
-	if err := unix.Flock(int(f.Fd()), unix.LOCK_EX|flags); err != nil {
-		return nil, errors.Join(fmt.Errorf("locking %s: %w", s.dir, err), f.Close())
-	}
-	return func() { _ = f.Close() }, nil
 }
 
 // holds reports whether path is a file with the content that only root can write.

@@ -1,9 +1,10 @@
-// Package filelock reports whether a process is working on a file. That process holds an exclusive
-// flock. Others find out by taking a shared lock and releasing it at once.
+// Package filelock locks directories, and reports whether a process is working on a file. That
+// process holds an exclusive flock. Others find out by taking a shared lock and releasing it at once.
 package filelock
 
 import (
 	"errors"
+	"fmt"
 	"os"
 	"time"
 
@@ -22,6 +23,19 @@ func Hold(f *os.File) error {
 			return err
 		}
 	}
+}
+
+// Dir takes an exclusive lock on a directory. flags is 0 to wait for it, or unix.LOCK_NB.
+// Any user who can open the directory can hold the lock.
+func Dir(dir string, flags int) (unlock func(), err error) {
+	f, err := os.Open(dir)
+	if err != nil {
+		return nil, err
+	}
+	if err := unix.Flock(int(f.Fd()), unix.LOCK_EX|flags); err != nil {
+		return nil, errors.Join(fmt.Errorf("locking %s: %w", dir, err), f.Close())
+	}
+	return func() { _ = f.Close() }, nil
 }
 
 // Held reports whether a process holds the file. The caller must not hold it through f.
