@@ -9,6 +9,7 @@ import (
 	"volant/controller/lang/trust"
 	"volant/controller/usererr"
 	"volant/internal/py/value"
+	"volant/internal/wait"
 )
 
 // VariableChange is a variable that a callback set or removed.
@@ -108,8 +109,5 @@ func (c *Callbacks) handleSync(frame *value.Dict) {
 	c.mu.Unlock()
 	n, _ := value.ToInt(frame.Lookup("synced"))
 	c.synced.Store(n)
-	select {
-	case c.news <- struct{}{}:
-	default:
-	}
+	wait.Signal(c.news)
 }

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"volant/internal/filelock"
+	"volant/internal/wait"
 )
 
 const (
@@ -119,10 +120,7 @@ func (w *writer) lose(lines int, cause error) {
 
 // soon requests that the buffer be written without waiting for more lines.
 func (w *writer) soon() {
-	select {
-	case w.wake <- struct{}{}:
-	default:
-	}
+	wait.Signal(w.wake)
 }
 
 // writtenWithin is how long a run waits for lines that it needs in the file.

@@ -7,6 +7,8 @@ import (
 	"time"
 
 	"golang.org/x/sys/unix"
+
+	"volant/internal/wait"
 )
 
 // settle is how long a network needs to come up after the first sign of it.
@@ -33,10 +35,7 @@ func networkChanges(ctx context.Context) <-chan struct{} {
 			if _, err := f.Read(buf); err != nil && ctx.Err() != nil {
 				return
 			}
-			select {
-			case out <- struct{}{}:
-			default:
-			}
+			wait.Signal(out)
 			select { // many messages are one move
 			case <-time.After(settle):
 			case <-ctx.Done():

@@ -8,6 +8,8 @@ import (
 	"unsafe"
 
 	"golang.org/x/sys/unix"
+
+	"volant/internal/wait"
 )
 
 // watch signals when a file in a directory is written or replaced, until ctx ends. It uses inotify instead of
@@ -34,10 +36,7 @@ func watch(ctx context.Context, dir, name string) (<-chan struct{}, error) {
 			if !names(buf[:n], name) {
 				continue
 			}
-			select {
-			case changed <- struct{}{}:
-			default:
-			}
+			wait.Signal(changed)
 		}
 	}()
 	return changed, nil

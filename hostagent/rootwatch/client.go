@@ -15,6 +15,7 @@ import (
 	"volant/hostagent/become"
 	"volant/hostagent/watch"
 	"volant/internal/unixsock"
+	"volant/internal/wait"
 	"volant/wire"
 	"volant/wire/becomecmd"
 )
@@ -131,7 +132,7 @@ func (c *Client) Register(ctx context.Context, cfg become.Config, b *wire.Become
 	if b == nil {
 		return errors.New("the login user is not root, and become is not configured")
 	}
-	defer signal(c.wake)
+	defer wait.Signal(c.wake)
 	cfg.Args = []string{"root-watch", "register", strconv.Itoa(c.service.uid)}
 	w, err := become.Start(ctx, cfg, becomecmd.ParamsOf(b))
 	if err != nil {

@@ -15,6 +15,7 @@ import (
 	"volant/hostagent/watch"
 	"volant/internal/platform"
 	"volant/internal/unixsock"
+	"volant/internal/wait"
 	"volant/wire"
 )
 
@@ -67,8 +68,8 @@ func Serve(ctx context.Context, uid int) error {
 			s.serve(ctx, c)
 		}
 	}()
-	s.watcher.Subscribe(func(string) { signal(s.changed) }) // sets expire
-	go s.endWhenUnused(ctx)                                 // ends with ctx
+	s.watcher.Subscribe(func(string) { wait.Signal(s.changed) }) // sets expire
+	go s.endWhenUnused(ctx)                                      // ends with ctx
 	home.Notify("READY=1")
 	s.watcher.Run(ctx)
 	if watch.Stored(s.sets()) {
@@ -115,7 +116,7 @@ func (s *server) publish(c net.Conn) {
 	defer s.count(-1)
 	defer c.Close() //nolint:errcheck // the agent reconnects
 	changed, closed := make(chan struct{}, 1), make(chan struct{})
-	defer s.watcher.Subscribe(func(string) { signal(changed) })()
+	defer s.watcher.Subscribe(func(string) { wait.Signal(changed) })()
 	go func() { // ends with c
 		_, _ = c.Read(make([]byte, 1)) // input ends the connection too
 		close(closed)
@@ -147,7 +148,7 @@ func (s *server) count(n int) bool {
 	if n < 0 {
 		s.left = time.Now()
 	}
-	signal(s.changed)
+	wait.Signal(s.changed)
 	return true
 }
 
@@ -190,11 +191,4 @@ func (s *server) uninstalled(left time.Time) bool {
 		_, err = os.Stat(string(dir))
 	}
 	return errors.Is(err, fs.ErrNotExist) || time.Since(left) > maxAlone
-}
-
-func signal(c chan<- struct{}) {
-	select {
-	case c <- struct{}{}:
-	default:
-	}
 }

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"volant/hostagent/home"
+	"volant/internal/wait"
 	"volant/wire"
 )
 
@@ -24,10 +25,7 @@ func (p *Pool) noteExpiry(task *wire.Task) {
 	p.becomeMu.Lock()
 	home.Home(p.cfg.Become.Dir).SetExpiry(becomeRecord(task.Become), at, false)
 	p.becomeMu.Unlock()
-	select {
-	case p.expiryChanged <- struct{}{}:
-	default:
-	}
+	wait.Signal(p.expiryChanged)
 }
 
 // ExpireUndo removes expired runs from the stores of become users, until ctx ends.

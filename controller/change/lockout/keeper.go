@@ -21,6 +21,7 @@ import (
 	"volant/controller/fleet"
 	"volant/controller/record"
 	"volant/controller/resume/journal"
+	"volant/internal/wait"
 	"volant/wire"
 )
 
@@ -226,10 +227,7 @@ func (k *Keeper) Extend(ctx context.Context, name string, d time.Duration) (end 
 		h.mu.Lock()
 		defer h.mu.Unlock()
 		h.extended = time.Time{}
-		select {
-		case h.kick <- struct{}{}:
-		default:
-		}
+		wait.Signal(h.kick)
 	}
 }
 

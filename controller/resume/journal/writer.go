@@ -16,6 +16,7 @@ import (
 	"github.com/klauspost/compress/s2"
 
 	"volant/internal/platform"
+	"volant/internal/wait"
 )
 
 // syncEvery is the shortest time between two syncs of a file to the disk.
@@ -201,10 +202,7 @@ func (w *Writer) PutThen(r Record, then func()) {
 	}
 	if !w.wake && !w.closed {
 		w.wake = true
-		select {
-		case w.work <- struct{}{}:
-		default:
-		}
+		wait.Signal(w.work)
 	}
 }
 

@@ -18,6 +18,7 @@ import (
 	"volant/controller/server/runindex"
 	"volant/controller/server/store"
 	"volant/internal/panics"
+	"volant/internal/wait"
 	"volant/metrics"
 )
 
@@ -75,10 +76,7 @@ func New(c Config) *Service {
 }
 
 func (s *Service) wake() {
-	select {
-	case s.wakeups <- struct{}{}:
-	default:
-	}
+	wait.Signal(s.wakeups)
 }
 
 // The least and the greatest time between two passes.

@@ -12,6 +12,7 @@ import (
 
 	"volant/bootstrap"
 	"volant/controller/fleet"
+	"volant/internal/wait"
 	"volant/wire"
 )
 
@@ -77,7 +78,7 @@ func readRequests(in io.Reader, byHost map[string]*link) error {
 		}
 		for _, host := range r.Retry {
 			if l := byHost[host]; l != nil {
-				signal(l.retry)
+				wait.Signal(l.retry)
 			}
 		}
 	}
@@ -85,14 +86,6 @@ func readRequests(in io.Reader, byHost map[string]*link) error {
 		return fmt.Errorf("reading standard input: %w", err)
 	}
 	return nil
-}
-
-// signal fills a channel of capacity 1, unless it is full.
-func signal(c chan<- struct{}) {
-	select {
-	case c <- struct{}{}:
-	default:
-	}
 }
 
 // sshFilesAge is how long logins share what they read from known_hosts and ssh_config. Runs add to those files.

@@ -7,6 +7,8 @@ import (
 	"fmt"
 	"io"
 	"sync"
+
+	"volant/internal/wait"
 )
 
 // output queues the latest line of each host, so that a slow reader blocks no link.
@@ -29,7 +31,7 @@ func (o *output) put(line Line) {
 		o.order = append(o.order, line.Host)
 	}
 	o.pending[line.Host] = line
-	signal(o.wake)
+	wait.Signal(o.wake)
 }
 
 func (o *output) take() (line Line, ok bool) {

@@ -3,6 +3,8 @@ package observe
 import (
 	"maps"
 	"slices"
+
+	"volant/internal/wait"
 )
 
 // listen reads events at once while a window is open, because a writer is best identified while it
@@ -59,10 +61,7 @@ func (w *watch) addSpan(s *span, restorable bool) {
 		}
 	}
 	w.spans = append(w.spans, s)
-	select {
-	case w.wake <- struct{}{}:
-	default:
-	}
+	wait.Signal(w.wake)
 }
 
 // leave is called after a span has ended.
