@@ -1,24 +1,27 @@
 package volant
 
 import (
-	"os"
 	"os/exec"
 	"strconv"
 	"strings"
+	"sync"
 	"testing"
 )
 
-// testOutsideCI is a line of scripts/skips.txt whose test CI does not run.
+// testOutsideCI is a test of the release tier or of scripts/skips.txt.
 type testOutsideCI struct{ kind, pkg, test string }
+
+var listTiers = sync.OnceValues(func() ([]byte, error) {
+	return exec.Command("go", "run", "./internal/testkit/testreport", "list", "scripts/skips.txt").CombinedOutput()
+})
 
 func testsOutsideCI(t *testing.T) (tests []testOutsideCI) {
 	t.Helper()
-	list, err := os.ReadFile("scripts/skips.txt")
+	list, err := listTiers()
 	if err != nil {
-		t.Fatal(err)
+		t.Fatalf("expected the tiers of the tests: %v\n%s", err, list)
 	}
 	for line := range strings.Lines(string(list)) {
-		line, _, _ = strings.Cut(line, "#")
 		fields := strings.Fields(line)
 		if len(fields) == 3 && fields[0] != "system" {
 			tests = append(tests, testOutsideCI{fields[0], fields[1], fields[2]})
@@ -36,6 +39,9 @@ func TestReleaseTierStaysWithinItsLimits(t *testing.T) {
 			counts[test.pkg]++
 		}
 	}
+	if counts[all] == 0 {
+		t.Error("expected to find the tests of the release tier")
+	}
 	for scope, limit := range map[string]int{all: 30, "e2e/undo": 3, "e2e/plans": 3, "e2e/rollouts": 3} {
 		if counts[scope] > limit {
 			t.Errorf("%s: expected at most %d tests in the release tier, got %d; make one fast enough for CI", scope, limit, counts[scope])
@@ -43,7 +49,7 @@ func TestReleaseTierStaysWithinItsLimits(t *testing.T) {
 	}
 }
 
-// CI fails on a skip that scripts/skips.txt does not list, so it runs each test that exists and is not excluded there.
+// CI fails on an unexpected skip, so it runs each test that exists, is not in the release tier and is not in scripts/skips.txt.
 func TestCIRunsATestOfEachSafetyFeature(t *testing.T) {
 	excluded := testsOutsideCI(t)
 	for feature, want := range map[string]struct{ pkg, test, subtest string }{
@@ -67,8 +73,16 @@ func TestCIRunsATestOfEachSafetyFeature(t *testing.T) {
 		for _, other := range excluded {
 			parent, _, _ := strings.Cut(other.test, "/")
 			if other.pkg == want.pkg && parent == want.test {
-				t.Errorf("%s: expected CI to run %s, but scripts/skips.txt lists it as %s", feature, other.test, other.kind)
+				t.Errorf("%s: expected CI to run %s, but its kind is %s", feature, other.test, other.kind)
 			}
 		}
+	}
+}
+
+// A test that read these variables would skip without being selected for a tier.
+func TestOnlyTestneedReadsTheTier(t *testing.T) {
+	found := gitGrep(t, "-nE", `(Getenv|LookupEnv)\("VOLANT_(SYSTEMD_LAB|TEST_RELEASE)"`, "--", "*.go", ":!internal/testkit/testneed")
+	if found != "" {
+		t.Errorf("expected a call of testneed.SystemTier or testneed.ReleaseTier instead of:\n%s", found)
 	}
 }

@@ -1,6 +1,6 @@
 """Times converged runs of the four public roles on two equal virtual machines, one with SELinux and one without.
 
-`make bench-selinux` runs it. RUNS (51) is the number of timed runs of each. The exit status is 1 if the ratio is over the budget.
+`make bench NAME=selinux` runs it. RUNS (51) is the number of timed runs of each. The exit status is 1 if the ratio is over the budget.
 """
 
 import json

@@ -17,6 +17,8 @@ import (
 
 	"golang.org/x/crypto/ssh"
 	xknownhosts "golang.org/x/crypto/ssh/knownhosts"
+
+	"volant/internal/testkit/testneed"
 )
 
 // bench is the real host that situations are made on.
@@ -367,7 +369,7 @@ var situations = []situation{
 	{group: "connection", name: "`docker`, `podman`", outcome: "uses their command-line clients", elsewhere: "controller/strategy TestPipes"},
 	{group: "other", name: "ten inventory names for one machine", outcome: "one agent runs the tasks of all names", elsewhere: "e2e/ssh TestAliases"},
 	{group: "other", name: "Ctrl-C at a prompt, while connecting or during the upload", outcome: "exits immediately with code 99, restores the terminal and leaves nothing on the host", elsewhere: "e2e/ssh TestInterruptedBootstrap"},
-	{group: "other", name: "host's clock wrong by decades", outcome: "agent installed, tasks run once", elsewhere: "make chaos"},
+	{group: "other", name: "host's clock wrong by decades", outcome: "agent installed, tasks run once", elsewhere: "make check NAME=chaos"},
 	{group: "other", name: "symbolic link, directory and race attacks by another user of the host", outcome: "agent installed elsewhere; nothing is read or changed", elsewhere: "e2e/agent TestNeighbours"},
 	{group: "other", name: "`KillUserProcesses`", outcome: "the login stays open during the run", elsewhere: "e2e/agent TestLogout"},
 	{group: "other", name: "logind, sshd or dbus restarts; `daemon-reexec`", outcome: "tasks continue; without lingering, a restart of logind needs a new SSH login within `UserStopDelaySec`", elsewhere: "e2e/agent TestServiceRestarts"},
@@ -454,9 +456,7 @@ func (b *bench) hostCertificate() string {
 // TestMatrix puts an agent on a real host in every situation, by our own client
 // and by the system's ssh.
 func TestMatrix(t *testing.T) {
-	if os.Getenv("VOLANT_SYSTEMD_LAB") == "" || os.Geteuid() != 0 {
-		t.Skip("set VOLANT_SYSTEMD_LAB=1, as root, to start systemd hosts")
-	}
+	testneed.SystemTier(t)
 	b := &bench{testLab: newLab(t, "systemd", 1), secret: "pw-" + rand.Text()[:8]}
 	_, caKey, err := ed25519.GenerateKey(rand.Reader)
 	if err != nil {

@@ -7,13 +7,13 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"volant/internal/testkit/testneed"
 )
 
 // TestSystemdLab bootstraps real hosts: OpenSSH's server, login shells, PAM.
 func TestSystemdLab(t *testing.T) {
-	if os.Getenv("VOLANT_SYSTEMD_LAB") == "" || os.Geteuid() != 0 {
-		t.Skip("set VOLANT_SYSTEMD_LAB=1, as root, to start systemd hosts")
-	}
+	testneed.SystemTier(t)
 	l := newLab(t, "systemd", 2)
 	o := l.options("h1")
 	l.exec("h1", `useradd -m -s /bin/bash noisy; useradd -m -s /usr/sbin/nologin closed; useradd -m -s /bin/bash shut; `+

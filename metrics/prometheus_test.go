@@ -22,12 +22,14 @@ import (
 	"github.com/prometheus/common/model"
 
 	"volant/internal/freeport"
+	"volant/internal/testkit/testneed"
 	"volant/internal/testkit/testwait"
 )
 
 // program finds an installed program by one of its names.
 func program(t *testing.T, names ...string) string {
 	t.Helper()
+	testneed.SystemTier(t)
 	for _, n := range names {
 		if path, err := exec.LookPath(n); err == nil {
 			return path

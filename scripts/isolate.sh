@@ -22,7 +22,7 @@ if [ "${1-}" = --mount ]; then # the second stage, in a new mount namespace
   cd "$PWD"
   exec "$@"
 fi
-[ -z "${VOLANT_TEST_HOME_IS_EMPTY-}" ] || exec "$@"
+[[ ${HOME-} != */volant-home.?????? ]] || exec "$@" # already isolated
 
 # Go, pip and pyenv keep their caches and registry settings.
 for name in GOCACHE GOMODCACHE GOPATH GOENV; do export "$name=$(go env "$name")"; done
@@ -35,7 +35,7 @@ PATH=$(tr : '\n' <<<"$PATH" | grep -v '/shims$' | paste -sd:)
 unset "${!ANSIBLE_@}" "${!PYTHON@}" "${!XDG_@}" SSH_AUTH_SOCK
 HOME=$(mktemp -d "${TMPDIR:-/tmp}/volant-home.XXXXXX")
 trap 'rm -rf "$HOME"' EXIT
-export HOME VOLANT_TEST_HOME_IS_EMPTY=1
+export HOME
 if [ "$(id -u)" != 0 ]; then
   "$@"
   exit

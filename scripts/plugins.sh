@@ -8,4 +8,4 @@ reference=$1 dir=$2
 "$dir/bin/pip" install -q --no-compile --disable-pip-version-check "ansible-core==$(scripts/core-release.sh)" 'ansible==12.*' 'cryptography<51' \
   pywinrm pypsrp 'paramiko<4' 'ara[server]' python-logstash prettytable opentelemetry-sdk opentelemetry-exporter-otlp redis \
   molecule ansible-navigator
-VOLANT_COMMUNITY=$dir VOLANT_BIN=$PWD/bin go test -count=1 -timeout 30m -run TestCommunity ./e2e/extensions
+VOLANT_BIN=$PWD/bin go test -count=1 -timeout 30m -run TestCommunity ./e2e/extensions -community="$dir"

@@ -3,7 +3,7 @@
 # A step that passed for the same contents of the tree is not repeated, so an interrupted or failed run continues.
 set -euo pipefail
 cd "$(dirname "$0")/.."
-# Each step is a make target with its arguments.
+# Each step is a make target or a name for make check, with its arguments.
 steps=(lint "test FULL=1" test-system test-slow test-vm modules diff conformance conformance-newest collections fast-paths cores plugins arm dist-test race
   chaos chaos-servers e2e-servers sequences undo-property madeup old-values "soak T=10m" "fuzz T=1m")
 names=" ${steps[*]%% *} "
@@ -13,7 +13,7 @@ done
 [ "$(id -u)" = 0 ] || { echo "test-release: needs root for systemd hosts" >&2; exit 2; }
 
 # These would narrow a step, whose result would then stand for the whole.
-unset MAKEFLAGS MFLAGS STEPS PKG TARGETS CORE CORPUS PLAYS RUNS LENGTH VERSIONS PYTHONS VOLANT_DIFF_ONLY VOLANT_TEST_FUZZ
+unset MAKEFLAGS MFLAGS STEPS PKG TARGETS CORE CORPUS PLAYS RUNS LENGTH VERSIONS PYTHONS ONLY VOLANT_TEST_FUZZ
 
 digest() { { git rev-parse HEAD; git diff HEAD; git ls-files -z --others --exclude-standard | xargs -0 -r sha256sum; } | sha256sum | cut -c 1-12; }
 tree=$(digest)
@@ -39,6 +39,7 @@ for step in "${steps[@]}"; do
     echo "== collections: not run, because COLLECTIONS names no checkouts"
     continue
   fi
+  grep -q "^$name:" Makefile || step="check NAME=$step"
   echo "== make $step"
   start=$SECONDS verdict=passed
   # shellcheck disable=SC2086 # a target and its arguments

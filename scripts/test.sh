@@ -3,11 +3,11 @@
 #   default      every package; the slow comparisons with ansible-core only if FULL is set
 #   conformance  the fast targets of ansible-core's integration suite
 #   newest       the same for the newest ansible-core
-#   hosts        the tests that scripts/skips.txt lists as "system"
+#   hosts        the tests of the system tier
 #   postgres     the suites of the store and the server on PostgreSQL
 #   portable     the code paths of macOS: volant and some packages, built for Linux with the tag portable
 #   race         the packages with the most concurrency and those of undo, lockout and watch, under the race detector
-#   release      the tests that scripts/skips.txt lists as "release"
+#   release      the tests of the release tier
 #   vm           the tests on a virtual machine
 # With VOLANT_TEST_COVER, which scripts/cover.sh sets, all suites but portable and race write coverage data there.
 set -euo pipefail
@@ -35,9 +35,9 @@ go_test() {
     "$results/testreport" follow "$results/$suite.json"
 }
 
-# listed SUITE KIND FLAG... [PACKAGE...]: runs the tests that scripts/skips.txt lists under KIND, those of the given packages first.
+# tier SUITE TIER FLAG... [PACKAGE...]: runs the tests that declare TIER, those of the given packages first.
 # None of them may skip.
-listed() {
+tier() {
   local selected
   read -ra selected < <("$results/testreport" select scripts/skips.txt "$2")
   [ ${#selected[@]} -gt 0 ] && go_test "$1" "${selected[@]:0:2}" "${@:3}" "${selected[@]:2}" || return
@@ -75,8 +75,7 @@ suite() {
   newest) CORE=latest scripts/conformance.sh "" --fast ;;
   # The longest first, so that the packages that wait for timers run beside those that use the processors.
   hosts)
-    VOLANT_TEST_NEWEST_CORE=$PWD/.cache/newest VOLANT_TEST_OLD_CORE=$PWD/.cache/core-2.16 VOLANT_SYSTEMD_LAB=1 TIMEOUT=30m \
-      listed hosts system -parallel 4 ./e2e/undo ./hostagent/modules ./bootstrap ./e2e/agent ./hostagent/watch
+    VOLANT_SYSTEMD_LAB=1 TIMEOUT=30m tier hosts system -parallel 4 ./e2e/undo ./hostagent/modules ./bootstrap ./e2e/agent ./hostagent/watch
     ;;
   postgres)
     # shellcheck disable=SC2046 # a list of words
@@ -86,8 +85,8 @@ suite() {
   portable) portable ;;
   race) CGO_ENABLED=1 go_test race -race "${concurrent[@]}" ;;
   # One package at a time: the dead mount of one test would block the tests of others.
-  release) VOLANT_TEST_NEWEST_CORE=$PWD/.cache/newest VOLANT_TEST_OLD_CORE=$PWD/.cache/core-2.16 VOLANT_SYSTEMD_LAB=1 VOLANT_TEST_RELEASE=1 TIMEOUT=2h listed release release -p 1 ;;
-  vm) VOLANT_TEST_VM=1 TIMEOUT=3h go_test vm ./e2e/vm && no_skips vm ;;
+  release) VOLANT_SYSTEMD_LAB=1 VOLANT_TEST_RELEASE=1 TIMEOUT=2h tier release release -p 1 ;;
+  vm) TIMEOUT=3h go_test vm ./e2e/vm -vm && no_skips vm ;;
   *) echo "test.sh: unknown suite $1" >&2 && return 2 ;;
   esac
 }

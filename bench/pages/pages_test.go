@@ -29,7 +29,7 @@ import (
 )
 
 var (
-	measure  = flag.Bool("measure", false, "measure the pages of a year of runs (make bench-pages)")
+	measure  = flag.Bool("measure", false, "measure the pages of a year of runs (make bench NAME=pages)")
 	yearRuns = flag.Int("runs", 2000, "runs of that year, on 500 hosts each")
 	idleFor  = flag.Duration("idle", time.Minute, "how long the idle server is measured; 0 leaves that out")
 )

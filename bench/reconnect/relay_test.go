@@ -34,7 +34,7 @@ const backWithin = time.Minute
 // TestComeBack connects outbound agents to a server, kills it and restarts it.
 func TestComeBack(t *testing.T) {
 	if *counts == "" {
-		t.Skip("make bench-relay measures this")
+		t.Skip("make bench NAME=relay measures this")
 	}
 	for text := range strings.SplitSeq(*counts, ",") {
 		n, err := strconv.Atoi(text)

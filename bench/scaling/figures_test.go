@@ -17,7 +17,7 @@ var figures = flag.Int("servers.figures", 0, "of how many servers TestFigures me
 // TestFigures prints what docs/reference/performance.md says of several servers.
 func TestFigures(t *testing.T) {
 	if *figures == 0 {
-		t.Skip("make bench-servers measures this")
+		t.Skip("make bench NAME=servers measures this")
 	}
 	const burst = 60
 	jobs := "  site: {retry: true}\n"

@@ -61,7 +61,7 @@ type span struct{ from, to time.Time }
 // says how many runs were late, lost or doubled.
 func TestSchedules(t *testing.T) {
 	if *lasts == 0 {
-		t.Skip("make bench-serve measures this")
+		t.Skip("make bench NAME=serve measures this")
 	}
 	b := &bench{t: t, bin: os.Getenv("VOLANT_BIN"), project: t.TempDir(), seen: map[string]*record.Summary{}}
 	var result string

@@ -34,7 +34,7 @@ const (
 // measures the time until the page shows the result of every host, and what that costs the server.
 func TestCheck(t *testing.T) {
 	if *fleetOf == 0 {
-		t.Skip("make bench-check measures this")
+		t.Skip("make bench NAME=check measures this")
 	}
 	b := &bench{t: t, bin: os.Getenv("VOLANT_BIN"), project: t.TempDir(), seen: map[string]*record.Summary{}}
 	files := t.TempDir()

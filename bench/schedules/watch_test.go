@@ -40,7 +40,7 @@ const checked = `
 // TestWatch lets all hosts drift at once while one floods the server with hints and schedules fire.
 func TestWatch(t *testing.T) {
 	if *watched == 0 {
-		t.Skip("make bench-watch measures this")
+		t.Skip("make bench NAME=watch measures this")
 	}
 	b := &bench{t: t, bin: os.Getenv("VOLANT_BIN"), project: t.TempDir(), seen: map[string]*record.Summary{}}
 	b.simulate(*watched)

@@ -13,6 +13,7 @@ import (
 	"testing"
 	"time"
 
+	"volant/internal/testkit/testneed"
 	"volant/internal/testkit/testwait"
 )
 
@@ -151,9 +152,7 @@ func TestProcessIdentity(t *testing.T) {
 
 // TestSystemdLabs needs root and some minutes the first time.
 func TestSystemdLabs(t *testing.T) {
-	if os.Getenv("VOLANT_SYSTEMD_LAB") == "" || os.Geteuid() != 0 {
-		t.Skip("set VOLANT_SYSTEMD_LAB=1, as root, to start systemd hosts")
-	}
+	testneed.SystemTier(t)
 	a, b := filepath.Join(t.TempDir(), "a"), filepath.Join(t.TempDir(), "b")
 	for _, dir := range []string{a, b} {
 		t.Cleanup(func() { _, _ = exec.Command(os.Args[0], "down", "--dir", dir).CombinedOutput() })

@@ -3,6 +3,7 @@ package main
 import (
 	"encoding/json"
 	"errors"
+	"flag"
 	"fmt"
 	"os"
 	"os/exec"
@@ -15,6 +16,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"volant/controller/explain"
+	"volant/internal/testkit/testneed"
 )
 
 // levelFiles defines v at each precedence level. A line with LEVELn belongs to level n, and has that value.
@@ -104,9 +106,7 @@ func TestExplainAgreesWithDebugAtEveryLevel(t *testing.T) {
 }
 
 func TestExplainAgreesWithAnsibleCoreAtEveryLevel(t *testing.T) {
-	if os.Getenv("VOLANT_TEST_RELEASE") == "" {
-		t.Skip("runs in make test-slow")
-	}
+	testneed.ReleaseTier(t)
 	program := filepath.Join(os.Getenv("VOLANT_ANSIBLE_CORE"), "bin", "ansible-playbook")
 	peelLevels(t, func(dir string, args []string) string {
 		return playbookOutput(t, dir, append([]string{program}, args...)...)
@@ -180,12 +180,14 @@ func peelLevels(t *testing.T, playbook func(dir string, args []string) string) {
 	}
 }
 
-// TestExplainKubespray needs VOLANT_TEST_KUBESPRAY, a checkout. It compares the variables of the sample
-// inventory and of the role kubespray_defaults with debug in a run, which connects to no host.
+var kubesprayCheckout = flag.String("kubespray", "", "a checkout of Kubespray, for TestExplainKubespray")
+
+// TestExplainKubespray compares the variables of the sample inventory and of the role kubespray_defaults
+// with debug in a run, which connects to no host.
 func TestExplainKubespray(t *testing.T) {
-	source := os.Getenv("VOLANT_TEST_KUBESPRAY")
+	source := *kubesprayCheckout
 	if source == "" {
-		t.Skip("needs VOLANT_TEST_KUBESPRAY, a checkout of Kubespray")
+		t.Skip("needs -kubespray=DIR, a checkout of Kubespray")
 	}
 	dir := filepath.Join(t.TempDir(), "kubespray")
 	playbookOutput(t, source, "cp", "-a", ".", dir)

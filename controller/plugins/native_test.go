@@ -1,6 +1,7 @@
 package plugins
 
 import (
+	"flag"
 	"fmt"
 	"maps"
 	"math/rand/v2"
@@ -18,6 +19,8 @@ import (
 	"volant/internal/py/value"
 	"volant/internal/testkit/testwait"
 )
+
+var filterScale = flag.Int("filters.scale", 1, "multiplies the number of generated inputs of each native filter")
 
 // nativeOptions are the options of a helper that has the test collections and their libraries.
 func nativeOptions(t *testing.T) Options {
@@ -74,10 +77,7 @@ func (b *bothFilters) Verbose(int, string)              {}
 func TestNativeFiltersAreThePythonPlugins(t *testing.T) {
 	h := New(nativeOptions(t))
 	defer h.Close()
-	scale := 1
-	if os.Getenv("VOLANT_TEST_RELEASE") != "" {
-		scale = 30
-	}
+	scale := *filterScale
 	counts := map[string]int{"ansible.utils.ipaddr": 250, "community.general.json_query": 400}
 	ctx, end := h.Task(t.Context())
 	defer end()

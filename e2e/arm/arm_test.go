@@ -1,7 +1,8 @@
-// Package arm tests the ARM agents on emulated machines. make arm runs it.
+// Package arm tests the ARM agents on emulated machines. make check NAME=arm runs it.
 package arm
 
 import (
+	"flag"
 	"fmt"
 	"os"
 	"os/exec"
@@ -25,12 +26,14 @@ type machine struct {
 	expected           string // variables for the playbook's assertions
 }
 
+var imageDir = flag.String("images", "", "run the tests, and keep the images of the machines in this directory")
+
 // imageCache returns the directory that keeps the images between runs.
 func imageCache(t *testing.T) string {
 	t.Helper()
-	dir := os.Getenv("VOLANT_TEST_ARM")
+	dir := *imageDir
 	if dir == "" {
-		t.Skip("runs in make arm")
+		t.Skip("runs in make check NAME=arm")
 	}
 	return dir
 }

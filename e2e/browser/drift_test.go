@@ -1,6 +1,7 @@
 package browser
 
 import (
+	"flag"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -11,18 +12,20 @@ import (
 	"github.com/chromedp/chromedp"
 
 	"volant/controller/server/settings"
+	"volant/internal/testkit/testneed"
 )
 
+var runningHosts = flag.String("inventory", "", "an inventory of running hosts h1 and h2, with systemd and sudo, to use instead of a lab")
+
 // hosts starts two hosts, with systemd if that is allowed, and returns a function that runs a
-// command on one as root. VOLANT_HOSTS may name an inventory of running hosts h1 and h2, with
-// systemd and sudo.
+// command on one as root.
 func hosts(t *testing.T) (inventory string, systemd bool, on func(host, command string)) {
 	t.Helper()
 	bin := os.Getenv("VOLANT_BIN")
 	if _, err := os.Stat(filepath.Join(bin, "volant-lab")); bin == "" || err != nil {
 		t.Skip("VOLANT_BIN names no directory with volant and volant-lab")
 	}
-	if given := os.Getenv("VOLANT_HOSTS"); given != "" {
+	if given := *runningHosts; given != "" {
 		state := t.TempDir()
 		return given, true, func(host, command string) {
 			t.Helper()
@@ -34,7 +37,7 @@ func hosts(t *testing.T) (inventory string, systemd bool, on func(host, command 
 		}
 	}
 	dir, kind := filepath.Join(t.TempDir(), "lab"), "process"
-	if systemd = os.Getenv("VOLANT_SYSTEMD_LAB") == "1" && os.Getuid() == 0; systemd {
+	if systemd = testneed.InSystemTier(); systemd {
 		kind = "systemd"
 	}
 	lab := func(args ...string) {
@@ -104,11 +107,8 @@ func TestDriftMended(t *testing.T) {
 	s.shows(".tiles a", "In sync 1", "Drifted 1", "Failed 0", "Unreachable 0")
 	s.says("-bye world")
 	t.Run("who changed it", func(t *testing.T) {
-		if os.Getenv("VOLANT_SYSTEMD_LAB") != "1" && !systemd {
-			t.Skip("runs in make test-system")
-		}
 		if !systemd {
-			t.Skip("needs root")
+			testneed.SystemTier(t)
 		}
 		defer func(parent *testing.T) { s.t = parent }(s.t)
 		s.t = t

@@ -87,7 +87,7 @@ func middle(list []usage) (u usage) {
 // and fails when either end holds more at the end than after it got warm.
 func TestSoak(t *testing.T) {
 	if *soak == 0 {
-		t.Skip("only with -soak; make soak T=10m")
+		t.Skip("only with -soak; make check NAME=soak T=10m")
 	}
 	programs, err := harness.Binaries()
 	if err != nil {

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"volant/e2e/harness"
+	"volant/internal/testkit/testneed"
 )
 
 // escapingTasks try each way out of check mode. DIR is a directory of the host.
@@ -70,7 +71,7 @@ func guardHolds(t *testing.T, core string) {
 	}
 }
 
-// TestGuardHolds is also run by make cores, with each version.
+// TestGuardHolds is also run by make check NAME=cores, with each version.
 func TestGuardHolds(t *testing.T) {
 	t.Parallel()
 	guardHolds(t, harness.Reference(t))
@@ -80,14 +81,11 @@ func TestGuardHoldsWithOldestAndNewestCore(t *testing.T) {
 	harness.SystemTier(t)
 	t.Parallel()
 	const facts = "- {hosts: all, gather_facts: false, tasks: [{setup: {filter: [ansible_devices, ansible_env]}}, {debug: }]}\n"
-	for _, variable := range []string{"VOLANT_TEST_OLD_CORE", "VOLANT_TEST_NEWEST_CORE"} {
-		if os.Getenv(variable) == "" {
-			t.Fatalf("expected an ansible-core in %s", variable)
-		}
-		guardHolds(t, os.Getenv(variable))
+	for _, core := range []string{testneed.OldCore(t), testneed.NewestCore(t)} {
+		guardHolds(t, core)
 		l := harness.ProjectWith(t, map[string]string{"hosts": localHosts, "site.yml": facts})
-		l.Env = append(l.Env, "VOLANT_ANSIBLE_CORE="+os.Getenv(variable))
-		report(l, os.Getenv(variable), 0, "-i", "hosts") // the facts are the same
+		l.Env = append(l.Env, "VOLANT_ANSIBLE_CORE="+core)
+		report(l, core, 0, "-i", "hosts") // the facts are the same
 	}
 }
 

@@ -7,6 +7,7 @@ import (
 	"crypto/sha256"
 	"encoding/json"
 	"errors"
+	"flag"
 	"fmt"
 	"os"
 	"os/exec"
@@ -21,19 +22,23 @@ import (
 	"volant/e2e/harness"
 )
 
+var (
+	diffEnabled    = flag.Bool("diff", false, "run TestDiff, which takes half an hour")
+	diffOnly       = flag.String("diff.only", "", "a regular expression that selects files of testdata/diff, such as ^copy")
+	diffCacheDir   = flag.String("diff.cache", "", "a directory that caches the results of ansible-core")
+	diffReportFile = flag.String("diff.report", "", "write the whole report of TestDiff to this file")
+)
+
 // TestDiff runs every snippet of testdata/diff with the reference on one host
 // and with volant on another, both fresh, and compares results, printed text
 // and what is on the hosts, three times each: check mode, first pass, second
 // pass.
-//
-//	VOLANT_DIFF_ONLY   regular expression of file names, such as ^copy
-//	VOLANT_DIFF_CACHE  directory where what the reference said is kept
-//	VOLANT_DIFF_REPORT file for the whole report
 func TestDiff(t *testing.T) {
-	if os.Getenv("VOLANT_SYSTEMD_LAB") != "1" || os.Getenv("VOLANT_DIFF") != "1" {
-		t.Skip("this takes half an hour, and root for hosts with systemd: VOLANT_SYSTEMD_LAB=1 VOLANT_DIFF=1")
+	if !*diffEnabled {
+		t.Skip("runs in make check NAME=diff")
 	}
-	only := regexp.MustCompile(os.Getenv("VOLANT_DIFF_ONLY"))
+	harness.SystemTier(t)
+	only := regexp.MustCompile(*diffOnly)
 	paths, err := filepath.Glob("testdata/diff/*.yml")
 	if err != nil || len(paths) == 0 {
 		t.Fatalf("no snippets: %v", err)
@@ -47,7 +52,7 @@ func TestDiff(t *testing.T) {
 			files = append(files, readDiffFile(t, path, name))
 		}
 	}
-	cache := os.Getenv("VOLANT_DIFF_CACHE")
+	cache := *diffCacheDir
 	if cache == "" {
 		cache = t.TempDir()
 	}
@@ -274,7 +279,7 @@ func compareDiff(t *testing.T, files []*diffFile, ref, ours *diffSide) {
 	}
 	summary := fmt.Sprintf("%d passes of snippets: %d equal, %d differ on purpose, %d with other results, %d with other text", snippets, equal, apart, badResult, badText)
 	t.Log(summary)
-	if path := os.Getenv("VOLANT_DIFF_REPORT"); path != "" {
+	if path := *diffReportFile; path != "" {
 		raw := ""
 		for _, f := range files {
 			raw += fmt.Sprintf("##### %s volant\n%s\n", f.name, ours.out[f.name])

@@ -179,7 +179,7 @@ const daemons = `
 
 // TestHostChangesBetweenTasks: a task sees every change to its host since the previous task, as
 // with ansible-core, which starts a process for each module. A second run sees changes that affect
-// logins. VOLANT_DIFF_CACHE is a directory that caches ansible-core's results. Without them, the
+// logins. -diff.cache names a directory that caches ansible-core's results. Without them, the
 // test takes ten minutes on a busy machine and needs a longer -timeout.
 func TestHostChangesBetweenTasks(t *testing.T) {
 	harness.ReleaseTier(t)
@@ -237,7 +237,7 @@ func TestHostChangesBetweenTasks(t *testing.T) {
 // recorded returns the cached result for the question, or calls ask.
 func recorded(t *testing.T, question string, ask func() []map[string]any) (answer []map[string]any) {
 	t.Helper()
-	dir := os.Getenv("VOLANT_DIFF_CACHE")
+	dir := *diffCacheDir
 	file := filepath.Join(dir, fmt.Sprintf("hostchanges-%x.json", sha256.Sum256([]byte(question))))
 	if text, err := os.ReadFile(file); dir != "" && err == nil && json.Unmarshal(text, &answer) == nil {
 		return answer

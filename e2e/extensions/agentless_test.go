@@ -10,12 +10,13 @@ import (
 	"time"
 
 	"volant/e2e/harness"
+	"volant/internal/testkit/testneed"
 )
 
 // TestAgentlessResults checks results, errors and the record of a host without an agent under the default behavior.
 func TestAgentlessResults(t *testing.T) { agentlessResults(t, harness.Reference(t)) }
 
-func TestAgentlessResultsNewest(t *testing.T) { agentlessResults(t, newestCore(t)) }
+func TestAgentlessResultsNewest(t *testing.T) { agentlessResults(t, testneed.NewestCore(t)) }
 
 func agentlessResults(t *testing.T, core string) {
 	t.Helper()

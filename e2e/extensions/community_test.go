@@ -1,6 +1,7 @@
 package extensions
 
 import (
+	"flag"
 	"fmt"
 	"os"
 	"os/exec"
@@ -16,13 +17,15 @@ import (
 	"volant/e2e/harness"
 )
 
+var communityVenv = flag.String("community", "", "a virtual environment with the community package")
+
 // communityProject is testdata/community in a directory of its own. It runs with the package
-// `ansible`, which `make plugins` installs.
+// `ansible`, which `make check NAME=plugins` installs.
 func communityProject(t *testing.T) *harness.Lab {
 	t.Helper()
-	venv := os.Getenv("VOLANT_COMMUNITY")
+	venv := *communityVenv
 	if venv == "" {
-		t.Skip("needs the community package: make plugins")
+		t.Skip("needs the community package: make check NAME=plugins")
 	}
 	bin, err := harness.Binaries()
 	if err != nil {
@@ -58,13 +61,13 @@ func runShell(l *harness.Lab, script string) string {
 func useShims(l *harness.Lab) {
 	l.T.Helper()
 	runShell(l, l.Bin+"/volant shims shims")
-	l.Env = append(l.Env, "PATH="+l.Home+"/shims:"+os.Getenv("VOLANT_COMMUNITY")+"/bin:/usr/bin:/bin")
+	l.Env = append(l.Env, "PATH="+l.Home+"/shims:"+*communityVenv+"/bin:/usr/bin:/bin")
 }
 
 // startMocks starts mocks.py, and points the project's plugins at it.
 func startMocks(l *harness.Lab) {
 	l.T.Helper()
-	cmd := exec.CommandContext(l.T.Context(), os.Getenv("VOLANT_COMMUNITY")+"/bin/python", "mocks.py", l.File("received", ""))
+	cmd := exec.CommandContext(l.T.Context(), *communityVenv+"/bin/python", "mocks.py", l.File("received", ""))
 	cmd.Dir, cmd.Stderr = l.Home, l.T.Output()
 	_, _ = cmd.StdinPipe() // it fails only after Start
 	ports, _ := cmd.StdoutPipe()
@@ -174,7 +177,7 @@ func TestCommunityPluginsLoad(t *testing.T) {
 	l.File("short.yml", "- {hosts: all, gather_facts: false, tasks: [set_fact: {a: 1, cacheable: true}]}\n")
 	complaint := regexp.MustCompile(`(?m)^\[(WARNING|ERROR)\].*|^exit \d+`)
 	for kind, setting := range map[string]string{"callback": "ANSIBLE_CALLBACKS_ENABLED", "cache": "ANSIBLE_CACHE_PLUGIN", "vars": "ANSIBLE_VARS_ENABLED"} {
-		files, _ := filepath.Glob(os.Getenv("VOLANT_COMMUNITY") + "/lib/*/site-packages/ansible_collections/*/*/plugins/" + kind + "/[a-z]*.py")
+		files, _ := filepath.Glob(*communityVenv + "/lib/*/site-packages/ansible_collections/*/*/plugins/" + kind + "/[a-z]*.py")
 		if len(files) == 0 {
 			t.Errorf("the package has no %s plugins", kind)
 		}

@@ -15,16 +15,16 @@ import (
 )
 
 // TestPluginKinds runs a plugin of every kind with the ansible-core that VOLANT_ANSIBLE_CORE names.
-// `make cores` runs it for each version.
+// `make check NAME=cores` runs it for each version.
 func TestPluginKinds(t *testing.T) { pluginKinds(t, harness.Reference(t)) }
 
 func TestPluginKindsNewest(t *testing.T) {
-	pluginKinds(t, newestCore(t), "newest.yml")
+	pluginKinds(t, testneed.NewestCore(t), "newest.yml")
 }
 
 // TestAgentlessFacts checks that a host without an agent runs modules after its interpreter and facts are known.
 func TestAgentlessFacts(t *testing.T) {
-	core := newestCore(t)
+	core := testneed.NewestCore(t)
 	testneed.Programs(t, "ssh")
 	l := harness.NewLab(t, "process", "1")
 	l.File("ansible.cfg", "[ssh_connection]\nssh_args = -o ControlMaster=no\nusetty = false\npipelining = true\n")
@@ -37,15 +37,6 @@ func TestAgentlessFacts(t *testing.T) {
 `)
 	out, code := l.RunEnv(append(slices.Clone(l.Env), "VOLANT_ANSIBLE_CORE="+core), 5*time.Minute, "volant", "playbook", "-i", l.Inventory(), site)
 	l.Want(out, code, 0, "ok=3")
-}
-
-func newestCore(t *testing.T) string {
-	t.Helper()
-	core := os.Getenv("VOLANT_TEST_NEWEST_CORE")
-	if core == "" {
-		t.Skip("needs the newest ansible-core: set VOLANT_TEST_NEWEST_CORE")
-	}
-	return core
 }
 
 // pluginKinds runs site.yml of testdata/kinds, and more of its playbooks. Their assertions check the results.

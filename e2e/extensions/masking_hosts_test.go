@@ -6,6 +6,8 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	"volant/internal/testkit/testneed"
 )
 
 const loginModule = `
@@ -39,7 +41,7 @@ func filesText(t *testing.T, pattern string, n int) string {
 }
 
 func TestNoLogValuesAreRemovedBeforeBehavior222(t *testing.T) {
-	for name, core := range map[string][]string{"newest": {"VOLANT_ANSIBLE_CORE=" + newestCore(t)}, "reference": nil} {
+	for name, core := range map[string][]string{"newest": {"VOLANT_ANSIBLE_CORE=" + testneed.NewestCore(t)}, "reference": nil} {
 		l, volant := maskingProject(t, map[string]string{
 			"library/login.py": loginModule,
 			"site.yml": `
@@ -95,7 +97,7 @@ func TestShortSecretsOfHostsAreMaskedInNamesAndStatistics(t *testing.T) {
   handlers:
     - {name: "handler {{ pin }}", listen: topic, debug: {msg: handled}}
 `,
-	}, "VOLANT_ANSIBLE_CORE="+newestCore(t), "ANSIBLE_SHOW_CUSTOM_STATS=1", "ANSIBLE_CALLBACKS_ENABLED=junit", "JUNIT_OUTPUT_DIR=junit")
+	}, "VOLANT_ANSIBLE_CORE="+testneed.NewestCore(t), "ANSIBLE_SHOW_CUSTOM_STATS=1", "ANSIBLE_CALLBACKS_ENABLED=junit", "JUNIT_OUTPUT_DIR=junit")
 	env, hidden := l.Env, []string{"ZQ7"}
 	for _, callback := range []string{"default", "json", "volant.jsonl"} {
 		l.Env = append(slices.Clip(env), "ANSIBLE_STDOUT_CALLBACK="+callback)
@@ -140,7 +142,7 @@ class Connection(local.Connection):
       loop: ["{{ action.msg }}", "{{ connection.msg }}"]
     - debug: {msg: all of-an-action of-a-connection}
 `,
-	}, "VOLANT_ANSIBLE_CORE="+newestCore(t), "ANSIBLE_REMOTE_TMP="+t.TempDir())
+	}, "VOLANT_ANSIBLE_CORE="+testneed.NewestCore(t), "ANSIBLE_REMOTE_TMP="+t.TempDir())
 	wantMasked(t, "the output", volant("playbook", "-v", "site.yml"), []string{"all $REDACTED$ $REDACTED$"}, []string{"of-a"})
 }
 

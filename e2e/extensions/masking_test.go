@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"volant/e2e/harness"
+	"volant/internal/testkit/testneed"
 )
 
 // maskingProject returns a project, and a function that runs volant in it and expects success.
@@ -71,10 +72,7 @@ func TestMaskingFollowsCoreBehavior(t *testing.T) {
 }
 
 func TestSecretsOfModulesAndPluginsAreShared(t *testing.T) {
-	core := os.Getenv("VOLANT_TEST_NEWEST_CORE")
-	if core == "" {
-		t.Skip("needs the newest ansible-core in VOLANT_TEST_NEWEST_CORE")
-	}
+	core := testneed.NewestCore(t)
 	_, volant := maskingProject(t, map[string]string{
 		"library/login.py": `
 from ansible.module_utils.basic import AnsibleModule

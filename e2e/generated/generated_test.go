@@ -27,7 +27,7 @@ var kinds = map[string]func(seed uint64) *Project{"mixed": Generate, "merged": G
 // TestProjects runs made-up projects with both programs.
 func TestProjects(t *testing.T) {
 	if *runs == 0 {
-		t.Skip("make madeup runs it")
+		t.Skip("make check NAME=madeup runs it")
 	}
 	// Of one length always, since texts are cut and wrapped by it.
 	work := filepath.Join(os.TempDir(), fmt.Sprintf("madeup-%08d", os.Getpid()))

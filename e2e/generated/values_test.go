@@ -13,6 +13,7 @@ import (
 
 	"volant/e2e/harness"
 	"volant/internal/lazyregexp"
+	"volant/internal/testkit/testneed"
 )
 
 var behavior = flag.String("madeup.behavior", "", "the series of VOLANT_ANSIBLE_CORE, from 2.16 to 2.18, for TestOldValues")
@@ -20,14 +21,13 @@ var behavior = flag.String("madeup.behavior", "", "the series of VOLANT_ANSIBLE_
 // TestOldValues runs generated projects with an ansible-core before 2.19 and with that core_behavior.
 func TestOldValues(t *testing.T) {
 	if *behavior == "" {
-		t.Skip("make old-values runs it")
+		t.Skip("make check NAME=old-values runs it")
 	}
 	compareValues(t, *volant, *behavior, *seed, *runs)
 }
 
 func TestOldValuesOfTenProjects(t *testing.T) {
-	harness.SystemTier(t)
-	t.Setenv("VOLANT_ANSIBLE_CORE", os.Getenv("VOLANT_TEST_OLD_CORE"))
+	t.Setenv("VOLANT_ANSIBLE_CORE", testneed.OldCore(t))
 	bin, err := harness.Binaries()
 	if err != nil {
 		t.Fatal(err)

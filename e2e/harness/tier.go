@@ -1,25 +1,19 @@
 package harness
 
 import (
-	"os"
 	"testing"
+
+	"volant/internal/testkit/testneed"
 )
 
-// ReleaseTier skips a test that is too slow for the other tiers.
+// ReleaseTier is testneed.ReleaseTier.
 func ReleaseTier(t *testing.T) {
 	t.Helper()
-	if os.Getenv("VOLANT_TEST_RELEASE") != "1" {
-		t.Skip("runs in make test-release")
-	}
+	testneed.ReleaseTier(t)
 }
 
-// SystemTier skips a test that needs systemd hosts where there are none.
+// SystemTier is testneed.SystemTier.
 func SystemTier(t *testing.T) {
 	t.Helper()
-	if os.Getenv("VOLANT_SYSTEMD_LAB") != "1" {
-		t.Skip("runs in make test-system")
-	}
-	if os.Getuid() != 0 {
-		t.Skip("needs root")
-	}
+	testneed.SystemTier(t)
 }

@@ -1,7 +1,6 @@
 package harness
 
 import (
-	"os"
 	"strconv"
 	"strings"
 	"testing"
@@ -12,14 +11,11 @@ import (
 const VM = "vm"
 
 // VMLab starts a virtual machine with SELinux enforcing, and that many systemd hosts beside it.
-// If VOLANT_TEST_VM_LAB names the directory of a running lab, it uses that lab and leaves it running.
-func VMLab(t *testing.T, hosts int) *Lab {
+// If dir is not empty, it uses the running lab in that directory and leaves it running.
+func VMLab(t *testing.T, hosts int, dir string) *Lab {
 	t.Helper()
-	if os.Getenv("VOLANT_TEST_VM") != "1" {
-		t.Skip("runs in make test-vm")
-	}
 	l := newController(t, "systemd", nil)
-	if dir := os.Getenv("VOLANT_TEST_VM_LAB"); dir != "" {
+	if dir != "" {
 		l.Dir = dir
 		return l
 	}

@@ -28,9 +28,7 @@ type alertFixture struct {
 
 func newAlertFixture(t *testing.T, jobKeys string, with func(*settings.Settings)) *alertFixture {
 	t.Helper()
-	if os.Getenv("VOLANT_SYSTEMD_LAB") != "1" {
-		t.Skip("runs in make test-system")
-	}
+	testneed.SystemTier(t)
 	f := &alertFixture{fixture: bareFixture(t), out: t.TempDir(), notifications: make(chan string, 100)}
 	target := httptest.NewServer(http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) {
 		body, _ := io.ReadAll(r.Body) // the test checks it

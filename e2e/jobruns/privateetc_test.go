@@ -11,7 +11,7 @@ import (
 )
 
 // privateEtc names the copy of /etc in the process that inPrivateEtc starts.
-const privateEtc = "VOLANT_TEST_ETC"
+const privateEtc = "VOLANT_TEST_CHILD"
 
 // inPrivateEtc reports whether the test has a copy of /etc to change. If not, it has run the
 // test in a mount namespace with one. The agents of other tests watch the real /etc/passwd.

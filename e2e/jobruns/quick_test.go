@@ -2,6 +2,7 @@ package jobruns_test
 
 import (
 	"encoding/json"
+	"flag"
 	"fmt"
 	"net/url"
 	"os"
@@ -36,12 +37,13 @@ func idle(t *testing.T) bool {
 
 var taskBegan = regexp.MustCompile(`"r\.stdout": "(\d+)"`)
 
-// TestRunsStartPromptly measures how long a run waits for the server. On a busy machine it only logs the
-// figures. VOLANT_HOSTS may name an inventory of other hosts with the same clock.
+var otherInventory = flag.String("inventory", "", "TestRunsStartPromptly uses the hosts of this inventory, which must have the same clock")
+
+// TestRunsStartPromptly measures how long a run waits for the server. On a busy machine it only logs the figures.
 func TestRunsStartPromptly(t *testing.T) {
 	f := newFixture(t)
 	hosts := "web1 ansible_connection=local\n"
-	if path := os.Getenv("VOLANT_HOSTS"); path != "" {
+	if path := *otherInventory; path != "" {
 		text, err := os.ReadFile(path)
 		if err != nil {
 			t.Fatal(err)

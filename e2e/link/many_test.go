@@ -3,6 +3,7 @@ package link
 import (
 	"context"
 	"crypto/ed25519"
+	"flag"
 	"fmt"
 	"os"
 	"strconv"
@@ -15,18 +16,7 @@ import (
 	"volant/hostagent/sim"
 )
 
-// agentsForMany is how many agents TestMany simulates; VOLANT_SIM_AGENTS
-// overrides it for measurements.
-func agentsForMany(t *testing.T) int {
-	if s := os.Getenv("VOLANT_SIM_AGENTS"); s != "" {
-		n, err := strconv.Atoi(s)
-		if err != nil {
-			t.Fatal(err)
-		}
-		return n
-	}
-	return 100
-}
+var agentsForMany = flag.Int("agents", 100, "how many agents TestMany simulates")
 
 // TestMany runs 20 trivial sub-tasks on many agents of one process over UDP,
 // in step as the linear strategy does.
@@ -34,7 +24,7 @@ func TestMany(t *testing.T) {
 	if _, err := sim.RaiseLimit(); err != nil {
 		t.Fatal(err)
 	}
-	n := agentsForMany(t)
+	n := *agentsForMany
 	s := startSim(t, sim.Options{Agents: n})
 	_, key, err := ed25519.GenerateKey(nil)
 	if err != nil {

@@ -22,7 +22,7 @@ import (
 
 // asAgent, when set, makes the test binary the agent binary, with scripted
 // modules.
-const asAgent = "VOLANT_TEST_AS_AGENT"
+const asAgent = "VOLANT_TEST_CHILD"
 
 func TestMain(m *testing.M) {
 	if os.Getenv(asAgent) != "" {

@@ -10,16 +10,14 @@ import (
 	"volant/e2e/harness"
 	"volant/internal/testkit/galaxytest"
 	"volant/internal/testkit/gittest"
+	"volant/internal/testkit/testneed"
 )
 
 // The sources are an annotated tag with two collections, a directory, an archive's URL, and
 // Python packages from git and from a source archive on PyPI.
 func TestOtherSourcesAreLockedAndBundledWithTheNewestCore(t *testing.T) {
 	harness.ReleaseTier(t) // it downloads from PyPI and builds wheels
-	newest := os.Getenv("VOLANT_TEST_NEWEST_CORE")
-	if newest == "" {
-		t.Skip("VOLANT_TEST_NEWEST_CORE is not set")
-	}
+	newest := testneed.NewestCore(t)
 	python, err := filepath.EvalSymlinks(filepath.Join(newest, "bin/python3"))
 	check(t, err)
 	galaxy := galaxytest.New(t)

@@ -56,7 +56,7 @@ type hit struct {
 // with the records and with what the hosts have logged.
 func TestChaos(t *testing.T) {
 	if *runs <= 0 {
-		t.Skip("make chaos-servers runs this")
+		t.Skip("make check NAME=chaos-servers runs this")
 	}
 	c, total := &chaos{}, 0
 	t.Cleanup(func() {

@@ -21,7 +21,7 @@ const retried = "  site: {retry: true}\n"
 func slow(t *testing.T) {
 	t.Helper()
 	if *outage == 0 {
-		t.Skip("make e2e-servers runs this")
+		t.Skip("make check NAME=e2e-servers runs this")
 	}
 	t.Parallel()
 }

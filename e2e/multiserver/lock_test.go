@@ -15,6 +15,7 @@ import (
 	"volant/e2e/harness"
 	"volant/internal/testkit/galaxytest"
 	"volant/internal/testkit/gittest"
+	"volant/internal/testkit/testneed"
 	"volant/internal/testkit/testwait"
 )
 
@@ -107,9 +108,9 @@ func installed(t *testing.T, environment string) galaxytest.Files {
 
 func TestLockedProjects(t *testing.T) {
 	harness.SystemTier(t)
-	python, err := filepath.EvalSymlinks(filepath.Join(os.Getenv("VOLANT_TEST_NEWEST_CORE"), "bin/python3"))
+	python, err := filepath.EvalSymlinks(filepath.Join(testneed.NewestCore(t), "bin/python3"))
 	if err != nil {
-		t.Skip("VOLANT_TEST_NEWEST_CORE names no environment with a Python for ansible-core 2.22")
+		t.Fatalf("expected a Python in the environment of the newest ansible-core: %v", err)
 	}
 	t.Setenv("PATH", os.Getenv("PATH")+":"+filepath.Dir(python))
 	t.Setenv("VOLANT_CORE_BEHAVIOR", "2.20") // like the server's ansible-core, it must not reach a locked project

@@ -99,7 +99,7 @@ func (s *sequence) run(seed uint64, r *rand.Rand) {
 	s.t.Cleanup(func() {
 		s.stop()
 		if s.t.Failed() {
-			s.t.Logf("make sequences SEED=%d RUNS=1 LENGTH=%d repeats this sequence:\n%s\n\nThe server's log:\n%s", seed, *length, strings.Join(s.history, "\n"), &s.log)
+			s.t.Logf("make check NAME=sequences SEED=%d RUNS=1 LENGTH=%d repeats this sequence:\n%s\n\nThe server's log:\n%s", seed, *length, strings.Join(s.history, "\n"), &s.log)
 		}
 	})
 	for range *length {

@@ -2,6 +2,7 @@ package undo
 
 import (
 	"encoding/json"
+	"flag"
 	"os"
 	"path/filepath"
 	"slices"
@@ -21,11 +22,13 @@ list -printf '%p\t%y %m %U:%G %l\n'
 list -type f -exec md5sum {} + | sed -E 's/^(\S+)  (.*)/\2\t\1/'
 ` + hostState
 
-// TestPublicRolesAreUndone applies each role of VOLANT_TEST_ROLES to a new host and undoes it. The report must name everything that then differs.
+var publicRolesDir = flag.String("roles", "", "a directory with roles, for TestPublicRolesAreUndone")
+
+// TestPublicRolesAreUndone applies each role of -roles to a new host and undoes it. The report must name everything that then differs.
 func TestPublicRolesAreUndone(t *testing.T) {
-	roles, _ := filepath.Glob(filepath.Join(os.Getenv("VOLANT_TEST_ROLES"), "*", "tasks", "main.yml"))
+	roles, _ := filepath.Glob(filepath.Join(*publicRolesDir, "*", "tasks", "main.yml"))
 	if len(roles) == 0 {
-		t.Skip("needs VOLANT_TEST_ROLES, a directory with roles")
+		t.Skip("needs -roles=DIR, a directory with roles")
 	}
 	for _, tasks := range roles {
 		role := filepath.Dir(filepath.Dir(tasks))

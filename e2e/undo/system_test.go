@@ -1,6 +1,7 @@
 package undo
 
 import (
+	"flag"
 	"fmt"
 	"os"
 	"path/filepath"
@@ -212,12 +213,12 @@ func TestInstallUndoInstall(t *testing.T) {
 	}
 }
 
-// TestHardeningRoles needs VOLANT_TEST_DEVSEC, a collections path with devsec.hardening and community.crypto.
+var devsecPath = flag.String("devsec", "", "a collections path with devsec.hardening and community.crypto, for TestHardeningRoles")
+
 func TestHardeningRoles(t *testing.T) {
-	harness.ReleaseTier(t)
-	collections := os.Getenv("VOLANT_TEST_DEVSEC")
+	collections := *devsecPath
 	if !harness.Exists(filepath.Join(collections, "ansible_collections/devsec/hardening")) {
-		t.Skip("needs VOLANT_TEST_DEVSEC, a collections path with devsec.hardening and community.crypto")
+		t.Skip("needs -devsec=DIR, a collections path with devsec.hardening and community.crypto")
 	}
 	l := harness.ParallelHost(t)
 	l.Env = append(l.Env, "ANSIBLE_COLLECTIONS_PATH="+collections+":"+os.Getenv("VOLANT_TEST_COLLECTIONS"))

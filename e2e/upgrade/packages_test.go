@@ -1,6 +1,7 @@
 package upgrade
 
 import (
+	"flag"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -33,13 +34,15 @@ func one(t *testing.T, pattern string) string {
 	return found[0]
 }
 
+var distDir = flag.String("dist", "", "the directory with the packages of make dist, for TestPackages")
+
 // TestPackages installs each package of `make dist` on a new host, over that of the latest release.
 // Both versions run a playbook on another host, and then the package is removed.
 func TestPackages(t *testing.T) {
 	harness.ReleaseTier(t)
-	dist := os.Getenv("VOLANT_DIST")
+	dist := *distDir
 	if dist == "" {
-		t.Skip("make dist-test makes the packages and names them in VOLANT_DIST")
+		t.Skip("runs in make check NAME=dist-test")
 	}
 	l := harness.NewLab(t, "systemd", "3")
 	_, old := older(t, l, releasedCommits[len(releasedCommits)-1].commit)

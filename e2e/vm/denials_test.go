@@ -51,7 +51,7 @@ func takeDenials(l *harness.Lab) map[string]string {
 
 // TestAgentCausesNoDenials also compares the contexts of tasks and of their files with ansible-core's.
 func TestAgentCausesNoDenials(t *testing.T) {
-	l := harness.VMLab(t, 0)
+	l := startLab(t, 0)
 	core, volant := bothPlaybooks(l)
 	inventories := []string{l.Inventory(), filepath.Join(l.Dir, "inventory-root.ini")}
 	contexts := func(command []string) (lines []string) {

@@ -12,7 +12,7 @@ import (
 
 // TestFapolicyd uses the rule set "known-libs", the default of Red Hat systems. Debian installs no rules.
 func TestFapolicyd(t *testing.T) {
-	l := harness.VMLab(t, 0)
+	l := startLab(t, 0)
 	core, volant := bothPlaybooks(l)
 	l.MustExec(harness.VM, `set -e
 		cp /bin/true /var/tmp/untrusted

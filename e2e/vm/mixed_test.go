@@ -14,7 +14,7 @@ import (
 // TestMixedInventory runs one playbook on an ordinary host (h1), SELinux (vm), noexec mounts (h2),
 // a shared home (h3, h4), a host without Python (h5) and a system without an agent (h6).
 func TestMixedInventory(t *testing.T) {
-	l := harness.VMLab(t, 6)
+	l := startLab(t, 6)
 	core, volant := bothPlaybooks(l)
 	l.MustExec("h2", `for d in /home /tmp /var/tmp /dev/shm; do mount --bind $d $d && mount -o remount,bind,noexec $d || exit; done`)
 	shareHome(l, "h3", "h4")

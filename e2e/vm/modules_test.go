@@ -17,7 +17,7 @@ const moduleTests = "^Test(SELinux.*|PrecedentsDoWhatTheModulesDo|" +
 // TestModules runs the differential tests of the file modules, which compare labels too, inside
 // the virtual machine. With the newest ansible-core it runs only those about SELinux.
 func TestModules(t *testing.T) {
-	l := harness.VMLab(t, 0)
+	l := startLab(t, 0)
 	const dir = "/usr/share/volant-tests" // unlike /tmp, it has default labels
 	send := func(to, from string, names ...string) {
 		t.Helper()

@@ -7,7 +7,7 @@ import (
 )
 
 func TestUndoKeepsTheLabelsOfAccountFiles(t *testing.T) {
-	l := harness.VMLab(t, 0)
+	l := startLab(t, 0)
 	l.Env = append(l.Env, "ANSIBLE_TIMEOUT=120")
 	const labels = "getenforce; stat -c '%n %C' /etc/passwd* /etc/shadow* /etc/group* /etc/gshadow* /etc/sub?id"
 	l.MustExec(harness.VM, "useradd -M other")

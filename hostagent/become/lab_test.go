@@ -10,6 +10,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"volant/internal/testkit/testneed"
 )
 
 // TestSystemdLab runs this test binary on a real Debian host, as users whose
@@ -19,9 +21,7 @@ func TestSystemdLab(t *testing.T) {
 		becomeOnHost(t, login, os.Getenv("PASSWORD"))
 		return
 	}
-	if os.Getenv("VOLANT_SYSTEMD_LAB") == "" || os.Geteuid() != 0 {
-		t.Skip("set VOLANT_SYSTEMD_LAB=1, as root, to start a systemd host")
-	}
+	testneed.SystemTier(t)
 	dir := t.TempDir()
 	tool := filepath.Join(dir, "volant-lab")
 	if out, err := exec.Command("go", "build", "-o", tool, "volant/cmd/volant-lab").CombinedOutput(); err != nil {

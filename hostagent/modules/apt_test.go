@@ -15,6 +15,7 @@ import (
 	"volant/hostagent/modules/native"
 	"volant/hostagent/modules/sandbox"
 	"volant/internal/py/value"
+	"volant/internal/testkit/testneed"
 )
 
 // debs are the packages of the repository that cases install from: their
@@ -104,7 +105,7 @@ func aptVolatile(s string) string {
 
 // TestAptIsThePythonModule installs, upgrades and removes packages of its own repository.
 func TestAptIsThePythonModule(t *testing.T) {
-	sandbox.SystemTier(t)
+	testneed.SystemTier(t)
 	python := systemPython(t, "apt")
 	d := systemWide(t, "/usr/bin", "/usr/sbin")
 	repo := debRepository(t)

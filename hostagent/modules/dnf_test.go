@@ -33,7 +33,7 @@ func TestDnfHandsBack(t *testing.T) {
 // rpmHost is a differ whose sandbox has the packages of rpmSystem.
 func rpmHost(t *testing.T, libraries ...string) *differ {
 	t.Helper()
-	sandbox.SystemTier(t)
+	testneed.SystemTier(t)
 	testneed.Programs(t, "rpmbuild", "createrepo_c")
 	t.Setenv("HOME", t.TempDir())
 	d := systemWide(t)

@@ -1,6 +1,7 @@
 package modules
 
 import (
+	goflag "flag"
 	"fmt"
 	"math/rand/v2"
 	"os"
@@ -90,17 +91,14 @@ var fuzzTree = all(mkfile("f", "one\n", 0o644), mkdir("d", 0o755), mkfile("d/x",
 	mkfile("m", "one\n# BEGIN ANSIBLE MANAGED BLOCK\nold\n# END ANSIBLE MANAGED BLOCK\ntwo\n", 0o644),
 	mkfile("m2", "# BEGIN X\n# END X\nrest\n# END ANSIBLE MANAGED BLOCK\n", 0o644), chtimes("f", 1500000000), chtimes("t", 1500000000))
 
-// TestFuzz compares native and Python on random arguments: few of a fixed seed,
-// or VOLANT_TEST_FUZZ of them a module with a seed in VOLANT_FUZZ_SEED.
+var randomSeed = goflag.Uint64("random.seed", 3, "the seed of TestFuzz")
+
+// TestFuzz compares native and Python on random arguments: 6 sets for each module,
+// or as many as VOLANT_TEST_FUZZ says.
 func TestFuzz(t *testing.T) {
-	n, seed := 6, uint64(3)
+	n, seed := 6, *randomSeed
 	if s := os.Getenv("VOLANT_TEST_FUZZ"); s != "" {
 		n, _ = strconv.Atoi(s)
-	}
-	if s := os.Getenv("VOLANT_FUZZ_SEED"); s != "" {
-		u, err := strconv.ParseUint(s, 10, 64)
-		must(t, err)
-		seed = u
 	}
 	if os.Getuid() != 0 {
 		t.Skip("owners need root")

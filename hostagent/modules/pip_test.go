@@ -18,6 +18,7 @@ import (
 	"volant/hostagent/modules/native"
 	"volant/hostagent/modules/sandbox"
 	"volant/internal/py/value"
+	"volant/internal/testkit/testneed"
 )
 
 // wheels are the packages that cases install: name, version, and more of the metadata.
@@ -101,7 +102,7 @@ func warmPip(t *testing.T, dir string) {
 
 // TestPipIsThePythonModule installs into virtual environments.
 func TestPipIsThePythonModule(t *testing.T) {
-	sandbox.SystemTier(t)
+	testneed.SystemTier(t)
 	links := t.TempDir()
 	makeWheels(t, links)
 	for name, v := range map[string]string{

@@ -31,7 +31,7 @@ func labelOf(path string) string {
 func needSELinux(t *testing.T) {
 	t.Helper()
 	if !selinux.Enabled() || sandbox.ErrUnavailable != nil {
-		t.Skip("runs in make test-vm, as root on a host with SELinux")
+		t.Skip("runs in make check NAME=test-vm, as root on a host with SELinux")
 	}
 }
 

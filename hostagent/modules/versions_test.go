@@ -8,6 +8,7 @@ import (
 
 	"volant/hostagent/modules/native"
 	"volant/internal/py/value"
+	"volant/internal/testkit/testneed"
 )
 
 // TestResultsFollowTheInstalledCore has values that were recorded from the Python modules.
@@ -59,10 +60,7 @@ func TestResultsFollowTheInstalledCore(t *testing.T) {
 
 // TestChangedModules compares the cases in which versions differ with the newest ansible-core.
 func TestChangedModules(t *testing.T) {
-	core := os.Getenv("VOLANT_TEST_NEWEST_CORE")
-	if core == "" {
-		t.Skip("needs the newest ansible-core in VOLANT_TEST_NEWEST_CORE")
-	}
+	core := testneed.NewestCore(t)
 	t.Setenv("VOLANT_ANSIBLE_CORE", core)
 	d, args := newDiffer(t), value.DictOf
 	text, binary := mkfile("f", "é\r\nb\fc\rd\n", 0o600), mkfile("f", "\xff\n", 0o600)

@@ -14,7 +14,7 @@ import (
 // TestIgnoreSignals: the process goes on, and what it starts ends by the signal,
 // also where this process was itself started with the signal ignored.
 func TestIgnoreSignals(t *testing.T) {
-	const role = "VOLANT_TEST_SIGNALS"
+	const role = "VOLANT_TEST_CHILD"
 	if os.Getenv(role) != "" {
 		IgnoreSignals(syscall.SIGHUP, syscall.SIGINT, syscall.SIGPIPE)
 		for _, s := range []syscall.Signal{syscall.SIGHUP, syscall.SIGINT, syscall.SIGPIPE} {

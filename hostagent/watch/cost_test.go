@@ -12,6 +12,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"volant/hostagent/modules/sandbox"
+	"volant/internal/testkit/testneed"
 	"volant/wire"
 )
 
@@ -27,7 +28,7 @@ func resident(t *testing.T) (kB int) {
 }
 
 func TestMemoryAndIdleCPU(t *testing.T) {
-	releaseTier(t)
+	testneed.ReleaseTier(t)
 	sandbox.New(t) // no other process causes events in its /srv
 	for _, count := range []int{2000, wire.MaxWatched} {
 		t.Run(fmt.Sprint(count), func(t *testing.T) {

@@ -12,6 +12,7 @@ import (
 
 	"volant/hostagent/modules/sandbox"
 	"volant/internal/fileid"
+	"volant/internal/testkit/testneed"
 	"volant/internal/testkit/testwait"
 	"volant/wire"
 )
@@ -154,7 +155,7 @@ func TestUnchangedSetIsNeitherHashedNorWritten(t *testing.T) {
 }
 
 func TestHashingIsBounded(t *testing.T) {
-	releaseTier(t)
+	testneed.ReleaseTier(t)
 	f := start(t, "mkdir d; truncate -s 64M a b c e f d/1 d/2 d/3 d/4 d/5; echo a >small")
 	testwait.Until(t, "settled files", fileid.Stat(f.root+"/small").Settled)
 	tree := f.path("d")

@@ -11,14 +11,15 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
+	"volant/internal/testkit/testneed"
 	"volant/wire"
 )
 
-// onHostVariable tells the test program that it runs on a lab host.
-const onHostVariable = "VOLANT_TEST_WATCH_HOST"
+// onLabHost reports whether TestSystemdHost has started this program on a lab host.
+func onLabHost() bool { return os.Getenv("VOLANT_TEST_CHILD") == "host" }
 
 func TestSystemdHost(t *testing.T) {
-	if os.Getenv(onHostVariable) != "" {
+	if onLabHost() {
 		t.Run("packages", testPackages)
 		t.Run("units", testUnits)
 		if os.Geteuid() != 0 {
@@ -26,12 +27,9 @@ func TestSystemdHost(t *testing.T) {
 		}
 		return
 	}
-	systemTier(t)
-	if os.Geteuid() != 0 {
-		t.Skip("a systemd host needs root")
-	}
+	testneed.SystemTier(t)
 	dir := t.TempDir()
-	t.Setenv("HOME", os.Getenv(homeVariable)) // it has the image of the hosts
+	t.Setenv("HOME", originalHome) // it has the image of the hosts
 	lab := func(args ...string) {
 		t.Helper()
 		out, err := exec.Command(filepath.Join(os.Getenv("VOLANT_BIN"), "volant-lab"), args...).CombinedOutput()
@@ -46,7 +44,7 @@ func TestSystemdHost(t *testing.T) {
 	must(t, err)
 	must(t, os.WriteFile(dir+"/hosts/h1/root/usr/local/bin/watch.test", program, 0o755))
 	for _, user := range []string{"root", "deploy"} {
-		lab("exec", "--dir", dir, "h1", "su - "+user+" -c '"+onHostVariable+"=1 watch.test -test.v -test.run ^TestSystemdHost$'")
+		lab("exec", "--dir", dir, "h1", "su - "+user+" -c 'VOLANT_TEST_CHILD=host watch.test -test.v -test.run ^TestSystemdHost$'")
 	}
 }
 

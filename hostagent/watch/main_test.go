@@ -14,14 +14,11 @@ import (
 	"volant/wire"
 )
 
-// homeVariable keeps the home directory that the sandbox replaces.
-const homeVariable = "VOLANT_TEST_WATCH_HOME"
+// originalHome is the home directory that the sandbox replaces.
+var originalHome = os.Getenv("HOME")
 
 func TestMain(m *testing.M) {
-	if os.Getenv(homeVariable) == "" {
-		_ = os.Setenv(homeVariable, os.Getenv("HOME")) // the name is valid
-	}
-	if os.Getenv(onHostVariable) != "" {
+	if onLabHost() {
 		os.Exit(m.Run())
 	}
 	os.Exit(sandbox.Run(m))

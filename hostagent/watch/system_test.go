@@ -7,6 +7,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"volant/hostagent/modules/sandbox"
+	"volant/internal/testkit/testneed"
 	"volant/internal/testkit/testwait"
 	"volant/wire"
 )
@@ -66,22 +67,8 @@ func TestNamesAndPatternsSelectPackages(t *testing.T) {
 	}
 }
 
-func releaseTier(t *testing.T) {
-	t.Helper()
-	if os.Getenv("VOLANT_TEST_RELEASE") != "1" {
-		t.Skip("runs in make test-release")
-	}
-}
-
-func systemTier(t *testing.T) {
-	t.Helper()
-	if os.Getenv("VOLANT_SYSTEMD_LAB") != "1" {
-		t.Skip("runs in make test-system")
-	}
-}
-
 func TestRPM(t *testing.T) {
-	systemTier(t)
+	testneed.SystemTier(t)
 	sandbox.New(t).Start(t, sandbox.RPMSystem)
 	f := start(t, "")
 	f.watch(managed(wire.ChangePackage, "lab-old"), managed(wire.ChangePackage, "lab.dot"), managed(wire.ChangePackage, "lab-one.noarch"))

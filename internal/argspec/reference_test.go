@@ -1,7 +1,7 @@
 package argspec
 
 import (
-	"fmt"
+	"flag"
 	"math/rand/v2"
 	"os"
 	"os/exec"
@@ -14,6 +14,8 @@ import (
 	"volant/internal/py/pyjson"
 	"volant/internal/py/value"
 )
+
+var randomSeed = flag.Uint64("random.seed", 0, "TestReference checks 20,000 cases of this seed instead of 1,500 fixed ones")
 
 // pythonValidator answers each [spec, rules, arguments] on its input with what
 // ansible-core's validator makes of it.
@@ -162,11 +164,8 @@ func TestReference(t *testing.T) {
 	dir, python := reference(t)
 	seed := uint64(11)
 	n := 1500
-	if s := os.Getenv("VOLANT_FUZZ_SEED"); s != "" {
-		if _, err := fmt.Sscan(s, &seed); err != nil {
-			t.Fatal(err)
-		}
-		n = 20000
+	if *randomSeed != 0 {
+		seed, n = *randomSeed, 20000
 	}
 	r := maker{rand.New(rand.NewPCG(seed, 1))}
 	questions := value.ListOf()

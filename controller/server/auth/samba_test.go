@@ -2,7 +2,6 @@ package auth_test
 
 import (
 	"net/http"
-	"os"
 	"strings"
 	"testing"
 
@@ -10,12 +9,11 @@ import (
 
 	"volant/controller/server/auth/directory"
 	"volant/internal/testkit/ldaptest"
+	"volant/internal/testkit/testneed"
 )
 
 func TestActiveDirectory(t *testing.T) {
-	if os.Getenv("VOLANT_SYSTEMD_LAB") != "1" {
-		t.Skip("runs in make test-system")
-	}
+	testneed.SystemTier(t)
 	d := ldaptest.StartSamba(t)
 	d.Tool("domain", "passwordsettings", "set", "--complexity=off", "--min-pwd-length=1", "--account-lockout-threshold=2")
 	addGroup := func(name string, members ...string) string {

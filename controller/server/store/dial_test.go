@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"net"
-	"os"
 	"strings"
 	"testing"
 	"time"
@@ -14,15 +13,9 @@ import (
 	"volant/controller/server/model"
 	"volant/controller/server/store"
 	"volant/internal/testkit/storetest"
+	"volant/internal/testkit/testneed"
 	"volant/internal/testkit/testwait"
 )
-
-func releaseTier(t *testing.T) {
-	t.Helper()
-	if os.Getenv("VOLANT_TEST_RELEASE") != "1" {
-		t.Skip("runs in make test-release")
-	}
-}
 
 func addUser(ctx context.Context, db *store.DB, name string) error {
 	return db.Update(ctx, func(tx *store.Tx) error { return tx.PutUser(ctx, &model.User{Name: name}, "") })
@@ -48,7 +41,7 @@ func TestTargetSessionAttrs(t *testing.T) {
 }
 
 func TestFailover(t *testing.T) {
-	releaseTier(t)
+	testneed.ReleaseTier(t)
 	t.Parallel()
 	primary := storetest.Start(t)
 	url := primary.Database(t)
@@ -85,7 +78,7 @@ func TestFailover(t *testing.T) {
 }
 
 func TestPgBouncer(t *testing.T) {
-	releaseTier(t)
+	testneed.ReleaseTier(t)
 	t.Parallel()
 	pg := storetest.Start(t)
 	through := func(settings string) string {

@@ -55,7 +55,7 @@ func TestApplyMakesOnlyVisibleChangesAndFinishes(t *testing.T) {
 				}
 				result := p.try(start)
 				if result.violated != "" {
-					t.Fatalf("on %s hosts, expected that %s\nmake plan-property SEED=%d RUNS=1 LENGTH=%d SHRINK=true\n%s",
+					t.Fatalf("on %s hosts, expected that %s\nmake check NAME=plan-property SEED=%d RUNS=1 LENGTH=%d SHRINK=true\n%s",
 						phase, result.violated, seed, *stepCount, p.describe(start, result))
 				}
 				start = result.converged

@@ -26,7 +26,7 @@ var hostCount = flag.Uint64("property.hosts", uint64(len(events))+1, "number of 
 // TestUndoKeepsTheInvariants applies random roles to a host. Then services write data, people edit files and later
 // runs deploy again, and the first run is undone.
 func TestUndoKeepsTheInvariants(t *testing.T) {
-	sandbox.SystemTier(t)
+	testneed.SystemTier(t)
 	testneed.Programs(t, "apt-get", "dpkg-scanpackages", "useradd")
 	box := sandbox.New(t, "/run")
 	shell(t, "rm -rf /run/systemd") // the services are init scripts

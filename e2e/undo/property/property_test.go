@@ -120,7 +120,7 @@ func (w *world) newTrial(t *testing.T, seed uint64) *trial {
 	r.text, r.before = g.play(*taskCount, r.marker), takeSnapshot(t, g.root)
 	t.Cleanup(func() {
 		if t.Failed() {
-			t.Logf("make undo-property SEED=%d RUNS=1 TASKS=%d\n%s%s", seed, *taskCount, r.text, r.transcript)
+			t.Logf("make check NAME=undo-property SEED=%d RUNS=1 TASKS=%d\n%s%s", seed, *taskCount, r.text, r.transcript)
 		}
 		check(t, removeTree(g.root))
 	})

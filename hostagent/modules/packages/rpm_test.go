@@ -16,7 +16,7 @@ import (
 
 // TestReadRPM compares a database as we read it with what rpm lists.
 func TestReadRPM(t *testing.T) {
-	sandbox.SystemTier(t)
+	testneed.SystemTier(t)
 	testneed.Programs(t, "rpmbuild", "createrepo_c")
 	t.Setenv("HOME", t.TempDir())
 	sandbox.New(t).Start(t, sandbox.RPMSystem)

@@ -12,7 +12,7 @@ import (
 )
 
 // isolatedVariable is set once the test binary runs in namespaces of its own.
-const isolatedVariable = "VOLANT_TEST_ISOLATED"
+const isolatedVariable = "VOLANT_TEST_CHILD"
 
 // ErrUnavailable is the reason why tests cannot use a sandbox, or nil if they can.
 var ErrUnavailable error

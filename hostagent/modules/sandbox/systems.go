@@ -1,7 +1,6 @@
 package sandbox
 
 import (
-	"os"
 	"testing"
 )
 
@@ -40,11 +39,3 @@ build lab-other 1.0
 createrepo_c -q repo
 printf '[lab]\nname=lab\nbaseurl=file:///srv/rpm/repo\ngpgcheck=0\n' >/etc/yum.repos.d/lab.repo
 `
-
-// SystemTier skips a test whose programs are too slow for make test.
-func SystemTier(t *testing.T) {
-	t.Helper()
-	if os.Getenv("VOLANT_SYSTEMD_LAB") != "1" {
-		t.Skip("runs in make test-system")
-	}
-}

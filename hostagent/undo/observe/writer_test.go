@@ -139,12 +139,12 @@ func TestSlowTaskKeepsItsOwnChanges(t *testing.T) {
 
 // TestMountedFilesAreNotTakenForChanges runs itself in a mount namespace.
 func TestMountedFilesAreNotTakenForChanges(t *testing.T) {
-	if os.Getenv("VOLANT_TEST_IN_NAMESPACE") == "" {
+	if os.Getenv("VOLANT_TEST_CHILD") == "" {
 		if os.Geteuid() != 0 {
 			t.Skip("needs root")
 		}
 		cmd := exec.CommandContext(t.Context(), os.Args[0], "-test.v", "-test.run=^"+t.Name()+"$")
-		cmd.Env, cmd.SysProcAttr = append(os.Environ(), "VOLANT_TEST_IN_NAMESPACE=1"), &unix.SysProcAttr{Unshareflags: unix.CLONE_NEWNS}
+		cmd.Env, cmd.SysProcAttr = append(os.Environ(), "VOLANT_TEST_CHILD=1"), &unix.SysProcAttr{Unshareflags: unix.CLONE_NEWNS}
 		if out, err := cmd.CombinedOutput(); err != nil || !strings.Contains(string(out), "--- PASS") {
 			t.Fatalf("%v: %s", err, out)
 		}

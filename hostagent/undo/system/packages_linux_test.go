@@ -4,6 +4,7 @@ import (
 	"testing"
 
 	"volant/hostagent/modules/sandbox"
+	"volant/internal/testkit/testneed"
 )
 
 const debs = `cd /srv
@@ -49,7 +50,7 @@ func TestNewDebianPackagesAreRemoved(t *testing.T) {
 }
 
 func TestRPMPackages(t *testing.T) {
-	sandbox.SystemTier(t)
+	testneed.SystemTier(t)
 	box := sandbox.New(t)
 	box.Start(t, sandbox.RPMSystem)
 	const install = "cd /srv/rpm/repo/noarch; rpm -U "

@@ -2,15 +2,20 @@
 //
 //	testreport follow FILE          print progress and failures from standard input; save the results in FILE
 //	testreport summary FILE...      print the skips by reason and the totals
-//	testreport check SKIPS FILE...  as summary, and fail on a skip that SKIPS does not expect
-//	testreport select SKIPS KIND    print the go test arguments that run the tests SKIPS lists under KIND
+//	testreport check SKIPS FILE...  as summary, and fail on a skip that neither a test's tier nor SKIPS explains
+//	testreport select SKIPS TIER    print the go test arguments that run the tests of TIER
+//	testreport list SKIPS           print the tier or kind, the package and the name of each test outside the default tier
+//
+// The last three read the tiers from the source files below the working directory.
 package main
 
 import (
 	"errors"
 	"fmt"
 	"io"
+	"maps"
 	"os"
+	"slices"
 	"strings"
 )
 
@@ -50,6 +55,12 @@ func run(args []string, in io.Reader, out io.Writer) error {
 		selected, err := skips.arguments(args[2])
 		fmt.Fprintln(out, strings.Join(selected, " "))
 		return err
+	case len(args) == 2 && args[0] == "list":
+		skips, err := readSkips(args[1])
+		for _, name := range slices.Sorted(maps.Keys(skips)) {
+			fmt.Fprintln(out, skips[name], name)
+		}
+		return err
 	}
-	return errors.New("usage: testreport follow FILE | summary FILE... | check SKIPS FILE... | select SKIPS KIND")
+	return errors.New("usage: testreport follow FILE | summary FILE... | check SKIPS FILE... | select SKIPS TIER | list SKIPS")
 }

@@ -11,23 +11,27 @@ import (
 	"strings"
 )
 
-// skipList maps "package test" to the kind of its line in scripts/skips.txt, which explains the kinds.
+// skipList maps "package test" to the tier that the test declares, or to the kind of its line in scripts/skips.txt.
 type skipList map[string]string
 
+// readSkips reads the tiers of the tests below the working directory. A test with a line in the file is in no tier.
 func readSkips(path string) (skipList, error) {
 	data, err := os.ReadFile(path)
 	if err != nil {
 		return nil, err
 	}
-	skips := skipList{}
+	skips, err := declaredTiers()
+	if err != nil {
+		return nil, err
+	}
 	for i, line := range strings.Split(string(data), "\n") {
 		line, _, _ = strings.Cut(line, "#")
 		f := strings.Fields(line)
 		if len(f) == 0 {
 			continue
 		}
-		if len(f) != 3 || !slices.Contains([]string{"system", "release", "target", "other"}, f[0]) {
-			return nil, fmt.Errorf("%s:%d: expected system, release, target or other, then a package and a test", path, i+1)
+		if len(f) != 3 || !slices.Contains([]string{"target", "other"}, f[0]) {
+			return nil, fmt.Errorf("%s:%d: expected target or other, then a package and a test; a test that calls SystemTier or ReleaseTier needs no line", path, i+1)
 		}
 		skips[f[1]+" "+f[2]] = f[0]
 	}
@@ -45,7 +49,7 @@ func (s skipList) arguments(kind string) ([]string, error) {
 		}
 	}
 	if len(packages) == 0 {
-		return nil, fmt.Errorf("no test is listed as %q", kind)
+		return nil, fmt.Errorf("no test is in the tier %q", kind)
 	}
 	return append([]string{"-run", strings.Join(slices.Sorted(maps.Keys(patterns)), "|")}, slices.Sorted(maps.Keys(packages))...), nil
 }

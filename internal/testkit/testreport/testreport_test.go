@@ -16,18 +16,23 @@ import ("os"; "syscall"; "testing")
 func TestPasses(t *testing.T) { t.Log("noise") }
 func TestHosts(t *testing.T) {
 	t.Run("process", func(t *testing.T) {})
-	t.Run("systemd", func(t *testing.T) {
-		if os.Getenv("SYSTEM") == "" { t.Log("earlier message"); t.Skip("needs systemd hosts") }
-	})
+	t.Run("systemd", func(t *testing.T) { SystemTier(t) })
+}
+func SystemTier(t *testing.T) {
+	if os.Getenv("SYSTEM") == "" { t.Log("earlier message"); t.Skip("needs systemd hosts") }
 }
 func TestCrashes(t *testing.T) {
 	if os.Getenv("CRASH") != "" { println("the cause"); os.Exit(3) }
 	if os.Getenv("EXIT") != "" { syscall.Exit(0) }
+	if os.Getenv("SKIP") != "" { t.Skip("no cause") }
 }
 `
 
 func write(t *testing.T, path, content string) string {
 	t.Helper()
+	if err := os.MkdirAll(filepath.Dir(path), 0o755); err != nil {
+		t.Fatal(err)
+	}
 	if err := os.WriteFile(path, []byte(content), 0o644); err != nil {
 		t.Fatal(err)
 	}
@@ -45,11 +50,12 @@ func report(in []byte, args ...string) (string, error) {
 
 func TestReportOfRealRunsNamesSkipsAndFailures(t *testing.T) {
 	dir := t.TempDir()
-	write(t, filepath.Join(dir, "go.mod"), "module volant/sample\n")
-	write(t, filepath.Join(dir, "sample_test.go"), sample)
+	t.Chdir(dir)
+	write(t, "go.mod", "module volant\n")
+	write(t, "sample/sample_test.go", sample)
 	suite := func(env string, args ...string) (file, printed string) {
-		cmd := exec.Command("go", append([]string{"test", "-json", "-vet=off", "-count=1"}, args...)...)
-		cmd.Dir, cmd.Env = dir, append(os.Environ(), env+"=1")
+		cmd := exec.Command("go", append([]string{"test", "-json", "-vet=off", "-count=1", "./sample"}, args...)...)
+		cmd.Env = append(os.Environ(), env+"=1")
 		events, _ := cmd.Output() // one suite is meant to fail
 		file = filepath.Join(dir, env+".json")
 		printed, err := report(events, "follow", file)
@@ -59,10 +65,10 @@ func TestReportOfRealRunsNamesSkipsAndFailures(t *testing.T) {
 		return file, printed
 	}
 	list := func(content string) string { return write(t, filepath.Join(t.TempDir(), "skips.txt"), content) }
-	system := list("# comment\nsystem sample TestHosts/systemd # comment\n")
+	none := list("# comment\n")
 
-	selected, err := report(nil, "select", system, "system")
-	if want := "-run ^TestHosts$/^systemd$ ./sample\n"; err != nil || selected != want {
+	selected, err := report(nil, "select", none, "system")
+	if want := "-run ^TestHosts$ ./sample\n"; err != nil || selected != want {
 		t.Fatalf("select printed %q, want %q", selected, want)
 	}
 	plain, printed := suite("PLAIN")
@@ -75,6 +81,7 @@ func TestReportOfRealRunsNamesSkipsAndFailures(t *testing.T) {
 		t.Errorf("expected the output of the test that crashed, got:\n%s", printed)
 	}
 	exited, _ := suite("EXIT")
+	skipped, _ := suite("SKIP")
 
 	for _, c := range []struct {
 		args []string
@@ -84,19 +91,46 @@ func TestReportOfRealRunsNamesSkipsAndFailures(t *testing.T) {
 		{[]string{"summary", plain}, true, "skipped (1): needs systemd hosts\n    sample TestHosts/systemd\n4 passed, 0 failed, 1 skipped\n"},
 		{[]string{"summary", crashed, plain}, false, "failed: sample"},
 		{[]string{"summary", exited}, false, "failed: sample"},
-		{[]string{"check", list(""), hosts, plain}, false, "unexpected skip of sample TestHosts/systemd"},
+		{[]string{"check", none, hosts, plain, skipped}, false, "unexpected skip of sample TestCrashes: no cause"},
 		{[]string{"summary", write(t, filepath.Join(dir, "empty.json"), "[]")}, false, "0 passed"},
-		{[]string{"check", system, hosts, plain}, true, "5 passed, 0 failed, 0 skipped\n"},
-		{[]string{"check", system, plain}, false, "unexpected skip of sample TestHosts/systemd: needs systemd hosts"},
-		{[]string{"check", list(""), plain}, false, "unexpected skip of sample TestHosts/systemd"},
-		{[]string{"check", list("release sample TestHosts/systemd"), plain}, true, "1 skipped"},
+		{[]string{"check", none, hosts, plain}, true, "5 passed, 0 failed, 0 skipped\n"},
+		{[]string{"check", none, plain}, false, "unexpected skip of sample TestHosts/systemd: needs systemd hosts"},
+		{[]string{"check", list("other sample TestHosts/systemd # comment"), plain}, true, "1 skipped"},
 		{[]string{"check", list("target sample TestHosts"), plain}, true, "1 skipped"},
-		{[]string{"check", list("release sample TestRemoved"), plain, hosts}, false, "there is no such test"},
+		{[]string{"check", list("target sample TestRemoved"), plain, hosts}, false, "there is no such test"},
 		{[]string{"check", list("\nlater sample TestHosts"), plain}, false, "skips.txt:2: expected"},
-		{[]string{"select", system, "release"}, false, "no test is listed"},
+		{[]string{"check", list("system sample TestHosts"), plain}, false, "needs no line"},
+		{[]string{"select", none, "release"}, false, "no test is in the tier"},
 	} {
 		if got, err := report(nil, c.args...); (err == nil) != c.ok || !strings.Contains(got, c.want) {
 			t.Errorf("%v: expected success %v and %q, got:\n%s", c.args, c.ok, c.want, got)
 		}
+	}
+}
+
+func TestTiersAreFoundThroughHelpers(t *testing.T) {
+	t.Chdir(t.TempDir())
+	write(t, "e2e/harness/lab.go", `package harness
+import "testing"
+func NewLab(t *testing.T, kind string) { if kind == "systemd" { SystemTier(t) } }
+func Host(t *testing.T) { NewLab(t, "systemd") }
+`)
+	const tests = `package a
+import ("testing"; "volant/e2e/harness"; need "volant/internal/testkit/testneed")
+func TestDefault(t *testing.T) { harness.NewLab(t, "process"); Host(t) }
+func TestDirect(t *testing.T) { need.SystemTier(t) }
+func TestLab(t *testing.T) { harness.NewLab(t, "systemd") }
+func TestListed(t *testing.T) { need.ReleaseTier(t) }
+func TestMethod(t *testing.T) { fixture{}.start(t) }
+func TestRelease(t *testing.T) { harness.Host(t); need.ReleaseTier(t) }
+func Host(t *testing.T) { Host(t) }
+func (fixture) start(t *testing.T) { harness.Host(t) }
+`
+	write(t, "a/a_test.go", tests)
+	write(t, "a/testdata/a_test.go", tests)
+	got, err := report(nil, "list", write(t, "skips.txt", "target a TestListed\n"))
+	const want = "system a TestDirect\nsystem a TestLab\ntarget a TestListed\nsystem a TestMethod\nrelease a TestRelease\n"
+	if err != nil || got != want {
+		t.Errorf("list printed:\n%s\nwant:\n%s", got, want)
 	}
 }

@@ -10,7 +10,6 @@ import (
 	"fmt"
 	"math"
 	"net"
-	"os"
 	"strings"
 	"testing"
 	"time"
@@ -20,6 +19,7 @@ import (
 
 	"volant/controller/server/model"
 	"volant/internal/testkit/promtest"
+	"volant/internal/testkit/testneed"
 )
 
 // samples has a series, a value, and the ages of its samples in seconds on each line.
@@ -110,13 +110,6 @@ func sampleLines(t *testing.T, now time.Time, unit time.Duration) string {
 	return text.String()
 }
 
-func systemTier(t *testing.T) {
-	t.Helper()
-	if os.Getenv("VOLANT_SYSTEMD_LAB") != "1" {
-		t.Skip("runs in make test-system")
-	}
-}
-
 // securePrometheus starts a Prometheus that requires TLS, a client certificate and a password.
 func securePrometheus(t *testing.T, now time.Time) *promtest.Server {
 	t.Helper()
@@ -140,7 +133,7 @@ func securePrometheus(t *testing.T, now time.Time) *promtest.Server {
 }
 
 func TestWithPrometheus(t *testing.T) {
-	systemTier(t)
+	testneed.SystemTier(t)
 	now := time.Now()
 	s := securePrometheus(t, now)
 	const tls, login = ", ca_file: cert.pem, certificate: cert.pem, key: key.pem", ", user: volant, password_file: password"

@@ -13,7 +13,7 @@ import (
 )
 
 func TestWithVictoriaMetrics(t *testing.T) {
-	systemTier(t)
+	testneed.SystemTier(t)
 	testneed.Programs(t, "victoria-metrics")
 	address := freeport.Address(t).String()
 	cmd := exec.CommandContext(t.Context(), "victoria-metrics", "-httpListenAddr="+address, "-storageDataPath="+t.TempDir(), "-loggerLevel=ERROR")

@@ -1,4 +1,4 @@
-# Every way a Python module runs, for each version of ansible-core that may be the source of modules (make cores).
+# Every way a Python module runs, for each version of ansible-core that may be the source of modules (make check NAME=cores).
 - hosts: all
   gather_facts: true
   vars:

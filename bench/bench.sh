@@ -1,0 +1,113 @@
+#!/usr/bin/env bash
+# make bench NAME=name [VARIABLE=value...] runs one benchmark:
+#   runs       whole runs beside ansible-core with pipelining, on two systemd hosts (root; the default)
+#   all        runs, links, language, and the loops and small files of data (root, an hour; BEFORE=path/volant)
+#   data       large directories and files beside ansible-core on a systemd host (root; FILES=n SCALE=x ONLY=regexp)
+#   public     public projects beside ansible-core with pipelining and Mitogen on systemd hosts (root; CHECKOUTS=dir ONLY=names SIDES=names)
+#   selinux    the four public roles on two virtual machines, with and without SELinux (root; RUNS=n)
+#   links      connects, memory per link and reconnects with 1,000 and 10,000 simulated agents; 100 hosts bootstrapped (SIZES="1000" COLD=0 for less)
+#   sizing     memory and CPU of controller, pool and server with 30,000 simulated hosts (HOSTS="1000 10000" for other numbers)
+#   fleet      the controller's cost of converged checks on simulated hosts with recorded results (root; HOSTS="1000 10000" FORMS=names BEFORE=path/volant)
+#   undo       a converged and a changing run with and without undo data, on a systemd host (root; RUNS=n)
+#   plan       a plan beside a check run on 1,000 simulated hosts (HOSTS=n RUNS=n)
+#   pages      pages of the server with a year of runs, in time and memory (RUNS=n of 500 hosts each, POSTGRES=1)
+#   serve      2,000 scheduled runs an hour on 500 simulated hosts for T (5m), with the server killed every minute (SEED=n; SERVERS=n on PostgreSQL)
+#   watch      1,000 simulated hosts of a watched job drift at once while one floods: all are shown within 60 s, and no schedule is late (WATCHED=n)
+#   check      the fleet workload as a scheduled check: time until Fleet is current, the server's CPU time and memory (HOSTS=n PROFILE=dir)
+#   relay      1,000 and 10,000 simulated agents that call a server, which is killed and started again (AGENTS_CALLING=n for one number)
+#   servers    one, two and three servers on PostgreSQL: idle cost, click to first task, many runs, takeover (SERVERS=n for one number)
+#   templates  a template rendered by Volant, by Jinja2 and by ansible-core, as a table
+#   language   startup, 10,000 hosts, includes and lookups beside ansible-core (QUICK=1: only Volant in the slow cases)
+set -euo pipefail
+cd "$(dirname "$0")/.."
+reference=$PWD/.cache/reference
+
+prepare() { make --no-print-directory "$@"; }
+usage() { sed -n '/^set /q; s/^# //p' bench/bench.sh; }
+
+# shellcheck disable=SC2086 # HOSTS is a list, and QUICK may be empty
+case ${1:-runs} in
+runs)
+  prepare build reference
+  bench/runs.sh
+  ;;
+all)
+  code=0
+  for name in runs links language data; do
+    ONLY='loop|small' bench/bench.sh $name || code=1
+  done
+  exit $code
+  ;;
+data)
+  prepare build reference
+  bench/data.sh
+  ;;
+public)
+  prepare build
+  bench/public.sh
+  ;;
+selinux)
+  prepare native reference
+  scripts/packages.sh vm
+  export VOLANT_ANSIBLE_CORE=$reference ANSIBLE_ROLES_PATH=${ANSIBLE_ROLES_PATH:-$PWD/.cache/roles}
+  bench/roles.sh "$ANSIBLE_ROLES_PATH"
+  python3 bench/selinux_roles.py
+  ;;
+links)
+  prepare build
+  bench/links.sh
+  ;;
+sizing)
+  prepare native
+  bench/sizing.sh ${HOSTS-}
+  ;;
+fleet)
+  prepare native reference
+  bench/fleet.sh ${HOSTS-}
+  ;;
+undo | plan)
+  prepare build reference
+  VOLANT_ANSIBLE_CORE=$reference "bench/$1.sh"
+  ;;
+pages)
+  prepare build
+  VOLANT_TEST_POSTGRES=${POSTGRES-} VOLANT_BIN=$PWD/bin go test ./bench/pages -run 'TestMeasure|TestDrawn' -count=1 -timeout 60m -v -measure -runs "${RUNS:-2000}"
+  ;;
+serve)
+  prepare build
+  bench/measure.sh ./bench/schedules TestSchedules -serve.time "${T:-5m}" -serve.seed "${SEED:-1}" -serve.servers "${SERVERS:-0}"
+  ;;
+watch)
+  prepare build
+  bench/measure.sh ./bench/schedules TestWatch -serve.watch "${WATCHED:-1000}"
+  ;;
+check)
+  prepare native reference
+  VOLANT_ANSIBLE_CORE=$reference bench/measure.sh ./bench/schedules TestCheck -serve.check "${HOSTS:-1000}" -serve.profile "${PROFILE:+$(realpath -m "$PROFILE")}"
+  ;;
+relay)
+  prepare build
+  bench/measure.sh ./bench/reconnect TestComeBack -relay.agents "${AGENTS_CALLING:-1000,10000}"
+  ;;
+servers)
+  prepare build
+  for count in ${SERVERS:-1 2 3}; do
+    VOLANT_BIN=$PWD/bin go test ./bench/scaling -run TestFigures -count=1 -v -args -servers.figures "$count"
+  done
+  ;;
+templates)
+  prepare reference
+  VOLANT_ANSIBLE_CORE=$reference go test ./controller/lang/template/difftest -run TestSpeed -count=1 -v -args -difftest.speed
+  ;;
+language)
+  prepare build reference
+  bin/volant shims .cache/shims >/dev/null
+  VOLANT_ANSIBLE_CORE=$reference python3 bench/language.py .cache/shims "$reference/bin" ${QUICK-}
+  ;;
+list) usage ;;
+*)
+  echo "bench: unknown name $1" >&2
+  usage >&2
+  exit 2
+  ;;
+esac

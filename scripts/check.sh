@@ -1,0 +1,121 @@
+#!/usr/bin/env bash
+# make check NAME=name [VARIABLE=value...] runs one of the checks that are too slow for CI:
+#   test-slow           the Go tests of the release tier (root)
+#   test-vm             SELinux, fapolicyd and a mixed inventory on an emulated virtual machine (root)
+#   modules             native and Python modules compared: every case, and more random ones than make test (root)
+#   diff                results, output and host state compared with ansible-core on two systemd hosts (root, half an hour; ONLY=^copy)
+#   conformance-newest  make conformance with the newest ansible-core (root)
+#   collections         integration targets of community.general, ansible.posix and community.crypto (root; COLLECTIONS="DIR..." TARGETS="a b")
+#   fast-paths          generated plays with fast paths and undo on and off (root; SEED=n PLAYS=n)
+#   cores               every way a Python module runs, with ansible-core 2.16 to 2.22 and Python 3.6 to 3.15
+#   plugins             plugins of the community package, ARA, Molecule and mocks of Windows and switches, compared with ansible-core
+#   arm                 the ARM agents run a playbook on emulated machines with Debian's kernels
+#   dist-test           the packages on new systemd hosts: installed, used, upgraded from the releases, removed (root)
+#   chaos               random faults against real agents: every sub-task ran once or is reported lost (SEED=n RUNS=n)
+#   chaos-servers       three servers on PostgreSQL, killed, frozen and cut off at random: no run or stage is lost or repeated (SEED=n RUNS=n)
+#   e2e-servers         the slow tests of several servers: upgrades from 0.2.0 and 0.3.0, and PostgreSQL stopped for OUTAGE (2m)
+#   sequences           random requests, approvals, pushes and restarts, compared with a model of the manual (SEED=n RUNS=n LENGTH=n)
+#   undo-property       random plays are run and undone, with edits, kills and full disks in between (SEED=n RUNS=n TASKS=n)
+#   plan-property       random plays are planned and applied: apply makes only changes that the plan shows (root; SEED=n RUNS=n LENGTH=n SHRINK=true)
+#   madeup              generated projects with ansible-core and volant; minimizes the differences (SEED=n RUNS=n KINDS="mixed merged saved")
+#   old-values          the values of templates and generated projects, compared with ansible-core 2.16 and 2.18 (SEED=n RUNS=n CORPUS=dir)
+#   soak                repeated runs for T (30s): memory, descriptors and goroutines must not grow
+set -euo pipefail
+cd "$(dirname "$0")/.."
+cache=$PWD/.cache seed=${SEED:-1}
+bin=VOLANT_BIN=$PWD/bin core=VOLANT_ANSIBLE_CORE=$cache/reference collections=VOLANT_TEST_COLLECTIONS=$cache/collections
+
+prepare() { make --no-print-directory "$@"; }
+isolated_test() { scripts/isolate.sh env "$bin" "$@"; }
+go_test=(go test -trimpath -count=1 -v)
+
+case ${1-} in
+test-slow)
+  prepare system-needs build
+  scripts/packages.sh release
+  scripts/isolate.sh scripts/test.sh release
+  ;;
+test-vm)
+  prepare system-needs native
+  scripts/packages.sh vm
+  scripts/isolate.sh scripts/test.sh vm
+  ;;
+modules)
+  prepare system-needs
+  scripts/isolate.sh scripts/modules.sh "$cache/reference" "$cache/newest" "$cache/collections"
+  ;;
+diff)
+  prepare build reference
+  mkdir -p "$cache/diff"
+  env VOLANT_SYSTEMD_LAB=1 "$core" go test -count=1 -timeout 3h -run 'TestDiff$' ./e2e/diff -diff -diff.cache="$cache/diff" -diff.only="${ONLY-}"
+  ;;
+conformance-newest) prepare conformance CORE=latest ;;
+collections)
+  prepare native
+  # shellcheck disable=SC2086 # a list of directories
+  scripts/collection_targets.sh --targets "${TARGETS-}" ${COLLECTIONS-}
+  ;;
+fast-paths)
+  prepare native test-needs
+  isolated_test "$core" "$collections" "${go_test[@]}" -timeout 0 ./e2e/diff -run TestFastPathsChangeNothing \
+    -fastpaths.seed "$seed" -fastpaths.plays "${PLAYS:-2000}"
+  ;;
+cores)
+  prepare build reference
+  scripts/cores.sh
+  ;;
+plugins)
+  prepare build reference
+  scripts/plugins.sh "$cache/reference" "$cache/community"
+  ;;
+arm)
+  prepare every-agent reference
+  scripts/packages.sh arm
+  isolated_test "$core" "${go_test[@]}" -timeout 1h ./e2e/arm -images="$cache/arm"
+  ;;
+dist-test)
+  prepare dist
+  env VOLANT_SYSTEMD_LAB=1 VOLANT_TEST_RELEASE=1 "$bin" "$core" go test -count=1 -timeout 1h -run 'TestPackages|TestUpgradeAndBack' -v ./e2e/upgrade -dist="$PWD/dist"
+  ;;
+chaos) scripts/chaos.sh "${SEED-}" "${RUNS-}" ;;
+chaos-servers)
+  prepare build
+  go test -c -o bin/servers.test ./e2e/multiserver
+  env "$bin" bin/servers.test -test.run TestChaos -servers.seed "$seed" -servers.runs "${RUNS:-100}"
+  ;;
+e2e-servers)
+  prepare build
+  env "$bin" go test ./e2e/multiserver -count=1 -timeout 0 -v -args -servers.outage "${OUTAGE:-2m}"
+  ;;
+sequences)
+  prepare native
+  isolated_test "${go_test[@]}" -timeout 0 ./e2e/sequences -sequences.seed "$seed" -sequences.runs "${RUNS:-25}" -sequences.length "${LENGTH:-100}"
+  ;;
+undo-property)
+  prepare native reference
+  isolated_test VOLANT_SYSTEMD_LAB=1 "$core" "$collections" "${go_test[@]}" -timeout 0 ./e2e/undo/property \
+    -property.seed "$seed" -property.runs "${RUNS:-120}" -property.hosts "${RUNS:-120}" -property.tasks "${TASKS:-20}"
+  ;;
+plan-property)
+  prepare native reference
+  isolated_test VOLANT_SYSTEMD_LAB=1 "$core" "${go_test[@]}" -timeout 0 ./e2e/plans/property \
+    -property.seed "$seed" -property.runs "${RUNS:-300}" -property.length "${LENGTH:-8}" -property.shrink="${SHRINK:-false}"
+  ;;
+madeup)
+  prepare build reference
+  for kind in ${KINDS:-mixed merged saved}; do
+    env "$core" go test ./e2e/generated -run TestProjects -count=1 -timeout 0 -v -args \
+      -madeup.seed "$seed" -madeup.runs "${RUNS:-50}" -madeup.volant "$PWD/bin/volant" -madeup.answers "$cache/madeup" -madeup.kind "$kind"
+  done
+  ;;
+old-values)
+  prepare build
+  scripts/old-values.sh "$seed" "${RUNS:-300}" "${CORPUS-}"
+  ;;
+soak) scripts/soak.sh "${T:-30s}" ;;
+*)
+  [ $# = 0 ] || echo "check: unknown name $1" >&2
+  sed -n '/^set /q; s/^# //p' scripts/check.sh >&2
+  exit 2
+  ;;
+esac
