@@ -19,7 +19,6 @@ import (
 	"volant/hostagent/modules/runner"
 	"volant/hostagent/sim"
 	"volant/hostagent/subtask"
-	"volant/internal/heap"
 )
 
 // Of the descriptors a process may have, each agent needs a socket and a lock, and two more
@@ -95,9 +94,6 @@ func (c *simulateCmd) Run(ctx context.Context) error {
 	if c.Recorded {
 		recording := &sim.Recording{Runner: runner.New(runner.Options{}), Name: simHost(0)}
 		opt.RunnerOf = func(i int) subtask.Runner { return recording.Host(simHost(first+i), first+i) }
-	}
-	if here >= heap.ManyLinks {
-		heap.PreferHugePages()
 	}
 	s, err := sim.Start(opt)
 	if err != nil {

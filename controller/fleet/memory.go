@@ -32,7 +32,6 @@ func (f *Fleet) prepareHeap(c *conn) {
 		return
 	}
 	if links := f.expected.Load() * f.overUDP.Load() / sampledLinks; links >= heap.ManyLinks {
-		heap.PreferHugePages()
 		heap.Expect(uint64(links * heapPerLink))
 	}
 }

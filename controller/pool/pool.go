@@ -121,7 +121,6 @@ func (p *pool) add(ctx context.Context, h Host) {
 	}
 	p.entries[h.ID] = &entry{idle: h.Idle, users: 1}
 	if len(p.entries) == heap.ManyLinks {
-		heap.PreferHugePages()
 		platform.RelaxTimers()
 	}
 	p.queue = append(p.queue, h)

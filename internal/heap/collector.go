@@ -1,4 +1,4 @@
-// Package heap tunes the garbage collector and the pages of a process that works on many hosts.
+// Package heap tunes the garbage collector of a process that works on many hosts.
 package heap
 
 import (
@@ -71,7 +71,6 @@ func (h heapState) shouldRelease(before heapState) bool {
 // Steer tunes the garbage collector until the function it returns is called. GOGC in the
 // environment has precedence.
 func Steer() (stop func()) {
-	markFirstPages()
 	ctx, stop := context.WithCancel(context.Background())
 	if os.Getenv("GOGC") == "" {
 		steering.Lock()

@@ -8,14 +8,11 @@ import (
 	"sync"
 	"testing"
 	"time"
-
-	"volant/internal/heap"
 )
 
 // BenchmarkBareLinks measures the minimum cost of a large run: QUIC and TLS with nothing on top. It connects
 // to b.N endpoints and has each echo a byte, and then a second one. Both ends are in this process.
 func BenchmarkBareLinks(b *testing.B) {
-	heap.PreferHugePages()
 	controller := endpoint(b, identity(b))
 	controller.KeepPacketsSmall()
 	agents, conns := make([]*Endpoint, b.N), make([]Conn, b.N)
