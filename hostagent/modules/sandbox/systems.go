@@ -1,8 +1,6 @@
 package sandbox
 
-import (
-	"testing"
-)
+import ()
 
 // AptSystem replaces the configuration of apt and dpkg, and leaves three installed packages in
 // their database. That makes them fast, and independent of the machine.
