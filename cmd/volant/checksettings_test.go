@@ -10,7 +10,7 @@ import (
 
 // TestCheckServerSettings checks the manual's LDAP examples, with and without errors.
 func TestCheckServerSettings(t *testing.T) {
-	manual, err := os.ReadFile("../../docs/single-sign-on.md")
+	manual, err := os.ReadFile("../../docs/reference/single-sign-on.md")
 	examples := regexp.MustCompile("(?s)```yaml\n(ldap:.*?)```").FindAllStringSubmatch(string(manual), -1)
 	if err != nil || len(examples) != 2 {
 		t.Fatalf("found %d examples, %v; want 2", len(examples), err)
