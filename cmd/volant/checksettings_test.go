@@ -10,14 +10,16 @@ import (
 
 // TestCheckServerSettings checks the manual's LDAP examples, with and without errors.
 func TestCheckServerSettings(t *testing.T) {
-	manual, err := os.ReadFile("../../docs/reference/single-sign-on.md")
-	examples := regexp.MustCompile("(?s)```yaml\n(ldap:.*?)```").FindAllStringSubmatch(string(manual), -1)
-	if err != nil || len(examples) != 2 {
-		t.Fatalf("found %d examples, %v; want 2", len(examples), err)
+	example := func(page string) string {
+		manual, err := os.ReadFile("../../" + page)
+		found := regexp.MustCompile("(?s)```yaml\n(ldap:.*?)```").FindAllStringSubmatch(string(manual), -1)
+		if err != nil || len(found) != 1 {
+			t.Fatalf("%s: expected one LDAP example, got %d and %v", page, len(found), err)
+		}
+		return strings.ReplaceAll(found[0][1], "/etc/volant/", "")
 	}
+	openLDAP, activeDirectory := example("docs/access.md"), example("docs/reference/single-sign-on.md")
 	dir := t.TempDir()
-	local := strings.NewReplacer("/etc/volant/", "")
-	openLDAP, activeDirectory := local.Replace(examples[0][1]), local.Replace(examples[1][1])
 	for _, c := range []struct {
 		settings, want string
 		code           int

@@ -14,7 +14,7 @@ import (
 	"time"
 
 	"volant/e2e/harness"
-	"volant/internal/testneed"
+	"volant/internal/testkit/testneed"
 )
 
 // shell is the terminal of a reader. Its directory and variables persist between commands.

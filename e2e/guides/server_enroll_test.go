@@ -1,0 +1,65 @@
+package guides
+
+import (
+	"fmt"
+	"path/filepath"
+	"regexp"
+	"strings"
+	"testing"
+
+	"volant/e2e/harness"
+	"volant/internal/freeport"
+	"volant/internal/testkit/testneed"
+)
+
+// TestEnrollmentGuides follows outbound-agents.md and converge.md. Each host is a directory with a host name of its own.
+func TestEnrollmentGuides(t *testing.T) {
+	testneed.SystemTier(t)
+	t.Parallel()
+	s := newSite(t, newShell(t, harness.ProjectWith(t, nil)))
+	s.write("volant.yml", "jobs: {}\n")
+	s.write("ansible.cfg", "[defaults]\ninterpreter_python = auto_silent\n")
+	for name, group := range map[string]string{"laptops.yml": "laptops", "web.yml": "web"} {
+		s.write(name, "- hosts: "+group+"\n  gather_facts: false\n  tasks:\n    - {name: Test the connection, ping: }\n")
+	}
+	s.createRepository()
+	s.merge("server.yml", "projects: {shop: {git: 'git@git.example.com:ops/shop.git'}}")
+	relay := freeport.Address(t).String()
+	s.alias("0.0.0.0:8441", relay)
+	s.alias("relay.example.com:8441", relay)
+
+	p := s.open("outbound-agents.md")
+	s.stop()
+	p.until("volant agent enroll")
+	s.start("volant serve")
+	p.enroll("laptop7")
+	p.after("enrolled-hosts", `"connected":true`, "api enrolled-hosts")
+	p.rest()
+
+	p = s.open("converge.md")
+	p.after("jobs/shop/web/revisions", `"released"`, "api jobs")
+	p.enroll("web-i-1")
+	p.rest()
+}
+
+// enroll creates an enrollment command, which pages shorten, and runs it on a new host.
+func (p *serverPage) enroll(host string) {
+	p.t.Helper()
+	var line string
+	p.until("volant agent enroll")
+	p.ranElsewhere("volant agent enroll", func(command string) string {
+		out := p.must(command)
+		line, _, _ = strings.Cut(out[max(0, strings.Index(out, "s=$(")):], "\n")
+		return regexp.MustCompile(`/enrol/.*\| sudo sh`).ReplaceAllString(out, "/enrol/…' …) && … | sudo sh")
+	})
+	p.ranElsewhere("s=$(", func(string) string {
+		download, options, found := strings.Cut(line, "| sudo sh")
+		if !found {
+			p.t.Fatalf("expected an enrollment command, got %q", line)
+		}
+		home := filepath.Join(p.t.TempDir(), "agent")
+		p.t.Cleanup(func() { p.must("volant-agent uninstall --home " + home) })
+		options = strings.TrimPrefix(options, " -s --")
+		return p.must(fmt.Sprintf("%s | unshare --uts sh -c 'hostname %s && exec sh -s -- --home %s%s'", download, host, home, options))
+	})
+}

@@ -1,0 +1,165 @@
+package guides
+
+import (
+	"fmt"
+	"net/http"
+	"net/http/httptest"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"volant/e2e/harness"
+	"volant/internal/testkit/promtest"
+	"volant/internal/testkit/testneed"
+)
+
+var shopHosts = []string{"web1", "web2", "web3"}
+
+// TestServerGuides follows a new user from the first start of a server to its restore. Each page continues with
+// what the earlier ones have left.
+func TestServerGuides(t *testing.T) {
+	testneed.SystemTier(t)
+	t.Parallel()
+	s := newSite(t, newShop(t, "process", shopHosts...))
+	for i, host := range shopHosts {
+		s.alias("/srv/shop", s.hostHome(i))
+		s.alias("ssh "+host, fmt.Sprintf("ssh -F %s h%d", filepath.Join(s.lab.Dir, "ssh_config"), i+1))
+	}
+	s.alias("/srv/shop", "$HOME") // the hosts share a file system, and plans group them only if their paths are equal
+	s.startPrometheus()           // it needs a few seconds before its first scrape
+	s.followJobs()
+	s.followAPI()
+	s.followProjects()
+	s.followRollouts()
+	s.vary(`pid \d+`)
+	s.open("upgrade.md").rest()
+	s.followDrift()
+	s.followAccess()
+	s.followApprovals()
+	s.followRecovery()
+}
+
+func (s *site) hostHome(i int) string {
+	return filepath.Join(s.lab.Dir, "hosts", fmt.Sprint("h", i+1), "home")
+}
+
+// startPrometheus collects shop_error_ratio, which is high on a host without workers.
+func (s *site) startPrometheus() {
+	exporter := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		ratio := 0.0
+		conf, _ := os.ReadFile(filepath.Join(r.FormValue("home"), "shop.conf")) // missing before the first run
+		if string(conf) == "workers = 0\n" {
+			ratio = 0.25
+		}
+		w.Header().Set("Content-Type", "text/plain; version=0.0.4")
+		_, _ = fmt.Fprintln(w, "shop_error_ratio", ratio) // Prometheus asks again
+	}))
+	s.t.Cleanup(exporter.Close)
+	var config strings.Builder
+	config.WriteString("global: {scrape_interval: 1s}\nscrape_configs:\n  - job_name: shop\n    static_configs:\n")
+	for i, host := range shopHosts {
+		fmt.Fprintf(&config, "      - {targets: [%q], labels: {__param_home: %q, instance: %s}}\n", exporter.Listener.Addr(), s.hostHome(i), host)
+	}
+	prometheus := promtest.New(s.t, config.String(), "")
+	prometheus.Start()
+	s.alias("prometheus.example.com:9090", prometheus.Address)
+}
+
+func (s *site) followJobs() {
+	chat := httptest.NewServer(http.HandlerFunc(func(http.ResponseWriter, *http.Request) {}))
+	s.t.Cleanup(chat.Close)
+	s.write("~/slack-url", chat.URL+"\n")
+	s.must("install -D -m 600 " + filepath.Join(s.lab.Dir, "keys", "id") + " ~/.ssh/deploy")
+
+	p := s.open("jobs.md")
+	p.after("jobs/shop/site", "site.yml", "volant playbook")
+	p.after("jobs/shop/deploy", "deploy.yml", "volant playbook")
+	p.after("jobs/shop/release", "steps", "volant playbook")
+	p.after("jobs/shop/adhoc", "adhoc", "volant adhoc")
+	s.vary(`\+0[12]:00`) // daylight saving time
+	p.after("jobs/shop/site", "Europe/Berlin", "api jobs")
+	p.after("notifications", `"status":"sent"`, "api notifications")
+	p.rest()
+}
+
+func (s *site) followAPI() {
+	s.write("~/password", harness.ServerPassword)
+	p := s.open("api.md")
+	p.through("api jobs/shop/deploy/launch", 22) // curl's code for an HTTP error
+	p.rest()
+	s.await("queue", `"items":\[\]`)
+}
+
+func (s *site) followProjects() {
+	s.createRepository()
+	s.must("cp ~/.ssh/deploy ~/.ssh/shop-git")
+	s.write("~/sudo-password", "correct horse\n")
+	s.open("projects.md").rest()
+}
+
+func (s *site) followRollouts() {
+	const noHolds = `"items":\[\]`
+	s.alias("bake: 5m", "bake: 1s")
+	p := s.open("rollouts.md")
+	p.through("volant pipeline undo", 0)
+	p.after("pipelines/"+s.request, `"status":"undone"`, "volant pipeline show")
+	p.through("api holds", 0)
+	p.after("holds", noHolds, "api holds")
+	p.through("volant playbook", 2)
+	p.rest()
+	s.await("holds", noHolds)
+	for i, host := range shopHosts {
+		if conf, err := os.ReadFile(filepath.Join(s.hostHome(i), "shop.conf")); string(conf) != "workers = 4\n" {
+			s.t.Errorf("expected %s to have its first configuration after both undos, got %q and %v", host, conf, err)
+		}
+	}
+}
+
+func (s *site) followDrift() {
+	// Agents watch only absolute paths.
+	home := filepath.Join(s.lab.Dir, "hosts", "h{{ inventory_hostname[-1] }}", "home")
+	s.must(`sed -i 's|$HOME|` + home + `|' site.yml`)
+	s.alias("grace: 10m", "grace: 0s")
+	p := s.open("drift.md")
+	p.after("hosts/web2/watches", `"watched_count":1`, "ssh web2")
+	p.after("hosts/web2", `"status":"drifted"`, "api hosts")
+	p.after("requests?requested_by=remediation&status=finished", "Check after request", "api 'requests")
+	p.rest()
+}
+
+func (s *site) followAccess() {
+	s.invite("ben", "operator")
+	s.invite("cem", "member")
+	p := s.open("access.md")
+	p.until("api jobs")
+	s.await("jobs/shop/deploy", "deploy.yml")
+	s.as("cem", func() { p.through("api jobs", 0) })
+	p.rest()
+}
+
+func (s *site) followApprovals() {
+	p := s.open("approvals.md")
+	p.awaitingApproval("volant playbook", func() {
+		s.as("ben", func() { p.until("api pause") })
+	})
+	p.rest()
+}
+
+func (s *site) followRecovery() {
+	s.alias("/srv/volant", filepath.Join(s.t.TempDir(), "volant"))
+	p := s.open("recovery.md")
+	p.until("volant serve restore")
+	s.stop()
+	s.check(os.Rename(s.dataDir, s.dataDir+".lost"))
+	p.through("volant serve restore", 0)
+	p.ranElsewhere("volant serve", func(command string) string {
+		s.start(command)
+		return s.serverOutput()
+	})
+	p.after("jobs/shop/site", "site.yml", "volant playbook")
+	s.await("queue", `"items":\[\]`)
+	s.stop()
+	s.vary(`\d+ of \d+ runs`)
+	p.rest()
+}
