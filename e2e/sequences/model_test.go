@@ -7,7 +7,7 @@ import (
 	"time"
 )
 
-// This file is the oracle. It follows docs/jobs.md and shares no code with the server.
+// This file is the oracle. It follows docs/reference/jobs.md and shares no code with the server.
 
 const (
 	viewer   = "viewer"
