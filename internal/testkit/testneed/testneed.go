@@ -2,7 +2,7 @@
 package testneed
 
 import (
-	"os/exec" //nolint:depguard // only LookPath, which starts no process
+	"os/exec"
 	"testing"
 )
 
