@@ -10,6 +10,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"slices"
 	"strconv"
 	"strings"
 	"sync"
@@ -285,11 +286,6 @@ func innerPID(pid int) int {
 }
 
 func mounted(path string) bool {
-	b, _ := os.ReadFile("/proc/self/mountinfo")
-	for line := range strings.Lines(string(b)) {
-		if f := strings.Fields(line); len(f) > 4 && mounts.Unescape(f[4]) == path {
-			return true
-		}
-	}
-	return false
+	table, _ := mounts.Read()
+	return slices.ContainsFunc(table, func(e *mounts.Entry) bool { return e.Mountpoint == path })
 }

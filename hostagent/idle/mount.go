@@ -19,11 +19,11 @@ var system = []string{"/", "/proc", "/sys", "/dev", "/run", "/usr", "/var", "/tm
 // freeMounts ends idle processes that hold something on the file systems that a
 // command is about.
 func freeMounts(ctx context.Context, n need, list []process) {
-	b, err := os.ReadFile("/proc/self/mountinfo")
+	table, err := mounts.Read()
 	if err != nil {
 		return
 	}
-	points := mountPoints(n, string(b))
+	points := mountPoints(n, table)
 	var ending []process
 	var stopped []process
 	for _, p := range list {
@@ -48,19 +48,14 @@ func freeMounts(ctx context.Context, n need, list []process) {
 
 // mountPoints returns the mount points that the words name, by directory, device or unit. If they name none,
 // as with umount -a, it returns all but the system's.
-func mountPoints(n need, info string) []string {
+func mountPoints(n need, table []*mounts.Entry) []string {
 	var named, others []string
-	for line := range strings.Lines(info) {
-		f := strings.Fields(line)
-		dash := slices.Index(f, "-")
-		if len(f) < 5 || dash < 0 || dash+2 >= len(f) {
-			continue
-		}
-		point, source := mounts.Unescape(f[4]), mounts.Unescape(f[dash+2])
+	for _, e := range table {
+		point := e.Mountpoint
 		if point == "/" {
 			continue
 		}
-		if n.names(point, source) {
+		if n.names(point, e.Source) {
 			named = append(named, point)
 		}
 		if !slices.ContainsFunc(system, func(s string) bool { return point == s || s != "/" && strings.HasPrefix(point, s+"/") }) {

@@ -6,6 +6,8 @@ import (
 	"testing"
 
 	"github.com/google/go-cmp/cmp"
+
+	"volant/internal/mounts"
 )
 
 func TestNeedOfCommands(t *testing.T) {
@@ -68,7 +70,7 @@ func TestMountPointsFollowTheCommand(t *testing.T) {
 		"umount /home/": {"/home"}, "umount /dev/sda2": {"/home"}, "systemctl stop home.mount": {"/home"},
 		"umount -a": {"/home", "/srv/my data"}, "umount /dev/vg/data": {"/srv/my data"},
 	} {
-		if diff := cmp.Diff(want, mountPoints(needOf([]string{"sh", "-c", command}, "/"), info)); diff != "" {
+		if diff := cmp.Diff(want, mountPoints(needOf([]string{"sh", "-c", command}, "/"), mounts.Parse(info))); diff != "" {
 			t.Errorf("%s: %s", command, diff)
 		}
 	}

@@ -8,6 +8,8 @@ import (
 	"time"
 
 	"golang.org/x/sys/unix"
+
+	"volant/internal/mounts"
 )
 
 // timing has the delays of a Watcher.
@@ -68,7 +70,7 @@ func (w *Watcher) Run(ctx context.Context) {
 	var listeners sync.WaitGroup
 	var stopListening context.CancelFunc
 	// A mount causes no event of inotify. Without /proc the descriptor is -1, which poll ignores.
-	table, _ := unix.Open("/proc/self/mountinfo", unix.O_RDONLY|unix.O_CLOEXEC, 0)
+	table, _ := unix.Open(mounts.Table, unix.O_RDONLY|unix.O_CLOEXEC, 0)
 	defer func() {
 		if stopListening != nil {
 			stopListening()

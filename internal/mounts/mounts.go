@@ -42,12 +42,8 @@ func All() []Mount {
 }
 
 func parseAll(text string) (all []Mount) {
-	for line := range strings.Lines(text) {
-		mount, source, _ := strings.Cut(line, " - ")
-		kind, _, _ := strings.Cut(source, " ")
-		if f := strings.Split(mount, " "); len(f) > 4 {
-			all = append(all, Mount{Unescape(f[4]), kind})
-		}
+	for _, e := range Parse(text) {
+		all = append(all, Mount{e.Mountpoint, e.FSType})
 	}
 	return all
 }
@@ -59,7 +55,7 @@ func Current() Remote {
 	defer table.Unlock()
 	if table.file == nil {
 		// Not os.Open: the runtime's poller would consume the reports of changes.
-		fd, err := unix.Open("/proc/self/mountinfo", unix.O_RDONLY|unix.O_CLOEXEC, 0)
+		fd, err := unix.Open(Table, unix.O_RDONLY|unix.O_CLOEXEC, 0)
 		if err != nil {
 			return nil
 		}
@@ -68,27 +64,18 @@ func Current() Remote {
 		return table.remote
 	}
 	if text, err := io.ReadAll(io.NewSectionReader(table.file, 0, maxTable)); err == nil {
-		table.remote, table.all = parse(string(text)), parseAll(string(text))
+		table.all = parseAll(string(text))
+		table.remote = remoteOf(table.all)
 	}
 	return table.remote
 }
 
 const maxTable = 64 << 20 // bytes of mountinfo
 
-var unescape = strings.NewReplacer(`\040`, " ", `\011`, "\t", `\012`, "\n", `\134`, `\`)
-
-// Unescape decodes a field of mountinfo, in which the kernel escapes white space and backslashes.
-func Unescape(field string) string {
-	if !strings.Contains(field, `\`) {
-		return field // without an allocation
-	}
-	return unescape.Replace(field)
-}
-
-// parse reads mountinfo. It leaves out the root and what lies in /proc and /sys, without which no
+// remoteOf selects the remote file systems. It leaves out the root and what lies in /proc and /sys, without which no
 // process works.
-func parse(text string) (r Remote) {
-	for _, m := range parseAll(text) {
+func remoteOf(all []Mount) (r Remote) {
+	for _, m := range all {
 		kind, _, _ := strings.Cut(m.Type, ".") // fuse.sshfs
 		if slices.Contains(remoteTypes, kind) && m.Point != "/" && !below(m.Point, "/proc") && !below(m.Point, "/sys") {
 			r = append(r, m.Point)

@@ -8,6 +8,8 @@ import (
 	"strings"
 
 	"golang.org/x/sys/unix"
+
+	"volant/internal/mounts"
 )
 
 // errNoWriter reports that a run has ended.
@@ -61,14 +63,11 @@ func lockName(path string) (string, error) {
 	if err := unix.Statx(unix.AT_FDCWD, path, 0, unix.STATX_INO|unix.STATX_MNT_ID, &st); err != nil {
 		return "", err
 	}
-	major, minor := st.Dev_major, st.Dev_minor
-	mounts, _ := os.ReadFile("/proc/self/mountinfo") // without it, the device of stat has to do
-	for line := range strings.Lines(string(mounts)) {
-		var id, parent uint64
-		var mountMajor, mountMinor uint32
-		_, err := fmt.Sscanf(line, "%d %d %d:%d", &id, &parent, &mountMajor, &mountMinor)
-		if err == nil && st.Mask&unix.STATX_MNT_ID != 0 && id == st.Mnt_id {
-			major, minor = mountMajor, mountMinor
+	major, minor := int(st.Dev_major), int(st.Dev_minor)
+	table, _ := mounts.Read() // without it, the device of stat has to do
+	for _, e := range table {
+		if st.Mask&unix.STATX_MNT_ID != 0 && uint64(e.ID) == st.Mnt_id { //nolint:gosec // an ID is not negative
+			major, minor = e.Major, e.Minor
 		}
 	}
 	return fmt.Sprintf("%02x:%02x:%d", major, minor, st.Ino), nil

@@ -48,7 +48,7 @@ func resolved(name string) (path string, absent int) {
 }
 
 func (mountKind) Read(_ context.Context, name string, _ io.Writer) (resource.State, error) {
-	table, err := os.ReadFile("/proc/self/mountinfo")
+	table, err := mounts.Read()
 	if err != nil {
 		return resource.State{}, err
 	}
@@ -56,20 +56,15 @@ func (mountKind) Read(_ context.Context, name string, _ io.Writer) (resource.Sta
 	var extra mountExtra
 	name, extra.Missing = resolved(name)
 	type place struct{ root, point string }
-	earlier := map[string][]place{} // by device
-	for line := range strings.Lines(string(table)) {
-		left, right, _ := strings.Cut(strings.TrimSuffix(line, "\n"), " - ")
-		f, fs := strings.Split(left, " "), strings.Split(right, " ")
-		if len(f) < 6 || len(fs) < 3 {
-			continue
-		}
-		at := place{mounts.Unescape(f[3]), mounts.Unescape(f[4])}
+	earlier := map[[2]int][]place{} // by device
+	for _, e := range table {
+		at, device := place{e.Root, e.Mountpoint}, [2]int{e.Major, e.Minor}
 		if at.point != name {
-			earlier[f[2]] = append(earlier[f[2]], at)
+			earlier[device] = append(earlier[device], at)
 			continue
 		}
-		m, extra.Bind = mountState{m.Depth + 1, mounts.Unescape(fs[1]), fs[0], at.root, f[5], fs[2]}, ""
-		for _, other := range earlier[f[2]] {
+		m, extra.Bind = mountState{m.Depth + 1, e.Source, e.FSType, at.root, e.Options, e.VFSOptions}, ""
+		for _, other := range earlier[device] {
 			if rest, err := filepath.Rel(other.root, at.root); err == nil && filepath.IsLocal(rest) && extra.Bind == "" {
 				extra.Bind = filepath.Join(other.point, rest)
 			}
