@@ -14,6 +14,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"volant/hostagent/dbus"
+	"volant/internal/inotify"
 	"volant/internal/lazyregexp"
 )
 
@@ -107,15 +108,11 @@ func (s *Serving) movesTo(login *Login, before Login) bool {
 
 // WaitUntilDropped returns nil when logind has dropped the session. It fails when ctx ends.
 func (s *Scope) WaitUntilDropped(ctx context.Context) error {
-	fd, err := unix.InotifyInit1(unix.IN_CLOEXEC | unix.IN_NONBLOCK)
+	events, err := inotify.OpenFile(filepath.Dir(s.File), unix.IN_DELETE)
 	if err != nil {
 		return fmt.Errorf("watching the login session: %w", err)
 	}
-	events := os.NewFile(uintptr(fd), "inotify")
 	defer events.Close() //nolint:errcheck // only read
-	if _, err := unix.InotifyAddWatch(fd, filepath.Dir(s.File), unix.IN_DELETE); err != nil {
-		return fmt.Errorf("watching the login session: %w", err)
-	}
 	defer context.AfterFunc(ctx, func() { _ = events.SetReadDeadline(time.Now()) })()
 	for buf := make([]byte, 4096); !s.dropped(); {
 		if _, err := events.Read(buf); err != nil {

@@ -1,7 +1,6 @@
 package hostenv
 
 import (
-	"encoding/binary"
 	"errors"
 	"os"
 	"path/filepath"
@@ -11,6 +10,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"volant/internal/fileid"
+	"volant/internal/inotify"
 )
 
 // events are those that change what a file or directory holds, or who may read it.
@@ -28,13 +28,13 @@ type watch struct {
 
 // entry is a name in a watched directory.
 type entry struct {
-	wd   int32
+	wd   int
 	name string
 }
 
 // newWatch returns nil if the user has reached the limit of inotify instances.
 func newWatch() *watch {
-	fd, err := unix.InotifyInit1(unix.IN_CLOEXEC | unix.IN_NONBLOCK)
+	fd, err := inotify.Open()
 	if err != nil {
 		return nil
 	}
@@ -63,13 +63,12 @@ func (w *watch) quiet() bool {
 // matters reports whether any of the events may be about a covered path. One without a name is about a
 // watched file itself, or reports lost events.
 func (w *watch) matters(b []byte) bool {
-	for len(b) >= unix.SizeofInotifyEvent {
-		wd, end := int32(binary.NativeEndian.Uint32(b)), unix.SizeofInotifyEvent+int(binary.NativeEndian.Uint32(b[12:])) //nolint:gosec // struct inotify_event
-		name := strings.ToLower(unix.ByteSliceToString(b[unix.SizeofInotifyEvent:end]))
-		if name == "" || w.wanted[entry{wd, ""}] || w.wanted[entry{wd, name}] {
+	for e, size := inotify.Decode(b); size > 0; e, size = inotify.Decode(b) {
+		name := strings.ToLower(string(e.Name))
+		if name == "" || w.wanted[entry{e.WD, ""}] || w.wanted[entry{e.WD, name}] {
 			return true
 		}
-		b = b[end:]
+		b = b[size:]
 	}
 	return false
 }
@@ -142,8 +141,8 @@ func (w *watch) coverAbove(path string, done map[string]bool) {
 	const replaced = unix.IN_MOVE_SELF | unix.IN_DELETE_SELF | unix.IN_MASK_ADD
 	for dir := filepath.Dir(path); !done[dir]; dir = filepath.Dir(dir) {
 		done[dir] = true
-		if _, err := unix.InotifyAddWatch(w.fd, dir, replaced); err == nil { // else recheckAfter bounds the delay
-			_, _ = unix.InotifyAddWatch(w.fd, dir, replaced|unix.IN_DONT_FOLLOW)
+		if _, err := inotify.Add(w.fd, dir, replaced); err == nil { // else recheckAfter bounds the delay
+			_, _ = inotify.Add(w.fd, dir, replaced|unix.IN_DONT_FOLLOW)
 		}
 		if target, err := os.Readlink(dir); err == nil && len(done) < maxAbove {
 			w.coverAbove(linkTarget(dir, target)+"/", done)
@@ -166,9 +165,9 @@ func (w *watch) addEntry(path string) error {
 
 // add watches a file or directory, and the entry of that name in it. Empty: all entries.
 func (w *watch) add(path, name string) error {
-	wd, err := unix.InotifyAddWatch(w.fd, path, events)
+	wd, err := inotify.Add(w.fd, path, events)
 	if err == nil {
-		w.wanted[entry{int32(wd), strings.ToLower(name)}] = true //nolint:gosec // the kernel's is 32 bits wide
+		w.wanted[entry{wd, strings.ToLower(name)}] = true
 	}
 	return err
 }

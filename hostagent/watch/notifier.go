@@ -1,8 +1,6 @@
 package watch
 
 import (
-	"bytes"
-	"encoding/binary"
 	"errors"
 	"maps"
 	"os"
@@ -13,6 +11,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"volant/internal/fileid"
+	"volant/internal/inotify"
 	"volant/internal/mounts"
 )
 
@@ -81,13 +80,13 @@ func newNotifier() *notifier {
 // add watches a path, whose last part must not be a link, for more events.
 func (n *notifier) add(path string, events uint32) (*source, error) {
 	if n.fd < 0 {
-		fd, err := unix.InotifyInit1(unix.IN_CLOEXEC | unix.IN_NONBLOCK)
+		fd, err := inotify.Open()
 		if err != nil {
 			return nil, errLimit
 		}
 		n.fd = fd
 	}
-	wd, err := unix.InotifyAddWatch(n.fd, path, events|unix.IN_MASK_ADD|unix.IN_DONT_FOLLOW|unix.IN_EXCL_UNLINK)
+	wd, err := inotify.Add(n.fd, path, events|unix.IN_MASK_ADD|unix.IN_DONT_FOLLOW|unix.IN_EXCL_UNLINK)
 	switch {
 	case errors.Is(err, unix.ENOSPC):
 		return nil, errLimit
@@ -113,7 +112,7 @@ func (n *notifier) add(path string, events uint32) (*source, error) {
 }
 
 func (n *notifier) remove(s *source) {
-	_, _ = unix.InotifyRmWatch(n.fd, uint32(s.wd)) //nolint:gosec // it is positive; the call fails if the file is gone
+	_ = inotify.Remove(n.fd, s.wd) // it fails if the file is gone
 	delete(n.sources, s.wd)
 }
 
@@ -152,15 +151,14 @@ func (n *notifier) read() (events bool) {
 			break
 		}
 		events = true
-		for b := buffer[:size]; len(b) >= unix.SizeofInotifyEvent; {
-			wd, mask := binary.NativeEndian.Uint32(b), binary.NativeEndian.Uint32(b[4:])
-			end := unix.SizeofInotifyEvent + binary.NativeEndian.Uint32(b[12:])
-			if mask&unix.IN_Q_OVERFLOW != 0 {
+		b := buffer[:size]
+		for e, length := inotify.Decode(b); length > 0; e, length = inotify.Decode(b) {
+			if e.Mask&unix.IN_Q_OVERFLOW != 0 {
 				n.anyHit, n.overflow = true, true
-			} else if s := n.sources[int(wd)]; s != nil {
-				n.hit(s, string(bytes.TrimRight(b[unix.SizeofInotifyEvent:end], "\x00")))
+			} else if s := n.sources[e.WD]; s != nil {
+				n.hit(s, string(e.Name))
 			}
-			b = b[end:]
+			b = b[length:]
 		}
 	}
 	return events

@@ -9,6 +9,8 @@ import (
 	"strings"
 
 	"golang.org/x/sys/unix"
+
+	"volant/internal/inotify"
 )
 
 // The bits of events are the same for inotify and fanotify. A write through a memory mapping is
@@ -25,7 +27,8 @@ func cString(b []byte) string {
 	return string(b)
 }
 
-type inotify struct{}
+// inotifySource needs no privilege, and does not report who made a change.
+type inotifySource struct{}
 
 // inotifyShare is how many of a user's inotify instances all observers together may take.
 func inotifyShare() int {
@@ -37,21 +40,17 @@ func inotifyShare() int {
 	return n / 4
 }
 
-func (inotify) add(fd int, dir string, _ *unix.Statfs_t) (string, error) {
-	wd, err := unix.InotifyAddWatch(fd, dir, allEvents|unix.IN_ONLYDIR|unix.IN_DONT_FOLLOW|unix.IN_EXCL_UNLINK)
+func (inotifySource) add(fd int, dir string, _ *unix.Statfs_t) (string, error) {
+	wd, err := inotify.Add(fd, dir, allEvents|unix.IN_ONLYDIR|unix.IN_DONT_FOLLOW|unix.IN_EXCL_UNLINK)
 	return strconv.Itoa(wd), err
 }
 
-func (inotify) parse(b []byte) (event, int) {
-	const head = unix.SizeofInotifyEvent
-	if len(b) < head || len(b) < head+int32At(b, 12) {
+func (inotifySource) parse(b []byte) (event, int) {
+	e, size := inotify.Decode(b)
+	if size == 0 {
 		return event{}, 0
 	}
-	mask, size := int32At(b, 4), head+int32At(b, 12)
-	return event{
-		dir: strconv.Itoa(int32At(b, 0)), name: cString(b[head:size]),
-		mask: mask, pid: -1, pidfd: -1,
-	}, size
+	return event{dir: strconv.Itoa(e.WD), name: string(e.Name), mask: int(e.Mask), pid: -1, pidfd: -1}, size
 }
 
 // fanotify also reports who made a change. It needs Linux 5.9 and CAP_SYS_ADMIN.

@@ -6,6 +6,8 @@ import (
 	"sync"
 
 	"golang.org/x/sys/unix"
+
+	"volant/internal/inotify"
 )
 
 // maxDirty bounds the paths that wait for the next refresh, and those that other processes changed.
@@ -71,11 +73,11 @@ func newWatch(root string, p *presence, identify bool) (w *watch, crowded bool) 
 		if w.release, ok = p.claim(inotifyShare()); !ok {
 			return nil, true
 		}
-		if w.fd, err = unix.InotifyInit1(unix.IN_CLOEXEC | unix.IN_NONBLOCK); err != nil {
+		if w.fd, err = inotify.Open(); err != nil {
 			w.release()
 			return nil, false
 		}
-		w.source = inotify{}
+		w.source = inotifySource{}
 	}
 	w.file = os.NewFile(uintptr(w.fd), "watch") //nolint:gosec // a descriptor is not negative
 	go w.listen()                               // ends with close
