@@ -40,9 +40,10 @@ var may = map[string]string{
 // folder they may import.
 var mayInside = map[string]string{
 	"hostagent/dedup":    "",
-	"hostagent/home":     "access become dbus hostenv idle proc",
+	"hostagent/home":     "access become dbus hostenv idle proc unitfile",
 	"hostagent/subtask":  "home lockout/gate proc selinux undo undo/files undo/resource undo/space",
 	"hostagent/selinux":  "",
+	"hostagent/unitfile": "",
 	"hostagent/workers":  "become home hostenv idle subtask undo undo/space",
 	"hostagent/callhome": "home",
 	"hostagent/daemon":   "become callhome dedup home idle lockout proc rootwatch subtask undo/space watch workers",

@@ -15,13 +15,13 @@ import (
 	"time"
 
 	"volant/hostagent/proc"
+	"volant/hostagent/unitfile"
 	"volant/internal/agenthome"
 )
 
 const (
 	unitName    = "volant-agent.service"
 	unitCommand = 30 * time.Second // for one systemctl or loginctl
-	systemUnits = "/etc/systemd/system"
 	lingerDir   = "/var/lib/systemd/linger"
 )
 
@@ -46,7 +46,7 @@ type unit struct {
 // unit is nil where there is none to be: no systemd, a home that is not the
 // user's usual one, or not wanted.
 func (h Home) unit(unwanted bool) *unit {
-	if st, err := os.Stat("/run/systemd/system"); unwanted || err != nil || !st.IsDir() {
+	if unwanted || !unitfile.Booted("/") {
 		return nil
 	}
 	if _, err := exec.LookPath("systemctl"); err != nil {
@@ -56,7 +56,7 @@ func (h Home) unit(unwanted bool) *unit {
 	in, usual := h.userDir()
 	switch {
 	case os.Getuid() == 0 && h == DefaultHome(0, ""):
-		return &unit{home: h, kind: unitSystem, file: filepath.Join(systemUnits, unitName)}
+		return &unit{home: h, kind: unitSystem, file: unitfile.Service{Name: unitName}.File()}
 	case os.Getuid() != 0 && err == nil && usual && filepath.Clean(in+"/") == filepath.Clean(dir):
 		// Hosts that share the home directory share its units, so each is named after its home.
 		return &unit{home: h, kind: unitUser, file: filepath.Join(dir, ".config/systemd/user", filepath.Base(string(h))+".service")}

@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"volant/hostagent/lockout/gate"
+	"volant/hostagent/unitfile"
 	"volant/wire"
 	"volant/wire/frame"
 )
@@ -55,7 +56,7 @@ func newFakeHost(t *testing.T) *fakeHost {
 	t.Helper()
 	f := &fakeHost{t: t, rules: goodRule, addresses: address, config: "good", serving: "good", sleeping: func() {}}
 	f.host = &host{root: t.TempDir(), runner: f.runProgram, clock: f, disk: f}
-	for _, dir := range []string{"/run/systemd/system", "/var/lib", "/etc/ssh", unitDir, programDir} {
+	for _, dir := range []string{"/run/systemd/system", "/var/lib", "/etc/ssh", unitfile.Dir, programDir} {
 		f.must(os.MkdirAll(f.path(dir), 0o755))
 	}
 	return f
@@ -248,7 +249,7 @@ func (f *fakeHost) wantReverted(when string) *wire.LockoutVerdict {
 func (f *fakeHost) wantFiles(when string, want ...string) {
 	f.t.Helper()
 	var got []string
-	for _, pattern := range []string{gate.Root + "/" + guardID, gate.Root + "/*/*", unitDir + "/*.service", wantsDir + "/*", programDir + "/*"} {
+	for _, pattern := range []string{gate.Root + "/" + guardID, gate.Root + "/*/*", unitfile.Dir + "/*.service", unitfile.WantsDir + "/*", programDir + "/*"} {
 		found, _ := filepath.Glob(f.path(pattern))
 		got = append(got, found...)
 	}

@@ -14,6 +14,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"volant/hostagent/lockout/gate"
+	"volant/hostagent/unitfile"
 	"volant/wire"
 )
 
@@ -30,7 +31,7 @@ var unarmedAt atomic.Int64
 // user can tell, and on a host without guards it takes one system call.
 func OtherGuards(own *wire.UndoScope) []string {
 	var st unix.Stat_t
-	if unix.Stat(unitDir, &st) != nil || st.Ctim.Nano() == unarmedAt.Load() {
+	if unix.Stat(unitfile.Dir, &st) != nil || st.Ctim.Nano() == unarmedAt.Load() {
 		return nil
 	}
 	settled := time.Since(time.Unix(st.Ctim.Unix())) > 2*time.Second // a later change gets another time
@@ -47,7 +48,7 @@ func OtherGuards(own *wire.UndoScope) []string {
 
 // guardUnits returns the IDs of the guards that have a unit. Only root can list their directories.
 func (h *host) guardUnits() (ids []string) {
-	entries, _ := os.ReadDir(h.path(unitDir)) // without systemd there are none
+	entries, _ := os.ReadDir(h.path(unitfile.Dir)) // without systemd there are none
 	for _, e := range entries {
 		name, ok := strings.CutPrefix(e.Name(), gate.UnitPrefix)
 		id := strings.TrimSuffix(name, ".service")

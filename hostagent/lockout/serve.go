@@ -12,15 +12,12 @@ import (
 	"filippo.io/age"
 
 	"volant/hostagent/lockout/gate"
+	"volant/hostagent/unitfile"
 	"volant/internal/filelock"
 	"volant/wire"
 )
 
-const (
-	unitDir    = gate.UnitDir
-	wantsDir   = unitDir + "/multi-user.target.wants"
-	programDir = "/usr/local/sbin" // rarely mounted noexec, and SELinux lets systemd start what is in it
-)
+const programDir = "/usr/local/sbin" // rarely mounted noexec, and SELinux lets systemd start what is in it
 
 const unitText = `# Written by volant-agent, and removed when the run is confirmed or reverted.
 [Unit]
@@ -56,7 +53,7 @@ func (h *host) serve(ctx context.Context, r wire.LockoutRequest) (*wire.LockoutR
 	switch {
 	case dir == "" || r.Within <= 0 || r.Op != wire.LockoutArm && r.Op != wire.LockoutRenew && r.Op != wire.LockoutDisarm:
 		return nil, errors.New("invalid lockout request")
-	case r.Op == wire.LockoutArm && !exists(h.path("/run/systemd/system")):
+	case r.Op == wire.LockoutArm && !unitfile.Booted(h.root):
 		return nil, errors.New("the host does not run systemd")
 	case r.Op == wire.LockoutArm:
 		if err := h.makeRoot(dir); err != nil {
@@ -118,7 +115,9 @@ func (h *host) makeRoot(dir string) (err error) {
 	return err
 }
 
-func (g *guard) unit() string { return gate.UnitPrefix + g.ID + ".service" }
+func (g *guard) unit() unitfile.Service {
+	return unitfile.Service{Root: g.root, Name: gate.UnitPrefix + g.ID + ".service"}
+}
 
 // programs are the places for the guard's program, in order of preference.
 func (g *guard) programs() []string {
@@ -173,18 +172,18 @@ func (g *guard) arm(ctx context.Context, within time.Duration) error {
 // start installs and starts the guard's service. systemd loads a new unit without daemon-reload, which
 // would also apply the pending changes of other units.
 func (g *guard) start(ctx context.Context) error {
-	unit := g.path(unitDir, g.unit())
-	err := errors.Join(g.disk.write(unit, fmt.Appendf(nil, unitText, g.Program, g.ID), 0o644), os.MkdirAll(g.path(wantsDir), 0o755))
+	unit := g.unit()
+	err := errors.Join(g.disk.write(unit.File(), fmt.Appendf(nil, unitText, g.Program, g.ID), 0o644), unit.MakeWantsDir())
 	if err != nil {
 		return err
 	}
-	if err := os.Symlink(unit, g.path(wantsDir, g.unit())); err != nil && !os.IsExist(err) {
+	if err := unit.Enable(); err != nil {
 		return err
 	}
-	if err := g.disk.sync(g.path(wantsDir)); err != nil {
+	if err := g.disk.sync(g.path(unitfile.WantsDir)); err != nil {
 		return err
 	}
-	_, err = g.run(ctx, "", "systemctl", "start", g.unit())
+	_, err = g.run(ctx, "", "systemctl", "start", unit.Name)
 	return err
 }
 
@@ -195,7 +194,7 @@ func (g *guard) remove() error {
 	}
 	_ = g.disk.sync(g.file("")) // it may be gone
 	var errs []error
-	for _, path := range []string{g.file(""), g.path(wantsDir, g.unit()), g.path(unitDir, g.unit()), g.programs()[0]} {
+	for _, path := range []string{g.file(""), g.unit().Link(), g.unit().File(), g.programs()[0]} {
 		if exists(path) {
 			errs = append(errs, g.disk.removeAll(path))
 		}

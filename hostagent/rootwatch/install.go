@@ -22,6 +22,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"volant/hostagent/unitfile"
 	"volant/hostagent/watch"
 	"volant/internal/atomicfile"
 	"volant/internal/filelock"
@@ -30,12 +31,8 @@ import (
 	"volant/wire"
 )
 
-const (
-	unitDir  = "/etc/systemd/system"
-	wantsDir = unitDir + "/multi-user.target.wants"
-	// maxRequest bounds a request: the largest set, as JSON.
-	maxRequest = 64 << 20
-)
+// maxRequest bounds a request: the largest set, as JSON.
+const maxRequest = 64 << 20
 
 const unitText = `# Written by volant-agent, and removed when no job uses it.
 [Unit]
@@ -75,11 +72,12 @@ type service struct {
 func serviceOf(uid int) service { return service{uid, "/var/lib/volant-watch-" + strconv.Itoa(uid)} }
 
 func (s service) name() string     { return "volant-agent-watch-" + strconv.Itoa(s.uid) }
-func (s service) unit() string     { return s.name() + ".service" }
 func (s service) homeFile() string { return filepath.Join(s.dir, "home") }  // has the path of the agent's home
 func (s service) state() string    { return filepath.Join(s.dir, "state") } // all that the service can write
 func (s service) sets() string     { return filepath.Join(s.state(), "sets") }
 func (s service) socket() string   { return filepath.Join(s.state(), "socket") }
+
+func (s service) unit() unitfile.Service { return unitfile.Service{Name: s.name() + ".service"} }
 
 // programs are the places for the program. SELinux lets systemd start only the first.
 func (s service) programs() []string {
@@ -141,7 +139,7 @@ func (s service) register(ctx context.Context, r *request) error {
 	}
 	c, err := unixsock.Dial(ctx, s.socket())
 	if err != nil {
-		return fmt.Errorf("%s is not running: %w", s.unit(), err)
+		return fmt.Errorf("%s is not running: %w", s.unit().Name, err)
 	}
 	defer c.Close() //nolint:errcheck // the reply tells the result
 	defer context.AfterFunc(ctx, func() { _ = c.Close() })()
@@ -150,7 +148,7 @@ func (s service) register(ctx context.Context, r *request) error {
 
 // install makes the service run this program. It writes only what differs.
 func (s service) install(ctx context.Context, home string) error {
-	if _, err := os.Stat("/run/systemd/system"); err != nil {
+	if !unitfile.Booted("/") {
 		return errors.New("the host does not run systemd")
 	}
 	for _, dir := range []string{s.dir, s.state()} {
@@ -184,11 +182,11 @@ func (s service) install(ctx context.Context, home string) error {
 			return err
 		}
 	}
-	unit, text := filepath.Join(unitDir, s.unit()), fmt.Appendf(nil, unitText, program, s.uid, s.state())
-	if !holds(unit, text) {
-		_, missing := os.Stat(unit)
+	unit, text := s.unit(), fmt.Appendf(nil, unitText, program, s.uid, s.state())
+	if !holds(unit.File(), text) {
+		_, missing := os.Stat(unit.File())
 		// systemd loads a new unit without daemon-reload, which also applies the pending changes of other units.
-		if err = write(unit, text, 0o644); err == nil && missing == nil {
+		if err = write(unit.File(), text, 0o644); err == nil && missing == nil {
 			err = systemctl(ctx, "daemon-reload")
 		}
 		verb = "restart"
@@ -196,13 +194,13 @@ func (s service) install(ctx context.Context, home string) error {
 			return err
 		}
 	}
-	if err := os.MkdirAll(wantsDir, 0o755); err != nil {
+	if err := unit.MakeWantsDir(); err != nil {
 		return err
 	}
-	if err := os.Symlink(unit, filepath.Join(wantsDir, s.unit())); err != nil && !os.IsExist(err) {
+	if err := unit.Enable(); err != nil {
 		return err
 	}
-	return systemctl(ctx, verb, s.unit())
+	return systemctl(ctx, verb, unit.Name)
 }
 
 // Clean removes the files of the service of user uid, unless it has a set or is being installed.
@@ -218,7 +216,7 @@ func Clean(uid int) error {
 	}
 	_ = unix.Unmount(s.state(), unix.MNT_DETACH) // ReadWritePaths makes it a mount point in the unit's own namespace
 	var errs []error
-	for _, path := range []string{filepath.Join(wantsDir, s.unit()), filepath.Join(unitDir, s.unit()), s.programs()[0], s.dir} {
+	for _, path := range []string{s.unit().Link(), s.unit().File(), s.programs()[0], s.dir} {
 		errs = append(errs, os.RemoveAll(path))
 	}
 	return errors.Join(errs...)

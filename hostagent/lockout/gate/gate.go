@@ -18,6 +18,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"volant/hostagent/unitfile"
 	"volant/wire"
 )
 
@@ -58,15 +59,12 @@ func digest(text string) string {
 	return hex.EncodeToString(sum[:16])
 }
 
-// UnitDir has the guards' units. The observation of tracked directories leaves out names with UnitPrefix.
-const (
-	UnitDir    = "/etc/systemd/system"
-	UnitPrefix = "volant-agent-lockout-"
-)
+// UnitPrefix begins the names of the guards' units. The observation of tracked directories leaves them out.
+const UnitPrefix = "volant-agent-lockout-"
 
 // AnyArmed reports whether the host has a guard. Every user can tell.
 func AnyArmed() bool {
-	units, _ := filepath.Glob(filepath.Join(UnitDir, UnitPrefix+"*")) // the pattern is valid
+	units, _ := filepath.Glob(filepath.Join(unitfile.Dir, UnitPrefix+"*")) // the pattern is valid
 	return len(units) > 0
 }
 
