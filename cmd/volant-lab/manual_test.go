@@ -16,7 +16,7 @@ func TestCommandsDocument(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	const file = "../../docs/reference/commands.md"
+	const file = "../../docs/develop/programs.md"
 	text := manualtest.Text(k, pages)
 	if *update {
 		if err := manualtest.Replace(file, "volant-lab", text); err != nil {

@@ -24,13 +24,13 @@ import (
 	"volant/controller/cli/askcmd"
 	"volant/controller/cli/benchcmd"
 	"volant/controller/cli/checkcmd"
+	"volant/controller/cli/clientcmd"
 	"volant/controller/cli/configcmd"
 	"volant/controller/cli/doccmd"
 	"volant/controller/cli/explaincmd"
 	"volant/controller/cli/helpcmd"
 	"volant/controller/cli/inventorycmd"
 	"volant/controller/cli/lockcmd"
-	"volant/controller/cli/pipelinecmd"
 	"volant/controller/cli/playbookcmd"
 	"volant/controller/cli/pullcmd"
 	"volant/controller/cli/runscmd"
@@ -42,7 +42,6 @@ import (
 	"volant/internal/heap"
 	"volant/internal/jobenv"
 	"volant/internal/keyfile"
-	"volant/internal/suggest"
 	"volant/wire"
 )
 
@@ -65,7 +64,9 @@ var commands = map[string]*cli.Command{
 	"blame":      undocmd.BlameCommand,
 	"agent":      agentcmd.Command,
 	"serve":      servecmd.Command,
-	"pipeline":   pipelinecmd.Command,
+	"jobs":       clientcmd.JobsCommand,
+	"requests":   clientcmd.RequestsCommand,
+	"pipeline":   clientcmd.PipelineCommand,
 	"inventory":  inventorycmd.Command,
 	"vault":      vaultcmd.Command,
 	"config":     configcmd.Command,
@@ -126,7 +127,7 @@ func start(argv []string) int {
 	}
 	argv, err := jobenv.Arguments(argv)
 	if err != nil {
-		fmt.Fprintln(os.Stderr, "volant:", err)
+		fmt.Fprintln(os.Stderr, "[ERROR]:", err)
 		return run.CodeUsage
 	}
 	ctx, cancel := context.WithCancel(context.Background())
@@ -188,10 +189,8 @@ func start(argv []string) int {
 		return p.Finish(ctx, helpcmd.Help(ctx, p, args))
 	}
 	do := commands[sub]
-	if do == nil {
-		helpcmd.Usage(p.Stderr, p.App.Commands)
-		fmt.Fprintf(p.Stderr, "\nvolant: unknown command %q%s\n", sub, suggest.Meant(sub, commandNames()))
-		return run.CodeUsage
+	if do == nil || sub == "job" && (len(args) > 0 || cli.IsTerminal(os.Stdin)) { // a user means jobs
+		return p.Finish(ctx, helpcmd.Unknown(commands, argv[1:]))
 	}
 	return p.Finish(ctx, cli.Guarded(func() error { return do.Run(ctx, p, args) }))
 }
@@ -224,15 +223,4 @@ func homeDir() string {
 // release is the version of this binary.
 func release() string {
 	return cmp.Or(version, wire.Release())
-}
-
-// commandNames are the commands that users call.
-func commandNames() []string {
-	out := []string{"help", "version"}
-	for name, c := range commands {
-		if !c.Hidden {
-			out = append(out, name)
-		}
-	}
-	return out
 }

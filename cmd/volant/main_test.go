@@ -13,7 +13,7 @@ import (
 // TestMain lets the test binary be volant for what starts it as that.
 func TestMain(m *testing.M) {
 	name := filepath.Base(os.Args[0])
-	if cli.Aliases[name] != "" || setupcmd.PassedOn[name] || len(os.Args) > 1 && commands[os.Args[1]] != nil {
+	if name == "volant" || cli.Aliases[name] != "" || setupcmd.PassedOn[name] || len(os.Args) > 1 && commands[os.Args[1]] != nil {
 		os.Exit(start(os.Args))
 	}
 	// ansible-core, which tests start with this environment, reads and writes below HOME.

@@ -45,7 +45,7 @@ func TestServeActions(t *testing.T) {
 	}
 	do(1, "already exists", "import", filepath.Join(data, "records", id+".jsonl.zst"), "--dir", "new")
 	do(0, "Imported run", "import", filepath.Join(data, "records", id+".jsonl.zst"), "--dir", "other")
-	do(2, "wrong number of arguments (0)", "backup", "--dir", data)
+	do(2, "missing argument FILE", "backup", "--dir", data)
 	do(5, "TLS requires both", "--dir", data, "--certificate", "x")
 	if err := os.WriteFile(filepath.Join(data, "server.yml"), []byte("listn: x\n"), 0o600); err != nil {
 		t.Fatal(err)
@@ -80,7 +80,7 @@ func TestServeSecret(t *testing.T) {
 	do(2, `the unknown project "gone"`, "set", "deploy", "--projects", "gone")
 	do(2, "server.yml already defines the secret own", "set", "own", "--projects", "shop")
 	do(2, "invalid secret name", "set", "a b", "--projects", "shop")
-	do(2, "usage:", "set")
+	do(2, "missing argument NAME", "set")
 	do(2, `did you mean "list"?`, "lst")
 	do(0, "Secret deploy encrypted and stored for infra, shop.", "set", "deploy", "--projects", "infra,shop")
 	do(0, "Secret deploy encrypted and stored for infra, shop.", "set", "deploy")

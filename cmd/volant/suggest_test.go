@@ -9,8 +9,8 @@ import (
 	"testing"
 
 	"volant/controller/cli"
+	"volant/controller/cli/helpcmd"
 	"volant/controller/run"
-	"volant/internal/suggest"
 )
 
 func TestMeant(t *testing.T) {
@@ -18,11 +18,12 @@ func TestMeant(t *testing.T) {
 		"playbok": "playbook", "invnetory": "inventory", "chek": "check", "plyabook": "playbook", "vautl": "vault", "adhocs": "adhoc",
 		"frobnicate": "", "x": "", "": "", strings.Repeat("check", 100): "",
 	} {
+		hint := "; see volant --help"
 		if want != "" {
-			want = ", did you mean \"" + want + "\"?"
+			hint = ", did you mean \"" + want + "\"?"
 		}
-		if got := suggest.Meant(word, commandNames()); got != want {
-			t.Errorf("%q: %q, want %q", word, got, want)
+		if got := helpcmd.Unknown(commands, []string{word}).Error(); !strings.HasSuffix(got, hint) {
+			t.Errorf("%q: %q, want the end %q", word, got, hint)
 		}
 	}
 }
@@ -50,14 +51,14 @@ func ownWith(t *testing.T, env map[string]string, dir, command string, args ...s
 // with says what helps.
 func TestOwnRefusals(t *testing.T) {
 	for _, c := range []struct{ line, want string }{
-		{"playbook --chek p.yml", `error: unrecognized arguments: --chek, did you mean "--check"?`},
-		{"playbook --metrics-fil=x p.yml", `error: unrecognized arguments: --metrics-fil=x, did you mean "--metrics-file"?`},
-		{"playbook --frobnicate p.yml", "error: unrecognized arguments: --frobnicate\n"},
-		{"playbook --unsupported= p.yml", "error: argument --unsupported: invalid choice: '' (choose from 'refuse', 'warn')"},
-		{"playbook --unsupported=x p.yml", "error: argument --unsupported: invalid choice: 'x' (choose from 'refuse', 'warn')"},
+		{"playbook --chek p.yml", `[ERROR]: no such option: --chek, did you mean "--check"?`},
+		{"playbook --metrics-fil=x p.yml", `[ERROR]: no such option: --metrics-fil, did you mean "--metrics-file"?`},
+		{"playbook --frobnicate p.yml", "[ERROR]: no such option: --frobnicate; see volant playbook --help\n"},
+		{"playbook --unsupported= p.yml", "[ERROR]: --unsupported: invalid choice: '' (choose from 'refuse', 'warn')"},
+		{"playbook --unsupported=x p.yml", "[ERROR]: --unsupported: invalid choice: 'x' (choose from 'refuse', 'warn')"},
 		{"playbook --resume last -i x other.yml --check", "--resume uses the playbooks of the original run; do not specify a playbook."},
 		{"playbook --resume=last other.yml", "--resume uses the playbooks of the original run; do not specify a playbook."},
-		{"playbook --resume last --chek", `error: unrecognized arguments: --chek, did you mean "--check"?`},
+		{"playbook --resume last --chek", `[ERROR]: no such option: --chek, did you mean "--check"?`},
 		{"playbook --resume last --check", "There is no interrupted run to resume."},
 	} {
 		words := strings.Fields(c.line)

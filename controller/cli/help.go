@@ -38,7 +38,11 @@ func (p *Process) ShowHelp(w io.Writer, c *manual.Command) {
 		words := strings.Fields(c.Name)
 		c.Short(w, p.width, p.App.Commands[words[1]].Common[strings.Join(words[2:], " ")])
 		page := strings.Join(words[:2], "-") // a command's page has its subcommands
-		fmt.Fprintf(w, "\nMore: %s --help-all, man %s\n", c.Name, page)
+		more := " --help-all"
+		if c.Actions != nil {
+			more = " ACTION --help"
+		}
+		fmt.Fprintf(w, "\nMore: %s%s, man %s\n", c.Name, more, page)
 	}
 }
 
@@ -85,20 +89,14 @@ func (p *Process) referenceHelp(w io.Writer, c *manual.Command) {
 	fmt.Fprintf(w, "\nThis command is provided by Volant. For its additional options, run: volant %s --help-all\n", p.Command)
 }
 
-// help prints what --help shows, or the usage line alone for an error.
-func (p *Process) help(opt kong.HelpOptions, ctx *kong.Context) error {
+// help prints what --help shows.
+func (p *Process) help(_ kong.HelpOptions, ctx *kong.Context) error {
 	node, name := ctx.Model.Node, p.Name
 	if sel := ctx.Selected(); sel != nil {
-		for n := sel; n != nil && n.Type == kong.CommandNode; n = n.Parent {
-			node = sel
-		}
-		name = strings.Join(strings.Fields(sel.FullPath()), " ")
+		node, name = sel, strings.Join(strings.Fields(sel.FullPath()), " ")
 	}
 	c := manual.Of(node, name, map[string]manual.Page{p.Name: p.App.Commands[p.Command].Page})
-	if opt.Summary {
-		c.WriteUsage(ctx.Stdout)
-		return nil
-	}
+	c, _ = c.Find(arguments(ctx))
 	p.ShowHelp(ctx.Stdout, c)
 	return nil
 }

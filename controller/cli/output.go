@@ -2,6 +2,7 @@ package cli
 
 import (
 	"context"
+	"encoding/json"
 	"io"
 	"io/fs"
 	"os"
@@ -37,6 +38,13 @@ func (p *Session) Printable(json bool) {
 		out.Filter = record.PrintableJSON
 	}
 	p.Stdout = out
+}
+
+// PrintJSON writes v to standard output as indented JSON.
+func (p *Process) PrintJSON(v any) error {
+	e := json.NewEncoder(p.Stdout)
+	e.SetIndent("", "  ")
+	return e.Encode(v)
 }
 
 // WriteFile puts data into a file that the user named for output.

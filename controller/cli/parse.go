@@ -11,7 +11,6 @@ import (
 
 	"github.com/alecthomas/kong"
 
-	"volant/controller/run"
 	"volant/internal/py/argparse"
 )
 
@@ -21,9 +20,9 @@ func Parse(p *Process, options any, description string, args []string) error {
 	if p.Describe != nil {
 		return p.Describe(options)
 	}
-	out, errs := &strings.Builder{}, &strings.Builder{}
+	out := &strings.Builder{}
 	done := -1
-	k, err := kong.New(options, kong.Name(p.Name), kong.Description(description), kong.Writers(out, errs),
+	k, err := kong.New(options, kong.Name(p.Name), kong.Description(description), kong.Writers(out, io.Discard),
 		kong.Exit(func(code int) {
 			if done < 0 {
 				done = code
@@ -38,22 +37,38 @@ func Parse(p *Process, options any, description string, args []string) error {
 			return err
 		}
 	}
-	_, err = k.Parse(args)
+	ctx, err := k.Parse(args)
 	p.locked = slices.ContainsFunc(k.Model.Flags, func(f *kong.Flag) bool { return f.Name == "locked" && f.Target.Bool() })
 	if done >= 0 {
 		_, _ = io.WriteString(p.Stdout, out.String())
 		return &Exit{Code: done}
 	}
-	if err != nil {
-		var pe *kong.ParseError
-		if errors.As(err, &pe) && pe.Context != nil {
-			_ = pe.Context.PrintUsage(true)
-		}
-		_, _ = io.WriteString(p.Stderr, out.String()+errs.String())
-		fmt.Fprintf(p.Stderr, "%s: error: %s\n", p.Name, err)
-		return &Exit{Code: run.CodeUsage}
+	if refused, ok := errors.AsType[*kong.ParseError](err); ok {
+		action, _ := p.App.Commands[p.Command].Page.FindAction(arguments(refused.Context))
+		return p.refuse(action.Name, p.rewordKong(k.Model, err.Error()))
 	}
-	return nil
+	p.Arguments, p.optionsSet = arguments(ctx), nil
+	for _, path := range ctx.Path {
+		if path.Flag != nil && !path.Flag.Target.IsZero() {
+			p.optionsSet = append(p.optionsSet, path.Flag.Name)
+		}
+	}
+	return err
+}
+
+// arguments returns the positional arguments that kong has read.
+func arguments(ctx *kong.Context) (words []string) {
+	for _, path := range ctx.Path {
+		if path.Positional == nil {
+			continue
+		}
+		value := reflect.Indirect(ctx.Value(path)).Interface()
+		if list, ok := value.([]string); ok {
+			return append(words, list...)
+		}
+		words = append(words, fmt.Sprint(value))
+	}
+	return words
 }
 
 // grammatical reads args by the grammar of one of ansible-core's commands,
@@ -72,8 +87,10 @@ func (p *Process) grammatical(g argparse.Parser, model *kong.Application, args [
 	r, err := g.Parse(args)
 	var refused *argparse.Error
 	switch {
-	case errors.As(err, &refused):
-		return nil, p.Refuse(refused.Parser, refused.Msg+p.meantOption(refused))
+	case errors.As(err, &refused) && p.ownName():
+		return nil, p.refuse("", p.rewordArgparse(&g, refused.Msg, args))
+	case refused != nil:
+		return nil, p.Refuse(refused.Parser, refused.Msg)
 	case err != nil:
 		return nil, err
 	case r.Help != nil:
@@ -149,13 +166,6 @@ func (p *Process) ownGrammar(g argparse.Parser, model *kong.Application) []argpa
 		own = append(own, o)
 	}
 	return own
-}
-
-// Refuse ends a command whose command line is wrong, in argparse's form.
-func (p *Process) Refuse(g *argparse.Parser, msg string) error {
-	g.WriteUsage(p.Stderr, p.columns())
-	fmt.Fprintf(p.Stderr, "%s: error: %s\n", g.Prog, msg)
-	return &Exit{Code: run.CodeUsage}
 }
 
 // columns is the width of the terminal as Python sees it.

@@ -73,6 +73,13 @@ func (t *Prompter) Ask(ctx context.Context, text string, echo bool, seconds int)
 	return t.exclusive(func() (string, error) { return t.line(ctx, text, echo, seconds) })
 }
 
+// Confirm asks a question whose default answer is no.
+func (t *Prompter) Confirm(ctx context.Context, question string) (bool, error) {
+	answer, err := t.Ask(ctx, question+" [y/N] ", true, 0)
+	answer = strings.ToLower(strings.TrimSpace(answer))
+	return err == nil && (answer == "y" || answer == "yes"), err
+}
+
 func (t *Prompter) line(ctx context.Context, text string, echo bool, seconds int) (string, error) {
 	if !echo && seconds <= 0 { // which knows the end of what is typed
 		return readWithoutEcho(ctx, t.in, t.out, text)

@@ -44,7 +44,13 @@ func (f *fixture) write(files map[string]string) {
 // remoteCommand returns a function that builds client commands for the server, with ana's token.
 func (f *fixture) remoteCommand() func(args ...string) *exec.Cmd {
 	f.t.Helper()
-	_, body := f.post("ana", "/account/tokens", url.Values{"name": {"laptop"}, "scope": {"admin"}, "days": {"1"}})
+	return f.laptopOf("ana")
+}
+
+// laptopOf is laptop for any user.
+func (f *fixture) laptopOf(who string) func(args ...string) *exec.Cmd {
+	f.t.Helper()
+	_, body := f.post(who, "/account/tokens", url.Values{"name": {"laptop"}, "scope": {"admin"}, "days": {"1"}})
 	token := regexp.MustCompile(`volant_[A-Z2-7]{33}`).FindString(body)
 	home := f.t.TempDir()
 	if err := os.WriteFile(filepath.Join(home, "token"), []byte(token), 0o600); err != nil || token == "" {

@@ -92,7 +92,7 @@ func TestPipelinesFromTheCommandLine(t *testing.T) {
 		t.Errorf("expected exit code 2 after the cancellation, got %v:\n%s", err, shown())
 	}
 	volant("pipeline show 999", 1, "999")
-	volant("pipeline show", 2, "requires the ID")
+	volant("pipeline show", 2, "missing argument ID")
 	volant("pipeline list --job=", 1, "not empty")
 	f.says("/metrics", `volant_server_job_pipelines{job="infra/site",state="succeeded",volant_job="infra/site"} 1`,
 		`volant_server_job_pipeline_stages{job="infra/site",state="succeeded",volant_job="infra/site"} 2`)

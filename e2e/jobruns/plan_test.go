@@ -48,6 +48,10 @@ func TestApproverSeesThePlan(t *testing.T) {
 	s.says(at, "Awaiting approval", "on 2 of 2 hosts", "Write the greeting", "-old", "&#43;bad")
 	s.says("/api/v2"+at+"/plan", `"changed_host_count":2`)
 	s.says("/api/v2"+at+"/plan/markdown", "```diff", added)
+	out, err := s.laptopOf("ben")("requests", "show", strings.TrimPrefix(at, "/requests/")).CombinedOutput()
+	if text := string(out); err != nil || !strings.Contains(text, "task: Write the greeting") || !strings.Contains(text, "| +bad") || strings.Contains(text, "hunter22") {
+		t.Errorf("expected the plan and no secret from volant requests show, got %v:\n%s", err, text)
+	}
 	s.says("/api/v2/hosts/h1", `"task":"Write the greeting"`) // a finding
 	s.expectFiles("after the plan", "old old")
 	writeTree(t, s.root, map[string]string{"h1": "edited\n"})

@@ -198,7 +198,7 @@ func TestCheckOfARole(t *testing.T) {
 	out, code := l.Run(time.Minute, "volant", "check", "web")
 	for _, want := range []string{
 		"web/tasks/more.yml:2:9\n    The `bool` filter", "Includes that were not checked:\n  web/tasks/main.yml:2:3\n",
-		"This playbook was not checked", "uses these plugins from it: one, two.", "1 problems, 2 warnings",
+		"This playbook was not checked", "uses these plugins from it: one, two.", "1 problem, 2 warnings",
 	} {
 		if code != 4 || !strings.Contains(out, want) {
 			t.Errorf("expected exit code 4 and %q, got %d:\n%s", want, code, out)

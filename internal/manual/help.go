@@ -15,17 +15,15 @@ const (
 func (c *Command) Help(w io.Writer, width int) {
 	width = columns(width)
 	c.WriteUsage(w)
-	summary := strings.ToUpper(c.Summary[:min(1, len(c.Summary))]) + c.Summary[min(1, len(c.Summary)):] + "."
 	fmt.Fprintln(w)
-	para(w, summary, 0, width)
+	para(w, UpperFirst(c.Summary)+".", 0, width)
 	for _, t := range c.Text {
 		fmt.Fprintln(w)
 		para(w, t, 0, width)
 	}
 	if len(c.Children) > 0 {
-		fmt.Fprint(w, "\nCommands:\n")
-		c.tree(w, width, c.Name)
-		fmt.Fprintf(w, "\nRun %q to see the options of a command.\n", c.Name+" COMMAND --help")
+		noun := c.listChildren(w, width)
+		fmt.Fprintf(w, "\nRun %q to see the options of each.\n", c.Name+" "+strings.ToUpper(noun)+" --help")
 	}
 	items(w, "Arguments", c.Args, width)
 	for _, g := range c.Groups {
@@ -62,6 +60,17 @@ func (c *Command) WriteUsage(w io.Writer) {
 		fmt.Fprintf(w, "%s%s\n", head, u)
 		head = "       "
 	}
+}
+
+// listChildren lists the subcommands or actions, and returns the noun for them.
+func (c *Command) listChildren(w io.Writer, width int) string {
+	noun := "Command"
+	if c.Actions != nil {
+		noun = "Action"
+	}
+	fmt.Fprintf(w, "\n%ss:\n", noun)
+	c.tree(w, width, c.Name)
+	return noun
 }
 
 // tree lists the commands below c by their names below root.

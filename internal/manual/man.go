@@ -35,12 +35,7 @@ func (c *Command) Man(w io.Writer, release string) {
 	manItems(w, ".SH ENVIRONMENT", c.Environment)
 	manItems(w, ".SH FILES", c.Files)
 	manItems(w, ".SH EXIT STATUS", c.Exit)
-	if len(c.Examples) > 0 {
-		fmt.Fprint(w, ".SH EXAMPLES\n")
-		for _, e := range c.Examples {
-			fmt.Fprintf(w, ".PP\n%s:\n.PP\n.nf\n.RS\n%s\n.RE\n.fi\n", line(e.Text), line(e.Term))
-		}
-	}
+	c.manExamples(w, ".SH")
 	if len(c.See) > 0 {
 		var refs []string
 		for _, s := range c.See {
@@ -61,9 +56,19 @@ func (c *Command) manCommand(w io.Writer) {
 			fmt.Fprintf(w, ".PP\n%s\n", line(t))
 		}
 		c.manArguments(w, ".SS")
+		c.manExamples(w, ".SS")
 	}
 	for _, ch := range c.Children {
 		ch.manCommand(w)
+	}
+}
+
+func (c *Command) manExamples(w io.Writer, macro string) {
+	if len(c.Examples) > 0 {
+		fmt.Fprintln(w, macro, "EXAMPLES")
+	}
+	for _, e := range c.Examples {
+		fmt.Fprintf(w, ".PP\n%s:\n.PP\n.nf\n.RS\n%s\n.RE\n.fi\n", line(e.Text), line(e.Term))
 	}
 }
 

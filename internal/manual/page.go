@@ -22,6 +22,7 @@ type Page struct {
 	Exit        []Item   // codes and when
 	Examples    []Item   // commands and what they do
 	See         []string // other commands
+	Actions     []Action // of a command that has no kong subcommands
 	Section     int      // of the man page; 0: 1, for users' commands
 }
 
@@ -33,6 +34,7 @@ type Command struct {
 	Args     []Item
 	Groups   []Group
 	Children []*Command
+	action   Action // zero unless the command is one
 }
 
 // Group is a heading with the options below it.
@@ -45,6 +47,7 @@ type Group struct {
 type Option struct {
 	Spelling string // "-i, --inventory=INVENTORY"
 	Text     string // help, default, choices
+	name     string // "inventory"
 }
 
 // Of describes the command of a node. pages has the prose by full name.
@@ -57,6 +60,10 @@ func Of(node *kong.Node, name string, pages map[string]Page) *Command {
 		c.Args = append(c.Args, Item{argument(p), p.Help})
 	}
 	c.options(node)
+	if c.Actions != nil {
+		c.addActions(c.Groups)
+		return c
+	}
 	if node.Argument == nil && len(node.Children) == 0 {
 		c.Usage = append(c.Usage, usage(name, node))
 		return c
@@ -116,7 +123,7 @@ func (c *Command) options(node *kong.Node) {
 			at[title] = i
 			c.Groups = append(c.Groups, Group{Title: title})
 		}
-		c.Groups[i].Options = append(c.Groups[i].Options, Option{spelling(f), describe(f)})
+		c.Groups[i].Options = append(c.Groups[i].Options, Option{spelling(f), describe(f), f.Name})
 	}
 }
 

@@ -18,6 +18,10 @@ func (c *Command) Short(w io.Writer, width int, common []string) {
 	(&Command{Usage: usage}).WriteUsage(w)
 	fmt.Fprintln(w)
 	para(w, UpperFirst(c.Summary)+".", 0, width)
+	if c.action.Text != "" {
+		fmt.Fprintln(w)
+		para(w, c.action.Text, 0, width)
+	}
 	if len(c.Examples) > 0 {
 		fmt.Fprint(w, "\nExamples:\n")
 		for _, e := range c.Examples[:min(len(c.Examples), 4)] {
@@ -25,8 +29,7 @@ func (c *Command) Short(w io.Writer, width int, common []string) {
 		}
 	}
 	if len(c.Children) > 0 {
-		fmt.Fprint(w, "\nCommands:\n")
-		c.tree(w, width, c.Name)
+		c.listChildren(w, width)
 	}
 	items(w, "Arguments", c.Args, width)
 	var list []Item

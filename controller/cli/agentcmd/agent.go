@@ -24,6 +24,7 @@ import (
 	"volant/controller/lang/vars"
 	"volant/controller/reach"
 	"volant/controller/run"
+	"volant/controller/server/model"
 	"volant/internal/agenthome"
 	"volant/internal/throttle"
 	"volant/wire"
@@ -41,16 +42,16 @@ type agentOptions struct {
 	ExtraVars   []string `short:"e" sep:"none" help:"Set variables as key=value, YAML, JSON or @FILE. Can be repeated."`
 	Forks       int      `short:"f" default:"16" help:"Number of hosts to process in parallel."`
 	JSON        bool     `help:"Print JSON."`
-	Revoke      string   `placeholder:"KEY" help:"With keys: revoke the controller with this fingerprint or name, or all."`
-	Rotate      bool     `help:"With keys: generate a new controller key and replace the old one on every host."`
-	Scope       string   `help:"With listen: the scope under which the runs of a job register what agents watch."`
-	Rollout     string   `placeholder:"ID" help:"With release-undo: the rollout that has ended."`
+	Revoke      string   `placeholder:"KEY" help:"Revoke the controller with this fingerprint or name, or all."`
+	Rotate      bool     `help:"Generate a new controller key and replace the old one on every host."`
+	Scope       string   `help:"The scope under which the runs of a job register what agents watch. Required."`
+	Rollout     string   `placeholder:"ID" help:"The rollout that has ended. Required."`
 	PlaybookDir string   `help:"Use this directory as the playbook directory, for its group_vars, host_vars and inventory plugins."`
-	Action      string   `arg:"" enum:"status,upgrade,keys,uninstall,enroll,enrol,admit,listen,drop-undo,release-undo" help:"status, upgrade, keys, uninstall, enroll, admit, listen, drop-undo or release-undo."`
-	Pattern     string   `arg:"" optional:"" help:"Host pattern. Default: all, except for drop-undo."`
-	More        []string `arg:"" optional:"" name:"host" help:"With admit: further hosts."`
+	Action      string   `arg:"" optional:""`
+	Pattern     string   `arg:"" optional:""`
+	More        []string `arg:"" optional:""` // further hosts of admit
 
-	enrolOptions `group:"Enrollment options"`
+	enrolOptions
 }
 
 // agentState is the known state of a host's agent.
@@ -86,11 +87,13 @@ func agentMain(ctx context.Context, p *cli.Process, args []string) error {
 	if err := cli.Parse(p, &opt, "Manage the agents of an inventory.", args); err != nil {
 		return err
 	}
-	if (opt.Revoke != "" || opt.Rotate) && opt.Action != "keys" {
-		return &cli.Exit{Code: run.CodeUsage, Err: errors.New("--revoke and --rotate can only be used with volant agent keys")}
+	var err error
+	opt.Action, _, err = p.SelectAction(p.Arguments)
+	if err != nil {
+		return err
 	}
-	if (opt.Scope != "") != (opt.Action == "listen") {
-		return &cli.Exit{Code: run.CodeUsage, Err: errors.New("volant agent listen requires --scope, which no other action accepts")}
+	if opt.Action == "listen" && opt.Scope == "" {
+		return cli.UsageError("volant agent listen requires --scope")
 	}
 	if err := cmp.Or(refuseEmptyLinkOptions(&opt, args), checkEnrolOptions(&opt), checkUndoOptions(&opt, args)); err != nil {
 		return err
@@ -103,7 +106,7 @@ func agentMain(ctx context.Context, p *cli.Process, args []string) error {
 		return err
 	}
 	j.Printable(opt.JSON)
-	if opt.enrolls() || opt.Action == "admit" {
+	if opt.Action == "enroll" || opt.Action == "admit" {
 		return onServer(ctx, j, &opt)
 	}
 	everywhere := opt.Pattern == ""
@@ -112,11 +115,17 @@ func agentMain(ctx context.Context, p *cli.Process, args []string) error {
 	if err != nil {
 		return err
 	}
+	if opt.ListHosts && opt.Action != "status" {
+		for _, t := range targets {
+			fmt.Fprintln(j.Stdout, t.Name)
+		}
+		return nil
+	}
 	if opt.Action == dropUndo && (opt.Limit != "" && j.Inventory.EmptyLimit() || len(targets)+len(agentless) == 0) {
 		return errors.New("the host pattern and the limit select no host with an agent, so nothing was dropped")
 	}
 	if opt.Action == "uninstall" && everywhere {
-		if yes, err := sure(ctx, j, fmt.Sprintf("Remove the agents of all %d hosts?", len(targets))); !yes {
+		if yes, err := sure(ctx, j, "Remove the agents of the whole inventory ("+model.Count(len(targets), "host")+")?"); !yes {
 			return err
 		}
 	}
@@ -167,9 +176,7 @@ func sure(ctx context.Context, p *cli.Session, question string) (bool, error) {
 	if p.Prompt == nil || !p.Color { // nobody would see the question
 		return true, nil
 	}
-	answer, err := p.Prompt.Ask(ctx, question+" [y/N]: ", true, 0)
-	answer = strings.ToLower(strings.TrimSpace(answer))
-	return err == nil && (answer == "y" || answer == "yes"), err
+	return p.Prompt.Confirm(ctx, question)
 }
 
 // agentTargets finds how to log in to the hosts, as a play on them would. agentless are the hosts
@@ -468,9 +475,7 @@ func (w *agentWork) show(states []agentState) error {
 		}
 	}
 	if w.opt.JSON {
-		enc := json.NewEncoder(w.j.Stdout)
-		enc.SetIndent("", "  ")
-		if err := enc.Encode(states); err != nil {
+		if err := w.j.PrintJSON(states); err != nil {
 			return err
 		}
 	} else {

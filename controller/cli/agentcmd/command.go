@@ -6,22 +6,38 @@ import (
 	"volant/internal/manual"
 )
 
+const (
+	hostOptions = "inventory limit extra-vars forks playbook-dir vault-id ask-vault-password vault-password-file " +
+		"private-key user connection timeout ssh-common-args sftp-extra-args scp-extra-args ssh-extra-args ask-pass connection-password-file " +
+		"become become-method become-user ask-become-pass become-password-file"
+	changeOptions = hostOptions + " json list-hosts"
+	// notSelectors seem to select hosts. Ignoring them would change more hosts than the user meant.
+	notSelectors = "group project"
+)
+
+// common returns the options for the short help of an action on hosts, its own first.
+func common(own ...string) []string {
+	return append(own, "--inventory", "--limit", "--user", "--ask-pass", "--forks")
+}
+
 // Command is volant agent.
 var Command = &cli.Command{
 	Run: agentMain,
 	Page: manual.Page{
 		Summary: "manage the agents of an inventory",
 		Text: []string{
-			"Logs in to each host over SSH with the same settings as a play, and inspects or changes the agent of the login account.",
-			"status shows whether the agent is running, its version, its listen address and its systemd unit. A host whose tasks run through ansible-core is shown as agentless.",
-			"upgrade installs this controller's version of the agent, unless the host has a newer one. Running tasks finish on the old agent. Runs upgrade an agent automatically if it is older or was installed by this controller. If another controller installed it and the two builds cannot be ordered, runs use it as it is and report this with -v.",
-			"keys lists the authorized controllers and when their leases expire. --revoke removes one immediately, and --rotate replaces this controller's key.",
-			"uninstall stops the agent and its tasks and removes all its files. Without a host pattern, it applies to the whole inventory and asks for confirmation on a terminal.",
-			"enroll prints a command that installs an outbound agent, for hosts that accept no inbound connections. Run enroll on the server. enrol is an alias.",
-			"admit lets jobs with converge run on hosts that are already enrolled, and --withdraw takes that back. It takes host names, not patterns. Run it on the server.",
-			"listen stays connected to the agents and prints a line of JSON when the resources that they watch change, until standard input closes. It installs no agent. The server runs it for jobs with watch.",
-			"drop-undo removes the undo data of the hosts, so that their runs can no longer be undone, and prints how many bytes that freed. It requires a host pattern. It reaches the stores of the login and of the users that its tasks have become; through root, as with --become, it reaches all. It keeps and reports runs that are in progress, are armed for lockout revert, or belong to an open rollout with on_failure: undo.",
-			"release-undo ends the protection of a rollout's undo data, and removes nothing. The server runs it when the rollout ends, and logs the ID if a host was not reached.",
+			"Logs in to each host over SSH with the same settings as a play, and inspects or changes the agent of the login account. PATTERN is a host pattern; the default is all.",
+		},
+		Actions: []manual.Action{
+			{Name: "status", Args: "[PATTERN]", Options: hostOptions + " json", Summary: "show the state of the agents", Text: "Shows whether each agent is running, its version, its listen address and its systemd unit. A host whose tasks run through ansible-core is shown as agentless."},
+			{Name: "upgrade", Args: "[PATTERN]", Options: changeOptions, Summary: "install this controller's version of the agent", Text: "A newer agent stays. Running tasks finish on the old agent. Runs upgrade an agent automatically if it is older or was installed by this controller. If another controller installed it and the two builds cannot be ordered, runs use it as it is and report this with -v."},
+			{Name: "keys", Args: "[PATTERN]", Options: changeOptions + " revoke rotate", Summary: "list, revoke or rotate controller keys", Text: "Lists the authorized controllers and when their leases expire."},
+			{Name: "uninstall", Args: "[PATTERN]", Options: changeOptions, Refuses: notSelectors, Summary: "stop the agents and remove all their files", Text: "Also stops their tasks. Without a host pattern, it applies to the whole inventory and asks for confirmation on a terminal."},
+			{Name: "enroll", Aliases: []string{"enrol"}, Options: "server-dir max-hosts expires-in group project job name replace ephemeral require-proof wait", Summary: "print a command that installs an outbound agent", Text: "It is for hosts that accept no inbound connections. Run enroll on the server. Alias: enrol."},
+			{Name: "admit", Args: "HOST...", Options: "server-dir job withdraw", Refuses: notSelectors, Summary: "let jobs with converge run on enrolled hosts", Text: "Takes host names, not patterns, and requires --job. Run it on the server."},
+			{Name: "listen", Args: "[PATTERN]", Options: hostOptions + " scope", Summary: "report changes of watched resources", Text: "Stays connected to the agents and prints a line of JSON when the resources that they watch change, until standard input closes. It installs no agent. The server runs it for jobs with watch."},
+			{Name: "drop-undo", Args: "PATTERN", Options: changeOptions, Refuses: notSelectors, Summary: "remove the undo data of hosts", Text: "Their runs can then no longer be undone. Prints how many bytes that freed. Use the pattern all for the whole inventory. It reaches the stores of the login and of the users that its tasks have become; through root, as with --become, it reaches all. It keeps and reports runs that are in progress, are armed for lockout revert, or belong to an open rollout with on_failure: undo."},
+			{Name: "release-undo", Args: "[PATTERN]", Options: changeOptions + " rollout", Refuses: notSelectors, Summary: "end the protection of a rollout's undo data", Text: "Removes nothing. The server runs it when the rollout ends, and logs the ID if a host was not reached."},
 		},
 		Environment: cli.ConfigEnvironment, Files: cli.RunFiles,
 		Exit: []manual.Item{
@@ -39,6 +55,8 @@ var Command = &cli.Command{
 		},
 	},
 	Common: map[string][]string{
-		"": {"--inventory", "--limit", "--json", "--revoke", "--rotate", "--user", "--ask-pass", "--forks"},
+		"status": common("--json"), "upgrade": common("--json"), "keys": common("--revoke", "--rotate", "--json"), "listen": common("--scope"),
+		"uninstall": common("--list-hosts", "--json"), dropUndo: common("--list-hosts", "--become", "--json"), releaseUndo: common("--rollout"),
 	},
+	Ignored: changeOptions + " flush-cache server-dir max-hosts expires-in group project",
 }

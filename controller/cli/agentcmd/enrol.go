@@ -23,9 +23,6 @@ import (
 
 // onServer carries out enroll or admit, which work on the database of a server.
 func onServer(ctx context.Context, p *cli.Session, opt *agentOptions) (err error) {
-	if opt.enrolls() && opt.Pattern != "" {
-		return &cli.Exit{Code: run.CodeUsage, Err: errors.New("volant agent enroll does not accept a host pattern; it prints a command to run on each host")}
-	}
 	dir, err := servecmd.ServerDir(p, opt.ServerDir)
 	if err != nil {
 		return err
@@ -44,7 +41,7 @@ func onServer(ctx context.Context, p *cli.Session, opt *agentOptions) (err error
 	defer func() { err = errors.Join(err, db.Close()) }()
 	enrolled := relay.NewHosts(db, servecmd.ServerLog(p))
 	enrolled.Projects = projects.New(projects.Config{Dir: dir, DB: db, Settings: set, Log: enrolled.Log})
-	if opt.enrolls() {
+	if opt.Action == "enroll" {
 		return enrolHosts(ctx, p, opt, enrolled)
 	}
 	change := relay.AddJobs(opt.Job)
@@ -80,10 +77,6 @@ func enrolHosts(ctx context.Context, p *cli.Session, opt *agentOptions, enrolled
 		command += " -s -- --wait"
 	}
 	_, _ = fmt.Fprintln(p.Stdout, command)
-	hosts := "1 host"
-	if opt.Hosts != 1 {
-		hosts = fmt.Sprintf("%d hosts", opt.Hosts)
-	}
-	_, err = fmt.Fprintf(p.Stderr, "Run this command on the host. It is valid for %s until %s.\n", hosts, until.Format("2 January 2006 15:04"))
+	_, err = fmt.Fprintf(p.Stderr, "Run this command on the host. It is valid for %s until %s.\n", model.Count(opt.Hosts, "host"), until.Format("2 January 2006 15:04"))
 	return err
 }

@@ -14,16 +14,14 @@ type enrolOptions struct {
 	Within       time.Duration `name:"expires-in" aliases:"within" default:"24h" placeholder:"TIME" help:"Time until the command expires, such as 1h or 720h."`
 	Group        []string      `placeholder:"GROUP" help:"Add the hosts to this inventory group. Can be repeated."`
 	Project      string        `placeholder:"NAME" help:"Assign the hosts to this project. Default: none."`
-	Job          []string      `placeholder:"PROJECT/JOB" help:"With enroll or admit: let this job converge on the hosts. JOB is enough if only one project has it. Can be repeated."`
+	Job          []string      `placeholder:"PROJECT/JOB" help:"Let this job converge on the hosts. JOB is enough if only one project has it. Can be repeated."`
 	Name         []string      `placeholder:"PATTERN" help:"Allow only host names that match, such as 'web-*'. Can be repeated."`
 	Replace      string        `placeholder:"HOST" help:"Give one host this name, even if it has variables or a history. An enrolled host of that name is removed, and passes on its groups, project and jobs unless you specify others."`
 	Ephemeral    time.Duration `placeholder:"TIME" help:"Remove hosts that stay away for this long, such as 30m. Their history is kept."`
 	RequireProof bool          `help:"Let relay.admit in server.yml verify and name each host. End the printed command with -s -- --proof FILE, or with --proof FILE after --wait."`
-	Withdraw     bool          `help:"With admit: take the jobs away from the hosts."`
+	Withdraw     bool          `help:"Take the jobs away from the hosts."`
 	Wait         bool          `help:"Print a command that waits until the jobs have configured the host, and exits with their result."`
 }
-
-func (o *agentOptions) enrolls() bool { return o.Action == "enroll" || o.Action == "enrol" }
 
 // refuseEmptyLinkOptions refuses a restriction without a value, as from an unset shell variable.
 func refuseEmptyLinkOptions(o *agentOptions, args []string) error {
@@ -37,22 +35,13 @@ func refuseEmptyLinkOptions(o *agentOptions, args []string) error {
 	return nil
 }
 
-// checkEnrolOptions refuses options that the action would ignore.
+// checkEnrolOptions refuses enroll and admit without a job that they need.
 func checkEnrolOptions(o *agentOptions) error {
-	admits, limitsLink := o.Action == "admit", len(o.Name) > 0 || o.Replace != "" || o.Ephemeral != 0 || o.RequireProof
 	switch {
-	case admits && (o.Pattern == "" || len(o.Job) == 0):
+	case o.Action == "admit" && (o.Pattern == "" || len(o.Job) == 0):
 		return cli.UsageError("volant agent admit requires the names of enrolled hosts and --job")
-	case admits && (o.Project != "" || len(o.Group) > 0):
-		return cli.UsageError("volant agent admit does not accept --project or --group")
-	case !admits && len(o.More) > 0:
-		return cli.UsageError("unexpected argument %s", o.More[0])
-	case o.Wait && (!o.enrolls() || len(o.Job) == 0 && o.Replace == ""):
-		return cli.UsageError("--wait can only be used with volant agent enroll --job")
-	case !admits && o.Withdraw:
-		return cli.UsageError("--withdraw can only be used with volant agent admit")
-	case !o.enrolls() && (limitsLink || !admits && len(o.Job) > 0):
-		return cli.UsageError("volant agent %s does not accept the options of an enrollment link", o.Action)
+	case o.Wait && len(o.Job) == 0 && o.Replace == "":
+		return cli.UsageError("--wait requires --job or --replace")
 	}
 	return nil
 }

@@ -27,8 +27,8 @@ func (o *agentOptions) onUndoStores() bool { return o.Action == dropUndo || o.Ac
 
 // checkUndoOptions refuses an empty selection, as from an unset shell variable, so that it never means all hosts.
 func checkUndoOptions(opt *agentOptions, args []string) error {
-	if (opt.Rollout != "") != (opt.Action == releaseUndo) || len(opt.Rollout) > wire.MaxText {
-		return cli.UsageError("volant agent release-undo requires --rollout, which no other action accepts")
+	if opt.Action == releaseUndo && opt.Rollout == "" || len(opt.Rollout) > wire.MaxText {
+		return cli.UsageError("volant agent release-undo requires --rollout with the ID of a rollout")
 	}
 	if opt.Action != dropUndo {
 		return nil

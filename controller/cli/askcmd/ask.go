@@ -2,7 +2,6 @@ package askcmd
 
 import (
 	"context"
-	"encoding/json"
 	"fmt"
 	"os"
 	"strings"
@@ -13,6 +12,7 @@ import (
 	"volant/controller/cli"
 	"volant/controller/events"
 	"volant/controller/run"
+	"volant/controller/server/model"
 	"volant/controller/usererr"
 	"volant/internal/py/value"
 )
@@ -46,10 +46,10 @@ func askMain(ctx context.Context, p *cli.Process, args []string) error {
 	}()
 	q, err := ask.Parse(strings.Join(opt.Question, " "))
 	if err != nil {
-		return &cli.Exit{Code: run.CodeUsage, Err: fmt.Errorf("invalid question: %w", err)}
+		return cli.UsageError("invalid question: %w", err)
 	}
 	if opt.Forks != nil && *opt.Forks < 1 {
-		return &cli.Exit{Code: run.CodeUsage, Err: fmt.Errorf("--forks must be at least 1")}
+		return cli.UsageError("--forks must be at least 1")
 	}
 	j, err := cli.Configure(p, opt.Verbose)
 	if err != nil {
@@ -116,21 +116,19 @@ func answered(p *cli.Session, opt *askOptions, q *ask.Question, answers *ask.Ans
 	}
 	switch {
 	case opt.JSON:
-		out, err := json.MarshalIndent(answers.Result(q), "", "  ")
-		if err != nil {
+		if err := p.PrintJSON(answers.Result(q)); err != nil {
 			return err
 		}
-		fmt.Fprintf(p.Stdout, "%s\n", out)
 	case opt.Hosts:
 		for _, h := range matching {
 			fmt.Fprintln(p.Stdout, h)
 		}
 		if without > 0 {
-			fmt.Fprintf(p.Stderr, "%d of %d hosts returned no result\n", without, len(answers.List))
+			fmt.Fprintf(p.Stderr, "%d of %s returned no result\n", without, model.Count(len(answers.List), "host"))
 		}
 	default:
 		printAnswers(p, opt, groups)
-		fmt.Fprintf(p.Stdout, "\n%d of %d hosts match (%.1f s)\n", len(matching), len(answers.List), took.Seconds())
+		fmt.Fprintf(p.Stdout, "\n%d of %s match (%.1f s)\n", len(matching), model.Count(len(answers.List), "host"), took.Seconds())
 	}
 	if without > 0 {
 		return &cli.Exit{Code: run.CodeParser} // as for unreachable hosts

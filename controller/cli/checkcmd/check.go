@@ -2,7 +2,6 @@ package checkcmd
 
 import (
 	"context"
-	"encoding/json"
 	"fmt"
 	"os"
 	"path/filepath"
@@ -10,6 +9,7 @@ import (
 	"volant/controller/check"
 	"volant/controller/cli"
 	"volant/controller/run"
+	"volant/controller/server/model"
 )
 
 // checkOptions are the options of `volant check`.
@@ -58,11 +58,9 @@ func checkMain(ctx context.Context, p *cli.Process, args []string) error {
 
 func printCheck(p *cli.Process, r *check.Report, asJSON bool) error {
 	if asJSON {
-		out, err := json.MarshalIndent(r, "", "  ")
-		if err != nil {
+		if err := p.PrintJSON(r); err != nil {
 			return err
 		}
-		fmt.Fprintf(p.Stdout, "%s\n", out)
 	} else {
 		checkText(p, r)
 	}
@@ -110,5 +108,6 @@ func checkText(p *cli.Process, r *check.Report) {
 	} else if r.OlderCore != "" {
 		verdict += ", but values can differ from those of ansible-core " + r.OlderCore + " (see core_behavior)"
 	}
-	fmt.Fprintf(p.Stdout, "\n%d playbooks, %d tasks, %d problems, %d warnings: %s\n", len(r.Playbooks), total, len(r.Problems), len(r.Warnings), verdict)
+	fmt.Fprintf(p.Stdout, "\n%s, %s, %s, %s: %s\n", model.Count(len(r.Playbooks), "playbook"), model.Count(total, "task"),
+		model.Count(len(r.Problems), "problem"), model.Count(len(r.Warnings), "warning"), verdict)
 }

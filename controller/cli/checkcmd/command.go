@@ -6,6 +6,8 @@ import (
 	"volant/internal/manual"
 )
 
+const noInventory = " (no inventory is needed; to preview changes on hosts, use volant plan)"
+
 // Command is volant check.
 var Command = &cli.Command{
 	Run: checkMain,
@@ -29,6 +31,7 @@ var Command = &cli.Command{
 		},
 		See: []string{"volant playbook", "volant setup"},
 	},
+	Hints: map[string]string{"-i": noInventory, "--inventory": noInventory},
 	Common: map[string][]string{
 		"": {"--json"},
 	},

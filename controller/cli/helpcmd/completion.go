@@ -43,12 +43,8 @@ func completionMain(_ context.Context, p *cli.Process, args []string) error {
 	return nil
 }
 
-// choices returns the possible first arguments of a command.
-var choices = map[string][]string{
-	"volant agent":      {"status", "upgrade", "keys", "uninstall", "enroll"},
-	"volant completion": {"bash", "zsh", "fish"},
-	"volant serve":      {"admin", "backup", "restore", "secret", "reindex", "export", "import", "check", "schema", "convert", "servers", "drain", "undrain", "evict"},
-}
+// choices are what the first argument of a command may be.
+var choices = map[string][]string{"volant completion": {"bash", "zsh", "fish"}}
 
 // words are the spellings of a command's options, those of them that take a value, and
 // its subcommands, whose options are included.
@@ -79,7 +75,7 @@ func words(c *manual.Command) (options, valued, children []string) {
 
 // takesHosts reports whether an argument of the command is a pattern of hosts.
 func takesHosts(c *manual.Command) bool {
-	return slices.ContainsFunc(c.Args, func(a manual.Item) bool { return strings.Trim(a.Term, "[]") == "PATTERN" })
+	return strings.Contains(c.Usage[0], "PATTERN") || slices.ContainsFunc(c.Children, takesHosts)
 }
 
 // bashHosts lists the hosts and groups of the inventory that the command line names so far, with a
@@ -192,7 +188,6 @@ func fishCompletion(w io.Writer, list []*manual.Command) {
 		if list := choices[c.Name]; list != nil {
 			unless := "-c volant -n " + quote("__fish_seen_subcommand_from "+name+"; and not __fish_seen_subcommand_from "+strings.Join(list, " "))
 			fmt.Fprintf(w, "complete %s -f -a %s\n", unless, quote(strings.Join(list, " ")))
-			where = "-c volant -n " + quote("__fish_seen_subcommand_from "+name+"; and __fish_seen_subcommand_from "+strings.Join(list, " "))
 		}
 		if takesHosts(c) {
 			fmt.Fprintf(w, "complete %s -f -a '(__volant_hosts)'\n", where)

@@ -7,19 +7,15 @@ import (
 	"fmt"
 	"io"
 	"slices"
-	"strings"
 
 	"volant/controller/cli"
-	"volant/controller/run"
-	"volant/internal/manual"
 )
 
 // Usage is `volant --help`.
 func Usage(w io.Writer, commands map[string]*cli.Command) {
 	fmt.Fprint(w, `usage: volant COMMAND [OPTION...] [ARGUMENT...]
 
-Runs Ansible playbooks through resident agents.
-
+Runs Ansible playbooks through resident agents. For example:
   volant playbook -i inventory site.yml       run a playbook
   volant adhoc all -i inventory -m ping       run one module on every host
   volant check .                              check a project for compatibility
@@ -27,7 +23,7 @@ Runs Ansible playbooks through resident agents.
 Commands:
 `)
 	for _, group := range [][]string{
-		{"playbook", "plan", "apply", "adhoc", "console", "pull", "ask", "check", "compare", "explain", "runs", "undo", "blame", "agent", "serve", "pipeline"},
+		{"playbook", "plan", "apply", "adhoc", "console", "pull", "ask", "check", "compare", "explain", "runs", "undo", "blame", "agent", "serve", "jobs", "requests", "pipeline"},
 		{"inventory", "vault", "config", "doc", "galaxy", "setup", "lock", "shims", "completion", "bench", "version"},
 	} {
 		for _, name := range group {
@@ -39,14 +35,12 @@ Commands:
 		}
 		fmt.Fprintln(w)
 	}
-	fmt.Fprint(w, `Run "volant COMMAND --help" for common options. For all options, use --help-all
-or the man page.
-`)
+	fmt.Fprintln(w, `Run "volant COMMAND --help" for common options, or --help-all for all options.`)
 }
 
 // Help is `volant help [COMMAND]`.
 func Help(_ context.Context, p *cli.Process, args []string) error {
-	if len(args) == 0 {
+	if len(args) == 0 || slices.Contains([]string{"help", "version", "--help", "-h"}, args[0]) {
 		Usage(p.Stdout, p.App.Commands)
 		return nil
 	}
@@ -56,17 +50,11 @@ func Help(_ context.Context, p *cli.Process, args []string) error {
 	}
 	c, err := CommandPage(p, sub, "volant "+sub)
 	if err != nil {
-		fmt.Fprintf(p.Stderr, "volant: unknown command %q\n", args[0])
-		Usage(p.Stderr, p.App.Commands)
-		return &cli.Exit{Code: run.CodeUsage}
+		return Unknown(p.App.Commands, args)
 	}
-	for _, word := range args[1:] {
-		i := slices.IndexFunc(c.Children, func(ch *manual.Command) bool { return ch.Name == c.Name+" "+word })
-		if i < 0 {
-			fmt.Fprintf(p.Stderr, "volant: unknown command %q\n", strings.Join(args, " "))
-			return &cli.Exit{Code: run.CodeUsage}
-		}
-		c = c.Children[i]
+	c, rest := c.Find(args[1:])
+	if len(rest) > 0 {
+		return cli.UsageError("unknown action %q; see %s --help", rest[0], c.Name)
 	}
 	p.ShowHelp(p.Stdout, c)
 	return nil

@@ -3,7 +3,6 @@ package playbookcmd
 import (
 	"cmp"
 	"context"
-	"errors"
 	"maps"
 	"slices"
 	"strings"
@@ -12,7 +11,6 @@ import (
 	"volant/controller/cli"
 	"volant/controller/inventory"
 	"volant/controller/lang/vault"
-	"volant/controller/run"
 	"volant/controller/server/client"
 	"volant/controller/server/jobs"
 	"volant/internal/py/value"
@@ -43,7 +41,7 @@ var runSettings = []string{
 // alone refuses options that need --on.
 func (o *onOptions) alone() error {
 	if o.Reason != "" || o.Anyway {
-		return &cli.Exit{Code: run.CodeUsage, Err: errors.New("--reason and --ignore-windows require --on")}
+		return cli.UsageError("--reason and --ignore-windows require --on")
 	}
 	return nil
 }

@@ -18,7 +18,6 @@ import (
 	"volant/controller/run"
 	"volant/controller/server/client"
 	"volant/controller/usererr"
-	"volant/internal/py/value"
 )
 
 // onServer has a server run what launch returns, and shows the run as if it were local: the same
@@ -26,9 +25,9 @@ import (
 // it grows, by show.
 func (p *runner) onServer(ctx context.Context, address string, launch func(*client.Client) (*client.Launch, error), show func(context.Context, *client.Client, *client.Request) error) error {
 	p.Display.Filter = record.Printable
-	c := &client.Client{Server: record.Server{TokenFile: p.Config.String("VOLANT_REPORT_TOKEN_FILE")}}
-	if err := c.Parse(address); err != nil {
-		return usererr.New(usererr.Options, value.Pos{}, "--on: %s", err)
+	c, err := p.Connect(address)
+	if err != nil {
+		return err
 	}
 	l, err := launch(c)
 	if err != nil {

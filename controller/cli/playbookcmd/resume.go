@@ -15,6 +15,7 @@ import (
 	"volant/controller/record"
 	"volant/controller/record/recording"
 	"volant/controller/resume/journal"
+	"volant/controller/server/model"
 	"volant/controller/usererr"
 )
 
@@ -107,7 +108,7 @@ func resumeMain(ctx context.Context, p *cli.Process, t *tracker, name string, ar
 		return errors.Join(err, log.Close())
 	}
 	k.Greet()
-	k.Display.Print(fmt.Sprintf("Resuming run %s of %s, started at %s: %d tasks are done.",
-		id, strings.Join(h.Playbooks, ", "), runscmd.LocalTime(h.Created), past.Results()), "")
+	k.Display.Print(fmt.Sprintf("Resuming run %s of %s, started at %s: %s done.",
+		id, strings.Join(h.Playbooks, ", "), runscmd.LocalTime(h.Created), model.Count(past.Results(), "task")), "")
 	return k.playbooks(ctx, &all, log)
 }

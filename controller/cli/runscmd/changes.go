@@ -2,7 +2,6 @@ package runscmd
 
 import (
 	"context"
-	"encoding/json"
 	"fmt"
 	"io"
 	"slices"
@@ -11,6 +10,7 @@ import (
 	"volant/controller/change"
 	"volant/controller/cli"
 	"volant/controller/record"
+	"volant/controller/server/model"
 	"volant/controller/usererr"
 )
 
@@ -50,9 +50,7 @@ func changesOfRun(_ context.Context, j *cli.Session, opt *runsOptions) error {
 		}
 	}
 	if opt.JSON {
-		enc := json.NewEncoder(j.Stdout)
-		enc.SetIndent("", "  ")
-		return enc.Encode(r)
+		return j.PrintJSON(r)
 	}
 	_, err = io.WriteString(j.Stdout, r.text(j.Display.Verbosity > 0))
 	return err
@@ -93,10 +91,8 @@ func (r *changesReport) text(all bool) string {
 		hosts += len(g.Hosts)
 	}
 	switch {
-	case hosts == 1:
-		fmt.Fprintf(b, "Run %s changed 1 host.\n", r.Run)
-	case hosts > 1:
-		fmt.Fprintf(b, "Run %s changed %d hosts.\n", r.Run, hosts)
+	case hosts > 0:
+		fmt.Fprintf(b, "Run %s changed %s.\n", r.Run, model.Count(hosts, "host"))
 	case r.Check:
 		fmt.Fprintf(b, "Run %s was a check run and recorded no changes.\n", r.Run)
 	default:

@@ -6,15 +6,32 @@ import (
 	"volant/internal/manual"
 )
 
+const (
+	filters = "group user playbook failed changed since until max-count json"
+	runText = "RUN is a run ID, a prefix of one, or last."
+)
+
 // Command is volant runs.
 var Command = &cli.Command{
 	Run: runsMain,
 	Page: manual.Page{
 		Summary: "list and inspect recorded runs",
 		Text: []string{
-			"Every run of volant playbook and volant adhoc is recorded with its user, directory, start time, commit and the result of each task on each host. Without an action, this command lists the runs, newest first. For a run that can be resumed with volant playbook --resume RUN, TASKS DONE is the number of completed tasks. The state \"broken off\" means that the controller exited before the run finished.",
-			"show RUN summarizes failures, changes and timing, and groups hosts with identical messages. changes RUN lists what the run changed on each host, and whether volant undo can reverse it. Both summarize the files of a directory, unless -v is given. log RUN (alias: text) prints the run's terminal output. follow streams a run that is in progress in another terminal. diff RUN RUN lists the tasks whose results differ. host HOST shows the latest result of each playbook on a host, and when that result first occurred. events RUN prints machine-readable events. rm RUN deletes a run. export RUN FILE and import FILE transfer a run to another machine.",
-			"RUN is a run ID, a prefix of one, or last. Records exclude passwords, vaulted values, -e variables and no_log results; values shorter than eight characters are not masked. Task results are kept for record_days (90), up to record_mb (1024) in total. Run summaries are kept for record_runs_days (400). These settings are in the [volant] section of ansible.cfg, where record = no disables recording.",
+			"Every run of volant playbook and volant adhoc is recorded with its user, directory, start time, commit and the result of each task on each host. Without an action, this command lists the runs, newest first. A RUN in place of the action is shown.",
+			"Records exclude passwords, vaulted values, -e variables and no_log results; values shorter than eight characters are not masked. Task results are kept for record_days (90), up to record_mb (1024) in total. Run summaries are kept for record_runs_days (400). These settings are in the [volant] section of ansible.cfg, where record = no disables recording.",
+		},
+		Actions: []manual.Action{
+			{Name: "list", Aliases: []string{""}, Options: filters + " host csv", Summary: "list the runs, newest first (the default)", Text: "For a run that can be resumed with volant playbook --resume RUN, TASKS DONE is the number of completed tasks. The state \"broken off\" means that the controller exited before the run finished."},
+			{Name: "show", Args: "RUN", Options: "json", Summary: "summarize a run's failures, changes and timing", Text: "Groups hosts with identical messages, and summarizes the files of a directory unless -v is given. " + runText},
+			{Name: "changes", Args: "RUN", Options: "host group json", Summary: "list what a run changed on each host", Text: "Also shows whether volant undo can reverse each change. Summarizes the files of a directory unless -v is given. " + runText},
+			{Name: "log", Aliases: []string{"text"}, Args: "RUN", Summary: "print a run's terminal output", Text: runText + " Alias: text."},
+			{Name: "follow", Args: "[RUN]", Summary: "stream a run that is in progress", Text: runText + " Default: last."},
+			{Name: "diff", Args: "RUN RUN", Options: "json", Summary: "list the tasks whose results differ in two runs", Text: runText},
+			{Name: "host", Args: "HOST", Options: filters, Summary: "show each playbook's latest result on a host", Text: "Also shows when that result first occurred."},
+			{Name: "events", Args: "RUN", Options: "format", Summary: "print a run's machine-readable events", Text: runText},
+			{Name: "rm", Args: "RUN...", Options: "remove", Summary: "delete runs", Text: runText},
+			{Name: "export", Args: "RUN FILE", Summary: "write a run to a file, for another machine", Text: runText},
+			{Name: "import", Args: "FILE...", Summary: "add runs that were exported"},
 		},
 		Environment: cli.ConfigEnvironment, Files: cli.RunFiles, Exit: cli.PlainExit[:3],
 		Examples: []manual.Item{
@@ -27,7 +44,6 @@ var Command = &cli.Command{
 		},
 		See: []string{"volant playbook"},
 	},
-	Common: map[string][]string{
-		"": {"--json", "--remove"},
-	},
+	Common:  map[string][]string{"": {"--host", "--failed", "--changed", "--since", "--max-count", "--json"}},
+	Ignored: filters + " host csv format",
 }

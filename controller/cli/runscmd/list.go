@@ -1,8 +1,8 @@
 package runscmd
 
 import (
+	"context"
 	"encoding/csv"
-	"encoding/json"
 	"fmt"
 	"path/filepath"
 	"slices"
@@ -57,7 +57,7 @@ func timeGiven(option, text string, now time.Time) (time.Time, error) {
 }
 
 // listRecorded lists the recorded runs.
-func listRecorded(p *cli.Session, opt *runsOptions) error {
+func listRecorded(_ context.Context, p *cli.Session, opt *runsOptions) error {
 	q, err := opt.query(time.Now())
 	if err != nil {
 		return err
@@ -84,9 +84,7 @@ func listRecorded(p *cli.Session, opt *runsOptions) error {
 	}
 	switch {
 	case opt.JSON:
-		enc := json.NewEncoder(p.Stdout)
-		enc.SetIndent("", "  ")
-		return enc.Encode(reports)
+		return p.PrintJSON(reports)
 	case opt.CSV:
 		return spreadsheet(p, reports)
 	case len(reports) == 0:

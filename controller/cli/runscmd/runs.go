@@ -11,7 +11,7 @@ import (
 	"volant/controller/cli"
 	"volant/controller/record"
 	"volant/controller/resume/journal"
-	"volant/controller/run"
+	"volant/internal/suggest"
 )
 
 // runReport is what is known of a run, for people and programs.
@@ -49,8 +49,8 @@ type runReport struct {
 // runsOptions are those of volant runs.
 type runsOptions struct {
 	cli.VerbosityOptions
-	Host     string `placeholder:"HOST" help:"List only runs that included this host. With changes: show only this host."`
-	Group    string `placeholder:"GROUP" help:"List only runs that included a host of this group. With changes: show only its hosts."`
+	Host     string `placeholder:"HOST" help:"Select only this host, or the runs that included it."`
+	Group    string `placeholder:"GROUP" help:"Select only the hosts of this group, or the runs that included one."`
 	Who      string `name:"user" aliases:"who" placeholder:"USER" help:"List only runs started by this user."`
 	Playbook string `placeholder:"FILE" help:"List only runs of this playbook."`
 	Failed   bool   `help:"List only runs that failed, had unreachable hosts or were interrupted."`
@@ -60,29 +60,17 @@ type runsOptions struct {
 	Most     int    `short:"n" name:"max-count" aliases:"most" placeholder:"N" help:"List at most N runs, newest first. Default: 20 in a table, otherwise all."`
 	JSON     bool   `help:"Print JSON."`
 	CSV      bool   `help:"Print CSV."`
-	Format   string `default:"jsonl" enum:"jsonl,junit,runner,record" help:"Format for events: jsonl (like the volant.jsonl callback), junit, runner (like ansible-runner) or record (the stored format)."`
+	Format   string `default:"jsonl" enum:"jsonl,junit,runner,record" help:"The format: jsonl (like the volant.jsonl callback), junit, runner (like ansible-runner) or record (the stored format)."`
 
-	Remove []string `sep:"none" placeholder:"RUN" help:"Delete a run, like rm. Can be repeated."`
-	Action string   `arg:"" optional:"" help:"show, changes, log, follow, diff, host, events, rm, export or import; or a RUN to show."`
-	Names  []string `arg:"" optional:"" sep:"none" help:"Arguments of the action: runs (an ID, a prefix or last), a host or files."`
+	Remove []string `sep:"none" placeholder:"RUN" help:"Delete this run, also without the action rm. Can be repeated."`
+	Action string   `arg:"" optional:""`
+	Names  []string `arg:"" optional:"" sep:"none"`
 }
 
-// runsActions are what volant runs can do besides listing, with the names that each takes.
-var runsActions = map[string]struct {
-	least, most int
-	do          func(ctx context.Context, j *cli.Session, opt *runsOptions) error
-}{
-	"show":    {1, 1, showRun},
-	"changes": {1, 1, changesOfRun},
-	"log":     {1, 1, textOfRun},
-	"text":    {1, 1, textOfRun}, // released name of log
-	"follow":  {0, 1, followRun},
-	"diff":    {2, 2, diffRuns},
-	"host":    {1, 1, hostRuns},
-	"events":  {1, 1, eventsOfRun},
-	"rm":      {1, 1 << 20, removeRuns},
-	"export":  {2, 2, exportRun},
-	"import":  {1, 1 << 20, importRuns},
+// runsActions implement the actions of Command.
+var runsActions = map[string]func(context.Context, *cli.Session, *runsOptions) error{
+	"list": listRecorded, "show": showRun, "changes": changesOfRun, "log": textOfRun, "follow": followRun, "diff": diffRuns,
+	"host": hostRuns, "events": eventsOfRun, "rm": removeRuns, "export": exportRun, "import": importRuns,
 }
 
 // runsMain answers questions about runs on record.
@@ -91,27 +79,29 @@ func runsMain(ctx context.Context, p *cli.Process, args []string) error {
 	if err := cli.Parse(p, &opt, "List and inspect recorded runs.", args); err != nil {
 		return err
 	}
+	command, words := p.App.Commands[p.Command], p.Arguments
+	action, _ := command.Page.FindAction(words)
+	guessed := action.Name == "" && len(words) == 1
+	if len(opt.Remove) > 0 {
+		words = append([]string{"rm"}, opt.Remove...)
+	} else if guessed {
+		words = []string{"show", words[0]}
+	}
+	name, names, err := p.SelectAction(words)
+	if err != nil {
+		return err
+	}
 	j, err := cli.Configure(p, opt.Verbose)
 	if err != nil {
 		return err
 	}
-	j.Printable(opt.JSON || opt.Action == "events" && opt.Format != "junit")
-	if len(opt.Remove) > 0 {
-		opt.Names = opt.Remove
-		return removeRuns(ctx, j, &opt)
+	j.Printable(opt.JSON || name == "events" && opt.Format != "junit")
+	opt.Names = names
+	err = runsActions[name](ctx, j, &opt)
+	if meant := suggest.Meant(opt.Action, command.ActionNames()); err != nil && guessed && opt.Action != "last" && meant != "" {
+		return fmt.Errorf("unknown run or action %q%s", opt.Action, meant)
 	}
-	if opt.Action == "" {
-		return listRecorded(j, &opt)
-	}
-	action, ok := runsActions[opt.Action]
-	if !ok {
-		opt.Action, opt.Names = "show", append([]string{opt.Action}, opt.Names...)
-		action = runsActions["show"]
-	}
-	if len(opt.Names) < action.least || len(opt.Names) > action.most {
-		return &cli.Exit{Code: run.CodeUsage, Err: fmt.Errorf("volant runs %s: wrong number of arguments (%d); see volant runs --help", opt.Action, len(opt.Names))}
-	}
-	return action.do(ctx, j, &opt)
+	return err
 }
 
 func runReports(p *cli.Session) ([]*runReport, error) {

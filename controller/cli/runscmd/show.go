@@ -3,7 +3,6 @@ package runscmd
 import (
 	"cmp"
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
@@ -54,9 +53,7 @@ func showRun(_ context.Context, j *cli.Session, opt *runsOptions) error {
 		report.Resumable = false
 	}
 	if opt.JSON {
-		enc := json.NewEncoder(j.Stdout)
-		enc.SetIndent("", "  ")
-		return enc.Encode([]any{struct {
+		return j.PrintJSON([]any{struct {
 			*runReport
 			Wrong        []*record.Finding    `json:"wrong"`
 			Changed      []*record.Finding    `json:"changed"`
@@ -88,9 +85,7 @@ func showKept(p *cli.Session, name string, asJSON bool, missing error) error {
 		return missing
 	}
 	if asJSON {
-		enc := json.NewEncoder(p.Stdout)
-		enc.SetIndent("", "  ")
-		return enc.Encode(kept)
+		return p.PrintJSON(kept)
 	}
 	return kept[0].print(p.Stdout)
 }
@@ -231,9 +226,7 @@ func diffRuns(_ context.Context, j *cli.Session, opt *runsOptions) error {
 	}
 	list := record.Compare(both[0], both[1])
 	if opt.JSON {
-		enc := json.NewEncoder(j.Stdout)
-		enc.SetIndent("", "  ")
-		return enc.Encode(orEmpty(list))
+		return j.PrintJSON(orEmpty(list))
 	}
 	if len(list) == 0 {
 		_, err := fmt.Fprintln(j.Stdout, "All tasks had the same result on every host.")
@@ -289,9 +282,7 @@ func hostRuns(_ context.Context, j *cli.Session, opt *runsOptions) error {
 		}
 	}
 	if opt.JSON {
-		enc := json.NewEncoder(j.Stdout)
-		enc.SetIndent("", "  ")
-		return enc.Encode(out)
+		return j.PrintJSON(out)
 	}
 	if len(out) == 0 {
 		_, err := fmt.Fprintf(j.Stdout, "No recorded run included %s.\n", q.Host)

@@ -29,7 +29,7 @@ func backupServer(ctx context.Context, j *cli.Session, dir string, opt *serveOpt
 	name := opt.Files[0]
 	if name == standardStream {
 		if j.Color {
-			return &cli.Exit{Code: run.CodeUsage, Err: errors.New("cannot write a backup to a terminal; specify a file or pipe the output to another program")}
+			return cli.UsageError("cannot write a backup to a terminal; specify a file or pipe the output to another program")
 		}
 		passphrases, err := backupPassphrases(ctx, j, opt, true)
 		if err != nil {
@@ -39,7 +39,7 @@ func backupServer(ctx context.Context, j *cli.Session, dir string, opt *serveOpt
 	}
 	path := j.Absolute(name)
 	if below, err := filepath.Rel(dir, path); err == nil && filepath.IsLocal(below) {
-		return &cli.Exit{Code: run.CodeUsage, Err: fmt.Errorf("%s is inside the data directory; write the backup elsewhere, preferably to another disk", name)}
+		return cli.UsageError("%s is inside the data directory; write the backup elsewhere, preferably to another disk", name)
 	}
 	passphrases, err := backupPassphrases(ctx, j, opt, true)
 	if err != nil {
@@ -58,7 +58,7 @@ func restoreServer(ctx context.Context, j *cli.Session, dir string, opt *serveOp
 	in := io.Reader(j.Stdin)
 	if opt.Files[0] == standardStream {
 		if opt.PassphraseFile == "" && j.TTY == nil {
-			return &cli.Exit{Code: run.CodeUsage, Err: errors.New("--passphrase-file is required when the backup is read from standard input")}
+			return cli.UsageError("--passphrase-file is required when the backup is read from standard input")
 		}
 	} else {
 		f, err := os.Open(j.Absolute(opt.Files[0]))

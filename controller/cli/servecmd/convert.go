@@ -14,6 +14,7 @@ import (
 	"volant/controller/cli"
 	"volant/controller/run"
 	"volant/controller/server/importer"
+	"volant/controller/server/model"
 	"volant/controller/server/settings"
 )
 
@@ -78,7 +79,8 @@ func printConverted(j *cli.Session, r *importer.Result) error {
 		files += len(p.Files) - 1
 	}
 	if len(r.Projects) > 1 || files > 0 {
-		_, _ = fmt.Fprintf(j.Stderr, "The export has %d projects and %d inventories. Specify an output directory to write each to its own file.\n", len(r.Projects), files)
+		_, _ = fmt.Fprintf(j.Stderr, "The export has %s and %s. Specify an output directory to write each to its own file.\n",
+			model.Count(len(r.Projects), "project"), model.Count(files, "inventory file"))
 	}
 	_, err := j.Stdout.Write(b.Bytes())
 	return err
@@ -108,7 +110,7 @@ func writeConverted(j *cli.Session, r *importer.Result, dir string) error {
 			if err == nil {
 				err = errors.New("the file already exists; nothing was written")
 			}
-			return &cli.Exit{Code: run.CodeUsage, Err: fmt.Errorf("%s: %w", f.path, err)}
+			return cli.UsageError("%s: %w", f.path, err)
 		}
 	}
 	for _, f := range files {

@@ -11,7 +11,6 @@ import (
 	"path/filepath"
 
 	"volant/controller/cli"
-	"volant/controller/run"
 	"volant/controller/server"
 	"volant/controller/server/backup"
 	"volant/controller/server/datadir"
@@ -28,7 +27,7 @@ func ServerDatabase(ctx context.Context, dir string, set *settings.Settings, fla
 // exportServer writes the database and the records into one file. The server may be running.
 func exportServer(ctx context.Context, j *cli.Session, dir string, opt *serveOptions) (err error) {
 	if opt.Files[0] == standardStream {
-		return &cli.Exit{Code: run.CodeUsage, Err: errors.New("cannot write an export to standard output; specify a file")}
+		return cli.UsageError("cannot write an export to standard output; specify a file")
 	}
 	set, err := settings.Read(dir)
 	if err != nil {

@@ -15,6 +15,7 @@ import (
 	"volant/controller/record"
 	"volant/controller/run"
 	"volant/controller/server/jobs"
+	"volant/controller/server/model"
 )
 
 // checkProject prints every error in a project's volant.yml, one per line. If there is none, it
@@ -26,7 +27,7 @@ func checkProject(ctx context.Context, j *cli.Session, opt *serveOptions, more f
 	}
 	f, mistakes, err := jobs.Read(dir)
 	if errors.Is(err, fs.ErrNotExist) {
-		return &cli.Exit{Code: run.CodeUsage, Err: fmt.Errorf("%s does not exist", filepath.Join(dir, jobs.Name))}
+		return cli.UsageError("%s does not exist", filepath.Join(dir, jobs.Name))
 	}
 	if err != nil {
 		return err
@@ -43,11 +44,7 @@ func checkProject(ctx context.Context, j *cli.Session, opt *serveOptions, more f
 	if _, err := io.WriteString(j.Stdout, jobWarnings(ctx, *j.Process, f)); err != nil {
 		return err
 	}
-	noun := "jobs"
-	if len(f.Jobs) == 1 {
-		noun = "job"
-	}
-	_, err = fmt.Fprintf(j.Stdout, "%s: %d %s, no errors\n", f.Path, len(f.Jobs), noun)
+	_, err = fmt.Fprintf(j.Stdout, "%s: %s, no errors\n", f.Path, model.Count(len(f.Jobs), "job"))
 	return err
 }
 

@@ -1,6 +1,10 @@
 package servecmd
 
-import "volant/controller/cli"
+import (
+	"context"
+
+	"volant/controller/cli"
+)
 
 // serveOptions are those of volant serve.
 type serveOptions struct {
@@ -11,11 +15,25 @@ type serveOptions struct {
 	Key         string `placeholder:"FILE" help:"The private key of the certificate."`
 	PlainHTTP   bool   `name:"plain-http" help:"Accept connections from other machines without TLS. Use only on a trusted network."`
 
-	Projects       []string `placeholder:"NAME,..." help:"With secret set: the projects that can use the secret."`
-	PassphraseFile string   `placeholder:"FILE" help:"With backup and restore: read the passphrase from this file instead of prompting."`
-	Action         string   `arg:"" optional:"" help:"admin, backup, restore, secret, reindex, export, import, check, schema, convert, servers, drain, undrain or evict."`
-	Files          []string `arg:"" optional:"" sep:"none" help:"The arguments of the action. admin: a username. backup, restore: a file, or - for standard output or input. secret: set NAME, list, rm NAME or rekey. export: a file. import: an export or run records. check: a project directory or a server.yml. convert: an AWX export or Semaphore backup, and an output directory. drain, undrain, evict: a server."`
+	Projects       []string `placeholder:"NAME,..." help:"The projects that can use the secret."`
+	PassphraseFile string   `placeholder:"FILE" help:"Read the passphrase from this file instead of prompting."`
+
+	Action    string   `arg:"" optional:""`
+	Subaction string   `arg:"" optional:""` // lets options stand between secret set and its name
+	Files     []string `arg:"" optional:"" sep:"none"`
 }
+
+// parse reads the command line. Afterward, Action is the full name of the action and Files has its arguments.
+func (o *serveOptions) parse(p *cli.Process, args []string) error {
+	err := cli.Parse(p, o, "Run the web interface, API and job scheduler.", args)
+	if err == nil {
+		o.Action, o.Files, err = p.SelectAction(p.Arguments)
+	}
+	return err
+}
+
+// action carries out an action of volant serve on the data directory dir.
+type action func(ctx context.Context, j *cli.Session, dir string, opt *serveOptions) error
 
 // standardStream stands for standard output or input where a file is named.
 const standardStream = "-"

@@ -3,7 +3,6 @@ package servecmd
 import (
 	"context"
 	"encoding/json"
-	"errors"
 	"os"
 
 	"volant/controller/check"
@@ -16,7 +15,7 @@ import (
 // directory. Its arguments are a file with a jobs.Scan, and vault identities.
 func scanMain(ctx context.Context, p *cli.Process, args []string) error {
 	if len(args) == 0 {
-		return &cli.Exit{Code: run.CodeUsage, Err: errors.New("scan is an internal command of the server; use volant serve check")}
+		return cli.UsageError("scan is an internal command of the server; use volant serve check")
 	}
 	var scan jobs.Scan
 	text, err := os.ReadFile(args[0])

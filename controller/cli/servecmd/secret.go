@@ -20,17 +20,6 @@ import (
 	"volant/internal/suggest"
 )
 
-// secretActions are what volant serve secret can do, and whether it takes a name.
-var secretActions = map[string]struct {
-	named bool
-	do    func(ctx context.Context, j *cli.Session, w *secretWork) error
-}{
-	"set":   {true, setSecret},
-	"list":  {false, listSecrets},
-	"rm":    {true, removeSecret},
-	"rekey": {false, rekeySecrets},
-}
-
 // secretWork is one change of the sealed secrets.
 type secretWork struct {
 	set      *settings.Settings
@@ -39,32 +28,27 @@ type secretWork struct {
 	projects []string
 }
 
-// changeSecrets seals secrets, lists or removes them. The server may be running.
-func changeSecrets(ctx context.Context, j *cli.Session, dir string, opt *serveOptions) error {
-	action, ok := secretActions[opt.Files[0]]
-	if !ok {
-		return &cli.Exit{Code: run.CodeUsage, Err: fmt.Errorf("unknown action %q for volant serve secret%s", opt.Files[0], suggest.Meant(opt.Files[0], slices.Sorted(maps.Keys(secretActions))))}
+// onSecrets opens the stored secrets for an action. The server may be running.
+func onSecrets(do func(context.Context, *cli.Session, *secretWork) error) action {
+	return func(ctx context.Context, j *cli.Session, dir string, opt *serveOptions) error {
+		set, err := settings.Read(dir)
+		if err != nil {
+			return err
+		}
+		w := &secretWork{set: set, sealed: secrets.NewSealed(dir, set), projects: opt.Projects}
+		if len(opt.Files) > 0 {
+			w.name = opt.Files[0]
+		}
+		if set.Database == "" {
+			return do(ctx, j, w)
+		}
+		db, err := ServerDatabase(ctx, dir, set, "--dir")
+		if err != nil {
+			return err
+		}
+		w.sealed.In(db)
+		return errors.Join(do(ctx, j, w), db.Close())
 	}
-	if action.named != (len(opt.Files) == 2) {
-		return &cli.Exit{Code: run.CodeUsage, Err: errors.New("usage: volant serve secret set NAME, list, rm NAME or rekey")}
-	}
-	set, err := settings.Read(dir)
-	if err != nil {
-		return err
-	}
-	w := &secretWork{set: set, sealed: secrets.NewSealed(dir, set), projects: opt.Projects}
-	if action.named {
-		w.name = opt.Files[1]
-	}
-	if set.Database == "" {
-		return action.do(ctx, j, w)
-	}
-	db, err := ServerDatabase(ctx, dir, set, "--dir")
-	if err != nil {
-		return err
-	}
-	w.sealed.In(db)
-	return errors.Join(action.do(ctx, j, w), db.Close())
 }
 
 func setSecret(ctx context.Context, j *cli.Session, w *secretWork) error {
@@ -72,7 +56,7 @@ func setSecret(ctx context.Context, j *cli.Session, w *secretWork) error {
 		return &cli.Exit{Code: run.CodeUsage, Err: err}
 	}
 	if _, ok := w.set.Secrets[w.name]; ok {
-		return &cli.Exit{Code: run.CodeUsage, Err: fmt.Errorf("%s already defines the secret %s, which takes precedence; remove it there first", settings.Name, w.name)}
+		return cli.UsageError("%s already defines the secret %s, which takes precedence; remove it there first", settings.Name, w.name)
 	}
 	if err := w.set.CheckProjects(w.name, w.projects); err != nil {
 		return &cli.Exit{Code: run.CodeUsage, Err: err}
@@ -87,7 +71,7 @@ func setSecret(ctx context.Context, j *cli.Session, w *secretWork) error {
 			w.projects = slices.Collect(maps.Keys(w.set.Projects))
 		}
 		if len(w.projects) == 0 {
-			return &cli.Exit{Code: run.CodeUsage, Err: errors.New("specify the projects that can use the secret: --projects a,b")}
+			return cli.UsageError("specify the projects that can use the secret: --projects a,b")
 		}
 	}
 	text, err := secretText(ctx, j, w.name)

@@ -8,10 +8,8 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
-	"maps"
 	"os"
 	"os/signal"
-	"slices"
 	"syscall"
 
 	"volant/controller/cli"
@@ -21,37 +19,28 @@ import (
 	"volant/controller/server/osuser"
 	"volant/controller/server/settings"
 	"volant/controller/server/store"
-	"volant/internal/suggest"
 )
 
-// serveActions are what volant serve can do besides serving, with how many files each takes.
-var serveActions = map[string]struct {
-	least, most int
-	do          func(ctx context.Context, j *cli.Session, dir string, opt *serveOptions) error
-}{
-	"":        {0, 0, serve},
-	"admin":   {1, 1, admitAdministrator},
-	"backup":  {1, 1, backupServer},
-	"restore": {1, 1, restoreServer},
-	"secret":  {1, 2, changeSecrets},
-	"reindex": {0, 0, reindexServer},
-	"export":  {1, 1, exportServer},
-	"import":  {1, 1 << 20, importToServer},
-	"check":   {0, 1, checkFile},
-	"schema":  {0, 0, jobsSchema},
-	"convert": {1, 2, convertJobs},
+// serveActions implement the actions of Command.
+var serveActions = map[string]action{
+	"": serve, "admin": admitAdministrator, "check": checkFile, "schema": jobsSchema, "convert": convertJobs,
+	"backup": backupServer, "restore": restoreServer, "reindex": reindexServer, "export": exportServer, "import": importToServer,
 
-	"servers":  {0, 0, onServers((*serversCommand).list)},
-	"drain":    {0, 1, onServers((*serversCommand).drain)},
-	"undrain":  {0, 1, onServers((*serversCommand).undrain)},
-	"evict":    {1, 1, onServers((*serversCommand).shutOut)},
-	"shut-out": {1, 1, onServers((*serversCommand).shutOut)}, // alias of evict
+	"secret set":   onSecrets(setSecret),
+	"secret list":  onSecrets(listSecrets),
+	"secret rm":    onSecrets(removeSecret),
+	"secret rekey": onSecrets(rekeySecrets),
+
+	"servers": onServers((*serversCommand).list),
+	"drain":   onServers((*serversCommand).drain),
+	"undrain": onServers((*serversCommand).undrain),
+	"evict":   onServers((*serversCommand).shutOut),
 }
 
 // serveMain is the server.
 func serveMain(ctx context.Context, p *cli.Process, args []string) (err error) {
 	var opt serveOptions
-	if err := cli.Parse(p, &opt, "Run the web interface, API and job scheduler.", args); err != nil {
+	if err := opt.parse(p, args); err != nil {
 		return err
 	}
 	j, err := cli.Configure(p, opt.Verbose)
@@ -62,14 +51,7 @@ func serveMain(ctx context.Context, p *cli.Process, args []string) (err error) {
 	if err != nil {
 		return err
 	}
-	action, ok := serveActions[opt.Action]
-	if !ok {
-		return &cli.Exit{Code: run.CodeUsage, Err: fmt.Errorf("unknown action %q for volant serve%s", opt.Action, suggest.Meant(opt.Action, slices.Sorted(maps.Keys(serveActions))))}
-	}
-	if len(opt.Files) < action.least || len(opt.Files) > action.most {
-		return &cli.Exit{Code: run.CodeUsage, Err: fmt.Errorf("volant serve %s: wrong number of arguments (%d); see volant serve --help", opt.Action, len(opt.Files))}
-	}
-	err = action.do(ctx, j, dir, &opt)
+	err = serveActions[opt.Action](ctx, j, dir, &opt)
 	if _, advice := damage.Explain(err); advice != "" && store.FaultOf(err) != store.DiskFull { // that may be any disk, and the error says so
 		return fmt.Errorf("%w\n%s", err, advice)
 	}
@@ -80,7 +62,7 @@ func serveMain(ctx context.Context, p *cli.Process, args []string) (err error) {
 func ServerDir(p *cli.Session, given string) (string, error) {
 	dir := cmp.Or(given, p.StateDir())
 	if dir == "" {
-		return "", &cli.Exit{Code: run.CodeUsage, Err: errors.New("this user has no home directory; specify the data directory with --dir")}
+		return "", cli.UsageError("this user has no home directory; specify the data directory with --dir")
 	}
 	return p.Absolute(dir), nil
 }

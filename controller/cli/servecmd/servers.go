@@ -35,7 +35,7 @@ type serversCommand struct {
 }
 
 // onServers opens the database for such an action.
-func onServers(do func(*serversCommand, context.Context) error) func(context.Context, *cli.Session, string, *serveOptions) error {
+func onServers(do func(*serversCommand, context.Context) error) action {
 	return func(ctx context.Context, j *cli.Session, dir string, opt *serveOptions) error {
 		set, err := settings.Read(dir)
 		if err != nil {
@@ -141,7 +141,7 @@ func (c *serversCommand) shutOut(ctx context.Context) error {
 		return err
 	}
 	if own, err := cluster.ID(c.db, c.dataDir); err != nil || own == s.ID {
-		return &cli.Exit{Code: run.CodeUsage, Err: errors.New("run this command on one of the remaining servers, which revokes the evicted server's keys on the hosts")}
+		return cli.UsageError("run this command on one of the remaining servers, which revokes the evicted server's keys on the hosts")
 	}
 	sealer, err := server.Sealer(c.dataDir, c.set)
 	if err != nil {

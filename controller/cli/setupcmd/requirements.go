@@ -11,7 +11,6 @@ import (
 	"strings"
 
 	"volant/controller/cli"
-	"volant/controller/run"
 )
 
 // installRequirements installs what a file names into a directory: roles and collections, or
@@ -19,7 +18,7 @@ import (
 // ansible-core.
 func installRequirements(ctx context.Context, p *cli.Session, file, into, installed string) error {
 	if file == "" {
-		return &cli.Exit{Code: run.CodeUsage, Err: errors.New("--into requires --requirements")}
+		return cli.UsageError("--into requires --requirements")
 	}
 	u, err := p.Modules(nil)
 	if err != nil {

@@ -2,7 +2,6 @@ package setupcmd
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"os"
 	"path/filepath"
@@ -32,13 +31,13 @@ func setupMain(ctx context.Context, p *cli.Process, args []string) error {
 	}
 	switch {
 	case opt.Requirements != "" && opt.Bundle == "" && opt.Into == "":
-		return &cli.Exit{Code: run.CodeUsage, Err: errors.New("--requirements requires --bundle or --into")}
+		return cli.UsageError("--requirements requires --bundle or --into")
 	case opt.Installed != "" && opt.Into == "":
-		return &cli.Exit{Code: run.CodeUsage, Err: errors.New("--installed requires --into")}
+		return cli.UsageError("--installed requires --into")
 	case opt.Core != "" && opt.Into != "":
-		return &cli.Exit{Code: run.CodeUsage, Err: errors.New("--core and --into cannot be used together")}
+		return cli.UsageError("--core and --into cannot be used together")
 	case opt.Wheels != "" && opt.Bundle != "":
-		return &cli.Exit{Code: run.CodeUsage, Err: errors.New("--wheels and --bundle cannot be used together")}
+		return cli.UsageError("--wheels and --bundle cannot be used together")
 	}
 	version, err := CoreVersion(opt.Core)
 	if err != nil {

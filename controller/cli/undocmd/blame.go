@@ -81,7 +81,7 @@ func showFinding(j *cli.Session, opt *blameOptions, f *undo.Finding) error {
 		at = time.Unix(0, f.Blame.Time)
 	}
 	if opt.JSON {
-		if err := writeJSON(j, struct {
+		if err := j.PrintJSON(struct {
 			Host  string `json:"host"`
 			Path  string `json:"path"`
 			Found bool   `json:"found"`

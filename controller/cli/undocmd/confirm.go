@@ -55,11 +55,11 @@ func confirm(ctx context.Context, j *cli.Session, opt *undoOptions, plan *undo.P
 func ask(ctx context.Context, j *cli.Session, opt *undoOptions, id string, preview []*record.Undone, later []undo.Other) error {
 	sayLater(j, opt, later)
 	printReport(j, preview, true)
-	answer, err := j.Prompt.Ask(ctx, fmt.Sprintf("\nUndo run %s on %s? [y/N] ", record.Cell(id), countHosts(len(preview))), true, 0)
+	yes, err := j.Prompt.Confirm(ctx, fmt.Sprintf("\nUndo run %s on %s?", record.Cell(id), countHosts(len(preview))))
 	if err != nil && !errors.Is(err, io.EOF) {
 		return err
 	}
-	if err != nil || !slices.Contains([]string{"y", "yes"}, strings.ToLower(strings.TrimSpace(answer))) {
+	if !yes {
 		return errDeclined
 	}
 	return nil

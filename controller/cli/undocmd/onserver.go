@@ -42,9 +42,9 @@ func undoOnServer(ctx context.Context, p *cli.Process, opt *undoOptions) error {
 		return err
 	}
 	j.Printable(opt.JSON)
-	c := &client.Client{Server: record.Server{TokenFile: j.Config.String("VOLANT_REPORT_TOKEN_FILE")}}
-	if err := c.Parse(*opt.On); err != nil {
-		return cli.OptionsError("--on: %s", err)
+	c, err := j.Connect(*opt.On)
+	if err != nil {
+		return err
 	}
 	dir, err := os.MkdirTemp("", "volant-on-")
 	if err != nil {

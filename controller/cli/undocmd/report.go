@@ -1,7 +1,6 @@
 package undocmd
 
 import (
-	"encoding/json"
 	"fmt"
 	"slices"
 	"strings"
@@ -11,6 +10,7 @@ import (
 	"volant/controller/cli"
 	"volant/controller/events"
 	"volant/controller/record"
+	"volant/controller/server/model"
 	"volant/internal/py/value"
 	"volant/wire"
 )
@@ -106,12 +106,7 @@ func leftovers(results []*record.Undone, check bool) (text string) {
 	return text
 }
 
-func countHosts(n int) string {
-	if n == 1 {
-		return "1 host"
-	}
-	return fmt.Sprintf("%d hosts", n)
-}
+func countHosts(n int) string { return model.Count(n, "host") }
 
 // printJSON shows the results for programs.
 func printJSON(j *cli.Session, o outcome, check bool) error {
@@ -144,15 +139,7 @@ func printJSON(j *cli.Session, o outcome, check bool) error {
 		}
 		out.Hosts = append(out.Hosts, h)
 	}
-	return writeJSON(j, out)
-}
-
-func writeJSON(j *cli.Session, v any) error {
-	text, err := json.MarshalIndent(v, "", "  ")
-	if err == nil {
-		_, err = fmt.Fprintf(j.Stdout, "%s\n", text)
-	}
-	return err
+	return j.PrintJSON(out)
 }
 
 func verb(preview bool) string {

@@ -20,6 +20,7 @@ const (
 	timeout     = 30 * time.Second // of one call
 	maxResponse = 8 << 20
 	v1          = "/api/v1"
+	v2          = "/api/v2/"
 )
 
 // Client calls one server.
@@ -94,6 +95,45 @@ func (c *Client) Request(ctx context.Context, id int64) (*Request, error) {
 // Cancel cancels a request, and interrupts its run.
 func (c *Client) Cancel(ctx context.Context, id int64) error {
 	return c.call(ctx, http.MethodPost, fmt.Sprintf("/requests/%d/cancel", id), nil, nil)
+}
+
+// Approve approves a request, provided that it has this digest.
+func (c *Client) Approve(ctx context.Context, id int64, digest string) error {
+	return c.callPath(ctx, http.MethodPost, fmt.Sprintf("%srequests/%d/approve", v2, id), map[string]string{"digest": digest}, nil)
+}
+
+// Reject rejects a request. The reason may be empty.
+func (c *Client) Reject(ctx context.Context, id int64, reason string) error {
+	var body any
+	if reason != "" {
+		body = map[string]string{"reason": reason}
+	}
+	return c.callPath(ctx, http.MethodPost, fmt.Sprintf("%srequests/%d/reject", v2, id), body, nil)
+}
+
+// Get decodes what is at a path below /api/v2/ into out.
+func (c *Client) Get(ctx context.Context, path string, out any) error {
+	return c.callPath(ctx, http.MethodGet, v2+path, nil, out)
+}
+
+// List returns the items on the first pages of a collection of /api/v2. It modifies query.
+func (c *Client) List(ctx context.Context, collection string, query url.Values, pages int) ([]json.RawMessage, error) {
+	items := []json.RawMessage{}
+	for range pages {
+		var page struct {
+			Items []json.RawMessage
+			Next  string `json:"next_cursor"`
+		}
+		if err := c.Get(ctx, collection+"?"+query.Encode(), &page); err != nil {
+			return nil, err
+		}
+		items = append(items, page.Items...)
+		if page.Next == "" {
+			break
+		}
+		query.Set("cursor", page.Next)
+	}
+	return items, nil
 }
 
 // Job describes a job. Older servers report neither prompt types nor launch options.

@@ -12,7 +12,7 @@ import (
 	"volant/controller/server/model"
 )
 
-const pipelines = "/api/v2/pipelines"
+const pipelines = v2 + "pipelines"
 
 // Pipeline is a rollout, a job's steps or its slices. Lists have no stages and no actions.
 type Pipeline struct {
@@ -90,11 +90,6 @@ func stateAndMessage(state, message string) string {
 // Pipeline decodes a pipeline into out.
 func (c *Client) Pipeline(ctx context.Context, id int64, out any) error {
 	return c.callPath(ctx, http.MethodGet, fmt.Sprintf("%s/%d", pipelines, id), nil, out)
-}
-
-// Pipelines decodes a page of pipelines, the newest first, into out.
-func (c *Client) Pipelines(ctx context.Context, query url.Values, out any) error {
-	return c.callPath(ctx, http.MethodGet, pipelines+"?"+query.Encode(), nil, out)
 }
 
 // Act takes an action on a pipeline. Unless stage is 0, the pipeline must be at that stage.

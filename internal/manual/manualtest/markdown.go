@@ -5,6 +5,7 @@ package manualtest
 import (
 	"fmt"
 	"io"
+	"slices"
 	"strings"
 
 	"github.com/alecthomas/kong"
@@ -26,7 +27,7 @@ func Markdown(w io.Writer, c *manual.Command, level int) {
 	for _, g := range c.Groups {
 		var list []manual.Item
 		for _, o := range g.Options {
-			if o.Spelling = strings.TrimSpace(o.Spelling); len(c.Children) == 0 || o.Spelling != "-h, --help" {
+			if o.Spelling = strings.TrimSpace(o.Spelling); o.Spelling != "-h, --help" || len(c.Children) == 0 && level == 2 {
 				list = append(list, manual.Item{Term: o.Spelling, Text: o.Text})
 			}
 		}
@@ -48,10 +49,32 @@ func Markdown(w io.Writer, c *manual.Command, level int) {
 	if len(c.See) > 0 {
 		fmt.Fprintf(w, "\nSee also: %s.\n", strings.Join(c.See, ", "))
 	}
-	for _, ch := range c.Children {
+	for i, ch := range c.Children {
 		fmt.Fprintln(w)
-		Markdown(w, ch, level+1)
+		Markdown(w, withoutRepeats(ch, c.Children[:i]), level+1)
 	}
+}
+
+// withoutRepeats replaces each titled group of options that an earlier command has by a reference to it.
+func withoutRepeats(c *manual.Command, earlier []*manual.Command) *manual.Command {
+	short := *c
+	short.Groups, short.Text = nil, slices.Clone(c.Text)
+	var titles []string
+	first := ""
+	for _, g := range c.Groups {
+		i := slices.IndexFunc(earlier, func(e *manual.Command) bool {
+			return slices.ContainsFunc(e.Groups, func(h manual.Group) bool { return slices.Equal(g.Options, h.Options) })
+		})
+		if i < 0 || g.Title == "Options" || first != "" && first != earlier[i].Name {
+			short.Groups = append(short.Groups, g)
+			continue
+		}
+		titles, first = append(titles, strings.ToLower(g.Title)), earlier[i].Name
+	}
+	if first != "" {
+		short.Text = append(short.Text, fmt.Sprintf("It also has these options of %s: %s.", first, strings.Join(titles, ", ")))
+	}
+	return &short
 }
 
 func rows(w io.Writer, kind, title string, list []manual.Item) {
@@ -72,7 +95,7 @@ func escapeCell(s string) string {
 	return strings.NewReplacer("|", `\|`, "<", "&lt;", "*", `\*`).Replace(s)
 }
 
-// Text is the program's part of docs/reference/commands.md.
+// Text is the program's part of a generated page.
 func Text(k *kong.Kong, pages map[string]manual.Page) string {
 	var b strings.Builder
 	Markdown(&b, manual.Of(k.Model.Node, k.Model.Name, pages), 2)

@@ -1,4 +1,4 @@
-package pipelinecmd
+package clientcmd
 
 import (
 	"io"
@@ -9,6 +9,7 @@ import (
 	"strings"
 	"testing"
 
+	"volant/controller/cli"
 	"volant/controller/record"
 	"volant/controller/server/client"
 )
@@ -28,7 +29,8 @@ func TestListSaysThatHostsWereLeftOut(t *testing.T) {
 	}
 	for asJSON, want := range map[bool]int{false: 1, true: 0} {
 		var out strings.Builder
-		err := list(t.Context(), &out, c, &pipelineOptions{JSON: asJSON})
+		r := &remote{Session: &cli.Session{Process: &cli.Process{Stdout: &out}}, Client: c, json: asJSON}
+		err := r.listPipelines(t.Context(), &itemOptions{})
 		if text := out.String(); err != nil || strings.Count(text, "succeeded") != 2 || strings.Count(text, "succeeded (hosts left out)") != want {
 			t.Errorf("expected two successes, %d of them with a note, got %v and:\n%s", want, err, text)
 		}

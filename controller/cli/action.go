@@ -1,0 +1,55 @@
+package cli
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	"volant/internal/manual"
+)
+
+// SelectAction returns the full name of the action that words select, and its arguments. It checks
+// their number and the options that Parse has read.
+func (p *Process) SelectAction(words []string) (name string, args []string, err error) {
+	c := p.App.Commands[p.Command]
+	a, args := c.Page.FindAction(words)
+	full, wanted := strings.TrimSpace(p.Name+" "+a.Name), strings.Fields(a.Args)
+	switch {
+	case a.Actions != nil:
+		return "", nil, p.refuse(a.Name, wrongAction(args, actionNames(a.Actions)))
+	case len(args) < len(wanted) && !strings.HasPrefix(wanted[len(args)], "["):
+		return "", nil, p.refuse(a.Name, "missing argument "+strings.TrimSuffix(wanted[len(args)], "..."))
+	case len(args) > len(wanted) && !strings.Contains(a.Args, "..."):
+		return "", nil, p.refuse(a.Name, "unexpected argument "+args[len(wanted)])
+	}
+	foreign := slices.DeleteFunc(slices.Clone(p.optionsSet), a.Takes)
+	for _, option := range foreign {
+		if !slices.Contains(strings.Fields(c.Ignored), option) || slices.Contains(strings.Fields(a.Refuses), option) {
+			return "", nil, p.refuse(a.Name, fmt.Sprintf("--%s does not apply to %s", option, full))
+		}
+	}
+	for _, option := range slices.Compact(foreign) {
+		p.Warn(fmt.Sprintf("--%s does not apply to %s and is ignored.", option, full))
+	}
+	return a.Name, args, nil
+}
+
+// ActionNames returns the words that may follow the command's name.
+func (c *Command) ActionNames() []string {
+	names := actionNames(c.Page.Actions)
+	if c.Grammar != nil {
+		for _, sub := range c.Grammar.Commands {
+			names = append(names, sub.Prog)
+		}
+	}
+	return names
+}
+
+func actionNames(actions []manual.Action) (names []string) {
+	for _, a := range actions {
+		if a.Name != "" {
+			names = append(names, a.Name)
+		}
+	}
+	return names
+}

@@ -1,0 +1,82 @@
+package clientcmd
+
+import (
+	"context"
+	"fmt"
+	"strings"
+
+	"volant/controller/cli"
+	"volant/controller/record"
+	"volant/controller/server/client"
+	"volant/controller/server/model"
+)
+
+func pipelineMain(ctx context.Context, p *cli.Process, args []string) error {
+	var opt struct {
+		itemOptions
+		Stage *int `placeholder:"N" help:"Take the action only if the pipeline is at this stage."`
+	}
+	if err := opt.parse(p, &opt, args); err != nil {
+		return err
+	}
+	if opt.Stage != nil && *opt.Stage < 1 {
+		return cli.UsageError("--stage must be at least 1")
+	}
+	r, err := opt.connect(p)
+	if err != nil {
+		return err
+	}
+	if opt.Action == "list" {
+		return r.listPipelines(ctx, &opt.itemOptions)
+	}
+	if opt.Action != "show" {
+		if err := r.Act(ctx, opt.ID, opt.Action, valueOf(opt.Reason), valueOf(opt.Stage)); err != nil {
+			return err
+		}
+	}
+	return r.showPipeline(ctx, opt.ID)
+}
+
+func (r *remote) listPipelines(ctx context.Context, opt *itemOptions) error {
+	items, err := r.List(ctx, "pipelines", opt.query(), 1)
+	if err != nil {
+		return err
+	}
+	return printList(r, items, "ID\tJOB\tKIND\tSTATUS\tSTARTED\tMESSAGE", func(p client.Pipeline) []string {
+		status := string(p.Status)
+		if p.Status == model.PipelineSucceeded && len(p.Held) > 0 {
+			status += " (hosts left out)" // its first word stays the value of --status
+		}
+		return []string{fmt.Sprint(p.ID), p.Project + "/" + p.Job, p.Kind, status, localTime(p.StartedAt), p.Message}
+	})
+}
+
+func (r *remote) showPipeline(ctx context.Context, id int64) error {
+	var p client.Pipeline
+	text, err := r.get(ctx, "pipelines", id, &p)
+	if err != nil {
+		return err
+	}
+	if r.json {
+		return r.PrintJSON(text)
+	}
+	lines := []string{p.Summary()}
+	for _, s := range p.Stages {
+		lines = append(lines, s.Summary())
+		for _, a := range s.Attempts {
+			if a.Run != "" {
+				lines = append(lines, "  Run "+record.Cell(a.Run))
+			} else {
+				lines = append(lines, fmt.Sprint("  Request ", a.Request))
+			}
+		}
+	}
+	if hosts := p.HostSummary(); hosts != "" {
+		lines = append(lines, hosts)
+	}
+	if len(p.Actions) > 0 {
+		lines = append(lines, "Available actions: "+strings.Join(p.Actions, ", ")+".")
+	}
+	_, err = fmt.Fprintf(r.Stdout, "%s\n%s/pipelines/%d\n", strings.Join(lines, "\n"), r.URL, p.ID)
+	return err
+}

@@ -1,0 +1,97 @@
+package clientcmd
+
+import (
+	"context"
+	"fmt"
+	"strings"
+	"time"
+
+	"volant/controller/cli"
+	"volant/controller/record"
+)
+
+// request is the part of the API's request that the commands interpret.
+type request struct {
+	ID                                          int64
+	Project, Job, Status, Reason, Error, Digest string
+
+	Requester  struct{ Name string } `json:"requested_by"`
+	Requested  time.Time             `json:"requested_at"`
+	MayApprove bool                  `json:"may_approve"`
+	WaitingFor string                `json:"waiting_for"`
+	PlanRun    string                `json:"plan_run_id"`
+}
+
+func (q *request) summary() string {
+	text := fmt.Sprintf("Request %d of %s/%s: %s. %s%s", q.ID, q.Project, q.Job, strings.ReplaceAll(q.Status, "_", " "), q.Error, q.WaitingFor)
+	return record.Cell(strings.TrimSpace(text))
+}
+
+func requestsMain(ctx context.Context, p *cli.Process, args []string) error {
+	var opt struct {
+		itemOptions
+		Digest *string `help:"The digest of the request as you reviewed it."`
+	}
+	if err := opt.parse(p, &opt, args); err != nil {
+		return err
+	}
+	r, err := opt.connect(p)
+	if err != nil {
+		return err
+	}
+	switch {
+	case opt.Action == "list":
+		return r.listRequests(ctx, &opt.itemOptions)
+	case opt.Action == "show" && !opt.JSON:
+		_, err = r.review(ctx, opt.ID)
+		return err
+	case opt.Action == "reject":
+		err = r.Reject(ctx, opt.ID, valueOf(opt.Reason))
+	case opt.Action == "approve" && opt.Digest != nil:
+		err = r.Approve(ctx, opt.ID, *opt.Digest)
+	case opt.Action == "approve":
+		err = r.askAndApprove(ctx, opt.ID)
+	}
+	if err != nil {
+		return err
+	}
+	var q request
+	text, err := r.get(ctx, "requests", opt.ID, &q)
+	if err != nil {
+		return err
+	}
+	if opt.JSON {
+		return r.PrintJSON(text)
+	}
+	_, err = fmt.Fprintln(r.Stdout, q.summary())
+	return err
+}
+
+func (r *remote) listRequests(ctx context.Context, opt *itemOptions) error {
+	items, err := r.List(ctx, "requests", opt.query(), 1)
+	if err != nil {
+		return err
+	}
+	return printList(r, items, "ID\tJOB\tSTATUS\tREQUESTED\tBY\tREASON", func(q request) []string {
+		return []string{fmt.Sprint(q.ID), q.Project + "/" + q.Job, q.Status, localTime(q.Requested), q.Requester.Name, q.Reason}
+	})
+}
+
+// askAndApprove shows a request, and approves it with the digest that was shown if the user confirms.
+func (r *remote) askAndApprove(ctx context.Context, id int64) error {
+	if r.Prompt == nil || r.json {
+		return cli.UsageError("without a terminal or with --json, approve requires the --digest that volant requests show %d prints", id)
+	}
+	q, err := r.review(ctx, id)
+	if err != nil {
+		return err
+	}
+	if !q.MayApprove {
+		return fmt.Errorf("you cannot approve request %d: it is not ready for approval, it is your own, or you lack the right to approve its job", id)
+	}
+	yes, _ := r.Prompt.Confirm(ctx, fmt.Sprintf("\nApprove request %d?", id)) // no answer means no
+	if !yes {
+		return fmt.Errorf("request %d was not approved", id)
+	}
+	return r.Approve(ctx, id, q.Digest)
+}

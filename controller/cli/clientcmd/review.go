@@ -1,0 +1,98 @@
+package clientcmd
+
+import (
+	"bytes"
+	"context"
+	"encoding/json"
+	"fmt"
+	"io"
+	"slices"
+	"strings"
+
+	"volant/controller/server/model"
+)
+
+// review prints a request for an approver: its fields, its plan and its digest.
+func (r *remote) review(ctx context.Context, id int64) (*request, error) {
+	q := &request{}
+	text, err := r.get(ctx, "requests", id, q)
+	if err != nil {
+		return nil, err
+	}
+	b := bytes.NewBufferString(q.summary() + "\n")
+	writeFields(b, text, "")
+	if q.PlanRun != "" && q.Status == "awaiting_approval" {
+		var p shownPlan
+		if err := r.Get(ctx, fmt.Sprintf("requests/%d/plan", id), &p); err != nil {
+			return nil, err
+		}
+		p.write(b)
+	}
+	fmt.Fprintf(b, "digest: %s\n", visible(q.Digest))
+	_, err = b.WriteTo(r.Stdout)
+	return q, err
+}
+
+// shownElsewhere are the fields that the summary, the digest's line or answers have.
+var shownElsewhere = []string{"/id", "/project", "/job", "/status", "/error", "/waiting_for", "/digest", "/definition/prompts"}
+
+// maxDepth is the nesting from which values are printed as JSON.
+const maxDepth = 4
+
+// writeFields prints the fields of a JSON object, which is at path in the request. It knows none
+// of them, so that an approver also sees those that a newer server adds.
+func writeFields(w io.Writer, object json.RawMessage, path string) {
+	depth := strings.Count(path, "/")
+	d := json.NewDecoder(bytes.NewReader(object))
+	_, err := d.Token()
+	for err == nil && d.More() {
+		key, _ := d.Token() // an error repeats in Decode
+		var value json.RawMessage
+		err = d.Decode(&value)
+		name, text := fmt.Sprint(key), string(value)
+		unset := text == "false" && name != "check" || text == "[]" || depth == 0 && text == "{}"
+		if unset && depth < 2 && path != "/answers" || slices.Contains(shownElsewhere, path+"/"+name) {
+			continue
+		}
+		label := strings.Repeat("  ", depth) + visible(name) + ":"
+		if strings.HasPrefix(text, `{"`) && depth < maxDepth {
+			fmt.Fprintln(w, label)
+			writeFields(w, value, path+"/"+name)
+			continue
+		}
+		_ = json.Unmarshal(value, &text) // only a string loses its quotes
+		fmt.Fprintln(w, label, visible(text))
+	}
+}
+
+// visible quotes a text that is empty, or that could hide a part of itself or imitate other lines.
+func visible(text string) string {
+	if text == "" || !model.Legible(text) || strings.Contains(text, "\n") {
+		return model.Quote(text)
+	}
+	return text
+}
+
+// shownPlan is the part of the API's plan that an approver reads.
+type shownPlan struct {
+	Resources, Failures []struct {
+		Action, Kind, Name, Attributes, Message string
+		Notes, Details, Hosts                   []string
+		Task                                    struct{ Name string }
+	}
+}
+
+func (p *shownPlan) write(w io.Writer) {
+	fmt.Fprintf(w, "plan: %s\n", model.Count(len(p.Resources), "resource"))
+	for _, r := range p.Resources {
+		words := slices.Concat([]string{r.Action, r.Kind, r.Name, r.Attributes}, r.Notes)
+		words = slices.DeleteFunc(words, func(word string) bool { return word == "" })
+		fmt.Fprintf(w, "  %s\n    task: %s\n    hosts: %s\n", visible(strings.Join(words, "  ")), visible(r.Task.Name), visible(strings.Join(r.Hosts, ", ")))
+		for _, line := range r.Details {
+			fmt.Fprintf(w, "    | %s\n", visible(line))
+		}
+	}
+	for _, f := range p.Failures {
+		fmt.Fprintf(w, "  could not be planned: %s\n    hosts: %s\n", visible(f.Message), visible(strings.Join(f.Hosts, ", ")))
+	}
+}

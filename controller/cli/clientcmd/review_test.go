@@ -1,0 +1,75 @@
+package clientcmd
+
+import (
+	"io"
+	"net/http"
+	"net/http/httptest"
+	"strings"
+	"testing"
+
+	"volant/bootstrap"
+	"volant/controller/cli"
+)
+
+// answer runs a command against a server that has a response for each path with its query.
+func answer(t *testing.T, responses map[string]string, c *cli.Command, args ...string) string {
+	t.Helper()
+	s := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		_, _ = io.WriteString(w, responses[strings.TrimPrefix(r.RequestURI, "/api/v2/")])
+	}))
+	defer s.Close()
+	var out strings.Builder
+	p := &cli.Process{
+		App:  &cli.App{Commands: map[string]*cli.Command{"x": c}, Agents: func() (none bootstrap.Binaries) { return none }},
+		Name: "volant x", Command: "x", Stdout: &out, Stderr: &out, Dir: t.TempDir(), Getenv: func(string) (string, bool) { return "", false },
+	}
+	if err := c.Run(t.Context(), p, append(args, "--on", s.URL)); err != nil {
+		t.Fatalf("expected %v to succeed, got %v:\n%s", args, err, &out)
+	}
+	return out.String()
+}
+
+func TestReviewShowsUnknownFieldsAndKeepsTextVisible(t *testing.T) {
+	got := answer(t, map[string]string{
+		"requests/7": `{"id":7,"project":"p","job":"j\u001b[2J","status":"awaiting_approval","reason":"a\ndigest: 0","digest":"d","plan_run_id":"r","content":{},` +
+			`"answers":{"safe":false},"options":{"check":false,"force":false,"future":true,"limit":"we\u200bb"},"definition":{"watch":{},"vars":{"off":false,"a\rb":""}}}`,
+		"requests/7/plan": `{"resources":[{"action":"change","kind":"file","name":"/a","details":["+x\u001b[A"],"task":{"name":"T"},"hosts":["h1"]}],` +
+			`"failures":[{"message":"lost","hosts":["h2"]}]}`,
+	}, RequestsCommand, "show", "7")
+	const want = `Request 7 of p/j?[2J: awaiting approval.
+reason: $'a\ndigest: 0'
+plan_run_id: r
+answers:
+  safe: false
+options:
+  check: false
+  future: true
+  limit: $'we\u200bb'
+definition:
+  watch: {}
+  vars:
+    off: false
+    $'a\rb': ''
+plan: 1 resource
+  change  file  /a
+    task: T
+    hosts: h1
+    | $'+x\x1b[A'
+  could not be planned: lost
+    hosts: h2
+digest: d
+`
+	if got != want {
+		t.Errorf("expected:\n%s\ngot:\n%s", want, got)
+	}
+}
+
+func TestJobsListsEveryPageWithOneLineForAJob(t *testing.T) {
+	got := answer(t, map[string]string{
+		"jobs?limit=500":          `{"items":[{"project":"p","name":"a","description":"x\ny\u001b[2J"}],"next_cursor":"c"}`,
+		"jobs?cursor=c&limit=500": `{"items":[{"project":"p","name":"b"}],"next_cursor":null}`,
+	}, JobsCommand)
+	if strings.Count(got, "\n") != 3 || !strings.Contains(got, "x y?[2J\np/b ") {
+		t.Errorf("expected a heading and two jobs without control characters, got %q", got)
+	}
+}
