@@ -77,8 +77,7 @@ func (s *site) followJobs() {
 	p.after("jobs/shop/deploy", "deploy.yml", "volant playbook")
 	p.after("jobs/shop/release", "steps", "volant playbook")
 	p.after("jobs/shop/adhoc", "adhoc", "volant adhoc")
-	s.vary(`\+0[12]:00`) // daylight saving time
-	p.after("jobs/shop/site", "Europe/Berlin", "api jobs")
+	p.after("jobs/shop/site", "Europe/Berlin", "volant jobs")
 	p.after("notifications", `"status":"sent"`, "api notifications")
 	p.rest()
 }
@@ -141,7 +140,7 @@ func (s *site) followAccess() {
 func (s *site) followApprovals() {
 	p := s.open("approvals.md")
 	p.awaitingApproval("volant playbook", func() {
-		s.as("ben", func() { p.until("api pause") })
+		s.as("ben", func() { p.through("volant requests approve", 0, "[y/N]", "y\n") })
 	})
 	p.rest()
 }
