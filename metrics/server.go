@@ -18,6 +18,7 @@ type Server struct {
 	seconds  *prometheus.HistogramVec
 	received prometheus.Counter
 	alerts   *prometheus.CounterVec
+	refused  prometheus.Counter
 
 	converged *prometheus.HistogramVec
 
@@ -40,10 +41,13 @@ func NewServer(version string) *Server {
 		alerts: prometheus.NewCounterVec(prometheus.CounterOpts{
 			Name: "volant_server_alerts_total", Help: "Alerts from Alertmanager by result, counted for each notification and matching job.",
 		}, []string{"result"}),
+		refused: prometheus.NewCounter(prometheus.CounterOpts{
+			Name: "volant_server_alert_webhooks_refused_total", Help: "Notifications from Alertmanager that had a token and got a 4xx status.",
+		}),
 	}
 	info := prometheus.NewGaugeVec(prometheus.GaugeOpts{Name: "volant_server_info", Help: "Version of the server; the value is 1."}, []string{"version"})
 	info.WithLabelValues(version).Set(1)
-	s.registry.MustRegister(s.requests, s.seconds, s.received, s.alerts, info, collectors.NewProcessCollector(collectors.ProcessCollectorOpts{}))
+	s.registry.MustRegister(s.requests, s.seconds, s.received, s.alerts, s.refused, info, collectors.NewProcessCollector(collectors.ProcessCollectorOpts{}))
 	s.Watch = newWatch(s.registry)
 	s.converged = newConvergenceSeconds(s.registry)
 	return s
@@ -65,6 +69,9 @@ func (s *Server) Received() { s.received.Inc() }
 
 // Alerts counts alerts with a result.
 func (s *Server) Alerts(result string, n int) { s.alerts.WithLabelValues(result).Add(float64(n)) }
+
+// WebhookRefused counts a notification of Alertmanager that was refused as a whole.
+func (s *Server) WebhookRefused() { s.refused.Inc() }
 
 // ServerState is what a server knows when it is asked.
 type ServerState struct {
@@ -95,6 +102,8 @@ type ServerState struct {
 
 	ReloadFailed    bool // server.yml is not in effect
 	RestartRequired bool // it has changes that need a restart
+
+	TokenRefused bool // the scrape has a token, but gets only what needs none
 
 	// What has names of jobs and hosts, nil for who may not know them.
 	Jobs      []JobState
@@ -177,6 +186,10 @@ func (s *Server) Write(w io.Writer, now *ServerState) error {
 	restart := gauge("volant_server_config_restart_required", "Whether server.yml has changes that require a restart: 1 or 0.").WithLabelValues()
 	if now.RestartRequired {
 		restart.Set(1)
+	}
+	refused := gauge("volant_server_scrape_token_refused", "Whether the token of this scrape was refused, so that job and host series are missing: 1 or 0.").WithLabelValues()
+	if now.TokenRefused {
+		refused.Set(1)
 	}
 	gauge("volant_server_database_bytes", "Size of the database.").WithLabelValues().Set(float64(now.DatabaseBytes))
 	gauge("volant_server_agents_connected", "Outbound agents that are connected to the server.").WithLabelValues().Set(float64(now.Connected))

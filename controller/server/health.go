@@ -84,6 +84,7 @@ func (s *Server) serveMetrics(w http.ResponseWriter, r *http.Request) {
 		state.Damaged = damaged
 		state.DatabaseDown, state.IndexDelay, state.ScheduleDelay = true, s.live.Delay(time.Now()), s.scheduleDelay()
 	}
+	state.TokenRefused = auth.HasToken(r) && auth.From(r.Context()) == nil && !state.DatabaseDown
 	if s.relay != nil {
 		state.Connected = s.relay.Count()
 	}

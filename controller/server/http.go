@@ -3,6 +3,7 @@ package server
 import (
 	"net/http"
 	"net/netip"
+	"path"
 	"runtime/debug"
 	"strings"
 	"sync"
@@ -10,6 +11,7 @@ import (
 
 	"github.com/klauspost/compress/gzip"
 
+	"volant/controller/server/auth"
 	"volant/metrics"
 )
 
@@ -72,11 +74,15 @@ func (s *Server) withMetrics(next http.Handler) http.Handler {
 		if kind == "report" && c.status == http.StatusOK && strings.Contains(r.URL.Path, "/records/") && strings.TrimLeft(r.URL.Query().Get("offset"), "0") == "" {
 			s.metrics.Received()
 		}
+		alerts, _ := path.Match("/api/v2/projects/*/alerts", r.URL.Path) // the pattern is valid
+		if alerts && c.status/100 == 4 && auth.HasToken(r) {
+			s.metrics.WebhookRefused()
+		}
 	})
 }
 
 // kindOf classifies a request for the metrics.
-func kindOf(path string) string {
+func kindOf(urlPath string) string {
 	for _, k := range [][2]string{
 		{"/live", metrics.KindLive},
 		{"/api/v1/records/", "report"},
@@ -87,7 +93,7 @@ func kindOf(path string) string {
 		{"/metrics", "other"},
 		{"/openapi", "other"},
 	} {
-		if strings.HasPrefix(path, k[0]) {
+		if strings.HasPrefix(urlPath, k[0]) {
 			return k[1]
 		}
 	}

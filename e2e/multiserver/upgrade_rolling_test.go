@@ -2,7 +2,10 @@ package multiserver
 
 import (
 	"fmt"
+	"net/http"
 	"net/url"
+	"regexp"
+	"strings"
 	"time"
 
 	"volant/internal/testkit/testwait"
@@ -157,5 +160,24 @@ func (u *upgrade) shareSchedules() {
 	}
 	if got := fmt.Sprint(firings, len(scheduled())); got != fmt.Sprint(minutes, minutes) {
 		u.t.Errorf("expected %d firings and requests, got %s", minutes, got)
+	}
+}
+
+// refuseMetricsToken checks that a token with the scope metrics has no rights on the released server.
+func (u *upgrade) refuseMetricsToken() {
+	current := u.pair()[1]
+	page := current.post(u.client, "/account/tokens", url.Values{"name": {"Prometheus"}, "scope": {"metrics"}, "days": {"7"}})
+	header := http.Header{"Authorization": {"Bearer " + regexp.MustCompile(`volant_[A-Z2-7]{33}`).FindString(page)}}
+	for _, n := range u.Nodes {
+		r := u.client.Send(http.MethodGet, "http://"+n.address+"/metrics", header, "")
+		if r.Status != http.StatusOK || strings.Contains(r.Body, "token Prometheus of") != (n == current) {
+			u.t.Errorf("expected metrics, with names only on the new server, got status %d:\n%s", r.Status, r.Body)
+		}
+	}
+	for _, route := range []string{"GET /", "GET /api/v1/runs", "GET /api/v1/access/tokens", "POST /api/v1/jobs/infra/site/runs", "POST /api/v1/records/1", "POST /pause"} {
+		method, path, _ := strings.Cut(route, " ")
+		if r := u.client.Send(method, "http://"+u.first.address+path, header, ""); r.Status != http.StatusUnauthorized {
+			u.t.Errorf("%s: expected status 401 from the released server, got %d", route, r.Status)
+		}
 	}
 }

@@ -45,6 +45,7 @@ func upgradeFrom(t *testing.T, released string) {
 		"rolling/takeover":       {NewSite, (*upgrade).takeOver},
 		"rolling/pushes":         {NewSite, (*upgrade).sharePushes},
 		"rolling/schedules":      {NewSite, (*upgrade).shareSchedules},
+		"rolling/metrics token":  {NewSite, (*upgrade).refuseMetricsToken},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()

@@ -150,7 +150,7 @@ func (a *Access) Guard(next http.Handler) http.Handler {
 			a.log.Error("Authenticating a request failed", "error", err)
 			a.refuse(w, r, http.StatusServiceUnavailable, databaseError{err})
 			return
-		case l != nil && (l.Scope != model.ScopeReport && l.Scope != model.ScopeAlert || !isOpen(path)): // these only send, and see what everybody sees
+		case l != nil && identifies(l.Scope, r.Method, path):
 			r = r.WithContext(context.WithValue(With(r.Context(), &l.User), sessionKey{}, l.session))
 		}
 		permissions := a.Policy().Permissions(From(r.Context()))
@@ -169,6 +169,17 @@ func (a *Access) Guard(next http.Handler) http.Handler {
 		}
 		next.ServeHTTP(w, a.withRecheck(r, ruleOf(path)))
 	})
+}
+
+// identifies reports whether a request with a scope is made as its user. Otherwise it is anonymous.
+func identifies(scope model.Scope, method string, path []string) bool {
+	switch scope {
+	case model.ScopeReport, model.ScopeAlert:
+		return !isOpen(path)
+	case model.ScopeMetrics:
+		return (method == http.MethodGet || method == http.MethodHead) && slices.Equal(path, []string{"metrics"})
+	}
+	return true
 }
 
 func allowed(l *login, permissions *model.Permissions, r rule, method string) error {
@@ -190,6 +201,8 @@ func allowed(l *login, permissions *model.Permissions, r rule, method string) er
 		}
 	}
 	switch {
+	case l.Scope == model.ScopeMetrics:
+		return inputErrorf("This token can only read /metrics.")
 	case p.Token != "" && (r.tokens == tokensNever || r.tokens == tokensRead && !reads):
 		return errToken
 	case l.Scope == model.ScopeReport && r.tokens != tokensReport:
@@ -226,6 +239,8 @@ func (a *Access) who(r *http.Request) (*login, error) {
 			return nil, errSuspended
 		case l.User.Role == "":
 			return nil, inputErrorf("The owner of this token no longer has a role.")
+		case l.Scope == model.ScopeMetrics && l.User.FullRole != model.Administrator: // a scrape must not silently lose projects
+			return nil, inputErrorf("The owner of this token has lost the role administrator.")
 		}
 		a.known.touch(sum, addressIn(ctx))
 		return l, nil

@@ -9,6 +9,7 @@ import (
 	"errors"
 	"hash/crc32"
 	"maps"
+	"net/http"
 	"slices"
 	"strings"
 	"time"
@@ -40,6 +41,12 @@ func checksum(secret string) string {
 func isToken(text string) bool {
 	secret, ok := strings.CutPrefix(text, tokenPrefix)
 	return ok && len(text) == tokenLength && checksum(secret[:26]) == secret[26:]
+}
+
+// HasToken reports whether a request has what looks like a token, valid or not. A proxy may
+// pass on credentials of its own.
+func HasToken(r *http.Request) bool {
+	return strings.Contains(r.Header.Get("Authorization"), tokenPrefix)
 }
 
 const (
@@ -77,6 +84,8 @@ func (a *Access) NewToken(ctx context.Context, name string, scope model.Scope, p
 		return "", inputErrorf("Choose a project whose jobs you can run.")
 	case project == "" && scope == model.ScopeReport && !p.Role.May(model.Operator):
 		return "", inputErrorf("Your role does not allow reporting runs.")
+	case scope == model.ScopeMetrics && !p.Role.May(model.Administrator):
+		return "", inputErrorf("Only administrators can create a token for the metrics of all projects.")
 	case days == 0 && !p.Role.May(model.Administrator):
 		return "", inputErrorf("Only administrators can create a token that never expires.")
 	case days < 0 || days > maxTokenDays:

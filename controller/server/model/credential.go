@@ -11,12 +11,16 @@ const (
 	ScopeReport Scope = "report" // only sends records of runs
 	ScopeAlert  Scope = "alert"  // only sends alerts
 	ScopeAdmin  Scope = "admin"  // has the role of its user
+
+	// ScopeMetrics only reads the metrics of all projects, while its user is an administrator.
+	// 0.2.0 and 0.3.0 give a token with an unknown scope no role.
+	ScopeMetrics Scope = "metrics"
 )
 
 // Role returns the highest role that the scope grants, or "" for an unknown scope.
 func (s Scope) Role() Role {
 	switch s {
-	case ScopeRead:
+	case ScopeRead, ScopeMetrics:
 		return Viewer
 	case ScopeReport, ScopeAlert:
 		return Operator

@@ -49,7 +49,7 @@ func (p Policy) Permissions(u *User) *Permissions {
 	if !role.Valid() {
 		return &Permissions{}
 	}
-	if u.Scope == ScopeRead {
+	if u.Scope == ScopeRead || u.Scope == ScopeMetrics {
 		limit = RightView
 	}
 	byRole := map[Role]Rights{Viewer: RightView, Operator: AllRights, Administrator: AllRights}[role] & limit

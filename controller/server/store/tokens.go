@@ -45,10 +45,13 @@ func (r Reader) UserTokens(ctx context.Context, user int64) ([]model.Token, erro
 	return selectAll(ctx, r, scanToken, selectTokens+" WHERE t.person = $1 ORDER BY t.name", user)
 }
 
-// ExpiringTokens returns the tokens that expire within a duration, the earliest first.
+// monitoringToken selects the tokens whose expiry no user would notice. They are kept and reported until they are revoked.
+const monitoringToken = "scope IN ('alert', 'metrics')"
+
+// ExpiringTokens returns the tokens that expire within a duration, and the expired ones for monitoring, the earliest first.
 func (r Reader) ExpiringTokens(ctx context.Context, within time.Duration) ([]model.Token, error) {
 	now := time.Now()
-	return selectAll(ctx, r, scanToken, selectTokens+" WHERE t.expires > $1 AND t.expires <= $2 ORDER BY t.expires LIMIT 1000",
+	return selectAll(ctx, r, scanToken, selectTokens+" WHERE (t.expires > $1 OR t.expires > 0 AND "+monitoringToken+") AND t.expires <= $2 ORDER BY t.expires LIMIT 1000",
 		now.UnixMilli(), now.Add(within).UnixMilli())
 }
 
@@ -83,7 +86,7 @@ func (tx *Tx) DeleteUserTokens(ctx context.Context, user int64) error {
 	return tx.execute(ctx, "DELETE FROM tokens WHERE person = $1", user)
 }
 
-// DeleteTokensExpiredBefore deletes the tokens that expired before a time.
+// DeleteTokensExpiredBefore deletes the tokens that expired before a time, except those for monitoring.
 func (tx *Tx) DeleteTokensExpiredBefore(ctx context.Context, before time.Time) error {
-	return tx.execute(ctx, "DELETE FROM tokens WHERE expires > 0 AND expires < $1", before.UnixMilli())
+	return tx.execute(ctx, "DELETE FROM tokens WHERE expires > 0 AND expires < $1 AND NOT "+monitoringToken, before.UnixMilli())
 }

@@ -188,6 +188,9 @@ func scopes(r model.Role, may *model.Permissions) []choice {
 		{string(model.ScopeAdmin), "admin: full access"},
 		{string(model.ScopeAlert), "alert: send alerts"},
 	}
+	if r.May(model.Administrator) {
+		all = append(all, choice{string(model.ScopeMetrics), "metrics: scrape all projects"})
+	}
 	return slices.DeleteFunc(all, func(c choice) bool {
 		granted := c.Value == string(model.ScopeAdmin) && may.MayAnywhere(model.AllRights&^model.RightView) ||
 			c.Value == string(model.ScopeAlert) && may.MayAnywhere(model.RightRun)
