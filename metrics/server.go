@@ -99,6 +99,7 @@ type ServerState struct {
 	RemediationStops int // of jobs and hosts
 
 	Convergence Convergence
+	Queue       Queue
 
 	ReloadFailed    bool // server.yml is not in effect
 	RestartRequired bool // it has changes that need a restart
@@ -115,6 +116,7 @@ type ServerState struct {
 	JobPipelines, JobStages, JobGates, JobRemediations map[JobCount]int
 
 	JobConvergence map[string]Convergence
+	JobQueues      map[string]Queue
 }
 
 // Revision is a revision of a job with the number of hosts that run it.
@@ -288,6 +290,7 @@ func (s *Server) Write(w io.Writer, now *ServerState) error {
 		seen.WithLabelValues(label(host)).Set(v)
 	}
 	addConvergence(state, now)
+	addQueue(state, now)
 	families, err := prometheus.Gatherers{s.registry, state}.Gather()
 	if err != nil {
 		return err

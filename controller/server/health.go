@@ -127,14 +127,15 @@ func (s *Server) state(ctx context.Context) (metrics.ServerState, error) {
 	lockouts, lerr := s.db.ReversalCounts(ctx, true)
 	pipelines, plerr := s.db.PipelineCounts(ctx)
 	_, stops, rerr := s.remediationCounts(ctx)
-	if err = errors.Join(err, rerr, plerr, herr, uerr, lerr, flerr, ferr, terr, perr, nerr, serr); err != nil {
+	queued, _, qerr := s.queueMetrics(ctx)
+	if err = errors.Join(err, qerr, rerr, plerr, herr, uerr, lerr, flerr, ferr, terr, perr, nerr, serr); err != nil {
 		return metrics.ServerState{}, err
 	}
 	s.metricsCache.state = metrics.ServerState{
 		Runs: runs, Hosts: fleet.ByState(), IndexDelay: s.live.Delay(now), ScheduleDelay: s.scheduleDelay(), DatabaseBytes: s.db.Size(ctx), Expires: map[string]time.Time{},
 		Findings: fleet.Open(), Paused: paused != nil, Undelivered: undelivered, Servers: servers, OwnRuns: ownRuns,
 		Undone: undone, Lockouts: lockouts, Pipelines: map[string]int{}, RemediationStops: stops,
-		Convergence: convergenceMetrics(fleet.Convergences(), now),
+		Convergence: convergenceMetrics(fleet.Convergences(), now), Queue: queued,
 	}
 	for _, state := range model.PipelineStates {
 		s.metricsCache.state.Pipelines[string(state)] = 0
@@ -230,6 +231,9 @@ func (s *Server) named(ctx context.Context, state *metrics.ServerState) error {
 		return err
 	}
 	if state.Revisions, err = s.revisionMetrics(ctx); err != nil {
+		return err
+	}
+	if _, state.JobQueues, err = s.queueMetrics(ctx); err != nil {
 		return err
 	}
 	state.LastSeen, err = s.db.HostsLastSeen(ctx)

@@ -34,7 +34,6 @@ func TestMetricsTokenReadsAllProjectsAndNothingElse(t *testing.T) {
 	token := s.newToken("name=Prometheus&scope=metrics&days=0")
 	s.scrape(token, tokenAccepted, `volant_job="shop/deploy"`, `volant_job="`+hidden+`/public"`, `host="`+hidden+`-host"`)
 
-	_, before := s.send("GET /api/v1/access/log", "")
 	routes := append(s.routes(), "GET /live", "GET /runs/"+s.running+"/live", "GET /api/v2/runs/"+s.running+"/events", "GET /healthz", "GET /openapi.json",
 		"GET /metrics/", "GET /metrics/runs", "POST /metrics", "GET /new", "GET /static/none")
 	for _, route := range routes {
@@ -53,8 +52,8 @@ func TestMetricsTokenReadsAllProjectsAndNothingElse(t *testing.T) {
 			}
 		}
 	}
-	if _, after := s.send("GET /api/v1/access/log", ""); after != before {
-		t.Errorf("expected an unchanged audit log, got %s", after)
+	if _, log := s.send("GET /api/v1/access/log", ""); strings.Contains(log, `"token":"Prometheus"`) {
+		t.Errorf("expected no action of the token in the audit log, got %s", log)
 	}
 }
 

@@ -62,6 +62,8 @@ type Request struct {
 	Approver           string
 	// ApprovedDigest is the digest of the approved spec, or "" if 0.2.0 recorded the approval.
 	ApprovedDigest string
+	// Approved is when a user last approved it. It is zero if 0.3.0 or earlier recorded that.
+	Approved time.Time
 	// AwaitingSince is when its approval timeout began. It is zero if it never awaited approval.
 	AwaitingSince time.Time
 	// Listing has its hosts while it is open. It is nil if they have not been listed.

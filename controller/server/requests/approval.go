@@ -52,7 +52,9 @@ func (rs *Service) Approve(ctx context.Context, id int64, digest string) error {
 	if digest != "" && digest != q.Digest() {
 		return model.Conflict("The digest does not match this request. Review the request again.")
 	}
-	err = rs.Apply(ctx, q, queue.Approve, func(next *model.Request) { next.Approver, next.ApprovedDigest = user.Name, q.Digest() })
+	err = rs.Apply(ctx, q, queue.Approve, func(next *model.Request) {
+		next.Approver, next.ApprovedDigest, next.Approved = user.Name, q.Digest(), rs.Now()
+	})
 	if errors.Is(err, store.ErrRequestChanged) {
 		return ErrDecided
 	}

@@ -30,7 +30,7 @@ func storedState(q *model.Request) string {
 }
 
 const selectRequests = `SELECT id, project, job, who, reason, options, spec, sealed, state, cause, error, asked, begun, approved, approved_digest,
-	server, lease, hosts, process, run, stop, stopped, attempt, may_retry, retry, awaiting_since, listing,
+	server, lease, hosts, process, run, stop, stopped, attempt, may_retry, retry, awaiting_since, approved_at, listing,
 	coalesce((SELECT p.state FROM pipelines p WHERE p.id = requests.id AND p.project = requests.project AND p.job = requests.job), ''),
 	spec = '' AND EXISTS (SELECT 1 FROM people WHERE name = requests.who) FROM requests WHERE `
 
@@ -42,7 +42,7 @@ func scanRequest(rows *sql.Rows, into **model.Request) error {
 	err := rows.Scan(&q.ID, &q.Project, &q.Job, &q.Requester.Name, &q.Reason, &options, &spec, &q.Sealed, &q.State, &q.Cause, &q.Error,
 		unixMillis{&q.Requested}, unixMillis{&q.Started}, &q.Approver, &q.ApprovedDigest,
 		&q.Server, &q.Lease, &q.Load, &q.Process, &q.Run, &q.Interrupts, &q.InterruptsSent, &q.Attempt, &q.MayRetry, &q.Retry,
-		unixMillis{&q.AwaitingSince}, &listing, &q.Pipeline, &isUser)
+		unixMillis{&q.AwaitingSince}, unixMillis{&q.Approved}, &listing, &q.Pipeline, &isUser)
 	if err == nil && listing != "" {
 		err = json.Unmarshal([]byte(listing), &q.Listing)
 	}
@@ -158,11 +158,11 @@ func (tx *Tx) UpdateRequest(ctx context.Context, before, after *model.Request) e
 	}
 	updated, err := tx.modifies(ctx, `UPDATE requests SET spec = coalesce($1, spec), sealed = $2, state = $3, cause = $4, error = $5, begun = $6,
 		approved = $7, approved_digest = $8, server = $9, lease = $10, hosts = $11, process = $12, run = $13, stop = $14, stopped = $15, may_retry = $16, retry = $17,
-		awaiting_since = $21, listing = $22
+		awaiting_since = $21, listing = $22, approved_at = $23
 		WHERE id = $18 AND state = $19 AND run = $20`,
 		spec, after.Sealed, storedState(after), string(after.Cause), after.Error, millisOrZero(after.Started),
 		after.Approver, after.ApprovedDigest, after.Server, after.Lease, after.Load, after.Process, after.Run, after.Interrupts, after.InterruptsSent, after.MayRetry, after.Retry,
-		before.ID, storedState(before), before.Run, millisOrZero(after.AwaitingSince), string(listing))
+		before.ID, storedState(before), before.Run, millisOrZero(after.AwaitingSince), string(listing), millisOrZero(after.Approved))
 	if updated || err != nil {
 		return err
 	}
