@@ -2,7 +2,7 @@
 // Each process has one Controller, which other packages get passed and whose methods
 // they call. Nothing here is global.
 //
-// docs/metrics.md lists every name; a test compares it with this package.
+// docs/reference/metrics.md lists every name; a test compares it with this package.
 package metrics
 
 import (

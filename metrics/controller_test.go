@@ -118,6 +118,7 @@ func served(t *testing.T) string {
 		Jobs:          []JobState{{"infra/site", time.Unix(1000, 0), map[string]int{"ok": 5, "drifted": 1}, "no hosts", true, time.Unix(900, 0), 4}},
 		FailureCounts: map[string]int{"push": 1, "fetch": 0}, Failures: []Failure{{"infra", "infra/site", "push"}},
 		JobConvergence: map[string]Convergence{"infra/site": {Hosts: map[string]int{"pending": 4}, Stops: 1, NewHostAge: time.Hour, Delay: time.Minute}},
+		JobQueues:      map[string]Queue{"infra/site": {Length: 1, Age: time.Minute}},
 		LastSeen:       map[string]time.Time{"web1": time.Unix(1000, 0), "web2": {}},
 	})
 	if err != nil {
@@ -173,9 +174,9 @@ func TestNilMeasuresNothing(t *testing.T) {
 	}
 }
 
-// TestDocumented holds docs/metrics.md to the names there are.
+// TestDocumented holds docs/reference/metrics.md to the names there are.
 func TestDocumented(t *testing.T) {
-	doc, err := os.ReadFile("../docs/metrics.md")
+	doc, err := os.ReadFile("../docs/reference/metrics.md")
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -192,12 +193,12 @@ func TestDocumented(t *testing.T) {
 	for _, f := range append(families, slices.Collect(maps.Values(server))...) {
 		have[f.GetName()] = true
 		if strings.HasPrefix(f.GetName(), "volant_") && !strings.Contains(string(doc), "`"+f.GetName()+"`") {
-			t.Errorf("docs/metrics.md does not list %s", f.GetName())
+			t.Errorf("docs/reference/metrics.md does not list %s", f.GetName())
 		}
 	}
 	for _, name := range regexp.MustCompile("`(volant_[a-z_]+)`").FindAllStringSubmatch(string(doc), -1) {
 		if !have[name[1]] {
-			t.Errorf("docs/metrics.md lists %s, which is not there", name[1])
+			t.Errorf("docs/reference/metrics.md lists %s, which is not there", name[1])
 		}
 	}
 	for _, x := range slices.Concat(alertRules(t), dashboard(t, "volant-dashboard.json"), dashboard(t, "volant-server-dashboard.json")) {

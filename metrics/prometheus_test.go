@@ -128,10 +128,6 @@ func TestNodeExporter(t *testing.T) {
 // for no others. Every panel of the dashboard has something to show.
 func TestAlerts(t *testing.T) {
 	prometheus := program(t, "prometheus")
-	rules, err := os.ReadFile("../contrib/volant-alerts.yml")
-	if err != nil {
-		t.Fatal(err)
-	}
 	addr, _ := exporter(t, directory(t))
 	text := served(t)
 	volant := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
@@ -142,7 +138,7 @@ func TestAlerts(t *testing.T) {
 	dir := t.TempDir()
 	config := fmt.Sprintf("global: {scrape_interval: 1s, evaluation_interval: 1s}\nrule_files: [rules.yml]\n"+
 		"scrape_configs: [{job_name: node, static_configs: [{targets: [%q]}]}, {job_name: volant, static_configs: [{targets: [%q]}]}]\n", addr, volant.Listener.Addr())
-	for name, text := range map[string]string{"rules.yml": string(rules), "prometheus.yml": config} {
+	for name, text := range map[string]string{"rules.yml": readFile(t, "../contrib/volant-alerts.yml"), "prometheus.yml": config} {
 		if err := os.WriteFile(filepath.Join(dir, name), []byte(text), 0o600); err != nil {
 			t.Fatal(err)
 		}
@@ -182,7 +178,7 @@ func TestAlerts(t *testing.T) {
 			got = append(got, strings.Join([]string{a.Labels["alertname"], a.Labels["playbook"], a.Labels["inventory"], a.Labels["file"]}, " "))
 		}
 		slices.Sort(got)
-		return len(got) >= len(want) && !strings.Contains(strings.Join(got, " "), "VolantRunMissing") // as it is before the first scrape
+		return len(got) >= len(want)
 	}
 	get(t, "http://"+server+"/api/v1/alerts", firing)
 	if !slices.Equal(got, want) {
@@ -212,8 +208,8 @@ func TestAlerts(t *testing.T) {
 	}
 }
 
-func TestConvergenceAlerts(t *testing.T) {
-	out, err := exec.CommandContext(t.Context(), program(t, "promtool"), "test", "rules", "testdata/convergence-alerts.yml").CombinedOutput()
+func TestAlertRulesPassTheirTests(t *testing.T) {
+	out, err := exec.CommandContext(t.Context(), program(t, "promtool"), "test", "rules", "testdata/alerts.yml", "testdata/alerts-lasting.yml").CombinedOutput()
 	if err != nil {
 		t.Errorf("expected the rules to pass their tests, got %v:\n%s", err, out)
 	}
