@@ -43,7 +43,7 @@ native: needs ## like build, with only this machine's agent and without volant-c
 every-agent: needs ## like native, with all release agents: amd64, arm64 and arm
 	$(call programs,$(sort $(AGENTS) arm))
 
-demo: native ## start some hosts, run a playbook on them twice, show the metrics, remove them
+demo: native ## show a first run, a converged run, a plan and an undo on temporary hosts
 	@scripts/demo.sh
 
 test: native test-needs ## unit and end-to-end tests, in under 10 minutes; passes without root (FULL=1 adds the slow comparisons with ansible-core)

@@ -29,6 +29,7 @@
       ansible.builtin.command: cat {{ root }}/site/site.conf
       register: written
       changed_when: false
+      check_mode: false
 
     - name: It names every host of the play
       ansible.builtin.assert:

@@ -1,13 +1,15 @@
 #!/usr/bin/env bash
-# demo.sh: several hosts, a playbook with a role through SSH bootstrap and QUIC, twice, with the
-# recap, where the time went and a few metrics; then everything is taken down again.
+# demo.sh [METRICS_FILE]: a first run, a converged run, a plan and an undo on temporary hosts, on one screen.
 set -euo pipefail
-cd "$(dirname "$0")/.."
-export PATH=$PWD/bin:$PATH
+root=$(cd "$(dirname "$0")/.." && pwd)
+export PATH=${VOLANT_BIN:-$root/bin}:$PATH
+metrics=${1:-$root/.cache/demo.prom}
+[[ $metrics = /* ]] || metrics=$PWD/$metrics
 hosts=${HOSTS:-3}
-dir=$(mktemp -d "${TMPDIR:-/tmp}/volant-demo.XXXXXX")
 kind=process
 if [ "$(id -u)" = 0 ] && [ -z "${DEMO_PROCESS:-}" ] && [ "$(uname -s)" = Linux ] && command -v apt-get >/dev/null; then kind=systemd; fi
+
+dir=$(mktemp -d "${TMPDIR:-/tmp}/volant-demo.XXXXXX")
 cleanup() {
   volant-lab down --dir "$dir/lab" >/dev/null 2>&1 || true
   rm -rf "$dir"
@@ -15,43 +17,76 @@ cleanup() {
 trap cleanup EXIT
 trap 'exit 130' INT TERM
 
-say() { printf '\n\033[1m== %s\033[0m\n' "$*"; }
-[ -t 1 ] || say() { printf '\n== %s\n' "$*"; }
+say() { printf '\n\033[1m%s\033[0m\n' "$*"; }
+[ -t 1 ] || say() { printf '\n%s\n' "$*"; }
 
-# The tests share this image of the hosts (scripts/isolate.sh).
-lab() { XDG_CACHE_HOME=/var/cache volant-lab "$@"; }
+# quietly COMMAND...: keeps the output in $dir/out, and prints it only if the command fails.
+quietly() {
+  "$@" >"$dir/out" 2>&1 </dev/null && return
+  cat "$dir/out" >&2
+  return 1
+}
 
-say "Installing ansible-core, which provides the Python modules"
-python3 -c 'import ensurepip' 2>/dev/null || scripts/packages.sh python
-volant setup
+# show COMMAND...: prints a command, runs it quietly, and keeps its wall time in $dir/seconds.
+show() {
+  local TIMEFORMAT=%2R
+  echo "\$ $*"
+  { time quietly "$@" 2>&3; } 3>&2 2>"$dir/seconds"
+}
 
-say "Starting $hosts $kind hosts"
-if ! lab "$kind" up --hosts "$hosts" --dir "$dir/lab"; then
+# output prints the output of the last command, with ~ for the home directory of a process host.
+output() {
+  sed -e "s|$dir/lab/hosts/h1/home|~|g" -e '/^$/d' "$dir/out"
+}
+
+# recap prints the totals and the time of the last command.
+recap() {
+  awk -F '[ =]+' -v seconds="$(cat "$dir/seconds")" '$3 == "ok" && $5 == "changed" { hosts++; ok += $4; changed += $6 }
+    END { printf "hosts=%d ok=%d changed=%d in %s s\n", hosts, ok, changed, seconds }' "$dir/out"
+}
+
+# lab KIND: starts the hosts. The tests share the image of systemd hosts (scripts/isolate.sh).
+lab() {
+  echo "Starting $hosts $1 hosts"
+  XDG_CACHE_HOME=/var/cache quietly volant-lab "$1" up --hosts "$hosts" --dir "$dir/lab"
+}
+
+if [ -z "${VOLANT_ANSIBLE_CORE:-}" ]; then
+  echo "Installing ansible-core, which provides the Python modules"
+  python3 -c 'import ensurepip' 2>/dev/null || "$root/scripts/packages.sh" python
+  quietly volant setup
+fi
+if ! lab "$kind"; then
   [ "$kind" = systemd ] || exit 1
-  echo "Cannot start systemd hosts on this machine; using process hosts instead"
   volant-lab down --dir "$dir/lab" >/dev/null 2>&1 || true
-  kind=process
-  volant-lab process up --hosts "$hosts" --dir "$dir/lab"
+  lab process
 fi
 
-export VOLANT_STATE_DIR=$dir/state ANSIBLE_NOCOLOR=${ANSIBLE_NOCOLOR:-}
-run() { # run N: the playbook, timed, its metrics in N.prom
-  local start end
-  start=$(date +%s%N)
-  volant playbook -i "$dir/lab/inventory.ini" demo/site.yml --metrics-file "$dir/$1.prom"
-  end=$(date +%s%N)
-  echo "pass $1: $(((end - start) / 1000000)) ms"
-}
-say "First pass: agents are installed over SSH, then tasks run over QUIC"
-run 1
-say "Second pass: the agents are already running, and nothing changes"
-run 2 | tee "$dir/second"
-if ! grep -qE 'changed=0 ' "$dir/second" || grep -qE 'changed=[1-9]' "$dir/second"; then
-  echo "demo: expected no changes in the second pass" >&2
+cp -R "$root/demo" "$dir/project"
+cd "$dir/project"
+export VOLANT_STATE_DIR=$dir/state ANSIBLE_INVENTORY=$dir/lab/inventory.ini ANSIBLE_NOCOLOR=1 ANSIBLE_PYTHON_INTERPRETER=auto_silent
+
+say "1. The first run installs the agents over SSH and configures the hosts"
+show volant playbook site.yml
+recap
+
+say "2. The converged run finds nothing to change"
+mkdir -p "$(dirname "$metrics")"
+VOLANT_METRICS_FILE=$metrics show volant playbook site.yml
+recap
+if grep -q ' changed=[1-9]' "$dir/out"; then
+  echo "demo: expected no changes in the second run" >&2
   exit 1
 fi
 
-say "Selected metrics of the second pass"
-grep -hE '^volant_(run_duration|run_hosts|connects|union_bytes|subtasks_total|round_trip_seconds_(sum|count))' "$dir/2.prom" | sort
-say "Task time by phase (seconds, summed over hosts)"
-grep -hE '^volant_(task_phase|subtask)_seconds_(sum|count)' "$dir/2.prom" | sort
+say "3. A plan shows a change before it is made"
+show volant plan site.yml --limit h1 -e web_workers=8 --out site.plan
+output
+show volant apply site.plan -e web_workers=8
+recap
+
+say "4. Undo puts back what the run replaced"
+show volant undo last
+output
+
+printf '\nMetrics of the converged run: %s\n' "$metrics"

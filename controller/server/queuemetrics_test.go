@@ -15,7 +15,7 @@ import (
 	"volant/controller/server"
 	"volant/controller/server/settings"
 	"volant/internal/testkit/storetest"
-	"volant/internal/testwait"
+	"volant/internal/testkit/testwait"
 )
 
 const queueJobs = `jobs:

@@ -4,12 +4,14 @@ import (
 	"maps"
 	"os"
 	"path/filepath"
+	"regexp"
 	"strings"
 	"testing"
 	"time"
 
 	"volant/e2e/harness"
 	"volant/internal/testkit/testneed"
+	"volant/internal/testkit/testwait"
 )
 
 func demo(t *testing.T) string {
@@ -58,6 +60,34 @@ func TestDemoPlaybook(t *testing.T) {
 	l.Want(theirs, code, 0)
 	if !maps.Equal(harness.Recap(theirs), got) {
 		t.Errorf("recaps differ\nours   %v\ntheirs %v", got, harness.Recap(theirs))
+	}
+}
+
+func TestDemoScriptFitsOnAScreenAndLeavesNothing(t *testing.T) {
+	t.Parallel()
+	testneed.Programs(t, "ssh", "bash", "ps")
+	l := harness.ProjectWith(t, nil)
+	tmp, metrics := t.TempDir(), filepath.Join(l.Home, "demo.prom")
+	env := append(l.Env, "DEMO_PROCESS=1", "HOSTS=2", "TMPDIR="+tmp, "VOLANT_BIN="+l.Bin)
+	out, code := l.RunEnv(env, 3*time.Minute, filepath.Join(harness.Root(t), "scripts/demo.sh"), metrics)
+	l.Want(out, code, 0, "+workers = 8", "Plan: 1 to change", "Hosts: 1 undone", "Metrics of the converged run: "+metrics)
+	if !regexp.MustCompile(`(?s)hosts=2 ok=\d+ changed=[1-9]\d* in [\d.]+ s.*hosts=2 ok=\d+ changed=0 in [\d.]+ s`).MatchString(out) {
+		t.Errorf("expected a first and a converged run with their times:\n%s", out)
+	}
+	if lines := strings.Count(out, "\n"); lines > 40 {
+		t.Errorf("expected at most 40 lines, got %d:\n%s", lines, out)
+	}
+	text, err := os.ReadFile(metrics)
+	if err != nil || !regexp.MustCompile(`(?m)^volant_run_changed_tasks\{.*\} 0$`).Match(text) {
+		t.Errorf("expected the metrics of the converged run, got %v:\n%s", err, text)
+	}
+	testwait.Until(t, "the end of the demo's processes", func() bool {
+		processes, code := l.Run(time.Minute, "/bin/sh", "-c", "ps axeww")
+		return code == 0 && !strings.Contains(processes, tmp)
+	})
+	left, err := os.ReadDir(tmp)
+	if err != nil || len(left) > 0 {
+		t.Errorf("expected no temporary files, got %v, %v", left, err)
 	}
 }
 

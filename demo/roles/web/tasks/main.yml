@@ -28,9 +28,10 @@
     mode: "0600"
   notify: Count the pages
 
-- name: One line that must be there
+- name: Number of workers
   ansible.builtin.lineinfile:
-    path: "{{ web_root }}/notes"
-    line: kept by volant
+    path: "{{ web_root }}/workers.conf"
+    regexp: ^workers
+    line: workers = {{ web_workers }}
     create: true
     mode: "0644"
