@@ -69,6 +69,7 @@ export VOLANT_STATE_DIR=$dir/state ANSIBLE_INVENTORY=$dir/lab/inventory.ini ANSI
 say "1. The first run installs the agents over SSH and configures the hosts"
 show volant playbook site.yml
 recap
+transient=$(grep -m 1 'gets a temporary agent' "$dir/out" || true)
 
 say "2. The converged run finds nothing to change"
 mkdir -p "$(dirname "$metrics")"
@@ -86,7 +87,11 @@ show volant apply site.plan -e web_workers=8
 recap
 
 say "4. Undo puts back what the run replaced"
-show volant undo last
-output
+if [ -n "$transient" ]; then
+  printf 'Skipped: undo needs a resident agent.\n%s\n' "$transient"
+else
+  show volant undo last
+  output
+fi
 
 printf '\nMetrics of the converged run: %s\n' "$metrics"
