@@ -17,6 +17,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"volant/internal/atomicfile"
+	"volant/internal/filelock"
 	"volant/internal/lazyregexp"
 	"volant/internal/platform"
 	"volant/internal/wait"
@@ -84,7 +85,7 @@ func Open(dir string) *Environment {
 		return nil
 	}
 	e := &Environment{Dir: dir, held: f}
-	_ = unix.Flock(int(f.Fd()), unix.LOCK_SH) // some network file systems have no locks
+	_ = filelock.LockShared(f) // some network file systems have no locks
 	text, err := io.ReadAll(f)
 	if err != nil || json.Unmarshal(text, e) != nil || !Installed(dir) {
 		e.Close()
@@ -145,7 +146,7 @@ func lockRoot(ctx context.Context, root string, progress io.Writer) (*os.File, e
 
 // tryLock takes an exclusive lock. It succeeds on a file system without locks.
 func tryLock(f *os.File) bool {
-	return !errors.Is(unix.Flock(int(f.Fd()), unix.LOCK_EX|unix.LOCK_NB), unix.EWOULDBLOCK)
+	return !errors.Is(filelock.TryLock(f), unix.EWOULDBLOCK)
 }
 
 // Install returns the lock's environment below root, and builds it if necessary.

@@ -10,6 +10,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"volant/internal/filelock"
 	"volant/internal/platform"
 )
 
@@ -64,7 +65,7 @@ func (d Dir) Begin(id string, s Started) (f *os.File, err error) {
 	if f, err = os.OpenFile(path+".new", os.O_CREATE|os.O_EXCL|os.O_RDWR, 0o600); err != nil {
 		return nil, err
 	}
-	if err = unix.Flock(int(f.Fd()), unix.LOCK_EX|unix.LOCK_NB); err == nil {
+	if err = filelock.TryLock(f); err == nil {
 		err = writeNew(path+startedAfter, b)
 	}
 	if err != nil {

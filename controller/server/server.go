@@ -13,7 +13,6 @@ import (
 	"path/filepath"
 	"sync"
 	"sync/atomic"
-	"syscall"
 	"time"
 
 	"golang.org/x/sync/errgroup"
@@ -37,6 +36,7 @@ import (
 	"volant/controller/server/store"
 	"volant/controller/server/ui"
 	"volant/controller/server/watch"
+	"volant/internal/filelock"
 	"volant/internal/panics"
 	"volant/metrics"
 )
@@ -201,7 +201,7 @@ func (s *Server) Close() error {
 	}
 	err = errors.Join(err, s.cluster.Close(), s.db.Close())
 	// Closing alone keeps the lock while a child process that has yet to exec shares the file.
-	return errors.Join(err, syscall.Flock(int(s.lock.Fd()), syscall.LOCK_UN), s.lock.Close())
+	return errors.Join(err, filelock.Unlock(s.lock), s.lock.Close())
 }
 
 // Limits of requests.

@@ -18,6 +18,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"volant/controller/compat"
+	"volant/internal/filelock"
 )
 
 // Setup installs ansible-core into a virtual environment of its own, with pip.
@@ -207,7 +208,7 @@ func lockDirectory(dir string) (*os.File, error) {
 		return nil, err
 	}
 	// Some network file systems have no locks.
-	if err := unix.Flock(int(f.Fd()), unix.LOCK_EX|unix.LOCK_NB); errors.Is(err, unix.EWOULDBLOCK) {
+	if err := filelock.TryLock(f); errors.Is(err, unix.EWOULDBLOCK) {
 		return nil, errors.Join(fmt.Errorf("another `volant setup` is running in %s", dir), f.Close())
 	}
 	return f, nil

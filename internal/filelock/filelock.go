@@ -1,5 +1,5 @@
-// Package filelock locks directories, and reports whether a process is working on a file. That
-// process holds an exclusive flock. Others find out by taking a shared lock and releasing it at once.
+// Package filelock locks files and directories with flock, and reports whether a process is working on a
+// file. That process holds an exclusive lock. Others find out by taking a shared lock and releasing it at once.
 package filelock
 
 import (
@@ -14,11 +14,23 @@ import (
 // probeTimeout is the longest that Hold waits for callers of Held.
 const probeTimeout = 5 * time.Second
 
+// Lock waits for an exclusive lock on f.
+func Lock(f *os.File) error { return unix.Flock(int(f.Fd()), unix.LOCK_EX) }
+
+// TryLock takes an exclusive lock on f, or fails with unix.EWOULDBLOCK if there is any other lock.
+func TryLock(f *os.File) error { return unix.Flock(int(f.Fd()), unix.LOCK_EX|unix.LOCK_NB) }
+
+// LockShared waits for a shared lock on f.
+func LockShared(f *os.File) error { return unix.Flock(int(f.Fd()), unix.LOCK_SH) }
+
+// Unlock releases the lock on f. Closing f does so only once no child process shares the file.
+func Unlock(f *os.File) error { return unix.Flock(int(f.Fd()), unix.LOCK_UN) }
+
 // Hold locks f until it is closed. It fails at once if another process holds the file, but
 // waits for those that only probe it.
 func Hold(f *os.File) error {
 	for end := time.Now().Add(probeTimeout); ; time.Sleep(time.Millisecond) {
-		err := unix.Flock(int(f.Fd()), unix.LOCK_EX|unix.LOCK_NB)
+		err := TryLock(f)
 		if !errors.Is(err, unix.EWOULDBLOCK) || Held(f) || time.Now().After(end) {
 			return err
 		}
@@ -43,6 +55,6 @@ func Held(f *os.File) bool {
 	if unix.Flock(int(f.Fd()), unix.LOCK_SH|unix.LOCK_NB) != nil {
 		return true
 	}
-	_ = unix.Flock(int(f.Fd()), unix.LOCK_UN)
+	_ = Unlock(f)
 	return false
 }

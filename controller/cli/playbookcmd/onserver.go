@@ -10,14 +10,13 @@ import (
 	"strings"
 	"time"
 
-	"golang.org/x/sys/unix"
-
 	"volant/controller/cli"
 	"volant/controller/cli/runscmd"
 	"volant/controller/record"
 	"volant/controller/run"
 	"volant/controller/server/client"
 	"volant/controller/usererr"
+	"volant/internal/filelock"
 )
 
 // onServer has a server run what launch returns, and shows the run as if it were local: the same
@@ -124,7 +123,7 @@ func (p *runner) showRemote(ctx context.Context, c *client.Client, id string) er
 	if err != nil {
 		return err
 	}
-	if err := unix.Flock(int(f.Fd()), unix.LOCK_EX); err != nil { // the run goes on: see record.Reader.Follow
+	if err := filelock.Lock(f); err != nil { // the run goes on: see record.Reader.Follow
 		return errors.Join(err, f.Close())
 	}
 	copied := make(chan error, 1)

@@ -12,6 +12,8 @@ import (
 	"syscall"
 
 	"golang.org/x/sys/unix"
+
+	"volant/internal/filelock"
 )
 
 // Names in the directory.
@@ -53,7 +55,7 @@ func Lock(dir string) (*os.File, error) {
 	case err != nil:
 		return nil, fmt.Errorf("opening the data directory: %w", err)
 	}
-	if err := unix.Flock(int(f.Fd()), unix.LOCK_EX|unix.LOCK_NB); err != nil {
+	if err := filelock.TryLock(f); err != nil {
 		if errors.Is(err, unix.EWOULDBLOCK) {
 			err = fmt.Errorf("%s: %w", dir, ErrInUse)
 		}

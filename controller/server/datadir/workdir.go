@@ -8,6 +8,8 @@ import (
 	"time"
 
 	"golang.org/x/sys/unix"
+
+	"volant/internal/filelock"
 )
 
 const (
@@ -26,7 +28,7 @@ func WorkDir(parent string) (dir string, remove func() error, err error) {
 	if err != nil {
 		return "", nil, errors.Join(err, os.Remove(dir))
 	}
-	if unix.Flock(int(lock.Fd()), unix.LOCK_EX) == nil { // nobody finds the file unlocked
+	if filelock.Lock(lock) == nil { // nobody finds the file unlocked
 		_ = os.Rename(lock.Name(), filepath.Join(dir, workLock)) // otherwise its age decides
 	}
 	return dir, func() error { return errors.Join(lock.Close(), os.RemoveAll(dir)) }, nil
@@ -51,5 +53,5 @@ func abandoned(dir string) bool {
 		return err == nil && time.Since(st.ModTime()) > 24*time.Hour
 	}
 	defer lock.Close() //nolint:errcheck // only locked
-	return unix.Flock(int(lock.Fd()), unix.LOCK_EX|unix.LOCK_NB) == nil
+	return filelock.TryLock(lock) == nil
 }

@@ -10,8 +10,6 @@ import (
 	"slices"
 	"time"
 
-	"golang.org/x/sys/unix"
-
 	"volant/controller/record"
 	"volant/controller/server/store"
 	"volant/internal/filelock"
@@ -94,8 +92,8 @@ func (a *Archive) refresh(ctx context.Context, e store.Record, c *cached) (err e
 // release closes a copy. A child process may share the lock between fork and exec, so closing
 // alone would not end it at once.
 func release(f *os.File) {
-	_ = unix.Flock(int(f.Fd()), unix.LOCK_UN) // it cannot fail on an open file
-	_ = f.Close()                             // the database has the original
+	_ = filelock.Unlock(f) // it cannot fail on an open file
+	_ = f.Close()          // the database has the original
 }
 
 // fetch writes the bytes of a record from offset on to f, and sets its time.

@@ -22,6 +22,7 @@ import (
 	"volant/controller/server/settings"
 	"volant/controller/server/store"
 	"volant/internal/atomicfile"
+	"volant/internal/filelock"
 	"volant/internal/source"
 )
 
@@ -126,7 +127,7 @@ func (s *Sealed) locked(do func(all map[string]Entry, encrypted []byte) error) e
 	d, err := os.Open(s.dir)
 	if err == nil {
 		defer d.Close() //nolint:errcheck // only locked
-		err = unix.Flock(int(d.Fd()), unix.LOCK_EX)
+		err = filelock.Lock(d)
 	}
 	if err != nil {
 		return fmt.Errorf("opening the data directory: %w", err)
