@@ -2,10 +2,7 @@ package ahead
 
 import (
 	"bytes"
-	"crypto/aes"
-	"crypto/cipher"
 	"crypto/ed25519"
-	"crypto/hkdf"
 	"crypto/sha256"
 	"encoding/hex"
 	"fmt"
@@ -16,6 +13,7 @@ import (
 	"strings"
 	"time"
 
+	"volant/internal/aead"
 	"volant/internal/atomicfile"
 	"volant/internal/compress"
 	"volant/wire/frame"
@@ -60,16 +58,8 @@ func File(dir string, words ...string) string {
 }
 
 // sealer returns the cipher for the files. Its key is derived from the controller's key.
-func sealer(key ed25519.PrivateKey) (cipher.AEAD, error) {
-	k, err := hkdf.Key(sha256.New, key.Seed(), nil, "volant requests of the last run", 32)
-	if err != nil {
-		return nil, err
-	}
-	b, err := aes.NewCipher(k)
-	if err != nil {
-		return nil, err
-	}
-	return cipher.NewGCMWithRandomNonce(b)
+func sealer(key ed25519.PrivateKey) (aead.Cipher, error) {
+	return aead.DeriveAES(key.Seed(), nil, "volant requests of the last run")
 }
 
 // load reads a file. An unreadable file is treated as missing, which only costs time.
@@ -82,11 +72,11 @@ func load(path string, key ed25519.PrivateKey) *contents {
 	if err != nil {
 		return &contents{}
 	}
-	aead, err := sealer(key)
+	cipher, err := sealer(key)
 	if err != nil {
 		return &contents{}
 	}
-	plain, err := aead.Open(nil, nil, sealed, nil)
+	plain, err := cipher.Open(sealed, nil)
 	if err == nil {
 		plain, err = compress.Decode(plain, maxFile)
 	}
@@ -168,7 +158,7 @@ func (r *Run) Save() error {
 	if len(plain) > maxFile {
 		return fmt.Errorf("saving the read-ahead requests: %d bytes exceed the limit of %d", len(plain), maxFile)
 	}
-	aead, err := sealer(r.opt.Key)
+	cipher, err := sealer(r.opt.Key)
 	if err != nil {
 		return fmt.Errorf("saving the read-ahead requests: %w", err)
 	}
@@ -177,7 +167,7 @@ func (r *Run) Save() error {
 		return fmt.Errorf("saving the read-ahead requests: %w", err)
 	}
 	prune(dir, time.Now())
-	return atomicfile.Write(r.opt.File, aead.Seal(nil, nil, compress.Encode(plain), nil), atomicfile.Options{Mode: 0o600})
+	return atomicfile.Write(r.opt.File, cipher.Seal(nil, compress.Encode(plain), nil), atomicfile.Options{Mode: 0o600})
 }
 
 // collect builds the contents of the file.

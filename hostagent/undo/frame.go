@@ -114,7 +114,7 @@ func appendFrame(b []byte, h *head, key *dataKey, secret []byte) []byte {
 	b = append(append(append(b, frameMagic...), make([]byte, prefixSize-len(frameMagic))...), plain...)
 	end := len(b)
 	if key != nil {
-		b = key.seal(b, secret, plain)
+		b = key.cipher.Seal(b, secret, plain)
 	}
 	binary.BigEndian.PutUint32(b[start+4:], uint32(len(plain))) //nolint:gosec // far smaller
 	binary.BigEndian.PutUint32(b[start+8:], uint32(len(b)-end)) //nolint:gosec // far smaller

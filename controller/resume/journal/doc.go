@@ -16,13 +16,10 @@
 package journal
 
 import (
-	"crypto/aes"
-	"crypto/cipher"
 	"crypto/ed25519"
-	"crypto/hkdf"
-	"crypto/sha256"
 	"errors"
-	"fmt"
+
+	"volant/internal/aead"
 )
 
 const (
@@ -47,14 +44,6 @@ var (
 )
 
 // sealer makes the cipher of one file: its key comes from the controller's.
-func sealer(key ed25519.PrivateKey, salt []byte) (cipher.AEAD, error) {
-	k, err := hkdf.Key(sha256.New, key.Seed(), salt, "volant run journal", 32)
-	if err != nil {
-		return nil, fmt.Errorf("deriving the journal key: %w", err)
-	}
-	b, err := aes.NewCipher(k)
-	if err != nil {
-		return nil, fmt.Errorf("deriving the journal key: %w", err)
-	}
-	return cipher.NewGCMWithRandomNonce(b)
+func sealer(key ed25519.PrivateKey, salt []byte) (aead.Cipher, error) {
+	return aead.DeriveAES(key.Seed(), salt, "volant run journal")
 }

@@ -14,6 +14,8 @@ import (
 
 	"github.com/klauspost/compress/s2"
 	"github.com/klauspost/compress/zstd"
+
+	"volant/internal/aead"
 	"volant/wire"
 )
 
@@ -57,10 +59,8 @@ func (p *Past) Unconfirmed() []string { return slices.Sorted(maps.Keys(p.armed))
 
 // reader reads the frames of a file.
 type reader struct {
-	r    *bufio.Reader
-	aead interface {
-		Open(dst, nonce, ct, ad []byte) ([]byte, error)
-	}
+	r      *bufio.Reader
+	cipher aead.Cipher
 	zstd   *zstd.Decoder
 	frames uint64
 	good   int64 // where the last whole frame ends
@@ -72,7 +72,7 @@ func newReader(f io.Reader, key ed25519.PrivateKey) (*reader, error) {
 	if _, err := io.ReadFull(r, head); err != nil || string(head[:len(magic)]) != magic {
 		return nil, ErrForeign
 	}
-	aead, err := sealer(key, head[len(magic):])
+	cipher, err := sealer(key, head[len(magic):])
 	if err != nil {
 		return nil, err
 	}
@@ -80,7 +80,7 @@ func newReader(f io.Reader, key ed25519.PrivateKey) (*reader, error) {
 	if err != nil {
 		return nil, err
 	}
-	return &reader{r: r, aead: aead, zstd: z, good: int64(len(head))}, nil
+	return &reader{r: r, cipher: cipher, zstd: z, good: int64(len(head))}, nil
 }
 
 // frame returns the records of the next frame, encoded; io.EOF ends the file,
@@ -98,7 +98,7 @@ func (r *reader) frame() ([]byte, error) {
 	if m, err := io.CopyN(&sealed, r.r, int64(n)); err != nil || m != int64(n) {
 		return nil, io.EOF
 	}
-	plain, err := r.aead.Open(nil, nil, sealed.Bytes(), binary.BigEndian.AppendUint64(nil, r.frames))
+	plain, err := r.cipher.Open(sealed.Bytes(), binary.BigEndian.AppendUint64(nil, r.frames))
 	if err != nil || len(plain) == 0 {
 		if r.frames == 0 {
 			return nil, ErrForeign

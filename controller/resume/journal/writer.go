@@ -1,7 +1,6 @@
 package journal
 
 import (
-	"crypto/cipher"
 	"crypto/ed25519"
 	"crypto/rand"
 	"encoding/binary"
@@ -15,6 +14,7 @@ import (
 
 	"github.com/klauspost/compress/s2"
 
+	"volant/internal/aead"
 	"volant/internal/platform"
 	"volant/internal/wait"
 )
@@ -42,7 +42,7 @@ type Writer struct {
 	f      *os.File
 	key    ed25519.PrivateKey
 	header *Header
-	aead   cipher.AEAD
+	cipher aead.Cipher
 	plain  []byte // of the frame being written: only one is
 	sealed []byte
 
@@ -116,11 +116,11 @@ func create(path string, key ed25519.PrivateKey, h *Header, salt string) (*Write
 
 // newWriter writes to a file that is held.
 func newWriter(f *os.File, path string, key ed25519.PrivateKey, salt []byte) (*Writer, error) {
-	aead, err := sealer(key, salt)
+	cipher, err := sealer(key, salt)
 	if err != nil {
 		return nil, err
 	}
-	w := &Writer{path: path, f: f, key: key, aead: aead, work: make(chan struct{}, 1), stop: make(chan struct{}), done: make(chan struct{})}
+	w := &Writer{path: path, f: f, key: key, cipher: cipher, work: make(chan struct{}, 1), stop: make(chan struct{}), done: make(chan struct{})}
 	w.turn = sync.NewCond(&w.mu)
 	return w, nil
 }
@@ -268,7 +268,7 @@ func (w *Writer) seal(records []byte, number uint64) ([]byte, error) {
 		plain = append(plain, records...)
 	}
 	out := append(w.sealed[:0], 0, 0, 0, 0)
-	out = w.aead.Seal(out, nil, plain, binary.BigEndian.AppendUint64(nil, number))
+	out = w.cipher.Seal(out, plain, binary.BigEndian.AppendUint64(nil, number))
 	w.plain, w.sealed = nil, nil
 	if cap(plain) <= keptBuffer {
 		w.plain = plain

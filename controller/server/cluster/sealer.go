@@ -2,8 +2,6 @@ package cluster
 
 import (
 	"context"
-	"crypto/aes"
-	"crypto/cipher"
 	"crypto/hmac"
 	"crypto/sha256"
 	"encoding/base64"
@@ -12,22 +10,21 @@ import (
 	"errors"
 
 	"volant/controller/server/store"
+	"volant/internal/aead"
 )
 
 // Sealer encrypts and authenticates values with a key that all servers have and the database
 // has not. Whoever can only write to the database cannot make a value that a server accepts.
 type Sealer struct {
 	secret []byte
-	aead   cipher.AEAD
+	cipher aead.Cipher
 }
 
 // NewSealer derives its keys from a random secret.
 func NewSealer(secret []byte) (*Sealer, error) {
 	s := &Sealer{secret: secret}
-	block, err := aes.NewCipher(s.Derive("values"))
-	if err == nil {
-		s.aead, err = cipher.NewGCMWithRandomNonce(block)
-	}
+	var err error
+	s.cipher, err = aead.NewAES(s.Derive("values"))
 	return s, err
 }
 
@@ -49,7 +46,7 @@ func (s *Sealer) ID() string {
 // Seal encrypts the JSON of a value. It opens only with the same label.
 func (s *Sealer) Seal(label string, value any) (string, error) {
 	text, err := json.Marshal(value)
-	return base64.StdEncoding.EncodeToString(s.aead.Seal(nil, nil, text, []byte(label))), err
+	return base64.StdEncoding.EncodeToString(s.cipher.Seal(nil, text, []byte(label))), err
 }
 
 // Open is the reverse of Seal.
@@ -59,7 +56,7 @@ func (s *Sealer) Open(label, sealed string, value any) error {
 	}
 	b, err := base64.StdEncoding.DecodeString(sealed)
 	if err == nil {
-		b, err = s.aead.Open(nil, nil, b, []byte(label))
+		b, err = s.cipher.Open(b, []byte(label))
 	}
 	if err != nil {
 		return err

@@ -1,14 +1,13 @@
 package native
 
 import (
-	"crypto/aes"
-	"crypto/cipher"
 	"crypto/sha256"
 	"fmt"
 	"os"
 	"path/filepath"
 	"strings"
 
+	"volant/internal/aead"
 	"volant/internal/atomicfile"
 	"volant/internal/fileio"
 )
@@ -36,10 +35,9 @@ func NewUnitAnswer(cache, question, state string) UnitAnswer {
 	return UnitAnswer{filepath.Join(cache, "systemd", file), sha256.Sum256(append(name[:], state...))}
 }
 
-func (a UnitAnswer) aead() cipher.AEAD {
-	block, _ := aes.NewCipher(a.key[:])            // the key has a valid length
-	aead, _ := cipher.NewGCMWithRandomNonce(block) // the block is AES
-	return aead
+func (a UnitAnswer) cipher() aead.Cipher {
+	c, _ := aead.NewAES(a.key[:]) // the key has a valid length
+	return c
 }
 
 // Load returns the saved answer, if there is one and it is still valid.
@@ -48,13 +46,13 @@ func (a UnitAnswer) Load() (string, bool) {
 	if a.Path == "" || fileio.CopyFile(&sealed, a.Path, maxUnitAnswer) != nil {
 		return "", false
 	}
-	text, err := a.aead().Open(nil, nil, []byte(sealed.String()), nil)
+	text, err := a.cipher().Open([]byte(sealed.String()), nil)
 	return string(text), err == nil
 }
 
 // Save stores the answer. Errors are ignored.
 func (a UnitAnswer) Save(text string) {
 	if a.Path != "" && len(text) < maxUnitAnswer-64 && os.MkdirAll(filepath.Dir(a.Path), 0o700) == nil {
-		_ = atomicfile.Replace(a.Path, a.aead().Seal(nil, nil, []byte(text), nil), 0o600) // else systemd is asked again
+		_ = atomicfile.Replace(a.Path, a.cipher().Seal(nil, []byte(text), nil), 0o600) // else systemd is asked again
 	}
 }
