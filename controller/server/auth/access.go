@@ -70,7 +70,7 @@ func New(db *store.DB, log *slog.Logger, o Options) (*Access, error) {
 	}
 	a := &Access{DB: db, log: log, o: o, hasher: newHasher()}
 	a.later.db, a.later.log = db, log
-	a.known.later = &a.later
+	a.known.init(&a.later)
 	if o.OIDC != nil {
 		p, err := newProvider(a, *o.OIDC)
 		if err != nil {

@@ -5,6 +5,8 @@ import (
 	"sync"
 	"time"
 
+	"github.com/hashicorp/golang-lru/v2/simplelru"
+
 	"volant/controller/server/model"
 	"volant/controller/server/store"
 )
@@ -13,8 +15,8 @@ const (
 	// freshFor is how long a session or token is cached. Changes by this server apply at once; the limit is for
 	// changes from the command line. With PostgreSQL, each request looks it up.
 	freshFor   = 5 * time.Second
-	maxCached  = 10_000
-	maxUnsaved = 1000 // sessions that are not stored yet
+	maxCached  = 10_000 // including the unsaved sessions
+	maxUnsaved = 1000   // sessions that are not stored yet
 	// usedEvery is how often the last use of a session or token is stored.
 	usedEvery = 10 * time.Minute
 )
@@ -34,15 +36,31 @@ type cache struct {
 	later *queue
 
 	mu      sync.Mutex
-	logins  map[string]*login
-	changes int // counts calls of forget
+	logins  *simplelru.LRU[string, *login] // those that can be read again
+	unsaved *simplelru.LRU[string, *login] // sessions that are not stored yet; other logins never evict them
+	changes int                            // counts calls of forget
+}
+
+func (c *cache) init(later *queue) {
+	c.later = later
+	c.logins, _ = simplelru.NewLRU(maxCached-maxUnsaved, c.note)     // the size is positive
+	c.unsaved, _ = simplelru.NewLRU[string, *login](maxUnsaved, nil) // the size is positive
+}
+
+// find returns a login, or nil. The caller holds mu.
+func (c *cache) find(digest string) *login {
+	if l, ok := c.logins.Get(digest); ok {
+		return l
+	}
+	l, _ := c.unsaved.Get(digest)
+	return l
 }
 
 // get returns a login and whether it is still fresh. The caller passes change to put.
 func (c *cache) get(digest string) (l *login, fresh bool, change int) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if had := c.logins[digest]; had != nil {
+	if had := c.find(digest); had != nil {
 		copied := *had
 		l, fresh = &copied, had.unsaved || time.Since(had.read) < freshFor
 	}
@@ -56,72 +74,36 @@ func (c *cache) put(digest string, l *login, change int) {
 	if c.changes != change {
 		return
 	}
-	if c.logins == nil {
-		c.logins = map[string]*login{}
-	}
-	if old := c.logins[digest]; old != nil && old.Used.After(l.Used) {
+	if old := c.find(digest); old != nil && old.Used.After(l.Used) {
 		l.Used, l.Address = old.Used, old.Address
 	}
-	c.room()
 	copied := *l
-	c.logins[digest] = &copied
-}
-
-// room makes room for one more entry. Any entry may be evicted, since it can be read again.
-func (c *cache) room() {
-	if len(c.logins) < maxUnsaved {
-		return
-	}
-	unsaved := 0
-	for _, l := range c.logins {
-		if l.unsaved {
-			unsaved++
-		}
-	}
-	for digest, l := range c.logins {
-		if len(c.logins) < maxCached && unsaved < maxUnsaved {
-			return
-		}
-		if l.unsaved && unsaved < maxUnsaved {
-			continue
-		}
-		if l.unsaved {
-			unsaved--
-		}
-		c.drop(digest, l)
-	}
-}
-
-func (c *cache) drop(digest string, l *login) {
-	c.note(digest, l)
-	delete(c.logins, digest)
+	c.unsaved.Remove(digest)
+	c.logins.Add(digest, &copied)
 }
 
 // begin adds a session that the database does not have yet.
 func (c *cache) begin(digest string, l *login) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if c.logins == nil {
-		c.logins = map[string]*login{}
-	}
-	c.room()
 	l.unsaved = true
-	c.logins[digest] = l
+	c.unsaved.Add(digest, l)
 }
 
 func (c *cache) isUnsaved(digest string) bool {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	l := c.logins[digest]
-	return l != nil && l.unsaved
+	return c.unsaved.Contains(digest)
 }
 
 // saved notes that the database has a session.
 func (c *cache) saved(digest string) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if l := c.logins[digest]; l != nil {
+	if l, ok := c.unsaved.Peek(digest); ok {
 		l.unsaved = false
+		c.unsaved.Remove(digest)
+		c.logins.Add(digest, l)
 	}
 }
 
@@ -129,7 +111,7 @@ func (c *cache) saved(digest string) {
 func (c *cache) touch(digest, address string) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if l := c.logins[digest]; l != nil {
+	if l := c.find(digest); l != nil {
 		l.Used, l.Address = time.Now(), address
 	}
 }
@@ -138,13 +120,14 @@ func (c *cache) touch(digest, address string) {
 func (c *cache) used() {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	for digest, l := range c.logins {
+	for _, digest := range c.logins.Keys() {
+		l, _ := c.logins.Peek(digest)
 		c.note(digest, l)
 	}
 }
 
 func (c *cache) note(digest string, l *login) {
-	if l.unsaved || l.Used.Sub(l.written) < usedEvery {
+	if l.Used.Sub(l.written) < usedEvery {
 		return
 	}
 	l.written = l.Used
@@ -160,9 +143,10 @@ func (c *cache) forget(gone func(digest string, l *login) bool) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.changes++
-	for digest, l := range c.logins {
-		if !l.unsaved || gone(digest, l) {
-			c.drop(digest, l)
+	c.logins.Purge()
+	for _, digest := range c.unsaved.Keys() {
+		if l, _ := c.unsaved.Peek(digest); gone(digest, l) {
+			c.unsaved.Remove(digest)
 		}
 	}
 }

@@ -9,6 +9,8 @@ import (
 	"sync"
 	"time"
 
+	"github.com/hashicorp/golang-lru/v2/simplelru"
+
 	"volant/controller/record"
 	"volant/controller/server/model"
 	"volant/internal/capped"
@@ -26,10 +28,14 @@ const (
 // commitCache holds the subjects and authors of a project's commits.
 type commitCache struct {
 	mu      sync.Mutex
-	found   map[string]model.Commit
-	missing map[string]bool // since expires was set
-	origin  string          // the remote of a directory project
-	expires time.Time       // of missing and origin
+	byHash  *simplelru.LRU[string, cachedCommit]
+	origin  string    // the remote of a directory project
+	expires time.Time // of origin and the missing commits
+}
+
+type cachedCommit struct {
+	subject, author string
+	missingUntil    time.Time // zero if the repository has the commit
 }
 
 // Commits describes commits of a project by hash. Those that its repository lacks have only a hash,
@@ -41,31 +47,37 @@ func (m *Manager) Commits(ctx context.Context, project string, hashes ...string)
 	defer c.mu.Unlock()
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), commitsTimeout) // others share the result
 	defer cancel()
-	if c.found == nil || len(c.found)+len(c.missing) > maxCachedCommits {
-		c.found, c.expires = map[string]model.Commit{}, time.Time{}
+	if c.byHash == nil {
+		c.byHash, _ = simplelru.NewLRU[string, cachedCommit](maxCachedCommits, nil) // the size is positive
 	}
-	if now := m.Now(); now.After(c.expires) {
-		c.missing, c.expires = map[string]bool{}, now.Add(time.Minute)
+	now := m.Now()
+	if now.After(c.expires) {
+		c.expires = now.Add(time.Minute)
 		if s.Path != "" {
 			c.origin = strings.TrimSpace(s.readGit(ctx, "config", "--get", "remote.origin.url"))
 		}
 	}
+	pattern, out := cmp.Or(string(s.CommitURL), forge.Pattern(cmp.Or(s.Git, c.origin))), map[string]model.Commit{}
 	var wanted []string
 	for _, hash := range hashes {
-		if _, ok := c.found[hash]; !ok && !c.missing[hash] && forge.IsHash(hash) {
-			wanted, c.missing[hash] = append(wanted, hash), true
+		known, ok := c.byHash.Get(hash)
+		out[hash] = model.Commit{Hash: hash, Subject: known.subject, Author: known.author, URL: forge.Link(pattern, hash)}
+		expired := !known.missingUntil.IsZero() && now.After(known.missingUntil)
+		if (!ok || expired) && forge.IsHash(hash) {
+			wanted = append(wanted, hash)
+			c.byHash.Add(hash, cachedCommit{missingUntil: c.expires})
 		}
 	}
 	for batch := range slices.Chunk(wanted, commitBatch) {
 		args := append([]string{"log", "--no-walk", "--ignore-missing", "--no-show-signature", record.CommitFormat}, batch...)
 		for line := range strings.Lines(s.readGit(ctx, append(args, "--")...)) {
 			hash, author, subject := record.ParseCommit(line)
-			c.found[hash] = model.Commit{Subject: subject, Author: author}
+			c.byHash.Add(hash, cachedCommit{subject: subject, author: author})
+			if commit, ok := out[hash]; ok {
+				commit.Subject, commit.Author = subject, author
+				out[hash] = commit
+			}
 		}
-	}
-	pattern, out := cmp.Or(string(s.CommitURL), forge.Pattern(cmp.Or(s.Git, c.origin))), map[string]model.Commit{}
-	for _, hash := range hashes {
-		out[hash] = model.Commit{Hash: hash, Subject: c.found[hash].Subject, Author: c.found[hash].Author, URL: forge.Link(pattern, hash)}
 	}
 	return out
 }

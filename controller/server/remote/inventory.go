@@ -12,6 +12,8 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/hashicorp/golang-lru/v2/simplelru"
+
 	"volant/controller/server/core"
 	"volant/controller/server/executor"
 	"volant/controller/server/jobs"
@@ -36,7 +38,8 @@ type Service struct {
 // New returns a Service, which starts nothing until Run is called.
 func New(r *requests.Service) *Service {
 	rm := &Service{Env: r.Env, Executor: r.Executor, Requests: r, revocations: make(chan struct{}, 1)}
-	rm.inventories.entries, rm.inventories.wanted = map[string]*cachedInventory{}, make(chan inventoryRequest, maxInventories)
+	rm.inventories.entries, _ = simplelru.NewLRU[string, *cachedInventory](maxInventories, nil) // the size is positive
+	rm.inventories.wanted = make(chan inventoryRequest, maxInventories)
 	return rm
 }
 
@@ -69,7 +72,7 @@ const (
 // inventoryCache holds the inventories of jobs. Jobs with the same sources and limit share one.
 type inventoryCache struct {
 	mu      sync.Mutex
-	entries map[string]*cachedInventory
+	entries *simplelru.LRU[string, *cachedInventory]
 	wanted  chan inventoryRequest
 }
 
@@ -99,18 +102,16 @@ func (rm *Service) Inventory(ctx context.Context, project, job string) (model.In
 	key := fmt.Sprintf("%q %q %q %q %q %q %#v %t", project, p.Path, runspec.Values(j.Inventory), j.Limit, runspec.PlaybookDir(j), j.Vault, runspec.EnvOf(j), j.Alerts != nil)
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	entry := c.entries[key]
-	if entry == nil {
-		if len(c.entries) >= maxInventories {
-			delete(c.entries, slices.MinFunc(slices.Collect(maps.Keys(c.entries)), func(a, b string) int { return c.entries[a].checked.Compare(c.entries[b].checked) }))
-		}
+	entry, ok := c.entries.Get(key)
+	if !ok {
 		entry = &cachedInventory{}
 	} else if entry.Pending || time.Since(entry.checked) < recheckAfter {
 		return entry.Inventory, nil
 	}
 	select {
 	case c.wanted <- inventoryRequest{entry, p, j}:
-		entry.Pending, entry.checked, c.entries[key] = true, time.Now(), entry
+		entry.Pending, entry.checked = true, time.Now()
+		c.entries.Add(key, entry)
 	default: // the caller asks again
 	}
 	out := entry.Inventory

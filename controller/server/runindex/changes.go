@@ -18,7 +18,6 @@ type RunChanges struct {
 	// Affected are the sorted hosts that the run has changed or may have changed.
 	Affected []string
 
-	id    string
 	size  int64
 	state record.State
 }
@@ -50,15 +49,15 @@ func (h *History) ChangesOf(ctx context.Context, id string) (*RunChanges, error)
 	if err != nil {
 		return nil, err
 	}
-	if c, ok := h.changes.Find(func(c *RunChanges) bool { return c.id == id && c.size == s.Size && c.state == s.State }); ok {
+	if c, ok := h.changes.Get(id); ok && c.size == s.Size && c.state == s.State {
 		return c, nil
 	}
 	listing, err := change.List(s.Path)
 	if err != nil {
 		return nil, err
 	}
-	c := &RunChanges{Listing: listing, Groups: groupChanges(listing.Hosts), Affected: affected(listing, s.End), id: id, size: s.Size, state: s.State}
-	h.changes.Add(c, keptChanges, func(old *RunChanges) bool { return old.id == id })
+	c := &RunChanges{Listing: listing, Groups: groupChanges(listing.Hosts), Affected: affected(listing, s.End), size: s.Size, state: s.State}
+	h.changes.Add(id, c)
 	return c, nil
 }
 

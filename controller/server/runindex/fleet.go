@@ -9,6 +9,8 @@ import (
 	"sync"
 	"time"
 
+	"github.com/hashicorp/golang-lru/v2/simplelru"
+
 	"volant/controller/record"
 	"volant/controller/server/model"
 	"volant/controller/server/store"
@@ -101,7 +103,7 @@ type fleetCache struct {
 	version     uint64
 	made, until time.Time
 	reminder    time.Time // the until at which readers of a stale result hear of a change
-	byGroup     map[fleetKey]*Fleet
+	byGroup     *simplelru.LRU[fleetKey, *Fleet]
 }
 
 type fleetKey struct{ permissions, group string }
@@ -123,18 +125,19 @@ func (h *History) cachedFleet(ctx context.Context, group string) (*Fleet, error)
 	started := time.Now()
 	expired := h.archive != nil && started.Sub(c.made) > sharedFleetAge
 	if v, _ := h.Changes.Value(); c.byGroup == nil || expired || v != c.version && started.After(c.until) {
-		c.version, c.made, c.byGroup = v, started, map[fleetKey]*Fleet{}
+		c.version, c.made = v, started
+		c.byGroup, _ = simplelru.NewLRU[fleetKey, *Fleet](maxCachedGroups, nil) // the size is positive
 	} else if v != c.version && !c.reminder.Equal(c.until) { // or an open page would keep this result until the next change
 		c.reminder = c.until
 		time.AfterFunc(time.Until(c.until), h.Changes.count)
 	}
 	key := fleetKey{model.PermissionsFrom(ctx).Key(), group}
-	if f := c.byGroup[key]; f != nil {
+	if f, ok := c.byGroup.Get(key); ok {
 		return f, nil
 	}
 	f, err := h.loadFleet(ctx, group)
-	if err == nil && len(c.byGroup) < maxCachedGroups {
-		c.byGroup[key] = f
+	if err == nil {
+		c.byGroup.Add(key, f)
 	}
 	c.until = time.Now().Add(staleFactor * time.Since(started))
 	return f, err

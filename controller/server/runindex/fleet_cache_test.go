@@ -5,13 +5,17 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/hashicorp/golang-lru/v2/simplelru"
+
 	"volant/controller/server/model"
 )
 
 func TestReadersOfAStaleFleetHearOfOneMoreChange(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		h := &History{}
-		h.fleet.until, h.fleet.byGroup = time.Now().Add(time.Second), map[fleetKey]*Fleet{{model.PermissionsFrom(t.Context()).Key(), ""}: {}}
+		h.fleet.until = time.Now().Add(time.Second)
+		h.fleet.byGroup, _ = simplelru.NewLRU[fleetKey, *Fleet](1, nil)
+		h.fleet.byGroup.Add(fleetKey{model.PermissionsFrom(t.Context()).Key(), ""}, &Fleet{})
 		h.Changes.Add()
 		for range 1000 {
 			if _, err := h.cachedFleet(t.Context(), ""); err != nil {

@@ -5,6 +5,8 @@ package runindex
 import (
 	"context"
 
+	lru "github.com/hashicorp/golang-lru/v2"
+
 	"volant/controller/record"
 	"volant/controller/server/recordsync"
 	"volant/controller/server/store"
@@ -22,8 +24,8 @@ type History struct {
 	archive  *recordsync.Archive // nil with SQLite
 	projects Projects
 	fleet    fleetCache
-	changes  Recent[*RunChanges]
-	plans    Recent[*RunPlan]
+	changes  *lru.Cache[string, *RunChanges] // by run
+	plans    *lru.Cache[string, *RunPlan]    // by run
 }
 
 // Projects is what the index needs from the projects of a server.
@@ -40,6 +42,8 @@ func New(db *store.DB, records record.Dir) *History { return NewWithProjects(db,
 // NewWithProjects returns the index of a directory of records.
 func NewWithProjects(db *store.DB, records record.Dir, projects Projects) *History {
 	h := &History{Index: db.Reader, db: db, records: records, projects: projects}
+	h.changes, _ = lru.New[string, *RunChanges](keptChanges) // the size is positive
+	h.plans, _ = lru.New[string, *RunPlan](keptPlans)        // the size is positive
 	if db.Shared() {
 		h.share()
 	}

@@ -32,7 +32,7 @@ func (h *History) PlanOf(ctx context.Context, id string) (*RunPlan, error) {
 	if err != nil {
 		return nil, err
 	}
-	if p, ok := h.plans.Find(func(p *RunPlan) bool { return p.Ref.Run == id && p.size == s.Size }); ok {
+	if p, ok := h.plans.Get(id); ok && p.size == s.Size {
 		return p, nil
 	}
 	read, err := plan.FromRecord(s.Path)
@@ -43,7 +43,7 @@ func (h *History) PlanOf(ctx context.Context, id string) (*RunPlan, error) {
 		return nil, err
 	}
 	p := &RunPlan{read, model.PlanRef{Run: id, Digest: read.Digest()}, s.Size}
-	h.plans.Add(p, keptPlans, func(old *RunPlan) bool { return old.Ref.Run == id })
+	h.plans.Add(id, p)
 	return p, nil
 }
 

@@ -11,6 +11,8 @@ import (
 	"slices"
 	"sync"
 
+	"github.com/hashicorp/golang-lru/v2/simplelru"
+
 	"volant/controller/record"
 )
 
@@ -78,12 +80,11 @@ func (l *Log) Large() bool { return l.results > 10_000 || l.bytes > 8<<20 }
 
 // Cache keeps the outlines of the records that were read last. It is safe for concurrent use.
 type Cache struct {
-	mu   sync.Mutex
-	list []*cached // the latest first
+	mu     sync.Mutex
+	byPath *simplelru.LRU[string, *cached]
 }
 
 type cached struct {
-	path   string
 	weight int // guarded by Cache.mu
 
 	mu      sync.Mutex
@@ -132,12 +133,14 @@ func (c *Cache) Open(s *record.Summary) (*Log, error) {
 func (c *Cache) entry(path string) *cached {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	e := &cached{path: path}
-	if i := slices.IndexFunc(c.list, func(e *cached) bool { return e.path == path }); i >= 0 {
-		e = c.list[i]
-		c.list = slices.Delete(c.list, i, i+1)
+	if c.byPath == nil {
+		c.byPath, _ = simplelru.NewLRU[string, *cached](keptLogs, nil) // the size is positive
 	}
-	c.list = slices.Insert(c.list, 0, e)
+	e, ok := c.byPath.Get(path)
+	if !ok {
+		e = &cached{}
+		c.byPath.Add(path, e)
+	}
 	return e
 }
 
@@ -145,9 +148,11 @@ func (c *Cache) trim(e *cached, weight int) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	e.weight = weight
-	n := 0
-	for sum := 0; n < min(keptLogs, len(c.list)) && sum <= keptWeight; n++ {
-		sum += c.list[n].weight
+	sum := 0
+	for _, kept := range slices.Backward(c.byPath.Values()) { // the latest first
+		if sum > keptWeight {
+			c.byPath.RemoveOldest()
+		}
+		sum += kept.weight
 	}
-	c.list = slices.Delete(c.list, n, len(c.list))
 }

@@ -4,6 +4,8 @@ import (
 	"context"
 	"database/sql/driver"
 	"errors"
+
+	"github.com/hashicorp/golang-lru/v2/simplelru"
 )
 
 // maxStatements bounds the prepared statements that a connection of SQLite keeps.
@@ -19,7 +21,8 @@ func (r reusing) Connect(ctx context.Context) (driver.Conn, error) {
 	if err != nil {
 		return nil, err
 	}
-	return &reusingConn{inner.(sqliteConn), map[string]*statement{}}, nil
+	kept, _ := simplelru.NewLRU[string, *statement](maxStatements, nil) // the size is positive
+	return &reusingConn{inner.(sqliteConn), kept}, nil
 }
 
 // sqliteConn has no methods for queries, so that database/sql prepares each one.
@@ -33,7 +36,7 @@ type sqliteConn interface {
 
 type reusingConn struct {
 	sqliteConn
-	idle map[string]*statement // by query; one that is in use is not here, so queries can nest
+	kept *simplelru.LRU[string, *statement] // by query
 }
 
 type sqliteStatement interface {
@@ -46,40 +49,52 @@ type statement struct {
 	sqliteStatement
 	conn  *reusingConn
 	query string
+	inUse bool // a nested query needs a statement of its own
 }
 
 // PrepareContext implements driver.ConnPrepareContext.
 func (c *reusingConn) PrepareContext(ctx context.Context, query string) (driver.Stmt, error) {
-	if s := c.idle[query]; s != nil {
-		delete(c.idle, query)
+	if s, ok := c.kept.Get(query); ok && !s.inUse {
+		s.inUse = true
 		return s, nil
 	}
 	inner, err := c.sqliteConn.PrepareContext(ctx, query)
 	if err != nil {
 		return nil, err
 	}
-	return &statement{inner.(sqliteStatement), c, query}, nil
+	return &statement{inner.(sqliteStatement), c, query, true}, nil
 }
 
 // Close implements driver.Stmt. It keeps the statement for the next use.
 func (s *statement) Close() (err error) {
-	if s.conn.idle[s.query] != nil {
+	s.inUse = false
+	kept := s.conn.kept
+	if other, ok := kept.Peek(s.query); ok {
+		if other == s {
+			return nil
+		}
 		return s.sqliteStatement.Close()
 	}
-	if len(s.conn.idle) == maxStatements {
-		err = s.conn.closeIdle()
+	if kept.Len() == maxStatements {
+		err = s.conn.evict()
 	}
-	s.conn.idle[s.query] = s
+	kept.Add(s.query, s)
 	return err
 }
 
 // Close implements driver.Conn.
-func (c *reusingConn) Close() error { return errors.Join(c.closeIdle(), c.sqliteConn.Close()) }
-
-func (c *reusingConn) closeIdle() (err error) {
-	for _, s := range c.idle {
-		err = errors.Join(err, s.sqliteStatement.Close())
+func (c *reusingConn) Close() (err error) {
+	for c.kept.Len() > 0 {
+		err = errors.Join(err, c.evict())
 	}
-	clear(c.idle)
-	return err
+	return errors.Join(err, c.sqliteConn.Close())
+}
+
+// evict removes the least recently used statement, and closes it unless it is in use.
+func (c *reusingConn) evict() error {
+	_, s, _ := c.kept.RemoveOldest()
+	if s.inUse {
+		return nil
+	}
+	return s.sqliteStatement.Close()
 }

@@ -16,7 +16,7 @@ func TestReusedStatementsGiveTheSameResults(t *testing.T) {
 	}
 	const query = "SELECT $1 || 'a' UNION ALL SELECT $1 || 'b'"
 	err = db.Update(ctx, func(tx *Tx) error {
-		for i := range 2*maxStatements + 1 { // the connection forgets its statements twice
+		for i := range 2*maxStatements + 1 { // more statements than the connection keeps
 			var got []string
 			err := eachRow(ctx, tx.q, func(rows *sql.Rows) error {
 				var outer string

@@ -2,6 +2,7 @@ package ui
 
 import (
 	"context"
+	"slices"
 
 	"volant/controller/record"
 )
@@ -18,30 +19,35 @@ func (p *views) report(ctx context.Context, id string) (*record.Report, error) {
 	if err != nil {
 		return nil, err
 	}
-	if r, ok := p.reports.Find(func(r *record.Report) bool { return r.ID == id && r.Size == s.Size && r.State == s.State }); ok {
+	if r, ok := p.reports.Get(id); ok && r.Size == s.Size && r.State == s.State {
 		return r, nil
 	}
 	r, err := dir.Read(id)
 	if err != nil {
 		return nil, err
 	}
-	weight := r.Weight
-	p.reports.Add(r, keptReports, func(old *record.Report) bool {
-		if old.ID == id || weight > keptWeight {
-			return true
+	p.reports.Add(id, r)
+	weight := 0
+	for _, kept := range slices.Backward(p.reports.Values()) { // the latest first
+		if weight > keptWeight {
+			p.reports.RemoveOldest()
 		}
-		weight += old.Weight
-		return false
-	})
+		weight += kept.Weight
+	}
 	return r, nil
 }
 
-type mainKey struct {
+// mainSlot is the place of a page in the cache, which keeps only its latest version.
+type mainSlot struct {
 	address     string
-	version     uint64
-	part        bool
 	permissions string // their Key
-	cancel      bool   // the page has that button
+}
+
+type mainKey struct {
+	mainSlot
+	version uint64
+	part    bool
+	cancel  bool // the page has that button
 }
 
 // keptMain is the main part of the page of a run in progress. Many readers want the same one after each change.

@@ -4,6 +4,8 @@ import (
 	"log/slog"
 	"net/http"
 
+	lru "github.com/hashicorp/golang-lru/v2"
+
 	"volant/controller/record"
 	"volant/controller/server/auth"
 	"volant/controller/server/dispatch"
@@ -21,9 +23,11 @@ func (p *Pages) Register(root *http.ServeMux) {
 	root.Handle("/", p.withForm(mux))
 	mux.HandleFunc("GET /static/", p.asset)
 	mux.HandleFunc("/", func(w http.ResponseWriter, r *http.Request) { p.fail(w, r, errNoPage) })
-	v := &views{History: o.History, Services: o.Services}
+	reports, _ := lru.New[string, *record.Report](keptReports) // the size is positive
+	mains, _ := lru.New[mainSlot, keptMain](keptMains)         // the size is positive
+	v := &views{History: o.History, Services: o.Services, reports: reports}
 	(&fleetPages{p.renderer, v, o.Live}).register(mux)
-	(&runPages{renderer: p.renderer, views: v, Live: o.Live, Log: o.Log}).register(mux)
+	(&runPages{renderer: p.renderer, views: v, Live: o.Live, Log: o.Log, mains: mains}).register(mux)
 	(&jobPages{p.renderer, v, o.Scheduler, o.Log}).register(mux)
 	(&adminPages{p.renderer, o.Access, o.Relay, o.Notifier, o.Services, o.Log}).register(mux)
 	if o.Access != nil {
@@ -36,7 +40,7 @@ func (p *Pages) Register(root *http.ServeMux) {
 type views struct {
 	History  *runindex.History
 	Services *dispatch.Services
-	reports  runindex.Recent[*record.Report]
+	reports  *lru.Cache[string, *record.Report] // by run
 }
 
 // fleetPages are the pages of all hosts, of single hosts and of the search.
@@ -62,7 +66,7 @@ type runPages struct {
 	*views
 	Live  *live.Watcher
 	Log   *slog.Logger
-	mains runindex.Recent[keptMain]
+	mains *lru.Cache[mainSlot, keptMain]
 	logs  runlog.Cache
 }
 

@@ -167,10 +167,11 @@ func (p *runPages) runTab(w http.ResponseWriter, r *http.Request, tab string, da
 	var key mainKey
 	part := r.Header.Get(partOnly) != ""
 	err := p.viewRun(r, tab, tab == "run", func(p2 *Page, head *runHead, report *record.Report) {
-		page, key = p2, mainKey{r.URL.RequestURI(), p2.Version, part, model.PermissionsFrom(r.Context()).Key(), head.May}
+		page, key = p2, mainKey{mainSlot{r.URL.RequestURI(), model.PermissionsFrom(r.Context()).Key()}, p2.Version, part, head.May}
 		if page.Live != "" && part { // many readers want the same after each change
-			kept, _ := p.mains.Find(func(m keptMain) bool { return m.mainKey == key })
-			body = kept.body
+			if kept, ok := p.mains.Get(key.mainSlot); ok && kept.mainKey == key {
+				body = kept.body
+			}
 		}
 		if body == nil {
 			page.Data, invalid = data(head, report)
@@ -187,7 +188,7 @@ func (p *runPages) runTab(w http.ResponseWriter, r *http.Request, tab string, da
 		if body, err = p.execute(tab, page, part); err != nil {
 			return err
 		}
-		p.mains.Add(keptMain{key, body}, keptMains, func(m keptMain) bool { return m.address == key.address && m.permissions == key.permissions })
+		p.mains.Add(key.mainSlot, keptMain{key, body})
 	}
 	write(w, http.StatusOK, body)
 	return nil
