@@ -11,6 +11,7 @@ import (
 	"unicode"
 	"unicode/utf8"
 
+	"volant/internal/plural"
 	"volant/internal/py/value"
 )
 
@@ -124,7 +125,7 @@ func (p *page) write(w io.Writer) error {
 		}
 	}
 	if more := len(groups) - shownDifferences; more > 0 && !p.all {
-		p.heading(fmt.Sprintf("%s more. Use -v to list all.", count(more, "difference")))
+		p.heading(fmt.Sprintf("%s more. Use -v to list all.", plural.Count(more, "difference")))
 	}
 	p.gaps()
 	if len(p.Plugins) > 0 {
@@ -138,7 +139,7 @@ func (p *page) write(w io.Writer) error {
 		}
 	}
 	if p.OmittedHosts > 0 {
-		p.heading(fmt.Sprintf("Left out: %s with the same groups as another one. Use --limit all if their variables or facts differ.", count(p.OmittedHosts, "host")))
+		p.heading(fmt.Sprintf("Left out: %s with the same groups as another one. Use --limit all if their variables or facts differ.", plural.Count(p.OmittedHosts, "host")))
 	}
 	p.heading(p.summary())
 	_, err := io.WriteString(w, strings.TrimLeft(p.String(), "\n"))
@@ -148,15 +149,15 @@ func (p *page) write(w io.Writer) error {
 func (p *page) summary() string {
 	verdict := map[string]string{
 		VerdictSame:      "No differences in what was compared",
-		VerdictDifferent: count(len(p.Differences), "difference"),
+		VerdictDifferent: plural.Count(len(p.Differences), "difference"),
 		VerdictError:     "Incomplete",
 	}[p.Verdict]
-	hosts := count(p.Hosts, "host")
+	hosts := plural.Count(p.Hosts, "host")
 	if p.OmittedHosts > 0 {
 		hosts = fmt.Sprintf("%d of %d hosts", p.Hosts, p.Hosts+p.OmittedHosts)
 	}
 	summary := fmt.Sprintf("%s. Compared %d of %s (%d%%) on %s with ansible-core %s.",
-		verdict, p.Compared, count(p.Results, "result"), 100*p.Compared/max(1, p.Results), hosts, p.AnsibleCore)
+		verdict, p.Compared, plural.Count(p.Results, "result"), 100*p.Compared/max(1, p.Results), hosts, p.AnsibleCore)
 	if p.Skipped > 0 {
 		summary += fmt.Sprintf(" Conditions skipped %d of those, so their arguments are unknown.", p.Skipped)
 	}
@@ -182,7 +183,7 @@ func (p *page) fields(d Difference) {
 		p.item(depth, "Volant:       "+f.Volant)
 	}
 	if more := len(d.Fields) - len(limited(p, d.Fields, shownFields)) + d.MoreFields; more > 0 {
-		p.item(0, "and "+count(more, "other field"))
+		p.item(0, "and "+plural.Count(more, "other field"))
 	}
 	if d.message != "" && !p.markdown {
 		p.item(0, "error: "+p.literal(excerpt(p.mask(d.message), 0, 3*shownBytes)))
@@ -244,7 +245,7 @@ func (p *page) gaps() {
 			p.item(0, p.task(g.first.Location, g.hosts))
 		}
 		if more := len(groups) - shownGaps; more > 0 && !p.all {
-			p.item(0, "and "+count(more, "other task"))
+			p.item(0, "and "+plural.Count(more, "other task"))
 		}
 	}
 }
@@ -280,7 +281,7 @@ func limited[T any](p *page, entries []T, n int) []T {
 func (p *page) task(at Location, hosts map[string]bool) string {
 	s := fmt.Sprintf("%s [%s] on %s", p.literal(fmt.Sprint(at.File, ":", at.Line)), p.literal(at.Task), p.literal(at.Host))
 	if len(hosts) > 1 {
-		s += " and " + count(len(hosts)-1, "other host")
+		s += " and " + plural.Count(len(hosts)-1, "other host")
 	}
 	return s
 }
@@ -309,11 +310,4 @@ func (p *page) literal(s string) string {
 		return "`" + strings.ReplaceAll(s, "`", "'") + "`"
 	}
 	return s
-}
-
-func count(n int, noun string) string {
-	if n != 1 {
-		noun += "s"
-	}
-	return fmt.Sprintf("%d %s", n, noun)
 }

@@ -20,6 +20,7 @@ import (
 	"volant/internal/filelock"
 	"volant/internal/lazyregexp"
 	"volant/internal/platform"
+	"volant/internal/plural"
 	"volant/internal/wait"
 )
 
@@ -221,7 +222,7 @@ func (f *File) populate(ctx context.Context, t *tools, dir string) error {
 	if err := t.createVenv(ctx, dir, f.Python); err != nil {
 		return fmt.Errorf("%s: %w", f.Path, err)
 	}
-	t.report("Installing ansible-core %s and %s", f.Core, count(len(f.Packages)-1, "other Python package"))
+	t.report("Installing ansible-core %s and %s", f.Core, plural.Count(len(f.Packages)-1, "other Python package"))
 	if err := t.installPackages(ctx, f.Packages); err != nil {
 		return fmt.Errorf("%s: %w", f.Path, err)
 	}

@@ -20,6 +20,7 @@ import (
 	"volant/controller/server/yamlfile"
 	"volant/controller/usererr"
 	"volant/internal/lazyregexp"
+	"volant/internal/plural"
 	"volant/internal/source"
 )
 
@@ -257,7 +258,7 @@ func (f *File) Sections() []Section {
 
 // Summary counts the entries.
 func (f *File) Summary() string {
-	return fmt.Sprintf("%s, %s and %s", count(len(f.Collections), kindCollection), count(len(f.Roles), kindRole), count(len(f.Packages), kindPackage))
+	return fmt.Sprintf("%s, %s and %s", plural.Count(len(f.Collections), kindCollection), plural.Count(len(f.Roles), kindRole), plural.Count(len(f.Packages), kindPackage))
 }
 
 func (f *File) errorAt(line int, format string, args ...any) error {

@@ -9,6 +9,8 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+
+	"volant/internal/plural"
 )
 
 const installInfo = "meta/.galaxy_install_info" // has the time of a role's installation
@@ -117,7 +119,7 @@ func (f *File) fetch(ctx context.Context, t *tools, root string) error {
 		if len(s.Entries) == 0 {
 			continue
 		}
-		t.report("Installing %s", count(len(s.Entries), s.Kind))
+		t.report("Installing %s", plural.Count(len(s.Entries), s.Kind))
 		var err error
 		if t.Offline == "" {
 			err = t.galaxy(ctx, root, s.Kind, s.Entries, "--no-deps")
@@ -159,11 +161,4 @@ func installedNames(root, kind string) (names []string) {
 		}
 	}
 	return names
-}
-
-func count(n int, noun string) string {
-	if n == 1 {
-		return "1 " + noun
-	}
-	return fmt.Sprintf("%d %ss", n, noun)
 }

@@ -12,6 +12,7 @@ import (
 	"volant/controller/lang/vars"
 	"volant/controller/usererr"
 	"volant/internal/lazyregexp"
+	"volant/internal/plural"
 	"volant/internal/py/value"
 )
 
@@ -185,17 +186,13 @@ func (x *HostTask) project(ctx context.Context, o *Outcome) {
 	if len(errs) == 0 {
 		return
 	}
-	plural := "s"
-	if len(errs) == 1 {
-		plural = ""
-	}
 	if !value.Truth(o.Value.Lookup("failed")) { // the loop of 2.19 takes ignore_errors only from items that failed
 		o.IgnoreErrors = o.IgnoreErrors || slices.ContainsFunc(o.Items, func(item *Outcome) bool { return item.IgnoreErrors })
 	}
 	o.Value = o.Value.Clone() // a projection may hold the result as it was
 	o.Fail(&usererr.Error{
-		Msg: fmt.Sprintf("Task failed due to errors in %d out of %d register projections. (%d sub-exception%s)",
-			len(errs), projections.Len(), len(errs), plural),
+		Msg: fmt.Sprintf("Task failed due to errors in %d out of %d register projections. (%s)",
+			len(errs), projections.Len(), plural.Count(len(errs), "sub-exception")),
 		Parts: errs, Cause: o.Err, Reason: "The original task error before register failed was:",
 	})
 }

@@ -3,6 +3,8 @@ package agenthome
 import (
 	"fmt"
 	"strings"
+
+	"volant/internal/plural"
 )
 
 // UndoStore is what `volant-agent drop-undo --json` prints, in a list, for each undo store.
@@ -38,23 +40,17 @@ func SumUndoStores(stores []UndoStore) (sum UndoStore) {
 
 // Summary says what was dropped and what was kept. It leaves out Error.
 func (s UndoStore) Summary() string {
-	runs := func(n int) string {
-		if n == 1 {
-			return "1 run"
-		}
-		return fmt.Sprintf("%d runs", n)
-	}
 	var kept []string
 	if s.Armed > 0 {
-		kept = append(kept, runs(s.Armed)+" armed for lockout revert")
+		kept = append(kept, plural.Count(s.Armed, "run")+" armed for lockout revert")
 	}
 	if s.Rollouts > 0 {
-		kept = append(kept, runs(s.Rollouts)+" of an open rollout")
+		kept = append(kept, plural.Count(s.Rollouts, "run")+" of an open rollout")
 	}
 	if s.InProgress > 0 {
-		kept = append(kept, runs(s.InProgress)+" in progress")
+		kept = append(kept, plural.Count(s.InProgress, "run")+" in progress")
 	}
-	text := fmt.Sprintf("dropped %s, freed %d bytes", runs(s.Dropped), s.FreedBytes)
+	text := fmt.Sprintf("dropped %s, freed %d bytes", plural.Count(s.Dropped, "run"), s.FreedBytes)
 	if len(kept) > 0 {
 		text += fmt.Sprintf("; kept %s (%d bytes)", strings.Join(kept, ", "), s.KeptBytes)
 	}

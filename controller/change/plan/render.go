@@ -9,6 +9,7 @@ import (
 	"unicode/utf8"
 
 	"volant/controller/record"
+	"volant/internal/plural"
 )
 
 // actionFail is the action of the line that shows a Failure.
@@ -169,7 +170,7 @@ func hostList(hosts []string) string {
 	if len(hosts) > shown {
 		text += fmt.Sprintf(" and %d more", len(hosts)-shown)
 	}
-	return record.Cell(text + " (" + counted(len(hosts), "host") + ")")
+	return record.Cell(text + " (" + plural.Count(len(hosts), "host") + ")")
 }
 
 // Of returns the entries of a class.
@@ -183,11 +184,4 @@ func shortened(text string, most int) string {
 		return text
 	}
 	return fmt.Sprintf("%s... [%d more bytes]", strings.ToValidUTF8(text[:most], ""), len(text)-most)
-}
-
-func counted(n int, noun string) string {
-	if n != 1 {
-		noun += "s"
-	}
-	return fmt.Sprint(n, " ", noun)
 }

@@ -7,6 +7,7 @@ import (
 
 	"volant/controller/record"
 	"volant/internal/lazyregexp"
+	"volant/internal/plural"
 )
 
 // Sizes in bytes. GitHub allows 65,536 in a comment; the rest is for titles, notes and the caller's own text.
@@ -80,7 +81,7 @@ func (l *layout) section(title string, groups []*hostGroup, size int) string {
 		for j, line := range lines[i] {
 			details := fenced(indentedSign.ReplaceAllString(l.details(g.resources[j], "", unpainted), "$2$1"))
 			if len(details) > size+markerSize {
-				details = fmt.Sprintf("%*s[%s left out]\n", l.kindWidth+6, "", counted(len(g.resources[j].Details), "line"))
+				details = fmt.Sprintf("%*s[%s left out]\n", l.kindWidth+6, "", plural.Count(len(g.resources[j].Details), "line"))
 				bare++
 			}
 			size -= max(0, len(details)-markerSize)

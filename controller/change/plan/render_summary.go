@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"volant/controller/record"
+	"volant/internal/plural"
 )
 
 // JSONVersion is raised when a field of the output of JSON is removed or changes its meaning.
@@ -94,26 +95,26 @@ func (s Summary) String() string {
 	add(s.ToChange, fmt.Sprint(s.ToChange, " to change"))
 	add(s.ToRemove, fmt.Sprint(s.ToRemove, " to remove"))
 	if parts == nil {
-		add(s.Restarts, counted(s.Restarts, "restart"))
+		add(s.Restarts, plural.Count(s.Restarts, "restart"))
 	}
 	add(s.MayChange, fmt.Sprint(s.MayChange, " may change"))
-	add(s.Commands, counted(s.Commands, "command"))
-	hosts := counted(s.Hosts, "host")
+	add(s.Commands, plural.Count(s.Commands, "command"))
+	hosts := plural.Count(s.Hosts, "host")
 	text := "No changes."
 	switch {
 	case parts != nil:
 		text = fmt.Sprintf("Plan: %s, on %d of %s.", strings.Join(parts, ", "), s.ChangedHosts+s.UncertainHosts, hosts)
 		if s.FailedHosts > 0 {
-			text += " " + counted(s.FailedHosts, "host") + " could not be planned."
+			text += " " + plural.Count(s.FailedHosts, "host") + " could not be planned."
 		}
 	case s.FailedHosts > 0:
 		text = fmt.Sprintf("Plan: %d of %s could not be planned.", s.FailedHosts, hosts)
 	}
 	if s.PendingHosts > 0 {
-		text += " Offline and pending: " + counted(s.PendingHosts, "host") + "."
+		text += " Offline and pending: " + plural.Count(s.PendingHosts, "host") + "."
 	}
 	if s.AnyArguments > 0 {
-		text += fmt.Sprintf(" Apply allows %s with any arguments.", counted(s.AnyArguments, "task"))
+		text += fmt.Sprintf(" Apply allows %s with any arguments.", plural.Count(s.AnyArguments, "task"))
 	}
 	return text
 }

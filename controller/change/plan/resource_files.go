@@ -6,6 +6,8 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+
+	"volant/internal/plural"
 )
 
 // editArguments say where and how a module edits a file. A diff that is certain expresses them.
@@ -30,7 +32,7 @@ func describePath(d *draft, names []string) {
 			d.Kind = change.before
 		}
 		if d.diff.children > 0 {
-			d.attributes = append(d.attributes, "with "+counted(d.diff.children, "item")+" in it")
+			d.attributes = append(d.attributes, "with "+plural.Count(d.diff.children, "item")+" in it")
 		}
 	case "touch":
 		d.diff.take("atime")
@@ -75,7 +77,7 @@ func describeCopy(d *draft, names []string) {
 		d.args.drop("src")
 	}
 	if seen.Files > 0 { // check mode does not say whether the directory exists, or which files differ
-		d.Kind, d.attributes = "directory", append(d.attributes, "copy of "+counted(seen.Files, "item"))
+		d.Kind, d.attributes = "directory", append(d.attributes, "copy of "+plural.Count(seen.Files, "item"))
 		d.normalizeMode()
 		return
 	}

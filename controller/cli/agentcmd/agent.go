@@ -24,8 +24,8 @@ import (
 	"volant/controller/lang/vars"
 	"volant/controller/reach"
 	"volant/controller/run"
-	"volant/controller/server/model"
 	"volant/internal/agenthome"
+	"volant/internal/plural"
 	"volant/internal/throttle"
 	"volant/wire"
 	"volant/wire/session"
@@ -125,7 +125,7 @@ func agentMain(ctx context.Context, p *cli.Process, args []string) error {
 		return errors.New("the host pattern and the limit select no host with an agent, so nothing was dropped")
 	}
 	if opt.Action == "uninstall" && everywhere {
-		if yes, err := sure(ctx, j, "Remove the agents of the whole inventory ("+model.Count(len(targets), "host")+")?"); !yes {
+		if yes, err := sure(ctx, j, "Remove the agents of the whole inventory ("+plural.Count(len(targets), "host")+")?"); !yes {
 			return err
 		}
 	}

@@ -19,6 +19,7 @@ import (
 	"volant/controller/server/projects"
 	"volant/controller/server/relay"
 	"volant/controller/server/settings"
+	"volant/internal/plural"
 )
 
 // onServer carries out enroll or admit, which work on the database of a server.
@@ -77,6 +78,6 @@ func enrolHosts(ctx context.Context, p *cli.Session, opt *agentOptions, enrolled
 		command += " -s -- --wait"
 	}
 	_, _ = fmt.Fprintln(p.Stdout, command)
-	_, err = fmt.Fprintf(p.Stderr, "Run this command on the host. It is valid for %s until %s.\n", model.Count(opt.Hosts, "host"), until.Format("2 January 2006 15:04"))
+	_, err = fmt.Fprintf(p.Stderr, "Run this command on the host. It is valid for %s until %s.\n", plural.Count(opt.Hosts, "host"), until.Format("2 January 2006 15:04"))
 	return err
 }

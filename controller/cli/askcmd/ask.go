@@ -12,8 +12,8 @@ import (
 	"volant/controller/cli"
 	"volant/controller/events"
 	"volant/controller/run"
-	"volant/controller/server/model"
 	"volant/controller/usererr"
+	"volant/internal/plural"
 	"volant/internal/py/value"
 )
 
@@ -124,11 +124,11 @@ func answered(p *cli.Session, opt *askOptions, q *ask.Question, answers *ask.Ans
 			fmt.Fprintln(p.Stdout, h)
 		}
 		if without > 0 {
-			fmt.Fprintf(p.Stderr, "%d of %s returned no result\n", without, model.Count(len(answers.List), "host"))
+			fmt.Fprintf(p.Stderr, "%d of %s returned no result\n", without, plural.Count(len(answers.List), "host"))
 		}
 	default:
 		printAnswers(p, opt, groups)
-		fmt.Fprintf(p.Stdout, "\n%d of %s match (%.1f s)\n", len(matching), model.Count(len(answers.List), "host"), took.Seconds())
+		fmt.Fprintf(p.Stdout, "\n%d of %s match (%.1f s)\n", len(matching), plural.Count(len(answers.List), "host"), took.Seconds())
 	}
 	if without > 0 {
 		return &cli.Exit{Code: run.CodeParser} // as for unreachable hosts

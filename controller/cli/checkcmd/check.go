@@ -9,7 +9,7 @@ import (
 	"volant/controller/check"
 	"volant/controller/cli"
 	"volant/controller/run"
-	"volant/controller/server/model"
+	"volant/internal/plural"
 )
 
 // checkOptions are the options of `volant check`.
@@ -108,6 +108,6 @@ func checkText(p *cli.Process, r *check.Report) {
 	} else if r.OlderCore != "" {
 		verdict += ", but values can differ from those of ansible-core " + r.OlderCore + " (see core_behavior)"
 	}
-	fmt.Fprintf(p.Stdout, "\n%s, %s, %s, %s: %s\n", model.Count(len(r.Playbooks), "playbook"), model.Count(total, "task"),
-		model.Count(len(r.Problems), "problem"), model.Count(len(r.Warnings), "warning"), verdict)
+	fmt.Fprintf(p.Stdout, "\n%s, %s, %s, %s: %s\n", plural.Count(len(r.Playbooks), "playbook"), plural.Count(total, "task"),
+		plural.Count(len(r.Problems), "problem"), plural.Count(len(r.Warnings), "warning"), verdict)
 }

@@ -10,6 +10,7 @@ import (
 	"strings"
 
 	"volant/controller/server/model"
+	"volant/internal/plural"
 )
 
 // review prints a request for an approver: its fields, its plan and its digest.
@@ -83,7 +84,7 @@ type shownPlan struct {
 }
 
 func (p *shownPlan) write(w io.Writer) {
-	fmt.Fprintf(w, "plan: %s\n", model.Count(len(p.Resources), "resource"))
+	fmt.Fprintf(w, "plan: %s\n", plural.Count(len(p.Resources), "resource"))
 	for _, r := range p.Resources {
 		words := slices.Concat([]string{r.Action, r.Kind, r.Name, r.Attributes}, r.Notes)
 		words = slices.DeleteFunc(words, func(word string) bool { return word == "" })

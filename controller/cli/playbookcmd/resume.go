@@ -15,8 +15,8 @@ import (
 	"volant/controller/record"
 	"volant/controller/record/recording"
 	"volant/controller/resume/journal"
-	"volant/controller/server/model"
 	"volant/controller/usererr"
+	"volant/internal/plural"
 )
 
 // takeResume removes --resume and the run it names, if any, from args. The remaining arguments apply
@@ -109,6 +109,6 @@ func resumeMain(ctx context.Context, p *cli.Process, t *tracker, name string, ar
 	}
 	k.Greet()
 	k.Display.Print(fmt.Sprintf("Resuming run %s of %s, started at %s: %s done.",
-		id, strings.Join(h.Playbooks, ", "), runscmd.LocalTime(h.Created), model.Count(past.Results(), "task")), "")
+		id, strings.Join(h.Playbooks, ", "), runscmd.LocalTime(h.Created), plural.Count(past.Results(), "task")), "")
 	return k.playbooks(ctx, &all, log)
 }

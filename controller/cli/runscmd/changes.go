@@ -10,8 +10,8 @@ import (
 	"volant/controller/change"
 	"volant/controller/cli"
 	"volant/controller/record"
-	"volant/controller/server/model"
 	"volant/controller/usererr"
+	"volant/internal/plural"
 )
 
 // changesReport is the output of volant runs changes.
@@ -92,7 +92,7 @@ func (r *changesReport) text(all bool) string {
 	}
 	switch {
 	case hosts > 0:
-		fmt.Fprintf(b, "Run %s changed %s.\n", r.Run, model.Count(hosts, "host"))
+		fmt.Fprintf(b, "Run %s changed %s.\n", r.Run, plural.Count(hosts, "host"))
 	case r.Check:
 		fmt.Fprintf(b, "Run %s was a check run and recorded no changes.\n", r.Run)
 	default:

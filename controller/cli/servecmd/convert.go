@@ -14,8 +14,8 @@ import (
 	"volant/controller/cli"
 	"volant/controller/run"
 	"volant/controller/server/importer"
-	"volant/controller/server/model"
 	"volant/controller/server/settings"
+	"volant/internal/plural"
 )
 
 // convertJobs makes a volant.yml of a backup of Semaphore or an export of AWX. Without a folder it is
@@ -80,7 +80,7 @@ func printConverted(j *cli.Session, r *importer.Result) error {
 	}
 	if len(r.Projects) > 1 || files > 0 {
 		_, _ = fmt.Fprintf(j.Stderr, "The export has %s and %s. Specify an output directory to write each to its own file.\n",
-			model.Count(len(r.Projects), "project"), model.Count(files, "inventory file"))
+			plural.Count(len(r.Projects), "project"), plural.Count(files, "inventory file"))
 	}
 	_, err := j.Stdout.Write(b.Bytes())
 	return err

@@ -15,7 +15,7 @@ import (
 	"volant/controller/record"
 	"volant/controller/run"
 	"volant/controller/server/jobs"
-	"volant/controller/server/model"
+	"volant/internal/plural"
 )
 
 // checkProject prints every error in a project's volant.yml, one per line. If there is none, it
@@ -44,7 +44,7 @@ func checkProject(ctx context.Context, j *cli.Session, opt *serveOptions, more f
 	if _, err := io.WriteString(j.Stdout, jobWarnings(ctx, *j.Process, f)); err != nil {
 		return err
 	}
-	_, err = fmt.Fprintf(j.Stdout, "%s: %s, no errors\n", f.Path, model.Count(len(f.Jobs), "job"))
+	_, err = fmt.Fprintf(j.Stdout, "%s: %s, no errors\n", f.Path, plural.Count(len(f.Jobs), "job"))
 	return err
 }
 

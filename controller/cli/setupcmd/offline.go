@@ -9,8 +9,8 @@ import (
 
 	"volant/controller/cli"
 	"volant/controller/lock"
-	"volant/controller/server/model"
 	"volant/controller/union"
+	"volant/internal/plural"
 )
 
 // installOffline runs setup without network access.
@@ -22,7 +22,7 @@ func installOffline(ctx context.Context, p *cli.Session, s *union.Setup, dir str
 	if err != nil {
 		return err
 	}
-	_, _ = fmt.Fprintf(p.Stdout, "ansible-core %s is installed in %s, with %s\n", core.Version, core.Path, model.Count(len(collections), "collection"))
+	_, _ = fmt.Fprintf(p.Stdout, "ansible-core %s is installed in %s, with %s\n", core.Version, core.Path, plural.Count(len(collections), "collection"))
 	advise(p, core)
 	return nil
 }
@@ -63,7 +63,7 @@ func bundle(ctx context.Context, p *cli.Session, s *union.Setup, file, requireme
 	if err != nil {
 		return err
 	}
-	printBundle(p, b, file, fmt.Sprintf("ansible-core %s and %s", b.Version, model.Count(len(collections), "collection")))
+	printBundle(p, b, file, fmt.Sprintf("ansible-core %s and %s", b.Version, plural.Count(len(collections), "collection")))
 	return nil
 }
 

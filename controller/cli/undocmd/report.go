@@ -10,7 +10,7 @@ import (
 	"volant/controller/cli"
 	"volant/controller/events"
 	"volant/controller/record"
-	"volant/controller/server/model"
+	"volant/internal/plural"
 	"volant/internal/py/value"
 	"volant/wire"
 )
@@ -106,7 +106,7 @@ func leftovers(results []*record.Undone, check bool) (text string) {
 	return text
 }
 
-func countHosts(n int) string { return model.Count(n, "host") }
+func countHosts(n int) string { return plural.Count(n, "host") }
 
 // printJSON shows the results for programs.
 func printJSON(j *cli.Session, o outcome, check bool) error {

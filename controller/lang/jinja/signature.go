@@ -4,6 +4,7 @@ import (
 	"strconv"
 	"strings"
 
+	"volant/internal/plural"
 	"volant/internal/py/value"
 )
 
@@ -193,11 +194,7 @@ next:
 		kind, missing = "keyword-only", missingKw
 	}
 	if missing != nil {
-		plural := ""
-		if len(missing) > 1 {
-			plural = "s"
-		}
-		return nil, value.TypeErrorf("%s() missing %d required %s argument%s: %s", s.Name, len(missing), kind, plural, list(missing))
+		return nil, value.TypeErrorf("%s() missing %s: %s", s.Name, plural.Count(len(missing), "required "+kind+" argument"), list(missing))
 	}
 	return out, nil
 }
@@ -215,16 +212,13 @@ func list(names []string) string {
 }
 
 func (s *Signature) tooMany(got int) error {
-	takes := strconv.Itoa(s.pos)
-	plural := "s"
+	takes := plural.Count(s.pos, "positional argument")
 	if s.required != s.pos {
-		takes = "from " + strconv.Itoa(s.required) + " to " + takes
-	} else if s.pos == 1 {
-		plural = ""
+		takes = "from " + strconv.Itoa(s.required) + " to " + strconv.Itoa(s.pos) + " positional arguments"
 	}
 	were := "were"
 	if got == 1 {
 		were = "was"
 	}
-	return value.TypeErrorf("%s() takes %s positional argument%s but %d %s given", s.Name, takes, plural, got, were)
+	return value.TypeErrorf("%s() takes %s but %d %s given", s.Name, takes, got, were)
 }

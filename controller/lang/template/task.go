@@ -7,6 +7,7 @@ import (
 
 	"volant/controller/compat"
 	"volant/controller/usererr"
+	"volant/internal/plural"
 	"volant/internal/py/value"
 )
 
@@ -71,11 +72,7 @@ func (r *replacing) report(s *Scope, t *value.Template) {
 			end++
 		}
 		var b strings.Builder
-		plural := "s"
-		if end-first == 1 {
-			plural = ""
-		}
-		fmt.Fprintf(&b, "Encountered %d template error%s.", end-first, plural)
+		fmt.Fprintf(&b, "Encountered %s.", plural.Count(end-first, "template error"))
 		for i, u := range r.seen[first:end] {
 			fmt.Fprintf(&b, "\nerror %d - %s", first+i+1, said(u))
 		}

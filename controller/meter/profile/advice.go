@@ -8,6 +8,7 @@ import (
 	"strings"
 	"time"
 
+	"volant/internal/plural"
 	"volant/internal/py/value"
 	"volant/internal/stopwatch"
 )
@@ -69,7 +70,7 @@ func (p *Profile) aboutModules() (out []advice) {
 			builtin += e.Time
 		}
 		if e.Reason == "" && !p.Settings.NoNativeModules {
-			out = append(out, advice{"module", e.Time, fmt.Sprintf("The Python module %s is slow (%s). Run it less often, with when or tags, or give it less to do.", e.Name, calls(e))})
+			out = append(out, advice{"module", e.Time, fmt.Sprintf("The Python module %s is slow (%s). Run it less often, with when or tags, or give it less to do.", e.Name, plural.Count(int(e.Calls), "call"))})
 		}
 	}
 	if p.Settings.NoNativeModules {
@@ -93,7 +94,7 @@ func (p *Profile) aboutModules() (out []advice) {
 		case e.Reason == stopwatch.RootPassword && !p.Settings.KeepBecome:
 			out = append(out, advice{"keep_become", e.Time, e.Name + " needs a password, so each run starts it again. Set keep_become = 15m to keep root's worker between runs."})
 		case e.Reason != stopwatch.RootPassword && e.Reason != "":
-			out = append(out, advice{"become", e.Time, fmt.Sprintf("%s started for each module (%s): %s. Remove that cause to reuse one worker.", e.Name, calls(e), e.Reason)})
+			out = append(out, advice{"become", e.Time, fmt.Sprintf("%s started for each module (%s): %s. Remove that cause to reuse one worker.", e.Name, plural.Count(int(e.Calls), "call"), e.Reason)})
 		}
 	}
 	return out
@@ -120,10 +121,10 @@ func (p *Profile) aboutPlugins() (out []advice) {
 			if k.python {
 				what, inPython = "Python "+what, append(inPython, e.Name)
 			}
-			text := fmt.Sprintf("The %s %s is slow (%s). ", what, e.Name, calls(e))
+			text := fmt.Sprintf("The %s %s is slow (%s). ", what, e.Name, plural.Count(int(e.Calls), "call"))
 			switch {
 			case e.Reason != "":
-				text = fmt.Sprintf("The %s %s fell back to Python (%s): %s. Avoid that case to use the native one.", k.what, e.Name, calls(e), e.Reason)
+				text = fmt.Sprintf("The %s %s fell back to Python (%s): %s. Avoid that case to use the native one.", k.what, e.Name, plural.Count(int(e.Calls), "call"), e.Reason)
 			case e.Calls > 1:
 				text += "Where its input repeats, store the result once with set_fact."
 			default:
@@ -138,7 +139,7 @@ func (p *Profile) aboutPlugins() (out []advice) {
 			inPython = append(inPython, cmp.Or(e.Name, "vars plugins"))
 			switch kind {
 			case stopwatch.PythonAction:
-				out = append(out, advice{"action", e.Time, fmt.Sprintf("The Python action %s is slow (%s). Run it less often, with run_once or when, or give it less to do.", e.Name, calls(e))})
+				out = append(out, advice{"action", e.Time, fmt.Sprintf("The Python action %s is slow (%s). Run it less often, with run_once or when, or give it less to do.", e.Name, plural.Count(int(e.Calls), "call"))})
 			case stopwatch.PythonInventory:
 				out = append(out, advice{"inventory", e.Time, fmt.Sprintf("The inventory plugin %s is slow. Enable its cache, or let it select fewer hosts.", e.Name)})
 			case stopwatch.PythonVars:
@@ -204,13 +205,6 @@ func some(names []string) string {
 		return fmt.Sprintf("%s and %d more", strings.Join(names[:maxNamed], ", "), len(names)-maxNamed)
 	}
 	return cmp.Or(strings.Join(names, ", "), "A module")
-}
-
-func calls(e *entry) string {
-	if e.Calls == 1 {
-		return "1 call"
-	}
-	return fmt.Sprintf("%d calls", e.Calls)
 }
 
 func writeAdvice(w io.Writer, all []advice) {

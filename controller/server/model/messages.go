@@ -35,14 +35,6 @@ func Without(hosts, sorted []string) []string {
 	return slices.DeleteFunc(slices.Clone(hosts), func(h string) bool { _, found := slices.BinarySearch(sorted, h); return found })
 }
 
-// Count writes a number with its noun, such as 1 host or 3 hosts.
-func Count(n int, noun string) string {
-	if n != 1 {
-		noun += "s"
-	}
-	return fmt.Sprintf("%d %s", n, noun)
-}
-
 // Shorten cuts off a text after some bytes, and marks the cut with three dots.
 func Shorten(text string, most int) string {
 	if len(text) > most {

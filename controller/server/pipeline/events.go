@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"volant/controller/server/model"
+	"volant/internal/plural"
 )
 
 // Prepared gives a new pipeline its stages, or says why it must not start.
@@ -110,7 +111,7 @@ func (e Ended) apply(m *machine) bool {
 	case wave && e.Outcome == NotRun: // nothing says that the change is at fault
 		m.State, m.Message = model.PipelineHalted, s.Name+" did not start. "+e.Message
 	case wave && e.Outcome == HostsFailed:
-		m.fail(fmt.Sprintf("%s failed. %s The rollout has %s, and max_failures allows %d.", s.Name, e.Message, model.Count(Failures(&m.Pipeline), "failed host"), m.MaxFailures))
+		m.fail(fmt.Sprintf("%s failed. %s The rollout has %s, and max_failures allows %d.", s.Name, e.Message, plural.Count(Failures(&m.Pipeline), "failed host"), m.MaxFailures))
 	case wave:
 		m.fail(s.Name + " failed. " + e.Message)
 	}

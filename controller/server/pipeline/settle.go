@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"volant/controller/server/model"
+	"volant/internal/plural"
 )
 
 // settle makes the transitions that need no further event.
@@ -64,7 +65,7 @@ func (m *machine) finish() {
 		if left := slices.DeleteFunc(slices.Clone(m.Stages[u.First:]), func(s model.Stage) bool { return s.State == model.StageSucceeded }); len(left) > 0 {
 			message := strings.TrimSpace(u.Message + " " + left[0].Name + " is incomplete. " + left[0].Message)
 			if len(left) > 1 {
-				message += " The undo is also incomplete in " + model.Count(len(left)-1, "other stage") + "."
+				message += " The undo is also incomplete in " + plural.Count(len(left)-1, "other stage") + "."
 			}
 			if last := left[len(left)-1]; len(left) > 1 && last.State == model.StageCanceled && len(last.Attempts) == 0 {
 				message += " It did not reach all waves."
@@ -85,7 +86,7 @@ func (m *machine) finish() {
 // exceptions mentions the failures that were within the budget, and the held and the pending hosts.
 func (m *machine) exceptions() (text string) {
 	if n := Failures(&m.Pipeline); n > 0 {
-		text = fmt.Sprintf("%s failed, and max_failures allows %d.", model.Count(n, "host"), m.MaxFailures)
+		text = fmt.Sprintf("%s failed, and max_failures allows %d.", plural.Count(n, "host"), m.MaxFailures)
 	}
 	if len(m.Held) > 0 {
 		text += " Held hosts were left out: " + model.HostList(m.Held) + "."

@@ -13,6 +13,7 @@ import (
 	"volant/controller/record"
 	"volant/controller/server/model"
 	"volant/controller/server/runindex"
+	"volant/internal/plural"
 	"volant/wire"
 )
 
@@ -71,10 +72,10 @@ func undoSentence(list []model.Reversal) string {
 	var parts []string
 	for _, v := range list {
 		if n := len(v.Hosts) - len(v.NotReached); !v.Lockout && n > 0 {
-			parts = append(parts, changeLabel(v.State, v.Check).Word+": "+model.Count(n, "host"))
+			parts = append(parts, changeLabel(v.State, v.Check).Word+": "+plural.Count(n, "host"))
 		}
 		if n := len(v.NotReached); n > 0 {
-			parts = append(parts, "Not reached: "+model.Count(n, "host"))
+			parts = append(parts, "Not reached: "+plural.Count(n, "host"))
 		}
 	}
 	return strings.Join(parts, ". ")

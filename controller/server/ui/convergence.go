@@ -14,6 +14,7 @@ import (
 	"volant/controller/server/jobs"
 	"volant/controller/server/model"
 	"volant/controller/server/runindex"
+	"volant/internal/plural"
 )
 
 // The lengths of the lists about convergence.
@@ -165,7 +166,7 @@ func convergeRows(j *jobs.Job) (rows [][2]string) {
 	if !j.Converge.On {
 		return nil
 	}
-	rows = append(rows, [2]string{"Convergence stops", fmt.Sprintf("after failures on more than %s", model.Count(j.Converge.MaxFailures, "host"))})
+	rows = append(rows, [2]string{"Convergence stops", fmt.Sprintf("after failures on more than %s", plural.Count(j.Converge.MaxFailures, "host"))})
 	if len(j.Converge.SkipTags) > 0 {
 		rows = append(rows, [2]string{"Convergence skips the tags", strings.Join(j.Converge.SkipTags, ", ")})
 	}

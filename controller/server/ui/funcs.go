@@ -12,6 +12,7 @@ import (
 	"volant/controller/server/model"
 	"volant/controller/server/runindex"
 	"volant/controller/server/runspec"
+	"volant/internal/plural"
 )
 
 // functions are those of the templates.
@@ -24,7 +25,7 @@ func functions() template.FuncMap {
 		"changeLabel":  changeLabel,
 		"itemLabel":    itemLabel,
 		"class":        class,
-		"count":        model.Count,
+		"count":        plural.Count,
 		"detailclass":  detailClass,
 		"dict":         dict,
 		"diffclass":    diffClass,
@@ -86,7 +87,7 @@ func at(t time.Time) template.HTML {
 }
 
 func ago(d time.Duration) string {
-	unit := func(n int, name string) string { return model.Count(n, name) + " ago" }
+	unit := func(n int, name string) string { return plural.Count(n, name) + " ago" }
 	switch {
 	case d < 10*time.Second:
 		return "just now"

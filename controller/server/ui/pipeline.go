@@ -12,6 +12,7 @@ import (
 	"volant/controller/server/model"
 	"volant/controller/server/pipeline"
 	"volant/controller/server/rollouts"
+	"volant/internal/plural"
 )
 
 // pipelinePage shows a rollout, steps or slices.
@@ -151,7 +152,7 @@ func (page *pipelinePage) addActions(allowed []model.PipelineAction) {
 			continue
 		}
 		if b.Action == model.PipelineUndo {
-			b.Label += " " + model.Count(pipeline.HostsToUndo(page.Pipeline), "host")
+			b.Label += " " + plural.Count(pipeline.HostsToUndo(page.Pipeline), "host")
 		}
 		page.Actions = append(page.Actions, b)
 		if b.Effect != "" && string(b.Action) == page.List.Value("action") {
@@ -190,7 +191,7 @@ func (page *pipelinePage) Progress() string {
 			}
 		}
 	}
-	return fmt.Sprintf("%d of %s succeeded", done, model.Count(all, "stage"))
+	return fmt.Sprintf("%d of %s succeeded", done, plural.Count(all, "stage"))
 }
 
 func (p *jobPages) actOnPipeline(w http.ResponseWriter, r *http.Request) error {

@@ -14,6 +14,7 @@ import (
 	"volant/controller/server/jobs"
 	"volant/controller/server/model"
 	"volant/controller/server/runindex"
+	"volant/internal/plural"
 )
 
 // The lengths of the lists about automatic remediation.
@@ -108,13 +109,13 @@ func triggerRows(j *jobs.Job) (rows [][2]string) {
 	if r := j.Remediate; r.On {
 		most := "10% of the hosts (at least 2, at most 20)"
 		if r.MaxHosts.Hosts > 0 {
-			most = model.Count(r.MaxHosts.Hosts, "host")
+			most = plural.Count(r.MaxHosts.Hosts, "host")
 		} else if r.MaxHosts.Percent > 0 {
 			most = fmt.Sprint(r.MaxHosts.Percent, "% of the hosts")
 		}
 		rows = append(rows,
-			[2]string{"Automatic remediation", fmt.Sprintf("after %s, on %s at a time", cmp.Or(took(time.Duration(r.Grace)), "0 s"), model.Count(r.HostsAtATime, "host"))},
-			[2]string{"Remediation stops", fmt.Sprintf("when more than %s have drifted, or drift returns after %s in 24 hours", most, model.Count(r.MaxRepeats, "repair"))})
+			[2]string{"Automatic remediation", fmt.Sprintf("after %s, on %s at a time", cmp.Or(took(time.Duration(r.Grace)), "0 s"), plural.Count(r.HostsAtATime, "host"))},
+			[2]string{"Remediation stops", fmt.Sprintf("when more than %s have drifted, or drift returns after %s in 24 hours", most, plural.Count(r.MaxRepeats, "repair"))})
 		if len(r.SkipTags) > 0 {
 			rows = append(rows, [2]string{"Remediation skips the tags", strings.Join(r.SkipTags, ", ")})
 		}
@@ -123,7 +124,7 @@ func triggerRows(j *jobs.Job) (rows [][2]string) {
 		rows = append(rows,
 			[2]string{"Runs on alerts with the labels", strings.Join(quotedPairs(a.Match), ", ")},
 			[2]string{"Host label of alerts", model.Quote(a.HostLabel)},
-			[2]string{"Limits of alerts", fmt.Sprintf("%s at once, with a cooldown of %s", model.Count(a.MaxHosts, "host"), cmp.Or(took(time.Duration(a.Cooldown)), "0 s"))})
+			[2]string{"Limits of alerts", fmt.Sprintf("%s at once, with a cooldown of %s", plural.Count(a.MaxHosts, "host"), cmp.Or(took(time.Duration(a.Cooldown)), "0 s"))})
 	}
 	return rows
 }

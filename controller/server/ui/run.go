@@ -13,6 +13,7 @@ import (
 	"volant/controller/server/model"
 	"volant/controller/server/runindex"
 	"volant/controller/server/runlog"
+	"volant/internal/plural"
 )
 
 // runHead is what all tabs of a run show.
@@ -231,7 +232,7 @@ func sentence(s record.State, c record.Counts) string {
 	case s == record.StateChanged && c.Unreachable > 0:
 		return fmt.Sprintf("%s, %d offline", hostsOf(c.Changed, c, "changed"), c.Unreachable)
 	case s == record.StateOK:
-		return model.Count(c.Hosts(), "host") + " ok"
+		return plural.Count(c.Hosts(), "host") + " ok"
 	case s == record.StateChanged:
 		return hostsOf(c.Changed, c, "changed")
 	case s != record.StateSomeFailed && s != record.StateSomeUnreachable && s != record.StateFailed:
@@ -247,7 +248,7 @@ func sentence(s record.State, c record.Counts) string {
 
 func hostsOf(n int, c record.Counts, what string) string {
 	if n == c.Hosts() {
-		return model.Count(n, "host") + " " + what
+		return plural.Count(n, "host") + " " + what
 	}
-	return fmt.Sprintf("%d of %s %s", n, model.Count(c.Hosts(), "host"), what)
+	return fmt.Sprintf("%d of %s %s", n, plural.Count(c.Hosts(), "host"), what)
 }

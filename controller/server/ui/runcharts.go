@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"volant/controller/server/model"
+	"volant/internal/plural"
 )
 
 // The numbers of runs to pass to store.Reader.RecentRuns for newStrip and newDurationChart.
@@ -62,7 +63,7 @@ func newStrip(runs []*model.Run) *strip {
 			}
 		}
 	}
-	s := &strip{Label: fmt.Sprintf("%s, %d failed", model.Count(len(shown), "recent run"), failed), Width: stripRuns * step}
+	s := &strip{Label: fmt.Sprintf("%s, %d failed", plural.Count(len(shown), "recent run"), failed), Width: stripRuns * step}
 	for _, r := range slices.Backward(shown) {
 		m := newRunMark(r)
 		m.Height = shortest + int((tallest-shortest)*max(0, r.Duration().Seconds())/longest.Seconds())
@@ -151,7 +152,7 @@ func newDurationChart(runs []*model.Run) *durationChart {
 	step := roundUp(int((longest-1)/(2*unit)) + 1)
 	slot := 1 / float64(max(n, durationRuns/3))
 	c := &durationChart{
-		Label:  fmt.Sprintf("Duration of the last %s: median %s, longest %s", model.Count(n, noun), took(median), took(longest)),
+		Label:  fmt.Sprintf("Duration of the last %s: median %s, longest %s", plural.Count(n, noun), took(median), took(longest)),
 		Width:  percent(0.7 * slot),
 		Values: valueAxis(func(steps int) string { return fmt.Sprintf("%d %s", steps*step, name) }),
 		Time:   []tick{{At: "0", Text: runs[0].Started.Format(chartTime), Anchor: "start"}},
