@@ -35,7 +35,7 @@ ENTRIES: list[Entry] = [
     differs(
         "fetch",
         "Fetches `../injection/here.txt`, which would be stored outside the host's own directory below `dest`."
-        " Volant refuses that ([security](../security.md)).",
+        " Volant refuses that ([security](security.md)).",
         # The cleanup playbook runs on exit and fails too, because the setup that it undoes has not run yet.
         task_failed("/injection/here.txt is outside ") + r"\n\n\+ cleanup\n\+ ansible-playbook [^\n]*(?:\n(?!\+ )[^\n]*)*",
     ),

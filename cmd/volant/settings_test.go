@@ -14,11 +14,11 @@ import (
 func TestSettingsDocument(t *testing.T) {
 	var b bytes.Buffer
 	settingsText(&b)
-	holds(t, "../../docs/settings.md", "settings", b.String())
+	holds(t, "../../docs/reference/settings.md", "settings", b.String())
 }
 
 // TestSettingExamples: every setting that is acted on has a meaning and an example in
-// docs/settings.md, and the example is a value of its own.
+// docs/reference/settings.md, and the example is a value of its own.
 func TestSettingExamples(t *testing.T) {
 	known := map[string]bool{}
 	for _, s := range config.Settings() {

@@ -10,7 +10,7 @@ import (
 	"volant/controller/config"
 )
 
-// settingsText is the generated part of docs/settings.md: every setting, by the sections of
+// settingsText is the generated part of docs/reference/settings.md: every setting, by the sections of
 // ansible.cfg.
 func settingsText(w io.Writer) {
 	sections, ignored := map[string][]config.Setting{}, []config.Setting{}

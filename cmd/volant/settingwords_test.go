@@ -1,6 +1,6 @@
 package main
 
-// settingWords are what docs/settings.md says of a setting: an example of a value, and what
+// settingWords are what docs/reference/settings.md says of a setting: an example of a value, and what
 // it is for. A setting without an example cannot stand in ansible.cfg.
 type settingWords struct{ example, meaning string }
 

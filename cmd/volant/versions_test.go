@@ -64,8 +64,8 @@ func TestVersionsDocument(t *testing.T) {
 	if len(rows) > 0 {
 		t.Errorf("want switches of supported versions only, got %v", rows)
 	}
-	holds(t, "../../docs/ansible-core-versions.md", "supported", supported.String())
-	holds(t, "../../docs/ansible-core-versions.md", "switches", switches.String())
+	holds(t, "../../docs/reference/ansible-core-versions.md", "supported", supported.String())
+	holds(t, "../../docs/reference/ansible-core-versions.md", "switches", switches.String())
 }
 
 // withCore returns a process whose installed ansible-core has this version, and its output.

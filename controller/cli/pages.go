@@ -6,8 +6,8 @@ import "volant/internal/manual"
 var (
 	ConfigEnvironment = []manual.Item{
 		{Term: "ANSIBLE_CONFIG", Text: "The configuration file to read."},
-		{Term: "ANSIBLE_*", Text: "ansible-core settings. See docs/settings.md."},
-		{Term: "VOLANT_*", Text: "Volant-specific settings. See docs/settings.md."},
+		{Term: "ANSIBLE_*", Text: "ansible-core settings. See docs/reference/settings.md."},
+		{Term: "VOLANT_*", Text: "Volant-specific settings. See docs/reference/settings.md."},
 		{Term: "VOLANT_JSONL_FILE", Text: "Output file of the volant.jsonl callback, which writes one JSON object per event."},
 	}
 	ConfigFiles = []manual.Item{

@@ -17,7 +17,7 @@ import (
 
 // firstWeek are the pages that a new user reads, in this order.
 var firstWeek = []string{
-	"README.md", "docs/install.md", "docs/moving-from-ansible.md", "docs/upgrade.md", "docs/events.md", "docs/troubleshooting.md", "docs/production.md",
+	"README.md", "docs/install.md", "docs/moving-from-ansible.md", "docs/upgrade.md", "docs/reference/events.md", "docs/troubleshooting.md", "docs/production.md",
 }
 
 // notRun are commands of these pages that TestManual does not run, by what they begin with,
