@@ -18,7 +18,7 @@ const (
 	Failed    Status = "failed" // its template cannot be rendered
 )
 
-// Report explains one variable of one host. docs/explain.md describes its JSON form.
+// Report explains one variable of one host. docs/reference/explain.md describes its JSON form.
 type Report struct {
 	Variable string   `json:"variable"`
 	Host     string   `json:"host"`

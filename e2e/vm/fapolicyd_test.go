@@ -38,7 +38,7 @@ func TestFapolicyd(t *testing.T) {
 		t.Errorf("expected the configuration of fapolicyd to be unchanged:\n%s", cmp.Diff(before, after))
 	}
 
-	// The remedy of docs/hosts.md.
+	// The remedy of docs/reference/hosts.md.
 	l.MustExec(harness.VM, `echo "allow perm=any auid=$(id -u deploy) : all" >/etc/fapolicyd/rules.d/25-volant.rules && systemctl restart fapolicyd`)
 	l.Eventually(harness.VM, untrusted, "126", 5*time.Minute)
 	out, code := l.Run(runLimit, "volant", "agent", "upgrade", "-i", l.Inventory(), harness.VM)
