@@ -20,7 +20,7 @@ linters:
           files: ["!**/hostagent/**", "!**/bootstrap/**", "!**/controller/inventory/**", "!**/controller/lang/template/**", "!**/controller/lang/vars/**", "!**/controller/lang/vault/**", "!**/controller/union/**", "!**/controller/lock/**", "!**/controller/plugins/**", "!**/controller/run/**", "!**/controller/cli/**", "!**/controller/record/recording/**", "!**/controller/server/executor/**", "!**/controller/server/projects/**", "!**/controller/server/osuser/**", "!**/controller/server/secrets/**", "!**/internal/testkit/**", "!**/cmd/**", "!**/e2e/**", "!$test"]
           deny:
             - pkg: os/exec
-              desc: only the packages named in docs/develop/architecture.md start processes
+              desc: only the packages that this rule exempts in .golangci.yml start processes
 formatters:
   enable: [gofumpt, goimports]
   settings:

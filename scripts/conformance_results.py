@@ -132,6 +132,7 @@ def summary(results: Iterable[Result]) -> str:
     )
 
 
+NAMES_PER_ROW = 40
 HEADING = "\n## ansible-core "
 TABLES: Mapping[Outcome, str] = {
     "failed": "Failed",
@@ -152,7 +153,9 @@ def section(core: str, results: Mapping[str, Result], builds: Iterable[str]) -> 
                 by_reason[result.reason].append(f"`{name}`")
         if by_reason:
             text += f"\n| {title} | Reason |\n| --- | --- |\n"
-            text += "".join(f"| {', '.join(names)} | {reason} |\n" for reason, names in by_reason.items())
+        for reason, names in by_reason.items():
+            for start in range(0, len(names), NAMES_PER_ROW):
+                text += f"| {', '.join(names[start : start + NAMES_PER_ROW])} | {reason} |\n"
     return text
 
 

@@ -70,14 +70,17 @@ func actionTable(w io.Writer) {
 	fmt.Fprintf(w, "\n### Actions\n\n- Run on the host: %s.\n- Run on the controller: %s.\n- Run once for all hosts: %s.\n- Part of the playbook language: %s.\n",
 		codes(host), codes(controller), codes(once), codes(statements))
 	fmt.Fprint(w, "\nAs in ansible-core, other modules use the `normal` action, whether they come from ansible-core, a collection, a role or the project.\n"+
-		"They run natively if the next table lists them, and otherwise in Python, unmodified.\n")
+		"They run natively if the next section lists them, and otherwise in Python, unmodified.\n")
 }
 
 func nativeTable(w io.Writer) {
-	table(w, "Native modules", "module", "runs natively", "falls back to the Python module for")
+	fmt.Fprint(w, "\n### Native modules\n\n")
 	for _, name := range slices.Sorted(maps.Keys(modules.Table)) {
 		c := modules.Coverage[name]
-		row(w, code(name), c.Native, c.Back)
+		fmt.Fprintf(w, "- %s\n  - Native: %s.\n", code(name), c.Native)
+		if c.Back != "" {
+			fmt.Fprintf(w, "  - Falls back to Python for: %s.\n", c.Back)
+		}
 	}
 	fmt.Fprint(w, "\nA native module replaces only the original module. One with the same name in `library/`, a role or another collection always runs in Python.\n"+
 		"The fallback happens before anything is changed, and the task returns the Python module's result.\n")
@@ -86,9 +89,7 @@ func nativeTable(w io.Writer) {
 func pluginTables(w io.Writer) {
 	table(w, "Other plugins", "type", "built in", "notes")
 	row(w, "callback", "stdout: "+codes(callbacks.ForStdout)+"; additional: "+codes(callbacks.Notifiers), "Others run as Python plugins.")
-	row(w, "connection", codes(run.Connections), "The SSH types and `volant` use SSH and the agent. `chroot`, `docker`, `podman` and `volant.command` run the agent over a pipe; "+
-		"`volant_command` is any program that runs a command on the target. `volant.relay` is for [outbound agents](../outbound-agents.md). "+
-		"Other connection plugins run in ansible-core on the controller, which is slower.")
+	row(w, "connection", codes(run.Connections), "Others run in ansible-core on the controller, which is slower.")
 	row(w, "become", codes(run.Becomes), "Others run as [Python plugins](plugins.md#become-plugins).")
 	row(w, "strategy", codes(run.Strategies), "Mitogen's `mitogen`, `mitogen_linear`, `mitogen_free` and `mitogen_host_pinned` are aliases of these. "+
 		"A Python strategy that derives from a built-in one runs as that one.")
@@ -96,6 +97,8 @@ func pluginTables(w io.Writer) {
 	row(w, "inventory", codes([]string{"advanced_host_list", "auto", "constructed", "generator", "host_list", "ini", "script", "toml", "yaml"}), "")
 	row(w, "vars", code("host_group_vars"), "")
 	row(w, "shell", codes(run.Shells), "A host with another shell [gets no agent](plugins.md#hosts-without-an-agent).")
+	fmt.Fprint(w, "\nThe SSH connections and `volant` use SSH and the agent. `chroot`, `docker`, `podman` and `volant.command` run the agent over a pipe;\n"+
+		"`volant_command` is any program that runs a command on the target. `volant.relay` is for [outbound agents](../outbound-agents.md).\n")
 	fmt.Fprint(w, "\n[Python plugins](plugins.md) describes how the plugins of projects, roles and collections run.\n")
 }
 

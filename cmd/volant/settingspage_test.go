@@ -118,5 +118,8 @@ func settingDefault(s config.Setting) string {
 	if text == "" {
 		return ""
 	}
+	if len(strings.Fields(text)) > 40 {
+		return "see `volant config dump`"
+	}
 	return code(text)
 }
