@@ -23,35 +23,36 @@ var firstWeek = []string{
 // notRun are commands of these pages that TestManual does not run, by what they begin with,
 // and why. A longer beginning counts before a shorter one.
 var notRun = map[string]string{
-	"apt install --allow-downgrades":       "needs root: make dist-test",
-	"export PATH=$HOME/.local/bin":         "the program under test is on PATH",
-	"go build ./cmd/volant":                "takes a minute: TestOneProgram",
-	"make demo":                            "builds, and starts hosts of its own",
-	"make dist":                            "builds for two architectures",
-	"make install":                         "builds: TestInstall has what comes after that",
-	"make test":                            "this test is a part of it",
-	"pip install":                          "TestWheel installs the package",
-	"pip uninstall volant":                 "TestWheel removes the package",
-	"rpm -U --oldpackage":                  "needs root: make dist-test",
-	"sudo ":                                "needs root: make dist-test installs and removes packages",
-	"sudo firewall-cmd":                    "needs root and firewalld",
-	"sudo cp /usr/share/doc":               "needs root and systemd: TestFailedTimer",
-	"sudo systemctl":                       "needs root and systemd: TestPackages",
-	"sudo vi ":                             "somebody has to type",
-	"tar -xzf site.tar.gz":                 "TestOffline",
-	"volant agent keys -i inventory --rev": "there is one controller: TestKeys",
-	"volant bench":                         "runs ansible-core for a minute: make bench",
-	"volant galaxy":                        "downloads from Galaxy: TestRemedyInstallsWhatIsMissing",
-	"volant playbook --resume":             "no run was interrupted: TestResumeInterrupted",
-	"volant pool":                          "runs start it: TestKeptConnections",
-	"volant serve":                         "goes on until it is interrupted: TestServe",
-	"volant setup":                         "downloads ansible-core: make demo",
-	"volant setup --":                      "TestOffline",
+	"apt install --allow-downgrades": "needs root: make dist-test",
+	"export PATH=$HOME/.local/bin":   "the program under test is on PATH",
+	"go build ./cmd/volant":          "takes a minute: TestOneProgram",
+	"make demo":                      "builds, and starts hosts of its own",
+	"make dist":                      "builds for two architectures",
+	"make install":                   "builds: TestInstall has what comes after that",
+	"make test":                      "this test is a part of it",
+	"pip install":                    "TestWheel installs the package",
+	"pip uninstall volant":           "TestWheel removes the package",
+	"rpm -U --oldpackage":            "needs root: make dist-test",
+	"sudo ":                          "needs root: make dist-test installs and removes packages",
+	"sudo firewall-cmd":              "needs root and firewalld",
+	"sudo cp /usr/share/doc":         "needs root and systemd: TestFailedTimer",
+	"sudo systemctl":                 "needs root and systemd: TestPackages",
+	"sudo vi ":                       "somebody has to type",
+	"tar -xzf site.tar.gz":           "TestOffline",
+	"volant bench":                   "runs ansible-core for a minute: make bench",
+	"volant galaxy":                  "downloads from Galaxy: TestRemedyInstallsWhatIsMissing",
+	"volant playbook --resume":       "no run was interrupted: TestResumeInterrupted",
+	"volant serve":                   "goes on until it is interrupted: TestServe",
+	"volant setup":                   "downloads ansible-core: make demo",
+	"volant setup --":                "TestOffline",
 }
 
 // command finds what looks like one in text: a line of a block marked sh, or a word of code
 // that begins with a program.
 var command = regexp.MustCompile("(?ms)^```sh\n(.*?)^```$|`((?:volant|make|sudo|pip|apt|dnf|rpm|tar|go) [^`\n]+)`")
+
+// commandName matches text that names a command without its arguments.
+var commandName = regexp.MustCompile(`^volant \w+$`)
 
 // commands lists those of a page, a block being one.
 func commands(t *testing.T, page string) (blocks [][]string) {
@@ -61,6 +62,9 @@ func commands(t *testing.T, page string) (blocks [][]string) {
 		t.Fatal(err)
 	}
 	for _, m := range command.FindAllStringSubmatch(string(text), -1) {
+		if commandName.MatchString(m[2]) {
+			continue
+		}
 		if m[2] != "" {
 			blocks = append(blocks, []string{m[2]})
 			continue
