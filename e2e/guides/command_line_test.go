@@ -45,13 +45,14 @@ func TestMovingGuide(t *testing.T) {
 	s := newShop(t, "process", "web1", "web2", "web3")
 	s.must("PATH=" + filepath.Join(old, "bin") + ":$PATH")
 	s.write("site.yml", `- hosts: web
+  gather_facts: false
   vars:
-    port: 8080
-    admin_port: "{{ port + 1 }}"
+    http_port: 8080
+    admin_port: "{{ http_port + 1 }}"
   tasks:
     - name: Write the configuration
       copy:
-        dest: "{{ ansible_facts.env.HOME }}/shop.json"
+        dest: "{{ playbook_dir }}/{{ inventory_hostname }}.json"
         content: "{{ {'admin_port': admin_port} | to_nice_json }}\n"
 
     - name: Migrate the database
@@ -67,6 +68,7 @@ func TestHostsGuide(t *testing.T) {
 	t.Parallel()
 	s := newShop(t, "process", "web1", "web2", "db1")
 	s.write("site.yml", "- hosts: all\n  tasks: [{ping: }]\n")
+	s.vary(`pid \d+`)
 	s.open("hosts.md").rest()
 }
 
@@ -76,6 +78,7 @@ func TestProductionGuide(t *testing.T) {
 	s.write("site.yml", "- hosts: web\n  tasks: [{ping: }]\n")
 	s.must("volant agent upgrade -i inventory")
 	s.alias("24000", fmt.Sprint(freeport.Address(t).Port))
+	s.vary(`pid \d+|SHA256:\S+ \S+@\S+`)
 	s.open("production.md").rest()
 }
 
@@ -96,6 +99,7 @@ func TestTroubleshootingGuide(t *testing.T) {
 	if out, code := s.run("volant playbook -i inventory site.yml"); code != 2 {
 		t.Fatalf("expected the run to fail on web2, got exit code %d:\n%s", code, out)
 	}
+	s.vary(`\S+ +/home/ana/shop\n`) // the user
 	s.open("troubleshooting.md").rest()
 }
 

@@ -112,17 +112,15 @@ func (s *shell) run(line string, dialog ...string) (out string, code int) {
 	s.t.Helper()
 	ctx, cancel := context.WithTimeout(context.Background(), harness.Patience*time.Minute)
 	defer cancel()
+	if len(dialog) > 0 {
+		return harness.Typed(s.t, s.command(ctx, "exec "+line), dialog...) // Volant asks only if it leads its process group
+	}
 	saved := filepath.Join(s.lab.Home, ".environment")
 	cmd := s.command(ctx, "trap 'env -0 > "+saved+"' EXIT\n"+line)
-	if len(dialog) > 0 {
-		out, code = harness.Typed(s.t, cmd, dialog...)
-	} else {
-		text, err := cmd.CombinedOutput()
-		var failed *exec.ExitError
-		if err != nil && !errors.As(err, &failed) || ctx.Err() != nil {
-			s.t.Fatalf("expected %q to end, got %v:\n%s", line, err, text)
-		}
-		out, code = string(text), cmd.ProcessState.ExitCode()
+	text, err := cmd.CombinedOutput()
+	var failed *exec.ExitError
+	if err != nil && !errors.As(err, &failed) || ctx.Err() != nil {
+		s.t.Fatalf("expected %q to end, got %v:\n%s", line, err, text)
 	}
 	env, err := os.ReadFile(saved)
 	if err != nil {
@@ -134,7 +132,7 @@ func (s *shell) run(line string, dialog ...string) (out string, code int) {
 			s.dir = dir
 		}
 	}
-	return out, code
+	return string(text), cmd.ProcessState.ExitCode()
 }
 
 // must runs a command that the page does not show, and returns its output.

@@ -88,6 +88,7 @@ func TestLockoutGuide(t *testing.T) {
 	harness.SystemTier(t)
 	t.Parallel()
 	s := newShop(t, "systemd", "web1")
+	s.vary(`deploy@[\d.]+`)
 	p := s.open("lockout.md")
 	p.through("volant playbook", 2)
 	s.lab.Eventually("h1", "ls /var/lib/volant-lockout/verdicts-*/*.json > /dev/null && systemctl list-units --no-legend 'volant-agent-lockout-*' | wc -l", "0", time.Minute)
