@@ -10,6 +10,7 @@ import (
 	"volant/e2e/harness"
 	"volant/internal/freeport"
 	"volant/internal/testkit/galaxytest"
+	"volant/internal/testkit/testneed"
 )
 
 // coreRelease matches a release of ansible-core, whose patch level depends on the day of its installation.
@@ -36,12 +37,8 @@ func TestInstallGuide(t *testing.T) {
 }
 
 func TestMovingGuide(t *testing.T) {
-	harness.SystemTier(t)
+	old := testneed.OldCore(t)
 	t.Parallel()
-	old := os.Getenv("VOLANT_TEST_OLD_CORE")
-	if old == "" {
-		t.Fatal("expected ansible-core 2.16 in VOLANT_TEST_OLD_CORE")
-	}
 	s := newShop(t, "process", "web1", "web2", "web3")
 	s.must("PATH=" + filepath.Join(old, "bin") + ":$PATH")
 	s.write("site.yml", `- hosts: web

@@ -6,7 +6,7 @@ import (
 	"testing"
 	"time"
 
-	"volant/e2e/harness"
+	"volant/internal/testkit/testneed"
 )
 
 // installShop installs and starts the application of the guides, as a package with the version in $1.
@@ -26,7 +26,7 @@ systemctl start shop`
 // newWebServers returns a shell with the systemd hosts web1, web2 and so on, which run these versions of the shop.
 func newWebServers(t *testing.T, versions ...string) *shell {
 	t.Helper()
-	harness.SystemTier(t)
+	testneed.SystemTier(t)
 	t.Parallel()
 	var names []string
 	for i := range versions {
@@ -85,7 +85,7 @@ func TestUndoGuide(t *testing.T) {
 }
 
 func TestLockoutGuide(t *testing.T) {
-	harness.SystemTier(t)
+	testneed.SystemTier(t)
 	t.Parallel()
 	s := newShop(t, "systemd", "web1")
 	s.vary(`deploy@[\d.]+`)
