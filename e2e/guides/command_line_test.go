@@ -101,6 +101,7 @@ func TestTroubleshootingGuide(t *testing.T) {
 }
 
 func TestLockGuide(t *testing.T) {
+	testneed.SystemTier(t)
 	t.Parallel()
 	s := newShell(t, harness.ProjectWith(t, nil))
 	galaxy, index := galaxytest.New(t), galaxytest.NewIndex(t)
