@@ -164,7 +164,11 @@ var alwaysVarying = []*regexp.Regexp{
 	regexp.MustCompile(`127\.0\.0\.1:\d+`),
 }
 
-var hostResult = regexp.MustCompile(`^\w+: \[`)
+var (
+	hostResult = regexp.MustCompile(`^\w+: \[`)
+	// volant compare prints its progress only if it is slow.
+	progress = regexp.MustCompile(`^(\d+ of )?\d+ results$`)
+)
 
 // normalize removes what varies, blank lines, column widths and the order in which hosts finish a task.
 func normalize(text string, varying []*regexp.Regexp) (lines []string) {
@@ -174,7 +178,7 @@ func normalize(text string, varying []*regexp.Regexp) (lines []string) {
 			line = pattern.ReplaceAllString(line, "X")
 		}
 		line = strings.Join(strings.Fields(line), " ")
-		if line == "" {
+		if line == "" || progress.MatchString(line) {
 			continue
 		}
 		lines = append(lines, line)

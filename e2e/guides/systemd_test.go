@@ -88,7 +88,7 @@ func TestLockoutGuide(t *testing.T) {
 	testneed.SystemTier(t)
 	t.Parallel()
 	s := newShop(t, "systemd", "web1")
-	s.vary(`deploy@[\d.]+`)
+	s.vary(`via ssh: .*`)
 	p := s.open("lockout.md")
 	p.through("volant playbook", 2)
 	s.lab.Eventually("h1", "ls /var/lib/volant-lockout/verdicts-*/*.json > /dev/null && systemctl list-units --no-legend 'volant-agent-lockout-*' | wc -l", "0", time.Minute)
