@@ -23,7 +23,7 @@ var firstWeek = []string{
 // notRun are commands of these pages that TestManual does not run, by what they begin with,
 // and why. A longer beginning counts before a shorter one.
 var notRun = map[string]string{
-	"apt install --allow-downgrades": "needs root: make dist-test",
+	"apt install --allow-downgrades": "needs root: make check NAME=dist-test",
 	"export PATH=$HOME/.local/bin":   "the program under test is on PATH",
 	"go build ./cmd/volant":          "takes a minute: TestOneProgram",
 	"make demo":                      "builds, and starts hosts of its own",
@@ -32,8 +32,8 @@ var notRun = map[string]string{
 	"make test":                      "this test is a part of it",
 	"pip install":                    "TestWheel installs the package",
 	"pip uninstall volant":           "TestWheel removes the package",
-	"rpm -U --oldpackage":            "needs root: make dist-test",
-	"sudo ":                          "needs root: make dist-test installs and removes packages",
+	"rpm -U --oldpackage":            "needs root: make check NAME=dist-test",
+	"sudo ":                          "needs root: make check NAME=dist-test installs and removes packages",
 	"sudo firewall-cmd":              "needs root and firewalld",
 	"sudo cp /usr/share/doc":         "needs root and systemd: TestFailedTimer",
 	"sudo systemctl":                 "needs root and systemd: TestPackages",
