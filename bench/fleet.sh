@@ -1,6 +1,7 @@
 #!/usr/bin/env bash
 # fleet.sh [HOSTS...]: the controller's cost of converged check runs on simulated hosts (root; default 1000 hosts).
-# The hosts answer with recorded results of this machine or, for the four public roles, of a systemd host.
+# The hosts answer with recorded results of this machine or, for the four public roles, of a systemd host, which needs
+# Galaxy and apt. Each row is one run of a build (this or before) with a form; us/task is CPU time per task and host.
 #
 #   FORMS='ping same different roles'  the playbooks: those in bench/fleet, and bench/roles.yml
 #   BEFORE=path/volant                 an earlier build to measure as well
@@ -14,11 +15,13 @@ export ANSIBLE_NOCOLOR=1 ANSIBLE_PYTHON_INTERPRETER=/usr/bin/python3
 
 if [ "${1-}" != --inside ]; then
   for n; do
+    [ "$n" != --help ] || { sed -n '/^set /q; s/^# \?//p' bench/fleet.sh; exit; }
     [[ $n =~ ^[1-9][0-9]{0,4}$ ]] || { echo "fleet.sh: $n is not a number of hosts" >&2; exit 2; }
   done
   work=$(mktemp -d) host=0
   trap '[ ! -d "$work/lab" ] || "$bin/volant-lab" down --dir "$work/lab" >/dev/null; rm -rf "$work"' EXIT
   if [[ $forms = *roles* ]]; then
+    echo "fleet.sh: installing the four roles on a systemd host takes a minute" >&2
     bench/roles.sh "$ANSIBLE_ROLES_PATH"
     "$bin/volant-lab" systemd up --hosts 1 --dir "$work/lab" >/dev/null
     VOLANT_STATE_DIR=$work/state "$bin/volant" playbook -i "$work/lab/inventory.ini" bench/roles.yml >"$work/out" 2>&1 || { tail "$work/out"; exit 1; }

@@ -20,3 +20,13 @@ func ParseSize(text string) (int64, bool) {
 	}
 	return n * factor, true
 }
+
+// RateSyntax describes the values that ParseRate accepts.
+const RateSyntax = "0, or a whole number of bytes per second with a unit, such as 1500kB or 10MB, and at least 1kB"
+
+// ParseRate reads a transfer rate in bytes per second, where 0 means no limit. It refuses units such
+// as Mb, which often mean bits.
+func ParseRate(text string) (int64, bool) {
+	n, _ := ParseSize(text)
+	return n, text == "0" || n >= 1000 && !strings.HasSuffix(text, "b")
+}

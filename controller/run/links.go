@@ -73,9 +73,9 @@ func (p *Project) connect(dir string, j *Journal) (*links, error) {
 // TransferLimit returns a limiter for max_transfer_rate, or nil if there is no limit.
 func TransferLimit(c *config.Config) (*rate.Limiter, error) {
 	text := c.String("VOLANT_MAX_TRANSFER_RATE")
-	n, _ := config.ParseSize(text)
-	if n < 1000 && text != "0" {
-		return nil, usererr.New(usererr.Options, value.Pos{}, "max_transfer_rate is %q. It must be 0 or a size of at least 1kB, such as 10MB for ten megabytes per second.", text)
+	n, ok := config.ParseRate(text)
+	if !ok {
+		return nil, usererr.New(usererr.Options, value.Pos{}, "max_transfer_rate is %q. It must be %s.", text, config.RateSyntax)
 	}
 	return throttle.New(n), nil
 }

@@ -71,7 +71,7 @@ func TestTransferRate(t *testing.T) {
 	t.Run("invalid", func(t *testing.T) {
 		t.Parallel()
 		l := harness.ProjectWith(t, nil)
-		for _, rate := range []string{"fast", "10", "-1MB", "1.5MB", "10Mbit"} {
+		for _, rate := range []string{"fast", "10", "-1MB", "1.5MB", "10Mbit", "16Mb"} {
 			out, code := l.RunEnv(append(l.Env, "VOLANT_MAX_TRANSFER_RATE="+rate), time.Minute, "volant", "adhoc", "-m", "ping", "localhost")
 			l.Want(out, code, 5, `max_transfer_rate is "`+rate+`"`)
 		}

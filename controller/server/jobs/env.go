@@ -7,6 +7,7 @@ import (
 
 	"go.yaml.in/yaml/v4"
 
+	"volant/controller/config"
 	"volant/controller/server/yamlfile"
 	"volant/internal/lazyregexp"
 )
@@ -79,11 +80,18 @@ func (j *Job) checkEnv(f *yamlfile.File) {
 			why = "its value is encrypted with ansible-vault, and would not be decrypted; use {secret: NAME}"
 		case v.Value != nil && !v.File && !FitsEnv(*v.Value):
 			why = "its value has a NUL character or more than 100 KiB; add file: true"
+		case name == "VOLANT_MAX_TRANSFER_RATE" && v.Value != nil && !isRate(*v.Value):
+			why = "its value must be " + config.RateSyntax
 		default:
 			continue
 		}
 		f.WrongOnce(v.Line, v.Column, "The environment variable %.200q cannot be set: %s.", name, why)
 	}
+}
+
+func isRate(text string) bool {
+	_, ok := config.ParseRate(text)
+	return ok
 }
 
 // FitsEnv reports whether a text can be the value of an environment variable.

@@ -34,19 +34,20 @@ jobs: {site: {playbook: a.yml, env: {A: yes, C: {value: 1.50, file: true}}}}`)
 
 func TestEnvErrorsAreReportedOnceWithTheirLine(t *testing.T) {
 	for entry, want := range map[string]string{
-		"VOLANT_LOCKED: 'false'":        "the server controls runs",
-		"VOLANT_ENVIRONMENTS_DIR: /tmp": "the server controls runs",
-		"VOLANT_REQUEST: 1":             "the server controls runs",
-		"HOME: /tmp":                    "the user of a run",
-		"ANSIBLE_ROLES_PATH: x":         "requirements",
-		"A=B: x":                        "letters, digits",
-		"A:":                            "needs a value",
-		"A: {file: true}":               "needs a value",
-		"A: {value: a, secret: b}":      "both",
-		`A: "a\0"`:                      "NUL",
-		"A: !vault $ANSIBLE_VAULT;1.1":  "would not be decrypted",
-		"A: {secrt: b}":                 "Unknown key defaults.env.A.secrt",
-		"A: [b]":                        "defaults.env.A must be a mapping",
+		"VOLANT_LOCKED: 'false'":         "the server controls runs",
+		"VOLANT_ENVIRONMENTS_DIR: /tmp":  "the server controls runs",
+		"VOLANT_REQUEST: 1":              "the server controls runs",
+		"VOLANT_MAX_TRANSFER_RATE: 16Mb": "bytes per second",
+		"HOME: /tmp":                     "the user of a run",
+		"ANSIBLE_ROLES_PATH: x":          "requirements",
+		"A=B: x":                         "letters, digits",
+		"A:":                             "needs a value",
+		"A: {file: true}":                "needs a value",
+		"A: {value: a, secret: b}":       "both",
+		`A: "a\0"`:                       "NUL",
+		"A: !vault $ANSIBLE_VAULT;1.1":   "would not be decrypted",
+		"A: {secrt: b}":                  "Unknown key defaults.env.A.secrt",
+		"A: [b]":                         "defaults.env.A must be a mapping",
 	} {
 		_, errs := parseEnv(t, "defaults:\n  env:\n    "+entry+"\njobs: {a: {playbook: a.yml}, b: {playbook: a.yml}}\n")
 		if len(errs) != 1 || !strings.Contains(Line(errs[0]), want) || !strings.Contains(Line(errs[0]), ":3:") {
