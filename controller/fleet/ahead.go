@@ -37,12 +37,13 @@ type Reading struct {
 // request is sent normally.
 const aheadTimeout = time.Second
 
-// begin returns the encoded guesses, or nil if the connection leads to another agent.
+// begin returns the encoded guesses, or nil if the connection leads to another agent or sentOver has
+// dropped them.
 func (r *Reading) begin(c *conn, id wire.TaskID) []byte {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	r.c, r.parts, r.bodies, r.count, r.ended = nil, nil, nil, 0, true
-	if len(r.Tasks) == 0 || len(r.Agent) == 0 || !r.Agent.Equal(c.quic.Peer()) {
+	if len(r.Tasks) == 0 || r.Tasks[0] == nil || len(r.Agent) == 0 || !r.Agent.Equal(c.quic.Peer()) {
 		return nil
 	}
 	g := c.f.guesses.Load()

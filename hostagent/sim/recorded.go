@@ -60,7 +60,7 @@ func (p *replay) Run(ctx context.Context, env *subtask.Env, t *wire.Task) (*wire
 	r := entry.(*recorded)
 	r.mu.Lock()
 	if r.outcome == nil {
-		r.outcome, err = p.recording.Runner.Run(ctx, env, &task)
+		r.outcome, err = p.recording.Runner.Run(context.WithoutCancel(ctx), env, &task) // all hosts get this outcome
 	}
 	original := r.outcome
 	r.mu.Unlock()

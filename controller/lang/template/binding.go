@@ -27,7 +27,7 @@ func (s *Scope) bind(reader *Scope, v any, depth int) (any, bool) {
 			return t, true
 		}
 	case *factVars: // these three tell the scope that reads them what a managed host sent
-		return &factVars{reader, x.f}, true
+		return &factVars{s: reader, f: x.f}, true
 	case *hostVars:
 		return &hostVars{reader}, true
 	case *allVars:

@@ -20,6 +20,8 @@ type Facts struct {
 type factVars struct {
 	s *Scope
 	f *Facts
+	// copies has the facts that a template has read which may modify them.
+	copies *value.Dict
 }
 
 var _ jinja.Mapping = (*factVars)(nil)
@@ -28,7 +30,7 @@ var _ jinja.Mapping = (*factVars)(nil)
 func (*factVars) TypeName() string { return "dict" }
 
 // Item implements jinja.Indexer.
-func (v *factVars) Item(_ *jinja.Context, key any) (any, bool, error) {
+func (v *factVars) Item(c *jinja.Context, key any) (any, bool, error) {
 	if v.s.opt.Reads != nil {
 		v.s.reads("ansible_" + strings.TrimPrefix(value.Str(key), "ansible_"))
 	}
@@ -42,6 +44,16 @@ func (v *factVars) Item(_ *jinja.Context, key any) (any, bool, error) {
 	if name, isText := value.Text(key); !isText || !v.f.Trusted(name, out) {
 		v.s.readFacts()
 	}
+	if c == nil || !c.Mutates() {
+		return out, true, nil
+	}
+	if v.copies == nil {
+		v.copies = value.NewDict(1)
+	}
+	if _, copied := v.copies.Get(key); !copied {
+		v.copies.Set(key, value.Copy(out))
+	}
+	out, _ = v.copies.Get(key)
 	return out, true, nil
 }
 

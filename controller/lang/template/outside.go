@@ -75,7 +75,7 @@ func (o Outside) Vars(host string) (Vars, error) {
 func (o Outside) Raw(vars Vars, name string) (v any, ok bool) {
 	v, marked, ok := vars.Lookup(name)
 	if f, isFacts := v.(*Facts); isFacts {
-		return &factVars{o.s, f}, true
+		return &factVars{s: o.s, f: f}, true
 	}
 	if marked {
 		o.s.readHosts(name)

@@ -65,7 +65,7 @@ func (s *Scope) resolve(name string) (any, bool, error) {
 	}
 	s.state.guard.read(v, marked)
 	if f, ok := v.(*Facts); ok {
-		return &factVars{s, f}, true, nil
+		return &factVars{s: s, f: f}, true, nil
 	}
 	if marked {
 		s.readHosts(name)

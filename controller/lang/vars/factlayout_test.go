@@ -27,7 +27,7 @@ func TestSharedFactsEqualSeparateOnes(t *testing.T) {
 		sets = append(sets, got)
 	}
 	flags := func(s *factSet) any { return s.named.Lookup("eth0").(*value.Dict).Lookup("flags") }
-	if flags(sets[0]) != flags(sets[1]) {
-		t.Error("want equal lists of two hosts to be one")
+	if flags(sets[0]) == flags(sets[1]) {
+		t.Error("want each host to have its own lists, since to_yaml writes an alias for a shared one")
 	}
 }

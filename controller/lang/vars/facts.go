@@ -206,8 +206,7 @@ func (l *factLayout) with(raw *value.Dict) *factSet {
 		if k == "ansible_lsb" {
 			v = lsb(v)
 		}
-		_, model := l.raw.At(i)
-		all[i] = value.Reuse(model, v)
+		all[i] = v
 	}
 	for i, at := range l.injected {
 		top[i] = all[at]

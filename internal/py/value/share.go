@@ -97,52 +97,6 @@ func extend[T any](own *map[*T][]T, prev, more []T) []T {
 	return slices.Clip(array)
 }
 
-// Reuse returns v with each list and mapping replaced by the one at its place in model, if nothing
-// can tell their contents apart. It changes neither value, and nobody may change the result.
-func Reuse(model, v any) any { return reuse(model, v, 0) }
-
-func reuse(model, v any, depth int) any {
-	switch v := v.(type) {
-	case *List:
-		m, ok := model.(*List)
-		if !ok || depth > MaxDepth || m.Place != v.Place {
-			return v
-		}
-		items, same := reuseItems(m.Items, v.Items, depth)
-		if same {
-			return m
-		}
-		return &List{Items: items, Place: v.Place}
-	case *Dict:
-		m, ok := model.(*Dict)
-		if !ok || depth > MaxDepth || v == nil || m == nil || !v.borrowed || m.Places != nil || !slices.EqualFunc(m.keys, v.keys, identical) {
-			return v
-		}
-		vals, same := reuseItems(m.vals, v.vals, depth)
-		if same {
-			return m
-		}
-		return v.WithValues(vals)
-	}
-	return v
-}
-
-// reuseItems applies reuse to each item, and reports whether all are then those of model.
-func reuseItems(model, items []any, depth int) (out []any, same bool) {
-	out, same = items, len(model) == len(items)
-	for i := range min(len(model), len(items)) {
-		e := reuse(model[i], items[i], depth+1)
-		same = same && identical(e, model[i])
-		if !identical(e, items[i]) {
-			if &out[0] == &items[0] {
-				out = slices.Clone(items)
-			}
-			out[i] = e
-		}
-	}
-	return out, same
-}
-
 // identical reports whether nothing can tell a from b, not even the address of a string.
 func identical(a, b any) bool {
 	switch x := a.(type) {
