@@ -148,7 +148,8 @@ func (c *conn) releaseWelcome() {
 	}
 }
 
-// versionError means that the agent uses another protocol version. It is then replaced over SSH.
+// versionError means that the agent and the controller have no protocol version in common. The agent is then
+// replaced over SSH.
 type versionError struct{ agent *wire.Hello }
 
 func (e *versionError) Error() string {

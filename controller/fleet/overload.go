@@ -14,8 +14,8 @@ const (
 	maxExcused = 5
 )
 
-// overload detects when a timeout is not the host's fault: this process was not scheduled in time, or
-// even the successful handshakes were slow.
+// overload detects when a timeout may not be the host's fault: this process was not scheduled in time, or even
+// the successful handshakes were slow.
 type overload struct {
 	tick, noticed atomic.Pointer[time.Time] // the last of each
 }

@@ -74,7 +74,7 @@ func Serve(ctx context.Context, cfg Config, getenv func(string) (string, bool), 
 	return nil
 }
 
-// serve serves runs for as long as the pool is needed and has connections. It closes l.
+// serve serves runs for as long as wanted returns true and the pool has connections or runs. It closes l.
 func (p *pool) serve(ctx context.Context, l *net.UnixListener, wanted func() bool) {
 	ctx, cancel := context.WithCancel(ctx)
 	p.work.Go(func() { // ends with l

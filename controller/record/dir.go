@@ -145,7 +145,8 @@ type Keep struct {
 	Needed  []string      // runs whose records stay whole
 }
 
-// Clean removes what exceeds the limits of age or size. It skips runs in progress.
+// Clean removes the records that are older than keep.Runs, and only the results of those beyond keep.Results
+// or keep.Size. It skips runs in progress and those in keep.Needed.
 func (d Dir) Clean(keep Keep, now time.Time) error {
 	ids, err := d.IDs()
 	if err != nil {

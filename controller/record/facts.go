@@ -83,7 +83,7 @@ func (r *Recorder) gathered(e *events.Result) {
 }
 
 func (f *facts) run() {
-	if os.MkdirAll(f.dir, 0o700) != nil { // a full disk is notified of by the record
+	if os.MkdirAll(f.dir, 0o700) != nil { // writing the record reports a full disk
 		for range f.work {
 		}
 		return

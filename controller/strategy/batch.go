@@ -318,7 +318,7 @@ func (h *host) exploring() bool {
 	return h.cursor != nil && h.cursor.Exploring()
 }
 
-// eventTask is what callbacks are notified of a task, named in the scope of x.
+// eventTask describes a task for callbacks. Its name is rendered in the scope of x.
 func (b *batch) eventTask(ctx context.Context, x *task.HostTask) (*events.Task, error) {
 	t := x.Task
 	ev := &events.Task{

@@ -32,8 +32,8 @@ func (b *batch) resumed(j *running) (*task.Outcome, error) {
 	}
 }
 
-// ItemEvents are what callbacks are notified of the items of a loop that was taken
-// over in a step that is shown.
+// itemEvents returns the events for the items of a loop whose outcome comes from the journal. It returns nil
+// during the silent replay.
 func (b *batch) itemEvents(j *running, o *task.Outcome) []events.Event {
 	if b.runner.resume.Muted || !o.Loop {
 		return nil

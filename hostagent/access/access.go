@@ -58,7 +58,8 @@ func (h *Host) Login(key string) Login {
 // accepted; zero stands for a new link.
 //
 // As with ssh, changed rules apply to new connections only: a playbook may change the login settings of its
-// own host. Only the removal of the key ends an open link.
+// own host. The removal of the key also ends an open link, and one that is older than Again is checked like a
+// new one.
 func (h *Host) Ended(l *Login, login, up, now time.Time) string {
 	fresh := up.IsZero() || now.Sub(up) > Again // a link that stays up is checked like a new one each day
 	old := now.Sub(login).Abs() > Again         // a login in the future was before the clock was set

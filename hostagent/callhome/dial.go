@@ -23,9 +23,10 @@ type proxied struct {
 	proxy string // host:port
 }
 
-// dial connects to the server over UDP, and over TCP with TLS only if tcp is set, so that many agents that
-// call at once do not double the server's work. A proxy is tried in parallel, since a host may have one that
-// is not needed for this server. Names are looked up each time, since addresses change.
+// dial connects to the server over UDP. It also tries TCP with TLS, but only if tcp is set or there is a
+// proxy, so that many agents that call at once do not double the server's work. A proxy is tried in parallel,
+// since a host may have one that is not needed for this server. Names are looked up each time, since addresses
+// change.
 func (c *Caller) dial(ctx context.Context, s home.Call, tcp bool) (session.Conn, error) {
 	ctx, cancel := context.WithTimeout(ctx, dialWithin)
 	defer cancel()

@@ -168,8 +168,8 @@ func descendants(list []process) (started []process) {
 	return started
 }
 
-// end asks the listed processes to exit, which also ends their descendants. It kills those that remain after
-// the timeout.
+// end asks the listed processes to exit, and waits for them until the timeout. It then kills what remains of
+// them and of their descendants, which are in started.
 func end(ctx context.Context, list, started []process) {
 	for _, p := range list {
 		switch {

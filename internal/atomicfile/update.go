@@ -16,8 +16,8 @@ import (
 const updateWait = 5 * time.Second
 
 // Update replaces the content of a file with the result of change. Updates by several processes are
-// serialized. change gets no content if the file is missing, special, unreadable or larger than
-// limit bytes.
+// serialized, unless the lock cannot be taken within updateWait. change gets no content if the file is
+// missing, special, unreadable or larger than limit bytes.
 func Update(path string, limit int64, opt Options, change func(old []byte) ([]byte, error)) error {
 	t, err := find(path)
 	if err != nil {

@@ -1,4 +1,4 @@
-// Package compress compresses byte strings for transfer or storage, unless they are too small to benefit.
+// Package compress compresses byte strings for transfer or storage, unless they are small or would not shrink.
 package compress
 
 import (

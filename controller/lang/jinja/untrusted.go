@@ -26,7 +26,8 @@ type taint struct {
 	slashes bool
 }
 
-// asked reports the variables that are read to a render.
+// asked makes the render set r.Untrusted when it reads text of a managed host. If that is nil, a private flag
+// is used.
 func (t *taint) asked(r *Render) {
 	t.untrusted = r.Untrusted
 	if t.untrusted == nil {

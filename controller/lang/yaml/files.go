@@ -58,7 +58,7 @@ type loaded struct {
 	err       error
 	said      atomic.Pointer[notes] // nil once it was shown
 	digest    [sha256.Size]byte
-	id        fileid.ID // zero: only the content reports whether the file has changed
+	id        fileid.ID // zero: only the content shows whether the file has changed
 	stream    bool      // a pipe or device, which can be read only once
 }
 

@@ -95,7 +95,8 @@ func newProvider(a *Access, o OIDC) (*Provider, error) {
 // Name returns the display name of the provider.
 func (p *Provider) Name() string { return p.o.Name }
 
-// errProvider reports an invalid response from the provider. The log has the cause.
+// errProvider means that the provider is unavailable or misconfigured, or that its response is invalid. The
+// log has the cause.
 const errProvider = InputError("The identity provider is unavailable or misconfigured. Try again later, or see the server log for details.")
 
 // flow is a login in progress. The browser keeps it in a cookie, so that no other browser can complete it.

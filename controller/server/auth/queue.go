@@ -12,7 +12,7 @@ import (
 const (
 	// writeTimeout is how long a request waits for a write that can be deferred.
 	writeTimeout = time.Second
-	// pause is how long requests skip that wait after a write has failed.
+	// pause is how long no write is attempted after one has failed.
 	pause      = 5 * time.Second
 	maxWaiting = 10_000 // writes
 )

@@ -135,7 +135,8 @@ func (o *object) left() []string {
 	return out
 }
 
-// empty reports whether a value is empty.
+// empty reports whether a value means "not set": null, false, 0, an empty text or list, "{}", "[]", or an
+// object that has only such values.
 func empty(v any) bool {
 	switch v := v.(type) {
 	case nil:

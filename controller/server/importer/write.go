@@ -41,8 +41,8 @@ func (m *mapping) add(key string, v any, comment ...string) {
 	m.Content = append(m.Content, &k, &n)
 }
 
-// simple matches strings that need no quotes in any YAML version. No YAML keyword contains an underscore, a
-// slash or a dot.
+// simple matches strings that need no quotes in any YAML version. No YAML keyword starts with a letter and
+// contains an underscore, a slash or a dot.
 var simple = lazyregexp.New(`^[a-z]+[_/.][a-z_/.]*[a-z]$|^(playbook|inventory|description|vars|prompts|secrets|vault|limit|text|type|default)$`)
 
 // encode is Node.Encode, which is slow for what most of the file consists of.

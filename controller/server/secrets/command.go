@@ -15,8 +15,8 @@ import (
 
 const (
 	commandWithin = 30 * time.Second
-	// keepFor is how long the output of a command is cached. Webhooks, which anyone may send, thus start it at
-	// most once a minute.
+	// keepFor is how long the output of a successful command is cached. Webhooks, which anyone may send, thus
+	// start it at most once a minute. A failure is not cached.
 	keepFor  = time.Minute
 	maxError = 300
 )

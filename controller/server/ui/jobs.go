@@ -32,7 +32,7 @@ type jobPage struct {
 	Limit      string
 	Again      string         // a run that this one repeats
 	On         requests.Which // on these of its hosts
-	Chosen     model.Options  // the resulting hosts
+	Chosen     model.Options  // the resulting options, including the hosts
 	Command    *model.Command // for ad-hoc commands
 	Expected   *expected      // what would probably change; nil: no check says so
 	Modules    []string

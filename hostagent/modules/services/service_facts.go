@@ -123,7 +123,7 @@ func (s *services) systemd() error {
 	return s.unitFiles(bin, string(r.Stdout), listed && hostenv.SystemBinary(bin))
 }
 
-// badState reports whether a unit's state is also reported as its status.
+// badState reports whether a unit's state is reported as its status, in place of the state of its unit file.
 func badState(s string) bool { return s == "not-found" || s == "masked" || s == "failed" }
 
 func (s *services) units(out string) error {
