@@ -96,37 +96,6 @@ func (g cases) data(depth int) any {
 	return scalars[g.IntN(len(scalars))]
 }
 
-// query is a JMESPath expression without parentheses to settle precedence, and now and then an invalid one.
-func (g cases) query(depth int) string {
-	inner := func() string { return g.query(depth - 1) }
-	if depth == 0 {
-		return g.pick("a a b b c \"a\" @ @ * [] [*] [0] [-1] 'x' '' `1` `0` `true` `null` `x` `\"x\"`")
-	}
-	switch g.IntN(16) {
-	case 0, 1, 2, 3, 4:
-		return inner() + g.pick(".a .b .c .* [] [*] [0] [1] [-2] [*].a [].b .*.a")
-	case 5, 6:
-		return []string{"", inner()}[g.IntN(2)] + "[?" + inner() + "]"
-	case 7, 8:
-		return inner() + " " + g.pick("| | || &&") + " " + inner()
-	case 9:
-		return inner() + g.pick("== == != < <= > >=") + inner()
-	case 10:
-		return "!" + inner()
-	case 11:
-		return "(" + inner() + ")"
-	case 12:
-		return []string{"", inner() + "."}[g.IntN(2)] + "[" + inner() + ", " + inner() + "]"
-	case 13:
-		return []string{"", inner() + "."}[g.IntN(2)] + "{z: " + inner() + ", " + g.pick("y z \"é\"") + ": " + inner() + "}"
-	case 14:
-		if g.IntN(3) == 0 {
-			return inner() + g.pick("[1:] . ] , ( & `1.0` `-0` 1 ['a'] |length(@) =") + g.pick(" a")
-		}
-	}
-	return inner()
-}
-
 func (g cases) pairs() any {
 	list := value.ListOf()
 	for range g.IntN(5) {
@@ -139,8 +108,6 @@ func (g cases) pairs() any {
 // arguments are the value and arguments for a filter.
 func (g cases) arguments(filter string) []any {
 	switch {
-	case strings.HasSuffix(filter, "json_query"):
-		return []any{g.data(4), g.query(g.IntN(5))}
 	case strings.HasSuffix(filter, "dict"):
 		return []any{g.pairs()}
 	case strings.HasSuffix(filter, "ipwrap") || g.IntN(20) == 0:

@@ -6,7 +6,6 @@ import (
 
 	"volant/controller/lang/ipaddr"
 	"volant/controller/lang/jinja"
-	"volant/controller/lang/jmespath"
 	"volant/internal/py/value"
 )
 
@@ -24,12 +23,11 @@ var addressSources = []string{
 }
 
 var nativeFilters = map[string]nativeFilter{
-	"ansible.utils.ipaddr":         {addressFilter(0), addressSources},
-	"ansible.utils.ipv4":           {addressFilter(4), addressSources},
-	"ansible.utils.ipv6":           {addressFilter(6), addressSources},
-	"ansible.utils.ipwrap":         {wrapFilter, addressSources},
-	"community.general.dict":       {dictFilter, nil},
-	"community.general.json_query": {queryFilter, []string{"jmespath", "jmespath.ast", "jmespath.lexer", "jmespath.parser", "jmespath.visitor"}},
+	"ansible.utils.ipaddr":   {addressFilter(0), addressSources},
+	"ansible.utils.ipv4":     {addressFilter(4), addressSources},
+	"ansible.utils.ipv6":     {addressFilter(6), addressSources},
+	"ansible.utils.ipwrap":   {wrapFilter, addressSources},
+	"community.general.dict": {dictFilter, nil},
 }
 
 var errArguments = errors.New("arguments of another type or number")
@@ -89,17 +87,6 @@ func wrapFilter(c *jinja.Context, args []any) (any, error) {
 		return nil, errArguments
 	}
 	return eachText(c, args[0], ipaddr.Wrap)
-}
-
-func queryFilter(c *jinja.Context, args []any) (any, error) {
-	if len(args) != 2 {
-		return nil, errArguments
-	}
-	query, err := readText(c, args[1])
-	if err != nil {
-		return nil, err
-	}
-	return jmespath.Search(c, args[0], query)
 }
 
 func dictFilter(c *jinja.Context, args []any) (any, error) {

@@ -1,6 +1,7 @@
 package plugins
 
 import (
+	"errors"
 	"flag"
 	"fmt"
 	"maps"
@@ -40,7 +41,7 @@ func nativeOptions(t *testing.T) Options {
 	opt.CollectionDir = func(name string) string { return root + "/ansible_collections/" + strings.Replace(name, ".", "/", 1) }
 	opt.VersionIn = func(_, _, _ string) bool { return true }
 	opt.Routed = func(_, name string) string {
-		return map[string]string{"json_query": "community.general.json_query"}[name]
+		return map[string]string{"ipwrap": "ansible.utils.ipwrap"}[name]
 	}
 	opt.Follow = func(kind, name string) (string, error) {
 		if to := opt.Routed(kind, name); to != "" {
@@ -78,7 +79,7 @@ func TestNativeFiltersAreThePythonPlugins(t *testing.T) {
 	h := New(nativeOptions(t))
 	defer h.Close()
 	scale := *filterScale
-	counts := map[string]int{"ansible.utils.ipaddr": 250, "community.general.json_query": 400}
+	counts := map[string]int{"ansible.utils.ipaddr": 250}
 	ctx, end := h.Task(t.Context())
 	defer end()
 	for i, name := range slices.Sorted(maps.Keys(nativeFilters)) {
@@ -117,7 +118,8 @@ func TestNativeFiltersNeedComparedSources(t *testing.T) {
 	t.Setenv("PYTHONDONTWRITEBYTECODE", "1")
 	opt := nativeOptions(t)
 	installed, root, earlier, libraries := opt.Collections[0], t.TempDir(), t.TempDir(), t.TempDir()
-	const plugin = "/ansible_collections/community/general/plugins/filter/json_query.py"
+	const collection = "/ansible_collections/ansible/utils"
+	const plugin = collection + "/plugins/filter/ipwrap.py"
 	write := func(path, text string) {
 		t.Helper()
 		_ = os.MkdirAll(filepath.Dir(path), 0o700)
@@ -127,15 +129,15 @@ func TestNativeFiltersNeedComparedSources(t *testing.T) {
 		testwait.Until(t, "the file to settle", fileid.Stat(path).Settled)
 	}
 	source, err := os.ReadFile(installed + plugin)
-	if err == nil {
-		err = os.CopyFS(libraries+"/jmespath", os.DirFS(installed+"/python/jmespath"))
-	}
+	err = errors.Join(err, os.CopyFS(libraries+"/netaddr", os.DirFS(installed+"/python/netaddr")),
+		os.CopyFS(root+collection+"/plugins", os.DirFS(installed+collection+"/plugins")))
 	if err != nil {
 		t.Fatal(err)
 	}
 	write(root+plugin, string(source))
+	write(root+"/ansible_collections/ansible/netcommon/meta/runtime.yml", "plugin_routing: {filter: {ipwrap: {redirect: ansible.utils.ipwrap}}}\n")
 	opt.CacheDir, opt.Collections, opt.Activated = t.TempDir(), []string{root}, []string{earlier, libraries}
-	opt.CollectionDir = func(string) string { return root + "/ansible_collections/community/general" }
+	opt.CollectionDir = func(string) string { return root + collection }
 	expect := func(situation, expr, want string, python bool) {
 		t.Helper()
 		h := New(opt)
@@ -145,29 +147,29 @@ func TestNativeFiltersNeedComparedSources(t *testing.T) {
 			t.Errorf("%s: got %s with %d Python processes, want %s and Python: %v", situation, got, len(h.slots), want, python)
 		}
 	}
-	const query = "{'a': [7]} | json_query('a[0]')"
+	const query = "'::7' | ipwrap"
 	expect("first run", query, "7", true)
 	expect("second run", query, "7", false)
-	expect("a function", "[3, 4] | json_query('length(@)')", "2", true)
+	expect("a query", "'::2' | ipwrap('address')", "2", true)
 
-	write(earlier+"/jmespath.py", "raise ImportError\n")
-	expect("hidden library", query, "You need to install", true)
-	_ = os.Remove(earlier + "/jmespath.py")
+	write(earlier+"/netaddr.py", "raise ImportError\n")
+	expect("hidden library", query, "netaddr", true)
+	_ = os.Remove(earlier + "/netaddr.py")
 	testwait.Until(t, "the directory to settle", fileid.Stat(earlier).Settled)
 	expect("library is visible again", query, "7", true)
 	expect("the run after that", query, "7", false)
 
-	write(opt.Dir+"/filter_plugins/own.py", "class FilterModule:\n    def filters(self):\n        return {'json' + '_query': lambda *a: 'own'}\n")
+	write(opt.Dir+"/filter_plugins/own.py", "class FilterModule:\n    def filters(self):\n        return {'ip' + 'wrap': lambda *a: 'own'}\n")
 	expect("the project's filter", query, "own", true)
-	expect("a name that ansible-core routes", "{'a': [7]} | ansible.builtin.json_query('a[0]')", "7", true)
+	expect("a name that ansible-core routes", "'::7' | ansible.builtin.ipwrap", "7", true)
 	expect("a name that it does not route", "1 | ansible.builtin.missing", "No filter named", false)
 	_ = os.RemoveAll(opt.Dir + "/filter_plugins")
 
-	library, _ := os.ReadFile(libraries + "/jmespath/visitor.py")
-	write(libraries+"/jmespath/visitor.py", string(library)+"\nTreeInterpreter.visit_index = lambda *a: 'patched library'\n")
-	expect("patched library", query, "patched library", true)
-	write(libraries+"/jmespath/visitor.py", string(library))
+	library, _ := os.ReadFile(libraries + "/netaddr/__init__.py")
+	write(libraries+"/netaddr/__init__.py", string(library)+"\nIPAddress.__str__ = lambda *a: '::8'\n")
+	expect("patched library", query, "::8", true)
+	write(libraries+"/netaddr/__init__.py", string(library))
 
-	write(root+plugin, string(source)+"\njson_query = lambda *a: 'patched plugin'\n")
+	write(root+plugin, string(source)+"\nipwrap = lambda *a, **k: 'patched plugin'\n")
 	expect("patched plugin", query, "patched plugin", true)
 }
