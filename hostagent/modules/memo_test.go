@@ -6,17 +6,9 @@ import (
 
 	"volant/hostagent/modules/native"
 	"volant/hostagent/modules/sandbox"
-	"volant/internal/fileid"
 	"volant/internal/py/value"
 	"volant/internal/testkit/testneed"
-	"volant/internal/testkit/testwait"
 )
-
-// settleFiles waits until the files that were written so far have settled.
-func settleFiles(t *testing.T) {
-	t.Helper()
-	testwait.Until(t, "files to settle", fileid.Stat(t.TempDir()).Settled)
-}
 
 func TestUnknownOptionIsHandedBack(t *testing.T) {
 	for name, module := range Table {

@@ -2,8 +2,6 @@ package modules
 
 import (
 	"archive/zip"
-	"crypto/sha256"
-	"encoding/hex"
 	"errors"
 	"fmt"
 	"os"
@@ -12,7 +10,6 @@ import (
 	"regexp"
 	"strings"
 	"testing"
-	"time"
 
 	"volant/controller/compat"
 	"volant/hostagent/modules/native"
@@ -204,113 +201,3 @@ func TestPipIsThePythonModule(t *testing.T) {
 }
 
 var pipTemporary = regexp.MustCompile(`pip-req-build-\w+|/tmp/pip-[\w-]+(/[\w.-]+)*|\d+:\d+:\d+\.\d+|(/__pycache__/vtpip\S+\.pyc \S+ \S+).*`)
-
-// TestPipIsRunOnce has pip, which has nothing to do, run again only once something has changed.
-func TestPipIsRunOnce(t *testing.T) {
-	d := newDiffer(t)
-	dir := t.TempDir()
-	sandbox.Shell(`mkdir -p v/bin; touch v/bin/activate
-printf '#!%s/v/bin/python\nimport sys\nfrom pip._internal.cli.main import main\nif __name__ == "__main__":\n    sys.exit(main())\n' $PWD >v/bin/pip3
-chmod +x v/bin/pip3
-ln -s `+d.core.Python+` v/bin/python
-printf 'home = /usr/bin\ninclude-system-site-packages = false\n' >v/pyvenv.cfg
-site=$(v/bin/python -c 'import sys; print("v/lib/python%d.%d/site-packages" % sys.version_info[:2])')
-mkdir -p $site/x-1.dist-info; ln -s $PWD/$site v/site
-printf 'Name: x\nVersion: 1\n' >$site/x-1.dist-info/METADATA
-mkdir -p $site/pip/_internal/cli
-cat >$site/pip/_internal/cli/main.py <<'X'
-import sys
-def main():
-    print(sys.argv, file=open(sys.prefix + '/bin/calls', 'a'))
-    print('x==1' if 'list' in sys.argv else 'Successfully installed nothing' if 'nothing' in sys.argv else 'Requirement already satisfied: x in y (1)')
-X`)(t, dir)
-	noFastPaths := false
-	run := func(check bool, environ []string, kv ...any) {
-		t.Helper()
-		settleFiles(t)
-		env := &native.Env{Name: "pip", NoFastPaths: noFastPaths, Environ: append([]string{"PATH=/usr/bin:/bin", "HOME=" + dir, "TMPDIR=" + dir, "PYTHONDONTWRITEBYTECODE=1"}, environ...), Umask: -1, Python: d.core.Python, Check: check}
-		res, err := Table["pip"](t.Context(), env, value.DictOf(append([]any{"virtualenv", dir + "/v"}, kv...)...))
-		if err != nil || res.Bool("failed") || res.Lookup("stdout") == "" {
-			t.Fatalf("%v %v", res, err)
-		}
-	}
-	none := []string{"PIP_NO_INDEX=1"}
-	calls := 0
-	expect := func(n int, what string) {
-		t.Helper()
-		b, err := os.ReadFile(dir + "/v/bin/calls")
-		must(t, err)
-		if got := strings.Count(string(b), "\n") - calls; got != n {
-			t.Errorf("%s: pip ran %d times, want %d", what, got, n)
-		}
-		calls = strings.Count(string(b), "\n")
-	}
-	for i := range 2 {
-		must(t, os.WriteFile(fmt.Sprint(dir, "/other", i), nil, 0o644))
-		run(false, none, "name", "x")
-	}
-	expect(1, "nothing to do")
-	for range 2 {
-		run(true, none, "name", "x")
-	}
-	expect(1, "check mode")
-	for range 2 {
-		run(false, none, "name", "nothing")
-	}
-	expect(2, "something done")
-	for range 2 {
-		run(false, nil, "name", "x")
-	}
-	expect(2, "newer versions are looked for")
-	for range 2 {
-		run(false, none, "name", "x", "state", "latest")
-	}
-	expect(2, "latest")
-	must(t, os.WriteFile(dir+"/v/site/x-1.dist-info/METADATA", []byte("Name: x\nVersion: 1.1\n"), 0o644))
-	run(false, none, "name", "x")
-	expect(1, "another version")
-	must(t, os.WriteFile(dir+"/r.txt", []byte("x\n"), 0o644))
-	for range 2 {
-		run(false, none, "requirements", dir+"/r.txt")
-	}
-	expect(1, "requirements")
-	must(t, os.WriteFile(dir+"/r.txt", []byte("x\ny\n"), 0o644))
-	run(false, none, "requirements", dir+"/r.txt")
-	expect(1, "other requirements")
-	for _, c := range []struct {
-		what, setup, variable string
-		runs                  int
-	}{
-		{"an index in pip.conf", `printf '[global]\nindex_url = https://example.org/x\n' >v/pip.conf`, "", 1},
-		{"PIP_CONSTRAINT", "", "PIP_CONSTRAINT=c.txt", 2},
-		{"PYTHONPATH", "", "PYTHONPATH=" + dir + "/more", 2},
-		{"constraints in pip.conf", `printf '[install]\nconstraint = c.txt\n' >v/pip.conf`, "", 2},
-		{"upgrade in XDG_CONFIG_DIRS", `rm v/pip.conf; mkdir -p xdg/pip; printf '[install]\nupgrade = 1\n' >xdg/pip/pip.conf`, "XDG_CONFIG_DIRS=/none:" + dir + "/xdg", 2},
-		{"upgrade in PIP_CONFIG_FILE", "", "PIP_CONFIG_FILE=" + dir + "/xdg/pip/pip.conf", 2},
-		{"an editable install", "echo /src >v/site/x.pth", "", 2},
-		{"sitecustomize", "rm v/site/x.pth; echo import os >v/site/sitecustomize.py", "", 2},
-		{"a wrapper", "rm v/site/sitecustomize.py; cp v/bin/pip3 kept; sed -i '2i import os' v/bin/pip3", "", 2},
-		{"the usual launcher again", "cp kept v/bin/pip3", "", 1},
-	} {
-		sandbox.Shell(c.setup)(t, dir)
-		for range 2 {
-			run(false, append(strings.Fields(c.variable), none...), "name", "x")
-		}
-		expect(c.runs, c.what)
-	}
-	noFastPaths = true
-	run(false, none, "name", "x")
-	expect(1, "without fast paths")
-	noFastPaths = false
-	sum := sha256.Sum224([]byte(dir + "/v"))
-	state := dir + "/.cache/pip/selfcheck/" + hex.EncodeToString(sum[:])
-	must(t, os.MkdirAll(filepath.Dir(state), 0o755))
-	for days, want := range []int{1, 1, 1, 1, 1, 1, 1, 2} {
-		last := time.Now().UTC().Add(-time.Duration(days) * 24 * time.Hour).Format("2006-01-02T15:04:05.000000")
-		must(t, os.WriteFile(state, []byte(`{"key":"`+dir+`/v","last_check":"`+last+`+00:00","pypi_version":"1"}`), 0o644))
-		for range 2 {
-			run(false, nil, "name", "x")
-		}
-		expect(want, fmt.Sprintf("looked for %d days ago", days))
-	}
-}

@@ -2,7 +2,6 @@ package packages
 
 import (
 	"context"
-	"maps"
 	"path/filepath"
 	"slices"
 	"strconv"
@@ -58,8 +57,6 @@ type pipTask struct {
 	dir      string   // where pip runs
 	venv     string   // empty: none
 	pip      []string // how pip is run
-	path     []string // where its Python looks for packages; empty: not known
-	python   string   // sys.prefix of its Python
 	packages []*pipPackage
 }
 
@@ -132,15 +129,12 @@ func (p *pipTask) find(own *pythonInstall) error {
 			var st syscall.Stat_t
 			if syscall.Stat(file, &st) == nil && st.Mode&0o111 != 0 {
 				p.pip = []string{file}
-				if in, err := inspectPython(p.ctx, p.Call, p.venv+"/bin/python"); err == nil {
-					p.path, p.python = in.path, in.prefix
-				}
 				return nil
 			}
 		}
 		return native.HandBack("pip was not found in the virtual environment")
 	case p.a.Executable == nil && own.pip != "":
-		p.pip, p.path, p.python = []string{own.executable, "-m", "pip"}, own.path, own.prefix
+		p.pip = []string{own.executable, "-m", "pip"}
 		return nil
 	case strings.HasPrefix(executable, "/"):
 		p.pip = []string{executable}
@@ -237,7 +231,7 @@ func (p *pipTask) act() (native.Result, error) {
 	if p.venv != "" {
 		env = []string{"PATH=" + strings.TrimSuffix(py.Join(p.venv, "bin")+":"+p.Getenv("PATH"), ":")}
 	}
-	r, err := p.startOnce(cmd, env, a.State == "present" && extra == "")
+	r, err := p.start(cmd, env)
 	if err != nil {
 		return nil, err
 	}
@@ -299,7 +293,7 @@ func (p *pipTask) failed(cmd []string, out, text string) error {
 func (p *pipTask) list() (cmd []string, out, text string, err error) {
 	l := p.Parsable(p.ctx)
 	cmd = append(slices.Clone(p.pip), "list", "--format=freeze")
-	r, err := p.startOnce(cmd, []string{"LANG=" + l, "LC_ALL=" + l, "LC_MESSAGES=" + l}, true)
+	r, err := p.start(cmd, []string{"LANG=" + l, "LC_ALL=" + l, "LC_MESSAGES=" + l})
 	if err == nil && r.RC != 0 {
 		cmd = append(slices.Clone(p.pip), "freeze")
 		if r, err = p.start(cmd, nil); err == nil && r.RC != 0 {
@@ -351,19 +345,10 @@ func (p *pipTask) checked(sure bool) (native.Result, error) {
 
 // watch notes what is installed before pip runs, where the module compares
 // that with what is installed afterwards; changed is nil where it does not.
-// Where the directories of packages can be read, they tell as surely as pip.
 func (p *pipTask) watch() (changed func() (bool, error), err error) {
 	vcs := slices.ContainsFunc(p.a.Name, pipVCS.MatchString)
 	if native.Deref(p.a.Requirements) == "" && !vcs || p.a.State == "absent" {
 		return nil, nil
-	}
-	if !vcs && native.Deref(p.a.ExtraArgs) == "" && !p.a.Editable && p.configuration() != nil {
-		if before := pipInstalled(p.path); before != nil {
-			return func() (bool, error) {
-				after := pipInstalled(p.path)
-				return after == nil || !maps.Equal(before, after), nil
-			}, nil
-		}
 	}
 	_, before, _, err := p.list()
 	return func() (bool, error) {

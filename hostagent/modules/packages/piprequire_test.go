@@ -9,18 +9,6 @@ import (
 	"volant/hostagent/python/coretest"
 )
 
-func TestPipRequirementsThatAreUnderstood(t *testing.T) {
-	for line, want := range map[string]bool{
-		"": true, "# a": true, "a": true, "a[b, c] >=1, <2 # why": true, `a==1 ; python_version < "3.9" \`: true, "    --hash=sha256:ab": true,
-		"-r more.txt": false, "-c c.txt": false, "-e .": false, "./src": false, "a @ file:///a.whl": false, "a==${V}": false,
-		"a-1-py3-none-any.whl": false, "a.tar.gz": false, "--find-links /x": false, "a --config-settings x=y": false,
-	} {
-		if got := pipSimpleLine.MatchString(line) && !pipArchive.MatchString(line); got != want {
-			t.Errorf("%q: got %v, expected %v", line, got, want)
-		}
-	}
-}
-
 func TestParsePipNormalizesOrHandsBack(t *testing.T) {
 	for in, want := range map[string]string{
 		"a": "a", " A.b_c ": "A.b_c", "a>=1": "a>=1", "a >= 1 , <2": "a<2,>=1", "a[y, x]==1.*": "a[x,y]==1.*", "a~=1.2rc1": "a~=1.2rc1",

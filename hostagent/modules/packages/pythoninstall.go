@@ -13,21 +13,19 @@ import (
 // pythonInstall is an interpreter's description of its installation.
 type pythonInstall struct {
 	executable string          // as it names itself
-	prefix     string          // sys.prefix
 	packaging  string          // files of the libraries; empty: there is none
 	pip        string          // of pip
-	path       []string        // where it looks for packages
 	start      *python.Startup // when it was asked
 }
 
-const pythonQuestion = `import site, sys
+const pythonQuestion = `import sys
 from importlib.util import find_spec
 def at(name):
     try:
         return find_spec(name).origin or ''
     except Exception:
         return ''
-print('\n'.join([sys.executable, sys.prefix, at('packaging.requirements'), at('pip')] + [p for p in sys.path if p] + [site.getusersitepackages()] * bool(site.ENABLE_USER_SITE)))`
+print('\n'.join([sys.executable, at('packaging.requirements'), at('pip')]))`
 
 // pythonInstalls caches answers while the interpreter starts alike and runs no unknown code.
 var pythonInstalls struct {
@@ -59,10 +57,10 @@ func inspectPython(ctx context.Context, c *native.Call, interpreter string) (*py
 		return nil, native.HandBack("%s did not report its packages", interpreter)
 	}
 	lines := strings.Split(strings.TrimSuffix(string(r.Stdout), "\n"), "\n")
-	if len(lines) < 5 {
+	if len(lines) != 3 {
 		return nil, native.HandBack("%s did not report its packages", interpreter)
 	}
-	in = &pythonInstall{lines[0], lines[1], lines[2], lines[3], lines[4:], start}
+	in = &pythonInstall{lines[0], lines[1], lines[2], start}
 	pythonInstalls.Lock()
 	defer pythonInstalls.Unlock()
 	if pythonInstalls.known == nil || len(pythonInstalls.known) >= maxPythons {
