@@ -189,7 +189,7 @@ func (r *Prepared) Check(ctx context.Context) error {
 func (r *Prepared) Run(ctx context.Context, listen func(*events.Bus) error) (*Summary, error) {
 	defer stopwatch.Begin(ctx, stopwatch.Load, "journal").End()
 	playbooks := r.request.Playbooks
-	if r.request.Plan == nil { // a resumed run would neither make nor follow the plan
+	if r.request.Plan == nil && r.request.Compare == nil { // a resumed run would neither make nor follow the plan, nor compare
 		if err := r.journal.begin(r.project, playbooks); err != nil {
 			return nil, err
 		}

@@ -98,6 +98,8 @@ func TestReportsHaveNoSecrets(t *testing.T) {
 			t.Errorf("expected other values in the text report only, got in %s:\n%s", format, out)
 		}
 	}
+	out, code = l.Run(time.Minute, "volant", "runs")
+	l.Want(out, code, 0, "No runs found")
 }
 
 func TestTasksThatCheckModeCannotEvaluateAreNotCounted(t *testing.T) {
