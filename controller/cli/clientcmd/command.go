@@ -34,7 +34,7 @@ var RequestsCommand = &cli.Command{
 		Actions: []manual.Action{
 			{Name: "list", Aliases: []string{""}, Options: listFlags, Summary: "list the newest requests (the default)"},
 			{Name: "show", Args: "ID", Options: "on json", Summary: "show what a request runs, and its digest", Text: "Includes its plan while it awaits approval, except with --json."},
-			{Name: "approve", Args: "ID", Options: "on json digest", Summary: "approve a request", Text: "On a terminal, it shows the request and asks for confirmation. Otherwise, and with --json, it requires the digest that volant requests show printed. The server accepts the approval only for the request as it was shown."},
+			{Name: "approve", Args: "ID", Options: "on json digest", Summary: "approve a request", Text: "On a terminal, it shows the request and asks for confirmation. Otherwise, and with --json, it requires the digest that volant requests show printed. The server accepts the approval only for the request as it was shown. To approve a manual gate or the undo of a pipeline, use volant pipeline approve."},
 			{Name: "reject", Args: "ID", Options: "on json reason", Summary: "reject a request"},
 		},
 		Environment: cli.ConfigEnvironment, Exit: cli.PlainExit,
@@ -60,8 +60,8 @@ var PipelineCommand = &cli.Command{
 			{Name: "skip", Args: "ID", Options: actionFlags, Summary: "continue past a gate that did not pass", Text: "Requires --reason. " + showsAfterward},
 			{Name: "cancel", Args: "ID", Options: actionFlags, Summary: "end a pipeline", Text: showsAfterward},
 			{Name: "undo", Args: "ID", Options: actionFlags, Summary: "reverse the runs of a pipeline", Text: showsAfterward},
-			{Name: "approve", Args: "ID", Options: actionFlags, Summary: "approve a manual gate", Text: showsAfterward},
-			{Name: "reject", Args: "ID", Options: actionFlags, Summary: "reject a manual gate", Text: showsAfterward},
+			{Name: "approve", Args: "ID", Options: actionFlags, Summary: "approve a manual gate or an undo", Text: "In a job with approve, an undo waits for a second user. " + showsAfterward},
+			{Name: "reject", Args: "ID", Options: actionFlags, Summary: "reject a manual gate or an undo", Text: showsAfterward},
 		},
 		Environment: cli.ConfigEnvironment, Exit: cli.PlainExit,
 		Examples: []manual.Item{

@@ -20,6 +20,7 @@ type request struct {
 	MayApprove bool                  `json:"may_approve"`
 	WaitingFor string                `json:"waiting_for"`
 	PlanRun    string                `json:"plan_run_id"`
+	Pipeline   string                `json:"pipeline_status"`
 }
 
 func (q *request) summary() string {
@@ -34,6 +35,9 @@ func requestsMain(ctx context.Context, p *cli.Process, args []string) error {
 	}
 	if err := opt.parse(p, &opt, args); err != nil {
 		return err
+	}
+	if opt.Digest != nil && len(*opt.Digest) != 64 {
+		return cli.UsageError("--digest must be the 64 characters that volant requests show %d prints", opt.ID)
 	}
 	r, err := opt.connect(p)
 	if err != nil {
@@ -85,6 +89,9 @@ func (r *remote) askAndApprove(ctx context.Context, id int64) error {
 	q, err := r.review(ctx, id)
 	if err != nil {
 		return err
+	}
+	if q.Pipeline == "awaiting_approval" {
+		return fmt.Errorf("request %d has started, and its pipeline awaits approval; run volant pipeline approve %[1]d", id)
 	}
 	if !q.MayApprove {
 		return fmt.Errorf("you cannot approve request %d: it is not ready for approval, it is your own, or you lack the right to approve its job", id)

@@ -25,7 +25,7 @@ func (r *remote) review(ctx context.Context, id int64) (*request, error) {
 	if q.PlanRun != "" && q.Status == "awaiting_approval" {
 		var p shownPlan
 		if err := r.Get(ctx, fmt.Sprintf("requests/%d/plan", id), &p); err != nil {
-			return nil, err
+			return nil, fmt.Errorf("cannot show the plan; review it at %s/requests/%d: %w", r.URL, id, err)
 		}
 		p.write(b)
 	}
@@ -76,14 +76,27 @@ func visible(text string) string {
 
 // shownPlan is the part of the API's plan that an approver reads.
 type shownPlan struct {
-	Resources, Failures []struct {
+	Resources, Failures, Entries []struct {
 		Action, Kind, Name, Attributes, Message string
 		Notes, Details, Hosts                   []string
-		Task                                    struct{ Name string }
+		Task                                    struct{ Name, Module string }
+
+		Class, Arguments, Item, Reason, Diff string // of an entry
+		Delegate                             string `json:"delegate_to"`
 	}
 }
 
 func (p *shownPlan) write(w io.Writer) {
+	if len(p.Resources) == 0 { // a 0.3.0 server has only entries
+		for _, e := range p.Entries {
+			e.Action, e.Kind, e.Name, e.Notes = e.Class, e.Task.Module, e.Arguments, []string{e.Item, e.Reason}
+			if e.Delegate != "" {
+				e.Notes = append(e.Notes, "delegated to "+e.Delegate)
+			}
+			e.Details = strings.FieldsFunc(e.Diff, func(r rune) bool { return r == '\n' })
+			p.Resources = append(p.Resources, e)
+		}
+	}
 	fmt.Fprintf(w, "plan: %s\n", plural.Count(len(p.Resources), "resource"))
 	for _, r := range p.Resources {
 		words := slices.Concat([]string{r.Action, r.Kind, r.Name, r.Attributes}, r.Notes)

@@ -14,6 +14,15 @@ import (
 // answer runs a command against a server that has a response for each path with its query.
 func answer(t *testing.T, responses map[string]string, c *cli.Command, args ...string) string {
 	t.Helper()
+	out, err := tryAnswer(t, responses, c, args...)
+	if err != nil {
+		t.Fatalf("expected %v to succeed, got %v:\n%s", args, err, out)
+	}
+	return out
+}
+
+func tryAnswer(t *testing.T, responses map[string]string, c *cli.Command, args ...string) (string, error) {
+	t.Helper()
 	s := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		_, _ = io.WriteString(w, responses[strings.TrimPrefix(r.RequestURI, "/api/v2/")])
 	}))
@@ -23,10 +32,31 @@ func answer(t *testing.T, responses map[string]string, c *cli.Command, args ...s
 		App:  &cli.App{Commands: map[string]*cli.Command{"x": c}, Agents: func() (none bootstrap.Binaries) { return none }},
 		Name: "volant x", Command: "x", Stdout: &out, Stderr: &out, Dir: t.TempDir(), Getenv: func(string) (string, bool) { return "", false },
 	}
-	if err := c.Run(t.Context(), p, append(args, "--on", s.URL)); err != nil {
-		t.Fatalf("expected %v to succeed, got %v:\n%s", args, err, &out)
+	err := c.Run(t.Context(), p, append(args, "--on", s.URL))
+	return out.String(), err
+}
+
+const plannedRequest = `{"id":7,"status":"awaiting_approval","digest":"d","plan_run_id":"r"}`
+
+func TestReviewShowsTheEntriesOfAnOlderServer(t *testing.T) {
+	got := answer(t, map[string]string{
+		"requests/7": plannedRequest,
+		"requests/7/plan": `{"entries":[{"class":"change","task":{"name":"T","module":"copy"},"hosts":["h1"],"delegate_to":"h2",` +
+			`"arguments":"dest=/a","diff":"-x\n+y\n"}]}`,
+	}, RequestsCommand, "show", "7")
+	const want = "plan: 1 resource\n  change  copy  dest=/a  delegated to h2\n    task: T\n    hosts: h1\n    | -x\n    | +y\ndigest: d\n"
+	if !strings.HasSuffix(got, want) {
+		t.Errorf("expected:\n%s\ngot:\n%s", want, got)
 	}
-	return out.String()
+}
+
+func TestReviewOfAnOversizedPlanFailsWithoutADigest(t *testing.T) {
+	got, err := tryAnswer(t, map[string]string{
+		"requests/7": plannedRequest, "requests/7/plan": `{"resources":[{"name":"` + strings.Repeat("x", 8<<20) + `"}]}`,
+	}, RequestsCommand, "show", "7")
+	if got != "" || err == nil || !strings.HasSuffix(err.Error(), "/requests/7: the server's response exceeds 8 MiB") {
+		t.Errorf("expected only an error with the request's page and the limit, got %q and %v", got, err)
+	}
 }
 
 func TestReviewShowsUnknownFieldsAndKeepsTextVisible(t *testing.T) {

@@ -6,6 +6,7 @@ import (
 	"bytes"
 	"context"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"io"
 	"net/http"
@@ -186,7 +187,11 @@ func (c *Client) callPath(ctx context.Context, method, path string, body, out an
 	if out == nil {
 		return nil
 	}
-	if err := json.NewDecoder(io.LimitReader(resp.Body, maxResponse)).Decode(out); err != nil {
+	err = json.NewDecoder(http.MaxBytesReader(nil, resp.Body, maxResponse)).Decode(out)
+	if errors.As(err, new(*http.MaxBytesError)) {
+		return fmt.Errorf("the server's response exceeds %d MiB", maxResponse>>20)
+	}
+	if err != nil {
 		return fmt.Errorf("reading the server's response: %w", err)
 	}
 	return nil

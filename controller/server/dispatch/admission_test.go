@@ -57,6 +57,15 @@ func TestStartAppliesWhatChangedWhileQueued(t *testing.T) {
 	}
 }
 
+func TestRepeatedApprovalRequiresTheSameDigest(t *testing.T) {
+	e, ana, _ := inDirectory(t, site("approve: leads"))
+	q, ben := ask(ana, t, e, model.Options{}), as(t, "ben")
+	must(t, e.Requests.Approve(ben, q.ID, q.Digest()), e.Requests.Approve(ben, q.ID, q.Digest()))
+	if err := e.Requests.Approve(ben, q.ID, strings.Repeat("0", 64)); !errors.Is(err, requests.ErrDecided) {
+		t.Errorf("expected a repetition with another digest to fail, got %v", err)
+	}
+}
+
 func TestApproveAndReject(t *testing.T) {
 	e, ana, _ := inDirectory(t, site("approve: leads"))
 	q, ben := ask(ana, t, e, model.Options{}), as(t, "ben")

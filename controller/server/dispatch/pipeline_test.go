@@ -141,6 +141,9 @@ func TestUndoByUserNeedsApprovalAndTellsWhatIsLeft(t *testing.T) {
 	run := r.wave("web1 web2 web3 web4")
 	must(t, r.Rollouts.Act(ben, id, model.PipelineUndo, ""))
 	r.refuses(ben, id, model.PipelineApprove, "your own request")
+	if err := r.Requests.Approve(ben, id, ""); err == nil || !strings.Contains(err.Error(), "volant pipeline approve") {
+		t.Errorf("expected the approval of the request to name the command for the undo, got %v", err)
+	}
 	r.wait(time.Hour)
 	r.is(id, model.PipelineSucceeded, "")
 	r.expect(t, id, model.RequestFinished, "")

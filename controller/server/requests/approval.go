@@ -3,6 +3,8 @@ package requests
 import (
 	"context"
 	"errors"
+	"fmt"
+	"slices"
 	"strings"
 
 	"volant/controller/server/auth"
@@ -24,7 +26,8 @@ func (rs *Service) Approve(ctx context.Context, id int64, digest string) error {
 		return err
 	}
 	user := auth.From(ctx)
-	if user != nil && q.Approver == user.Name && q.State != model.RequestCanceled && q.State != model.RequestFailed { // a double click
+	repeated := user != nil && q.Approver == user.Name && slices.Contains([]string{"", q.ApprovedDigest, q.Digest()}, digest)
+	if repeated && q.State != model.RequestCanceled && q.State != model.RequestFailed && q.Pipeline != model.PipelineAwaitingApproval { // a double click
 		return nil
 	}
 	if err := errors.Join(rs.requireDecide(user, q), core.Ignore(rs.Bind(ctx, q), store.ErrRequestChanged)); err != nil {
@@ -91,6 +94,8 @@ func (rs *Service) Reject(ctx context.Context, id int64, reason string) error {
 func (rs *Service) requireDecide(user *model.User, q *model.Request) error {
 	c := rs.Conditions(q)
 	switch text := queue.RefuseApprover(q, user, c); {
+	case q.Pipeline == model.PipelineAwaitingApproval:
+		return model.Conflict(fmt.Sprintf("This request has started, and its pipeline awaits approval. Run volant pipeline approve %d, or volant pipeline reject %[1]d.", q.ID))
 	case q.State != model.RequestAwaitingApproval:
 		return ErrDecided
 	case text != "":
