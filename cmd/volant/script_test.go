@@ -28,6 +28,7 @@ func TestScripts(t *testing.T) {
 		Dir: "testdata/script",
 		Setup: func(env *testscript.Env) error {
 			env.Setenv("PATH", bin+":"+env.Getenv("PATH"))
+			env.Setenv("ESC", "\x1b")
 			env.Setenv("HOME", env.WorkDir)
 			env.Setenv("VOLANT_ANSIBLE_CORE", os.Getenv("VOLANT_ANSIBLE_CORE"))
 			return nil

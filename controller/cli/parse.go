@@ -48,8 +48,9 @@ func Parse(p *Process, options any, description string, args []string) error {
 		return p.refuse(action.Name, p.rewordKong(k.Model, err.Error()))
 	}
 	p.Arguments, p.optionsSet = arguments(ctx), nil
+	action, _ := p.App.Commands[p.Command].Page.FindAction(p.Arguments)
 	for _, path := range ctx.Path {
-		if path.Flag != nil && !path.Flag.Target.IsZero() {
+		if path.Flag != nil && (!path.Flag.Target.IsZero() || slices.Contains(strings.Fields(action.Refuses), path.Flag.Name)) {
 			p.optionsSet = append(p.optionsSet, path.Flag.Name)
 		}
 	}

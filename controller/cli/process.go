@@ -36,7 +36,8 @@ type Process struct {
 	// it.
 	Describe func(options any) error
 	helpAll  bool // --help-all: the long help is wanted
-	// Arguments are the positional arguments, and optionsSet the long names of the options with a value other than zero.
+	// Arguments are the positional arguments, and optionsSet the long names of the options with a value other than zero,
+	// or with any value if the action refuses them.
 	Arguments, optionsSet []string
 	// What the command line said, where one of ansible-core's grammars was used.
 	Grammar      *argparse.Parser

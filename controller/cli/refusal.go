@@ -9,6 +9,7 @@ import (
 
 	"github.com/alecthomas/kong"
 
+	"volant/controller/record"
 	"volant/controller/run"
 	"volant/internal/py/argparse"
 	"volant/internal/suggest"
@@ -23,7 +24,7 @@ func (p *Process) refuse(action, text string) error {
 	if !strings.HasSuffix(text, "?") {
 		text += "; see " + strings.TrimSpace(p.Name+" "+action) + " --help"
 	}
-	p.ShowError(errors.New(text))
+	p.ShowError(errors.New(record.Cell(text)))
 	return &Exit{Code: run.CodeUsage}
 }
 

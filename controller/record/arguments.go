@@ -69,6 +69,21 @@ func Arguments(args []string) []string {
 	return out
 }
 
+// RefusedArguments hides the values of options that are named like secrets. In a valid command line, they name files.
+func RefusedArguments(args []string) []string {
+	out := slices.Clone(args)
+	for i, arg := range args {
+		switch name, _, joined := strings.Cut(arg, "="); {
+		case !strings.HasPrefix(name, "-") || !SecretName(name):
+		case joined:
+			out[i] = name + "=" + Hidden
+		case i+1 < len(args) && !strings.HasPrefix(args[i+1], "-"):
+			out[i+1] = Hidden
+		}
+	}
+	return out
+}
+
 // commandLine is the command line of any program without its secrets.
 func commandLine(text string) string {
 	return strings.Join(Arguments(strings.Fields((&Masked{whole: true}).text(text, false))), " ")

@@ -95,7 +95,7 @@ func agentMain(ctx context.Context, p *cli.Process, args []string) error {
 	if opt.Action == "listen" && opt.Scope == "" {
 		return cli.UsageError("volant agent listen requires --scope")
 	}
-	if err := cmp.Or(refuseEmptyLinkOptions(&opt, args), checkEnrolOptions(&opt), checkUndoOptions(&opt, args)); err != nil {
+	if err := cmp.Or(refuseEmptyLinkOptions(&opt, args), checkEnrolOptions(&opt), checkRemovalOptions(&opt, args, p.Arguments)); err != nil {
 		return err
 	}
 	if opt.Action == "listen" {
@@ -116,10 +116,7 @@ func agentMain(ctx context.Context, p *cli.Process, args []string) error {
 		return err
 	}
 	if opt.ListHosts && opt.Action != "status" {
-		for _, t := range targets {
-			fmt.Fprintln(j.Stdout, t.Name)
-		}
-		return nil
+		return listHosts(j, targets, opt.JSON)
 	}
 	if opt.Action == dropUndo && (opt.Limit != "" && j.Inventory.EmptyLimit() || len(targets)+len(agentless) == 0) {
 		return errors.New("the host pattern and the limit select no host with an agent, so nothing was dropped")
@@ -151,6 +148,20 @@ func agentMain(ctx context.Context, p *cli.Process, args []string) error {
 		}
 	}
 	return w.show(states)
+}
+
+func listHosts(j *cli.Session, targets []fleet.Target, asJSON bool) error {
+	names := []string{} // an empty list in JSON
+	for _, t := range targets {
+		names = append(names, t.Name)
+	}
+	if asJSON {
+		return j.PrintJSON(names)
+	}
+	for _, name := range names {
+		fmt.Fprintln(j.Stdout, name)
+	}
+	return nil
 }
 
 // withAgentless adds the hosts that are configured to have no agent, unless one was found there.

@@ -12,7 +12,7 @@ const (
 		"become become-method become-user ask-become-pass become-password-file"
 	changeOptions = hostOptions + " json list-hosts"
 	// notSelectors seem to select hosts. Ignoring them would change more hosts than the user meant.
-	notSelectors = "group project"
+	notSelectors = "group project max-hosts"
 )
 
 // common returns the options for the short help of an action on hosts, its own first.
@@ -30,8 +30,8 @@ var Command = &cli.Command{
 		},
 		Actions: []manual.Action{
 			{Name: "status", Args: "[PATTERN]", Options: hostOptions + " json", Summary: "show the state of the agents", Text: "Shows whether each agent is running, its version, its listen address and its systemd unit. A host whose tasks run through ansible-core is shown as agentless."},
-			{Name: "upgrade", Args: "[PATTERN]", Options: changeOptions, Summary: "install this controller's version of the agent", Text: "A newer agent stays. Running tasks finish on the old agent. Runs upgrade an agent automatically if it is older or was installed by this controller. If another controller installed it and the two builds cannot be ordered, runs use it as it is and report this with -v."},
-			{Name: "keys", Args: "[PATTERN]", Options: changeOptions + " revoke rotate", Summary: "list, revoke or rotate controller keys", Text: "Lists the authorized controllers and when their leases expire."},
+			{Name: "upgrade", Args: "[PATTERN]", Options: changeOptions, Refuses: notSelectors, Summary: "install this controller's version of the agent", Text: "A newer agent stays. Running tasks finish on the old agent. Runs upgrade an agent automatically if it is older or was installed by this controller. If another controller installed it and the two builds cannot be ordered, runs use it as it is and report this with -v."},
+			{Name: "keys", Args: "[PATTERN]", Options: changeOptions + " revoke rotate", Refuses: notSelectors, Summary: "list, revoke or rotate controller keys", Text: "Lists the authorized controllers and when their leases expire."},
 			{Name: "uninstall", Args: "[PATTERN]", Options: changeOptions, Refuses: notSelectors, Summary: "stop the agents and remove all their files", Text: "Also stops their tasks. Without a host pattern, it applies to the whole inventory and asks for confirmation on a terminal."},
 			{Name: "enroll", Aliases: []string{"enrol"}, Options: "server-dir max-hosts expires-in group project job name replace ephemeral require-proof wait", Summary: "print a command that installs an outbound agent", Text: "It is for hosts that accept no inbound connections. Run enroll on the server. Alias: enrol."},
 			{Name: "admit", Args: "HOST...", Options: "server-dir job withdraw", Refuses: notSelectors, Summary: "let jobs with converge run on enrolled hosts", Text: "Takes host names, not patterns, and requires --job. Run it on the server."},

@@ -25,12 +25,13 @@ const (
 
 func (o *agentOptions) onUndoStores() bool { return o.Action == dropUndo || o.Action == releaseUndo }
 
-// checkUndoOptions refuses an empty selection, as from an unset shell variable, so that it never means all hosts.
-func checkUndoOptions(opt *agentOptions, args []string) error {
+// checkRemovalOptions refuses an empty selection, as from an unset shell variable, so that it never means all hosts.
+// words are the positional arguments.
+func checkRemovalOptions(opt *agentOptions, args, words []string) error {
 	if opt.Action == releaseUndo && opt.Rollout == "" || len(opt.Rollout) > wire.MaxText {
 		return cli.UsageError("volant agent release-undo requires --rollout with the ID of a rollout")
 	}
-	if opt.Action != dropUndo {
+	if opt.Action != dropUndo && opt.Action != "uninstall" && opt.Revoke == "" {
 		return nil
 	}
 	blank := func(text string) bool { return strings.Trim(text, " \t\n,:") == "" }
@@ -43,8 +44,8 @@ func checkUndoOptions(opt *agentOptions, args []string) error {
 			return cli.UsageError("the limit is empty, so it selects no host")
 		}
 	}
-	if blank(opt.Pattern) {
-		return cli.UsageError("volant agent drop-undo requires a host pattern; use all for the whole inventory")
+	if len(words) > 1 && blank(opt.Pattern) {
+		return cli.UsageError("volant agent %s requires a host pattern; use all for the whole inventory", opt.Action)
 	}
 	return nil
 }

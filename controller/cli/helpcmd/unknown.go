@@ -34,11 +34,12 @@ func likelyCommand(commands map[string]*cli.Command, args []string) string {
 		}
 	}
 	typo := suggest.Meant(word, names)
-	later := slices.IndexFunc(args, func(arg string) bool { return slices.Contains(names, arg) })
+	words := commands["playbook"].Grammar.Glance(args).Arguments // without the values of options
+	later := slices.IndexFunc(words, func(arg string) bool { return slices.Contains(names, arg) })
 	aboutRuns := len(args) > 1 && slices.Contains(append(commands["runs"].ActionNames(), "last"), args[1])
 	switch {
-	case strings.HasPrefix(word, "-") && later > 0:
-		return "; options must follow the command " + args[later]
+	case strings.HasPrefix(word, "-") && later >= 0:
+		return "; options must follow the command " + words[later]
 	case likely != nil:
 		return ", did you mean " + strings.Join(likely, " or ") + "?"
 	case cli.Aliases[word] != "":

@@ -53,7 +53,7 @@ func Help(_ context.Context, p *cli.Process, args []string) error {
 		return Unknown(p.App.Commands, args)
 	}
 	c, rest := c.Find(args[1:])
-	if len(rest) > 0 {
+	if len(rest) > 0 && len(c.Children) > 0 { // other words are arguments, as before --help
 		return cli.UsageError("unknown action %q; see %s --help", rest[0], c.Name)
 	}
 	p.ShowHelp(p.Stdout, c)

@@ -11,6 +11,7 @@ import (
 	"volant/controller/events"
 	"volant/controller/meter"
 	"volant/controller/meter/profile"
+	"volant/controller/record"
 	"volant/controller/record/recording"
 	"volant/controller/run"
 	"volant/internal/stopwatch"
@@ -33,6 +34,9 @@ func track(p *cli.Process) *tracker {
 // parsed takes note of a command line after parse has accepted or refused it.
 func (t *tracker) parsed(p *cli.Process, args []string) {
 	t.meter.Look(p.Grammar, args)
+	if p.LongOptions == nil { // it was refused, or has no options
+		args = record.RefusedArguments(args)
+	}
 	if !p.Gave("--on") { // else the server keeps the record
 		t.recording = recording.New(p.Environment(), p.Command, args, t.meter.Runs())
 	}

@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"io"
+	"slices"
 	"strings"
 	"text/tabwriter"
 	"time"
@@ -80,10 +81,10 @@ func runsMain(ctx context.Context, p *cli.Process, args []string) error {
 		return err
 	}
 	command, words := p.App.Commands[p.Command], p.Arguments
-	action, _ := command.Page.FindAction(words)
+	action, rest := command.Page.FindAction(words)
 	guessed := action.Name == "" && len(words) == 1
-	if len(opt.Remove) > 0 {
-		words = append([]string{"rm"}, opt.Remove...)
+	if len(opt.Remove) > 0 && (len(words) == 0 || action.Name == "rm") {
+		words = slices.Concat([]string{"rm"}, rest, opt.Remove)
 	} else if guessed {
 		words = []string{"show", words[0]}
 	}

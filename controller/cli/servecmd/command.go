@@ -13,7 +13,7 @@ var Command = &cli.Command{
 		Summary: "run the web interface, API and job scheduler",
 		Text: []string{
 			"Starts the server, which shows runs and host status in a browser and runs the jobs of its projects. Runs that this user starts on this machine appear automatically. Stop it with Ctrl-C or SIGTERM.",
-			"The server reads server.yml in the data directory; docs/server.md lists the settings. Command-line options take precedence.",
+			"The server reads server.yml in the data directory; docs/reference/server-yml.md lists the settings. Command-line options take precedence.",
 		},
 		Actions: []manual.Action{
 			{Options: "dir listen certificate key plain-http"},
