@@ -46,7 +46,7 @@ var Coverage = map[string]struct{ Native, Back string }{
 		"other package managers, or all of them; apk installed; python3-apt or python3-rpm missing; a package that is partially installed or has several builds; APT_CONFIG, or apt's directories set in its configuration; a wrapper for apt-get or rpm",
 	},
 	"pip": {
-		"names with versions and extras, paths, URLs and requirements, with the pip commands that the Python module runs; changes by requirements are detected from the package directories, without a second pip call; if pip changed nothing, its output is reused while nothing changes and all of its configuration is recognized; check mode",
+		"names with versions and extras, paths, URLs and requirements, with the pip commands that the Python module runs; check mode",
 		"creating a virtual environment, except in check mode; from ansible-core 2.21, editable, and paths and URLs in check mode; requirements with markers, URLs or unusual versions; in check mode, version specifiers that are not purely numeric; no pip; an interpreter without the packaging library",
 	},
 	"ping": {"everything", ""},
