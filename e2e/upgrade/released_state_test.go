@@ -20,6 +20,21 @@ var releasedCommits = []struct{ commit, fixtures, tasksDone string }{
 	{"a5dd2967", "testdata/released-a5dd2967", "4"},
 }
 
+// helpWithActions returns the long help of a command and of each action that it lists.
+func helpWithActions(l *harness.Lab, command string) string {
+	help, code := l.Run(time.Minute, "volant", command, "--help-all")
+	l.Want(help, code, 0)
+	_, actions, _ := strings.Cut(help, "\nActions:\n")
+	actions, _, _ = strings.Cut(actions, "\n\n")
+	pages := []string{help}
+	for _, action := range regexp.MustCompile(`(?m)^  (\S+(?: \S+)?)  `).FindAllStringSubmatch(actions, -1) {
+		out, code := l.Run(time.Minute, "volant", strings.Fields(command+" "+action[1]+" --help-all")...)
+		l.Want(out, code, 0)
+		pages = append(pages, out)
+	}
+	return strings.Join(pages, "\n")
+}
+
 // TestReleasedStateOpens: data of a released version can be opened, and its options and metrics still exist.
 func TestReleasedStateOpens(t *testing.T) {
 	l := harness.NewLab(t, "process", "1")
@@ -33,11 +48,12 @@ func TestReleasedStateOpens(t *testing.T) {
 			l.T = t
 			for line := range strings.Lines(readReleased(t, r.fixtures, "flags.txt")) {
 				command, flags, _ := strings.Cut(strings.TrimSpace(line), ":")
-				out, code := l.Run(time.Minute, "volant", command, "--help-all")
-				l.Want(out, code, 0)
-				offered := regexp.MustCompile(`--[a-z][a-z-]+`).FindAllString(out, -1)
+				offered := regexp.MustCompile(`--[a-z][a-z-]+`).FindAllString(helpWithActions(&l, command), -1)
 				for f := range strings.FieldsSeq(flags) {
-					if !slices.Contains(offered, f) {
+					if command == "agent" && f == "--flush-cache" { // it never had an effect, so no help shows it
+						out, code := l.Run(time.Minute, "volant", command, "status", f, "-i", l.Inventory())
+						l.Want(out, code, 0)
+					} else if !slices.Contains(offered, f) {
 						t.Errorf("expected volant %s to have %s", command, f)
 					}
 				}
