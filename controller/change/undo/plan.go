@@ -103,8 +103,8 @@ func last(dir record.Dir) (*Plan, error) {
 	return nil, errors.New("no run that can have made changes was found")
 }
 
-// UndoOf returns the ID of an undo that has reversed changes of a run, or "". It skips records that cannot be read.
-func UndoOf(dir record.Dir, run string) string {
+// ReversedBy returns the ID of an undo that has reversed changes of a run, or "". It skips records that cannot be read.
+func ReversedBy(dir record.Dir, run string) string {
 	ids, _ := dir.IDs()
 	for _, id := range ids {
 		s, err := dir.Summary(id)

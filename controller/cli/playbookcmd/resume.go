@@ -84,7 +84,7 @@ func resumeMain(ctx context.Context, p *cli.Process, t *tracker, name string, ar
 		}
 		return nil
 	}
-	if undoRun := undo.UndoOf(record.Dir(filepath.Join(j.StateDir(), "records")), id); undoRun != "" {
+	if undoRun := undo.ReversedBy(record.Dir(filepath.Join(j.StateDir(), "records")), id); undoRun != "" {
 		return errors.Join(&usererr.Error{
 			Msg: fmt.Sprintf("Run %s cannot be resumed, because run %s has undone its tasks.", id, undoRun), Help: "Start a new run.",
 		}, log.Close())

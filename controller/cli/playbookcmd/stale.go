@@ -177,7 +177,7 @@ func (p *runner) alreadyApplied(hold *plan.Hold) (differences []string) {
 				hosts = append(hosts, h.Host)
 			}
 		}
-		if len(hosts) > 0 && undo.UndoOf(dir, id) == "" {
+		if len(hosts) > 0 && undo.ReversedBy(dir, id) == "" {
 			differences = append(differences, fmt.Sprintf("run %s has already applied it to %s; use --continue if that run failed", id, strings.Join(hosts, ", ")))
 		}
 	}

@@ -1,7 +1,5 @@
 package sandbox
 
-import ()
-
 // AptSystem replaces the configuration of apt and dpkg, and leaves three installed packages in
 // their database. That makes them fast, and independent of the machine.
 const AptSystem = `arch=$(dpkg --print-architecture)
