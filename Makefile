@@ -7,6 +7,11 @@ ifndef VERSION
 VERSION := $(shell scripts/version.sh)
 endif
 LDFLAGS := -s -w -X volant/wire.Build=$(VERSION) -X main.version=$(VERSION)
+# One set of flags lets all targets share the build cache. Go's compiler and linker otherwise spend up to a third of their time collecting
+# garbage; -toolexec changes neither their output nor the settings of the tests.
+TOOLEXEC := '-toolexec=/usr/bin/env GOGC=400 GOMEMLIMIT=2GiB'
+export GOFLAGS := $(strip $(TOOLEXEC) -trimpath -buildvcs=false $(shell $(GO) env GOFLAGS 2>/dev/null))
+export CGO_ENABLED := 0
 BUILD := CGO_ENABLED=0 $(GO) build -trimpath -buildvcs=false -ldflags '$(LDFLAGS)'
 # make dist adds arm, the agent for ARMv6 and newer 32-bit processors.
 AGENTS := amd64 arm64
