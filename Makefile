@@ -51,7 +51,8 @@ every-agent: needs ## like native, with all release agents: amd64, arm64 and arm
 demo: native ## show a first run, a converged run, a plan and an undo on temporary hosts
 	@scripts/demo.sh
 
-test: native test-needs ## unit and end-to-end tests, in under 10 minutes; passes without root (FULL=1 adds the slow comparisons with ansible-core)
+test: ## unit and end-to-end tests, in under 10 minutes; passes without root (FULL=1 adds the browser and the slowest packages)
+	@$(MAKE) --no-print-directory --jobs=2 native test-needs
 	@scripts/isolate.sh scripts/test.sh default conformance
 
 test-system: system-needs native ## OpenSSH, sudo, systemd hosts, rollouts, released programs, Prometheus, PostgreSQL, the race detector, the newest ansible-core (root)
@@ -64,17 +65,18 @@ check: ## one slow check, such as a step of test-release (NAME=diff); without NA
 	@scripts/check.sh $(NAME)
 
 test-needs: reference
-	@scripts/packages.sh python test
+	@scripts/packages.sh python test $(if $(FULL),browser)
 	@scripts/collections.sh $(REFERENCE) $(CACHE)/collections
 
 system-needs: test-needs
 	@test "$$(id -u)" = 0 || { echo "volant: systemd hosts need root; make test does not" >&2; exit 1; }
-	@scripts/packages.sh system
+	@scripts/packages.sh browser system
 	@scripts/axe.sh $(CACHE)/axe
 	@scripts/reference.sh $(CACHE)/newest latest
 	@scripts/reference.sh $(CACHE)/core-2.16 2.16
 
-race: native test-needs ## the tests of make test under the race detector (PKG=./wire/... for some)
+race: native test-needs ## the tests of make test FULL=1 under the race detector (PKG=./wire/... for some)
+	@scripts/packages.sh browser
 	CGO_ENABLED=1 VOLANT_BIN=$(CURDIR)/bin VOLANT_ANSIBLE_CORE=$(REFERENCE) VOLANT_TEST_COLLECTIONS=$(CACHE)/collections \
 		scripts/isolate.sh $(GO) test -race -trimpath -count=1 -timeout 1h $(PKG)
 

@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # test.sh SUITE...: runs suites of tests, keeps their results in .cache/results and prints a summary.
-#   default      every package; the slow comparisons with ansible-core only if FULL is set
+#   default      every package; the slowest only if FULL is set
 #   conformance  the fast targets of ansible-core's integration suite
 #   newest       the same for the newest ansible-core
 #   hosts        the tests of the system tier
@@ -63,9 +63,10 @@ default() {
     go_test default ./hostagent/modules ./e2e/{jobruns,extensions,diff} ./...
     return
   fi
-  echo "Left out: e2e/extensions, e2e/diff and the tests named *IsThePythonModule. make test FULL=1 runs them, as CI does."
+  local slow=browser,chaos,compare,diff,extensions,install,lock,sequences,simulation
+  echo "Left out: e2e/{$slow} and the tests named *IsThePythonModule. make test FULL=1 runs them, as CI does."
   # shellcheck disable=SC2046 # a list of words
-  go_test default -skip 'IsThePythonModule$' ./e2e/jobruns $(go list ./... | grep -vxE 'volant/e2e/(extensions|diff)')
+  go_test default -p $(($(nproc) + 2)) -skip 'IsThePythonModule$' ./e2e/{jobruns,link,relaying,ssh} $(go list ./... | grep -vxE "volant/e2e/(${slow//,/|})")
 }
 
 suite() {
