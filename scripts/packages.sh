@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# packages.sh SET...: installs the missing Debian packages of the named sets and prints which. Without root or apt it
+# packages.sh SET...: installs the missing Debian packages of the named sets, or of all, and prints which. Without root or apt it
 # prints what is missing and succeeds: tests that need those packages report a skip.
 set -euo pipefail
 declare -A sets=(
@@ -15,6 +15,7 @@ declare -A sets=(
   [npm]="npm"
   [vm]="e2fsprogs qemu-system-x86"
 )
+[ "${1-}" != all ] || set -- "${!sets[@]}"
 wanted=()
 for set; do
   # shellcheck disable=SC2206 # a list of words

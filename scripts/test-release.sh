@@ -12,6 +12,9 @@ for name; do
 done
 [ "$(id -u)" = 0 ] || { echo "test-release: needs root for systemd hosts" >&2; exit 2; }
 
+# The steps cannot install packages, because /etc and /var/lib are read-only for them.
+scripts/packages.sh all
+
 # These would narrow a step, whose result would then stand for the whole.
 unset MAKEFLAGS MFLAGS STEPS PKG TARGETS CORE CORPUS PLAYS RUNS LENGTH TASKS KINDS OUTAGE CLI VERSIONS PYTHONS ONLY VOLANT_TEST_FUZZ
 
