@@ -15,7 +15,10 @@ declare -A sets=(
   [npm]="npm"
   [vm]="e2fsprogs qemu-system-x86"
 )
-[ "${1-}" != all ] || set -- "${!sets[@]}"
+if [ "${1-}" = all ]; then
+  unset 'sets[npm]' # It conflicts with other builds of Node.js, so scripts/axe.sh asks for it only if there is no npm.
+  set -- "${!sets[@]}"
+fi
 wanted=()
 for set; do
   # shellcheck disable=SC2206 # a list of words
