@@ -38,7 +38,7 @@ func TestOnlyChecksOfManyHostsAcceptOlderAnswers(t *testing.T) {
 	var got []time.Duration
 	for _, check := range []bool{false, true} {
 		for _, hosts := range []int64{0, 1000, 50_000} {
-			r := &Run{opt: Options{Check: check}}
+			r := &Run{opt: Options{OnlyChecks: func() bool { return check }}}
 			r.active.Store(hosts)
 			got = append(got, r.maxAge()/time.Second)
 		}

@@ -26,7 +26,8 @@ type Options struct {
 	File    string             // where the requests of the last run are
 	Key     ed25519.PrivateKey // seals the file
 	Metrics *metrics.Controller
-	Check   bool // the run is in check mode
+	// OnlyChecks reports whether no task of the run, now or later, can change a host. nil means no.
+	OnlyChecks func() bool
 }
 
 // Run is one run.
@@ -93,9 +94,9 @@ func (r *Run) Host(name string) *Host {
 }
 
 // maxAge is how old an answer may be: modules read the clock, and other users may change hosts. A
-// check run acts on no answer, so it accepts older ones if its hosts take long for each task.
+// run that only checks acts on no answer, so it accepts older ones if its hosts take long for each task.
 func (r *Run) maxAge() time.Duration {
-	if !r.opt.Check {
+	if r.opt.OnlyChecks == nil || !r.opt.OnlyChecks() {
 		return usualAge
 	}
 	return min(usualAge+time.Duration(r.active.Load())*agePerHost, longestAge)

@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"path/filepath"
+	"sync/atomic"
 
 	"volant/actions"
 	"volant/controller/ahead"
@@ -26,7 +27,7 @@ func (r *Prepared) readAhead(opt *strategy.Options) (save func()) {
 	for _, name := range q.Playbooks {
 		words = append(words, p.Absolute(name))
 	}
-	a := ahead.New(ahead.Options{File: ahead.File(filepath.Join(dir, "ahead"), words...), Key: key, Metrics: p.Metrics, Check: opt.Check})
+	a := ahead.New(ahead.Options{File: ahead.File(filepath.Join(dir, "ahead"), words...), Key: key, Metrics: p.Metrics, OnlyChecks: r.onlyChecks()})
 	p.ahead, opt.Ahead = a, a
 	invalidateOnPrompt(opt, a)
 	return func() {
@@ -34,6 +35,23 @@ func (r *Prepared) readAhead(opt *strategy.Options) (save func()) {
 			p.tell().Verbose(1, "Read-ahead is disabled for the next run: "+err.Error())
 		}
 	}
+}
+
+// onlyChecks returns a function that reports whether no task of the run can change a host, or nil if
+// that cannot be known. Its result is final before the first task, when the playbook has been loaded.
+func (r *Prepared) onlyChecks() func() bool {
+	q := &r.request
+	switch {
+	case !q.Check || q.Hold != nil: // an apply acts on the results of its check
+		return nil
+	case r.project.Config.Bool("VOLANT_STRICT_CHECK"):
+		return func() bool { return true }
+	case len(q.Playbooks) > 1: // each is loaded when the one before it has run
+		return nil
+	}
+	var mayAct atomic.Bool
+	r.Loader.MayLeaveCheckMode = func() { mayAct.Store(true) }
+	return func() bool { return !mayAct.Load() }
 }
 
 // invalidateOnPrompt invalidates what was read ahead at every prompt, since the user may work on a host

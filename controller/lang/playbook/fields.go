@@ -78,6 +78,10 @@ func (l *Loader) fields(c *class, in []entry, pos value.Pos) (Keywords, *value.D
 				l.warnReservedTags(v, e.valPos)
 			case ModuleDefaults:
 				v, err = l.loadModuleDefaults(v, e.valPos)
+			case CheckMode:
+				if v != true && l.MayLeaveCheckMode != nil {
+					l.MayLeaveCheckMode()
+				}
 			case When, ChangedWhen, FailedWhen:
 				if _, ok := v.(*value.List); !ok {
 					v = value.ListOf(v)

@@ -88,6 +88,9 @@ type Loader struct {
 	// Variables is told of a play once, when ansible-core first gathers its
 	// variables, and warns of them. May be nil.
 	Variables func(p *Play) error
+	// MayLeaveCheckMode is called for each check_mode keyword that is not literally true, and for each
+	// dynamic include, whose tasks are not known yet. May be nil.
+	MayLeaveCheckMode func()
 
 	play              *Play  // being loaded
 	basedir           string // what relative paths start from now

@@ -15,6 +15,9 @@ func (l *Loader) task(d *value.Dict, w where, kind Include) (*Task, error) {
 	if t.Pos.IsZero() {
 		t.Excerpt = usererr.Shorten(value.Str(d))
 	}
+	if (kind == IncludeTasks || kind == IncludeRole) && l.MayLeaveCheckMode != nil {
+		l.MayLeaveCheckMode()
+	}
 	cls := taskClass
 	switch {
 	case kind == IncludeRole || kind == ImportRole:
