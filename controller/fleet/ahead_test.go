@@ -27,3 +27,18 @@ func TestAnswersThatCameTogetherAreSplit(t *testing.T) {
 		}
 	}
 }
+
+// A sub-task is sent again if a new agent process does not know it. By then its guesses may have been dropped.
+func TestDroppedGuessesAreNotSentAgain(t *testing.T) {
+	c := &conn{f: &Fleet{}, quic: &packetCounter{}}
+	r := &Reading{Tasks: [][]byte{[]byte("a"), []byte("b")}, Agent: c.quic.Peer()}
+	if r.begin(c, wire.TaskID{}) == nil || !r.sentOver(c) {
+		t.Fatal("want the guesses sent the first time")
+	}
+	if got := r.begin(c, wire.TaskID{}); got != nil {
+		t.Errorf("want no guesses the second time, got %q", got)
+	}
+	if r.sentOver(c) || !r.ended {
+		t.Error("want no answers expected after the second time")
+	}
+}
