@@ -75,12 +75,15 @@ func Main(args []string, opt Options) {
 	procs.Limit()
 	log.SetOutput(io.Discard) // quic-go writes there about socket buffers; our own log does, too
 	var c cli
-	k, err := kong.New(&c, kong.Name(Name), kong.Description("The Volant agent of a managed host."), kong.Help(manual.ShortPrinter(pages, "8 "+Name)), kong.UsageOnError())
+	k, err := kong.New(&c, kong.Name(Name), kong.Description("The Volant agent of a managed host."), kong.Help(manual.ShortPrinter(pages, "8 "+Name)))
 	if err != nil {
 		fmt.Fprintln(os.Stderr, "volant-agent:", err)
 		os.Exit(1)
 	}
 	ctx, err := k.Parse(args)
+	if err != nil && !strings.HasSuffix(err.Error(), "?") { // it suggests no correction
+		err = fmt.Errorf("%w; see %s --help", err, Name)
+	}
 	k.FatalIfErrorf(err)
 	if err := ctx.Run(); err != nil {
 		fmt.Fprintln(os.Stderr, "volant-agent:", err)
