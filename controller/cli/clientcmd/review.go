@@ -38,7 +38,7 @@ func (r *remote) review(ctx context.Context, id int64) (*request, error) {
 var shownElsewhere = []string{"/id", "/project", "/job", "/status", "/error", "/waiting_for", "/digest", "/definition/prompts"}
 
 // maxDepth is the nesting from which values are printed as JSON.
-const maxDepth = 4
+const maxDepth = 8
 
 // writeFields prints the fields of a JSON object, which is at path in the request. It knows none
 // of them, so that an approver also sees those that a newer server adds.
@@ -55,12 +55,25 @@ func writeFields(w io.Writer, object json.RawMessage, path string) {
 		if unset && depth < 2 && path != "/answers" || slices.Contains(shownElsewhere, path+"/"+name) {
 			continue
 		}
-		label := strings.Repeat("  ", depth) + visible(name) + ":"
-		if strings.HasPrefix(text, `{"`) && depth < maxDepth {
-			fmt.Fprintln(w, label)
-			writeFields(w, value, path+"/"+name)
-			continue
+		writeValue(w, visible(name)+":", value, path, name)
+	}
+}
+
+// writeValue prints a field or list item of the value at path. Each item of a list has its own line.
+func writeValue(w io.Writer, label string, value json.RawMessage, path, name string) {
+	depth, text := strings.Count(path, "/"), string(value)
+	label = strings.Repeat("  ", depth) + label
+	var items []json.RawMessage
+	switch {
+	case depth < maxDepth && strings.HasPrefix(text, `{"`):
+		fmt.Fprintln(w, label)
+		writeFields(w, value, path+"/"+name)
+	case depth < maxDepth && json.Unmarshal(value, &items) == nil && len(items) > 0:
+		fmt.Fprintln(w, label)
+		for _, item := range items {
+			writeValue(w, "-", item, path+"/"+name, "-")
 		}
+	default:
 		_ = json.Unmarshal(value, &text) // only a string loses its quotes
 		fmt.Fprintln(w, label, visible(text))
 	}

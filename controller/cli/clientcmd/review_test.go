@@ -62,7 +62,7 @@ func TestReviewOfAnOversizedPlanFailsWithoutADigest(t *testing.T) {
 func TestReviewShowsUnknownFieldsAndKeepsTextVisible(t *testing.T) {
 	got := answer(t, map[string]string{
 		"requests/7": `{"id":7,"project":"p","job":"j\u001b[2J","status":"awaiting_approval","reason":"a\ndigest: 0","digest":"d","plan_run_id":"r","content":{},` +
-			`"answers":{"safe":false},"options":{"check":false,"force":false,"future":true,"limit":"we\u200bb"},"definition":{"watch":{},"vars":{"off":false,"a\rb":""}}}`,
+			`"answers":{"safe":false},"options":{"check":false,"force":false,"future":true,"limit":"we\u200bb"},"definition":{"tags":["a, b","c\nd"],"waves":[{"hosts":["h1"],"gate":false}],"watch":{},"vars":{"off":false,"a\rb":""}}}`,
 		"requests/7/plan": `{"resources":[{"action":"change","kind":"file","name":"/a","details":["+x\u001b[A"],"task":{"name":"T"},"hosts":["h1"]}],` +
 			`"failures":[{"message":"lost","hosts":["h2"]}]}`,
 	}, RequestsCommand, "show", "7")
@@ -76,6 +76,14 @@ options:
   future: true
   limit: $'we\u200bb'
 definition:
+  tags:
+    - a, b
+    - $'c\nd'
+  waves:
+    -
+      hosts:
+        - h1
+      gate: false
   watch: {}
   vars:
     off: false
