@@ -30,6 +30,9 @@ func (p *runner) planOnServer(ctx context.Context, opt *planOptions) (made *plan
 			p.printStatus("Plan: %s/runs/%s/plan", c.URL, url.PathEscape(id))
 			made, err = fetchPlan(ctx, c, id)
 		}
+		if made != nil && made.Report.Commit != "" {
+			p.printStatus("Commit: %.12s", record.Cell(made.Report.Commit))
+		}
 		return err
 	})
 	return made, err
