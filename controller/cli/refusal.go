@@ -64,9 +64,8 @@ func (p *Process) unknownOption(word string, known []string) string {
 	return "no such option: " + name + hint
 }
 
-// rewordArgparse returns the message for a command line that the grammar g has refused.
-func (p *Process) rewordArgparse(g *argparse.Parser, msg string, args []string) string {
-	var known []string
+// optionNames returns the options of g and of its commands that args name.
+func optionNames(g *argparse.Parser, args []string) (known []string) {
 	for _, parser := range append([]*argparse.Parser{g}, g.Commands...) {
 		for _, o := range parser.Options {
 			if parser == g || slices.Contains(args, parser.Prog) {
@@ -74,6 +73,12 @@ func (p *Process) rewordArgparse(g *argparse.Parser, msg string, args []string) 
 			}
 		}
 	}
+	return known
+}
+
+// rewordArgparse returns the message for a command line that the grammar g has refused.
+func (p *Process) rewordArgparse(g *argparse.Parser, msg string, args []string) string {
+	known := optionNames(g, args)
 	missing, isMissing := strings.CutPrefix(msg, "the following arguments are required: ")
 	extra, isExtra := strings.CutPrefix(msg, "unrecognized arguments: ")
 	unknown := slices.IndexFunc(args, func(arg string) bool {
