@@ -10,6 +10,7 @@ import (
 	"io"
 	"os"
 	"os/exec"
+	"regexp"
 	"strconv"
 	"strings"
 	"testing"
@@ -25,6 +26,20 @@ type refused struct {
 	Command string
 	Args    []string
 	Error   string
+}
+
+// secretOption matches an option whose value Volant hides, although ansible-core quotes it.
+var secretOption = regexp.MustCompile(`^(--[a-z-]+-pass?)=(.+)$`)
+
+// want is the recorded error with such values hidden.
+func (c *refused) want() string {
+	text := c.Error
+	for _, arg := range c.Args {
+		if m := secretOption.FindStringSubmatch(arg); m != nil {
+			text = strings.NewReplacer(arg, m[1]+"=********", "explicit argument '"+m[2]+"'", "explicit argument ********").Replace(text)
+		}
+	}
+	return text
 }
 
 // says is what a command shows on standard error under ansible-core's name.
@@ -67,9 +82,10 @@ func TestRefusedCommandLines(t *testing.T) {
 		if err := json.Unmarshal(lines.Bytes(), &c); err != nil {
 			t.Fatal(err)
 		}
+		want := c.want()
 		got, code := says(t, c.Command, 80, c.Args...)
-		if !strings.HasPrefix(got, "usage: ") || !strings.HasSuffix(got, "\n"+c.Error+"\n") || code != 2 {
-			t.Errorf("%s %q: %d %s\nwant %s", c.Command, c.Args, code, got, c.Error)
+		if !strings.HasPrefix(got, "usage: ") || !strings.HasSuffix(got, "\n"+want+"\n") || code != 2 {
+			t.Errorf("%s %q: %d %s\nwant %s", c.Command, c.Args, code, got, want)
 		}
 	}
 	if n < 200 {
@@ -120,8 +136,9 @@ func TestCommandLinesBesideTheReference(t *testing.T) {
 		if err := json.Unmarshal(lines.Bytes(), &c); err != nil {
 			t.Fatal(err)
 		}
-		if got, code := says(t, c.Command, 80, c.Args...); got != c.Error || code != 2 {
-			t.Errorf("%s %q: %d\n%s\nwant\n%s", c.Command, c.Args, code, got, c.Error)
+		want := c.want()
+		if got, code := says(t, c.Command, 80, c.Args...); got != want || code != 2 {
+			t.Errorf("%s %q: %d\n%s\nwant\n%s", c.Command, c.Args, code, got, want)
 		}
 	}
 }

@@ -31,15 +31,8 @@ func Parse(p *Process, options any, description string, args []string) error {
 	if err != nil {
 		return fmt.Errorf("building the options of %s: %w", p.Name, err)
 	}
-	g := p.App.Commands[p.Command].Grammar
-	if g != nil && !p.Optional { // --resume parses again, in the directory of its run
-		for _, name := range p.hidePasswords(g, args) {
-			p.Warn("The value of " + name + " is hidden, because it names no file. Give a password in a file or at a prompt.")
-		}
-		p.hidePasswords(g, p.Args)
-	}
 	args = p.allHelp(args)
-	if g != nil {
+	if g := p.App.Commands[p.Command].Grammar; g != nil {
 		if args, err = p.grammatical(*g, k.Model, args); err != nil {
 			return err
 		}
@@ -52,7 +45,7 @@ func Parse(p *Process, options any, description string, args []string) error {
 	}
 	if refused, ok := errors.AsType[*kong.ParseError](err); ok {
 		action, _ := p.App.Commands[p.Command].Page.FindAction(arguments(refused.Context))
-		return p.refuse(action.Name, p.rewordKong(k.Model, withoutSecrets(err.Error(), args)))
+		return p.refuse(action.Name, p.rewordKong(k.Model, withoutSecrets(err.Error(), args, args)))
 	}
 	p.Arguments, p.optionsSet = arguments(ctx), nil
 	action, _ := p.App.Commands[p.Command].Page.FindAction(p.Arguments)
@@ -92,13 +85,13 @@ func (p *Process) grammatical(g argparse.Parser, model *kong.Application, args [
 		}
 	}
 	p.Grammar = &g
-	r, err := g.Parse(args)
+	r, err := p.parseHidingPasswords(&g, args)
 	var refused *argparse.Error
 	switch {
 	case errors.As(err, &refused) && p.ownName():
-		return nil, p.refuse("", p.rewordArgparse(&g, withoutSecrets(refused.Msg, args), args))
+		return nil, p.refuse("", p.rewordArgparse(&g, refused.Msg, args))
 	case refused != nil:
-		return nil, p.Refuse(refused.Parser, withoutSecrets(refused.Msg, args))
+		return nil, p.Refuse(refused.Parser, refused.Msg)
 	case err != nil:
 		return nil, err
 	case r.Help != nil:

@@ -1,6 +1,7 @@
 package cli
 
 import (
+	"errors"
 	"os"
 	"slices"
 	"strconv"
@@ -10,6 +11,27 @@ import (
 	"volant/internal/py/argparse"
 	"volant/internal/py/value"
 )
+
+// parseHidingPasswords is g.Parse, but neither its results nor args and p.Args keep a password.
+func (p *Process) parseHidingPasswords(g *argparse.Parser, args []string) (*argparse.Result, error) {
+	r, err := g.Parse(args)
+	if err == nil && p.Optional { // --resume parses again, in the directory of its run
+		return r, nil
+	}
+	given := slices.Clone(args)
+	options := p.hidePasswords(g, args)
+	p.hidePasswords(g, p.Args)
+	if refused, ok := errors.AsType[*argparse.Error](err); ok {
+		refused.Msg = withoutSecrets(refused.Msg, given, args)
+	}
+	if err != nil || len(options) == 0 {
+		return r, err
+	}
+	for _, name := range options {
+		p.Warn("The value of " + name + " is hidden, because it names no file. Give a password in a file or at a prompt.")
+	}
+	return g.Parse(args)
+}
 
 // hidePasswords overwrites the values in args that are probably passwords, and returns their options.
 // --become-password=X abbreviates --become-password-file=X, so X would be shown and recorded as a file
@@ -28,8 +50,6 @@ func (p *Process) hidePasswords(g *argparse.Parser, args []string) (options []st
 			args[i] = name + "=" + record.Hidden
 		case joined || i+1 == len(args) || p.isPasswordSource(args[i+1]):
 			continue
-		case strings.HasPrefix(args[i+1], "-"): // the option must still lack its value
-			args[i+1] = "-" + record.Hidden
 		default:
 			args[i+1] = record.Hidden
 		}
@@ -59,9 +79,10 @@ func (p *Process) isPasswordSource(text string) bool {
 	})
 }
 
-// withoutSecrets removes the values of options that are named like secrets from a parser's error message.
-func withoutSecrets(msg string, args []string) string {
-	for i, hidden := range record.RefusedArguments(args) {
+// withoutSecrets removes the values of options that are named like secrets from a parser's error message
+// about args, and those that are hidden in shown, which is a copy of args.
+func withoutSecrets(msg string, args, shown []string) string {
+	for i, hidden := range record.RefusedArguments(shown) {
 		name, text, joined := strings.Cut(args[i], "=")
 		switch {
 		case hidden == args[i]:
