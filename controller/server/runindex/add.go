@@ -27,7 +27,7 @@ const factsBatch = 500
 // ErrRecord means that a record cannot be read.
 var ErrRecord = errors.New("the record cannot be read")
 
-// Stale returns the runs whose records are missing from the index or have changed, the oldest first.
+// Stale returns the runs whose records are missing from the index, have changed or were indexed as running, the oldest first.
 func (h *History) Stale(ctx context.Context) ([]string, error) {
 	if h.archive != nil {
 		return h.archive.Pending(ctx)

@@ -404,3 +404,25 @@ func TestReportedRunCannotClaimJob(t *testing.T) {
 		t.Errorf("runs that were sent: %+v, %v", runs, err)
 	}
 }
+
+// A run that is killed together with its server leaves its record as it was indexed.
+func TestRunIndexedAsRunningIsStale(t *testing.T) {
+	f := newFixture(t)
+	f.run(site([]string{"web1"}, nil))
+	run, err := sample.Begin(string(f.Records()), site([]string{"web1"}, nil))
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer run.End() //nolint:errcheck // only releases the record
+	testwait.Until(t, "the record has its hosts", func() bool {
+		report, err := f.Records().Read(run.ID())
+		return err == nil && report.Hosts != nil
+	})
+	if err := f.Add(t.Context(), run.ID()); err != nil {
+		t.Fatal(err)
+	}
+	stale, err := f.Stale(t.Context())
+	if err != nil || !slices.Equal(stale, []string{run.ID()}) {
+		t.Errorf("expected only %s to be stale, got %v, %v", run.ID(), stale, err)
+	}
+}

@@ -132,10 +132,11 @@ func (r Reader) RunCounts(ctx context.Context) (map[string]int, error) {
 	return selectMap[string, int](ctx, r, "SELECT state, count(*) FROM runs GROUP BY state")
 }
 
-// RunFileVersions returns the version of each indexed record.
+// RunFileVersions returns the version of each indexed record of a run that has ended. A run that is
+// killed ends without a change to its record.
 func (r Reader) RunFileVersions(ctx context.Context) (map[string]FileVersion, error) {
 	return selectKeyed(ctx, r, func(rows *sql.Rows, id *string, v *FileVersion) error { return rows.Scan(id, &v.Size, &v.Modified) },
-		"SELECT id, size, modified FROM runs")
+		"SELECT id, size, modified FROM runs WHERE state <> 'running'")
 }
 
 var saveRun = upsert("runs", "id", `job, title, command, state, code, begun, ended, who, machine, directory, origin, commit_id, branch, dirty,
