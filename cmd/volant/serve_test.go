@@ -2,14 +2,18 @@ package main
 
 import (
 	"bytes"
+	"net/http"
+	"net/http/httptest"
 	"os"
 	"path/filepath"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"time"
 
 	"volant/controller/cli"
 	"volant/controller/cli/servecmd"
+	"volant/controller/server/datadir"
 	"volant/internal/testkit/sample"
 )
 
@@ -164,4 +168,32 @@ func TestServeConvert(t *testing.T) {
 	if out, errs, code := own(t, dir, "serve", "check", "project"); code != 0 {
 		t.Errorf("check: exit %d, %s%s", code, out, errs)
 	}
+}
+
+func TestServeHealthFailsUnlessTheServerIsHealthy(t *testing.T) {
+	dir := t.TempDir()
+	expect := func(want int, text string) {
+		t.Helper()
+		out, errs, code := own(t, dir, "serve", "health", "--dir", dir)
+		if code != want || !strings.Contains(out+errs, text) {
+			t.Errorf("expected exit code %d and %q, got %d:\n%s%s", want, text, code, out, errs)
+		}
+	}
+	expect(1, "no server is running in "+dir)
+
+	var down atomic.Bool
+	server := httptest.NewTLSServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if down.Load() || r.URL.Path != "/healthz" {
+			http.Error(w, "The database is unavailable.", http.StatusServiceUnavailable)
+		}
+	}))
+	defer server.Close()
+	if err := os.WriteFile(filepath.Join(dir, datadir.Address), []byte(server.URL), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	expect(0, "ok\n")
+	down.Store(true)
+	expect(1, "the server is unhealthy (status 503): The database is unavailable.")
+	server.Close()
+	expect(1, "the server does not respond")
 }

@@ -10,12 +10,14 @@ import (
 	"log/slog"
 	"os"
 	"os/signal"
+	"path/filepath"
 	"syscall"
 
 	"volant/controller/cli"
 	"volant/controller/run"
 	"volant/controller/server"
 	"volant/controller/server/damage"
+	"volant/controller/server/datadir"
 	"volant/controller/server/osuser"
 	"volant/controller/server/settings"
 	"volant/controller/server/store"
@@ -23,7 +25,7 @@ import (
 
 // serveActions implement the actions of Command.
 var serveActions = map[string]action{
-	"": serve, "admin": admitAdministrator, "check": checkFile, "schema": jobsSchema, "convert": convertJobs,
+	"": serve, "admin": admitAdministrator, "health": checkHealth, "check": checkFile, "schema": jobsSchema, "convert": convertJobs,
 	"backup": backupServer, "restore": restoreServer, "reindex": reindexServer, "export": exportServer, "import": importToServer,
 
 	"secret set":   onSecrets(setSecret),
@@ -103,6 +105,10 @@ func serve(ctx context.Context, p *cli.Session, dir string, opt *serveOptions) (
 	if err := osuser.Confine(s.Separates()); err != nil {
 		return errors.Join(err, l.Close())
 	}
+	if err := writeAddress(dir, set, l.Addr()); err != nil { // pages work on a full disk, too
+		s.Log.Warn("Saving the address failed, so volant serve health cannot find this server", "error", err)
+	}
+	defer os.Remove(filepath.Join(dir, datadir.Address)) //nolint:errcheck // the next start replaces it
 	address := set.Address(l.Addr())
 	_, _ = fmt.Fprintf(p.Stdout, "The pages are at %s/\n", address)
 	link, until, err := s.FirstLink(ctx)

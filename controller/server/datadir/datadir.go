@@ -36,6 +36,8 @@ const (
 	ClusterID = "cluster.id"
 	// Lease tells runs whether their server still owns them.
 	Lease = "server.lease"
+	// Address has the local URL of the running server.
+	Address = "server.address"
 	// lockName is the file that the server locks. The lock is released however the process exits.
 	lockName = "server.lock"
 )
@@ -104,7 +106,7 @@ var scratch = []string{workPrefix, Restoring, DamagedDatabase, ".volant-", ".imp
 func Scratch(name string) bool {
 	base := filepath.Base(name)
 	switch base {
-	case lockName, Lease, Database + "-wal", Database + "-shm", Database + "-journal":
+	case lockName, Lease, Address, Database + "-wal", Database + "-shm", Database + "-journal":
 		return true
 	}
 	return filepath.Ext(base) == ".new" || slices.ContainsFunc(scratch, func(prefix string) bool { return strings.HasPrefix(base, prefix) })

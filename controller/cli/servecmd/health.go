@@ -1,0 +1,67 @@
+//go:build linux && !portable
+
+package servecmd
+
+import (
+	"context"
+	"crypto/tls"
+	"errors"
+	"fmt"
+	"io"
+	"io/fs"
+	"net"
+	"net/http"
+	"net/url"
+	"os"
+	"path/filepath"
+	"strings"
+	"time"
+
+	"volant/controller/cli"
+	"volant/controller/record"
+	"volant/controller/server/datadir"
+	"volant/controller/server/settings"
+	"volant/internal/atomicfile"
+)
+
+const (
+	healthTimeout   = 10 * time.Second
+	maxHealthAnswer = 1024
+)
+
+// writeAddress tells checkHealth where the server listens, which server.yml does not if an option overrides it.
+func writeAddress(dir string, set *settings.Settings, at net.Addr) error {
+	address := url.URL{Scheme: "http", Host: at.String()}
+	if set.TLS.Certificate != "" {
+		address.Scheme = "https"
+	}
+	return atomicfile.Write(filepath.Join(dir, datadir.Address), []byte(address.String()), atomicfile.Options{Mode: 0o600, Anew: true})
+}
+
+// checkHealth requests /healthz from the server of the data directory.
+func checkHealth(ctx context.Context, j *cli.Session, dir string, _ *serveOptions) error {
+	address, err := os.ReadFile(filepath.Join(dir, datadir.Address))
+	if errors.Is(err, fs.ErrNotExist) {
+		return fmt.Errorf("no server is running in %s", dir)
+	}
+	if err != nil {
+		return fmt.Errorf("reading the address of the server: %w", err)
+	}
+	request, err := http.NewRequestWithContext(ctx, http.MethodGet, string(address)+"/healthz", nil)
+	if err != nil {
+		return fmt.Errorf("reading the address of the server: %w", err)
+	}
+	// The certificate is for the public name, not for the local address, and the request has no credentials.
+	transport := &http.Transport{TLSClientConfig: &tls.Config{InsecureSkipVerify: true}, DisableKeepAlives: true} //nolint:gosec // see above
+	response, err := (&http.Client{Transport: transport, Timeout: healthTimeout}).Do(request)
+	if err != nil {
+		return fmt.Errorf("the server does not respond: %w", err)
+	}
+	defer response.Body.Close() //nolint:errcheck // only read
+	if response.StatusCode != http.StatusOK {
+		reason, _ := io.ReadAll(io.LimitReader(response.Body, maxHealthAnswer)) // the status is enough
+		return fmt.Errorf("the server is unhealthy (status %d): %s", response.StatusCode, record.Cell(strings.TrimSpace(string(reason))))
+	}
+	_, err = fmt.Fprintln(j.Stdout, "ok")
+	return err
+}
