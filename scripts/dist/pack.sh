@@ -13,29 +13,13 @@ PACKAGE_VERSION=$(sed -E 's/-devel$/~dev/; s/-rc\.([0-9]+)/~rc\1/; s/(~rc[0-9]+)
   s/-(0\.)?([0-9]{14})-[0-9a-f]+/~dev\2/' <<< "$version")
 export PACKAGE_VERSION
 
-# The licences of what is linked into the program ask to be passed on with it.
-copyright() {
-  cat << 'END'
-Volant is free software: you can redistribute it and modify it under the terms of the GNU General Public License, version 3 or (at
-your option) any later version. Debian has its text in /usr/share/common-licenses/GPL-3, others in the file LICENSE beside this one.
-
-The program contains the Go library and the modules below.
-END
-  printf '\n===== Go\n\n'
-  cat "$(go env GOROOT)/LICENSE"
-  GOOS=$system go list -deps -f '{{with .Module}}{{if not .Main}}{{.Path}} {{.Version}} {{.Dir}}{{end}}{{end}}' ./cmd/volant | sort -u | while read -r path v dir; do
-    printf '\n===== %s %s\n\n' "$path" "$v"
-    find "$dir" -maxdepth 1 -type f '(' -iname 'licen[cs]e*' -o -iname 'copying*' -o -iname 'notice*' ')' | sort | xargs -d '\n' cat
-  done
-}
-
 tree=$(mktemp -d)
 trap 'rm -rf "$tree"' EXIT
 scripts/install.sh "$program" "$tree/usr"
 install -m 644 README.md CHANGELOG.md CONTRIBUTING.md SECURITY.md LICENSE "$tree/usr/share/doc/volant/"
 find docs '(' -name '*.md' -o -name '*.svg' ')' -exec install -D -m 644 {} "$tree/usr/share/doc/volant/{}" ';'
 ln -s examples "$tree/usr/share/doc/volant/contrib" # as pages link to them
-copyright > "$tree/usr/share/doc/volant/copyright"
+scripts/dist/copyright.sh "$system" > "$tree/usr/share/doc/volant/copyright"
 if [ "$system" = linux ]; then
   install -m 755 scripts/dist/*install.sh scripts/dist/*remove.sh "$tree/"
   install -D -m 644 contrib/volant-serve.service "$tree/usr/lib/systemd/system/volant.service"
