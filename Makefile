@@ -25,7 +25,7 @@ PKG ?= ./...
 NAME :=
 
 .PHONY: build native every-agent demo test test-system test-release check test-needs system-needs race lint lint-tools fuzz simulation
-.PHONY: golden cost-baseline docs install uninstall dist conformance cover needs reference clean bench help
+.PHONY: golden cost-baseline docs install uninstall dist image conformance cover needs reference clean bench help
 
 # programs ARCH...: volant with the agents of these architectures inside, volant-agent and volant-lab.
 define programs
@@ -70,7 +70,7 @@ test-needs: reference
 
 system-needs: test-needs
 	@test "$$(id -u)" = 0 || { echo "volant: systemd hosts need root; make test does not" >&2; exit 1; }
-	@scripts/packages.sh browser system
+	@scripts/packages.sh browser system image podman
 	@scripts/axe.sh $(CACHE)/axe
 	@scripts/reference.sh $(CACHE)/newest latest
 	@scripts/reference.sh $(CACHE)/core-2.16 2.16
@@ -117,6 +117,10 @@ uninstall: ## remove the installed files from PREFIX
 
 dist: every-agent ## .deb, .rpm, .tar.gz and Python wheels in dist/, each for amd64 and arm64; the last two also for macOS; SIGNING_KEY=FILE signs the first two
 	@scripts/dist.sh $(VERSION) $(filter-out arm,$(AGENTS))
+
+image: every-agent ## the container image for this machine's architecture, as an OCI archive in dist/ (root)
+	@scripts/packages.sh image
+	@scripts/image/build.sh $(BIN)/volant $(VERSION) dist/volant-$(VERSION)-linux-$$($(GO) env GOARCH).oci.tar
 
 conformance: $(if $(CORPUS),build reference,native) ## ansible-core's own integration targets (root; CORE=2.22 TARGETS="a b"); with CORPUS=DIR recorded cases
 	@set -f; CORE="$(CORE)" scripts/conformance.sh "$(CORPUS)" $(TARGETS)

@@ -11,6 +11,7 @@
 #   plugins             plugins of the community package, ARA, Molecule and mocks of Windows and switches, compared with ansible-core
 #   arm                 the ARM agents run a playbook on emulated machines with Debian's kernels
 #   dist-test           the packages on new systemd hosts: installed, used, upgraded from the releases, removed (root)
+#   image               the archive of make image, run by podman as a server and as a controller (root)
 #   chaos               random faults against real agents: every sub-task ran once or is reported lost (SEED=n RUNS=n)
 #   chaos-servers       three servers on PostgreSQL, killed, frozen and cut off at random: no run or stage is lost or repeated (SEED=n RUNS=n)
 #   e2e-servers         the slow tests of several servers: upgrades from 0.2.0 and 0.3.0, and PostgreSQL stopped for OUTAGE (2m)
@@ -76,6 +77,12 @@ arm)
 dist-test)
   prepare dist
   env VOLANT_SYSTEMD_LAB=1 VOLANT_TEST_RELEASE=1 "$bin" "$core" go test -count=1 -timeout 1h -run 'TestPackages|TestUpgradeAndBack' -v ./e2e/upgrade -dist="$PWD/dist"
+  ;;
+image)
+  version=$(scripts/version.sh)
+  prepare image reference VERSION="$version"
+  scripts/packages.sh podman
+  isolated_test VOLANT_SYSTEMD_LAB=1 "$core" "${go_test[@]}" ./e2e/image -archive="$PWD/dist/volant-$version-linux-$(go env GOARCH).oci.tar"
   ;;
 chaos) scripts/chaos.sh "${SEED-}" "${RUNS-}" ;;
 chaos-servers)

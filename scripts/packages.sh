@@ -12,6 +12,8 @@ declare -A sets=(
     python3-dnf rpm samba-ad-dc samba-ad-provision strace systemd-container tinyproxy-bin victoria-metrics"
   [arm]="cpio debian-archive-keyring openssh-client qemu-system-arm qemu-user-static xz-utils"
   [release]="pgbouncer"
+  [image]="buildah debian-archive-keyring jq mmdebstrap"
+  [podman]="podman runc"
   [npm]="npm"
   [vm]="e2fsprogs qemu-system-x86"
 )
@@ -30,6 +32,7 @@ if ! command -v apt-get >/dev/null; then
 fi
 missing=()
 for package in "${wanted[@]}"; do
+  [ "$package" != runc ] || ! command -v runc >/dev/null || continue # apt would remove Docker's own build of it
   [ "$(dpkg-query -W -f '${db:Status-Status}' "$package" 2>/dev/null)" = installed ] || missing+=("$package")
 done
 [ ${#missing[@]} -gt 0 ] || exit 0

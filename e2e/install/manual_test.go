@@ -32,6 +32,7 @@ var notRun = map[string]string{
 	"make test":                      "this test is a part of it",
 	"pip install":                    "TestWheel installs the package",
 	"pip uninstall volant":           "TestWheel removes the package",
+	"podman ":                        "needs the image: e2e/image",
 	"rpm -U --oldpackage":            "needs root: make check NAME=dist-test",
 	"sudo ":                          "needs root: make check NAME=dist-test installs and removes packages",
 	"sudo firewall-cmd":              "needs root and firewalld",
