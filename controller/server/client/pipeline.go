@@ -16,19 +16,42 @@ const pipelines = v2 + "pipelines"
 
 // Pipeline is a rollout, a job's steps or its slices. Lists have no stages and no actions.
 type Pipeline struct {
-	ID        int64                          `json:"id"`
-	Project   string                         `json:"project"`
-	Job       string                         `json:"job"`
-	Kind      string                         `json:"kind"`
-	Status    model.PipelineState            `json:"status"`
-	Message   string                         `json:"message"`
-	Held      []string                       `json:"held_hosts"`
-	Pending   []string                       `json:"pending_hosts"`
-	StartedAt time.Time                      `json:"started_at"`
-	Hosts     record.Counts                  `json:"host_counts"`
-	Progress  struct{ Total, Succeeded int } `json:"progress"`
-	Actions   []string                       `json:"actions"`
-	Stages    []Stage                        `json:"stages"`
+	ID        int64               `json:"id"`
+	Project   string              `json:"project"`
+	Job       string              `json:"job"`
+	Kind      string              `json:"kind"`
+	Status    model.PipelineState `json:"status"`
+	Message   string              `json:"message"`
+	Held      []string            `json:"held_hosts"`
+	Pending   []string            `json:"pending_hosts"`
+	StartedAt time.Time           `json:"started_at"`
+	Hosts     record.Counts       `json:"host_counts"`
+	Progress  Progress            `json:"progress"`
+	Actions   []string            `json:"actions"`
+	Stages    []Stage             `json:"stages"`
+}
+
+// Progress counts each host of the waves or slices once.
+type Progress struct {
+	Total, Succeeded, Failed, Undone, Held, Pending int
+	NotStarted                                      int `json:"not_started"`
+}
+
+// describe lists the counts that are not zero.
+func (n Progress) describe() string {
+	var parts []string
+	add := func(count int, state string) {
+		if count > 0 {
+			parts = append(parts, fmt.Sprint(count, " ", state))
+		}
+	}
+	add(n.Undone, "undone")
+	add(n.Succeeded, "not undone")
+	add(n.Failed, "failed")
+	add(n.Held, "held")
+	add(n.Pending, "pending")
+	add(n.NotStarted, "not started")
+	return strings.Join(parts, ", ")
 }
 
 // Stage is a part of a pipeline.
@@ -77,7 +100,9 @@ func (p *Pipeline) HostSummary() string {
 		return ""
 	}
 	text := fmt.Sprintf("Hosts: %d ok, %d changed, %d failed, %d unreachable.", c.OK, c.Changed, c.Failed, c.Unreachable)
-	if n := p.Progress; n.Succeeded < n.Total {
+	if n := p.Progress; n.Undone > 0 { // the counts above are still those of the waves
+		text += " Now " + n.describe() + "."
+	} else if n.Succeeded < n.Total {
 		text += fmt.Sprintf(" %d of %d succeeded.", n.Succeeded, n.Total)
 	}
 	return text

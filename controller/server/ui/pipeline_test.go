@@ -66,3 +66,14 @@ func TestRolloutThatLeftOutHeldHostsSaysSo(t *testing.T) {
 	s.expect("/pipelines/1", "Hosts left out", "2 of 3 hosts succeeded", "1 held")
 	s.expect("/pipelines", "Hosts left out")
 }
+
+func TestUndoneRolloutDoesNotCountSuccesses(t *testing.T) {
+	s := newSite(t, projectWith(t, "jobs: {site: {playbook: site.yml}}"))
+	p := sample.Rollout("infra", "site", 1, 2, 1)
+	p.State, p.Stages[0].State = model.PipelineUndone, model.StageSucceeded
+	p.Stages = append(p.Stages, model.Stage{Kind: model.StageUndo, OfUndo: true, State: model.StageSucceeded, Hosts: p.Stages[0].Hosts, Attempts: p.Stages[0].Attempts})
+	s.addPipeline(p)
+	if page := s.get("/pipelines/1", http.StatusOK); !strings.Contains(page, ">2 undone<") || strings.Contains(page, "hosts succeeded") {
+		t.Errorf("expected 2 undone hosts, and no count of successes:\n%s", page)
+	}
+}

@@ -1,0 +1,25 @@
+package client
+
+import (
+	"encoding/json"
+	"testing"
+)
+
+func TestHostSummaryCountsUndoneHosts(t *testing.T) {
+	for progress, want := range map[string]string{
+		`{"total": 3, "succeeded": 3}`:                           "",
+		`{"total": 4, "succeeded": 3, "not_started": 1}`:         " 3 of 4 succeeded.",
+		`{"total": 3, "undone": 3}`:                              " Now 3 undone.",
+		`{"total": 6, "undone": 3, "held": 1, "not_started": 2}`: " Now 3 undone, 1 held, 2 not started.",
+		`{"total": 3, "undone": 1, "succeeded": 1, "failed": 1}`: " Now 1 undone, 1 not undone, 1 failed.",
+	} {
+		var p Pipeline
+		if err := json.Unmarshal([]byte(`{"host_counts": {"changed": 3}, "progress": `+progress+`}`), &p); err != nil {
+			t.Fatal(err)
+		}
+		want = "Hosts: 0 ok, 3 changed, 0 failed, 0 unreachable." + want
+		if got := p.HostSummary(); got != want {
+			t.Errorf("%s: expected %q, got %q", progress, want, got)
+		}
+	}
+}
