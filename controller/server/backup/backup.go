@@ -185,7 +185,7 @@ func (w *writer) file(name string, f *os.File) error {
 	if err != nil {
 		return err
 	}
-	h := &tar.Header{Typeflag: tar.TypeReg, Name: name, Size: st.Size(), Mode: 0o600, ModTime: st.ModTime(), Format: tar.FormatPAX}
+	h := &tar.Header{Typeflag: tar.TypeReg, Name: name, Size: st.Size(), Mode: 0o600 | int64(st.Mode()&0o100), ModTime: st.ModTime(), Format: tar.FormatPAX}
 	if err := w.tar.WriteHeader(h); err != nil {
 		return err
 	}

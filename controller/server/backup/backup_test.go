@@ -277,3 +277,31 @@ func TestRestoreKeepsSealedSecrets(t *testing.T) {
 		t.Error("a backup without the key was made")
 	}
 }
+
+// server.yml can name programs in the data directory, as with relay.admit or the command of a secret.
+func TestProgramsStayExecutable(t *testing.T) {
+	dir, restored := t.TempDir(), t.TempDir()
+	_, db := opened(t, dir)
+	write(t, filepath.Join(dir, "admit"), "#!/bin/sh\n")
+	write(t, filepath.Join(dir, "controller.key"), "secret key")
+	var file bytes.Buffer
+	err := errors.Join(db.Close(), os.Chmod(filepath.Join(dir, "admit"), os.ModeSetuid|0o755))
+	if err == nil {
+		_, err = backup.Write(t.Context(), dir, &file, passphrase)
+	}
+	if err == nil {
+		_, err = backup.Restore(t.Context(), &file, restored, passphrase)
+	}
+	if err != nil {
+		t.Fatal(err)
+	}
+	for name, want := range map[string]os.FileMode{"admit": 0o700, "controller.key": 0o600} {
+		st, err := os.Stat(filepath.Join(restored, name))
+		if err != nil {
+			t.Fatal(err)
+		}
+		if st.Mode() != want {
+			t.Errorf("expected %s to have the mode %v, got %v", name, want, st.Mode())
+		}
+	}
+}

@@ -205,7 +205,7 @@ func put(root *os.Root, dir string, h *tar.Header, content io.Reader) error {
 	if free := int64(disk.Bavail)*disk.Bsize - minFreeSpace; h.Size > free {
 		return fmt.Errorf("not enough disk space for the backup: %s needs %d MB, but only %d MB are free", h.Name, h.Size>>20, max(free, 0)>>20)
 	}
-	f, err := root.OpenFile(name, os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o600)
+	f, err := root.OpenFile(name, os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o600|fs.FileMode(h.Mode&0o100))
 	if err != nil {
 		return fmt.Errorf("restoring: %w", err)
 	}
