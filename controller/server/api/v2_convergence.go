@@ -21,7 +21,7 @@ type Convergence struct {
 	FinishedAt time.Time              `json:"finished_at,omitzero" doc:"When the host converged, failed or departed, or the job stopped"`
 	RetryAt    time.Time              `json:"retry_at,omitzero" doc:"The earliest time of the next attempt"`
 	Revision   string                 `json:"revision,omitempty" doc:"The released revision"`
-	Request    int64                  `json:"request_id,omitempty" doc:"The latest request that applied or applies a revision"`
+	Request    int64                  `json:"request_id,omitempty" doc:"The request with which the host converged, failed or is converging. Later runs on a converged host do not change it"`
 	Run        string                 `json:"run_id,omitempty"`
 }
 

@@ -50,7 +50,7 @@ type Change struct {
 	Run    string    `json:"run_id" doc:"The latest of the runs"`
 	Number int       `json:"task_number"`
 	At     time.Time `json:"changed_at"`
-	Hosts  int       `json:"host_count"`
+	Hosts  int       `json:"host_count" doc:"In the latest of the runs"`
 	Runs   int       `json:"run_count"`
 }
 
