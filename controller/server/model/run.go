@@ -83,6 +83,8 @@ type RunQuery struct {
 	NoUndo  bool   // leave out undos and their previews
 	Drift   string // "yes" for only the checks of schedules and of watching, or "no" for all others
 
+	NoComparison bool // leave out checks of an applied revision
+
 	Order     string // "title", "user", "status" or "duration"; otherwise by start
 	Ascending bool
 	After     string // runs that follow this one in the order

@@ -46,7 +46,7 @@ func (rv *Service) Review(ctx context.Context, q *model.Request) (*model.Review,
 		r.LastCheck, err = rv.lastPreview(ctx, q.Options.Undo.Run)
 		return r, err
 	}
-	checks, err := rv.History.Index.Runs(ctx, model.RunQuery{Job: q.FullName(), Check: "yes", NoUndo: true, Limit: 1})
+	checks, err := rv.History.Index.Runs(ctx, model.RunQuery{Job: q.FullName(), Check: "yes", NoUndo: true, NoComparison: true, Limit: 1})
 	if len(checks) > 0 && q.Options.Command == nil {
 		r.LastCheck = checks[0]
 	}

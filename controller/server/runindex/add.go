@@ -239,7 +239,7 @@ func (x *indexer) saveJob(ctx context.Context) (err error) {
 	if x.run.Job == "" {
 		return nil
 	}
-	if x.run.JobID, err = x.tx.SaveJobRun(ctx, x.run); err != nil || len(x.report.Tasks) == 0 || x.run.Command == undoCommand {
+	if x.run.JobID, err = x.tx.SaveJobRun(ctx, x.variantRun()); err != nil || len(x.report.Tasks) == 0 || x.run.Command == undoCommand {
 		return err
 	}
 	var names []string

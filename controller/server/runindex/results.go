@@ -3,7 +3,6 @@ package runindex
 import (
 	"context"
 	"encoding/json"
-	"fmt"
 	"maps"
 	"slices"
 	"strings"
@@ -206,7 +205,7 @@ func (x *indexer) saveResults(ctx context.Context) error {
 func (x *indexer) variantRun() *store.IndexedRun {
 	run := *x.run
 	if v := x.report.Variant; !v.IsZero() {
-		run.Inventory += " " + store.Digest(fmt.Sprintf("%q", v))
+		run.Inventory += store.VariantSuffix(v)
 	}
 	if run.Undo {
 		run.Inventory += " " + undoCommand + " " + run.ID

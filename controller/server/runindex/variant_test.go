@@ -1,6 +1,7 @@
 package runindex_test
 
 import (
+	"errors"
 	"testing"
 
 	"volant/controller/record"
@@ -22,5 +23,30 @@ func TestVariantIsNoBaselineAndRemovesNoHosts(t *testing.T) {
 		check.Check, check.Key, check.Files = true, key, partial.Files
 		f.run(check)
 		f.states("after a check of the change that it did not apply", model.States{Hosts: 4, InSync: 3, Pending: 1})
+	}
+}
+
+// The check of an applied revision succeeds although the job has pending changes.
+func TestComparisonIsNotTheLastRunOfItsJob(t *testing.T) {
+	const job = "infra/site.yml"
+	f := newFixture(t)
+	check := site(four, map[string]sample.Outcome{"web1": changed})
+	check.Check = true
+	want := f.run(check)
+	comparison := site([]string{"web1"}, nil)
+	comparison.Check, comparison.Variant = true, record.Variant{Ref: model.ComparisonRef}
+	f.run(comparison)
+
+	latest, latestErr := f.Index.LatestRuns(t.Context())
+	recent, recentErr := f.Index.RecentRuns(t.Context(), []string{job}, 1)
+	checks, checksErr := f.Index.Runs(t.Context(), model.RunQuery{Job: job, Check: "yes", NoComparison: true, Limit: 1})
+	fleet, fleetErr := f.Fleet(t.Context(), "")
+	if err := errors.Join(latestErr, recentErr, checksErr, fleetErr); err != nil {
+		t.Fatal(err)
+	}
+	for name, got := range map[string]string{"last run": latest[job].ID, "recent run": recent[job][0].ID, "last check": checks[0].ID, "run in the fleet": fleet.Jobs[0].Run} {
+		if got != want {
+			t.Errorf("expected the %s to be %s, got %s", name, want, got)
+		}
 	}
 }

@@ -3,6 +3,7 @@ package store
 import (
 	"context"
 	"database/sql"
+	"strings"
 	"time"
 
 	"volant/controller/server/model"
@@ -32,12 +33,14 @@ func (r Reader) JobNames(ctx context.Context) ([]string, error) {
 	return selectAll(ctx, r, scanValue[string], "SELECT name FROM jobs ORDER BY name")
 }
 
-// SaveJobRun records a run of a job unless it has a later one. It returns the job's id.
+// SaveJobRun records a run of a job, unless the job has a later one or the run checks an applied revision.
+// It returns the job's id.
 func (tx *Tx) SaveJobRun(ctx context.Context, r *IndexedRun) (int64, error) {
 	return selectValue[int64](ctx, tx.Reader, `INSERT INTO jobs (name, run, at, owner) VALUES ($1, $2, $3, $4) ON CONFLICT (name) DO UPDATE
-		SET run = CASE WHEN jobs.run > excluded.run THEN jobs.run ELSE excluded.run END,
-		at = CASE WHEN jobs.at > excluded.at THEN jobs.at ELSE excluded.at END,
-		owner = coalesce(nullif(jobs.owner, ''), excluded.owner) RETURNING id`, r.Job, r.ID, r.Started.UnixMilli(), string(r.Owner))
+		SET run = CASE WHEN $5 OR jobs.run > excluded.run THEN jobs.run ELSE excluded.run END,
+		at = CASE WHEN $5 OR jobs.at > excluded.at THEN jobs.at ELSE excluded.at END,
+		owner = coalesce(nullif(jobs.owner, ''), excluded.owner) RETURNING id`, r.Job, r.ID, r.Started.UnixMilli(), string(r.Owner),
+		strings.HasSuffix(r.Inventory, comparisonSuffix()))
 }
 
 // SaveCompleteRun records that a run covered all of a job's hosts in an inventory. Hosts that

@@ -103,6 +103,9 @@ func (r Reader) runFilter(q model.RunQuery) (f filter) {
 	if q.NoUndo {
 		f.add("r.command <> 'undo'")
 	}
+	if q.NoComparison {
+		f.add(notComparison("r"))
+	}
 	if q.Drift != "" {
 		f.add(cmp.Or(map[string]string{"yes": runIsDriftCheck}[q.Drift], "NOT "+runIsDriftCheck))
 	}
@@ -117,9 +120,10 @@ func endsWith(text, suffix string) string {
 
 // RecentRuns returns the last n runs of each job and, since frequent drift checks would displace them,
 // also its last n runs outside check mode. The keys are job names; the latest run comes first.
+// Checks of an applied revision are left out.
 func (r Reader) RecentRuns(ctx context.Context, jobs []string, n int) (map[string][]*model.Run, error) {
 	last := func(mode string) string {
-		ids := fmt.Sprintf("(SELECT id FROM runs WHERE job = j.id%s ORDER BY id DESC LIMIT %d)", mode, min(max(n, 1), maxRuns))
+		ids := fmt.Sprintf("(SELECT id FROM runs l WHERE job = j.id%s ORDER BY id DESC LIMIT %d)", mode, min(max(n, 1), maxRuns))
 		if r.db.pg != nil { // with IN, PostgreSQL would evaluate the subquery for every run
 			return "r.id = ANY (ARRAY" + ids + ")"
 		}
@@ -132,7 +136,7 @@ func (r Reader) RecentRuns(ctx context.Context, jobs []string, n int) (map[strin
 		part := func(mode string) string {
 			return "SELECT r.id FROM jobs j CROSS JOIN runs r" + f.where() + " AND " + last(mode)
 		}
-		runs, err := r.selectRuns(ctx, " WHERE r.id IN ("+part("")+" UNION "+part(" AND NOT checked")+") ORDER BY r.id DESC", f.args...)
+		runs, err := r.selectRuns(ctx, " WHERE r.id IN ("+part(" AND "+notComparison("l"))+" UNION "+part(" AND NOT checked")+") ORDER BY r.id DESC", f.args...)
 		if err != nil {
 			return nil, err
 		}

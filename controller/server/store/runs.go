@@ -64,10 +64,21 @@ func (r Reader) selectRuns(ctx context.Context, clauses string, args ...any) ([]
 	return selectAll(ctx, r, scan, "SELECT "+runColumns+runsWithJobs+clauses, args...)
 }
 
+// VariantSuffix returns what follows the inventory of an indexed run that has a variant.
+func VariantSuffix(v record.Variant) string { return " " + Digest(fmt.Sprintf("%q", v)) }
+
+// comparisonSuffix identifies the checks of an applied revision. They say nothing about the job as it is now.
+func comparisonSuffix() string { return VariantSuffix(record.Variant{Ref: model.ComparisonRef}) }
+
+// notComparison is the condition that the row of runs with an alias is no such check.
+func notComparison(alias string) string {
+	return alias + ".inventory NOT LIKE '%" + comparisonSuffix() + "'"
+}
+
 // LatestRuns returns the last run of each job, by the job's name. Of slices, it is the one with the worst result.
-// Attempts of convergence that found all their hosts offline do not count.
+// Attempts of convergence that found all their hosts offline do not count, nor do checks of an applied revision.
 func (r Reader) LatestRuns(ctx context.Context) (map[string]*model.Run, error) {
-	runs, err := r.selectRuns(ctx, ` WHERE r.id IN (SELECT (SELECT l.id FROM runs l WHERE l.job = jobs.id
+	runs, err := r.selectRuns(ctx, ` WHERE r.id IN (SELECT (SELECT l.id FROM runs l WHERE l.job = jobs.id AND `+notComparison("l")+`
 		AND NOT (l.offline > 0 AND l.error = $1 AND EXISTS (SELECT 1 FROM requests q WHERE q.id = l.request AND q.who = 'convergence'))
 		ORDER BY l.id DESC LIMIT 1) FROM jobs)`, record.AllOffline)
 	byJob := make(map[string]*model.Run, len(runs))

@@ -99,7 +99,7 @@ type expected struct {
 // expect returns what the last check of a job found on some hosts; nil selects all. It returns nil if there
 // was no check, or if the last one had other launch options.
 func (p *jobPages) expect(ctx context.Context, job string, hosts []string, variant record.Variant) (*expected, error) {
-	checks, err := p.History.Index.Runs(ctx, model.RunQuery{Job: job, Check: "yes", NoUndo: true, Limit: 1})
+	checks, err := p.History.Index.Runs(ctx, model.RunQuery{Job: job, Check: "yes", NoUndo: true, NoComparison: true, Limit: 1})
 	if err != nil || len(checks) == 0 || checks[0].Finished.IsZero() {
 		return nil, err
 	}
