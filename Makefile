@@ -108,15 +108,18 @@ docs: build ## man pages of every program in dist/man
 PREFIX ?= /usr/local
 
 # sudo may know no Go: then what was built before is installed.
-install: $(if $(shell command -v $(GO)),build) ## install volant, its man pages and completions under PREFIX (/usr/local)
+install: $(if $(shell command -v $(GO)),build) ## install volant, its manual, man pages and completions under PREFIX (/usr/local)
 	@test -x bin/volant || scripts/needs.sh
-	scripts/install.sh bin/volant $(DESTDIR)$(PREFIX)
+	scripts/install.sh bin/volant $(DESTDIR)$(PREFIX) $(PREFIX)/
 
 uninstall: ## remove the installed files from PREFIX
 	scripts/install.sh --remove $(DESTDIR)$(PREFIX)
 
-dist: every-agent ## .deb, .rpm, .tar.gz and Python wheels in dist/, each for amd64 and arm64; the last two also for macOS; SIGNING_KEY=FILE signs the first two
-	@scripts/dist.sh $(VERSION) $(filter-out arm,$(AGENTS))
+# Only the command line sets this.
+PLATFORMS := linux/amd64 linux/arm64 darwin/amd64 darwin/arm64
+
+dist: needs ## packages, bills of materials and checksums in dist/ (PLATFORMS=linux/amd64 for one system; SIGNING_KEY=FILE signs them)
+	@scripts/dist.sh $(VERSION) $(PLATFORMS)
 
 image: every-agent ## the container image for this machine's architecture, as an OCI archive in dist/ (root)
 	@scripts/packages.sh image

@@ -10,7 +10,7 @@
 #   cores               every way a Python module runs, with ansible-core 2.16 to 2.22 and Python 3.6 to 3.15
 #   plugins             plugins of the community package, ARA, Molecule and mocks of Windows and switches, compared with ansible-core
 #   arm                 the ARM agents run a playbook on emulated machines with Debian's kernels
-#   dist-test           the packages on new systemd hosts: installed, used, upgraded from the releases, removed (root)
+#   dist-test           the packages are reproducible, signed, and installed, upgraded and removed on new systemd hosts (root)
 #   image               the archive of make image, run by podman as a server and as a controller (root)
 #   chaos               random faults against real agents: every sub-task ran once or is reported lost (SEED=n RUNS=n)
 #   chaos-servers       three servers on PostgreSQL, killed, frozen and cut off at random: no run or stage is lost or repeated (SEED=n RUNS=n)
@@ -75,8 +75,10 @@ arm)
   isolated_test "$core" "${go_test[@]}" -timeout 1h ./e2e/arm -images="$cache/arm"
   ;;
 dist-test)
-  prepare dist
-  env VOLANT_SYSTEMD_LAB=1 VOLANT_TEST_RELEASE=1 "$bin" "$core" go test -count=1 -timeout 1h -run 'TestPackages|TestUpgradeAndBack' -v ./e2e/upgrade -dist="$PWD/dist"
+  prepare dist reference
+  scripts/packages.sh test system
+  env VOLANT_SYSTEMD_LAB=1 VOLANT_TEST_RELEASE=1 "$bin" "$core" "${go_test[@]}" -timeout 1h \
+    -run 'TestDist|TestPackages|TestUpgradeAndBack' ./e2e/upgrade ./e2e/install -dist="$PWD/dist"
   ;;
 image)
   version=$(scripts/version.sh)

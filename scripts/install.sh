@@ -1,8 +1,9 @@
 #!/usr/bin/env bash
-# install.sh PROGRAM PREFIX: PROGRAM with its links, man pages, completions and examples below PREFIX. HELPER runs on this machine
-# and writes them, where PROGRAM is for another; it is PROGRAM unless set. With --remove instead of PROGRAM everything goes again.
+# install.sh PROGRAM DIR [PREFIX]: installs PROGRAM with its links, man pages, completions, manual and examples below DIR. PREFIX (/usr) is
+# the path of DIR on the system that uses the files. If PROGRAM is for another machine, HELPER names a build for this one, which writes the
+# man pages and completions. --remove instead of PROGRAM removes the files.
 set -euo pipefail
-program=$1 prefix=$2 here=$(dirname "$0")
+program=$1 prefix=$2 root=$(dirname "$0")/..
 files=(bin/volant bin/volant-agent share/bash-completion/completions/volant share/zsh/site-functions/_volant
   share/fish/vendor_completions.d/volant.fish)
 if [ "$program" = --remove ]; then
@@ -30,4 +31,9 @@ for shell in bash zsh fish; do
   put 644 "$work/completion" "${files[i]}"
   i=$((i + 1))
 done
-for file in "$here"/../contrib/*; do put 644 "$file" "share/doc/volant/examples/${file##*/}"; done
+for file in "$root"/contrib/*; do put 644 "$file" "share/doc/volant/examples/${file##*/}"; done
+(cd "$root" && find README.md CHANGELOG.md CONTRIBUTING.md SECURITY.md LICENSE docs -name '*.md' -o -name '*.svg' -o -name LICENSE) |
+  while read -r file; do put 644 "$root/$file" "share/doc/volant/$file"; done
+ln -sfn examples "$prefix/share/doc/volant/contrib" # as pages link to them
+alerts=$(< "$root/contrib/volant-alerts.yml") runbook=file://$(realpath -ms "${3:-/usr}/share/doc")
+printf '%s\n' "${alerts//"file:///usr/share/doc"/"$runbook"}" > "$prefix/share/doc/volant/examples/volant-alerts.yml"

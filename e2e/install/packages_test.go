@@ -3,12 +3,10 @@ package install
 import (
 	"os"
 	"path/filepath"
-	"runtime"
 	"strings"
 	"testing"
 
 	"volant/e2e/harness"
-	"volant/internal/testkit/testneed"
 )
 
 // TestPackageScriptsHonorPolicy runs the scripts with a systemctl that prints its arguments.
@@ -40,33 +38,4 @@ func TestPackageScriptsHonorPolicy(t *testing.T) {
 			t.Errorf("%s %s with the policy %q: got %q, want %q", c.script, c.argument, c.policy, got, c.want)
 		}
 	}
-}
-
-// TestSignedPackages verifies the packages with a new key, and that those without a key are unsigned.
-func TestSignedPackages(t *testing.T) {
-	harness.ReleaseTier(t) // it downloads and builds nfpm
-	testneed.Programs(t, "gpg", "rpmkeys", "ar")
-	bin, err := harness.Binaries()
-	if err != nil {
-		t.Fatal(err)
-	}
-	dir := t.TempDir()
-	harness.Must(t, []string{"GNUPGHOME=" + dir, "NFPM_PASSPHRASE=throwaway", "SOURCE_DATE_EPOCH=1700000000"}, "sh", "-exc", `cd "$1"
-trap 'gpgconf --kill gpg-agent' EXIT
-echo "$NFPM_PASSPHRASE" > passphrase
-secret="gpg --batch --pinentry-mode loopback --passphrase-file passphrase"
-$secret --quick-generate-key test@example.org rsa2048 sign
-$secret --armor --export-secret-keys > private.asc
-gpg --armor --export > public.asc
-mkdir signed unsigned
-SIGNING_KEY=private.asc "$2/scripts/dist/pack.sh" "$3/volant" "$4" 1.2.3 signed
-"$2/scripts/dist/pack.sh" "$3/volant" "$4" 1.2.3 unsigned
-verify() { rpmkeys --dbpath "$PWD/db" --define '_pkgverify_level all' --checksig "$1"/*.rpm; }
-if verify signed; then exit 1; fi
-rpmkeys --dbpath "$PWD/db" --import public.asc
-verify signed
-if verify unsigned || ar t unsigned/*.deb | grep _gpg; then exit 1; fi
-ar x signed/*.deb
-cat debian-binary control.tar.gz data.tar.gz | gpg --verify _gpgorigin -
-dpkg-deb --info signed/*.deb`, "sh", dir, harness.Root(t), bin, runtime.GOARCH)
 }

@@ -11,7 +11,8 @@ The program contains the Go library and the modules below.
 END
 printf '\n===== Go\n\n'
 cat "$(go env GOROOT)/LICENSE"
-GOOS=$1 go list -deps -f '{{with .Module}}{{if not .Main}}{{.Path}} {{.Version}} {{.Dir}}{{end}}{{end}}' ./cmd/volant | sort -u | while read -r path v dir; do
+modules() { CGO_ENABLED=0 go list -deps -f '{{with .Module}}{{if not .Main}}{{.Path}} {{(or .Replace .).Version}} {{.Dir}}{{end}}{{end}}' "$1"; }
+{ GOOS=$1 modules ./cmd/volant && GOOS=linux modules ./cmd/volant-agent; } | sort -u | while read -r path v dir; do
   printf '\n===== %s %s\n\n' "$path" "$v"
   find "$dir" -maxdepth 1 -type f '(' -iname 'licen[cs]e*' -o -iname 'copying*' -o -iname 'notice*' ')' | sort | xargs -d '\n' cat
 done

@@ -7,6 +7,7 @@ program=$(realpath "$1") arch=$2 version=$3 out=$(realpath "$4") system=${SYSTEM
 HELPER=$(realpath "${HELPER:-$program}")
 [ -z "${SIGNING_KEY:-}" ] || SIGNING_KEY=$(realpath -e "$SIGNING_KEY")
 cd "$(dirname "$0")/../.."
+umask 022
 export ARCH=$arch HELPER SOURCE_DATE_EPOCH LC_ALL=C TZ=UTC
 # A commit after 1.2.3 is 1.2.4~dev20260102150405: newer than 1.2.3, older than 1.2.4~rc1 and 1.2.4.
 PACKAGE_VERSION=$(sed -E 's/-devel$/~dev/; s/-rc\.([0-9]+)/~rc\1/; s/(~rc[0-9]+)\.0\.([0-9]{14})-[0-9a-f]+/\1.dev\2/
@@ -16,15 +17,12 @@ export PACKAGE_VERSION
 tree=$(mktemp -d)
 trap 'rm -rf "$tree"' EXIT
 scripts/install.sh "$program" "$tree/usr"
-install -m 644 README.md CHANGELOG.md CONTRIBUTING.md SECURITY.md LICENSE "$tree/usr/share/doc/volant/"
-find docs '(' -name '*.md' -o -name '*.svg' ')' -exec install -D -m 644 {} "$tree/usr/share/doc/volant/{}" ';'
-ln -s examples "$tree/usr/share/doc/volant/contrib" # as pages link to them
 scripts/dist/copyright.sh "$system" > "$tree/usr/share/doc/volant/copyright"
 if [ "$system" = linux ]; then
   install -m 755 scripts/dist/*install.sh scripts/dist/*remove.sh "$tree/"
   install -D -m 644 contrib/volant-serve.service "$tree/usr/lib/systemd/system/volant.service"
   install -D -m 644 scripts/dist/sysusers.conf "$tree/usr/lib/sysusers.d/volant.conf"
-  packagers=(deb rpm) target=$arch nfpm=$(scripts/nfpm.sh)
+  packagers=(deb rpm) target=$arch nfpm=$(scripts/dist/tool.sh nfpm)
 else
   rm -r "$tree/usr/bin/volant-agent" "$tree/usr/share/man/man8"
   packagers=() target=$system-$arch
@@ -35,5 +33,6 @@ for packager in "${packagers[@]}"; do
   (cd "$tree" && "$nfpm" package --config "$config" --packager "$packager" --target "$out/" > /dev/null)
 done
 name=volant-$version-$system-$arch
-tar -C "$tree/usr" --sort=name --owner=0 --group=0 --numeric-owner --transform "flags=r;s,^\.,$name," -cf - . | gzip -n9 > "$out/$name.tar.gz"
+sed -i 's,file:///usr/,&local/,' "$tree/usr/share/doc/volant/examples/volant-alerts.yml" # where the manual unpacks the archive
+tar -C "$tree/usr" --sort=name --mtime="@$SOURCE_DATE_EPOCH" --owner=0 --group=0 --numeric-owner --transform "flags=r;s,^\.,$name," -cf - . | gzip -n9 > "$out/$name.tar.gz"
 python3 scripts/dist/volant_wheel.py "$program" "$target" "$version" "$out" "$tree/usr/share/doc/volant/copyright" > /dev/null
