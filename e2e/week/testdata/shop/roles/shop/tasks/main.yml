@@ -1,0 +1,9 @@
+- name: Install the shop
+  copy: {src: shop.py, dest: /usr/local/bin/shop, mode: "0755"}
+- name: Install its unit
+  copy: {src: shop.service, dest: /etc/systemd/system/shop.service, mode: "0644"}
+- name: Write the terms
+  copy: {content: No refunds, dest: /etc/shop.terms, mode: "0644"}
+- name: Configure the shop
+  template: {src: shop.conf.j2, dest: /etc/shop.conf, mode: "0644"}
+  notify: Restart the shop
