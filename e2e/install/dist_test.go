@@ -1,9 +1,11 @@
 package install
 
 import (
+	"bytes"
 	"flag"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 
@@ -36,6 +38,12 @@ func readFile(t *testing.T, dir, pattern string) []byte {
 	return content
 }
 
+// checkedFiles verifies the SHA256SUMS of a directory and returns the names in it.
+func checkedFiles(t *testing.T, dir string) []string {
+	t.Helper()
+	return strings.Fields(runScript(t, dir, "sha256sum --check --strict --quiet SHA256SUMS; cut -c 67- SHA256SUMS"))
+}
+
 // secondCheckout clones the repository with its uncommitted changes, and returns the directory and the environment of another builder.
 func secondCheckout(t *testing.T) (dir string, env []string) {
 	t.Helper()
@@ -55,6 +63,31 @@ ln -s "$ROOT/.cache/tools" .cache/`)
 		env = append(env, name+"="+strings.TrimSpace(runScript(t, dir, "go env "+name)))
 	}
 	return dir, env
+}
+
+func TestDistIsReproducible(t *testing.T) {
+	first := distDir(t)
+	dir, env := secondCheckout(t)
+	second := filepath.Join(dir, "dist")
+	var compared []string
+	for _, build := range [][]string{
+		{"SELECTED=" + platforms[0], "GOCACHE=" + t.TempDir()}, // an empty cache costs minutes for each platform
+		{"SELECTED=" + strings.Join(platforms[1:], " ")},
+	} {
+		runScript(t, dir, `umask 077; make dist PLATFORMS="$SELECTED" GOAMD64=v2`, slices.Concat(env, build)...)
+		for _, name := range checkedFiles(t, second) {
+			compared = append(compared, name)
+			if !bytes.Equal(readFile(t, first, name), readFile(t, second, name)) {
+				t.Errorf("expected both builds of %s to be identical", name)
+			}
+		}
+	}
+	slices.Sort(compared)
+	// Each platform has an archive, a wheel and a bill; Linux also has a deb and an rpm package.
+	if listed := checkedFiles(t, first); !slices.Equal(listed, compared) || len(listed) != 16 {
+		t.Errorf("expected the same 16 files in both builds, got %v and %v", listed, compared)
+	}
+	t.Logf("compared %v", compared)
 }
 
 func TestDistIsSigned(t *testing.T) {
