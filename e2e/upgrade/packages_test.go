@@ -45,7 +45,7 @@ func TestPackages(t *testing.T) {
 		t.Skip("runs in make check NAME=dist-test")
 	}
 	l := harness.NewLab(t, "systemd", "3")
-	_, old := older(t, l, releasedCommits[len(releasedCommits)-1].commit)
+	_, old := older(t, l, harness.Releases[len(harness.Releases)-1].Commit)
 	on := func(host string) func(command string) string {
 		return func(command string) string {
 			l.T.Helper()
@@ -122,8 +122,8 @@ systemctl daemon-reload && systemctl enable -q --now volant-site.timer && system
 // This build works with all of them, and so does that release afterward.
 func TestUpgradeAndBack(t *testing.T) {
 	harness.ReleaseTier(t)
-	for _, r := range releasedCommits {
-		t.Run(r.commit, func(t *testing.T) { upgradeAndBack(t, r.commit) })
+	for _, r := range harness.Releases {
+		t.Run(r.Version, func(t *testing.T) { upgradeAndBack(t, r.Commit) })
 	}
 }
 
