@@ -25,7 +25,7 @@ const maxDiffBytes = 8 << 20
 type preview struct {
 	states  map[subject]*entry // the resource would be as it was before this entry
 	gone    map[string]bool    // see resource.Restoration.Gone
-	removed map[string]bool    // likewise, by another store or with their packages
+	removed map[string]bool    // likewise, by another store, or with their packages or mounts
 	mounts  []string           // mount points whose files would be others by now
 	linked  map[string]*entry  // restored entries of files with several names, by their old state
 	// crowded has the directories in which other stores restore more files than a request can list.
@@ -71,6 +71,9 @@ func (p *preview) restored(e *entry, from resource.State) {
 	case e.Kind == wire.ChangeMount && system.Remounts(from, e.Before):
 	case e.Kind == wire.ChangeMount:
 		p.mounts = append(p.mounts, e.Name)
+		for _, dir := range system.CreatedForMount(e.Name, e.Before) {
+			p.removed[dir] = true
+		}
 		maps.DeleteFunc(p.states, func(s subject, _ *entry) bool { return s.kind == wire.ChangeFile && within(s.name, e.Name) })
 	}
 }

@@ -125,6 +125,18 @@ func (k mountKind) Restore(ctx context.Context, r resource.Restoration) error {
 	return err
 }
 
+// CreatedForMount returns the directories that did not exist before a file system was mounted on point. Unmounting removes them.
+func CreatedForMount(point string, before resource.State) (dirs []string) {
+	extra, err := decode[mountExtra](before.Extra)
+	if err != nil {
+		return nil
+	}
+	for dir := filepath.Clean(point); len(dirs) < extra.Missing && dir != "/"; dir = filepath.Dir(dir) {
+		dirs = append(dirs, dir)
+	}
+	return dirs
+}
+
 func unmount(ctx context.Context, dir string, inMemory bool, created int) error {
 	if inMemory {
 		if entries, _ := os.ReadDir(dir); len(entries) > 0 {
