@@ -12,16 +12,14 @@ import (
 	"volant/e2e/harness"
 )
 
-// older builds packages of a commit, and returns the directories of the program and of the packages.
-func older(t *testing.T, l *harness.Lab, commit string) (bin, packages string) {
+// older builds a commit as its users do, so that it reports its real version, and returns the directory of its programs.
+func older(t *testing.T, commit string) (bin string) {
 	t.Helper()
-	source, packages := t.TempDir(), t.TempDir()
-	harness.Must(t, nil, "sh", "-c", "git -C '"+harness.Root(t)+"' archive "+commit+" | tar -x -C '"+source+"'")
-	harness.Must(t, nil, "make", "-C", source, "build", "VERSION="+commit, "AGENTS=amd64")
-	bin = filepath.Join(source, "bin")
-	harness.Must(t, []string{"SOURCE_DATE_EPOCH=1790000000", "HELPER=" + filepath.Join(l.Bin, "volant")},
-		filepath.Join(harness.Root(t), "scripts/dist/pack.sh"), filepath.Join(bin, "volant"), "amd64", "0.0.0-20261201040735-"+commit, packages)
-	return bin, packages
+	source := t.TempDir()
+	harness.Must(t, nil, "git", "clone", "--quiet", "--shared", "--no-checkout", harness.Root(t), source)
+	harness.Must(t, nil, "git", "-C", source, "checkout", "--quiet", commit)
+	harness.Must(t, nil, "make", "-C", source, "build", "AGENTS=amd64")
+	return filepath.Join(source, "bin")
 }
 
 // one is the only file that a pattern matches.
@@ -45,7 +43,9 @@ func TestPackages(t *testing.T) {
 		t.Skip("runs in make check NAME=dist-test")
 	}
 	l := harness.NewLab(t, "systemd", "3")
-	_, old := older(t, l, harness.Releases[len(harness.Releases)-1].Commit)
+	latest, old := harness.Releases[len(harness.Releases)-1], t.TempDir()
+	harness.Must(t, []string{"SOURCE_DATE_EPOCH=1790000000", "HELPER=" + filepath.Join(l.Bin, "volant")},
+		filepath.Join(harness.Root(t), "scripts/dist/pack.sh"), filepath.Join(older(t, latest.Commit), "volant"), "amd64", latest.Version, old)
 	on := func(host string) func(command string) string {
 		return func(command string) string {
 			l.T.Helper()
@@ -129,7 +129,7 @@ func TestUpgradeAndBack(t *testing.T) {
 
 func upgradeAndBack(t *testing.T, commit string) {
 	l := harness.NewLab(t, "systemd", "2")
-	bin, _ := older(t, l, commit)
+	bin := older(t, commit)
 	if err := os.Remove(filepath.Join(bin, "volant-lab")); err != nil {
 		t.Fatal(err)
 	}
@@ -159,7 +159,7 @@ func upgradeAndBack(t *testing.T, commit string) {
 		t.Log(out)
 	}
 
-	// Each has replaced the other's agent. From now on, the installed one stays.
+	// Only 0.1.0 replaces a newer agent. From now on, the installed one stays.
 	serving := func() string {
 		out, _ := l.Exec("h1", "pgrep -f '[v]olant-agent.* serve'")
 		return out
