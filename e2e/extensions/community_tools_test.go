@@ -39,7 +39,7 @@ func TestCommunityGalaxy(t *testing.T) {
 	l.File("use.yml", "- {hosts: all, gather_facts: false, roles: [greeter]}\n")
 	l.File("missing.yml", "- {hosts: all, strategy: acme.tools.eager, tasks: [{ping: , connection: acme.tools.wire, become: true, become_method: acme.tools.gate}]}\n")
 	l.Want(runShell(l, "ANSIBLE_VARS_ENABLED=acme.tools.know ANSIBLE_CALLBACKS_ENABLED=acme.tools.tell ANSIBLE_CACHE_PLUGIN=acme.tools.keep "+l.Bin+"/volant check use.yml missing.yml || true"), 0, 0,
-		"greeter", "acme.tools.eager", "acme.tools.wire", "acme.tools.gate", "acme.tools.tell", "acme.tools.keep", "acme.tools.know")
+		"greeter", "acme.tools.eager", "uses these plugins from it: eager, gate, wire", "acme.tools.tell", "acme.tools.keep", "acme.tools.know")
 	l.Want(runShell(l, `(cd src/role; git init -q; git add .; git -c user.name=a -c user.email=a@example.com commit -qm role)
 		ansible-galaxy collection build src/tools
 		ansible-galaxy collection install --offline acme-tools-1.2.0.tar.gz
