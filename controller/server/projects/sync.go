@@ -209,8 +209,9 @@ func (s *state) syncGit(ctx context.Context, r results) (string, error) {
 		r.set(model.FailureFetch, good, fmt.Errorf("the last good commit cannot be checked out: %w", restoreErr))
 	}
 	// Of several servers that try to move the commit, one succeeds.
-	move := func(tx *store.Tx) error {
-		if now, err := tx.ProjectCommit(ctx, s.source); err != nil || now != stored {
+	var found string
+	move := func(tx *store.Tx) (err error) {
+		if found, err = tx.ProjectCommit(ctx, s.source); err != nil || found != stored {
 			return cmp.Or(err, errMoved)
 		}
 		return errors.Join(tx.SetProjectCommit(ctx, s.source, good), tx.ClearFailure(ctx, s.name, model.FailureCommit))
@@ -223,7 +224,8 @@ func (s *state) syncGit(ctx context.Context, r results) (string, error) {
 		} else {
 			err = s.DB.Update(ctx, move)
 		}
-		if err != nil {
+		// If another server stored the same commit, this one must not go back: it may have decided to start that server's request.
+		if err != nil && (!errors.Is(err, errMoved) || found != good) {
 			s.setCurrent(previous)
 			return "", err
 		}

@@ -193,6 +193,21 @@ func TestBrokenDirectoryKeepsItsJobsAcrossRestart(t *testing.T) {
 	expect(t, New(m.Config), "", "configuration")
 }
 
+func TestServerKeepsTheCommitThatAnotherStoredFirst(t *testing.T) {
+	g := gittest.New(t)
+	g.Commit(siteJob)
+	a := newManager(t, infra(t, settings.Project{Git: g.Dir, Branch: "main"}, ""))
+	b := restored(t, a)
+	must(t, a.Sync(t.Context(), "infra"), b.Sync(t.Context(), "infra"))
+	pushed := g.Commit(siteJob + "# changed\n")
+	b.Pushed = func(ctx context.Context, _, _ string, record func(*store.Tx) error) error {
+		must(t, a.Sync(ctx, "infra"))
+		return b.DB.Update(ctx, record)
+	}
+	must(t, b.Sync(t.Context(), "infra"))
+	expect(t, b, pushed, "")
+}
+
 func TestServersShareFailures(t *testing.T) {
 	t.Setenv("VOLANT_TEST_POSTGRES", "1")
 	g := gittest.New(t)
