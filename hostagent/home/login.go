@@ -9,6 +9,8 @@ import (
 	"strings"
 
 	"golang.org/x/sys/unix"
+
+	"volant/hostagent/proc"
 )
 
 // Login is the environment of a login to the host, in which sub-tasks run. Each enrollment
@@ -59,8 +61,7 @@ func WorkingDir(dir, home string) string {
 }
 
 func currentLogin(omit ...string) Login {
-	l := Login{Umask: unix.Umask(0o077), Environ: without(os.Environ(), omit...)}
-	unix.Umask(l.Umask)
+	l := Login{Umask: proc.Umask(), Environ: without(os.Environ(), omit...)}
 	l.Home, _ = os.UserHomeDir()
 	dir, _ := os.Getwd()
 	l.Cwd = WorkingDir(dir, l.Home)

@@ -8,6 +8,7 @@ import (
 	"strconv"
 	"strings"
 	"sync"
+	"syscall"
 
 	"volant/internal/py/shlex"
 )
@@ -120,7 +121,10 @@ var Umask = sync.OnceValue(func() int {
 			}
 		}
 	}
-	return 0o22
+	// Before Linux 4.7, and on macOS, only setting it reveals it. That affects all threads, so nothing else may do so.
+	umask := syscall.Umask(0o077)
+	syscall.Umask(umask)
+	return umask
 })
 
 // WithUmask returns a command that runs argv with another umask than this process's.
