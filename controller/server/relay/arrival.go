@@ -50,7 +50,7 @@ func (h *Hosts) enroll(ctx context.Context, a *arrival) (name string, _ error) {
 	if err != nil {
 		return "", err
 	}
-	err = h.DB.Update(ctx, func(tx *store.Tx) (err error) {
+	err = h.writeForAgent(ctx, func(ctx context.Context, tx *store.Tx) (err error) {
 		name, err = a.store(ctx, tx)
 		return err
 	})

@@ -148,7 +148,7 @@ func (h *Hosts) resume(ctx context.Context, host *model.EnrolledHost) error {
 	if host.Ephemeral == 0 || host.Remaining > host.Ephemeral/2 {
 		return nil
 	}
-	return h.DB.Update(ctx, func(tx *store.Tx) error {
+	return h.writeForAgent(ctx, func(ctx context.Context, tx *store.Tx) error {
 		if still, err := tx.EnrolledHost(ctx, host.Agent); still == nil {
 			return errors.Join(err, postpone("this host has just expired"))
 		}

@@ -34,6 +34,8 @@ type Hosts struct {
 	Admitter *Admitter        // nil for none
 	Now      func() time.Time // the clock
 
+	writing chan struct{} // has an element for each call of writeForAgent that uses the database
+
 	mu      sync.Mutex
 	seen    map[string]time.Time          // by key: what the database does not know yet
 	unsaved map[string]model.EnrolledHost // by key: details that update could not store
@@ -44,7 +46,10 @@ type Hosts struct {
 
 // NewHosts returns the enrolled hosts of a database.
 func NewHosts(db *store.DB, log *slog.Logger) *Hosts {
-	return &Hosts{DB: db, Log: log, Changed: func() {}, Now: time.Now, left: map[string]bool{}, seen: map[string]time.Time{}, unsaved: map[string]model.EnrolledHost{}}
+	return &Hosts{
+		DB: db, Log: log, Changed: func() {}, Now: time.Now, writing: make(chan struct{}, maxWriting),
+		left: map[string]bool{}, seen: map[string]time.Time{}, unsaved: map[string]model.EnrolledHost{},
+	}
 }
 
 func encoded(key ed25519.PublicKey) string { return base64.StdEncoding.EncodeToString(key) }
@@ -104,6 +109,24 @@ func (h *Hosts) admit(ctx context.Context, key ed25519.PublicKey, from string, h
 		h.Changed()
 	}
 	return w, err
+}
+
+// maxWriting agents may wait for the database at a time. The server's other writes compete with all of them.
+const maxWriting = 2
+
+// writeForAgent runs a transaction that a connecting agent needs. Agents queue for it, and retry if the queue is slow.
+// It outlasts the agent's deadline: canceling would waste the work and close the connection to PostgreSQL.
+func (h *Hosts) writeForAgent(ctx context.Context, do func(context.Context, *store.Tx) error) error {
+	queued, cancel := context.WithTimeout(ctx, outbound.AnswerWithin/2)
+	defer cancel()
+	select {
+	case h.writing <- struct{}{}:
+		defer func() { <-h.writing }()
+	case <-queued.Done():
+		return postpone("too many hosts are waiting for the database")
+	}
+	ctx = context.WithoutCancel(ctx)
+	return h.DB.Update(ctx, func(tx *store.Tx) error { return do(ctx, tx) })
 }
 
 const (

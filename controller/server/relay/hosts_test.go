@@ -5,7 +5,10 @@ import (
 	"crypto/ed25519"
 	"log/slog"
 	"path/filepath"
+	"sync"
+	"sync/atomic"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"volant/controller/server/model"
@@ -57,4 +60,56 @@ func TestEnrolledHostIsAdmittedWhileTheDatabaseIsBusy(t *testing.T) {
 			}
 		})
 	}
+}
+
+func TestSlowDatabaseEnrollsSomeHostsAndPostponesTheRest(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		db, err := store.Open(t.Context(), filepath.Join(t.TempDir(), "volant.db"))
+		if err != nil {
+			t.Fatal(err)
+		}
+		t.Cleanup(func() { _ = db.Close() })
+		const agents = 20
+		h := NewHosts(db, slog.New(slog.DiscardHandler))
+		token, err := h.Enroll(t.Context(), &model.Enrollment{Hosts: agents, Expires: time.Now().Add(time.Hour)})
+		if err != nil {
+			t.Fatal(err)
+		}
+		var all sync.WaitGroup
+		var postponed atomic.Int64
+		connect := func() {
+			for i := range agents {
+				all.Go(func() {
+					ctx, cancel := context.WithTimeout(t.Context(), outbound.AnswerWithin)
+					defer cancel()
+					w, err := h.admit(ctx, agentKey(i), "", outbound.Hello{Token: token, Name: "web"})
+					if err != nil {
+						t.Errorf("expected an answer for agent %d, got %v", i, err)
+					}
+					if w.Temporary && ctx.Err() == nil {
+						postponed.Add(1)
+					}
+				})
+			}
+		}
+		expect := func(wantEnrolled int, wantPostponed int64) {
+			t.Helper()
+			all.Wait()
+			list, err := h.List(t.Context())
+			if n := postponed.Swap(0); err != nil || len(list) != wantEnrolled || n != wantPostponed {
+				t.Errorf("expected %d hosts enrolled and %d postponed in time, got %d and %d, %v", wantEnrolled, wantPostponed, len(list), n, err)
+			}
+		}
+		err = db.Update(t.Context(), func(*store.Tx) error {
+			connect()
+			time.Sleep(2 * outbound.AnswerWithin) // the agents' deadline passes
+			return nil
+		})
+		if err != nil {
+			t.Error(err)
+		}
+		expect(maxWriting, agents-maxWriting)
+		connect()
+		expect(agents, 0)
+	})
 }
