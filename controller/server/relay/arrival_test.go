@@ -294,3 +294,23 @@ func TestHostsOfALostServerHaveTimeToReconnect(t *testing.T) {
 		t.Errorf("expected %s after the loss of a server, got %s, %v", reconnectWithin, left, err)
 	}
 }
+
+func TestLeasesOfManyHostsAreRenewedTogether(t *testing.T) {
+	s := newSite(t)
+	token := s.link(model.Enrollment{Ephemeral: time.Minute})
+	s.wantName(0, token, "first", "first")
+	s.wantName(2499, token, "last", "last")
+	s.wantName(2500, token, "other", "other")
+	var agents []ed25519.PublicKey
+	for i := range 2500 {
+		agents = append(agents, agentKey(i))
+	}
+	if err := s.DB.Update(t.Context(), func(tx *store.Tx) error { return tx.RenewHostLeases(t.Context(), time.Hour, agents...) }); err != nil {
+		t.Fatal(err)
+	}
+	for name, want := range map[string]time.Duration{"first": time.Hour + time.Minute, "last": time.Hour + time.Minute, "other": time.Minute} {
+		if got := s.host(name).Remaining; got != want {
+			t.Errorf("expected %s to have %s left, got %s", name, want, got)
+		}
+	}
+}

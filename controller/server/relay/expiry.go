@@ -104,6 +104,7 @@ func (h *Hosts) expire(ctx context.Context, last expiry, step time.Duration, con
 		if next.uptime, err = tx.AdvanceRelayClock(ctx, last.uptime+elapsed); err != nil {
 			return err
 		}
+		renewals := map[time.Duration][]ed25519.PublicKey{} // by extra time; a statement for each host would hold up all writers
 		leases, err := tx.HostLeases(ctx)
 		for _, l := range leases {
 			here := !connected(l.Agent).IsZero()
@@ -112,15 +113,19 @@ func (h *Hosts) expire(ctx context.Context, last expiry, step time.Duration, con
 			case err != nil:
 				return err
 			case here && l.Remaining < l.Ephemeral+2*step:
-				err = tx.RenewHostLease(ctx, l.Agent, 2*step+l.Ephemeral/4)
+				more := 2*step + l.Ephemeral/4
+				renewals[more] = append(renewals[more], l.Agent)
 			case here:
 			case left:
-				err = tx.RenewHostLease(ctx, l.Agent, 0)
+				renewals[0] = append(renewals[0], l.Agent)
 			case l.Remaining <= 0:
 				expired = append(expired, l.Name)
 				err = errors.Join(tx.ExpireHost(ctx, l.Name, next.at, next.at.Add(staleInventory)),
 					auth.Audit(auth.With(ctx, &model.User{Name: "server"}), tx, "host expired", l.Name, "it was away for "+l.Ephemeral.String()))
 			}
+		}
+		for more, agents := range renewals {
+			err = errors.Join(err, tx.RenewHostLeases(ctx, more, agents...))
 		}
 		return err
 	})
@@ -152,6 +157,6 @@ func (h *Hosts) resume(ctx context.Context, host *model.EnrolledHost) error {
 		if still, err := tx.EnrolledHost(ctx, host.Agent); still == nil {
 			return errors.Join(err, postpone("this host has just expired"))
 		}
-		return tx.RenewHostLease(ctx, host.Agent, 0)
+		return tx.RenewHostLeases(ctx, 0, host.Agent)
 	})
 }

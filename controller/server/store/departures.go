@@ -4,6 +4,7 @@ import (
 	"context"
 	"crypto/ed25519"
 	"database/sql"
+	"slices"
 	"time"
 
 	"volant/controller/server/model"
@@ -30,9 +31,20 @@ func (tx *Tx) HostLeases(ctx context.Context) ([]model.EnrolledHost, error) {
 	return selectAll(ctx, tx.Reader, scanEnrolledHost, selectEnrolledHosts+" WHERE ephemeral > 0")
 }
 
-// RenewHostLease gives an ephemeral host its full time, and some more.
-func (tx *Tx) RenewHostLease(ctx context.Context, agent ed25519.PublicKey, more time.Duration) error {
-	return tx.execute(ctx, "UPDATE callers SET expires = "+relayUptime+" + ephemeral + $1 WHERE agent = $2", more.Milliseconds(), agentKey(agent))
+// RenewHostLeases gives ephemeral hosts their full time, and some more.
+func (tx *Tx) RenewHostLeases(ctx context.Context, more time.Duration, agents ...ed25519.PublicKey) error {
+	for batch := range slices.Chunk(agents, 1000) {
+		f := filter{args: []any{more.Milliseconds()}}
+		keys := make([]string, len(batch))
+		for i, agent := range batch {
+			keys[i] = agentKey(agent)
+		}
+		addIn(&f, "agent", keys)
+		if err := tx.execute(ctx, "UPDATE callers SET expires = "+relayUptime+" + ephemeral + $1"+f.where(), f.args...); err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 // ExtendHostLeases gives each ephemeral host at least some time.
