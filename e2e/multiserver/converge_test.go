@@ -89,6 +89,7 @@ func arrive(t *testing.T, hosts, servers int, killRuns bool) {
 	}
 	s := newSite(t, 1, "  web: {playbook: web.yml, inventory: volant.enrolled, converge: true}\n")
 	s.write(s.project, "web.yml", "- hosts: all\n  gather_facts: false\n  tasks:\n"+strings.Repeat("  - ping: {data: '{{ inventory_hostname }} {{ awx_job_id }}'}\n", arrivalTasks))
+	s.direct = true // a proxy would share this process with all agents, which would delay each statement
 	for range servers {
 		s.Add()
 	}

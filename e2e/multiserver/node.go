@@ -34,8 +34,8 @@ type Node struct {
 func (s *Site) Add() *Node {
 	s.t.Helper()
 	n := &Node{Site: s, dir: s.t.TempDir(), home: s.t.TempDir(), address: freeport.Address(s.t).String(), relay: freeport.Address(s.t).String()}
-	database := ""
-	if s.pg != nil {
+	database := s.url
+	if s.pg != nil && !s.direct {
 		database = strings.Replace(s.url, s.pg.Addr, n.proxy(), 1)
 	}
 	s.write(n.dir, "server.yml", fmt.Sprintf("listen: %s\ndatabase: %q\nrelay: {listen: %q, address: %[3]q}\nprojects:\n  infra: {path: %[4]q}\n%s",

@@ -22,6 +22,7 @@ import (
 type Site struct {
 	program      string // that servers are started with; "": this build
 	settings     string // more lines of server.yml, which continue the list of projects
+	direct       bool   // servers reach PostgreSQL without a proxy, and cannot be cut off
 	t            *testing.T
 	pg           *storetest.Postgres // nil: one server on SQLite
 	url          string
