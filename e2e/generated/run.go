@@ -64,6 +64,7 @@ func Start(ctx context.Context, volant, work string, env ...string) (*Programs, 
 		"PATH=" + filepath.Dir(py) + ":/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin",
 		"HOME=" + filepath.Join(work, "home"), "LC_ALL=C.UTF-8", "PYTHONHASHSEED=0", "COLUMNS=80",
 		"VOLANT_ANSIBLE_CORE=" + filepath.Dir(filepath.Dir(py)), "VOLANT_STATE_DIR=" + filepath.Join(work, "state"),
+		"ANSIBLE_REMOTE_TMP=" + filepath.Join(work, "home", "tmp"), // the default is below the account's home directory, whatever HOME is
 	}}
 	p.env = append(p.env, env...)
 	if err := os.MkdirAll(filepath.Join(work, "home"), 0o700); err != nil {

@@ -40,8 +40,7 @@ func TestOldValuesOfTenProjects(t *testing.T) {
 func compareValues(t *testing.T, program, series string, first uint64, count int) {
 	work := filepath.Join(os.TempDir(), fmt.Sprintf("madeup-%08d", os.Getpid()))
 	t.Cleanup(func() { _ = os.RemoveAll(work) })
-	// The default of remote_tmp is below the home directory of the account, whatever HOME is.
-	p, err := Start(t.Context(), program, work, "VOLANT_CORE_BEHAVIOR="+series, "ANSIBLE_REMOTE_TMP="+filepath.Join(work, "home", "tmp"))
+	p, err := Start(t.Context(), program, work, "VOLANT_CORE_BEHAVIOR="+series)
 	if err != nil {
 		t.Fatal(err)
 	}
