@@ -68,7 +68,7 @@ func TestProjects(t *testing.T) {
 		}
 		if ref.Code == tooLong {
 			endless++
-			t.Logf("seed %d is left out: ansible-core did not end within %v, volant ended with %d", s, limit, ours.Code)
+			t.Logf("seed %d is left out: ansible-core did not end within %v and 1 GiB, volant ended with %d", s, limit, ours.Code)
 			continue
 		}
 		if ref.Equal(ours) {

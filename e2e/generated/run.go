@@ -29,7 +29,7 @@ var forks string
 // limit bounds one run of either program.
 const limit = 3 * time.Minute
 
-// tooLong is the exit code of a run that limit ended.
+// tooLong is the exit code of a run that limit ended, or the memory limit in forks.py.
 const tooLong = -999
 
 // Outcome is what a run left behind.

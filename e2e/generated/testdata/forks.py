@@ -15,6 +15,14 @@ import ansible.plugins.strategy.linear  # noqa: F401
 import ansible.plugins.callback.default  # noqa: F401
 import ansible.template  # noqa: F401
 
+# Some projects make ansible-core allocate without end, until the kernel kills it or another process.
+MAX_MEMORY = 1 << 30
+
+
+def resident_bytes(pid):
+    with open('/proc/%d/statm' % pid) as f:
+        return int(f.read().split()[1]) * os.sysconf('SC_PAGE_SIZE')
+
 
 def child(req):
     os.setsid()
@@ -55,7 +63,7 @@ def main():
             done, status = os.waitpid(pid, os.WNOHANG)
             if done:
                 code = os.waitstatus_to_exitcode(status)
-            elif time.time() > end:
+            elif time.time() > end or resident_bytes(pid) > MAX_MEMORY:
                 os.killpg(pid, signal.SIGKILL)
                 os.waitpid(pid, 0)
                 code = -999
