@@ -369,3 +369,13 @@ func TestSerial(t *testing.T) {
 		}
 	}
 }
+
+func TestErrorInATaskNameIsReportedAtItsVariable(t *testing.T) {
+	for _, broken := range []string{"{{ a }", "{{ 1 / 0 }}"} {
+		site := "- hosts: all\n  gather_facts: false\n  vars:\n    broken: '" + broken + "'\n  tasks:\n    - name: x{{ broken }}\n      debug:\n"
+		code, out, err := run(t.Context(), t, "a\n", site, &scripted{})
+		if err != nil || code != 0 || !strings.Contains(out, ":4:13") {
+			t.Errorf("%s: expected a warning about line 4, got exit code %d, error %v and:\n%s", broken, code, err, out)
+		}
+	}
+}

@@ -33,6 +33,9 @@ func (r *replacing) marker(u *value.Undefined) any {
 	if secret, ok := errors.AsType[*undecryptable](u.Err); ok { // told as it is, at its own place
 		u = &value.Undefined{Name: u.Name, Pos: secret.v.Pos, Err: vaultError(secret.v, secret)}
 	}
+	if e, ok := errors.AsType[*usererr.Error](u.Err); ok && u.Pos.IsZero() { // reported at the variable that failed
+		u = &value.Undefined{Name: u.Name, Pos: e.Pos, Err: u.Err}
+	}
 	r.seen = append(r.seen, u)
 	return fmt.Sprintf("<< error %d - %s >>", len(r.seen), said(u))
 }
