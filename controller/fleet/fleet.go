@@ -113,13 +113,15 @@ type Fleet struct {
 	cancel context.CancelFunc
 	wg     sync.WaitGroup
 
-	mu        sync.Mutex // guards what follows
+	spawning sync.Mutex // guards over; it is locked after a link's mu, so it cannot be the mu below
+	over     bool       // Close waits for what was begun; nothing more begins
+
+	mu        sync.Mutex // guards what follows; it is locked before a link's mu
 	links     map[linkKey]*hostLink
 	replaced  []*hostLink                  // links that never came up, and whose key another one has now
 	endpoints map[string]*session.Endpoint // by network, udp4 and udp6
 	sockets   map[string]*outbound.Client  // by path
 	closed    bool
-	over      bool // Close waits for what was begun; nothing more begins
 	slow      bool // the warning about SSH was given
 	small     bool // the warning about socket buffers was given
 }
@@ -296,9 +298,9 @@ func (f *Fleet) Close() error {
 	bye.Wait()
 	f.closePool(keep)
 	f.cancel()
-	f.mu.Lock()
+	f.spawning.Lock()
 	f.over = true
-	f.mu.Unlock()
+	f.spawning.Unlock()
 	f.wg.Wait()
 	for _, l := range links {
 		bye.Go(l.build.end)
@@ -321,8 +323,8 @@ var errOver = errors.New("the run has finished")
 
 // spawn runs do in a goroutine that Close waits for, unless it waits already.
 func (f *Fleet) spawn(do func()) bool {
-	f.mu.Lock()
-	defer f.mu.Unlock()
+	f.spawning.Lock()
+	defer f.spawning.Unlock()
 	if f.over {
 		return false
 	}

@@ -108,3 +108,32 @@ func TestFirstConnectionIsRetriedOnlyDuringAnOverload(t *testing.T) {
 		})
 	}
 }
+
+// Fleet.link holds the fleet's lock while it waits for that of a link, which a connection attempt holds when it starts.
+func TestConnectionAttemptStartsWhileTheFleetIsLocked(t *testing.T) {
+	_, key, err := ed25519.GenerateKey(nil)
+	if err != nil {
+		t.Fatal(err)
+	}
+	f, err := New(Config{Key: key})
+	if err != nil {
+		t.Fatal(err)
+	}
+	l := &hostLink{f: f, name: "h", build: &outage{localBuilder: localBuilder{f}, until: time.Now().Add(time.Hour)}}
+	done := make(chan struct{})
+	f.mu.Lock()
+	go func() {
+		defer close(done)
+		_, _ = l.get(t.Context(), time.Now()) // it fails because of the outage
+	}()
+	select {
+	case <-done:
+	case <-time.After(30 * time.Second):
+		t.Error("expected the attempt to end without the fleet's lock")
+	}
+	f.mu.Unlock()
+	<-done
+	if err := f.Close(); err != nil {
+		t.Error(err)
+	}
+}
