@@ -5,11 +5,12 @@ import (
 	"strings"
 )
 
-// vars are the variables that every project has, by the type of their value.
+// vars are the variables that every project has, by the type of their value. ansible_play_hosts is not among
+// them: in a task that fails, its value in ansible-core depends on when the results of other hosts arrive.
 var vars = map[string][]string{
 	"str":  {"s1", "s2", "s_tpl", "s_unsafe", "s_vault", "s_multi", "inventory_hostname", "d1.name", "d1['name']", "lod[0].n", "role_s", "g_s", "h_s", "playbook_dir | basename", "ansible_check_mode | string"},
 	"int":  {"i1", "i2", "i_tpl", "d1.count", "lod[1].v", "f1 | int"},
-	"list": {"l1", "l2", "l_tpl", "d1.items_", "groups['all']", "groups.web", "group_names", "ansible_play_hosts", "l_nested | flatten"},
+	"list": {"l1", "l2", "l_tpl", "d1.items_", "groups['all']", "groups.web", "group_names", "ansible_play_hosts_all", "l_nested | flatten"},
 	"dict": {"d1", "d2", "d_tpl", "lod | first", "hostvars[inventory_hostname].d1"},
 	"bool": {"b1", "b2", "b_tpl"},
 	"lod":  {"lod", "lod | list", "d2 | dict2items"},
