@@ -57,9 +57,6 @@ func (c *systemdUpCmd) Run(ctx context.Context) error {
 	} else if c.NoSELinux || len(c.VMPackages) > 0 {
 		return errors.New("--no-selinux and --vm-packages need --vm")
 	}
-	if err := needTools(ctx); err != nil {
-		return err
-	}
 	unlock, err := lock(filepath.Join(c.Dir, ".lock"))
 	if err != nil {
 		return err
@@ -68,6 +65,9 @@ func (c *systemdUpCmd) Run(ctx context.Context) error {
 	begin := time.Now()
 	l, err := openLab(c.Dir, "systemd")
 	if err != nil {
+		return err
+	}
+	if err := needTools(ctx); err != nil {
 		return err
 	}
 	if l.Mirror == "" {
