@@ -63,10 +63,10 @@ default() {
     go_test default ./hostagent/modules ./e2e/{jobruns,extensions,diff} ./...
     return
   fi
-  local slow=browser,chaos,compare,diff,extensions,install,lock,sequences,simulation
+  local slow=browser,chaos,compare,diff,extensions,install,jobruns,lock,sequences,simulation
   echo "Left out: e2e/{$slow} and the tests named *IsThePythonModule. make test FULL=1 runs them, as CI does."
   # shellcheck disable=SC2046 # a list of words
-  go_test default -p $(($(nproc) + 2)) -skip 'IsThePythonModule$' ./e2e/{jobruns,link,relaying,ssh} $(go list ./... | grep -vxE "volant/e2e/(${slow//,/|})")
+  go_test default -p $(($(nproc) + 2)) -skip 'IsThePythonModule$' ./e2e/{link,relaying,ssh} $(go list ./... | grep -vxE "volant/e2e/(${slow//,/|})")
 }
 
 suite() {
