@@ -156,6 +156,20 @@ func TestRestoreBringsBackTheOldState(t *testing.T) {
 	}
 }
 
+func TestHardLinksAreJoinedIfTheLastNameIsRestoredLate(t *testing.T) {
+	dir := workDir(t, false, "echo x > a; ln a b")
+	want := listing(t, dir)
+	a := save(t, Kind{}, dir+"/a")
+	must(t, os.Remove(a.name))
+	b := save(t, Kind{}, dir+"/b")
+	must(t, os.Remove(b.name))
+	must(t, a.restore(t, resource.Restoration{}))
+	must(t, b.restore(t, resource.Restoration{}))
+	if diff := cmp.Diff(want, listing(t, dir)); diff != "" {
+		t.Errorf("expected two names of one file (-want +got):\n%s", diff)
+	}
+}
+
 func TestRestoreLeavesAlone(t *testing.T) {
 	for name, c := range map[string]struct {
 		setup, change, name string

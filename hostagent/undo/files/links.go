@@ -33,9 +33,15 @@ type origin struct {
 	mtime [2]int64
 }
 
+// restoredFile is a file that this process has restored.
+type restoredFile struct {
+	path   string
+	linked bool // it had other names when it was saved
+}
+
 var searches struct {
 	sync.Mutex
-	restored map[origin]string // the paths of the files that this process has restored
+	restored map[origin]restoredFile
 	since    time.Time
 	examined int // since then
 }
@@ -44,9 +50,9 @@ func (x *restorer) remember() {
 	searches.Lock()
 	defer searches.Unlock()
 	if searches.restored == nil || len(searches.restored) >= maxRemembered {
-		searches.restored = map[origin]string{}
+		searches.restored = map[origin]restoredFile{}
 	}
-	searches.restored[origin{x.to.Inode, x.to.Mtime}] = filepath.Join(x.to.parent(x.name), x.base)
+	searches.restored[origin{x.to.Inode, x.to.Mtime}] = restoredFile{filepath.Join(x.to.parent(x.name), x.base), x.to.Links > 1}
 }
 
 // sameInode reports whether the file was changed in place, so that its other links had the saved state too.
@@ -57,13 +63,19 @@ func (x *restorer) sameInode() bool {
 // otherName returns another hard link of the saved file if it has the saved state, or nil. That is
 // the saved inode, or else a file that was just restored from it, and so has its time.
 func (x *restorer) otherName(ctx context.Context) *handle {
-	if x.to.Links < 2 || x.to.kind() == unix.S_IFDIR {
+	if x.to.kind() == unix.S_IFDIR {
 		return nil
 	}
 	searches.Lock()
 	defer searches.Unlock()
-	if h := x.openIfSaved(ctx, searches.restored[origin{x.to.Inode, x.to.Mtime}]); h != nil {
-		return h
+	// The name that a run removed last was the only one by then. It is restored first, unless that attempt fails.
+	if known := searches.restored[origin{x.to.Inode, x.to.Mtime}]; known.linked || x.to.Links > 1 {
+		if h := x.openIfSaved(ctx, known.path); h != nil {
+			return h
+		}
+	}
+	if x.to.Links < 2 {
+		return nil
 	}
 	if time.Since(searches.since) > time.Minute {
 		searches.since, searches.examined = time.Now(), 0
