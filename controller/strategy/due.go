@@ -167,7 +167,7 @@ func (b *batch) handlerKeys(names []string) (keys []string) {
 // due until the end of the flush, since the handlers after it may need that result.
 func (b *batch) handlerEnded(j *running, o *task.Outcome, handler *compile.Step) {
 	h, next := j.h, handlerOf(b.nextStep(j.h))
-	if next == handler {
+	if next == handler || h.exploring() {
 		return
 	}
 	done := []*playbook.Task{handler.Task}

@@ -482,7 +482,9 @@ func (l *lockstep) end(ctx context.Context, j *running) error {
 // start passes the task to a driver, which runs it on the host.
 func (b *batch) start(ctx context.Context, j *running, begin time.Time) {
 	h := j.h
-	if j.step.Splice != nil && j.step.Splice.Flush {
+	exploring, rescuable := h.exploring(), b.rescuable(h) // the driver must not read the cursor
+	// If the block succeeds at apply, a handler that its rescue section flushes runs at the next flush.
+	if j.step.Splice != nil && j.step.Splice.Flush && !exploring {
 		delete(b.notified[j.step.Task], h.name)
 	}
 	if ledger := b.runner.opt.Ledger; ledger != nil {
@@ -504,7 +506,6 @@ func (b *batch) start(ctx context.Context, j *running, begin time.Time) {
 		}
 	}
 	changed := j.edits
-	exploring, rescuable := h.exploring(), b.rescuable(h) // the driver must not read the cursor
 	h.jobs.Add(1)
 	b.reading.Add(1)
 	h.working.Store(true)

@@ -122,7 +122,7 @@ func (b *batch) meta(ctx context.Context, step *compile.Step, h *host) (o *task.
 	if kept && !decided {
 		b.runner.resume.KeepMeta(step, h.name, ok)
 	}
-	if t.Handler {
+	if t.Handler && !h.exploring() {
 		delete(b.notified[t], h.name)
 	}
 	res, header := a.result(m, ok, did)

@@ -109,7 +109,7 @@ func (x *HostTask) MetaCondition(ctx context.Context, v *vars.Context) (bool, er
 	if c == nil {
 		return x.Conditions(ctx, v, list)
 	}
-	if x.Rescue {
+	if x.Rescue && x.Task.Meta() != "flush_handlers" {
 		return false, nil
 	}
 	x.trackUncertainty()

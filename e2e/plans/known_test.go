@@ -103,6 +103,27 @@ func TestOnlyUnknownValuesAreHidden(t *testing.T) {
 		"h1/logs/a", missing, "h1/logs/b", missing, "h1/in-7", "same", "h1/error", "rc 1")
 }
 
+func TestHandlerIsPlannedAtAFlushInRescueAndAtTheEnd(t *testing.T) {
+	t.Parallel()
+	for program, want := range map[string]string{"true": "late", "false": "early"} {
+		s := localSite(t)
+		s.File("site.yml", `
+- hosts: h1
+  tasks:
+  - block:
+    - {copy: {dest: "{{ dir }}/conf", content: new}, notify: note}
+    - command: /bin/sh -c `+program+`
+    rescue: [meta: flush_handlers]
+  - set_fact: {stage: late}
+  handlers:
+  - {name: note, copy: {dest: "{{ dir }}/stage", content: "{{ stage | default('early') }}"}}
+`)
+		s.report(2, "--out", "site.plan")
+		s.volant("apply site.plan", 0)
+		s.has("h1/stage", want)
+	}
+}
+
 func TestApplyHoldsATaskToItsKnownValues(t *testing.T) {
 	t.Parallel()
 	// The plan cannot know that a lookup sees the effect of the command.
