@@ -34,6 +34,7 @@ type relay struct {
 	left  int       // datagrams until hit is called, 0: not at all
 	hit   func()
 	from  net.IP // the address the agent sees, nil: this machine's choice
+	most  int    // the size of the largest datagram so far
 }
 
 // at calls f once n datagrams have passed, in either direction.
@@ -67,6 +68,16 @@ func (r *relay) narrow(mtu int) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	r.now.mtu = mtu
+}
+
+// minimumPath is the size of the datagrams that every path carries.
+const minimumPath = 1280 - 48
+
+// largest returns the size of the largest datagram so far.
+func (r *relay) largest() int {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	return r.most
 }
 
 func (r *relay) heal() { r.set(weather{}) }
@@ -145,6 +156,7 @@ func (r *relay) back(from *net.UDPAddr) *net.UDPConn {
 func (r *relay) pass(p []byte, forth bool, send func([]byte)) {
 	r.mu.Lock()
 	w := r.now
+	r.most = max(r.most, len(p))
 	luck := func(chance float64) bool { return chance > 0 && r.rng.Float64() < chance }
 	lost, twice, garbled, late := luck(w.loss), luck(w.double), luck(w.garble), luck(w.reorder)
 	at := r.rng.IntN(len(p) + 1)

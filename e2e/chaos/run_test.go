@@ -152,6 +152,9 @@ func (r *chaosRun) finish(work *sync.WaitGroup) {
 	if err := r.fleet.Close(); err != nil {
 		r.violate("closing: %v", err)
 	}
+	if size := r.relay.largest(); r.server != nil && size > minimumPath {
+		r.violate("expected the connection to the server to fit any path, but a datagram had %d bytes", size)
+	}
 	r.judge()
 }
 

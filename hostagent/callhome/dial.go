@@ -113,6 +113,7 @@ func (c *Caller) dialUDP(ctx context.Context, address string, s home.Call) (sess
 		return nil, fmt.Errorf("calling %s: %w", address, err)
 	}
 	e := session.NewEndpoint(udp, c.Identity)
+	e.KeepPacketsSmall()
 	var all error
 	for _, ip := range ips {
 		conn, err := e.Dial(ctx, &net.UDPAddr{IP: ip.IP, Zone: ip.Zone, Port: n}, s.Relay)

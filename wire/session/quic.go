@@ -75,7 +75,8 @@ func (e *Endpoint) Addr() *net.UDPAddr {
 func (e *Endpoint) ManyBehindOne() { e.handshakes.manyBehindOne = true }
 
 // KeepPacketsSmall turns path MTU discovery off for new connections. It costs each of them ten
-// packets, as many as a short run needs, and only pays for a side that sends large files.
+// packets, as many as a short run needs, and only pays for a side that sends large files. A connection
+// without full-size pings must not use discovery: if the path narrows, heartbeats still pass and data does not.
 func (e *Endpoint) KeepPacketsSmall() { e.small.Store(true) }
 
 // Restarted reports whether a connection ended since the other side lost it, as a process

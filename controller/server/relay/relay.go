@@ -90,6 +90,7 @@ func (r *Relay) Serve(ctx context.Context, udp *net.UDPConn, tcp net.Listener, l
 	ctx, cancel := context.WithCancel(ctx)
 	e := session.NewEndpoint(udp, r.Identity)
 	e.ManyBehindOne()
+	e.KeepPacketsSmall()
 	closeLocal := func() {
 		for _, l := range local {
 			_ = l.Close()
