@@ -3,7 +3,7 @@
 #   test-slow           the Go tests of the release tier (root)
 #   test-vm             SELinux, fapolicyd and a mixed inventory on an emulated virtual machine (root)
 #   modules             native and Python modules compared: every case, and more random ones than make test (root)
-#   diff                results, output and host state compared with ansible-core on two systemd hosts (root, half an hour; ONLY=^copy)
+#   diff                results, output and host state compared with ansible-core on two systemd hosts (root, an hour at first; ONLY=^copy)
 #   conformance-newest  make conformance with the newest ansible-core (root)
 #   collections         integration targets of community.general, ansible.posix and community.crypto (root; COLLECTIONS="DIR..." TARGETS="a b")
 #   fast-paths          generated plays with fast paths and undo on and off (root; SEED=n PLAYS=n)
