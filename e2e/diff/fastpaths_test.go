@@ -56,6 +56,7 @@ func TestFastPathsAgreeOnGroupsAndFailedTimes(t *testing.T) {
     - {name: play 1 task 0, file: &times {path: /run/w/files/time, state: touch, modification_time: "202001010000.00", access_time: "202001010000.00"}}
     - {name: play 1 task 1, command: "true", become: true, become_user: app}
     - {name: play 1 task 2, file: *times}
+    - {name: play 1 task 3, file: *times, become: true, become_user: app}
 `, "true")
 }
 

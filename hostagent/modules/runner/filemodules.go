@@ -6,6 +6,7 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+	"syscall"
 
 	"volant/hostagent/modules/native"
 	"volant/hostagent/undo/files"
@@ -78,6 +79,10 @@ func (m fileModule) expected(env *native.Env, args *value.Dict, scope *wire.Undo
 	if err == nil && !keeps && !m.states && (!info.Mode().IsRegular() || info.Size() > maxExpected) {
 		return nil, false
 	}
+	// Only its times can change. Saving it would change its access time, and so the result of the task.
+	if m.states && keeps && belongsToAnother(path) {
+		return nil, true
+	}
 	names := []string{path}
 	if native.IsLink(path) {
 		names = append(names, native.Realpath(path))
@@ -135,6 +140,13 @@ func (m fileModule) path(env *native.Env, args *value.Dict) string {
 		path += "/" + original
 	}
 	return path
+}
+
+// belongsToAnother reports whether path is a regular file whose attributes this process may not set.
+func belongsToAnother(path string) bool {
+	var st syscall.Stat_t
+	uid := os.Geteuid()
+	return uid != 0 && syscall.Lstat(path, &st) == nil && st.Mode&syscall.S_IFMT == syscall.S_IFREG && int(st.Uid) != uid
 }
 
 func nofollow(args *value.Dict) bool { return args.Has("follow") && !enabled(args, "follow") }
