@@ -28,7 +28,7 @@ import (
 type configCommon struct {
 	cli.VerbosityOptions
 	Config string   `short:"c" help:"Configuration file. Default: the first one found."`
-	Type   string   `short:"t" help:"Show the options of this plugin type. The default is 'all' from core_behavior 2.22, and 'base' before."`
+	Type   string   `short:"t" help:"The plugin type to show. Defaults to 'all' from core_behavior 2.22, and to 'base' before."`
 	Args   []string `arg:"" optional:"" help:"Plugin names, with --type."`
 }
 
