@@ -193,7 +193,8 @@ def run_target(job, target, root, integration, inventory, config, output, python
     paths.insert(0, injector)
     version = '%d.%d' % tuple(job['version'])
     home = os.environ['HOME']
-    if job['private_home']:  # this system stays; it keeps nothing
+    # A system that stays keeps nothing. module_utils closes the home directory to other users, and Python may be in root's.
+    if job['private_home'] or job['target'] == 'module_utils':
         home = os.path.join(job['work'], 'home')
         os.makedirs(home, exist_ok=True)
     env = dict(
