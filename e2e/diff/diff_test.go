@@ -146,10 +146,12 @@ func (s *diffSide) prepare(t *testing.T) {
 	if err := os.Mkdir(filepath.Join(s.work, "host_vars"), 0o755); err != nil {
 		t.Fatal(err)
 	}
-	for name, content := range map[string]string{"inventory.ini": text,
+	for name, content := range map[string]string{
+		"inventory.ini": text,
 		// The default is below the account's home directory, whatever HOME is.
 		"host_vars/localhost.yml": "ansible_remote_tmp: " + filepath.Join(s.lab.Home, ".ansible/tmp") + "\n",
-		"ansible.cfg":             "[defaults]\nnocows=1\nvault_password_file=vault.pass\nretry_files_enabled=false\n[connection]\npipelining=true\n[ssh_connection]\npipelining=true\n"} {
+		"ansible.cfg":             "[defaults]\nnocows=1\nvault_password_file=vault.pass\nretry_files_enabled=false\n[connection]\npipelining=true\n[ssh_connection]\npipelining=true\n",
+	} {
 		if err := os.WriteFile(filepath.Join(s.work, name), []byte(content), 0o644); err != nil {
 			t.Fatal(err)
 		}
