@@ -55,10 +55,9 @@ BOOTED = {'cron', 'hostname', 'module_no_log', 'package', 'package_facts', 'rebo
 REMOTE = {'fetch', 'ssh_agent'}
 
 # They measure time or race with something. After a failure beside other targets, each is run once more, alone.
-# cron installs a crontab just after a restart, and the daemon overlooks one that is renamed in the second of its first scan.
 TIMED = set('''
 any_errors_fatal async async_extra_data async_fail become_su builtin_vars_prompt callback_default cli connection_ssh
-cron debugger expect fork_safe_stdio gathering_facts handler_race pause signal_propagation strategy_free strategy_host_pinned
+debugger expect fork_safe_stdio gathering_facts handler_race pause signal_propagation strategy_free strategy_host_pinned
 task-timeout throttle until wait_for wait_for_connection
 '''.split())
 
