@@ -5,7 +5,6 @@ import (
 	"math/rand/v2"
 	"strings"
 	"unicode/utf16"
-	"unicode/utf8"
 )
 
 // samples are tidy files, each with expressions that read it. FILE and ENCODING stand for its name and an encoding.
@@ -44,9 +43,6 @@ func GenerateSaved(seed uint64) *Project {
 			text, encoding := g.saved(sample.text, sample.parsed)
 			if g.chance(25) {
 				encoding = g.pick("utf-8", "utf-8-sig", "latin-1", "cp1252", "ascii")
-			}
-			if encoding == "ascii" && utf8.ValidString(text) && strings.HasPrefix(sample.reads[0], "query('ini'") {
-				encoding = "utf-8" // a known difference, see docs/reference/compatibility.md
 			}
 			name := g.name("f")
 			g.p.Text("files/"+name, text)
