@@ -100,6 +100,9 @@ func dumpJSON(c *jinja.Context, v any, style value.JSONStyle, kw *value.Dict) (a
 		}
 		return nil, value.TypeErrorf("Object of type '%s' is not JSON serializable by the 'tagless' profile.", value.TypeName(v))
 	}
+	if s := of(c); s != nil && s.origins != nil {
+		style.Escaped = func(text string) bool { return s.originOf(text).escaped }
+	}
 	if style.SortKeys {
 		v = textKeys(v, 0)
 	}

@@ -95,7 +95,7 @@ func (l *LookupCall) iniTerm(term string) (string, error) {
 
 // iniValues are the values of a key. from is the term that options were taken
 // out of, if any.
-func (l *LookupCall) iniValues(cp *pyini.File, key string, from ...any) ([]any, error) {
+func (l *LookupCall) iniValues(cp *pyini.File, key string, from ...any) (_ []any, err error) {
 	file, err := l.text("file", "ansible.ini")
 	if err != nil {
 		return nil, err
@@ -125,6 +125,11 @@ func (l *LookupCall) iniValues(cp *pyini.File, key string, from ...any) ([]any, 
 	text, err := l.Scope.readText(p, enc)
 	if err != nil {
 		return nil, err
+	}
+	parsed := func(v any) any { return v }
+	if e, _ := codec(enc); e == (asciiCodec{}) {
+		text, parsed = escapeBytes(text), l.Scope.unescapeBytes
+		defer func() { err = withEscapes(err) }()
 	}
 	if kind == "properties" {
 		section = "java_properties"
@@ -162,7 +167,7 @@ func (l *LookupCall) iniValues(cp *pyini.File, key string, from ...any) ([]any, 
 				return nil, err
 			}
 			if m != nil {
-				out = append(out, v)
+				out = append(out, parsed(v))
 			}
 		}
 		return out, nil
@@ -171,6 +176,7 @@ func (l *LookupCall) iniValues(cp *pyini.File, key string, from ...any) ([]any, 
 	if err != nil {
 		return nil, err
 	}
+	v = parsed(v)
 	if !ok {
 		dflt, has := l.Opts.Get("default")
 		if !has {

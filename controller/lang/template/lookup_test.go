@@ -6,6 +6,7 @@ import (
 	"net/http/httptest"
 	"os"
 	"path/filepath"
+	"strings"
 	"testing"
 	"time"
 
@@ -74,6 +75,29 @@ func TestItemsOfGroups(t *testing.T) {
 	got, _, err := scope(t, vars).Render(op("{{ query('items', *(l | groupby('v'))) }}"))
 	if want := "[1, [{'v': 1}], 2, [{'v': 2}]]"; err != nil || value.Repr(got) != want {
 		t.Errorf("got %s %v, want %s", value.Repr(got), err, want)
+	}
+}
+
+func TestINIAsASCIIEscapesOtherBytes(t *testing.T) {
+	dir := t.TempDir()
+	for name, text := range map[string]string{"a.ini": "[global]\ncity = Zürich\u00a0\nü = 1\n", "b.ini": "[global]\n\u00a0\n"} {
+		if err := os.WriteFile(filepath.Join(dir, name), []byte(text), 0o600); err != nil {
+			t.Fatal(err)
+		}
+	}
+	for text, want := range map[string]string{
+		"lookup('ini', 'city', file='a.ini', encoding='ascii')":                     "Zürich\u00a0",
+		"lookup('ini', 'city', file='a.ini', encoding='ascii') | b64encode":         "WsO8cmljaMKg",
+		"lookup('ini', 'city', file='a.ini', encoding='ascii') | to_json":           `"Z\udcc3\udcbcrich\udcc2\udca0"`,
+		"query('ini', 'c', re=true, file='a.ini', encoding='ascii') | to_json":      `["Z\udcc3\udcbcrich\udcc2\udca0"]`,
+		"lookup('ini', 'ü', default='é', file='a.ini', encoding='ascii') | to_json": `"\u00e9"`,
+		"lookup('ini', 'city', file='b.ini', encoding='ascii')":                     `[line  2]: '\udcc2\udca0\n'`,
+	} {
+		s := template.New(template.Options{}).Scope(t.Context(), varMap{d: value.NewDict(0)}, template.ScopeOptions{Basedir: dir})
+		got, _, err := s.Render(op("{{ " + text + " }}"))
+		if got != want && (err == nil || !strings.Contains(err.Error(), want)) {
+			t.Errorf("%s: expected %q, got %q, %v", text, want, got, err)
+		}
 	}
 }
 

@@ -27,9 +27,10 @@ func idOf(s string) (textID, bool) {
 
 // origin is where a string came from.
 type origin struct {
-	text  string // keeps the bytes, so that no other string gets their address
-	vault *value.Vault
-	from  string // description, as error texts quote it
+	text    string // keeps the bytes, so that no other string gets their address
+	vault   *value.Vault
+	from    string // description, as error texts quote it
+	escaped bool   // its bytes above 127 are no characters, see unescapeBytes
 }
 
 func (s *Scope) remember(text string, o origin) {

@@ -21,6 +21,8 @@ type JSONStyle struct {
 	SkipKeys   bool
 	// Default gives what to write for a value JSON has no form of.
 	Default func(v any) (any, error)
+	// Escaped, if set, reports whether the bytes above 127 of a text are escapes even where they form UTF-8.
+	Escaped func(s string) bool
 }
 
 // EncodeJSON is Python's json.dumps(v) in the given style. Unrendered text is
@@ -235,6 +237,7 @@ func (e *jsonEncoder) key(k any) (string, error) {
 }
 
 func (e *jsonEncoder) text(s string) {
+	escaped := e.style.Escaped != nil && e.style.Escaped(s)
 	e.b = append(e.b, '"')
 	for i := 0; i < len(s); {
 		c := s[i]
@@ -262,7 +265,8 @@ func (e *jsonEncoder) text(s string) {
 		}
 		r, n := utf8.DecodeRuneInString(s[i:])
 		switch {
-		case r == utf8.RuneError && n == 1:
+		case escaped || r == utf8.RuneError && n == 1:
+			n = 1
 			if e.style.Raw {
 				e.b = append(e.b, c)
 			} else {
