@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strings"
 	"syscall"
+	"time"
 	"unicode/utf8"
 
 	"volant/hostagent/modules/native"
@@ -16,6 +17,7 @@ import (
 	"volant/internal/lazyregexp"
 	"volant/internal/py"
 	"volant/internal/py/value"
+	"volant/internal/wait"
 )
 
 type cronArgs struct {
@@ -213,7 +215,7 @@ func (t *crontab) run() (native.Result, error) {
 	res := value.DictOf("jobs", t.names(), "envs", t.variables(), "changed", changed)
 	if changed {
 		if !t.Check {
-			if err := t.write(); err != nil {
+			if err := t.install(); err != nil {
 				return nil, err
 			}
 		}
@@ -265,6 +267,28 @@ func (t *crontab) render() string {
 		return ""
 	}
 	return strings.TrimRight(out, "\r\n") + "\n"
+}
+
+// cronPIDFile is written by the cron daemon when it starts, less than cronStartup before it first reads the tables.
+var cronPIDFile = "/run/crond.pid"
+
+const cronStartup = 3 * time.Second
+
+// install writes the table. The daemon compares modification times in whole seconds, so it would never
+// notice a table from the second in which it first read them. Such a table is written again in the next second.
+func (t *crontab) install() error {
+	if err := t.write(); err != nil {
+		return err
+	}
+	info, err := os.Stat(cronPIDFile)
+	if err != nil || time.Since(info.ModTime()).Abs() > cronStartup {
+		return nil //nolint:nilerr // a daemon that starts later reads the table
+	}
+	const tick = 20 * time.Millisecond // the clock of file times is that much behind at most
+	if !wait.Sleep(t.ctx, time.Until(time.Now().Truncate(time.Second).Add(time.Second+tick))) {
+		return t.ctx.Err()
+	}
+	return t.write()
 }
 
 func (t *crontab) write() error {

@@ -1,13 +1,36 @@
 package modules
 
 import (
+	"os"
+	"path/filepath"
 	"regexp"
+	"slices"
+	"strconv"
+	"strings"
 	"testing"
+	"time"
 
 	"volant/hostagent/modules/sandbox"
 	"volant/internal/py/value"
 	"volant/internal/testkit/testneed"
 )
+
+func TestCronWritesAgainAfterTheDaemonStarted(t *testing.T) {
+	defer func(path string) { cronPIDFile = path }(cronPIDFile)
+	for age, want := range map[time.Duration]int{0: 2, time.Minute: 1} {
+		dir := t.TempDir()
+		cronPIDFile = filepath.Join(dir, "crond.pid")
+		// The daemon starts while the table is written, or has run for a minute.
+		script := `test -f "$1" || exit 0; date +%s >>` + dir + "/writes; touch -d '" + strconv.Itoa(-int(age.Seconds())) + " seconds' " + cronPIDFile
+		_, err := alone(t, "cron", dir, map[string]string{"crontab": script}, value.DictOf("name", "n", "job", "true"))
+		must(t, err)
+		text, err := os.ReadFile(filepath.Join(dir, "writes"))
+		must(t, err)
+		if seconds := strings.Fields(string(text)); len(seconds) != want || len(slices.Compact(seconds)) != want {
+			t.Errorf("a daemon of age %v: expected %d writes, each in another second, got %q", age, want, text)
+		}
+	}
+}
 
 func TestCronIsThePythonModule(t *testing.T) {
 	testneed.Programs(t, "crontab")
