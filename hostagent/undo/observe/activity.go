@@ -20,17 +20,19 @@ type activity struct {
 	ran             int64 // nanoseconds, of those that still exist
 	threads         int
 	program         bool // one started in the window
+	awake           bool // one runs, and may be in the middle of a change
 }
 
-// sampleActivity fails while a descendant runs, because it may be in the middle of a change.
+// sampleActivity fails if descendants write or exit meanwhile.
 func sampleActivity(since int64) (activity, bool) {
 	var a, again activity
 	self := os.Getpid()
 	ok := a.add(self, true, since) && again.add(self, true, since)
-	return a, ok && a == again
+	a.awake = a.awake || a != again
+	return a, ok && a.writes == again.writes && a.written == again.written
 }
 
-// busy reports whether the process of the span's sub-task runs, so that sampleActivity would fail.
+// busy reports whether the process of the span's sub-task runs, so that a sample would find it awake.
 func (s *span) busy() bool {
 	pid := s.window.process.Load()
 	if pid == 0 || s.ended.Load() {
@@ -77,7 +79,8 @@ func (a *activity) addThread(dir string, since int64) bool {
 	first, _, _ := strings.Cut(text, " ")
 	ran, err := strconv.ParseInt(first, 10, 64)
 	a.ran, a.threads, a.program = a.ran+ran, a.threads+1, a.program || p.start >= since/int64(clockTick)
-	return ok && err == nil && ran > 0 && p.state == "S" && a.threads <= maxSampled
+	a.awake = a.awake || ran == 0 || p.state != "S"
+	return ok && err == nil && a.threads <= maxSampled
 }
 
 func (a *activity) addWrites(dir string, sign int64) bool {

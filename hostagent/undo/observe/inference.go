@@ -80,11 +80,13 @@ func (a *inference) note(path string, ev event, foreign map[string]string) {
 func (w *watch) judge() {
 	a := w.inference
 	w.drain()
-	if slices.ContainsFunc(w.spans, (*span).busy) {
+	// A sample of running processes proves nothing about earlier changes. It serves as the first one, though,
+	// because on a busy host they may never be found asleep before another process writes.
+	if a.last.program && slices.ContainsFunc(w.spans, (*span).busy) {
 		return
 	}
 	now, ok := sampleActivity(a.since)
-	if !ok {
+	if !ok || now.awake && a.last.program {
 		return
 	}
 	var others []string

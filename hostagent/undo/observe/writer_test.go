@@ -94,7 +94,7 @@ func TestChangesWhileTheTaskWritesNothingAreUnrestorable(t *testing.T) {
 			watch.mu.Lock()
 			defer watch.mu.Unlock()
 			now, ok := sampleActivity(watch.inference.since)
-			return err == nil && ok && now.writes == watch.inference.last.writes && len(watch.inference.changed) == 0 && (want["gone"] == "" || now == watch.inference.last)
+			return err == nil && ok && !now.awake && now.writes == watch.inference.last.writes && len(watch.inference.changed) == 0 && (want["gone"] == "" || now == watch.inference.last)
 		}
 		testwait.Until(t, "a sample of the waiting task", sampled)
 		unrelatedShell("sed -i s/1/2/ theirs; echo 2 > new")
@@ -107,6 +107,25 @@ func TestChangesWhileTheTaskWritesNothingAreUnrestorable(t *testing.T) {
 		r.must(task.Wait())
 		r.expect(w.End(), want)
 	}
+}
+
+func TestChangesBesideATaskThatNeverSleepsAreUnrestorable(t *testing.T) {
+	r := newRig(t, "echo 1 | tee ours theirs")
+	r.useWatch("inotify")
+	unrelatedShell, w := r.unrelatedShell(), r.begin()
+	watch := w.spans[0].tree.watch
+	task := exec.CommandContext(t.Context(), "sh", "-c", "until [ -e ../out/open ]; do :; done; rm ours")
+	task.Dir = r.dir
+	r.must(task.Start())
+	w.Started(task.Process.Pid)
+	testwait.Until(t, "a sample of the running task", func() bool {
+		watch.mu.Lock()
+		defer watch.mu.Unlock()
+		return watch.inference.last.program
+	})
+	unrelatedShell("sed -i s/1/2/ theirs; touch ../out/open")
+	r.must(task.Wait())
+	r.expect(w.End(), map[string]string{"ours": "", "theirs": inferred})
 }
 
 func TestOnlyARunningProcessPreventsASample(t *testing.T) {
