@@ -4,11 +4,13 @@ import (
 	"context"
 	"os"
 	"path/filepath"
+	"strings"
 	"testing"
 
 	"volant/controller/usererr"
 
 	"volant/internal/py/pyliteral"
+	"volant/internal/source"
 )
 
 // FuzzSource reads any file as an inventory without a panic, and selects from
@@ -16,6 +18,7 @@ import (
 func FuzzSource(f *testing.F) {
 	f.Add("a x=1\n[g:children]\nh\n[h]\nb[1:3]\n", "g:!a")
 	f.Add("all: {hosts: {a: }}", "~a")
+	f.Add("\xff\xfea\x00\n\x00", "a")
 	f.Fuzz(func(t *testing.T, text, pattern string) {
 		dir := t.TempDir()
 		path := filepath.Join(dir, "hosts")
@@ -23,6 +26,9 @@ func FuzzSource(f *testing.F) {
 			t.Fatal(err)
 		}
 		inv, err := Load(context.Background(), []string{path}, Options{Dir: dir, Sink: usererr.Discard, Python: "/py"})
+		if err != nil && source.Wide([]byte(text)) && strings.Contains(err.Error(), "UTF-16") {
+			return // the only text that ends a run
+		}
 		if err != nil {
 			t.Fatal(err)
 		}
