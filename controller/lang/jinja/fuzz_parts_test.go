@@ -7,6 +7,8 @@ import (
 	"os"
 	"strings"
 	"testing"
+
+	"volant/internal/py/value"
 )
 
 // addRecorded seeds a fuzz target with recorded templates and odd ones.
@@ -95,8 +97,11 @@ func FuzzParser(f *testing.F) {
 func located(t *testing.T, src string, err error) {
 	t.Helper()
 	var syntax *SyntaxError
+	var python *value.Exception
 	switch {
 	case err == nil:
+	case errors.As(err, &python) && python.Class == "SyntaxError" && strings.Contains(python.Msg, "(<template>, line "):
+		// As in ansible-core, a repeated keyword argument is Python's error and not Jinja's.
 	case !errors.As(err, &syntax):
 		t.Fatalf("%T: %v", err, err)
 	case syntax.Line < 1 || syntax.Line > strings.Count(src, "\n")+strings.Count(src, "\r")+1 || syntax.Msg == "":
