@@ -14,7 +14,7 @@ var dataFilters = map[string]*jinja.Plugin{
 	"combine":         lazy(def("combine(*terms, **kwargs)", combine)),
 	"dict2items":      def("dict_to_list_of_dict_key_value_elements(mydict, key_name='key', value_name='value')", dict2items),
 	"extract":         lazy(def("extract(item, container, morekeys=None)", extract)),
-	"flatten":         def("flatten(mylist, levels=None, skip_nulls=True)", flattenFilter),
+	"flatten":         keys(def("flatten(mylist, levels=None, skip_nulls=True)", flattenFilter)),
 	"items2dict":      lazy(def("list_of_dict_key_value_elements_to_dict(mylist, key_name='key', value_name='value')", items2dict)),
 	"mandatory":       markers(lazy(def("mandatory(a, msg=None)", mandatory))),
 	"rekey_on_member": lazy(def("rekey_on_member(data, key, duplicates='error')", rekeyOnMember)),
@@ -438,7 +438,12 @@ func build(c *jinja.Context, m jinja.Mapping) (*value.Dict, error) {
 
 func items2dict(c *jinja.Context, a []any) (any, error) {
 	items, ok := elements(a[0])
-	if !ok {
+	if r, isRange := a[0].(*jinja.Range); isRange {
+		var err error
+		if items, err = r.Iterate(c); err != nil {
+			return nil, err
+		}
+	} else if !ok {
 		return nil, failf("items2dict requires a list, got %s instead.", typeRepr(a[0]))
 	}
 	out := value.NewDict(len(items))

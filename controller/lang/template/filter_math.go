@@ -57,11 +57,11 @@ func logFilter(_ *jinja.Context, a []any) (any, error) {
 	case x <= 0 || base <= 0:
 		return nil, errDomain
 	case base == 10:
-		return math.Log10(x), nil
+		return value.Log10(x), nil
 	case base == 1:
 		return nil, errZeroDiv
 	}
-	return math.Log(x) / math.Log(base), nil
+	return value.Log64(x) / value.Log64(base), nil
 }
 
 func pow(x, y float64) (float64, error) {

@@ -41,11 +41,15 @@ func allTest(c *jinja.Context, a []any) (any, error) {
 
 // some reports whether an item has the truth wanted.
 func some(c *jinja.Context, v any, want bool) (bool, error) {
-	items, err := iterate(c, v)
+	items, err := c.Items(v)
 	if err != nil {
 		return false, err
 	}
 	for _, item := range items {
+		item, err := entry(c, item)
+		if err != nil {
+			return false, err
+		}
 		b, err := c.Truth(item)
 		if err != nil || b == want {
 			return b == want, err

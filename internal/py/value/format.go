@@ -219,6 +219,37 @@ type escapedRepr string
 // Text implements the text of Str and Repr.
 func (e escapedRepr) Text() string { return string(e) }
 
+// undefinedIn returns the first Undefined in a value and its containers, or nil.
+func undefinedIn(v any, in *chain) *Undefined {
+	var items []any
+	switch v := v.(type) {
+	case *Undefined:
+		return v
+	case Tuple:
+		items, in = v, in.push(nil)
+	case *List:
+		if !in.holds(v) {
+			items, in = v.Items, in.push(v)
+		}
+	case *Dict:
+		if !in.holds(v) {
+			for _, item := range v.All() {
+				items = append(items, item)
+			}
+			in = in.push(v)
+		}
+	}
+	if len(items) == 0 || in.deep > MaxDepth {
+		return nil
+	}
+	for _, item := range items {
+		if u := undefinedIn(item, in); u != nil {
+			return u
+		}
+	}
+	return nil
+}
+
 func percentArg(verb rune, at int, arg any, s *spec) (string, error) {
 	unknown := ValueErrorf("unsupported format character '%c' (0x%x) at index %d", verb, verb, at)
 	if !strings.ContainsRune("sraciduxXoeEfFgG", verb) {
@@ -229,6 +260,9 @@ func percentArg(verb rune, at int, arg any, s *spec) (string, error) {
 	}
 	switch verb {
 	case 's', 'r', 'a':
+		if u := undefinedIn(arg, nil); u != nil {
+			return "", u
+		}
 		var t string
 		switch verb {
 		case 's':

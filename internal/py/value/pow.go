@@ -20,6 +20,25 @@ func Pow64(x, y float64) float64 {
 	return math.Copysign(f, r)
 }
 
+// Log64 is the natural logarithm rounded to the nearest float; math.Log may be off in the last place.
+func Log64(x float64) float64 {
+	if !(x > 0) || math.IsInf(x, 0) {
+		return math.Log(x)
+	}
+	f, _ := bigLog(x).Float64()
+	return f
+}
+
+// Log10 is the decimal logarithm rounded to the nearest float; math.Log10(1e15) is less than 15.
+func Log10(x float64) float64 {
+	if !(x > 0) || math.IsInf(x, 0) {
+		return math.Log10(x)
+	}
+	l := bigLog(x)
+	f, _ := l.Quo(l, bigLog(10)).Float64()
+	return f
+}
+
 const powPrec = 160
 
 func bigFloat(f float64) *big.Float { return new(big.Float).SetPrec(powPrec).SetFloat64(f) }

@@ -73,6 +73,7 @@ func StartReference(ctx context.Context, vars, home string) (*Reference, error) 
 	}
 	cmd := exec.CommandContext(ctx, python, "-c", templar, vars)
 	cmd.Env = []string{"PATH=/usr/bin:/bin", "HOME=" + home, "LC_ALL=C.UTF-8", "ANSIBLE_CONFIG=" + config, "PYTHONHASHSEED=0"}
+	cmd.Dir = "/" // where Ours resolves relative paths
 	cmd.Stderr = os.Stderr
 	in, err := cmd.StdinPipe()
 	if err != nil {
