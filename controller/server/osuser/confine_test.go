@@ -49,6 +49,22 @@ func TestMain(m *testing.M) {
 	os.Exit(0)
 }
 
+// withoutCgo returns this test program as the shipped programs are built. With cgo, which the race
+// detector needs, Go cannot change the capabilities of all threads.
+func withoutCgo(t *testing.T) string {
+	t.Helper()
+	if _, _, errno := syscall.AllThreadsSyscall(unix.SYS_GETPID, 0, 0, 0); errno == 0 {
+		return os.Args[0]
+	}
+	program := t.TempDir() + "/osuser.test"
+	cmd := exec.CommandContext(t.Context(), "go", "test", "-c", "-vet=off", "-o", program)
+	cmd.Env = append(os.Environ(), "CGO_ENABLED=0")
+	if out, err := cmd.CombinedOutput(); err != nil {
+		t.Fatalf("expected the test to build without cgo: %v: %s", err, out)
+	}
+	return program
+}
+
 // TestChildrenInheritNoCapabilities: a server that is not root keeps the capabilities to act as other users if it needs them, and
 // its children get none.
 func TestChildrenInheritNoCapabilities(t *testing.T) {
@@ -58,7 +74,7 @@ func TestChildrenInheritNoCapabilities(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer os.Remove(program.Name()) //nolint:errcheck // a file of the test
-	own, err := os.ReadFile(os.Args[0])
+	own, err := os.ReadFile(withoutCgo(t))
 	if err == nil {
 		_, err = program.Write(own)
 	}
