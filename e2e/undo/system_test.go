@@ -131,8 +131,7 @@ func TestAccountsAndServices(t *testing.T) {
 
 func TestAccountOfAnotherProcessStays(t *testing.T) {
 	l := harness.ParallelHost(t)
-	// The host has no fanotify. The other process leaves the agent time for its first sample of the task.
-	onSystemdHost(l, `systemd-run sh -c 'until [ -e /run/started ]; do sleep 0.1; done; sleep 2; useradd other; touch /run/added; sleep 60'`)
+	onSystemdHost(l, `systemd-run sh -c 'until [ -e /run/started ]; do sleep 0.1; done; useradd other; touch /run/added; sleep 60'`)
 	run := applyPlay(l, `
 - hosts: all
   gather_facts: false
