@@ -33,7 +33,7 @@ func sides(t *testing.T, file string) (*Reference, *Ours) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	ref, err := StartReference(t.Context(), vars, t.TempDir())
+	ref, err := StartReference(t.Context(), vars, t.TempDir(), 0)
 	if errors.Is(err, ErrNoReference) {
 		t.Skip("no ansible-core: set VOLANT_ANSIBLE_CORE")
 	}
@@ -42,6 +42,30 @@ func sides(t *testing.T, file string) (*Reference, *Ours) {
 	}
 	t.Cleanup(func() { _ = ref.Close() })
 	return ref, ours
+}
+
+// varies reports whether another process of ansible-core gives another answer. That happens when the result
+// depends on the order of text in a set, or on a memory address.
+func varies(t *testing.T, text string, first Answer) bool {
+	t.Helper()
+	vars, err := filepath.Abs("testdata/vars.json")
+	if err != nil {
+		t.Fatal(err)
+	}
+	for hashSeed := range 40 {
+		ref, err := StartReference(t.Context(), vars, t.TempDir(), hashSeed+1)
+		if err != nil {
+			t.Fatal(err)
+		}
+		again, err := ref.Render(text)
+		if err = errors.Join(err, ref.Close()); err != nil {
+			t.Fatalf("%s: %v", text, err)
+		}
+		if !Same(first, again) {
+			return true
+		}
+	}
+	return false
 }
 
 // TestGenerated has both sides render made-up templates.
@@ -57,13 +81,17 @@ func TestGenerated(t *testing.T) {
 		defer out.Close()
 	}
 	start := time.Now()
-	n, explained := 0, 0
+	n, explained, unanswered := 0, 0, 0
 	for *runFor == 0 && n < 400 || *runFor > 0 && time.Since(start) < *runFor {
 		n++
 		text := g.Next()
 		want, err := ref.Render(text)
 		if err != nil {
 			t.Fatalf("%s: %v", text, err)
+		}
+		if want.Skip {
+			unanswered++
+			continue
 		}
 		got, err := ours.Render(t.Context(), text)
 		if err != nil {
@@ -74,6 +102,10 @@ func TestGenerated(t *testing.T) {
 		}
 		if Explained(text, want, got) != "" {
 			explained++
+			continue
+		}
+		if varies(t, text, want) {
+			unanswered++
 			continue
 		}
 		t.Errorf("%s\nwant %s%s %s\ngot  %s%s %s", text, want.Want, want.Class, want.Error, got.Want, got.Class, got.Error)
@@ -87,7 +119,7 @@ func TestGenerated(t *testing.T) {
 			}
 		}
 	}
-	t.Logf("%d templates from seed %d, %d of them differ for a known reason", n, *seed, explained)
+	t.Logf("%d templates from seed %d, %d of them differ for a known reason, and %d have no definite answer", n, *seed, explained, unanswered)
 }
 
 // TestRecorded renders templates on which the two sides once differed.

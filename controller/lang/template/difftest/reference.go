@@ -61,8 +61,8 @@ func Python() (string, error) {
 }
 
 // StartReference starts the process; it ends with ctx or Close. vars is a JSON
-// file of variables.
-func StartReference(ctx context.Context, vars, home string) (*Reference, error) {
+// file of variables. hashSeed decides the order of text in Python's sets.
+func StartReference(ctx context.Context, vars, home string, hashSeed int) (*Reference, error) {
 	python, err := Python()
 	if err != nil {
 		return nil, err
@@ -71,8 +71,8 @@ func StartReference(ctx context.Context, vars, home string) (*Reference, error) 
 	if err := os.WriteFile(config, nil, 0o600); err != nil {
 		return nil, fmt.Errorf("writing a configuration: %w", err)
 	}
-	cmd := exec.CommandContext(ctx, python, "-c", templar, vars)
-	cmd.Env = []string{"PATH=/usr/bin:/bin", "HOME=" + home, "LC_ALL=C.UTF-8", "ANSIBLE_CONFIG=" + config, "PYTHONHASHSEED=0"}
+	cmd := exec.CommandContext(ctx, python, "-W", "ignore::SyntaxWarning", "-c", templar, vars)
+	cmd.Env = []string{"PATH=/usr/bin:/bin", "HOME=" + home, "LC_ALL=C.UTF-8", "ANSIBLE_CONFIG=" + config, fmt.Sprint("PYTHONHASHSEED=", hashSeed)}
 	cmd.Dir = "/" // where Ours resolves relative paths
 	cmd.Stderr = os.Stderr
 	in, err := cmd.StdinPipe()

@@ -1,6 +1,7 @@
 """Renders templates with ansible-core's own templar: one JSON object a line in, one a line out."""
 import json
 import os
+import signal
 import sys
 import time
 
@@ -46,7 +47,16 @@ def timed(c, base, loader):
     return time.process_time() - start, v
 
 
+class TooSlow(BaseException):
+    """A render that does not end in reasonable time, such as a loop over a list that it appends to, has no answer."""
+
+
+def too_slow(*_):
+    raise TooSlow()
+
+
 def main():
+    signal.signal(signal.SIGVTALRM, too_slow)
     base = trust(json.load(open(sys.argv[1])))
     loader = DataLoader()
     out = os.fdopen(os.dup(1), 'w')
@@ -59,14 +69,16 @@ def main():
             if c.get('engine'):
                 d['seconds'], v = timed(c, base, loader)
             else:
+                signal.setitimer(signal.ITIMER_VIRTUAL, 3)
                 v = Templar(loader, variables=dict(base, **trust(c.get('vars') or {}))).template(trusted.tag(t))
             d['want'] = repr(v)
-        except RecursionError:
+        except (RecursionError, TooSlow):
             d['skip'] = True
         except Exception as e:
             m = str(e)
             d['class'] = type(e).__name__
             d['error'] = m.split('\n')[0]
+        signal.setitimer(signal.ITIMER_VIRTUAL, 0)
         out.write(json.dumps(d) + '\n')
         out.flush()
 
