@@ -1,6 +1,7 @@
 package jinja
 
 import (
+	"errors"
 	"strings"
 	"unicode/utf8"
 
@@ -195,9 +196,14 @@ func (c *Context) GetItem(v, key any) (any, error) {
 
 // noItem is the marker for a missing v[key].
 func (c *Context) noItem(v, key any) *value.Undefined {
+	if shown, err := c.Realize(key); err == nil {
+		key = shown
+	} else if u, ok := errors.AsType[*value.Undefined](err); ok {
+		return u
+	}
 	repr := value.Repr(key)
 	name, isText := key.(string)
-	if !isText {
+	if !isText && key != nil {
 		name = value.Str(key)
 	}
 	switch {
@@ -330,6 +336,18 @@ func runes(s string) []string {
 // sliceBounds turns a Python slice of n items into a start, a count and a step. Errors
 // have Python's text.
 func sliceBounds(b [3]any, n int) (start, count, step int, err error) {
+	from, to, by, err := sliceIndices(b, n)
+	var k int64
+	if by > 0 && to > from {
+		k = (to - from + by - 1) / by
+	} else if by < 0 && from > to {
+		k = (from - to - by - 1) / -by
+	}
+	return int(from), int(k), int(by), err
+}
+
+// sliceIndices is Python's slice(*b).indices(n).
+func sliceIndices(b [3]any, n int) (start, stop, step int64, err error) {
 	get := func(v any, def int64) (int64, error) {
 		if v == nil {
 			return def, nil
@@ -379,13 +397,7 @@ func sliceBounds(b [3]any, n int) (start, count, step int, err error) {
 	if to, err = clamp(b[1], to); err != nil {
 		return 0, 0, 0, err
 	}
-	var k int64
-	if st > 0 && to > from {
-		k = (to - from + st - 1) / st
-	} else if st < 0 && from > to {
-		k = (from - to - st - 1) / -st
-	}
-	return int(from), int(k), int(st), nil
+	return from, to, st, nil
 }
 
 func sliceItems(items []any, b [3]any) ([]any, error) {
@@ -429,6 +441,8 @@ func (c *Context) slice(v any, b [3]any) (any, error) {
 		var items []any
 		items, err = sliceItems(x, b)
 		out = value.Tuple(items)
+	case *Group:
+		return c.slice(x.Tuple(), b)
 	case string, *value.Template, value.Markup:
 		s, _ := value.Text(x)
 		out, err = sliceText(s, b)

@@ -81,6 +81,9 @@ type Plugin struct {
 	// *value.Undefined. Otherwise containers arrive rendered all through, and
 	// an undefined item inside one is the result.
 	Lazy bool
+	// Shallow says that Call reads the items of its arguments, but not what those contain: an
+	// undefined value further inside is no error by itself.
+	Shallow bool
 	// Markup says that arguments may be value.Markup, as those of a Lazy one
 	// may. Otherwise it arrives as string.
 	Markup bool

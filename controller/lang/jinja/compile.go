@@ -17,7 +17,7 @@ type compiler struct {
 	table Table
 	opts  *settings
 	scope *scope
-	soft  int    // inside if: unknown filters fail only when reached
+	soft  int    // directly inside if: unknown filters fail only when reached
 	block string // name of the block being compiled
 }
 
@@ -139,10 +139,10 @@ func (p *compiler) body(body []stmt) (exec, error) {
 // scoped compiles body in a scope of its own in the same function; prepare
 // declares names before and runs the loads it returns after the slots are clear.
 func (p *compiler) scoped(body []stmt, prepare func(sc *scope) error) (run exec, sc *scope, err error) {
-	outer := p.scope
-	defer func() { p.scope = outer }()
+	outer, soft := p.scope, p.soft
+	defer func() { p.scope, p.soft = outer, soft }()
 	sc = outer.inner()
-	p.scope = sc
+	p.scope, p.soft = sc, 0
 	if prepare != nil {
 		if err := prepare(sc); err != nil {
 			return nil, nil, err

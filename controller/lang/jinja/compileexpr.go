@@ -325,7 +325,12 @@ func (p *compiler) binary(x *binExpr) (eval, error) {
 			return nil, err
 		}
 		_, text := value.Text(a)
-		if _, ok := b.(*value.Undefined); !ok || !text || !format {
+		_, markup := a.(value.Markup)
+		if _, ok := a.([]byte); ok {
+			text = true
+		}
+		// Formatting and the repetition of markup look at a marker without raising it.
+		if _, ok := b.(*value.Undefined); !ok || (!text || !format) && (!markup || x.op != "*") {
 			if err := usable(b); err != nil {
 				return nil, err
 			}
@@ -358,6 +363,23 @@ func isLiteral(x expr) bool {
 			return true
 		case *binExpr:
 			x = e.left
+			if _, count := x.(*constExpr); count && e.op == "*" {
+				x = e.right
+			}
+		case *itemExpr:
+			if _, ok := e.key.(*sliceExpr); ok {
+				x = e.x
+			} else if l, ok := e.x.(*listExpr); ok && len(l.items) > 0 { // a guess: the items are alike
+				x = l.items[0]
+			} else {
+				return false
+			}
+		case *condExpr: // a guess, since the branch is not known yet
+			x = e.els
+			switch e.then.(type) {
+			case *listExpr, *dictExpr, *tupleExpr:
+				return true
+			}
 		default:
 			return false
 		}
@@ -385,7 +407,7 @@ func lazyListError(op string, a, b any, leftLiteral, rightLiteral bool) error {
 		if _, ok := b.(*value.Undefined); ok {
 			return value.TypeErrorf(`can only concatenate list (not "%s") to list`, typeName(b))
 		}
-	case op == "+" && right && value.IsNumber(a):
+	case op == "+" && right && (value.IsNumber(a) || typeName(a) == "Markup"):
 		return value.TypeErrorf("'NotImplementedType' object is not iterable")
 	}
 	return nil
@@ -427,6 +449,15 @@ func (p *compiler) compare(x *compareExpr) (eval, error) {
 	if err != nil {
 		return nil, err
 	}
+	compare := make([]func(c *Context, op string, a, b any) (bool, error), len(rest))
+	left := x.first
+	for i, right := range x.rest {
+		compare[i] = (*Context).compare
+		if isLiteral(left) && !isLiteral(right) {
+			compare[i] = (*Context).compareReflected
+		}
+		left = right
+	}
 	if len(rest) == 1 {
 		op, right := x.ops[0], rest[0]
 		return func(c *Context, f *frame) (any, error) {
@@ -438,7 +469,7 @@ func (p *compiler) compare(x *compareExpr) (eval, error) {
 			if err != nil {
 				return nil, err
 			}
-			return c.compare(op, a, b)
+			return compare[0](c, op, a, b)
 		}, nil
 	}
 	ops := x.ops
@@ -452,7 +483,7 @@ func (p *compiler) compare(x *compareExpr) (eval, error) {
 			if err != nil {
 				return nil, err
 			}
-			ok, err := c.compare(op, a, b)
+			ok, err := compare[i](c, op, a, b)
 			if err != nil || !ok {
 				return false, err
 			}
@@ -552,7 +583,7 @@ func (p *compiler) item(x *itemExpr) (eval, error) {
 			w = trust.Forget(w)
 			*c.run.untrusted = true
 		}
-		if u, ok := w.(*value.Undefined); ok && literal {
+		if u, ok := w.(*value.Undefined); ok && literal && strings.Contains(objectRepr(v), "_AnsibleLazy") {
 			// see isLiteral
 			u.Hint = strings.Replace(u.Hint, objectRepr(v), typeName(v)+" object", 1)
 		}

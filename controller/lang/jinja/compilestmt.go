@@ -47,7 +47,7 @@ func (p *compiler) stmt(s stmt) (exec, error) {
 		if err != nil {
 			return nil, err
 		}
-		fl, err := p.filter(s.filter.(*filterExpr), text)
+		fl, err := p.blockFilter(s.filter.(*filterExpr), text)
 		if err != nil {
 			return nil, err
 		}
@@ -140,13 +140,20 @@ func (p *compiler) captured(body []stmt) (eval, error) {
 	}, nil
 }
 
+// blockFilter compiles the filter of a block. It must exist even if the block is inside an if.
+func (p *compiler) blockFilter(x *filterExpr, text eval) (eval, error) {
+	defer func(soft int) { p.soft = soft }(p.soft)
+	p.soft = 0
+	return p.filter(x, text)
+}
+
 func (p *compiler) setBlock(s *setBlockStmt) (exec, error) {
 	v, err := p.captured(s.body)
 	if err != nil {
 		return nil, err
 	}
 	if fl, ok := s.filter.(*filterExpr); ok && fl != nil {
-		if v, err = p.filter(fl, v); err != nil {
+		if v, err = p.blockFilter(fl, v); err != nil {
 			return nil, err
 		}
 	}
@@ -386,10 +393,10 @@ func (p *compiler) forStmt(s *forStmt) (exec, error) {
 // macro compiles a macro or the body of a call block.
 func (p *compiler) macro(s *macroStmt) (*macroCode, error) {
 	m := &macroCode{name: s.name, args: s.args, offset: len(s.args) - len(s.defaults), t: p.t}
-	outer := p.scope
-	defer func() { p.scope = outer }()
+	outer, soft := p.scope, p.soft
+	defer func() { p.scope, p.soft = outer, soft }()
 	sc := outer.function()
-	p.scope = sc
+	p.scope, p.soft = sc, 0
 	for _, a := range s.args {
 		if _, twice := sc.names[a]; twice {
 			return nil, value.Raise("SyntaxError", "duplicate argument 'l_1_%s' in function definition (<template>, line %d)", a, s.at())

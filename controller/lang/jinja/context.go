@@ -273,6 +273,15 @@ func (c *Context) noAttr(v any, name string) *value.Undefined {
 	return c.undefined(name, "object of type '"+typeName(v)+"' has no attribute "+value.Repr(name))
 }
 
+// NoAttribute is the AttributeError of Python code that reads a missing attribute of v.
+func NoAttribute(v any, name string) error {
+	kind := typeName(v)
+	if kind == "method" { // it forwards attributes to its function
+		kind = "function"
+	}
+	return value.Raise("AttributeError", "'%s' object has no attribute '%s'", kind, name)
+}
+
 func typeName(v any) string { return value.TypeName(v) }
 
 // firstMarker returns the first argument that is a marker.
@@ -313,7 +322,7 @@ func (c *Context) ready(a *Args, k kindOfArgs) error {
 			if !k.markup {
 				return string(x), nil
 			}
-		case *value.List, *value.Dict, value.Tuple, *value.Set, Mapping:
+		case *value.List, *value.Dict, value.Tuple, *value.Set, *Group, Mapping:
 			if !k.lazy {
 				if _, ok := x.(Mapping); ok {
 					return v, nil
@@ -356,7 +365,7 @@ func (c *Context) plugin(pl *Plugin, kind string, a Args) (any, error) {
 		v, err = pl.Call(c, a)
 		span.End()
 	} else if u, ok := err.(*value.Undefined); ok {
-		err = c.refused(pl, a, u)
+		v, err = c.withMarker(pl, a, u)
 	}
 	if err != nil {
 		if _, ok := err.(*value.Undefined); !ok && !isFatal(err) {
@@ -384,30 +393,51 @@ func (c *Context) measure(pl *Plugin, kind string) stopwatch.Span {
 	return c.r.Stopwatch.Begin(stopwatch.Filter, pl.Name)
 }
 
-// refused returns the error of a plugin whose arguments hold the marker u. ansible-core
-// finds the marker only when the plugin reads it. So if the plugin rejects the type of
-// the argument before that, that error counts, else the marker.
-func (c *Context) refused(pl *Plugin, a Args, u *value.Undefined) error {
+// withMarker calls a plugin whose arguments hold the marker u. ansible-core finds the marker only
+// when the plugin reads it. So if the plugin rejects the type of the argument before that, that
+// error counts, and so does the result of a Shallow plugin. Otherwise the marker is the error.
+func (c *Context) withMarker(pl *Plugin, a Args, u *value.Undefined) (any, error) {
 	r := realizer{c, true}
 	for i, v := range a.Pos {
 		n, _, err := r.realize(v, 0)
 		if err != nil {
-			return u
+			return nil, u
 		}
 		a.Pos[i] = n
 	}
 	for i, k := range a.Kw {
 		n, _, err := r.realize(k.Value, 0)
 		if err != nil {
-			return u
+			return nil, u
 		}
 		a.Kw[i].Value = n
 	}
-	_, err := pl.Call(c, a)
-	if err == nil || isFatal(err) || errors.As(err, new(*value.Undefined)) || strings.Contains(err.Error(), "Undefined") {
-		return u
+	v, err := pl.Call(c, a)
+	if pl.Shallow && !c.old() {
+		for i := 0; i < len(a.Pos) && err == nil; i++ {
+			err = UndefinedItem(a.Pos[i])
+		}
+		return v, err
 	}
-	return err
+	if err == nil || isFatal(err) || errors.As(err, new(*value.Undefined)) {
+		return nil, u
+	}
+	if text := err.Error(); strings.Contains(text, "Undefined") || strings.Contains(text, "CapturedExceptionMarker") {
+		return nil, u
+	}
+	return nil, err
+}
+
+// UndefinedItem returns the first marker among the items of a list or the values of a dict, or nil.
+func UndefinedItem(v any) error {
+	if d, ok := v.(*value.Dict); ok {
+		for _, item := range d.All() {
+			if u, ok := item.(*value.Undefined); ok {
+				return u
+			}
+		}
+	}
+	return unread(v)
 }
 
 // settle turns the result range(...) into a list, as ansible-core does.
@@ -486,7 +516,7 @@ func (c *Context) Call(fn any, a Args) (any, error) {
 		if err != nil {
 			return c.caught(err)
 		}
-		return v, nil
+		return c.settle(v)
 	}
 	if u := a.firstMarker(); u != nil {
 		return u, nil

@@ -113,7 +113,7 @@ func filterTable() map[string]*Plugin {
 		"groupby(value, attribute, default=None, case_sensitive=False)": groupBy,
 		"indent(s, width=4, first=False, blank=False)":                  indent,
 		"items(value)": func(c *Context, a []any) (any, error) {
-			if _, ok := a[0].(*value.Undefined); ok {
+			if usable(a[0]) != nil {
 				return &value.List{}, nil
 			}
 			return c.pairs(a[0])
@@ -214,7 +214,8 @@ func filterTable() map[string]*Plugin {
 	} {
 		t[name] = &Plugin{Name: "ansible.builtin." + name, Call: call}
 	}
-	mark(t, func(p *Plugin) { p.Lazy = true }, "map select reject selectattr rejectattr default d first last length count random attr list int float join sort groupby min max")
+	mark(t, func(p *Plugin) { p.Lazy = true }, "map select reject selectattr rejectattr default d first last length count random attr list int float join sort groupby min max truncate")
+	mark(t, func(p *Plugin) { p.Shallow = true }, "batch slice reverse items dictsort")
 	mark(t, func(p *Plugin) { p.Markers = true }, "default d")
 	mark(t, func(p *Plugin) { p.Keys = true }, "sort unique min max sum join batch slice reverse")
 	for _, p := range t {
@@ -381,7 +382,9 @@ func stripTags(s string) string {
 // ToFloat is Python's float(v).
 func ToFloat(v any) (float64, error) {
 	s, ok := value.Text(v)
-	if !ok {
+	if data, isBytes := v.([]byte); isBytes {
+		s = string(data)
+	} else if !ok {
 		f, err := value.ToFloat(v)
 		if e, isExc := err.(*value.Exception); isExc && e.Class == "TypeError" {
 			err = value.TypeErrorf("float() argument must be a string or a real number, not '%s'", typeName(v))
@@ -389,7 +392,7 @@ func ToFloat(v any) (float64, error) {
 		return f, err
 	}
 	t := strings.TrimFunc(s, py.IsSpace)
-	bad := value.ValueErrorf("could not convert string to float: %s", value.Repr(s))
+	bad := value.ValueErrorf("could not convert string to float: %s", value.Repr(v))
 	for i := range len(t) {
 		c := t[i]
 		if c == '_' && (i == 0 || i+1 == len(t) || !isDecimal(t[i-1]) || !isDecimal(t[i+1])) || c|0x20 == 'x' || c|0x20 == 'p' {

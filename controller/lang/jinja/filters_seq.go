@@ -144,7 +144,7 @@ func dictSort(c *Context, a []any) (any, error) {
 		return nil, value.Raise("FilterArgumentError", `You can only sort by either "key" or "value"`)
 	}
 	if !isMapping(a[0]) {
-		return nil, value.Raise("AttributeError", "'%s' object has no attribute 'items'", typeName(a[0]))
+		return nil, NoAttribute(a[0], "items")
 	}
 	l, err := c.pairs(a[0])
 	if err != nil {
@@ -161,6 +161,9 @@ func sortFilter(c *Context, a []any) (any, error) {
 	}
 	if len(items) == 1 && c.old() { // its key may be undefined, since nothing compares it
 		return value.ListOf(items[0]), nil
+	}
+	if err := unread(value.ListOf(items...)); err != nil {
+		return nil, err
 	}
 	attrs := []any{a[3]}
 	if s, ok := value.Text(a[3]); ok {
@@ -270,7 +273,8 @@ func reverse(c *Context, a []any) (any, error) {
 	for i, it := range items {
 		out[len(items)-1-i] = it
 	}
-	return &value.List{Items: out}, nil
+	reversed := value.ListOf(out...)
+	return reversed, unread(reversed)
 }
 
 func sum(c *Context, a []any) (any, error) {
@@ -320,6 +324,20 @@ func (*Group) Len() int { return 2 }
 // Text is the group as text, which is that of a plain tuple.
 func (g *Group) Text() string { return value.Repr(g.Tuple()) }
 
+// mapParts returns a copy of the group with fn applied to its two parts.
+func (g *Group) mapParts(fn func(v any) (any, error)) (*Group, error) {
+	grouper, err := fn(g.Grouper)
+	if err != nil {
+		return nil, err
+	}
+	items, err := fn(g.List)
+	if err != nil {
+		return nil, err
+	}
+	list, _ := items.(*value.List)
+	return &Group{grouper, list}, nil
+}
+
 // Iterate lists the two parts.
 func (g *Group) Iterate(*Context) ([]any, error) { return g.Tuple(), nil }
 
@@ -346,6 +364,9 @@ func (g *Group) Item(_ *Context, key any) (any, bool, error) {
 func groupBy(c *Context, a []any) (any, error) {
 	items, err := c.Items(a[0])
 	if err != nil {
+		return nil, err
+	}
+	if err := unread(value.ListOf(items...)); err != nil && !c.old() {
 		return nil, err
 	}
 	raw := c.getter(a[1], a[2], a[2] != nil && c.old())

@@ -44,7 +44,7 @@ func indent(_ *Context, a []any) (any, error) {
 		switch a[0].(type) {
 		case *value.List:
 			return nil, value.Raise("AttributeError", "'%s' object has no attribute 'splitlines'", typeName(a[0]))
-		case value.Tuple:
+		case value.Tuple, *Group, []byte:
 			_, err := value.Add(a[0], "\n")
 			return nil, err
 		}
@@ -284,7 +284,7 @@ var badAttr = lazyregexp.New(`[\s/>=]`)
 
 func xmlAttr(c *Context, a []any) (any, error) {
 	if !isMapping(a[0]) {
-		return nil, value.Raise("AttributeError", "'%s' object has no attribute 'items'", typeName(a[0]))
+		return nil, NoAttribute(a[0], "items")
 	}
 	l, err := c.pairs(a[0])
 	if err != nil {
@@ -296,9 +296,9 @@ func xmlAttr(c *Context, a []any) (any, error) {
 		if _, undefined := v.(*value.Undefined); v == nil || undefined {
 			continue
 		}
-		key, err := c.Str(k)
-		if err != nil {
-			return nil, err
+		key, ok := value.Text(k)
+		if !ok {
+			return nil, value.TypeErrorf("expected string or bytes-like object, got '%s'", typeName(k))
 		}
 		if badAttr.MatchString(key) {
 			return nil, value.ValueErrorf("Invalid character in attribute name: %s", value.Repr(key))

@@ -64,6 +64,12 @@ func (c realizer) realize(v any, depth int) (any, bool, error) {
 			return v, false, err
 		}
 		return value.Tuple(items), true, nil
+	case *Group:
+		g, err := x.mapParts(func(part any) (any, error) {
+			r, _, err := c.realize(part, depth+1)
+			return r, err
+		})
+		return g, true, err
 	case *value.Dict:
 		var out *value.Dict
 		for i := range x.Len() {
@@ -160,7 +166,7 @@ func (c *Context) finalize(v any, depth int, text bool) (any, error) {
 		return c.finalizeItems(x, depth, text)
 	case *Group:
 		if text {
-			return v, nil
+			return x.mapParts(func(part any) (any, error) { return c.finalize(part, depth+1, text) })
 		}
 		c.converted(v, "list")
 		return c.finalizeItems(x.Tuple(), depth, text)

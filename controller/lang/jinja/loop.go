@@ -25,17 +25,39 @@ func (l *loopCode) each(c *Context, f *frame, out *output, v any, depth int, unt
 	if err != nil {
 		return err
 	}
+	var live *value.List // as in Python, the loop follows the changes that its body makes to a list
+	var dict *value.Dict
+	if c.t.mutates {
+		live, _ = v.(*value.List)
+		dict, _ = v.(*value.Dict)
+	}
 	var lp *loop
 	if l.extended {
 		if l.test != nil {
+			live, dict = nil, nil
 			if items, err = l.filtered(c, f, items, untrusted); err != nil {
 				return err
 			}
 		}
-		lp = &loop{code: l, items: items, depth: depth, f: f}
+		lp = &loop{code: l, items: items, live: live, length: len(items), depth: depth, f: f}
 	}
 	ran := false
-	for i, item := range items {
+	for i := 0; ; i++ {
+		if live != nil {
+			items = live.Items
+		}
+		if dict != nil && dict.Len() != len(items) {
+			return value.Raise("RuntimeError", "dictionary changed size during iteration")
+		}
+		if i >= len(items) {
+			break
+		}
+		item := items[i]
+		if live != nil {
+			if item, err = c.Read(item); err != nil {
+				return err
+			}
+		}
 		if err := c.run.step(); err != nil {
 			return err
 		}
@@ -115,6 +137,8 @@ func (l *loopCode) render(c *Context, f *frame, v any, depth int, untrusted bool
 type loop struct {
 	code    *loopCode
 	items   []any
+	live    *value.List // if not nil, it has the current items
+	length  int         // at the start of the loop
 	index   int
 	depth   int
 	f       *frame
@@ -124,10 +148,13 @@ type loop struct {
 
 func (*loop) TypeName() string { return "LoopContext" }
 
-func (l *loop) Len() int { return len(l.items) }
+func (l *loop) Len() int { return l.length }
 
 func (l *loop) Attr(c *Context, name string) (any, bool, error) {
-	i, n := int64(l.index), int64(len(l.items))
+	if l.live != nil {
+		l.items = l.live.Items
+	}
+	i, n := int64(l.index), int64(l.length)
 	switch name {
 	case "index":
 		return i + 1, true, nil
@@ -140,7 +167,7 @@ func (l *loop) Attr(c *Context, name string) (any, bool, error) {
 	case "first":
 		return i == 0, true, nil
 	case "last":
-		return i == n-1, true, nil
+		return l.index >= len(l.items)-1, true, nil
 	case "length":
 		return n, true, nil
 	case "depth":
@@ -148,15 +175,17 @@ func (l *loop) Attr(c *Context, name string) (any, bool, error) {
 	case "depth0":
 		return int64(l.depth), true, nil
 	case "previtem":
-		if i == 0 {
+		if i == 0 || l.index > len(l.items) {
 			return c.undefined("", "there is no previous item"), true, nil
 		}
-		return l.items[i-1], true, nil
+		item, err := c.Read(l.items[i-1])
+		return item, true, err
 	case "nextitem":
-		if i == n-1 {
+		if l.index >= len(l.items)-1 {
 			return c.undefined("", "there is no next item"), true, nil
 		}
-		return l.items[i+1], true, nil
+		item, err := c.Read(l.items[i+1])
+		return item, true, err
 	case "cycle":
 		return native("cycle", func(c *Context, a Args) (any, error) {
 			if len(a.Pos) == 0 {

@@ -154,8 +154,12 @@ var dictMethods = lazily(methods(map[string]func(*Context, any, []any) (any, err
 		d.Delete(k)
 		return value.Tuple{k, v}, nil
 	},
-	"pop(key, *default)": func(c *Context, r any, a []any) (any, error) {
-		k, err := hashable(a[0])
+	"pop(*args)": func(c *Context, r any, a []any) (any, error) {
+		args := a[0].(value.Tuple)
+		if len(args) == 0 {
+			return nil, value.TypeErrorf("pop expected at least 1 argument, got 0")
+		}
+		k, err := hashable(args[0])
 		if err != nil {
 			return nil, err
 		}
@@ -164,8 +168,8 @@ var dictMethods = lazily(methods(map[string]func(*Context, any, []any) (any, err
 			d.Delete(k)
 			return c.readItem(v)
 		}
-		if def := a[1].(value.Tuple); len(def) > 0 {
-			return def[0], nil
+		if len(args) > 1 {
+			return args[1], nil
 		}
 		return nil, keyError(c, k)
 	},

@@ -104,13 +104,16 @@ var listMethods = lazily(methods(map[string]func(*Context, any, []any) (any, err
 		l.Items[i] = a[1]
 		return nil, nil
 	},
-	"pop(index=-1, /)": func(c *Context, r any, a []any) (any, error) {
-		l := c.t.mutableList(r)
-		if len(l.Items) == 0 {
-			return nil, value.Raise("IndexError", "pop from empty list")
+	"pop(index=-1, /, *more)": func(c *Context, r any, a []any) (any, error) {
+		if more := a[1].(value.Tuple); len(more) > 0 {
+			return nil, value.TypeErrorf("pop expected at most 1 argument, got %d", len(more)+1)
 		}
 		if _, err := wantInt(a[0]); err != nil {
 			return nil, err
+		}
+		l := c.t.mutableList(r)
+		if len(l.Items) == 0 {
+			return nil, value.Raise("IndexError", "pop from empty list")
 		}
 		i, ok := index(a[0], len(l.Items))
 		if !ok {

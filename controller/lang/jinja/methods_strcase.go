@@ -19,10 +19,28 @@ func isCase(s string, want, bad func(rune) bool) bool {
 	return cased
 }
 
+// onValid applies fn to the parts of s that are UTF-8, and keeps the bytes between them.
+func onValid(s string, fn func(string) string) string {
+	var b strings.Builder
+	start := 0
+	for i, r := range s {
+		if r == utf8.RuneError && !strings.HasPrefix(s[i:], "\uFFFD") {
+			b.WriteString(fn(s[start:i]))
+			b.WriteByte(s[i])
+			start = i + 1
+		}
+	}
+	b.WriteString(fn(s[start:]))
+	return b.String()
+}
+
 // pyLower is Python's str.lower, which also maps a final sigma.
 func pyLower(s string) string {
 	if isASCII(s) {
 		return strings.ToLower(s)
+	}
+	if !utf8.ValidString(s) {
+		return onValid(s, pyLower)
 	}
 	var b strings.Builder
 	rs := []rune(s)
@@ -47,7 +65,7 @@ func pyUpper(s string) string {
 	if isASCII(s) {
 		return strings.ToUpper(s)
 	}
-	return strings.ToUpper(expansions.Replace(s))
+	return onValid(expansions.Replace(s), strings.ToUpper)
 }
 
 func capitalize(s string) string {
@@ -102,13 +120,16 @@ func isTitle(s string) bool {
 }
 
 func swapcase(s string) string {
-	return strings.Map(func(r rune) rune {
+	var b strings.Builder
+	for _, r := range s {
 		switch {
 		case unicode.IsUpper(r):
-			return unicode.ToLower(r)
+			b.WriteString(pyLower(string(r)))
 		case unicode.IsLower(r):
-			return unicode.ToUpper(r)
+			b.WriteString(pyUpper(string(r)))
+		default:
+			b.WriteRune(r)
 		}
-		return r
-	}, s)
+	}
+	return b.String()
 }

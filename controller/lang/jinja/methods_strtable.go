@@ -16,8 +16,8 @@ func strTable() map[string]*method {
 		"casefold()":   textMethod(func(s string) any { return strings.ReplaceAll(pyLower(s), "ß", "ss") }),
 		"lower()":      textMethod(func(s string) any { return pyLower(s) }),
 		"upper()":      textMethod(func(s string) any { return pyUpper(s) }),
-		"title()":      textMethod(func(s string) any { return title(s) }),
-		"swapcase()":   textMethod(func(s string) any { return swapcase(s) }),
+		"title()":      textMethod(func(s string) any { return onValid(s, title) }),
+		"swapcase()":   textMethod(func(s string) any { return onValid(s, swapcase) }),
 		"isalnum()": textMethod(func(s string) any {
 			return all(s, func(r rune) bool { return unicode.IsLetter(r) || unicode.IsNumber(r) })
 		}),

@@ -45,12 +45,24 @@ func (b *bound) TypeName() string {
 		case "pop", "index", "remove", "sort":
 			return "method"
 		}
+	case value.Markup:
+		if b.m != strMethods[b.m.name] {
+			return "method"
+		}
 	}
 	return "builtin_function_or_method"
 }
 
 func (b *bound) Text() string {
-	return "<built-in method " + b.m.name + " of " + typeName(b.recv) + " object>"
+	if b.TypeName() == "method" {
+		class := typeName(b.recv)
+		if class != "Markup" {
+			class = "_AnsibleLazyTemplate" + capitalize(class)
+		}
+		return "<bound method " + class + "." + b.m.name + " of " + value.Repr(b.recv) + ">"
+	}
+	// The address is constant, so that the text does not change between runs.
+	return "<built-in method " + b.m.name + " of " + typeName(b.recv) + " object at 0x000000000000>"
 }
 
 // Call makes a bound method callable by plugins.
@@ -197,6 +209,8 @@ func (r *Range) Attr(_ *Context, name string) (any, bool, error) {
 				return int64(1), nil
 			case name == "count":
 				return int64(0), nil
+			case !in && !value.IsInt(a.Pos[0]):
+				return nil, value.ValueErrorf("sequence.index(x): x not in sequence")
 			case !in:
 				return nil, value.ValueErrorf("%s is not in range", value.Repr(a.Pos[0]))
 			}
@@ -266,14 +280,13 @@ func (r *Range) EqualTo(v any) bool {
 }
 
 func (r *Range) slice(b [3]any) (any, error) {
-	start, n, step, err := sliceBounds(b, r.n)
+	start, stop, step, err := sliceIndices(b, r.n)
 	if err != nil {
 		return nil, err
 	}
-	out := &Range{n: n}
-	out.start = value.ToBig(r.at(start))
-	out.step = new(big.Int).Mul(r.step, big.NewInt(int64(step)))
-	out.stop = new(big.Int).Add(out.start, new(big.Int).Mul(out.step, big.NewInt(int64(n))))
+	out := &Range{start: value.ToBig(r.at(int(start))), stop: value.ToBig(r.at(int(stop)))}
+	out.step = new(big.Int).Mul(r.step, big.NewInt(step))
+	out.count()
 	return out, nil
 }
 

@@ -1,6 +1,7 @@
 package jinja
 
 import (
+	"slices"
 	"strings"
 
 	"volant/internal/py/value"
@@ -111,6 +112,17 @@ func (c *Context) compare(op string, a, b any) (bool, error) {
 	return c.order(op, a, b)
 }
 
+var reflections = map[string]string{"<": ">", "<=": ">=", ">": "<", ">=": "<="}
+
+// compareReflected is compare for a literal a. A list from a variable has a subclass of list in
+// ansible-core, so Python asks b first, which shows in the text of an error.
+func (c *Context) compareReflected(op string, a, b any) (bool, error) {
+	if typeName(a) == "list" && typeName(b) == "list" && reflections[op] != "" && !c.old() {
+		return c.order(reflections[op], b, a)
+	}
+	return c.compare(op, a, b)
+}
+
 // order is a op b for the ordering operators.
 func (c *Context) order(op string, a, b any) (bool, error) {
 	if err := usable(a); err != nil {
@@ -165,11 +177,14 @@ func (c *Context) Contains(in, v any) (bool, error) {
 		}
 		return x.Has(k), nil
 	case []byte:
-		switch y := v.(type) {
-		case []byte:
+		if y, ok := v.([]byte); ok {
 			return strings.Contains(string(x), string(y)), nil
-		case int64:
-			return strings.IndexByte(string(x), byte(y)) >= 0 && y >= 0 && y < 256, nil
+		}
+		if y, ok := value.ToInt(v); ok {
+			if y < 0 || y > 255 {
+				return false, value.ValueErrorf("byte must be in range(0, 256)")
+			}
+			return strings.IndexByte(string(x), byte(y)) >= 0, nil
 		}
 		return false, value.TypeErrorf("a bytes-like object is required, not '%s'", typeName(v))
 	case *Range:
@@ -306,9 +321,7 @@ func (c *Context) readAll(items []any) ([]any, error) {
 		}
 	}
 	if out == nil {
-		// a loop over a list that its body appends to sees the items there
-		// were; the copy keeps that true without aliasing
-		return items[:len(items):len(items)], nil
+		return slices.Clip(items), nil // appending to the result must not change the list
 	}
 	return out, nil
 }

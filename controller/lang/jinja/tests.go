@@ -126,7 +126,7 @@ func testTable() map[string]*Plugin {
 			_, ok := v.(float64)
 			return ok
 		}),
-		"number(value)": typeTest(value.IsNumber),
+		"number(value)": typeTest(func(v any) bool { return value.IsNumber(v) || typeName(v) == "complex" }),
 		"string(value)": typeTest(func(v any) bool {
 			_, ok := value.Text(v)
 			return ok
@@ -177,6 +177,7 @@ func testTable() map[string]*Plugin {
 	mark(t, func(p *Plugin) { p.Markers, p.Lazy = true, true }, "defined undefined")
 	mark(t, func(p *Plugin) { p.Lazy = true },
 		"none boolean false true integer float number string mapping sequence iterable callable escaped sameas")
+	mark(t, func(p *Plugin) { p.Shallow = true }, "eq == equalto ne != in")
 	for alias, name := range map[string]string{"!=": "ne", "<": "lt", "<=": "le", "==": "eq", ">": "gt", ">=": "ge"} {
 		t[alias].Name = "ansible.builtin." + name
 	}

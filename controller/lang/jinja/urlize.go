@@ -66,7 +66,7 @@ func urlizeFilter(c *Context, a []any) (any, error) {
 		}
 		return x
 	}
-	text := Escape(s)
+	text := string(value.ToMarkup(like(a[0], s)))
 	var b strings.Builder
 	at := 0
 	for _, m := range append(urlSep.FindAllStringIndex(text, -1), []int{len(text), len(text)}) {

@@ -10,8 +10,10 @@ import (
 
 func wordWrap(_ *Context, a []any) (any, error) {
 	s, ok := value.Text(a[0])
-	if !ok {
-		return nil, value.Raise("AttributeError", "'%s' object has no attribute 'splitlines'", typeName(a[0]))
+	if data, isBytes := a[0].([]byte); isBytes && len(data) > 0 {
+		return nil, value.TypeErrorf("cannot use a string pattern on a bytes-like object")
+	} else if !ok && !isBytes {
+		return nil, NoAttribute(a[0], "splitlines")
 	}
 	w, err := wantInt(a[1])
 	if err != nil {
@@ -72,10 +74,9 @@ func WrapText(s string, width int, breakWords, breakHyphens bool) []string {
 				if width-n < 1 && len(cur) > 0 {
 					end = 0
 				}
-				if end > 0 {
-					cur = append(cur, strings.Join(rs[:end], ""))
-					chunks[0] = strings.Join(rs[end:], "")
-				}
+				// An empty piece is dropped below in place of the space before it.
+				cur = append(cur, strings.Join(rs[:end], ""))
+				chunks[0] = strings.Join(rs[end:], "")
 			case len(cur) == 0:
 				cur = append(cur, chunks[0])
 				chunks = chunks[1:]
@@ -97,10 +98,11 @@ func wrapChunks(s string, hyphens bool) []string {
 	rs := []rune(s)
 	blank := func(r rune) bool { return r == ' ' || r >= '\t' && r <= '\r' }
 	letter := unicode.IsLetter
+	characters := runes(s)
 	from := 0
 	cut := func(i int) {
 		if i > from {
-			out = append(out, string(rs[from:i]))
+			out = append(out, strings.Join(characters[from:i], ""))
 			from = i
 		}
 	}

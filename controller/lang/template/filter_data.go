@@ -12,7 +12,7 @@ import (
 
 var dataFilters = map[string]*jinja.Plugin{
 	"combine":         lazy(def("combine(*terms, **kwargs)", combine)),
-	"dict2items":      def("dict_to_list_of_dict_key_value_elements(mydict, key_name='key', value_name='value')", dict2items),
+	"dict2items":      shallow(def("dict_to_list_of_dict_key_value_elements(mydict, key_name='key', value_name='value')", dict2items)),
 	"extract":         lazy(def("extract(item, container, morekeys=None)", extract)),
 	"flatten":         keys(def("flatten(mylist, levels=None, skip_nulls=True)", flattenFilter)),
 	"items2dict":      lazy(def("list_of_dict_key_value_elements_to_dict(mylist, key_name='key', value_name='value')", items2dict)),
@@ -104,7 +104,7 @@ func flatten(items []any, levels int64, skipNulls bool) []any {
 		if s, ok := value.Text(v); skipNulls && (v == nil || ok && (s == "None" || s == "null")) {
 			continue
 		}
-		switch inner, ok := elements(v); {
+		switch inner, ok := sequenceItems(v); {
 		case !ok:
 			out = append(out, v)
 		case levels < 0:
@@ -129,6 +129,19 @@ func elements(v any) ([]any, bool) {
 		return v.Tuple(), true
 	}
 	return nil, false
+}
+
+// sequenceItems is elements that also accepts a range, unless it exceeds the limit of a list.
+func sequenceItems(v any) ([]any, bool) {
+	r, ok := v.(*jinja.Range)
+	if !ok || r.Len() > value.MaxItems {
+		return elements(v)
+	}
+	items := make([]any, r.Len())
+	for i := range items {
+		items[i] = r.At(i)
+	}
+	return items, true
 }
 
 func flattenFilter(c *jinja.Context, a []any) (any, error) {
@@ -385,11 +398,13 @@ func subelementsFilter(c *jinja.Context, a []any) (any, error) {
 
 func subscriptError(v any) error {
 	switch v.(type) {
-	case *value.List, value.Tuple:
-		return value.TypeErrorf("list indices must be integers or slices, not str")
-	case *jinja.Range:
-		return value.TypeErrorf("range indices must be integers or slices, not str")
-	case string:
+	case *value.List, value.Tuple, *jinja.Range:
+		return value.TypeErrorf("%s indices must be integers or slices, not str", value.TypeName(v))
+	case *jinja.Group:
+		return subscriptError(value.Tuple{})
+	case []byte:
+		return value.TypeErrorf("byte indices must be integers or slices, not str")
+	case string, value.Markup:
 		return value.TypeErrorf("string indices must be integers, not 'str'")
 	}
 	return value.TypeErrorf("'%s' object is not subscriptable", value.TypeName(v))
@@ -437,13 +452,8 @@ func build(c *jinja.Context, m jinja.Mapping) (*value.Dict, error) {
 }
 
 func items2dict(c *jinja.Context, a []any) (any, error) {
-	items, ok := elements(a[0])
-	if r, isRange := a[0].(*jinja.Range); isRange {
-		var err error
-		if items, err = r.Iterate(c); err != nil {
-			return nil, err
-		}
-	} else if !ok {
+	items, ok := sequenceItems(a[0])
+	if !ok {
 		return nil, failf("items2dict requires a list, got %s instead.", typeRepr(a[0]))
 	}
 	out := value.NewDict(len(items))
@@ -462,19 +472,29 @@ func items2dict(c *jinja.Context, a []any) (any, error) {
 				return nil, err
 			}
 			if !ok {
-				return nil, failWhile("items2dict requires each dictionary in the list to contain the keys '%s' and '%s', got %s instead.", value.Str(a[1]), value.Str(a[2]), value.Str(a[0]))
+				return nil, failShowing(c, "items2dict requires each dictionary in the list to contain the keys '%s' and '%s', got %s instead.", value.Tuple{a[1], a[2], a[0]})
 			}
 			kv[i] = v
 		}
 		if kv[0] == errType || kv[1] == errType || !value.Hashable(kv[0]) {
-			if t, ok := a[0].(value.Tuple); ok && len(t) != 1 { // it is formatted with %
-				return nil, value.TypeErrorf("not all arguments converted during string formatting")
-			}
-			return nil, failWhile("items2dict requires a list of dictionaries, got %s instead.", value.Str(a[0]))
+			return nil, failShowing(c, "items2dict requires a list of dictionaries, got %s instead.", a[0])
 		}
 		out.Set(kv[0], kv[1])
 	}
 	return out, nil
+}
+
+// failShowing is failWhile with the message format % args, or the error of rendering or formatting args.
+func failShowing(c *jinja.Context, format string, args any) error {
+	args, err := c.Realize(args)
+	if err != nil {
+		return err
+	}
+	msg, err := value.Percent(format, args)
+	if err != nil {
+		return err
+	}
+	return failWhile("%s", msg)
 }
 
 // entry renders one entry of a lazy container, but not what it contains. An undefined one is
@@ -532,7 +552,7 @@ func rekeyOnMember(c *jinja.Context, a []any) (any, error) {
 		for _, v := range d.All() {
 			items = append(items, v)
 		}
-	case string, []byte:
+	case string, value.Markup, []byte:
 		return nil, failf("Type is not a valid list, set, or dict")
 	default:
 		var err error

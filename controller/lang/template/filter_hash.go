@@ -87,6 +87,9 @@ func toUUID(c *jinja.Context, a []any) (any, error) {
 	if err != nil || len(space) != 16 {
 		return nil, failWhile("Invalid value '%s' for 'namespace': badly formed hexadecimal UUID string", ns)
 	}
+	if err := surrogateError(s); err != nil {
+		return nil, err
+	}
 	h := sha1.New()
 	h.Write(space)
 	h.Write([]byte(s))

@@ -15,8 +15,8 @@ var mathFilters = map[string]*jinja.Plugin{
 	"log":            def("logarithm(x, base=2.718281828459045)", logFilter),
 	"pow":            def("power(x, y)", powFilter),
 	"root":           def("inversepower(x, base=2)", rootFilter),
-	"human_readable": def("human_readable(size, isbits=False, unit=None)", humanReadable),
-	"human_to_bytes": def("human_to_bytes(size, default_unit=None, isbits=False)", humanToBytes),
+	"human_readable": lazy(def("human_readable(size, isbits=False, unit=None)", humanReadable)),
+	"human_to_bytes": lazy(def("human_to_bytes(size, default_unit=None, isbits=False)", humanToBytes)),
 }
 
 // real is the number a function of Python's math module takes.
@@ -150,6 +150,12 @@ func humanReadable(c *jinja.Context, a []any) (any, error) {
 		}
 		return failBy(err, "human_readable() can't interpret the input")
 	}
+	if l, ok := a[0].(*value.List); ok { // comparing a list reads its items
+		_, err := iterate(c, l)
+		if u, ok := errors.AsType[*value.Undefined](err); ok {
+			return nil, fail(value.ValueErrorf("%s", tripped(u)))
+		}
+	}
 	base := "Bytes"
 	if truth(c, a[1]) {
 		base = "bits"
@@ -199,7 +205,9 @@ func humanToBytes(c *jinja.Context, a []any) (any, error) {
 		return failBy(value.ValueErrorf(format, args...), "human_to_bytes() can't interpret the input")
 	}
 	in, err := c.Str(a[0])
-	if err != nil {
+	if u, ok := errors.AsType[*value.Undefined](err); ok {
+		return nil, fail("%s", tripped(u))
+	} else if err != nil {
 		return nil, err
 	}
 	m, err := humanPattern().Search(in)

@@ -19,24 +19,36 @@ var pathFilters = map[string]*jinja.Plugin{
 	"expandvars":     def("expandvars(path)", onPath("expected str, bytes or os.PathLike object, not %s", func(s *Scope, p string) any { return s.e.paths.expandVars(p) })),
 	"normpath":       def("normpath(path)", onPath("expected str, bytes or os.PathLike object, not %s", func(_ *Scope, p string) any { return normPath(p) })),
 	"realpath":       def("realpath(filename, *, strict=False)", onPath("expected str, bytes or os.PathLike object, not %s", func(s *Scope, p string) any { return s.e.paths.realPath(p) })),
-	"splitext":       def("splitext(p)", onPath("expected str, bytes or os.PathLike object, not %s", func(_ *Scope, p string) any { r, e := splitExt(p); return value.Tuple{r, e} })),
+	"splitext":       markup(def("splitext(p)", onPath("expected str, bytes or os.PathLike object, not %s", func(_ *Scope, p string) any { r, e := splitExt(p); return value.Tuple{r, e} }))),
 	"relpath":        def("relpath(path, start=None)", relPath),
 	"commonpath":     def("commonpath(paths)", commonPath),
 	"path_join":      def("path_join(paths)", pathJoin),
 	"fileglob":       def("fileglob(pathname)", fileGlobFilter),
 	"win_basename":   def("basename(p)", onPath("expected str, bytes or os.PathLike object, not %s", func(_ *Scope, p string) any { _, b := winSplit(p); return b })),
 	"win_dirname":    def("dirname(p)", onPath("expected str, bytes or os.PathLike object, not %s", func(_ *Scope, p string) any { d, _ := winSplit(p); return d })),
-	"win_splitdrive": def("splitdrive(p)", onPath("expected str, bytes or os.PathLike object, not %s", func(_ *Scope, p string) any { d, r := winDrive(p); return value.Tuple{d, r} })),
+	"win_splitdrive": markup(def("splitdrive(p)", onPath("expected str, bytes or os.PathLike object, not %s", func(_ *Scope, p string) any { d, r := winDrive(p); return value.Tuple{d, r} }))),
 }
 
 // onPath is a filter of one path.
 func onPath(what string, fn func(s *Scope, p string) any) call {
 	return func(c *jinja.Context, a []any) (any, error) {
 		p, ok := value.Text(a[0])
-		if !ok {
+		if data, isBytes := a[0].([]byte); isBytes {
+			p = string(data)
+		} else if !ok {
 			return nil, value.TypeErrorf(what, lazyName(a[0]))
 		}
-		return fn(of(c), p), nil
+		out := fn(of(c), p)
+		pair, _ := out.(value.Tuple)
+		for i, part := range pair { // the parts of a pair have the type of the path
+			switch a[0].(type) {
+			case []byte:
+				pair[i] = []byte(value.Str(part))
+			case value.Markup:
+				pair[i] = value.Markup(value.Str(part))
+			}
+		}
+		return out, nil
 	}
 }
 
@@ -120,7 +132,7 @@ func relPath(c *jinja.Context, a []any) (any, error) {
 }
 
 func commonPath(c *jinja.Context, a []any) (any, error) {
-	items, ok := elements(a[0])
+	items, ok := sequenceItems(a[0])
 	if !ok {
 		return nil, failf("|commonpath expects sequence, got %s instead.", typeRepr(a[0]))
 	}
@@ -161,16 +173,19 @@ func commonPath(c *jinja.Context, a []any) (any, error) {
 	return out, nil
 }
 
-func pathJoin(_ *jinja.Context, a []any) (any, error) {
+func pathJoin(c *jinja.Context, a []any) (any, error) {
 	if p, ok := value.Text(a[0]); ok {
 		return p, nil
 	}
-	items, ok := elements(a[0])
+	items, ok := sequenceItems(a[0])
 	if !ok {
 		return nil, failf("|path_join expects string or sequence, got %s instead.", typeRepr(a[0]))
 	}
 	if len(items) == 0 {
 		return nil, value.TypeErrorf("join() missing 1 required positional argument: 'a'")
+	}
+	if _, err := iterate(c, value.ListOf(items...)); err != nil {
+		return nil, err
 	}
 	parts := make([]string, len(items))
 	for i, v := range items {

@@ -23,7 +23,7 @@ var serialFilters = map[string]*jinja.Plugin{
 	"from_json":     def("from_json(a, profile=None, **kwargs)", fromJSON),
 	"to_yaml":       lazy(def("to_yaml(a, *_args, default_flow_style=None, **kwargs)", toYAML)),
 	"to_nice_yaml":  lazy(def("to_nice_yaml(a, indent=4, *_args, default_flow_style=False, **kwargs)", toNiceYAML)),
-	"from_yaml":     def("from_yaml(data)", fromYAML),
+	"from_yaml":     lazy(def("from_yaml(data)", fromYAML)),
 	"from_yaml_all": def("from_yaml_all(data)", fromYAMLAll),
 	"vault":         def("do_vault(data, secret, salt=None, vault_id='filter_default', wrap_object=False, vaultid=None)", vaultFilter),
 	"unvault":       markers(lazy(def("do_unvault(vault, secret, vault_id='filter_default', vaultid=None)", unvaultFilter))),
@@ -91,7 +91,9 @@ func dumpJSON(c *jinja.Context, v any, style value.JSONStyle, kw *value.Dict) (a
 		case *value.Set:
 			return value.ListOf(v.Items()...), nil
 		case []byte:
-			return string(v), nil
+			if !has(c, compat.PluginsCheckTypes) {
+				return string(v), nil
+			}
 		case jinja.Mapping:
 			return build(c, v)
 		case *jinja.Range:
@@ -122,6 +124,8 @@ func textKeys(v any, depth int) any {
 			out.Items[i] = textKeys(item, depth+1)
 		}
 		return out
+	case *jinja.Group:
+		return textKeys(v.Tuple(), depth)
 	case value.Tuple:
 		out := make(value.Tuple, len(v))
 		for i, item := range v {
@@ -266,7 +270,7 @@ func plain(c *jinja.Context, v any, behavior string, seen map[any]any) (any, err
 		secret := vaulted(c, t)
 		switch {
 		case secret == nil || behavior == "decrypt":
-			return t, nil
+			return t, surrogateError(t)
 		case behavior == "redact":
 			return "<redacted>", nil
 		case behavior == "fail":
@@ -336,6 +340,11 @@ func fromYAML(c *jinja.Context, a []any) (any, error) {
 	switch v := a[0].(type) {
 	case nil:
 		return nil, nil
+	case value.Markup:
+		if has(c, compat.PluginsCheckTypes) {
+			return nil, value.TypeErrorf("a string or stream input is required")
+		}
+		return fromYAML(c, []any{string(v)})
 	case string:
 		out, err := yaml.LoadYAML([]byte(v), loadOptions(c))
 		return out, yamlError(err)

@@ -113,16 +113,7 @@ func uniqueByKey(c *jinja.Context, in, a []any) (out any, missing bool, err erro
 	if !errors.As(err, &u) {
 		return out, false, err
 	}
-	// An error, and not an undefined value that a default could replace.
-	switch {
-	case u.Err == nil:
-		err = value.Raise("UndefinedError", "%s", u.Hint)
-	case errors.As(u.Err, new(*undecryptable)):
-		err = failBy(u.Err, "A vault exception marker was tripped.")
-	default:
-		err = failBy(u.Err, "A captured exception marker was tripped: %s", u.Err)
-	}
-	return nil, true, err
+	return nil, true, tripped(u)
 }
 
 func union(c *jinja.Context, a []any) (any, error) {
@@ -216,6 +207,9 @@ func pick(a, x []any, second *members, in bool) ([]any, error) {
 	for _, v := range x {
 		if isDict && !value.Hashable(v) {
 			return nil, value.TypeErrorf("unhashable type: '%s'", lazyName(value.Unhashable(v)))
+		}
+		if err := jinja.UndefinedItem(v); err != nil && len(second.list) > 0 { // comparing v reads its items
+			return nil, err
 		}
 		if second.has(v) == in {
 			out.add(v)

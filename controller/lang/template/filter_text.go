@@ -352,7 +352,7 @@ func comment(c *jinja.Context, a []any) (any, error) {
 	}
 	in, ok := value.Text(a[0])
 	if !ok {
-		return nil, value.Raise("AttributeError", "'%s' object has no attribute 'replace'", lazyName(a[0]))
+		return nil, notReplaceable(a[0])
 	}
 	kw := a[2].(*value.Dict)
 	if d, ok := kw.Str("decoration"); ok {

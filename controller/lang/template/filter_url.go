@@ -1,11 +1,13 @@
 package template
 
 import (
+	"encoding/hex"
 	"strconv"
 	"strings"
 	"unicode"
 
 	"volant/controller/lang/jinja"
+	"volant/internal/lazyregexp"
 	"volant/internal/py/value"
 )
 
@@ -17,22 +19,15 @@ var urlFilters = map[string]*jinja.Plugin{
 func urldecode(_ *jinja.Context, a []any) (any, error) {
 	in, ok := value.Text(a[0])
 	if !ok {
-		return nil, value.Raise("AttributeError", "'%s' object has no attribute 'replace'", lazyName(a[0]))
+		return nil, notReplaceable(a[0])
 	}
-	in = strings.ReplaceAll(in, "+", " ")
-	var b strings.Builder
-	for i := 0; i < len(in); i++ {
-		if in[i] == '%' && i+2 < len(in) {
-			if v, err := strconv.ParseUint(in[i+1:i+3], 16, 8); err == nil {
-				b.WriteByte(byte(v))
-				i += 2
-				continue
-			}
-		}
-		b.WriteByte(in[i])
-	}
-	return strings.ToValidUTF8(b.String(), "\uFFFD"), nil
+	return urlEscapes.ReplaceAllStringFunc(strings.ReplaceAll(in, "+", " "), func(escapes string) string {
+		data, _ := hex.DecodeString(strings.ReplaceAll(escapes, "%", ""))
+		return strings.ToValidUTF8(string(data), "\uFFFD")
+	}), nil
 }
+
+var urlEscapes = lazyregexp.New(`(%[0-9A-Fa-f]{2})+`)
 
 // splitURL are the parts of Python's urlsplit.
 type splitURL struct{ scheme, netloc, path, query, fragment string }
@@ -110,13 +105,27 @@ func (u splitURL) hostPort() (host, port any, err error) {
 	return host, n, nil
 }
 
+// urlDecoder is the method that ansible-core lists among the parts of a URL that is not text.
+type urlDecoder splitURL
+
+func (urlDecoder) TypeName() string { return "method" }
+
+func (u urlDecoder) Text() string {
+	parts := value.NamedTuple("SplitResultBytes", "scheme netloc path query fragment",
+		[]byte(u.scheme), []byte(u.netloc), []byte(u.path), []byte(u.query), []byte(u.fragment))
+	return "<bound method _ResultMixinBytes.decode of " + value.Repr(parts) + ">"
+}
+
 func urlsplitFilter(_ *jinja.Context, a []any) (any, error) {
 	in, text := value.Text(a[0])
+	data, isBytes := a[0].([]byte)
 	switch {
+	case isBytes:
+		in = string(data)
 	case !text && !value.Hashable(a[0]):
 		return nil, value.TypeErrorf("unhashable type: '%s'", lazyName(value.Unhashable(a[0])))
 	case !text && value.Truth(a[0]): // what is empty gives the parts of no bytes
-		return nil, value.Raise("AttributeError", "'%s' object has no attribute 'decode'", lazyName(a[0]))
+		return nil, noAttribute(a[0], "decode")
 	}
 	u, err := parseURL(in)
 	if err != nil {
@@ -129,6 +138,16 @@ func urlsplitFilter(_ *jinja.Context, a []any) (any, error) {
 	user, pass, _ := u.userInfo()
 	out := value.DictOf("fragment", u.fragment, "hostname", host, "netloc", u.netloc, "password", pass, "path", u.path,
 		"port", port, "query", u.query, "scheme", u.scheme, "username", user)
+	if !text {
+		parts := out
+		out = value.DictOf("decode", urlDecoder(u))
+		for name, v := range parts.All() {
+			if s, ok := v.(string); ok {
+				v = []byte(s)
+			}
+			out.Set(name, v)
+		}
+	}
 	part, _ := value.Text(a[1])
 	if part == "" {
 		return out, nil
@@ -137,9 +156,6 @@ func urlsplitFilter(_ *jinja.Context, a []any) (any, error) {
 	if !ok {
 		alias, _ := value.Text(a[2])
 		return nil, value.ValueErrorf("%s: unknown URL component: %s", alias, part)
-	}
-	if _, isText := v.(string); isText && !text {
-		return []byte{}, nil
 	}
 	return v, nil
 }

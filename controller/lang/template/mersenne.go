@@ -214,7 +214,7 @@ func randomFilter(c *jinja.Context, a []any) (any, error) {
 	if value.IsInt(a[0]) {
 		return randRange(c, r, a[1], a[0], a[2])
 	}
-	items, err := iterate(c, a[0])
+	items, err := c.Items(a[0])
 	if err != nil {
 		var u *value.Undefined
 		if errors.As(err, &u) {
@@ -279,11 +279,7 @@ func shuffleFilter(c *jinja.Context, a []any) (any, error) {
 	}
 	items, err := iterate(c, a[0])
 	if err != nil {
-		var u *value.Undefined
-		if errors.As(err, &u) {
-			return nil, err
-		}
-		return a[0], nil // as in ansible-core: what is no list stays as it is
+		return a[0], nil //nolint:nilerr // as in ansible-core, a value that cannot be read as a list stays as it is
 	}
 	out := append([]any(nil), items...)
 	seed := a[1]

@@ -1,6 +1,7 @@
 package template
 
 import (
+	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -60,6 +61,9 @@ func lazy(p *jinja.Plugin) *jinja.Plugin { p.Lazy = true; return p }
 // keys leaves a dict given as first argument unrendered.
 func keys(p *jinja.Plugin) *jinja.Plugin { p.Keys = true; return p }
 
+// shallow lets the items of containers hold undefined values.
+func shallow(p *jinja.Plugin) *jinja.Plugin { p.Shallow = true; return p }
+
 // markup lets value.Markup through to the plugin.
 func markup(p *jinja.Plugin) *jinja.Plugin { p.Markup = true; return p }
 
@@ -103,6 +107,33 @@ func failBy(cause error, format string, args ...any) error {
 // error, which is not shown: in the text it stands apart from what it ended.
 func failWhile(format string, args ...any) error {
 	return &usererr.Error{Msg: fmt.Sprintf(format, args...), During: true}
+}
+
+// tripped is the error that a plugin reports after it has caught the marker u. Unlike u, a default cannot replace it.
+func tripped(u *value.Undefined) error {
+	switch {
+	case u.Err == nil:
+		return value.Raise("UndefinedError", "%s", u.Hint)
+	case errors.As(u.Err, new(*undecryptable)):
+		return failBy(u.Err, "A vault exception marker was tripped.")
+	}
+	return failBy(u.Err, "A captured exception marker was tripped: %s", u.Err)
+}
+
+// notReplaceable is the error of a plugin that calls v.replace with text, where v is not text.
+func notReplaceable(v any) error {
+	if _, ok := v.([]byte); ok {
+		return value.TypeErrorf("a bytes-like object is required, not 'str'")
+	}
+	return noAttribute(v, "replace")
+}
+
+// noAttribute is jinja.NoAttribute with the names of ansible-core's containers.
+func noAttribute(v any, name string) error {
+	if kind := lazyName(v); kind != value.TypeName(v) {
+		return value.Raise("AttributeError", "'%s' object has no attribute '%s'", kind, name)
+	}
+	return jinja.NoAttribute(v, name)
 }
 
 // lazyName is the name plugins see of a value's type: containers are lazy ones

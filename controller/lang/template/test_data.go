@@ -1,6 +1,7 @@
 package template
 
 import (
+	"cmp"
 	"math"
 
 	"volant/controller/compat"
@@ -14,7 +15,7 @@ import (
 var dataTests = map[string]*jinja.Plugin{
 	"all":             lazy(def("all(iterable, /)", allTest)),
 	"any":             lazy(def("any(iterable, /)", anyTest)),
-	"contains":        keys(def("contains(seq, value)", containsTest)),
+	"contains":        shallow(keys(def("contains(seq, value)", containsTest))),
 	"subset":          lazy(def("issubset(a, b)", subsetTest)),
 	"issubset":        lazy(def("issubset(a, b)", subsetTest)),
 	"superset":        lazy(def("issuperset(a, b)", supersetTest)),
@@ -27,9 +28,9 @@ var dataTests = map[string]*jinja.Plugin{
 	"search":          def("search(value, pattern='', ignorecase=False, multiline=False)", regexTest("search")),
 	"regex":           def("regex(value='', pattern='', ignorecase=False, multiline=False, match_type='search')", regexTest("")),
 	"vault_encrypted": markers(lazy(def("vault_encrypted(value)", vaultEncrypted))),
-	"uri":             def("is_uri(value, schemes=None)", uriTest),
-	"url":             def("is_url(value, schemes=None)", urlTest),
-	"urn":             def("is_urn(value)", func(c *jinja.Context, a []any) (any, error) { return isURI(c, a[0], value.Strings("urn")) }),
+	"uri":             lazy(def("is_uri(value, schemes=None)", uriTest)),
+	"url":             lazy(def("is_url(value, schemes=None)", urlTest)),
+	"urn":             lazy(def("is_urn(value)", func(c *jinja.Context, a []any) (any, error) { return isURI(c, a[0], value.Strings("urn")) })),
 }
 
 func anyTest(c *jinja.Context, a []any) (any, error) { return some(c, a[0], true) }
@@ -116,6 +117,11 @@ func truthyTest(c *jinja.Context, a []any) (any, error) {
 	if truth(c, a[1]) {
 		if b, err := toBool(v); err == nil {
 			v = b
+		} else if has(c, compat.ContainersAreLazy) { // the discarded error shows v
+			_, err := c.Realize(v)
+			if err = cmp.Or(jinja.UndefinedItem(v), err); err != nil {
+				return nil, err
+			}
 		}
 	}
 	return c.Truth(v)
@@ -177,7 +183,9 @@ func vaultEncrypted(c *jinja.Context, a []any) (any, error) {
 
 func isURI(c *jinja.Context, v, schemes any) (bool, error) {
 	s, ok := value.Text(v)
-	if !ok && value.Truth(v) {
+	if data, isBytes := v.([]byte); isBytes {
+		s = string(data)
+	} else if !ok && value.Truth(v) {
 		return false, nil
 	}
 	u, err := parseURL(s)

@@ -166,6 +166,9 @@ func lstatTest(_ string, ok func(os.FileInfo) bool) call {
 }
 
 func absTest(_ *jinja.Context, a []any) (any, error) {
+	if data, ok := a[0].([]byte); ok {
+		a[0] = string(data)
+	}
 	p, ok := value.Text(a[0])
 	if !ok {
 		return nil, value.TypeErrorf("expected str, bytes or os.PathLike object, not %s", lazyName(a[0]))

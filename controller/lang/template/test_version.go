@@ -1,6 +1,7 @@
 package template
 
 import (
+	"errors"
 	"math/big"
 	"strings"
 
@@ -59,7 +60,10 @@ func versionTest(c *jinja.Context, a []any) (any, error) {
 	}
 	var v [2]any
 	for i := range v {
-		s, err := c.Str(a[i])
+		s, err := text(c, a[i])
+		if u, ok := errors.AsType[*value.Undefined](err); ok {
+			err = tripped(u)
+		}
 		if err != nil {
 			return nil, failWhile("Version comparison failed: %s", err)
 		}

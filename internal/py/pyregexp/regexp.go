@@ -201,15 +201,11 @@ func (re *Regexp) slowAll(s string, limit int) ([]*Match, error) {
 	}
 	deadline := time.Now().Add(Timeout)
 	runes := []rune(s)
-	offs := make([]int, len(runes)+1)
-	for i, n := 0, 0; i < len(runes); i++ {
-		offs[i] = n
-		n += utf8.RuneLen(runes[i])
-		offs[i+1] = n
+	offs := make([]int, 0, len(runes)+1)
+	for i := range s { // a byte that is not UTF-8 counts as one character
+		offs = append(offs, i)
 	}
-	if len(runes) > 0 && offs[len(runes)] != len(s) { // invalid UTF-8: RuneLen of U+FFFD differs
-		s = string(runes)
-	}
+	offs = append(offs, len(s))
 	var out []*Match
 	engine := re.slow
 	for at := 0; at <= len(runes); {
@@ -247,11 +243,11 @@ func (re *Regexp) slowAll(s string, limit int) ([]*Match, error) {
 // Escape is re.escape.
 func Escape(s string) string {
 	var b strings.Builder
-	for _, r := range s {
-		if strings.ContainsRune("()[]{}?*+-|^$\\.&~# \t\n\r\v\f", r) {
+	for i := range len(s) {
+		if strings.IndexByte("()[]{}?*+-|^$\\.&~# \t\n\r\v\f", s[i]) >= 0 {
 			b.WriteByte('\\')
 		}
-		b.WriteRune(r)
+		b.WriteByte(s[i])
 	}
 	return b.String()
 }

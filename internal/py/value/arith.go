@@ -165,7 +165,7 @@ func Add(a, b any) (any, error) {
 			return checked(new(big.Int).Add(x, y.(*big.Int)))
 		}
 	}
-	switch x := a.(type) {
+	switch x := plainTuple(a).(type) {
 	case *List:
 		y, ok := b.(*List)
 		if !ok {
@@ -174,7 +174,7 @@ func Add(a, b any) (any, error) {
 		items, err := joinItems(x.Items, y.Items)
 		return &List{Items: items}, err
 	case Tuple:
-		y, ok := b.(Tuple)
+		y, ok := plainTuple(b).(Tuple)
 		if !ok {
 			return nil, TypeErrorf(`can only concatenate tuple (not "%s") to tuple`, TypeName(b))
 		}

@@ -52,7 +52,7 @@ func equalMarked(a, b any, depth int, met **Undefined) bool {
 		y, ok := b.(*List)
 		return ok && (x == y || items(x.Items, y.Items))
 	case Tuple:
-		y, ok := b.(Tuple)
+		y, ok := plainTuple(b).(Tuple)
 		return ok && items(x, y)
 	case *Dict:
 		y, ok := b.(*Dict)
@@ -97,7 +97,7 @@ func equal(a, b any, depth int) bool {
 		y, ok := b.(*List)
 		return ok && (x == y || equalItems(x.Items, y.Items, depth))
 	case Tuple:
-		y, ok := b.(Tuple)
+		y, ok := plainTuple(b).(Tuple)
 		return ok && equalItems(x, y, depth)
 	case *Dict:
 		y, ok := b.(*Dict)
@@ -132,6 +132,9 @@ func equal(a, b any, depth int) bool {
 		return IsNumber(b) && compareNumbers(a, b) == 0
 	}
 	if _, ok := a.(Typed); ok {
+		if t, ok := plainTuple(a).(Tuple); ok {
+			return equal(t, b, depth)
+		}
 		if e, ok := a.(interface{ EqualTo(any) bool }); ok {
 			return e.EqualTo(b)
 		}
@@ -269,13 +272,13 @@ func compare(op string, a, b any, depth int) (bool, error) {
 		}
 		return false, notSupported(op, a, b)
 	}
-	switch x := a.(type) {
+	switch x := plainTuple(a).(type) {
 	case *List:
 		if y, ok := b.(*List); ok {
 			return compareItems(op, x.Items, y.Items, depth)
 		}
 	case Tuple:
-		if y, ok := b.(Tuple); ok {
+		if y, ok := plainTuple(b).(Tuple); ok {
 			return compareItems(op, x, y, depth)
 		}
 	case []byte:

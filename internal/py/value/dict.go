@@ -67,6 +67,8 @@ func Hashable(v any) bool {
 				return false
 			}
 		}
+	case interface{ Tuple() Tuple }:
+		return Hashable(v.Tuple())
 	}
 	return true
 }
@@ -74,7 +76,7 @@ func Hashable(v any) bool {
 // Unhashable is what keeps v from being a key: v itself or, of a tuple, the first such
 // item.
 func Unhashable(v any) any {
-	if t, ok := v.(Tuple); ok {
+	if t, ok := plainTuple(v).(Tuple); ok {
 		for _, e := range t {
 			if !Hashable(e) {
 				return Unhashable(e)

@@ -3,6 +3,7 @@ package value
 import (
 	"math"
 	"math/big"
+	"strings"
 )
 
 // Div is Python's a / b.
@@ -125,6 +126,10 @@ func Mod(a, b any) (any, error) {
 	if s, ok := Text(a); ok {
 		return Percent(s, b)
 	}
+	if data, ok := a.([]byte); ok {
+		s, err := percentFormat(string(data), b, "bytes")
+		return []byte(s), err
+	}
 	x, y, ok, err := numbers(a, b)
 	if err != nil {
 		return nil, err
@@ -204,13 +209,31 @@ func powFloat(x, y float64) (any, error) {
 	case x == 0 && y < 0:
 		return nil, zeroDivision("0.0 cannot be raised to a negative power")
 	case x < 0 && y != math.Trunc(y) && !math.IsInf(x, 0):
-		return nil, TypeErrorf("complex results of ** are not supported")
+		size, angle := Pow64(-x, y), math.Pi*y
+		sin, cos := sinCos(angle)
+		return Complex(complex(size*cos, size*sin)), nil
 	}
 	r := Pow64(x, y)
 	if math.IsInf(r, 0) && !math.IsInf(x, 0) && !math.IsInf(y, 0) {
 		return nil, Raise("OverflowError", "(34, 'Numerical result out of range')")
 	}
 	return r, nil
+}
+
+// Complex is a fractional power of a negative number. It can be printed, but not stored or used with a binary operator.
+type Complex complex128
+
+// TypeName implements Typed.
+func (Complex) TypeName() string { return "complex" }
+
+// Text is Python's repr of the number.
+func (z Complex) Text() string {
+	part := func(f float64) string { return strings.TrimSuffix(FloatText(f), ".0") }
+	sign := "+"
+	if math.Signbit(imag(z)) {
+		sign = "-"
+	}
+	return "(" + part(real(z)) + sign + part(math.Abs(imag(z))) + "j)"
 }
 
 // Neg is Python's -a.
@@ -227,6 +250,8 @@ func Neg(a any) (any, error) {
 		return Int(new(big.Int).Neg(x)), nil
 	case Delta:
 		return -x, nil
+	case Complex:
+		return -x, nil
 	}
 	return nil, TypeErrorf("bad operand type for unary -: '%s'", TypeName(a))
 }
@@ -234,7 +259,7 @@ func Neg(a any) (any, error) {
 // Positive is Python's +a.
 func Positive(a any) (any, error) {
 	switch x := plainNumber(a).(type) {
-	case int64, float64, *big.Int, Delta:
+	case int64, float64, *big.Int, Delta, Complex:
 		return x, nil
 	}
 	return nil, TypeErrorf("bad operand type for unary +: '%s'", TypeName(a))

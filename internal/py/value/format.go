@@ -10,19 +10,21 @@ import (
 )
 
 // Percent is Python's format % args for text.
-func Percent(format string, args any) (string, error) { return percentFormat(format, args, false) }
+func Percent(format string, args any) (string, error) { return percentFormat(format, args, "string") }
 
-// percentFormat is Percent; escape is how Markup does it.
-func percentFormat(format string, args any, escape bool) (string, error) {
-	p := percent{args: Tuple{args}, escape: escape}
-	if t, ok := args.(Tuple); ok {
+// percentFormat is Percent for a format of the given kind: "string", "bytes" or "markup".
+func percentFormat(format string, args any, kind string) (string, error) {
+	p := percent{args: Tuple{args}, kind: kind}
+	if t, ok := plainTuple(args).(Tuple); ok {
 		p.args = t
 	} else if d, ok := args.(*Dict); ok {
 		p.dict = d
 	} else {
 		switch args.(type) {
 		case *Set:
-		case *List, *Undefined, []byte, interface{ Len() int }: // a list also counts as a mapping: leftovers are no error
+		case []byte:
+			p.loose = kind != "bytes"
+		case *List, *Undefined, interface{ Len() int }: // a list also counts as a mapping: leftovers are no error
 			p.loose = true
 		}
 	}
@@ -48,7 +50,10 @@ func percentFormat(format string, args any, escape bool) (string, error) {
 		}
 	}
 	if p.dict == nil && !p.loose && p.next < len(p.args) {
-		return "", TypeErrorf("not all arguments converted during string formatting")
+		if kind == "markup" {
+			kind = "string"
+		}
+		return "", TypeErrorf("not all arguments converted during %s formatting", kind)
 	}
 	return b.String(), nil
 }
@@ -59,8 +64,7 @@ type percent struct {
 	next  int
 	loose bool
 	used  bool
-	// escape makes what is formatted safe in HTML.
-	escape bool
+	kind  string
 }
 
 func (p *percent) take() (any, error) {
@@ -80,6 +84,7 @@ func (p *percent) take() (any, error) {
 // the format goes on.
 func (p *percent) verb(b *strings.Builder, f string, i int) (int, error) {
 	incomplete := ValueErrorf("incomplete format")
+	start := i
 	var arg any
 	have := false
 	if i < len(f) && f[i] == '(' {
@@ -176,7 +181,7 @@ flags:
 		return 0, incomplete
 	}
 	verb, n := utf8.DecodeRuneInString(f[i:])
-	if verb == '%' {
+	if verb == '%' && i == start {
 		b.WriteByte('%')
 		return i + n, nil
 	}
@@ -185,10 +190,17 @@ flags:
 			return 0, err
 		}
 	}
-	if p.escape {
+	if p.kind == "markup" {
 		if arg, err = escapedArg(verb, arg); err != nil {
 			return 0, err
 		}
+	}
+	if p.kind == "bytes" && (verb == 's' || verb == 'b') {
+		data, ok := arg.([]byte)
+		if !ok {
+			return 0, TypeErrorf("%%b requires a bytes-like object, or an object that implements __bytes__, not '%s'", TypeName(arg))
+		}
+		verb, arg = 's', string(data)
 	}
 	text, err := percentArg(verb, i, arg, &s)
 	if err != nil {
@@ -200,15 +212,14 @@ flags:
 
 // escapedArg is what Markup formats in place of arg.
 func escapedArg(verb rune, arg any) (any, error) {
+	if undefinedIn(arg, nil) != nil {
+		return arg, nil
+	}
 	switch verb {
 	case 's':
-		if _, ok := arg.(*Undefined); !ok {
-			return string(ToMarkup(arg)), nil
-		}
+		return string(ToMarkup(arg)), nil
 	case 'r', 'a':
-		if _, ok := arg.(*Undefined); !ok {
-			return escapedRepr(Escape(Repr(arg))), nil
-		}
+		return escapedRepr(Escape(Repr(arg))), nil
 	}
 	return arg, nil
 }

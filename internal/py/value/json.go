@@ -109,6 +109,8 @@ func (e *jsonEncoder) value(v any, in *chain) error {
 			return ValueErrorf("Circular reference detected")
 		}
 		return e.dict(v, in.push(v), depth)
+	case interface{ Tuple() Tuple }:
+		return e.items(v.Tuple(), in.push(nil), depth)
 	default:
 		if e.style.Default != nil {
 			if in.holds(v) {

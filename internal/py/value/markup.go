@@ -53,7 +53,7 @@ func mulMarkup(m Markup, n any) (any, error) {
 
 // Percent is m % args: what is formatted in is escaped.
 func (m Markup) Percent(args any) (any, error) {
-	s, err := percentFormat(string(m), args, true)
+	s, err := percentFormat(string(m), args, "markup")
 	if err != nil {
 		return nil, err
 	}

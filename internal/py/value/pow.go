@@ -29,14 +29,40 @@ func Log64(x float64) float64 {
 	return f
 }
 
-// Log10 is the decimal logarithm rounded to the nearest float; math.Log10(1e15) is less than 15.
+// Log10 is the decimal logarithm, rounded as glibc does it: the exponent of x and its mantissa contribute
+// separately. math.Log10(1e15) is less than 15.
 func Log10(x float64) float64 {
 	if !(x > 0) || math.IsInf(x, 0) {
 		return math.Log10(x)
 	}
-	l := bigLog(x)
-	f, _ := l.Quo(l, bigLog(10)).Float64()
-	return f
+	const high = 0x1.34413509f6p-2 // the leading bits of log10(2), whose product with an exponent is exact
+	const low = math.Ln2/math.Ln10 - high
+	mantissa, exponent := math.Frexp(x)
+	if exponent > 0 {
+		mantissa *= 2
+		exponent--
+	}
+	e := float64(exponent)
+	return float64(e*low) + float64(math.Log10E*Log64(mantissa)) + float64(e*high) // the conversions prevent fused operations
+}
+
+// sinCos is math.Sincos rounded to the nearest float, for an angle below 2**54.
+func sinCos(angle float64) (sin, cos float64) {
+	turn, _ := bigFloat(0).SetString("6.28318530717958647692528676655900576839433879875021")
+	x := bigFloat(math.Round(angle / (2 * math.Pi)))
+	x.Sub(bigFloat(angle), x.Mul(x, turn))
+	sums, term := [2]*big.Float{bigFloat(0), bigFloat(0)}, bigFloat(1)
+	for i := range 100 {
+		sums[i%2].Add(sums[i%2], term)
+		term.Mul(term, x)
+		term.Quo(term, bigFloat(float64(i+1)))
+		if i%2 == 1 {
+			term.Neg(term)
+		}
+	}
+	cos, _ = sums[0].Float64()
+	sin, _ = sums[1].Float64()
+	return sin, cos
 }
 
 const powPrec = 160

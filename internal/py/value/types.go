@@ -150,6 +150,14 @@ func (c *copier) copy(v any) any {
 	return v
 }
 
+// plainTuple returns the Tuple of a value of another package whose type derives from tuple, and any other value as it is.
+func plainTuple(v any) any {
+	if t, ok := v.(interface{ Tuple() Tuple }); ok {
+		return t.Tuple()
+	}
+	return v
+}
+
 // tupleType describes a NamedTuple.
 type tupleType struct {
 	name   string

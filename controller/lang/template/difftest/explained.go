@@ -10,7 +10,6 @@ import (
 // The differences that are known and stay, as docs/reference/templates.md lists them.
 const (
 	setOrder   = "the reference's sets come in the order of Python's hashes"
-	emptyURL   = "of what is empty but no text the reference's urlsplit makes parts that cannot be stored"
 	whichError = "of several errors another one is told of first"
 	lazyKind   = "the reference tells literals and results from variables in the text of an error"
 	sliceKey   = "since Python 3.12 a slice is hashable, so slicing a dict fails as a missing key"
@@ -34,8 +33,6 @@ func Explained(text string, reference, ours Answer) string {
 	switch {
 	case reference.Error == "" && ours.Error == "" && setFilters.MatchString(text) && sorted(reference.Want) == sorted(ours.Want):
 		return setOrder
-	case strings.HasSuffix(reference.Error, "Type 'method' is unsupported for variable storage.") && strings.Contains(text, "urlsplit"):
-		return emptyURL
 	case reference.Error == "" || ours.Error == "":
 		return ""
 	case strings.HasSuffix(reference.Error, ": list indices must be integers or slices, not str") && strings.Contains(text, ".pop("):
