@@ -48,7 +48,7 @@ func TestAPIFiltersByJobAndRecordsCommits(t *testing.T) {
 	at, _ = f.post("ana", "/jobs/infra/adhoc", url.Values{"what": {"run"}, "pattern": {"all"}, "module": {"ping"}})
 	f.until(at, "ping")
 	f.says("/api/v2/runs", `"succeeded"`, `"failed"`)
-	f.says("/api/v2/findings", `"infra/site"`) // the index derives findings after it has listed the run
+	f.says("/api/v2/findings", `"infra/site"`) // findings come from a cache, which may be a moment behind the runs
 	for _, c := range [][3]string{
 		{"/requests?project=infra&job=site", "job", "site"},
 		{"/requests?job=site", "job", "site"},
