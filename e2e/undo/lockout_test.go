@@ -3,6 +3,7 @@ package undo
 import (
 	"os"
 	"os/exec"
+	"os/signal"
 	"path/filepath"
 	"strconv"
 	"strings"
@@ -150,6 +151,9 @@ func TestLockoutsWithFaults(t *testing.T) {
 }
 
 func TestNoLockout(t *testing.T) {
+	if signal.Ignored(syscall.SIGHUP) { // under nohup, the controller would inherit that; it does not inherit a handler
+		signal.Notify(make(chan os.Signal, 1), syscall.SIGHUP)
+	}
 	onHosts(t, []lockoutCase{
 		{"slow reboot", func(g *guarded) {
 			g.within = 15 * time.Second
