@@ -233,7 +233,7 @@ type met struct {
 
 var (
 	metKey  = lazyregexp.New(`(?m)^debug1: Server host (?:key|certificate): (\S+ SHA256:[A-Za-z0-9+/]+)`)
-	metHost = lazyregexp.New(`(?m)^(?:debug1: )?Authenticated to \S+ \(\[([^\]]+)\]:\d+\)`)
+	metHost = lazyregexp.New(`(?m)^(?:debug1: )?Authenticated to \S+ \(\[([^\][:^graph:]]+)\]:\d+\)`)
 	metYes  = lazyregexp.New(`(?m)^debug1: Host '[^']*' is known and matches the \S+ host (?:key|certificate)`)
 )
 
