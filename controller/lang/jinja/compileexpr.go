@@ -374,6 +374,10 @@ func isLiteral(x expr) bool {
 			} else {
 				return false
 			}
+		case *logicExpr: // a guess: the left side is true
+			if x = e.left; e.and {
+				x = e.right
+			}
 		case *condExpr: // a guess, since the branch is not known yet
 			x = e.els
 			switch e.then.(type) {
