@@ -295,12 +295,12 @@ var situations = []situation{
 	{
 		group: "host", name: "IPv6", outcome: installed,
 		setup: func(b *bench) string {
-			return "echo 0 > /proc/sys/net/ipv6/conf/host0/disable_ipv6; ip -6 addr replace fd77::11/64 dev host0 nodad"
+			return "echo 0 > /proc/sys/net/ipv6/conf/host0/disable_ipv6; ip -6 addr replace " + ipv6Prefix + "11/64 dev host0 nodad"
 		},
 		options: as("deploy", func(t *testing.T, b *bench, o *Options) {
 			b.sixth(t)
-			o.Host = "fd77::11"
-			knownHosts(t, o, "fd77::11 "+b.hostKey+"\n")
+			o.Host = ipv6Prefix + "11"
+			knownHosts(t, o, o.Host+" "+b.hostKey+"\n")
 		}),
 	},
 	{
@@ -398,6 +398,9 @@ func otherKey(t *testing.T) string {
 	return strings.TrimSpace(string(ssh.MarshalAuthorizedKey(k)))
 }
 
+// ipv6Prefix differs between test processes, so that the bridge of another run, or of an interrupted one, does not take its route.
+var ipv6Prefix = fmt.Sprintf("fd77:%x:%x::", 1+os.Getpid()>>15, 1+os.Getpid()&0x7fff)
+
 // sixth gives this end of the lab's bridge an IPv6 address; it goes with the bridge.
 func (b *bench) sixth(t *testing.T) {
 	t.Helper()
@@ -410,7 +413,7 @@ func (b *bench) sixth(t *testing.T) {
 		t.Fatal(err)
 	}
 	_ = os.WriteFile("/proc/sys/net/ipv6/conf/"+lab.Bridge+"/disable_ipv6", []byte("0"), 0o644)
-	if out, err := exec.Command("ip", "-6", "addr", "replace", "fd77::1/64", "dev", lab.Bridge, "nodad").CombinedOutput(); err != nil {
+	if out, err := exec.Command("ip", "-6", "addr", "replace", ipv6Prefix+"1/64", "dev", lab.Bridge, "nodad").CombinedOutput(); err != nil {
 		t.Skipf("needs IPv6 on the lab's bridge: %s", out)
 	}
 }
