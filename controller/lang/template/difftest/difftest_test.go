@@ -33,7 +33,7 @@ func sides(t *testing.T, file string) (*Reference, *Ours) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	ref, err := StartReference(t.Context(), vars, t.TempDir(), 0)
+	ref, err := StartReference(t.Context(), vars, t.TempDir())
 	if errors.Is(err, ErrNoReference) {
 		t.Skip("no ansible-core: set VOLANT_ANSIBLE_CORE")
 	}
@@ -42,30 +42,6 @@ func sides(t *testing.T, file string) (*Reference, *Ours) {
 	}
 	t.Cleanup(func() { _ = ref.Close() })
 	return ref, ours
-}
-
-// varies reports whether another process of ansible-core gives another answer. That happens when the result
-// depends on the order of text in a set, or on a memory address.
-func varies(t *testing.T, text string, first Answer) bool {
-	t.Helper()
-	vars, err := filepath.Abs("testdata/vars.json")
-	if err != nil {
-		t.Fatal(err)
-	}
-	for hashSeed := range 40 {
-		ref, err := StartReference(t.Context(), vars, t.TempDir(), hashSeed+1)
-		if err != nil {
-			t.Fatal(err)
-		}
-		again, err := ref.Render(text)
-		if err = errors.Join(err, ref.Close()); err != nil {
-			t.Fatalf("%s: %v", text, err)
-		}
-		if !Same(first, again) {
-			return true
-		}
-	}
-	return false
 }
 
 // TestGenerated has both sides render made-up templates.
@@ -104,10 +80,6 @@ func TestGenerated(t *testing.T) {
 			explained++
 			continue
 		}
-		if varies(t, text, want) {
-			unanswered++
-			continue
-		}
 		t.Errorf("%s\nwant %s%s %s\ngot  %s%s %s", text, want.Want, want.Class, want.Error, got.Want, got.Class, got.Error)
 		if out != nil {
 			line, err := json.Marshal(recorded{text, want})
@@ -119,7 +91,7 @@ func TestGenerated(t *testing.T) {
 			}
 		}
 	}
-	t.Logf("%d templates from seed %d, %d of them differ for a known reason, and %d have no definite answer", n, *seed, explained, unanswered)
+	t.Logf("%d templates from seed %d, %d of them differ for a known reason, and ansible-core did not finish %d", n, *seed, explained, unanswered)
 }
 
 // TestRecorded renders templates on which the two sides once differed.

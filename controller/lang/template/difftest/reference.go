@@ -61,8 +61,8 @@ func Python() (string, error) {
 }
 
 // StartReference starts the process; it ends with ctx or Close. vars is a JSON
-// file of variables. hashSeed decides the order of text in Python's sets.
-func StartReference(ctx context.Context, vars, home string, hashSeed int) (*Reference, error) {
+// file of variables.
+func StartReference(ctx context.Context, vars, home string) (*Reference, error) {
 	python, err := Python()
 	if err != nil {
 		return nil, err
@@ -72,7 +72,7 @@ func StartReference(ctx context.Context, vars, home string, hashSeed int) (*Refe
 		return nil, fmt.Errorf("writing a configuration: %w", err)
 	}
 	cmd := exec.CommandContext(ctx, python, "-W", "ignore::SyntaxWarning", "-c", templar, vars)
-	cmd.Env = []string{"PATH=/usr/bin:/bin", "HOME=" + home, "LC_ALL=C.UTF-8", "ANSIBLE_CONFIG=" + config, fmt.Sprint("PYTHONHASHSEED=", hashSeed)}
+	cmd.Env = []string{"PATH=/usr/bin:/bin", "HOME=" + home, "LC_ALL=C.UTF-8", "ANSIBLE_CONFIG=" + config, "PYTHONHASHSEED=0"}
 	cmd.Dir = "/" // where Ours resolves relative paths
 	cmd.Stderr = os.Stderr
 	in, err := cmd.StdinPipe()
