@@ -24,7 +24,8 @@ func isLiteral(x expr) bool {
 				return false
 			}
 		case *logicExpr: // a guess: the left side is true
-			if x = e.left; e.and {
+			x = e.left
+			if e.and {
 				x = e.right
 			}
 		case *condExpr: // a guess, since the branch is not known yet
