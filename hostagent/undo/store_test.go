@@ -149,7 +149,8 @@ func TestDamageIsReported(t *testing.T) {
 	if restored < len(intact)/stride*3/4 {
 		t.Errorf("other changes survived %d of %d flipped bytes, want all but those in the key", restored, len(intact)/stride)
 	}
-	h.check(os.WriteFile(h.log("run"), intact[:len(intact)-1], 0o600))
+	end := len(bytes.TrimRight(intact, "\x00")) // the hole that the next write leaves would restore zeros
+	h.check(os.WriteFile(h.log("run"), intact[:end-1], 0o600))
 	h.next("run")
 	h.write("d", "new")
 	if h.serve(h.request("run"), Options{Check: true}).Incomplete == "" {
