@@ -19,10 +19,13 @@ type result struct {
 	Test    string
 	Action  string  // pass, fail or skip
 	Elapsed float64 // seconds
-	Reason  string  `json:",omitempty"` // of a skip
+	Reason  string  `json:",omitempty"` // of a skip, or the end of the output of a failure
 }
 
 func (r result) name() string { return r.Package + " " + r.Test }
+
+// failureLines is how much of a failed test's output the summary repeats.
+const failureLines = 40
 
 // event is a line of `go test -json`.
 type event struct {
@@ -62,6 +65,7 @@ func follow(in io.Reader, out io.Writer) ([]result, error) {
 			}
 			if e.Action == "fail" {
 				fmt.Fprint(out, strings.Join(output, ""))
+				e.Reason = strings.Join(output[max(0, len(output)-failureLines):], "")
 			}
 			if e.Test == "" {
 				endPackage(out, e.result, running)

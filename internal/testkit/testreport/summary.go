@@ -41,7 +41,7 @@ func summarize(out io.Writer, results []result) error {
 		fmt.Fprintf(out, "skipped (%d): %s\n    %s\n", len(skipped[reason]), reason, strings.Join(skipped[reason], "\n    "))
 	}
 	for _, name := range failed {
-		fmt.Fprintln(out, "failed:", name)
+		fmt.Fprintf(out, "failed: %s\n%s", name, tests[name].Reason)
 	}
 	fmt.Fprintf(out, "%d passed, %d failed, %d skipped\n", count["pass"], count["fail"], count["skip"])
 	if count["fail"] > 0 || count["pass"] == 0 {

@@ -90,7 +90,7 @@ func TestReportOfRealRunsNamesSkipsAndFailures(t *testing.T) {
 	}{
 		{[]string{"summary", plain}, true, "skipped (1): needs systemd hosts\n    sample TestHosts/systemd\n4 passed, 0 failed, 1 skipped\n"},
 		{[]string{"summary", crashed, plain}, false, "failed: sample"},
-		{[]string{"summary", exited}, false, "failed: sample"},
+		{[]string{"summary", exited}, false, "failed: sample \nFAIL\tsample: exited before its tests finished\n"},
 		{[]string{"check", none, hosts, plain, skipped}, false, "unexpected skip of sample TestCrashes: no cause"},
 		{[]string{"summary", write(t, filepath.Join(dir, "empty.json"), "[]")}, false, "0 passed"},
 		{[]string{"check", none, hosts, plain}, true, "5 passed, 0 failed, 0 skipped\n"},
