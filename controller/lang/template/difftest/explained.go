@@ -1,7 +1,6 @@
 package difftest
 
 import (
-	"slices"
 	"strings"
 
 	"volant/internal/lazyregexp"
@@ -9,14 +8,12 @@ import (
 
 // The differences that are known and stay, as docs/reference/templates.md lists them.
 const (
-	setOrder   = "the reference's sets come in the order of Python's hashes"
 	whichError = "of several errors another one is told of first"
 	lazyKind   = "the reference tells literals and results from variables in the text of an error"
 	sliceKey   = "since Python 3.12 a slice is hashable, so slicing a dict fails as a missing key"
 )
 
 var (
-	setFilters = lazyregexp.New(`\b(union|intersect|difference|symmetric_difference)\b`)
 	markupRepr = lazyregexp.New(`Markup\(('[^']*'|"[^"]*")\)`)
 	sliceRepr  = lazyregexp.New(`slice\([^()]*\)$`)
 	lazyName   = strings.NewReplacer("ansible._internal._templating._lazy_containers.", "", "_AnsibleLazyTemplateList", "list",
@@ -25,14 +22,7 @@ var (
 
 // Explained says why a difference is known and stays, or "".
 func Explained(text string, reference, ours Answer) string {
-	sorted := func(s string) string {
-		letters := strings.Split(s, "")
-		slices.Sort(letters)
-		return strings.Join(letters, "")
-	}
 	switch {
-	case reference.Error == "" && ours.Error == "" && setFilters.MatchString(text) && sorted(reference.Want) == sorted(ours.Want):
-		return setOrder
 	case reference.Error == "" || ours.Error == "":
 		return ""
 	case strings.HasSuffix(reference.Error, ": list indices must be integers or slices, not str") && strings.Contains(text, ".pop("):

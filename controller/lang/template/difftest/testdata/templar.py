@@ -10,12 +10,43 @@ time.tzset()
 
 from ansible._internal._datatag._tags import TrustedAsTemplate
 from ansible.parsing.dataloader import DataLoader
+from ansible.plugins.loader import filter_loader
 from ansible.template import Templar
 from ansible.utils.display import Display
 
 Display.warning = lambda *a, **k: None
 Display.deprecated = lambda *a, **k: None
 trusted = TrustedAsTemplate()
+
+
+class PinnedSet:
+    """Replaces set in the set filters. Python computes the items of each result. Their order varies between
+    processes unless all are numbers, so it is then fixed to that of first appearance, and can be compared exactly."""
+
+    def __init__(self, items):
+        if iter(items) is items:
+            items = list(items)
+        self.set, self.order = set(items), list(items)
+
+    def pinned(self, other, result):
+        if all(isinstance(x, (int, float)) for x in result):
+            return result
+        return sorted(result, key=(self.order + other.order).index)
+
+    def __and__(self, other):
+        return self.pinned(other, self.set & other.set)
+
+    def __or__(self, other):
+        return self.pinned(other, self.set | other.set)
+
+    def __sub__(self, other):
+        return self.pinned(other, self.set - other.set)
+
+    def __xor__(self, other):
+        return self.pinned(other, self.set ^ other.set)
+
+
+filter_loader.get('ansible.builtin.union').j2_function.__globals__['set'] = PinnedSet
 
 
 def trust(v):
