@@ -36,6 +36,7 @@ func loadImage(t *testing.T) *podman {
 	p := &podman{t: t, archive: *archive, options: []string{
 		"--root", dir + "/root", "--runroot", dir + "/run", "--tmpdir", dir + "/tmp", "--network-config-dir", dir + "/net",
 		"--storage-driver", "overlay", "--runtime", "runc", "--cgroup-manager", "cgroupfs", "--events-backend", "none",
+		"--storage-opt", "overlay.skip_mount_home=true", // the last of several podman processes may leave that mount behind
 	}}
 	t.Cleanup(func() {
 		if out, code := p.try("", "rm", "--all", "--force", "--time", "0"); code != 0 {
