@@ -4,11 +4,24 @@
 set -euo pipefail
 time=${1:-30s}
 failed=()
+log=$(mktemp)
+trap 'rm -f "$log"' EXIT
+
+# fuzz DIR TARGET
+fuzz() {
+  # What goroutines do differs from one try to the next: making inputs small by trying would take a minute each.
+  go test "$1" -run '^$' -fuzz "^$2\$" -fuzztime "$time" -fuzzminimizetime 10x </dev/null | tee "$log"
+}
+
+# Go 1.26 sometimes reports the end of -fuzztime as a failure without an input. The target then runs once more.
+only_time_ended() {
+  grep -qx '    context deadline exceeded' "$log" && ! grep -q 'Failing input' "$log"
+}
+
 while IFS=': ' read -r file _ target; do
   dir=$(dirname "$file")
   echo "== $dir $target"
-  # What goroutines do differs from one try to the next: making inputs small by trying would take a minute each.
-  go test "$dir" -run '^$' -fuzz "^$target\$" -fuzztime "$time" -fuzzminimizetime 10x </dev/null || failed+=("$dir:$target")
+  fuzz "$dir" "$target" || { only_time_ended && fuzz "$dir" "$target"; } || failed+=("$dir:$target")
 done < <(grep -roE '^func Fuzz[A-Za-z0-9_]*' --include='*_test.go' .)
 [ -n "${VOLANT_ANSIBLE_CORE-}" ] || export VOLANT_ANSIBLE_CORE=$PWD/.cache/reference
 seed=$(date +%s)
