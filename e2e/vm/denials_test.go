@@ -80,9 +80,13 @@ func TestAgentCausesNoDenials(t *testing.T) {
 	if diff := cmp.Diff(want, contexts(volant)); diff != "" {
 		t.Errorf("contexts with new agents (-ansible-core +Volant):\n%s", diff)
 	}
+	const units = "find /sys/fs/cgroup -name volant-agent.service"
+	if got := l.MustExec(harness.VM, units); len(strings.Fields(got)) != 2 {
+		t.Fatalf("expected both agents in units, which they are not if systemctl takes 30 s; got %q", got)
+	}
 	l.MustExec(harness.VM, "restorecon -RF /var/lib/volant-agent /home/deploy/.local") // as a relabelling does
 	reboot()
-	l.Eventually(harness.VM, "find /sys/fs/cgroup -name volant-agent.service | wc -l", "2", time.Minute)
+	l.Eventually(harness.VM, units+" | wc -l", "2", time.Minute)
 	if diff := cmp.Diff(want, contexts(volant)); diff != "" {
 		t.Errorf("contexts after a reboot (-ansible-core +Volant):\n%s", diff)
 	}
