@@ -102,7 +102,7 @@ var internals = lazyregexp.New(`_Ansible|CapturedEx|object at 0x|<class |<built-
 
 // Same reports whether the two sides agree.
 func Same(reference, ours Answer) bool {
-	if reference.Skip || strings.Contains(reference.Want, "object at 0x") {
+	if reference.Skip {
 		return true
 	}
 	if reference.Error == "" || !internals.MatchString(reference.Error) {

@@ -1,4 +1,5 @@
 """Renders templates with ansible-core's own templar: one JSON object a line in, one a line out."""
+import ctypes
 import json
 import os
 import signal
@@ -47,6 +48,21 @@ class PinnedSet:
 
 
 filter_loader.get('ansible.builtin.union').j2_function.__globals__['set'] = PinnedSet
+
+
+@ctypes.PYFUNCTYPE(ctypes.py_object, ctypes.py_object)
+def method_repr(method):
+    """The text of a built-in method has a memory address and may name an internal subclass. With the address zero
+    and the built-in class, what filters make of that text can be compared exactly."""
+    owner = method.__self__
+    if owner is None or isinstance(owner, type(sys)):
+        return f'<built-in function {method.__name__}>'
+    name = next(c.__name__ for c in type(owner).__mro__ if not c.__name__.startswith('_Ansible'))
+    return f'<built-in method {method.__name__} of {name} object at 0x{0:012x}>'
+
+
+TP_REPR = 11 * ctypes.sizeof(ctypes.c_void_p)  # its offset in PyTypeObject
+ctypes.c_void_p.from_address(id(type(len)) + TP_REPR).value = ctypes.cast(method_repr, ctypes.c_void_p).value
 
 
 def trust(v):
