@@ -158,6 +158,12 @@ var jsonEscapes = strings.NewReplacer("<", `\u003c`, ">", `\u003e`, "&", `\u0026
 
 func toJSON(_ *Context, a []any) (any, error) {
 	style := value.JSONStyle{Indent: -1, SortKeys: true}
+	style.Default = func(v any) (any, error) {
+		if u, ok := v.(*value.Undefined); ok && !inTuple(a[0], u) {
+			return nil, u
+		}
+		return nil, value.TypeErrorf("Object of type %s is not JSON serializable", value.TypeName(v))
+	}
 	switch x := a[1].(type) {
 	case nil:
 	case string:

@@ -1,6 +1,10 @@
 package jinja
 
-import "volant/internal/py/value"
+import (
+	"slices"
+
+	"volant/internal/py/value"
+)
 
 // isLiteral reports whether x is a list, dict or tuple that is written in the expression
 // itself. ansible-core has a class of its own for those that come from variables, which
@@ -65,4 +69,17 @@ func lazyListError(op string, a, b any, leftLiteral, rightLiteral bool) error {
 		return value.TypeErrorf("'NotImplementedType' object is not iterable")
 	}
 	return nil
+}
+
+// inTuple reports whether v, or an item of the list v, is a tuple that holds u. Unlike a list,
+// a tuple hands an undefined item to the plugin that iterates over it.
+func inTuple(v any, u *value.Undefined) bool {
+	holds := func(v any) bool {
+		tuple, _ := v.(value.Tuple)
+		return slices.ContainsFunc(tuple, func(item any) bool { return item == any(u) })
+	}
+	if list, ok := v.(*value.List); ok {
+		return slices.ContainsFunc(list.Items, holds)
+	}
+	return holds(v)
 }

@@ -163,9 +163,7 @@ func testTable() map[string]*Plugin {
 			return isCase(s, unicode.IsUpper, unicode.IsLower), err
 		},
 		"sameas(value, other)": func(_ *Context, a []any) (any, error) { return same(a[0], a[1]), nil },
-		"in(value, seq)": func(c *Context, a []any) (any, error) {
-			return c.Contains(a[1], a[0])
-		},
+		"in(value, seq)":       inTest,
 	})
 	for op, names := range map[string]string{
 		"==": "eq == equalto", "!=": "ne !=", ">": "gt > greaterthan", ">=": "ge >=", "<": "lt < lessthan", "<=": "le <=",
@@ -208,4 +206,29 @@ func same(a, b any) bool {
 		return false
 	}
 	return a == b
+}
+
+// inTest is the test in. Unlike the operator, it reads each list or dict that it compares with the value.
+func inTest(c *Context, a []any) (any, error) {
+	var items []any
+	switch seq := a[1].(type) {
+	case *value.List:
+		items = seq.Items
+	case value.Tuple:
+		items = seq
+	}
+	for i, item := range items {
+		switch item.(type) {
+		case *value.List, *value.Dict:
+			undefined := UndefinedItem(item)
+			if undefined == nil {
+				continue
+			}
+			if found, err := c.among(items[:i], a[0]); found || err != nil {
+				return found, err
+			}
+			return nil, undefined
+		}
+	}
+	return c.Contains(a[1], a[0])
 }
