@@ -15,11 +15,11 @@ import (
 	"volant/internal/testkit/testwait"
 )
 
-// holds waits until a JavaScript expression is true. fold(NAME) is the fold of a task.
+// holds waits until the page has run its scripts and a JavaScript expression is true. fold(NAME) is the fold of a task.
 func (s *Site) holds(what, expression string) {
 	s.t.Helper()
 	script := `(() => { const fold = name => [...document.querySelectorAll(".log-task")].find(f => f.querySelector(".log-name").textContent.includes(name))
-		return Boolean(` + expression + `) })()`
+		return document.readyState === "complete" && Boolean(` + expression + `) })()`
 	var err error
 	if !testwait.Poll(testwait.Timeout, func() (ok bool) {
 		ok, err = chromedp.Run(s.Ctx, chromedp.Evaluate[bool](script))
