@@ -47,8 +47,11 @@ func TestRefreshInventoryDropsHosts(t *testing.T) {
 				var got []string
 				s := &scripted{answer: func(ctx context.Context, host string, task *wire.Task) (*value.Dict, error) {
 					data, _ := task.Args.Str("data")
-					if strings.HasPrefix(data, "slow") && host != "a" {
-						time.Sleep(time.Minute) // on the fake clock, so that the refresh comes first
+					if strings.HasPrefix(data, "slow") {
+						time.Sleep(time.Second) // on the fake clock, so that all hosts have started the task
+						if host != "a" {
+							time.Sleep(time.Minute) // so that the refresh comes first
+						}
 					}
 					mu.Lock()
 					defer mu.Unlock()
