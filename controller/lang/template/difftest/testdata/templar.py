@@ -6,14 +6,14 @@ import signal
 import sys
 import time
 
-os.environ['TZ'] = 'UTC'
-time.tzset()
-
 from ansible._internal._datatag._tags import TrustedAsTemplate
 from ansible.parsing.dataloader import DataLoader
 from ansible.plugins.loader import filter_loader
 from ansible.template import Templar
 from ansible.utils.display import Display
+
+os.environ['TZ'] = 'UTC'
+time.tzset()
 
 Display.warning = lambda *a, **k: None
 Display.deprecated = lambda *a, **k: None
