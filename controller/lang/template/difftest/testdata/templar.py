@@ -21,8 +21,8 @@ trusted = TrustedAsTemplate()
 
 
 class PinnedSet:
-    """Replaces set in the set filters. Python computes the items of each result. Their order varies between
-    processes unless all are numbers, so it is then fixed to that of first appearance, and can be compared exactly."""
+    """Replaces set in the set filters. Python computes the items of each result. The order of text varies between
+    processes. Unless all items are numbers, they are returned in the order of first appearance, as Volant does."""
 
     def __init__(self, items):
         if iter(items) is items:
