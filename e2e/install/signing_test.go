@@ -85,6 +85,7 @@ func TestUnusableKeyFailsBeforeCompiling(t *testing.T) {
 	for _, c := range []struct{ key, passphrase, want string }{
 		{"", passphrase, "expected the path of a file"},
 		{keys + "/missing.asc", passphrase, "expected the path of a file"},
+		{string(readFile(t, keys, "private.asc")), passphrase, "expected the path of a file"},
 		{keys + "/text.asc", passphrase, "expected the output of gpg"},
 		{keys + "/publisher.asc", passphrase, "exactly one private key"},
 		{keys + "/two.asc", passphrase, "exactly one private key"},
@@ -94,8 +95,8 @@ func TestUnusableKeyFailsBeforeCompiling(t *testing.T) {
 	} {
 		runScript(t, dir, "touch dist/{volant_0.deb,volant-0.{rpm,tar.gz,whl,cdx.json,oci.tar},SHA256SUMS{,.asc}}")
 		out := runScript(t, dir, `! make dist VERSION=1.2.3 SIGNING_KEY="$KEY"`, "KEY="+c.key, "NFPM_PASSPHRASE="+c.passphrase)
-		if !strings.Contains(out, c.want) || strings.Contains(out, passphrase) {
-			t.Errorf("key %q: expected %q and no passphrase, got:\n%s", c.key, c.want, out)
+		if !strings.Contains(out, c.want) || strings.Contains(out, passphrase) || strings.Contains(out, "PRIVATE KEY") {
+			t.Errorf("key %q: expected %q and no passphrase or key, got:\n%s", c.key, c.want, out)
 		}
 		if left := runScript(t, dir, "ls -A dist"); left != "volant-0.oci.tar\n" {
 			t.Errorf("key %q: expected only the image in dist, got:\n%s", c.key, left)

@@ -3,7 +3,8 @@
 # SIGNING_KEY and NFPM_PASSPHRASE are as for pack.sh.
 set -euo pipefail
 export LC_ALL=C
-fail() { echo "volant: cannot sign with SIGNING_KEY=$SIGNING_KEY: $1" >&2 && exit 1; }
+# The message leaves out the variable's value, which may be the key itself.
+fail() { echo "volant: cannot sign with SIGNING_KEY: $1" >&2 && exit 1; }
 work=$(mktemp -d)
 trap 'gpgconf --homedir "$work" --kill gpg-agent 2> /dev/null || true; rm -rf "$work"' EXIT
 (cd "$1" && sha256sum volant*) > "$work/SHA256SUMS"

@@ -5,7 +5,10 @@
 set -euo pipefail
 program=$(realpath "$1") arch=$2 version=$3 out=$(realpath "$4") system=${SYSTEM:-linux}
 HELPER=$(realpath "${HELPER:-$program}")
-[ -z "${SIGNING_KEY:-}" ] || SIGNING_KEY=$(realpath -e "$SIGNING_KEY")
+if [ -n "${SIGNING_KEY:-}" ]; then
+  [ -f "$SIGNING_KEY" ] || { echo "volant: cannot sign with SIGNING_KEY: expected the path of a file" >&2; exit 1; }
+  SIGNING_KEY=$(realpath -e "$SIGNING_KEY")
+fi
 cd "$(dirname "$0")/../.."
 umask 022
 export ARCH=$arch HELPER SOURCE_DATE_EPOCH LC_ALL=C TZ=UTC
