@@ -14,6 +14,7 @@ import (
 	"volant/controller/cli"
 	"volant/controller/cli/servecmd"
 	"volant/controller/server/datadir"
+	"volant/internal/filelock"
 	"volant/internal/testkit/sample"
 )
 
@@ -189,6 +190,15 @@ func TestServeHealthFailsUnlessTheServerIsHealthy(t *testing.T) {
 	}))
 	defer server.Close()
 	if err := os.WriteFile(filepath.Join(dir, datadir.Address), []byte(server.URL), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	expect(1, "no server is running in "+dir) // the address of a killed server, which another one took
+	address, err := os.Open(filepath.Join(dir, datadir.Address))
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer address.Close() //nolint:errcheck // only locked
+	if err := filelock.Hold(address); err != nil {
 		t.Fatal(err)
 	}
 	expect(0, "ok\n")

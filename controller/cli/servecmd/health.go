@@ -22,6 +22,7 @@ import (
 	"volant/controller/server/datadir"
 	"volant/controller/server/settings"
 	"volant/internal/atomicfile"
+	"volant/internal/filelock"
 )
 
 const (
@@ -30,17 +31,42 @@ const (
 )
 
 // writeAddress tells checkHealth where the server listens, which server.yml does not if an option overrides it.
-func writeAddress(dir string, set *settings.Settings, at net.Addr) error {
+// The address is valid until the returned file is closed: after a crash, another server may take the port.
+func writeAddress(dir string, set *settings.Settings, at net.Addr) (*os.File, error) {
 	address := url.URL{Scheme: "http", Host: at.String()}
 	if set.TLS.Certificate != "" {
 		address.Scheme = "https"
 	}
-	return atomicfile.Write(filepath.Join(dir, datadir.Address), []byte(address.String()), atomicfile.Options{Mode: 0o600, Anew: true})
+	path := filepath.Join(dir, datadir.Address)
+	if err := atomicfile.Write(path, []byte(address.String()), atomicfile.Options{Mode: 0o600, Anew: true}); err != nil {
+		return nil, err
+	}
+	f, err := os.OpenFile(path, os.O_RDWR, 0)
+	if err != nil {
+		return nil, err
+	}
+	if err := filelock.Hold(f); err != nil {
+		return nil, errors.Join(err, f.Close())
+	}
+	return f, nil
+}
+
+// readAddress returns the address of the running server, or fs.ErrNotExist if there is none.
+func readAddress(dir string) ([]byte, error) {
+	f, err := os.Open(filepath.Join(dir, datadir.Address))
+	if err != nil {
+		return nil, err
+	}
+	defer f.Close() //nolint:errcheck // only read
+	if !filelock.Held(f) {
+		return nil, fs.ErrNotExist
+	}
+	return io.ReadAll(f)
 }
 
 // checkHealth requests /healthz from the server of the data directory.
 func checkHealth(ctx context.Context, j *cli.Session, dir string, _ *serveOptions) error {
-	address, err := os.ReadFile(filepath.Join(dir, datadir.Address))
+	address, err := readAddress(dir)
 	if errors.Is(err, fs.ErrNotExist) {
 		return fmt.Errorf("no server is running in %s", dir)
 	}

@@ -105,9 +105,11 @@ func serve(ctx context.Context, p *cli.Session, dir string, opt *serveOptions) (
 	if err := osuser.Confine(s.Separates()); err != nil {
 		return errors.Join(err, l.Close())
 	}
-	if err := writeAddress(dir, set, l.Addr()); err != nil { // pages work on a full disk, too
+	addressFile, err := writeAddress(dir, set, l.Addr())
+	if err != nil { // pages work on a full disk, too
 		s.Log.Warn("Saving the address failed, so volant serve health cannot find this server", "error", err)
 	}
+	defer addressFile.Close()                            //nolint:errcheck // only locked, or nil
 	defer os.Remove(filepath.Join(dir, datadir.Address)) //nolint:errcheck // the next start replaces it
 	address := set.Address(l.Addr())
 	_, _ = fmt.Fprintf(p.Stdout, "The pages are at %s/\n", address)

@@ -36,7 +36,7 @@ const (
 	ClusterID = "cluster.id"
 	// Lease tells runs whether their server still owns them.
 	Lease = "server.lease"
-	// Address has the local URL of the running server.
+	// Address has the local URL of the running server, which locks the file.
 	Address = "server.address"
 	// lockName is the file that the server locks. The lock is released however the process exits.
 	lockName = "server.lock"
