@@ -5,6 +5,7 @@ ARG BASE=docker.io/library/debian:trixie-slim
 FROM $BASE
 
 # ssh refuses a user ID that has no account. The entry point adds one in the volume, where libnss-extrausers finds it.
+# The ID 65534 has the account nobody, so that needs the volume as its home directory.
 # Group 0 may write to the volume, because OpenShift runs containers with that group and an arbitrary user ID.
 RUN export DEBIAN_FRONTEND=noninteractive \
  && apt-get update -q \
@@ -15,6 +16,7 @@ RUN export DEBIAN_FRONTEND=noninteractive \
  && rm -rf /var/lib/apt/lists/* /var/log/apt/* \
  && groupadd --gid 10001 volant \
  && useradd --uid 10001 --gid 10001 --home-dir /var/lib/volant --no-create-home --no-log-init volant \
+ && usermod --home /var/lib/volant nobody \
  && install -d -o 10001 -g 0 -m 770 /var/lib/volant \
  && sed -i '/^passwd:/s/$/ extrausers/' /etc/nsswitch.conf \
  && ln -s /var/lib/volant/.passwd /var/lib/extrausers/passwd \

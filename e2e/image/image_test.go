@@ -221,6 +221,9 @@ func checkController(p *podman) {
 	out, code = l.Exec("h1", "cat ~/greeting")
 	l.Want(out, code, 0, "playbook from 1000680000")
 
+	out, code = p.try("", as("65534:0", "--entrypoint=ssh", image, "-G", "h1")...)
+	l.Want(out, code, 0, "userknownhostsfile /var/lib/volant/.ssh/known_hosts")
+
 	out, code = p.try("", as("4711:4711", image, "version")...)
 	l.Want(out, code, 1, "user 4711 cannot write to /var/lib/volant")
 }
