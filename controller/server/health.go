@@ -37,7 +37,7 @@ func (s *Server) serveHealth(w http.ResponseWriter, r *http.Request) {
 		return
 	}
 	if _, err := s.db.Used(ctx); err != nil {
-		if _, down := s.db.Down(); !down && r.Context().Err() == nil { // an outage is logged once, and a client that left is none
+		if _, down := s.db.Down(); !down && r.Context().Err() == nil { // a known outage is already logged, and a canceled request is no outage
 			s.Log.Error("The database is unavailable", "error", err)
 		}
 		w.WriteHeader(http.StatusServiceUnavailable)
