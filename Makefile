@@ -8,9 +8,9 @@ VERSION := $(shell scripts/version.sh)
 endif
 LDFLAGS := -s -w -X volant/wire.Build=$(VERSION) -X main.version=$(VERSION)
 # One set of flags lets all targets share the build cache. Go's compiler and linker otherwise spend up to a third of their time collecting
-# garbage; -toolexec changes neither their output nor the settings of the tests.
+# garbage; -toolexec changes neither their output nor the settings of the tests. The programs are stripped, so the compiler omits DWARF.
 TOOLEXEC := '-toolexec=/usr/bin/env GOGC=400 GOMEMLIMIT=2GiB'
-export GOFLAGS := $(strip $(TOOLEXEC) -trimpath -buildvcs=false $(shell $(GO) env GOFLAGS 2>/dev/null))
+export GOFLAGS := $(strip $(TOOLEXEC) -gcflags=all=-dwarf=false -trimpath -buildvcs=false $(shell $(GO) env GOFLAGS 2>/dev/null))
 export CGO_ENABLED := 0
 BUILD := CGO_ENABLED=0 $(GO) build -trimpath -buildvcs=false -ldflags '$(LDFLAGS)'
 # make dist adds arm, the agent for ARMv6 and newer 32-bit processors.
@@ -51,7 +51,7 @@ every-agent: needs ## like native, with all release agents: amd64, arm64 and arm
 demo: native ## show a first run, a converged run, a plan and an undo on temporary hosts
 	@scripts/demo.sh
 
-test: ## unit and end-to-end tests, in under 10 minutes; passes without root (FULL=1 adds the browser and the slowest packages)
+test: ## unit and end-to-end tests, in under 10 minutes; passes without root (FULL=1 adds the slow packages and the browser)
 	@$(MAKE) --no-print-directory --jobs=2 native test-needs
 	@scripts/isolate.sh scripts/test.sh default conformance
 

@@ -13,7 +13,7 @@ trap 'rm -rf "$work"' EXIT
 mkdir "$work/out" "$work/probe"
 
 # Of the builder's settings for Go, only those for downloads and caches apply. make would pass the others on in MAKEFLAGS.
-kept=(GOENV=off GOWORK=off CGO_ENABLED=0 GOGC=400)
+kept=(GOENV=off GOWORK=off CGO_ENABLED=0 GOGC=400 GOFLAGS=-gcflags=all=-dwarf=false)
 for name in GO{PROXY,NOPROXY,SUMDB,NOSUMDB,PRIVATE,INSECURE,AUTH,TOOLCHAIN,PATH,MODCACHE,CACHE,TMPDIR}; do
   kept+=("$name=$(GOFLAGS='' go env "$name")")
 done
