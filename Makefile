@@ -51,9 +51,9 @@ every-agent: needs ## like native, with all release agents: amd64, arm64 and arm
 demo: native ## show a first run, a converged run, a plan and an undo on temporary hosts
 	@scripts/demo.sh
 
-test: ## unit and end-to-end tests, in under 10 minutes; passes without root (FULL=1 adds the slow packages and the browser)
+test: ## unit and end-to-end tests, in under 10 minutes; passes without root (FULL=1 adds the slow packages, the browser and conformance)
 	@$(MAKE) --no-print-directory --jobs=2 native test-needs
-	@scripts/isolate.sh scripts/test.sh default conformance
+	@scripts/isolate.sh scripts/test.sh default $(if $(FULL),conformance)
 
 test-system: system-needs native ## OpenSSH, sudo, systemd hosts, rollouts, released programs, Prometheus, PostgreSQL, the race detector, the newest ansible-core (root)
 	@scripts/isolate.sh scripts/test.sh hosts newest postgres portable race

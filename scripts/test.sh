@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # test.sh SUITE...: runs suites of tests, keeps their results in .cache/results and prints a summary.
-#   default      every package; the slowest only if FULL is set
+#   default      every package; the slow ones only if FULL is set
 #   conformance  the fast targets of ansible-core's integration suite
 #   newest       the same for the newest ansible-core
 #   hosts        the tests of the system tier
@@ -63,10 +63,13 @@ default() {
     go_test default ./hostagent/modules ./e2e/{jobruns,extensions,diff} ./...
     return
   fi
-  local slow=browser,chaos,compare,diff,extensions,install,jobruns,lock,sequences,simulation
-  echo "Left out: e2e/{$slow} and the tests named *IsThePythonModule. make test FULL=1 runs them, as CI does."
+  local first=(./cmd/volant ./bootstrap ./hostagent/python ./e2e/{playbooks,ssh,plans,undo})
+  local slow='(bench|e2e)/.*|controller/plugins|controller/server(/auth|/backup|/dispatch|/projects)?'
+  local comparisons='(IsThePythonModule|BesideTheReference|MatchAnsibleCore)$'
+  echo "Running ${first[*]} and all packages that do not match $slow,"
+  echo "without the tests that match $comparisons. make test FULL=1 runs all, as CI does."
   # shellcheck disable=SC2046 # a list of words
-  go_test default -p $(($(nproc) + 2)) -skip 'IsThePythonModule$' ./e2e/{link,relaying,ssh} $(go list ./... | grep -vxE "volant/e2e/(${slow//,/|})")
+  go_test default -p $(($(nproc) + 4)) -skip "$comparisons" "${first[@]}" $(go list ./... | grep -vxE "volant/($slow)")
 }
 
 suite() {
