@@ -2,7 +2,7 @@
 // commands need few of the patterns the program knows, and compiling all of them at start took
 // longer than the work of a short command.
 //
-// Every pattern of the source is compiled by a test (rules_test.go), so one
+// Every pattern of the source is compiled by a test (internal/rules), so one
 // that does not compile fails there and not at its first use.
 package lazyregexp
 

@@ -1,4 +1,4 @@
-package volant
+package rules
 
 import (
 	"go/ast"

@@ -1,5 +1,4 @@
-// Package volant holds nothing but the rules that the tree is kept to.
-package volant
+package rules
 
 import (
 	"fmt"
@@ -76,9 +75,6 @@ func TestImports(t *testing.T) {
 	for _, line := range strings.Split(strings.TrimSpace(string(out)), "\n") {
 		fields := strings.Fields(line)
 		from := top(fields[0])
-		if fields[0] == "volant" {
-			continue
-		}
 		importer := strings.TrimPrefix(fields[0], "volant/")
 		for _, family := range []string{"controller/cli", "internal/testkit"} {
 			if strings.HasPrefix(importer, family+"/") {
