@@ -51,7 +51,7 @@ every-agent: needs ## like native, with all release agents: amd64, arm64 and arm
 demo: native ## show a first run, a converged run, a plan and an undo on temporary hosts
 	@scripts/demo.sh
 
-test: ## unit and end-to-end tests, in under 10 minutes; passes without root (FULL=1 adds the slow packages, the browser and conformance)
+test: ## the quick tests, in under 10 minutes, and all that cover your changes; passes without root (FULL=1 runs every package and conformance)
 	@$(MAKE) --no-print-directory --jobs=2 native test-needs
 	@scripts/isolate.sh scripts/test.sh default $(if $(FULL),conformance)
 
@@ -65,7 +65,7 @@ check: ## one slow check, such as a step of test-release (NAME=diff); without NA
 	@scripts/check.sh $(NAME)
 
 test-needs: reference
-	@scripts/packages.sh python test $(if $(FULL),browser)
+	@scripts/packages.sh python test $(if $(FULL)$(filter controller/server/% e2e/browser/%,$(shell scripts/changed.sh)),browser)
 	@scripts/collections.sh $(REFERENCE) $(CACHE)/collections
 
 system-needs: test-needs
@@ -80,7 +80,7 @@ race: native test-needs ## the tests of make test FULL=1 under the race detector
 	CGO_ENABLED=1 VOLANT_BIN=$(CURDIR)/bin VOLANT_ANSIBLE_CORE=$(REFERENCE) VOLANT_TEST_COLLECTIONS=$(CACHE)/collections \
 		scripts/isolate.sh $(GO) test -race -trimpath -count=1 -timeout 1h $(PKG)
 
-lint: reference ## gofmt, go vet, shellcheck, golangci-lint, ruff and mypy, which it installs
+lint: reference ## gofmt, go vet, shellcheck, golangci-lint, ruff, mypy and actionlint, which it installs
 	@scripts/packages.sh lint
 	@scripts/lint.sh
 

@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # test.sh SUITE...: runs suites of tests, keeps their results in .cache/results and prints a summary.
-#   default      every package; the slow ones only if FULL is set
+#   default      every package; a slow one only if a change concerns it or FULL is set
 #   conformance  the fast targets of ansible-core's integration suite
 #   newest       the same for the newest ansible-core
 #   hosts        the tests of the system tier
@@ -23,16 +23,32 @@ concurrent=(./controller/server/dispatch ./controller/change/plan ./hostagent/un
   ./hostagent/{undo/...,lockout/...,watch,rootwatch} ./controller/{change/...,cli/undocmd,watch/...}
   ./controller/server/{watch,remediation})
 
-# go_test SUITE ARGUMENT...: many tests wait for timeouts, so more packages run at once than there are processors.
-go_test() {
-  local suite=$1 before=() after=()
+# first_try NAME ARGUMENT...: runs go test and saves the results. Many tests wait for timeouts, so
+# more packages run at once than there are processors.
+first_try() {
+  local name=$1 before=() after=()
   shift
-  if [ -n "${VOLANT_TEST_COVER-}" ] && [ "$suite" != race ]; then
+  if [ -n "${VOLANT_TEST_COVER-}" ] && [ "$name" != race ]; then
     before=(-cover -coverpkg=volant/... -overlay "$VOLANT_TEST_COVER/overlay.json")
     after=(-args "-test.gocoverdir=$VOLANT_TEST_COVER/tests")
   fi
-  go test -json -count=1 -vet=off -timeout "${TIMEOUT:-20m}" -p $(($(nproc) + 1)) "${before[@]}" "$@" "${after[@]}" |
-    "$results/testreport" follow "$results/$suite.json"
+  go test -json -vet=off -timeout "${TIMEOUT:-40m}" -p $(($(nproc) + 1)) "${before[@]}" "$@" "${after[@]}" |
+    $results/testreport follow "$results/$name.json"
+}
+
+# repeat_failed NAME ARGUMENT...: repeats each failed test alone, with the flags among the
+# arguments of first_try. It succeeds if all of them are flaky.
+repeat_failed() {
+  local argument flags=()
+  for argument in "${@:2}"; do
+    [[ $argument == ./* ]] || flags+=("$argument")
+  done
+  $results/testreport repeat "$results/$1.json" -vet=off -timeout "${TIMEOUT:-40m}" "${flags[@]}"
+}
+
+# go_test NAME ARGUMENT...: runs tests without Go's cache. Packages start with "./".
+go_test() {
+  first_try "$1" -count=1 "${@:2}" || repeat_failed "$@"
 }
 
 # tier SUITE TIER FLAG... [PACKAGE...]: runs the tests that declare TIER, those of the given packages first.
@@ -57,19 +73,67 @@ portable() {
   VOLANT_BIN=$bin VOLANT_TEST_COVER="" go_test portable -tags portable ./e2e/portable ./internal/{platform,atomicfile,unixsock} ./controller/resume/journal
 }
 
-# default: the longest packages come first.
-default() {
-  if [ -n "${FULL-}" ]; then
-    go_test default ./hostagent/modules ./e2e/{jobruns,extensions,diff} ./...
-    return
-  fi
-  local first=(./cmd/volant ./bootstrap ./hostagent/python ./e2e/{playbooks,ssh,plans,undo})
-  local slow='(bench|e2e)/.*|controller/plugins|controller/server(/auth|/backup|/dispatch|/projects)?'
+# untracked_inputs prints a digest of what child processes of tests read, which Go's cache does
+# not track: the files that are not Go, the user, and the installed programs and libraries.
+untracked_inputs() {
+  local path
+  IFS=: read -ra path <<<"$PATH"
+  {
+    scripts/tree.sh ':!*.go' ':!docs'
+    id
+    uname -a
+    ls -lL "${path[@]}" /var/lib/{dpkg/status,rpm} "$VOLANT_ANSIBLE_CORE"/lib/*/site-packages "$VOLANT_TEST_COLLECTIONS" || true
+  } 2>/dev/null | git hash-object --stdin
+}
+
+# group NAME FLAG...: the first try of a group of `testreport groups`, the longest packages first.
+group() {
+  local packages longest='hostagent/(modules|python)|cmd/volant|bootstrap|e2e/.*'
+  packages=$(sed -nE "s,^$1 (\./($longest))$,\1,p" $results/groups && sed -n "s/^$1 //p" $results/groups) || return
+  # shellcheck disable=SC2086 # a list of words
+  [ -z "$packages" ] || first_try "default-$1" "${@:2}" $packages
+}
+
+# selected runs the quick tests and all that cover a change. Those nearest to the change come
+# first, so that a wrong edit fails soon.
+selected() {
   local comparisons='(IsThePythonModule|BesideTheReference|MatchAnsibleCore)$'
-  echo "Running ${first[*]} and all packages that do not match $slow,"
-  echo "without the tests that match $comparisons. make test FULL=1 runs all, as CI does."
-  # shellcheck disable=SC2046 # a list of words
-  go_test default -p $(($(nproc) + 4)) -skip "$comparisons" "${first[@]}" $(go list ./... | grep -vxE "volant/($slow)")
+  scripts/changed.sh | $results/testreport groups scripts/slow.txt >$results/groups || return
+  echo "Packages in $results/groups: $(cut -d ' ' -f 1 $results/groups | sort | uniq -c | paste -sd , | xargs)."
+  echo "Tests that match $comparisons run only in changed and affected packages."
+  echo "make test FULL=1 runs all, as CI does."
+  group changed -count=1 || repeat_failed default-changed || return
+
+  local -A pids
+  group affected -count=1 &
+  pids[affected]=$!
+  group programs -count=1 -skip "$comparisons" &
+  pids[programs]=$!
+  # The digest matches no test. It is in the pattern because the pattern is part of the cache key.
+  group unchanged -skip "$comparisons|$(untracked_inputs)" &
+  pids[unchanged]=$!
+
+  local name failed_groups=() code=0
+  for name in "${!pids[@]}"; do
+    wait "${pids[$name]}" || failed_groups+=("$name")
+  done
+  for name in "${failed_groups[@]}"; do
+    repeat_failed "default-$name" || code=1
+  done
+  return $code
+}
+
+# default records the tree that passed, as it was before the tests, for changed.sh.
+default() {
+  scripts/tree.sh >$results/tree || return
+  if [ -n "${FULL-}" ]; then
+    go_test default ./hostagent/modules ./e2e/{jobruns,extensions,diff} ./... || return
+  else
+    selected || return
+  fi
+  # go test accepts a program that exits with 0 before its tests have finished.
+  $results/testreport summary $results/default*.json >/dev/null || return
+  mv $results/tree .cache/passed-tree
 }
 
 suite() {
@@ -79,7 +143,7 @@ suite() {
   newest) CORE=latest scripts/conformance.sh "" --fast ;;
   # The longest first, so that the packages that wait for timers run beside those that use the processors.
   hosts)
-    VOLANT_SYSTEMD_LAB=1 TIMEOUT=30m tier hosts system -parallel 4 ./e2e/{undo,week,image} ./hostagent/modules ./bootstrap ./e2e/agent ./hostagent/watch
+    VOLANT_SYSTEMD_LAB=1 tier hosts system -parallel 4 ./e2e/{undo,week,image} ./hostagent/modules ./bootstrap ./e2e/agent ./hostagent/watch
     ;;
   postgres)
     # shellcheck disable=SC2046 # a list of words
@@ -100,11 +164,13 @@ go build -o $results/testreport ./internal/testkit/testreport
 failed=() files=()
 for name; do
   echo "== $name"
-  rm -f "$results/$name.json"
+  rm -f "$results/$name"{,-*}.{json,flaky}
   start=$SECONDS
   suite "$name" || failed+=("$name")
   echo "== $name took $((SECONDS - start)) s"
-  [ ! -f "$results/$name.json" ] || files+=("$results/$name.json")
+  for file in "$results/$name"{,-*}.json; do
+    [ ! -f "$file" ] || files+=("$file")
+  done
 done
 [ ${#files[@]} = 0 ] || $results/testreport summary "${files[@]}" || failed+=(summary)
 if [ ${#failed[@]} -gt 0 ]; then

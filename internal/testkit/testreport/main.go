@@ -1,6 +1,8 @@
 // Command testreport reads the output of `go test -json` for scripts/test.sh and .ci/run.
 //
 //	testreport follow FILE          print progress and failures from standard input; save the results in FILE
+//	testreport repeat FILE FLAG...  run each failed test of FILE alone, and mark it if it is flaky
+//	testreport groups SLOW          read changed files from standard input; group the packages
 //	testreport summary FILE...      print the skips by reason and the totals
 //	testreport check SKIPS FILE...  as summary, and fail on a skip that neither a test's tier nor SKIPS explains
 //	testreport select SKIPS TIER    print the go test arguments that run the tests of TIER
@@ -31,6 +33,10 @@ func run(args []string, in io.Reader, out io.Writer) error {
 	case len(args) == 2 && args[0] == "follow":
 		results, err := follow(in, out)
 		return errors.Join(err, save(args[1], results))
+	case len(args) > 1 && args[0] == "repeat":
+		return repeat(out, args[1], args[2:])
+	case len(args) == 2 && args[0] == "groups":
+		return printGroups(in, out, args[1])
 	case len(args) > 1 && args[0] == "summary":
 		results, err := load(args[1:])
 		if err != nil {
@@ -62,5 +68,5 @@ func run(args []string, in io.Reader, out io.Writer) error {
 		}
 		return err
 	}
-	return errors.New("usage: testreport follow FILE | summary FILE... | check SKIPS FILE... | select SKIPS TIER | list SKIPS")
+	return errors.New("usage: testreport follow FILE | repeat FILE FLAG... | groups SLOW | summary FILE... | check SKIPS FILE... | select SKIPS TIER | list SKIPS")
 }
