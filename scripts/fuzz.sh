@@ -24,7 +24,7 @@ while IFS=': ' read -r file _ target; do
   fuzz "$dir" "$target" || { only_time_ended && fuzz "$dir" "$target"; } || failed+=("$dir:$target")
 done < <(grep -roE '^func Fuzz[A-Za-z0-9_]*' --include='*_test.go' .)
 [ -n "${VOLANT_ANSIBLE_CORE-}" ] || export VOLANT_ANSIBLE_CORE=$PWD/.cache/reference
-seed=$(date +%s)
+seed=${SEED:-$(date +%s)}
 echo "== templates against ansible-core, seed $seed"
 go test ./controller/lang/template/difftest -run TestGenerated -count=1 -timeout 0 -args -difftest.time "$time" -difftest.seed "$seed" ||
   failed+=(templates)
