@@ -1,18 +1,23 @@
 #!/usr/bin/env bash
 # lint.sh: gofmt, go vet and shellcheck check everything. golangci-lint checks Go lines newer than commit 4848190. ruff checks
 # Python files added after commit a5dd2967, and mypy those of them that are not tests. `lint.sh tools` only installs the linters.
+# internal/rules/style checks lines newer than commit 76aefd67, and actionlint the workflows.
 set -euo pipefail
 cd "$(dirname "$0")/.."
 export CGO_ENABLED=0 GOFLAGS="${GOFLAGS:-} -trimpath -buildvcs=false" # as make build, whose cache then serves
 # git stops looking for renames in a large diff, and a moved file would count as new.
 export GIT_CONFIG_COUNT=1 GIT_CONFIG_KEY_0=diff.renameLimit GIT_CONFIG_VALUE_0=0
-go_since=4848190 python_since=a5dd2967
-golangci=v2.15.0 ruff=0.17.8 mypy=2.5.0
-tools=$PWD/.cache/tools/$golangci-$ruff-$mypy
+go_since=4848190 python_since=a5dd2967 style_since=76aefd67
+golangci=v2.15.0 ruff=0.17.8 mypy=2.5.0 actionlint=v1.7.12
+tools=$PWD/.cache/tools/$golangci-$ruff-$mypy-$actionlint
 
 if [ ! -x "$tools/golangci-lint" ]; then
   echo "lint: installing golangci-lint $golangci in $tools"
   GOBIN=$tools go install -ldflags '-s -w' "github.com/golangci/golangci-lint/v2/cmd/golangci-lint@$golangci"
+fi
+if [ ! -x "$tools/actionlint" ]; then
+  echo "lint: installing actionlint $actionlint in $tools"
+  GOBIN=$tools go install -ldflags '-s -w' "github.com/rhysd/actionlint/cmd/actionlint@$actionlint"
 fi
 if [ ! -x "$tools/python/bin/mypy" ]; then
   echo "lint: installing ruff $ruff and mypy $mypy in $tools"
@@ -21,7 +26,7 @@ if [ ! -x "$tools/python/bin/mypy" ]; then
 fi
 [ "${1-}" != tools ] || exit 0
 
-for commit in $go_since $python_since; do
+for commit in $go_since $python_since $style_since; do
   git cat-file -e "$commit^{commit}" 2>/dev/null || { echo "lint: this clone lacks commit $commit: run git fetch --unshallow" >&2; exit 1; }
 done
 failed=()
@@ -45,6 +50,8 @@ json.dump({"Replace": dict.fromkeys(sys.stdin.read().split("\0")[:-1], "")}, sys
 
 check gofmt formatted
 check shellcheck shell
+check actionlint "$tools/actionlint"
+check style go run ./internal/rules/style $style_since
 check ruff new_python ruff check --quiet
 except='(^|/)(testdata/|test_[^/]*$)' check mypy new_python mypy
 check "go vet" go vet ./...
