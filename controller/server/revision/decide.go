@@ -59,24 +59,31 @@ type Decision struct {
 // Decide returns the status of a host and the next action.
 func (h History) Decide(f Facts) Decision {
 	d := Decision{Status: f.Found, Applied: h.Hosts[f.Host]}
-	applied, newest := h.ByID(d.Applied.Revision), h.ByID(f.Newest)
+	applied := h.ByID(d.Applied.Revision)
+	newest := h.ByID(f.Newest)
+
 	switch {
 	case f.Hold != nil && f.Hold.ByGate():
-		d.Status, d.Rollout = model.HostFailed, f.Hold.Request
+		d.Status = model.HostFailed
+		d.Rollout = f.Hold.Request
 	case f.Found == model.HostInSync && !newest.failedGate(): // a user has restored it
 	case f.Before == model.HostFailed && applied.failedGate():
-		d.Status, d.Rollout = model.HostFailed, applied.Request
+		d.Status = model.HostFailed
+		d.Rollout = applied.Request
 	}
+
 	switch f.Trigger {
 	case NoTrigger:
 	case Hint:
 		d.Action = Check
 	case Changes:
-		if applied != nil && applied != newest && !d.Applied.Incomplete {
+		hasOtherRevision := applied != nil && applied != newest
+		if hasOtherRevision && !d.Applied.Incomplete {
 			d.Action = Check
 		}
 	case Drift, CatchUp, Automatic, Converge:
-		d.Action, d.Why = Apply, h.obstacle(f, d.Applied, applied, newest)
+		d.Action = Apply
+		d.Why = h.obstacle(f, d.Applied, applied, newest)
 		if d.Why != "" {
 			d.Action = Wait
 		}
@@ -87,16 +94,19 @@ func (h History) Decide(f Facts) Decision {
 // obstacle says why nothing may be applied, or returns "".
 func (h History) obstacle(f Facts, a Applied, applied, newest *Revision) string {
 	const remedy = " Run the job on this host to make remediation possible."
+	releasedSinceGate := h.Released != nil && h.Released.Request >= f.Unchanged
+	repairsWave := f.Trigger == Drift && a.Rollout != 0
+
 	switch {
 	case f.Hold != nil:
 		return "The job is held on this host after an undo, a lockout or a failed gate."
-	case f.Unchanged != 0 && (h.Released == nil || h.Released.Request < f.Unchanged):
+	case f.Unchanged != 0 && !releasedSinceGate:
 		return fmt.Sprintf("The revision was rejected: rollout %d failed a gate, and the job's files have not changed since. Only a user can request it again.", f.Unchanged)
 	case f.Trigger == Automatic && !newest.failedGate(): // an undo holds its hosts instead
 		return ""
 	case f.Trigger == Drift && applied.rejected():
 		return "The revision here was rejected: " + applied.cause() + remedy
-	case f.Trigger == Drift && a.Rollout != 0 && applied.Status == Candidate: // a repair passes no gates
+	case repairsWave && applied.Status == Candidate: // a repair passes no gates
 		return fmt.Sprintf("The revision here is of rollout %d, which has not succeeded.", a.Rollout) + remedy
 	case f.Trigger != Drift && newest.rejected():
 		return "The revision was rejected: " + newest.cause() + " Only a user can request it again."
@@ -112,8 +122,10 @@ func (h History) obstacle(f Facts, a Applied, applied, newest *Revision) string 
 func (h History) Lacks(host string) bool {
 	a, known := h.Hosts[host]
 	switch {
-	case !known || h.Released == nil:
-		return !known
+	case !known:
+		return true
+	case h.Released == nil:
+		return false
 	case a.Revision == h.Released.ID:
 		return a.Incomplete
 	case a.Repeats: // its request does not say how old the revision is

@@ -117,22 +117,29 @@ func Derive(events []Event) History {
 			byID[r.ID] = r
 			h.Revisions = append(h.Revisions, r)
 		}
-		if r.Status == Rejected && e.Empty {
+
+		if r.Status == Rejected && e.Empty { // no gate has judged it again, so it stays rejected
 			e.Verdict = ""
 		}
 		if e.Verdict == Released {
 			if h.Released != nil && h.Released.Status == Released {
 				h.Released.Status = Superseded
 			}
-			h.Released, lastRelease = r, e.Request
+			h.Released = r
+			lastRelease = e.Request
 		}
 		if e.Verdict != "" {
-			r.Status, r.Gate, r.Request, r.Requested = e.Verdict, e.Gate, e.Request, e.Requested
+			r.Status = e.Verdict
+			r.Gate = e.Gate
+			r.Request = e.Request
+			r.Requested = e.Requested
 		}
+
 		for i, host := range slices.Concat(e.Applied, e.Incomplete) {
 			h.Hosts[host] = Applied{Revision: r.ID, Request: e.Request, Run: e.Run, Rollout: e.Rollout, Incomplete: i >= len(e.Applied), Started: e.Started, Repeats: e.Repeats}
 		}
 	}
+
 	for _, host := range slices.Sorted(maps.Keys(h.Hosts)) {
 		r := byID[h.Hosts[host].Revision]
 		r.Hosts = append(r.Hosts, host)
@@ -140,16 +147,21 @@ func Derive(events []Event) History {
 			r.Incomplete = append(r.Incomplete, host)
 		}
 	}
+
 	keeps := func(r *Revision) bool { return len(r.Hosts) > 0 || r.Status == Released || r.Status == Rejected }
 	h.Revisions = slices.DeleteFunc(h.Revisions, func(r *Revision) bool { return !keeps(r) })
 	slices.SortStableFunc(h.Revisions, func(a, b *Revision) int { return cmp.Compare(b.Request, a.Request) })
+
 	for _, e := range events {
 		e.Remove(func(host string) bool { return h.Hosts[host].Request != e.Request })
 		r := byID[e.Revision]
 		if r.Request != e.Request && e.Request != lastRelease {
 			e.Verdict = ""
 		}
-		if len(e.Applied)+len(e.Incomplete) > 0 || e.Request == lastRelease || e.Request == r.Request && keeps(r) {
+
+		hasHosts := len(e.Applied)+len(e.Incomplete) > 0
+		givesStatus := e.Request == r.Request && keeps(r)
+		if hasHosts || givesStatus || e.Request == lastRelease {
 			h.Events = append(h.Events, e)
 		}
 	}
