@@ -37,39 +37,50 @@ func (rc *Service) compareCheck(ctx context.Context, id int64) (done bool, _ err
 	if check == nil || check.State.Open() {
 		return check == nil && err == nil, err
 	}
+
 	p, j, err := rc.CurrentJob(check)
-	if err != nil || p.Commit == "" || !j.DetectsDrift() { // a directory has no earlier state
-		return err == nil, nil
+	if err != nil {
+		return false, nil // a later pass tries again
 	}
+	if p.Commit == "" || !j.DetectsDrift() { // a directory has no earlier state
+		return true, nil
+	}
+
 	open, err := rc.DB.OpenRequestsOfJob(ctx, check.Project, check.Job)
 	if err != nil || slices.ContainsFunc(open, changesSoon) {
 		return false, err
 	}
+
 	hosts, hostsErr := rc.History.PendingHosts(ctx, check.Run)
 	history, err := rc.History.Revisions(ctx, check.Project, check.Job)
 	if err = cmp.Or(err, hostsErr); err != nil {
 		return false, err
 	}
-	byRevision, newest := map[string][]string{}, revision.ID(check.RunSpec)
+
+	byRevision := map[string][]string{}
+	newest := revision.ID(check.RunSpec)
 	for _, host := range hosts {
 		if d := history.Decide(revision.Facts{Host: host, Trigger: revision.Changes, Newest: newest}); d.Action == revision.Check {
 			byRevision[d.Applied.Revision] = append(byRevision[d.Applied.Revision], host)
 		}
 	}
+
 	for _, hosts := range byRevision {
 		applied := history.Hosts[hosts[0]]
 		was, err := rc.DB.Request(ctx, applied.Request)
 		if err != nil {
 			return false, err
 		}
-		if was == nil || was.Definition == nil || was.Unsupported {
+		if !hasCompleteSpec(was) {
 			continue
 		}
 		if _, why := rc.reproduce(ctx, was, p, j, lastRun); why != "" {
 			continue
 		}
+
 		s := repetitionOf(was, applied.Run, model.ByWatch, "Pending changes may hide drift, so this checks the revision that the hosts have.", hosts...)
-		s.Options.Check, s.Options.Remediation.Compares = true, check.Run
+		s.Options.Check = true
+		s.Options.Remediation.Compares = check.Run
 		if err := rc.requestComparison(ctx, check, s); err != nil && model.Refusal(err) == "" {
 			return false, err
 		}
@@ -79,7 +90,12 @@ func (rc *Service) compareCheck(ctx context.Context, id int64) (done bool, _ err
 
 // changesSoon reports whether an open request changes hosts without waiting for a user.
 func changesSoon(q *model.Request) bool {
-	return !q.Options.Check && q.State == model.RequestRunning && (!q.Delegated || q.Pipeline == model.PipelineRunning)
+	if q.Options.Check || q.State != model.RequestRunning {
+		return false
+	}
+
+	// The request of a pipeline is running even while that is paused, halted or awaits approval.
+	return !q.Delegated || q.Pipeline == model.PipelineRunning
 }
 
 // requestComparison adds a request, unless a server has done so.
@@ -88,12 +104,16 @@ func (rc *Service) requestComparison(ctx context.Context, check *model.Request, 
 	if err != nil {
 		return err
 	}
+
+	isDuplicate := func(r *model.Request) bool {
+		sameCheck := r.Options.IsComparison() && r.Options.Remediation.Compares == check.Run
+		return sameCheck && revision.ID(r.RunSpec) == revision.ID(q.RunSpec)
+	}
+
 	defer rc.Changed()
 	return rc.DB.Update(ctx, func(tx *store.Tx) error {
 		recent, err := tx.RecentRequests(ctx, q.Project, q.Job, check.Requested.Add(-time.Hour)) // the clocks of servers differ
-		if err != nil || slices.ContainsFunc(recent, func(r *model.Request) bool {
-			return r.Options.IsComparison() && r.Options.Remediation.Compares == check.Run && revision.ID(r.RunSpec) == revision.ID(q.RunSpec)
-		}) {
+		if err != nil || slices.ContainsFunc(recent, isDuplicate) {
 			return err
 		}
 		return tx.AddRequest(ctx, q)

@@ -30,6 +30,7 @@ func (rc *Service) convergeAll(ctx context.Context) (next time.Time, failures er
 			names = append(names, name)
 		}
 	}
+
 	var offline []string
 	for _, name := range names {
 		var d converge.Decision
@@ -39,7 +40,8 @@ func (rc *Service) convergeAll(ctx context.Context) (next time.Time, failures er
 		})
 		failures = errors.Join(failures, core.Ignore(err, store.ErrRequestChanged))
 		offline = append(offline, d.Offline...)
-		if next.IsZero() || !d.Next.IsZero() && d.Next.Before(next) {
+		sooner := !d.Next.IsZero() && d.Next.Before(next)
+		if next.IsZero() || sooner {
 			next = d.Next
 		}
 	}
@@ -67,10 +69,14 @@ func (rc *Service) converge(ctx context.Context, name string) (d converge.Decisi
 	j, jobErr := rc.Projects.Job(project, job)
 	_, configured := rc.Settings.Current().Projects[project]
 	behind, err := rc.Projects.Behind(ctx, project)
-	unknown := behind || !rc.Projects.Runnable()[project] || jobErr != nil && !errors.As(jobErr, new(model.NotFoundError))
-	if err != nil || configured && unknown {
+	unknown := behind || rc.cannotReadJob(project, jobErr)
+	if err != nil {
 		return d, err
 	}
+	if configured && unknown { // it must not be taken for a job that was removed
+		return d, nil
+	}
+
 	decides, err := rc.decides(ctx, project, configured)
 	if err != nil {
 		return d, err
@@ -82,10 +88,12 @@ func (rc *Service) converge(ctx context.Context, name string) (d converge.Decisi
 		}
 		return d, errors.Join(rc.reportListing(ctx, project, job, survey{}), rc.storeConvergence(ctx, before, d, nil))
 	}
+
 	before, f, err := rc.convergenceFacts(ctx, project, j)
 	if err != nil {
 		return d, err
 	}
+
 	var s survey
 	if f.History.Released != nil {
 		s = rc.surveyOf(ctx, project, j, f.History.Released, decides)
@@ -98,14 +106,18 @@ func (rc *Service) converge(ctx context.Context, name string) (d converge.Decisi
 			return d, err
 		}
 	}
-	f.Listing, f.Wait = s.listing, cmp.Or(f.Wait, s.wait)
+
+	f.Listing = s.listing
+	f.Wait = cmp.Or(f.Wait, s.wait)
 	d = converge.Decide(before, f)
+
 	var added []*model.Request
 	for _, batch := range d.Batches {
 		q, err := rc.Requests.NewRequest(batchOf(s.spec, batch), nil)
 		if model.Refusal(err) != "" {
 			f.Wait = model.Refusal(err)
-			d, added = converge.Decide(before, f), nil
+			d = converge.Decide(before, f)
+			added = nil
 			break
 		}
 		if err != nil {
@@ -116,11 +128,21 @@ func (rc *Service) converge(ctx context.Context, name string) (d converge.Decisi
 	return d, rc.storeConvergence(ctx, before, d, added)
 }
 
+// cannotReadJob reports whether this server has neither a job that it can run nor the certainty
+// that the job does not exist. jobErr is the error of looking it up.
+func (rc *Service) cannotReadJob(project string, jobErr error) bool {
+	if !rc.Projects.Runnable()[project] {
+		return true
+	}
+	return jobErr != nil && !errors.As(jobErr, new(model.NotFoundError))
+}
+
 // batchOf returns the spec of a survey for the hosts of a batch.
 func batchOf(s model.RunSpec, batch converge.Batch) model.RunSpec {
 	run := *s.Options.Converge
 	run.New = batch.New
-	s.Options.Converge, s.Options.Hosts = &run, batch.Hosts
+	s.Options.Converge = &run
+	s.Options.Hosts = batch.Hosts
 	s.Reason = fmt.Sprintf("The hosts lack the revision that request %d has released.", run.Release)
 	if batch.New {
 		s.Reason = fmt.Sprintf("New hosts get the revision that request %d has released.", run.Release)
@@ -134,16 +156,34 @@ func (rc *Service) decides(ctx context.Context, project string, configured bool)
 	if !rc.DB.Shared() {
 		return true, nil
 	}
+
 	servers, err := rc.DB.Servers(ctx)
 	i := slices.IndexFunc(servers, func(s model.Server) bool { return rc.Cluster.Is(s.ID) })
 	if i < 0 {
 		return false, err
 	}
+
 	self := servers[i]
 	return !slices.ContainsFunc(servers, func(s model.Server) bool {
-		precedes := s.Draining == self.Draining && s.ID < self.ID || self.Draining && !s.Draining || !configured
-		return precedes && s.ID != self.ID && s.Up() && s.Release == self.Release && !rc.Cluster.LacksProject(s.ID, project)
+		return defersTo(self, s, configured) && !rc.Cluster.LacksProject(s.ID, project)
 	}), nil
+}
+
+// defersTo reports whether self leaves the convergence of a project to another server that has the
+// project. configured says whether the settings of self have it too.
+func defersTo(self, other model.Server, configured bool) bool {
+	isPeer := other.ID != self.ID && other.Up() && other.Release == self.Release
+	if !isPeer {
+		return false
+	}
+
+	if !configured {
+		return true
+	}
+	if self.Draining != other.Draining {
+		return self.Draining
+	}
+	return other.ID < self.ID
 }
 
 func (rc *Service) convergence(ctx context.Context, project, job string) (converge.State, error) {
@@ -163,6 +203,7 @@ func (rc *Service) convergenceFacts(ctx context.Context, project string, j *jobs
 	if err != nil {
 		return nil, f, err
 	}
+
 	for _, c := range state {
 		if _, known := f.Results[c.Request]; known || c.State != model.ConvergenceRunning {
 			continue
@@ -172,6 +213,7 @@ func (rc *Service) convergenceFacts(ctx context.Context, project string, j *jobs
 			return nil, f, err
 		}
 	}
+
 	var historyErr, enrolledErr error
 	f.History, historyErr = rc.History.Revisions(ctx, project, j.Name)
 	f.Enrolled, enrolledErr = rc.enrolledHosts(ctx, project, j)
@@ -183,7 +225,8 @@ func (rc *Service) convergenceFacts(ctx context.Context, project string, j *jobs
 	if rc.Connected != nil {
 		f.Connected = rc.Connected()
 	}
-	f.Now, f.Held = rc.Now(), model.HoldsByHost(holds)
+	f.Now = rc.Now()
+	f.Held = model.HoldsByHost(holds)
 	f.InWindow = runspec.RulesOf(j).InWindow(f.Now)
 	return state, f, errors.Join(historyErr, enrolledErr, holdsErr, pauseErr)
 }
@@ -193,10 +236,14 @@ func (rc *Service) enrolledHosts(ctx context.Context, project string, j *jobs.Jo
 	if !slices.Contains(runspec.Values(j.Inventory), jobs.Enrolled) {
 		return nil, nil
 	}
+
 	all, err := rc.DB.EnrolledHosts(ctx)
-	hosts, restricted := map[string]model.EnrolledHost{}, rc.Settings.Current().Projects[project].Access != nil
+	hosts := map[string]model.EnrolledHost{}
+	restricted := rc.Settings.Current().Projects[project].Access != nil
 	for _, h := range all {
-		if !h.ByRun && (h.Project == project || h.Project == "" && !restricted) {
+		shared := h.Project == "" && !restricted
+		inProject := h.Project == project || shared
+		if inProject && !h.ByRun {
 			hosts[h.Name] = h
 		}
 	}
@@ -206,19 +253,22 @@ func (rc *Service) enrolledHosts(ctx context.Context, project string, j *jobs.Jo
 // resultOf returns how far the request of a running host has come.
 func (rc *Service) resultOf(ctx context.Context, c model.Convergence) (r converge.Result, _ error) {
 	q, err := rc.DB.Request(ctx, c.Request)
-	if q == nil || q.Options.Converge == nil || q.Project != c.Project || q.Job != c.Job { // a repaired database reuses request numbers
+	if !isOfJob(q, c.Project, c.Job) || q.Options.Converge == nil {
 		return r, err
 	}
+
 	r = converge.Result{Queued: q.State.Pending(), Running: q.State == model.RequestRunning, Run: q.Run}
 	switch q.Cause {
 	case model.CauseCanceled:
-		r.Canceled, r.Failure = true, "A user has canceled the run."
+		r.Canceled = true
+		r.Failure = "A user has canceled the run."
 	case model.CauseStopped, model.CauseNotAdmitted, model.CauseStartFailed:
 		r.Failure = q.Error
 	}
 	if q.State.Open() || q.Run == "" {
 		return r, nil
 	}
+
 	run, err := rc.DB.RunOutcomes(ctx, q.Run)
 	if run == nil {
 		return r, err
@@ -230,6 +280,7 @@ func (rc *Service) resultOf(ctx context.Context, c model.Convergence) (r converg
 			r.Failed[names[place]] = true
 		}
 	}
+
 	indexed, indexErr := rc.DB.RunsByID(ctx, []string{q.Run})
 	if run := indexed[q.Run]; run != nil && q.Cause != model.CauseServerLost && endedWithError(run) {
 		r.Failure = cmp.Or(r.Failure, "The run ended with an error.")
@@ -237,10 +288,21 @@ func (rc *Service) resultOf(ctx context.Context, c model.Convergence) (r converg
 	return r, errors.Join(err, indexErr)
 }
 
+// isOfJob reports whether a request that was looked up by its number exists and belongs to a job.
+// A repaired database reuses request numbers.
+func isOfJob(q *model.Request, project, job string) bool {
+	return q != nil && q.Project == project && q.Job == job
+}
+
 // endedWithError reports whether a run failed as a whole, unless that is because its hosts are offline or have left the inventory.
 func endedWithError(run *model.Run) bool {
-	return run.State == record.StateFailed && run.Error != "" && run.Error != record.AllOffline &&
-		!strings.Contains(run.Error, "leaves us with no hosts to target")
+	if run.State != record.StateFailed || run.Error == "" {
+		return false
+	}
+
+	hostsOffline := run.Error == record.AllOffline
+	hostsGone := strings.Contains(run.Error, "leaves us with no hosts to target")
+	return !hostsOffline && !hostsGone
 }
 
 // storeConvergence carries out a decision. added has a request for each of its batches.
@@ -248,6 +310,7 @@ func (rc *Service) storeConvergence(ctx context.Context, before converge.State, 
 	if len(added) == 0 && maps.Equal(before, d.State) {
 		return nil
 	}
+
 	err := rc.DB.Update(ctx, func(tx *store.Tx) error {
 		after := maps.Clone(d.State)
 		for _, q := range added {
@@ -256,7 +319,11 @@ func (rc *Service) storeConvergence(ctx context.Context, before converge.State, 
 			}
 			for _, host := range q.Options.Hosts {
 				c := after[host]
-				c.State, c.Why, c.Request, c.Run, c.RetryAt = model.ConvergenceRunning, "", q.ID, "", time.Time{}
+				c.State = model.ConvergenceRunning
+				c.Why = ""
+				c.Request = q.ID
+				c.Run = ""
+				c.RetryAt = time.Time{}
 				after[host] = c
 			}
 		}
@@ -268,6 +335,7 @@ func (rc *Service) storeConvergence(ctx context.Context, before converge.State, 
 	if err != nil {
 		return err
 	}
+
 	rc.Changed()
 	for _, q := range added {
 		rc.Requests.Announce(ctx, q)
@@ -317,14 +385,19 @@ func (rc *Service) confirmConvergence(ctx context.Context, q *model.Request, j *
 	if !j.Converge.On {
 		return model.Errorf("Convergence was turned off.")
 	}
+
 	state, f, err := rc.convergenceFacts(ctx, q.Project, j)
 	if err != nil {
 		return err
 	}
-	f.Wait, f.InWindow = "", true // the queue waits for both
+
+	// The queue waits for a pause and for a window, so neither cancels the request.
+	f.Wait = ""
+	f.InWindow = true
 	if why := converge.Confirm(state, f, q); why != "" {
 		return model.UserError(why)
 	}
+
 	_, err = rc.releaseRequest(ctx, q.Project, q.Job, f.History.Released.Request)
 	return err
 }

@@ -54,11 +54,13 @@ func (rc *Service) Remediates(f *runindex.Finding) bool {
 // Pass advances the convergence and the remediation of all jobs, and requests comparisons. It is for core.Env.Loop.
 func (rc *Service) Pass(ctx context.Context) (time.Duration, error) {
 	const minRest = 100 * time.Millisecond
-	started, wait := time.Now(), core.PollInterval
+	started := time.Now()
+	wait := core.PollInterval
 	due, convergeErr := rc.convergeAll(ctx)
 	if !due.IsZero() {
 		wait = min(wait, due.Sub(rc.Now()))
 	}
+
 	names, err := rc.DB.RemediatedJobs(ctx)
 	for project, j := range rc.AllJobs {
 		if name := project + "/" + j.Name; j.Remediate.On && !slices.Contains(names, name) {
@@ -77,6 +79,7 @@ func (rc *Service) Pass(ctx context.Context) (time.Duration, error) {
 		}
 	}
 	err = errors.Join(err, convergeErr, rc.compare(ctx))
+
 	rest := max(minRest, min(core.PollInterval, 4*time.Since(started))) // a large fleet must not keep a core busy
 	select {
 	case <-time.After(rest):
@@ -90,14 +93,21 @@ func (rc *Service) Pass(ctx context.Context) (time.Duration, error) {
 func (rc *Service) Reconcile(ctx context.Context, name string) (next time.Time, err error) {
 	project, job, _ := strings.Cut(name, "/")
 	j, jobErr := rc.Projects.Job(project, job)
-	if behind, err := rc.Projects.Behind(ctx, project); behind || err != nil || !rc.Projects.Runnable()[project] || jobErr != nil && !errors.As(jobErr, new(model.NotFoundError)) {
-		return next, cmp.Or(err, store.ErrRequestChanged)
+	behind, err := rc.Projects.Behind(ctx, project)
+	if err != nil {
+		return next, err
 	}
+	if behind || rc.cannotReadJob(project, jobErr) {
+		return next, store.ErrRequestChanged
+	}
+
 	before, err := rc.DB.Remediation(ctx, name)
 	if err != nil {
 		return next, err
 	}
-	d, added := remediation.Decision{Cancel: map[int64]string{}}, (*model.Request)(nil)
+
+	d := remediation.Decision{Cancel: map[int64]string{}}
+	var added *model.Request
 	if jobErr != nil || !j.Remediate.On {
 		for _, h := range before {
 			d.Cancel[h.Request] = "Remediation was turned off."
@@ -113,12 +123,15 @@ func (rc *Service) Reconcile(ctx context.Context, name string) (next time.Time, 
 			return next, err
 		}
 	}
-	if added == nil && len(d.Cancel) == 0 && len(store.RemediationChanges(before, d.State)) == 0 {
+
+	keepsRequests := added == nil && len(d.Cancel) == 0
+	if keepsRequests && len(store.RemediationChanges(before, d.State)) == 0 {
 		return d.Next, nil
 	}
 	if err := rc.DB.Update(ctx, func(tx *store.Tx) error { return rc.storeDecision(ctx, tx, name, before, d, added) }); err != nil {
 		return next, err
 	}
+
 	rc.Changed()
 	if added != nil {
 		rc.Requests.Announce(ctx, added)
@@ -143,6 +156,7 @@ func (rc *Service) remediationFacts(ctx context.Context, project string, j *jobs
 			if q == nil || q.FullName() != name || q.Requester.Kind != model.ByRemediation { // a repaired database reuses request numbers
 				continue
 			}
+
 			p, err := rc.DB.RequestProgress(ctx, id)
 			if p == nil {
 				return f, cmp.Or(err, store.ErrRequestChanged)
@@ -151,29 +165,51 @@ func (rc *Service) remediationFacts(ctx context.Context, project string, j *jobs
 			f.Requests[id] = remediation.Request{Request: q, Succeeded: succeeded, Outdated: !q.Unsupported && rc.Requests.Outdated(q) != ""}
 		}
 	}
+
 	if f.Findings, err = rc.History.Unresolved(ctx, name, f.Now); len(f.Findings) == 0 || err != nil {
 		return f, err
 	}
+
 	open, openErr := rc.DB.OpenRequests(ctx)
 	for _, q := range open {
-		switch {
-		case q.Project != project || q.Options.Check:
-		case q.Job == j.Name && q.Options.Undo != nil:
-			f.Suspended = fmt.Sprintf("An undo of the job is open (request %d).", q.ID)
-		case q.Delegated && (q.Job == j.Name || q.Definition != nil && slices.ContainsFunc(q.Definition.Steps, func(s model.Step) bool { return s.Job == j.Name })):
-			f.Suspended = fmt.Sprintf("A rollout or another pipeline of the job is open (request %d).", q.ID)
+		if why := suspendsRemediation(q, project, j.Name); why != "" {
+			f.Suspended = why
 		}
 	}
+
 	holds, holdsErr := rc.DB.Holds(ctx, project, j.Name)
 	history, historyErr := rc.History.Revisions(ctx, project, j.Name)
 	held := model.HoldsByHost(holds)
 	for host, finding := range f.Findings {
 		d := history.Decide(revision.Facts{Host: host, Trigger: revision.Drift, Found: finding.Status, Hold: held[host]})
-		finding.Wait, finding.Applied = d.Why, d.Applied.Run
+		finding.Wait = d.Why
+		finding.Applied = d.Applied.Run
 		f.Findings[host] = finding
 	}
+
 	f.Total, err = rc.DB.JobHostCount(ctx, name)
 	return f, errors.Join(err, openErr, holdsErr, historyErr)
+}
+
+// suspendsRemediation says why an open request suspends the remediation of a job, or returns "".
+// An undo or a pipeline changes which revision the hosts should have.
+func suspendsRemediation(q *model.Request, project, job string) string {
+	if q.Project != project || q.Options.Check {
+		return ""
+	}
+	if q.Job == job && q.Options.Undo != nil {
+		return fmt.Sprintf("An undo of the job is open (request %d).", q.ID)
+	}
+	if !q.Delegated {
+		return ""
+	}
+
+	runsJob := func(s model.Step) bool { return s.Job == job }
+	hasStep := q.Definition != nil && slices.ContainsFunc(q.Definition.Steps, runsJob)
+	if q.Job == job || hasStep {
+		return fmt.Sprintf("A rollout or another pipeline of the job is open (request %d).", q.ID)
+	}
+	return ""
 }
 
 // storeDecision carries out a decision. added is a new request, or nil.
@@ -192,9 +228,11 @@ func (rc *Service) storeDecision(ctx context.Context, tx *store.Tx, name string,
 			d.State[host] = h
 		}
 	}
+
 	if err := tx.UpdateRemediation(ctx, name, before, d.State); err != nil {
 		return err
 	}
+
 	ctx = auth.With(ctx, &model.User{Name: string(model.ByRemediation)})
 	for id, why := range d.Cancel {
 		_, err := requests.Transition(ctx, tx, &model.Request{ID: id}, queue.Cancel, requests.Because(model.CauseSuperseded, why))
@@ -205,6 +243,7 @@ func (rc *Service) storeDecision(ctx context.Context, tx *store.Tx, name string,
 			return err
 		}
 	}
+
 	project, job, _ := strings.Cut(name, "/")
 	for why, hosts := range d.Stops {
 		err := auth.Audit(ctx, tx, "remediation stopped", name, "on "+cmp.Or(model.HostList(hosts), "all hosts")+": "+why)
@@ -225,16 +264,21 @@ func (rc *Service) RemediationStatuses(ctx context.Context, project, job, host s
 	names, err := rc.DB.RemediatedJobs(ctx)
 	for _, name := range names {
 		p, j, _ := strings.Cut(name, "/")
-		if project != "" && p != project || job != "" && j != job {
+		otherProject := project != "" && p != project
+		otherJob := job != "" && j != job
+		if otherProject || otherJob {
 			continue
 		}
+
 		state, err := rc.DB.Remediation(ctx, name)
 		if err != nil {
 			return nil, err
 		}
-		if h, ok := state[host]; host != "" && !ok {
-			continue
-		} else if host != "" {
+		if host != "" {
+			h, ok := state[host]
+			if !ok {
+				continue
+			}
 			state = remediation.State{remediation.Job: state[remediation.Job], host: h}
 		}
 		list = append(list, state.Statuses(p, j)...)
@@ -251,6 +295,7 @@ func (rc *Service) ResumeRemediation(ctx context.Context, project, job, host, re
 	if err != nil {
 		return err
 	}
+
 	defer rc.Changed()
 	name := project + "/" + job
 	return rc.DB.Update(ctx, func(tx *store.Tx) error {

@@ -14,6 +14,7 @@ import (
 	"volant/controller/server/remediation"
 	"volant/controller/server/requests"
 	"volant/controller/server/revision"
+	"volant/controller/server/runindex"
 	"volant/controller/server/runspec"
 	"volant/controller/server/store"
 )
@@ -30,6 +31,7 @@ func (rc *Service) nextRepair(ctx context.Context, project, job string, d remedi
 	if len(d.Due) == 0 {
 		return nil, nil
 	}
+
 	var spec model.RunSpec
 	block := func(err error, hosts ...string) error {
 		if model.Refusal(err) == "" {
@@ -42,10 +44,13 @@ func (rc *Service) nextRepair(ctx context.Context, project, job string, d remedi
 		}
 		return nil
 	}
+
 	for i, host := range d.Due {
-		if n := len(spec.Options.Hosts); n == f.Rules.HostsAtATime || i-n == maxExamined {
+		added := len(spec.Options.Hosts)
+		if added == f.Rules.HostsAtATime || i-added == maxExamined {
 			break
 		}
+
 		s, err := rc.repairOf(ctx, project, job, host, f.Findings[host])
 		switch o := &spec.Options; {
 		case err != nil:
@@ -55,9 +60,11 @@ func (rc *Service) nextRepair(ctx context.Context, project, job string, d remedi
 		case o.Remediation == nil:
 			spec = s
 		case o.Remediation.Run == s.Options.Remediation.Run:
-			o.Hosts, o.Remediation.Pending = append(o.Hosts, host), append(o.Remediation.Pending, s.Options.Remediation.Pending...)
+			o.Hosts = append(o.Hosts, host)
+			o.Remediation.Pending = append(o.Remediation.Pending, s.Options.Remediation.Pending...)
 		}
 	}
+
 	if spec.Options.Remediation == nil {
 		return nil, nil
 	}
@@ -79,51 +86,86 @@ func (rc *Service) repairOf(ctx context.Context, project, job, host string, drif
 	if err != nil {
 		return s, err
 	}
+
 	refuse := func(why string) (model.RunSpec, error) {
 		return s, model.Errorf("%s. Run the job on this host to make remediation possible.", why)
 	}
-	if last == nil || last.Check && last.ID != drift.Applied && j.Rollout != nil { // its gates have not seen that commit
+
+	// A check that found the host in sync can stand in for a run, but not in a job with a rollout,
+	// whose gates have not seen that commit.
+	onlyChecked := last != nil && last.Check && last.ID != drift.Applied
+	if last == nil || (onlyChecked && j.Rollout != nil) {
 		return refuse("No recorded run has applied the job here")
 	}
+
 	was, err := rc.DB.Request(ctx, last.Request)
 	if err != nil {
 		return s, err
 	}
-	if was == nil || last.Sender != "" || was.FullName() != s.FullName() || was.Run != last.ID || was.Definition == nil || was.Unsupported {
+	if !hasCompleteSpec(was) || !startedRun(was, s.FullName(), last) {
 		return refuse("The server does not have the request of the last run here")
 	}
-	if last.Check && last.ID != drift.Applied { // the host has no revision, so it is as if it caught up
+
+	if onlyChecked { // the host has no revision, so it is as if it caught up
 		history, err := rc.History.Revisions(ctx, project, job)
 		if d := history.Decide(revision.Facts{Trigger: revision.CatchUp, Newest: revision.ID(was.RunSpec)}); d.Why != "" || err != nil {
 			return s, cmp.Or[error](err, model.UserError(d.Why))
 		}
 	}
-	o := was.Options
+
 	content, _, _ := rc.Projects.Content(p) // reproduce reports an error
-	switch {
-	case last.Undone || o.Undo != nil:
-		return refuse("The last run here was undone")
-	case last.Incomplete && o.Remediation == nil:
-		return refuse("The last run here failed or did not finish")
-	case !last.Check && drift.Applied == "":
-		return refuse("The revision here is unknown")
-	case last.Overtaken, last.Ahead && content != was.Content:
-		return refuse("The host was changed to match a commit that no run has applied here")
-	case last.Claimed && content != was.Content:
-		return refuse("Drift here was acknowledged or silenced, and the job's tasks have changed since the last run here")
+	if why := unsafeToRepeat(last, was, drift, content); why != "" {
+		return refuse(why)
 	}
+
 	p, why := rc.reproduce(ctx, was, p, j, lastRun)
 	if why != "" {
 		return refuse(why)
 	}
-	if (drift.Pending || last.Behind) && last.OtherVariables && !rc.Projects.StaticInventory(p, strings.Fields(last.Inventory)) {
+
+	// An earlier commit does not bring back the earlier variables of a dynamic inventory.
+	pending := drift.Pending || last.Behind
+	pendingVariables := pending && last.OtherVariables
+	if pendingVariables && !rc.Projects.StaticInventory(p, strings.Fields(last.Inventory)) {
 		return refuse("The host has pending changes from a dynamic inventory")
 	}
+
 	s = repetitionOf(was, last.ID, model.ByRemediation, "Drift was found. This repeats run "+last.ID+".", host)
-	if drift.Pending || last.Behind {
+	if pending {
 		s.Options.Remediation.Pending = []string{host}
 	}
 	return s, nil
+}
+
+// hasCompleteSpec reports whether a request exists and this release knows all that it ran.
+func hasCompleteSpec(q *model.Request) bool {
+	return q != nil && q.Definition != nil && !q.Unsupported
+}
+
+// startedRun reports whether q is the request of a run of PROJECT/JOB. A run that was reported to
+// the server has none, whatever number its record names.
+func startedRun(q *model.Request, name string, run *runindex.Applied) bool {
+	return run.Sender == "" && q.FullName() == name && q.Run == run.ID
+}
+
+// unsafeToRepeat says why repeating the last run on a host may do more than remove its drift, or
+// returns "". was is the request of that run, and current is the project's content now.
+func unsafeToRepeat(last *runindex.Applied, was *model.Request, drift remediation.Finding, current model.Content) string {
+	contentChanged := current != was.Content
+
+	switch {
+	case last.Undone || was.Options.Undo != nil:
+		return "The last run here was undone"
+	case last.Incomplete && was.Options.Remediation == nil: // a failed repair may be tried again
+		return "The last run here failed or did not finish"
+	case !last.Check && drift.Applied == "":
+		return "The revision here is unknown"
+	case last.Overtaken, last.Ahead && contentChanged:
+		return "The host was changed to match a commit that no run has applied here"
+	case last.Claimed && contentChanged:
+		return "Drift here was acknowledged or silenced, and the job's tasks have changed since the last run here"
+	}
+	return ""
 }
 
 // repetitionOf returns the spec that repeats the run of a request on some hosts.
@@ -164,6 +206,7 @@ func (rc *Service) reproduce(ctx context.Context, was *model.Request, p *project
 			return nil, fmt.Sprintf("The commit %.12s of %s is not available", was.Content.Commit, what)
 		}
 	}
+
 	if !rc.Projects.Provides(p, was.Content) {
 		return nil, "The roles and collections of " + what + " are not installed"
 	}
@@ -181,9 +224,11 @@ func (rc *Service) verification(repair *model.Request, j *jobs.Job, hosts []stri
 	if repair.Options.Schedule != "" && j.Schedule(repair.Options.Schedule) != nil {
 		s.Options.Schedule = repair.Options.Schedule
 	}
+
 	q, err := rc.Requests.NewRequest(s, nil)
 	if model.Refusal(err) != "" { // the prompts may have changed
-		s.Options.Answers, s.Options.Step = nil, nil
+		s.Options.Answers = nil
+		s.Options.Step = nil
 		q, err = rc.Requests.NewRequest(s, nil)
 	}
 	if err != nil {
@@ -200,6 +245,7 @@ func (rc *Service) ConfirmStart(ctx context.Context, q *model.Request) error {
 	if err != nil || !rc.Projects.Runnable()[q.Project] {
 		return nil //nolint:nilerr // the start fails
 	}
+
 	switch {
 	case requests.IsRepair(q):
 		err = rc.confirmDrift(ctx, q, j)
@@ -208,6 +254,7 @@ func (rc *Service) ConfirmStart(ctx context.Context, q *model.Request) error {
 	default:
 		err = rc.RefuseRejected(ctx, q)
 	}
+
 	why := model.Refusal(err)
 	if why == "" {
 		return err
@@ -220,11 +267,13 @@ func (rc *Service) confirmDrift(ctx context.Context, q *model.Request, j *jobs.J
 	if _, err := rc.Reconcile(ctx, q.FullName()); err != nil {
 		return err
 	}
+
 	state, stateErr := rc.DB.Remediation(ctx, q.FullName())
 	f, err := rc.remediationFacts(ctx, q.Project, j, nil)
 	if err = cmp.Or(err, stateErr); err != nil {
 		return err
 	}
+
 	for _, host := range q.Options.Hosts {
 		s, err := rc.repairOf(ctx, q.Project, q.Job, host, f.Findings[host])
 		switch why := cmp.Or(f.Findings[host].Wait, model.Refusal(err)); {
@@ -232,7 +281,10 @@ func (rc *Service) confirmDrift(ctx context.Context, q *model.Request, j *jobs.J
 			return model.Errorf("%s: %s", host, why)
 		case err != nil:
 			return err
-		case state[host].Request != q.ID || s.Content != q.Content || s.Options.Remediation.Run != q.Options.Remediation.Run:
+		}
+
+		sameRepair := s.Content == q.Content && s.Options.Remediation.Run == q.Options.Remediation.Run
+		if state[host].Request != q.ID || !sameRepair {
 			return model.Errorf("%s: Another run has come first.", host)
 		}
 	}
@@ -247,6 +299,7 @@ func (rc *Service) RejectedBy(ctx context.Context, name string) (int64, error) {
 	if p == nil || !slices.ContainsFunc(history.Revisions, func(r *revision.Revision) bool { return r.Status == revision.Rejected }) {
 		return 0, err
 	}
+
 	content, _, _ := rc.Projects.Content(p) // without it, the job cannot run
 	for _, r := range history.Revisions {   // other prompt values may have been released since
 		if r.Content == content && r.Status == revision.Released {
@@ -272,14 +325,15 @@ func (rc *Service) Rejections(ctx context.Context) func(name string) int64 {
 
 // RefuseRejected returns a refusal if a schedule, an alert or a push must not apply the revision of its request.
 func (rc *Service) RefuseRejected(ctx context.Context, q *model.Request) error {
-	by, o := q.Requester.Kind, q.Options
-	if by != model.BySchedule && by != model.ByAlert && by != model.ByPush || !o.RunsJob() || o.Parent != nil && o.Parent.Kind != model.StageStep {
+	if !appliesAutomatically(q) {
 		return nil
 	}
+
 	history, err := rc.History.Revisions(ctx, q.Project, q.Job)
 	if !slices.ContainsFunc(history.Revisions, func(r *revision.Revision) bool { return r.Status == revision.Rejected }) {
 		return err
 	}
+
 	spec := q.RunSpec
 	var holds []model.Hold
 	if q.ID != 0 { // it may follow a newer commit, and the holds that this one ends are released
@@ -290,15 +344,31 @@ func (rc *Service) RefuseRejected(ctx context.Context, q *model.Request) error {
 			return err
 		}
 	}
+
 	f := revision.Facts{Trigger: revision.Automatic, Newest: revision.ID(spec)}
 	if i := slices.IndexFunc(holds, func(h model.Hold) bool { return h.ByGate() }); i >= 0 {
 		f.Unchanged = holds[i].Request
 	}
-	if by == model.BySchedule && len(o.Hosts) > 0 && o.Parent == nil {
+	catchesUp := q.Requester.Kind == model.BySchedule && len(q.Options.Hosts) > 0 && q.Options.Parent == nil
+	if catchesUp {
 		f.Trigger = revision.CatchUp
 	}
+
 	if d := history.Decide(f); d.Action == revision.Wait {
 		return model.UserError(d.Why)
 	}
 	return nil
+}
+
+// appliesAutomatically reports whether a schedule, an alert or a push has asked to change hosts.
+func appliesAutomatically(q *model.Request) bool {
+	by := q.Requester.Kind
+	automatic := by == model.BySchedule || by == model.ByAlert || by == model.ByPush
+	if !automatic || !q.Options.RunsJob() {
+		return false
+	}
+
+	// A wave or a slice has the revision of its pipeline, but a step has that of its own job.
+	parent := q.Options.Parent
+	return parent == nil || parent.Kind == model.StageStep
 }

@@ -19,27 +19,36 @@ func (rc *Service) ResumeConvergence(ctx context.Context, project, job, reason s
 	if err != nil {
 		return err
 	}
+
 	defer rc.Changed()
 	return rc.DB.Update(ctx, func(tx *store.Tx) error {
 		rows, err := tx.Convergences(ctx, project, job, "")
 		if err != nil {
 			return err
 		}
+
 		resumed := false
 		for _, c := range rows {
 			switch {
 			case c.State == model.ConvergenceStopped:
-				c.State, resumed = "", true
+				c.State = ""
+				resumed = true
 			case c.State == model.ConvergenceFailed:
-				c.State, c.Why, c.Failures, c.RetryAt, resumed = model.ConvergencePending, "", 0, time.Time{}, true
+				c.State = model.ConvergencePending
+				c.Why = ""
+				c.Failures = 0
+				c.RetryAt = time.Time{}
+				resumed = true
 			case !c.Counted:
 				continue
 			}
+
 			c.Counted = false
 			if err := tx.SaveConvergence(ctx, c); err != nil {
 				return err
 			}
 		}
+
 		if !resumed {
 			return model.Conflict("Convergence has not stopped, and has failed on no host.")
 		}

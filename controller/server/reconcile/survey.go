@@ -62,18 +62,23 @@ func (rc *Service) surveyOf(ctx context.Context, project string, j *jobs.Job, re
 	if slices.Contains(runspec.Values(j.Inventory), jobs.Enrolled) {
 		now.inventories = rc.Inventories.Load()
 	}
+
 	s := &rc.surveys
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	last, interval := s.latest[name], surveyInterval
+
+	last := s.latest[name]
+	interval := surveyInterval
 	if last.wait != "" {
 		interval = surveyRetry
 	}
 	age := rc.Now().Sub(last.ended).Abs()
-	if !s.running[name] && (last.subject != now || age >= interval) {
+	due := last.subject != now || age >= interval
+	if due && !s.running[name] {
 		s.running[name] = true
 		rc.Work.Go(func() { rc.runSurvey(ctx, project, j, last, now, surveyRest-age) }) // ends with ctx
 	}
+
 	if last.release != now.release {
 		return survey{}
 	}
@@ -86,17 +91,21 @@ func (rc *Service) runSurvey(ctx context.Context, project string, j *jobs.Job, l
 	case <-ctx.Done():
 		return
 	}
+
 	if now.inventories != 0 {
 		now.inventories = rc.Inventories.Load()
 	}
 	next := survey{subject: now}
 	err := panics.Catch(func() error { return rc.survey(ctx, project, j, last, &next) })
-	next.ended, next.wait = rc.Now(), model.Refusal(err)
+	next.ended = rc.Now()
+	next.wait = model.Refusal(err)
 	if err != nil && next.wait == "" && ctx.Err() == nil {
 		rc.Log.Warn("Listing the hosts of a converging job failed", "project", project, "job", j.Name, "error", err)
 		next.wait = "The hosts of the job could not be listed. See the server log."
 	}
-	name, s := project+"/"+j.Name, &rc.surveys
+
+	name := project + "/" + j.Name
+	s := &rc.surveys
 	s.mu.Lock()
 	s.latest[name] = next
 	delete(s.running, name)
@@ -110,13 +119,17 @@ func (rc *Service) survey(ctx context.Context, project string, j *jobs.Job, last
 	if err != nil || !next.lists {
 		return err
 	}
+
 	next.spec = repetitionOf(was, "", model.ByConverge, "")
 	next.spec.Options.Remediation = nil
 	next.spec.Options.Converge = &model.ConvergenceRun{Release: was.ID, New: true}
 	if last.static && last.subject == next.subject {
-		next.spec, next.listing, next.static = last.spec, last.listing, true
+		next.spec = last.spec
+		next.listing = last.listing
+		next.static = true
 		return nil
 	}
+
 	listing := &converge.Listing{Started: rc.Now(), Hosts: map[string]bool{}}
 	hosts, serial, static, err := rc.Requests.ListConverging(ctx, next.spec)
 	if err != nil {
@@ -126,7 +139,9 @@ func (rc *Service) survey(ctx context.Context, project string, j *jobs.Job, last
 	for _, host := range hosts {
 		listing.Hosts[host] = true
 	}
-	next.listing, next.static, next.spec.Options.Converge.Serial = listing, static, serial
+	next.listing = listing
+	next.static = static
+	next.spec.Options.Converge.Serial = serial
 	return nil
 }
 
@@ -136,11 +151,13 @@ func (rc *Service) reportListing(ctx context.Context, project, job string, s sur
 	if s.unlisted {
 		f.Message = s.wait
 	}
+
 	current, err := rc.DB.Failures(ctx)
 	recorded := slices.ContainsFunc(current, func(c model.Failure) bool { return c.Project == project && c.Job == job && c.Kind == f.Kind })
 	if err != nil || recorded == s.unlisted {
 		return err
 	}
+
 	if s.unlisted {
 		rc.Log.Warn("A converging job cannot find new hosts", "project", project, "job", job, "error", s.wait)
 	}
@@ -159,13 +176,14 @@ func (rc *Service) releaseRequest(ctx context.Context, project, job string, id i
 	if err != nil {
 		return nil, err
 	}
+
 	why := ""
 	switch {
-	case was == nil || was.Project != project || was.Job != job || was.Definition == nil || was.Unsupported:
+	case !isOfJob(was, project, job) || !hasCompleteSpec(was):
 		why = "The server does not have the request of the released revision"
 	case was.Definition.Converge == nil:
 		why = "The revision was released before the job had converge"
-	case j.Approve != "" && (was.Approver == "" || was.Rules.Approve != j.Approve):
+	case lacksApproval(was, j.Approve):
 		why = "The revision was released without the approval that the job requires"
 	default:
 		_, why = rc.reproduce(ctx, was, p, j, "the released revision")
@@ -174,6 +192,15 @@ func (rc *Service) releaseRequest(ctx context.Context, project, job string, id i
 		return nil, model.Errorf("%s. Run the job to release a revision.", why)
 	}
 	return was, nil
+}
+
+// lacksApproval reports whether a request was not approved for the team that its job requires now.
+// Convergence asks for no approval of its own, so it relies on that of the release.
+func lacksApproval(release *model.Request, team string) bool {
+	if team == "" {
+		return false
+	}
+	return release.Approver == "" || release.Rules.Approve != team
 }
 
 // Reproduces reports whether this server can run a convergence request.
