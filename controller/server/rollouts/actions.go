@@ -63,6 +63,7 @@ func (ro *Service) ActAt(ctx context.Context, id int64, action model.PipelineAct
 	if err != nil {
 		return err
 	}
+
 	user := auth.From(ctx)
 	switch reason, err = runspec.CleanReason(reason); {
 	case err != nil:
@@ -72,8 +73,8 @@ func (ro *Service) ActAt(ctx context.Context, id int64, action model.PipelineAct
 	case auditActions[action] == "":
 		return model.Errorf("Unknown action %.100q.", action)
 	}
-	if last := p.LastAction; last.Action == action && last.User == user.Name && ro.Now().Sub(last.Time).Abs() < core.DoubleClickWithin &&
-		(action == model.PipelineApprove && stage != pipeline.StageNumber(p) || !pipeline.Allows(p, action)) { // it would approve the next stage
+
+	if ro.isDoubleClick(p, action, user.Name, stage) {
 		return nil
 	}
 	if err := ro.mayAct(ctx, q, p, action); err != nil {
@@ -85,6 +86,7 @@ func (ro *Service) ActAt(ctx context.Context, id int64, action model.PipelineAct
 	if action == model.PipelineSkip && reason == "" {
 		return model.Errorf("Enter a reason for skipping the gates. It is recorded in the audit log.")
 	}
+
 	event := pipeline.Action{Action: action, User: user.Name, Reason: reason}
 	if rules := ro.Requests.Conditions(q).Rules; rules != nil {
 		event.Team = rules.Approve
@@ -98,6 +100,21 @@ func (ro *Service) ActAt(ctx context.Context, id int64, action model.PipelineAct
 		}
 	}
 	return err
+}
+
+// isDoubleClick reports whether an action only repeats the one that the same user has just taken.
+func (ro *Service) isDoubleClick(p *model.Pipeline, action model.PipelineAction, user string, stage int) bool {
+	last := p.LastAction
+	if last.Action != action || last.User != user {
+		return false
+	}
+	if ro.Now().Sub(last.Time).Abs() >= core.DoubleClickWithin {
+		return false
+	}
+
+	// The second click must not approve the next stage, which the user has not seen.
+	approvesUnseenStage := action == model.PipelineApprove && stage != pipeline.StageNumber(p)
+	return approvesUnseenStage || !pipeline.Allows(p, action)
 }
 
 // pipelineDetail describes a pipeline and its stage for the audit log.
@@ -114,7 +131,8 @@ func pipelineDetail(p *model.Pipeline, text string) string {
 
 // mayAct fails unless the user of ctx may take an action now.
 func (ro *Service) mayAct(ctx context.Context, q *model.Request, p *model.Pipeline, action model.PipelineAction) error {
-	right, c := model.RightRun, ro.Requests.Conditions(q)
+	right := model.RightRun
+	c := ro.Requests.Conditions(q)
 	decides := action == model.PipelineApprove || action == model.PipelineReject
 	if decides {
 		right = model.RightApprove
@@ -122,10 +140,14 @@ func (ro *Service) mayAct(ctx context.Context, q *model.Request, p *model.Pipeli
 	if err := ro.Requests.Require(ctx, right, q.Project, q.Job); err != nil {
 		return err
 	}
-	switch reopens := action == model.PipelineResume && !p.State.Open(); {
+
+	reopens := action == model.PipelineResume && !p.State.Open()
+	stageInProgress := p.State.Open() && slices.ContainsFunc(p.Stages, pipeline.HasRequest)
+
+	switch {
 	case q.Unsupported:
 		return model.Conflict("This pipeline was created by a newer release of Volant. Open it on a server of that release.")
-	case action == model.PipelineUndo && p.State.Open() && slices.ContainsFunc(p.Stages, pipeline.HasRequest):
+	case action == model.PipelineUndo && stageInProgress:
 		return model.Conflict("A stage is in progress. Pause the pipeline and wait for the stage, or cancel it first.")
 	case !pipeline.Allows(p, action):
 		return model.Conflict(fmt.Sprintf("The action %s is not available in the pipeline's state (%s).", action, p.State))

@@ -18,10 +18,21 @@ func (ro *Service) StorePipeline(ctx context.Context, tx *store.Tx, before, afte
 	if err := tx.UpdatePipeline(ctx, before, after); err != nil || ro.PipelineChanged == nil {
 		return err
 	}
-	if before != nil && before.State == after.State && (after.State != model.PipelineAwaitingApproval || pipeline.Current(before) == pipeline.Current(after)) {
+
+	if !reachedNewState(before, after) {
 		return nil
 	}
 	return ro.PipelineChanged(model.Unrestricted(ctx), tx, before, after)
+}
+
+// reachedNewState reports whether a change of a pipeline is reported. before is nil for a new one.
+func reachedNewState(before, after *model.Pipeline) bool {
+	if before == nil || before.State != after.State {
+		return true
+	}
+
+	// Two approvals in a row have the same state, but each needs its own decision.
+	return after.State == model.PipelineAwaitingApproval && pipeline.Current(before) != pipeline.Current(after)
 }
 
 // change is the only way in which a pipeline changes. In one transaction it gets an event, stores
@@ -32,6 +43,7 @@ func (ro *Service) change(ctx context.Context, q *model.Request, p *model.Pipeli
 		if err != nil {
 			return nil, err
 		}
+
 		var ok bool
 		if next, ok = pipeline.Next(p, event, ro.Now()); !ok {
 			return nil, store.ErrRequestChanged
@@ -47,13 +59,15 @@ func (ro *Service) change(ctx context.Context, q *model.Request, p *model.Pipeli
 				return nil, err
 			}
 		}
+
 		switch {
 		case p.State.Open() && !next.State.Open():
 			if err := countAsOneRun(ctx, tx, q, next); err != nil {
 				return nil, err
 			}
 			return requests.Transition(ctx, tx, q, closingEvent(next.State), func(r *model.Request) {
-				r.Cause, r.Error = next.Cause, ""
+				r.Cause = next.Cause
+				r.Error = ""
 				if next.Cause != "" {
 					r.Error = next.Message
 				}
@@ -65,6 +79,7 @@ func (ro *Service) change(ctx context.Context, q *model.Request, p *model.Pipeli
 		}
 		return q, nil
 	})
+
 	if err == nil && p.State.Open() && !next.State.Open() {
 		ro.releaseUndoData(ctx, q, next)
 	}
@@ -88,11 +103,18 @@ func reopen(ctx context.Context, tx *store.Tx, q *model.Request) (*model.Request
 	if err != nil {
 		return nil, err
 	}
-	if i := slices.IndexFunc(open, func(r *model.Request) bool { return r.Delegated && r.ID != q.ID && !r.Options.Check }); i >= 0 && !q.Options.Check {
+
+	competes := func(r *model.Request) bool { return r.Delegated && r.ID != q.ID && !r.Options.Check }
+	if i := slices.IndexFunc(open, competes); i >= 0 && !q.Options.Check {
 		return nil, model.Conflict(fmt.Sprintf("Pipeline %d of this job is in progress. Wait for it or cancel it first.", open[i].ID))
 	}
+
 	return requests.Transition(ctx, tx, q, queue.Reopen, func(r *model.Request) {
-		r.Delegated, r.Cause, r.Error, r.Interrupts, r.InterruptsSent = true, "", "", 0, 0
+		r.Delegated = true
+		r.Cause = ""
+		r.Error = ""
+		r.Interrupts = 0
+		r.InterruptsSent = 0
 	})
 }
 
@@ -102,13 +124,18 @@ func cancelStages(ctx context.Context, tx *store.Tx, p *model.Pipeline) error {
 		if !pipeline.HasRequest(s) {
 			continue
 		}
+
 		child, err := tx.Request(ctx, s.Attempts[len(s.Attempts)-1].Request)
 		switch {
 		case child == nil:
 		case child.State.Pending():
 			_, err = requests.Transition(ctx, tx, child, queue.Cancel, requests.Because(model.CauseCanceled, p.Canceling))
 		case child.State == model.RequestRunning && child.Interrupts == 0:
-			_, err = requests.Transition(ctx, tx, child, queue.Interrupt, func(r *model.Request) { r.Cause, r.Error, r.Interrupts = model.CauseCanceled, p.Canceling, 1 })
+			_, err = requests.Transition(ctx, tx, child, queue.Interrupt, func(r *model.Request) {
+				r.Cause = model.CauseCanceled
+				r.Error = p.Canceling
+				r.Interrupts = 1
+			})
 		}
 		if err != nil {
 			return err

@@ -55,10 +55,12 @@ func (ro *Service) Pass(ctx context.Context) (next time.Duration, failures error
 		}
 		return true
 	})
+
 	for _, q := range open {
 		if !q.Delegated || q.Unsupported {
 			continue
 		}
+
 		var deadline time.Time
 		err := core.ForRequest(q, func() (err error) {
 			deadline, err = ro.drive(ctx, q)
@@ -117,6 +119,7 @@ func (ro *Service) advance(ctx context.Context, q *model.Request, p *model.Pipel
 	if q.Interrupts > 0 && p.Canceling == "" { // the pipeline of which it is a step was canceled
 		return ro.StoreEvent(ctx, q, p, pipeline.Action{Action: model.PipelineCancel, User: "its parent pipeline", Reason: q.Error})
 	}
+
 	for i, s := range p.Stages {
 		if !pipeline.HasRequest(s) {
 			continue
@@ -130,15 +133,19 @@ func (ro *Service) advance(ctx context.Context, q *model.Request, p *model.Pipel
 			return ro.StoreEvent(ctx, q, p, *ended)
 		}
 	}
+
 	if _, ok := pipeline.Next(p, pipeline.Tick{}, ro.Now()); ok {
 		return ro.StoreEvent(ctx, q, p, pipeline.Tick{})
 	}
-	due, gates := pipeline.Due(p), pipeline.GatesDue(p, ro.Now())
+
+	due := pipeline.Due(p)
+	gates := pipeline.GatesDue(p, ro.Now())
 	if gates >= 0 {
 		ro.inBackground(ctx, q, p, func(ctx context.Context, q *model.Request) (*model.Pipeline, error) {
 			return ro.StoreEvent(ctx, q, p, ro.evaluateGates(ctx, q, p, p.Stages[gates]))
 		})
 	}
+
 	if due < 0 && !pipeline.Preparing(p) {
 		return nil, nil
 	}
@@ -179,6 +186,7 @@ func (ro *Service) ableToDrive(ctx context.Context, q *model.Request) (bool, err
 			return false, nil
 		}
 	}
+
 	if behind, err := ro.Projects.Behind(ctx, q.Project); behind || err != nil {
 		return false, err
 	}
@@ -189,15 +197,20 @@ func (ro *Service) ableToDrive(ctx context.Context, q *model.Request) (bool, err
 // inBackground stores the next event of a pipeline off the loop, unless that is in progress. A change
 // of the pipeline cancels it.
 func (ro *Service) inBackground(ctx context.Context, request *model.Request, p *model.Pipeline, work func(context.Context, *model.Request) (*model.Pipeline, error)) {
-	q, l := *request, ro.driven.Get(request)
+	q := *request
+	l := ro.driven.Get(request)
 	if l.stopWork != nil {
 		if l.workVersion != p.Version {
 			l.stopWork()
 		}
 		return
 	}
+
 	ctx, cancel := context.WithCancel(ctx)
-	ro.driven.Update(&q, func(l *driven) { l.stopWork, l.workVersion = cancel, p.Version })
+	ro.driven.Update(&q, func(l *driven) {
+		l.stopWork = cancel
+		l.workVersion = p.Version
+	})
 	ro.Work.Go(func() { // ends with ctx, or with the timeouts of work
 		defer cancel()
 		err := panics.Catch(func() error {
@@ -224,6 +237,7 @@ func (ro *Service) prepare(ctx context.Context, q *model.Request, p *model.Pipel
 	case model.PipelineSlices:
 		prepared, err = ro.prepareSlices(ctx, q)
 	}
+
 	if core.Transient(err) {
 		return nil, err
 	} else if err != nil {

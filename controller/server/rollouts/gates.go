@@ -38,11 +38,13 @@ func (ro *Service) gateHold(ctx context.Context, q *model.Request, p *model.Pipe
 	if _, evaluated := event.(pipeline.Evaluated); !evaluated {
 		return nil, nil
 	}
+
 	next, _ := pipeline.Next(p, event, ro.Now())
 	runs, hosts := appliedWaves(next)
 	if next.State != model.PipelineHalted || len(runs) == 0 {
 		return nil, nil
 	}
+
 	held, err := ro.DB.Holds(ctx, q.Project, q.Job)
 	for _, h := range held {
 		if !h.ByGate() { // the wave has left these out
@@ -52,6 +54,7 @@ func (ro *Service) gateHold(ctx context.Context, q *model.Request, p *model.Pipe
 	if err != nil || len(hosts) == 0 {
 		return nil, err
 	}
+
 	h := &model.Hold{Project: q.Project, Job: q.Job, Hosts: hosts, Run: runs[0], Request: q.ID, User: model.HeldByGate}
 	add, err := ro.Holds.HoldAtCommit(ctx, q, h)
 	return func(tx *store.Tx) error {
@@ -68,11 +71,13 @@ func releaseGateHold(ctx context.Context, tx *store.Tx, before, after *model.Pip
 	if i < 0 || len(before.Stages[i].Gates) == 0 || after.Stages[i].State != model.StageSucceeded {
 		return nil
 	}
+
 	holds, err := tx.Holds(ctx, after.Project, after.Job)
 	i = slices.IndexFunc(holds, func(h model.Hold) bool { return h.ByGate() && h.Request == after.ID })
 	if i < 0 {
 		return err
 	}
+
 	h := holds[i]
 	if _, err := tx.ReleaseHosts(ctx, h, h.Hosts); err != nil {
 		return err
@@ -96,7 +101,9 @@ func (ro *Service) evaluateGates(ctx context.Context, q *model.Request, p *model
 	if len(hosts) == 0 {
 		hosts = pipeline.Reached(p, s)
 	}
-	config, gates := promgate.Config{Settings: ro.Settings.Current(), Secret: ro.Projects.OwnSecret}, q.Definition.Rollout.Gates
+
+	config := promgate.Config{Settings: ro.Settings.Current(), Secret: ro.Projects.OwnSecret}
+	gates := q.Definition.Rollout.Gates
 	results := make([]model.GateResult, len(gates))
 	addresses := sync.OnceValue(func() map[string]string { return ro.addresses(ctx, q) })
 	all := panics.Group{Log: ro.Log}
@@ -128,15 +135,22 @@ func (ro *Service) checkPresence(ctx context.Context, q *model.Request, p *model
 		wave.Options.Hosts = hosts
 		reachable, err = ro.Reachable(ctx, probeOf(&wave))
 	}
+
 	r := model.GateResult{Gate: model.Gate{Name: "hosts are reachable"}, Time: ro.Now(), Verdict: model.GatePassed}
-	switch lost := slices.Sorted(slices.Values(model.Without(hosts, reachable))); {
+	lost := slices.Sorted(slices.Values(model.Without(hosts, reachable)))
+	allLost := len(lost) == len(hosts)
+
+	switch {
 	case err != nil:
-		r.Verdict, r.Message = model.GateInconclusive, "The hosts cannot be checked. "+err.Error()
+		r.Verdict = model.GateInconclusive
+		r.Message = "The hosts cannot be checked. " + err.Error()
 	case len(lost) == 0:
-	case len(lost) == len(hosts) || pipeline.Failures(p)+len(lost) > p.MaxFailures:
-		r.Verdict, r.Message = model.GateFailed, "Lost during the bake time: "+model.HostList(lost)+"."
+	case allLost || pipeline.Failures(p)+len(lost) > p.MaxFailures:
+		r.Verdict = model.GateFailed
+		r.Message = "Lost during the bake time: " + model.HostList(lost) + "."
 	default:
-		e.Lost, r.Message = lost, "Lost during the bake time, within max_failures: "+model.HostList(lost)+"."
+		e.Lost = lost
+		r.Message = "Lost during the bake time, within max_failures: " + model.HostList(lost) + "."
 	}
 	e.Results = []model.GateResult{r}
 	return e

@@ -28,11 +28,13 @@ func (ro *Service) PipelineResults(ctx context.Context, p *model.Pipeline) (r *P
 	if r.Runs, err = ro.DB.RunsByID(ctx, ids); err != nil {
 		return nil, err
 	}
+
 	for _, s := range p.Stages {
 		if s.Kind == model.StageWave || s.Kind == model.StageSlice {
 			r.count(s)
 		}
 	}
+
 	if i := pipeline.Current(p); i >= 0 && pipeline.HasRequest(p.Stages[i]) {
 		attempts := p.Stages[i].Attempts
 		var q *model.Request
@@ -52,10 +54,12 @@ func (r *PipelineResults) count(s model.Stage) {
 			continue
 		}
 		if last {
-			r.Counts.Failed, r.Counts.Unreachable = r.Counts.Failed+run.Failed, r.Counts.Unreachable+run.Unreachable
+			r.Counts.Failed += run.Failed
+			r.Counts.Unreachable += run.Unreachable
 		}
 		if last || len(a.Failed) == run.Failed+run.Unreachable { // otherwise it was interrupted, and repeated whole
-			r.Counts.OK, r.Counts.Changed = r.Counts.OK+run.OK, r.Counts.Changed+run.Changed
+			r.Counts.OK += run.OK
+			r.Counts.Changed += run.Changed
 		}
 		last = false
 	}

@@ -35,6 +35,7 @@ func (ro *Service) Divide(ctx context.Context, q *model.Request, domainsOf func(
 	if err != nil {
 		return prepared, err
 	}
+
 	var unplanned []string
 	var firstError string
 	for _, f := range report.Failures {
@@ -45,27 +46,39 @@ func (ro *Service) Divide(ctx context.Context, q *model.Request, domainsOf func(
 		}
 	}
 	slices.Sort(unplanned)
-	r, changed, unplanned := *q.Definition.Rollout, report.Changed(), slices.Compact(unplanned)
+	unplanned = slices.Compact(unplanned)
+
+	r := *q.Definition.Rollout
+	changed := report.Changed()
 	for _, host := range slices.Concat(unplanned, held) {
 		delete(changed, host)
 	}
-	prepared.Unplanned, prepared.Held, prepared.Pending = len(unplanned), held, report.Pending
+
+	prepared.Unplanned = len(unplanned)
+	prepared.Held = held
+	prepared.Pending = report.Pending
 	if q.Options.Hosts != nil {
 		prepared.Held = model.Without(held, model.Without(held, slices.Sorted(slices.Values(q.Options.Hosts))))
 	}
+
 	prepared.MaxFailures = r.MaxFailures.Hosts + int(r.MaxFailures.Percent*float64(len(changed)+len(unplanned))/100)
 	if len(unplanned) > prepared.MaxFailures {
 		return prepared, model.Errorf("These hosts could not be planned, and max_failures allows %d: %s.%s Nothing was changed.", prepared.MaxFailures, model.HostList(unplanned), firstError)
 	}
+
+	// Without a host, no gate would judge the revision that convergence then spreads.
 	hosts := slices.Sorted(maps.Keys(changed))
-	if q.Converges() && !model.HasManagedHost(hosts) && model.HasManagedHost(slices.Collect(maps.Keys(report.Changed()))) { // no gate would judge the revision
+	releasesUngated := q.Converges() && !model.HasManagedHost(hosts)
+	if releasesUngated && model.HasManagedHost(slices.Collect(maps.Keys(report.Changed()))) {
 		return prepared, model.Errorf("The job is held on all hosts that would change, so nothing was released.")
 	}
+
 	if r.Undo && len(hosts) > 0 {
 		if err := ro.requireUndoData(ctx, q, changed); err != nil {
 			return prepared, err
 		}
 	}
+
 	domains, err := domainsOf(hosts)
 	if err == nil {
 		prepared.Stages, err = waves.Split(r, changed, domains)
@@ -82,11 +95,13 @@ func (ro *Service) requireUndoData(ctx context.Context, q *model.Request, change
 	if err != nil {
 		return err
 	}
+
 	var hosts []string
 	var reason string
 	for _, h := range planned.Hosts {
 		if i := slices.IndexFunc(h.Logins, func(l change.Login) bool { return l.NotUndoable != "" }); i >= 0 && changed[h.Name] != nil {
-			hosts, reason = append(hosts, h.Name), cmp.Or(reason, h.Name+": "+h.Logins[i].NotUndoable)
+			hosts = append(hosts, h.Name)
+			reason = cmp.Or(reason, h.Name+": "+h.Logins[i].NotUndoable)
 		}
 	}
 	if hosts != nil {
@@ -113,11 +128,16 @@ func (ro *Service) undoRequest(ctx context.Context, q *model.Request, p *model.P
 	if hosts, err := ro.Requests.UndoHosts(ctx, wave.Run); len(hosts) == 0 {
 		return nil, err
 	}
-	s, approver := model.RunSpec{Project: q.Project, Job: q.Job, Requester: q.Requester, Reason: p.Undo.Message}, ""
+
+	s := model.RunSpec{Project: q.Project, Job: q.Job, Requester: q.Requester, Reason: p.Undo.Message}
+	approver := ""
 	if p.Undo.User != "" {
-		s.Requester, approver = model.Requester{Kind: model.ByUser, Name: p.Undo.User}, p.Stages[p.Undo.First].User
+		s.Requester = model.Requester{Kind: model.ByUser, Name: p.Undo.User}
+		approver = p.Stages[p.Undo.First].User
 	}
-	s.Options.Undo, s.Options.Answers = &model.Undo{Run: wave.Run, Handlers: q.Definition.Rollout.UndoHandlers}, ro.Requests.Unseal(q)
+	s.Options.Undo = &model.Undo{Run: wave.Run, Handlers: q.Definition.Rollout.UndoHandlers}
+	s.Options.Answers = ro.Requests.Unseal(q)
+
 	project, j, err := ro.CurrentJob(q)
 	if err == nil && q.Content.Commit != "" {
 		j, err = ro.Requests.UndoneJob(ctx, q, project)
@@ -129,6 +149,7 @@ func (ro *Service) undoRequest(ctx context.Context, q *model.Request, p *model.P
 	if s, err = ro.Requests.CompleteUndo(ctx, s); err != nil {
 		return nil, err
 	}
+
 	s.Options.Parent = &model.Parent{}
 	draft, err := ro.Requests.NewRequest(s, nil)
 	if err != nil {

@@ -19,24 +19,30 @@ func (ro *Service) prepareSlices(ctx context.Context, q *model.Request) (prepare
 	if q.Options.Plan == nil {
 		hosts, err = ro.Requests.ListHosts(ctx, probeOf(q), false)
 	} else if report, planErr := ro.Requests.PlanOf(ctx, q); planErr == nil {
-		hosts, prepared.Pending = report.Hosts, report.Pending
+		hosts = report.Hosts
+		prepared.Pending = report.Pending
 	} else {
 		err = planErr
 	}
 	if err == nil && runspec.ObeysHolds(q.Options) {
 		held, err = ro.DB.HeldHosts(ctx, q.Project, q.Job)
 	}
+
 	prepared.Stages = sliceStages(model.Without(hosts, held), q.Definition.Slices)
 	prepared.Held = model.Without(held, model.Without(held, slices.Sorted(slices.Values(hosts))))
-	prepared.Complete = len(hosts) > 0 && len(held) == 0 && q.Definition.Limit == "" && !q.Options.Partial()
-	if q.Converges() && q.Options.Plan != nil { // hosts may have arrived since the plan
-		prepared.Complete = false
-	}
+
+	wholeJob := q.Definition.Limit == "" && !q.Options.Partial()
+	noneLeftOut := len(hosts) > 0 && len(held) == 0
+	mayMissArrivals := q.Converges() && q.Options.Plan != nil // hosts may have arrived since the plan
+	prepared.Complete = wholeJob && noneLeftOut && !mayMissArrivals
+
+	// A job with converge can release a revision before it has any host.
+	awaitsHosts := q.Converges() && !q.Options.Limited()
 	switch {
 	case err != nil || len(prepared.Stages) > 0:
 	case len(hosts) > 0:
 		err = model.Errorf("The job is held on all hosts of this run (%s).", model.HostList(hosts))
-	case !limitedStep(q) && (!q.Converges() || q.Options.Limited()):
+	case !limitedStep(q) && !awaitsHosts:
 		err = model.Errorf("The plays match no host.")
 	}
 	return prepared, err
@@ -59,23 +65,29 @@ func countAsOneRun(ctx context.Context, tx *store.Tx, q *model.Request, p *model
 
 // SlicesExceeded says why a slice must stop or not start if max_failures is counted over all slices, or returns "".
 func (ro *Service) SlicesExceeded(ctx context.Context, q *model.Request, r model.Rules) string {
-	if q.Options.Parent == nil || q.Options.Parent.Kind != model.StageSlice || r.StopAboveHosts == 0 && r.StopAbovePercent == 0 {
+	isSlice := q.Options.Parent != nil && q.Options.Parent.Kind == model.StageSlice
+	hasLimit := r.StopAboveHosts != 0 || r.StopAbovePercent != 0
+	if !isSlice || !hasLimit {
 		return ""
 	}
+
 	p, _ := ro.DB.Pipeline(ctx, q.Options.Parent.Pipeline) // after an error, the next pass counts again
 	if p == nil {
 		return ""
 	}
+
 	runs, _ := ro.DB.SliceRuns(ctx, p)
-	bad, all := 0, 0
+	var bad, all int
 	for _, s := range p.Stages {
 		all += len(s.Hosts)
 	}
 	for _, run := range runs {
-		c, offline := run.Counts, 0
+		c := run.Counts
+		offline := 0
 		if going := ro.Live.Get(run.ID); going != nil {
 			going.View(func(report *record.Report, _ uint64) {
-				c, offline = record.Count(report.Recaps()), record.CountOffline(report.Recaps())
+				c = record.Count(report.Recaps())
+				offline = record.CountOffline(report.Recaps())
 			})
 		} else if p.Converges {
 			indexed, _ := ro.DB.RunOutcomes(ctx, run.ID)
@@ -86,6 +98,7 @@ func (ro *Service) SlicesExceeded(ctx context.Context, q *model.Request, r model
 		}
 		bad += c.Failed + c.Unreachable - offline
 	}
+
 	if !runspec.TooManyFailed(r, bad, all) {
 		return ""
 	}

@@ -37,6 +37,7 @@ func (ro *Service) StartStage(ctx context.Context, q *model.Request, p *model.Pi
 			child.Sealed, err = ro.Requests.Seal(child.RunSpec, ro.Requests.Unseal(q))
 		}
 	}
+
 	switch {
 	case core.Transient(err) || ctx.Err() != nil:
 		return nil, cmp.Or(ctx.Err(), err)
@@ -66,7 +67,8 @@ func (ro *Service) childOf(q *model.Request, p *model.Pipeline, i int, spec mode
 
 // approveAs gives a request whose spec is complete the approval of a user, or none for "".
 func approveAs(q *model.Request, approver string) {
-	q.Approver, q.ApprovedDigest = approver, ""
+	q.Approver = approver
+	q.ApprovedDigest = ""
 	if approver != "" {
 		q.ApprovedDigest = q.Digest()
 	}
@@ -76,7 +78,8 @@ func approveAs(q *model.Request, approver string) {
 // It is for admit and listHosts, and is never stored.
 func probeOf(q *model.Request) *model.Request {
 	probe := *q
-	probe.State, probe.Delegated = model.RequestQueued, false
+	probe.State = model.RequestQueued
+	probe.Delegated = false
 	probe.Options.Parent = &model.Parent{Pipeline: q.ID, Kind: model.StageSlice}
 	approveAs(&probe, q.Approver)
 	return &probe
@@ -90,16 +93,20 @@ func (ro *Service) outcomeOf(ctx context.Context, parent *model.Request, s model
 	id := s.Attempts[len(s.Attempts)-1].Request
 	q, err := ro.DB.Request(ctx, id)
 	switch {
-	case err != nil || q != nil && q.State.Open():
+	case err != nil:
 		return nil, err
 	case q == nil:
 		return &pipeline.Ended{Outcome: pipeline.Failed, Message: fmt.Sprintf("Request %d is missing from the database.", id)}, nil
+	case q.State.Open():
+		return nil, nil
 	}
+
 	ended := &pipeline.Ended{Outcome: pipeline.Failed, Run: q.Run, Message: q.Error}
 	var state record.State
 	switch {
 	case q.Cause == model.CauseHeld, q.Run == "" && q.State == model.RequestFinished: // the latter is a pipeline
-		ended.Outcome, ended.Held = pipeline.Succeeded, pipeline.Hosts(s)
+		ended.Outcome = pipeline.Succeeded
+		ended.Held = pipeline.Hosts(s)
 	case q.Started.IsZero():
 		ended.Outcome = pipeline.NotRun
 	case q.Run != "":
@@ -107,7 +114,9 @@ func (ro *Service) outcomeOf(ctx context.Context, parent *model.Request, s model
 		if errors.Is(err, store.ErrUnavailable) || ctx.Err() != nil {
 			return nil, cmp.Or(err, ctx.Err())
 		}
-		if (err != nil || r.State == record.StateRunning) && q.Cause != model.CauseServerLost && ro.awaitsRecord(parent, q) {
+
+		recordIncomplete := err != nil || r.State == record.StateRunning
+		if recordIncomplete && q.Cause != model.CauseServerLost && ro.awaitsRecord(parent, q) {
 			return nil, nil
 		}
 		if err != nil {
@@ -125,9 +134,12 @@ func (ro *Service) outcomeOf(ctx context.Context, parent *model.Request, s model
 			}
 		}
 	}
-	if ended.Outcome != pipeline.Succeeded && ended.Outcome != pipeline.NotRun && !ro.Policy().SharesViewers(q.Project, parent.Job, q.Job) {
+
+	failed := ended.Outcome != pipeline.Succeeded && ended.Outcome != pipeline.NotRun
+	if failed && !ro.Policy().SharesViewers(q.Project, parent.Job, q.Job) {
 		ended.Message = fmt.Sprintf("Request %d has the error.", q.ID) // only for the viewers of the step's job
 	}
+
 	if s.Kind == model.StageStep {
 		evaluateStep(ended, q, state)
 	}
@@ -135,7 +147,8 @@ func (ro *Service) outcomeOf(ctx context.Context, parent *model.Request, s model
 		if ended.Results, err = ro.stepResults(ctx, q); core.Transient(err) {
 			return nil, err
 		} else if err != nil && ended.Outcome == pipeline.Succeeded { // later steps must not run without them
-			ended.Outcome, ended.Message = pipeline.Failed, "The results of set_stats cannot be read: "+err.Error()
+			ended.Outcome = pipeline.Failed
+			ended.Message = "The results of set_stats cannot be read: " + err.Error()
 		}
 		ended.Message = strings.TrimSpace(ended.Message + " " + ended.Results.Warning())
 	}
@@ -204,32 +217,62 @@ func evaluateRun(ended *pipeline.Ended, r *record.Report, s model.Stage, leavesP
 			ended.Failed = append(ended.Failed, h.Host)
 		}
 	}
+
 	offline := r.PendingHosts()
-	if slices.ContainsFunc(s.Attempts, func(a model.Attempt) bool { return len(a.Failed) > 0 }) && leavesPending { // it repeats them, and they are still lost
+	repeatsFailedHosts := slices.ContainsFunc(s.Attempts, func(a model.Attempt) bool { return len(a.Failed) > 0 })
+	if leavesPending && repeatsFailedHosts { // they are still lost
 		ended.Failed = append(ended.Failed, offline...)
 	} else if leavesPending {
 		ended.Pending = offline
 	}
-	switch {
-	case r.End == nil || r.State == record.StateInterrupted || r.State == record.StateCancelled:
+
+	interrupted := r.End == nil || r.State == record.StateInterrupted || r.State == record.StateCancelled
+	if interrupted {
 		ended.Message = cmp.Or(ended.Message, "The run was interrupted.")
-	case r.End.Code == staleCode && r.End.Error != "" && s.Kind == model.StageWave:
-		ended.Outcome, ended.Failed, ended.Message = pipeline.NotRun, nil, fmt.Sprintf("%.1000s", oneLine(r.End.Error))
-	case len(ended.Failed) > 0 && len(ended.Failed)+len(ended.Pending) < len(pipeline.Hosts(s)) && (r.Aborted || r.End.Aborted):
+		return
+	}
+
+	stalePlan := r.End.Code == staleCode && r.End.Error != "" && s.Kind == model.StageWave
+	aborted := r.Aborted || r.End.Aborted
+	hasOtherHosts := len(ended.Failed)+len(ended.Pending) < len(pipeline.Hosts(s))
+
+	switch {
+	case stalePlan:
+		ended.Outcome = pipeline.NotRun
+		ended.Failed = nil
+		ended.Message = fmt.Sprintf("%.1000s", oneLine(r.End.Error))
+	case len(ended.Failed) > 0 && aborted && hasOtherHosts:
 		ended.Message = "The run failed on " + model.HostList(ended.Failed) + ", which ended the play for the other hosts."
 	case len(ended.Failed) > 0 && r.End.Error == "":
-		ended.Outcome, ended.Message = pipeline.HostsFailed, "The run failed on "+model.HostList(ended.Failed)+"."
+		ended.Outcome = pipeline.HostsFailed
+		ended.Message = "The run failed on " + model.HostList(ended.Failed) + "."
 		if s.Kind == model.StageUndo {
 			ended.Message = "Not fully undone: " + model.HostList(ended.Failed) + "."
 			ended.UndoFailed = slices.ContainsFunc(r.Undone, func(u *record.Undone) bool { return u.State == record.HostUndoFailed })
 			ended.Message += leftovers(r.Undone)
 		}
-	case r.State == record.StateOK || r.State == record.StateChanged || r.State == record.StateNoHosts && (len(s.Hosts) == 0 || leavesPending),
-		len(offline) > 0 && r.End.Error == "" && (leavesPending || r.State == record.StateSomeUnreachable):
+	case runSucceeded(r, s, offline, leavesPending):
 		ended.Outcome = pipeline.Succeeded
 	default:
 		ended.Message = strings.TrimSpace(fmt.Sprintf("The run ended with the status %q. %.1000s", r.State, r.End.Error))
 	}
+}
+
+// runSucceeded reports whether the status of a run that has reached its end lets its stage succeed.
+func runSucceeded(r *record.Report, s model.Stage, offline []string, leavesPending bool) bool {
+	if r.State == record.StateOK || r.State == record.StateChanged {
+		return true
+	}
+
+	// A stage that names its hosts must find them, unless convergence takes care of them later.
+	mayHaveNoHosts := len(s.Hosts) == 0 || leavesPending
+	if r.State == record.StateNoHosts && mayHaveNoHosts {
+		return true
+	}
+
+	onlyOffline := len(offline) > 0 && r.End.Error == ""
+	toleratesOffline := leavesPending || r.State == record.StateSomeUnreachable
+	return onlyOffline && toleratesOffline
 }
 
 // addAbsent adds to the pending hosts those that a complete run did not have: they have left the
@@ -238,6 +281,7 @@ func addAbsent(ended *pipeline.Ended, r *record.Report, s model.Stage) {
 	if ended.Outcome != pipeline.Succeeded && ended.Outcome != pipeline.HostsFailed {
 		return
 	}
+
 	accounted := slices.Concat(ended.Failed, ended.Held)
 	for _, h := range r.Recaps() {
 		if !h.Offline {
@@ -253,16 +297,20 @@ func addDueHandlers(ended *pipeline.Ended, r *record.Report, s model.Stage) {
 	if s.Kind != model.StageWave || ended.Outcome != pipeline.HostsFailed {
 		return
 	}
+
 	due, err := r.ReadDue()
 	for _, host := range pipeline.Hosts(s) {
 		failed := slices.Contains(ended.Failed, host)
-		if state := due[host]; state != nil && state.HasHandlers() || err != nil && failed {
+		isDue := due[host] != nil && due[host].HasHandlers()
+		mayBeDue := err != nil && failed // the record cannot rule it out
+		if isDue || mayBeDue {
 			ended.Due = append(ended.Due, host)
 			if !failed {
 				ended.Failed = append(ended.Failed, host)
 			}
 		}
 	}
+
 	if len(ended.Due) > 0 {
 		ended.Message += " Handlers are still due on " + model.HostList(ended.Due) + "."
 	}
@@ -277,12 +325,14 @@ func (ro *Service) explain(ctx context.Context, ended *pipeline.Ended, q *model.
 		}
 		return nil
 	}
+
 	for _, f := range r.Wrong {
 		if slices.Contains(ended.Failed, f.Hosts[0]) {
 			ended.Message += taskError(f.Task, f.Hosts[0], f.Message)
 			break
 		}
 	}
+
 	held, err := ro.DB.HeldHosts(ctx, q.Project, q.Job)
 	for _, host := range pipeline.Hosts(s) {
 		if slices.Contains(held, host) && !slices.ContainsFunc(r.Recaps(), func(h *record.HostRecap) bool { return h.Host == host }) {
@@ -304,7 +354,8 @@ func unrepeated(wave *record.Report, results []*record.Undone) string {
 	for _, u := range results {
 		for _, it := range u.Items {
 			if record.Unknown(it) && slices.ContainsFunc(wave.Tasks, func(t *record.TaskReport) bool { return t.Handler && t.Name == it.Task }) {
-				handler, hosts = it.Task, append(hosts, u.Host)
+				handler = it.Task
+				hosts = append(hosts, u.Host)
 				break
 			}
 		}

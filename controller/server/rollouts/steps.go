@@ -20,11 +20,13 @@ func (ro *Service) StepRequest(ctx context.Context, parent *model.Request, pl *m
 	in.Add(outer.Results)
 	in.Add(pl.ResultsBefore(stage))
 	if i := slices.IndexFunc(pl.Stages[:stage], func(s model.Stage) bool { return s.State == model.StageFailed }); i >= 0 {
-		in.FailedStep, in.FailedRequest = pl.Stages[i].Name, 0
+		in.FailedStep = pl.Stages[i].Name
+		in.FailedRequest = 0
 		if len(pl.Stages[i].Attempts) > 0 {
 			in.FailedRequest = pl.Stages[i].Attempts[len(pl.Stages[i].Attempts)-1].Request
 		}
 	}
+
 	_, p, err := ro.Requests.Admit(ctx, probeOf(parent)) // at its commit
 	if err != nil {
 		return nil, err
@@ -33,28 +35,61 @@ func (ro *Service) StepRequest(ctx context.Context, parent *model.Request, pl *m
 	if err != nil {
 		return nil, err
 	}
+
 	s.Options.Parent = &model.Parent{Pipeline: pl.ID, Stage: stage, Kind: pl.Stages[stage].Kind}
 	q := &model.Request{RunSpec: s, State: model.RequestQueued, Requested: ro.Now(), Server: ro.Cluster.ID, Attempt: 1}
 	if s.Options.Force { // it overrides only a pause from before the request
 		q.Requested = parent.Requested
 	}
+
 	c := ro.Requests.Conditions(q)
 	if queue.Admit(q, c).NeedsApproval {
-		// The approval directly before a step counts, unless the approver must see the step's plan.
 		var approver *model.User
-		if before := pl.Stages[max(0, stage-1)]; before.Kind == model.StageApproval && before.State == model.StageSucceeded && pl.Stages[stage].Kind == model.StageStep &&
-			len(pl.Stages[stage].Attempts) == 0 && !s.Definition.Plan && slices.Equal(queue.ApproverGroups(q, c), []string{before.Team}) {
-			approver, err = ro.Requests.ActiveUser(ctx, before.User)
+		if user, ok := precedingApprover(pl, stage, q, c); ok {
+			approver, err = ro.Requests.ActiveUser(ctx, user)
 		}
 		if queue.RefuseApprover(q, approver, c) == "" {
 			approveAs(q, approver.Name)
 		} else {
-			q.State, q.AwaitingSince = model.RequestAwaitingApproval, ro.Now()
+			q.State = model.RequestAwaitingApproval
+			q.AwaitingSince = ro.Now()
 		}
 	}
+
 	sealed, sealErr := ro.Requests.Seal(s, secrets)
 	q.Sealed = sealed
 	return q, cmp.Or(err, sealErr)
+}
+
+// precedingApprover returns the user whose approval directly before a step can also count for the
+// step's request q. The caller still checks that this user may approve q.
+func precedingApprover(pl *model.Pipeline, stage int, q *model.Request, c queue.Conditions) (user string, ok bool) {
+	if stage == 0 {
+		return "", false
+	}
+
+	before := pl.Stages[stage-1]
+	approved := before.Kind == model.StageApproval && before.State == model.StageSucceeded
+	if !approved {
+		return "", false
+	}
+
+	// The approval was for one run of the step, and not for a repetition or for on_failure.
+	step := pl.Stages[stage]
+	if step.Kind != model.StageStep || len(step.Attempts) > 0 {
+		return "", false
+	}
+
+	// The approver must see the step's plan, which did not exist yet.
+	if q.Definition.Plan {
+		return "", false
+	}
+
+	sameTeam := slices.Equal(queue.ApproverGroups(q, c), []string{before.Team})
+	if !sameTeam {
+		return "", false
+	}
+	return before.User, true
 }
 
 // limitedStep reports whether a request is a step that its requester's limit may leave without hosts.
@@ -69,7 +104,8 @@ func evaluateStep(ended *pipeline.Ended, q *model.Request, state record.State) {
 	case limitedStep(q):
 		ended.Message = "Skipped: its plays match no host within the limit."
 	default:
-		ended.Outcome, ended.Message = pipeline.Failed, "The plays match no host."
+		ended.Outcome = pipeline.Failed
+		ended.Message = "The plays match no host."
 	}
 }
 
