@@ -30,6 +30,7 @@ func (dq *Queue) Cancel(ctx context.Context, id int64) error {
 	if q.Delegated {
 		return dq.Rollouts.Act(ctx, id, model.PipelineCancel, "")
 	}
+
 	user := auth.From(ctx)
 	message := "Canceled by " + user.Name + "."
 	switch {
@@ -40,6 +41,7 @@ func (dq *Queue) Cancel(ctx context.Context, id int64) error {
 	default:
 		return model.Conflict("This run has already finished.")
 	}
+
 	if errors.Is(err, store.ErrRequestChanged) { // it has just started or ended
 		return dq.Cancel(ctx, id)
 	}
@@ -54,7 +56,8 @@ func (dq *Queue) Cancel(ctx context.Context, id int64) error {
 func (dq *Queue) stop(ctx context.Context, q *model.Request, cause model.Cause, message string) error {
 	own := dq.Cluster.Is(q.Server) && (q.Run != "" || dq.Executor.Processes.Get(q).Child != nil)
 	err := dq.Requests.Apply(ctx, q, queue.Interrupt, func(next *model.Request) {
-		next.Cause, next.Error = cause, message
+		next.Cause = cause
+		next.Error = message
 		next.Interrupts++
 		if own {
 			next.InterruptsSent = next.Interrupts
@@ -63,6 +66,7 @@ func (dq *Queue) stop(ctx context.Context, q *model.Request, cause model.Cause, 
 	if !own || errors.Is(err, store.ErrRequestChanged) {
 		return err
 	}
+
 	sendErr := dq.Executor.InterruptOnce(q)
 	if err != nil || core.Ignore(sendErr, executor.ErrDoubleClick) == nil {
 		return cmp.Or(sendErr, err)
@@ -87,10 +91,12 @@ func (dq *Queue) enforceLimits(ctx context.Context, q *model.Request) {
 	if q.Run == "" {
 		return
 	}
+
 	why := dq.exceeded(ctx, q, q.Rules)
 	if current := dq.Requests.Conditions(q).Rules; why == "" && current != nil {
 		why = dq.exceeded(ctx, q, *current)
 	}
+
 	switch last := dq.Executor.Processes.Get(q).Interrupted; {
 	case why == "" || dq.Now().Sub(last) < stopWithin:
 	case !last.IsZero() || q.Interrupts > 0:
@@ -116,21 +122,29 @@ func (dq *Queue) exceeded(ctx context.Context, q *model.Request, r model.Rules) 
 	if r.Timeout > 0 && dq.Now().Sub(started) > r.Timeout {
 		return "it exceeded the timeout of " + r.Timeout.String()
 	}
+
 	if p := q.Options.Parent; p != nil && p.Kind == model.StageSlice {
 		return dq.Rollouts.SlicesExceeded(ctx, q, r)
 	}
-	if run := dq.Live.Get(q.Run); run != nil && q.Options.Undo == nil && (r.StopAboveHosts > 0 || r.StopAbovePercent > 0) {
-		run.View(func(report *record.Report, _ uint64) {
-			c, all := record.Count(report.Recaps()), hostCount(report)
-			bad := c.Failed + c.Unreachable - record.CountOffline(report.Recaps())
-			if runspec.TooManyFailed(r, bad, all) {
-				why = fmt.Sprintf("it failed on %d hosts", bad)
-				if bad == 1 {
-					why = "it failed on 1 host"
-				}
-			}
-		})
+
+	run := dq.Live.Get(q.Run)
+	hasLimit := r.StopAboveHosts > 0 || r.StopAbovePercent > 0
+	isUndo := q.Options.Undo != nil // it restores as many hosts as it can
+	if run == nil || isUndo || !hasLimit {
+		return ""
 	}
+
+	run.View(func(report *record.Report, _ uint64) {
+		c := record.Count(report.Recaps())
+		all := hostCount(report)
+		bad := c.Failed + c.Unreachable - record.CountOffline(report.Recaps())
+		if runspec.TooManyFailed(r, bad, all) {
+			why = fmt.Sprintf("it failed on %d hosts", bad)
+			if bad == 1 {
+				why = "it failed on 1 host"
+			}
+		}
+	})
 	return why
 }
 

@@ -32,7 +32,8 @@ func (dq *Queue) link(ctx context.Context) error {
 			err = core.Ignore(dq.Requests.Apply(ctx, &model.Request{ID: f.Request}, queue.Link, func(q *model.Request) {
 				q.Run = f.Run
 				if q.Interrupts == 0 {
-					q.Cause, q.Error = "", ""
+					q.Cause = ""
+					q.Error = ""
 				}
 			}), store.ErrRequestChanged)
 		}
@@ -47,13 +48,16 @@ func (dq *Queue) supervise(ctx context.Context, q *model.Request) (exited bool, 
 	if p == nil || p.Run != q.Run { // another server has just linked it
 		return false, err
 	}
-	own, l := dq.Cluster.Is(q.Server), dq.Executor.Processes.Get(q)
+
+	own := dq.Cluster.Is(q.Server)
+	l := dq.Executor.Processes.Get(q)
 	exited = !l.Exited.IsZero()
 	if l.Adopted && datadir.Full(dq.Dir) {
 		dq.Executor.Processes.Update(q, func(l *executor.Process) { l.MayHaveFinished = true })
 	}
+
 	switch {
-	case p.Orphaned || own && dq.hasEnded(p) && (l.Child == nil || !incomplete(p)): // the exit code decides about a retry
+	case p.Orphaned, own && dq.readyToFinish(p, l):
 		dq.finishInBackground(ctx, q, p)
 		return own && exited, nil
 	case !own:
@@ -65,7 +69,7 @@ func (dq *Queue) supervise(ctx context.Context, q *model.Request) (exited bool, 
 		if time.Since(l.Exited) >= executor.ExitWithin && !dq.awaitsIndex(q) {
 			return true, dq.fail(ctx, q, strings.TrimSuffix("The process ended without a record: "+l.Status, ": ")+".")
 		}
-	case q.Process == 0 && !dq.Executor.HasProcess(q.ID) && !dq.Executor.HasRecord(q): // in this order: a run that ends in between leaves a record
+	case dq.neverSpawned(q):
 		dq.Log.Info("Requeuing a run that the previous server was about to start", "project", q.Project, "job", q.Job, "request", q.ID)
 		return false, dq.Requests.Apply(ctx, q, queue.Requeue, func(next *model.Request) { next.Started = time.Time{} })
 	case dq.Now().Sub(q.Started) > executor.StartWithin && !dq.awaitsIndex(q):
@@ -76,6 +80,7 @@ func (dq *Queue) supervise(ctx context.Context, q *model.Request) (exited bool, 
 		}
 		return false, dq.fail(ctx, q, "The server stopped while starting this run, and no record was written.")
 	}
+
 	if exited {
 		return true, nil
 	}
@@ -83,11 +88,33 @@ func (dq *Queue) supervise(ctx context.Context, q *model.Request) (exited bool, 
 	return false, dq.sendInterrupts(ctx, q)
 }
 
+// readyToFinish reports whether the request of a run of this server can be closed.
+func (dq *Queue) readyToFinish(p *store.RequestRun, process executor.Process) bool {
+	if !dq.hasEnded(p) {
+		return false
+	}
+
+	// If the record lacks its end, the exit code decides about a retry.
+	awaitsExitCode := process.Child != nil && incomplete(p)
+	return !awaitsExitCode
+}
+
+// neverSpawned reports whether a request was claimed, but its process was not started.
+func (dq *Queue) neverSpawned(q *model.Request) bool {
+	if q.Process != 0 {
+		return false
+	}
+
+	// The order matters: a run that ends between the two calls leaves a record.
+	return !dq.Executor.HasProcess(q.ID) && !dq.Executor.HasRecord(q)
+}
+
 // fail closes a running request that has no record. One that was interrupted keeps its cause.
 func (dq *Queue) fail(ctx context.Context, q *model.Request, message string) error {
 	return dq.Requests.Apply(ctx, q, queue.Fail, func(next *model.Request) {
 		if next.Error == "" {
-			next.Cause, next.Error = model.CauseStartFailed, message
+			next.Cause = model.CauseStartFailed
+			next.Error = message
 		}
 	})
 }
@@ -96,7 +123,9 @@ func (dq *Queue) fail(ctx context.Context, q *model.Request, message string) err
 // of PostgreSQL.
 func (dq *Queue) awaitsIndex(q *model.Request) bool {
 	age := dq.Now().Sub(q.Started)
-	return (age < executor.StartWithin || dq.DB.Shared() && age < recordWithin) && dq.Executor.HasRecord(q)
+	starting := age < executor.StartWithin
+	indexMayLag := dq.DB.Shared() && age < recordWithin
+	return (starting || indexMayLag) && dq.Executor.HasRecord(q)
 }
 
 // hasEnded reports whether a run of this server has ended. The index may call it interrupted only
@@ -123,15 +152,19 @@ func (dq *Queue) finishInBackground(ctx context.Context, q *model.Request, p *st
 // finish closes a running request. If its run was cut short unasked and its job has retry, the
 // retry is queued in the same transaction.
 func (dq *Queue) finish(ctx context.Context, q *model.Request, p *store.RequestRun) error {
-	event, lost := queue.Finish, "Its server stopped answering during the run."
+	event := queue.Finish
+	lost := "Its server stopped answering during the run."
 	if q.Run == "" {
-		event, lost = queue.Fail, "Its server stopped answering before a record arrived. The run may have started."
+		event = queue.Fail
+		lost = "Its server stopped answering before a record arrived. The run may have started."
 	}
+
 	endLost := incomplete(p) && dq.Executor.Processes.Get(q).MayHaveFinished
 	hold, err := dq.Holds.LockoutHold(ctx, q)
 	if err != nil {
 		return err
 	}
+
 	err = dq.Requests.Commit(ctx, q, func(tx *store.Tx) (*model.Request, error) {
 		now, err := tx.Request(ctx, q.ID)
 		if now == nil {
@@ -142,8 +175,10 @@ func (dq *Queue) finish(ctx context.Context, q *model.Request, p *store.RequestR
 				return nil, err
 			}
 		}
+
 		retry := now.Retry
-		if incomplete(p) && !endLost && now.Interrupts == 0 && now.MayRetry && retry == 0 && now.Attempt < maxAttempts && !now.Unsupported {
+		cutShort := incomplete(p) && !endLost
+		if cutShort && allowsRetry(now) {
 			next := dq.retryOf(now)
 			if err := tx.AddRequest(ctx, next); err != nil {
 				return nil, err
@@ -153,15 +188,18 @@ func (dq *Queue) finish(ctx context.Context, q *model.Request, p *store.RequestR
 		if retry != 0 {
 			lost += fmt.Sprintf(" Its retry is request %d.", retry)
 		}
+
 		return requests.Transition(ctx, tx, q, event, func(next *model.Request) {
 			next.Retry = retry
 			if incomplete(p) && p.Orphaned && next.Error == "" {
-				next.Cause, next.Error = model.CauseServerLost, lost
+				next.Cause = model.CauseServerLost
+				next.Error = lost
 			} else if endLost && next.Error == "" {
 				next.Error = "The end of this run could not be written to its record; the disk may have been full. The run may have finished, so it is not retried."
 			}
 		})
 	})
+
 	if err == nil && q.Run != "" && q.Requester.Kind != model.ByWatch {
 		dq.auditStats(ctx, q)
 	}
@@ -169,6 +207,22 @@ func (dq *Queue) finish(ctx context.Context, q *model.Request, p *store.RequestR
 		dq.Access.Log(ctx, "run interrupted", q.FullName(), q.Error)
 	}
 	return err
+}
+
+// allowsRetry reports whether a request whose run was cut short gets a retry.
+func allowsRetry(q *model.Request) bool {
+	if !q.MayRetry {
+		return false
+	}
+	if q.Interrupts != 0 { // a user or the server has stopped it on purpose
+		return false
+	}
+	if q.Unsupported { // a copy would lack a part of its spec
+		return false
+	}
+
+	alreadyRetried := q.Retry != 0
+	return !alreadyRetried && q.Attempt < maxAttempts
 }
 
 // retryOf returns a request with the spec of an interrupted one. Its approval carries over. Force
@@ -219,14 +273,17 @@ func (dq *Queue) expire(ctx context.Context, q *model.Request) error {
 	if q.State != model.RequestAwaitingApproval || q.Unsupported {
 		return nil
 	}
+
 	c := dq.Requests.Conditions(q)
 	if q.AwaitingSince.IsZero() {
 		return dq.Requests.Apply(ctx, q, queue.Bind, func(next *model.Request) { next.AwaitingSince = c.Now })
 	}
+
 	at := queue.Expires(q, c)
 	if c.Now.Before(at) {
 		return nil
 	}
+
 	message := "The request expired because it was not approved by " + at.UTC().Format(time.DateTime) + " UTC."
 	if err := dq.Requests.Apply(ctx, q, queue.Expire, requests.Because(model.CauseExpired, message)); err != nil {
 		return err

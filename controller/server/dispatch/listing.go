@@ -17,8 +17,15 @@ import (
 // listForApprover starts to list the hosts of a request that awaits approval, once.
 func (dq *Queue) listForApprover(ctx context.Context, q *model.Request) {
 	const others = 5 * time.Second // for so long, it is left to the server that received it
-	if q.State == model.RequestAwaitingApproval && q.Listing == nil && q.Definition != nil && !q.Unsupported &&
-		(!dq.DB.Shared() || dq.Cluster.Is(q.Server) || dq.Now().Sub(q.Requested).Abs() > others) {
+
+	awaitsApprover := q.State == model.RequestAwaitingApproval
+	listable := q.Definition != nil && !q.Unsupported
+	if !awaitsApprover || !listable || q.Listing != nil {
+		return
+	}
+
+	receivedHere := !dq.DB.Shared() || dq.Cluster.Is(q.Server)
+	if receivedHere || dq.Now().Sub(q.Requested).Abs() > others {
 		dq.startListing(ctx, q)
 	}
 }
@@ -33,6 +40,7 @@ func (dq *Queue) awaitsListing(ctx context.Context, q *model.Request, pause *mod
 	if fresh || q.Unsupported {
 		return false
 	}
+
 	if !dq.confinable(q) {
 		needs := len(q.Options.Held) > 0 && q.Options.Hosts == nil
 		if needs && !waits {
@@ -40,7 +48,15 @@ func (dq *Queue) awaitsListing(ctx context.Context, q *model.Request, pause *mod
 		}
 		return needs
 	}
-	if !waits || (q.Listing == nil || !q.Listing.Complete) && queue.Admit(q, c).Wait == "" {
+
+	if !waits {
+		dq.startListing(ctx, q)
+		return true
+	}
+
+	// c has no other runs. If the request would start without them, its hosts may end the wait.
+	hostsKnown := q.Listing != nil && q.Listing.Complete
+	if !hostsKnown && queue.Admit(q, c).Wait == "" {
 		dq.startListing(ctx, q)
 	}
 	return true
@@ -54,9 +70,15 @@ func (dq *Queue) confinable(q *model.Request) bool {
 // startListing lists the hosts of a request in the background. If it cannot do so yet, a later pass calls it again.
 func (dq *Queue) startListing(ctx context.Context, q *model.Request) {
 	p, _, err := dq.CurrentJob(q)
-	if errors.As(err, new(projects.NotReadyError)) || q.State == model.RequestAwaitingApproval && err == nil && !dq.Projects.Ready(p, q.Requested) {
+	if errors.As(err, new(projects.NotReadyError)) {
 		return
 	}
+
+	forApprover := q.State == model.RequestAwaitingApproval
+	if forApprover && err == nil && !dq.Projects.Ready(p, q.Requested) {
+		return
+	}
+
 	_ = dq.background(ctx, q, taskList, dq.list) // sweep reports a failure
 }
 
@@ -72,6 +94,7 @@ func (dq *Queue) list(ctx context.Context, q *model.Request) (any, error) {
 	if err != nil {
 		listing.Error, _, _ = strings.Cut(err.Error(), "\ngoroutine ")
 	}
+
 	listing.Domains = dq.domainsForApprover(ctx, q)
 	err = dq.Requests.Apply(ctx, q, queue.List, func(next *model.Request) { next.Listing = listing })
 	if !queued {
@@ -90,13 +113,17 @@ func (dq *Queue) listReach(ctx context.Context, q *model.Request) {
 // confine narrows the spec of a run that is about to start to its listed hosts, so that it meets no
 // other run of its job even if the inventory has changed since. The stored spec stays as it is.
 func (dq *Queue) confine(q *model.Request, spec model.RunSpec) model.RunSpec {
-	if l := q.Listing; l != nil && l.Complete && len(l.Hosts) > 0 && queue.Concurrent(q, dq.Requests.Conditions(q)) {
-		spec.Options.Hosts, q.Listing = l.Hosts, &model.Listing{Hosts: l.Hosts, Complete: true, Enforced: true}
-		if slices.Equal(slices.Sorted(slices.Values(inventory.SplitPatterns(spec.Options.Limit))), l.Hosts) {
-			spec.Options.Limit = "" // it only repeats the hosts, and would make the recorded limit hard to read
-		}
-	} else {
+	l := q.Listing
+	hostsKnown := l != nil && l.Complete && len(l.Hosts) > 0
+	if !hostsKnown || !queue.Concurrent(q, dq.Requests.Conditions(q)) {
 		q.Listing = nil
+		return spec
+	}
+
+	spec.Options.Hosts = l.Hosts
+	q.Listing = &model.Listing{Hosts: l.Hosts, Complete: true, Enforced: true}
+	if slices.Equal(slices.Sorted(slices.Values(inventory.SplitPatterns(spec.Options.Limit))), l.Hosts) {
+		spec.Options.Limit = "" // it only repeats the hosts, and would make the recorded limit hard to read
 	}
 	return spec
 }
@@ -106,6 +133,7 @@ func (dq *Queue) domainsForApprover(ctx context.Context, q *model.Request) map[s
 	if q.State != model.RequestAwaitingApproval || q.PipelineKind() != model.PipelineRollout || q.Definition.Rollout.By == "" {
 		return nil
 	}
+
 	spec, p, err := dq.Requests.Listable(ctx, q)
 	if err != nil {
 		return nil

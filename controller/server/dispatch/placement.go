@@ -50,11 +50,13 @@ func (dq *Queue) startQueued(ctx context.Context, queued, running []*model.Reque
 	if len(queued) == 0 {
 		return false, nil
 	}
+
 	pause, perr := dq.DB.Pause(ctx)
 	servers, err := dq.DB.Servers(ctx)
 	if err := errors.Join(perr, err); err != nil || cluster.ByID(servers, dq.Cluster.ID).Draining {
 		return false, err
 	}
+
 	r := &round{pause: pause, servers: servers, running: running, blocked: map[string]bool{}}
 	checks := slices.DeleteFunc(slices.Clone(queued), func(q *model.Request) bool { return !queue.Yields(q) })
 	for _, q := range append(slices.DeleteFunc(queued, queue.Yields), checks...) {
@@ -63,10 +65,13 @@ func (dq *Queue) startQueued(ctx context.Context, queued, running []*model.Reque
 			return false, err
 		}
 		if err != nil {
-			failures, r.blocked[q.FullName()] = errors.Join(failures, err), true
+			failures = errors.Join(failures, err)
+			r.blocked[q.FullName()] = true
 		}
 	}
-	return r.yielded || r.outdated || slices.ContainsFunc(r.preparing, func(q *model.Request) bool { return !slices.Contains(r.slow, q) }), failures
+
+	mayBecomeSlow := slices.ContainsFunc(r.preparing, func(q *model.Request) bool { return !slices.Contains(r.slow, q) })
+	return r.yielded || r.outdated || mayBecomeSlow, failures
 }
 
 // place takes a queued request one step toward its start, here or on another server. Every pass decides
@@ -77,6 +82,7 @@ func (dq *Queue) place(ctx context.Context, r *round, q *model.Request) error {
 	if ok, err := dq.mayStart(ctx, r, q); !ok {
 		return err
 	}
+
 	if q.Load = len(q.Options.Hosts); q.Load == 0 {
 		n, err := dq.DB.JobHostCount(ctx, q.FullName())
 		if err != nil {
@@ -84,11 +90,16 @@ func (dq *Queue) place(ctx context.Context, r *round, q *model.Request) error {
 		}
 		q.Load = max(1, n)
 	}
+
 	dq.tasks.keep(q, taskList)
 	dq.yielding.Update(q, func(t *time.Time) { *t = since })
+
 	best := leastLoaded(r.servers, slices.Concat(r.running, r.preparing), q.Server)
-	if best != "" && !dq.Cluster.Is(best) && time.Since(since) < yieldFor && dq.tasks[taskKey{q.ID, taskPrepare}] == nil {
-		q.Server, r.yielded = best, true
+	betterElsewhere := best != "" && !dq.Cluster.Is(best)
+	preparingHere := dq.tasks[taskKey{q.ID, taskPrepare}] != nil
+	if betterElsewhere && !preparingHere && time.Since(since) < yieldFor {
+		q.Server = best
+		r.yielded = true
 		r.running = append(r.running, q)
 		return nil
 	}
@@ -107,16 +118,19 @@ func (dq *Queue) mayStart(ctx context.Context, r *round, q *model.Request) (bool
 	if dq.Requests.Full(q, slices.Concat(r.running, r.preparing)) && q.PipelineKind() == "" {
 		return false, nil
 	}
+
 	others := slices.Clone(r.running)
 	for _, other := range slices.Concat(r.preparing, r.slow) {
 		n, err := dq.Requests.Neighbor(ctx, q, other)
 		if err != nil {
 			return false, err
 		}
-		if n.HostsShared || other.Project == q.Project && !slices.Contains(r.slow, other) {
+		keepsTurn := other.Project == q.Project && !slices.Contains(r.slow, other)
+		if n.HostsShared || keepsTurn {
 			others = append(others, other)
 		}
 	}
+
 	d, err := dq.Requests.Decide(ctx, q, r.pause, others)
 	if err == nil && d.Wait == "" && runspec.ObeysHolds(q.Options) {
 		q.Options.Held, err = dq.DB.HeldHosts(ctx, q.Project, q.Job)
@@ -124,12 +138,18 @@ func (dq *Queue) mayStart(ctx context.Context, r *round, q *model.Request) (bool
 	if err != nil || dq.Requests.ForOthers(q, r.servers) {
 		return false, err
 	}
+
 	if d.Unknown != nil && d.Unknown.State == model.RequestRunning {
 		dq.keepPreparation(q, r.running)
 		dq.listReach(ctx, q)
 		dq.listReach(ctx, d.Unknown)
 	}
-	return !dq.awaitsListing(ctx, q, r.pause, d.Wait != "", fresh != nil) && d.Wait == "", nil
+
+	waits := d.Wait != ""
+	if dq.awaitsListing(ctx, q, r.pause, waits, fresh != nil) {
+		return false, nil
+	}
+	return !waits, nil
 }
 
 // startHere prepares a request in the background, and launches it in the first pass after that.
@@ -156,8 +176,11 @@ func (dq *Queue) startHere(ctx context.Context, r *round, q *model.Request) erro
 			return err
 		}
 	}
-	q.Server, q.Delegated = dq.Cluster.ID, q.PipelineKind() != "" && !q.NeedsPlan()
+
+	q.Server = dq.Cluster.ID
+	q.Delegated = q.PipelineKind() != "" && !q.NeedsPlan()
 	r.blocked[q.FullName()] = true
+
 	t := dq.tasks[taskKey{q.ID, taskPrepare}]
 	slow := t != nil && !t.ended && time.Since(t.started) >= slowAfter
 	if !slow || !slices.ContainsFunc(r.slow, func(other *model.Request) bool { return other.Project == q.Project }) {
@@ -174,23 +197,37 @@ func (dq *Queue) startHere(ctx context.Context, r *round, q *model.Request) erro
 func (dq *Queue) keepPreparation(q *model.Request, running []*model.Request) {
 	t := dq.tasks[taskKey{q.ID, taskPrepare}]
 	sameJob := slices.ContainsFunc(running, func(r *model.Request) bool { return r.FullName() == q.FullName() })
-	if t != nil && !sameJob && (!t.ended || time.Since(t.at) < preparedFor) {
+	if t == nil || sameJob {
+		return
+	}
+
+	stale := t.ended && time.Since(t.at) >= preparedFor
+	if !stale {
 		t.wanted = true
 	}
+}
+
+// isActivePeer reports whether s is another server to which a request can be left.
+func (dq *Queue) isActivePeer(s model.Server) bool {
+	return s.Up() && !s.Draining && !dq.Cluster.Is(s.ID)
 }
 
 // forOtherCopy reports whether a request is left to the server that received it, which may have
 // another copy of the project's directory.
 func (dq *Queue) forOtherCopy(q *model.Request, servers []model.Server) bool {
 	origin := cluster.ByID(servers, q.Server)
-	return origin.Up() && !origin.Draining && !dq.Cluster.Is(origin.ID) && dq.Requests.Outdated(q) != ""
+	return dq.isActivePeer(origin) && dq.Requests.Outdated(q) != ""
 }
 
 // forOtherRevisions reports whether a convergence request is left to the server that made it, because
 // this one lacks the files or the requirements of the released revision.
 func (dq *Queue) forOtherRevisions(ctx context.Context, q *model.Request, servers []model.Server) bool {
+	if q.Options.Converge == nil {
+		return false
+	}
+
 	origin := cluster.ByID(servers, q.Server)
-	return q.Options.Converge != nil && origin.Up() && !origin.Draining && !dq.Cluster.Is(origin.ID) && !dq.Reconciler.Reproduces(ctx, q)
+	return dq.isActivePeer(origin) && !dq.Reconciler.Reproduces(ctx, q)
 }
 
 // leastLoaded is the id of the server that should take the next run; "" if none can. Of equal
@@ -198,14 +235,23 @@ func (dq *Queue) forOtherRevisions(ctx context.Context, q *model.Request, server
 func leastLoaded(servers []model.Server, running []*model.Request, asked string) (best string) {
 	least := 0
 	for _, s := range servers {
-		s.Runs, s.Hosts = 0, 0
+		s.Runs = 0
+		s.Hosts = 0
 		for _, q := range running {
 			if q.Server == s.ID && !queue.Yields(q) {
-				s.Runs, s.Hosts = s.Runs+1, s.Hosts+q.Load
+				s.Runs++
+				s.Hosts += q.Load
 			}
 		}
-		if s.TakesRuns() && (best == "" || s.Hosts < least || s.Hosts == least && s.ID == asked) {
-			best, least = s.ID, s.Hosts
+
+		if !s.TakesRuns() {
+			continue
+		}
+
+		winsTie := s.Hosts == least && s.ID == asked
+		if best == "" || s.Hosts < least || winsTie {
+			best = s.ID
+			least = s.Hosts
 		}
 	}
 	return best

@@ -21,14 +21,17 @@ import (
 // requestPlan adds the request that plans q, and fixes the spec of q.
 func (dq *Queue) requestPlan(ctx context.Context, q *model.Request, spec model.RunSpec) error {
 	check := &model.Request{RunSpec: spec, Sealed: q.Sealed, State: model.RequestQueued, Requested: dq.Now(), Server: q.Server, Attempt: 1}
-	check.Options.Check, check.Options.PlanFor = true, q.ID
+	check.Options.Check = true
+	check.Options.PlanFor = q.ID
 	check.Reason = strings.TrimSpace(fmt.Sprintf("Plan for request %d. %s", q.ID, q.Reason))
 	if spec.Options.Force { // it overrides only a pause from before the request
 		check.Requested = q.Requested
 	}
 	if queue.Admit(check, dq.Requests.Conditions(check)).NeedsApproval { // it would run the code of another ref
-		check.State, check.AwaitingSince = model.RequestAwaitingApproval, dq.Now()
+		check.State = model.RequestAwaitingApproval
+		check.AwaitingSince = dq.Now()
 	}
+
 	return dq.Requests.Commit(ctx, q, func(tx *store.Tx) (*model.Request, error) {
 		if now, err := tx.Request(ctx, q.ID); now == nil || now.Options.Planned() {
 			return nil, cmp.Or(err, store.ErrRequestChanged)
@@ -60,8 +63,11 @@ func (dq *Queue) advancePlan(ctx context.Context, q *model.Request, open []*mode
 		for check != nil && check.Retry != 0 {
 			check, err = dq.DB.Request(ctx, check.Retry)
 		}
-		if err != nil || check != nil && check.State.Open() {
+		if err != nil {
 			return err
+		}
+		if check != nil && check.State.Open() {
+			return nil
 		}
 		dq.inBackground(ctx, q, taskPlan, func(ctx context.Context, q *model.Request) error { return dq.collectPlan(ctx, q, check) })
 	case q.State == model.RequestAwaitingApproval:
@@ -88,20 +94,28 @@ func (dq *Queue) cancelPlan(ctx context.Context, check *model.Request) error {
 		return nil
 	}
 	return dq.Requests.Apply(ctx, check, queue.Interrupt, func(next *model.Request) { // the server that runs it sends the interrupt
-		next.Cause, next.Error, next.Interrupts = model.CauseCanceled, message, max(1, next.Interrupts)
+		next.Cause = model.CauseCanceled
+		next.Error = message
+		next.Interrupts = max(1, next.Interrupts)
 	})
 }
 
 // collectPlan gives a request the plan of a closed check, or closes the request. check is nil if it was deleted.
 func (dq *Queue) collectPlan(ctx context.Context, q, check *model.Request) (err error) {
 	check = cmp.Or(check, &model.Request{Error: "Its request was deleted."})
-	event, cause, message := queue.FailPlan, model.CausePlanFailed, "The plan failed: "+check.Error
+	event := queue.FailPlan
+	cause := model.CausePlanFailed
+	message := "The plan failed: " + check.Error
 	var p *runindex.RunPlan
 	switch {
 	case check.Cause == model.CauseHeld:
-		event, cause, message = queue.Cancel, check.Cause, check.Error
+		event = queue.Cancel
+		cause = check.Cause
+		message = check.Error
 	case check.State == model.RequestCanceled, check.Cause == model.CauseCanceled:
-		event, cause, message = queue.Cancel, check.Cause, "Its plan was not made: "+check.Error
+		event = queue.Cancel
+		cause = check.Cause
+		message = "Its plan was not made: " + check.Error
 	case check.Error == "":
 		p, err = dq.usablePlan(ctx, q, check)
 		if errors.Is(err, store.ErrUnavailable) || ctx.Err() != nil {
@@ -109,15 +123,22 @@ func (dq *Queue) collectPlan(ctx context.Context, q, check *model.Request) (err 
 		} else if err != nil {
 			message += err.Error()
 		} else {
-			event, cause, message = queue.Bind, "", ""
-			if len(p.Report.Changed()) == 0 && (q.State == model.RequestQueued || !q.ReleasesToLaterHosts()) {
+			event = queue.Bind
+			cause = ""
+			message = ""
+
+			// A release for later hosts needs its approval even if no present host would change.
+			needsApproval := q.State != model.RequestQueued && q.ReleasesToLaterHosts()
+			if len(p.Report.Changed()) == 0 && !needsApproval {
 				event = queue.EmptyPlan
 			}
 		}
 	}
+
 	if p != nil && dq.Requests.MustReplan(q, p.Inputs.Release) { // also if it is empty: this release may find changes
 		return dq.Requests.DiscardPlan(ctx, q, p.Inputs.Release)
 	}
+
 	reserved := false
 	if event == queue.Bind {
 		reserved, err = dq.hasOlderServer(ctx, p.Inputs.Release)
@@ -125,12 +146,14 @@ func (dq *Queue) collectPlan(ctx context.Context, q, check *model.Request) (err 
 			return err
 		}
 	}
+
 	err = dq.Requests.Commit(ctx, q, func(tx *store.Tx) (*model.Request, error) {
 		if now, err := tx.Request(ctx, q.ID); now == nil || !now.NeedsPlan() || now.Options.PlanRequest != q.Options.PlanRequest {
 			return nil, cmp.Or(err, store.ErrRequestChanged)
 		}
 		return requests.Transition(ctx, tx, q, event, func(next *model.Request) {
-			next.Cause, next.Error = cause, message
+			next.Cause = cause
+			next.Error = message
 			if p != nil {
 				next.Options.Plan = new(p.Ref)
 			}
@@ -138,12 +161,14 @@ func (dq *Queue) collectPlan(ctx context.Context, q, check *model.Request) (err 
 				next.Options.PlanRelease = p.Inputs.Release
 			}
 			if event == queue.EmptyPlan { // the check is all that it has to show
-				next.Run, next.Started = check.Run, check.Started
+				next.Run = check.Run
+				next.Started = check.Started
 			} else if event == queue.Bind && next.State == model.RequestAwaitingApproval {
 				next.AwaitingSince = dq.Now()
 			}
 		})
 	})
+
 	if err == nil && !q.State.Open() {
 		dq.Access.Log(ctx, "run not started", q.FullName(), "requested by "+q.Requester.Name+": "+cmp.Or(q.Error, "Its plan has no changes."))
 	}
@@ -153,23 +178,35 @@ func (dq *Queue) collectPlan(ctx context.Context, q, check *model.Request) (err 
 // usablePlan returns the plan that a finished check has made for q. With an error, it may return a plan that shows more.
 func (dq *Queue) usablePlan(ctx context.Context, q, check *model.Request) (*runindex.RunPlan, error) {
 	p, err := dq.StoredPlan(ctx, check)
-	if errors.Is(err, runindex.ErrNoPlan) || err == nil && len(p.Report.Hosts) == 0 && (len(p.Report.Pending) == 0 || !q.ReleasesToLaterHosts()) {
+	if errors.Is(err, runindex.ErrNoPlan) || (err == nil && foundNoHosts(q, p)) {
 		r, err := dq.History.Report(ctx, check.Run)
 		if err != nil {
 			return nil, err
 		}
-		if p == nil || r.State != record.StateOK || !q.ReleasesToLaterHosts() {
+
+		// refuseHostless decides about a release without hosts.
+		mayRelease := p != nil && r.State == record.StateOK && q.ReleasesToLaterHosts()
+		if !mayRelease {
 			return nil, model.Errorf("%s", cmp.Or(r.Cause(), fmt.Sprintf("Its run ended with the status %q.", r.State)))
 		}
 	}
+
 	if p != nil {
 		err = dq.refuseHostless(ctx, q, &p.Report)
 	}
 	if err != nil || len(p.Report.Failures) == 0 || len(p.Report.Changed()) > 0 {
 		return p, err
 	}
+
 	f := p.Report.Failures[0]
 	return p, model.Errorf("No host would change, but not all could be planned. Task %.100q on %s: %.500s", f.Task.Name, record.Cell(model.HostList(f.Hosts)), record.Cell(f.Message))
+}
+
+// foundNoHosts reports whether the plan of a request has no hosts. Offline hosts count only if
+// convergence would apply the revision to them later.
+func foundNoHosts(q *model.Request, p *runindex.RunPlan) bool {
+	hasLaterHosts := len(p.Report.Pending) > 0 && q.ReleasesToLaterHosts()
+	return len(p.Report.Hosts) == 0 && !hasLaterHosts
 }
 
 // replan makes the retry of a planned run start over, because its hosts have changed.
@@ -177,17 +214,25 @@ func replan(retry *model.Request, now time.Time) {
 	if retry.Options.Plan == nil || retry.Options.Parent != nil {
 		return
 	}
-	retry.RunSpec, retry.ApprovedDigest = retry.WithoutPlan(), ""
+
+	retry.RunSpec = retry.WithoutPlan()
+	retry.ApprovedDigest = ""
 	if retry.Approver != "" {
-		retry.State, retry.Approver, retry.AwaitingSince = model.RequestAwaitingApproval, "", now
+		retry.State = model.RequestAwaitingApproval
+		retry.Approver = ""
+		retry.AwaitingSince = now
 	}
 }
 
 // forOtherRelease reports whether a request is left to another server, which has the release of its plan.
 func (dq *Queue) forOtherRelease(ctx context.Context, q *model.Request, servers []model.Server) bool {
 	release, ok := dq.Requests.PlanRelease(ctx, q)
-	return ok && release != dq.Version && slices.ContainsFunc(servers, func(s model.Server) bool {
-		return s.Release == release && s.Up() && !s.Draining && !dq.Cluster.Is(s.ID) && !dq.Cluster.LacksProject(s.ID, q.Project)
+	if !ok || release == dq.Version {
+		return false
+	}
+
+	return slices.ContainsFunc(servers, func(s model.Server) bool {
+		return s.Release == release && dq.isActivePeer(s) && !dq.Cluster.LacksProject(s.ID, q.Project)
 	})
 }
 

@@ -69,9 +69,11 @@ func (dq *Queue) decide(ctx context.Context) (next time.Duration, failures error
 	if err != nil {
 		return 0, err
 	}
+
 	dq.Executor.Processes.Prune(open, func(p *executor.Process) bool { return p.Child == nil })
 	dq.Requests.Prune(open)
 	dq.yielding.Prune(open, nil)
+
 	var queued, running []*model.Request
 	for _, q := range open {
 		var exited bool
@@ -83,18 +85,34 @@ func (dq *Queue) decide(ctx context.Context) (next time.Duration, failures error
 			return 0, err
 		}
 		failures = errors.Join(failures, err)
+
 		if q.State == model.RequestQueued && err == nil {
 			queued = append(queued, q)
-		} else if q.State == model.RequestRunning && (!exited || holds.MayLockOut(q) || q.Options.PlanFor != 0) {
+		} else if countsAsRunning(q, exited) {
 			running = append(running, q)
 		}
 		next = core.PollInterval
 	}
+
 	soon, err := dq.startQueued(ctx, queued, running)
 	if soon {
 		next = yieldFor / 2
 	}
 	return next, errors.Join(err, failures)
+}
+
+// countsAsRunning reports whether queued requests must take a request into account as running.
+// exited is as in supervise.
+func countsAsRunning(q *model.Request, exited bool) bool {
+	if q.State != model.RequestRunning {
+		return false
+	}
+	if !exited {
+		return true
+	}
+
+	// Its process is gone, but it may still leave a hold or a plan that the next run depends on.
+	return holds.MayLockOut(q) || q.Options.PlanFor != 0
 }
 
 // advance does what is due for an open request, except to start or plan it. exited is as in supervise.
@@ -105,6 +123,7 @@ func (dq *Queue) advance(ctx context.Context, q *model.Request) (exited bool, er
 	if q.State == model.RequestRunning {
 		return dq.supervise(ctx, q)
 	}
+
 	if requests.Unbound(q) {
 		dq.inBackground(ctx, q, taskBind, dq.bind)
 	}

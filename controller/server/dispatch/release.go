@@ -21,9 +21,15 @@ func (dq *Queue) refuseHostless(ctx context.Context, q *model.Request, report *p
 	if len(report.Pending) > 0 {
 		return model.Errorf("All hosts are offline (%s), so nothing was released.", model.HostList(report.Pending))
 	}
+
 	history, err := dq.History.Revisions(model.Unrestricted(ctx), q.Project, q.Job)
-	if err != nil || history.Released == nil && !model.HasManagedHost(slices.Collect(maps.Keys(history.Hosts))) {
+	if err != nil {
 		return err
+	}
+
+	firstRevision := history.Released == nil && !model.HasManagedHost(slices.Collect(maps.Keys(history.Hosts)))
+	if firstRevision {
+		return nil
 	}
 	return model.Errorf("The plays match no host, so nothing was released. A job with plan or rollout needs a host for every revision but its first.")
 }
@@ -34,6 +40,7 @@ func (dq *Queue) closeUnchanged(ctx context.Context, q *model.Request) (closed b
 	if !q.ReleasesToLaterHosts() || q.Options.Plan == nil {
 		return false, nil
 	}
+
 	report, err := dq.Requests.PlanOf(ctx, q)
 	if err == nil {
 		err = dq.refuseHostless(ctx, q, report)
@@ -46,12 +53,14 @@ func (dq *Queue) closeUnchanged(ctx context.Context, q *model.Request) (closed b
 	case len(report.Changed()) > 0:
 		return false, nil
 	}
+
 	check, err := dq.DB.Request(ctx, q.Options.PlanRequest)
 	if err != nil {
 		return false, err
 	}
 	check = cmp.Or(check, &model.Request{Started: q.Requested})
 	return true, dq.Requests.Apply(ctx, q, queue.EmptyPlan, func(next *model.Request) {
-		next.Run, next.Started = q.Options.Plan.Run, check.Started // a revision that was applied since then stays the later one
+		next.Run = q.Options.Plan.Run
+		next.Started = check.Started // a revision that was applied since then stays the later one
 	})
 }

@@ -30,12 +30,14 @@ func (dq *Queue) SubmitScheduled(ctx context.Context, run model.ScheduledRun, re
 			return err
 		})
 	}
+
 	if text := model.Refusal(err); text != "" {
 		return text, nil
 	}
 	if err != nil {
 		return "", err
 	}
+
 	dq.Requests.Announce(ctx, q)
 	for _, old := range replaced {
 		if err := dq.stop(ctx, old, model.CauseSuperseded, "Canceled for the next scheduled run."); err != nil {
@@ -50,19 +52,18 @@ func (dq *Queue) SubmitScheduled(ctx context.Context, run model.ScheduledRun, re
 func resolveOverlap(ctx context.Context, tx *store.Tx, run model.ScheduledRun, q *model.Request) (replaced []*model.Request, err error) {
 	open, err := tx.OpenRequestsOfJob(ctx, q.Project, q.Job)
 	for _, old := range open {
-		same := old.State.Pending() && old.Requester == q.Requester && old.Options.Check == q.Options.Check && len(old.Options.Hosts) == 0
+		if err != nil {
+			break
+		}
+		if !competesWithFiring(old, q, run) {
+			continue
+		}
+
+		neverCutShort := old.Options.Undo != nil || old.Delegated
 		switch {
-		case old.ID == q.ID || err != nil:
-		case old.Options.Parent != nil, old.Delegated && q.Options.Check && !old.Options.Check: // the queue keeps them apart
-		case old.Requester.Kind == model.ByRemediation, old.Requester.Kind == model.ByWatch, old.Requester.Kind == model.ByConverge: // it delays nothing
-		case old.Options.PlanFor != 0: // the request that it plans counts
-		case old.Options.Schedule != q.Options.Schedule && !run.CatchUp: // it does other work
-		case same && !run.CatchUp && old.Content != q.Content && requests.NeedsApproval(old): // it can never run
-			err = requests.Supersede(ctx, tx, old, q)
-		case same || old.State.Pending() && run.CatchUp:
-			err = model.UserError("The previous run is still queued.")
-		case old.State.Pending(): // a different run
-		case run.Overlap == "cancel" && (old.Options.Undo != nil || old.Delegated): // these are never cut short
+		case old.State.Pending():
+			err = resolvePending(ctx, tx, run, old, q)
+		case run.Overlap == "cancel" && neverCutShort:
 		case run.Overlap == "cancel":
 			replaced = append(replaced, old)
 		case run.Overlap != "queue":
@@ -70,4 +71,44 @@ func resolveOverlap(ctx context.Context, tx *store.Tx, run model.ScheduledRun, q
 		}
 	}
 	return replaced, err
+}
+
+// competesWithFiring reports whether an open request counts as a previous run for the request q of
+// a firing.
+func competesWithFiring(old, q *model.Request, run model.ScheduledRun) bool {
+	by := old.Requester.Kind
+	checksDuringPipeline := old.Delegated && q.Options.Check && !old.Options.Check
+
+	switch {
+	case old.ID == q.ID:
+		return false
+	case old.Options.Parent != nil, checksDuringPipeline: // the queue keeps them apart
+		return false
+	case by == model.ByRemediation, by == model.ByWatch, by == model.ByConverge: // it delays nothing
+		return false
+	case old.Options.PlanFor != 0: // the request that it plans counts
+		return false
+	}
+
+	// Another schedule does other work.
+	return run.CatchUp || old.Options.Schedule == q.Options.Schedule
+}
+
+// resolvePending is resolveOverlap for a previous request that has not started.
+func resolvePending(ctx context.Context, tx *store.Tx, run model.ScheduledRun, old, q *model.Request) error {
+	const stillQueued = model.UserError("The previous run is still queued.")
+	if run.CatchUp {
+		return stillQueued
+	}
+
+	sameRun := old.Requester == q.Requester && old.Options.Check == q.Options.Check && len(old.Options.Hosts) == 0
+	if !sameRun {
+		return nil
+	}
+
+	// An approval is for one content, so the previous request can never run.
+	if old.Content != q.Content && requests.NeedsApproval(old) {
+		return requests.Supersede(ctx, tx, old, q)
+	}
+	return stillQueued
 }

@@ -35,7 +35,8 @@ type Services struct {
 
 // NewServices returns the services, which start nothing until Run is called.
 func NewServices(env *core.Env) (s *Services, err error) {
-	env.Work.Log, env.Stopped = env.Log, make(chan struct{})
+	env.Work.Log = env.Log
+	env.Stopped = make(chan struct{})
 	s = &Services{Env: env, Executor: &executor.Executor{Env: env, System: executor.Linux{Env: env}}}
 	s.Requests = &requests.Service{Env: env, Executor: s.Executor, Sealer: env.Cluster.Sealer}
 	s.Holds = &holds.Service{Env: env, Requests: s.Requests}

@@ -32,10 +32,12 @@ func (dq *Queue) prepare(ctx context.Context, q *model.Request, servers []model.
 	if dq.forOtherCopy(q, servers) || dq.forOtherRelease(ctx, q, servers) || dq.forOtherRevisions(ctx, q, servers) {
 		return nil, errLater
 	}
+
 	held := q.Options.Held
 	if err := dq.confirm(ctx, q); err != nil {
 		return nil, err
 	}
+
 	spec, p, err := dq.Requests.Admit(ctx, q)
 	if model.Refusal(err) != "" {
 		return nil, dq.notStarted(ctx, q, queue.Refuse, model.CauseNotAdmitted, err)
@@ -43,6 +45,7 @@ func (dq *Queue) prepare(ctx context.Context, q *model.Request, servers []model.
 	if err != nil {
 		return nil, err
 	}
+
 	dq.Requests.ForgetOtherReach(q, spec.Content)
 	if skipped, err := dq.Holds.SkipIfHeld(ctx, q, held); skipped {
 		return nil, err
@@ -50,6 +53,7 @@ func (dq *Queue) prepare(ctx context.Context, q *model.Request, servers []model.
 	if closed, err := dq.closeUnchanged(ctx, q); closed || err != nil {
 		return nil, err
 	}
+
 	switch why := dq.Rollouts.SlicesExceeded(ctx, q, spec.Rules); {
 	case why != "":
 		return nil, dq.notStarted(ctx, q, queue.Refuse, model.CauseStopped, model.Errorf("It did not start: %s.", why))
@@ -58,6 +62,7 @@ func (dq *Queue) prepare(ctx context.Context, q *model.Request, servers []model.
 	case spec.PipelineKind() != "":
 		return &prepared{request: q, spec: spec, step: dq.pipelineStep(context.WithoutCancel(ctx), q, spec)}, nil
 	}
+
 	spec.Options.Held = held
 	run, err := dq.prepareRun(ctx, q, spec, p)
 	if err != nil && !errors.Is(err, store.ErrUnavailable) {
@@ -72,10 +77,12 @@ func (dq *Queue) confirm(ctx context.Context, q *model.Request) error {
 	if err != nil || !slices.Equal(held, q.Options.Held) {
 		return cmp.Or(err, store.ErrRequestChanged)
 	}
+
 	release, ok := dq.Requests.PlanRelease(ctx, q)
 	if ok && dq.Requests.MustReplan(q, release) { // advancePlan replaces it
 		return store.ErrRequestChanged
 	}
+
 	if err := dq.Requests.Bind(ctx, q); err != nil { // its project may just have been fetched
 		return err
 	}
@@ -90,6 +97,7 @@ func (dq *Queue) prepareRun(ctx context.Context, q *model.Request, spec model.Ru
 	if datadir.Full(dq.Dir) {
 		return nil, model.Errorf("The run was not started because the server's disk is full.")
 	}
+
 	cmd, files, err := dq.Executor.Command(ctx, dq.confine(q, spec), p, dq.Requests.Unseal(q))
 	if err == nil {
 		err = dq.Executor.PassUndoData(ctx, spec, cmd, files)
@@ -107,6 +115,7 @@ func (dq *Queue) prepareRun(ctx context.Context, q *model.Request, spec model.Ru
 	if err != nil {
 		return nil, err
 	}
+
 	cmd.Env = slices.Concat(cmd.Env, watch, []string{record.RefVariable + "=" + p.Ref})
 	if i := slices.Index(cmd.Args, "--limit"); i > 0 && len(spec.Options.Hosts) == 0 { // any file of hosts in it is from confine
 		cmd.Env = append(cmd.Env, jobenv.ConfinedLimit+"="+cmd.Args[i+1])
@@ -157,41 +166,94 @@ func (dq *Queue) claim(ctx context.Context, q *model.Request, spec model.RunSpec
 		if err == nil {
 			fence, err = dq.Cluster.Fence(ctx, tx)
 		}
+		if err != nil {
+			return nil, err
+		}
+
+		if fence == nil { // this server is drained, or its lease has expired
+			return nil, store.ErrRequestChanged
+		}
+
 		// Another server may just have started a run on the same hosts.
-		unknown := slices.ContainsFunc(running, func(r *model.Request) bool {
-			return dq.Executor.Processes.Get(r).Exited.IsZero() && !queue.Yields(r) && !slices.ContainsFunc(known, func(k *model.Request) bool { return k.ID == r.ID })
-		})
-		for _, r := range running { // one that was left to another server has started with the hosts that it listed
-			if r.Delegated || r.Options.Converge != nil && r.FullName() == q.FullName() || queue.Concurrent(q, c) && r.FullName() == q.FullName() && slices.ContainsFunc(known, func(k *model.Request) bool { return k.ID == r.ID }) {
+		if dq.hasUnknownRun(running, known) {
+			return nil, store.ErrRequestChanged
+		}
+
+		for _, r := range running {
+			if needsRecheck(q, r, known, c) {
 				c.Running = append(c.Running, queue.Neighbor{Request: r})
 			}
 		}
-		if err != nil || fence == nil || unknown || queue.Admit(q, c).Wait != "" {
-			return nil, cmp.Or(err, store.ErrRequestChanged)
+		if queue.Admit(q, c).Wait != "" {
+			return nil, store.ErrRequestChanged
 		}
 		if wait, err := requests.PipelineWait(ctx, tx.Reader, q); wait != "" || err != nil {
 			return nil, cmp.Or(err, store.ErrRequestChanged)
 		}
+
 		for _, step := range steps {
 			if err := step(tx); err != nil {
 				return nil, err
 			}
 		}
-		if q.Requester.Kind == model.ByPush && q.Options.PlanFor == 0 && q.Options.Parent == nil { // an older commit must not run after this one
+
+		isPush := q.Requester.Kind == model.ByPush && q.Options.PlanFor == 0 && q.Options.Parent == nil
+		if isPush { // an older commit must not run after this one
 			if err := requests.SupersedePushes(ctx, tx, q, func(*model.Request) bool { return true }); err != nil {
 				return nil, err
 			}
 		}
+
 		return requests.Transition(ctx, tx, q, queue.Start, func(next *model.Request) {
-			next.RunSpec, next.Started, next.Server, next.Lease, next.Load = spec, c.Now, dq.Cluster.ID, fence.Number, q.Load
+			next.RunSpec = spec
+			next.Started = c.Now
+			next.Server = dq.Cluster.ID
+			next.Lease = fence.Number
+			next.Load = q.Load
 			next.Listing = q.Listing
-			next.MayRetry = spec.Rules.Retry && c.Rules != nil && c.Rules.Retry && q.Options.Parent == nil
-			if next.Delegated = spec.PipelineKind() != ""; next.Delegated {
-				next.Server, next.Load, next.Listing = "", 0, nil
+
+			// Both the spec and the job's current rules must allow a retry. A stage has none.
+			retryAllowed := spec.Rules.Retry && c.Rules != nil && c.Rules.Retry
+			next.MayRetry = retryAllowed && q.Options.Parent == nil
+
+			next.Delegated = spec.PipelineKind() != ""
+			if next.Delegated {
+				next.Server = ""
+				next.Load = 0
+				next.Listing = nil
 			}
 		})
 	})
 	return fence, err
+}
+
+// hasUnknownRun reports whether a request that others may have to wait for is running, but is not
+// among those that the pass has taken into account.
+func (dq *Queue) hasUnknownRun(running, known []*model.Request) bool {
+	return slices.ContainsFunc(running, func(r *model.Request) bool {
+		mayBlock := dq.Executor.Processes.Get(r).Exited.IsZero() && !queue.Yields(r)
+		return mayBlock && !containsRequest(known, r.ID)
+	})
+}
+
+// needsRecheck reports whether the claim of q must repeat its admission beside a running request.
+func needsRecheck(q, running *model.Request, known []*model.Request, c queue.Conditions) bool {
+	if running.Delegated {
+		return true
+	}
+	if running.FullName() != q.FullName() {
+		return false
+	}
+	if running.Options.Converge != nil {
+		return true
+	}
+
+	// One that was left to another server has started with the hosts that it listed there.
+	return queue.Concurrent(q, c) && containsRequest(known, running.ID)
+}
+
+func containsRequest(list []*model.Request, id int64) bool {
+	return slices.ContainsFunc(list, func(q *model.Request) bool { return q.ID == id })
 }
 
 // pipelineStep returns the part of a claim that stores the pipeline of a request, still without stages.
@@ -202,7 +264,10 @@ func (dq *Queue) pipelineStep(ctx context.Context, q *model.Request, spec model.
 	}
 	r := spec.Definition.Rollout
 	if p.Kind == model.PipelineRollout {
-		p.Bake, p.Gated, p.UndoOnFailure = r.Bake, len(r.Gates) > 0 || p.Converges && r.Bake > 0, r.Undo
+		checksPresence := p.Converges && r.Bake > 0 // an implicit gate after each bake time
+		p.Bake = r.Bake
+		p.Gated = len(r.Gates) > 0 || checksPresence
+		p.UndoOnFailure = r.Undo
 	}
 	return func(tx *store.Tx) error { return dq.Rollouts.StorePipeline(ctx, tx, nil, p) }
 }

@@ -63,14 +63,17 @@ func (ts tasks) collect() {
 		if t.ended || !closed(t.done) {
 			continue
 		}
-		t.ended, t.failure = true, nil
+
+		t.ended = true
+		t.failure = nil
 		switch {
 		case t.canceled:
 			delete(ts, key)
 		case errors.Is(t.err, store.ErrRequestChanged):
 			t.retry = time.Now().Add(yieldFor / 2)
 		case t.err != nil:
-			t.retry, t.failure = time.Now().Add(core.PollInterval), core.Ignore(t.err, errLater)
+			t.retry = time.Now().Add(core.PollInterval)
+			t.failure = core.Ignore(t.err, errLater)
 		}
 	}
 }
@@ -130,10 +133,12 @@ func resultOf[T any](ts tasks, q *model.Request, kind taskKind) (result *T) {
 // failed, or the project has too many. It returns the error of an attempt that awaits its retry.
 // The end of a task starts a pass, so work that has changed nothing must return a result or an error.
 func (dq *Queue) background(ctx context.Context, request *model.Request, kind taskKind, work func(context.Context, *model.Request) (any, error)) error {
-	q, key := *request, taskKey{request.ID, kind}
+	q := *request
+	key := taskKey{request.ID, kind}
 	t := &task{project: q.Project, started: time.Now(), done: make(chan struct{}), wanted: true}
 	if last := dq.tasks[key]; last != nil {
-		last.wanted, t.failure = true, last.failure
+		last.wanted = true
+		t.failure = last.failure
 		if !last.ended {
 			return nil
 		}
@@ -142,6 +147,7 @@ func (dq *Queue) background(ctx context.Context, request *model.Request, kind ta
 		}
 		last.retry = time.Time{}
 	}
+
 	busy := 0
 	for k, other := range dq.tasks {
 		if k.kind == kind && other.project == q.Project && !other.ended {
@@ -151,6 +157,7 @@ func (dq *Queue) background(ctx context.Context, request *model.Request, kind ta
 	if busy >= maxTasks && kind != taskPrepare {
 		return nil
 	}
+
 	ctx, t.cancel = context.WithCancel(ctx)
 	dq.tasks[key] = t
 	dq.Work.Go(func() { // ends with ctx
