@@ -18,6 +18,7 @@ func (d *decision) keepRevokedAccess() {
 	if d.Credentials {
 		return
 	}
+
 	revoked := map[string]string{} // the reason, by account
 	for i, it := range d.Items {
 		switch {
@@ -36,9 +37,12 @@ func (d *decision) keepRevokedAccess() {
 			}
 		}
 	}
+
 	for i, it := range d.Items {
 		at := slices.IndexFunc(it.Accounts, func(account string) bool { return revoked[account] != "" })
-		if at >= 0 && (!it.New || it.Kind == wire.ChangeFile) {
+		// Removing a new item grants nothing, unless it is a file, which may deny access.
+		mayRestoreAccess := !it.New || it.Kind == wire.ChangeFile
+		if at >= 0 && mayRestoreAccess {
 			d.withhold(i, revoked[it.Accounts[at]])
 		}
 	}
@@ -55,17 +59,20 @@ func (d *decision) keepWorkingAccess() {
 	if why == "" {
 		return
 	}
+
 	granted := map[string]bool{}
 	for _, login := range d.Logins {
 		granted[login] = true
 	}
 	for _, it := range d.Items {
-		if it.Keys && !it.Absent && !it.Credential {
+		grantsKeys := it.Keys && !it.Absent && !it.Credential
+		if grantsKeys {
 			for _, account := range it.Accounts {
 				granted[account] = true
 			}
 		}
 	}
+
 	isGranted := func(account string) bool { return granted[account] }
 	for i, it := range d.Items {
 		var needed bool
@@ -89,14 +96,19 @@ func (d *decision) riskToAccess() string {
 	if d.Lockout { // the access that the run granted has not worked
 		return ""
 	}
+
 	for i, it := range d.Items {
-		switch {
-		case !d.stays(i):
-		case slices.ContainsFunc(it.Accounts, d.isLogin) && !it.New && it.Kind != wire.ChangeCrontab,
-			IsSSHConfig(it.Name) && !it.Absent:
+		if !d.stays(i) {
+			continue
+		}
+
+		altersLogin := slices.ContainsFunc(it.Accounts, d.isLogin) && !it.New && it.Kind != wire.ChangeCrontab
+		configuresSSH := IsSSHConfig(it.Name) && !it.Absent
+		if altersLogin || configuresSSH {
 			return d.describe(i) + " stays"
 		}
 	}
+
 	isOld := func(login string) bool {
 		_, created := d.findNew(wire.ChangeUser, login)
 		return !created
@@ -109,7 +121,8 @@ func (d *decision) riskToAccess() string {
 
 // IsSSHConfig reports whether a file configures sshd, so that Decide needs its Accounts, Admits and Listens.
 func IsSSHConfig(file string) bool {
-	return strings.HasPrefix(file, "/etc/ssh/sshd_config") || strings.HasPrefix(file, "/etc/systemd/system/ssh") && strings.Contains(file, ".socket")
+	isSocketUnit := strings.HasPrefix(file, "/etc/systemd/system/ssh") && strings.Contains(file, ".socket")
+	return isSocketUnit || strings.HasPrefix(file, "/etc/ssh/sshd_config")
 }
 
 // keepSSHPort keeps both the port of sshd and the firewall's rules if one of them stays.
@@ -117,12 +130,14 @@ func (d *decision) keepSSHPort() {
 	if d.Lockout {
 		return
 	}
+
 	firewall := -1
 	for i, it := range d.Items {
 		if it.Firewall != "" && d.stays(i) && !d.plan.Items[i].Harmless {
 			firewall = i
 		}
 	}
+
 	for i, it := range d.Items {
 		if it.Listens && firewall >= 0 {
 			d.keepFor(i, firewall, "%s stays, and may not admit the earlier port")
@@ -138,9 +153,11 @@ func (d *decision) keepFirewall(name string, user int) {
 	if d.Lockout || d.firewalls[name] {
 		return
 	}
+
 	d.firewalls[name] = true
 	for i, it := range d.Items {
-		if it.Firewall != "" && (it.Firewall == name || name == "") && it.Origin != LaterRun {
+		ofFirewall := it.Firewall != "" && (it.Firewall == name || name == "")
+		if ofFirewall && it.Origin != LaterRun {
 			d.keepFor(i, user, "%s stays, and the earlier firewall rules may not admit logins with it")
 		}
 	}

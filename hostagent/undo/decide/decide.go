@@ -36,13 +36,19 @@ func Decide(h *Host) Plan {
 			d.keep(i, *it.Obstacle)
 		}
 	}
+
 	d.keepRevokedAccess()
 	d.keepLeftoverDirectories()
 	d.keepSuccessors()
 	d.keepNeeds()
-	for d.keepWorkingAccess(); len(d.queue) > 0; d.keepWorkingAccess() {
+
+	// What stays may put access at risk, and what stays for access has needs of its own.
+	d.keepWorkingAccess()
+	for len(d.queue) > 0 {
 		d.keepNeeds()
+		d.keepWorkingAccess()
 	}
+
 	d.decideRestarts()
 	return d.plan
 }
@@ -53,6 +59,7 @@ func newDecision(h *Host) *decision {
 		byKey: map[Key]int{}, children: map[string][]int{}, bySize: map[int64][]int{}, lost: map[string]int{}, byPackage: map[string][]int{},
 		packageOf: map[string]int{}, trees: map[string]bool{}, firewalls: map[string]bool{},
 	}
+
 	for i, it := range h.Items {
 		if it.Lost() {
 			d.lost[it.Name] = i
@@ -60,6 +67,7 @@ func newDecision(h *Host) *decision {
 		if it.Origin == LaterRun {
 			continue
 		}
+
 		if !it.Done {
 			d.plan.Items[i].Verb = Restore
 		}
@@ -88,13 +96,16 @@ func newDecision(h *Host) *decision {
 
 // keep lets an item stay. The first reason holds, unless it was harmless and this one is not.
 func (d *decision) keep(i int, why Action) {
-	it, now := &d.Items[i], &d.plan.Items[i]
-	if now.Verb == Keep && (why.Harmless || !now.Harmless) {
+	it := &d.Items[i]
+	now := &d.plan.Items[i]
+	moreSerious := now.Harmless && !why.Harmless
+	if now.Verb == Keep && !moreSerious {
 		return
 	}
 	if it.Done && it.Obstacle == nil {
 		return
 	}
+
 	why.Verb = Keep
 	*now = why
 	d.queue = append(d.queue, i)
@@ -141,8 +152,11 @@ func (d *decision) findNew(kind wire.ChangeKind, name string) (int, bool) {
 	if !ok {
 		return 0, false
 	}
+
 	it := &d.Items[i]
-	return i, it.New && (!it.Absent || it.Kind == wire.ChangePackage && !it.Done) // a removed package may still be purged
+	mayBePurged := it.Kind == wire.ChangePackage && !it.Done // even after it was removed
+	exists := !it.Absent || mayBePurged
+	return i, it.New && exists
 }
 
 // ancestors returns the directories above a file, the nearest first and without the root.

@@ -107,7 +107,9 @@ type Content struct {
 
 // Lost reports whether a file that was there before the run is gone and cannot be restored.
 func (it *Item) Lost() bool {
-	return it.Kind == wire.ChangeFile && it.Absent && !it.New && (it.Obstacle != nil || it.Origin == LaterRun)
+	removed := it.Kind == wire.ChangeFile && it.Absent && !it.New
+	unrestorable := it.Obstacle != nil || it.Origin == LaterRun
+	return removed && unrestorable
 }
 
 // Restart is a restart or reload of the run, or a reload that restored files need.

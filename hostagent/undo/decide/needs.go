@@ -24,6 +24,7 @@ func (d *decision) keepNeeds() {
 		if it.Absent {
 			continue
 		}
+
 		for _, key := range it.Requires {
 			if other, ok := d.findNew(key.Kind, key.Name); ok && !d.Items[other].Packaged {
 				d.keepFor(other, i, neededBy)
@@ -32,6 +33,7 @@ func (d *decision) keepNeeds() {
 		if d.plan.Items[i].Harmless {
 			continue
 		}
+
 		for _, word := range it.Mentions {
 			d.keepMentioned(i, word)
 		}
@@ -86,15 +88,24 @@ func (d *decision) keepCopies(i int) {
 	if it.OldContent.Size == 0 || it.Origin != ThisStore {
 		return
 	}
+
 	// The old content of a conflict is still in the store, so only copies that were made for it stay.
 	unsaved := it.Obstacle != nil && it.Obstacle.Status != wire.UndoConflict
 	for _, other := range d.bySize[it.OldContent.Size] {
 		copied := &d.Items[other]
-		same := copied.Content.Digest == it.OldContent.Digest || copied.Content.Digest == "" || it.OldContent.Digest == ""
-		if same && (unsaved || copied.Time == it.Time || path.Dir(copied.Name) == path.Dir(it.Name)) {
+
+		// Without a digest, the equal size has to suffice.
+		unread := copied.Content.Digest == "" || it.OldContent.Digest == ""
+		same := unread || copied.Content.Digest == it.OldContent.Digest
+		if same && (unsaved || madeFor(copied, it)) {
 			d.keepFor(other, i, "it has the old content of %s, which is not restored")
 		}
 	}
+}
+
+// madeFor reports whether a copy is likely to be the backup or the new name of a file.
+func madeFor(copied, original *Item) bool {
+	return copied.Time == original.Time || path.Dir(copied.Name) == path.Dir(original.Name)
 }
 
 func (d *decision) keepNeedsOfFile(i int) {
@@ -113,6 +124,7 @@ func (d *decision) keepNeedsOfFile(i int) {
 			d.keepPackages(d.Items[parent].Packages, i)
 		}
 	}
+
 	if inUse {
 		d.keepPackages(it.Packages, i)
 	}
@@ -176,6 +188,7 @@ func (d *decision) keepMentioned(i int, word string) {
 	if strings.Contains(word, "/") {
 		return
 	}
+
 	if pkg, ok := d.packageOf[word]; ok {
 		d.keepFor(pkg, i, namesFile)
 	}
@@ -188,12 +201,17 @@ func (d *decision) keepMentioned(i int, word string) {
 	if d.Lockout {
 		return
 	}
+
 	if sysctl, ok := d.find(wire.ChangeSysctl, word); ok && d.Items[i].Origin != LaterRun {
 		d.keepFor(sysctl, i, namedBy)
 	}
+
 	name := unitName(word)
-	if unit, ok := d.find(wire.ChangeUnit, name); ok && isUnit(word) && !d.Items[unit].New && !d.Items[unit].Cycled {
-		d.keepFor(unit, i, namedBy) // the run stopped it, and the two may exclude each other
+	if unit, ok := d.find(wire.ChangeUnit, name); ok && isUnit(word) {
+		stoppedByRun := !d.Items[unit].New && !d.Items[unit].Cycled
+		if stoppedByRun { // the two may exclude each other
+			d.keepFor(unit, i, namedBy)
+		}
 	}
 	if s := d.services[name]; s != nil && (s.created || isUnit(word)) {
 		d.keepService(name, i)
@@ -219,24 +237,33 @@ func (d *decision) keepPath(user int, file string) {
 	// A later run needs what this run created, but the earlier state of anything else may suit it as well.
 	onlyNew := d.Lockout || d.Items[user].Origin == LaterRun
 	wanted := func(i int) bool { return !d.Items[i].Absent && (d.Items[i].New || !onlyNew) }
+
 	if i, ok := d.find(wire.ChangeFile, file); ok && wanted(i) {
 		d.keepFor(i, user, namedBy)
 		if d.Items[i].New && d.Items[i].Dir && !d.Items[user].Dir {
 			d.keepTree(file, user, "%s stays and names its directory")
 		}
 	}
+
 	if i, ok := d.find(wire.ChangeMount, file); ok && !onlyNew {
 		d.keepFor(i, user, namedBy)
 	}
 	if i, ok := d.packageOf[file]; ok {
 		d.keepFor(i, user, namesFile)
 	}
+
 	for _, dir := range ancestors(file) {
 		if mount, ok := d.findNew(wire.ChangeMount, dir); ok && !d.Lockout {
 			d.keepFor(mount, user, namedBy)
 		}
+
 		i, ok := d.find(wire.ChangeFile, dir)
-		if ok && wanted(i) && (d.Items[i].Link || d.Items[i].New && !d.Items[i].Packaged) {
+		if !ok || !wanted(i) {
+			continue
+		}
+
+		createdByTask := d.Items[i].New && !d.Items[i].Packaged
+		if d.Items[i].Link || createdByTask {
 			d.keepFor(i, user, namedBy)
 		}
 	}

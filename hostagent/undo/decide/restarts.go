@@ -19,8 +19,11 @@ func (d *decision) decideRestarts() {
 			continue
 		}
 		d.plan.Restarts[i] = Action{Reason: why}
+
 		// A service that the run stopped for a time goes down only if its files are restored.
-		if unit, ok := d.find(wire.ChangeUnit, r.Name); ok && r.Kind == wire.ChangeUnit && d.Items[unit].Cycled && !d.stays(unit) {
+		unit, ok := d.find(wire.ChangeUnit, r.Name)
+		cycled := ok && r.Kind == wire.ChangeUnit && d.Items[unit].Cycled
+		if cycled && !d.stays(unit) {
 			d.plan.Items[unit] = Action{}
 		}
 	}
@@ -31,6 +34,7 @@ func (d *decision) needless(r *Restart) string {
 	if why := d.ended(r); why != "" {
 		return why
 	}
+
 	switch {
 	case r.Due:
 		return ""
@@ -68,11 +72,14 @@ func (d *decision) ended(r *Restart) string {
 // before the restart may concern it, unless the service's own files all stay as they are.
 func (d *decision) unaffected(r *Restart) string {
 	name := unitName(r.Name)
-	edited, hasOwn, others := -1, false, []int{}
+	edited := -1
+	hasOwn := false
+	others := []int{}
 	for i, it := range d.Items {
 		if it.Origin == LaterRun || it.Time > r.Time || it.Kind == wire.ChangeUnit {
 			continue
 		}
+
 		own := it.Kind == wire.ChangeFile && name != Manager && belongsTo(it.Name, name, r.Mentions)
 		restored := d.plan.Items[i].Verb == Restore
 		switch {
@@ -85,6 +92,7 @@ func (d *decision) unaffected(r *Restart) string {
 		}
 		hasOwn = hasOwn || own
 	}
+
 	switch {
 	case edited >= 0:
 		return d.describe(edited) + " changed after the run, and " + noneRestored

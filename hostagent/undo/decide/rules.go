@@ -25,26 +25,32 @@ var (
 
 // CompareRules compares the old and the present content of a file for which IsSudoFile or IsSSHConfig is true.
 func CompareRules(old, now []byte) (r Rules) {
-	before, after := ruleLines(old), ruleLines(now)
+	before := ruleLines(old)
+	after := ruleLines(now)
 	all := maps.Clone(before)
 	maps.Copy(all, after)
+
 	aliases := map[string][]string{}
 	for _, fields := range all {
 		if fields[0] == "User_Alias" && len(fields) > 2 {
 			aliases[fields[1]] = append(aliases[fields[1]], fields[2:]...)
 		}
 	}
+
 	for _, line := range slices.Sorted(maps.Keys(all)) {
 		if before[line] != nil && after[line] != nil {
 			continue
 		}
+
 		fields := all[line]
 		option := strings.ToLower(fields[0])
 		if slices.Contains(listOptions, option) {
-			r.Listed, r.Admits = append(r.Listed, Words([]byte(strings.ReplaceAll(line, "@", " ")))...), true
+			r.Listed = append(r.Listed, Words([]byte(strings.ReplaceAll(line, "@", " ")))...)
+			r.Admits = true
 		}
 		r.Admits = r.Admits || slices.Contains(keyOptions, option)
 		r.Listens = r.Listens || slices.Contains(listenOptions, option)
+
 		subjects, _, _ := strings.Cut(line, "=") // what follows are the target users and commands
 		if fields[0] == "User_Alias" {
 			subjects = line

@@ -81,10 +81,12 @@ func (d *decision) findServices() {
 		}
 		return d.services[name]
 	}
+
 	for i, it := range d.Items {
 		if !it.New || it.Absent || it.Origin == LaterRun {
 			continue
 		}
+
 		if it.Kind == wire.ChangeUnit {
 			s := get(unitName(it.Name))
 			s.parts = append(s.parts, i)
@@ -93,7 +95,8 @@ func (d *decision) findServices() {
 			s := get(name)
 			s.parts = append(s.parts, i)
 			s.mentions = append(s.mentions, it.Mentions...)
-			s.created = s.created || !it.Link && !it.Packaged
+			writtenByTask := !it.Link && !it.Packaged
+			s.created = s.created || writtenByTask
 		}
 		for _, file := range it.Files {
 			if name := serviceOf(file); name != "" && !isDropIn(file) {
@@ -110,15 +113,19 @@ func (d *decision) keepServicesOf(i int) {
 	if d.Lockout {
 		return
 	}
+
 	it := &d.Items[i]
 	if name := serviceOf(it.Name); name != "" {
 		d.keepService(name, i)
 	}
+
 	// A service changes its own data, so of other files only configuration and deployments count.
-	configured := it.Edited && (it.Link || strings.Contains(it.Name, "/etc/") || slices.Contains(configSuffixes, path.Ext(it.Name)))
+	isConfig := strings.Contains(it.Name, "/etc/") || slices.Contains(configSuffixes, path.Ext(it.Name))
+	configured := it.Edited && (it.Link || isConfig)
 	if !configured && it.Run == "" {
 		return
 	}
+
 	for _, name := range slices.Sorted(maps.Keys(d.services)) {
 		if belongsTo(it.Name, name, d.services[name].mentions) {
 			d.keepService(name, i)
@@ -134,6 +141,7 @@ func (d *decision) keepService(name string, user int) {
 	if s == nil || s.kept {
 		return
 	}
+
 	s.kept = true
 	reason := "the service " + strings.ReplaceAll(name, "%", "%%") + " stays in use with %s"
 	if slices.ContainsFunc(s.parts, func(i int) bool { return d.Items[i].Private }) {
@@ -145,11 +153,13 @@ func (d *decision) keepService(name string, user int) {
 	if s.pkg >= 0 {
 		d.keepFor(s.pkg, user, reason)
 	}
+
 	if !s.created && s.pkg < 0 {
 		return
 	}
 	for i, it := range d.Items {
-		if it.Kind == wire.ChangeFile && it.New && it.Origin != LaterRun && belongsTo(it.Name, name, nil) {
+		createdByRun := it.Kind == wire.ChangeFile && it.New && it.Origin != LaterRun
+		if createdByRun && belongsTo(it.Name, name, nil) {
 			d.keepFor(i, user, reason)
 		}
 	}
