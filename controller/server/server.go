@@ -1,5 +1,3 @@
-// Package server implements `volant serve`: it connects the packages below it, and runs their loops and the
-// HTTP server. docs/develop/server.md describes them.
 package server
 
 import (

@@ -1,4 +1,11 @@
 // Package alerts turns the notifications of Alertmanager into requests.
+//
+// A notification reaches only the jobs that have the key alerts and that its sender may run. The
+// result of each alert is stored in the transaction that adds its request, and the sender cannot
+// approve that request.
+//
+// Package api receives the notifications, remote knows the hosts of each job, and requests admits
+// the runs. Labels are matched to hosts in the same way as in package promgate.
 package alerts
 
 import (

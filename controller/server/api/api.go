@@ -1,6 +1,10 @@
 // Package api serves /api/v2 (the files v2*.go) and the released /api/v1, which also receives
 // records. Both translate the results of the same methods. Their OpenAPI documents are generated
 // from the types of the operations.
+//
+// Package auth identifies the caller before a handler runs. The handlers call the same services as
+// the pages of package ui (see dispatch.Services), so both are subject to the same rights and
+// rules. Package client calls the API for the command line.
 package api
 
 import (

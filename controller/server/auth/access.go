@@ -1,14 +1,3 @@
-// Package auth authenticates users and enforces their roles. It manages accounts, sessions,
-// tokens, invitations and the audit log.
-//
-//	Guard       authenticates a request, and refuses what the role does not allow
-//	FirstLink   lets the first administrator in
-//	Login       checks a name and a password; Begin gives the browser a session
-//	Provider    logs users in with OpenID Connect
-//	Log         adds to the audit log
-//	Run         runs deferred writes, and deletes what has expired
-//
-// No secret is stored: passwords are hashed, and tokens, sessions and links are kept as digests.
 package auth
 
 import (

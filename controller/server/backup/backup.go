@@ -1,8 +1,14 @@
-// Package backup writes the server's data directory to one encrypted file, also while the server runs, and
-// restores a data directory from such a file.
+// Package backup writes the server's data directory to one encrypted file, also while the server
+// runs, and restores a data directory from such a file.
 //
 // The file is a tar archive, compressed by zstd and encrypted by age with a passphrase.
 // So it can be opened without Volant, too: age -d FILE | zstd -d | tar -x
+//
+// [Restore] needs a directory that is missing, empty or left by an unfinished restore. After an
+// error, the directory is unchanged or marked as unfinished, which package datadir detects.
+//
+// [Export] and [Import] move the data from one database to another, and [RepairDatabase] saves the
+// readable rows of a damaged SQLite file. Package store has the SQL for them.
 package backup
 
 import (

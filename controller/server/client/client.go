@@ -1,5 +1,8 @@
 // Package client calls the API of a server for the command line. It sends a field that a
 // released server lacks only if the user asks for it; such a server refuses the request.
+//
+// A [Client] requests runs and undos, follows their records, and acts on requests and pipelines. It
+// reaches package api only over HTTP, and imports no package of the server but model.
 package client
 
 import (

@@ -5,6 +5,10 @@
 //	Member.Run    renews it, expires those of silent servers, and exchanges keys and pins
 //	Find, Drain, ShutOut   are what administrators do
 //	Sealer        protects what servers tell each other through the database
+//
+// Package dispatch calls [Member.Fence] in the transaction that claims a request, so a server that
+// is drained or has lost its lease starts no run. Package requests encrypts secret prompt values
+// with the [Sealer].
 package cluster
 
 import (

@@ -1,4 +1,3 @@
-// Package converge decides which hosts of a job get its released revision next. All functions are pure.
 package converge
 
 import (

@@ -1,4 +1,12 @@
-// Package core provides what the services of the server share: their dependencies, the service loop, and panic handling.
+// Package core provides what the services of the server share: their dependencies, the service
+// loop, and panic handling.
+//
+// The services embed one [Env]. [Env.Loop] calls a service's pass after every change: [Env.Wake]
+// wakes the loops of this server, and [Env.Changed] those of all servers. [ForRequest] turns a
+// panic into an error, so that one request cannot stop the others. [Local] holds what only this
+// server knows about a request, and is lost in a restart.
+//
+// The package imports none of the services that embed Env. Package dispatch connects them.
 package core
 
 import (

@@ -1,5 +1,8 @@
 // Package damage explains the failures of storage that an administrator can repair: a full disk,
 // a damaged database and a damaged record. docs/recovery.md has the procedures.
+//
+// The messages of [Explain] contain no paths, so ui, api and auth can show them to any caller. The
+// package repairs nothing: backup repairs a database, and runindex rebuilds the index.
 package damage
 
 import (

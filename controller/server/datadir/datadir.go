@@ -1,4 +1,11 @@
 // Package datadir defines the layout of the server's data directory, and locks and checks it.
+//
+// [Lock] gives the directory to one process at a time. [Check] keeps a server that has lost its
+// data from starting as if it were new. It must be called before Lock, whose file is the evidence
+// that a server has used the directory.
+//
+// Packages that keep files there, such as projects, secrets and backup, take their names from this
+// package, which imports none of them.
 package datadir
 
 import (

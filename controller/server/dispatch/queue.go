@@ -1,5 +1,3 @@
-// Package dispatch runs the queue loop: it starts admitted requests on one of the servers, supervises their
-// runs and closes them. Services connects it to the other services.
 package dispatch
 
 import (

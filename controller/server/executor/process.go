@@ -2,6 +2,10 @@
 //
 // A run is an ordinary `volant playbook` in a session of its own, so it outlives a restart of the
 // server. The next server finds it by its record, which the run keeps locked until it ends.
+//
+// Variables, keys and passwords reach a run as files in memory (see package osuser). Package
+// dispatch decides when a run starts or stops, and projects provides its files and environment. A
+// simulation can replace the processes through [System].
 package executor
 
 import (

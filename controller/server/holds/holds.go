@@ -1,5 +1,10 @@
-// Package holds adds and releases holds. A hold keeps every run of a job that is not a check off some
-// hosts, whoever requests it. Holds apply when a run starts, so they are not part of its spec.
+// Package holds adds and releases holds. A hold keeps every run of a job that is not a check off
+// some hosts, whoever requests it. Holds apply when a run starts, so they are not part of its spec.
+//
+// An undo adds a hold when it is claimed, a lockout when its request is closed, and a rollout when
+// a gate fails. Packages dispatch and rollouts store the hold in the transaction of that change. A
+// hold ends when a user releases it or when its files change. That of a gate also ends when the
+// gate passes or is skipped.
 package holds
 
 import (

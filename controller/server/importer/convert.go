@@ -1,11 +1,14 @@
-// Package importer converts a project backup of Semaphore UI, or an export of AWX or Ansible Automation
-// Platform, to volant.yml.
+// Package importer converts a project backup of Semaphore UI, or an export of AWX or Ansible
+// Automation Platform, to volant.yml.
 //
 //	Convert  detects the format and returns the files to write, with notes
 //	Note     is something that has no counterpart, with the reason
 //
 // Nothing is dropped without a note. Passwords and keys never reach the files: they become
 // names of secrets, which the server's settings map to files.
+//
+// The command line uses this package, and a running server does not. Package jobs defines the
+// format of volant.yml, and settings that of server.yml.
 package importer
 
 import (

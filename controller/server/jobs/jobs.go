@@ -1,11 +1,14 @@
-// Package jobs reads volant.yml, the project file that defines what the server runs and when. The file is
-// stored next to the playbooks, so that it changes with them.
+// Package jobs reads volant.yml, the project file that defines what the server runs and when. The
+// file is stored next to the playbooks, so that it changes with them.
 //
 //	Read      parses the file and reports every error with its position
 //	Job       defines what runs
 //	Schedule  defines when it runs
 //	Window    restricts when it may run
 //	Schema    describes the file to editors
+//
+// Package yamlfile decodes the file, so an unknown key is an error. Package projects reads it for
+// each project, runspec derives the spec of a run from a Job, and scheduler fires its schedules.
 package jobs
 
 import (

@@ -1,5 +1,12 @@
-// Package live watches the records directory. It follows runs in progress for open pages, and indexes each run
-// when it ends.
+// Package live watches the records directory. It follows runs in progress for open pages, and
+// indexes each run when it ends.
+//
+// The state of a [Run] comes from its record, and may lag behind that. It is valid only inside
+// [Run.View]. [Watcher.Get] and [Watcher.Running] do not check permissions; [Watcher.Find] and
+// [Watcher.Visible] are for what a user is shown.
+//
+// Package runindex has the index. Besides ui and api, dispatch and rollouts read runs in progress,
+// to stop those that fail on too many hosts.
 package live
 
 import (

@@ -3,6 +3,9 @@
 //
 // A notification is stored in the same transaction as the change that it reports, and each attempt
 // before the receiver can have it. So a restart loses none, and sends none twice.
+//
+// Package settings defines the targets. The services that make the changes do not import this
+// package: package server connects them to it with callbacks.
 package notify
 
 import (

@@ -1,7 +1,11 @@
-// Package osuser lets the server act as other operating system users, which isolates a project's files and
-// processes from those of the server and of other projects.
+// Package osuser lets the server act as other operating system users, which isolates a project's
+// files and processes from those of the server and of other projects.
 //
 // A nil *User is the server's own.
+//
+// [User.Do] accesses files with the user's permissions, so a symbolic link in a project gives no
+// access to the server's files. [Files] passes secrets to a process in memory. Package projects
+// knows the user of each project, and executor starts runs as that user.
 package osuser
 
 import (

@@ -1,6 +1,12 @@
-// Package pipeline defines the lifecycle of rollouts, steps and slices as pure functions. Next is the state
-// machine. The executor starts the stages that Due names, evaluates the gates that GatesDue names, and reports
-// the results as events.
+// Package pipeline defines the lifecycle of rollouts, steps and slices as pure functions.
+//
+// [Next] is the state machine. It returns the pipeline that follows an [Event], does not modify its
+// argument, and refuses an event that cannot happen in the current state. It does not check the
+// rights of the user who takes an [Action].
+//
+// Package rollouts is the service beside these rules. It starts the stages that [Due] names,
+// evaluates the gates that [GatesDue] names, and reports the results as events. Package waves
+// divides a rollout into stages, and promgate evaluates its gates.
 package pipeline
 
 import (

@@ -4,6 +4,10 @@
 //
 // The database has the commit that all servers run, the last valid volant.yml and the current
 // failures. Checkouts and requirements are local, and are made again when they are missing.
+//
+// A stored request alone cannot select the commit that defines a job: [Manager.At] makes no
+// checkout, and [Manager.Restore] checks out only ancestors of the current commit. Package jobs
+// parses volant.yml, requests builds specs from a [Project], and executor runs them with its files.
 package projects
 
 import (

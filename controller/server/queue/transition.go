@@ -1,5 +1,12 @@
-// Package queue defines the lifecycle of a request as pure functions: Next is its state machine, Admit decides
-// whether it may run, and SameRun whether two requests are equivalent.
+// Package queue defines the lifecycle of a request as pure functions: Next is its state machine,
+// Admit decides whether it may run, and SameRun whether two requests are equivalent.
+//
+// [Admit] is called when a request is made and again before it starts. Both the rules in its spec
+// and the job's current rules must allow it, so a rule that was tightened during the wait applies.
+// Everything else that it depends on, including the time, is in [Conditions].
+//
+// Two services stand beside these rules: requests gathers the conditions and stores each
+// transition, and dispatch starts the requests that are admitted.
 package queue
 
 import (

@@ -1,7 +1,3 @@
-// Package reconcile turns the decisions of package revision into ordinary requests.
-//
-// Convergence follows converge.Decide. Every server runs remediation.Decide on the stored state of each job. The new state is stored by
-// compare-and-set, in the transaction that adds and cancels the requests, so only one server acts.
 package reconcile
 
 import (

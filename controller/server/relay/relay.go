@@ -1,10 +1,13 @@
-// Package relay accepts outbound connections from agents that the server cannot reach. It keeps one connection
-// to each agent, and forwards this server's runs to it. The traffic is encrypted end to end between run and
-// agent, so the relay can neither read it nor impersonate either side.
+// Package relay accepts outbound connections from agents that the server cannot reach. It keeps one
+// connection to each agent, and forwards this server's runs to it. The traffic is encrypted end to
+// end between run and agent, so the relay can neither read it nor impersonate either side.
 //
 //	Relay.Serve    accepts agents over UDP, and over TCP with TLS; runs use a local socket
 //	Hosts          manages the enrolled hosts in the database
 //	Hosts.Enroll   creates a token with which new hosts enroll
+//
+// Enrolled hosts reach jobs as the inventory volant.enrolled, which package executor passes to
+// runs. Package cluster gives the relays of all servers one key, and ui and api manage the hosts.
 package relay
 
 import (

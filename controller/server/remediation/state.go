@@ -1,5 +1,12 @@
-// Package remediation implements the rules of automatic remediation as pure functions. Decide derives the next
-// State of a job, and what to request or cancel, from its stored State and the Facts.
+// Package remediation implements the rules of automatic remediation as pure functions. Decide
+// derives the next State of a job, and what to request or cancel, from its stored State and the
+// Facts.
+//
+// [Decide] does not modify its arguments. Its caller must store the new [State] in the transaction
+// that carries out the rest of the [Decision], so that a repair is requested once.
+//
+// Package reconcile is that caller, and also finds the run that a repair repeats. The [Rules] come
+// from package jobs, the findings from runindex, and revision says whether a host must wait.
 package remediation
 
 import (

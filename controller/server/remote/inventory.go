@@ -1,4 +1,10 @@
-// Package remote runs the commands that are not runs: it lists inventories, queries hosts and revokes keys.
+// Package remote runs the commands that are not runs: it lists inventories, queries hosts and
+// revokes keys.
+//
+// These commands are not requests, so they do not go through the queue. [Service.Inventory] never
+// waits: it returns what is known, and lists the hosts in the background if that may be outdated.
+//
+// Package executor builds the commands. Packages ui, api and alerts use the results.
 package remote
 
 import (

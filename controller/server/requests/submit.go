@@ -1,5 +1,3 @@
-// Package requests accepts requests for runs, admits them, and stores their approvals and other
-// changes. It gathers the facts and stores the results; package queue makes the decisions.
 package requests
 
 import (

@@ -1,4 +1,11 @@
 // Package review gathers what an approver is shown about a request.
+//
+// That includes its plan, the waves that a rollout would have, and what an undo could not reverse.
+// The diffs of private files are decrypted only if the job has plan_private_diffs and the user may
+// approve the request or its next wave.
+//
+// Packages ui and api show the results. The approval itself is stored by package requests or, for a
+// stage of a pipeline, by rollouts.
 package review
 
 import (

@@ -1,7 +1,3 @@
-// Package rollouts drives pipelines: rollouts, steps and slices. Package pipeline makes the decisions.
-//
-// Every server drives every open pipeline. Each event is stored by compare-and-set, together with the
-// request that it adds, so it counts once whichever servers see it and whenever they stop.
 package rollouts
 
 import (

@@ -1,5 +1,13 @@
 // Package runindex maintains the index of run records, and derives from it the status of hosts
 // and their findings. The records are the source of truth; the index can be rebuilt from them.
+//
+// A change that a check finds is compared with the host's baseline, the last run that applied the
+// job there or found the host in sync. That tells drift from pending changes. A run with a
+// record.Variant does not stand for its job, and is never a baseline.
+//
+// Package live reports the records to index, store has the tables, and recordsync fetches the
+// records of other servers. The findings and the revisions are the input of reconcile, and ui and
+// api show them.
 package runindex
 
 import (

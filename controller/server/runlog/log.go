@@ -3,6 +3,9 @@
 // A record can hold hundreds of megabytes of results, so it is read in two steps. A Cache scans it
 // once, without parsing results, and notes where the lines of each Fold are. Log.Page then parses
 // the lines of the folds that it shows, within a budget.
+//
+// Package ui renders the result. This package imports no other package of the server and knows
+// nothing about users, so its caller must check that the record may be viewed.
 package runlog
 
 import (

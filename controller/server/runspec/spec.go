@@ -1,5 +1,12 @@
-// Package runspec derives the parts of a model.RunSpec from a job and from the options of a requester,
-// and validates them. It does no I/O.
+// Package runspec derives the parts of a model.RunSpec from a job and from the options of a
+// requester, and validates them. It does no I/O.
+//
+// Templates can run programs on the server, so only the project may write them: [Literal] keeps
+// other text from being evaluated. Hosts influence the results of set_stats, so a step passes on
+// each result as data, whole or not at all.
+//
+// Package jobs defines the input, requests assembles the spec, and executor turns it into a
+// command.
 package runspec
 
 import (

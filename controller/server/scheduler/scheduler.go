@@ -1,6 +1,12 @@
 // Package scheduler requests runs at the times that the schedules of jobs name, and for hosts
 // that missed one. Every server runs a scheduler. A scheduled time is recorded in the transaction
 // that adds its request, so it fires once, however many servers there are and whenever they stop.
+//
+// A time that is skipped or rejected is recorded too, with the reason. The name of a schedule in
+// the database must stay the same across releases, or servers of two releases would each fire it.
+//
+// Package jobs defines the schedules. Package dispatch implements Config.Submit, which adds the
+// request and decides about an overlap with the previous run.
 package scheduler
 
 import (

@@ -1,4 +1,11 @@
 // Package settings reads the server's own file, server.yml in its data directory.
+//
+// The file belongs to the administrator, whereas volant.yml (package jobs) belongs to a project.
+// Package yamlfile decodes both, so an unknown key is an error.
+//
+// Package server reloads the file while it runs. A reload replaces the settings and never modifies
+// them, and keys that need a restart keep their values. An operation that reads several keys calls
+// [Settings.Current] once, so that they come from one version.
 package settings
 
 import (

@@ -1,10 +1,3 @@
-// Package store is the database of the server: SQLite in one file, or PostgreSQL, which
-// several servers can share. It has all SQL of the server, in one file for each table;
-// the files in migrations create the tables.
-//
-// The SQL is what both engines have in common: BIGINT, times as milliseconds since 1970,
-// $1 for arguments, numbered in the order in which they first appear. Text sorts by its
-// bytes on both.
 package store
 
 import (

@@ -1,7 +1,12 @@
-// Package ui serves the web interface. Pages are rendered as HTML on the server, and need scripts only for live updates.
+// Package ui serves the web interface. Pages are rendered as HTML on the server, and need scripts
+// only for live updates.
 //
 // Texts of hosts and users are never trusted: html/template escapes them, and the few
 // places that make HTML themselves (draw.go) write numbers and fixed names alone.
+//
+// Package auth identifies the caller before a handler runs. The handlers call the same services as
+// package api (see dispatch.Services). The status of hosts comes from runindex, runs in progress
+// from live, and their logs from runlog.
 package ui
 
 import (

@@ -3,6 +3,10 @@
 //
 // A hint stands until a run registers the host's resources again, so nothing about hints is stored:
 // a server that takes over a job learns them from its own listener.
+//
+// One loop of [Service] owns the state. [JobService] builds the listeners with package executor,
+// and requests the checks with package requests. Such a check starts after all other requests, and
+// none waits for it (see queue.Yields). Repairing the drift that it finds is up to reconcile.
 package watch
 
 import (

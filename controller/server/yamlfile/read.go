@@ -1,8 +1,11 @@
-// Package yamlfile decodes the server's YAML files into structs, and reports every error with its position. An
-// unknown key is an error too.
+// Package yamlfile decodes the server's YAML files into structs, and reports every error with its
+// position. An unknown key is an error too.
 //
 // Fields have the tag yaml, and may have the tag alias with an older name of their key.
 // Where a list is expected, a single value is a list of one.
+//
+// Package jobs reads volant.yml with it, and settings reads server.yml. It imports no other package
+// of the server.
 package yamlfile
 
 import (

@@ -1,5 +1,10 @@
 // Package directory looks up users and checks their passwords in an LDAP directory, such as
 // OpenLDAP or Active Directory. Every connection uses TLS and verifies the certificate.
+//
+// A [Refusal] means that the directory denies a user access. Other errors leave that unknown, so
+// callers can tell an outage from a disabled account.
+//
+// Package settings reads the [Config] from server.yml, and auth keeps the accounts and sessions.
 package directory
 
 import (

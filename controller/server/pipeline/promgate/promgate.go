@@ -1,4 +1,11 @@
 // Package promgate evaluates the gates of rollouts with Prometheus.
+//
+// [Evaluate] returns no error: any problem is an inconclusive verdict, so an outage of Prometheus
+// never passes a gate. Responses are limited in size, and redirects are refused because they would
+// pass on the credentials.
+//
+// Package settings says which Prometheus servers a project may use. Package rollouts calls Evaluate
+// in the background, since it blocks, and pipeline decides what follows from the verdict.
 package promgate
 
 import (

@@ -1,4 +1,11 @@
-// Package waves divides the hosts of a rollout into stages. Its functions are pure and deterministic.
+// Package waves divides the hosts of a rollout into stages. Its functions are pure and
+// deterministic.
+//
+// [Split] puts every changing host into exactly one wave, and makes no empty wave. [Domains] gives
+// it the failure domains, of which a host has at most one.
+//
+// Package rollouts calls them when a rollout starts, and review calls them to show the waves to an
+// approver before that.
 package waves
 
 import (

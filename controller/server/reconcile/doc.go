@@ -1,0 +1,23 @@
+// Package reconcile requests the runs that keep hosts at their revision. It is the service beside
+// the rules of packages revision, converge and remediation.
+//
+// [Service.Pass] does three things:
+//
+//   - Convergence gives the released revision to the hosts that lack it. A background survey
+//     lists the hosts. Servers may see different ones, so among the servers with the same release
+//     of Volant, only one decides for a project.
+//   - Remediation repeats on a drifted host what was last applied there, and then checks the
+//     host. Every server decides.
+//   - A comparison checks the applied revision where pending changes may hide drift.
+//
+// It keeps these invariants:
+//
+//   - The state of convergence and remediation is stored by compare-and-set, in the transaction
+//     that adds the requests, so only one server acts on it.
+//   - An earlier run is repeated only if its content and requirements can be reproduced.
+//   - A request may wait in the queue, so [Service.ConfirmStart] repeats the decision before a
+//     repair or a convergence run starts, and cancels one that is no longer right.
+//
+// Package runindex provides the findings and the revisions. The results are ordinary requests,
+// which package requests admits and dispatch starts.
+package reconcile
