@@ -18,6 +18,7 @@ import (
 	"volant/hostagent/proc"
 	"volant/hostagent/workers"
 	"volant/internal/procs"
+	"volant/internal/pyshim"
 )
 
 var fullName = facts.FullName
@@ -44,7 +45,7 @@ func workerMain(_ context.Context, _ *cli.Process, _ []string) error {
 	if err != nil {
 		return err
 	}
-	return workers.Run(ctx, "", runner.New(runner.Options{Log: log}), log, in, out)
+	return workers.Run(ctx, "", runner.New(runner.Options{Log: log, Shims: pyshim.NewCache()}), log, in, out)
 }
 
 // releaseMain ends idle workers that would be in the way of a command that a

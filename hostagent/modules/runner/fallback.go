@@ -33,11 +33,16 @@ func (r *runner) choose(ctx context.Context, henv *subtask.Env, t *wire.Task, ar
 	sent := t.Python != nil && t.Python.File != ""
 	if inGo = inGo && t.Native; inGo {
 		start := r.startup(ctx, henv, t, environ, found)
+		usable := found
+		if found.inactive && discovered(ctx, henv, t, found.Path) { // as below, but known in advance
+			start = &python.Startup{Absent: true}
+			usable = discovery{}
+		}
 		if err := ctx.Err(); err != nil {
 			return nil, err
 		}
 		if start.Why == "" || start.Absent || !sent {
-			if out, err := r.runNative(ctx, henv, t, args, environ, found, start, &run); out != nil || err != nil {
+			if out, err := r.runNative(ctx, henv, t, args, environ, usable, start, &run); out != nil || err != nil {
 				return out, err
 			}
 			inGo = false
@@ -74,7 +79,7 @@ func (r *runner) startup(ctx context.Context, henv *subtask.Env, t *wire.Task, e
 	}
 	defer stopwatch.Begin(ctx, stopwatch.HostPython, "interpreter check").End()
 	launch := launchOf(henv.Environ, t)
-	start := r.python(henv).Inspect(ctx, &python.Request{Interpreter: found.Path, Environ: environ, Cwd: henv.Cwd, Launch: launch, Core: t.Python.Core})
+	start := r.python(henv).Inspect(ctx, &python.Request{Interpreter: found.executable(), Environ: environ, Cwd: henv.Cwd, Launch: launch, Core: t.Python.Core})
 	switch {
 	case start.Missing && !found.asked && search(ctx, t, launch).Found: // a mistake, not a host without Python
 		return &python.Startup{Why: "the configured interpreter does not exist"}
@@ -123,7 +128,7 @@ func discovered(ctx context.Context, henv *subtask.Env, t *wire.Task, interprete
 func (r *runner) runNative(ctx context.Context, henv *subtask.Env, t *wire.Task, args *value.Dict, environ []string, found discovery, start *python.Startup, back *pythonRun) (*wire.Outcome, error) {
 	short := builtin(t.Module)
 	env := r.env(henv, t, environ)
-	env.Python, env.NoPython, env.NoInterpreter = found.Path, env.NoPython || start.Absent, start.Absent
+	env.Python, env.NoPython, env.NoInterpreter = found.executable(), env.NoPython || start.Absent, start.Absent
 	env.PythonMinor = start.Minor
 	if start.NoLocale { // as AnsibleModule does
 		l := env.Parsable(ctx)

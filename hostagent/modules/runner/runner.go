@@ -17,6 +17,7 @@ import (
 	"volant/hostagent/python"
 	"volant/hostagent/subtask"
 	"volant/internal/py/value"
+	"volant/internal/pyshim"
 	"volant/wire"
 )
 
@@ -31,7 +32,10 @@ type Options struct {
 	// KeepStderr adds what a Python module wrote to standard error to its
 	// result, as ansible-core's async_wrapper does.
 	KeepStderr bool
-	Log        *slog.Logger
+	// Shims resolves interpreters that are shims of a version manager. If it is nil, as on managed
+	// hosts, they count as wrappers.
+	Shims *pyshim.Cache
+	Log   *slog.Logger
 }
 
 // runner runs natives in this process and the rest in Python.
@@ -117,8 +121,9 @@ func (r *runner) run(ctx context.Context, henv *subtask.Env, t *wire.Task) (*wir
 	if t.Mode != wire.ModeRun && !launch.Plain() { // even discovery would run the shell
 		return wouldAct(), nil
 	}
+	found := r.resolveShim(ctx, henv, t, discover(ctx, t.Python, launch))
+	launch = found.launch(henv.Environ, t)
 	environ := native.CoerceLocale(launch.Environ())
-	found := discover(ctx, t.Python, launch)
 	files := watchModes(&native.Env{Diff: t.Diff, Environ: environ, Cwd: henv.Cwd, Umask: henv.Umask}, args)
 	out, err := r.choose(ctx, henv, t, args, environ, found)
 	if out != nil {
@@ -140,8 +145,9 @@ func (r *runner) AllowsNative(ctx context.Context, henv *subtask.Env, t *wire.Ta
 	if t.Python == nil {
 		return true
 	}
-	launch := launchOf(henv.Environ, t)
-	start := r.startup(ctx, henv, t, native.CoerceLocale(launch.Environ()), discover(ctx, t.Python, launch))
+	found := r.resolveShim(ctx, henv, t, discover(ctx, t.Python, launchOf(henv.Environ, t)))
+	launch := found.launch(henv.Environ, t)
+	start := r.startup(ctx, henv, t, native.CoerceLocale(launch.Environ()), found)
 	return start.Why == "" || start.Absent
 }
 
@@ -220,6 +226,9 @@ func (r *runner) raw(ctx context.Context, henv *subtask.Env, t *wire.Task, args 
 type discovery struct {
 	python.Discovered
 	asked bool
+
+	resolved *pyshim.Python // what the interpreter starts, if it is a shim
+	inactive bool           // it is a shim that finds no Python
 }
 
 // discover determines the interpreter, and searches for one if the configured value asks for that.

@@ -59,11 +59,14 @@ func (r *runner) runPython(ctx context.Context, henv *subtask.Env, t *wire.Task,
 		return nil, err
 	}
 	interp := interpreter(t.Python, found.Path)
+	if found.resolved != nil {
+		interp = found.resolved.Path
+	}
 	req := &python.Request{
 		Name: builtin(t.Module), FQN: t.Python.FQN, File: t.Python.File, Style: int(t.Python.Style), Args: internalArgs(henv, t, args),
 		Interpreter: interp, BaseDir: base, BaseHash: t.Python.Base.String(), ExtraDir: extra,
 		Environ: environ, Cwd: henv.Cwd, Umask: henv.Umask, TempDir: henv.Staging(), MaxFiles: t.Python.NoFile,
-		Logged: back.logged, Secrets: t.Secrets, Registered: t.Registered, Censor: censors(t), Launch: launchOf(henv.Environ, t), NewProcess: t.NoFastPaths || r.opt.OneTask || t.Python.Extensions != "",
+		Logged: back.logged, Secrets: t.Secrets, Registered: t.Registered, Censor: censors(t), Launch: found.launch(henv.Environ, t), NewProcess: t.NoFastPaths || r.opt.OneTask || t.Python.Extensions != "",
 		MaxMemory: r.opt.Memory, Core: t.Python.Core, Profile: t.Python.Profile, Extensions: t.Python.Extensions, Replay: back.replay,
 	}
 	starting := stopwatch.Begin(ctx, stopwatch.HostPython, "interpreter")
