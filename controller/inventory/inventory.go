@@ -44,6 +44,8 @@ type Options struct {
 	// Python is ansible_python_interpreter of the implicit localhost; "": python3
 	// is looked for.
 	Python string
+	// FindPython, if set, replaces that search. It is called only when the host is needed.
+	FindPython func() string
 	// Trace records where variables were written. It is nil in runs.
 	Trace *Trace
 }
@@ -245,6 +247,9 @@ func (inv *Inventory) implicit(name string) *Host {
 func (inv *Inventory) python() string {
 	if inv.opt.Python != "" {
 		return inv.opt.Python
+	}
+	if inv.opt.FindPython != nil {
+		return inv.opt.FindPython()
 	}
 	if p, err := exec.LookPath("python3"); err == nil {
 		return p

@@ -26,6 +26,7 @@ func Capture(ctx context.Context, core *union.Core, dir, address string, output 
 	defer closeSSH(context.WithoutCancel(ctx), filepath.Join(filepath.Dir(address), "ssh"))
 	cmd := exec.CommandContext(ctx, cmp.Or(core.Python, "python3"), "-c", union.WithoutWorkingDirectory+captureSource, address)
 	cmd.Dir, cmd.Stdout, cmd.Stderr = dir, output, output
+	cmd.Env = append(cmd.Environ(), core.Environ...)
 	if core.Python == "" {
 		cmd.Env = append(cmd.Environ(), "PYTHONPATH="+filepath.Dir(core.Path))
 	}

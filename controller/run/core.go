@@ -24,7 +24,7 @@ func (p *Project) Core() (*union.Core, error) {
 // places returns where ansible-core is searched for, with path as the directories of PATH.
 func (p *Project) places(path []string) union.Places {
 	env, _ := p.Getenv("VOLANT_ANSIBLE_CORE")
-	return union.Places{Env: env, Config: p.UsersCoreSetting(), Locked: p.EnvironmentDir, Own: p.environment(), PATH: path, Venvs: p.coreDirs()}
+	return union.Places{Env: env, Config: p.UsersCoreSetting(), Locked: p.EnvironmentDir, Own: p.environment(), PATH: path, Venvs: p.coreDirs(), Dir: p.Dir}
 }
 
 // UsersCore finds the ansible-core of the ansible-playbook on PATH. Without one, it is Core.
@@ -62,6 +62,7 @@ func (p *Project) Modules(modulePath []string, playbookDirs ...string) (*union.U
 	var missing *union.MissingError
 	switch {
 	case errors.As(err, &missing):
+		p.noCore.Store(true)
 		return nil, nil
 	case err != nil:
 		return nil, err

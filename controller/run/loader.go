@@ -93,7 +93,7 @@ func (p *Project) runVars(r *Request, tags, skip []string) *value.Dict {
 		return n
 	}
 	d := value.DictOf(
-		"ansible_playbook_python", p.python(),
+		"ansible_playbook_python", playbookPython(p),
 		"ansible_config_file", p.Config.Get("CONFIG_FILE"),
 		"ansible_version", value.DictOf("string", release, "full", release, "major", number(0), "minor", number(1), "revision", number(2)),
 		"ansible_check_mode", r.Check,

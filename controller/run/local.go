@@ -17,6 +17,7 @@ import (
 	"volant/hostagent/modules"
 	"volant/hostagent/modules/runner"
 	"volant/hostagent/proc"
+	"volant/internal/pyshim"
 	"volant/wire/session"
 )
 
@@ -32,9 +33,12 @@ func (t *links) session(p *Project, dir string) (session.Conn, error) {
 	}
 	login := home.CurrentLogin()
 	login.Cwd = dir
+	if core := currentCore(p); core != nil {
+		login.Environ = (&proc.Launch{Login: login.Environ, Vars: core.Environ}).Environ()
+	}
 	login.Environ = (&proc.Launch{Login: login.Environ, Vars: []string{"PWD=" + dir}}).Environ() // as the shell that starts a module sets it
 	a, err := daemon.New(daemon.Config{
-		Runner: runner.New(runner.Options{}), Version: p.Release, CacheDir: cache, StagingDir: filepath.Join(cache, "staging"),
+		Runner: runner.New(runner.Options{Shims: pyshim.NewCache()}), Version: p.Release, CacheDir: cache, StagingDir: filepath.Join(cache, "staging"),
 		Login: func() home.Login { return login },
 		Start: become.Start, Become: become.Config{Binary: p.Program, Args: []string{"worker"}, Cwd: dir, Local: true}, Log: p.debugLog(),
 	})

@@ -2,6 +2,7 @@ package run
 
 import (
 	"context"
+	"os"
 	"os/exec"
 	"path/filepath"
 	"slices"
@@ -91,6 +92,9 @@ func (p *Project) Names(u *union.Union, dirs ...string) (names *compile.Catalog,
 	}
 	if p.Vault != nil {
 		opt.Vault = p.Vault
+	}
+	if len(core.Environ) > 0 {
+		opt.Environ = append(os.Environ(), core.Environ...)
 	}
 	if opt.Python == "" {
 		opt.Path = filepath.Dir(core.Path)

@@ -102,6 +102,7 @@ type Project struct {
 	jobVars *value.Dict // see vars.Options.Job
 
 	modules atomic.Pointer[union.Union] // the last result of Modules
+	noCore  atomic.Bool                 // Modules found no ansible-core
 }
 
 // Secrets loads the vault's passwords, and makes what reads files and templates.
@@ -258,6 +259,7 @@ func (p *Project) InventoryOptions(ctx context.Context) inventory.Options {
 	return inventory.Options{
 		Config: p.Config, Files: p.Files, Sink: p.tell(), Dir: p.Dir, Templar: templar{p.Engine}, Extra: p.Extra,
 		VarsPlugins: newVarsPlugins(ctx, p), Trace: p.Trace,
+		FindPython: func() string { return playbookPython(p) },
 	}
 }
 

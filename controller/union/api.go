@@ -61,6 +61,10 @@ type Core struct {
 	Version string // such as "2.19.12"
 	Python  string // interpreter it was found with, may be empty
 	From    string // how it was found, for messages: "VOLANT_ANSIBLE_CORE", "PATH", ...
+
+	// Environ has the variables, as NAME=VALUE, that a version manager's shim sets for the commands
+	// of this installation. It is empty if they are not behind a shim.
+	Environ []string
 }
 
 // Options say where a Union looks.

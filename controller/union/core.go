@@ -22,6 +22,8 @@ type Places struct {
 	Own    string   // the virtual environment that this program was installed into, if any
 	PATH   []string // directories that may hold `ansible` and `python3`
 	Venvs  []string // where `volant setup` puts one
+
+	Dir string // where shims on PATH select their version; "": the working directory
 }
 
 // MissingError says that no ansible-core was found, and how to get one.
@@ -33,6 +35,12 @@ func (e *MissingError) Error() string {
 		"Run `volant setup` to install a private copy of ansible-core for Volant, " +
 		"or select an existing installation with VOLANT_ANSIBLE_CORE or `ansible_core` in the [volant] section of ansible.cfg."
 }
+
+// Values of Core.From.
+const (
+	fromPath = "ansible on PATH"
+	fromLock = "volant.lock"
+)
 
 var versionLine = lazyregexp.New(`(?m)^__version__ = ['"]([^'"]+)['"]`)
 
@@ -52,7 +60,7 @@ func FindCore(p Places) (*Core, error) {
 		return c, nil
 	}
 	if p.Locked != "" {
-		if c := coreAt(p.Locked, "volant.lock"); c != nil {
+		if c := coreAt(p.Locked, fromLock); c != nil {
 			return c, nil
 		}
 		return nil, fmt.Errorf("the environment %s does not contain ansible-core; remove it, so that it is built again", p.Locked)
@@ -65,17 +73,20 @@ func FindCore(p Places) (*Core, error) {
 	wrapper := ""
 	for _, dir := range p.PATH {
 		script := filepath.Join(dir, "ansible")
+		if c := coreOfShim(script, p.Dir, fromPath); c != nil {
+			return c, nil
+		}
 		if py := scriptPython(script); py != "" {
-			if c := coreOfPython(py, "ansible on PATH"); c != nil {
+			if c := coreOfPython(py, fromPath); c != nil {
 				return c, nil
 			}
-		} else if c := coreOfWrapper(script, "ansible on PATH"); c != nil {
+		} else if c := coreOfWrapper(script, fromPath); c != nil {
 			return c, nil
 		} else if _, err := os.Stat(script); err == nil && wrapper == "" && filepath.IsAbs(script) {
 			wrapper = script
 		}
 	}
-	looked = append(looked, "ansible on PATH")
+	looked = append(looked, fromPath)
 	python := ""
 	for _, dir := range p.PATH {
 		py := filepath.Join(dir, "python3")
@@ -103,7 +114,7 @@ func FindCore(p Places) (*Core, error) {
 		}
 	}
 	if wrapper != "" {
-		if c := askWrapper(wrapper, "ansible on PATH"); c != nil {
+		if c := askWrapper(wrapper, fromPath); c != nil {
 			return c, nil
 		}
 	}

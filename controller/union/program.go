@@ -17,6 +17,9 @@ const WithoutWorkingDirectory = "import sys; sys.path[:] = filter(None, sys.path
 
 // CoreOfProgram returns the ansible-core that a program such as ansible-playbook belongs to.
 func CoreOfProgram(program string) (*Core, error) {
+	if c := coreOfShim(program, "", program); c != nil {
+		return c, nil
+	}
 	if python := scriptPython(program); python != "" {
 		if c := coreOfPython(python, program); c != nil {
 			return c, nil
