@@ -8,10 +8,12 @@ import (
 	"time"
 
 	"go.uber.org/goleak"
+
+	"volant/internal/testkit/testwait"
 )
 
 // patience is how long goroutines may take to end; a busy machine needs a while.
-const patience = 30 * time.Second
+const patience = testwait.Timeout
 
 // Main is a TestMain. It ends the process, with an error where tests failed or
 // goroutines do not end.

@@ -41,3 +41,16 @@ func Poll(limit time.Duration, cond func() bool) bool {
 		time.Sleep(interval)
 	}
 }
+
+// LongEnough is for a test of a real timeout that must expire, but only after another process has
+// done something. It calls try with a timeout of one second, and with longer ones for as long as
+// try reports that it expired too early. It fails the test if a minute is not enough.
+func LongEnough(t testing.TB, description string, try func(timeout time.Duration) bool) {
+	t.Helper()
+	for timeout := time.Second; timeout < Timeout; timeout *= 4 {
+		if try(timeout) {
+			return
+		}
+	}
+	t.Fatalf("expected %s", description)
+}

@@ -1,6 +1,7 @@
 package testwait
 
 import (
+	"slices"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -22,5 +23,16 @@ func TestPollReturnsSoonAfterTheConditionOrTheLimit(t *testing.T) {
 				t.Errorf("true after %v: got %v after %v, want %v after %v", c.trueAfter, got, time.Since(start), c.want, c.returnsAfter)
 			}
 		})
+	}
+}
+
+func TestLongEnoughStopsAtTheFirstTimeoutThatSuffices(t *testing.T) {
+	var tried []time.Duration
+	LongEnough(t, "ten seconds", func(timeout time.Duration) bool {
+		tried = append(tried, timeout)
+		return timeout >= 10*time.Second
+	})
+	if want := []time.Duration{time.Second, 4 * time.Second, 16 * time.Second}; !slices.Equal(tried, want) {
+		t.Errorf("tried %v, want %v", tried, want)
 	}
 }
