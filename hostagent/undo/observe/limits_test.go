@@ -141,9 +141,9 @@ func TestMountIsNotTouchedWhileAProgramRuns(t *testing.T) {
 	mount("old")
 	r.sh("echo 1 > old/f")
 	w := r.begin()
+	w.mu.Lock() // otherwise the window's timer may collect the change first
 	mount("new")
 	r.sh("echo 2 | tee conf old/f new/f")
-	w.mu.Lock()
 	found, _ := w.collect(false)
 	w.mu.Unlock()
 	r.expect(found, map[string]string{"conf": ""})

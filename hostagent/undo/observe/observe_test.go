@@ -31,6 +31,7 @@ type rig struct {
 func newRig(t testing.TB, setup string) *rig {
 	r := &rig{t: t, dir: t.TempDir() + "/etc"}
 	r.Observer = New(Options{Exclude: []string{r.dir + "/home"}})
+	r.limits.wait = testwait.Timeout
 	t.Cleanup(r.Close)
 	r.must(os.Mkdir(r.dir, 0o755))
 	r.sh("mkdir ../out; " + setup)
