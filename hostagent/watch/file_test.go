@@ -161,7 +161,7 @@ func TestHashingIsBounded(t *testing.T) {
 	tree := f.path("d")
 	tree.Tree = true
 	f.locked(func() {
-		must(t, f.register(t.Context(), wire.WatchSet{Key: key, Resources: []wire.Managed{f.path("a"), f.path("b"), f.path("c"), f.path("e"), f.path("f"), tree, f.path("small")}}))
+		must(t, f.register(t.Context(), wire.WatchSet{Key: key, Resources: []wire.Managed{f.path("a"), f.path("b"), f.path("c"), f.path("e"), f.path("f"), tree, f.path("small")}}, time.Now()))
 		if f.hashed != maxPassHashed+2 {
 			t.Errorf("expected the registration to hash four large files and the small one, got %d bytes", f.hashed)
 		}

@@ -24,9 +24,10 @@ const maxLate = 4
 // Register replaces, extends or removes a set, and returns its status. After an error the earlier
 // set stays. A set that cannot be stored is watched until the process ends.
 func (w *Watcher) Register(ctx context.Context, request wire.WatchSet) (wire.Hint, error) {
+	received := time.Now() // the ages in the request do not include the wait for the lock
 	err := w.lock(ctx)
 	if err == nil {
-		err = w.register(ctx, request)
+		err = w.register(ctx, request, received)
 		w.sweep()
 		w.unlock()
 		w.interrupt()
@@ -37,7 +38,7 @@ func (w *Watcher) Register(ctx context.Context, request wire.WatchSet) (wire.Hin
 	return w.Status(request.Key), nil
 }
 
-func (w *Watcher) register(ctx context.Context, request wire.WatchSet) error {
+func (w *Watcher) register(ctx context.Context, request wire.WatchSet, received time.Time) error {
 	start := time.Now()
 	w.load()
 	old := w.sets[request.Key]
@@ -81,7 +82,7 @@ func (w *Watcher) register(ctx context.Context, request wire.WatchSet) error {
 		if r.shared { // later tasks may have managed its parts under other names
 			m.Age = youngest
 		}
-		if r.err == nil && m.Age > 0 && e.changedWithin(start.Add(-m.Age), r.ctime, known, w.timing) {
+		if r.err == nil && m.Age > 0 && e.changedWithin(received.Add(-m.Age), r.ctime, known, w.timing) {
 			if before != nil && before.Late {
 				e.repeats = before.repeats + 1
 			}

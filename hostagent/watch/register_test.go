@@ -69,6 +69,9 @@ func TestChangesAfterTheTaskAreReported(t *testing.T) {
 	ended := settle("touched")
 	time.Sleep(4 * fast.longest) // the changes must be clearly later than the tasks
 	f.shell("echo b >new; rm gone; touch touched")
+	// Waiting for a busy watcher must not make the tasks seem later than the changes.
+	must(t, f.lock(t.Context()))
+	time.AfterFunc(time.Since(ended), f.unlock)
 	if hint := f.watch(aged(ended, "old", "new", "gone", "touched")...); changedNames(hint) != "gone new" || hint.Serial == 0 {
 		t.Errorf("expected the changes after the tasks to be reported, got %+v", hint)
 	}
