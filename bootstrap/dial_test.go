@@ -356,7 +356,7 @@ func TestRun(t *testing.T) {
 	}
 	ctx, cancel := context.WithTimeout(t.Context(), 200*time.Millisecond)
 	defer cancel()
-	if _, err = c.Run(ctx, "sleep 20", nil); !errors.Is(err, context.DeadlineExceeded) {
+	if _, err = c.Run(ctx, "sleep 120", nil); !errors.Is(err, context.DeadlineExceeded) {
 		t.Errorf("cancelled: %v", err)
 	}
 	if _, err = c.run(t.Context(), "yes", nil, 1000, nil); err == nil {

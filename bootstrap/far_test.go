@@ -1,6 +1,7 @@
 package bootstrap
 
 import (
+	"crypto/ed25519"
 	"net"
 	"os"
 	"path/filepath"
@@ -12,7 +13,7 @@ import (
 )
 
 // TestFarHost limits the round trips of a login and of the installation that follows. What TCP's
-// congestion window adds to the upload is not counted. The login is that of x/crypto/ssh, which
+// and SSH's windows add to the upload is not counted. The login is that of x/crypto/ssh, which
 // takes seven (ADR 0011).
 func TestFarHost(t *testing.T) {
 	l := newLab(t, "process", 1)
@@ -33,16 +34,20 @@ func TestFarHost(t *testing.T) {
 		o.CommonArgs = "-F none -o UserKnownHostsFile=" + file + " -o StrictHostKeyChecking=yes -o IdentitiesOnly=yes"
 		return o
 	}
+	install := func(relay string) (AgentInfo, error) {
+		e := Enrolment{Controller: make([]byte, ed25519.PublicKeySize), Name: "test"}
+		return dial(t, at(relay)).EnsureAgent(t.Context(), smallAgent(testVersion), e)
+	}
 	server := net.JoinHostPort(o.Host, strconv.Itoa(o.Port))
 	netdelay.CountAtMost(t, "login", 7, server, func(relay string) { dial(t, at(relay)) })
-	netdelay.CountAtMost(t, "login and installation", 13, server, func(relay string) {
+	netdelay.CountAtMost(t, "login and installation", 11, server, func(relay string) {
 		_ = os.RemoveAll(l.path("hosts/h1/home/.local"))
-		if info, err := ensure(t, at(relay)); err != nil || !info.Installed {
+		if info, err := install(relay); err != nil || !info.Installed {
 			t.Fatalf("%+v, %v", info, err)
 		}
 	})
 	netdelay.CountAtMost(t, "login and enrolment", 10, server, func(relay string) {
-		if info, err := ensure(t, at(relay)); err != nil || info.Installed {
+		if info, err := install(relay); err != nil || info.Installed {
 			t.Fatalf("%+v, %v", info, err)
 		}
 	})

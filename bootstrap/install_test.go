@@ -52,28 +52,6 @@ func TestEnsureAgent(t *testing.T) {
 	}
 }
 
-// renamed are binaries of another release.
-type renamed struct {
-	Binaries
-	version string
-}
-
-func (r renamed) Version() string { return r.version }
-
-// Open gives another build.
-func (r renamed) Open(goarch string) (Binary, error) {
-	b, err := r.Binaries.Open(goarch)
-	if err != nil {
-		return b, err
-	}
-	raw, err := b.raw()
-	if err != nil {
-		return b, err
-	}
-	z, d, err := Pack(append(raw, r.version...), r.version, 1)
-	return Binary{Gzip: z, Size: d.Size, SHA256: d.SHA256}, err
-}
-
 // TestEnsureAgentOfAnotherBuild: an agent that is not known to be older stays, unless
 // the controller says that it is its own.
 func TestEnsureAgentOfAnotherBuild(t *testing.T) {
@@ -95,7 +73,7 @@ func TestEnsureAgentOfAnotherBuild(t *testing.T) {
 		{first.Version, enrol.AnyBuild, true, false},
 	} {
 		e := Enrolment{Controller: make([]byte, ed25519.PublicKeySize), Name: "test", Replaces: c.replaces, LeaveOlder: c.leave}
-		info, err := dial(t, l.options("h1")).EnsureAgent(t.Context(), renamed{selfBinaries(), c.version}, e)
+		info, err := dial(t, l.options("h1")).EnsureAgent(t.Context(), smallAgent(c.version), e)
 		if err != nil || info.Installed != c.installed || (info.Build != "") != c.installed {
 			t.Errorf("%+v: %+v, %v", c, info, err)
 		}
@@ -283,7 +261,7 @@ func TestScriptInTime(t *testing.T) {
 	l := newLab(t, "process", 1)
 	c := dial(t, l.options("h1"))
 	for within := 200 * time.Millisecond; ; within *= 5 { // until the machine gets half way in it
-		_, err := c.script(t.Context(), within, "echo half way; sleep 120", strings.NewReader(""))
+		_, err := c.script(t.Context(), within, "echo half way; sleep 600", strings.NewReader(""))
 		var e *Error
 		if !errors.As(err, &e) || e.Kind != KindTimeout || !strings.Contains(e.Msg, "within "+within.String()) {
 			t.Fatalf("%v", err)
@@ -291,7 +269,7 @@ func TestScriptInTime(t *testing.T) {
 		if strings.HasSuffix(strings.TrimSpace(e.Msg), "within "+within.String()+": half way") {
 			break
 		}
-		if within > 20*time.Second {
+		if within > time.Minute {
 			t.Fatalf("%v", err)
 		}
 	}

@@ -17,6 +17,7 @@ import (
 	"time"
 
 	"volant/bootstrap/enrol"
+	"volant/internal/testkit/testneed"
 	"volant/internal/testkit/testwait"
 )
 
@@ -38,17 +39,8 @@ func TestMain(m *testing.M) {
 		}
 	}
 	_ = os.Unsetenv("SSH_AUTH_SOCK") // the ssh program must not offer the developer's keys
-	code := m.Run()
-	if labBuilt {
-		if tool, err := labTool(); err == nil {
-			os.RemoveAll(filepath.Dir(tool))
-		}
-	}
-	os.Exit(code)
+	m.Run()
 }
-
-// labBuilt says that a test has built volant-lab.
-var labBuilt bool
 
 const testVersion = "1.2.3"
 
@@ -86,7 +78,7 @@ func testAgent(args []string) int {
 		var r enrol.Reply
 		read := func() bool {
 			b, err := os.ReadFile(state)
-			return err == nil && json.Unmarshal(b, &r) == nil && syscall.Kill(r.PID, 0) == nil
+			return err == nil && json.Unmarshal(b, &r) == nil && isTestAgent(r.PID)
 		}
 		if !read() {
 			exe, _ := os.Executable()
@@ -103,19 +95,11 @@ func testAgent(args []string) int {
 	return 0
 }
 
-// labTool builds volant-lab once for all tests.
-var labTool = sync.OnceValues(func() (string, error) {
-	dir, err := os.MkdirTemp("", "volant-lab-*")
-	if err != nil {
-		return "", err
-	}
-	tool := filepath.Join(dir, "volant-lab")
-	out, err := exec.Command("go", "build", "-o", tool, "volant/cmd/volant-lab").CombinedOutput()
-	if err != nil {
-		return "", fmt.Errorf("building volant-lab: %w: %s", err, out)
-	}
-	return tool, nil
-})
+// isTestAgent tells the agent from a process or thread that got its ID after a reboot.
+func isTestAgent(pid int) bool {
+	command, _ := os.ReadFile(fmt.Sprintf("/proc/%d/cmdline", pid))
+	return strings.Contains(string(command), "\x00serve\x00--home\x00")
+}
 
 // testLab is a lab in a temporary directory.
 type testLab struct {
@@ -129,12 +113,7 @@ func newLab(t *testing.T, kind string, hosts int) *testLab {
 	if testing.Short() {
 		t.Skip("-short: starts lab hosts")
 	}
-	labBuilt = true
-	tool, err := labTool()
-	if err != nil {
-		t.Fatal(err)
-	}
-	l := &testLab{t, tool, filepath.Join(t.TempDir(), "lab")}
+	l := &testLab{t, testneed.Built(t, "volant-lab"), filepath.Join(t.TempDir(), "lab")}
 	t.Cleanup(func() { l.run("down", "--dir", l.dir) })
 	l.run(kind, "up", "--hosts", fmt.Sprint(hosts), "--dir", l.dir)
 	return l
@@ -181,6 +160,7 @@ func (l *testLab) options(name string) Options {
 			o := Options{
 				Host: h.Address, Port: h.Port, User: "deploy", PrivateKeyFile: l.path("keys", "id"), HomeDir: l.t.TempDir(), LocalUser: "tester",
 				CommonArgs: "-F none -o UserKnownHostsFile=" + l.path("keys", "known_hosts") + " -o StrictHostKeyChecking=yes -o IdentitiesOnly=yes",
+				Timeout:    testwait.Timeout,
 			}
 			return o
 		}

@@ -497,7 +497,7 @@ func TestMatrix(t *testing.T) {
 					b.exec("h1", s.setup(b))
 				}
 				o := b.options("h1")
-				o.SSH, o.Timeout = way, 15*time.Second
+				o.SSH = way
 				o.Askpass, _ = os.Executable()
 				s.options(t, b, &o)
 				s.hold(t, b, o)

@@ -85,13 +85,18 @@ func TestHangingConfiguration(t *testing.T) {
 	})
 	t.Run("timeout", func(t *testing.T) {
 		o := o
-		o.Timeout = 3 * time.Second
-		begin := time.Now()
-		_, err := Dial(t.Context(), o)
-		var e *Error
-		if !errors.As(err, &e) || e.Kind != KindTimeout || time.Since(begin) > time.Minute {
-			t.Errorf("%v after %v", err, time.Since(begin))
-		}
+		testwait.LongEnough(t, "ssh to start before the timeout", func(timeout time.Duration) bool {
+			o.Timeout = timeout
+			begin := time.Now()
+			_, err := Dial(t.Context(), o)
+			var e *Error
+			if !errors.As(err, &e) || e.Kind != KindTimeout || time.Since(begin) > timeout+time.Minute {
+				t.Errorf("expected a timeout after %v, got %v after %v", timeout, err, time.Since(begin))
+			}
+
+			_, err = os.Stat(pid)
+			return err == nil
+		})
 		gone(t)
 	})
 }
@@ -99,7 +104,7 @@ func TestHangingConfiguration(t *testing.T) {
 // stillThere waits a while for a process to go; one that nobody has reaped
 // yet is gone.
 func stillThere(path string) bool {
-	return !testwait.Poll(30*time.Second, func() bool {
+	return !testwait.Poll(testwait.Timeout, func() bool {
 		b, err := os.ReadFile(filepath.Join(path, "stat"))
 		return err != nil || bytes.Contains(b, []byte(") Z "))
 	})

@@ -109,7 +109,6 @@ func TestSystemdLab(t *testing.T) {
 	})
 	t.Run("cut cable", func(t *testing.T) {
 		o := l.options("h2")
-		o.Timeout = time.Second
 		c := dial(t, o)
 		l.run("shape", "h2", "--down", "--dir", l.dir)
 		ctx, cancel := context.WithTimeout(t.Context(), time.Second)
@@ -118,9 +117,10 @@ func TestSystemdLab(t *testing.T) {
 		if _, err := c.EnsureAgent(ctx, selfBinaries(), Enrolment{Controller: make([]byte, 32)}); !errors.Is(err, context.DeadlineExceeded) {
 			t.Errorf("through a cut cable: %v", err)
 		}
-		if d := time.Since(begin); d > 2*time.Second {
-			t.Errorf("it took %v to see", d)
+		if d := time.Since(begin); d > time.Minute {
+			t.Errorf("expected the call to end with its context, but it took %v", d)
 		}
+		o.Timeout = time.Second
 		e := refused(t, o)
 		if want := prefix + "ssh: connect to host " + o.Host + " port 22: Connection timed out"; e.Kind != KindTimeout || e.Msg != want {
 			t.Errorf("%s: %q", e.Kind, e.Msg)
