@@ -6,6 +6,7 @@ import (
 	"io"
 	"strings"
 	"testing"
+	"testing/synctest"
 
 	"github.com/google/go-cmp/cmp"
 
@@ -59,11 +60,13 @@ func TestDebuggerRedo(t *testing.T) {
 }
 
 func TestDebuggerContinue(t *testing.T) {
-	a := &answers{given: []string{"c"}}
-	code, out, err := run(t.Context(), t, "h1\nh2\n", debugged, failing(1), func(o *strategy.Options) { o.Line = a.line })
-	if err != nil || code != strategy.CodeFailed || strings.Count(out, "fatal: [h1]") != 1 || !strings.Contains(out, "changed: [h2]") {
-		t.Errorf("code %d, %v\n%s", code, err, out)
-	}
+	synctest.Test(t, func(t *testing.T) {
+		a := &answers{given: []string{"c"}}
+		code, out, err := run(t.Context(), t, "h1\nh2\n", debugged, failing(1), func(o *strategy.Options) { o.Line = a.line })
+		if err != nil || code != strategy.CodeFailed || strings.Count(out, "fatal: [h1]") != 1 || !strings.Contains(out, "changed: [h2]") {
+			t.Errorf("code %d, %v\n%s", code, err, out)
+		}
+	})
 }
 
 func TestDebuggerQuit(t *testing.T) {

@@ -6,6 +6,7 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+	"testing/synctest"
 
 	"volant/controller/events"
 	"volant/controller/resume/journal"
@@ -20,29 +21,31 @@ func registering(texts ...string) *value.Dict {
 }
 
 func TestHostCannotBlankJSONLines(t *testing.T) {
-	s := &scripted{answer: func(_ context.Context, host string, _ *wire.Task) (*value.Dict, error) {
-		if host == "evil" {
-			return registering("pw1", `"`, "0", "ok", "good", "ping", "changed", "unreachable"), nil
+	synctest.Test(t, func(t *testing.T) {
+		s := &scripted{answer: func(_ context.Context, host string, _ *wire.Task) (*value.Dict, error) {
+			if host == "evil" {
+				return registering("pw1", `"`, "0", "ok", "good", "ping", "changed", "unreachable"), nil
+			}
+			return value.DictOf("changed", true, "data", "ok 0"), nil
+		}}
+		var lines strings.Builder
+		m := masking.New()
+		_, out, err := run(t.Context(), t, "evil\ngood\n", pings, s, func(o *strategy.Options) {
+			o.Masker, o.CoreVersion = m, "2.22.0"
+			o.Bus.Add(events.MaskedData(m, events.NewJSONL(&lines)))
+		})
+		if err != nil || strings.Contains(out+lines.String(), "pw1") {
+			t.Fatalf("got the error %v, want none and no secret in\n%s%s", err, out, &lines)
 		}
-		return value.DictOf("changed", true, "data", "ok 0"), nil
-	}}
-	var lines strings.Builder
-	m := masking.New()
-	_, out, err := run(t.Context(), t, "evil\ngood\n", pings, s, func(o *strategy.Options) {
-		o.Masker, o.CoreVersion = m, "2.22.0"
-		o.Bus.Add(events.MaskedData(m, events.NewJSONL(&lines)))
+		for _, want := range []string{
+			`"host": "evil", "task": "ping"`, `"result": {"changed": false, "data": "$REDACTED$"}`, `"result": {"changed": true, "data": "ok 0"}`,
+			`"good": {"ok": 2, "changed": 2, "unreachable": 0, "failed": 0`,
+		} {
+			if !strings.Contains(lines.String(), want) {
+				t.Errorf("want %s in\n%s", want, &lines)
+			}
+		}
 	})
-	if err != nil || strings.Contains(out+lines.String(), "pw1") {
-		t.Fatalf("got the error %v, want none and no secret in\n%s%s", err, out, &lines)
-	}
-	for _, want := range []string{
-		`"host": "evil", "task": "ping"`, `"result": {"changed": false, "data": "$REDACTED$"}`, `"result": {"changed": true, "data": "ok 0"}`,
-		`"good": {"ok": 2, "changed": 2, "unreachable": 0, "failed": 0`,
-	} {
-		if !strings.Contains(lines.String(), want) {
-			t.Errorf("want %s in\n%s", want, &lines)
-		}
-	}
 }
 
 func TestResultWithTooLongSecretIsRefused(t *testing.T) {

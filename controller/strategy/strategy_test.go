@@ -83,6 +83,7 @@ func (l link) Run(ctx context.Context, r *fleet.Request) (*fleet.Answer, error) 
 func (l link) Reconnect(context.Context) (string, error) { return "boot", nil }
 
 // run runs a playbook on hosts and returns the code, what was shown and the error.
+// Results keep the order of the hosts only for a second, so a test of their order needs synctest.
 func run(ctx context.Context, t *testing.T, hosts, site string, s *scripted, change ...func(*strategy.Options)) (int, string, error) {
 	t.Helper()
 	return runIn(ctx, t, t.TempDir(), hosts, site, s, change...)
@@ -208,31 +209,33 @@ func TestForksBound(t *testing.T) {
 
 // TestTurns: whose turn it is where fewer hosts may work than there are.
 func TestTurns(t *testing.T) {
-	s := &scripted{answer: func(_ context.Context, _ string, _ *wire.Task) (*value.Dict, error) {
-		return value.DictOf("changed", false), nil
-	}}
-	for _, c := range []struct{ strategy, keywords, want string }{
-		{"free", "", "a1 b1 c1 a2 b2 c2"},
-		{"free", "throttle: 1", "a1 b1 c1 a2 b2 c2"},
-		{"host_pinned", "", "a1 a2 b1 b2 c1 c2"},
-		{"host_pinned", "throttle: 1", "a1 a2 b1 b2 c1 c2"},
-	} {
-		s.sent = nil
-		site := "- hosts: all\n  gather_facts: false\n  strategy: " + c.strategy + "\n  " + c.keywords +
-			"\n  tasks:\n    - ping: {data: 1}\n    - meta: noop\n    - stat: {path: /}\n"
-		code, out, err := run(t.Context(), t, "a\nb\nc\n", site, s, func(o *strategy.Options) { o.Forks = 1 })
-		if err != nil || code != 0 {
-			t.Fatal(c, code, err, out)
+	synctest.Test(t, func(t *testing.T) {
+		s := &scripted{answer: func(_ context.Context, _ string, _ *wire.Task) (*value.Dict, error) {
+			return value.DictOf("changed", false), nil
+		}}
+		for _, c := range []struct{ strategy, keywords, want string }{
+			{"free", "", "a1 b1 c1 a2 b2 c2"},
+			{"free", "throttle: 1", "a1 b1 c1 a2 b2 c2"},
+			{"host_pinned", "", "a1 a2 b1 b2 c1 c2"},
+			{"host_pinned", "throttle: 1", "a1 a2 b1 b2 c1 c2"},
+		} {
+			s.sent = nil
+			site := "- hosts: all\n  gather_facts: false\n  strategy: " + c.strategy + "\n  " + c.keywords +
+				"\n  tasks:\n    - ping: {data: 1}\n    - meta: noop\n    - stat: {path: /}\n"
+			code, out, err := run(t.Context(), t, "a\nb\nc\n", site, s, func(o *strategy.Options) { o.Forks = 1 })
+			if err != nil || code != 0 {
+				t.Fatal(c, code, err, out)
+			}
+			var got []string
+			for _, sent := range s.sent {
+				host, module, _ := strings.Cut(sent, " ")
+				got = append(got, host+map[bool]string{true: "1", false: "2"}[strings.HasSuffix(module, "ping")])
+			}
+			if got := strings.Join(got, " "); got != c.want {
+				t.Errorf("%s %s: %s, want %s", c.strategy, c.keywords, got, c.want)
+			}
 		}
-		var got []string
-		for _, sent := range s.sent {
-			host, module, _ := strings.Cut(sent, " ")
-			got = append(got, host+map[bool]string{true: "1", false: "2"}[strings.HasSuffix(module, "ping")])
-		}
-		if got := strings.Join(got, " "); got != c.want {
-			t.Errorf("%s %s: %s, want %s", c.strategy, c.keywords, got, c.want)
-		}
-	}
+	})
 }
 
 // TestFreeNamesTasksFirst: the name of a task is rendered before anything is said
@@ -257,27 +260,29 @@ func TestFreeNamesTasksFirst(t *testing.T) {
 }
 
 func TestUnreachableAndLost(t *testing.T) {
-	s := &scripted{answer: func(_ context.Context, host string, _ *wire.Task) (*value.Dict, error) {
-		switch host {
-		case "a":
-			return nil, &fleet.Unreachable{Host: host, Err: errors.New("no route")}
-		case "b":
-			return nil, fleet.ErrLost
+	synctest.Test(t, func(t *testing.T) {
+		s := &scripted{answer: func(_ context.Context, host string, _ *wire.Task) (*value.Dict, error) {
+			switch host {
+			case "a":
+				return nil, &fleet.Unreachable{Host: host, Err: errors.New("no route")}
+			case "b":
+				return nil, fleet.ErrLost
+			}
+			return value.DictOf("changed", true), nil
+		}}
+		code, out, err := run(t.Context(), t, "a\nb\nc\n", pings, s)
+		if err != nil || code != strategy.CodeUnreachable {
+			t.Fatal(code, err)
 		}
-		return value.DictOf("changed", true), nil
-	}}
-	code, out, err := run(t.Context(), t, "a\nb\nc\n", pings, s)
-	if err != nil || code != strategy.CodeUnreachable {
-		t.Fatal(code, err)
-	}
-	want := []string{
-		`fatal: [a]: UNREACHABLE! => {"changed": false, "msg": "Task failed: no route", "unreachable": true}`,
-		`fatal: [b]: FAILED! => {"changed": false, "msg": "Task failed: The agent on this host stopped while the task was running; it may or may not have completed."}`,
-		"changed: [c]", "changed: [c]",
-	}
-	if diff := cmp.Diff(want, lines(out, "fatal", "changed")); diff != "" {
-		t.Error(diff)
-	}
+		want := []string{
+			`fatal: [a]: UNREACHABLE! => {"changed": false, "msg": "Task failed: no route", "unreachable": true}`,
+			`fatal: [b]: FAILED! => {"changed": false, "msg": "Task failed: The agent on this host stopped while the task was running; it may or may not have completed."}`,
+			"changed: [c]", "changed: [c]",
+		}
+		if diff := cmp.Diff(want, lines(out, "fatal", "changed")); diff != "" {
+			t.Error(diff)
+		}
+	})
 }
 
 // TestHiddenReason: a task with no_log does not say why its host cannot be reached.
@@ -297,28 +302,30 @@ func TestHiddenReason(t *testing.T) {
 }
 
 func TestInterrupt(t *testing.T) {
-	ctx, cancel := context.WithCancel(t.Context())
-	s := &scripted{answer: func(ctx context.Context, _ string, _ *wire.Task) (*value.Dict, error) {
-		cancel()
-		<-ctx.Done()
-		return nil, ctx.Err()
-	}}
-	begin := time.Now()
-	_, _, err := run(ctx, t, "a\nb\n", pings, s)
-	if !errors.Is(err, context.Canceled) {
-		t.Errorf("ended with %v", err)
-	}
-	if took := time.Since(begin); took > 30*time.Second {
-		t.Errorf("took %v", took)
-	}
-	for _, m := range s.sent[:1] {
-		if !strings.HasSuffix(m, "ping") {
-			t.Error(m)
+	synctest.Test(t, func(t *testing.T) {
+		ctx, cancel := context.WithCancel(t.Context())
+		s := &scripted{answer: func(ctx context.Context, _ string, _ *wire.Task) (*value.Dict, error) {
+			cancel()
+			<-ctx.Done()
+			return nil, ctx.Err()
+		}}
+		begin := time.Now()
+		_, _, err := run(ctx, t, "a\nb\n", pings, s)
+		if !errors.Is(err, context.Canceled) {
+			t.Errorf("ended with %v", err)
 		}
-	}
-	if len(s.sent) > 2 {
-		t.Errorf("something was started after the interrupt: %v", s.sent)
-	}
+		if took := time.Since(begin); took != 0 {
+			t.Errorf("waited %v after the interrupt, expected no wait", took)
+		}
+		for _, m := range s.sent[:1] {
+			if !strings.HasSuffix(m, "ping") {
+				t.Error(m)
+			}
+		}
+		if len(s.sent) > 2 {
+			t.Errorf("something was started after the interrupt: %v", s.sent)
+		}
+	})
 }
 
 func TestControllerTasksNeedNoHost(t *testing.T) {
