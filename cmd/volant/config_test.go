@@ -59,7 +59,13 @@ func TestConfigBesideTheReference(t *testing.T) {
 // with an environment, and gives what it wrote and its code.
 func reference(t *testing.T, python, command, dir string, env map[string]string, args []string) (stdout, stderr string, code int) {
 	t.Helper()
-	ref := exec.CommandContext(t.Context(), python, append([]string{filepath.Join(filepath.Dir(python), command)}, args...)...)
+	// Garbage collection would take a fifth of the time of these short commands.
+	const withoutGC = `import atexit, gc, runpy, sys
+gc.disable()
+atexit.register(gc.freeze)
+del sys.argv[0]
+runpy.run_path(sys.argv[0], run_name="__main__")`
+	ref := exec.CommandContext(t.Context(), python, append([]string{"-P", "-c", withoutGC, filepath.Join(filepath.Dir(python), command)}, args...)...)
 	ref.Dir = dir
 	ref.Env = append(ref.Env, "PATH="+os.Getenv("PATH"), "LC_ALL=C.UTF-8")
 	for k, v := range env {

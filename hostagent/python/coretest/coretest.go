@@ -62,13 +62,16 @@ func python(pkg string) string {
 
 const namespace = "from pkgutil import extend_path\n__path__ = extend_path(__path__, __name__)\n"
 
-// Base lays module_utils out in dir.
+// Base lays module_utils out in dir, with its bytecode.
 func (c Core) Base(t testing.TB, dir string) {
 	t.Helper()
 	root := filepath.Join(c.Path, "module_utils")
 	err := filepath.WalkDir(root, func(path string, d fs.DirEntry, err error) error {
-		if err != nil || d.IsDir() || !strings.HasSuffix(path, ".py") {
+		if err != nil || d.IsDir() {
 			return err
+		}
+		if ext := filepath.Ext(path); ext != ".py" && ext != ".pyc" {
+			return nil
 		}
 		rel, err := filepath.Rel(c.Path, path)
 		if err != nil {
@@ -78,8 +81,15 @@ func (c Core) Base(t testing.TB, dir string) {
 		if err != nil {
 			return err
 		}
-		write(t, filepath.Join(dir, "ansible", rel), b)
-		return nil
+		info, err := os.Stat(path)
+		if err != nil {
+			return err
+		}
+
+		// Bytecode is valid only if its source has the same modification time.
+		target := filepath.Join(dir, "ansible", rel)
+		write(t, target, b)
+		return os.Chtimes(target, info.ModTime(), info.ModTime())
 	})
 	if err != nil {
 		t.Fatal(err)
