@@ -10,6 +10,7 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+	"testing/synctest"
 
 	"golang.org/x/tools/txtar"
 
@@ -37,7 +38,9 @@ func TestTranscripts(t *testing.T) {
 			t.Fatal(err)
 		}
 		name := strings.TrimSuffix(filepath.Base(path), ".txtar")
-		t.Run(name, func(t *testing.T) { runTranscript(t, archive) })
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) { runTranscript(t, archive) })
+		})
 	}
 }
 

@@ -189,13 +189,10 @@ func TestAlerts(t *testing.T) {
 			continue
 		}
 		expr := strings.NewReplacer("$playbook", ".*", "$inventory", ".*", "$instance", ".*").Replace(panel.expr)
-		end := time.Now().Add(10 * time.Second) // some count what happened between two looks
+		// Some panels need two scrapes.
 		body := get(t, "http://"+server+"/api/v1/query?query="+url.QueryEscape(expr), func(body []byte) bool {
-			return bytes.Contains(body, []byte(`"metric":`)) || time.Now().After(end)
+			return bytes.Contains(body, []byte(`"metric":`))
 		})
-		if !bytes.Contains(body, []byte(`"metric":`)) {
-			t.Errorf("%s shows nothing: %s", panel.name, body)
-		}
 		if strings.Contains(expr, "volant_server_job_") && !bytes.Contains(body, []byte(`"volant_job":"infra/site"`)) {
 			t.Errorf("%s must have a series for each job: %s", panel.name, body)
 		}

@@ -9,6 +9,8 @@ import (
 	"syscall"
 	"testing"
 	"time"
+
+	"volant/internal/testkit/testwait"
 )
 
 // TestOutputs: every file that a command can be told to write is written to where
@@ -122,7 +124,7 @@ func TestOutputs(t *testing.T) {
 				if !ok {
 					t.Error("what came through the pipe is not it")
 				}
-			case <-time.After(20 * time.Second):
+			case <-time.After(testwait.Timeout):
 				t.Error("nothing came through the pipe")
 			}
 

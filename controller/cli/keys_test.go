@@ -14,7 +14,6 @@ import (
 	"golang.org/x/term"
 
 	"volant/actions"
-	"volant/internal/testkit/testwait"
 )
 
 // screen is what a prompt wrote.
@@ -60,22 +59,18 @@ func TestKeys(t *testing.T) {
 			if err != nil {
 				t.Fatal(err)
 			}
-			typed := make(chan struct{})
-			go func() { // ends soon: somebody types once keys are read one by one
-				defer close(typed)
-				if !testwait.Poll(testwait.Timeout, func() bool {
-					now, err := unix.IoctlGetTermios(int(inner.Fd()), unix.TCGETS)
-					return err == nil && now.Lflag&unix.ICANON == 0
-				}) {
-					t.Error("expected the terminal to leave canonical mode")
+			// The keys are typed when the prompt is shown, which is before its time starts.
+			p.out = &typist{screen: &out, typeKeys: sync.OnceFunc(func() {
+				now, err := unix.IoctlGetTermios(int(inner.Fd()), unix.TCGETS)
+				if err != nil || now.Lflag&unix.ICANON != 0 {
+					t.Errorf("expected the terminal to leave canonical mode; error: %v", err)
 				}
 				_, _ = outer.WriteString(tc.type_)
-			}()
+			})}
 			got, interactive, err := p.keys(t.Context(), "ask:", tc.keys)
 			if got != tc.want || !interactive || !errors.Is(err, tc.err) || err != nil && tc.err == nil {
 				t.Errorf("%q %v %v", got, interactive, err)
 			}
-			<-typed
 			if out.b.String() != tc.shown {
 				t.Errorf("shown %q", out.b.String())
 			}
@@ -105,4 +100,15 @@ func TestKeysEnd(t *testing.T) {
 	if _, interactive, err := p.keys(t.Context(), "ask:", actions.Keys{}); interactive || err != nil {
 		t.Error(interactive, err)
 	}
+}
+
+// typist is a screen whose user reacts to output at once.
+type typist struct {
+	*screen
+	typeKeys func()
+}
+
+func (t *typist) Write(p []byte) (int, error) {
+	t.typeKeys()
+	return t.screen.Write(p)
 }

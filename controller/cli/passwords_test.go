@@ -12,6 +12,8 @@ import (
 	"time"
 
 	"golang.org/x/sys/unix"
+
+	"volant/internal/testkit/testwait"
 )
 
 // onTerminal reads what the terminal shows until it ends with text.
@@ -67,7 +69,7 @@ func TestPasswordsOnTheTerminal(t *testing.T) {
 		if !errors.Is(a.err, context.Canceled) {
 			t.Errorf("%q, %v", a.text, a.err)
 		}
-	case <-time.After(10 * time.Second):
+	case <-time.After(testwait.Timeout):
 		t.Fatal("an interrupted question does not end")
 	}
 	state, err := unix.IoctlGetTermios(int(far.Fd()), unix.TCGETS)

@@ -15,6 +15,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"volant/actions"
+	"volant/internal/testkit/testwait"
 )
 
 // pty is a terminal of the test's own: what is written to near is typed on far,
@@ -69,7 +70,7 @@ func TestOneQuestionAtATime(t *testing.T) {
 	asked := 0
 	for one, first := range asks {
 		for other, second := range asks {
-			ctx, cancel := context.WithTimeout(t.Context(), 20*time.Second)
+			ctx, cancel := context.WithTimeout(t.Context(), testwait.Timeout)
 			answers := make(chan string, 2)
 			answer := func(ask func(context.Context) (string, error)) {
 				got, err := ask(ctx)
@@ -118,7 +119,7 @@ func TestEndOfWhatIsTyped(t *testing.T) {
 	prompt := &Prompter{in: far, out: far, lines: bufio.NewReader(far)}
 	for text, echo := range map[string]bool{"seen: ": true, "unseen: ": false} {
 		got := make(chan error, 1)
-		ctx, cancel := context.WithTimeout(t.Context(), 20*time.Second)
+		ctx, cancel := context.WithTimeout(t.Context(), testwait.Timeout)
 		go func() { // ends with the input, or with ctx
 			_, err := prompt.Ask(ctx, text, echo, 0)
 			got <- err

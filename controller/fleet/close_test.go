@@ -8,6 +8,7 @@ import (
 	"testing"
 	"time"
 
+	"volant/internal/testkit/testwait"
 	"volant/wire/session"
 )
 
@@ -60,7 +61,7 @@ func TestCloseEndsLateConnection(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	stuck := time.AfterFunc(5*time.Second, func() { _ = late.Close(session.CodeDone, "") })
+	stuck := time.AfterFunc(testwait.Timeout, func() { _ = late.Close(session.CodeDone, "") })
 	if err := f.Close(); err != nil || !stuck.Stop() || late.Context().Err() == nil {
 		t.Errorf("expected Close to end the connection without waiting for it; error: %v", err)
 	}

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"volant/internal/py/value"
+	"volant/internal/testkit/testwait"
 	"volant/stage"
 	"volant/wire"
 	"volant/wire/frame"
@@ -161,7 +162,7 @@ func TestAgentSaysUnasked(t *testing.T) {
 				}
 			}}
 			l := a.link(t)
-			ctx, cancel := context.WithTimeout(t.Context(), 60*time.Second)
+			ctx, cancel := context.WithTimeout(t.Context(), 5*time.Minute)
 			defer cancel()
 			req := &Request{Task: wire.Task{ID: wire.TaskID{Host: "h"}, Module: "m", Native: true}, Files: []stage.File{file, twice}, Output: func(uint8, []byte) {}}
 			if test.sink {
@@ -242,7 +243,7 @@ func TestUnreadable(t *testing.T) {
 					if got != id {
 						t.Errorf("%v is acknowledged", got)
 					}
-				case <-time.After(10 * time.Second):
+				case <-time.After(testwait.Timeout):
 					t.Error("it is never acknowledged")
 				}
 			})

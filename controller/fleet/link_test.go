@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"volant/bootstrap"
+	"volant/internal/testkit/testwait"
 	"volant/wire"
 	"volant/wire/session"
 )
@@ -128,7 +129,7 @@ func TestConnectionAttemptStartsWhileTheFleetIsLocked(t *testing.T) {
 	}()
 	select {
 	case <-done:
-	case <-time.After(30 * time.Second):
+	case <-time.After(testwait.Timeout):
 		t.Error("expected the attempt to end without the fleet's lock")
 	}
 	f.mu.Unlock()

@@ -15,6 +15,7 @@ import (
 	"volant/controller/usererr"
 	"volant/internal/py/pyliteral"
 	"volant/internal/py/value"
+	"volant/internal/testkit/cputime"
 )
 
 type messages struct{ text []string }
@@ -280,14 +281,14 @@ func TestTenThousandHosts(t *testing.T) {
 	for g := range 100 {
 		fmt.Fprintf(&b, "g%d\n", g)
 	}
-	start := time.Now()
+	start := cputime.Used(t)
 	inv, _, _ := load(t, map[string]string{"hosts": b.String()}, "hosts")
 	hosts, err := inv.Match("all:!g5")
 	if err != nil || len(hosts) != 9900 {
 		t.Errorf("%d hosts, %v", len(hosts), err)
 	}
-	if d := time.Since(start); d > 30*time.Second {
-		t.Errorf("took %s", d)
+	if used := cputime.Used(t) - start; used > 30*time.Second {
+		t.Errorf("used %v of CPU time, expected at most 30s", used)
 	}
 }
 

@@ -9,6 +9,8 @@ import (
 	"time"
 
 	"github.com/fsnotify/fsnotify"
+
+	"volant/internal/testkit/testwait"
 )
 
 // TestBegunRecordBelongsToItsJob: a run writes into a file that a server has created, and belongs to the job that the
@@ -92,7 +94,7 @@ func TestBeginIsWatched(t *testing.T) {
 			if e.Name == d.Path(id) && e.Op.Has(fsnotify.Write) {
 				return
 			}
-		case <-time.After(5 * time.Second):
+		case <-time.After(testwait.Timeout):
 			t.Fatal("nobody is told that the record has changed")
 		}
 	}

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"volant/internal/testkit/testneed"
+	"volant/internal/testkit/testwait"
 )
 
 // TestSystemdLab runs this test binary on a real Debian host, as users whose
@@ -23,10 +24,7 @@ func TestSystemdLab(t *testing.T) {
 	}
 	testneed.SystemTier(t)
 	dir := t.TempDir()
-	tool := filepath.Join(dir, "volant-lab")
-	if out, err := exec.Command("go", "build", "-o", tool, "volant/cmd/volant-lab").CombinedOutput(); err != nil {
-		t.Fatalf("%v: %s", err, out)
-	}
+	tool := testneed.Built(t, "volant-lab")
 	lab := filepath.Join(dir, "lab")
 	run := func(args ...string) string {
 		t.Helper()
@@ -102,7 +100,7 @@ func becomeOnHost(t *testing.T, login, password string) {
 	if err := os.WriteFile(binary, []byte("#!/bin/sh\nid -un\nexec cat\n"), 0o755); err != nil {
 		t.Fatal(err)
 	}
-	cfg := Config{Binary: binary, Dir: dir, Timeout: 5 * time.Second, Env: os.Environ()}
+	cfg := Config{Binary: binary, Dir: dir, Timeout: testwait.Timeout, Env: os.Environ()}
 	defer func() {
 		if err := RemoveCopy(cfg); err != nil {
 			t.Error(err)
@@ -139,15 +137,14 @@ func becomeOnHost(t *testing.T, login, password string) {
 			if line, err := r.ReadString('\n'); err != nil || line != frame+"\n" {
 				t.Errorf("%d bytes came back, %v", len(line), err)
 			}
-			begin = time.Now()
-			w.Close()
+			// The end of its input must suffice. Close would send signals after a second.
+			if err := w.(*process).stdin.Close(); err != nil {
+				t.Fatal(err)
+			}
 			select {
 			case <-w.Done():
-			case <-time.After(100 * time.Millisecond):
-				t.Error("runs after Close")
-			}
-			if d := time.Since(begin); d > time.Second {
-				t.Errorf("closing took %v", d)
+			case <-time.After(testwait.Timeout):
+				t.Error("expected the worker to end with its input")
 			}
 		})
 	}

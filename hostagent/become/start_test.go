@@ -17,6 +17,7 @@ import (
 	"time"
 
 	"volant/internal/shellscript"
+	"volant/internal/testkit/testwait"
 )
 
 // fakeSudo is a sudo as far as the command line and the prompts go, for what
@@ -149,8 +150,7 @@ func TestStartFails(t *testing.T) {
 	}{
 		"missing":      {"ASK=secret", Params{}, "Missing sudo password", false, false},
 		"wrong":        {"ASK=secret", Params{Password: "guess"}, "Incorrect sudo password", false, false},
-		"silent":       {"HANG=1", Params{}, "Timeout (3s) waiting for privilege escalation prompt:", true, false},
-		"noisy silent": {"HANG=1\x00NOISE=hello", Params{}, "Timeout (3s) waiting for privilege escalation prompt: hello", true, false},
+		"silent":       {"HANG=1", Params{}, "Timeout (1s) waiting for privilege escalation prompt:", true, false},
 		"no terminal":  {"TTY=1\x00ASK=secret", Params{Password: "guess"}, "Incorrect sudo password", false, false},
 		"unknown user": {"", Params{User: "nosuch"}, "sudo exited with status 1 before the task started: sudo: unknown user nosuch", false, true},
 		"no program":   {"", Params{Exe: "/nosudo"}, "/nosudo: not found", false, true},
@@ -160,7 +160,7 @@ func TestStartFails(t *testing.T) {
 			t.Parallel()
 			cfg, p := setup(t)
 			if tc.timeout {
-				cfg.Timeout = 3 * time.Second // for a busy machine to get as far as the noise
+				cfg.Timeout = time.Second
 			}
 			cfg.Env = append(cfg.Env, strings.Split(tc.env, "\x00")...)
 			if tc.params.Exe == "" {
@@ -180,6 +180,22 @@ func TestStartFails(t *testing.T) {
 			}
 		})
 	}
+	t.Run("noisy silent", func(t *testing.T) {
+		t.Parallel()
+		cfg, p := setup(t)
+		cfg.Env = append(cfg.Env, "HANG=1", "NOISE=hello")
+		testwait.LongEnough(t, "the output in the message", func(timeout time.Duration) bool {
+			cfg.Timeout = timeout
+			_, err := Start(t.Context(), cfg, p)
+			e, ok := errors.AsType[*Error](err)
+			if !ok || !e.Timeout || e.Exited {
+				t.Fatalf("expected a timeout, got %#v", err)
+			}
+
+			t.Log(e.Msg)
+			return e.Msg == fmt.Sprintf("Timeout (%.0fs) waiting for privilege escalation prompt: hello", timeout.Seconds())
+		})
+	})
 	t.Run("cancelled", func(t *testing.T) {
 		t.Parallel()
 		cfg, p := setup(t)

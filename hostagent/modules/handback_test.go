@@ -15,6 +15,7 @@ import (
 	"volant/hostagent/modules/native"
 	"volant/hostagent/modules/sandbox"
 	"volant/internal/py/value"
+	"volant/internal/testkit/testwait"
 )
 
 // alone runs a native in a directory, with stand-ins for programs, each a shell script, first on its path.
@@ -94,10 +95,11 @@ func TestDownloadThatStalls(t *testing.T) {
 	end := make(chan struct{})
 	s := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if r.URL.Path == "/slow" { // longer than the timeout in all
-			for range 6 {
+			timeout, _ := time.ParseDuration(r.URL.RawQuery)
+			for range 15 {
 				fmt.Fprint(w, "part ")
 				w.(http.Flusher).Flush()
-				time.Sleep(600 * time.Millisecond) // simulates a slow server
+				time.Sleep(timeout / 10) // simulates a slow server
 			}
 			return
 		}
@@ -109,12 +111,19 @@ func TestDownloadThatStalls(t *testing.T) {
 	defer s.Close()
 	defer close(end)
 	dir := t.TempDir()
-	for path, ends := range map[string]bool{"/slow": false, "/stalls": true} {
-		started := time.Now()
-		res, err := alone(t, "get_url", dir, nil, value.DictOf("url", s.URL+path, "dest", dir+"/f", "timeout", int64(3)))
-		var h *native.HandBackError
-		if errors.As(err, &h) != ends || !ends && err != nil || time.Since(started) > time.Minute {
-			t.Errorf("%s: after %v %v, %v", path, time.Since(started), value.Repr(res), err)
-		}
+	download := func(path string, timeout time.Duration) error {
+		args := value.DictOf("url", s.URL+path+"?"+timeout.String(), "dest", dir+"/f", "timeout", int64(timeout.Seconds()))
+		res, err := alone(t, "get_url", dir, nil, args)
+		t.Logf("%s: %v, %v", path, value.Repr(res), err)
+		return err
+	}
+
+	testwait.LongEnough(t, "a steady download to outlast its timeout", func(timeout time.Duration) bool {
+		return download("/slow", timeout) == nil
+	})
+
+	started := time.Now()
+	if err := download("/stalls", time.Second); !native.IsHandBack(err) || time.Since(started) > time.Minute {
+		t.Errorf("expected a stalled download to be handed back, got %v after %v", err, time.Since(started))
 	}
 }

@@ -218,7 +218,8 @@ func TestEnvironmentThatCannotBe(t *testing.T) {
 	var slow Output
 	var slowErr error
 	var wg sync.WaitGroup
-	req := r.source(t, "slow", head+"import time\ntime.sleep(1)\nAnsibleModule({}).exit_json(slow=True)\n", value.NewDict(0))
+	hold := t.TempDir()
+	req := r.source(t, "slow", head+"import time\nwhile os.path.exists('"+hold+"'):\n    time.sleep(0.02)\nAnsibleModule({}).exit_json(slow=True)\n", value.NewDict(0))
 	req.Environ = look.Environ
 	wg.Go(func() { slow, slowErr = r.pool.Run(t.Context(), req, func(pgid int) { started <- pgid }, nil) })
 	<-started
@@ -232,6 +233,9 @@ func TestEnvironmentThatCannotBe(t *testing.T) {
 		if !value.Equal(before, after) {
 			t.Errorf("after %q: %s, before it %s", bad, value.Repr(after), value.Repr(before))
 		}
+	}
+	if err := os.Remove(hold); err != nil {
+		t.Fatal(err)
 	}
 	wg.Wait()
 	if res := Parse(slow, ""); slowErr != nil || !res.Bool("slow") {

@@ -34,19 +34,21 @@ func TestIDChangesWhenSizeAndModificationTimeAreKept(t *testing.T) {
 }
 
 func TestNewFileIsNotSettled(t *testing.T) {
-	now := time.Now()
-	for name, tc := range map[string]struct {
-		ctime time.Time
-		want  bool
-	}{
-		"whole seconds, this second": {now.Truncate(time.Second), false},
-		"whole seconds, old":         {now.Add(-time.Minute).Truncate(time.Second), true},
-		"before the clock was reset": {now.Add(time.Hour), true},
-	} {
-		if got := (ID{Ctime: tc.ctime.UnixNano()}).Settled(); got != tc.want {
-			t.Errorf("%s: got %v, expected %v", name, got, tc.want)
+	synctest.Test(t, func(t *testing.T) {
+		now := time.Now()
+		for name, tc := range map[string]struct {
+			ctime time.Time
+			want  bool
+		}{
+			"whole seconds, this second": {now.Truncate(time.Second), false},
+			"whole seconds, old":         {now.Add(-time.Minute).Truncate(time.Second), true},
+			"before the clock was reset": {now.Add(time.Hour), true},
+		} {
+			if got := (ID{Ctime: tc.ctime.UnixNano()}).Settled(); got != tc.want {
+				t.Errorf("%s: got %v, expected %v", name, got, tc.want)
+			}
 		}
-	}
+	})
 }
 
 func TestKeyOfUnsettledFileMatchesNothing(t *testing.T) {

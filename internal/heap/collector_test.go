@@ -44,7 +44,7 @@ func TestCollectorFollowsHeap(t *testing.T) {
 	live := make([]byte, 2*largeHeap)
 	defer runtime.KeepAlive(live)
 	percent := []metrics.Sample{{Name: "/gc/gogc:percent"}}
-	if !testwait.Poll(20*time.Second, func() bool {
+	if !testwait.Poll(testwait.Timeout, func() bool {
 		runtime.GC()
 		metrics.Read(percent)
 		return percent[0].Value.Uint64() == largePercent

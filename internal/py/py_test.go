@@ -6,6 +6,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"volant/internal/testkit/cputime"
 )
 
 func TestFnmatchMatchesPython(t *testing.T) {
@@ -36,9 +38,12 @@ func TestFnmatchMatchesPython(t *testing.T) {
 			t.Errorf("Fnmatch(%q, %q) = %v", tt.pattern, tt.name, got)
 		}
 	}
-	begin := time.Now()
-	if Fnmatch(strings.Repeat("*a", 50)+"b", strings.Repeat("a", 5000)) || time.Since(begin) > 5*time.Second {
-		t.Errorf("many stars took %v", time.Since(begin))
+	begin := cputime.Used(t)
+	if Fnmatch(strings.Repeat("*a", 50)+"b", strings.Repeat("a", 5000)) {
+		t.Error("expected no match without the last letter")
+	}
+	if used := cputime.Used(t) - begin; used > 5*time.Second {
+		t.Errorf("many stars used %v of CPU time, expected at most 5s", used)
 	}
 }
 

@@ -1,11 +1,15 @@
 package session
 
 import (
+	"context"
 	"crypto/ed25519"
 	"errors"
 	"net"
 	"testing"
-	"time"
+
+	"github.com/quic-go/quic-go"
+
+	"volant/internal/testkit/testwait"
 )
 
 // TestEndpointCloseNotifiesPeers expects the peers of an endpoint to be notified at once when it closes, on either
@@ -44,14 +48,11 @@ func TestEndpointCloseNotifiesPeers(t *testing.T) {
 				if closes == "controller" {
 					closing, other = ec, ac
 				}
+				closing.closeWithin = testwait.Timeout
 				if err := closing.Close(); err != nil {
 					t.Fatal(err)
 				}
-				select {
-				case <-other.Context().Done():
-				case <-time.After(5 * time.Second): // an idle connection is given up after 40
-					t.Fatal("the other side was not told")
-				}
+				expectEndBeforeIdleTimeout(t, other)
 				// A tunnel's stream ends right after the packet with the reason, and the end may be noticed
 				// first.
 				var told *ClosedError
@@ -60,5 +61,13 @@ func TestEndpointCloseNotifiesPeers(t *testing.T) {
 				}
 			})
 		}
+	}
+}
+
+func expectEndBeforeIdleTimeout(t *testing.T, c Conn) {
+	t.Helper()
+	testwait.Until(t, "the connection to end", func() bool { return c.Context().Err() != nil })
+	if cause := context.Cause(c.Context()); errors.As(cause, new(*quic.IdleTimeoutError)) {
+		t.Fatalf("expected the connection to end before its idle timeout, got: %v", cause)
 	}
 }

@@ -6,6 +6,8 @@ import (
 	"io"
 	"testing"
 	"time"
+
+	"volant/internal/testkit/testwait"
 )
 
 // halfPipe gives bytes and swallows what is written.
@@ -22,7 +24,7 @@ func FuzzTunnel(f *testing.F) {
 	f.Fuzz(func(t *testing.T, in []byte) {
 		tn := &tunnel{rw: halfPipe{bytes.NewReader(in)}, in: make(chan []byte, tunnelDepth), closed: make(chan struct{}), wake: make(chan struct{})}
 		go tn.read() // ends with the input
-		_ = tn.SetReadDeadline(time.Now().Add(time.Second))
+		_ = tn.SetReadDeadline(time.Now().Add(testwait.Timeout))
 		rest := in
 		buf := make([]byte, maxDatagram)
 		for {

@@ -1,6 +1,7 @@
 package session
 
 import (
+	"cmp"
 	"context"
 	"crypto/ed25519"
 	"errors"
@@ -43,6 +44,8 @@ type Endpoint struct {
 	handshakes handshakes
 	// buffer is the receive buffer the kernel gave, in bytes; 0: not known.
 	buffer int
+	// closeWithin replaces closeTimeout in tests.
+	closeWithin time.Duration
 
 	mu    sync.Mutex // guards conns
 	conns map[*quic.Conn]struct{}
@@ -126,7 +129,7 @@ func (e *Endpoint) closeConns() {
 	}()
 	select {
 	case <-told:
-	case <-time.After(closeTimeout):
+	case <-time.After(cmp.Or(e.closeWithin, closeTimeout)):
 	}
 }
 

@@ -130,11 +130,7 @@ func TestTunnelEnds(t *testing.T) {
 		t.Fatal(err)
 	}
 	x.Close()
-	select {
-	case <-cc.Context().Done():
-	case <-time.After(15 * time.Second): // long before an idle connection is over
-		t.Error("the connection outlives its stream")
-	}
+	expectEndBeforeIdleTimeout(t, cc)
 }
 
 func both(t *testing.T, test func(t *testing.T, agent, controller Conn)) {

@@ -40,7 +40,9 @@ func TestFullDisk(t *testing.T) {
 			// What was given up left room, which is filled up, too.
 			late := "cat /dev/zero >> " + disk.Dir + "/filler 2>/dev/null"
 			if c.again {
-				late = "sleep 1; rm " + disk.Dir + "/filler"
+				// The journal is removed when its next periodic write fails.
+				late = "for i in $(seq 1200); do find " + disk.Dir + "/state | grep -q [.]run$ || break; sleep 0.1; done; "
+				late += "rm " + disk.Dir + "/filler"
 			}
 			play := fmt.Sprintf(`
 - hosts: localhost

@@ -20,7 +20,7 @@ func TestCachedFileIsReadAgainDespiteSameSizeAndTime(t *testing.T) {
 		if err := os.Chtimes(path, modified, modified); err != nil {
 			t.Fatal(err)
 		}
-		testwait.Poll(10*time.Second, func() bool { return fileid.Stat(path).Settled() })
+		testwait.Until(t, "a settled file", func() bool { return fileid.Stat(path).Settled() })
 		first, _ := cache.read(nil, path)
 		second, err := cache.read(nil, path)
 		if err != nil || string(second) != text || &first[0] != &second[0] {

@@ -3,25 +3,14 @@ package template_test
 import (
 	"strings"
 	"sync"
-	"syscall"
 	"testing"
-	"time"
 
 	"volant/controller/lang/template"
 	"volant/controller/usererr"
 	"volant/internal/py/pyregexp"
 	"volant/internal/py/value"
+	"volant/internal/testkit/cputime"
 )
-
-// cpuTime is the CPU time that this process has used. Other load on the machine does not add to it.
-func cpuTime(t *testing.T) time.Duration {
-	t.Helper()
-	var u syscall.Rusage
-	if err := syscall.Getrusage(syscall.RUSAGE_SELF, &u); err != nil {
-		t.Fatal(err)
-	}
-	return time.Duration(u.Utime.Nano() + u.Stime.Nano())
-}
 
 // TestLimits checks that what filters could use up is bounded, with an error
 // that names the limit.
@@ -37,12 +26,12 @@ func TestLimits(t *testing.T) {
 		{"{{ ['x' * 1000000] * 1000000 | join }}", ""},
 		{"{% for i in range(1000) %}{{ 'x' * 1000000 }}{% endfor %}", "output limit of"},
 	} {
-		start := cpuTime(t)
+		start := cputime.Used(t)
 		_, _, err := scope(t, value.DictOf()).Render(op(c.text))
 		if err == nil || !strings.Contains(usererr.Brief(err), c.limit) {
 			t.Errorf("%s: %v does not name the limit %q", c.text, err, c.limit)
 		}
-		if used, limit := cpuTime(t)-start, 2*pyregexp.Timeout; used > limit {
+		if used, limit := cputime.Used(t)-start, 2*pyregexp.Timeout; used > limit {
 			t.Errorf("%s used %v of CPU time, want at most %v", c.text, used, limit)
 		}
 	}

@@ -36,8 +36,8 @@ func TestPipeEnds(t *testing.T) {
 		if err == nil {
 			t.Error("expected the canceled lookup to fail")
 		}
-	case <-time.After(10 * time.Second):
-		t.Error("expected the lookup to return within 10s of its cancellation")
+	case <-time.After(testwait.Timeout):
+		t.Error("expected the lookup to return after its cancellation")
 	}
 }
 
