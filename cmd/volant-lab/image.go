@@ -10,12 +10,14 @@ import (
 	"os/exec"
 	"path/filepath"
 	"strings"
+	"syscall"
 )
 
 const (
 	suite         = "trixie"
 	imageRevision = "r1" // raised when configureImage changes, so that a new image is made
 	defaultMirror = "http://deb.debian.org/debian"
+	keyring       = "/usr/share/keyrings/debian-archive-keyring.gpg"
 )
 
 // What a host has beyond a minimal Debian: what a stock cloud image has too.
@@ -47,7 +49,7 @@ func needTools(ctx context.Context) error {
 			names, progs = append(names, pkg), append(progs, prog)
 		}
 	}
-	if _, err := os.Stat("/usr/share/keyrings/debian-archive-keyring.gpg"); err != nil {
+	if _, err := os.Stat(keyring); err != nil {
 		names, progs = append(names, "debian-archive-keyring"), append(progs, "the Debian archive keys")
 	}
 	if len(names) == 0 {
@@ -94,12 +96,13 @@ func image(ctx context.Context, mirror string) (string, error) {
 			return "", err
 		}
 		log := filepath.Join(cache, "debootstrap.log")
-		out, err := command(ctx, "debootstrap", "--variant=minbase", "--include="+imagePackages, suite, part, mirror).CombinedOutput()
+		install := installDebian(ctx, part, mirror)
+		out, err := install.CombinedOutput()
 		if werr := os.WriteFile(log, out, 0o644); werr != nil {
 			return "", werr
 		}
 		if err != nil {
-			return "", fmt.Errorf("debootstrap from %s: %w; its output is in %s\n%s", mirror, err, log, lastLines(out, 3))
+			return "", fmt.Errorf("%s from %s: %w; its output is in %s\n%s", install.Args[0], mirror, err, log, lastLines(out, 3))
 		}
 		if err := os.Rename(part, raw); err != nil {
 			return "", err
@@ -116,6 +119,27 @@ func image(ctx context.Context, mirror string) (string, error) {
 		return "", fmt.Errorf("configuring the image: %w", err)
 	}
 	return done, os.Rename(part, done)
+}
+
+// installDebian returns the command that installs Debian in root. It prefers mmdebstrap, which
+// needs less than half the CPU time of debootstrap.
+func installDebian(ctx context.Context, root, mirror string) *exec.Cmd {
+	args := []string{"--variant=minbase", "--include=" + imagePackages, suite, root, mirror}
+	if _, err := exec.LookPath("mmdebstrap"); err != nil {
+		return command(ctx, "debootstrap", args...)
+	}
+
+	// Like debootstrap, it keeps the package lists, ignores their dates and marks no package as
+	// automatically installed.
+	options := []string{
+		"--mode=root", "--format=directory", "--keyring=" + keyring, "--skip=cleanup/apt/lists",
+		`--aptopt=Acquire::Check-Valid-Until "false"`, `--aptopt=Acquire::Check-Date "false"`,
+		`--customize-hook=rm -f "$1/var/lib/apt/extended_states"`,
+	}
+	cmd := command(ctx, "mmdebstrap", append(options, args...)...)
+	cmd.SysProcAttr = &syscall.SysProcAttr{Unshareflags: syscall.CLONE_NEWNS} // an interrupt leaves no mounts
+
+	return cmd
 }
 
 // configureImage turns a fresh Debian into the lower layer of every host.

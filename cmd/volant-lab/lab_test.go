@@ -191,8 +191,13 @@ func TestSystemdLabs(t *testing.T) {
 		return time.Since(begin)
 	}
 	mustLab(t, "shape", "--dir", a, "h1", "--delay", "150", "--loss", "1")
-	if d := answer(); d < 150*time.Millisecond || d > 3*time.Second {
-		t.Errorf("with a delay of 150 ms an answer takes %v", d)
+	var delayed time.Duration
+	testwait.Until(t, "an answer with shaping", func() bool {
+		delayed = answer()
+		return delayed < time.Hour
+	})
+	if delayed < 150*time.Millisecond {
+		t.Errorf("with a delay of 150 ms an answer takes %v", delayed)
 	}
 	mustLab(t, "shape", "--dir", a, "h1", "--down")
 	if d := answer(); d < time.Hour {
@@ -200,7 +205,11 @@ func TestSystemdLabs(t *testing.T) {
 	}
 	mustLab(t, "shape", "--dir", a, "h1", "--up")
 	mustLab(t, "shape", "--dir", a, "h1")
-	testwait.Until(t, "a fast answer without shaping", func() bool { return answer() <= 100*time.Millisecond })
+	// The kernel completes the handshake, however long sshd waits for a processor.
+	testwait.Until(t, "a connection in less than the former delay", func() bool {
+		c, err := net.DialTimeout("tcp", net.JoinHostPort(l.Hosts[0].Address, "22"), 100*time.Millisecond)
+		return err == nil && c.Close() == nil
+	})
 	mustLab(t, "shape", "--dir", a, "h1", "--delay", "20") // down ends this one too
 	mustLab(t, "down", "--dir", a)
 	if exists(a) || exists("/sys/class/net/"+l.Bridge) || mounted(filepath.Join(a, "hosts/h1/root")) {

@@ -46,7 +46,13 @@ func (c *downCmd) Run(ctx context.Context) error {
 				say("%s may lose its latest changes: %v: %s", h.Name, err, out)
 			}
 		}
-		wait.Go(func() { h.Relay.end(time.Second); h.Keeper.end(12 * time.Second) })
+		wait.Go(func() {
+			h.Relay.end(time.Second)
+			if !c.Keep {
+				l.killHost(h)
+			}
+			h.Keeper.end(12 * time.Second)
+		})
 	}
 	wait.Wait()
 	l.Server.end(5 * time.Second)
@@ -92,9 +98,22 @@ func (c *downCmd) Run(ctx context.Context) error {
 	return nil
 }
 
+// killHost ends all processes of a host without a shutdown, which only kept files need.
+func (l *lab) killHost(h *host) {
+	pid, err := l.hostInit(h)
+	if err != nil || h.VM {
+		return
+	}
+
+	if first, err := identify(pid); err == nil {
+		first.kill()
+		h.Keeper.await(10 * time.Second) // systemd-nspawn cleans up
+	}
+}
+
 func unmount(path string) error {
 	var err error
-	for range 50 { // the last process of the host may still be going
+	for range 600 { // the last process of the host may still be going
 		if err = syscall.Unmount(path, 0); !errors.Is(err, syscall.EBUSY) {
 			return err
 		}
@@ -243,6 +262,10 @@ func (c *rebootCmd) Run(ctx context.Context) error {
 		return err
 	}
 	if out, err := l.inside(ctx, h, "systemctl", "reboot").CombinedOutput(); err != nil && ctx.Err() == nil {
+		// The shutdown may end systemctl before it has its answer.
+		if old, perr := identify(before); perr == nil {
+			old.await(time.Minute)
+		}
 		if pid, perr := l.hostInit(h); perr == nil && pid == before {
 			return fmt.Errorf("rebooting %s: %w: %s", h.Name, err, out)
 		}

@@ -156,7 +156,7 @@ func (l *lab) startProxy() error {
 		return err
 	}
 	addr := net.JoinHostPort(l.gateway(), strconv.Itoa(proxyPort))
-	for range 100 {
+	for deadline := time.Now().Add(startTimeout); l.Server.alive() && time.Now().Before(deadline); {
 		if c, err := net.DialTimeout("tcp", addr, time.Second); err == nil {
 			return c.Close()
 		}

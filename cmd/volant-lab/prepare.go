@@ -74,6 +74,7 @@ func (l *lab) personalise(ctx context.Context, h *host, root string) error {
 		{"etc/ssh/ssh_host_ed25519_key.pub", string(ssh.MarshalAuthorizedKey(signer.PublicKey()))},
 		{"etc/ssh/sshd_config.d/volant-lab.conf", "HostKey /etc/ssh/ssh_host_ed25519_key\n"},
 		{"etc/apt/apt.conf.d/99volant-lab", fmt.Sprintf("Acquire::http::Proxy \"http://%s:%d\";\n", l.gateway(), proxyPort)},
+		{"etc/apt/apt.conf.d/99volant-lab-languages", "Acquire::Languages \"none\";\n"}, // 35 MB of descriptions
 		{"etc/apt/sources.list", l.aptSource()},
 		{"etc/systemd/network/10-host0.network", fmt.Sprintf("[Match]\nName=host0 eth0\n[Network]\nAddress=%s/24\nDHCP=no\nLinkLocalAddressing=no\nIPv6AcceptRA=no\n", h.Address)},
 	}

@@ -120,8 +120,8 @@ func (l *lab) startServers(ctx context.Context) error {
 		}
 	}
 	for i := range l.Hosts {
-		for tries := 0; !sshAnswers(&l.Hosts[i]); tries++ {
-			if !l.Server.alive() || tries > 200 || ctx.Err() != nil {
+		for deadline := time.Now().Add(startTimeout); !sshAnswers(&l.Hosts[i]); {
+			if !l.Server.alive() || time.Now().After(deadline) || ctx.Err() != nil {
 				return fmt.Errorf("the SSH servers did not start; see %s", l.path("run", "servers.log"))
 			}
 			time.Sleep(30 * time.Millisecond)

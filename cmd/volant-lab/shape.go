@@ -100,7 +100,7 @@ func (l *lab) relay(ctx context.Context, h *host, delay int, loss float64) error
 	if err := l.save(); err != nil {
 		return err
 	}
-	for range 100 {
+	for deadline := time.Now().Add(startTimeout); time.Now().Before(deadline); {
 		if b, _ := os.ReadFile(l.path("run", log)); strings.Contains(string(b), "ready") {
 			return errors.Join(ip(ctx, "link", "set", h.Link, "nomaster"), ip(ctx, "link", "set", tap, "master", l.Bridge), ip(ctx, "link", "set", tap, "up"))
 		}

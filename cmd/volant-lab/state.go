@@ -67,13 +67,22 @@ func (p *process) end(patience time.Duration) {
 		return
 	}
 	_ = syscall.Kill(p.PID, syscall.SIGTERM)
-	for deadline := time.Now().Add(patience); time.Now().Before(deadline); time.Sleep(20 * time.Millisecond) {
-		if !p.alive() {
-			return
-		}
-	}
+	p.await(patience)
+	p.kill()
+}
+
+// kill sends KILL and waits until the process has released its ports and files.
+func (p *process) kill() {
 	if p.alive() {
 		_ = syscall.Kill(p.PID, syscall.SIGKILL)
+		p.await(time.Minute)
+	}
+}
+
+// await waits up to limit for the process to end.
+func (p *process) await(limit time.Duration) {
+	for deadline := time.Now().Add(limit); p.alive() && time.Now().Before(deadline); {
+		time.Sleep(20 * time.Millisecond)
 	}
 }
 

@@ -63,6 +63,9 @@ func (c *superviseCmd) Run(ctx context.Context) error {
 	return nil
 }
 
+// startTimeout is how long a host or a background process may take to start on a busy machine.
+const startTimeout = 3 * time.Minute
+
 // startDaemon runs this program again in a session of its own, with its output in run/LOG.
 func (l *lab) startDaemon(log string, args ...string) (*process, error) {
 	self, err := os.Executable()

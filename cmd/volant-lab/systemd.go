@@ -182,11 +182,13 @@ func (l *lab) waitHost(ctx context.Context, h *host) error {
 		return l.waitVM(ctx, h, "")
 	}
 	state := "no response"
-	for deadline := time.Now().Add(time.Minute); time.Now().Before(deadline); {
+	answered := false
+	for deadline := time.Now().Add(startTimeout); time.Now().Before(deadline); {
 		if !h.Keeper.alive() {
 			return fmt.Errorf("%s exited during startup; see %s", h.Name, l.path("run", h.Name+".log"))
 		}
-		if sshAnswers(h) {
+		answered = answered || sshAnswers(h) // each connection starts processes on the host
+		if answered {
 			out, _ := l.inside(ctx, h, "systemctl", "is-system-running").Output()
 			state = strings.TrimSpace(string(out))
 			if state == "running" {
@@ -201,10 +203,10 @@ func (l *lab) waitHost(ctx context.Context, h *host) error {
 		select {
 		case <-ctx.Done():
 			return ctx.Err()
-		case <-time.After(50 * time.Millisecond):
+		case <-time.After(100 * time.Millisecond):
 		}
 	}
-	return fmt.Errorf("%s is not ready after a minute (%s); see %s", h.Name, state, l.path("run", h.Name+".log"))
+	return fmt.Errorf("%s is not ready after %v (%s); see %s", h.Name, startTimeout, state, l.path("run", h.Name+".log"))
 }
 
 func sshAnswers(h *host) bool {
@@ -240,6 +242,9 @@ func (l *lab) hostInit(h *host) (int, error) {
 		if h.VM {
 			return h.Keeper.PID, nil
 		}
+		if pid := initInGroup(h); pid != 0 {
+			return pid, nil
+		}
 		for _, nspawn := range children(h.Keeper.PID) {
 			for _, pid := range children(nspawn) {
 				if innerPID(pid) == 1 {
@@ -249,6 +254,21 @@ func (l *lab) hostInit(h *host) (int, error) {
 		}
 	}
 	return 0, fmt.Errorf("%s is not running", h.Name)
+}
+
+// initInGroup finds the host's pid 1 in its control group, which is much cheaper than reading every
+// process. It returns 0 until systemd has entered that group.
+func initInGroup(h *host) int {
+	for _, root := range cgroupRoots() {
+		members, _ := os.ReadFile(filepath.Join(root, "volant-lab", h.Machine, "payload/init.scope/cgroup.procs"))
+		for member := range strings.FieldsSeq(string(members)) {
+			if pid, err := strconv.Atoi(member); err == nil && innerPID(pid) == 1 {
+				return pid
+			}
+		}
+	}
+
+	return 0
 }
 
 // children returns the direct children of pid. It reads every process's parent:
