@@ -32,7 +32,7 @@ func builds(t *testing.T) (program, next string) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	cmd := exec.Command("go", "build", "-ldflags", "-X main.version="+nextRelease, "-o", next, "volant/cmd/volant")
+	cmd := exec.Command("go", "build", "-ldflags", "-s -w -X main.version="+nextRelease, "-o", next, "volant/cmd/volant")
 	if out, err := cmd.CombinedOutput(); err != nil {
 		t.Fatalf("another build: %v\n%s", err, out)
 	}
