@@ -87,7 +87,7 @@ func TestAddressGone(t *testing.T) {
 	l.Want(out, code, 0)
 	address := mustExec(t, l, "h1", sockets)
 	mustExec(t, l, "h1", `echo '{"listen":"192.0.2.1"}' > /home/deploy/.local/share/volant-agent/serve.json; kill $(pgrep -f 'volant-agent.* [s]erve ')`)
-	l.Eventually("h1", sockets, "192.0.2.1", 20*time.Second)
+	l.Eventually("h1", sockets, "192.0.2.1")
 	out, code = l.Playbook(becomePlay)
 	l.Want(out, code, 0)
 	if got := mustExec(t, l, "h1", sockets); got != address {
@@ -108,12 +108,12 @@ func TestTransientLeavesNoFiles(t *testing.T) {
 
 	out, code = l.Playbook(becomePlay+"    - {shell: sleep 3; touch /tmp/done, async: 60, poll: 0, become: true}\n", transient...)
 	l.Want(out, code, 0)
-	l.Eventually("h1", "ls /tmp/done; "+files, strings.TrimSpace("/tmp/done\n"+clean), 20*time.Second)
+	l.Eventually("h1", "ls /tmp/done; "+files, strings.TrimSpace("/tmp/done\n"+clean))
 
 	slow := l.File("slow.yml", becomePlay+"    - {command: sleep 60, become: true}\n")
 	sleeping := func() bool { _, code := l.Exec("h1", "pgrep -x sleep"); return code == 0 }
 	l.Interrupted(sleeping, append([]string{"playbook", "-i", l.Inventory(), slow}, transient...)...)
-	l.Eventually("h1", files, clean, 10*time.Second)
+	l.Eventually("h1", files, clean)
 
 	out, code = l.Playbook(becomePlay)
 	l.Want(out, code, 0)

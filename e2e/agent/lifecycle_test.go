@@ -20,7 +20,7 @@ const enableLinger = `mkdir -p /var/lib/systemd/linger && touch /var/lib/systemd
 // loggedOut waits until h1 has no login session.
 func loggedOut(l *harness.Lab) {
 	l.T.Helper()
-	l.Eventually("h1", "systemctl list-units --no-legend 'session-*.scope'", "", 20*time.Second)
+	l.Eventually("h1", "systemctl list-units --no-legend 'session-*.scope'", "")
 }
 
 // forEachOwner runs a subtest for each kind of agent, with the inventory that installs it
@@ -82,7 +82,7 @@ func TestLogout(t *testing.T) {
 				return // its connection persists a minute, as ssh_args say
 			}
 			// The login ends with the run, and so does the agent.
-			l.Eventually("h1", "pgrep -c ^volant-agent || true", "0", 20*time.Second)
+			l.Eventually("h1", "pgrep -c ^volant-agent || true", "0")
 		})
 	}
 }
@@ -121,7 +121,7 @@ func TestLingering(t *testing.T) {
       register: r
     - assert: {that: r.stdout == 'finished'}
 `, func() {
-				l.Eventually("h1", "grep -c started /tmp/"+mark, "1", 20*time.Second)
+				l.Eventually("h1", "grep -c started /tmp/"+mark, "1")
 				if out, code := l.Exec("h1", during); code != 0 {
 					t.Fatal(out)
 				}
@@ -136,7 +136,7 @@ func TestLingering(t *testing.T) {
 		if out, code := l.Run(2*time.Minute, "volant-lab", "reboot", "--dir", l.Dir, "h1"); code != 0 {
 			t.Fatal(out)
 		}
-		l.Eventually("h1", "pgrep -c -u deploy ^volant-agent || true", "1", 30*time.Second)
+		l.Eventually("h1", "pgrep -c -u deploy ^volant-agent || true", "1")
 		l.Exec("h1", "systemctl stop ssh.socket ssh")
 		ping()
 	})

@@ -115,14 +115,14 @@ func TestRootWatcher(t *testing.T) {
 	w.run(true, site, "--check")
 	w.listen()
 	w.wantHint("the private file not to be watched", uncovered)
-	l.Eventually("h1", files, "", 0)
+	l.Within("h1", files, "", 0)
 	out := w.run(true, "- hosts: all\n  gather_facts: false\n  tasks: [{command: 'true', args: {removes: /root/private}}]\n", "-e", "ansible_become_password=wrong", "--tags=all")
 	l.Want(out, 0, 0, "Cannot update the root watcher on h1")
 
 	apply()
 	before := l.MustExec("h1", unit+identity)
 	apply()
-	l.Eventually("h1", unit+identity, strings.TrimSpace(before), 0)
+	l.Within("h1", unit+identity, strings.TrimSpace(before), 0)
 
 	l.MustExec("h1", "sed -i s/a/b/ /root/private")
 	w.wantHint("a hint for the private file", changed("/root/private"))
@@ -140,16 +140,16 @@ func TestRootWatcher(t *testing.T) {
 	// A program that differs from the agent's is replaced.
 	l.MustExec("h1", unit+"p=/usr/local/sbin/$UNIT; cp $p $p.new && echo >>$p.new && mv $p.new $p && systemctl restart $UNIT")
 	apply()
-	l.Eventually("h1", unit+"cmp /proc/$(systemctl show -p MainPID --value $UNIT)/exe $(find ~ops -path '*/bin/volant-agent') && echo same", "same", 0)
+	l.Within("h1", unit+"cmp /proc/$(systemctl show -p MainPID --value $UNIT)/exe $(find ~ops -path '*/bin/volant-agent') && echo same", "same", 0)
 
 	w.run(false, site)
 	w.wantHint("the job to leave the root watcher", uncovered)
-	l.Eventually("h1", files, "", 10*time.Second)
+	l.Eventually("h1", files, "")
 
 	apply()
 	out, code = l.Run(time.Minute, "volant", "agent", "uninstall", "-i", w.inventory)
 	l.Want(out, code, 0)
-	l.Eventually("h1", files+"; pgrep -f '[r]oot-watch serve'", "", 10*time.Second)
+	l.Eventually("h1", files+"; pgrep -f '[r]oot-watch serve'", "")
 }
 
 func TestRunRegistersWhatItManages(t *testing.T) {

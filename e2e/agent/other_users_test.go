@@ -3,7 +3,6 @@ package agent
 import (
 	"strings"
 	"testing"
-	"time"
 
 	"volant/e2e/harness"
 )
@@ -91,7 +90,7 @@ func TestNeighbours(t *testing.T) {
 	if out, code := l.Exec("h1", script+"su mallory -c 'setsid python3 /home/mallory/m.py > /home/mallory/log 2>&1 < /dev/null &'"); code != 0 {
 		t.Fatal(out)
 	}
-	l.Eventually("h1", "ls /home/mallory/ready 2>/dev/null || true", "/home/mallory/ready", 20*time.Second)
+	l.Eventually("h1", "ls /home/mallory/ready 2>/dev/null || true", "/home/mallory/ready")
 	const sum = "cat /etc/passwd /etc/shadow /etc/group /etc/sudoers /etc/sudoers.d/* /root/.bashrc /home/deploy/.bashrc | sha256sum"
 	before, _ := l.Exec("h1", sum)
 	for _, user := range []string{"deploy", "root", "homeless"} {
@@ -117,7 +116,7 @@ func TestNeighbours(t *testing.T) {
       become_user: nobody
       check_mode: true
     - command: sleep 1
-      async: 20
+      async: 120
       poll: 1
       become: true
     - debconf: {name: tzdata}

@@ -1,6 +1,7 @@
 package agent
 
 import (
+	"fmt"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -29,7 +30,7 @@ func releaseHeld(l *harness.Lab) {
 // replaced waits until a command on h1 prints a process ID other than old.
 func replaced(l *harness.Lab, cmd, old string) {
 	l.T.Helper()
-	testwait.Within(l.T, harness.Patience*10*time.Second, "another agent than "+old, func() bool {
+	testwait.Until(l.T, "another agent than "+old, func() bool {
 		pid, code := l.Exec("h1", cmd)
 		return code == 0 && pid != old && pid != "0\n"
 	})
@@ -38,7 +39,8 @@ func replaced(l *harness.Lab, cmd, old string) {
 // TestAgentKilledBetweenTasks: the agent is started again over SSH and the play
 // goes on.
 func TestAgentKilledBetweenTasks(t *testing.T) {
-	l := harness.NewLab(t, "systemd", "1") // not in parallel: it limits a duration
+	l := harness.ParallelHost(t)
+	l.Env = append(l.Env, "ANSIBLE_DEBUG=1")
 	const play = `
 - hosts: all
   gather_facts: false
@@ -54,18 +56,17 @@ func TestAgentKilledBetweenTasks(t *testing.T) {
     - command: echo two
       register: two
     - assert: {that: two.stdout == 'two'}
-    - debug: {msg: "recovered in {{ now().timestamp() - before | float }} s, quickly: {{ now().timestamp() - before | float < 2.5 }}"}
+    - assert: {that: now().timestamp() - before | float < limit | float}
 `
-	var out string
-	for range 5 { // a busy machine delays a single attempt, while waiting for a timeout delays all
-		var code int
-		out, code = l.Playbook(play, "-e", "lab="+l.Bin+"/volant-lab", "-e", "dir="+l.Dir, "-e", `{"kill": "`+killAgent+`"}`)
-		l.Want(out, code, 0, "failed=0", "unreachable=0")
-		if strings.Contains(out, "quickly: True") {
-			return
-		}
+	limit := fmt.Sprint("limit=", harness.LatencyLimit(2500*time.Millisecond).Seconds())
+	out, code := l.Playbook(play, "-e", "lab="+l.Bin+"/volant-lab", "-e", "dir="+l.Dir, "-e", `{"kill": "`+killAgent+`"}`, "-e", limit)
+	l.Want(out, code, 0, "failed=0", "unreachable=0")
+
+	// A busy machine may have connected through SSH, where the connection ends with the agent.
+	sawClosedPort := strings.Contains(out, "Agent has stopped, reconnecting")
+	if !sawClosedPort && !strings.Contains(out, "through SSH") {
+		t.Errorf("expected the controller to notice the closed port, and not to wait for a timeout:\n%s", out)
 	}
-	t.Errorf("expected the next task within 2.5 s:\n%s", out)
 }
 
 // TestHiddenProcesses: an agent is found again, by another controller, where
@@ -122,7 +123,7 @@ func TestUnit(t *testing.T) {
       register: r
     - assert: {that: r.stdout == 'finished'}
 `, func() {
-			l.Eventually("h1", "grep -c started /root/ran", "1", 20*time.Second)
+			l.Eventually("h1", "grep -c started /root/ran", "1")
 			if out, code := l.Exec("h1", "kill -USR2 $("+pid+")"); code != 0 {
 				t.Fatal(out)
 			}
@@ -134,7 +135,7 @@ func TestUnit(t *testing.T) {
 		if out, code := l.Run(2*time.Minute, "volant-lab", "reboot", "--dir", l.Dir, "h1"); code != 0 {
 			t.Fatal(out)
 		}
-		l.Eventually("h1", "systemctl is-active volant-agent", "active", 30*time.Second)
+		l.Eventually("h1", "systemctl is-active volant-agent", "active")
 		ping()
 	})
 	t.Run("uninstall", func(t *testing.T) {
@@ -153,12 +154,13 @@ func TestAgentKilledDuringTask(t *testing.T) {
 - hosts: all
   gather_facts: false
   tasks:
-    - shell: echo started >> /tmp/ran; sleep 20
+    - shell: echo started >> /tmp/ran; `+held+`
 `, func() {
-		l.Eventually("h1", "grep -c started /tmp/ran", "1", 20*time.Second)
+		l.Eventually("h1", "grep -c started /tmp/ran", "1")
 		if out, code := l.Exec("h1", killAgent); code != 0 || strings.Contains(out, "none") {
 			t.Fatalf("the agent was not killed: %s", out)
 		}
+		releaseHeld(l) // the next agent waits for the command
 	}, func(out string, code int) {
 		l.Want(out, code, 2, "The agent on this host stopped while the task was running; it may or may not have completed.")
 		if n, _ := l.Exec("h1", "grep -c started /tmp/ran"); strings.TrimSpace(n) != "1" {
@@ -175,16 +177,17 @@ func TestCutLink(t *testing.T) {
 - hosts: all
   gather_facts: false
   tasks:
-    - shell: echo started >> /tmp/ran; sleep 5; echo finished
+    - shell: echo started >> /tmp/ran; `+held+`; echo finished
       register: r
     - assert: {that: r.stdout == 'finished'}
 `, func() {
-		l.Eventually("h1", "grep -c started /tmp/ran", "1", 20*time.Second)
+		l.Eventually("h1", "grep -c started /tmp/ran", "1")
 		for _, way := range []string{"--down", "--up"} {
 			if out, code := l.Run(time.Minute, "volant-lab", "shape", "--dir", l.Dir, "h1", way); code != 0 {
 				t.Fatal(out)
 			}
 			if way == "--down" {
+				releaseHeld(l)
 				time.Sleep(7 * time.Second) // the command ends while the cable is out
 			}
 		}
@@ -206,7 +209,7 @@ func TestRestartSSHD(t *testing.T) {
     - shell: echo started >> /tmp/ran; `+held+`
     - command: echo after
 `, func() {
-		l.Eventually("h1", "grep -c started /tmp/ran", "1", 20*time.Second)
+		l.Eventually("h1", "grep -c started /tmp/ran", "1")
 		if out, code := l.Exec("h1", "systemctl restart ssh"); code != 0 {
 			t.Fatal(out)
 		}

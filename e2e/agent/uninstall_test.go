@@ -98,7 +98,7 @@ func TestUninstallOfUnits(t *testing.T) {
   tasks:
     - ping:
 `, func() {
-			l.Eventually("h1", "pgrep -cx sleep", "3", 30*time.Second)
+			l.Eventually("h1", "pgrep -cx sleep", "3")
 			begin := time.Now()
 			out, code := l.Run(time.Minute, "volant", "agent", "uninstall", "-i", inv)
 			l.Want(out, code, 0, "removed")

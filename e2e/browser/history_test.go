@@ -5,7 +5,6 @@ import (
 	"slices"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/chromedp/chromedp"
 
@@ -26,7 +25,7 @@ func (s *Site) collect(selector, expression string) []string {
 func (s *Site) shows(selector string, want ...string) {
 	s.t.Helper()
 	var got []string
-	if !testwait.Poll(30*time.Second, func() bool {
+	if !testwait.Poll(testwait.Timeout, func() bool {
 		got = s.collect(selector, `e.textContent.replace(/\d+ yesterday/, "").replace(/\s+/g, " ").trim()`)
 		return slices.Equal(got, want)
 	}) {

@@ -92,7 +92,8 @@ func browserProgram(t *testing.T) string {
 func (s *Site) browse(program string) {
 	s.t.Helper()
 	t := s.t
-	o := append(chromedp.DefaultExecAllocatorOptions[:], chromedp.NoSandbox, chromedp.ExecPath(program), chromedp.Flag("lang", "en-GB"))
+	o := append(chromedp.DefaultExecAllocatorOptions[:], chromedp.NoSandbox, chromedp.ExecPath(program), chromedp.Flag("lang", "en-GB"),
+		chromedp.WSURLReadTimeout(testwait.Timeout))
 	browser, stop := chromedp.NewExecAllocator(context.Background(), o...)
 	t.Cleanup(stop)
 	browser, end := chromedp.NewContext(browser)

@@ -186,7 +186,7 @@ func TestWatchAndRemediate(t *testing.T) {
 			reverted := w.sudo(host, c.revert)
 			w.says("All hosts are in sync")
 			t.Logf("%s on %s: shown after %.2f s, cleared after %.2f s", c.name, host, delay.Seconds(), time.Since(reverted).Seconds())
-			if delay > findingLimit {
+			if delay > harness.LatencyLimit(findingLimit) {
 				t.Errorf("%s on %s: expected the finding within %v, got it after %v", c.name, host, findingLimit, delay)
 			}
 		}
@@ -210,7 +210,7 @@ func TestWatchAndRemediate(t *testing.T) {
 		for _, host := range []string{"h1", "h2"} {
 			changed := w.sudo(host, c.command)
 			w.finds(c.task + " on " + host)
-			w.lab.Eventually(host, c.intact+" && echo restored", "restored", time.Minute)
+			w.lab.Eventually(host, c.intact+" && echo restored", "restored")
 			w.says("All hosts are in sync")
 			t.Logf("%s on %s: remediated after %.2f s, with a grace period of 5 s", c.name, host, time.Since(changed).Seconds())
 		}
@@ -239,7 +239,7 @@ func TestWatchAndRemediate(t *testing.T) {
 		w.checkPage(path, axe)
 	}
 	w.click("Resume")
-	w.lab.Eventually("h1", edit.intact+" && echo restored", "restored", time.Minute)
+	w.lab.Eventually("h1", edit.intact+" && echo restored", "restored")
 	w.says("All hosts are in sync")
 	w.Open("/runs")
 	w.says("remediation")

@@ -201,7 +201,7 @@ func (a *agent) uninstall(r *chaosRun) {
 	a.mu.Lock()
 	a.rep.PID = 0
 	a.mu.Unlock()
-	if !testwait.Poll(30*time.Second, func() bool { return len(a.processes()) == 0 }) {
+	if !testwait.Poll(testwait.Timeout, func() bool { return len(a.processes()) == 0 }) {
 		r.violate("processes after the end: %v", a.processes())
 	}
 }

@@ -87,7 +87,7 @@ func (s *server) again(r *chaosRun) {
 	s.stop()
 	r.pause(10, 2000)
 	var err error
-	if !testwait.Poll(30*time.Second, func() bool { // the port may be in use for a moment
+	if !testwait.Poll(testwait.Timeout, func() bool { // the port may be in use for a moment
 		err = s.start()
 		return err == nil
 	}) {

@@ -421,9 +421,9 @@ func (r *chaosRun) judge() {
 			r.violate("%s ended with %v, ran %d times", t.name, t.err, ran)
 		}
 	}
-	grace := 30 * time.Second
+	grace := time.Minute
 	if slices.ContainsFunc(tasks, func(t *task) bool { return t.abandoned }) {
-		grace = silence // the agent waits for a file that its controller no longer sends
+		grace += silence // the agent waits for a file that its controller no longer sends
 	}
 	var left []string
 	if !testwait.Poll(grace, func() bool {

@@ -6,7 +6,6 @@ import (
 	"slices"
 	"strings"
 	"testing"
-	"time"
 
 	"volant/e2e/harness"
 	"volant/internal/testkit/testneed"
@@ -124,5 +123,5 @@ func TestHostIsTheSameAfterCompare(t *testing.T) {
 	if r.Compared != 14 {
 		t.Errorf("expected 14 compared results:\n%s", out)
 	}
-	l.Eventually("h1", listing+" | diff /run/before -; pgrep -af '^sshd.*: |^[^ ]*volant-agent' | grep -v listener; echo end", "end", 20*time.Second)
+	l.Eventually("h1", listing+" | diff /run/before -; pgrep -af '^sshd.*: |^[^ ]*volant-agent' | grep -v listener; echo end", "end")
 }

@@ -44,10 +44,14 @@ func runProfile(l *harness.Lab, args ...string) (p profile, out string) {
 	for _, i := range p.Items {
 		items += i.Seconds
 	}
-	if math.Abs(parts-p.Total) > 1e-4 || math.Abs(items-p.Total) > 1e-4 || p.Total > wall || p.Total < 0.7*wall {
+	// The time that no part explains grows with the load of the machine.
+	limit := func(seconds float64) float64 {
+		return harness.LatencyLimit(time.Duration(seconds * float64(time.Second))).Seconds()
+	}
+	if math.Abs(parts-p.Total) > 1e-4 || math.Abs(items-p.Total) > 1e-4 || p.Total > wall || wall-p.Total > limit(0.3*wall) {
 		t.Errorf("parts %f s, items %f s, total %f s; expected each to be the command's %f s", parts, items, p.Total, wall)
 	}
-	if rest := p.Breakdown["other"] + p.Breakdown["scheduling"]; rest > p.Total/10 {
+	if rest := p.Breakdown["other"] + p.Breakdown["scheduling"]; rest > limit(p.Total/10) {
 		t.Errorf("other and scheduling take %f s, expected at most a tenth:\n%s", rest, out)
 	}
 	return p, out

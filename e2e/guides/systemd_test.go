@@ -4,7 +4,6 @@ import (
 	"fmt"
 	"regexp"
 	"testing"
-	"time"
 
 	"volant/internal/testkit/testneed"
 )
@@ -91,6 +90,6 @@ func TestLockoutGuide(t *testing.T) {
 	s.vary(`via ssh: .*`)
 	p := s.open("lockout.md")
 	p.through("volant playbook", 2)
-	s.lab.Eventually("h1", "ls /var/lib/volant-lockout/verdicts-*/*.json > /dev/null && systemctl list-units --no-legend 'volant-agent-lockout-*' | wc -l", "0", time.Minute)
+	s.lab.Eventually("h1", "ls /var/lib/volant-lockout/verdicts-*/*.json > /dev/null && systemctl list-units --no-legend 'volant-agent-lockout-*' | wc -l", "0")
 	p.rest()
 }

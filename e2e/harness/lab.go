@@ -193,14 +193,28 @@ func (l *Lab) Exec(host, cmd string) (string, int) {
 }
 
 // Eventually waits until a command on a host prints want.
-func (l *Lab) Eventually(host, cmd, want string, limit time.Duration) {
+func (l *Lab) Eventually(host, cmd, want string) {
 	l.T.Helper()
-	var out string
-	if !testwait.Poll(Patience*limit, func() bool {
-		out, _ = l.Exec(host, cmd)
-		return strings.TrimSpace(out) == want
-	}) {
-		l.T.Fatalf("expected %s on %s to print %q, got %q", cmd, host, want, out)
+	l.Within(host, cmd, want, time.Minute)
+}
+
+// Within is Eventually for a slow host, or with a limit of 0 for a single attempt. Each attempt
+// starts several processes, so the interval grows to half a second.
+func (l *Lab) Within(host, cmd, want string, limit time.Duration) {
+	l.T.Helper()
+	deadline := time.Now().Add(Patience * limit)
+
+	for interval := 50 * time.Millisecond; ; interval = min(interval*3/2, 500*time.Millisecond) {
+		expired := time.Now().After(deadline)
+		out, _ := l.Exec(host, cmd)
+		if strings.TrimSpace(out) == want {
+			return
+		}
+		if expired {
+			l.T.Fatalf("expected %s on %s to print %q, got %q", cmd, host, want, out)
+		}
+
+		time.Sleep(interval) // between attempts
 	}
 }
 

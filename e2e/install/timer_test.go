@@ -5,7 +5,6 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
-	"time"
 
 	"volant/e2e/harness"
 )
@@ -36,5 +35,5 @@ func TestFailedTimer(t *testing.T) {
 	if out, code := l.Exec("h1", "systemctl daemon-reload && systemctl start volant-site.service"); code == 0 {
 		t.Errorf("the service is well: %s", out)
 	}
-	l.Eventually("h1", "grep -q 'volant-site failed on' /srv/mail && grep -q 'Count the backups' /srv/mail && echo told", "told", 30*time.Second)
+	l.Eventually("h1", "grep -q 'volant-site failed on' /srv/mail && grep -q 'Count the backups' /srv/mail && echo told", "told")
 }

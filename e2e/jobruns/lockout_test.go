@@ -6,7 +6,6 @@ import (
 	"os"
 	"strings"
 	"testing"
-	"time"
 
 	"volant/e2e/harness"
 )
@@ -41,7 +40,7 @@ func TestLockoutOfAJob(t *testing.T) {
 	if err := f.people["ana"].Call(f.address+"/api/v2/jobs/infra/harden/launch", `{"limit": "h1"}`, &queued); err != nil {
 		t.Fatal(err)
 	}
-	lab.Eventually("h1", "ls /var/lib/volant-lockout/verdicts-*/*.json >/dev/null 2>&1 && echo reverted", "reverted", time.Minute)
+	lab.Eventually("h1", "ls /var/lib/volant-lockout/verdicts-*/*.json >/dev/null 2>&1 && echo reverted", "reverted")
 	_, body := f.await("/api/v2/runs/"+run, "an ended run", func(_, body string) bool { return !strings.Contains(body, `"status":"running"`) })
 	if !strings.Contains(body, `"status":"failed"`) {
 		t.Errorf("expected the run to end as failed, got %s", body)

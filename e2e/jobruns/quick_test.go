@@ -7,39 +7,25 @@ import (
 	"net/url"
 	"os"
 	"regexp"
-	"runtime"
 	"strconv"
-	"strings"
 	"testing"
 	"time"
+
+	"volant/e2e/harness"
 )
 
-// Time limits. A single measurement is unreliable on a busy machine, so the best of several counts.
+// Latency targets. A single measurement is unreliable, so the best of several counts.
 const (
 	clickToTask  = 200 * time.Millisecond // from the click to the first task on a host
 	freeToBegun  = 100 * time.Millisecond // from a free place to the next run
 	measurements = 12
 )
 
-// idle reports whether a processor is free for the measurement.
-func idle(t *testing.T) bool {
-	t.Helper()
-	text, err := os.ReadFile("/proc/loadavg")
-	if err != nil {
-		t.Fatal(err)
-	}
-	load, err := strconv.ParseFloat(strings.Fields(string(text))[0], 64)
-	if err != nil {
-		t.Fatal(err)
-	}
-	return load < float64(runtime.NumCPU())
-}
-
 var taskBegan = regexp.MustCompile(`"r\.stdout": "(\d+)"`)
 
 var otherInventory = flag.String("inventory", "", "TestRunsStartPromptly uses the hosts of this inventory, which must have the same clock")
 
-// TestRunsStartPromptly measures how long a run waits for the server. On a busy machine it only logs the figures.
+// TestRunsStartPromptly measures how long a run waits for the server.
 func TestRunsStartPromptly(t *testing.T) {
 	f := newFixture(t)
 	hosts := "web1 ansible_connection=local\n"
@@ -56,7 +42,7 @@ func TestRunsStartPromptly(t *testing.T) {
 		"volant.yml": "jobs:\n  mark: {playbook: mark.yml, inventory: hosts}\n",
 	})
 	best := time.Hour
-	for n := 0; n < measurements && (n < 3 || best > clickToTask); n++ {
+	for n := 0; n < measurements && (n < 3 || best > harness.LatencyLimit(clickToTask)); n++ {
 		clicked := time.Now()
 		at, _ := f.post("ana", "/jobs/infra/mark", url.Values{"what": {"run"}, "reason": {fmt.Sprint("measured ", n)}}) // or it is a double click
 		run := f.until(at, "1 host")
@@ -72,13 +58,13 @@ func TestRunsStartPromptly(t *testing.T) {
 		best = min(best, time.Unix(0, ns).Sub(clicked))
 	}
 	t.Logf("from the click to the first task: %d ms", best.Milliseconds())
-	if best > clickToTask && idle(t) {
+	if best > harness.LatencyLimit(clickToTask) {
 		t.Errorf("from the click to the first task it takes %s, more than %s", best, clickToTask)
 	}
 
 	// The second run of a job waits for the end of the first.
 	best = time.Hour
-	for n := 0; n < measurements && (n < 3 || best > freeToBegun); n++ {
+	for n := 0; n < measurements && (n < 3 || best > harness.LatencyLimit(freeToBegun)); n++ {
 		f.post("ana", "/jobs/infra/mark", url.Values{"what": {"run"}, "reason": {fmt.Sprint("first ", n)}})
 		at, _ := f.post("ana", "/jobs/infra/mark", url.Values{"what": {"run"}, "reason": {fmt.Sprint("second ", n)}})
 		f.until(at, "1 host")
@@ -92,7 +78,7 @@ func TestRunsStartPromptly(t *testing.T) {
 		}
 	}
 	t.Logf("from a free place to the next run: %d ms", best.Milliseconds())
-	if best > freeToBegun && idle(t) {
+	if best > harness.LatencyLimit(freeToBegun) {
 		t.Errorf("from a free place to the next run it takes %s, more than %s", best, freeToBegun)
 	}
 }

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"volant/controller/fleet"
+	"volant/e2e/harness"
 	"volant/hostagent/sim"
 	"volant/internal/testkit/testwait"
 )
@@ -39,7 +40,7 @@ func TestFloodedController(t *testing.T) {
 	rel := newRelay(t, s.Agents[0].Addr)
 	ssh := sshTo{agent: func() (ed25519.PublicKey, string) { return s.Agents[0].Key, rel.addr() }}
 	// Silent for long: on a busy machine it is also silent without a flood.
-	l := link(t, newFleet(t, ssh, quick, func(c *fleet.Config) { c.Silence = 5 * time.Second }))
+	l := link(t, newFleet(t, ssh, quick, func(c *fleet.Config) { c.Silence = time.Minute }))
 	run(t, l, task("echo"))
 	rel.mu.Lock()
 	port := rel.peer
@@ -82,13 +83,13 @@ func TestFloodedController(t *testing.T) {
 			cancel()
 			wg.Wait()
 			t.Logf("%d datagrams, %d sub-tasks beside them, the slowest in %v", sent, tasks, slowest)
-			if tasks < 100 || slowest > 4*time.Second {
+			if tasks < 100 || slowest > harness.LatencyLimit(4*time.Second) {
 				t.Errorf("%d sub-tasks, the slowest took %v", tasks, slowest)
 			}
 			if after := heap(); after > before+16<<20 {
 				t.Errorf("memory went from %d to %d", before, after)
 			}
-			if !testwait.Poll(10*time.Second, func() bool { return runtime.NumGoroutine() <= routines+20 }) {
+			if !testwait.Poll(testwait.Timeout, func() bool { return runtime.NumGoroutine() <= routines+20 }) {
 				t.Fatalf("%d goroutines, %d before", runtime.NumGoroutine(), routines)
 			}
 		})

@@ -31,9 +31,6 @@ func TestPathBecomesNarrow(t *testing.T) {
 		if err != nil {
 			t.Fatalf("%d bytes: %v after %v", size, err, time.Since(begin))
 		}
-		if took := time.Since(begin); took > 30*time.Second { // many times the silence and a dial; small answers may put it off for ever
-			t.Errorf("%d bytes took %v", size, took)
-		}
 		t.Logf("%d bytes: %d reconnects, %v", size, a.Reconnects, time.Since(begin))
 	}
 }

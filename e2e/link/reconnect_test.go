@@ -13,7 +13,7 @@ import (
 )
 
 // quick shortens the timeouts, so that a test soon detects a lost link.
-func quick(c *fleet.Config) { c.Silence, c.Reconnect = 500*time.Millisecond, 40*time.Second }
+func quick(c *fleet.Config) { c.Silence, c.Reconnect = 500*time.Millisecond, time.Minute }
 
 func TestCutLinkRunsTaskOnce(t *testing.T) {
 	r := new(scripted)
@@ -60,15 +60,13 @@ func TestStrayPacketIsNoAnswer(t *testing.T) {
 	s := startSim(t, sim.Options{Agents: 1, Runner: new(scripted)})
 	rel := newRelay(t, s.Agents[0].Addr)
 	ssh := sshTo{agent: func() (ed25519.PublicKey, string) { return s.Agents[0].Key, rel.addr() }}
-	l := link(t, newFleet(t, ssh, func(c *fleet.Config) { c.Silence = 2 * time.Minute }))
+	log := new(fleetLog)
+	l := link(t, newFleet(t, ssh, log.attach, func(c *fleet.Config) { c.Silence = time.Hour }))
 	run(t, l, task("echo"))
 	rel.cutUntilDialled()
 	time.AfterFunc(100*time.Millisecond, rel.stray)
-	begin := time.Now()
 	run(t, l, task("echo"))
-	if took := time.Since(begin); took > 40*time.Second { // long before the silence is looked for
-		t.Errorf("the cut was noticed after %v", took)
-	}
+	log.want(t, "Connection is unresponsive and was replaced")
 }
 
 func TestLinkCutWhileStaging(t *testing.T) {

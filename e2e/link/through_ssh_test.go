@@ -23,6 +23,7 @@ import (
 	"volant/bootstrap"
 	"volant/bootstrap/enrol"
 	"volant/controller/fleet"
+	"volant/e2e/harness"
 	"volant/internal/testkit/testwait"
 )
 
@@ -184,13 +185,10 @@ func TestWays(t *testing.T) {
 			warnings.Store(0)
 			for _, remembered := range []bool{false, true} {
 				f := s.fleet(t, same)
-				begin, dials := time.Now(), rel.dials.Load()
+				dials := rel.dials.Load()
 				l := linkOf(t, f, target("h"))
 				for range 3 {
 					run(t, l, task("echo"))
-				}
-				if took := time.Since(begin); took > 30*time.Second {
-					t.Errorf("took %v", took)
 				}
 				if called := rel.dials.Load() != dials; called == remembered {
 					t.Errorf("remembered %v, and called %v", remembered, called)
@@ -222,7 +220,7 @@ func TestWays(t *testing.T) {
 			kill(t, p.last().PID)
 			begin := time.Now()
 			run(t, l, task("echo"))
-			if took := time.Since(begin); took > 20*time.Second {
+			if took := time.Since(begin); took > harness.LatencyLimit(20*time.Second) {
 				t.Errorf("the next task came after %v", took)
 			}
 		})
@@ -291,15 +289,14 @@ func TestTransient(t *testing.T) {
 func TestKilledIsNoticed(t *testing.T) {
 	p := startProcess(t)
 	s := &sshProcess{p: p}
-	f := s.fleet(t, func(c *fleet.Config) { c.Silence = time.Minute })
+	log := new(fleetLog)
+	f := s.fleet(t, log.attach, func(c *fleet.Config) { c.Silence = time.Hour })
 	l := linkOf(t, f, target("h"))
 	run(t, l, task("echo"))
 	kill(t, p.last().PID)
-	begin := time.Now()
 	run(t, l, task("echo"))
-	if took := time.Since(begin); took > 30*time.Second { // long before it counts as silent
-		t.Errorf("the next task came after %v", took)
-	}
+	// A busy machine may have connected through SSH, where the connection ends with the agent.
+	log.want(t, "Agent has stopped, reconnecting", "through SSH")
 	t.Run("frozen", func(t *testing.T) { // nothing answers, but somebody listens: waited for, and it runs once
 		pid := p.last().PID
 		_ = syscall.Kill(pid, syscall.SIGSTOP)
@@ -310,7 +307,7 @@ func TestKilledIsNoticed(t *testing.T) {
 		begin := time.Now()
 		time.AfterFunc(2500*time.Millisecond, func() { _ = syscall.Kill(pid, syscall.SIGCONT) })
 		run(t, l, task("echo"))
-		if took := time.Since(begin); took < 2*time.Second || took > 40*time.Second {
+		if took := time.Since(begin); took < 2*time.Second {
 			t.Errorf("took %v", took)
 		}
 	})

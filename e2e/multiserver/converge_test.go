@@ -149,7 +149,7 @@ func arrive(t *testing.T, hosts, servers int, killRuns bool) {
 		}
 		t.Logf("%s after %.1f s", what, time.Since(begun).Seconds())
 	}
-	limit := time.Minute
+	limit := harness.LatencyLimit(time.Minute)
 	if servers > 1 { // the agents of a killed server notice that after 40 seconds
 		limit = 4 * time.Minute
 	}

@@ -51,7 +51,7 @@ func TestWatch(t *testing.T) {
 		t.Helper()
 		s.write(s.work, "dialed", text)
 		s.write(s.work, "outbound", text)
-		testwait.Within(t, 25*time.Second, fmt.Sprintf("%d drifted hosts after writing %q", drifted, text), func() bool {
+		testwait.Within(t, harness.LatencyLimit(25*time.Second), fmt.Sprintf("%d drifted hosts after writing %q", drifted, text), func() bool {
 			return count("host_jobs WHERE state = 'drifted'") == drifted && count("host_jobs WHERE state = 'ok'") == 2-drifted && len(s.requests("q.state <> 'over'")) == 0
 		})
 	}

@@ -138,7 +138,7 @@ func TestRefusals(t *testing.T) {
 		"command":        `command: ` + touch + `, ` + edited,
 		"raw":            `raw: ` + touch + `, ` + edited,
 		"script":         `script: "run.sh {{ dir }}/new", ` + edited,
-		"async":          `command: ` + touch + `, async: 10, poll: 1, ` + edited,
+		"async":          `command: ` + touch + `, async: 120, poll: 1, ` + edited,
 		"fetch":          `fetch: {src: "{{ dir }}/conf", dest: "{{ dir }}/new", flat: true}, ` + edited,
 		"reboot":         `reboot: {reboot_command: ` + touch + `, reboot_timeout: 1}, ` + edited,
 	} {
@@ -188,7 +188,7 @@ func TestListedTasksRun(t *testing.T) {
     - script: "run.sh {{ dir }}/script"
     - script: {cmd: "run.sh {{ dir }}/created", creates: "{{ dir }}/created"}
     - script: {cmd: "run.sh {{ dir }}/conf", creates: "{{ dir }}/conf"}
-    - {shell: "echo -n async > {{ dir }}/async", async: 20, poll: 1}
+    - {shell: "echo -n async > {{ dir }}/async", async: 120, poll: 1}
     - fetch: {src: "{{ dir }}/conf", dest: "{{ dir }}/fetched", flat: true}
     - remove_edited: {path: "{{ dir }}/conf"}
     - remove_edited: {path: "{{ dir }}/edited"}

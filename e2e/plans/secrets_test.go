@@ -31,7 +31,7 @@ const secretsPlaybook = `
   - {name: keys, copy: {content: "{{ deploy_token }}\n", dest: "{{ dir }}/keys", mode: "0600"}}
   - {name: quiet, copy: {content: hush-quiet, dest: quiet.conf}, no_log: true}
   - {name: module, licensed: {pin: hush-pin, edition: pro}}
-  - {name: background, licensed: {pin: hush-later, edition: basic}, async: 5, poll: 1}
+  - {name: background, licensed: {pin: hush-later, edition: basic}, async: 120, poll: 1}
   - name: Register {{ api_password }}
     uri: {url: "https://bob:hush-url@example.invalid/", method: POST, headers: {Authorization: Bearer hush-header}, body: "v={{ copied | urlencode }}"}
   - {name: loop, command: "add {{ item.name }} {{ item.password }} {{ db.user }} {{ db.password | quote }}", loop: "{{ accounts }}"}

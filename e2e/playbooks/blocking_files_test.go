@@ -16,8 +16,9 @@ import (
 	"volant/stage"
 )
 
-// blockedPlay runs each of the tasks with a timeout, and expects it to time out promptly.
+// blockedPlay runs each of the tasks with a timeout, and expects it to time out.
 func blockedPlay(hosts string, tasks ...string) string {
+	limit := harness.LatencyLimit(14 * time.Second) // the controller gives up on a host after 15 s
 	var text strings.Builder
 	text.WriteString("- hosts: " + hosts + "\n  gather_facts: false\n  tasks:\n  - ping:\n")
 	for _, task := range tasks {
@@ -26,8 +27,8 @@ func blockedPlay(hosts string, tasks ...string) string {
     timeout: 1
     register: r
     ignore_errors: true
-  - assert: {that: [r is timedout, now().timestamp() - begin | float < 14], quiet: true}
-`, task)
+  - assert: {that: [r is timedout, now().timestamp() - begin | float < %.0f], quiet: true}
+`, task, limit.Seconds())
 	}
 	return text.String() + "  - ping:\n"
 }
@@ -43,6 +44,40 @@ func TestPipeObeysTimeoutAndKeepsNoReader(t *testing.T) {
 	l.Want(out, code, 0)
 	if _, err := os.OpenFile(pipe, os.O_WRONLY|syscall.O_NONBLOCK, 0); !errors.Is(err, syscall.ENXIO) {
 		t.Errorf("got %v, expected that the pipe has no reader", err)
+	}
+}
+
+// An interrupt cancels a task as a timeout does, and its record shows whether the host answered.
+func TestHostConfirmsThatItStoppedReadingAPipe(t *testing.T) {
+	t.Parallel()
+	l := harness.NewLab(t, "process", "1")
+
+	for _, host := range []string{"localhost", "h1"} {
+		pipe := filepath.Join(l.Home, host+".pipe")
+		if err := syscall.Mkfifo(pipe, 0o600); err != nil {
+			t.Fatal(err)
+		}
+		hasReader := func() bool {
+			writer, err := os.OpenFile(pipe, os.O_WRONLY|syscall.O_NONBLOCK, 0)
+			if err == nil {
+				t.Cleanup(func() { _ = writer.Close() })
+			}
+			return err == nil
+		}
+
+		out, code := l.Interrupted(hasReader, "adhoc", "-i", l.Inventory(), "-m", "slurp", "-a", "src="+pipe, host)
+		l.Want(out, code, 99)
+		wantConfirmedStop(l)
+	}
+}
+
+// wantConfirmedStop checks that the last run did not give up waiting for an interrupted host.
+func wantConfirmedStop(l *harness.Lab) {
+	l.T.Helper()
+	out, code := l.Run(time.Minute, "volant", "runs", "events", "last", "--format", "record")
+	l.Want(out, code, 0, `"stopped"`)
+	if strings.Contains(out, `"silent":true`) {
+		l.T.Errorf("expected every host to confirm that it stopped:\n%s", out)
 	}
 }
 
@@ -100,6 +135,7 @@ func TestDeadMountObeysTimeoutAndInterrupt(t *testing.T) {
 		return err == nil && time.Since(st.ModTime()) > time.Second
 	}, "playbook", "-i", l.Inventory(), site)
 	l.Want(out, code, 99)
+	wantConfirmedStop(l)
 
 	agent := home.Home(filepath.Join(l.Dir, "hosts/h1/home/.local/share/volant-agent")).Serving()
 	if agent == nil {

@@ -46,7 +46,7 @@ func TestLocalTasks(t *testing.T) {
         - template: {src: report.j2, dest: "{{ playbook_dir }}/report"}
         - {command: "echo {{ item }}", loop: "{{ said.split() }}", register: looped}
         - {command: pwd, register: cwd}
-        - {command: echo later, async: 30, poll: 1, register: job}
+        - {command: echo later, async: 120, poll: 1, register: job}
         - {shell: echo $BECAME, become: true, become_user: daemon, become_exe: "{{ playbook_dir }}/sudo", register: became}
     - assert:
         that:

@@ -15,7 +15,8 @@ import (
 	"volant/internal/testkit/testwait"
 )
 
-// cloudPlaybook marks the start of its first task and the end of its last.
+// cloudPlaybook marks the start of its first task and the end of its last. The host polls its
+// progress and could miss a short run, so the playbook waits until the host has reported it.
 const cloudPlaybook = `- hosts: web
   become: true
   gather_facts: false
@@ -25,6 +26,7 @@ const cloudPlaybook = `- hosts: web
     - setup:
   roles: [%s]
   post_tasks:
+    - wait_for: {path: /var/log/cloud-init-output.log, search_regex: Running infra/web, timeout: 120}
     - command: touch /run/last-task
 `
 
@@ -52,7 +54,7 @@ manage_etc_hosts: localhost
 func TestCloudInit(t *testing.T) {
 	l := harness.ParallelHost(t)
 	l.File("infra/roles/shop/tasks/main.yml", smallRole)
-	bootWithCloudInit(l, "shop", "systemctl is-active shop && tree --version", harness.Patience*5*time.Second)
+	bootWithCloudInit(l, "shop", "systemctl is-active shop && tree --version")
 }
 
 func TestCloudInitWithPublicRoles(t *testing.T) {
@@ -67,7 +69,7 @@ func TestCloudInitWithPublicRoles(t *testing.T) {
 		t.Fatal(err)
 	}
 	bootWithCloudInit(l, "geerlingguy.security, geerlingguy.nginx, geerlingguy.git, geerlingguy.pip",
-		"systemctl is-active nginx && fail2ban-client --version && git --version && pip3 --version", 5*time.Second)
+		"systemctl is-active nginx && fail2ban-client --version && git --version && pip3 --version")
 }
 
 // releaseWithoutHosts starts a server, releases the job web, and returns its enrollment command.
@@ -94,7 +96,7 @@ func releaseWithoutHosts(l *harness.Lab, address, roles string) string {
 
 // bootWithCloudInit boots a host whose user data has the enrollment command, and expects the
 // command check to succeed once cloud-init has ended.
-func bootWithCloudInit(l *harness.Lab, roles, check string, firstTaskWithin time.Duration) {
+func bootWithCloudInit(l *harness.Lab, roles, check string) {
 	t := l.T
 	t.Helper()
 	sh := func(script string) string {
@@ -118,7 +120,7 @@ func bootWithCloudInit(l *harness.Lab, roles, check string, firstTaskWithin time
 	sh("apt-get update -qq && DEBIAN_FRONTEND=noninteractive apt-get install -qq --no-install-recommends -o Dpkg::Options::=--force-unsafe-io cloud-init curl && test ! -e /var/lib/volant-agent")
 	out, code := l.Run(2*time.Minute, "volant-lab", "reboot", "--no-wait", "--dir", l.Dir, "h1") // the boot lasts as long as the run
 	l.Want(out, code, 0)
-	l.Eventually("h1", "cat /var/lib/cloud/data/instance-id", "i-1", time.Minute)
+	l.Eventually("h1", "cat /var/lib/cloud/data/instance-id", "i-1")
 
 	l.Want(sh("cloud-init status --wait --long"), 0, 0, "status: done", "DataSourceNoCloud [seed=/var/lib/cloud/seed/nocloud]")
 	sh(check + " && systemctl is-active volant-agent && ! grep -F 169.254. /var/log/cloud-init.log")
@@ -132,6 +134,7 @@ func bootWithCloudInit(l *harness.Lab, roles, check string, firstTaskWithin time
 		t.Fatalf("expected four times, got %s: %v", times, err)
 	}
 	t.Logf("after enrolling: first task %.1f s, last task %.1f s, end of cloud-init %.1f s", first-enrolled, last-enrolled, ended-enrolled)
+	firstTaskWithin := harness.LatencyLimit(5 * time.Second)
 	if first-enrolled > firstTaskWithin.Seconds() || ended < last {
 		t.Errorf("expected the first task within %s, and cloud-init to end after the last", firstTaskWithin)
 	}

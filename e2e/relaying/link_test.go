@@ -283,7 +283,7 @@ func TestLyingRelay(t *testing.T) {
 			t.Fatal(err)
 		}
 		accepted := make(chan error, 1)
-		ctx, cancel := context.WithTimeout(t.Context(), 3*time.Second)
+		ctx, cancel := context.WithTimeout(t.Context(), testwait.Timeout)
 		go func() { // ends with ctx
 			c, err := l.Accept(ctx)
 			if err == nil {
@@ -299,6 +299,9 @@ func TestLyingRelay(t *testing.T) {
 		}
 		if !errors.Is(err, tc.want) {
 			t.Errorf("%s: %v", tc.name, err)
+		}
+		if tc.want != nil {
+			time.AfterFunc(time.Second, cancel) // a refused connection never ends Accept
 		}
 		if aerr := <-accepted; (aerr == nil) != (tc.want == nil) {
 			t.Errorf("%s: the agent accepted: %v", tc.name, aerr)

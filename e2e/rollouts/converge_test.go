@@ -45,7 +45,7 @@ func TestOfflineHostsGetTheReleasedRevision(t *testing.T) {
 	started := time.Now()
 	has := func(host, version string) {
 		t.Helper()
-		l.Eventually(host, "cat /etc/app.conf", version, time.Minute)
+		l.Eventually(host, "cat /etc/app.conf", version)
 	}
 	pageOf := func(path string) string { return strings.TrimPrefix(path, "/api/v2") }
 

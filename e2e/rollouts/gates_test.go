@@ -35,7 +35,7 @@ func services(l *harness.Lab) (addresses map[string]string, fetch func(host stri
 	for _, m := range regexp.MustCompile(`(\S+) ansible_host=(\S+)`).FindAllStringSubmatch(read(l.T, l.Inventory()), -1) {
 		addresses[m[1]] = m[2]
 	}
-	web := &http.Client{Timeout: 5 * time.Second, Transport: &http.Transport{DisableKeepAlives: true}}
+	web := &http.Client{Timeout: time.Minute, Transport: &http.Transport{DisableKeepAlives: true}}
 	return addresses, func(host string) string {
 		resp, err := web.Get("http://" + addresses[host] + ":8080/")
 		if err != nil {

@@ -107,6 +107,9 @@ func TestAccessEndsWithLogin(t *testing.T) {
 	})
 }
 
+// restartSSHD returns once the new configuration applies, which a reload does not.
+const restartSSHD = "systemctl reset-failed ssh; systemctl restart ssh"
+
 // TestAccessOfSSHD is the same with a real SSH server. After each change, it checks whether a new
 // login is needed and whether the agent still serves the controller.
 func TestAccessOfSSHD(t *testing.T) {
@@ -136,8 +139,8 @@ func TestAccessOfSSHD(t *testing.T) {
 			{"its key is back", "cat /tmp/mine > " + keys, 0, false},
 			{"its account expires", "usermod -e 1 " + who.user, 4, false},
 			{"its account is back", "usermod -e '' " + who.user, 0, who.user != "root"},
-			{"it is denied", "echo 'DenyUsers " + who.user + "' > /etc/ssh/sshd_config.d/deny.conf; systemctl reload ssh; sleep 0.5", 4, false},
-			{"it is allowed", "rm /etc/ssh/sshd_config.d/deny.conf; systemctl reload ssh; sleep 0.5", 0, false},
+			{"it is denied", "echo 'DenyUsers " + who.user + "' > /etc/ssh/sshd_config.d/deny.conf; " + restartSSHD, 4, false},
+			{"it is allowed", "rm /etc/ssh/sshd_config.d/deny.conf; " + restartSSHD, 0, false},
 		} {
 			t.Run(who.user+", "+c.name, func(t *testing.T) {
 				l.T = t

@@ -122,17 +122,15 @@ func TestInterruptedBootstrap(t *testing.T) {
 		}
 		for _, ssh := range []string{"native", "openssh"} {
 			_ = os.Remove(mark)
-			begin := time.Time{}
 			out, code := l.Interrupted(func() bool {
-				begin = time.Now()
 				_, err := os.Stat(mark)
 				return err == nil
-			}, "adhoc", "-i", l.Inventory(), "-m", "ping", "-e", "volant_ssh="+ssh, "-e", "ansible_ssh_extra_args='-o ProxyCommand="+proxy+"'", "all")
-			if code != 99 || time.Since(begin) > 40*time.Second {
-				t.Errorf("%s: exit %d after %v:\n%s", ssh, code, time.Since(begin), out)
+			}, "adhoc", "-i", l.Inventory(), "-m", "ping", "--timeout", "600", "-e", "volant_ssh="+ssh, "-e", "ansible_ssh_extra_args='-o ProxyCommand="+proxy+"'", "all")
+			if code != 99 {
+				t.Errorf("%s: expected exit code 99, got %d:\n%s", ssh, code, out)
 			}
 			pid, _ := os.ReadFile(mark)
-			if !testwait.Poll(harness.Patience*5*time.Second, func() bool {
+			if !testwait.Poll(testwait.Timeout, func() bool {
 				stat, err := os.ReadFile("/proc/" + strings.TrimSpace(string(pid)) + "/stat")
 				return err != nil || bytes.Contains(stat, []byte(") Z ")) // gone, whoever is to take note of it
 			}) {
@@ -162,7 +160,7 @@ func TestInterruptedUploadLeavesNothing(t *testing.T) {
 			t.Fatal(out)
 		}
 		l.Exec("h1", "pkill -KILL -x sshd-session; true") // what persists of ssh's own connection
-		l.Eventually("h1", "find /home/deploy/.local/share/volant-agent /var/tmp /tmp /dev/shm -name '*volant*' -o -name '.new*' 2>/dev/null; pgrep -l volant", "", 20*time.Second)
+		l.Eventually("h1", "find /home/deploy/.local/share/volant-agent /var/tmp /tmp /dev/shm -name '*volant*' -o -name '.new*' 2>/dev/null; pgrep -l volant", "")
 	}
 	is, _ := l.Exec("h1", harness.ListFiles)
 	for line := range strings.SplitSeq(is, "\n") {

@@ -129,14 +129,18 @@ class ActionModule(ActionBase):
 func TestAgentlessOutput(t *testing.T) {
 	t.Parallel()
 	l := foreignLab(t, "1")
-	out, code := l.Playbook(`
+	log := filepath.Join(l.Home, "output")
+	site := l.File("site.yml", `
 - hosts: all
   gather_facts: false
   vars: {volant_agent: none}
   tasks:
-    - {command: "true", async: 60, poll: 1}
-    - {shell: "sleep 4; false", async: 60, poll: 1}
-`, "-vvv", "-e", "ansible_async_dir="+filepath.Join(l.Home, "async"))
+    - {command: "true", async: 120, poll: 1}
+    - {shell: "until grep -q 'ASYNC [P]OLL' `+log+`; do sleep 0.2; done; false", async: 120, poll: 1}
+`)
+
+	out, code := l.Run(3*time.Minute, "/bin/sh", "-c", `"$@" >"$0" 2>&1; code=$?; cat "$0"; exit $code`, log,
+		filepath.Join(l.Bin, "volant"), "playbook", "-i", l.Inventory(), site, "-vvv", "-e", "ansible_async_dir="+filepath.Join(l.Home, "async"))
 	l.Want(out, code, 2, "ASYNC OK on h1: jid=j", "ASYNC POLL on h1: jid=j", "ASYNC FAILED on h1: jid=j", "> ESTABLISH SSH CONNECTION")
 }
 

@@ -66,9 +66,7 @@ func TestForwardAgent(t *testing.T) {
 		t.Run(ssh, func(t *testing.T) {
 			out, code := l.Run(3*time.Minute, "volant", "playbook", "-i", l.Inventory(), "-e", "volant_ssh="+ssh, "-e", "ansible_ssh_extra_args=-A", site)
 			l.Want(out, code, 0, "failed=0")
-			if out, code = l.Exec("h1", "sleep 1; ls -d /tmp/ssh-*"); code == 0 {
-				t.Errorf("left: %s", out)
-			}
+			l.Eventually("h1", "find /tmp -maxdepth 1 -name 'ssh-*'", "")
 		})
 	}
 	out, code := l.Run(3*time.Minute, "volant", "adhoc", "-i", l.Inventory(), "h1", "-m", "shell", "-a", `echo "[$SSH_AUTH_SOCK]"`)

@@ -6,6 +6,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"strconv"
 	"strings"
 	"testing"
 
@@ -133,9 +134,15 @@ func TestChangesOfOtherRuns(t *testing.T) {
 	wantChanges(l, root, console, "h1 [copy] file /h1/console exact")
 
 	// Without a journal, which would collect the result of a canceled sub-task anyway.
-	timedOut := run(func() {
-		out, code := volant(l, "adhoc", "h1", "-i", l.Inventory(), "--task-timeout", "2", "-m", "shell", "-a", "echo new > "+root+"/h1/conf; sleep 60")
-		l.Want(out, code, 2)
+	var timedOut string
+	harness.WithEnoughTime(t, "the command's change", func(seconds int) bool {
+		putFile(t, root+"/h1/conf", "old\n")
+		timedOut = run(func() {
+			out, code := volant(l, "adhoc", "h1", "-i", l.Inventory(), "--task-timeout", strconv.Itoa(seconds), "-m", "shell", "-a", "echo new > "+root+"/h1/conf; sleep 600")
+			l.Want(out, code, 2)
+		})
+		text, err := os.ReadFile(root + "/h1/conf")
+		return err == nil && string(text) == "new\n"
 	})
 	wantChanges(l, root, timedOut, "h1 [shell] file /h1/conf exact observed", "h1 [shell] program none")
 
@@ -147,12 +154,13 @@ func TestChangesOfOtherRuns(t *testing.T) {
 - hosts: h1
   tasks:
     - {name: first, copy: {content: x, dest: "{{ dir }}/first"}}
-    - {name: second, copy: {content: x, dest: "{{ dir }}/{{ item }}"}, loop: [a, b], loop_control: {pause: 3}}
+    - {name: second, copy: {content: x, dest: "{{ dir }}/{{ item }}"}, loop: [a, b], loop_control: {pause: "{{ 0 if (playbook_dir ~ '/go') is exists else 600 }}"}}
 `)
 	resumed := run(func() {
 		out, code := l.Interrupted(func() bool { return harness.Exists(root + "/h1/a") }, "playbook", "-i", l.Inventory(), site)
 		l.Want(out, code, 99)
 	})
+	l.File("go", "")
 	wantVolant(l, "playbook --resume "+resumed, 0)
 	wantChanges(l, root, resumed, "h1 [first] file /h1/first exact", "h1 [second] file /h1/a exact", "h1 [second] file /h1/b exact")
 

@@ -95,7 +95,7 @@ func (g *guarded) wantOutput(command, want string) {
 
 func (g *guarded) waitFor(command string) {
 	g.T.Helper()
-	g.Eventually(g.host, "("+command+") >/dev/null 2>&1 && echo yes", "yes", time.Minute)
+	g.Eventually(g.host, "("+command+") >/dev/null 2>&1 && echo yes", "yes")
 }
 
 // ping reaches the host in an ordinary run, through a new login and a new become.

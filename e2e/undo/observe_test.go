@@ -136,13 +136,23 @@ func TestParallelTasksOnOneHostStay(t *testing.T) {
 // The old state is saved while the program runs.
 func TestProgramThatKillsTheAgentIsUndone(t *testing.T) {
 	t.Parallel()
-	l, root := trackedLab(t, "1")
-	putFile(t, root+"/conf", "port 1\n")
-	before := runIDs(l)
-	out, code := l.Playbook("- hosts: all\n  tasks:\n    - shell: sed -i s/1/2/ " + root + "/conf; sleep 1; kill -9 $PPID\n")
-	l.Want(out, code, 2, "The agent on this host stopped")
-	wantVolant(l, "undo "+newRun(l, before), 2, "partly undone: h1")
-	wantFile(t, root+"/conf", "port 1\n")
+	harness.WithEnoughTime(t, "the old state to be saved", func(seconds int) bool {
+		l, root := trackedLab(t, "1")
+		putFile(t, root+"/conf", "port 1\n")
+		out, code := l.Playbook(fmt.Sprintf("- hosts: all\n  tasks:\n    - shell: sed -i s/1/2/ %s/conf; sleep %d; kill -9 $PPID\n", root, seconds))
+		l.Want(out, code, 2, "The agent on this host stopped")
+		wantFile(t, root+"/conf", "port 2\n")
+
+		out, code = volant(l, "undo", "last")
+		if text, err := os.ReadFile(root + "/conf"); err == nil && string(text) == "port 2\n" {
+			t.Log(out)
+			return false
+		}
+
+		l.Want(out, code, 2, "partly undone: h1")
+		wantFile(t, root+"/conf", "port 1\n")
+		return true
+	})
 }
 
 func TestChangeOfAnotherProcessStays(t *testing.T) {
@@ -152,19 +162,27 @@ func TestChangeOfAnotherProcessStays(t *testing.T) {
 		l.Want(out, code, 0)
 		return out
 	}
-	sh("mkdir /run/gate; echo 1 > /etc/ours; echo 1 > /etc/theirs")
-	before, g := runIDs(l), gate("/run/gate")
-	l.PlaybookBackground(t, `
+	var out string
+	harness.WithEnoughTime(t, "samples of the waiting task", func(seconds int) bool {
+		pause := fmt.Sprintf("sleep %d; ", seconds)
+		sh("rm -rf /run/gate /etc/service /etc/shell")
+		sh("mkdir /run/gate; echo 1 > /etc/ours; echo 1 > /etc/theirs")
+		before, g := runIDs(l), gate("/run/gate")
+		l.PlaybookBackground(t, `
 - hosts: all
   become: true
   gather_facts: false
   tasks:
     - shell: sed -i s/1/2/ /etc/ours; systemctl mask spare.service; `+g.wait()+"\n", func() {
-		// The hosts have no fanotify, so the agent needs a sample of the waiting task before and after.
-		sh("until [ -e /run/gate/reached ]; do sleep 0.02; done; sleep 0.5; sed -i s/1/2/ /etc/theirs")
-		sh("systemd-run --wait --quiet cp /etc/theirs /etc/service; echo 2 > /etc/shell; sleep 0.5; touch /run/gate/open")
-	}, func(out string, code int) { l.Want(out, code, 0) })
-	out := wantVolant(l, "undo "+newRun(l, before), 2)
+			// The hosts have no fanotify, so the agent needs a sample of the waiting task before and after.
+			sh("until [ -e /run/gate/reached ]; do sleep 0.02; done; " + pause + "sed -i s/1/2/ /etc/theirs")
+			sh("systemd-run --wait --quiet cp /etc/theirs /etc/service; echo 2 > /etc/shell; " + pause + "touch /run/gate/open")
+		}, func(out string, code int) { l.Want(out, code, 0) })
+
+		out = wantVolant(l, "undo "+newRun(l, before), 2)
+		return strings.Count(out, "changed by another process") >= 3
+	})
+
 	for _, name := range []string{"/etc/theirs", "/etc/service", "/etc/shell"} {
 		wantLine(t, out, name, "changed by another process")
 	}

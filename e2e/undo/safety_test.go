@@ -48,7 +48,7 @@ func TestDatabaseSurvivesUndo(t *testing.T) {
 		before := runIDs(l)
 		out, code := l.Run(15*time.Minute, "volant", "playbook", "-i", l.Inventory(), l.File("site.yml", install))
 		l.Want(out, code, 0)
-		l.Eventually("h1", "pg_isready -q && echo ready", "ready", time.Minute)
+		l.Eventually("h1", "pg_isready -q && echo ready", "ready")
 		return newRun(l, before)
 	}
 	run := apply()

@@ -204,7 +204,7 @@ func TestInstallUndoInstall(t *testing.T) {
     - name: Restart nginx
       service: {name: nginx, state: restarted}
 `)
-		l.Eventually("h1", `python3 -c 'import urllib.request as u; print(u.urlopen("http://127.0.0.1:8080").read().decode())'`, "served", 10*time.Second)
+		l.Eventually("h1", `python3 -c 'import urllib.request as u; print(u.urlopen("http://127.0.0.1:8080").read().decode())'`, "served")
 		wantVolant(l, "undo --check "+run, 0, "nginx")
 		wantOnlyReported(l, before, 0, run, "--purge")
 		if left := changedSince(l, before); len(left) > 0 {

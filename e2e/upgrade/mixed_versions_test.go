@@ -18,7 +18,7 @@ import (
 func built(t *testing.T, lab, release string, oldest, newest int, names ...string) string {
 	t.Helper()
 	dir := t.TempDir()
-	args := []string{"build", "-ldflags", "-X volant/wire.Build=" + release + " -X main.version=" + release}
+	args := []string{"build", "-ldflags", "-s -w -X volant/wire.Build=" + release + " -X main.version=" + release}
 	if newest != 0 {
 		out, err := exec.Command("go", "list", "-f", "{{.Dir}}", "volant/wire").Output()
 		if err != nil {
@@ -248,7 +248,7 @@ func TestUpgradeWhileRunning(t *testing.T) {
     - assert: {that: r.stdout == 'finished'}
     - command: echo after
 `, func() {
-				before.Eventually("h1", "grep -c started "+mark, "1", 30*time.Second)
+				before.Eventually("h1", "grep -c started "+mark, "1")
 				out, code := after.Run(time.Minute, "volant", "agent", "upgrade", "-i", inv)
 				after.Want(out, code, 0, " 0.0.2, ", "(was 0.0.1)")
 				out, code = l.Exec("h1", "touch "+mark+".go")
@@ -259,7 +259,7 @@ func TestUpgradeWhileRunning(t *testing.T) {
 			}
 			out, code := after.Run(time.Minute, "volant", "agent", "status", "-i", inv)
 			after.Want(out, code, 0, "running", " 0.0.2, ")
-			l.Eventually("h1", "pgrep -cf '[v]olant-agent.* serve' || true", "1", 20*time.Second)
+			l.Eventually("h1", "pgrep -cf '[v]olant-agent.* serve' || true", "1")
 			out, code = after.Run(time.Minute, "volant", "agent", "uninstall", "-i", inv)
 			after.Want(out, code, 0, "removed")
 		})

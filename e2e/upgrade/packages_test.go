@@ -190,7 +190,7 @@ func upgradeAndBack(t *testing.T, commit string) {
 	if err := cmd.Start(); err != nil {
 		t.Fatal(err)
 	}
-	l.Eventually("h1", "cat /var/tmp/log", "began", time.Minute)
+	l.Eventually("h1", "cat /var/tmp/log", "began")
 	_ = cmd.Process.Kill()
 	_ = cmd.Wait()
 	out, code := l.Run(time.Minute, "volant", "playbook", "--resume", "last")

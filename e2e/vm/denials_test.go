@@ -86,7 +86,7 @@ func TestAgentCausesNoDenials(t *testing.T) {
 	}
 	l.MustExec(harness.VM, "restorecon -RF /var/lib/volant-agent /home/deploy/.local") // as a relabelling does
 	reboot()
-	l.Eventually(harness.VM, units+" | wc -l", "2", time.Minute)
+	l.Eventually(harness.VM, units+" | wc -l", "2")
 	if diff := cmp.Diff(want, contexts(volant)); diff != "" {
 		t.Errorf("contexts after a reboot (-ansible-core +Volant):\n%s", diff)
 	}

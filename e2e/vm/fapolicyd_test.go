@@ -22,7 +22,7 @@ func TestFapolicyd(t *testing.T) {
 		systemctl start fapolicyd`)
 	t.Cleanup(func() { l.Exec(harness.VM, "systemctl stop fapolicyd") })
 	const untrusted = "setpriv --reuid deploy sh -c /var/tmp/untrusted 2>/dev/null; echo $?"
-	l.Eventually(harness.VM, untrusted, "126", 5*time.Minute)
+	l.Within(harness.VM, untrusted, "126", 5*time.Minute)
 	const configuration = "find /etc/fapolicyd -type f -exec sha256sum {} + | sort"
 	before := l.MustExec(harness.VM, configuration)
 
@@ -40,7 +40,7 @@ func TestFapolicyd(t *testing.T) {
 
 	// The remedy of docs/reference/hosts.md.
 	l.MustExec(harness.VM, `echo "allow perm=any auid=$(id -u deploy) : all" >/etc/fapolicyd/rules.d/25-volant.rules && systemctl restart fapolicyd`)
-	l.Eventually(harness.VM, untrusted, "126", 5*time.Minute)
+	l.Within(harness.VM, untrusted, "126", 5*time.Minute)
 	out, code := l.Run(runLimit, "volant", "agent", "upgrade", "-i", l.Inventory(), harness.VM)
 	l.Want(out, code, 0)
 	play(l, volant, l.Inventory(), "ordinary.yml", "--limit", harness.VM, "-e", "volant_agent_fallback=false")
