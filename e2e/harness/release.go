@@ -45,7 +45,7 @@ func BuildRelease(t *testing.T, commit string) string {
 func buildCommit(t *testing.T, root, commit, bin string) {
 	t.Helper()
 	const ldflags = "-s -w -X volant/wire.Build=0.0.1 -X main.version=0.0.1"
-	// Without inlining, compiling takes a fifth less. Dependencies keep their flags and their cache.
+	// Without inlining, compiling takes a fifth less. Dependencies keep their cached builds.
 	const gcflags = "-gcflags=volant/...=-l -dwarf=false"
 	source, partial := t.TempDir(), bin+".partial"
 	archive := filepath.Join(source, "source.tar")

@@ -174,7 +174,7 @@ func TestChangeOfAnotherProcessStays(t *testing.T) {
   gather_facts: false
   tasks:
     - shell: sed -i s/1/2/ /etc/ours; systemctl mask spare.service; `+g.wait()+"\n", func() {
-			// The hosts have no fanotify, so the agent needs a sample of the waiting task before and after.
+			// Without fanotify, the agent needs a sample of the waiting task before and after.
 			sh("until [ -e /run/gate/reached ]; do sleep 0.02; done; " + pause + "sed -i s/1/2/ /etc/theirs")
 			sh("systemd-run --wait --quiet cp /etc/theirs /etc/service; echo 2 > /etc/shell; " + pause + "touch /run/gate/open")
 		}, func(out string, code int) { l.Want(out, code, 0) })
