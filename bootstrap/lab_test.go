@@ -17,7 +17,7 @@ import (
 	"time"
 
 	"volant/bootstrap/enrol"
-	"volant/internal/testkit/testneed"
+	"volant/internal/testkit/testprogram"
 	"volant/internal/testkit/testwait"
 )
 
@@ -113,7 +113,7 @@ func newLab(t *testing.T, kind string, hosts int) *testLab {
 	if testing.Short() {
 		t.Skip("-short: starts lab hosts")
 	}
-	l := &testLab{t, testneed.Built(t, "volant-lab"), filepath.Join(t.TempDir(), "lab")}
+	l := &testLab{t, testprogram.Path(t, "volant-lab"), filepath.Join(t.TempDir(), "lab")}
 	t.Cleanup(func() { l.run("down", "--dir", l.dir) })
 	l.run(kind, "up", "--hosts", fmt.Sprint(hosts), "--dir", l.dir)
 	return l

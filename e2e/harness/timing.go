@@ -23,17 +23,11 @@ func LatencyLimit(target time.Duration) time.Duration {
 	return max(target, testwait.Timeout)
 }
 
-// WithEnoughTime is for a scenario that must wait out a period, such as a task's timeout, within
-// which some work has to be done. It calls try with longer periods until try reports that the work
-// was done, and fails the test if a minute is not enough. Only a busy machine waits that long.
+// WithEnoughTime is testwait.LongEnough for the timeouts of playbooks. They are in whole seconds,
+// and start at two because the work includes starting programs.
 func WithEnoughTime(t *testing.T, expected string, try func(seconds int) bool) {
 	t.Helper()
-	for _, seconds := range []int{2, 10, 60} {
-		if try(seconds) {
-			return
-		}
-		t.Logf("%d s was not enough for %s", seconds, expected)
-	}
-
-	t.Fatalf("expected %s within a minute", expected)
+	testwait.LongEnough(t, expected, func(timeout time.Duration) bool {
+		return try(2 * int(timeout.Seconds()))
+	})
 }

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"volant/internal/testkit/testneed"
+	"volant/internal/testkit/testprogram"
 	"volant/internal/testkit/testwait"
 )
 
@@ -24,7 +25,7 @@ func TestSystemdLab(t *testing.T) {
 	}
 	testneed.SystemTier(t)
 	dir := t.TempDir()
-	tool := testneed.Built(t, "volant-lab")
+	tool := testprogram.Path(t, "volant-lab")
 	lab := filepath.Join(dir, "lab")
 	run := func(args ...string) string {
 		t.Helper()

@@ -1,4 +1,6 @@
-package testneed
+// Package testprogram gives tests the programs of this repository. make test does not use Go's
+// test cache for the packages that import it.
+package testprogram
 
 import (
 	"os"
@@ -7,9 +9,9 @@ import (
 	"testing"
 )
 
-// Built returns the path of a program of cmd. It is the one in VOLANT_BIN, or else it is built
+// Path returns the path of a program of cmd. It is the one in VOLANT_BIN, or else it is built
 // for this test.
-func Built(t testing.TB, name string) string {
+func Path(t testing.TB, name string) string {
 	t.Helper()
 	if dir := os.Getenv("VOLANT_BIN"); dir != "" {
 		if path, err := exec.LookPath(filepath.Join(dir, name)); err == nil {
