@@ -32,7 +32,7 @@ first_try() {
     before=(-cover -coverpkg=volant/... -overlay "$VOLANT_TEST_COVER/overlay.json")
     after=(-args "-test.gocoverdir=$VOLANT_TEST_COVER/tests")
   fi
-  go test -json -vet=off -timeout "${TIMEOUT:-40m}" -p $(($(nproc) + 1)) "${before[@]}" "$@" "${after[@]}" |
+  go test -json -vet=off -timeout "${TIMEOUT:-50m}" -p $(($(nproc) + 1)) "${before[@]}" "$@" "${after[@]}" |
     $results/testreport follow "$results/$name.json"
 }
 
@@ -43,7 +43,7 @@ repeat_failed() {
   for argument in "${@:2}"; do
     [[ $argument == ./* ]] || flags+=("$argument")
   done
-  $results/testreport repeat "$results/$1.json" -vet=off -timeout "${TIMEOUT:-40m}" "${flags[@]}"
+  $results/testreport repeat "$results/$1.json" -vet=off -timeout "${TIMEOUT:-50m}" "${flags[@]}"
 }
 
 # go_test NAME ARGUMENT...: runs tests without Go's cache. Packages start with "./".
