@@ -20,6 +20,7 @@
 #   plan-property       random plays are planned and applied: apply makes only changes that the plan shows (root; SEED=n RUNS=n LENGTH=n SHRINK=true)
 #   madeup              generated projects with ansible-core and volant; minimizes the differences (SEED=n RUNS=n KINDS="mixed merged saved")
 #   old-values          the values of templates and generated projects, compared with ansible-core 2.16 and 2.18 (SEED=n RUNS=n CORPUS=dir)
+#   latency             make bench NAME=latency, which fails if a target is missed (root)
 #   soak                repeated runs for T (30s): memory, descriptors and goroutines must not grow
 set -euo pipefail
 cd "$(dirname "$0")/.."
@@ -121,6 +122,7 @@ old-values)
   prepare build
   scripts/old-values.sh "$seed" "${RUNS:-300}" "${CORPUS-}"
   ;;
+latency) bench/bench.sh latency ;;
 soak) scripts/soak.sh "${T:-30s}" ;;
 *)
   [ $# = 0 ] || echo "check: unknown name $1" >&2

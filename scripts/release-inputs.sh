@@ -13,6 +13,7 @@ collections | conformance | conformance-newest) own=(docs/reference/conformance.
 cores) own=(e2e/extensions e2e/compare) ;;
 diff | fast-paths) own=(e2e/diff) ;;
 fuzz) own=('*_test.go') ;;
+latency) own=(e2e) ;;
 madeup | old-values) own=(e2e/generated) ;;
 modules) own=(hostagent internal/argspec) ;;
 plan-property) own=(e2e/plans/property) ;;
