@@ -28,25 +28,43 @@ func URL(t testing.TB) string {
 func OnPostgres() bool { return os.Getenv("VOLANT_TEST_POSTGRES") != "" }
 
 // Open opens the SQLite file at path, or an empty PostgreSQL database if OnPostgres. The caller
-// closes it. It is not for synctest, whose clock does not advance while a goroutine waits on a
-// socket.
+// closes it. For simulated time, use it with Simulate.
 func Open(t testing.TB, path string) (*store.DB, error) {
 	t.Helper()
 	if OnPostgres() {
-		p, err := shared()
-		check(t, err)
-		template, err := migratedTemplate()
-		check(t, err)
-		name, err := p.copyDatabase(template)
-		check(t, err)
-		return store.Connect(t.Context(), p.url(name), "")
+		return store.Connect(t.Context(), MigratedURL(t), "")
 	}
+	return OpenFile(t, path)
+}
+
+// MigratedURL is URL for a database that already has its tables.
+func MigratedURL(t testing.TB) string {
+	t.Helper()
+	p, err := shared()
+	check(t, err)
+	template, err := migratedTemplate()
+	check(t, err)
+	name, err := p.copyDatabase(template)
+	check(t, err)
+	return p.url(name)
+}
+
+// OpenFile is Open for a test that always uses SQLite.
+func OpenFile(t testing.TB, path string) (*store.DB, error) {
+	t.Helper()
+	EnsureFile(t, path)
+	return store.Open(t.Context(), path)
+}
+
+// EnsureFile writes a SQLite database with empty tables to path, unless that file exists.
+func EnsureFile(t testing.TB, path string) {
+	t.Helper()
 	if _, err := os.Stat(path); errors.Is(err, fs.ErrNotExist) {
 		content, err := migrated()
 		check(t, err)
+		check(t, os.MkdirAll(filepath.Dir(path), 0o700))
 		check(t, os.WriteFile(path, content, 0o600))
 	}
-	return store.Open(t.Context(), path)
 }
 
 // migrated is the content of a new SQLite database. The migrations take longer than most tests, so they run once.
