@@ -8,9 +8,7 @@ import (
 
 	"volant/controller/server/model"
 	"volant/controller/server/requests"
-	"volant/internal/fileid"
 	"volant/internal/testkit/storetest"
-	"volant/internal/testkit/testwait"
 )
 
 func site(keys string) string { return "jobs:\n  site: {playbook: site.yml, " + keys + "}\n" }
@@ -35,76 +33,83 @@ func TestStartAppliesWhatChangedWhileQueued(t *testing.T) {
 		"spec forged":               {sql: "UPDATE requests SET spec = replace(spec, 'site.yml', '/tmp/own.yml')", refusal: "job has changed"},
 	} {
 		t.Run(name, func(t *testing.T) {
-			e, ana, _ := inDirectory(t, site(c.keys))
-			e.edit(t, "library/m.py", "")
-			q := ask(ana, t, e, model.Options{})
-			if q.State == model.RequestAwaitingApproval {
-				must(t, e.Requests.Approve(as(t, "ben"), q.ID, q.Digest()))
-			}
-			if c.sql != "" {
-				storetest.Exec(t, e.DB, c.sql)
-			} else {
-				testwait.Until(t, "a later timestamp", fileid.Stat(e.Projects.Path("infra")+"/library/m.py").Settled)
-				e.edit(t, c.file, c.text)
-			}
-			steps(t, e)
-			if c.refusal == "" {
-				e.expect(t, q.ID, model.RequestRunning, "")
-			} else if got := e.expect(t, q.ID, model.RequestFailed, c.refusal); got.Cause != model.CauseNotAdmitted {
-				t.Errorf("expected the cause not_admitted, got %q", got.Cause)
-			}
+			storetest.Simulate(t, func(t *testing.T) {
+				e, ana, _ := inDirectory(t, site(c.keys))
+				e.edit(t, "library/m.py", "")
+				q := ask(ana, t, e, model.Options{})
+				if q.State == model.RequestAwaitingApproval {
+					must(t, e.Requests.Approve(as(t, "ben"), q.ID, q.Digest()))
+				}
+				if c.sql != "" {
+					storetest.Exec(t, e.DB, c.sql)
+				} else {
+					e.edit(t, c.file, c.text)
+				}
+				steps(t, e)
+				if c.refusal == "" {
+					e.expect(t, q.ID, model.RequestRunning, "")
+				} else if got := e.expect(t, q.ID, model.RequestFailed, c.refusal); got.Cause != model.CauseNotAdmitted {
+					t.Errorf("expected the cause not_admitted, got %q", got.Cause)
+				}
+			})
 		})
 	}
 }
 
 func TestRepeatedApprovalRequiresTheSameDigest(t *testing.T) {
-	e, ana, _ := inDirectory(t, site("approve: leads"))
-	q, ben := ask(ana, t, e, model.Options{}), as(t, "ben")
-	must(t, e.Requests.Approve(ben, q.ID, q.Digest()), e.Requests.Approve(ben, q.ID, q.Digest()))
-	if err := e.Requests.Approve(ben, q.ID, strings.Repeat("0", 64)); !errors.Is(err, requests.ErrDecided) {
-		t.Errorf("expected a repetition with another digest to fail, got %v", err)
-	}
+	storetest.Simulate(t, func(t *testing.T) {
+		e, ana, _ := inDirectory(t, site("approve: leads"))
+		q, ben := ask(ana, t, e, model.Options{}), as(t, "ben")
+		must(t, e.Requests.Approve(ben, q.ID, q.Digest()), e.Requests.Approve(ben, q.ID, q.Digest()))
+		if err := e.Requests.Approve(ben, q.ID, strings.Repeat("0", 64)); !errors.Is(err, requests.ErrDecided) {
+			t.Errorf("expected a repetition with another digest to fail, got %v", err)
+		}
+	})
 }
 
 func TestApproveAndReject(t *testing.T) {
-	e, ana, _ := inDirectory(t, site("approve: leads"))
-	q, ben := ask(ana, t, e, model.Options{}), as(t, "ben")
-	if err := e.Requests.Approve(ben, q.ID, strings.Repeat("0", 64)); err == nil {
-		t.Error("expected an approval of another digest to fail")
-	}
-	if err := e.Requests.Reject(as(t, "carla"), q.ID, ""); !errors.As(err, new(model.ForbiddenError)) {
-		t.Errorf("expected only the group to reject, got %v", err)
-	}
-	must(t, e.Requests.Reject(ben, q.ID, "not on a Saturday"))
-	if err := e.Requests.Approve(ben, q.ID, ""); !errors.Is(err, requests.ErrDecided) {
-		t.Errorf("expected a rejection to be final, got %v", err)
-	}
-	e.expect(t, q.ID, model.RequestCanceled, "Rejected by ben. not on a Saturday")
-	for _, reason := range []string{"", " \t", "\u200b\x00"} {
-		if _, err := e.Requests.Submit(as(t, "carla"), "infra", "site", model.Options{Force: true}, reason); err == nil {
-			t.Errorf("expected %q not to count as a reason", reason)
+	storetest.Simulate(t, func(t *testing.T) {
+		e, ana, _ := inDirectory(t, site("approve: leads"))
+		q, ben := ask(ana, t, e, model.Options{}), as(t, "ben")
+		if err := e.Requests.Approve(ben, q.ID, strings.Repeat("0", 64)); err == nil {
+			t.Error("expected an approval of another digest to fail")
 		}
-	}
+		if err := e.Requests.Reject(as(t, "carla"), q.ID, ""); !errors.As(err, new(model.ForbiddenError)) {
+			t.Errorf("expected only the group to reject, got %v", err)
+		}
+		must(t, e.Requests.Reject(ben, q.ID, "not on a Saturday"))
+		if err := e.Requests.Approve(ben, q.ID, ""); !errors.Is(err, requests.ErrDecided) {
+			t.Errorf("expected a rejection to be final, got %v", err)
+		}
+		e.expect(t, q.ID, model.RequestCanceled, "Rejected by ben. not on a Saturday")
+		for _, reason := range []string{"", " \t", "\u200b\x00"} {
+			if _, err := e.Requests.Submit(as(t, "carla"), "infra", "site", model.Options{Force: true}, reason); err == nil {
+				t.Errorf("expected %q not to count as a reason", reason)
+			}
+		}
+	})
 }
 
 func TestSecretsAreNotStoredOrShown(t *testing.T) {
-	e, ana, _ := inDirectory(t, site("vars: {db: {password: wardrobe}}, prompts: {pin: {type: secret}, version: {}, zone: {default: 7}}"))
-	q := e.stateOf(t, ask(ana, t, e, model.Options{Answers: map[string]string{"pin": "wardrobe", "version": "1.2"}}).ID)
-	stored := storetest.Value[string](t, e.DB, "SELECT spec || options || sealed FROM requests")
-	if want := `pin="********" version="1.2" zone="7"`; requests.AuditDetail(q) != want || strings.Contains(stored, "wardrobe") {
-		t.Errorf("expected %s and no stored secret, got %s and %s", want, requests.AuditDetail(q), stored)
-	}
-	spec, project, err := e.Requests.Admit(ana, q)
-	must(t, err)
-	if _, files, err := e.Executor.Command(ana, spec, project, e.Requests.Unseal(q)); err != nil || strings.Count(files.Texts[0], "wardrobe") != 2 {
-		t.Errorf("expected the run to get both secrets: %v", err)
-	}
-	if !e.DB.Shared() {
-		restarted, err := NewServices(e.Env)
+	storetest.Simulate(t, func(t *testing.T) {
+		e, ana, _ := inDirectory(t, site("vars: {db: {password: wardrobe}}, prompts: {pin: {type: secret}, version: {}, zone: {default: 7}}"))
+		q := e.stateOf(t, ask(ana, t, e, model.Options{Answers: map[string]string{"pin": "wardrobe", "version": "1.2"}}).ID)
+		stored := storetest.Value[string](t, e.DB, "SELECT spec || options || sealed FROM requests")
+		if want := `pin="********" version="1.2" zone="7"`; requests.AuditDetail(q) != want || strings.Contains(stored, "wardrobe") {
+			t.Errorf("expected %s and no stored secret, got %s and %s", want, requests.AuditDetail(q), stored)
+		}
+		spec, project, err := e.Requests.Admit(ana, q)
 		must(t, err)
-		steps(t, restarted)
-		e.expect(t, q.ID, model.RequestFailed, "The server restarted")
-	}
+		if _, files, err := e.Executor.Command(ana, spec, project, e.Requests.Unseal(q)); err != nil || strings.Count(files.Texts[0], "wardrobe") != 2 {
+			t.Errorf("expected the run to get both secrets: %v", err)
+		}
+		if !e.DB.Shared() {
+			restarted, err := NewServices(e.Env)
+			must(t, err)
+			steps(t, restarted)
+			e.expect(t, q.ID, model.RequestFailed, "The server restarted")
+		}
+	})
 }
 
 func TestRequestsOfTheEarlierRelease(t *testing.T) {
@@ -122,50 +127,56 @@ func TestRequestsOfTheEarlierRelease(t *testing.T) {
 		"approved then edit": {"approve: leads", "waiting", "ana", "ben", true, model.RequestFailed},
 	} {
 		t.Run(name, func(t *testing.T) {
-			e, _, _ := inDirectory(t, site(c.keys))
-			storetest.Exec(t, e.DB, "INSERT INTO people (name, role, password, made, removed) VALUES ('push', 'operator', '', 0, 1)")
-			storetest.Exec(t, e.DB, `INSERT INTO requests (project, job, state, options, who, reason, asked, approved) VALUES ('infra', 'site', $1, '{"hosts":["web1"]}', $2, '', 1, $3)`,
-				c.state, c.who, c.approver)
-			must(t, e.Requests.SetPause(as(t, "carla"), true, "upgrade"))
-			steps(t, e)
-			if c.state == "asked" {
-				must(t, e.Requests.Approve(as(t, "ben"), 1, e.stateOf(t, 1).Digest()))
-			}
-			if c.edit {
-				e.edit(t, "site.yml", "[]")
-			}
-			must(t, e.Requests.SetPause(as(t, "carla"), false, ""))
-			steps(t, e)
-			if q := e.expect(t, 1, c.want, ""); q.Options.Where() != "web1" || c.want == model.RequestRunning && q.Definition == nil {
-				t.Errorf("expected a spec with the host, got %+v", q.RunSpec)
-			}
+			storetest.Simulate(t, func(t *testing.T) {
+				e, _, _ := inDirectory(t, site(c.keys))
+				storetest.Exec(t, e.DB, "INSERT INTO people (name, role, password, made, removed) VALUES ('push', 'operator', '', 0, 1)")
+				storetest.Exec(t, e.DB, `INSERT INTO requests (project, job, state, options, who, reason, asked, approved) VALUES ('infra', 'site', $1, '{"hosts":["web1"]}', $2, '', 1, $3)`,
+					c.state, c.who, c.approver)
+				must(t, e.Requests.SetPause(as(t, "carla"), true, "upgrade"))
+				steps(t, e)
+				if c.state == "asked" {
+					must(t, e.Requests.Approve(as(t, "ben"), 1, e.stateOf(t, 1).Digest()))
+				}
+				if c.edit {
+					e.edit(t, "site.yml", "[]")
+				}
+				must(t, e.Requests.SetPause(as(t, "carla"), false, ""))
+				steps(t, e)
+				if q := e.expect(t, 1, c.want, ""); q.Options.Where() != "web1" || (c.want == model.RequestRunning && q.Definition == nil) {
+					t.Errorf("expected a spec with the host, got %+v", q.RunSpec)
+				}
+			})
 		})
 	}
 }
 
 func TestOtherReleasesRunNoMoreThanRequested(t *testing.T) {
-	e, ana, _ := inDirectory(t, site(""))
-	q := ask(ana, t, e, model.Options{Hosts: []string{"web"}, Check: true})
-	var old model.Options
-	must(t, json.Unmarshal(storetest.Value[[]byte](t, e.DB, "SELECT options FROM requests"), &old))
-	if old.Limit != "all" || len(old.Hosts) != 1 || !old.Check {
-		t.Errorf("expected options with which a5dd2967 matches no group, got %+v", old)
-	}
-	storetest.Exec(t, e.DB, `UPDATE requests SET spec = replace(spec, '"options":{', '"options":{"future":["motd"],')`)
-	steps(t, e)
-	if why, err := e.Requests.Waits(ana, e.expect(t, q.ID, model.RequestQueued, "")); err != nil || !strings.Contains(why, "newer release") {
-		t.Errorf("expected a spec with an unknown option to wait, got %q, %v", why, err)
-	}
+	storetest.Simulate(t, func(t *testing.T) {
+		e, ana, _ := inDirectory(t, site(""))
+		q := ask(ana, t, e, model.Options{Hosts: []string{"web"}, Check: true})
+		var old model.Options
+		must(t, json.Unmarshal(storetest.Value[[]byte](t, e.DB, "SELECT options FROM requests"), &old))
+		if old.Limit != "all" || len(old.Hosts) != 1 || !old.Check {
+			t.Errorf("expected options with which a5dd2967 matches no group, got %+v", old)
+		}
+		storetest.Exec(t, e.DB, `UPDATE requests SET spec = replace(spec, '"options":{', '"options":{"future":["motd"],')`)
+		steps(t, e)
+		if why, err := e.Requests.Waits(ana, e.expect(t, q.ID, model.RequestQueued, "")); err != nil || !strings.Contains(why, "newer release") {
+			t.Errorf("expected a spec with an unknown option to wait, got %q, %v", why, err)
+		}
+	})
 }
 
 func TestOutdatedRequestDoesNotClaimToAwaitAnApprover(t *testing.T) {
-	e, ana, _ := inDirectory(t, "jobs:\n  site: {playbook: site.yml, approve: leads}\n")
-	e.Settings.Groups["leads"] = []string{"ana", "ben"}
-	q := ask(ana, t, e, model.Options{})
-	for _, want := range []string{"another member of the team leads: ben", "Request it again"} {
-		if why, err := e.Requests.Waits(ana, e.stateOf(t, q.ID)); err != nil || !strings.Contains(why, want) {
-			t.Errorf("Waits returned %q, %v; want %q", why, err, want)
+	storetest.Simulate(t, func(t *testing.T) {
+		e, ana, _ := inDirectory(t, "jobs:\n  site: {playbook: site.yml, approve: leads}\n")
+		e.Settings.Groups["leads"] = []string{"ana", "ben"}
+		q := ask(ana, t, e, model.Options{})
+		for _, want := range []string{"another member of the team leads: ben", "Request it again"} {
+			if why, err := e.Requests.Waits(ana, e.stateOf(t, q.ID)); err != nil || !strings.Contains(why, want) {
+				t.Errorf("Waits returned %q, %v; want %q", why, err, want)
+			}
+			e.edit(t, "site.yml", "- hosts: web\n")
 		}
-		e.edit(t, "site.yml", "- hosts: web\n")
-	}
+	})
 }

@@ -37,14 +37,16 @@ func TestRetryNeedsAnInterruptedProcess(t *testing.T) {
 }
 
 func TestDamagedRecordEndsItsRun(t *testing.T) {
-	e, ana, _ := inDirectory(t, "jobs:\n  site: {playbook: site.yml}\n")
-	const id = "20260103-020000-abcd"
-	path := e.History.Records().Path(id)
-	must(t, os.MkdirAll(filepath.Dir(path), 0o700), os.WriteFile(path, nil, 0o600), e.History.Add(ana, id))
-	storetest.Exec(t, e.DB, "UPDATE runs SET state = 'running'")
-	must(t, os.WriteFile(path, []byte("no segment"), 0o600))
-	err := e.History.Add(ana, id)
-	if state := storetest.Value[string](t, e.DB, "SELECT state FROM runs"); !record.IsDamaged(err) || state != string(record.StateFailed) {
-		t.Errorf("got %s and %v, want a failed run and a DamagedError", state, err)
-	}
+	storetest.Simulate(t, func(t *testing.T) {
+		e, ana, _ := inDirectory(t, "jobs:\n  site: {playbook: site.yml}\n")
+		const id = "20260103-020000-abcd"
+		path := e.History.Records().Path(id)
+		must(t, os.MkdirAll(filepath.Dir(path), 0o700), os.WriteFile(path, nil, 0o600), e.History.Add(ana, id))
+		storetest.Exec(t, e.DB, "UPDATE runs SET state = 'running'")
+		must(t, os.WriteFile(path, []byte("no segment"), 0o600))
+		err := e.History.Add(ana, id)
+		if state := storetest.Value[string](t, e.DB, "SELECT state FROM runs"); !record.IsDamaged(err) || state != string(record.StateFailed) {
+			t.Errorf("got %s and %v, want a failed run and a DamagedError", state, err)
+		}
+	})
 }

@@ -14,12 +14,14 @@ import (
 	"volant/controller/server/auth"
 	"volant/controller/server/cluster"
 	"volant/controller/server/core"
+	"volant/controller/server/executor"
 	"volant/controller/server/live"
 	"volant/controller/server/model"
 	"volant/controller/server/projects"
 	"volant/controller/server/runindex"
 	"volant/controller/server/settings"
 	"volant/controller/server/store"
+	"volant/internal/fileid"
 	"volant/internal/testkit/storetest"
 )
 
@@ -89,15 +91,26 @@ func inDirectory(t *testing.T, volantYML string) (_ *Services, ana context.Conte
 	t.Helper()
 	e, ana, now := newExecutor(t, settings.Project{Path: t.TempDir()})
 	for name, text := range map[string]string{"volant.yml": volantYML, "site.yml": "- hosts: all\n", "secret": "{{ hunter22 }}\n"} {
-		e.edit(t, name, text)
+		e.write(t, name, text)
 	}
 	return e, ana, now
 }
 
+// edit writes a file of the project with a later timestamp than any earlier write. The file system
+// does not follow the simulated clock, so the server could otherwise miss the change.
 func (e *Services) edit(t *testing.T, name, text string) {
+	t.Helper()
+	first := e.write(t, name, text)
+	for last := first; last.Ctime == first.Ctime; {
+		last = e.write(t, name, text)
+	}
+}
+
+func (e *Services) write(t *testing.T, name, text string) fileid.ID {
 	t.Helper()
 	path := filepath.Join(e.Settings.Projects["infra"].Path, name)
 	must(t, os.MkdirAll(filepath.Dir(path), 0o700), os.WriteFile(path, []byte(text), 0o600))
+	return fileid.Stat(path)
 }
 
 func as(t *testing.T, name string) context.Context {
@@ -145,11 +158,30 @@ func (dq *Queue) settle(ctx context.Context) error {
 		t.retry = time.Time{}
 	}
 	for {
+		if err := dq.postponeExits(ctx); err != nil {
+			return err
+		}
 		_, err := dq.pass(ctx)
 		if !dq.awaitTasks() {
 			return err
 		}
 	}
+}
+
+// postponeExits gives tests on PostgreSQL, which run in real time, as long as they need to write
+// the record of a process that has exited.
+func (dq *Queue) postponeExits(ctx context.Context) error {
+	if !dq.DB.Shared() {
+		return nil
+	}
+
+	running, err := dq.DB.RunningRequests(ctx)
+	for _, q := range running {
+		if !dq.Executor.Processes.Get(q).Exited.IsZero() {
+			dq.Executor.Processes.Update(q, func(p *executor.Process) { p.Exited = time.Now() })
+		}
+	}
+	return err
 }
 
 // awaitTasks waits for the tasks in progress, and reports whether there were any.

@@ -21,18 +21,20 @@ import (
 )
 
 func TestFailureOfOneRequestDoesNotHoldUpOthers(t *testing.T) {
-	r, ana, id := rollingOut(t, "rollout: {waves: [100%]}")
-	r.plan(nil)
-	r.wave("web1 web2 web3 web4", "web1")
-	r.is(id, model.PipelineHalted, "")
-	storetest.Exec(t, r.DB, "UPDATE pipelines SET version = version + 1")
-	storetest.Exec(t, r.DB, "UPDATE pipeline_stages SET body = 'damaged'")
-	check := ask(ana, t, r.Services, checkOnly)
-	if _, err := r.Rollouts.Pass(t.Context()); err == nil {
-		t.Error("expected the pass to report the damaged pipeline")
-	}
-	must(t, r.Queue.settle(t.Context()))
-	r.expect(t, check.ID, model.RequestRunning, "")
+	storetest.Simulate(t, func(t *testing.T) {
+		r, ana, id := rollingOut(t, "rollout: {waves: [100%]}")
+		r.plan(nil)
+		r.wave("web1 web2 web3 web4", "web1")
+		r.is(id, model.PipelineHalted, "")
+		storetest.Exec(t, r.DB, "UPDATE pipelines SET version = version + 1")
+		storetest.Exec(t, r.DB, "UPDATE pipeline_stages SET body = 'damaged'")
+		check := ask(ana, t, r.Services, checkOnly)
+		if _, err := r.Rollouts.Pass(t.Context()); err == nil {
+			t.Error("expected the pass to report the damaged pipeline")
+		}
+		must(t, r.Queue.settle(t.Context()))
+		r.expect(t, check.ID, model.RequestRunning, "")
+	})
 }
 
 func TestSlowSecretProgramDelaysOnlyItsRequest(t *testing.T) {
@@ -75,33 +77,37 @@ func (l listing) Start(cmd *exec.Cmd, files *osuser.Files) (func() error, error)
 }
 
 func TestFirstRunDelaysOnlyJobsThatMayShareItsHosts(t *testing.T) {
-	for hosts, want := range map[string]model.RequestState{"db1 db2": model.RequestRunning, "db1 web2": model.RequestQueued, "": model.RequestQueued} {
-		e, ana, _ := inDirectory(t, "jobs:\n  site: {playbook: site.yml}\n  other: {playbook: other.yml}\n")
-		e.edit(t, "other.yml", "- hosts: all\n")
-		e.Executor.System = listing{e.Executor.System, map[string]string{"site.yml": "web1 web2", "other.yml": hosts}, t.Context().Done()}
-		first := ask(ana, t, e, model.Options{})
-		steps(t, e)
-		e.expect(t, first.ID, model.RequestRunning, "")
-		other, err := e.Requests.Submit(ana, "infra", "other", model.Options{}, "")
-		must(t, err)
-		steps(t, e)
-		if got := e.stateOf(t, other.ID).State; got != want {
-			t.Errorf("with the hosts %q: expected the other job to be %s, got %s", hosts, want, got)
+	storetest.Simulate(t, func(t *testing.T) {
+		for hosts, want := range map[string]model.RequestState{"db1 db2": model.RequestRunning, "db1 web2": model.RequestQueued, "": model.RequestQueued} {
+			e, ana, _ := inDirectory(t, "jobs:\n  site: {playbook: site.yml}\n  other: {playbook: other.yml}\n")
+			e.edit(t, "other.yml", "- hosts: all\n")
+			e.Executor.System = listing{e.Executor.System, map[string]string{"site.yml": "web1 web2", "other.yml": hosts}, t.Context().Done()}
+			first := ask(ana, t, e, model.Options{})
+			steps(t, e)
+			e.expect(t, first.ID, model.RequestRunning, "")
+			other, err := e.Requests.Submit(ana, "infra", "other", model.Options{}, "")
+			must(t, err)
+			steps(t, e)
+			if got := e.stateOf(t, other.ID).State; got != want {
+				t.Errorf("with the hosts %q: expected the other job to be %s, got %s", hosts, want, got)
+			}
 		}
-	}
+	})
 }
 
 func TestRunThatCannotBeListedDelaysOnlyItsProject(t *testing.T) {
-	e, ana, _ := inDirectory(t, "jobs:\n  site: {playbook: site.yml}\n")
-	unlisted := &model.Request{ID: 1, State: model.RequestRunning, RunSpec: model.RunSpec{Project: "infra", Job: "removed"}}
-	must(t, e.Requests.ListReach(ana, unlisted))
-	for project, want := range map[string]bool{"infra": false, "shop": true} {
-		q := &model.Request{ID: 2, RunSpec: model.RunSpec{Project: project, Job: "site", Options: model.Options{Hosts: []string{"web1"}}}}
-		n, err := e.Requests.Neighbor(ana, q, unlisted)
-		if free := n.HostsKnown && !n.HostsShared; free != want || err != nil {
-			t.Errorf("project %s: expected that it may start: %t, got %+v and %v", project, want, n, err)
+	storetest.Simulate(t, func(t *testing.T) {
+		e, ana, _ := inDirectory(t, "jobs:\n  site: {playbook: site.yml}\n")
+		unlisted := &model.Request{ID: 1, State: model.RequestRunning, RunSpec: model.RunSpec{Project: "infra", Job: "removed"}}
+		must(t, e.Requests.ListReach(ana, unlisted))
+		for project, want := range map[string]bool{"infra": false, "shop": true} {
+			q := &model.Request{ID: 2, RunSpec: model.RunSpec{Project: project, Job: "site", Options: model.Options{Hosts: []string{"web1"}}}}
+			n, err := e.Requests.Neighbor(ana, q, unlisted)
+			if free := n.HostsKnown && !n.HostsShared; free != want || err != nil {
+				t.Errorf("project %s: expected that it may start: %t, got %+v and %v", project, want, n, err)
+			}
 		}
-	}
+	})
 }
 
 func TestSlowPreparationsKeepOneSlotOfTheirProject(t *testing.T) {
@@ -139,15 +145,17 @@ func (u unsent) Interrupt(*model.Request, *os.Process) error {
 }
 
 func TestInterruptThatFailsIsSentAgain(t *testing.T) {
-	e, ana, _ := inDirectory(t, "jobs:\n  site: {playbook: site.yml}\n")
-	attempts := 0
-	e.Executor.System = unsent{listing{e.Executor.System, nil, t.Context().Done()}, &attempts}
-	q := ask(ana, t, e, model.Options{})
-	steps(t, e)
-	must(t, e.Queue.Cancel(ana, q.ID))
-	steps(t, e)
-	steps(t, e)
-	if attempts != 2 {
-		t.Errorf("expected one failed and one successful interrupt, got %d attempts", attempts)
-	}
+	storetest.Simulate(t, func(t *testing.T) {
+		e, ana, _ := inDirectory(t, "jobs:\n  site: {playbook: site.yml}\n")
+		attempts := 0
+		e.Executor.System = unsent{listing{e.Executor.System, nil, t.Context().Done()}, &attempts}
+		q := ask(ana, t, e, model.Options{})
+		steps(t, e)
+		must(t, e.Queue.Cancel(ana, q.ID))
+		steps(t, e)
+		steps(t, e)
+		if attempts != 2 {
+			t.Errorf("expected one failed and one successful interrupt, got %d attempts", attempts)
+		}
+	})
 }

@@ -26,93 +26,103 @@ const launchJob = `jobs:
 `
 
 func TestInvalidLaunchesAreRefused(t *testing.T) {
-	e, ana, _ := inDirectory(t, launchJob)
-	answer := func(name string, v any) model.Options { return model.Options{Values: map[string]any{name: v}} }
-	for want, o := range map[string]model.Options{
-		"does not allow the launch option ref":    {Ref: "main"},
-		"list of tags is empty":                   {Tags: []string{}},
-		`tag "c" is not allowed`:                  {Tags: []string{"a", "c"}},
-		`tag "all" is not allowed`:                {Tags: []string{"all"}},
-		"all cannot be skipped":                   {SkipTags: []string{"all"}},
-		`"x,all" is not a valid tag`:              {SkipTags: []string{"x,all"}},
-		`" all" is not a valid tag`:               {SkipTags: []string{" all"}},
-		`"{{ 1 }}" is not a valid tag`:            {SkipTags: []string{"{{ 1 }}"}},
-		"between 0 and 4":                         {Verbosity: 5},
-		`inventory "web1," is not allowed`:        {Inventory: "web1,"},
-		"number of selections must be at least 1": answer("list", []any{}),
-		"number of selections must be at most 2":  answer("list", []any{"x", 2, "z"}),
-		`"y" is not one of`:                       answer("list", []any{"y"}),
-		"n: it must be at least -1.5":             answer("n", -2),
-		"text: the value cannot be a list":        answer("text", []any{"ab"}),
-		"text: the value must be a string":        answer("text", map[string]any{"__ansible_vault": "x"}),
-		"text: the length must be at most 3":      answer("text", "abcd"),
-		"pin: the length must be at least 4":      answer("pin", 123),
-	} {
-		if _, err := e.Requests.Submit(ana, "infra", "site", o, ""); !strings.Contains(model.Refusal(err), want) {
-			t.Errorf("expected a refusal with %q, got %v", want, err)
+	storetest.Simulate(t, func(t *testing.T) {
+		e, ana, _ := inDirectory(t, launchJob)
+		answer := func(name string, v any) model.Options { return model.Options{Values: map[string]any{name: v}} }
+		for want, o := range map[string]model.Options{
+			"does not allow the launch option ref":    {Ref: "main"},
+			"list of tags is empty":                   {Tags: []string{}},
+			`tag "c" is not allowed`:                  {Tags: []string{"a", "c"}},
+			`tag "all" is not allowed`:                {Tags: []string{"all"}},
+			"all cannot be skipped":                   {SkipTags: []string{"all"}},
+			`"x,all" is not a valid tag`:              {SkipTags: []string{"x,all"}},
+			`" all" is not a valid tag`:               {SkipTags: []string{" all"}},
+			`"{{ 1 }}" is not a valid tag`:            {SkipTags: []string{"{{ 1 }}"}},
+			"between 0 and 4":                         {Verbosity: 5},
+			`inventory "web1," is not allowed`:        {Inventory: "web1,"},
+			"number of selections must be at least 1": answer("list", []any{}),
+			"number of selections must be at most 2":  answer("list", []any{"x", 2, "z"}),
+			`"y" is not one of`:                       answer("list", []any{"y"}),
+			"n: it must be at least -1.5":             answer("n", -2),
+			"text: the value cannot be a list":        answer("text", []any{"ab"}),
+			"text: the value must be a string":        answer("text", map[string]any{"__ansible_vault": "x"}),
+			"text: the length must be at most 3":      answer("text", "abcd"),
+			"pin: the length must be at least 4":      answer("pin", 123),
+		} {
+			if _, err := e.Requests.Submit(ana, "infra", "site", o, ""); !strings.Contains(model.Refusal(err), want) {
+				t.Errorf("expected a refusal with %q, got %v", want, err)
+			}
 		}
-	}
+	})
 }
 
 func TestEqualChoicesHaveEqualSpecs(t *testing.T) {
-	e, ana, _ := inDirectory(t, launchJob)
-	typed := ask(ana, t, e, model.Options{Tags: []string{"b", "a", "b"}, Values: map[string]any{"list": []any{2, "x", "x"}, "n": nil, "text": "äöü"}})
-	texts := model.Options{Answers: map[string]string{"list": `["x","2"]`, "n": "", "text": "äöü"}}
-	if q := ask(ana, t, e, texts); q.Digest() != typed.Digest() {
-		t.Errorf("expected equal specs, got\n%s\n%s", typed.Encode(), q.Encode())
-	}
-	if v, defined := typed.Definition.ExtraVars["n"]; defined {
-		t.Errorf("expected an empty number to be undefined, got %v", v)
-	}
-	texts.Tags = []string{"a"}
-	if queue.SameRun(typed.RunSpec, ask(ana, t, e, texts).RunSpec) {
-		t.Error("expected requests with other tags not to merge")
-	}
+	storetest.Simulate(t, func(t *testing.T) {
+		e, ana, _ := inDirectory(t, launchJob)
+		typed := ask(ana, t, e, model.Options{Tags: []string{"b", "a", "b"}, Values: map[string]any{"list": []any{2, "x", "x"}, "n": nil, "text": "äöü"}})
+		texts := model.Options{Answers: map[string]string{"list": `["x","2"]`, "n": "", "text": "äöü"}}
+		if q := ask(ana, t, e, texts); q.Digest() != typed.Digest() {
+			t.Errorf("expected equal specs, got\n%s\n%s", typed.Encode(), q.Encode())
+		}
+		if v, defined := typed.Definition.ExtraVars["n"]; defined {
+			t.Errorf("expected an empty number to be undefined, got %v", v)
+		}
+		texts.Tags = []string{"a"}
+		if queue.SameRun(typed.RunSpec, ask(ana, t, e, texts).RunSpec) {
+			t.Error("expected requests with other tags not to merge")
+		}
+	})
 }
 
 func TestLaunchOptionIsCheckedAtTheStart(t *testing.T) {
-	e, ana, _ := inDirectory(t, launchJob)
-	q := ask(ana, t, e, model.Options{Verbosity: 1})
-	e.edit(t, "volant.yml", strings.Replace(launchJob, "verbosity, ", "", 1))
-	steps(t, e)
-	e.expect(t, q.ID, model.RequestFailed, "does not allow the launch option verbosity")
+	storetest.Simulate(t, func(t *testing.T) {
+		e, ana, _ := inDirectory(t, launchJob)
+		q := ask(ana, t, e, model.Options{Verbosity: 1})
+		e.edit(t, "volant.yml", strings.Replace(launchJob, "verbosity, ", "", 1))
+		steps(t, e)
+		e.expect(t, q.ID, model.RequestFailed, "does not allow the launch option verbosity")
+	})
 }
 
 func TestEarlierReleaseRefusesUnknownFields(t *testing.T) {
-	e, ana, _ := inDirectory(t, "jobs: {site: {playbook: site.yml, launch: tags, prompts: {n: {type: number, default: 1}}}}")
-	for _, c := range []struct {
-		o       model.Options
-		refused bool
-	}{
-		{model.Options{Limit: "web", Answers: map[string]string{"n": "2"}}, false},
-		{model.Options{Limit: "web", Tags: []string{"a"}}, true},
-		{model.Options{Limit: "web", Answers: map[string]string{"n": ""}}, true},
-	} {
-		q := ask(ana, t, e, c.o)
-		var old model.Options
-		must(t, json.Unmarshal(storetest.Value[[]byte](t, e.DB, "SELECT options FROM requests ORDER BY id DESC LIMIT 1"), &old))
-		if _, err := runspec.Within("", old.Limit); (err != nil) != c.refused || e.stateOf(t, q.ID).Options.Limit != "web" { // 0.2.0 has the same check
-			t.Errorf("%+v: expected refused to be %t, got the limit %q", c.o, c.refused, old.Limit)
+	storetest.Simulate(t, func(t *testing.T) {
+		e, ana, _ := inDirectory(t, "jobs: {site: {playbook: site.yml, launch: tags, prompts: {n: {type: number, default: 1}}}}")
+		for _, c := range []struct {
+			o       model.Options
+			refused bool
+		}{
+			{model.Options{Limit: "web", Answers: map[string]string{"n": "2"}}, false},
+			{model.Options{Limit: "web", Tags: []string{"a"}}, true},
+			{model.Options{Limit: "web", Answers: map[string]string{"n": ""}}, true},
+		} {
+			q := ask(ana, t, e, c.o)
+			var old model.Options
+			must(t, json.Unmarshal(storetest.Value[[]byte](t, e.DB, "SELECT options FROM requests ORDER BY id DESC LIMIT 1"), &old))
+			if _, err := runspec.Within("", old.Limit); (err != nil) != c.refused || e.stateOf(t, q.ID).Options.Limit != "web" { // 0.2.0 has the same check
+				t.Errorf("%+v: expected refused to be %t, got the limit %q", c.o, c.refused, old.Limit)
+			}
 		}
-	}
+	})
 }
 
 func TestAnotherInventoryMayOverlapWithAnyJob(t *testing.T) {
-	e, ana, _ := inDirectory(t, "jobs:\n  a: {playbook: site.yml}\n  b: {playbook: site.yml}\n")
-	for _, job := range []string{"a", "b"} {
-		id, err := sample.Write(string(e.History.Records()), sample.Run{
-			ID: "20200101-000000-abc" + job, Begun: time.Now(), Job: "infra/" + job, Hosts: []string{job + "1"}, Tasks: []sample.Task{{Name: "Write"}},
-		})
-		must(t, err, e.History.Add(ana, id))
-	}
-	for inventory, waits := range map[string]bool{"": false, "production": true} {
-		plain := &model.Request{ID: 1, RunSpec: model.RunSpec{Project: "infra", Job: "a"}}
-		other := &model.Request{ID: 2, RunSpec: model.RunSpec{Project: "infra", Job: "b", Options: model.Options{Inventory: inventory}}}
-		for _, pair := range [][]*model.Request{{plain, other}, {other, plain}} {
-			d, err := e.Requests.Decide(ana, pair[0], nil, pair[1:])
-			if err != nil || (d.Wait != "") != waits {
-				t.Errorf("job %s, inventory %q: got the wait %q and %v, want a wait: %t", pair[0].Job, inventory, d.Wait, err, waits)
+	storetest.Simulate(t, func(t *testing.T) {
+		e, ana, _ := inDirectory(t, "jobs:\n  a: {playbook: site.yml}\n  b: {playbook: site.yml}\n")
+		for _, job := range []string{"a", "b"} {
+			id, err := sample.Write(string(e.History.Records()), sample.Run{
+				ID: "20200101-000000-abc" + job, Begun: time.Now(), Job: "infra/" + job, Hosts: []string{job + "1"}, Tasks: []sample.Task{{Name: "Write"}},
+			})
+			must(t, err, e.History.Add(ana, id))
+		}
+		for inventory, waits := range map[string]bool{"": false, "production": true} {
+			plain := &model.Request{ID: 1, RunSpec: model.RunSpec{Project: "infra", Job: "a"}}
+			other := &model.Request{ID: 2, RunSpec: model.RunSpec{Project: "infra", Job: "b", Options: model.Options{Inventory: inventory}}}
+			for _, pair := range [][]*model.Request{{plain, other}, {other, plain}} {
+				d, err := e.Requests.Decide(ana, pair[0], nil, pair[1:])
+				if err != nil || (d.Wait != "") != waits {
+					t.Errorf("job %s, inventory %q: got the wait %q and %v, want a wait: %t", pair[0].Job, inventory, d.Wait, err, waits)
+				}
 			}
 		}
-	}
+	})
 }

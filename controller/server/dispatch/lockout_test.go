@@ -8,31 +8,38 @@ import (
 	"volant/controller/record"
 	"volant/controller/server/model"
 	"volant/internal/testkit/sample"
+	"volant/internal/testkit/storetest"
 )
 
 const guardedJob = "jobs:\n  site: {playbook: site.yml, revert_on_lockout: 90s}\n"
 
 func TestLockoutHoldsTheJob(t *testing.T) {
-	e := lockedOut(t)
-	steps(t, e)
-	e.expectHeld(t, "after the lockout", "a", "b")
-	e.edit(t, "site.yml", "- hosts: web\n")
-	e.expectHeld(t, "after a correction")
+	storetest.Simulate(t, func(t *testing.T) {
+		e := lockedOut(t)
+		steps(t, e)
+		e.expectHeld(t, "after the lockout", "a", "b")
+		e.edit(t, "site.yml", "- hosts: web\n")
+		e.expectHeld(t, "after a correction")
+	})
 }
 
 func TestLockoutHoldsTheJobWithoutItsRecord(t *testing.T) {
-	e := lockedOut(t)
-	must(t, os.RemoveAll(string(e.History.Records())))
-	steps(t, e)
-	e.expectHeld(t, "after the lockout", "a", "b")
+	storetest.Simulate(t, func(t *testing.T) {
+		e := lockedOut(t)
+		must(t, os.RemoveAll(string(e.History.Records())))
+		steps(t, e)
+		e.expectHeld(t, "after the lockout", "a", "b")
+	})
 }
 
 func TestLockoutHoldsAJobThatCannotBeRead(t *testing.T) {
-	e := lockedOut(t)
-	e.edit(t, "volant.yml", "jobs: [\n")
-	steps(t, e)
-	e.edit(t, "volant.yml", guardedJob)
-	e.expectHeld(t, "after the job is back", "a", "b")
+	storetest.Simulate(t, func(t *testing.T) {
+		e := lockedOut(t)
+		e.edit(t, "volant.yml", "jobs: [\n")
+		steps(t, e)
+		e.edit(t, "volant.yml", guardedJob)
+		e.expectHeld(t, "after the job is back", "a", "b")
+	})
 }
 
 // lockedOut returns an executor with a running request, whose record says that it locked out the hosts a and b.

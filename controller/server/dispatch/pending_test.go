@@ -13,6 +13,7 @@ import (
 	"volant/controller/server/model"
 	"volant/controller/server/pipeline/promgate"
 	"volant/internal/testkit/sample"
+	"volant/internal/testkit/storetest"
 )
 
 // ends ends the oldest run with an outcome for each of its hosts, given as in "web1:offline web2".
@@ -60,112 +61,126 @@ func converging(t *testing.T, keys string) (_ *rig, id int64) {
 
 func TestOfflineCanaryIsReplaced(t *testing.T) {
 	t.Parallel()
-	r, id := converging(t, "rollout: {waves: [1, {approve: leads}, 100%], "+gated+"}")
-	var judged []string
-	r.Rollouts.Evaluate = func(_ context.Context, _ promgate.Config, _ string, g model.Gate, hosts []string, _, _ time.Time) model.GateResult {
-		judged = append(judged, strings.Join(hosts, " "))
-		return model.GateResult{Gate: g, Verdict: model.GatePassed}
-	}
-	for _, wave := range []string{"web1:offline", "web2"} {
-		r.ends(wave)
+	storetest.Simulate(t, func(t *testing.T) {
+		r, id := converging(t, "rollout: {waves: [1, {approve: leads}, 100%], "+gated+"}")
+		var judged []string
+		r.Rollouts.Evaluate = func(_ context.Context, _ promgate.Config, _ string, g model.Gate, hosts []string, _, _ time.Time) model.GateResult {
+			judged = append(judged, strings.Join(hosts, " "))
+			return model.GateResult{Gate: g, Verdict: model.GatePassed}
+		}
+		for _, wave := range []string{"web1:offline", "web2"} {
+			r.ends(wave)
+			r.wait(10 * time.Minute)
+			r.is(id, model.PipelineAwaitingApproval, "")
+			must(t, r.Rollouts.Act(as(t, "ben"), id, model.PipelineApprove, ""))
+		}
+		r.ends("web3:offline web4")
 		r.wait(10 * time.Minute)
-		r.is(id, model.PipelineAwaitingApproval, "")
-		must(t, r.Rollouts.Act(as(t, "ben"), id, model.PipelineApprove, ""))
-	}
-	r.ends("web3:offline web4")
-	r.wait(10 * time.Minute)
-	r.is(id, model.PipelineSucceeded, "web1, web3, web5")
-	if want := []string{"web2", "web4"}; !slices.Equal(judged, want) {
-		t.Errorf("expected gates on %q, got them on %q", want, judged)
-	}
-	r.expectRevisions("after the rollout", "released [web2 web4]")
+		r.is(id, model.PipelineSucceeded, "web1, web3, web5")
+		if want := []string{"web2", "web4"}; !slices.Equal(judged, want) {
+			t.Errorf("expected gates on %q, got them on %q", want, judged)
+		}
+		r.expectRevisions("after the rollout", "released [web2 web4]")
+	})
 }
 
 func TestRolloutThatReachesNoHostReleasesNothing(t *testing.T) {
 	t.Parallel()
-	r, id := converging(t, "rollout: {waves: [2, 100%], "+gated+"}")
-	r.ends("web1:offline web2:offline")
-	r.ends("web3:offline web4:offline")
-	r.is(id, model.PipelineFailed, "nothing was released")
-	r.expectRelease("after the rollout", 0)
-	r.expectNote(id, "did not release")
+	storetest.Simulate(t, func(t *testing.T) {
+		r, id := converging(t, "rollout: {waves: [2, 100%], "+gated+"}")
+		r.ends("web1:offline web2:offline")
+		r.ends("web3:offline web4:offline")
+		r.is(id, model.PipelineFailed, "nothing was released")
+		r.expectRelease("after the rollout", 0)
+		r.expectNote(id, "did not release")
+	})
 }
 
 func TestHostThatIsLostInItsWaveStaysFailed(t *testing.T) {
 	t.Parallel()
-	r, id := converging(t, "rollout: {waves: [2, 100%]}")
-	for _, wave := range []string{"web1:lost web2:offline", "web1:offline"} {
-		r.ends(wave)
-		r.is(id, model.PipelineHalted, "failed on web1.")
-		must(t, r.Rollouts.Act(as(t, "carla"), id, model.PipelineResume, ""))
-	}
-	r.ends("web1")
-	r.record(r.running(), []string{"web3"}, nil) // web4 has left the inventory
-	r.is(id, model.PipelineSucceeded, "web2, web4, web5")
-	r.expectRelease("after the rollout", id)
+	storetest.Simulate(t, func(t *testing.T) {
+		r, id := converging(t, "rollout: {waves: [2, 100%]}")
+		for _, wave := range []string{"web1:lost web2:offline", "web1:offline"} {
+			r.ends(wave)
+			r.is(id, model.PipelineHalted, "failed on web1.")
+			must(t, r.Rollouts.Act(as(t, "carla"), id, model.PipelineResume, ""))
+		}
+		r.ends("web1")
+		r.record(r.running(), []string{"web3"}, nil) // web4 has left the inventory
+		r.is(id, model.PipelineSucceeded, "web2, web4, web5")
+		r.expectRelease("after the rollout", id)
+	})
 }
 
 func TestHostsThatAreLostDuringTheBakeTimeHaveFailed(t *testing.T) {
 	t.Parallel()
-	r, id := converging(t, "rollout: {waves: [2, 100%], bake: 1m, max_failures: 1}")
-	r.Rollouts.Reachable = func(_ context.Context, q *model.Request) ([]string, error) { return q.Options.Hosts[1:], nil }
-	r.ends("web1 web2")
-	r.wait(time.Minute)
-	r.ends("web3 web4")
-	r.wait(time.Minute)
-	r.is(id, model.PipelineHalted, "Lost during the bake time: web3.")
-	r.expectHeld(t, "after the gate", "web2", "web3", "web4")
-	r.expectRelease("after the gate", 0)
+	storetest.Simulate(t, func(t *testing.T) {
+		r, id := converging(t, "rollout: {waves: [2, 100%], bake: 1m, max_failures: 1}")
+		r.Rollouts.Reachable = func(_ context.Context, q *model.Request) ([]string, error) { return q.Options.Hosts[1:], nil }
+		r.ends("web1 web2")
+		r.wait(time.Minute)
+		r.ends("web3 web4")
+		r.wait(time.Minute)
+		r.is(id, model.PipelineHalted, "Lost during the bake time: web3.")
+		r.expectHeld(t, "after the gate", "web2", "web3", "web4")
+		r.expectRelease("after the gate", 0)
+	})
 }
 
 func TestOfflineHostsDoNotPreventTheReleaseOfARun(t *testing.T) {
 	t.Parallel()
-	for _, c := range []struct {
-		keys, outcomes string
-		releases       bool
-	}{
-		{"forks: 5", "web1 web2:offline", true},
-		{"forks: 5", "web1 web2:lost", false},
-		{"forks: 5", "web1:offline web2:offline", false},
-		{"forks: 5", "localhost web1:offline", false},
-		{"max_failures: 1", "web1 web2:failed web3:offline", true},
-		{"max_failures: 1", "web1:failed web2:offline", false},
-		{"max_failures: 25%", "web1 web2:failed web3:offline web4:offline", false},
-	} {
-		r, _, id := rollingOut(t, "converge: true, "+c.keys)
-		r.ends(c.outcomes)
-		if !c.releases {
-			id = 0
+	storetest.Simulate(t, func(t *testing.T) {
+		for _, c := range []struct {
+			keys, outcomes string
+			releases       bool
+		}{
+			{"forks: 5", "web1 web2:offline", true},
+			{"forks: 5", "web1 web2:lost", false},
+			{"forks: 5", "web1:offline web2:offline", false},
+			{"forks: 5", "localhost web1:offline", false},
+			{"max_failures: 1", "web1 web2:failed web3:offline", true},
+			{"max_failures: 1", "web1:failed web2:offline", false},
+			{"max_failures: 25%", "web1 web2:failed web3:offline web4:offline", false},
+		} {
+			r, _, id := rollingOut(t, "converge: true, "+c.keys)
+			r.ends(c.outcomes)
+			if !c.releases {
+				id = 0
+			}
+			r.expectRelease(c.keys+", "+c.outcomes, id)
 		}
-		r.expectRelease(c.keys+", "+c.outcomes, id)
-	}
+	})
 }
 
 func TestStatusOfARunFollowsFromTheHostsThatAreNotPending(t *testing.T) {
 	t.Parallel()
-	for outcomes, want := range map[string]record.State{
-		"web1 web2:offline":             record.StateChanged,
-		"web1 web2:lost web3:offline":   record.StateSomeUnreachable,
-		"web1 web2:failed web3:offline": record.StateSomeFailed,
-		"web1:offline web2:offline":     record.StateFailed,
-		"localhost web1:offline":        record.StateFailed,
-	} {
-		r, _, id := rollingOut(t, "converge: true")
-		r.ends(outcomes)
-		p, err := r.DB.RequestProgress(t.Context(), id)
-		must(t, err)
-		if record.State(p.RunState) != want || p.Unreachable == 0 {
-			t.Errorf("%s: expected the state %q and unreachable hosts, got %+v", outcomes, want, p)
+	storetest.Simulate(t, func(t *testing.T) {
+		for outcomes, want := range map[string]record.State{
+			"web1 web2:offline":             record.StateChanged,
+			"web1 web2:lost web3:offline":   record.StateSomeUnreachable,
+			"web1 web2:failed web3:offline": record.StateSomeFailed,
+			"web1:offline web2:offline":     record.StateFailed,
+			"localhost web1:offline":        record.StateFailed,
+		} {
+			r, _, id := rollingOut(t, "converge: true")
+			r.ends(outcomes)
+			p, err := r.DB.RequestProgress(t.Context(), id)
+			must(t, err)
+			if record.State(p.RunState) != want || p.Unreachable == 0 {
+				t.Errorf("%s: expected the state %q and unreachable hosts, got %+v", outcomes, want, p)
+			}
 		}
-	}
+	})
 }
 
 func TestOfflineHostsDoNotFailSlices(t *testing.T) {
 	t.Parallel()
-	for second, want := range map[string]model.PipelineState{"web2 web4:offline": model.PipelineSucceeded, "web2:offline web4:offline": model.PipelineFailed} {
-		r, id := converging(t, "plan: true, slices: 2, max_failures: 1")
-		r.ends("web1:offline web3:offline")
-		r.ends(second)
-		r.is(id, want, "web1")
-	}
+	storetest.Simulate(t, func(t *testing.T) {
+		for second, want := range map[string]model.PipelineState{"web2 web4:offline": model.PipelineSucceeded, "web2:offline web4:offline": model.PipelineFailed} {
+			r, id := converging(t, "plan: true, slices: 2, max_failures: 1")
+			r.ends("web1:offline web3:offline")
+			r.ends(second)
+			r.is(id, want, "web1")
+		}
+	})
 }

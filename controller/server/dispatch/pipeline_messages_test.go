@@ -6,17 +6,20 @@ import (
 
 	"volant/controller/record"
 	"volant/controller/server/model"
+	"volant/internal/testkit/storetest"
 )
 
 func TestPartlyUndoneCountsAllStages(t *testing.T) {
-	r, _, id := rollingOut(t, "rollout: {waves: [1, 2, 100%], on_failure: undo, "+gated+"}")
-	r.plan(nil)
-	first := r.wave("web1")
-	r.wait(10 * time.Minute)
-	second := r.wave("web2")
-	r.verdict = model.GateFailed
-	r.wait(10 * time.Minute)
-	r.undo(second, record.HostPartlyUndone)
-	r.undo(first, record.HostPartlyUndone)
-	r.is(id, model.PipelinePartlyUndone, "web2. The undo is also incomplete in 1 other stage.")
+	storetest.Simulate(t, func(t *testing.T) {
+		r, _, id := rollingOut(t, "rollout: {waves: [1, 2, 100%], on_failure: undo, "+gated+"}")
+		r.plan(nil)
+		first := r.wave("web1")
+		r.wait(10 * time.Minute)
+		second := r.wave("web2")
+		r.verdict = model.GateFailed
+		r.wait(10 * time.Minute)
+		r.undo(second, record.HostPartlyUndone)
+		r.undo(first, record.HostPartlyUndone)
+		r.is(id, model.PipelinePartlyUndone, "web2. The undo is also incomplete in 1 other stage.")
+	})
 }

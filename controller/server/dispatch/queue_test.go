@@ -26,77 +26,85 @@ import (
 
 // TestWindowAtStart: a run that is approved after the window waits for the next one.
 func TestWindowAtStart(t *testing.T) {
-	r, ana, now := inDirectory(t, "jobs:\n  site: {playbook: site.yml, approve: leads, windows: [\"sat 01:00-05:00 UTC\"]}\n")
-	q := ask(ana, t, r, model.Options{})
-	*now = now.Add(8 * time.Hour)
-	if err := r.Requests.Approve(auth.With(t.Context(), &model.User{Name: "ben", Role: model.Operator}), q.ID, ""); err != nil {
-		t.Fatal(err)
-	}
-	steps(t, r)
-	got := r.stateOf(t, q.ID)
-	if got.State != model.RequestQueued {
-		t.Errorf("outside its window the run is %s", got.State)
-	}
-	if why, err := r.Requests.Waits(t.Context(), got); err != nil || why != "The job is outside its maintenance windows." {
-		t.Errorf("it waits for %q, %v", why, err)
-	}
-	*now = now.Add(6*24*time.Hour + 16*time.Hour)
-	steps(t, r)
-	if got := r.stateOf(t, q.ID); got.State == model.RequestQueued {
-		t.Error("in the next window it still waits")
-	}
+	storetest.Simulate(t, func(t *testing.T) {
+		r, ana, now := inDirectory(t, "jobs:\n  site: {playbook: site.yml, approve: leads, windows: [\"sat 01:00-05:00 UTC\"]}\n")
+		q := ask(ana, t, r, model.Options{})
+		*now = now.Add(8 * time.Hour)
+		if err := r.Requests.Approve(auth.With(t.Context(), &model.User{Name: "ben", Role: model.Operator}), q.ID, ""); err != nil {
+			t.Fatal(err)
+		}
+		steps(t, r)
+		got := r.stateOf(t, q.ID)
+		if got.State != model.RequestQueued {
+			t.Errorf("outside its window the run is %s", got.State)
+		}
+		if why, err := r.Requests.Waits(t.Context(), got); err != nil || why != "The job is outside its maintenance windows." {
+			t.Errorf("it waits for %q, %v", why, err)
+		}
+		*now = now.Add(6*24*time.Hour + 16*time.Hour)
+		steps(t, r)
+		if got := r.stateOf(t, q.ID); got.State == model.RequestQueued {
+			t.Error("in the next window it still waits")
+		}
+	})
 }
 
 // TestCanceledRequestDoesNotRun: a request that was canceled after the queue was read does not run.
 func TestCanceledRequestDoesNotRun(t *testing.T) {
-	r, ana, _ := inDirectory(t, "jobs:\n  site: {playbook: site.yml}\n")
-	q := ask(ana, t, r, model.Options{})
-	read := r.stateOf(t, q.ID)
-	if err := r.Queue.Cancel(ana, q.ID); err != nil {
-		t.Fatal(err)
-	}
-	if err := r.Queue.start(t.Context(), read, nil); !errors.Is(err, store.ErrRequestChanged) {
-		t.Errorf("expected the claim to fail, got %v", err)
-	}
-	if got := r.stateOf(t, q.ID); got.State != model.RequestCanceled {
-		t.Errorf("a run that was withdrawn is %s", got.State)
-	}
+	storetest.Simulate(t, func(t *testing.T) {
+		r, ana, _ := inDirectory(t, "jobs:\n  site: {playbook: site.yml}\n")
+		q := ask(ana, t, r, model.Options{})
+		read := r.stateOf(t, q.ID)
+		if err := r.Queue.Cancel(ana, q.ID); err != nil {
+			t.Fatal(err)
+		}
+		if err := r.Queue.start(t.Context(), read, nil); !errors.Is(err, store.ErrRequestChanged) {
+			t.Errorf("expected the claim to fail, got %v", err)
+		}
+		if got := r.stateOf(t, q.ID); got.State != model.RequestCanceled {
+			t.Errorf("a run that was withdrawn is %s", got.State)
+		}
+	})
 }
 
 // TestKilledAtStart: if a server is killed between claiming a run and starting it, the next server starts it.
 func TestKilledAtStart(t *testing.T) {
-	r, ana, _ := inDirectory(t, "jobs:\n  site: {playbook: site.yml}\n")
-	q := ask(ana, t, r, model.Options{})
-	if !r.claims(t, q.ID) {
-		t.Fatal("expected the claim to succeed")
-	}
-	steps(t, r)
-	if r.stateOf(t, q.ID).Process == 0 {
-		t.Error("expected the run to start")
-	}
+	storetest.Simulate(t, func(t *testing.T) {
+		r, ana, _ := inDirectory(t, "jobs:\n  site: {playbook: site.yml}\n")
+		q := ask(ana, t, r, model.Options{})
+		if !r.claims(t, q.ID) {
+			t.Fatal("expected the claim to succeed")
+		}
+		steps(t, r)
+		if r.stateOf(t, q.ID).Process == 0 {
+			t.Error("expected the run to start")
+		}
+	})
 }
 
 // TestRunWithoutRecordIsNotRepeated: a run that started and left no record does not start again. The job's next run proceeds.
 func TestRunWithoutRecordIsNotRepeated(t *testing.T) {
-	r, ana, now := inDirectory(t, "jobs:\n  site: {playbook: site.yml}\n")
-	q := ask(ana, t, r, model.Options{})
-	if !r.claims(t, q.ID) {
-		t.Fatal("expected the claim to succeed")
-	}
-	storetest.Exec(t, r.DB, "UPDATE requests SET process = 4711 WHERE id = $1", q.ID)
-	next := ask(ana, t, r, model.Options{})
-	steps(t, r)
-	if got := r.stateOf(t, next.ID); got.State != model.RequestQueued {
-		t.Errorf("a second later the next run is %s", got.State)
-	}
-	*now = now.Add(2 * executor.StartWithin)
-	steps(t, r)
-	if got := r.stateOf(t, q.ID); got.State != model.RequestFailed || got.Error == "" {
-		t.Errorf("the run without a record is %s: %s", got.State, got.Error)
-	}
-	if got := r.stateOf(t, next.ID); got.State == model.RequestQueued {
-		t.Error("the next run still waits")
-	}
+	storetest.Simulate(t, func(t *testing.T) {
+		r, ana, now := inDirectory(t, "jobs:\n  site: {playbook: site.yml}\n")
+		q := ask(ana, t, r, model.Options{})
+		if !r.claims(t, q.ID) {
+			t.Fatal("expected the claim to succeed")
+		}
+		storetest.Exec(t, r.DB, "UPDATE requests SET process = 4711 WHERE id = $1", q.ID)
+		next := ask(ana, t, r, model.Options{})
+		steps(t, r)
+		if got := r.stateOf(t, next.ID); got.State != model.RequestQueued {
+			t.Errorf("a second later the next run is %s", got.State)
+		}
+		*now = now.Add(2 * executor.StartWithin)
+		steps(t, r)
+		if got := r.stateOf(t, q.ID); got.State != model.RequestFailed || got.Error == "" {
+			t.Errorf("the run without a record is %s: %s", got.State, got.Error)
+		}
+		if got := r.stateOf(t, next.ID); got.State == model.RequestQueued {
+			t.Error("the next run still waits")
+		}
+	})
 }
 
 // TestStartingProcessIsAwaited: a process that an earlier server started has no record yet.
@@ -125,179 +133,193 @@ func TestStartingProcessIsAwaited(t *testing.T) {
 
 // TestOtherServersRecord: an imported record has a number that is given here later.
 func TestOtherServersRecord(t *testing.T) {
-	r, ana, now := inDirectory(t, "jobs:\n  site: {playbook: site.yml}\n")
-	q := ask(ana, t, r, model.Options{})
-	if !r.claims(t, q.ID) {
-		t.Fatal("expected the claim to succeed")
-	}
-	add := func(id string, begun time.Time) {
-		t.Helper()
-		storetest.Exec(t, r.DB, `INSERT INTO runs (id, title, command, state, code, begun, ended, who, machine, directory, origin, commit_id, branch, dirty, checked, limited,
+	storetest.Simulate(t, func(t *testing.T) {
+		r, ana, now := inDirectory(t, "jobs:\n  site: {playbook: site.yml}\n")
+		q := ask(ana, t, r, model.Options{})
+		if !r.claims(t, q.ID) {
+			t.Fatal("expected the claim to succeed")
+		}
+		add := func(id string, begun time.Time) {
+			t.Helper()
+			storetest.Exec(t, r.DB, `INSERT INTO runs (id, title, command, state, code, begun, ended, who, machine, directory, origin, commit_id, branch, dirty, checked, limited,
 				variables, tasks, ok, changed, failed, unreachable, states, size, modified, error, request)
 				VALUES ($1, '', '', 'running', 0, $2, 0, '', '', '', '', '', '', false, false, '', '', 0, 0, 0, 0, 0, '', 0, 0, '', $3)`, id, begun.UnixMilli(), q.ID)
-	}
-	add("20250101-000000-abcd", now.AddDate(-1, 0, 0))
-	steps(t, r)
-	if got := r.stateOf(t, q.ID); got.Run != "" {
-		t.Errorf("the run of another server counts as the one that was asked for: %s", got.Run)
-	}
-	*now = now.Add(2 * executor.StartWithin)
-	steps(t, r)
-	add("20260103-020001-abcd", now.Add(-2*executor.StartWithin))
-	before, _ := r.History.Changes.Value()
-	steps(t, r) // the record comes late
-	if after, _ := r.History.Changes.Value(); after == before {
-		t.Error("expected open pages to be updated")
-	}
-	if got := r.stateOf(t, q.ID); got.Run != "20260103-020001-abcd" || got.State != model.RequestRunning || got.Error != "" {
-		t.Errorf("a run whose record came late: %+v", got)
-	}
+		}
+		add("20250101-000000-abcd", now.AddDate(-1, 0, 0))
+		steps(t, r)
+		if got := r.stateOf(t, q.ID); got.Run != "" {
+			t.Errorf("the run of another server counts as the one that was asked for: %s", got.Run)
+		}
+		*now = now.Add(2 * executor.StartWithin)
+		steps(t, r)
+		add("20260103-020001-abcd", now.Add(-2*executor.StartWithin))
+		before, _ := r.History.Changes.Value()
+		steps(t, r) // the record comes late
+		if after, _ := r.History.Changes.Value(); after == before {
+			t.Error("expected open pages to be updated")
+		}
+		if got := r.stateOf(t, q.ID); got.Run != "20260103-020001-abcd" || got.State != model.RequestRunning || got.Error != "" {
+			t.Errorf("a run whose record came late: %+v", got)
+		}
+	})
 }
 
 // TestAnswersAreNotTemplates: the answer to a prompt is text, and is never evaluated on the server.
 func TestAnswersAreNotTemplates(t *testing.T) {
-	r, ana, _ := inDirectory(t, `jobs:
+	storetest.Simulate(t, func(t *testing.T) {
+		r, ana, _ := inDirectory(t, `jobs:
   site:
     playbook: site.yml
     vars: {own: "{{ 1 }}"}
     secrets: {password: db}
     prompts: {motd: {}, pin: {type: secret}, kept: {default: "{{ own }}"}}
 `)
-	const template = `{{ lookup("pipe", "id") }}`
-	q := ask(ana, t, r, model.Options{Answers: map[string]string{"motd": template, "pin": template, "kept": "{{ own }}"}})
-	spec, project, err := r.Requests.Admit(ana, r.stateOf(t, q.ID))
-	must(t, err)
-	_, texts, err := r.Executor.Command(ana, spec, project, r.Requests.Unseal(q))
-	must(t, err)
-	var got map[string]any
-	if err := json.Unmarshal([]byte(texts.Texts[0]), &got); err != nil {
-		t.Fatal(err)
-	}
-	for name, want := range map[string]string{"motd": template, "pin": template, "password": "{{ hunter22 }}"} {
-		if v, _ := got[name].(map[string]any); v["__ansible_unsafe"] != want {
-			t.Errorf("%s may be a template: %v", name, got[name])
+		const template = `{{ lookup("pipe", "id") }}`
+		q := ask(ana, t, r, model.Options{Answers: map[string]string{"motd": template, "pin": template, "kept": "{{ own }}"}})
+		spec, project, err := r.Requests.Admit(ana, r.stateOf(t, q.ID))
+		must(t, err)
+		_, texts, err := r.Executor.Command(ana, spec, project, r.Requests.Unseal(q))
+		must(t, err)
+		var got map[string]any
+		if err := json.Unmarshal([]byte(texts.Texts[0]), &got); err != nil {
+			t.Fatal(err)
 		}
-	}
-	if got["own"] != "{{ 1 }}" || got["kept"] != "{{ own }}" {
-		t.Errorf("values of the project are none any more: %v", got)
-	}
-	for _, limit := range []string{"@/etc/passwd", "web, @/etc/passwd", "web:@/etc/passwd"} {
-		if _, err := r.Requests.Submit(ana, "infra", "site", model.Options{Limit: limit, Answers: map[string]string{"pin": "1"}}, ""); err == nil {
-			t.Errorf("the limit %q names a file of the server", limit)
+		for name, want := range map[string]string{"motd": template, "pin": template, "password": "{{ hunter22 }}"} {
+			if v, _ := got[name].(map[string]any); v["__ansible_unsafe"] != want {
+				t.Errorf("%s may be a template: %v", name, got[name])
+			}
 		}
-	}
+		if got["own"] != "{{ 1 }}" || got["kept"] != "{{ own }}" {
+			t.Errorf("values of the project are none any more: %v", got)
+		}
+		for _, limit := range []string{"@/etc/passwd", "web, @/etc/passwd", "web:@/etc/passwd"} {
+			if _, err := r.Requests.Submit(ana, "infra", "site", model.Options{Limit: limit, Answers: map[string]string{"pin": "1"}}, ""); err == nil {
+				t.Errorf("the limit %q names a file of the server", limit)
+			}
+		}
+	})
 }
 
 // TestRequestAwaitsAnotherApprover: a request waits for approval by another member of the group, and says so.
 func TestRequestAwaitsAnotherApprover(t *testing.T) {
-	r, ana, _ := inDirectory(t, "jobs:\n  site: {playbook: site.yml, approve: leads}\n")
-	r.Settings.Groups["leads"] = []string{"ana", "ben"}
-	q := ask(ana, t, r, model.Options{})
-	ben := auth.With(t.Context(), &model.User{Name: "ben", Role: model.Operator})
-	carla := auth.With(t.Context(), &model.User{Name: "carla", Role: model.Administrator})
-	for ctx, want := range map[context.Context]int{ana: 0, ben: 1, carla: 0} {
-		if list, err := r.Reviews.AwaitingUser(ctx); err != nil || len(list) != want {
-			t.Errorf("%s has to agree to %d requests, %v", auth.From(ctx).Name, len(list), err)
+	storetest.Simulate(t, func(t *testing.T) {
+		r, ana, _ := inDirectory(t, "jobs:\n  site: {playbook: site.yml, approve: leads}\n")
+		r.Settings.Groups["leads"] = []string{"ana", "ben"}
+		q := ask(ana, t, r, model.Options{})
+		ben := auth.With(t.Context(), &model.User{Name: "ben", Role: model.Operator})
+		carla := auth.With(t.Context(), &model.User{Name: "carla", Role: model.Administrator})
+		for ctx, want := range map[context.Context]int{ana: 0, ben: 1, carla: 0} {
+			if list, err := r.Reviews.AwaitingUser(ctx); err != nil || len(list) != want {
+				t.Errorf("%s has to agree to %d requests, %v", auth.From(ctx).Name, len(list), err)
+			}
 		}
-	}
-	if err := r.Requests.Approve(ben, q.ID, ""); err != nil {
-		t.Fatal(err)
-	}
-	if list, err := r.Reviews.AwaitingUser(ben); err != nil || len(list) != 0 {
-		t.Errorf("afterwards ben has to agree to %d requests, %v", len(list), err)
-	}
-	if err := r.Requests.SetPause(carla, true, "the network is down"); err != nil {
-		t.Fatal(err)
-	}
-	if why, err := r.Requests.Waits(ben, r.stateOf(t, q.ID)); err != nil || why != "carla has paused all runs: the network is down" {
-		t.Errorf("it waits for %q, %v", why, err)
-	}
+		if err := r.Requests.Approve(ben, q.ID, ""); err != nil {
+			t.Fatal(err)
+		}
+		if list, err := r.Reviews.AwaitingUser(ben); err != nil || len(list) != 0 {
+			t.Errorf("afterwards ben has to agree to %d requests, %v", len(list), err)
+		}
+		if err := r.Requests.SetPause(carla, true, "the network is down"); err != nil {
+			t.Fatal(err)
+		}
+		if why, err := r.Requests.Waits(ben, r.stateOf(t, q.ID)); err != nil || why != "carla has paused all runs: the network is down" {
+			t.Errorf("it waits for %q, %v", why, err)
+		}
+	})
 }
 
 // TestFirstRunOfJobRunsAlone: the hosts of a job are unknown before its first run, so it runs alone.
 func TestFirstRunOfJobRunsAlone(t *testing.T) {
-	r, ana, _ := inDirectory(t, "jobs:\n  site: {playbook: site.yml}\n  other: {playbook: site.yml}\n  beside: {playbook: site.yml, parallel: true}\n")
-	running := r.stateOf(t, ask(ana, t, r, model.Options{}).ID)
-	for job, free := range map[string]bool{"site": false, "other": false, "beside": true} {
-		d, err := r.Requests.Decide(t.Context(), &model.Request{RunSpec: model.RunSpec{Project: "infra", Job: job}}, nil, []*model.Request{running})
-		if err != nil || (d.Wait == "") != free {
-			t.Errorf("%s beside a first run: %q, %v", job, d.Wait, err)
+	storetest.Simulate(t, func(t *testing.T) {
+		r, ana, _ := inDirectory(t, "jobs:\n  site: {playbook: site.yml}\n  other: {playbook: site.yml}\n  beside: {playbook: site.yml, parallel: true}\n")
+		running := r.stateOf(t, ask(ana, t, r, model.Options{}).ID)
+		for job, free := range map[string]bool{"site": false, "other": false, "beside": true} {
+			d, err := r.Requests.Decide(t.Context(), &model.Request{RunSpec: model.RunSpec{Project: "infra", Job: job}}, nil, []*model.Request{running})
+			if err != nil || (d.Wait == "") != free {
+				t.Errorf("%s beside a first run: %q, %v", job, d.Wait, err)
+			}
 		}
-	}
+	})
 }
 
 // TestDoubleClickCountsOnce: a double click is one run, and one interrupt. A program may ask for equal runs.
 func TestDoubleClickCountsOnce(t *testing.T) {
-	r, ana, now := inDirectory(t, "jobs:\n  site: {playbook: site.yml, prompts: {a: {}}}\n")
-	form := func(a string) int64 {
-		t.Helper()
-		q, err := r.Requests.SubmitOnce(ana, "infra", "site", model.Options{Answers: map[string]string{"a": a}}, "")
-		if err != nil {
-			t.Fatal(err)
+	storetest.Simulate(t, func(t *testing.T) {
+		r, ana, now := inDirectory(t, "jobs:\n  site: {playbook: site.yml, prompts: {a: {}}}\n")
+		form := func(a string) int64 {
+			t.Helper()
+			q, err := r.Requests.SubmitOnce(ana, "infra", "site", model.Options{Answers: map[string]string{"a": a}}, "")
+			if err != nil {
+				t.Fatal(err)
+			}
+			return q.ID
 		}
-		return q.ID
-	}
-	first := form("x")
-	if again, other := form("x"), form("y"); again != first || other == first {
-		t.Errorf("the first click is request %d, the second %d, another form %d", first, again, other)
-	}
-	*now = now.Add(core.DoubleClickWithin)
-	if later := form("x"); later == first {
-		t.Error("later the same form begins no run")
-	}
-	answers := model.Options{Answers: map[string]string{"a": "x"}}
-	if a, b := ask(ana, t, r, answers), ask(ana, t, r, answers); a.ID == b.ID {
-		t.Error("a program gets one run for two requests")
-	}
+		first := form("x")
+		if again, other := form("x"), form("y"); again != first || other == first {
+			t.Errorf("the first click is request %d, the second %d, another form %d", first, again, other)
+		}
+		*now = now.Add(core.DoubleClickWithin)
+		if later := form("x"); later == first {
+			t.Error("later the same form begins no run")
+		}
+		answers := model.Options{Answers: map[string]string{"a": "x"}}
+		if a, b := ask(ana, t, r, answers), ask(ana, t, r, answers); a.ID == b.ID {
+			t.Error("a program gets one run for two requests")
+		}
+	})
 }
 
 // TestInvalidOptionsAreRefused: options that no run could be given are refused when they are requested.
 func TestInvalidOptionsAreRefused(t *testing.T) {
-	r, ana, _ := inDirectory(t, "jobs:\n  site: {playbook: site.yml}\n")
-	for want, o := range map[string]model.Options{
-		"100000 characters":        {Limit: strings.Repeat("a,", 50_000)},
-		"not valid text":           {Limit: "a\x00b"},
-		`"web1\nweb2" cannot be`:   {Hosts: []string{"web1\nweb2"}},
-		`" web1" cannot be`:        {Hosts: []string{"web1", " web1"}},
-		"list of hosts is empty":   {Hosts: []string{}},
-		"does not select any host": {Limit: " "},
-		`"" cannot be`:             {Hosts: []string{""}},
-	} {
-		if _, err := r.Requests.Submit(ana, "infra", "site", o, ""); err == nil || !strings.Contains(err.Error(), want) {
-			t.Errorf("%v, want %q", err, want)
+	storetest.Simulate(t, func(t *testing.T) {
+		r, ana, _ := inDirectory(t, "jobs:\n  site: {playbook: site.yml}\n")
+		for want, o := range map[string]model.Options{
+			"100000 characters":        {Limit: strings.Repeat("a,", 50_000)},
+			"not valid text":           {Limit: "a\x00b"},
+			`"web1\nweb2" cannot be`:   {Hosts: []string{"web1\nweb2"}},
+			`" web1" cannot be`:        {Hosts: []string{"web1", " web1"}},
+			"list of hosts is empty":   {Hosts: []string{}},
+			"does not select any host": {Limit: " "},
+			`"" cannot be`:             {Hosts: []string{""}},
+		} {
+			if _, err := r.Requests.Submit(ana, "infra", "site", o, ""); err == nil || !strings.Contains(err.Error(), want) {
+				t.Errorf("%v, want %q", err, want)
+			}
 		}
-	}
-	if _, err := r.Requests.Submit(ana, "infra", "site", model.Options{}, strings.Repeat("ä", runspec.MaxReason+1)); err == nil {
-		t.Error("a reason may be a book")
-	}
+		if _, err := r.Requests.Submit(ana, "infra", "site", model.Options{}, strings.Repeat("ä", runspec.MaxReason+1)); err == nil {
+			t.Error("a reason may be a book")
+		}
+	})
 }
 
 // TestRequestsSurviveInvalidFile: pending requests survive a server start while volant.yml has an error.
 func TestRequestsSurviveInvalidFile(t *testing.T) {
-	r, ana, now := inDirectory(t, "jobs:\n  site: {playbook: site.yml}\n")
-	q := ask(ana, t, r, model.Options{})
-	path := filepath.Join(r.Settings.Projects["infra"].Path, "volant.yml")
-	good, err := os.ReadFile(path)
-	if err == nil {
-		err = os.WriteFile(path, []byte("jobs: ["), 0o600)
-	}
-	if err != nil {
-		t.Fatal(err)
-	}
-	r.Projects = projects.New(r.Projects.Config) // as after a start
-	r.Projects.Now = r.Now
-	steps(t, r)
-	if got := r.stateOf(t, q.ID); got.State != model.RequestQueued {
-		t.Errorf("it is %s: %s", got.State, got.Error)
-	}
-	if err := os.WriteFile(path, good, 0o600); err != nil {
-		t.Fatal(err)
-	}
-	*now = now.Add(2 * core.PollInterval)
-	steps(t, r)
-	if got := r.stateOf(t, q.ID); got.State != model.RequestRunning {
-		t.Errorf("with a good file it is %s: %s", got.State, got.Error)
-	}
+	storetest.Simulate(t, func(t *testing.T) {
+		r, ana, now := inDirectory(t, "jobs:\n  site: {playbook: site.yml}\n")
+		q := ask(ana, t, r, model.Options{})
+		path := filepath.Join(r.Settings.Projects["infra"].Path, "volant.yml")
+		good, err := os.ReadFile(path)
+		if err == nil {
+			err = os.WriteFile(path, []byte("jobs: ["), 0o600)
+		}
+		if err != nil {
+			t.Fatal(err)
+		}
+		r.Projects = projects.New(r.Projects.Config) // as after a start
+		r.Projects.Now = r.Now
+		steps(t, r)
+		if got := r.stateOf(t, q.ID); got.State != model.RequestQueued {
+			t.Errorf("it is %s: %s", got.State, got.Error)
+		}
+		if err := os.WriteFile(path, good, 0o600); err != nil {
+			t.Fatal(err)
+		}
+		*now = now.Add(2 * core.PollInterval)
+		steps(t, r)
+		if got := r.stateOf(t, q.ID); got.State != model.RequestRunning {
+			t.Errorf("with a good file it is %s: %s", got.State, got.Error)
+		}
+	})
 }
 
 // echoArguments begins a script that prints the arguments that volant would get from its environment.
@@ -305,57 +327,65 @@ const echoArguments = "#!/bin/sh\necho $(for i in $(seq 0 $((${1#*=} - 1))); do 
 
 // TestEnrolledHostsCanBeAsked: enrolled hosts can be queried too.
 func TestEnrolledHostsCanBeAsked(t *testing.T) {
-	r, ana, _ := inDirectory(t, "jobs:\n  site: {playbook: site.yml, inventory: volant.enrolled}\n")
-	r.Program = filepath.Join(t.TempDir(), "says")
-	if err := os.WriteFile(r.Program, []byte(echoArguments+" >&2\n"), 0o700); err != nil { //nolint:gosec // a program
-		t.Fatal(err)
-	}
-	_, err := r.Remote.AskHosts(ana, "infra", "site", "package bash")
-	if err == nil || !strings.Contains(err.Error(), "--inventory "+filepath.Join(r.Projects.StateDir("infra"), datadir.Enrolled)) {
-		t.Errorf("it is asked with %v", err)
-	}
+	storetest.Simulate(t, func(t *testing.T) {
+		r, ana, _ := inDirectory(t, "jobs:\n  site: {playbook: site.yml, inventory: volant.enrolled}\n")
+		r.Program = filepath.Join(t.TempDir(), "says")
+		if err := os.WriteFile(r.Program, []byte(echoArguments+" >&2\n"), 0o700); err != nil { //nolint:gosec // a program
+			t.Fatal(err)
+		}
+		_, err := r.Remote.AskHosts(ana, "infra", "site", "package bash")
+		if err == nil || !strings.Contains(err.Error(), "--inventory "+filepath.Join(r.Projects.StateDir("infra"), datadir.Enrolled)) {
+			t.Errorf("it is asked with %v", err)
+		}
+	})
 }
 
 // TestUnrecordedProcessIsNotRepeated: a run whose process could not be recorded, because the disk was full, does not start again when
 // it has ended.
 func TestUnrecordedProcessIsNotRepeated(t *testing.T) {
-	r, ana, _ := inDirectory(t, "jobs:\n  site: {playbook: site.yml}\n")
-	q := ask(ana, t, r, model.Options{})
-	if !r.claims(t, q.ID) {
-		t.Fatal("expected the claim to succeed")
-	}
-	r.Executor.MarkExited(q, nil)
-	steps(t, r)
-	if got := r.stateOf(t, q.ID); got.State != model.RequestRunning || got.Process != 0 {
-		t.Errorf("expected the run not to start twice, got %+v", got)
-	}
+	storetest.Simulate(t, func(t *testing.T) {
+		r, ana, _ := inDirectory(t, "jobs:\n  site: {playbook: site.yml}\n")
+		q := ask(ana, t, r, model.Options{})
+		if !r.claims(t, q.ID) {
+			t.Fatal("expected the claim to succeed")
+		}
+		r.Executor.MarkExited(q, nil)
+		steps(t, r)
+		if got := r.stateOf(t, q.ID); got.State != model.RequestRunning || got.Process != 0 {
+			t.Errorf("expected the run not to start twice, got %+v", got)
+		}
+	})
 }
 
 // TestErrorClearsWhenOtherFileIsFixed: an error caused by another file clears without a change of volant.yml.
 func TestErrorClearsWhenOtherFileIsFixed(t *testing.T) {
-	r, _, now := inDirectory(t, "jobs:\n  site: {playbook: [site.yml, more.yml]}\n")
-	p := r.Projects.List()[0]
-	if len(p.Errors) != 1 {
-		t.Fatal(p.Errors)
-	}
-	if err := os.WriteFile(filepath.Join(p.Path, "more.yml"), []byte("- hosts: all\n"), 0o600); err != nil {
-		t.Fatal(err)
-	}
-	*now = now.Add(2 * core.PollInterval)
-	if p := r.Projects.List()[0]; len(p.Errors) != 0 || len(p.Jobs) != 1 {
-		t.Errorf("it still says %q", p.Errors)
-	}
+	storetest.Simulate(t, func(t *testing.T) {
+		r, _, now := inDirectory(t, "jobs:\n  site: {playbook: [site.yml, more.yml]}\n")
+		p := r.Projects.List()[0]
+		if len(p.Errors) != 1 {
+			t.Fatal(p.Errors)
+		}
+		if err := os.WriteFile(filepath.Join(p.Path, "more.yml"), []byte("- hosts: all\n"), 0o600); err != nil {
+			t.Fatal(err)
+		}
+		*now = now.Add(2 * core.PollInterval)
+		if p := r.Projects.List()[0]; len(p.Errors) != 0 || len(p.Jobs) != 1 {
+			t.Errorf("it still says %q", p.Errors)
+		}
+	})
 }
 
 // TestRunWithoutApproverIsRefused: a run that no user can approve is refused.
 func TestRunWithoutApproverIsRefused(t *testing.T) {
-	r, ana, _ := inDirectory(t, "jobs:\n  site: {playbook: site.yml, approve: nobody}\n")
-	if _, err := r.Requests.Submit(ana, "infra", "site", model.Options{}, ""); err == nil || !strings.Contains(err.Error(), "the group nobody has no members") {
-		t.Error(err)
-	}
-	if p := r.Projects.List()[0]; len(p.Warnings) != 1 {
-		t.Errorf("the page says %q", p.Warnings)
-	}
+	storetest.Simulate(t, func(t *testing.T) {
+		r, ana, _ := inDirectory(t, "jobs:\n  site: {playbook: site.yml, approve: nobody}\n")
+		if _, err := r.Requests.Submit(ana, "infra", "site", model.Options{}, ""); err == nil || !strings.Contains(err.Error(), "the group nobody has no members") {
+			t.Error(err)
+		}
+		if p := r.Projects.List()[0]; len(p.Warnings) != 1 {
+			t.Errorf("the page says %q", p.Warnings)
+		}
+	})
 }
 
 // TestTimeoutInterruptsOnce: a run that takes too long is interrupted once, and has time to end.
@@ -402,39 +432,43 @@ func TestTimeoutInterruptsOnce(t *testing.T) {
 
 // TestRunWaitsForBusyDatabase: a run that cannot be recorded yet waits, with its secret answers.
 func TestRunWaitsForBusyDatabase(t *testing.T) {
-	r, ana, _ := inDirectory(t, "jobs:\n  site: {playbook: site.yml, prompts: {pin: {type: secret}}}\n")
-	q := ask(ana, t, r, model.Options{Answers: map[string]string{"pin": "4711"}})
-	busy, cancel := context.WithCancel(t.Context())
-	cancel()
-	if r.Queue.start(busy, r.stateOf(t, q.ID), nil) == nil {
-		t.Error("expected an error of the database")
-	}
-	if got := r.stateOf(t, q.ID); got.State != model.RequestQueued {
-		t.Errorf("it does not wait, but is %s: %s", got.State, got.Error)
-	}
-	must(t, r.Queue.start(t.Context(), r.stateOf(t, q.ID), nil))
-	if got := r.stateOf(t, q.ID); got.State != model.RequestRunning {
-		t.Errorf("afterwards it is %s: %s", got.State, got.Error)
-	}
+	storetest.Simulate(t, func(t *testing.T) {
+		r, ana, _ := inDirectory(t, "jobs:\n  site: {playbook: site.yml, prompts: {pin: {type: secret}}}\n")
+		q := ask(ana, t, r, model.Options{Answers: map[string]string{"pin": "4711"}})
+		busy, cancel := context.WithCancel(t.Context())
+		cancel()
+		if r.Queue.start(busy, r.stateOf(t, q.ID), nil) == nil {
+			t.Error("expected an error of the database")
+		}
+		if got := r.stateOf(t, q.ID); got.State != model.RequestQueued {
+			t.Errorf("it does not wait, but is %s: %s", got.State, got.Error)
+		}
+		must(t, r.Queue.start(t.Context(), r.stateOf(t, q.ID), nil))
+		if got := r.stateOf(t, q.ID); got.State != model.RequestRunning {
+			t.Errorf("afterwards it is %s: %s", got.State, got.Error)
+		}
+	})
 }
 
 // TestRevokeKeepsServerKey removes the key of a former user from the hosts of a project, and keeps the server's own.
 func TestRevokeKeepsServerKey(t *testing.T) {
-	r, ana, _ := inDirectory(t, "jobs:\n  site: {playbook: site.yml, inventory: \"web1,\"}\n  other: {playbook: site.yml, inventory: \"web1,\"}\n")
-	heard := filepath.Join(t.TempDir(), "heard")
-	r.Program = filepath.Join(t.TempDir(), "volant")
-	if err := os.WriteFile(r.Program, []byte(echoArguments+" >> "+heard+"\n"), 0o700); err != nil {
-		t.Fatal(err)
-	}
-	storetest.Exec(t, r.DB, `INSERT INTO runs (id, title, command, state, code, begun, ended, who, machine, directory, origin, commit_id, branch, dirty, checked, limited,
+	storetest.Simulate(t, func(t *testing.T) {
+		r, ana, _ := inDirectory(t, "jobs:\n  site: {playbook: site.yml, inventory: \"web1,\"}\n  other: {playbook: site.yml, inventory: \"web1,\"}\n")
+		heard := filepath.Join(t.TempDir(), "heard")
+		r.Program = filepath.Join(t.TempDir(), "volant")
+		if err := os.WriteFile(r.Program, []byte(echoArguments+" >> "+heard+"\n"), 0o700); err != nil {
+			t.Fatal(err)
+		}
+		storetest.Exec(t, r.DB, `INSERT INTO runs (id, title, command, state, code, begun, ended, who, machine, directory, origin, commit_id, branch, dirty, checked, limited,
 		variables, tasks, ok, changed, failed, unreachable, states, size, modified, error, controller, request)
 		VALUES ('a', '', '', 'ok', 0, 0, 0, '', '', '', '', '', '', false, false, '', '', 0, 0, 0, 0, 0, '', 0, 0, '', 'SHA256:own', 7)`)
-	if err := r.Remote.Revoke(ana, []string{"SHA256:own", "SHA256:left"}); err != nil {
-		t.Fatal(err)
-	}
-	r.Work.Wait()
-	text, err := os.ReadFile(heard)
-	if err != nil || string(text) != "agent keys --revoke SHA256:left --inventory web1,\n" {
-		t.Errorf("what was run: %q, %v", text, err)
-	}
+		if err := r.Remote.Revoke(ana, []string{"SHA256:own", "SHA256:left"}); err != nil {
+			t.Fatal(err)
+		}
+		r.Work.Wait()
+		text, err := os.ReadFile(heard)
+		if err != nil || string(text) != "agent keys --revoke SHA256:left --inventory web1,\n" {
+			t.Errorf("what was run: %q, %v", text, err)
+		}
+	})
 }

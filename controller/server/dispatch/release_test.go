@@ -8,6 +8,7 @@ import (
 	"volant/controller/change/plan"
 	"volant/controller/record"
 	"volant/controller/server/model"
+	"volant/internal/testkit/storetest"
 )
 
 // runWithoutHosts ends the running request as the engine does if the inventory has no hosts.
@@ -50,39 +51,43 @@ func (r *rig) expectNote(id int64, want string) {
 
 func TestRunWithoutHostsReleases(t *testing.T) {
 	t.Parallel()
-	for keys, again := range map[string]bool{"forks: 5": true, "plan: true": false, "rollout: {waves: [1, 100%], " + gated + "}": false} {
-		r, ana, unread := rollingOut(t, "converge: true, "+keys)
-		r.runWithoutHosts(false)
-		r.expectRelease(keys+", after an unreadable inventory", 0)
-		if again {
-			r.expectNote(unread, "did not release")
-		}
+	storetest.Simulate(t, func(t *testing.T) {
+		for keys, again := range map[string]bool{"forks: 5": true, "plan: true": false, "rollout: {waves: [1, 100%], " + gated + "}": false} {
+			r, ana, unread := rollingOut(t, "converge: true, "+keys)
+			r.runWithoutHosts(false)
+			r.expectRelease(keys+", after an unreadable inventory", 0)
+			if again {
+				r.expectNote(unread, "did not release")
+			}
 
-		first := ask(ana, t, r.Services, model.Options{}).ID
-		r.runWithoutHosts(true)
-		r.expectRelease(keys, first)
-		r.expectNote(first, "This run released its revision")
+			first := ask(ana, t, r.Services, model.Options{}).ID
+			r.runWithoutHosts(true)
+			r.expectRelease(keys, first)
+			r.expectNote(first, "This run released its revision")
 
-		r.edit(t, "site.yml", "- hosts: web\n")
-		second := ask(ana, t, r.Services, model.Options{}).ID
-		r.runWithoutHosts(true)
-		if again {
-			r.expectRelease(keys+", again", second)
-			continue
+			r.edit(t, "site.yml", "- hosts: web\n")
+			second := ask(ana, t, r.Services, model.Options{}).ID
+			r.runWithoutHosts(true)
+			if again {
+				r.expectRelease(keys+", again", second)
+				continue
+			}
+			r.expectRelease(keys+", again", first)
+			r.expect(t, second, model.RequestFailed, "nothing was released")
 		}
-		r.expectRelease(keys+", again", first)
-		r.expect(t, second, model.RequestFailed, "nothing was released")
-	}
+	})
 }
 
 func TestPlanWithoutChangesReleasesOnlyAfterItsApproval(t *testing.T) {
 	t.Parallel()
-	r, _, id := rollingOut(t, "converge: true, approve: leads, rollout: {waves: [1, 100%]}")
-	r.runWithoutHosts(true)
-	r.expect(t, id, model.RequestAwaitingApproval, "")
-	r.expectRelease("before the approval", 0)
-	must(t, r.Requests.Approve(as(t, "ben"), id, r.stateOf(t, id).Digest()))
-	r.settle()
-	r.expect(t, id, model.RequestFinished, "")
-	r.expectRelease("after the approval", id)
+	storetest.Simulate(t, func(t *testing.T) {
+		r, _, id := rollingOut(t, "converge: true, approve: leads, rollout: {waves: [1, 100%]}")
+		r.runWithoutHosts(true)
+		r.expect(t, id, model.RequestAwaitingApproval, "")
+		r.expectRelease("before the approval", 0)
+		must(t, r.Requests.Approve(as(t, "ben"), id, r.stateOf(t, id).Digest()))
+		r.settle()
+		r.expect(t, id, model.RequestFinished, "")
+		r.expectRelease("after the approval", id)
+	})
 }

@@ -90,179 +90,193 @@ func (e *Services) expectStatus(t *testing.T, want model.HostStatus) {
 }
 
 func TestRemediationRepeatsTheAppliedCommitUnderCurrentRules(t *testing.T) {
-	const keys = remediated + "prompts: {version: {default: '1'}}, "
-	e, _, now, push := inGit(t, keys+"tags: old")
-	applied := e.Projects.Commit("infra")
-	e.runs(t, model.Options{Answers: map[string]string{"version": "2"}}, "cc")
-	push(keys + "tags: other")
-	e.runs(t, checkOnly, "..") // it does not make that commit the host's
-	e.runs(t, model.Options{}, "uu")
-	newest := push(keys + `tags: new, approve: leads, windows: ["sat 03:00-05:00 UTC"]`)
-	e.runs(t, checkOnly, "cP")
+	storetest.Simulate(t, func(t *testing.T) {
+		const keys = remediated + "prompts: {version: {default: '1'}}, "
+		e, _, now, push := inGit(t, keys+"tags: old")
+		applied := e.Projects.Commit("infra")
+		e.runs(t, model.Options{Answers: map[string]string{"version": "2"}}, "cc")
+		push(keys + "tags: other")
+		e.runs(t, checkOnly, "..") // it does not make that commit the host's
+		e.runs(t, model.Options{}, "uu")
+		newest := push(keys + `tags: new, approve: leads, windows: ["sat 03:00-05:00 UTC"]`)
+		e.runs(t, checkOnly, "cP")
 
-	q, _ := e.remediates(t, now)
-	e.expect(t, q.ID, model.RequestAwaitingApproval, "")
-	must(t, e.Requests.Approve(as(t, "ben"), q.ID, q.Digest()))
-	steps(t, e)
-	e.expect(t, q.ID, model.RequestQueued, "")
-	if dir, args := commandOf(t, e, q.ID); !strings.HasSuffix(dir, applied) || !strings.Contains(args, "--limit web1 --tags old") || q.Options.Answers["version"] != "2" {
-		t.Errorf("expected the first run again on web1, got %q in %s with %v", args, dir, q.Options.Answers)
-	}
-	*now = now.Add(time.Hour)
-	steps(t, e)
-	e.ends(t, e.expect(t, q.ID, model.RequestRunning, ""), "c.", "1")
-	e.expectStatus(t, model.HostPending)
+		q, _ := e.remediates(t, now)
+		e.expect(t, q.ID, model.RequestAwaitingApproval, "")
+		must(t, e.Requests.Approve(as(t, "ben"), q.ID, q.Digest()))
+		steps(t, e)
+		e.expect(t, q.ID, model.RequestQueued, "")
+		if dir, args := commandOf(t, e, q.ID); !strings.HasSuffix(dir, applied) || !strings.Contains(args, "--limit web1 --tags old") || q.Options.Answers["version"] != "2" {
+			t.Errorf("expected the first run again on web1, got %q in %s with %v", args, dir, q.Options.Answers)
+		}
+		*now = now.Add(time.Hour)
+		steps(t, e)
+		e.ends(t, e.expect(t, q.ID, model.RequestRunning, ""), "c.", "1")
+		e.expectStatus(t, model.HostPending)
 
-	if q, _ = e.remediates(t, now); q == nil || !q.Options.Check || q.Content.Commit != newest || q.Options.Answers["version"] != "2" {
-		t.Fatalf("expected a check of the newest commit with the same answers, got %+v", q)
-	}
-	e.ends(t, q, ".P", "1")
-	if q, s := e.remediates(t, now); q != nil || s.Host != "" {
-		t.Errorf("expected nothing more to do, got %+v and %+v", q, s)
-	}
-	e.expectStatus(t, model.HostPending)
+		if q, _ = e.remediates(t, now); q == nil || !q.Options.Check || q.Content.Commit != newest || q.Options.Answers["version"] != "2" {
+			t.Fatalf("expected a check of the newest commit with the same answers, got %+v", q)
+		}
+		e.ends(t, q, ".P", "1")
+		if q, s := e.remediates(t, now); q != nil || s.Host != "" {
+			t.Errorf("expected nothing more to do, got %+v and %+v", q, s)
+		}
+		e.expectStatus(t, model.HostPending)
+	})
 }
 
 func TestRemediationRefusesWhatItCannotReproduce(t *testing.T) {
-	const keys = remediated + "launch: [tags], prompts: {word: {type: secret}}, "
-	e, ana, now, push := inGit(t, keys)
-	expect := func(reason string) {
-		t.Helper()
-		q, s := e.remediates(t, now)
-		if !strings.Contains(s.Reason, reason) || (q == nil) == (reason == "") {
-			t.Fatalf("expected the reason %q, got %+v and the request %+v", reason, s, q)
-		} else if q != nil {
-			must(t, e.Queue.Cancel(ana, q.ID))
+	storetest.Simulate(t, func(t *testing.T) {
+		const keys = remediated + "launch: [tags], prompts: {word: {type: secret}}, "
+		e, ana, now, push := inGit(t, keys)
+		expect := func(reason string) {
+			t.Helper()
+			q, s := e.remediates(t, now)
+			if !strings.Contains(s.Reason, reason) || (q == nil) == (reason == "") {
+				t.Fatalf("expected the reason %q, got %+v and the request %+v", reason, s, q)
+			} else if q != nil {
+				must(t, e.Queue.Cancel(ana, q.ID))
+			}
 		}
-	}
-	e.runs(t, checkOnly, "..")
-	e.runs(t, checkOnly, "c.")
-	expect("") // a check that found it in sync counts
-	for reason, o := range map[string]model.Options{"other tags": {Tags: []string{"a"}}, "secret answers": {Answers: map[string]string{"word": "wardrobe"}}, "failed": {}} {
-		e.runs(t, model.Options{}, "..")
-		e.runs(t, o, map[bool]string{true: "cf", false: "cc"}[reason == "failed"])
+		e.runs(t, checkOnly, "..")
 		e.runs(t, checkOnly, "c.")
-		expect(reason)
-	}
-	e.runs(t, model.Options{}, "..")
-	e.ends(t, ask(ana, t, e, checkOnly), "cP", "2")
-	expect("dynamic inventory")
-	push(keys)
-	e.runs(t, checkOnly, ".N")
-	e.runs(t, checkOnly, "cN")
-	expect("match a commit")
-	e.runs(t, model.Options{}, "..")
-	push(keys + "limit: db")
-	e.runs(t, checkOnly, "c.")
-	expect("inventory or limit")
+		expect("") // a check that found it in sync counts
+		for reason, o := range map[string]model.Options{"other tags": {Tags: []string{"a"}}, "secret answers": {Answers: map[string]string{"word": "wardrobe"}}, "failed": {}} {
+			e.runs(t, model.Options{}, "..")
+			e.runs(t, o, map[bool]string{true: "cf", false: "cc"}[reason == "failed"])
+			e.runs(t, checkOnly, "c.")
+			expect(reason)
+		}
+		e.runs(t, model.Options{}, "..")
+		e.ends(t, ask(ana, t, e, checkOnly), "cP", "2")
+		expect("dynamic inventory")
+		push(keys)
+		e.runs(t, checkOnly, ".N")
+		e.runs(t, checkOnly, "cN")
+		expect("match a commit")
+		e.runs(t, model.Options{}, "..")
+		push(keys + "limit: db")
+		e.runs(t, checkOnly, "c.")
+		expect("inventory or limit")
+	})
 }
 
 func TestRemediationKeepsAManualFixAfterACommit(t *testing.T) {
-	e, ana, now, push := inGit(t, remediated)
-	for _, c := range []struct{ committed, reason string }{{"N", "match a commit"}, {"P", "acknowledged"}, {"-", "acknowledged"}} {
+	storetest.Simulate(t, func(t *testing.T) {
+		e, ana, now, push := inGit(t, remediated)
+		for _, c := range []struct{ committed, reason string }{{"N", "match a commit"}, {"P", "acknowledged"}, {"-", "acknowledged"}} {
+			e.runs(t, model.Options{}, "..")
+			e.runs(t, checkOnly, ".c")
+			if c.committed != "N" {
+				must(t, e.History.Mark(ana, &model.Mark{Key: model.FindingKey{State: model.HostDrifted, Job: "infra/site", Task: "sshd"}}))
+			}
+			push(remediated)
+			if c.committed != "N" {
+				e.runs(t, checkOnly, "."+c.committed)
+				e.remediates(t, now)
+			}
+			storetest.Exec(t, e.DB, "UPDATE marks SET at = (SELECT max(begun) FROM runs)") // the runs are in the past
+			e.runs(t, checkOnly, "c"+c.committed)
+			if q, s := e.remediates(t, now); q != nil || !strings.Contains(s.Reason, c.reason) {
+				t.Fatalf("%s: expected the reason %q, got %+v and the request %+v", c.committed, c.reason, s, q)
+			}
+		}
 		e.runs(t, model.Options{}, "..")
-		e.runs(t, checkOnly, ".c")
-		if c.committed != "N" {
-			must(t, e.History.Mark(ana, &model.Mark{Key: model.FindingKey{State: model.HostDrifted, Job: "infra/site", Task: "sshd"}}))
-		}
 		push(remediated)
-		if c.committed != "N" {
-			e.runs(t, checkOnly, "."+c.committed)
-			e.remediates(t, now)
+		e.runs(t, checkOnly, "cP")
+		if q, s := e.remediates(t, now); q == nil {
+			t.Errorf("expected a request after a complete run, got %+v", s)
 		}
-		storetest.Exec(t, e.DB, "UPDATE marks SET at = (SELECT max(begun) FROM runs)") // the runs are in the past
-		e.runs(t, checkOnly, "c"+c.committed)
-		if q, s := e.remediates(t, now); q != nil || !strings.Contains(s.Reason, c.reason) {
-			t.Fatalf("%s: expected the reason %q, got %+v and the request %+v", c.committed, c.reason, s, q)
-		}
-	}
-	e.runs(t, model.Options{}, "..")
-	push(remediated)
-	e.runs(t, checkOnly, "cP")
-	if q, s := e.remediates(t, now); q == nil {
-		t.Errorf("expected a request after a complete run, got %+v", s)
-	}
+	})
 }
 
 func TestRemediationIsDecidedAgainAtItsStart(t *testing.T) {
-	for want, happen := range map[string]func(context.Context, *Services){
-		"acknowledged by ana": func(ana context.Context, e *Services) {
-			must(t, e.History.Mark(ana, &model.Mark{Key: model.FindingKey{State: model.HostDrifted, Job: "infra/site", Task: "motd"}}))
-		},
-		"not drifted":           func(_ context.Context, e *Services) { e.runs(t, checkOnly, "..") },
-		"directory has changed": func(_ context.Context, e *Services) { e.edit(t, "site.yml", "- hosts: web\n") },
-		"held on this host":     func(ana context.Context, e *Services) { holdHosts(ana, t, e, e.stateOf(t, 1).Run, "web1") },
-		"undo of the job is open": func(ana context.Context, e *Services) {
-			_, err := e.Requests.Undo(ana, undoOf(e.stateOf(t, 1).Run), "")
-			must(t, err)
-		},
-		"turned off": func(_ context.Context, e *Services) { e.edit(t, "volant.yml", "jobs:\n  site: {playbook: site.yml}\n") },
-	} {
-		e, ana, now := inDirectory(t, "jobs:\n  site: {"+remediated+"playbook: site.yml}\n")
-		e.runs(t, model.Options{}, "cc")
-		e.runs(t, checkOnly, "c.")
-		q, _ := e.remediates(t, now)
-		happen(ana, e)
-		*now = now.Add(time.Minute)
-		steps(t, e)
-		e.expect(t, q.ID, model.RequestCanceled, want)
-	}
+	storetest.Simulate(t, func(t *testing.T) {
+		for want, happen := range map[string]func(context.Context, *Services){
+			"acknowledged by ana": func(ana context.Context, e *Services) {
+				must(t, e.History.Mark(ana, &model.Mark{Key: model.FindingKey{State: model.HostDrifted, Job: "infra/site", Task: "motd"}}))
+			},
+			"not drifted":           func(_ context.Context, e *Services) { e.runs(t, checkOnly, "..") },
+			"directory has changed": func(_ context.Context, e *Services) { e.edit(t, "site.yml", "- hosts: web\n") },
+			"held on this host":     func(ana context.Context, e *Services) { holdHosts(ana, t, e, e.stateOf(t, 1).Run, "web1") },
+			"undo of the job is open": func(ana context.Context, e *Services) {
+				_, err := e.Requests.Undo(ana, undoOf(e.stateOf(t, 1).Run), "")
+				must(t, err)
+			},
+			"turned off": func(_ context.Context, e *Services) { e.edit(t, "volant.yml", "jobs:\n  site: {playbook: site.yml}\n") },
+		} {
+			e, ana, now := inDirectory(t, "jobs:\n  site: {"+remediated+"playbook: site.yml}\n")
+			e.runs(t, model.Options{}, "cc")
+			e.runs(t, checkOnly, "c.")
+			q, _ := e.remediates(t, now)
+			happen(ana, e)
+			*now = now.Add(time.Minute)
+			steps(t, e)
+			e.expect(t, q.ID, model.RequestCanceled, want)
+		}
+	})
 }
 
 func TestFailedRemediationStopsUntilItIsResumed(t *testing.T) {
-	e, ana, now := inDirectory(t, "jobs:\n  site: {"+remediated+"playbook: site.yml}\n")
-	var notified []string
-	e.RemediationStopped = func(_ context.Context, _ *store.Tx, _, _ string, hosts []string, _ string) error {
-		notified = append(notified, hosts...)
-		return nil
-	}
-	e.runs(t, model.Options{}, "cc")
-	e.runs(t, checkOnly, "c.")
-	q, _ := e.remediates(t, now)
-	e.ends(t, q, "f.", "1")
-	e.runs(t, checkOnly, "c.")
-	if q, s := e.remediates(t, now); q != nil || !s.Stopped || !slices.Equal(notified, []string{"web1"}) {
-		t.Fatalf("expected one stop of web1, got %+v, %+v and %q", q, s, notified)
-	}
-	if e.Reconciler.ResumeRemediation(t.Context(), "infra", "site", "web1", "") == nil || e.Reconciler.ResumeRemediation(ana, "infra", "site", "web2", "") == nil {
-		t.Error("expected resuming to need a user and a stop")
-	}
-	must(t, e.Reconciler.ResumeRemediation(ana, "infra", "site", "web1", "fixed"))
-	if q, s := e.remediates(t, now); q == nil {
-		t.Errorf("expected another request, got %+v", s)
-	}
-	if n := storetest.Value[int](t, e.DB, "SELECT count(*) FROM audit WHERE action IN ('remediation stopped', 'remediation resumed')"); n != 2 {
-		t.Errorf("expected both in the audit log, got %d entries", n)
-	}
+	storetest.Simulate(t, func(t *testing.T) {
+		e, ana, now := inDirectory(t, "jobs:\n  site: {"+remediated+"playbook: site.yml}\n")
+		var notified []string
+		e.RemediationStopped = func(_ context.Context, _ *store.Tx, _, _ string, hosts []string, _ string) error {
+			notified = append(notified, hosts...)
+			return nil
+		}
+		e.runs(t, model.Options{}, "cc")
+		e.runs(t, checkOnly, "c.")
+		q, _ := e.remediates(t, now)
+		e.ends(t, q, "f.", "1")
+		e.runs(t, checkOnly, "c.")
+		if q, s := e.remediates(t, now); q != nil || !s.Stopped || !slices.Equal(notified, []string{"web1"}) {
+			t.Fatalf("expected one stop of web1, got %+v, %+v and %q", q, s, notified)
+		}
+		if e.Reconciler.ResumeRemediation(t.Context(), "infra", "site", "web1", "") == nil || e.Reconciler.ResumeRemediation(ana, "infra", "site", "web2", "") == nil {
+			t.Error("expected resuming to need a user and a stop")
+		}
+		must(t, e.Reconciler.ResumeRemediation(ana, "infra", "site", "web1", "fixed"))
+		if q, s := e.remediates(t, now); q == nil {
+			t.Errorf("expected another request, got %+v", s)
+		}
+		if n := storetest.Value[int](t, e.DB, "SELECT count(*) FROM audit WHERE action IN ('remediation stopped', 'remediation resumed')"); n != 2 {
+			t.Errorf("expected both in the audit log, got %d entries", n)
+		}
+	})
 }
 
 func TestRemediationWaitsForPipelinesAndGroupsHosts(t *testing.T) {
-	e, ana, now := inDirectory(t, "jobs:\n  site: {playbook: site.yml, slices: 2, remediate: {grace: 1m, hosts_at_a_time: 2}}\n")
-	e.runs(t, model.Options{}, "CC")
-	e.runs(t, checkOnly, "C.")
-	open := ask(ana, t, e, model.Options{})
-	storetest.Exec(t, e.DB, "UPDATE requests SET state = 'pipeline' WHERE id = $1", open.ID)
-	if q, s := e.remediates(t, now); q.ID != open.ID || !strings.Contains(s.Reason, "pipeline of the job is open") {
-		t.Errorf("expected a suspension, got %+v", s)
-	}
-	storetest.Exec(t, e.DB, "UPDATE requests SET state = 'withdrawn' WHERE id = $1", open.ID)
-	if q, _ := e.remediates(t, now); q == nil || q.Options.Where() != "web1, web2" || q.PipelineKind() != "" {
-		t.Errorf("expected one plain run on both hosts, got %+v", q)
-	}
+	storetest.Simulate(t, func(t *testing.T) {
+		e, ana, now := inDirectory(t, "jobs:\n  site: {playbook: site.yml, slices: 2, remediate: {grace: 1m, hosts_at_a_time: 2}}\n")
+		e.runs(t, model.Options{}, "CC")
+		e.runs(t, checkOnly, "C.")
+		open := ask(ana, t, e, model.Options{})
+		storetest.Exec(t, e.DB, "UPDATE requests SET state = 'pipeline' WHERE id = $1", open.ID)
+		if q, s := e.remediates(t, now); q.ID != open.ID || !strings.Contains(s.Reason, "pipeline of the job is open") {
+			t.Errorf("expected a suspension, got %+v", s)
+		}
+		storetest.Exec(t, e.DB, "UPDATE requests SET state = 'withdrawn' WHERE id = $1", open.ID)
+		if q, _ := e.remediates(t, now); q == nil || q.Options.Where() != "web1, web2" || q.PipelineKind() != "" {
+			t.Errorf("expected one plain run on both hosts, got %+v", q)
+		}
+	})
 }
 
 func TestStaticInventory(t *testing.T) {
-	e, _, _ := inDirectory(t, "jobs:\n  site: {playbook: site.yml}\n")
-	for name, text := range map[string]string{"static/hosts": "web1\n", "cloud/aws.yml": "---\nplugin: aws_ec2\n", "script": "#!/bin/sh\n"} {
-		e.edit(t, name, text)
-	}
-	p := e.Projects.Get("infra")
-	must(t, os.Chmod(filepath.Join(p.Path, "script"), 0o700))
-	for source, want := range map[string]bool{"static": true, "web1,": true, "cloud": false, "script": false, "missing": false, "/elsewhere": false} {
-		if got := e.Projects.StaticInventory(p, []string{"static/hosts", source}); got != want {
-			t.Errorf("%s: got %t, want %t", source, got, want)
+	storetest.Simulate(t, func(t *testing.T) {
+		e, _, _ := inDirectory(t, "jobs:\n  site: {playbook: site.yml}\n")
+		for name, text := range map[string]string{"static/hosts": "web1\n", "cloud/aws.yml": "---\nplugin: aws_ec2\n", "script": "#!/bin/sh\n"} {
+			e.edit(t, name, text)
 		}
-	}
+		p := e.Projects.Get("infra")
+		must(t, os.Chmod(filepath.Join(p.Path, "script"), 0o700))
+		for source, want := range map[string]bool{"static": true, "web1,": true, "cloud": false, "script": false, "missing": false, "/elsewhere": false} {
+			if got := e.Projects.StaticInventory(p, []string{"static/hosts", source}); got != want {
+				t.Errorf("%s: got %t, want %t", source, got, want)
+			}
+		}
+	})
 }
 
 func TestTwoServersRequestOneRemediation(t *testing.T) {

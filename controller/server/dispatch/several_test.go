@@ -18,7 +18,7 @@ import (
 // pair are two servers on one PostgreSQL database.
 func pair(t *testing.T, set *settings.Settings) (a, b *Services) {
 	t.Helper()
-	url := storetest.URL(t)
+	url := storetest.MigratedURL(t)
 	return onDatabase(t, storetest.Connect(t, url), set), onDatabase(t, storetest.Connect(t, url), set)
 }
 

@@ -61,90 +61,96 @@ func (e *Services) expectHeld(t *testing.T, when string, want ...string) {
 }
 
 func TestUndoHasTheCommitOfItsRunAndTheCurrentRules(t *testing.T) {
-	e, ana, _, push := inGit(t, `inventory: "web1,web2,", limit: web, tags: app, revert_on_lockout: 90s`)
-	first := e.Projects.Commit("infra")
-	plain, check := ask(ana, t, e, model.Options{}), ask(ana, t, e, model.Options{Check: true})
-	for id, want := range map[int64]bool{plain.ID: true, check.ID: false} {
-		if _, args := commandOf(t, e, id); strings.Contains(args, "--revert-on-lockout 1m30s") != want {
-			t.Errorf("request %d: expected --revert-on-lockout only outside check mode, got %s", id, args)
+	storetest.Simulate(t, func(t *testing.T) {
+		e, ana, _, push := inGit(t, `inventory: "web1,web2,", limit: web, tags: app, revert_on_lockout: 90s`)
+		first := e.Projects.Commit("infra")
+		plain, check := ask(ana, t, e, model.Options{}), ask(ana, t, e, model.Options{Check: true})
+		for id, want := range map[int64]bool{plain.ID: true, check.ID: false} {
+			if _, args := commandOf(t, e, id); strings.Contains(args, "--revert-on-lockout 1m30s") != want {
+				t.Errorf("request %d: expected --revert-on-lockout only outside check mode, got %s", id, args)
+			}
 		}
-	}
-	must(t, e.Queue.Cancel(ana, plain.ID), e.Queue.Cancel(ana, check.ID))
-	run := finishedRun(ana, t, e, model.Options{})
-	push(`inventory: "other,", approve: leads`)
+		must(t, e.Queue.Cancel(ana, plain.ID), e.Queue.Cancel(ana, check.ID))
+		run := finishedRun(ana, t, e, model.Options{})
+		push(`inventory: "other,", approve: leads`)
 
-	o := undoOf(run)
-	o.Undo.Handlers, o.Undo.Purge, o.Hosts = true, true, []string{"web2"}
-	q, err := e.Requests.Undo(ana, o, "")
-	must(t, err)
-	e.expect(t, q.ID, model.RequestAwaitingApproval, "")
-	push(`inventory: "other,", approve: leads, timeout: 1h`) // it does not outdate the undo
-	must(t, e.Requests.Approve(as(t, "ben"), q.ID, q.Digest()))
-	if dir, args := commandOf(t, e, q.ID); !strings.HasSuffix(dir, first) || args != "undo "+run+" --run-handlers --purge --inventory web1,web2, --limit web2" {
-		t.Errorf("expected an undo in the checkout of %s, got %q in %s", first, args, dir)
-	}
-	if legacy := storetest.Value[string](t, e.DB, "SELECT options FROM requests ORDER BY id DESC LIMIT 1"); !strings.Contains(legacy, `"limit":"@this-run-needs`) {
-		t.Errorf("expected options that a5dd2967 refuses, got %s", legacy)
-	}
-	e.expectHeld(t, "before the start")
-	steps(t, e)
-	e.expect(t, q.ID, model.RequestRunning, "")
-	e.expectHeld(t, "after the start", "web2")
+		o := undoOf(run)
+		o.Undo.Handlers, o.Undo.Purge, o.Hosts = true, true, []string{"web2"}
+		q, err := e.Requests.Undo(ana, o, "")
+		must(t, err)
+		e.expect(t, q.ID, model.RequestAwaitingApproval, "")
+		push(`inventory: "other,", approve: leads, timeout: 1h`) // it does not outdate the undo
+		must(t, e.Requests.Approve(as(t, "ben"), q.ID, q.Digest()))
+		if dir, args := commandOf(t, e, q.ID); !strings.HasSuffix(dir, first) || args != "undo "+run+" --run-handlers --purge --inventory web1,web2, --limit web2" {
+			t.Errorf("expected an undo in the checkout of %s, got %q in %s", first, args, dir)
+		}
+		if legacy := storetest.Value[string](t, e.DB, "SELECT options FROM requests ORDER BY id DESC LIMIT 1"); !strings.Contains(legacy, `"limit":"@this-run-needs`) {
+			t.Errorf("expected options that a5dd2967 refuses, got %s", legacy)
+		}
+		e.expectHeld(t, "before the start")
+		steps(t, e)
+		e.expect(t, q.ID, model.RequestRunning, "")
+		e.expectHeld(t, "after the start", "web2")
+	})
 }
 
 func TestUndoIsRefusedWithTheReason(t *testing.T) {
-	const job = "jobs:\n  site: {playbook: site.yml, prompts: {version: {default: '1'}}}\n"
-	e, ana, _ := inDirectory(t, job)
-	run, check := finishedRun(ana, t, e, model.Options{}), finishedRun(ana, t, e, model.Options{Check: true})
-	foreign, err := sample.Write(string(e.History.Records()), sample.Run{Begun: time.Now(), Hosts: []string{"web1"}})
-	must(t, err)
-	for _, c := range []struct {
-		o         model.Options
-		yml, want string
-	}{
-		{undoOf(check), job, "check mode"},
-		{undoOf(foreign), job, "did not start the run"},
-		{model.Options{Undo: &model.Undo{Run: run}, Hosts: []string{"db1"}}, job, `did not change the host "db1"`},
-		{model.Options{Undo: &model.Undo{Run: run}, Hosts: []string{}}, job, "list of hosts is empty"},
-		{model.Options{Undo: &model.Undo{Run: run}, Answers: map[string]string{"version": "2"}}, job, "uses the value of the run"},
-		{undoOf(run), "jobs:\n  site: {playbook: site.yml, inventory: 'a,'}\n", "another inventory"},
-		{undoOf(run), "jobs:\n  site: {playbook: site.yml, windows: ['mon 01:00-02:00 UTC']}\n", "maintenance windows"},
-		{undoOf(run), "jobs:\n  site: {playbook: site.yml, check: true}\n", "check"},
-		{undoOf(run), "jobs:\n  other: {playbook: site.yml}\n", "was removed"},
-	} {
-		e.edit(t, "volant.yml", c.yml)
-		if _, err := e.Requests.Undo(ana, c.o, ""); err == nil || !strings.Contains(err.Error(), c.want) {
-			t.Errorf("expected an error with %q, got %v", c.want, err)
+	storetest.Simulate(t, func(t *testing.T) {
+		const job = "jobs:\n  site: {playbook: site.yml, prompts: {version: {default: '1'}}}\n"
+		e, ana, _ := inDirectory(t, job)
+		run, check := finishedRun(ana, t, e, model.Options{}), finishedRun(ana, t, e, model.Options{Check: true})
+		foreign, err := sample.Write(string(e.History.Records()), sample.Run{Begun: time.Now(), Hosts: []string{"web1"}})
+		must(t, err)
+		for _, c := range []struct {
+			o         model.Options
+			yml, want string
+		}{
+			{undoOf(check), job, "check mode"},
+			{undoOf(foreign), job, "did not start the run"},
+			{model.Options{Undo: &model.Undo{Run: run}, Hosts: []string{"db1"}}, job, `did not change the host "db1"`},
+			{model.Options{Undo: &model.Undo{Run: run}, Hosts: []string{}}, job, "list of hosts is empty"},
+			{model.Options{Undo: &model.Undo{Run: run}, Answers: map[string]string{"version": "2"}}, job, "uses the value of the run"},
+			{undoOf(run), "jobs:\n  site: {playbook: site.yml, inventory: 'a,'}\n", "another inventory"},
+			{undoOf(run), "jobs:\n  site: {playbook: site.yml, windows: ['mon 01:00-02:00 UTC']}\n", "maintenance windows"},
+			{undoOf(run), "jobs:\n  site: {playbook: site.yml, check: true}\n", "check"},
+			{undoOf(run), "jobs:\n  other: {playbook: site.yml}\n", "was removed"},
+		} {
+			e.edit(t, "volant.yml", c.yml)
+			if _, err := e.Requests.Undo(ana, c.o, ""); err == nil || !strings.Contains(err.Error(), c.want) {
+				t.Errorf("expected an error with %q, got %v", c.want, err)
+			}
 		}
-	}
+	})
 }
 
 func TestHoldEndsByReleaseOrWithTheFilesOfItsJob(t *testing.T) {
-	const job = "jobs:\n  site: {playbook: site.yml}\n"
-	e, ana, _ := inDirectory(t, job)
-	e.edit(t, "motd.j2", "one")
-	run := finishedRun(ana, t, e, model.Options{})
-	holdHosts(ana, t, e, run, "web1", "web2")
+	storetest.Simulate(t, func(t *testing.T) {
+		const job = "jobs:\n  site: {playbook: site.yml}\n"
+		e, ana, _ := inDirectory(t, job)
+		e.edit(t, "motd.j2", "one")
+		run := finishedRun(ana, t, e, model.Options{})
+		holdHosts(ana, t, e, run, "web1", "web2")
 
-	all, check := ask(ana, t, e, model.Options{Hosts: []string{"web1"}}), ask(ana, t, e, model.Options{Hosts: []string{"web1"}, Check: true})
-	steps(t, e)
-	if q := e.expect(t, all.ID, model.RequestCanceled, "held on all hosts"); q.Cause != model.CauseHeld {
-		t.Errorf("expected the cause held, got %q", q.Cause)
-	}
-	e.expect(t, check.ID, model.RequestRunning, "")
+		all, check := ask(ana, t, e, model.Options{Hosts: []string{"web1"}}), ask(ana, t, e, model.Options{Hosts: []string{"web1"}, Check: true})
+		steps(t, e)
+		if q := e.expect(t, all.ID, model.RequestCanceled, "held on all hosts"); q.Cause != model.CauseHeld {
+			t.Errorf("expected the cause held, got %q", q.Cause)
+		}
+		e.expect(t, check.ID, model.RequestRunning, "")
 
-	e.edit(t, "README", "unread")
-	e.edit(t, "volant.yml", job+"  other: {playbook: site.yml}\n")
-	e.expectHeld(t, "after changes that the job does not read", "web1", "web2")
-	if err := e.Holds.Release(t.Context(), 1, nil); err == nil {
-		t.Error("expected a release without a user to fail")
-	}
-	must(t, e.Holds.Release(ana, 1, []string{}), e.Holds.Release(ana, 1, []string{"web1"}))
-	e.expectHeld(t, "after the release of web1", "web2")
-	for name, text := range map[string]string{"motd.j2": "two", "site.yml": "- hosts: web\n", "volant.yml": "jobs:\n  site: {playbook: site.yml, vars: {a: 1}}\n"} {
-		holdHosts(ana, t, e, run, "web2")
-		e.expectHeld(t, "before a change of "+name, "web2")
-		e.edit(t, name, text)
-		e.expectHeld(t, "after a change of "+name)
-	}
+		e.edit(t, "README", "unread")
+		e.edit(t, "volant.yml", job+"  other: {playbook: site.yml}\n")
+		e.expectHeld(t, "after changes that the job does not read", "web1", "web2")
+		if err := e.Holds.Release(t.Context(), 1, nil); err == nil {
+			t.Error("expected a release without a user to fail")
+		}
+		must(t, e.Holds.Release(ana, 1, []string{}), e.Holds.Release(ana, 1, []string{"web1"}))
+		e.expectHeld(t, "after the release of web1", "web2")
+		for name, text := range map[string]string{"motd.j2": "two", "site.yml": "- hosts: web\n", "volant.yml": "jobs:\n  site: {playbook: site.yml, vars: {a: 1}}\n"} {
+			holdHosts(ana, t, e, run, "web2")
+			e.expectHeld(t, "before a change of "+name, "web2")
+			e.edit(t, name, text)
+			e.expectHeld(t, "after a change of "+name)
+		}
+	})
 }
