@@ -77,7 +77,7 @@ func newAPISite(t *testing.T, changes ...func(*settings.Settings)) *apiSite {
 	}
 	o.Program = "/bin/false"
 	if storetest.OnPostgres() {
-		o.Settings.Database = storetest.URL(t)
+		o.Settings.Database = storetest.MigratedURL(t)
 	}
 	o.Settings.Relay.Listen, o.Settings.Relay.Address = freeport.Address(t).String(), "127.0.0.1:1"
 	o.Settings.Projects, o.Settings.Groups = map[string]settings.Project{"infra": {Path: project}}, map[string][]string{"ops": {"ana", "ben"}}

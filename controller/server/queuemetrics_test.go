@@ -52,7 +52,7 @@ func expectGauges(t *testing.T, text string, want map[string]float64) {
 
 func TestQueueMetricsAgreeOnTwoServersAndFollowAccess(t *testing.T) {
 	t.Parallel()
-	project, database, key := t.TempDir(), storetest.URL(t), filepath.Join(t.TempDir(), "seal.key")
+	project, database, key := t.TempDir(), storetest.MigratedURL(t), filepath.Join(t.TempDir(), "seal.key")
 	check(t, errors.Join(os.WriteFile(project+"/site.yml", []byte("[]\n"), 0o600), os.WriteFile(project+"/volant.yml", []byte(queueJobs), 0o600)))
 	var addresses [2]string
 	var last *server.Server

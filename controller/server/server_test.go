@@ -9,6 +9,7 @@ import (
 	"net/http"
 	"net/http/cookiejar"
 	"net/url"
+	"path/filepath"
 	"strings"
 	"testing"
 	"time"
@@ -18,6 +19,7 @@ import (
 	"volant/controller/server/datadir"
 	"volant/controller/server/settings"
 	"volant/internal/testkit/sample"
+	"volant/internal/testkit/storetest"
 	"volant/internal/testkit/testwait"
 )
 
@@ -37,6 +39,10 @@ func serving(t *testing.T, o server.Options) (address string) {
 
 func started(t *testing.T, o server.Options) (address string, _ *server.Server) {
 	t.Helper()
+	if o.Settings.Database == "" {
+		storetest.EnsureFile(t, filepath.Join(o.Dir, datadir.Database))
+	}
+
 	s, err := server.Open(t.Context(), o)
 	if err != nil {
 		t.Fatal(err)
@@ -237,13 +243,14 @@ func TestShutdownDoesNotWaitForBrowsers(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer r.Body.Close() //nolint:errcheck // the server ends it
-	begun := time.Now()
 	cancel()
 	if err := errors.Join(<-served, s.Close()); err != nil {
 		t.Error(err)
 	}
-	if took := time.Since(begun); took > 4*time.Second {
-		t.Errorf("it took %s", took)
+
+	// A server that waits for a stream until its timeout cuts the connection instead.
+	if _, err := io.Copy(io.Discard, r.Body); err != nil {
+		t.Errorf("expected the stream to end cleanly, got %v", err)
 	}
 }
 

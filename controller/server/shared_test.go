@@ -9,7 +9,6 @@ import (
 	"regexp"
 	"strings"
 	"testing"
-	"time"
 
 	"volant/controller/server"
 	"volant/internal/testkit/sample"
@@ -56,7 +55,7 @@ func (p *pair) shows(address string, want int, text string, headers ...string) s
 	p.t.Helper()
 	var status int
 	var body string
-	if !testwait.Poll(30*time.Second, func() bool {
+	if !testwait.Poll(testwait.Timeout, func() bool {
 		status, body = getBy(p.t, p.ana, address, append(headers, "Accept", "text/html, application/json")...)
 		return status == want && strings.Contains(body, text)
 	}) {

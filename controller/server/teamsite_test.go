@@ -71,7 +71,7 @@ projects:
 	check(t, err)
 	o.Settings.Relay.Listen, o.Settings.Relay.Address = freeport.Address(t).String(), "127.0.0.1:1"
 	if storetest.OnPostgres() {
-		o.Settings.Database = storetest.URL(t)
+		o.Settings.Database = storetest.MigratedURL(t)
 	}
 	address, server := started(t, o)
 	s := &teamSite{routeSite: &routeSite{t: t, address: address, session: administrator(t, address, server)}, dir: o.Dir, settings: o.Settings, users: map[string]*routeSite{}, started: time.Now().Add(-time.Hour)}

@@ -78,7 +78,7 @@ func TestTLS(t *testing.T) {
 		t.Errorf("with a broken file the serial number is %d", got)
 	}
 	certificate(t, o.Dir, 2)
-	testwait.Within(t, 10*time.Second, "the renewed certificate", func() bool { return serial() == 2 })
+	testwait.Until(t, "the renewed certificate", func() bool { return serial() == 2 })
 	if c, err := tls.Dial("tcp", host, &tls.Config{InsecureSkipVerify: true, MaxVersion: tls.VersionTLS11}); err == nil { //nolint:gosec // it is refused
 		_ = c.Close()
 		t.Error("TLS 1.1 is spoken")

@@ -14,6 +14,7 @@ import (
 
 	"volant/controller/server/model"
 	"volant/controller/server/store"
+	"volant/internal/testkit/storetest"
 )
 
 const password = "three blue kettles"
@@ -21,7 +22,7 @@ const password = "three blue kettles"
 // opened returns the Access of a new server. It uses the test's clock, if there is one.
 func opened(t *testing.T) *Access {
 	t.Helper()
-	db, err := store.Open(t.Context(), filepath.Join(t.TempDir(), "volant.db"))
+	db, err := storetest.OpenFile(t, filepath.Join(t.TempDir(), "volant.db"))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -228,63 +229,67 @@ func TestCredentialsExpire(t *testing.T) {
 // TestLoginWorksWithLockedDatabase logs a user in while another program locks the database. Pages and logins keep working,
 // and their writes are stored afterward.
 func TestLoginWorksWithLockedDatabase(t *testing.T) {
-	a := opened(t)
-	ana := a.first(t)
-	before := a.begin(t, ana, "192.0.2.1")
-	release, held := make(chan struct{}), make(chan struct{})
-	done := make(chan error, 1)
-	go func() { // ends with release
-		done <- a.DB.Update(context.Background(), func(*store.Tx) error {
-			close(held)
-			<-release
-			return nil
-		})
-	}()
-	<-held
-	begun := time.Now()
-	p, err := a.Login(from(t, "192.0.2.1"), "ana", password)
-	if err != nil {
-		t.Fatal(err)
-	}
-	during := a.begin(t, p, "192.0.2.1")
-	for name, r := range map[string]*http.Request{"before": before, "during": during} {
-		if p, err := a.who(r); p == nil || err != nil {
-			t.Errorf("the session from %s: %v, %v", name, p, err)
+	synctest.Test(t, func(t *testing.T) {
+		a := opened(t)
+		ana := a.first(t)
+		before := a.begin(t, ana, "192.0.2.1")
+		release, held := make(chan struct{}), make(chan struct{})
+		done := make(chan error, 1)
+		go func() { // ends with release
+			done <- a.DB.Update(context.Background(), func(*store.Tx) error {
+				close(held)
+				<-release
+				return nil
+			})
+		}()
+		<-held
+		begun := time.Now()
+		p, err := a.Login(from(t, "192.0.2.1"), "ana", password)
+		if err != nil {
+			t.Fatal(err)
 		}
-	}
-	if took := time.Since(begun); took > 8*time.Second {
-		t.Errorf("it took %s", took)
-	}
-	close(release)
-	if err := <-done; err != nil {
-		t.Fatal(err)
-	}
-	a.later.failed = time.Time{}
-	a.Flush(t.Context())
-	a.known.forget(func(string, *login) bool { return true }) // as after a restart
-	if p, err := a.who(during); p == nil || err != nil {
-		t.Errorf("the session is not kept: %v, %v", p, err)
-	}
-	log, err := a.Entries(t.Context(), model.AuditQuery{Action: "login"})
-	if err != nil || len(log) != 2 {
-		t.Errorf("the log has %+v, %v", log, err)
-	}
+		during := a.begin(t, p, "192.0.2.1")
+		for name, r := range map[string]*http.Request{"before": before, "during": during} {
+			if p, err := a.who(r); p == nil || err != nil {
+				t.Errorf("the session from %s: %v, %v", name, p, err)
+			}
+		}
+		if took := time.Since(begun); took > 8*time.Second {
+			t.Errorf("it took %s", took)
+		}
+		close(release)
+		if err := <-done; err != nil {
+			t.Fatal(err)
+		}
+		a.later.failed = time.Time{}
+		a.Flush(t.Context())
+		a.known.forget(func(string, *login) bool { return true }) // as after a restart
+		if p, err := a.who(during); p == nil || err != nil {
+			t.Errorf("the session is not kept: %v, %v", p, err)
+		}
+		log, err := a.Entries(t.Context(), model.AuditQuery{Action: "login"})
+		if err != nil || len(log) != 2 {
+			t.Errorf("the log has %+v, %v", log, err)
+		}
+	})
 }
 
 // TestEndedBeforeItIsKept: a session that ended while the database was locked is not stored afterward.
 func TestEndedBeforeItIsKept(t *testing.T) {
-	a := opened(t)
-	ana := a.first(t)
-	a.later.failed = time.Now() // nobody waits for the database
-	r := a.begin(t, ana, "192.0.2.1")
-	if err := a.EndSession(t.Context(), ana, 0); err != nil {
-		t.Fatal(err)
-	}
-	a.later.failed = time.Time{}
-	a.Flush(t.Context())
-	if p, err := a.who(r); p != nil || err != nil {
-		t.Errorf("the session goes on: %v, %v", p, err)
-	}
+	synctest.Test(t, func(t *testing.T) {
+		a := opened(t)
+		ana := a.first(t)
+		a.later.failed = time.Now() // nobody waits for the database
+		r := a.begin(t, ana, "192.0.2.1")
+		if err := a.EndSession(t.Context(), ana, 0); err != nil {
+			t.Fatal(err)
+		}
+		a.later.failed = time.Time{}
+		a.Flush(t.Context())
+		if p, err := a.who(r); p != nil || err != nil {
+			t.Errorf("the session goes on: %v, %v", p, err)
+		}
+	})
 }
 
 func TestHashMatchesOnlyItsPassword(t *testing.T) {

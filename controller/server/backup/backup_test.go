@@ -24,6 +24,7 @@ import (
 	"volant/controller/server/settings"
 	"volant/controller/server/store"
 	"volant/internal/testkit/sample"
+	"volant/internal/testkit/storetest"
 )
 
 const passphrase = "correct horse"
@@ -31,7 +32,7 @@ const passphrase = "correct horse"
 // opened is the history of a data directory.
 func opened(t *testing.T, dir string) (*runindex.History, *store.DB) {
 	t.Helper()
-	db, err := store.Open(t.Context(), filepath.Join(dir, datadir.Database))
+	db, err := storetest.OpenFile(t, filepath.Join(dir, datadir.Database))
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -47,7 +47,7 @@ func join(t *testing.T, url, dir, secret string) (*Member, error) {
 
 // TestOnlyExpiryRaisesLeaseNumber: a restart keeps the number, and an expiry raises it.
 func TestOnlyExpiryRaisesLeaseNumber(t *testing.T) {
-	url, dir := storetest.URL(t), t.TempDir()
+	url, dir := storetest.MigratedURL(t), t.TempDir()
 	first, err := join(t, url, dir, "key")
 	must(t, err)
 	m, err := join(t, url, dir, "key")
@@ -75,7 +75,7 @@ func TestOnlyExpiryRaisesLeaseNumber(t *testing.T) {
 
 // TestNameOfReplacement: a server that was shut out gives up its name.
 func TestNameOfReplacement(t *testing.T) {
-	url := storetest.URL(t)
+	url := storetest.MigratedURL(t)
 	old, err := join(t, url, t.TempDir(), "key")
 	must(t, err)
 	storetest.Exec(t, old.DB, "UPDATE servers SET shut_out = TRUE")
@@ -88,7 +88,7 @@ func TestNameOfReplacement(t *testing.T) {
 
 // TestDatabaseIsNotTrusted: rows alone get nobody a voucher, and undo no shut-out.
 func TestDatabaseIsNotTrusted(t *testing.T) {
-	url, ctx := storetest.URL(t), t.Context()
+	url, ctx := storetest.MigratedURL(t), t.Context()
 	var all []*Member
 	for _, secret := range []string{"key", "key", "another key"} {
 		m, err := join(t, url, t.TempDir(), secret)
@@ -117,7 +117,7 @@ func TestDatabaseIsNotTrusted(t *testing.T) {
 
 // TestOneRelayKey: servers take the key of the first, and never make a second one.
 func TestOneRelayKey(t *testing.T) {
-	url := storetest.URL(t)
+	url := storetest.MigratedURL(t)
 	key := func(secret string) (string, error) {
 		m, err := join(t, url, t.TempDir(), secret)
 		must(t, err)

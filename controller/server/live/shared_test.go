@@ -104,7 +104,7 @@ func changing(hosts ...string) sample.Run {
 // TestRunOfDeadServerIsFollowed follows a run of another server, which dies and comes back.
 func TestRunOfDeadServerIsFollowed(t *testing.T) {
 	t.Parallel()
-	url := storetest.URL(t)
+	url := storetest.MigratedURL(t)
 	a, b := startNode(t, url, ""), startNode(t, url, "")
 	var long strings.Builder
 	for range 300 {
@@ -142,7 +142,7 @@ func TestRunOfDeadServerIsFollowed(t *testing.T) {
 // TestFindAfterEnd: once the index says that a run has ended, no server shows it as running.
 func TestFindAfterEnd(t *testing.T) {
 	t.Parallel()
-	url := storetest.URL(t)
+	url := storetest.MigratedURL(t)
 	a, b := startNode(t, url, ""), startNode(t, url, "")
 	run, err := sample.Begin(a.dir, changing("web1"))
 	must(t, err)
@@ -194,7 +194,7 @@ func TestOutage(t *testing.T) {
 // TestSegmentsMayReachAnyServer sends each segment of a record to another server.
 func TestSegmentsMayReachAnyServer(t *testing.T) {
 	t.Parallel()
-	url, laptop := storetest.URL(t), t.TempDir()
+	url, laptop := storetest.MigratedURL(t), t.TempDir()
 	nodes := []*node{startNode(t, url, ""), startNode(t, url, "")}
 	id, err := sample.Write(laptop, changing("web1"))
 	must(t, err)

@@ -18,6 +18,7 @@ import (
 	"time"
 
 	"volant/controller/server/model"
+	"volant/internal/testkit/storetest"
 	"volant/internal/testkit/testneed"
 	"volant/wire/outbound"
 )
@@ -38,42 +39,45 @@ func (s site) wantAdmission(agent int, token, proof, want string) {
 }
 
 func TestExampleAdmitsBySignedDocument(t *testing.T) {
-	testneed.Programs(t, "openssl", "python3")
-	s := newSite(t)
-	cloud, cloudErr := rsa.GenerateKey(rand.Reader, 2048)
-	other, otherErr := rsa.GenerateKey(rand.Reader, 2048)
-	example, err := filepath.Abs("../../../contrib/admit.py")
-	if cloudErr != nil || otherErr != nil || err != nil {
-		t.Fatal(cloudErr, otherErr, err)
-	}
-	public, _ := x509.MarshalPKIXPublicKey(cloud.Public()) // it knows RSA
-	if err := os.WriteFile(filepath.Join(s.Projects.Dir, "cloud.pem"), pem.EncodeToMemory(&pem.Block{Type: "PUBLIC KEY", Bytes: public}), 0o600); err != nil {
-		t.Fatal(err)
-	}
-	proof := func(key *rsa.PrivateKey, account, instance string) string {
-		document := fmt.Sprintf(`{"accountId": %q, "instanceId": %q, "region": "eu-1"}`, account, instance)
-		sum := sha256.Sum256([]byte(document))
-		signature, err := rsa.SignPKCS1v15(nil, key, crypto.SHA256, sum[:])
-		if err != nil {
+	t.Parallel()
+	storetest.Simulate(t, func(t *testing.T) {
+		testneed.Programs(t, "openssl", "python3")
+		s := openSite(t)
+		cloud, cloudErr := rsa.GenerateKey(rand.Reader, 2048)
+		other, otherErr := rsa.GenerateKey(rand.Reader, 2048)
+		example, err := filepath.Abs("../../../contrib/admit.py")
+		if cloudErr != nil || otherErr != nil || err != nil {
+			t.Fatal(cloudErr, otherErr, err)
+		}
+		public, _ := x509.MarshalPKIXPublicKey(cloud.Public()) // it knows RSA
+		if err := os.WriteFile(filepath.Join(s.Projects.Dir, "cloud.pem"), pem.EncodeToMemory(&pem.Block{Type: "PUBLIC KEY", Bytes: public}), 0o600); err != nil {
 			t.Fatal(err)
 		}
-		text, _ := json.Marshal(map[string]any{"document": document, "signature": signature})
-		return string(text)
-	}
-	token := s.admitWith(model.Enrollment{Groups: []string{"web"}, Ephemeral: time.Minute}, "python3", example, "cloud.pem", "42", "infra")
-	s.wantAdmission(1, token, "", "requires a proof")
-	for _, wrong := range []string{"[]", proof(other, "42", "db"), proof(cloud, "43", "db"), strings.Replace(proof(cloud, "42", "i-1"), "i-1", "db", 1)} {
-		s.wantAdmission(1, token, wrong, "not accepted")
-	}
-	s.wantAdmission(1, token, proof(cloud, "42", "db"), "infra-db") // which has variables
-	if groups := fmt.Sprint(s.host("infra-db").Groups); groups != "[eu_1 web]" {
-		t.Errorf("expected the groups of the link and of the command, got %s", groups)
-	}
-	run(2, s.server())
-	s.wantHosts("after a minute", "")
-	s.wantAdmission(2, token, proof(cloud, "42", "db"), "already enrolled with this identity")
-	s.wantAdmission(1, token, "", "infra-db")
-	s.wantAdmission(3, s.link(model.Enrollment{}), "[]", "claimed")
+		proof := func(key *rsa.PrivateKey, account, instance string) string {
+			document := fmt.Sprintf(`{"accountId": %q, "instanceId": %q, "region": "eu-1"}`, account, instance)
+			sum := sha256.Sum256([]byte(document))
+			signature, err := rsa.SignPKCS1v15(nil, key, crypto.SHA256, sum[:])
+			if err != nil {
+				t.Fatal(err)
+			}
+			text, _ := json.Marshal(map[string]any{"document": document, "signature": signature})
+			return string(text)
+		}
+		token := s.admitWith(model.Enrollment{Groups: []string{"web"}, Ephemeral: time.Minute}, "python3", example, "cloud.pem", "42", "infra")
+		s.wantAdmission(1, token, "", "requires a proof")
+		for _, wrong := range []string{"[]", proof(other, "42", "db"), proof(cloud, "43", "db"), strings.Replace(proof(cloud, "42", "i-1"), "i-1", "db", 1)} {
+			s.wantAdmission(1, token, wrong, "not accepted")
+		}
+		s.wantAdmission(1, token, proof(cloud, "42", "db"), "infra-db") // which has variables
+		if groups := fmt.Sprint(s.host("infra-db").Groups); groups != "[eu_1 web]" {
+			t.Errorf("expected the groups of the link and of the command, got %s", groups)
+		}
+		run(2, s.server())
+		s.wantHosts("after a minute", "")
+		s.wantAdmission(2, token, proof(cloud, "42", "db"), "already enrolled with this identity")
+		s.wantAdmission(1, token, "", "infra-db")
+		s.wantAdmission(3, s.link(model.Enrollment{}), "[]", "claimed")
+	})
 }
 
 func TestAdmitCommandIsCheckedAndBounded(t *testing.T) {

@@ -13,6 +13,7 @@ import (
 
 	"volant/controller/server/model"
 	"volant/controller/server/store"
+	"volant/internal/testkit/storetest"
 	"volant/wire/outbound"
 )
 
@@ -26,45 +27,47 @@ func TestEnrolledHostIsAdmittedWhileTheDatabaseIsBusy(t *testing.T) {
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			t.Parallel()
-			db, err := store.Open(t.Context(), filepath.Join(t.TempDir(), "volant.db"))
-			if err != nil {
-				t.Fatal(err)
-			}
-			t.Cleanup(func() { _ = db.Close() })
-			h := NewHosts(db, slog.New(slog.DiscardHandler))
-			token, err := h.Enroll(t.Context(), &model.Enrollment{Hosts: 1, Expires: time.Now().Add(time.Hour)})
-			if err != nil {
-				t.Fatal(err)
-			}
-			key := make(ed25519.PublicKey, ed25519.PublicKeySize)
-			connect := func(from string) {
-				ctx, cancel := context.WithTimeout(t.Context(), outbound.AnswerWithin)
-				defer cancel()
-				if w, err := h.admit(ctx, key, from, outbound.Hello{Token: token, Name: "web"}); err != nil || w.Name != "web" || ctx.Err() != nil {
-					t.Errorf("expected web to be admitted from %s in time, got %+v, %v", from, w, err)
+			synctest.Test(t, func(t *testing.T) {
+				db, err := storetest.OpenFile(t, filepath.Join(t.TempDir(), "volant.db"))
+				if err != nil {
+					t.Fatal(err)
 				}
-			}
-			connect("192.0.2.1:1")
-			if err := db.Update(t.Context(), func(*store.Tx) error { connect("192.0.2.2:1"); return nil }); err != nil {
-				t.Fatal(err)
-			}
-			if c.later != "" {
-				connect(c.later)
-			}
-			canceled, cancel := context.WithCancel(t.Context())
-			cancel()
-			h.flush(canceled, nil) // fails, and must lose nothing
-			h.flush(t.Context(), nil)
-			if host, err := db.EnrolledHost(t.Context(), key); err != nil || host == nil || host.Address != c.want {
-				t.Errorf("expected the address %s, got %+v, %v", c.want, host, err)
-			}
+				t.Cleanup(func() { _ = db.Close() })
+				h := NewHosts(db, slog.New(slog.DiscardHandler))
+				token, err := h.Enroll(t.Context(), &model.Enrollment{Hosts: 1, Expires: time.Now().Add(time.Hour)})
+				if err != nil {
+					t.Fatal(err)
+				}
+				key := make(ed25519.PublicKey, ed25519.PublicKeySize)
+				connect := func(from string) {
+					ctx, cancel := context.WithTimeout(t.Context(), outbound.AnswerWithin)
+					defer cancel()
+					if w, err := h.admit(ctx, key, from, outbound.Hello{Token: token, Name: "web"}); err != nil || w.Name != "web" || ctx.Err() != nil {
+						t.Errorf("expected web to be admitted from %s in time, got %+v, %v", from, w, err)
+					}
+				}
+				connect("192.0.2.1:1")
+				if err := db.Update(t.Context(), func(*store.Tx) error { connect("192.0.2.2:1"); return nil }); err != nil {
+					t.Fatal(err)
+				}
+				if c.later != "" {
+					connect(c.later)
+				}
+				canceled, cancel := context.WithCancel(t.Context())
+				cancel()
+				h.flush(canceled, nil) // fails, and must lose nothing
+				h.flush(t.Context(), nil)
+				if host, err := db.EnrolledHost(t.Context(), key); err != nil || host == nil || host.Address != c.want {
+					t.Errorf("expected the address %s, got %+v, %v", c.want, host, err)
+				}
+			})
 		})
 	}
 }
 
 func TestSlowDatabaseEnrollsSomeHostsAndPostponesTheRest(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		db, err := store.Open(t.Context(), filepath.Join(t.TempDir(), "volant.db"))
+		db, err := storetest.OpenFile(t, filepath.Join(t.TempDir(), "volant.db"))
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -10,13 +10,13 @@ import (
 	"time"
 
 	"volant/controller/server/model"
-	"volant/controller/server/store"
+	"volant/internal/testkit/storetest"
 	"volant/wire/outbound"
 )
 
 // TestHostTextIsNotTemplate: text that a host reports is not a template in the inventory.
 func TestHostTextIsNotTemplate(t *testing.T) {
-	db, err := store.Open(t.Context(), filepath.Join(t.TempDir(), "volant.db"))
+	db, err := storetest.OpenFile(t, filepath.Join(t.TempDir(), "volant.db"))
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -27,6 +27,11 @@ type site struct {
 
 func newSite(t *testing.T) site {
 	t.Parallel()
+	return openSite(t)
+}
+
+// openSite is newSite for simulated time, in which a test cannot become parallel.
+func openSite(t *testing.T) site {
 	dir, set := t.TempDir(), &settings.Settings{Projects: map[string]settings.Project{}}
 	const converging = "{playbook: p.yml, inventory: volant.enrolled, converge: true}"
 	for name, list := range map[string]string{

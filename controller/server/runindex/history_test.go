@@ -64,7 +64,7 @@ func (f *fixture) run(r sample.Run) string {
 func (f *fixture) states(when string, want model.States) {
 	f.t.Helper()
 	var diff string
-	if !testwait.Poll(10*time.Second, func() bool {
+	if !testwait.Poll(testwait.Timeout, func() bool {
 		fleet, err := f.Fleet(f.t.Context(), "")
 		if err != nil {
 			f.t.Fatal(err)

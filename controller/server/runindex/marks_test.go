@@ -27,7 +27,7 @@ func TestMarksAcknowledgeAndSilence(t *testing.T) {
 	fleet := func(when string, good func(*runindex.Fleet) bool) *runindex.Fleet {
 		t.Helper()
 		var got *runindex.Fleet
-		if !testwait.Poll(10*time.Second, func() bool {
+		if !testwait.Poll(testwait.Timeout, func() bool {
 			var err error
 			if got, err = f.Fleet(t.Context(), ""); err != nil {
 				t.Fatal(err)

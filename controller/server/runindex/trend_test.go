@@ -32,7 +32,7 @@ func (f *fixture) hourly(job string, check bool, hosts []string, ends outcomes) 
 func (f *fixture) wantTrend(ctx context.Context, group string, now time.Time, want ...string) (points []runindex.TrendPoint) {
 	f.t.Helper()
 	var got []string
-	if !testwait.Poll(10*time.Second, func() bool { // the fleet is cached for a moment
+	if !testwait.Poll(testwait.Timeout, func() bool { // the fleet is cached for a moment
 		trend, err := f.Trend(ctx, group, runindex.Periods[0], now.UTC())
 		if err != nil {
 			f.t.Fatal(err)

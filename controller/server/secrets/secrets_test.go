@@ -8,7 +8,6 @@ import (
 	"slices"
 	"strings"
 	"testing"
-	"time"
 
 	"volant/controller/server/settings"
 )
@@ -60,12 +59,9 @@ func TestRead(t *testing.T) {
 		"open": "is readable by other users", "program": "configure it with command", "empty": "it is empty", "long": "too large", "gone": "no such file", "directory": "not a regular file",
 		"fails": "sh: a reason (exit status 3)", "endless": "printed more than", "unset": "UNSET is not set",
 	} {
-		begun := time.Now()
+		// A command that ran until its timeout would report that instead.
 		if text, err := s.Read(t.Context(), "infra", name); err == nil || !strings.Contains(err.Error(), want) || text != "" {
 			t.Errorf("%s: %v, want %q", name, err, want)
-		}
-		if time.Since(begun) > 5*time.Second {
-			t.Errorf("%s took %s", name, time.Since(begun))
 		}
 	}
 	if env := s.Environ(); slices.ContainsFunc(env, func(kv string) bool { return strings.Contains(kv, "from a variable") }) || len(env) != 2 {

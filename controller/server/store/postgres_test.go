@@ -1,6 +1,7 @@
 package store_test
 
 import (
+	"context"
 	"database/sql"
 	"errors"
 	"strings"
@@ -31,7 +32,7 @@ func receive(t *testing.T, c <-chan struct{}) {
 	t.Helper()
 	select {
 	case <-c:
-	case <-time.After(30 * time.Second):
+	case <-time.After(testwait.Timeout):
 		t.Fatal("no notification")
 	}
 }
@@ -73,14 +74,17 @@ func TestFrozenWriterLosesLock(t *testing.T) {
 			url := storetest.URL(t)
 			frozen, other := storetest.Connect(t, url), storetest.Connect(t, url)
 			err := frozen.Write(t.Context(), func(tx *sql.Tx) error {
+				// The statement timeout must not be what frees the lock.
+				_, err := tx.ExecContext(t.Context(), "SET LOCAL statement_timeout = 0")
+				must(t, err)
 				rows, err := tx.QueryContext(t.Context(), query)
 				must(t, err)
-				begun := time.Now()
 				must(t, exec(t, other, "DELETE FROM pause"))
-				if took := time.Since(begun); took > 15*time.Second {
-					t.Errorf("the other server waited %s", took)
+				err = errors.Join(rows.Err(), rows.Close())
+				if errors.Is(err, context.DeadlineExceeded) {
+					t.Errorf("expected the lock to be freed before the query's deadline: %v", err)
 				}
-				return errors.Join(rows.Close(), rows.Err())
+				return err
 			})
 			if err == nil {
 				t.Error("the frozen server could commit")
