@@ -30,7 +30,7 @@ for file in "${XDG_CONFIG_HOME:-$HOME/.config}/pip/pip.conf" "$HOME/.pip/pip.con
   [ ! -f "$file" ] || export PIP_CONFIG_FILE=${PIP_CONFIG_FILE:-$file}
 done
 [ ! -d "$HOME/.pyenv" ] || export PYENV_ROOT=${PYENV_ROOT:-$HOME/.pyenv}
-# A shim is a wrapper, so every module of a local test would start Python through it.
+# Tests must not depend on the user's version manager, and agents treat its shims as wrappers.
 PATH=$(tr : '\n' <<<"$PATH" | grep -v '/shims$' | paste -sd:)
 unset "${!ANSIBLE_@}" "${!PYTHON@}" "${!XDG_@}" SSH_AUTH_SOCK
 HOME=$(mktemp -d "${TMPDIR:-/tmp}/volant-home.XXXXXX")

@@ -49,7 +49,8 @@ func outlastsTimeout(l *harness.Lab, size, seconds int, module, args string) boo
 	return runLimited(l, size, seconds, "adhoc", "--task-timeout", strconv.Itoa(seconds), "-m", module, "-a", args)
 }
 
-// TestTransferRate measures real transfers. Each would take a fraction of its time without the limit.
+// TestTransferRate measures real transfers. Each would take a fraction of its time without the
+// limit.
 func TestTransferRate(t *testing.T) {
 	for name, command := range map[string][]string{"transient": {"adhoc", "-m", "ping", "-e", "volant_agent=transient"}, "upgrade": {"agent", "upgrade"}} {
 		t.Run(name, func(t *testing.T) {
