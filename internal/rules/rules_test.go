@@ -72,7 +72,7 @@ func TestImports(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	for _, line := range strings.Split(strings.TrimSpace(string(out)), "\n") {
+	for line := range strings.Lines(string(out)) {
 		fields := strings.Fields(line)
 		from := top(fields[0])
 		importer := strings.TrimPrefix(fields[0], "volant/")
