@@ -92,7 +92,7 @@ fuzz: reference ## every fuzz target, and templates against ansible-core, for T 
 	@scripts/fuzz.sh $(T)
 
 simulation: ## random histories of one to three servers with simulated runs and clocks, compared with a model of the manual (SEED=n RUNS=n LENGTH=n)
-	@set -o pipefail; CGO_ENABLED=0 scripts/isolate.sh $(GO) test -trimpath -buildvcs=false ./e2e/simulation -count=1 -timeout 0 -failfast -v \
+	@set -o pipefail; CGO_ENABLED=0 scripts/isolate.sh $(GO) test -trimpath -buildvcs=false -vet=off ./e2e/simulation -count=1 -timeout 0 -failfast -v \
 		-simulation.seed $(or $(SEED),25) -simulation.count $(or $(RUNS),200) -simulation.steps $(or $(LENGTH),40) | grep -vE '^ *(=== |--- PASS)'
 
 golden: ## regenerate the golden files; review the diff
