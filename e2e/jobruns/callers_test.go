@@ -18,6 +18,7 @@ import (
 	"volant/controller/server/settings"
 	"volant/internal/freeport"
 	"volant/internal/keyfile"
+	"volant/internal/testkit/testwait"
 )
 
 // TestReturningHostCatchesUp expects a job to run automatically when an outbound agent that was offline
@@ -79,6 +80,12 @@ func catchUp(t *testing.T, project, inventory string) {
 		if out, err := agent("uninstall").CombinedOutput(); err != nil {
 			t.Errorf("%v: %s", err, out)
 		}
+	})
+
+	// The relay writes the inventory after it has admitted the host.
+	testwait.Until(t, "the host in "+inventory, func() bool {
+		text, err := os.ReadFile(filepath.Join(f.dir, inventory))
+		return err == nil && strings.Contains(string(text), "volant_agent_key")
 	})
 
 	var serving struct{ PID int }
