@@ -158,7 +158,8 @@ func (rc *Service) remediationFacts(ctx context.Context, project string, j *jobs
 				return f, cmp.Or(err, store.ErrRequestChanged)
 			}
 			succeeded := q.Error == "" && record.State(p.RunState).Succeeded() && p.Unreachable == 0 // an offline host is not repaired
-			f.Requests[id] = remediation.Request{Request: q, Succeeded: succeeded, Outdated: !q.Unsupported && rc.Requests.Outdated(q) != ""}
+			outdated := !q.Unsupported && rc.Requests.Outdated(q) != ""
+			f.Requests[id] = remediation.Request{Request: q, RunStarted: p.RunStarted, Succeeded: succeeded, Outdated: outdated}
 		}
 	}
 

@@ -57,8 +57,9 @@ type Finding struct {
 // Request is a request that a State names.
 type Request struct {
 	*model.Request
-	Succeeded bool // its run did, on all hosts
-	Outdated  bool // it can never be approved or started
+	RunStarted time.Time
+	Succeeded  bool // its run did, on all hosts
+	Outdated   bool // it can never be approved or started
 }
 
 // Facts are everything outside a State that a decision depends on.
@@ -121,12 +122,25 @@ func (h *Host) wanted() bool {
 	return !h.Drift.Due.IsZero() && cmp.Or(h.Stopped, h.Drift.Declined, h.Drift.Blocked) == ""
 }
 
+// repairWasIneffective reports whether the drift of the last repair was still there at its check.
+func (h *Host) repairWasIneffective(check Request, finding Finding) bool {
+	if len(h.Repairs) == 0 || finding.Status != model.HostDrifted {
+		return false
+	}
+
+	driftedAfterCheck := check.Succeeded && finding.Since.After(check.RunStarted)
+	if driftedAfterCheck {
+		return false
+	}
+	return shares(h.Repairs[len(h.Repairs)-1].Tasks, finding.Tasks)
+}
+
 // collect takes the results of a host's closed requests.
 func (d *Decision) collect(name string, h *Host, f Facts) {
 	finding, unresolved := f.Findings[name]
 	h.Repairs = slices.DeleteFunc(slices.Clone(h.Repairs), func(r Repair) bool { return f.Now.Sub(r.At) > repeatWindow })
 	if q := f.Requests[h.Check]; h.Check != 0 && (q.Request == nil || !q.State.Open()) {
-		if n := len(h.Repairs); n > 0 && finding.Status == model.HostDrifted && shares(h.Repairs[n-1].Tasks, finding.Tasks) {
+		if h.repairWasIneffective(q, finding) {
 			h.Stopped = cmp.Or(h.Stopped, "The last remediation did not fix the drift."+f.Rules.skipped())
 		}
 		h.Check = 0

@@ -73,6 +73,7 @@ func (w *world) repair(host string, left ...string) {
 	}
 	check := w.request(host, true)
 	w.after(time.Second)
+	w.Requests[check.ID] = Request{Request: check, RunStarted: w.Now, Succeeded: true}
 	if left != nil {
 		w.drift(host, left...)
 	}
@@ -204,6 +205,23 @@ func TestReturningDriftStopsItsHost(t *testing.T) {
 		t.Error("expected only a to be stopped")
 	}
 	w.after(0, "a", "b")
+}
+
+func TestDriftRightAfterTheCheckOfARepairIsRepairedAgain(t *testing.T) {
+	w := newWorld(t)
+	w.drift("a", "motd")
+	w.request("a", false).State = model.RequestFinished
+	delete(w.Findings, "a")
+	w.after(time.Second)
+
+	// The check ends, and a later one finds new drift, before the next decision.
+	check := w.request("a", true)
+	check.State = model.RequestFinished
+	w.Requests[check.ID] = Request{Request: check, RunStarted: w.Now, Succeeded: true}
+	w.Now = w.Now.Add(time.Second)
+	w.drift("a", "motd")
+
+	w.after(5*time.Minute, "a")
 }
 
 func TestFailedOrIneffectiveRepairStopsItsHost(t *testing.T) {

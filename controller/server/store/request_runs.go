@@ -10,9 +10,10 @@ import (
 type RequestRun struct {
 	Request     int64
 	Run         string
-	RunState    string // "" without a record
-	Unreachable int    // the number of such hosts in the run
-	Orphaned    bool   // its server's lease has expired
+	RunState    string    // "" without a record
+	RunStarted  time.Time // zero without a record
+	Unreachable int       // the number of such hosts in the run
+	Orphaned    bool      // its server's lease has expired
 }
 
 // SQLite keeps the order of a CROSS JOIN: few requests, and an index for their runs.
@@ -29,10 +30,11 @@ func (r Reader) UnlinkedRuns(ctx context.Context, after time.Time, slack time.Du
 // RequestProgress returns the run of a request, or nil if there is no such request.
 func (r Reader) RequestProgress(ctx context.Context, id int64) (*RequestRun, error) {
 	return selectOne(ctx, r, func(rows *sql.Rows, p *RequestRun) error {
-		err := rows.Scan(&p.Request, &p.Run, &p.RunState, &p.Unreachable, &p.Orphaned)
+		err := rows.Scan(&p.Request, &p.Run, &p.RunState, &p.Unreachable, unixMillis{&p.RunStarted}, &p.Orphaned)
 		p.Orphaned = p.Orphaned && r.db.Shared()
 		return err
 	}, `SELECT id, run, coalesce((SELECT state FROM runs WHERE id = requests.run), ''), coalesce((SELECT unreachable FROM runs WHERE id = requests.run), 0),
+		coalesce((SELECT begun FROM runs WHERE id = requests.run), 0),
 		NOT EXISTS (SELECT 1 FROM servers s WHERE s.id = requests.server AND s.expired < requests.lease) FROM requests WHERE id = $1`, id)
 }
 
