@@ -73,6 +73,17 @@ portable() {
   VOLANT_BIN=$bin VOLANT_TEST_COVER="" go_test portable -tags portable ./e2e/portable ./internal/{platform,atomicfile,unixsock} ./controller/resume/journal
 }
 
+# race does not instrument SQLite's translated C code, whose memory is outside Go's heap, or Argon2,
+# which works on a private buffer. It leaves two large tests without goroutines to the default suite.
+race() {
+  local sequential='^(TestPrivateDiffsNeedTheIdentityAndAreBounded|TestStoresShareATreeThatNoRequestCanList)$'
+  local package flags=()
+  for package in modernc.org/sqlite/lib modernc.org/libc golang.org/x/crypto/argon2; do
+    flags+=("-gcflags=$package=-race=false -dwarf=false")
+  done
+  CGO_ENABLED=1 go_test race -race "${flags[@]}" -skip "$sequential" "${concurrent[@]}"
+}
+
 # untracked_inputs prints a digest of what child processes of tests read, which Go's cache does
 # not track: the files that are not Go, the user, and the installed programs and libraries.
 untracked_inputs() {
@@ -151,7 +162,7 @@ suite() {
       $(grep -rlE 'storetest\.(Open|OnPostgres)\(' --include='*_test.go' cmd controller | sed 's,^,./,; s,/[^/]*$,,' | sort -u)
     ;;
   portable) portable ;;
-  race) CGO_ENABLED=1 go_test race -race "${concurrent[@]}" ;;
+  race) race ;;
   # One package at a time: the dead mount of one test would block the tests of others.
   release) VOLANT_SYSTEMD_LAB=1 VOLANT_TEST_RELEASE=1 TIMEOUT=2h tier release release -p 1 ;;
   vm) TIMEOUT=3h go_test vm ./e2e/vm -vm && no_skips vm ;;
