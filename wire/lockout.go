@@ -19,6 +19,10 @@ const MaxLockoutMessage = 1 << 20
 // MaxGuards bounds the lists of a host's guards. A host has several only if one run knows it by several names.
 const MaxGuards = 64
 
+// RevertSuffix follows the ID of a run in the ID of its lockout revert. The undo stores keep what
+// the revert replaced under that ID, and volant undo accepts it.
+const RevertSuffix = "-revert"
+
 // LockoutOp is an operation on the guard that undoes a run unless a new login confirms it.
 type LockoutOp string
 
@@ -28,6 +32,7 @@ const (
 	LockoutRenew   LockoutOp = "renew"
 	LockoutDisarm  LockoutOp = "disarm"
 	LockoutCollect LockoutOp = "collect" // returns and removes the verdicts of runs other than Run
+	LockoutKeep    LockoutOp = "keep"    // disarms the guards of Run, whose controller has died
 )
 
 // LockoutRequest is sent to the login user, who becomes root anew to serve it.
@@ -45,6 +50,11 @@ type LockoutRequest struct {
 	// UID is that of the login user, who gets the verdict, and Home the directory of its agent. The host sets them.
 	UID  int    `json:"uid,omitempty"`
 	Home string `json:"home,omitempty"`
+	// LoginHome and Connection are the login's HOME and SSH_CONNECTION. The host sets them.
+	LoginHome  string `json:"login_home,omitempty"`
+	Connection string `json:"connection,omitempty"`
+	// Server is the URL of the server that started the run, for the verdict.
+	Server string `json:"server,omitempty"`
 }
 
 // LockoutState is the state of a guard after a request.
@@ -85,4 +95,14 @@ type LockoutVerdict struct {
 	Omitted int        `json:"omitted,omitempty"`
 	// Remaining counts the changes that were not undone, without the harmless ones.
 	Remaining int `json:"remaining,omitempty"`
+	// Removed names what the revert removed, a directory without its entries. MoreRemoved counts the
+	// names that it has no room for.
+	Removed     []string `json:"removed,omitempty"`
+	MoreRemoved int      `json:"more_removed,omitempty"`
+	// Down has the services that ran before the run and do not run after the revert.
+	Down []string `json:"down,omitempty"`
+	// Saved says that the revert has undo data. See RevertSuffix.
+	Saved bool `json:"saved,omitempty"`
+	// Server is LockoutRequest.Server.
+	Server string `json:"server,omitempty"`
 }

@@ -14,6 +14,9 @@ const (
 	FeatureWatch                        // WatchModule and Hint
 	FeatureUndoPlan                     // UndoPlan, and packages are purged only with UndoRequest.Purge
 	FeatureGuards                       // Hello.Guards, Outcome.Guards and LockoutRequest.Await
+
+	// FeatureUndoCheck says that an undo saves what it replaces and checks the services.
+	FeatureUndoCheck
 )
 
 // UndoScope asks the agent to describe what a sub-task changes, and to keep the old state.
@@ -77,6 +80,15 @@ const (
 	UndoPlan    UndoOp = 5 // as UndoRestore with Finish, but it restores nothing: Items and Needs
 )
 
+// Operations that end the undo of several stores, after each has finished. A single store does all
+// that within its UndoRestore.
+const (
+	UndoCheck   UndoOp = 6 // checks the services: Items and Broken
+	UndoCommit  UndoOp = 7 // if none is broken, removes packages and ends the undo: Items
+	UndoPutBack UndoOp = 8 // otherwise, applies the changes between From and To again
+	UndoAbort   UndoOp = 9 // then restarts the services and ends the undo: Items and Aborted
+)
+
 // UndoRequest is the argument of UndoModule.
 type UndoRequest struct {
 	Op   UndoOp   `cbor:"1,keyasint"`
@@ -105,6 +117,17 @@ type UndoRequest struct {
 	Logins []string `cbor:"15,keyasint,omitempty"`
 	// Lockout says that the host cannot be reached, so that restoring access takes precedence over other rules.
 	Lockout bool `cbor:"16,keyasint,omitempty"`
+	// Stores is the number of stores that take part. A sender that does not know UndoCheck has 0.
+	Stores int `cbor:"17,keyasint,omitempty"`
+	// Secondary says that another store checks the system's services.
+	Secondary bool `cbor:"18,keyasint,omitempty"`
+	// SaveLimit tells a preview the UndoScope.MaxBytes that the undo would have. It is negative if
+	// the undo would keep no undo data. With 0, the preview assumes the limit of the run.
+	SaveLimit int64 `cbor:"19,keyasint,omitempty"`
+	// Stop has UndoList first stop the tasks that the run still has on the host.
+	Stop bool `cbor:"20,keyasint,omitempty"`
+	// Killed says that the run did not end, so Stop includes what its commands left running.
+	Killed bool `cbor:"21,keyasint,omitempty"`
 }
 
 // UndoReply is the result of UndoModule.
@@ -124,6 +147,10 @@ type UndoReply struct {
 	Store string `cbor:"8,keyasint,omitempty"`
 	// Needs are those of UndoRequest.Previewed that must stay, because something that stays in this store needs them.
 	Needs []UndoItem `cbor:"9,keyasint,omitempty"`
+	// Broken says that the undo broke a service, so all stores have to put the run's state back.
+	Broken bool `cbor:"10,keyasint,omitempty"`
+	// Aborted says that the run's state was put back. Items replaces the store's earlier items.
+	Aborted bool `cbor:"11,keyasint,omitempty"`
 }
 
 // UndoStatus is what became of one change when it was undone, or what would in check mode.
@@ -150,6 +177,13 @@ const (
 	UndoNotRestarted UndoAction = "not restarted"
 	UndoNotReloaded  UndoAction = "not reloaded"
 	UndoPurged       UndoAction = "purged"
+
+	// UndoLocked is for a new user who stays. The Reason says what access it lost.
+	UndoLocked UndoAction = "locked"
+	// UndoChecked, with UndoFailed, is for a service that did not pass the check after the undo.
+	UndoChecked UndoAction = "checked"
+	// UndoReapplied, with UndoNotReversed, is for a change that is in place because of that.
+	UndoReapplied UndoAction = "put back"
 )
 
 // UndoItem is the result of undoing one change.

@@ -141,6 +141,11 @@ func (r *UndoRequest) append(b []byte) ([]byte, error) {
 	}
 	f.Texts(15, r.Logins)
 	f.Bool(16, r.Lockout)
+	f.Int(17, int64(r.Stores))
+	f.Bool(18, r.Secondary)
+	f.Int(19, r.SaveLimit)
+	f.Bool(20, r.Stop)
+	f.Bool(21, r.Killed)
 	return f.B, nil
 }
 
@@ -196,6 +201,16 @@ func (r *UndoRequest) parse(p *Parser) error {
 			return p.texts(&r.Logins)
 		case 16:
 			return p.Bool(&r.Lockout)
+		case 17:
+			return p.int(&r.Stores)
+		case 18:
+			return p.Bool(&r.Secondary)
+		case 19:
+			return p.Int64(&r.SaveLimit)
+		case 20:
+			return p.Bool(&r.Stop)
+		case 21:
+			return p.Bool(&r.Killed)
 		}
 		return p.Skip()
 	})
@@ -225,6 +240,8 @@ func (r *UndoReply) append(b []byte) ([]byte, error) {
 	if err := f.undoItems(9, r.Needs); err != nil {
 		return nil, err
 	}
+	f.Bool(10, r.Broken)
+	f.Bool(11, r.Aborted)
 	return f.B, nil
 }
 
@@ -253,6 +270,10 @@ func (r *UndoReply) parse(p *Parser) error {
 			return shortText(p, &r.Store)
 		case 9:
 			return listOf(p, &r.Needs, MaxChanges, (*UndoItem).parse)
+		case 10:
+			return p.Bool(&r.Broken)
+		case 11:
+			return p.Bool(&r.Aborted)
 		}
 		return p.Skip()
 	})

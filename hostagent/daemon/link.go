@@ -298,7 +298,7 @@ func (a *Agent) hello() *wire.Hello {
 func (a *Agent) features() wire.Feature {
 	f := wire.FeatureNoChange | wire.FeatureGuards
 	if a.cfg.UndoDir != "" {
-		f |= wire.FeatureUndo | wire.FeatureUndoPlan
+		f |= wire.FeatureUndo | wire.FeatureUndoPlan | wire.FeatureUndoCheck
 	}
 	if a.cfg.UndoDir != "" && a.resident() {
 		f |= wire.FeatureLockout

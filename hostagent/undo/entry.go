@@ -45,6 +45,8 @@ type entry struct {
 	// Dangling says that the old link led nowhere. Moved says that a new file existed under another name before the task.
 	Dangling bool `cbor:"24,keyasint,omitempty"`
 	Moved    bool `cbor:"25,keyasint,omitempty"`
+	// CopyOf is that of resource.Change.
+	CopyOf string `cbor:"40,keyasint,omitempty"`
 
 	settled bool // After is known
 	inTree  bool

@@ -2,6 +2,7 @@ package undo
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"crypto/sha256"
 	"os"
@@ -164,6 +165,7 @@ func (r *Recorder) number(e *entry) *entry {
 // save reads the old state of one resource, unless the sub-task has already described it.
 func (r *Recorder) save(ctx context.Context, c resource.Change) *entry {
 	if e := r.latest[subject{c.Kind, c.Name}]; e != nil {
+		e.CopyOf = cmp.Or(c.CopyOf, e.CopyOf)
 		if !e.Metadata || c.Metadata {
 			return e
 		}
@@ -178,7 +180,7 @@ func (r *Recorder) save(ctx context.Context, c resource.Change) *entry {
 	}
 	r.announce(c)
 	first := r.latest[subject{c.Kind, c.Name}] == nil
-	e := r.add(&entry{Kind: c.Kind, Name: c.Name, Metadata: c.Metadata, Keys: c.Keys, late: r.watch.window != nil})
+	e := r.add(&entry{Kind: c.Kind, Name: c.Name, Metadata: c.Metadata, Keys: c.Keys, CopyOf: c.CopyOf, late: r.watch.window != nil})
 	kind := r.kinds.of(e)
 	if kind == nil {
 		e.Unknown, e.settled = true, true

@@ -67,7 +67,7 @@ func (u *hostUndo) undo(ctx context.Context) error {
 func (u *hostUndo) list(ctx context.Context) error {
 	read, unread := map[string]bool{}, map[*login]error{}
 	for _, via := range u.logins {
-		reply, err := u.ask(ctx, via, wire.UndoRequest{Op: wire.UndoList, Run: u.run, Host: u.name})
+		reply, err := u.ask(ctx, via, wire.UndoRequest{Op: wire.UndoList, Run: u.run, Host: u.name, Stop: !u.opt.Request.Check, Killed: u.unsure})
 		if err != nil {
 			unread[via] = err
 			continue

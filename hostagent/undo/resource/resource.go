@@ -21,6 +21,8 @@ type Change struct {
 	// Source is a file whose content Name is about to get. With it, the change can be undone even
 	// if the agent dies before it has read the new state.
 	Source string
+	// CopyOf is the file of the host that Name becomes a copy of.
+	CopyOf string
 	// Described says of a program that the module has described all its effects. It is
 	// still observed, but not reported as unknown.
 	Described bool
