@@ -17,6 +17,7 @@ const (
 	ChangePassword ChangeKind = "password" // the user whose password, lock or expiry date it is
 	ChangeGroup    ChangeKind = "group"    // the group
 	ChangePackage  ChangeKind = "package"  // the package
+	ChangeCheckout ChangeKind = "checkout" // the directory of a git working copy
 	ChangeProgram  ChangeKind = "program"  // a command or Python module whose effects are not all known
 	ChangeExternal ChangeKind = "external" // something that is never reversed, such as an HTTP request or a reboot
 )

@@ -49,6 +49,10 @@ type UndoScope struct {
 	Rollout string `cbor:"16,keyasint,omitempty"`
 	// Guard is LockoutRequest.Guard. The sub-task runs only while that guard is armed.
 	Guard string `cbor:"20,keyasint,omitempty"`
+	// PlaybookID is a digest of the run's job or of the location of its playbooks, and PlaybookSum
+	// one of their content. Runs that share either repeat each other. Zero means unknown.
+	PlaybookID  int64 `cbor:"22,keyasint,omitempty"`
+	PlaybookSum int64 `cbor:"23,keyasint,omitempty"`
 }
 
 // MaxRollout is how long after its last change a run is kept for a rollout that was never released.

@@ -76,6 +76,8 @@ func (s *UndoScope) append(b []byte) []byte {
 	f.Bool(15, s.Programs)
 	f.Text(16, s.Rollout)
 	f.Text(20, s.Guard)
+	f.Int(22, s.PlaybookID)
+	f.Int(23, s.PlaybookSum)
 	return f.B
 }
 
@@ -116,6 +118,10 @@ func (s *UndoScope) parse(p *Parser) error {
 			return shortText(p, &s.Rollout)
 		case 20:
 			return p.Text(&s.Guard)
+		case 22:
+			return p.Int64(&s.PlaybookID)
+		case 23:
+			return p.Int64(&s.PlaybookSum)
 		}
 		return p.Skip()
 	})

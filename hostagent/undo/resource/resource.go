@@ -33,6 +33,10 @@ type Change struct {
 	Keys bool
 	// Tentative says that the module may well change nothing, so the old state can wait in memory.
 	Tentative bool
+	// Irreversible says why the change of a working copy, which was described before, must stay.
+	Irreversible string
+	// Code is the file with the source code of a program, if the task's arguments do not name it.
+	Code string
 }
 
 // Scratch is a change that does not outlast the sub-task, such as a temporary file.
@@ -145,6 +149,8 @@ type Observation struct {
 	Unrestorable string
 	// Foreign says that another process wrote the file, so that even a described change of it must stay.
 	Foreign bool
+	// Anonymous says that the kernel did not tell which process made the change.
+	Anonymous bool
 }
 
 // OldContent returns the content of Before.
