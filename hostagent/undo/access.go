@@ -9,6 +9,7 @@ import (
 	"volant/hostagent/undo/files"
 	"volant/hostagent/undo/resource"
 	"volant/hostagent/undo/system"
+	"volant/hostagent/undo/usage"
 	"volant/wire"
 )
 
@@ -22,6 +23,9 @@ func (p *plan) addAccess(ctx context.Context, it *decide.Item) {
 	case ofAccount(it.Kind):
 		if it.Kind != wire.ChangeGroup || it.Absent { // a user's own group is removed with it
 			it.Accounts = []string{it.Name}
+		}
+		if user := p.accounts.User(it.Name); user != nil && user.HasPassword {
+			it.Password = it.Kind == wire.ChangePassword || (it.Kind == wire.ChangeUser && it.New)
 		}
 		if user, ok := p.index[subject{wire.ChangeUser, it.Name}]; ok && it.Kind == wire.ChangePassword && p.host.Items[user].New {
 			it.New = true // all its passwords are the run's own
@@ -39,15 +43,37 @@ func (p *plan) addAccess(ctx context.Context, it *decide.Item) {
 	case decide.IsSudoFile(it.Name), decide.IsSSHConfig(it.Name):
 		old, _ := p.oldContent(chain)
 		now := readStart(it.Name)
-		if !slices.ContainsFunc(chain, func(e *entry) bool { return !e.Metadata }) {
+		if !rewrites(chain) {
 			old = now
 		}
 		rules := decide.CompareRules(old, now)
 		if decide.IsSSHConfig(it.Name) {
-			it.Admits, it.Listens = rules.Admits, rules.Listens
+			it.Admits = decide.SSHAdmits(old, now)
+			it.Listens = rules.Listens
 			it.Accounts = p.accountsIn(rules.Listed)
 		} else {
 			it.Accounts = p.accountsIn(rules.Subjects)
+			it.Admits = rules.Everyone
+		}
+	case decide.IsLoginFile(it.Name):
+		it.Admits = true
+	}
+}
+
+// addLockoutCauses marks the files and mounts that can make the host unreachable.
+func (p *plan) addLockoutCauses() {
+	var homes []string
+	for _, user := range p.accounts.Users {
+		mayBeLogin := len(p.host.Logins) == 0 && within(user.Home, "/home")
+		if mayBeLogin || user.Name == "root" || slices.Contains(p.host.Logins, user.Name) {
+			resolved, _ := usage.Follow(user.Home)
+			homes = append(homes, user.Home, resolved)
+		}
+	}
+
+	for i := range p.host.Items {
+		if it := &p.host.Items[i]; it.Kind == wire.ChangeFile || it.Kind == wire.ChangeMount {
+			it.Access = it.AffectsAccess(homes)
 		}
 	}
 }

@@ -49,7 +49,7 @@ func (u *undoer) judge(ctx context.Context, e *entry) (now resource.State, err e
 		if !u.req.Purge {
 			return now, errUnchanged
 		}
-	case left, withheld, u.changedByPackages(e, now):
+	case left, withheld, u.changedByPackages(e, now), u.lockedSince(e, now):
 	case withheldEarlier, slices.ContainsFunc(earlier, now.Equal): // an undo was interrupted there
 		return now, errUnchanged
 	case u.restoredByLink(e, now):

@@ -3,17 +3,14 @@ package undo
 import (
 	"bytes"
 	"context"
-	"io"
 	"os"
 	"path/filepath"
 	"slices"
 
-	"golang.org/x/sys/unix"
-
 	"volant/hostagent/undo/decide"
 	"volant/hostagent/undo/files"
 	"volant/hostagent/undo/system"
-	"volant/internal/fileio"
+	"volant/hostagent/undo/usage"
 	"volant/wire"
 )
 
@@ -22,12 +19,16 @@ const (
 	maxMentionFile  = 1 << 20
 	maxMentionBytes = 16 << 20
 	minMentionCost  = 4 << 10 // of each file, so that their number is bounded too
+
+	// Configuration has its own bounds, so that a large release cannot displace it.
+	maxConfigFile  = 16 << 20
+	maxConfigBytes = 128 << 20
 )
 
 // readMentions reads what an item refers to, once. It reports whether that is anything.
 func (p *plan) readMentions(ctx context.Context, i int) bool {
 	it := &p.host.Items[i]
-	if p.read[i] || it.Absent || it.Origin == decide.OtherStore || p.budget <= 0 {
+	if p.read[i] || it.Absent || it.Origin == decide.OtherStore {
 		return false
 	}
 	p.read[i] = true
@@ -36,34 +37,29 @@ func (p *plan) readMentions(ctx context.Context, i int) bool {
 		var table bytes.Buffer
 		_, _ = p.sim.kinds.of(&entry{Kind: it.Kind}).Read(ctx, it.Name, &table) // the simulation has the error
 		it.Mentions = append(decide.Words(table.Bytes()), it.Name)
-	case it.Kind != wire.ChangeFile || it.Dir || system.Owns(it.Name) || p.isData(it.Name):
+	case it.Kind != wire.ChangeFile || it.Dir || it.Cache || system.Owns(it.Name) || p.isData(it.Name):
 	case it.Link:
 		if target, err := os.Readlink(it.Name); err == nil && filepath.IsAbs(target) {
 			it.Mentions = []string{target}
 		} else if err == nil {
 			it.Mentions = []string{filepath.Join(filepath.Dir(it.Name), target)}
 		}
-	default:
+	case decide.IsConfig(it.Name):
+		limit := max(min(maxConfigFile, maxConfigBytes-p.configRead), 0)
+		content := usage.Head(it.Name, limit+1)
+		p.configRead += max(int64(len(content)), minMentionCost)
+		it.Mentions = decide.Words(content)
+		it.Unread = int64(len(content)) > limit && bytes.IndexByte(content, 0) < 0
+	case p.budget > 0:
 		content := readStart(it.Name)
 		p.budget -= max(int64(len(content)), minMentionCost)
 		it.Mentions = decide.Words(content)
 	}
-	return len(it.Mentions) > 0
+	return len(it.Mentions) > 0 || it.Unread
 }
 
 // readStart returns up to maxMentionFile bytes of a regular file, or none.
-func readStart(name string) []byte {
-	if st, err := os.Lstat(name); err != nil || !st.Mode().IsRegular() {
-		return nil
-	}
-	f, err := fileio.OpenFile(name, os.O_RDONLY|unix.O_NOFOLLOW|unix.O_NONBLOCK, 0)
-	if err != nil {
-		return nil
-	}
-	defer f.Close()                                             //nolint:errcheck // only read
-	content, _ := io.ReadAll(io.LimitReader(f, maxMentionFile)) // a part is better than nothing
-	return content
-}
+func readStart(name string) []byte { return usage.Head(name, maxMentionFile) }
 
 // addOldMentions reads what the files that would be restored refer to, if any file is lost.
 func (p *plan) addOldMentions(ctx context.Context) {
@@ -108,7 +104,6 @@ func (p *plan) isData(name string) bool {
 // addLinks describes the links that the run pointed elsewhere. One whose old target is gone stays. If it is
 // restored, the new directory that it leads to now is out of use, so the edits there need nothing.
 func (p *plan) addLinks() {
-	var unused []string
 	for i := range p.host.Items {
 		it := &p.host.Items[i]
 		first := p.sim.chains[subject{it.Kind, it.Name}][0]
@@ -122,12 +117,12 @@ func (p *plan) addLinks() {
 		}
 		if now, err := filepath.EvalSymlinks(it.Name); err == nil {
 			if dir, ok := p.index[subject{wire.ChangeFile, now}]; ok && p.host.Items[dir].New && p.host.Items[dir].Dir {
-				unused = append(unused, now)
+				p.abandoned = append(p.abandoned, now)
 			}
 		}
 	}
 	for i := range p.host.Items {
-		if it := &p.host.Items[i]; it.Edited && slices.ContainsFunc(unused, func(dir string) bool { return within(it.Name, dir) }) {
+		if it := &p.host.Items[i]; it.Edited && slices.ContainsFunc(p.abandoned, func(dir string) bool { return within(it.Name, dir) }) {
 			it.Edited, p.read[i] = false, true
 		}
 	}
@@ -148,31 +143,4 @@ func (p *plan) changesPath(path string) bool {
 		}
 	}
 	return false
-}
-
-// addMoves keeps the files that a command moved in from outside the tracked directories, since they have no other name.
-func (p *plan) addMoves() {
-	known := map[string]bool{} // content that the run removed, or made elsewhere
-	for _, chain := range p.sim.chains {
-		for _, e := range chain {
-			if e.Kind == wire.ChangeFile {
-				known[files.Digest(e.Before)] = known[files.Digest(e.Before)] || !chain[0].Moved
-				known[files.Digest(e.After)] = known[files.Digest(e.After)] || !chain[0].Moved
-			}
-		}
-	}
-	for i := range p.host.Items {
-		it := &p.host.Items[i]
-		first := p.sim.chains[subject{it.Kind, it.Name}][0]
-		if first.Moved && !it.Done && it.Obstacle == nil && !p.host.Lockout && !p.hasOrigin(first, known) {
-			it.Obstacle = &decide.Action{Status: wire.UndoNotReversed, Reason: "a command moved it here, and it may be the only copy"}
-		}
-	}
-}
-
-// hasOrigin reports whether a moved file came from another file of the run, which the same command may also have edited.
-func (p *plan) hasOrigin(moved *entry, known map[string]bool) bool {
-	return known[files.Digest(moved.After)] || slices.ContainsFunc(moved.step.entries, func(e *entry) bool {
-		return e.Kind == wire.ChangeFile && files.SameInode(e.Before, moved.After)
-	})
 }

@@ -6,9 +6,11 @@ import (
 	"fmt"
 	"os"
 	"slices"
+	"sync"
 
 	"volant/hostagent/undo/decide"
 	"volant/hostagent/undo/system"
+	"volant/hostagent/undo/usage"
 	"volant/wire"
 )
 
@@ -30,6 +32,16 @@ type plan struct {
 	read     map[int]bool               // items whose mentions are known
 	budget   int64                      // bytes that may still be read for mentions
 
+	configRead   int64           // bytes of configuration that were read for mentions
+	caches       map[string]bool // see adoptCaches
+	abandoned    []string        // new directories whose links are restored
+	serviceUsers []string        // new users that run services
+
+	// These examine the host at their first call.
+	processes    func() []usage.Process
+	services     func() []*usage.Service
+	surroundings func() *surroundings
+
 	decided   decide.Plan
 	begun     map[int]bool // items of which an entry has been restored
 	revisions int
@@ -41,12 +53,17 @@ func newPlan(ctx context.Context, u *undoer, d *directory, log string) *plan {
 	sim.opt = Options{Check: true, Diff: u.opt.Diff}
 	p := &plan{
 		sim: sim, foreseen: map[*entry]outcome{}, index: map[subject]int{}, read: map[int]bool{}, begun: map[int]bool{},
-		budget: maxMentionBytes, due: readDue(d, log), accounts: system.ReadAccounts(),
+		caches: map[string]bool{}, budget: maxMentionBytes, due: readDue(d, log), accounts: system.ReadAccounts(),
 		host: decide.Host{Logins: u.req.Logins, Credentials: u.req.Credentials, Lockout: u.req.Lockout},
 	}
 	if user := os.Getenv("SUDO_USER"); user != "" && len(p.host.Logins) == 0 { // the SSH configuration chose the login
 		p.host.Logins = []string{user}
 	}
+	p.processes = sync.OnceValue(usage.Processes)
+	p.services = sync.OnceValue(func() []*usage.Service { return p.findServices(ctx) })
+	p.surroundings = sync.OnceValue(func() *surroundings { return p.search(ctx) })
+
+	p.adoptCaches(ctx)
 	p.readPackages(ctx)
 	p.simulate(ctx)
 	p.addItems(ctx)
@@ -54,6 +71,7 @@ func newPlan(ctx context.Context, u *undoer, d *directory, log string) *plan {
 	p.addLaterRuns(ctx, d, log)
 	p.addOldMentions(ctx)
 	p.addPackageFacts(ctx)
+	p.addEvidence(ctx)
 	p.addRemainingFiles(ctx)
 	p.addRestarts(ctx)
 	p.decide(ctx)
@@ -78,12 +96,15 @@ func (p *plan) simulate(ctx context.Context) {
 	}
 }
 
-// decide repeats the decision until it has had the mentions of everything that stays.
+// decide repeats the decision until it has had the mentions and services of everything that stays.
 func (p *plan) decide(ctx context.Context) {
 	for more := true; more; {
 		p.decided, more = decide.Decide(&p.host), false
 		for i, action := range p.decided.Items {
 			if action.Verb == decide.Keep && p.readMentions(ctx, i) {
+				more = true
+			}
+			if action.Verb == decide.Keep && p.host.Items[i].Binds && p.addServices() {
 				more = true
 			}
 		}

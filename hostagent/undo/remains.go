@@ -2,6 +2,7 @@ package undo
 
 import (
 	"context"
+	"io/fs"
 	"maps"
 	"os"
 	"path/filepath"
@@ -12,11 +13,19 @@ import (
 	"volant/hostagent/undo/decide"
 	"volant/hostagent/undo/files"
 	"volant/hostagent/undo/system"
+	"volant/hostagent/undo/usage"
 	"volant/wire"
 )
 
 // maxRemains bounds the paths that are reported for the packages of one task.
 const maxRemains = 200
+
+// Bounds of the search of the host. The data directories of packages start near the root, but a
+// user may own files anywhere.
+const (
+	maxScanEntries   = 1000000
+	packageScanDepth = 5
+)
 
 // installation is a step that installed packages.
 type installation struct {
@@ -48,7 +57,20 @@ func (p *plan) addRemainingFiles(ctx context.Context) {
 			remain(in.step, dir)
 		}
 	}
-	files.Scan(ctx, func(f files.Found) bool {
+
+	depth := packageScanDepth
+	if p.selectsAccount() {
+		depth = maxDataDepth
+	}
+	complete := usage.Walk(ctx, "/", depth, maxScanEntries, func(path string, _ fs.DirEntry) bool {
+		if files.Unscanned(path) {
+			return false
+		}
+		f, err := files.Find(path)
+		if err != nil {
+			return false
+		}
+
 		if i, ok := p.index[subject{wire.ChangeFile, f.Path}]; ok {
 			it := &p.host.Items[i]
 			reported[f.Path] = it.New && it.Packaged
@@ -64,6 +86,18 @@ func (p *plan) addRemainingFiles(ctx context.Context) {
 		}
 		return true
 	})
+	if !complete {
+		p.keepNewAccounts()
+	}
+}
+
+// keepNewAccounts keeps the new users and groups after an incomplete search for their files.
+func (p *plan) keepNewAccounts() {
+	for i := range p.host.Items {
+		if it := &p.host.Items[i]; removesAccount(it) && !it.Packaged {
+			it.Obstacle = &decide.Action{Status: wire.UndoNotReversed, Reason: "the host has too many files to rule out that it owns some"}
+		}
+	}
 }
 
 // selectsAccount reports whether the request is about an account that the undo would remove, or about what such an account needs.
@@ -94,18 +128,9 @@ func (p *plan) keepOwners(f files.Found) {
 	for _, key := range p.owners(f.UID, f.GID) {
 		i, ok := p.index[subject{key.Kind, key.Name}]
 		if ok && removesAccount(&p.host.Items[i]) && !p.host.Items[i].Packaged {
-			p.host.Items[i].Obstacle = &decide.Action{Status: wire.UndoNotReversed, Reason: "it owns " + f.Path + ", which remains" + p.remainingAccess(key)}
+			p.host.Items[i].Obstacle = &decide.Action{Status: wire.UndoNotReversed, Reason: "it owns " + f.Path + ", which remains"}
 		}
 	}
-}
-
-// remainingAccess warns if an account that stays can log in with a password.
-func (p *plan) remainingAccess(key decide.Key) string {
-	user := p.accounts.User(key.Name)
-	if key.Kind != wire.ChangeUser || user == nil || !user.HasPassword {
-		return ""
-	}
-	return "; the account can still log in with its password, and is in the groups " + strings.Join(user.Groups, ", ")
 }
 
 // installations returns the selected steps that installed packages.

@@ -63,6 +63,7 @@ func (u *undoer) restoreStep(ctx context.Context, p *plan, s *step) {
 		}
 	})
 	u.reportRemains(p, s, u.changes.List[known:])
+	u.lockAccounts(ctx, p, s)
 }
 
 // batches yields the entries one by one, and those of a resource.Batch together.

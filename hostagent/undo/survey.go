@@ -3,6 +3,7 @@ package undo
 import (
 	"context"
 	"errors"
+	"iter"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -36,8 +37,36 @@ func (p *plan) addItems(ctx context.Context) {
 			p.addAccess(ctx, it)
 		}
 	}
-	p.addMoves()
 	p.addLinks()
+}
+
+// addEvidence finds the changes that could be reversed, but must stay because of how the host uses
+// them now.
+func (p *plan) addEvidence(ctx context.Context) {
+	p.addLockoutCauses()
+	p.addBindings()
+	p.addHiddenFiles(ctx)
+	p.addRelocations(ctx)
+	p.addOwnedData(ctx)
+	p.addKeyPairs(ctx)
+	p.addOnlyCopies(ctx)
+	p.addReferences()
+	p.findServiceUsers(ctx)
+}
+
+// undecided yields this store's items of a kind that would be restored, with their changes. It
+// leaves out what a lockout revert must restore in any case.
+func (p *plan) undecided(kind wire.ChangeKind) iter.Seq2[*decide.Item, []*entry] {
+	return func(yield func(*decide.Item, []*entry) bool) {
+		for i := range p.host.Items {
+			it := &p.host.Items[i]
+			restorable := it.Kind == kind && it.Origin == decide.ThisStore && !it.Done && it.Obstacle == nil
+			mayCauseLockout := p.host.Lockout && it.Access
+			if restorable && !mayCauseLockout && !yield(it, p.sim.chains[subject{kind, it.Name}]) {
+				return
+			}
+		}
+	}
 }
 
 // item describes a resource by its changes.
@@ -51,6 +80,7 @@ func (p *plan) item(ctx context.Context, chain []*entry) decide.Item {
 	case first.Kind == wire.ChangeFile:
 		it.Content, it.OldContent = contentOf(last.After), contentOf(first.Before)
 		p.addFileFacts(&it)
+		it.Cache = p.caches[it.Name]
 		it.New = it.New || it.Dir && !isDir(first.Before) && !first.Unknown
 	case kind == nil:
 	case first.Kind == wire.ChangeUnit:

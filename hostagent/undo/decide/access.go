@@ -60,34 +60,68 @@ func (d *decision) keepWorkingAccess() {
 		return
 	}
 
+	granted := d.waysIn()
+	isGranted := func(account string) bool { return granted[account] }
+	for i, it := range d.Items {
+		var needed bool
+		switch {
+		case it.Admits:
+			needed = true
+		case it.Absent || it.Credential:
+		case it.Kind == wire.ChangeUser, it.Kind == wire.ChangePassword, it.Kind == wire.ChangeFile && IsSudoFile(it.Name):
+			needed = slices.ContainsFunc(it.Accounts, isGranted)
+		case it.Keys:
+			needed = len(it.Accounts) == 0 || slices.ContainsFunc(it.Accounts, isGranted)
+		}
+		if !needed {
+			continue
+		}
+
+		action := Action{Status: wire.UndoNotReversed, Reason: "it may be the only way to log in, because " + why}
+		d.keep(i, action)
+		if it.Keys { // sshd checks the owners and modes of their directories
+			for _, name := range ancestors(it.Name) {
+				if dir, ok := d.find(wire.ChangeFile, name); ok {
+					d.keep(dir, action)
+				}
+			}
+		}
+	}
+}
+
+// waysIn returns the logins, and the accounts that the run may have set up to replace them.
+func (d *decision) waysIn() map[string]bool {
 	granted := map[string]bool{}
 	for _, login := range d.Logins {
 		granted[login] = true
 	}
+
+	loginEnded := slices.ContainsFunc(d.Items, func(it Item) bool {
+		lostKey := it.Keys && it.Credential
+		return (it.Revoked || lostKey) && slices.ContainsFunc(it.Accounts, d.isLogin)
+	})
 	for _, it := range d.Items {
 		grantsKeys := it.Keys && !it.Absent && !it.Credential
-		if grantsKeys {
+		if grantsKeys || (it.Password && loginEnded) {
 			for _, account := range it.Accounts {
 				granted[account] = true
 			}
 		}
 	}
+	return granted
+}
 
-	isGranted := func(account string) bool { return granted[account] }
+// decideLocks locks the new users who stay, unless a later run or the access to the host needs them.
+func (d *decision) decideLocks() {
+	var needed map[string]bool
+	if d.riskToAccess() != "" {
+		needed = d.waysIn()
+	}
+
 	for i, it := range d.Items {
-		var needed bool
-		switch {
-		case it.Absent || it.Credential:
-		case it.Admits:
-			needed = true
-		case it.Kind == wire.ChangeUser, it.Kind == wire.ChangeFile && IsSudoFile(it.Name):
-			needed = slices.ContainsFunc(it.Accounts, isGranted)
-		case it.Keys:
-			needed = len(it.Accounts) == 0 || slices.ContainsFunc(it.Accounts, isGranted)
-		}
-		if needed {
-			d.keep(i, Action{Status: wire.UndoNotReversed, Reason: "it may be the only way to log in, because " + why})
-		}
+		remains := it.Kind == wire.ChangeUser && it.New && !it.Absent && d.stays(i)
+		wanted := it.Run != "" || needed[it.Name] || d.isLogin(it.Name)
+		d.plan.Items[i].Lock = remains && !wanted
 	}
 }
 

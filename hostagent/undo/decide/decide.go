@@ -21,8 +21,9 @@ type decision struct {
 	byPackage map[string][]int // items by each of their Packages
 	packageOf map[string]int   // new packages by each of their Files
 	services  map[string]*service
-	trees     map[string]bool // directories whose entries are kept
-	firewalls map[string]bool // whose files are kept
+	trees     map[string]bool  // directories whose entries are kept
+	firewalls map[string]bool  // whose files are kept
+	held      map[*Service]int // services whose changes all stay, with the item that causes it
 }
 
 // Decide returns what to do with each item and restart of a host.
@@ -49,6 +50,8 @@ func Decide(h *Host) Plan {
 		d.keepWorkingAccess()
 	}
 
+	d.keepCaches()
+	d.decideLocks()
 	d.decideRestarts()
 	return d.plan
 }
@@ -57,7 +60,7 @@ func newDecision(h *Host) *decision {
 	d := &decision{
 		Host: h, plan: Plan{Items: make([]Action, len(h.Items)), Restarts: make([]Action, len(h.Restarts))},
 		byKey: map[Key]int{}, children: map[string][]int{}, bySize: map[int64][]int{}, lost: map[string]int{}, byPackage: map[string][]int{},
-		packageOf: map[string]int{}, trees: map[string]bool{}, firewalls: map[string]bool{},
+		packageOf: map[string]int{}, trees: map[string]bool{}, firewalls: map[string]bool{}, held: map[*Service]int{},
 	}
 
 	for i, it := range h.Items {
@@ -113,6 +116,10 @@ func (d *decision) keep(i int, why Action) {
 
 // keepFor lets an item stay because another stays. format has a verb for the other item.
 func (d *decision) keepFor(i, other int, format string) {
+	if d.Lockout && d.Items[i].Access && !d.Items[other].Access { // access takes precedence
+		return
+	}
+
 	status := d.plan.Items[other].Status
 	if status == wire.UndoFailed {
 		status = wire.UndoNotReversed
@@ -177,6 +184,18 @@ func (d *decision) keepLeftoverDirectories() {
 			if i, ok := d.findNew(wire.ChangeFile, dir); ok && !d.Items[i].Packaged {
 				d.keep(i, Action{Status: wire.UndoNotReversed, Reason: "it contains configuration files of a removed package", Harmless: true})
 			}
+		}
+	}
+}
+
+// keepCaches leaves the caches of the directories that stay. Each comes after its directory.
+func (d *decision) keepCaches() {
+	for i, it := range d.Items {
+		if !it.Cache || it.Obstacle != nil {
+			continue
+		}
+		if dir, ok := d.find(wire.ChangeFile, path.Dir(it.Name)); ok && d.stays(dir) {
+			d.plan.Items[i] = Action{Verb: Keep, Status: wire.UndoNotReversed, Reason: "it is a cache in a directory that stays", Harmless: true}
 		}
 	}
 }

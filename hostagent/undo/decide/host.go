@@ -16,6 +16,8 @@ import "volant/wire"
 type Host struct {
 	Items    []Item
 	Restarts []Restart
+	// Services matter only if an item stays that Binds them.
+	Services []Service
 	// Logins are the accounts through which the host is managed.
 	Logins []string
 	// Credentials allows revoked access to be restored.
@@ -31,7 +33,7 @@ type Origin int
 const (
 	ThisStore  Origin = iota
 	OtherStore        // the same run, as another user
-	LaterRun          // it stays, and matters only for what it needs
+	LaterRun          // or anybody else: it stays, and matters only for what it needs
 )
 
 // Key identifies an Item.
@@ -64,9 +66,20 @@ type Item struct {
 	// Run is the later run that changed the item, if any.
 	Run string
 
+	// Binds says that if the item stays in conflict, so do the other changes of its services.
+	Binds bool
+	// NewOwner is the user to whom the run gave an existing file.
+	NewOwner string
+	// Data is the path of the newer data that is the Obstacle.
+	Data string
+	// Cache says that a program wrote the file into a new directory, and can write it again.
+	Cache bool
+
 	// Mentions are the paths and words in the present content, or the target of a link. Only those of the
 	// items that stay and of unit files matter.
 	Mentions []string
+	// Unread says that a configuration file is too large to find all its Mentions.
+	Unread bool
 	// OldMentions are those of the content before the run. They matter only if a removed file cannot be restored.
 	OldMentions []string
 	// Requires are the owner and group of a file, the groups and home directory of a user, and the
@@ -93,7 +106,11 @@ type Item struct {
 	Credential bool
 	// Revoked says that the change ended the login of Accounts.
 	Revoked bool
-	// Admits says that the changes decide who can log in over SSH, and Listens that they decide where.
+	// Password says that the run gave Accounts a password with which they can log in.
+	Password bool
+	// Access says that the item may be the cause of a lockout. See AffectsAccess.
+	Access bool
+	// Admits says that the changes decide who can log in or use sudo, and Listens on which port.
 	Admits, Listens bool
 	// Firewall is the firewall that loads its rules from the file.
 	Firewall string
@@ -145,6 +162,8 @@ type Action struct {
 	Reason string
 	// Harmless is wire.UndoItem.Harmless.
 	Harmless bool
+	// Lock says that a new user who stays loses its login and groups.
+	Lock bool
 }
 
 // Plan has an action for each item and each restart of a Host, in the same order.

@@ -44,12 +44,10 @@ func (d *decision) keepNeeds() {
 			d.keepNeedsOfPackage(i)
 		case wire.ChangeUnit, wire.ChangeRestart, wire.ChangeReload:
 			if it.Origin == LaterRun && !d.Lockout {
-				d.keepService(unitName(it.Name), i)
+				d.keepService(UnitName(it.Name), i)
 			}
 		case wire.ChangeMount:
-			if fstab, ok := d.find(wire.ChangeFile, "/etc/fstab"); ok && it.New && !d.Lockout {
-				d.keepFor(fstab, i, neededBy)
-			}
+			d.keepMountEntry(i)
 		case wire.ChangePassword:
 			if user, ok := d.findNew(wire.ChangeUser, it.Name); ok {
 				d.keepFor(user, i, neededBy)
@@ -60,15 +58,41 @@ func (d *decision) keepNeeds() {
 			}
 		default:
 		}
+		if it.Unread {
+			d.keepAllNew(i)
+		}
+		d.keepTogether(i)
+	}
+}
+
+// keepMountEntry keeps /etc/fstab for a mount that stays, unless another may have caused a lockout.
+func (d *decision) keepMountEntry(i int) {
+	affectsAccess := func(it Item) bool { return it.Kind == wire.ChangeMount && it.Access }
+	if d.Lockout && slices.ContainsFunc(d.Items, affectsAccess) {
+		return
+	}
+
+	needed := d.Items[i].New || d.Items[i].Data != ""
+	if fstab, ok := d.find(wire.ChangeFile, "/etc/fstab"); ok && needed {
+		d.keepFor(fstab, i, neededBy)
+	}
+}
+
+// keepAllNew keeps everything that a file could name, except what grants access.
+func (d *decision) keepAllNew(user int) {
+	for i, it := range d.Items {
+		if it.New && !it.Absent && !it.Access {
+			d.keepFor(i, user, "%s stays, and is too large to find out what it needs")
+		}
 	}
 }
 
 // keepSuccessors keeps the files whose old content names a lost file that their present content does not.
 func (d *decision) keepSuccessors() {
-	if d.Lockout {
-		return
-	}
 	for i, it := range d.Items {
+		if d.Lockout && it.Access {
+			continue
+		}
 		for _, word := range it.OldMentions {
 			for _, file := range candidates(it.Name, word) {
 				if lost, ok := d.lost[file]; ok && !slices.Contains(it.Mentions, word) {
@@ -82,14 +106,11 @@ func (d *decision) keepSuccessors() {
 // keepCopies keeps the backup or the new name of a file that is not restored.
 func (d *decision) keepCopies(i int) {
 	it := &d.Items[i]
-	if d.Lockout {
-		return
-	}
 	if it.OldContent.Size == 0 || it.Origin != ThisStore {
 		return
 	}
 
-	// The old content of a conflict is still in the store, so only copies that were made for it stay.
+	// The old content of a conflict is still in the store, so unrelated files need not stay for it.
 	unsaved := it.Obstacle != nil && it.Obstacle.Status != wire.UndoConflict
 	for _, other := range d.bySize[it.OldContent.Size] {
 		copied := &d.Items[other]
@@ -97,7 +118,9 @@ func (d *decision) keepCopies(i int) {
 		// Without a digest, the equal size has to suffice.
 		unread := copied.Content.Digest == "" || it.OldContent.Digest == ""
 		same := unread || copied.Content.Digest == it.OldContent.Digest
-		if same && (unsaved || madeFor(copied, it)) {
+		copiedFirst := !unread && copied.Time < it.Time
+		mayCauseLockout := d.Lockout && copied.Access
+		if same && !mayCauseLockout && (unsaved || copiedFirst || madeFor(copied, it)) {
 			d.keepFor(other, i, "it has the old content of %s, which is not restored")
 		}
 	}
@@ -127,6 +150,9 @@ func (d *decision) keepNeedsOfFile(i int) {
 
 	if inUse {
 		d.keepPackages(it.Packages, i)
+	}
+	if it.Link && it.Origin != LaterRun {
+		d.keepTree(it.Name, i, "the link %s stays in place of its directory")
 	}
 	if hostname, ok := d.find(wire.ChangeHostname, ""); ok && it.Name == "/etc/hostname" && it.Origin != LaterRun {
 		d.keepFor(hostname, i, namedBy)
@@ -162,7 +188,7 @@ func (d *decision) keepNeedsOfPackage(i int) {
 		return
 	}
 	for _, file := range it.Files {
-		if name := serviceOf(file); name != "" {
+		if name := ServiceOf(file); name != "" {
 			d.keepService(name, i)
 		}
 	}
@@ -206,7 +232,7 @@ func (d *decision) keepMentioned(i int, word string) {
 		d.keepFor(sysctl, i, namedBy)
 	}
 
-	name := unitName(word)
+	name := UnitName(word)
 	if unit, ok := d.find(wire.ChangeUnit, name); ok && isUnit(word) {
 		stoppedByRun := !d.Items[unit].New && !d.Items[unit].Cycled
 		if stoppedByRun { // the two may exclude each other

@@ -62,7 +62,7 @@ func (d *decision) ended(r *Restart) string {
 	if i, ok := d.find(wire.ChangeUnit, r.Name); ok && d.Items[i].New && !d.stays(i) {
 		return "it did not run before the run"
 	}
-	if s := d.services[unitName(r.Name)]; s != nil && s.pkg >= 0 && !d.stays(s.pkg) {
+	if s := d.services[UnitName(r.Name)]; s != nil && s.pkg >= 0 && !d.stays(s.pkg) {
 		return "its package is removed"
 	}
 	return ""
@@ -71,7 +71,11 @@ func (d *decision) ended(r *Restart) string {
 // unaffected returns why the restored items do not concern a service, or "". Any item that the run changed
 // before the restart may concern it, unless the service's own files all stay as they are.
 func (d *decision) unaffected(r *Restart) string {
-	name := unitName(r.Name)
+	name := UnitName(r.Name)
+	if cause, held := d.heldBy(name); held && !d.Lockout {
+		return d.describe(cause) + " stays, and " + noneRestored
+	}
+
 	edited := -1
 	hasOwn := false
 	others := []int{}
@@ -105,6 +109,6 @@ func (d *decision) unaffected(r *Restart) string {
 // ofNoService reports whether an item belongs to none of the services that the run restarted.
 func (d *decision) ofNoService(i int) bool {
 	return !slices.ContainsFunc(d.Restarts, func(r Restart) bool {
-		return d.Items[i].Kind == wire.ChangeFile && belongsTo(d.Items[i].Name, unitName(r.Name), r.Mentions)
+		return d.Items[i].Kind == wire.ChangeFile && belongsTo(d.Items[i].Name, UnitName(r.Name), r.Mentions)
 	})
 }

@@ -10,17 +10,16 @@ import (
 type Rules struct {
 	Subjects []string // the users and groups that the sudo rules are for
 	Listed   []string // those that sshd's settings allow or deny
-	// Admits and Listens are those of Item.
-	Admits, Listens bool
+	// Everyone says that sudo rules changed which may concern any user.
+	Everyone bool
+	// Listens is that of Item.
+	Listens bool
 }
 
 // Options of sshd, in lower case.
 var (
 	listOptions   = []string{"allowusers", "allowgroups", "denyusers", "denygroups"}
 	listenOptions = []string{"port", "listenaddress", "listenstream"}
-	keyOptions    = []string{
-		"authenticationmethods", "authorizedkeyscommand", "authorizedkeysfile", "authorizedprincipalsfile", "pubkeyauthentication", "trustedusercakeys",
-	}
 )
 
 // CompareRules compares the old and the present content of a file for which IsSudoFile or IsSSHConfig is true.
@@ -46,9 +45,8 @@ func CompareRules(old, now []byte) (r Rules) {
 		option := strings.ToLower(fields[0])
 		if slices.Contains(listOptions, option) {
 			r.Listed = append(r.Listed, Words([]byte(strings.ReplaceAll(line, "@", " ")))...)
-			r.Admits = true
 		}
-		r.Admits = r.Admits || slices.Contains(keyOptions, option)
+		r.Everyone = r.Everyone || concernsEveryone(option)
 		r.Listens = r.Listens || slices.Contains(listenOptions, option)
 
 		subjects, _, _ := strings.Cut(line, "=") // what follows are the target users and commands
@@ -60,6 +58,15 @@ func CompareRules(old, now []byte) (r Rules) {
 		}
 	}
 	return r
+}
+
+// concernsEveryone reports whether a sudo rule that starts with a word is not for certain users.
+func concernsEveryone(word string) bool {
+	general := []string{"all", "cmd_alias", "cmnd_alias", "defaults", "host_alias", "runas_alias"}
+	if end := strings.IndexAny(word, "@>!"); end > 0 { // defaults for a host, a target user or a command
+		word = word[:end]
+	}
+	return slices.Contains(general, word) || strings.HasPrefix(word, "#include") || strings.HasPrefix(word, "@include")
 }
 
 // ruleLines returns the fields of each line that is not a comment, by the line with single spaces.

@@ -22,8 +22,8 @@ var unitSuffixes = []string{".service", ".socket", ".timer", ".path"}
 
 func isUnit(name string) bool { return slices.Contains(unitSuffixes, path.Ext(name)) }
 
-// unitName returns the name that a service shares with its instances, sockets, timers and init script.
-func unitName(name string) string {
+// UnitName returns the name that a service shares with its instances, sockets, timers and init script.
+func UnitName(name string) string {
 	name = path.Base(name)
 	if isUnit(name) {
 		name = strings.TrimSuffix(name, path.Ext(name))
@@ -32,8 +32,8 @@ func unitName(name string) string {
 	return name
 }
 
-// serviceOf returns the service that a file defines, extends or enables, or "".
-func serviceOf(file string) string {
+// ServiceOf returns the service that a file defines, extends or enables, or "".
+func ServiceOf(file string) string {
 	dir, base := path.Split(file)
 	dropIn := strings.TrimSuffix(path.Base(dir), ".d")
 	switch {
@@ -44,15 +44,15 @@ func serviceOf(file string) string {
 	case !strings.Contains(dir, "/systemd/"):
 		return ""
 	case isUnit(dropIn):
-		return unitName(dropIn)
+		return UnitName(dropIn)
 	case isUnit(base):
-		return unitName(base)
+		return UnitName(base)
 	}
 	return ""
 }
 
 // IsServiceFile reports whether a file defines, extends or enables a service, so that Decide needs its Mentions.
-func IsServiceFile(file string) bool { return serviceOf(file) != "" }
+func IsServiceFile(file string) bool { return ServiceOf(file) != "" }
 
 // namedFor reports whether a path has an element such as NAME, NAME.conf or NAME_config.
 func namedFor(file, name string) bool {
@@ -67,7 +67,7 @@ func namedFor(file, name string) bool {
 
 // belongsTo reports whether a service is likely to read a file.
 func belongsTo(file, name string, mentions []string) bool {
-	if serviceOf(file) == name || namedFor(file, name) {
+	if ServiceOf(file) == name || namedFor(file, name) {
 		return true
 	}
 	return slices.ContainsFunc(mentions, func(word string) bool { return word == file || strings.HasPrefix(word, file+"/") })
@@ -88,10 +88,10 @@ func (d *decision) findServices() {
 		}
 
 		if it.Kind == wire.ChangeUnit {
-			s := get(unitName(it.Name))
+			s := get(UnitName(it.Name))
 			s.parts = append(s.parts, i)
 		}
-		if name := serviceOf(it.Name); it.Kind == wire.ChangeFile && name != "" && !isDropIn(it.Name) {
+		if name := ServiceOf(it.Name); it.Kind == wire.ChangeFile && name != "" && !isDropIn(it.Name) {
 			s := get(name)
 			s.parts = append(s.parts, i)
 			s.mentions = append(s.mentions, it.Mentions...)
@@ -99,7 +99,7 @@ func (d *decision) findServices() {
 			s.created = s.created || writtenByTask
 		}
 		for _, file := range it.Files {
-			if name := serviceOf(file); name != "" && !isDropIn(file) {
+			if name := ServiceOf(file); name != "" && !isDropIn(file) {
 				get(name).pkg = i
 			}
 		}
@@ -115,13 +115,12 @@ func (d *decision) keepServicesOf(i int) {
 	}
 
 	it := &d.Items[i]
-	if name := serviceOf(it.Name); name != "" {
+	if name := ServiceOf(it.Name); name != "" {
 		d.keepService(name, i)
 	}
 
 	// A service changes its own data, so of other files only configuration and deployments count.
-	isConfig := strings.Contains(it.Name, "/etc/") || slices.Contains(configSuffixes, path.Ext(it.Name))
-	configured := it.Edited && (it.Link || isConfig)
+	configured := it.Edited && (it.Link || IsConfig(it.Name))
 	if !configured && it.Run == "" {
 		return
 	}
@@ -133,7 +132,12 @@ func (d *decision) keepServicesOf(i int) {
 	}
 }
 
-var configSuffixes = []string{".conf", ".cfg", ".env", ".ini", ".toml", ".yaml", ".yml"}
+var configSuffixes = []string{".conf", ".cfg", ".cnf", ".env", ".ini", ".properties", ".toml", ".yaml", ".yml"}
+
+// IsConfig reports whether the place or the name of a file says that it is configuration.
+func IsConfig(file string) bool {
+	return strings.Contains(file, "/etc/") || slices.Contains(configSuffixes, path.Ext(file))
+}
 
 // keepService keeps a service that the run added, as the run left it.
 func (d *decision) keepService(name string, user int) {

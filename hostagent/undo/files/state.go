@@ -10,6 +10,7 @@ import (
 	"crypto/sha256"
 	"fmt"
 	"strconv"
+	"time"
 
 	"github.com/fxamacker/cbor/v2"
 	"golang.org/x/sys/unix"
@@ -126,6 +127,18 @@ func Mode(s resource.State) uint32 {
 func Size(s resource.State) int64 {
 	f, _ := decode(s)
 	return f.Size
+}
+
+// Owner returns the user ID of a state.
+func Owner(s resource.State) uint32 {
+	f, _ := decode(s)
+	return f.UID
+}
+
+// Times returns when the content and the status of a state last changed.
+func Times(s resource.State) (modified, changed time.Time) {
+	f, _ := decode(s)
+	return time.Unix(f.Mtime[0], f.Mtime[1]), time.Unix(f.Ctime[0], f.Ctime[1])
 }
 
 // SameInode reports whether two states are of the same file.

@@ -87,6 +87,19 @@ func Remounts(a, b resource.State) bool {
 // Mounted reports whether the state of a mount point has a file system.
 func Mounted(s resource.State) bool { return !Remounts(s, resource.State{}) }
 
+// kernelTypes are the file systems whose files the kernel makes up.
+var kernelTypes = []string{"binfmt_misc", "bpf", "cgroup", "cgroup2", "configfs", "debugfs", "devpts", "devtmpfs", "proc", "securityfs", "sysfs", "tracefs"}
+
+// HidesFiles reports whether a mount point that goes from one state to another loses sight of files
+// that may have been written there.
+func HidesFiles(from, to resource.State) bool {
+	x, _ := decode[mountState](from.Data)
+	y, _ := decode[mountState](to.Data)
+	same := x.Depth == y.Depth && x.Source == y.Source && x.Root == y.Root
+	readOnly := slices.Contains(strings.Split(x.Options, ","), "ro")
+	return !same && !readOnly && !slices.Contains(kernelTypes, x.Type)
+}
+
 func (m mountState) inMemory() bool { return m.Type == "tmpfs" || m.Type == "ramfs" }
 
 func (k mountKind) Restore(ctx context.Context, r resource.Restoration) error {

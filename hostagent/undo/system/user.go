@@ -188,7 +188,7 @@ func (k userKind) refuse(c *userChange, db database) error {
 		}
 	} else if c.from.Passwd != nil {
 		now := loginOf(db[shadowFile].entry(c.Name))
-		if hasPassword(now.Hash) && c.Left.Exists() && now.Hash != c.left.Login.Hash && !k.passwords[c.Name] {
+		if hasPassword(now.Hash) && c.Left.Exists() && !now.samePassword(c.left.Login) && !k.passwords[c.Name] {
 			return conflict("its password has changed")
 		}
 		if pid := processOf(c.from.Passwd[fieldID], true); pid != 0 && !c.left.SharedID {

@@ -1,0 +1,161 @@
+package undo
+
+import (
+	"context"
+	"io/fs"
+	"path/filepath"
+	"slices"
+
+	"golang.org/x/sys/unix"
+
+	"volant/hostagent/undo/decide"
+	"volant/hostagent/undo/files"
+	"volant/hostagent/undo/system"
+	"volant/hostagent/undo/usage"
+	"volant/wire"
+)
+
+// Bounds of the search of one data directory. One with more entries counts as having newer data.
+const (
+	maxDataEntries = 200000
+	maxDataDepth   = 64
+)
+
+// fileTest selects regular files.
+type fileTest func(path string, st *unix.Stat_t) bool
+
+// findData returns a regular file at or below root that passes a test and is not as the run wrote
+// it, or "". If the search is incomplete, it returns root.
+func (p *plan) findData(ctx context.Context, root string, test fileTest) (found string) {
+	examine := func(path string) {
+		if found != "" || usage.IsRuntime(path) || p.asWritten(path) {
+			return
+		}
+		if st := usage.Stat(path); st != nil && st.Mode&unix.S_IFMT == unix.S_IFREG && test(path, st) {
+			found = path
+		}
+	}
+
+	examine(root)
+	complete := usage.Walk(ctx, root, maxDataDepth, maxDataEntries, func(path string, e fs.DirEntry) bool {
+		examine(path)
+		return found == "" && !usage.IsCache(e.Name()) && e.Name() != "node_modules"
+	})
+	if found == "" && !complete {
+		return root
+	}
+	return found
+}
+
+// asWritten reports whether a file is one of the run's changes and has not changed since.
+func (p *plan) asWritten(path string) bool {
+	i, own := p.index[subject{wire.ChangeFile, path}]
+	if !own {
+		return p.changedByRun(path)
+	}
+	obstacle := p.host.Items[i].Obstacle
+	return obstacle == nil || obstacle.Status != wire.UndoConflict
+}
+
+// writesTo reports whether a process keeps data at or below root. It has a file open for writing,
+// or it works in a data directory, as Redis does while its data is only in memory.
+func writesTo(process *usage.Process, root string, isDataDir bool) bool {
+	if isDataDir && !process.Terminal && within(process.Dir, root) {
+		return true
+	}
+	return slices.ContainsFunc(process.Writes, func(file string) bool {
+		return within(file, root) && !isLog(file) && !usage.IsRuntime(file)
+	})
+}
+
+func anyWritesTo(processes []usage.Process, root string, isDataDir bool) bool {
+	return slices.ContainsFunc(processes, func(process usage.Process) bool { return writesTo(&process, root, isDataDir) })
+}
+
+// keepForData makes an item a conflict because restoring it would separate a service from its data.
+func keepForData(it *decide.Item, data, why string) {
+	it.Obstacle = &decide.Action{Status: wire.UndoConflict, Reason: why}
+	it.Data = data
+	it.Binds = true
+}
+
+// addHiddenFiles keeps a file system mounted or unmounted if reversing that would hide newer files.
+func (p *plan) addHiddenFiles(ctx context.Context) {
+	for it, chain := range p.undecided(wire.ChangeMount) {
+		last := chain[len(chain)-1]
+		if !system.HidesFiles(last.After, chain[0].Before) {
+			continue
+		}
+
+		point, _ := usage.Follow(it.Name)
+		// A file that was moved here has kept its modification time.
+		newer := func(_ string, st *unix.Stat_t) bool { return st.Ctim.Nano() > chain[0].step.time }
+		if p.inUseByOldService(point) || p.findData(ctx, point, newer) != "" {
+			keepForData(it, point, "reversing it would hide data that may have been written there since")
+		}
+	}
+}
+
+// inUseByOldService reports whether a service that the undo does not stop keeps data in a directory.
+func (p *plan) inUseByOldService(dir string) bool {
+	return slices.ContainsFunc(p.processes(), func(process usage.Process) bool {
+		isDataDir := within(process.Dir, dir) && usage.IsDataDir(process.Dir)
+		return writesTo(&process, dir, isDataDir) && !p.addsService(decide.UnitName(process.Unit))
+	})
+}
+
+// addOwnedData keeps the new owner of a directory, and the new user of a service, if that user has
+// files there whose owner the undo does not restore.
+func (p *plan) addOwnedData(ctx context.Context) {
+	searched := map[string]bool{}
+	for it, chain := range p.undecided(wire.ChangeFile) {
+		if decide.IsServiceFile(it.Name) {
+			p.addServiceUser(it, chain)
+		}
+
+		oldOwner := files.Owner(chain[0].Before)
+		owner := files.Owner(chain[len(chain)-1].After)
+		if !it.Dir || it.NewOwner == "" || oldOwner == 0 || owner == oldOwner || usage.IsShared(it.Name) {
+			continue
+		}
+		searched[it.Name] = true
+		if searched[filepath.Dir(it.Name)] {
+			continue
+		}
+
+		written := func(_ string, st *unix.Stat_t) bool { return st.Uid == owner && st.Mtim.Nano() > it.Time }
+		if p.findData(ctx, it.Name, written) != "" {
+			keepForData(it, it.Name, "its new owner has written files in it")
+		}
+	}
+}
+
+// addServiceUser keeps a unit file that changed User= if the service's files stay with that user,
+// as they do after a chown command.
+func (p *plan) addServiceUser(it *decide.Item, chain []*entry) {
+	old, _ := p.oldContent(chain)
+	users := usage.UnitUsers(string(readStart(it.Name)))
+	if len(users) == 0 || slices.Equal(users, usage.UnitUsers(string(old))) {
+		return
+	}
+
+	user := users[len(users)-1]
+	for _, s := range p.oldServicesOf(it.Name) {
+		unprivileged := func(name string) bool { return name != user && name != "root" }
+		if user == "root" || !slices.ContainsFunc(usage.UnitUsers(s.Unit+string(old)), unprivileged) {
+			continue
+		}
+
+		// systemd gives the directories that it manages to the user at each start.
+		managed := slices.Contains(decide.Words([]byte(s.Unit)), "StateDirectory")
+		for _, path := range s.SortedPaths() {
+			st := usage.Stat(path)
+			owned := st != nil && p.accounts.UserNames[st.Uid] == user && !usage.IsRuntime(path) && !usage.InRelease(path)
+			followsUser := p.asWritten(path) || (managed && within(path, "/var/lib"))
+			if owned && !followsUser {
+				keepForData(it, path, "the files of its service belong to its new user")
+				return
+			}
+		}
+	}
+}

@@ -1,0 +1,185 @@
+package undo
+
+import (
+	"context"
+	"io/fs"
+	"maps"
+	"path/filepath"
+	"slices"
+	"strings"
+
+	"volant/hostagent/undo/decide"
+	"volant/hostagent/undo/files"
+	"volant/hostagent/undo/system"
+	"volant/hostagent/undo/usage"
+	"volant/wire"
+)
+
+// Bounds of the search for references, in each directory where it starts.
+const (
+	maxSearchEntries = 200000
+	nearbyDepth      = 3
+)
+
+// searchedDirs are where links and configuration usually are, with the depth of the search.
+var searchedDirs = map[string]int{
+	"/": 2, "/etc": 8, "/home": 3, "/mnt": 3, "/opt": 4, "/root": 2, "/srv": 4, "/usr/bin": 1, "/usr/lib": 1, "/usr/local": 3,
+	"/usr/sbin": 1, "/usr/share": 1, "/var/lib": 2, "/var/spool/cron": 2, "/var/www": 4,
+}
+
+// surroundings are the files outside the run's changes that may refer to its new files.
+type surroundings struct {
+	links, files []string
+	targets      usage.Links
+	// crowded are the directories with too many entries to search.
+	crowded []string
+}
+
+// search lists the usual directories, and those around the run's new files.
+func (p *plan) search(ctx context.Context) *surroundings {
+	dirs := maps.Clone(searchedDirs)
+	for _, it := range p.host.Items {
+		if it.Kind != wire.ChangeFile || !p.created(it.Name) || p.created(filepath.Dir(it.Name)) {
+			continue
+		}
+		dir := filepath.Dir(it.Name)
+		for level := 0; level < nearbyDepth && !usage.IsShared(dir); level++ {
+			dirs[dir] = max(dirs[dir], nearbyDepth)
+			dir = filepath.Dir(dir)
+		}
+	}
+
+	found := &surroundings{targets: usage.Links{}}
+	seen := map[string]bool{}
+	visit := func(path string, e fs.DirEntry) bool {
+		switch {
+		case e.IsDir():
+			return !files.Unscanned(path) && e.Name() != ".git" && e.Name() != "node_modules"
+		case seen[path] || p.changedByRun(path):
+		case e.Type() == fs.ModeSymlink:
+			found.links = append(found.links, path)
+		case e.Type().IsRegular():
+			found.files = append(found.files, path)
+		}
+		seen[path] = true
+		return false
+	}
+	for _, dir := range slices.Sorted(maps.Keys(dirs)) {
+		resolved, _ := usage.Follow(dir)
+		if !usage.Walk(ctx, resolved, dirs[dir], maxSearchEntries, visit) {
+			found.crowded = append(found.crowded, resolved)
+		}
+	}
+	return found
+}
+
+// changedByRun reports whether a file is among the run's changes in any store, or in its packages.
+func (p *plan) changedByRun(path string) bool {
+	_, own := p.index[subject{wire.ChangeFile, path}]
+	return own || p.sim.preview.removed[path] || p.sim.preview.crowded[filepath.Dir(path)]
+}
+
+// created reports whether a task of the run created a file that is still there.
+func (p *plan) created(path string) bool {
+	i, ok := p.index[subject{wire.ChangeFile, path}]
+	if !ok {
+		return false
+	}
+	it := &p.host.Items[i]
+	return it.New && !it.Absent && !it.Packaged
+}
+
+// addReferences adds the links, mounts and newer configuration files outside the run that refer to
+// files which it created. Like the changes of a later run, they keep what they need.
+func (p *plan) addReferences() {
+	removes := func(it decide.Item) bool { return it.Kind == wire.ChangeFile && p.created(it.Name) }
+	if len(p.sim.h.steps) == 0 || !slices.ContainsFunc(p.host.Items, removes) {
+		return
+	}
+
+	found := p.surroundings()
+	packaged := map[string]bool{}
+	for _, it := range p.host.Items {
+		for _, file := range it.Files {
+			packaged[file] = true
+		}
+	}
+	for _, link := range found.links {
+		if !packaged[link] {
+			p.addReference(decide.Item{Key: decide.Key{Kind: wire.ChangeFile, Name: link}, Link: true}, []string{link})
+		}
+	}
+	for _, file := range found.files {
+		if p.configuredSince(file) {
+			p.addReference(decide.Item{Key: decide.Key{Kind: wire.ChangeFile, Name: file}}, decide.Words(readStart(file)))
+		}
+	}
+
+	sources := usage.MountSources()
+	for _, point := range slices.Sorted(maps.Keys(sources)) {
+		if _, own := p.index[subject{wire.ChangeMount, point}]; !own {
+			p.addReference(decide.Item{Key: decide.Key{Kind: wire.ChangeMount, Name: point}}, append(sources[point], point))
+		}
+	}
+	p.keepUnsearched(found.crowded)
+}
+
+// keepUnsearched keeps the new files in the directories that could not be searched completely.
+func (p *plan) keepUnsearched(crowded []string) {
+	for it := range p.undecided(wire.ChangeFile) {
+		at := slices.IndexFunc(crowded, func(dir string) bool { return dir != "/" && within(it.Name, dir) })
+		if at >= 0 && p.created(it.Name) && !it.Link && !it.Access {
+			it.Obstacle = &decide.Action{Status: wire.UndoNotReversed, Reason: crowded[at] + " has too many files to rule out links to it"}
+			p.read[p.index[subject{it.Kind, it.Name}]] = true // it is not known to be in use
+		}
+	}
+}
+
+// configuredSince reports whether a file is configuration that somebody wrote after the run.
+func (p *plan) configuredSince(file string) bool {
+	isConfig := decide.IsConfig(file) || within(file, "/var/spool/cron")
+	isBackup := strings.HasSuffix(file, "~") || slices.Contains([]string{".bak", ".etckeeper", ".old", ".orig"}, filepath.Ext(file))
+	if !isConfig || isBackup || system.Owns(file) {
+		return false
+	}
+	if _, own := p.index[subject{wire.ChangeCrontab, filepath.Base(file)}]; own {
+		return false
+	}
+
+	steps := p.sim.h.steps
+	st := usage.Stat(file)
+	return st != nil && st.Mtim.Nano() > steps[len(steps)-1].time && !p.created(filepath.Dir(file))
+}
+
+// addReference adds an item from outside the run if any of its paths leads to a new file.
+func (p *plan) addReference(it decide.Item, paths []string) {
+	for _, path := range paths {
+		if !filepath.IsAbs(path) {
+			continue
+		}
+
+		target, links := p.surroundings().targets.Follow(path)
+		for _, hop := range append(links, target) {
+			if _, own := p.index[subject{wire.ChangeFile, hop}]; own && !p.created(hop) {
+				break // the undo decides where this link leads
+			}
+			if p.created(hop) && !p.internal(&it, hop) {
+				it.Mentions = append(it.Mentions, hop)
+				it.Binds = it.Binds || (it.Link && usage.IsDir(hop) && !slices.Contains(p.abandoned, hop))
+			}
+		}
+	}
+
+	if len(it.Mentions) > 0 {
+		it.Origin = decide.LaterRun
+		p.read[len(p.host.Items)] = true
+		p.host.Items = append(p.host.Items, it)
+	}
+}
+
+// internal reports whether a link is part of the new directory that it points to, or of a release
+// that goes out of use.
+func (p *plan) internal(it *decide.Item, target string) bool {
+	contains := func(dir string) bool { return within(it.Name, dir) }
+	return it.Link && (contains(target) || slices.ContainsFunc(p.abandoned, contains))
+}

@@ -1,0 +1,62 @@
+package undo
+
+import (
+	"os"
+	"testing"
+	"time"
+)
+
+// putLater writes a file whose time is clearly after that of the run.
+func (h *host) putLater(name, content string) {
+	h.put(name, content)
+	h.check(os.Chtimes(h.path(name), time.Time{}, time.Now().Add(time.Minute)))
+}
+
+func TestNewFilesStayForReferencesFromOutside(t *testing.T) {
+	const kept = "releases/2/app conflict, releases/2 conflict"
+	const removed = "releases/2/app restored, releases/2 restored"
+	for name, c := range map[string]struct {
+		refer func(*host)
+		want  string
+	}{
+		"a link to the directory":   {func(h *host) { h.check(os.Symlink("releases/2", h.path("current"))) }, kept},
+		"a link to a file":          {func(h *host) { h.check(os.Symlink(h.path("releases/2/app"), h.path("tool"))) }, kept},
+		"newer configuration":       {func(h *host) { h.putLater("site.conf", "root "+h.path("releases/2")) }, kept},
+		"a log":                     {func(h *host) { h.putLater("site.log", "root "+h.path("releases/2")) }, removed},
+		"a link to another release": {func(h *host) { h.check(os.Symlink("releases/1", h.path("current"))) }, removed},
+		"a loop":                    {func(h *host) { h.check(os.Symlink("loop", h.path("loop"))) }, removed},
+		"a link through one that is restored": {func(h *host) {
+			h.check(os.Symlink("releases/1", h.path("current")))
+			h.check(os.Symlink("current/app", h.path("tool")))
+			h.link("current", "releases/2")
+		}, "current restored, " + removed},
+	} {
+		t.Run(name, func(t *testing.T) {
+			inBothModes(t, func(h *host) {
+				h.put("releases/1/app", "one")
+				h.mkdir("releases/2")
+				h.write("releases/2/app", "two")
+				c.refer(h)
+			}, c.want)
+		})
+	}
+}
+
+func TestCacheIsRemovedWithItsDirectoryAndComesBack(t *testing.T) {
+	const cache = "v2/__pycache__/app.pyc"
+	h := deploy(t)
+	h.putLater(cache, "code")
+	before := h.snapshot()
+
+	h.undo("run", "current restored, conf restored, v2/app restored, "+cache+" restored, v2/__pycache__ restored, v2 restored")
+	h.undo("undo of run", "v2 restored, v2/__pycache__ restored, "+cache+" restored, v2/app restored, conf restored, current restored")
+	h.expect(before)
+}
+
+func TestCacheStaysWithItsDirectory(t *testing.T) {
+	h := newHost(t)
+	h.mkdir("home")
+	h.put("home/.cache/x", "cached")
+	h.put("home/notes", "mine")
+	h.undo("run", "home/.cache/x not_reversed, home/.cache not_reversed, home conflict")
+}

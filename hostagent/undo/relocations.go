@@ -1,0 +1,237 @@
+package undo
+
+import (
+	"context"
+	"path/filepath"
+	"slices"
+	"time"
+
+	"golang.org/x/sys/unix"
+
+	"volant/hostagent/undo/decide"
+	"volant/hostagent/undo/resource"
+	"volant/hostagent/undo/system"
+	"volant/hostagent/undo/usage"
+	"volant/wire"
+)
+
+// maxMoveAge is how long before a link was made its target may have been moved away from there.
+const maxMoveAge = time.Hour
+
+// relocation is a place to which a change has pointed its readers.
+type relocation struct {
+	to    string
+	from  []string // the places that it pointed to before, as far as they are known
+	since int64    // when it took effect
+	// release says that the place has a program, so that only databases count as its data.
+	release bool
+}
+
+// addRelocations keeps the links and settings that the run pointed at another place, if that place
+// has data which the earlier one lacks. A service would run well on the old data, so no later
+// check would notice the loss.
+func (p *plan) addRelocations(ctx context.Context) {
+	for it, chain := range p.undecided(wire.ChangeFile) {
+		switch {
+		case it.Absent || it.Dir || it.Name == "/etc/fstab" || resource.DecidesAccess(it.Kind, it.Name):
+		case it.New && usage.InRelease(it.Name):
+		case it.Link:
+			p.addLinkedData(ctx, it, chain[0])
+		case rewrites(chain) && (!it.New || decide.IsConfig(it.Name)):
+			p.addConfiguredData(ctx, it, chain)
+		}
+	}
+}
+
+// rewrites reports whether any of the changes of a file may have changed its content.
+func rewrites(chain []*entry) bool {
+	return slices.ContainsFunc(chain, func(e *entry) bool { return !e.Metadata })
+}
+
+// mayHaveData reports whether a path exists and is not the system's, configuration or a log.
+func mayHaveData(path string) bool {
+	ofSystem := usage.IsShared(path) || (within(path, "/usr") && !within(path, "/usr/local"))
+	return !ofSystem && !decide.IsConfig(path) && !isLog(path) && usage.Stat(path) != nil
+}
+
+// effectiveSince returns when the run next started or reloaded a service after a time, or that time.
+func (p *plan) effectiveSince(changed int64) int64 {
+	starts := func(e *entry) bool {
+		ofService := e.Kind == wire.ChangeUnit || e.Kind == wire.ChangeRestart || e.Kind == wire.ChangeReload
+		return ofService && system.Runs(e.After)
+	}
+	for _, s := range p.sim.h.steps {
+		if s.time >= changed && slices.ContainsFunc(s.entries, starts) {
+			return s.time
+		}
+	}
+	return changed
+}
+
+func (p *plan) addLinkedData(ctx context.Context, it *decide.Item, first *entry) {
+	target, _ := usage.Follow(it.Name)
+	if !mayHaveData(target) || p.created(filepath.Dir(it.Name)) {
+		return
+	}
+
+	r := relocation{to: target, from: []string{it.Name}, since: p.effectiveSince(it.Time)}
+	r.release = usage.InRelease(it.Name) || usage.IsRelease(target)
+	if old := first.oldTarget(); old != "" && !first.Dangling {
+		if resolved, _ := usage.Follow(old); resolved == target {
+			return
+		}
+		r.from = append(r.from, old)
+	}
+
+	switch {
+	case it.New && p.replacesMovedData(ctx, it, r):
+		keepForData(it, target, "it leads to data that may have been moved from here to "+target)
+	case !it.New && p.losesData(ctx, it.Name, r):
+		keepForData(it, target, "it leads to "+target+", which may have newer data")
+	}
+}
+
+// replacesMovedData reports whether a new link seems to stand where its target was. The move itself
+// is not recorded if a command made it outside the tracked directories.
+func (p *plan) replacesMovedData(ctx context.Context, link *decide.Item, r relocation) bool {
+	if within(link.Name, "/etc") || !p.hasOtherFiles(ctx, r.to) {
+		return false
+	}
+	if usage.IsStateDir(link.Name) || p.expectedByOldService(link.Name) {
+		return true
+	}
+
+	st := usage.Stat(r.to)
+	if st == nil || !usage.IsDir(r.to) {
+		return false
+	}
+
+	// Renaming a directory changes its status, but not its modification time.
+	age := time.Duration(link.Time - st.Ctim.Nano())
+	renamed := st.Ctim != st.Mtim && age >= 0 && age < maxMoveAge && !p.changedByRun(r.to)
+	sameName := filepath.Base(link.Name) == filepath.Base(r.to)
+	return (sameName && renamed) || p.hasNewerData(ctx, r, p.processes(), nil)
+}
+
+// hasOtherFiles reports whether there is a file at or below a path that the run did not create.
+func (p *plan) hasOtherFiles(ctx context.Context, path string) bool {
+	existed := slices.ContainsFunc(p.host.Items, func(it decide.Item) bool {
+		return it.Kind == wire.ChangeFile && !it.New && !it.Dir && !it.Absent && within(it.Name, path)
+	})
+	return existed || p.findData(ctx, path, func(string, *unix.Stat_t) bool { return true }) != ""
+}
+
+// expectedByOldService reports whether a service named a path before the run.
+func (p *plan) expectedByOldService(path string) bool {
+	namedBefore := func(file string) bool {
+		chain := p.sim.chains[subject{wire.ChangeFile, file}]
+		if !rewrites(chain) {
+			return !p.created(file)
+		}
+		old, _ := p.oldContent(chain)
+		return slices.ContainsFunc(decide.Words(old), func(word string) bool { return within(word, path) })
+	}
+	return slices.ContainsFunc(p.oldServicesOf(path), func(s *usage.Service) bool {
+		return slices.ContainsFunc(s.NamedIn[path], namedBefore)
+	})
+}
+
+func (p *plan) addConfiguredData(ctx context.Context, it *decide.Item, chain []*entry) {
+	old, _ := p.oldContent(chain)
+	before := p.namedPaths(it.Name, old)
+	after := p.namedPaths(it.Name, readStart(it.Name))
+	dropped := slices.DeleteFunc(slices.Clone(before), func(path string) bool {
+		_, kept := slices.BinarySearch(after, path)
+		return kept || usage.IsShared(path) || decide.IsConfig(path) || isLog(path) || usage.IsRuntime(path)
+	})
+
+	for _, path := range after {
+		if _, known := slices.BinarySearch(before, path); known {
+			continue
+		}
+		target, _ := usage.Follow(path)
+		if !mayHaveData(target) {
+			continue
+		}
+
+		r := relocation{to: target, from: dropped, since: p.effectiveSince(it.Time), release: usage.IsRelease(target)}
+		if !p.losesData(ctx, it.Name, r) {
+			continue
+		}
+		if p.sim.hidesDiff(chain[0]) {
+			path = "a place"
+		}
+		keepForData(it, target, "it names "+path+", which may have data that the earlier location lacks")
+		return
+	}
+}
+
+// namedPaths returns the sorted absolute paths in the content of a file. The name of a database
+// may be relative to the working directory of a service that reads the file.
+func (p *plan) namedPaths(file string, content []byte) (paths []string) {
+	for _, word := range decide.Words(content) {
+		switch {
+		case filepath.IsAbs(word):
+			paths = append(paths, filepath.Clean(word))
+		case usage.IsDatabase(word):
+			for _, s := range p.oldServicesOf(file) {
+				for _, process := range s.Processes {
+					paths = append(paths, filepath.Join("/", process.Dir, word))
+				}
+			}
+		}
+	}
+	slices.Sort(paths)
+	return slices.Compact(paths)
+}
+
+// losesData reports whether the readers of a file would lose data if it no longer named a place.
+func (p *plan) losesData(ctx context.Context, file string, r relocation) bool {
+	if len(r.from) > 0 {
+		return p.movedData(ctx, r) || p.hasNewerData(ctx, r, p.processes(), nil)
+	}
+
+	// The file may override a default, or merely name the data of another service, as for a backup.
+	if !usage.IsDir(r.to) && !usage.IsDatabase(r.to) {
+		return false
+	}
+	return slices.ContainsFunc(p.oldServicesOf(file), func(s *usage.Service) bool {
+		return p.hasNewerData(ctx, r, s.Processes, s.Users)
+	})
+}
+
+// movedData reports whether the new place has files and an earlier one has none.
+func (p *plan) movedData(ctx context.Context, r relocation) bool {
+	movable := usage.IsDir(r.to) || usage.IsDatabase(r.to)
+	return movable && slices.ContainsFunc(r.from, p.vacated) && p.hasOtherFiles(ctx, r.to)
+}
+
+// vacated reports whether a path is gone from its directory or empty, and stays so after the undo.
+func (p *plan) vacated(path string) bool {
+	dir := filepath.Dir(path)
+	gone := dir != "/" && usage.IsDir(dir) && missing(path) // many words that look like paths are URLs
+	if !gone && !usage.IsEmptyDir(path) {
+		return false
+	}
+
+	refilled := slices.ContainsFunc(p.host.Items, func(it decide.Item) bool { return within(it.Name, path) && it.Obstacle == nil })
+	i, own := p.index[subject{wire.ChangeFile, path}]
+	lost := own && p.host.Items[i].Lost()
+	return lost || (!refilled && !p.changesPath(path))
+}
+
+// hasNewerData reports whether one of the processes keeps data at the new place, or a file there
+// was written since. If owners are given, only their files count.
+func (p *plan) hasNewerData(ctx context.Context, r relocation, processes []usage.Process, owners []string) bool {
+	isDataDir := usage.IsDataDir(r.to) || slices.ContainsFunc(r.from, usage.IsDataDir)
+	if !r.release && anyWritesTo(processes, r.to, isDataDir) {
+		return true
+	}
+
+	newer := func(path string, st *unix.Stat_t) bool {
+		isData := !isLog(path) && (!r.release || usage.IsDatabase(path))
+		owned := len(owners) == 0 || slices.Contains(owners, p.accounts.UserNames[st.Uid])
+		return isData && owned && (st.Mtim.Nano() > r.since || p.changedByRun(path))
+	}
+	return p.findData(ctx, r.to, newer) != ""
+}
