@@ -13,8 +13,8 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// Suffixes of the files of a run, after logName. All but the log and the content files are markers,
-// which work while they are empty, so that a full disk can take them.
+// Suffixes of the files of a run, after logName. All but the log, the journal and the content files
+// are markers, which work while they are empty, so that a full disk can take them.
 const (
 	logSuffix        = ".log"
 	contentSuffix    = ".content"    // see contentName
@@ -22,6 +22,8 @@ const (
 	rolloutSuffix    = ".rollout"    // a rollout may have to undo the run; it has wire.UndoScope.Rollout
 	incompleteSuffix = ".incomplete" // a change is missing from the log
 	dueSuffix        = ".due"        // restarts that an undo still has to make
+	journalSuffix    = ".journal"    // see journal
+	openSuffix       = ".open"       // an undo that has not ended needs the run's data
 	expiredSuffix    = ".expired"    // the log was removed
 )
 

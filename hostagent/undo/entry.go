@@ -45,6 +45,9 @@ type entry struct {
 	// Dangling says that the old link led nowhere. Moved says that a new file existed under another name before the task.
 	Dangling bool `cbor:"24,keyasint,omitempty"`
 	Moved    bool `cbor:"25,keyasint,omitempty"`
+	// Intent is set in the log of an undo. PutBack says that the undo reversed a change of its own.
+	Intent  *intent `cbor:"30,keyasint,omitempty"`
+	PutBack bool    `cbor:"31,keyasint,omitempty"`
 	// CopyOf is that of resource.Change.
 	CopyOf string `cbor:"40,keyasint,omitempty"`
 
@@ -53,6 +56,12 @@ type entry struct {
 	held    []byte // the content of a tentative change, which is not in the log yet
 	late    bool   // it was described after a program had started
 	step    *step  // when it was read from a log
+}
+
+// intent is what an undo is about to do with a resource.
+type intent struct {
+	State resource.State `cbor:"1,keyasint,omitempty"` // stands for entry.After if the undo is killed
+	Step  int64          `cbor:"2,keyasint,omitempty"` // the time of the step that it reverses
 }
 
 // subject identifies a resource.

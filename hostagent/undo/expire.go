@@ -32,7 +32,7 @@ func (s *Store) Expire() (next time.Duration, more bool) {
 			next, more = left, true
 		}
 	}
-	for _, suffix := range []string{expiredSuffix, incompleteSuffix, rolloutSuffix, dueSuffix} {
+	for _, suffix := range []string{expiredSuffix, incompleteSuffix, rolloutSuffix, dueSuffix, journalSuffix, openSuffix} {
 		markers := d.list(suffix)
 		for i, m := range markers {
 			if (time.Since(m.modified) > markersFor || len(markers)-i > maxMarkers) && !d.has(m.name+logSuffix) {

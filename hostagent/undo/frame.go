@@ -26,11 +26,12 @@ const (
 type frameKind uint8
 
 const (
-	frameKey      frameKind = 1 // nothing is sealed
-	frameContent  frameKind = 2 // a piece of old content
-	frameBefore   frameKind = 3 // an entry, before its change
-	frameEnd      frameKind = 4 // all entries of a sub-task that did change something
-	frameProgress frameKind = 5 // the observed entries of a sub-task so far
+	frameKey      frameKind = 1  // a key, and what ran when it was made
+	frameContent  frameKind = 2  // a piece of old content
+	frameBefore   frameKind = 3  // an entry, before its change
+	frameEnd      frameKind = 4  // all entries of a sub-task that did change something
+	frameProgress frameKind = 5  // the observed entries of a sub-task so far
+	frameJournal  frameKind = 32 // a journal, in a file of its own
 )
 
 // head is the plain part of a frame. It is authenticated with the sealed part.

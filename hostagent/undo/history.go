@@ -11,6 +11,8 @@ import (
 
 	"github.com/fxamacker/cbor/v2"
 	"golang.org/x/sys/unix"
+
+	"volant/hostagent/undo/system"
 )
 
 var (
@@ -42,6 +44,7 @@ type history struct {
 	cbor    cbor.DecMode
 	wrapped [][]byte // the latest age file of each key
 	steps   []*step
+	running map[uint64]frame // the first frame of each key
 	keys    map[uint64]*dataKey
 	gaps    []string // why changes may be missing
 
@@ -65,7 +68,7 @@ func (h *history) close() {
 
 // readHistory reads the plain parts of a log. The caller closes the result.
 func readHistory(d *directory, name string) (*history, error) {
-	h := &history{cbor: decoder(), contents: contentFiles{dir: d, log: name}}
+	h := &history{cbor: decoder(), running: map[uint64]frame{}, contents: contentFiles{dir: d, log: name}}
 	unlock := d.lock()
 	defer unlock()
 	if d.has(name + expiredSuffix) {
@@ -109,6 +112,8 @@ func (h *history) index(size int64) bool {
 			h.wrapped[at] = plain.Wrapped
 			return
 		case plain.Kind == frameKey:
+			f.plain = bytes.Clone(f.plain)
+			h.running[plain.Key] = f
 			keys[plain.Key], h.wrapped = len(h.wrapped), append(h.wrapped, plain.Wrapped)
 			return
 		case !known:
@@ -157,6 +162,26 @@ func (h *history) unseal(file io.ReaderAt, s *step, f frame) ([]byte, error) {
 	return key.unseal(sealed, f.plain)
 }
 
+// decode reads the sealed part of a frame that belongs to no step, and reports whether it could.
+func (h *history) decode(file io.ReaderAt, key uint64, f frame, to any) bool {
+	b, err := h.unseal(file, &step{id: stepID{key: key}}, f)
+	return err == nil && h.cbor.Unmarshal(b, to) == nil
+}
+
+// beforeRun returns what ran at the first change. It is nil for the data of 0.3.0 and 0.4.0.
+func (h *history) beforeRun() (running *system.Running) {
+	if len(h.steps) == 0 {
+		return nil
+	}
+
+	key := h.steps[0].id.key
+	if f := h.running[key]; f.length > 0 && h.keys[key] != nil && !h.decode(h.file, key, f, &running) {
+		h.gap(errDamaged.Error())
+		return nil
+	}
+	return running
+}
+
 // decrypt reads the entries of all steps. Of a step without its end, the new states are unknown.
 func (h *history) decrypt(keys [][]byte) error {
 	h.keys = map[uint64]*dataKey{}
@@ -194,6 +219,10 @@ func (h *history) decrypt(keys [][]byte) error {
 		s.entries = slices.DeleteFunc(s.entries, func(e *entry) bool { return e == nil })
 		for _, e := range s.entries {
 			e.step, e.settled = s, ended || e.Observed
+			if !ended && e.Intent != nil {
+				e.After = e.Intent.State
+				e.settled = true
+			}
 		}
 	}
 	return nil

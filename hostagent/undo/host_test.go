@@ -94,6 +94,12 @@ func (h *host) log(run string) string {
 func (h *host) serve(req wire.UndoRequest, opt Options) *wire.UndoReply {
 	h.Helper()
 	req.Host, opt.Session = h.scope.Host, "session"
+	h.store.settle = 0 // the services of these tests fail at once
+	if opt.Scope == nil && !opt.Check {
+		scope := h.scope
+		scope.Run = "undo of " + req.Run
+		opt.Scope = &scope
+	}
 	reply, _, err := h.store.Serve(h.Context(), &req, opt)
 	h.check(err)
 	return reply

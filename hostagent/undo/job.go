@@ -110,7 +110,7 @@ func (d *directory) drop(r *agenthome.UndoStore) (err error) {
 			r.Armed++
 		case run.keptForRollout():
 			r.Rollouts++
-		case open || read:
+		case open || read || d.isOpen(run.name):
 			r.InProgress++
 		case d.expire(run):
 			r.Dropped++

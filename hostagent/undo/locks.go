@@ -36,9 +36,9 @@ func (p *plan) findServiceUsers(ctx context.Context) {
 	}
 }
 
-// lockAccounts locks the users that a step created and that stay.
-func (u *undoer) lockAccounts(ctx context.Context, p *plan, s *step) {
-	for _, e := range s.entries {
+// lockAccounts locks the users that some entries created and that stay.
+func (u *undoer) lockAccounts(ctx context.Context, p *plan, entries []*entry) {
+	for _, e := range entries {
 		if !u.createsUser(e) || !p.action(e).Lock {
 			continue
 		}

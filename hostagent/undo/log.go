@@ -13,6 +13,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"volant/hostagent/undo/system"
 	"volant/wire"
 )
 
@@ -119,7 +120,8 @@ func (l *runLog) prepare(scope *wire.UndoScope) (_ *dataKey, err error) {
 	if len(all) == 0 || len(all) > len(l.recipients) {
 		wrapped, err := l.key.wrap(scope.Run, scope.Host, all)
 		if err == nil {
-			err = l.write(appendFrame(nil, &head{Kind: frameKey, Key: l.key.id, Wrapped: wrapped, MaxBytes: l.maxBytes}, nil, nil), margin{})
+			running := encode(system.ReadRunning())
+			err = l.write(appendFrame(nil, &head{Kind: frameKey, Key: l.key.id, Wrapped: wrapped, MaxBytes: l.maxBytes}, l.key, running), margin{})
 		}
 		if err != nil {
 			return nil, err

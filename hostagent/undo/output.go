@@ -22,6 +22,7 @@ type output struct {
 	content  bool     // buf has content
 	records  int64    // bytes of the entries so far, which the end frame repeats
 	incoming int64    // see margin.disk
+	urgent   bool     // see margin
 	unsynced bool
 
 	files int          // content files so far
@@ -42,13 +43,14 @@ func (r *Recorder) begin() error {
 	o := &r.out
 	if o.log == nil {
 		o.log, o.time = r.store.acquire(r.session, r.scope.Run, r.scope.Host), r.store.now()
+		o.urgent = r.module == wire.UndoModule
 		o.key, o.err = o.log.prepare(r.scope)
 	}
 	return o.err
 }
 
 func (o *output) margin(content bool) margin {
-	return margin{content: content, store: 3 * o.records, disk: o.incoming}
+	return margin{content: content, urgent: o.urgent, store: 3 * o.records, disk: o.incoming}
 }
 
 func (r *Recorder) reserve(n int64, separate bool) error {

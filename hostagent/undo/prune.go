@@ -15,10 +15,15 @@ const largeContent = 1 << 20
 
 var errDiskFull = errors.New("the disk of the undo store is almost full")
 
+func errTooLarge(limit int64) error {
+	return fmt.Errorf("the undo store would exceed undo_max_size (%d bytes)", limit)
+}
+
 // margin is what a write must leave free. With the zero value, it may use everything.
 type margin struct {
 	content  bool  // old content leaves room for the records of the run, and for other users of the disk
 	separate bool  // it goes into a content file, and does not displace small changes
+	urgent   bool  // an undo saves it, so a little of it may use that room
 	store    int64 // bytes for the end of the sub-task
 	disk     int64 // bytes that the sub-task is about to write
 }
@@ -36,13 +41,16 @@ func (l *runLog) reserve(n int64, m margin) error {
 
 // admit removes older data until n more bytes fit. It removes none for what cannot fit. The caller holds both locks.
 func (l *runLog) admit(n int64, m margin) error {
+	if m.urgent && !m.separate && l.size < space.Negligible {
+		m.content = false
+	}
+
 	need := n + m.store
 	if m.content {
 		need += l.maxBytes / 16
 	}
-	tooLarge := func() error { return fmt.Errorf("the undo store would exceed undo_max_size (%d bytes)", l.maxBytes) }
 	if l.size+need > l.maxBytes {
-		return tooLarge()
+		return errTooLarge(l.maxBytes)
 	}
 	if demand := space.Demand(n + m.disk); m.content && space.Fstat(l.dir.fd).Short(demand) {
 		if !m.separate {
@@ -57,7 +65,7 @@ func (l *runLog) admit(n int64, m margin) error {
 		l.count(need, m.separate)
 	}
 	if l.others+l.size+need > l.maxBytes {
-		return tooLarge()
+		return errTooLarge(l.maxBytes)
 	}
 	return nil
 }

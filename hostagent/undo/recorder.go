@@ -35,6 +35,7 @@ type Recorder struct {
 	demand      space.Demand
 	handler     bool   // the sub-task is a command that runs as a handler
 	command     []byte // see entry.Command
+	putBack     bool   // see entry.PutBack
 
 	abandoned, ending atomic.Bool
 
@@ -43,6 +44,7 @@ type Recorder struct {
 
 	mu       sync.Mutex // guards what follows
 	ended    bool
+	intent   *intent // of the next entry
 	entries  []*entry
 	latest   map[subject]*entry
 	saved    map[subject]*entry // observed entries whose content is in the log
@@ -159,6 +161,8 @@ func (r *Recorder) add(e *entry) *entry {
 func (r *Recorder) number(e *entry) *entry {
 	r.out.entries++
 	e.N, e.Task, e.Private, e.NoDiff = r.out.entries, r.scope.Task, r.scope.Private, r.scope.NoDiff
+	e.Intent = r.intent
+	e.PutBack = r.putBack
 	return e
 }
 
@@ -233,7 +237,9 @@ func (r *Recorder) holds(c resource.Change) bool {
 	return err != nil || !c.Tree && st.Size() <= maxHeld
 }
 
-func notSaved(err error) string { return "the old state was not saved: " + err.Error() }
+const notSavedPrefix = "the old state was not saved: "
+
+func notSaved(err error) string { return notSavedPrefix + err.Error() }
 
 // expect notes the content that a file is about to get. Without it, a crash leaves a conflict.
 func (r *Recorder) expect(e *entry, source string) {

@@ -23,6 +23,9 @@ type undoer struct {
 	kinds   kinds
 	chains  map[subject][]*entry // the changes of each resource, in order
 	preview preview
+	// enlist precedes each use of a recorder, see transaction.enlist.
+	enlist      func(*Recorder) error
+	puttingBack bool
 
 	recorder  *Recorder // of the step that is being undone
 	diffBytes int
@@ -41,10 +44,10 @@ func newUndoer(s *Store, h *history, req *wire.UndoRequest, opt Options) *undoer
 }
 
 // restore goes through the plan's actions for the selected steps, the latest first. It carries them out unless it is a preview.
-func (u *undoer) restore(ctx context.Context, p *plan) {
+func (u *undoer) restore(ctx context.Context, p *plan, wanted func(*entry) bool) {
 	for _, s := range slices.Backward(u.h.steps) {
-		if u.selected(s) && ctx.Err() == nil {
-			u.restoreStep(ctx, p, s)
+		if u.selected(s) && slices.ContainsFunc(s.entries, wanted) && ctx.Err() == nil {
+			u.restoreStep(ctx, p, s, wanted)
 		}
 	}
 }
@@ -54,16 +57,19 @@ func (u *undoer) selected(s *step) bool {
 	return u.req.Op != wire.UndoFinish && s.time >= u.req.From && (u.req.To == 0 || s.time <= u.req.To)
 }
 
-func (u *undoer) restoreStep(ctx context.Context, p *plan, s *step) {
+func (u *undoer) restoreStep(ctx context.Context, p *plan, s *step, wanted func(*entry) bool) {
+	entries := slices.DeleteFunc(undoOrder(s.entries), func(e *entry) bool { return !wanted(e) })
 	u.stopFirewalls(ctx, p, s)
 	known := len(u.changes.List)
 	u.recorded(ctx, slices.ContainsFunc(s.entries, u.private), func() {
-		for batch := range u.batches(ctx, undoOrder(s.entries)) {
+		for batch := range u.batches(ctx, entries) {
 			u.carryOut(ctx, p, batch)
 		}
 	})
-	u.reportRemains(p, s, u.changes.List[known:])
-	u.lockAccounts(ctx, p, s)
+	if slices.ContainsFunc(entries, (*entry).installs) {
+		u.reportRemains(p, s, u.changes.List[known:])
+	}
+	u.lockAccounts(ctx, p, entries)
 }
 
 // batches yields the entries one by one, and those of a resource.Batch together.
@@ -110,7 +116,7 @@ func (u *undoer) recorded(ctx context.Context, private bool, f func()) {
 	if u.opt.Scope != nil && !u.opt.Check {
 		scope := *u.opt.Scope
 		scope.Private = scope.Private || private
-		u.recorder = &Recorder{store: u.store, session: u.opt.Session, scope: &scope, module: wire.UndoModule}
+		u.recorder = &Recorder{store: u.store, session: u.opt.Session, scope: &scope, module: wire.UndoModule, putBack: u.puttingBack}
 	}
 	defer func() {
 		if c := u.recorder.End(ctx); c != nil {
@@ -126,6 +132,7 @@ func (u *undoer) recorded(ctx context.Context, private bool, f func()) {
 
 func (u *undoer) describe(ctx context.Context, c resource.Change) {
 	if u.recorder != nil {
+		_ = u.enlist(u.recorder) // the change is then reported as irreversible
 		u.recorder.Describe(ctx, c)
 	}
 }
@@ -173,6 +180,8 @@ type outcome struct {
 	err  error
 	diff wire.Dict
 	mode uint32 // see wire.UndoItem
+	// unsaved is why the state that was replaced is lost, if it is.
+	unsaved error
 }
 
 // acted reports whether the resource was changed, or would be.
@@ -205,8 +214,11 @@ func (u *undoer) restoreEntries(ctx context.Context, list []*entry) map[*entry]o
 	var shown outcome
 	if u.opt.Check {
 		shown.diff, shown.mode = u.diff(ctx, first, todo[0].From)
-	} else {
-		u.prepare(ctx, first, todo[0].From)
+	} else if shown.unsaved = u.save(ctx, first, todo[0].From); shown.unsaved != nil && u.mustSave(first, todo[0].From) {
+		for _, e := range due {
+			results[e] = outcome{err: cannotSave(shown.unsaved)}
+		}
+		return results
 	}
 	var errs []error
 	if batch, ok := u.kinds.of(first).(resource.Batch); ok {
@@ -215,24 +227,11 @@ func (u *undoer) restoreEntries(ctx context.Context, list []*entry) map[*entry]o
 		errs = []error{u.kinds.of(first).Restore(ctx, todo[0])}
 	}
 	for i, e := range due {
-		results[e] = outcome{errs[i], shown.diff, shown.mode}
+		shown.err = errs[i]
+		results[e] = shown
 		if acted(errs[i]) {
 			u.preview.restored(e, todo[i].From)
 		}
 	}
 	return results
-}
-
-// prepare precedes the restoration of an entry.
-func (u *undoer) prepare(ctx context.Context, e *entry, now resource.State) {
-	if e.Kind == wire.ChangePackage { // observation finds the packages and their files
-		u.describe(ctx, resource.Tool(wire.UndoModule))
-		return
-	}
-	if u.recorder != nil {
-		u.recorder.scope.NoDiff = u.hidesDiff(e)
-	}
-	c := resource.Change{Kind: e.Kind, Name: e.Name, Keys: e.Keys}
-	c.Metadata = e.Metadata && isRegular(e.Before) && isRegular(now)
-	u.describe(ctx, c)
 }

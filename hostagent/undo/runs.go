@@ -136,7 +136,9 @@ func (r *storedRun) keptForRollout() bool {
 }
 
 // pinned reports whether nothing of a run may be removed.
-func (d *directory) pinned(r *storedRun) bool { return r.keptForRollout() || d.keptForGuard(r) }
+func (d *directory) pinned(r *storedRun) bool {
+	return r.keptForRollout() || d.keptForGuard(r) || d.isOpen(r.name)
+}
 
 // use reports whether a run is in progress, and whether an undo reads it. The caller holds the lock.
 func (d *directory) use(r *storedRun) (open, read bool) {
@@ -181,7 +183,7 @@ func (d *directory) expire(r *storedRun) bool {
 	if !marked {
 		d.markExpired(r.name) // there is room now
 	}
-	for _, suffix := range []string{armedSuffix, rolloutSuffix, incompleteSuffix, dueSuffix} {
+	for _, suffix := range []string{armedSuffix, rolloutSuffix, incompleteSuffix, dueSuffix, journalSuffix, openSuffix} {
 		_ = d.remove(r.name + suffix)
 	}
 	return true

@@ -1,6 +1,7 @@
 package undo
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -27,7 +28,7 @@ type Options struct {
 // means that the store cannot be used, or that ctx ended. changes are those recorded for Options.Scope.
 func (s *Store) Serve(ctx context.Context, req *wire.UndoRequest, opt Options) (reply *wire.UndoReply, changes *wire.Changes, err error) {
 	switch {
-	case req == nil || req.Op < wire.UndoList || req.Op > wire.UndoPlan:
+	case req == nil || req.Op < wire.UndoList || req.Op > wire.UndoAbort:
 		return nil, nil, errors.New("unknown undo operation")
 	case req.Op != wire.UndoBlame && (req.Run == "" || req.Host == ""):
 		return nil, nil, errors.New("the undo request names no run or host")
@@ -37,7 +38,7 @@ func (s *Store) Serve(ctx context.Context, req *wire.UndoRequest, opt Options) (
 	reply = &wire.UndoReply{UID: int64(uint32(s.uid)), Store: s.path} //nolint:gosec // as in wire.Hello
 	d, err := s.openDir(false)
 	if errors.Is(err, fs.ErrNotExist) {
-		if req.Op == wire.UndoRestore || req.Op == wire.UndoFinish || req.Op == wire.UndoPlan {
+		if req.Op != wire.UndoList && req.Op != wire.UndoBlame {
 			reply.Incomplete = errRemoved.Error()
 		}
 		return reply, nil, nil
@@ -97,27 +98,17 @@ func (s *Store) undo(ctx context.Context, d *directory, req *wire.UndoRequest, o
 	}
 	h.steps = slices.DeleteFunc(h.steps, func(s *step) bool { return s.time <= opt.Since })
 	u := newUndoer(s, h, req, opt)
-	p := newPlan(ctx, u, d, undone.name)
-	if ctx.Err() != nil {
-		return nil, context.Cause(ctx)
-	}
-	if !opt.Check && req.Planned {
-		p.due.record(p.dueRestarts())
-	}
-	if req.Op == wire.UndoPlan {
-		u.opt.Check, reply.Needs = true, p.needs()
-	}
-	u.restore(ctx, p)
-	if req.Op != wire.UndoRestore || req.Finish {
-		u.finish(ctx, p)
-	}
+	t := &transaction{undoer: u, dir: d, log: undone.name, reply: reply}
+	u.enlist = t.enlist
+	err = cmp.Or(t.serve(ctx), context.Cause(ctx))
+
 	reply.Items, reply.Incomplete = u.items, h.incomplete()
 	reply.Omitted = trimItems(&reply.Items)
 	u.changes.Omitted += trim(&u.changes.List, reversible)
 	if len(u.changes.List) == 0 {
-		return nil, context.Cause(ctx)
+		return nil, err
 	}
-	return &u.changes, context.Cause(ctx)
+	return &u.changes, err
 }
 
 func succeeded(s wire.UndoStatus) bool { return s == wire.UndoRestored || s == wire.UndoUnchanged }

@@ -10,6 +10,7 @@ import (
 	"sync"
 	"time"
 
+	"volant/hostagent/undo/health"
 	"volant/hostagent/undo/observe"
 	"volant/hostagent/undo/space"
 )
@@ -29,6 +30,7 @@ type Store struct {
 	uid      int
 	observer *observe.Observer
 	space    space.Watcher
+	settle   time.Duration // see health.Settle
 
 	mu       sync.Mutex // guards what follows, and runLog.users and runLog.session
 	logs     map[string]*runLog
@@ -42,7 +44,7 @@ type Store struct {
 // Until Close, it removes runs as they expire.
 // Changes in the other directories, which are the agent's own, are not observed. The first is observe.Options.Private.
 func Open(dir string, own ...string) *Store {
-	s := &Store{path: dir, uid: os.Geteuid(), logs: map[string]*runLog{}}
+	s := &Store{path: dir, uid: os.Geteuid(), settle: health.Settle, logs: map[string]*runLog{}}
 	opt := observe.Options{Exclude: append([]string{dir}, own...)}
 	if len(own) > 0 {
 		opt.Private = own[0]

@@ -31,9 +31,9 @@ type agreement struct {
 	decided  map[key]bool
 }
 
-// agree asks the stores for their plans until none needs anything that another would restore. It returns the
-// Previewed and Keep of each store's requests.
-func agree(ctx context.Context, stores []Store) ([]wire.UndoRequest, error) {
+// agree asks the stores for their plans until none needs anything that another would restore.
+func agree(ctx context.Context, stores []Store) (*group, error) {
+	primary := 0
 	a := &agreement{changes: make([][]wire.Change, len(stores)), decided: map[key]bool{}}
 	plans := make([][]wire.UndoItem, len(stores))
 	for i, s := range stores {
@@ -42,12 +42,17 @@ func agree(ctx context.Context, stores []Store) ([]wire.UndoRequest, error) {
 			return nil, err
 		}
 		plans[i] = reply.Items
+		if reply.UID == 0 && reply.Store != "" {
+			primary = i
+		}
 	}
 	a.begin(plans)
 	for range maxRounds {
 		requests, known := make([]wire.UndoRequest, len(stores)), len(a.verdicts)
 		for i, s := range stores {
 			requests[i] = a.request(i)
+			requests[i].Stores = len(stores)
+			requests[i].Secondary = i != primary
 			reply, err := s.Send(ctx, requests[i])
 			if err != nil {
 				return nil, err
@@ -59,7 +64,7 @@ func agree(ctx context.Context, stores []Store) ([]wire.UndoRequest, error) {
 			}
 		}
 		if len(a.verdicts) == known {
-			return requests, nil
+			return &group{stores: stores, requests: requests, primary: primary}, nil
 		}
 	}
 	return nil, errors.New("the undo stores of the host's users have no common plan")

@@ -15,51 +15,88 @@ type Store struct {
 	// Times is UndoReply.Times, without the changes that are not to be undone.
 	Times []int64
 	// Send completes a request with the run, the keys and the options, and has the store serve it. The items of
-	// replies to wire.UndoPlan are not results.
+	// replies to wire.UndoPlan are not results. See also wire.UndoReply.Aborted.
 	Send func(ctx context.Context, req wire.UndoRequest) (*wire.UndoReply, error)
 }
 
-// Undo has the stores agree on what stays, restores their changes from the latest to the earliest, and then finishes
-// each. It stops at the first error.
+// Undo has the stores agree on what stays, restores their changes from the latest to the earliest,
+// and has each finish and check its services. Then all commit, or all put the run's state back.
+// After an error the undo stays open, and another one continues it.
 func Undo(ctx context.Context, stores []Store) error {
-	requests := make([]wire.UndoRequest, len(stores))
-	if len(stores) > 1 {
-		var err error
-		if requests, err = agree(ctx, stores); err != nil {
-			return err
-		}
+	parts := stretches(stores)
+	if len(parts) == 0 {
+		return nil
 	}
-	send := func(store int, op wire.UndoOp, s stretch, finish bool) error {
-		req := requests[store]
-		req.Op, req.Planned, req.From, req.To, req.Finish = op, true, s.from, s.to, finish
-		_, err := stores[store].Send(ctx, req)
+	if len(stores) == 1 {
+		// One request does it all, because it may restore the sudoers file or the authorized key
+		// that another request would need.
+		_, err := stores[0].Send(ctx, wire.UndoRequest{Op: wire.UndoRestore, From: parts[0].from, To: parts[0].to, Planned: true, Finish: true, Stores: 1})
 		return err
 	}
-	parts, finished := stretches(stores), -1
-	for i := range stores {
-		// A store notes which of its restarts are due before another restores their files.
-		if len(stores) > 1 && (len(parts) == 0 || parts[0].store != i) {
-			if err := send(i, wire.UndoPlan, stretch{}, false); err != nil {
-				return err
-			}
-		}
+
+	g, err := agree(ctx, stores)
+	if err != nil {
+		return err
 	}
-	for i, s := range parts {
-		// The last request also finishes, because it may restore the sudoers file or the
-		// authorized key that another request would need.
-		if err := send(s.store, wire.UndoRestore, s, i == len(parts)-1); err != nil {
+
+	// A store notes its services and restarts before another restores their files.
+	if _, err := g.sendAll(ctx, wire.UndoPlan); err != nil {
+		return err
+	}
+	for _, s := range parts {
+		if _, err := g.send(ctx, wire.UndoRestore, s); err != nil {
 			return err
 		}
-		finished = s.store
 	}
-	for i := range stores {
-		if i != finished {
-			if err := send(i, wire.UndoFinish, stretch{}, false); err != nil {
-				return err
-			}
+
+	_, errFinish := g.sendAll(ctx, wire.UndoFinish)
+	broken, errCheck := g.sendAll(ctx, wire.UndoCheck)
+	if broken {
+		return g.putBack(ctx, parts)
+	}
+	if err := cmp.Or(errFinish, errCheck); err != nil {
+		return err
+	}
+	_, err = g.sendAll(ctx, wire.UndoCommit)
+	return err
+}
+
+// group is the stores of a host, once they have agreed.
+type group struct {
+	stores   []Store
+	requests []wire.UndoRequest // what each knows of the others
+	primary  int                // root's store if there is one; it checks the system's services
+}
+
+func (g *group) send(ctx context.Context, op wire.UndoOp, s stretch) (*wire.UndoReply, error) {
+	req := g.requests[s.store]
+	req.Op = op
+	req.Planned = true
+	req.From = s.from
+	req.To = s.to
+	return g.stores[s.store].Send(ctx, req)
+}
+
+// sendAll asks every store, and returns the first error. The primary one comes last, since it may
+// remove the users of the others.
+func (g *group) sendAll(ctx context.Context, op wire.UndoOp) (broken bool, first error) {
+	for n := range g.stores {
+		reply, err := g.send(ctx, op, stretch{store: (g.primary + 1 + n) % len(g.stores)})
+		first = cmp.Or(first, err)
+		broken = broken || (err == nil && reply.Broken)
+	}
+	return broken, first
+}
+
+// putBack applies the changes again, from the earliest to the latest.
+func (g *group) putBack(ctx context.Context, parts []stretch) error {
+	for _, s := range slices.Backward(parts) {
+		if _, err := g.send(ctx, wire.UndoPutBack, s); err != nil {
+			return err
 		}
 	}
-	return nil
+	_, err := g.sendAll(ctx, wire.UndoAbort)
+	return err
 }
 
 // stretch is a sequence of changes of one store with none of another in between.

@@ -36,6 +36,7 @@ type hostUndo struct {
 	items    []wire.UndoItem
 	omitted  int      // items that the host left out
 	gaps     []string // why the stores may lack changes
+	aborted  bool     // see wire.UndoReply
 }
 
 // undo restores the host's changes, the latest first. After an error, items has what was done.
@@ -46,17 +47,10 @@ func (u *hostUndo) undo(ctx context.Context) error {
 	var stores []multistore.Store
 	for _, s := range u.stores {
 		stores = append(stores, multistore.Store{Times: s.times, Send: func(ctx context.Context, req wire.UndoRequest) (*wire.UndoReply, error) {
-			if req.Op != wire.UndoFinish {
-				return u.send(ctx, s, req)
-			}
-			if !u.repeats(s) {
+			if req.Op != wire.UndoRestore && u.ownerRemoved(s) {
 				return &wire.UndoReply{}, nil
 			}
-			reply, err := u.send(ctx, s, req)
-			if err != nil {
-				return nil, fmt.Errorf("repeating restarts and reloads: %w", err)
-			}
-			return reply, nil
+			return u.send(ctx, s, req)
 		}})
 	}
 	return multistore.Undo(ctx, stores)
@@ -135,8 +129,7 @@ func (u *hostUndo) send(ctx context.Context, s *store, req wire.UndoRequest) (*w
 			continue
 		}
 		if req.Op != wire.UndoPlan {
-			u.items = append(u.items, reply.Items...)
-			u.omitted += reply.Omitted
+			u.collect(reply)
 		}
 		u.note(reply.Incomplete)
 		return reply, nil
@@ -144,11 +137,23 @@ func (u *hostUndo) send(ctx context.Context, s *store, req wire.UndoRequest) (*w
 	return nil, first
 }
 
-// repeats reports whether a store may have restarts, reloads or handlers. Others need no
-// further request, which would fail if the undo has removed their user.
-func (u *hostUndo) repeats(s *store) bool {
-	gone := slices.ContainsFunc(u.items, func(it wire.UndoItem) bool {
-		return it.Change.Kind == wire.ChangeUser && it.Change.Name == s.logins[0].owner() && it.Change.Before == "" && it.Status == wire.UndoRestored
-	})
-	return u.unsure && !gone || slices.ContainsFunc(s.logins, func(l *login) bool { return l.repeats })
+// collect adds the results of a request.
+func (u *hostUndo) collect(reply *wire.UndoReply) {
+	if reply.Aborted && !u.aborted { // all stores abort, and each reports anew
+		u.aborted = true
+		u.items = nil
+		u.omitted = 0
+		u.note("a service did not work after the undo, so the run's state was put back")
+	}
+	u.items = append(u.items, reply.Items...)
+	u.omitted += reply.Omitted
+}
+
+// ownerRemoved reports whether the undo has removed the user of a store.
+func (u *hostUndo) ownerRemoved(s *store) bool {
+	removes := func(it wire.UndoItem) bool {
+		isOwner := it.Change.Kind == wire.ChangeUser && it.Change.Name == s.logins[0].owner()
+		return isOwner && it.Change.Before == "" && it.Status == wire.UndoRestored
+	}
+	return !u.opt.Request.Check && slices.ContainsFunc(u.items, removes)
 }

@@ -43,7 +43,7 @@ func TestOrderAndResult(t *testing.T) {
 			root(wire.UndoRestored, 1, 3, 4),
 			scriptedStore{uid: 1, times: []int64{2}, status: wire.UndoRestored},
 			record.HostUndone,
-			[]string{"root 3-4", "app 2-2", "root 1-1 finish", "app finish"},
+			[]string{"root 3-4", "app 2-2", "root 1-1", "app finish", "root finish"},
 		},
 		"a conflict":       {[]change.Step{step("root", file)}, root(wire.UndoConflict, 1), scriptedStore{}, record.HostConflict, []string{"root 1-1 finish"}},
 		"a failure":        {[]change.Step{step("root", file)}, root(wire.UndoFailed, 1), scriptedStore{}, record.HostUndoFailed, []string{"root 1-1 finish"}},
@@ -78,7 +78,7 @@ func TestOrderAndResult(t *testing.T) {
 				switch {
 				case req.Op == wire.UndoList:
 					return &wire.UndoReply{UID: s.uid, Times: s.times, Keys: make([][]byte, min(1, len(s.times)))}, s.listErr
-				case req.Op == wire.UndoPlan:
+				case req.Op == wire.UndoPlan, req.Op == wire.UndoCheck, req.Op == wire.UndoCommit:
 				case req.Op == wire.UndoFinish:
 					requests = append(requests, via.BecomeUser+" finish")
 				case req.Finish:

@@ -138,12 +138,45 @@ func (unitKind) Restore(ctx context.Context, r resource.Restoration) error {
 	case Runs(r.To):
 		return start(ctx, r.Name, "start")
 	}
-	return act(ctx, control(r.Name, "stop")...)
+	return Stop(ctx, r.Name)
+}
+
+// Stop stops a service.
+func Stop(ctx context.Context, name string) error { return act(ctx, control(name, "stop")...) }
+
+// Activate starts, restarts or reloads a service. One that does not run is started in any case.
+func Activate(ctx context.Context, name, verb string) error {
+	state, _, err := serviceState(ctx, name)
+	switch {
+	case err != nil:
+		return err
+	case state != running:
+		verb = "start"
+	case verb == "start":
+		return nil
+	case verb == "reload" && !IsScript(name) && !hasProperty(ctx, name, "ActiveState=active"):
+		verb = "restart"
+	}
+	return start(ctx, name, verb)
+}
+
+// ReloadManagers makes the managers that this user controls read their unit files.
+func ReloadManagers(ctx context.Context) {
+	// Starting an outdated unit tries again, and reports the error.
+	if os.Geteuid() == 0 {
+		_ = reloadManager(ctx, manager)
+	}
+	if systemdRuns() && userManagerRuns() {
+		_ = reloadManager(ctx, userScope+manager)
+	}
 }
 
 // start starts, restarts or reloads a service with its present unit files.
 func start(ctx context.Context, name, verb string) error {
-	_, outdated, err := serviceState(ctx, name)
+	state, outdated, err := serviceState(ctx, name)
+	if err == nil && state == running {
+		err = testSSHD(ctx, name)
+	}
 	if err == nil && outdated {
 		err = reloadManager(ctx, name)
 	}
@@ -160,6 +193,20 @@ func start(ctx context.Context, name, verb string) error {
 		return err
 	}
 	return staysUp(ctx, name)
+}
+
+// testSSHD fails if a service is sshd and rejects its configuration. That is never put back, so a
+// restart would end the access to the host.
+func testSSHD(ctx context.Context, name string) error {
+	if (name != "ssh" && name != "sshd") || os.Geteuid() != 0 || !installed("sshd") {
+		return nil
+	}
+
+	err := act(ctx, "sshd", "-t")
+	if exit, ok := errors.AsType[*exitError](err); ok && strings.Contains(exit.stderr, " line ") {
+		return err
+	}
+	return nil // its unit may provide what else is missing
 }
 
 // repeatKind is a restart or reload.

@@ -1,0 +1,150 @@
+package undo
+
+import (
+	"context"
+	"slices"
+	"time"
+
+	"volant/hostagent/undo/health"
+	"volant/hostagent/undo/resource"
+	"volant/hostagent/undo/system"
+	"volant/wire"
+)
+
+// lockoutPatience replaces health.Patience while a controller waits for the verdict of a guard.
+const lockoutPatience = 15 * time.Second
+
+// checks reports whether the undo checks its result.
+func (t *transaction) checks() bool {
+	return !t.opt.Check
+}
+
+// check adds the services that do not work to the failures, and decides about the put-back.
+func (t *transaction) check(ctx context.Context) {
+	if !t.checks() {
+		return
+	}
+
+	reversible := !t.req.Lockout && !t.Committed
+	if !reversible || !health.Broken(t.Failures) {
+		t.Failures = t.watch(ctx, t.remaining(), t.h.beforeRun())
+	}
+	t.reply.Broken = reversible && health.Broken(t.Failures)
+}
+
+// expected returns the services that work now, and those of down, which ran before the run.
+func (t *transaction) expected(ctx context.Context, down []system.ServiceStatus) (list []health.Expected) {
+	if len(t.services.list) == 0 && !t.req.Handlers {
+		return nil
+	}
+
+	working := health.Working(ctx, t.services.list)
+	add := func(s system.ServiceStatus, worked bool) {
+		started := t.does(s.Name, verbStart, verbRestart)
+		affected := started || t.does(s.Name, verbReload) || len(t.services.restoredInputs(&s)) > 0
+		list = append(list, health.Expected{ServiceStatus: s, Worked: worked, Affected: affected, Started: started})
+	}
+
+	for _, s := range working {
+		switch {
+		case s.Unmanaged && (t.req.Secondary || (len(t.Actions) == 0 && !t.req.Handlers)):
+		case s.Temporary && (len(s.Ports) == 0 || !t.does(s.Name, verbRestart, verbReload)):
+		default:
+			add(s, true)
+		}
+	}
+	for _, s := range t.services.list {
+		ranBefore := t.services.ranBefore(&s) && t.does(s.Name, verbStart, verbRestart) && !s.Temporary
+		listed := slices.ContainsFunc(down, func(d system.ServiceStatus) bool { return d.Name == s.Name })
+		if (ranBefore || listed) && !health.Find(working, s.Name).Up() {
+			add(s, false)
+		}
+	}
+	return list
+}
+
+// foresee gives a preview the failures that are certain.
+func (t *transaction) foresee(down []system.ServiceStatus) {
+	for _, s := range down {
+		if !t.does(s.Name, verbStart, verbRestart) {
+			t.Failures = append(t.Failures, health.Failure{Name: s.Name, Reason: "it was not running"})
+		}
+	}
+}
+
+// remaining returns the expected services that the undo does not mean to stop.
+func (t *transaction) remaining() []health.Expected {
+	return slices.DeleteFunc(slices.Clone(t.Expected), func(s health.Expected) bool {
+		return t.does(s.Name, verbStop, verbRemove)
+	})
+}
+
+// watch returns the expected services that do not work.
+func (t *transaction) watch(ctx context.Context, expected []health.Expected, beforeRun *system.Running) []health.Failure {
+	c := health.Check{Expected: expected, BeforeRun: beforeRun, Settle: t.store.settle, Patience: health.Patience, Read: health.Reader(expected)}
+	affected := slices.ContainsFunc(expected, func(s health.Expected) bool { return s.Affected })
+	if !affected && len(t.Actions) == 0 && !t.req.Handlers && !t.Committed {
+		c.Settle /= 3
+	}
+	if t.req.Lockout {
+		c.Patience = lockoutPatience
+	}
+
+	failures, err := c.Run(ctx)
+	if err != nil {
+		return []health.Failure{{Name: "systemd", Reason: "it did not report its services (" + err.Error() + ")", Worked: true}}
+	}
+	return failures
+}
+
+// noteFailedRestarts adds the failed restarts and reloads of services that worked to the failures.
+// It reports whether there are any.
+func (t *transaction) noteFailedRestarts() bool {
+	for _, s := range t.remaining() {
+		i := slices.IndexFunc(t.items, func(it wire.UndoItem) bool { return failedOn(&it, &s.ServiceStatus) })
+		if i >= 0 && s.Worked && t.checks() {
+			t.Failures = append(t.Failures, health.Failure{Name: s.Name, Reason: "it failed (" + t.items[i].Reason + ")", Worked: true})
+		}
+	}
+	return len(t.Failures) > 0
+}
+
+func failedOn(it *wire.UndoItem, s *system.ServiceStatus) bool {
+	return it.Status == wire.UndoFailed && ofService(it.Change.Kind) && s.Is(it.Change.Name)
+}
+
+// checkAfterRemoval restarts the services that had loaded files of the removed packages, or that
+// those may have kept from starting, and checks again.
+func (t *transaction) checkAfterRemoval(ctx context.Context) {
+	changed := t.plan.packageFiles()
+	for _, n := range t.Deferred {
+		if i, ok := t.plan.index[subject{wire.ChangeFile, n.Name}]; ok && !t.plan.host.Items[i].Dir {
+			changed = append(changed, n.Name)
+		}
+	}
+
+	for _, a := range t.Actions {
+		s := health.Find(t.services.list, a.Name)
+		down := slices.ContainsFunc(t.Failures, func(f health.Failure) bool { return f.Name == a.Name })
+		if !a.loads() || (!down && !slices.ContainsFunc(changed, t.services.inputsOf(s).Has)) {
+			continue
+		}
+
+		known := len(t.items)
+		t.items = slices.DeleteFunc(t.items, func(it wire.UndoItem) bool { return failedOn(&it, s) })
+		if err := t.act(ctx, a); err != nil || len(t.items) < known {
+			t.reportAction(a, err)
+		}
+	}
+	t.check(ctx)
+}
+
+// reportFailure adds the item of a service that did not pass the check.
+func (t *transaction) reportFailure(name, reason string) {
+	item := t.report(t.serviceEntry(wire.ChangeUnit, name), outcome{})
+	item.Status = wire.UndoFailed
+	item.Action = wire.UndoChecked
+	item.Reason = clip(reason)
+}
+
+func isAccessService(name string) bool { return resource.DecidesAccess(wire.ChangeUnit, name) }

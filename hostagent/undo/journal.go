@@ -1,0 +1,137 @@
+package undo
+
+import (
+	"bytes"
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+
+	"golang.org/x/sys/unix"
+
+	"volant/hostagent/undo/health"
+)
+
+const (
+	// openFor is how long an interrupted undo can be continued with what it knew and saved.
+	openFor         = 7 * 24 * time.Hour
+	maxJournalBytes = 64 << 20
+)
+
+// journal is what an open undo has to remember, between its requests and for another attempt.
+// It is one frame, sealed with a key of the undone run.
+type journal struct {
+	// Expected are the services that have to work, as the first attempt found them.
+	Expected []health.Expected `cbor:"1,keyasint,omitempty"`
+	// Actions are what the attempts do to services, in order.
+	Actions  []serviceAction `cbor:"2,keyasint,omitempty"`
+	Deferred []named         `cbor:"3,keyasint,omitempty"` // see plan.deferred
+	// Logs are those in which the attempts saved the run's state, in order, and Keys are theirs.
+	Logs []string `cbor:"4,keyasint,omitempty"`
+	Keys [][]byte `cbor:"5,keyasint,omitempty"`
+	// Failures are those of the present attempt.
+	Failures []health.Failure `cbor:"6,keyasint,omitempty"`
+	// Committed says that packages may have been removed, so the run's state cannot come back.
+	Committed bool `cbor:"7,keyasint,omitempty"`
+}
+
+// isOpen reports whether a run is being undone, or is an undo that has not ended.
+func (d *directory) isOpen(log string) bool {
+	found := d.stat([]string{log + openSuffix}, openSuffix)
+	return len(found) > 0 && time.Since(found[0].modified) < openFor
+}
+
+// pinOpen keeps a run in the store until its marker is removed, or for openFor.
+func (d *directory) pinOpen(log string) error { return d.markWith(log+openSuffix, "") }
+
+// load reads the journal, and reports whether there is a usable one.
+func (t *transaction) load() bool {
+	f, err := t.dir.open(t.log+journalSuffix, unix.O_RDONLY)
+	if err != nil {
+		return false
+	}
+	defer f.Close() //nolint:errcheck // only read
+
+	st, err := f.Stat()
+	if err != nil || time.Since(st.ModTime()) >= openFor {
+		return false
+	}
+
+	var plain head
+	only, ok := (&scanner{file: f, size: min(st.Size(), maxJournalBytes)}).frameAt(0)
+	return ok && t.h.cbor.Unmarshal(only.plain, &plain) == nil && t.h.decode(f, plain.Key, only, &t.journal)
+}
+
+// write replaces the journal, and waits for the disk. A lockout revert goes on without it.
+func (t *transaction) write() error {
+	if t.opt.Check || t.key == nil {
+		return nil
+	}
+
+	content := appendFrame(nil, &head{Kind: frameJournal, Key: t.key.id}, t.key, encode(&t.journal))
+	err := t.dir.replace(t.log+journalSuffix, content)
+	if err != nil && !t.req.Lockout {
+		return fmt.Errorf("writing the journal of the undo: %w", err)
+	}
+	return nil
+}
+
+func (d *directory) replace(name string, content []byte) error {
+	const temporary = "journal.tmp" // one undo at a time has the store
+	f, err := d.open(temporary, unix.O_WRONLY|unix.O_CREAT|unix.O_TRUNC)
+	if err != nil {
+		return err
+	}
+
+	_, err = f.Write(content)
+	if err = errors.Join(err, f.Sync(), f.Close()); err == nil {
+		err = unix.Renameat(d.fd, temporary, d.fd, name)
+	}
+	if err != nil {
+		_ = d.remove(temporary)
+		return err
+	}
+	_ = unix.Fsync(d.fd) // not every file system can
+	return nil
+}
+
+// enlist makes sure that what a recorder saves stays in the store, and can be read to put it back.
+func (t *transaction) enlist(r *Recorder) error {
+	if err := r.begin(); err != nil {
+		return err
+	}
+
+	log := r.out.log.name
+	key := r.out.key.raw
+	if slices.ContainsFunc(t.Keys, func(known []byte) bool { return bytes.Equal(known, key) }) {
+		return nil
+	}
+	if err := t.dir.pinOpen(log); err != nil {
+		return err
+	}
+
+	if !slices.Contains(t.Logs, log) {
+		t.Logs = append(t.Logs, log)
+	}
+	t.Keys = append(t.Keys, bytes.Clone(key))
+	err := t.write()
+	if err != nil {
+		t.Keys = t.Keys[:len(t.Keys)-1]
+	}
+	return err
+}
+
+// close ends the undo. What it saved is then kept like the data of any run.
+func (t *transaction) close() {
+	if t.opt.Check {
+		return
+	}
+
+	// What cannot be removed expires.
+	_ = t.dir.remove(t.log + journalSuffix)
+	_ = t.dir.remove(t.log + openSuffix)
+	for _, log := range t.Logs {
+		_ = t.dir.remove(log + openSuffix)
+	}
+	_ = unix.Fsync(t.dir.fd)
+}

@@ -1,0 +1,18 @@
+package system
+
+import "volant/hostagent/undo/resource"
+
+// Identity is the part of a user that files and processes depend on.
+type Identity struct{ UID, GID, Home string }
+
+// IdentityOf returns the identity in the state of a user. It is zero if there is no local user.
+func IdentityOf(s resource.State) Identity {
+	user, _ := decode[userState](s.Data)
+	if len(user.Passwd) <= fieldHome {
+		return Identity{}
+	}
+	return Identity{UID: user.Passwd[fieldID], GID: user.Passwd[fieldGID], Home: user.Passwd[fieldHome]}
+}
+
+// HasProcess reports whether a process runs as the user.
+func (id Identity) HasProcess() bool { return processOf(id.UID, false) != 0 }

@@ -1,0 +1,214 @@
+package system
+
+import (
+	"context"
+	"encoding/json"
+	"fmt"
+	"os"
+	"path"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"golang.org/x/sys/unix"
+)
+
+// Condition is what a service is doing. The zero value is that of one that is not installed.
+type Condition uint8
+
+// Conditions of a service. Undo journals store their numbers.
+const (
+	ServiceAbsent   Condition = iota // or masked
+	ServiceStopped                   // or it exited with 0
+	ServiceFailed                    // it ended with an error
+	ServiceChanging                  // it is starting or stopping
+	ServiceCrashed                   // it waits for its automatic restart
+	ServiceUp
+)
+
+// ServiceStatus is a service or socket as it is now.
+type ServiceStatus struct {
+	Name      string // as in a change
+	Aliases   []string
+	Condition Condition
+	// OnDemand says that it is started when it is needed, and may exit when it is idle.
+	OnDemand bool
+	// Temporary says that it is expected to end, as a job, a timer's service or a session is.
+	Temporary bool
+	// Unmanaged says that it is a process, which nothing can start again.
+	Unmanaged bool
+	Ports     []Port // see AddPorts
+
+	Unit Unit `cbor:"-"`
+}
+
+// Unit is what systemd knows of a service besides its condition.
+type Unit struct {
+	Invocation string // identifies its last start
+	Restarts   int    // automatic ones since it was started
+	Started    time.Time
+	Resident   bool // it has a process that keeps running
+	CanReload  bool
+	Static     bool // it cannot be enabled
+	File       string
+	// Settings has its command lines, environment, directory and drop-in files.
+	Settings string
+	// Follows are the units whose stop is meant to stop it too.
+	Follows []string
+	// Needs are the units without which systemd stops it.
+	Needs []string
+}
+
+// Up reports whether the service runs.
+func (s *ServiceStatus) Up() bool { return s.Condition == ServiceUp }
+
+// Is reports whether the service has a name.
+func (s *ServiceStatus) Is(name string) bool {
+	return s.Name == name || slices.Contains(s.Aliases, name)
+}
+
+// OfUser reports whether a service belongs to the manager of this process's user.
+func OfUser(name string) bool { return strings.HasPrefix(name, userScope) }
+
+// IsScript reports whether a service is not a unit of systemd.
+func IsScript(name string) bool { return control(name, "show")[0] != "systemctl" }
+
+var settingProperties = []string{"ExecStart", "ExecStartPre", "Environment", "EnvironmentFiles", "WorkingDirectory", "DropInPaths"}
+
+const statusProperties = "Id,Names,LoadState,ActiveState,SubState,Type,RemainAfterExit,Transient,TriggeredBy,BusName,StopWhenUnneeded," +
+	"InvocationID,NRestarts,ActiveEnterTimestampMonotonic,CanReload,UnitFileState,FragmentPath,PartOf,Requires,BindsTo"
+
+// temporaryUnits are the prefixes of the units of sessions, and of the agent's own.
+var temporaryUnits = []string{"user@", "user-runtime-dir@", "getty@", "serial-getty@", "console-getty", "container-getty@", "volant-agent", "volant-lockout"}
+
+// ReadServices returns the named units, or else all services and sockets that systemd has loaded.
+// user selects the manager of this process's user. Without that manager, there are none.
+func ReadServices(ctx context.Context, user bool, names ...string) ([]ServiceStatus, error) {
+	if !systemdRuns() || (user && !userManagerRuns()) {
+		return nil, nil
+	}
+
+	scope := "system"
+	if user {
+		scope = "user"
+	}
+	if len(names) == 0 {
+		names = []string{"*.service", "*.socket"}
+	}
+	argv := []string{"systemctl", "--" + scope, "show", "--all", "--no-pager"}
+	argv = append(argv, "--property="+statusProperties+","+strings.Join(settingProperties, ","), "--")
+	for _, name := range names {
+		argv = append(argv, strings.TrimPrefix(name, userScope))
+	}
+
+	out, err := query(ctx, argv...)
+	if err != nil {
+		return nil, err
+	}
+	return parseServices(out, scope), nil
+}
+
+func userManagerRuns() bool {
+	_, err := os.Stat(fmt.Sprintf("/run/user/%d/systemd/private", os.Geteuid()))
+	return err == nil
+}
+
+func parseServices(out, scope string) (list []ServiceStatus) {
+	for block := range strings.SplitSeq(out, "\n\n") {
+		properties := map[string]string{}
+		for _, line := range lines(block) {
+			key, value, _ := strings.Cut(line, "=")
+			properties[key] = strings.TrimSpace(properties[key] + " " + value)
+		}
+		if properties["Id"] != "" {
+			list = append(list, statusOf(properties, scope))
+		}
+	}
+	return list
+}
+
+func statusOf(p map[string]string, scope string) ServiceStatus {
+	names := func(text string) (list []string) {
+		for name := range strings.FieldsSeq(text) {
+			list = append(list, scoped(name, scope))
+		}
+		return list
+	}
+
+	id := p["Id"]
+	trigger := p["TriggeredBy"]
+	job := p["Type"] == "oneshot" && p["RemainAfterExit"] != "yes"
+	perConnection := strings.Contains(id, "@") && strings.HasSuffix(trigger, ".socket") && !strings.Contains(trigger, "@")
+	session := slices.ContainsFunc(temporaryUnits, func(prefix string) bool { return strings.HasPrefix(id, prefix) })
+	s := ServiceStatus{
+		Name: scoped(id, scope), Aliases: names(p["Names"]), Condition: conditionOf(p),
+		OnDemand:  trigger != "" || p["BusName"] != "" || p["StopWhenUnneeded"] == "yes",
+		Temporary: job || perConnection || session || p["Transient"] == "yes" || strings.Contains(trigger, ".timer"),
+		Unit: Unit{
+			Invocation: p["InvocationID"], Started: wallTime(p["ActiveEnterTimestampMonotonic"]),
+			Resident:  p["SubState"] == "running" && path.Ext(id) == ".service",
+			CanReload: p["CanReload"] == "yes", Static: p["UnitFileState"] == "static",
+			File: p["FragmentPath"], Follows: names(p["PartOf"] + " " + trigger), Needs: names(p["Requires"] + " " + p["BindsTo"]),
+		},
+	}
+
+	s.Unit.Restarts, _ = strconv.Atoi(p["NRestarts"]) // older versions do not count
+	for _, key := range settingProperties {
+		s.Unit.Settings += p[key] + "\n"
+	}
+	return s
+}
+
+func conditionOf(p map[string]string) Condition {
+	switch active := p["ActiveState"]; {
+	case strings.Contains(p["SubState"], "auto-restart"):
+		return ServiceCrashed
+	case active == "active", active == "reloading", active == "refreshing":
+		return ServiceUp
+	case active == "activating", active == "deactivating":
+		return ServiceChanging
+	case p["LoadState"] == "not-found", p["LoadState"] == "masked":
+		return ServiceAbsent
+	case active == "failed":
+		return ServiceFailed
+	}
+	return ServiceStopped
+}
+
+// wallTime converts microseconds of the monotonic clock. It returns the zero time for 0.
+func wallTime(monotonic string) time.Time {
+	var now unix.Timespec
+	micros, _ := strconv.ParseInt(monotonic, 10, 64)
+	if micros == 0 || unix.ClockGettime(unix.CLOCK_MONOTONIC, &now) != nil {
+		return time.Time{}
+	}
+	return time.Now().Add(time.Duration(micros)*time.Microsecond - time.Duration(now.Nano()))
+}
+
+// ReadScript returns the status of a service for which IsScript is true.
+func ReadScript(ctx context.Context, name string) ServiceStatus {
+	state, _ := scriptState(ctx, name) // one that reports no status counts as absent
+	conditions := map[string]Condition{running: ServiceUp, stopped: ServiceStopped}
+	return ServiceStatus{Name: name, Condition: conditions[state]}
+}
+
+// LastJob returns the last thing that systemd was asked to do with a service, such as "stop", and
+// when. It tells a service that was stopped from one that exited. verb is empty if it is unknown.
+func LastJob(ctx context.Context, name string) (verb string, at time.Time) {
+	match := []string{"_PID=1", "UNIT=" + name + ".service"}
+	if unit, ok := strings.CutPrefix(name, userScope); ok {
+		match = []string{fmt.Sprint("_UID=", os.Geteuid()), "USER_UNIT=" + unit + ".service"}
+	}
+	argv := []string{"journalctl", "--quiet", "--boot", "--lines=1", "--output=json", "JOB_TYPE=start", "JOB_TYPE=stop"}
+	out, err := query(ctx, append(argv, match...)...)
+
+	var last struct {
+		Verb   string `json:"JOB_TYPE"`
+		Micros int64  `json:"__REALTIME_TIMESTAMP,string"`
+	}
+	if err != nil || json.Unmarshal([]byte(out), &last) != nil {
+		return "", time.Time{}
+	}
+	return last.Verb, time.UnixMicro(last.Micros)
+}

@@ -1,0 +1,222 @@
+package undo
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+
+	"volant/hostagent/undo/health"
+	"volant/wire"
+)
+
+// transaction serves one request of an undo. The undo begins, restores, restarts and checks. Then
+// it either commits, or puts the run's state back and aborts. An attempt that finds the journal of
+// an interrupted one takes the same steps from the beginning.
+type transaction struct {
+	*undoer
+	journal
+
+	dir   *directory
+	log   string   // of the undone run
+	key   *dataKey // seals the journal; nil if there is to be none
+	reply *wire.UndoReply
+
+	plan     *plan
+	services *services
+}
+
+func (t *transaction) serve(ctx context.Context) error {
+	req := t.req
+	whole := t.isWhole()
+	if n := len(t.h.steps); n > 0 && (whole || req.Stores > 0) {
+		t.key = t.h.keys[t.h.steps[n-1].id.key]
+	}
+	open := t.load()
+
+	switch req.Op {
+	case wire.UndoCheck:
+		t.check(ctx)
+		_ = t.write() // without it, only the reasons are lost
+		return nil
+	case wire.UndoPutBack:
+		t.putBack(ctx, req.From, req.To)
+		return nil
+	case wire.UndoAbort:
+		t.abort(ctx)
+		return nil
+	default:
+	}
+
+	if err := t.makePlan(ctx); err != nil {
+		return err
+	}
+	if req.Op == wire.UndoPlan && !req.Planned { // the stores have yet to agree
+		t.opt.Check = true
+	}
+	if whole || req.Op == wire.UndoPlan || t.opt.Check || !open {
+		if err := t.begin(ctx, open); err != nil {
+			return err
+		}
+	}
+	if req.Op == wire.UndoCommit {
+		return t.commit(ctx)
+	}
+
+	if err := t.apply(ctx); err != nil {
+		return err
+	}
+	switch {
+	case ctx.Err() != nil, req.Op == wire.UndoPlan:
+	case t.key == nil:
+		t.close()
+	case whole:
+		return t.conclude(ctx)
+	}
+	return nil
+}
+
+// isWhole reports whether the request is the whole undo of the host. An older controller that has
+// several stores cannot have them put back together, so its undo has no journal and no check.
+func (t *transaction) isWhole() bool {
+	if t.req.Op != wire.UndoRestore || !t.req.Finish {
+		return false
+	}
+	if t.req.Stores > 0 {
+		return t.req.Stores == 1
+	}
+	return len(t.req.Previewed) == 0 && !slices.ContainsFunc(t.h.steps, func(s *step) bool { return !t.selected(s) })
+}
+
+func (t *transaction) makePlan(ctx context.Context) error {
+	t.plan = newPlan(ctx, t.undoer, t.dir, t.log)
+	t.keepUnsaved(ctx)
+
+	var err error
+	t.services, err = t.readServices(ctx)
+	if err != nil && !t.req.Lockout {
+		return fmt.Errorf("reading the state of the services: %w", err)
+	}
+	t.services.keepUntested(ctx, t.Actions)
+	return context.Cause(ctx)
+}
+
+// begin starts an attempt. Only the first one notes which services work.
+func (t *transaction) begin(ctx context.Context, open bool) error {
+	if t.key == nil {
+		return nil
+	}
+
+	t.Failures = nil
+	actions, down := t.services.actions(ctx)
+	for _, a := range actions {
+		if !slices.Contains(t.Actions, a) {
+			t.Actions = append(t.Actions, a)
+		}
+	}
+	for s := range t.plan.deferred() {
+		t.Deferred = append(t.Deferred, named{s.kind, s.name})
+	}
+	if t.opt.Check {
+		t.foresee(down)
+		return nil
+	}
+
+	if !open {
+		t.Expected = t.expected(ctx, down)
+	}
+	if err := errors.Join(context.Cause(ctx), t.write()); err != nil {
+		return err
+	}
+	_ = t.dir.pinOpen(t.log) // each request also protects it
+	return nil
+}
+
+// apply restores the selected steps and restarts the services, as far as the request asks for that.
+func (t *transaction) apply(ctx context.Context) error {
+	p := t.plan
+	if !t.opt.Check && t.req.Planned {
+		p.due.record(p.dueRestarts())
+	}
+	if t.req.Op == wire.UndoPlan {
+		t.opt.Check = true
+		t.reply.Needs = p.needs()
+		t.restore(ctx, p, func(*entry) bool { return true })
+		t.finish(ctx, p)
+		return nil
+	}
+
+	waits := t.waits()
+	t.stopPackagedServices(ctx)
+	t.restore(ctx, p, func(e *entry) bool { return !waits(e) })
+	if t.req.Op == wire.UndoRestore && !t.req.Finish {
+		return nil
+	}
+
+	t.finish(ctx, p)
+	for _, a := range t.Actions {
+		if a.Added && ctx.Err() == nil {
+			t.reportAction(a, t.act(ctx, a))
+		}
+	}
+	if t.noteFailedRestarts() && !t.isWhole() {
+		return t.write()
+	}
+	return nil
+}
+
+// conclude ends the undo of a host with one store. A controller that is gone does not interrupt
+// the check, since a service may be down.
+func (t *transaction) conclude(ctx context.Context) error {
+	lasting, cancel := outlast(ctx)
+	defer cancel()
+
+	t.check(lasting)
+	if !t.reply.Broken {
+		return t.commit(ctx)
+	}
+	t.putBack(ctx, 0, 0)
+	t.abort(ctx)
+	return nil
+}
+
+// outlast returns a context that does not end with the request.
+func outlast(ctx context.Context) (context.Context, context.CancelFunc) {
+	return context.WithTimeout(context.WithoutCancel(ctx), 3*endWithin)
+}
+
+// commit restores what had to wait for the check, and ends the undo.
+func (t *transaction) commit(ctx context.Context) error {
+	if ctx.Err() != nil {
+		return context.Cause(ctx)
+	}
+
+	removes := !t.opt.Check && !t.req.Lockout && len(t.plan.removedPackages()) > 0
+	if removes {
+		t.Committed = true
+		if err := t.write(); err != nil {
+			return err
+		}
+	}
+
+	t.restore(ctx, t.plan, t.waits())
+	if removes {
+		t.checkAfterRemoval(ctx)
+	}
+	if ctx.Err() != nil {
+		return context.Cause(ctx)
+	}
+
+	for _, f := range t.Failures {
+		t.reportFailure(f.Name, describeFailure(f))
+	}
+	t.close()
+	return nil
+}
+
+func describeFailure(f health.Failure) string {
+	if f.Worked {
+		return f.Reason + " after the undo"
+	}
+	return "it ran before the run and is still down: " + f.Reason
+}
