@@ -57,7 +57,7 @@ func (c *Collector) Rebooted() {
 }
 
 func (c *Collector) dropPrograms() {
-	c.line.Changes = slices.DeleteFunc(c.line.Changes, func(ch wire.Change) bool { return ch.Kind == wire.ChangeProgram })
+	c.line.Changes = slices.DeleteFunc(c.line.Changes, isProgram)
 }
 
 // Ending is how a task ended on a host.
@@ -65,6 +65,11 @@ type Ending struct {
 	Changed bool
 	Failed  bool
 	Lost    bool // it ended without the result of a sub-task that may have acted
+	// Silenced says that a module reported a change, and the task has changed_when: false.
+	Silenced bool
+	// Command returns the task's command line, if any, and whether the task only reads. It may be
+	// nil, and may be called after the task has ended.
+	Command func() (line string, readsOnly bool)
 }
 
 // Empty reports whether there is nothing to record, however the task ends.
@@ -75,17 +80,36 @@ func (c *Collector) Empty() bool {
 // Record writes what a task changed on host to the record. owner is the task's own host, which
 // differs under delegate_to.
 func (t *Tracker) Record(host, owner string, task Task, c *Collector, end Ending) {
-	if end == (Ending{}) {
+	l := &c.line
+	l.Task, l.Host, l.Private = task.ID, host, task.Private
+
+	if !end.Changed && !end.Failed && !end.Lost {
+		if end.Silenced && c.program.Kind != "" && end.Command != nil {
+			line := record.Changes{Task: task.ID, Host: host, User: l.User, Private: task.Private, Changes: []wire.Change{c.program}}
+			t.recordSilenced(t.silenced.add(silencedTask{line: line, owner: owner, command: end.Command}))
+		}
 		c.dropPrograms()
 	}
-	l := &c.line
+
 	if c.certain || end.Changed || end.Lost {
 		l.NotUndoable = c.uncovered
 	}
 	if len(l.Changes) == 0 && l.Omitted == 0 && l.NotUndoable == "" {
 		return
 	}
-	l.Task, l.Host, l.Private = task.ID, host, task.Private
+
+	if end.Command != nil && slices.ContainsFunc(l.Changes, isProgram) {
+		l.Command, l.ReadsOnly = end.Command()
+	}
+	if !onlyReloadsUnits(l) {
+		t.recordSilenced(t.silenced.hostChanged(host))
+	}
+	t.write(l, owner, c.storeBytes)
+}
+
+func isProgram(c wire.Change) bool { return c.Kind == wire.ChangeProgram }
+
+func (t *Tracker) write(l *record.Changes, owner string, storeBytes int64) {
 	t.opt.Record.Changes(l, owner)
 	if m := t.opt.Metrics; m != nil {
 		n := (&Host{Steps: []Step{{Changes: l.Changes, NotUndoable: l.NotUndoable}}}).Count()
@@ -93,6 +117,6 @@ func (t *Tracker) Record(host, owner string, task Task, c *Collector, end Ending
 		m.Changed(string(wire.ReversalCounter), n.Counter)
 		m.Changed(string(wire.ReversalNone), n.None)
 		m.Changed("unlisted", l.Omitted)
-		m.UndoStore(c.storeBytes)
+		m.UndoStore(storeBytes)
 	}
 }

@@ -23,7 +23,8 @@ type Listing struct {
 	Incomplete string
 	// Hosts are those with Steps or Logins, sorted by name.
 	Hosts []*Host
-	// Reversed has the hosts on which a run, by its ID, was undone or partly undone, or reverted after a lockout.
+	// Reversed has the hosts on which a run, by its ID, was reverted after a lockout, or undone so
+	// that no known change remains.
 	Reversed map[string][]string
 	// Batches has the hosts of each batch of each play, in order.
 	Batches [][]string
@@ -54,6 +55,8 @@ type Step struct {
 	NotUndoable string        `json:"not_undoable,omitempty"` // why the task left no undo data
 	Private     bool          `json:"no_log,omitempty"`       // the changes have no names
 	Action      string        `json:"-"`                      // of the task, as written
+	Command     string        `json:"-"`                      // see record.Changes
+	ReadsOnly   bool          `json:"-"`
 
 	batch    int    // its position in Listing.Batches, starting at 1
 	throttle int    // on how many hosts its task ran at once; 0 for all
@@ -174,7 +177,8 @@ func (l *lister) add(line record.Line) {
 	case *record.Task:
 		l.task(line)
 	case *record.Undone:
-		if line.State == record.HostUndone || line.State == record.HostPartlyUndone {
+		line.Classify()
+		if line.Exact() || (line.State == record.HostPartlyUndone && !line.ChangesRemain) {
 			l.reversed(line.Run, line.Host)
 		}
 	case *record.Lockout:
@@ -220,7 +224,7 @@ func (l *lister) step(line *record.Changes) {
 		l.Incomplete = "the run has too many changes to list them all"
 		return
 	}
-	l.weight += 150 + len(line.User) + len(line.NotUndoable)
+	l.weight += 150 + len(line.User) + len(line.NotUndoable) + len(line.Command)
 	for _, c := range line.Changes {
 		l.weight += 120 + len(c.Name) + len(c.Before) + len(c.After) + len(c.Note)
 	}
@@ -235,6 +239,7 @@ func (l *lister) step(line *record.Changes) {
 	}
 	h.Steps = append(h.Steps, Step{
 		User: line.User, Changes: line.Changes, Omitted: line.Omitted, NotUndoable: line.NotUndoable, Private: line.Private,
+		Command: line.Command, ReadsOnly: line.ReadsOnly,
 		batch: len(l.Batches), id: line.Task, process: l.process,
 	})
 }

@@ -60,6 +60,7 @@ type Tracker struct {
 	scope wire.UndoScope // the fields that all sub-tasks share
 
 	programs atomic.Bool // see wire.UndoScope.Programs
+	silenced silencedTasks
 }
 
 // NewTracker validates the settings and loads the undo identity. Its errors are configuration

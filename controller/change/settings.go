@@ -78,3 +78,16 @@ func parseAge(text string) (time.Duration, bool) {
 	}
 	return d, err == nil && d >= time.Second && d <= 3650*day
 }
+
+// SaveLimit returns wire.UndoRequest.SaveLimit for an undo with this configuration.
+func SaveLimit(c *config.Config) (int64, error) {
+	if !c.Bool("VOLANT_UNDO") {
+		return -1, nil
+	}
+
+	s, err := ReadSettings(c)
+	if err != nil {
+		return 0, err
+	}
+	return s.MaxBytes, nil
+}

@@ -61,6 +61,17 @@ func (s *Secrets) Change(c wire.Change, hosts ...string) wire.Change {
 	return c
 }
 
+// command returns a bounded command line without the known secrets, and without the values that
+// stand in the place of a password.
+func (s *Secrets) command(line string) string {
+	if line == "" {
+		return ""
+	}
+
+	mask := Masked{whole: true}
+	return clipTo(mask.text(s.kept(line), true), maxChangeText)
+}
+
 // Bound validates the changes and limits their number and size. Reversible ones are omitted first,
 // since the host's store has them.
 func (l *Changes) Bound() {
@@ -97,6 +108,7 @@ func (l *Changes) clip() {
 	const mark = 32 // that the recorder appends to a text that it clipped
 	l.Bound()
 	l.User, l.NotUndoable = clipTo(l.User, maxChangeText+mark), clipTo(l.NotUndoable, maxChangeText)
+	l.Command = clipTo(l.Command, maxChangeText+mark)
 	for i := range l.Changes {
 		c := &l.Changes[i]
 		c.Name = clipTo(c.Name, maxChangeName+mark)
@@ -116,6 +128,10 @@ func (r *Recorder) Changes(l *Changes, owner string) {
 	l.Bound()
 	secrets := r.Secrets.of(l.Host, owner)
 	l.User = secrets.keptTo(l.User, maxChangeText)
+	if l.Private {
+		l.Command = ""
+	}
+	l.Command = secrets.command(l.Command)
 	for i, c := range l.Changes {
 		if l.Private {
 			c = c.Unnamed()

@@ -23,6 +23,9 @@ func (b *Builder) reversal(line Line) {
 		b.out.Undone, items = append(b.out.Undone, l), l.Items
 		b.weigh(200, l.Host, l.Reason)
 		b.weigh(0, l.OmittedIn...)
+		for _, c := range l.Commands {
+			b.weigh(50, c.Task, c.Program, c.Text)
+		}
 	case *Lockout:
 		if b.out.lockouts == nil {
 			b.out.lockouts = map[[2]string]*Lockout{}
@@ -66,4 +69,13 @@ func (r *Report) Recaps() []*HostRecap {
 		}
 	}
 	return recaps
+}
+
+// UndoResult returns the UndoResult of the run.
+func (r *Report) UndoResult() UndoState {
+	var states []UndoState
+	for _, u := range r.Undone {
+		states = append(states, u.State)
+	}
+	return UndoResult(r.State, states)
 }

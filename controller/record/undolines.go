@@ -19,6 +19,7 @@ const (
 	HostConflict     UndoState = "conflict"
 	HostNotUndoable  UndoState = "not_undoable" // it has no undo data of the run
 	HostUndoFailed   UndoState = "failed"       // including unreachable
+	HostLeftAlone    UndoState = "left_alone"   // it is mixed, and the undo was only for exact hosts
 )
 
 // LockoutState is the state of a host's timer for --revert-on-lockout.
@@ -48,6 +49,9 @@ type (
 		Omitted int  `json:"omitted,omitempty"`
 		// NotUndoable says why a task that changed the host, or may have, left no undo data.
 		NotUndoable string `json:"not_undoable,omitempty"`
+		// Command is the command line of the task, and ReadsOnly says that it changes nothing.
+		Command   string `json:"command,omitempty"`
+		ReadsOnly bool   `json:"reads_only,omitempty"`
 	}
 	// Undone is the result of volant undo on one host.
 	Undone struct {
@@ -66,6 +70,14 @@ type (
 		Batch int `json:"batch,omitempty"`
 		// NotReached says that the undo stopped before the host. State is HostUndoFailed.
 		NotReached bool `json:"not_reached,omitempty"`
+		// Commands has the command lines of the items that are programs.
+		Commands []UndoneCommand `json:"commands,omitempty"`
+	}
+	// UndoneCommand is a command line that a task of the undone run had.
+	UndoneCommand struct {
+		Task    string `json:"task"`
+		Program string `json:"program"` // the name of the item's change
+		Text    string `json:"text"`
 	}
 	// Lockout is a new state of a host's timer.
 	Lockout struct {

@@ -35,6 +35,35 @@ func (l *Undone) Classify() {
 	}
 }
 
+// Exact reports whether the whole run was reversed on the host, or in a preview would be.
+func (l *Undone) Exact() bool { return l.State == HostUndone }
+
+// Mixed reports whether the host was examined and is not exact.
+func (l *Undone) Mixed() bool {
+	examined := l.State != HostUndoFailed || len(l.Items) > 0
+	return examined && !l.Exact()
+}
+
+// UndoResult combines the results of the hosts of an undo that ended in state. It returns "" if
+// that state says it all: the undo succeeded, failed on a host or did not finish.
+func UndoResult(state State, hosts []UndoState) UndoState {
+	incomplete := state == StateFailed || state == StateSomeFailed
+	has := func(s UndoState) bool { return slices.Contains(hosts, s) }
+	untouched := has(HostLeftAlone) || has(HostNotUndoable)
+
+	switch {
+	case !incomplete, has(HostUndoFailed):
+		return ""
+	case has(HostPartlyUndone), has(HostConflict), has(HostUndone) && untouched:
+		return HostPartlyUndone
+	case has(HostLeftAlone):
+		return HostLeftAlone
+	case has(HostNotUndoable):
+		return HostNotUndoable
+	}
+	return ""
+}
+
 // Cover adds the directories of omitted files to OmittedIn.
 func (l *Undone) Cover(files []string) {
 	paths := slices.Clone(l.OmittedIn)
@@ -55,6 +84,10 @@ func (r *Recorder) Undone(l *Undone) {
 	line.Reason, line.Items, line.OmittedIn = secrets.kept(l.Reason), nil, nil
 	for _, dir := range l.OmittedIn {
 		line.OmittedIn = append(line.OmittedIn, secrets.keptTo(dir, maxChangeName))
+	}
+	line.Commands = nil
+	for _, c := range l.Commands { // they come from a record, so they are bounded
+		line.Commands = append(line.Commands, UndoneCommand{Task: secrets.keptTo(c.Task, maxChangeText), Program: secrets.Hide(c.Program), Text: secrets.Hide(c.Text)})
 	}
 	var omitted []string
 	size, keep := 0, make([]*wire.UndoItem, len(l.Items))

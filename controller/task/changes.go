@@ -20,8 +20,9 @@ import (
 // itemChanges is what an item has changed so far.
 type itemChanges struct {
 	change.Collector
-	ran  bool // a sub-task or ansible-core's executor was started
-	lost bool // the result of something that may have acted did not arrive
+	ran      bool // a sub-task or ansible-core's executor was started
+	lost     bool // the result of something that may have acted did not arrive
+	reported bool // a module said that it changed something, whatever changed_when says
 }
 
 // inspecting are the modules and actions that never change a host.
@@ -149,6 +150,7 @@ func (h *managedHost) noteChanges(ctx context.Context, req *fleet.Request, ans *
 	}
 	if out.Changes != nil && !task.Check {
 		c.Add(h.becomeUser(ctx), out.Changes)
+		c.reported = c.reported || alwaysChanged[actions.Short(h.resolved)] || (out.Result.Dict != nil && IsChanged(out.Result.Dict))
 	}
 	fault := out.Fault
 	if req.SentTo == nil || inspects(task) || out.ReadOnly ||
@@ -208,6 +210,7 @@ func (it *item) recordChanges(res *value.Dict, status events.Status) {
 		c.Rebooted()
 	}
 	if !c.Empty() {
+		describeCommand(it, &end)
 		tracker.Record(it.targetName(), it.Host, it.trackedTask(), &c.Collector, end)
 	}
 }

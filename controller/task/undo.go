@@ -23,6 +23,15 @@ var _ actions.UndoHost = (*managedHost)(nil)
 
 // Undo implements actions.UndoHost.
 func (h *managedHost) Undo(ctx context.Context, login actions.Login, r *wire.UndoRequest) (*wire.UndoReply, error) {
+	return requestUndo(ctx, h, login, r, h.keywords.check)
+}
+
+// PreviewUndo is Undo in check mode, whatever the mode of the task.
+func (h *managedHost) PreviewUndo(ctx context.Context, login actions.Login, r *wire.UndoRequest) (*wire.UndoReply, error) {
+	return requestUndo(ctx, h, login, r, true)
+}
+
+func requestUndo(ctx context.Context, h *managedHost, login actions.Login, r *wire.UndoRequest, check bool) (*wire.UndoReply, error) {
 	h.useLogin(login.Variables)
 	h.undoPlay = record.PlayRef{File: login.PlayFile, Dir: login.PlayDir, Key: login.PlayKey}
 	if err := h.connectStore(ctx); err != nil {
@@ -30,7 +39,7 @@ func (h *managedHost) Undo(ctx context.Context, login actions.Login, r *wire.Und
 	}
 	reads := r.Op == wire.UndoList || r.Op == wire.UndoBlame
 	if !reads {
-		if err := h.requireUndoPlan(); err != nil {
+		if err := h.requireUndoCheck(); err != nil {
 			return nil, err
 		}
 	}
@@ -38,7 +47,7 @@ func (h *managedHost) Undo(ctx context.Context, login actions.Login, r *wire.Und
 	t := &req.Task
 	t.Module, t.Native, t.UndoRequest = wire.UndoModule, true, r
 	t.Args, t.Options = wire.Dict{Dict: value.NewDict(0)}, wire.Dict{Dict: h.options(ctx, wire.UndoModule)}
-	t.Check, t.Diff = h.keywords.check || reads, h.keywords.diff
+	t.Check, t.Diff = check || reads, h.keywords.diff
 	res, err := h.send(ctx, req)
 	h.recordUndo(err)
 	switch {
@@ -53,14 +62,14 @@ func (h *managedHost) Undo(ctx context.Context, login actions.Login, r *wire.Und
 	return h.undoReply, nil
 }
 
-// requireUndoPlan refuses an agent that connecting did not upgrade. That of 0.3.0 purges packages and can
-// empty authorized_keys, so it must neither restore nor preview.
-func (h *managedHost) requireUndoPlan() error {
+// requireUndoCheck refuses an agent that connecting did not upgrade. An earlier one deletes what it
+// cannot save and leaves broken services down, so it must neither restore nor preview.
+func (h *managedHost) requireUndoCheck() error {
 	link, ok := h.transport.(interface{ Info() wire.Hello })
-	if ok && link.Info().Features&wire.FeatureUndoPlan != 0 {
+	if ok && link.Info().Features&wire.FeatureUndoCheck != 0 {
 		return nil
 	}
-	return errors.New("the agent is too old to undo safely: it would purge packages with their data; run `volant agent upgrade`, which keeps the undo data, and undo again")
+	return errors.New("the agent is too old to undo safely: it could delete data or leave a service down; run `volant agent upgrade`, which keeps the undo data, and undo again")
 }
 
 // recordUndo records the changes of one request, since the next may be another user's.

@@ -11,15 +11,18 @@ import (
 
 // Actions besides those of wire.UndoAction.
 const (
-	restored = "restored"
-	removed  = "removed"
-	repeated = "repeated"
-	kept     = "kept"
+	restored  = "restored"
+	removed   = "removed"
+	repeated  = "repeated"
+	kept      = "kept"
+	mounted   = "mounted"
+	unmounted = "unmounted"
 )
 
 // previews has the words of a preview for each action that has other ones.
 var previews = map[string]string{
 	restored: "would restore", removed: "would remove", repeated: "would repeat", kept: "would keep",
+	mounted: "would mount", unmounted: "would unmount", string(wire.UndoLocked): "would lock",
 	string(wire.UndoStarted): "would start", string(wire.UndoStopped): "would stop", string(wire.UndoPurged): "would purge",
 	string(wire.UndoRestarted): "would restart", string(wire.UndoNotRestarted): "would not restart",
 	string(wire.UndoReloaded): "would reload", string(wire.UndoNotReloaded): "would not reload",
@@ -39,6 +42,8 @@ func Action(it wire.UndoItem) string {
 	negative := strings.HasPrefix(own, "not ")
 	switch {
 	case it.Status == wire.UndoFailed:
+	case it.Action == wire.UndoReapplied:
+		return own
 	case previews[own] != "" && negative != (it.Status == wire.UndoRestored):
 		return own
 	case record.Harmless(it):
@@ -88,6 +93,8 @@ func Noun(it wire.UndoItem) string {
 		return "the units of"
 	case kind == wire.ChangeFile && strings.HasSuffix(cmp.Or(it.Change.Before, it.Change.After), ", directory"):
 		return "directory"
+	case kind == wire.ChangeFile && linkTarget(cmp.Or(it.Change.Before, it.Change.After)) != "":
+		return "link"
 	case repeats, kind == wire.ChangeUnit:
 		return "service"
 	}
@@ -104,7 +111,7 @@ func State(u *record.Undone, check bool) string {
 		return "not reached"
 	case check && u.State == record.HostConflict:
 		return "would have a conflict"
-	case check && (u.State == record.HostUndone || u.State == record.HostPartlyUndone):
+	case check && (u.State == record.HostUndone || u.State == record.HostPartlyUndone || u.State == record.HostLeftAlone):
 		return "would be " + text
 	}
 	return text

@@ -30,18 +30,19 @@ type Line struct {
 	Did     string        // see Action
 	Files   int           // unless 0, the line stands for this many files in the directory Change.Name
 	Diffs   []*value.Dict // of all its changes
+	Command string        // of a program, if the record has it
 }
 
 // maxFiles is how many files with the same result are listed one by one.
 const maxFiles = 20
 
 // Lines returns the lines of a host's items by section, and within one in the order of the undo. Unless
-// all is set, files are summarized by directory, except those with a problem or a diff.
+// all is set, files are summarized by directory, except those with a diff or a problem of their own.
 func Lines(items []wire.UndoItem, all bool) []Line {
 	lines := fold(items)
 	relate(lines)
 	if !all {
-		lines = summarize(lines)
+		lines = summarize(summarizeKept(lines))
 	}
 	slices.SortStableFunc(lines, func(a, b Line) int { return cmp.Compare(a.Section, b.Section) })
 	return lines
@@ -102,7 +103,7 @@ func relate(lines []Line) {
 		l.Did = Action(l.UndoItem)
 		if l.Section != Done {
 			l.Reason = cmp.Or(l.Reason, l.Change.Note)
-		} else if !strings.HasPrefix(l.Did, "not ") {
+		} else if !strings.HasPrefix(l.Did, "not ") && l.Action != wire.UndoLocked {
 			l.Reason = ""
 		}
 		isPackage := l.Change.Kind == wire.ChangePackage && l.Status == wire.UndoRestored
@@ -114,6 +115,10 @@ func relate(lines []Line) {
 		l := &lines[i]
 		c := l.Change
 		switch {
+		case c.Kind == wire.ChangeMount && l.Did == restored && c.Before == notMounted:
+			l.Did = unmounted
+		case c.Kind == wire.ChangeMount && l.Did == restored && c.After == notMounted:
+			l.Did = mounted
 		case packages && l.Status == wire.UndoUnchanged && c.Kind == wire.ChangeFile && c.Reversal == wire.ReversalNone && c.Before == "":
 			l.Did = removed // with its package
 		case l.Action == "" && l.Status == wire.UndoRestored && (c.Kind == wire.ChangeRestart || c.Kind == wire.ChangeReload) && gone[strings.TrimSuffix(c.Name, ".service")] && c.Name != "systemd":
@@ -130,7 +135,9 @@ func summarize(lines []Line) (out []Line) {
 		observed    bool
 	}
 	keyOf := func(l Line) (key, bool) {
-		return key{l.Did, l.Reason, l.Change.Observed}, l.Change.Kind == wire.ChangeFile && l.Change.Name != "" && l.Section <= Notes && l.Diffs == nil
+		noProblem := l.Section <= Notes || l.Action == wire.UndoReapplied
+		movedLink := l.Change.Before != "" && l.Target() != ""
+		return key{l.Did, l.Reason, l.Change.Observed}, l.Change.Kind == wire.ChangeFile && l.Change.Name != "" && noProblem && !movedLink && l.Diffs == nil && l.Files == 0
 	}
 	paths, byPath := map[key][]string{}, map[key]map[string]Line{}
 	for _, l := range lines {

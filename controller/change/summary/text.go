@@ -25,6 +25,13 @@ var headings = map[Section]string{
 	Notes: "Notes:", Unknown: "Commands ran whose effects are unknown:", Remains: "These changes remain:",
 }
 
+func heading(u *record.Undone, s Section) string {
+	if u.State == record.HostLeftAlone && s == Remains {
+		return "These changes cannot be reversed:"
+	}
+	return headings[s]
+}
+
 // Text describes what an undo did on a host. It escapes the texts of the host.
 func Text(u *record.Undone, s Style) string {
 	var b strings.Builder
@@ -38,16 +45,19 @@ func Text(u *record.Undone, s Style) string {
 		line("", record.Cell(u.Reason))
 	}
 	section, indent, summarized := Done, "", false
-	for _, l := range Lines(u.Items, s.All) {
+	for _, l := range HostLines(u, s.All) {
 		if l.Section != section {
 			section, indent = l.Section, "  "
-			line("", headings[section])
+			line("", heading(u, section))
 		}
-		line(indent, fmt.Sprintf(s.Format, record.Cell(Words(l.Did, s.Check)), record.Cell(l.subject())))
+		line(indent, fmt.Sprintf(s.Format, record.Cell(Words(l.Did, s.Check)), record.Cell(l.Subject())))
 		for _, diff := range l.Diffs {
 			b.WriteString(s.Diff(diff))
 		}
 		summarized = summarized || l.Files > 0
+	}
+	if services := Restarts(u); s.Check && u.Mixed() && len(services) > 0 {
+		line("", record.Cell("Would restart or reload on top of what stays: "+strings.Join(services, ", ")))
 	}
 	if u.Omitted > 0 {
 		line("", record.Cell("Not listed: "+Omitted(u)))
@@ -69,14 +79,23 @@ func Omitted(u *record.Undone) string {
 
 // Noun says what kind of thing the line is about. Change.Name follows it.
 func (l *Line) Noun() string {
-	if l.Files > 0 {
+	switch {
+	case l.Files > 0:
 		return fmt.Sprintf("%d files in", l.Files)
+	case l.Command != "":
+		return "command"
+	case l.Did == mounted, l.Did == unmounted:
+		return "file system"
 	}
 	return Noun(l.UndoItem)
 }
 
-func (l *Line) subject() string {
-	text := strings.TrimSpace(l.Noun() + " " + l.Change.Name)
+// Subject describes what the line is about, with the reason and the task.
+func (l *Line) Subject() string {
+	text := strings.TrimSpace(l.Noun()+" "+l.Change.Name) + l.Target()
+	if l.Command != "" {
+		text = "command `" + l.Command + "`"
+	}
 	if l.Change.Observed {
 		text += " (observed)"
 	}

@@ -121,6 +121,7 @@ func (u *hostUndo) note(gap string) {
 func (u *hostUndo) send(ctx context.Context, s *store, req wire.UndoRequest) (*wire.UndoReply, error) {
 	req.Run, req.Host, req.Keys, req.Logins = u.run, u.name, s.keys, u.accounts
 	req.Credentials, req.Handlers, req.Purge = u.opt.Credentials, u.opt.Handlers, u.opt.Purge
+	req.SaveLimit = u.opt.SaveLimit
 	var first error
 	for _, via := range s.logins {
 		reply, err := u.ask(ctx, via, req)

@@ -27,6 +27,7 @@ func (u *hostUndo) result(err error) *record.Undone {
 	recorded, lacking := u.unreversed()
 	out.Items = append(out.Items, recorded...)
 	u.excuseCacheUpdates(out.Items)
+	out.Commands = u.explainPrograms(out.Items)
 	u.note(u.lost)
 	out.Reason = strings.Join(u.gaps, "; ")
 	has := func(status wire.UndoStatus) bool {

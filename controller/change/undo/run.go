@@ -30,6 +30,10 @@ type Options struct {
 	// Given are the login options that take precedence over the recorded logins.
 	Given                        reach.Login
 	Credentials, Handlers, Purge bool // see wire.UndoRequest
+	// Exact leaves mixed hosts alone, except those of AllowMixed.
+	Exact      bool
+	AllowMixed []string
+	SaveLimit  int64 // see wire.UndoRequest
 	// RecordDiffs allows the diffs of world-readable files into the task's result, and so into the record.
 	RecordDiffs bool
 	Listen      func(*events.Bus) // adds the callbacks
@@ -147,13 +151,17 @@ func (u *undoing) action(ctx context.Context, r *actions.Run) (actions.Result, e
 	h := &hostUndo{hostPlan: plan, run: u.plan.ID, opt: u.opt, ask: asker(r, &u.plays)}
 	h.logins = route{given: u.opt.Given, locate: u.plan.Locate, added: u.added[plan.name]}.logins(plan)
 	h.unwrap = func(file []byte) ([]byte, error) { return u.opt.Keys.Unwrap(file, u.plan.ID, plan.name) }
+	var leftAlone *record.Undone
 	var err error
 	if u.added[plan.name] && plan.listed && len(h.logins) > 0 {
 		err = errors.New("the host has left the inventory; pass an inventory that has it with -i")
-	} else if err = h.undo(ctx); err != nil && ctx.Err() != nil {
+	} else if leftAlone, err = u.undoIfAllowed(ctx, r, h); err != nil && ctx.Err() != nil {
 		err = fmt.Errorf("the undo was interrupted; `volant undo %s` continues it", u.plan.ID) // "last" would undo this undo
 	}
-	done := h.result(err)
+	done := leftAlone
+	if done == nil {
+		done = h.result(err)
+	}
 	u.report(done)
 	if gone, ok := errors.AsType[*actions.Unreachable](err); ok {
 		return nil, gone
@@ -161,14 +169,25 @@ func (u *undoing) action(ctx context.Context, r *actions.Run) (actions.Result, e
 	return u.taskResult(done), nil
 }
 
-func asker(r *actions.Run, p *plays) ask {
+func asker(r *actions.Run, p *plays) ask { return askerWith(r, p, undoHost.Undo) }
+
+// undoHost is a host that can also preview an undo during a run that is not in check mode.
+type undoHost interface {
+	actions.UndoHost
+	PreviewUndo(context.Context, actions.Login, *wire.UndoRequest) (*wire.UndoReply, error)
+}
+
+// undoMethod is a method of undoHost.
+type undoMethod func(undoHost, context.Context, actions.Login, *wire.UndoRequest) (*wire.UndoReply, error)
+
+func askerWith(r *actions.Run, p *plays, send undoMethod) ask {
 	type sshLogin struct {
 		address, user, key string
 		port               int
 	}
 	unreachable := map[sshLogin]error{} // so that each become user does not wait for the same timeout
 	return func(ctx context.Context, via *login, req wire.UndoRequest) (*wire.UndoReply, error) {
-		host, ok := r.Host.(actions.UndoHost)
+		host, ok := r.Host.(undoHost)
 		ssh := sshLogin{via.Address, via.User, via.KeyFile, via.Port}
 		if err := cmp.Or(via.err, unreachable[ssh]); !ok || err != nil {
 			return nil, cmp.Or(err, errors.ErrUnsupported)
@@ -177,7 +196,7 @@ func asker(r *actions.Run, p *plays) ask {
 			via.completed = true
 			p.complete(ctx, r.Hostname, via)
 		}
-		reply, err := host.Undo(ctx, actions.Login{Variables: via.variables, PlayFile: via.Play.File, PlayDir: via.Play.Dir, PlayKey: via.Play.Key}, &req)
+		reply, err := send(host, ctx, actions.Login{Variables: via.variables, PlayFile: via.Play.File, PlayDir: via.Play.Dir, PlayKey: via.Play.Key}, &req)
 		if errors.As(err, new(*actions.Unreachable)) {
 			unreachable[ssh] = err
 		}

@@ -59,7 +59,7 @@ var PipelineCommand = &cli.Command{
 			{Name: "resume", Args: "ID", Options: actionFlags, Summary: "continue a paused or halted pipeline", Text: "Repeats what failed or was inconclusive. " + showsAfterward},
 			{Name: "skip", Args: "ID", Options: actionFlags, Summary: "continue past a gate that did not pass", Text: "Requires --reason. " + showsAfterward},
 			{Name: "cancel", Args: "ID", Options: actionFlags, Summary: "end a pipeline", Text: showsAfterward},
-			{Name: "undo", Args: "ID", Options: actionFlags, Summary: "reverse the runs of a pipeline", Text: showsAfterward},
+			{Name: "undo", Args: "ID", Options: actionFlags + " exact yes", Summary: "reverse the runs of a pipeline", Text: "When you type the command in a terminal, it asks whether to undo mixed hosts too. " + showsAfterward},
 			{Name: "approve", Args: "ID", Options: actionFlags, Summary: "approve a manual gate or an undo", Text: "In a job with approve, an undo waits for a second user. " + showsAfterward},
 			{Name: "reject", Args: "ID", Options: actionFlags, Summary: "reject a manual gate or an undo", Text: showsAfterward},
 		},

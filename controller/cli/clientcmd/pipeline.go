@@ -11,10 +11,15 @@ import (
 	"volant/controller/server/model"
 )
 
+const mixedQuestion = `The hosts on which the whole run can be reversed will be undone. Press Ctrl-C to stop.
+Also undo mixed hosts, on which a change stays or a command had unknown effects?`
+
 func pipelineMain(ctx context.Context, p *cli.Process, args []string) error {
 	var opt struct {
 		itemOptions
 		Stage *int `placeholder:"N" help:"Take the action only if the pipeline is at this stage."`
+		Exact bool `help:"Leave mixed hosts alone: those on which a change would stay, or a command had unknown effects."`
+		Yes   bool `short:"y" help:"Do not ask about mixed hosts in a terminal."`
 	}
 	if err := opt.parse(p, &opt, args); err != nil {
 		return err
@@ -29,8 +34,17 @@ func pipelineMain(ctx context.Context, p *cli.Process, args []string) error {
 	if opt.Action == "list" {
 		return r.listPipelines(ctx, &opt.itemOptions)
 	}
+
+	if opt.Action == "undo" && !opt.Exact && !opt.Yes && cli.AsksBeforeUndo(p) {
+		mixedToo, err := r.Prompt.Confirm(ctx, mixedQuestion)
+		if err != nil {
+			return fmt.Errorf("the undo was not requested: %w", err)
+		}
+		opt.Exact = !mixedToo
+	}
+
 	if opt.Action != "show" {
-		if err := r.Act(ctx, opt.ID, opt.Action, valueOf(opt.Reason), valueOf(opt.Stage)); err != nil {
+		if err := r.Act(ctx, opt.ID, opt.Action, valueOf(opt.Reason), valueOf(opt.Stage), opt.Exact); err != nil {
 			return err
 		}
 	}

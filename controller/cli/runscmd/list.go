@@ -10,6 +10,7 @@ import (
 	"text/tabwriter"
 	"time"
 
+	"volant/controller/change/summary"
 	"volant/controller/cli"
 	"volant/controller/compat"
 	"volant/controller/record"
@@ -174,6 +175,7 @@ func recorded(s *record.Summary, kept *runReport) *runReport {
 		r.Plan = h.Plan
 		if s.Command == undoCommand {
 			r.Undoes, r.Module, r.Pattern = h.Pattern, "", ""
+			r.UndoResult = undoResult(s)
 		}
 		r.Lock = h.Lock
 		if h.Core != "" {
@@ -241,6 +243,14 @@ func duration(d time.Duration) string {
 
 // shownState is how the run ended, for a table.
 func (r *runReport) shownState() string {
+	if r.UndoResult != "" {
+		return summary.State(&record.Undone{State: r.UndoResult}, r.Check)
+	}
+	return r.plainState()
+}
+
+// plainState is shownState for programs, to which an incomplete undo has failed.
+func (r *runReport) plainState() string {
 	if r.Outcome == "" || r.interrupted() {
 		return r.State
 	}
@@ -276,7 +286,7 @@ func spreadsheet(p *cli.Session, reports []*runReport) error {
 				failed++
 			}
 		}
-		cells := []string{r.Run, begun, seconds, r.shownState(), r.Who, r.Machine, r.Directory, commit, r.what(), fmt.Sprint(len(r.Hosts)), fmt.Sprint(changed), fmt.Sprint(unreachable), fmt.Sprint(failed)}
+		cells := []string{r.Run, begun, seconds, r.plainState(), r.Who, r.Machine, r.Directory, commit, r.what(), fmt.Sprint(len(r.Hosts)), fmt.Sprint(changed), fmt.Sprint(unreachable), fmt.Sprint(failed)}
 		for i, c := range cells {
 			if c != "" && strings.ContainsRune("=+-@\t\r", rune(c[0])) {
 				cells[i] = "'" + c

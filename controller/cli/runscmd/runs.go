@@ -17,34 +17,35 @@ import (
 
 // runReport is what is known of a run, for people and programs.
 type runReport struct {
-	Run       string             `json:"run"`
-	State     string             `json:"state"`
-	Outcome   record.State       `json:"outcome,omitempty"` // of runs on record
-	Who       string             `json:"who,omitempty"`
-	Machine   string             `json:"machine,omitempty"`
-	Module    string             `json:"module,omitempty"` // of an ad-hoc command
-	Pattern   string             `json:"pattern,omitempty"`
-	Undoes    string             `json:"undoes,omitempty"`    // the run that this one undid
-	Plan      string             `json:"plan,omitempty"`      // the run whose plan this one applied
-	UndoneBy  []laterUndo        `json:"undone_by,omitempty"` // only show has it
-	Resumable bool               `json:"resumable"`
-	Error     string             `json:"error,omitempty"` // why nothing more is known
-	Begun     *time.Time         `json:"begun,omitempty"`
-	Ended     *time.Time         `json:"ended,omitempty"`
-	Code      *int64             `json:"code,omitempty"`
-	Playbooks []string           `json:"playbooks,omitempty"`
-	Directory string             `json:"directory,omitempty"`
-	Source    *record.Source     `json:"source,omitempty"`
-	Behavior  string             `json:"core_behavior,omitempty"`
-	Core      string             `json:"installed_core,omitempty"`
-	Lock      string             `json:"lock,omitempty"`
-	Inventory []string           `json:"inventory,omitempty"`
-	Limit     string             `json:"limit,omitempty"`
-	Tags      []string           `json:"tags,omitempty"`
-	Check     bool               `json:"check"`
-	Tasks     int                `json:"tasks_done,omitempty"` // of one that can be resumed
-	Hosts     []*journal.HostEnd `json:"hosts,omitempty"`
-	Failures  []*journal.Failure `json:"failures,omitempty"`
+	Run        string             `json:"run"`
+	State      string             `json:"state"`
+	Outcome    record.State       `json:"outcome,omitempty"` // of runs on record
+	Who        string             `json:"who,omitempty"`
+	Machine    string             `json:"machine,omitempty"`
+	Module     string             `json:"module,omitempty"` // of an ad-hoc command
+	Pattern    string             `json:"pattern,omitempty"`
+	Undoes     string             `json:"undoes,omitempty"`      // the run that this one undid
+	UndoResult record.UndoState   `json:"undo_result,omitempty"` // see record.UndoResult
+	Plan       string             `json:"plan,omitempty"`        // the run whose plan this one applied
+	UndoneBy   []laterUndo        `json:"undone_by,omitempty"`   // only show has it
+	Resumable  bool               `json:"resumable"`
+	Error      string             `json:"error,omitempty"` // why nothing more is known
+	Begun      *time.Time         `json:"begun,omitempty"`
+	Ended      *time.Time         `json:"ended,omitempty"`
+	Code       *int64             `json:"code,omitempty"`
+	Playbooks  []string           `json:"playbooks,omitempty"`
+	Directory  string             `json:"directory,omitempty"`
+	Source     *record.Source     `json:"source,omitempty"`
+	Behavior   string             `json:"core_behavior,omitempty"`
+	Core       string             `json:"installed_core,omitempty"`
+	Lock       string             `json:"lock,omitempty"`
+	Inventory  []string           `json:"inventory,omitempty"`
+	Limit      string             `json:"limit,omitempty"`
+	Tags       []string           `json:"tags,omitempty"`
+	Check      bool               `json:"check"`
+	Tasks      int                `json:"tasks_done,omitempty"` // of one that can be resumed
+	Hosts      []*journal.HostEnd `json:"hosts,omitempty"`
+	Failures   []*journal.Failure `json:"failures,omitempty"`
 }
 
 // runsOptions are those of volant runs.

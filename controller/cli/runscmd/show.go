@@ -170,7 +170,9 @@ func printReport(w io.Writer, r *record.Report, report *runReport, allFiles bool
 		b.WriteString("\nThis summary covers only the first part of the run, which is too large. Use volant runs log for the full output.\n")
 	}
 	printUndone(b, r.Undone, r.Hosts != nil && r.Check, allFiles)
-	findings("FAILED", r.Wrong)
+	if r.UndoResult() == "" {
+		findings("FAILED", r.Wrong)
+	}
 	for i, l := range r.Lockouts() {
 		if i == 0 {
 			b.WriteString("\nREVERTED ON LOCKOUT\n")

@@ -40,16 +40,26 @@ func undosOf(dir record.Dir, id string) (undos []laterUndo) {
 	ids = slices.DeleteFunc(ids, func(other string) bool { return other <= id })
 	slices.Reverse(ids)
 	for _, other := range ids[:min(len(ids), maxLaterRuns)] {
-		if hosts := undoneHosts(dir.Path(other), id); len(hosts) > 0 {
+		if hosts := undoneHosts(dir.Path(other), id, false); len(hosts) > 0 {
 			undos = append(undos, laterUndo{other, hosts})
 		}
 	}
 	return undos
 }
 
+// undoResult returns the record.UndoResult of an undo or its preview.
+func undoResult(s *record.Summary) record.UndoState {
+	if !s.State.Bad() {
+		return ""
+	}
+
+	hosts := undoneHosts(s.Path, s.Pattern, true)
+	return record.UndoResult(s.State, slices.Collect(maps.Keys(hosts)))
+}
+
 // undoneHosts counts the results of undoing run id in a record. Of other commands it reads only the
 // first line, and it ignores damage.
-func undoneHosts(path, id string) map[record.UndoState]int {
+func undoneHosts(path, id string, previews bool) map[record.UndoState]int {
 	r, err := record.Open(path)
 	if err != nil {
 		return nil
@@ -63,7 +73,7 @@ func undoneHosts(path, id string) map[record.UndoState]int {
 				return nil
 			}
 		case *record.Hosts:
-			if l.Check {
+			if l.Check && !previews {
 				return nil
 			}
 		case *record.Undone:

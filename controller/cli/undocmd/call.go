@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 
+	"volant/controller/change"
 	"volant/controller/change/undo"
 	"volant/controller/cli"
 	"volant/controller/meter"
@@ -81,11 +82,22 @@ func (c *undoCall) run(ctx context.Context, j *cli.Session) (failed bool, err er
 	how := &undo.Options{
 		Request: r, Keys: keys, Given: cli.Login(c.given.ConnectOptions, c.given.BecomeOptions),
 		Credentials: opt.RestoreCredentials, Handlers: opt.RunHandlers, Purge: opt.Purge,
+		Exact: opt.Exact, AllowMixed: opt.AllowMixed,
 	}
+	if how.SaveLimit, err = change.SaveLimit(j.Config); err != nil {
+		return false, err
+	}
+	if !c.onServer && !j.Config.Bool("VOLANT_RECORD") {
+		how.SaveLimit = -1
+	}
+
 	if c.asks {
 		if failed, err := confirm(ctx, j, opt, plan, *how); err != nil {
 			return failed, err
 		}
+		how.Exact = opt.Exact
+		how.AllowMixed = opt.AllowMixed
+
 		c.observe(j.Process)
 		c.observer.Configured(j.Project)
 		if err := c.observer.recording.Report(j.Project, ""); err != nil {
@@ -130,6 +142,7 @@ func (c *undoCall) carryOut(ctx context.Context, j *cli.Session, how *undo.Optio
 	}
 	if !c.onServer { // whose state directory may have the records of other projects
 		result.later = laterRuns(records(j), plan.ID, report.Hosts)
+		result.reverseWith(c.opt.unrecorded())
 	}
 	if err := show(j, c.opt, result); err != nil {
 		return false, err

@@ -14,13 +14,14 @@ var Command = &cli.Command{
 	Page: manual.Page{
 		Summary: "reverse the changes of a recorded run",
 		Text: []string{
-			"Restores what a run changed, from the undo data that the agents keep, and then repeats the run's restarts and reloads. Anything that has changed since the run is reported as a conflict and left as it is. Each host ends as undone, partly undone, conflict, not undoable or failed. docs/undo.md lists what is and is not reversed.",
+			"Restores what a run changed, from the undo data that the agents keep, and then repeats the run's restarts and reloads. Anything that has changed since the run is reported as a conflict and left as it is. Each host ends as undone, partly undone, conflict, left alone, not undoable or failed. docs/undo.md lists what is and is not reversed.",
 			"RUN is a run ID, a prefix of one, last, or the path of a record file. last is the latest run other than check runs and undos that were partial, had a limit or changed nothing. Failed and interrupted runs can be undone. An undo is itself a recorded run that can be undone.",
 			"The run's directory, configuration file, inventory, logins and become users are used, unless options override them. Records have no secrets, so passwords and -e values must be given again.",
 			"Hosts are undone in the run's batches, in reverse, and a failed batch stops the rest. Packages are removed and keep their data, unless --purge is given.",
-			"When you type the command in a terminal, it shows the run and a preview, and asks for confirmation. It never asks in a script or a pipe.",
+			"A host is exact if the whole run can be reversed, and mixed if a change stays or a command's effects are unknown. --exact leaves mixed hosts alone. If an undo breaks a service, the run's state is put back and the host fails.",
+			"When you type the command in a terminal, it shows the run and a preview, and asks for confirmation, separately for mixed hosts. It never asks in a script or a pipe, and then undoes both groups.",
 		},
-		Environment: append(slices.Clone(cli.ConfigEnvironment), manual.Item{Term: yesVariable, Text: "With 1, true, yes or on, do not ask for confirmation, like --yes."}),
+		Environment: append(slices.Clone(cli.ConfigEnvironment), manual.Item{Term: cli.UndoYesVariable, Text: "With 1, true, yes or on, do not ask for confirmation, like --yes."}),
 		Files:       cli.RunFiles,
 		Exit: []manual.Item{
 			{Term: "0", Text: "Every selected host was fully undone, or would be with --check, or the run changed nothing."},
@@ -37,7 +38,7 @@ var Command = &cli.Command{
 		See: []string{"volant runs", "volant blame"},
 	},
 	Common: map[string][]string{
-		"": {"--check", "--diff", "--yes", "--limit", "--json", "--restore-credentials", "--run-handlers", "--purge", "--extra-vars", "--ask-become-pass", "--ask-vault-password", "--verbose"},
+		"": {"--check", "--diff", "--yes", "--exact", "--limit", "--json", "--restore-credentials", "--run-handlers", "--purge", "--extra-vars", "--ask-become-pass", "--ask-vault-password", "--verbose"},
 	},
 }
 

@@ -1,44 +1,28 @@
 package undocmd
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"io"
-	"os"
 	"slices"
-	"strings"
 	"sync"
 
-	"golang.org/x/sys/unix"
-
+	"volant/controller/change/summary"
 	"volant/controller/change/undo"
 	"volant/controller/cli"
 	"volant/controller/events"
 	"volant/controller/record"
 	"volant/controller/run"
 	"volant/internal/lazyregexp"
+	"volant/internal/plural"
 )
-
-// yesVariable has the effect of --yes.
-const yesVariable = "VOLANT_UNDO_YES"
 
 var errDeclined = &cli.Exit{Code: run.CodeError, Err: errors.New("the undo was canceled, and nothing was changed")}
 
-// asks reports whether the undo needs a confirmation: a person has typed the command. A shell makes
-// such a command the leader of the terminal's foreground process group, which it does not for a command in a script.
-func (o *undoOptions) asks(p *cli.Process) bool {
-	yes, _ := p.Getenv(yesVariable)
-	if o.Check || o.Yes || slices.Contains([]string{"1", "true", "yes", "on"}, strings.ToLower(yes)) {
-		return false
-	}
-	out := cli.FileOf(p.Direct())
-	if p.Stdin == nil || out == nil || !cli.IsTerminal(p.Stdin) || !cli.IsTerminal(out) {
-		return false
-	}
-	foreground, err := unix.IoctlGetInt(int(p.Stdin.Fd()), unix.TIOCGPGRP)
-	return err == nil && foreground == os.Getpid() && unix.Getpgrp() == foreground
-}
+// asks reports whether the undo needs a confirmation.
+func (o *undoOptions) asks(p *cli.Process) bool { return !o.Check && !o.Yes && cli.AsksBeforeUndo(p) }
 
 // confirm previews an undo without a record, and asks whether to carry it out. failed says that the preview failed on a host.
 func confirm(ctx context.Context, j *cli.Session, opt *undoOptions, plan *undo.Plan, how undo.Options) (failed bool, err error) {
@@ -51,18 +35,63 @@ func confirm(ctx context.Context, j *cli.Session, opt *undoOptions, plan *undo.P
 	return anyFailed(report.Hosts), ask(ctx, j, opt, plan.ID, report.Hosts, laterRuns(records(j), plan.ID, report.Hosts))
 }
 
-// ask shows a preview, and returns nil if the user confirms it.
+// ask shows a preview, and returns nil if the user confirms it. It then limits opt to the exact
+// hosts and the mixed ones that the user has accepted, so that one that becomes mixed is left alone.
 func ask(ctx context.Context, j *cli.Session, opt *undoOptions, id string, preview []*record.Undone, later []undo.Other) error {
 	sayLater(j, opt, later)
 	printReport(j, preview, true)
-	yes, err := j.Prompt.Confirm(ctx, fmt.Sprintf("\nUndo run %s on %s?", record.Cell(id), countHosts(len(preview))))
-	if err != nil && !errors.Is(err, io.EOF) {
+
+	accepted, err := consent(id, preview, func(question string) (bool, error) {
+		yes, err := j.Prompt.Confirm(ctx, "\n"+record.Cell(question))
+		if errors.Is(err, io.EOF) {
+			return false, errDeclined
+		}
+		return yes, err
+	})
+	if err != nil {
 		return err
 	}
-	if !yes {
-		return errDeclined
-	}
+
+	opt.Exact = true
+	opt.AllowMixed = accepted
 	return nil
+}
+
+// consent asks about the mixed hosts of a preview apart from the others, and returns those that the
+// user accepts. The error is errDeclined if the user wants no undo.
+func consent(id string, preview []*record.Undone, confirm func(question string) (bool, error)) (accepted []string, err error) {
+	offered := slices.DeleteFunc(slices.Clone(preview), func(u *record.Undone) bool { return u.State == record.HostLeftAlone })
+	mixed := summary.MixedHosts(offered)
+	others := len(offered) - len(mixed)
+	if len(offered) == 0 {
+		return nil, &cli.Exit{Code: codeNotUndone, Err: errors.New("no host is exact, so nothing was changed")}
+	}
+
+	start := "Undo run " + id
+	if others > 0 {
+		hosts := countHosts(others)
+		if others < len(preview) {
+			hosts += ", without the mixed ones"
+		}
+		if yes, err := confirm(start + " on " + hosts + "?"); err != nil || !yes {
+			return nil, cmp.Or[error](err, errDeclined)
+		}
+		start = "Also undo it"
+	}
+	if len(mixed) == 0 {
+		return nil, nil
+	}
+
+	yes, err := confirm(fmt.Sprintf("%s on %s (%s), leaving a state that never existed?", start, plural.Count(len(mixed), "mixed host"), someHosts(mixed)))
+	switch {
+	case err != nil:
+		return nil, err
+	case yes:
+		return mixed, nil
+	case others == 0:
+		return nil, errDeclined
+	}
+	return nil, nil
 }
 
 // reusableAnswer matches the questions of SSH logins that are not about a one-time code.

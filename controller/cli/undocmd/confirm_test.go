@@ -31,3 +31,14 @@ func TestPassphrasesOfThePreviewAreNotAskedAgain(t *testing.T) {
 	want(key, "answer 2")
 	want(code, "answer 5")
 }
+
+func TestReverseCommandAsksForSecretsAgain(t *testing.T) {
+	opt := &hostOptions{ExtraVars: []string{"token=secret-value"}}
+	opt.AskBecomePass = true
+	opt.VaultID = []string{"prod@prompt"}
+
+	const want = "[--ask-become-pass --vault-id prod@prompt] [-e token=...]"
+	if got := fmt.Sprint(opt.unrecorded()); got != want {
+		t.Errorf("expected %s, got %s", want, got)
+	}
+}

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"os"
+	"slices"
 	"strings"
 
 	"volant/controller/cli"
@@ -17,12 +18,14 @@ import (
 // remoteRequest returns the request that the options stand for, and refuses those that the server controls.
 func (o *undoOptions) remoteRequest() (*client.Undo, error) {
 	if len(o.args()) > 0 || o.Diff || o.Directory != "" || o.Forks != nil || o.MetricsFile != "" {
-		return nil, cli.UsageError("--on supports only --limit, --check, --yes, --json, --reason, --purge, --restore-credentials and --run-handlers; the project on the server controls the rest")
+		return nil, cli.UsageError("--on supports only --limit, --check, --yes, --exact, --allow-mixed, --json, --reason, --purge, --restore-credentials and --run-handlers; the project on the server controls the rest")
 	}
 	if !record.IsID(o.Run) {
 		return nil, cli.UsageError("with --on, specify the whole ID of the run")
 	}
 	u := &client.Undo{Check: o.Check, Reason: o.Reason, Credentials: o.RestoreCredentials, Handlers: o.RunHandlers, Purge: o.Purge}
+	u.Exact = o.Exact
+	u.AllowMixed = o.AllowMixed
 	if o.Limit != nil {
 		if u.Hosts = inventory.SplitPatterns(*o.Limit); len(u.Hosts) == 0 || strings.ContainsAny(*o.Limit, "@*!&~") {
 			return nil, cli.UsageError("with --on, --limit takes host names separated by commas")
@@ -51,37 +54,72 @@ func undoOnServer(ctx context.Context, p *cli.Process, opt *undoOptions) error {
 		return err
 	}
 	defer os.RemoveAll(dir) //nolint:errcheck // it is in the directory for such files
-	runs, asks := remoteRuns{c, record.Dir(dir)}, opt.asks(p)
+	runs, asks := remoteRuns{c, record.Dir(dir), j.Display.Note}, opt.asks(p)
+	request := requestUndo
 	if asks {
-		if err := confirmOnServer(ctx, j, opt, runs, *u); err != nil {
-			return err
-		}
+		request = requestConfirmed
 	}
-	result, ended := requestUndo(ctx, j, opt, runs, u)
+	result, ended := request(ctx, j, opt, runs, u)
 	if len(result.hosts) == 0 {
 		return ended
 	}
 	result.asked = asks
+	result.reverseWith([]string{"--on", c.URL}, nil)
 	if _, result.later, err = runs.later(ctx, opt.Run, result.hosts); err != nil && ctx.Err() == nil {
 		j.Display.Note("Cannot list the later runs: %s", err)
 	}
 	return cmp.Or(show(j, opt, result), ended)
 }
 
+// requestConfirmed is requestUndo for the hosts that the user confirms.
+func requestConfirmed(ctx context.Context, j *cli.Session, opt *undoOptions, runs remoteRuns, u *client.Undo) (outcome, error) {
+	preview, err := confirmOnServer(ctx, j, opt, runs, *u)
+	if err != nil {
+		return outcome{}, err
+	}
+
+	confirmed := *u
+	confirmed.Exact = true
+	confirmed.AllowMixed = opt.AllowMixed
+	result, err := requestUndo(ctx, j, opt, runs, &confirmed)
+	if u.Exact || !errors.Is(err, client.ErrNoExact) {
+		return result, err
+	}
+
+	// An older server can only be told the names of the hosts.
+	confirmed = *u
+	confirmed.Hosts = slices.Clone(opt.AllowMixed)
+	for _, host := range preview {
+		if host.Exact() {
+			confirmed.Hosts = append(confirmed.Hosts, host.Host)
+		}
+	}
+	if len(confirmed.Hosts) == 0 {
+		return result, err
+	}
+
+	j.Display.Note("The server is too old to examine the hosts again. It undoes those that you confirmed, even if they changed after the preview.")
+	result, err = requestUndo(ctx, j, opt, runs, &confirmed)
+	if err == nil && len(confirmed.Hosts) < len(preview) {
+		err = &cli.Exit{Code: codeNotUndone}
+	}
+	return result, err
+}
+
 // confirmOnServer requests a preview, and asks whether to carry it out.
-func confirmOnServer(ctx context.Context, j *cli.Session, opt *undoOptions, runs remoteRuns, u client.Undo) error {
+func confirmOnServer(ctx context.Context, j *cli.Session, opt *undoOptions, runs remoteRuns, u client.Undo) ([]*record.Undone, error) {
 	u.Check = true
 	preview, err := requestUndo(ctx, j, opt, runs, &u)
 	if len(preview.hosts) == 0 || ctx.Err() != nil {
-		return cmp.Or(ctx.Err(), err, errors.New("the preview has no results, so the undo was not requested"))
+		return nil, cmp.Or(ctx.Err(), err, errors.New("the preview has no results, so the undo was not requested"))
 	}
 	s, later, err := runs.later(ctx, opt.Run, preview.hosts)
 	if err != nil {
-		return err
+		return nil, err
 	}
 	say(j, opt, "  Run: %s", describe(s))
 	sayOrigin(j, opt, s)
-	return ask(ctx, j, opt, opt.Run, preview.hosts, later)
+	return preview.hosts, ask(ctx, j, opt, opt.Run, preview.hosts, later)
 }
 
 // requestUndo waits for an undo on a server. The error says how it ended, and may come with results.

@@ -19,6 +19,7 @@ const maxRemoteLater = 30
 type remoteRuns struct {
 	client *client.Client
 	dir    record.Dir
+	warn   func(format string, args ...any)
 }
 
 // fetch downloads the record of a run, and waits until the run has ended.
@@ -47,6 +48,9 @@ func (r remoteRuns) later(ctx context.Context, id string, results []*record.Undo
 		return nil, nil, err
 	}
 	ids = slices.DeleteFunc(ids, func(other string) bool { return other <= id })
+	if len(ids) > maxRemoteLater {
+		r.warn("Only the latest %d of %d later runs were examined. Others may have changed these hosts too.", maxRemoteLater, len(ids))
+	}
 	for _, other := range ids[:min(len(ids), maxRemoteLater)] {
 		if _, err := r.fetch(ctx, other); err != nil {
 			return nil, nil, err

@@ -24,6 +24,7 @@ var states = []struct {
 	{record.HostUndone, false, "ok"},
 	{record.HostPartlyUndone, false, "changed"},
 	{record.HostConflict, false, "error"},
+	{record.HostLeftAlone, false, "skip"},
 	{record.HostNotUndoable, false, "error"},
 	{record.HostUndoFailed, false, "error"},
 	{record.HostUndoFailed, true, "skip"},
@@ -35,6 +36,9 @@ type outcome struct {
 	hosts    []*record.Undone
 	later    []undo.Other
 	asked    bool // the user has seen the later runs
+
+	reverse       string   // the command that reverses the undo, or ""
+	secretOptions []string // that it lacks
 }
 
 func anyFailed(results []*record.Undone) bool {
@@ -45,10 +49,14 @@ func show(j *cli.Session, opt *undoOptions, o outcome) error {
 	if !o.asked {
 		sayLater(j, opt, o.later)
 	}
+	if opt.Check {
+		o.reverse = ""
+	}
 	if opt.JSON {
 		return printJSON(j, o, opt.Check)
 	}
 	printReport(j, o.hosts, opt.Check)
+	sayReverse(j, opt, o)
 	return nil
 }
 
@@ -63,6 +71,49 @@ func printReport(j *cli.Session, results []*record.Undone, check bool) {
 	}
 	style := summary.Style{Check: check, All: d.Verbosity > 0, Indent: "  ", Format: "%-13s %s", Mask: d.Masker.Mask, Diff: func(diff *value.Dict) string { return d.Diff(diff) }}
 	var counts []string
+	if check {
+		counts = printPreview(j, results, style)
+	} else {
+		counts = printHosts(j, results, style)
+	}
+
+	text := "\nHosts: " + strings.Join(counts, ", ") + "." + leftovers(results, check)
+	if check {
+		text += " This was a preview; nothing was changed."
+	}
+	d.Print(text, "")
+}
+
+// previewGroups are the parts of a preview. A heading has a verb for the number of hosts.
+var previewGroups = []struct {
+	has            func(*record.Undone) bool
+	heading, color string
+}{
+	{(*record.Undone).Exact, "EXACT (%s): the whole run can be reversed", "ok"},
+	{(*record.Undone).Mixed, "MIXED (%s): a part of the run stays, so an undo leaves a state that never existed", "error"},
+	{func(u *record.Undone) bool { return !u.Exact() && !u.Mixed() }, "NOT EXAMINED (%s)", "error"},
+}
+
+// printPreview is printHosts with the exact and the mixed hosts apart.
+func printPreview(j *cli.Session, results []*record.Undone, style summary.Style) (counts []string) {
+	for _, group := range previewGroups {
+		members := slices.DeleteFunc(slices.Clone(results), func(u *record.Undone) bool { return !group.has(u) })
+		if len(members) == 0 {
+			continue
+		}
+
+		j.Display.Print("\n"+fmt.Sprintf(group.heading, countHosts(len(members))), group.color)
+		counts = append(counts, printHosts(j, members, style)...)
+		if advice := summary.RollbackAdvice(members); advice != "" {
+			j.Display.Print("\n"+advice, "")
+		}
+	}
+	return counts
+}
+
+// printHosts shows the hosts by result, and returns how many have each, in words.
+func printHosts(j *cli.Session, results []*record.Undone, style summary.Style) (counts []string) {
+	d := j.Display
 	for _, s := range states {
 		var texts []string
 		hosts, n, state := map[string][]string{}, 0, ""
@@ -75,7 +126,7 @@ func printReport(j *cli.Session, results []*record.Undone, check bool) {
 				texts = append(texts, text)
 			}
 			hosts[text] = append(hosts[text], record.Cell(r.Host))
-			n, state = n+1, summary.State(r, check)
+			n, state = n+1, summary.State(r, style.Check)
 		}
 		for _, text := range texts {
 			d.Print("\n"+state+": "+strings.Join(hosts[text], ", "), s.color)
@@ -85,11 +136,7 @@ func printReport(j *cli.Session, results []*record.Undone, check bool) {
 			counts = append(counts, fmt.Sprintf("%d %s", n, state))
 		}
 	}
-	text := "\nHosts: " + strings.Join(counts, ", ") + "." + leftovers(results, check)
-	if check {
-		text += " This was a preview; nothing was changed."
-	}
-	d.Print(text, "")
+	return counts
 }
 
 // leftovers says why hosts are not undone.
@@ -116,20 +163,22 @@ func printJSON(j *cli.Session, o outcome, check bool) error {
 	}
 	type host struct {
 		*record.Undone
+		Exact bool   `json:"exact"`
 		Items []item `json:"items,omitempty"`
 	}
 	out := struct {
-		Run   string   `json:"run"`
-		Undo  string   `json:"undo_run,omitempty"`
-		Check bool     `json:"check"`
-		Hosts []host   `json:"hosts"`
-		Later []string `json:"later_runs,omitempty"`
-	}{Run: o.run, Undo: o.own, Check: check, Hosts: []host{}}
+		Run     string   `json:"run"`
+		Undo    string   `json:"undo_run,omitempty"`
+		Check   bool     `json:"check"`
+		Hosts   []host   `json:"hosts"`
+		Later   []string `json:"later_runs,omitempty"`
+		Reverse string   `json:"reverse_command,omitempty"`
+	}{Run: o.run, Undo: o.own, Check: check, Hosts: []host{}, Reverse: o.reverse}
 	for _, run := range o.later {
 		out.Later = append(out.Later, run.ID)
 	}
 	for _, r := range o.hosts {
-		h := host{Undone: r}
+		h := host{Undone: r, Exact: r.Exact()}
 		for _, it := range r.Items {
 			shown := item{UndoItem: it}
 			if it.Diff.Dict != nil {

@@ -21,18 +21,20 @@ import (
 
 // undoOptions are those of volant undo.
 type undoOptions struct {
-	Limit              *string `short:"l" help:"Undo only the hosts that match this pattern or @FILE."`
-	Check              bool    `short:"C" help:"Preview the undo without making changes."`
-	Diff               bool    `short:"D" help:"Show the differences in restored files."`
-	Yes                bool    `short:"y" help:"Do not ask for confirmation in a terminal."`
-	RestoreCredentials bool    `help:"Also restore the passwords and SSH keys that the run revoked."`
-	RunHandlers        bool    `help:"Also repeat the run's handlers that are commands."`
-	Purge              bool    `help:"Also delete the configuration files and data of the packages that are removed."`
-	Directory          string  `placeholder:"DIR" help:"Directory of the project, instead of the recorded one."`
-	Forks              *int    `short:"f" help:"Number of hosts to process in parallel."`
-	MetricsFile        string  `help:"Write the metrics of the undo to this file in Prometheus text format."`
-	On                 *string `placeholder:"URL" help:"Have this server undo one of its runs."`
-	Reason             string  `placeholder:"TEXT" help:"With --on: reason for the undo, recorded in the audit log."`
+	Limit              *string  `short:"l" help:"Undo only the hosts that match this pattern or @FILE."`
+	Check              bool     `short:"C" help:"Preview the undo without making changes."`
+	Diff               bool     `short:"D" help:"Show the differences in restored files."`
+	Yes                bool     `short:"y" help:"Do not ask for confirmation in a terminal."`
+	Exact              bool     `help:"Leave mixed hosts alone: those on which a change would stay, or a command had unknown effects."`
+	AllowMixed         []string `sep:"none" placeholder:"HOST" help:"With --exact: undo this host even if it is mixed. Can be repeated."`
+	RestoreCredentials bool     `help:"Also restore the passwords and SSH keys that the run revoked."`
+	RunHandlers        bool     `help:"Also repeat the run's handlers that are commands."`
+	Purge              bool     `help:"Also delete the configuration files and data of the packages that are removed."`
+	Directory          string   `placeholder:"DIR" help:"Directory of the project, instead of the recorded one."`
+	Forks              *int     `short:"f" help:"Number of hosts to process in parallel."`
+	MetricsFile        string   `help:"Write the metrics of the undo to this file in Prometheus text format."`
+	On                 *string  `placeholder:"URL" help:"Have this server undo one of its runs."`
+	Reason             string   `placeholder:"TEXT" help:"With --on: reason for the undo, recorded in the audit log."`
 	hostOptions
 	Run string `arg:"" help:"The run: an ID, a prefix of one, or last."`
 }
@@ -79,6 +81,8 @@ func undoMain(ctx context.Context, p *cli.Process, args []string) error {
 		return cli.UsageError("--forks must be at least 1")
 	case opt.Limit != nil && strings.TrimSpace(*opt.Limit) == "":
 		return cli.UsageError("--limit is empty")
+	case len(opt.AllowMixed) > 0 && !opt.Exact:
+		return cli.UsageError("--allow-mixed requires --exact")
 	case opt.On != nil:
 		return undoOnServer(ctx, p, &opt)
 	case opt.Reason != "":
@@ -151,7 +155,7 @@ func (o *undoOptions) resolveLimit(j *cli.Session) {
 // recorded is the command line with the inherited options, so that the undo can itself be undone.
 func (o *undoOptions) recorded(id string) []string {
 	var args []string
-	for name, on := range map[string]bool{"--check": o.Check, "--diff": o.Diff, "--restore-credentials": o.RestoreCredentials, "--run-handlers": o.RunHandlers, "--purge": o.Purge} {
+	for name, on := range map[string]bool{"--check": o.Check, "--diff": o.Diff, "--restore-credentials": o.RestoreCredentials, "--run-handlers": o.RunHandlers, "--purge": o.Purge, "--exact": o.Exact} {
 		if on {
 			args = append(args, name)
 		}
@@ -161,6 +165,9 @@ func (o *undoOptions) recorded(id string) []string {
 	}
 	if o.Forks != nil {
 		args = append(args, "--forks="+strconv.Itoa(*o.Forks))
+	}
+	for _, host := range o.AllowMixed {
+		args = append(args, "--allow-mixed="+host)
 	}
 	slices.Sort(args)
 	return slices.Concat([]string{id}, args, o.args())

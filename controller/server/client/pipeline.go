@@ -118,10 +118,11 @@ func (c *Client) Pipeline(ctx context.Context, id int64, out any) error {
 }
 
 // Act takes an action on a pipeline. Unless stage is 0, the pipeline must be at that stage.
-func (c *Client) Act(ctx context.Context, id int64, action, reason string, stage int) error {
+func (c *Client) Act(ctx context.Context, id int64, action, reason string, stage int, exact bool) error {
 	body := struct {
 		Reason string `json:"reason,omitempty"`
 		Stage  int    `json:"stage,omitempty"`
-	}{reason, stage}
-	return c.callPath(ctx, http.MethodPost, fmt.Sprintf("%s/%d/%s", pipelines, id, url.PathEscape(action)), body, nil)
+		Exact  bool   `json:"exact,omitempty"`
+	}{reason, stage, exact}
+	return explainNoExact(c.callPath(ctx, http.MethodPost, fmt.Sprintf("%s/%d/%s", pipelines, id, url.PathEscape(action)), body, nil))
 }

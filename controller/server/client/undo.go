@@ -2,10 +2,15 @@ package client
 
 import (
 	"context"
+	"errors"
 	"net/http"
 	"net/url"
+	"strings"
 	"time"
 )
+
+// ErrNoExact says that a server of 0.4.0 or earlier has refused Undo.Exact.
+var ErrNoExact = errors.New("the server is too old to leave mixed hosts alone; upgrade it, or name the exact hosts with volant undo --limit")
 
 // Undo is a request to undo a run.
 type Undo struct {
@@ -15,6 +20,8 @@ type Undo struct {
 	Credentials bool     `json:"restore_credentials,omitempty"`
 	Handlers    bool     `json:"run_handlers,omitempty"`
 	Purge       bool     `json:"purge,omitempty"`
+	Exact       bool     `json:"exact,omitempty"`
+	AllowMixed  []string `json:"allow_mixed,omitempty"`
 }
 
 // ChangingRunsSince returns the IDs of the latest finished runs since a time that may have changed a host, the latest first.
@@ -44,7 +51,15 @@ func (c *Client) Undo(ctx context.Context, run string, u *Undo) (*Request, error
 		ID int64 `json:"id"`
 	}
 	if err := c.callPath(ctx, http.MethodPost, "/api/v2/runs/"+url.PathEscape(run)+"/undo", u, &created); err != nil {
-		return nil, err
+		return nil, explainNoExact(err)
 	}
 	return &Request{ID: created.ID}, nil
+}
+
+// explainNoExact replaces the error of a server that does not know the field exact.
+func explainNoExact(err error) error {
+	if err != nil && strings.Contains(err.Error(), "body.exact: unexpected property") {
+		return ErrNoExact
+	}
+	return err
 }

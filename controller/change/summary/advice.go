@@ -1,0 +1,99 @@
+package summary
+
+import (
+	"slices"
+	"strings"
+
+	"volant/controller/record"
+	"volant/wire"
+)
+
+// MixedHosts returns the sorted names of the mixed hosts.
+func MixedHosts(results []*record.Undone) []string { return hostsWith(results, (*record.Undone).Mixed) }
+
+// LeftAlone returns the sorted names of the hosts that an undo left alone because they are mixed.
+func LeftAlone(results []*record.Undone) []string {
+	return hostsWith(results, func(u *record.Undone) bool { return u.State == record.HostLeftAlone })
+}
+
+func hostsWith(results []*record.Undone, matches func(*record.Undone) bool) (names []string) {
+	for _, u := range results {
+		if matches(u) {
+			names = append(names, u.Host)
+		}
+	}
+	slices.Sort(names)
+	return names
+}
+
+// Restarts returns the services that an undo starts, restarts or reloads on a host, and the
+// handlers that it repeats.
+func Restarts(u *record.Undone) (names []string) {
+	for _, it := range u.Items {
+		switch Action(it) {
+		case string(wire.UndoStarted), string(wire.UndoRestarted), string(wire.UndoReloaded):
+			if Noun(it) == "service" && it.Change.Name != "" {
+				names = append(names, it.Change.Name)
+			} else if it.Change.Name == "" { // no_log
+				names = append(names, "the service of "+it.Task)
+			}
+		case repeated:
+			names = append(names, "the handler "+it.Task)
+		}
+	}
+	slices.Sort(names)
+	return slices.Compact(names)
+}
+
+func anyItem(results []*record.Undone, matches func(wire.UndoItem) bool) bool {
+	return slices.ContainsFunc(results, func(u *record.Undone) bool { return slices.ContainsFunc(u.Items, matches) })
+}
+
+// RollbackAdvice returns the advice for a run with upgrades or unknown commands, or else "".
+func RollbackAdvice(results []*record.Undone) string {
+	upgradeStays := func(it wire.UndoItem) bool {
+		return it.Change.Kind == wire.ChangePackage && it.Change.Before != "" && sectionOf(it) == Remains
+	}
+	if !anyItem(results, upgradeStays) && !anyItem(results, record.Unknown) {
+		return ""
+	}
+	return "Upgrades and the effects of commands stay. A rollback may be the better tool: run the earlier revision of the playbook."
+}
+
+// ReverseCommand returns the command that reverses the undo with this ID and these results, or ""
+// if it changed nothing. The caller adds the options that reach the hosts.
+func ReverseCommand(id string, results []*record.Undone) string {
+	if !record.IsID(id) || !anyItem(results, func(it wire.UndoItem) bool { return it.Status == wire.UndoRestored }) {
+		return ""
+	}
+
+	command := "volant undo " + id
+	unlisted := slices.ContainsFunc(results, func(u *record.Undone) bool { return u.Omitted > 0 })
+	if unlisted || anyItem(results, mayRevoke) {
+		command += " --restore-credentials"
+	}
+	if anyItem(results, func(it wire.UndoItem) bool { return Action(it) == repeated }) {
+		command += " --run-handlers"
+	}
+	return command
+}
+
+// mayRevoke reports whether undoing a change may have revoked a login. In doubt it has: the option
+// brings back only what the host had before the undo.
+func mayRevoke(it wire.UndoItem) bool {
+	c := it.Change
+	account := c.Kind == wire.ChangeUser || c.Kind == wire.ChangePassword
+	keys := c.Kind == wire.ChangeFile && (c.Name == "" || strings.Contains(c.Name, "ssh") || strings.Contains(c.Name, "key") || strings.Contains(c.Name, record.Hidden))
+	return it.Status == wire.UndoRestored && (account || keys)
+}
+
+// ReverseLimit says what ReverseCommand does not bring back, or returns "".
+func ReverseLimit(results []*record.Undone) string {
+	removedPackage := func(it wire.UndoItem) bool {
+		return it.Change.Kind == wire.ChangePackage && it.Status == wire.UndoRestored
+	}
+	if !anyItem(results, removedPackage) {
+		return ""
+	}
+	return "That does not install the removed packages again; run the playbook for those."
+}

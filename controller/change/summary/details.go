@@ -1,0 +1,95 @@
+package summary
+
+import (
+	"cmp"
+	"strconv"
+	"strings"
+
+	"volant/controller/record"
+	"volant/wire"
+)
+
+// Texts of agents.
+const (
+	notMounted     = "not mounted"
+	unknownEffects = "effects outside tracked directories are unknown"
+)
+
+// Commands has the command lines of a host by task and program.
+type Commands map[[2]string][]string
+
+// CommandsOf returns the command lines of a host.
+func CommandsOf(u *record.Undone) Commands {
+	commands := Commands{}
+	for _, c := range u.Commands[:min(len(u.Commands), wire.MaxChanges)] {
+		key := [2]string{c.Task, c.Program}
+		commands[key] = append(commands[key], strings.TrimSpace(c.Text))
+	}
+	return commands
+}
+
+// Take removes and returns the command lines of an item. An empty one is not known.
+func (c Commands) Take(it wire.UndoItem) []string {
+	if it.Change.Kind != wire.ChangeProgram {
+		return nil
+	}
+
+	key := [2]string{it.Task, it.Change.Name}
+	texts := c[key]
+	delete(c, key)
+	return texts
+}
+
+// HostLines is Lines with a line for each command of a program. Commands that only read are listed
+// only with all.
+func HostLines(u *record.Undone, all bool) (lines []Line) {
+	commands := CommandsOf(u)
+	for _, l := range Lines(u.Items, all) {
+		texts := commands.Take(l.UndoItem)
+		if texts == nil {
+			lines = append(lines, l)
+			continue
+		}
+
+		if l.Section == Notes && !all {
+			continue
+		}
+		if l.Reason == unknownEffects { // the heading says it
+			l.Reason = ""
+		}
+		for _, text := range texts {
+			l.Command = text
+			lines = append(lines, l)
+		}
+	}
+	return lines
+}
+
+// linkTarget returns the target in the summary of a file's state, or "" if it is not a link.
+func linkTarget(state string) string {
+	_, quoted, _ := strings.Cut(state, ", link to ")
+	if target, err := strconv.Unquote(quoted); err == nil {
+		return target
+	}
+	return quoted
+}
+
+// Target describes where a link points, such as " -> releases/1". It is "" for other lines.
+func (l *Line) Target() string {
+	before := linkTarget(l.Change.Before)
+	after := linkTarget(l.Change.After)
+
+	switch {
+	case l.Change.Kind != wire.ChangeFile, before == "" && after == "":
+		return ""
+	case l.Section != Done && after == "":
+		return " (before the run -> " + before + ")"
+	case l.Section != Done: // it may have changed since
+		return " (after the run -> " + after + ")"
+	case before == "" && l.Change.Before != "":
+		return " (instead of a link to " + after + ")"
+	case before != "" && after != "" && before != after:
+		return " -> " + before + " (instead of " + after + ")"
+	}
+	return " -> " + cmp.Or(before, after)
+}

@@ -1,0 +1,61 @@
+package summary
+
+import (
+	"fmt"
+	"testing"
+
+	"github.com/google/go-cmp/cmp"
+
+	"volant/controller/record"
+	"volant/wire"
+)
+
+func TestPreviewOfAMixedHostShowsWhatMatters(t *testing.T) {
+	const done, left, directory = wire.UndoRestored, wire.UndoNotReversed, "0755 root:root, directory"
+	u := &record.Undone{
+		State:    record.HostConflict,
+		Commands: []record.UndoneCommand{{Task: "T", Program: "sh", Text: "./migrate up\n"}},
+		Items: []wire.UndoItem{
+			item(done, wire.ChangeFile, "/srv/current", `root:root, link to "releases/1"`, `root:root, link to "releases/2"`),
+			item(done, wire.ChangeMount, "/data", notMounted, "tmpfs (rw)"),
+			with(item(done, wire.ChangeUser, "bob", "", "uid 1000"), wire.UndoLocked, "its login is disabled"),
+			item(done, wire.ChangeRestart, "app", "running", "running"),
+			with(item(left, wire.ChangeProgram, "sh", "", ""), "", unknownEffects),
+			with(item(wire.UndoConflict, wire.ChangeFile, "/srv/releases/2/env", "", "new"), "", "it changed"),
+			with(item(left, wire.ChangeFile, "/srv/releases/2", "", directory), "", "it contains /srv/releases/2/env, which stays"),
+		},
+	}
+	for i := range 35 {
+		u.Items = append(u.Items, with(item(left, wire.ChangeFile, fmt.Sprintf("/srv/releases/2/%d/f", i), "", "new"), "", "it is served"))
+	}
+
+	const want = `would restore link /srv/current -> releases/1 (instead of releases/2)
+would unmount file system /data
+would lock user bob: its login is disabled
+would restart service app
+Commands ran whose effects are unknown:
+  not reversed command ` + "`./migrate up`" + ` [task: T]
+These changes remain:
+  conflict file /srv/releases/2/env: it changed [task: T]
+  not reversed 35 files in /srv/releases/2: it is served
+Would restart or reload on top of what stays: app
+Add -v to list every file.
+`
+	if diff := cmp.Diff(want, Text(u, Style{Check: true, Format: "%s %s"})); diff != "" {
+		t.Errorf("the preview differs (-want +got):\n%s", diff)
+	}
+}
+
+func TestReverseCommandHasTheOptionsThatItNeeds(t *testing.T) {
+	const id = "20260101-000000-abcd"
+	for want, it := range map[string]wire.UndoItem{
+		"":                  with(item(wire.UndoNotReversed, wire.ChangeFile, "/etc/motd", "a", "b"), wire.UndoReapplied, ""),
+		"volant undo " + id: item(wire.UndoRestored, wire.ChangeFile, "/etc/motd", "a", "b"),
+		"volant undo " + id + " --restore-credentials": item(wire.UndoRestored, wire.ChangeFile, "/root/.ssh/authorized_keys", "a", "b"),
+		"volant undo " + id + " --run-handlers":        item(wire.UndoRestored, wire.ChangeProgram, "sh", "", ""),
+	} {
+		if got := ReverseCommand(id, []*record.Undone{{Items: []wire.UndoItem{it}}}); got != want {
+			t.Errorf("expected %q, got %q", want, got)
+		}
+	}
+}
