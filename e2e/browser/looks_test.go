@@ -77,8 +77,12 @@ func TestEveryPage(t *testing.T) {
 	invitation := harness.ServerInvitation(s.evaluate(`document.querySelector("input[readonly]").value`))
 	check("/access/invitations")
 
+	s.Open("/runs/" + s.addUndo(fleet.Failed, true))
+	s.says("Would restart or reload on top of that")
+	check("/runs/undo-preview")
+
 	s.addHolds(fleet.Failed)
-	pages, reached := s.crawl(2, "/runs/"+fleet.Failed, "/runs/"+s.addUndo(fleet.Failed), "/runs/"+fleet.DriftCheck, s.addPlan(), "/", "/hosts/web1", "/hosts/db1", "/search?q=nginx", s.addRollout(fleet), invitation)
+	pages, reached := s.crawl(2, "/runs/"+fleet.Failed, "/runs/"+s.addUndo(fleet.Failed, false), "/runs/"+fleet.DriftCheck, s.addPlan(), "/", "/hosts/web1", "/hosts/db1", "/search?q=nginx", s.addRollout(fleet), invitation)
 	for _, path := range append(pages, "/no-such-page") {
 		if only.MatchString(path) {
 			s.Open(path)
@@ -125,17 +129,22 @@ func (s *Site) addPlan() string {
 	return "/runs/" + id + "/plan"
 }
 
-// addUndo adds the record of an undo of a run, since the hosts are gone, and returns its ID.
-func (s *Site) addUndo(run string) string {
+// addUndo adds the record of an undo or its preview, since the hosts are gone, and returns its ID.
+func (s *Site) addUndo(run string, check bool) string {
 	s.t.Helper()
 	item := wire.UndoItem{Task: "Write nginx.conf", Change: wire.Change{Kind: wire.ChangeFile, Name: "/etc/nginx/nginx.conf"}, Status: wire.UndoRestored}
 	conflict := item
 	conflict.Status, conflict.Reason = wire.UndoConflict, "it changed after the run"
+	restart := wire.UndoItem{Task: "Restart nginx", Change: wire.Change{Kind: wire.ChangeRestart, Name: "nginx"}, Status: wire.UndoRestored}
+	migration := wire.UndoItem{Task: "Migrate", Change: wire.Change{Kind: wire.ChangeProgram, Name: "migrate"}, Status: wire.UndoNotReversed}
+	commands := []record.UndoneCommand{{Task: "Migrate", Program: "migrate", Text: "/srv/shop/bin/migrate --to 42"}}
 	id, err := sample.Write(s.Records, sample.Run{
-		Begun: time.Now(), Command: "undo", Job: "infra/site", Hosts: []string{"web1", "web2"}, Tasks: []sample.Task{{Name: "Undo run " + run}},
+		Begun: time.Now(), Command: "undo", Check: check, Job: "infra/site", Hosts: []string{"web1", "web2"}, Tasks: []sample.Task{{Name: "Undo run " + run, On: func(host string) sample.Outcome {
+			return map[string]sample.Outcome{"web1": {Is: record.Failed}, "web2": {Is: record.Changed}}[host]
+		}}},
 		Lines: []record.Line{
-			&record.Undone{Run: run, Host: "web1", State: record.HostConflict, Items: []wire.UndoItem{conflict}},
-			&record.Undone{Run: run, Host: "web2", State: record.HostUndone, Items: []wire.UndoItem{item}},
+			&record.Undone{Run: run, Host: "web1", State: record.HostConflict, Items: []wire.UndoItem{conflict, migration, restart}, Commands: commands},
+			&record.Undone{Run: run, Host: "web2", State: record.HostUndone, Items: []wire.UndoItem{item, restart}},
 		},
 	})
 	if err != nil {
@@ -161,7 +170,7 @@ func (s *Site) addHolds(run string) {
 		s.t.Fatal(err)
 	}
 	s.Open("/")
-	s.says("ana undid")
+	s.says("ana started to undo")
 	s.Open("/hosts/db1")
 	s.says("caused a lockout")
 }

@@ -2,6 +2,8 @@ package jobruns_test
 
 import (
 	"net/url"
+	"os"
+	"path/filepath"
 	"strings"
 	"testing"
 
@@ -23,7 +25,7 @@ func TestUndoFromTheCommandLine(t *testing.T) {
 		{run + " -K", 2, "--on supports only", "bad bad"},
 		{run + " --limit h3", 1, "did not change the host", "bad bad"},
 		{run + " --check", 0, "would restore", "bad bad"},
-		{run + " --limit h1 --reason test", 0, "Hosts: 1 undone.", "old bad"},
+		{run + " --limit h1 --reason test", 0, "Hosts: 1 undone.\nTo reverse this undo: volant undo ", "old bad"},
 		{run + " --json", 0, `"state": "undone"`, "old old"},
 	} {
 		cmd := remoteCommand(append([]string{"undo"}, strings.Fields(tc.args)...)...)
@@ -33,4 +35,39 @@ func TestUndoFromTheCommandLine(t *testing.T) {
 		}
 		s.expectFiles("after undo "+tc.args, tc.files)
 	}
+}
+
+// TestHostThatBecomesMixedIsLeftAlone edits a file between the preview and the undo.
+func TestHostThatBecomesMixedIsLeftAlone(t *testing.T) {
+	harness.SystemTier(t)
+	t.Parallel()
+	s := newUndoSite(t, "", "diff: true")
+	at, _ := s.post("ana", "/jobs/infra/site", url.Values{"what": {"run"}})
+	undo := "/runs/" + s.until(at, "2 hosts changed") + "/undo"
+	at, _ = s.post("ana", undo, url.Values{"what": {"check"}, "scope": {"all"}})
+	preview := s.until(at, "Would be undone: 2 hosts")
+
+	if err := os.WriteFile(filepath.Join(s.root, "h2"), []byte("edited\n"), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	at, _ = s.post("ana", undo, url.Values{"what": {"undo"}, "from": {preview}})
+	first := s.until(at, "Left alone: 1 host")
+	s.says("/api/v2/queue", `"items":[]`)
+	s.expectFiles("after the undo", "old edited")
+	s.says("/api/v2/holds", `"hosts":["h1"]`)
+	s.says("/api/v2/hosts/h2", `"status":"in_sync"`)
+	s.says("/api/v2/runs/"+first, `"status":"failed"`, `"undo_result":"partly_undone"`)
+	s.says("/runs", "Partly undone", "1 mixed")
+
+	s.says(undo+"?from="+first, `name="mixed" value="1">`, "Stays:")
+	at, _ = s.post("ana", undo, url.Values{"what": {"undo"}, "from": {first}, "mixed": {"1"}})
+	s.until(at, "Conflict: 1 host")
+	s.says("/api/v2"+at, `"exact":true,"allow_mixed":["h2"]`)
+	s.says("/api/v2/queue", `"items":[]`)
+
+	// A host that is left alone keeps the hold of an earlier undo.
+	at, _ = s.post("ana", undo, url.Values{"what": {"undo"}, "from": {first}})
+	s.until(at, "Left alone: 1 host")
+	s.says("/api/v2/queue", `"items":[]`)
+	s.says("/api/v2/holds", `"hosts":["h1"]`, `"hosts":["h2"]`)
 }

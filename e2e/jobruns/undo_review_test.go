@@ -18,7 +18,7 @@ const restartingPlaybook = `- hosts: all
     - name: Write the greeting
       template: {src: motd.j2, dest: "{{ root }}/{{ inventory_hostname }}", mode: "0644"}
       notify: Restart the app
-    - {name: Migrate the database, command: "true"}
+    - {name: Migrate the database, command: "env true"}
   handlers:
     - {name: Restart the app, shell: "echo {{ inventory_hostname }} $(cat {{ root }}/{{ inventory_hostname }}) >>LOG"}
 `
@@ -61,6 +61,10 @@ func TestRolloutUndoIsReviewed(t *testing.T) {
 	s.says("/api/v2"+pipeline, `"kind":"rollout","status":"succeeded"`)
 
 	s.commit("diff: true", map[string]string{}) // an undo follows the job's current rules
+	s.says(pipeline+"?action=undo", `name="mixed" value="yes">`)
+	s.post("ana", pipeline+"/confirm-undo", nil)
+	s.says("/api/v2"+pipeline, `"status":"partly_undone"`, "Mixed hosts were left alone: h1, h2.")
+	s.expectFiles("after an undo without mixed hosts", "bad bad")
 	act("ana", pipeline+"/undo")
 	s.says("/api/v2"+pipeline, `"status":"partly_undone"`, "Commands whose effects are unknown ran on h1, h2.")
 	if text, err := os.ReadFile(log); string(text) != "h1 bad\nh2 bad\nh2 old\nh1 old\n" {
@@ -76,14 +80,14 @@ func TestRolloutUndoIsReviewed(t *testing.T) {
 	if err := s.people["ana"].Call(s.address+"/api/v2"+pipeline, "", &p); err != nil {
 		t.Fatal(err)
 	}
-	wave, undo := p.Stages[1].Attempts[0].Run, p.Stages[2].Attempts[0].Run
-	s.says("/runs/"+undo, "2 batches", "Effects unknown", "Repeated", "Commands whose effects are unknown ran on")
+	wave, undo := p.Stages[1].Attempts[0].Run, p.Stages[3].Attempts[0].Run
+	s.says("/runs/"+undo, "2 batches", "Effects unknown", "Repeated", "env true", "volant undo "+undo+" --run-handlers --on ", "Commands whose effects are unknown ran on")
 	s.says("/api/v2/runs/"+undo+"/reversals", `"unknown_effects":["h1","h2"]`)
 	s.says("/api/v2/runs/"+undo+"/undo-items", `"action":"repeated"`)
 
 	remoteCommand := s.remoteCommand()
 	const question = "on 2 hosts? [y/N] "
-	if out, code := harness.Typed(t, remoteCommand("undo", undo), question, "n\n"); code != 1 || !strings.Contains(out, "Inventory: ") || !strings.Contains(out, "would restore") {
+	if out, code := harness.Typed(t, remoteCommand("undo", undo), "never existed? [y/N] ", "n\n"); code != 1 || !strings.Contains(out, "Inventory: ") || !strings.Contains(out, "would restore") {
 		t.Errorf("expected the run, a preview and exit code 1, got %d:\n%s", code, out)
 	}
 	s.expectFiles("after a declined undo", "old old")

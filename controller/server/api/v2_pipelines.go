@@ -82,6 +82,12 @@ type PipelineDecision struct {
 	Stage  int    `json:"stage,omitempty" minimum:"1" doc:"Answer 409 unless the pipeline is at this stage"`
 }
 
+// PipelineUndo is the input of undo-pipeline.
+type PipelineUndo struct {
+	PipelineDecision
+	Exact bool `json:"exact,omitempty" doc:"Leave mixed hosts alone: those on which a change would stay, or a command had unknown effects"`
+}
+
 func pipelineOf(p *model.Pipeline) Pipeline {
 	return Pipeline{p.ID, p.Project, p.Job, p.Kind, PipelineStatus(p.State), p.Message, p.Held, p.Pending, p.Started, p.Finished}
 }
@@ -104,7 +110,6 @@ func (v *v2) pipelines() {
 		model.PipelineResume:  "Continue a pipeline, and repeat what failed or was inconclusive",
 		model.PipelineSkip:    "Continue past a gate that did not pass",
 		model.PipelineCancel:  "End a pipeline, and interrupt its runs",
-		model.PipelineUndo:    "Undo the runs of a pipeline",
 		model.PipelineApprove: "Approve the manual gate of a pipeline",
 		model.PipelineReject:  "Reject the manual gate of a pipeline",
 	} {
@@ -113,6 +118,10 @@ func (v *v2) pipelines() {
 			return v.Services.Rollouts.ActAt(ctx, in.ID, action, body.Reason, body.Stage)
 		})
 	}
+	act(v, op("POST /pipelines/{id}/undo", "undo-pipeline", "Undo the runs of a pipeline"), func(ctx context.Context, in *IDBody[int64, *PipelineUndo]) error {
+		body := cmp.Or(in.Body, &PipelineUndo{})
+		return v.Services.Rollouts.Undo(ctx, in.ID, body.Reason, body.Stage, body.Exact)
+	})
 }
 
 func (v *v2) getPipeline(ctx context.Context, in *struct {

@@ -40,6 +40,7 @@ type Run struct {
 	Dirty       bool          `json:"dirty" doc:"The checkout had uncommitted changes"`
 	Check       bool          `json:"check"`
 	Undo        bool          `json:"undo,omitempty" doc:"It undoes another run"`
+	UndoResult  string        `json:"undo_result,omitempty" enum:"partly_undone,left_alone,not_undoable" doc:"Set if an undo or its preview has the status failed only because it is incomplete"`
 	Limit       string        `json:"limit,omitempty"`
 	Tasks       int           `json:"task_count"`
 	Error       string        `json:"error,omitempty"`
@@ -78,7 +79,8 @@ func runOf(r *model.Run) Run {
 	out := Run{
 		ID: r.ID, Job: r.JobOrAdhoc(), Title: r.Title, Status: runStatusOf(r.State, r.Check), StartedAt: r.Started, FinishedAt: r.Finished, User: r.User,
 		Machine: r.Machine, Directory: r.Directory, ReportedBy: r.Sender, Commit: r.Commit, Branch: r.Branch, Dirty: r.Dirty, Check: r.Check, Undo: r.Undo,
-		Limit: r.Limit, Tasks: r.Tasks, Error: r.Error, Hosts: r.Counts, HostOutcome: outcomes[r.Host],
+		UndoResult: string(r.UndoResult),
+		Limit:      r.Limit, Tasks: r.Tasks, Error: r.Error, Hosts: r.Counts, HostOutcome: outcomes[r.Host],
 		Reason: r.Reason, Subject: r.Subject, Author: r.Author, CommitURL: r.CommitURL,
 	}
 	if !r.Finished.IsZero() {

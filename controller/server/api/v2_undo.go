@@ -17,6 +17,9 @@ type Undo struct {
 	Credentials bool `json:"restore_credentials,omitempty" doc:"Also restore the passwords and SSH keys that the run revoked"`
 	Handlers    bool `json:"run_handlers,omitempty" doc:"Also repeat the handlers that are commands"`
 	Purge       bool `json:"purge,omitempty" doc:"Also delete the configuration files and data of the packages that are removed"`
+
+	Exact      bool         `json:"exact,omitempty" doc:"Leave mixed hosts alone: those on which a change would stay, or a command had unknown effects"`
+	AllowMixed List[string] `json:"allow_mixed,omitempty" maxItems:"100000" doc:"With exact: the hosts to undo even if they are mixed"`
 }
 
 // ChosenUndo is the undo of a request.
@@ -26,6 +29,9 @@ type ChosenUndo struct {
 	Handlers    bool   `json:"run_handlers"`
 	Purge       bool   `json:"purge"`
 	Adhoc       bool   `json:"-"`
+
+	Exact      bool     `json:"exact"`
+	AllowMixed []string `json:"allow_mixed,omitempty"`
 }
 
 // RunChange is a change that a task made on some hosts.
@@ -44,6 +50,7 @@ type RunChange struct {
 	Harmless bool         `json:"harmless,omitempty" doc:"It was not reversed, and its host still counts as undone"`
 	Note     string       `json:"note,omitempty"`
 	Hosts    List[string] `json:"hosts"`
+	Command  string       `json:"command,omitempty" doc:"In the items of an undo: the command lines of a program"`
 }
 
 // RunChanges is a page of the changes of a run.
@@ -58,7 +65,7 @@ type Reversal struct {
 	Run      string       `json:"run_id" doc:"The run that was reversed"`
 	Reporter string       `json:"reported_by_run_id,omitempty" doc:"The undo, or the run that learned the result of the timer"`
 	Kind     string       `json:"kind" enum:"undo,lockout"`
-	Result   string       `json:"result" enum:"undone,partly_undone,conflict,not_undoable,failed,armed,disarmed,unconfirmed,reverted"`
+	Result   string       `json:"result" enum:"undone,partly_undone,conflict,not_undoable,left_alone,failed,armed,disarmed,unconfirmed,reverted"`
 	Check    bool         `json:"check" doc:"It is only a preview"`
 	Hosts    List[string] `json:"hosts"`
 
@@ -85,7 +92,7 @@ type Release struct {
 }
 
 func runChangeOf(g *runindex.ChangeGroup) RunChange {
-	return RunChange{g.Task, g.Path, string(g.Kind), g.Name, g.Before, g.After, g.Varied, g.Observed, string(g.Reversal), string(g.Status), g.Did, g.Harmless, g.Note, g.Hosts}
+	return RunChange{g.Task, g.Path, string(g.Kind), g.Name, g.Before, g.After, g.Varied, g.Observed, string(g.Reversal), string(g.Status), g.Did, g.Harmless, g.Note, g.Hosts, g.Command}
 }
 
 func reversalOf(v model.Reversal) Reversal {
@@ -96,6 +103,8 @@ func (v *v2) undo() {
 	submit(v, "POST /runs/{run}/undo", "undo-run", "Request an undo of a run or, with check, its preview", func(ctx context.Context, in *RunBody[Undo]) (*model.Request, error) {
 		o := in.Body.options()
 		o.Undo = &model.Undo{Run: in.Run, Credentials: in.Body.Credentials, Handlers: in.Body.Handlers, Purge: in.Body.Purge}
+		o.Undo.Exact = in.Body.Exact
+		o.Undo.AllowMixed = in.Body.AllowMixed
 		return v.Services.Requests.Undo(ctx, o, in.Body.Reason)
 	})
 	respond(v, op("GET /runs/{run}/changes", "list-run-changes", "List what a run changed, and what can be reversed"), v.runChanges)

@@ -160,7 +160,7 @@ func (dq *Queue) finish(ctx context.Context, q *model.Request, p *store.RequestR
 	}
 
 	endLost := incomplete(p) && dq.Executor.Processes.Get(q).MayHaveFinished
-	hold, err := dq.Holds.LockoutHold(ctx, q)
+	hold, err := dq.Holds.FinishStep(ctx, q)
 	if err != nil {
 		return err
 	}

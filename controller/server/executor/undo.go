@@ -31,6 +31,12 @@ func undoArgs(u *model.Undo) []string {
 	if u.Purge {
 		args = append(args, "--purge")
 	}
+	if u.Exact {
+		args = append(args, "--exact")
+	}
+	for _, host := range u.AllowMixed {
+		args = append(args, "--allow-mixed="+host)
+	}
 	return args
 }
 

@@ -89,7 +89,9 @@ func (hs *Service) HoldStep(ctx context.Context, q *model.Request, held []string
 		if err != nil {
 			return nil, err
 		}
-		return hs.NewHold(ctx, hs.Projects.Get(q.Project), &model.Hold{Project: q.Project, Job: q.Job, Hosts: hosts, Run: o.Undo.Run, Request: q.ID, User: q.Initiator()})
+		hold := &model.Hold{Project: q.Project, Job: q.Job, Hosts: hosts, Run: o.Undo.Run, Request: q.ID, User: q.Initiator()}
+		hold.Provisional = holdsProvisionally(o)
+		return hs.NewHold(ctx, hs.Projects.Get(q.Project), hold)
 	}
 	return func(tx *store.Tx) error {
 		now, err := tx.HeldHosts(ctx, q.Project, q.Job)

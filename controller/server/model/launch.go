@@ -30,6 +30,9 @@ func (o Options) Launch() (parts []string) {
 		if u.Handlers {
 			parts = append(parts, "repeats command handlers")
 		}
+		if u.Exact {
+			add("mixed hosts are", u.MixedHosts())
+		}
 		if u.Purge {
 			parts = append(parts, "purges packages and their data")
 		}

@@ -36,7 +36,8 @@ type Pipeline struct {
 type PipelineUndoRequest struct {
 	User, Reason string // "" after a failure with on_failure: undo
 	Message      string
-	First        int // the position of its first stage
+	First        int  // the position of its first stage
+	Exact        bool `json:",omitempty"` // mixed hosts are left alone
 	// The pipeline returns to these if the undo is not approved.
 	Before        PipelineState
 	BeforeCause   Cause

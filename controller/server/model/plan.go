@@ -25,6 +25,7 @@ func (s RunSpec) WithoutPlan() RunSpec {
 func (o Options) Requestable() Options {
 	o.PlanFor, o.PlanRequest, o.Plan, o.Parent, o.Step, o.Remediation = 0, 0, nil, nil, nil, nil
 	o.PlanRelease, o.ReplacedPlan, o.Converge = "", "", nil
+	o.ExactUndo = false
 	o.PlanOnly = o.PlanOnly && o.Check && o.Command == nil && o.Undo == nil
 	return o
 }

@@ -35,6 +35,8 @@ type Run struct {
 	Reason          string `json:"-"` // of its request
 	OwnedBy         Owner  `json:"-"`
 	Undo            bool   `json:"-"` // it undoes another run
+	// UndoResult is what pages show in place of State, unless it is "". See record.UndoResult.
+	UndoResult record.UndoState `json:"-"`
 	// Parent is set by store.Reader.SetParents.
 	Parent *Parent `json:"-"`
 	// Host is the outcome on the host that the query named.

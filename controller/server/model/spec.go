@@ -167,6 +167,9 @@ type Options struct {
 	Values map[string]any `json:"-"`
 	// Held are the sorted hosts on which the job is held. They are set when the run starts.
 	Held []string `json:"-"`
+
+	// ExactUndo keeps servers of 0.4.0 from driving the pipeline: they refuse an unknown option.
+	ExactUndo bool `json:"exact_undo,omitempty" doc:"The pipeline is being undone, without its mixed hosts"`
 }
 
 // Limited reports whether the run covers only some of the job's hosts.

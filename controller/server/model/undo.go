@@ -9,6 +9,20 @@ type Undo struct {
 	Handlers    bool   `json:"run_handlers,omitempty" doc:"Also repeat the handlers that are commands"`
 	Purge       bool   `json:"purge,omitempty" doc:"Also delete the configuration files and data of the packages that are removed"`
 	Adhoc       bool   `json:"adhoc,omitempty" doc:"The run is an ad hoc command"`
+
+	Exact      bool     `json:"exact,omitempty" doc:"Leave mixed hosts alone: those on which a change would stay, or a command had unknown effects"`
+	AllowMixed []string `json:"allow_mixed,omitempty" doc:"With exact: the hosts to undo even if they are mixed"`
+}
+
+// MixedHosts says what the undo does with mixed hosts.
+func (u *Undo) MixedHosts() string {
+	switch {
+	case !u.Exact:
+		return "undone"
+	case len(u.AllowMixed) > 0:
+		return "left alone, except " + HostList(u.AllowMixed)
+	}
+	return "left alone"
 }
 
 // Adhoc reports whether a request is an ad hoc command, or undoes one.
@@ -26,6 +40,8 @@ type Hold struct {
 	Since        time.Time
 	// Digest covers the job's definition and the files that it reads, as they were at Since.
 	Digest string
+	// Provisional makes a new hold leave the earlier ones on its hosts in place. It is not stored.
+	Provisional bool
 }
 
 // HeldByGate is the User of a hold after a failed gate. It is not a valid name of a user.

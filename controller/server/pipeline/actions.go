@@ -13,6 +13,7 @@ type Action struct {
 	Action       model.PipelineAction
 	User, Reason string
 	Team         string // that must approve an undo, or ""
+	Exact        bool   // an undo leaves mixed hosts alone
 }
 
 // Allows reports whether the state of a pipeline allows an action.
@@ -65,7 +66,11 @@ func (e Action) apply(m *machine) bool {
 		m.Canceling = by("Canceled")
 		m.Message = m.Canceling
 	case model.PipelineUndo:
-		m.startUndo(model.PipelineUndoRequest{User: e.User, Reason: e.Reason, Message: by("Undo requested")}, e.Team)
+		message := by("Undo requested")
+		if e.Exact {
+			message = by("Undo without mixed hosts requested")
+		}
+		m.startUndo(model.PipelineUndoRequest{User: e.User, Reason: e.Reason, Message: message, Exact: e.Exact}, e.Team)
 	case model.PipelineApprove:
 		m.Stages[i].State, m.Stages[i].User, m.Stages[i].Message, m.Stages[i].Finished = model.StageSucceeded, e.User, e.Reason, m.now
 		m.State, m.Message = model.PipelineRunning, ""

@@ -56,7 +56,8 @@ func (rs *Service) submit(ctx context.Context, project, job string, o model.Opti
 		return nil, model.Errorf("This requires a user.")
 	}
 	if o = o.Requestable(); o.Undo != nil {
-		o.Undo = &model.Undo{Run: o.Undo.Run, Credentials: o.Undo.Credentials, Handlers: o.Undo.Handlers, Purge: o.Undo.Purge, Adhoc: job == jobs.AdhocName}
+		o.Undo = new(*o.Undo)
+		o.Undo.Adhoc = job == jobs.AdhocName
 	}
 	if err := rs.RequireOnJob(ctx, queue.RightToRequest(o), project, job); err != nil {
 		return nil, err

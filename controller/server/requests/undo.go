@@ -73,13 +73,15 @@ func (rs *Service) CompleteUndo(ctx context.Context, s model.RunSpec) (model.Run
 		return s, err
 	}
 	p, j, err := rs.CurrentJob(before)
-	switch other := model.Without(o.Hosts, hosts); {
+	switch other := model.Without(slices.Concat(o.Hosts, o.Undo.AllowMixed), hosts); {
 	case err != nil:
 		return s, err
 	case before.FullName() != s.FullName():
 		return s, model.Errorf("That run belongs to another job.")
 	case len(hosts) == 0:
 		return s, model.Conflict("The run changed no host, so there is nothing to undo.")
+	case len(o.Undo.AllowMixed) > 0 && !o.Undo.Exact:
+		return s, model.Errorf("allow_mixed requires exact.")
 	case len(other) > 0:
 		return s, model.Errorf("The run did not change the host %.100q.", other[0])
 	case p.Commit != "" && before.Content.Commit != "":

@@ -55,6 +55,15 @@ func (ro *Service) Act(ctx context.Context, id int64, action model.PipelineActio
 
 // ActAt is Act for the stage that the user has seen, as pipeline.StageNumber counts it, or for any if that is 0.
 func (ro *Service) ActAt(ctx context.Context, id int64, action model.PipelineAction, reason string, stage int) error {
+	return ro.act(ctx, id, action, reason, stage, false)
+}
+
+// Undo is ActAt for an undo. With exact, it leaves mixed hosts alone.
+func (ro *Service) Undo(ctx context.Context, id int64, reason string, stage int, exact bool) error {
+	return ro.act(ctx, id, model.PipelineUndo, reason, stage, exact)
+}
+
+func (ro *Service) act(ctx context.Context, id int64, action model.PipelineAction, reason string, stage int, exact bool) error {
 	p, err := ro.Pipeline(ctx, id)
 	if err != nil {
 		return err
@@ -87,7 +96,7 @@ func (ro *Service) ActAt(ctx context.Context, id int64, action model.PipelineAct
 		return model.Errorf("Enter a reason for skipping the gates. It is recorded in the audit log.")
 	}
 
-	event := pipeline.Action{Action: action, User: user.Name, Reason: reason}
+	event := pipeline.Action{Action: action, User: user.Name, Reason: reason, Exact: exact}
 	if rules := ro.Requests.Conditions(q).Rules; rules != nil {
 		event.Team = rules.Approve
 	}
@@ -96,7 +105,7 @@ func (ro *Service) ActAt(ctx context.Context, id int64, action model.PipelineAct
 	})
 	if errors.Is(err, store.ErrRequestChanged) {
 		if version, _ := ro.DB.PipelineVersion(ctx, id); version != p.Version {
-			return ro.ActAt(ctx, id, action, reason, stage)
+			return ro.act(ctx, id, action, reason, stage, exact)
 		}
 	}
 	return err

@@ -51,6 +51,9 @@ func (ro *Service) change(ctx context.Context, q *model.Request, p *model.Pipeli
 		if err := ro.StorePipeline(ctx, tx, p, next); err != nil {
 			return nil, err
 		}
+		if err := markExactUndo(ctx, tx, p, next); err != nil {
+			return nil, err
+		}
 		if err := releaseGateHold(ctx, tx, p, next, ro.Now()); err != nil {
 			return nil, err
 		}
@@ -84,6 +87,22 @@ func (ro *Service) change(ctx context.Context, q *model.Request, p *model.Pipeli
 		ro.releaseUndoData(ctx, q, next)
 	}
 	return next, err
+}
+
+// markExactUndo keeps Options.ExactUndo of a pipeline's request in step with the pipeline.
+func markExactUndo(ctx context.Context, tx *store.Tx, before, after *model.Pipeline) error {
+	exact := func(p *model.Pipeline) bool { return p.Undo != nil && p.Undo.Exact }
+	if exact(before) == exact(after) {
+		return nil
+	}
+
+	q, err := tx.Request(ctx, after.ID)
+	if q == nil {
+		return err
+	}
+	marked := *q
+	marked.Options.ExactUndo = exact(after)
+	return tx.UpdateRequest(ctx, q, &marked)
 }
 
 // closingEvent returns what the end of a pipeline does to its request.

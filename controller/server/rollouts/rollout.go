@@ -135,7 +135,7 @@ func (ro *Service) undoRequest(ctx context.Context, q *model.Request, p *model.P
 		s.Requester = model.Requester{Kind: model.ByUser, Name: p.Undo.User}
 		approver = p.Stages[p.Undo.First].User
 	}
-	s.Options.Undo = &model.Undo{Run: wave.Run, Handlers: q.Definition.Rollout.UndoHandlers}
+	s.Options.Undo = &model.Undo{Run: wave.Run, Handlers: q.Definition.Rollout.UndoHandlers, Exact: p.Undo.Exact}
 	s.Options.Answers = ro.Requests.Unseal(q)
 
 	project, j, err := ro.CurrentJob(q)

@@ -9,7 +9,6 @@ import (
 	"strings"
 	"time"
 
-	"volant/controller/change/summary"
 	"volant/controller/record"
 	"volant/controller/server/core"
 	"volant/controller/server/model"
@@ -198,18 +197,6 @@ func oneLine(text string) string {
 	return strings.NewReplacer(":\n  - ", ": ", "\n  - ", "; ", "\n", ". ").Replace(text)
 }
 
-// leftovers says in sentences why hosts are not undone.
-func leftovers(results []*record.Undone) (text string) {
-	remain, unknown := summary.Leftovers(results)
-	if len(remain) > 0 {
-		text += " Changes remain on " + model.HostList(remain) + "."
-	}
-	if len(unknown) > 0 {
-		text += " Commands whose effects are unknown ran on " + model.HostList(unknown) + "."
-	}
-	return text
-}
-
 // evaluateRun completes the outcome of a stage from the record of its run.
 func evaluateRun(ended *pipeline.Ended, r *record.Report, s model.Stage, leavesPending bool) {
 	for _, h := range r.Recaps() {
@@ -345,25 +332,4 @@ func (ro *Service) explain(ctx context.Context, ended *pipeline.Ended, q *model.
 // taskError returns a sentence about a failed task, with a space before it.
 func taskError(task, host, message string) string {
 	return fmt.Sprintf(" Task %.100q on %s: %.200s.", task, host, strings.TrimSuffix(record.Cell(record.Headline(message)), "."))
-}
-
-// unrepeated says on which hosts an undo did not repeat a handler of a wave, or returns "".
-func unrepeated(wave *record.Report, results []*record.Undone) string {
-	var handler string
-	var hosts []string
-	for _, u := range results {
-		for _, it := range u.Items {
-			if record.Unknown(it) && slices.ContainsFunc(wave.Tasks, func(t *record.TaskReport) bool { return t.Handler && t.Name == it.Task }) {
-				handler = it.Task
-				hosts = append(hosts, u.Host)
-				break
-			}
-		}
-	}
-	if hosts == nil {
-		return ""
-	}
-	slices.Sort(hosts)
-	return fmt.Sprintf(" The handler %.100q was not repeated on %s, so a service that it restarted still runs with the configuration of this rollout. Restart that service.",
-		handler, model.HostList(hosts))
 }

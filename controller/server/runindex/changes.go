@@ -3,6 +3,7 @@ package runindex
 import (
 	"context"
 	"slices"
+	"strings"
 
 	"volant/controller/change"
 	"volant/controller/change/summary"
@@ -39,6 +40,7 @@ type Result struct {
 	Noun     string // the word for Kind, or the number of files in the directory Name
 	Files    int    // see summary.Line
 	Harmless bool
+	Command  string // see summary.Line
 }
 
 const keptChanges = 3
@@ -138,9 +140,10 @@ func groupChanges(hosts []*change.Host) []*ChangeGroup {
 
 // UndoItems groups the items of an undo, and of the lockout reverts that a run reports.
 func UndoItems(r *record.Report) []*ChangeGroup {
-	return groupItems(r, func(items []wire.UndoItem) (lines []summary.Line) {
-		for _, it := range items {
-			lines = append(lines, summary.Line{UndoItem: it, Did: summary.Action(it)})
+	return groupItems(r, func(u *record.Undone) (lines []summary.Line) {
+		commands := summary.CommandsOf(u)
+		for _, it := range u.Items {
+			lines = append(lines, summary.Line{UndoItem: it, Did: summary.Action(it), Command: strings.Join(commands.Take(it), "\n")})
 		}
 		return lines
 	})
@@ -148,15 +151,15 @@ func UndoItems(r *record.Report) []*ChangeGroup {
 
 // UndoLines is UndoItems with one line for each resource. Unless all is set, files are summarized by directory.
 func UndoLines(r *record.Report, all bool) []*ChangeGroup {
-	return groupItems(r, func(items []wire.UndoItem) []summary.Line { return summary.Lines(items, all) })
+	return groupItems(r, func(u *record.Undone) []summary.Line { return summary.HostLines(u, all) })
 }
 
-func groupItems(r *record.Report, lines func([]wire.UndoItem) []summary.Line) []*ChangeGroup {
+func groupItems(r *record.Report, lines func(*record.Undone) []summary.Line) []*ChangeGroup {
 	g := &grouper{byKey: map[groupKey]*ChangeGroup{}}
-	add := func(host string, items []wire.UndoItem) {
-		for _, l := range lines(items) {
+	add := func(u *record.Undone) {
+		for _, l := range lines(u) {
 			l.Change.Note = l.Reason
-			g.add(host, groupKey{Change: l.Change, task: l.Task, status: l.Status, result: Result{l.Did, l.Noun(), l.Files, record.Harmless(l.UndoItem)}})
+			g.add(u.Host, groupKey{Change: l.Change, task: l.Task, status: l.Status, result: Result{l.Did, l.Noun(), l.Files, record.Harmless(l.UndoItem), l.Command}})
 		}
 	}
 	for _, u := range r.Undone {
@@ -167,13 +170,13 @@ func groupItems(r *record.Report, lines func([]wire.UndoItem) []summary.Line) []
 		if u.Reason != "" {
 			g.add(u.Host, reason)
 		}
-		add(u.Host, u.Items)
+		add(u)
 		if u.Omitted > 0 {
 			g.add(u.Host, groupKey{Change: wire.Change{Note: "more items than a record lists: " + summary.Omitted(u)}})
 		}
 	}
 	for _, l := range r.Lockouts() {
-		add(l.Host, l.Items)
+		add(&record.Undone{Host: l.Host, Items: l.Items})
 	}
 	return g.list
 }

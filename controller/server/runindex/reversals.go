@@ -24,6 +24,7 @@ var reversalEffects = map[string]struct {
 	string(record.HostConflict):       {model.HostFailed, "was undone with conflicts"},
 	string(record.HostNotUndoable):    {model.HostFailed, "could not be undone"},
 	string(record.HostUndoFailed):     {model.HostFailed, "could not be undone"},
+	string(record.HostLeftAlone):      {},
 	string(record.LockoutArmed):       {model.HostFailed, "did not disarm its lockout timer"},
 	string(record.LockoutUnconfirmed): {model.HostFailed, "was not confirmed by a new login"},
 	string(record.LockoutReverted):    {model.HostFailed, "was reverted after a lockout"},
@@ -103,7 +104,8 @@ func (x *indexer) saveReversals(ctx context.Context) error {
 			explaining = *target
 		}
 		if effect.status != "" && !v.Check {
-			if err := x.setStatus(ctx, &explaining, v.Hosts, effect.status, "Run "+v.Target+" "+effect.text); err != nil {
+			reached := model.Without(v.Hosts, slices.Sorted(slices.Values(v.NotReached)))
+			if err := x.setStatus(ctx, &explaining, reached, effect.status, "Run "+v.Target+" "+effect.text); err != nil {
 				return err
 			}
 		}

@@ -79,3 +79,25 @@ func TestChangesOfManyHostsAreGrouped(t *testing.T) {
 		t.Errorf("expected the state of one host, got %+v", own)
 	}
 }
+
+func TestHostsThatAnUndoDidNotTouchKeepTheirStatus(t *testing.T) {
+	f := newFixture(t)
+	applied := site(four, nil)
+	applied.Job = "infra/site"
+	run := f.run(applied)
+
+	undo := site([]string{"web1", "web2", "web3"}, nil)
+	undo.Job = applied.Job
+	undo.Command = "undo"
+	undo.Lines = []record.Line{
+		&record.Undone{Run: run, Host: "web1", State: record.HostLeftAlone},
+		&record.Undone{Run: run, Host: "web2", State: record.HostUndoFailed},
+		&record.Undone{Run: run, Host: "web3", State: record.HostUndoFailed, NotReached: true},
+	}
+	id := f.run(undo)
+
+	f.states("after the undo", model.States{Hosts: 4, InSync: 3, Failed: 1})
+	if runs, err := f.Index.RunsByIDPrefix(t.Context(), id, 1); err != nil || runs[0].UndoResult != "" {
+		t.Errorf("expected an undo that is listed as failed, got %+v, %v", runs, err)
+	}
+}

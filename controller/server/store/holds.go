@@ -33,7 +33,7 @@ func (r Reader) HeldHosts(ctx context.Context, project, job string) (hosts []str
 		hosts = append(hosts, h.Hosts...)
 	}
 	slices.Sort(hosts)
-	return hosts, err
+	return slices.Compact(hosts), err
 }
 
 // HoldFiles returns the files that the digest of a hold covers.
@@ -42,10 +42,11 @@ func (r Reader) HoldFiles(ctx context.Context, id int64) (files []string, err er
 	return files, err
 }
 
-// AddHold stores a hold in place of earlier ones of its job on the same hosts, and sets its ID.
+// AddHold stores a hold and sets its ID. Unless it is provisional, it replaces the earlier ones of
+// its job on the same hosts.
 func (tx *Tx) AddHold(ctx context.Context, h *model.Hold, files []string) error {
 	earlier, err := tx.Holds(ctx, h.Project, h.Job)
-	for i := 0; i < len(earlier) && err == nil; i++ {
+	for i := 0; i < len(earlier) && err == nil && !h.Provisional; i++ {
 		_, err = tx.ReleaseHosts(ctx, earlier[i], h.Hosts)
 	}
 	if err != nil {

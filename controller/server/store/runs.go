@@ -41,22 +41,35 @@ type FileVersion struct{ Size, Modified int64 }
 
 const runColumns = `r.id, coalesce(j.name, ''), r.title, r.state, r.code, r.begun, r.ended, r.who, r.machine, r.directory, r.origin,
 	r.commit_id, r.branch, r.dirty, r.checked, r.limited, r.tasks, r.error, r.ok, r.changed, r.failed, r.unreachable,
-	r.commit_subject, r.commit_author, r.repository, coalesce(r.owner, ''), r.command = 'undo', ` + runReason
+	r.commit_subject, r.commit_author, r.repository, coalesce(r.owner, ''), r.command = 'undo', ` + undoStates + ", " + runReason
+
+// undoStates has the results of the hosts of an undo, separated by spaces.
+const undoStates = `coalesce(CASE WHEN r.command = 'undo' THEN (SELECT string_agg(uv.state, ' ') FROM reversals uv WHERE uv.run = r.id AND NOT uv.lockout) END, '')`
 
 const runsWithJobs = " FROM runs r LEFT JOIN jobs j ON j.id = r.job"
 
 func scanRun(rows *sql.Rows, run **model.Run, more ...any) error {
 	r := &model.Run{}
 	*run = r
+	var undone string
 	columns := []any{
 		&r.ID, &r.Job, &r.Title, &r.State, &r.Code,
 		unixMillis{&r.Started},
 		unixMillis{&r.Finished},
 		&r.User, &r.Machine, &r.Directory, &r.Sender,
 		&r.Commit, &r.Branch, &r.Dirty, &r.Check, &r.Limit, &r.Tasks, &r.Error, &r.OK, &r.Changed, &r.Failed, &r.Unreachable,
-		&r.Subject, &r.Author, &r.Repository, &r.OwnedBy, &r.Undo, &r.Reason,
+		&r.Subject, &r.Author, &r.Repository, &r.OwnedBy, &r.Undo, &undone, &r.Reason,
 	}
-	return rows.Scan(append(columns, more...)...)
+	if err := rows.Scan(append(columns, more...)...); err != nil {
+		return err
+	}
+
+	var states []record.UndoState
+	for state := range strings.FieldsSeq(undone) {
+		states = append(states, record.UndoState(state))
+	}
+	r.UndoResult = record.UndoResult(r.State, states)
+	return nil
 }
 
 func (r Reader) selectRuns(ctx context.Context, clauses string, args ...any) ([]*model.Run, error) {

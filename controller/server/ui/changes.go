@@ -28,8 +28,9 @@ var changeLabels = map[string]statusLabel{
 	string(wire.UndoNotReversed): {"ignored", "Not reversed"},
 
 	string(record.HostUndone):       {"ok", "Undone"},
-	string(record.HostPartlyUndone): {"failed", "Partly undone"},
-	string(record.HostConflict):     {"failed", "Conflict"},
+	string(record.HostPartlyUndone): {"changed", "Partly undone"},
+	string(record.HostConflict):     {"changed", "Conflict"},
+	string(record.HostLeftAlone):    {"none", "Left alone"},
 	string(record.HostNotUndoable):  {"failed", "Not undoable"},
 	string(record.HostUndoFailed):   {"failed", "Failed"},
 
@@ -42,7 +43,7 @@ var changeLabels = map[string]statusLabel{
 // changeLabel returns one of changeLabels. check is whether an undo is only a preview.
 func changeLabel(state any, check bool) statusLabel {
 	l := cmp.Or(changeLabels[fmt.Sprint(state)], statusLabel{"none", "Not listed"})
-	if check && slices.Contains([]string{"Undone", "Partly undone"}, l.Word) {
+	if check && slices.Contains([]string{"Undone", "Partly undone", "Left alone"}, l.Word) {
 		l.Word = "Would be " + strings.ToLower(l.Word)
 	}
 	return l
@@ -82,7 +83,7 @@ func undoSentence(list []model.Reversal) string {
 }
 
 func changeText(g *runindex.ChangeGroup) string {
-	return g.Task + " " + string(g.Kind) + " " + g.Name + " " + g.Note
+	return g.Task + " " + string(g.Kind) + " " + g.Name + " " + g.Command + " " + g.Note
 }
 
 type changesTab struct {

@@ -74,7 +74,7 @@ func (j *listedJob) status() string {
 	if j.Last == nil {
 		return "never"
 	}
-	return runLabel(j.Last.State, j.Last.Check).Class
+	return listedRunLabel(j.Last).Class
 }
 
 const projectsPerPage = 20

@@ -168,6 +168,7 @@ func specRows(s model.RunSpec) (rows [][2]string) {
 		add("Restores revoked credentials", yesNo[u.Credentials])
 		add("Repeats command handlers", yesNo[u.Handlers])
 		add("Purges packages and their data", yesNo[u.Purge])
+		add("Mixed hosts", u.MixedHosts())
 	}
 	if o.Remediation != nil {
 		add("Repeats run", o.Remediation.Run)

@@ -44,6 +44,8 @@ type runHead struct {
 	Reversals []model.Reversal // that it reports
 	Later     []model.Reversal // that later runs report about it
 	Undoing   []*model.Request // open requests to undo it
+
+	UndoResult record.UndoState // see record.UndoResult
 }
 
 // Failed returns the number of hosts that failed or were unreachable.
@@ -151,6 +153,7 @@ func (h *runHead) fill(r *record.Report, expectedTasks int) {
 	h.Reversals = runindex.ReversalsOf(r)
 	if len(r.Undone) > 0 {
 		h.UndoOf, h.Sentence = r.Undone[0].Run, undoSentence(h.Reversals)
+		h.UndoResult = r.UndoResult()
 	}
 	if r.State == record.StateRunning {
 		if h.Going = activeRunOf(r); h.Going.Number <= expectedTasks {

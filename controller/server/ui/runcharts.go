@@ -27,7 +27,7 @@ type runMark struct {
 }
 
 func newRunMark(r *model.Run) runMark {
-	label := runLabel(r.State, r.Check)
+	label := listedRunLabel(r)
 	title := label.Word
 	if r.Check {
 		title += " (check mode)"
@@ -58,7 +58,7 @@ func newStrip(runs []*model.Run) *strip {
 	for _, r := range runs {
 		if left[r.Check]--; left[r.Check] >= 0 {
 			shown, longest = append(shown, r), max(longest, r.Duration())
-			if c := runLabel(r.State, r.Check).Class; c == "failed" || c == "lost" {
+			if c := listedRunLabel(r).Class; c == "failed" || c == "lost" {
 				failed++
 			}
 		}

@@ -123,7 +123,7 @@ func (p *runPages) runs(w http.ResponseWriter, r *http.Request) error {
 	}
 	p.Services.Projects.DescribeRuns(ctx, list...)
 	for _, run := range list {
-		page.Runs = append(page.Runs, runLine{run, runBar(run.Counts)})
+		page.Runs = append(page.Runs, runLine{run, listedRunBar(run)})
 	}
 	live := "/live"
 	if q.Before != "" || q.Offset > 0 { // new runs would shift the rows

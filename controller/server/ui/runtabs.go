@@ -20,7 +20,9 @@ type summaryTab struct {
 
 	Failures, Rescued, Changed, NotEvaluated findingList
 
-	Undone *undoResults
+	Undone  *undoResults
+	Preview *undoPreview
+	Reverse *reverseCommand
 
 	Grid     *taskGrid
 	Tasks    int
@@ -69,6 +71,7 @@ func (p *runPages) run(w http.ResponseWriter, r *http.Request) error {
 		tab.Failures, tab.Rescued = listFindings(failures), listFindings(rescued)
 		tab.Changed, tab.NotEvaluated = listFindings(report.Changed), listFindings(report.NotEvaluated)
 		tab.Grid = newTaskGrid(report, rescues)
+		tab.addUndo(report, p.Services.Address)
 		if tab.Undone = undoResultsOf(r, report); tab.Undone != nil {
 			return tab, listError(tab.Undone.List)
 		}

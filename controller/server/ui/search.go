@@ -69,7 +69,7 @@ func pageMatches(f *runindex.Found, lists map[string]*List) {
 	f.Runs = pageOf(lists["runs"], f.Runs, nil,
 		byNumber("-started", func(r *model.Run) string { return r.ID }),
 		byText("title", func(r *model.Run) string { return r.Title }),
-		byText("status", func(r *model.Run) string { return runLabel(r.State, r.Check).Word }))
+		byText("status", func(r *model.Run) string { return listedRunLabel(r).Word }))
 	f.Packages = pageOf(lists["packages"], f.Packages, nil,
 		byText("name", func(m model.FoundPackage) string { return m.Name }),
 		byText("version", func(m model.FoundPackage) string { return m.Version }),

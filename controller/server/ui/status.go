@@ -79,9 +79,9 @@ func statusOf(v any) (statusLabel, error) {
 	case model.HostStatus:
 		return hostStatus(v), nil
 	case model.Run:
-		return runLabel(v.State, v.Check), nil
+		return listedRunLabel(&v), nil
 	case *model.Run:
-		return runLabel(v.State, v.Check), nil
+		return listedRunLabel(v), nil
 	case model.DeliveryState:
 		return cmp.Or(deliveryLabels[v], statusLabel{"none", string(v)}), nil
 	case model.Server:
@@ -116,6 +116,14 @@ func runLabel(s record.State, check bool) statusLabel {
 		return statusLabel{"changed", "Would change"}
 	}
 	return cmp.Or(runLabels[s], statusLabel{"none", string(s)})
+}
+
+// listedRunLabel is runLabel, except that an undo that is only incomplete has not failed.
+func listedRunLabel(r *model.Run) statusLabel {
+	if r.UndoResult != "" {
+		return changeLabel(r.UndoResult, r.Check)
+	}
+	return runLabel(r.State, r.Check)
 }
 
 // outcomeLabel returns the label of one host's result in a task (a byte) or a run (a record.State).

@@ -7,6 +7,7 @@ import (
 	"net/http"
 	"net/url"
 	"slices"
+	"strconv"
 
 	"volant/controller/server/auth"
 	"volant/controller/server/model"
@@ -21,6 +22,7 @@ type undoPage struct {
 	Of        *model.Request // of the run; nil if it cannot be undone
 	Hosts     []string       // that it has changed
 	From      string         // an earlier undo or preview, whose options are fixed
+	Preview   *undoPreview   // of From
 	Options   model.Options
 	Rules     model.Rules
 	Reason    string
@@ -58,6 +60,11 @@ func (p *runPages) undoPageOf(r *http.Request, from string) (*undoPage, error) {
 		if page.Options.Undo == nil || page.Options.Undo.Run != id {
 			return nil, model.UserError("That run is not an undo of this one.")
 		}
+		report, err := p.History.Report(ctx, from)
+		if err != nil {
+			return nil, err
+		}
+		page.Preview = undoPreviewOf(report.Undone)
 	}
 	j, err := p.Services.Projects.VisibleJob(ctx, of.Project, of.Job)
 	if err != nil {
@@ -104,8 +111,9 @@ func (page *undoPage) read(form url.Values) error {
 	o, what, scope := &page.Options, form.Get("what"), form.Get("scope")
 	o.Check, o.Force, page.Reason = what == "check", form.Get("anyway") != "", form.Get("reason")
 	readLaunch(form, o)
-	if page.From != "" && (what == "check" || what == "run") {
-		return nil
+	// The button is "undo" because 0.4.0 refuses that, and would ignore the choice about mixed hosts.
+	if page.From != "" && (what == "check" || what == "run" || what == "undo") {
+		return page.readConsent(form.Get("mixed"))
 	}
 	o.Undo.Credentials, o.Undo.Handlers, o.Undo.Purge = form.Get("credentials") != "", form.Get("handlers") != "", form.Get("purge") != ""
 	s, err := decodeSelection(form["host"])
@@ -119,6 +127,28 @@ func (page *undoPage) read(form url.Values) error {
 		return err
 	case form.Has("host"):
 		return model.UserError("Some hosts are selected, but so is All hosts. Choose one or the other.")
+	}
+	return nil
+}
+
+// readConsent limits the undo to the exact hosts, and to the mixed ones that the form has shown if
+// their box is checked. Its value is their number, since the preview may still have been running.
+func (page *undoPage) readConsent(box string) error {
+	u := new(*page.Options.Undo)
+	u.Exact = !page.Options.Check
+	u.AllowMixed = nil
+	page.Options.Undo = u
+
+	mixed := page.Preview.Mixed
+	allMixed := len(mixed) > 0 && len(page.Preview.Exact)+len(page.Preview.NotExamined) == 0
+	switch {
+	case page.Options.Check:
+	case box == strconv.Itoa(len(mixed)):
+		u.AllowMixed = mixed
+	case box != "":
+		return model.UserError("The preview has found other mixed hosts. Review them and submit the form again.")
+	case allMixed:
+		return model.UserError("No host is exact. To undo the mixed hosts, check their box. If they have changed, preview again.")
 	}
 	return nil
 }
