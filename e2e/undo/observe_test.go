@@ -3,6 +3,7 @@ package undo
 import (
 	"fmt"
 	"os"
+	"slices"
 	"strings"
 	"testing"
 
@@ -189,4 +190,64 @@ func TestChangeOfAnotherProcessStays(t *testing.T) {
 	if got := sh("cd /etc; cat ours theirs service shell; find systemd -name spare.service"); got != "1\n2\n2\n2\n" {
 		t.Errorf("expected only the task's changes to be undone, got %q", got)
 	}
+
+	sh(`cd /root; mkdir -p p/DEBIAN; for name in byhand shared; do
+		printf "Package: $name\nVersion: 1\nArchitecture: all\nMaintainer: a\nDescription: a\n" > p/DEBIAN/control; dpkg-deb -b p $name.deb; done`)
+	wantOthersToOutlastABusyCommand(t, l)
+	wantLaterRunToKeepItsNeeds(t, l)
+}
+
+const playAsRoot = "- hosts: all\n  become: true\n  gather_facts: false\n  tasks:\n"
+
+func wantOthersToOutlastABusyCommand(t *testing.T, l *harness.Lab) {
+	state := onSystemdHost(l, hostState)
+	l.File("edit.sh", "#!/bin/sh\necho script > /etc/scripted\n")
+	before := runIDs(l)
+	l.PlaybookBackground(t, playAsRoot+`
+    - script: edit.sh
+    - command: update-alternatives --install /etc/spare spare /bin/true 1
+    - shell: echo {{ item }} > /etc/ours; until [ -e /run/gate/done{{ item }} ]; do echo > /run/gate/busy{{ item }}; done
+      loop: [1, 2]
+`, func() {
+		const meanwhile = "until [ -e /run/gate/busy%d ]; do sleep 0.02; done; %s; touch /run/gate/done%[1]d"
+		onSystemdHost(l, fmt.Sprintf(meanwhile, 1, "dpkg -i /root/byhand.deb"))
+		onSystemdHost(l, fmt.Sprintf(meanwhile, 2, "echo 3 | tee /etc/admin.conf /etc/theirs; groupadd visitors; systemd-run --wait --quiet touch /etc/state"))
+	}, func(out string, code int) { l.Want(out, code, 0) })
+
+	out := wantVolant(l, "undo "+newRun(l, before), 2)
+	left := slices.DeleteFunc(changedSince(l, state), func(name string) bool { return strings.HasSuffix(name, "-") })
+	if want := []string{"/etc/admin.conf", "/etc/group", "/etc/gshadow", "/etc/state", "/etc/theirs", "byhand"}; !slices.Equal(left, want) {
+		t.Errorf("expected only %q to stay, got %q:\n%s", want, left, out)
+	}
+}
+
+func wantLaterRunToKeepItsNeeds(t *testing.T, l *harness.Lab) {
+	const shared = `
+    - apt: {name: shared}
+    - {user: {name: both}, no_log: true}
+    - file: {path: /srv/both, state: directory}
+    - copy: {dest: /etc/systemd/system/both.service, content: "[Service]\nExecStart=/bin/sleep 1d\n[Install]\nWantedBy=multi-user.target\n"}
+    - service: {name: both, state: started, enabled: true}
+`
+	apply := func(name, text string) string {
+		before := runIDs(l)
+		wantVolant(l, "playbook -i "+l.Inventory()+" "+l.File(name, playAsRoot+text), 0)
+		return newRun(l, before)
+	}
+	const install = "    - apt: {deb: /root/shared.deb}" + shared
+	first := apply("first.yml", install)
+	apply("first.yml", install)
+	wantVolant(l, "undo --check "+first, 0)
+
+	const more = shared + "    - file: {path: /srv/second, state: directory}\n"
+	for range 2 { // the second run is read ahead
+		second := apply("second.yml", more)
+		out := wantVolant(l, "undo "+first, 2)
+		for _, name := range []string{"package shared", "user both", "/srv/both", "both.service"} {
+			wantLine(t, out, name, second)
+		}
+		onSystemdHost(l, "dpkg -s shared && id both && test -d /srv/both && systemctl is-active both && systemctl is-enabled both")
+		wantVolant(l, "undo "+second, 0)
+	}
+	wantVolant(l, "undo "+first, 0)
 }

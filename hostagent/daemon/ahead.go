@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"volant/hostagent/subtask"
+	"volant/hostagent/undo/require"
 	"volant/internal/compress"
 	"volant/wire"
 	"volant/wire/frame"
@@ -51,6 +52,7 @@ type reading struct {
 type readList struct {
 	id    wire.TaskID
 	tasks []*wire.Task
+	run   *wire.UndoScope // identifies the run to the undo store, which notes what used answers require
 }
 
 // readAhead answers the sub-tasks that will probably follow m, up to the first that would change something.
@@ -73,6 +75,9 @@ func (l *link) readAhead(ctx context.Context, t *subtask.Conversation, m *wire.T
 	l.agent.busy.add(1) // else a command that a module runs may ask the idle agent to exit
 	defer l.agent.busy.add(-1)
 	list := &readList{id: m.ID}
+	if s := m.Undo; s != nil && s.PlaybookID != 0 {
+		list.run = &wire.UndoScope{Run: s.Run, Host: s.Host, PlaybookID: s.PlaybookID, PlaybookSum: s.PlaybookSum}
+	}
 	apart := detachedConversation()
 	out, size := &answers{to: t, together: guesses.Together, flushed: time.Now()}, 0
 	for i, raw := range guesses.Tasks[:min(len(guesses.Tasks), wire.MaxAhead)] {
@@ -245,7 +250,8 @@ func (a *readAhead) used(l *link, m *wire.Used) {
 			}
 			task := *list.tasks[n]
 			list.tasks[n] = nil // its line is written only once
-			if !task.Quiet() {
+			task.Undo = list.run
+			if !task.Quiet() || (task.Undo != nil && len(require.Of(&task)) > 0) {
 				task.Mode = wire.ModeLog
 				a.lines = append(a.lines, &task)
 			}

@@ -274,6 +274,7 @@ func (g *gitTask) update(before string) (native.Result, error) {
 		return res, nil
 	}
 	res.Set("changed", true)
+	g.describeOverwritten(string(status.Stdout), before, after)
 	if g.Diff && before != after {
 		d, err := g.diff(before, after)
 		if err != nil {

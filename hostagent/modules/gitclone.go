@@ -10,6 +10,7 @@ import (
 	"volant/hostagent/modules/native"
 	"volant/hostagent/undo/resource"
 	"volant/internal/py/value"
+	"volant/wire"
 )
 
 // depth is how many commits to fetch, "" for all.
@@ -20,13 +21,41 @@ func (g *gitTask) depth() string {
 	return strconv.FormatInt(*g.a.Depth, 10)
 }
 
-// changes is Command.Changes for git. A clone has described its directory. An update is not
-// described, since that would save the working copy in every run.
+// changes is Command.Changes for git. A clone has described its directory. Package runner
+// describes an update, as it does for the Python module.
 func (g *gitTask) changes() []resource.Change {
 	if g.fresh && !g.a.AcceptKey {
 		return native.NoLastingChange
 	}
 	return nil
+}
+
+// describeOverwritten tells undo if an update has replaced an untracked file, which going back to
+// the old commit would delete. status is the output of git status before the update.
+func (g *gitTask) describeOverwritten(status, before, after string) {
+	if g.Describe == nil || before == after || !strings.Contains(status, "?? ") {
+		return
+	}
+	added, err := g.need("diff-tree", "-r", "--name-only", "--diff-filter=A", before, after)
+	if err != nil { // then undo cannot compare the commits either
+		return
+	}
+
+	untracked := map[string]bool{}
+	for line := range strings.Lines(status) {
+		if name, ok := strings.CutPrefix(line, "?? "); ok {
+			untracked[strings.Trim(name, "\"/\n")] = true
+		}
+	}
+	for line := range strings.Lines(string(added.Stdout)) {
+		for name := strings.Trim(line, "\"/\n"); name != "."; name = filepath.Dir(name) {
+			if untracked[name] {
+				why := "the update wrote to the untracked path " + name + ", which was not saved"
+				g.Describe(resource.Change{Kind: wire.ChangeCheckout, Name: native.Realpath(g.dest), Irreversible: why})
+				return
+			}
+		}
+	}
 }
 
 // clone makes the working copy.

@@ -40,6 +40,7 @@ func (r *Recorder) End(ctx context.Context) *wire.Changes {
 	if r.abandoned.Load() {
 		return nil
 	}
+	r.entries = append(r.vanishedOperands(), r.entries...)
 	if len(r.entries) == 0 && len(seen) == 0 && r.out.log == nil {
 		return changesOf(r.reported, 0)
 	}
@@ -106,9 +107,12 @@ func (r *Recorder) commit() error {
 			h.Named = append(h.Named, named{e.Kind, e.Name})
 		}
 	}
-	if len(h.Files)+len(h.Named) > 0 {
+	if len(h.Files)+len(r.entries) > 0 {
 		h.Undo = r.module == wire.UndoModule
-		h.Author = &author{Run: s.Run, User: s.User, Commit: s.Commit, Task: s.Task, Path: s.Path}
+		h.Author = &author{Run: s.Run, User: s.User, Commit: s.Commit, Task: s.Task, Path: s.Path, Undoes: r.undoes}
+		if !h.Undo {
+			h.Author.Playbook = playbookOf(s)
+		}
 	}
 	err := o.log.append(appendFrame(o.buf[:0], &h, o.key, encode(r.entries)), margin{})
 	if err == nil && s.Armed {

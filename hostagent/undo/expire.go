@@ -40,6 +40,7 @@ func (s *Store) Expire() (next time.Duration, more bool) {
 			}
 		}
 	}
+	d.pruneRequirements()
 	return next, more
 }
 

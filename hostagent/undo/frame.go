@@ -61,6 +61,10 @@ type author struct {
 	Commit string `cbor:"3,keyasint,omitempty"`
 	Task   string `cbor:"4,keyasint,omitempty"`
 	Path   string `cbor:"5,keyasint,omitempty"`
+	// Playbook identifies the run's playbook, and Undoes is the run whose change an undo reversed.
+	// It is empty for a put-back. 0.4.0 writes neither.
+	Playbook playbookID `cbor:"6,keyasint,omitzero"`
+	Undoes   string     `cbor:"7,keyasint,omitempty"`
 }
 
 // named is a changed service, account, package or other resource.

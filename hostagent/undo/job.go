@@ -121,6 +121,7 @@ func (d *directory) drop(r *agenthome.UndoStore) (err error) {
 		}
 		r.KeptBytes += run.total()
 	}
+	d.pruneRequirements()
 	return err
 }
 

@@ -31,11 +31,12 @@ type laterChange struct {
 }
 
 // readLater reads from the plain parts of the logs what other runs changed after a time.
-func readLater(ctx context.Context, d *directory, own, run string, since int64) map[subject]laterChange {
+// It adds those runs, and run itself, to runs.
+func readLater(ctx context.Context, d *directory, own, run string, since int64, runs runSummaries) map[subject]laterChange {
 	changes, cbor := map[subject]laterChange{}, decoder()
 	var s scanner
 	for _, log := range d.list(logSuffix) {
-		if log.name == own || log.modified.Add(fileid.Tick).UnixNano() < since || ctx.Err() != nil {
+		if (log.name != own && log.modified.Add(fileid.Tick).UnixNano() < since) || ctx.Err() != nil {
 			continue
 		}
 		f, err := d.open(log.name+logSuffix, unix.O_RDONLY)
@@ -45,7 +46,11 @@ func readLater(ctx context.Context, d *directory, own, run string, since int64) 
 		s = scanner{file: f, size: log.size, buf: s.buf[:0]}
 		s.each(func(f frame) {
 			var h head
-			if cbor.Unmarshal(f.plain, &h) != nil || h.Author == nil || h.Author.Run == run || h.Time <= since {
+			if cbor.Unmarshal(f.plain, &h) != nil || h.Author == nil {
+				return
+			}
+			runs.add(&h)
+			if h.Author.Run == run || h.Time <= since {
 				return
 			}
 			add := func(s subject, stamp [3]int64, incidental bool) {
@@ -72,13 +77,15 @@ func (p *plan) addLaterRuns(ctx context.Context, d *directory, log string) {
 	if len(p.sim.h.steps) == 0 {
 		return
 	}
-	changes := readLater(ctx, d, log, p.sim.req.Run, p.sim.h.steps[0].time)
+	p.runs = runSummaries{}
+	changes := readLater(ctx, d, log, p.sim.req.Run, p.sim.h.steps[0].time, p.runs)
 	maps.DeleteFunc(changes, func(s subject, c laterChange) bool {
 		return c.undo || s.kind == wire.ChangeFile && (mounts.Current().Holds(s.name) || !stands(s.name, c.stamp))
 	})
-	standing := map[string]bool{} // runs of which a file is still in place
 	for s, c := range changes {
-		standing[c.run] = standing[c.run] || s.kind == wire.ChangeFile && !c.incidental
+		if s.kind == wire.ChangeFile && !c.incidental {
+			p.runs[c.run].standing = true
+		}
 	}
 	rank := func(s subject) int { // services and configuration come first, since only so many are examined
 		if s.kind != wire.ChangeFile || strings.HasPrefix(s.name, "/etc/") {
@@ -103,7 +110,9 @@ func (p *plan) addLaterRuns(ctx context.Context, d *directory, log string) {
 				p.addForeignFacts(&it)
 				p.host.Items = append(p.host.Items, it)
 			}
-		case standing[run] && (s.kind == wire.ChangeRestart || s.kind == wire.ChangeReload || s.kind == wire.ChangeUnit):
+		case s.kind == wire.ChangeCheckout:
+			p.keepClone(s.name, run)
+		case p.runs[run].standing && (s.kind == wire.ChangeRestart || s.kind == wire.ChangeReload || s.kind == wire.ChangeUnit):
 			p.host.Items = append(p.host.Items, it)
 		}
 	}

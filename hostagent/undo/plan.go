@@ -25,6 +25,7 @@ type plan struct {
 	index    map[subject]int // of host.Items
 	restarts []restart       // one for each of host.Restarts
 	due      *dueFile
+	runs     runSummaries
 	accounts *system.Accounts
 	packages map[string]*system.Package // that the run installed
 	remains  map[*step][]string         // what the packages of a step have created outside the tracked directories
@@ -72,6 +73,8 @@ func newPlan(ctx context.Context, u *undoer, d *directory, log string) *plan {
 	p.addOldMentions(ctx)
 	p.addPackageFacts(ctx)
 	p.addEvidence(ctx)
+	p.addUnproven()
+	p.addLaterNeeds(ctx, d, log)
 	p.addRemainingFiles(ctx)
 	p.addRestarts(ctx)
 	p.decide(ctx)

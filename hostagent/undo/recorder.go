@@ -36,6 +36,7 @@ type Recorder struct {
 	handler     bool   // the sub-task is a command that runs as a handler
 	command     []byte // see entry.Command
 	putBack     bool   // see entry.PutBack
+	undoes      string // see author.Undoes
 
 	abandoned, ending atomic.Bool
 
@@ -61,6 +62,7 @@ func (s *Store) Record(session string, task *wire.Task) *Recorder {
 	if s == nil || task.Undo == nil || task.Check || task.Module == wire.UndoModule {
 		return nil
 	}
+	s.noteRequirements(session, task)
 	if task.Undo.Programs {
 		s.observer.Warm(task.Undo.Tracked)
 	}
@@ -68,6 +70,7 @@ func (s *Store) Record(session string, task *wire.Task) *Recorder {
 		return nil
 	}
 	r := &Recorder{store: s, session: session, scope: task.Undo, module: task.Module, noFastPaths: task.NoFastPaths, demand: space.DemandOf(task)}
+	r.watch.task = task
 	if task.Undo.Handler {
 		r.keepCommand(task)
 	}
@@ -115,6 +118,8 @@ func (r *Recorder) Describe(ctx context.Context, c resource.Change) {
 		r.survey(ctx)
 	case c.Kind == wire.ChangeExternal:
 		r.report(c, "it is never reversed")
+	case c.Kind == wire.ChangeCheckout:
+		r.saveCheckout(ctx, c)
 	case c.Kind != wire.ChangeFile:
 		r.save(ctx, c)
 	case c.Tree:

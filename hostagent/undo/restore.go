@@ -116,7 +116,7 @@ func (u *undoer) recorded(ctx context.Context, private bool, f func()) {
 	if u.opt.Scope != nil && !u.opt.Check {
 		scope := *u.opt.Scope
 		scope.Private = scope.Private || private
-		u.recorder = &Recorder{store: u.store, session: u.opt.Session, scope: &scope, module: wire.UndoModule, putBack: u.puttingBack}
+		u.recorder = &Recorder{store: u.store, session: u.opt.Session, scope: &scope, module: wire.UndoModule, putBack: u.puttingBack, undoes: u.req.Run}
 	}
 	defer func() {
 		if c := u.recorder.End(ctx); c != nil {

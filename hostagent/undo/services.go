@@ -33,7 +33,7 @@ func (t *transaction) readServices(ctx context.Context) (*services, error) {
 	}
 
 	s.began = time.Unix(0, t.h.steps[0].time)
-	s.later = sync.OnceValue(func() map[subject]laterChange { return readLater(ctx, t.dir, t.log, t.req.Run, t.h.steps[0].time) })
+	s.later = sync.OnceValue(func() map[subject]laterChange { return readLater(ctx, t.dir, t.log, t.req.Run, t.h.steps[0].time, runSummaries{}) })
 	if st, err := t.h.file.Stat(); err == nil {
 		s.ended = st.ModTime()
 	}

@@ -31,6 +31,7 @@ type Store struct {
 	observer *observe.Observer
 	space    space.Watcher
 	settle   time.Duration // see health.Settle
+	required pendingRequirements
 
 	mu       sync.Mutex // guards what follows, and runLog.users and runLog.session
 	logs     map[string]*runLog
@@ -45,6 +46,7 @@ type Store struct {
 // Changes in the other directories, which are the agent's own, are not observed. The first is observe.Options.Private.
 func Open(dir string, own ...string) *Store {
 	s := &Store{path: dir, uid: os.Geteuid(), settle: health.Settle, logs: map[string]*runLog{}}
+	s.required.runs = map[string]*requirements{}
 	opt := observe.Options{Exclude: append([]string{dir}, own...)}
 	if len(own) > 0 {
 		opt.Private = own[0]
@@ -100,6 +102,7 @@ func (s *Store) now() int64 {
 // Release syncs and closes the logs of a session, and forgets their keys. s may be nil.
 func (s *Store) Release(session string) {
 	if s != nil {
+		s.storeRequirements(session)
 		s.closeIdle(func(l *runLog) bool { return l.session == session })
 	}
 }
@@ -131,5 +134,6 @@ func (s *Store) Close() {
 	}
 	s.mu.Unlock()
 	s.closeIdle(func(*runLog) bool { return true })
+	s.storeRequirements("")
 	s.observer.Close()
 }

@@ -11,6 +11,7 @@ import (
 	"sync"
 	"time"
 
+	"volant/hostagent/undo/evidence"
 	"volant/hostagent/undo/files"
 	"volant/hostagent/undo/observe"
 	"volant/hostagent/undo/resource"
@@ -20,6 +21,11 @@ import (
 
 // watch finds the changes of a sub-task that its module does not describe.
 type watch struct {
+	task     *wire.Task // nil in an undo
+	programs []string   // see noteProgram
+	operands []*entry   // see noteOperands
+	evidence *evidence.Task
+
 	survey    func() []resource.Observation
 	window    *observe.Window
 	probe     func() bool // reports whether packages differ from the start of the survey
@@ -33,6 +39,7 @@ type watch struct {
 // observeProgram starts the survey and the observation. The caller holds mu.
 func (r *Recorder) observeProgram(ctx context.Context, c resource.Change) {
 	w := &r.watch
+	w.noteProgram(c)
 	if w.window != nil {
 		return
 	}
@@ -43,6 +50,7 @@ func (r *Recorder) observeProgram(ctx context.Context, c resource.Change) {
 	task := observe.Task{NoFastPaths: r.noFastPaths}
 	if !c.Described {
 		task.Progress = r.progress
+		r.noteOperands(ctx)
 	}
 	w.began = time.Now()
 	w.window = r.store.observer.Begin(ctx, withPAMState(r.scope.Tracked), task)
@@ -118,6 +126,7 @@ func (w *watch) end() (seen []resource.Observation) {
 				seen[i].Unrestorable = cmp.Or(o.Unrestorable, uncertainty.Packages)
 			} else {
 				seen[i].Unrestorable = cmp.Or(o.Unrestorable, uncertainty.Accounts)
+				seen[i].Anonymous = !uncertainty.AccountsIdentified
 			}
 		}
 		seen = append(seen, found...)
@@ -128,7 +137,10 @@ func (w *watch) end() (seen []resource.Observation) {
 // moved reports whether the only name of a file that is older than the program is a new one.
 func (w *watch) moved(e *entry) bool {
 	const clockTick = 20 * time.Millisecond // by which the times of files may lag
-	if e.Kind != wire.ChangeFile || e.Before.Exists() || !isRegular(e.After) || files.Size(e.After) == 0 || files.Linked(e.After) {
+	if e.Kind != wire.ChangeFile || (e.Before.Exists() && files.SameInode(e.Before, e.After)) {
+		return false
+	}
+	if !isRegular(e.After) || files.Size(e.After) == 0 || files.Linked(e.After) {
 		return false
 	}
 	f, err := files.Find(e.Name)
@@ -150,9 +162,13 @@ func (r *Recorder) belowMount(path string) bool {
 // observed returns the entries for the observations of what was not described, after saving their content.
 func (r *Recorder) observed(seen []resource.Observation) (entries []*entry) {
 	packaged := r.watch.packaged || slices.ContainsFunc(seen, ofPackage)
+	doubtful := r.unprovenChanges(seen, packaged)
 	for _, o := range seen {
 		s := subject{o.Kind, o.Name}
 		if o.Kind == wire.ChangeFile && o.Unrestorable != "" && r.belowMount(o.Name) {
+			continue
+		}
+		if o.Kind == wire.ChangeFile && r.inCheckout(o.Name) {
 			continue
 		}
 		if described := r.latest[s]; described != nil {
@@ -166,6 +182,7 @@ func (r *Recorder) observed(seen []resource.Observation) (entries []*entry) {
 		}
 		e := r.number(&entry{Kind: o.Kind, Name: o.Name, Before: o.Before, After: o.After, Observed: true, settled: true})
 		e.Packaged = packaged && o.Kind != wire.ChangePackage
+		e.Unproven = doubtful[s] && r.scope.Armed && mayLockOut(s)
 		switch kind, saved := r.kinds.of(e), r.saved[s]; {
 		case o.Unrestorable != "":
 			e.giveUp(o.Unrestorable)
@@ -174,6 +191,8 @@ func (r *Recorder) observed(seen []resource.Observation) (entries []*entry) {
 			e.giveUp("it came with a package; only a purge can remove it")
 		case e.Packaged:
 			e.giveUp("packages changed during the task")
+		case doubtful[s] && !e.Unproven:
+			e.giveUp(unproven)
 		case kind == nil:
 			e.giveUp("the agent cannot restore it")
 		case saved != nil && saved.Reversal != wire.ReversalNone && saved.Before.Equal(e.Before):
@@ -192,6 +211,9 @@ func (r *Recorder) observed(seen []resource.Observation) (entries []*entry) {
 			r.saved[s] = e
 		}
 		e.Moved = e.Reversal != wire.ReversalNone && r.watch.moved(e)
+		if r.ended && r.watch.evidence != nil && e.Kind == wire.ChangeFile && isRegular(e.After) {
+			e.CopyOf = r.watch.evidence.CopyOf(e.Name)
+		}
 		entries = append(entries, e)
 	}
 	return entries

@@ -350,7 +350,7 @@ func (p *Pool) Execute(ctx context.Context, o Client, t *subtask.Conversation, t
 			w.checked.changes++
 		}
 		if healthy {
-			if p.noteUndo(w, o.Session, out) {
+			if p.noteUndo(w, o.Session, task, out) {
 				p.noteExpiry(task)
 			}
 			p.noteUsage(ctx, o.Session, task, out)

@@ -3,12 +3,14 @@ package workers
 import "volant/wire"
 
 // A worker serves many sessions and does not know when one ends. The agent sends it Goodbye when
-// all those have ended for which it has used its undo store. It then forgets its keys.
+// all those have ended for which it has used its undo store. It then forgets its keys, and stores
+// what their tasks required.
 
 // noteUndo records that a worker has used its undo store for a session, and reports whether
 // out has its first changes.
-func (p *Pool) noteUndo(w *worker, session string, out *wire.Outcome) (first bool) {
-	if out.UndoReply == nil && (out.Changes == nil || out.Changes.StoreBytes == 0) {
+func (p *Pool) noteUndo(w *worker, session string, task *wire.Task, out *wire.Outcome) (first bool) {
+	used := out.UndoReply != nil || (out.Changes != nil && out.Changes.StoreBytes != 0)
+	if !used && task.Undo == nil {
 		return false
 	}
 	p.mu.Lock()
@@ -16,7 +18,7 @@ func (p *Pool) noteUndo(w *worker, session string, out *wire.Outcome) (first boo
 	if w.undoSessions == nil {
 		w.undoSessions = map[string]bool{}
 	}
-	first = !w.undoSessions[session] && out.Changes != nil
+	first = used && !w.undoSessions[session] && out.Changes != nil
 	w.undoSessions[session], p.undoSessions[session] = first || w.undoSessions[session], true
 	return first
 }

@@ -45,7 +45,7 @@ var mayInside = map[string]string{
 	"hostagent/unitfile": "",
 	"hostagent/workers":  "become home hostenv idle subtask undo undo/space",
 	"hostagent/callhome": "home",
-	"hostagent/daemon":   "become callhome dedup home idle lockout proc rootwatch subtask undo/space watch workers",
+	"hostagent/daemon":   "become callhome dedup home idle lockout proc rootwatch subtask undo/require undo/space watch workers",
 }
 
 // only lists packages that few may import: a task does not know its strategy, nor the

@@ -78,3 +78,21 @@ func readHead(root string) string {
 	}
 	return head
 }
+
+// identify tells the tracker which job, playbooks or ad hoc module the run is of.
+func identify(j *run.Project, r *run.Request) {
+	var playbooks []string
+	for _, name := range r.Playbooks {
+		playbooks = append(playbooks, j.Absolute(name))
+	}
+
+	origin, _ := j.Getenv("VOLANT_JOB")
+	switch {
+	case r.Task != nil:
+		origin = "module " + r.Task.Module
+	case origin == "":
+		machine, _ := os.Hostname() // the paths suffice without it
+		origin = machine + ":" + strings.Join(playbooks, "\x00")
+	}
+	r.Changes.Identify(origin, playbooks)
+}

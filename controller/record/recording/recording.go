@@ -238,6 +238,7 @@ func (c *Recording) Hosts(j *run.Project, u *union.Union, r *run.Request, callba
 	l.Undo = "off"
 	if r.Changes != nil && r.Changes.Off == "" {
 		l.Undo = "on"
+		identify(j, r)
 	}
 	if u != nil {
 		l.InstalledCore = u.Core().Version

@@ -41,16 +41,19 @@ func mayChange(t *wire.Task) bool {
 	return !t.Check && !strings.HasSuffix(name, "_facts") && !strings.HasSuffix(name, "_info") && !slices.Contains(readingModules, builtin(name))
 }
 
-// describeModule tells undo what a module that is not native is about to change.
-func describeModule(env *native.Env, t *wire.Task, args *value.Dict) error {
+// describeModule tells undo what a module that is not native is about to change. code is its file.
+func describeModule(env *native.Env, t *wire.Task, args *value.Dict, code string) error {
 	if env.Describe == nil || !mayChange(t) {
 		return nil
 	}
 	var changes []resource.Change
 	program := resource.Program(builtin(t.Module))
+	program.Code = code
 	name := qualifiedName(t)
 	if module, ok := fileModules[name]; ok {
 		changes, program.Described = module.expected(env, args, t.Undo)
+	} else if name == "community.general.deploy_helper" {
+		changes, program.Described = deployChanges(env, args)
 	} else if name != "" {
 		changes, program.Described = system.Expected(name, args)
 	}
@@ -90,4 +93,41 @@ func rawDescriber(describe func(resource.Change), t *wire.Task, args *value.Dict
 // trackedBy returns the directories in which a sub-task must not be mistaken for another.
 func trackedBy(t *wire.Task) []string {
 	return cmp.Or(t.Undo, &wire.UndoScope{Tracked: []string{"/etc"}}).Tracked
+}
+
+// withDescriptions adds what a module's native and Python forms have in common to the changes that
+// they describe. The caller passes the outcome to end.
+func (r *runner) withDescriptions(henv *subtask.Env, t *wire.Task, args *value.Dict, environ []string) (_ *subtask.Env, end func(*wire.Outcome), err error) {
+	end = func(*wire.Outcome) {}
+	if henv.Describe == nil || t.Check || t.Mode != wire.ModeRun {
+		return henv, end, nil
+	}
+
+	var describe func(resource.Change)
+	switch name := builtin(t.Module); {
+	case name == "git" && qualifiedName(t) == "ansible.builtin.git":
+		describe, end, err = describeGit(r.env(henv, t, environ), args)
+	case name == "copy" && args.Has("remote_src") && enabled(args, "remote_src"):
+		describe = copyDescriber(r.env(henv, t, environ), args)
+	default:
+		return henv, end, nil
+	}
+
+	described := *henv
+	described.Describe = describe
+	return &described, end, err
+}
+
+// copyDescriber returns a function that adds the source to the destination of a copy on the host.
+func copyDescriber(env *native.Env, args *value.Dict) func(resource.Change) {
+	return func(c resource.Change) {
+		if c.Kind == wire.ChangeFile && !c.Metadata {
+			source := fileModule{keys: "src"}.path(env, args)
+			dest := fileModules["ansible.builtin.copy"].path(env, args)
+			if source != "" && dest != "" && native.Realpath(dest) == native.Realpath(c.Name) {
+				c.CopyOf = native.Realpath(source)
+			}
+		}
+		env.Describe(c)
+	}
 }

@@ -67,7 +67,7 @@ func TestPythonModulesDescribeTheirFiles(t *testing.T) {
 		var got []string
 		env := &native.Env{Cwd: dir, Environ: []string{"HOME=" + dir}, Describe: describer(dir, &got)}
 		task := &wire.Task{Module: "m", Python: &wire.Python{FQN: tc.fqn}, Undo: &wire.UndoScope{Tracked: []string{dir + "/etc"}}}
-		must(t, describeModule(env, task, value.DictOf(tc.args...)))
+		must(t, describeModule(env, task, value.DictOf(tc.args...), ""))
 		if got := strings.Join(got, ", "); got != tc.want {
 			t.Errorf("%s %v: got %q, expected %q", tc.fqn, tc.args, got, tc.want)
 		}

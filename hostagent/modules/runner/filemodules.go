@@ -149,7 +149,9 @@ func belongsToAnother(path string) bool {
 	return uid != 0 && syscall.Lstat(path, &st) == nil && st.Mode&syscall.S_IFMT == syscall.S_IFREG && int(st.Uid) != uid
 }
 
-func nofollow(args *value.Dict) bool { return args.Has("follow") && !enabled(args, "follow") }
+func disabled(args *value.Dict, key string) bool { return args.Has(key) && !enabled(args, key) }
+
+func nofollow(args *value.Dict) bool { return disabled(args, "follow") }
 
 // holdsLinks reports whether there may be a symbolic link below dir.
 func holdsLinks(dir string) bool {

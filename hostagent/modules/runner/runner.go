@@ -125,7 +125,12 @@ func (r *runner) run(ctx context.Context, henv *subtask.Env, t *wire.Task) (*wir
 	launch = found.launch(henv.Environ, t)
 	environ := native.CoerceLocale(launch.Environ())
 	files := watchModes(&native.Env{Diff: t.Diff, Environ: environ, Cwd: henv.Cwd, Umask: henv.Umask}, args)
+	henv, ended, err := r.withDescriptions(henv, t, args, environ)
+	if err != nil {
+		return nil, err
+	}
 	out, err := r.choose(ctx, henv, t, args, environ, found)
+	ended(out)
 	if out != nil {
 		out.Found = found.wire()
 		if out.Result.Dict != nil {

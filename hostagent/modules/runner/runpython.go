@@ -55,7 +55,7 @@ func (r *runner) runPython(ctx context.Context, henv *subtask.Env, t *wire.Task,
 			return nil, err
 		}
 	}
-	if err := describeModule(r.env(henv, t, environ), t, args); err != nil {
+	if err := describeModule(r.env(henv, t, environ), t, args, filepath.Join(extra, t.Python.File)); err != nil {
 		return nil, err
 	}
 	interp := interpreter(t.Python, found.Path)

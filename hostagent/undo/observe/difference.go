@@ -48,6 +48,7 @@ func (t *tree) difference(s *span, overlap overlap, foreign map[string]string) [
 		if who, ok := foreign[path]; ok && who != inferred { // the inference does not cover this process's own writes
 			o.Foreign, o.Unrestorable = true, byOther+who
 		}
+		o.Anonymous = t.anonymous(path)
 		if after != nil {
 			o.After = after.state()
 		}

@@ -109,7 +109,7 @@ func (w *watch) judge() {
 // neededWrite reports whether a file has content that no clone or truncation gave it.
 func neededWrite(path string) bool {
 	var st unix.Stat_t
-	if removable(path) || unix.Lstat(path, &st) != nil || st.Mode&unix.S_IFMT != unix.S_IFREG || st.Size == 0 {
+	if Removable(path) || unix.Lstat(path, &st) != nil || st.Mode&unix.S_IFMT != unix.S_IFREG || st.Size == 0 {
 		return false
 	}
 	fd, err := unix.Open(path, unix.O_RDONLY|unix.O_NOFOLLOW|unix.O_NONBLOCK|unix.O_CLOEXEC, 0)

@@ -26,8 +26,8 @@ var latestMounts atomic.Pointer[mountPoints]
 
 func sameTable(a, b []mounts.Mount) bool { return len(a) == len(b) && (len(a) == 0 || &a[0] == &b[0]) }
 
-// removable reports whether a path without links is on a file system that can be unmounted.
-func removable(path string) bool {
+// Removable reports whether a path without links is on a file system that can be unmounted.
+func Removable(path string) bool {
 	table, points := mounts.All(), latestMounts.Load()
 	if points == nil || !sameTable(table, points.table) {
 		points = &mountPoints{table: table, removable: map[string]bool{}}
@@ -46,12 +46,12 @@ func removable(path string) bool {
 
 // mustNotTouch reports whether the tracked directory itself must not be touched now.
 func (t *tree) mustNotTouch() bool {
-	return t.concurrent && (removable(t.dir) || t.root != "" && removable(t.root))
+	return t.concurrent && (Removable(t.dir) || t.root != "" && Removable(t.root))
 }
 
 // postpone reports whether a path must not be touched now, and notes it for catchUp.
 func (t *tree) postpone(path string) bool {
-	if !t.concurrent || !removable(path) {
+	if !t.concurrent || !Removable(path) {
 		return false
 	}
 	t.postponed[path] = true

@@ -54,6 +54,7 @@ func (w *watch) addSpan(s *span, restorable bool) {
 		w.stopIdentifying()
 		w.writers = writers{since: sinceBoot()}
 		clear(w.foreign)
+		clear(w.unidentified)
 		if restorable && w.source == (fanotify{}) {
 			w.writers.lineage = openLineage()
 		} else if restorable {

@@ -191,7 +191,7 @@ func (t *tree) collect(s *span, last bool) ([]resource.Observation, bool) {
 	overlap, news := s.visit.check(), s.news
 	s.news = false
 	if last {
-		s.uncertainty.Store(uncertaintyOf(overlap.all, t.watch.foreignChanges()))
+		s.uncertainty.Store(t.uncertainty(overlap.all))
 	}
 	if len(s.before) == 0 || !last && !news {
 		return nil, false

@@ -48,7 +48,9 @@ type watch struct {
 	spans     []*span
 	writers   writers
 	inference *inference        // nil if events name their writers
-	foreign   map[string]string // by path, see writers.foreign; "/" stands for all
+	foreign   map[string]string // by path, see verdict.who; "/" stands for all
+
+	unidentified map[string]bool // likewise, the paths whose writer had left no trace
 }
 
 // newWatch returns nil if root cannot be watched. crowded says that other observers have taken
@@ -61,6 +63,7 @@ func newWatch(root string, p *presence, identify bool) (w *watch, crowded bool) 
 	w = &watch{
 		release: func() {}, wake: make(chan struct{}, 1), buf: make([]byte, 4096),
 		paths: map[string]string{}, keys: map[string]string{}, dirty: map[string]bool{}, foreign: map[string]string{},
+		unidentified: map[string]bool{},
 	}
 	err := errors.ErrUnsupported
 	if identify {
@@ -131,6 +134,9 @@ func (w *watch) note(ev event, identify bool) {
 	if ev.mask&unix.IN_Q_OVERFLOW != 0 || !known || len(w.dirty) >= maxDirty {
 		w.lost = true
 	}
+	if ev.mask&unix.IN_Q_OVERFLOW != 0 || len(w.unidentified) >= maxDirty {
+		w.unidentified["/"] = true
+	}
 	if !known {
 		return
 	}
@@ -150,8 +156,10 @@ func (w *watch) note(ev event, identify bool) {
 	case w.inference != nil:
 		w.inference.note(path, ev, w.foreign)
 	case ev.pid >= 0:
-		if who, ok := w.writers.foreign(ev.pid, ev.pidfd); ok {
-			w.blame(path, who)
+		if v := w.writers.identify(ev.pid, ev.pidfd); v.foreign {
+			w.blame(path, v.who)
+		} else if v.unknown && !w.unidentified["/"] {
+			w.unidentified[path] = true
 		}
 	}
 }

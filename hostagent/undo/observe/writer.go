@@ -23,12 +23,12 @@ type writers struct {
 }
 
 type verdict struct {
-	foreign bool
+	foreign bool   // there is evidence that it does not act for the sub-task
+	unknown bool   // its ancestors are not known
 	who     string // " (NAME)", if it is known
 }
 
-// foreign reports whether there is evidence that a process does not act for the sub-task.
-func (w *writers) foreign(pid, pidfd int) (who string, ok bool) {
+func (w *writers) identify(pid, pidfd int) verdict {
 	v, known := w.verdict[pid]
 	if !known {
 		v = w.judge(pid, pidfd)
@@ -37,20 +37,20 @@ func (w *writers) foreign(pid, pidfd int) (who string, ok bool) {
 		}
 		w.verdict[pid] = v
 	}
-	return v.who, v.foreign
+	return v
 }
 
 func (w *writers) judge(pid, pidfd int) verdict {
 	self := os.Getpid()
 	if pid == 0 {
-		return verdict{true, " (outside the container)"}
+		return verdict{foreign: true, who: " (outside the container)"}
 	}
 	if pid == self || pid == 1 {
 		return verdict{}
 	}
 	writer, ok := w.process(pid)
 	if !ok {
-		return verdict{foreign: inOtherCgroup(pidfd)}
+		return verdict{foreign: inOtherCgroup(pidfd), unknown: true}
 	}
 	if writer.parent == 1 && slices.Contains(helpers, writer.name) {
 		return verdict{}
@@ -69,6 +69,7 @@ func (w *writers) judge(pid, pidfd int) verdict {
 		}
 		if top, ok = w.process(top.parent); !ok {
 			other.foreign = inOtherCgroup(pidfd)
+			other.unknown = true
 			return other
 		}
 	}
@@ -77,6 +78,7 @@ func (w *writers) judge(pid, pidfd int) verdict {
 		theirs, err := os.ReadFile("/proc/" + strconv.Itoa(top.pid) + "/cgroup")
 		ours, _ := os.ReadFile("/proc/self/cgroup")
 		other.foreign = err == nil && !bytes.Equal(theirs, ours) || inOtherCgroup(pidfd)
+		other.unknown = true
 	}
 	return other
 }

@@ -1,5 +1,5 @@
 // Package system reads and restores what is not a plain file: services, kernel parameters, mounts,
-// the host name, crontabs, accounts and packages.
+// the host name, crontabs, git working copies, accounts and packages.
 //
 // The links that enable or mask a service are files, see ServiceLinks. States are stored as CBOR with the
 // names of their fields as keys, so those names and their order must not change.
@@ -40,6 +40,7 @@ func Kinds() map[wire.ChangeKind]resource.Kind {
 		wire.ChangeSysctl:   sysctlKind{},
 		wire.ChangeMount:    mountKind{},
 		wire.ChangeHostname: hostnameKind{},
+		wire.ChangeCheckout: checkoutKind{},
 		wire.ChangeCrontab:  crontabKind{},
 		wire.ChangeUser:     userKind{checked: checked, passwords: passwords},
 		wire.ChangePassword: passwordKind{checked: passwords},
@@ -132,6 +133,11 @@ func installed(program string) bool {
 
 // run runs a system program and returns its standard output. If it ran and failed, the error is an *exitError.
 func run(ctx context.Context, stdin []byte, argv ...string) (string, error) {
+	return runPrepared(ctx, func(*exec.Cmd) {}, stdin, argv...)
+}
+
+// runPrepared is run with a function that adjusts the command before it starts.
+func runPrepared(ctx context.Context, prepare func(*exec.Cmd), stdin []byte, argv ...string) (string, error) {
 	file, err := proc.Find(argv[0], toolPath)
 	if err != nil {
 		return "", fmt.Errorf("running %s: %w", argv[0], err)
@@ -155,6 +161,7 @@ func run(ctx context.Context, stdin []byte, argv ...string) (string, error) {
 	}
 	cmd.Dir, cmd.Stdin, cmd.Stdout, cmd.Stderr = "/", bytes.NewReader(stdin), ends[0], ends[1]
 	cmd.SysProcAttr = &syscall.SysProcAttr{Setsid: true}
+	prepare(cmd)
 	err = cmd.Run()
 	_, _ = ends[0].Close(), ends[1].Close()
 	stdout, _ := streams[0].Finish(time.Second)

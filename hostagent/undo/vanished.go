@@ -1,0 +1,55 @@
+package undo
+
+import (
+	"context"
+	"path/filepath"
+	"slices"
+	"strings"
+
+	"volant/hostagent/undo/decide"
+	"volant/hostagent/undo/files"
+	"volant/internal/mounts"
+	"volant/wire"
+)
+
+// maxOperands bounds the paths of a command that are examined outside the tracked directories.
+const maxOperands = 16
+
+// noteOperands reads the attributes of the untracked paths in a command that moves or removes files.
+func (r *Recorder) noteOperands(ctx context.Context) {
+	w := &r.watch
+	if !w.hasArguments() {
+		return
+	}
+	var line string
+	for _, key := range []string{"_raw_params", "cmd", "argv"} {
+		eachText(w.task.Args.Lookup(key), func(text string) { line += text + " " })
+	}
+	if !strings.Contains(line, "mv ") && !strings.Contains(line, "rm ") {
+		return
+	}
+
+	for _, word := range decide.Words([]byte(line)) {
+		if !filepath.IsAbs(word) || mounts.Current().Holds(word) || len(w.operands) == maxOperands {
+			continue
+		}
+		e := &entry{Kind: wire.ChangeFile, Name: files.Resolve(filepath.Clean(word)), Metadata: true, Observed: true, settled: true}
+		if slices.ContainsFunc(r.scope.Tracked, func(dir string) bool { return within(word, dir) || within(e.Name, dir) }) {
+			continue
+		}
+		e.Before, _ = r.kinds.of(e).Read(ctx, e.Name, nil) // what cannot be read is not reported
+		e.giveUp("a command moved or removed it")
+		w.operands = append(w.operands, e)
+	}
+}
+
+// vanishedOperands returns the entries of those that are gone, so that undo keeps what replaces them.
+func (r *Recorder) vanishedOperands() (gone []*entry) {
+	for _, e := range r.watch.operands {
+		known := slices.ContainsFunc(gone, func(other *entry) bool { return other.Name == e.Name })
+		if e.Before.Exists() && !known && missing(e.Name) {
+			gone = append(gone, r.number(e))
+		}
+	}
+	return gone
+}
