@@ -8,6 +8,7 @@ import (
 	"log/slog"
 	"path/filepath"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"volant/hostagent/dedup"
@@ -60,6 +61,10 @@ type job struct {
 	done         chan struct{} // closed when its outcome is in the journal
 	cancel       context.CancelCauseFunc
 	releaseProcs func() // undoes procs.All; nil for a sub-task that began alone
+
+	module string
+	scope  *wire.UndoScope // nil: it keeps no undo data
+	group  atomic.Int64    // the latest process group
 }
 
 func (a *Agent) newSession(key sessionKey, sessKey []byte) (*agentSession, error) {
@@ -151,7 +156,8 @@ func (s *agentSession) close(goodbye bool) {
 var errSeenBefore = errors.New("duplicate sub-task ID")
 
 // start makes the job of a sub-task.
-func (s *agentSession) start(id wire.TaskID) (*job, context.Context, error) {
+func (s *agentSession) start(task *wire.Task) (*job, context.Context, error) {
+	id := task.ID
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if s.closed {
@@ -164,7 +170,7 @@ func (s *agentSession) start(id wire.TaskID) (*job, context.Context, error) {
 		return nil, nil, subtask.ErrCancelled
 	}
 	ctx, cancel := context.WithCancelCause(s.ctx)
-	j := &job{done: make(chan struct{}), cancel: cancel}
+	j := &job{done: make(chan struct{}), cancel: cancel, module: task.Module, scope: task.Undo}
 	s.jobs[id] = j
 	s.agent.busy.add(1)
 	if s.agent.running.Add(1) > 1 {
@@ -191,7 +197,7 @@ func (s *agentSession) finished(id wire.TaskID, j *job) {
 // outcome, and whether nothing was changed on the host. watch is the context of the
 // slot: if the controller resets the slot, the sub-task is canceled.
 func (s *agentSession) run(t *subtask.Conversation, task *wire.Task, sshConnection string, watch context.Context) (body []byte, readOnly bool, err error) {
-	j, ctx, err := s.start(task.ID)
+	j, ctx, err := s.start(task)
 	if err != nil {
 		return nil, false, err
 	}
@@ -213,7 +219,10 @@ func (s *agentSession) run(t *subtask.Conversation, task *wire.Task, sshConnecti
 			}
 			return err
 		},
-		Forked: func(group int) { s.journal.Forked(task.ID, group) },
+		Forked: func(group int) {
+			j.group.Store(int64(group))
+			s.journal.Forked(task.ID, group)
+		},
 	}
 	out, body := s.execute(ctx, t, task, sshConnection, h)
 	if known {
@@ -247,6 +256,11 @@ func (s *agentSession) execute(ctx context.Context, t *subtask.Conversation, tas
 	refusal, waited := awaitOtherRuns(ctx, task)
 	if refusal != nil {
 		return refusal, nil
+	}
+	if subtask.StopsRun(task) {
+		if err := s.agent.stopRun(ctx, task.UndoRequest); err != nil {
+			return subtask.Fault(wire.FaultInternal, false, err), nil
+		}
 	}
 	defer func() { out, body = withGuards(task, out, body, waited) }()
 	if task.Undo != nil && task.Undo.Guard != "" && task.Mode == wire.ModeRun {

@@ -61,6 +61,8 @@ type Env struct {
 	// Forked records the process group that the sub-task runs in. After a restart the agent
 	// can then tell whether it still runs.
 	Forked func(pgid int)
+	// Detached, if set, records a process group that may outlive the sub-task, for undo to stop.
+	Detached func(pgid int)
 	// Output sends output while the module runs. It never blocks for long and may drop
 	// output; the result has all of it.
 	Output func(stream uint8, p []byte)

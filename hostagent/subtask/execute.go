@@ -253,17 +253,30 @@ func (x *Executor) run(ctx context.Context, t *taskHandle, task *wire.Task, dir 
 		Forked: t.forked, Output: output, Send: t.sendFile, Abandoned: t.cut.Load,
 	}
 	if t.recorder != nil {
+		processes := x.undo.Processes(task)
+		defer func() { processes.End(ctx.Err() != nil) }()
+
+		var mayChange atomic.Bool // programs that start before any description only read
+		env.Detached = func(group int) {
+			if mayChange.Load() {
+				processes.Started(group)
+			}
+		}
 		env.Forked = func(group int) {
+			env.Detached(group)
 			t.forked(group)
 			t.recorder.Started(group)
 		}
 		env.Describe = func(c resource.Change) {
 			defer stopwatch.Begin(ctx, stopwatch.Undo, "").End()
+			if c.Kind != "" {
+				mayChange.Store(true)
+			}
 			t.recorder.Describe(ctx, c)
 		}
 	}
 	if task.Module == wire.UndoModule {
-		return x.serveUndo(ctx, env, task)
+		return x.stopAndUndo(ctx, env, task)
 	}
 	if task.Module == wire.GetModule {
 		return get(ctx, env, task)

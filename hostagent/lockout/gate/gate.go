@@ -83,8 +83,8 @@ func Enter(ctx context.Context, t *wire.Task, store string) (_ context.Context, 
 }
 
 // join opens what a sub-task locks, and registers its store.
-func join(dir string, recipients []string, store string) (*os.File, error) {
-	for _, recipient := range slices.Backward(recipients) {
+func join(dir string, scope *wire.UndoScope, store string) (*os.File, error) {
+	for _, recipient := range slices.Backward(scope.Recipients) {
 		f, err := os.Open(filepath.Join(dir, Private(recipient)))
 		if os.IsNotExist(err) {
 			continue
@@ -92,7 +92,10 @@ func join(dir string, recipients []string, store string) (*os.File, error) {
 		if err != nil || store == "" {
 			return f, err
 		}
-		err = os.Symlink(store, filepath.Join(f.Name(), digest(strconv.Itoa(os.Geteuid())+store)))
+		err = writeScope(f.Name(), scope, recipient)
+		if err == nil {
+			err = os.Symlink(store, filepath.Join(f.Name(), digest(strconv.Itoa(os.Geteuid())+store)))
+		}
 		if err == nil {
 			err = f.Sync()
 		}
@@ -106,7 +109,7 @@ func join(dir string, recipients []string, store string) (*os.File, error) {
 }
 
 func enter(ctx context.Context, dir string, t *wire.Task, store string) (_ context.Context, leave func(), err error) {
-	f, err := join(dir, t.Undo.Recipients, store)
+	f, err := join(dir, t.Undo, store)
 	if os.IsNotExist(err) {
 		return nil, nil, ErrClosed
 	}

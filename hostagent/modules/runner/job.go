@@ -150,7 +150,7 @@ func (s *jobSpec) start(henv *subtask.Env, t *wire.Task) error {
 		return err
 	}
 	if scoped := s.scope(); scoped != nil {
-		if err := s.launch(b, scoped); err == nil {
+		if err := s.launch(henv, b, scoped); err == nil {
 			return nil
 		}
 	}
@@ -158,7 +158,7 @@ func (s *jobSpec) start(henv *subtask.Env, t *wire.Task) error {
 	if err != nil {
 		return err
 	}
-	return s.launch(b, []string{self, "job"})
+	return s.launch(henv, b, []string{self, "job"})
 }
 
 // scope is the command that runs a job in a unit of its own, where the
@@ -186,7 +186,7 @@ const jobBegins = 15 * time.Second
 
 // launch starts the job's process and waits until it has read all it needs:
 // then it depends on nobody. The spec, which may hold secrets, is in memory only.
-func (s *jobSpec) launch(spec []byte, argv []string) error {
+func (s *jobSpec) launch(henv *subtask.Env, spec []byte, argv []string) error {
 	fd, err := unix.MemfdCreate("job", unix.MFD_CLOEXEC)
 	if err != nil {
 		return fmt.Errorf("storing the job in memory: %w", err)
@@ -219,6 +219,9 @@ func (s *jobSpec) launch(spec []byte, argv []string) error {
 	if _, err := ours.Read(make([]byte, 1)); err != nil {
 		_ = syscall.Kill(-cmd.Process.Pid, syscall.SIGKILL)
 		return fmt.Errorf("its process did not start: %w", err)
+	}
+	if henv.Detached != nil {
+		henv.Detached(cmd.Process.Pid)
 	}
 	return nil
 }
