@@ -45,6 +45,7 @@ func (c *lockoutCmd) Run() error {
 	if err != nil {
 		return fmt.Errorf("locating the executable: %w", err)
 	}
+	r.Connection = os.Getenv("SSH_CONNECTION")
 	fmt.Println() // ends what a login script has printed
 	return json.NewEncoder(os.Stdout).Encode(lockout.Call(ctx, become.Config{Binary: exe, Dir: c.Home}, r))
 }

@@ -45,6 +45,7 @@ func Call(ctx context.Context, cfg become.Config, r wire.LockoutRequest) *wire.L
 
 func call(ctx context.Context, cfg become.Config, r wire.LockoutRequest) (*wire.LockoutReply, error) {
 	r.UID, r.Home = os.Getuid(), cfg.Dir
+	r.LoginHome, _ = os.UserHomeDir() // without one, its permissions are not restored
 	if r.UID == 0 {
 		return Serve(ctx, r), nil
 	}

@@ -50,12 +50,14 @@ type fakeHost struct {
 	remote        string
 	remoteChanged bool
 	commands      []command
+	services      []string // that run
 }
 
 func newFakeHost(t *testing.T) *fakeHost {
 	t.Helper()
 	f := &fakeHost{t: t, rules: goodRule, addresses: address, config: "good", serving: "good", sleeping: func() {}}
 	f.host = &host{root: t.TempDir(), runner: f.runProgram, clock: f, disk: f}
+	f.running = func(context.Context) ([]string, error) { return f.services, nil }
 	for _, dir := range []string{"/run/systemd/system", "/var/lib", "/etc/ssh", unitfile.Dir, programDir} {
 		f.must(os.MkdirAll(f.path(dir), 0o755))
 	}
@@ -206,7 +208,10 @@ func (f *fakeHost) serveStore(c command) ([]byte, error) {
 
 func (f *fakeHost) request(op wire.LockoutOp, id, run string) *wire.LockoutReply {
 	f.t.Helper()
-	reply, err := f.serve(f.t.Context(), wire.LockoutRequest{Op: op, Guard: id, Run: run, Host: "web1", Within: duration, UID: os.Getuid(), Home: "/home/ops/agent"})
+	reply, err := f.serve(f.t.Context(), wire.LockoutRequest{
+		Op: op, Guard: id, Run: run, Host: "web1", Within: duration, UID: os.Getuid(), Home: "/home/ops/agent",
+		LoginHome: "/home/ops", Connection: sshConnection,
+	})
 	f.must(err)
 	return reply
 }
@@ -230,6 +235,13 @@ func (f *fakeHost) breakAccess(g *guard) {
 func (f *fakeHost) service() {
 	f.t.Helper()
 	f.must(f.watch(f.t.Context(), guardID, slog.New(slog.DiscardHandler)))
+}
+
+func (f *fakeHost) verdict() *wire.LockoutVerdict {
+	f.t.Helper()
+	v := new(wire.LockoutVerdict)
+	f.must(readJSON(f.path(verdictDir(os.Getuid()), guardID+verdictSuffix), v))
+	return v
 }
 
 // wantReverted returns the verdict.

@@ -17,6 +17,18 @@ var firewallTools = []string{"nft", "iptables", "ip6tables"}
 // families has the prefix with which nft shows the tables of a tool.
 var families = map[string]string{"iptables": "ip ", "ip6tables": "ip6 "}
 
+// readFirewall returns live.Tables.
+func (h *host) readFirewall(ctx context.Context) map[string]map[string]string {
+	all := map[string]map[string]string{}
+	for _, tool := range firewallTools {
+		tables, err := h.readTables(ctx, tool)
+		if err == nil {
+			all[tool] = tables
+		}
+	}
+	return all
+}
+
 // readTables returns the text of each table by its name.
 func (h *host) readTables(ctx context.Context, tool string) (map[string]string, error) {
 	args := []string{tool + "-save"}
@@ -155,6 +167,8 @@ func (r *firewallRestore) nft(ctx context.Context, tool, name, now string) (acte
 	want, saved := r.Tables[tool][name], r.savedByIptables(name)
 	switch {
 	case want == now, name == firewalldTable && sameLines(want, now):
+		return false, nil
+	case name == firewalldTable && r.hasZonesOfOthers(ctx):
 		return false, nil
 	case owned(want) || owned(now):
 		return true, errors.New("it differs from before the run, and only the service that owns it can change it")

@@ -2,6 +2,7 @@ package lockout
 
 import (
 	"context"
+	"maps"
 	"slices"
 	"strings"
 
@@ -87,6 +88,16 @@ func (l *live) restoreZones(ctx context.Context) (items []wire.UndoItem) {
 		}
 	}
 	return items
+}
+
+// hasZonesOfOthers reports whether firewalld has the wanted zones, and others have added to them.
+// Its table then differs from that before the run.
+func (l *live) hasZonesOfOthers(ctx context.Context) bool {
+	if slices.Equal(l.Zones, l.armed.Zones) {
+		return false
+	}
+	now, err := l.readZones(ctx)
+	return err == nil && maps.Equal(setOf(now), setOf(l.Zones))
 }
 
 // sameFirewalldRules reports whether the rules of firewalld are known to be those from before the run.

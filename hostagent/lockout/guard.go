@@ -32,6 +32,7 @@ func Guard(ctx context.Context, id string, log *slog.Logger) error {
 }
 
 func (h *host) watch(ctx context.Context, id string, log *slog.Logger) error {
+	samplers := []*sampler{{class: gate.Firewall}, {class: gate.Network}}
 	for {
 		g, err := h.check(id)
 		switch {
@@ -40,7 +41,12 @@ func (h *host) watch(ctx context.Context, id string, log *slog.Logger) error {
 			return nil
 		case err != nil:
 			return err
-		case g.decided():
+		}
+
+		for _, s := range samplers {
+			s.poll(ctx, g)
+		}
+		if g.decided() {
 			log.Warn("No new login confirmed the run; reverting it", "run", g.Run)
 			return g.finish(ctx, log)
 		}
@@ -82,12 +88,12 @@ func (g *guard) finish(ctx context.Context, log *slog.Logger) error {
 		_ = g.deliver(pendingSuffix, nil) // it only makes the next run wait
 		g.Attempts++
 		_ = g.save() // the disk may be full
-		items := []wire.UndoItem{result(wire.ChangeExternal, "revert", errors.New("it was interrupted repeatedly"))}
+		done := &outcome{items: []wire.UndoItem{result(wire.ChangeExternal, "revert", errors.New("it was interrupted repeatedly"))}}
 		if g.Attempts <= maxAttempts {
-			items = g.revert(ctx)
+			done = g.revert(ctx, log)
 		}
-		v := g.newVerdict(items)
-		log.Warn("Reverted the run", "run", g.Run, "remaining", v.Remaining)
+		v := g.newVerdict(done)
+		g.logOutcome(log, done, v)
 		if err := g.deliver(verdictSuffix, v); err != nil {
 			log.Error("Cannot save the verdict", "err", err)
 		}

@@ -35,10 +35,12 @@ type host struct {
 	runner func(context.Context, command) ([]byte, error)
 	clock  clock
 	disk   disk
+	// running is runningServices.
+	running func(context.Context) ([]string, error)
 }
 
 func thisHost() *host {
-	return &host{root: "/", runner: runCommand, clock: systemClock{}, disk: systemDisk{}}
+	return &host{root: "/", runner: runCommand, clock: systemClock{}, disk: systemDisk{}, running: runningServices}
 }
 
 func (h *host) path(names ...string) string { return filepath.Join(h.root, filepath.Join(names...)) }

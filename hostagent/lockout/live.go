@@ -6,6 +6,7 @@ import (
 	"io/fs"
 	"maps"
 	"path/filepath"
+	"reflect"
 	"slices"
 	"strings"
 	"time"
@@ -27,16 +28,12 @@ type live struct {
 	Zones []zoneEntry `json:"zones,omitempty"`
 	// Network is nil if it could not be read.
 	Network []setting `json:"network"`
+
+	armed *live // without the additions of others; see guard.wantedLive
 }
 
 func (h *host) readLive(ctx context.Context) *live {
-	l := &live{host: h, Active: h.activeUnits(ctx), Tables: map[string]map[string]string{}}
-	for _, tool := range firewallTools {
-		tables, err := h.readTables(ctx, tool)
-		if err == nil {
-			l.Tables[tool] = tables
-		}
-	}
+	l := &live{host: h, Active: h.activeUnits(ctx), Tables: h.readFirewall(ctx)}
 	if slices.Contains(l.Active, firewalldUnit) {
 		l.Zones, _ = h.readZones(ctx) // without them, the revert reloads firewalld
 	}
@@ -50,7 +47,13 @@ func (l *live) restore(ctx context.Context, changed map[string]bool) (items []wi
 		items = l.restoreNetwork(ctx)
 	}
 	if changed[gate.Firewall] {
-		items = slices.Concat(items, l.restoreZones(ctx), l.restoreFirewall(ctx))
+		items = append(items, l.restoreZones(ctx)...)
+		tables := l.restoreFirewall(ctx)
+		if slices.ContainsFunc(tables, remains) && !reflect.DeepEqual(l.Tables, l.armed.Tables) {
+			l.Tables = l.armed.Tables // a rule of others may need a chain of the run
+			tables = finalResults(tables, l.restoreFirewall(ctx))
+		}
+		items = append(items, tables...)
 	}
 	return items
 }

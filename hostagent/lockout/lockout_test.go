@@ -41,7 +41,7 @@ func TestVerdictListsRemainingChangesFirst(t *testing.T) {
 	harmless.Harmless = true
 	items = append(items, result(wire.ChangePackage, "nginx", nil), harmless, result(wire.ChangeUnit, "ssh", errors.New("no")))
 	g := &guard{host: thisHost(), omitted: 10}
-	v := g.newVerdict(append(items, irreversible(f)...))
+	v := g.newVerdict(&outcome{items: append(items, irreversible(f)...)})
 	var names []string
 	for _, it := range v.Items[:6] {
 		names = append(names, it.Change.Name)
@@ -52,7 +52,7 @@ func TestVerdictListsRemainingChangesFirst(t *testing.T) {
 	}
 }
 
-func TestFilesDoNotDisplaceOtherItems(t *testing.T) {
+func TestSuccessesDoNotDisplaceProblems(t *testing.T) {
 	var items []wire.UndoItem
 	for range 5000 {
 		items = append(items, result(wire.ChangeFile, strings.Repeat("<", 1000), errors.New("it has changed")))
@@ -60,13 +60,15 @@ func TestFilesDoNotDisplaceOtherItems(t *testing.T) {
 	for range 500 {
 		items = append(items, result(wire.ChangePackage, "lib", nil))
 	}
-	v := (&guard{host: thisHost()}).newVerdict(append(items, result(wire.ChangeUser, "bob", nil)))
+	items = append(items, result(wire.ChangeUser, "bob", errors.New("it is logged in")))
+	names := slices.Repeat([]string{strings.Repeat("<", 100)}, 1000)
+	v := (&guard{host: thisHost()}).newVerdict(&outcome{items: items, rules: names, down: names})
 	kinds := map[wire.ChangeKind]int{}
 	for _, it := range v.Items {
 		kinds[it.Change.Kind]++
 	}
-	if kinds[wire.ChangePackage] != 500 || kinds[wire.ChangeUser] != 1 || kinds[wire.ChangeFile] == 0 || v.Remaining != 5000 {
-		t.Errorf("items by kind: %v, remaining: %d; want all packages, the user, some files and 5000 remaining", kinds, v.Remaining)
+	if kinds[wire.ChangePackage] != 0 || kinds[wire.ChangeUser] != 1 || kinds[wire.ChangeFile] == 0 || v.Remaining != 5001 {
+		t.Errorf("items by kind: %v, remaining: %d; want no package, the user, some files and 5001 remaining", kinds, v.Remaining)
 	}
 	encoded, err := json.Marshal(wire.LockoutReply{Verdicts: slices.Repeat([]wire.LockoutVerdict{*v}, maxVerdicts)})
 	if err != nil || len(encoded) > wire.MaxLockoutMessage {

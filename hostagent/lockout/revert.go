@@ -3,6 +3,7 @@ package lockout
 import (
 	"context"
 	"errors"
+	"log/slog"
 	"os"
 	"slices"
 	"strings"
@@ -25,14 +26,18 @@ const (
 //
 // Live network state comes first: a sub-task or a store may wait for a file server, and the undo may remove the
 // programs that restore it. It also comes last, because the services that are reloaded change it.
-func (g *guard) revert(ctx context.Context) (items []wire.UndoItem) {
-	before := &live{host: g.host}
-	unreadable := readJSON(g.file(liveFile), before)
+func (g *guard) revert(ctx context.Context, log *slog.Logger) *outcome {
+	var items []wire.UndoItem
+	before, unreadable := g.wantedLive()
 	if unreadable != nil {
 		items = append(items, result(wire.ChangeExternal, "live state", unreadable))
 	}
 	var settings []wire.UndoItem
 	_ = g.drain(ctx, drainBriefly) // reported below
+	found := &live{Tables: g.readFirewall(ctx)}
+	for _, rule := range found.rulesNotIn(before) { // no undo store keeps them
+		log.Info("Firewall rule is new", "rule", rule)
+	}
 	if unreadable == nil {
 		settings = before.restore(ctx, g.marked())
 	}
@@ -49,14 +54,20 @@ func (g *guard) revert(ctx context.Context) (items []wire.UndoItem) {
 		for _, s := range stores {
 			s.failed, undone = false, slices.DeleteFunc(undone, func(it wire.UndoItem) bool { return it.Change.Name == s.name() })
 		}
+		items = append(items, g.restorePermissions(false)...) // a store in another's directory is refused
 		latest := g.undo(ctx, stores)
+		latest = append(latest, g.restorePermissions(true)...)
 		undone, stores = append(undone, latest...), slices.DeleteFunc(stores, func(s *store) bool { return !s.failed })
 		if unreadable == nil && (pass == 0 || slices.ContainsFunc(latest, succeeded)) {
 			reloaded = append(reloaded, before.reload(ctx, g.restored(ctx, latest), changed)...)
 			settings = finalResults(settings, before.restore(ctx, changed))
 		}
 	}
-	return slices.Concat(items, undone, g.irreversibleTasks(), reloaded, settings)
+
+	done := &outcome{items: slices.Concat(items, undone, g.irreversibleTasks(), reloaded, settings), saved: g.saved(ctx)}
+	done.rules = found.rulesNotIn(&live{Tables: g.readFirewall(ctx)})
+	g.checkServices(ctx, done)
+	return done
 }
 
 // marked returns the classes of live state that the run may have changed.

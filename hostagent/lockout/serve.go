@@ -49,6 +49,10 @@ func Serve(ctx context.Context, r wire.LockoutRequest) *wire.LockoutReply {
 }
 
 func (h *host) serve(ctx context.Context, r wire.LockoutRequest) (*wire.LockoutReply, error) {
+	if r.Op == wire.LockoutKeep {
+		return h.keep(ctx, r.Run)
+	}
+
 	dir := h.guardDir(r.Guard)
 	switch {
 	case dir == "" || r.Within <= 0 || r.Op != wire.LockoutArm && r.Op != wire.LockoutRenew && r.Op != wire.LockoutDisarm:
@@ -70,7 +74,7 @@ func (h *host) serve(ctx context.Context, r wire.LockoutRequest) (*wire.LockoutR
 	switch {
 	case absent && r.Op == wire.LockoutArm:
 		g = &guard{host: h, timer: timer{Run: r.Run}, ID: r.Guard, Host: r.Host, UID: r.UID, Home: r.Home}
-		err = g.arm(ctx, r.Within)
+		err = g.arm(ctx, r)
 		if errors.Is(err, errBusy) {
 			_ = g.remove() // only its directory exists
 			return &wire.LockoutReply{State: wire.LockoutBusy, Error: err.Error()}, nil
@@ -102,6 +106,25 @@ func (h *host) serve(ctx context.Context, r wire.LockoutRequest) (*wire.LockoutR
 	return &wire.LockoutReply{State: wire.LockoutArmed, Recipient: g.Recipient, Program: g.Program}, nil
 }
 
+// keep disarms the guards of a run, whose IDs only its controller knew.
+func (h *host) keep(ctx context.Context, run string) (*wire.LockoutReply, error) {
+	reply := &wire.LockoutReply{State: wire.LockoutUnknown}
+	for _, id := range h.guardUnits() {
+		if run == "" || h.peek(id).Run != run {
+			continue
+		}
+
+		one, err := h.serve(ctx, wire.LockoutRequest{Op: wire.LockoutDisarm, Guard: id, Within: time.Second})
+		if err != nil {
+			return nil, err
+		}
+		if reply.State != wire.LockoutReverted {
+			reply = one
+		}
+	}
+	return reply, nil
+}
+
 // makeRoot makes a guard's directory. Another guard that ends may remove the parent meanwhile.
 func (h *host) makeRoot(dir string) (err error) {
 	for range 3 {
@@ -128,7 +151,7 @@ func (g *guard) programs() []string {
 var errBusy = errors.New("another run has armed the host")
 
 // arm writes the guard's files and starts its service, unless another run has a guard. The caller holds the lock.
-func (g *guard) arm(ctx context.Context, within time.Duration) error {
+func (g *guard) arm(ctx context.Context, r wire.LockoutRequest) error {
 	if len(g.otherGuards(g.Run, g.ID)) > 0 { // its revert may hold the next lock for long
 		return errBusy
 	}
@@ -150,6 +173,12 @@ func (g *guard) arm(ctx context.Context, within time.Duration) error {
 	}
 	g.Groups = g.groupsOf(ctx, g.UID)
 	g.Confirmed = g.confirmedUntil(ctx)
+	g.Server = r.Server[:min(len(r.Server), maxText)]
+	g.Connection = parseConnection(r.Connection)
+	g.Services, _ = g.running(ctx) // starting the guard fails if systemd does not answer
+	paths := g.loginPaths(ctx, r.LoginHome)
+	g.Permissions, _ = inTime(func() []permission { return g.readPermissions(paths) })
+
 	private := g.file(gate.Private(g.Recipient))
 	err = errors.Join(
 		g.disk.write(g.file(identityFile), []byte(identity.String()), 0o600),
@@ -166,7 +195,7 @@ func (g *guard) arm(ctx context.Context, within time.Duration) error {
 	if err != nil {
 		return err
 	}
-	return g.setDeadline(within) // last, so that no state is left without a service; the service waits for the lock
+	return g.setDeadline(r.Within) // last, so that no state is left without a service; the service waits for the lock
 }
 
 // start installs and starts the guard's service. systemd loads a new unit without daemon-reload, which

@@ -14,6 +14,7 @@ const (
 	stateFile    = "state.json" // without it there is no guard
 	timerFile    = "timer.json" // a copy of the timer for other runs; 0.3.0 did not write it
 	liveFile     = "live.json"
+	wantedFile   = "wanted.json" // liveFile with what others have added since
 	identityFile = "identity"
 )
 
@@ -50,6 +51,12 @@ type guard struct {
 	Armed int64 `json:"armed,omitempty"`
 	// Confirmed has, by undo store, the time of the last change from before arming. Armed applies to other stores.
 	Confirmed map[string]int64 `json:"confirmed,omitempty"`
+	// Permissions and Services are those from before the run. Guards up to 0.4.0 have none.
+	Permissions []permission `json:"permissions,omitempty"`
+	Services    []string     `json:"services,omitempty"`
+	Connection  connection   `json:"connection,omitzero"`
+	// Server is wire.LockoutRequest.Server.
+	Server string `json:"server,omitempty"`
 	// Attempts counts the starts of the revert.
 	Attempts int `json:"attempts,omitempty"`
 

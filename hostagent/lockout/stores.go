@@ -2,6 +2,7 @@ package lockout
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -12,6 +13,7 @@ import (
 
 	"filippo.io/age"
 
+	"volant/hostagent/lockout/gate"
 	"volant/hostagent/undo"
 	"volant/wire"
 	"volant/wire/frame"
@@ -30,6 +32,7 @@ type storeCall struct {
 	Dir     string           `cbor:"1,keyasint"`
 	Request wire.UndoRequest `cbor:"2,keyasint"`
 	Since   int64            `cbor:"3,keyasint,omitempty"` // see undo.Options
+	Scope   *wire.UndoScope  `cbor:"4,keyasint,omitempty"`
 }
 
 // ServeStore serves one request of a guard, as the owner of an undo store.
@@ -44,8 +47,18 @@ func ServeStore(ctx context.Context, in io.Reader, out io.Writer) error {
 	}
 	s := undo.Open(call.Dir)
 	defer s.Close()
-	reply, _, err := s.Serve(ctx, &call.Request, undo.Options{Since: call.Since})
+
+	opt := undo.Options{Since: call.Since, Scope: call.Scope}
+	var processes []wire.UndoItem
+	if call.Request.Stop {
+		if processes, err = s.StopRun(ctx, &call.Request, opt); err != nil {
+			return err
+		}
+	}
+
+	reply, _, err := s.Serve(ctx, &call.Request, opt)
 	if err == nil {
+		reply.Items = append(reply.Items, processes...)
 		b, err = frame.Marshal(reply)
 	}
 	if err == nil {
@@ -56,8 +69,9 @@ func ServeStore(ctx context.Context, in io.Reader, out io.Writer) error {
 
 // ask has a process of the store's owner serve a request, so that root never acts on what another user wrote.
 func (g *guard) ask(ctx context.Context, s *store, r wire.UndoRequest) (*wire.UndoReply, error) {
-	r.Run, r.Host, r.Keys, r.Credentials, r.Lockout = g.Run, g.Host, s.keys, true, true
-	request, err := frame.Marshal(&storeCall{Dir: s.dir, Request: r, Since: s.since})
+	r.Run = cmp.Or(r.Run, g.Run)
+	r.Host, r.Keys, r.Credentials, r.Lockout = g.Host, s.keys, true, true
+	request, err := frame.Marshal(&storeCall{Dir: s.dir, Request: r, Since: s.since, Scope: g.scope(s)})
 	if err != nil {
 		return nil, err
 	}
@@ -84,6 +98,32 @@ func (g *guard) ask(ctx context.Context, s *store, r wire.UndoRequest) (*wire.Un
 	return reply, nil
 }
 
+// scope returns how a store saves what the revert replaces, or nil if no sub-task has told it.
+func (g *guard) scope(s *store) *wire.UndoScope {
+	scope := gate.ReadScope(g.file(gate.Private(g.Recipient)), s.uid)
+	if scope == nil {
+		return nil
+	}
+
+	scope.Run = g.Run + wire.RevertSuffix
+	scope.Host = g.Host
+	scope.Task = "Revert run " + g.Run
+	scope.Armed = true // it reaches the disk before each change
+	scope.Guard = g.ID
+	return scope
+}
+
+// saved reports whether a store has undo data of the revert, also of an earlier attempt.
+func (g *guard) saved(ctx context.Context) bool {
+	return slices.ContainsFunc(g.stores(), func(s *store) bool {
+		if g.scope(s) == nil {
+			return false
+		}
+		reply, err := g.ask(ctx, s, wire.UndoRequest{Op: wire.UndoList, Run: g.Run + wire.RevertSuffix})
+		return err == nil && len(reply.Times) > 0
+	})
+}
+
 // confirmedUntil returns the time of the run's last change in the stores that are known when the host is armed.
 // Those changes are from a batch that was confirmed, or from before the run was resumed.
 func (g *guard) confirmedUntil(ctx context.Context) map[string]int64 {
@@ -107,7 +147,16 @@ func (g *guard) undo(ctx context.Context, stores []*store) (items []wire.UndoIte
 	}
 	var used []multistore.Store
 	for _, s := range stores {
-		times, err := g.list(ctx, s)
+		s.since = s.armed
+		listed, err := g.ask(ctx, s, wire.UndoRequest{Op: wire.UndoList, Stop: true})
+		s.silent = errors.Is(err, context.DeadlineExceeded)
+		if err != nil {
+			fail(s, err)
+			continue
+		}
+		items = append(items, listed.Items...)
+
+		times, err := g.open(s, listed)
 		if err != nil {
 			fail(s, err)
 		}
@@ -142,13 +191,9 @@ func (g *guard) undo(ctx context.Context, stores []*store) (items []wire.UndoIte
 	return items
 }
 
-// list returns the times of a store's changes since arming, and decrypts its keys. It may return both times and an error.
-func (g *guard) list(ctx context.Context, s *store) (times []int64, err error) {
-	reply, err := g.ask(ctx, s, wire.UndoRequest{Op: wire.UndoList})
-	s.silent = errors.Is(err, context.DeadlineExceeded)
-	if err != nil {
-		return nil, err
-	}
+// open returns the times of a store's changes since arming, and decrypts its keys. It may return
+// both times and an error.
+func (g *guard) open(s *store, reply *wire.UndoReply) (times []int64, err error) {
 	text, err := os.ReadFile(g.file(identityFile))
 	if err != nil {
 		return nil, err

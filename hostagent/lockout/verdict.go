@@ -27,7 +27,7 @@ const (
 const (
 	maxFiles = 100 // restored files in a verdict
 	// maxItemBytes bounds the encoded items of a verdict, so that maxVerdicts of them fit into a reply.
-	maxItemBytes  = wire.MaxLockoutMessage / (maxVerdicts + 1)
+	maxItemBytes  = wire.MaxLockoutMessage/(maxVerdicts+1) - maxNameBytes
 	maxText       = 300 // bytes of each text of an item
 	maxVerdicts   = 4   // of one reply; the next run gets the rest
 	pendingWithin = 30 * time.Second
@@ -39,11 +39,16 @@ func (g *guard) verdictPath(suffix string) string { return g.path(verdictDir(g.U
 
 func remains(it wire.UndoItem) bool { return !succeeded(it) && !it.Harmless }
 
+// unsaved reports whether a file was restored for the sake of access, although it was not saved.
+func unsaved(it wire.UndoItem) bool {
+	return it.Change.Kind == wire.ChangeFile && it.Status == wire.UndoRestored && it.Reason != ""
+}
+
 // Ranks of items. A verdict that has no room for all leaves out the highest first.
 const (
 	rankProblem = iota // with anything but a file or a program
-	rankRestored
 	rankOtherProblem
+	rankRestored
 	rankFile
 )
 
@@ -54,18 +59,25 @@ func rank(it wire.UndoItem) int {
 		return rankOtherProblem
 	case remains(it):
 		return rankProblem
-	case numerous:
+	case numerous && !unsaved(it):
 		return rankFile
 	}
 	return rankRestored
 }
 
-func (g *guard) newVerdict(items []wire.UndoItem) *wire.LockoutVerdict {
-	v := &wire.LockoutVerdict{Run: g.Run, Host: g.Host, Time: g.clock.now().UTC(), Omitted: g.omitted}
+func (g *guard) newVerdict(o *outcome) *wire.LockoutVerdict {
+	v := &wire.LockoutVerdict{Run: g.Run, Host: g.Host, Time: g.clock.now().UTC(), Omitted: g.omitted, Saved: o.saved, Server: g.Server}
+	removed := o.removed()
+	v.Removed = fitting(removed)
+	v.MoreRemoved = len(removed) - len(v.Removed)
+	v.Down = fitting(o.down)
+
+	items := slices.Clone(o.items)
 	var size, files int
 	var others []wire.UndoItem
 	slices.SortStableFunc(items, func(a, b wire.UndoItem) int { return cmp.Compare(rank(a), rank(b)) })
 	for _, it := range items {
+		it = public(it)
 		for _, text := range []*string{&it.Reason, &it.Task, &it.Change.Name, &it.Change.Note} {
 			*text = (*text)[:min(len(*text), maxText)]
 		}

@@ -77,6 +77,7 @@ func newPlan(ctx context.Context, u *undoer, d *directory, log string) *plan {
 	p.addLaterNeeds(ctx, d, log)
 	p.addRemainingFiles(ctx)
 	p.addRestarts(ctx)
+	p.withholdLockout()
 	p.decide(ctx)
 	return p
 }

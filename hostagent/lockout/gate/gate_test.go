@@ -5,6 +5,7 @@ import (
 	"errors"
 	"os"
 	"path/filepath"
+	"slices"
 	"testing"
 
 	"golang.org/x/sys/unix"
@@ -52,7 +53,13 @@ func TestLockOnTheGateFileDoesNotRefuseSubTasks(t *testing.T) {
 		}
 		leave()
 	}
-	links, _ := filepath.Glob(filepath.Join(dir, Private("guard"), "*"))
+	private := filepath.Join(dir, Private("guard"))
+	if scope := ReadScope(private, os.Geteuid()); scope == nil || !slices.Equal(scope.Recipients, []string{"controller"}) {
+		t.Errorf("the revert has the scope %+v, want only the controller as its recipient", scope)
+	}
+
+	links, _ := filepath.Glob(filepath.Join(private, "*"))
+	links = slices.DeleteFunc(links, func(path string) bool { return path == scopePath(private, os.Geteuid()) })
 	if len(links) != 1 {
 		t.Fatalf("registered stores: %v, want one", links)
 	}

@@ -1,0 +1,119 @@
+package lockout
+
+import (
+	"cmp"
+	"log/slog"
+	"path/filepath"
+	"slices"
+	"strings"
+
+	"volant/internal/py/shlex"
+	"volant/wire"
+)
+
+// maxNameBytes bounds each list of names in a verdict. JSON may take six times as much.
+const maxNameBytes = 4 << 10
+
+// outcome is what a revert did.
+type outcome struct {
+	items []wire.UndoItem // the changes of one resource are in reverse order
+	rules []string        // of the firewall that it removed
+	down  []string        // see wire.LockoutVerdict
+	saved bool
+}
+
+// removed names the files, accounts, packages and firewall rules that the revert removed. A
+// directory stands for its entries.
+func (o *outcome) removed() (names []string) {
+	type key struct {
+		kind wire.ChangeKind
+		name string
+	}
+	type history struct{ created, left, private bool }
+
+	kinds := []wire.ChangeKind{wire.ChangeFile, wire.ChangeCrontab, wire.ChangeUser, wire.ChangeGroup, wire.ChangePackage}
+	all := map[key]*history{}
+	var keys []key
+	for _, it := range o.items {
+		k := key{it.Change.Kind, it.Change.Name}
+		if all[k] == nil {
+			all[k] = &history{left: it.Change.After != ""}
+			keys = append(keys, k)
+		}
+		all[k].created = it.Change.Before == "" && succeeded(it)
+		all[k].private = all[k].private || it.Private
+	}
+
+	isRemoved := func(k key) bool {
+		return all[k] != nil && all[k].created && all[k].left && slices.Contains(kinds, k.kind)
+	}
+	slices.SortFunc(keys, func(a, b key) int {
+		return cmp.Or(cmp.Compare(slices.Index(kinds, a.kind), slices.Index(kinds, b.kind)), cmp.Compare(a.name, b.name))
+	})
+	for _, k := range keys {
+		switch {
+		case !isRemoved(k), k.kind == wire.ChangeFile && isRemoved(key{k.kind, filepath.Dir(k.name)}):
+		case all[k].private:
+			names = append(names, "a "+string(k.kind)+" of a task with no_log")
+		case k.kind == wire.ChangeFile:
+			names = append(names, k.name)
+		default:
+			names = append(names, string(k.kind)+" "+k.name)
+		}
+	}
+	return append(names, o.rules...)
+}
+
+// fitting returns the first names, as many as a verdict has room for.
+func fitting(names []string) (list []string) {
+	size := 0
+	for _, name := range names {
+		name = name[:min(len(name), maxText)]
+		size += len(name) + 1
+		if size > maxNameBytes {
+			break
+		}
+		list = append(list, name)
+	}
+	return list
+}
+
+// public returns an item without what a task with no_log hides.
+func public(it wire.UndoItem) wire.UndoItem {
+	if !it.Private {
+		return it
+	}
+
+	it.Change = it.Change.Unnamed()
+	if it.Reason != "" {
+		it.Reason = "the task has no_log"
+	}
+	return it
+}
+
+// logOutcome writes the verdict to the journal, with the names that it has no room for. The summary
+// is first, because the journal drops what exceeds its rate limit.
+func (g *guard) logOutcome(log *slog.Logger, o *outcome, v *wire.LockoutVerdict) {
+	log.Warn("Reverted the run", "run", g.Run, "remaining", v.Remaining)
+	if o.saved {
+		command := "volant undo " + g.Run + wire.RevertSuffix + " --limit " + shlex.Quote(g.Host)
+		if g.Server != "" {
+			command += " --on " + shlex.Quote(g.Server)
+		}
+		log.Warn("The revert can be reversed", "command", command)
+	}
+	if len(o.down) > 0 {
+		log.Error("Services are down", "services", strings.Join(o.down, " "))
+	}
+
+	for _, it := range o.items {
+		if it := public(it); remains(it) {
+			log.Warn("Not reverted", "kind", it.Change.Kind, "name", it.Change.Name, "status", it.Status, "reason", it.Reason)
+		} else if unsaved(it) {
+			log.Warn("Reverted without saving", "name", it.Change.Name, "reason", it.Reason)
+		}
+	}
+	for _, name := range o.removed() {
+		log.Warn("Removed", "name", name)
+	}
+}
