@@ -7,8 +7,10 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"io"
 	"strings"
 
+	"volant/bootstrap"
 	"volant/internal/py/shlex"
 	"volant/internal/py/value"
 	"volant/wire"
@@ -37,18 +39,24 @@ func (f *Fleet) Lockout(ctx context.Context, t Target, home, program string, r *
 		}
 		return AskLockout(ctx, l.Run, r)
 	}
-	request, err := json.Marshal(r)
-	if err != nil {
-		return nil, err
-	}
 	t.SSH.Unshared, t.SSH.Retries = true, 0
 	ssh, err := f.cfg.Dial(ctx, t.SSH)
 	if err != nil {
 		return nil, err
 	}
 	defer ssh.Close() //nolint:errcheck // the reply tells the result
+	return CallLockout(ctx, ssh.Run, home, program, r)
+}
+
+// CallLockout sends a request through an SSH login. See Fleet.Lockout.
+func CallLockout(ctx context.Context, run func(context.Context, string, io.Reader) (bootstrap.Output, error), home, program string, r *wire.LockoutRequest) (*wire.LockoutReply, error) {
+	request, err := json.Marshal(r)
+	if err != nil {
+		return nil, err
+	}
+
 	const script = `p=$1; [ -x "$p" ] || p=$2/bin/volant-agent; exec "$p" lockout call --home "$2"`
-	out, err := ssh.Run(ctx, "/bin/sh -c "+shlex.Quote(script)+" sh "+shlex.Quote(program)+" "+shlex.Quote(home), bytes.NewReader(request))
+	out, err := run(ctx, "/bin/sh -c "+shlex.Quote(script)+" sh "+shlex.Quote(program)+" "+shlex.Quote(home), bytes.NewReader(request))
 	if err != nil {
 		return nil, err
 	}

@@ -10,6 +10,7 @@ import (
 	"volant/controller/record"
 	"volant/controller/resume/journal"
 	"volant/controller/usererr"
+	"volant/internal/jobenv"
 )
 
 // checkLockout refuses --revert-on-lockout where no host could revert.
@@ -33,6 +34,7 @@ func (r *Prepared) keeper(f *fleet.Fleet) *lockout.Keeper {
 		Within: r.request.RevertOnLockout, Logins: f, Journal: r.journal.w,
 		Record: func(*record.Lockout) {}, Warn: func(text string) { p.tell().Warning(errors.New(text)) },
 	}
+	opt.Server, _ = p.Getenv(jobenv.Server)
 	if t := r.request.Changes; t != nil {
 		opt.Run, opt.Record = t.Recorder().ID(), t.Recorder().Lockout
 	}

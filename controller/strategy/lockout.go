@@ -43,7 +43,7 @@ func (r *Runner) confirmLogins(ctx context.Context, code int) (_ int, lockedOut 
 		return code, false
 	}
 	const name = "Confirm access (--revert-on-lockout)"
-	task := &events.Task{ID: confirmTaskID, Name: name, Bare: name, Action: "revert_on_lockout", Args: func() string { return "" }}
+	task := &events.Task{ID: confirmTaskID, Name: name, Bare: name, Action: lockout.ConfirmAction, Args: func() string { return "" }}
 	r.opt.Bus.Event(events.TaskStart{Task: task})
 	for _, f := range failures {
 		r.stats.Host(f.Host).Failed++

@@ -175,7 +175,7 @@ func (r *Runner) play(ctx context.Context, p *playbook.Play, last int) (stop boo
 		if err != nil {
 			return true, code, err
 		}
-		if len(v.Serial) > 0 {
+		if len(v.Serial) > 0 || (r.opt.Batches != nil && r.opt.Lockout.On()) {
 			confirmed, lockedOut := r.confirmLogins(ctx, code)
 			if lockedOut {
 				r.stats.Aborted = i < len(batches)-1

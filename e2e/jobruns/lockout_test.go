@@ -25,7 +25,7 @@ func TestLockoutOfAJob(t *testing.T) {
 	writeTree(t, f.project, map[string]string{
 		"hosts":      string(inventory),
 		"volant.yml": "jobs:\n  harden: {playbook: harden.yml, inventory: hosts, revert_on_lockout: 20s}\n  ping: {playbook: ping.yml, inventory: hosts}\n",
-		"harden.yml": play + `copy: {dest: /etc/sudoers.d/zz, content: "deploy ALL=(ALL) !ALL\n", mode: "0440"}`,
+		"harden.yml": play + "copy: {dest: /etc/wanted, content: wanted}\n    - " + `copy: {dest: /etc/sudoers.d/zz, content: "deploy ALL=(ALL) !ALL\n", mode: "0440"}`,
 		"ping.yml":   play + "ping:",
 	})
 	f.start()
@@ -54,6 +54,17 @@ func TestLockoutOfAJob(t *testing.T) {
 	f.says("/api/v2/runs/"+run+"/reversals", `"result":"reverted"`, next)
 	f.says("/api/v2/runs/"+run, `"status":"failed"`)
 	f.says("/api/v2/hosts/h1", `"status":"failed"`)
+
+	// The revert is previewed on the page, and reversed with the printed command.
+	undo := "/runs/" + run + "/undo"
+	f.says("/runs/"+next+"/text", "volant undo "+run+"-revert --limit h1 --on http")
+	f.says("/runs/"+run, undo+"?revert=yes")
+	at, _ := f.post("ana", undo, url.Values{"what": {"check"}, "scope": {"all"}, "revert": {"yes"}})
+	preview := f.until(at, "may have caused the lockout")
+	f.says(undo+"?from="+preview, "This undoes the lockout revert")
+	out, _ := f.laptopOf("ana")("undo", run+"-revert", "--limit", "h1").CombinedOutput()
+	lab.Want(string(out), 0, 0, "partly undone: h1")
+	lab.Eventually("h1", "test ! -e /etc/sudoers.d/zz && cat /etc/wanted", "wanted")
 
 	writeTree(t, f.project, map[string]string{"harden.yml": play + "copy: {dest: /etc/marker, content: changed}"})
 	f.until(launch("harden"), "1 host changed")

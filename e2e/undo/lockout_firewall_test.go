@@ -27,6 +27,19 @@ func (g *guarded) wantRestored(command string, revert func() string) {
 	g.wantOutput(command, before)
 }
 
+// revertAfter reverts a run of a command, after which somebody else has run another.
+func (g *guarded) revertAfter(command, theirs string) string {
+	g.T.Helper()
+	g.kill("", command)
+	g.sh("touch /run/go; flock /var/lib/volant-lockout/*/run-* true; rm /run/go")
+
+	// The guard has sampled what the run left once it keeps the table of a probe.
+	g.waitFor("nft add table inet probe$(date +%s); grep probe /var/lib/volant-lockout/*/wanted.json")
+	g.sh(theirs)
+	g.setDeadline(0)
+	return g.wantReverted()
+}
+
 func TestFirewallLockouts(t *testing.T) {
 	onHosts(t, []lockoutCase{
 		{"rules like Docker's", func(g *guarded) {
@@ -41,6 +54,14 @@ func TestFirewallLockouts(t *testing.T) {
 			g.wantRestored(listRules, func() string {
 				return g.revert("- iptables: {chain: INPUT, protocol: tcp, destination_port: '22', jump: DROP}\n", "true")
 			})
+		}},
+		{"rules of others", func(g *guarded) {
+			const theirs = `iptables -A INPUT -s 203.0.113.9 -j DROP; ip route add 203.0.113.0/24 dev host0
+				nft 'add table inet theirs; add chain inet theirs c { type filter hook input priority 0; }; add rule inet theirs c tcp dport 99 drop'`
+			verdict := g.revertAfter("iptables -A INPUT -p tcp --dport 22 -j DROP; ip route add 192.0.2.0/24 dev host0", theirs)
+			g.Want(verdict, 0, 0, "iptables -t filter -A INPUT -p tcp -m tcp --dport 22 -j DROP")
+			g.wantOutput("iptables -S INPUT; ip route show 192.0.2.0/24", "-P INPUT ACCEPT\n-A INPUT -s 203.0.113.9/32 -j DROP")
+			g.sh("nft list table inet theirs | grep 99 && nft delete table inet theirs && iptables -F INPUT && ip route del 203.0.113.0/24")
 		}},
 		{"chains of nft in the tables of iptables", func(g *guarded) {
 			g.sh("nft 'add chain ip filter own { type filter hook input priority 0; }; add rule ip filter own tcp dport { 81, 82 } drop'")
@@ -63,6 +84,10 @@ func TestFirewallLockouts(t *testing.T) {
 			g.wantRestored("nft list table inet firewalld | sort; ls /etc/firewalld/zones", func() string {
 				return g.revert("", "firewall-cmd --permanent --remove-service=ssh; firewall-cmd --remove-service=ssh")
 			})
+			g.wantRestored("firewall-cmd --list-services", func() string {
+				return g.revertAfter("firewall-cmd --remove-service=ssh", "firewall-cmd --add-port=82/tcp")
+			})
+			g.sh("firewall-cmd --query-port=82/tcp")
 		}},
 	}, []lockoutCase{
 		{"renewals behind ufw limit", func(g *guarded) {

@@ -47,12 +47,15 @@ func TestLockouts(t *testing.T) {
 			if again := g.ping(); strings.Contains(again, "reverted") {
 				g.T.Errorf("expected the verdict only once, got:\n%s", again)
 			}
+			reversalIsGuarded(g, verdict)
 		}},
 		{"key", func(g *guarded) {
 			g.lockOut("- shell: echo > ~/.ssh/authorized_keys\n  become: false\n") // last, because the agent may refuse further tasks
 			g.sh("grep -q ssh- ~deploy/.ssh/authorized_keys")
 		}},
 	}, []lockoutCase{
+		{"data", revertLosesNoData},
+		{"home directory", homeIsRestored},
 		{"sudo with a password and a timestamp", func(g *guarded) {
 			g.inventory = filepath.Join(g.Dir, "inventory-ops.ini")
 			g.sh("echo 'Defaults timestamp_type=global' > /etc/sudoers.d/global")
@@ -72,6 +75,7 @@ func TestLockoutsWithFaults(t *testing.T) {
 			g.wantReverted()
 			g.wantOutput("cat /proc/[0-9]*/cmdline | grep -c '/run/g[o]'; true", "0")
 		}},
+		{"processes of a killed run", processesAreStopped},
 		{"death of the agent and the guard", func(g *guarded) {
 			g.kill(denySSH, "true")
 			g.sh("systemctl kill -s KILL 'volant-agent-lockout-*'; systemctl kill -s KILL user-$(id -u deploy).slice")
@@ -140,6 +144,7 @@ func TestLockoutsWithFaults(t *testing.T) {
 				g.T.Errorf("expected the revert not to wait for the lock, got:\n%s", verdict)
 			}
 		}},
+		{"disarm", disarmKeepsUndoData},
 		{"uninstall", func(g *guarded) {
 			g.kill("", "true")
 			g.wantOutput("stat -c '%U %a' /var/lib/volant-lockout/*/identity", "root 600")

@@ -91,6 +91,9 @@ const PlanRecipient = "VOLANT_PLAN_RECIPIENT"
 // Rollout is the environment variable with wire.UndoScope.Rollout. It is set for the waves of a rollout with on_failure: undo.
 const Rollout = "VOLANT_ROLLOUT"
 
+// Server is the environment variable with the URL of the server, for printed commands.
+const Server = "VOLANT_JOB_SERVER"
+
 // HeldHosts is the environment variable with a warning about the hosts that a server leaves out of a run.
 const HeldHosts = "VOLANT_HELD_HOSTS"
 

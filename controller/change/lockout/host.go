@@ -51,7 +51,7 @@ type rejection struct{ error }
 
 // ask sends one request. The caller holds the token of busy.
 func (h *host) ask(ctx context.Context, l *Login, op wire.LockoutOp, within time.Duration) (*wire.LockoutReply, error) {
-	r := &wire.LockoutRequest{Op: op, Guard: h.id, Run: h.k.opt.Run, Host: h.name, Within: within, Become: l.Become}
+	r := &wire.LockoutRequest{Op: op, Guard: h.id, Run: h.k.opt.Run, Host: h.name, Within: within, Become: l.Become, Server: h.k.opt.Server}
 	reply, err := h.k.opt.Logins.Lockout(ctx, l.Target, h.home, h.reply.Program, r)
 	if e, ok := errors.AsType[*bootstrap.Error](err); ok && e.Kind == bootstrap.KindAuth {
 		return nil, rejection{err}

@@ -45,6 +45,7 @@ type Logins interface {
 type Options struct {
 	Within  time.Duration // that a host waits for a new login; 0: no host is armed
 	Run     string        // the ID of the record
+	Server  string        // the URL of the server that started the run, if any
 	Logins  Logins
 	Record  func(*record.Lockout)
 	Journal *journal.Writer // may be nil
@@ -230,6 +231,9 @@ func (k *Keeper) Extend(ctx context.Context, name string, d time.Duration) (end 
 		wait.Signal(h.kick)
 	}
 }
+
+// ConfirmAction is the action of the task in which a Failure is reported.
+const ConfirmAction = "revert_on_lockout"
 
 // Failure is a host that was not armed or not confirmed, or that another run has armed.
 type Failure struct {

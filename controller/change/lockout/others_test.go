@@ -81,15 +81,35 @@ func TestGuardsOfOtherRuns(t *testing.T) {
 	}
 }
 
-func TestWarningListsAllButFiles(t *testing.T) {
+func TestWarningListsAllButPrograms(t *testing.T) {
 	v := &wire.LockoutVerdict{Remaining: 20}
-	for _, kind := range []wire.ChangeKind{wire.ChangeFile, wire.ChangeUser} {
+	for _, kind := range []wire.ChangeKind{wire.ChangeProgram, wire.ChangeFile} {
 		for range 10 {
 			v.Items = append(v.Items, wire.UndoItem{Change: wire.Change{Kind: kind, Name: "x"}, Status: wire.UndoConflict})
 		}
 	}
-	text := describe("web1", v)
-	if strings.Count(text, "user x") != 10 || strings.Count(text, "file x") != shownItems || !strings.Contains(text, "5 more") {
-		t.Errorf("expected all users, 5 files and 5 more, got: %s", text)
+	text := describe("web1", v, "")
+	if strings.Count(text, "file x") != 10 || strings.Count(text, "program x") != shownPrograms || !strings.Contains(text, "5 more") {
+		t.Errorf("expected all files, 5 programs and 5 more, got: %s", text)
+	}
+}
+
+func TestWarningEndsWithACommandThatTheHostCannotChoose(t *testing.T) {
+	const (
+		run     = "20260102-030405-abcd"
+		server  = "https://volant.example"
+		command = "volant undo " + run + "-revert --limit web1"
+	)
+	for want, v := range map[string]wire.LockoutVerdict{
+		command:                        {Run: run, Host: "all", Saved: true},
+		command + " --on " + server:    {Run: run, Saved: true, Server: server},
+		command + " --on SERVER_URL":   {Run: run, Saved: true, Server: "https://other.example"},
+		"were undone.":                 {Run: "last --purge", Saved: true},
+		"without saving them: /etc/a.": {Items: []wire.UndoItem{{Change: wire.Change{Kind: wire.ChangeFile, Name: "/etc/a"}, Status: wire.UndoRestored, Reason: "full"}}},
+		"are down: app.service.":       {Run: run, Down: []string{"app.service"}},
+	} {
+		if text := describe("web1", &v, server); !strings.HasSuffix(text, want) {
+			t.Errorf("got the warning %q, want one that ends with %q", text, want)
+		}
 	}
 }

@@ -1,6 +1,7 @@
 package lockout
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"strings"
@@ -8,14 +9,16 @@ import (
 
 	"volant/controller/fleet"
 	"volant/controller/record"
+	"volant/internal/py/shlex"
 	"volant/wire"
 )
 
 const (
 	collectWithin = 45 * time.Second // the agent waits for a revert in progress
 	maxVerdicts   = 16
-	maxShown      = 500 // bytes of a text from a host
-	shownItems    = 5   // files and programs in a warning
+	maxShown      = 500  // bytes of a text from a host
+	maxList       = 2000 // bytes after which a list in a warning ends
+	shownPrograms = 5
 )
 
 // shown makes a text from a host fit for a message.
@@ -35,33 +38,86 @@ func (k *Keeper) collect(ctx context.Context, name string, link fleet.Link) {
 
 func (k *Keeper) report(name string, verdicts []wire.LockoutVerdict) {
 	for _, v := range verdicts[:min(len(verdicts), maxVerdicts)] {
-		text := describe(name, &v)
+		text := describe(name, &v, k.opt.Server)
 		k.opt.Warn(text)
 		k.opt.Record(&record.Lockout{Run: shown(v.Run), Host: name, State: record.LockoutReverted, Reason: text, Items: v.Items})
 	}
 }
 
-func describe(name string, v *wire.LockoutVerdict) string {
+// describe returns the warning for a verdict. server is Options.Server.
+func describe(name string, v *wire.LockoutVerdict, server string) string {
 	text := fmt.Sprintf("%s reverted run %s at %s, because no new login confirmed it.", name, shown(v.Run), v.Time.UTC().Format(time.RFC3339))
-	if v.Remaining <= 0 {
-		return text + " All of its changes were undone."
+	if len(v.Down) > 0 {
+		text += " Services that are down: " + listOf(v.Down, len(v.Down), ", ") + "."
 	}
-	var list []string
-	numerous := 0
+
+	switch {
+	case v.Remaining > 0:
+		text += " It was only partly undone: " + listOf(remaining(v), v.Remaining, "; ") + "."
+	case len(v.Down) == 0:
+		text += " All of its changes were undone."
+	}
+
+	if len(v.Removed) > 0 {
+		text += " It removed: " + listOf(v.Removed, len(v.Removed)+max(v.MoreRemoved, 0), ", ") + "."
+	}
+	if lost := unsaved(v); len(lost) > 0 {
+		text += " To restore access, it reverted these without saving them: " + listOf(lost, len(lost), ", ") + "."
+	}
+
+	if !v.Saved || !record.IsID(v.Run) {
+		return text
+	}
+
+	text += " To reverse the revert, except what may lock you out: volant undo " + v.Run + wire.RevertSuffix + " --limit " + shlex.Quote(name)
+	switch v.Server {
+	case "":
+		return text
+	case server:
+		return text + " --on " + shlex.Quote(server)
+	}
+	return text + " --on SERVER_URL" // a host must not choose where the user sends a token
+}
+
+// remaining describes the changes that were not undone. Programs are last, since they are many and
+// say the least.
+func remaining(v *wire.LockoutVerdict) []string {
+	var list, programs []string
 	for _, it := range v.Items[:min(len(v.Items), v.Remaining, wire.MaxChanges)] {
 		if it.Harmless || it.Status == wire.UndoRestored || it.Status == wire.UndoUnchanged { // the host had no room for the rest
 			break
 		}
-		if it.Change.Kind == wire.ChangeFile || it.Change.Kind == wire.ChangeProgram {
-			numerous++
-			if numerous > shownItems {
-				continue
-			}
+
+		text := fmt.Sprintf("%s %s (%s: %s)", it.Change.Kind, it.Change.Name, strings.ReplaceAll(string(it.Status), "_", " "), it.Reason)
+		if it.Change.Kind != wire.ChangeProgram {
+			list = append(list, text)
+		} else if len(programs) < shownPrograms {
+			programs = append(programs, text)
 		}
-		list = append(list, shown(fmt.Sprintf("%s %s (%s: %s)", it.Change.Kind, it.Change.Name, strings.ReplaceAll(string(it.Status), "_", " "), it.Reason)))
 	}
-	if more := v.Remaining - len(list); more > 0 {
-		list = append(list, fmt.Sprintf("%d more", more))
+	return append(list, programs...)
+}
+
+// unsaved names the restored files that have a reason, which is why the host could not save them.
+func unsaved(v *wire.LockoutVerdict) (files []string) {
+	for _, it := range v.Items {
+		if it.Change.Kind == wire.ChangeFile && it.Status == wire.UndoRestored && it.Reason != "" {
+			files = append(files, cmp.Or(it.Change.Name, "a file of a task with no_log"))
+		}
 	}
-	return text + " It was only partly undone: " + strings.Join(list, "; ") + "."
+	return files
+}
+
+// listOf joins the first texts from a host, and counts the rest of total.
+func listOf(texts []string, total int, separator string) string {
+	var list []string
+	for size := 0; len(list) < len(texts) && size < maxList; {
+		text := shown(texts[len(list)])
+		list = append(list, text)
+		size += len(text) + len(separator)
+	}
+	if more := total - len(list); more > 0 {
+		list = append(list, fmt.Sprintf("%d more in the host's journal", more))
+	}
+	return strings.Join(list, separator)
 }

@@ -13,7 +13,6 @@ import (
 	"volant/controller/reach"
 	"volant/controller/record"
 	"volant/internal/atomicfile"
-	"volant/wire"
 )
 
 // login is one way to reach a store of a host.
@@ -24,7 +23,6 @@ type login struct {
 	hint      string // added to its errors
 	completed bool   // see plays.complete
 	used      bool   // the record has changes of its user
-	repeats   bool   // among them may be restarts, reloads or handlers
 }
 
 // owner is the user whose store the login reaches; "" if that is left to ssh or the become method.
@@ -122,6 +120,10 @@ func (r route) login(l change.Login) *login {
 
 // logins returns the logins that may reach undo data of a host.
 func (r route) logins(h *hostPlan) []*login {
+	if h.reverted != nil {
+		return r.logins(h.reverted)
+	}
+
 	var all []*login
 	owners := map[string]bool{}
 	for _, l := range h.logins {
@@ -132,7 +134,6 @@ func (r route) logins(h *hostPlan) []*login {
 		for _, s := range h.steps {
 			if s.User == l.BecomeUser && len(s.Changes)+s.Omitted > 0 {
 				via.used, owners[via.owner()] = true, true
-				via.repeats = via.repeats || s.Omitted > 0 || slices.ContainsFunc(s.Changes, mayRepeat)
 			}
 		}
 		all = append(all, via)
@@ -148,5 +149,3 @@ func (r route) logins(h *hostPlan) []*login {
 	}
 	return all
 }
-
-func mayRepeat(c wire.Change) bool { return c.Kind != wire.ChangeFile }

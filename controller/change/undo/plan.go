@@ -41,6 +41,8 @@ type hostPlan struct {
 	unsure bool   // its stores may have changes that steps lacks
 	lost   string // why steps may lack changes that no store has either
 	listed bool   // the run's inventory had it
+	// reverted is the plan of the run, if this is that of its lockout revert.
+	reverted *hostPlan
 }
 
 func (h *hostPlan) changed() bool { return hasChanges(h.steps) || h.unsure && len(h.logins) > 0 }
@@ -57,11 +59,18 @@ func hasChanges(steps []change.Step) bool {
 
 // Find loads the run with an ID, a unique prefix or the path of a record. "last" is the latest
 // run other than check runs and undos that were incomplete or changed nothing: repeating such an
-// undo must continue it, and not apply the changes again.
+// undo must continue it, and not apply the changes again. With wire.RevertSuffix, a name
+// stands for the lockout revert of that run.
 func Find(dir record.Dir, name string) (*Plan, error) {
 	switch {
 	case name == "":
 		return nil, errors.New("the run's name is empty")
+	case strings.HasSuffix(name, wire.RevertSuffix):
+		p, err := Find(dir, strings.TrimSuffix(name, wire.RevertSuffix))
+		if err != nil {
+			return nil, err
+		}
+		return p.ofRevert()
 	case strings.ContainsRune(name, filepath.Separator):
 		s, err := record.Summarize(name)
 		if err != nil {

@@ -87,6 +87,9 @@ func (u *hostUndo) list(ctx context.Context) error {
 			u.note(via.explain(err).Error())
 		}
 	}
+	if u.reverted != nil && len(u.stores) == 0 {
+		u.note("the host has no undo data of a revert of this run")
+	}
 	return ctx.Err()
 }
 

@@ -70,6 +70,7 @@ func Run(ctx context.Context, p *run.Project, plan *Plan, opt *Options) (*Report
 	}
 	r, batches := opt.Request, plan.listing.UndoBatches(names)
 	u.useBatches(batches)
+	r.RevertOnLockout = plan.lockoutWithin()
 	r.Task = &run.Task{Name: "Undo run " + plan.ID, Module: wire.UndoModule, Pattern: "all", Dir: plan.PlaybookDir(), Action: u.action, Batches: batches}
 	prepared, err := p.PrepareTask(ctx, nil, r) // the agents need no ansible-core for this
 	if err != nil {
@@ -87,6 +88,7 @@ func Run(ctx context.Context, p *run.Project, plan *Plan, opt *Options) (*Report
 		u.report(u.unreached(name, "the undo stopped before it reached this host"))
 		report.Hosts = append(report.Hosts, u.results[name])
 	}
+	u.recordConfirmed(report.Hosts)
 	return report, err
 }
 
@@ -216,7 +218,7 @@ func (u *undoing) report(done *record.Undone) {
 	if done.State == record.HostUndoFailed && u.firstFailure == nil {
 		u.firstFailure = done
 	}
-	if t := u.opt.Request.Changes; t != nil {
+	if t := u.opt.Request.Changes; t != nil && !u.plan.IsRevert() {
 		t.Recorder().Undone(done)
 	}
 }
@@ -225,6 +227,7 @@ func (u *undoing) report(done *record.Undone) {
 // It implements events.Callback.
 func (u *undoing) Event(e events.Event) {
 	if r, ok := e.(events.Result); ok && r.Status != events.OK {
+		u.noteLockout(r)
 		u.report(&record.Undone{Run: u.plan.ID, Host: r.Host, State: record.HostUndoFailed, Reason: failure(r)})
 	}
 }

@@ -46,6 +46,7 @@ type agentOptions struct {
 	Rotate      bool     `help:"Generate a new controller key and replace the old one on every host."`
 	Scope       string   `help:"The scope under which the runs of a job register what agents watch. Required."`
 	Rollout     string   `placeholder:"ID" help:"The rollout that has ended. Required."`
+	Run         string   `placeholder:"ID" help:"The whole ID of the armed run. Required."`
 	PlaybookDir string   `help:"Use this directory as the playbook directory, for its group_vars, host_vars and inventory plugins."`
 	Action      string   `arg:"" optional:""`
 	Pattern     string   `arg:"" optional:""`
@@ -57,7 +58,7 @@ type agentOptions struct {
 // agentState is the known state of a host's agent.
 type agentState struct {
 	Host        string       `json:"host"`
-	State       string       `json:"state"` // running, stopped, absent, agentless, removed, unreachable, failed
+	State       string       `json:"state"` // running, stopped, absent, agentless, removed, disarmed, unreachable, failed
 	Error       string       `json:"error,omitempty"`
 	Cause       string       `json:"cause,omitempty"` // why there is no resident agent
 	Version     string       `json:"version,omitempty"`
@@ -95,6 +96,9 @@ func agentMain(ctx context.Context, p *cli.Process, args []string) error {
 	if opt.Action == "listen" && opt.Scope == "" {
 		return cli.UsageError("volant agent listen requires --scope")
 	}
+	if opt.Action == disarm && opt.Run == "" {
+		return cli.UsageError("volant agent disarm requires --run with the ID of the armed run")
+	}
 	if err := cmp.Or(refuseEmptyLinkOptions(&opt, args), checkEnrolOptions(&opt), checkRemovalOptions(&opt, args, p.Arguments)); err != nil {
 		return err
 	}
@@ -120,6 +124,9 @@ func agentMain(ctx context.Context, p *cli.Process, args []string) error {
 	}
 	if opt.Action == dropUndo && (opt.Limit != "" && j.Inventory.EmptyLimit() || len(targets)+len(agentless) == 0) {
 		return errors.New("the host pattern and the limit select no host with an agent, so nothing was dropped")
+	}
+	if opt.Action == disarm && len(targets) == 0 {
+		return errors.New("the host pattern and the limit select no host with an agent, so none was disarmed")
 	}
 	if opt.Action == "uninstall" && everywhere {
 		if yes, err := sure(ctx, j, "Remove the agents of the whole inventory ("+plural.Count(len(targets), "host")+")?"); !yes {
@@ -250,6 +257,13 @@ func agentTargets(ctx context.Context, p *cli.Session, opt *agentOptions) (targe
 		if err != nil {
 			return nil, nil, fmt.Errorf("%s: %w", h.Name, err)
 		}
+		if opt.Action == disarm {
+			root, err := settings.Host(h.Name, &k, variables).RootTarget(ctx)
+			if err != nil {
+				return nil, nil, fmt.Errorf("%s: %w", h.Name, err)
+			}
+			t.Fleet.Enrol.AsRoot = root.Become
+		}
 		k.Become = true
 		if t.Fleet.Enrol.AsRoot == nil && (opt.Action == "upgrade" || opt.Action == "uninstall" || opt.onUndoStores()) {
 			// A play has let root install the program; it is replaced and removed the same way.
@@ -315,6 +329,7 @@ func (w *agentWork) one(ctx context.Context, t fleet.Target, s *agentState) erro
 		return w.calling(ctx, t, s)
 	}
 	t.SSH.Shared = &w.shared
+	t.SSH.Unshared = t.SSH.Unshared || w.opt.Action == disarm // an open connection proves no access
 	c, err := bootstrap.Dial(ctx, t.SSH)
 	if err != nil {
 		s.State = "unreachable"
@@ -332,6 +347,10 @@ func (w *agentWork) one(ctx context.Context, t fleet.Target, s *agentState) erro
 		return w.uninstall(ctx, c, t, s)
 	case "keys":
 		return w.keys(ctx, c, t, s)
+	case disarm:
+		return w.disarm(t, s, func(r *wire.LockoutRequest) (*wire.LockoutReply, error) {
+			return fleet.CallLockout(ctx, c.Run, s.Home, "", r)
+		})
 	case dropUndo, releaseUndo:
 		return w.undoOverSSH(ctx, c, t, s)
 	}

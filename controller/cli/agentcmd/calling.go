@@ -57,6 +57,9 @@ func (w *agentWork) calling(ctx context.Context, t fleet.Target, s *agentState) 
 	if err = look(); err == nil && w.opt.onUndoStores() {
 		return w.undoThroughAgent(ctx, l, t.Name, s)
 	}
+	if err == nil && w.opt.Action == disarm {
+		return w.disarm(t, s, func(r *wire.LockoutRequest) (*wire.LockoutReply, error) { return fleet.AskLockout(ctx, l.Run, r) })
+	}
 	if err != nil || w.opt.Action != "upgrade" {
 		return err
 	}

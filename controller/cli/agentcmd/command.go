@@ -36,6 +36,7 @@ var Command = &cli.Command{
 			{Name: "enroll", Aliases: []string{"enrol"}, Options: "server-dir max-hosts expires-in group project job name replace ephemeral require-proof wait", Summary: "print a command that installs an outbound agent", Text: "It is for hosts that accept no inbound connections. Run enroll on the server. Alias: enrol."},
 			{Name: "admit", Args: "HOST...", Options: "server-dir job withdraw", Refuses: notSelectors, Summary: "let jobs with converge run on enrolled hosts", Text: "Takes host names, not patterns, and requires --job. Run it on the server."},
 			{Name: "listen", Args: "[PATTERN]", Options: hostOptions + " scope", Summary: "report changes of watched resources", Text: "Stays connected to the agents and prints a line of JSON when the resources that they watch change, until standard input closes. It installs no agent. The server runs it for jobs with watch."},
+			{Name: "disarm", Args: "[PATTERN]", Options: changeOptions + " run", Refuses: notSelectors, Summary: "keep the changes of an armed run whose controller died", Text: "Stops the timer of --revert-on-lockout on each host that accepts a new login with a new become. The run can still be undone. A host that is not armed for the run fails."},
 			{Name: "drop-undo", Args: "PATTERN", Options: changeOptions, Refuses: notSelectors, Summary: "remove the undo data of hosts", Text: "Their runs can then no longer be undone. Prints how many bytes that freed. Use the pattern all for the whole inventory. It reaches the stores of the login and of the users that its tasks have become; through root, as with --become, it reaches all. It keeps and reports runs that are in progress, are armed for lockout revert, or belong to an open rollout with on_failure: undo."},
 			{Name: "release-undo", Args: "[PATTERN]", Options: changeOptions + " rollout", Refuses: notSelectors, Summary: "end the protection of a rollout's undo data", Text: "Removes nothing. The server runs it when the rollout ends, and logs the ID if a host was not reached."},
 		},
@@ -57,6 +58,7 @@ var Command = &cli.Command{
 	Common: map[string][]string{
 		"status": common("--json"), "upgrade": common("--json"), "keys": common("--revoke", "--rotate", "--json"), "listen": common("--scope"),
 		"uninstall": common("--list-hosts", "--json"), dropUndo: common("--list-hosts", "--become", "--json"), releaseUndo: common("--rollout"),
+		disarm: common("--run", "--ask-become-pass"),
 	},
 	Ignored: changeOptions + " flush-cache server-dir max-hosts expires-in group project",
 }

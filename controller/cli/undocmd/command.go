@@ -16,6 +16,7 @@ var Command = &cli.Command{
 		Text: []string{
 			"Restores what a run changed, from the undo data that the agents keep, and then repeats the run's restarts and reloads. Anything that has changed since the run is reported as a conflict and left as it is. Each host ends as undone, partly undone, conflict, left alone, not undoable or failed. docs/undo.md lists what is and is not reversed.",
 			"RUN is a run ID, a prefix of one, last, or the path of a record file. last is the latest run other than check runs and undos that were partial, had a limit or changed nothing. Failed and interrupted runs can be undone. An undo is itself a recorded run that can be undone.",
+			"RUN-revert stands for the revert of a run that had --revert-on-lockout. Undoing it applies the run's changes again. Those that may lock you out need --restore-credentials, and a host reverts them once more unless a new login succeeds.",
 			"The run's directory, configuration file, inventory, logins and become users are used, unless options override them. Records have no secrets, so passwords and -e values must be given again.",
 			"Hosts are undone in the run's batches, in reverse, and a failed batch stops the rest. Packages are removed and keep their data, unless --purge is given.",
 			"A host is exact if the whole run can be reversed, and mixed if a change stays or a command's effects are unknown. --exact leaves mixed hosts alone. If an undo breaks a service, the run's state is put back and the host fails.",

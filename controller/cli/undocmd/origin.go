@@ -10,6 +10,7 @@ import (
 	"volant/controller/change/undo"
 	"volant/controller/cli"
 	"volant/controller/record"
+	"volant/wire"
 )
 
 // maxLater is how many later runs the text names. JSON has all.
@@ -25,6 +26,9 @@ func describe(s *record.Summary) string {
 		what = s.Pattern + " -m " + s.Module
 	default:
 		what = strings.Join(s.Playbooks, ", ")
+	}
+	if strings.HasSuffix(s.ID, wire.RevertSuffix) {
+		what = "lockout revert of " + what
 	}
 	return fmt.Sprintf("%s, started %s by %s", what, s.Begun.Local().Format(time.DateTime), s.User)
 }
@@ -43,6 +47,9 @@ func choiceNotes(j *cli.Session, opt *undoOptions, plan *undo.Plan) (notes []str
 	elsewhere := plan.Dir != "" && !sameDirectory(plan.Dir, here) && opt.Directory == ""
 	if elsewhere {
 		notes = append(notes, fmt.Sprintf("Run %s was started in another directory: %s.", plan.ID, plan.Dir))
+	}
+	if plan.IsRevert() {
+		notes = append(notes, "This applies the run's changes again. A host reverts them once more unless a new login succeeds.")
 	}
 	if opt.Run != "last" {
 		return notes

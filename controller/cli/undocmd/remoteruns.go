@@ -10,6 +10,7 @@ import (
 	"volant/controller/change/undo"
 	"volant/controller/record"
 	"volant/controller/server/client"
+	"volant/wire"
 )
 
 // maxRemoteLater bounds the later runs whose records are downloaded.
@@ -39,6 +40,7 @@ func (r remoteRuns) fetch(ctx context.Context, id string) (*record.Summary, erro
 
 // later returns the run id, and the runs that have changed the hosts of its undo since.
 func (r remoteRuns) later(ctx context.Context, id string, results []*record.Undone) (*record.Summary, []undo.Other, error) {
+	id = strings.TrimSuffix(id, wire.RevertSuffix)
 	s, err := r.fetch(ctx, id)
 	if err != nil {
 		return nil, nil, err

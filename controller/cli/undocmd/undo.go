@@ -17,6 +17,7 @@ import (
 	"volant/controller/run"
 	"volant/internal/jobenv"
 	"volant/internal/py/argparse"
+	"volant/wire"
 )
 
 // undoOptions are those of volant undo.
@@ -99,6 +100,9 @@ func undoMain(ctx context.Context, p *cli.Process, args []string) error {
 		return err
 	}
 	file, _ := p.Getenv(jobenv.UndoRecord)
+	if file != "" && strings.HasSuffix(opt.Run, wire.RevertSuffix) {
+		file += wire.RevertSuffix
+	}
 	plan, err := undo.Find(records(j), cmp.Or(file, opt.Run))
 	if err != nil {
 		return err

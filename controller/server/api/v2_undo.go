@@ -29,6 +29,7 @@ type ChosenUndo struct {
 	Handlers    bool   `json:"run_handlers"`
 	Purge       bool   `json:"purge"`
 	Adhoc       bool   `json:"-"`
+	Revert      bool   `json:"lockout_revert,omitempty" doc:"It undoes the lockout revert of the run, which is requested for the run ID-revert"`
 
 	Exact      bool     `json:"exact"`
 	AllowMixed []string `json:"allow_mixed,omitempty"`
@@ -103,6 +104,7 @@ func (v *v2) undo() {
 	submit(v, "POST /runs/{run}/undo", "undo-run", "Request an undo of a run or, with check, its preview", func(ctx context.Context, in *RunBody[Undo]) (*model.Request, error) {
 		o := in.Body.options()
 		o.Undo = &model.Undo{Run: in.Run, Credentials: in.Body.Credentials, Handlers: in.Body.Handlers, Purge: in.Body.Purge}
+		o.Undo.SetTarget(in.Run)
 		o.Undo.Exact = in.Body.Exact
 		o.Undo.AllowMixed = in.Body.AllowMixed
 		return v.Services.Requests.Undo(ctx, o, in.Body.Reason)

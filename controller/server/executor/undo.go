@@ -21,7 +21,7 @@ import (
 const maxUndoRecord = 1 << 30
 
 func undoArgs(u *model.Undo) []string {
-	args := []string{"undo", u.Run}
+	args := []string{"undo", u.Target()}
 	if u.Credentials {
 		args = append(args, "--restore-credentials")
 	}

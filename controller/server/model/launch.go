@@ -23,7 +23,7 @@ func (o Options) Launch() (parts []string) {
 		}
 	}
 	if u := o.Undo; u != nil {
-		add("undo of run", u.Run)
+		add("undo of run", u.Target())
 		if u.Credentials {
 			parts = append(parts, "restores revoked credentials")
 		}

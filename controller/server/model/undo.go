@@ -1,6 +1,11 @@
 package model
 
-import "time"
+import (
+	"strings"
+	"time"
+
+	"volant/wire"
+)
 
 // Undo makes a request reverse an earlier run of its job, in place of running the job.
 type Undo struct {
@@ -9,6 +14,7 @@ type Undo struct {
 	Handlers    bool   `json:"run_handlers,omitempty" doc:"Also repeat the handlers that are commands"`
 	Purge       bool   `json:"purge,omitempty" doc:"Also delete the configuration files and data of the packages that are removed"`
 	Adhoc       bool   `json:"adhoc,omitempty" doc:"The run is an ad hoc command"`
+	Revert      bool   `json:"lockout_revert,omitempty" doc:"Undo the lockout revert of the run, instead of the run"`
 
 	Exact      bool     `json:"exact,omitempty" doc:"Leave mixed hosts alone: those on which a change would stay, or a command had unknown effects"`
 	AllowMixed []string `json:"allow_mixed,omitempty" doc:"With exact: the hosts to undo even if they are mixed"`
@@ -24,6 +30,17 @@ func (u *Undo) MixedHosts() string {
 	}
 	return "left alone"
 }
+
+// Target returns the ID of what is undone: the run, or its lockout revert.
+func (u *Undo) Target() string {
+	if u.Revert {
+		return u.Run + wire.RevertSuffix
+	}
+	return u.Run
+}
+
+// SetTarget is the inverse of Target.
+func (u *Undo) SetTarget(id string) { u.Run, u.Revert = strings.CutSuffix(id, wire.RevertSuffix) }
 
 // Adhoc reports whether a request is an ad hoc command, or undoes one.
 func (o Options) Adhoc() bool { return o.Command != nil || o.Undo != nil && o.Undo.Adhoc }
@@ -65,6 +82,9 @@ type Reversal struct {
 	// These are among Hosts, as record.Undone says. They are not stored, so only the reporting run has them.
 	ChangesRemain, UnknownEffects, NotReached []string
 }
+
+// TargetRun returns Target, or its run if Target is a lockout revert.
+func (v Reversal) TargetRun() string { return strings.TrimSuffix(v.Target, wire.RevertSuffix) }
 
 // HoldsByHost returns a hold for each held host. That of a failed gate comes first.
 func HoldsByHost(holds []Hold) map[string]*Hold {

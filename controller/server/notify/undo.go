@@ -49,9 +49,9 @@ func (n *Notifier) undoEvents(ctx context.Context, o store.RequestResult) (event
 	state := record.State(o.RunState)
 	failed := state != record.StateOK && state != record.StateChanged || o.Failed+o.Unreachable > 0
 	out := n.describe(ctx, o, "ok") // without the findings
-	out.Title, out.Outcome, out.Number = fmt.Sprintf("%s: run %s was undone", out.Job, o.Options.Undo.Run), settings.OnUndo, undone
+	out.Title, out.Outcome, out.Number = fmt.Sprintf("%s: run %s was undone", out.Job, o.Options.Undo.Target()), settings.OnUndo, undone
 	if failed {
-		out.Title = fmt.Sprintf("%s: run %s was not fully undone", out.Job, o.Options.Undo.Run)
+		out.Title = fmt.Sprintf("%s: run %s was not fully undone", out.Job, o.Options.Undo.Target())
 	}
 	out.Text = strings.TrimSpace(line(cmp.Or(o.Error, o.RunError)) + "\n" + strings.Join(results, "\n"))
 	return append(events, event{out, failed}), err

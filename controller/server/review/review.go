@@ -50,7 +50,7 @@ func (rv *Service) Review(ctx context.Context, q *model.Request) (*model.Review,
 	}
 	if q.Options.Undo != nil {
 		var err error
-		r.LastCheck, err = rv.lastPreview(ctx, q.Options.Undo.Run)
+		r.LastCheck, err = rv.lastPreview(ctx, q.Options.Undo.Target())
 		return r, err
 	}
 	checks, err := rv.History.Index.Runs(ctx, model.RunQuery{Job: q.FullName(), Check: "yes", NoUndo: true, NoComparison: true, Limit: 1})

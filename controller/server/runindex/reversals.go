@@ -87,7 +87,7 @@ func (x *indexer) saveReversals(ctx context.Context) error {
 		return nil
 	}
 	for _, v := range ReversalsOf(x.report) {
-		target, err := x.tx.RunOwner(ctx, v.Target)
+		target, err := x.tx.RunOwner(ctx, v.TargetRun())
 		if err != nil {
 			return err
 		}

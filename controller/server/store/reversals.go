@@ -6,13 +6,14 @@ import (
 	"time"
 
 	"volant/controller/server/model"
+	"volant/wire"
 )
 
 func (r Reader) selectReversals(ctx context.Context, where string, args ...any) ([]model.Reversal, error) {
 	return selectAll(ctx, r, func(rows *sql.Rows, v *model.Reversal) error {
 		return rows.Scan(&v.Run, &v.Target, &v.Owner, &v.Lockout, &v.State, &v.Check, jsonColumn{&v.Hosts})
 	}, `SELECT coalesce((SELECT id FROM runs WHERE id = v.run), ''), v.target, coalesce(t.owner, ''), v.lockout, v.state, v.checked, v.names
-		FROM reversals v JOIN runs t ON t.id = v.target WHERE `+where+" ORDER BY v.run, v.target, v.state", args...)
+		FROM reversals v JOIN runs t ON t.id = replace(v.target, '`+wire.RevertSuffix+`', '') WHERE `+where+" ORDER BY v.run, v.target, v.state", args...)
 }
 
 // ReversalsOf returns what later runs report about the reversal of a run, the oldest first.

@@ -164,7 +164,10 @@ func specRows(s model.RunSpec) (rows [][2]string) {
 	o, r := s.Options, s.Rules
 	if u := o.Undo; u != nil {
 		yesNo := map[bool]string{false: "no", true: "yes"}
-		add("Undo of run", u.Run)
+		add("Undo of run", u.Target())
+		if u.Revert {
+			add("Applies the changes again that a lockout reverted", "yes")
+		}
 		add("Restores revoked credentials", yesNo[u.Credentials])
 		add("Repeats command handlers", yesNo[u.Handlers])
 		add("Purges packages and their data", yesNo[u.Purge])

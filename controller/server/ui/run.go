@@ -6,6 +6,7 @@ import (
 	"net/http"
 	"path/filepath"
 	"slices"
+	"strings"
 	"time"
 
 	"volant/controller/record"
@@ -14,6 +15,7 @@ import (
 	"volant/controller/server/runindex"
 	"volant/controller/server/runlog"
 	"volant/internal/plural"
+	"volant/wire"
 )
 
 // runHead is what all tabs of a run show.
@@ -152,7 +154,7 @@ func (h *runHead) fill(r *record.Report, expectedTasks int) {
 	}
 	h.Reversals = runindex.ReversalsOf(r)
 	if len(r.Undone) > 0 {
-		h.UndoOf, h.Sentence = r.Undone[0].Run, undoSentence(h.Reversals)
+		h.UndoOf, h.Sentence = strings.TrimSuffix(r.Undone[0].Run, wire.RevertSuffix), undoSentence(h.Reversals)
 		h.UndoResult = r.UndoResult()
 	}
 	if r.State == record.StateRunning {

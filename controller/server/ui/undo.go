@@ -40,6 +40,7 @@ func (p *runPages) undoPageOf(r *http.Request, from string) (*undoPage, error) {
 		return nil, err
 	}
 	page := &undoPage{ID: id, Title: runindex.Title(s), From: from, Options: model.Options{Undo: &model.Undo{Run: id}}}
+	page.Options.Undo.Revert = r.FormValue("revert") != ""
 	of, err := p.Services.Requests.Undoable(ctx, id)
 	if errors.As(err, new(model.UserError)) {
 		page.Refusal = err.Error()

@@ -1,0 +1,34 @@
+package agentcmd
+
+import (
+	"errors"
+	"fmt"
+
+	"volant/controller/fleet"
+	"volant/controller/record"
+	"volant/wire"
+)
+
+// disarm is the action that keeps the changes of an armed run whose controller has died.
+const disarm = "disarm"
+
+// disarm confirms a run as its controller would have: ask makes a new login and becomes root.
+func (w *agentWork) disarm(t fleet.Target, s *agentState, ask func(*wire.LockoutRequest) (*wire.LockoutReply, error)) error {
+	reply, err := ask(&wire.LockoutRequest{Op: wire.LockoutKeep, Run: w.opt.Run, Become: t.Enrol.AsRoot})
+	s.State = "failed"
+	switch {
+	case err != nil:
+		return err
+	case reply.Error == "invalid lockout request":
+		return errors.New("the agent is too old for this command; run volant agent upgrade")
+	case reply.Error != "":
+		return fmt.Errorf("%.1000s", record.Cell(reply.Error))
+	case reply.State == wire.LockoutReverted:
+		return fmt.Errorf("the host is already reverting run %s", w.opt.Run)
+	case reply.State != wire.LockoutDisarmed:
+		return fmt.Errorf("the host is not armed for run %s, and may have reverted it", w.opt.Run)
+	}
+
+	s.State = "disarmed"
+	return nil
+}
