@@ -50,7 +50,7 @@ func TestBecomeUsers(t *testing.T) {
 	wantVolant(l, "undo last -e @moved.yml", 0, run, "undone: h1")
 	onHost("ls -d /srv/app /home/ops/login 2>/dev/null", "")
 
-	// The undo removes a user, and with it the store that could undo a part of the undo.
+	// The undo removes a user, whose store has a part of what reverses the undo.
 	applyPlay(l, `
 - hosts: all
   gather_facts: false
@@ -62,8 +62,8 @@ func TestBecomeUsers(t *testing.T) {
 `)
 	wantVolant(l, "undo last", 0)
 	onHost("getent passwd app; ls /home/app 2>/dev/null", "")
-	wantVolant(l, "undo last", 2, "partly undone: h1", "user app does not exist", "not reversed  file /home/app/conf")
-	onHost("id -un app", "app")
+	wantVolant(l, "undo last", 0)
+	onHost("id -un app; cat /home/app/conf", "app\none")
 
 	// The undo needs no password only until it has removed this file.
 	started := "systemctl show -P InvocationID ssh"

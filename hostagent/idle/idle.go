@@ -29,8 +29,17 @@ const (
 
 // Before ends idle processes that would make the command fail. dir is its working
 // directory. For most commands it does nothing, within a microsecond.
-func Before(ctx context.Context, argv []string, dir string) {
-	n := needOf(argv, dir)
+func Before(ctx context.Context, argv []string, dir string) { free(ctx, needOf(argv, dir)) }
+
+// BeforeUndo is Before for a command of an undo. It keeps the undo store of a user who is removed,
+// because that has what the undo saved as that user.
+func BeforeUndo(ctx context.Context, argv []string) {
+	n := needOf(argv, "/")
+	n.keepsUndo = true
+	free(ctx, n)
+}
+
+func free(ctx context.Context, n need) {
 	if !n.any() {
 		return
 	}

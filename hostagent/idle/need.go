@@ -9,11 +9,12 @@ import (
 
 // need describes the users and file systems that a command needs to be free of our processes.
 type need struct {
-	users   bool            // users who have no process
-	removes bool            // and it may remove or change them
-	unnamed bool            // the command does not name the users
-	mounts  bool            // file systems on which no file is open
-	words   map[string]bool // of the command and the script that it runs
+	users     bool            // users who have no process
+	removes   bool            // and it may remove or change them
+	unnamed   bool            // the command does not name the users
+	keepsUndo bool            // see BeforeUndo
+	mounts    bool            // file systems on which no file is open
+	words     map[string]bool // of the command and the script that it runs
 }
 
 func (n need) any() bool { return n.users || n.mounts }

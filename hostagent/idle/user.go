@@ -52,6 +52,8 @@ func freeUsers(ctx context.Context, n need, list []process) {
 		endManager(ctx, uid, name)
 		if n.removes {
 			_ = os.RemoveAll(CacheOf(uid))
+		}
+		if n.removes && !all && !n.keepsUndo { // a user whom the command does not name may well stay
 			_ = os.RemoveAll(UndoOf(uid))
 		}
 	}

@@ -36,11 +36,35 @@ type hostUndo struct {
 	items    []wire.UndoItem
 	omitted  int      // items that the host left out
 	gaps     []string // why the stores may lack changes
+	missing  []string // become users who do not exist
 	aborted  bool     // see wire.UndoReply
 }
 
 // undo restores the host's changes, the latest first. After an error, items has what was done.
 func (u *hostUndo) undo(ctx context.Context) error {
+	err := u.undoStores(ctx)
+	recreated := slices.ContainsFunc(u.items, func(it wire.UndoItem) bool {
+		return it.Change.Kind == wire.ChangeUser && it.Status == wire.UndoRestored && slices.Contains(u.missing, it.Change.Name)
+	})
+	if err != nil || !recreated || u.opt.Request.Check {
+		return err
+	}
+
+	// An undo that removed a user left that user's store, which can be read now.
+	first := u.items
+	*u = hostUndo{hostPlan: u.hostPlan, logins: u.logins, run: u.run, opt: u.opt, ask: u.ask, unwrap: u.unwrap}
+	err = u.undoStores(ctx)
+	for i, it := range u.items {
+		j := slices.IndexFunc(first, func(was wire.UndoItem) bool { return was.Change == it.Change && was.Status == wire.UndoRestored })
+		if j >= 0 && it.Status == wire.UndoUnchanged {
+			u.items[i] = first[j]
+		}
+	}
+	return err
+}
+
+// undoStores undoes the run in the stores that can be read.
+func (u *hostUndo) undoStores(ctx context.Context) error {
 	if err := u.list(ctx); err != nil {
 		return err
 	}
@@ -80,7 +104,8 @@ func (u *hostUndo) list(ctx context.Context) error {
 		case lacksStore(err):
 			u.note(err.Error())
 		case via.lacksUser(err):
-			u.note(fmt.Sprintf("the user %s does not exist, and a user's undo data is removed with the user", via.owner()))
+			u.missing = append(u.missing, via.owner())
+			u.note(fmt.Sprintf("the user %s does not exist, so that user's undo data cannot be read", via.owner()))
 		case via.used || len(read) == 0:
 			return via.explain(err)
 		default:

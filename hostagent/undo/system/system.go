@@ -142,7 +142,7 @@ func runPrepared(ctx context.Context, prepare func(*exec.Cmd), stdin []byte, arg
 	if err != nil {
 		return "", fmt.Errorf("running %s: %w", argv[0], err)
 	}
-	idle.Before(ctx, argv, "/")
+	idle.BeforeUndo(ctx, argv)
 	cmd := exec.CommandContext(ctx, file, argv[1:]...) //nolint:gosec // programs of this package's choice
 	cmd.Env = append(os.Environ(), "LC_ALL=C", "LANGUAGE=", "PATH="+toolPath, "DEBIAN_FRONTEND=noninteractive")
 	if os.Getenv("XDG_RUNTIME_DIR") == "" {

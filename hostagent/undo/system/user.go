@@ -210,7 +210,7 @@ func (c *userChange) prepare(ctx context.Context) (resource.State, error) {
 		return c.From, nil
 	}
 	if to == nil {
-		idle.Before(ctx, []string{"userdel", c.Name}, "/")
+		idle.BeforeUndo(ctx, []string{"userdel", c.Name})
 		if pid := processOf(from[fieldID], false); pid != 0 && !c.left.SharedID {
 			return c.From, conflict("process %d runs as this user", pid)
 		}
