@@ -61,14 +61,14 @@ func TestUndoThatBreaksAServiceIsPutBack(t *testing.T) {
 	l := harness.ParallelHost(t)
 	onSystemdHost(l, shopService)
 	onSystemdHost(l, cachePackage)
-	run := applyAsRoot(l, "user: {name: cache}", "apt: {deb: /tmp/cache.deb}",
+	run := applyAsRoot(l, "user: {name: cache}", "apt: {deb: /tmp/cache.deb}", "user: {name: daemon, groups: cache, append: true}",
 		`copy: {dest: /etc/sudoers.d/cache, content: "cache ALL=(ALL) ALL\n", mode: "0440"}`,
 		"{copy: {dest: /home/cache/data, content: x}, become_user: cache}", configureShop, restartShop)
 
 	onSystemdHost(l, upgradeShop)
 	t.Log(wantVolant(l, "undo "+run, 2, "failed: h1", "put back", "runs again"))
 	wantShop(l, "format2")
-	onSystemdHost(l, "systemctl is-active cache && test -s /home/cache/data && ! test -e /etc/sudoers.d/cache")
+	onSystemdHost(l, "systemctl is-active cache && id daemon | grep cache && test -s /home/cache/data && ! test -e /etc/sudoers.d/cache")
 
 	onSystemdHost(l, downgradeShop)
 	t.Log(wantVolant(l, "undo "+run, 0))

@@ -67,7 +67,7 @@ func (t *transaction) expected(ctx context.Context, down []system.ServiceStatus)
 func (t *transaction) foresee(down []system.ServiceStatus) {
 	for _, s := range down {
 		if !t.does(s.Name, verbStart, verbRestart) {
-			t.Failures = append(t.Failures, health.Failure{Name: s.Name, Reason: "it was not running"})
+			t.Failures = append(t.Failures, health.Failure{Name: s.Name, Reason: health.NotRunning})
 		}
 	}
 }
@@ -113,8 +113,8 @@ func failedOn(it *wire.UndoItem, s *system.ServiceStatus) bool {
 	return it.Status == wire.UndoFailed && ofService(it.Change.Kind) && s.Is(it.Change.Name)
 }
 
-// checkAfterRemoval restarts the services that had loaded files of the removed packages, or that
-// those may have kept from starting, and checks again.
+// checkAfterRemoval restarts the services that have the removed groups or files of the removed
+// packages, or that those may have kept from starting, and checks again.
 func (t *transaction) checkAfterRemoval(ctx context.Context) {
 	changed := t.plan.packageFiles()
 	for _, n := range t.Deferred {
@@ -123,10 +123,12 @@ func (t *transaction) checkAfterRemoval(ctx context.Context) {
 		}
 	}
 
+	regrouped := t.plan.regroupedUsers()
 	for _, a := range t.Actions {
 		s := health.Find(t.services.list, a.Name)
 		down := slices.ContainsFunc(t.Failures, func(f health.Failure) bool { return f.Name == a.Name })
-		if !a.loads() || (!down && !slices.ContainsFunc(changed, t.services.inputsOf(s).Has)) {
+		outdated := slices.Contains(regrouped, s.Unit.User) || slices.ContainsFunc(changed, t.services.inputsOf(s).Has)
+		if !a.loads() || (!down && !outdated) {
 			continue
 		}
 

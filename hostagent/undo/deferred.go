@@ -46,7 +46,7 @@ func (p *plan) deferred() map[subject]bool {
 
 	for _, it := range p.accountsInUse() {
 		deferred[subject{it.Kind, it.Name}] = true
-		if it.Kind == wire.ChangeUser {
+		if it.Kind == wire.ChangeUser && it.New {
 			deferred[subject{wire.ChangePassword, it.Name}] = true
 		}
 	}
@@ -102,8 +102,8 @@ func (p *plan) packageFiles() (paths []string) {
 	return paths
 }
 
-// accountsInUse returns the new users and groups that a process, a file, a package or another
-// store may need. There are none if the run also freed IDs, for then the order matters.
+// accountsInUse returns the new users, groups and memberships that a process, a file, a package or
+// another store may need. There are none if the run also freed IDs, for then the order matters.
 func (p *plan) accountsInUse() (list []*decide.Item) {
 	needed := map[decide.Key]bool{}
 	for _, it := range p.host.Items {
@@ -117,6 +117,10 @@ func (p *plan) accountsInUse() (list []*decide.Item) {
 			i, ok := p.index[subject{owner.Kind, owner.Name}]
 			needed[owner] = needed[owner] || (ok && p.host.Items[i].Time != it.Time) // not its skeleton
 		}
+	}
+
+	for _, name := range p.regroupedUsers() {
+		list = append(list, &p.host.Items[p.index[subject{wire.ChangeUser, name}]])
 	}
 
 	all := p.sim.req.Stores > 1 || len(p.removedPackages()) > 0
@@ -138,6 +142,18 @@ func (p *plan) accountsInUse() (list []*decide.Item) {
 		}
 	}
 	return list
+}
+
+// regroupedUsers returns the users of services from whom the plan only takes groups.
+func (p *plan) regroupedUsers() (names []string) {
+	other := func(e *entry) bool { return !system.ServiceJoinedGroups(e.Before, e.After) }
+	for i, it := range p.host.Items {
+		restored := it.Kind == wire.ChangeUser && it.Origin == decide.ThisStore && p.decided.Items[i].Verb == decide.Restore
+		if restored && !slices.ContainsFunc(p.sim.chains[subject{it.Kind, it.Name}], other) {
+			names = append(names, it.Name)
+		}
+	}
+	return names
 }
 
 // freesID reports whether the run removed an account, or changed its IDs or home directory.

@@ -2,6 +2,7 @@ package undo
 
 import (
 	"context"
+	"errors"
 	"path/filepath"
 	"slices"
 
@@ -49,6 +50,7 @@ func (t *transaction) putBack(ctx context.Context, from, to int64) {
 		u.puttingBack = true
 		u.enlist = t.enlist
 		u.changes = t.changes
+		present := t.opt.Scope != nil && h.contents.log == logName(t.opt.Scope.Run, t.opt.Scope.Host)
 		homes := removedHomes(h)
 		skipped := func(e *entry) bool {
 			selected := e.Intent == nil || (e.Intent.Step >= from && (to == 0 || e.Intent.Step <= to))
@@ -58,12 +60,29 @@ func (t *transaction) putBack(ctx context.Context, from, to int64) {
 		for _, s := range slices.Backward(h.steps) {
 			u.recorded(ctx, slices.ContainsFunc(s.entries, u.private), func() {
 				for batch := range u.batches(ctx, slices.DeleteFunc(undoOrder(s.entries), skipped)) {
-					u.restoreEntries(ctx, batch)
+					results := u.restoreEntries(ctx, batch)
+					if e := batch[0]; present && errors.Is(results[e].err, errEdited) {
+						u.replaceRewritten(ctx, e)
+					}
 				}
 			})
 		}
 		t.changes = u.changes
 	})
+}
+
+// replaceRewritten puts back a file that has changed during the check, as when a service creates an
+// empty one in place of its data. What it replaces has to be saved.
+func (u *undoer) replaceRewritten(ctx context.Context, e *entry) {
+	now, err := u.current(ctx, e)
+	if err != nil || e.Kind != wire.ChangeFile || e.Metadata || !isRegular(e.Before) || !isRegular(now) {
+		return
+	}
+
+	e.After = now
+	u.puttingBack = false
+	u.restoreEntries(ctx, []*entry{e})
+	u.puttingBack = true
 }
 
 // removedHomes returns the home directories and mailboxes of the users that an attempt removed.

@@ -191,7 +191,7 @@ func (t *transaction) commit(ctx context.Context) error {
 		return context.Cause(ctx)
 	}
 
-	removes := !t.opt.Check && !t.req.Lockout && len(t.plan.removedPackages()) > 0
+	removes := !t.opt.Check && !t.req.Lockout && len(t.plan.removedPackages())+len(t.plan.regroupedUsers()) > 0
 	if removes {
 		t.Committed = true
 		if err := t.write(); err != nil {
@@ -217,6 +217,9 @@ func (t *transaction) commit(ctx context.Context) error {
 func describeFailure(f health.Failure) string {
 	if f.Worked {
 		return f.Reason + " after the undo"
+	}
+	if f.Reason == health.NotRunning {
+		return "it ran before the run and is still down"
 	}
 	return "it ran before the run and is still down: " + f.Reason
 }

@@ -116,6 +116,20 @@ func TestBrokenServiceGetsTheRunsStateBack(t *testing.T) {
 	d.wantLoaded("two")
 }
 
+func TestFileThatTheServiceCreatedAnewIsPutBack(t *testing.T) {
+	h := newHost(t)
+	d := newDaemon(h)
+	h.write("data", "rows")
+	h.write("conf", "two")
+	d.restart("two")
+	want := h.snapshot()
+	d.set("program", "two")
+	d.set("daemon", strings.Replace(string(must(os.ReadFile(d.script))), "start)", "start) : >>"+h.path("data")+";", 1))
+
+	attempt("run", "undo", h)
+	h.expect(want)
+}
+
 func TestAccessIsNotPutBack(t *testing.T) {
 	h := newHost(t)
 	d := newDaemon(h)

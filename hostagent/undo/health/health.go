@@ -31,6 +31,9 @@ type Expected struct {
 	Started bool
 }
 
+// NotRunning is the Failure.Reason of a service that was stopped, or exited with 0.
+const NotRunning = "it was not running"
+
 // Failure is a service that does not work.
 type Failure struct {
 	Name, Reason string
@@ -129,7 +132,7 @@ func (c *Check) problem(want *Expected, now *system.ServiceStatus, ports []syste
 	case now.Condition == system.ServiceStopped && mayIdle:
 		return "", 0
 	case now.Condition == system.ServiceStopped, now.Condition == system.ServiceAbsent:
-		return "it was not running", 0
+		return NotRunning, 0
 	case time.Since(seen.crashed) < Settle:
 		return "it kept crashing", crashesFor
 	case !now.Up():

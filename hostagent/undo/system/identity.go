@@ -1,6 +1,11 @@
 package system
 
-import "volant/hostagent/undo/resource"
+import (
+	"path"
+	"slices"
+
+	"volant/hostagent/undo/resource"
+)
 
 // Identity is the part of a user that files and processes depend on.
 type Identity struct{ UID, GID, Home string }
@@ -16,3 +21,16 @@ func IdentityOf(s resource.State) Identity {
 
 // HasProcess reports whether a process runs as the user.
 func (id Identity) HasProcess() bool { return processOf(id.UID, false) != 0 }
+
+// ServiceJoinedGroups reports whether a user who has no shell only got more groups.
+func ServiceJoinedGroups(before, after resource.State) bool {
+	old, _ := decode[userState](before.Data)
+	now, _ := decode[userState](after.Data)
+	if len(now.Passwd) <= fieldShell || !slices.Equal(old.Passwd, now.Passwd) {
+		return false
+	}
+
+	shell := path.Base(now.Passwd[fieldShell])
+	left := slices.ContainsFunc(old.Lists, func(l memberList) bool { return !slices.Contains(now.Lists, l) })
+	return (shell == "nologin" || shell == "false") && !left && len(now.Lists) > len(old.Lists)
+}

@@ -52,6 +52,7 @@ type Unit struct {
 	CanReload  bool
 	Static     bool // it cannot be enabled
 	File       string
+	User       string
 	// Settings has its command lines, environment, directory and drop-in files.
 	Settings string
 	// Follows are the units whose stop is meant to stop it too.
@@ -77,7 +78,7 @@ func IsScript(name string) bool { return control(name, "show")[0] != "systemctl"
 var settingProperties = []string{"ExecStart", "ExecStartPre", "Environment", "EnvironmentFiles", "WorkingDirectory", "DropInPaths"}
 
 const statusProperties = "Id,Names,LoadState,ActiveState,SubState,Type,RemainAfterExit,Transient,TriggeredBy,BusName,StopWhenUnneeded," +
-	"InvocationID,NRestarts,ActiveEnterTimestampMonotonic,CanReload,UnitFileState,FragmentPath,PartOf,Requires,BindsTo"
+	"InvocationID,NRestarts,ActiveEnterTimestampMonotonic,CanReload,UnitFileState,FragmentPath,PartOf,Requires,BindsTo,User"
 
 // temporaryUnits are the prefixes of the units of sessions, and of the agent's own.
 var temporaryUnits = []string{"user@", "user-runtime-dir@", "getty@", "serial-getty@", "console-getty", "container-getty@", "volant-agent", "volant-lockout"}
@@ -149,7 +150,7 @@ func statusOf(p map[string]string, scope string) ServiceStatus {
 			Invocation: p["InvocationID"], Started: wallTime(p["ActiveEnterTimestampMonotonic"]),
 			Resident:  p["SubState"] == "running" && path.Ext(id) == ".service",
 			CanReload: p["CanReload"] == "yes", Static: p["UnitFileState"] == "static",
-			File: p["FragmentPath"], Follows: names(p["PartOf"] + " " + trigger), Needs: names(p["Requires"] + " " + p["BindsTo"]),
+			User: p["User"], File: p["FragmentPath"], Follows: names(p["PartOf"] + " " + trigger), Needs: names(p["Requires"] + " " + p["BindsTo"]),
 		},
 	}
 
