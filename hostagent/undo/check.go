@@ -116,14 +116,14 @@ func failedOn(it *wire.UndoItem, s *system.ServiceStatus) bool {
 // checkAfterRemoval restarts the services that have the removed groups or files of the removed
 // packages, or that those may have kept from starting, and checks again.
 func (t *transaction) checkAfterRemoval(ctx context.Context) {
-	changed := t.plan.packageFiles()
+	changed := removalsOf(t.plan).packageFiles()
 	for _, n := range t.Deferred {
 		if i, ok := t.plan.index[subject{wire.ChangeFile, n.Name}]; ok && !t.plan.host.Items[i].Dir {
 			changed = append(changed, n.Name)
 		}
 	}
 
-	regrouped := t.plan.regroupedUsers()
+	regrouped := removalsOf(t.plan).regroupedUsers()
 	for _, a := range t.Actions {
 		s := health.Find(t.services.list, a.Name)
 		down := slices.ContainsFunc(t.Failures, func(f health.Failure) bool { return f.Name == a.Name })

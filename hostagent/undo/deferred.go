@@ -22,9 +22,14 @@ func (t *transaction) waits() func(*entry) bool {
 	}
 }
 
+// removals is the part of a plan that cannot be put back: the removal of packages and accounts.
+type removals struct{ *plan }
+
+func removalsOf(p *plan) removals { return removals{p} }
+
 // deferred returns what waits for the check, besides packages: new accounts that the run's state
 // needs, since they would not be put back, and whatever can only follow them and the packages.
-func (p *plan) deferred() map[subject]bool {
+func (p removals) deferred() map[subject]bool {
 	deferred := map[subject]bool{}
 	occupied := map[string]bool{} // paths that are in use until then
 	occupy := func(path string) {
@@ -76,7 +81,7 @@ func (p *plan) deferred() map[subject]bool {
 }
 
 // removedPackages returns the packages that the plan removes.
-func (p *plan) removedPackages() (list []*decide.Item) {
+func (p removals) removedPackages() (list []*decide.Item) {
 	for i := range p.host.Items {
 		it := &p.host.Items[i]
 		if it.Kind == wire.ChangePackage && p.packages[it.Name] != nil && p.decided.Items[i].Verb == decide.Restore {
@@ -87,7 +92,7 @@ func (p *plan) removedPackages() (list []*decide.Item) {
 }
 
 // packageFiles returns the files that those packages contain, or that their scripts changed.
-func (p *plan) packageFiles() (paths []string) {
+func (p removals) packageFiles() (paths []string) {
 	removed := map[string]bool{}
 	for _, it := range p.removedPackages() {
 		removed[it.Name] = true
@@ -104,7 +109,7 @@ func (p *plan) packageFiles() (paths []string) {
 
 // accountsInUse returns the new users, groups and memberships that a process, a file, a package or
 // another store may need. There are none if the run also freed IDs, for then the order matters.
-func (p *plan) accountsInUse() (list []*decide.Item) {
+func (p removals) accountsInUse() (list []*decide.Item) {
 	needed := map[decide.Key]bool{}
 	for _, it := range p.host.Items {
 		if p.freesID(&it) {
@@ -145,7 +150,7 @@ func (p *plan) accountsInUse() (list []*decide.Item) {
 }
 
 // regroupedUsers returns the users of services from whom the plan only takes groups.
-func (p *plan) regroupedUsers() (names []string) {
+func (p removals) regroupedUsers() (names []string) {
 	other := func(e *entry) bool { return !system.ServiceJoinedGroups(e.Before, e.After) }
 	for i, it := range p.host.Items {
 		restored := it.Kind == wire.ChangeUser && it.Origin == decide.ThisStore && p.decided.Items[i].Verb == decide.Restore
@@ -157,7 +162,7 @@ func (p *plan) regroupedUsers() (names []string) {
 }
 
 // freesID reports whether the run removed an account, or changed its IDs or home directory.
-func (p *plan) freesID(it *decide.Item) bool {
+func (p removals) freesID(it *decide.Item) bool {
 	return slices.ContainsFunc(p.sim.chains[subject{it.Kind, it.Name}], func(e *entry) bool {
 		switch {
 		case !e.Before.Exists(), e.Packaged:

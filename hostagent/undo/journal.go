@@ -25,7 +25,7 @@ type journal struct {
 	Expected []health.Expected `cbor:"1,keyasint,omitempty"`
 	// Actions are what the attempts do to services, in order.
 	Actions  []serviceAction `cbor:"2,keyasint,omitempty"`
-	Deferred []named         `cbor:"3,keyasint,omitempty"` // see plan.deferred
+	Deferred []named         `cbor:"3,keyasint,omitempty"` // see removals.deferred
 	// Logs are those in which the attempts saved the run's state, in order, and Keys are theirs.
 	Logs []string `cbor:"4,keyasint,omitempty"`
 	Keys [][]byte `cbor:"5,keyasint,omitempty"`

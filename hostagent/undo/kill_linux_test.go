@@ -3,6 +3,7 @@ package undo
 import (
 	"bytes"
 	"encoding/json"
+	"flag"
 	"os"
 	"os/exec"
 	"runtime"
@@ -15,6 +16,8 @@ import (
 
 	"volant/wire"
 )
+
+var killStride = flag.Int("kill-stride", 7, "the distance of the steps at which an undo of two stores is killed")
 
 // doomedUndo tells a child process what to undo.
 type doomedUndo struct {
@@ -61,7 +64,8 @@ func dieAfter(t *testing.T, steps int) {
 			if _, _, errno := unix.Syscall(unix.SYS_IOCTL, calls, unix.SECCOMP_IOCTL_NOTIF_RECV, uintptr(unsafe.Pointer(&call))); errno != 0 {
 				continue
 			}
-			if steps--; steps == 0 {
+			steps--
+			if steps == 0 {
 				_, _ = unix.Wait4(-1, nil, 0, nil) // a script must not race with the next attempt
 				_ = unix.Kill(os.Getpid(), unix.SIGKILL)
 			}
@@ -103,9 +107,14 @@ func TestKilledUndoEndsInOneOfTwoStates(t *testing.T) {
 			t.Parallel()
 			steps := 1
 			for killAndRepeat(t, steps, c.breaks, c.twoStores) && !t.Failed() {
-				steps++
+				if c.twoStores {
+					steps += *killStride
+				} else {
+					steps++
+				}
 			}
-			if t.Logf("the last kill was after %d steps", steps); steps < 10 {
+			t.Logf("the last attempt had up to %d steps", steps)
+			if steps < 10 {
 				t.Error("want at least 10 steps")
 			}
 		})

@@ -167,7 +167,7 @@ func (s *services) keepUntested(ctx context.Context, begun []serviceAction) {
 		}
 		for _, item := range items {
 			if it := &p.host.Items[item]; it.Origin == decide.ThisStore && !resource.DecidesAccess(it.Kind, it.Name) {
-				p.obstruct(item, notReversed("the program of the service "+v.Name+" has been replaced, and may not start with the old file"))
+				obstruct(p, item, notReversed("the program of the service "+v.Name+" has been replaced, and may not start with the old file"))
 				revised = true
 			}
 		}

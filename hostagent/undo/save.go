@@ -142,7 +142,7 @@ func (t *transaction) keepUnsaved(ctx context.Context) {
 
 		for _, e := range task.entries {
 			if limit < 0 || !e.decidesAccess() {
-				p.obstruct(p.index[e.subject()], cannotSave(err))
+				obstruct(p, p.index[e.subject()], cannotSave(err))
 				revised = true
 			}
 		}
@@ -153,7 +153,7 @@ func (t *transaction) keepUnsaved(ctx context.Context) {
 }
 
 // obstruct lets an item stay from the next decision on.
-func (p *plan) obstruct(item int, err error) {
+func obstruct(p *plan, item int, err error) {
 	status, reason := classify(err)
 	p.host.Items[item].Obstacle = &decide.Action{Status: status, Reason: reason}
 

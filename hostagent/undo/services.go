@@ -33,7 +33,9 @@ func (t *transaction) readServices(ctx context.Context) (*services, error) {
 	}
 
 	s.began = time.Unix(0, t.h.steps[0].time)
-	s.later = sync.OnceValue(func() map[subject]laterChange { return readLater(ctx, t.dir, t.log, t.req.Run, t.h.steps[0].time, runSummaries{}) })
+	s.later = sync.OnceValue(func() map[subject]laterChange {
+		return readLater(ctx, t.dir, t.log, t.req.Run, t.h.steps[0].time, runSummaries{})
+	})
 	if st, err := t.h.file.Stat(); err == nil {
 		s.ended = st.ModTime()
 	}
@@ -169,7 +171,7 @@ func (s *services) planned() (list []serviceAction) {
 		}
 	}
 
-	removed := p.removedPackages()
+	removed := removalsOf(p).removedPackages()
 	stopped := func(name string) bool { return hasAction(list, name, verbStop) }
 	for i := range s.list {
 		v := &s.list[i]
@@ -238,5 +240,5 @@ func (s *services) retired(v *system.ServiceStatus) bool {
 	}
 
 	// The services of a run's first package may have started before its first change was recorded.
-	return slices.ContainsFunc(s.plan.removedPackages(), func(pkg *decide.Item) bool { return slices.Contains(pkg.Files, v.Unit.File) })
+	return slices.ContainsFunc(removalsOf(s.plan).removedPackages(), func(pkg *decide.Item) bool { return slices.Contains(pkg.Files, v.Unit.File) })
 }

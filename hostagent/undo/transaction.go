@@ -114,7 +114,7 @@ func (t *transaction) begin(ctx context.Context, open bool) error {
 			t.Actions = append(t.Actions, a)
 		}
 	}
-	for s := range t.plan.deferred() {
+	for s := range removalsOf(t.plan).deferred() {
 		t.Deferred = append(t.Deferred, named{s.kind, s.name})
 	}
 	if t.opt.Check {
@@ -191,7 +191,8 @@ func (t *transaction) commit(ctx context.Context) error {
 		return context.Cause(ctx)
 	}
 
-	removes := !t.opt.Check && !t.req.Lockout && len(t.plan.removedPackages())+len(t.plan.regroupedUsers()) > 0
+	last := removalsOf(t.plan)
+	removes := !t.opt.Check && !t.req.Lockout && len(last.removedPackages())+len(last.regroupedUsers()) > 0
 	if removes {
 		t.Committed = true
 		if err := t.write(); err != nil {
