@@ -110,6 +110,10 @@ func (r *Recorder) commit() error {
 	if len(h.Files)+len(r.entries) > 0 {
 		h.Undo = r.module == wire.UndoModule
 		h.Author = &author{Run: s.Run, User: s.User, Commit: s.Commit, Task: s.Task, Path: s.Path, Undoes: r.undoes}
+		if r.putBack {
+			h.Author.PutsBack = r.undoes
+			h.Author.Undoes = ""
+		}
 		if !h.Undo {
 			h.Author.Playbook = playbookOf(s)
 		}

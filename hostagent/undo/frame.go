@@ -65,6 +65,8 @@ type author struct {
 	// It is empty for a put-back. 0.4.0 writes neither.
 	Playbook playbookID `cbor:"6,keyasint,omitzero"`
 	Undoes   string     `cbor:"7,keyasint,omitempty"`
+	// PutsBack is the run whose change a put-back applied again.
+	PutsBack string `cbor:"10,keyasint,omitempty"`
 }
 
 // named is a changed service, account, package or other resource.

@@ -50,6 +50,10 @@ func readLater(ctx context.Context, d *directory, own, run string, since int64, 
 				return
 			}
 			runs.add(&h)
+			if runs[h.Author.PutsBack] != nil { // the changes are that run's again; its log is older
+				h.Author = &author{Run: h.Author.PutsBack}
+				h.Undo = false
+			}
 			if h.Author.Run == run || h.Time <= since {
 				return
 			}

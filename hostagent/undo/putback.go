@@ -46,7 +46,7 @@ func (t *transaction) putBack(ctx context.Context, from, to int64) {
 
 	t.puttingBack = true
 	t.eachAttempt(func(h *history) {
-		u := newUndoer(t.store, h, &wire.UndoRequest{}, t.opt)
+		u := newUndoer(t.store, h, &wire.UndoRequest{Run: t.req.Run}, t.opt)
 		u.puttingBack = true
 		u.enlist = t.enlist
 		u.changes = t.changes
@@ -131,7 +131,6 @@ func (t *transaction) abort(ctx context.Context) {
 		}
 		down = append(down, more...)
 	}
-	t.puttingBack = false
 
 	t.reportState(ctx)
 	for _, f := range t.Failures {
@@ -267,7 +266,7 @@ func (t *transaction) reportAfterPutBack(p *plan, e *entry, undone bool) {
 	case action.Verb == decide.Keep:
 		t.reportKept(e, action)
 	case action.Verb == decide.Restore && undone:
-		t.report(e, outcome{err: notReversed("it was put back, because a service failed")}).Action = wire.UndoReapplied
+		t.report(e, outcome{err: notReversed("a service failed after the undo, so it was applied again")}).Action = wire.UndoReapplied
 	case action.Verb == decide.Restore:
 		t.report(e, outcome{err: notReversed("it stays, because a service failed")})
 	case undone && e.decidesAccess():

@@ -130,6 +130,19 @@ func TestFileThatTheServiceCreatedAnewIsPutBack(t *testing.T) {
 	h.expect(want)
 }
 
+func TestRunThatWasPutBackKeepsWhatItNeeds(t *testing.T) {
+	h := newHost(t)
+	d := newDaemon(h)
+	h.write("cert", "x")
+	h.next("second")
+	h.write("conf", "two "+h.path("cert"))
+	d.restart("two")
+	d.set("program", "two*")
+
+	attempt("second", "undo", h)
+	h.undo("run", "cert conflict")
+}
+
 func TestAccessIsNotPutBack(t *testing.T) {
 	h := newHost(t)
 	d := newDaemon(h)
