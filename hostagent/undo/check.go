@@ -2,9 +2,12 @@ package undo
 
 import (
 	"context"
+	"path/filepath"
 	"slices"
+	"strings"
 	"time"
 
+	"volant/hostagent/undo/decide"
 	"volant/hostagent/undo/health"
 	"volant/hostagent/undo/resource"
 	"volant/hostagent/undo/system"
@@ -47,7 +50,7 @@ func (t *transaction) expected(ctx context.Context, down []system.ServiceStatus)
 
 	for _, s := range working {
 		switch {
-		case s.Unmanaged && (t.req.Secondary || (len(t.Actions) == 0 && !t.req.Handlers)):
+		case s.Unmanaged && !t.concernsDaemon(&s):
 		case s.Temporary && (len(s.Ports) == 0 || !t.does(s.Name, verbRestart, verbReload)):
 		default:
 			add(s, true)
@@ -61,6 +64,21 @@ func (t *transaction) expected(ctx context.Context, down []system.ServiceStatus)
 		}
 	}
 	return list
+}
+
+// concernsDaemon reports whether the undo runs the init script of a process, or restores its files.
+// Without a manager, nothing tells the other daemons from programs that are meant to end.
+func (t *transaction) concernsDaemon(s *system.ServiceStatus) bool {
+	program := strings.TrimSuffix(s.Name, system.ProcessSuffix)
+	named := func(word string) bool { return filepath.Base(word) == program }
+	controls := func(a serviceAction) bool {
+		script := a.Name
+		if !filepath.IsAbs(script) {
+			script = "/etc/init.d/" + script
+		}
+		return a.loads() && system.IsScript(a.Name) && (named(script) || slices.ContainsFunc(decide.Words(readStart(script)), named))
+	}
+	return slices.ContainsFunc(t.Actions, controls) || len(t.services.restoredInputs(&system.ServiceStatus{Name: program})) > 0
 }
 
 // foresee gives a preview the failures that are certain.

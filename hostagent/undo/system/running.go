@@ -20,6 +20,9 @@ const (
 	maxDescriptors = 1024  // of one process; a service opens its ports first
 )
 
+// ProcessSuffix follows the program in the name of a daemon that belongs to no unit.
+const ProcessSuffix = " (process)"
+
 // Port is a TCP or UDP port on which something listens, on any address.
 type Port struct {
 	Number uint16
@@ -159,7 +162,7 @@ func ownerOfProcess(dir string) ServiceStatus {
 	if !strings.Contains(string(status), "\nPPid:\t1\n") || strings.HasPrefix(name, "volant") {
 		return ServiceStatus{}
 	}
-	return ServiceStatus{Name: strings.ToValidUTF8(name, "?") + " (process)", Condition: ServiceUp, Unmanaged: true}
+	return ServiceStatus{Name: strings.ToValidUTF8(name, "?") + ProcessSuffix, Condition: ServiceUp, Unmanaged: true}
 }
 
 func portsOfProcess(dir string, sockets map[string]Port) (ports []Port) {
