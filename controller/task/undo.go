@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"volant/actions"
+	"volant/bootstrap/enrol"
 	"volant/controller/change"
 	"volant/controller/events"
 	"volant/controller/fleet"
@@ -114,6 +115,12 @@ func (h *managedHost) connectStore(ctx context.Context) error {
 		return err
 	case t.Local:
 		return actions.NoStore("the controller keeps no undo data")
+	}
+
+	// A preview starts a stopped agent as the undo would: a transient one cannot read the store.
+	if t.Fleet.Transient == enrol.TransientAbsent {
+		h.target = new(*t)
+		h.target.Fleet.Transient = ""
 	}
 	if err := h.connect(ctx); errors.Is(err, actions.ErrAgentless) {
 		return noAgent

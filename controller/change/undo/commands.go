@@ -25,7 +25,8 @@ func (h *hostPlan) explainPrograms(items []wire.UndoItem) (commands []record.Und
 			lines = readers
 		}
 		for _, c := range s.Changes {
-			if key := keyOf(c, s.Task); c.Kind == wire.ChangeProgram {
+			if c.Kind == wire.ChangeProgram {
+				key := keyOf(c, s.Task)
 				lines[key] = addCommand(lines[key], s.Command)
 			}
 		}

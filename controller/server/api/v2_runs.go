@@ -79,7 +79,7 @@ func runOf(r *model.Run) Run {
 	out := Run{
 		ID: r.ID, Job: r.JobOrAdhoc(), Title: r.Title, Status: runStatusOf(r.State, r.Check), StartedAt: r.Started, FinishedAt: r.Finished, User: r.User,
 		Machine: r.Machine, Directory: r.Directory, ReportedBy: r.Sender, Commit: r.Commit, Branch: r.Branch, Dirty: r.Dirty, Check: r.Check, Undo: r.Undo,
-		UndoResult: string(r.UndoResult),
+		UndoResult: r.UndoResult,
 		Limit:      r.Limit, Tasks: r.Tasks, Error: r.Error, Hosts: r.Counts, HostOutcome: outcomes[r.Host],
 		Reason: r.Reason, Subject: r.Subject, Author: r.Author, CommitURL: r.CommitURL,
 	}

@@ -36,7 +36,7 @@ type Run struct {
 	OwnedBy         Owner  `json:"-"`
 	Undo            bool   `json:"-"` // it undoes another run
 	// UndoResult is what pages show in place of State, unless it is "". See record.UndoResult.
-	UndoResult record.UndoState `json:"-"`
+	UndoResult string `json:"-"`
 	// Parent is set by store.Reader.SetParents.
 	Parent *Parent `json:"-"`
 	// Host is the outcome on the host that the query named.

@@ -68,7 +68,7 @@ func scanRun(rows *sql.Rows, run **model.Run, more ...any) error {
 	for state := range strings.FieldsSeq(undone) {
 		states = append(states, record.UndoState(state))
 	}
-	r.UndoResult = record.UndoResult(r.State, states)
+	r.UndoResult = string(record.UndoResult(r.State, states))
 	return nil
 }
 
