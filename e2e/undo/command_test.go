@@ -165,3 +165,13 @@ func TestNothingToUndo(t *testing.T) {
 		t.Errorf("expected a task not to reach the undo module:\n%s", out)
 	}
 }
+
+func TestPreviewStartsAStoppedAgent(t *testing.T) {
+	t.Parallel()
+	l, _, run := editedLab(t, "1")
+	const kill = `cd ~/.local/share/volant-agent && pid=$(bin/volant-agent status --home "$PWD" --json | grep -oiP '"pid": *\K\d+') && kill -KILL $pid && echo killed`
+	if out, _ := l.Exec("h1", kill); !strings.Contains(out, "killed") {
+		t.Fatalf("expected to kill the agent, got %s", out)
+	}
+	wantVolant(l, "undo --check "+run, 0, "would be undone: h1")
+}

@@ -37,7 +37,7 @@ type Line struct {
 const maxFiles = 20
 
 // Lines returns the lines of a host's items by section, and within one in the order of the undo. Unless
-// all is set, files are summarized by directory, except those with a diff or a problem of their own.
+// all is set, files are summarized by directory, except those with a diff or their own problem.
 func Lines(items []wire.UndoItem, all bool) []Line {
 	lines := fold(items)
 	relate(lines)

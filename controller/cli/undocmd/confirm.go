@@ -36,7 +36,7 @@ func confirm(ctx context.Context, j *cli.Session, opt *undoOptions, plan *undo.P
 }
 
 // ask shows a preview, and returns nil if the user confirms it. It then limits opt to the exact
-// hosts and the mixed ones that the user has accepted, so that one that becomes mixed is left alone.
+// hosts and the accepted mixed ones, so that a host that becomes mixed is left alone.
 func ask(ctx context.Context, j *cli.Session, opt *undoOptions, id string, preview []*record.Undone, later []undo.Other) error {
 	sayLater(j, opt, later)
 	printReport(j, preview, true)

@@ -29,7 +29,7 @@ var changeLabels = map[string]statusLabel{
 
 	string(record.HostUndone):       {"ok", "Undone"},
 	string(record.HostPartlyUndone): {"changed", "Partly undone"},
-	string(record.HostConflict):     {"changed", "Conflict"},
+	string(record.HostConflict):     {"failed", "Conflict"},
 	string(record.HostLeftAlone):    {"none", "Left alone"},
 	string(record.HostNotUndoable):  {"failed", "Not undoable"},
 	string(record.HostUndoFailed):   {"failed", "Failed"},
