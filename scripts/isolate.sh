@@ -33,7 +33,8 @@ done
 # Tests must not depend on the user's version manager, and agents treat its shims as wrappers.
 PATH=$(tr : '\n' <<<"$PATH" | grep -v '/shims$' | paste -sd:)
 unset "${!ANSIBLE_@}" "${!PYTHON@}" "${!XDG_@}" SSH_AUTH_SOCK
-# Go's test cache depends on the value of HOME, so a checkout uses the same name whenever it is free.
+# Go's test cache depends on the value of HOME, so a checkout uses the same name whenever it is
+# free.
 HOME=${TMPDIR:-/tmp}/volant-home.$(cksum <<<"$UID $PWD" | awk '{ printf "%06d", $1 % 1000000 }')
 mkdir -m 700 "$HOME" 2>/dev/null || HOME=$(mktemp -d "${TMPDIR:-/tmp}/volant-home.XXXXXX")
 trap 'rm -rf "$HOME"' EXIT

@@ -74,7 +74,8 @@ portable() {
 }
 
 # race does not instrument SQLite's translated C code, whose memory is outside Go's heap, or Argon2,
-# which works on a private buffer. It leaves two large tests without goroutines to the default suite.
+# which works on a private buffer. It leaves two large tests without goroutines to the default
+# suite.
 race() {
   local sequential='^(TestPrivateDiffsNeedTheIdentityAndAreBounded|TestStoresShareATreeThatNoRequestCanList)$'
   local package flags=()

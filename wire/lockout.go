@@ -95,8 +95,8 @@ type LockoutVerdict struct {
 	Omitted int        `json:"omitted,omitempty"`
 	// Remaining counts the changes that were not undone, without the harmless ones.
 	Remaining int `json:"remaining,omitempty"`
-	// Removed names what the revert removed, a directory without its entries. MoreRemoved counts the
-	// names that it has no room for.
+	// Removed names what the revert removed, a directory without its entries. MoreRemoved counts
+	// the names that it has no room for.
 	Removed     []string `json:"removed,omitempty"`
 	MoreRemoved int      `json:"more_removed,omitempty"`
 	// Down has the services that ran before the run and do not run after the revert.

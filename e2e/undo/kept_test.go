@@ -9,7 +9,8 @@ import (
 	"volant/e2e/harness"
 )
 
-// TestUndoKeepsWhatIsInUse has cases in which every service would keep running after a harmful undo.
+// TestUndoKeepsWhatIsInUse has cases in which every service would keep running after a harmful
+// undo.
 func TestUndoKeepsWhatIsInUse(t *testing.T) {
 	l := harness.ParallelHost(t)
 	l.Env = append(l.Env, "ANSIBLE_COLLECTIONS_PATH="+os.Getenv("VOLANT_TEST_COLLECTIONS"))

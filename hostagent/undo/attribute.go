@@ -88,7 +88,8 @@ func eachText(v any, visit func(string)) {
 	}
 }
 
-// unprovenChanges returns the observed changes that nothing ties to the sub-task. The caller holds mu.
+// unprovenChanges returns the observed changes that nothing ties to the sub-task. The caller holds
+// mu.
 func (r *Recorder) unprovenChanges(seen []resource.Observation, packaged bool) map[subject]bool {
 	w := &r.watch
 	seen = slices.DeleteFunc(slices.Clone(seen), func(o resource.Observation) bool {
@@ -126,7 +127,8 @@ func (r *Recorder) unprovenChanges(seen []resource.Observation, packaged bool) m
 	return found
 }
 
-// loginFiles are the prefixes of the files that can break a login, besides those that decide access.
+// loginFiles are the prefixes of the files that can break a login, besides those that decide
+// access.
 var loginFiles = []string{
 	"/etc/profile", "/etc/bash", "/etc/environment", "/etc/shells", "/etc/login.defs", "/etc/ld.so.", "/etc/hosts",
 	"/etc/fstab", "/etc/sysctl", "/etc/selinux/", "/etc/crypto-policies/", "/etc/krb5", "/etc/ldap", "/etc/alternatives/",

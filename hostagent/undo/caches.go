@@ -81,7 +81,8 @@ func (p *plan) adoptCache(ctx context.Context, parent *entry, dir string) (added
 	return added
 }
 
-// removableCache reports whether the files are few enough to be saved, and the user may remove them.
+// removableCache reports whether the files are few enough to be saved, and the user may remove
+// them.
 func removableCache(paths []string) bool {
 	var size int64
 	for _, path := range paths {

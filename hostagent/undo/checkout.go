@@ -18,7 +18,8 @@ func (r *Recorder) saveCheckout(ctx context.Context, c resource.Change) {
 	}
 }
 
-// inCheckout reports whether a file is in a working copy that is restored as a whole, or not at all.
+// inCheckout reports whether a file is in a working copy that is restored as a whole, or not at
+// all.
 func (r *Recorder) inCheckout(path string) bool {
 	for ; path != filepath.Dir(path); path = filepath.Dir(path) {
 		if r.latest[subject{wire.ChangeCheckout, path}] != nil {

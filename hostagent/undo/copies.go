@@ -19,9 +19,12 @@ const minPreservedAge = 500 * time.Millisecond
 
 var archiveSuffixes = []string{".bz2", ".gz", ".tar", ".tgz", ".xz", ".zip", ".zst"}
 
+// copySurvey is the part of a plan that follows the content of files which the run copied or moved.
+type copySurvey struct{ *plan }
+
 // addOnlyCopies keeps the files whose content would exist nowhere else after the undo. Saving them
 // is not enough, since the store gives up old content.
-func (p *plan) addOnlyCopies(ctx context.Context) {
+func (p copySurvey) addOnlyCopies(ctx context.Context) {
 	known := p.knownContent()
 	lost := p.lostTrees()
 	for it, chain := range p.undecided(wire.ChangeFile) {
@@ -51,7 +54,7 @@ func keepOnlyCopy(it *decide.Item, why string) {
 }
 
 // knownContent returns the digests of what the run removed, and of what it wrote itself.
-func (p *plan) knownContent() map[string]bool {
+func (p copySurvey) knownContent() map[string]bool {
 	known := map[string]bool{}
 	for key, chain := range p.sim.chains {
 		if key.kind != wire.ChangeFile {
@@ -72,7 +75,7 @@ func (p *plan) knownContent() map[string]bool {
 
 // sourceRemains reports whether the content of a copy is the run's own, or is at its source after
 // the undo.
-func (p *plan) sourceRemains(ctx context.Context, e *entry, known map[string]bool) bool {
+func (p copySurvey) sourceRemains(ctx context.Context, e *entry, known map[string]bool) bool {
 	if mounts.Current().Holds(e.CopyOf) { // it cannot be examined without the risk of blocking
 		return true
 	}
@@ -127,7 +130,7 @@ func preservesTime(e *entry) bool {
 }
 
 // movedIn reports whether a program brought a file from a place to which it does not return.
-func (p *plan) movedIn(ctx context.Context, e *entry, known map[string]bool) bool {
+func (p copySurvey) movedIn(ctx context.Context, e *entry, known map[string]bool) bool {
 	if !e.Moved && !preservesTime(e) {
 		return false
 	}
@@ -143,7 +146,7 @@ func (p *plan) movedIn(ctx context.Context, e *entry, known map[string]bool) boo
 }
 
 // hasTwin reports whether a file outside the run has the same content, as after cp -p.
-func (p *plan) hasTwin(ctx context.Context, e *entry) bool {
+func (p copySurvey) hasTwin(ctx context.Context, e *entry) bool {
 	return slices.ContainsFunc(p.surroundings().files, func(path string) bool {
 		dir, name := filepath.Split(path)
 		ownDir, ownName := filepath.Split(e.Name)
@@ -152,7 +155,7 @@ func (p *plan) hasTwin(ctx context.Context, e *entry) bool {
 }
 
 // keepMoved keeps a moved file, and the tree that came with it.
-func (p *plan) keepMoved(it *decide.Item, e *entry) {
+func (p copySurvey) keepMoved(it *decide.Item, e *entry) {
 	const why = "a command moved it here, and it may be the only copy"
 	keepOnlyCopy(it, why)
 
@@ -186,7 +189,7 @@ func lastName(e *entry) bool {
 
 // lostTrees returns when the run last removed a directory or archive whose content is unknown and
 // of which no copy is recorded, or 0. Any file that it created before may have come from there.
-func (p *plan) lostTrees() (latest int64) {
+func (p copySurvey) lostTrees() (latest int64) {
 	for _, it := range p.host.Items {
 		if it.Origin != decide.ThisStore || !it.Lost() || isLog(it.Name) || usage.InRelease(it.Name) {
 			continue
@@ -203,7 +206,7 @@ func (p *plan) lostTrees() (latest int64) {
 }
 
 // copiesFrom reports whether the run recorded a copy of a path or of a file below it.
-func (p *plan) copiesFrom(path string) bool {
+func (p copySurvey) copiesFrom(path string) bool {
 	return slices.ContainsFunc(p.sim.h.steps, func(s *step) bool {
 		return slices.ContainsFunc(s.entries, func(e *entry) bool { return within(e.CopyOf, path) })
 	})

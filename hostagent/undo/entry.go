@@ -50,7 +50,8 @@ type entry struct {
 	PutBack bool    `cbor:"31,keyasint,omitempty"`
 	// CopyOf is that of resource.Change.
 	CopyOf string `cbor:"40,keyasint,omitempty"`
-	// Unproven says that another process may have made the change. Only a lockout revert restores it.
+	// Unproven says that another process may have made the change. Only a lockout revert restores
+	// it.
 	Unproven bool `cbor:"50,keyasint,omitempty"`
 
 	settled bool // After is known

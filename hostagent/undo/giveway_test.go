@@ -29,7 +29,7 @@ func newSmallHost(t *testing.T) *host {
 	}
 	t.Cleanup(func() { _ = unix.Unmount(disk, unix.MNT_DETACH) })
 	h.store.Close()
-	h.root, h.store = must(filepath.EvalSymlinks(disk))+"/files", Open(disk+"/undo")
+	h.root, h.store = must(filepath.EvalSymlinks(disk))+"/files", openStore(disk+"/undo")
 	h.put("conf", "old")
 	return h
 }

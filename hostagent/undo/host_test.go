@@ -34,9 +34,16 @@ func must[T any](v T, err error) T {
 	return v
 }
 
+// openStore opens a store that does not wait for services, since those of these tests fail at once.
+func openStore(dir string) *Store {
+	s := Open(dir)
+	s.settle = 0
+	return s
+}
+
 func newHost(t testing.TB) *host {
 	h := &host{TB: t, root: must(filepath.EvalSymlinks(t.TempDir())), identity: must(age.GenerateX25519Identity())}
-	h.store = Open(filepath.Join(t.TempDir(), "undo"))
+	h.store = openStore(filepath.Join(t.TempDir(), "undo"))
 	t.Cleanup(func() { h.store.Close() })
 	h.scope = wire.UndoScope{Run: "run", Host: "web", Recipients: []string{h.identity.Recipient().String()}, Task: "task", User: "ann"}
 	return h
@@ -94,7 +101,6 @@ func (h *host) log(run string) string {
 func (h *host) serve(req wire.UndoRequest, opt Options) *wire.UndoReply {
 	h.Helper()
 	req.Host, opt.Session = h.scope.Host, "session"
-	h.store.settle = 0 // the services of these tests fail at once
 	if opt.Scope == nil && !opt.Check {
 		scope := h.scope
 		scope.Run = "undo of " + req.Run

@@ -34,7 +34,7 @@ func (u *doomedUndo) run(t *testing.T) {
 
 	var hosts []*host
 	for _, dir := range u.Stores {
-		hosts = append(hosts, &host{TB: t, store: Open(dir), identity: must(age.ParseX25519Identity(u.Identity)), scope: u.Scope})
+		hosts = append(hosts, &host{TB: t, store: openStore(dir), identity: must(age.ParseX25519Identity(u.Identity)), scope: u.Scope})
 	}
 	dieAfter(t, u.Steps)
 	attempt("run", "killed", hosts...)

@@ -48,7 +48,8 @@ func (all runSummaries) undone() map[string]int64 {
 
 	times := map[string]int64{}
 	for _, id := range undos {
-		if undo := all[id]; times[id] == 0 {
+		undo := all[id]
+		if times[id] == 0 {
 			times[undo.undoes] = max(times[undo.undoes], undo.last)
 		}
 	}

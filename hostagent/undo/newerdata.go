@@ -21,12 +21,16 @@ const (
 	maxDataDepth   = 64
 )
 
+// dataSurvey is the part of a plan that finds the changes whose reversal would separate a service
+// from its data.
+type dataSurvey struct{ *plan }
+
 // fileTest selects regular files.
 type fileTest func(path string, st *unix.Stat_t) bool
 
 // findData returns a regular file at or below root that passes a test and is not as the run wrote
 // it, or "". If the search is incomplete, it returns root.
-func (p *plan) findData(ctx context.Context, root string, test fileTest) (found string) {
+func (p dataSurvey) findData(ctx context.Context, root string, test fileTest) (found string) {
 	examine := func(path string) {
 		if found != "" || usage.IsRuntime(path) || p.asWritten(path) {
 			return
@@ -45,16 +49,6 @@ func (p *plan) findData(ctx context.Context, root string, test fileTest) (found 
 		return root
 	}
 	return found
-}
-
-// asWritten reports whether a file is one of the run's changes and has not changed since.
-func (p *plan) asWritten(path string) bool {
-	i, own := p.index[subject{wire.ChangeFile, path}]
-	if !own {
-		return p.changedByRun(path)
-	}
-	obstacle := p.host.Items[i].Obstacle
-	return obstacle == nil || obstacle.Status != wire.UndoConflict
 }
 
 // writesTo reports whether a process keeps data at or below root. It has a file open for writing,
@@ -80,7 +74,7 @@ func keepForData(it *decide.Item, data, why string) {
 }
 
 // addHiddenFiles keeps a file system mounted or unmounted if reversing that would hide newer files.
-func (p *plan) addHiddenFiles(ctx context.Context) {
+func (p dataSurvey) addHiddenFiles(ctx context.Context) {
 	for it, chain := range p.undecided(wire.ChangeMount) {
 		last := chain[len(chain)-1]
 		if !system.HidesFiles(last.After, chain[0].Before) {
@@ -96,8 +90,9 @@ func (p *plan) addHiddenFiles(ctx context.Context) {
 	}
 }
 
-// inUseByOldService reports whether a service that the undo does not stop keeps data in a directory.
-func (p *plan) inUseByOldService(dir string) bool {
+// inUseByOldService reports whether a service that the undo does not stop keeps data in a
+// directory.
+func (p dataSurvey) inUseByOldService(dir string) bool {
 	return slices.ContainsFunc(p.processes(), func(process usage.Process) bool {
 		isDataDir := within(process.Dir, dir) && usage.IsDataDir(process.Dir)
 		return writesTo(&process, dir, isDataDir) && !p.addsService(decide.UnitName(process.Unit))
@@ -106,7 +101,7 @@ func (p *plan) inUseByOldService(dir string) bool {
 
 // addOwnedData keeps the new owner of a directory, and the new user of a service, if that user has
 // files there whose owner the undo does not restore.
-func (p *plan) addOwnedData(ctx context.Context) {
+func (p dataSurvey) addOwnedData(ctx context.Context) {
 	searched := map[string]bool{}
 	for it, chain := range p.undecided(wire.ChangeFile) {
 		if decide.IsServiceFile(it.Name) {
@@ -132,7 +127,7 @@ func (p *plan) addOwnedData(ctx context.Context) {
 
 // addServiceUser keeps a unit file that changed User= if the service's files stay with that user,
 // as they do after a chown command.
-func (p *plan) addServiceUser(it *decide.Item, chain []*entry) {
+func (p dataSurvey) addServiceUser(it *decide.Item, chain []*entry) {
 	old, _ := p.oldContent(chain)
 	users := usage.UnitUsers(string(readStart(it.Name)))
 	if len(users) == 0 || slices.Equal(users, usage.UnitUsers(string(old))) {

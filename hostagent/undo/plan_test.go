@@ -18,7 +18,7 @@ import (
 // otherUser returns the same host with a second store.
 func (h *host) otherUser() *host {
 	other := *h
-	other.store = Open(filepath.Join(h.TempDir(), "undo"))
+	other.store = openStore(filepath.Join(h.TempDir(), "undo"))
 	h.Cleanup(func() { other.store.Close() })
 	return &other
 }

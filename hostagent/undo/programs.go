@@ -20,8 +20,8 @@ var starterPatterns = []string{
 	"/etc/cron.*/*", "/var/spool/cron/*", "/var/spool/cron/crontabs/*",
 }
 
-// addProgramUsers keeps a new package if a unit, a cron job or a script that they start names one of
-// its programs, and is newer than the run. That needs no record of who added it.
+// addProgramUsers keeps a new package if a unit, a cron job or a script that they start names one
+// of its programs, and is newer than the run. That needs no record of who added it.
 func (p *plan) addProgramUsers(ctx context.Context, d *directory, log string) {
 	packages := map[string]*decide.Item{} // by the paths and names of their programs
 	for i := range p.host.Items {

@@ -79,6 +79,16 @@ func (p *plan) changedByRun(path string) bool {
 	return own || p.sim.preview.removed[path] || p.sim.preview.crowded[filepath.Dir(path)]
 }
 
+// asWritten reports whether a file is one of the run's changes and has not changed since.
+func (p *plan) asWritten(path string) bool {
+	i, own := p.index[subject{wire.ChangeFile, path}]
+	if !own {
+		return p.changedByRun(path)
+	}
+	obstacle := p.host.Items[i].Obstacle
+	return obstacle == nil || obstacle.Status != wire.UndoConflict
+}
+
 // created reports whether a task of the run created a file that is still there.
 func (p *plan) created(path string) bool {
 	i, ok := p.index[subject{wire.ChangeFile, path}]

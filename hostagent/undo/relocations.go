@@ -30,7 +30,7 @@ type relocation struct {
 // addRelocations keeps the links and settings that the run pointed at another place, if that place
 // has data which the earlier one lacks. A service would run well on the old data, so no later
 // check would notice the loss.
-func (p *plan) addRelocations(ctx context.Context) {
+func (p dataSurvey) addRelocations(ctx context.Context) {
 	for it, chain := range p.undecided(wire.ChangeFile) {
 		switch {
 		case it.Absent || it.Dir || it.Name == "/etc/fstab" || resource.DecidesAccess(it.Kind, it.Name):
@@ -54,8 +54,9 @@ func mayHaveData(path string) bool {
 	return !ofSystem && !decide.IsConfig(path) && !isLog(path) && usage.Stat(path) != nil
 }
 
-// effectiveSince returns when the run next started or reloaded a service after a time, or that time.
-func (p *plan) effectiveSince(changed int64) int64 {
+// effectiveSince returns when the run next started or reloaded a service after a time, or that
+// time.
+func (p dataSurvey) effectiveSince(changed int64) int64 {
 	starts := func(e *entry) bool {
 		ofService := e.Kind == wire.ChangeUnit || e.Kind == wire.ChangeRestart || e.Kind == wire.ChangeReload
 		return ofService && system.Runs(e.After)
@@ -68,7 +69,7 @@ func (p *plan) effectiveSince(changed int64) int64 {
 	return changed
 }
 
-func (p *plan) addLinkedData(ctx context.Context, it *decide.Item, first *entry) {
+func (p dataSurvey) addLinkedData(ctx context.Context, it *decide.Item, first *entry) {
 	target, _ := usage.Follow(it.Name)
 	if !mayHaveData(target) || p.created(filepath.Dir(it.Name)) {
 		return
@@ -93,7 +94,7 @@ func (p *plan) addLinkedData(ctx context.Context, it *decide.Item, first *entry)
 
 // replacesMovedData reports whether a new link seems to stand where its target was. The move itself
 // is not recorded if a command made it outside the tracked directories.
-func (p *plan) replacesMovedData(ctx context.Context, link *decide.Item, r relocation) bool {
+func (p dataSurvey) replacesMovedData(ctx context.Context, link *decide.Item, r relocation) bool {
 	if within(link.Name, "/etc") || !p.hasOtherFiles(ctx, r.to) {
 		return false
 	}
@@ -114,7 +115,7 @@ func (p *plan) replacesMovedData(ctx context.Context, link *decide.Item, r reloc
 }
 
 // hasOtherFiles reports whether there is a file at or below a path that the run did not create.
-func (p *plan) hasOtherFiles(ctx context.Context, path string) bool {
+func (p dataSurvey) hasOtherFiles(ctx context.Context, path string) bool {
 	existed := slices.ContainsFunc(p.host.Items, func(it decide.Item) bool {
 		return it.Kind == wire.ChangeFile && !it.New && !it.Dir && !it.Absent && within(it.Name, path)
 	})
@@ -122,7 +123,7 @@ func (p *plan) hasOtherFiles(ctx context.Context, path string) bool {
 }
 
 // expectedByOldService reports whether a service named a path before the run.
-func (p *plan) expectedByOldService(path string) bool {
+func (p dataSurvey) expectedByOldService(path string) bool {
 	namedBefore := func(file string) bool {
 		chain := p.sim.chains[subject{wire.ChangeFile, file}]
 		if !rewrites(chain) {
@@ -136,7 +137,7 @@ func (p *plan) expectedByOldService(path string) bool {
 	})
 }
 
-func (p *plan) addConfiguredData(ctx context.Context, it *decide.Item, chain []*entry) {
+func (p dataSurvey) addConfiguredData(ctx context.Context, it *decide.Item, chain []*entry) {
 	old, _ := p.oldContent(chain)
 	before := p.namedPaths(it.Name, old)
 	after := p.namedPaths(it.Name, readStart(it.Name))
@@ -168,7 +169,7 @@ func (p *plan) addConfiguredData(ctx context.Context, it *decide.Item, chain []*
 
 // namedPaths returns the sorted absolute paths in the content of a file. The name of a database
 // may be relative to the working directory of a service that reads the file.
-func (p *plan) namedPaths(file string, content []byte) (paths []string) {
+func (p dataSurvey) namedPaths(file string, content []byte) (paths []string) {
 	for _, word := range decide.Words(content) {
 		switch {
 		case filepath.IsAbs(word):
@@ -186,7 +187,7 @@ func (p *plan) namedPaths(file string, content []byte) (paths []string) {
 }
 
 // losesData reports whether the readers of a file would lose data if it no longer named a place.
-func (p *plan) losesData(ctx context.Context, file string, r relocation) bool {
+func (p dataSurvey) losesData(ctx context.Context, file string, r relocation) bool {
 	if len(r.from) > 0 {
 		return p.movedData(ctx, r) || p.hasNewerData(ctx, r, p.processes(), nil)
 	}
@@ -201,13 +202,13 @@ func (p *plan) losesData(ctx context.Context, file string, r relocation) bool {
 }
 
 // movedData reports whether the new place has files and an earlier one has none.
-func (p *plan) movedData(ctx context.Context, r relocation) bool {
+func (p dataSurvey) movedData(ctx context.Context, r relocation) bool {
 	movable := usage.IsDir(r.to) || usage.IsDatabase(r.to)
 	return movable && slices.ContainsFunc(r.from, p.vacated) && p.hasOtherFiles(ctx, r.to)
 }
 
 // vacated reports whether a path is gone from its directory or empty, and stays so after the undo.
-func (p *plan) vacated(path string) bool {
+func (p dataSurvey) vacated(path string) bool {
 	dir := filepath.Dir(path)
 	gone := dir != "/" && usage.IsDir(dir) && missing(path) // many words that look like paths are URLs
 	if !gone && !usage.IsEmptyDir(path) {
@@ -222,7 +223,7 @@ func (p *plan) vacated(path string) bool {
 
 // hasNewerData reports whether one of the processes keeps data at the new place, or a file there
 // was written since. If owners are given, only their files count.
-func (p *plan) hasNewerData(ctx context.Context, r relocation, processes []usage.Process, owners []string) bool {
+func (p dataSurvey) hasNewerData(ctx context.Context, r relocation, processes []usage.Process, owners []string) bool {
 	isDataDir := usage.IsDataDir(r.to) || slices.ContainsFunc(r.from, usage.IsDataDir)
 	if !r.release && anyWritesTo(processes, r.to, isDataDir) {
 		return true

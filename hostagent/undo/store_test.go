@@ -200,7 +200,7 @@ func TestOldestRunsMakeRoom(t *testing.T) {
 	h := newHost(t)
 	h.scope.MaxBytes = 450 << 10
 	big := strings.Repeat("x", 100<<10)
-	running := Open(h.store.path)
+	running := openStore(h.store.path)
 	defer running.Close()
 	for i, run := range []string{"armed", "running", "oldest", "older", "latest"} {
 		h.next(run)
@@ -239,7 +239,7 @@ func TestProcessesShareALog(t *testing.T) {
 	var wg sync.WaitGroup
 	for i := range 4 {
 		other := *h
-		other.store = Open(h.store.path)
+		other.store = openStore(h.store.path)
 		wg.Go(func() {
 			defer other.store.Close()
 			for n := range 20 {

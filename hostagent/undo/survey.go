@@ -45,11 +45,14 @@ func (p *plan) addItems(ctx context.Context) {
 func (p *plan) addEvidence(ctx context.Context) {
 	p.addLockoutCauses()
 	p.addBindings()
-	p.addHiddenFiles(ctx)
-	p.addRelocations(ctx)
-	p.addOwnedData(ctx)
+
+	data := dataSurvey{p}
+	data.addHiddenFiles(ctx)
+	data.addRelocations(ctx)
+	data.addOwnedData(ctx)
+
 	p.addKeyPairs(ctx)
-	p.addOnlyCopies(ctx)
+	copySurvey{p}.addOnlyCopies(ctx)
 	p.addReferences()
 	p.findServiceUsers(ctx)
 }

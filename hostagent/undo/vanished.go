@@ -15,16 +15,18 @@ import (
 // maxOperands bounds the paths of a command that are examined outside the tracked directories.
 const maxOperands = 16
 
-// noteOperands reads the attributes of the untracked paths in a command that moves or removes files.
+// noteOperands reads the attributes of the untracked paths in a command that moves or removes
+// files.
 func (r *Recorder) noteOperands(ctx context.Context) {
 	w := &r.watch
 	if !w.hasArguments() {
 		return
 	}
-	var line string
+	var texts []string
 	for _, key := range []string{"_raw_params", "cmd", "argv"} {
-		eachText(w.task.Args.Lookup(key), func(text string) { line += text + " " })
+		eachText(w.task.Args.Lookup(key), func(text string) { texts = append(texts, text) })
 	}
+	line := strings.Join(texts, " ")
 	if !strings.Contains(line, "mv ") && !strings.Contains(line, "rm ") {
 		return
 	}
@@ -43,7 +45,8 @@ func (r *Recorder) noteOperands(ctx context.Context) {
 	}
 }
 
-// vanishedOperands returns the entries of those that are gone, so that undo keeps what replaces them.
+// vanishedOperands returns the entries of those that are gone, so that undo keeps what replaces
+// them.
 func (r *Recorder) vanishedOperands() (gone []*entry) {
 	for _, e := range r.watch.operands {
 		known := slices.ContainsFunc(gone, func(other *entry) bool { return other.Name == e.Name })

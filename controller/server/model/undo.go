@@ -3,9 +3,10 @@ package model
 import (
 	"strings"
 	"time"
-
-	"volant/wire"
 )
+
+// RevertSuffix follows the ID of a run in the ID of its lockout revert, as wire.RevertSuffix does.
+const RevertSuffix = "-revert"
 
 // Undo makes a request reverse an earlier run of its job, in place of running the job.
 type Undo struct {
@@ -34,13 +35,13 @@ func (u *Undo) MixedHosts() string {
 // Target returns the ID of what is undone: the run, or its lockout revert.
 func (u *Undo) Target() string {
 	if u.Revert {
-		return u.Run + wire.RevertSuffix
+		return u.Run + RevertSuffix
 	}
 	return u.Run
 }
 
 // SetTarget is the inverse of Target.
-func (u *Undo) SetTarget(id string) { u.Run, u.Revert = strings.CutSuffix(id, wire.RevertSuffix) }
+func (u *Undo) SetTarget(id string) { u.Run, u.Revert = strings.CutSuffix(id, RevertSuffix) }
 
 // Adhoc reports whether a request is an ad hoc command, or undoes one.
 func (o Options) Adhoc() bool { return o.Command != nil || o.Undo != nil && o.Undo.Adhoc }
@@ -84,7 +85,7 @@ type Reversal struct {
 }
 
 // TargetRun returns Target, or its run if Target is a lockout revert.
-func (v Reversal) TargetRun() string { return strings.TrimSuffix(v.Target, wire.RevertSuffix) }
+func (v Reversal) TargetRun() string { return strings.TrimSuffix(v.Target, RevertSuffix) }
 
 // HoldsByHost returns a hold for each held host. That of a failed gate comes first.
 func HoldsByHost(holds []Hold) map[string]*Hold {

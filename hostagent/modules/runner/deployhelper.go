@@ -34,8 +34,13 @@ func joinPath(dir, name string) string {
 	return filepath.Join(dir, name)
 }
 
-func (d deployment) releases() string { return joinPath(d.root, d.option("releases_path", "releases")) }
-func (d deployment) marker() string   { return d.option("unfinished_filename", "DEPLOY_UNFINISHED") }
+func (d deployment) releases() string {
+	return joinPath(d.root, d.option("releases_path", "releases"))
+}
+
+func (d deployment) marker() string {
+	return d.option("unfinished_filename", "DEPLOY_UNFINISHED")
+}
 
 // deployChanges returns what deploy_helper may change, and whether that is all.
 func deployChanges(env *native.Env, args *value.Dict) (changes []resource.Change, all bool) {

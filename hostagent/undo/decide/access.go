@@ -111,7 +111,8 @@ func (d *decision) waysIn() map[string]bool {
 	return granted
 }
 
-// decideLocks locks the new users who stay, unless a later run or the access to the host needs them.
+// decideLocks locks the new users who stay, unless a later run or the access to the host needs
+// them.
 func (d *decision) decideLocks() {
 	var needed map[string]bool
 	if d.riskToAccess() != "" {

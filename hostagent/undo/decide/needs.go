@@ -87,7 +87,8 @@ func (d *decision) keepAllNew(user int) {
 	}
 }
 
-// keepSuccessors keeps the files whose old content names a lost file that their present content does not.
+// keepSuccessors keeps the files whose old content names a lost file that their present content
+// does not.
 func (d *decision) keepSuccessors() {
 	for i, it := range d.Items {
 		if d.Lockout && it.Access {

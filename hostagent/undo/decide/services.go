@@ -22,7 +22,8 @@ var unitSuffixes = []string{".service", ".socket", ".timer", ".path"}
 
 func isUnit(name string) bool { return slices.Contains(unitSuffixes, path.Ext(name)) }
 
-// UnitName returns the name that a service shares with its instances, sockets, timers and init script.
+// UnitName returns the name that a service shares with its instances, sockets, timers and init
+// script.
 func UnitName(name string) string {
 	name = path.Base(name)
 	if isUnit(name) {

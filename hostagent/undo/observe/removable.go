@@ -46,7 +46,10 @@ func Removable(path string) bool {
 
 // mustNotTouch reports whether the tracked directory itself must not be touched now.
 func (t *tree) mustNotTouch() bool {
-	return t.concurrent && (Removable(t.dir) || t.root != "" && Removable(t.root))
+	if !t.concurrent {
+		return false
+	}
+	return Removable(t.dir) || (t.root != "" && Removable(t.root))
 }
 
 // postpone reports whether a path must not be touched now, and notes it for catchUp.

@@ -74,7 +74,8 @@ func Of(t *wire.Task) []Key {
 	case "copy", "assemble":
 		r.file(r.path("dest"), r.text("force") == "" || r.on("force"))
 	case "file":
-		if name := r.path("path", "dest", "name"); state == "absent" {
+		name := r.path("path", "dest", "name")
+		if state == "absent" {
 			r.add(Absent, wire.ChangeFile, name)
 		} else {
 			r.file(name, state == "link" || r.text("_original_basename") != "") // copy found it equal

@@ -77,7 +77,8 @@ func readProcess(pid int, args []string) Process {
 	return p
 }
 
-// unitOf returns the innermost service in the text of /proc/PID/cgroup, other than a user's manager.
+// unitOf returns the innermost service in the text of /proc/PID/cgroup, other than a user's
+// manager.
 func unitOf(cgroups string) (unit string) {
 	for element := range strings.FieldsFuncSeq(cgroups, func(r rune) bool { return r == '/' || r == '\n' }) {
 		if strings.HasSuffix(element, ".service") && !strings.HasPrefix(element, "user@") {
