@@ -10,7 +10,9 @@ import (
 )
 
 // Releases are the commits of the released versions, oldest first.
-var Releases = []struct{ Version, Commit string }{{"0.1.0", "4848190"}, {"0.2.0", "a5dd2967"}, {"0.3.0", "f896a2db"}}
+var Releases = []struct{ Version, Commit string }{
+	{"0.1.0", "4848190"}, {"0.2.0", "a5dd2967"}, {"0.3.0", "f896a2db"}, {"0.4.0", "76aefd67"},
+}
 
 // BuildRelease returns a directory with volant and volant-agent of a commit, which report the version 0.0.1
 // and so are older than any other build. Each commit is built once, into .cache/releases. Tests share the

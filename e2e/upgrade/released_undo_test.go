@@ -9,12 +9,19 @@ import (
 	"volant/e2e/harness"
 )
 
-// TestUndoOfAReleasedRun: the agent of 0.3.0 neither restores nor previews, and its successor undoes its data in the run's batches.
+// TestUndoOfAReleasedRun: a released agent neither restores nor previews. Its successor undoes its
+// data in the run's batches, and saves what it removes.
 func TestUndoOfAReleasedRun(t *testing.T) {
 	harness.SystemTier(t)
+	for _, release := range harness.Releases[2:] { // the earlier ones have no undo
+		t.Run(release.Version, func(t *testing.T) { undoReleasedRun(t, release.Commit) })
+	}
+}
+
+func undoReleasedRun(t *testing.T, commit string) {
 	l, dir := harness.NewLab(t, "process", "2"), t.TempDir()
 	l.File("ansible.cfg", "[defaults]\ngathering = explicit\n[volant]\nundo_tracked = "+dir+"\n")
-	old := l.With(harness.BuildRelease(t, "f896a2db"))
+	old := l.With(harness.BuildRelease(t, commit))
 	out, code := old.Playbook(`[{hosts: all, serial: 1, tasks: [copy: {content: x, dest: "` + dir + `/{{ inventory_hostname }}"}]}]`)
 	l.Want(out, code, 0)
 	wantFiles := func(want int) {
@@ -33,4 +40,8 @@ func TestUndoOfAReleasedRun(t *testing.T) {
 	out, code = l.Run(time.Minute, "volant", "undo", "last")
 	l.Want(out, code, 0, "1. h2\n  2. h1\n", "Hosts: 2 undone.")
 	wantFiles(0)
+
+	out, code = l.Run(time.Minute, "volant", "undo", "last")
+	l.Want(out, code, 0, "Hosts: 2 undone.")
+	wantFiles(2)
 }
