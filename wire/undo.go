@@ -132,6 +132,8 @@ type UndoRequest struct {
 	Stop bool `cbor:"20,keyasint,omitempty"`
 	// Killed says that the run did not end, so Stop includes what its commands left running.
 	Killed bool `cbor:"21,keyasint,omitempty"`
+	// UnknownEffects says that the run has a command or module whose effects are unknown.
+	UnknownEffects bool `cbor:"22,keyasint,omitempty"`
 }
 
 // UndoReply is the result of UndoModule.
@@ -188,6 +190,8 @@ const (
 	UndoChecked UndoAction = "checked"
 	// UndoReapplied, with UndoNotReversed, is for a change that is in place because of that.
 	UndoReapplied UndoAction = "put back"
+	// UndoOverwritten is for a file that a lockout revert restored although it was edited since.
+	UndoOverwritten UndoAction = "overwritten"
 )
 
 // UndoItem is the result of undoing one change.

@@ -152,6 +152,7 @@ func (r *UndoRequest) append(b []byte) ([]byte, error) {
 	f.Int(19, r.SaveLimit)
 	f.Bool(20, r.Stop)
 	f.Bool(21, r.Killed)
+	f.Bool(22, r.UnknownEffects)
 	return f.B, nil
 }
 
@@ -217,6 +218,8 @@ func (r *UndoRequest) parse(p *Parser) error {
 			return p.Bool(&r.Stop)
 		case 21:
 			return p.Bool(&r.Killed)
+		case 22:
+			return p.Bool(&r.UnknownEffects)
 		}
 		return p.Skip()
 	})

@@ -49,6 +49,22 @@ func reversalIsGuarded(g *guarded, verdict string) {
 	g.wantReverted()
 }
 
+// editedCauseIsReverted edits the file that locks out while the timer runs.
+func editedCauseIsReverted(g *guarded) {
+	const file = "/etc/ssh/sshd_config.d/users.conf"
+	g.kill("- user: {name: newcomer}\n"+wrongUsers, "true")
+	g.sh("echo '# by hand' >>" + file)
+	g.setDeadline(0)
+	verdict := g.wantReverted()
+	g.Want(verdict, 0, 0, "saved and replaced later edits of: "+file)
+
+	command := g.reversingCommand(verdict)
+	wantVolant(g.Lab, command+" --check --diff --restore-credentials", 0, "# by hand")
+	wantVolant(g.Lab, command, 2, "partly undone")
+	g.waitForGuards()
+	g.sh("userdel -r newcomer && rm /etc/marker")
+}
+
 func homeIsRestored(g *guarded) {
 	const list = "stat -c '%a %U' /home ~deploy ~deploy/.ssh ~deploy/.ssh/authorized_keys; cat ~deploy/note 2>/dev/null; true"
 	g.wantRestored(list, func() string {

@@ -111,6 +111,8 @@ func (g *guard) logOutcome(log *slog.Logger, o *outcome, v *wire.LockoutVerdict)
 			log.Warn("Not reverted", "kind", it.Change.Kind, "name", it.Change.Name, "status", it.Status, "reason", it.Reason)
 		} else if unsaved(it) {
 			log.Warn("Reverted without saving", "name", it.Change.Name, "reason", it.Reason)
+		} else if it.Action == wire.UndoOverwritten {
+			log.Warn("Saved and replaced a later edit", "name", it.Change.Name)
 		}
 	}
 	for _, name := range o.removed() {

@@ -19,7 +19,7 @@ func runningServices(ctx context.Context) (names []string, err error) {
 	ctx, cancel := context.WithTimeout(ctx, commandWithin)
 	defer cancel()
 
-	all, err := system.ReadServices(ctx, false)
+	all, err := system.ReadActiveServices(ctx)
 	for _, s := range all {
 		switch {
 		case !s.Up(), s.OnDemand, s.Temporary:

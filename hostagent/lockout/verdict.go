@@ -59,7 +59,7 @@ func rank(it wire.UndoItem) int {
 		return rankOtherProblem
 	case remains(it):
 		return rankProblem
-	case numerous && !unsaved(it):
+	case numerous && !unsaved(it) && it.Action != wire.UndoOverwritten:
 		return rankFile
 	}
 	return rankRestored

@@ -3,7 +3,9 @@ package undo
 import (
 	"context"
 	"io"
+	"path/filepath"
 	"slices"
+	"strings"
 
 	"volant/hostagent/undo/decide"
 	"volant/hostagent/undo/files"
@@ -35,6 +37,9 @@ func (p *plan) addAccess(ctx context.Context, it *decide.Item) {
 			it.Credential, it.Revoked = system.Revocation(it.Kind, chain[0].Before, now)
 		}
 	case it.Kind != wire.ChangeFile:
+	case it.Lost() && chain[0].Observed && (filepath.Base(it.Name) == ".ssh" || files.NamedForKeys(it.Name)):
+		it.Accounts = p.accounts.KeyHolders(strings.TrimSuffix(it.Name, "/authorized_keys") + "/authorized_keys")
+		it.Revoked = true
 	case slices.ContainsFunc(chain, listsKeys):
 		it.Keys, it.Accounts = true, p.accounts.KeyHolders(it.Name)
 		old, complete := p.oldContent(chain)
@@ -51,12 +56,39 @@ func (p *plan) addAccess(ctx context.Context, it *decide.Item) {
 			it.Admits = decide.SSHAdmits(old, now)
 			it.Listens = rules.Listens
 			it.Accounts = p.accountsIn(rules.Listed)
+			if denied := p.accountsIn(decide.SSHDenies(old, now)); len(denied) > 0 {
+				it.Accounts = denied
+				it.Revoked = true
+			}
 		} else {
 			it.Accounts = p.accountsIn(rules.Subjects)
 			it.Admits = rules.Everyone
 		}
 	case decide.IsLoginFile(it.Name):
 		it.Admits = true
+	case strings.Contains(filepath.Base(it.Name), "htpasswd") && !it.Absent && rewrites(chain):
+		old, _ := p.oldContent(chain)
+		it.Credential = decide.RemovesLine(old, readStart(it.Name))
+	}
+}
+
+// addChangedPasswords keeps the files in which the run replaced a password, if it also ran a program
+// with unknown effects. That may have given the password to a database, where it stays.
+func (p *plan) addChangedPasswords() {
+	if p.host.Credentials || !p.sim.req.UnknownEffects {
+		return
+	}
+
+	const reason = "the run replaced a password in it, and a command may have changed that password elsewhere too; " +
+		"it is restored only with --restore-credentials"
+	for it, chain := range p.undecided(wire.ChangeFile) {
+		if it.New || it.Absent || it.Access || !rewrites(chain) {
+			continue
+		}
+		old, _ := p.oldContent(chain)
+		if decide.ReplacesPassword(old, readStart(it.Name)) {
+			it.Obstacle = &decide.Action{Status: wire.UndoNotReversed, Reason: reason}
+		}
 	}
 }
 

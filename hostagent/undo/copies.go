@@ -9,6 +9,7 @@ import (
 	"volant/hostagent/undo/decide"
 	"volant/hostagent/undo/files"
 	"volant/hostagent/undo/usage"
+	"volant/internal/lazyregexp"
 	"volant/internal/mounts"
 	"volant/wire"
 )
@@ -18,6 +19,9 @@ import (
 const minPreservedAge = 500 * time.Millisecond
 
 var archiveSuffixes = []string{".bz2", ".gz", ".tar", ".tgz", ".xz", ".zip", ".zst"}
+
+// keyName matches the names of files with secret keys. Data may have been encrypted with those.
+var keyName = lazyregexp.New(`(^|[._-])(key|keyfile|passphrase|password|secret)(\.(bin|enc|hex|pem|txt))?$`)
 
 // copySurvey is the part of a plan that follows the content of files which the run copied or moved.
 type copySurvey struct{ *plan }
@@ -42,6 +46,8 @@ func (p copySurvey) addOnlyCopies(ctx context.Context) {
 				p.keepMoved(it, e)
 			case lastName(e) && !known[files.Digest(e.After)]:
 				keepOnlyCopy(it, "it is the last name of a file that the run linked")
+			case it.New && e.Observed && !it.Packaged && !it.Keys && keyName.MatchString(filepath.Base(it.Name)):
+				keepOnlyCopy(it, "it may be the only copy of a key that a program generated")
 			case it.New && e.step.time < lost && !within(it.Name, "/etc") && !p.caches[it.Name]:
 				keepOnlyCopy(it, "it may be the only copy of part of a removed directory or archive that cannot be restored")
 			}

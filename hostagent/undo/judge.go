@@ -54,6 +54,7 @@ func (u *undoer) judge(ctx context.Context, e *entry) (now resource.State, err e
 		return now, errUnchanged
 	case u.restoredByLink(e, now):
 		return now, errUnchanged
+	case u.overwritesEdit(e, now):
 	case !e.settled:
 		return now, errUnknown
 	case e.Kind == wire.ChangeFile && now.Summary == e.After.Summary && files.Resolve(e.Name) != e.Name:
@@ -68,6 +69,16 @@ func (u *undoer) judge(ctx context.Context, e *entry) (now resource.State, err e
 		return now, err
 	}
 	return now, nil
+}
+
+// overwritesEdit reports whether a lockout revert restores a file although it has changed since the
+// run. A conflict would leave the host locked out for good, whereas the edit is saved.
+func (u *undoer) overwritesEdit(e *entry, now resource.State) bool {
+	if !u.req.Lockout || e.Kind != wire.ChangeFile || system.Owns(e.Name) || !e.decidesAccess() {
+		return false
+	}
+	edited := e.settled && !now.Equal(e.After)
+	return edited && isRegular(e.After) && isRegular(now) && files.Size(now) <= maxConfigSize
 }
 
 // changedByPackages reports whether only the packages that the run installed next have changed a file since e.

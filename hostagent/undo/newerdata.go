@@ -5,6 +5,7 @@ import (
 	"io/fs"
 	"path/filepath"
 	"slices"
+	"strings"
 
 	"golang.org/x/sys/unix"
 
@@ -52,9 +53,11 @@ func (p dataSurvey) findData(ctx context.Context, root string, test fileTest) (f
 }
 
 // writesTo reports whether a process keeps data at or below root. It has a file open for writing,
-// or it works in a data directory, as Redis does while its data is only in memory.
+// or it works in a data directory or beside a database, as Redis does while its data is in memory.
 func writesTo(process *usage.Process, root string, isDataDir bool) bool {
-	if isDataDir && !process.Terminal && within(process.Dir, root) {
+	inDataDir := isDataDir && within(process.Dir, root)
+	besideDatabase := usage.IsDatabase(root) && process.Dir == filepath.Dir(root) && usage.IsStateDir(process.Dir)
+	if (inDataDir || besideDatabase) && !process.Terminal {
 		return true
 	}
 	return slices.ContainsFunc(process.Writes, func(file string) bool {
@@ -71,6 +74,32 @@ func keepForData(it *decide.Item, data, why string) {
 	it.Obstacle = &decide.Action{Status: wire.UndoConflict, Reason: why}
 	it.Data = data
 	it.Binds = true
+}
+
+// addEnabledData keeps a file in which the run changed how a service stores the data that it is
+// writing. The option has the name of a database, as appendonly has in Redis, or is for encryption.
+func (p dataSurvey) addEnabledData(it *decide.Item, chain []*entry) {
+	if it.Obstacle != nil {
+		return
+	}
+
+	old, _ := p.oldContent(chain)
+	options := decide.ChangedOptions(old, readStart(it.Name))
+	encrypts := slices.ContainsFunc(options, decide.IsEncryptionOption)
+	affected := func(file string) bool {
+		stem, _, _ := strings.Cut(filepath.Base(file), ".")
+		chosen := usage.IsDatabase(file) && slices.Contains(options, stem)
+		return chosen || (encrypts && mayHaveData(file) && !usage.IsRuntime(file))
+	}
+	for _, process := range p.processes() {
+		at := slices.IndexFunc(process.Writes, affected)
+		runsIt := func(s *usage.Service) bool { return s.Name == decide.UnitName(process.Unit) }
+		if at >= 0 && slices.ContainsFunc(p.oldServicesOf(it.Name), runsIt) {
+			data := filepath.Dir(process.Writes[at])
+			keepForData(it, data, "its service has data in "+data+" that it may not read with the old settings")
+			return
+		}
+	}
 }
 
 // addHiddenFiles keeps a file system mounted or unmounted if reversing that would hide newer files.

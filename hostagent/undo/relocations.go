@@ -39,6 +39,7 @@ func (p dataSurvey) addRelocations(ctx context.Context) {
 			p.addLinkedData(ctx, it, chain[0])
 		case rewrites(chain) && (!it.New || decide.IsConfig(it.Name)):
 			p.addConfiguredData(ctx, it, chain)
+			p.addEnabledData(it, chain)
 		}
 	}
 }
@@ -155,6 +156,11 @@ func (p dataSurvey) addConfiguredData(ctx context.Context, it *decide.Item, chai
 			continue
 		}
 
+		if slices.ContainsFunc(dropped, func(old string) bool { return p.removedSince(old, it.Time) }) {
+			keepForData(it, target, "its old content names a place that no longer exists")
+			return
+		}
+
 		r := relocation{to: target, from: dropped, since: p.effectiveSince(it.Time), release: usage.IsRelease(target)}
 		if !p.losesData(ctx, it.Name, r) {
 			continue
@@ -219,6 +225,21 @@ func (p dataSurvey) vacated(path string) bool {
 	i, own := p.index[subject{wire.ChangeFile, path}]
 	lost := own && p.host.Items[i].Lost()
 	return lost || (!refilled && !p.changesPath(path))
+}
+
+// removedSince reports whether a path that the undo does not restore may have been removed after a
+// time. The nearest directory above it has then changed since.
+func (p dataSurvey) removedSince(path string, since int64) bool {
+	if !missing(path) || p.changesPath(path) {
+		return false
+	}
+
+	dir := filepath.Dir(path)
+	for dir != "/" && missing(dir) {
+		dir = filepath.Dir(dir)
+	}
+	st := usage.Stat(dir)
+	return dir != "/" && st != nil && st.Mtim.Nano() > since // many words that look like paths are URLs
 }
 
 // hasNewerData reports whether one of the processes keeps data at the new place, or a file there

@@ -52,6 +52,18 @@ func TestSettingsAndLinksStayForNewerData(t *testing.T) {
 	}
 }
 
+func TestSettingStaysIfItsOldPlaceWasRemovedSince(t *testing.T) {
+	inBothModes(t, func(h *host) {
+		h.put("v1/public/index", "1")
+		h.put("web.conf", "root "+h.path("v1/public"))
+		h.mkdir("v2")
+		h.write("v2/index", "2")
+		h.write("web.conf", "root "+h.path("v2"))
+		h.putLater("v1/public/index", "1")
+		h.check(os.RemoveAll(h.path("v1")))
+	}, "web.conf conflict, v2/index conflict, v2 conflict")
+}
+
 func TestNamingTheDataOfAnotherServiceIsUndone(t *testing.T) {
 	h := newHost(t)
 	h.put("backup.conf", "")

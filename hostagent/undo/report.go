@@ -35,6 +35,9 @@ func (u *undoer) report(e *entry, result outcome) *wire.UndoItem {
 	if result.err == nil {
 		item.Diff, item.Mode, item.Action = result.diff, result.mode, u.action(e)
 	}
+	if result.err == nil && result.overwritten {
+		item.Action = wire.UndoOverwritten
+	}
 	if result.err == nil && result.unsaved != nil {
 		item.Reason = clip("the run's state was not saved: " + result.unsaved.Error())
 	}

@@ -182,6 +182,8 @@ type outcome struct {
 	mode uint32 // see wire.UndoItem
 	// unsaved is why the state that was replaced is lost, if it is.
 	unsaved error
+	// overwritten says that a later edit was replaced. See undoer.overwritesEdit.
+	overwritten bool
 }
 
 // acted reports whether the resource was changed, or would be.
@@ -211,7 +213,7 @@ func (u *undoer) restoreEntries(ctx context.Context, list []*entry) map[*entry]o
 		return results
 	}
 	first := due[0]
-	var shown outcome
+	shown := outcome{overwritten: u.overwritesEdit(first, todo[0].From)}
 	if u.opt.Check {
 		shown.diff, shown.mode = u.diff(ctx, first, todo[0].From)
 	} else if shown.unsaved = u.save(ctx, first, todo[0].From); shown.unsaved != nil && u.mustSave(first, todo[0].From) {

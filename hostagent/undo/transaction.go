@@ -98,6 +98,7 @@ func (t *transaction) makePlan(ctx context.Context) error {
 		return fmt.Errorf("reading the state of the services: %w", err)
 	}
 	t.services.keepUntested(ctx, t.Actions)
+	t.services.keepReplaced(ctx)
 	return context.Cause(ctx)
 }
 

@@ -61,7 +61,10 @@ func describe(name string, v *wire.LockoutVerdict, server string) string {
 	if len(v.Removed) > 0 {
 		text += " It removed: " + listOf(v.Removed, len(v.Removed)+max(v.MoreRemoved, 0), ", ") + "."
 	}
-	if lost := unsaved(v); len(lost) > 0 {
+	if edited := restoredFiles(v, isOverwritten); len(edited) > 0 {
+		text += " To restore access, it saved and replaced later edits of: " + listOf(edited, len(edited), ", ") + "."
+	}
+	if lost := restoredFiles(v, isUnsaved); len(lost) > 0 {
 		text += " To restore access, it reverted these without saving them: " + listOf(lost, len(lost), ", ") + "."
 	}
 
@@ -98,10 +101,14 @@ func remaining(v *wire.LockoutVerdict) []string {
 	return append(list, programs...)
 }
 
-// unsaved names the restored files that have a reason, which is why the host could not save them.
-func unsaved(v *wire.LockoutVerdict) (files []string) {
+func isUnsaved(it wire.UndoItem) bool { return it.Reason != "" }
+
+func isOverwritten(it wire.UndoItem) bool { return it.Action == wire.UndoOverwritten && !isUnsaved(it) }
+
+// restoredFiles names the restored files that pass a test.
+func restoredFiles(v *wire.LockoutVerdict, test func(wire.UndoItem) bool) (files []string) {
 	for _, it := range v.Items {
-		if it.Change.Kind == wire.ChangeFile && it.Status == wire.UndoRestored && it.Reason != "" {
+		if it.Change.Kind == wire.ChangeFile && it.Status == wire.UndoRestored && test(it) {
 			files = append(files, cmp.Or(it.Change.Name, "a file of a task with no_log"))
 		}
 	}

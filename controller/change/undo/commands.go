@@ -3,6 +3,7 @@ package undo
 import (
 	"slices"
 
+	"volant/controller/change"
 	"volant/controller/record"
 	"volant/wire"
 )
@@ -52,6 +53,14 @@ func (h *hostPlan) explainPrograms(items []wire.UndoItem) (commands []record.Und
 		}
 	}
 	return commands
+}
+
+// hasUnknownEffects reports whether the run has a program that may have changed anything.
+func (h *hostPlan) hasUnknownEffects() bool {
+	isProgram := func(c wire.Change) bool { return c.Kind == wire.ChangeProgram && !runsApt(c) }
+	return slices.ContainsFunc(h.steps, func(s change.Step) bool {
+		return !s.ReadsOnly && slices.ContainsFunc(s.Changes, isProgram)
+	})
 }
 
 // addCommand adds a new line. An empty one stands for those that are unknown or do not fit.

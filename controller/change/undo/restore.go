@@ -150,6 +150,7 @@ func (u *hostUndo) send(ctx context.Context, s *store, req wire.UndoRequest) (*w
 	req.Run, req.Host, req.Keys, req.Logins = u.run, u.name, s.keys, u.accounts
 	req.Credentials, req.Handlers, req.Purge = u.opt.Credentials, u.opt.Handlers, u.opt.Purge
 	req.SaveLimit = u.opt.SaveLimit
+	req.UnknownEffects = u.hasUnknownEffects()
 	var first error
 	for _, via := range s.logins {
 		reply, err := u.ask(ctx, via, req)

@@ -134,6 +134,11 @@ func (u *undoing) selectHosts(inv *inventory.Inventory) (names []string, err err
 			names = append(names, h.Name)
 		}
 	}
+	for _, name := range u.opt.AllowMixed {
+		if u.plan.hosts[name] == nil {
+			return nil, fmt.Errorf("the allowed host %q is not a host of run %s", name, u.plan.ID)
+		}
+	}
 	inv.Only(names)
 	slices.Sort(names)
 	return names, nil

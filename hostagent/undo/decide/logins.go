@@ -95,6 +95,31 @@ func SSHAdmits(old, now []byte) bool {
 	return false
 }
 
+// SSHDenies returns the users and groups that the present settings of sshd refuse by name and the
+// old ones do not: those that a list of denied ones has gained, or the allowed users have lost.
+func SSHDenies(old, now []byte) (names []string) {
+	listed := func(content []byte, options ...string) (words []string) {
+		settings := sshSettings(content)
+		for _, option := range options {
+			words = append(words, strings.Fields(strings.Join(settings[sshSetting{"all", option}], " "))...)
+		}
+		return words
+	}
+	addMissing := func(words, others []string) {
+		for _, word := range words {
+			if !slices.Contains(others, word) {
+				names = append(names, word)
+			}
+		}
+	}
+
+	addMissing(listed(now, "denyusers", "denygroups"), listed(old, "denyusers", "denygroups"))
+	if allowed := listed(now, "allowusers"); len(allowed) > 0 {
+		addMissing(listed(old, "allowusers"), allowed)
+	}
+	return names
+}
+
 // sshSettings returns the values of each setting in their order.
 func sshSettings(content []byte) map[sshSetting][]string {
 	settings := map[sshSetting][]string{}

@@ -1,6 +1,23 @@
 package decide
 
-import "testing"
+import (
+	"strings"
+	"testing"
+)
+
+func TestUsersWhomSSHRefusesSinceTheRun(t *testing.T) {
+	for _, c := range []struct{ old, now, want string }{
+		{"DenyUsers ann", "DenyUsers ann bob\nDenyGroups guests", "bob guests"},
+		{"AllowUsers ann bob", "AllowUsers ann", "bob"},
+		{"AllowUsers ann", "AllowUsers ann bob", ""},
+		{"AllowUsers ann", "", ""},
+		{"DenyUsers ann", "", ""},
+	} {
+		if got := strings.Join(SSHDenies([]byte(c.old), []byte(c.now)), " "); got != c.want {
+			t.Errorf("from %q to %q: expected %q, got %q", c.old, c.now, c.want, got)
+		}
+	}
+}
 
 func TestSettingsOfSSHThatALoginMayNeed(t *testing.T) {
 	for _, c := range []struct {

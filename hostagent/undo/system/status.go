@@ -86,6 +86,16 @@ var temporaryUnits = []string{"user@", "user-runtime-dir@", "getty@", "serial-ge
 // ReadServices returns the named units, or else all services and sockets that systemd has loaded.
 // user selects the manager of this process's user. Without that manager, there are none.
 func ReadServices(ctx context.Context, user bool, names ...string) ([]ServiceStatus, error) {
+	return readServices(ctx, user, "--all", names)
+}
+
+// ReadActiveServices is ReadServices for the system's units that are up. It takes a fraction of the
+// time, since systemd needs several milliseconds for each unit.
+func ReadActiveServices(ctx context.Context) ([]ServiceStatus, error) {
+	return readServices(ctx, false, "--state=active,reloading,refreshing", nil)
+}
+
+func readServices(ctx context.Context, user bool, selection string, names []string) ([]ServiceStatus, error) {
 	if !systemdRuns() || (user && !userManagerRuns()) {
 		return nil, nil
 	}
@@ -97,7 +107,7 @@ func ReadServices(ctx context.Context, user bool, names ...string) ([]ServiceSta
 	if len(names) == 0 {
 		names = []string{"*.service", "*.socket"}
 	}
-	argv := []string{"systemctl", "--" + scope, "show", "--all", "--no-pager"}
+	argv := []string{"systemctl", "--" + scope, "show", selection, "--no-pager"}
 	argv = append(argv, "--property="+statusProperties+","+strings.Join(settingProperties, ","), "--")
 	for _, name := range names {
 		argv = append(argv, strings.TrimPrefix(name, userScope))

@@ -1,0 +1,62 @@
+package decide
+
+import (
+	"slices"
+	"strings"
+
+	"volant/internal/lazyregexp"
+)
+
+// ChangedOptions returns the first words of the lines that only the present content has.
+func ChangedOptions(old, now []byte) (options []string) {
+	before := ruleLines(old)
+	for line, fields := range ruleLines(now) {
+		if before[line] == nil {
+			options = append(options, fields[0])
+		}
+	}
+	return options
+}
+
+// IsEncryptionOption reports whether the name of an option says that it encrypts stored data.
+func IsEncryptionOption(name string) bool {
+	name = strings.ToLower(name)
+	contains := func(part string) bool { return strings.Contains(name, part) }
+	ofOtherThings := slices.ContainsFunc([]string{"letsencrypt", "password", "ssl", "tls"}, contains)
+	return !ofOtherThings && (contains("encrypt") || contains("key_management"))
+}
+
+// RemovesLine reports whether the old content of a file has a line that the present one lacks.
+func RemovesLine(old, now []byte) bool { return len(ChangedOptions(now, old)) > 0 }
+
+// passwordSetting matches an option that has a password, or a URL that has one.
+var passwordSetting = lazyregexp.New(`(?:(?i:password|passwd|requirepass|secret)|_PASS)["']?[ \t]*[ \t=:,][ \t>]*(\S+)|://[^/:@\s]*:([^@\s]+)@`)
+
+// switches are the values of options that only allow or require a password.
+var switches = []string{"0", "1", "false", "no", "off", "on", "true", "yes"}
+
+// ReplacesPassword reports whether a file has a password that its old content lacks, instead of one
+// that the old content has.
+func ReplacesPassword(old, now []byte) bool {
+	before := passwords(old)
+	after := passwords(now)
+	lost := slices.ContainsFunc(before, func(password string) bool { return !slices.Contains(after, password) })
+	gained := slices.ContainsFunc(after, func(password string) bool { return !slices.Contains(before, password) })
+	return lost && gained
+}
+
+func passwords(content []byte) (values []string) {
+	const limit = 1000
+	for line := range strings.Lines(string(content)) {
+		if isComment(strings.TrimSpace(line)) || len(values) >= limit {
+			continue
+		}
+		for _, match := range passwordSetting.FindAllStringSubmatch(line, limit) {
+			value := strings.Trim(match[1]+match[2], `"',;)`)
+			if !slices.Contains(switches, strings.ToLower(value)) {
+				values = append(values, value)
+			}
+		}
+	}
+	return values
+}
