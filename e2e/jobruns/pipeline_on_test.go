@@ -119,7 +119,7 @@ func TestRolloutIsApprovedAndUndone(t *testing.T) {
 	t.Parallel()
 	s := newUndoSite(t, "", "diff: true")
 	s.commit("rollout: {waves: [1, {approve: leads}, 100%]}", map[string]string{
-		"site.yml": undoPlaybook + "    - {name: Verify, command: 'test {{ inventory_hostname }} = h1'}\n",
+		"site.yml": undoPlaybook + "    - {name: Verify, command: 'expr {{ inventory_hostname }} = h1'}\n",
 	})
 	_, body := s.post("ana", "/access/invitations", url.Values{"name": {"ben"}, "role": {"operator"}})
 	s.join("ben", harness.ServerInvitation(body))

@@ -80,7 +80,7 @@ func TestCommandsAndPythonModulesAreUndone(t *testing.T) {
     - raw: echo raw > %[1]s/raw
 `, root))
 	wantLine(t, wantVolant(l, "undo --check --diff "+run, 2, "-port 2", "+port 1"), root+"/conf", "observed")
-	wantVolant(l, "undo "+run, 2, "partly undone: h1", "outside tracked directories")
+	wantVolant(l, "undo "+run, 2, "partly undone: h1", "effects are unknown", "command `echo raw > ")
 	for name, want := range map[string]string{"conf": "port 1\n", "old/kept": "kept\n", "new": absent, "raw": absent, "resolv.conf": "ns\n"} {
 		wantFile(t, root+"/"+name, want)
 	}
