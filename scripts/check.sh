@@ -17,6 +17,7 @@
 #   e2e-servers         the slow tests of several servers: upgrades from 0.2.0 and 0.3.0, and PostgreSQL stopped for OUTAGE (2m)
 #   sequences           random requests, approvals, pushes and restarts, compared with a model of the manual (SEED=n RUNS=n LENGTH=n)
 #   undo-property       random plays are run and undone, with edits, kills and full disks in between (SEED=n RUNS=n TASKS=n)
+#   undo-truth          undos keep real services and every byte (root; SEED=n RUNS=n HOSTS=n)
 #   plan-property       random plays are planned and applied: apply makes only changes that the plan shows (root; SEED=n RUNS=n LENGTH=n SHRINK=true)
 #   madeup              generated projects with ansible-core and volant; minimizes the differences (SEED=n RUNS=n KINDS="mixed merged saved")
 #   old-values          the values of templates and generated projects, compared with ansible-core 2.16 and 2.18 (SEED=n RUNS=n CORPUS=dir)
@@ -105,6 +106,11 @@ undo-property)
   prepare native reference
   isolated_test VOLANT_SYSTEMD_LAB=1 "$core" "$collections" "${go_test[@]}" -timeout 0 ./e2e/undo/property \
     -property.seed "$seed" -property.runs "${RUNS:-120}" -property.hosts "${RUNS:-120}" -property.tasks "${TASKS:-20}"
+  ;;
+undo-truth)
+  prepare system-needs native
+  isolated_test VOLANT_SYSTEMD_LAB=1 "$core" "${go_test[@]}" -timeout 0 ./e2e/undo/truth \
+    -truth.seed "$seed" -truth.runs "${RUNS:-200}" -truth.hosts "${HOSTS:-3}"
   ;;
 plan-property)
   prepare native reference

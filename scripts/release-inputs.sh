@@ -20,6 +20,7 @@ plan-property) own=(e2e/plans/property) ;;
 plugins) own=(e2e/extensions) ;;
 test-vm) own=(e2e/vm hostagent/modules) ;;
 undo-property) own=(e2e/undo/property) ;;
+undo-truth) own=(e2e/undo/truth) ;;
 *) own=(.) ;;
 esac
 {

@@ -57,6 +57,7 @@ func TestCIRunsATestOfEachSafetyFeature(t *testing.T) {
 		"a firewall lockout is reverted":        {"e2e/undo", "TestFirewallLockouts", ""},
 		"a healthy armed run is kept":           {"e2e/undo", "TestNoLockout", ""},
 		"an interrupted undo can be repeated":   {"e2e/undo", "TestInterruptedUndo", ""},
+		"an undo keeps services and data":       {"e2e/undo/truth", "TestTruth", ""},
 		"a rollout changes hosts and is undone": {"e2e/jobruns", "TestRolloutIsApprovedAndUndone", ""},
 		"a failed gate undoes a rollout":        {"e2e/rollouts", "TestFailedGateUndoesTheCanary", ""},
 		"a stale plan is refused":               {"e2e/plans", "TestStalePlans", ""},
