@@ -33,6 +33,8 @@ type journal struct {
 	Failures []health.Failure `cbor:"6,keyasint,omitempty"`
 	// Committed says that packages may have been removed, so the run's state cannot come back.
 	Committed bool `cbor:"7,keyasint,omitempty"`
+	// Adopted are the resources that interrupted attempts have restored. See transaction.adopt.
+	Adopted []named `cbor:"8,keyasint,omitempty"`
 }
 
 // isOpen reports whether a run is being undone, or is an undo that has not ended.

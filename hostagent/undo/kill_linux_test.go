@@ -6,6 +6,7 @@ import (
 	"flag"
 	"os"
 	"os/exec"
+	"path/filepath"
 	"runtime"
 	"slices"
 	"testing"
@@ -101,7 +102,8 @@ func TestKilledUndoEndsInOneOfTwoStates(t *testing.T) {
 	}
 
 	for name, c := range map[string]struct{ breaks, twoStores bool }{
-		"undone": {}, "put-back": {breaks: true}, "put-back-in-two-stores": {breaks: true, twoStores: true},
+		"undone": {}, "undone-in-two-stores": {twoStores: true},
+		"put-back": {breaks: true}, "put-back-in-two-stores": {breaks: true, twoStores: true},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
@@ -137,6 +139,7 @@ func killAndRepeat(t *testing.T, steps int, breaks, twoStores bool) (killed bool
 	hosts[0].write("dir/new", "the only copy")
 	h.write("conf", "two")
 	d.restart("two")
+	applied := h.snapshot()
 	if breaks {
 		d.set("program", "two")
 		want = h.snapshot()
@@ -144,6 +147,9 @@ func killAndRepeat(t *testing.T, steps int, breaks, twoStores bool) (killed bool
 	}
 
 	killed = killAt(steps, hosts...)
+	ended := slices.ContainsFunc(hosts, func(h *host) bool {
+		return len(must(filepath.Glob(h.store.path+"/*"+journalSuffix))) == 0
+	})
 	reply := attempt("run", "repeated", hosts...)
 	failed := slices.ContainsFunc(reply.Items, func(it wire.UndoItem) bool { return !succeeded(it.Status) })
 	if reply.Aborted != breaks || failed != breaks {
@@ -151,5 +157,12 @@ func killAndRepeat(t *testing.T, steps int, breaks, twoStores bool) (killed bool
 	}
 	h.expect(want)
 	d.wantLoaded(loaded)
+
+	attempt("repeated", "reversal", hosts...)
+	if ended && !breaks { // a store that has committed leaves nothing to the next attempt
+		attempt("killed", "second reversal", hosts...)
+	}
+	h.expect(applied)
+	d.wantLoaded("two")
 	return killed
 }

@@ -101,6 +101,7 @@ func (s *Store) undo(ctx context.Context, d *directory, req *wire.UndoRequest, o
 	t := &transaction{undoer: u, dir: d, log: undone.name, reply: reply}
 	u.enlist = t.enlist
 	err = cmp.Or(t.serve(ctx), context.Cause(ctx))
+	t.reportAdopted()
 
 	reply.Items, reply.Incomplete = u.items, h.incomplete()
 	reply.Omitted = trimItems(&reply.Items)

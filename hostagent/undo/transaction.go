@@ -130,6 +130,7 @@ func (t *transaction) begin(ctx context.Context, open bool) error {
 		return err
 	}
 	_ = t.dir.pinOpen(t.log) // each request also protects it
+	t.adopt(ctx)
 	return nil
 }
 
