@@ -29,8 +29,8 @@ func (s *services) inputsOf(v *system.ServiceStatus) *health.Inputs {
 	return s.inputs[v.Name]
 }
 
-// reads reports whether a file is an input of a service, or is in /etc and named by one, as a
-// certificate is.
+// reads reports whether a file is an input of a service, or is named by one, as a certificate is.
+// New files count only in /etc.
 func (s *services) reads(v *system.ServiceStatus, file string) bool {
 	if s.inputsOf(v).Has(file) {
 		return true
@@ -38,14 +38,15 @@ func (s *services) reads(v *system.ServiceStatus, file string) bool {
 
 	name := decide.UnitName(v.Name)
 	uses := func(found *usage.Service) bool { return found.Name == name && len(found.NamedIn[file]) > 0 }
-	return v.Unit.Resident && within(file, "/etc") && slices.ContainsFunc(s.plan.services(), uses)
+	mayBeRead := within(file, "/etc") || !s.plan.created(file)
+	return v.Unit.Resident && mayBeRead && slices.ContainsFunc(s.plan.services(), uses)
 }
 
 // restoredInputs returns the items that the plan restores and that a service is likely to read.
 func (s *services) restoredInputs(v *system.ServiceStatus) (items []int) {
 	for i := range s.plan.host.Items {
 		it := &s.plan.host.Items[i]
-		restored := it.Kind == wire.ChangeFile && !it.Dir && s.plan.decided.Items[i].Verb == decide.Restore
+		restored := it.IsPath() && !it.Dir && s.plan.decided.Items[i].Verb == decide.Restore
 		if restored && it.Firewall == "" && s.reads(v, it.Name) && !s.plan.isData(it.Name) {
 			items = append(items, i)
 		}
@@ -59,6 +60,24 @@ func (s *services) changedInputs(v *system.ServiceStatus) []int {
 		it := &s.plan.host.Items[i]
 		return it.Keys || (it.Content.Size > 0 && it.Content == it.OldContent)
 	})
+}
+
+// restoredData returns the items that get their old content back in a service's directories.
+func (s *services) restoredData(v *system.ServiceStatus) (items []int) {
+	name := decide.UnitName(v.Name)
+	for i := range s.plan.host.Items {
+		it := &s.plan.host.Items[i]
+		rewritten := it.Kind == wire.ChangeFile && !it.New && it.Content != it.OldContent
+		if !rewritten || s.plan.decided.Items[i].Verb != decide.Restore || s.plan.isData(it.Name) {
+			continue
+		}
+
+		uses := func(found *usage.Service) bool { return found.Name == name && found.Paths[filepath.Dir(it.Name)] }
+		if v.Unit.Resident && slices.ContainsFunc(s.plan.services(), uses) {
+			items = append(items, i)
+		}
+	}
+	return items
 }
 
 // changeTime returns when a file last changed, or the zero time.
@@ -146,12 +165,15 @@ func (s *services) losesUnit(v *system.ServiceStatus) bool {
 // show whether the two fit. Otherwise its next start would, when nothing can be put back.
 func (s *services) keepUntested(ctx context.Context, begun []serviceAction) {
 	p := s.plan
-	if p.host.Lockout || len(s.list) == 0 {
+	if len(s.list) == 0 {
 		return
 	}
 
 	actions, _ := s.actions(ctx)
-	actions = slices.DeleteFunc(append(actions, begun...), func(a serviceAction) bool { return a.Added && a.Verb == verbReload })
+	actions = append(actions, begun...)
+	if !p.host.Lockout { // there, what a service may have loaded may be the cause
+		actions = slices.DeleteFunc(actions, func(a serviceAction) bool { return a.Added && a.Verb == verbReload })
+	}
 	upgraded := s.upgradedFiles(ctx)
 	revised := false
 	for i := range s.list {
@@ -160,13 +182,15 @@ func (s *services) keepUntested(ctx context.Context, begun []serviceAction) {
 			continue
 		}
 
-		items := s.changedInputs(v)
+		items := append(s.changedInputs(v), s.restoredData(v)...)
 		replaced := func(program string) bool { return s.replaced(v, program, upgraded) }
 		if len(items) == 0 || !slices.ContainsFunc(s.inputsOf(v).Programs, replaced) {
 			continue
 		}
 		for _, item := range items {
-			if it := &p.host.Items[item]; it.Origin == decide.ThisStore && !resource.DecidesAccess(it.Kind, it.Name) {
+			it := &p.host.Items[item]
+			ofAccess := resource.DecidesAccess(it.Kind, it.Name) || (p.host.Lockout && it.Access)
+			if it.Origin == decide.ThisStore && !ofAccess {
 				obstruct(p, item, notReversed("the program of the service "+v.Name+" has been replaced, and may not start with the old file"))
 				revised = true
 			}
@@ -207,6 +231,9 @@ func (s *services) replaced(v *system.ServiceStatus, program string, upgraded ma
 	for _, path := range []string{program, target} {
 		// The links on the way count as well, and what the undo itself restores does not.
 		for at := path; len(at) > 1; at = filepath.Dir(at) {
+			if i, ok := p.index[subject{wire.ChangeCheckout, at}]; ok {
+				return p.decided.Items[i].Verb == decide.Keep
+			}
 			if found, err := files.Find(at); err != nil || found.Dir {
 				continue
 			}

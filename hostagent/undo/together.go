@@ -25,6 +25,9 @@ var certificateSuffixes = []string{".cer", ".cert", ".crt", ".pem"}
 func (p *plan) addBindings() {
 	for i := range p.host.Items {
 		it := &p.host.Items[i]
+		if it.Kind == wire.ChangeCheckout {
+			it.Binds = it.Origin == decide.ThisStore
+		}
 		if it.Kind != wire.ChangeFile || it.Origin != decide.ThisStore || it.Absent || it.Keys || system.Owns(it.Name) {
 			continue
 		}

@@ -77,3 +77,16 @@ func TestLargeConfigurationKeepsWhatItNamesAtItsEnd(t *testing.T) {
 		h.undo("run", "big.conf conflict, cert conflict")
 	}
 }
+
+func TestConflictKeepsTheWorkingCopyOfItsService(t *testing.T) {
+	h, _ := updatedCheckout(t, "", "git checkout v2")
+	script := h.path("start")
+	h.put("start", "#!/bin/sh\n: "+h.path("app/a")+" "+h.path("main.conf"))
+	h.check(os.Chmod(script, 0o755))
+	h.put("main.conf", "old")
+	h.write("main.conf", "new")
+	h.task(resource.Named(wire.ChangeRestart, script), func() {})
+
+	h.put("main.conf", "edited")
+	h.undo("run", "main.conf conflict, app conflict, start unchanged")
+}

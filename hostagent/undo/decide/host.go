@@ -122,6 +122,9 @@ type Content struct {
 	Digest string
 }
 
+// IsPath reports whether the item is a file or a working copy, which a service may read.
+func (it *Item) IsPath() bool { return it.Kind == wire.ChangeFile || it.Kind == wire.ChangeCheckout }
+
 // Lost reports whether a file that was there before the run is gone and cannot be restored.
 func (it *Item) Lost() bool {
 	removed := it.Kind == wire.ChangeFile && it.Absent && !it.New

@@ -84,7 +84,7 @@ func (d *decision) unaffected(r *Restart) string {
 			continue
 		}
 
-		own := it.Kind == wire.ChangeFile && name != Manager && belongsTo(it.Name, name, r.Mentions)
+		own := it.IsPath() && name != Manager && belongsTo(it.Name, name, r.Mentions)
 		restored := d.plan.Items[i].Verb == Restore
 		switch {
 		case own && restored:

@@ -24,10 +24,22 @@ func (s *Service) Uses(file string) bool {
 	return slices.ContainsFunc(ancestors(file), func(dir string) bool { return s.Paths[dir] })
 }
 
+func (s *Service) usesBelow(dir string) bool {
+	for file, used := range s.Paths {
+		if used && strings.HasPrefix(file, dir+"/") {
+			return true
+		}
+	}
+	return false
+}
+
 // dependsOn reports whether the service uses an item, its data, or the owner that the run gave it.
 func (s *Service) dependsOn(it *Item) bool {
-	if it.Kind != wire.ChangeFile && it.Kind != wire.ChangeMount {
+	if !it.IsPath() && it.Kind != wire.ChangeMount {
 		return false
+	}
+	if it.Kind == wire.ChangeCheckout && s.usesBelow(it.Name) {
+		return true
 	}
 
 	givenToService := it.NewOwner != "root" && slices.Contains(s.Users, it.NewOwner)
