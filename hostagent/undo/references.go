@@ -99,10 +99,16 @@ func (p *plan) created(path string) bool {
 	return it.New && !it.Absent && !it.Packaged
 }
 
+// installed reports whether the run installed a package that is still there.
+func (p *plan) installed(name string) bool {
+	i, ok := p.index[subject{wire.ChangePackage, name}]
+	return ok && p.host.Items[i].New && !p.host.Items[i].Absent
+}
+
 // addReferences adds the links, mounts and newer configuration files outside the run that refer to
-// files which it created. Like the changes of a later run, they keep what they need.
+// files or packages which it added. Like the changes of a later run, they keep what they need.
 func (p *plan) addReferences() {
-	removes := func(it decide.Item) bool { return it.Kind == wire.ChangeFile && p.created(it.Name) }
+	removes := func(it decide.Item) bool { return p.created(it.Name) || p.installed(it.Name) }
 	if len(p.sim.h.steps) == 0 || !slices.ContainsFunc(p.host.Items, removes) {
 		return
 	}
@@ -161,9 +167,13 @@ func (p *plan) configuredSince(file string) bool {
 	return st != nil && st.Mtim.Nano() > steps[len(steps)-1].time && !p.created(filepath.Dir(file))
 }
 
-// addReference adds an item from outside the run if any of its paths leads to a new file.
+// addReference adds an item from outside the run if any of its paths leads to a new file, or
+// if it is the configuration of an older service and names a new package.
 func (p *plan) addReference(it decide.Item, paths []string) {
 	for _, path := range paths {
+		if p.installed(path) && len(p.oldServicesOf(it.Name)) > 0 {
+			it.Mentions = append(it.Mentions, path)
+		}
 		if !filepath.IsAbs(path) {
 			continue
 		}

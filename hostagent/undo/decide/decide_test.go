@@ -63,6 +63,10 @@ func TestWhatStaysKeepsWhatItNeeds(t *testing.T) {
 			{Key: Key{wire.ChangeFile, "/etc/c d"}, New: true},
 			item("/etc/e new"), item("/etc/web/more/f.conf new"),
 		}}, "/etc/a.pem /etc/web/parts/b.conf /etc/c d"},
+		"a package that configuration names": {Host{Items: []Item{
+			item("/etc/web.conf edited", says("plugin cache")), item("package cache new"),
+			item("/srv/notes edited", says("jq")), item("package jq new"),
+		}}, "cache"},
 		"a new directory with its entries, through a link": {Host{Items: []Item{
 			item("/etc/x edited", says("root /srv/current/public")), item("/srv/current new link", says("/srv/v1")),
 			item("/srv/v1 new dir"), item("/srv/v1/index new"), item("/srv/v0 new dir"),

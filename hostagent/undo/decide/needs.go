@@ -219,6 +219,9 @@ func (d *decision) keepMentioned(i int, word string) {
 	if pkg, ok := d.packageOf[word]; ok {
 		d.keepFor(pkg, i, namesFile)
 	}
+	if pkg, ok := d.findNew(wire.ChangePackage, word); ok && IsConfig(d.Items[i].Name) && !d.Lockout {
+		d.keepFor(pkg, i, namedBy)
+	}
 	for _, kind := range []wire.ChangeKind{wire.ChangeUser, wire.ChangeGroup} {
 		other, ok := d.findNew(kind, word)
 		if ok && !d.Items[other].Packaged {
