@@ -9,6 +9,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"volant/hostagent/undo/decide"
+	"volant/hostagent/undo/files"
 	"volant/hostagent/undo/resource"
 	"volant/hostagent/undo/system"
 	"volant/hostagent/undo/usage"
@@ -37,11 +38,21 @@ func (p dataSurvey) addRelocations(ctx context.Context) {
 		case it.New && usage.InRelease(it.Name):
 		case it.Link:
 			p.addLinkedData(ctx, it, chain[0])
+		case it.New && p.isBackup(chain):
 		case rewrites(chain) && (!it.New || decide.IsConfig(it.Name)):
 			p.addConfiguredData(ctx, it, chain)
 			p.addEnabledData(it, chain)
 		}
 	}
+}
+
+// isBackup reports whether a file is an unchanged copy of one that a service already read.
+func (p dataSurvey) isBackup(chain []*entry) bool {
+	source := chain[0].CopyOf
+	if source == "" || p.created(source) || !files.SameContent(chain[0].After, chain[len(chain)-1].After) {
+		return false
+	}
+	return slices.ContainsFunc(p.oldServicesOf(source), func(s *usage.Service) bool { return s.Paths[source] })
 }
 
 // rewrites reports whether any of the changes of a file may have changed its content.

@@ -3,8 +3,12 @@ package undo
 import (
 	"os"
 	"os/exec"
+	"os/user"
 	"testing"
 	"time"
+
+	"volant/hostagent/undo/resource"
+	"volant/wire"
 )
 
 // keepRunning starts a process in a directory, with a file open for writing unless its name is "".
@@ -93,4 +97,16 @@ func TestCopiedDirectoryWithNewerRowsStaysWhole(t *testing.T) {
 		h.link("data", "new")
 		h.putLater("new/rows", "2")
 	}, "data conflict, data conflict, data/schema conflict, new/schema conflict, new conflict")
+}
+
+func TestBackupOfConfigurationPointsNowhereNew(t *testing.T) {
+	h := newHost(t)
+	h.put("db", "#!/bin/sh\nUser="+must(user.Current()).Username+"\n: "+h.path("main.conf"))
+	h.check(os.Chmod(h.path("db"), 0o755))
+	h.put("main.conf", "dir "+h.path("data"))
+	h.duplicate("main.conf", "db-backup.conf")
+	h.task(resource.Named(wire.ChangeRestart, h.path("db")), func() {})
+	h.putLater("data/rows", "1")
+
+	h.undo("run", "db-backup.conf restored, db restored")
 }
