@@ -52,6 +52,8 @@ func (t *transaction) expected(ctx context.Context, down []system.ServiceStatus)
 		switch {
 		case s.Unmanaged && !t.concernsDaemon(&s):
 		case s.Temporary && (len(s.Ports) == 0 || !t.does(s.Name, verbRestart, verbReload)):
+		case t.services.repaired(&s): // a put-back would withhold what that undo saved
+			add(s, false)
 		default:
 			add(s, true)
 		}

@@ -182,6 +182,13 @@ func (h *history) beforeRun() (running *system.Running) {
 	return running
 }
 
+// isUndo reports whether the log is that of an undo or a revert, of 0.5.0 or newer.
+func (h *history) isUndo() bool {
+	return slices.ContainsFunc(h.steps, func(s *step) bool {
+		return slices.ContainsFunc(s.entries, func(e *entry) bool { return e.Intent != nil })
+	})
+}
+
 // decrypt reads the entries of all steps. Of a step without its end, the new states are unknown.
 func (h *history) decrypt(keys [][]byte) error {
 	h.keys = map[uint64]*dataKey{}

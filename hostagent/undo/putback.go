@@ -123,18 +123,27 @@ func (t *transaction) abort(ctx context.Context) {
 		return !s.Worked || (isAccessService(s.Name) && t.does(s.Name, verbStop))
 	})
 	down := t.restartAsBefore(ctx, worked)
+	retried := map[string]bool{}
 	for {
 		worked = slices.DeleteFunc(worked, func(s health.Expected) bool { return failureOf(down, s.Name) != nil })
 		more := t.watch(ctx, worked, nil) // it returns at the first failure
 		if len(more) == 0 || failureOf(down, more[0].Name) != nil {
 			break
 		}
-		down = append(down, more...)
+
+		for _, f := range more {
+			// A process that is older than the run may not survive a reload of the run's files.
+			retry := t.does(f.Name, verbReload) && !retried[f.Name]
+			retried[f.Name] = true
+			if !retry || t.act(ctx, serviceAction{Name: f.Name, Verb: verbRestart}) != nil {
+				down = append(down, f)
+			}
+		}
 	}
 
 	t.reportState(ctx)
 	for _, f := range t.Failures {
-		reason := describeFailure(f)
+		reason := t.describeFailure(f)
 		if still := failureOf(down, f.Name); still != nil {
 			reason += "; with the run's state, " + still.Reason + " too"
 		} else if f.Worked {

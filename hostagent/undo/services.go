@@ -99,6 +99,12 @@ func (s *services) ranBefore(v *system.ServiceStatus) bool {
 	return slices.ContainsFunc(s.beforeRun.Services, v.Is)
 }
 
+// repaired reports whether the run is an undo or a revert that found a service down.
+func (s *services) repaired(v *system.ServiceStatus) bool {
+	first := s.firstEntry(v)
+	return first != nil && s.plan.sim.h.isUndo() && !system.Runs(first.Before)
+}
+
 // actions returns what the undo does to services, and those that are down but ran before the run.
 func (s *services) actions(ctx context.Context) (list []serviceAction, down []system.ServiceStatus) {
 	list = s.planned()

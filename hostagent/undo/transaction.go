@@ -211,15 +211,18 @@ func (t *transaction) commit(ctx context.Context) error {
 	}
 
 	for _, f := range t.Failures {
-		t.reportFailure(f.Name, describeFailure(f))
+		t.reportFailure(f.Name, t.describeFailure(f))
 	}
 	t.close()
 	return nil
 }
 
-func describeFailure(f health.Failure) string {
+func (t *transaction) describeFailure(f health.Failure) string {
 	if f.Worked {
 		return f.Reason + " after the undo"
+	}
+	if t.services.repaired(health.Find(t.services.list, f.Name)) {
+		return "it is down again, as it was before the undo that this one reverses"
 	}
 	if f.Reason == health.NotRunning {
 		return "it ran before the run and is still down"

@@ -235,3 +235,35 @@ func TestSavedStateIsPinnedWhileTheUndoIsOpen(t *testing.T) {
 		}
 	}
 }
+
+func TestUndoThatRepairedAServiceCanBeReversed(t *testing.T) {
+	h := newHost(t)
+	d := newDaemon(h)
+	d.set("program", "one")
+	h.write("conf", "two")
+	d.restart("")
+	applied := h.snapshot()
+
+	attempt("run", "undo", h)
+	d.wantLoaded("one")
+
+	reply := attempt("undo", "reversal", h)
+	h.expect(applied)
+	if reply.Aborted || !strings.Contains(h.summary(reply), d.script+" failed") {
+		t.Errorf("got %q, want the service to be reported, and no put-back", h.summary(reply))
+	}
+}
+
+func TestServiceThatEndsAtTheReloadAfterAPutBackIsStarted(t *testing.T) {
+	h := newHost(t)
+	d := newDaemon(h)
+	reload := "reload) grep -q two " + h.path("conf") + " && : >loaded;;\nstart)"
+	d.set("daemon", strings.Replace(string(must(os.ReadFile(d.script))), "start)", reload, 1))
+	h.write("conf", "two")
+	h.task(resource.Named(wire.ChangeReload, d.script), func() {})
+
+	if reply := attempt("run", "undo", h); !reply.Aborted {
+		t.Errorf("got %q, want a put-back", h.summary(reply))
+	}
+	d.wantLoaded("two")
+}
