@@ -100,6 +100,10 @@ func TestUndoneMeansThatServicesRunWithTheOldFiles(t *testing.T) {
 	t.Log(wantVolant(l, "undo "+run, 0))
 	wantShop(l, "format1")
 
+	run = applyAsRoot(l, "command: systemctl stop shop", configureShop, "service: {name: shop, state: started}", "command: systemctl start front")
+	wantVolant(l, "undo "+run, 2, "partly undone", "restarted")
+	wantShop(l, "format1")
+
 	// No restart would show that the new program rejects the old file.
 	run = applyAsRoot(l, configureShop)
 	onSystemdHost(l, upgradeShop)

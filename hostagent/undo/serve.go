@@ -97,6 +97,7 @@ func (s *Store) undo(ctx context.Context, d *directory, req *wire.UndoRequest, o
 		return nil, err
 	}
 	h.steps = slices.DeleteFunc(h.steps, func(s *step) bool { return s.time <= opt.Since })
+	h.findRestarts()
 	u := newUndoer(s, h, req, opt)
 	t := &transaction{undoer: u, dir: d, log: undone.name, reply: reply}
 	u.enlist = t.enlist

@@ -15,18 +15,24 @@ import (
 // maxOperands bounds the paths of a command that are examined outside the tracked directories.
 const maxOperands = 16
 
-// noteOperands reads the attributes of the untracked paths in a command that moves or removes
-// files.
-func (r *Recorder) noteOperands(ctx context.Context) {
-	w := &r.watch
+// commandLine returns the text of the task's command, or "".
+func (w *watch) commandLine() string {
 	if !w.hasArguments() {
-		return
+		return ""
 	}
+
 	var texts []string
 	for _, key := range []string{"_raw_params", "cmd", "argv"} {
 		eachText(w.task.Args.Lookup(key), func(text string) { texts = append(texts, text) })
 	}
-	line := strings.Join(texts, " ")
+	return strings.Join(texts, " ")
+}
+
+// noteOperands reads the attributes of the untracked paths in a command that moves or removes
+// files.
+func (r *Recorder) noteOperands(ctx context.Context) {
+	w := &r.watch
+	line := w.commandLine()
 	if !strings.Contains(line, "mv ") && !strings.Contains(line, "rm ") {
 		return
 	}
