@@ -65,6 +65,23 @@ func editedCauseIsReverted(g *guarded) {
 	g.sh("userdel -r newcomer && rm /etc/marker")
 }
 
+// upgradedServerKeepsItsFiles reverts a run whose new program rejects the old configuration.
+func upgradedServerKeepsItsFiles(g *guarded) {
+	const listens = "until grep -q ':1F90 0*:0000 0A' /proc/net/tcp; do sleep 0.1; done"
+	g.sh(`echo format1 >/etc/pages.conf
+printf '#!/bin/sh\ngrep format1 /etc/pages.conf && exec python3 -m http.server -b 127.0.0.1 8080\n' >/usr/local/bin/pages
+printf '[Service]\nExecStart=/bin/sh /usr/local/bin/pages\n' >/etc/systemd/system/pages.service
+chmod +x /usr/local/bin/pages; systemctl start pages; ` + listens)
+
+	verdict := g.revert(`- command: sed -i s/format1/format2/ /usr/local/bin/pages
+- copy: {dest: /etc/pages.conf, content: format2}
+- service: {name: pages, state: restarted}
+- wait_for: {port: 8080}
+`+wrongUsers, "true")
+	g.Want(verdict, 0, 0, "file /etc/pages.conf (not reversed")
+	g.sh("systemctl restart pages; " + listens + "; systemctl stop pages")
+}
+
 func homeIsRestored(g *guarded) {
 	const list = "stat -c '%a %U' /home ~deploy ~deploy/.ssh ~deploy/.ssh/authorized_keys; cat ~deploy/note 2>/dev/null; true"
 	g.wantRestored(list, func() string {

@@ -56,6 +56,7 @@ func TestLockouts(t *testing.T) {
 	}, []lockoutCase{
 		{"data", revertLosesNoData},
 		{"the cause is edited", editedCauseIsReverted},
+		{"upgraded server", upgradedServerKeepsItsFiles},
 		{"home directory", homeIsRestored},
 		{"sudo with a password and a timestamp", func(g *guarded) {
 			g.inventory = filepath.Join(g.Dir, "inventory-ops.ini")

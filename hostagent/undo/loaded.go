@@ -174,11 +174,16 @@ func (s *services) keepUntested(ctx context.Context, begun []serviceAction) {
 	if !p.host.Lockout { // there, what a service may have loaded may be the cause
 		actions = slices.DeleteFunc(actions, func(a serviceAction) bool { return a.Added && a.Verb == verbReload })
 	}
+	var servers map[string]bool
+	if p.host.Lockout { // which puts nothing back, so a restart is no safe test
+		servers = s.servers()
+	}
 	upgraded := s.upgradedFiles(ctx)
 	revised := false
 	for i := range s.list {
 		v := &s.list[i]
-		if s.losesUnit(v) || hasAction(actions, v.Name, verbStart, verbRestart, verbReload, verbRemove) {
+		tested := hasAction(actions, v.Name, verbStart, verbRestart, verbReload) && !servers[v.Name]
+		if tested || s.losesUnit(v) || hasAction(actions, v.Name, verbRemove) {
 			continue
 		}
 
@@ -199,6 +204,17 @@ func (s *services) keepUntested(ctx context.Context, begun []serviceAction) {
 	if revised {
 		p.decide(ctx)
 	}
+}
+
+// servers returns the services that listen on a fixed TCP port. Unlike the clients of a VPN or the
+// tools of a firewall, they are unlikely to be the cause of a lockout.
+func (s *services) servers() map[string]bool {
+	servers := map[string]bool{}
+	listening, _ := system.AddPorts(slices.Clone(s.list))
+	for _, v := range listening {
+		servers[v.Name] = slices.ContainsFunc(v.Ports, func(port system.Port) bool { return !port.UDP && !port.Ephemeral })
+	}
+	return servers
 }
 
 // upgradedFiles returns the files of the packages whose versions the run changed.
