@@ -155,7 +155,7 @@ suite() {
   newest) CORE=latest scripts/conformance.sh "" --fast ;;
   # The longest first, so that the packages that wait for timers run beside those that use the processors.
   hosts)
-    VOLANT_SYSTEMD_LAB=1 tier hosts system -parallel 4 ./e2e/{undo,week,image} ./hostagent/modules ./bootstrap ./e2e/agent ./hostagent/watch
+    VOLANT_SYSTEMD_LAB=1 tier hosts system -parallel 4 ./e2e/{undo,undo/truth,week,image} ./hostagent/modules ./bootstrap ./e2e/agent ./hostagent/watch
     ;;
   postgres)
     # shellcheck disable=SC2046 # a list of words

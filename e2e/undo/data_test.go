@@ -30,21 +30,15 @@ func TestUndoKeepsWhatFitsTheData(t *testing.T) {
 
 func undoStorageSettings(l *harness.Lab) {
 	onSystemdHost(l, `mkdir -p /var/lib/cache/journal && cd /var/lib/cache && echo 1 | tee old.rdb new.rdb journal/journal.1.aof
-printf 'dbfilename old.rdb\njournal no\nencrypt_tables no\ntimeout 1\n' >/etc/cache.conf
+printf 'dir /var/lib/cache\ndbfilename old.rdb\njournal no\nencrypt_tables no\ntimeout 1\n' >/etc/cache.conf
 printf '[Service]\nWorkingDirectory=/var/lib/cache\nExecStart=/bin/sh -c "exec sleep 1d 3>>journal/journal.1.aof"\n' >/etc/systemd/system/cache.service
-systemctl start cache`)
+mkdir /etc/systemd/system/cache.service.d; systemctl start cache`)
+	wantResult(l, applyAsRoot(l, "lineinfile: {path: /etc/cache.conf, regexp: ^timeout, line: timeout 2}",
+		`copy: {dest: /etc/systemd/system/cache.service.d/a.conf, content: "[Service]\nReadWritePaths=/var/lib/cache\n"}`), record.HostUndone)
 
-	for _, c := range []struct {
-		line string
-		want record.UndoState
-	}{
-		{"timeout 2", record.HostUndone},
-		{"dbfilename new.rdb", record.HostConflict},
-		{"journal yes", record.HostConflict},
-		{"encrypt_tables yes", record.HostConflict},
-	} {
-		option, _, _ := strings.Cut(c.line, " ")
-		wantResult(l, applyAsRoot(l, "lineinfile: {path: /etc/cache.conf, regexp: ^"+option+", line: "+c.line+"}"), c.want)
+	for _, line := range []string{"dbfilename new.rdb", "journal yes", "encrypt_tables yes"} {
+		option, _, _ := strings.Cut(line, " ")
+		wantResult(l, applyAsRoot(l, "lineinfile: {path: /etc/cache.conf, regexp: ^"+option+", line: "+line+"}"), record.HostConflict)
 	}
 }
 

@@ -52,7 +52,8 @@ func reversalIsGuarded(g *guarded, verdict string) {
 // editedCauseIsReverted edits the file that locks out while the timer runs.
 func editedCauseIsReverted(g *guarded) {
 	const file = "/etc/ssh/sshd_config.d/users.conf"
-	g.kill("- user: {name: newcomer}\n"+wrongUsers, "true")
+	const newUser = "- user: {name: newcomer}\n- copy: {src: ~deploy/.ssh/authorized_keys, dest: ~newcomer/.ssh/, remote_src: true}\n"
+	g.kill(newUser+wrongUsers, "true")
 	g.sh("echo '# by hand' >>" + file)
 	g.setDeadline(0)
 	verdict := g.wantReverted()

@@ -72,26 +72,6 @@ func (p *plan) addAccess(ctx context.Context, it *decide.Item) {
 	}
 }
 
-// addChangedPasswords keeps the files in which the run replaced a password, if it also ran a program
-// with unknown effects. That may have given the password to a database, where it stays.
-func (p *plan) addChangedPasswords() {
-	if p.host.Credentials || !p.sim.req.UnknownEffects {
-		return
-	}
-
-	const reason = "the run replaced a password in it, and a command may have changed that password elsewhere too; " +
-		"it is restored only with --restore-credentials"
-	for it, chain := range p.undecided(wire.ChangeFile) {
-		if it.New || it.Absent || it.Access || !rewrites(chain) {
-			continue
-		}
-		old, _ := p.oldContent(chain)
-		if decide.ReplacesPassword(old, readStart(it.Name)) {
-			it.Obstacle = &decide.Action{Status: wire.UndoNotReversed, Reason: reason}
-		}
-	}
-}
-
 // addLockoutCauses marks the files and mounts that can make the host unreachable.
 func (p *plan) addLockoutCauses() {
 	var homes []string

@@ -46,13 +46,19 @@ func (p copySurvey) addOnlyCopies(ctx context.Context) {
 				p.keepMoved(it, e)
 			case lastName(e) && !known[files.Digest(e.After)]:
 				keepOnlyCopy(it, "it is the last name of a file that the run linked")
-			case it.New && e.Observed && !it.Packaged && !it.Keys && keyName.MatchString(filepath.Base(it.Name)):
+			case isGeneratedKey(it, e):
 				keepOnlyCopy(it, "it may be the only copy of a key that a program generated")
 			case it.New && e.step.time < lost && !within(it.Name, "/etc") && !p.caches[it.Name]:
 				keepOnlyCopy(it, "it may be the only copy of part of a removed directory or archive that cannot be restored")
 			}
 		}
 	}
+}
+
+// isGeneratedKey reports whether a program wrote a new file that has the name of a secret key.
+func isGeneratedKey(it *decide.Item, e *entry) bool {
+	written := it.New && e.Observed && !it.Packaged && !e.Moved && !preservesTime(e)
+	return written && !it.Keys && keyName.MatchString(filepath.Base(it.Name))
 }
 
 func keepOnlyCopy(it *decide.Item, why string) {

@@ -35,9 +35,11 @@ func must[T any](v T, err error) T {
 }
 
 // openStore opens a store that does not wait for services, since those of these tests fail at once.
+// It looks for references only around the run's files, and not in the directories of this machine.
 func openStore(dir string) *Store {
 	s := Open(dir)
 	s.settle = 0
+	s.searched = map[string]int{}
 	return s
 }
 

@@ -188,15 +188,15 @@ func (s *services) keepUntested(ctx context.Context, begun []serviceAction) {
 		}
 
 		items := append(s.changedInputs(v), s.restoredData(v)...)
-		replaced := func(program string) bool { return s.replaced(v, program, upgraded) }
-		if len(items) == 0 || !slices.ContainsFunc(s.inputsOf(v).Programs, replaced) {
+		reason := s.doubtAboutStart(v, items, upgraded)
+		if reason == "" {
 			continue
 		}
 		for _, item := range items {
 			it := &p.host.Items[item]
 			ofAccess := resource.DecidesAccess(it.Kind, it.Name) || (p.host.Lockout && it.Access)
 			if it.Origin == decide.ThisStore && !ofAccess {
-				obstruct(p, item, notReversed("the program of the service "+v.Name+" has been replaced, and may not start with the old file"))
+				obstruct(p, item, notReversed(reason))
 				revised = true
 			}
 		}
@@ -204,6 +204,26 @@ func (s *services) keepUntested(ctx context.Context, begun []serviceAction) {
 	if revised {
 		p.decide(ctx)
 	}
+}
+
+// doubtAboutStart returns why a service may not start once some items are restored, or "".
+func (s *services) doubtAboutStart(v *system.ServiceStatus, items []int, upgraded map[string]bool) string {
+	if len(items) == 0 {
+		return ""
+	}
+
+	programs := s.inputsOf(v).Programs
+	if slices.ContainsFunc(programs, func(program string) bool { return s.replaced(v, program, upgraded) }) {
+		return "the program of the service " + v.Name + " has been replaced, and may not start with the old file"
+	}
+
+	hasProgram := func(item int) bool {
+		return slices.ContainsFunc(programs, func(program string) bool { return within(program, s.plan.host.Items[item].Name) })
+	}
+	if s.plan.sim.req.UnknownEffects && v.Unit.Resident && slices.ContainsFunc(items, hasProgram) {
+		return "a command may have migrated the data of the service " + v.Name + ", and no restart would show that its old program still starts"
+	}
+	return ""
 }
 
 // servers returns the services that listen on a fixed TCP port. Unlike the clients of a VPN or the

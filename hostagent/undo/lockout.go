@@ -19,13 +19,13 @@ func (p *plan) withholdLockout() {
 	const reason = "it may have caused the lockout; it is applied again only with --restore-credentials"
 	for i := range p.host.Items {
 		it := &p.host.Items[i]
+		it.Revoked = false // nobody meant to revoke what the revert removed
 		switch {
 		case it.Origin != decide.ThisStore, it.Done, it.Obstacle != nil:
 		case p.mayLockOut(it):
 			it.Obstacle = &decide.Action{Status: wire.UndoNotReversed, Reason: reason}
-		case ofAccount(it.Kind): // nobody meant to revoke what the revert removed
+		case ofAccount(it.Kind):
 			it.Credential = false
-			it.Revoked = false
 		}
 	}
 	for i, r := range p.host.Restarts {

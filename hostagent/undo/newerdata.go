@@ -79,7 +79,7 @@ func keepForData(it *decide.Item, data, why string) {
 // addEnabledData keeps a file in which the run changed how a service stores the data that it is
 // writing. The option has the name of a database, as appendonly has in Redis, or is for encryption.
 func (p dataSurvey) addEnabledData(it *decide.Item, chain []*entry) {
-	if it.Obstacle != nil {
+	if it.Obstacle != nil || !decide.IsConfig(it.Name) {
 		return
 	}
 

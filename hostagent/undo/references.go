@@ -37,7 +37,7 @@ type surroundings struct {
 
 // search lists the usual directories, and those around the run's new files.
 func (p *plan) search(ctx context.Context) *surroundings {
-	dirs := maps.Clone(searchedDirs)
+	dirs := maps.Clone(p.sim.store.searched)
 	for _, it := range p.host.Items {
 		if it.Kind != wire.ChangeFile || !p.created(it.Name) || p.created(filepath.Dir(it.Name)) {
 			continue

@@ -213,6 +213,9 @@ func (p dataSurvey) losesData(ctx context.Context, file string, r relocation) bo
 	if !usage.IsDir(r.to) && !usage.IsDatabase(r.to) {
 		return false
 	}
+	if decide.IsServiceFile(file) && p.expectedByOldService(r.to) { // its settings name it too
+		return false
+	}
 	return slices.ContainsFunc(p.oldServicesOf(file), func(s *usage.Service) bool {
 		return p.hasNewerData(ctx, r, s.Processes, s.Users)
 	})

@@ -30,7 +30,8 @@ type Store struct {
 	uid      int
 	observer *observe.Observer
 	space    space.Watcher
-	settle   time.Duration // see health.Settle
+	settle   time.Duration  // see health.Settle
+	searched map[string]int // see searchedDirs
 	required pendingRequirements
 
 	mu       sync.Mutex // guards what follows, and runLog.users and runLog.session
@@ -45,7 +46,7 @@ type Store struct {
 // Until Close, it removes runs as they expire.
 // Changes in the other directories, which are the agent's own, are not observed. The first is observe.Options.Private.
 func Open(dir string, own ...string) *Store {
-	s := &Store{path: dir, uid: os.Geteuid(), settle: health.Settle, logs: map[string]*runLog{}}
+	s := &Store{path: dir, uid: os.Geteuid(), settle: health.Settle, searched: searchedDirs, logs: map[string]*runLog{}}
 	s.required.runs = map[string]*requirements{}
 	opt := observe.Options{Exclude: append([]string{dir}, own...)}
 	if len(own) > 0 {

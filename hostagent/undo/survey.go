@@ -52,7 +52,7 @@ func (p *plan) addEvidence(ctx context.Context) {
 	data.addOwnedData(ctx)
 
 	p.addKeyPairs(ctx)
-	p.addChangedPasswords()
+	p.addChangedValues()
 	copySurvey{p}.addOnlyCopies(ctx)
 	p.addReferences()
 	p.findServiceUsers(ctx)

@@ -19,6 +19,7 @@ type decision struct {
 	bySize    map[int64][]int  // new files by the size of their Content
 	lost      map[string]int   // see Item.Lost
 	byPackage map[string][]int // items by each of their Packages
+	byValue   map[string][]int // existing files by each of their NewValues
 	packageOf map[string]int   // new packages by each of their Files
 	services  map[string]*service
 	trees     map[string]bool  // directories whose entries are kept
@@ -60,7 +61,7 @@ func newDecision(h *Host) *decision {
 	d := &decision{
 		Host: h, plan: Plan{Items: make([]Action, len(h.Items)), Restarts: make([]Action, len(h.Restarts))},
 		byKey: map[Key]int{}, children: map[string][]int{}, bySize: map[int64][]int{}, lost: map[string]int{}, byPackage: map[string][]int{},
-		packageOf: map[string]int{}, trees: map[string]bool{}, firewalls: map[string]bool{}, held: map[*Service]int{},
+		byValue: map[string][]int{}, packageOf: map[string]int{}, trees: map[string]bool{}, firewalls: map[string]bool{}, held: map[*Service]int{},
 	}
 
 	for i, it := range h.Items {
@@ -83,6 +84,11 @@ func newDecision(h *Host) *decision {
 		}
 		for _, name := range it.Packages {
 			d.byPackage[name] = append(d.byPackage[name], i)
+		}
+		if !it.New {
+			for _, value := range it.NewValues {
+				d.byValue[value] = append(d.byValue[value], i)
+			}
 		}
 		if it.New {
 			for _, file := range it.Files {

@@ -62,6 +62,7 @@ func (d *decision) keepNeeds() {
 			d.keepAllNew(i)
 		}
 		d.keepTogether(i)
+		d.keepSameValues(i)
 	}
 }
 

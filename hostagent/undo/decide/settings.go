@@ -2,6 +2,7 @@ package decide
 
 import (
 	"slices"
+	"strconv"
 	"strings"
 
 	"volant/internal/lazyregexp"
@@ -33,16 +34,16 @@ func RemovesLine(old, now []byte) bool { return len(ChangedOptions(now, old)) > 
 var passwordSetting = lazyregexp.New(`(?:(?i:password|passwd|requirepass|secret)|_PASS)["']?[ \t]*[ \t=:,][ \t>]*(\S+)|://[^/:@\s]*:([^@\s]+)@`)
 
 // switches are the values of options that only allow or require a password.
-var switches = []string{"0", "1", "false", "no", "off", "on", "true", "yes"}
+var switches = []string{"false", "no", "off", "on", "true", "yes"}
 
-// ReplacesPassword reports whether a file has a password that its old content lacks, instead of one
-// that the old content has.
-func ReplacesPassword(old, now []byte) bool {
+// NewPasswords returns the passwords of a file that its old content lacks. replaced says that they
+// have taken the place of another.
+func NewPasswords(old, now []byte) (gained []string, replaced bool) {
 	before := passwords(old)
 	after := passwords(now)
 	lost := slices.ContainsFunc(before, func(password string) bool { return !slices.Contains(after, password) })
-	gained := slices.ContainsFunc(after, func(password string) bool { return !slices.Contains(before, password) })
-	return lost && gained
+	gained = slices.DeleteFunc(after, func(password string) bool { return slices.Contains(before, password) })
+	return gained, lost && len(gained) > 0
 }
 
 func passwords(content []byte) (values []string) {
@@ -53,10 +54,32 @@ func passwords(content []byte) (values []string) {
 		}
 		for _, match := range passwordSetting.FindAllStringSubmatch(line, limit) {
 			value := strings.Trim(match[1]+match[2], `"',;)`)
-			if !slices.Contains(switches, strings.ToLower(value)) {
+			if len(value) > 1 && !slices.Contains(switches, strings.ToLower(value)) {
 				values = append(values, value)
 			}
 		}
 	}
 	return values
+}
+
+// NewNumbers returns the words of a file that may be ports and that its old content lacks.
+func NewNumbers(old, now []byte) []string {
+	before := Words(old)
+	return slices.DeleteFunc(Words(now), func(word string) bool {
+		const lowest = 1025 // smaller numbers are too common to relate two files
+		number, err := strconv.ParseUint(word, 10, 16)
+		_, known := slices.BinarySearch(before, word)
+		return err != nil || number < lowest || known
+	})
+}
+
+// keepSameValues keeps the existing files into which the run wrote a value that a file which stays
+// got too.
+func (d *decision) keepSameValues(user int) {
+	for _, value := range d.Items[user].NewValues {
+		for _, i := range d.byValue[value] {
+			d.keepFor(i, user, "%s stays, and the run wrote the same port or password into both")
+		}
+		delete(d.byValue, value)
+	}
 }

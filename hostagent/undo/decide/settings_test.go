@@ -22,11 +22,11 @@ func TestOnlyPasswordsCountAsReplaced(t *testing.T) {
 		"password_file = /etc/X.passwd": false,
 	} {
 		old, now := strings.ReplaceAll(pattern, "X", "one"), strings.ReplaceAll(pattern, "X", "two")
-		if got := ReplacesPassword([]byte(old), []byte(now)); got != want {
+		if _, got := NewPasswords([]byte(old), []byte(now)); got != want {
 			t.Errorf("expected %t for %q, got %t", want, pattern, got)
 		}
 	}
-	if ReplacesPassword([]byte("require_password = no"), []byte("require_password = yes")) {
+	if _, replaced := NewPasswords([]byte("require_password = no"), []byte("require_password = yes")); replaced {
 		t.Error("expected a switch not to count as a password")
 	}
 }

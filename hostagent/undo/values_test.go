@@ -22,6 +22,23 @@ func TestReplacedPasswordStaysAfterACommand(t *testing.T) {
 	h.wantItems(h.serve(req, Options{}), "db.cnf restored")
 }
 
+func TestClientKeepsThePasswordOrPortOfAServerThatStays(t *testing.T) {
+	for _, c := range []struct{ server, client, value string }{
+		{"requirepass ", "AUTH=", "s3cret!"},
+		{"port = ", "URL=http://127.0.0.1:", "9090"},
+	} {
+		h := newHost(t)
+		h.put("server", c.server+"8080\n")
+		h.put("client", c.client+"8080\n")
+		h.put("other", "LIMIT=8080\n")
+		h.write("server", c.server+c.value+"\n")
+		h.write("client", c.client+c.value+"\n")
+		h.write("other", "LIMIT=4096\n")
+		h.put("server", c.server+c.value+"\ntimeout 1\n")
+		h.undo("run", "other restored, client conflict, server conflict")
+	}
+}
+
 func TestUserRemovedFromAPasswordFileStaysRemoved(t *testing.T) {
 	h := newHost(t)
 	h.put("added.htpasswd", "ann:x\n")
