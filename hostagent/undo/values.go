@@ -45,8 +45,8 @@ func (p *plan) addChangedValues() {
 	}
 }
 
-// rewrittenFiles returns the text files that the run changed, and the configuration that it created.
-// It leaves out the files of access, which have rules of their own.
+// rewrittenFiles returns the text files that the run changed, and the configuration that it
+// created. It leaves out the files of access, which have rules of their own.
 func (p *plan) rewrittenFiles() (list []rewrittenFile) {
 	budget := maxMentionBytes
 	for i := range p.host.Items {
