@@ -163,23 +163,29 @@ func TestChangeOfAnotherProcessStays(t *testing.T) {
 		l.Want(out, code, 0)
 		return out
 	}
-	sh("mkdir /run/gate; echo 1 > /etc/ours; echo 1 > /etc/theirs")
-	before, g := runIDs(l), gate("/run/gate")
-	l.PlaybookBackground(t, `
+	var out string
+	harness.WithEnoughTime(t, "samples of the waiting task", func(seconds int) bool {
+		pause := fmt.Sprintf("sleep %d; ", seconds)
+		sh("rm -rf /run/gate /etc/service /etc/shell")
+		sh("mkdir /run/gate; echo 1 > /etc/ours; echo 1 > /etc/theirs")
+		before, g := runIDs(l), gate("/run/gate")
+		l.PlaybookBackground(t, `
 - hosts: all
   become: true
   gather_facts: false
   tasks:
     - shell: sed -i s/1/2/ /etc/ours; systemctl mask spare.service; `+g.wait()+"\n", func() {
-		sh("until [ -e /run/gate/reached ]; do sleep 0.02; done; sed -i s/1/2/ /etc/theirs")
-		sh("systemd-run --wait --quiet cp /etc/theirs /etc/service; echo 2 > /etc/shell; touch /run/gate/open")
-	}, func(out string, code int) { l.Want(out, code, 0) })
+			// Without fanotify, the agent needs a sample of the waiting task before and after.
+			sh("until [ -e /run/gate/reached ]; do sleep 0.02; done; " + pause + "sed -i s/1/2/ /etc/theirs")
+			sh("systemd-run --wait --quiet cp /etc/theirs /etc/service; echo 2 > /etc/shell; " + pause + "touch /run/gate/open")
+		}, func(out string, code int) { l.Want(out, code, 0) })
 
-	// The kernel or a sample shows that the writer was another process, or else the task does not
-	// name the file. Which it is depends on the file system and the load.
-	out := wantVolant(l, "undo "+newRun(l, before), 2)
+		out = wantVolant(l, "undo "+newRun(l, before), 2)
+		return strings.Count(out, "changed by another process") >= 3
+	})
+
 	for _, name := range []string{"/etc/theirs", "/etc/service", "/etc/shell"} {
-		wantLine(t, out, name, "another process")
+		wantLine(t, out, name, "changed by another process")
 	}
 	if got := sh("cd /etc; cat ours theirs service shell; find systemd -name spare.service"); got != "1\n2\n2\n2\n" {
 		t.Errorf("expected only the task's changes to be undone, got %q", got)
