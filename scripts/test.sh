@@ -74,10 +74,11 @@ portable() {
 }
 
 # race does not instrument SQLite's translated C code, whose memory is outside Go's heap, or Argon2,
-# which works on a private buffer. It leaves two large tests without goroutines to the default
-# suite.
+# which works on a private buffer. It leaves the large tests that do one thing at a time to the
+# default suite.
 race() {
-  local sequential='^(TestPrivateDiffsNeedTheIdentityAndAreBounded|TestStoresShareATreeThatNoRequestCanList)$'
+  local sequential='^(TestPrivateDiffsNeedTheIdentityAndAreBounded|TestStoresShareATreeThatNoRequestCanList'
+  sequential+='|TestKilledUndoEndsInOneOfTwoStates|TestDamageIsReported)$'
   local package flags=()
   for package in modernc.org/sqlite/lib modernc.org/libc golang.org/x/crypto/argon2; do
     flags+=("-gcflags=$package=-race=false -dwarf=false")
