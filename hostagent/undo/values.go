@@ -16,7 +16,7 @@ type rewrittenFile struct {
 	old, now []byte
 }
 
-// addChangedValues notes the passwords and numbers that the run wrote into files, since a server
+// addChangedValues notes the passwords and addresses that the run wrote into files, since a server
 // and its client get the same ones. A file whose password was replaced stays if the run also had a
 // program with unknown effects, which may have given that password to a database.
 func (p *plan) addChangedValues() {
@@ -27,7 +27,7 @@ func (p *plan) addChangedValues() {
 	rewritten := p.rewrittenFiles()
 	var gained []string
 	for _, f := range rewritten {
-		f.NewValues = decide.NewNumbers(f.old, f.now)
+		f.NewValues = decide.NewAddresses(f.old, f.now)
 		passwords, replaced := decide.NewPasswords(f.old, f.now)
 		gained = append(gained, passwords...)
 		if replaced && mayBeElsewhere && f.Obstacle == nil {
@@ -38,7 +38,7 @@ func (p *plan) addChangedValues() {
 	// A client may have the password under any name, or in a URL.
 	for _, password := range gained[:min(len(gained), maxPasswords)] {
 		for _, f := range rewritten {
-			if bytes.Contains(f.now, []byte(password)) && !bytes.Contains(f.old, []byte(password)) {
+			if bytes.Count(f.now, []byte(password)) > bytes.Count(f.old, []byte(password)) {
 				f.NewValues = append(f.NewValues, password)
 			}
 		}

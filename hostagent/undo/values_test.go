@@ -22,10 +22,12 @@ func TestReplacedPasswordStaysAfterACommand(t *testing.T) {
 	h.wantItems(h.serve(req, Options{}), "db.cnf restored")
 }
 
-func TestClientKeepsThePasswordOrPortOfAServerThatStays(t *testing.T) {
+func TestClientKeepsThePasswordOrAddressOfAServerThatStays(t *testing.T) {
 	for _, c := range []struct{ server, client, value string }{
 		{"requirepass ", "AUTH=", "s3cret!"},
 		{"port = ", "URL=http://127.0.0.1:", "9090"},
+		{"socket = ", "socket=", "/run/db/shop.sock"},
+		{"# a new option\nrequirepass ", "AUTH=", "new"},
 	} {
 		h := newHost(t)
 		h.put("server", c.server+"8080\n")

@@ -19,7 +19,7 @@ type decision struct {
 	bySize    map[int64][]int  // new files by the size of their Content
 	lost      map[string]int   // see Item.Lost
 	byPackage map[string][]int // items by each of their Packages
-	byValue   map[string][]int // existing files by each of their NewValues
+	byValue   map[string][]int // files by each of their NewValues
 	packageOf map[string]int   // new packages by each of their Files
 	services  map[string]*service
 	trees     map[string]bool  // directories whose entries are kept
@@ -85,10 +85,8 @@ func newDecision(h *Host) *decision {
 		for _, name := range it.Packages {
 			d.byPackage[name] = append(d.byPackage[name], i)
 		}
-		if !it.New {
-			for _, value := range it.NewValues {
-				d.byValue[value] = append(d.byValue[value], i)
-			}
+		for _, value := range it.NewValues {
+			d.byValue[value] = append(d.byValue[value], i)
 		}
 		if it.New {
 			for _, file := range it.Files {

@@ -1,6 +1,7 @@
 package decide
 
 import (
+	"path"
 	"slices"
 	"strconv"
 	"strings"
@@ -62,23 +63,29 @@ func passwords(content []byte) (values []string) {
 	return values
 }
 
-// NewNumbers returns the words of a file that may be ports and that its old content lacks.
-func NewNumbers(old, now []byte) []string {
+// NewAddresses returns the words of a file that may be ports or sockets and that its old content
+// lacks.
+func NewAddresses(old, now []byte) []string {
 	before := Words(old)
 	return slices.DeleteFunc(Words(now), func(word string) bool {
-		const lowest = 1025 // smaller numbers are too common to relate two files
-		number, err := strconv.ParseUint(word, 10, 16)
 		_, known := slices.BinarySearch(before, word)
-		return err != nil || number < lowest || known
+		return known || !isAddress(word)
 	})
 }
 
-// keepSameValues keeps the existing files into which the run wrote a value that a file which stays
-// got too.
+func isAddress(word string) bool {
+	const lowest = 1025 // smaller numbers are too common to relate two files
+	if port, err := strconv.ParseUint(word, 10, 16); err == nil {
+		return port >= lowest
+	}
+	return path.IsAbs(word) && slices.Contains([]string{".sock", ".socket"}, path.Ext(word))
+}
+
+// keepSameValues keeps the files into which the run wrote a value that a file which stays got too.
 func (d *decision) keepSameValues(user int) {
 	for _, value := range d.Items[user].NewValues {
 		for _, i := range d.byValue[value] {
-			d.keepFor(i, user, "%s stays, and the run wrote the same port or password into both")
+			d.keepFor(i, user, "%s stays, and the run wrote the same port, socket or password into both")
 		}
 		delete(d.byValue, value)
 	}
