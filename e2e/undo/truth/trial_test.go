@@ -141,7 +141,7 @@ func (r *trial) lockOut() {
 		"service: {name: ssh, state: reloaded}", "debug: {msg: shut out}")
 	log, err := os.Create(filepath.Join(r.Home, "output"))
 	check(r.T, err)
-	defer log.Close()
+	defer log.Close() //nolint:errcheck // the run has its own descriptor
 
 	run := exec.CommandContext(r.T.Context(), filepath.Join(r.Bin, "volant"), append(r.playArguments(tasks), "--revert-on-lockout", "1h")...)
 	run.Env, run.Dir, run.Stdout, run.Stderr = r.Env, r.Home, log, log

@@ -72,8 +72,8 @@ type Item struct {
 	NewOwner string
 	// Data is the path of the newer data that is the Obstacle.
 	Data string
-	// NewValues are the passwords and addresses that the run wrote into the file. No reason may show
-	// them.
+	// NewValues are the passwords and addresses that the run wrote into the file. No reason may
+	// show them.
 	NewValues []string
 	// Cache says that a program wrote the file into a new directory, and can write it again.
 	Cache bool
