@@ -15,7 +15,7 @@ import (
 
 // service serves the version that its configuration had when it started. It ends when another
 // instance replaces its port file, or when that is removed.
-const service = `import http.server, os, sys
+const service = `import http.server, os, sys, time
 
 os.chdir(sys.argv[1])
 version = open("version", "rb").read()
@@ -37,6 +37,8 @@ if os.fork() == 0:
         os.dup2(os.open(os.devnull, os.O_RDWR), fd)
     while open("port").read() == port:
         server.handle_request()
+else:
+    time.sleep(0.5)  # so that the agent always notices the daemon
 `
 
 const servicePlaybook = `- hosts: all

@@ -33,6 +33,8 @@ type groupMarker struct {
 	// Left says that the sub-task has ended normally, and Job that the group is an async job.
 	Left bool `json:"left,omitempty"`
 	Job  bool `json:"job,omitempty"`
+	// Handler says that the sub-task is of a handler.
+	Handler bool `json:"handler,omitempty"`
 }
 
 func (m *groupMarker) name() string { return strconv.Itoa(m.ID) + groupSuffix }
@@ -78,6 +80,7 @@ func (p *Processes) add(group proc.Group) {
 	}
 
 	m := &groupMarker{Group: group, Log: logName(p.task.Undo.Run, p.task.Undo.Host), Time: time.Now().UnixNano(), Job: p.task.Async > 0}
+	m.Handler = p.task.Undo.Handler
 	p.groups = append(p.groups, m)
 	p.save(m)
 }

@@ -47,6 +47,8 @@ func (s *Store) StopRun(ctx context.Context, req *wire.UndoRequest, opt Options)
 		switch {
 		case manager >= 0 && !req.Lockout:
 			return nil, fmt.Errorf("the run is still changing packages (process %d); undo it again when that has ended", g.members[manager].PID)
+		case manager < 0 && g.Handler && req.Handlers && g.mayBeService(req.Killed): // the handler restarts it
+			spared[g.ID] = true
 		case manager >= 0, g.mayBeService(req.Killed || req.Lockout):
 			report(g.members[0], "the run started it, and it still runs")
 			spared[g.ID] = true

@@ -45,22 +45,25 @@ func TestStopRunStopsOnlyWhatMayWriteLate(t *testing.T) {
 		line           string
 		async          int64
 		ended, listens bool
+		handler        bool
 		req            wire.UndoRequest
 		opt            Options
 		want           string // in the item or the error
 	}{
-		"command of a killed agent":   {line: "sh writer; touch late", want: "was stopped"},
-		"command that ignores TERM":   {line: "trap '' TERM; sh writer; touch late", want: "was stopped"},
-		"child of a killed run":       {line: "sh writer &", ended: true, req: wire.UndoRequest{Killed: true}, want: "was stopped"},
-		"orphan in its own session":   {line: "setsid sh writer & wait", ended: true, req: wire.UndoRequest{Lockout: true}, want: "was stopped"},
-		"async job":                   {line: "sh writer &", ended: true, async: 60, want: "was stopped"},
-		"daemon of a complete run":    {line: "sh writer &", ended: true, want: "still runs"},
-		"server of a killed run":      {line: "sh writer &", ended: true, listens: true, req: wire.UndoRequest{Killed: true}, want: "still runs"},
-		"preview":                     {line: "sh writer", opt: Options{Check: true}, want: "would stop"},
-		"package manager":             {line: asDpkg, want: "still changing packages"},
-		"package manager in a revert": {line: asDpkg, req: wire.UndoRequest{Lockout: true}, want: "still runs"},
-		"confirmed batch":             {line: "sh writer", opt: Options{Since: 1 << 62}},
-		"another run":                 {line: "sh writer", req: wire.UndoRequest{Run: "other "}},
+		"command of a killed agent":            {line: "sh writer; touch late", want: "was stopped"},
+		"command that ignores TERM":            {line: "trap '' TERM; sh writer; touch late", want: "was stopped"},
+		"child of a killed run":                {line: "sh writer &", ended: true, req: wire.UndoRequest{Killed: true}, want: "was stopped"},
+		"orphan in its own session":            {line: "setsid sh writer & wait", ended: true, req: wire.UndoRequest{Lockout: true}, want: "was stopped"},
+		"async job":                            {line: "sh writer &", ended: true, async: 60, want: "was stopped"},
+		"daemon of a complete run":             {line: "sh writer &", ended: true, want: "still runs"},
+		"daemon of a handler":                  {line: "sh writer &", ended: true, handler: true, want: "still runs"},
+		"daemon of a handler that is repeated": {line: "sh writer &", ended: true, handler: true, req: wire.UndoRequest{Handlers: true}},
+		"server of a killed run":               {line: "sh writer &", ended: true, listens: true, req: wire.UndoRequest{Killed: true}, want: "still runs"},
+		"preview":                              {line: "sh writer", opt: Options{Check: true}, want: "would stop"},
+		"package manager":                      {line: asDpkg, want: "still changing packages"},
+		"package manager in a revert":          {line: asDpkg, req: wire.UndoRequest{Lockout: true}, want: "still runs"},
+		"confirmed batch":                      {line: "sh writer", opt: Options{Since: 1 << 62}},
+		"another run":                          {line: "sh writer", req: wire.UndoRequest{Run: "other "}},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
@@ -73,6 +76,7 @@ func TestStopRunStopsOnlyWhatMayWriteLate(t *testing.T) {
 				t.Cleanup(func() { _ = sockets[0].Close() })
 			}
 
+			h.scope.Handler = c.handler
 			p := h.store.Processes(&wire.Task{Module: "ansible.legacy.command", Undo: &h.scope, Async: c.async})
 			cmd, pid := h.startWriter(p, c.line, sockets...)
 			p.search()

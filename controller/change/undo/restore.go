@@ -85,7 +85,9 @@ func (u *hostUndo) undoStores(ctx context.Context) error {
 func (u *hostUndo) list(ctx context.Context) error {
 	read, unread := map[string]bool{}, map[*login]error{}
 	for _, via := range u.logins {
-		reply, err := u.ask(ctx, via, wire.UndoRequest{Op: wire.UndoList, Run: u.run, Host: u.name, Stop: !u.opt.Request.Check, Killed: u.unsure})
+		reply, err := u.ask(ctx, via, wire.UndoRequest{
+			Op: wire.UndoList, Run: u.run, Host: u.name, Stop: !u.opt.Request.Check, Killed: u.unsure, Handlers: u.opt.Handlers,
+		})
 		if err != nil {
 			unread[via] = err
 			continue
