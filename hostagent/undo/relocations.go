@@ -217,17 +217,8 @@ func (p dataSurvey) losesData(ctx context.Context, file string, r relocation) bo
 		return false
 	}
 	return slices.ContainsFunc(p.oldServicesOf(file), func(s *usage.Service) bool {
-		return p.hasNewerData(ctx, r, s.Processes, dataOwners(s.Users))
+		return p.hasNewerData(ctx, r, s.Processes, s.Users)
 	})
-}
-
-// dataOwners returns those of a service's users who write its data. If it has others, root only
-// starts it.
-func dataOwners(users []string) []string {
-	if len(users) < 2 {
-		return users
-	}
-	return slices.DeleteFunc(slices.Clone(users), func(name string) bool { return name == "root" })
 }
 
 // movedData reports whether the new place has files and an earlier one has none.
