@@ -402,6 +402,8 @@ func newLine(kind string) Line {
 		return new(Source)
 	case typeFiles:
 		return new(Files)
+	case typeReads:
+		return new(Reads)
 	case typePlaybook:
 		return new(Playbook)
 	case typePlay:

@@ -25,6 +25,7 @@ type Report struct {
 	Facts          []*Facts
 	// Files and Inputs are those of the Files line.
 	Files, Inputs map[string]string
+	Reads         *Reads // nil unless a server has started the run
 	// Stopping are the hosts that were running tasks when the run was interrupted, and have not
 	// stopped; Silent are those that did not answer.
 	Stopping, Silent []string
@@ -228,6 +229,8 @@ func (b *Builder) Line(l Line) {
 			b.out.Files[name] = digest
 			b.weigh(100, name, digest)
 		}
+	case *Reads:
+		b.out.Reads = l
 	case *Message:
 		b.warning(l)
 	case *Undone, *Lockout:

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"volant/controller/server/model"
+	"volant/controller/server/requests"
 	"volant/controller/server/revision"
 	"volant/controller/server/store"
 	"volant/internal/panics"
@@ -71,14 +72,14 @@ func (rc *Service) compareCheck(ctx context.Context, id int64) (done bool, _ err
 		if err != nil {
 			return false, err
 		}
-		if !hasCompleteSpec(was) {
+		if !requests.HasCompleteSpec(was) {
 			continue
 		}
-		if _, why := rc.reproduce(ctx, was, p, j, lastRun); why != "" {
+		if _, why := rc.Requests.Reproduce(ctx, was, p, j, lastRun); why != "" {
 			continue
 		}
 
-		s := repetitionOf(was, applied.Run, model.ByWatch, "Pending changes may hide drift, so this checks the revision that the hosts have.", hosts...)
+		s := requests.RepetitionOf(was, applied.Run, model.ByWatch, "Pending changes may hide drift, so this checks the revision that the hosts have.", hosts...)
 		s.Options.Check = true
 		s.Options.Remediation.Compares = check.Run
 		if err := rc.requestComparison(ctx, check, s); err != nil && model.Refusal(err) == "" {

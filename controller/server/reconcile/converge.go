@@ -16,6 +16,7 @@ import (
 	"volant/controller/server/core"
 	"volant/controller/server/jobs"
 	"volant/controller/server/model"
+	"volant/controller/server/requests"
 	"volant/controller/server/runspec"
 	"volant/controller/server/store"
 	"volant/internal/panics"
@@ -253,7 +254,7 @@ func (rc *Service) enrolledHosts(ctx context.Context, project string, j *jobs.Jo
 // resultOf returns how far the request of a running host has come.
 func (rc *Service) resultOf(ctx context.Context, c model.Convergence) (r converge.Result, _ error) {
 	q, err := rc.DB.Request(ctx, c.Request)
-	if !isOfJob(q, c.Project, c.Job) || q.Options.Converge == nil {
+	if !requests.IsOfJob(q, c.Project, c.Job) || q.Options.Converge == nil {
 		return r, err
 	}
 
@@ -286,12 +287,6 @@ func (rc *Service) resultOf(ctx context.Context, c model.Convergence) (r converg
 		r.Failure = cmp.Or(r.Failure, "The run ended with an error.")
 	}
 	return r, errors.Join(err, indexErr)
-}
-
-// isOfJob reports whether a request that was looked up by its number exists and belongs to a job.
-// A repaired database reuses request numbers.
-func isOfJob(q *model.Request, project, job string) bool {
-	return q != nil && q.Project == project && q.Job == job
 }
 
 // endedWithError reports whether a run failed as a whole, unless that is because its hosts are offline or have left the inventory.
@@ -398,6 +393,6 @@ func (rc *Service) confirmConvergence(ctx context.Context, q *model.Request, j *
 		return model.UserError(why)
 	}
 
-	_, err = rc.releaseRequest(ctx, q.Project, q.Job, f.History.Released.Request)
+	_, err = rc.Requests.ReleaseRequest(ctx, q.Project, q.Job, f.History.Released.Request)
 	return err
 }

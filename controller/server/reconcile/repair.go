@@ -9,13 +9,11 @@ import (
 
 	"volant/controller/server/jobs"
 	"volant/controller/server/model"
-	"volant/controller/server/projects"
 	"volant/controller/server/queue"
 	"volant/controller/server/remediation"
 	"volant/controller/server/requests"
 	"volant/controller/server/revision"
 	"volant/controller/server/runindex"
-	"volant/controller/server/runspec"
 	"volant/controller/server/store"
 )
 
@@ -102,7 +100,7 @@ func (rc *Service) repairOf(ctx context.Context, project, job, host string, drif
 	if err != nil {
 		return s, err
 	}
-	if !hasCompleteSpec(was) || !startedRun(was, s.FullName(), last) {
+	if !requests.HasCompleteSpec(was) || !startedRun(was, s.FullName(), last) {
 		return refuse("The server does not have the request of the last run here")
 	}
 
@@ -118,7 +116,7 @@ func (rc *Service) repairOf(ctx context.Context, project, job, host string, drif
 		return refuse(why)
 	}
 
-	p, why := rc.reproduce(ctx, was, p, j, lastRun)
+	p, why := rc.Requests.Reproduce(ctx, was, p, j, lastRun)
 	if why != "" {
 		return refuse(why)
 	}
@@ -130,16 +128,11 @@ func (rc *Service) repairOf(ctx context.Context, project, job, host string, drif
 		return refuse("The host has pending changes from a dynamic inventory")
 	}
 
-	s = repetitionOf(was, last.ID, model.ByRemediation, "Drift was found. This repeats run "+last.ID+".", host)
+	s = requests.RepetitionOf(was, last.ID, model.ByRemediation, "Drift was found. This repeats run "+last.ID+".", host)
 	if pending {
 		s.Options.Remediation.Pending = []string{host}
 	}
 	return s, nil
-}
-
-// hasCompleteSpec reports whether a request exists and this release knows all that it ran.
-func hasCompleteSpec(q *model.Request) bool {
-	return q != nil && q.Definition != nil && !q.Unsupported
 }
 
 // startedRun reports whether q is the request of a run of PROJECT/JOB. A run that was reported to
@@ -168,50 +161,7 @@ func unsafeToRepeat(last *runindex.Applied, was *model.Request, drift remediatio
 	return ""
 }
 
-// repetitionOf returns the spec that repeats the run of a request on some hosts.
-func repetitionOf(was *model.Request, run string, by model.RequesterKind, reason string, hosts ...string) model.RunSpec {
-	o := was.Options
-	return model.RunSpec{
-		Project: was.Project, Job: was.Job, Content: was.Content, Requester: model.Trigger(by), Reason: reason,
-		Options: model.Options{Hosts: hosts, Answers: o.Answers, Schedule: o.Schedule, Step: o.Step, Alerts: o.Alerts, Remediation: &model.Remediation{Run: run}},
-	}
-}
-
 const lastRun = "the last run here"
-
-// sentence capitalizes the start of a sentence.
-func sentence(text string) string { return strings.ToUpper(text[:1]) + text[1:] }
-
-// reproduce returns the project as a request had it, or says why its run cannot be repeated. p and j are current.
-// what names the run in that text.
-func (rc *Service) reproduce(ctx context.Context, was *model.Request, p *projects.Project, j *jobs.Job, what string) (_ *projects.Project, why string) {
-	switch {
-	case was.Options.Variant():
-		return nil, sentence(what) + " had other tags, another inventory or another ref"
-	case len(was.Options.SecretAnswers) > 0:
-		return nil, sentence(what) + " had secret answers, which are not stored"
-	case was.Definition.Limit != j.Limit || !slices.Equal(was.Definition.Inventories, runspec.Values(j.Inventory)):
-		return nil, "The job's inventory or limit has changed since " + what
-	case was.Content.Commit == "" || p.Commit == "" || was.Content.Path != p.Directory:
-		content, _, err := rc.Projects.Content(p)
-		if err != nil || content != was.Content {
-			return nil, "The project's directory has changed since " + what
-		}
-	default:
-		err := rc.Projects.Restore(ctx, p, was.Content.Commit)
-		if err == nil {
-			p, err = rc.Projects.At(p, was.Content.Commit)
-		}
-		if err != nil {
-			return nil, fmt.Sprintf("The commit %.12s of %s is not available", was.Content.Commit, what)
-		}
-	}
-
-	if !rc.Projects.Provides(p, was.Content) {
-		return nil, "The roles and collections of " + what + " are not installed"
-	}
-	return p, ""
-}
 
 // verification returns the check of the current project that follows a remediation, or nil if the
 // job admits none. It has the repair's variables: later checks take them from it, and others would turn

@@ -10,6 +10,7 @@ import (
 	"volant/controller/server/core"
 	"volant/controller/server/jobs"
 	"volant/controller/server/model"
+	"volant/controller/server/requests"
 	"volant/controller/server/revision"
 	"volant/controller/server/runspec"
 	"volant/controller/server/store"
@@ -115,14 +116,13 @@ func (rc *Service) runSurvey(ctx context.Context, project string, j *jobs.Job, l
 
 // survey completes next. Every server repeats it, which also keeps the revision's requirements installed.
 func (rc *Service) survey(ctx context.Context, project string, j *jobs.Job, last survey, next *survey) error {
-	was, err := rc.releaseRequest(ctx, project, j.Name, next.release)
+	was, err := rc.Requests.ReleaseRequest(ctx, project, j.Name, next.release)
 	if err != nil || !next.lists {
 		return err
 	}
 
-	next.spec = repetitionOf(was, "", model.ByConverge, "")
-	next.spec.Options.Remediation = nil
-	next.spec.Options.Converge = &model.ConvergenceRun{Release: was.ID, New: true}
+	next.spec = requests.ConvergenceSpec(was)
+	next.spec.Options.Converge.New = true
 	if last.static && last.subject == next.subject {
 		next.spec = last.spec
 		next.listing = last.listing
@@ -165,46 +165,8 @@ func (rc *Service) reportListing(ctx context.Context, project, job string, s sur
 	return rc.DB.Update(ctx, func(tx *store.Tx) error { return tx.SetFailure(ctx, "", f) })
 }
 
-// releaseRequest returns the request that has released a revision. The error has a refusal if this
-// server cannot apply that to further hosts.
-func (rc *Service) releaseRequest(ctx context.Context, project, job string, id int64) (*model.Request, error) {
-	p, j, err := rc.CurrentJob(&model.Request{RunSpec: model.RunSpec{Project: project, Job: job}})
-	if err != nil {
-		return nil, err
-	}
-	was, err := rc.DB.Request(ctx, id)
-	if err != nil {
-		return nil, err
-	}
-
-	why := ""
-	switch {
-	case !isOfJob(was, project, job) || !hasCompleteSpec(was):
-		why = "The server does not have the request of the released revision"
-	case was.Definition.Converge == nil:
-		why = "The revision was released before the job had converge"
-	case lacksApproval(was, j.Approve):
-		why = "The revision was released without the approval that the job requires"
-	default:
-		_, why = rc.reproduce(ctx, was, p, j, "the released revision")
-	}
-	if why != "" {
-		return nil, model.Errorf("%s. Run the job to release a revision.", why)
-	}
-	return was, nil
-}
-
-// lacksApproval reports whether a request was not approved for the team that its job requires now.
-// Convergence asks for no approval of its own, so it relies on that of the release.
-func lacksApproval(release *model.Request, team string) bool {
-	if team == "" {
-		return false
-	}
-	return release.Approver == "" || release.Rules.Approve != team
-}
-
 // Reproduces reports whether this server can run a convergence request.
 func (rc *Service) Reproduces(ctx context.Context, q *model.Request) bool {
-	_, err := rc.releaseRequest(ctx, q.Project, q.Job, q.Options.Converge.Release)
+	_, err := rc.Requests.ReleaseRequest(ctx, q.Project, q.Job, q.Options.Converge.Release)
 	return err == nil
 }

@@ -1,0 +1,23 @@
+package jobenv
+
+const (
+	// SecretDigests is the environment variable with a JSON object of digests of the job's secrets.
+	// A run only copies it to its record.
+	SecretDigests = "VOLANT_SECRET_DIGESTS"
+
+	// ListVariables is the environment variable with the path of a file of variable names, one per
+	// line. --list-hosts then prints one more line: ListingMark and a record.Listing as JSON, with the
+	// values of these variables.
+	ListVariables = "VOLANT_LIST_VARIABLES"
+	// ListingMark starts that line.
+	ListingMark = "inventory: "
+
+	// VisibleHosts is the environment variable with the path of a file that says which hosts the
+	// tasks see in groups and hostvars. Its first line is OnlyHosts or ExceptHosts, and each other
+	// line is a name. The hosts that the run itself selects are always visible.
+	VisibleHosts = "VOLANT_VISIBLE_HOSTS"
+	// OnlyHosts starts a list of the visible hosts.
+	OnlyHosts = "only"
+	// ExceptHosts starts a list of the hidden hosts.
+	ExceptHosts = "except"
+)
