@@ -25,7 +25,7 @@ func (s *Server) chores() []chore {
 		{"recording daily host status", time.Hour, s.history.NoteDay},
 		{"assigning runs to projects", time.Hour, s.history.AssignOwners},
 		{"deriving the history of hosts", time.Hour, s.history.BackfillStatusChanges},
-		{"storing revisions", time.Hour, s.history.StoreRevisions},
+		{"storing revisions", 10 * time.Minute, s.history.StoreRevisions},
 		{"deleting old records", day, func(ctx context.Context, now time.Time) error {
 			_ = s.history.StoreRevisions(ctx, now) // first, as after an upgrade; its own chore logs errors
 			return s.history.Clean(ctx, s.Settings.Current().Keep.Records(), now)

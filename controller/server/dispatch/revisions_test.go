@@ -315,3 +315,32 @@ func TestUndoRejectsARevisionThatALaterRunHasRepeated(t *testing.T) {
 		r.expectRevisions("after the undo", "rejected [], released [web1 web2]")
 	})
 }
+
+func TestUndoOfAStoredReleaseMakesTheOneBeforeItReleased(t *testing.T) {
+	storetest.Simulate(t, func(t *testing.T) {
+		e, ana, now, push := inGit(t, "")
+		r := newRig(t, e, now)
+		run := func(o model.Options, hosts ...string) string {
+			ask(ana, t, e, o)
+			return r.record(r.running(), hosts, nil)
+		}
+		run(model.Options{}, "web3", "departed")
+		push("tags: new")
+		undone := run(model.Options{}, "web3", "departed")
+		run(model.Options{Hosts: []string{"web1", "web2"}}, "web1", "web2")
+
+		history, err := e.History.Revisions(t.Context(), "infra", "site")
+		journal := revision.Journal{Final: history.Hosts["web1"].Request + 1, Events: history.Events}
+		must(t, err, e.DB.Update(t.Context(), func(tx *store.Tx) error { return tx.SaveRevisionJournal(t.Context(), "infra", "site", journal) }))
+
+		_, err = e.Requests.Undo(ana, model.Options{Undo: &model.Undo{Run: undone}}, "")
+		must(t, err)
+		undo := r.running()
+		undo.Options.Hosts = []string{"web3"}
+		r.record(undo, undo.Options.Hosts, nil, &record.Undone{Run: undone, Host: "web3", State: record.HostUndone})
+		r.expectRevisions("after the undo", "rejected [departed web1 web2], released []")
+
+		e.runs(t, checkOnly, "..")
+		e.expectStatus(t, model.HostPending)
+	})
+}

@@ -26,6 +26,7 @@ func (o Options) Requestable() Options {
 	o.PlanFor, o.PlanRequest, o.Plan, o.Parent, o.Step, o.Remediation = 0, 0, nil, nil, nil, nil
 	o.PlanRelease, o.ReplacedPlan, o.Converge = "", "", nil
 	o.ExactUndo = false
+	o.Rollback = nil
 	o.PlanOnly = o.PlanOnly && o.Check && o.Command == nil && o.Undo == nil
 	return o
 }

@@ -153,6 +153,7 @@ type Options struct {
 
 	Remediation *Remediation    `json:"remediation,omitempty" doc:"Only the server sets it"`
 	Converge    *ConvergenceRun `json:"converge,omitempty" doc:"Only the server sets it"`
+	Rollback    *Rollback       `json:"rollback,omitempty" doc:"Only the server sets it"`
 	Alerts      []Alert         `json:"alerts,omitempty" doc:"The alerts that caused the run, or the run that it repeats"`
 
 	// The launch options. The job must allow each one that is set.

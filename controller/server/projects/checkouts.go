@@ -138,7 +138,8 @@ func (s *state) change(modify func(*Project)) {
 	}
 }
 
-// prune removes old checkouts that no open request names. What it cannot remove stays until the next time.
+// prune removes old checkouts that no open request and no stored revision names. What it cannot
+// remove stays until the next time.
 func (w *workspace) prune(ctx context.Context, newest string) {
 	top, used := w.directory(), []string{newest, w.linkedCommit()}
 	open, err := w.DB.OpenRequests(ctx)
@@ -148,6 +149,11 @@ func (w *workspace) prune(ctx context.Context, newest string) {
 	for _, q := range open {
 		used = append(used, q.Content.Commit, q.Content.Base)
 	}
+	released, err := w.DB.ReleasedCommits(ctx, w.name)
+	if err != nil {
+		return
+	}
+	used = append(used, released...)
 	unused := slices.DeleteFunc(w.subdirectories(top), func(st fs.FileInfo) bool {
 		return !commitForm.MatchString(st.Name()) || slices.Contains(used, st.Name())
 	})

@@ -8,7 +8,7 @@ import (
 	"time"
 )
 
-// PruneEnvironments removes the environments that no applied or released revision and no request needs.
+// PruneEnvironments removes the environments that no applied revision, no kept release and no request needs.
 func (rc *Service) PruneEnvironments(ctx context.Context, now time.Time) error {
 	names, err := rc.DB.RequestedJobs(ctx)
 	if err != nil {
@@ -25,9 +25,12 @@ func (rc *Service) PruneEnvironments(ctx context.Context, now time.Time) error {
 			return err
 		}
 		for _, r := range history.Revisions {
-			if len(r.Hosts) > 0 || r == history.Released {
+			if len(r.Hosts) > 0 {
 				locks[project] = append(locks[project], r.Content.Lock)
 			}
+		}
+		for _, r := range history.Releases {
+			locks[project] = append(locks[project], r.Revision.Content.Lock)
 		}
 	}
 	for project := range rc.Projects.Runnable() {

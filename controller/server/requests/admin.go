@@ -63,17 +63,14 @@ func (rs *Service) SetPause(ctx context.Context, hold bool, reason string) error
 
 // Forget deletes requests that finished long ago.
 func (rs *Service) Forget(ctx context.Context, now time.Time) error {
-	var releases []int64 // convergence repeats them
+	var releases []int64 // convergence and rollbacks repeat them
 	for project, j := range rs.AllJobs {
-		if !j.Converge.On {
-			continue
-		}
 		history, err := rs.History.Revisions(ctx, project, j.Name)
 		if err != nil {
 			return err
 		}
-		if history.Released != nil {
-			releases = append(releases, history.Released.Request)
+		for _, r := range history.Releases {
+			releases = append(releases, r.Request)
 		}
 	}
 	return rs.DB.Update(ctx, func(tx *store.Tx) error { return tx.DeleteRequests(ctx, now.AddDate(0, 0, -400), releases) })

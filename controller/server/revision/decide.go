@@ -1,6 +1,7 @@
 package revision
 
 import (
+	"cmp"
 	"fmt"
 
 	"volant/controller/server/model"
@@ -66,10 +67,12 @@ func (h History) Decide(f Facts) Decision {
 	case f.Hold != nil && f.Hold.ByGate():
 		d.Status = model.HostFailed
 		d.Rollout = f.Hold.Request
-	case f.Found == model.HostInSync && !newest.failedGate(): // a user has restored it
-	case f.Before == model.HostFailed && applied.failedGate():
+	case !h.RunsRejected(f.Host):
+	case applied.failedGate() && (f.Before == model.HostFailed || f.Found == model.HostInSync):
 		d.Status = model.HostFailed
 		d.Rollout = applied.Request
+	case f.Found == model.HostInSync: // a check cannot show that nothing of that revision is left
+		d.Status = model.HostPending
 	}
 
 	switch f.Trigger {
@@ -102,7 +105,7 @@ func (h History) obstacle(f Facts, a Applied, applied, newest *Revision) string 
 		return "The job is held on this host after an undo, a lockout or a failed gate."
 	case f.Unchanged != 0 && !releasedSinceGate:
 		return fmt.Sprintf("The revision was rejected: rollout %d failed a gate, and the job's files have not changed since. Only a user can request it again.", f.Unchanged)
-	case f.Trigger == Automatic && !newest.failedGate(): // an undo holds its hosts instead
+	case f.Trigger == Automatic && !newest.failedGate() && !newest.rolledBack(): // an undo holds its hosts instead
 		return ""
 	case f.Trigger == Drift && applied.rejected():
 		return "The revision here was rejected: " + applied.cause() + remedy
@@ -118,22 +121,48 @@ func (h History) obstacle(f Facts, a Applied, applied, newest *Revision) string 
 	return ""
 }
 
-// Lacks reports whether a host has neither the released revision nor a newer one.
+// RunsRejected reports whether a host has a rejected revision, unless a user has requested that
+// again and its rollout is in progress.
+func (h History) RunsRejected(host string) bool {
+	a := h.Hosts[host]
+	r := h.ByID(a.Revision)
+	if !r.rejected() {
+		return false
+	}
+	requestedAgain := a.Open && a.Rollout > r.Request
+	return !requestedAgain
+}
+
+// Lacks reports whether a host has neither the latest release nor a newer revision. A rejected
+// revision is older than every other.
 func (h History) Lacks(host string) bool {
 	a, known := h.Hosts[host]
 	switch {
-	case !known:
+	case !known || h.RunsRejected(host):
 		return true
 	case h.Released == nil:
 		return false
 	case a.Revision == h.Released.ID:
-		return a.Incomplete
+		return a.Incomplete || h.MissedRelease(host)
 	case a.Repeats: // its request does not say how old the revision is
 		r := h.ByID(a.Revision)
 		return r.Status == Superseded || r.Request < h.Released.Request
 	}
 	return a.Request < h.Released.Request
 }
+
+// MissedRelease reports whether the last run on a host started before the latest release, which
+// did not reach it. That release may have had other secrets or inventory variables.
+func (h History) MissedRelease(host string) bool {
+	a, known := h.Hosts[host]
+	if !known || len(h.Releases) == 0 {
+		return false
+	}
+	latest := h.Releases[0]
+	return cmp.Or(a.Started.Compare(latest.Started), cmp.Compare(a.Request, latest.Request)) < 0
+}
+
+func (r *Revision) rolledBack() bool { return r.rejected() && r.RolledBack }
 
 func (r *Revision) rejected() bool { return r != nil && r.Status == Rejected }
 
@@ -142,6 +171,9 @@ func (r *Revision) failedGate() bool { return r.rejected() && r.Gate }
 func (r *Revision) cause() string {
 	if r.Gate {
 		return fmt.Sprintf("rollout %d failed a gate.", r.Request)
+	}
+	if r.RolledBack {
+		return fmt.Sprintf("request %d rolled it back.", r.Request)
 	}
 	return fmt.Sprintf("request %d was undone.", r.Request)
 }

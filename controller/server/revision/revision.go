@@ -12,11 +12,9 @@
 package revision
 
 import (
-	"cmp"
 	"crypto/sha256"
 	"encoding/hex"
 	"encoding/json"
-	"maps"
 	"slices"
 	"time"
 
@@ -31,18 +29,19 @@ const (
 	Candidate  Status = "candidate"  // an unfinished rollout, or a limited or failed run, has applied it
 	Released   Status = "released"   // the latest that a complete run or rollout has applied
 	Superseded Status = "superseded" // it was released before another one
-	Rejected   Status = "rejected"   // it failed a gate, or its whole run or rollout was undone
+	Rejected   Status = "rejected"   // it failed a gate, was rolled back, or its whole run or rollout was undone
 )
 
 // Revision is a revision of a job with the hosts that run it.
 type Revision struct {
-	ID        string
-	Content   model.Content
-	Status    Status
-	Gate      bool  // it is rejected because it failed a gate
-	Request   int64 // that gave it its status
-	Requested time.Time
-	Hosts     []string
+	ID         string
+	Content    model.Content
+	Status     Status
+	Gate       bool  // it is rejected because it failed a gate
+	RolledBack bool  // it is rejected because a rollback has replaced it
+	Request    int64 // that gave it its status
+	Requested  time.Time
+	Hosts      []string
 	// Incomplete are those of Hosts on which its run failed, or was undone only in part.
 	Incomplete []string
 }
@@ -76,10 +75,15 @@ type Event struct {
 	Verdict Status `json:"verdict,omitempty"`
 	Gate    bool   `json:"gate,omitempty"`  // as in Revision
 	Empty   bool   `json:"empty,omitempty"` // it had no hosts, or its plan no changes, so no gate has judged it
+	// Hostless is as in History.ReleasedEmpty.
+	Hostless bool `json:"hostless,omitempty"`
+	// RolledBack is as in Revision. Such an event is in addition to that of the rollback's own revision.
+	RolledBack bool `json:"rolled_back,omitempty"`
 
 	Run     string `json:"run,omitempty"`
 	Repeats bool   `json:"repeats,omitempty"` // as in Applied
 	Rollout int64  `json:"rollout,omitempty"` // as in Applied
+	Open    bool   `json:"open,omitempty"`    // as in Applied
 	// Applied and Incomplete are the hosts that have got the revision, and have not lost it to an undo.
 	Applied    []string `json:"applied,omitempty"`
 	Incomplete []string `json:"incomplete,omitempty"`
@@ -92,88 +96,66 @@ type Journal struct {
 	Events []Event `json:"events"`
 }
 
+// Legacy returns the journal for servers of 0.4.0, which must not apply a revision that was rolled
+// back either. They keep one event for each request, so the rejections get unused numbers.
+func (j Journal) Legacy() Journal {
+	j.Events = slices.Clone(j.Events)
+	for i, e := range j.Events {
+		if e.RolledBack {
+			j.Events[i].Request = -int64(i + 1)
+		}
+	}
+	return j
+}
+
+// Rejections returns the events by which a request that has started rejects other revisions than its own.
+func Rejections(q *model.Request) (events []Event) {
+	neverRan := q.State == model.RequestFailed && q.Cause == model.CauseStartFailed
+	if q.Options.Rollback == nil || q.Options.Parent != nil || neverRan {
+		return nil
+	}
+	for _, r := range q.Options.Rollback.Replaces {
+		events = append(events, Event{
+			Request: q.ID, Requested: q.Requested, Started: q.Started, Revision: r.ID, Content: r.Content, Verdict: Rejected, RolledBack: true,
+		})
+	}
+	return events
+}
+
 // Applied says how a host got its revision.
 type Applied struct {
 	Revision   string
 	Request    int64
 	Run        string // a plan, if the host needed no change
 	Rollout    int64  // of which the run is a wave, unless that has succeeded
+	Open       bool   // that rollout has not ended
 	Incomplete bool
 	Started    time.Time
 	Repeats    bool // the server has repeated the revision of an earlier request
 }
 
-// History is the revisions of a job.
-type History struct {
-	Revisions []*Revision // the latest first
-	Released  *Revision   // the last one that was released, even if it was rejected since; or nil
-	Hosts     map[string]Applied
-	// Events are those from which Derive returns the same History.
-	Events []Event
+// Release is the latest release of a revision.
+type Release struct {
+	Revision *Revision
+	Request  int64
+	Started  time.Time
 }
 
-// Derive returns the revisions that events lead to. They are in the order in which they happened.
-// Of the revisions that no host runs, it keeps the released one and the rejected ones.
-func Derive(events []Event) History {
-	h := History{Hosts: map[string]Applied{}}
-	byID := map[string]*Revision{}
-	var lastRelease int64
-	for _, e := range events {
-		r := byID[e.Revision]
-		if r == nil {
-			r = &Revision{ID: e.Revision, Content: e.Content, Status: Candidate, Request: e.Request, Requested: e.Requested}
-			byID[r.ID] = r
-			h.Revisions = append(h.Revisions, r)
-		}
-
-		if r.Status == Rejected && e.Empty { // no gate has judged it again, so it stays rejected
-			e.Verdict = ""
-		}
-		if e.Verdict == Released {
-			if h.Released != nil && h.Released.Status == Released {
-				h.Released.Status = Superseded
-			}
-			h.Released = r
-			lastRelease = e.Request
-		}
-		if e.Verdict != "" {
-			r.Status = e.Verdict
-			r.Gate = e.Gate
-			r.Request = e.Request
-			r.Requested = e.Requested
-		}
-
-		for i, host := range slices.Concat(e.Applied, e.Incomplete) {
-			h.Hosts[host] = Applied{Revision: r.ID, Request: e.Request, Run: e.Run, Rollout: e.Rollout, Incomplete: i >= len(e.Applied), Started: e.Started, Repeats: e.Repeats}
-		}
-	}
-
-	for _, host := range slices.Sorted(maps.Keys(h.Hosts)) {
-		r := byID[h.Hosts[host].Revision]
-		r.Hosts = append(r.Hosts, host)
-		if h.Hosts[host].Incomplete {
-			r.Incomplete = append(r.Incomplete, host)
-		}
-	}
-
-	keeps := func(r *Revision) bool { return len(r.Hosts) > 0 || r.Status == Released || r.Status == Rejected }
-	h.Revisions = slices.DeleteFunc(h.Revisions, func(r *Revision) bool { return !keeps(r) })
-	slices.SortStableFunc(h.Revisions, func(a, b *Revision) int { return cmp.Compare(b.Request, a.Request) })
-
-	for _, e := range events {
-		e.Remove(func(host string) bool { return h.Hosts[host].Request != e.Request })
-		r := byID[e.Revision]
-		if r.Request != e.Request && e.Request != lastRelease {
-			e.Verdict = ""
-		}
-
-		hasHosts := len(e.Applied)+len(e.Incomplete) > 0
-		givesStatus := e.Request == r.Request && keeps(r)
-		if hasHosts || givesStatus || e.Request == lastRelease {
-			h.Events = append(h.Events, e)
-		}
-	}
-	return h
+// History is the revisions of a job.
+type History struct {
+	// Revisions are the released one, the rejected ones and those that hosts run, the latest first.
+	Revisions []*Revision
+	Released  *Revision // the last one that was released, even if it was rejected since; or nil
+	// ReleasedAt is when the run or rollout started that released it last.
+	ReleasedAt time.Time
+	// ReleasedEmpty says that this release had no managed host, so no host has tested it.
+	ReleasedEmpty bool
+	// Releases has the last KeptReleases revisions that were released, the latest first, whether or
+	// not a host runs them. The first is Released. A release that was undone does not count.
+	Releases []Release
+	Hosts    map[string]Applied
+	// Events are those from which Derive returns the same History.
+	Events []Event
 }
 
 // Remove removes hosts from an event. It does not modify their lists in place.
@@ -187,6 +169,11 @@ func (h History) ByID(id string) *Revision {
 	for _, r := range h.Revisions {
 		if r.ID == id {
 			return r
+		}
+	}
+	for _, r := range h.Releases {
+		if r.Revision.ID == id {
+			return r.Revision
 		}
 	}
 	return nil

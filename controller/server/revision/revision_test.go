@@ -16,11 +16,11 @@ import (
 )
 
 func TestStoredEventsGiveTheSameHistory(t *testing.T) {
-	for seed := range uint64(3000) {
+	for seed := range uint64(500) {
 		r := rand.New(rand.NewPCG(seed, 1))
 		var events []Event
-		for i := range 1 + r.IntN(10) {
-			e := Event{Request: int64(i + 1), Revision: fmt.Sprint(r.IntN(3)), Verdict: []Status{"", Released, Rejected}[r.IntN(3)]}
+		for i := range 1 + r.IntN(60) {
+			e := Event{Request: int64(i + 1), Revision: fmt.Sprint(r.Uint64N(3 + seed%20)), Verdict: []Status{"", Released, Rejected}[r.IntN(3)]}
 			e.Gate, e.Empty = e.Verdict == Rejected && r.IntN(2) == 0, e.Verdict == Released && r.IntN(3) == 0
 			e.Applied = []string{"a", "b", "c"}[r.IntN(2) : 1+r.IntN(3)]
 			events = append(events, e)
@@ -38,7 +38,8 @@ func TestDecideNeverAppliesARejectedRevision(t *testing.T) {
 		{Request: 1, Revision: "good", Verdict: Released, Applied: []string{"old"}},
 		{Request: 2, Revision: "bad", Verdict: Rejected, Gate: true},
 		{Request: 3, Revision: "bad", Rollout: 2, Applied: []string{"canary"}},
-		{Request: 4, Revision: "undone", Verdict: Rejected},
+		{Request: 4, Revision: "undone", Verdict: Rejected, Applied: []string{"late"}},
+		{Request: 7, Revision: "replaced", Verdict: Rejected, RolledBack: true},
 		{Request: 6, Revision: "open", Rollout: 5, Applied: []string{"wave"}},
 	})
 	gate := &model.Hold{User: model.HeldByGate, Request: 2}
@@ -48,20 +49,22 @@ func TestDecideNeverAppliesARejectedRevision(t *testing.T) {
 		action Action
 		why    string
 	}{
-		"drift on the released revision":    {Facts{Host: "old", Trigger: Drift, Found: model.HostDrifted}, model.HostDrifted, Apply, ""},
-		"drift on the rejected revision":    {Facts{Host: "canary", Trigger: Drift}, "", Wait, "rollout 2 failed a gate"},
-		"drift in an unfinished rollout":    {Facts{Host: "wave", Trigger: Drift}, "", Wait, "has not succeeded"},
-		"drift under a hold":                {Facts{Host: "old", Trigger: Drift, Hold: &model.Hold{}}, "", Wait, "held"},
-		"catch-up with a new revision":      {Facts{Trigger: CatchUp, Newest: "new"}, "", Apply, ""},
-		"catch-up with an undone revision":  {Facts{Trigger: CatchUp, Newest: "undone"}, "", Wait, "was undone"},
-		"schedule after a failed gate":      {Facts{Trigger: Automatic, Newest: "bad"}, "", Wait, "Only a user"},
-		"schedule after an undo":            {Facts{Trigger: Automatic, Newest: "undone"}, "", Apply, ""},
-		"changes of another revision":       {Facts{Host: "old", Trigger: Changes, Newest: "new"}, "", Check, ""},
-		"changes of the applied revision":   {Facts{Host: "old", Trigger: Changes, Newest: "good"}, "", Nothing, ""},
-		"in sync under the hold of a gate":  {Facts{Host: "canary", Found: model.HostInSync, Hold: gate}, model.HostFailed, Nothing, ""},
-		"in sync with the rejected one":     {Facts{Host: "canary", Found: model.HostInSync, Before: model.HostFailed, Newest: "bad"}, model.HostFailed, Nothing, ""},
-		"with a correction pending":         {Facts{Host: "canary", Found: model.HostPending, Before: model.HostFailed, Newest: "new"}, model.HostFailed, Nothing, ""},
-		"restored to a revision that works": {Facts{Host: "canary", Found: model.HostInSync, Before: model.HostFailed, Newest: "new"}, model.HostInSync, Nothing, ""},
+		"drift on the released revision":   {Facts{Host: "old", Trigger: Drift, Found: model.HostDrifted}, model.HostDrifted, Apply, ""},
+		"drift on the rejected revision":   {Facts{Host: "canary", Trigger: Drift}, "", Wait, "rollout 2 failed a gate"},
+		"drift in an unfinished rollout":   {Facts{Host: "wave", Trigger: Drift}, "", Wait, "has not succeeded"},
+		"drift under a hold":               {Facts{Host: "old", Trigger: Drift, Hold: &model.Hold{}}, "", Wait, "held"},
+		"catch-up with a new revision":     {Facts{Trigger: CatchUp, Newest: "new"}, "", Apply, ""},
+		"catch-up with an undone revision": {Facts{Trigger: CatchUp, Newest: "undone"}, "", Wait, "was undone"},
+		"schedule after a failed gate":     {Facts{Trigger: Automatic, Newest: "bad"}, "", Wait, "Only a user"},
+		"schedule after an undo":           {Facts{Trigger: Automatic, Newest: "undone"}, "", Apply, ""},
+		"changes of another revision":      {Facts{Host: "old", Trigger: Changes, Newest: "new"}, "", Check, ""},
+		"changes of the applied revision":  {Facts{Host: "old", Trigger: Changes, Newest: "good"}, "", Nothing, ""},
+		"in sync under the hold of a gate": {Facts{Host: "canary", Found: model.HostInSync, Hold: gate}, model.HostFailed, Nothing, ""},
+		"in sync with the rejected one":    {Facts{Host: "canary", Found: model.HostInSync, Before: model.HostFailed, Newest: "bad"}, model.HostFailed, Nothing, ""},
+		"with a correction pending":        {Facts{Host: "canary", Found: model.HostPending, Before: model.HostFailed, Newest: "new"}, model.HostFailed, Nothing, ""},
+		"in sync with another revision":    {Facts{Host: "canary", Found: model.HostInSync, Before: model.HostFailed, Newest: "new"}, model.HostFailed, Nothing, ""},
+		"in sync with an undone revision":  {Facts{Host: "late", Found: model.HostInSync, Before: model.HostInSync, Newest: "undone"}, model.HostPending, Nothing, ""},
+		"schedule after a rollback":        {Facts{Trigger: Automatic, Newest: "replaced"}, "", Wait, "request 7 rolled it back"},
 	} {
 		if d := history.Decide(c.Facts); d.Status != c.status || d.Action != c.action || !strings.Contains(d.Why, c.why) {
 			t.Errorf("%s: expected %q, action %d and %q, got %+v", name, c.status, c.action, c.why, d)
@@ -79,6 +82,43 @@ func TestNothingIsAppliedWhileTheReleasedRevisionIsRejected(t *testing.T) {
 		if d := history.Decide(Facts{Host: "old", Trigger: trigger, Newest: "new"}); d.Action != Wait {
 			t.Errorf("trigger %d: expected to wait, got %+v", trigger, d)
 		}
+	}
+}
+
+func TestHostsThatLackTheRelease(t *testing.T) {
+	history := Derive([]Event{
+		{Request: 1, Revision: "good", Verdict: Released, Applied: []string{"offline", "reached"}},
+		{Request: 2, Revision: "good", Verdict: Released, Applied: []string{"reached"}},
+		{Request: 3, Revision: "good", Repeats: true, Applied: []string{"converged"}},
+		{Request: 4, Revision: "bad", Verdict: Rejected, Gate: true},
+		{Request: 5, Revision: "bad", Rollout: 4, Open: true, Applied: []string{"canary"}},
+		{Request: 6, Revision: "bad", Repeats: true, Applied: []string{"arrival"}},
+		{Request: 8, Revision: "bad", Rollout: 7, Applied: []string{"canceled"}},
+		{Request: 10, Revision: "bad", Rollout: 9, Open: true, Applied: []string{"requested again"}},
+		{Request: 11, Revision: "newer", Applied: []string{"candidate"}},
+	})
+	for host, want := range map[string]bool{
+		"new": true, "offline": true, "canary": true, "arrival": true, "canceled": true,
+		"reached": false, "converged": false, "requested again": false, "candidate": false,
+	} {
+		if got := history.Lacks(host); got != want {
+			t.Errorf("%s: expected Lacks to be %t, got %t", host, want, got)
+		}
+	}
+}
+
+func TestJournalKeepsTheLastRevisionsBehindManyReleasesOfOne(t *testing.T) {
+	var events []Event
+	for i := range 100 {
+		e := Event{Request: int64(i + 1), Revision: fmt.Sprint(min(i, 14)), Verdict: Released, Applied: []string{"web1"}}
+		events = Derive(append(events, e)).Events
+	}
+	var got []string
+	for _, r := range Derive(events).Releases {
+		got = append(got, r.Revision.ID)
+	}
+	if text := strings.Join(got, " "); text != "14 13 12 11 10 9 8 7 6 5" || len(events) > 2*KeptReleases {
+		t.Errorf("expected the last ten revisions in few events, got %s in %d", text, len(events))
 	}
 }
 

@@ -82,11 +82,12 @@ func (h *History) add(ctx context.Context, id string) error {
 
 // indexer writes one run to the index.
 type indexer struct {
-	tx     *store.Tx
-	report *record.Report
-	run    *store.IndexedRun
-	recaps []*record.HostRecap // sorted by host, like the run's host set
-	hosts  map[string]int64    // ids by name
+	tx        *store.Tx
+	revisions *revisionCache
+	report    *record.Report
+	run       *store.IndexedRun
+	recaps    []*record.HostRecap // sorted by host, like the run's host set
+	hosts     map[string]int64    // ids by name
 
 	before  map[int64]store.HostJob   // the job's results before this run
 	results map[string]*store.HostJob // of this run; nil if it changes no status
@@ -99,7 +100,7 @@ type hostFinding struct {
 }
 
 func (h *History) index(ctx context.Context, tx *store.Tx, dir record.Dir, r *record.Report) error {
-	x := &indexer{tx: tx, report: r, recaps: slices.Clone(r.Recaps()), hosts: map[string]int64{}}
+	x := &indexer{tx: tx, revisions: &h.revisions, report: r, recaps: slices.Clone(r.Recaps()), hosts: map[string]int64{}}
 	slices.SortFunc(x.recaps, func(a, b *record.HostRecap) int { return strings.Compare(a.Host, b.Host) })
 	x.recaps = slices.CompactFunc(x.recaps, func(a, b *record.HostRecap) bool { return a.Host == b.Host })
 	x.run = indexedRun(r, x.recaps)

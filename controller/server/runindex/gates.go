@@ -14,58 +14,90 @@ import (
 	"volant/controller/server/store"
 )
 
+// RejectedFinding explains the status of a host that would be in sync, but for its revision.
+const RejectedFinding = "The host runs a rejected revision"
+
 func gateFinding(rollout int64) string { return fmt.Sprintf("Rollout %d failed a gate", rollout) }
 
 // keepGateFailures gives the hosts of a run the status that revision.History.Decide derives from
-// their revision: after a failed gate, that is Failed whatever a check finds.
+// their revision: Failed after a failed gate, and never In sync on a rejected revision.
 func (x *indexer) keepGateFailures(ctx context.Context) error {
 	project, job := x.serverJob()
 	if x.results == nil || job == "" {
 		return nil
 	}
-	holds, err := x.tx.Holds(ctx, project, job)
-	if err != nil {
+	holds, holdsErr := x.tx.Holds(ctx, project, job)
+	history, err := x.revisionsAfterRun(ctx, project, job)
+	if err := errors.Join(holdsErr, err); err != nil {
 		return err
 	}
 	held := model.HoldsByHost(slices.DeleteFunc(holds, func(h model.Hold) bool { return !h.ByGate() || x.run.ID < h.Run }))
-	var history revision.History
-	var checked string
-	if x.run.Check && slices.ContainsFunc(x.recaps, func(r *record.HostRecap) bool { return x.before[x.hosts[r.Host]].Status == model.HostFailed }) {
-		q, requestErr := x.tx.Request(ctx, x.run.Request)
-		history, _, err = readRevisions(ctx, x.tx.Reader, project, job)
-		if err = errors.Join(err, requestErr); err != nil {
-			return err
-		}
-		if q != nil {
-			checked = revision.ID(q.RunSpec)
-		}
+
+	type verdict struct {
+		status model.HostStatus
+		text   string
 	}
-	failed := map[int64][]string{} // by rollout
+	hostsBy := map[verdict][]string{}
 	for _, r := range x.recaps {
-		f := revision.Facts{Host: r.Host, Found: model.HostInSync, Before: x.before[x.hosts[r.Host]].Status, Newest: checked, Hold: held[r.Host]}
+		f := revision.Facts{Host: r.Host, Found: model.HostInSync, Before: x.before[x.hosts[r.Host]].Status, Hold: held[r.Host]}
 		if result := x.results[r.Host]; result != nil {
 			f.Found = result.Status
 		} else if !x.report.Variant.IsZero() {
 			continue
 		}
-		if d := history.Decide(f); d.Rollout != 0 {
-			failed[d.Rollout] = append(failed[d.Rollout], r.Host)
+
+		d := history.Decide(f)
+		v := verdict{d.Status, gateFinding(d.Rollout)}
+		if d.Rollout == 0 {
+			v.text = RejectedFinding
+		}
+		if d.Rollout != 0 || d.Status != f.Found {
+			hostsBy[v] = append(hostsBy[v], r.Host)
 		}
 	}
-	for rollout, hosts := range failed {
+
+	for v, hosts := range hostsBy {
 		var members []int
 		for _, host := range hosts {
 			members = append(members, int(x.hosts[host]))
 		}
-		row := &store.Finding{Task: gateFinding(rollout), State: record.StateFailed, Members: record.Ranges(members)}
+		row := &store.Finding{Task: v.text, State: record.StateFailed, Members: record.Ranges(members)}
+		if v.status.Differs() {
+			row.State = record.StateChanged
+		}
 		if err := x.tx.AddFinding(ctx, x.run, row, len(members)); err != nil {
 			return err
 		}
 		for _, host := range hosts {
-			x.results[host] = &store.HostJob{Job: x.run.JobID, Host: x.hosts[host], Status: model.HostFailed, Started: x.run.Started, Run: x.run.ID, Finding: row.ID}
+			x.results[host] = &store.HostJob{Job: x.run.JobID, Host: x.hosts[host], Status: v.status, Started: x.run.Started, Run: x.run.ID, Finding: row.ID}
 		}
 	}
 	return nil
+}
+
+// revisionsAfterRun returns the revisions that the hosts of a run have after it. The result is
+// empty if the run may release its revision, because that is decided when its request is closed.
+func (x *indexer) revisionsAfterRun(ctx context.Context, project, job string) (revision.History, error) {
+	q, err := x.tx.Request(ctx, x.run.Request)
+	if err != nil {
+		return revision.History{}, err
+	}
+	neverReleases := q != nil && q.Options.Parent == nil && (q.Options.Partial() || q.Options.Repeats())
+	if !x.run.Check && !neverReleases {
+		return revision.History{}, nil
+	}
+
+	history, _, err := x.revisions.read(ctx, x.tx.Reader, project, job)
+	if err != nil || x.run.Check {
+		return history, err
+	}
+	applied := revision.Applied{Revision: revision.ID(q.RunSpec), Request: q.ID} // the request may not name its run yet
+	for _, r := range x.recaps {
+		if r.State() != record.StateUnreachable {
+			history.Hosts[r.Host] = applied
+		}
+	}
+	return history, nil
 }
 
 // serverJob returns the job of a run that a server of this installation started, or empty names.

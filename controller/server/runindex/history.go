@@ -27,13 +27,14 @@ type History struct {
 	// Changes counts changes of the index.
 	Changes Counter
 
-	db       *store.DB
-	records  record.Dir
-	archive  *recordsync.Archive // nil with SQLite
-	projects Projects
-	fleet    fleetCache
-	changes  *lru.Cache[string, *RunChanges] // by run
-	plans    *lru.Cache[string, *RunPlan]    // by run
+	db        *store.DB
+	records   record.Dir
+	archive   *recordsync.Archive // nil with SQLite
+	projects  Projects
+	fleet     fleetCache
+	revisions revisionCache
+	changes   *lru.Cache[string, *RunChanges] // by run
+	plans     *lru.Cache[string, *RunPlan]    // by run
 }
 
 // Projects is what the index needs from the projects of a server.

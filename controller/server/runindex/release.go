@@ -18,12 +18,12 @@ func (h *History) ReleaseNote(ctx context.Context, q *model.Request) string {
 		return not + "it had a limit or a launch option."
 	}
 	history, historyErr := h.Revisions(ctx, q.Project, q.Job)
-	e, err := newRevisionReader(h.db.Reader, nil, nil).event(model.Unrestricted(ctx), q)
+	e, err := newRevisionReader(h.db.Reader, nil, nil, nil).event(model.Unrestricted(ctx), newAppliedRequest(q))
 	switch r := history.ByID(e.Revision); {
 	case err != nil || historyErr != nil:
 		return ""
 	case r != nil && r.Status == revision.Rejected:
-		return "The revision of this run is rejected, because it failed a gate or was undone. Hosts do not converge to it."
+		return "The revision of this run is rejected, because it failed a gate, was undone or was rolled back. Hosts do not converge to it."
 	case e.Verdict != revision.Released:
 		return not + "it was incomplete, reached no host, or failed on more hosts than max_failures allows."
 	case r != history.Released:

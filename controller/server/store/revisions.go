@@ -5,6 +5,7 @@ import (
 	"database/sql"
 	"encoding/json"
 	"fmt"
+	"time"
 
 	"volant/controller/server/model"
 	"volant/controller/server/revision"
@@ -12,7 +13,7 @@ import (
 
 // RevisionJournal returns the stored revisions of a job, or a zero Journal.
 func (r Reader) RevisionJournal(ctx context.Context, project, job string) (j revision.Journal, _ error) {
-	body, err := selectValue[string](ctx, r, "SELECT body FROM revisions WHERE project = $1 AND job = $2", project, job)
+	body, err := selectValue[string](ctx, r, "SELECT coalesce(nullif(journal, ''), body) FROM revisions WHERE project = $1 AND job = $2", project, job)
 	if body != "" {
 		err = json.Unmarshal([]byte(body), &j)
 	}
@@ -21,9 +22,23 @@ func (r Reader) RevisionJournal(ctx context.Context, project, job string) (j rev
 
 // SaveRevisionJournal stores the revisions of a job.
 func (tx *Tx) SaveRevisionJournal(ctx context.Context, project, job string, j revision.Journal) error {
-	body, _ := json.Marshal(j) // texts, numbers and times
-	return tx.execute(ctx, `INSERT INTO revisions (project, job, body) VALUES ($1, $2, $3)
-		ON CONFLICT (project, job) DO UPDATE SET body = excluded.body`, project, job, string(body))
+	journal, _ := json.Marshal(j) // texts, numbers and times
+	body, _ := json.Marshal(j.Legacy())
+	return tx.execute(ctx, `INSERT INTO revisions (project, job, body, journal) VALUES ($1, $2, $3, $4)
+		ON CONFLICT (project, job) DO UPDATE SET body = excluded.body, journal = excluded.journal`, project, job, string(body), string(journal))
+}
+
+// ReleasedCommits returns the commits of the releases in the stored journals of a project's jobs. They may repeat.
+func (r Reader) ReleasedCommits(ctx context.Context, project string) (commits []string, _ error) {
+	journals, err := selectAll(ctx, r, scanJSON[revision.Journal], "SELECT coalesce(nullif(journal, ''), body) FROM revisions WHERE project = $1", project)
+	for _, j := range journals {
+		for _, e := range j.Events {
+			if e.Verdict == revision.Released {
+				commits = append(commits, e.Content.Commit)
+			}
+		}
+	}
+	return commits, err
 }
 
 // RequestedJobs returns each PROJECT/JOB that has a request.
@@ -31,12 +46,30 @@ func (r Reader) RequestedJobs(ctx context.Context) ([]string, error) {
 	return selectAll(ctx, r, scanValue[string], "SELECT project || '/' || job FROM requests GROUP BY project, job")
 }
 
-// AppliedRequests returns the latest requests of a job from an ID on that have started and are not
+// AppliedRequestIDs returns the latest requests of a job from an ID on that have started and are not
 // known to be checks, the newest first.
-func (r Reader) AppliedRequests(ctx context.Context, project, job string, from int64, limit int) ([]*model.Request, error) {
-	const where = `project = $1 AND job = $2 AND id >= $3 AND begun > 0
+func (r Reader) AppliedRequestIDs(ctx context.Context, project, job string, from int64, limit int) ([]int64, error) {
+	const query = `SELECT id FROM requests WHERE project = $1 AND job = $2 AND id >= $3 AND begun > 0
 		AND NOT EXISTS (SELECT 1 FROM runs r WHERE r.id = requests.run AND r.checked AND r.request = requests.id)`
-	return selectAll(ctx, r, scanRequest, fmt.Sprintf("%s%s ORDER BY id DESC LIMIT %d", selectRequests, where, limit), project, job, from)
+	return selectAll(ctx, r, scanValue[int64], fmt.Sprintf("%s ORDER BY id DESC LIMIT %d", query, limit), project, job, from)
+}
+
+// RequestsByID returns those of some requests that exist, in any order.
+func (r Reader) RequestsByID(ctx context.Context, ids []int64) ([]*model.Request, error) {
+	if len(ids) == 0 {
+		return nil, nil
+	}
+	return selectAll(ctx, r, scanRequest, selectRequests+"id IN "+idList(ids))
+}
+
+// RequestOfRun returns the request of an indexed run, or nil.
+func (r Reader) RequestOfRun(ctx context.Context, run string) (*model.Request, error) {
+	return r.oneRequest(ctx, "id = (SELECT r.request FROM runs r WHERE r.id = $1) AND run IN ('', $1)", run)
+}
+
+// HostsDepartedBetween returns the hosts that last left, expired or were replaced between two times.
+func (r Reader) HostsDepartedBetween(ctx context.Context, from, to time.Time) (map[string]bool, error) {
+	return selectMap[string, bool](ctx, r, "SELECT name, TRUE FROM departures WHERE until >= $1 AND until <= $2", from.UnixMilli(), to.UnixMilli())
 }
 
 // FormerHosts returns the hosts that have left PROJECT/JOB.
@@ -56,11 +89,11 @@ func (tx *Tx) SetPendingMembers(ctx context.Context, finding int64, members stri
 	return tx.execute(ctx, "UPDATE findings SET pending = $1 WHERE id = $2", members, finding)
 }
 
-// RunOutcomes returns a run with its state, its host set and their outcomes, or nil.
+// RunOutcomes returns a run with its start, its state, its host set and their outcomes, or nil.
 func (r Reader) RunOutcomes(ctx context.Context, id string) (*IndexedRun, error) {
 	return selectOne(ctx, r, func(rows *sql.Rows, run *IndexedRun) error {
-		return rows.Scan(&run.ID, &run.State, &run.HostSet, &run.Outcomes, &run.Offline)
-	}, "SELECT id, state, coalesce(host_set, 0), states, offline FROM runs WHERE id = $1", id)
+		return rows.Scan(&run.ID, &run.State, &run.HostSet, &run.Outcomes, &run.Offline, unixMillis{&run.Started})
+	}, "SELECT id, state, coalesce(host_set, 0), states, offline, begun FROM runs WHERE id = $1", id)
 }
 
 // HostSetNames returns the names of the hosts of a set, by their places.

@@ -1,0 +1,117 @@
+package revision
+
+import (
+	"cmp"
+	"maps"
+	"slices"
+)
+
+// KeptReleases is the number of released revisions that a job can be rolled back to.
+const KeptReleases = 10
+
+// Derive returns the revisions that events lead to. They are in the order in which they happened.
+func Derive(events []Event) History {
+	h := History{Hosts: map[string]Applied{}}
+	byID := map[string]*Revision{}
+	events = slices.Clone(events)
+	for i := range events {
+		e := &events[i]
+		r := byID[e.Revision]
+		if r == nil {
+			r = &Revision{ID: e.Revision, Content: e.Content, Status: Candidate, Request: e.Request, Requested: e.Requested}
+			byID[r.ID] = r
+			h.Revisions = append(h.Revisions, r)
+		}
+
+		if r.Status == Rejected && e.Empty { // no gate has judged it again, so it stays rejected
+			e.Verdict = ""
+		}
+		h.apply(*e, r)
+	}
+
+	for _, host := range slices.Sorted(maps.Keys(h.Hosts)) {
+		r := byID[h.Hosts[host].Revision]
+		r.Hosts = append(r.Hosts, host)
+		if h.Hosts[host].Incomplete {
+			r.Incomplete = append(r.Incomplete, host)
+		}
+	}
+	h.Revisions = slices.DeleteFunc(h.Revisions, func(r *Revision) bool { return !r.listed() })
+	slices.SortStableFunc(h.Revisions, func(a, b *Revision) int {
+		return cmp.Or(cmp.Compare(b.Request, a.Request), compareBool(a.RolledBack, b.RolledBack), cmp.Compare(a.ID, b.ID))
+	})
+	h.keep(events, byID)
+	return h
+}
+
+// apply adds an event about r.
+func (h *History) apply(e Event, r *Revision) {
+	if e.Verdict == Released {
+		if h.Released != nil && h.Released.Status == Released {
+			h.Released.Status = Superseded
+		}
+		h.Released = r
+		h.ReleasedAt = e.Started
+		h.ReleasedEmpty = e.Hostless
+	}
+	if e.Verdict != "" {
+		r.Status = e.Verdict
+		r.Gate = e.Gate
+		r.RolledBack = e.RolledBack
+		r.Request = e.Request
+		r.Requested = e.Requested
+	}
+
+	a := Applied{Revision: r.ID, Request: e.Request, Run: e.Run, Rollout: e.Rollout, Open: e.Open, Started: e.Started, Repeats: e.Repeats}
+	for i, host := range slices.Concat(e.Applied, e.Incomplete) {
+		a.Incomplete = i >= len(e.Applied)
+		h.Hosts[host] = a
+	}
+}
+
+// keep sets Releases and Events. Besides the latest release of each revision in Releases, it keeps
+// the last KeptReleases of all releases, because an undo makes the one before it the latest.
+func (h *History) keep(events []Event, byID map[string]*Revision) {
+	releases := 0
+	kept := map[*Revision]bool{} // for Releases
+	for _, e := range slices.Backward(events) {
+		r := byID[e.Revision]
+		keptRelease := false
+		if e.Verdict == Released {
+			releases++
+			keptRelease = releases <= KeptReleases
+		}
+		if e.Verdict == Released && !kept[r] && len(kept) < KeptReleases {
+			kept[r] = true
+			keptRelease = true
+			h.Releases = append(h.Releases, Release{Revision: r, Request: e.Request, Started: e.Started})
+		}
+		if r.Request != e.Request && !keptRelease {
+			e.Verdict = ""
+		}
+
+		e.Remove(func(host string) bool { return h.Hosts[host].Request != e.Request })
+		hasHosts := len(e.Applied)+len(e.Incomplete) > 0
+		givesStatus := e.Request == r.Request && r.listed()
+		if hasHosts || givesStatus || keptRelease {
+			h.Events = append(h.Events, e)
+		}
+	}
+	slices.Reverse(h.Events)
+}
+
+// listed reports whether a revision is in History.Revisions.
+func (r *Revision) listed() bool {
+	return len(r.Hosts) > 0 || r.Status == Released || r.Status == Rejected
+}
+
+// compareBool sorts false before true.
+func compareBool(a, b bool) int {
+	switch {
+	case a == b:
+		return 0
+	case b:
+		return -1
+	}
+	return 1
+}

@@ -1,0 +1,343 @@
+package runindex
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"maps"
+	"slices"
+
+	"volant/controller/record"
+	"volant/controller/server/model"
+	"volant/controller/server/revision"
+	"volant/controller/server/store"
+)
+
+// revisionReader turns the requests of a job into events, the latest first.
+type revisionReader struct {
+	db       store.Reader
+	sets     map[int64]map[int]string     // names of hosts, by set and place
+	reversed map[string]map[string]string // results of undos, by run and host
+	undos    map[string][]string          // the runs of those undos, by the run that they reverse
+	// settled has the hosts that a later event has, and settledSets the sets that have only such hosts.
+	settled     map[string]bool
+	settledSets map[int64]bool
+	hasStages   map[int64]bool // by pipeline
+	// repeats has the runs that repeated the revision of an earlier run before that was undone, with the earlier runs.
+	repeats map[string][]string
+}
+
+func newRevisionReader(db store.Reader, requests []*appliedRequest, stored []revision.Event, reversals []model.Reversal) *revisionReader {
+	r := &revisionReader{
+		db: db, sets: map[int64]map[int]string{}, reversed: map[string]map[string]string{}, undos: map[string][]string{},
+		settled: map[string]bool{}, settledSets: map[int64]bool{}, hasStages: map[int64]bool{}, repeats: map[string][]string{},
+	}
+	revisionOf := map[string]string{} // by run
+	for _, e := range stored {
+		revisionOf[e.Run] = e.Revision
+	}
+	for _, q := range requests {
+		revisionOf[q.Run] = q.revision
+		if q.Options.Plan != nil { // it has reached the hosts that needed no change
+			revisionOf[q.Options.Plan.Run] = q.revision
+		}
+		if q.Options.Parent != nil && !q.Started.IsZero() { // one whose hosts were all held has passed no gate
+			r.hasStages[q.Options.Parent.Pipeline] = true
+		}
+	}
+	for _, v := range reversals {
+		if r.reversed[v.Target] == nil {
+			r.reversed[v.Target] = map[string]string{}
+		}
+		for _, host := range v.Hosts {
+			r.reversed[v.Target][host] = v.State
+		}
+		if !v.Lockout && !slices.Contains(r.undos[v.Target], v.Run) {
+			r.undos[v.Target] = append(r.undos[v.Target], v.Run)
+		}
+		for run, id := range revisionOf {
+			if v.Target < run && run < v.Run && id == revisionOf[v.Target] {
+				r.repeats[run] = append(r.repeats[run], v.Target)
+			}
+		}
+	}
+	return r
+}
+
+// undone reports whether a run was fully reversed on a host.
+func (r *revisionReader) undone(run, host string) bool {
+	state := r.reversed[run][host]
+	return state == string(record.HostUndone) || state == string(record.LockoutReverted) ||
+		slices.ContainsFunc(r.repeats[run], func(earlier string) bool { return r.reversed[earlier][host] == string(record.HostUndone) })
+}
+
+// events returns the events of requests and the stored ones that they do not replace, the earliest first.
+func (r *revisionReader) events(ctx context.Context, requests []*appliedRequest, stored []revision.Event) ([]revision.Event, error) {
+	type key struct {
+		request  int64
+		replaced string // the revision that a rollback rejects, or "" for the request's own event
+	}
+	keyOf := func(e revision.Event) key {
+		if e.RolledBack {
+			return key{e.Request, e.Revision}
+		}
+		return key{request: e.Request}
+	}
+
+	byKey := map[key]revision.Event{}
+	for _, e := range stored {
+		isRead := slices.ContainsFunc(requests, func(q *appliedRequest) bool { return q.ID == e.Request })
+		if e.Verdict == revision.Released && !isRead {
+			if err := r.rejectIfUndone(ctx, &e); err != nil {
+				return nil, err
+			}
+		}
+		byKey[keyOf(e)] = e
+	}
+
+	// A request that waited for approval or a window may start after a later one.
+	for _, q := range slices.SortedStableFunc(slices.Values(requests), func(a, b *appliedRequest) int { return b.Started.Compare(a.Started) }) {
+		if !q.Options.RunsJob() || q.PipelineKind() == model.PipelineSteps { // each step is a request of its own job
+			continue
+		}
+		e, err := r.event(ctx, q)
+		if err != nil {
+			return nil, err
+		}
+		runDeleted := e.Run == "" && byKey[keyOf(e)].Run != ""
+		failedPipeline := q.Pipeline != "" && e.Verdict != revision.Released
+		if !runDeleted || failedPipeline {
+			byKey[keyOf(e)] = e
+		}
+		for _, rejection := range revision.Rejections(q.Request) {
+			byKey[keyOf(rejection)] = rejection
+		}
+	}
+
+	events := slices.SortedFunc(maps.Values(byKey), func(a, b revision.Event) int {
+		return cmp.Or(a.Started.Compare(b.Started), cmp.Compare(a.Request, b.Request), cmp.Compare(keyOf(a).replaced, keyOf(b).replaced))
+	})
+	rejected := map[string]bool{} // by run
+	for i, e := range events {
+		rejected[e.Run] = e.Verdict == revision.Rejected
+		if slices.ContainsFunc(r.repeats[e.Run], func(earlier string) bool { return rejected[earlier] }) { // the undo came last
+			events[i].Verdict = ""
+		}
+	}
+	return events, nil
+}
+
+// rejectIfUndone updates the stored event of a release whose request is no longer among the recent ones.
+func (r *revisionReader) rejectIfUndone(ctx context.Context, e *revision.Event) error {
+	if len(r.reversed) == 0 {
+		return nil
+	}
+
+	state, err := r.db.PipelineState(ctx, e.Request)
+	if err != nil {
+		return err
+	}
+	undone := state == model.PipelineUndone || state == model.PipelinePartlyUndone
+	if len(r.reversed[e.Run]) > 0 {
+		run, err := r.db.RunOutcomes(ctx, e.Run)
+		if run == nil {
+			return err
+		}
+		if undone, err = r.undoneAsAWhole(ctx, run); err != nil {
+			return err
+		}
+	}
+	if undone {
+		e.Verdict = revision.Rejected
+	}
+	return nil
+}
+
+func (r *revisionReader) event(ctx context.Context, q *appliedRequest) (revision.Event, error) {
+	o := q.Options
+	e := revision.Event{Request: q.ID, Requested: q.Requested, Started: q.Started, Revision: q.revision, Content: q.Content, Repeats: o.Repeats()}
+	isStage := o.Parent != nil && (o.Parent.Kind == model.StageWave || o.Parent.Kind == model.StageSlice)
+	whole := !o.Partial() && !e.Repeats && !isStage
+	finished := q.State == model.RequestFinished && q.Error == ""
+	planOnly := o.Plan != nil && (q.Pipeline != "" || q.Run == o.Plan.Run) // it has no run of its own
+	if q.Pipeline != "" && !finished {
+		p, err := r.db.Pipeline(ctx, q.ID)
+		if p != nil && (revision.FailedGate(p) || (whole && revision.Rejects(p))) {
+			e.Verdict = revision.Rejected
+			e.Gate = revision.FailedGate(p)
+		}
+		return e, err
+	}
+	if whole && finished && (q.Pipeline != "" || planOnly) {
+		e.Verdict = revision.Released
+		e.Empty = (planOnly || q.Converges()) && !r.hasStages[q.ID]
+		e.Hostless = e.Empty && !planOnly
+	}
+
+	id := q.Run
+	if planOnly && finished {
+		id = o.Plan.Run
+	}
+	run, err := r.runOf(ctx, q, id)
+	if run == nil || err != nil {
+		return e, err
+	}
+	e.Run = id
+	if whole && !planOnly {
+		e.Empty = run.Outcomes == ""
+		if e.Verdict, err = r.verdict(ctx, run, q.Rules, finished); err != nil {
+			return e, err
+		}
+	}
+	if e.Verdict == revision.Released {
+		if e.Hostless, err = r.hostless(ctx, run); err != nil {
+			return e, err
+		}
+	}
+
+	err = r.addHosts(ctx, &e, run, planOnly)
+	if err != nil || !isStage || o.Parent.Kind != model.StageWave {
+		return e, err
+	}
+	state, err := r.db.PipelineState(ctx, o.Parent.Pipeline)
+	if state != model.PipelineSucceeded {
+		e.Rollout = o.Parent.Pipeline
+		e.Open = state.Open()
+	}
+	return e, err
+}
+
+// runOf returns the run of a request, or nil. It notes in q what cannot change any more.
+func (r *revisionReader) runOf(ctx context.Context, q *appliedRequest, id string) (*store.IndexedRun, error) {
+	if q.run != nil {
+		r.sets[q.run.HostSet] = q.hosts
+		return q.run, nil
+	}
+
+	run, err := r.db.RunOutcomes(ctx, id)
+	isFinal := run != nil && ranToItsEnd(run) && q.Options.Repeats() && !q.State.Open()
+	if !isFinal || err != nil {
+		return run, err
+	}
+	if q.hosts, err = r.namesOf(ctx, run); err == nil {
+		q.run = run
+	}
+	return run, err
+}
+
+// namesOf returns the hosts of a run by their places.
+func (r *revisionReader) namesOf(ctx context.Context, run *store.IndexedRun) (_ map[int]string, err error) {
+	if r.sets[run.HostSet] == nil {
+		r.sets[run.HostSet], err = r.db.HostSetNames(ctx, run.HostSet)
+	}
+	return r.sets[run.HostSet], err
+}
+
+func ranToItsEnd(run *store.IndexedRun) bool {
+	return slices.Contains([]record.State{record.StateOK, record.StateChanged, record.StateSomeFailed, record.StateSomeUnreachable}, run.State)
+}
+
+// hostless reports whether a run had no other host than the controller.
+func (r *revisionReader) hostless(ctx context.Context, run *store.IndexedRun) (bool, error) {
+	const controllerNames = 2
+	for place := range run.Outcomes.All {
+		if place == controllerNames {
+			return false, nil
+		}
+	}
+	names, err := r.namesOf(ctx, run)
+	return !model.HasManagedHost(slices.Collect(maps.Values(names))), err
+}
+
+// verdict returns what a run on all hosts of its job says about its revision.
+func (r *revisionReader) verdict(ctx context.Context, run *store.IndexedRun, rules model.Rules, finished bool) (revision.Status, error) {
+	if undone, err := r.undoneAsAWhole(ctx, run); undone || err != nil {
+		return revision.Rejected, err
+	}
+
+	counts, all := map[byte]int{}, 0
+	for _, outcome := range run.Outcomes.All {
+		counts[outcome]++
+		all++
+	}
+	bad := counts[record.Failed] + counts[record.Unreachable] - run.Offline
+	tolerated := bad <= rules.StopAboveHosts || 100*float64(bad) <= rules.StopAbovePercent*float64(all-run.Offline)
+	partlyFailed := run.State == record.StateSomeFailed || run.State == record.StateSomeUnreachable
+	succeeded := run.State == record.StateOK || run.State == record.StateChanged
+	if finished && (succeeded || (partlyFailed && bad+run.Offline > 0 && tolerated)) {
+		return revision.Released, nil
+	}
+	return "", nil
+}
+
+// undoneAsAWhole reports whether a run was reversed on all hosts that it changed, or a user has
+// asked for that. A host that had left before an undo does not count. One that leaves later does,
+// or an undo on a single host would reject the revision once the others have been replaced.
+func (r *revisionReader) undoneAsAWhole(ctx context.Context, run *store.IndexedRun) (bool, error) {
+	reversed := r.reversed[run.ID]
+	if len(reversed) == 0 {
+		return false, nil
+	}
+	names, err := r.namesOf(ctx, run)
+	if err != nil {
+		return false, err
+	}
+	changed := 0
+	var remaining []string
+	for place, outcome := range run.Outcomes.All {
+		if outcome != record.Changed {
+			continue
+		}
+		changed++
+		if reversed[names[place]] == "" {
+			remaining = append(remaining, names[place])
+		}
+	}
+	if len(reversed) >= changed {
+		return true, nil
+	}
+
+	undos, err := r.db.RunsByID(ctx, r.undos[run.ID])
+	if err != nil {
+		return false, err
+	}
+	for _, undo := range undos {
+		q, requestErr := r.db.RequestOfRun(ctx, undo.ID)
+		departed, err := r.db.HostsDepartedBetween(ctx, run.Started, undo.Started)
+		if err := errors.Join(requestErr, err); err != nil {
+			return false, err
+		}
+		forAllHosts := q != nil && q.Options.Undo != nil && !q.Options.Limited()
+		othersHadLeft := !slices.ContainsFunc(remaining, func(host string) bool { return !departed[host] })
+		if forAllHosts || othersHadLeft {
+			return true, nil
+		}
+	}
+	return false, nil
+}
+
+// addHosts adds the hosts on which a run is the latest one. A plan counts for those that need no change.
+func (r *revisionReader) addHosts(ctx context.Context, e *revision.Event, run *store.IndexedRun, isPlan bool) error {
+	if r.settledSets[run.HostSet] {
+		return nil
+	}
+	names, err := r.namesOf(ctx, run)
+	interrupted := !ranToItsEnd(run) && !isPlan
+	r.settledSets[run.HostSet] = true
+	for place, outcome := range run.Outcomes.All {
+		host := names[place]
+		switch {
+		case r.settled[host]:
+			continue
+		case r.undone(run.ID, host) || outcome == record.Unreachable || (isPlan && outcome != record.OK):
+			r.settledSets[run.HostSet] = false
+			continue
+		case outcome == record.Failed || r.reversed[run.ID][host] != "" || interrupted:
+			e.Incomplete = append(e.Incomplete, host)
+		default:
+			e.Applied = append(e.Applied, host)
+		}
+		r.settled[host] = true
+	}
+	return err
+}
