@@ -15,6 +15,7 @@ type Convergence struct {
 	Host       string                 `json:"host,omitempty" doc:"Absent for the stop of a job"`
 	Status     model.ConvergenceState `json:"status" enum:"pending,running,converged,failed,departed,stopped"`
 	Reason     string                 `json:"reason,omitempty" doc:"Why the host is pending or has failed, or the job has stopped"`
+	Cause      string                 `json:"cause,omitempty" doc:"Why a host that has had the released revision may differ from it now, such as a changed secret"`
 	New        bool                   `json:"new" doc:"The job had not configured the machine when it began to converge"`
 	ArrivedAt  time.Time              `json:"arrived_at,omitzero" doc:"When the host enrolled or appeared in the inventory"`
 	ReadyAt    time.Time              `json:"ready_at,omitzero" doc:"Since when the host waits only for its run. Absent while it is offline, held or outside a window"`
@@ -30,11 +31,13 @@ type ConvergeOptions struct {
 	SkipTags    []string `json:"skip_tags,omitempty"`
 	MaxFailures int      `json:"max_failures"`
 	RunOnce     bool     `json:"run_once"`
+	Follow      []string `json:"follow,omitempty" doc:"The inputs whose changes are applied without a request"`
+	After       []string `json:"after,omitempty" doc:"The job key after: the jobs that converge first on each host"`
 }
 
 func convergenceOf(c model.Convergence) Convergence {
 	return Convergence{
-		Project: c.Project, Job: c.Job, Host: c.Host, Status: c.State, Reason: c.Why, New: c.New,
+		Project: c.Project, Job: c.Job, Host: c.Host, Status: c.State, Reason: c.Why, Cause: c.Cause, New: c.New,
 		ArrivedAt: c.Arrived, ReadyAt: c.Since, FinishedAt: c.Finished, RetryAt: c.RetryAt, Revision: c.Revision, Request: c.Request, Run: c.Run,
 	}
 }

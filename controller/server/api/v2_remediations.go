@@ -9,6 +9,7 @@ import (
 
 	"volant/controller/server/jobs"
 	"volant/controller/server/model"
+	"volant/controller/server/runspec"
 )
 
 // Remediation is what automatic remediation does about one job on one host.
@@ -46,7 +47,7 @@ func (out *Job) setTriggers(j *jobs.Job) {
 		out.Remediate = &RemediateOptions{r.Grace.Seconds(), r.HostsAtATime, r.MaxHosts, r.MaxRepeats, r.SkipTags}
 	}
 	if c := j.Converge; c.On {
-		out.Converge = &ConvergeOptions{c.SkipTags, c.MaxFailures, c.RunOnce}
+		out.Converge = &ConvergeOptions{c.SkipTags, c.MaxFailures, c.RunOnce, c.Follow, runspec.Values(j.After)}
 	}
 	if a := j.Alerts; a != nil {
 		out.Alerts = &AlertOptions{a.Match, a.HostLabel, time.Duration(a.Cooldown).Seconds(), a.MaxHosts}

@@ -1,6 +1,8 @@
 package jobs
 
 import (
+	"slices"
+
 	"go.yaml.in/yaml/v4"
 
 	"volant/controller/server/model"
@@ -13,6 +15,7 @@ type Converge struct {
 	SkipTags    []string `yaml:"skip_tags" doc:"Leave out tasks with one of these tags, such as migrations"`
 	MaxFailures int      `yaml:"max_failures" doc:"Stop when more than this number of hosts have failed since one succeeded; default: 5"`
 	RunOnce     bool     `yaml:"run_once" doc:"Allow tasks with run_once to change something in each convergence run"`
+	Follow      []string `yaml:"follow" doc:"Apply changes of these inputs without a request: inventory, secrets"`
 }
 
 // ReadYAML implements yamlfile.Reader.
@@ -34,6 +37,13 @@ func (c *Converge) ReadYAML(f *yamlfile.File, n *yaml.Node, name string) {
 		f.Wrong(n.Line, n.Column, "%s: max_failures must be from 0 to %d.", name, maxCount)
 	}
 	c.SkipTags = skippedTags(f, n, name, c.SkipTags)
+
+	for _, input := range c.Follow {
+		if input != model.FollowInventory && input != model.FollowSecrets {
+			f.Wrong(n.Line, n.Column, "%s: follow can have inventory and secrets, but not %.100q.", name, input)
+		}
+	}
+	c.Follow = slices.Compact(slices.Sorted(slices.Values(c.Follow)))
 }
 
 // Model returns the part that belongs to the job's definition, or nil if the job does not converge.
@@ -41,5 +51,5 @@ func (c Converge) Model() *model.Converge {
 	if !c.On {
 		return nil
 	}
-	return &model.Converge{RunOnce: c.RunOnce}
+	return &model.Converge{RunOnce: c.RunOnce, Follow: c.Follow}
 }

@@ -84,10 +84,11 @@ type Job struct {
 
 	PlanPrivateDiffs bool `yaml:"plan_private_diffs" doc:"Show the diffs of private files in a plan to those who may approve it, with secrets masked"`
 
-	Watch     Watch     `yaml:"watch" doc:"Agents watch what the last run managed, and a change starts a check: true, or {root: true}"`
-	Remediate Remediate `yaml:"remediate" doc:"Repair drift with the commit that was last applied to the host: true, or options such as {grace: 10m}"`
-	Converge  Converge  `yaml:"converge" doc:"New and returning hosts get the released revision: true, or options such as {skip_tags: [migrate]}"`
-	Alerts    *Alerts   `yaml:"alerts" doc:"Run the job on the hosts of matching alerts from Alertmanager"`
+	Watch     Watch                 `yaml:"watch" doc:"Agents watch what the last run managed, and a change starts a check: true, or {root: true}"`
+	Remediate Remediate             `yaml:"remediate" doc:"Repair drift with the commit that was last applied to the host: true, or options such as {grace: 10m}"`
+	Converge  Converge              `yaml:"converge" doc:"New and returning hosts get the released revision: true, or options such as {skip_tags: [migrate]}"`
+	After     []yamlfile.At[string] `yaml:"after" doc:"On each host, converge only after these jobs have"`
+	Alerts    *Alerts               `yaml:"alerts" doc:"Run the job on the hosts of matching alerts from Alertmanager"`
 }
 
 // file is the structure of volant.yml.
@@ -134,6 +135,7 @@ func Parse(dir string, text []byte) (_ *File, mistakes []error) {
 	f.Read(text, &top)
 	asAnsible(&top.Defaults)
 	out := &File{Path: path, Text: text, Requirements: requirements(f, dir, top.Requirements)}
+	refuseDefaultAfter(f, &top.Defaults)
 	if len(f.Mistakes()) == 0 && len(top.Jobs) == 0 && top.Adhoc.Kind == 0 {
 		f.Wrong(1, 1, "The file defines no jobs.")
 	}
@@ -165,6 +167,7 @@ func Parse(dir string, text []byte) (_ *File, mistakes []error) {
 	}
 	if len(f.Mistakes()) == 0 {
 		checkSteps(f, out.Jobs)
+		checkAfter(f, out.Jobs)
 	}
 	mistakes = f.Mistakes()
 	slices.SortStableFunc(mistakes, byPosition)

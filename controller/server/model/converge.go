@@ -4,7 +4,8 @@ import "time"
 
 // Converge says that hosts get the released revision of a job without a request. It is part of a Definition.
 type Converge struct {
-	RunOnce bool `json:"run_once,omitempty" doc:"Tasks with run_once may change something in each convergence run"`
+	RunOnce bool     `json:"run_once,omitempty" doc:"Tasks with run_once may change something in each convergence run"`
+	Follow  []string `json:"follow,omitempty" doc:"The inputs whose changes are applied without a request: inventory, secrets"`
 }
 
 // ConvergenceRun makes a request apply the released revision to hosts that lack it.
@@ -12,6 +13,9 @@ type ConvergenceRun struct {
 	Release int64 `json:"release" doc:"The request that released the revision"`
 	New     bool  `json:"new,omitempty" doc:"The job has not configured the hosts before, so maintenance windows do not apply"`
 	Serial  bool  `json:"serial,omitempty" doc:"A play has serial, so the run does not overlap with other convergence runs"`
+	// Inputs also keeps servers of 0.4.0 from starting the request: they refuse an unknown option.
+	Inputs bool     `json:"inputs,omitempty" doc:"Some hosts have the revision, but not its present inputs"`
+	Groups []string `json:"groups,omitempty" doc:"The run fails before its first task if one of these groups is empty"`
 }
 
 // Repeats reports whether the run has the content of an earlier request, and the job's current rules.
@@ -54,6 +58,10 @@ type Convergence struct {
 	Enrolled   bool  `json:"enrolled,omitempty" doc:"The host is from volant.enrolled"`
 	Counted    bool  `json:"counted,omitempty" doc:"Its failure counts against max_failures"`
 	Unverified bool  `json:"unverified,omitempty" doc:"The name was absent from the inventory for so long that it may belong to another machine"`
+	Unselected bool  `json:"unselected,omitempty" doc:"The job's plays do not select the host"`
+
+	Cause    string `json:"cause,omitempty" doc:"Set if the host has had the released revision, and says why it may differ from it now"`
+	Doubtful bool   `json:"doubtful,omitempty" doc:"No run has looked at the host since that cause"`
 
 	// Version counts the changes of the stored row. It is 0 if there is none.
 	Version int64 `json:"-"`
@@ -61,6 +69,11 @@ type Convergence struct {
 
 // FullName returns PROJECT/JOB.
 func (c Convergence) FullName() string { return c.Project + "/" + c.Job }
+
+// HasRelease reports whether the host has got the released revision, even if its inputs have changed since.
+func (c Convergence) HasRelease() bool {
+	return c.State == ConvergenceDone || (c.Cause != "" && c.State != ConvergenceDeparted)
+}
 
 // Waits reports whether the host lacks the released revision and has not failed.
 func (c Convergence) Waits() bool {

@@ -21,6 +21,9 @@ type WatchStatus struct {
 	Updated    time.Time   `json:"updated"`
 	// DelayedUntil is set while a hint waits because the host has had many checks.
 	DelayedUntil time.Time `json:"delayed_until,omitzero"`
+
+	Registered bool      `json:"registered,omitempty" doc:"The host's agent knew what to watch when it last answered"`
+	AgentLost  time.Time `json:"agent_lost,omitzero" doc:"Since when that agent is missing, or replaced by one that does not know"`
 }
 
 // WatchCounts counts the hosts of a job.

@@ -19,8 +19,10 @@ type HostJob struct {
 	ChangedBy string // of that finding, as JSON of events.Cause
 
 	// Only queries set these.
-	Removed  bool // the job no longer includes the host
-	Answered bool // the host was unreachable, and has answered a later run
+	Removed  bool   // the job no longer includes the host
+	Answered bool   // the host was unreachable, and has answered a later run
+	Cause    string // as in HostResult
+	Caused   bool
 }
 
 // HostJobQuery selects rows of host_jobs. Zero fields do not filter.
@@ -56,10 +58,11 @@ func (r Reader) HostJobs(ctx context.Context, q HostJobQuery) ([]HostJob, error)
 	}
 	return selectAll(ctx, r, func(rows *sql.Rows, h *HostJob) error {
 		var answered int64
-		err := rows.Scan(&h.Job, &h.Host, &h.Status, unixMillis{&h.Since}, unixMillis{&h.Started}, &h.Run, &h.Finding, &h.ChangedBy, &h.Removed, &answered)
+		err := rows.Scan(&h.Job, &h.Host, &h.Status, unixMillis{&h.Since}, unixMillis{&h.Started}, &h.Run, &h.Finding, &h.ChangedBy, &h.Removed, &h.Cause, &h.Caused, &answered)
 		h.Answered = answered > 0
 		return err
 	}, `SELECT h.job, h.host, h.state, h.since, h.at, h.run, coalesce(h.finding, 0), h.changed_by, NOT `+currentResult+`,
+		`+currentCause+`, `+statusIsCaused+`,
 		CASE WHEN h.state = 'silent' THEN (SELECT last_seen FROM hosts WHERE id = h.host) - coalesce((SELECT ended FROM runs WHERE id = h.run), h.at)
 		ELSE 0 END`+hostJobsWithInventories+f.where(), f.args...)
 }

@@ -67,7 +67,7 @@ func (v view) of(table string) string {
 	switch table {
 	case "runs", "jobs", "notices", "host_owners", "inventory_owners":
 		where = v.visible("owner")
-	case "requests", "failures", "schedule_pauses", "holds", "remediations", "convergences", "revisions", "watches", "pipelines", "unconfirmed_releases":
+	case "requests", "failures", "schedule_pauses", "holds", "remediations", "convergences", "visible_hosts", "revisions", "watches", "pipelines", "unconfirmed_releases":
 		where = v.visible("project || '/' || job")
 	case "pipeline_stages":
 		where = "pipeline IN (SELECT id FROM " + v.schema + "pipelines WHERE " + v.visible("project || '/' || job") + ")"
@@ -81,7 +81,7 @@ func (v view) of(table string) string {
 		where = "EXISTS (SELECT 1" + from("runs") + " AND o.id = t.run) AND (job IS NULL OR job IN (SELECT id" + from("jobs") + "))"
 	case "notice_tries":
 		where = "EXISTS (SELECT 1" + from("notices") + " AND o.id = t.notice)"
-	case "host_jobs", "job_tasks", "job_inventories":
+	case "host_jobs", "job_tasks", "job_inventories", "run_inputs":
 		where = "job IN (SELECT id" + from("jobs") + ")"
 	case "marks":
 		where = "job = '' OR job IN (SELECT name" + from("jobs") + ")"

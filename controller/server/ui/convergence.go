@@ -14,6 +14,7 @@ import (
 	"volant/controller/server/jobs"
 	"volant/controller/server/model"
 	"volant/controller/server/runindex"
+	"volant/controller/server/runspec"
 	"volant/internal/plural"
 )
 
@@ -134,11 +135,12 @@ func (p *views) convergence(ctx context.Context, rows []model.Convergence, back 
 			lacking.add(key, c.Host, c.Finished)
 		case model.ConvergenceRunning:
 			key := line("going", "Converging")
+			key.Why = cmp.Or(c.Why, c.Cause)
 			key.Request, key.Run = c.Request, c.Run
 			lacking.add(key, c.Host, time.Time{})
 		case model.ConvergencePending:
 			key := line("waits", "Pending")
-			key.Why = cmp.Or(c.Why, "A run is about to start.")
+			key.Why = cmp.Or(c.Why, strings.TrimSpace(c.Cause+" A run is about to start."))
 			if c.Misses > 0 { // otherwise the run is that of an earlier revision
 				key.Request, key.Run = c.Request, c.Run
 			}
@@ -169,6 +171,9 @@ func convergeRows(j *jobs.Job) (rows [][2]string) {
 	rows = append(rows, [2]string{"Convergence stops", fmt.Sprintf("after failures on more than %s", plural.Count(j.Converge.MaxFailures, "host"))})
 	if len(j.Converge.SkipTags) > 0 {
 		rows = append(rows, [2]string{"Convergence skips the tags", strings.Join(j.Converge.SkipTags, ", ")})
+	}
+	if len(j.After) > 0 {
+		rows = append(rows, [2]string{"Converges after", strings.Join(runspec.Values(j.After), ", ")})
 	}
 	return rows
 }

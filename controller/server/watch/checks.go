@@ -12,13 +12,6 @@ import (
 	"volant/controller/server/queue"
 )
 
-// The limits of all jobs together, as token buckets.
-const (
-	fleetChecks, fleetCheckPeriod = 30, 2 * time.Second
-	fleetHosts, fleetHostPeriod   = 2000, 10 * time.Millisecond
-	maxBatch                      = fleetHosts / 2 // hosts of one check
-)
-
 // settleFor is how long after the end of a run its registrations may take to arrive as hints.
 // An agent holds a hint back until a second after its previous one.
 const settleFor = time.Second + 500*time.Millisecond
@@ -83,7 +76,7 @@ func (s *Service) due(j *job, open []*model.Request, now time.Time) (names []str
 			continue
 		}
 		h.since = cmp.Or(h.since, now)
-		if h.limited(now) {
+		if h.Limited(now) {
 			s.delay(h)
 		} else {
 			names = append(names, name)
@@ -118,10 +111,7 @@ func (s *Service) delay(h *host) {
 // check requests a check of the hosts that are due, as far as the limits of the fleet allow.
 func (s *Service) check(ctx context.Context, j *job, open []*model.Request, now time.Time) error {
 	names := s.due(j, open, now)
-	room := min(len(names), maxBatch)
-	if s.checks.used(now, fleetCheckPeriod) >= fleetChecks || s.hosts.used(now, fleetHostPeriod) > fleetHosts-maxBatch {
-		room = 0
-	}
+	room := min(len(names), s.Limit.Room(now))
 	for _, name := range names[room:] {
 		s.delay(j.hosts[name])
 	}
@@ -133,8 +123,7 @@ func (s *Service) check(ctx context.Context, j *job, open []*model.Request, now 
 	if err != nil && !refused {
 		return err
 	}
-	s.checks.take(now, fleetCheckPeriod, 1)
-	s.hosts.take(now, fleetHostPeriod, len(taken))
+	s.Limit.Take(now, len(taken))
 	j.lastCheck = now
 	for _, name := range taken {
 		j.hosts[name].requested(now, string(refusal))

@@ -10,6 +10,7 @@
 package watch
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"io"
@@ -58,6 +59,7 @@ type Config struct {
 	DB      *store.DB
 	Jobs    Jobs
 	Changes *runindex.Counter // of requests, projects and statuses
+	Limit   *FleetLimit       // optional; it is shared with the checks of changed inputs
 	Metrics *metrics.Watch
 	Log     *slog.Logger
 }
@@ -69,13 +71,13 @@ type Service struct {
 	work    panics.Group
 
 	// Only the goroutine of Run uses these.
-	jobs          map[Name]*job
-	checks, hosts bucket
-	stored        time.Time
+	jobs   map[Name]*job
+	stored time.Time
 }
 
 // New returns a Service, which starts nothing until Run is called.
 func New(c Config) *Service {
+	c.Limit = cmp.Or(c.Limit, &FleetLimit{})
 	return &Service{Config: c, work: panics.Group{Log: c.Log}, wakeups: make(chan struct{}, 1), jobs: map[Name]*job{}}
 }
 

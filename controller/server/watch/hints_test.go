@@ -221,7 +221,7 @@ func TestFloodingHostSlowsDown(t *testing.T) {
 	var times []time.Duration
 	for d := time.Duration(0); d < 2*time.Hour; d += time.Second {
 		h.receive(listen.Line{Hint: &wire.Hint{Registered: true, Serial: uint64(d + 1)}})
-		if now := start.Add(d); h.wantsCheck(now) && !h.limited(now) {
+		if now := start.Add(d); h.wantsCheck(now) && !h.Limited(now) {
 			h.requested(now, "")
 			times = append(times, d)
 		}
@@ -230,7 +230,7 @@ func TestFloodingHostSlowsDown(t *testing.T) {
 	if times[quickChecks-1] != (quickChecks-1)*time.Second || times[quickChecks]-times[quickChecks-1] != firstPause || times[n-1]-times[n-2] != longestPause {
 		t.Errorf("got checks at %v, want %d at once and then pauses from %s to %s", times, quickChecks, firstPause, longestPause)
 	}
-	if h.limited(start.Add(4 * time.Hour)) {
+	if h.Limited(start.Add(4 * time.Hour)) {
 		t.Error("want no limit after a quiet time")
 	}
 }

@@ -7,38 +7,12 @@ import (
 	"volant/controller/watch/listen"
 )
 
-// The limits of one host. It gets quickChecks at once. Each further one doubles the pause before
-// the next, from firstPause to longestPause, and it regains one per longestPause.
-const (
-	quickChecks  = 8
-	firstPause   = 5 * time.Second
-	longestPause = 5 * time.Minute
-)
-
 // A hint that its check has not cleared is checked again, up to maxTries times in all.
 const (
 	maxTries        = 3
 	retryUnfinished = 5 * time.Second
 	retryFinished   = time.Minute
 )
-
-// bucket is a token bucket, kept as the time at which it is full again.
-type bucket struct{ full time.Time }
-
-// used returns how many tokens are missing. One returns in each period.
-func (b bucket) used(now time.Time, period time.Duration) int {
-	if !b.full.After(now) {
-		return 0
-	}
-	return int((b.full.Sub(now) + period - 1) / period)
-}
-
-func (b *bucket) take(now time.Time, period time.Duration, n int) {
-	if b.full.Before(now) {
-		b.full = now
-	}
-	b.full = b.full.Add(time.Duration(n) * period)
-}
 
 // host is what is known about one host of a job.
 type host struct {
@@ -55,9 +29,12 @@ type host struct {
 	// introduced is set if it has no set, although a check was requested to register one.
 	introduced bool
 
-	checks    bucket
-	lastCheck time.Time
-	stored    *model.WatchStatus
+	// registered is set once the host has had a set, and agentLost while it has none again.
+	registered bool
+	agentLost  time.Time
+
+	HostLimit
+	stored *model.WatchStatus
 }
 
 // receive takes a line of the listener, and reports whether it is about a new change.
@@ -76,35 +53,41 @@ func (h *host) receive(line listen.Line) bool {
 	return h.serial != 0
 }
 
+// noteAgent notices that the agent that had the host's set is missing or was reinstalled. The host
+// may then be another machine.
+func (h *host) noteAgent(now time.Time) {
+	hint := h.line.Hint
+	if hint != nil && hint.Registered {
+		h.registered = true
+		h.agentLost = time.Time{}
+		return
+	}
+
+	lacksSet := hint != nil || h.line.Problem == listen.NoAgent
+	if lacksSet && h.registered {
+		h.registered = false
+		h.agentLost = now.UTC().Truncate(time.Millisecond)
+		h.tries = 0
+	}
+}
+
 // wantsCheck reports whether the host has a hint to check, or needs a check to start watching.
 func (h *host) wantsCheck(now time.Time) bool {
 	retryDue := !h.retry.IsZero() && !now.Before(h.retry)
 	switch hint := h.line.Hint; {
-	case hint == nil:
+	case hint == nil && (h.agentLost.IsZero() || h.line.Problem != listen.NoAgent):
 		return false
-	case !hint.Registered:
+	case hint == nil, !hint.Registered:
 		return h.known && (!h.introduced || retryDue)
 	}
 	return h.serial != 0 && (h.tries == 0 || retryDue)
 }
 
-// limited reports whether the host has to pause.
-func (h *host) limited(now time.Time) bool { return now.Before(h.pauseEnd(now)) }
-
-// pauseEnd returns when the pause after the last check ends, or zero if there is none.
-func (h *host) pauseEnd(now time.Time) time.Time {
-	excess := h.checks.used(now, longestPause) - quickChecks
-	if excess < 0 {
-		return time.Time{}
-	}
-	return h.lastCheck.Add(min(longestPause, firstPause<<min(excess, 10)))
-}
-
 // requested notes a check of the host, or why none could be requested.
 func (h *host) requested(now time.Time, refusal string) {
-	h.checks.take(now, longestPause, 1)
-	h.lastCheck, h.since, h.delayed, h.retry, h.refusal = now, time.Time{}, false, time.Time{}, refusal
-	h.introduced = !h.line.Hint.Registered
+	h.Take(now)
+	h.since, h.delayed, h.retry, h.refusal = time.Time{}, false, time.Time{}, refusal
+	h.introduced = h.line.Hint == nil || !h.line.Hint.Registered
 	h.tries++
 }
 

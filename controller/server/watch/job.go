@@ -46,7 +46,7 @@ func (s *Service) newJob(ctx context.Context, name Name) (*job, error) {
 	stored, err := s.DB.WatchStatuses(ctx, name.Project, name.Job, "")
 	j := &job{Name: name, hosts: map[string]*host{}, added: map[string]bool{}}
 	for i, status := range stored {
-		j.hosts[status.Host] = &host{stored: &stored[i]}
+		j.hosts[status.Host] = &host{stored: &stored[i], registered: status.Registered, agentLost: status.AgentLost}
 	}
 	return j, err
 }
@@ -101,8 +101,11 @@ func (s *Service) supervise(ctx context.Context, j *job, now time.Time) {
 			if j.hosts[name] == nil && len(j.hosts) < maxHosts {
 				j.hosts[name] = &host{}
 			}
-			if h := j.hosts[name]; h != nil && h.receive(line) {
-				s.Metrics.Hints.Inc()
+			if h := j.hosts[name]; h != nil {
+				if h.receive(line) {
+					s.Metrics.Hints.Inc()
+				}
+				h.noteAgent(now)
 			}
 			j.failure = ""
 		}

@@ -21,7 +21,7 @@ const (
 // status returns what is to be stored about a host, or nil. Updated is not set.
 func (j *job) status(name string, now time.Time) *model.WatchStatus {
 	h := j.hosts[name]
-	s := &model.WatchStatus{Project: j.Project, Job: j.Job, Host: name}
+	s := &model.WatchStatus{Project: j.Project, Job: j.Job, Host: name, Registered: h.registered, AgentLost: h.agentLost}
 	switch {
 	case !h.known:
 		return nil
@@ -36,7 +36,7 @@ func (j *job) status(name string, now time.Time) *model.WatchStatus {
 	}
 	if hint := h.line.Hint; hint != nil && h.heard && j.failure == "" {
 		s.Root, s.Watched, s.NotWatched = hint.Root, max(0, hint.Watched), max(0, hint.NotWatched)
-		if h.wantsCheck(now) && h.limited(now) {
+		if h.wantsCheck(now) && h.Limited(now) {
 			s.DelayedUntil = h.pauseEnd(now).UTC().Truncate(time.Second)
 		}
 		for _, u := range hint.Unwatched[:min(len(hint.Unwatched), wire.MaxHintExcluded)] {

@@ -1,0 +1,22 @@
+package model
+
+import "slices"
+
+// The kinds of inputs that a job can follow. The values are those of volant.yml.
+const (
+	FollowInventory = "inventory"
+	FollowSecrets   = "secrets"
+)
+
+// FollowsInventory reports whether the job of a spec applies changes of its inventory by itself.
+func (s RunSpec) FollowsInventory() bool {
+	return s.Converges() && slices.Contains(s.Definition.Converge.Follow, FollowInventory)
+}
+
+// VisibleHosts divides the inventory of a job that follows it. Its JSON is stored.
+type VisibleHosts struct {
+	// Ready are the sorted hosts that the job's tasks see in groups and hostvars.
+	Ready []string `json:"ready"`
+	// Waiting are the sorted others, which have yet to converge or have left.
+	Waiting []string `json:"waiting,omitempty"`
+}

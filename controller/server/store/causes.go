@@ -1,0 +1,62 @@
+package store
+
+import (
+	"context"
+	"database/sql"
+	"time"
+
+	"volant/controller/server/model"
+)
+
+// A cause says what has changed since the last run of a job on a host. It may replace the status In
+// sync. It is stored with the ID of that run, so the next run ends it, whichever release indexes that.
+const (
+	currentCause   = "CASE WHEN h.cause_run = h.run THEN h.cause ELSE '' END"
+	statusIsCaused = "(h.cause_run = h.run AND h.cause_state = h.state)"
+)
+
+// HostResult is the last result of a job on a host.
+type HostResult struct {
+	Host    int64
+	Run     string
+	Started time.Time
+	Status  model.HostStatus
+	Cause   string
+	// Caused says that the run found the host in sync, and Cause has given it another status.
+	Caused bool
+	// Rebuilt is as in RebuiltHosts, or zero.
+	Rebuilt time.Time
+}
+
+// Found returns the status that the run has found.
+func (h HostResult) Found() model.HostStatus {
+	if h.Caused {
+		return model.HostInSync
+	}
+	return h.Status
+}
+
+// HostResults returns the results of the present hosts of a job, by name.
+func (r Reader) HostResults(ctx context.Context, job int64) (map[string]HostResult, error) {
+	scan := func(rows *sql.Rows, name *string, h *HostResult) error {
+		var rebuilt int64
+		err := rows.Scan(name, &h.Host, &h.Run, unixMillis{&h.Started}, &h.Status, &h.Cause, &h.Caused, &rebuilt)
+		if rebuilt > 0 {
+			h.Rebuilt = time.UnixMilli(rebuilt)
+		}
+		return err
+	}
+	return selectKeyed(ctx, r, scan, "SELECT o.name, h.host, h.run, h.at, h.state, "+currentCause+", "+statusIsCaused+", h.rebuilt"+
+		hostJobsWithInventories+" JOIN hosts o ON o.id = h.host WHERE h.job = $1 AND "+currentResult, job)
+}
+
+// SetCause gives the results of a job on some hosts a cause, or none for "", and a status. caused is
+// as in HostResult.
+func (tx *Tx) SetCause(ctx context.Context, job int64, hosts []int64, cause string, status model.HostStatus, caused bool, at time.Time) error {
+	causeState := ""
+	if caused {
+		causeState = string(status)
+	}
+	return tx.execute(ctx, `UPDATE host_jobs SET since = CASE WHEN state = $1 THEN since ELSE $2 END, state = $1,
+		cause = $3, cause_run = run, cause_state = $4 WHERE job = $5 AND host IN `+idList(hosts), string(status), at.UnixMilli(), cause, causeState, job)
+}
