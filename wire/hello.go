@@ -24,6 +24,8 @@ type Hello struct {
 	Verdicts bool    `cbor:"19,keyasint,omitempty"` // LockoutCollect may return something
 	// Guards has up to MaxGuards IDs of the lockout guards on the host. It needs FeatureGuards.
 	Guards []string `cbor:"20,keyasint,omitempty"`
+	// Machine is a hash of the host's machine ID. It is empty if the host has none.
+	Machine string `cbor:"21,keyasint,omitempty"`
 }
 
 // MaxKeepBecome bounds Welcome.KeepBecome, in seconds.

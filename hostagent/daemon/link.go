@@ -10,6 +10,7 @@ import (
 	"sync"
 	"time"
 
+	"volant/hostagent/home"
 	"volant/hostagent/lockout"
 	"volant/wire"
 	"volant/wire/frame"
@@ -291,6 +292,7 @@ func (a *Agent) hello() *wire.Hello {
 		System: runtime.GOOS, Arch: runtime.GOARCH, PID: int64(os.Getpid()),
 		Slots: wire.MaxSlots, Memory: m.Sys - m.HeapReleased, Digest: a.cfg.Digest, Transient: a.cfg.Transient, Pooling: true,
 		Features: a.features(), Verdicts: a.resident() && lockout.HasVerdicts(), Guards: lockout.OtherGuards(nil),
+		Machine: home.MachineHash(),
 	}
 }
 
