@@ -31,6 +31,7 @@ func (inv *Inventory) makeHost(name string, groups []string, vars *value.Dict) (
 		if err := inv.addHost(name, "all", 0); err != nil {
 			return false, err
 		}
+		inv.hosts[name].added = true
 		changed = true
 	}
 	h := inv.hosts[name]

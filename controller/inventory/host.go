@@ -14,6 +14,8 @@ type Host struct {
 	Vars     *value.Dict
 	Groups   []*Group // all it is in, ancestors included
 	Implicit bool     // localhost that no source named
+
+	added bool // by add_host
 }
 
 func (h *Host) join(g *Group) {

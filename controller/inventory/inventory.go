@@ -94,8 +94,12 @@ type Inventory struct {
 	localhost *Host            // explicit or implicit
 	named     bool             // a play was on the implicit localhost, which keeps its name
 	aliases   map[string]*Host // the implicit localhost by each of its names, for Seen
-	patterns  map[string][]*Host
+	patterns  map[patternKey][]*Host
 	groupsVar *value.Dict
+
+	hide       func(name string) bool // see Hide; may be nil
+	revealed   map[string]bool
+	visibility *visibility // a cache, guarded by mu
 }
 
 // settings are those of the configuration.
@@ -196,7 +200,7 @@ func (inv *Inventory) clear() {
 func (inv *Inventory) forget() {
 	inv.mu.Lock()
 	defer inv.mu.Unlock()
-	inv.patterns, inv.groupsVar = nil, nil
+	inv.patterns, inv.groupsVar, inv.visibility = nil, nil, nil
 }
 
 // Host returns a host by name; "localhost" and its aliases give the implicit
@@ -278,7 +282,7 @@ func (inv *Inventory) GroupsVar() *value.Dict {
 	if inv.groupsVar == nil {
 		d := value.NewDict(len(inv.gorder))
 		for _, g := range inv.gorder {
-			hosts := g.AllHosts()
+			hosts := inv.visible(g.AllHosts())
 			l := &value.List{Items: make([]any, len(hosts))}
 			for i, h := range hosts {
 				l.Items[i] = h.Name

@@ -132,7 +132,7 @@ func (inv *Inventory) Select(patterns ...string) ([]*Host, error) {
 	if err != nil || len(inv.limit) == 0 {
 		return hosts, err
 	}
-	within, err := inv.evaluate(inv.limit)
+	within, err := inv.evaluate(inv.limit, false)
 	if err != nil {
 		return nil, err
 	}
@@ -161,12 +161,12 @@ func (inv *Inventory) SelectForPlay(patterns ...string) ([]*Host, error) {
 // Match returns the hosts of patterns without regard to the limit. The slice
 // is the caller's own.
 func (inv *Inventory) Match(patterns ...string) ([]*Host, error) {
-	return inv.evaluate(SplitPatterns(patterns...))
+	return inv.evaluate(SplitPatterns(patterns...), false)
 }
 
 // evaluate applies patterns: plain ones first, then intersections, then
-// exclusions. Each host is named once.
-func (inv *Inventory) evaluate(patterns []string) ([]*Host, error) {
+// exclusions. Each host is named once. With onlyVisible, subscripts do not count hidden hosts.
+func (inv *Inventory) evaluate(patterns []string, onlyVisible bool) ([]*Host, error) {
 	var plain, and, not []string
 	for _, p := range patterns {
 		switch {
@@ -197,7 +197,7 @@ func (inv *Inventory) evaluate(patterns []string) ([]*Host, error) {
 			add([]*Host{h})
 			continue
 		}
-		matched, err := inv.matchOne(strings.TrimLeft(p[:1], "!&") + p[1:])
+		matched, err := inv.matchOne(strings.TrimLeft(p[:1], "!&")+p[1:], onlyVisible)
 		if err != nil {
 			return nil, err
 		}
@@ -220,14 +220,20 @@ func (inv *Inventory) evaluate(patterns []string) ([]*Host, error) {
 	return hosts, nil
 }
 
+type patternKey struct {
+	pattern     string
+	onlyVisible bool
+}
+
 // matchOne resolves one pattern without its sign, from what was resolved
 // before if it was.
-func (inv *Inventory) matchOne(pattern string) ([]*Host, error) {
+func (inv *Inventory) matchOne(pattern string, onlyVisible bool) ([]*Host, error) {
 	if pattern == "" {
 		return nil, usererr.New(usererr.Generic, value.Pos{}, "Invalid host list pattern: %s", pattern)
 	}
+	key := patternKey{pattern, onlyVisible}
 	inv.mu.Lock()
-	hosts, ok := inv.patterns[pattern]
+	hosts, ok := inv.patterns[key]
 	inv.mu.Unlock()
 	if ok {
 		return hosts, nil
@@ -258,6 +264,9 @@ func (inv *Inventory) matchOne(pattern string) ([]*Host, error) {
 	if err != nil {
 		return nil, err
 	}
+	if onlyVisible {
+		hosts = inv.visible(hosts)
+	}
 	if sliced && len(hosts) > 0 {
 		n := len(hosts)
 		if last == 0 { // also [x:0]: ansible-core takes an end of 0 as none
@@ -283,9 +292,9 @@ func (inv *Inventory) matchOne(pattern string) ([]*Host, error) {
 	inv.mu.Lock()
 	defer inv.mu.Unlock()
 	if inv.patterns == nil {
-		inv.patterns = map[string][]*Host{}
+		inv.patterns = map[patternKey][]*Host{}
 	}
-	inv.patterns[pattern] = hosts
+	inv.patterns[key] = hosts
 	return hosts, nil
 }
 

@@ -6,9 +6,6 @@ import (
 	"volant/controller/usererr"
 )
 
-// Any reports whether Peek finds a host.
-func (inv *Inventory) Any(patterns ...string) bool { return len(inv.Peek(patterns...)) > 0 }
-
 // Peek returns the hosts that patterns select now, or none on an error. It does not warn of
 // patterns without a match, since groups and hosts may yet be added; a later Select still does.
 // Like the methods that change the inventory, it is for one goroutine at a time.

@@ -5,11 +5,11 @@ import (
 	"testing"
 )
 
-// TestAny asks in silence, and leaves the telling to who selects.
-func TestAny(t *testing.T) {
+// TestPeek asks in silence, and leaves the telling to who selects.
+func TestPeek(t *testing.T) {
 	inv, m, _ := load(t, map[string]string{"hosts": sample}, "hosts")
 	for pattern, want := range map[string]bool{"web": true, "nosuch": false, "w1:!w1": false, "w9:w1": true} {
-		if got := inv.Any(pattern); got != want {
+		if got := len(inv.Peek(pattern)) > 0; got != want {
 			t.Errorf("%s: %t", pattern, got)
 		}
 	}

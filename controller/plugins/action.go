@@ -140,6 +140,7 @@ func (h *Helper) bridge(ctx context.Context, s *session, r *actions.Run) (b *bri
 	}
 	scope, done := c.PluginScope()
 	w := &view{s: s, out: scope.Outside(), sink: template.SinkOf(scope)}
+	w.out.ReadEnvironment()
 	earlier := s.tainted // the plugin may have kept a host's text from then
 	return &bridge{ctx: ctx, r: r, view: w}, func() { done(earlier || w.untrusted) }, nil
 }

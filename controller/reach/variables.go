@@ -76,6 +76,10 @@ var propertyOf, keywordOf = func() (map[string]*property, map[string]string) {
 // HasVariable reports whether Variable may know a variable of this name.
 func HasVariable(name string) bool { return propertyOf[name] != nil }
 
+// Aliases returns the variables that Variable reads for a name that HasVariable accepts. The slice
+// must not be changed.
+func Aliases(name string) []string { return propertyOf[name].vars }
+
 // VariableNames returns the names that HasVariable accepts. The slice must not be changed.
 func VariableNames() []string { return variableNames() }
 

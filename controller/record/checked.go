@@ -139,6 +139,8 @@ func plausible(l Line) error {
 				}
 			}
 		}
+	case *Reads:
+		return l.check()
 	case *Play:
 		hosts = l.Hosts
 	case *Result:

@@ -233,7 +233,7 @@ func (d Dir) strip(id string, st fs.FileInfo) error {
 		}
 		if line, _ := Parse(raw); line != nil {
 			switch line.(type) {
-			case *Result, *Message, *Files:
+			case *Result, *Message, *Files, *Reads:
 				had = true
 				continue
 			}

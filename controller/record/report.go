@@ -230,7 +230,10 @@ func (b *Builder) Line(l Line) {
 			b.weigh(100, name, digest)
 		}
 	case *Reads:
-		b.out.Reads = l
+		if l.check() == nil { // else the run says nothing about its inputs
+			b.out.Reads = l
+			b.weigh(2 * l.Size())
+		}
 	case *Message:
 		b.warning(l)
 	case *Undone, *Lockout:

@@ -5,6 +5,7 @@ import (
 	"context"
 	"path/filepath"
 
+	"volant/controller/inventory"
 	"volant/controller/lang/compile"
 	"volant/controller/lang/playbook"
 	"volant/controller/reach"
@@ -54,7 +55,14 @@ func (r *Prepared) preflight(ctx context.Context) error {
 	}
 	support := p.RequiredPlugins(ctx, names, p.Inventory, r.store.WithoutPlugins(), r.login)
 	support.Dirs = dirs
-	hosts := func(play *playbook.Play) bool { return p.Inventory.Any(play.Values.Hosts...) }
+	var selected []*inventory.Host
+	hosts := func(play *playbook.Play) bool {
+		found := p.Inventory.Peek(play.Values.Hosts...)
+		selected = append(selected, found...)
+		return len(found) > 0
+	}
 	warn := cmp.Or(r.request.Unsupported, p.Config.String("VOLANT_UNSUPPORTED")) == "warn"
-	return compile.Report(compile.Check(&loader, plays, r.Compile, support, hosts), warn, p.tell())
+	found := compile.Check(&loader, plays, r.Compile, support, hosts)
+	r.hideHosts(selected)
+	return compile.Report(found, warn, p.tell())
 }

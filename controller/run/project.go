@@ -99,7 +99,8 @@ type Project struct {
 	kept     *keptLinks // nil: each run has its own connections
 	ahead    *ahead.Run // of the run; nil: nothing is read ahead
 
-	jobVars *value.Dict // see vars.Options.Job
+	jobVars *value.Dict            // see vars.Options.Job
+	hides   func(host string) bool // from jobenv.VisibleHosts; nil without it
 
 	modules atomic.Pointer[union.Union] // the last result of Modules
 	noCore  atomic.Bool                 // Modules found no ansible-core

@@ -149,6 +149,9 @@ func (r *Prepared) gather(ctx context.Context) error {
 	if err := p.Limit(q.Limit, "all"); err != nil {
 		return err
 	}
+	if err := p.readVisibleHosts(); err != nil {
+		return err
+	}
 	r.Compile = compile.Options{
 		Tags: TagList(p.Config.Strings("TAGS_RUN"), q.Tags), SkipTags: TagList(p.Config.Strings("TAGS_SKIP"), q.SkipTags),
 		ForceHandlers: q.ForceHandlers || p.Config.Bool("DEFAULT_FORCE_HANDLERS"),
@@ -177,7 +180,8 @@ func (r *Prepared) Close() {
 	}
 }
 
-// Check reports the parts of the playbooks that cannot run here.
+// Check reports the parts of the playbooks that cannot run here. It also applies
+// jobenv.VisibleHosts, which depends on the hosts of the plays.
 func (r *Prepared) Check(ctx context.Context) error {
 	defer stopwatch.Begin(ctx, stopwatch.Load, "preflight").End()
 	return r.preflight(ctx)

@@ -112,6 +112,8 @@ func (b *batch) run(ctx context.Context, walk func(context.Context) (int, error)
 	outer := ctx
 	ctx, cancel := context.WithCancel(ctx)
 	b.publishPlayHosts()
+	b.joinReads()
+	defer b.joinReads() // the names of handlers are rendered later
 	code, err := walk(ctx)
 	stopping := map[*host]bool{}
 	if outer.Err() != nil {
@@ -193,7 +195,7 @@ func (b *batch) code(code int) int {
 
 // publishPlayHosts updates the magic variables that list the play's hosts.
 func (b *batch) publishPlayHosts() {
-	v := &vars.Batch{All: b.all, Removed: make(map[string]bool, len(b.removed))}
+	v := &vars.Batch{All: b.all, Patterns: b.values.Hosts, Removed: make(map[string]bool, len(b.removed))}
 	for h, n := range b.removed {
 		if n > 0 {
 			v.Removed[h] = true

@@ -35,6 +35,9 @@ func (b *batch) apply(j *running, o *task.Outcome) error {
 	if o.Fatal != nil {
 		return o.Fatal
 	}
+	if o.RunOnce { // also where the strategy runs the task on each host, all get its variables
+		b.shareReads(h)
+	}
 	if err := b.adoptInventory(j, o); err != nil {
 		return err
 	}

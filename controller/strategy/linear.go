@@ -183,6 +183,9 @@ func (b *batch) step(ctx context.Context, step *compile.Step, group []*host) (do
 	}
 	l := &lockstep{b: b, step: step, ev: ev, limit: limit, begin: begin}
 	done, err = l.run(ctx, group)
+	if once {
+		b.shareReads(group[0])
+	}
 	if err == nil {
 		b.runner.opt.Bus.Event(events.StepDone{Task: ev, Hosts: len(group), Wall: time.Since(begin)})
 	}

@@ -41,6 +41,9 @@ func (b *batch) metaStep(ctx context.Context, step *compile.Step, group []*host)
 		}
 		done = append(done, finished{h, o})
 		if once {
+			if len(step.Keywords.Conditions()) > 0 {
+				b.shareReads(h)
+			}
 			b.forgetNotified(step.Task)
 			break
 		}

@@ -148,6 +148,7 @@ func (r *Runner) play(ctx context.Context, p *playbook.Play, last int) (stop boo
 	if err != nil {
 		return true, 0, err
 	}
+	r.reveal(hosts)
 	if hosts, err = r.resume.BeginPlay(before, hosts, prompted); err != nil {
 		return true, 0, err
 	}

@@ -8,6 +8,7 @@ import (
 	"volant/controller/compat"
 	"volant/controller/lang/playbook"
 	"volant/controller/reach"
+	"volant/controller/reads"
 	"volant/controller/usererr"
 	"volant/internal/py/value"
 	"volant/wire"
@@ -193,6 +194,9 @@ func (it *item) addConnectionVars(ctx context.Context) {
 	it.vars.Fallback = func(name string) (v any, untrusted, ok bool) {
 		if busy || !reach.HasVariable(name) {
 			return nil, false, false
+		}
+		for _, alias := range reach.Aliases(name) {
+			it.inputs.Add(reads.Variable, alias)
 		}
 		busy = true
 		defer func() { busy = false }()

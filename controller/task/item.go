@@ -289,7 +289,7 @@ func (it *item) delegation(ctx context.Context) error {
 	} else {
 		it.delegateChosen = marked
 	}
-	cv, err := it.playVars.For(ctx, name, it.Task, it.Step.Keywords.Value(playbook.Environment))
+	cv, err := it.playVars.ForReader(ctx, it.inputs, name, it.Task, it.Step.Keywords.Value(playbook.Environment))
 	if err != nil {
 		return err
 	}

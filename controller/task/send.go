@@ -35,6 +35,7 @@ func (h *managedHost) send(ctx context.Context, req *fleet.Request) (*value.Dict
 		return nil, actions.ErrAgentless
 	}
 	h.noteChanges(ctx, req, ans, err)
+	h.noteAnswer(ans)
 	h.started = h.started || ans != nil
 	wall := time.Since(begin)
 	h.Silent = h.Silent || errors.Is(err, fleet.ErrNotStopped)

@@ -37,6 +37,7 @@ import (
 	"volant/controller/lang/compile"
 	"volant/controller/lang/playbook"
 	"volant/controller/lang/vars"
+	"volant/controller/reads"
 	"volant/controller/usererr"
 	"volant/internal/py/value"
 	"volant/internal/stopwatch"
@@ -77,6 +78,7 @@ type HostTask struct {
 	fatal    error    // of an item, which ends the run
 	warnings []events.Warning
 	reads    *variableReads // only for volant compare
+	inputs   *reads.Set     // what the task has read; nil unless a server has started the run
 
 	// These are used while a plan is made.
 	uncertainty, loopUncertainty plan.Uncertainty            // about what was read last, and by the loop
@@ -102,7 +104,9 @@ func (x *HostTask) Do(ctx context.Context, begin time.Time) *Outcome {
 	if x.runner.opt.Compare != nil {
 		x.reads = &variableReads{names: map[[2]string]bool{}}
 	}
+	x.inputs = x.runner.opt.Store.Tracker().Begin(x.Host)
 	o := x.safely(ctx, begin)
+	x.reportReads(o)
 	if x.runner.opt.Compare != nil {
 		x.reportToCompare(o)
 	}
@@ -116,7 +120,7 @@ func (x *HostTask) readVars(ctx context.Context) (*vars.Context, error) {
 	if x.Reading != nil {
 		defer x.Reading.Done()
 	}
-	return x.playVars.For(ctx, x.Host, x.Task, x.Step.Keywords.Value(playbook.Environment))
+	return x.playVars.ForReader(ctx, x.inputs, x.Host, x.Task, x.Step.Keywords.Value(playbook.Environment))
 }
 
 // safely runs the task. A panic fails it and ends the run.

@@ -94,15 +94,12 @@ func (s *Sources) inputs(k *Key) Inputs {
 // credential matches the variables that say how to log in, which may differ between controllers.
 var credential = lazyregexp.New(`^(ansible_(\w+_)?(pass|password|passphrase|private_key|private_key_file|args)|inventory_(file|dir))$`)
 
-// enrollment matches the variables of an enrolled host that change when it reconnects or is rebuilt.
-var enrollment = lazyregexp.New(`^volant_(seen|address|system|agent_key|relay)$`)
-
 // variables returns the text of variables, and apart from it that of those that look like secrets.
 func (s *Sources) variables(vars *value.Dict) (plain, secret string) {
 	var lines [2][]string
 	for k, v := range vars.All() {
 		name := value.Str(k)
-		if credential.MatchString(name) || s.HostsComeAndGo && enrollment.MatchString(name) {
+		if credential.MatchString(name) || s.HostsComeAndGo && inventory.IsEnrollmentVariable(name) {
 			continue
 		}
 		line, kind := name+"="+events.Dump(v, -1, true)+"\n", 0

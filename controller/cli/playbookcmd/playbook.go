@@ -2,6 +2,7 @@ package playbookcmd
 
 import (
 	"context"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -164,6 +165,9 @@ func (p *runner) prepare(ctx context.Context, opt *playbookOptions, r run.Reques
 	if p.Inventory != nil { // also after an error, so that the record has the run's mode and limit
 		p.recording.Hosts(p.Project, u, &r, callbacks.ShortName(p.Config.String("DEFAULT_STDOUT_CALLBACK")))
 	}
+	if err == nil {
+		prepared.Track(p.recording.Reads(p.Project, r.Check))
+	}
 	return prepared, err
 }
 
@@ -178,9 +182,9 @@ func (p *runner) playbooks(ctx context.Context, opt *playbookOptions, log *run.J
 		return err
 	}
 	defer prepared.Close()
-	switch _, probes := p.Getenv(jobenv.Probe); {
-	case opt.ListHosts && probes:
-		return p.listReachable(ctx, prepared)
+	switch {
+	case opt.ListHosts && !opt.SyntaxCheck:
+		return p.listPlayHosts(ctx, prepared, opt)
 	case opt.SyntaxCheck:
 		return p.syntax(prepared.Loader, opt)
 	case opt.listing():
@@ -198,6 +202,38 @@ func (p *runner) playbooks(ctx context.Context, opt *playbookOptions, log *run.J
 			return err
 		})
 	})
+}
+
+// listPlayHosts is --list-hosts.
+func (p *runner) listPlayHosts(ctx context.Context, prepared *run.Prepared, opt *playbookOptions) (err error) {
+	if _, probes := p.Getenv(jobenv.Probe); probes {
+		err = p.listReachable(ctx, prepared)
+	} else {
+		err = p.list(prepared, opt)
+	}
+	if err != nil {
+		return err
+	}
+	return p.listVariables()
+}
+
+// listVariables prints the line that jobenv.ListVariables asks for.
+func (p *runner) listVariables() error {
+	names, wanted, err := p.ListedNames(jobenv.ListVariables)
+	if !wanted || err != nil {
+		return err
+	}
+	listing, err := recording.Listing(p.Project, names)
+	if err != nil {
+		return err
+	}
+	text, err := json.Marshal(listing)
+	if err != nil {
+		return err
+	}
+	// The display would mask the text of a secret wherever it occurs, also in digests and ranges.
+	_, err = fmt.Fprintf(p.Direct(), "%s%s\n", jobenv.ListingMark, text)
+	return err
 }
 
 // listReachable is --list-hosts with jobenv.Probe. Each play connects to its hosts in its own way.

@@ -11,7 +11,7 @@ import (
 
 func testApp() *cli.App {
 	return &cli.App{
-		Commands: map[string]*cli.Command{"playbook": Command, "adhoc": AdhocCommand},
+		Commands: map[string]*cli.Command{"playbook": Command, "adhoc": AdhocCommand, "plan": PlanCommand, "apply": ApplyCommand},
 		Release:  "devel",
 		Agents:   func() bootstrap.Binaries { return bootstrap.FromDir(".", "", "devel") },
 	}

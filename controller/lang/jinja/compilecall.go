@@ -226,6 +226,9 @@ func (p *compiler) method(x *attrExpr, args *compiledArgs) (eval, error) {
 	if err != nil {
 		return nil, err
 	}
+	if x.name == "get" && p.isGroups(x.x) && len(args.pos) > 0 {
+		recv, args.pos[0] = p.groups(), groupKey(x, args.pos[0])
+	}
 	name := x.name
 	called := name + "()"
 	return func(c *Context, f *frame) (any, error) {

@@ -400,12 +400,19 @@ func (p *compiler) compare(x *compareExpr) (eval, error) {
 	}
 	if len(rest) == 1 {
 		op, right := x.ops[0], rest[0]
+		var group expr
+		if op == "in" || op == "notin" {
+			group = p.testedGroup(x.rest[0])
+			if p.isGroups(x.rest[0]) {
+				right = p.groups()
+			}
+		}
 		return func(c *Context, f *frame) (any, error) {
 			a, err := c.decides(first, f)
 			if err != nil {
 				return nil, err
 			}
-			b, err := c.decides(right, f)
+			b, err := c.operand(a, group, right, f)
 			if err != nil {
 				return nil, err
 			}
@@ -470,6 +477,9 @@ func (p *compiler) attr(x *attrExpr) (eval, error) {
 	if err != nil {
 		return nil, err
 	}
+	if p.groupAccess(x) != nil {
+		e = p.groupsFor(x)
+	}
 	name := x.name
 	_, isMethod := dictMethods[name]
 	literal := isLiteral(x.x)
@@ -504,6 +514,9 @@ func (p *compiler) item(x *itemExpr) (eval, error) {
 	key, err := p.expr(x.key)
 	if err != nil {
 		return nil, err
+	}
+	if p.groupAccess(x) != nil {
+		e, key = p.groups(), groupKey(x, key)
 	}
 	literal := isLiteral(x.x)
 	return func(c *Context, f *frame) (any, error) {

@@ -158,7 +158,7 @@ func (c *Context) find(name string, keep *slot) (any, bool, error) {
 	if c.r.Vars != nil && !c.novars {
 		outer := *c.run.untrusted
 		*c.run.untrusted = false
-		v, ok, err := c.r.Vars.Resolve(name)
+		v, ok, err := c.resolve(name)
 		if err == nil && ok {
 			v, err = c.Read(v)
 		} else if err != nil {

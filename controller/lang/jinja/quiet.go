@@ -36,6 +36,9 @@ func (p *compiler) quiet(x expr) (eval, error) {
 		if err != nil {
 			return nil, err
 		}
+		if p.groupAccess(x) != nil {
+			e = p.groupsFor(x)
+		}
 		name := x.name
 		return func(c *Context, f *frame) (any, error) {
 			v, err := e(c, f)
@@ -100,8 +103,12 @@ func (p *compiler) isDefined(x *testExpr, want bool) (eval, error) {
 	if err != nil {
 		return nil, err
 	}
+	if p.isGroups(x.x) {
+		in = p.groups()
+	}
+	group := p.groupAccess(x.x)
 	return func(c *Context, f *frame) (any, error) {
-		v, err := c.decides(in, f)
+		v, err := c.testing(group, in, f)
 		if err != nil {
 			return nil, err
 		}

@@ -37,6 +37,7 @@ type running struct {
 	copies map[string]any // variables the template may change, by name
 
 	taint
+	groupState
 }
 
 // grow counts n bytes of output.

@@ -123,7 +123,6 @@ type Options struct {
 type Engine struct {
 	opt      Options
 	table    *table
-	paths    pathResolver
 	files    sync.Map // fileKey -> *fileProgram: template files, by content
 	contents fileCache
 	// plugins counts the calls of PluginsChanged.
@@ -149,7 +148,7 @@ func New(opt Options) *Engine {
 	if opt.ManagedString == "" {
 		opt.ManagedString = "Ansible managed"
 	}
-	e := &Engine{opt: opt, paths: pathResolver{opt.Dir, opt.Getenv}}
+	e := &Engine{opt: opt}
 	e.table = &table{project: opt.Plugins, overrides: opt.Overrides, behavior: opt.Behavior, stringFilters: opt.StringTypeFilters}
 	return e
 }
@@ -189,6 +188,8 @@ type ScopeOptions struct {
 	Reads func(host, name string)
 	// Values is notified of the values that templates read. May be nil.
 	Values ValueWatcher
+	// Inputs is notified of the groups and environment variables that are read. May be nil.
+	Inputs Inputs
 }
 
 // Scope renders for one task on one host. It is used by one goroutine at a
@@ -244,6 +245,8 @@ type scopeState struct {
 	epoch int
 	// guard is not nil while text is rendered that will be evaluated; see operatorText.
 	guard *sourceGuard
+	// selectsGroup is set for the look-up that ResolveGroups makes.
+	selectsGroup bool
 
 	stopwatch *stopwatch.Watch // nil without --profile
 }

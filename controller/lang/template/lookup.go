@@ -8,6 +8,7 @@ import (
 	"volant/controller/compat"
 	"volant/controller/lang/jinja"
 	"volant/controller/lang/trust"
+	"volant/controller/reads"
 	"volant/controller/usererr"
 	"volant/internal/py/value"
 	"volant/internal/stopwatch"
@@ -224,6 +225,9 @@ func (s *Scope) lookup(l *LookupCall) (any, error) {
 	results, err := s.runLookup(p, l)
 	span.End()
 	s.watchLookup(l)
+	if s.opt.Inputs != nil && s.e.runsProgram(l.Name) {
+		s.readEnvironment(reads.Everything)
+	}
 	if s.e.opt.Acted != nil && s.e.mayAct(l.Name) {
 		s.e.opt.Acted()
 	}

@@ -8,6 +8,7 @@ import (
 	"volant/controller/inventory"
 	"volant/controller/lang/playbook"
 	"volant/controller/lang/template"
+	"volant/controller/reads"
 	"volant/internal/py/value"
 )
 
@@ -32,6 +33,8 @@ type Context struct {
 	localhost *string
 
 	overlay []overlay // one for each name
+
+	reader *reads.Set // is notified of what is looked up; may be nil
 
 	// Fallback is asked for variables that are not found otherwise: those that
 	// ansible-core sets about the connection. It may be nil.
@@ -68,7 +71,19 @@ var (
 // For returns the variables of a host for the task t. Both may be empty. env is the
 // `environment` of the task, not rendered.
 func (p *Play) For(ctx context.Context, host string, t *playbook.Task, env any) (*Context, error) {
-	c := &Context{store: p.store, host: host, play: p, task: t, env: env, step: p.stepFor(t), facts: noFacts, localhost: new(string)}
+	reader := p.store.tracker.Host(host)
+	if host == "" {
+		reader = p.store.PlayReads(p.play)
+	}
+	return p.ForReader(ctx, reader, host, t, env)
+}
+
+// ForReader is For with the set that is notified of what is read, which may be nil.
+func (p *Play) ForReader(ctx context.Context, reader *reads.Set, host string, t *playbook.Task, env any) (*Context, error) {
+	c := &Context{store: p.store, host: host, play: p, task: t, env: env, step: p.stepFor(t), facts: noFacts, localhost: new(string), reader: reader}
+	if host != "" {
+		reader.Add(reads.Peer, host)
+	}
 	if err := c.bind(p.play.Dir); err != nil {
 		return nil, err
 	}
@@ -85,7 +100,7 @@ func (p *Play) For(ctx context.Context, host string, t *playbook.Task, env any) 
 // Host returns the variables of a host outside of any play, as hostvars sees
 // it: no play, role or task variables.
 func (s *Store) Host(host, basedir string) (*Context, error) {
-	c := &Context{store: s, host: host, step: noStep, facts: noFacts, localhost: new(string)}
+	c := &Context{store: s, host: host, step: noStep, facts: noFacts, localhost: new(string), reader: s.tracker.Host(host)}
 	err := c.bind(basedir)
 	if err == nil {
 		c.warnReserved()
@@ -117,6 +132,7 @@ func (c *Context) ShowAs(host string) { c.shownAs = host }
 
 // All returns every variable, unrendered.
 func (c *Context) All() *value.Dict {
+	c.reader.Add(reads.Variable, reads.Everything)
 	d := value.NewDict(64)
 	for n, v := range c.Except(nil) {
 		d.Set(n, v)
@@ -172,12 +188,13 @@ func (c *Context) Clone() *Context {
 // Lookup implements template.Vars.
 func (c *Context) Lookup(name string) (v any, marked, ok bool) {
 	if v, marked, ok = c.Own(name); !ok && c.Fallback != nil {
-		return c.Fallback(name)
+		v, marked, ok = c.Fallback(name)
 	}
+	c.noteLookup(name, ok)
 	return v, marked, ok
 }
 
-// Own is Lookup without Fallback.
+// Own is Lookup without Fallback. It serves the settings of connections, and is not tracked as a read.
 func (c *Context) Own(name string) (v any, marked, ok bool) {
 	for i := range c.overlay {
 		o := &c.overlay[i]
@@ -326,6 +343,7 @@ type hosts struct {
 // HostVars implements template.Hosts.
 func (h hosts) HostVars(host string) (template.Vars, error) {
 	name, known := h.c.Named(host)
+	h.c.reader.Add(reads.Peer, host)
 	if !known {
 		return nil, nil //nolint:nilnil // as template.Hosts says it
 	}
@@ -333,11 +351,13 @@ func (h hosts) HostVars(host string) (template.Vars, error) {
 	if err != nil {
 		return nil, err
 	}
+	c.reader = h.c.reader
 	return c, nil
 }
 
 // Known implements template.Hosts.
 func (h hosts) Known(host string) bool {
+	h.c.reader.Add(reads.Peer, host)
 	_, known := h.c.Named(host)
 	return known
 }
@@ -363,9 +383,10 @@ func (c *Context) Named(host string) (name string, known bool) {
 
 // Hosts implements template.Hosts.
 func (h hosts) Hosts() []string {
+	h.ReadGroup("all")
 	var out []string
 	h.s.Inventory(func(inv *inventory.Inventory) {
-		for _, x := range inv.Hosts() {
+		for _, x := range inv.VisibleHosts() {
 			out = append(out, x.Name)
 		}
 	})
@@ -374,9 +395,10 @@ func (h hosts) Hosts() []string {
 
 // Match implements template.Hosts.
 func (h hosts) Match(pattern string) (out []string, err error) {
+	h.readPattern(pattern)
 	h.s.Inventory(func(inv *inventory.Inventory) {
 		var found []*inventory.Host
-		found, err = inv.Match(pattern)
+		found, err = inv.MatchVisible(pattern)
 		for _, x := range found {
 			out = append(out, x.Name)
 		}

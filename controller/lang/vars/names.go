@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"volant/controller/lang/template"
+	"volant/controller/reads"
 	"volant/internal/py/value"
 )
 
@@ -24,12 +25,14 @@ var _ template.NameSearcher = (*Context)(nil)
 
 // Names implements template.Vars.
 func (c *Context) Names() iter.Seq[string] {
-	return slices.Values(c.names("", nil, c.Has))
+	c.reader.Add(reads.Variable, reads.Everything)
+	return slices.Values(c.names("", nil, c.has))
 }
 
 // SearchNames implements template.NameSearcher.
 func (c *Context) SearchNames(prefix string, match func(name string) bool) []string {
-	found := c.names(prefix, match, func(name string) bool { return name == "hostvars" || name == "vars" && c.play != nil || c.Has(name) })
+	c.reader.Add(reads.Variable, reads.Everything)
+	found := c.names(prefix, match, func(name string) bool { return name == "hostvars" || name == "vars" && c.play != nil || c.has(name) })
 	for _, name := range c.FallbackNames {
 		if strings.HasPrefix(name, prefix) && match(name) && !slices.Contains(found, name) {
 			if _, _, ok := c.Lookup(name); ok {
@@ -43,7 +46,7 @@ func (c *Context) SearchNames(prefix string, match func(name string) bool) []str
 // Except gives the variables in the order of Names. Those in skip are not even looked up.
 func (c *Context) Except(skip map[string]bool) iter.Seq2[string, any] {
 	return func(yield func(string, any) bool) {
-		for _, name := range c.names("", func(name string) bool { return !skip[name] }, c.Has) {
+		for _, name := range c.names("", func(name string) bool { return !skip[name] }, c.has) {
 			if v, _, ok := c.Lookup(name); ok && !yield(name, v) {
 				return
 			}
@@ -53,6 +56,12 @@ func (c *Context) Except(skip map[string]bool) iter.Seq2[string, any] {
 
 // Has reports whether Names has the name.
 func (c *Context) Has(name string) bool {
+	ok := c.has(name)
+	c.noteLookup(name, ok)
+	return ok
+}
+
+func (c *Context) has(name string) bool {
 	if slices.ContainsFunc(c.overlay, func(o overlay) bool { return o.name == name && !o.gone }) {
 		return true
 	}

@@ -34,6 +34,8 @@ type Batch struct {
 	Hosts   []string // of this batch
 	Removed map[string]bool
 	Failed  []string
+	// Patterns select the hosts of the play.
+	Patterns []string
 }
 
 // Play returns the variables of a play. prompted are the answers of
@@ -166,6 +168,9 @@ func (s *Store) ScopeOptions(c *Context, search []string) template.ScopeOptions 
 		base = c.play.play.Dir
 	}
 	opt := template.ScopeOptions{SearchPath: search, Basedir: base, BaseName: s.opt.BaseName, Hosts: hosts{s, c}}
+	if c.reader != nil {
+		opt.Inputs = hosts{s, c}
+	}
 	if c.host != "" {
 		opt.Fetched = func(path string) bool { return s.Fetched(c.host, path) }
 	}

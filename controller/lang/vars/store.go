@@ -83,6 +83,8 @@ type Store struct {
 	named atomic.Bool
 
 	factLayout atomic.Pointer[factLayout] // of the latest facts with new names
+
+	tracking
 }
 
 // New returns a Store.

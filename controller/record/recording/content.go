@@ -147,8 +147,8 @@ func keyed(key, text []byte) string {
 }
 
 // hostVariables digests the inventory's data about its hosts: hosts with the same groups and variables
-// have the same digest. Connection variables do not count, nor does dir in values such as
-// inventory_file.
+// have the same digest. Connection variables do not count, nor do those of an enrolled host that
+// change by themselves, nor does dir in values such as inventory_file.
 func hostVariables(key []byte, inv *inventory.Inventory, dir string) map[string]string {
 	if key == nil {
 		return nil
@@ -174,9 +174,13 @@ func hostVariables(key []byte, inv *inventory.Inventory, dir string) map[string]
 }
 
 func variablesText(vars *value.Dict, dir string) string {
+	// Other hosts keep the digests of earlier releases, with which their baselines were recorded.
+	enrolled := vars.Has("volant_relay")
 	kept := value.NewDict(0)
 	for k, v := range vars.All() {
-		if name, _ := value.Text(k); !strings.HasPrefix(name, "ansible_") {
+		name, _ := value.Text(k)
+		changesByItself := inventory.IsEnrollmentVariable(name) || name == "inventory_dir" || name == "inventory_file"
+		if !strings.HasPrefix(name, "ansible_") && (!enrolled || !changesByItself) {
 			kept.Set(k, v)
 		}
 	}

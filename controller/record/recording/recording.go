@@ -53,6 +53,7 @@ type Recording struct {
 	user             string                 // who started the run
 	sending          *sending               // nil: to nobody
 	content          content
+	inputs           *inputs  // nil unless a server has started the run
 	key              []byte   // of digests; nil before the inventory is known
 	sources          []string // of the inventory
 	plan, planDigest string   // see Applies
@@ -272,21 +273,7 @@ func (c *Recording) Hosts(j *run.Project, u *union.Union, r *run.Request, callba
 	if r.Inputs != nil {
 		l.PortableVariables, c.content.hosts = hostVariables(c.key, j.Inventory, j.Dir), index
 	}
-	l.Groups = map[string]string{}
-	for _, g := range j.Inventory.Groups() {
-		var members []int
-		if g.Name == "all" {
-			continue
-		}
-		for _, h := range g.AllHosts() {
-			if i, ok := index[h.Name]; ok {
-				members = append(members, i)
-			}
-		}
-		if len(members) > 0 {
-			l.Groups[g.Name] = record.Ranges(members)
-		}
-	}
+	l.Groups = groupRanges(j.Inventory, index)
 	c.r.Line(l)
 }
 
@@ -368,6 +355,9 @@ func (c *Recording) End(env run.Surroundings, code int, err error) string {
 		}
 	}
 	if l := c.content.line(c.key, env.Dir, c.sources); l != nil {
+		c.r.Line(l)
+	}
+	if l := c.inputs.line(); l != nil {
 		c.r.Line(l)
 	}
 	state := record.State("")

@@ -1,0 +1,145 @@
+package jinja
+
+import "volant/internal/py/value"
+
+// AllGroups is the name that a GroupWatcher gets if any group may have been read.
+const AllGroups = "*"
+
+// GroupWatcher is a Resolver that wants to know which entries of the variable `groups` a template
+// reads. Templates that may use more than single entries get the variable from Resolve.
+type GroupWatcher interface {
+	// ResolveGroups is Resolve for `groups`, of which only what ReadGroup names is then read.
+	ResolveGroups() (v any, ok bool, err error)
+	// ReadGroup is called when the members of a group are read.
+	ReadGroup(name string)
+	// IsOwnHost reports whether name is that of the host for which the template is rendered.
+	// Testing whether this host is in a group does not read the group's members.
+	IsOwnHost(name string) bool
+}
+
+// groupState is the part of a render that serves a GroupWatcher.
+type groupState struct {
+	selectsGroup bool // `groups` is being resolved for one of its entries
+	onlyTested   expr // the access whose members are not read
+}
+
+// resolve asks the Resolver for a variable.
+func (c *Context) resolve(name string) (any, bool, error) {
+	if c.run.selectsGroup {
+		c.run.selectsGroup = false
+		if w, ok := c.r.Vars.(GroupWatcher); ok {
+			return w.ResolveGroups()
+		}
+	}
+	return c.r.Vars.Resolve(name)
+}
+
+// isGroups reports whether x is the variable `groups`.
+func (p *compiler) isGroups(x expr) bool {
+	n, ok := x.(*nameExpr)
+	return ok && n.name == "groups" && len(p.scope.places(n.name)) == 0
+}
+
+// groupAccess returns the expression by which x selects one group, or nil if x does more than that.
+func (p *compiler) groupAccess(x expr) expr {
+	switch x := x.(type) {
+	case *attrExpr:
+		if _, isMethod := dictMethods[x.name]; p.isGroups(x.x) && !isMethod {
+			return x
+		}
+	case *itemExpr:
+		if _, isSlice := x.key.(*sliceExpr); p.isGroups(x.x) && !isSlice {
+			return x
+		}
+	case *callExpr:
+		if method, ok := x.fn.(*attrExpr); ok && method.name == "get" && p.isGroups(method.x) {
+			return method
+		}
+	}
+	return nil
+}
+
+// testedGroup is groupAccess for the right side of `in`, which may have a default.
+func (p *compiler) testedGroup(x expr) expr {
+	f, ok := x.(*filterExpr)
+	if !ok {
+		return p.groupAccess(x)
+	}
+	given, _ := lookupFilter(p.table, f.name)
+	isDefault := func(arguments int) bool {
+		return plainly(given, Builtins.Filter, "default", f.callArgs, arguments) || plainly(given, Builtins.Filter, "d", f.callArgs, arguments)
+	}
+	if isDefault(1) {
+		return p.groupAccess(f.x)
+	}
+	if isDefault(2) { // it also replaces an empty group
+		if other, ok := f.pos[0].(*listExpr); ok && len(other.items) == 0 {
+			return p.groupAccess(f.x)
+		}
+	}
+	return nil
+}
+
+// groups compiles the variable `groups` for a use that reports the entries that it reads.
+func (p *compiler) groups() eval {
+	id := p.t.nameID("groups.") // apart from the variable, so that a later use as a whole is resolved
+	return func(c *Context, _ *frame) (any, error) {
+		c.run.selectsGroup = true
+		v, ok, err := c.find("groups", &c.names[id])
+		c.run.selectsGroup = false
+		if err == nil && !ok {
+			return c.undefined("groups", "'groups' is undefined"), nil
+		}
+		return v, err
+	}
+}
+
+// groupsFor compiles the left side of `groups.name`.
+func (p *compiler) groupsFor(access *attrExpr) eval {
+	groups := p.groups()
+	return func(c *Context, f *frame) (any, error) {
+		c.readGroup(access, access.name)
+		return groups(c, f)
+	}
+}
+
+// groupKey wraps the key of `groups[key]` or `groups.get(key)`.
+func groupKey(access expr, key eval) eval {
+	return func(c *Context, f *frame) (any, error) {
+		k, err := key(c, f)
+		if name, ok := value.Text(k); ok {
+			if _, isMethod := dictMethods[name]; isMethod { // what a missing item falls back to
+				name = AllGroups
+			}
+			c.readGroup(access, name)
+		}
+		return k, err
+	}
+}
+
+func (c *Context) readGroup(access expr, name string) {
+	if w, ok := c.r.Vars.(GroupWatcher); ok && c.run.onlyTested != access {
+		w.ReadGroup(name)
+	}
+}
+
+// testing evaluates e without reporting an access to a group, which may be nil.
+func (c *Context) testing(access expr, e eval, f *frame) (any, error) {
+	outer := c.run.onlyTested
+	c.run.onlyTested = access
+	v, err := c.decides(e, f)
+	c.run.onlyTested = outer
+	return v, err
+}
+
+// operand evaluates the right side of a comparison. access is its testedGroup, or nil.
+func (c *Context) operand(left any, access expr, e eval, f *frame) (any, error) {
+	if access == nil {
+		return c.decides(e, f)
+	}
+	name, isText := value.Text(left)
+	if w, ok := c.r.Vars.(GroupWatcher); !ok || !isText || !w.IsOwnHost(name) {
+		access = nil
+	}
+	return c.testing(access, e, f)
+}

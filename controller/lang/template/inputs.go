@@ -1,0 +1,71 @@
+package template
+
+import (
+	"volant/controller/lang/jinja"
+	"volant/controller/reads"
+)
+
+// Inputs is notified of what a scope reads besides variables, which Vars and Hosts can observe.
+type Inputs interface {
+	// ReadGroup is called when the members of a group are read, or of reads.Everything.
+	ReadGroup(name string)
+	// ReadEnvironment is called when an environment variable is read, or reads.Everything.
+	ReadEnvironment(name string)
+	// Reader is the host for which the scope renders.
+	Reader() string
+}
+
+var _ jinja.GroupWatcher = (*Scope)(nil)
+
+// ResolveGroups implements jinja.GroupWatcher.
+func (s *Scope) ResolveGroups() (any, bool, error) {
+	s.state.selectsGroup = true
+	return s.Resolve("groups")
+}
+
+// ReadGroup implements jinja.GroupWatcher.
+func (s *Scope) ReadGroup(name string) {
+	if s.opt.Inputs != nil {
+		s.opt.Inputs.ReadGroup(name)
+	}
+}
+
+// IsOwnHost implements jinja.GroupWatcher.
+func (s *Scope) IsOwnHost(name string) bool {
+	return s.opt.Inputs != nil && s.opt.Inputs.Reader() == name
+}
+
+// readWhole notes that a variable is handed out, so that any part of it may be read.
+func (s *Scope) readWhole(name string) {
+	if name != "groups" {
+		return
+	}
+	if !s.state.selectsGroup {
+		s.ReadGroup(reads.Everything)
+	}
+	s.state.selectsGroup = false
+}
+
+func (s *Scope) readEnvironment(name string) {
+	if s.opt.Inputs != nil {
+		s.opt.Inputs.ReadEnvironment(name)
+	}
+}
+
+// getenv returns an environment variable of the controller.
+func (s *Scope) getenv(name string) (string, bool) {
+	s.readEnvironment(name)
+	return s.e.opt.Getenv(name)
+}
+
+func (s *Scope) paths() pathResolver { return pathResolver{s.e.opt.Dir, s.getenv} }
+
+// runsProgram reports whether a lookup runs code that gets the whole environment.
+func (e *Engine) runsProgram(lookup string) bool {
+	base, _ := short(lookup)
+	_, own := e.table.own("lookup", lookup, builtinLookups[base] != nil)
+	return own || execLookups[base] != nil
+}
+
+// ReadEnvironment notes that a plugin may read any environment variable.
+func (o Outside) ReadEnvironment() { o.s.readEnvironment(reads.Everything) }

@@ -1,0 +1,114 @@
+package task
+
+import (
+	"strings"
+
+	"volant/actions"
+	"volant/controller/events"
+	"volant/controller/fleet"
+	"volant/controller/lang/playbook"
+	"volant/controller/reads"
+	"volant/internal/py/value"
+	"volant/wire"
+)
+
+// reportReads adds what the task has read to the reads of its host, and of those that it affects.
+func (x *HostTask) reportReads(o *Outcome) {
+	if x.inputs == nil {
+		return
+	}
+	action := actions.Short(x.Task.Resolved)
+	task := reads.Task{Stores: x.declaredVariables(action)}
+	for _, include := range x.Task.Includes() {
+		task.Includes = append(task.Includes, include.Pos)
+	}
+	addsHost, addsGroup := action == "add_host", action == "group_by" // also if it is skipped
+	items := o.Items
+	if !o.Loop {
+		items = []*Outcome{o}
+	}
+	for _, it := range items {
+		task.Unevaluated = task.Unevaluated || it.unevaluated()
+		addsHost = addsHost || it.Value.Has("add_host")
+		addsGroup = addsGroup || it.Value.Has("add_group")
+		if action == "setup" || action == "gather_facts" { // these facts depend on the host alone
+			continue
+		}
+		task.Stores = append(task.Stores, it.storedVariables(action)...)
+		if it.Delegate != "" && it.DelegateFacts {
+			task.FactsFor = append(task.FactsFor, x.runner.HostNamed(it.Delegate))
+		}
+	}
+	if addsHost { // it can set variables of any host
+		task.FactsFor = append(task.FactsFor, "")
+	}
+	tracker := x.runner.opt.Store.Tracker()
+	tracker.End(x.inputs, task)
+	if addsHost || addsGroup {
+		tracker.Regroup(x.Host, x.playVars.Groups())
+	}
+}
+
+// declaredVariables returns what reads.Task.Stores has whatever the task's result is.
+func (x *HostTask) declaredVariables(action string) (stores []any) {
+	for _, name := range x.Task.RegisteredNames() {
+		stores = append(stores, name)
+	}
+	if action == "set_fact" {
+		for name := range x.Task.Args.All() {
+			stores = append(stores, value.Str(name))
+		}
+	}
+	if x.Task.Include != playbook.NotInclude {
+		stores = append(stores, x.Task.Pos)
+	}
+	return stores
+}
+
+// storedVariables returns the names of the variables and facts that a result sets.
+func (o *Outcome) storedVariables(action string) (stores []any) {
+	facts, _ := o.Value.Lookup("ansible_facts").(*value.Dict)
+	layers := []*value.Dict{facts}
+	for _, layer := range []string{actions.CacheableFactLayer, actions.IncludeVarsLayer, actions.EphemeralFactLayer, actions.RegisterVarsLayer} {
+		layers = append(layers, o.HostVariables(layer))
+	}
+	for _, layer := range layers {
+		for key := range layer.All() {
+			if name := value.Str(key); !strings.HasPrefix(name, "discovered_interpreter_") {
+				stores = append(stores, name)
+			}
+		}
+	}
+	onlyVariables := (action == "set_fact" || action == "include_vars") && !value.Truth(o.Value.Lookup("_ansible_facts_cacheable"))
+	if len(stores) > 0 && !onlyVariables {
+		stores = append(stores, "ansible_facts")
+	}
+	return stores
+}
+
+// unevaluated reports whether a result in check mode leaves open what the task would do.
+func (o *Outcome) unevaluated() bool {
+	skippedItself := o.Status == events.Skipped && !o.Value.Has("false_condition")
+	return skippedItself || o.NotEvaluated || o.Status == events.Failed || o.Status == events.Unreachable
+}
+
+// noteAnswer reports the machine on which a sub-task has run, and whether it could read the
+// controller's environment.
+func (h *managedHost) noteAnswer(ans *fleet.Answer) {
+	if h.inputs == nil || h.target == nil {
+		return
+	}
+	if h.target.Local {
+		switch actions.Short(h.resolved) {
+		case "command", "shell", "script", "raw":
+			h.inputs.Add(reads.Environment, reads.Everything)
+		}
+		if ans != nil && ans.Outcome != nil && strings.HasPrefix(ans.Path, "python") {
+			h.inputs.Add(reads.Environment, reads.Everything)
+		}
+		return // the machine is the controller's, which differs between the servers of a fleet
+	}
+	if link, ok := h.transport.(interface{ Info() wire.Hello }); ok && h.targetName() == h.Host {
+		h.runner.opt.Store.Tracker().Machine(h.Host, link.Info().Machine)
+	}
+}
