@@ -30,6 +30,7 @@ func (s *Server) chores() []chore {
 			_ = s.history.StoreRevisions(ctx, now) // first, as after an upgrade; its own chore logs errors
 			return s.history.Clean(ctx, s.Settings.Current().Keep.Records(), now)
 		}},
+		{"deleting the inputs of old runs", day, s.history.ForgetInputs},
 		{"deleting old requests", day, s.services.Requests.Forget},
 		{"deleting unused environments", day, s.services.Reconciler.PruneEnvironments},
 		{"deleting the statuses of unwatched jobs", time.Hour, s.services.Watch.ForgetWatches},

@@ -246,7 +246,7 @@ func (s *Server) Serve(ctx context.Context, l net.Listener) error {
 	startIndexed(s.projects.Run)
 	startIndexed(s.services.Run)
 	startIndexed(restarting(s.scheduler.Run))
-	startIndexed(watch.New(watch.Config{DB: s.db, Jobs: s.services.Watch, Changes: &s.history.Changes, Metrics: s.metrics.Watch, Log: s.Log}).Run)
+	startIndexed(watch.New(watch.Config{DB: s.db, Jobs: s.services.Watch, Limit: &s.services.Reconciler.CheckLimit, Changes: &s.history.Changes, Metrics: s.metrics.Watch, Log: s.Log}).Run)
 	for _, c := range s.chores() {
 		startIndexed(func(ctx context.Context) error { return c.run(ctx, s.Log) })
 	}

@@ -12,6 +12,10 @@ const (
 	// ListingMark starts that line.
 	ListingMark = "inventory: "
 
+	// RequiredGroups is the environment variable that names groups, one per line. The run fails before
+	// its first task if one of them has no visible host.
+	RequiredGroups = "VOLANT_REQUIRED_GROUPS"
+
 	// VisibleHosts is the environment variable with the path of a file that says which hosts the
 	// tasks see in groups and hostvars. Its first line is OnlyHosts or ExceptHosts, and each other
 	// line is a name. The hosts that the run itself selects are always visible.

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"time"
 
+	"volant/controller/server/inputs"
 	"volant/controller/server/model"
 	"volant/controller/server/revision"
 )
@@ -36,12 +37,19 @@ type State map[string]model.Convergence
 // Listing has the hosts that the plays of the released revision select.
 type Listing struct {
 	Started time.Time
-	Hosts   map[string]bool
+	// Valid is the latest time at which it is known to be right: Started, unless the inventory is static.
+	Valid time.Time
+	Hosts map[string]bool
+	// Inventory has all hosts, also those that no play selects, or is nil. Changed says for each
+	// which listing first had it in its present groups.
+	Inventory *inputs.Inventory
+	Changed   map[string]time.Time
 }
 
 // Result is how far a convergence request has come.
 type Result struct {
 	Queued, Running bool
+	Waits           string // what it waits for while it is queued
 	Run             string
 	// Failure says why it has failed on all its hosts, or is "".
 	Failure string
@@ -66,12 +74,29 @@ type Facts struct {
 	Connected map[string]time.Time
 	Held      map[string]*model.Hold
 	Results   map[int64]Result // of the requests of running hosts
+	// Left has the hosts that have announced their departure.
+	Left map[string]time.Time
+
+	Doubts map[string]Doubt
+	// Follow has the inputs that both the job and its release follow.
+	Follow []string
+
+	// Others has the converging jobs by PROJECT/JOB, including this one.
+	Others map[string]Other
+	// Busy names the job that a run would wait for, as the subject of a sentence, by host.
+	Busy map[string]string
+	// AtOnce starts batches without collecting hosts.
+	AtOnce bool
 }
 
 // Batch is the hosts of a new request.
 type Batch struct {
 	Hosts []string
 	New   bool
+	// Inputs and Groups are as in model.ConvergenceRun.
+	Inputs bool
+	Groups []string
+	Cause  string // of its first host that has one
 }
 
 // Decision is the next state of a job and what to do. The hosts of Batches are still pending in it.
@@ -84,7 +109,9 @@ type Decision struct {
 	Stopped []string
 	// Offline has the hosts that wait only for their agents to connect.
 	Offline []string
-	Next    time.Time // when the decision changes by itself, or zero
+	// Relist has the other jobs whose listings a host waits for.
+	Relist []string
+	Next   time.Time // when the decision changes by itself, or zero
 }
 
 // decider has the facts and the decision so far.
@@ -127,241 +154,38 @@ func Decide(before State, f Facts) Decision {
 		}
 	}
 
+	due = d.keepToCanary(due)
 	d.addBatch(due, true)
 	d.addBatch(due, false)
 	return d.Decision
 }
 
-// collectResults gives hosts the results of their closed requests, and stops the job after too many failures.
-func (d *decider) collectResults() {
-	var failed []string // the hosts on which this release has just failed for the first time
-	for host, c := range d.State {
-		if c.State != model.ConvergenceRunning {
-			continue
-		}
-
-		r := d.Results[c.Request]
-		c.Run = r.Run
-		applied := d.History.Hosts[host]
-		succeeded := applied.Request == c.Request && !applied.Incomplete
-
-		switch {
-		case r.Queued || r.Running:
-		case succeeded:
-			d.Converged = append(d.Converged, c)
-			c.State = model.ConvergenceDone
-			c.Finished = d.Now
-		case r.Canceled:
-			c.Failures = MaxAttempts - 1 // fail adds the last attempt, so the run is not repeated
-			d.fail(&c, r.Failure)
-		case r.Failure != "" || r.Failed[host]:
-			if c.Failures == 0 && c.Release == d.release {
-				failed = append(failed, host)
-			}
-			d.fail(&c, cmp.Or(r.Failure, "The run failed on the host."))
-		default: // the run missed the host, which says nothing about the release
-			c.State = model.ConvergencePending
-			c.RetryAt = d.Now.Add(min(longestRetry, retryMissAfter<<min(c.Misses, 10)))
-			c.Misses++
-		}
-		d.State[host] = c
-	}
-
-	d.enforceMaxFailures(failed)
-}
-
-// enforceMaxFailures stops the job if more than max_failures hosts count as failed. justFailed has
-// the hosts that start to count with this decision.
-func (d *decider) enforceMaxFailures(justFailed []string) {
-	var counted []string
-	for host, c := range d.State {
-		c.Counted = d.failureStillCounts(c) || slices.Contains(justFailed, host)
-		d.State[host] = c
-		if c.Counted {
-			counted = append(counted, host)
-		}
-	}
-
-	_, stopped := d.State[""]
-	if stopped || len(counted) <= d.MaxFailures {
-		return
-	}
-
-	d.Stopped = slices.Sorted(slices.Values(counted))
-	d.State[""] = model.Convergence{
-		Project: d.Project, Job: d.Job, State: model.ConvergenceStopped, Finished: d.Now, Release: d.release,
-		Why: fmt.Sprintf("The number of hosts on which the released revision has failed, %d, exceeds max_failures.", len(counted)),
-	}
-}
-
-// failureStillCounts reports whether an earlier failure of a host counts against max_failures.
-func (d *decider) failureStillCounts(c model.Convergence) bool {
-	if !c.Counted {
-		return false
-	}
-
-	// A success on any host shows that the release can work, so the count starts over.
-	if len(d.Converged) > 0 {
-		return false
-	}
-
-	// A failure of another release says nothing about this one.
-	return c.Release == d.release
-}
-
-func (d *decider) fail(c *model.Convergence, why string) {
-	c.State = model.ConvergenceFailed
-	c.Why = why
-	c.Finished = d.Now
-	c.RetryAt = time.Time{}
-	c.Failures++
-	if c.Failures < MaxAttempts {
-		c.RetryAt = d.Now.Add(retryFailureAfter << (c.Failures - 1))
-	}
-}
-
-// addArrivals adds the hosts that have joined the job, and starts over with rebuilt ones.
-func (d *decider) addArrivals() {
-	for host, e := range d.Enrolled {
-		d.addEnrolled(host, e)
-	}
-
-	if d.Listing == nil {
-		return
-	}
-	for host := range d.Listing.Hosts {
-		if _, enrolled := d.Enrolled[host]; !enrolled {
-			d.addListed(host)
-		}
-	}
-}
-
-// addEnrolled gives an enrolled host a new row if it has joined, returned or been rebuilt.
-func (d *decider) addEnrolled(host string, e model.EnrolledHost) {
-	if !d.admits(e) && !d.listed(host) {
-		return
-	}
-
-	c, known := d.State[host]
-	if c.State == model.ConvergenceRunning { // its result has to be collected first
-		return
-	}
-
-	sameMachine := known && c.Arrived.Equal(e.Enrolled)
-	if sameMachine && c.State != model.ConvergenceDeparted {
-		return
-	}
-
-	// Counted and Release carry over, or replacing failed machines would evade max_failures.
-	d.State[host] = model.Convergence{
-		Project: d.Project, Job: d.Job, Host: host, Version: c.Version,
-		Counted: c.Counted, Release: c.Release, Arrived: e.Enrolled, Enrolled: true,
-	}
-}
-
-// addListed gives a listed host that is not enrolled a new row if it has joined or returned.
-func (d *decider) addListed(host string) {
-	c, known := d.State[host]
-	if known && !d.hasReturned(c) {
-		return
-	}
-
-	next := model.Convergence{Project: d.Project, Job: d.Job, Host: host, Version: c.Version}
-	_, applied := d.History.Hosts[host]
-	if known || !applied {
-		next.Arrived = d.Now
-	}
-	if known { // the name may now belong to another machine
-		longAbsent := d.Now.Sub(c.Finished) >= longAbsence
-		next.Unverified = c.Unverified || c.Enrolled || longAbsent
-	}
-	d.State[host] = next
-}
-
-// hasReturned reports whether a listed host had departed, and the listing is recent enough to show
-// that it is back.
-func (d *decider) hasReturned(c model.Convergence) bool {
-	if c.State != model.ConvergenceDeparted {
-		return false
-	}
-
-	predatesDeparture := d.Listing.Started.Before(c.Finished)
-	mayLagEnrollment := c.Enrolled && d.Listing.Started.Sub(c.Finished) < listedWithin
-	return !predatesDeparture && !mayLagEnrollment
-}
-
-// listed reports whether the plays are known to select a host.
-func (d *decider) listed(host string) bool {
-	return d.Listing != nil && d.Listing.Hosts[host]
-}
-
-// unlisted reports whether the plays are known not to select a host.
-func (d *decider) unlisted(host string) bool {
-	return d.Listing != nil && !d.Listing.Hosts[host]
-}
-
-func (d *decider) admits(e model.EnrolledHost) bool {
-	return slices.Contains(e.Jobs, d.Project+"/"+d.Job)
-}
-
-// departs reports whether a host is no longer in the job, and updates its row if so.
-func (d *decider) departs(c model.Convergence) bool {
-	if c.State == model.ConvergenceDeparted {
-		// The row stays while the host has a revision. Without it, pages would show the host's
-		// last status, and its return would go unnoticed.
-		_, applied := d.History.Hosts[c.Host]
-		if d.Now.Sub(c.Finished) > keepDeparted && !applied {
-			delete(d.State, c.Host)
-		}
-		return true
-	}
-
-	e, enrolled := d.Enrolled[c.Host]
-	enrollmentEnded := c.Enrolled && !enrolled
-	missingSinceArrival := d.unlisted(c.Host) && !d.Listing.Started.Before(c.Arrived)
-	leftInventory := missingSinceArrival && !d.admits(e)
-	if !enrollmentEnded && !leftInventory {
-		return false
-	}
-
-	c.State = model.ConvergenceDeparted
-	c.Finished = d.Now
-	c.Why = ""
-	c.Since = time.Time{}
-	c.RetryAt = time.Time{}
-	d.State[c.Host] = c
-	return true
-}
-
 // advance updates a host that is in the job and has no open request, and reports whether it can be in a batch.
 func (d *decider) advance(c *model.Convergence) (due bool) {
 	applied, known := d.applied(*c)
+	var doubt Doubt
 	if !d.lacks(*c) {
-		d.markConverged(c, applied)
-		return false
-	}
-
-	newlyBehind := c.State == model.ConvergenceDone || c.State == ""
-	if newlyBehind {
-		c.New = !known
-		c.Finished = time.Time{}
-	}
-	if newlyBehind || c.Release != d.release {
-		d.markPending(c)
-
-		// A failed run other than a repair or a convergence run uses up an attempt, but does not
-		// count against max_failures.
-		leftIncomplete := known && applied.Incomplete && applied.Revision == c.Revision
-		if leftIncomplete && !applied.Repeats {
-			c.Request = applied.Request
-			c.Run = applied.Run
-			d.fail(c, "The run failed on the host, or did not finish.")
+		var doubted bool
+		if doubt, doubted = d.doubtAbout(*c, applied); !doubted {
+			d.markConverged(c, applied)
+			return false
 		}
 	}
 
+	d.markBehind(c, applied, known, doubt)
+
 	why := d.obstacle(*c)
+	if doubt.Cause != "" {
+		why = cmp.Or(d.doubtObstacle(doubt, applied), why)
+	}
+	if why == "" && c.Failures < MaxAttempts {
+		why = d.awaitedJob(*c)
+	}
 	if c.State == model.ConvergencePending {
 		c.Why = why
+		if why != "" && doubt.Cause != "" {
+			c.Why = doubt.Cause + " " + why
+		}
 	}
 	if why != "" || c.Failures >= MaxAttempts {
 		c.Since = time.Time{}
@@ -369,10 +193,11 @@ func (d *decider) advance(c *model.Convergence) (due bool) {
 	}
 
 	if d.Now.Before(c.RetryAt) {
-		if c.State == model.ConvergencePending {
+		missed := c.State == model.ConvergencePending && c.Misses > 0
+		if missed {
 			c.Why = "The last run did not reach the host, or did not finish."
 		}
-		if c.State == model.ConvergencePending && !c.Enrolled {
+		if c.State == model.ConvergencePending && (!c.Enrolled || !missed) {
 			c.Since = time.Time{}
 		}
 		d.wakeAt(c.RetryAt)
@@ -381,6 +206,45 @@ func (d *decider) advance(c *model.Convergence) (due bool) {
 
 	c.Since = cmp.Or(c.Since, d.Now)
 	return d.listed(c.Host)
+}
+
+// markBehind updates a host that lacks the release or, with a doubt, may lack its present inputs.
+func (d *decider) markBehind(c *model.Convergence, applied revision.Applied, known bool, doubt Doubt) {
+	wasConverged := c.State == model.ConvergenceDone
+	convergedAt := c.Finished
+	lostItsRevision := !known && (wasConverged || c.Cause != "")
+	newlyBehind := wasConverged || c.State == "" || lostItsRevision
+	if newlyBehind {
+		c.New = !known
+		c.Replaced = (c.Replaced && !wasConverged) || lostItsRevision
+		c.Finished = time.Time{}
+	}
+	c.Cause = doubt.Cause
+	c.Doubtful = doubt.Unchecked
+	c.Unverified = c.Unverified && doubt.Cause == ""
+	c.Unselected = d.unlisted(c.Host) && d.Now.Sub(c.Arrived) > listedWithin
+
+	retries := doubt.Untried && c.State == model.ConvergenceFailed
+	if !newlyBehind && c.Release == d.release && !retries {
+		return
+	}
+	d.markPending(c)
+
+	if doubt.Cause != "" {
+		if restEnd := convergedAt.Add(FollowRest); restEnd.After(d.Now) {
+			c.RetryAt = restEnd
+		}
+		return
+	}
+
+	// A failed run other than a repair or a convergence run uses up an attempt, but does not
+	// count against max_failures.
+	leftIncomplete := known && applied.Incomplete && applied.Revision == c.Revision
+	if leftIncomplete && !applied.Repeats {
+		c.Request = applied.Request
+		c.Run = applied.Run
+		d.fail(c, "The run failed on the host, or did not finish.")
+	}
 }
 
 // markConverged records that a host needs no run, whichever request has given it its revision.
@@ -398,6 +262,10 @@ func (d *decider) markConverged(c *model.Convergence, applied revision.Applied) 
 	c.Failures = 0
 	c.Misses = 0
 	c.Unverified = false
+	c.Unselected = false
+	c.Replaced = false
+	c.Cause = ""
+	c.Doubtful = false
 	if d.History.Released != nil {
 		c.Revision = d.History.Released.ID
 	}
@@ -429,19 +297,22 @@ func (d *decider) lacks(c model.Convergence) bool {
 	if !known {
 		return true
 	}
+	if d.History.RunsRejected(c.Host) {
+		return true
+	}
 	if released == nil {
 		return false
 	}
 
 	hasRelease := applied.Revision == released.ID
 	mayBeOtherMachine := c.Unverified && applied.Started.Before(c.Arrived)
-	if hasRelease && mayBeOtherMachine {
+	if hasRelease && (mayBeOtherMachine || d.History.MissedRelease(c.Host)) {
 		return true
 	}
 
 	// A host stays converged even if a later run of the release has failed or was canceled, or if
 	// a repair has repeated what a user has applied since.
-	converged := c.State == model.ConvergenceDone && c.Revision == released.ID
+	converged := c.HasRelease() && c.Revision == released.ID
 	repairedSince := applied.Repeats && applied.Request > released.Request
 	if converged && (hasRelease || repairedSince) {
 		return false
@@ -455,17 +326,20 @@ func (d *decider) obstacle(c model.Convergence) string {
 	e := d.Enrolled[c.Host]
 	decision := d.History.Decide(revision.Facts{Host: c.Host, Trigger: revision.Converge, Hold: d.Held[c.Host]})
 	_, stopped := d.State[""]
+	applied, known := d.applied(c)
 
 	switch {
 	case c.Enrolled && !d.admits(e):
 		return "The host has not been admitted to the job. Run the job on it, or admit it with volant agent admit."
 	case decision.Action == revision.Wait:
 		return decision.Why
+	case known && applied.Open: // its gates would judge another revision
+		return fmt.Sprintf("The host is part of rollout %d, which has not ended.", applied.Rollout)
 	case d.Wait != "":
 		return d.Wait
 	case stopped:
 		return "Convergence has stopped after repeated failures."
-	case d.unlisted(c.Host) && d.Now.Sub(c.Arrived) > listedWithin:
+	case c.Unselected:
 		return "The plays and the limit of the job do not select the host."
 	case c.Enrolled && d.Connected[c.Host].IsZero():
 		d.Offline = append(d.Offline, c.Host)
@@ -487,6 +361,7 @@ func (d *decider) addBatch(due []model.Convergence, isNew bool) {
 	for _, c := range d.State {
 		sameKind := c.State == model.ConvergenceRunning && c.New == isNew
 		if sameKind && d.Results[c.Request].Queued {
+			d.explainWait(due, c.Request)
 			return
 		}
 	}
@@ -495,7 +370,7 @@ func (d *decider) addBatch(due []model.Convergence, isNew bool) {
 		return cmp.Or(cmp.Compare(a.Misses, b.Misses), a.Since.Compare(b.Since))
 	})
 	first := slices.MinFunc(due, func(a, b model.Convergence) int { return a.Since.Compare(b.Since) })
-	if at := first.Since.Add(CollectFor); d.Now.Before(at) && len(due) < MaxBatch {
+	if at := first.Since.Add(CollectFor); d.Now.Before(at) && len(due) < MaxBatch && !d.AtOnce {
 		d.wakeAt(at)
 		return
 	}
@@ -503,9 +378,27 @@ func (d *decider) addBatch(due []model.Convergence, isNew bool) {
 	batch := Batch{New: isNew}
 	for _, c := range due[:min(len(due), MaxBatch)] {
 		batch.Hosts = append(batch.Hosts, c.Host)
+		if c.Cause != "" {
+			batch.Inputs = true
+			batch.Cause = cmp.Or(batch.Cause, c.Cause)
+			batch.Groups = append(batch.Groups, d.Doubts[c.Host].Groups...)
+		}
 	}
 	slices.Sort(batch.Hosts)
+	slices.Sort(batch.Groups)
+	batch.Groups = slices.Compact(batch.Groups)
 	d.Batches = append(d.Batches, batch)
+}
+
+// explainWait gives hosts the reason why the queued request ahead of them has not started.
+func (d *decider) explainWait(hosts []model.Convergence, request int64) {
+	waits := d.Results[request].Waits
+	for _, c := range hosts {
+		if c.State == model.ConvergencePending && waits != "" {
+			c.Why = fmt.Sprintf("Request %d comes first, and is queued. %s", request, waits)
+			d.State[c.Host] = c
+		}
+	}
 }
 
 func (d *decider) wakeAt(at time.Time) {
@@ -525,13 +418,16 @@ func Confirm(state State, f Facts, q *model.Request) string {
 		c := state[host]
 		e, enrolled := f.Enrolled[host]
 		replaced := enrolled && !e.Enrolled.Equal(c.Arrived)
+		_, left := f.Left[host]
+		ranSinceRequest := f.History.Hosts[host].Started.After(q.Requested)
+		lacksInputs := c.Cause != "" && !ranSinceRequest
 
 		switch {
 		case c.State != model.ConvergenceRunning || c.Request != q.ID:
 			return host + ": The host is not part of this request."
-		case enrolled != c.Enrolled || replaced:
+		case enrolled != c.Enrolled || replaced || left:
 			return host + ": The host has left or was replaced."
-		case !d.lacks(c):
+		case !d.lacks(c) && !lacksInputs:
 			return host + ": Another run has come first."
 		}
 		if why := d.obstacle(c); why != "" {

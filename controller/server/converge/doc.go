@@ -7,6 +7,9 @@
 //
 //   - A host whose convergence request is open joins no other batch.
 //   - A held host waits, and so does an enrolled host that is offline or not admitted.
+//   - A host that has the release gets changed inputs only if the job and the release follow them.
+//   - A host gets the jobs that after names first, and then those that precede in its link.
+//   - A release that was made without hosts goes to one host until it has succeeded there.
 //   - Only new hosts converge outside the job's maintenance windows.
 //   - A host is not retried after [MaxAttempts] failures of one release.
 //   - The job stops when a release has failed on more than max_failures hosts with no successful

@@ -46,6 +46,7 @@ func NewServices(env *core.Env) (s *Services, err error) {
 	s.Reviews = &review.Service{Env: env, Requests: s.Requests, Rollouts: s.Rollouts}
 	s.Reconciler = reconcile.New(s.Requests)
 	s.Watch = &watch.JobService{Env: env, Executor: s.Executor, Requests: s.Requests}
+	s.Reconciler.SubmitCheck = s.Watch.SubmitCheck
 	s.Queue = &Queue{Env: env, Executor: s.Executor, Requests: s.Requests, Holds: s.Holds, Rollouts: s.Rollouts, Reconciler: s.Reconciler, tasks: tasks{}}
 	if s.Requests.Sealer == nil { // a single server: the key exists only in this process
 		s.Requests.Sealer, err = cluster.NewSealer([]byte(rand.Text()))

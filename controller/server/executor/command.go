@@ -84,7 +84,7 @@ func (e *Executor) Command(ctx context.Context, s model.RunSpec, p *projects.Pro
 	if s.Converges() && !s.Options.Limited() && s.Options.Plan == nil {
 		env = append(env, jobenv.MayHaveNoHosts+"=true")
 	}
-	if s.Options.Converge != nil {
+	if s.Options.Converge != nil && !s.Options.Check {
 		mode := jobenv.ConvergeGuard
 		if d.Converge != nil && d.Converge.RunOnce {
 			mode = jobenv.ConvergeAllow
@@ -115,6 +115,11 @@ func (e *Executor) Command(ctx context.Context, s model.RunSpec, p *projects.Pro
 	if d.Forks > 0 {
 		add("--forks", strconv.Itoa(d.Forks))
 	}
+	inputs, err := e.inputEnviron(ctx, s, files)
+	if err != nil {
+		return nil, nil, err
+	}
+	env = append(env, inputs...)
 	keys, keysErr := e.keyArgs(ctx, s.Project, &d, files)
 	vars, varsErr := e.VarArgs(ctx, s, secrets, files)
 	adhoc, adhocErr := adhocArgs(c, secrets, files)

@@ -58,6 +58,7 @@ type Convergence struct {
 	Enrolled   bool  `json:"enrolled,omitempty" doc:"The host is from volant.enrolled"`
 	Counted    bool  `json:"counted,omitempty" doc:"Its failure counts against max_failures"`
 	Unverified bool  `json:"unverified,omitempty" doc:"The name was absent from the inventory for so long that it may belong to another machine"`
+	Replaced   bool  `json:"replaced,omitempty" doc:"The host is new, although the job has known its name before"`
 	Unselected bool  `json:"unselected,omitempty" doc:"The job's plays do not select the host"`
 
 	Cause    string `json:"cause,omitempty" doc:"Set if the host has had the released revision, and says why it may differ from it now"`

@@ -168,6 +168,8 @@ type Options struct {
 	Values map[string]any `json:"-"`
 	// Held are the sorted hosts on which the job is held. They are set when the run starts.
 	Held []string `json:"-"`
+	// ListVariables makes a listing of hosts also report the inventory, with these variables.
+	ListVariables []string `json:"-"`
 
 	// ExactUndo keeps servers of 0.4.0 from driving the pipeline: they refuse an unknown option.
 	ExactUndo bool `json:"exact_undo,omitempty" doc:"The pipeline is being undone, without its mixed hosts"`

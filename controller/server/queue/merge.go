@@ -16,7 +16,7 @@ func SameRun(a, b model.RunSpec) bool {
 // the retry of a push, which may come after a later push, and a request of 0.2.0, which names no
 // content. An approval always fixes the content, and so do a plan and a pipeline.
 func Follows(q *model.Request) bool {
-	return q.Approver == "" && !q.Options.Planned() && q.Options.Parent == nil && !q.Options.IsComparison() &&
+	return q.Approver == "" && !q.Options.Planned() && q.Options.Parent == nil && !q.Options.IsComparison() && q.Options.Converge == nil &&
 		(q.Requester.Kind == model.BySchedule || q.Requester.Kind == model.ByWatch || q.Requester.Kind == model.ByRemediation && q.Options.Check ||
 			q.Requester.Kind == model.ByPush && q.Attempt > 1 || q.Definition == nil)
 }

@@ -17,6 +17,7 @@ import (
 	"volant/controller/server/jobs"
 	"volant/controller/server/model"
 	"volant/controller/server/requests"
+	"volant/controller/server/runindex"
 	"volant/controller/server/runspec"
 	"volant/controller/server/store"
 	"volant/internal/panics"
@@ -82,6 +83,11 @@ func (rc *Service) converge(ctx context.Context, name string) (d converge.Decisi
 	if err != nil {
 		return d, err
 	}
+	m := rc.memoryOf(name)
+	if !decides || jobErr != nil || !j.Converge.On {
+		m.decided = nil
+		m.visible = nil
+	}
 	if jobErr != nil || !j.Converge.On {
 		before, err := rc.convergence(ctx, project, job)
 		if err != nil || !decides {
@@ -89,44 +95,154 @@ func (rc *Service) converge(ctx context.Context, name string) (d converge.Decisi
 		}
 		return d, errors.Join(rc.reportListing(ctx, project, job, survey{}), rc.storeConvergence(ctx, before, d, nil))
 	}
+	if !decides {
+		return d, rc.keepReproducible(ctx, project, j)
+	}
+	return rc.decideConvergence(ctx, project, j)
+}
 
+// keepReproducible surveys the release of a job for which another server decides, so that this one can run it.
+func (rc *Service) keepReproducible(ctx context.Context, project string, j *jobs.Job) error {
+	history, err := rc.History.Revisions(ctx, project, j.Name)
+	if history.Released != nil {
+		order := rc.newOrder(project, j, nil)
+		order.release = history.Released.Request
+		order.revision = history.Released.ID
+		order.lists = false
+		rc.surveyOf(ctx, order)
+	}
+	return err
+}
+
+// decideConvergence decides about a converging job, and carries that out.
+func (rc *Service) decideConvergence(ctx context.Context, project string, j *jobs.Job) (d converge.Decision, _ error) {
 	before, f, err := rc.convergenceFacts(ctx, project, j)
 	if err != nil {
 		return d, err
 	}
-
-	var s survey
-	if f.History.Released != nil {
-		s = rc.surveyOf(ctx, project, j, f.History.Released, decides)
+	e, err := rc.readEvidence(ctx, project, j, f.History, before)
+	if err != nil {
+		return d, err
 	}
-	if !decides {
+	s, err := rc.addSurvey(ctx, e, &f)
+	if err != nil {
+		return d, err
+	}
+	if f.AtOnce, err = rc.sharesWithOlderServer(ctx, project, j); err != nil {
+		return d, err
+	}
+
+	d, added, err := rc.requestsOf(before, f, s)
+	if err != nil {
+		return d, err
+	}
+	for _, name := range d.Relist {
+		rc.relist(name, f.Now)
+	}
+
+	// The older server reverts what it does not understand, and each write wakes the other.
+	m := e.memory
+	if f.AtOnce && len(added) == 0 && f.Now.Sub(m.stored).Abs() < surveyInterval {
+		m.decided = new(otherOf(project, j, d.State, f.History.Released != nil, s))
 		return d, nil
 	}
-	if s.lists {
-		if err := rc.reportListing(ctx, project, job, s); err != nil {
-			return d, err
+
+	if err := rc.storeConvergence(ctx, before, d, added); err != nil {
+		m.decided = nil
+		return d, err
+	}
+	m.stored = f.Now
+	m.decided = new(otherOf(project, j, d.State, f.History.Released != nil, s))
+	return d, nil
+}
+
+// addSurvey adds to the facts what follows from the job's inventory, its secrets and other jobs.
+func (rc *Service) addSurvey(ctx context.Context, e *evidence, f *converge.Facts) (s survey, err error) {
+	order := rc.newOrder(e.project, e.job, e.memory.variables)
+	for run := range e.sets {
+		order.lastRun = max(order.lastRun, run)
+	}
+	if released := f.History.Released; released != nil {
+		order.release = released.Request
+		order.revision = released.ID
+	}
+	if order.release != 0 || len(e.sets) > 0 {
+		s = rc.surveyOf(ctx, order)
+	}
+	if s.release != 0 && s.lists {
+		if err := rc.reportListing(ctx, e.project, e.job.Name, s); err != nil {
+			return s, err
 		}
 	}
+	if s.release == 0 {
+		s.wait = ""
+	}
 
-	f.Listing = s.listing
+	if e.restore.AwaitsConfirmation() {
+		f.Wait = cmp.Or(f.Wait, unconfirmedRelease)
+	}
 	f.Wait = cmp.Or(f.Wait, s.wait)
-	d = converge.Decide(before, f)
+	f.Listing = s.listing
 
+	// The approval of the release covers its own list. A later commit can only shorten that.
+	f.Follow = slices.DeleteFunc(slices.Clone(s.follow), func(input string) bool { return !slices.Contains(e.job.Converge.Follow, input) })
+
+	own := otherOf(e.project, e.job, e.rows, f.History.Released != nil, s)
+	if f.Others, err = rc.othersOf(ctx, *f, own); err != nil {
+		return s, err
+	}
+	if f.Busy, err = rc.busyHosts(ctx, e.project, e.job); err != nil {
+		return s, err
+	}
+	hidden, err := rc.updateVisible(ctx, e, *f)
+	if err != nil {
+		return s, err
+	}
+
+	e.setPresent(s, rc.secretsOf(ctx, e.project, e.job, e.memory.secrets), hidden, f.Enrolled)
+	f.Doubts, _, err = rc.actOn(ctx, e, *f)
+	return s, err
+}
+
+// unconfirmedRelease says why nothing is applied by itself after a restore.
+const unconfirmedRelease = "The server was restored from a backup. Confirm the job's release, or run the job."
+
+// requestsOf returns the decision with a request for each of its batches.
+func (rc *Service) requestsOf(before converge.State, f converge.Facts, s survey) (converge.Decision, []*model.Request, error) {
+	d := converge.Decide(before, f)
 	var added []*model.Request
 	for _, batch := range d.Batches {
 		q, err := rc.Requests.NewRequest(batchOf(s.spec, batch), nil)
-		if model.Refusal(err) != "" {
-			f.Wait = model.Refusal(err)
-			d = converge.Decide(before, f)
-			added = nil
-			break
+		if f.Wait = model.Refusal(err); f.Wait != "" {
+			return converge.Decide(before, f), nil, nil
 		}
 		if err != nil {
-			return d, err
+			return d, nil, err
 		}
 		added = append(added, q)
 	}
-	return d, rc.storeConvergence(ctx, before, d, added)
+	return d, added, nil
+}
+
+// sharesWithOlderServer reports whether a server of 0.4.0 decides about a job too. It cannot read
+// a job with follow or after.
+func (rc *Service) sharesWithOlderServer(ctx context.Context, project string, j *jobs.Job) (bool, error) {
+	if len(j.Converge.Follow) > 0 || len(j.After) > 0 {
+		return false, nil
+	}
+	return rc.besideOlderServer(ctx, project)
+}
+
+// besideOlderServer reports whether a server that knows nothing of inputs is up, and has a project.
+func (rc *Service) besideOlderServer(ctx context.Context, project string) (bool, error) {
+	if !rc.DB.Shared() {
+		return false, nil
+	}
+
+	servers, err := rc.DB.Servers(ctx)
+	return slices.ContainsFunc(servers, func(s model.Server) bool {
+		return s.Up() && runindex.PredatesInputs(s.Release) && !rc.Cluster.LacksProject(s.ID, project)
+	}), err
 }
 
 // cannotReadJob reports whether this server has neither a job that it can run nor the certainty
@@ -142,11 +258,16 @@ func (rc *Service) cannotReadJob(project string, jobErr error) bool {
 func batchOf(s model.RunSpec, batch converge.Batch) model.RunSpec {
 	run := *s.Options.Converge
 	run.New = batch.New
+	run.Inputs = batch.Inputs
+	run.Groups = batch.Groups
 	s.Options.Converge = &run
 	s.Options.Hosts = batch.Hosts
 	s.Reason = fmt.Sprintf("The hosts lack the revision that request %d has released.", run.Release)
 	if batch.New {
 		s.Reason = fmt.Sprintf("New hosts get the revision that request %d has released.", run.Release)
+	}
+	if batch.Inputs {
+		s.Reason = fmt.Sprintf("%s The hosts get the revision that request %d has released.", batch.Cause, run.Release)
 	}
 	return s
 }
@@ -218,6 +339,8 @@ func (rc *Service) convergenceFacts(ctx context.Context, project string, j *jobs
 	var historyErr, enrolledErr error
 	f.History, historyErr = rc.History.Revisions(ctx, project, j.Name)
 	f.Enrolled, enrolledErr = rc.enrolledHosts(ctx, project, j)
+	var leftErr error
+	f.Left, leftErr = rc.DB.LeftHosts(ctx)
 	holds, holdsErr := rc.DB.Holds(ctx, project, j.Name)
 	pause, pauseErr := rc.DB.Pause(ctx)
 	if pause != nil {
@@ -229,7 +352,7 @@ func (rc *Service) convergenceFacts(ctx context.Context, project string, j *jobs
 	f.Now = rc.Now()
 	f.Held = model.HoldsByHost(holds)
 	f.InWindow = runspec.RulesOf(j).InWindow(f.Now)
-	return state, f, errors.Join(historyErr, enrolledErr, holdsErr, pauseErr)
+	return state, f, errors.Join(historyErr, enrolledErr, leftErr, holdsErr, pauseErr)
 }
 
 // enrolledHosts returns the hosts that volant.enrolled has in a job.
@@ -265,6 +388,12 @@ func (rc *Service) resultOf(ctx context.Context, c model.Convergence) (r converg
 		r.Failure = "A user has canceled the run."
 	case model.CauseStopped, model.CauseNotAdmitted, model.CauseStartFailed:
 		r.Failure = q.Error
+	}
+	if r.Queued { // everyone who may view the job sees the reason
+		rights := model.ProjectRights{Jobs: map[string]model.Rights{c.Job: model.RightView}}
+		viewer := &model.Permissions{Projects: map[string]model.ProjectRights{c.Project: rights}}
+		r.Waits, err = rc.Requests.Waits(model.WithPermissions(ctx, viewer), q)
+		return r, err
 	}
 	if q.State.Open() || q.Run == "" {
 		return r, nil
@@ -379,6 +508,9 @@ func (rc *Service) announceStop(ctx context.Context, tx *store.Tx, stop model.Co
 func (rc *Service) confirmConvergence(ctx context.Context, q *model.Request, j *jobs.Job) error {
 	if !j.Converge.On {
 		return model.Errorf("Convergence was turned off.")
+	}
+	if q.Options.Check {
+		return nil
 	}
 
 	state, f, err := rc.convergenceFacts(ctx, q.Project, j)

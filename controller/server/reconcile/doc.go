@@ -1,11 +1,14 @@
 // Package reconcile requests the runs that keep hosts at their revision. It is the service beside
 // the rules of packages revision, converge and remediation.
 //
-// [Service.Pass] does three things:
+// [Service.Pass] does four things:
 //
 //   - Convergence gives the released revision to the hosts that lack it. A background survey
 //     lists the hosts. Servers may see different ones, so among the servers with the same release
 //     of Volant, only one decides for a project.
+//   - An assessment finds what has happened to a host since its last run, in every job: changed
+//     inputs, a rebuilt machine, a lost agent or a restore. It shows that as the host's status, and
+//     in jobs with converge or watch it requests a check or is an input of convergence.
 //   - Remediation repeats on a drifted host what was last applied there, and then checks the
 //     host. Every server decides.
 //   - A comparison checks the applied revision where pending changes may hide drift.

@@ -23,6 +23,7 @@ import (
 	"volant/controller/server/runindex"
 	"volant/controller/server/runspec"
 	"volant/controller/server/store"
+	"volant/controller/server/watch"
 	"volant/internal/panics"
 )
 
@@ -32,12 +33,26 @@ type Service struct {
 	Requests *requests.Service
 	compared map[int64]bool // the checks that need no further comparison; only Pass uses it
 	surveys  surveys
-	offline  atomic.Pointer[[]string] // the hosts that convergence waits for
+	secrets  secretReadings
+	// CheckLimit limits the checks after changed inputs, together with those of package watch.
+	CheckLimit watch.FleetLimit
+	// SubmitCheck is that of watch.Jobs.
+	SubmitCheck func(ctx context.Context, project, job string, hosts []string) (request int64, taken []string, err error)
+
+	// Only Pass uses these.
+	memories          map[string]*jobMemory // by PROJECT/JOB
+	otherJobsAssessed time.Time
+
+	offline atomic.Pointer[[]string] // the hosts that convergence waits for
 }
 
 // New returns a Service, which does nothing until Pass is called.
 func New(r *requests.Service) *Service {
-	return &Service{Env: r.Env, Requests: r, surveys: surveys{latest: map[string]survey{}, running: map[string]bool{}}}
+	return &Service{
+		Env: r.Env, Requests: r, memories: map[string]*jobMemory{},
+		surveys: surveys{latest: map[string]survey{}, running: map[string]bool{}, requested: map[string]time.Time{}, turn: make(chan struct{}, 1)},
+		secrets: secretReadings{latest: map[string]secretReading{}, running: map[string]bool{}},
+	}
 }
 
 // Remediates reports whether a run of a finding's job on this server can resolve it.
@@ -53,6 +68,7 @@ func (rc *Service) Pass(ctx context.Context) (time.Duration, error) {
 	started := time.Now()
 	wait := core.PollInterval
 	due, convergeErr := rc.convergeAll(ctx)
+	convergeErr = errors.Join(convergeErr, rc.assessOtherJobs(ctx))
 	if !due.IsZero() {
 		wait = min(wait, due.Sub(rc.Now()))
 	}
@@ -176,16 +192,21 @@ func (rc *Service) remediationFacts(ctx context.Context, project string, j *jobs
 
 	holds, holdsErr := rc.DB.Holds(ctx, project, j.Name)
 	history, historyErr := rc.History.Revisions(ctx, project, j.Name)
+	restore, restoreErr := rc.restoreOf(ctx, project, j.Name, history)
+	if restore.AwaitsConfirmation() {
+		f.Suspended = unconfirmedRelease
+	}
+
 	held := model.HoldsByHost(holds)
 	for host, finding := range f.Findings {
 		d := history.Decide(revision.Facts{Host: host, Trigger: revision.Drift, Found: finding.Status, Hold: held[host]})
-		finding.Wait = d.Why
+		finding.Wait = cmp.Or(d.Why, finding.Wait)
 		finding.Applied = d.Applied.Run
 		f.Findings[host] = finding
 	}
 
 	f.Total, err = rc.DB.JobHostCount(ctx, name)
-	return f, errors.Join(err, openErr, holdsErr, historyErr)
+	return f, errors.Join(err, openErr, holdsErr, historyErr, restoreErr)
 }
 
 // suspendsRemediation says why an open request suspends the remediation of a job, or returns "".

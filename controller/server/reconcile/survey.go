@@ -3,109 +3,190 @@ package reconcile
 import (
 	"context"
 	"slices"
+	"strings"
 	"sync"
 	"time"
 
+	"volant/controller/record"
 	"volant/controller/server/converge"
 	"volant/controller/server/core"
+	"volant/controller/server/inputs"
 	"volant/controller/server/jobs"
 	"volant/controller/server/model"
 	"volant/controller/server/requests"
-	"volant/controller/server/revision"
 	"volant/controller/server/runspec"
 	"volant/controller/server/store"
 	"volant/internal/panics"
+	"volant/internal/wait"
 )
 
 const (
 	// surveyInterval is how often a dynamic inventory is listed.
 	surveyInterval = 30 * time.Second
-	// surveyRetry replaces it after a failure.
+	// surveyRetry replaces it after a failure in a converging job.
 	surveyRetry = 10 * time.Second
+	// idleSurveyInterval replaces it for a job without converge or watch.
+	idleSurveyInterval = 10 * time.Minute
 	// surveyRest is the least time between two surveys of a job, as when many hosts enroll.
 	surveyRest = 500 * time.Millisecond
+	// requestedRest is the least time before a survey that relist has asked for.
+	requestedRest = 5 * time.Second
 )
 
-// survey is what this server has found out about the released revision of a job. That takes
-// checkouts and processes, so it happens in the background.
+// survey is what this server has found out about the released revision and the inventory of a job.
+// That takes checkouts and processes, so it happens in the background.
 type survey struct {
 	subject
-	ended time.Time
+	started, ended time.Time
 	// wait says why the revision cannot be applied. If it is "", spec repeats the revision on no hosts yet.
 	wait     string
 	spec     model.RunSpec
+	follow   []string // of the release
 	listing  *converge.Listing
 	unlisted bool // wait says why the listing has failed
-	static   bool // only enrollments can change the listing
+
+	// inventory is that of the listing or, without one, of the project as it is. It is nil if unknown.
+	inventory *record.Listing
+	variables []string      // whose digests it has
+	content   model.Content // that it was listed from
+	static    bool          // only the content and enrollments can change it
+	valid     time.Time     // as in converge.Listing
 }
 
-// subject is what a survey is about. It is repeated at once if that changes.
+// subject is what a survey is about. It is repeated if that changes.
 type subject struct {
-	release     int64
+	release     int64 // 0 if only the inventory is wanted
 	revision    string
 	commit      string // the newest, which has the job's current rules
 	inventories uint64 // core.Env.Inventories, if the job has enrolled hosts
+	names       string // survey.variables, joined
 	lists       bool   // this server decides for the job
+}
+
+// surveyOrder says what is to be found out about a job.
+type surveyOrder struct {
+	subject
+	project   string
+	job       *jobs.Job
+	variables []string
+	// Without a release: the run whose prompt values the listing gets. It has read the inventory too.
+	lastRun        string
+	lastRunStarted time.Time
 }
 
 // surveys has the latest survey of each job.
 type surveys struct {
-	mu      sync.Mutex
-	latest  map[string]survey
-	running map[string]bool
+	mu        sync.Mutex
+	latest    map[string]survey
+	running   map[string]bool
+	requested map[string]time.Time // see relist
+	// turn lets the jobs that do not converge list their inventories one at a time.
+	turn chan struct{}
 }
 
-// surveyOf returns the latest survey of a job's released revision, which is zero if there is none
-// yet, and starts another one when that is due.
-func (rc *Service) surveyOf(ctx context.Context, project string, j *jobs.Job, released *revision.Revision, lists bool) survey {
-	name := project + "/" + j.Name
-	now := subject{release: released.Request, revision: released.ID, commit: rc.Projects.Commit(project), lists: lists}
+func (rc *Service) newOrder(project string, j *jobs.Job, variables []string) surveyOrder {
+	o := surveyOrder{project: project, job: j, variables: variables}
+	o.subject = subject{commit: rc.Projects.Commit(project), names: strings.Join(variables, "\n"), lists: true}
 	if slices.Contains(runspec.Values(j.Inventory), jobs.Enrolled) {
-		now.inventories = rc.Inventories.Load()
+		o.inventories = rc.Inventories.Load()
 	}
+	return o
+}
 
+// relist asks for a survey of PROJECT/JOB that starts after a time.
+func (rc *Service) relist(name string, after time.Time) {
 	s := &rc.surveys
 	s.mu.Lock()
 	defer s.mu.Unlock()
 
-	last := s.latest[name]
-	interval := surveyInterval
-	if last.wait != "" {
-		interval = surveyRetry
+	if after.After(s.requested[name]) {
+		s.requested[name] = after
 	}
-	age := rc.Now().Sub(last.ended).Abs()
-	due := last.subject != now || age >= interval
-	if due && !s.running[name] {
-		s.running[name] = true
-		rc.Work.Go(func() { rc.runSurvey(ctx, project, j, last, now, surveyRest-age) }) // ends with ctx
+}
+
+// surveyOf returns the latest survey of a job, which is zero if there is none yet, and starts another
+// one when that is due.
+func (rc *Service) surveyOf(ctx context.Context, o surveyOrder) survey {
+	name := o.project + "/" + o.job.Name
+	s := &rc.surveys
+	s.mu.Lock()
+	defer s.mu.Unlock()
+
+	now := rc.Now()
+	last := s.latest[name]
+	if last.static && last.subject == o.subject && o.commit != "" { // a directory may change unannounced
+		last.valid = now
 	}
 
-	if last.release != now.release {
+	age := now.Sub(last.ended).Abs()
+	requested := last.valid.Before(s.requested[name]) && age >= requestedRest
+	due := requested || o.isDue(last, now)
+	if due && !s.running[name] {
+		s.running[name] = true
+		delete(s.requested, name)
+		rc.Work.Go(func() { rc.runSurvey(ctx, o, last, surveyRest-age) }) // ends with ctx
+	}
+
+	if last.release != o.release {
 		return survey{}
+	}
+	if last.listing != nil {
+		listing := *last.listing
+		listing.Valid = last.valid
+		last.listing = &listing
 	}
 	return last
 }
 
-func (rc *Service) runSurvey(ctx context.Context, project string, j *jobs.Job, last survey, now subject, rest time.Duration) {
-	select {
-	case <-time.After(rest):
-	case <-ctx.Done():
-		return
+// isDue reports whether the last survey is too old, or about something else.
+func (o surveyOrder) isDue(last survey, now time.Time) bool {
+	age := now.Sub(last.ended).Abs()
+	changed := last.subject != o.subject
+	if o.release != 0 {
+		if last.wait != "" {
+			return changed || age >= surveyRetry
+		}
+		return changed || age >= surveyInterval
 	}
 
-	if now.inventories != 0 {
-		now.inventories = rc.Inventories.Load()
+	inventoryChanged := last.commit != o.commit || last.inventories != o.inventories
+	if o.job.Watch.On && inventoryChanged && age >= requestedRest {
+		return true
 	}
-	next := survey{subject: now}
-	err := panics.Catch(func() error { return rc.survey(ctx, project, j, last, &next) })
+
+	// A run has read the inventory too, but only a survey compares it for the hosts of other runs.
+	if age < surveyInterval || now.Sub(o.lastRunStarted).Abs() < surveyInterval {
+		return age >= idleSurveyInterval && !last.ended.IsZero()
+	}
+	return o.job.Watch.On || last.static || inventoryChanged || age >= idleSurveyInterval
+}
+
+func (rc *Service) runSurvey(ctx context.Context, o surveyOrder, last survey, rest time.Duration) {
+	if !wait.Sleep(ctx, rest) {
+		return
+	}
+	if o.release == 0 {
+		select {
+		case rc.surveys.turn <- struct{}{}:
+			defer func() { <-rc.surveys.turn }()
+		case <-ctx.Done():
+			return
+		}
+	}
+
+	if o.inventories != 0 {
+		o.inventories = rc.Inventories.Load()
+	}
+	next := survey{subject: o.subject, started: rc.Now(), variables: o.variables}
+	err := panics.Catch(func() error { return rc.survey(ctx, o, last, &next) })
 	next.ended = rc.Now()
 	next.wait = model.Refusal(err)
 	if err != nil && next.wait == "" && ctx.Err() == nil {
-		rc.Log.Warn("Listing the hosts of a converging job failed", "project", project, "job", j.Name, "error", err)
+		rc.Log.Warn("Listing the hosts of a job failed", "project", o.project, "job", o.job.Name, "error", err)
 		next.wait = "The hosts of the job could not be listed. See the server log."
 	}
 
-	name := project + "/" + j.Name
+	name := o.project + "/" + o.job.Name
 	s := &rc.surveys
 	s.mu.Lock()
 	s.latest[name] = next
@@ -115,33 +196,123 @@ func (rc *Service) runSurvey(ctx context.Context, project string, j *jobs.Job, l
 }
 
 // survey completes next. Every server repeats it, which also keeps the revision's requirements installed.
-func (rc *Service) survey(ctx context.Context, project string, j *jobs.Job, last survey, next *survey) error {
-	was, err := rc.Requests.ReleaseRequest(ctx, project, j.Name, next.release)
-	if err != nil || !next.lists {
+func (rc *Service) survey(ctx context.Context, o surveyOrder, last survey, next *survey) error {
+	if o.release == 0 {
+		return rc.surveyProject(ctx, o, last, next)
+	}
+
+	was, err := rc.Requests.ReleaseRequest(ctx, o.project, o.job.Name, o.release)
+	if model.Refusal(err) != "" && o.lists && len(o.variables) > 0 {
+		_ = rc.surveyProject(ctx, o, last, next) // the inventory stays unknown, and err matters more
+	}
+	if err != nil || !o.lists {
 		return err
+	}
+
+	next.content = was.Content
+	if was.Definition.Converge != nil {
+		next.follow = was.Definition.Converge.Follow
+	}
+	if last.listing != nil && next.reuse(last) {
+		next.spec = last.spec
+		next.listing = last.listing
+		return nil
 	}
 
 	next.spec = requests.ConvergenceSpec(was)
 	next.spec.Options.Converge.New = true
-	if last.static && last.subject == next.subject {
-		next.spec = last.spec
-		next.listing = last.listing
-		next.static = true
-		return nil
-	}
-
-	listing := &converge.Listing{Started: rc.Now(), Hosts: map[string]bool{}}
-	hosts, serial, static, err := rc.Requests.ListConverging(ctx, next.spec)
+	listed, err := rc.Requests.ListInventory(ctx, next.spec, o.variables)
 	if err != nil {
 		next.unlisted = ctx.Err() == nil && !core.Transient(err)
 		return err
 	}
-	for _, host := range hosts {
-		listing.Hosts[host] = true
+
+	next.take(listed)
+	next.spec.Options.Converge.Serial = listed.Serial
+	next.listing = next.newListing(listed.Hosts, last.listing)
+	return nil
+}
+
+// surveyProject lists the inventory as a check of the job would read it now.
+func (rc *Service) surveyProject(ctx context.Context, o surveyOrder, last survey, next *survey) (err error) {
+	if next.content, _, err = rc.Projects.Content(rc.Projects.Get(o.project)); err != nil {
+		return err
 	}
-	next.listing = listing
-	next.static = static
-	next.spec.Options.Converge.Serial = serial
+	if next.reuse(last) {
+		return nil
+	}
+
+	// The surveys of a release that cannot be applied are more frequent than listings should be.
+	unchanged := last.subject == next.subject && last.content == next.content
+	if o.release != 0 && unchanged && next.started.Sub(last.valid).Abs() < surveyInterval {
+		next.inventory = last.inventory
+		next.valid = last.valid
+		return nil
+	}
+	next.valid = next.started
+
+	s := model.RunSpec{Project: o.project, Job: o.job.Name, Requester: model.Trigger(model.ByWatch), Options: model.Options{Check: true}}
+	q, err := rc.DB.RequestOfRun(ctx, o.lastRun)
+	if err != nil {
+		return err
+	}
+	if requests.IsOfJob(q, o.project, o.job.Name) { // the job may require prompt values
+		s.Options.Answers = q.Options.Answers
+	}
+
+	listed, err := rc.Requests.ListInventory(ctx, s, o.variables)
+	if err == nil {
+		next.take(listed)
+	}
+	return err
+}
+
+// reuse takes the inventory of the last survey if that cannot have changed, and reports whether it has.
+func (s *survey) reuse(last survey) bool {
+	if !last.static || last.subject != s.subject || last.content != s.content {
+		return false
+	}
+
+	s.inventory = last.inventory
+	s.static = true
+	s.valid = s.started
+	return true
+}
+
+func (s *survey) take(listed requests.Listed) {
+	s.inventory = listed.Inventory
+	s.static = listed.Static
+	s.valid = s.started
+}
+
+// newListing returns the listing of a survey that has its inventory. last may be nil.
+func (s *survey) newListing(selected []string, last *converge.Listing) *converge.Listing {
+	l := &converge.Listing{Started: s.started, Hosts: make(map[string]bool, len(selected)), Changed: map[string]time.Time{}}
+	for _, host := range selected {
+		l.Hosts[host] = true
+	}
+	if s.inventory == nil {
+		return l
+	}
+
+	l.Inventory = inputs.NewInventory(*s.inventory, s.variables)
+	for _, host := range l.Inventory.Hosts() {
+		l.Changed[host] = s.started
+		if last != nil && l.Inventory.SameHost(last.Inventory, host) {
+			l.Changed[host] = last.Changed[host]
+		}
+	}
+	return l
+}
+
+// currentInventory returns the inventory of a survey, or nil. Only converging jobs keep this larger form.
+func (s *survey) currentInventory() *inputs.Inventory {
+	switch {
+	case s.listing != nil:
+		return s.listing.Inventory
+	case s.inventory != nil:
+		return inputs.NewInventory(*s.inventory, s.variables)
+	}
 	return nil
 }
 

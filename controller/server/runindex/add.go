@@ -12,6 +12,7 @@ import (
 	"strings"
 
 	"volant/controller/record"
+	"volant/controller/server/inputs"
 	"volant/controller/server/model"
 	"volant/controller/server/store"
 	"volant/internal/forge"
@@ -92,6 +93,7 @@ type indexer struct {
 	before  map[int64]store.HostJob   // the job's results before this run
 	results map[string]*store.HostJob // of this run; nil if it changes no status
 	pending map[hostFinding]bool      // pending changes on hosts that were applied before
+	present *inputs.State             // the inputs of this run, made on demand
 }
 
 type hostFinding struct {
@@ -108,8 +110,8 @@ func (h *History) index(ctx context.Context, tx *store.Tx, dir record.Dir, r *re
 		return err
 	}
 	for _, step := range []func(context.Context) error{
-		x.saveInventory, x.saveHostSet, x.saveJob, x.saveRun, x.evaluate, x.saveFindings, x.keepPending, x.keepGateFailures, x.saveStatuses, x.saveReversals,
-		x.revealDrift,
+		x.saveInventory, x.saveHostSet, x.saveJob, x.saveRun, x.saveInputs, x.noteRebuilt, x.evaluate, x.saveFindings, x.keepPending, x.keepGateFailures,
+		x.saveStatuses, x.saveMachines, x.saveReversals, x.revealDrift,
 	} {
 		if err := step(ctx); err != nil {
 			return err

@@ -19,6 +19,9 @@ func (h *History) PendingHosts(ctx context.Context, check string) (hosts []strin
 	results, rows, err := resultsOf(ctx, h.db.Reader, check)
 	names, namesErr := h.db.HostNames(ctx, "")
 	for _, r := range results {
+		if r.Caused {
+			continue
+		}
 		if r.Status == model.HostPending || r.Status == model.HostDrifted && slices.ContainsFunc(rows, func(row *findingRow) bool { return row.pending.has(int(r.Host)) }) {
 			hosts = append(hosts, names[r.Host])
 		}

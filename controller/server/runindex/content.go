@@ -11,6 +11,7 @@ import (
 	"strings"
 
 	"volant/controller/record"
+	"volant/controller/server/inputs"
 	"volant/controller/server/store"
 )
 
@@ -57,6 +58,10 @@ type comparison struct {
 	sameKey bool
 	files   []string          // that differ
 	ranges  map[string]ranges // of was.inputs, parsed on demand
+
+	changed *inputs.Comparison // the secrets, groups and variables that the baseline has read; may be nil
+	// beforeRestore says that the host may have had runs since the baseline that the database has lost.
+	beforeRestore bool
 }
 
 func compare(ctx context.Context, tx *store.Tx, baseline *store.IndexedRun, now *content) (c *comparison, err error) {
@@ -85,6 +90,9 @@ func compare(ctx context.Context, tx *store.Tx, baseline *store.IndexedRun, now 
 
 // pending reports whether a change of the project explains a finding on a host.
 func (c *comparison) pending(host string, groups []string, f *record.Finding) bool {
+	if c.beforeRestore {
+		return true
+	}
 	was, now := c.was.run, c.now.run
 	placeText, wasVariables, _ := strings.Cut(c.was.inputs[hostPrefix+host], " ")
 	_, nowVariables, _ := strings.Cut(c.now.inputs[hostPrefix+host], " ")
@@ -102,6 +110,8 @@ func (c *comparison) pending(host string, groups []string, f *record.Finding) bo
 	// The task's input is different or unknown. Facts and registered results change it too, so
 	// the project must have changed in a way that can affect it.
 	switch {
+	case len(c.changed.Changes(host)) > 0:
+		return true
 	case !c.sameKey:
 		return was.Commit != now.Commit && was.Commit != "" && now.Commit != "" && !was.Dirty && !now.Dirty
 	case was.Variables != now.Variables, namesDirectory && was.Directory != now.Directory,

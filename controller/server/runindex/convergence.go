@@ -24,6 +24,8 @@ func convergenceStatus(c model.Convergence) model.HostStatus {
 		return model.HostFailed
 	case !c.Waits():
 		return ""
+	case c.Doubtful:
+		return model.HostUnknown
 	case c.New:
 		return model.HostNew
 	}

@@ -16,6 +16,8 @@ import (
 //
 //	no baseline                                    new
 //	the project changed what this task would do    pending
+//	a secret, group or variable that it read did   pending
+//	the database was restored since                pending
 //	a run was undone since                         pending
 //	otherwise                                      drifted
 
@@ -47,21 +49,38 @@ func (x *indexer) detectDrift(ctx context.Context, hosts []string) error {
 	if err != nil {
 		return err
 	}
+	rebuilt, err := x.tx.RebuiltHosts(ctx, x.run.Job)
+	if err != nil {
+		return err
+	}
+	restored, err := x.restoredAt(ctx)
+	if err != nil {
+		return err
+	}
 	now := contentOf(x.report)
 	now.run = x.run
 	groups := groupsByHost(x.report)
 	comparisons := map[*store.IndexedRun]*comparison{}
 	var successful map[int64]*store.IndexedRun // read on demand
 	compareWith := func(baseline *store.IndexedRun) (c *comparison, err error) {
-		if comparisons[baseline] == nil {
-			comparisons[baseline], err = compare(ctx, x.tx, baseline, now)
+		if comparisons[baseline] != nil {
+			return comparisons[baseline], nil
 		}
-		return comparisons[baseline], err
+		if c, err = compare(ctx, x.tx, baseline, now); err != nil {
+			return nil, err
+		}
+		c.beforeRestore = baseline.Started.Before(restored)
+		c.changed, err = x.changesSince(ctx, baseline.ID)
+		comparisons[baseline] = c
+		return c, err
 	}
 	x.pending = map[hostFinding]bool{}
 	for _, host := range hosts {
 		result := x.results[host]
 		baseline, findings := baselines[result.Host], changes[host]
+		if baseline != nil && baseline.Started.Before(rebuilt[host]) {
+			baseline = nil
+		}
 		failed := result.Status == model.HostUnknown
 		switch {
 		case len(findings) == 0 && isIncidental[host], failed && (baseline == nil || len(findings) == 0):

@@ -114,6 +114,12 @@ func collect(results []store.HostJob, rows []store.Finding, hosts map[int64]stri
 	slices.SortFunc(open, func(a, b named) int { return CompareNames(a.host, b.host) })
 	c := &collector{hosts: hosts, jobs: jobs, byKey: map[findingKey]*Finding{}, list: []*Finding{}}
 	for _, r := range open {
+		if r.Cause != "" && showsCause(r.Status) {
+			c.add(r.HostJob, r.Status, &findingRow{Finding: store.Finding{Task: r.Cause}}, true)
+		}
+		if r.Caused { // its run has found nothing
+			continue
+		}
 		var drifted, other int
 		for i := 0; r.Status.Differs() && i < len(changes[r.Run]); i++ {
 			switch row := changes[r.Run][i]; {

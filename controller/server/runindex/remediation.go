@@ -59,6 +59,9 @@ func (h *History) Unresolved(ctx context.Context, job string, now time.Time) (ma
 				f.Tasks = append(f.Tasks, row.Task)
 			}
 		}
+		if f.Pending && r.Cause != "" { // a repair would apply that change too
+			f.Wait = r.Cause + ". Run the job on this host to make remediation possible."
+		}
 		// The findings of an old check may have been deleted.
 		f.Marks = slices.DeleteFunc(marked[names[r.Host]], func(m model.Mark) bool { return len(tasks) > 0 && !slices.Contains(tasks, m.Key.Task) })
 		found[names[r.Host]] = f

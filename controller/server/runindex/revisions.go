@@ -52,9 +52,10 @@ func (c *revisionCache) read(ctx context.Context, db store.Reader, project, job 
 	requests, requestsErr := c.appliedRequests(ctx, db, project, job, stored.Final)
 	reversals, reversalsErr := db.JobReversals(ctx, name)
 	former, formerErr := db.FormerHosts(ctx, name)
+	rebuilt, rebuiltErr := db.RebuiltHosts(ctx, name)
 	r := newRevisionReader(db, requests, stored.Events, reversals)
 	events, err := r.events(ctx, requests, stored.Events)
-	if err := errors.Join(storedErr, openErr, requestsErr, reversalsErr, formerErr, err); err != nil {
+	if err := errors.Join(storedErr, openErr, requestsErr, reversalsErr, formerErr, rebuiltErr, err); err != nil {
 		return revision.History{}, nil, err
 	}
 	c.keep(name, requests)
@@ -67,7 +68,7 @@ func (c *revisionCache) read(ctx context.Context, db store.Reader, project, job 
 		final = firstOf(open)
 	}
 	for i, e := range events {
-		events[i].Remove(func(host string) bool { return former[host] || r.undone(e.Run, host) })
+		events[i].Remove(func(host string) bool { return former[host] || e.Started.Before(rebuilt[host]) || r.undone(e.Run, host) })
 	}
 	history := revision.Derive(events)
 	if final != stored.Final || !slices.EqualFunc(history.Events, stored.Events, sameEvent) {

@@ -36,6 +36,11 @@ func (r Reader) WatchStatuses(ctx context.Context, project, job, host string) ([
 	return selectAll(ctx, r, scanJSON[model.WatchStatus], "SELECT body FROM watches"+f.where()+" ORDER BY project, job, host", f.args...)
 }
 
+// WatchProblems returns the statuses of a job that have a problem.
+func (r Reader) WatchProblems(ctx context.Context, project, job string) ([]model.WatchStatus, error) {
+	return selectAll(ctx, r, scanJSON[model.WatchStatus], "SELECT body FROM watches WHERE project = $1 AND job = $2 AND problem", project, job)
+}
+
 // WatchedJobs returns the project and the name of each job that has a status.
 func (r Reader) WatchedJobs(ctx context.Context) ([][2]string, error) {
 	return selectAll(ctx, r, func(rows *sql.Rows, j *[2]string) error { return rows.Scan(&j[0], &j[1]) }, "SELECT DISTINCT project, job FROM watches")

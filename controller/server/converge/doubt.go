@@ -1,0 +1,61 @@
+package converge
+
+import (
+	"slices"
+	"time"
+
+	"volant/controller/server/model"
+	"volant/controller/server/revision"
+)
+
+// FollowRest is the least time between a host's convergence and a run for changed inputs, so that
+// many arrivals cause few runs.
+const FollowRest = 12 * time.Second
+
+// Doubt is a reason why a host that has got a revision may differ from what that would write now.
+type Doubt struct {
+	Cause string // a sentence
+	// Needs are the values that follow must have for a run to start by itself.
+	Needs []string
+	// Wait says why no run may start whatever the job follows, or is "".
+	Wait string
+	// Unchecked says that nothing is known about the host until a run or a check has visited it.
+	Unchecked bool
+	// Untried says that the inputs have changed again since a run failed on the host.
+	Untried bool
+	// Groups are those that its tasks have read. A run must not find one of them empty.
+	Groups []string
+}
+
+// doubtAbout returns the doubt about a host that does not lack the release.
+func (d *decider) doubtAbout(c model.Convergence, applied revision.Applied) (_ Doubt, doubted bool) {
+	if doubt, ok := d.Doubts[c.Host]; ok {
+		return doubt, true
+	}
+
+	// A run that has failed has read the present inputs, but may not have applied them.
+	if c.Cause == "" || !applied.Incomplete {
+		return Doubt{}, false
+	}
+	doubt := Doubt{Cause: c.Cause}
+	if !applied.Repeats && len(d.Follow) == 0 {
+		doubt.Wait = "The last run failed on the host. Run the job again."
+	}
+	return doubt, true
+}
+
+// doubtObstacle says why a run must not resolve a doubt, or returns "".
+func (d *decider) doubtObstacle(doubt Doubt, applied revision.Applied) string {
+	unfollowed := slices.ContainsFunc(doubt.Needs, func(input string) bool { return !slices.Contains(d.Follow, input) })
+	hasRelease := d.History.Released != nil && applied.Revision == d.History.Released.ID
+
+	switch {
+	case doubt.Wait != "":
+		return doubt.Wait
+	case unfollowed:
+		return "Run the job to apply the change."
+	case !hasRelease:
+		return "The host has a newer revision than the released one."
+	}
+	return ""
+}

@@ -1,0 +1,133 @@
+package converge
+
+import (
+	"fmt"
+	"slices"
+
+	"volant/controller/server/model"
+)
+
+// Other is the state of another converging job.
+type Other struct {
+	State State
+	// Listing is the one from which State was decided, or nil.
+	Listing *Listing
+	// Released says that it has a released revision, and Unlisted that listing its hosts has failed.
+	Released, Unlisted bool
+	// After are the jobs that it comes after, as PROJECT/JOB.
+	After []string
+}
+
+func (d *decider) fullName() string { return d.Project + "/" + d.Job }
+
+// awaitedJob says which other job a host has to get first, or returns "".
+func (d *decider) awaitedJob(c model.Convergence) string {
+	required := d.earlierJobs(d.fullName(), nil)
+	for _, name := range required {
+		if why := d.awaitRequired(c, name); why != "" {
+			return why
+		}
+	}
+
+	// The order of the link only decides among jobs that can run now.
+	for _, name := range d.orderOf(d.Enrolled[c.Host]) {
+		if name == d.fullName() {
+			break
+		}
+		if d.isAboutToRun(c, name) {
+			return fmt.Sprintf("The job %s comes first on the host.", name)
+		}
+	}
+
+	if job := d.Busy[c.Host]; job != "" {
+		return job + " is running on the host."
+	}
+	return ""
+}
+
+// earlierJobs adds to order the jobs that a job comes after, directly or not, the earliest first.
+func (d *decider) earlierJobs(name string, order []string) []string {
+	for _, earlier := range d.Others[name].After { // package jobs has refused cycles
+		if !slices.Contains(order, earlier) {
+			order = append(d.earlierJobs(earlier, order), earlier)
+		}
+	}
+	return order
+}
+
+// orderOf returns the jobs of an enrolled host in the order of its link, as far as after allows.
+func (d *decider) orderOf(e model.EnrolledHost) (order []string) {
+	for _, name := range e.Jobs {
+		if !slices.Contains(order, name) {
+			order = append(d.earlierJobs(name, order), name)
+		}
+	}
+	return order
+}
+
+// rowIn returns the state of a host in another job, if that job has seen its present machine.
+func (d *decider) rowIn(name string, c model.Convergence) (_ model.Convergence, seen bool) {
+	row, known := d.Others[name].State[c.Host]
+	ofEarlierMachine := c.Enrolled && row.Enrolled && !row.Arrived.Equal(c.Arrived)
+	return row, known && !ofEarlierMachine && row.State != model.ConvergenceDeparted
+}
+
+// awaitRequired says why a host waits for a job that after names, or returns "".
+func (d *decider) awaitRequired(c model.Convergence, name string) string {
+	row, seen := d.rowIn(name, c)
+	if !seen {
+		return d.awaitListing(c, name)
+	}
+
+	switch {
+	case row.State == model.ConvergenceFailed && awaitsFirstRun(row):
+		return fmt.Sprintf("The job %s comes first, and has failed on the host.", name)
+	case awaitsFirstRun(row) || d.isAboutToRun(c, name):
+		return fmt.Sprintf("The job %s comes first on the host.", name)
+	}
+	return ""
+}
+
+// awaitListing is awaitRequired for a job that has not seen the host. It may not select it.
+func (d *decider) awaitListing(c model.Convergence, name string) string {
+	if !awaitsFirstRun(c) {
+		return ""
+	}
+
+	other := d.Others[name]
+	if other.Listing == nil && !other.Released {
+		return fmt.Sprintf("The job %s comes first, and has no released revision yet.", name)
+	}
+
+	recent := other.Listing != nil && !other.Listing.Valid.Before(c.Arrived)
+	if recent && !other.Listing.Hosts[c.Host] {
+		return ""
+	}
+	if !recent && !slices.Contains(d.Relist, name) {
+		d.Relist = append(d.Relist, name)
+	}
+	return fmt.Sprintf("The job %s comes first, and has yet to list its hosts.", name)
+}
+
+// awaitsFirstRun reports whether the job of a row has yet to configure the host's present machine.
+func awaitsFirstRun(c model.Convergence) bool {
+	lacks := c.Waits() || c.State == model.ConvergenceFailed
+	return lacks && (c.New || c.Unverified) && !c.Unselected
+}
+
+// isAboutToRun reports whether another job runs on a host, or will without a user's help.
+func (d *decider) isAboutToRun(c model.Convergence, name string) bool {
+	if _, converges := d.Others[name]; !converges {
+		return false
+	}
+
+	row, seen := d.rowIn(name, c)
+	if !seen {
+		justArrived := d.Now.Sub(c.Arrived) < listedWithin
+		if justArrived {
+			d.wakeAt(c.Arrived.Add(listedWithin))
+		}
+		return justArrived && slices.Contains(d.Enrolled[c.Host].Jobs, name)
+	}
+	return row.State == model.ConvergenceRunning || !row.Since.IsZero()
+}

@@ -1,0 +1,86 @@
+package converge
+
+import (
+	"slices"
+	"strings"
+	"time"
+
+	"volant/controller/server/model"
+)
+
+// Visibility is what decides which hosts the tasks of a job that follows its inventory see. A load
+// balancer must not list a host before that has converged, nor drop one that serves.
+type Visibility struct {
+	// Listing is that of the job, with an Inventory.
+	Listing *Listing
+	// Jobs are all converging jobs of its project, by PROJECT/JOB.
+	Jobs map[string]Other
+	// Left has the hosts that have announced their departure.
+	Left map[string]time.Time
+	// Listed reports whether a host of the job was already given a host as a member of a group.
+	Listed func(host string) bool
+}
+
+// Hosts divides the inventory. relist has the jobs that must list their hosts for more to be ready.
+func (v Visibility) Hosts() (hosts model.VisibleHosts, relist []string) {
+	kinds := map[string]map[string]bool{}
+	for name, job := range v.Jobs {
+		if job.Unlisted {
+			kinds[name] = v.kindsOfHosts(job)
+		}
+	}
+
+	for _, host := range v.Listing.Inventory.Hosts() {
+		var waits, replaced bool
+		for name, job := range v.Jobs {
+			row, known := job.State[host]
+			switch {
+			case known && row.State != model.ConvergenceDeparted:
+				waits = waits || awaitsFirstRun(row)
+				replaced = replaced || (awaitsFirstRun(row) && row.Replaced)
+			case job.Unlisted: // it may select any host like those that it has
+				waits = waits || kinds[name][v.kindOf(host)]
+			case job.Released && !v.hasSeen(job, host):
+				waits = true
+				if !slices.Contains(relist, name) {
+					relist = append(relist, name)
+				}
+			}
+		}
+
+		// A host that serves stays, even if a job that was added later has yet to reach it.
+		_, left := v.Left[host]
+		if left || replaced || (waits && !v.Listed(host)) {
+			hosts.Waiting = append(hosts.Waiting, host)
+		} else {
+			hosts.Ready = append(hosts.Ready, host)
+		}
+	}
+	return hosts, relist
+}
+
+// hasSeen reports whether a job would have a host by now if its plays selected it.
+func (v Visibility) hasSeen(job Other, host string) bool {
+	if job.Listing == nil || job.Listing.Hosts[host] { // then its state is about to have the host
+		return false
+	}
+	if v.Listing.Inventory.SameHost(job.Listing.Inventory, host) {
+		return true
+	}
+	return !job.Listing.Valid.Before(v.Listing.Changed[host])
+}
+
+// kindOf is equal for hosts with the same groups.
+func (v Visibility) kindOf(host string) string {
+	return strings.Join(v.Listing.Inventory.Groups(host), "\n")
+}
+
+func (v Visibility) kindsOfHosts(job Other) map[string]bool {
+	kinds := map[string]bool{}
+	for host, row := range job.State {
+		if row.State != model.ConvergenceDeparted && v.Listing.Inventory.Has(host) {
+			kinds[v.kindOf(host)] = true
+		}
+	}
+	return kinds
+}

@@ -1,0 +1,81 @@
+package executor
+
+import (
+	"context"
+	"encoding/json"
+	"slices"
+	"strings"
+
+	"volant/controller/server/inputs"
+	"volant/controller/server/model"
+	"volant/controller/server/osuser"
+	"volant/internal/jobenv"
+)
+
+// inputEnviron returns the variables by which a run reports its secrets and learns which hosts its
+// tasks see, or by which a listing reports the inventory.
+func (e *Executor) inputEnviron(ctx context.Context, s model.RunSpec, files *osuser.Files) (env []string, _ error) {
+	o := s.Options
+	switch {
+	case o.ListVariables != nil:
+		return []string{jobenv.ListVariables + "=" + files.Add(strings.Join(o.ListVariables, "\n")+"\n")}, nil
+	case o.Undo != nil || o.Command != nil:
+		return nil, nil
+	}
+
+	digests, err := e.secretDigests(ctx, s)
+	if err != nil {
+		return nil, err
+	}
+	if len(digests) > 0 {
+		text, _ := json.Marshal(digests) // it has only strings
+		env = append(env, jobenv.SecretDigests+"="+string(text))
+	}
+	if o.Converge != nil && len(o.Converge.Groups) > 0 {
+		env = append(env, jobenv.RequiredGroups+"="+strings.Join(o.Converge.Groups, "\n"))
+	}
+	if !s.FollowsInventory() || o.OtherHosts() {
+		return env, nil
+	}
+
+	visible, err := e.DB.VisibleHosts(model.Unrestricted(ctx), s.Project, s.Job)
+	if visible == nil {
+		return env, err
+	}
+
+	// Other runs may have a newer commit, whose new hosts no listing has had.
+	lines := slices.Concat([]string{jobenv.ExceptHosts}, visible.Waiting)
+	if o.Converge != nil { // a host that has arrived this moment is in neither list
+		lines = slices.Concat([]string{jobenv.OnlyHosts}, visible.Ready)
+	}
+	return append(env, jobenv.VisibleHosts+"="+files.Add(strings.Join(lines, "\n")+"\n")), nil
+}
+
+// secretDigests returns jobenv.SecretDigests. It must be called before the values are read: if a
+// secret changes in between, the run then counts as outdated, and not the other way round.
+func (e *Executor) secretDigests(ctx context.Context, s model.RunSpec) (map[string]string, error) {
+	secretOf := map[string]string{}
+	for variable, secret := range s.Definition.Secrets {
+		secretOf[inputs.VariableKey(variable, secret)] = secret
+	}
+	for variable, v := range s.Definition.Env {
+		if v.Secret != "" {
+			secretOf[inputs.EnvironmentKey(variable, v.Secret)] = v.Secret
+		}
+	}
+
+	digests := map[string]string{}
+	for key, secret := range secretOf {
+		digest, err := e.Projects.SecretDigest(ctx, s.Project, secret)
+		if err != nil {
+			if _, readErr := e.Projects.Secret(ctx, s.Project, secret); readErr != nil {
+				return nil, readErr
+			}
+			// Only the key is missing, which did not keep the job from running in earlier releases.
+			e.Log.Warn("A change of a secret will go unnoticed", "project", s.Project, "job", s.Job, "secret", secret, "error", err)
+			continue
+		}
+		digests[key] = digest
+	}
+	return digests, nil
+}

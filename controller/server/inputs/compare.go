@@ -1,0 +1,299 @@
+package inputs
+
+import (
+	"cmp"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+
+	"volant/controller/record"
+	"volant/controller/server/model"
+	"volant/internal/plural"
+)
+
+// State is what a run would read now. What it lacks is unknown, and does not count as changed.
+type State struct {
+	Inventory *Inventory
+	Hidden    []string          // the sorted hosts that tasks would not see
+	Secrets   map[string]string // digests by name
+	// Enrolled hosts connect by themselves, so their addresses matter only to tasks that read them.
+	Enrolled func(host string) bool
+}
+
+// StateOf returns the inputs of a run as the state at that time.
+func StateOf(r *record.Report) State {
+	reads := readsOf(r)
+	listing := record.Listing{Hosts: r.Hosts.Hosts, Groups: r.Groups, Values: reads.Values}
+	state := State{
+		Inventory: NewInventory(listing, slices.Collect(maps.Keys(reads.Variables))),
+		Hidden:    slices.Sorted(slices.Values(namesOf(reads.Hidden, listing.Hosts))),
+		Secrets:   map[string]string{},
+		Enrolled:  func(string) bool { return true }, // another address does not explain what a task finds
+	}
+	for key, digest := range reads.Secrets {
+		state.Secrets[parseSecretKey(key).secret] = digest
+	}
+	return state
+}
+
+// inputKind is the kind of an input, in the order in which causes name them.
+type inputKind int
+
+const (
+	secretInput inputKind = iota
+	ownGroups
+	groupMembers
+	ownVariable
+	peerVariable
+)
+
+// input identifies one thing that a task can read.
+type input struct {
+	kind inputKind
+	name string // of a group or a variable
+	peer string
+	use  secretUse
+}
+
+// Change is an input that differs from what a run has read.
+type Change struct {
+	input input
+	// Cause describes it, starting in lower case.
+	Cause string
+	// Emptied is the group that has lost all its members, or "".
+	Emptied string
+}
+
+// Follow returns the value of the option follow that covers the change.
+func (c Change) Follow() string {
+	if c.input.kind == secretInput {
+		return model.FollowSecrets
+	}
+	return model.FollowInventory
+}
+
+// Comparison has the changes since a run. A nil Comparison stands for a run whose inputs are unknown.
+type Comparison struct {
+	*Snapshot
+	now     State
+	changes map[string][]Change // by host
+}
+
+// Compare returns the changes since the run.
+func (s *Snapshot) Compare(now State) *Comparison {
+	c := &Comparison{Snapshot: s, now: now, changes: map[string][]Change{}}
+	c.compareSecrets()
+	if now.Inventory != nil {
+		c.compareOwnGroups()
+		c.compareMembers()
+		c.compareVariables()
+	}
+
+	for _, changes := range c.changes {
+		slices.SortFunc(changes, func(a, b Change) int {
+			return cmp.Or(cmp.Compare(a.input.kind, b.input.kind), strings.Compare(a.Cause, b.Cause))
+		})
+	}
+	return c
+}
+
+// Changes returns the changes that concern a host. The caller must not modify them.
+func (c *Comparison) Changes(host string) []Change {
+	if c == nil {
+		return nil
+	}
+	return c.changes[host]
+}
+
+func (c *Comparison) add(host string, change Change) {
+	c.changes[host] = append(c.changes[host], change)
+}
+
+func (c *Comparison) compareSecrets() {
+	for use, was := range c.secrets {
+		digest, known := c.now.Secrets[use.secret]
+		if !known || digest == was {
+			continue
+		}
+
+		change := Change{input: input{kind: secretInput, use: use}, Cause: "the secret " + use.secret + " changed"}
+		for _, host := range c.readersOfSecret(use) {
+			c.add(host, change)
+		}
+	}
+}
+
+func (c *Comparison) compareOwnGroups() {
+	for _, host := range c.reached {
+		if !c.now.Inventory.Has(host) { // a departure
+			continue
+		}
+
+		gained, lost := difference(c.inventory.Groups(host), c.now.Inventory.Groups(host))
+		if text := describeDifference("joined the group", "left the group", gained, lost); text != "" {
+			c.add(host, Change{input: input{kind: ownGroups}, Cause: "the host " + text})
+		}
+	}
+}
+
+func (c *Comparison) compareMembers() {
+	groups := slices.Collect(maps.Keys(c.groups))
+	if len(c.groups[record.Everything]) > 0 {
+		groups = slices.AppendSeq(groups, maps.Keys(c.inventory.members))
+		groups = slices.AppendSeq(groups, maps.Keys(c.now.Inventory.members))
+	}
+	slices.Sort(groups)
+
+	for _, group := range slices.Compact(groups) {
+		members := model.Without(c.now.Inventory.members[group], c.now.Hidden)
+		gained, lost := difference(c.visibleMembers(group), members)
+		if len(gained)+len(lost) == 0 {
+			continue
+		}
+
+		common := describeDifference("gained", "lost", gained, lost)
+		for _, host := range readersOf(c.groups, group) {
+			text := common
+			if contains(gained, host) || contains(lost, host) { // a host always sees itself
+				self := []string{host}
+				text = describeDifference("gained", "lost", model.Without(gained, self), model.Without(lost, self))
+			}
+			if text == "" {
+				continue
+			}
+
+			change := Change{input: input{kind: groupMembers, name: group}, Cause: "group " + group + " " + text}
+			if len(members) == 0 {
+				change.Emptied = group
+			}
+			c.add(host, change)
+		}
+	}
+}
+
+func (c *Comparison) compareVariables() {
+	for name, now := range c.now.Inventory.values {
+		was, read := c.inventory.values[name]
+		if !read || len(was)+len(now) == 0 {
+			continue
+		}
+
+		for _, host := range c.inventory.Hosts() {
+			// A departure shows as a change of the groups.
+			if was[host] != now[host] && c.now.Inventory.Has(host) {
+				c.addVariable(name, host)
+			}
+		}
+	}
+}
+
+// addVariable adds the change of a host's variable to that host, and to the others that have read it.
+func (c *Comparison) addVariable(name, host string) {
+	subject := "the inventory variable " + name
+	if name == record.Everything {
+		subject = "the inventory variables"
+	}
+
+	// Another address may belong to another machine.
+	movedHost := name == record.AddressVariable && contains(c.reached, host) && !c.now.Enrolled(host)
+	if movedHost || contains(c.variables[name], host) {
+		c.add(host, Change{input: input{kind: ownVariable, name: name}, Cause: subject + " changed"})
+	}
+
+	if contains(c.hidden, host) {
+		return
+	}
+	change := Change{input: input{kind: peerVariable, name: name, peer: host}, Cause: subject + " of " + host + " changed"}
+	for _, reader := range readersOf(c.peers, host) {
+		if reader != host && contains(c.variables[name], reader) {
+			c.add(reader, change)
+		}
+	}
+}
+
+// confirms reports whether the run has read the present value of an input for a host.
+func (c *Comparison) confirms(host string, in input) bool {
+	if c == nil || !c.read(host, in) {
+		return false
+	}
+
+	return !slices.ContainsFunc(c.changes[host], func(change Change) bool {
+		coversAllVariables := change.input.kind == in.kind && change.input.name == record.Everything
+		return change.input == in || coversAllVariables
+	})
+}
+
+// read reports whether an input has gone into the run on a host.
+func (s *Snapshot) read(host string, in input) bool {
+	switch in.kind {
+	case secretInput:
+		_, had := s.secrets[in.use]
+		return had && contains(s.readersOfSecret(in.use), host)
+	case ownGroups:
+		return contains(s.reached, host)
+	case groupMembers:
+		return hasRead(s.groups, in.name, host)
+	case ownVariable:
+		connected := in.name == record.AddressVariable && contains(s.reached, host)
+		return connected || hasRead(s.variables, in.name, host)
+	case peerVariable:
+		return hasRead(s.peers, in.peer, host) && hasRead(s.variables, in.name, host)
+	}
+	return false
+}
+
+// Outstanding returns the changes that a host has not got. applied is the run that gave it its
+// revision. check is a later check that has found it in sync, or nil. That shows that the inputs of
+// both runs have the same result, so a change counts unless one of them has read the present value.
+func Outstanding(host string, applied, check *Comparison) (changes []Change) {
+	for _, change := range applied.Changes(host) {
+		if !check.confirms(host, change.input) {
+			changes = append(changes, change)
+		}
+	}
+
+	for _, change := range check.Changes(host) {
+		listed := slices.ContainsFunc(changes, func(other Change) bool { return other.input == change.input })
+		if !listed && !applied.confirms(host, change.input) {
+			changes = append(changes, change)
+		}
+	}
+	return changes
+}
+
+// Describe names the first of some changes in one line, which starts in upper case.
+func Describe(changes []Change) string {
+	const shown = 3
+	var causes []string
+	for _, change := range changes {
+		causes = append(causes, change.Cause)
+	}
+	causes = slices.Compact(causes)
+
+	text := strings.Join(causes[:min(shown, len(causes))], "; ")
+	if len(causes) > shown {
+		text += "; and " + plural.Count(len(causes)-shown, "other change")
+	}
+	text = fmt.Sprintf("%.1000s", record.Cell(text))
+	return strings.ToUpper(text[:min(1, len(text))]) + text[min(1, len(text)):]
+}
+
+// difference compares two sorted lists.
+func difference(was, now []string) (gained, lost []string) {
+	if slices.Equal(was, now) {
+		return nil, nil
+	}
+	return model.Without(now, was), model.Without(was, now)
+}
+
+func describeDifference(gainVerb, lossVerb string, gained, lost []string) string {
+	var parts []string
+	if len(gained) > 0 {
+		parts = append(parts, gainVerb+" "+model.HostList(gained))
+	}
+	if len(lost) > 0 {
+		parts = append(parts, lossVerb+" "+model.HostList(lost))
+	}
+	return strings.Join(parts, " and ")
+}

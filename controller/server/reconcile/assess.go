@@ -1,0 +1,213 @@
+package reconcile
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+
+	"volant/controller/server/converge"
+	"volant/controller/server/inputs"
+	"volant/controller/server/jobs"
+	"volant/controller/server/model"
+	"volant/controller/server/revision"
+	"volant/controller/server/runindex"
+	"volant/controller/server/runspec"
+)
+
+// The causes other than changed inputs.
+const (
+	causeRebuilt   = "The host was rebuilt"
+	causeRestored  = "The server was restored from a backup, so the host may have another revision"
+	causeAgentLost = "The resident agent is missing or was reinstalled, so the host may be another machine"
+	causeRejected  = "The host has a rejected revision"
+)
+
+// assessment is what has happened to a host since its last run. The zero value means nothing.
+type assessment struct {
+	cause runindex.Cause
+	// doubt has a Cause if the host's revision is not enough for it to count as converged.
+	doubt converge.Doubt
+	check bool // a check would tell more
+}
+
+// assess returns the assessment of each host that has one. follow is as in converge.Facts.
+func (rc *Service) assess(ctx context.Context, e *evidence, follow []string) (map[string]assessment, error) {
+	checked, err := rc.checkedRevisions(ctx, e)
+	if err != nil {
+		return nil, err
+	}
+
+	all := map[string]assessment{}
+	for host := range e.results {
+		a := e.assessHost(host, follow, checked)
+		if a.cause.Text != "" || a.check {
+			all[host] = a
+		}
+	}
+	return all, nil
+}
+
+// checkedRevisions returns the revision of the last run of each host that awaits a check after a restore, by run.
+func (rc *Service) checkedRevisions(ctx context.Context, e *evidence) (map[string]string, error) {
+	var ids []string
+	for host, r := range e.results {
+		if e.rows[host].Cause == causeRestored+"." && r.Started.After(e.restore.At) {
+			ids = append(ids, r.Run)
+		}
+	}
+	if len(ids) == 0 {
+		return nil, nil
+	}
+
+	revisions := map[string]string{}
+	for _, run := range slices.Compact(slices.Sorted(slices.Values(ids))) {
+		q, err := rc.DB.RequestOfRun(ctx, run)
+		if err != nil {
+			return nil, err
+		}
+		if q != nil {
+			revisions[run] = revision.ID(q.RunSpec)
+		}
+	}
+	return revisions, nil
+}
+
+func (e *evidence) assessHost(host string, follow []string, checked map[string]string) assessment {
+	r := e.results[host]
+	unknown := func(cause string) assessment {
+		return assessment{
+			cause: runindex.Cause{Text: cause, Status: model.HostUnknown},
+			doubt: converge.Doubt{Cause: cause + ".", Unchecked: true, Wait: "A check comes first."},
+		}
+	}
+
+	switch {
+	case r.Started.Before(r.Rebuilt): // it has no revision, which is enough for convergence
+		return assessment{cause: runindex.Cause{Text: causeRebuilt, Status: model.HostNew}}
+	case r.Started.Before(e.restore.At):
+		a := unknown(causeRestored)
+		a.check = true
+		if e.restore.Confirmed { // a check may be impossible, and a run tells as much
+			a.doubt.Wait = ""
+		}
+		return a
+	case r.Started.Before(e.agentLost[host]): // package watch requests the check
+		return unknown(causeAgentLost)
+	case e.differsAfterRestore(host, checked):
+		return assessment{
+			cause: runindex.Cause{Text: causeRestored, Status: model.HostPending},
+			doubt: converge.Doubt{Cause: causeRestored + "."},
+			check: r.Status == model.HostUnreachable,
+		}
+	case e.history.RunsRejected(host):
+		return assessment{cause: runindex.Cause{Text: causeRejected, Status: model.HostPending}}
+	}
+	return e.assessInputs(host, follow)
+}
+
+// differsAfterRestore reports whether a host of a converging job was visited after a restore, but
+// nothing has shown that it has the revision on record.
+func (e *evidence) differsAfterRestore(host string, checked map[string]string) bool {
+	applied := e.history.Hosts[host]
+	if e.rows[host].Cause != causeRestored+"." || applied.Started.After(e.restore.At) {
+		return false
+	}
+
+	r := e.results[host]
+	return r.Found() != model.HostInSync || checked[r.Run] != applied.Revision
+}
+
+// assessInputs compares what a host has got with the present inputs.
+func (e *evidence) assessInputs(host string, follow []string) (a assessment) {
+	r := e.results[host]
+	run := e.history.Hosts[host]
+	withInventory := e.sharesInventory(run)
+	applied := e.changesSince(run.Run, withInventory)
+	last := e.changesSince(r.Run, withInventory)
+	visitedSince := r.Run > run.Run
+
+	var check *inputs.Comparison
+	switch {
+	case !visitedSince || last == nil:
+	case last.InSync(host):
+		check = last
+	case !last.Check && r.Found() == model.HostInSync: // it has ended since the revisions were read
+		applied = last
+	}
+	changes := inputs.Outstanding(host, applied, check)
+	changes = append(changes, e.changesSince(e.earlierRun(host), withInventory).Changes(host)...)
+	lastIsCurrent := visitedSince && last != nil && len(last.Changes(host)) == 0
+
+	if len(changes) == 0 {
+		a = e.keepCause(host, applied != nil || check != nil)
+		neverRecorded := applied == nil && last == nil && r.Found() == model.HostInSync
+		changedBack := visitedSince && last != nil && !lastIsCurrent && r.Found() == model.HostPending
+		a.check = neverRecorded || changedBack
+		return a
+	}
+
+	a.cause = runindex.Cause{Text: inputs.Describe(changes), Status: model.HostPending}
+	a.doubt = converge.Doubt{Cause: a.cause.Text + ".", Untried: run.Incomplete && len(applied.Changes(host)) > 0}
+	followed := e.history.Released != nil && run.Revision == e.history.Released.ID
+	for _, change := range changes {
+		followed = followed && slices.Contains(follow, change.Follow())
+		if !slices.Contains(a.doubt.Needs, change.Follow()) {
+			a.doubt.Needs = append(a.doubt.Needs, change.Follow())
+		}
+		if change.Emptied != "" && slices.Contains(follow, model.FollowInventory) {
+			a.doubt.Wait = fmt.Sprintf("The group %s has become empty, which is not followed. Run the job to apply that.", change.Emptied)
+		}
+	}
+	if applied != nil && followed {
+		a.doubt.Groups = applied.GroupsOf(host)
+	}
+
+	// A host that is known to differ needs no further check.
+	mayBeInSync := r.Found() == model.HostInSync && !lastIsCurrent
+	willRun := followed && a.doubt.Wait == ""
+	a.check = !willRun && (mayBeInSync || r.Status == model.HostUnreachable)
+	return a
+}
+
+// sharesInventory reports whether the surveyed inventory is the one that a run would read again. A
+// host with a newer revision than the released one may have had other inventory files.
+func (e *evidence) sharesInventory(run revision.Applied) bool {
+	if e.survey.listing == nil || !e.survey.static || run.Revision == e.survey.revision {
+		return true
+	}
+	return !slices.ContainsFunc(runspec.Values(e.job.Inventory), func(source string) bool { return source != jobs.Enrolled })
+}
+
+// keepCause returns the changed inputs that were found earlier, unless they are known to be gone.
+// recorded says that the inputs that the host has got are known.
+func (e *evidence) keepCause(host string, recorded bool) assessment {
+	r := e.results[host]
+	cause := r.Cause
+	if r.Found() != model.HostInSync { // a later check has ended r.Cause, but not the change
+		cause = cmp.Or(cause, strings.TrimSuffix(e.rows[host].Cause, "."))
+	}
+
+	isOfInputs := !slices.Contains([]string{"", causeRebuilt, causeRestored, causeAgentLost, causeRejected}, cause)
+	presentKnown := e.now.Inventory != nil && e.secrets.complete()
+	if !isOfInputs || (recorded && presentKnown) {
+		return assessment{}
+	}
+
+	a := assessment{cause: runindex.Cause{Text: cause, Status: model.HostPending}, doubt: converge.Doubt{Cause: cause + "."}}
+	a.doubt.Wait = "The present inputs are not known yet."
+	if !recorded {
+		a.doubt.Wait = "Run the job to apply the change."
+	}
+	return a
+}
+
+// storeCauses shows the assessments of a job as statuses and findings.
+func (rc *Service) storeCauses(ctx context.Context, e *evidence, assessments map[string]assessment) error {
+	causes := make(map[string]runindex.Cause, len(assessments))
+	for host, a := range assessments {
+		causes[host] = a.cause
+	}
+	return rc.History.SetCauses(ctx, e.jobID, e.results, causes, rc.Now())
+}

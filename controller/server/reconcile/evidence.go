@@ -1,0 +1,246 @@
+package reconcile
+
+import (
+	"context"
+	"maps"
+	"slices"
+	"time"
+
+	"volant/controller/server/converge"
+	"volant/controller/server/inputs"
+	"volant/controller/server/jobs"
+	"volant/controller/server/model"
+	"volant/controller/server/revision"
+	"volant/controller/server/store"
+)
+
+// evidence is what the runs of a job have shown about its hosts, and what has happened since.
+type evidence struct {
+	project string
+	job     *jobs.Job
+	jobID   int64 // in the index; 0 before its first run
+	memory  *jobMemory
+
+	history   revision.History
+	rows      converge.State // nil unless it converges
+	results   map[string]store.HostResult
+	sets      map[string]store.RunInputSet // by run
+	restore   model.Restore
+	agentLost map[string]time.Time
+
+	// These are set by setPresent.
+	survey  survey
+	secrets secretReading
+	now     inputs.State
+}
+
+// jobMemory is what this server remembers about a job between passes. It can be lost at any time.
+type jobMemory struct {
+	// variables and secrets are the sorted names that runs have read. The variables only grow, since
+	// each change repeats the survey.
+	variables, secrets []string
+	snapshots          map[string]*inputs.Snapshot // by digest
+
+	compared    inputs.State // what comparisons are with
+	comparisons map[comparisonKey]*inputs.Comparison
+	checks      map[string]*hostChecks
+
+	// Of a job that converges: what was decided and stored last.
+	decided *converge.Other
+	visible *model.VisibleHosts
+	stored  time.Time
+
+	// Of another job: what was assessed last, and when to do that again even if nothing changes.
+	assessed  assessedState
+	next      time.Time
+	hasInputs bool // of some run
+}
+
+// comparisonKey identifies the comparison of a snapshot with those parts of the present state that
+// are not older than its run.
+type comparisonKey struct {
+	digest             string
+	inventory, secrets bool
+}
+
+func (rc *Service) memoryOf(name string) *jobMemory {
+	if rc.memories[name] == nil {
+		rc.memories[name] = &jobMemory{checks: map[string]*hostChecks{}}
+	}
+	return rc.memories[name]
+}
+
+// readEvidence reads the results of a job, which may be newer than its history.
+func (rc *Service) readEvidence(ctx context.Context, project string, j *jobs.Job, history revision.History, rows converge.State) (e *evidence, err error) {
+	name := project + "/" + j.Name
+	e = &evidence{project: project, job: j, memory: rc.memoryOf(name), history: history, rows: rows}
+	if e.restore, err = rc.restoreOf(ctx, project, j.Name, history); err != nil {
+		return nil, err
+	}
+	if e.jobID, err = rc.DB.JobID(ctx, name); err != nil {
+		return nil, err
+	}
+	if e.results, err = rc.DB.HostResults(ctx, e.jobID); err != nil {
+		return nil, err
+	}
+	if e.agentLost, err = rc.lostAgents(ctx, project, j); err != nil {
+		return nil, err
+	}
+	maps.DeleteFunc(e.results, func(host string, _ store.HostResult) bool { return rows[host].State == model.ConvergenceDeparted })
+
+	runs := map[string]bool{}
+	for host, r := range e.results {
+		runs[r.Run] = true
+		runs[history.Hosts[host].Run] = true
+		runs[e.earlierRun(host)] = true
+	}
+	if e.sets, err = rc.DB.RunInputSets(ctx, slices.Collect(maps.Keys(runs))); err != nil {
+		return nil, err
+	}
+	return e, rc.loadSnapshots(ctx, e)
+}
+
+func (rc *Service) lostAgents(ctx context.Context, project string, j *jobs.Job) (map[string]time.Time, error) {
+	if !j.Watch.On {
+		return nil, nil
+	}
+
+	statuses, err := rc.DB.WatchProblems(ctx, project, j.Name)
+	lost := map[string]time.Time{}
+	for _, s := range statuses {
+		if !s.AgentLost.IsZero() {
+			lost[s.Host] = s.AgentLost
+		}
+	}
+	return lost, err
+}
+
+// earlierRun returns a run whose inputs a host may still have in part, because the run that gave it
+// its revision had tags, failed or was interrupted. It is "" if there is none.
+func (e *evidence) earlierRun(host string) string {
+	applied := e.history.Hosts[host]
+	if last := e.results[host].Run; last < applied.Run {
+		return last
+	}
+	if row := e.rows[host]; applied.Incomplete && row.State == model.ConvergenceDone {
+		return row.Run
+	}
+	return ""
+}
+
+// loadSnapshots makes the memory hold the snapshots of e, and the names that they have read.
+func (rc *Service) loadSnapshots(ctx context.Context, e *evidence) error {
+	m := e.memory
+	snapshots := make(map[string]*inputs.Snapshot, len(m.snapshots))
+	variables := slices.Clone(m.variables)
+	for _, set := range e.sets {
+		if snapshots[set.Digest] != nil {
+			continue
+		}
+
+		s := m.snapshots[set.Digest]
+		if s == nil {
+			var err error
+			if s, err = rc.History.Snapshot(ctx, set.Digest); err != nil {
+				return err
+			}
+			if s == nil { // it has just been deleted
+				continue
+			}
+			variables = append(variables, s.Variables()...)
+		}
+		snapshots[set.Digest] = s
+	}
+
+	var secrets []string
+	for _, s := range snapshots {
+		secrets = append(secrets, s.Secrets()...)
+	}
+	slices.Sort(secrets)
+	slices.Sort(variables)
+
+	m.snapshots = snapshots
+	m.secrets = slices.Compact(secrets)
+	m.variables = slices.Compact(variables)
+	maps.DeleteFunc(m.comparisons, func(key comparisonKey, _ *inputs.Comparison) bool { return snapshots[key.digest] == nil })
+	return nil
+}
+
+// setPresent gives the evidence the inputs as they are now.
+func (e *evidence) setPresent(s survey, secrets secretReading, hidden []string, enrolled map[string]model.EnrolledHost) {
+	e.survey = s
+	e.secrets = secrets
+	e.now = inputs.State{Inventory: s.currentInventory(), Hidden: hidden, Secrets: secrets.digests}
+	e.now.Enrolled = func(host string) bool {
+		_, ok := enrolled[host]
+		return ok
+	}
+
+	m := e.memory
+	sameInventory := m.compared.Inventory == e.now.Inventory && slices.Equal(m.compared.Hidden, hidden)
+	if m.comparisons == nil || !sameInventory || !maps.Equal(m.compared.Secrets, secrets.digests) {
+		m.compared = e.now
+		m.comparisons = map[comparisonKey]*inputs.Comparison{}
+	}
+}
+
+// snapshotOf returns the inputs of a run, or nil if they are unknown.
+func (e *evidence) snapshotOf(run string) *inputs.Snapshot {
+	return e.memory.snapshots[e.sets[run].Digest]
+}
+
+// changesSince compares the inputs of a run with the present ones, or returns nil if they are unknown.
+func (e *evidence) changesSince(run string, withInventory bool) *inputs.Comparison {
+	snapshot := e.snapshotOf(run)
+	if snapshot == nil {
+		return nil
+	}
+
+	// What was read before the run may be older than what the run has read.
+	set := e.sets[run]
+	key := comparisonKey{
+		digest:    set.Digest,
+		inventory: withInventory && !e.survey.valid.Before(set.Started),
+		secrets:   !e.secrets.started.Before(set.Started),
+	}
+	if e.memory.comparisons[key] == nil {
+		now := e.now
+		if !key.inventory {
+			now.Inventory = nil
+		}
+		if !key.secrets {
+			now.Secrets = nil
+		}
+		e.memory.comparisons[key] = snapshot.Compare(now)
+	}
+	return e.memory.comparisons[key]
+}
+
+// lastGroupReader returns the start of the latest run that has read the members of a group, or zero.
+func (e *evidence) lastGroupReader() (started time.Time) {
+	for run, set := range e.sets {
+		if s := e.snapshotOf(run); s != nil && s.ReadsGroups() && set.Started.After(started) {
+			started = set.Started
+		}
+	}
+	return started
+}
+
+// lister returns converge.Visibility.Listed.
+func (e *evidence) lister(inventory *inputs.Inventory) func(host string) bool {
+	readers := map[*inputs.Snapshot]bool{}
+	for host := range e.results {
+		if s := e.snapshotOf(e.history.Hosts[host].Run); s != nil && s.ReadsGroups() {
+			readers[s] = true
+		}
+	}
+
+	return func(host string) bool {
+		for s := range readers {
+			if s.Lists(host, inventory) {
+				return true
+			}
+		}
+		return false
+	}
+}

@@ -1,0 +1,146 @@
+package reconcile
+
+import (
+	"context"
+	"slices"
+	"strings"
+
+	"volant/controller/server/converge"
+	"volant/controller/server/jobs"
+	"volant/controller/server/model"
+	"volant/controller/server/store"
+)
+
+// otherOf returns what the decisions of other jobs need to know about a converging job.
+func otherOf(project string, j *jobs.Job, state converge.State, released bool, s survey) converge.Other {
+	o := converge.Other{State: state, Listing: s.listing, Released: released, Unlisted: s.wait != ""}
+	for _, earlier := range j.After {
+		o.After = append(o.After, project+"/"+earlier.Value)
+	}
+	return o
+}
+
+// othersOf returns converge.Facts.Others: the converging jobs of the project, and those of other
+// projects that share a link with a host that has not converged. own is the job that is decided.
+func (rc *Service) othersOf(ctx context.Context, f converge.Facts, own converge.Other) (map[string]converge.Other, error) {
+	linked := map[string]bool{}
+	for host, e := range f.Enrolled {
+		if own.State[host].State == model.ConvergenceDone || !slices.Contains(e.Jobs, f.Project+"/"+f.Job) {
+			continue
+		}
+		for _, name := range e.Jobs {
+			linked[name] = true
+		}
+	}
+
+	others := map[string]converge.Other{f.Project + "/" + f.Job: own}
+	for project, j := range rc.AllJobs {
+		name := project + "/" + j.Name
+		_, isOwn := others[name]
+		matters := project == f.Project || linked[name]
+		if isOwn || !j.Converge.On || !matters {
+			continue
+		}
+
+		if decided := rc.memoryOf(name).decided; decided != nil {
+			others[name] = *decided
+			continue
+		}
+		state, err := rc.convergence(ctx, project, j.Name)
+		if err != nil {
+			return nil, err
+		}
+		others[name] = otherOf(project, j, state, true, survey{}) // in doubt, it has a release and hosts wait for it
+	}
+	return others, nil
+}
+
+// busyHosts returns converge.Facts.Busy. A batch with one of these hosts would be queued, and delay
+// all its other hosts and the next batch.
+func (rc *Service) busyHosts(ctx context.Context, project string, j *jobs.Job) (map[string]string, error) {
+	if j.Parallel {
+		return nil, nil
+	}
+
+	open, err := rc.DB.OpenRequests(ctx)
+	busy := map[string]string{}
+	for _, q := range open {
+		isOwn := q.Project == project && q.Job == j.Name
+		startsSoon := q.Options.Converge != nil && q.Options.Converge.New
+		isActive := q.State == model.RequestRunning || startsSoon
+		if isOwn || !isActive || q.Delegated || q.Options.Command != nil || q.Requester.Kind == model.ByWatch {
+			continue
+		}
+
+		subject := "Another job"
+		if q.Project == project && rc.Policy().SharesViewers(project, j.Name, q.Job) {
+			subject = "The job " + q.FullName()
+		}
+		for _, host := range q.Options.Hosts {
+			busy[host] = subject
+		}
+	}
+	return busy, err
+}
+
+// updateVisible stores which hosts the tasks of a job that follows its inventory see, and returns
+// the others. f must have Others.
+func (rc *Service) updateVisible(ctx context.Context, e *evidence, f converge.Facts) (hidden []string, _ error) {
+	m := e.memory
+	var visible *model.VisibleHosts
+	if slices.Contains(e.job.Converge.Follow, model.FollowInventory) {
+		if f.Listing == nil || f.Listing.Inventory == nil { // the stored hosts are the best that is known
+			return nil, nil
+		}
+		visible = new(rc.visibleHosts(e, f))
+		hidden = visible.Waiting
+	}
+
+	if sameHosts(visible, m.visible) {
+		return hidden, nil
+	}
+	err := rc.DB.Update(ctx, func(tx *store.Tx) error { return tx.SetVisibleHosts(ctx, f.Project, f.Job, visible) })
+	if err == nil {
+		m.visible = visible
+	}
+	return hidden, err
+}
+
+func sameHosts(a, b *model.VisibleHosts) bool {
+	if a == nil || b == nil {
+		return a == b
+	}
+	return slices.Equal(a.Ready, b.Ready) && slices.Equal(a.Waiting, b.Waiting)
+}
+
+// visibleHosts divides the inventory of a job, and asks for the listings that would show more.
+func (rc *Service) visibleHosts(e *evidence, f converge.Facts) model.VisibleHosts {
+	v := converge.Visibility{Listing: f.Listing, Jobs: map[string]converge.Other{}, Left: f.Left, Listed: e.lister(f.Listing.Inventory)}
+	for name, other := range f.Others {
+		if strings.HasPrefix(name, f.Project+"/") {
+			v.Jobs[name] = other
+		}
+	}
+
+	hosts, relist := v.Hosts()
+	for _, name := range relist {
+		rc.relist(name, f.Listing.Started)
+	}
+
+	// The job's own listing must not be older than a run that it is compared with, or than a host
+	// that another job has found.
+	lastReader := e.lastGroupReader()
+	if lastReader.IsZero() {
+		return hosts
+	}
+	own := f.Project + "/" + f.Job
+	rc.relist(own, lastReader)
+	for _, other := range v.Jobs {
+		for host, row := range other.State {
+			if row.State == model.ConvergenceDone && !f.Listing.Inventory.Has(host) {
+				rc.relist(own, row.Arrived)
+			}
+		}
+	}
+	return hosts
+}

@@ -1,0 +1,208 @@
+package reconcile
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"time"
+
+	"volant/controller/record"
+	"volant/controller/server/converge"
+	"volant/controller/server/core"
+	"volant/controller/server/jobs"
+	"volant/controller/server/model"
+	"volant/controller/server/revision"
+	"volant/controller/server/store"
+	"volant/internal/panics"
+)
+
+// A server may have hundreds of jobs without converge. Each is assessed only when something has
+// changed that could affect the result, and keeps little in memory in between.
+
+const (
+	// otherJobsInterval is the least time between two passes over such jobs.
+	otherJobsInterval = 2 * time.Second
+	// reassessAfter is the longest time between two assessments of one.
+	reassessAfter = 10 * time.Minute
+)
+
+// assessedState is what the assessment of a job depends on.
+type assessedState struct {
+	lastRun    string
+	open       string // its open requests
+	restored   time.Time
+	agentsLost int
+	inventory  *record.Listing
+	secrets    string
+	// These say whether the inventory and the secrets were read after the last run.
+	inventoryIsNewer, secretsAreNewer bool
+}
+
+// assessOtherJobs assesses the jobs without converge that have run.
+func (rc *Service) assessOtherJobs(ctx context.Context) error {
+	if rc.Now().Sub(rc.otherJobsAssessed).Abs() < otherJobsInterval {
+		return nil
+	}
+	rc.otherJobsAssessed = rc.Now()
+
+	// The requests come first, so that the index has the runs of those that have ended.
+	open, openErr := rc.DB.OpenRequests(ctx)
+	indexed, indexErr := rc.DB.IndexedJobs(ctx, 0)
+	restore, restoreErr := rc.DB.RestoreOf(ctx, "", "")
+	if err := errors.Join(openErr, indexErr, restoreErr); err != nil {
+		return err
+	}
+
+	byName := map[string]store.IndexedJob{}
+	for _, job := range indexed {
+		byName[job.Name] = job
+	}
+	requests := map[string]string{}
+	for _, q := range open {
+		requests[q.FullName()] += fmt.Sprint(q.ID, q.State, q.Pipeline, " ")
+	}
+
+	var failures error
+	decides := map[string]bool{}
+	for project, j := range rc.AllJobs {
+		name := project + "/" + j.Name
+		job, hasRun := byName[name]
+		if j.Converge.On || j.Adhoc != nil || !hasRun {
+			continue
+		}
+
+		err := panics.Catch(func() (err error) {
+			if _, known := decides[project]; !known {
+				decides[project], err = rc.assesses(ctx, project)
+			}
+			if !decides[project] {
+				return err
+			}
+			return rc.assessJob(ctx, project, j, job, assessedState{lastRun: job.Run, open: requests[name], restored: restore.At})
+		})
+		failures = errors.Join(failures, core.Ignore(err, store.ErrRequestChanged))
+	}
+	return failures
+}
+
+// assesses reports whether this server assesses the jobs of a project now.
+func (rc *Service) assesses(ctx context.Context, project string) (bool, error) {
+	behind, err := rc.Projects.Behind(ctx, project)
+	if err != nil || behind || !rc.Projects.Runnable()[project] {
+		return false, err
+	}
+	return rc.decides(ctx, project, true)
+}
+
+// assessJob assesses a job without converge unless nothing has changed. state has what the caller knows.
+func (rc *Service) assessJob(ctx context.Context, project string, j *jobs.Job, indexed store.IndexedJob, state assessedState) error {
+	m := rc.memoryOf(indexed.Name)
+	var s survey
+	if m.hasInputs {
+		order := rc.newOrder(project, j, m.variables)
+		order.lastRun = indexed.Run
+		order.lastRunStarted = indexed.Started
+		s = rc.surveyOf(ctx, order)
+	}
+	secrets := rc.secretsOf(ctx, project, j, m.secrets)
+	lost, err := rc.lostAgents(ctx, project, j)
+	if err != nil {
+		return err
+	}
+
+	state.agentsLost = len(lost)
+	state.inventory = s.inventory
+	state.inventoryIsNewer = s.valid.After(indexed.Started)
+	state.secrets = fmt.Sprint(secrets.digests)
+	state.secretsAreNewer = secrets.started.After(indexed.Started)
+	if state == m.assessed && rc.Now().Before(m.next) {
+		return nil
+	}
+
+	history, err := rc.History.Revisions(ctx, project, j.Name)
+	if err != nil {
+		return err
+	}
+	e, err := rc.readEvidence(ctx, project, j, history, nil)
+	if err != nil {
+		return err
+	}
+	defer m.forgetSnapshots()
+
+	f := converge.Facts{}
+	if f.Enrolled, err = rc.enrolledHosts(ctx, project, j); err != nil {
+		return err
+	}
+	if rc.Connected != nil {
+		f.Connected = rc.Connected()
+	}
+	m.hasInputs = len(e.sets) > 0
+
+	e.setPresent(s, rc.secretsOf(ctx, project, j, m.secrets), nil, f.Enrolled) // the evidence may name further secrets
+	_, wantsCheck, err := rc.actOn(ctx, e, f)
+	if err != nil {
+		return err
+	}
+
+	m.assessed = state
+	m.next = rc.Now().Add(reassessAfter)
+	if wantsCheck {
+		m.next = rc.Now().Add(converge.FollowRest)
+	}
+	return nil
+}
+
+// actOn assesses the hosts of a job, shows the result and requests checks. It returns the doubts.
+func (rc *Service) actOn(ctx context.Context, e *evidence, f converge.Facts) (doubts map[string]converge.Doubt, wantsCheck bool, _ error) {
+	assessments, err := rc.assess(ctx, e, f.Follow)
+	if err != nil {
+		return nil, false, err
+	}
+	if err := rc.storeCauses(ctx, e, assessments); err != nil {
+		return nil, false, err
+	}
+
+	doubts = map[string]converge.Doubt{}
+	for host, a := range assessments {
+		if a.doubt.Cause != "" {
+			doubts[host] = a.doubt
+		}
+	}
+
+	// A check that a server of 0.4.0 runs records no inputs, and would be repeated without end.
+	beside, err := rc.besideOlderServer(ctx, e.project)
+	if err != nil {
+		return nil, false, err
+	}
+	if beside {
+		maps.DeleteFunc(assessments, func(host string, _ assessment) bool { return e.snapshotOf(e.results[host].Run) == nil })
+	}
+	wantsCheck, err = rc.requestChecks(ctx, e, assessments, f)
+	return doubts, wantsCheck, err
+}
+
+// forgetSnapshots frees the memory that only speeds up the next assessment.
+func (m *jobMemory) forgetSnapshots() {
+	m.snapshots = nil
+	m.comparisons = nil
+	m.compared.Inventory = nil
+}
+
+// restoreOf returns the latest restore as it affects a job. A release that a user has requested
+// since confirms it.
+func (rc *Service) restoreOf(ctx context.Context, project, job string, history revision.History) (model.Restore, error) {
+	restore, err := rc.DB.RestoreOf(ctx, project, job)
+	if err != nil || !restore.AwaitsConfirmation() || history.ReleasedAt.Before(restore.At) {
+		return restore, err
+	}
+
+	q, err := rc.DB.Request(ctx, history.Releases[0].Request)
+	if q == nil || q.Requester.Kind != model.ByUser || q.Requested.Before(restore.At) {
+		return restore, err
+	}
+
+	defer rc.Changed()
+	restore.Confirmed = true
+	return restore, rc.DB.Update(ctx, func(tx *store.Tx) error { return tx.ConfirmRelease(ctx, project, job) })
+}

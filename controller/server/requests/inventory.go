@@ -1,0 +1,60 @@
+package requests
+
+import (
+	"bufio"
+	"context"
+	"encoding/json"
+	"fmt"
+	"strings"
+
+	"volant/controller/record"
+	"volant/controller/server/executor"
+	"volant/controller/server/jobs"
+	"volant/controller/server/model"
+	"volant/internal/jobenv"
+)
+
+// Listed is what --list-hosts says about a spec without hosts of its own.
+type Listed struct {
+	Hosts  []string // that the plays select
+	Serial bool     // a play has serial
+	Static bool     // only the project's files and enrollments can change the inventory
+	// Inventory has the digests of the variables that were asked for. It may be nil.
+	Inventory *record.Listing
+}
+
+// ListInventory lists the hosts and the inventory of a spec that a trigger might request.
+func (rs *Service) ListInventory(ctx context.Context, s model.RunSpec, variables []string) (l Listed, _ error) {
+	q, err := rs.NewRequest(s, nil)
+	if err != nil {
+		return l, err
+	}
+	spec, p, err := rs.Admit(ctx, q)
+	if err != nil {
+		return l, err
+	}
+
+	spec.Options.ListVariables = append([]string{record.AddressVariable}, variables...)
+	text, err := rs.listOutput(ctx, q, spec, p, false)
+	if refusal := model.Refusal(err); refusal != "" {
+		return l, model.Errorf("The hosts of the released revision are unknown. %s", refusal)
+	}
+	if err != nil {
+		return l, err
+	}
+
+	for line := range strings.SplitSeq(text, "\n") {
+		l.Serial = l.Serial || line == jobenv.SerialMark
+		if inventory, ok := strings.CutPrefix(line, jobenv.ListingMark); ok {
+			l.Inventory = &record.Listing{}
+			if err := json.Unmarshal([]byte(inventory), l.Inventory); err != nil {
+				return l, fmt.Errorf("reading the listed inventory: %w", err)
+			}
+		}
+	}
+
+	sources := spec.Definition.Inventories
+	l.Static = len(sources) > 0 && rs.Projects.StaticInventory(p, model.Without(sources, []string{jobs.Enrolled}))
+	l.Hosts, err = executor.ParseHosts(bufio.NewScanner(strings.NewReader(text)))
+	return l, err
+}

@@ -1,0 +1,93 @@
+package runindex
+
+import (
+	"cmp"
+	"context"
+	"time"
+
+	"volant/controller/server/model"
+	"volant/controller/server/store"
+)
+
+// Cause is something that has happened since the last run of a job on a host, such as a changed
+// secret. It is shown as a finding until the next run there.
+type Cause struct {
+	Text string
+	// Status replaces In sync. Other statuses stay.
+	Status model.HostStatus
+}
+
+// causeUpdate is the new cause and status of some results.
+type causeUpdate struct {
+	text   string
+	status model.HostStatus
+	caused bool
+}
+
+// updateOf returns what a result becomes with a cause, which may be zero.
+func updateOf(r store.HostResult, cause Cause) (_ causeUpdate, differs bool) {
+	u := causeUpdate{text: cause.Text, status: r.Found()}
+	if u.status == model.HostInSync {
+		u.status = cmp.Or(cause.Status, u.status)
+		u.caused = u.status != model.HostInSync
+	}
+	return u, u != causeUpdate{r.Cause, r.Status, r.Caused}
+}
+
+// SetCauses gives the hosts of a job their causes, and removes all others. results are those from
+// which the causes were derived: a host that has had another run since is left alone.
+func (h *History) SetCauses(ctx context.Context, job int64, results map[string]store.HostResult, causes map[string]Cause, now time.Time) error {
+	var hosts []string
+	for host, r := range results {
+		if _, differs := updateOf(r, causes[host]); differs {
+			hosts = append(hosts, host)
+		}
+	}
+	if len(hosts) == 0 {
+		return nil
+	}
+
+	return h.write(ctx, func(tx *store.Tx) error {
+		current, err := tx.HostResults(ctx, job)
+		if err != nil {
+			return err
+		}
+
+		updates := map[causeUpdate][]int64{}
+		byRun := map[string]transitions{}
+		for _, host := range hosts {
+			r := current[host]
+			if r.Run != results[host].Run || r.Status != results[host].Status {
+				continue
+			}
+
+			u, _ := updateOf(r, causes[host])
+			updates[u] = append(updates[u], r.Host)
+			if u.status == r.Status {
+				continue
+			}
+			if byRun[r.Run] == nil {
+				byRun[r.Run] = transitions{}
+			}
+			byRun[r.Run].add(r.Host, r.Status, u.status)
+		}
+
+		for u, ids := range updates {
+			if err := tx.SetCause(ctx, job, ids, u.text, u.status, u.caused, now); err != nil {
+				return err
+			}
+		}
+		for run, changes := range byRun {
+			at := &store.IndexedRun{Run: model.Run{ID: run, Started: now, Finished: now}, JobID: job}
+			if err := tx.AddStatusChanges(ctx, changes.rows(at, nil)); err != nil {
+				return err
+			}
+		}
+		return nil
+	})
+}
+
+// showsCause reports whether a cause explains a status, so that it is listed among the findings.
+func showsCause(status model.HostStatus) bool {
+	return status == model.HostPending || status == model.HostNew || status == model.HostUnknown
+}

@@ -1,0 +1,109 @@
+package runindex
+
+import (
+	"context"
+	"errors"
+	"slices"
+	"strings"
+	"time"
+
+	"volant/controller/server/inputs"
+	"volant/controller/server/store"
+	"volant/wire"
+)
+
+// PredatesInputs reports whether the runs and servers of a release know nothing of inputs.
+func PredatesInputs(release string) bool {
+	const afterLastSuchRelease = "0.4.999"
+	return wire.NewerRelease(afterLastSuchRelease, release)
+}
+
+// hasInputs reports whether a run has ended that a server started for the hosts of its job.
+func (x *indexer) hasInputs() bool {
+	_, job := x.serverJob()
+	r := x.report
+	if job == "" || x.run.JobID == 0 || r.End == nil || r.Hosts == nil {
+		return false
+	}
+	return !x.run.Undo && !r.Variant.OtherHosts()
+}
+
+// saveInputs stores what a run has read.
+func (x *indexer) saveInputs(ctx context.Context) error {
+	r := x.report
+	unreported := r.Reads == nil && PredatesInputs(r.Release)
+	if !x.hasInputs() || unreported {
+		return nil
+	}
+	return x.tx.SaveRunInputSet(ctx, x.run, inputs.Encode(r))
+}
+
+// changesSince returns the inputs that differ between an earlier run and this one, or nil if those are unknown.
+func (x *indexer) changesSince(ctx context.Context, run string) (*inputs.Comparison, error) {
+	if x.report.Reads == nil || x.report.Hosts == nil {
+		return nil, nil
+	}
+
+	sets, err := x.tx.RunInputSets(ctx, []string{run})
+	if len(sets) == 0 {
+		return nil, err
+	}
+	was, err := readSnapshot(ctx, x.tx.Reader, sets[run].Digest)
+	if was == nil {
+		return nil, err
+	}
+	if x.present == nil {
+		x.present = new(inputs.StateOf(x.report))
+	}
+	return was.Compare(*x.present), nil
+}
+
+// Snapshot returns the inputs that are stored under a digest, or nil.
+func (h *History) Snapshot(ctx context.Context, digest string) (*inputs.Snapshot, error) {
+	return readSnapshot(ctx, h.db.Reader, digest)
+}
+
+func readSnapshot(ctx context.Context, db store.Reader, digest string) (*inputs.Snapshot, error) {
+	text, err := db.InputSet(ctx, digest)
+	if text == "" {
+		return nil, err
+	}
+	return inputs.Decode(text)
+}
+
+// keepReplacedInputs is how long inputs stay after later runs have replaced them, for an undo of those.
+const keepReplacedInputs = 30 * 24 * time.Hour
+
+// ForgetInputs deletes the old inputs that no host has.
+func (h *History) ForgetInputs(ctx context.Context, now time.Time) error {
+	jobs, failures := h.db.IndexedJobs(ctx, 0)
+	for _, job := range jobs {
+		failures = errors.Join(failures, h.forgetInputsOf(ctx, job, now))
+	}
+	return errors.Join(failures, h.db.Update(ctx, func(tx *store.Tx) error { return tx.DeleteUnusedInputSets(ctx) }))
+}
+
+func (h *History) forgetInputsOf(ctx context.Context, job store.IndexedJob, now time.Time) error {
+	runs, err := h.db.ReplacedRunInputs(ctx, job.ID, now.Add(-keepReplacedInputs))
+	if len(runs) == 0 {
+		return err
+	}
+
+	project, name, _ := strings.Cut(job.Name, "/")
+	history, err := h.Revisions(ctx, project, name)
+	if err != nil {
+		return err
+	}
+	applied := map[string]bool{}
+	for _, a := range history.Hosts {
+		applied[a.Run] = true
+	}
+
+	runs = slices.DeleteFunc(runs, func(run string) bool { return applied[run] })
+	for batch := range slices.Chunk(runs, 1000) {
+		if err := h.db.Update(ctx, func(tx *store.Tx) error { return tx.DeleteRunInputs(ctx, batch) }); err != nil {
+			return err
+		}
+	}
+	return nil
+}

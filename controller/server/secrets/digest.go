@@ -1,0 +1,28 @@
+package secrets
+
+import (
+	"context"
+	"crypto/hmac"
+	"crypto/sha256"
+	"encoding/hex"
+)
+
+// digestLength is the number of bytes that a digest keeps.
+const digestLength = 12
+
+// Digest identifies the value of a secret that the project may use. Its key is among the sealed
+// secrets and no run gets it, so a digest cannot be used to guess the value.
+func (s *Store) Digest(ctx context.Context, project, name string) (string, error) {
+	text, err := s.Read(ctx, project, name)
+	if err != nil {
+		return "", err
+	}
+	key, err := s.identity(undoPrefix + project + "/digests")
+	if err != nil {
+		return "", err
+	}
+
+	mac := hmac.New(sha256.New, []byte(key))
+	mac.Write([]byte(name + "\x00" + text))
+	return hex.EncodeToString(mac.Sum(nil)[:digestLength]), nil
+}
