@@ -75,5 +75,20 @@ func (r *Prepared) hideHosts(selected []*inventory.Host) {
 	r.project.Inventory.Hide(r.project.hides)
 }
 
+// requireGroups fails if a group of jobenv.RequiredGroups has no visible host.
+func (p *Project) requireGroups() error {
+	names, _ := p.Getenv(jobenv.RequiredGroups)
+	visible := func(h *inventory.Host) bool { return !p.Inventory.Hidden(h.Name) }
+	for name := range strings.SplitSeq(names, "\n") {
+		if name == "" {
+			continue
+		}
+		if g := p.Inventory.Group(name); g == nil || !slices.ContainsFunc(g.AllHosts(), visible) {
+			return fmt.Errorf("the group %s has become empty, which is not followed; run the job to apply that", name)
+		}
+	}
+	return nil
+}
+
 // Track reports to t what the tasks of the run read. t may be nil.
 func (r *Prepared) Track(t *reads.Tracker) { r.store.Track(t) }

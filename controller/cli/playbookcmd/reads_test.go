@@ -480,6 +480,18 @@ func TestHiddenHostsAreNotListed(t *testing.T) {
 	}
 }
 
+func TestRunFailsIfARequiredGroupHasNoVisibleHost(t *testing.T) {
+	p := hidingProject(t)
+	p.env[jobenv.RequiredGroups] = "web\nall"
+	p.pass(jobenv.VisibleHosts, jobenv.OnlyHosts, "web2")
+	p.run("playbook", "-i", "hosts", "site.yml", "--limit", "lb")
+
+	p.pass(jobenv.VisibleHosts, jobenv.OnlyHosts)
+	if _, err := p.try("playbook", "-i", "hosts", "site.yml", "--limit", "lb"); err == nil {
+		t.Error("expected a run with the empty group web to fail")
+	}
+}
+
 func TestWaveSeesTheHostsOfItsPlan(t *testing.T) {
 	p := hidingProject(t)
 	file := filepath.Join(t.TempDir(), "site.plan")

@@ -269,7 +269,7 @@ func TestComparisonRevealsDriftBehindAPendingChange(t *testing.T) {
 			push(keys + "tags: new")
 			e.runs(t, checkOnly, "P.")
 			e.expectStatus(t, model.HostPending)
-			for _, restarted := range []*reconcile.Service{e.Reconciler, {Env: e.Env, Requests: e.Requests}} {
+			for _, restarted := range []*reconcile.Service{e.Reconciler, reconcile.New(e.Requests)} {
 				_, err := restarted.Pass(t.Context())
 				must(t, err)
 			}
