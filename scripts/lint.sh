@@ -11,9 +11,11 @@ go_since=4848190 python_since=a5dd2967 style_since=76aefd67
 golangci=v2.15.0 ruff=0.17.8 mypy=2.5.0 actionlint=v1.7.12
 tools=$PWD/.cache/tools/$golangci-$ruff-$mypy-$actionlint
 
+# Most of golangci-lint is linters that are turned off, and optimizing them takes longer than running the others.
+unoptimized='-N -l -dwarf=false'
 if [ ! -x "$tools/golangci-lint" ]; then
   echo "lint: installing golangci-lint $golangci in $tools"
-  GOBIN=$tools go install -ldflags '-s -w' "github.com/golangci/golangci-lint/v2/cmd/golangci-lint@$golangci"
+  GOBIN=$tools go install -gcflags="github.com/...=$unoptimized" -ldflags '-s -w' "github.com/golangci/golangci-lint/v2/cmd/golangci-lint@$golangci"
 fi
 if [ ! -x "$tools/actionlint" ]; then
   echo "lint: installing actionlint $actionlint in $tools"
@@ -45,7 +47,7 @@ vet_macos() (
   export GOOS=darwin GOARCH=arm64
   files '*_test.go' | .cache/reference/bin/python -c 'import json, sys
 json.dump({"Replace": dict.fromkeys(sys.stdin.read().split("\0")[:-1], "")}, sys.stdout)' >.cache/no-tests.json
-  go list -deps ./cmd/volant | grep ^volant/ | xargs go vet -gcflags='volant/...=-N -l -dwarf=false' -overlay .cache/no-tests.json
+  go list -deps ./cmd/volant | grep ^volant/ | xargs go vet -gcflags="all=$unoptimized" -overlay .cache/no-tests.json
 )
 
 check gofmt formatted

@@ -67,6 +67,8 @@ no_skips() {
 # portable: volant gets the agents that make native has packed.
 portable() {
   local bin=$PWD/.cache/portable version=${VERSION:-$(scripts/version.sh)}
+  # The tag changes most packages, and compiling them takes longer than these tests.
+  local -x GOFLAGS="$GOFLAGS '-gcflags=volant/...=-N -l -dwarf=false'"
   go build -tags release,portable -ldflags "-s -w -X volant/wire.Build=$version -X main.version=$version" -o "$bin/" ./cmd/volant || return
   go test -vet=off -tags portable -run TestPortableLists ./controller/run || return
   ln -sf "$VOLANT_BIN/volant-lab" "$bin/"

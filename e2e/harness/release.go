@@ -47,13 +47,15 @@ func BuildRelease(t *testing.T, commit string) string {
 func buildCommit(t *testing.T, root, commit, bin string) {
 	t.Helper()
 	const ldflags = "-s -w -X volant/wire.Build=0.0.1 -X main.version=0.0.1"
+	// Compiling takes longer than the tests run these programs, so only the shared libraries are optimized.
+	const gcflags = "-gcflags=volant/...=-N -l -dwarf=false"
 	source, partial := t.TempDir(), bin+".partial"
 	archive := filepath.Join(source, "source.tar")
 	for _, args := range [][]string{
 		{"rm", "-rf", partial},
 		{"git", "-C", root, "archive", "-o", archive, commit},
 		{"tar", "-C", source, "-xf", archive},
-		{"go", "build", "-C", source, "-trimpath", "-buildvcs=false", "-ldflags", ldflags, "-o", partial + "/", "./cmd/volant", "./cmd/volant-agent"},
+		{"go", "build", "-C", source, "-trimpath", "-buildvcs=false", gcflags, "-ldflags", ldflags, "-o", partial + "/", "./cmd/volant", "./cmd/volant-agent"},
 		{"mv", partial, bin},
 	} {
 		cmd := exec.CommandContext(t.Context(), args[0], args[1:]...)
