@@ -156,8 +156,8 @@ func (rm *Service) refreshInventory(ctx context.Context, r inventoryRequest, ent
 	hosts, err := rm.readInventory(ctx, r.project, r.job)
 	var addresses map[string]string
 	if err == nil && r.job.Alerts != nil {
-		listed, err := rm.Executor.DomainsOf(ctx, r.project, *runspec.AccessOf(r.job), runspec.PlaybookDir(r.job), "ansible_host")
-		addresses = executor.SingleValues(listed)
+		listed, err := rm.Executor.AddressesOf(ctx, r.project, *runspec.AccessOf(r.job), runspec.PlaybookDir(r.job))
+		addresses = listed
 		if err != nil { // names still match
 			rm.Log.Warn("Listing the addresses of hosts for alerts failed", "project", r.project.Name, "job", r.job.Name, "error", err)
 		}

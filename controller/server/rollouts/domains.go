@@ -3,7 +3,6 @@ package rollouts
 import (
 	"context"
 
-	"volant/controller/server/executor"
 	"volant/controller/server/model"
 	"volant/controller/server/pipeline/waves"
 	"volant/controller/server/projects"
@@ -24,16 +23,16 @@ func (ro *Service) domains(ctx context.Context, spec model.RunSpec, p *projects.
 	return waves.Domains(d.Rollout.By, listed, hosts)
 }
 
-// addresses returns the ansible_host of the hosts in the inventory of a rollout, or nil if listing them fails.
+// addresses returns the addresses of the hosts in the inventory of a rollout, or nil if listing them fails.
 func (ro *Service) addresses(ctx context.Context, q *model.Request) map[string]string {
-	var listed map[string][]string
+	var listed map[string]string
 	spec, p, err := ro.Requests.Admit(ctx, probeOf(q))
 	if err == nil {
-		listed, err = ro.Executor.ListDomains(ctx, spec, p, "ansible_host")
+		listed, err = ro.Executor.ListAddresses(ctx, spec, p)
 	}
 	if err != nil {
 		ro.Log.Warn("Listing the addresses of hosts for a gate failed", "pipeline", q.ID, "error", err)
 		return nil
 	}
-	return executor.SingleValues(listed)
+	return listed
 }
