@@ -47,6 +47,9 @@ func (c *joinCmd) await(ctx context.Context, h home.Home, call home.Call) error 
 		case !enrolled:
 			enrolled = true
 			fmt.Printf("This host is enrolled as %s at %s.\n", j.Name, call.Addresses[0])
+			if j.Renamed != "" {
+				fmt.Println(j.Renamed)
+			}
 		}
 		if !c.Wait {
 			return nil
@@ -85,6 +88,9 @@ func (c *joinCmd) await(ctx context.Context, h home.Home, call home.Call) error 
 func describe(p outbound.Progress) string {
 	if p.State == outbound.Running {
 		return "Running " + p.Job + "."
+	}
+	if p.State == outbound.Queued {
+		return "Queued " + p.Job + ". " + p.Why
 	}
 	return strings.TrimSpace("Waiting for " + cmp.Or(p.Job, "the server") + ". " + p.Why)
 }

@@ -8,6 +8,7 @@
 //	volant-agent install    put this binary into a home and start it
 //	volant-agent status     show the running agent, its controllers and its start time
 //	volant-agent keys       list or revoke the controllers an agent serves
+//	volant-agent leave      tell the servers of an outbound agent that the host is terminating
 //	volant-agent uninstall  end the agent and remove everything
 //	volant-agent drop-undo  remove undo data
 //	volant-agent version    show the release and protocol of this binary
@@ -36,6 +37,7 @@ type cli struct {
 	Status    statusCmd    `cmd:"" help:"Show the status of the agent."`
 	Keys      keysCmd      `cmd:"" help:"List or revoke authorized controllers."`
 	Install   installCmd   `cmd:"" help:"Install this binary as the agent and start it."`
+	Leave     leaveCmd     `cmd:"" help:"Tell the server that this host is terminating on purpose. The host returns at its next boot."`
 	Uninstall uninstallCmd `cmd:"" help:"Stop the agent and its tasks, and remove all its files."`
 	DropUndo  dropUndoCmd  `cmd:"" help:"Remove the undo data of all users that this one can become, except that of armed runs, open rollouts and runs in progress."`
 	Version   versionCmd   `cmd:"" help:"Show the version and the protocol version."`

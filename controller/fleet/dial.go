@@ -286,6 +286,7 @@ func (d *dialer) warnSlowPath() {
 
 func (d *dialer) keepPin(p *pin) {
 	d.pin.Store(p)
+	d.noteRouted(p.Agent)
 	if err := d.f.pins.save(d.key, p); err != nil {
 		d.f.log.Warn("Cannot save the pinned key", "host", d.target.Name, "err", err)
 	}

@@ -53,6 +53,7 @@ func (f *Fleet) serverCall() json.RawMessage {
 // anyWay connects to an agent that was installed over SSH and also connects to the server: through the
 // server, or by whichever route answers first.
 func (d *dialer) anyWay(ctx context.Context, p *pin) (*conn, error) {
+	d.noteRouted(p.Agent)
 	relayed := func(ctx context.Context) (*conn, error) {
 		return d.viaRelay(ctx, &Relay{Socket: filepath.Join(d.f.cfg.StateDir, RelaySocket), Agent: p.Agent})
 	}

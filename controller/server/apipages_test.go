@@ -88,6 +88,8 @@ var pageOperations = map[string]string{
 	"POST /access/callers":                   "create-enrollment",
 	"POST /access/enrollments/{id}/revoke":   "delete-enrollment",
 	"POST /access/callers/{host}/project":    "assign-enrolled-host",
+	"GET /access/callers/{host}":             "get-enrolled-host",
+	"POST /access/callers/{host}":            "set-enrolled-host-groups set-enrolled-host-variables",
 	"POST /access/callers/{host}/jobs":       "admit-enrolled-host",
 	"POST /access/callers/{host}/remove":     "delete-enrolled-host",
 }

@@ -63,7 +63,7 @@ func (s *Server) newRelay(ctx context.Context) error {
 	return nil
 }
 
-// callersTopic is notified when enrolled hosts are added or removed, on any server.
+// callersTopic is notified when enrolled hosts are added, changed or removed, on any server.
 const callersTopic = "callers"
 
 const (
@@ -79,6 +79,7 @@ const (
 // keepInventories rewrites the inventories of enrolled hosts when those change, until ctx ends.
 func (s *Server) keepInventories(ctx context.Context, changed <-chan struct{}) {
 	var written int64
+	var named time.Time
 	for {
 		notified := false
 		select {
@@ -87,6 +88,12 @@ func (s *Server) keepInventories(ctx context.Context, changed <-chan struct{}) {
 		case <-time.After(pollHosts):
 		case <-ctx.Done():
 			return
+		}
+		if routed := s.routedHostsChanged(); notified || !routed.Equal(named) {
+			named = routed
+			if err := s.relay.NameLeftAgents(ctx, s.routedHosts); err != nil && ctx.Err() == nil {
+				s.Log.Warn("Finding the names of hosts that have left failed", "error", err)
+			}
 		}
 		version, err := s.db.EnrolledHostsVersion(ctx)
 		if !notified && (err != nil || version == written) { // the heartbeat reports a database that fails

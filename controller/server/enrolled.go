@@ -6,6 +6,7 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+	"time"
 
 	"volant/controller/fleet"
 	"volant/controller/server/datadir"
@@ -59,4 +60,30 @@ func (s *Server) putInventories(list []model.EnrolledHost) (err error) {
 		err = errors.Join(err, write(u, dir, filepath.Join(dir, datadir.Enrolled), unassigned[dir]))
 	}
 	return err
+}
+
+// routedHosts returns the hosts of ordinary inventories whose agents connect to the relay.
+func (s *Server) routedHosts() (all []fleet.RoutedHost, err error) {
+	for dir, u := range s.projects.StateDirs() {
+		err = errors.Join(err, u.Do(func() error {
+			hosts, err := fleet.RoutedHosts(dir)
+			all = append(all, hosts...)
+			return err
+		}))
+	}
+	return all, err
+}
+
+// routedHostsChanged returns when routedHosts changed last.
+func (s *Server) routedHostsChanged() (latest time.Time) {
+	for dir, u := range s.projects.StateDirs() {
+		_ = u.Do(func() error { // the directory may not exist
+			info, err := os.Stat(filepath.Join(dir, fleet.RoutedDir))
+			if err == nil && info.ModTime().After(latest) {
+				latest = info.ModTime()
+			}
+			return err
+		})
+	}
+	return latest
 }

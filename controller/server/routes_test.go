@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"volant/internal/freeport"
+	"volant/internal/testkit/storetest"
 )
 
 const formType = "application/x-www-form-urlencoded"
@@ -161,6 +162,29 @@ func TestAPICreatesLinkWithOptions(t *testing.T) {
 		status, _ := s.send("POST /api/v2/enrollments", `{"max_hosts": 1, "days": 1, `+options+"}", "Content-Type", "application/json")
 		if _, list := s.send("GET /api/v2/enrollments", ""); status != want || strings.Contains(list, options) != (want == http.StatusCreated) {
 			t.Errorf("%s: expected status %d, got %d and the links %s", options, want, status, list)
+		}
+	}
+}
+
+func TestPageAndAPISetGroupsAndVariables(t *testing.T) {
+	s := newTeamSite(t)
+	storetest.Exec(t, s.db, `INSERT INTO callers (agent, name, host_groups, enrolment, made, seen, address, release, system, account)
+		VALUES ('AAAA', 'web1', '[]', 0, 0, 0, '', '', '', '')`)
+	const host, jsonType = "/api/v2/enrolled-hosts/web1", "application/json"
+	for _, c := range []struct {
+		route, kind, body string
+		status            int
+		has               string
+	}{
+		{"POST /access/callers/web1", formType, "groups=b,+a&variables=zone%3Da%0D%0Arack%3D7", http.StatusOK, `"variables":{"rack":"7","zone":"a"}`},
+		{"POST /access/callers/web1", formType, "groups=c&variables=ansible_host%3Da", http.StatusUnprocessableEntity, `"groups":["a","b"]`},
+		{"PUT " + host + "/groups", jsonType, `{"groups": ["c"]}`, http.StatusNoContent, `"groups":["c"]`},
+		{"PUT " + host + "/variables", jsonType, `{"variables": {"id": 9007199254740993}}`, http.StatusNoContent, `"variables":{"id":9007199254740993}`},
+		{"PUT " + host + "/variables", jsonType, `{"variables": {"groups": 1}}`, http.StatusUnprocessableEntity, `"variables":{"id":9007199254740993}`},
+	} {
+		status, _ := s.send(c.route, c.body, "Content-Type", c.kind)
+		if _, got := s.send("GET "+host, ""); status != c.status || !strings.Contains(got, c.has) {
+			t.Errorf("%s %s: expected status %d and %s, got %d and %s", c.route, c.body, c.status, c.has, status, got)
 		}
 	}
 }

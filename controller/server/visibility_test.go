@@ -76,7 +76,7 @@ func (s *teamSite) probes() (all []probe) {
 	fields := map[string]any{
 		"job": hidden + "/" + job, "project": hidden, "task": "any " + hidden + "-task", "state": "failing", "reason": "test", "what": "run",
 		"digest": strings.Repeat("0", 64), "question": "package x", "on": "0", "host": "shared", "selected": "shared", "hosts": 1, "days": 1, "name": "owner", "role": "administrator", "target": "ops", "scope": "read",
-		"version": "4", "alerts": []any{}, "jobs": []any{}, "max_hosts": 1, "pattern": "all", "module": "ping", "user": "owner", "current_password": "x", "new_password": "x", "expires_at": time.Now().Add(time.Hour).Format(time.RFC3339),
+		"version": "4", "alerts": []any{}, "jobs": []any{}, "groups": []any{}, "variables": map[string]any{}, "max_hosts": 1, "pattern": "all", "module": "ping", "user": "owner", "current_password": "x", "new_password": "x", "expires_at": time.Now().Add(time.Hour).Format(time.RFC3339),
 	}
 	form := url.Values{}
 	for name, value := range fields {

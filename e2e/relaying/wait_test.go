@@ -134,6 +134,8 @@ func TestWaitSurvivesARestartOfTheRelay(t *testing.T) {
 	s := newSite(t)
 	j := s.join(siteJob)
 	j.prints("Waiting for infra/site. The job has not seen the host yet.")
+	s.set("web", model.ConvergenceRunning, "It waits for request 7.")
+	j.prints("Queued infra/site. It waits for request 7.")
 	s.set("web", model.ConvergenceRunning, "")
 	j.prints("Running infra/site.")
 	s.stop()

@@ -83,6 +83,9 @@ func (c *Caller) Run(ctx context.Context) {
 func (c *Caller) keep(ctx context.Context, s home.Call) {
 	tcp := false // UDP failed
 	for try := 0; ; try++ {
+		if !c.stayAway(ctx, s) {
+			return
+		}
 		begun := time.Now()
 		conn, err := c.dial(ctx, s, tcp)
 		tcp = tcp || err != nil
@@ -99,6 +102,9 @@ func (c *Caller) keep(ctx context.Context, s home.Call) {
 			try = 0
 		}
 		wait := pause(try, err)
+		if left, _ := c.Home.Departure(s.Relay); left && try < returnAttempts {
+			wait = pause(try, nil)
+		}
 		c.Log.Info("Not connected to the server", "server", s.Addresses[0], "err", err, "next_attempt_in", wait.Round(time.Millisecond))
 		select {
 		case <-time.After(wait):
@@ -127,6 +133,10 @@ var errUnknown = errors.New("the server does not know this host, and its enrollm
 // hold serves what comes over a connection until it ends.
 func (c *Caller) hold(ctx context.Context, s home.Call, conn session.Conn) error {
 	defer conn.Close(session.CodeShutdown, "the agent is stopping") //nolint:errcheck // it may have ended
+	returning, leaving := c.Home.Departure(s.Relay)
+	if leaving { // since the dial began
+		return errors.New("this host has left")
+	}
 	nonce := cryptorand.Text()
 	hello := c.Hello
 	hello.Token, hello.Nonce, hello.Proof = s.Token, nonce, home.ProofFile.Load(c.Home, s.Relay)
@@ -147,6 +157,11 @@ func (c *Caller) hold(ctx context.Context, s home.Call, conn session.Conn) error
 	}
 	if welcome.Refused != "" {
 		return errors.New("the server refused the connection: " + welcome.Refused)
+	}
+	if _, leaving := c.Home.Departure(s.Relay); returning && !leaving {
+		if err := c.Home.ForgetDeparture(s.Relay); err != nil {
+			c.Log.Warn("Cannot remove the note of the departure", "err", err)
+		}
 	}
 	c.Log.Info("Connected to the server", "server", conn.RemoteAddr(), "as", welcome.Name)
 	var work sync.WaitGroup
@@ -207,7 +222,7 @@ func (c *Caller) note(s home.Call, w outbound.Welcome) {
 	if j := c.Home.Joined(s.Relay); j != nil && j.Name == w.Name && j.Refused == w.Refused {
 		return
 	}
-	if err := c.Home.SaveJoined(home.Joined{Relay: s.Relay, Name: w.Name, Refused: w.Refused, Temporary: w.Temporary, At: time.Now().UTC().Truncate(time.Second)}); err != nil {
+	if err := c.Home.SaveJoined(home.Joined{Relay: s.Relay, Name: w.Name, Renamed: w.Renamed, Refused: w.Refused, Temporary: w.Temporary, At: time.Now().UTC().Truncate(time.Second)}); err != nil {
 		c.Log.Warn("Cannot save the server's response", "err", err)
 	}
 }

@@ -163,6 +163,8 @@ type Joined struct {
 	Name    string            `json:"name,omitempty"` // of this host there
 	Refused string            `json:"refused,omitempty"`
 	At      time.Time         `json:"at"`
+	// Renamed says why the host did not get its own name.
+	Renamed string `json:"renamed,omitempty"`
 	// Temporary says that the refusal is due to an error of the server.
 	Temporary bool `json:"temporary,omitempty"`
 }

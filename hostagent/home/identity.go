@@ -62,6 +62,26 @@ func (h Home) LoadKey(machine string) (ed25519.PrivateKey, error) {
 	return key, writeFile(h.Path("key"), b)
 }
 
+// ExistingKey returns the agent's key, or nil if the home has none that was made on this machine.
+// Unlike LoadKey it changes nothing.
+func (h Home) ExistingKey(machine string) (ed25519.PrivateKey, error) {
+	b, err := os.ReadFile(h.Path("key"))
+	if errors.Is(err, fs.ErrNotExist) {
+		return nil, nil
+	}
+	var k keyFile
+	if err == nil {
+		err = json.Unmarshal(b, &k)
+	}
+	if err != nil {
+		return nil, fmt.Errorf("reading the agent's key: %w", err)
+	}
+	if len(k.Seed) != ed25519.SeedSize || k.Machine != machine {
+		return nil, nil
+	}
+	return ed25519.NewKeyFromSeed(k.Seed), nil
+}
+
 // noLogin are the shells of accounts that may not log in.
 var noLogin = map[string]bool{"nologin": true, "false": true}
 

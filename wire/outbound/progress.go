@@ -7,7 +7,7 @@ type Progress struct {
 	State ProgressState `json:"state"`
 	Job   string        `json:"job,omitempty"` // that the state is about, as PROJECT/JOB; all of them if Converged
 	Run   string        `json:"run,omitempty"`
-	Why   string        `json:"why,omitempty"` // the host is Pending, or waiting is Impossible
+	Why   string        `json:"why,omitempty"` // the host is Pending or Queued, or waiting is Impossible
 }
 
 // ProgressState is the state of a Progress.
@@ -16,9 +16,10 @@ type ProgressState string
 // The states.
 const (
 	Pending    ProgressState = "pending"
+	Queued     ProgressState = "queued" // its run has been requested, and has not started
 	Running    ProgressState = "running"
 	Converged  ProgressState = "converged"
-	Failed     ProgressState = "failed"
+	Failed     ProgressState = "failed"     // and the server will not try again by itself
 	Impossible ProgressState = "impossible" // there is nothing to wait for
 )
 

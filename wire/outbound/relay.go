@@ -47,6 +47,8 @@ type Hello struct {
 	Nonce string `json:"nonce,omitempty"`
 	// Wait says that the agent will open a stream for Progress.
 	Wait bool `json:"wait,omitempty"`
+	// Leave says that the host is terminating on purpose. The connection ends after the Welcome.
+	Leave bool `json:"leave,omitempty"`
 }
 
 // MaxProof bounds Hello.Proof, in bytes.
@@ -72,6 +74,10 @@ func CheckProof(proof string) error {
 // Welcome answers a Hello.
 type Welcome struct {
 	Name string `json:"name,omitempty"` // of the host in the server's inventory
+	// Renamed says why a host that has just enrolled did not get the name in its Hello.
+	Renamed string `json:"renamed,omitempty"`
+	// Left confirms Hello.Leave. Servers up to 0.4.0 ignore that, and accept the connection.
+	Left bool `json:"left,omitempty"`
 	// Refused says why the server refuses the connection.
 	Refused string `json:"refused,omitempty"`
 	// Gone says that the server does not know the agent and does not accept its token, so an early retry is

@@ -50,7 +50,7 @@ type agentOptions struct {
 	PlaybookDir string   `help:"Use this directory as the playbook directory, for its group_vars, host_vars and inventory plugins."`
 	Action      string   `arg:"" optional:""`
 	Pattern     string   `arg:"" optional:""`
-	More        []string `arg:"" optional:""` // further hosts of admit
+	More        []string `arg:"" optional:""` // further hosts of admit and configure
 
 	enrolOptions
 }
@@ -110,7 +110,7 @@ func agentMain(ctx context.Context, p *cli.Process, args []string) error {
 		return err
 	}
 	j.Printable(opt.JSON)
-	if opt.Action == "enroll" || opt.Action == "admit" {
+	if opt.Action == "enroll" || opt.Action == "admit" || opt.Action == "configure" {
 		return onServer(ctx, j, &opt)
 	}
 	everywhere := opt.Pattern == ""

@@ -7,7 +7,9 @@ import (
 	"crypto/ed25519"
 	"errors"
 	"fmt"
+	"maps"
 	"path/filepath"
+	"slices"
 	"time"
 
 	"volant/controller/cli"
@@ -22,7 +24,7 @@ import (
 	"volant/internal/plural"
 )
 
-// onServer carries out enroll or admit, which work on the database of a server.
+// onServer carries out enroll, admit or configure, which work on the database of a server.
 func onServer(ctx context.Context, p *cli.Session, opt *agentOptions) (err error) {
 	dir, err := servecmd.ServerDir(p, opt.ServerDir)
 	if err != nil {
@@ -45,14 +47,39 @@ func onServer(ctx context.Context, p *cli.Session, opt *agentOptions) (err error
 	if opt.Action == "enroll" {
 		return enrolHosts(ctx, p, opt, enrolled)
 	}
-	change := relay.AddJobs(opt.Job)
-	if opt.Withdraw {
-		change = relay.RemoveJobs(opt.Job)
+	ctx = auth.With(ctx, &model.User{Name: run.UserName()})
+	names := append([]string{opt.Pattern}, opt.More...)
+	switch {
+	case opt.Action == "configure":
+		err = enrolled.Configure(ctx, names, opt.configure)
+	case opt.Withdraw:
+		err = enrolled.Admit(ctx, names, relay.RemoveJobs(opt.Job))
+	default:
+		err = enrolled.Admit(ctx, names, relay.AddJobs(opt.Job))
 	}
-	err = enrolled.Admit(auth.With(ctx, &model.User{Name: run.UserName()}), append([]string{opt.Pattern}, opt.More...), change)
 	if errors.As(err, new(auth.InputError)) {
 		return &cli.Exit{Code: run.CodeUsage, Err: err}
 	}
+	return err
+}
+
+// configure is the relay.HostChange of volant agent configure.
+func (o *enrolOptions) configure(h *model.EnrolledHost) error {
+	for _, group := range o.RemoveGroup {
+		if !slices.Contains(h.Groups, group) {
+			return auth.InputError(fmt.Sprintf("The host is not in the group %.120q.", group))
+		}
+	}
+	for _, name := range o.RemoveVar {
+		if _, has := h.Variables[name]; !has {
+			return auth.InputError(fmt.Sprintf("The host has no variable %.120q.", name))
+		}
+	}
+	h.Groups = slices.DeleteFunc(h.Groups, func(group string) bool { return slices.Contains(o.RemoveGroup, group) })
+	h.Groups = append(h.Groups, o.Group...)
+	maps.DeleteFunc(h.Variables, func(name string, _ any) bool { return slices.Contains(o.RemoveVar, name) })
+	variables, err := relay.ParseVariables(o.Var...)
+	maps.Copy(h.Variables, variables)
 	return err
 }
 
@@ -62,10 +89,14 @@ func enrolHosts(ctx context.Context, p *cli.Session, opt *agentOptions, enrolled
 	if err != nil {
 		return err
 	}
+	variables, err := relay.ParseVariables(opt.Var...)
+	if err != nil {
+		return &cli.Exit{Code: run.CodeUsage, Err: err}
+	}
 	until := time.Now().Add(opt.Within)
 	token, err := enrolled.Enroll(ctx, &model.Enrollment{
 		Hosts: opt.Hosts, Groups: opt.Group, Project: opt.Project, Expires: until, Who: run.UserName(),
-		Jobs: opt.Job, Names: opt.Name, Replaces: opt.Replace, Ephemeral: opt.Ephemeral, Proof: opt.RequireProof,
+		Jobs: opt.Job, Names: opt.Name, Replaces: opt.Replace, Ephemeral: opt.Ephemeral, Proof: opt.RequireProof, Variables: variables,
 	})
 	if err != nil {
 		return &cli.Exit{Code: run.CodeUsage, Err: err}

@@ -26,11 +26,13 @@ type Enrollment struct {
 
 // EnrollmentOptions say which names and jobs the hosts of a link get.
 type EnrollmentOptions struct {
-	Jobs      List[string] `json:"jobs,omitempty" maxItems:"50" doc:"Jobs that may converge on the hosts, as PROJECT/JOB"`
+	Jobs      List[string] `json:"jobs,omitempty" maxItems:"50" doc:"Jobs that may converge on the hosts, as PROJECT/JOB, in that order"`
 	Names     List[string] `json:"names,omitempty" maxItems:"50" doc:"Patterns of the allowed host names, such as web-*"`
 	Replace   string       `json:"replace,omitempty" maxLength:"200" doc:"The name that the link's one host gets, in place of any host that has it"`
 	Ephemeral int          `json:"ephemeral_seconds,omitempty" minimum:"0" maximum:"34560000" doc:"Remove hosts that stay away for this long; at least 10"`
 	Proof     bool         `json:"require_proof,omitempty" doc:"The admit command of the server decides about each host"`
+
+	Variables model.HostVariables `json:"variables,omitempty" doc:"Inventory variables that the hosts get; they are never templated"`
 }
 
 // NewEnrollment is the input of create-enrollment.
@@ -57,6 +59,18 @@ type EnrolledHost struct {
 	Jobs        List[string] `json:"jobs" doc:"Jobs that may converge on the host"`
 	EnrolledAt  time.Time    `json:"enrolled_at"`
 	Ephemeral   int          `json:"ephemeral_seconds,omitempty" doc:"The host is removed when it stays away for this long"`
+
+	Variables model.HostVariables `json:"variables,omitempty"`
+}
+
+// HostGroups is the input of set-enrolled-host-groups.
+type HostGroups struct {
+	Groups List[string] `json:"groups" maxItems:"50" doc:"All groups of the host; empty for none"`
+}
+
+// HostVariables is the input of set-enrolled-host-variables.
+type HostVariables struct {
+	Variables model.HostVariables `json:"variables" doc:"All variables of the host; they are never templated"`
 }
 
 // HostAssignment is the input of assign-enrolled-host.
@@ -70,7 +84,7 @@ type HostAdmission struct {
 }
 
 func enrollmentOf(e model.Enrollment) Enrollment {
-	options := EnrollmentOptions{e.Jobs, e.Names, e.Replaces, int(e.Ephemeral.Seconds()), e.Proof}
+	options := EnrollmentOptions{e.Jobs, e.Names, e.Replaces, int(e.Ephemeral.Seconds()), e.Proof, e.Variables}
 	return Enrollment{ID: e.ID, Remaining: e.Hosts, Groups: e.Groups, Project: e.Project, CreatedBy: e.Who, Token: e.Token, CreatedAt: e.Created, ExpiresAt: e.Expires, EnrollmentOptions: options}
 }
 
@@ -90,6 +104,7 @@ func (v *v2) enrollments() {
 		e := &model.Enrollment{Hosts: in.Body.Hosts, Groups: in.Body.Groups, Project: in.Body.Project, Expires: time.Now().AddDate(0, 0, in.Body.Days)}
 		e.Jobs, e.Names, e.Replaces, e.Proof = in.Body.Jobs, in.Body.Names, in.Body.Replace, in.Body.Proof
 		e.Ephemeral = time.Duration(in.Body.Ephemeral) * time.Second
+		e.Variables = in.Body.Variables
 		command, err := v.Relay.Enroll(ctx, e)
 		out = enrollmentOf(*e)
 		out.Command = command
@@ -115,8 +130,27 @@ func (v *v2) enrollments() {
 		}
 		return v.Relay.Hosts.Admit(ctx, []string{in.ID}, relay.SetJobs(in.Body.Jobs))
 	})
-	act(v, op("DELETE /enrolled-hosts/{id}", "delete-enrolled-host", "Remove an enrolled host and end its connection"), func(ctx context.Context, in *ByID[string]) error {
-		if _, err := hosts.find(ctx, in.ID); err != nil {
+	configure := func(ctx context.Context, name string, change relay.HostChange) error {
+		if _, err := hosts.find(ctx, name); err != nil {
+			return err
+		}
+		return v.Relay.Hosts.Configure(ctx, []string{name}, change)
+	}
+	act(v, op("PUT /enrolled-hosts/{id}/groups", "set-enrolled-host-groups", "Set the groups of an enrolled host"), func(ctx context.Context, in *IDBody[string, HostGroups]) error {
+		return configure(ctx, in.ID, func(h *model.EnrolledHost) error {
+			h.Groups = in.Body.Groups
+			return nil
+		})
+	})
+	act(v, op("PUT /enrolled-hosts/{id}/variables", "set-enrolled-host-variables", "Set the variables of an enrolled host"), func(ctx context.Context, in *IDBody[string, HostVariables]) error {
+		return configure(ctx, in.ID, func(h *model.EnrolledHost) error {
+			h.Variables = in.Body.Variables
+			return nil
+		})
+	})
+	act(v, op("DELETE /enrolled-hosts/{id}", "delete-enrolled-host", "Remove an enrolled host, or one that has left, and end its connection"), func(ctx context.Context, in *ByID[string]) error {
+		mayHaveLeft := v.Relay != nil && model.PermissionsFrom(ctx).SeesAll()
+		if _, err := hosts.find(ctx, in.ID); err != nil && !mayHaveLeft {
 			return err
 		}
 		return v.Relay.Remove(ctx, v.Access, in.ID)
@@ -130,6 +164,6 @@ func (v *v2) enrolledHosts(ctx context.Context) ([]EnrolledHost, error) {
 	list, err := v.Relay.Hosts.List(ctx)
 	return each(list, func(h model.EnrolledHost) EnrolledHost {
 		since := v.Relay.Connected(h.Agent)
-		return EnrolledHost{h.Name, h.Groups, h.Project, !since.IsZero(), since, h.Seen, h.Address, h.System, h.Release, h.Agent, h.Jobs, h.Enrolled, int(h.Ephemeral.Seconds())}
+		return EnrolledHost{h.Name, h.Groups, h.Project, !since.IsZero(), since, h.Seen, h.Address, h.System, h.Release, h.Agent, h.Jobs, h.Enrolled, int(h.Ephemeral.Seconds()), h.Variables}
 	}), err
 }

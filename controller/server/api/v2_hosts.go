@@ -18,6 +18,7 @@ type Host struct {
 	System     string       `json:"system,omitempty"`
 	Kernel     string       `json:"kernel,omitempty"`
 	Groups     List[string] `json:"groups"`
+	Departed   bool         `json:"departed,omitempty" doc:"The host has left all its jobs. Its status is unknown, and the fleet does not count it"`
 }
 
 // HostDetail is a host with the last result of each job.
@@ -51,22 +52,24 @@ type HostPage struct {
 }
 
 func hostOf(h *runindex.HostLine) Host {
-	return Host{h.Name, hostStatuses[h.State], h.Seen, h.System, h.Kernel, h.Groups}
+	return Host{h.Name, hostStatuses[h.State], h.Seen, h.System, h.Kernel, h.Groups, h.Departed}
 }
 
 func (v *v2) hosts() {
 	respond(v, op("GET /hosts", "list-hosts", "List hosts, by default by name"), func(ctx context.Context, in *struct {
 		Paging
 		InGroup
-		Status HostStatus `query:"status"`
-		Text   string     `query:"q" maxLength:"500" doc:"Text in the name"`
-		Sort   string     `query:"sort" default:"name" enum:"name,-name,status,-status,last_seen,-last_seen,system,-system,kernel,-kernel" doc:"A minus sign sorts in descending order. Statuses sort by severity"`
+		Status   HostStatus `query:"status"`
+		Departed string     `query:"departed" enum:"true,false" doc:"Only the hosts that have departed, or only the others"`
+		Text     string     `query:"q" maxLength:"500" doc:"Text in the name"`
+		Sort     string     `query:"sort" default:"name" enum:"name,-name,status,-status,last_seen,-last_seen,system,-system,kernel,-kernel" doc:"A minus sign sorts in descending order. Statuses sort by severity"`
 	},
 	) (Page[Host], error) {
 		return pageFrom(in.Paging, func(h Host) string { return h.Name }, func(after string, n int) ([]Host, error) {
 			order, ascending := sortOrder(in.Sort)
 			list, _, err := v.History.Hosts(ctx, runindex.HostQuery{
 				Group: in.Group, State: in.Status.stored(), Text: in.Text, After: after, Limit: n, Order: order, Descending: !ascending,
+				OnlyDeparted: in.Departed == "true", WithoutDeparted: in.Departed == "false",
 			})
 			return each(list, hostOf), err
 		})

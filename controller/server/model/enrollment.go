@@ -1,7 +1,11 @@
 package model
 
 import (
+	"bytes"
 	"crypto/ed25519"
+	"encoding/json"
+	"maps"
+	"slices"
 	"time"
 )
 
@@ -16,7 +20,9 @@ type Enrollment struct {
 	Created time.Time
 	Expires time.Time
 
-	Jobs  []string // that may converge on its hosts, as PROJECT/JOB
+	Variables HostVariables // that its hosts get
+
+	Jobs  []string // that may converge on its hosts, as PROJECT/JOB, in that order
 	Names []string // patterns of the names that it allows, with * and ?; none allows any
 	// Replaces is the one name that it gives, even if that has variables, a history or a host.
 	Replaces  string
@@ -30,7 +36,7 @@ func (e *Enrollment) ChecksNames() bool {
 	return len(e.Jobs) > 0 || len(e.Names) > 0 || e.Replaces != "" || e.Ephemeral > 0 || e.Proof
 }
 
-// Options describes how the link names, admits and removes its hosts.
+// Options describes how the link names, admits and removes its hosts, and names their variables.
 func (e *Enrollment) Options() (out []string) {
 	for _, pattern := range e.Names {
 		out = append(out, "name "+pattern)
@@ -43,6 +49,9 @@ func (e *Enrollment) Options() (out []string) {
 	}
 	if e.Proof {
 		out = append(out, "requires a proof")
+	}
+	for _, name := range e.Variables.Names() {
+		out = append(out, "variable "+name)
 	}
 	return out
 }
@@ -64,10 +73,28 @@ type EnrolledHost struct {
 	User    string // that the agent runs as
 	ByRun   bool   // see EnrolledByRuns
 
-	Jobs     []string  // that may converge on it, as PROJECT/JOB
+	Variables HostVariables // of its link, until an administrator sets them
+
+	Jobs     []string  // that may converge on it, as PROJECT/JOB, in that order
 	Enrolled time.Time // when its agent got the name
 
 	Link      int64         // the ID of its Enrollment
 	Ephemeral time.Duration // see Enrollment
 	Remaining time.Duration // until an ephemeral host expires, unless it is seen
 }
+
+// HostVariables are the inventory variables of an enrolled host, with the types of JSON.
+type HostVariables map[string]any
+
+// UnmarshalJSON keeps numbers as they are written. An empty object leaves v as it is.
+func (v *HostVariables) UnmarshalJSON(text []byte) error {
+	if string(text) == "{}" {
+		return nil
+	}
+	decoder := json.NewDecoder(bytes.NewReader(text))
+	decoder.UseNumber()
+	return decoder.Decode((*map[string]any)(v))
+}
+
+// Names returns the sorted names.
+func (v HostVariables) Names() []string { return slices.Sorted(maps.Keys(v)) }

@@ -38,6 +38,7 @@ type arrival struct {
 
 	reserved []map[string]bool // see Hosts.Reserved
 	admitted *admission
+	renamed  string // see outbound.Welcome
 }
 
 // enroll adds the host of an unknown agent, and returns its name. A refusal writes nothing, so
@@ -58,7 +59,11 @@ func (h *Hosts) enroll(ctx context.Context, a *arrival) (name string, _ error) {
 }
 
 // link returns the agent's link and, if the agent has used it before and has expired, its host of then.
+// A host that has left needs no link, and gets only the second result.
 func (a *arrival) link(ctx context.Context, db store.Reader) (*model.Enrollment, *model.EnrolledHost, error) {
+	if former, err := db.ReturningHost(ctx, a.host.Agent); former != nil || err != nil {
+		return nil, former, err
+	}
 	link, err := db.ValidEnrollment(ctx, digest(a.hello.Token), a.host.Agent, a.host.Seen)
 	if link == nil {
 		return nil, nil, cmp.Or[error](err, refusal{Gone: true, Refused: "this host is not enrolled, and its token is used up, expired or revoked"})
@@ -115,7 +120,7 @@ func (a *arrival) store(ctx context.Context, tx *store.Tx) (string, error) {
 	}
 	if former != nil {
 		host := a.host
-		host.Name, host.Link, host.Groups, host.Project, host.Jobs, host.Ephemeral = former.Name, link.ID, former.Groups, former.Project, former.Jobs, former.Ephemeral
+		host.Name, host.Link, host.Groups, host.Project, host.Jobs, host.Ephemeral = former.Name, former.Link, former.Groups, former.Project, former.Jobs, former.Ephemeral
 		return host.Name, tx.AddEnrolledHost(ctx, host)
 	}
 	host, err := a.newHost(ctx, tx.Reader, link)
@@ -128,13 +133,36 @@ func (a *arrival) store(ctx context.Context, tx *store.Tx) (string, error) {
 	if err != nil {
 		return "", err
 	}
-	return host.Name, errors.Join(tx.UseEnrollment(ctx, link.ID), tx.AddEnrolledHost(ctx, host))
+	a.renamed = a.whyRenamed(link, host.Name)
+	err = errors.Join(tx.UseEnrollment(ctx, link.ID), tx.AddEnrolledHost(ctx, host))
+	if err == nil && link.Replaces != "" && len(host.Variables) > 0 {
+		err = tx.SetEnrolledHostVariables(ctx, host)
+	}
+	return host.Name, err
+}
+
+// whyRenamed says why a new host has a name other than its own, unless its link has chosen that.
+func (a *arrival) whyRenamed(link *model.Enrollment, name string) string {
+	switch {
+	case name == a.hello.Name || link.Replaces != "" || link.Proof:
+		return ""
+	case name == a.host.Name:
+		return "Its own name cannot be used in an inventory."
+	case a.isReserved(a.host.Name):
+		return "The name " + a.host.Name + " is a group, has host_vars or group_vars, or is in another inventory."
+	}
+	return "Another host or a group has or had the name " + a.host.Name + "."
+}
+
+func (a *arrival) isReserved(name string) bool {
+	return slices.ContainsFunc(a.reserved, func(names map[string]bool) bool { return names[strings.ToLower(name)] })
 }
 
 // newHost returns the host that a link makes of the agent.
 func (a *arrival) newHost(ctx context.Context, db store.Reader, link *model.Enrollment) (host model.EnrolledHost, err error) {
 	host = a.host
 	host.Link, host.Groups, host.Project, host.Jobs, host.Ephemeral = link.ID, link.Groups, link.Project, link.Jobs, link.Ephemeral
+	host.Variables = link.Variables
 	switch {
 	case !link.ChecksNames():
 		host.Name, err = free(ctx, db, host.Name)
@@ -167,6 +195,9 @@ func replace(ctx context.Context, db store.Reader, host *model.EnrolledHost, nam
 	if len(host.Jobs) == 0 {
 		host.Jobs = old.Jobs
 	}
+	if len(host.Variables) == 0 {
+		host.Variables = old.Variables
+	}
 	host.Project, host.Ephemeral = cmp.Or(host.Project, old.Project), cmp.Or(host.Ephemeral, old.Ephemeral)
 	return nil
 }
@@ -175,11 +206,10 @@ func replace(ctx context.Context, db store.Reader, host *model.EnrolledHost, nam
 // else has or had, whatever the case.
 func (a *arrival) unusedName(ctx context.Context, db store.Reader, link *model.Enrollment) (string, error) {
 	for _, name := range a.variants() {
-		lower := strings.ToLower(name)
-		if !allows(link, name) || slices.ContainsFunc(a.reserved, func(names map[string]bool) bool { return names[lower] }) {
+		if !allows(link, name) || a.isReserved(name) {
 			continue
 		}
-		if used, err := db.HostNameUsed(ctx, lower); !used {
+		if used, err := db.HostNameUsed(ctx, strings.ToLower(name)); !used {
 			return name, err
 		}
 	}

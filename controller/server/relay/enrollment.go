@@ -60,7 +60,7 @@ func checkEnrollment(e *model.Enrollment) error {
 			return invalid("invalid name pattern %.220q: use letters, digits and . _ - with the wildcards * and ?", pattern)
 		}
 	}
-	return checkGroups(e.Groups)
+	return cmp.Or(checkGroups(e.Groups), checkVariables(e.Variables))
 }
 
 func checkGroups(groups []string) error {
@@ -194,7 +194,7 @@ func digest(token string) string {
 	return hex.EncodeToString(sum[:])
 }
 
-// Remove removes an enrolled host for the user of ctx, and ends its connection.
+// Remove removes an enrolled host, or one that has left, for the user of ctx, and ends its connection.
 func (r *Relay) Remove(ctx context.Context, audit *auth.Access, name string) error {
 	key, err := r.Hosts.Remove(ctx, name)
 	if err != nil || key == nil {

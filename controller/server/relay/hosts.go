@@ -93,13 +93,17 @@ func (h *Hosts) admit(ctx context.Context, key ed25519.PublicKey, from string, h
 		return w, err
 	}
 	host := model.EnrolledHost{Agent: key, Seen: h.Now(), Address: from, Release: short(hello.Release), System: short(hello.System), User: hostName(hello.User)}
-	if known != nil {
+	switch err = h.checkReturn(ctx, key, known); {
+	case err != nil:
+	case known != nil:
 		h.markSeen(key)
 		h.update(ctx, *known, host)
 		w.Name, err = known.Name, h.resume(ctx, known)
-	} else {
-		host.Name = hostName(hello.Name)
-		w.Name, err = h.enroll(ctx, &arrival{host: host, hello: hello})
+	default:
+		host.Name = claimedName(hello.Name, from)
+		a := &arrival{host: host, hello: hello}
+		w.Name, err = h.enroll(ctx, a)
+		w.Renamed = a.renamed
 	}
 	if refused, ok := errors.AsType[refusal](err); ok {
 		return outbound.Welcome(refused), nil
@@ -186,6 +190,16 @@ func hostName(s string) string {
 	return s[:min(len(s), maxText)]
 }
 
+// claimedName is hostName for a host that connects from an address. Gates and alerts match names before
+// addresses, so a host must not have another's address as its name.
+func claimedName(claimed, from string) string {
+	name := hostName(claimed)
+	if net.ParseIP(name) != nil && name != from {
+		return strings.ReplaceAll(name, ".", "-")
+	}
+	return name
+}
+
 // free returns a name that no other host or group has in the inventory of any recorded run. A host must not
 // take over another's name, because playbooks may give that one secrets.
 func free(ctx context.Context, db store.Reader, name string) (string, error) {
@@ -210,7 +224,10 @@ func (h *Hosts) Remove(ctx context.Context, name string) (key ed25519.PublicKey,
 
 // absent says why a run cannot be connected to an agent.
 func (h *Hosts) absent(ctx context.Context, key ed25519.PublicKey) string {
-	host, _ := h.DB.EnrolledHost(ctx, key) // nil on an error
+	host, _ := h.DB.EnrolledHost(ctx, key)                // nil on an error
+	if left, _ := h.DB.LeftAt(ctx, key); !left.IsZero() { // zero on an error
+		return "this host has left; it announced that on " + left.UTC().Format("2006-01-02 15:04 MST")
+	}
 	if host == nil {
 		return "this host is not enrolled with this server"
 	}

@@ -43,7 +43,7 @@ func (h *Hosts) findJob(ctx context.Context, name string) (project string, job *
 	return project, job, nil
 }
 
-// checkJobs returns the sorted full names of jobs, if the caller may let them converge on hosts
+// checkJobs returns the full names of jobs in their order, if the caller may let them converge on hosts
 // that are assigned to a project.
 func (h *Hosts) checkJobs(ctx context.Context, names []string, assigned string) (full []string, _ error) {
 	if len(names) > maxJobs {
@@ -67,10 +67,20 @@ func (h *Hosts) checkJobs(ctx context.Context, names []string, assigned string) 
 		}
 		full = append(full, name)
 	}
-	return sorted(full), nil
+	return distinct(full), nil
 }
 
 func sorted(list []string) []string { return slices.Compact(slices.Sorted(slices.Values(list))) }
+
+// distinct returns the first of equal items, in their order.
+func distinct(list []string) (out []string) {
+	for _, item := range list {
+		if !slices.Contains(out, item) {
+			out = append(out, item)
+		}
+	}
+	return out
+}
 
 // JobChange returns the jobs that a host is to have, given those that it has.
 type JobChange func(have []string) ([]string, error)
@@ -136,17 +146,17 @@ func (h *Hosts) changedJobs(ctx context.Context, host *model.EnrolledHost, chang
 	if err != nil {
 		return nil, err
 	}
-	var kept, added []string
+	var list []string
 	for _, name := range wanted {
-		if slices.Contains(host.Jobs, name) {
-			kept = append(kept, name)
-		} else {
-			added = append(added, name)
+		full := []string{name}
+		if !slices.Contains(host.Jobs, name) { // a job that the host has may no longer exist
+			if full, err = h.checkJobs(ctx, full, host.Project); err != nil {
+				return nil, err
+			}
+		}
+		if list = distinct(append(list, full...)); len(list) > maxJobs {
+			return nil, invalid("A host can have at most %d jobs.", maxJobs)
 		}
 	}
-	added, err = h.checkJobs(ctx, added, host.Project)
-	if len(kept)+len(added) > maxJobs {
-		return nil, invalid("A host can have at most %d jobs.", maxJobs)
-	}
-	return sorted(append(kept, added...)), err
+	return list, nil
 }

@@ -1,7 +1,9 @@
 package relay
 
 import (
+	"cmp"
 	"context"
+	"slices"
 	"strings"
 	"time"
 
@@ -75,16 +77,30 @@ func (r *Relay) keepProgress(ctx context.Context) {
 		for w := range r.waiters.Range {
 			waiters = append(waiters, w.(*waiter))
 		}
-		if states, err := r.statesOf(ctx, waiters); err == nil { // the heartbeat reports a database that fails
-			for _, w := range waiters {
-				select {
-				case w.next <- progress(w.host, states[w.host.Name]):
-				default:
-				}
-			}
-		}
+		_ = r.offerProgress(ctx, waiters) // the heartbeat reports a database that fails
 		pause = min(max(progressEvery, progressPauseFactor*time.Since(begun)), progressLatest)
 	}
+}
+
+func (r *Relay) offerProgress(ctx context.Context, waiters []*waiter) error {
+	if len(waiters) == 0 {
+		return nil
+	}
+	states, err := r.statesOf(ctx, waiters)
+	if err != nil {
+		return err
+	}
+	stopped, err := r.Hosts.DB.StoppedConvergences(ctx)
+	if err != nil {
+		return err
+	}
+	for _, w := range waiters {
+		select {
+		case w.next <- progress(w.host, states[w.host.Name], stopped):
+		default:
+		}
+	}
+	return nil
 }
 
 // statesOf returns at least the states of the waiters, by host.
@@ -109,15 +125,17 @@ func (r *Relay) statesOf(ctx context.Context, waiters []*waiter) (map[string][]m
 	return states, nil
 }
 
-// progress sums up the jobs of a host. A failed job comes first, then one that has a reason to wait.
-func progress(host *model.EnrolledHost, states []model.Convergence) outbound.Progress {
+// progress sums up the jobs of a host. A failed job comes first, then one that runs, then the first
+// that has not converged. stopped has the jobs whose convergence has stopped.
+func progress(host *model.EnrolledHost, states []model.Convergence, stopped []string) outbound.Progress {
 	sum := outbound.Progress{State: outbound.Converged, Job: short(strings.Join(host.Jobs, ", "))}
 	for _, job := range host.Jobs {
-		p := jobProgress(host, job, states)
+		p := jobProgress(host, job, states, slices.Contains(stopped, job))
 		switch {
 		case p.State == outbound.Failed:
 			return p
-		case p.State != outbound.Converged && sum.State != outbound.Pending:
+		case p.State == outbound.Converged:
+		case sum.State == outbound.Converged, p.State == outbound.Running && sum.State != outbound.Running:
 			sum = p
 		}
 	}
@@ -125,7 +143,7 @@ func progress(host *model.EnrolledHost, states []model.Convergence) outbound.Pro
 }
 
 // jobProgress leaves out why a run has failed, which may quote a task's output.
-func jobProgress(host *model.EnrolledHost, job string, states []model.Convergence) outbound.Progress {
+func jobProgress(host *model.EnrolledHost, job string, states []model.Convergence, stopped bool) outbound.Progress {
 	for _, c := range states {
 		if c.Project+"/"+c.Job != job || c.Arrived.Before(host.Enrolled) { // of the machine that it has replaced
 			continue
@@ -134,8 +152,14 @@ func jobProgress(host *model.EnrolledHost, job string, states []model.Convergenc
 		case model.ConvergenceDone:
 			return outbound.Progress{State: outbound.Converged, Job: job}
 		case model.ConvergenceFailed:
-			return outbound.Progress{State: outbound.Failed, Job: job, Run: c.Run}
+			if stopped || c.RetryAt.IsZero() {
+				return outbound.Progress{State: outbound.Failed, Job: job, Run: c.Run}
+			}
+			return outbound.Progress{State: outbound.Pending, Job: job, Run: c.Run, Why: "The run " + cmp.Or(c.Run, "(not started)") + " has failed on this host. The server will try again."}
 		case model.ConvergenceRunning:
+			if c.Why != "" {
+				return outbound.Progress{State: outbound.Queued, Job: job, Why: short(c.Why)}
+			}
 			return outbound.Progress{State: outbound.Running, Job: job}
 		case model.ConvergencePending:
 			return outbound.Progress{State: outbound.Pending, Job: job, Why: short(c.Why)}

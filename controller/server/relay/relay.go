@@ -192,6 +192,11 @@ func (r *Relay) keep(ctx context.Context, conn session.Conn, from string) {
 		time.AfterFunc(time.Second, func() { _ = conn.Close(session.CodeRefused, welcome.Refused) }) // it reads the reason first
 		return
 	}
+	if welcome.Left {
+		r.Withdraw(key)
+		time.AfterFunc(outbound.AnswerWithin, func() { _ = conn.Close(session.CodeDone, "") }) // unless the host does
+		return
+	}
 	a := &agent{conn: conn, name: welcome.Name, since: time.Now(), streams: welcome.Streams, greeting: beats}
 	r.mu.Lock()
 	before := r.agents[string(key)]
@@ -232,7 +237,12 @@ func (r *Relay) greet(ctx context.Context, conn session.Conn, from string) (w ou
 	if err := outbound.Read(stream, &hello); err != nil {
 		return w, nil, err
 	}
-	if w, err = r.Hosts.admit(ctx, conn.Peer(), from, hello); err != nil {
+	if hello.Leave {
+		w, err = r.Hosts.leave(ctx, conn.Peer(), from)
+	} else {
+		w, err = r.Hosts.admit(ctx, conn.Peer(), from, hello)
+	}
+	if err != nil {
 		r.Log.Error("Looking up an agent failed", "error", err)
 		w = outbound.Welcome{Refused: "the server could not look up the agent", Temporary: true}
 	}

@@ -57,6 +57,14 @@ func TestHostsWithoutTheReleasedRevisionAreNotInSync(t *testing.T) {
 		if status := want[line.Name]; line.State != status || host.State != status || len(host.Jobs) > 0 && host.Jobs[0].State != status {
 			t.Errorf("%s: expected %s in the list, on the host and for its job, got %s and %+v", line.Name, status, line.State, host)
 		}
+		if departed := states[line.Name].State == model.ConvergenceDeparted; line.Departed != departed || host.Departed != departed {
+			t.Errorf("%s: expected departed to be %t, got %t in the list and %t on the host", line.Name, departed, line.Departed, host.Departed)
+		}
+	}
+	for q, want := range map[runindex.HostQuery]int{{OnlyDeparted: true}: 2, {WithoutDeparted: true}: 6} {
+		if _, total, err := f.Hosts(ctx, q); total != want || err != nil {
+			t.Errorf("%+v: expected %d hosts, got %d, %v", q, want, total, err)
+		}
 	}
 	fleet, err := f.Fleet(ctx, "")
 	if err != nil {

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"volant/controller/server/model"
+	"volant/controller/server/runindex"
 	"volant/controller/server/store"
 	"volant/internal/testkit/sample"
 )
@@ -44,6 +45,11 @@ func TestExpiredAndReplacedHostsLeaveTheirResultsBehind(t *testing.T) {
 	}
 	if host, err := f.Host(ctx, "web1"); err != nil || len(host.Jobs) != 1 || !host.Jobs[0].Removed {
 		t.Errorf("expected web1 to keep its last result, got %+v, %v", host, err)
+	}
+
+	lines, _, err := f.Hosts(ctx, runindex.HostQuery{OnlyDeparted: true})
+	if err != nil || len(lines) != 1 || lines[0].Name != "web1" || lines[0].State != model.HostUnknown {
+		t.Errorf("expected web1 to be listed as departed, and not as in sync, got %+v, %v", lines, err)
 	}
 
 	f.run(site(four, nil))

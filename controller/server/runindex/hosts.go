@@ -21,6 +21,8 @@ type HostLine struct {
 	System string           `json:"system,omitempty"`
 	Kernel string           `json:"kernel,omitempty"`
 	Groups []string         `json:"groups"`
+	// Departed is set if the host has left all its jobs. Its state is unknown, and Fleet does not count it.
+	Departed bool `json:"departed,omitempty"`
 }
 
 // Host is all that is known about a host.
@@ -89,8 +91,14 @@ func (h *History) Host(ctx context.Context, name string) (*Host, error) {
 			status = worse(status, j.State)
 		}
 	}
+	expired, err := h.db.DepartedHosts(ctx, name)
+	if err != nil {
+		return nil, err
+	}
+	departed = departed || expired[row.ID]
 	if status == "" && departed {
 		status = model.HostUnknown
+		host.Departed = true
 	}
 	host.State = cmp.Or(status, model.HostInSync)
 	slices.SortFunc(host.Jobs, func(a, b *HostJob) int { return cmp.Or(b.State.Severity()-a.State.Severity(), b.At.Compare(a.At)) })
@@ -133,6 +141,8 @@ type HostQuery struct {
 	Offset, Limit int
 	Order         string // "status", "last_seen", "system" or "kernel"; otherwise, and then, by name
 	Descending    bool
+
+	OnlyDeparted, WithoutDeparted bool
 }
 
 // Hosts returns a page of hosts, in the order of q, and the number of hosts on all pages.
@@ -145,7 +155,20 @@ func (h *History) Hosts(ctx context.Context, q HostQuery) (page []*HostLine, tot
 	if err != nil {
 		return nil, 0, err
 	}
-	hosts, status := fleet.withUnindexed(hosts, q.Text), fleet.statusOf
+	expired, err := h.db.DepartedHosts(ctx, "")
+	if err != nil {
+		return nil, 0, err
+	}
+	hosts = fleet.withUnindexed(hosts, q.Text)
+	departed := func(host store.Host) bool {
+		return fleet.byHost[host.ID] == "" && (expired[host.ID] || fleet.overlay.departedHosts[host.ID])
+	}
+	status := func(host store.Host) model.HostStatus {
+		if departed(host) {
+			return model.HostUnknown
+		}
+		return fleet.statusOf(host)
+	}
 	compare := func(a, b store.Host) (c int) {
 		switch q.Order {
 		case "status":
@@ -171,6 +194,9 @@ func (h *History) Hosts(ctx context.Context, q HostQuery) (page []*HostLine, tot
 		after = hosts[i]
 	}
 	hosts = slices.DeleteFunc(hosts, func(host store.Host) bool {
+		if (q.OnlyDeparted && !departed(host)) || (q.WithoutDeparted && departed(host)) {
+			return true
+		}
 		return q.State != "" && status(host) != q.State || q.After != "" && compare(host, after) <= 0
 	})
 	slices.SortFunc(hosts, compare)
@@ -181,6 +207,7 @@ func (h *History) Hosts(ctx context.Context, q HostQuery) (page []*HostLine, tot
 	page, err = h.hostLines(ctx, hosts)
 	for i, line := range page {
 		line.State = status(hosts[i])
+		line.Departed = departed(hosts[i])
 	}
 	return page, total, err
 }

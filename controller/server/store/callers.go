@@ -5,6 +5,7 @@ import (
 	"crypto/ed25519"
 	"database/sql"
 	"encoding/base64"
+	"encoding/json"
 	"strings"
 	"time"
 
@@ -13,7 +14,9 @@ import (
 
 const selectEnrolledHosts = `SELECT name, agent, host_groups, project, seen, address, release, system, account,
 	enrolment IN (SELECT id FROM enrolments WHERE who = '` + model.EnrolledByRuns + `'), job_names, made, enrolment, ephemeral,
-	expires - ` + relayUptime + " FROM callers"
+	expires - ` + relayUptime + `, coalesce(
+		(SELECT v.vars FROM caller_vars v WHERE v.agent = callers.agent AND v.enrolment = callers.enrolment),
+		(SELECT e.vars FROM enrolments e WHERE e.id = callers.enrolment), '{}') FROM callers`
 
 // nextVersion is the version of a row of callers that changes.
 const nextVersion = "(SELECT coalesce(max(version), 0) + 1 FROM callers)"
@@ -23,7 +26,7 @@ func agentKey(key ed25519.PublicKey) string { return base64.StdEncoding.EncodeTo
 func scanEnrolledHost(r *sql.Rows, h *model.EnrolledHost) (err error) {
 	var key string
 	err = r.Scan(&h.Name, &key, jsonColumn{&h.Groups}, &h.Project, unixMillis{&h.Seen}, &h.Address, &h.Release, &h.System, &h.User, &h.ByRun,
-		jsonColumn{&h.Jobs}, unixMillis{&h.Enrolled}, &h.Link, millis{&h.Ephemeral}, millis{&h.Remaining})
+		jsonColumn{&h.Jobs}, unixMillis{&h.Enrolled}, &h.Link, millis{&h.Ephemeral}, millis{&h.Remaining}, jsonColumn{&h.Variables})
 	if err != nil {
 		return err
 	}
@@ -46,7 +49,7 @@ func (r Reader) EnrolledHostNamed(ctx context.Context, name string) (*model.Enro
 	return selectOne(ctx, r, scanEnrolledHost, selectEnrolledHosts+" WHERE name = $1", name)
 }
 
-// EnrolledHostsVersion returns a number that changes when a host enrolls or gets other jobs.
+// EnrolledHostsVersion returns a number that changes when a host enrolls, or gets other jobs, groups or variables.
 func (r Reader) EnrolledHostsVersion(ctx context.Context) (int64, error) {
 	return selectValue[int64](ctx, r, "SELECT "+nextVersion)
 }
@@ -92,9 +95,13 @@ func (tx *Tx) BindIdentity(ctx context.Context, identity string, agent ed25519.P
 	return tx.execute(ctx, "INSERT INTO caller_identities (name, agent) VALUES ($1, $2) ON CONFLICT DO NOTHING", identity, agentKey(agent))
 }
 
-// AddEnrolledHost stores a host, which enrolled at h.Seen.
+// AddEnrolledHost stores a host, which enrolled at h.Seen. Its variables are not stored: they are
+// those that its agent had with the link before, or else those of the link.
 func (tx *Tx) AddEnrolledHost(ctx context.Context, h model.EnrolledHost) error {
 	if err := tx.execute(ctx, "UPDATE departures SET agent = '', until = $1 WHERE name = $2 AND agent <> ''", h.Seen.UnixMilli(), h.Name); err != nil {
+		return err
+	}
+	if err := tx.execute(ctx, "DELETE FROM left_hosts WHERE agent = $1 OR name = $2", agentKey(h.Agent), h.Name); err != nil {
 		return err
 	}
 	return tx.execute(ctx, `INSERT INTO callers (agent, name, enrolment, host_groups, made, seen, address, release, system, account, project,
@@ -119,6 +126,33 @@ func (tx *Tx) SetEnrolledHostJobs(ctx context.Context, h model.EnrolledHost, job
 		encodeList(jobs), agentKey(h.Agent), h.Project, encodeList(h.Jobs))
 }
 
+// SetEnrolledHostGroups stores the groups of a host.
+func (tx *Tx) SetEnrolledHostGroups(ctx context.Context, h model.EnrolledHost) error {
+	return tx.execute(ctx, "UPDATE callers SET host_groups = $1, version = "+nextVersion+" WHERE agent = $2", encodeList(h.Groups), agentKey(h.Agent))
+}
+
+// SetEnrolledHostVariables stores the variables of a host, in place of those of its link.
+func (tx *Tx) SetEnrolledHostVariables(ctx context.Context, h model.EnrolledHost) error {
+	text, err := encodeVariables(h.Variables)
+	if err != nil {
+		return err
+	}
+	err = tx.execute(ctx, "INSERT INTO caller_vars (agent, enrolment, vars) VALUES ($1, $2, $3) ON CONFLICT (agent, enrolment) DO UPDATE SET vars = excluded.vars",
+		agentKey(h.Agent), h.Link, text)
+	if err != nil {
+		return err
+	}
+	return tx.execute(ctx, "UPDATE callers SET version = "+nextVersion+" WHERE agent = $1", agentKey(h.Agent))
+}
+
+func encodeVariables(v model.HostVariables) (string, error) {
+	if len(v) == 0 {
+		return "{}", nil
+	}
+	text, err := json.Marshal(v)
+	return string(text), err
+}
+
 // SetEnrolledHostsSeen stores when agents were last seen, by the bytes of their keys.
 func (tx *Tx) SetEnrolledHostsSeen(ctx context.Context, seen map[string]time.Time) error {
 	s, err := tx.sql.PrepareContext(ctx, "UPDATE callers SET seen = $1 WHERE agent = $2")
@@ -134,11 +168,18 @@ func (tx *Tx) SetEnrolledHostsSeen(ctx context.Context, seen map[string]time.Tim
 	return nil
 }
 
-// RemoveEnrolledHost removes a host and returns its agent's key, or nil if there is no such host.
-// The agent can enroll again only with a link that is created later.
+// RemoveEnrolledHost removes a host, also one that has left and may return, and returns its agent's
+// key, or nil if there is no such host. The agent can enroll again only with a link that is
+// created later.
 func (tx *Tx) RemoveEnrolledHost(ctx context.Context, name string, now time.Time) (ed25519.PublicKey, error) {
 	agent, err := selectValue[string](ctx, tx.Reader, "DELETE FROM callers WHERE name = $1 RETURNING agent", name)
+	if err == nil && agent == "" {
+		agent, err = selectValue[string](ctx, tx.Reader, "SELECT d.agent"+returnableHosts+" AND d.name = $1", name)
+	}
 	if err != nil || agent == "" {
+		return nil, err
+	}
+	if err := tx.execute(ctx, "DELETE FROM caller_vars WHERE agent = $1", agent); err != nil {
 		return nil, err
 	}
 	err = tx.execute(ctx, "INSERT INTO removed_callers (agent, name, at) VALUES ($1, $2, $3) ON CONFLICT (agent) DO UPDATE SET name = excluded.name, at = excluded.at",

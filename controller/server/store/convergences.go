@@ -31,6 +31,11 @@ func (r Reader) Convergences(ctx context.Context, project, job, host string) ([]
 	return selectAll(ctx, r, scan, "SELECT body, version FROM convergences WHERE "+strings.Join(conditions, " AND ")+" ORDER BY project, job, host", args...)
 }
 
+// StoppedConvergences returns the jobs whose convergence has stopped, as PROJECT/JOB.
+func (r Reader) StoppedConvergences(ctx context.Context) ([]string, error) {
+	return selectAll(ctx, r, scanValue[string], "SELECT project || '/' || job FROM convergences WHERE host = ''")
+}
+
 // SaveConvergence stores a state, or deletes it if its State is empty. It returns ErrRequestChanged
 // unless the stored row still has c.Version.
 func (tx *Tx) SaveConvergence(ctx context.Context, c model.Convergence) error {

@@ -88,17 +88,24 @@ func (tx *Tx) addDeparture(ctx context.Context, name string, now, until time.Tim
 		ON CONFLICT (name) DO UPDATE SET host = excluded.host, until = excluded.until`, name, until.UnixMilli())
 }
 
-const selectExpiredHosts = "SELECT name, host_groups, project, job_names, ephemeral FROM departures WHERE agent <> '' AND "
+const (
+	// expiredHostColumns are those of a row d of departures.
+	expiredHostColumns = `d.name, d.host_groups, d.project, d.job_names, d.ephemeral, d.enrolment, coalesce(
+		(SELECT v.vars FROM caller_vars v WHERE v.agent = d.agent AND v.enrolment = d.enrolment),
+		(SELECT e.vars FROM enrolments e WHERE e.id = d.enrolment), '{}')`
+	selectExpiredHosts = "SELECT " + expiredHostColumns + " FROM departures d WHERE agent <> '' AND "
+	// nameIsFree matches a row d of departures whose name no enrolled host has.
+	nameIsFree = "NOT EXISTS (SELECT 1 FROM callers c WHERE lower(c.name) = lower(d.name))"
+)
 
 func scanExpiredHost(r *sql.Rows, h *model.EnrolledHost) error {
-	return r.Scan(&h.Name, jsonColumn{&h.Groups}, &h.Project, jsonColumn{&h.Jobs}, millis{&h.Ephemeral})
+	return r.Scan(&h.Name, jsonColumn{&h.Groups}, &h.Project, jsonColumn{&h.Jobs}, millis{&h.Ephemeral}, &h.Link, jsonColumn{&h.Variables})
 }
 
-// ExpiredHostOf returns the name, groups, project, jobs and Ephemeral that an agent had when it
-// expired, or nil if it did not enroll with a link or the name is in use again.
+// ExpiredHostOf returns the name, groups, project, jobs, link, variables and Ephemeral that an agent had
+// when it expired, or nil if it did not enroll with a link or the name is in use again.
 func (r Reader) ExpiredHostOf(ctx context.Context, agent ed25519.PublicKey, link int64) (*model.EnrolledHost, error) {
-	return selectOne(ctx, r, scanExpiredHost, selectExpiredHosts+`agent = $1 AND enrolment = $2
-		AND NOT EXISTS (SELECT 1 FROM callers c WHERE lower(c.name) = lower(departures.name))`, agentKey(agent), link)
+	return selectOne(ctx, r, scanExpiredHost, selectExpiredHosts+"agent = $1 AND enrolment = $2 AND "+nameIsFree, agentKey(agent), link)
 }
 
 // LastHostNamed returns the enrolled host with a name, or else the expired one as ExpiredHostOf does, or nil.
@@ -107,4 +114,18 @@ func (r Reader) LastHostNamed(ctx context.Context, name string) (*model.Enrolled
 		return h, err
 	}
 	return selectOne(ctx, r, scanExpiredHost, selectExpiredHosts+"name = $1", name)
+}
+
+// DepartedHosts returns the IDs of the hosts that have expired or left, and have not enrolled again.
+// A name other than "" limits it to that host.
+func (r Reader) DepartedHosts(ctx context.Context, name string) (map[int64]bool, error) {
+	var f filter
+	f.add("d.agent <> ''")
+	f.addIf("d.name = ?", name)
+	ids, err := selectAll(ctx, r, scanValue[int64], "SELECT h.id FROM departures d JOIN hosts h ON h.name = d.name"+f.where(), f.args...)
+	departed := make(map[int64]bool, len(ids))
+	for _, id := range ids {
+		departed[id] = true
+	}
+	return departed, err
 }

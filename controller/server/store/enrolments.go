@@ -20,7 +20,7 @@ const (
 	// validEnrollment takes the time as $1.
 	validEnrollment     = "hosts > 0 AND " + unexpiredEnrollment
 	unexpiredEnrollment = "expires > $1 AND NOT " + orphanedEnrollment
-	enrollmentColumns   = "id, hosts, host_groups, project, who, token, made, expires, job_names, names, replaces, ephemeral, proof"
+	enrollmentColumns   = "id, hosts, host_groups, project, who, token, made, expires, job_names, names, replaces, ephemeral, proof, vars"
 	// checkedPrefix starts the stored digest of a link that checks names, so that servers of 0.3.0 do not find it.
 	checkedPrefix = "2:"
 	// hasDigest takes the digest as $2.
@@ -29,7 +29,7 @@ const (
 
 func scanEnrollment(r *sql.Rows, e *model.Enrollment) error {
 	return r.Scan(&e.ID, &e.Hosts, jsonColumn{&e.Groups}, &e.Project, &e.Who, &e.Token, unixMillis{&e.Created}, unixMillis{&e.Expires},
-		jsonColumn{&e.Jobs}, jsonColumn{&e.Names}, &e.Replaces, millis{&e.Ephemeral}, &e.Proof)
+		jsonColumn{&e.Jobs}, jsonColumn{&e.Names}, &e.Replaces, millis{&e.Ephemeral}, &e.Proof, jsonColumn{&e.Variables})
 }
 
 // Enrollments returns the valid enrollment links except the server's own, the latest first.
@@ -56,10 +56,14 @@ func (tx *Tx) AddEnrollment(ctx context.Context, digest string, e *model.Enrollm
 	if e.ChecksNames() {
 		digest = checkedPrefix + digest
 	}
+	variables, err := encodeVariables(e.Variables)
+	if err != nil {
+		return err
+	}
 	e.ID, err = selectValue[int64](ctx, tx.Reader, `INSERT INTO enrolments (digest, hosts, host_groups, who, token, made, expires, project,
-		job_names, names, replaces, ephemeral, proof) VALUES ($1, $2, $3, $4, $5, $6, $7, $8, $9, $10, $11, $12, $13) RETURNING id`,
+		job_names, names, replaces, ephemeral, proof, vars) VALUES ($1, $2, $3, $4, $5, $6, $7, $8, $9, $10, $11, $12, $13, $14) RETURNING id`,
 		digest, e.Hosts, encodeList(e.Groups), e.Who, e.Token, e.Created.UnixMilli(), e.Expires.UnixMilli(), e.Project,
-		encodeList(e.Jobs), encodeList(e.Names), e.Replaces, e.Ephemeral.Milliseconds(), e.Proof)
+		encodeList(e.Jobs), encodeList(e.Names), e.Replaces, e.Ephemeral.Milliseconds(), e.Proof, variables)
 	return err
 }
 

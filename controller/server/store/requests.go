@@ -54,11 +54,11 @@ func scanRequest(rows *sql.Rows, into **model.Request) error {
 	}
 	q.Cause = RequestCause(q.State, q.Cause, q.Error)
 	if spec != "" {
-		var s model.RunSpec
+		var s storedSpec
 		decoder := json.NewDecoder(strings.NewReader(spec))
 		decoder.DisallowUnknownFields() // dropping one could make the run do more than was requested
 		if q.Unsupported = decoder.Decode(&s) != nil; !q.Unsupported {
-			q.RunSpec = s
+			q.RunSpec = s.RunSpec
 			return nil
 		}
 	}
@@ -139,9 +139,13 @@ func (tx *Tx) AddRequest(ctx context.Context, q *model.Request) error {
 	if err != nil {
 		return err
 	}
+	spec, err := tx.encodeSpec(ctx, q.RunSpec)
+	if err != nil {
+		return err
+	}
 	return tx.q.QueryRowContext(ctx, `INSERT INTO requests (project, job, who, reason, options, spec, sealed, state, cause, error, asked, approved, approved_digest, server, attempt, awaiting_since)
 		VALUES ($1, $2, $3, $4, $5, $6, $7, $8, $9, $10, $11, $12, $13, $14, $15, $16) RETURNING id`,
-		q.Project, q.Job, q.Requester.Name, q.Reason, options, q.Encode(), q.Sealed, string(q.State), string(q.Cause), q.Error,
+		q.Project, q.Job, q.Requester.Name, q.Reason, options, spec, q.Sealed, string(q.State), string(q.Cause), q.Error,
 		q.Requested.UnixMilli(), q.Approver, q.ApprovedDigest, q.Server, q.Attempt, millisOrZero(q.AwaitingSince)).Scan(&q.ID)
 }
 
@@ -153,7 +157,11 @@ func (tx *Tx) UpdateRequest(ctx context.Context, before, after *model.Request) e
 		listing, _ = json.Marshal(after.Listing) // it has only strings and booleans
 	}
 	var spec sql.NullString
-	if text := after.Encode(); text != before.Encode() {
+	if after.Encode() != before.Encode() {
+		text, err := tx.encodeSpec(ctx, after.RunSpec)
+		if err != nil {
+			return err
+		}
 		spec = sql.NullString{String: text, Valid: true}
 	}
 	updated, err := tx.modifies(ctx, `UPDATE requests SET spec = coalesce($1, spec), sealed = $2, state = $3, cause = $4, error = $5, begun = $6,

@@ -44,6 +44,7 @@ var done = map[string]string{
 	"role":       "The role was changed.",
 	"restored":   "The user can log in again.",
 	"confirm":    "The name is confirmed.",
+	"configured": "The groups and variables of the host are saved.",
 	"admitted":   "The jobs of the host are saved.",
 	"assigned":   "The host is reassigned. Runs that start from now on use the new project.",
 	"enrollment": "The enrollment link is revoked. Hosts that have used it stay enrolled.",

@@ -18,6 +18,8 @@ import (
 type callersPage struct {
 	form
 	Hosts          []callerLine
+	Left           []model.EnrolledHost // those that have left and may return
+	LeftList       *List
 	Links          []model.Enrollment
 	Projects       []string
 	HasAdmit       bool
@@ -41,6 +43,9 @@ func (p *adminPages) showCallers(w http.ResponseWriter, r *http.Request, status 
 	if err == nil {
 		page.Links, err = p.Access.DB.Enrollments(r.Context(), time.Now())
 	}
+	if err == nil && model.PermissionsFrom(r.Context()).SeesAll() {
+		page.Left, err = p.Access.DB.ReturnableHosts(r.Context())
+	}
 	if err != nil {
 		return err
 	}
@@ -54,7 +59,7 @@ func (p *adminPages) showCallers(w http.ResponseWriter, r *http.Request, status 
 		page.Hosts = append(page.Hosts, callerLine{h, since})
 	}
 	page.paginate(r)
-	return p.show(w, r, status, "callers", adminPage("Enrolled hosts", page), page.List, page.LinkList)
+	return p.show(w, r, status, "callers", adminPage("Enrolled hosts", page), page.List, page.LeftList, page.LinkList)
 }
 
 // paginate reduces the lists to their pages.
@@ -72,6 +77,13 @@ func (page *callersPage) paginate(r *http.Request) {
 		byText("project", func(h callerLine) string { return h.Project }),
 		byText("agent", func(h callerLine) string { return h.Release }))
 
+	page.LeftList = listOn(r, "/access/callers", "left_", "Filter departed hosts", "left")
+	page.Left = pageOf(page.LeftList, page.Left,
+		func(h model.EnrolledHost) string {
+			return strings.Join(append([]string{h.Name, h.Project}, h.Groups...), " ")
+		},
+		byNumber("-left", func(h model.EnrolledHost) int64 { return h.Seen.UnixMilli() }))
+
 	page.LinkList = listOn(r, "/access/callers", "link_", "Filter links", "links")
 	page.Links = pageOf(page.LinkList, page.Links,
 		func(e model.Enrollment) string {
@@ -84,21 +96,24 @@ func (page *callersPage) paginate(r *http.Request) {
 // enroll creates the command that installs the agent on hosts.
 func (p *adminPages) enroll(w http.ResponseWriter, r *http.Request) error {
 	values := map[string]string{}
-	for _, field := range []string{"hosts", "days", "groups", "project", "jobs", "names", "replace", "ephemeral", "proof"} {
+	for _, field := range []string{"hosts", "days", "groups", "project", "jobs", "names", "replace", "ephemeral", "proof", "variables"} {
 		values[field] = r.PostForm.Get(field)
 	}
 	hosts, hostsErr := strconv.Atoi(values["hosts"])
 	days, daysErr := strconv.ParseInt(values["days"], 10, 32)
 	e := &model.Enrollment{
 		Hosts: hosts, Project: values["project"], Expires: time.Now().AddDate(0, 0, int(days)),
-		Groups: strings.FieldsFunc(values["groups"], func(c rune) bool { return c == ',' || c == ' ' }),
+		Groups: groupList(values["groups"]),
 		Jobs:   commaList(values["jobs"]), Names: commaList(values["names"]), Replaces: strings.TrimSpace(values["replace"]), Proof: values["proof"] != "",
 	}
 	var command string
-	var err error
+	var err, variablesErr error
+	e.Variables, variablesErr = variablesIn(values["variables"])
 	switch e.Ephemeral, err = time.ParseDuration(cmp.Or(strings.TrimSpace(values["ephemeral"]), "0")); {
 	case err != nil:
 		err = auth.InputError("The time after which absent hosts are removed must be a duration, such as 30m.")
+	case variablesErr != nil:
+		err = variablesErr
 	case hostsErr != nil || daysErr != nil:
 		err = auth.InputError("The numbers of hosts and days must be whole numbers.")
 	default:

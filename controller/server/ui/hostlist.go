@@ -22,13 +22,21 @@ type hostsPage struct {
 
 const hostsPerPage = 100
 
+// departedFilter is the status that lists the hosts that have departed. All others leave them out.
+const departedFilter = "departed"
+
 // hostsQuery reads the filters and the order of a list of hosts.
 func hostsQuery(l *List, groups []string) runindex.HostQuery {
 	statuses := []string{"", "All statuses"}
 	for _, s := range model.HostStatuses {
 		statuses = append(statuses, string(s), hostStatus(s).Word)
 	}
-	q := runindex.HostQuery{Text: l.Text, State: model.HostStatus(l.choose("state", "Status", statuses...))}
+	statuses = append(statuses, departedFilter, "Departed")
+	state := l.choose("state", "Status", statuses...)
+	q := runindex.HostQuery{Text: l.Text, State: model.HostStatus(state), WithoutDeparted: true}
+	if state == departedFilter {
+		q = runindex.HostQuery{Text: l.Text, OnlyDeparted: true}
+	}
 	q.Group = l.chooseName("group", "Group", "All groups", groups)
 	l.sortBy("name", "-status", "-last_seen", "system", "kernel")
 	q.Order, q.Descending = l.Order, l.Descending
@@ -55,7 +63,7 @@ func (p *fleetPages) hosts(w http.ResponseWriter, r *http.Request) error {
 	if err = errors.Join(err, groupsErr); err != nil {
 		return err
 	}
-	page := &hostsPage{List: l, Hosts: hosts, Filter: url.Values{"text": {q.Text}, "state": {string(q.State)}, "group": {q.Group}}.Encode()}
+	page := &hostsPage{List: l, Hosts: hosts, Filter: url.Values{"text": {q.Text}, "state": {l.query.Get("state")}, "group": {q.Group}}.Encode()}
 	page.Jobs, page.MoreJobs = p.runnableJobs(ctx)
 	return p.show(w, r, http.StatusOK, "hosts", &Page{Title: "Hosts", Section: "hosts", Live: "/live", Version: version, Data: page})
 }

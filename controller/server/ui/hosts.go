@@ -27,7 +27,8 @@ type hostPage struct {
 	Remediate  map[string]string // addresses by job
 	RejectedBy func(job string) int64
 
-	Convergence convergence
+	Convergence  convergence
+	Configurable bool // the reader may set its groups and variables
 }
 
 type factRow struct{ Name, Value string }
@@ -71,6 +72,13 @@ func (p *fleetPages) host(w http.ResponseWriter, r *http.Request) error {
 	}
 	if err != nil {
 		return err
+	}
+	if p.o.Relay != nil && isAdmin(r.Context()) {
+		enrolled, err := p.o.Relay.Hosts.DB.EnrolledHostNamed(r.Context(), h.Name)
+		if err != nil {
+			return err
+		}
+		page.Configurable = enrolled != nil && !enrolled.ByRun
 	}
 	page.Convergence = p.convergence(r.Context(), h.Convergences, hostURL(name))
 	if h.Facts != nil {

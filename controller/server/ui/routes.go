@@ -184,6 +184,8 @@ func (p *adminPages) register(mux *http.ServeMux) {
 		mux.HandleFunc("GET /access/callers", p.serve(p.callers))
 		mux.HandleFunc("POST /access/callers", p.serve(p.enroll))
 		mux.HandleFunc("POST /access/enrollments/{id}/revoke", p.serve(p.revokeEnrollment))
+		mux.HandleFunc("GET /access/callers/{host}", p.serve(p.caller))
+		mux.HandleFunc("POST /access/callers/{host}", p.serve(p.configureCaller))
 		mux.HandleFunc("POST /access/callers/{host}/remove", p.serve(p.removeCaller))
 		mux.HandleFunc("POST /access/callers/{host}/project", p.serve(p.assignCaller))
 		mux.HandleFunc("POST /access/callers/{host}/jobs", p.serve(p.admitCaller))

@@ -1,0 +1,83 @@
+package callhome
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"time"
+
+	"volant/hostagent/home"
+	"volant/internal/wait"
+	"volant/wire/session"
+)
+
+// Errors of Leave.
+var (
+	// ErrNotEnrolled says that the server does not know the agent.
+	ErrNotEnrolled = errors.New("this host is not enrolled")
+	// ErrServerTooOld says that the server has taken the announcement for an ordinary connection.
+	ErrServerTooOld = errors.New("the server is too old to accept a departure; upgrade it")
+	// ErrNoAnswer says that the server has not confirmed the departure in time.
+	ErrNoAnswer = errors.New("the server has not confirmed the departure")
+)
+
+const (
+	// leaveRetry is the pause between attempts to leave, and between looks at whether the host is still away.
+	leaveRetry = time.Second
+	// returnAttempts is how often a host that has left tries again soon if the server does not know
+	// it. Of several servers, those of 0.4.0 do not.
+	returnAttempts = 10
+)
+
+// Leave tells a server that this host terminates on purpose, and tries until ctx ends. After a
+// success the agent does not connect to that server before the next boot.
+func (c *Caller) Leave(ctx context.Context, s home.Call) error {
+	_, leftBefore := c.Home.Departure(s.Relay)
+	if err := c.Home.SaveDeparture(s.Relay); err != nil { // first, because the server ends the agent's connection
+		return err
+	}
+	err := c.announce(ctx, s)
+	for errors.Is(err, ErrNoAnswer) && wait.Sleep(ctx, leaveRetry) {
+		err = c.announce(ctx, s)
+	}
+	if err != nil && !leftBefore {
+		return errors.Join(err, c.Home.ForgetDeparture(s.Relay))
+	}
+	return err
+}
+
+func (c *Caller) announce(ctx context.Context, s home.Call) error {
+	conn, err := c.dial(ctx, s, true)
+	if err != nil {
+		return fmt.Errorf("%w: %w", ErrNoAnswer, err)
+	}
+	defer conn.Close(session.CodeDone, "") //nolint:errcheck // it may have ended
+	hello := c.Hello                       // without the token, with which a server of 0.4.0 would enroll the host
+	hello.Leave = true
+	switch w, _, err := greet(ctx, conn, hello); {
+	case err != nil:
+		return fmt.Errorf("%w: %w", ErrNoAnswer, err)
+	case w.Gone:
+		return ErrNotEnrolled
+	case w.Refused != "":
+		return fmt.Errorf("%w: %s", ErrNoAnswer, w.Refused)
+	case !w.Left:
+		return ErrServerTooOld
+	}
+	return nil
+}
+
+// stayAway waits while the host has left a server in this boot. It reports false if ctx has ended.
+func (c *Caller) stayAway(ctx context.Context, s home.Call) bool {
+	for logged := false; ; logged = true {
+		if _, thisBoot := c.Home.Departure(s.Relay); !thisBoot {
+			return true
+		}
+		if !logged {
+			c.Log.Info("This host has left the server, and does not connect before the next boot", "server", s.Addresses[0])
+		}
+		if !wait.Sleep(ctx, leaveRetry) {
+			return false
+		}
+	}
+}
