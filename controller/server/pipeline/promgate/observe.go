@@ -23,6 +23,8 @@ type series struct {
 	value float64
 	old   bool // it is from before the end of the wave, or older than maxAge
 	down  bool // the last scrape of its target failed
+	// stale says which recording rule makes it old, if one does.
+	stale string
 }
 
 // observe returns the series of the wave's hosts, and how many series the query has in all.
@@ -75,6 +77,10 @@ func (e *evaluation) observe(ctx context.Context, finished time.Time) (found []s
 			return nil, 0, err
 		}
 	}
+	rules, err := e.staleRules(ctx, name, matcher, finished)
+	if err != nil {
+		return nil, 0, err
+	}
 	omitted, err := e.omitted(ctx)
 	if err != nil {
 		return nil, 0, err
@@ -104,7 +110,8 @@ func (e *evaluation) observe(ctx context.Context, finished time.Time) (found []s
 			s.Value = prom.SampleValue(math.NaN())
 		}
 		old := !sampled[identity(s.Metric)] || known && !fresh || !known && silent[s.Metric[e.label]]
-		found = append(found, series{host: host, value: float64(s.Value), old: old, down: fresh && !alive})
+		stale := rules.problem(s.Metric[e.label], known)
+		found = append(found, series{host: host, value: float64(s.Value), old: old || stale != "", stale: stale, down: fresh && !alive})
 	}
 	return found, len(values), nil
 }

@@ -47,6 +47,13 @@ errors{instance="idle:9100"} 0 1
 errors{instance="idle:9113"} 0 1
 requests{instance="idle:9100"} 0 1
 requests{instance="idle:9113"} 5 1
+errors{instance="pushing"} 0 1
+host:errors{instance="web1:9100"} 0 1
+host:errors{instance="pushed"} 0 1
+host:errors{instance="pushing"} 0 1
+host:chained{instance="pushing"} 0 1
+host:stopped{instance="web1:9100"} 0 200 110
+host:unlisted{instance="pushing"} 0 1
 up{instance="web1:9100",job="node"} 1 1
 up{instance="web1:9999",job="other"} 0 1
 up{instance="down:9100",job="node"} 0 1
@@ -91,6 +98,11 @@ var verdicts = []verdict{
 	{"errors / (requests > 0)", "idle", "passed"},
 	{"errors / (requests + 1)", "idle", "passed"},
 	{"rate(errors[5m])", "slow", "passed"},
+	{"host:errors", "web1", "passed"},
+	{"host:errors", "pushed", "inconclusive: pushed has no series up, and no known input of the recording rule host:errors"},
+	{"max_over_time(host:stopped[5m])", "web1", "inconclusive: web1 has no recent sample of the recording rule host:stopped"},
+	{"host:unlisted", "pushing", "inconclusive: pushing has no series up"},
+	{"host:unlisted and on (instance) (time() - timestamp(errors) < 100)", "pushing", "passed"},
 }
 
 // sampleLines returns the samples in text format, with timestamps in a unit.
@@ -121,11 +133,12 @@ func securePrometheus(t *testing.T, now time.Time) *promtest.Server {
 	if err := errors.Join(err1, err2, err3, err4); err != nil {
 		t.Fatal(err)
 	}
-	s := promtest.New(t, "{}", fmt.Sprintf("basic_auth_users: {volant: %q}\n"+
+	s := promtest.New(t, "rule_files: [rules.yml]", fmt.Sprintf("basic_auth_users: {volant: %q}\n"+
 		"tls_server_config: {cert_file: cert.pem, key_file: key.pem, client_ca_file: cert.pem, client_auth_type: RequireAndVerifyClientCert}\n", hash))
 	s.Write("cert.pem", string(pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: certificate})))
 	s.Write("key.pem", string(pem.EncodeToMemory(&pem.Block{Type: "PRIVATE KEY", Bytes: private})))
 	s.Write("password", password+"\r\n")
+	s.Write("rules.yml", "groups: [{name: a, interval: 1000d, rules: [{record: 'host:errors', expr: errors}, {record: 'host:chained', expr: 'host:errors'}]}]")
 	s.Write("wrong", "another password")
 	s.Import(sampleLines(t, now, time.Second))
 	s.Start()
@@ -150,6 +163,8 @@ func TestWithPrometheus(t *testing.T) {
 		{"errors", "nan", "inconclusive: nan has the value NaN"},
 		{"errors", "half", "inconclusive: half has the value NaN"},
 		{"0", "web1", "inconclusive: Querying Prometheus failed: the result is not an instant vector"},
+		{"host:errors", "pushing", "passed"},
+		{"host:chained", "pushing", "passed"},
 		{"errors{", "web1", "parse error"},
 	}, verdicts...) {
 		expect(t, c.query+" for "+c.hosts, evaluate(tls+login, gate(c.query), c.hosts, ago), c.want)

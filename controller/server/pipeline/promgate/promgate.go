@@ -88,7 +88,7 @@ func (e *evaluation) decide(hosts []string, found []series, total int) model.Gat
 	for _, s := range found {
 		switch {
 		case s.old:
-			problems[s.host] = "has no recent sample from after the wave"
+			problems[s.host] = cmp.Or(s.stale, "has no recent sample from after the wave")
 		case math.IsNaN(s.value):
 			problems[s.host] = "has the value NaN"
 		case s.down && !e.outside(s.value):

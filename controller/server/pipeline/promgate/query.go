@@ -50,19 +50,22 @@ func (e *evaluation) silent(ctx context.Context, label, matcher string, finished
 	if len(names) == 0 {
 		return nil, nil
 	}
-	sampled := func(within time.Duration) string {
-		var terms []string
-		for _, name := range names {
-			terms = append(terms, fmt.Sprintf("count by (%s) (count_over_time({__name__=%q,%s}[%dms]))", label, name, matcher, max(within.Milliseconds(), 1)))
-		}
-		return "(" + strings.Join(terms, " or ") + ")"
-	}
-	values, err := e.instant(ctx, sampled(reach)+" unless "+sampled(min(time.Since(finished), maxAge)))
+	window := min(time.Since(finished), maxAge)
+	values, err := e.instant(ctx, sampled(label, matcher, names, reach)+" unless "+sampled(label, matcher, names, window))
 	silent := map[prom.LabelValue]bool{}
 	for _, s := range values {
 		silent[s.Metric[e.label]] = true
 	}
 	return silent, err
+}
+
+// sampled returns a query for the values of a label for which one of some metrics has a sample within a time.
+func sampled(label, matcher string, names []string, within time.Duration) string {
+	var terms []string
+	for _, name := range names {
+		terms = append(terms, fmt.Sprintf("count by (%s) (count_over_time({__name__=%q,%s}[%dms]))", label, name, matcher, max(within.Milliseconds(), 1)))
+	}
+	return "(" + strings.Join(terms, " or ") + ")"
 }
 
 // omitted returns the series that VictoriaMetrics leaves out of the result because a division gives NaN.
