@@ -148,6 +148,10 @@ func (a *Access) RefreshLDAP(ctx context.Context, now time.Time) error {
 	if outage == nil {
 		defer conn.Close()
 	}
+	otherAdministrator, err := a.hasAdministratorWithoutLDAP(ctx)
+	if err != nil {
+		return err
+	}
 	var first error
 	for subject, u := range users { // in random order, so that one slow lookup does not always block the same others
 		var entry *directory.User
@@ -158,11 +162,24 @@ func (a *Access) RefreshLDAP(ctx context.Context, now time.Time) error {
 		if directory.Unavailable(err) {
 			outage = err
 		}
-		if err := a.refreshUser(ctx, subject, u, entry, err, now); err != nil && first == nil {
+		// Suspending these users would leave nobody who can pause runs or create a local account.
+		lastAccess := outage != nil && u.Role == model.Administrator && !otherAdministrator
+		if !lastAccess {
+			err = a.refreshUser(ctx, subject, u, entry, err, now)
+		}
+		if err != nil && first == nil {
 			first = fmt.Errorf("refreshing %s: %w", u.Name, err)
 		}
 	}
 	return first
+}
+
+// hasAdministratorWithoutLDAP reports whether an administrator can log in while the directory is down.
+func (a *Access) hasAdministratorWithoutLDAP(ctx context.Context) (bool, error) {
+	accounts, err := a.DB.Accounts(ctx)
+	return slices.ContainsFunc(accounts, func(account model.Account) bool {
+		return account.Active() && account.Role == model.Administrator && account.Provider != model.ProviderLDAP
+	}), err
 }
 
 // ldapGrace is how long users keep their rights while no refresh can verify them.

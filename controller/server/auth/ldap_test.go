@@ -17,6 +17,7 @@ import (
 	"volant/controller/server/model"
 	"volant/internal/freeport"
 	"volant/internal/testkit/ldaptest"
+	"volant/internal/testkit/storetest"
 )
 
 const (
@@ -327,6 +328,7 @@ func TestUnverifiedLDAPUsersAreSuspendedAfterADay(t *testing.T) {
 			d := ldaptest.Start(t)
 			d.AddGroup("admins", d.AddUser("ben", ldapPassword))
 			s := ldapSite(t, d, func(*directory.Config) {})
+			storetest.Exec(t, s.access.DB, "INSERT INTO people (name, role, password, made) VALUES ('local', 'administrator', '', 0)")
 			ben, start := s.ldapUser("ben"), time.Now()
 			refresh := func(hours time.Duration, role string) {
 				t.Helper()
@@ -353,4 +355,21 @@ func TestUnverifiedLDAPUsersAreSuspendedAfterADay(t *testing.T) {
 			}
 		})
 	}
+}
+
+func TestLDAPOutageLeavesTheOnlyAdministratorsTheirAccess(t *testing.T) {
+	d := ldaptest.Start(t)
+	d.AddGroup("admins", d.AddUser("ben", ldapPassword))
+	d.AddGroup("staff", d.AddUser("eva", ldapPassword))
+	s := ldapSite(t, d, func(*directory.Config) {})
+	ben, eva := s.ldapUser("ben"), s.ldapUser("eva")
+
+	d.Stop()
+	for _, after := range []time.Duration{0, 48 * time.Hour} {
+		if err := s.access.RefreshLDAP(t.Context(), time.Now().Add(after)); err == nil {
+			t.Error("expected the refresh to report the outage")
+		}
+	}
+	ben.wantRole("administrator")
+	eva.wantRole("")
 }
