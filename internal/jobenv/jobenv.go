@@ -9,6 +9,8 @@ import (
 const (
 	// AnsibleVariables has a JSON object with Ansible variables that describe the request.
 	AnsibleVariables = "VOLANT_JOB_VARIABLES"
+	// TriggerVariable is the one among them that says what has started the run. Nothing overrides it.
+	TriggerVariable = "volant_run_trigger"
 	// list has the Variables of the job as JSON.
 	list = "VOLANT_JOB_ENV"
 )

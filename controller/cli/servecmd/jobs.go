@@ -15,6 +15,7 @@ import (
 	"volant/controller/record"
 	"volant/controller/run"
 	"volant/controller/server/jobs"
+	"volant/internal/jobenv"
 	"volant/internal/plural"
 )
 
@@ -65,6 +66,9 @@ func jobWarnings(ctx context.Context, p cli.Process, f *jobs.File) string {
 			if text := s.Warning(); text != "" {
 				fmt.Fprintf(&b, "%s:%d:%d: warning: job %s: %s\n", f.Path, s.Line, s.Column, j.Name, text)
 			}
+		}
+		if _, set := j.Vars[jobenv.TriggerVariable]; set {
+			fmt.Fprintf(&b, "%s: warning: job %s: the variable %s is ignored, because the server sets it\n", f.Path, j.Name, jobenv.TriggerVariable)
 		}
 		if !j.Guarded() && !j.Split() && !j.Converge.On {
 			continue

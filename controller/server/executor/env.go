@@ -96,9 +96,9 @@ func (e *Executor) RequestEnviron(q *model.Request) []string {
 		awx["execution_node"] = host
 	}
 	url := e.Address + "/requests/" + id
-	vars := map[string]any{"volant_run_url": url, "volant_run_trigger": q.Requester.Kind}
+	vars := map[string]any{"volant_run_url": url, jobenv.TriggerVariable: q.Requester.Kind}
 	if q.Requester.Kind == model.ByRemediation && q.Options.Check { // it must see the tasks that a repair leaves out
-		vars["volant_run_trigger"] = "verification"
+		vars[jobenv.TriggerVariable] = "verification"
 	}
 	for name, v := range awx {
 		vars["awx_"+name], vars["tower_"+name] = v, v
