@@ -47,6 +47,7 @@ func runScript(ctx context.Context, path string, args ...string) (out []byte, st
 	cmd := exec.CommandContext(ctx, path, args...)
 	stdout, errors2 := &capped.Head{Max: maxScriptOutput, Full: stop}, &capped.Head{Max: 1 << 20}
 	cmd.Stdout, cmd.Stderr = stdout, errors2
+	cmd.Cancel = func() error { return killTree(cmd.Process) }
 	cmd.WaitDelay = scriptGrace
 	err = cmd.Run()
 	stderr = errors2.Buf.String()
