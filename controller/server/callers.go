@@ -11,7 +11,6 @@ import (
 	"os"
 	"path/filepath"
 	"strconv"
-	"sync"
 	"time"
 
 	"volant/controller/fleet"
@@ -21,6 +20,7 @@ import (
 	"volant/controller/server/secrets"
 	"volant/internal/atomicfile"
 	"volant/internal/keyfile"
+	"volant/internal/panics"
 	"volant/internal/wait"
 	"volant/wire/session"
 )
@@ -204,8 +204,8 @@ func (s *Server) serveRelay(ctx context.Context) error {
 	if s.db.Shared() {
 		s.db.Notify(callersTopic) // others may have enrolled hosts since newRelay
 	}
-	var keeping sync.WaitGroup
-	keeping.Go(func() { s.keepInventories(ctx, changed) }) // ends with ctx
+	keeping := panics.Group{Log: s.Log}
+	keeping.Loop(ctx, func(ctx context.Context) { s.keepInventories(ctx, changed) }) // ends with ctx
 	err = s.relay.Serve(ctx, udp, tcp, local...)
 	cancel()
 	keeping.Wait()

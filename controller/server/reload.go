@@ -8,7 +8,6 @@ import (
 	"os"
 	"path/filepath"
 	"strings"
-	"sync"
 	"time"
 
 	"volant/controller/fleet"
@@ -20,15 +19,18 @@ import (
 	"volant/controller/server/osuser"
 	"volant/controller/server/relay"
 	"volant/controller/server/settings"
+	"volant/internal/panics"
 )
 
 // watchEvery is how often server.yml is checked. A change is applied at the second check that sees it.
 const watchEvery = time.Second
 
+var errReloadFailed = errors.New("the server failed while applying the settings; see its log")
+
 // reloader applies changes of server.yml.
 type reloader struct {
 	*Server
-	work     sync.WaitGroup
+	work     panics.Group
 	served   map[string]*osuser.User // the state directories that have a socket of the relay
 	unshared bool                    // the other servers have yet to learn of a change
 }
@@ -38,17 +40,23 @@ func (s *Server) watchSettings(ctx context.Context) error {
 	if s.Override == nil {
 		return nil
 	}
-	r := &reloader{Server: s, served: s.projects.StateDirs()}
+	r := &reloader{Server: s, work: panics.Group{Log: s.Log}, served: s.projects.StateDirs()}
 	defer r.work.Wait()
-	watcher := settings.Watcher{Dir: s.Dir}
+	watcher := &settings.Watcher{Dir: s.Dir}
+	panics.Restart(ctx, s.Log, func(ctx context.Context) { r.watch(ctx, watcher) })
+	return nil
+}
+
+// watch is the loop of watchSettings.
+func (r *reloader) watch(ctx context.Context, watcher *settings.Watcher) {
 	tick := time.NewTicker(watchEvery)
 	defer tick.Stop()
 	for {
 		select {
 		case <-ctx.Done():
-			return nil
-		case <-s.Reload:
-			text, err := settings.ReadFile(s.Dir)
+			return
+		case <-r.Reload:
+			text, err := settings.ReadFile(r.Dir)
 			r.reload(ctx, text, err, true)
 		case <-tick.C:
 			if text, changed, err := watcher.Check(); changed {
@@ -56,7 +64,7 @@ func (s *Server) watchSettings(ctx context.Context) error {
 			}
 		}
 		if r.unshared { // the heartbeat reports a database that does not answer
-			r.unshared = s.cluster.Reload(ctx, s.Settings.Current().RunsAtOnce, s.projects.StateDirs(), s.projects.Runnable()) != nil
+			r.unshared = r.cluster.Reload(ctx, r.Settings.Current().RunsAtOnce, r.projects.StateDirs(), r.projects.Runnable()) != nil
 		}
 	}
 }
@@ -67,7 +75,8 @@ func (r *reloader) reload(ctx context.Context, text []byte, err error, requested
 	status := model.ReloadStatus{Restart: before.Restart}
 	var changed []string
 	if err == nil {
-		changed, err = r.apply(ctx, text, requested, &status)
+		err = errReloadFailed // stays after a panic
+		panics.Log(r.Log, func() { changed, err = r.apply(ctx, text, requested, &status) })
 	}
 	if err != nil {
 		status.Error = jobs.Line(err)

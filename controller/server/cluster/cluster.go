@@ -30,6 +30,7 @@ import (
 	"volant/controller/server/osuser"
 	"volant/controller/server/store"
 	"volant/internal/atomicfile"
+	"volant/internal/panics"
 	"volant/internal/wait"
 	"volant/stage"
 )
@@ -196,10 +197,10 @@ func (m *Member) Run(ctx context.Context) error {
 		return nil
 	}
 	ctx, cancel := context.WithCancel(ctx)
-	var work sync.WaitGroup
+	work := panics.Group{Log: m.Log}
 	defer work.Wait()
 	defer cancel()
-	work.Go(func() { m.exchange(ctx) }) // ends with ctx
+	work.Loop(ctx, m.exchange) // ends with ctx
 	return m.heartbeats(ctx)
 }
 

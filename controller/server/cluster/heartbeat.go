@@ -12,6 +12,7 @@ import (
 	"volant/controller/lease"
 	"volant/controller/server/model"
 	"volant/controller/server/store"
+	"volant/internal/panics"
 	"volant/wire"
 )
 
@@ -27,7 +28,7 @@ func (m *Member) heartbeats(ctx context.Context) error {
 	defer tick.Stop()
 	var others detector
 	for failing := false; ; {
-		err := m.beat(ctx, &others)
+		err := panics.Catch(func() error { return m.beat(ctx, &others) })
 		if errors.Is(err, ErrShutOut) || errors.Is(err, ErrCopy) {
 			return err
 		}

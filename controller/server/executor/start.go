@@ -15,6 +15,7 @@ import (
 	"volant/controller/resume/journal"
 	"volant/controller/server/model"
 	"volant/controller/server/osuser"
+	"volant/internal/panics"
 	"volant/wire"
 )
 
@@ -46,12 +47,12 @@ func (e *Executor) Spawn(q *model.Request, p Prepared, fence *wire.Fence) error 
 	}
 	e.Processes.Update(q, func(l *Process) { l.Child, l.Started = cmd.Process, e.Now() })
 	key := &model.Request{ID: q.ID}
-	go func() { // ends with the process, which the server does not wait for
+	go panics.Log(e.Log, func() { // ends with the process, which the server does not wait for
 		err := wait()
 		code := cmd.ProcessState.ExitCode()
 		e.Processes.Update(key, func(l *Process) { l.MayHaveFinished = code >= 0 && code != interruptedCode })
 		e.MarkExited(key, err)
-	}()
+	})
 	return nil
 }
 

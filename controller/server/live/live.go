@@ -163,7 +163,7 @@ func (w *Watcher) listen(ctx context.Context, dir string, ready func()) error {
 			return nil
 		case e := <-changes.Events:
 			if id, ok := strings.CutSuffix(filepath.Base(e.Name), record.Suffix); ok {
-				w.changed(ctx, id, e.Op)
+				panics.Log(w.log, func() { w.changed(ctx, id, e.Op) })
 			}
 		case err := <-changes.Errors:
 			w.log.Warn("Some record changes were missed; rescanning all records", "error", err)

@@ -23,6 +23,8 @@ import (
 	"time"
 
 	"golang.org/x/sys/unix"
+
+	"volant/internal/panics"
 )
 
 // User is a user of this machine.
@@ -138,8 +140,21 @@ func (u *User) Do(do func() error) error {
 		return do()
 	}
 	done := make(chan error, 1)
-	go func() { done <- u.onThread(do) }() // ends with do
-	return <-done
+	var panicked error
+	go func() { // ends with do
+		done <- u.onThread(func() (err error) {
+			panicked = panics.Catch(func() error {
+				err = do()
+				return nil
+			})
+			return err
+		})
+	}()
+	err := <-done
+	if panicked != nil {
+		panic(panicked) // in the caller's goroutine, which can recover
+	}
+	return err
 }
 
 // errUnchanged means that the kernel did not apply the change.

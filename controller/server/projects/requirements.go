@@ -16,6 +16,7 @@ import (
 
 	"volant/controller/lock"
 	"volant/controller/server/model"
+	"volant/internal/panics"
 	"volant/internal/wait"
 )
 
@@ -201,14 +202,14 @@ func (s *state) attempt(ctx context.Context, dir string, do func() error) error 
 func (w *workspace) limitInstall(ctx context.Context, dir string) (context.Context, context.CancelFunc) {
 	ctx, stop := context.WithCancelCause(ctx)
 	ctx, cancel := context.WithTimeoutCause(ctx, installTimeout, fmt.Errorf("timed out after %s", installTimeout))
-	go func() { // ends with ctx
+	go panics.Log(w.Log, func() { // ends with ctx
 		defer stop(nil)
 		for wait.Sleep(ctx, checkSizeEvery) {
 			if w.size(dir) > maxInstalled {
 				stop(fmt.Errorf("the installation is larger than %d GB", maxInstalled>>30))
 			}
 		}
-	}()
+	})
 	return ctx, cancel
 }
 

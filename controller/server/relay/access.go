@@ -11,6 +11,7 @@ import (
 
 	"volant/controller/server/model"
 	"volant/controller/server/settings"
+	"volant/internal/panics"
 	"volant/internal/platform"
 	"volant/internal/wait"
 )
@@ -160,6 +161,6 @@ func (r *Relay) enforce(ctx context.Context) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	for _, agent := range r.agents {
-		go r.sendKeys(ctx, agent) // ends within outbound.AnswerWithin, or with ctx
+		go panics.Log(r.Log, func() { r.sendKeys(ctx, agent) }) // ends within outbound.AnswerWithin, or with ctx
 	}
 }

@@ -10,9 +10,9 @@ import (
 	"io"
 	"net/http"
 	"slices"
-	"sync"
 	"time"
 
+	"volant/internal/panics"
 	"volant/internal/wait"
 	"volant/wire/outbound"
 	"volant/wire/session"
@@ -64,8 +64,10 @@ type peerList struct {
 
 // keepPeers follows the relays of other servers until ctx ends.
 func (r *Relay) keepPeers(ctx context.Context) {
-	var work sync.WaitGroup
+	work := panics.Group{Log: r.Log}
 	defer work.Wait()
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel() // after a panic, or the wait would not end
 	following := map[string]context.CancelFunc{}
 	for r.Peers != nil && ctx.Err() == nil {
 		addresses := r.Peers.Addresses()
@@ -79,7 +81,7 @@ func (r *Relay) keepPeers(ctx context.Context) {
 			if following[address] == nil {
 				ctx, stop := context.WithCancel(ctx)
 				following[address] = stop
-				work.Go(func() { r.keepPeer(ctx, address) }) // ends with ctx
+				work.Loop(ctx, func(ctx context.Context) { r.keepPeer(ctx, address) }) // ends with ctx
 			}
 		}
 		wait.Sleep(ctx, peerPoll)

@@ -52,7 +52,7 @@ func New(r *requests.Service) *Service {
 // Run does the background work until ctx is canceled.
 func (rm *Service) Run(ctx context.Context) {
 	for range executor.MaxListings {
-		rm.Work.Go(func() { rm.listInventories(ctx) }) // ends with ctx
+		rm.Work.Loop(ctx, rm.listInventories) // ends with ctx
 	}
 	for {
 		select {

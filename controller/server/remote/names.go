@@ -16,6 +16,7 @@ import (
 	"volant/controller/server/model"
 	"volant/controller/server/projects"
 	"volant/controller/server/runspec"
+	"volant/internal/panics"
 )
 
 const (
@@ -65,7 +66,8 @@ func (rm *Service) ReservedNames(ctx context.Context, project string) (map[strin
 		ctx, cancel := context.WithTimeout(model.Unrestricted(context.WithoutCancel(ctx)), 2*executor.ListingTimeout)
 		defer cancel()
 		next, age := &projectNames{names: map[string]bool{}, listings: map[string]listing{}}, namesAge
-		if next.err = rm.readNames(ctx, project, cached(), next); next.err != nil {
+		next.err = panics.Catch(func() error { return rm.readNames(ctx, project, cached(), next) })
+		if next.err != nil {
 			age = namesErrorAge
 		}
 		next.expires = time.Now().Add(age)

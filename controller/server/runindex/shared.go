@@ -7,13 +7,13 @@ import (
 	"io/fs"
 	"log/slog"
 	"math/rand/v2"
-	"sync"
 	"time"
 
 	"volant/controller/record"
 	"volant/controller/server/model"
 	"volant/controller/server/recordsync"
 	"volant/controller/server/store"
+	"volant/internal/panics"
 	"volant/internal/py/value"
 )
 
@@ -71,7 +71,7 @@ func (h *History) Report(ctx context.Context, id string) (*record.Report, error)
 
 // Share exchanges records and changes with the other servers until ctx ends. It needs an Archive.
 func (h *History) Share(ctx context.Context, log *slog.Logger) {
-	var work sync.WaitGroup
+	work := panics.Group{Log: log}
 	defer work.Wait()
 	work.Go(func() { h.archive.Run(ctx, log, h.Add) }) // ends with ctx
 	changed, stop := h.db.Listen(topic)

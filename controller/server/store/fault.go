@@ -14,6 +14,8 @@ import (
 	"github.com/jackc/pgx/v5/pgconn"
 	"modernc.org/sqlite"
 	sqlite3 "modernc.org/sqlite/lib"
+
+	"volant/internal/panics"
 )
 
 // ErrDamaged says that an SQLite file failed its integrity check.
@@ -145,7 +147,8 @@ func (d *DB) startCheck(ctx context.Context) <-chan struct{} {
 			_ = d.noteDamage(fmt.Errorf("%w: its file is missing or empty", ErrDamaged))
 		} else {
 			pause = checkPausePerMB / 1024 * time.Duration(st.Size()>>10)
-			_ = d.noteDamage(verify(ctx, d.path, "quick_check")) // other errors show in queries
+			err := panics.Catch(func() error { return verify(ctx, d.path, "quick_check") })
+			_ = d.noteDamage(err) // other errors show in queries
 		}
 		h.mu.Lock()
 		defer h.mu.Unlock()

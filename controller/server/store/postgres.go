@@ -6,11 +6,13 @@ import (
 	"database/sql"
 	"errors"
 	"fmt"
-	"sync"
+	"log/slog"
 	"sync/atomic"
 	"time"
 
 	"github.com/jackc/pgx/v5"
+
+	"volant/internal/panics"
 )
 
 const (
@@ -37,7 +39,7 @@ type postgres struct {
 	outage   atomic.Pointer[outage] // nil: it answers
 	waiting  atomic.Bool            // Update waits for its lock
 	stop     context.CancelFunc
-	running  sync.WaitGroup
+	running  panics.Group
 }
 
 // Connect opens the PostgreSQL database at a URL, and brings its tables up to date. A
@@ -61,8 +63,9 @@ func Connect(ctx context.Context, url, password string) (*DB, error) {
 	d.Reader = Reader{restricting{d.read, ""}, d}
 	d.topics.sender, d.topics.queued = rand.Text(), make(chan struct{}, 1)
 	ctx, p.stop = context.WithCancel(context.WithoutCancel(ctx))
-	p.running.Go(func() { d.monitor(ctx, conn) }) // ends with Close
-	p.running.Go(func() { d.publish(ctx) })       // ends with Close
+	p.running.Log = slog.Default()
+	p.running.Loop(ctx, func(ctx context.Context) { d.monitor(ctx, conn) }) // ends with Close
+	p.running.Loop(ctx, d.publish)                                          // ends with Close
 	return d, nil
 }
 
