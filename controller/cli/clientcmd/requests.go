@@ -15,6 +15,7 @@ type request struct {
 	ID                                          int64
 	Project, Job, Status, Reason, Error, Digest string
 
+	Review     struct{ Scope string }
 	Requester  struct{ Name string } `json:"requested_by"`
 	Requested  time.Time             `json:"requested_at"`
 	MayApprove bool                  `json:"may_approve"`

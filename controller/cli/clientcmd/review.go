@@ -29,13 +29,16 @@ func (r *remote) review(ctx context.Context, id int64) (*request, error) {
 		}
 		p.write(b)
 	}
+	if q.Review.Scope != "" { // after the plan, which may fill the screen
+		fmt.Fprintf(b, "note: %s\n", visible(q.Review.Scope))
+	}
 	fmt.Fprintf(b, "digest: %s\n", visible(q.Digest))
 	_, err = b.WriteTo(r.Stdout)
 	return q, err
 }
 
-// shownElsewhere are the fields that the summary, the digest's line or answers have.
-var shownElsewhere = []string{"/id", "/project", "/job", "/status", "/error", "/waiting_for", "/digest", "/definition/prompts"}
+// shownElsewhere are the fields that the summary, the last lines or answers have.
+var shownElsewhere = []string{"/id", "/project", "/job", "/status", "/error", "/waiting_for", "/digest", "/definition/prompts", "/review/scope"}
 
 // maxDepth is the nesting from which values are printed as JSON.
 const maxDepth = 8

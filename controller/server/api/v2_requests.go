@@ -56,6 +56,7 @@ type Review struct {
 	ExpiresAt  time.Time    `json:"expires_at,omitzero"`
 	Hosts      List[string] `json:"hosts" doc:"The hosts that the plays target"`
 	HostsError string       `json:"hosts_error,omitempty" doc:"Why the hosts are unknown"`
+	Scope      string       `json:"scope,omitempty" doc:"What the approval allows besides this run"`
 	Subject    string       `json:"commit_subject,omitempty"`
 	Author     string       `json:"commit_author,omitempty"`
 	LastCheck  *Run         `json:"last_check,omitempty" doc:"The job's latest run in check mode, or the latest preview of an undo"`
@@ -127,6 +128,7 @@ func (v *v2) requestOf(ctx context.Context, q *model.Request) (out Request, err 
 		return out, err
 	}
 	out.Review = &Review{ExpiresAt: r.Expires, Hosts: r.Hosts, HostsError: r.HostsError, Subject: r.Subject, Author: r.Author, NotUndoable: v.Services.Reviews.Irreversible(ctx, q)}
+	out.Review.Scope = q.ApprovalScope()
 	out.Review.NoUndoData = v.Services.Reviews.WithoutUndoData(ctx, q)
 	stages, why := v.Services.Reviews.Waves(ctx, q)
 	out.Review.Waves, out.Review.WavesError = each(stages, func(s model.Stage) PlannedWave { return PlannedWave{s.Name, s.Hosts, s.Team} }), why

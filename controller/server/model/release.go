@@ -1,6 +1,9 @@
 package model
 
-import "slices"
+import (
+	"slices"
+	"strings"
+)
 
 // Converges reports whether a spec runs or checks the playbooks of a job with converge.
 func (s RunSpec) Converges() bool {
@@ -10,6 +13,19 @@ func (s RunSpec) Converges() bool {
 // ReleasesToLaterHosts reports whether the success of a spec releases a revision that convergence then applies.
 func (s RunSpec) ReleasesToLaterHosts() bool {
 	return s.Converges() && s.Options.RunsJob() && !s.Options.Partial() && !s.Options.Repeats()
+}
+
+// ApprovalScope says what the approval of a spec allows besides its own run, or returns "".
+func (s RunSpec) ApprovalScope() string {
+	if !s.ReleasesToLaterHosts() {
+		return ""
+	}
+
+	text := "The approval also covers hosts that arrive or return later. They get this revision without a plan or another approval."
+	if follow := s.Definition.Converge.Follow; len(follow) > 0 {
+		text += " Changes to the job's " + strings.Join(follow, " and ") + " are also applied without a plan or another approval."
+	}
+	return text
 }
 
 // HasManagedHost reports whether hosts has another one than the controller, as record.IsManaged defines it.
