@@ -27,6 +27,7 @@ type Queue struct {
 	behindSince atomic.Pointer[time.Time] // the start of the oldest pass that has not succeeded
 	tasks       tasks
 	yielding    core.Local[time.Time] // since when a request is left to a server with less load
+	voidChecks  core.Local[voidCheck]
 }
 
 // StartLateClock starts the clock of Late, although Run may be called later.
@@ -71,6 +72,7 @@ func (dq *Queue) decide(ctx context.Context) (next time.Duration, failures error
 	dq.Executor.Processes.Prune(open, func(p *executor.Process) bool { return p.Child == nil })
 	dq.Requests.Prune(open)
 	dq.yielding.Prune(open, nil)
+	dq.voidChecks.Prune(open, nil)
 
 	var queued, running []*model.Request
 	for _, q := range open {
@@ -127,6 +129,7 @@ func (dq *Queue) advance(ctx context.Context, q *model.Request) (exited bool, er
 	}
 	err = errors.Join(dq.cancelNeedlessRetry(ctx, q), dq.expire(ctx, q))
 	dq.listForApprover(ctx, q)
+	dq.watchForVoid(ctx, q)
 	return false, err
 }
 

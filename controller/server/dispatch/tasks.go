@@ -25,6 +25,7 @@ const (
 	taskReach
 	taskPrepare
 	taskFinish
+	taskVoid
 )
 
 // maxTasks is how many tasks of one kind a project may have at a time. Slots bound those that prepare runs.

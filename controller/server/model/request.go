@@ -28,7 +28,7 @@ type Cause string
 const (
 	CauseCanceled    Cause = "canceled"     // by a user
 	CauseRejected    Cause = "rejected"     // by an approver
-	CauseExpired     Cause = "expired"      // nobody approved it in time
+	CauseExpired     Cause = "expired"      // nobody approved it in time, or before its project changed
 	CauseSuperseded  Cause = "superseded"   // another request does its work
 	CauseNotAdmitted Cause = "not_admitted" // the rules do not allow it, or its options are invalid
 	CauseStartFailed Cause = "start_failed" // the process did not start or left no record

@@ -31,7 +31,8 @@ import (
 type Service struct {
 	*core.Env
 	Requests *requests.Service
-	compared map[int64]bool // the checks that need no further comparison; only Pass uses it
+	compared map[int64]bool     // the checks that need no further comparison; only Pass uses it
+	examined map[int64]examined // by check; only Pass uses it
 	surveys  surveys
 	secrets  secretReadings
 	// CheckLimit limits the checks after changed inputs, together with those of package watch.
@@ -90,7 +91,7 @@ func (rc *Service) Pass(ctx context.Context) (time.Duration, error) {
 			wait = min(wait, next.Sub(rc.Now()))
 		}
 	}
-	err = errors.Join(err, convergeErr, rc.compare(ctx))
+	err = errors.Join(err, convergeErr, rc.dropWithdrawn(ctx), rc.compare(ctx))
 
 	rest := max(minRest, min(core.PollInterval, 4*time.Since(started))) // a large fleet must not keep a core busy
 	select {

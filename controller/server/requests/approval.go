@@ -128,10 +128,34 @@ func (rs *Service) Outdated(q *model.Request) string {
 	case err != nil:
 		return "The project cannot be compared with the request: " + err.Error() + "."
 	case content != q.Content:
-		return "The project has changed since this run was requested. Request it again." + newestFile(newest)
+		return projectChanged + newestFile(newest)
 	}
 	return ""
 }
+
+// Void says why a request can no longer be approved, or "". Unlike Outdated, it leaves out what
+// may only mean that this server is not ready.
+func (rs *Service) Void(ctx context.Context, q *model.Request) (string, error) {
+	if behind, err := rs.Projects.Behind(ctx, q.Project); behind || err != nil {
+		return "", err
+	}
+
+	p, _, err := rs.CurrentJob(q)
+	if errors.As(err, new(model.NotFoundError)) && len(p.Jobs) > 0 && len(p.Errors) == 0 {
+		return "The job was removed since this run was requested.", nil
+	}
+	if err != nil || !rs.Projects.Ready(p, q.Requested) {
+		return "", nil //nolint:nilerr // the project may recover
+	}
+
+	content, newest, err := rs.contentFor(q, p)
+	if err != nil || content == q.Content {
+		return "", nil //nolint:nilerr // the same
+	}
+	return projectChanged + newestFile(newest), nil
+}
+
+const projectChanged = "The project has changed since this run was requested. Request it again."
 
 // NeedsApproval reports whether a pending request awaits an approval or has one.
 func NeedsApproval(q *model.Request) bool {

@@ -6,6 +6,7 @@ import (
 	"maps"
 	"slices"
 	"strings"
+	"time"
 
 	"volant/controller/events"
 	"volant/controller/record"
@@ -54,10 +55,59 @@ func (x *indexer) evaluate(ctx context.Context) (err error) {
 	if err == nil {
 		err = x.keepUnreached(ctx)
 	}
+	if err == nil {
+		err = x.dropUnappliedPlan(ctx)
+	}
 	if !x.report.Variant.IsZero() {
 		x.keepWorsened()
 	}
 	return err
+}
+
+// dropUnappliedPlan leaves out what the plan of a request says about hosts if the job has never
+// run. Until the request is approved and applied, the hosts lack nothing.
+func (x *indexer) dropUnappliedPlan(ctx context.Context) error {
+	if _, job := x.serverJob(); job == "" || !x.run.Check {
+		return nil
+	}
+	q, err := x.tx.Request(ctx, x.run.Request)
+	if q == nil || q.Options.PlanFor == 0 {
+		return err
+	}
+	applied, err := x.tx.FinishedRunsBefore(ctx, x.run.ID, x.run.JobID, x.run.Inventory, false, 1)
+	if err != nil || len(applied) > 0 {
+		return err
+	}
+
+	// A check often fails on a host that lacks what an earlier task installs, which gives Unknown.
+	maps.DeleteFunc(x.results, func(_ string, result *store.HostJob) bool {
+		_, known := x.before[result.Host]
+		return !known && (result.Status == model.HostNew || result.Status == model.HostUnknown)
+	})
+	return nil
+}
+
+// DropPending gives the status Unknown to those of some hosts that have only pending changes, from
+// a check that no longer applies. It reports whether there were any.
+func DropPending(ctx context.Context, tx *store.Tx, check string, hosts []string, now time.Time) (bool, error) {
+	run, err := tx.RunOwner(ctx, check)
+	if run == nil {
+		return false, err
+	}
+	before, err := tx.HostJobsToReplace(ctx, run.JobID)
+	if err != nil {
+		return false, err
+	}
+	x := &indexer{tx: tx, hosts: map[string]int64{}, run: &store.IndexedRun{Run: model.Run{Started: now, Finished: now}}}
+	if _, err := x.hostIDs(ctx, hosts); err != nil {
+		return false, err
+	}
+
+	pending := slices.DeleteFunc(slices.Clone(hosts), func(host string) bool {
+		result := before[x.hosts[host]]
+		return result.Run != check || result.Status != model.HostPending
+	})
+	return len(pending) > 0, x.setStatus(ctx, run, pending, model.HostUnknown, "")
 }
 
 // keepFailed leaves a host failed if a check fails there on the same task as the run before it.
