@@ -51,6 +51,7 @@ var pageOperations = map[string]string{
 	"POST /jobs/{project}/{job}/schedules/{schedule}/pause":  "pause-schedule",
 	"POST /jobs/{project}/{job}/schedules/{schedule}/resume": "resume-schedule",
 	"POST /jobs/{project}/{job}/remediation/resume":          "resume-remediation resume-host-remediation",
+	"POST /jobs/{project}/{job}/release/confirm":             "confirm-release",
 	"POST /jobs/{project}/{job}/convergence/resume":          "resume-convergence",
 
 	"GET /ask":                           "list-jobs",

@@ -7,6 +7,7 @@ import (
 	"os"
 	"path/filepath"
 
+	"volant/controller/server/backup"
 	"volant/controller/server/datadir"
 	"volant/controller/server/secrets"
 	"volant/controller/server/settings"
@@ -54,6 +55,9 @@ func (s *Server) openData(ctx context.Context) (err error) {
 	if err = checkImportFinished(ctx, s.db, s.Dir); err == nil {
 		err = s.checkImported(ctx)
 	}
+	if err == nil {
+		err = s.detectRestore(ctx)
+	}
 	if err != nil {
 		return errors.Join(err, s.db.Close(), s.lock.Close())
 	}
@@ -63,6 +67,17 @@ func (s *Server) openData(ctx context.Context) (err error) {
 		}
 	}
 	return nil
+}
+
+// detectRestore notes a database that was put back, before any service acts on it.
+func (s *Server) detectRestore(ctx context.Context) error {
+	s.restores = &backup.Detector{DB: s.db, Dir: s.Dir, Log: s.Log}
+	err := s.restores.Check(ctx)
+	if err != nil && !errors.Is(err, backup.ErrNotNoted) { // a server with a damaged database must start
+		s.Log.Error("Checking whether the database was restored failed", "error", err)
+		return nil
+	}
+	return err
 }
 
 // OpenExistingDatabase is OpenDatabase for commands that work beside a server. flag is the option

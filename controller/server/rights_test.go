@@ -108,6 +108,9 @@ func TestTeamRights(t *testing.T) {
 		want(who, "POST /api/v2/jobs/shop/production/convergence/resume", "{}", status)
 		want(who, "POST /jobs/shop/production/convergence/resume", "", status)
 	}
+	for who, status := range map[string]int{"dev": 404, "read": 403, "otto": 403, "lead": 409} {
+		want(who, "POST /api/v2/jobs/shop/production/release/confirm", "{}", status)
+	}
 	want("dev", "GET /jobs/shop/production", "", 404, "There is no job shop/production.")
 	digest := "{" + regexp.MustCompile(`"digest":"[^"]+"`).FindString(want("admin", production, "{}", 202, "Approval is required", ": lead.")) + "}"
 	want("admin", "POST /api/v1/jobs/shop/adhoc/runs", command, 202)

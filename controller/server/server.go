@@ -19,6 +19,7 @@ import (
 	"volant/controller/record"
 	"volant/controller/server/api"
 	"volant/controller/server/auth"
+	"volant/controller/server/backup"
 	"volant/controller/server/cluster"
 	"volant/controller/server/core"
 	"volant/controller/server/datadir"
@@ -65,6 +66,7 @@ type Server struct {
 	Options
 	lock         *os.File
 	db           *store.DB
+	restores     *backup.Detector
 	history      *runindex.History
 	projects     *projects.Manager
 	services     *dispatch.Services
@@ -197,7 +199,9 @@ func (s *Server) Close() error {
 	if a := s.history.Archive(); a != nil {
 		err = a.Close()
 	}
-	err = errors.Join(err, s.cluster.Close(), s.db.Close())
+	ctx, cancel := context.WithTimeout(context.Background(), closeWithin)
+	defer cancel()
+	err = errors.Join(err, s.cluster.Close(), s.restores.Close(ctx)) // which closes the database
 	// Closing alone keeps the lock while a child process that has yet to exec shares the file.
 	return errors.Join(err, filelock.Unlock(s.lock), s.lock.Close())
 }

@@ -2,6 +2,7 @@ package multiserver
 
 import (
 	"path/filepath"
+	"slices"
 )
 
 // backlog is a request of each project in each state that precedes a run. Runs are paused.
@@ -78,5 +79,10 @@ func (u *upgrade) fromBackup() {
 	n.Start()
 	n.connectSQLite()
 	u.shows(n, before)
-	u.emptyQueue(n, b)
+	for _, id := range slices.Concat(b.queued, b.approved, b.unapproved) {
+		if q := u.Request(id); q.state != "withdrawn" {
+			u.t.Errorf("expected the restore to cancel a request of the backup, got %+v", q)
+		}
+	}
+	u.emptyQueue(n, u.fillQueue(n))
 }

@@ -39,7 +39,9 @@ func TestReleasedServer(t *testing.T) {
 		if out, err := s.command("serve", "restore", "backup.age", "--passphrase-file", "passphrase", "--dir", "data").CombinedOutput(); err != nil {
 			t.Fatalf("expected the backup to restore: %v\n%s", err, out)
 		}
-		s.check(s.open("sqlite", s.path("data/volant.db")))
+		db := s.open("sqlite", s.path("data/volant.db"))
+		s.reopenAfterRestore(db)
+		s.check(db)
 	})
 	t.Run("PostgreSQL", func(t *testing.T) {
 		s, address := unpackServer(t, "postgres"), storetest.URL(t)
@@ -182,6 +184,23 @@ func (s *releasedServer) check(db *sql.DB) {
 	s.must(db.QueryRowContext(t.Context(), "SELECT count(*) FROM schedules").Scan(&schedules))
 	if schedules != 1 {
 		t.Errorf("expected the stored schedule to be continued, got %d schedules", schedules)
+	}
+}
+
+// reopenAfterRestore expects what a restore changes, and reverses it, so that the rest can be
+// compared with the answers of 0.2.0.
+func (s *releasedServer) reopenAfterRestore(db *sql.DB) {
+	for _, statement := range []string{
+		"UPDATE requests SET state = 'waiting', cause = '', error = '' WHERE id = 3 AND state = 'withdrawn'",
+		"DELETE FROM audit WHERE action = 'database restored'",
+		"DELETE FROM unconfirmed_releases",
+		"DELETE FROM restores",
+	} {
+		result, err := db.ExecContext(s.t.Context(), statement)
+		s.must(err)
+		if n, err := result.RowsAffected(); n == 0 || err != nil {
+			s.t.Errorf("expected the restore to leave rows for %q, got none and %v", statement, err)
+		}
 	}
 }
 

@@ -343,4 +343,9 @@ func (s *story) restore() {
 	s.awaitProject()
 	s.run(s.volant("serve", "secret", "list", "--dir", s.data), "deploy: shop", "license: shop")
 	harness.ServerLogin(s.t, &http.Client{}, s.server.URL+"/login", "ben") // with the password
+	for _, job := range []string{"motd", "site"} {
+		if r := s.send(s.ben, "/api/v2/jobs/shop/"+job+"/release/confirm", "{}"); r.Status >= http.StatusBadRequest {
+			s.t.Fatalf("expected the release of %s to await confirmation, got %d: %s", job, r.Status, r.Body)
+		}
+	}
 }

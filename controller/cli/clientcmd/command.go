@@ -17,8 +17,12 @@ const (
 var JobsCommand = &cli.Command{
 	Run: jobsMain,
 	Page: manual.Page{
-		Summary:     "list the jobs of a server",
-		Text:        []string{"Lists the jobs that you may view. APPROVAL is the team that approves a job's runs. Start one with volant playbook --on URL PROJECT/JOB. " + tokenText},
+		Summary: "list the jobs of a server",
+		Text:    []string{"Lists the jobs that you may view. APPROVAL is the team that approves a job's runs. Start one with volant playbook --on URL PROJECT/JOB. " + tokenText},
+		Actions: []manual.Action{
+			{Name: "list", Aliases: []string{""}, Options: "on json project", Summary: "list the jobs (the default)"},
+			{Name: "confirm", Args: "PROJECT/JOB", Options: "on reason", Summary: "confirm the release of a job after a restore", Text: "Convergence, remediation, schedules, pushes and alerts then change its hosts again. It requires the right to approve the job."},
+		},
 		Environment: cli.ConfigEnvironment, Exit: cli.PlainExit,
 		Examples: []manual.Item{{Term: "volant jobs --on https://volant.example.com --project infra", Text: "list the jobs of a project"}},
 		See:      []string{"volant playbook", "volant requests"},

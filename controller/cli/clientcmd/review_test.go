@@ -111,3 +111,22 @@ func TestJobsListsEveryPageWithOneLineForAJob(t *testing.T) {
 		t.Errorf("expected a heading and two jobs without control characters, got %q", got)
 	}
 }
+
+func TestReviewEndsWithWhatElseTheApprovalAllows(t *testing.T) {
+	got := answer(t, map[string]string{
+		"requests/7": `{"id":7,"status":"awaiting_approval","digest":"d","review":{"scope":"It covers later hosts."}}`,
+	}, RequestsCommand, "show", "7")
+	if !strings.HasSuffix(got, "note: It covers later hosts.\ndigest: d\n") || strings.Count(got, "later hosts") != 1 {
+		t.Errorf("expected the scope once, before the digest, got:\n%s", got)
+	}
+}
+
+func TestJobsConfirmsARelease(t *testing.T) {
+	got := answer(t, nil, JobsCommand, "confirm", "shop/web", "--reason", "checked")
+	if want := "The release of shop/web is confirmed.\n"; got != want {
+		t.Errorf("expected %q, got %q", want, got)
+	}
+	if _, err := tryAnswer(t, nil, JobsCommand, "confirm", "web"); err == nil {
+		t.Error("expected an error for a job without its project")
+	}
+}

@@ -81,10 +81,10 @@ func restoreServer(ctx context.Context, j *cli.Session, dir string, opt *serveOp
 	}
 	if export := filepath.Join(dir, datadir.Export); backup.IsExport(export) {
 		_, err = fmt.Fprintf(j.Stdout, "Data directory restored. If the database was also lost, configure an empty one in %s and load it with:\n  volant serve import %s --dir %s\n"+
-			"Then delete that file and start the server with: volant serve --dir %[3]s\n", settings.Name, export, dir)
+			"Then delete that file and start the server with: volant serve --dir %[3]s\nIf you load that file, this applies:\n%s", settings.Name, export, dir, afterRestore)
 		return err
 	}
-	_, err = fmt.Fprintf(j.Stdout, "Backup restored. Start the server with: volant serve --dir %s\n", dir)
+	_, err = fmt.Fprintf(j.Stdout, "Backup restored. Start the server with: volant serve --dir %s\n%s", dir, afterRestore)
 	return err
 }
 
@@ -165,7 +165,7 @@ func printRepair(w io.Writer, r *backup.Repair) {
 		text += fmt.Sprintf("Partially recovered (number of rows): %s. Restore the rest from a backup.\n", strings.Join(lost, ", "))
 	}
 	if len(lost) > 0 {
-		text += "If no administrator can log in, run: volant serve admin NAME\n"
+		text += "If no administrator can log in, run: volant serve admin NAME\n" + afterRestore
 	}
 	_, _ = io.WriteString(w, text) // the repair is done either way
 }

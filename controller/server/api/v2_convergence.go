@@ -58,6 +58,10 @@ func (v *v2) convergence() {
 			})
 			return each(list, convergenceOf), err
 		})
+	act(v, op("POST /jobs/{project}/{job}/release/confirm", "confirm-release", "Confirm the release of a job after a restore of the database"),
+		func(ctx context.Context, in *JobBody[*Reason]) error {
+			return v.Services.Reconciler.ConfirmRelease(ctx, in.Project, in.Job, in.Body.text())
+		})
 	act(v, op("POST /jobs/{project}/{job}/convergence/resume", "resume-convergence", "End the stop of a job's convergence, and retry its failed hosts"),
 		func(ctx context.Context, in *JobBody[*Reason]) error {
 			return v.Services.Reconciler.ResumeConvergence(ctx, in.Project, in.Job, in.Body.text())

@@ -9,6 +9,9 @@
 //
 // [Export] and [Import] move the data from one database to another, and [RepairDatabase] saves the
 // readable rows of a damaged SQLite file. Package store has the SQL for them.
+//
+// Whatever takes the database back in time calls [NoteRestore]. A [Detector] does so for what
+// happened without Volant.
 package backup
 
 import (

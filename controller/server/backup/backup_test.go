@@ -119,6 +119,9 @@ func TestBackupDuringRunsRestores(t *testing.T) {
 			t.Error(err)
 		}
 	}()
+	if at, err := rdb.LatestRestore(t.Context()); at.IsZero() || err != nil {
+		t.Errorf("expected the database to know of its restore, got %v and %v", at, err)
+	}
 	stale, err := restored.Stale(t.Context())
 	if err != nil {
 		t.Fatal(err)

@@ -7,6 +7,7 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+	"slices"
 	"time"
 
 	"volant/controller/server/datadir"
@@ -18,6 +19,11 @@ type Repair struct {
 	Cause  error
 	Kept   string // the path of the damaged file; "" if it was missing
 	Tables []store.Salvaged
+}
+
+// LostData reports whether a table could not be read completely.
+func (r *Repair) LostData() bool {
+	return slices.ContainsFunc(r.Tables, func(t store.Salvaged) bool { return !t.Complete })
 }
 
 // RepairDatabase replaces the SQLite database of a locked data directory by a new one with all
@@ -39,6 +45,9 @@ func RepairDatabase(ctx context.Context, dir string, cause error) (r *Repair, er
 		return nil, err
 	}
 	r.Tables, err = db.Salvage(ctx, damaged)
+	if err == nil && r.LostData() {
+		err = NoteRestore(ctx, db, "by a repair that lost data")
+	}
 	if err = errors.Join(err, closeDatabase(db, repaired), datadir.Own(dir, repaired)); err != nil {
 		return nil, err
 	}

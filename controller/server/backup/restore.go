@@ -65,7 +65,7 @@ func Restore(ctx context.Context, in io.Reader, dir string, passphrases ...strin
 		r.Files, err = unpack(source, identities, dir)
 	}
 	if err == nil {
-		err = checked(ctx, staging)
+		err = prepareDatabase(ctx, staging)
 	}
 	if err != nil && resumed {
 		return r, errors.Join(source.cause(err), removeContents(staging))
@@ -224,8 +224,9 @@ func put(root *os.Root, dir string, h *tar.Header, content io.Reader) error {
 	return datadir.Own(dir, filepath.Join(root.Name(), name))
 }
 
-// checked opens the database once, which refuses one that this release cannot use.
-func checked(ctx context.Context, dir string) error {
+// prepareDatabase refuses a database that this release cannot use, and notes the restore in it.
+// An export carries the note to the database into which it is imported.
+func prepareDatabase(ctx context.Context, dir string) error {
 	path := filepath.Join(dir, datadir.Database)
 	if export := filepath.Join(dir, datadir.Export); IsExport(export) {
 		path = export
@@ -244,7 +245,10 @@ func checked(ctx context.Context, dir string) error {
 	if err != nil {
 		return fmt.Errorf("restoring: %w", err)
 	}
-	return db.Close()
+	if err := errors.Join(NoteRestore(ctx, db, "from a backup"), closeDatabase(db, path)); err != nil {
+		return fmt.Errorf("restoring: %w", err)
+	}
+	return nil
 }
 
 // errorRecorder remembers the last read error, to distinguish a failing disk from a damaged backup.

@@ -115,6 +115,16 @@ func (c *Client) Reject(ctx context.Context, id int64, reason string) error {
 	return c.callPath(ctx, http.MethodPost, fmt.Sprintf("%srequests/%d/reject", v2, id), body, nil)
 }
 
+// ConfirmRelease confirms the release of a job after a restore. The reason may be empty.
+func (c *Client) ConfirmRelease(ctx context.Context, project, job, reason string) error {
+	var body any
+	if reason != "" {
+		body = map[string]string{"reason": reason}
+	}
+	path := v2 + "jobs/" + url.PathEscape(project) + "/" + url.PathEscape(job) + "/release/confirm"
+	return c.callPath(ctx, http.MethodPost, path, body, nil)
+}
+
 // Get decodes what is at a path below /api/v2/ into out.
 func (c *Client) Get(ctx context.Context, path string, out any) error {
 	return c.callPath(ctx, http.MethodGet, v2+path, nil, out)

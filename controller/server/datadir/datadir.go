@@ -45,6 +45,8 @@ const (
 	Lease = "server.lease"
 	// Address has the local URL of the running server, which locks the file.
 	Address = "server.address"
+	// DatabaseMark shows whether the database was put back to an earlier state.
+	DatabaseMark = "database.mark"
 	// lockName is the file that the server locks. The lock is released however the process exits.
 	lockName = "server.lock"
 )
@@ -113,7 +115,7 @@ var scratch = []string{workPrefix, Restoring, DamagedDatabase, ".volant-", ".imp
 func Scratch(name string) bool {
 	base := filepath.Base(name)
 	switch base {
-	case lockName, Lease, Address, Database + "-wal", Database + "-shm", Database + "-journal":
+	case lockName, Lease, Address, DatabaseMark, Database + "-wal", Database + "-shm", Database + "-journal":
 		return true
 	}
 	return filepath.Ext(base) == ".new" || slices.ContainsFunc(scratch, func(prefix string) bool { return strings.HasPrefix(base, prefix) })

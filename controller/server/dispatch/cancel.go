@@ -124,7 +124,8 @@ func (dq *Queue) exceeded(ctx context.Context, q *model.Request, r model.Rules) 
 	}
 
 	if p := q.Options.Parent; p != nil && p.Kind == model.StageSlice {
-		return dq.Rollouts.SlicesExceeded(ctx, q, r)
+		why, _ = dq.Rollouts.SlicesExceeded(ctx, q, r) // it is running; after an error, the next pass counts again
+		return why
 	}
 
 	run := dq.Live.Get(q.Run)

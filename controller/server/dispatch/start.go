@@ -54,7 +54,9 @@ func (dq *Queue) prepare(ctx context.Context, q *model.Request, servers []model.
 		return nil, err
 	}
 
-	switch why := dq.Rollouts.SlicesExceeded(ctx, q, spec.Rules); {
+	switch why, err := dq.Rollouts.SlicesExceeded(ctx, q, spec.Rules); {
+	case err != nil:
+		return nil, err
 	case why != "":
 		return nil, dq.notStarted(ctx, q, queue.Refuse, model.CauseStopped, model.Errorf("It did not start: %s.", why))
 	case spec.NeedsPlan() || q.NeedsPlan():

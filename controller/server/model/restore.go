@@ -14,3 +14,15 @@ type Restore struct {
 func (r Restore) AwaitsConfirmation() bool {
 	return !r.At.IsZero() && !r.Confirmed
 }
+
+// RestoreAdvice says what a job whose release awaits confirmation does, and what a person must do.
+const RestoreAdvice = "The database was restored, so hosts may have a later release or later secrets than this server knows. " +
+	"Until the release is confirmed, only users can change hosts with this job. " +
+	"First set the secrets that were rotated, and remove the hosts that were removed, since the backup."
+
+// DatabaseMark identifies an entry of the audit log. A database that has lost the entry, but
+// still has older ones, was put back to an earlier state.
+type DatabaseMark struct {
+	ID int64 // 0 if there is no entry
+	At time.Time
+}

@@ -64,8 +64,10 @@ func (m *Manager) Failures(ctx context.Context) ([]model.Failure, error) {
 	for _, s := range m.allStates() {
 		s.checkDirectory(ctx)
 	}
-	all, err := m.DB.Failures(ctx)
-	return slices.DeleteFunc(all, func(f model.Failure) bool {
+	stored, storedErr := m.DB.Failures(ctx)
+	unconfirmed, err := m.Unconfirmed(ctx)
+	err = cmp.Or(storedErr, err)
+	return slices.DeleteFunc(append(stored, unconfirmed...), func(f model.Failure) bool {
 		return !model.PermissionsFrom(ctx).May(model.RightView, f.Project, f.Job) || m.state(f.Project).source == "" || f.Job != "" && !m.HasJob(f.Project+"/"+f.Job)
 	}), err
 }

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 
+	"volant/controller/server/core"
 	"volant/controller/server/jobs"
 	"volant/controller/server/model"
 	"volant/controller/server/queue"
@@ -192,6 +193,9 @@ func (rc *Service) verification(repair *model.Request, j *jobs.Job, hosts []stri
 // waited. If the request must not start, it is canceled, and the result is store.ErrRequestChanged.
 func (rc *Service) ConfirmStart(ctx context.Context, q *model.Request) error {
 	_, j, err := rc.CurrentJob(q)
+	if core.Transient(err) { // the project may be ready by the time of the start
+		return err
+	}
 	if err != nil || !rc.Projects.Runnable()[q.Project] {
 		return nil //nolint:nilerr // the start fails
 	}
@@ -206,7 +210,7 @@ func (rc *Service) ConfirmStart(ctx context.Context, q *model.Request) error {
 	}
 
 	why := model.Refusal(err)
-	if why == "" {
+	if why == "" || core.Transient(err) {
 		return err
 	}
 	return cmp.Or(rc.Requests.Apply(ctx, q, queue.Cancel, requests.Because(model.CauseSuperseded, why)), store.ErrRequestChanged)
@@ -287,8 +291,12 @@ func (rc *Service) RefuseRejected(ctx context.Context, q *model.Request) error {
 	spec := q.RunSpec
 	var holds []model.Hold
 	if q.ID != 0 { // it may follow a newer commit, and the holds that this one ends are released
-		if spec, _, err = rc.Requests.Admit(ctx, q); err != nil {
-			return nil //nolint:nilerr // the start fails
+		spec, _, err = rc.Requests.Admit(ctx, q)
+		if model.Refusal(err) != "" && !core.Transient(err) {
+			return nil // the start fails for the same reason
+		}
+		if err != nil {
+			return err
 		}
 		if holds, err = rc.DB.Holds(ctx, q.Project, q.Job); err != nil {
 			return err

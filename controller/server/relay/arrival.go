@@ -45,6 +45,9 @@ type arrival struct {
 // that a host which retries does not hold up other writers.
 func (h *Hosts) enroll(ctx context.Context, a *arrival) (name string, _ error) {
 	link, former, err := a.link(ctx, h.DB.Reader)
+	if err == nil {
+		err = h.awaitRestore(ctx, link)
+	}
 	if err == nil && former == nil && link.ChecksNames() {
 		err = h.prepare(ctx, a, link)
 	}

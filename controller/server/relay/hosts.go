@@ -106,6 +106,9 @@ func (h *Hosts) admit(ctx context.Context, key ed25519.PublicKey, from string, h
 		w.Renamed = a.renamed
 	}
 	if refused, ok := errors.AsType[refusal](err); ok {
+		if refused.Gone { // it was removed, or it enrolled after the backup that was restored
+			h.Log.Warn("A host is not enrolled and needs a new enrollment link", "claimed_name", host.Name, "from", from)
+		}
 		return outbound.Welcome(refused), nil
 	}
 	if err == nil && known == nil {

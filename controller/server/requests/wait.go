@@ -54,6 +54,9 @@ func (rs *Service) serverWait(ctx context.Context, q *model.Request) (string, er
 	if wait, err := PipelineWait(ctx, rs.DB.Reader, q); wait != "" || err != nil {
 		return wait, err
 	}
+	if wait, err := rs.restoreWait(ctx, q); wait != "" || err != nil {
+		return wait, err
+	}
 	if wait, err := rs.remediationWait(ctx, q); wait != "" || err != nil {
 		return wait, err
 	}
@@ -102,6 +105,9 @@ func (rs *Service) ahead(ctx context.Context, q *model.Request, pause *model.Pau
 	}
 	return rs.neighbors(ctx, q, slices.DeleteFunc(open, func(other *model.Request) bool {
 		if other.ID >= q.ID || other.State != model.RequestQueued || other.Unsupported || queue.Yields(other) {
+			return true
+		}
+		if wait, _ := rs.restoreWait(ctx, other); wait != "" { // after an error, it keeps its turn
 			return true
 		}
 		c := rs.Conditions(other)

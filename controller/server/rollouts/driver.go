@@ -112,8 +112,12 @@ func (ro *Service) loadPipeline(ctx context.Context, q *model.Request) (*model.P
 
 // advance stores the next event of a pipeline, and returns the result. It returns nil if there is none now.
 func (ro *Service) advance(ctx context.Context, q *model.Request, p *model.Pipeline) (*model.Pipeline, error) {
-	if q.Interrupts > 0 && p.Canceling == "" { // the pipeline of which it is a step was canceled
-		return ro.StoreEvent(ctx, q, p, pipeline.Action{Action: model.PipelineCancel, User: "its parent pipeline", Reason: q.Error})
+	if q.Interrupts > 0 && p.Canceling == "" {
+		by := "the server" // after a restore
+		if q.Options.Parent != nil {
+			by = "its parent pipeline"
+		}
+		return ro.StoreEvent(ctx, q, p, pipeline.Action{Action: model.PipelineCancel, User: by, Reason: q.Error})
 	}
 
 	for i, s := range p.Stages {

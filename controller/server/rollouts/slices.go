@@ -64,19 +64,23 @@ func countAsOneRun(ctx context.Context, tx *store.Tx, q *model.Request, p *model
 }
 
 // SlicesExceeded says why a slice must stop or not start if max_failures is counted over all slices, or returns "".
-func (ro *Service) SlicesExceeded(ctx context.Context, q *model.Request, r model.Rules) string {
+func (ro *Service) SlicesExceeded(ctx context.Context, q *model.Request, r model.Rules) (string, error) {
 	isSlice := q.Options.Parent != nil && q.Options.Parent.Kind == model.StageSlice
 	hasLimit := r.StopAboveHosts != 0 || r.StopAbovePercent != 0
 	if !isSlice || !hasLimit {
-		return ""
+		return "", nil
 	}
 
-	p, _ := ro.DB.Pipeline(ctx, q.Options.Parent.Pipeline) // after an error, the next pass counts again
-	if p == nil {
-		return ""
+	p, err := ro.DB.Pipeline(ctx, q.Options.Parent.Pipeline)
+	if p == nil || err != nil {
+		return "", err
 	}
 
-	runs, _ := ro.DB.SliceRuns(ctx, p)
+	runs, err := ro.DB.SliceRuns(ctx, p)
+	if err != nil {
+		return "", err
+	}
+
 	var bad, all int
 	for _, s := range p.Stages {
 		all += len(s.Hosts)
@@ -90,19 +94,21 @@ func (ro *Service) SlicesExceeded(ctx context.Context, q *model.Request, r model
 				offline = record.CountOffline(report.Recaps())
 			})
 		} else if p.Converges {
-			indexed, _ := ro.DB.RunOutcomes(ctx, run.ID)
-			if indexed == nil {
-				return ""
+			indexed, err := ro.DB.RunOutcomes(ctx, run.ID)
+			if err != nil {
+				return "", err
 			}
-			offline = indexed.Offline
+			if indexed != nil { // otherwise it was just deleted
+				offline = indexed.Offline
+			}
 		}
 		bad += c.Failed + c.Unreachable - offline
 	}
 
 	if !runspec.TooManyFailed(r, bad, all) {
-		return ""
+		return "", nil
 	}
-	return fmt.Sprintf("the slices failed on %d of %d hosts", bad, all)
+	return fmt.Sprintf("the slices failed on %d of %d hosts", bad, all), nil
 }
 
 // sliceStages deals hosts, in the order of their names, to at most n slices. hosts are those that

@@ -31,6 +31,7 @@ type fleetPage struct {
 	Lines       []jobLine
 	may         *model.Permissions
 	Failures    []model.Failure
+	Restore     restoreNotice
 	Holds       []holdView
 	Automatic   remediations
 	Convergence convergence
@@ -125,6 +126,9 @@ func (p *fleetPages) fleet(w http.ResponseWriter, r *http.Request) error {
 	}
 	if err == nil {
 		page.Failures, err = p.Services.Projects.Failures(ctx)
+	}
+	if err == nil {
+		page.Restore, page.Failures, err = p.restoreNotice(ctx, page.Failures, "/")
 	}
 	if err != nil {
 		return err

@@ -22,6 +22,7 @@ type jobPage struct {
 	Project    string
 	Job        *jobs.Job
 	Failures   []model.Failure
+	Restore    restoreNotice
 	Runs       []*model.Run
 	Findings   []*runindex.Finding // of the last run on each host
 	Omitted    []runindex.Omitted
@@ -147,6 +148,9 @@ func (p *jobPages) showJob(w http.ResponseWriter, r *http.Request, status int, p
 	if err == nil {
 		page.Failures, err = p.Services.Projects.Failures(r.Context())
 		page.Failures = model.FailuresOf(page.Failures, project, name)
+	}
+	if err == nil {
+		page.Restore, page.Failures, err = p.restoreNotice(r.Context(), page.Failures, jobURL(project, name))
 	}
 	if err == nil {
 		page.Coming, err = p.Scheduler.Schedules(r.Context(), project, page.Job, 5)

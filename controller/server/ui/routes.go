@@ -114,6 +114,7 @@ func (p *jobPages) register(mux *http.ServeMux) {
 	mux.HandleFunc("POST /jobs/{project}/{job}/schedules/{schedule}/pause", p.serveRecords(p.pauseSchedule))
 	mux.HandleFunc("POST /jobs/{project}/{job}/schedules/{schedule}/resume", p.serveRecords(p.resumeSchedule))
 	mux.HandleFunc("POST /jobs/{project}/{job}/remediation/resume", p.serveRecords(p.resumeRemediation))
+	mux.HandleFunc("POST /jobs/{project}/{job}/release/confirm", p.serveRecords(p.confirmRelease))
 	mux.HandleFunc("POST /jobs/{project}/{job}/convergence/resume", p.serveRecords(p.resumeConvergence))
 	mux.HandleFunc("POST /jobs/holds/{hold}/release", p.serveRecords(p.release))
 	mux.HandleFunc("POST /pause", p.serveRecords(p.pause))

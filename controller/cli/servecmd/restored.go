@@ -1,0 +1,41 @@
+//go:build linux && !portable
+
+package servecmd
+
+import (
+	"context"
+	"errors"
+	"fmt"
+
+	"volant/controller/cli"
+	"volant/controller/server/backup"
+	"volant/controller/server/settings"
+)
+
+// afterRestore says what to do once the database has gone back in time.
+const afterRestore = `Hosts may have later releases and secrets than this database. Its open requests that change hosts were canceled.
+Once the server runs:
+  1. Repeat what was done since: set rotated secrets, remove hosts and users, and revoke tokens and enrollment links.
+  2. Run each job whose release has changed.
+  3. Confirm each job's release on the Fleet page, or with: volant jobs confirm PROJECT/JOB --on URL
+Until then, convergence, remediation, schedules, pushes and alerts change no host.
+`
+
+// markRestored records a restore that the server cannot detect. The server may be running.
+func markRestored(ctx context.Context, j *cli.Session, dir string, _ *serveOptions) (err error) {
+	set, err := settings.Read(dir)
+	if err != nil {
+		return err
+	}
+	db, err := ServerDatabase(ctx, dir, set, "--dir")
+	if err != nil {
+		return err
+	}
+	defer func() { err = errors.Join(err, db.Close()) }()
+
+	if err := backup.NoteRestore(ctx, db, "declared with volant serve mark-restored"); err != nil {
+		return fmt.Errorf("recording the restore: %w", err)
+	}
+	_, err = fmt.Fprint(j.Stdout, "The database is marked as restored.\n", afterRestore)
+	return err
+}
