@@ -30,7 +30,7 @@ var Command = &cli.Command{
 			{Name: "convert", Args: "FILE [DIR]", Summary: "convert an AWX export or Semaphore backup", Text: "Writes the jobs and settings into DIR, or prints them. FILE can be - for standard input."},
 			{Name: "backup", Args: "FILE", Options: "dir passphrase-file", Summary: "write all server data to an encrypted file", Text: "The server can keep running. FILE can be - for standard output."},
 			{Name: "restore", Args: "FILE", Options: "dir passphrase-file", Summary: "restore a backup into a new data directory", Text: "FILE can be - for standard input."},
-			{Name: "mark-restored", Options: "dir", Summary: "declare that the database was restored by other means", Text: "Use it after a snapshot or an old export was put back, before the server starts. It cancels open requests that change hosts, and each job's release awaits confirmation."},
+			{Name: "mark-restored", Options: "dir", Summary: "declare a restore that Volant did not make", Text: "Use it after a snapshot or an old export was put back, before the server starts. It cancels open requests that change hosts, and each job's release awaits confirmation."},
 			{Name: "reindex", Options: "dir", Summary: "rebuild the run index", Text: "Also repairs a damaged SQLite database. Stop the server first."},
 			{Name: "export", Args: "FILE", Options: "dir", Summary: "write the database and all records to a file", Text: "Works with SQLite and PostgreSQL. volant serve import loads the file into either kind."},
 			{Name: "import", Args: "FILE...", Options: "dir", Summary: "load an export, or add run records", Text: "Loads the file of volant serve export into an empty database. Or adds records from volant runs export, and replaces truncated or damaged copies."},

@@ -13,7 +13,7 @@ type serveOptions struct {
 	Listen      string `placeholder:"ADDRESS:PORT" help:"The address to listen on. Default: 127.0.0.1:8440, for local connections only."`
 	Certificate string `placeholder:"FILE" help:"The TLS certificate (PEM), followed by any intermediate certificates."`
 	Key         string `placeholder:"FILE" help:"The private key of the certificate."`
-	PlainHTTP   bool   `name:"plain-http" help:"Accept connections from other machines without TLS. Use only on a trusted network."`
+	PlainHTTP   bool   `name:"plain-http" help:"Accept remote connections without TLS. Use only on a trusted network."`
 
 	Projects       []string `placeholder:"NAME,..." help:"The projects that can use the secret."`
 	PassphraseFile string   `placeholder:"FILE" help:"Read the passphrase from this file instead of prompting."`
