@@ -149,7 +149,7 @@ func (r *Prepared) gather(ctx context.Context) error {
 	if err := p.Limit(q.Limit, "all"); err != nil {
 		return err
 	}
-	if err := p.readVisibleHosts(); err != nil {
+	if err := r.readVisibleHosts(); err != nil {
 		return err
 	}
 	r.Compile = compile.Options{

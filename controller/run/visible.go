@@ -17,8 +17,8 @@ const maxListFile = 64 << 20
 
 // ListedNames returns the lines of the file that an environment variable names. set is false
 // without the variable. The file may be a pipe, so call it once.
-func (p *Project) ListedNames(variable string) (names []string, set bool, err error) {
-	path, _ := p.Getenv(variable)
+func ListedNames(env Surroundings, variable string) (names []string, set bool, err error) {
+	path, _ := env.Getenv(variable)
 	if path == "" {
 		return nil, false, nil
 	}
@@ -38,11 +38,12 @@ func (p *Project) ListedNames(variable string) (names []string, set bool, err er
 }
 
 // readVisibleHosts reads jobenv.VisibleHosts, unless an earlier run of the project has.
-func (p *Project) readVisibleHosts() error {
+func (r *Prepared) readVisibleHosts() error {
+	p := r.project
 	if p.hides != nil {
 		return nil
 	}
-	lines, set, err := p.ListedNames(jobenv.VisibleHosts)
+	lines, set, err := ListedNames(p.Surroundings, jobenv.VisibleHosts)
 	if !set || err != nil {
 		return err
 	}

@@ -13,12 +13,12 @@ import (
 )
 
 // reportReads adds what the task has read to the reads of its host, and of those that it affects.
-func (x *HostTask) reportReads(o *Outcome) {
+func reportReads(x *HostTask, o *Outcome) {
 	if x.inputs == nil {
 		return
 	}
 	action := actions.Short(x.Task.Resolved)
-	task := reads.Task{Stores: x.declaredVariables(action)}
+	task := reads.Task{Stores: declaredVariables(x, action)}
 	for _, include := range x.Task.Includes() {
 		task.Includes = append(task.Includes, include.Pos)
 	}
@@ -50,7 +50,7 @@ func (x *HostTask) reportReads(o *Outcome) {
 }
 
 // declaredVariables returns what reads.Task.Stores has whatever the task's result is.
-func (x *HostTask) declaredVariables(action string) (stores []any) {
+func declaredVariables(x *HostTask, action string) (stores []any) {
 	for _, name := range x.Task.RegisteredNames() {
 		stores = append(stores, name)
 	}

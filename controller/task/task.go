@@ -106,7 +106,7 @@ func (x *HostTask) Do(ctx context.Context, begin time.Time) *Outcome {
 	}
 	x.inputs = x.runner.opt.Store.Tracker().Begin(x.Host)
 	o := x.safely(ctx, begin)
-	x.reportReads(o)
+	reportReads(x, o)
 	if x.runner.opt.Compare != nil {
 		x.reportToCompare(o)
 	}

@@ -219,7 +219,7 @@ func (p *runner) listPlayHosts(ctx context.Context, prepared *run.Prepared, opt 
 
 // listVariables prints the line that jobenv.ListVariables asks for.
 func (p *runner) listVariables() error {
-	names, wanted, err := p.ListedNames(jobenv.ListVariables)
+	names, wanted, err := run.ListedNames(p.Surroundings, jobenv.ListVariables)
 	if !wanted || err != nil {
 		return err
 	}

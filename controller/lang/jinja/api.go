@@ -159,6 +159,8 @@ type Render struct {
 	// host: by Vars when it gives such a value, and by the render when one is read
 	// again. It tells of the result once the render is over. nil: nobody asks.
 	Untrusted *bool
+	// Groups belongs to Vars. It may be nil.
+	Groups GroupWatcher
 	// Stopwatch measures filters and tests. It may be nil.
 	Stopwatch *stopwatch.Watch
 	// Data is the caller's own, for its filters and lookups: Context.Data.

@@ -412,7 +412,7 @@ func (p *compiler) compare(x *compareExpr) (eval, error) {
 			if err != nil {
 				return nil, err
 			}
-			b, err := c.operand(a, group, right, f)
+			b, err := rightOperand(c, a, group, right, f)
 			if err != nil {
 				return nil, err
 			}

@@ -158,7 +158,7 @@ func (c *Context) find(name string, keep *slot) (any, bool, error) {
 	if c.r.Vars != nil && !c.novars {
 		outer := *c.run.untrusted
 		*c.run.untrusted = false
-		v, ok, err := c.resolve(name)
+		v, ok, err := resolveVariable(c, name)
 		if err == nil && ok {
 			v, err = c.Read(v)
 		} else if err != nil {

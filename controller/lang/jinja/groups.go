@@ -5,8 +5,8 @@ import "volant/internal/py/value"
 // AllGroups is the name that a GroupWatcher gets if any group may have been read.
 const AllGroups = "*"
 
-// GroupWatcher is a Resolver that wants to know which entries of the variable `groups` a template
-// reads. Templates that may use more than single entries get the variable from Resolve.
+// GroupWatcher is told which entries of the variable `groups` a template reads. Templates that may
+// use more than single entries get the variable from Resolver.Resolve.
 type GroupWatcher interface {
 	// ResolveGroups is Resolve for `groups`, of which only what ReadGroup names is then read.
 	ResolveGroups() (v any, ok bool, err error)
@@ -23,11 +23,11 @@ type groupState struct {
 	onlyTested   expr // the access whose members are not read
 }
 
-// resolve asks the Resolver for a variable.
-func (c *Context) resolve(name string) (any, bool, error) {
+// resolveVariable asks the Resolver for a variable.
+func resolveVariable(c *Context, name string) (any, bool, error) {
 	if c.run.selectsGroup {
 		c.run.selectsGroup = false
-		if w, ok := c.r.Vars.(GroupWatcher); ok {
+		if w := c.r.Groups; w != nil {
 			return w.ResolveGroups()
 		}
 	}
@@ -98,7 +98,7 @@ func (p *compiler) groups() eval {
 func (p *compiler) groupsFor(access *attrExpr) eval {
 	groups := p.groups()
 	return func(c *Context, f *frame) (any, error) {
-		c.readGroup(access, access.name)
+		readGroup(c, access, access.name)
 		return groups(c, f)
 	}
 }
@@ -111,20 +111,20 @@ func groupKey(access expr, key eval) eval {
 			if _, isMethod := dictMethods[name]; isMethod { // what a missing item falls back to
 				name = AllGroups
 			}
-			c.readGroup(access, name)
+			readGroup(c, access, name)
 		}
 		return k, err
 	}
 }
 
-func (c *Context) readGroup(access expr, name string) {
-	if w, ok := c.r.Vars.(GroupWatcher); ok && c.run.onlyTested != access {
+func readGroup(c *Context, access expr, name string) {
+	if w := c.r.Groups; w != nil && c.run.onlyTested != access {
 		w.ReadGroup(name)
 	}
 }
 
-// testing evaluates e without reporting an access to a group, which may be nil.
-func (c *Context) testing(access expr, e eval, f *frame) (any, error) {
+// testOnly evaluates e without reporting an access to a group, which may be nil.
+func testOnly(c *Context, access expr, e eval, f *frame) (any, error) {
 	outer := c.run.onlyTested
 	c.run.onlyTested = access
 	v, err := c.decides(e, f)
@@ -132,14 +132,14 @@ func (c *Context) testing(access expr, e eval, f *frame) (any, error) {
 	return v, err
 }
 
-// operand evaluates the right side of a comparison. access is its testedGroup, or nil.
-func (c *Context) operand(left any, access expr, e eval, f *frame) (any, error) {
+// rightOperand evaluates the right side of a comparison. access is its testedGroup, or nil.
+func rightOperand(c *Context, left any, access expr, e eval, f *frame) (any, error) {
 	if access == nil {
 		return c.decides(e, f)
 	}
 	name, isText := value.Text(left)
-	if w, ok := c.r.Vars.(GroupWatcher); !ok || !isText || !w.IsOwnHost(name) {
+	if w := c.r.Groups; w == nil || !isText || !w.IsOwnHost(name) {
 		access = nil
 	}
-	return c.testing(access, e, f)
+	return testOnly(c, access, e, f)
 }

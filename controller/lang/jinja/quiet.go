@@ -108,7 +108,7 @@ func (p *compiler) isDefined(x *testExpr, want bool) (eval, error) {
 	}
 	group := p.groupAccess(x.x)
 	return func(c *Context, f *frame) (any, error) {
-		v, err := c.testing(group, in, f)
+		v, err := testOnly(c, group, in, f)
 		if err != nil {
 			return nil, err
 		}

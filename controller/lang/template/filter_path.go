@@ -15,10 +15,10 @@ import (
 var pathFilters = map[string]*jinja.Plugin{
 	"basename":       def("basename(p)", onPath("expected str, bytes or os.PathLike object, not %s", func(_ *Scope, p string) any { _, b := splitPath(p); return b })),
 	"dirname":        def("dirname(p)", onPath("expected str, bytes or os.PathLike object, not %s", func(_ *Scope, p string) any { d, _ := splitPath(p); return d })),
-	"expanduser":     def("expanduser(path)", onPath("expected str, bytes or os.PathLike object, not %s", func(s *Scope, p string) any { return s.paths().expandUser(p) })),
-	"expandvars":     def("expandvars(path)", onPath("expected str, bytes or os.PathLike object, not %s", func(s *Scope, p string) any { return s.paths().expandVars(p) })),
+	"expanduser":     def("expanduser(path)", onPath("expected str, bytes or os.PathLike object, not %s", func(s *Scope, p string) any { return inputs(s).paths().expandUser(p) })),
+	"expandvars":     def("expandvars(path)", onPath("expected str, bytes or os.PathLike object, not %s", func(s *Scope, p string) any { return inputs(s).paths().expandVars(p) })),
 	"normpath":       def("normpath(path)", onPath("expected str, bytes or os.PathLike object, not %s", func(_ *Scope, p string) any { return normPath(p) })),
-	"realpath":       def("realpath(filename, *, strict=False)", onPath("expected str, bytes or os.PathLike object, not %s", func(s *Scope, p string) any { return s.paths().realPath(p) })),
+	"realpath":       def("realpath(filename, *, strict=False)", onPath("expected str, bytes or os.PathLike object, not %s", func(s *Scope, p string) any { return inputs(s).paths().realPath(p) })),
 	"splitext":       markup(def("splitext(p)", onPath("expected str, bytes or os.PathLike object, not %s", func(_ *Scope, p string) any { r, e := splitExt(p); return value.Tuple{r, e} }))),
 	"relpath":        def("relpath(path, start=None)", relPath),
 	"commonpath":     def("commonpath(paths)", commonPath),
@@ -114,7 +114,7 @@ func relPath(c *jinja.Context, a []any) (any, error) {
 		}
 	}
 	parts := func(p string) []string {
-		return strings.FieldsFunc(of(c).paths().absPath(p), func(r rune) bool { return r == '/' })
+		return strings.FieldsFunc(inputs(of(c)).paths().absPath(p), func(r rune) bool { return r == '/' })
 	}
 	from, to := parts(start), parts(p)
 	n := 0

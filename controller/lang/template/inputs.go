@@ -15,28 +15,33 @@ type Inputs interface {
 	Reader() string
 }
 
-var _ jinja.GroupWatcher = (*Scope)(nil)
+// inputWatcher reports what a scope reads to ScopeOptions.Inputs.
+type inputWatcher struct{ *Scope }
+
+var _ jinja.GroupWatcher = inputWatcher{}
+
+func inputs(s *Scope) inputWatcher { return inputWatcher{s} }
 
 // ResolveGroups implements jinja.GroupWatcher.
-func (s *Scope) ResolveGroups() (any, bool, error) {
+func (s inputWatcher) ResolveGroups() (any, bool, error) {
 	s.state.selectsGroup = true
 	return s.Resolve("groups")
 }
 
 // ReadGroup implements jinja.GroupWatcher.
-func (s *Scope) ReadGroup(name string) {
+func (s inputWatcher) ReadGroup(name string) {
 	if s.opt.Inputs != nil {
 		s.opt.Inputs.ReadGroup(name)
 	}
 }
 
 // IsOwnHost implements jinja.GroupWatcher.
-func (s *Scope) IsOwnHost(name string) bool {
+func (s inputWatcher) IsOwnHost(name string) bool {
 	return s.opt.Inputs != nil && s.opt.Inputs.Reader() == name
 }
 
 // readWhole notes that a variable is handed out, so that any part of it may be read.
-func (s *Scope) readWhole(name string) {
+func (s inputWatcher) readWhole(name string) {
 	if name != "groups" {
 		return
 	}
@@ -46,19 +51,19 @@ func (s *Scope) readWhole(name string) {
 	s.state.selectsGroup = false
 }
 
-func (s *Scope) readEnvironment(name string) {
+func (s inputWatcher) readEnvironment(name string) {
 	if s.opt.Inputs != nil {
 		s.opt.Inputs.ReadEnvironment(name)
 	}
 }
 
 // getenv returns an environment variable of the controller.
-func (s *Scope) getenv(name string) (string, bool) {
+func (s inputWatcher) getenv(name string) (string, bool) {
 	s.readEnvironment(name)
 	return s.e.opt.Getenv(name)
 }
 
-func (s *Scope) paths() pathResolver { return pathResolver{s.e.opt.Dir, s.getenv} }
+func (s inputWatcher) paths() pathResolver { return pathResolver{s.e.opt.Dir, s.getenv} }
 
 // runsProgram reports whether a lookup runs code that gets the whole environment.
 func (e *Engine) runsProgram(lookup string) bool {
@@ -68,4 +73,4 @@ func (e *Engine) runsProgram(lookup string) bool {
 }
 
 // ReadEnvironment notes that a plugin may read any environment variable.
-func (o Outside) ReadEnvironment() { o.s.readEnvironment(reads.Everything) }
+func (o Outside) ReadEnvironment() { inputs(o.s).readEnvironment(reads.Everything) }

@@ -226,7 +226,7 @@ func (s *Scope) lookup(l *LookupCall) (any, error) {
 	span.End()
 	s.watchLookup(l)
 	if s.opt.Inputs != nil && s.e.runsProgram(l.Name) {
-		s.readEnvironment(reads.Everything)
+		inputs(s).readEnvironment(reads.Everything)
 	}
 	if s.e.opt.Acted != nil && s.e.mayAct(l.Name) {
 		s.e.opt.Acted()

@@ -239,7 +239,7 @@ func envLookup(l *LookupCall) ([]any, error) {
 		if len(words) == 0 {
 			return nil, value.Raise("IndexError", "list index out of range")
 		}
-		if v, ok := l.Scope.getenv(words[0]); ok {
+		if v, ok := inputs(l.Scope).getenv(words[0]); ok {
 			v = strings.Clone(v)
 			l.Scope.remember(v, origin{from: "<environment variable " + value.Repr(words[0]) + ">"})
 			out = append(out, v)

@@ -56,7 +56,7 @@ func firstFound(l *LookupCall) ([]any, error) {
 				return nil, err
 			}
 			if ok {
-				return []any{l.found(l.Scope.paths().unfrack(p, ""), n)}, nil
+				return []any{l.found(inputs(l.Scope).paths().unfrack(p, ""), n)}, nil
 			}
 		}
 	}

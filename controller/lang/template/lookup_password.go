@@ -47,7 +47,7 @@ func passwordLookup(l *LookupCall) ([]any, error) {
 		if err := l.Scope.MayRead(l.what(), unquote(rel), term); err != nil {
 			return nil, err
 		}
-		v, err := l.password(l.Scope.paths().unfrack(unquote(rel), l.Scope.opt.Basedir))
+		v, err := l.password(inputs(l.Scope).paths().unfrack(unquote(rel), l.Scope.opt.Basedir))
 		if err != nil {
 			return nil, err
 		}

@@ -79,8 +79,8 @@ func (l *LookupCall) pythonOnly() string {
 
 // netrcMayApply reports whether the netrc file may have an entry for one of the URLs.
 func (l *LookupCall) netrcMayApply() bool {
-	path, _ := l.Scope.getenv("NETRC")
-	path = l.Scope.paths().unfrack(cmp.Or(path, "~/.netrc"), "")
+	path, _ := inputs(l.Scope).getenv("NETRC")
+	path = inputs(l.Scope).paths().unfrack(cmp.Or(path, "~/.netrc"), "")
 	data, err := source.Read(l.Scope.ctx.Done(), path, maxFile)
 	if err != nil { // ansible-core also ignores a file that it cannot read
 		return false

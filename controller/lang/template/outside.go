@@ -73,7 +73,7 @@ func (o Outside) Vars(host string) (Vars, error) {
 
 // Raw returns one of vars as it was written. Call it in Read.
 func (o Outside) Raw(vars Vars, name string) (v any, ok bool) {
-	o.s.readWhole(name)
+	inputs(o.s).readWhole(name)
 	v, marked, ok := vars.Lookup(name)
 	if f, isFacts := v.(*Facts); isFacts {
 		return &factVars{s: o.s, f: f}, true

@@ -238,6 +238,9 @@ func (s *Scope) render(pos value.Pos) *jinja.Render {
 	if s.e.watching() {
 		r.Watch = s.watch
 	}
+	if s.opt.Inputs != nil {
+		r.Groups = inputs(s)
+	}
 	if s.replace != nil {
 		r.Marker, r.Broken = s.replace.marker, s.replace.broken
 	}

@@ -24,7 +24,7 @@ const maxFile = 64 << 20
 // tried lists where it was looked for.
 func (s *Scope) FindFile(dir, name string) (path string, tried []string, ok bool) {
 	if name != "" && (name[0] == '/' || name[0] == '~') {
-		p := s.paths().unfrack(name, "")
+		p := inputs(s).paths().unfrack(name, "")
 		if exists(p) {
 			return p, nil, true
 		}
@@ -38,7 +38,7 @@ func (s *Scope) FindFile(dir, name string) (path string, tried []string, ok bool
 		tried = append(tried, py.Join(base, name))
 	}
 	for _, p := range s.searchPath() {
-		p = s.paths().unfrack(p, "")
+		p = inputs(s).paths().unfrack(p, "")
 		up, _ := splitPath(p)
 		if strings.HasSuffix(up, "/tasks") && (s.opt.RolePath != "" || isRole(p)) {
 			role, _ := splitPath(up)

@@ -200,7 +200,7 @@ func mountTest(c *jinja.Context, a []any) (any, error) {
 	if err != nil || st.Mode()&os.ModeSymlink != 0 {
 		return false, nil
 	}
-	up, err := os.Lstat(of(c).paths().realPath(py.Join(p, "..")))
+	up, err := os.Lstat(inputs(of(c)).paths().realPath(py.Join(p, "..")))
 	if err != nil {
 		return false, nil
 	}

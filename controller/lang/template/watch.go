@@ -24,7 +24,7 @@ const FilePrefix = "file:"
 
 // reads reports a variable to ScopeOptions.Reads.
 func (s *Scope) reads(name string) {
-	s.readWhole(name)
+	inputs(s).readWhole(name)
 	if s.opt.Reads != nil {
 		s.opt.Reads(s.host, name)
 	}
