@@ -78,7 +78,7 @@ func (c *joinCmd) Run() error {
 	if _, err := h.LoadKey(home.MachineHash()); err != nil { // forgets what a cloned home knows, before the call is added
 		return err
 	}
-	if err := errors.Join(home.ForgetJoin(h), h.ForgetDeparture(call.Relay)); err != nil {
+	if err := errors.Join(home.ForgetJoin(h), home.ForgetDeparture(h, call.Relay)); err != nil {
 		return err
 	}
 	if proof != "" { // first, because a running agent connects as soon as the call is added

@@ -85,7 +85,7 @@ func (c *leaveCmd) caller() (*callhome.Caller, []home.Call, error) {
 	if err != nil {
 		return nil, nil, err
 	}
-	key, err := h.ExistingKey(home.MachineHash()) // a clone must not announce the departure of its original
+	key, err := home.ExistingKey(h, home.MachineHash()) // a clone must not announce the departure of its original
 	if err != nil {
 		return nil, nil, err
 	}

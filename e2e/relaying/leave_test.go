@@ -36,7 +36,7 @@ func TestFailedDepartureSaysWhyAndKeepsTheAgentConnecting(t *testing.T) {
 	want := func(ctx context.Context, want error) {
 		t.Helper()
 		err := leave(ctx, h, id, call)
-		if left, _ := h.Departure(call.Relay); left || !errors.Is(err, want) {
+		if left, _ := home.Departure(h, call.Relay); left || !errors.Is(err, want) {
 			t.Errorf("expected %q and no note of a departure, got %v, %t", want, err, left)
 		}
 	}

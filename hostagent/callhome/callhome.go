@@ -102,7 +102,7 @@ func (c *Caller) keep(ctx context.Context, s home.Call) {
 			try = 0
 		}
 		wait := pause(try, err)
-		if left, _ := c.Home.Departure(s.Relay); left && try < returnAttempts {
+		if left, _ := home.Departure(c.Home, s.Relay); left && try < returnAttempts {
 			wait = pause(try, nil)
 		}
 		c.Log.Info("Not connected to the server", "server", s.Addresses[0], "err", err, "next_attempt_in", wait.Round(time.Millisecond))
@@ -133,7 +133,7 @@ var errUnknown = errors.New("the server does not know this host, and its enrollm
 // hold serves what comes over a connection until it ends.
 func (c *Caller) hold(ctx context.Context, s home.Call, conn session.Conn) error {
 	defer conn.Close(session.CodeShutdown, "the agent is stopping") //nolint:errcheck // it may have ended
-	returning, leaving := c.Home.Departure(s.Relay)
+	returning, leaving := home.Departure(c.Home, s.Relay)
 	if leaving { // since the dial began
 		return errors.New("this host has left")
 	}
@@ -158,8 +158,8 @@ func (c *Caller) hold(ctx context.Context, s home.Call, conn session.Conn) error
 	if welcome.Refused != "" {
 		return errors.New("the server refused the connection: " + welcome.Refused)
 	}
-	if _, leaving := c.Home.Departure(s.Relay); returning && !leaving {
-		if err := c.Home.ForgetDeparture(s.Relay); err != nil {
+	if _, leaving := home.Departure(c.Home, s.Relay); returning && !leaving {
+		if err := home.ForgetDeparture(c.Home, s.Relay); err != nil {
 			c.Log.Warn("Cannot remove the note of the departure", "err", err)
 		}
 	}

@@ -32,8 +32,8 @@ const (
 // Leave tells a server that this host terminates on purpose, and tries until ctx ends. After a
 // success the agent does not connect to that server before the next boot.
 func (c *Caller) Leave(ctx context.Context, s home.Call) error {
-	_, leftBefore := c.Home.Departure(s.Relay)
-	if err := c.Home.SaveDeparture(s.Relay); err != nil { // first, because the server ends the agent's connection
+	_, leftBefore := home.Departure(c.Home, s.Relay)
+	if err := home.SaveDeparture(c.Home, s.Relay); err != nil { // first, because the server ends the agent's connection
 		return err
 	}
 	err := c.announce(ctx, s)
@@ -41,7 +41,7 @@ func (c *Caller) Leave(ctx context.Context, s home.Call) error {
 		err = c.announce(ctx, s)
 	}
 	if err != nil && !leftBefore {
-		return errors.Join(err, c.Home.ForgetDeparture(s.Relay))
+		return errors.Join(err, home.ForgetDeparture(c.Home, s.Relay))
 	}
 	return err
 }
@@ -70,7 +70,7 @@ func (c *Caller) announce(ctx context.Context, s home.Call) error {
 // stayAway waits while the host has left a server in this boot. It reports false if ctx has ended.
 func (c *Caller) stayAway(ctx context.Context, s home.Call) bool {
 	for logged := false; ; logged = true {
-		if _, thisBoot := c.Home.Departure(s.Relay); !thisBoot {
+		if _, thisBoot := home.Departure(c.Home, s.Relay); !thisBoot {
 			return true
 		}
 		if !logged {

@@ -10,7 +10,7 @@ import (
 )
 
 // departureFile names the boot in which the host has told a server that it leaves.
-func (h Home) departureFile(relay ed25519.PublicKey) string {
+func departureFile(h Home, relay ed25519.PublicKey) string {
 	return h.Path(fmt.Sprintf("left-%.8x", []byte(relay)))
 }
 
@@ -28,19 +28,19 @@ func currentBoot() string {
 }
 
 // SaveDeparture keeps the agent from connecting to a server until the next boot.
-func (h Home) SaveDeparture(relay ed25519.PublicKey) error {
-	return writeFile(h.departureFile(relay), []byte(currentBoot()))
+func SaveDeparture(h Home, relay ed25519.PublicKey) error {
+	return writeFile(departureFile(h, relay), []byte(currentBoot()))
 }
 
 // Departure reports whether the host has left a server, and whether that was in this boot.
-func (h Home) Departure(relay ed25519.PublicKey) (left, thisBoot bool) {
-	boot, err := os.ReadFile(h.departureFile(relay))
+func Departure(h Home, relay ed25519.PublicKey) (left, thisBoot bool) {
+	boot, err := os.ReadFile(departureFile(h, relay))
 	return err == nil, err == nil && string(boot) == currentBoot()
 }
 
 // ForgetDeparture lets the agent connect to a server again.
-func (h Home) ForgetDeparture(relay ed25519.PublicKey) error {
-	if err := os.Remove(h.departureFile(relay)); !errors.Is(err, fs.ErrNotExist) {
+func ForgetDeparture(h Home, relay ed25519.PublicKey) error {
+	if err := os.Remove(departureFile(h, relay)); !errors.Is(err, fs.ErrNotExist) {
 		return err
 	}
 	return nil

@@ -64,7 +64,7 @@ func (h Home) LoadKey(machine string) (ed25519.PrivateKey, error) {
 
 // ExistingKey returns the agent's key, or nil if the home has none that was made on this machine.
 // Unlike LoadKey it changes nothing.
-func (h Home) ExistingKey(machine string) (ed25519.PrivateKey, error) {
+func ExistingKey(h Home, machine string) (ed25519.PrivateKey, error) {
 	b, err := os.ReadFile(h.Path("key"))
 	if errors.Is(err, fs.ErrNotExist) {
 		return nil, nil
