@@ -249,7 +249,7 @@ func (s *Server) Write(w io.Writer, now *ServerState) error {
 		held(job).Set(float64(n))
 	}
 	undone := gauge("volant_server_undo_hosts", "Hosts of recorded undos by result, excluding previews.", "state")
-	for _, is := range []string{"undone", "partly_undone", "conflict", "left_alone", "not_undoable", "failed"} {
+	for _, is := range []string{"undone", "partly_undone", "conflict", "left_alone", "departed", "not_undoable", "failed"} {
 		undone.WithLabelValues(is).Set(float64(now.Undone[is]))
 	}
 	lockouts := gauge("volant_server_lockout_hosts", "Hosts of recorded runs whose lockout timer was left armed, was not confirmed, or reverted a run.", "state")

@@ -56,7 +56,7 @@ func (r *Report) Recaps() []*HostRecap {
 		bad[l.Host] = bad[l.Host] || l.Run == r.ID
 	}
 	for _, u := range r.Undone {
-		bad[u.Host] = bad[u.Host] || u.State != HostUndone
+		bad[u.Host] = bad[u.Host] || u.Incomplete()
 	}
 	if len(bad) == 0 {
 		return recaps

@@ -12,7 +12,7 @@ const (
 // UndoState is the result of undoing a run on one host.
 type UndoState string
 
-// Results of undoing a run on one host. Only the first is a success.
+// Results of undoing a run on one host. Only the first is a success, and only the last is no failure.
 const (
 	HostUndone       UndoState = "undone"
 	HostPartlyUndone UndoState = "partly_undone"
@@ -20,6 +20,7 @@ const (
 	HostNotUndoable  UndoState = "not_undoable" // it has no undo data of the run
 	HostUndoFailed   UndoState = "failed"       // including unreachable
 	HostLeftAlone    UndoState = "left_alone"   // it is mixed, and the undo was only for exact hosts
+	HostDeparted     UndoState = "departed"     // it has left, or its name belongs to another machine
 )
 
 // LockoutState is the state of a host's timer for --revert-on-lockout.
@@ -70,6 +71,8 @@ type (
 		Batch int `json:"batch,omitempty"`
 		// NotReached says that the undo stopped before the host. State is HostUndoFailed.
 		NotReached bool `json:"not_reached,omitempty"`
+		// Offline says that the host never answered, so the undo has not touched it. State is HostUndoFailed.
+		Offline bool `json:"offline,omitempty"`
 		// Commands has the command lines of the items that are programs.
 		Commands []UndoneCommand `json:"commands,omitempty"`
 	}

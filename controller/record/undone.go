@@ -25,7 +25,7 @@ func Unknown(it wire.UndoItem) bool {
 
 // Classify sets ChangesRemain and UnknownEffects from the items. The lines of 0.3.0 lack both.
 func (l *Undone) Classify() {
-	l.ChangesRemain = l.ChangesRemain || l.State != HostUndone && l.Reason != ""
+	l.ChangesRemain = l.ChangesRemain || (l.Incomplete() && l.Reason != "")
 	for _, it := range l.Items {
 		if Unknown(it) {
 			l.UnknownEffects = true
@@ -35,13 +35,19 @@ func (l *Undone) Classify() {
 	}
 }
 
+// Departed reports whether the host is gone, so that there is nothing to undo.
+func (l *Undone) Departed() bool { return l.State == HostDeparted }
+
+// Incomplete reports whether the host is present and not fully undone.
+func (l *Undone) Incomplete() bool { return l.State != HostUndone && !l.Departed() }
+
 // Exact reports whether the whole run was reversed on the host, or in a preview would be.
 func (l *Undone) Exact() bool { return l.State == HostUndone }
 
 // Mixed reports whether the host was examined and is not exact.
 func (l *Undone) Mixed() bool {
 	examined := l.State != HostUndoFailed || len(l.Items) > 0
-	return examined && !l.Exact()
+	return examined && l.Incomplete()
 }
 
 // UndoResult combines the results of the hosts of an undo that ended in state. It returns "" if

@@ -67,6 +67,10 @@ const ConfinedLimit = "VOLANT_CONFINED_LIMIT"
 // run may be of another server, so the undo uses its own directory and options in place of the recorded ones.
 const UndoRecord = "VOLANT_UNDO_RECORD"
 
+// DepartedHosts is the environment variable with the path of a file that has a line for each host that
+// has left or was replaced since the run that volant undo reverses.
+const DepartedHosts = "VOLANT_DEPARTED_HOSTS"
+
 // PartOfPlan is the environment variable that is set for a wave or a slice. There, a host that cannot
 // be reached fails by itself, and does not make the plan stale for the others.
 const PartOfPlan = "VOLANT_PART_OF_PLAN"

@@ -30,6 +30,8 @@ type hostUndo struct {
 	opt    *Options
 	ask    ask
 	unwrap func(file []byte) ([]byte, error)
+	// answered, unless nil, is set when the host replies. Copies for a preview share it.
+	answered *bool
 
 	stores   []*store
 	accounts []string // of the logins that work
@@ -52,7 +54,7 @@ func (u *hostUndo) undo(ctx context.Context) error {
 
 	// An undo that removed a user left that user's store, which can be read now.
 	first := u.items
-	*u = hostUndo{hostPlan: u.hostPlan, logins: u.logins, run: u.run, opt: u.opt, ask: u.ask, unwrap: u.unwrap}
+	*u = hostUndo{hostPlan: u.hostPlan, logins: u.logins, run: u.run, opt: u.opt, ask: u.ask, unwrap: u.unwrap, answered: u.answered}
 	err = u.undoStores(ctx)
 	for i, it := range u.items {
 		j := slices.IndexFunc(first, func(was wire.UndoItem) bool { return was.Change == it.Change && was.Status == wire.UndoRestored })
@@ -93,6 +95,9 @@ func (u *hostUndo) list(ctx context.Context) error {
 			continue
 		}
 		read[via.owner()] = true
+		if u.answered != nil {
+			*u.answered = true
+		}
 		if account := cmp.Or(u.opt.Given.User, via.User); account != "" && !slices.Contains(u.accounts, account) {
 			u.accounts = append(u.accounts, account)
 		}

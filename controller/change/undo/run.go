@@ -36,7 +36,11 @@ type Options struct {
 	SaveLimit  int64 // see wire.UndoRequest
 	// RecordDiffs allows the diffs of world-readable files into the task's result, and so into the record.
 	RecordDiffs bool
-	Listen      func(*events.Bus) // adds the callbacks
+	// Departed are the hosts that are known to have left or to be other machines now. With
+	// OwnInventory, which says that the inventory is the run's, those that it has lost count too.
+	Departed     []string
+	OwnInventory bool
+	Listen       func(*events.Bus) // adds the callbacks
 }
 
 // Report is how an undo ended.
@@ -47,12 +51,13 @@ type Report struct {
 
 // undoing is an undo in progress.
 type undoing struct {
-	plan    *Plan
-	opt     *Options
-	project *run.Project
-	plays   plays
-	added   map[string]bool // hosts that the inventory lacks
-	batchOf map[string]int  // see record.Undone.Batch
+	plan     *Plan
+	opt      *Options
+	project  *run.Project
+	plays    plays
+	added    map[string]bool // hosts that the inventory lacks
+	departed map[string]bool
+	batchOf  map[string]int // see record.Undone.Batch
 
 	mu           sync.Mutex // guards what follows
 	results      map[string]*record.Undone
@@ -68,6 +73,7 @@ func Run(ctx context.Context, p *run.Project, plan *Plan, opt *Options) (*Report
 	if err != nil || len(names) == 0 {
 		return &Report{}, err
 	}
+	u.findDeparted(p.Inventory)
 	r, batches := opt.Request, plan.listing.UndoBatches(names)
 	u.useBatches(batches)
 	r.RevertOnLockout = plan.lockoutWithin()
@@ -85,7 +91,7 @@ func Run(ctx context.Context, p *run.Project, plan *Plan, opt *Options) (*Report
 		return nil
 	})
 	for _, name := range names {
-		u.report(u.unreached(name, "the undo stopped before it reached this host"))
+		u.report(cmp.Or(u.departure(name), u.unreached(name, "the undo stopped before it reached this host")))
 		report.Hosts = append(report.Hosts, u.results[name])
 	}
 	u.recordConfirmed(report.Hosts)
@@ -150,17 +156,18 @@ func (u *undoing) removeAdded(inv *inventory.Inventory) {
 
 // action undoes the run on one host. It implements actions.Action.
 func (u *undoing) action(ctx context.Context, r *actions.Run) (actions.Result, error) {
-	if done := u.notReached(r.Hostname); done != nil {
+	if done := cmp.Or(u.departure(r.Hostname), u.notReached(r.Hostname)); done != nil {
 		u.report(done)
 		return u.taskResult(done), nil
 	}
 	plan := u.plan.hosts[r.Hostname]
-	h := &hostUndo{hostPlan: plan, run: u.plan.ID, opt: u.opt, ask: asker(r, &u.plays)}
+	h := &hostUndo{hostPlan: plan, run: u.plan.ID, opt: u.opt, ask: asker(r, &u.plays), answered: new(false)}
 	h.logins = route{given: u.opt.Given, locate: u.plan.Locate, added: u.added[plan.name]}.logins(plan)
 	h.unwrap = func(file []byte) ([]byte, error) { return u.opt.Keys.Unwrap(file, u.plan.ID, plan.name) }
 	var leftAlone *record.Undone
 	var err error
-	if u.added[plan.name] && plan.listed && len(h.logins) > 0 {
+	absent := u.added[plan.name] && plan.listed && len(h.logins) > 0
+	if absent {
 		err = errors.New("the host has left the inventory; pass an inventory that has it with -i")
 	} else if leftAlone, err = u.undoIfAllowed(ctx, r, h); err != nil && ctx.Err() != nil {
 		err = fmt.Errorf("the undo was interrupted; `volant undo %s` continues it", u.plan.ID) // "last" would undo this undo
@@ -169,8 +176,10 @@ func (u *undoing) action(ctx context.Context, r *actions.Run) (actions.Result, e
 	if done == nil {
 		done = h.result(err)
 	}
+	gone, unreachable := errors.AsType[*actions.Unreachable](err)
+	done.Offline = absent || (unreachable && !*h.answered)
 	u.report(done)
-	if gone, ok := errors.AsType[*actions.Unreachable](err); ok {
+	if unreachable {
 		return nil, gone
 	}
 	return u.taskResult(done), nil
@@ -220,7 +229,7 @@ func (u *undoing) report(done *record.Undone) {
 	}
 	done.Classify()
 	done.Batch, u.results[done.Host] = u.batchOf[done.Host], done
-	if done.State == record.HostUndoFailed && u.firstFailure == nil {
+	if done.State == record.HostUndoFailed && !done.Offline && u.firstFailure == nil {
 		u.firstFailure = done
 	}
 	if t := u.opt.Request.Changes; t != nil && !u.plan.IsRevert() {
@@ -233,7 +242,8 @@ func (u *undoing) report(done *record.Undone) {
 func (u *undoing) Event(e events.Event) {
 	if r, ok := e.(events.Result); ok && r.Status != events.OK {
 		u.noteLockout(r)
-		u.report(&record.Undone{Run: u.plan.ID, Host: r.Host, State: record.HostUndoFailed, Reason: failure(r)})
+		failed := &record.Undone{Run: u.plan.ID, Host: r.Host, State: record.HostUndoFailed, Reason: failure(r), Offline: r.Status == events.Unreachable}
+		u.report(cmp.Or(u.departure(r.Host), failed))
 	}
 }
 
@@ -257,7 +267,7 @@ func (u *undoing) taskResult(done *record.Undone) actions.Result {
 	if done.Reason != "" {
 		msg += ": " + done.Reason
 	}
-	res := value.DictOf("changed", changed, "failed", done.State != record.HostUndone, "msg", msg)
+	res := value.DictOf("changed", changed, "failed", done.Incomplete(), "msg", msg)
 	if len(diffs.Items) > 0 {
 		res.Set("diff", diffs)
 	}

@@ -3,14 +3,16 @@ package undocmd
 import (
 	"cmp"
 	"context"
+	"os"
+	"strings"
 
 	"volant/controller/change"
 	"volant/controller/change/undo"
 	"volant/controller/cli"
 	"volant/controller/meter"
-	"volant/controller/record"
 	"volant/controller/record/recording"
 	"volant/controller/run"
+	"volant/internal/jobenv"
 	"volant/wire"
 )
 
@@ -84,6 +86,9 @@ func (c *undoCall) run(ctx context.Context, j *cli.Session) (failed bool, err er
 		Credentials: opt.RestoreCredentials, Handlers: opt.RunHandlers, Purge: opt.Purge,
 		Exact: opt.Exact, AllowMixed: opt.AllowMixed,
 	}
+	if err := c.noteDepartures(j, how); err != nil {
+		return false, err
+	}
 	if how.SaveLimit, err = change.SaveLimit(j.Config); err != nil {
 		return false, err
 	}
@@ -105,6 +110,25 @@ func (c *undoCall) run(ctx context.Context, j *cli.Session) (failed bool, err er
 		}
 	}
 	return c.carryOut(ctx, j, how)
+}
+
+// noteDepartures tells the undo which hosts may count as departed. Hosts that another inventory than
+// the run's lacks do not: it may be the wrong one.
+func (c *undoCall) noteDepartures(j *cli.Session, how *undo.Options) error {
+	if !c.onServer {
+		recorded := recordedOptions(j.App, c.plan.Summary).Inventory
+		how.OwnInventory = len(c.given.Inventory) == 0 && len(c.opt.Inventory) == len(recorded) && c.opt.Directory == ""
+		return nil
+	}
+
+	how.OwnInventory = true
+	file, _ := j.Process.Getenv(jobenv.DepartedHosts)
+	if file == "" {
+		return nil
+	}
+	text, err := os.ReadFile(file) //nolint:gosec // the server has passed it
+	how.Departed = strings.Split(string(text), "\n")
+	return err
 }
 
 // carryOut is the recorded part of run.
@@ -132,7 +156,7 @@ func (c *undoCall) carryOut(ctx context.Context, j *cli.Session, how *undo.Optio
 		code = report.Code
 	}
 	for _, h := range report.Hosts {
-		if h.State != record.HostUndone {
+		if h.Incomplete() {
 			code = cmp.Or(code, codeNotUndone)
 		}
 	}

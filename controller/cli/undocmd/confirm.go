@@ -60,9 +60,12 @@ func ask(ctx context.Context, j *cli.Session, opt *undoOptions, id string, previ
 // consent asks about the mixed hosts of a preview apart from the others, and returns those that the
 // user accepts. The error is errDeclined if the user wants no undo.
 func consent(id string, preview []*record.Undone, confirm func(question string) (bool, error)) (accepted []string, err error) {
-	offered := slices.DeleteFunc(slices.Clone(preview), func(u *record.Undone) bool { return u.State == record.HostLeftAlone })
+	offered := slices.DeleteFunc(slices.Clone(preview), func(u *record.Undone) bool { return u.State == record.HostLeftAlone || u.Departed() })
 	mixed := summary.MixedHosts(offered)
 	others := len(offered) - len(mixed)
+	if !slices.ContainsFunc(preview, func(u *record.Undone) bool { return !u.Departed() }) {
+		return nil, &cli.Exit{Code: codeNotUndone, Err: errors.New("all hosts of the run have left, so nothing was changed")}
+	}
 	if len(offered) == 0 {
 		return nil, &cli.Exit{Code: codeNotUndone, Err: errors.New("no host is exact, so nothing was changed")}
 	}
@@ -70,7 +73,7 @@ func consent(id string, preview []*record.Undone, confirm func(question string) 
 	start := "Undo run " + id
 	if others > 0 {
 		hosts := countHosts(others)
-		if others < len(preview) {
+		if slices.ContainsFunc(preview, (*record.Undone).Mixed) {
 			hosts += ", without the mixed ones"
 		}
 		if yes, err := confirm(start + " on " + hosts + "?"); err != nil || !yes {

@@ -25,6 +25,7 @@ var states = []struct {
 	{record.HostPartlyUndone, false, "changed"},
 	{record.HostConflict, false, "error"},
 	{record.HostLeftAlone, false, "skip"},
+	{record.HostDeparted, false, "skip"},
 	{record.HostNotUndoable, false, "error"},
 	{record.HostUndoFailed, false, "error"},
 	{record.HostUndoFailed, true, "skip"},

@@ -6,6 +6,7 @@ import (
 	"io/fs"
 	"os"
 	"os/exec"
+	"strings"
 
 	"volant/controller/server/model"
 	"volant/controller/server/osuser"
@@ -55,8 +56,8 @@ func (e *Executor) LacksIdentity(s model.RunSpec) bool {
 	return err != nil
 }
 
-// PassUndoData gives a run its project's identity, and an undo the record of its run. Without the
-// identity, a run that does not depend on undo data keeps none.
+// PassUndoData gives a run its project's identity, and an undo the record of its run and the hosts
+// that have departed since. Without the identity, a run that does not depend on undo data keeps none.
 func (e *Executor) PassUndoData(ctx context.Context, s model.RunSpec, cmd *exec.Cmd, files *osuser.Files) error {
 	identity, err := e.Projects.UndoIdentity(s.Project)
 	switch {
@@ -81,6 +82,13 @@ func (e *Executor) PassUndoData(ctx context.Context, s model.RunSpec, cmd *exec.
 		return err
 	case summary.Job != s.FullName() || summary.Size > maxUndoRecord:
 		return model.Errorf("The record of the run to undo belongs to another job, or is larger than %d GiB.", maxUndoRecord>>30)
+	}
+	departures, err := e.Departures(ctx, s)
+	if err != nil {
+		return err
+	}
+	if hosts := departures.hostsSince(summary.Begun); len(hosts) > 0 {
+		cmd.Env = append(cmd.Env, jobenv.DepartedHosts+"="+files.Add(strings.Join(hosts, "\n")))
 	}
 	text, err := os.ReadFile(summary.Path)
 	cmd.Env = append(cmd.Env, jobenv.UndoRecord+"="+files.Add(string(text)))

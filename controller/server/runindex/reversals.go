@@ -25,6 +25,7 @@ var reversalEffects = map[string]struct {
 	string(record.HostNotUndoable):    {model.HostFailed, "could not be undone"},
 	string(record.HostUndoFailed):     {model.HostFailed, "could not be undone"},
 	string(record.HostLeftAlone):      {},
+	string(record.HostDeparted):       {},
 	string(record.LockoutArmed):       {model.HostFailed, "did not disarm its lockout timer"},
 	string(record.LockoutUnconfirmed): {model.HostFailed, "was not confirmed by a new login"},
 	string(record.LockoutReverted):    {model.HostFailed, "was reverted after a lockout"},

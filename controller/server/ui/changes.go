@@ -31,6 +31,7 @@ var changeLabels = map[string]statusLabel{
 	string(record.HostPartlyUndone): {"changed", "Partly undone"},
 	string(record.HostConflict):     {"failed", "Conflict"},
 	string(record.HostLeftAlone):    {"none", "Left alone"},
+	string(record.HostDeparted):     {"none", "Departed"},
 	string(record.HostNotUndoable):  {"failed", "Not undoable"},
 	string(record.HostUndoFailed):   {"failed", "Failed"},
 
