@@ -49,15 +49,17 @@ type PipelineDetail struct {
 	NotUndoable List[plan.Irreversible] `json:"not_undoable,omitempty" doc:"While a rollout awaits approval: the tasks of its plan that an undo would not reverse"`
 }
 
-// PipelineStage is a wave, a slice, a step, an approval or an undo.
+// PipelineStage is a wave, a slice, a step, an approval, an undo or a rollback.
 type PipelineStage struct {
 	Number     int                    `json:"number" doc:"Starting at 1"`
-	Kind       model.StageKind        `json:"kind" enum:"wave,slice,step,on_failure,approval,undo"`
+	Kind       model.StageKind        `json:"kind" enum:"wave,slice,step,on_failure,approval,undo,rollback"`
 	Name       string                 `json:"name"`
 	Status     model.StageState       `json:"status" enum:"not_started,running,baking,succeeded,failed,canceled"`
 	Message    string                 `json:"message,omitempty"`
 	Job        string                 `json:"job,omitempty"`
 	Hosts      List[string]           `json:"hosts" doc:"Of a wave, a slice or their undo"`
+	Departed   List[string]           `json:"departed_hosts,omitempty" doc:"Those of hosts that have left since they got the revision"`
+	Release    int64                  `json:"release,omitempty" doc:"The request whose revision a rollback applies"`
 	Attempts   List[StageAttempt]     `json:"attempts" doc:"Resuming a failed stage adds one"`
 	Gates      List[model.GateResult] `json:"gates" doc:"The latest result of each gate"`
 	BakeUntil  time.Time              `json:"bake_until,omitzero"`
@@ -155,6 +157,7 @@ func (v *v2) getPipeline(ctx context.Context, in *struct {
 		})
 		out.Stages = append(out.Stages, PipelineStage{
 			Number: i + 1, Kind: s.Kind, Name: s.Name, Status: s.State, Message: s.Message, Job: s.Job, Hosts: s.Hosts, Gates: gates,
+			Departed: s.Departed, Release: s.Release,
 			Attempts:  each(s.Attempts, func(a model.Attempt) StageAttempt { return StageAttempt{a.Request, a.Run, a.Failed} }),
 			BakeUntil: s.BakeUntil, Team: s.Team, User: s.User, StartedAt: s.Started, FinishedAt: s.Finished, Results: s.Results,
 		})

@@ -33,8 +33,9 @@ type Pipeline struct {
 
 // Progress counts each host of the waves or slices once.
 type Progress struct {
-	Total, Succeeded, Failed, Undone, Held, Pending int
-	NotStarted                                      int `json:"not_started"`
+	Total, Succeeded, Failed, Undone, Held, Pending, Departed int
+	RolledBack                                                int `json:"rolled_back"`
+	NotStarted                                                int `json:"not_started"`
 }
 
 // describe lists the counts that are not zero.
@@ -46,6 +47,8 @@ func (n Progress) describe() string {
 		}
 	}
 	add(n.Undone, "undone")
+	add(n.RolledBack, "rolled back")
+	add(n.Departed, "departed")
 	add(n.Succeeded, "not undone")
 	add(n.Failed, "failed")
 	add(n.Held, "held")
@@ -62,6 +65,7 @@ type Stage struct {
 	Status   string   `json:"status"`
 	Message  string   `json:"message"`
 	Hosts    []string `json:"hosts"`
+	Departed []string `json:"departed_hosts"`
 	Attempts []struct {
 		Request int64  `json:"request_id"`
 		Run     string `json:"run_id"`
@@ -87,6 +91,9 @@ func (s *Stage) Summary() string {
 		status = string(model.PipelineAwaitingApproval)
 	}
 	text = record.Cell(text + ": " + stateAndMessage(status, s.Message))
+	if len(s.Departed) > 0 {
+		text += "\n  " + record.Cell("Departed: "+model.HostList(s.Departed))
+	}
 	for _, g := range s.Gates {
 		text += "\n  " + record.Cell("Gate "+g.Name+": "+stateAndMessage(g.Verdict, g.Message))
 	}
@@ -100,7 +107,7 @@ func (p *Pipeline) HostSummary() string {
 		return ""
 	}
 	text := fmt.Sprintf("Hosts: %d ok, %d changed, %d failed, %d unreachable.", c.OK, c.Changed, c.Failed, c.Unreachable)
-	if n := p.Progress; n.Undone > 0 { // the counts above are still those of the waves
+	if n := p.Progress; n.Undone+n.RolledBack > 0 { // the counts above are still those of the waves
 		text += " Now " + n.describe() + "."
 	} else if n.Succeeded < n.Total {
 		text += fmt.Sprintf(" %d of %d succeeded.", n.Succeeded, n.Total)

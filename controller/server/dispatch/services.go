@@ -43,6 +43,7 @@ func NewServices(env *core.Env) (s *Services, err error) {
 	s.Remote = remote.New(s.Requests)
 	s.Alerts = &alerts.Service{Env: env, Requests: s.Requests, Inventory: s.Remote.Inventory}
 	s.Rollouts = &rollouts.Service{Env: env, Executor: s.Executor, Requests: s.Requests, Holds: s.Holds, Evaluate: promgate.Evaluate, Reachable: s.Requests.ReachableHosts}
+	s.Rollouts.Inventory = s.Requests.InventoryHosts
 	s.Reviews = &review.Service{Env: env, Requests: s.Requests, Rollouts: s.Rollouts}
 	s.Reconciler = reconcile.New(s.Requests)
 	s.Watch = &watch.JobService{Env: env, Executor: s.Executor, Requests: s.Requests}

@@ -32,7 +32,7 @@ type Rollout struct {
 	Bake         yamlfile.Duration   `yaml:"bake" doc:"The time to wait after each wave, before its gates are evaluated, such as 10m"`
 	MaxFailures  Share               `yaml:"max_failures" doc:"The number or percentage of hosts that may fail in all waves together; default: 0"`
 	Gates        []Gate              `yaml:"gates" doc:"Prometheus queries that every host of a wave must pass"`
-	OnFailure    Reaction            `yaml:"on_failure" doc:"halt, or undo the waves so far; default: halt"`
+	OnFailure    Reaction            `yaml:"on_failure" doc:"halt, undo the waves so far, or rollback to give their hosts the released revision; default: halt"`
 	UndoHandlers bool                `yaml:"undo_handlers" doc:"An undo of the waves also repeats the handlers that are commands"`
 
 	line, column int
@@ -49,7 +49,9 @@ func (r *Rollout) Expand(scalar *yaml.Node) { r.scalar = scalar }
 type Reaction string
 
 // UnmarshalText implements encoding.TextUnmarshaler.
-func (r *Reaction) UnmarshalText(text []byte) error { return choose(r, text, "halt", "undo") }
+func (r *Reaction) UnmarshalText(text []byte) error {
+	return choose(r, text, "halt", "undo", "rollback")
+}
 
 // Wave is an entry of Rollout.Waves.
 type Wave model.WaveSize
@@ -106,6 +108,7 @@ func (r *Rollout) Model() *model.Rollout {
 	m := &model.Rollout{
 		By: r.By.Value, MaxPerDomain: r.MaxPerDomain.Value, MaxCanaries: r.MaxCanaries.Value,
 		Bake: time.Duration(r.Bake), MaxFailures: model.Amount(r.MaxFailures), Undo: r.OnFailure == "undo", UndoHandlers: r.UndoHandlers,
+		Rollback: r.OnFailure == "rollback",
 	}
 	for _, w := range r.Waves {
 		m.Waves = append(m.Waves, model.WaveSize(w.Value))

@@ -15,6 +15,10 @@ type Pipeline struct {
 	Held         []string // the sorted hosts that its waves or slices have left out
 	// Pending are the sorted hosts that were offline, gone or changed by convergence before their wave or slice.
 	Pending []string `json:",omitempty"`
+	// Recheck are the sorted hosts of earlier waves that the next gates judge too, as after they left and came back.
+	Recheck []string `json:",omitempty"`
+	// HaltedFor are the sorted departed hosts for which the rollout has halted. They do not halt it again.
+	HaltedFor []string `json:",omitempty"`
 
 	// These are fixed when it starts or is prepared.
 	ApprovalTimeout, Bake time.Duration
@@ -23,6 +27,9 @@ type Pipeline struct {
 	Unplanned             int  // hosts, which count as failed
 	Converges             bool `json:",omitempty"` // its job has converge
 	Complete              bool // its slices have all hosts of the job
+	// Previous is the request of the release that the hosts had before the rollout, or 0.
+	Previous          int64 `json:",omitempty"`
+	RollbackOnFailure bool  `json:",omitempty"` // to Previous
 
 	Canceling  string               // the message of a cancellation that waits for running stages
 	Undo       *PipelineUndoRequest // while an undo awaits approval or runs
@@ -32,12 +39,18 @@ type Pipeline struct {
 	Version           int64 // for compare-and-set
 }
 
-// PipelineUndoRequest is an undo of the waves of a rollout.
+// PipelineUndoRequest is an undo of the waves of a rollout, or their rollback.
 type PipelineUndoRequest struct {
-	User, Reason string // "" after a failure with on_failure: undo
+	User, Reason string // "" after a failure with on_failure: undo or rollback
 	Message      string
 	First        int  // the position of its first stage
 	Exact        bool `json:",omitempty"` // mixed hosts are left alone
+	Rollback     bool `json:",omitempty"` // it is for on_failure: rollback, and undoes nothing
+	// The undo of a release looks for the runs that have spread it: before its first stage to undo
+	// them, and after its last to verify that none is left. Each is set until that is done.
+	FindRuns, Verify bool `json:",omitempty"`
+	// Departed and Remaining are the sorted hosts of those runs that are gone, and that still have the revision.
+	Departed, Remaining []string `json:",omitempty"`
 	// The pipeline returns to these if the undo is not approved.
 	Before        PipelineState
 	BeforeCause   Cause
@@ -94,15 +107,16 @@ type PipelineState string
 const (
 	PipelineRunning          PipelineState = "running"
 	PipelineAwaitingApproval PipelineState = "awaiting_approval"
-	PipelinePaused           PipelineState = "paused" // by a user, or by an inconclusive gate
-	PipelineHalted           PipelineState = "halted" // a rollout has failed, and waits for Resume, Cancel or Undo
-	PipelineUndoing          PipelineState = "undoing"
+	PipelinePaused           PipelineState = "paused"  // by a user, or by an inconclusive gate
+	PipelineHalted           PipelineState = "halted"  // a rollout has failed, and waits for Resume, Cancel or Undo
+	PipelineUndoing          PipelineState = "undoing" // or rolling back
 
 	PipelineSucceeded    PipelineState = "succeeded"
 	PipelineFailed       PipelineState = "failed" // steps and slices can be resumed from here
 	PipelineCanceled     PipelineState = "canceled"
 	PipelineUndone       PipelineState = "undone"
 	PipelinePartlyUndone PipelineState = "partly_undone"
+	PipelineRolledBack   PipelineState = "rolled_back" // a rollout has failed, and its hosts have the earlier release
 )
 
 // Open reports whether the pipeline has not ended.
@@ -134,7 +148,8 @@ const (
 	StageStep      StageKind = "step"
 	StageOnFailure StageKind = "on_failure" // a step that runs only after another has failed
 	StageApproval  StageKind = "approval"
-	StageUndo      StageKind = "undo" // of an earlier stage; these are added when the undo starts
+	StageUndo      StageKind = "undo"     // of an earlier stage; these are added when the undo starts
+	StageRollback  StageKind = "rollback" // applies an earlier release; it is added like an undo
 )
 
 // StageState is the state of a stage.
@@ -157,6 +172,9 @@ type Stage struct {
 	State StageState `json:"state"`
 	Job   string     `json:"job,omitempty"`
 	Hosts []string   `json:"hosts,omitempty" doc:"Of a wave, a slice or their undo"`
+	// Departed are the sorted hosts that have left since they got the revision. Those of a wave do
+	// not include hosts on which a task or a gate has failed.
+	Departed []string `json:"departed,omitempty"`
 	// Attempts has an entry for each request, since Resume repeats a failed stage.
 	Attempts []Attempt `json:"attempts,omitempty"`
 	// Gates has the latest result of each gate. Inconclusive results do not replace a failure.
@@ -164,8 +182,9 @@ type Stage struct {
 	BakeUntil time.Time    `json:"bake_until,omitzero"`
 	Team      string       `json:"team,omitempty" doc:"That approves"`
 	User      string       `json:"user,omitempty" doc:"Who approved, rejected or skipped"`
-	Undoes    int64        `json:"undoes,omitempty" doc:"The request of the wave that it undoes"`
-	OfUndo    bool         `json:"of_undo,omitempty" doc:"It is an undo, or the approval of one"`
+	Undoes    int64        `json:"undoes,omitempty" doc:"The request of the wave or convergence run that it undoes"`
+	Release   int64        `json:"release,omitempty" doc:"The request whose revision a rollback applies"`
+	OfUndo    bool         `json:"of_undo,omitempty" doc:"It is an undo, the approval of one, or a rollback"`
 	Message   string       `json:"message,omitempty"`
 	Started   time.Time    `json:"started,omitzero"`
 	Finished  time.Time    `json:"finished,omitzero"`
@@ -180,6 +199,7 @@ type Attempt struct {
 	Failed      []string `json:"failed,omitempty" doc:"Hosts that failed or were unreachable"`
 	NotRun      bool     `json:"not_run,omitempty" doc:"The request was refused or canceled before it could change a host"`
 	HandlersDue []string `json:"handlers_due,omitempty" doc:"Failed hosts on which a notified handler has not run"`
+	Lost        []string `json:"lost,omitempty" doc:"Failed hosts on which no task has failed, sorted"`
 }
 
 // Initiator names who has caused a request. An automatic undo has only the rights of its Requester.
@@ -196,5 +216,5 @@ type Parent struct {
 	Stage     int       `json:"stage" doc:"Its position, starting at 0"`
 	Kind      StageKind `json:"kind"`
 	Repeat    bool      `json:"repeat,omitempty" doc:"An earlier attempt of the stage may have made some of its changes"`
-	Automatic bool      `json:"automatic,omitempty" doc:"An undo for on_failure: undo, which needs no approval and no window"`
+	Automatic bool      `json:"automatic,omitempty" doc:"A stage for on_failure: undo or rollback, which needs no approval and no window"`
 }

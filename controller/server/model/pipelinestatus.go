@@ -5,7 +5,7 @@ import "slices"
 // PipelineStates lists the states of a pipeline.
 var PipelineStates = []PipelineState{
 	PipelineRunning, PipelineAwaitingApproval, PipelinePaused, PipelineHalted, PipelineUndoing,
-	PipelineSucceeded, PipelineFailed, PipelineCanceled, PipelineUndone, PipelinePartlyUndone,
+	PipelineSucceeded, PipelineFailed, PipelineCanceled, PipelineUndone, PipelinePartlyUndone, PipelineRolledBack,
 }
 
 // PipelineActions lists the actions.
@@ -17,6 +17,16 @@ func (k PipelineKind) Noun() string {
 		return "rollout"
 	}
 	return "pipeline"
+}
+
+// RollingBack reports whether a failed rollout is applying the earlier release.
+func (p *Pipeline) RollingBack() bool { return p.Undo != nil && p.Undo.Rollback }
+
+// RolledBack reports whether a rollout has given hosts an earlier release, or tried to. No hold keeps
+// its revision off those hosts. An undo counts only after its end, as it does for rejecting the revision.
+func (p *Pipeline) RolledBack() bool {
+	undoing := p.Undo != nil && !p.Undo.Rollback
+	return !undoing && slices.ContainsFunc(p.Stages, func(s Stage) bool { return s.Kind == StageRollback })
 }
 
 // Number returns the position of the stage, starting at 1.

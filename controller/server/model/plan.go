@@ -27,6 +27,7 @@ func (o Options) Requestable() Options {
 	o.PlanRelease, o.ReplacedPlan, o.Converge = "", "", nil
 	o.ExactUndo = false
 	o.Rollback = nil
+	o.TracksHosts = false
 	o.PlanOnly = o.PlanOnly && o.Check && o.Command == nil && o.Undo == nil
 	return o
 }

@@ -15,10 +15,23 @@ type Rollout struct {
 	// MaxFailures is how many hosts may fail in all waves together.
 	MaxFailures Amount `json:"max_failures,omitzero"`
 	Gates       []Gate `json:"gates,omitempty"`
-	// Undo says that a failure undoes the waves so far. Otherwise it halts the rollout.
+	// Undo says that a failure undoes the waves so far. Without it and Rollback, it halts the rollout.
 	Undo bool `json:"undo,omitempty"`
+	// Rollback says that a failure applies the released revision to the hosts of the waves so far.
+	Rollback bool `json:"rollback,omitempty"`
 	// UndoHandlers says that an undo of the waves repeats the handlers that are commands.
 	UndoHandlers bool `json:"undo_handlers,omitempty"`
+}
+
+// OnFailure returns the value of the key on_failure.
+func (r *Rollout) OnFailure() string {
+	switch {
+	case r.Undo:
+		return "undo"
+	case r.Rollback:
+		return "rollback"
+	}
+	return "halt"
 }
 
 // Amount is a number or a percentage of hosts.

@@ -173,6 +173,8 @@ type Options struct {
 
 	// ExactUndo keeps servers of 0.4.0 from driving the pipeline: they refuse an unknown option.
 	ExactUndo bool `json:"exact_undo,omitempty" doc:"The pipeline is being undone, without its mixed hosts"`
+	// TracksHosts does the same for a pipeline whose hosts 0.4.0 would count wrongly.
+	TracksHosts bool `json:"tracks_hosts,omitempty" doc:"The open pipeline has departed hosts, or is undoing a release"`
 }
 
 // Limited reports whether the run covers only some of the job's hosts.

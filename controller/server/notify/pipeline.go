@@ -29,6 +29,7 @@ var pipelineEvents = map[model.PipelineState]struct {
 	model.PipelineCanceled:         {"was canceled", []string{"interrupted"}},
 	model.PipelineUndone:           {"was undone", []string{settings.OnUndo}},
 	model.PipelinePartlyUndone:     {"was partly undone", []string{settings.OnUndo, "failed"}},
+	model.PipelineRolledBack:       {"was rolled back", []string{settings.OnUndo, "failed"}},
 }
 
 // PipelineChanged stores the notifications about a pipeline's new state, in the transaction that
@@ -48,6 +49,9 @@ func (n *Notifier) PipelineChanged(ctx context.Context, tx *store.Tx, before, p 
 	}
 	if p.State == model.PipelineSucceeded && len(p.Held) > 0 {
 		event.title = "has left out held hosts"
+	}
+	if p.RollingBack() {
+		event.title = "is being rolled back"
 	}
 	out := n.describePipeline(q, p, event.title)
 	for target, to := range n.targets(q.Project, q.Job) {

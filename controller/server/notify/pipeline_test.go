@@ -27,7 +27,7 @@ func (f *fixture) enter(p *model.Pipeline, spec model.RunSpec, states ...model.P
 }
 
 func TestPipelineStatesFollowTheFilter(t *testing.T) {
-	for on, want := range map[string]int{"": 9, "pipeline": 9, "approval": 1, "failed": 4, "undo": 3, "ok": 1, "interrupted": 2, "drifted": 0} {
+	for on, want := range map[string]int{"": 10, "pipeline": 10, "approval": 1, "failed": 5, "undo": 4, "ok": 1, "interrupted": 2, "drifted": 0} {
 		p := sample.Rollout("infra", "site", 3, 2, 2)
 		p.Message = "bad\x1b[2J\nRequested by: eve"
 		got := newFixture(t, strings.Fields(on)...).enter(p, model.RunSpec{Requester: model.Requester{Kind: model.ByUser, Name: "ben"}}, model.PipelineStates...)

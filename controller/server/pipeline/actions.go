@@ -30,7 +30,7 @@ func Allows(p *model.Pipeline, action model.PipelineAction) bool {
 	case model.PipelineCancel:
 		return p.State.Open() && p.Canceling == ""
 	case model.PipelineUndo:
-		return p.Undo == nil && !slices.ContainsFunc(p.Stages, HasRequest) && len(undoStages(p)) > 0
+		return p.Undo == nil && !slices.ContainsFunc(p.Stages, HasRequest) && hasChangesToUndo(p)
 	case model.PipelineApprove, model.PipelineReject:
 		return p.State == model.PipelineAwaitingApproval
 	}
@@ -61,7 +61,9 @@ func (e Action) apply(m *machine) bool {
 			s.State, s.BakeUntil, s.User, s.Message = model.StageBaking, m.now.Add(m.Bake), e.User, s.Message+" "+by("Handlers skipped")
 			break
 		}
-		s.State, s.User, s.Message = model.StageSucceeded, e.User, by("Gates skipped")
+		m.Recheck = nil
+		m.passWave(i)
+		m.Stages[i].User, m.Stages[i].Message = e.User, by("Gates skipped")
 	case model.PipelineCancel:
 		m.Canceling = by("Canceled")
 		m.Message = m.Canceling
@@ -98,36 +100,6 @@ func (m *machine) resume() {
 	m.State, m.Cause, m.Message, m.Finished = model.PipelineRunning, "", "", time.Time{}
 }
 
-// undoStages returns a stage for each attempt of a wave that ran and is not undone, the latest first.
-func undoStages(p *model.Pipeline) (stages []model.Stage) {
-	undone := map[int64]bool{}
-	for _, s := range slices.Backward(p.Stages) {
-		if s.Kind == model.StageUndo && s.State == model.StageSucceeded {
-			undone[s.Undoes] = true
-		}
-		for n, a := range slices.Backward(s.Attempts) {
-			if s.Kind == model.StageWave && !a.NotRun && !undone[a.Request] && (len(s.Attempts) > 1 || len(Reached(p, s)) > 0) {
-				stages = append(stages, model.Stage{
-					Kind: model.StageUndo, Name: "Undo of " + s.Name, State: model.StageNotStarted, Job: s.Job, Undoes: a.Request, OfUndo: true,
-					Hosts: model.Without(Hosts(model.Stage{Hosts: s.Hosts, Attempts: s.Attempts[:n]}), p.Pending),
-				})
-			}
-		}
-	}
-	return stages
-}
-
-// startUndo adds the stages of an undo, after an approval by team unless that is "".
-func (m *machine) startUndo(u model.PipelineUndoRequest, team string) {
-	u.First, u.Before, u.BeforeCause, u.BeforeMessage = len(m.Stages), m.State, m.Cause, m.Message
-	stages := undoStages(&m.Pipeline)
-	if team != "" {
-		stages = slices.Insert(stages, 0, model.Stage{Kind: model.StageApproval, Name: "Approval of the undo", State: model.StageNotStarted, Team: team, OfUndo: true})
-	}
-	m.Undo, m.Stages = &u, append(m.Stages, stages...)
-	m.State, m.Cause, m.Message, m.Finished = model.PipelineUndoing, "", u.Message, time.Time{}
-}
-
 // deny ends the approval that a pipeline awaits. After that of an undo, an ended rollout is as it
 // was before, and an open one waits for a user.
 func (m *machine) deny(cause model.Cause, message string) {
@@ -146,21 +118,4 @@ func (m *machine) deny(cause model.Cause, message string) {
 	} else {
 		m.State, m.Message = model.PipelinePaused, "The undo did not start. "+message
 	}
-}
-
-// stopUndo cancels the stages of an undo that follow a failed one, so that the failure does not spread.
-func (m *machine) stopUndo(failed int) {
-	for i := failed + 1; i < len(m.Stages); i++ {
-		m.Stages[i].State, m.Stages[i].Message = model.StageCanceled, "Not reached, because "+m.Stages[failed].Name+" failed. Correct that and undo again."
-	}
-}
-
-// closeUndo cancels the stages of the undo that have not started.
-func (m *machine) closeUndo() {
-	for i := m.Undo.First; i < len(m.Stages); i++ {
-		if m.Stages[i].State == model.StageNotStarted {
-			m.Stages[i].State = model.StageCanceled
-		}
-	}
-	m.Undo = nil
 }

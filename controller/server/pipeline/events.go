@@ -16,6 +16,9 @@ type Prepared struct {
 	Refusal                string
 	Complete               bool
 	Held, Pending          []string // sorted
+	// These are as in model.Pipeline.
+	Previous          int64
+	RollbackOnFailure bool
 }
 
 func (e Prepared) apply(m *machine) bool {
@@ -24,6 +27,7 @@ func (e Prepared) apply(m *machine) bool {
 	}
 	m.Stages, m.Unplanned, m.MaxFailures, m.Complete = slices.Clone(e.Stages), e.Unplanned, e.MaxFailures, e.Complete
 	m.Held, m.Pending = e.Held, e.Pending
+	m.Previous, m.RollbackOnFailure = e.Previous, e.RollbackOnFailure
 	for i := range m.Stages {
 		m.Stages[i].State = model.StageNotStarted
 	}
@@ -37,14 +41,16 @@ func (e Prepared) apply(m *machine) bool {
 
 // Started says that the request of the stage that is due has been added.
 type Started struct {
-	Stage   int
-	Request int64
+	Stage    int
+	Request  int64
+	Departed Departures
 }
 
 func (e Started) apply(m *machine) bool {
 	if e.Stage < 0 || e.Stage != Due(&m.Pipeline) {
 		return false
 	}
+	m.noteDepartures(e.Departed)
 	s := &m.Stages[e.Stage]
 	s.State, s.Started, s.Attempts = model.StageRunning, m.now, append(slices.Clip(s.Attempts), model.Attempt{Request: e.Request})
 	return true
@@ -72,87 +78,119 @@ type Ended struct {
 	Pending []string // sorted; as in model.Pipeline
 	Message string
 	Results model.Results // of a step
-	// UndoFailed says with HostsFailed that an undo failed on a host or did not reach it. Leftovers and conflicts do not count.
+	// UndoFailed says with HostsFailed that an undo failed on a host. Leftovers, conflicts and offline hosts do not count.
 	UndoFailed bool
+	TaskFailed []string // sorted; those of Failed on which a task or the undo has failed
+	Aborted    bool     // with Failed: the failed hosts have ended the play for the others
+	Departed   Departures
+	Skipped    []string // hosts that an undo has itself found to have departed
 }
 
 func (e Ended) apply(m *machine) bool {
-	if e.Stage < 0 || e.Stage >= len(m.Stages) || !HasRequest(m.Stages[e.Stage]) && e.Stage != Due(&m.Pipeline) {
+	if e.Stage < 0 || e.Stage >= len(m.Stages) || (!HasRequest(m.Stages[e.Stage]) && e.Stage != Due(&m.Pipeline)) {
 		return false
 	}
 	s := &m.Stages[e.Stage]
 	if HasRequest(*s) {
-		if e.Outcome == Failed {
-			e.Failed = model.Without(Hosts(*s), e.Pending)
-		}
-		m.Held = slices.Concat(model.Without(m.Held, slices.Sorted(slices.Values(Hosts(*s)))), e.Held)
-		slices.Sort(m.Held)
-		m.Pending = slices.Concat(model.Without(m.Pending, slices.Sorted(slices.Values(Hosts(*s)))), e.Pending)
-		slices.Sort(m.Pending)
-		s.Attempts = slices.Clone(s.Attempts)
-		last := &s.Attempts[len(s.Attempts)-1]
-		last.Run, last.Failed, last.HandlersDue, last.NotRun = e.Run, e.Failed, e.Due, e.Outcome == NotRun
+		e.keepFailures(failedTasks(s.Attempts[:len(s.Attempts)-1]))
+		m.closeAttempt(e)
 	}
+	m.noteDepartures(e.Departed)
+	s.Departed = union(s.Departed, e.Skipped)
 	s.State, s.Message, s.Results, s.Finished = model.StageFailed, e.Message, e.Results, m.now
-	switch wave := s.Kind == model.StageWave; {
-	case e.Outcome == Succeeded && !wave:
+
+	onlyDepartures := len(e.Failed) > 0 && len(model.Without(e.Failed, s.Departed)) == 0
+	if onlyDepartures && e.Outcome == HostsFailed {
+		e.Outcome = Succeeded
+		s.Message = ""
+	}
+
+	switch {
+	case s.Kind == model.StageWave:
+		m.endWave(e, e.Aborted && onlyDepartures)
+	case e.Outcome == Succeeded:
 		s.State = model.StageSucceeded
-	case e.Outcome == Succeeded && m.Converges && len(Reached(&m.Pipeline, *s)) == 0:
-		s.State, s.Message = model.StageSucceeded, "It reached no host, so no gate has judged it."
-		m.replaceWave(e.Stage)
-	case wave && len(e.Due) > 0 && m.Canceling == "" && Failures(&m.Pipeline) <= m.MaxFailures: // a gate would judge the old processes
-		m.State, m.Message = model.PipelineHalted, s.Name+" is incomplete. "+e.Message+" Resume runs them, and Skip continues without these hosts."
-	case wave && (e.Outcome == Succeeded || e.Outcome == HostsFailed && Failures(&m.Pipeline) <= m.MaxFailures):
-		s.State, s.BakeUntil = model.StageBaking, m.now.Add(m.Bake)
 	case m.Canceling != "":
 		s.State = model.StageCanceled
 	case s.Kind == model.StageUndo && (e.Outcome == Failed || e.UndoFailed):
 		m.stopUndo(e.Stage)
-	case wave && e.Outcome == NotRun: // nothing says that the change is at fault
+	}
+	return true
+}
+
+// keepFailures counts hosts on which a task failed in an earlier attempt as failed if this one did not have them.
+func (e *Ended) keepFailures(earlier []string) {
+	absent := within(e.Pending, earlier)
+	if len(absent) == 0 {
+		return
+	}
+	e.Pending = model.Without(e.Pending, absent)
+	e.Failed = union(e.Failed, absent)
+	e.TaskFailed = union(e.TaskFailed, absent)
+	e.Message = strings.TrimSpace(e.Message + " An earlier attempt failed on " + model.HostList(absent) + ", which this one did not reach.")
+	if e.Outcome == Succeeded {
+		e.Outcome = HostsFailed
+	}
+}
+
+// closeAttempt stores the result of a stage's request.
+func (m *machine) closeAttempt(e Ended) {
+	s := &m.Stages[e.Stage]
+	hosts := Hosts(*s)
+	if e.Outcome == Failed {
+		e.Failed = model.Without(hosts, e.Pending)
+	}
+	if !s.OfUndo {
+		m.Held = union(model.Without(m.Held, union(hosts)), e.Held)
+		m.Pending = union(model.Without(m.Pending, union(hosts)), e.Pending)
+	}
+
+	s.Attempts = slices.Clone(s.Attempts)
+	n := len(s.Attempts) - 1
+	last := &s.Attempts[n]
+	last.Run, last.Failed, last.HandlersDue, last.NotRun = e.Run, e.Failed, e.Due, e.Outcome == NotRun
+	last.Lost = union(model.Without(e.Failed, union(e.TaskFailed, e.Due, failedTasks(s.Attempts[:n]))))
+}
+
+// endWave decides what follows the run of a wave, whose stage is marked as failed so far.
+func (m *machine) endWave(e Ended, abortedByDepartures bool) {
+	s := &m.Stages[e.Stage]
+	withinBudget := Failures(&m.Pipeline) <= m.MaxFailures
+	switch {
+	case e.Outcome == Succeeded && m.Converges && len(Reached(&m.Pipeline, *s)) == 0:
+		s.State, s.Message = model.StageSucceeded, "It reached no host, so no gate has judged it."
+		m.replaceWave(e.Stage)
+	case len(e.Due) > 0 && m.Canceling == "" && withinBudget: // a gate would judge the old processes
+		m.State, m.Message = model.PipelineHalted, s.Name+" is incomplete. "+e.Message+" Resume runs them, and Skip continues without these hosts."
+	case e.Outcome == Succeeded || (e.Outcome == HostsFailed && withinBudget):
+		m.startBaking(e.Stage)
+	case m.Canceling != "":
+		s.State = model.StageCanceled
+	case e.Outcome == NotRun: // nothing says that the change is at fault
 		m.State, m.Message = model.PipelineHalted, s.Name+" did not start. "+e.Message
-	case wave && e.Outcome == HostsFailed:
+	case abortedByDepartures:
+		m.State = model.PipelineHalted
+		m.Message = s.Name + " is incomplete, because a departure ended the play." + departedSentence(s.Departed) + " Resume repeats the wave on the other hosts."
+	case e.Outcome == HostsFailed:
 		m.fail(fmt.Sprintf("%s failed. %s The rollout has %s, and max_failures allows %d.", s.Name, e.Message, plural.Count(Failures(&m.Pipeline), "failed host"), m.MaxFailures))
-	case wave:
+	default:
 		m.fail(s.Name + " failed. " + e.Message)
 	}
-	return true
 }
 
-// Evaluated has the result of each gate for the wave that GatesDue names.
-type Evaluated struct {
-	Results []model.GateResult
-	Lost    []string // hosts that were lost during the bake time, within the budget of failures
-}
-
-func (e Evaluated) apply(m *machine) bool {
-	i := GatesDue(&m.Pipeline, m.now)
-	if i < 0 || len(e.Results) == 0 {
-		return false
-	}
+// startBaking starts the bake time of a wave whose run is good enough to be judged.
+func (m *machine) startBaking(i int) {
 	s := &m.Stages[i]
-	if len(e.Lost) > 0 {
-		s.Attempts = slices.Clone(s.Attempts)
-		last := &s.Attempts[len(s.Attempts)-1]
-		last.Failed = slices.Concat(last.Failed, e.Lost)
-	}
-	earlier := s.Gates
-	s.Gates = e.Results
-	isFailure := func(r model.GateResult) bool { return r.Verdict == model.GateFailed }
-	describe := func(g int, verdict string) string {
-		return strings.TrimSpace(fmt.Sprintf("The gate %q %s after %s. %s", s.Gates[g].Name, verdict, s.Name, s.Gates[g].Message))
-	}
-	if g := slices.IndexFunc(s.Gates, isFailure); g >= 0 {
-		s.State = model.StageFailed
-		m.fail(describe(g, "failed"))
-	} else if g := slices.IndexFunc(s.Gates, func(r model.GateResult) bool { return r.Verdict != model.GatePassed }); g >= 0 {
-		m.State, m.Message = model.PipelinePaused, describe(g, "is inconclusive")
-		if slices.ContainsFunc(earlier, isFailure) { // the revision stays rejected until the gates pass
-			s.Gates = earlier
+	s.State, s.BakeUntil = model.StageBaking, m.now.Add(m.Bake)
+	if len(Stayed(&m.Pipeline, *s)) == 0 {
+		s.BakeUntil = m.now
+		if !m.Gated { // otherwise Evaluated does it
+			m.passWave(i)
 		}
-	} else {
-		s.State = model.StageSucceeded
 	}
-	return true
+	if m.Canceling == "" {
+		m.haltForDepartures()
+	}
 }
 
 // Tick says that the Deadline has passed. It does not apply to a wave that has gates.

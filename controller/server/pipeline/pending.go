@@ -9,18 +9,18 @@ import (
 
 // Reached returns the hosts of a wave or slice that are neither pending nor, in a job with converge, held.
 func Reached(p *model.Pipeline, s model.Stage) []string {
-	if !p.Converges {
+	if !p.Converges || s.OfUndo {
 		return s.Hosts
 	}
 	return model.Without(model.Without(s.Hosts, p.Pending), p.Held)
 }
 
-// Applied returns the hosts of Reached on which the last attempt of a stage has not failed.
+// Applied returns the hosts of Stayed on which the last attempt of a stage has not failed.
 func Applied(p *model.Pipeline, s model.Stage) []string {
 	if len(s.Attempts) == 0 {
 		return nil
 	}
-	return model.Without(Reached(p, s), slices.Sorted(slices.Values(s.Attempts[len(s.Attempts)-1].Failed)))
+	return model.Without(Stayed(p, s), slices.Sorted(slices.Values(s.Attempts[len(s.Attempts)-1].Failed)))
 }
 
 // replaceWave gives the place of a wave that reached no host to as many hosts of the next one. The
@@ -40,7 +40,8 @@ func (m *machine) replaceWave(empty int) {
 
 const replacement = ", replacement"
 
-// provedNothing reports whether a pipeline of a job with converge was to change hosts, and has succeeded on none.
+// provedNothing reports whether a pipeline was to change hosts, and has succeeded on none that
+// stayed. That requires converge or a departure: otherwise max_failures decides.
 func (m *machine) provedNothing() bool {
 	var all, applied []string
 	for _, s := range m.Stages {
@@ -48,5 +49,6 @@ func (m *machine) provedNothing() bool {
 			all, applied = append(all, s.Hosts...), append(applied, Applied(&m.Pipeline, s)...)
 		}
 	}
-	return m.Converges && model.HasManagedHost(all) && !model.HasManagedHost(applied)
+	hostsComeAndGo := m.Converges || len(Departed(&m.Pipeline)) > 0
+	return hostsComeAndGo && model.HasManagedHost(all) && !model.HasManagedHost(applied)
 }

@@ -16,7 +16,8 @@ import (
 	"volant/controller/server/model"
 )
 
-// Event is something that happens to a pipeline: Prepared, Started, Ended, Evaluated, Tick or Action.
+// Event is something that happens to a pipeline: Prepared, Started, Ended, Evaluated, Surveyed,
+// Tick or Action.
 type Event interface {
 	// apply changes m, and reports whether the event can happen.
 	apply(m *machine) bool
@@ -65,6 +66,11 @@ func Current(p *model.Pipeline) int {
 
 func failed(s model.Stage) bool { return s.State == model.StageFailed && !s.OfUndo }
 
+// ran reports whether a request of a stage may have changed hosts.
+func ran(s model.Stage) bool {
+	return slices.ContainsFunc(s.Attempts, func(a model.Attempt) bool { return !a.NotRun })
+}
+
 // HasRequest reports whether a stage waits for the request of its last attempt.
 func HasRequest(s model.Stage) bool {
 	return s.State == model.StageRunning && s.Kind != model.StageApproval
@@ -73,6 +79,9 @@ func HasRequest(s model.Stage) bool {
 // Due returns the position of a stage whose request must be added now, or -1.
 func Due(p *model.Pipeline) int {
 	if p.State != model.PipelineRunning && p.State != model.PipelineUndoing || p.Canceling != "" {
+		return -1
+	}
+	if SurveyDue(p) {
 		return -1
 	}
 	if p.Kind == model.PipelineSlices {
@@ -104,21 +113,23 @@ func Deadline(p *model.Pipeline) time.Time {
 }
 
 // Hosts returns the hosts of the next or running attempt of a stage: those that failed last, or all.
+// It leaves out departed hosts.
 func Hosts(s model.Stage) []string {
 	for _, a := range slices.Backward(s.Attempts) {
 		if len(a.Failed) > 0 {
-			return a.Failed
+			return model.Without(a.Failed, s.Departed)
 		}
 	}
-	return s.Hosts
+	return model.Without(s.Hosts, s.Departed)
 }
 
 // Failures counts the hosts of a rollout that could not be planned, or failed in the last attempt of their wave.
+// Departed hosts do not count.
 func Failures(p *model.Pipeline) int {
 	n := p.Unplanned
 	for _, s := range p.Stages {
 		if s.Kind == model.StageWave && len(s.Attempts) > 0 {
-			n += len(s.Attempts[len(s.Attempts)-1].Failed)
+			n += len(model.Without(s.Attempts[len(s.Attempts)-1].Failed, s.Departed))
 		}
 	}
 	return n

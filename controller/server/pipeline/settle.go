@@ -20,7 +20,7 @@ func (m *machine) settle() {
 	for m.State == model.PipelineRunning || m.State == model.PipelineUndoing {
 		i := Current(&m.Pipeline)
 		if i < 0 {
-			if len(m.Stages) > 0 {
+			if len(m.Stages) > 0 && !SurveyDue(&m.Pipeline) {
 				m.finish()
 			}
 			return
@@ -60,30 +60,22 @@ func (m *machine) cancel() {
 
 // finish ends a pipeline that has no stage left.
 func (m *machine) finish() {
-	if u := m.Undo; u != nil {
-		m.closeUndo()
-		if left := slices.DeleteFunc(slices.Clone(m.Stages[u.First:]), func(s model.Stage) bool { return s.State == model.StageSucceeded }); len(left) > 0 {
-			message := strings.TrimSpace(u.Message + " " + left[0].Name + " is incomplete. " + left[0].Message)
-			if len(left) > 1 {
-				message += " The undo is also incomplete in " + plural.Count(len(left)-1, "other stage") + "."
-			}
-			if last := left[len(left)-1]; len(left) > 1 && last.State == model.StageCanceled && len(last.Attempts) == 0 {
-				message += " It did not reach all waves."
-			}
-			m.end(model.PipelinePartlyUndone, model.CausePipelineFailed, message)
-		} else {
-			m.end(model.PipelineUndone, model.CauseUndone, u.Message+" All changes were undone.")
-		}
+	if m.Undo != nil {
+		m.finishUndo()
 	} else if i := slices.IndexFunc(m.Stages, failed); i >= 0 {
 		m.end(model.PipelineFailed, model.CausePipelineFailed, strings.TrimSpace(m.Stages[i].Name+" failed. "+m.Stages[i].Message))
 	} else if m.provedNothing() {
-		m.end(model.PipelineFailed, model.CausePipelineFailed, strings.TrimSpace("It has not succeeded on any host, so nothing was released. "+m.exceptions()))
+		hosts := "any host"
+		if len(Departed(&m.Pipeline)) > 0 {
+			hosts += " that stayed"
+		}
+		m.end(model.PipelineFailed, model.CausePipelineFailed, strings.TrimSpace("It has not succeeded on "+hosts+", so nothing was released. "+m.exceptions()))
 	} else {
 		m.end(model.PipelineSucceeded, "", m.exceptions())
 	}
 }
 
-// exceptions mentions the failures that were within the budget, and the held and the pending hosts.
+// exceptions mentions the failures that were within the budget, and the held, pending and departed hosts.
 func (m *machine) exceptions() (text string) {
 	if n := Failures(&m.Pipeline); n > 0 {
 		text = fmt.Sprintf("%s failed, and max_failures allows %d.", plural.Count(n, "host"), m.MaxFailures)
@@ -94,14 +86,16 @@ func (m *machine) exceptions() (text string) {
 	if len(m.Pending) > 0 {
 		text += " Pending hosts were left to convergence: " + model.HostList(m.Pending) + "."
 	}
-	return strings.TrimSpace(text)
+	return strings.TrimSpace(text + departedSentence(Departed(&m.Pipeline)))
 }
 
-// fail halts a rollout or undoes it.
+// fail halts a rollout, undoes it or rolls it back.
 func (m *machine) fail(message string) {
 	m.State, m.Message = model.PipelineHalted, strings.TrimSpace(message)
 	if m.UndoOnFailure {
 		m.startUndo(model.PipelineUndoRequest{Message: m.Message + " The undo started automatically."}, "")
+	} else if m.RollbackOnFailure {
+		m.startRollback()
 	}
 }
 

@@ -43,6 +43,8 @@ type HostProgress struct {
 	Held       int `json:"held"`
 	Pending    int `json:"pending,omitempty" doc:"Left to convergence, mostly because they were offline"`
 	NotStarted int `json:"not_started"`
+	Departed   int `json:"departed,omitempty" doc:"Have left since they got the revision"`
+	RolledBack int `json:"rolled_back,omitempty" doc:"Have got an earlier release"`
 }
 
 // ProgressOf returns the progress of a pipeline. Steps have none.
@@ -54,11 +56,12 @@ func ProgressOf(p *model.Pipeline) HostProgress {
 		}
 	}
 	for _, s := range p.Stages {
-		ran := slices.ContainsFunc(s.Attempts, func(a model.Attempt) bool { return !a.NotRun })
 		switch {
-		case s.OfUndo && (!ran || HasRequest(s)):
-		case !ran:
+		case s.OfUndo && (!ran(s) || HasRequest(s)):
+		case !ran(s):
 			set(s.Hosts, &n.NotStarted)
+		case s.Kind == model.StageRollback:
+			set(s.Hosts, &n.RolledBack)
 		case s.OfUndo:
 			set(s.Hosts, &n.Undone)
 		case s.State == model.StageRunning, s.State == model.StageBaking:
@@ -74,8 +77,12 @@ func ProgressOf(p *model.Pipeline) HostProgress {
 				break
 			}
 		}
+		set(s.Departed, &n.Departed)
+		if !s.OfUndo { // convergence may have reached them since, and an undo then covers them
+			set(within(s.Hosts, p.Pending), &n.Pending)
+		}
 	}
-	set(p.Pending, &n.Pending)
+	set(slices.DeleteFunc(slices.Clone(p.Pending), func(host string) bool { return counters[host] != nil }), &n.Pending)
 	set(p.Held, &n.Held)
 	for _, counter := range counters {
 		*counter++

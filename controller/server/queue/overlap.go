@@ -50,8 +50,10 @@ func ShareHost(these, those []string) bool {
 func overtakes(q, parent *model.Request) bool {
 	o := q.Options
 	switch {
-	case q.Project != parent.Project, parent.Options.Check, o.Check && o.PlanFor == 0, o.Parent != nil && o.Parent.Pipeline == parent.ID, o.Converge != nil:
+	case q.Project != parent.Project, parent.Options.Check, o.Check && o.PlanFor == 0, o.Parent != nil && o.Parent.Pipeline == parent.ID:
 		return false
+	case o.Converge != nil: // it would change hosts that the undo has yet to reach
+		return q.Job == parent.Job && parent.Pipeline == model.PipelineUndoing && !o.Converge.New
 	case q.Job == parent.Job:
 		return true
 	}

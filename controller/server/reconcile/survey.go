@@ -338,6 +338,6 @@ func (rc *Service) reportListing(ctx context.Context, project, job string, s sur
 
 // Reproduces reports whether this server can run a convergence request.
 func (rc *Service) Reproduces(ctx context.Context, q *model.Request) bool {
-	_, err := rc.Requests.ReleaseRequest(ctx, q.Project, q.Job, q.Options.Converge.Release)
+	_, err := rc.Requests.RollbackRelease(ctx, q.Project, q.Job, q.Options.Converge.Release)
 	return err == nil
 }

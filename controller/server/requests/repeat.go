@@ -2,6 +2,7 @@ package requests
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -24,6 +25,18 @@ func ConvergenceSpec(release *model.Request) model.RunSpec {
 // ReleaseRequest returns the request that has released a revision. The error has a refusal if this
 // server cannot apply that to further hosts.
 func (rs *Service) ReleaseRequest(ctx context.Context, project, job string, id int64) (*model.Request, error) {
+	was, err := rs.RollbackRelease(ctx, project, job, id)
+	if err == nil && was.Definition.Converge == nil {
+		err = model.Errorf("The revision was released before the job had converge.")
+	}
+	if why, refused := errors.AsType[model.UserError](err); refused {
+		return nil, model.Errorf("%s Run the job to release a revision.", why)
+	}
+	return was, err
+}
+
+// RollbackRelease is ReleaseRequest for the rollback of a rollout, which does not require converge.
+func (rs *Service) RollbackRelease(ctx context.Context, project, job string, id int64) (*model.Request, error) {
 	p, j, err := rs.CurrentJob(&model.Request{RunSpec: model.RunSpec{Project: project, Job: job}})
 	if err != nil {
 		return nil, err
@@ -37,15 +50,13 @@ func (rs *Service) ReleaseRequest(ctx context.Context, project, job string, id i
 	switch {
 	case !IsOfJob(was, project, job) || !HasCompleteSpec(was):
 		why = "The server does not have the request of the released revision"
-	case was.Definition.Converge == nil:
-		why = "The revision was released before the job had converge"
 	case lacksApproval(was, j.Approve):
 		why = "The revision was released without the approval that the job requires"
 	default:
 		_, why = rs.Reproduce(ctx, was, p, j, "the released revision")
 	}
 	if why != "" {
-		return nil, model.Errorf("%s. Run the job to release a revision.", why)
+		return nil, model.Errorf("%s.", why)
 	}
 	return was, nil
 }

@@ -51,7 +51,7 @@ func (ro *Service) change(ctx context.Context, q *model.Request, p *model.Pipeli
 		if err := ro.StorePipeline(ctx, tx, p, next); err != nil {
 			return nil, err
 		}
-		if err := markExactUndo(ctx, tx, p, next); err != nil {
+		if err := markRequest(ctx, tx, p, next); err != nil {
 			return nil, err
 		}
 		if err := releaseGateHold(ctx, tx, p, next, ro.Now()); err != nil {
@@ -89,10 +89,19 @@ func (ro *Service) change(ctx context.Context, q *model.Request, p *model.Pipeli
 	return next, err
 }
 
-// markExactUndo keeps Options.ExactUndo of a pipeline's request in step with the pipeline.
-func markExactUndo(ctx context.Context, tx *store.Tx, before, after *model.Pipeline) error {
-	exact := func(p *model.Pipeline) bool { return p.Undo != nil && p.Undo.Exact }
-	if exact(before) == exact(after) {
+// marks are the options of a pipeline's request that keep servers of 0.4.0 from driving it.
+type marks struct{ exactUndo, tracksHosts bool }
+
+func marksOf(p *model.Pipeline) marks {
+	undoesRelease := p.Undo != nil && pipeline.HasReleased(p)
+	hasDepartures := len(pipeline.Departed(p))+len(p.Recheck) > 0
+	return marks{exactUndo: p.Undo != nil && p.Undo.Exact, tracksHosts: p.State.Open() && (undoesRelease || hasDepartures)}
+}
+
+// markRequest keeps the marks of a pipeline's request in step with the pipeline.
+func markRequest(ctx context.Context, tx *store.Tx, before, after *model.Pipeline) error {
+	m := marksOf(after)
+	if m == marksOf(before) {
 		return nil
 	}
 
@@ -101,7 +110,8 @@ func markExactUndo(ctx context.Context, tx *store.Tx, before, after *model.Pipel
 		return err
 	}
 	marked := *q
-	marked.Options.ExactUndo = exact(after)
+	marked.Options.ExactUndo = m.exactUndo
+	marked.Options.TracksHosts = m.tracksHosts
 	return tx.UpdateRequest(ctx, q, &marked)
 }
 

@@ -9,7 +9,9 @@
 // approval of the pipeline. A step is subject to the rules of its own job. The pipeline's request
 // is closed in the transaction that ends the pipeline.
 //
-// Stages are prepared and gates are evaluated in the background, and a change of the pipeline
-// cancels that work. Package waves divides the hosts, promgate evaluates the gates, and holds keeps
-// the job off the hosts after a failed gate. Users act through [Service.Act].
+// Stages are prepared, departures are found and gates are evaluated in the background, and a change
+// of the pipeline cancels that work.
+//
+// Package waves divides the hosts, promgate evaluates the gates, and holds keeps the job off the
+// hosts after a failed gate. Users act through [Service.Act].
 package rollouts

@@ -28,6 +28,7 @@ type Service struct {
 	Holds     *holds.Service
 	Evaluate  func(context.Context, promgate.Config, string, model.Gate, []string, time.Time, time.Time) model.GateResult
 	Reachable func(context.Context, *model.Request) ([]string, error)
+	Inventory func(context.Context, *model.Request) (hosts []string, static bool, _ error)
 	driven    core.Local[driven]
 }
 
@@ -128,10 +129,16 @@ func (ro *Service) advance(ctx context.Context, q *model.Request, p *model.Pipel
 		if err != nil {
 			return nil, err
 		}
-		if ended != nil {
-			ended.Stage = i
+		if ended == nil {
+			continue
+		}
+		ended.Stage = i
+		if len(mayHaveDeparted(p, ended)) == 0 {
 			return ro.StoreEvent(ctx, q, p, *ended)
 		}
+		return nil, ro.ifAble(ctx, q, p, func(ctx context.Context, q *model.Request) (*model.Pipeline, error) {
+			return ro.endWithDepartures(ctx, q, p, *ended)
+		})
 	}
 
 	if _, ok := pipeline.Next(p, pipeline.Tick{}, ro.Now()); ok {
@@ -140,25 +147,29 @@ func (ro *Service) advance(ctx context.Context, q *model.Request, p *model.Pipel
 
 	due := pipeline.Due(p)
 	gates := pipeline.GatesDue(p, ro.Now())
-	if gates >= 0 {
-		ro.inBackground(ctx, q, p, func(ctx context.Context, q *model.Request) (*model.Pipeline, error) {
-			return ro.StoreEvent(ctx, q, p, ro.evaluateGates(ctx, q, p, p.Stages[gates]))
-		})
-	}
-
-	if due < 0 && !pipeline.Preparing(p) {
+	if due < 0 && gates < 0 && !pipeline.Preparing(p) && !pipeline.SurveyDue(p) {
 		return nil, nil
 	}
-	if able, err := ro.ableToDrive(ctx, q); !able {
-		return nil, err
-	}
-	ro.inBackground(ctx, q, p, func(ctx context.Context, q *model.Request) (*model.Pipeline, error) {
-		if due >= 0 { // a step or an undo may need a checkout
+	return nil, ro.ifAble(ctx, q, p, func(ctx context.Context, q *model.Request) (*model.Pipeline, error) {
+		switch {
+		case due >= 0: // a step or an undo may need a checkout
 			return ro.StartStage(ctx, q, p, due)
+		case gates >= 0:
+			return ro.evaluateGates(ctx, q, p, gates)
+		case pipeline.SurveyDue(p):
+			return ro.survey(ctx, q, p)
 		}
 		return ro.prepare(ctx, q, p)
 	})
-	return nil, nil
+}
+
+// ifAble is inBackground for work that needs the project of a pipeline, which another server may have to do.
+func (ro *Service) ifAble(ctx context.Context, q *model.Request, p *model.Pipeline, work func(context.Context, *model.Request) (*model.Pipeline, error)) error {
+	able, err := ro.ableToDrive(ctx, q)
+	if able {
+		ro.inBackground(ctx, q, p, work)
+	}
+	return err
 }
 
 // StoreEvent is change for an event that adds no request.

@@ -2,6 +2,7 @@ package rollouts
 
 import (
 	"context"
+	"maps"
 	"slices"
 	"sync"
 	"time"
@@ -10,6 +11,7 @@ import (
 	"volant/controller/server/model"
 	"volant/controller/server/pipeline"
 	"volant/controller/server/pipeline/promgate"
+	"volant/controller/server/revision"
 	"volant/controller/server/runindex"
 	"volant/controller/server/store"
 	"volant/internal/panics"
@@ -33,7 +35,7 @@ func appliedWaves(p *model.Pipeline) (runs, hosts []string) {
 }
 
 // gateHold returns the function that holds a job on the hosts of a rollout if an event fails its
-// gate, or nil. An automatic undo adds its own holds.
+// gate, or nil. An automatic undo adds its own holds, and a rollback needs none.
 func (ro *Service) gateHold(ctx context.Context, q *model.Request, p *model.Pipeline, event pipeline.Event) (func(*store.Tx) error, error) {
 	if _, evaluated := event.(pipeline.Evaluated); !evaluated {
 		return nil, nil
@@ -41,7 +43,7 @@ func (ro *Service) gateHold(ctx context.Context, q *model.Request, p *model.Pipe
 
 	next, _ := pipeline.Next(p, event, ro.Now())
 	runs, hosts := appliedWaves(next)
-	if next.State != model.PipelineHalted || len(runs) == 0 {
+	if next.State != model.PipelineHalted || !revision.FailedGate(next) || len(runs) == 0 {
 		return nil, nil
 	}
 
@@ -67,13 +69,12 @@ func (ro *Service) gateHold(ctx context.Context, q *model.Request, p *model.Pipe
 
 // releaseGateHold ends the hold of a rollout whose failed gate has now passed or been skipped.
 func releaseGateHold(ctx context.Context, tx *store.Tx, before, after *model.Pipeline, now time.Time) error {
-	i := pipeline.Current(before)
-	if i < 0 || len(before.Stages[i].Gates) == 0 || after.Stages[i].State != model.StageSucceeded {
+	if !revision.FailedGate(before) || revision.FailedGate(after) {
 		return nil
 	}
 
 	holds, err := tx.Holds(ctx, after.Project, after.Job)
-	i = slices.IndexFunc(holds, func(h model.Hold) bool { return h.ByGate() && h.Request == after.ID })
+	i := slices.IndexFunc(holds, func(h model.Hold) bool { return h.ByGate() && h.Request == after.ID })
 	if i < 0 {
 		return err
 	}
@@ -89,19 +90,61 @@ func releaseGateHold(ctx context.Context, tx *store.Tx, before, after *model.Pip
 	return auth.Audit(ctx, tx, "hold released", h.FullName(), "the rollout has continued: on "+model.HostList(h.Hosts))
 }
 
-// evaluateGates evaluates all gates for a wave. Hosts whose failure was within the budget need no
-// series, unless the wave has no others.
-func (ro *Service) evaluateGates(ctx context.Context, q *model.Request, p *model.Pipeline, s model.Stage) pipeline.Event {
-	var e pipeline.Evaluated
-	hosts := pipeline.Applied(p, s)
-	if p.Converges && p.Bake > 0 {
-		e = ro.checkPresence(ctx, q, p, hosts)
-		hosts = model.Without(hosts, e.Lost)
+// evaluateGates stores the verdicts on a wave. It looks for departures first, because Prometheus
+// keeps the series of a host that is gone for a while.
+func (ro *Service) evaluateGates(ctx context.Context, q *model.Request, p *model.Pipeline, wave int) (*model.Pipeline, error) {
+	departed, pr, err := ro.findDepartures(ctx, q, p, wave)
+	if err != nil {
+		return nil, err
 	}
-	if len(hosts) == 0 {
-		hosts = pipeline.Reached(p, s)
+	e := ro.judge(ctx, q, p, wave, departed)
+	if lacksOnlyHosts(e) {
+		late, err := ro.findLateDepartures(ctx, q, p, wave, pr)
+		if err != nil {
+			return nil, err
+		}
+		if !maps.EqualFunc(departed, late, slices.Equal) {
+			e = ro.judge(ctx, q, p, wave, late)
+		}
 	}
+	return ro.StoreEvent(ctx, q, p, e)
+}
 
+// lacksOnlyHosts reports whether hosts were lost or had no series, and no query has failed.
+func lacksOnlyHosts(e pipeline.Evaluated) bool {
+	lacks := len(e.Lost) > 0
+	for _, r := range e.Results {
+		failed := r.Verdict == model.GateFailed
+		if failed && r.Query != "" {
+			return false
+		}
+		lacks = lacks || failed || len(r.Missing) > 0
+	}
+	return lacks
+}
+
+// judge evaluates all gates for a wave. Lost hosts are left out of the queries: they may turn out to
+// have departed, and the failure of a query would stay.
+func (ro *Service) judge(ctx context.Context, q *model.Request, p *model.Pipeline, wave int, departed pipeline.Departures) pipeline.Evaluated {
+	p = pipeline.WithDepartures(p, departed)
+	s := p.Stages[wave]
+	hosts := pipeline.Judged(p, wave)
+
+	var e pipeline.Evaluated
+	if len(hosts) > 0 && p.Converges && p.Bake > 0 {
+		var lost []string
+		e, lost = ro.checkPresence(ctx, q, p, model.Without(hosts, slices.Sorted(slices.Values(s.Attempts[len(s.Attempts)-1].Failed))))
+		hosts = model.Without(hosts, lost)
+	}
+	e.Departed = departed
+	if len(hosts) > 0 {
+		e.Results = append(ro.query(ctx, q, s, hosts), e.Results...)
+	}
+	return e
+}
+
+// query runs the queries of all gates for some hosts, after a wave.
+func (ro *Service) query(ctx context.Context, q *model.Request, s model.Stage, hosts []string) []model.GateResult {
 	config := promgate.Config{Settings: ro.Settings.Current(), Secret: ro.Projects.OwnSecret}
 	gates := q.Definition.Rollout.Gates
 	results := make([]model.GateResult, len(gates))
@@ -121,13 +164,12 @@ func (ro *Service) evaluateGates(ctx context.Context, q *model.Request, p *model
 		})
 	}
 	all.Wait()
-	e.Results = append(results, e.Results...)
-	return e
+	return results
 }
 
 // checkPresence is the gate that a job with converge has after each bake time. Hosts of the wave that
 // do not answer then have failed: the change may be the cause, and convergence would spread it.
-func (ro *Service) checkPresence(ctx context.Context, q *model.Request, p *model.Pipeline, hosts []string) (e pipeline.Evaluated) {
+func (ro *Service) checkPresence(ctx context.Context, q *model.Request, p *model.Pipeline, hosts []string) (e pipeline.Evaluated, lost []string) {
 	var reachable []string
 	var err error
 	if len(hosts) > 0 {
@@ -137,11 +179,12 @@ func (ro *Service) checkPresence(ctx context.Context, q *model.Request, p *model
 	}
 
 	r := model.GateResult{Gate: model.Gate{Name: "hosts are reachable"}, Time: ro.Now(), Verdict: model.GatePassed}
-	lost := slices.Sorted(slices.Values(model.Without(hosts, reachable)))
+	lost = slices.Sorted(slices.Values(model.Without(hosts, reachable)))
 	allLost := len(lost) == len(hosts)
 
 	switch {
 	case err != nil:
+		lost = nil
 		r.Verdict = model.GateInconclusive
 		r.Message = "The hosts cannot be checked. " + err.Error()
 	case len(lost) == 0:
@@ -153,5 +196,5 @@ func (ro *Service) checkPresence(ctx context.Context, q *model.Request, p *model
 		r.Message = "Lost during the bake time, within max_failures: " + model.HostList(lost) + "."
 	}
 	e.Results = []model.GateResult{r}
-	return e
+	return e, lost
 }

@@ -37,6 +37,7 @@ func (ro *Service) releaseUndoData(ctx context.Context, q *model.Request, p *mod
 }
 
 // changedHosts returns the hosts that may have undo data of the waves, including those that tasks were delegated to.
+// It leaves out departed hosts.
 func (ro *Service) changedHosts(ctx context.Context, p *model.Pipeline) (hosts []string) {
 	for _, s := range p.Stages {
 		for _, a := range s.Attempts {
@@ -47,8 +48,7 @@ func (ro *Service) changedHosts(ctx context.Context, p *model.Pipeline) (hosts [
 			hosts = slices.Concat(hosts, pipeline.Reached(p, s), recorded)
 		}
 	}
-	slices.Sort(hosts)
-	return slices.Compact(hosts)
+	return model.Without(sortedSet(hosts), pipeline.Departed(p))
 }
 
 func (ro *Service) releaseOn(ctx context.Context, s model.RunSpec, id string, hosts []string) error {

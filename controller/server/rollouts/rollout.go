@@ -79,6 +79,12 @@ func (ro *Service) Divide(ctx context.Context, q *model.Request, domainsOf func(
 		}
 	}
 
+	if len(hosts) > 0 {
+		if err := ro.prepareRollback(ctx, q, &prepared); err != nil {
+			return prepared, err
+		}
+	}
+
 	domains, err := domainsOf(hosts)
 	if err == nil {
 		prepared.Stages, err = waves.Split(r, changed, domains)
@@ -110,7 +116,19 @@ func (ro *Service) requireUndoData(ctx context.Context, q *model.Request, change
 	return nil
 }
 
-// undoRequest returns the request that undoes an attempt of a wave, or nil if that changed no host.
+// hostsToUndo returns the hosts that a stage undoes, of those that the run of a request has changed.
+// These include the hosts that tasks were delegated to, unless hosts of a convergence run stay as they are.
+func hostsToUndo(s model.Stage, run *model.Request, changed []string) []string {
+	own := slices.Sorted(slices.Values(s.Hosts))
+	leftOut := model.Without(run.Options.Hosts, own)
+	if run.Options.Converge != nil && len(leftOut) > 0 {
+		leftOut = model.Without(changed, own)
+	}
+	return model.Without(changed, sortedSet(slices.Concat(leftOut, s.Departed)))
+}
+
+// undoRequest returns the request that undoes an attempt of a wave or a convergence run, or nil if that
+// changed no host that is present.
 func (ro *Service) undoRequest(ctx context.Context, q *model.Request, p *model.Pipeline, i int) (*model.Request, error) {
 	wave, err := ro.DB.Request(ctx, p.Stages[i].Undoes)
 	if err != nil {
@@ -125,7 +143,9 @@ func (ro *Service) undoRequest(ctx context.Context, q *model.Request, p *model.P
 	if _, run, err := ro.History.Summary(ctx, wave.Run); err == nil && run.State == record.StateRunning { // it has lost its lease, and is stopping
 		return nil, store.ErrRequestChanged
 	}
-	if hosts, err := ro.Requests.UndoHosts(ctx, wave.Run); len(hosts) == 0 {
+	changed, err := ro.Requests.UndoHosts(ctx, wave.Run)
+	hosts := hostsToUndo(p.Stages[i], wave, changed)
+	if len(hosts) == 0 {
 		return nil, err
 	}
 
@@ -136,6 +156,9 @@ func (ro *Service) undoRequest(ctx context.Context, q *model.Request, p *model.P
 		approver = p.Stages[p.Undo.First].User
 	}
 	s.Options.Undo = &model.Undo{Run: wave.Run, Handlers: q.Definition.Rollout.UndoHandlers, Exact: p.Undo.Exact}
+	if len(hosts) < len(changed) {
+		s.Options.Hosts = hosts
+	}
 	s.Options.Answers = ro.Requests.Unseal(q)
 
 	project, j, err := ro.CurrentJob(q)

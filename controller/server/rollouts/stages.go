@@ -19,36 +19,53 @@ import (
 
 // StartStage adds the request of the stage that is due.
 func (ro *Service) StartStage(ctx context.Context, q *model.Request, p *model.Pipeline, i int) (*model.Pipeline, error) {
-	var child *model.Request
-	var err error
-	switch s := p.Stages[i]; s.Kind {
-	case model.StageUndo:
-		child, err = ro.undoRequest(ctx, q, p, i)
-	case model.StageStep, model.StageOnFailure:
-		child, err = ro.StepRequest(ctx, q, p, i)
-	default:
-		spec := q.RunSpec
-		spec.Options.Hosts = pipeline.Hosts(s)
-		child = ro.childOf(q, p, i, spec)
-		if len(spec.Options.Hosts) == 0 { // it would run on all
-			err = model.Errorf("The stage has no hosts.")
-		} else {
-			child.Sealed, err = ro.Requests.Seal(child.RunSpec, ro.Requests.Unseal(q))
+	var departed pipeline.Departures
+	if s := p.Stages[i]; s.OfUndo || (s.Kind == model.StageWave && len(s.Attempts) > 0) {
+		var err error
+		if departed, _, err = ro.findDepartures(ctx, q, p, i); err != nil {
+			return nil, err
 		}
 	}
+	current := pipeline.WithDepartures(p, departed)
+	if s := current.Stages[i]; len(s.Departed) > 0 && len(pipeline.Hosts(s)) == 0 {
+		return ro.StoreEvent(ctx, q, p, pipeline.Ended{Stage: i, Departed: departed, Message: "Its remaining hosts have left."})
+	}
 
+	child, err := ro.stageRequest(ctx, q, current, i)
 	switch {
 	case core.Transient(err) || ctx.Err() != nil:
 		return nil, cmp.Or(ctx.Err(), err)
 	case err != nil:
-		return ro.StoreEvent(ctx, q, p, pipeline.Ended{Stage: i, Outcome: pipeline.NotRun, Message: err.Error()})
+		return ro.StoreEvent(ctx, q, p, pipeline.Ended{Stage: i, Departed: departed, Outcome: pipeline.NotRun, Message: err.Error()})
 	case child == nil:
-		return ro.StoreEvent(ctx, q, p, pipeline.Ended{Stage: i, Message: "The run changed no host."})
+		return ro.StoreEvent(ctx, q, p, pipeline.Ended{Stage: i, Departed: departed, Message: "The run changed no host that is present."})
 	}
 	return ro.change(ctx, q, p, func(tx *store.Tx) (pipeline.Event, error) {
 		err := tx.AddRequest(ctx, child)
-		return pipeline.Started{Stage: i, Request: child.ID}, err
+		return pipeline.Started{Stage: i, Request: child.ID, Departed: departed}, err
 	})
+}
+
+// stageRequest returns the request of a stage, or nil for an undo that has nothing to do.
+func (ro *Service) stageRequest(ctx context.Context, q *model.Request, p *model.Pipeline, i int) (child *model.Request, err error) {
+	s := p.Stages[i]
+	switch {
+	case s.Kind == model.StageUndo:
+		return ro.undoRequest(ctx, q, p, i)
+	case s.Kind == model.StageStep || s.Kind == model.StageOnFailure:
+		return ro.StepRequest(ctx, q, p, i)
+	case len(pipeline.Hosts(s)) == 0: // it would run on all
+		return nil, model.Errorf("The stage has no hosts.")
+	case s.Kind == model.StageRollback:
+		return ro.rollbackRequest(ctx, q, p, i)
+	}
+
+	spec := q.RunSpec
+	spec.Options.Hosts = pipeline.Hosts(s)
+	spec.Options.TracksHosts = false
+	child = ro.childOf(q, p, i, spec)
+	child.Sealed, err = ro.Requests.Seal(child.RunSpec, ro.Requests.Unseal(q))
+	return child, err
 }
 
 // childOf returns the queued request of a stage, without secrets. It has the approval of its parent q,
@@ -103,6 +120,8 @@ func (ro *Service) outcomeOf(ctx context.Context, parent *model.Request, s model
 	ended := &pipeline.Ended{Outcome: pipeline.Failed, Run: q.Run, Message: q.Error}
 	var state record.State
 	switch {
+	case q.Cause == model.CauseHeld && s.Kind == model.StageRollback:
+		ended.Outcome = pipeline.NotRun
 	case q.Cause == model.CauseHeld, q.Run == "" && q.State == model.RequestFinished: // the latter is a pipeline
 		ended.Outcome = pipeline.Succeeded
 		ended.Held = pipeline.Hosts(s)
@@ -130,6 +149,8 @@ func (ro *Service) outcomeOf(ctx context.Context, parent *model.Request, s model
 			}
 			if leavesPending {
 				addAbsent(ended, r, s)
+			} else if s.Kind == model.StageRollback {
+				addUnreached(ended, r, s)
 			}
 		}
 	}
@@ -203,7 +224,14 @@ func evaluateRun(ended *pipeline.Ended, r *record.Report, s model.Stage, leavesP
 		if h.Failed+h.Unreachable > 0 && !h.Offline {
 			ended.Failed = append(ended.Failed, h.Host)
 		}
+		if h.Failed > 0 {
+			ended.TaskFailed = append(ended.TaskFailed, h.Host)
+		}
 	}
+	if s.Kind == model.StageUndo {
+		ended.TaskFailed = undoFailures(r.Undone)
+	}
+	slices.Sort(ended.TaskFailed)
 
 	offline := r.PendingHosts()
 	repeatsFailedHosts := slices.ContainsFunc(s.Attempts, func(a model.Attempt) bool { return len(a.Failed) > 0 })
@@ -229,13 +257,14 @@ func evaluateRun(ended *pipeline.Ended, r *record.Report, s model.Stage, leavesP
 		ended.Failed = nil
 		ended.Message = fmt.Sprintf("%.1000s", oneLine(r.End.Error))
 	case len(ended.Failed) > 0 && aborted && hasOtherHosts:
+		ended.Aborted = true
 		ended.Message = "The run failed on " + model.HostList(ended.Failed) + ", which ended the play for the other hosts."
 	case len(ended.Failed) > 0 && r.End.Error == "":
 		ended.Outcome = pipeline.HostsFailed
 		ended.Message = "The run failed on " + model.HostList(ended.Failed) + "."
 		if s.Kind == model.StageUndo {
 			ended.Message = "Not fully undone: " + model.HostList(ended.Failed) + "."
-			ended.UndoFailed = slices.ContainsFunc(r.Undone, func(u *record.Undone) bool { return u.State == record.HostUndoFailed })
+			ended.UndoFailed = len(ended.TaskFailed) > 0
 			ended.Message += leftovers(r.Undone)
 		}
 	case runSucceeded(r, s, offline, leavesPending):
@@ -307,6 +336,7 @@ func addDueHandlers(ended *pipeline.Ended, r *record.Report, s model.Stage) {
 // failed or the handlers that an undo did not repeat. The record has masked their texts.
 func (ro *Service) explain(ctx context.Context, ended *pipeline.Ended, q *model.Request, r *record.Report, s model.Stage) error {
 	if s.Kind == model.StageUndo {
+		ended.Skipped = undoHosts(r.Undone, (*record.Undone).Departed)
 		if wave, err := ro.History.Report(ctx, q.Options.Undo.Run); err == nil { // the undo is incomplete either way
 			ended.Message += unrepeated(wave, r.Undone)
 		}

@@ -20,7 +20,26 @@ func leftovers(results []*record.Undone) (text string) {
 	if len(unknown) > 0 {
 		text += " Commands whose effects are unknown ran on " + model.HostList(unknown) + "."
 	}
+	if offline := undoHosts(results, func(u *record.Undone) bool { return u.Offline }); len(offline) > 0 {
+		text += " These hosts were offline: " + model.HostList(offline) + "."
+	}
 	return text + leftAlone(results) + firstUndoFailure(results)
+}
+
+// undoHosts returns the hosts whose results match.
+func undoHosts(results []*record.Undone, match func(*record.Undone) bool) (hosts []string) {
+	for _, u := range results {
+		if match(u) {
+			hosts = append(hosts, u.Host)
+		}
+	}
+	return hosts
+}
+
+// undoFailures returns the hosts on which an undo has failed, without those that it never reached
+// because they were offline.
+func undoFailures(results []*record.Undone) []string {
+	return undoHosts(results, func(u *record.Undone) bool { return u.State == record.HostUndoFailed && !u.Offline })
 }
 
 func leftAlone(results []*record.Undone) string {
@@ -34,7 +53,7 @@ func leftAlone(results []*record.Undone) string {
 // firstUndoFailure says why the undo failed on a host, or returns "".
 func firstUndoFailure(results []*record.Undone) string {
 	for _, u := range results {
-		if u.State != record.HostUndoFailed || u.NotReached {
+		if u.State != record.HostUndoFailed || u.NotReached || u.Offline {
 			continue
 		}
 

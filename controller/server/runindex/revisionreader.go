@@ -104,6 +104,10 @@ func (r *revisionReader) events(ctx context.Context, requests []*appliedRequest,
 		if err != nil {
 			return nil, err
 		}
+		if e.RolledBack { // it is in addition to the request's own event
+			byKey[keyOf(e)] = e
+			e.RolledBack = false
+		}
 		runDeleted := e.Run == "" && byKey[keyOf(e)].Run != ""
 		failedPipeline := q.Pipeline != "" && e.Verdict != revision.Released
 		if !runDeleted || failedPipeline {
@@ -162,7 +166,8 @@ func (r *revisionReader) event(ctx context.Context, q *appliedRequest) (revision
 	planOnly := o.Plan != nil && (q.Pipeline != "" || q.Run == o.Plan.Run) // it has no run of its own
 	if q.Pipeline != "" && !finished {
 		p, err := r.db.Pipeline(ctx, q.ID)
-		if p != nil && (revision.FailedGate(p) || (whole && revision.Rejects(p))) {
+		if p != nil && (revision.FailedGate(p) || p.RolledBack() || (whole && revision.Rejects(p))) {
+			e.RolledBack = p.RolledBack()
 			e.Verdict = revision.Rejected
 			e.Gate = revision.FailedGate(p)
 		}

@@ -107,7 +107,8 @@ func (p *jobPages) pipeline(w http.ResponseWriter, r *http.Request) error {
 	page.ReleaseNote = p.History.ReleaseNote(ctx, q)
 	n := pipeline.ProgressOf(page.Pipeline)
 	page.Hosts, page.Bar = n, bar(share{"ok", "succeeded", n.Succeeded}, share{"waits", "in progress", n.Running}, share{"failed", "failed", n.Failed},
-		share{"changed", "undone", n.Undone}, share{"none", "held", n.Held}, share{"none", "pending", n.Pending}, share{"none", "not started", n.NotStarted})
+		share{"changed", "undone", n.Undone}, share{"changed", "rolled back", n.RolledBack}, share{"none", "departed", n.Departed},
+		share{"none", "held", n.Held}, share{"none", "pending", n.Pending}, share{"none", "not started", n.NotStarted})
 	if page.Kind == model.PipelineSlices && page.Counts.Hosts() >= n.Total { // it is one run, and has all its results
 		page.Bar = runBar(page.Counts)
 	}
@@ -151,7 +152,9 @@ func (page *pipelinePage) addActions(allowed []model.PipelineAction) {
 		if !slices.Contains(allowed, b.Action) {
 			continue
 		}
-		if b.Action == model.PipelineUndo {
+		if b.Action == model.PipelineUndo && pipeline.HasReleased(page.Pipeline) { // its hosts are found when it starts
+			b.Effect += " Hosts that got the release by convergence are undone first. Those that were new get the earlier release instead, if it can be reproduced."
+		} else if b.Action == model.PipelineUndo {
 			b.Label += " " + plural.Count(pipeline.HostsToUndo(page.Pipeline), "host")
 		}
 		page.Actions = append(page.Actions, b)

@@ -60,7 +60,7 @@ func addPipelineRows(d *model.Definition, add func(label string, values ...strin
 		}
 		add("Gate "+g.Name, parts...)
 	}
-	add("On failure", map[bool]string{false: "halt", true: "undo"}[r.Undo])
+	add("On failure", r.OnFailure())
 	add("An undo repeats command handlers", map[bool]string{false: "no", true: "yes"}[r.UndoHandlers])
 }
 

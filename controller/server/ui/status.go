@@ -57,6 +57,7 @@ var pipelineLabels = map[model.PipelineState]statusLabel{
 	model.PipelineFailed:           {"failed", "Failed"},
 	model.PipelineCanceled:         {"none", "Canceled"},
 	model.PipelineUndone:           {"changed", "Undone"},
+	model.PipelineRolledBack:       {"failed", "Rolled back"},
 	model.PipelinePartlyUndone:     {"failed", "Partly undone"},
 }
 
@@ -91,6 +92,9 @@ func statusOf(v any) (statusLabel, error) {
 	case *model.Pipeline:
 		if v.State == model.PipelineSucceeded && len(v.Held) > 0 {
 			return statusLabel{"changed", "Hosts left out"}, nil
+		}
+		if v.RollingBack() {
+			return statusLabel{"going", "Rolling back"}, nil
 		}
 		return statusOf(v.State)
 	case model.PipelineState:

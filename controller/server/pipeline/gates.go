@@ -1,0 +1,124 @@
+package pipeline
+
+import (
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+
+	"volant/controller/server/model"
+)
+
+// Judged returns the sorted hosts whose evidence decides about a wave. Hosts whose failure was within
+// the budget are left out, unless the wave has no others. If no host of the last wave stayed, those
+// of the earlier waves take their place.
+func Judged(p *model.Pipeline, wave int) []string {
+	hosts := Applied(p, p.Stages[wave])
+	if len(hosts) == 0 {
+		hosts = Stayed(p, p.Stages[wave])
+	}
+	lists := [][]string{hosts}
+
+	isWave := func(s model.Stage) bool { return s.Kind == model.StageWave }
+	needsEarlier := len(hosts) == 0 && !slices.ContainsFunc(p.Stages[wave+1:], isWave)
+	for _, s := range p.Stages[:wave] {
+		if needsEarlier {
+			lists = append(lists, Applied(p, s))
+		} else if len(p.Recheck) > 0 {
+			lists = append(lists, within(Applied(p, s), p.Recheck))
+		}
+	}
+	return union(lists...)
+}
+
+func isFailure(r model.GateResult) bool { return r.Verdict == model.GateFailed }
+
+// gateSuspects returns the sorted hosts on which the query of a gate has failed after a wave, or may
+// have. A result has only the worst values, so it clears the other hosts only if one is within bounds.
+func gateSuspects(p *model.Pipeline, wave int) (hosts []string) {
+	for _, r := range p.Stages[wave].Gates {
+		if !isFailure(r) || r.Query == "" {
+			continue
+		}
+		var violators []string
+		for _, v := range r.Values {
+			if (r.Min != nil && v.Value < *r.Min) || (r.Max != nil && v.Value > *r.Max) {
+				violators = append(violators, v.Host)
+			}
+		}
+		if len(violators) == len(r.Values) {
+			return Judged(p, wave)
+		}
+		hosts = union(hosts, violators)
+	}
+	return hosts
+}
+
+// Evaluated has the result of each gate for the wave that GatesDue names. It has none only if there
+// is no host to judge.
+type Evaluated struct {
+	Results  []model.GateResult
+	Lost     []string // hosts that were lost during the bake time, within the budget of failures
+	Departed Departures
+}
+
+func (e Evaluated) apply(m *machine) bool {
+	i := GatesDue(&m.Pipeline, m.now)
+	if i < 0 {
+		return false
+	}
+	s := &m.Stages[i]
+	suspects := gateSuspects(&m.Pipeline, i)
+	m.noteDepartures(e.Departed)
+	if len(e.Results) == 0 && len(Judged(&m.Pipeline, i)) > 0 {
+		return false
+	}
+
+	if gone := within(union(slices.Collect(maps.Values(e.Departed))...), suspects); len(gone) > 0 {
+		s.State = model.StageFailed
+		m.fail(fmt.Sprintf("A gate failed after %s on hosts that have left since: %s. They cannot be judged again, so only Skip continues.", s.Name, model.HostList(gone)))
+		return true
+	}
+	if len(e.Lost) > 0 {
+		s.Attempts = slices.Clone(s.Attempts)
+		last := &s.Attempts[len(s.Attempts)-1]
+		last.Lost = union(last.Lost, model.Without(e.Lost, union(last.Failed)))
+		last.Failed = union(last.Failed, e.Lost)
+	}
+
+	earlier := s.Gates
+	s.Gates = e.Results
+	describe := func(g int, verdict string) string {
+		r := e.Results[g]
+		return strings.TrimSpace(fmt.Sprintf("The gate %q %s after %s. %s", r.Name, verdict, s.Name, r.Message))
+	}
+	failure := slices.IndexFunc(e.Results, isFailure)
+	inconclusive := slices.IndexFunc(e.Results, func(r model.GateResult) bool { return r.Verdict != model.GatePassed })
+	if failure < 0 && inconclusive >= 0 && slices.ContainsFunc(earlier, isFailure) { // the revision stays rejected until the gates pass
+		s.Gates = earlier
+	}
+
+	switch {
+	case failure >= 0:
+		s.State = model.StageFailed
+		m.fail(describe(failure, "failed"))
+	case !slices.ContainsFunc(s.Gates, isFailure) && m.haltForReturn():
+	case m.haltForDepartures():
+	case inconclusive >= 0:
+		m.State, m.Message = model.PipelinePaused, describe(inconclusive, "is inconclusive")
+	default:
+		m.Recheck = nil
+		m.passWave(i)
+	}
+	return true
+}
+
+// passWave ends a wave. If none of its hosts stayed, the next hosts take their place.
+func (m *machine) passWave(i int) {
+	s := &m.Stages[i]
+	s.State = model.StageSucceeded
+	if len(s.Departed) > 0 && len(Stayed(&m.Pipeline, *s)) == 0 {
+		s.Message = "All its hosts have left."
+		m.replaceWave(i)
+	}
+}
