@@ -209,7 +209,7 @@ func (p *Project) Variables(opts []string) error {
 			return usererr.New(usererr.Options, value.Pos{}, "%s is not a JSON object. Only volant serve sets this variable.", jobenv.AnsibleVariables)
 		}
 		p.jobVars = d
-		p.dropOwnTrigger()
+		dropOwnTrigger(p)
 	}
 	return nil
 }
@@ -322,7 +322,7 @@ func (p *Project) Store(ctx context.Context, basedir string, run *value.Dict) *v
 func (p *Project) StoreOptions(ctx context.Context, basedir string, run *value.Dict) vars.Options {
 	return vars.Options{
 		Config: p.Config, Inventory: p.Inventory, Dirs: inventory.NewVarsDirs(p.InventoryOptions(ctx), inventory.AtTask), Files: p.Files, Engine: p.Engine,
-		Sink: p.tell(), Extra: p.extraWithTrigger(), Job: p.jobVars, Run: run, Cache: p.cache(), Basedir: basedir, Home: p.Home,
+		Sink: p.tell(), Extra: extraWithTrigger(p), Job: p.jobVars, Run: run, Cache: p.cache(), Basedir: basedir, Home: p.Home,
 	}
 }
 

@@ -15,12 +15,12 @@ func TestTheServersTriggerOverridesAllVariables(t *testing.T) {
 	p.Display = events.NewDisplay(&shown, &shown, nil)
 	p.Extra = value.DictOf(jobenv.TriggerVariable, "user", "version", "2")
 	p.jobVars = value.DictOf(jobenv.TriggerVariable, "remediation")
-	p.dropOwnTrigger()
+	dropOwnTrigger(p)
 	if !strings.Contains(shown.String(), "volant_run_trigger is ignored") {
 		t.Errorf("expected a warning, got %q", shown.String())
 	}
 
-	extra := p.extraWithTrigger()
+	extra := extraWithTrigger(p)
 	if extra.Lookup(jobenv.TriggerVariable) != "remediation" || extra.Lookup("version") != "2" {
 		t.Errorf("expected the server's trigger among the extra variables, got %s", value.Repr(extra))
 	}

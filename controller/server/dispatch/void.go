@@ -43,7 +43,7 @@ func (dq *Queue) closeIfVoid(ctx context.Context, q *model.Request) error {
 
 	why := ""
 	if !dq.isActivePeer(cluster.ByID(servers, q.Server)) { // that server may have another copy
-		if why, err = dq.Requests.Void(ctx, q); err != nil {
+		if why, err = requests.Void(ctx, dq.Requests, q); err != nil {
 			return err
 		}
 	}

@@ -16,7 +16,7 @@ func TestVoidRequestIsClosedWithTheReason(t *testing.T) {
 		q := ask(ana, t, e, model.Options{})
 		compareWith := func(playbook string) {
 			e.edit(t, "site.yml", playbook)
-			time.Sleep(voidInterval)
+			time.Sleep(voidInterval) // simulated; the next comparison is then due
 			steps(t, e)
 		}
 		steps(t, e)

@@ -135,7 +135,7 @@ func (rs *Service) Outdated(q *model.Request) string {
 
 // Void says why a request can no longer be approved, or "". Unlike Outdated, it leaves out what
 // may only mean that this server is not ready.
-func (rs *Service) Void(ctx context.Context, q *model.Request) (string, error) {
+func Void(ctx context.Context, rs *Service, q *model.Request) (string, error) {
 	if behind, err := rs.Projects.Behind(ctx, q.Project); behind || err != nil {
 		return "", err
 	}

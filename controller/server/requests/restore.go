@@ -4,18 +4,19 @@ import (
 	"context"
 
 	"volant/controller/server/model"
+	"volant/controller/server/store"
 )
 
 // restoreWait keeps schedules, pushes and alerts from changing hosts until the job's release is
 // confirmed after a restore: they would write secrets that may be older than those on the hosts.
-func (rs *Service) restoreWait(ctx context.Context, q *model.Request) (string, error) {
+func restoreWait(ctx context.Context, r store.Reader, q *model.Request) (string, error) {
 	by := q.Requester.Kind
 	automatic := by == model.BySchedule || by == model.ByPush || by == model.ByAlert
 	if !automatic || q.Options.Check {
 		return "", nil
 	}
 
-	restore, err := rs.DB.RestoreOf(ctx, q.Project, q.Job)
+	restore, err := r.RestoreOf(ctx, q.Project, q.Job)
 	if !restore.AwaitsConfirmation() {
 		return "", err
 	}

@@ -54,7 +54,7 @@ func (rs *Service) serverWait(ctx context.Context, q *model.Request) (string, er
 	if wait, err := PipelineWait(ctx, rs.DB.Reader, q); wait != "" || err != nil {
 		return wait, err
 	}
-	if wait, err := rs.restoreWait(ctx, q); wait != "" || err != nil {
+	if wait, err := restoreWait(ctx, rs.DB.Reader, q); wait != "" || err != nil {
 		return wait, err
 	}
 	if wait, err := rs.remediationWait(ctx, q); wait != "" || err != nil {
@@ -107,7 +107,7 @@ func (rs *Service) ahead(ctx context.Context, q *model.Request, pause *model.Pau
 		if other.ID >= q.ID || other.State != model.RequestQueued || other.Unsupported || queue.Yields(other) {
 			return true
 		}
-		if wait, _ := rs.restoreWait(ctx, other); wait != "" { // after an error, it keeps its turn
+		if wait, _ := restoreWait(ctx, rs.DB.Reader, other); wait != "" { // after an error, it keeps its turn
 			return true
 		}
 		c := rs.Conditions(other)
