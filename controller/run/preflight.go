@@ -64,7 +64,7 @@ func (r *Prepared) preflight(ctx context.Context) error {
 	warn := cmp.Or(r.request.Unsupported, p.Config.String("VOLANT_UNSUPPORTED")) == "warn"
 	found := compile.Check(&loader, plays, r.Compile, support, hosts)
 	r.hideHosts(selected)
-	if err := p.requireGroups(); err != nil {
+	if err := requireGroups(p); err != nil {
 		return err
 	}
 	return compile.Report(found, warn, p.tell())

@@ -77,7 +77,7 @@ func (r *Prepared) hideHosts(selected []*inventory.Host) {
 }
 
 // requireGroups fails if a group of jobenv.RequiredGroups has no visible host.
-func (p *Project) requireGroups() error {
+func requireGroups(p *Project) error {
 	names, _ := p.Getenv(jobenv.RequiredGroups)
 	visible := func(h *inventory.Host) bool { return !p.Inventory.Hidden(h.Name) }
 	for name := range strings.SplitSeq(names, "\n") {

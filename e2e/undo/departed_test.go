@@ -29,7 +29,7 @@ func TestDepartedAndOfflineHostsStopNoBatch(t *testing.T) {
 	}
 
 	putFile(t, l.Inventory(), withoutH3)
-	wantVolant(l, "undo "+run, 0, "departed: h3", "Hosts: 2 undone, 1 departed.")
+	wantVolant(l, "undo "+run, 2, "departed: h3", "Hosts: 2 undone, 1 departed.")
 	wantFile(t, root+"/h2/conf", "old")
 	wantFile(t, root+"/h3/conf", "new")
 }

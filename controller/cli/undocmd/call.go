@@ -156,7 +156,9 @@ func (c *undoCall) carryOut(ctx context.Context, j *cli.Session, how *undo.Optio
 		code = report.Code
 	}
 	for _, h := range report.Hosts {
-		if h.Incomplete() {
+		// A host that is only missing from an inventory file may still have the changes.
+		mayKeepChanges := h.Departed() && !c.onServer
+		if h.Incomplete() || mayKeepChanges {
 			code = cmp.Or(code, codeNotUndone)
 		}
 	}

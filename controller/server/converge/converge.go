@@ -7,7 +7,6 @@ import (
 	"slices"
 	"time"
 
-	"volant/controller/server/inputs"
 	"volant/controller/server/model"
 	"volant/controller/server/revision"
 )
@@ -42,7 +41,7 @@ type Listing struct {
 	Hosts map[string]bool
 	// Inventory has all hosts, also those that no play selects, or is nil. Changed says for each
 	// which listing first had it in its present groups.
-	Inventory *inputs.Inventory
+	Inventory Inventory
 	Changed   map[string]time.Time
 }
 

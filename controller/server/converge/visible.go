@@ -8,6 +8,21 @@ import (
 	"volant/controller/server/model"
 )
 
+// Inventory has the hosts of a listing with their groups.
+type Inventory interface {
+	Hosts() []string // sorted
+	Has(host string) bool
+	Groups(host string) []string // sorted
+}
+
+// SameHost reports whether two inventories have a host in the same groups. other may be nil.
+func SameHost(inventory, other Inventory, host string) bool {
+	if other == nil || !inventory.Has(host) || !other.Has(host) {
+		return false
+	}
+	return slices.Equal(inventory.Groups(host), other.Groups(host))
+}
+
 // Visibility is what decides which hosts the tasks of a job that follows its inventory see. A load
 // balancer must not list a host before that has converged, nor drop one that serves.
 type Visibility struct {
@@ -64,7 +79,7 @@ func (v Visibility) hasSeen(job Other, host string) bool {
 	if job.Listing == nil || job.Listing.Hosts[host] { // then its state is about to have the host
 		return false
 	}
-	if v.Listing.Inventory.SameHost(job.Listing.Inventory, host) {
+	if SameHost(v.Listing.Inventory, job.Listing.Inventory, host) {
 		return true
 	}
 	return !job.Listing.Valid.Before(v.Listing.Changed[host])

@@ -72,14 +72,6 @@ func (inv *Inventory) Has(host string) bool {
 // Groups returns the sorted groups of a host, without all. The caller must not modify them.
 func (inv *Inventory) Groups(host string) []string { return inv.groups[host] }
 
-// SameHost reports whether both inventories have a host in the same groups. other may be nil.
-func (inv *Inventory) SameHost(other *Inventory, host string) bool {
-	if other == nil || !inv.Has(host) || !other.Has(host) {
-		return false
-	}
-	return slices.Equal(inv.groups[host], other.groups[host])
-}
-
 func (inv *Inventory) inGroup(group, host string) bool { return contains(inv.members[group], host) }
 
 func contains(sorted []string, name string) bool {

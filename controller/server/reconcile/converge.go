@@ -194,7 +194,7 @@ func (rc *Service) addSurvey(ctx context.Context, e *evidence, f *converge.Facts
 	if f.Busy, err = rc.busyHosts(ctx, e.project, e.job); err != nil {
 		return s, err
 	}
-	hidden, err := rc.updateVisible(ctx, e, *f)
+	hidden, err := rc.updateVisible(ctx, e, *f, s)
 	if err != nil {
 		return s, err
 	}

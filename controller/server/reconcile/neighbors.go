@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"volant/controller/server/converge"
+	"volant/controller/server/inputs"
 	"volant/controller/server/jobs"
 	"volant/controller/server/model"
 	"volant/controller/server/store"
@@ -85,14 +86,14 @@ func (rc *Service) busyHosts(ctx context.Context, project string, j *jobs.Job) (
 
 // updateVisible stores which hosts the tasks of a job that follows its inventory see, and returns
 // the others. f must have Others.
-func (rc *Service) updateVisible(ctx context.Context, e *evidence, f converge.Facts) (hidden []string, _ error) {
+func (rc *Service) updateVisible(ctx context.Context, e *evidence, f converge.Facts, s survey) (hidden []string, _ error) {
 	m := e.memory
 	var visible *model.VisibleHosts
 	if slices.Contains(e.job.Converge.Follow, model.FollowInventory) {
-		if f.Listing == nil || f.Listing.Inventory == nil { // the stored hosts are the best that is known
+		if s.parsed == nil { // the stored hosts are the best that is known
 			return nil, nil
 		}
-		visible = new(rc.visibleHosts(e, f))
+		visible = new(rc.visibleHosts(e, f, s.parsed))
 		hidden = visible.Waiting
 	}
 
@@ -114,8 +115,8 @@ func sameHosts(a, b *model.VisibleHosts) bool {
 }
 
 // visibleHosts divides the inventory of a job, and asks for the listings that would show more.
-func (rc *Service) visibleHosts(e *evidence, f converge.Facts) model.VisibleHosts {
-	v := converge.Visibility{Listing: f.Listing, Jobs: map[string]converge.Other{}, Left: f.Left, Listed: e.lister(f.Listing.Inventory)}
+func (rc *Service) visibleHosts(e *evidence, f converge.Facts, parsed *inputs.Inventory) model.VisibleHosts {
+	v := converge.Visibility{Listing: f.Listing, Jobs: map[string]converge.Other{}, Left: f.Left, Listed: e.lister(parsed)}
 	for name, other := range f.Others {
 		if strings.HasPrefix(name, f.Project+"/") {
 			v.Jobs[name] = other

@@ -47,10 +47,11 @@ type survey struct {
 
 	// inventory is that of the listing or, without one, of the project as it is. It is nil if unknown.
 	inventory *record.Listing
-	variables []string      // whose digests it has
-	content   model.Content // that it was listed from
-	static    bool          // only the content and enrollments can change it
-	valid     time.Time     // as in converge.Listing
+	parsed    *inputs.Inventory // the same, if there is a listing
+	variables []string          // whose digests it has
+	content   model.Content     // that it was listed from
+	static    bool              // only the content and enrollments can change it
+	valid     time.Time         // as in converge.Listing
 }
 
 // subject is what a survey is about. It is repeated if that changes.
@@ -216,6 +217,7 @@ func (rc *Service) survey(ctx context.Context, o surveyOrder, last survey, next 
 	if last.listing != nil && next.reuse(last) {
 		next.spec = last.spec
 		next.listing = last.listing
+		next.parsed = last.parsed
 		return nil
 	}
 
@@ -295,10 +297,11 @@ func (s *survey) newListing(selected []string, last *converge.Listing) *converge
 		return l
 	}
 
-	l.Inventory = inputs.NewInventory(*s.inventory, s.variables)
+	s.parsed = inputs.NewInventory(*s.inventory, s.variables)
+	l.Inventory = s.parsed
 	for _, host := range l.Inventory.Hosts() {
 		l.Changed[host] = s.started
-		if last != nil && l.Inventory.SameHost(last.Inventory, host) {
+		if last != nil && converge.SameHost(l.Inventory, last.Inventory, host) {
 			l.Changed[host] = last.Changed[host]
 		}
 	}
@@ -309,7 +312,7 @@ func (s *survey) newListing(selected []string, last *converge.Listing) *converge
 func (s *survey) currentInventory() *inputs.Inventory {
 	switch {
 	case s.listing != nil:
-		return s.listing.Inventory
+		return s.parsed
 	case s.inventory != nil:
 		return inputs.NewInventory(*s.inventory, s.variables)
 	}

@@ -148,9 +148,10 @@ func jobProgress(host *model.EnrolledHost, job string, states []model.Convergenc
 		if c.Project+"/"+c.Job != job || c.Arrived.Before(host.Enrolled) { // of the machine that it has replaced
 			continue
 		}
-		switch c.State {
-		case model.ConvergenceDone:
+		if c.HasRelease() { // even if a later arrival has already changed its inputs
 			return outbound.Progress{State: outbound.Converged, Job: job}
+		}
+		switch c.State {
 		case model.ConvergenceFailed:
 			if stopped || c.RetryAt.IsZero() {
 				return outbound.Progress{State: outbound.Failed, Job: job, Run: c.Run}
