@@ -93,6 +93,9 @@ const (
 	UndoAbort   UndoOp = 9 // then restarts the services and ends the undo: Items and Aborted
 )
 
+// MaxRemoved bounds UndoRequest.Removed.
+const MaxRemoved = 32
+
 // UndoRequest is the argument of UndoModule.
 type UndoRequest struct {
 	Op   UndoOp   `cbor:"1,keyasint"`
@@ -134,6 +137,9 @@ type UndoRequest struct {
 	Killed bool `cbor:"21,keyasint,omitempty"`
 	// UnknownEffects says that the run has a command or module whose effects are unknown.
 	UnknownEffects bool `cbor:"22,keyasint,omitempty"`
+	// Removed are up to MaxRemoved names that such tasks removed or renamed, such as those of
+	// database users and columns.
+	Removed []string `cbor:"23,keyasint,omitempty"`
 }
 
 // UndoReply is the result of UndoModule.

@@ -153,6 +153,7 @@ func (r *UndoRequest) append(b []byte) ([]byte, error) {
 	f.Bool(20, r.Stop)
 	f.Bool(21, r.Killed)
 	f.Bool(22, r.UnknownEffects)
+	f.Texts(23, r.Removed)
 	return f.B, nil
 }
 
@@ -220,6 +221,8 @@ func (r *UndoRequest) parse(p *Parser) error {
 			return p.Bool(&r.Killed)
 		case 22:
 			return p.Bool(&r.UnknownEffects)
+		case 23:
+			return p.texts(&r.Removed)
 		}
 		return p.Skip()
 	})

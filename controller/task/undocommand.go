@@ -1,6 +1,8 @@
 package task
 
 import (
+	"cmp"
+
 	"volant/controller/change"
 	"volant/controller/change/plan"
 	"volant/controller/change/plan/redact"
@@ -28,9 +30,10 @@ func describeCommand(it *item, end *change.Ending) {
 
 		// A rendered line may hold secrets that nothing masks. It is used only where the record has
 		// it anyway, in the result.
-		line := (&plan.Item{Task: ran.Task, Module: ran.Module, Args: raw}).CommandLine()
+		written := &plan.Item{Task: ran.Task, Module: ran.Module, Args: raw}
+		line := cmp.Or(written.CommandLine(), written.ModuleLine())
 		if resultRecorded && !redact.ReadsSecret(line) {
-			line = ran.CommandLine()
+			line = cmp.Or(ran.CommandLine(), ran.ModuleLine())
 		}
 		return line, ran.LeavesNothingToUndo()
 	}

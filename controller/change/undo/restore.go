@@ -158,6 +158,7 @@ func (u *hostUndo) send(ctx context.Context, s *store, req wire.UndoRequest) (*w
 	req.Credentials, req.Handlers, req.Purge = u.opt.Credentials, u.opt.Handlers, u.opt.Purge
 	req.SaveLimit = u.opt.SaveLimit
 	req.UnknownEffects = u.hasUnknownEffects()
+	req.Removed = u.removedNames()
 	var first error
 	for _, via := range s.logins {
 		reply, err := u.ask(ctx, via, req)
