@@ -37,9 +37,9 @@ func TestOnlyATypedUndoAsks(t *testing.T) {
 		t.Errorf("expected a declined undo to leave no record, got %q", runIDs(l))
 	}
 
-	out = typed(l, "exec volant undo -i "+l.File("empty.ini", "other\n")+" "+run, 2, question, "y\n")
-	if strings.Count(out, "has left the inventory") != 2 {
-		t.Errorf("expected the preview and the undo to refuse a host that has left the inventory:\n%s", out)
+	out = typed(l, "exec volant undo -i "+l.File("empty.ini", "other\n")+" "+run, 2)
+	if !strings.Contains(out, "has left the inventory") || strings.Contains(out, "[y/N]") {
+		t.Errorf("expected no question about a host that has left the inventory:\n%s", out)
 	}
 
 	before = runIDs(l)

@@ -26,6 +26,14 @@ func hostsWith(results []*record.Undone, matches func(*record.Undone) bool) (nam
 	return names
 }
 
+// Acts reports whether the undo of a preview would change anything on its host.
+func Acts(u *record.Undone) bool {
+	acts := func(it wire.UndoItem) bool {
+		return it.Status == wire.UndoRestored || strings.HasSuffix(it.Reason, stopsProcess)
+	}
+	return u.Omitted > 0 || slices.ContainsFunc(u.Items, acts)
+}
+
 // Restarts returns the services that an undo starts, restarts or reloads on a host, and the
 // handlers that it repeats.
 func Restarts(u *record.Undone) (names []string) {
@@ -54,10 +62,16 @@ func RollbackAdvice(results []*record.Undone) string {
 	upgradeStays := func(it wire.UndoItem) bool {
 		return it.Change.Kind == wire.ChangePackage && it.Change.Before != "" && sectionOf(it) == Remains
 	}
-	if !anyItem(results, upgradeStays) && !anyItem(results, record.Unknown) {
-		return ""
+	const advice = " A rollback may be the better tool: run the earlier revision of the playbook."
+	switch upgrades, commands := anyItem(results, upgradeStays), anyItem(results, record.Unknown); {
+	case upgrades && commands:
+		return "Upgrades and the effects of commands stay." + advice
+	case upgrades:
+		return "Upgrades stay." + advice
+	case commands:
+		return "The effects of commands stay." + advice
 	}
-	return "Upgrades and the effects of commands stay. A rollback may be the better tool: run the earlier revision of the playbook."
+	return ""
 }
 
 // ReverseCommand returns the command that reverses the undo with this ID and these results, or ""
@@ -90,7 +104,9 @@ func mayRevoke(it wire.UndoItem) bool {
 // ReverseLimit says what ReverseCommand does not bring back, or returns "".
 func ReverseLimit(results []*record.Undone) string {
 	removedPackage := func(it wire.UndoItem) bool {
-		return it.Change.Kind == wire.ChangePackage && it.Status == wire.UndoRestored
+		action := Action(it)
+		unnamed := it.Change.Name == "" && action == restored // no_log also hides its states
+		return it.Change.Kind == wire.ChangePackage && (action == removed || action == string(wire.UndoPurged) || unnamed)
 	}
 	if !anyItem(results, removedPackage) {
 		return ""

@@ -13,6 +13,8 @@ import (
 const (
 	notMounted     = "not mounted"
 	unknownEffects = "effects outside tracked directories are unknown"
+	stopsProcess   = "the undo would stop it"
+	packageRecords = "the package manager keeps its own files"
 )
 
 // Commands has the command lines of a host by task and program.
@@ -74,8 +76,13 @@ func linkTarget(state string) string {
 	return quoted
 }
 
-// Target describes where a link points, such as " -> releases/1". It is "" for other lines.
+// Target describes where a link points, such as " -> releases/1", and the state to which a package
+// returns. It is "" for other lines.
 func (l *Line) Target() string {
+	if c := l.Change; c.Kind == wire.ChangePackage && l.Did == restored && c.Before != "" && c.After != "" {
+		return " to " + c.Before + " (instead of " + c.After + ")"
+	}
+
 	before := linkTarget(l.Change.Before)
 	after := linkTarget(l.Change.After)
 

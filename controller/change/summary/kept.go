@@ -90,3 +90,35 @@ func commonDirectory(a, b string) string {
 	}
 	return a
 }
+
+// summarizeNotes makes one line of the links that are left for the same reason, such as those that
+// enabled the service of a removed package. It also leaves out the package manager's own paths.
+func summarizeNotes(lines []Line) (out []Line) {
+	isLink := func(l Line) bool { return l.Section == Notes && l.Noun() == "link" && path.IsAbs(l.Change.Name) }
+	counts := map[string]int{} // by reason
+	for _, l := range lines {
+		if isLink(l) {
+			counts[l.Reason]++
+		}
+	}
+
+	places := map[string]int{}
+	for _, l := range lines {
+		place, known := places[l.Reason]
+		switch {
+		case l.Section == Notes && strings.HasPrefix(l.Reason, packageRecords):
+			l.Reason = packageRecords
+			out = append(out, l)
+		case !isLink(l) || counts[l.Reason] < minKept:
+			out = append(out, l)
+		case known:
+			out[place].Change.Name = commonDirectory(out[place].Change.Name, l.Change.Name)
+		default:
+			places[l.Reason] = len(out)
+			l.Files = counts[l.Reason]
+			l.Change = wire.Change{Kind: wire.ChangeFile, Name: l.Change.Name, Observed: l.Change.Observed}
+			out = append(out, l)
+		}
+	}
+	return out
+}

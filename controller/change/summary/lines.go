@@ -42,7 +42,7 @@ func Lines(items []wire.UndoItem, all bool) []Line {
 	lines := fold(items)
 	relate(lines)
 	if !all {
-		lines = summarize(summarizeKept(lines))
+		lines = summarize(summarizeNotes(summarizeKept(lines)))
 	}
 	slices.SortStableFunc(lines, func(a, b Line) int { return cmp.Compare(a.Section, b.Section) })
 	return lines

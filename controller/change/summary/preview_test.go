@@ -59,3 +59,36 @@ func TestReverseCommandHasTheOptionsThatItNeeds(t *testing.T) {
 		}
 	}
 }
+
+func TestOnlyRemovedPackagesAreNotInstalledAgain(t *testing.T) {
+	for before, want := range map[string]bool{"": true, "configuration files only": true, "7.0": false} {
+		results := []*record.Undone{{Items: []wire.UndoItem{item(wire.UndoRestored, wire.ChangePackage, "redis", before, "7.0, held")}}}
+		if got := ReverseLimit(results); (got != "") != want {
+			t.Errorf("expected a hint to be %t for a package that was %q, got %q", want, before, got)
+		}
+	}
+}
+
+func TestLinksOfARemovedPackageAreOneNote(t *testing.T) {
+	u := &record.Undone{}
+	note := func(kind wire.ChangeKind, name, state, reason string) {
+		it := with(item(wire.UndoNotReversed, kind, name, "", state), "", reason)
+		it.Harmless = true
+		u.Items = append(u.Items, it)
+	}
+	for level := range 7 {
+		note(wire.ChangeFile, fmt.Sprintf("/etc/rc%d.d/S01app", level), `root:root, link to "../init.d/app"`, "it remains")
+	}
+	note(wire.ChangeFile, "/etc/app.conf", "new", "it remains")
+	note(wire.ChangeExternal, "package records", "", packageRecords+" in /var/lib/dpkg")
+
+	const want = `Notes:
+  kept 7 files in /etc: it remains
+  kept file /etc/app.conf: it remains
+  kept external package records: the package manager keeps its own files
+Add -v to list every file.
+`
+	if diff := cmp.Diff(want, Text(u, Style{Format: "%s %s"})); diff != "" {
+		t.Errorf("the notes differ (-want +got):\n%s", diff)
+	}
+}

@@ -21,6 +21,12 @@ import (
 
 var errDeclined = &cli.Exit{Code: run.CodeError, Err: errors.New("the undo was canceled, and nothing was changed")}
 
+// errNothingToDo ends an undo that would change nothing, because its hosts are as before the run.
+var errNothingToDo = &cli.Exit{}
+
+// errNothingPossible ends an undo that would change nothing for any other reason.
+var errNothingPossible = &cli.Exit{Code: codeNotUndone, Err: errors.New("the undo can change nothing on these hosts, so it was not started")}
+
 // asks reports whether the undo needs a confirmation.
 func (o *undoOptions) asks(p *cli.Process) bool { return !o.Check && !o.Yes && cli.AsksBeforeUndo(p) }
 
@@ -32,7 +38,11 @@ func confirm(ctx context.Context, j *cli.Session, opt *undoOptions, plan *undo.P
 	if err != nil || len(report.Hosts) == 0 {
 		return false, err
 	}
-	return anyFailed(report.Hosts), ask(ctx, j, opt, plan.ID, report.Hosts, laterRuns(records(j), plan.ID, report.Hosts))
+	err = ask(ctx, j, opt, plan.ID, report.Hosts, laterRuns(records(j), plan.ID, report.Hosts))
+	if errors.Is(err, errNothingPossible) && report.Summary != nil && report.Code != 0 { // it tells unreachable hosts apart
+		err = &cli.Exit{Code: report.Code, Err: errNothingPossible.Err}
+	}
+	return anyFailed(report.Hosts), err
 }
 
 // ask shows a preview, and returns nil if the user confirms it. It then limits opt to the exact
@@ -48,6 +58,9 @@ func ask(ctx context.Context, j *cli.Session, opt *undoOptions, id string, previ
 		}
 		return yes, err
 	})
+	if errors.Is(err, errNothingToDo) {
+		say(j, opt, "Everything is already as it was before the run, so there is nothing to undo.")
+	}
 	if err != nil {
 		return err
 	}
@@ -58,17 +71,27 @@ func ask(ctx context.Context, j *cli.Session, opt *undoOptions, id string, previ
 }
 
 // consent asks about the mixed hosts of a preview apart from the others, and returns those that the
-// user accepts. The error is errDeclined if the user wants no undo.
+// user accepts. The error is errDeclined if the user wants no undo. It asks nothing about hosts on
+// which nothing would change.
 func consent(id string, preview []*record.Undone, confirm func(question string) (bool, error)) (accepted []string, err error) {
-	offered := slices.DeleteFunc(slices.Clone(preview), func(u *record.Undone) bool { return u.State == record.HostLeftAlone || u.Departed() })
-	mixed := summary.MixedHosts(offered)
-	others := len(offered) - len(mixed)
-	if !slices.ContainsFunc(preview, func(u *record.Undone) bool { return !u.Departed() }) {
+	present := slices.DeleteFunc(slices.Clone(preview), (*record.Undone).Departed)
+	offered := slices.DeleteFunc(slices.Clone(present), func(u *record.Undone) bool { return u.State == record.HostLeftAlone })
+	changing := slices.DeleteFunc(slices.Clone(offered), func(u *record.Undone) bool { return !summary.Acts(u) })
+	inexact := func(u *record.Undone) bool { return !u.Exact() }
+	switch {
+	case len(present) == 0:
 		return nil, &cli.Exit{Code: codeNotUndone, Err: errors.New("all hosts of the run have left, so nothing was changed")}
-	}
-	if len(offered) == 0 {
+	case len(offered) == 0:
 		return nil, &cli.Exit{Code: codeNotUndone, Err: errors.New("no host is exact, so nothing was changed")}
+	case len(changing) == 0 && slices.ContainsFunc(present, inexact):
+		return nil, errNothingPossible
+	case len(changing) == 0:
+		return nil, errNothingToDo
 	}
+
+	// A host that was not examined may be exact at its turn, so the first question includes it.
+	mixed := summary.MixedHosts(changing)
+	others := len(slices.DeleteFunc(offered, func(u *record.Undone) bool { return u.Mixed() || (u.Exact() && !summary.Acts(u)) }))
 
 	start := "Undo run " + id
 	if others > 0 {

@@ -2,10 +2,14 @@ package undocmd
 
 import (
 	"context"
+	"errors"
 	"fmt"
+	"strings"
 	"testing"
 
+	"volant/controller/record"
 	"volant/controller/run"
+	"volant/wire"
 )
 
 func TestPassphrasesOfThePreviewAreNotAskedAgain(t *testing.T) {
@@ -40,5 +44,43 @@ func TestReverseCommandAsksForSecretsAgain(t *testing.T) {
 	const want = "[--ask-become-pass --vault-id prod@prompt] [-e token=...]"
 	if got := fmt.Sprint(opt.unrecorded()); got != want {
 		t.Errorf("expected %s, got %s", want, got)
+	}
+}
+
+func TestNoQuestionAboutHostsOnWhichNothingWouldChange(t *testing.T) {
+	host := func(name string, state record.UndoState, statuses ...wire.UndoStatus) *record.Undone {
+		u := &record.Undone{Host: name, State: state}
+		for _, status := range statuses {
+			u.Items = append(u.Items, wire.UndoItem{Status: status})
+		}
+		return u
+	}
+	exact := host("exact", record.HostUndone, wire.UndoRestored)
+	undone := host("undone", record.HostUndone, wire.UndoUnchanged)
+	mixed := host("mixed", record.HostConflict, wire.UndoRestored, wire.UndoConflict)
+	stuck := host("stuck", record.HostConflict, wire.UndoConflict)
+	absent := host("absent", record.HostUndoFailed)
+
+	for name, c := range map[string]struct {
+		preview   []*record.Undone
+		questions int
+		accepted  string
+		err       error
+	}{
+		"already undone":   {[]*record.Undone{undone}, 0, "", errNothingToDo},
+		"not examined":     {[]*record.Undone{absent}, 0, "", errNothingPossible},
+		"only conflicts":   {[]*record.Undone{stuck, undone}, 0, "", errNothingPossible},
+		"exact and stuck":  {[]*record.Undone{exact, stuck}, 1, "", nil},
+		"undone and mixed": {[]*record.Undone{undone, mixed, stuck}, 1, "mixed", nil},
+		"absent and mixed": {[]*record.Undone{absent, mixed}, 2, "mixed", nil},
+	} {
+		questions := 0
+		accepted, err := consent("ID", c.preview, func(string) (bool, error) {
+			questions++
+			return true, nil
+		})
+		if questions != c.questions || strings.Join(accepted, " ") != c.accepted || !errors.Is(err, c.err) {
+			t.Errorf("%s: expected %d questions, %q and %v, got %d, %q and %v", name, c.questions, c.accepted, c.err, questions, accepted, err)
+		}
 	}
 }
