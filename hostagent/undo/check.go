@@ -51,6 +51,7 @@ func (t *transaction) expected(ctx context.Context, down []system.ServiceStatus)
 	for _, s := range working {
 		switch {
 		case s.Unmanaged && !t.concernsDaemon(&s):
+		case system.IsTrigger(s.Name) && !isSocket(&s) && !t.services.ranBefore(&s): // it may end with the run's files
 		case s.Temporary && (len(s.Ports) == 0 || !t.does(s.Name, verbRestart, verbReload)):
 		case t.services.repaired(&s): // a put-back would withhold what that undo saved
 			add(s, false)

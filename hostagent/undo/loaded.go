@@ -103,6 +103,9 @@ func (s *services) startedWith(v *system.ServiceStatus, item int) bool {
 // refresh returns what a running service needs in order to drop the files that the plan restores,
 // if a command, a person or another run may have had it load them.
 func (s *services) refresh(v *system.ServiceStatus, reloaded bool) []serviceAction {
+	if isSocket(v) && s.regainsUnit(v) {
+		return s.reopen(v)
+	}
 	if !v.Unit.Resident {
 		return nil
 	}

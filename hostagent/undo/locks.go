@@ -1,6 +1,7 @@
 package undo
 
 import (
+	"cmp"
 	"context"
 	"slices"
 
@@ -26,13 +27,21 @@ func (u *undoer) lockedSince(e *entry, now resource.State) bool {
 	return len(user) > 0 && u.createsUser(user[0]) && e.settled && system.OnlyLocked(e.Kind, e.After, now)
 }
 
-// findServiceUsers notes which new users run services, before the undo stops any.
+// findServiceUsers notes which new users run services, before the undo stops any, and how each
+// would be locked, before it removes their keys.
 func (p *plan) findServiceUsers(ctx context.Context) {
+	p.locks = map[string]*system.Lock{}
 	for uid, name := range p.accounts.UserNames {
 		chain := p.sim.chains[subject{wire.ChangeUser, name}]
-		if len(chain) > 0 && p.sim.createsUser(chain[0]) && usage.RunsServices(ctx, name, uid, p.processes()) {
+		if len(chain) == 0 || !p.sim.createsUser(chain[0]) {
+			continue
+		}
+
+		runsServices := usage.RunsServices(ctx, name, uid, p.processes())
+		if runsServices {
 			p.serviceUsers = append(p.serviceUsers, name)
 		}
+		p.locks[name] = system.PlanLock(name, runsServices)
 	}
 }
 
@@ -42,7 +51,7 @@ func (u *undoer) lockAccounts(ctx context.Context, p *plan, entries []*entry) {
 		if !u.createsUser(e) || !p.action(e).Lock {
 			continue
 		}
-		lock := system.PlanLock(e.Name, slices.Contains(p.serviceUsers, e.Name))
+		lock := cmp.Or(system.PlanLock(e.Name, slices.Contains(p.serviceUsers, e.Name)), p.locks[e.Name])
 		if lock == nil {
 			continue
 		}

@@ -33,10 +33,13 @@ type plan struct {
 	read     map[int]bool               // items whose mentions are known
 	budget   int64                      // bytes that may still be read for mentions
 
-	configRead   int64           // bytes of configuration that were read for mentions
-	caches       map[string]bool // see adoptCaches
-	abandoned    []string        // new directories whose links are restored
-	serviceUsers []string        // new users that run services
+	configRead   int64                   // bytes of configuration that were read for mentions
+	caches       map[string]bool         // see adoptCaches
+	abandoned    []string                // new directories whose links are restored
+	locks        map[string]*system.Lock // of the new users, should they stay
+	serviceUsers []string                // new users that run services
+
+	namesFiltered bool // see dropKnownNames
 
 	// These examine the host at their first call.
 	processes    func() []usage.Process
@@ -109,6 +112,9 @@ func (p *plan) decide(ctx context.Context) {
 				more = true
 			}
 			if action.Verb == decide.Keep && p.host.Items[i].Binds && p.addServices() {
+				more = true
+			}
+			if action.Verb == decide.Keep && len(p.host.Items[i].NewNames) > 0 && p.dropKnownNames() {
 				more = true
 			}
 		}

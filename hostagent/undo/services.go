@@ -93,6 +93,9 @@ func (s *services) ranBefore(v *system.ServiceStatus) bool {
 	if s.beforeRun == nil {
 		return false
 	}
+	if system.IsTrigger(v.Name) {
+		return s.triggerRanBefore(v)
+	}
 	if first := s.firstEntry(v); first != nil && (system.IsScript(v.Name) || first.stopsService()) {
 		return system.Runs(first.Before)
 	}
@@ -188,7 +191,7 @@ func (s *services) planned() (list []serviceAction) {
 		case v.Condition == system.ServiceStopped, v.Condition == system.ServiceAbsent:
 		case slices.ContainsFunc(removed, contains):
 			add(v.Name, verbRemove)
-		case slices.ContainsFunc(v.Unit.Follows, stopped) && !s.ranBefore(v):
+		case slices.ContainsFunc(v.Unit.Follows, stopped) && (system.IsTrigger(v.Name) || !s.ranBefore(v)):
 			add(v.Name, verbStop)
 		}
 	}
@@ -205,8 +208,8 @@ func (s *services) judgeDown(ctx context.Context, v *system.ServiceStatus) (expe
 		return false, false
 	}
 
-	related := s.firstEntry(v) != nil || len(s.restoredInputs(v)) > 0
-	switch v.Condition {
+	related := s.firstEntry(v) != nil || len(s.restoredInputs(v)) > 0 || s.regainsUnit(v)
+	switch s.conditionAfterRestore(v) {
 	case system.ServiceFailed:
 		verb, at := system.LastJob(ctx, v.Name) // some fail when they are stopped
 		return true, verb != verbStop || !at.After(s.ended)

@@ -50,9 +50,10 @@ func (p *plan) addEvidence(ctx context.Context) {
 	data.addHiddenFiles(ctx)
 	data.addRelocations(ctx)
 	data.addOwnedData(ctx)
+	data.addUnsavedData()
 
 	p.addKeyPairs(ctx)
-	p.addChangedValues()
+	p.addChangedValues(ctx)
 	copySurvey{p}.addOnlyCopies(ctx)
 	p.addReferences()
 	p.findServiceUsers(ctx)
@@ -151,6 +152,11 @@ func (p *plan) addObstacle(it *decide.Item, chain []*entry) {
 		reason = "something else changed it between two tasks of the run"
 	}
 	it.Obstacle = &decide.Action{Status: status, Reason: reason}
+
+	ofLogs := within(it.Name, "/var/log") || within(it.Name, "/var/cache")
+	if ofLogs && errors.Is(err, files.ErrNotEmpty) {
+		it.Obstacle = &decide.Action{Status: wire.UndoNotReversed, Reason: "it has logs or cached files that were written since", Harmless: true}
+	}
 }
 
 // addFileFacts adds the present type and owner of a file.

@@ -97,7 +97,9 @@ func (t *transaction) makePlan(ctx context.Context) error {
 	if err != nil && !t.req.Lockout {
 		return fmt.Errorf("reading the state of the services: %w", err)
 	}
+	t.services.keepDataInMemory(ctx)
 	t.services.keepUntested(ctx, t.Actions)
+	t.services.keepListeners(ctx)
 	t.services.keepReplaced(ctx)
 	return context.Cause(ctx)
 }
@@ -149,6 +151,7 @@ func (t *transaction) apply(ctx context.Context) error {
 	}
 
 	waits := t.waits()
+	discarded := t.services.restartedWithoutData(t.Actions)
 	t.stopPackagedServices(ctx)
 	t.restore(ctx, p, func(e *entry) bool { return !waits(e) })
 	if t.req.Op == wire.UndoRestore && !t.req.Finish {
@@ -161,6 +164,7 @@ func (t *transaction) apply(ctx context.Context) error {
 			t.reportAction(a, t.act(ctx, a))
 		}
 	}
+	t.reportDiscarded(discarded)
 	if t.noteFailedRestarts() && !t.isWhole() {
 		return t.write()
 	}

@@ -119,7 +119,9 @@ func (u *unit) changes(verb string) []resource.Change {
 	switch verb {
 	case "daemon-reload", "daemon-reexec":
 		return system.DaemonReload(scope)
-	case "enable", "disable", "mask", "unmask":
+	case "mask":
+		return system.Mask(u.name, scope)
+	case "enable", "disable", "unmask":
 		return system.ServiceLinks(u.name, scope)
 	}
 	changes := system.Service(verb, u.name, scope)

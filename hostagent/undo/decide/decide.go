@@ -19,7 +19,8 @@ type decision struct {
 	bySize    map[int64][]int  // new files by the size of their Content
 	lost      map[string]int   // see Item.Lost
 	byPackage map[string][]int // items by each of their Packages
-	byValue   map[string][]int // files by each of their NewValues
+	byValue   map[string][]int // files by each of their NewValues and NewNames
+	providers map[string][]int // files by each of their Provides
 	packageOf map[string]int   // new packages by each of their Files
 	services  map[string]*service
 	trees     map[string]bool  // directories whose entries are kept
@@ -61,7 +62,8 @@ func newDecision(h *Host) *decision {
 	d := &decision{
 		Host: h, plan: Plan{Items: make([]Action, len(h.Items)), Restarts: make([]Action, len(h.Restarts))},
 		byKey: map[Key]int{}, children: map[string][]int{}, bySize: map[int64][]int{}, lost: map[string]int{}, byPackage: map[string][]int{},
-		byValue: map[string][]int{}, packageOf: map[string]int{}, trees: map[string]bool{}, firewalls: map[string]bool{}, held: map[*Service]int{},
+		byValue: map[string][]int{}, providers: map[string][]int{},
+		packageOf: map[string]int{}, trees: map[string]bool{}, firewalls: map[string]bool{}, held: map[*Service]int{},
 	}
 
 	for i, it := range h.Items {
@@ -85,8 +87,11 @@ func newDecision(h *Host) *decision {
 		for _, name := range it.Packages {
 			d.byPackage[name] = append(d.byPackage[name], i)
 		}
-		for _, value := range it.NewValues {
+		for _, value := range slices.Concat(it.NewValues, it.NewNames) {
 			d.byValue[value] = append(d.byValue[value], i)
+		}
+		for _, name := range it.Provides {
+			d.providers[name] = append(d.providers[name], i)
 		}
 		if it.New {
 			for _, file := range it.Files {

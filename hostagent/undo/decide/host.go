@@ -18,6 +18,8 @@ type Host struct {
 	Restarts []Restart
 	// Services matter only if an item stays that Binds them.
 	Services []Service
+	// Listeners are the services that the run added, by the ports that they opened.
+	Listeners map[string][]string
 	// Logins are the accounts through which the host is managed.
 	Logins []string
 	// Credentials allows revoked access to be restored.
@@ -75,6 +77,10 @@ type Item struct {
 	// NewValues are the passwords and addresses that the run wrote into the file. No reason may
 	// show them.
 	NewValues []string
+	// NewNames are the other distinctive words that it wrote there, and that were new to the host.
+	NewNames []string
+	// Provides are the host names that the run defined in the file.
+	Provides []string
 	// Cache says that a program wrote the file into a new directory, and can write it again.
 	Cache bool
 

@@ -233,6 +233,7 @@ func (d *decision) keepMentioned(i int, word string) {
 		return
 	}
 
+	d.keepProviders(i, word)
 	if sysctl, ok := d.find(wire.ChangeSysctl, word); ok && d.Items[i].Origin != LaterRun {
 		d.keepFor(sysctl, i, namedBy)
 	}
@@ -294,7 +295,8 @@ func (d *decision) keepPath(user int, file string) {
 		}
 
 		createdByTask := d.Items[i].New && !d.Items[i].Packaged
-		if d.Items[i].Link || createdByTask {
+		containsUser := strings.HasPrefix(d.Items[user].Name, dir+"/") && d.Items[user].Kind == wire.ChangeFile // see keepNeedsOfFile
+		if d.Items[i].Link || (createdByTask && !containsUser) {
 			d.keepFor(i, user, namedBy)
 		}
 	}

@@ -1,9 +1,7 @@
 package decide
 
 import (
-	"path"
 	"slices"
-	"strconv"
 	"strings"
 
 	"volant/internal/lazyregexp"
@@ -61,32 +59,4 @@ func passwords(content []byte) (values []string) {
 		}
 	}
 	return values
-}
-
-// NewAddresses returns the words of a file that may be ports or sockets and that its old content
-// lacks.
-func NewAddresses(old, now []byte) []string {
-	before := Words(old)
-	return slices.DeleteFunc(Words(now), func(word string) bool {
-		_, known := slices.BinarySearch(before, word)
-		return known || !isAddress(word)
-	})
-}
-
-func isAddress(word string) bool {
-	const lowest = 1025 // smaller numbers are too common to relate two files
-	if port, err := strconv.ParseUint(word, 10, 16); err == nil {
-		return port >= lowest
-	}
-	return path.IsAbs(word) && slices.Contains([]string{".sock", ".socket"}, path.Ext(word))
-}
-
-// keepSameValues keeps the files into which the run wrote a value that a file which stays got too.
-func (d *decision) keepSameValues(user int) {
-	for _, value := range d.Items[user].NewValues {
-		for _, i := range d.byValue[value] {
-			d.keepFor(i, user, "%s stays, and the run wrote the same port, socket or password into both")
-		}
-		delete(d.byValue, value)
-	}
 }

@@ -14,6 +14,9 @@ import (
 	"volant/hostagent/undo/resource"
 )
 
+// ErrNotEmpty is the conflict of a new directory with an entry that stays. Its name follows.
+var ErrNotEmpty = fmt.Errorf("%w: the directory still contains", resource.ErrConflict)
+
 var errChanged = fmt.Errorf("%w: it changed during the undo", resource.ErrConflict)
 
 // restorer puts one file into a state.
@@ -147,7 +150,7 @@ func (x *restorer) empty(gone func(string) bool) error {
 		names, err := d.Readdirnames(256)
 		for _, name := range names {
 			if gone == nil || !gone(filepath.Join(x.name, name)) {
-				return fmt.Errorf("%w: the directory still contains %q", resource.ErrConflict, name)
+				return fmt.Errorf("%w %q", ErrNotEmpty, name)
 			}
 		}
 		if err != nil {

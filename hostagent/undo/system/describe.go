@@ -69,6 +69,16 @@ func ServiceLinks(name, scope string) (changes []resource.Change) {
 	return changes
 }
 
+// Mask describes masking a unit. That also ends a timer, path or socket, before any task stops it.
+func Mask(name, scope string) []resource.Change {
+	links := ServiceLinks(name, scope)
+	isTemplate := strings.Contains(name, "@.")
+	if links == nil || !IsTrigger(name) || isTemplate || scope == "global" || !systemdRuns() {
+		return links
+	}
+	return append(Service("stop", name, scope), links...)
+}
+
 // Sysctl describes setting a kernel parameter, whose name may be a pattern. It is Scratch if the value is already set.
 func Sysctl(name, value string) []resource.Change {
 	changes := []resource.Change{resource.Scratch()}

@@ -97,7 +97,9 @@ func (a arguments) service(name string) (changes []resource.Change, described bo
 		}
 		changes = append(changes, Service(verb, name, scope)...)
 	}
-	if a.text("enabled", "masked", "runlevels") != "" {
+	if a.on("masked") {
+		changes = append(changes, Mask(name, scope)...)
+	} else if a.text("enabled", "masked", "runlevels") != "" {
 		changes = append(changes, ServiceLinks(name, scope)...)
 	}
 	return changes, a.text("pattern") == "" && a.text("arguments", "args") == "" && !a.on("no_block")

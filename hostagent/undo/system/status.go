@@ -27,7 +27,7 @@ const (
 	ServiceUp
 )
 
-// ServiceStatus is a service or socket as it is now.
+// ServiceStatus is a service, socket, timer or path unit as it is now.
 type ServiceStatus struct {
 	Name      string // as in a change
 	Aliases   []string
@@ -48,7 +48,9 @@ type Unit struct {
 	Invocation string // identifies its last start
 	Restarts   int    // automatic ones since it was started
 	Started    time.Time
-	Resident   bool // it has a process that keeps running
+	Ended      time.Time // when it last went down, unless a reload of systemd caused that
+	Failed     bool      // also if it is masked or has no file
+	Resident   bool      // it has a process that keeps running
 	CanReload  bool
 	Static     bool // it cannot be enabled
 	File       string
@@ -72,27 +74,44 @@ func (s *ServiceStatus) Is(name string) bool {
 // OfUser reports whether a service belongs to the manager of this process's user.
 func OfUser(name string) bool { return strings.HasPrefix(name, userScope) }
 
+// IsTrigger reports whether a unit starts another one, and has no process of its own.
+func IsTrigger(name string) bool {
+	return slices.Contains([]string{".path", ".socket", ".timer"}, path.Ext(name))
+}
+
+// UnitFileName returns the name of a unit with its suffix and without its scope.
+func UnitFileName(name string) string {
+	name = strings.TrimPrefix(name, userScope)
+	if IsTrigger(name) {
+		return name
+	}
+	return name + ".service"
+}
+
 // IsScript reports whether a service is not a unit of systemd.
 func IsScript(name string) bool { return control(name, "show")[0] != "systemctl" }
 
 var settingProperties = []string{"ExecStart", "ExecStartPre", "Environment", "EnvironmentFiles", "WorkingDirectory", "DropInPaths"}
 
 const statusProperties = "Id,Names,LoadState,ActiveState,SubState,Type,RemainAfterExit,Transient,TriggeredBy,BusName,StopWhenUnneeded," +
-	"InvocationID,NRestarts,ActiveEnterTimestampMonotonic,CanReload,UnitFileState,FragmentPath,PartOf,Requires,BindsTo,User"
+	"InvocationID,NRestarts,ActiveEnterTimestampMonotonic,ActiveExitTimestampMonotonic,CanReload,UnitFileState,FragmentPath,PartOf,Requires,BindsTo,User"
 
 // temporaryUnits are the prefixes of the units of sessions, and of the agent's own.
 var temporaryUnits = []string{"user@", "user-runtime-dir@", "getty@", "serial-getty@", "console-getty", "container-getty@", "volant-agent", "volant-lockout"}
 
-// ReadServices returns the named units, or else all services and sockets that systemd has loaded.
+// ReadServices returns the named units, or else all services and triggers that systemd has loaded.
 // user selects the manager of this process's user. Without that manager, there are none.
 func ReadServices(ctx context.Context, user bool, names ...string) ([]ServiceStatus, error) {
+	if len(names) == 0 {
+		names = []string{"*.service", "*.socket", "*.timer", "*.path"}
+	}
 	return readServices(ctx, user, "--all", names)
 }
 
-// ReadActiveServices is ReadServices for the system's units that are up. It takes a fraction of the
-// time, since systemd needs several milliseconds for each unit.
+// ReadActiveServices is ReadServices for the system's services and sockets that are up. It takes a
+// fraction of the time, since systemd needs several milliseconds for each unit.
 func ReadActiveServices(ctx context.Context) ([]ServiceStatus, error) {
-	return readServices(ctx, false, "--state=active,reloading,refreshing", nil)
+	return readServices(ctx, false, "--state=active,reloading,refreshing", []string{"*.service", "*.socket"})
 }
 
 func readServices(ctx context.Context, user bool, selection string, names []string) ([]ServiceStatus, error) {
@@ -103,9 +122,6 @@ func readServices(ctx context.Context, user bool, selection string, names []stri
 	scope := "system"
 	if user {
 		scope = "user"
-	}
-	if len(names) == 0 {
-		names = []string{"*.service", "*.socket"}
 	}
 	argv := []string{"systemctl", "--" + scope, "show", selection, "--no-pager"}
 	argv = append(argv, "--property="+statusProperties+","+strings.Join(settingProperties, ","), "--")
@@ -158,6 +174,7 @@ func statusOf(p map[string]string, scope string) ServiceStatus {
 		Temporary: job || perConnection || session || p["Transient"] == "yes" || strings.Contains(trigger, ".timer"),
 		Unit: Unit{
 			Invocation: p["InvocationID"], Started: wallTime(p["ActiveEnterTimestampMonotonic"]),
+			Ended: wallTime(p["ActiveExitTimestampMonotonic"]), Failed: p["ActiveState"] == "failed",
 			Resident:  p["SubState"] == "running" && path.Ext(id) == ".service",
 			CanReload: p["CanReload"] == "yes", Static: p["UnitFileState"] == "static",
 			User: p["User"], File: p["FragmentPath"], Follows: names(p["PartOf"] + " " + trigger), Needs: names(p["Requires"] + " " + p["BindsTo"]),
@@ -207,9 +224,9 @@ func ReadScript(ctx context.Context, name string) ServiceStatus {
 // LastJob returns the last thing that systemd was asked to do with a service, such as "stop", and
 // when. It tells a service that was stopped from one that exited. verb is empty if it is unknown.
 func LastJob(ctx context.Context, name string) (verb string, at time.Time) {
-	match := []string{"_PID=1", "UNIT=" + name + ".service"}
-	if unit, ok := strings.CutPrefix(name, userScope); ok {
-		match = []string{fmt.Sprint("_UID=", os.Geteuid()), "USER_UNIT=" + unit + ".service"}
+	match := []string{"_PID=1", "UNIT=" + UnitFileName(name)}
+	if OfUser(name) {
+		match = []string{fmt.Sprint("_UID=", os.Geteuid()), "USER_UNIT=" + UnitFileName(name)}
 	}
 	argv := []string{"journalctl", "--quiet", "--boot", "--lines=1", "--output=json", "JOB_TYPE=start", "JOB_TYPE=stop"}
 	out, err := query(ctx, append(argv, match...)...)

@@ -1,0 +1,140 @@
+package undo
+
+import (
+	"context"
+	"path/filepath"
+	"slices"
+	"strings"
+
+	"volant/hostagent/undo/decide"
+	"volant/hostagent/undo/system"
+	"volant/hostagent/undo/usage"
+	"volant/wire"
+)
+
+// maxRedisFiles bounds the files that are read of one configuration.
+const maxRedisFiles = 100
+
+// isRedis reports whether a program is Redis or one of its forks. Unlike other databases, they
+// have their data in memory, and write it to disk when they stop, or never.
+func isRedis(program string) bool {
+	family, _, _ := strings.Cut(filepath.Base(program), "-")
+	return slices.Contains([]string{"keydb", "redis", "valkey"}, family)
+}
+
+// persistence is what a configuration of Redis says about writing its data.
+type persistence struct {
+	noSnapshots, appendOnly bool
+	files                   []string // that were read
+}
+
+func (c *persistence) onlyInMemory() bool { return c.noSnapshots && !c.appendOnly }
+
+// add applies a file, and those that it includes.
+func (c *persistence) add(file string, read func(string) []byte) {
+	if len(c.files) >= maxRedisFiles {
+		return
+	}
+	file, _ = usage.Follow(file)
+	c.files = append(c.files, file)
+
+	for line := range strings.Lines(string(read(file))) {
+		fields := strings.Fields(line)
+		if len(fields) < 2 {
+			continue
+		}
+		switch argument := strings.Trim(fields[1], `"'`); strings.ToLower(fields[0]) {
+		case "save":
+			c.noSnapshots = argument == ""
+		case "appendonly":
+			c.appendOnly = strings.EqualFold(argument, "yes")
+		case "include":
+			included, _ := filepath.Glob(argument) // a malformed pattern includes nothing
+			for _, other := range included {
+				c.add(other, read)
+			}
+		}
+	}
+}
+
+// persistenceOf reads the configuration of a running Redis. It is empty for other services.
+func persistenceOf(v *system.ServiceStatus, read func(string) []byte) (c persistence) {
+	words := decide.Words([]byte(v.Unit.Settings))
+	if !v.Up() || !slices.ContainsFunc(words, isRedis) {
+		return c
+	}
+	for _, word := range words {
+		if filepath.IsAbs(word) && filepath.Ext(word) == ".conf" {
+			c.add(word, read)
+		}
+	}
+	return c
+}
+
+// keepDataInMemory keeps the files with which the run ended the persistence of a service. Its
+// restart would discard the present data, and load the data from before the run.
+func (s *services) keepDataInMemory(ctx context.Context) {
+	p := s.plan
+	restored := func(file string) (int, bool) {
+		i, ok := p.index[subject{wire.ChangeFile, file}]
+		return i, ok && p.decided.Items[i].Verb == decide.Restore && rewrites(p.sim.chains[subject{wire.ChangeFile, file}])
+	}
+	readOld := func(file string) []byte {
+		if _, ok := restored(file); !ok {
+			return readStart(file)
+		}
+		old, _ := p.oldContent(p.sim.chains[subject{wire.ChangeFile, file}])
+		return old
+	}
+
+	for at := range s.list {
+		v := &s.list[at]
+		now := persistenceOf(v, readStart)
+		if p.host.Lockout || !now.onlyInMemory() || hasAction(s.planned(), v.Name, verbStop, verbRemove) {
+			continue
+		}
+		if old := persistenceOf(v, readOld); old.onlyInMemory() {
+			continue
+		}
+
+		for _, file := range now.files {
+			if i, ok := restored(file); ok {
+				keepForData(&p.host.Items[i], "", "its service has its data only in memory since the run, so a restart would lose that data")
+			}
+		}
+		p.decide(ctx)
+	}
+}
+
+// restartedWithoutData returns the services that lose their data when they are restarted.
+func (s *services) restartedWithoutData(actions []serviceAction) (names []string) {
+	for at := range s.list {
+		v := &s.list[at]
+		if !hasAction(actions, v.Name, verbRestart) {
+			continue
+		}
+		if now := persistenceOf(v, readStart); now.onlyInMemory() {
+			names = append(names, v.Name)
+		}
+	}
+	return names
+}
+
+// reportDiscarded adds an item for the data of each service, so that the host is not exact.
+func (t *transaction) reportDiscarded(services []string) {
+	for _, name := range services {
+		private := t.serviceEntry(wire.ChangeRestart, name).Private
+		e := &entry{Kind: wire.ChangeExternal, Name: "data of the service " + name, Reversal: wire.ReversalNone, Private: private}
+		t.report(e, outcome{err: notReversed("it is only in memory, so the restart discards it")})
+	}
+}
+
+// addUnsavedData keeps a new directory that is empty only until its service stops.
+func (p dataSurvey) addUnsavedData() {
+	for it := range p.undecided(wire.ChangeFile) {
+		savesThere := func(process usage.Process) bool { return process.Dir == it.Name && isRedis(process.Program) }
+		if it.New && it.Dir && slices.ContainsFunc(p.processes(), savesThere) {
+			it.Obstacle = &decide.Action{Status: wire.UndoConflict, Reason: "a service writes its data there when it stops"}
+		}
+	}
+}

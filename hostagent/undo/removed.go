@@ -1,0 +1,34 @@
+package undo
+
+import (
+	"context"
+	"fmt"
+	"slices"
+
+	"volant/hostagent/undo/decide"
+	"volant/hostagent/undo/system"
+	"volant/wire"
+)
+
+// addRemovedNames keeps the files and working copies that stopped using a name which a task with
+// unknown effects removed. An undo does not bring a database's user or column back.
+func (p *plan) addRemovedNames(ctx context.Context, rewritten []rewrittenFile) {
+	names := p.sim.req.Removed
+	names = names[:min(len(names), wire.MaxRemoved)]
+	keep := func(it *decide.Item, usedBefore func(name string) bool) {
+		if at := slices.IndexFunc(names, usedBefore); at >= 0 {
+			reason := fmt.Sprintf("its old content names %q, which a task removed or renamed and the undo does not bring back", names[at])
+			it.Obstacle = &decide.Action{Status: wire.UndoConflict, Reason: reason}
+			it.Binds = true
+		}
+	}
+
+	for _, f := range rewritten {
+		if f.Obstacle == nil {
+			keep(f.Item, func(name string) bool { return decide.CountName(f.old, name) > decide.CountName(f.now, name) })
+		}
+	}
+	for it, chain := range p.undecided(wire.ChangeCheckout) {
+		keep(it, func(name string) bool { return system.CheckoutLostName(ctx, it.Name, chain[0].Before, name) })
+	}
+}

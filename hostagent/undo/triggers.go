@@ -1,0 +1,68 @@
+package undo
+
+import (
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+
+	"volant/hostagent/undo/decide"
+	"volant/hostagent/undo/system"
+	"volant/wire"
+)
+
+func isSocket(v *system.ServiceStatus) bool { return filepath.Ext(v.Name) == ".socket" }
+
+// triggerRanBefore is ranBefore for a timer, socket or path unit. It has no control group that the
+// run could have noted, so the times of systemd tell.
+func (s *services) triggerRanBefore(v *system.ServiceStatus) bool {
+	if first := s.firstEntry(v); first != nil && system.Runs(first.Before) {
+		return true
+	}
+
+	unit := &v.Unit
+	startedBefore := !unit.Started.IsZero() && unit.Started.Before(s.began)
+	endedByReload := unit.Ended.Before(unit.Started) && s.regainsUnit(v)
+	return startedBefore && (v.Up() || unit.Ended.After(s.began) || endedByReload)
+}
+
+// regainsUnit reports whether the plan unmasks a unit, or brings its file back.
+func (s *services) regainsUnit(v *system.ServiceStatus) bool {
+	name := system.UnitFileName(v.Name)
+	scope := "/systemd/system/"
+	if system.OfUser(v.Name) {
+		scope = "/systemd/user/"
+	}
+
+	for i := range s.plan.host.Items {
+		it := &s.plan.host.Items[i]
+		if it.Kind != wire.ChangeFile || s.plan.decided.Items[i].Verb != decide.Restore || !strings.HasSuffix(it.Name, scope+name) {
+			continue
+		}
+		target, _ := os.Readlink(it.Name) // other files have none
+		if target == os.DevNull || (it.Absent && !it.New) {
+			return true
+		}
+	}
+	return false
+}
+
+// conditionAfterRestore returns the condition of a service once the plan has restored its files.
+func (s *services) conditionAfterRestore(v *system.ServiceStatus) system.Condition {
+	switch {
+	case v.Condition != system.ServiceAbsent || !s.regainsUnit(v):
+		return v.Condition
+	case v.Unit.Failed:
+		return system.ServiceFailed
+	}
+	return system.ServiceStopped
+}
+
+// reopen restarts a socket that lost its unit file while it was active. systemd has closed its
+// descriptors, and still reports it as active.
+func (s *services) reopen(v *system.ServiceStatus) []serviceAction {
+	if !mayControl(v.Name) || slices.Contains(disruptive, decide.UnitName(v.Name)) {
+		return []serviceAction{{Name: v.Name, Verb: verbReport, Added: true, Reason: "it may not listen until it is restarted"}}
+	}
+	return []serviceAction{{Name: v.Name, Verb: verbRestart, Added: true, Reason: "it stopped listening when it lost its unit file"}}
+}

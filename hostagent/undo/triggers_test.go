@@ -1,0 +1,45 @@
+package undo
+
+import (
+	"os"
+	"testing"
+	"time"
+
+	"volant/hostagent/undo/decide"
+	"volant/hostagent/undo/system"
+	"volant/wire"
+)
+
+func TestTriggerRanBeforeIfItEndedSinceTheRunBegan(t *testing.T) {
+	h := newHost(t)
+	h.check(os.MkdirAll(h.path("systemd/system"), 0o755))
+	mask := h.path("systemd/system/masked.timer")
+	h.check(os.Symlink(os.DevNull, mask))
+
+	began := time.Now()
+	before, after := began.Add(-time.Hour), began.Add(time.Second)
+	p := &plan{sim: &undoer{}, decided: decide.Plan{Items: []decide.Action{{Verb: decide.Restore}}}}
+	p.host.Items = []decide.Item{{Key: decide.Key{Kind: wire.ChangeFile, Name: mask}, New: true, Link: true}}
+	s := &services{plan: p, beforeRun: &system.Running{}, began: began}
+
+	for _, c := range []struct {
+		name           string
+		started, ended time.Time
+		ran            bool
+	}{
+		{"masked.timer", before, time.Time{}, true}, // a reload leaves no time
+		{"masked.timer", time.Time{}, time.Time{}, false},
+		{"masked.timer", before, before.Add(time.Minute), false},
+		{"other.timer", before, time.Time{}, false},
+		{"other.path", before, after, true},
+		{"other.socket", after, after.Add(time.Second), false},
+	} {
+		v := &system.ServiceStatus{Name: c.name, Unit: system.Unit{Started: c.started, Ended: c.ended, Failed: true}}
+		if got := s.ranBefore(v); got != c.ran {
+			t.Errorf("%+v: expected ranBefore to be %t", c, c.ran)
+		}
+		if failed := s.conditionAfterRestore(v) == system.ServiceFailed; failed != (c.name == "masked.timer") {
+			t.Errorf("%+v: expected only the unit that is unmasked to count as failed", c)
+		}
+	}
+}
