@@ -115,7 +115,8 @@ func (p *plan) dropKnownNames() bool {
 // keepListeners keeps the services that the run added if a file that stays names one of their ports.
 func (s *services) keepListeners(ctx context.Context) {
 	p := s.plan
-	namesPort := func(it decide.Item) bool { return slices.ContainsFunc(it.Mentions, decide.IsEndpoint) }
+	isPort := func(word string) bool { return decide.IsEndpoint(decide.WithoutURL(word)) }
+	namesPort := func(it decide.Item) bool { return slices.ContainsFunc(it.Mentions, isPort) }
 	if p.host.Lockout || !slices.ContainsFunc(p.host.Items, namesPort) {
 		return
 	}

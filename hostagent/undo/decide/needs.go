@@ -213,6 +213,7 @@ func (d *decision) keepMentioned(i int, word string) {
 	for _, file := range candidates(d.Items[i].Name, word) {
 		d.keepPath(i, file)
 	}
+	d.keepProviders(i, word)
 	if strings.Contains(word, "/") {
 		return
 	}
@@ -233,7 +234,6 @@ func (d *decision) keepMentioned(i int, word string) {
 		return
 	}
 
-	d.keepProviders(i, word)
 	if sysctl, ok := d.find(wire.ChangeSysctl, word); ok && d.Items[i].Origin != LaterRun {
 		d.keepFor(sysctl, i, namedBy)
 	}

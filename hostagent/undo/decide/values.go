@@ -1,6 +1,7 @@
 package decide
 
 import (
+	"cmp"
 	"net/netip"
 	"path"
 	"slices"
@@ -13,11 +14,29 @@ import (
 
 // NewWords returns the words of a file that its old content lacks.
 func NewWords(old, now []byte) []string {
-	before := Words(old)
-	return slices.DeleteFunc(Words(now), func(word string) bool {
+	before := withoutURLs(Words(old))
+	return slices.DeleteFunc(withoutURLs(Words(now)), func(word string) bool {
 		_, known := slices.BinarySearch(before, word)
 		return known
 	})
+}
+
+// WithoutURL returns the host or port in a word that is a part of a URL, such as "//user@host/path"
+// or "6379/0". It returns other words as they are.
+func WithoutURL(word string) string {
+	authority, _, _ := strings.Cut(strings.TrimPrefix(word, "//"), "/")
+	if !strings.HasPrefix(word, "//") && !strings.Contains(authority, "@") && !IsEndpoint(authority) {
+		return word
+	}
+	return cmp.Or(authority[strings.LastIndexByte(authority, '@')+1:], word)
+}
+
+func withoutURLs(words []string) []string {
+	for i, word := range words {
+		words[i] = WithoutURL(word)
+	}
+	slices.Sort(words)
+	return slices.Compact(words)
 }
 
 // IsEndpoint reports whether a word may be a port or a socket.
@@ -77,6 +96,11 @@ func (d *decision) keepSameValues(user int) {
 
 // keepProviders keeps the changes that give a word in a file which stays its meaning.
 func (d *decision) keepProviders(user int, word string) {
+	if d.Lockout {
+		return
+	}
+
+	word = WithoutURL(word)
 	for _, i := range d.providers[word] {
 		d.keepFor(i, user, "%s stays and uses a host name that the run added to it")
 	}

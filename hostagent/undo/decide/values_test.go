@@ -3,7 +3,10 @@ package decide
 import "testing"
 
 func TestFileThatStaysKeepsTheHostNameAndTheListenerThatItUses(t *testing.T) {
-	for content, want := range map[string]string{"HOST=cache:6379": "/etc/hosts", "CACHE=127.0.0.1:11211": "memcached", "TTL=60": ""} {
+	for content, want := range map[string]string{
+		"HOST=cache:6379": "/etc/hosts", "URL=http://cache/path": "/etc/hosts", "URL=redis://app:secret@cache": "/etc/hosts",
+		"CACHE=127.0.0.1:11211": "memcached", "URL=tcp://localhost:11211/0": "memcached", "TTL=60": "", "DIR=/var/cache": "",
+	} {
 		h := &Host{Listeners: map[string][]string{"11211": {"memcached"}}, Items: []Item{
 			item("/etc/app/env edited", says(content)),
 			item("/etc/hosts", func(it *Item) { it.Provides = []string{"cache"} }),
