@@ -184,6 +184,13 @@ groups:
         annotations:
           summary: "{{ $value }} jobs configure no new hosts after repeated failures. Resume them on the Fleet page."
           runbook_url: file:///usr/share/doc/volant/docs/reference/runbook.md#volantconvergencestopped
+      - alert: VolantRejectedRevision
+        expr: volant_server_rejected_revision_hosts > 0
+        for: 30m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $value }} hosts run a rejected revision. Roll the job back, or release a correction."
+          runbook_url: file:///usr/share/doc/volant/docs/reference/runbook.md#volantrejectedrevision
       # With a token, volant_server_failure_info names the project and the job.
       - alert: VolantProjectFailure
         expr: volant_server_failures > 0

@@ -97,6 +97,7 @@ type ServerState struct {
 	Pipelines map[string]int // by state
 
 	RemediationStops int // of jobs and hosts
+	RejectedHosts    int // the sum of Revision.Rejected in all jobs
 
 	Convergence Convergence
 	Queue       Queue
@@ -123,6 +124,8 @@ type ServerState struct {
 type Revision struct {
 	Project, Job, ID, Commit, Status string
 	Hosts                            int
+	// Rejected counts those of Hosts that need another revision and have not departed.
+	Rejected int
 }
 
 // JobCount has the labels of a count of pipelines, stages or gate results. Only the last has a Gate.
@@ -278,7 +281,10 @@ func (s *Server) Write(w io.Writer, now *ServerState) error {
 		remediations(k.Job, k.State).Set(float64(n))
 	}
 	revisions := jobGauge("volant_server_job_revision_hosts", "Hosts of a job by the revision that was last applied to them.", "revision", "commit", "status")
+	rejected := jobGauge("volant_server_job_rejected_revision_hosts", "Hosts of a job that run a rejected revision, without departed ones.")
+	gauge("volant_server_rejected_revision_hosts", "Hosts that run a rejected revision, once for each job, without departed ones.").WithLabelValues().Set(float64(now.RejectedHosts))
 	for _, r := range now.Revisions {
+		rejected(r.Project + "/" + r.Job).Add(float64(r.Rejected))
 		revisions(r.Project+"/"+r.Job, r.ID, r.Commit, r.Status).Set(float64(r.Hosts))
 	}
 	seen := gauge("volant_server_host_last_seen_timestamp_seconds", "Time at which a host last responded in a run; 0 if it never has.", "host")

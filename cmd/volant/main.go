@@ -67,6 +67,8 @@ var commands = map[string]*cli.Command{
 	"jobs":       clientcmd.JobsCommand,
 	"requests":   clientcmd.RequestsCommand,
 	"pipeline":   clientcmd.PipelineCommand,
+	"revisions":  clientcmd.RevisionsCommand,
+	"rollback":   playbookcmd.RollbackCommand,
 	"inventory":  inventorycmd.Command,
 	"vault":      vaultcmd.Command,
 	"config":     configcmd.Command,

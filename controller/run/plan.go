@@ -52,5 +52,6 @@ func (r *Prepared) PlanSources() *plan.Sources {
 	return &plan.Sources{
 		Project: p.PlanProject(), PlaybookDir: p.PlaybookDirs(r.request.Playbooks), Inventory: p.Inventory, Extra: p.Extra,
 		Behavior: p.Config.Behavior.String(), Release: p.Release, Lock: p.Lock, RequestVariables: request, HostsComeAndGo: p.HostsComeAndGo(),
+		RollsBack: rollsBack(p),
 	}
 }

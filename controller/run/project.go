@@ -297,6 +297,12 @@ func (p *Project) Limit(subset, pattern string) error {
 	return nil
 }
 
+// rollsBack reports whether the run is a rollback or its plan: see jobenv.RollbackGuard.
+func rollsBack(p *Project) bool {
+	mode, _ := p.Getenv(jobenv.Converge)
+	return mode == jobenv.RollbackGuard
+}
+
 // HostsComeAndGo reports whether the run is of a job with converge: see jobenv.HostsComeAndGo.
 func (p *Project) HostsComeAndGo() bool {
 	_, set := p.Getenv(jobenv.HostsComeAndGo)

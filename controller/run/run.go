@@ -239,7 +239,8 @@ func (r *Prepared) drive(ctx context.Context, bus *events.Bus, dir string, load 
 		Forks: p.forks(q), StartAt: q.StartAt, Step: q.Step, Prompt: p.Ask.Line, Line: p.Ask.Input, Ledger: q.Ledger,
 	}
 	converge, _ := p.Getenv(jobenv.Converge)
-	opt.GuardRunOnce = converge == jobenv.ConvergeGuard
+	opt.GuardRunOnce = converge == jobenv.ConvergeGuard || (rollsBack(p) && q.Plan == nil)
+	opt.RollsBack = rollsBack(p)
 	opt.FindOffline = p.HostsComeAndGo() && (q.Hold == nil || q.Check) // an apply has reached its hosts in its check
 	if r.modules != nil {
 		opt.CoreVersion = r.modules.Core().Version

@@ -128,13 +128,14 @@ func (s *Server) state(ctx context.Context) (metrics.ServerState, error) {
 	pipelines, plerr := s.db.PipelineCounts(ctx)
 	_, stops, rerr := s.remediationCounts(ctx)
 	queued, _, qerr := s.queueMetrics(ctx)
-	if err = errors.Join(err, qerr, rerr, plerr, herr, uerr, lerr, flerr, ferr, terr, perr, nerr, serr); err != nil {
+	rejected, rejectedErr := s.rejectedHosts(ctx)
+	if err = errors.Join(err, rejectedErr, qerr, rerr, plerr, herr, uerr, lerr, flerr, ferr, terr, perr, nerr, serr); err != nil {
 		return metrics.ServerState{}, err
 	}
 	s.metricsCache.state = metrics.ServerState{
 		Runs: runs, Hosts: fleet.ByState(), IndexDelay: s.live.Delay(now), ScheduleDelay: s.scheduleDelay(), DatabaseBytes: s.db.Size(ctx), Expires: map[string]time.Time{},
 		Findings: fleet.Open(), Paused: paused != nil, Undelivered: undelivered, Servers: servers, OwnRuns: ownRuns,
-		Undone: undone, Lockouts: lockouts, Pipelines: map[string]int{}, RemediationStops: stops,
+		Undone: undone, Lockouts: lockouts, Pipelines: map[string]int{}, RemediationStops: stops, RejectedHosts: rejected,
 		Convergence: convergenceMetrics(fleet.Convergences(), now), Queue: queued,
 	}
 	for _, state := range model.PipelineStates {

@@ -2,10 +2,12 @@ package server
 
 import (
 	"context"
+	"slices"
 	"sync"
 	"time"
 
 	"volant/controller/server/model"
+	"volant/controller/server/revision"
 	"volant/metrics"
 )
 
@@ -27,15 +29,11 @@ func (s *Server) revisionMetrics(ctx context.Context) (visible []metrics.Revisio
 	if started := time.Now(); started.After(c.until) {
 		var all []metrics.Revision
 		for project, j := range s.services.AllJobs {
-			history, err := s.history.Revisions(model.Unrestricted(ctx), project, j.Name)
+			own, err := s.countRevisions(model.Unrestricted(ctx), project, j.Name)
 			if err != nil {
 				return nil, err
 			}
-			for _, r := range history.Revisions {
-				if len(r.Hosts) > 0 {
-					all = append(all, metrics.Revision{Project: project, Job: j.Name, ID: r.ID, Commit: r.Content.Commit, Status: string(r.Status), Hosts: len(r.Hosts)})
-				}
-			}
+			all = append(all, own...)
 		}
 		c.all, c.until = all, time.Now().Add(revisionStaleFactor*time.Since(started))
 	}
@@ -46,6 +44,46 @@ func (s *Server) revisionMetrics(ctx context.Context) (visible []metrics.Revisio
 		}
 	}
 	return visible, nil
+}
+
+// countRevisions returns the revisions of a job that hosts run.
+func (s *Server) countRevisions(ctx context.Context, project, job string) (counts []metrics.Revision, _ error) {
+	history, err := s.history.Revisions(ctx, project, job)
+	if err != nil {
+		return nil, err
+	}
+	departed := map[string]bool{}
+	if slices.ContainsFunc(history.Revisions, func(r *revision.Revision) bool { return r.Status == revision.Rejected && len(r.Hosts) > 0 }) {
+		rows, err := s.db.Convergences(ctx, project, job, "")
+		if err != nil {
+			return nil, err
+		}
+		for _, c := range rows {
+			departed[c.Host] = c.State == model.ConvergenceDeparted
+		}
+	}
+
+	for _, r := range history.Revisions {
+		count := metrics.Revision{Project: project, Job: job, ID: r.ID, Commit: r.Content.Commit, Status: string(r.Status), Hosts: len(r.Hosts)}
+		for _, host := range r.Hosts {
+			if history.RunsRejected(host) && !departed[host] {
+				count.Rejected++
+			}
+		}
+		if count.Hosts > 0 {
+			counts = append(counts, count)
+		}
+	}
+	return counts, nil
+}
+
+// rejectedHosts counts the hosts on a rejected revision, once for each job.
+func (s *Server) rejectedHosts(ctx context.Context) (hosts int, _ error) {
+	all, err := s.revisionMetrics(model.Unrestricted(ctx))
+	for _, r := range all {
+		hosts += r.Rejected
+	}
+	return hosts, err
 }
 
 // addJobPipelines adds the pipelines of the jobs that the caller may view.

@@ -83,6 +83,8 @@ type Shared struct {
 	FindOffline bool
 	// GuardRunOnce stops the run at a task with run_once that would change something. It excludes Hold.
 	GuardRunOnce bool
+	// RollsBack selects the message of GuardRunOnce.
+	RollsBack bool
 	// Lockout arms hosts for --revert-on-lockout and reports earlier reverts; may be nil.
 	Lockout *lockout.Keeper
 	// Read is notified of the controller's files that actions read; may be nil.

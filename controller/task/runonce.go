@@ -69,8 +69,11 @@ func (it onceGuard) startGuarded(ctx context.Context, run *actions.Run) (_ actio
 // stop ends the run for all hosts, whatever ignore_errors, failed_when and rescue say.
 func (it onceGuard) stop(effect string) error {
 	at := it.Task.Pos
-	it.fatal = usererr.New(usererr.Generic, at, "A task with run_once at %s:%d %s, which convergence would repeat in each of its runs. "+
-		"List one of its tags in converge.skip_tags, or allow it with converge.run_once: true.", filepath.Base(at.File), at.Line, effect)
+	why := "which convergence would repeat in each of its runs. List one of its tags in converge.skip_tags, or allow it with converge.run_once: true."
+	if it.runner.opt.RollsBack {
+		why = "which a rollback does not repeat. Allow it with volant rollback --run-once, or list one of its tags in converge.skip_tags."
+	}
+	it.fatal = usererr.New(usererr.Generic, at, "A task with run_once at %s:%d %s, %s", filepath.Base(at.File), at.Line, effect, why)
 	it.out.refused, it.out.IgnoreErrors = true, false
 	return it.fatal
 }

@@ -117,6 +117,8 @@ const (
 const (
 	Converge      = "VOLANT_CONVERGE"
 	ConvergeGuard = "guard"
+	// RollbackGuard is ConvergeGuard for a rollback. A plan lists such tasks instead.
+	RollbackGuard = "rollback"
 	ConvergeAllow = "allow"
 )
 

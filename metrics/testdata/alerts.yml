@@ -32,6 +32,7 @@ tests:
       - {series: volant_server_convergence_new_host_age_seconds, values: 86400+60x130}
       - {series: volant_server_convergence_delay_seconds, values: 0x130}
       - {series: volant_server_convergence_stops, values: 0x130}
+      - {series: volant_server_rejected_revision_hosts, values: 0x130}
     promql_expr_test:
       - {eval_time: 130m, expr: 'last_over_time(ALERTS{alertstate="firing"}[3h])', exp_samples: []}
 
@@ -90,6 +91,7 @@ tests:
       - {series: volant_server_convergence_delay_seconds, values: 0+60x720}
       - {series: 'volant_server_convergence_hosts{state="failed"}', values: 2x720}
       - {series: volant_server_convergence_stops, values: 1x720}
+      - {series: volant_server_rejected_revision_hosts, values: 2x720}
       - {series: 'volant_server_failures{kind="fetch"}', values: 1x720}
       - {series: volant_server_config_last_reload_successful, values: 0x720}
       - {series: volant_server_notices_undelivered, values: 1x720}
@@ -110,6 +112,14 @@ tests:
             exp_annotations:
               summary: A host has been waiting for 16m 0s to get the released revision. See the Fleet page.
               runbook_url: file:///usr/share/doc/volant/docs/reference/runbook.md#volantconvergenceslow
+      - {eval_time: 29m, alertname: VolantRejectedRevision, exp_alerts: []}
+      - eval_time: 30m
+        alertname: VolantRejectedRevision
+        exp_alerts:
+          - exp_labels: {severity: warning}
+            exp_annotations:
+              summary: 2 hosts run a rejected revision. Roll the job back, or release a correction.
+              runbook_url: file:///usr/share/doc/volant/docs/reference/runbook.md#volantrejectedrevision
       - eval_time: 0m
         alertname: VolantConvergenceStopped
         exp_alerts:
@@ -136,6 +146,7 @@ tests:
           - {labels: '{alertname="VolantPipelineStalled"}', value: 1}
           - {labels: '{alertname="VolantProjectFailure"}', value: 1}
           - {labels: '{alertname="VolantQueueStalled"}', value: 1}
+          - {labels: '{alertname="VolantRejectedRevision"}', value: 1}
           - {labels: '{alertname="VolantScheduleLate"}', value: 1}
           - {labels: '{alertname="VolantScrapeTokenRefused"}', value: 1}
           - {labels: '{alertname="VolantServerBehind"}', value: 1}

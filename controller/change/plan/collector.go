@@ -166,7 +166,7 @@ func (c *Collector) Finish(report Report, opt Options, recap *events.Stats) *Pla
 		if n := recap.Host(h.name); n.Failed+n.Unreachable > 0 {
 			h.failure = cmp.Or(h.last, &Failure{Message: "The host failed."})
 		}
-		if h.runsOnce && c.sources.HostsComeAndGo {
+		if h.runsOnce && (c.sources.HostsComeAndGo || c.sources.RollsBack) {
 			report.RunOnceHosts = append(report.RunOnceHosts, h.name)
 		}
 		if f := h.failure; f != nil {

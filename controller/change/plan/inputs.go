@@ -47,6 +47,8 @@ type Sources struct {
 	RequestVariables []string
 	// HostsComeAndGo keeps hosts that are new, gone, reconnected or outside the limit from making a plan stale.
 	HostsComeAndGo bool
+	// RollsBack makes the plan have RunOnceHosts.
+	RollsBack bool
 }
 
 // Each extra variable may be a secret, whose digest is slow. More than namedVariables share one.

@@ -43,6 +43,7 @@ type Report struct {
 	// These are only set for a job with converge. Pending hosts were offline, and are not among Hosts.
 	Pending []string `json:"pending_hosts,omitempty"`
 	// RunOnceHosts are those on which a task with run_once would or may change something.
+	// The plan of a rollback has them too.
 	RunOnceHosts []string `json:"run_once_hosts,omitempty"`
 }
 

@@ -62,7 +62,7 @@ func RollbackAdvice(results []*record.Undone) string {
 	upgradeStays := func(it wire.UndoItem) bool {
 		return it.Change.Kind == wire.ChangePackage && it.Change.Before != "" && sectionOf(it) == Remains
 	}
-	const advice = " A rollback may be the better tool: run the earlier revision of the playbook."
+	const advice = " A rollback may be the better tool: run the earlier revision of the playbook, or for a server's job, volant rollback."
 	switch upgrades, commands := anyItem(results, upgradeStays), anyItem(results, record.Unknown); {
 	case upgrades && commands:
 		return "Upgrades and the effects of commands stay." + advice

@@ -23,7 +23,7 @@ Runs Ansible playbooks through resident agents. For example:
 Commands:
 `)
 	for _, group := range [][]string{
-		{"playbook", "plan", "apply", "adhoc", "console", "pull", "ask", "check", "compare", "explain", "runs", "undo", "blame", "agent", "serve", "jobs", "requests", "pipeline"},
+		{"playbook", "plan", "apply", "adhoc", "console", "pull", "ask", "check", "compare", "explain", "runs", "undo", "blame", "agent", "serve", "jobs", "requests", "pipeline", "revisions", "rollback"},
 		{"inventory", "vault", "config", "doc", "galaxy", "setup", "lock", "shims", "completion", "bench", "version"},
 	} {
 		for _, name := range group {

@@ -32,12 +32,17 @@ func (p *runner) onServer(ctx context.Context, address string, launch func(*clie
 	if err != nil {
 		return err
 	}
+	return p.follow(ctx, c, func(ctx context.Context) (*client.Request, error) { return c.Launch(ctx, l) }, show)
+}
+
+// follow makes a request and shows it.
+func (p *runner) follow(ctx context.Context, c *client.Client, request func(context.Context) (*client.Request, error), show func(context.Context, *client.Client, *client.Request) error) error {
 	if err := ctx.Err(); err != nil {
 		return err
 	}
 	// From here on, Ctrl-C cancels the request, and the rest of its output is still shown.
 	own := context.WithoutCancel(ctx)
-	r, err := c.Launch(own, l)
+	r, err := request(own)
 	if err != nil {
 		return err
 	}

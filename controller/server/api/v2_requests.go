@@ -45,6 +45,9 @@ type Request struct {
 	PlanFor     int64  `json:"plan_for_id,omitempty" doc:"The request whose plan this one makes"`
 	PlanNotice  string `json:"plan_notice,omitempty" doc:"How an upgrade of the server affects its plan. Omitted from lists"`
 
+	Rollback       *model.Rollback       `json:"rollback,omitempty" doc:"The request, or the one that it is a part of, rolls the job back"`
+	LaterInventory *model.LaterInventory `json:"later_inventory,omitempty" doc:"In a rollback, and in the runs that repeat it"`
+
 	Step           *model.StepInputs `json:"step,omitempty" doc:"What it gets as a step of another job"`
 	Alerts         []model.Alert     `json:"alerts,omitempty" doc:"The value of the variable volant_alerts"`
 	PipelineStatus PipelineStatus    `json:"pipeline_status,omitempty" doc:"Present once it has started as a pipeline, which has the same ID"`
@@ -113,12 +116,14 @@ func (v *v2) listedRequest(ctx context.Context, q *model.Request) Request {
 		Options: ChosenOptions{o.Check, o.Force, o.Limit, o.Hosts, o.Ref, o.Tags, o.SkipTags, o.Verbosity, o.Inventory, o.Schedule, (*Command)(o.Command), (*ChosenUndo)(o.Undo)},
 
 		PlanRequest: o.PlanRequest, PlanRun: cmp.Or(o.Plan, &model.PlanRef{}).Run, PlanFor: o.PlanFor, Step: o.Step, Alerts: o.Alerts,
+		Rollback: o.Rollback, LaterInventory: o.LaterInventory,
 		PipelineStatus: PipelineStatus(q.Pipeline), Parent: cmp.Or(o.Parent, &model.Parent{}).Pipeline,
 	}
 }
 
 func (v *v2) requestOf(ctx context.Context, q *model.Request) (out Request, err error) {
 	out = v.listedRequest(ctx, q)
+	out.Rollback = v.rollbackOf(ctx, q)
 	out.PlanNotice = v.Services.Requests.PlanNotice(ctx, q)
 	if out.WaitingFor, err = v.Services.Requests.Waits(ctx, q); err != nil || q.State != model.RequestAwaitingApproval {
 		return out, err

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"volant/controller/server/model"
+	"volant/controller/server/requests"
 	"volant/controller/server/revision"
 )
 
@@ -14,26 +15,71 @@ type Revision struct {
 	ID         string          `json:"id"`
 	Status     revision.Status `json:"status" enum:"candidate,released,superseded,rejected"`
 	Content    model.Content   `json:"content"`
+	Subject    string          `json:"commit_subject,omitempty"`
+	Author     string          `json:"commit_author,omitempty"`
 	Request    int64           `json:"request_id" doc:"The request that gave it its status"`
 	Requested  time.Time       `json:"requested_at"`
+	Released   time.Time       `json:"released_at,omitzero" doc:"When its latest release started, if it is one of the last ten"`
+	RolledBack bool            `json:"rolled_back,omitempty" doc:"It is rejected because a rollback has replaced it"`
 	Hosts      List[string]    `json:"hosts" doc:"The hosts to which it was applied last"`
 	Incomplete List[string]    `json:"incomplete_hosts" doc:"Those on which its run failed, or was undone only in part"`
 }
 
+// Rollback is the input of roll-back-job.
+type Rollback struct {
+	To      string `json:"to,omitempty" maxLength:"64" doc:"The ID or the commit of a released revision. Default: the latest release before what the hosts run"`
+	RunOnce bool   `json:"run_once,omitempty" doc:"Allow tasks with run_once to change something"`
+	Reason  string `json:"reason,omitempty" doc:"For approvers and the audit log"`
+	Force   bool   `json:"force,omitempty" doc:"Ignore maintenance windows and a pause; for administrators, with a reason"`
+}
+
+// RevisionQuery is the input of list-revisions.
+type RevisionQuery struct {
+	JobInput
+	Paging
+	Host string `query:"host" doc:"Only the revision of this host"`
+	All  bool   `query:"all" doc:"Also the earlier releases that no host runs"`
+}
+
 func (v *v2) revisions() {
-	listInOrder(v, op("GET /jobs/{project}/{job}/revisions", "list-revisions", "List the revisions of a job, and the hosts that run them"), func(ctx context.Context, in *struct {
-		JobInput
-		Paging
-		Host string `query:"host" doc:"Only the revision of this host"`
-	},
-	) ([]Revision, error) {
-		if _, err := v.job(ctx, in.JobInput); err != nil {
-			return nil, err
+	listInOrder(v, op("GET /jobs/{project}/{job}/revisions", "list-revisions", "List the revisions of a job, and the hosts that run them"), v.listRevisions)
+	submit(v, "POST /jobs/{project}/{job}/rollback", "roll-back-job", "Request a rollback to an earlier release",
+		func(ctx context.Context, in *JobBody[Rollback]) (*model.Request, error) {
+			b := in.Body
+			return v.Services.Requests.RollBack(ctx, in.Project, in.Job, b.To, requests.RollbackOptions{Force: b.Force, RunOnce: b.RunOnce}, b.Reason)
+		})
+}
+
+func (v *v2) listRevisions(ctx context.Context, in *RevisionQuery) ([]Revision, error) {
+	if _, err := v.job(ctx, in.JobInput); err != nil {
+		return nil, err
+	}
+	history, err := v.History.Revisions(ctx, in.Project, in.Job)
+	if err != nil {
+		return nil, err
+	}
+	list := history.Revisions
+	if in.All {
+		list = history.All()
+	}
+	list = slices.DeleteFunc(list, func(r *revision.Revision) bool { return in.Host != "" && !slices.Contains(r.Hosts, in.Host) })
+
+	commits := v.Services.Projects.Commits(ctx, in.Project, each(list, func(r *revision.Revision) string { return r.Content.Commit })...)
+	return each(list, func(r *revision.Revision) Revision {
+		commit := commits[r.Content.Commit]
+		return Revision{
+			ID: r.ID, Status: r.Status, Content: r.Content, Subject: commit.Subject, Author: commit.Author, Request: r.Request, Requested: r.Requested,
+			Released: history.ReleaseOf(r).Started, RolledBack: r.RolledBack, Hosts: r.Hosts, Incomplete: r.Incomplete,
 		}
-		history, err := v.History.Revisions(ctx, in.Project, in.Job)
-		list := slices.DeleteFunc(history.Revisions, func(r *revision.Revision) bool { return in.Host != "" && !slices.Contains(r.Hosts, in.Host) })
-		return each(list, func(r *revision.Revision) Revision {
-			return Revision{r.ID, r.Status, r.Content, r.Request, r.Requested, r.Hosts, r.Incomplete}
-		}), err
-	})
+	}), nil
+}
+
+// rollbackOf returns the rollback of a request, or nil. It lists only the leftovers that its plan does not change.
+func (v *v2) rollbackOf(ctx context.Context, q *model.Request) *model.Rollback {
+	if q.Options.Rollback == nil {
+		return nil
+	}
+	r := *q.Options.Rollback
+	r.Leftovers = v.Services.Requests.Leftovers(ctx, q)
+	return &r
 }

@@ -133,7 +133,7 @@ func (dq *Queue) mayStart(ctx context.Context, r *round, q *model.Request) (bool
 
 	d, err := dq.Requests.Decide(ctx, q, r.pause, others)
 	if err == nil && d.Wait == "" && runspec.ObeysHolds(q.Options) {
-		q.Options.Held, err = dq.DB.HeldHosts(ctx, q.Project, q.Job)
+		q.Options.Held, err = dq.DB.HostsHeldFor(ctx, q.RunSpec)
 	}
 	if err != nil || dq.Requests.ForOthers(q, r.servers) {
 		return false, err

@@ -127,8 +127,8 @@ func (dq *Queue) collectPlan(ctx context.Context, q, check *model.Request) (err 
 			cause = ""
 			message = ""
 
-			// A release for later hosts needs its approval even if no present host would change.
-			needsApproval := q.State != model.RequestQueued && q.ReleasesToLaterHosts()
+			// A release for later hosts or a rollback needs its approval even if no present host would change.
+			needsApproval := q.State != model.RequestQueued && (q.ReleasesToLaterHosts() || q.Options.RollsBack())
 			if len(p.Report.Changed()) == 0 && !needsApproval {
 				event = queue.EmptyPlan
 			}
@@ -192,7 +192,7 @@ func (dq *Queue) usablePlan(ctx context.Context, q, check *model.Request) (*runi
 	}
 
 	if p != nil {
-		err = dq.refuseHostless(ctx, q, &p.Report)
+		err = cmp.Or(dq.refuseHostless(ctx, q, &p.Report), refuseRunOnce(q, &p.Report))
 	}
 	if err != nil || len(p.Report.Failures) == 0 || len(p.Report.Changed()) > 0 {
 		return p, err

@@ -15,7 +15,8 @@ import (
 // refuseHostless returns a model.UserError if a plan without hosts would release a revision other than a
 // job's first. An inventory that is empty by mistake must not get a revision past the plan and the gates.
 func (dq *Queue) refuseHostless(ctx context.Context, q *model.Request, report *plan.Report) error {
-	if !q.ReleasesToLaterHosts() || model.HasManagedHost(report.Hosts) {
+	releasedBefore := q.Options.Rollback != nil
+	if !q.ReleasesToLaterHosts() || releasedBefore || model.HasManagedHost(report.Hosts) {
 		return nil
 	}
 	if len(report.Pending) > 0 {
@@ -34,10 +35,20 @@ func (dq *Queue) refuseHostless(ctx context.Context, q *model.Request, report *p
 	return model.Errorf("The plays match no host, so nothing was released. A job with plan or rollout needs a host for every revision but its first.")
 }
 
-// closeUnchanged closes an admitted request of a job with converge whose plan has no changes. Such a
-// request has waited for its approval, because it releases a revision for later hosts.
+// refuseRunOnce returns a model.UserError if the plan of a rollback has a task that it must not repeat.
+func refuseRunOnce(q *model.Request, report *plan.Report) error {
+	if !q.GuardsRunOnce() || len(report.RunOnceHosts) == 0 {
+		return nil
+	}
+	return model.Errorf("A task with run_once would change something on %s, which a rollback does not repeat. "+
+		"Allow it with volant rollback --run-once, or list one of its tags in converge.skip_tags.", model.HostList(report.RunOnceHosts))
+}
+
+// closeUnchanged closes an admitted rollback, or request of a job with converge, whose plan has no changes.
+// Such a request has waited for its approval, because it releases a revision for later hosts.
 func (dq *Queue) closeUnchanged(ctx context.Context, q *model.Request) (closed bool, _ error) {
-	if !q.ReleasesToLaterHosts() || q.Options.Plan == nil {
+	releases := q.ReleasesToLaterHosts() || q.Options.RollsBack()
+	if !releases || q.Options.Plan == nil {
 		return false, nil
 	}
 

@@ -144,6 +144,11 @@ func (dq *Queue) notStarted(ctx context.Context, q *model.Request, event queue.E
 func (dq *Queue) launch(ctx context.Context, run *prepared, running []*model.Request) error {
 	q := run.request
 	fence, err := dq.claim(ctx, q, run.spec, running, run.step)
+	if err == nil && q.Options.RollsBack() { // servers of 0.4.0 learn of the rejection only from the journal
+		if err := dq.History.StoreJobRevisions(ctx, q.Project, q.Job); err != nil {
+			dq.Log.Warn("Storing the revisions of a job failed", "project", q.Project, "job", q.Job, "error", err)
+		}
+	}
 	if err != nil || run.process.Cmd == nil {
 		return err
 	}

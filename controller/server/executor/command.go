@@ -91,6 +91,9 @@ func (e *Executor) Command(ctx context.Context, s model.RunSpec, p *projects.Pro
 		}
 		env = append(env, jobenv.Converge+"="+mode)
 	}
+	if s.GuardsRunOnce() && s.Options.Plan == nil {
+		env = append(env, jobenv.Converge+"="+jobenv.RollbackGuard)
+	}
 	if s.Rules.StrictCheck {
 		env = append(env, "VOLANT_STRICT_CHECK=true")
 	}

@@ -4,7 +4,7 @@
 // An undo adds a hold when it is claimed, a lockout when its request is closed, and a rollout when
 // a gate fails. Packages dispatch and rollouts store the hold in the transaction of that change. A
 // hold ends when a user releases it or when its files change. That of a gate also ends when the
-// gate passes or is skipped.
+// gate passes or is skipped. A rollback ends those of the revisions that it replaces.
 package holds
 
 import (
@@ -94,7 +94,7 @@ func (hs *Service) HoldStep(ctx context.Context, q *model.Request, held []string
 		return hs.NewHold(ctx, hs.Projects.Get(q.Project), hold)
 	}
 	return func(tx *store.Tx) error {
-		now, err := tx.HeldHosts(ctx, q.Project, q.Job)
+		now, err := tx.HostsHeldFor(ctx, q.RunSpec)
 		if err == nil && runspec.ObeysHolds(q.Options) && !slices.Equal(now, held) {
 			err = store.ErrRequestChanged
 		}
@@ -207,7 +207,7 @@ func (hs *Service) HeldHosts(ctx context.Context, q *model.Request) ([]string, e
 	if len(holds) == 0 || err != nil {
 		return nil, err
 	}
-	return hs.DB.HeldHosts(ctx, q.Project, q.Job)
+	return hs.DB.HostsHeldFor(ctx, q.RunSpec)
 }
 
 // SkipIfHeld cancels a request that is about to start if all its hosts are held.

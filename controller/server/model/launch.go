@@ -37,6 +37,12 @@ func (o Options) Launch() (parts []string) {
 			parts = append(parts, "purges packages and their data")
 		}
 	}
+	if r := o.Rollback; r != nil {
+		add("rollback", r.Direction())
+		if r.RunOnce {
+			parts = append(parts, "repeats run_once tasks")
+		}
+	}
 	add("ref", o.Ref)
 	add("inventory", o.Inventory)
 	add("tags", strings.Join(o.Tags, ","))

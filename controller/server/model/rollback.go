@@ -1,14 +1,70 @@
 package model
 
+import (
+	"slices"
+	"strings"
+)
+
 // Rollback makes a request apply and release the revision of an earlier release again.
 type Rollback struct {
 	Release  int64              `json:"release" doc:"The request that released the revision before"`
 	Revision string             `json:"revision" doc:"The ID of the revision"`
+	Commit   string             `json:"commit" doc:"The commit of the revision"`
 	Replaces []ReplacedRevision `json:"replaces,omitempty" doc:"The revisions that are rejected when the rollback starts"`
+	Holds    []int64            `json:"holds,omitempty" doc:"The holds that end when the rollback starts"`
+	RunOnce  bool               `json:"run_once,omitempty" doc:"Tasks with run_once may change something"`
+
+	Leftovers []Leftover `json:"leftovers,omitempty" doc:"Some of what the replaced revisions created. The rollback may leave it in place"`
 }
 
 // ReplacedRevision is a revision that a rollback takes off the hosts.
 type ReplacedRevision struct {
 	ID      string  `json:"id"`
 	Content Content `json:"content"`
+	Run     string  `json:"run,omitempty" doc:"A run that applied it"`
+}
+
+// Leftover is a file, a package or an account that a run created.
+type Leftover struct {
+	Kind string `json:"kind"`
+	Name string `json:"name"`
+}
+
+// LaterInventory gives the run of an earlier commit the hosts and the rules of a later one.
+type LaterInventory struct {
+	Commit string `json:"commit" doc:"The commit that has the inventory sources and the job's rules"`
+	// Variables are sorted.
+	Variables []string `json:"variables,omitempty" doc:"The hosts and groups whose host_vars and group_vars files also come from that commit"`
+}
+
+// ShortCommit abbreviates a commit as pages and messages do.
+func ShortCommit(commit string) string { return commit[:min(len(commit), 12)] }
+
+// Direction says from which commits to which one the rollback goes.
+func (r *Rollback) Direction() string {
+	var from []string
+	for _, replaced := range r.Replaces {
+		if name := ShortCommit(replaced.Content.Commit); name != "" && !slices.Contains(from, name) {
+			from = append(from, name)
+		}
+	}
+	if len(from) == 0 {
+		return "to " + ShortCommit(r.Commit)
+	}
+	return "from " + strings.Join(from, ", ") + " to " + ShortCommit(r.Commit)
+}
+
+// RollsBack reports whether a request is a rollback itself, and not its plan or one of its stages.
+func (o Options) RollsBack() bool { return o.Rollback != nil && o.Parent == nil && o.RunsJob() }
+
+// IgnoresHold reports whether a request is a part of a rollback that ends a hold.
+func (o Options) IgnoresHold(h Hold) bool {
+	return o.Rollback != nil && slices.Contains(o.Rollback.Holds, h.ID)
+}
+
+// GuardsRunOnce reports whether a spec is of a rollback whose run_once tasks must not change anything.
+// They are often migrations, which would run backward or a second time.
+func (s RunSpec) GuardsRunOnce() bool {
+	allowedByJob := s.Converges() && s.Definition.Converge.RunOnce
+	return s.Options.Rollback != nil && !s.Options.Rollback.RunOnce && !allowedByJob
 }

@@ -156,6 +156,9 @@ type Options struct {
 	Rollback    *Rollback       `json:"rollback,omitempty" doc:"Only the server sets it"`
 	Alerts      []Alert         `json:"alerts,omitempty" doc:"The alerts that caused the run, or the run that it repeats"`
 
+	// LaterInventory is set in a rollback, and in the runs that repeat or undo it.
+	LaterInventory *LaterInventory `json:"later_inventory,omitempty" doc:"Only the server sets it"`
+
 	// The launch options. The job must allow each one that is set.
 	Ref       string   `json:"ref,omitempty" doc:"A branch or tag in place of the project's"`
 	Tags      []string `json:"tags,omitempty" doc:"Run only tasks with one of these tags"`

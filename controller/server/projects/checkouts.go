@@ -154,6 +154,7 @@ func (w *workspace) prune(ctx context.Context, newest string) {
 		return
 	}
 	used = append(used, released...)
+	used = append(used, w.pruneCombined(used)...)
 	unused := slices.DeleteFunc(w.subdirectories(top), func(st fs.FileInfo) bool {
 		return !commitForm.MatchString(st.Name()) || slices.Contains(used, st.Name())
 	})

@@ -207,6 +207,8 @@ func (rc *Service) ConfirmStart(ctx context.Context, q *model.Request) error {
 		_, err = rc.Requests.RollbackRelease(ctx, q.Project, q.Job, q.Options.Converge.Release)
 	case q.Options.Converge != nil:
 		err = rc.confirmConvergence(ctx, q, j)
+	case q.Options.RollsBack():
+		err = rc.Requests.ConfirmRollback(ctx, q)
 	default:
 		err = rc.RefuseRejected(ctx, q)
 	}
@@ -290,10 +292,10 @@ func (rc *Service) RefuseRejected(ctx context.Context, q *model.Request) error {
 		return err
 	}
 
-	spec := q.RunSpec
+	spec, p := q.RunSpec, rc.Projects.Get(q.Project)
 	var holds []model.Hold
 	if q.ID != 0 { // it may follow a newer commit, and the holds that this one ends are released
-		spec, _, err = rc.Requests.Admit(ctx, q)
+		spec, p, err = rc.Requests.Admit(ctx, q)
 		if model.Refusal(err) != "" && !core.Transient(err) {
 			return nil // the start fails for the same reason
 		}
@@ -317,7 +319,7 @@ func (rc *Service) RefuseRejected(ctx context.Context, q *model.Request) error {
 	if d := history.Decide(f); d.Action == revision.Wait {
 		return model.UserError(d.Why)
 	}
-	return nil
+	return rc.Requests.RefuseReplaced(ctx, spec, p, history)
 }
 
 // appliesAutomatically reports whether a schedule, an alert or a push has asked to change hosts.

@@ -38,7 +38,7 @@ func (rs *Service) RequestedProject(q *model.Request, current *projects.Project)
 	if q.Content.Path != current.Directory {
 		return nil, model.Errorf("The project's directory has changed since this run was requested. Request it again.")
 	}
-	return rs.Projects.At(current, BaseCommit(q))
+	return rs.projectAt(q, current)
 }
 
 // Admit repeats the admission of a queued request, and returns the spec to run with its project.
@@ -67,7 +67,7 @@ func (rs *Service) Admit(ctx context.Context, q *model.Request) (spec model.RunS
 		return spec, nil, model.UserError(text)
 	}
 	if pinned(q) {
-		err = rs.Projects.Restore(ctx, p, BaseCommit(q))
+		err = rs.restore(ctx, q, p)
 	}
 	if err == nil && (q.Options.Undo == nil || !pinned(q)) {
 		err = runspec.Validate(q.RunSpec, j) // the current list of ad hoc modules applies too
@@ -79,7 +79,7 @@ func (rs *Service) Admit(ctx context.Context, q *model.Request) (spec model.RunS
 	at, err := rs.RequestedProject(q, p)
 	if err == nil && (at != p || pinned(q)) {
 		content = q.Content
-		if q.Options.Ref == "" && q.Options.Undo == nil && !q.Options.Repeats() {
+		if q.Options.Ref == "" && q.Options.Undo == nil && !q.Options.Repeats() && q.Options.Rollback == nil {
 			content.Branches = rs.Projects.Branches(at)
 		}
 		j, err = at.Job(q.Job)

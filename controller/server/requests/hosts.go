@@ -39,6 +39,14 @@ func (rs *Service) Listable(ctx context.Context, q *model.Request) (spec model.R
 	if text := rs.Outdated(q); text != "" {
 		return spec, nil, model.UserError(text)
 	}
+	if q.Options.Rollback != nil {
+		if p, err = rs.restoredProject(ctx, q, p); err == nil {
+			j, err = p.Job(q.Job)
+		}
+		if err != nil {
+			return spec, nil, err
+		}
+	}
 	spec, err = rs.BuildSpec(q.RunSpec, p, j, q.Content)
 	return spec, p, err
 }

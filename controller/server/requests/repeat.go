@@ -86,7 +86,10 @@ func RepetitionOf(was *model.Request, run string, by model.RequesterKind, reason
 	o := was.Options
 	return model.RunSpec{
 		Project: was.Project, Job: was.Job, Content: was.Content, Requester: model.Trigger(by), Reason: reason,
-		Options: model.Options{Hosts: hosts, Answers: o.Answers, Schedule: o.Schedule, Step: o.Step, Alerts: o.Alerts, Remediation: &model.Remediation{Run: run}},
+		Options: model.Options{
+			Hosts: hosts, Answers: o.Answers, Schedule: o.Schedule, Step: o.Step, Alerts: o.Alerts, LaterInventory: o.LaterInventory,
+			Remediation: &model.Remediation{Run: run},
+		},
 	}
 }
 
@@ -106,11 +109,8 @@ func (rs *Service) Reproduce(ctx context.Context, was *model.Request, p *project
 			return nil, "The project's directory has changed since " + what
 		}
 	default:
-		err := rs.Projects.Restore(ctx, p, was.Content.Commit)
-		if err == nil {
-			p, err = rs.Projects.At(p, was.Content.Commit)
-		}
-		if err != nil {
+		var err error
+		if p, err = rs.restoredProject(ctx, was, p); err != nil {
 			return nil, fmt.Sprintf("The commit %.12s of %s is not available", was.Content.Commit, what)
 		}
 	}

@@ -42,6 +42,9 @@ func (rs *Service) Rerun(ctx context.Context, run string, which Which, only []st
 	if before.Options.Parent != nil {
 		return nil, o, ErrStage(before)
 	}
+	if before.Options.LaterInventory != nil && before.Options.Undo == nil { // a rerun has the project's present commit
+		return nil, o, model.Conflict("This run has the revision of a rollback, and a rerun would not. Roll the job back to " + model.ShortCommit(before.Content.Commit) + " again.")
+	}
 	o = before.Options.Requestable()
 	o.Force = false
 	if (which == All || which == "") && only == nil {

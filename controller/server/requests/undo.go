@@ -102,6 +102,7 @@ func (rs *Service) CompleteUndo(ctx context.Context, s model.RunSpec) (model.Run
 		Undo: new(*o.Undo), Hosts: o.Hosts, Check: o.Check, Force: o.Force, Ref: was.Ref, Inventory: was.Inventory, Answers: map[string]string{},
 	}
 	s.Options.Undo.Adhoc = was.Adhoc()
+	s.Options.LaterInventory = was.LaterInventory
 	if was.Schedule != "" && j.Schedule(was.Schedule) != nil {
 		s.Options.Schedule = was.Schedule
 	}
@@ -120,18 +121,16 @@ func (rs *Service) CompleteUndo(ctx context.Context, s model.RunSpec) (model.Run
 	return s, err
 }
 
-// pinned reports whether a request keeps its commit when the project moves on: an undo, a repair
-// and a convergence run have that of an earlier run, and a stage that of its pipeline.
+// pinned reports whether a request keeps its commit when the project moves on: an undo, a repair,
+// a rollback and a convergence run have that of an earlier run, and a stage that of its pipeline.
 func pinned(q *model.Request) bool {
-	return (q.Options.Undo != nil || q.Options.Repeats() || q.Options.Parent != nil) && q.Content.Commit != ""
+	o := q.Options
+	return (o.Undo != nil || o.Repeats() || o.Parent != nil || o.Rollback != nil) && q.Content.Commit != ""
 }
 
 // UndoneJob returns the job of a request at the commit that defined it.
 func (rs *Service) UndoneJob(ctx context.Context, q *model.Request, current *projects.Project) (*jobs.Job, error) {
-	if err := rs.Projects.Restore(ctx, current, BaseCommit(q)); err != nil {
-		return nil, err
-	}
-	p, err := rs.Projects.At(current, BaseCommit(q))
+	p, err := rs.restoredProject(ctx, q, current)
 	if err != nil {
 		return nil, err
 	}

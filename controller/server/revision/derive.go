@@ -37,9 +37,7 @@ func Derive(events []Event) History {
 		}
 	}
 	h.Revisions = slices.DeleteFunc(h.Revisions, func(r *Revision) bool { return !r.listed() })
-	slices.SortStableFunc(h.Revisions, func(a, b *Revision) int {
-		return cmp.Or(cmp.Compare(b.Request, a.Request), compareBool(a.RolledBack, b.RolledBack), cmp.Compare(a.ID, b.ID))
-	})
+	sortLatestFirst(h.Revisions)
 	h.keep(events, byID)
 	return h
 }
@@ -103,6 +101,13 @@ func (h *History) keep(events []Event, byID map[string]*Revision) {
 // listed reports whether a revision is in History.Revisions.
 func (r *Revision) listed() bool {
 	return len(r.Hosts) > 0 || r.Status == Released || r.Status == Rejected
+}
+
+// sortLatestFirst puts the revision of a rollback before those that it has rejected.
+func sortLatestFirst(list []*Revision) {
+	slices.SortFunc(list, func(a, b *Revision) int {
+		return cmp.Or(cmp.Compare(b.Request, a.Request), compareBool(a.RolledBack, b.RolledBack), cmp.Compare(a.ID, b.ID))
+	})
 }
 
 // compareBool sorts false before true.

@@ -110,8 +110,7 @@ func (j Journal) Legacy() Journal {
 
 // Rejections returns the events by which a request that has started rejects other revisions than its own.
 func Rejections(q *model.Request) (events []Event) {
-	neverRan := q.State == model.RequestFailed && q.Cause == model.CauseStartFailed
-	if q.Options.Rollback == nil || q.Options.Parent != nil || neverRan {
+	if !q.Options.RollsBack() {
 		return nil
 	}
 	for _, r := range q.Options.Rollback.Replaces {

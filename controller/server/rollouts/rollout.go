@@ -31,7 +31,7 @@ func (ro *Service) Divide(ctx context.Context, q *model.Request, domainsOf func(
 	if err != nil {
 		return prepared, err
 	}
-	held, err := ro.DB.HeldHosts(ctx, q.Project, q.Job)
+	held, err := ro.DB.HostsHeldFor(ctx, q.RunSpec)
 	if err != nil {
 		return prepared, err
 	}

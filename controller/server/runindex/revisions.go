@@ -34,13 +34,18 @@ func (h *History) StoreRevisions(ctx context.Context, _ time.Time) error {
 	jobs, failures := h.db.RequestedJobs(ctx)
 	for _, name := range jobs {
 		project, job, _ := strings.Cut(name, "/")
-		_, changed, err := h.revisions.read(ctx, h.db.Reader, project, job)
-		if changed != nil && err == nil {
-			err = h.db.Update(ctx, func(tx *store.Tx) error { return tx.SaveRevisionJournal(ctx, project, job, *changed) })
-		}
-		failures = errors.Join(failures, err)
+		failures = errors.Join(failures, h.StoreJobRevisions(ctx, project, job))
 	}
 	return failures
+}
+
+// StoreJobRevisions is StoreRevisions for one job.
+func (h *History) StoreJobRevisions(ctx context.Context, project, job string) error {
+	_, changed, err := h.revisions.read(ctx, h.db.Reader, project, job)
+	if changed == nil || err != nil {
+		return err
+	}
+	return h.db.Update(ctx, func(tx *store.Tx) error { return tx.SaveRevisionJournal(ctx, project, job, *changed) })
 }
 
 // read continues the stored journal of a job with its recent requests. changed is nil if there is

@@ -27,10 +27,17 @@ func (r Reader) Holds(ctx context.Context, project, job string) ([]model.Hold, e
 }
 
 // HeldHosts returns the sorted hosts on which a job is held.
-func (r Reader) HeldHosts(ctx context.Context, project, job string) (hosts []string, err error) {
-	holds, err := r.Holds(ctx, project, job)
+func (r Reader) HeldHosts(ctx context.Context, project, job string) ([]string, error) {
+	return r.HostsHeldFor(ctx, model.RunSpec{Project: project, Job: job})
+}
+
+// HostsHeldFor is HeldHosts without the holds that a spec ends.
+func (r Reader) HostsHeldFor(ctx context.Context, s model.RunSpec) (hosts []string, err error) {
+	holds, err := r.Holds(ctx, s.Project, s.Job)
 	for _, h := range holds {
-		hosts = append(hosts, h.Hosts...)
+		if !s.Options.IgnoresHold(h) {
+			hosts = append(hosts, h.Hosts...)
+		}
 	}
 	slices.Sort(hosts)
 	return slices.Compact(hosts), err

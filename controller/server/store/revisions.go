@@ -62,6 +62,15 @@ func (r Reader) RequestsByID(ctx context.Context, ids []int64) ([]*model.Request
 	return selectAll(ctx, r, scanRequest, selectRequests+"id IN "+idList(ids))
 }
 
+// ChangingRequestsAfter returns the first requests after q in its job whose runs may have changed a
+// host, the oldest first. It leaves out repairs and convergence runs.
+func (r Reader) ChangingRequestsAfter(ctx context.Context, q *model.Request, limit int) ([]*model.Request, error) {
+	const where = `project = $1 AND job = $2 AND id > $3 AND who NOT IN ($4, $5)
+		AND EXISTS (SELECT 1 FROM runs r WHERE r.id = requests.run AND NOT r.checked AND r.state <> 'ok')`
+	return selectAll(ctx, r, scanRequest, fmt.Sprintf("%s%s ORDER BY id LIMIT %d", selectRequests, where, limit),
+		q.Project, q.Job, q.ID, string(model.ByConverge), string(model.ByRemediation))
+}
+
 // RequestOfRun returns the request of an indexed run, or nil.
 func (r Reader) RequestOfRun(ctx context.Context, run string) (*model.Request, error) {
 	return r.oneRequest(ctx, "id = (SELECT r.request FROM runs r WHERE r.id = $1) AND run IN ('', $1)", run)

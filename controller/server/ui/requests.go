@@ -82,6 +82,7 @@ type requestPage struct {
 	Waves                *wavesView
 	NotUndoable          *irreversibleView
 	PlanNotice           string
+	Leftovers            []model.Leftover
 	Waits, Outdated      string
 	Closed               bool // its windows
 	MayDecide, MayCancel bool
@@ -106,6 +107,7 @@ func (p *jobPages) request(w http.ResponseWriter, r *http.Request) error {
 		Request: q, Outdated: p.Services.Requests.Outdated(q), Closed: !q.Rules.InWindow(p.Services.Now()),
 		MayDecide: p.Services.Requests.MayDecide(ctx, q), MayCancel: q.State.Pending() && p.Services.Requests.MayCancel(ctx, q), PlanNotice: p.Services.Requests.PlanNotice(ctx, q),
 	}
+	page.Leftovers = p.Services.Requests.Leftovers(ctx, q)
 	if page.Waits, err = p.Services.Requests.Waits(ctx, q); err == nil {
 		page.Review, err = p.Services.Reviews.Review(ctx, q)
 	}
@@ -179,6 +181,7 @@ func specRows(s model.RunSpec) (rows [][2]string) {
 	if o.Converge != nil {
 		add("Repeats request", fmt.Sprint(o.Converge.Release))
 	}
+	addRollbackRows(o, add)
 	add("Commit", s.Content.Commit)
 	add("Job defined by commit", s.Content.Base)
 	add("Directory in the repository", s.Content.Path)

@@ -2,6 +2,7 @@ package ui
 
 import (
 	"context"
+	"slices"
 	"strings"
 	"sync"
 
@@ -13,7 +14,10 @@ import (
 // revisionView is a revision on the page of a job or, if Job is set, of a host.
 type revisionView struct {
 	*revision.Revision
-	Job string
+	Project string
+	Job     string // PROJECT/JOB
+	// RollbackOf is the job, if the reader may roll it back to the revision.
+	RollbackOf string
 	// Current says that it is rejected and has the project's present files.
 	// Partial says that the page's host is among Incomplete.
 	Current, Partial bool
@@ -32,10 +36,10 @@ func (v revisionView) Label() string {
 	return strings.ToUpper(string(v.Status[:1])) + string(v.Status[1:])
 }
 
-// Rejected reports whether the revision failed a gate or was undone.
+// Rejected reports whether the revision failed a gate, was undone or was rolled back.
 func (v revisionView) Rejected() bool { return v.Status == revision.Rejected }
 
-// jobRevisions returns the revisions of a job that are released, current, or run on a host.
+// jobRevisions returns the revisions of a job that are current, run on a host, or are kept releases.
 func (p *jobPages) jobRevisions(ctx context.Context, project, job string) (views []revisionView, _ error) {
 	history, err := p.History.Revisions(ctx, project, job)
 	if len(history.Revisions) == 0 {
@@ -45,10 +49,20 @@ func (p *jobPages) jobRevisions(ctx context.Context, project, job string) (views
 		c, _, _ := p.Services.Projects.Content(p.Services.Projects.Get(project)) // without it, no revision is current
 		return c
 	})
-	for _, r := range history.Revisions {
-		current := r.Status == revision.Rejected && r.Content == content()
-		if current || len(r.Hosts) > 0 || r.Status == revision.Released {
-			views = append(views, revisionView{Revision: r, Current: current})
+	var targets []revision.Release
+	if p.Services.Projects.Commit(project) != "" && p.Services.Requests.MayRun(ctx, project, job) {
+		targets = history.Targets()
+	}
+	for _, r := range history.All() {
+		v := revisionView{Revision: r, Project: project, Current: r.Status == revision.Rejected && r.Content == content()}
+		release := history.ReleaseOf(r)
+		if slices.Contains(targets, release) {
+			v.RollbackOf = job
+		}
+		// A directory project cannot return to an earlier release.
+		keptInGit := release.Revision != nil && r.Content.Commit != ""
+		if v.Current || len(r.Hosts) > 0 || r.Status == revision.Released || keptInGit {
+			views = append(views, v)
 		}
 	}
 	return views, nil
@@ -87,7 +101,7 @@ func (p *fleetPages) hostRevisions(ctx context.Context, h *runindex.Host) (views
 		}
 		r := history.ByID(history.Hosts[h.Name].Revision)
 		if r != nil {
-			views = append(views, revisionView{Revision: r, Job: j.Job, Partial: history.Hosts[h.Name].Incomplete})
+			views = append(views, revisionView{Revision: r, Project: project, Job: j.Job, Partial: history.Hosts[h.Name].Incomplete})
 		}
 	}
 	return views, nil

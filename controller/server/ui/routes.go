@@ -110,6 +110,8 @@ func (p *jobPages) register(mux *http.ServeMux) {
 	mux.HandleFunc("GET /jobs/{project}/{job}", p.serveRecords(p.job))
 	mux.HandleFunc("POST /jobs/{project}/{job}", p.serveRecords(p.submit))
 	mux.HandleFunc("POST /jobs/{project}/{job}/hosts", p.serveRecords(p.submitSelection))
+	mux.HandleFunc("GET /jobs/{project}/{job}/rollback", p.serveRecords(p.rollbackForm))
+	mux.HandleFunc("POST /jobs/{project}/{job}/rollback", p.serveRecords(p.rollBack))
 	mux.HandleFunc("GET /jobs/{project}/{job}/remediate", p.serveRecords(p.remediate))
 	mux.HandleFunc("POST /jobs/{project}/{job}/schedules/{schedule}/pause", p.serveRecords(p.pauseSchedule))
 	mux.HandleFunc("POST /jobs/{project}/{job}/schedules/{schedule}/resume", p.serveRecords(p.resumeSchedule))

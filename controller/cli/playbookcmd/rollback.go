@@ -1,0 +1,76 @@
+package playbookcmd
+
+import (
+	"context"
+	"strings"
+
+	"volant/controller/cli"
+	"volant/controller/record"
+	"volant/controller/server/client"
+	"volant/internal/manual"
+)
+
+// RollbackCommand is volant rollback.
+var RollbackCommand = &cli.Command{
+	Run: rollbackMain,
+	Page: manual.Page{
+		Summary: "make an earlier release of a server's job the released one again",
+		Text: []string{
+			"Runs an earlier release on the job's present hosts, with its approval, windows, plan and waves, and shows the run as volant playbook --on does. " +
+				"When the rollback starts, the revision that it replaces is rejected. Unlike an undo, it removes nothing that the earlier playbook does not manage.",
+		},
+		Environment: cli.ConfigEnvironment, Exit: cli.RunExit,
+		Examples: []manual.Item{
+			{Term: "volant rollback --on https://volant.example.com shop/site --reason 'error rate'", Text: "go back to the previous release"},
+			{Term: "volant rollback --on https://volant.example.com shop/site --to 5b1e0c7a", Text: "go back to the release of a commit"},
+		},
+		See: []string{"volant revisions", "volant undo"},
+	},
+}
+
+func rollbackMain(ctx context.Context, p *cli.Process, args []string) error {
+	var opt struct {
+		On      string  `required:"" placeholder:"URL" help:"The address of the server."`
+		To      *string `placeholder:"REVISION" help:"The ID or the commit of a release, as volant revisions lists them. Default: the latest release before what the hosts run."`
+		RunOnce bool    `help:"Allow tasks with run_once, such as migrations, to change something."`
+		Reason  string  `placeholder:"TEXT" help:"The reason, for approvers and the audit log."`
+		Force   bool    `help:"Ignore maintenance windows and a pause. For administrators, with --reason."`
+		Job     string  `arg:"" help:"The job, as PROJECT/JOB."`
+	}
+	if err := cli.Parse(p, &opt, "", args); err != nil {
+		return err
+	}
+	project, job, _ := strings.Cut(opt.Job, "/")
+	if !pathElement(project) || !pathElement(job) {
+		return cli.UsageError("specify the job as PROJECT/JOB, such as infra/site")
+	}
+	rollback := &client.Rollback{RunOnce: opt.RunOnce, Reason: opt.Reason, Force: opt.Force}
+	if opt.To != nil {
+		if rollback.To = *opt.To; rollback.To == "" { // as from an unset variable
+			return cli.UsageError("--to is empty")
+		}
+	}
+
+	session, err := cli.Configure(p, 0)
+	if err != nil {
+		return err
+	}
+	j := &runner{Session: session}
+	j.Display.Filter = record.Printable
+	c, err := j.Connect(opt.On)
+	if err != nil {
+		return err
+	}
+	request := func(ctx context.Context) (*client.Request, error) {
+		r, planned, err := c.RollBack(ctx, project, job, rollback)
+		if err != nil {
+			return nil, err
+		}
+		j.printStatus("Rollback %s: %s/requests/%d", record.Cell(planned.Direction()), c.URL, r.ID)
+		for _, l := range planned.Leftovers {
+			j.printStatus("May stay in place: %s", record.Cell(l.Kind+" "+l.Name))
+		}
+		return r, nil
+	}
+	return j.follow(ctx, c, request, j.showRequest)
+}

@@ -1,0 +1,34 @@
+package client
+
+import (
+	"context"
+	"net/http"
+	"net/url"
+
+	"volant/controller/server/model"
+)
+
+// Rollback is a request to roll a job back.
+type Rollback struct {
+	To      string `json:"to,omitempty"`
+	RunOnce bool   `json:"run_once,omitempty"`
+	Reason  string `json:"reason,omitempty"`
+	Force   bool   `json:"force,omitempty"`
+}
+
+// JobPath returns the path of a job below /api/v2/.
+func JobPath(project, job string) string {
+	return "jobs/" + url.PathEscape(project) + "/" + url.PathEscape(job)
+}
+
+// RollBack requests a rollback, and returns what the server will do.
+func (c *Client) RollBack(ctx context.Context, project, job string, r *Rollback) (*Request, *model.Rollback, error) {
+	var created struct {
+		ID       int64          `json:"id"`
+		Rollback model.Rollback `json:"rollback"`
+	}
+	if err := c.callPath(ctx, http.MethodPost, v2+JobPath(project, job)+"/rollback", r, &created); err != nil {
+		return nil, nil, err
+	}
+	return &Request{ID: created.ID}, &created.Rollback, nil
+}

@@ -1,0 +1,306 @@
+package requests
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+
+	"volant/controller/server/auth"
+	"volant/controller/server/core"
+	"volant/controller/server/jobs"
+	"volant/controller/server/model"
+	"volant/controller/server/projects"
+	"volant/controller/server/revision"
+	"volant/controller/server/runspec"
+	"volant/controller/server/store"
+)
+
+// A rollback is a request with Options.Rollback. It has the content and the variables of an earlier
+// release and, by Options.LaterInventory, the hosts and the rules of the commit at which it was requested.
+
+// RollbackOptions are the choices of a user who requests a rollback.
+type RollbackOptions struct {
+	Force   bool // as in model.Options
+	RunOnce bool // as in model.Rollback
+}
+
+// RollBack requests a rollback for the user of ctx. to is as in revision.History.Target. A double
+// click returns the first request.
+func (rs *Service) RollBack(ctx context.Context, project, job, to string, o RollbackOptions, reason string) (*model.Request, error) {
+	s, err := rs.RollbackSpec(ctx, project, job, to)
+	if err != nil {
+		return nil, err
+	}
+	if s.Reason, err = runspec.CleanReason(reason); err != nil {
+		return nil, err
+	}
+	s.Options.Force = o.Force
+	s.Options.Rollback.RunOnce = o.RunOnce
+
+	q, err := rs.NewRequest(s, auth.From(ctx))
+	if err != nil {
+		return nil, err
+	}
+	if revision.ID(q.RunSpec) != s.Options.Rollback.Revision {
+		return nil, model.Conflict("The variables of that release cannot be reproduced. Revert the commits and run the job.")
+	}
+
+	stored := q
+	err = rs.DB.Update(ctx, func(tx *store.Tx) error {
+		open, err := tx.OpenRequestsOfJob(ctx, project, job)
+		i := slices.IndexFunc(open, func(other *model.Request) bool { return other.Options.RollsBack() })
+		switch {
+		case err != nil:
+			return err
+		case i < 0:
+			return tx.AddRequest(ctx, q)
+		case open[i].WithoutPlan().Digest() == q.Digest() && q.Requested.Sub(open[i].Requested).Abs() < core.DoubleClickWithin:
+			stored = open[i]
+			return nil
+		}
+		return model.Conflict(fmt.Sprintf("Request %d already rolls the job back. Wait for it, or cancel it first.", open[i].ID))
+	})
+	if err != nil {
+		return nil, err
+	}
+	if stored == q {
+		rs.Announce(ctx, q)
+	}
+	return stored, nil
+}
+
+// RollbackSpec returns the spec of a rollback for NewRequest, or says why the user of ctx cannot request it.
+func (rs *Service) RollbackSpec(ctx context.Context, project, job, to string) (s model.RunSpec, _ error) {
+	user := auth.From(ctx)
+	if user == nil {
+		return s, model.Errorf("This requires a user.")
+	}
+	if err := rs.RequireOnJob(ctx, model.RightRun, project, job); err != nil {
+		return s, err
+	}
+	p, j, err := rs.CurrentJob(&model.Request{RunSpec: model.RunSpec{Project: project, Job: job}})
+	if err != nil {
+		return s, err
+	}
+	if err := rs.refuseRollbackOf(ctx, p, j); err != nil {
+		return s, err
+	}
+
+	history, err := rs.History.Revisions(ctx, project, job)
+	if err != nil {
+		return s, err
+	}
+	target, err := history.Target(to)
+	if err != nil {
+		return s, err
+	}
+	was, err := rs.reproducibleRelease(ctx, p, job, target)
+	if err != nil {
+		return s, err
+	}
+
+	s = RepetitionOf(was, "", model.ByUser, "")
+	s.Requester.Name = user.Name
+	s.Options.Remediation = nil
+	s.Options.LaterInventory = &model.LaterInventory{Commit: p.Commit}
+	if s.Options.LaterInventory.Variables, err = rs.variablesOfNewHosts(ctx, p, j, was); err != nil {
+		return s, err
+	}
+	combined, err := rs.restoredProject(ctx, &model.Request{RunSpec: s}, p)
+	if err != nil {
+		return s, err
+	}
+	if !rs.Projects.Provides(combined, was.Content) {
+		return s, model.Conflict("The roles and collections of that release are no longer installed. Revert the commits and run the job.")
+	}
+
+	r := &model.Rollback{Release: target.Request, Revision: target.Revision.ID, Commit: was.Content.Commit}
+	for _, replaced := range history.ReplacedBy(target) {
+		r.Replaces = append(r.Replaces, model.ReplacedRevision{ID: replaced.ID, Content: replaced.Content})
+	}
+	s.Options.Rollback = r
+	if r.Holds, err = rs.holdsOfOtherRevisions(ctx, project, job, r.Revision); err != nil {
+		return s, err
+	}
+	return s, rs.examineReplacedRuns(ctx, r, was, history)
+}
+
+// refuseRollbackOf says why a job cannot be rolled back now, to whichever revision.
+func (rs *Service) refuseRollbackOf(ctx context.Context, p *projects.Project, j *jobs.Job) error {
+	switch {
+	case p.Commit == "":
+		return model.Conflict("A rollback requires a project in git: the server does not have the earlier files of a directory. Restore them and run the job.")
+	case len(j.Steps) > 0:
+		return model.Conflict("A job with steps has no revisions. Roll back the job of a step.")
+	case j.Check:
+		return model.Conflict("The job is restricted to check mode.")
+	}
+
+	open, err := rs.DB.OpenRequestsOfJob(ctx, p.Name, j.Name)
+	for _, q := range open {
+		if q.Delegated && !q.Options.Check {
+			return model.Conflict(fmt.Sprintf("Pipeline %d of the job has not ended, and the rollback would wait for it. Run volant pipeline cancel %[1]d, or cancel it on its page, and then roll back.", q.ID))
+		}
+	}
+	return err
+}
+
+// reproducibleRelease returns the request of a release whose commit this server has checked out.
+func (rs *Service) reproducibleRelease(ctx context.Context, p *projects.Project, job string, release revision.Release) (*model.Request, error) {
+	was, err := rs.DB.Request(ctx, release.Request)
+	if err != nil {
+		return nil, err
+	}
+
+	why := ""
+	switch {
+	case !IsOfJob(was, p.Name, job) || !HasCompleteSpec(was):
+		why = "The server does not have the request of that release"
+	case len(was.Options.SecretAnswers) > 0:
+		why = "That release had secret answers, which are not stored"
+	case was.Content.Commit == "" || was.Content.Path != p.Directory:
+		why = "The project's directory has changed since that release"
+	case rs.Projects.Restore(ctx, p, was.Content.Commit) != nil:
+		why = fmt.Sprintf("The commit %.12s is not in the history of the project, and this server has no checkout of it", was.Content.Commit)
+	default:
+		return was, nil
+	}
+	return nil, model.Conflict(why + ". Revert the commits and run the job.")
+}
+
+// variablesOfNewHosts returns the hosts and groups that have variable files now, and that the
+// inventory of a release lacks. A file that was added for any other is a part of a later revision.
+func (rs *Service) variablesOfNewHosts(ctx context.Context, p *projects.Project, j *jobs.Job, was *model.Request) ([]string, error) {
+	added, err := rs.Projects.AddedVariables(p, was.Content.Commit, j.Name)
+	if len(added) == 0 || err != nil {
+		return nil, err
+	}
+	earlier, err := rs.Projects.At(p, was.Content.Commit)
+	if err != nil {
+		return nil, err
+	}
+	earlierJob, err := earlier.Job(j.Name)
+	if err != nil {
+		return nil, err
+	}
+
+	before, err := rs.inventoryNames(ctx, earlier.WithBranches(was.Content.Branches), earlierJob)
+	if err != nil {
+		return nil, err
+	}
+	now, err := rs.inventoryNames(ctx, p, j)
+	return slices.DeleteFunc(added, func(name string) bool { return before[name] || !now[name] }), err
+}
+
+// inventoryNames returns the hosts and groups in the inventory of a job.
+func (rs *Service) inventoryNames(ctx context.Context, p *projects.Project, j *jobs.Job) (map[string]bool, error) {
+	graph, err := rs.Executor.ListOutput(ctx, p, *runspec.AccessOf(j), runspec.PlaybookDir(j), "inventory", "--graph")
+	if why := model.Refusal(err); why != "" {
+		return nil, model.Conflict(fmt.Sprintf("Variable files were added, and the hosts of the commit %.12s are unknown. %s", p.Commit, why))
+	}
+	names := map[string]bool{}
+	for line := range strings.Lines(graph) {
+		if _, name, ok := strings.Cut(strings.TrimSuffix(line, "\n"), "|--"); ok {
+			names[strings.TrimSuffix(strings.TrimPrefix(name, "@"), ":")] = true
+		}
+	}
+	return names, err
+}
+
+// holdsOfOtherRevisions returns the holds of a job that an undo or a failed gate of another revision has caused.
+func (rs *Service) holdsOfOtherRevisions(ctx context.Context, project, job, target string) (ids []int64, _ error) {
+	holds, err := rs.DB.Holds(ctx, project, job)
+	if err != nil {
+		return nil, err
+	}
+	for _, h := range holds {
+		if h.User == "" { // after a lockout
+			continue
+		}
+		q, err := rs.DB.Request(ctx, h.Request) // an undo has the variables of its run
+		if err != nil {
+			return nil, err
+		}
+		if !IsOfJob(q, project, job) {
+			continue
+		}
+		if q.Options.Undo != nil {
+			undone, err := rs.DB.RequestOfRun(ctx, q.Options.Undo.Run)
+			if err != nil {
+				return nil, err
+			}
+			if undone != nil {
+				q = undone
+			}
+		}
+		if revision.ID(q.RunSpec) != target {
+			ids = append(ids, h.ID)
+		}
+	}
+	return ids, nil
+}
+
+// beginRollback is the part of the transition that starts a rollback, or closes it for lack of changes.
+func beginRollback(ctx context.Context, tx *store.Tx, q *model.Request) error {
+	ctx = auth.With(ctx, &model.User{Name: q.Requester.Name})
+	holds, err := tx.Holds(ctx, q.Project, q.Job)
+	if err != nil {
+		return err
+	}
+	for _, h := range holds {
+		if !q.Options.IgnoresHold(h) {
+			continue
+		}
+		if _, err := tx.ReleaseHosts(ctx, h, h.Hosts); err != nil {
+			return err
+		}
+		if err := auth.Audit(ctx, tx, "hold released", q.FullName(), fmt.Sprintf("rollback %d: on %s", q.ID, model.HostList(h.Hosts))); err != nil {
+			return err
+		}
+	}
+	return auth.Audit(ctx, tx, "rollback started", q.FullName(), fmt.Sprintf("request %d: %s", q.ID, q.Options.Rollback.Direction()))
+}
+
+// ConfirmRollback returns a refusal if the revisions of a job have changed since its rollback was requested.
+func (rs *Service) ConfirmRollback(ctx context.Context, q *model.Request) error {
+	history, err := rs.History.Revisions(model.Unrestricted(ctx), q.Project, q.Job)
+	if err != nil {
+		return err
+	}
+	r := q.Options.Rollback
+	target, err := history.Target(r.Revision)
+	if err != nil {
+		return err
+	}
+	for _, now := range history.ReplacedBy(target) {
+		if !slices.ContainsFunc(r.Replaces, func(replaced model.ReplacedRevision) bool { return replaced.ID == now.ID }) {
+			return model.Errorf("Request %d has applied another revision since this rollback was requested. Request it again.", now.Request)
+		}
+	}
+	return nil
+}
+
+// restoredProject returns the project at the commit of a pinned request, which it checks out if necessary.
+func (rs *Service) restoredProject(ctx context.Context, q *model.Request, current *projects.Project) (*projects.Project, error) {
+	if err := rs.restore(ctx, q, current); err != nil {
+		return nil, err
+	}
+	return rs.projectAt(q, current)
+}
+
+// restore makes the checkout that projectAt needs for a pinned request.
+func (rs *Service) restore(ctx context.Context, q *model.Request, current *projects.Project) error {
+	if later := q.Options.LaterInventory; later != nil {
+		return rs.Projects.Combine(ctx, current, q.Content.Commit, q.Job, *later)
+	}
+	return rs.Projects.Restore(ctx, current, BaseCommit(q))
+}
+
+// projectAt returns the project that defines the job of a request, if this server has checked it out.
+func (rs *Service) projectAt(q *model.Request, current *projects.Project) (*projects.Project, error) {
+	if later := q.Options.LaterInventory; later != nil {
+		return rs.Projects.WithInventory(current, q.Content.Commit, q.Job, *later)
+	}
+	return rs.Projects.At(current, BaseCommit(q))
+}

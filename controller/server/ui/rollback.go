@@ -1,0 +1,122 @@
+package ui
+
+import (
+	"errors"
+	"fmt"
+	"net/http"
+
+	"volant/controller/server/model"
+	"volant/controller/server/requests"
+	"volant/controller/server/runspec"
+)
+
+// rollbackPage asks for the confirmation of a rollback.
+type rollbackPage struct {
+	Project, Job string
+	Spec         *model.RunSpec // nil if the job cannot be rolled back
+	Revisions    []revisionView // the target, and those that it replaces
+	Options      requests.RollbackOptions
+	Rules        model.Rules
+	Reason       string
+	Refusal      string
+	Paused       *model.Pause
+
+	Open, Admin, Plans bool
+}
+
+func (p *jobPages) rollbackPageOf(r *http.Request, to string) (*rollbackPage, error) {
+	ctx := r.Context()
+	page := &rollbackPage{Project: r.PathValue("project"), Job: r.PathValue("job")}
+	j, err := p.Services.Projects.VisibleJob(ctx, page.Project, page.Job)
+	if err != nil {
+		return nil, err
+	}
+	if !p.Services.Requests.MayRun(ctx, page.Project, page.Job) {
+		page.Refusal = "A rollback requires the right to run the job. Ask an administrator for access."
+		return page, nil
+	}
+	s, err := p.Services.Requests.RollbackSpec(ctx, page.Project, page.Job, to)
+	if page.Refusal = model.Refusal(err); page.Refusal != "" {
+		return page, nil
+	}
+	if err != nil {
+		return nil, err
+	}
+
+	history, err := p.History.Revisions(ctx, page.Project, page.Job)
+	if err != nil {
+		return nil, err
+	}
+	ids := []string{s.Options.Rollback.Revision}
+	for _, replaced := range s.Options.Rollback.Replaces {
+		ids = append(ids, replaced.ID)
+	}
+	for _, id := range ids {
+		if found := history.ByID(id); found != nil {
+			page.Revisions = append(page.Revisions, revisionView{Revision: found, Project: page.Project})
+		}
+	}
+
+	page.Spec = &s
+	page.Rules = runspec.RulesOf(j)
+	page.Plans = j.Plan || j.Rollout != nil
+	page.Open = page.Rules.InWindow(p.Services.Now())
+	page.Admin = isAdmin(ctx)
+	page.Paused, err = p.Services.DB.Pause(ctx)
+	return page, err
+}
+
+func (p *jobPages) showRollback(w http.ResponseWriter, r *http.Request, status int, page *rollbackPage) error {
+	return p.show(w, r, status, "rollback", &Page{Title: "Roll back " + page.Job, Section: "jobs", Data: page})
+}
+
+func (p *jobPages) rollbackForm(w http.ResponseWriter, r *http.Request) error {
+	page, err := p.rollbackPageOf(r, r.URL.Query().Get("to"))
+	if err != nil {
+		return err
+	}
+	return p.showRollback(w, r, http.StatusOK, page)
+}
+
+func (p *jobPages) rollBack(w http.ResponseWriter, r *http.Request) error {
+	form, project, job := r.PostForm, r.PathValue("project"), r.PathValue("job")
+	if err := p.Services.Requests.RequireOnJob(r.Context(), model.RightRun, project, job); err != nil {
+		return err
+	}
+	if form.Get("to") == "" { // a partial form starts nothing
+		return &statusError{http.StatusBadRequest, model.UserError("The form is incomplete. Reload the page and submit it again.")}
+	}
+
+	o := requests.RollbackOptions{Force: form.Get("anyway") != "", RunOnce: form.Get("run_once") != ""}
+	q, refusal := p.Services.Requests.RollBack(r.Context(), project, job, form.Get("to"), o, form.Get("reason"))
+	if refusal == nil {
+		return redirect(w, r, fmt.Sprintf("/requests/%d", q.ID))
+	}
+	if !errors.As(refusal, new(model.UserError)) {
+		return refusal
+	}
+
+	page, err := p.rollbackPageOf(r, form.Get("to"))
+	if err != nil {
+		return err
+	}
+	page.Options = o
+	page.Reason = form.Get("reason")
+	page.Refusal = refusal.Error()
+	return p.showRollback(w, r, http.StatusUnprocessableEntity, page)
+}
+
+// addRollbackRows adds the rollback of a request, and its inventory, to the rows of its spec.
+func addRollbackRows(o model.Options, add func(label string, values ...string)) {
+	if r := o.Rollback; r != nil {
+		add("Rollback", r.Direction())
+		add("Repeats request", fmt.Sprint(r.Release))
+		if r.RunOnce {
+			add("Tasks with run_once", "may change something")
+		}
+	}
+	if later := o.LaterInventory; later != nil {
+		add("Inventory and rules from commit", later.Commit)
+		add("Variable files from that commit", later.Variables...)
+	}
+}
