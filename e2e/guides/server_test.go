@@ -106,11 +106,12 @@ func (s *site) followRollouts() {
 	p.through("api holds", 0)
 	p.after("holds", noHolds, "api holds")
 	p.through("volant playbook", 2)
-	p.rest()
+	p.until("volant playbook")
 	s.await("holds", noHolds)
+	p.rest()
 	for i, host := range shopHosts {
 		if conf, err := os.ReadFile(filepath.Join(s.hostHome(i), "shop.conf")); string(conf) != "workers = 4\n" {
-			s.t.Errorf("expected %s to have its first configuration after both undos, got %q and %v", host, conf, err)
+			s.t.Errorf("expected %s to have its first configuration after both undos and the rollback, got %q and %v", host, conf, err)
 		}
 	}
 }

@@ -25,8 +25,8 @@ type Revision struct {
 	Incomplete List[string]    `json:"incomplete_hosts" doc:"Those on which its run failed, or was undone only in part"`
 }
 
-// Rollback is the input of roll-back-job.
-type Rollback struct {
+// RollbackInput is the input of roll-back-job.
+type RollbackInput struct {
 	To      string `json:"to,omitempty" maxLength:"64" doc:"The ID or the commit of a released revision. Default: the latest release before what the hosts run"`
 	RunOnce bool   `json:"run_once,omitempty" doc:"Allow tasks with run_once to change something"`
 	Reason  string `json:"reason,omitempty" doc:"For approvers and the audit log"`
@@ -44,7 +44,7 @@ type RevisionQuery struct {
 func (v *v2) revisions() {
 	listInOrder(v, op("GET /jobs/{project}/{job}/revisions", "list-revisions", "List the revisions of a job, and the hosts that run them"), v.listRevisions)
 	submit(v, "POST /jobs/{project}/{job}/rollback", "roll-back-job", "Request a rollback to an earlier release",
-		func(ctx context.Context, in *JobBody[Rollback]) (*model.Request, error) {
+		func(ctx context.Context, in *JobBody[RollbackInput]) (*model.Request, error) {
 			b := in.Body
 			return v.Services.Requests.RollBack(ctx, in.Project, in.Job, b.To, requests.RollbackOptions{Force: b.Force, RunOnce: b.RunOnce}, b.Reason)
 		})

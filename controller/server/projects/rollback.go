@@ -155,6 +155,11 @@ func (pair commitPair) job() *jobs.Job {
 	j.Alerts = was.Alerts
 	j.Vault = slices.Concat(was.Vault, slices.DeleteFunc(slices.Clone(j.Vault), func(name string) bool { return slices.Contains(was.Vault, name) }))
 
+	if j.Rollout != nil { // an undo would bring back the revision that the rollback rejects
+		j.Rollout = new(*j.Rollout)
+		j.Rollout.OnFailure = "halt"
+	}
+
 	j.Env = map[string]jobs.EnvVar{}
 	maps.Copy(j.Env, pair.laterJob.Env)
 	maps.Copy(j.Env, was.Env)

@@ -122,15 +122,29 @@ func TestJournalKeepsTheLastRevisionsBehindManyReleasesOfOne(t *testing.T) {
 	}
 }
 
-func TestJournalOfFormat1OpensWhole(t *testing.T) {
-	stored, err := os.ReadFile("testdata/journal-1.json")
-	var j Journal
-	if err := errors.Join(err, json.Unmarshal(stored, &j)); err != nil {
-		t.Fatal(err)
+func TestStoredJournalsOpenWhole(t *testing.T) {
+	for _, name := range []string{"journal-1.json", "journal-2.json"} {
+		stored, err := os.ReadFile("testdata/" + name)
+		var j Journal
+		if err := errors.Join(err, json.Unmarshal(stored, &j)); err != nil {
+			t.Fatal(err)
+		}
+		j.Events = Derive(j.Events).Events
+		if text, err := json.Marshal(j); string(text)+"\n" != string(stored) {
+			t.Errorf("%s: expected the same journal, got %s, %v", name, text, err)
+		}
 	}
-	j.Events = Derive(j.Events).Events
-	if text, err := json.Marshal(j); string(text)+"\n" != string(stored) {
-		t.Errorf("expected the same journal, got %s, %v", text, err)
+}
+
+// A server of 0.4.0 keeps one event for each request.
+func TestLegacyJournalKeepsTheRejectionsOfARollback(t *testing.T) {
+	j := Journal{Events: []Event{{Request: 3, Revision: "good"}, {Request: 3, Revision: "a", RolledBack: true}, {Request: 3, Revision: "b", RolledBack: true}}}
+	requests := map[int64]bool{}
+	for _, e := range j.Legacy().Events {
+		requests[e.Request] = true
+	}
+	if len(requests) != len(j.Events) || j.Events[1].Request != 3 {
+		t.Errorf("expected a copy with a number for each event, got %v", requests)
 	}
 }
 

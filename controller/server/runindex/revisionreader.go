@@ -225,7 +225,8 @@ func (r *revisionReader) runOf(ctx context.Context, q *appliedRequest, id string
 		return run, err
 	}
 	if q.hosts, err = r.namesOf(ctx, run); err == nil {
-		q.run = run
+		q.run = new(*run)
+		q.run.HostSet = -q.ID // a new index gives the sets other IDs
 	}
 	return run, err
 }
