@@ -73,7 +73,9 @@ func (c *revisionCache) read(ctx context.Context, db store.Reader, project, job 
 		final = firstOf(open)
 	}
 	for i, e := range events {
-		events[i].Remove(func(host string) bool { return former[host] || e.Started.Before(rebuilt[host]) || r.undone(e.Run, host) })
+		events[i].Remove(func(host string) bool {
+			return former[host] || e.Started.Before(rebuilt[host]) || r.undone(e.Run, host)
+		})
 	}
 	history := revision.Derive(events)
 	if final != stored.Final || !slices.EqualFunc(history.Events, stored.Events, sameEvent) {
