@@ -46,7 +46,7 @@ func (v *v2) revisions() {
 	submit(v, "POST /jobs/{project}/{job}/rollback", "roll-back-job", "Request a rollback to an earlier release",
 		func(ctx context.Context, in *JobBody[RollbackInput]) (*model.Request, error) {
 			b := in.Body
-			return v.Services.Requests.RollBack(ctx, in.Project, in.Job, b.To, requests.RollbackOptions{Force: b.Force, RunOnce: b.RunOnce}, b.Reason)
+			return v.Services.Requests.Rollbacks().RollBack(ctx, in.Project, in.Job, b.To, requests.RollbackOptions{Force: b.Force, RunOnce: b.RunOnce}, b.Reason)
 		})
 }
 
@@ -80,6 +80,6 @@ func (v *v2) rollbackOf(ctx context.Context, q *model.Request) *model.Rollback {
 		return nil
 	}
 	r := *q.Options.Rollback
-	r.Leftovers = v.Services.Requests.Leftovers(ctx, q)
+	r.Leftovers = v.Services.Requests.Rollbacks().Leftovers(ctx, q)
 	return &r
 }

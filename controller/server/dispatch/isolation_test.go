@@ -99,10 +99,10 @@ func TestRunThatCannotBeListedDelaysOnlyItsProject(t *testing.T) {
 	storetest.Simulate(t, func(t *testing.T) {
 		e, ana, _ := inDirectory(t, "jobs:\n  site: {playbook: site.yml}\n")
 		unlisted := &model.Request{ID: 1, State: model.RequestRunning, RunSpec: model.RunSpec{Project: "infra", Job: "removed"}}
-		must(t, e.Requests.ListReach(ana, unlisted))
+		must(t, e.Requests.Reaches().ListReach(ana, unlisted))
 		for project, want := range map[string]bool{"infra": false, "shop": true} {
 			q := &model.Request{ID: 2, RunSpec: model.RunSpec{Project: project, Job: "site", Options: model.Options{Hosts: []string{"web1"}}}}
-			n, err := e.Requests.Neighbor(ana, q, unlisted)
+			n, err := e.Requests.Reaches().Neighbor(ana, q, unlisted)
 			if free := n.HostsKnown && !n.HostsShared; free != want || err != nil {
 				t.Errorf("project %s: expected that it may start: %t, got %+v and %v", project, want, n, err)
 			}

@@ -105,8 +105,8 @@ func (dq *Queue) list(ctx context.Context, q *model.Request) (any, error) {
 
 // listReach lists, in the background, the hosts that the run of a queued or running request can reach.
 func (dq *Queue) listReach(ctx context.Context, q *model.Request) {
-	if dq.Requests.NeedsReach(q) {
-		dq.inBackground(ctx, q, taskReach, dq.Requests.ListReach)
+	if dq.Requests.Reaches().NeedsReach(q) {
+		dq.inBackground(ctx, q, taskReach, dq.Requests.Reaches().ListReach)
 	}
 }
 

@@ -92,6 +92,8 @@ func TestRolloutKeepsItsCommitAndIsNotOvertaken(t *testing.T) {
 		}
 
 		must(t, e.Requests.Forget(ana, now.AddDate(2, 0, 0)))
+		e.expect(t, id, model.RequestFinished, "") // a rollback may need its release
+		must(t, e.DB.Update(ana, func(tx *store.Tx) error { return tx.DeleteRequests(ana, now.AddDate(1, 0, 0), nil) }))
 		if n := storetest.Value[int](t, e.DB, "SELECT (SELECT count(*) FROM pipelines) + (SELECT count(*) FROM pipeline_stages)"); n != 0 {
 			t.Errorf("expected the pipeline to be deleted with its request, got %d rows", n)
 		}

@@ -121,7 +121,7 @@ func (dq *Queue) mayStart(ctx context.Context, r *round, q *model.Request) (bool
 
 	others := slices.Clone(r.running)
 	for _, other := range slices.Concat(r.preparing, r.slow) {
-		n, err := dq.Requests.Neighbor(ctx, q, other)
+		n, err := dq.Requests.Reaches().Neighbor(ctx, q, other)
 		if err != nil {
 			return false, err
 		}

@@ -56,14 +56,14 @@ func (r *releases) release(version string) string {
 
 func (r *releases) rollBack(to string) *model.Request {
 	r.t.Helper()
-	q, err := r.Requests.RollBack(r.ana, "infra", "site", to, requests.RollbackOptions{}, "")
+	q, err := r.Requests.Rollbacks().RollBack(r.ana, "infra", "site", to, requests.RollbackOptions{}, "")
 	must(r.t, err)
 	return q
 }
 
 func (r *releases) refusesRollback(to, text string) {
 	r.t.Helper()
-	_, err := r.Requests.RollBack(r.ana, "infra", "site", to, requests.RollbackOptions{}, "")
+	_, err := r.Requests.Rollbacks().RollBack(r.ana, "infra", "site", to, requests.RollbackOptions{}, "")
 	if !strings.Contains(model.Refusal(err), text) {
 		r.t.Errorf("expected the refusal %q, got %v", text, err)
 	}
@@ -211,7 +211,7 @@ func TestRollbackIsCanceledIfAnotherRevisionIsReleasedMeanwhile(t *testing.T) {
 func TestDirectoryProjectCannotBeRolledBack(t *testing.T) {
 	storetest.Simulate(t, func(t *testing.T) {
 		e, ana, _ := inDirectory(t, "jobs:\n  site: {playbook: site.yml}\n")
-		_, err := e.Requests.RollBack(ana, "infra", "site", "", requests.RollbackOptions{}, "")
+		_, err := e.Requests.Rollbacks().RollBack(ana, "infra", "site", "", requests.RollbackOptions{}, "")
 		if !strings.Contains(model.Refusal(err), "requires a project in git") {
 			t.Errorf("expected a refusal, got %v", err)
 		}

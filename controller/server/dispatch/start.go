@@ -46,7 +46,7 @@ func (dq *Queue) prepare(ctx context.Context, q *model.Request, servers []model.
 		return nil, err
 	}
 
-	dq.Requests.ForgetOtherReach(q, spec.Content)
+	dq.Requests.Reaches().ForgetOtherReach(q, spec.Content)
 	if skipped, err := dq.Holds.SkipIfHeld(ctx, q, held); skipped {
 		return nil, err
 	}

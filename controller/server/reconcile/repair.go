@@ -208,7 +208,7 @@ func (rc *Service) ConfirmStart(ctx context.Context, q *model.Request) error {
 	case q.Options.Converge != nil:
 		err = rc.confirmConvergence(ctx, q, j)
 	case q.Options.RollsBack():
-		err = rc.Requests.ConfirmRollback(ctx, q)
+		err = rc.Requests.Rollbacks().ConfirmRollback(ctx, q)
 	default:
 		err = rc.RefuseRejected(ctx, q)
 	}
@@ -319,7 +319,7 @@ func (rc *Service) RefuseRejected(ctx context.Context, q *model.Request) error {
 	if d := history.Decide(f); d.Action == revision.Wait {
 		return model.UserError(d.Why)
 	}
-	return rc.Requests.RefuseReplaced(ctx, spec, p, history)
+	return rc.Requests.Rollbacks().RefuseReplaced(ctx, spec, p, history)
 }
 
 // appliesAutomatically reports whether a schedule, an alert or a push has asked to change hosts.

@@ -38,7 +38,7 @@ func (rs *Service) RequestedProject(q *model.Request, current *projects.Project)
 	if q.Content.Path != current.Directory {
 		return nil, model.Errorf("The project's directory has changed since this run was requested. Request it again.")
 	}
-	return rs.projectAt(q, current)
+	return projectAt(rs.Projects, q, current)
 }
 
 // Admit repeats the admission of a queued request, and returns the spec to run with its project.
@@ -67,7 +67,7 @@ func (rs *Service) Admit(ctx context.Context, q *model.Request) (spec model.RunS
 		return spec, nil, model.UserError(text)
 	}
 	if pinned(q) {
-		err = rs.restore(ctx, q, p)
+		err = restore(ctx, rs.Projects, q, p)
 	}
 	if err == nil && (q.Options.Undo == nil || !pinned(q)) {
 		err = runspec.Validate(q.RunSpec, j) // the current list of ad hoc modules applies too

@@ -40,7 +40,7 @@ func (rs *Service) Listable(ctx context.Context, q *model.Request) (spec model.R
 		return spec, nil, model.UserError(text)
 	}
 	if q.Options.Rollback != nil {
-		if p, err = rs.restoredProject(ctx, q, p); err == nil {
+		if p, err = restoredProject(ctx, rs.Projects, q, p); err == nil {
 			j, err = p.Job(q.Job)
 		}
 		if err != nil {

@@ -14,6 +14,12 @@ import (
 	"volant/controller/server/runspec"
 )
 
+// Reaches is the part of the service that knows which hosts a request may run on.
+type Reaches struct{ *Service }
+
+// Reaches returns that part.
+func (rs *Service) Reaches() Reaches { return Reaches{rs} }
+
 // Earlier runs tell whether two jobs share hosts. They say nothing about a job's first run, or about
 // another inventory or ref. If a request would wait only for that reason, both requests are listed.
 
@@ -31,18 +37,18 @@ type reach struct {
 const reachAge = time.Minute
 
 // Neighbor adds to another request what is known about the hosts that it shares with q.
-func (rs *Service) Neighbor(ctx context.Context, q, other *model.Request) (n queue.Neighbor, err error) {
+func (re Reaches) Neighbor(ctx context.Context, q, other *model.Request) (n queue.Neighbor, err error) {
 	n.Request = other
 	if other.FullName() == q.FullName() {
 		return n, nil
 	}
 	if knownHosts(q) && knownHosts(other) {
-		n.HostsShared, n.HostsKnown, err = rs.DB.JobsShareHosts(ctx, q.FullName(), other.FullName())
+		n.HostsShared, n.HostsKnown, err = re.DB.JobsShareHosts(ctx, q.FullName(), other.FullName())
 	}
 	if n.HostsKnown || err != nil {
 		return n, err
 	}
-	these, those := rs.reachOf(q), rs.reachOf(other)
+	these, those := re.reachOf(q), re.reachOf(other)
 	if these == nil || those == nil {
 		return n, nil
 	}
@@ -56,25 +62,25 @@ func (rs *Service) Neighbor(ctx context.Context, q, other *model.Request) (n que
 func knownHosts(q *model.Request) bool { return !q.Options.OtherHosts() && q.Options.Converge == nil }
 
 // reachOf returns the reach of a request, or nil if it has no current listing.
-func (rs *Service) reachOf(q *model.Request) *reach {
+func (re Reaches) reachOf(q *model.Request) *reach {
 	if len(q.Options.Hosts) > 0 {
 		return &reach{hosts: slices.Sorted(slices.Values(q.Options.Hosts))}
 	}
-	r := rs.reaches.Get(q)
-	if cmp.Or(q.Started, rs.Now()).Sub(r.listed) >= reachAge || q.State == model.RequestRunning && r.content != q.Content && !r.partial {
+	r := re.reaches.Get(q)
+	if cmp.Or(q.Started, re.Now()).Sub(r.listed) >= reachAge || q.State == model.RequestRunning && r.content != q.Content && !r.partial {
 		return nil
 	}
 	return &r
 }
 
 // NeedsReach reports whether ListReach is due for a request.
-func (rs *Service) NeedsReach(q *model.Request) bool {
-	return rs.reachOf(q) == nil && rs.Now().Sub(rs.reaches.Get(q).listed).Abs() >= reachAge
+func (re Reaches) NeedsReach(q *model.Request) bool {
+	return re.reachOf(q) == nil && re.Now().Sub(re.reaches.Get(q).listed).Abs() >= reachAge
 }
 
 // ForgetOtherReach drops the listing of a queued request unless it is of the content that will run.
-func (rs *Service) ForgetOtherReach(q *model.Request, content model.Content) {
-	rs.reaches.Update(q, func(r *reach) {
+func (re Reaches) ForgetOtherReach(q *model.Request, content model.Content) {
+	re.reaches.Update(q, func(r *reach) {
 		if r.hosts != nil && r.content != content {
 			*r = reach{}
 		}
@@ -82,32 +88,32 @@ func (rs *Service) ForgetOtherReach(q *model.Request, content model.Content) {
 }
 
 // ListReach lists the hosts of a queued or running request for Neighbor.
-func (rs *Service) ListReach(ctx context.Context, q *model.Request) error {
-	listed, err := rs.listReach(ctx, q)
+func (re Reaches) ListReach(ctx context.Context, q *model.Request) error {
+	listed, err := re.listReach(ctx, q)
 	if ctx.Err() != nil {
 		return ctx.Err()
 	}
 	if err != nil {
 		listed = reach{partial: true}
-		rs.Log.Info("The hosts of a request are unknown, so it does not run beside other jobs of its project", "request", q.ID, "error", err)
+		re.Log.Info("The hosts of a request are unknown, so it does not run beside other jobs of its project", "request", q.ID, "error", err)
 	}
-	listed.listed = rs.Now()
-	rs.reaches.Update(q, func(r *reach) { *r = listed })
+	listed.listed = re.Now()
+	re.reaches.Update(q, func(r *reach) { *r = listed })
 	return nil
 }
 
-func (rs *Service) listReach(ctx context.Context, q *model.Request) (r reach, err error) {
+func (re Reaches) listReach(ctx context.Context, q *model.Request) (r reach, err error) {
 	if q.Options.Undo != nil {
-		hosts, err := rs.HostsOfUndo(ctx, q.Options)
+		hosts, err := re.HostsOfUndo(ctx, q.Options)
 		return reach{hosts: slices.Sorted(slices.Values(hosts)), content: q.Content}, err
 	}
 	q.Options.Held = nil // a hold may end before the start
-	spec, p, err := rs.Admit(ctx, q)
+	spec, p, err := re.Admit(ctx, q)
 	if err != nil {
 		return r, err
 	}
 	limited := spec.Options.Limited() || runspec.Launched(spec).Limit != "" // then no play gets beyond the limit
-	text, err := rs.listOutput(ctx, q, spec, p, limited)
+	text, err := re.listOutput(ctx, q, spec, p, limited)
 	if err != nil {
 		return r, err
 	}

@@ -110,7 +110,7 @@ func (rs *Service) Reproduce(ctx context.Context, was *model.Request, p *project
 		}
 	default:
 		var err error
-		if p, err = rs.restoredProject(ctx, was, p); err != nil {
+		if p, err = restoredProject(ctx, rs.Projects, was, p); err != nil {
 			return nil, fmt.Sprintf("The commit %.12s of %s is not available", was.Content.Commit, what)
 		}
 	}

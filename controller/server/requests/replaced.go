@@ -30,9 +30,9 @@ var leftoverKinds = []wire.ChangeKind{wire.ChangeFile, wire.ChangePackage, wire.
 
 // examineReplacedRuns completes a rollback with what the first runs of the replaced revisions tell.
 // What they created on a host that had the earlier release is not a part of that.
-func (rs *Service) examineReplacedRuns(ctx context.Context, r *model.Rollback, release *model.Request, history revision.History) error {
-	later, laterErr := rs.DB.ChangingRequestsAfter(ctx, release, maxExaminedRequests)
-	hadRelease, err := rs.hostsOf(ctx, release)
+func (rb Rollbacks) examineReplacedRuns(ctx context.Context, r *model.Rollback, release *model.Request, history revision.History) error {
+	later, laterErr := rb.DB.ChangingRequestsAfter(ctx, release, maxExaminedRequests)
+	hadRelease, err := rb.hostsOf(ctx, release)
 	if err := errors.Join(laterErr, err); err != nil {
 		return err
 	}
@@ -49,7 +49,7 @@ func (rs *Service) examineReplacedRuns(ctx context.Context, r *model.Rollback, r
 			continue
 		}
 
-		changes, err := rs.History.ChangesOf(ctx, q.Run)
+		changes, err := rb.History.ChangesOf(ctx, q.Run)
 		if errors.Is(err, store.ErrUnavailable) {
 			return err
 		}
@@ -69,16 +69,16 @@ func (rs *Service) examineReplacedRuns(ctx context.Context, r *model.Rollback, r
 }
 
 // hostsOf returns the hosts of a request's plan or run, as far as the index has them.
-func (rs *Service) hostsOf(ctx context.Context, q *model.Request) (map[string]bool, error) {
+func (rb Rollbacks) hostsOf(ctx context.Context, q *model.Request) (map[string]bool, error) {
 	id := q.Run
 	if q.Options.Plan != nil {
 		id = q.Options.Plan.Run
 	}
-	run, err := rs.DB.RunOutcomes(ctx, id)
+	run, err := rb.DB.RunOutcomes(ctx, id)
 	if run == nil {
 		return nil, err
 	}
-	names, err := rs.DB.HostSetNames(ctx, run.HostSet)
+	names, err := rb.DB.HostSetNames(ctx, run.HostSet)
 	hosts := make(map[string]bool, len(names))
 	for _, name := range names {
 		hosts[name] = true
@@ -87,7 +87,7 @@ func (rs *Service) hostsOf(ctx context.Context, q *model.Request) (map[string]bo
 }
 
 // Leftovers returns those of a rollback's leftovers that its plan, if it has one, does not change.
-func (rs *Service) Leftovers(ctx context.Context, q *model.Request) []model.Leftover {
+func (rb Rollbacks) Leftovers(ctx context.Context, q *model.Request) []model.Leftover {
 	if q.Options.Rollback == nil {
 		return nil
 	}
@@ -95,7 +95,7 @@ func (rs *Service) Leftovers(ctx context.Context, q *model.Request) []model.Left
 	if len(leftovers) == 0 || q.Options.Plan == nil {
 		return leftovers
 	}
-	report, err := rs.PlanOf(ctx, q)
+	report, err := rb.PlanOf(ctx, q)
 	if err != nil { // the plan's own part of the page shows it
 		return leftovers
 	}
@@ -107,7 +107,7 @@ func (rs *Service) Leftovers(ctx context.Context, q *model.Request) []model.Left
 
 // RefuseReplaced returns a refusal if a spec differs from a revision that was rolled back only in
 // files that its job does not read. p is the project at its commit.
-func (rs *Service) RefuseReplaced(ctx context.Context, s model.RunSpec, p *projects.Project, history revision.History) error {
+func (rb Rollbacks) RefuseReplaced(ctx context.Context, s model.RunSpec, p *projects.Project, history revision.History) error {
 	examined := 0
 	for _, r := range history.Revisions {
 		if !r.RolledBack || examined == revision.KeptReleases {
@@ -115,14 +115,14 @@ func (rs *Service) RefuseReplaced(ctx context.Context, s model.RunSpec, p *proje
 		}
 		examined++
 
-		files, err := rs.filesOfReplaced(ctx, s, r)
+		files, err := rb.filesOfReplaced(ctx, s, r)
 		if err != nil {
 			return err
 		}
-		if !rs.isRevision(ctx, s, p, r, files) {
+		if !rb.isRevision(ctx, s, p, r, files) {
 			continue
 		}
-		if released := history.Released; released != nil && released.Status == revision.Released && rs.isRevision(ctx, s, p, released, files) {
+		if released := history.Released; released != nil && released.Status == revision.Released && rb.isRevision(ctx, s, p, released, files) {
 			return nil // a user has released these files since
 		}
 		return model.UserError(fmt.Sprintf("The revision was rejected: request %d rolled it back, and the job's files have not changed since. Only a user can request it again.", r.Request))
@@ -132,9 +132,9 @@ func (rs *Service) RefuseReplaced(ctx context.Context, s model.RunSpec, p *proje
 
 // filesOfReplaced returns the files that a job reads now, and those that it read in a revision
 // that was rolled back. The inventory is not among them, so a new host does not bring that back.
-func (rs *Service) filesOfReplaced(ctx context.Context, s model.RunSpec, r *revision.Revision) ([]string, error) {
-	last, lastErr := rs.DB.LastFiles(ctx, s.FullName())
-	rollback, err := rs.DB.Request(ctx, r.Request)
+func (rb Rollbacks) filesOfReplaced(ctx context.Context, s model.RunSpec, r *revision.Revision) ([]string, error) {
+	last, lastErr := rb.DB.LastFiles(ctx, s.FullName())
+	rollback, err := rb.DB.Request(ctx, r.Request)
 	if err := errors.Join(lastErr, err); err != nil {
 		return nil, err
 	}
@@ -147,7 +147,7 @@ func (rs *Service) filesOfReplaced(ctx context.Context, s model.RunSpec, r *revi
 		if replaced.ID != r.ID || replaced.Run == "" {
 			continue
 		}
-		if report, err := rs.History.Report(ctx, replaced.Run); err == nil { // with fewer files, more commits are refused
+		if report, err := rb.History.Report(ctx, replaced.Run); err == nil { // with fewer files, more commits are refused
 			files = slices.AppendSeq(files, maps.Keys(report.Files))
 		}
 	}
@@ -156,19 +156,19 @@ func (rs *Service) filesOfReplaced(ctx context.Context, s model.RunSpec, r *revi
 
 // isRevision reports whether a spec has the variables and the playbooks of a revision, and the same
 // content in some files. It is false if the commit of the revision is gone.
-func (rs *Service) isRevision(ctx context.Context, s model.RunSpec, p *projects.Project, r *revision.Revision, files []string) bool {
+func (rb Rollbacks) isRevision(ctx context.Context, s model.RunSpec, p *projects.Project, r *revision.Revision, files []string) bool {
 	s.Content = r.Content
 	if revision.ID(s) != r.ID {
 		return false
 	}
-	then, err := rs.restoredProject(ctx, &model.Request{RunSpec: s}, rs.Projects.Get(s.Project))
+	then, err := restoredProject(ctx, rb.Projects, &model.Request{RunSpec: s}, rb.Projects.Get(s.Project))
 	if err != nil {
 		return false
 	}
 
 	digest := func(p *projects.Project) (string, error) {
 		j, jobErr := p.Job(s.Job)
-		content, err := rs.Projects.FilesDigest(p, files)
+		content, err := rb.Projects.FilesDigest(p, files)
 		return selectionOf(cmp.Or(j, &jobs.Job{})) + content, errors.Join(jobErr, err)
 	}
 	before, beforeErr := digest(then.WithBranches(r.Content.Branches))

@@ -16,6 +16,12 @@ import (
 	"volant/controller/server/store"
 )
 
+// Rollbacks is the part of the service that rolls jobs back.
+type Rollbacks struct{ *Service }
+
+// Rollbacks returns that part.
+func (rs *Service) Rollbacks() Rollbacks { return Rollbacks{rs} }
+
 // A rollback is a request with Options.Rollback. It has the content and the variables of an earlier
 // release and, by Options.LaterInventory, the hosts and the rules of the commit at which it was requested.
 
@@ -27,8 +33,8 @@ type RollbackOptions struct {
 
 // RollBack requests a rollback for the user of ctx. to is as in revision.History.Target. A double
 // click returns the first request.
-func (rs *Service) RollBack(ctx context.Context, project, job, to string, o RollbackOptions, reason string) (*model.Request, error) {
-	s, err := rs.RollbackSpec(ctx, project, job, to)
+func (rb Rollbacks) RollBack(ctx context.Context, project, job, to string, o RollbackOptions, reason string) (*model.Request, error) {
+	s, err := rb.RollbackSpec(ctx, project, job, to)
 	if err != nil {
 		return nil, err
 	}
@@ -38,7 +44,7 @@ func (rs *Service) RollBack(ctx context.Context, project, job, to string, o Roll
 	s.Options.Force = o.Force
 	s.Options.Rollback.RunOnce = o.RunOnce
 
-	q, err := rs.NewRequest(s, auth.From(ctx))
+	q, err := rb.NewRequest(s, auth.From(ctx))
 	if err != nil {
 		return nil, err
 	}
@@ -47,7 +53,7 @@ func (rs *Service) RollBack(ctx context.Context, project, job, to string, o Roll
 	}
 
 	stored := q
-	err = rs.DB.Update(ctx, func(tx *store.Tx) error {
+	err = rb.DB.Update(ctx, func(tx *store.Tx) error {
 		open, err := tx.OpenRequestsOfJob(ctx, project, job)
 		i := slices.IndexFunc(open, func(other *model.Request) bool { return other.Options.RollsBack() })
 		switch {
@@ -65,29 +71,29 @@ func (rs *Service) RollBack(ctx context.Context, project, job, to string, o Roll
 		return nil, err
 	}
 	if stored == q {
-		rs.Announce(ctx, q)
+		rb.Announce(ctx, q)
 	}
 	return stored, nil
 }
 
 // RollbackSpec returns the spec of a rollback for NewRequest, or says why the user of ctx cannot request it.
-func (rs *Service) RollbackSpec(ctx context.Context, project, job, to string) (s model.RunSpec, _ error) {
+func (rb Rollbacks) RollbackSpec(ctx context.Context, project, job, to string) (s model.RunSpec, _ error) {
 	user := auth.From(ctx)
 	if user == nil {
 		return s, model.Errorf("This requires a user.")
 	}
-	if err := rs.RequireOnJob(ctx, model.RightRun, project, job); err != nil {
+	if err := rb.RequireOnJob(ctx, model.RightRun, project, job); err != nil {
 		return s, err
 	}
-	p, j, err := rs.CurrentJob(&model.Request{RunSpec: model.RunSpec{Project: project, Job: job}})
+	p, j, err := rb.CurrentJob(&model.Request{RunSpec: model.RunSpec{Project: project, Job: job}})
 	if err != nil {
 		return s, err
 	}
-	if err := rs.refuseRollbackOf(ctx, p, j); err != nil {
+	if err := rb.refuseRollbackOf(ctx, p, j); err != nil {
 		return s, err
 	}
 
-	history, err := rs.History.Revisions(ctx, project, job)
+	history, err := rb.History.Revisions(ctx, project, job)
 	if err != nil {
 		return s, err
 	}
@@ -95,7 +101,7 @@ func (rs *Service) RollbackSpec(ctx context.Context, project, job, to string) (s
 	if err != nil {
 		return s, err
 	}
-	was, err := rs.reproducibleRelease(ctx, p, job, target)
+	was, err := rb.reproducibleRelease(ctx, p, job, target)
 	if err != nil {
 		return s, err
 	}
@@ -104,14 +110,14 @@ func (rs *Service) RollbackSpec(ctx context.Context, project, job, to string) (s
 	s.Requester.Name = user.Name
 	s.Options.Remediation = nil
 	s.Options.LaterInventory = &model.LaterInventory{Commit: p.Commit}
-	if s.Options.LaterInventory.Variables, err = rs.variablesOfNewHosts(ctx, p, j, was); err != nil {
+	if s.Options.LaterInventory.Variables, err = rb.variablesOfNewHosts(ctx, p, j, was); err != nil {
 		return s, err
 	}
-	combined, err := rs.restoredProject(ctx, &model.Request{RunSpec: s}, p)
+	combined, err := restoredProject(ctx, rb.Projects, &model.Request{RunSpec: s}, p)
 	if err != nil {
 		return s, err
 	}
-	if !rs.Projects.Provides(combined, was.Content) {
+	if !rb.Projects.Provides(combined, was.Content) {
 		return s, model.Conflict("The roles and collections of that release are no longer installed. Revert the commits and run the job.")
 	}
 
@@ -120,14 +126,14 @@ func (rs *Service) RollbackSpec(ctx context.Context, project, job, to string) (s
 		r.Replaces = append(r.Replaces, model.ReplacedRevision{ID: replaced.ID, Content: replaced.Content})
 	}
 	s.Options.Rollback = r
-	if r.Holds, err = rs.holdsOfOtherRevisions(ctx, project, job, r.Revision); err != nil {
+	if r.Holds, err = rb.holdsOfOtherRevisions(ctx, project, job, r.Revision); err != nil {
 		return s, err
 	}
-	return s, rs.examineReplacedRuns(ctx, r, was, history)
+	return s, rb.examineReplacedRuns(ctx, r, was, history)
 }
 
 // refuseRollbackOf says why a job cannot be rolled back now, to whichever revision.
-func (rs *Service) refuseRollbackOf(ctx context.Context, p *projects.Project, j *jobs.Job) error {
+func (rb Rollbacks) refuseRollbackOf(ctx context.Context, p *projects.Project, j *jobs.Job) error {
 	switch {
 	case p.Commit == "":
 		return model.Conflict("A rollback requires a project in git: the server does not have the earlier files of a directory. Restore them and run the job.")
@@ -137,7 +143,7 @@ func (rs *Service) refuseRollbackOf(ctx context.Context, p *projects.Project, j 
 		return model.Conflict("The job is restricted to check mode.")
 	}
 
-	open, err := rs.DB.OpenRequestsOfJob(ctx, p.Name, j.Name)
+	open, err := rb.DB.OpenRequestsOfJob(ctx, p.Name, j.Name)
 	for _, q := range open {
 		if q.Delegated && !q.Options.Check {
 			return model.Conflict(fmt.Sprintf("Pipeline %d of the job has not ended, and the rollback would wait for it. Run volant pipeline cancel %[1]d, or cancel it on its page, and then roll back.", q.ID))
@@ -147,8 +153,8 @@ func (rs *Service) refuseRollbackOf(ctx context.Context, p *projects.Project, j 
 }
 
 // reproducibleRelease returns the request of a release whose commit this server has checked out.
-func (rs *Service) reproducibleRelease(ctx context.Context, p *projects.Project, job string, release revision.Release) (*model.Request, error) {
-	was, err := rs.DB.Request(ctx, release.Request)
+func (rb Rollbacks) reproducibleRelease(ctx context.Context, p *projects.Project, job string, release revision.Release) (*model.Request, error) {
+	was, err := rb.DB.Request(ctx, release.Request)
 	if err != nil {
 		return nil, err
 	}
@@ -161,7 +167,7 @@ func (rs *Service) reproducibleRelease(ctx context.Context, p *projects.Project,
 		why = "That release had secret answers, which are not stored"
 	case was.Content.Commit == "" || was.Content.Path != p.Directory:
 		why = "The project's directory has changed since that release"
-	case rs.Projects.Restore(ctx, p, was.Content.Commit) != nil:
+	case rb.Projects.Restore(ctx, p, was.Content.Commit) != nil:
 		why = fmt.Sprintf("The commit %.12s is not in the history of the project, and this server has no checkout of it", was.Content.Commit)
 	default:
 		return was, nil
@@ -171,12 +177,12 @@ func (rs *Service) reproducibleRelease(ctx context.Context, p *projects.Project,
 
 // variablesOfNewHosts returns the hosts and groups that have variable files now, and that the
 // inventory of a release lacks. A file that was added for any other is a part of a later revision.
-func (rs *Service) variablesOfNewHosts(ctx context.Context, p *projects.Project, j *jobs.Job, was *model.Request) ([]string, error) {
-	added, err := rs.Projects.AddedVariables(p, was.Content.Commit, j.Name)
+func (rb Rollbacks) variablesOfNewHosts(ctx context.Context, p *projects.Project, j *jobs.Job, was *model.Request) ([]string, error) {
+	added, err := rb.Projects.AddedVariables(p, was.Content.Commit, j.Name)
 	if len(added) == 0 || err != nil {
 		return nil, err
 	}
-	earlier, err := rs.Projects.At(p, was.Content.Commit)
+	earlier, err := rb.Projects.At(p, was.Content.Commit)
 	if err != nil {
 		return nil, err
 	}
@@ -185,17 +191,17 @@ func (rs *Service) variablesOfNewHosts(ctx context.Context, p *projects.Project,
 		return nil, err
 	}
 
-	before, err := rs.inventoryNames(ctx, earlier.WithBranches(was.Content.Branches), earlierJob)
+	before, err := rb.inventoryNames(ctx, earlier.WithBranches(was.Content.Branches), earlierJob)
 	if err != nil {
 		return nil, err
 	}
-	now, err := rs.inventoryNames(ctx, p, j)
+	now, err := rb.inventoryNames(ctx, p, j)
 	return slices.DeleteFunc(added, func(name string) bool { return before[name] || !now[name] }), err
 }
 
 // inventoryNames returns the hosts and groups in the inventory of a job.
-func (rs *Service) inventoryNames(ctx context.Context, p *projects.Project, j *jobs.Job) (map[string]bool, error) {
-	graph, err := rs.Executor.ListOutput(ctx, p, *runspec.AccessOf(j), runspec.PlaybookDir(j), "inventory", "--graph")
+func (rb Rollbacks) inventoryNames(ctx context.Context, p *projects.Project, j *jobs.Job) (map[string]bool, error) {
+	graph, err := rb.Executor.ListOutput(ctx, p, *runspec.AccessOf(j), runspec.PlaybookDir(j), "inventory", "--graph")
 	if why := model.Refusal(err); why != "" {
 		return nil, model.Conflict(fmt.Sprintf("Variable files were added, and the hosts of the commit %.12s are unknown. %s", p.Commit, why))
 	}
@@ -209,8 +215,8 @@ func (rs *Service) inventoryNames(ctx context.Context, p *projects.Project, j *j
 }
 
 // holdsOfOtherRevisions returns the holds of a job that an undo or a failed gate of another revision has caused.
-func (rs *Service) holdsOfOtherRevisions(ctx context.Context, project, job, target string) (ids []int64, _ error) {
-	holds, err := rs.DB.Holds(ctx, project, job)
+func (rb Rollbacks) holdsOfOtherRevisions(ctx context.Context, project, job, target string) (ids []int64, _ error) {
+	holds, err := rb.DB.Holds(ctx, project, job)
 	if err != nil {
 		return nil, err
 	}
@@ -218,7 +224,7 @@ func (rs *Service) holdsOfOtherRevisions(ctx context.Context, project, job, targ
 		if h.User == "" { // after a lockout
 			continue
 		}
-		q, err := rs.DB.Request(ctx, h.Request) // an undo has the variables of its run
+		q, err := rb.DB.Request(ctx, h.Request) // an undo has the variables of its run
 		if err != nil {
 			return nil, err
 		}
@@ -226,7 +232,7 @@ func (rs *Service) holdsOfOtherRevisions(ctx context.Context, project, job, targ
 			continue
 		}
 		if q.Options.Undo != nil {
-			undone, err := rs.DB.RequestOfRun(ctx, q.Options.Undo.Run)
+			undone, err := rb.DB.RequestOfRun(ctx, q.Options.Undo.Run)
 			if err != nil {
 				return nil, err
 			}
@@ -263,8 +269,8 @@ func beginRollback(ctx context.Context, tx *store.Tx, q *model.Request) error {
 }
 
 // ConfirmRollback returns a refusal if the revisions of a job have changed since its rollback was requested.
-func (rs *Service) ConfirmRollback(ctx context.Context, q *model.Request) error {
-	history, err := rs.History.Revisions(model.Unrestricted(ctx), q.Project, q.Job)
+func (rb Rollbacks) ConfirmRollback(ctx context.Context, q *model.Request) error {
+	history, err := rb.History.Revisions(model.Unrestricted(ctx), q.Project, q.Job)
 	if err != nil {
 		return err
 	}
@@ -279,28 +285,4 @@ func (rs *Service) ConfirmRollback(ctx context.Context, q *model.Request) error 
 		}
 	}
 	return nil
-}
-
-// restoredProject returns the project at the commit of a pinned request, which it checks out if necessary.
-func (rs *Service) restoredProject(ctx context.Context, q *model.Request, current *projects.Project) (*projects.Project, error) {
-	if err := rs.restore(ctx, q, current); err != nil {
-		return nil, err
-	}
-	return rs.projectAt(q, current)
-}
-
-// restore makes the checkout that projectAt needs for a pinned request.
-func (rs *Service) restore(ctx context.Context, q *model.Request, current *projects.Project) error {
-	if later := q.Options.LaterInventory; later != nil {
-		return rs.Projects.Combine(ctx, current, q.Content.Commit, q.Job, *later)
-	}
-	return rs.Projects.Restore(ctx, current, BaseCommit(q))
-}
-
-// projectAt returns the project that defines the job of a request, if this server has checked it out.
-func (rs *Service) projectAt(q *model.Request, current *projects.Project) (*projects.Project, error) {
-	if later := q.Options.LaterInventory; later != nil {
-		return rs.Projects.WithInventory(current, q.Content.Commit, q.Job, *later)
-	}
-	return rs.Projects.At(current, BaseCommit(q))
 }

@@ -99,7 +99,7 @@ func (rs *Service) NewRequest(s model.RunSpec, user *model.User) (*model.Request
 	}
 	content, _, contentErr := rs.Projects.Content(p)
 	if pinned(q) {
-		if p, err = rs.projectAt(q, p); err == nil {
+		if p, err = projectAt(rs.Projects, q, p); err == nil {
 			content = q.Content
 			j, err = p.Job(q.Job)
 		}

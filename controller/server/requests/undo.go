@@ -130,7 +130,7 @@ func pinned(q *model.Request) bool {
 
 // UndoneJob returns the job of a request at the commit that defined it.
 func (rs *Service) UndoneJob(ctx context.Context, q *model.Request, current *projects.Project) (*jobs.Job, error) {
-	p, err := rs.restoredProject(ctx, q, current)
+	p, err := restoredProject(ctx, rs.Projects, q, current)
 	if err != nil {
 		return nil, err
 	}

@@ -120,7 +120,7 @@ func (rs *Service) ahead(ctx context.Context, q *model.Request, pause *model.Pau
 func (rs *Service) neighbors(ctx context.Context, q *model.Request, others []*model.Request) (out []queue.Neighbor, err error) {
 	out = make([]queue.Neighbor, len(others))
 	for i, other := range others {
-		if out[i], err = rs.Neighbor(ctx, q, other); err != nil {
+		if out[i], err = rs.Reaches().Neighbor(ctx, q, other); err != nil {
 			return nil, err
 		}
 	}

@@ -107,7 +107,7 @@ func (p *jobPages) request(w http.ResponseWriter, r *http.Request) error {
 		Request: q, Outdated: p.Services.Requests.Outdated(q), Closed: !q.Rules.InWindow(p.Services.Now()),
 		MayDecide: p.Services.Requests.MayDecide(ctx, q), MayCancel: q.State.Pending() && p.Services.Requests.MayCancel(ctx, q), PlanNotice: p.Services.Requests.PlanNotice(ctx, q),
 	}
-	page.Leftovers = p.Services.Requests.Leftovers(ctx, q)
+	page.Leftovers = p.Services.Requests.Rollbacks().Leftovers(ctx, q)
 	if page.Waits, err = p.Services.Requests.Waits(ctx, q); err == nil {
 		page.Review, err = p.Services.Reviews.Review(ctx, q)
 	}

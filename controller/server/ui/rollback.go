@@ -35,7 +35,7 @@ func (p *jobPages) rollbackPageOf(r *http.Request, to string) (*rollbackPage, er
 		page.Refusal = "A rollback requires the right to run the job. Ask an administrator for access."
 		return page, nil
 	}
-	s, err := p.Services.Requests.RollbackSpec(ctx, page.Project, page.Job, to)
+	s, err := p.Services.Requests.Rollbacks().RollbackSpec(ctx, page.Project, page.Job, to)
 	if page.Refusal = model.Refusal(err); page.Refusal != "" {
 		return page, nil
 	}
@@ -88,7 +88,7 @@ func (p *jobPages) rollBack(w http.ResponseWriter, r *http.Request) error {
 	}
 
 	o := requests.RollbackOptions{Force: form.Get("anyway") != "", RunOnce: form.Get("run_once") != ""}
-	q, refusal := p.Services.Requests.RollBack(r.Context(), project, job, form.Get("to"), o, form.Get("reason"))
+	q, refusal := p.Services.Requests.Rollbacks().RollBack(r.Context(), project, job, form.Get("to"), o, form.Get("reason"))
 	if refusal == nil {
 		return redirect(w, r, fmt.Sprintf("/requests/%d", q.ID))
 	}
