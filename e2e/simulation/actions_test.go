@@ -72,7 +72,7 @@ func (w *world) awaitsRun() bool { return w.requested != w.version }
 func (w *world) awaitsCheck() bool { return w.edited }
 
 // served makes an action of one that needs a server.
-func served(do func(*world, *server) bool) func(*world) bool {
+func served(do func(*world, *Server) bool) func(*world) bool {
 	return func(w *world) bool {
 		servers := w.running()
 		return len(servers) > 0 && do(w, pick(w, servers))
@@ -249,8 +249,7 @@ func (w *world) crash() bool {
 	w.note("a server crashes")
 	w.saw("crash during a run", len(w.alive()) > 0)
 	s := pick(w, servers)
-	s.crash()
-	<-s.done
+	s.Stop()
 	return true
 }
 
@@ -263,11 +262,11 @@ func (w *world) restartDown() bool {
 	return true
 }
 
-func (w *world) requestRun(s *server) bool { return w.submit(s, model.Options{Hosts: w.someHosts()}) }
+func (w *world) requestRun(s *Server) bool { return w.submit(s, model.Options{Hosts: w.someHosts()}) }
 
-func (w *world) requestCheck(s *server) bool { return w.submit(s, model.Options{Check: true}) }
+func (w *world) requestCheck(s *Server) bool { return w.submit(s, model.Options{Check: true}) }
 
-func (w *world) submit(s *server, o model.Options) bool {
+func (w *world) submit(s *Server, o model.Options) bool {
 	if len(w.open(func(q *model.Request) bool { return q.State.Pending() })) > 1 { // a long queue only waits
 		return false
 	}
@@ -281,7 +280,7 @@ func (w *world) submit(s *server, o model.Options) bool {
 	return true
 }
 
-func (w *world) catchUp(s *server) bool {
+func (w *world) catchUp(s *Server) bool {
 	var id int64
 	run := model.ScheduledRun{Project: project, Job: job, Hosts: []string{pick(w, w.hostsExcept(w.away))}, CatchUp: true}
 	skipped, err := s.Queue.SubmitScheduled(w.t.Context(), run, func(_ *store.Tx, request int64) error { id = request; return nil })
@@ -292,7 +291,7 @@ func (w *world) catchUp(s *server) bool {
 	return true
 }
 
-func (w *world) requestUndo(s *server) bool {
+func (w *world) requestUndo(s *Server) bool {
 	runs := w.find(func(p *process) bool { return p.applies() && len(p.before) > len(p.undone) })
 	if len(runs) == 0 {
 		return false
@@ -309,7 +308,7 @@ func (w *world) requestUndo(s *server) bool {
 }
 
 // decide approves or rejects a request. Only ben is an approver.
-func (w *world) decide(s *server) bool {
+func (w *world) decide(s *Server) bool {
 	waiting := w.open(func(q *model.Request) bool { return q.State == model.RequestAwaitingApproval && !q.NeedsPlan() })
 	if len(waiting) == 0 {
 		return false
@@ -327,7 +326,7 @@ func (w *world) decide(s *server) bool {
 	return true
 }
 
-func (w *world) cancel(s *server) bool {
+func (w *world) cancel(s *Server) bool {
 	open := w.open(anyRequest)
 	if len(open) == 0 {
 		return false
@@ -339,13 +338,13 @@ func (w *world) cancel(s *server) bool {
 }
 
 // controlRollout acts on a rollout that waits for a person.
-func (w *world) controlRollout(s *server) bool {
+func (w *world) controlRollout(s *Server) bool {
 	open := w.open(func(q *model.Request) bool { return q.Delegated })
 	if len(open) == 0 {
 		return false
 	}
 	p, err := s.Rollouts.Pipeline(w.as("ben"), open[0].ID)
-	must(w.t, err)
+	Must(w.t, err)
 	user, act := "ana", pick(w, []model.PipelineAction{model.PipelineResume, model.PipelineSkip, model.PipelineCancel, model.PipelineCancel, model.PipelineUndo})
 	switch {
 	case p.State == model.PipelineAwaitingApproval:
@@ -371,17 +370,17 @@ func (w *world) controlRollout(s *server) bool {
 }
 
 // releaseHold releases all holds on a host.
-func (w *world) releaseHold(s *server) bool {
+func (w *world) releaseHold(s *Server) bool {
 	held := w.held(false)
 	if len(held) == 0 {
 		return false
 	}
 	hosts := []string{pick(w, held)}
 	holds, err := w.db.Holds(w.t.Context(), project, job)
-	must(w.t, err)
+	Must(w.t, err)
 	for _, h := range holds {
 		if slices.Contains(h.Hosts, hosts[0]) {
-			must(w.t, s.Holds.Release(w.as("ana"), h.ID, hosts))
+			Must(w.t, s.Holds.Release(w.as("ana"), h.ID, hosts))
 		}
 	}
 	w.note("ana releases %v", hosts)

@@ -19,8 +19,8 @@ import (
 func (w *world) enroll(name string) {
 	w.jumped.Add(int64(time.Second))
 	key, _, err := ed25519.GenerateKey(nil)
-	must(w.t, err)
-	must(w.t, w.db.Update(w.t.Context(), func(tx *store.Tx) error {
+	Must(w.t, err)
+	Must(w.t, w.db.Update(w.t.Context(), func(tx *store.Tx) error {
 		link := &model.Enrollment{Hosts: 1, Created: w.now(), Expires: w.now().Add(time.Hour)}
 		if err := tx.AddEnrollment(w.t.Context(), name+w.now().String(), link); err != nil {
 			return err
@@ -76,7 +76,7 @@ func (w *world) leave() bool {
 	}
 	w.note("%s departs", name)
 	w.saw("departure", true)
-	must(w.t, w.db.Update(w.t.Context(), func(tx *store.Tx) error {
+	Must(w.t, w.db.Update(w.t.Context(), func(tx *store.Tx) error {
 		_, err := tx.RemoveEnrolledHost(w.t.Context(), name, w.now())
 		return err
 	}))

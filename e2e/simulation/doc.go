@@ -1,3 +1,3 @@
-// Package simulation runs the services of the server through random histories, with simulated
-// processes and a simulated clock, and compares them with a model of the manual.
+// Package simulation runs the services of the server with simulated processes and a simulated clock.
+// Its tests compare random histories with a model of the manual. Package truth shares its harness.
 package simulation

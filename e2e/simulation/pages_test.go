@@ -12,11 +12,11 @@ import (
 // compare checks the data of the pages against the model.
 func (w *world) compare() {
 	held, err := w.db.HeldHosts(w.t.Context(), project, job)
-	must(w.t, err)
+	Must(w.t, err)
 	w.require(slices.Equal(held, w.held(false)), "holds on %v, got %v", w.held(false), held)
 	w.compareRevisions()
 	fleet, _, err := w.index.Hosts(w.t.Context(), runindex.HostQuery{Limit: len(hostNames)})
-	must(w.t, err)
+	Must(w.t, err)
 	for _, name := range hostNames {
 		want := w.hosts[name].status
 		if slices.Contains(w.held(true), name) {
@@ -40,7 +40,7 @@ func (w *world) compare() {
 // compareHost checks that the page of a host has the status that the list of hosts shows.
 func (w *world) compareHost(name string, want model.HostStatus) {
 	page, err := w.index.Host(w.t.Context(), name)
-	must(w.t, err)
+	Must(w.t, err)
 	w.require(page != nil && page.State == want, "the page of %s to show %s, got %+v", name, want, page)
 	for _, j := range page.Jobs {
 		w.require(j.State == want, "the job on the page of %s to show %s, got %s", name, want, j.State)
@@ -55,7 +55,7 @@ func (w *world) compareHost(name string, want model.HostStatus) {
 
 func (w *world) compareRevisions() {
 	revisions, err := w.index.Revisions(w.t.Context(), project, job)
-	must(w.t, err)
+	Must(w.t, err)
 	for _, r := range revisions.Revisions {
 		version, want := w.contents[r.Content], []revision.Status{revision.Candidate, revision.Superseded}
 		if len(w.rejected[version]) > 0 {

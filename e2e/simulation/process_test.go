@@ -69,14 +69,11 @@ func (w *world) processesOf(id int64) []*process {
 // system is the executor.System of one server.
 type system struct {
 	*world
-	server *server
+	server *Server
 }
 
-// noPID is above the kernel's limit, so that no real process can get a signal.
-const noPID = 1 << 30
-
 func (s system) Start(cmd *exec.Cmd, passed *osuser.Files) (wait func() error, err error) {
-	cmd.Process = &os.Process{Pid: noPID}
+	cmd.Process = &os.Process{Pid: NoPID}
 	p, err := s.parse(cmd, passed)
 	if err := errors.Join(err, passed.Close()); err != nil {
 		s.t.Errorf("expected a valid command, got %q: %v", cmd.Args, err)
@@ -93,7 +90,7 @@ func (s system) Start(cmd *exec.Cmd, passed *osuser.Files) (wait func() error, e
 	crash := s.crashAt
 	s.crashAt = ""
 	if crash != "" {
-		s.server.crash()
+		s.server.Crash()
 		s.events = append(s.events, func() {
 			s.note("  %s of request %d", crash, p.id)
 			s.saw(crash, true)
@@ -207,7 +204,7 @@ func (w *world) begin(p *process) {
 	}
 	var err error
 	p.record, err = sample.Begin(string(w.index.Records()), run)
-	must(w.t, err)
+	Must(w.t, err)
 	time.Sleep(reaction) // until the recorder has written its first lines
 	w.indexRecord(p.record.ID())
 }
@@ -224,7 +221,7 @@ func (w *world) kill(p *process) {
 	}
 	w.note("  request %d is killed", p.id)
 	p.killed = true
-	must(w.t, p.record.Break(string(w.index.Records())))
+	Must(w.t, p.record.Break(string(w.index.Records())))
 	close(p.exited)
 	w.indexRecord(p.record.ID())
 }
@@ -275,7 +272,7 @@ func (w *world) finish(p *process, failing string) {
 	for _, line := range p.lines {
 		p.record.Line(line)
 	}
-	must(w.t, p.record.End())
+	Must(w.t, p.record.End())
 	close(p.exited)
 	w.indexRecord(p.record.ID())
 }

@@ -2,21 +2,7 @@ package simulation
 
 import (
 	"flag"
-	"fmt"
-	"maps"
-	"os"
-	"runtime"
-	"runtime/debug"
-	"slices"
-	"sync"
-	"sync/atomic"
-	"syscall"
 	"testing"
-	"testing/synctest"
-	"time"
-
-	"volant/controller/record"
-	"volant/internal/testkit/sample"
 )
 
 var (
@@ -38,51 +24,12 @@ var situations = []string{
 }
 
 func TestHistoriesFollowTheManual(t *testing.T) {
-	defer debug.SetGCPercent(debug.SetGCPercent(800))                   // the heap is small
-	if dir, err := os.MkdirTemp("/dev/shm", "simulation"); err == nil { //nolint:usetesting // memory is faster; otherwise the disk has to do
-		t.Cleanup(func() { must(t, os.RemoveAll(dir)) })
-		t.Setenv("TMPDIR", dir)
+	Prepare(t)
+	var required []string
+	if *histories >= enoughHistories {
+		required = situations
 	}
-	prepareCompression(t)
-	var (
-		begun   atomic.Uint64
-		workers sync.WaitGroup
-		mu      sync.Mutex
-	)
-	seen, started, before := map[string]int{}, time.Now(), cpuTime(t)
-	for range runtime.GOMAXPROCS(0) {
-		workers.Go(func() {
-			for n := begun.Add(1); n <= *histories; n = begun.Add(1) {
-				seed := *firstSeed + n - 1
-				passed := t.Run(fmt.Sprint(seed), func(t *testing.T) {
-					synctest.Test(t, func(t *testing.T) {
-						situations := runHistory(t, seed)
-						mu.Lock()
-						defer mu.Unlock()
-						for situation := range situations {
-							seen[situation]++
-						}
-					})
-				})
-				if !passed {
-					t.Errorf("history %d failed after %.1f s of CPU time; repeat it with make simulation SEED=%d RUNS=1", n, (cpuTime(t) - before).Seconds(), seed)
-				}
-			}
-		})
-	}
-	workers.Wait()
-	if t.Failed() {
-		return
-	}
-	t.Logf("%d histories of %d steps took %.1f s, and %.1f s of CPU time", *histories, *length, time.Since(started).Seconds(), (cpuTime(t) - before).Seconds())
-	for _, situation := range slices.Sorted(maps.Keys(seen)) {
-		t.Logf("%5d with: %s", seen[situation], situation)
-	}
-	for _, situation := range situations {
-		if seen[situation] == 0 && *histories >= enoughHistories {
-			t.Errorf("expected a history with: %s", situation)
-		}
-	}
+	RunSeeds(t, Seeds{First: *firstSeed, Count: *histories, Required: required, Command: "make simulation"}, runHistory)
 }
 
 // runHistory returns the situations that a history has reached.
@@ -96,26 +43,4 @@ func runHistory(t *testing.T, seed uint64) map[string]bool {
 	w.requireRepair()
 	w.requireConvergence()
 	return w.seen
-}
-
-// prepareCompression creates the shared encoder and decoder of records, whose channels must not belong to a bubble.
-func prepareCompression(t *testing.T) {
-	dir := t.TempDir()
-	id, err := sample.Write(dir, sample.Run{Hosts: hostNames, Tasks: []sample.Task{{Name: "motd"}}})
-	must(t, err)
-	_, err = record.Dir(dir).Read(id)
-	must(t, err)
-}
-
-func cpuTime(t *testing.T) time.Duration {
-	var usage syscall.Rusage
-	must(t, syscall.Getrusage(syscall.RUSAGE_SELF, &usage))
-	return time.Duration(usage.Utime.Nano() + usage.Stime.Nano())
-}
-
-func must(t *testing.T, err error) {
-	t.Helper()
-	if err != nil {
-		t.Fatal(err)
-	}
 }

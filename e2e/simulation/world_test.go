@@ -3,7 +3,6 @@ package simulation
 import (
 	"context"
 	"fmt"
-	"log/slog"
 	"math/rand/v2"
 	"os"
 	"path/filepath"
@@ -15,15 +14,9 @@ import (
 	"testing/synctest"
 	"time"
 
-	"volant/controller/record"
 	"volant/controller/server/auth"
-	"volant/controller/server/cluster"
-	"volant/controller/server/core"
-	"volant/controller/server/dispatch"
-	"volant/controller/server/live"
 	"volant/controller/server/model"
 	"volant/controller/server/pipeline/promgate"
-	"volant/controller/server/projects"
 	"volant/controller/server/runindex"
 	"volant/controller/server/settings"
 	"volant/controller/server/store"
@@ -65,7 +58,7 @@ type world struct {
 	settings *settings.Settings
 	db       *store.DB
 	index    *runindex.History // shared, so that a change wakes all servers
-	servers  []*server
+	servers  []*Server
 	jumped   atomic.Int64 // how far the wall clock is ahead of the monotonic one
 	seen     map[string]bool
 	log      []string
@@ -85,13 +78,6 @@ type world struct {
 	crashAt        string        // the situation in which the next start of a run crashes its server
 }
 
-type server struct {
-	*dispatch.Services
-	ctx   context.Context //nolint:containedctx // it ends with the server
-	crash context.CancelFunc
-	done  chan struct{}
-}
-
 func newWorld(t *testing.T, seed uint64) *world {
 	w := &world{t: t, random: rand.New(rand.NewPCG(seed, 0)), dir: t.TempDir(), settings: settings.Defaults(), seen: map[string]bool{}, expected: newExpected(), verdict: model.GatePassed}
 	w.rules = rules{approve: w.chance(30), retry: w.chance(50), rollout: w.chance(60), undoOnFailure: w.chance(30), converge: seed%3 == 0}
@@ -103,10 +89,10 @@ func newWorld(t *testing.T, seed uint64) *world {
 	w.push()
 	var err error
 	w.db, err = storetest.Open(t, filepath.Join(w.dir, "volant.db"))
-	must(t, err)
+	Must(t, err)
 	storetest.Exec(t, w.db, `INSERT INTO people (name, role, password, made) VALUES ('ana', 'operator', '', 0), ('ben', 'operator', '', 0)`)
-	must(t, os.Mkdir(filepath.Join(w.dir, "records"), 0o700))
-	w.servers = make([]*server, pick(w, []int{1, 1, 1, 1, 2, 3}))
+	Must(t, os.Mkdir(filepath.Join(w.dir, "records"), 0o700))
+	w.servers = make([]*Server, pick(w, []int{1, 1, 1, 1, 2, 3}))
 	w.note("%d servers, %+v", len(w.servers), w.rules)
 	w.saw("several servers", len(w.servers) > 1)
 	for i, name := range hostNames {
@@ -125,19 +111,18 @@ func newWorld(t *testing.T, seed uint64) *world {
 
 func (w *world) close() {
 	for _, s := range w.servers {
-		s.crash()
-		<-s.done
+		s.Stop()
 	}
 	for _, p := range w.alive() {
 		if p.record != nil {
-			must(w.t, p.record.End())
+			Must(w.t, p.record.End())
 		}
 		close(p.exited)
 	}
 	if w.t.Failed() {
 		w.t.Log("the history:\n" + strings.Join(w.log, "\n"))
 	}
-	must(w.t, w.db.Close())
+	Must(w.t, w.db.Close())
 }
 
 func (w *world) now() time.Time          { return time.Now().Add(time.Duration(w.jumped.Load())) }
@@ -156,43 +141,27 @@ func (w *world) path(name string) string {
 	return filepath.Join(w.settings.Projects[project].Path, name)
 }
 
-func (w *world) write(name, text string) { must(w.t, os.WriteFile(w.path(name), []byte(text), 0o600)) }
+func (w *world) write(name, text string) { Must(w.t, os.WriteFile(w.path(name), []byte(text), 0o600)) }
 
 // running returns the servers that have not crashed.
-func (w *world) running() []*server {
-	return slices.DeleteFunc(slices.Clone(w.servers), func(s *server) bool { return s == nil || s.ctx.Err() != nil })
+func (w *world) running() []*Server {
+	return slices.DeleteFunc(slices.Clone(w.servers), func(s *Server) bool { return s == nil || s.Down() })
 }
 
 // restart starts the servers that are down. They keep only the database and the data directory.
 func (w *world) restart() {
 	if len(w.running()) == 0 {
-		w.index = runindex.New(w.db, record.Dir(filepath.Join(w.dir, "records")))
-		stale, err := w.index.Stale(w.t.Context())
-		must(w.t, err)
-		for _, id := range stale {
-			must(w.t, w.index.Add(w.t.Context(), id))
-		}
+		w.index = NewIndex(w.t, w.db, w.dir)
 	}
 	for i, s := range w.servers {
-		if s == nil || s.ctx.Err() != nil {
+		if s == nil || s.Down() {
 			w.servers[i] = w.newServer()
 		}
 	}
 }
 
-func (w *world) newServer() *server {
-	s := &server{done: make(chan struct{})}
-	s.ctx, s.crash = context.WithCancel(w.t.Context())
-	log := slog.New(slog.NewTextHandler(errorLog{w.t, s}, &slog.HandlerOptions{Level: slog.LevelError}))
-	access, err := auth.New(w.db, log, auth.Options{})
-	must(w.t, err)
-	manager := projects.New(projects.Config{Dir: w.dir, Program: "/bin/false", DB: w.db, Records: w.index.Records(), Settings: w.settings, Log: log, Env: []string{"HOME=" + w.dir}})
-	manager.Now = w.now
-	s.Services, err = dispatch.NewServices(&core.Env{
-		Dir: w.dir, Program: "/bin/false", DB: w.db, Cluster: cluster.New(cluster.Config{DB: w.db}), History: w.index, Live: live.New(w.index, log),
-		Access: access, Settings: w.settings, Log: log, Projects: manager, Now: w.now, Connected: w.connected,
-	})
-	must(w.t, err)
+func (w *world) newServer() *Server {
+	s := NewServer(w.t, ServerConfig{Dir: w.dir, DB: w.db, Index: w.index, Settings: w.settings, Now: w.now, Connected: w.connected})
 	s.Executor.System = system{w, s}
 	s.Rollouts.Evaluate = func(_ context.Context, _ promgate.Config, _ string, g model.Gate, _ []string, _, _ time.Time) model.GateResult {
 		w.mu.Lock()
@@ -201,26 +170,8 @@ func (w *world) newServer() *server {
 		w.events = append(w.events, func() { w.gateEvaluated(verdict) })
 		return model.GateResult{Gate: g, Verdict: verdict}
 	}
-	go func() {
-		defer close(s.done)
-		if err := s.Run(s.ctx); err != nil {
-			w.t.Error(err)
-		}
-	}()
+	s.Start()
 	return s
-}
-
-// errorLog fails the test when a running server logs an error, which includes a panic.
-type errorLog struct {
-	t      *testing.T
-	server *server
-}
-
-func (l errorLog) Write(line []byte) (int, error) {
-	if l.server.ctx.Err() == nil {
-		l.t.Errorf("expected no error in the log, got %s", line)
-	}
-	return len(line), nil
 }
 
 // settle lets the servers work until they wait, and gives their events to the model.
@@ -249,19 +200,19 @@ const reaction = 250 * time.Millisecond
 // indexRecord does the work of live.Watcher, whose inotify would keep the simulated clock from advancing.
 func (w *world) indexRecord(id string) {
 	if len(w.running()) > 0 {
-		must(w.t, w.index.Add(w.t.Context(), id))
+		Must(w.t, w.index.Add(w.t.Context(), id))
 	}
 }
 
 func (w *world) request(id int64) *model.Request {
 	q, err := w.db.Request(w.t.Context(), id)
-	must(w.t, err)
+	Must(w.t, err)
 	return q
 }
 
 func (w *world) open(keep func(*model.Request) bool) []*model.Request {
 	list, err := w.db.OpenRequests(w.t.Context())
-	must(w.t, err)
+	Must(w.t, err)
 	return slices.DeleteFunc(list, func(q *model.Request) bool { return !keep(q) })
 }
 

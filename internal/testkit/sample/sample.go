@@ -35,6 +35,15 @@ type Run struct {
 	Check     bool
 	Hosts     []string
 	Others    []string // hosts of the inventory on which it does not run
+	// AllHosts replaces Others. It has the whole inventory in its order, so Groups and Variables
+	// can cover hosts on which the run does not run.
+	AllHosts []string
+	// Offline has the hosts that an apply leaves out; see record.Hosts.
+	Offline []string
+	// MayHaveNoHosts is as in record.Recorder.
+	MayHaveNoHosts bool
+	// ExtraVars is a digest of the variables of -e.
+	ExtraVars string
 	Groups    map[string][]string
 	Tasks     []Task
 	Facts     func(host string) map[string]string // of a first task that gathers them; nil for none
@@ -103,11 +112,16 @@ func Begin(dir string, run Run) (*ActiveRun, error) {
 		Release: "sample", Job: run.Job, Request: run.Request, Variant: run.Variant, Controller: run.Key,
 	}, &record.Secrets{})
 	g.r.Elapsed = func() time.Duration { return g.took }
+	g.r.MayHaveNoHosts = run.MayHaveNoHosts
 	if err := g.r.Open(dir); err != nil {
 		return nil, err
 	}
+	inventory, placed := slices.Concat(run.Hosts, run.Others), run.Hosts
+	if run.AllHosts != nil {
+		inventory, placed = run.AllHosts, run.AllHosts
+	}
 	place := map[string]int{}
-	for i, h := range run.Hosts {
+	for i, h := range placed {
 		place[h] = i
 	}
 	groups := map[string]string{}
@@ -135,8 +149,8 @@ func Begin(dir string, run Run) (*ActiveRun, error) {
 		portable = variables
 	}
 	g.r.Line(&record.Hosts{
-		HostVariables: variables, PortableVariables: portable,
-		Playbooks: []string{run.Playbook}, Inventory: []string{run.Inventory}, Hosts: slices.Concat(run.Hosts, run.Others), Groups: groups, Check: run.Check, Limit: run.Limit,
+		HostVariables: variables, PortableVariables: portable, Variables: run.ExtraVars, Offline: run.Offline,
+		Playbooks: []string{run.Playbook}, Inventory: []string{run.Inventory}, Hosts: inventory, Groups: groups, Check: run.Check, Limit: run.Limit,
 		Tags: []string{"all"}, Shown: record.Shown{Callback: "default", Columns: 79},
 	})
 	if run.Commit != "" {
@@ -295,6 +309,9 @@ func (g *ActiveRun) End() error {
 	}
 	return g.r.Close(code, g.stats, nil, "")
 }
+
+// Fail ends the run with an error, before any host has a result.
+func (g *ActiveRun) Fail(code int, err error) error { return g.r.Close(code, nil, err, "") }
 
 // Break stops writing as if the process had died, so the record is incomplete.
 func (g *ActiveRun) Break(dir string) error {
