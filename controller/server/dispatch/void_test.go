@@ -6,7 +6,9 @@ import (
 	"time"
 
 	"volant/controller/server/model"
+	"volant/controller/server/requests"
 	"volant/controller/server/store"
+	"volant/internal/testkit/sample"
 	"volant/internal/testkit/storetest"
 )
 
@@ -30,22 +32,31 @@ func TestVoidRequestIsClosedWithTheReason(t *testing.T) {
 	})
 }
 
-func TestPlanOfAJobThatNeverRanGivesHostsNoStatus(t *testing.T) {
+func TestPlanOfAJobThatNeverRanLeavesConfiguredHostsInSync(t *testing.T) {
 	storetest.Simulate(t, func(t *testing.T) {
 		e, ana, _ := inDirectory(t, "jobs:\n  site: {playbook: site.yml}\n")
+		other := sample.Run{Begun: time.Now().Add(-time.Hour), Job: "infra/base", Inventory: "other", Hosts: []string{"web1"}, Tasks: []sample.Task{{Name: "motd"}}}
+		id, err := sample.Write(string(e.History.Records()), other)
+		must(t, err, e.History.Add(t.Context(), id))
+		expect := func(name string, want model.HostStatus) {
+			t.Helper()
+			host, err := e.History.Host(t.Context(), name)
+			must(t, err)
+			if host.State != want {
+				t.Errorf("expected %s to be %s, got %s", name, want, host.State)
+			}
+		}
+
 		plan := ask(ana, t, e, checkOnly)
 		planning := *plan
 		planning.Options.PlanFor = 99
 		must(t, e.DB.Update(t.Context(), func(tx *store.Tx) error { return tx.UpdateRequest(t.Context(), plan, &planning) }))
 		e.ends(t, plan, "C.", "1")
-		fleet, err := e.History.Fleet(t.Context(), "")
-		must(t, err)
-		if n := *fleet.Of(model.HostNew); n > 0 || len(fleet.Findings) > 0 {
-			t.Errorf("expected no new host and no finding, got %d and %d", n, len(fleet.Findings))
-		}
+		expect("web1", model.HostInSync)
+		expect("web2", model.HostNew)
 
 		e.runs(t, checkOnly, "C.")
-		e.expectStatus(t, model.HostNew)
+		expect("web1", model.HostNew)
 	})
 }
 
@@ -75,4 +86,27 @@ func TestPendingChangesEndWithTheirCommit(t *testing.T) {
 			}
 		})
 	}
+}
+
+func TestPlanOfARollbackIsNotOfAWithdrawnCommit(t *testing.T) {
+	storetest.Simulate(t, func(t *testing.T) {
+		e, ana, _, push := inGit(t, "converge: true, tags: old")
+		e.runs(t, model.Options{}, "cc")
+		push("converge: true, tags: new")
+		e.runs(t, model.Options{}, "cP")
+
+		q, err := e.Requests.Rollbacks().RollBack(ana, "infra", "site", "", requests.RollbackOptions{}, "")
+		must(t, err)
+		plan := *q
+		plan.Options.Check = true
+		must(t, e.DB.Update(t.Context(), func(tx *store.Tx) error { return tx.UpdateRequest(t.Context(), q, &plan) }))
+		e.ends(t, &plan, ".c", "1")
+		e.expectStatus(t, model.HostPending)
+
+		_, err = e.Reconciler.Pass(t.Context())
+		must(t, err)
+		if n := storetest.Value[int](t, e.DB, "SELECT count(*) FROM requests WHERE reason LIKE '%no longer on the%'"); n > 0 {
+			t.Errorf("expected no check of the commit that is being replaced, got %d", n)
+		}
+	})
 }

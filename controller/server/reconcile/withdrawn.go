@@ -51,7 +51,9 @@ func (rc *Service) dropWithdrawn(ctx context.Context) error {
 // checks them again.
 func (rc *Service) dropIfWithdrawn(ctx context.Context, check *model.Request, commit string) error {
 	ofOtherCommit := commit != "" && check.Content.Commit != "" && check.Content.Commit != commit
-	if !ofOtherCommit || check.Options.Ref != "" || check.Options.Repeats() {
+	o := check.Options
+	choseCommit := o.Ref != "" || o.Repeats() || o.Rollback != nil
+	if !ofOtherCommit || choseCommit {
 		return nil
 	}
 

@@ -65,7 +65,8 @@ func (x *indexer) evaluate(ctx context.Context) (err error) {
 }
 
 // dropUnappliedPlan leaves out what the plan of a request says about hosts if the job has never
-// run. Until the request is approved and applied, the hosts lack nothing.
+// run. Until the request is approved and applied, the hosts lack nothing. A host without another
+// job keeps its result, since it would otherwise show as in sync before anything has run there.
 func (x *indexer) dropUnappliedPlan(ctx context.Context) error {
 	if _, job := x.serverJob(); job == "" || !x.run.Check {
 		return nil
@@ -79,10 +80,16 @@ func (x *indexer) dropUnappliedPlan(ctx context.Context) error {
 		return err
 	}
 
+	configured, err := x.tx.HostsWithJobs(ctx)
+	if err != nil {
+		return err
+	}
+
 	// A check often fails on a host that lacks what an earlier task installs, which gives Unknown.
 	maps.DeleteFunc(x.results, func(_ string, result *store.HostJob) bool {
 		_, known := x.before[result.Host]
-		return !known && (result.Status == model.HostNew || result.Status == model.HostUnknown)
+		_, hasOtherJob := slices.BinarySearch(configured, result.Host)
+		return !known && hasOtherJob && (result.Status == model.HostNew || result.Status == model.HostUnknown)
 	})
 	return nil
 }

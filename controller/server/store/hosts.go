@@ -85,6 +85,11 @@ func (r Reader) HostsWithoutJobs(ctx context.Context) ([]int64, error) {
 		AND id NOT IN (SELECT host FROM departures WHERE NOT EXISTS (SELECT 1 FROM callers c WHERE c.name = departures.name))`)
 }
 
+// HostsWithJobs returns the hosts that have a status in some job.
+func (r Reader) HostsWithJobs(ctx context.Context) ([]int64, error) {
+	return selectAll(ctx, r, scanValue[int64], "SELECT DISTINCT host FROM host_jobs ORDER BY host")
+}
+
 // HostFacts returns the named hosts with only Name, Facts and Packages. These are empty unless
 // the owner has the same.
 func (r Reader) HostFacts(ctx context.Context, owner model.Owner, names []string) (hosts []Host, err error) {
