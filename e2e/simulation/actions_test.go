@@ -99,6 +99,10 @@ func (w *world) step() {
 		wait, w.converging = max(wait, core.PollInterval), false
 	}
 	w.settle(wait)
+	for w.reassessing && len(w.running()) > 0 {
+		w.reassessing = false
+		w.settle(core.PollInterval)
+	}
 	if len(w.running()) > 0 {
 		w.compare()
 	}

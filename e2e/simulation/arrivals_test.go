@@ -1,6 +1,7 @@
 package simulation
 
 import (
+	"cmp"
 	"crypto/ed25519"
 	"maps"
 	"slices"
@@ -109,7 +110,8 @@ func (w *world) awaitsRelease() bool {
 // awaitsArrival reports whether a host that arrives or returns could get the released version.
 func (w *world) awaitsArrival() bool { return w.released() == w.version }
 
-// lacks reports whether a host has neither the released version nor one that a user has applied since.
+// lacks reports whether a host has neither the latest release nor a version that a user has applied
+// since. A rejected version is older than every other.
 func (w *world) lacks(name string) bool {
 	if len(w.releases) == 0 {
 		return false
@@ -118,8 +120,10 @@ func (w *world) lacks(name string) bool {
 	for _, p := range slices.Backward(w.hosts[name].reached) {
 		switch {
 		case p.undone[name]:
-		case p.version == release.version:
-			return false
+		case len(w.rejected[p.version]) > 0:
+			return true
+		case p.version == release.version: // the release may have missed the host
+			return p != release && p.request.Started.Before(w.request(cmp.Or(release.request.Options.PlanFor, release.id)).Started)
 		case !p.request.Options.Repeats():
 			return p.id < max(release.request.Options.PlanFor, release.id) && w.origin(p.request) != release.request.Options.PlanFor
 		}

@@ -23,6 +23,7 @@ type expected struct {
 	plans         map[int64]*process     // by the open request that they are for
 	rollout       rollout                // the latest that has started a wave
 	holdsOutdated bool                   // a push has ended holds, and no server has had the time to notice
+	reassessing   bool                   // a host may have got or lost a rejected version, which the next assessment shows
 }
 
 var failed = []model.HostStatus{model.HostFailed}
@@ -102,6 +103,7 @@ func (e *expected) reject(version int, request int64, byGate bool) {
 		e.rejected[version] = map[int64]bool{}
 	}
 	e.rejected[version][request] = byGate
+	e.reassessing = true
 }
 
 // failedGate reports whether the last request that has rejected a version did so by a gate.
@@ -203,6 +205,7 @@ func (w *world) started(p *process) {
 // finished applies the result of a run to the model.
 func (w *world) finished(p *process, failing string) {
 	o := p.request.Options
+	w.reassessing = w.reassessing || len(w.rejected) > 0
 	for _, name := range p.hosts {
 		h := w.hosts[name]
 		switch {

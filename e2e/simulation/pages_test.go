@@ -19,6 +19,9 @@ func (w *world) compare() {
 	Must(w.t, err)
 	for _, name := range hostNames {
 		want := w.hosts[name].status
+		if len(w.rejected[w.hosts[name].revision(name)]) > 0 && slices.Contains(want, model.HostInSync) {
+			want = w.statusOnRejected(name)
+		}
 		if slices.Contains(w.held(true), name) {
 			want = failed
 		}
@@ -35,6 +38,17 @@ func (w *world) compare() {
 			w.compareHost(name, fleet[i].State)
 		}
 	}
+}
+
+// statusOnRejected returns what a host with a rejected version shows in place of In sync.
+func (w *world) statusOnRejected(name string) []model.HostStatus {
+	statuses := []model.HostStatus{model.HostPending, model.HostFailed}
+	reached := w.hosts[name].reached
+	parent := reached[len(reached)-1].request.Options.Parent
+	if parent != nil && w.request(parent.Pipeline).State.Open() { // a user may have requested it again
+		statuses = append(statuses, model.HostInSync)
+	}
+	return statuses
 }
 
 // compareHost checks that the page of a host has the status that the list of hosts shows.
