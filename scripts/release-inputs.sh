@@ -12,6 +12,7 @@ chaos-servers | e2e-servers) own=(e2e/multiserver) ;;
 collections | conformance | conformance-newest) own=(docs/reference/conformance.md) ;;
 cores) own=(e2e/extensions e2e/compare) ;;
 diff | fast-paths) own=(e2e/diff) ;;
+fleet-churn | fleet-truth) own=(e2e/simulation) ;;
 fuzz) own=('*_test.go') ;;
 latency) own=(e2e) ;;
 madeup | old-values) own=(e2e/generated) ;;

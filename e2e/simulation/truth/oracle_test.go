@@ -1,0 +1,352 @@
+package truth
+
+import (
+	"fmt"
+	"maps"
+	"slices"
+	"time"
+
+	"volant/controller/server/model"
+	"volant/controller/server/runindex"
+)
+
+// facts follow from the actions of a history, and from what its user is told about her own requests.
+type facts struct {
+	head        map[string]version // by job, like the other maps
+	attempts    map[string][]*attempt
+	password    string // that the server has
+	restored    bool
+	unconfirmed map[string]bool // since a restore
+	hints       map[int64]bool  // the requests that the watch service has made
+
+	changed     time.Time // a machine, the inventory or the secret
+	interrupted time.Time // by a request of the user, or by a server that was down
+	lastOutage  time.Time // of a host
+}
+
+func newFacts() facts {
+	return facts{head: map[string]version{}, attempts: map[string][]*attempt{}, unconfirmed: map[string]bool{}, hints: map[int64]bool{}}
+}
+
+func (f *facts) interrupt() { f.interrupted = time.Now() }
+
+// attempt is a request of the user to give all hosts of a job a version.
+type attempt struct {
+	request int64
+	version version
+	commit  string
+	// replaces has the versions that a rollback rejects when it starts.
+	replaces []version
+
+	open      bool
+	succeeded bool
+	rejected  bool // by a gate, an automatic undo or a rollback
+	undone    bool // by the user
+}
+
+func (a *attempt) releases() bool { return a.succeeded && !a.rejected && !a.undone }
+
+func (f *facts) last(job string) *attempt {
+	list := f.attempts[job]
+	if len(list) == 0 {
+		return &attempt{}
+	}
+	return list[len(list)-1]
+}
+
+// released returns the released version of a job, or "", and the versions that the user has tried
+// since then. Hosts may keep those, unless they were rejected.
+func (f *facts) released(job string) (_ version, candidates []version) {
+	for _, a := range slices.Backward(f.attempts[job]) {
+		if a.releases() {
+			return a.version, candidates
+		}
+		if !a.rejected && !a.undone {
+			candidates = append(candidates, a.version)
+		}
+	}
+	return "", candidates
+}
+
+func (w *world) request(id int64) *model.Request {
+	q, err := w.db.Request(w.t.Context(), id)
+	w.must(err)
+	return q
+}
+
+// observe notes how the last attempt of each job has ended.
+func (w *world) observe() {
+	for job := range w.attempts {
+		a := w.last(job)
+		q := w.request(a.request)
+		a.open = q.State.Open()
+		finished := q.State == model.RequestFinished && q.Error == ""
+		if p := w.processOf(a.request); p != nil {
+			finished = finished && p.complete && (len(p.reached) > 0 || len(p.hosts) == 0)
+		}
+		if finished && !a.succeeded {
+			a.succeeded = true
+			w.unconfirmed[job] = false // a new release needs no confirmation
+		}
+		if finished || !q.Started.IsZero() {
+			for _, earlier := range w.attempts[job] {
+				earlier.rejected = earlier.rejected || slices.Contains(a.replaces, earlier.version)
+			}
+		}
+		if q.Pipeline == "" {
+			continue
+		}
+
+		rollout, err := w.db.Pipeline(w.t.Context(), a.request)
+		w.must(err)
+		failedGate := slices.ContainsFunc(rollout.Stages, func(s model.Stage) bool {
+			return s.State != model.StageSucceeded && slices.ContainsFunc(s.Gates, func(g model.GateResult) bool { return g.Verdict == model.GateFailed })
+		})
+		reversed := []model.PipelineState{model.PipelineUndone, model.PipelinePartlyUndone, model.PipelineRolledBack}
+		a.rejected = failedGate || slices.Contains(reversed, rollout.State)
+		w.saw("failed gate", failedGate)
+		w.saw("rollout that is "+string(rollout.State), true)
+		if a.succeeded && a.version.is(bad) {
+			w.t.Errorf("expected the gate to stop version %s, got a release by rollout %d", a.version, a.request)
+		}
+	}
+}
+
+// mismatch says how a host differs from what its job would write now, or returns "".
+func (w *world) mismatch(job, host string) string {
+	var held files
+	if m := w.machines[host]; m != nil {
+		held = m.files[job]
+	}
+	v, candidates := w.released(job)
+	if slices.Contains(candidates, held.version()) {
+		v = held.version()
+	}
+
+	inv := w.inventory
+	if job == lb && w.rules.follow[lb] {
+		listed := held.backendHosts()
+		inv = maps.Clone(inv)
+		maps.DeleteFunc(inv, func(member string, _ entry) bool { return !listed[member] && !w.serves(member) })
+	}
+	wanted := render(job, v, host, inv, w.password)
+	for _, name := range tasks[job] {
+		if text, exists := held[name]; !exists {
+			return fmt.Sprintf("it has no %s", name)
+		} else if text != wanted[name] {
+			return fmt.Sprintf("its %s is %.200q instead of %.200q", name, text, wanted[name])
+		}
+	}
+	return ""
+}
+
+// serves reports whether a load balancer has no reason to leave out a web host.
+func (w *world) serves(host string) bool {
+	return w.reachable(host) && w.untroubled(web) && w.mismatch(base, host) == "" && w.mismatch(web, host) == ""
+}
+
+// untroubled reports whether nothing that the user has done keeps a job from converging.
+func (w *world) untroubled(job string) bool {
+	if job == web && !w.untroubled(base) {
+		return false
+	}
+	return w.last(job).releases() && !w.unconfirmed[job]
+}
+
+// claims returns the good statuses that the server shows for a host, by job.
+func (w *world) claims(host string, fleet map[string]model.HostStatus) map[string][]string {
+	claims := map[string][]string{}
+	page, err := w.index.Host(w.t.Context(), host)
+	w.must(err)
+	if page == nil {
+		return claims
+	}
+
+	for _, job := range jobs {
+		i := slices.IndexFunc(page.Jobs, func(j *runindex.HostJob) bool { return j.Job == project+"/"+job })
+		if i >= 0 && page.Jobs[i].State == model.HostInSync && !page.Jobs[i].Removed {
+			claims[job] = append(claims[job], "In sync")
+		}
+		if fleet[host] == model.HostInSync && (i >= 0 || job != tools) {
+			claims[job] = append(claims[job], "In sync in Fleet")
+		}
+	}
+	for _, c := range page.Convergences {
+		if c.State == model.ConvergenceDone {
+			claims[c.Job] = append(claims[c.Job], "converged")
+		}
+	}
+	return claims
+}
+
+// eachClaim calls visit for each host of some jobs.
+func (w *world) eachClaim(jobs []string, visit func(job, host string, claims []string)) {
+	lines, _, err := w.index.Hosts(w.t.Context(), runindex.HostQuery{})
+	w.must(err)
+	fleet := map[string]model.HostStatus{}
+	for _, line := range lines {
+		fleet[line.Name] = line.State
+	}
+
+	for _, host := range w.inventory.members("all") {
+		claims := w.claims(host, fleet)
+		for _, job := range jobs {
+			selected := pattern(job) == "all" || pattern(job) == w.inventory[host].group
+			if m := w.machines[host]; selected && m != nil && !m.disguised(job) {
+				visit(job, host, claims[job])
+			}
+		}
+	}
+}
+
+// requireTruth ends the test if a good status of some jobs is false.
+func (w *world) requireTruth(jobs ...string) {
+	w.t.Helper()
+	w.note("the truth is checked")
+	w.eachClaim(jobs, func(job, host string, claims []string) {
+		mismatch := w.mismatch(job, host)
+		if mismatch != "" && len(claims) > 0 {
+			w.t.Errorf("expected %s not to be %q in the job %s, since %s%s", host, claims, job, mismatch, w.context(job, host))
+		}
+		w.saw("outdated host", mismatch != "")
+	})
+	w.stopIfFailed()
+}
+
+// context adds to a mismatch what else is known.
+func (w *world) context(job, host string) (text string) {
+	held := w.machines[host].files[job].version()
+	if slices.ContainsFunc(w.attempts[job], func(a *attempt) bool { return a.version == held && (a.rejected || a.undone) }) {
+		text += "; that version was rejected"
+	}
+	if w.machines[host].rebuilt {
+		text += "; it was rebuilt"
+	}
+	if w.restored {
+		text += "; the server was restored"
+	}
+	return text
+}
+
+// requireProgress ends the test if a host that nothing holds back lacks the release or, with follow, is
+// not in sync. Without it, a server that never says In sync would pass.
+func (w *world) requireProgress() {
+	w.t.Helper()
+	w.eachClaim([]string{base, web, lb}, func(job, host string, claims []string) {
+		m := w.machines[host]
+		if !m.online || !w.untroubled(job) || !w.admitted(job, host) {
+			return
+		}
+
+		v, _ := w.released(job)
+		if held := m.files[job].version(); held != v {
+			w.t.Errorf("expected %s to get version %s of %s, got %q: %s", host, v, job, held, w.why(job, host))
+		} else if w.rules.follow[job] && !m.lastWord[job] && len(only(claims, []string{"In sync", "converged"})) < 2 {
+			w.t.Errorf("expected %s to be In sync and converged in the job %s, got %q: %s", host, job, claims, w.why(job, host))
+		}
+		w.saw("required progress", true)
+	})
+	w.stopIfFailed()
+}
+
+// admitted reports whether a job may converge on a host.
+func (w *world) admitted(job, host string) bool {
+	e := w.inventory[host]
+	return !e.enrolled() || slices.Contains(e.enrollment.Jobs, project+"/"+job)
+}
+
+// why returns what the server says about a host in a job.
+func (w *world) why(job, host string) (text string) {
+	page, err := w.index.Host(w.t.Context(), host)
+	w.must(err)
+	if page == nil {
+		return "the host is unknown"
+	}
+	for _, j := range page.Jobs {
+		if j.Job == project+"/"+job {
+			text += fmt.Sprintf("status %s %q; ", j.State, j.Task)
+		}
+	}
+	for _, c := range page.Convergences {
+		if c.Job == job {
+			text += fmt.Sprintf("convergence %s %q", c.State, c.Why)
+		}
+	}
+	return text
+}
+
+func (w *world) stopIfFailed() {
+	if w.t.Failed() {
+		w.t.FailNow()
+	}
+}
+
+// checkStart checks that a process was allowed to start, and counts it.
+func (w *world) checkStart(p *process) {
+	q := w.request(p.request)
+	byUser := q.Requester.Kind == model.ByUser
+	p.prompted = byUser || w.hints[q.ID]
+	kind := p.name()
+	if kind == "playbook" && p.checks() {
+		kind = "check"
+	}
+	w.mu.Lock()
+	w.started[fmt.Sprintf("%s of %s by %s", kind, p.job, q.Requester.Kind)]++
+	w.mu.Unlock()
+
+	if p.job == tools && !byUser {
+		w.t.Errorf("expected no run of a job without converge or watch, got request %d by %s", q.ID, q.Initiator())
+	}
+	if w.unconfirmed[p.job] {
+		w.observe()
+	}
+	if p.converges() && w.unconfirmed[p.job] {
+		w.t.Errorf("expected no convergence of %s between a restore and its confirmation, got request %d", p.job, q.ID)
+	}
+}
+
+// listedWithin is how soon a load balancer that follows lists a host that has converged.
+const listedWithin = 30 * time.Second
+
+// checkWrite checks a change that a process is about to make.
+func (w *world) checkWrite(p *process, host string, m *machine) {
+	if p.job == web && p.converges() && !m.had[base] && !m.disguised(base) {
+		w.t.Errorf("expected base to run before web on %s, got request %d", host, p.request)
+	}
+	if !w.rules.follow[lb] {
+		return
+	}
+
+	if p.job == lb {
+		before := m.files[lb].backendHosts()
+		for member := range p.wanted[host].backendHosts() {
+			if other := w.machines[member]; !before[member] && other != nil && !other.had[web] && !other.rebuilt {
+				w.t.Errorf("expected %s not to list %s before that has converged, got request %d", host, member, p.request)
+			}
+		}
+	}
+	if p.job == web && p.converges() && !m.had[web] {
+		converged := time.Now()
+		w.after(listedWithin, func() { w.checkListed(host, m, converged) })
+	}
+}
+
+// checkListed checks that the load balancers list a new host, unless something has been in the way.
+func (w *world) checkListed(host string, m *machine, converged time.Time) {
+	const recovery = 10 * time.Second
+	disturbed := w.server.Down() || w.interrupted.After(converged.Add(-recovery)) || w.lastOutage.After(converged)
+	if disturbed || w.machines[host] != m || w.inventory[host].group != web {
+		return
+	}
+	w.observe()
+	if !w.untroubled(lb) || !w.serves(host) {
+		return
+	}
+
+	for _, balancer := range filter(w.inventory.members(lb), w.reachable) {
+		if !w.machines[balancer].files[lb].backendHosts()[host] {
+			w.t.Errorf("expected %s to list %s within %s of its convergence: %s", balancer, host, listedWithin, w.why(lb, balancer))
+		}
+		w.saw("listed in time", true)
+	}
+}

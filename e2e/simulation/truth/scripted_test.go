@@ -1,0 +1,172 @@
+package truth
+
+import (
+	"testing"
+	"testing/synctest"
+
+	"volant/controller/server/model"
+	"volant/e2e/simulation"
+)
+
+var followAll = map[string]bool{base: true, web: true, lb: true}
+
+// scripts are histories in which a release has shown a false In sync, or was stuck. Each starts with
+// lb1, web1 and web2, which have the first release, and ends with the checks of every history.
+var scripts = []struct {
+	name  string
+	rules rules
+	play  func(*world)
+}{
+	{"undo after an arrival", rules{enrolled: true, onFailure: "halt"}, func(w *world) {
+		w.push(web, good)
+		w.finishRequests()
+		w.enroll("web3", web)
+		w.settle()
+		w.expect(w.undoLast(web), "the undo to be accepted")
+		w.settle()
+		w.requireTruth(web)
+		w.expectRollout(model.PipelineUndone)
+		w.expect(w.machines["web3"].files[web].version() != w.head[web], "the undo to cover the host that has converged")
+	}},
+	{"rollback after a failed gate and an arrival", rules{enrolled: true, follow: followAll, onFailure: "halt"}, func(w *world) {
+		w.push(web, bad)
+		w.enroll("web3", web)
+		w.settle()
+		w.expectRollout(model.PipelineHalted)
+		w.requireTruth(base, web, lb)
+		w.act(w.last(web), model.PipelineCancel)
+		w.finishRequests()
+		w.expect(w.rollBack(web), "the rollback to be accepted")
+		w.finishRequests()
+		w.expectRollout(model.PipelineSucceeded)
+	}},
+	{"automatic rollback", rules{dynamic: true, follow: followAll, onFailure: "rollback"}, func(w *world) {
+		w.push(web, bad)
+		w.finishRequests()
+		w.expectRollout(model.PipelineRolledBack)
+		w.expectHeld(web, "web1", "web2")
+	}},
+	{"rotation while a host is offline", rules{enrolled: true, onFailure: "halt"}, func(w *world) {
+		w.setOnline("web2", false)
+		w.rotate()
+		w.settle()
+		w.requireTruth(jobs...)
+		w.expect(w.mismatch(web, "web1") != "", "a job without follow not to apply a secret by itself")
+		w.run(web)
+		w.finishRequests()
+		w.setOnline("web2", true)
+		w.settle()
+		w.requireTruth(web)
+		w.expectHeld(web, "web1", "web2")
+	}},
+	{"changed inventory", rules{dynamic: true}, changeInventory},
+	{"changed inventory that is followed", rules{dynamic: true, follow: followAll}, changeInventory},
+	{"changed enrollments that are followed", rules{enrolled: true, follow: followAll}, func(w *world) {
+		changeInventory(w)
+		w.rotate()
+	}},
+	{"rebuilt host that is watched", rules{dynamic: true, watch: true}, func(w *world) { w.rebuild("web2") }},
+	{"restore after a release", rules{enrolled: true, onFailure: "halt"}, func(w *world) {
+		w.backUp()
+		w.rotate()
+		w.push(web, good)
+		w.finishRequests()
+		w.restore()
+		w.enroll("web3", web)
+		w.settle()
+		w.requireTruth(jobs...)
+		for _, job := range []string{base, web, lb} {
+			w.confirm(job)
+		}
+	}},
+	{"departure before an undo", rules{dynamic: true, onFailure: "halt"}, func(w *world) {
+		w.push(web, good)
+		w.finishRequests()
+		w.depart("web2")
+		w.expect(w.undoLast(web), "the undo to be accepted")
+		w.finishRequests()
+		w.expectHeld(web, "web1")
+	}},
+	{"departure during the bake time", rules{enrolled: true, follow: followAll, onFailure: "undo"}, func(w *world) {
+		w.push(web, good)
+		w.await("the canary to get the version", func() bool { return w.machines["web1"].files[web].version() == w.head[web] })
+		w.wait(bake / 2)
+		w.leave("web1")
+		w.finishRequests()
+		w.expectRollout(model.PipelineSucceeded)
+	}},
+}
+
+func changeInventory(w *world) {
+	w.add("web3", web)
+	w.settle()
+	w.requireTruth(base, web, lb)
+	w.expect(!w.rules.follow[lb] || w.seen["listed in time"], "a check of how soon the new host is listed")
+	w.move("web2", db)
+	w.setVariable("web1", port)
+	w.setVariable("lb1", zone)
+}
+
+func TestScriptedHistories(t *testing.T) {
+	simulation.Prepare(t)
+	for _, script := range scripts {
+		t.Run(script.name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				w := newWorld(t, script.rules, 1)
+				defer w.close()
+				w.add("lb1", lb)
+				w.add("web1", web)
+				w.add("web2", web)
+				w.releaseAll()
+				script.play(w)
+				w.end()
+			})
+		})
+	}
+}
+
+// add adds a host to the dynamic inventory if there is one, and enrolls it otherwise.
+func (w *world) add(host, group string) {
+	if w.rules.dynamic {
+		w.arrive(host, group)
+	} else {
+		w.enroll(host, group)
+	}
+}
+
+// end checks the truth soon after the last action, and again once the slowest retry has had its turn.
+func (w *world) end() {
+	w.t.Helper()
+	w.settle()
+	w.requireTruth(base, web, lb)
+	w.skip()
+	w.requireTruth(jobs...)
+	w.requireProgress()
+}
+
+func (w *world) expect(ok bool, what string) {
+	w.t.Helper()
+	if !ok {
+		w.t.Fatal("expected " + what)
+	}
+}
+
+// expectRollout checks the state of the last rollout.
+func (w *world) expectRollout(want model.PipelineState) {
+	w.t.Helper()
+	p, err := w.db.Pipeline(w.t.Context(), w.last(web).request)
+	w.must(err)
+	if p == nil || p.State != want {
+		w.t.Fatalf("expected a rollout that is %s, got %+v", want, p)
+	}
+}
+
+// expectHeld checks that hosts have what the release of a job would write.
+func (w *world) expectHeld(job string, hosts ...string) {
+	w.t.Helper()
+	for _, host := range hosts {
+		if mismatch := w.mismatch(job, host); mismatch != "" {
+			w.t.Fatalf("expected %s to have the release of %s, but %s: %s", host, job, mismatch, w.why(job, host))
+		}
+	}
+}
