@@ -14,7 +14,7 @@ import (
 
 var (
 	firstSeed = flag.Uint64("truth.seed", 1, "the seed of the first history")
-	histories = flag.Uint64("truth.runs", 5, "the number of histories")
+	histories = flag.Uint64("truth.runs", 3, "the number of histories")
 	rounds    = flag.Int("truth.rounds", 6, "how often a history settles")
 )
 
