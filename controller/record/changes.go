@@ -57,6 +57,7 @@ func validChange(c wire.Change) wire.Change {
 func (s *Secrets) Change(c wire.Change, hosts ...string) wire.Change {
 	s, c = s.of(hosts...), validChange(c)
 	c.Name = s.keptTo(c.Name, maxChangeName)
+	c.Before, c.After = s.HideReplaced(c.Before, c.After)
 	c.Before, c.After, c.Note = s.keptTo(c.Before, maxChangeText), s.keptTo(c.After, maxChangeText), s.keptTo(c.Note, maxChangeText)
 	return c
 }

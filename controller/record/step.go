@@ -342,6 +342,7 @@ func (r *Recorder) writeResult(kind, host string, t *events.Task, o *events.Outc
 		shown.Delete(k)
 	}
 	hideDiff(shown, o)
+	hider.hideReplacedInDiffs(shown)
 	l.Result = hider.body(shown)
 	r.Line(l)
 }

@@ -277,6 +277,15 @@ func (u *undoing) taskResult(done *record.Undone) actions.Result {
 // hidden is the text of a diff without known secrets, which would not be recognized between its markers.
 func (u *undoing) hidden(diff *value.Dict) *value.Dict {
 	diff = diff.Clone()
+	present, hasPresent := diff.Str("before")
+	restored, hasRestored := diff.Str("after")
+	if hasPresent && hasRestored { // either side may have the value that a secret had before a rotation
+		secrets := record.Secrets{Masker: u.project.Masker}
+		present, restored = secrets.HideReplaced(present, restored)
+		restored, present = secrets.HideReplaced(restored, present)
+		diff.Set("before", present)
+		diff.Set("after", restored)
+	}
 	for _, side := range []string{"before", "after"} {
 		if text, ok := diff.Str(side); ok {
 			diff.Set(side, u.project.Masker.Hide(text))
