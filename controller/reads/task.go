@@ -9,6 +9,8 @@ type Task struct {
 	Stores []any
 	// Includes are the keys of the includes around it.
 	Includes []any
+	// Tags include those that it inherits.
+	Tags []string
 	// FactsFor are the other hosts for which it has set variables. "" stands for all.
 	FactsFor []string
 	// Unevaluated says that check mode has not shown what the task would do.
@@ -26,9 +28,14 @@ func (t *Tracker) Begin(host string) *Set {
 // End adds the reads of a task to those of its host.
 func (t *Tracker) End(s *Set, task Task) {
 	unevaluated := t.opt.Check && task.Unevaluated
-	needsOrigins := t.opt.Check && (unevaluated || len(task.Stores) > 0)
+	tracksSkippable := len(t.opt.SkippableTags) > 0
+	skippable := tracksSkippable && t.isSkippable(task)
+	needsOrigins := (t.opt.Check || tracksSkippable) && (unevaluated || skippable || len(task.Stores) > 0)
 	if needsOrigins {
 		t.addOrigins(s, task.Includes)
+	}
+	if skippable {
+		t.addSkippable(s, task)
 	}
 	if unevaluated {
 		s.mu.Lock()

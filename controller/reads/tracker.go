@@ -54,6 +54,8 @@ type Options struct {
 	Groups map[string]int
 	// Check says that the run is in check mode.
 	Check bool
+	// SkippableTags select the tasks for Tracker.Skippable.
+	SkippableTags []string
 }
 
 // Tracker has the reads of one run. It is safe for concurrent use.
@@ -76,6 +78,9 @@ type Tracker struct {
 	common    *Set // counts for all hosts
 	regrouped *Set // decided on the members of groups during the run
 	regroups  atomic.Bool
+
+	skippable         *Set     // of the tasks with Options.SkippableTags
+	storedBySkippable sync.Map // their Task.Stores
 }
 
 // New returns a Tracker.
@@ -89,6 +94,7 @@ func New(opt Options) *Tracker {
 	}
 	t.id(Variable, GroupNames)
 	t.common, t.regrouped = t.newSet(""), t.newSet("")
+	t.skippable = t.newSet("")
 	return t
 }
 

@@ -23,6 +23,9 @@ type Reads struct {
 	// Environment has the hosts whose tasks have read each environment variable of the controller.
 	Environment map[string]string `json:"environment,omitempty"`
 
+	// Skippable is nil unless the run had jobenv.SkippableTags.
+	Skippable *Skippable `json:"skippable,omitempty"`
+
 	// Values has what the inventory sources define for the names in Variables. It covers at least the
 	// hosts of the run and those in Peers.
 	Values Values `json:"values,omitempty"`
@@ -32,6 +35,13 @@ type Reads struct {
 	Hidden string `json:"hidden,omitempty"`
 	// Machines has a digest of the machine ID of each host of the run that has reported one.
 	Machines map[string]string `json:"machines,omitempty"`
+}
+
+// Skippable has the sorted names of what the tasks with jobenv.SkippableTags have read on any host.
+type Skippable struct {
+	Variables   []string `json:"variables,omitempty"`
+	Groups      []string `json:"groups,omitempty"`
+	Environment []string `json:"environment,omitempty"`
 }
 
 // Values has digests of the variables that inventory sources define: by name and then by digest, the

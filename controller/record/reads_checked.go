@@ -1,6 +1,7 @@
 package record
 
 import (
+	"slices"
 	"strconv"
 	"strings"
 )
@@ -20,8 +21,19 @@ func (r *Reads) hostSets() []map[string]string {
 	return sets
 }
 
+// names returns the names of all kinds. s may be nil.
+func (s *Skippable) names() []string {
+	if s == nil {
+		return nil
+	}
+	return slices.Concat(s.Variables, s.Groups, s.Environment)
+}
+
 // Size is about how many bytes the line has.
 func (r *Reads) Size() (size int) {
+	for _, name := range r.Skippable.names() {
+		size += entrySize + len(name)
+	}
 	for name := range r.Values {
 		size += entrySize + len(name)
 	}
@@ -46,6 +58,9 @@ func (r *Reads) check() error {
 		if len(name) > maxHostName {
 			return tooLong
 		}
+	}
+	if slices.ContainsFunc(r.Skippable.names(), func(name string) bool { return len(name) > maxHostName }) {
+		return tooLong
 	}
 	for _, digests := range []map[string]string{r.Secrets, r.Machines} {
 		for name, digest := range digests {

@@ -22,6 +22,9 @@ func reportReads(x *HostTask, o *Outcome) {
 	for _, include := range x.Task.Includes() {
 		task.Includes = append(task.Includes, include.Pos)
 	}
+	for _, tag := range x.Step.Keywords.List(playbook.Tags) {
+		task.Tags = append(task.Tags, value.Str(tag))
+	}
 	addsHost, addsGroup := action == "add_host", action == "group_by" // also if it is skipped
 	items := o.Items
 	if !o.Loop {

@@ -16,6 +16,10 @@ const (
 	// its first task if one of them has no visible host.
 	RequiredGroups = "VOLANT_REQUIRED_GROUPS"
 
+	// SkippableTags is the environment variable with the tags, one per line, that the job's convergence
+	// runs or repairs skip, but this run does not. Its record says what the tasks with them have read.
+	SkippableTags = "VOLANT_SKIPPABLE_TAGS"
+
 	// VisibleHosts is the environment variable with the path of a file that says which hosts the
 	// tasks see in groups and hostvars. Its first line is OnlyHosts or ExceptHosts, and each other
 	// line is a name. The hosts that the run itself selects are always visible.

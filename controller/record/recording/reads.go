@@ -5,6 +5,7 @@ import (
 	"errors"
 	"maps"
 	"slices"
+	"strings"
 
 	"volant/controller/inventory"
 	"volant/controller/reads"
@@ -28,6 +29,7 @@ type inputs struct {
 	groups    map[string]int // see reads.Options
 	secrets   map[string]string
 	check     bool
+	tags      []string // reads.Options.SkippableTags
 	isSecret  func(name string) bool
 }
 
@@ -48,7 +50,10 @@ func (c *Recording) Reads(j *run.Project, check bool) *reads.Tracker {
 	if text, _ := j.Getenv(jobenv.SecretDigests); text != "" {
 		_ = json.Unmarshal([]byte(text), &in.secrets) // a server wrote it
 	}
-	in.tracker = reads.New(reads.Options{Hosts: in.hosts, Groups: in.groups, Check: check})
+	if text, _ := j.Getenv(jobenv.SkippableTags); text != "" {
+		in.tags = strings.Split(text, "\n")
+	}
+	in.tracker = reads.New(reads.Options{Hosts: in.hosts, Groups: in.groups, Check: check, SkippableTags: in.tags})
 	c.inputs = in
 	return in.tracker
 }
@@ -58,7 +63,7 @@ func (in *inputs) line() *record.Reads {
 	if in == nil {
 		return nil
 	}
-	l := &record.Reads{Secrets: in.secrets, Machines: map[string]string{}}
+	l := &record.Reads{Secrets: in.secrets, Machines: map[string]string{}, Skippable: in.skippable()}
 	readers := map[reads.Kind]rangesByName{reads.Variable: {}, reads.Group: {}, reads.Environment: {}, reads.Peer: {}}
 	peers := peerReaders{byPlace: make([]ranges, len(in.hosts))}
 	covered := make([]bool, len(in.hosts))
@@ -103,6 +108,22 @@ func (in *inputs) line() *record.Reads {
 		return nil
 	}
 	return l
+}
+
+// skippable returns record.Reads.Skippable.
+func (in *inputs) skippable() *record.Skippable {
+	if len(in.tags) == 0 {
+		return nil
+	}
+
+	names := map[reads.Kind][]string{}
+	for _, input := range in.tracker.Skippable() {
+		if name := in.recordedName(input); name != "" {
+			names[input.Kind] = append(names[input.Kind], name)
+		}
+	}
+	sorted := func(kind reads.Kind) []string { return slices.Compact(slices.Sorted(slices.Values(names[kind]))) }
+	return &record.Skippable{Variables: sorted(reads.Variable), Groups: sorted(reads.Group), Environment: sorted(reads.Environment)}
 }
 
 // besideEverything are the variables that are listed for a host that has read all variables. The

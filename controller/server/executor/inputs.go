@@ -9,6 +9,7 @@ import (
 	"volant/controller/server/inputs"
 	"volant/controller/server/model"
 	"volant/controller/server/osuser"
+	"volant/controller/server/runspec"
 	"volant/internal/jobenv"
 )
 
@@ -31,6 +32,9 @@ func (e *Executor) inputEnviron(ctx context.Context, s model.RunSpec, files *osu
 		text, _ := json.Marshal(digests) // it has only strings
 		env = append(env, jobenv.SecretDigests+"="+string(text))
 	}
+	if tags := e.skippableTags(s); len(tags) > 0 {
+		env = append(env, jobenv.SkippableTags+"="+strings.Join(tags, "\n"))
+	}
 	if o.Converge != nil && len(o.Converge.Groups) > 0 {
 		env = append(env, jobenv.RequiredGroups+"="+strings.Join(o.Converge.Groups, "\n"))
 	}
@@ -49,6 +53,22 @@ func (e *Executor) inputEnviron(ctx context.Context, s model.RunSpec, files *osu
 		lines = slices.Concat([]string{jobenv.OnlyHosts}, visible.Ready)
 	}
 	return append(env, jobenv.VisibleHosts+"="+files.Add(strings.Join(lines, "\n")+"\n")), nil
+}
+
+// skippableTags returns jobenv.SkippableTags, or nil if the run may leave out such tasks itself.
+func (e *Executor) skippableTags(s model.RunSpec) []string {
+	j, err := e.Projects.Job(s.Project, s.Job)
+	if err != nil || s.Options.Variant() {
+		return nil
+	}
+
+	tags := slices.Concat(j.Converge.SkipTags, j.Remediate.SkipTags)
+	tags = slices.DeleteFunc(tags, func(tag string) bool { return slices.Contains(j.SkipTags, tag) })
+	skipped := runspec.Launched(s).SkipTags
+	if slices.ContainsFunc(tags, func(tag string) bool { return slices.Contains(skipped, tag) }) {
+		return nil
+	}
+	return tags
 }
 
 // secretDigests returns jobenv.SecretDigests. It must be called before the values are read: if a

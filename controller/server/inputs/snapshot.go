@@ -31,6 +31,7 @@ type Snapshot struct {
 
 	inventory *Inventory
 	secrets   map[secretUse]string // digests
+	skippable *record.Skippable    // nil unless the run had those tasks
 
 	// These are sorted lists of hosts, in the maps by what they have read.
 	reached, failed, inSync, hidden       []string
@@ -95,6 +96,7 @@ func Encode(r *record.Report) string {
 	s.Reads = record.Reads{
 		Variables: convertAll(reads.Variables), Groups: convertAll(reads.Groups), Peers: convertAll(reads.Peers),
 		Environment: convertAll(reads.Environment), Values: record.Values{}, Secrets: reads.Secrets, Hidden: convert(reads.Hidden),
+		Skippable: reads.Skippable,
 	}
 	for name, digests := range reads.Values {
 		s.Reads.Values[name] = convertAll(digests)
@@ -197,7 +199,7 @@ func Decode(text string) (*Snapshot, error) {
 		inventory: NewInventory(listing, slices.Collect(maps.Keys(s.Reads.Variables))), secrets: map[secretUse]string{},
 		reached: hosts(s.Reached), failed: hosts(s.Failed), inSync: hosts(s.InSync), hidden: hosts(s.Reads.Hidden),
 		variables: readers(s.Reads.Variables), groups: readers(s.Reads.Groups), peers: readers(s.Reads.Peers),
-		environment: readers(s.Reads.Environment),
+		environment: readers(s.Reads.Environment), skippable: s.Reads.Skippable,
 	}
 	for key, digest := range s.Reads.Secrets {
 		out.secrets[parseSecretKey(key)] = digest

@@ -138,6 +138,8 @@ func (e *evidence) assessInputs(host string, follow []string) (a assessment) {
 	}
 	changes := inputs.Outstanding(host, applied, check)
 	changes = append(changes, e.changesSince(e.earlierRun(host), withInventory).Changes(host)...)
+	skippable := e.skippableOf(run.Revision)
+	changes = skippable.AppendOutstanding(changes, host, e.changesSinceFullRun(host, run, applied), check)
 	lastIsCurrent := visitedSince && last != nil && len(last.Changes(host)) == 0
 
 	if len(changes) == 0 {
@@ -155,6 +157,9 @@ func (e *evidence) assessInputs(host string, follow []string) (a assessment) {
 		followed = followed && slices.Contains(follow, change.Follow())
 		if !slices.Contains(a.doubt.Needs, change.Follow()) {
 			a.doubt.Needs = append(a.doubt.Needs, change.Follow())
+		}
+		if len(e.job.Converge.SkipTags) > 0 && skippable.Reads(change) {
+			a.doubt.Wait = waitSkippable
 		}
 		if change.Emptied != "" && slices.Contains(follow, model.FollowInventory) {
 			a.doubt.Wait = fmt.Sprintf("The group %s has become empty, which is not followed. Run the job to apply that.", change.Emptied)

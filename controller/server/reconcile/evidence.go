@@ -27,6 +27,7 @@ type evidence struct {
 	sets      map[string]store.RunInputSet // by run
 	restore   model.Restore
 	agentLost map[string]time.Time
+	skippable map[string]*inputs.Skippable // by revision; see skippableOf
 
 	// These are set by setPresent.
 	survey  survey
@@ -93,6 +94,11 @@ func (rc *Service) readEvidence(ctx context.Context, project string, j *jobs.Job
 		runs[r.Run] = true
 		runs[history.Hosts[host].Run] = true
 		runs[e.earlierRun(host)] = true
+	}
+	for _, fullRuns := range e.fullRuns() {
+		for _, run := range fullRuns {
+			runs[run] = true
+		}
 	}
 	if e.sets, err = rc.DB.RunInputSets(ctx, slices.Collect(maps.Keys(runs))); err != nil {
 		return nil, err

@@ -9,9 +9,12 @@ import (
 // KeptReleases is the number of released revisions that a job can be rolled back to.
 const KeptReleases = 10
 
+// maxFullRuns bounds History.FullRuns of a revision, besides the run of its release.
+const maxFullRuns = 200
+
 // Derive returns the revisions that events lead to. They are in the order in which they happened.
 func Derive(events []Event) History {
-	h := History{Hosts: map[string]Applied{}}
+	h := History{Hosts: map[string]Applied{}, FullRuns: map[string][]string{}}
 	byID := map[string]*Revision{}
 	events = slices.Clone(events)
 	for i := range events {
@@ -67,13 +70,15 @@ func (h *History) apply(e Event, r *Revision) {
 	}
 }
 
-// keep sets Releases and Events. Besides the latest release of each revision in Releases, it keeps
-// the last KeptReleases of all releases, because an undo makes the one before it the latest.
+// keep sets Releases, FullRuns and Events. Besides the latest release of each revision in Releases, it
+// keeps the last KeptReleases of all releases, because an undo makes the one before it the latest.
 func (h *History) keep(events []Event, byID map[string]*Revision) {
 	releases := 0
-	kept := map[*Revision]bool{} // for Releases
+	kept := map[*Revision]bool{}     // for Releases
+	repeated := map[*Revision]bool{} // on some host, by a later event
 	for _, e := range slices.Backward(events) {
 		r := byID[e.Revision]
+		sinceRelease := !kept[r]
 		keptRelease := false
 		if e.Verdict == Released {
 			releases++
@@ -90,12 +95,26 @@ func (h *History) keep(events []Event, byID map[string]*Revision) {
 
 		e.Remove(func(host string) bool { return h.Hosts[host].Request != e.Request })
 		hasHosts := len(e.Applied)+len(e.Incomplete) > 0
+		repeated[r] = repeated[r] || (e.Repeats && hasHosts)
+		mayMatter := hasHosts || keptRelease || repeated[r]
+		isFullRun := sinceRelease && mayMatter && h.addFullRun(e, r)
 		givesStatus := e.Request == r.Request && r.listed()
-		if hasHosts || givesStatus || keptRelease {
+		if hasHosts || givesStatus || keptRelease || isFullRun {
 			h.Events = append(h.Events, e)
 		}
 	}
 	slices.Reverse(h.Events)
+}
+
+// addFullRun adds the run of an event about r to FullRuns, and reports whether it belongs there.
+func (h *History) addFullRun(e Event, r *Revision) bool {
+	inUse := len(r.Hosts) > 0 || r == h.Released
+	hasRoom := len(h.FullRuns[r.ID]) < maxFullRuns || e.Verdict == Released
+	if e.Repeats || e.Run == "" || !inUse || !hasRoom {
+		return false
+	}
+	h.FullRuns[r.ID] = append(h.FullRuns[r.ID], e.Run)
+	return true
 }
 
 // listed reports whether a revision is in History.Revisions.

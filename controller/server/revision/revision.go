@@ -153,6 +153,10 @@ type History struct {
 	// not a host runs them. The first is Released. A release that was undone does not count.
 	Releases []Release
 	Hosts    map[string]Applied
+	// FullRuns has, for the released revision and those that hosts run, the runs since its latest
+	// release that do not just repeat it, the latest first. It may lack those that other such runs
+	// have replaced on all hosts.
+	FullRuns map[string][]string
 	// Events are those from which Derive returns the same History.
 	Events []Event
 }

@@ -122,6 +122,24 @@ func TestJournalKeepsTheLastRevisionsBehindManyReleasesOfOne(t *testing.T) {
 	}
 }
 
+func TestWavesOutlastTheRunsThatRepeatThem(t *testing.T) {
+	var h History
+	for _, e := range []Event{
+		{Request: 1, Run: "old", Verdict: Released, Applied: []string{"a", "b"}},
+		{Request: 2, Verdict: Released},
+		{Request: 3, Run: "wave 1", Applied: []string{"a"}},
+		{Request: 4, Run: "wave 2", Applied: []string{"b"}},
+		{Request: 5, Run: "follow 1", Repeats: true, Applied: []string{"a", "b"}},
+		{Request: 6, Run: "follow 2", Repeats: true, Applied: []string{"a", "b"}},
+	} {
+		e.Revision = "r"
+		h = Derive(append(h.Events, e))
+	}
+	if diff := cmp.Diff([]string{"wave 2", "wave 1"}, h.FullRuns["r"]); diff != "" {
+		t.Errorf("expected the waves of the latest release:\n%s", diff)
+	}
+}
+
 func TestStoredJournalsOpenWhole(t *testing.T) {
 	for _, name := range []string{"journal-1.json", "journal-2.json"} {
 		stored, err := os.ReadFile("testdata/" + name)

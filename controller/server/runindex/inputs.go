@@ -98,6 +98,11 @@ func (h *History) forgetInputsOf(ctx context.Context, job store.IndexedJob, now 
 	for _, a := range history.Hosts {
 		applied[a.Run] = true
 	}
+	for _, fullRuns := range history.FullRuns {
+		for _, run := range fullRuns {
+			applied[run] = true
+		}
+	}
 
 	runs = slices.DeleteFunc(runs, func(run string) bool { return applied[run] })
 	for batch := range slices.Chunk(runs, 1000) {
