@@ -170,6 +170,10 @@ func (rc *Service) actOn(ctx context.Context, e *evidence, f converge.Facts) (do
 		}
 	}
 
+	if err := rc.protectClaimedDrift(ctx, e, doubts); err != nil {
+		return nil, false, err
+	}
+
 	// A check that a server of 0.4.0 runs records no inputs, and would be repeated without end.
 	beside, err := rc.besideOlderServer(ctx, e.project)
 	if err != nil {

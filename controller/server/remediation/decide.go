@@ -210,14 +210,19 @@ func (d *Decision) observe(name string, h *Host, f Facts) {
 
 // suspension says why a host that has been drifted since a time is left alone, or "".
 func (f Facts) suspension(host string, since time.Time) string {
-	for _, m := range f.Findings[host].Marks {
+	return cmp.Or(f.Findings[host].Claim(since), f.Findings[host].Wait, f.Suspended)
+}
+
+// Claim says who has acknowledged or silenced the drift that has lasted since a time, or returns "".
+func (f Finding) Claim(since time.Time) string {
+	for _, m := range f.Marks {
 		if !m.Until.IsZero() {
 			return "The drift is silenced by " + cmp.Or(m.User, "a user") + "."
 		} else if !since.After(m.At) { // otherwise it was about an earlier drift
 			return "The drift is acknowledged by " + cmp.Or(m.User, "a user") + "."
 		}
 	}
-	return cmp.Or(f.Findings[host].Wait, f.Suspended)
+	return ""
 }
 
 // schedule cancels the pending requests that must not start, and finds the hosts that are due. A job

@@ -1,0 +1,35 @@
+package reconcile
+
+import (
+	"context"
+
+	"volant/controller/server/converge"
+	"volant/controller/server/model"
+	"volant/controller/server/remediation"
+)
+
+// protectClaimedDrift keeps convergence from resolving the doubts about hosts whose drift someone
+// has acknowledged or silenced. The run would overwrite an emergency fix.
+func (rc *Service) protectClaimedDrift(ctx context.Context, e *evidence, doubts map[string]converge.Doubt) error {
+	anyDrifted := false
+	for host := range doubts {
+		anyDrifted = anyDrifted || e.results[host].Status == model.HostDrifted
+	}
+	if !anyDrifted || !e.job.Converge.On {
+		return nil
+	}
+
+	findings, err := rc.History.Unresolved(ctx, e.project+"/"+e.job.Name, rc.Now())
+	waitForClaims(doubts, findings)
+	return err
+}
+
+func waitForClaims(doubts map[string]converge.Doubt, findings map[string]remediation.Finding) {
+	for host, doubt := range doubts {
+		finding := findings[host]
+		if claim := finding.Claim(finding.Since); claim != "" && finding.Status == model.HostDrifted {
+			doubt.Wait = claim + " A run would overwrite it, so run the job when that is intended."
+			doubts[host] = doubt
+		}
+	}
+}
