@@ -47,7 +47,7 @@ func (d *decider) doubtAbout(c model.Convergence, applied revision.Applied) (_ D
 // doubtObstacle says why a run must not resolve a doubt, or returns "".
 func (d *decider) doubtObstacle(doubt Doubt, applied revision.Applied) string {
 	unfollowed := slices.ContainsFunc(doubt.Needs, func(input string) bool { return !slices.Contains(d.Follow, input) })
-	hasRelease := d.History.Released != nil && applied.Revision == d.History.Released.ID
+	hasRelease := d.History.Released != nil && applied.Of(d.History.Released.ID)
 
 	switch {
 	case doubt.Wait != "":
@@ -55,7 +55,7 @@ func (d *decider) doubtObstacle(doubt Doubt, applied revision.Applied) string {
 	case unfollowed:
 		return "Run the job to apply the change."
 	case !hasRelease:
-		return "The host has a newer revision than the released one."
+		return "The host has a newer revision than the released one. Run the job to release one for all hosts."
 	}
 	return ""
 }

@@ -97,6 +97,7 @@ func SurveyDue(p *model.Pipeline) bool {
 type LaterRun struct {
 	Request int64
 	Hosts   []string // sorted; they are present and still have the revision
+	Inputs  bool     // it has applied changed inputs
 }
 
 // Surveyed says which hosts got the revision of a release from other runs than its waves.
@@ -140,6 +141,9 @@ func (e Surveyed) apply(m *machine) bool {
 		first = len(m.Stages)
 	}
 	m.Stages = slices.Insert(m.Stages, first, stages...)
+	if slices.ContainsFunc(e.Runs, func(run LaterRun) bool { return run.Inputs }) {
+		u.Message += " Secrets or inventory changes that were followed since the rollout are undone too. To apply today's, roll back or run the job."
+	}
 
 	switch {
 	case len(e.New) == 0:

@@ -18,10 +18,12 @@ import (
 
 // The causes other than changed inputs.
 const (
-	causeRebuilt   = "The host was rebuilt"
-	causeRestored  = "The server was restored from a backup, so the host may have another revision"
-	causeAgentLost = "The resident agent is missing or was reinstalled, so the host may be another machine"
-	causeRejected  = "The host has a rejected revision"
+	causeRebuilt    = "The host was rebuilt"
+	causeRestored   = "The server was restored from a backup, so the host may have another revision"
+	causeAgentLost  = "The resident agent is missing or was reinstalled, so the host may be another machine"
+	causeReturned   = "The host was out of the inventory, so it may be another machine"
+	causeIncomplete = "A run of another revision has failed on the host"
+	causeRejected   = "The host has a rejected revision"
 )
 
 // assessment is what has happened to a host since its last run. The zero value means nothing.
@@ -42,7 +44,7 @@ func (rc *Service) assess(ctx context.Context, e *evidence, follow []string) (ma
 	all := map[string]assessment{}
 	for host := range e.results {
 		a := e.assessHost(host, follow, checked)
-		if a.cause.Text != "" || a.check {
+		if a.cause.Text != "" || a.doubt.Cause != "" || a.check {
 			all[host] = a
 		}
 	}
@@ -103,8 +105,35 @@ func (e *evidence) assessHost(host string, follow []string, checked map[string]s
 		}
 	case e.history.RunsRejected(host):
 		return assessment{cause: runindex.Cause{Text: causeRejected, Status: model.HostPending}}
+	case e.hasReturned(host):
+		a := unknown(causeReturned)
+		a.check = true
+		return a
+	case e.hasPartOfAnotherRevision(host):
+		return assessment{doubt: converge.Doubt{Cause: causeIncomplete + ".", Wait: "Run the job, or roll it back."}}
 	}
 	return e.assessInputs(host, follow)
+}
+
+// hasReturned reports whether a host was out of a dynamic inventory since its last run, but too
+// briefly to get the release again.
+func (e *evidence) hasReturned(host string) bool {
+	row := e.rows[host]
+	converges := row.Enrolled || row.New || row.Unverified
+	return !converges && e.results[host].Started.Before(row.Arrived)
+}
+
+// hasPartOfAnotherRevision reports whether a run of another revision than the released one has
+// ended without completing a host.
+func (e *evidence) hasPartOfAnotherRevision(host string) bool {
+	applied := e.history.Hosts[host]
+	r := e.results[host]
+	if !applied.Incomplete || e.history.Released == nil || applied.Of(e.history.Released.ID) {
+		return false
+	}
+
+	hasEnded := r.Run >= applied.Run
+	return hasEnded && r.Found() != model.HostInSync
 }
 
 // differsAfterRestore reports whether a host of a converging job was visited after a restore, but
@@ -143,7 +172,9 @@ func (e *evidence) assessInputs(host string, follow []string) (a assessment) {
 	lastIsCurrent := visitedSince && last != nil && len(last.Changes(host)) == 0
 
 	if len(changes) == 0 {
-		a = e.keepCause(host, applied != nil || check != nil)
+		// A run with tags may have read an input without applying it everywhere.
+		mayHavePart := run.PartOf != "" && r.Found() != model.HostInSync
+		a = e.keepCause(host, (applied != nil && !mayHavePart) || check != nil)
 		neverRecorded := applied == nil && last == nil && r.Found() == model.HostInSync
 		changedBack := visitedSince && last != nil && !lastIsCurrent && r.Found() == model.HostPending
 		a.check = neverRecorded || changedBack
@@ -152,7 +183,7 @@ func (e *evidence) assessInputs(host string, follow []string) (a assessment) {
 
 	a.cause = runindex.Cause{Text: inputs.Describe(changes), Status: model.HostPending}
 	a.doubt = converge.Doubt{Cause: a.cause.Text + ".", Untried: run.Incomplete && len(applied.Changes(host)) > 0}
-	followed := e.history.Released != nil && run.Revision == e.history.Released.ID
+	followed := e.history.Released != nil && run.Of(e.history.Released.ID)
 	for _, change := range changes {
 		followed = followed && slices.Contains(follow, change.Follow())
 		if !slices.Contains(a.doubt.Needs, change.Follow()) {
@@ -179,7 +210,7 @@ func (e *evidence) assessInputs(host string, follow []string) (a assessment) {
 // sharesInventory reports whether the surveyed inventory is the one that a run would read again. A
 // host with a newer revision than the released one may have had other inventory files.
 func (e *evidence) sharesInventory(run revision.Applied) bool {
-	if e.survey.listing == nil || !e.survey.static || run.Revision == e.survey.revision {
+	if e.survey.listing == nil || !e.survey.static || run.Of(e.survey.revision) {
 		return true
 	}
 	return !slices.ContainsFunc(runspec.Values(e.job.Inventory), func(source string) bool { return source != jobs.Enrolled })
@@ -194,7 +225,7 @@ func (e *evidence) keepCause(host string, recorded bool) assessment {
 		cause = cmp.Or(cause, strings.TrimSuffix(e.rows[host].Cause, "."))
 	}
 
-	isOfInputs := !slices.Contains([]string{"", causeRebuilt, causeRestored, causeAgentLost, causeRejected}, cause)
+	isOfInputs := !slices.Contains([]string{"", causeRebuilt, causeRestored, causeAgentLost, causeReturned, causeIncomplete, causeRejected}, cause)
 	presentKnown := e.now.Inventory != nil && e.secrets.complete()
 	if !isOfInputs || (recorded && presentKnown) {
 		return assessment{}

@@ -112,7 +112,7 @@ func delaysChecks(q *model.Request) bool {
 // where that is what they should have: a newer commit would hide whether the inputs matter.
 func (rc *Service) submitCheck(ctx context.Context, e *evidence, hosts []string) (taken []string, _ error) {
 	s := e.survey
-	taken = slices.DeleteFunc(slices.Clone(hosts), func(host string) bool { return e.history.Hosts[host].Revision != s.revision })
+	taken = slices.DeleteFunc(slices.Clone(hosts), func(host string) bool { return !e.history.Hosts[host].Of(s.revision) })
 	if s.listing == nil || len(taken) == 0 {
 		_, taken, err := rc.SubmitCheck(ctx, e.project, e.job.Name, hosts)
 		return taken, err

@@ -45,7 +45,7 @@ type arrival struct {
 // that a host which retries does not hold up other writers.
 func (h *Hosts) enroll(ctx context.Context, a *arrival) (name string, _ error) {
 	link, former, err := a.link(ctx, h.DB.Reader)
-	if err == nil {
+	if err == nil && link != nil { // a host that returns after leaving has none
 		err = h.awaitRestore(ctx, link)
 	}
 	if err == nil && former == nil && link.ChecksNames() {

@@ -29,6 +29,11 @@ func Derive(events []Event) History {
 		if r.Status == Rejected && e.Empty { // no gate has judged it again, so it stays rejected
 			e.Verdict = ""
 		}
+		// Undoing a later run of the released revision, as one for a new secret, returns to its release.
+		undone := e.Verdict == Rejected && !e.Gate && !e.RolledBack
+		if undone && r.Status == Released {
+			e.Verdict = ""
+		}
 		h.apply(*e, r)
 	}
 
@@ -63,7 +68,7 @@ func (h *History) apply(e Event, r *Revision) {
 		r.Requested = e.Requested
 	}
 
-	a := Applied{Revision: r.ID, Request: e.Request, Run: e.Run, Rollout: e.Rollout, Open: e.Open, Started: e.Started, Repeats: e.Repeats}
+	a := Applied{Revision: r.ID, Request: e.Request, Run: e.Run, Rollout: e.Rollout, Open: e.Open, Started: e.Started, Repeats: e.Repeats, PartOf: e.PartOf}
 	for i, host := range slices.Concat(e.Applied, e.Incomplete) {
 		a.Incomplete = i >= len(e.Applied)
 		h.Hosts[host] = a

@@ -64,6 +64,17 @@ func ID(s model.RunSpec) string {
 	return hex.EncodeToString(sum[:6])
 }
 
+// PartOf returns Applied.PartOf for a spec.
+func PartOf(s model.RunSpec) string {
+	if len(s.Options.Tags)+len(s.Options.SkipTags) == 0 {
+		return ""
+	}
+
+	s.Options.Tags = nil
+	s.Options.SkipTags = nil
+	return ID(s)
+}
+
 // Event is what a request has done to a revision. Its JSON is stored.
 type Event struct {
 	Request   int64         `json:"request"`
@@ -82,6 +93,7 @@ type Event struct {
 
 	Run     string `json:"run,omitempty"`
 	Repeats bool   `json:"repeats,omitempty"` // as in Applied
+	PartOf  string `json:"part_of,omitempty"` // as in Applied
 	Rollout int64  `json:"rollout,omitempty"` // as in Applied
 	Open    bool   `json:"open,omitempty"`    // as in Applied
 	// Applied and Incomplete are the hosts that have got the revision, and have not lost it to an undo.
@@ -131,7 +143,12 @@ type Applied struct {
 	Incomplete bool
 	Started    time.Time
 	Repeats    bool // the server has repeated the revision of an earlier request
+	// PartOf is set if the run had the launch option tags or skip_tags, and is its revision without them.
+	PartOf string
 }
+
+// Of reports whether the run had a revision, or some of its tasks.
+func (a Applied) Of(id string) bool { return id != "" && (a.Revision == id || a.PartOf == id) }
 
 // Release is the latest release of a revision.
 type Release struct {

@@ -173,7 +173,7 @@ func (s *surveyor) add(r *model.Request, changed func() ([]string, error)) error
 	if r.Options.Converge == nil {
 		s.Others = append(s.Others, hosts...)
 	} else if len(hosts) > 0 {
-		s.Runs = append(s.Runs, pipeline.LaterRun{Request: r.ID, Hosts: hosts})
+		s.Runs = append(s.Runs, pipeline.LaterRun{Request: r.ID, Hosts: hosts, Inputs: r.Options.Converge.Inputs})
 	}
 	return nil
 }

@@ -160,6 +160,7 @@ func (r *revisionReader) rejectIfUndone(ctx context.Context, e *revision.Event) 
 func (r *revisionReader) event(ctx context.Context, q *appliedRequest) (revision.Event, error) {
 	o := q.Options
 	e := revision.Event{Request: q.ID, Requested: q.Requested, Started: q.Started, Revision: q.revision, Content: q.Content, Repeats: o.Repeats()}
+	e.PartOf = revision.PartOf(q.RunSpec)
 	isStage := o.Parent != nil && (o.Parent.Kind == model.StageWave || o.Parent.Kind == model.StageSlice)
 	whole := !o.Partial() && !e.Repeats && !isStage
 	finished := q.State == model.RequestFinished && q.Error == ""
