@@ -240,7 +240,10 @@ func (w *world) finished(p *process, failing string) {
 	case p.command == "undo":
 		run := w.recorded(p.target)
 		if len(run.undone) == len(run.before) && isWhole(run.request) {
-			w.reject(run.version, run.id, false)
+			earlier := slices.DeleteFunc(slices.Clone(w.releases), func(r *process) bool { return r.record.ID() >= p.target })
+			if len(earlier) == 0 || earlier[len(earlier)-1].version != run.version { // otherwise it has only repeated the release
+				w.reject(run.version, run.id, false)
+			}
 			w.releases = slices.DeleteFunc(w.releases, func(r *process) bool { return r.version == run.version && r.record.ID() >= p.target })
 		}
 	case p.check:
@@ -312,7 +315,9 @@ func (w *world) noteSuccesses() {
 		}
 		if isWhole(q) && (q.Pipeline == model.PipelineUndone || q.Pipeline == model.PipelinePartlyUndone) {
 			version := w.contents[q.Content] // the directory may have changed since the plan
-			w.reject(version, id, w.rejected[version][id])
+			if failedGate := w.rejected[version][id]; failedGate || version != w.released() {
+				w.reject(version, id, failedGate)
+			}
 		}
 		delete(w.plans, id)
 		if q.State != model.RequestFinished || q.Error != "" {

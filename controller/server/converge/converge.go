@@ -79,6 +79,8 @@ type Facts struct {
 	Doubts map[string]Doubt
 	// Follow has the inputs that both the job and its release follow.
 	Follow []string
+	// Rollout is the job's rollout that is running or baking, or 0.
+	Rollout int64
 
 	// Others has the converging jobs by PROJECT/JOB, including this one.
 	Others map[string]Other

@@ -1,6 +1,7 @@
 package converge
 
 import (
+	"fmt"
 	"slices"
 	"time"
 
@@ -54,6 +55,8 @@ func (d *decider) doubtObstacle(doubt Doubt, applied revision.Applied) string {
 		return doubt.Wait
 	case unfollowed:
 		return "Run the job to apply the change."
+	case d.Rollout != 0: // a host that changes after the plan would leave its wave
+		return fmt.Sprintf("Rollout %d is in progress.", d.Rollout)
 	case !hasRelease:
 		return "The host has a newer revision than the released one. Run the job to release one for all hosts."
 	}

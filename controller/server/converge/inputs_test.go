@@ -46,6 +46,10 @@ func TestFollowedRunsRestAndObeyWindowsAndRefusals(t *testing.T) {
 	j.expect(time.Hour)
 	j.expectState("lb", model.ConvergencePending, "windows")
 	j.InWindow = true
+	j.Rollout = 7
+	j.expect(time.Hour)
+	j.expectState("lb", model.ConvergencePending, "Rollout 7")
+	j.Rollout = 0
 	j.Doubts["lb"] = Doubt{Cause: "Group web lost w1.", Wait: "It is empty."}
 	j.expect(time.Hour)
 	j.expectState("lb", model.ConvergencePending, "It is empty.")

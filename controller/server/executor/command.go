@@ -118,7 +118,7 @@ func (e *Executor) Command(ctx context.Context, s model.RunSpec, p *projects.Pro
 	if d.Forks > 0 {
 		add("--forks", strconv.Itoa(d.Forks))
 	}
-	inputs, err := e.inputEnviron(ctx, s, files)
+	inputs, err := e.inputEnviron(ctx, s, p, files)
 	if err != nil {
 		return nil, nil, err
 	}

@@ -9,13 +9,15 @@ import (
 	"volant/controller/server/inputs"
 	"volant/controller/server/model"
 	"volant/controller/server/osuser"
+	"volant/controller/server/projects"
 	"volant/controller/server/runspec"
+	"volant/controller/server/store"
 	"volant/internal/jobenv"
 )
 
 // inputEnviron returns the variables by which a run reports its secrets and learns which hosts its
 // tasks see, or by which a listing reports the inventory.
-func (e *Executor) inputEnviron(ctx context.Context, s model.RunSpec, files *osuser.Files) (env []string, _ error) {
+func (e *Executor) inputEnviron(ctx context.Context, s model.RunSpec, p *projects.Project, files *osuser.Files) (env []string, _ error) {
 	o := s.Options
 	switch {
 	case o.ListVariables != nil:
@@ -47,9 +49,10 @@ func (e *Executor) inputEnviron(ctx context.Context, s model.RunSpec, files *osu
 		return env, err
 	}
 
-	// Other runs may have a newer commit, whose new hosts no listing has had.
+	// A host in neither list has arrived this moment, unless the run has another inventory than the listing.
 	lines := slices.Concat([]string{jobenv.ExceptHosts}, visible.Waiting)
-	if o.Converge != nil { // a host that has arrived this moment is in neither list
+	sameInventory := visible.Sources != "" && visible.Sources == e.InventoryDigest(p, s.Definition)
+	if o.Converge != nil || sameInventory {
 		lines = slices.Concat([]string{jobenv.OnlyHosts}, visible.Ready)
 	}
 	return append(env, jobenv.VisibleHosts+"="+files.Add(strings.Join(lines, "\n")+"\n")), nil
@@ -69,6 +72,15 @@ func (e *Executor) skippableTags(s model.RunSpec) []string {
 		return nil
 	}
 	return tags
+}
+
+// InventoryDigest identifies the inventory sources of a job and their files. It is "" if they cannot be read.
+func (e *Executor) InventoryDigest(p *projects.Project, d *model.Definition) string {
+	files, err := e.Projects.FilesDigest(p, d.Inventories)
+	if err != nil || len(d.Inventories) == 0 {
+		return ""
+	}
+	return store.Digest(append([]string{files}, d.Inventories...)...)
 }
 
 // secretDigests returns jobenv.SecretDigests. It must be called before the values are read: if a

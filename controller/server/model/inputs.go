@@ -19,4 +19,6 @@ type VisibleHosts struct {
 	Ready []string `json:"ready"`
 	// Waiting are the sorted others, which have yet to converge or have left.
 	Waiting []string `json:"waiting,omitempty"`
+	// Sources is a digest of the inventory's files, or "" if the hosts can no longer be listed.
+	Sources string `json:"sources,omitempty"`
 }

@@ -25,7 +25,8 @@ import (
 )
 
 // convergeAll advances the convergence of all jobs, and returns when it has to be called again, or zero.
-func (rc *Service) convergeAll(ctx context.Context) (next time.Time, failures error) {
+// rows is the number of hosts of all jobs together.
+func (rc *Service) convergeAll(ctx context.Context) (next time.Time, rows int, failures error) {
 	names, failures := rc.DB.ConvergingJobs(ctx)
 	for project, j := range rc.AllJobs {
 		if name := project + "/" + j.Name; j.Converge.On && !slices.Contains(names, name) {
@@ -42,13 +43,14 @@ func (rc *Service) convergeAll(ctx context.Context) (next time.Time, failures er
 		})
 		failures = errors.Join(failures, core.Ignore(err, store.ErrRequestChanged))
 		offline = append(offline, d.Offline...)
+		rows += len(d.State)
 		sooner := !d.Next.IsZero() && d.Next.Before(next)
 		if next.IsZero() || sooner {
 			next = d.Next
 		}
 	}
 	rc.offline.Store(&offline)
-	return next, failures
+	return next, rows, failures
 }
 
 // WatchReturns starts a pass when a host connects that convergence waits for, until ctx ends.
@@ -116,7 +118,7 @@ func (rc *Service) keepReproducible(ctx context.Context, project string, j *jobs
 
 // decideConvergence decides about a converging job, and carries that out.
 func (rc *Service) decideConvergence(ctx context.Context, project string, j *jobs.Job) (d converge.Decision, _ error) {
-	before, f, err := rc.convergenceFacts(ctx, project, j)
+	before, f, err := rc.convergenceFacts(ctx, project, j, rc.enrolledInPass)
 	if err != nil {
 		return d, err
 	}
@@ -191,9 +193,13 @@ func (rc *Service) addSurvey(ctx context.Context, e *evidence, f *converge.Facts
 	if f.Others, err = rc.othersOf(ctx, *f, own); err != nil {
 		return s, err
 	}
-	if f.Busy, err = rc.busyHosts(ctx, e.project, e.job); err != nil {
+	open, err := rc.DB.OpenRequests(ctx)
+	if err != nil {
 		return s, err
 	}
+	f.Busy = rc.busyHosts(e.project, e.job, open)
+	f.Rollout = runningRollout(e.project, e.job.Name, open)
+
 	hidden, err := rc.updateVisible(ctx, e, *f, s)
 	if err != nil {
 		return s, err
@@ -319,7 +325,7 @@ func (rc *Service) convergence(ctx context.Context, project, job string) (conver
 
 // convergenceFacts returns the state of a job and the facts apart from its survey. It reads the
 // requests before the revisions, so that those include the runs of the closed ones.
-func (rc *Service) convergenceFacts(ctx context.Context, project string, j *jobs.Job) (converge.State, converge.Facts, error) {
+func (rc *Service) convergenceFacts(ctx context.Context, project string, j *jobs.Job, enrolled enrolledReader) (converge.State, converge.Facts, error) {
 	f := converge.Facts{Project: project, Job: j.Name, MaxFailures: j.Converge.MaxFailures, Results: map[int64]converge.Result{}}
 	state, err := rc.convergence(ctx, project, j.Name)
 	if err != nil {
@@ -338,7 +344,7 @@ func (rc *Service) convergenceFacts(ctx context.Context, project string, j *jobs
 
 	var historyErr, enrolledErr error
 	f.History, historyErr = rc.History.Revisions(ctx, project, j.Name)
-	f.Enrolled, enrolledErr = rc.enrolledHosts(ctx, project, j)
+	f.Enrolled, enrolledErr = rc.enrolledHosts(ctx, project, j, enrolled)
 	var leftErr error
 	f.Left, leftErr = rc.DB.LeftHosts(ctx)
 	holds, holdsErr := rc.DB.Holds(ctx, project, j.Name)
@@ -355,14 +361,29 @@ func (rc *Service) convergenceFacts(ctx context.Context, project string, j *jobs
 	return state, f, errors.Join(historyErr, enrolledErr, leftErr, holdsErr, pauseErr)
 }
 
+// enrolledReader returns all enrolled hosts.
+type enrolledReader func(context.Context) ([]model.EnrolledHost, error)
+
+// enrolledInPass is the enrolledReader of Pass, which reads them once for all jobs.
+func (rc *Service) enrolledInPass(ctx context.Context) ([]model.EnrolledHost, error) {
+	if rc.enrolled == nil {
+		hosts, err := rc.DB.EnrolledHosts(ctx)
+		if err != nil {
+			return nil, err
+		}
+		rc.enrolled = &hosts
+	}
+	return *rc.enrolled, nil
+}
+
 // enrolledHosts returns the hosts that volant.enrolled has in a job.
-func (rc *Service) enrolledHosts(ctx context.Context, project string, j *jobs.Job) (map[string]model.EnrolledHost, error) {
+func (rc *Service) enrolledHosts(ctx context.Context, project string, j *jobs.Job, read enrolledReader) (map[string]model.EnrolledHost, error) {
 	if !slices.Contains(runspec.Values(j.Inventory), jobs.Enrolled) {
 		return nil, nil
 	}
 
-	all, err := rc.DB.EnrolledHosts(ctx)
-	hosts := map[string]model.EnrolledHost{}
+	all, err := read(ctx)
+	hosts := make(map[string]model.EnrolledHost, len(all))
 	restricted := rc.Settings.Current().Projects[project].Access != nil
 	for _, h := range all {
 		shared := h.Project == "" && !restricted
@@ -513,7 +534,7 @@ func (rc *Service) confirmConvergence(ctx context.Context, q *model.Request, j *
 		return nil
 	}
 
-	state, f, err := rc.convergenceFacts(ctx, q.Project, j)
+	state, f, err := rc.convergenceFacts(ctx, q.Project, j, rc.DB.EnrolledHosts)
 	if err != nil {
 		return err
 	}

@@ -58,12 +58,11 @@ func (rc *Service) othersOf(ctx context.Context, f converge.Facts, own converge.
 
 // busyHosts returns converge.Facts.Busy. A batch with one of these hosts would be queued, and delay
 // all its other hosts and the next batch.
-func (rc *Service) busyHosts(ctx context.Context, project string, j *jobs.Job) (map[string]string, error) {
+func (rc *Service) busyHosts(project string, j *jobs.Job, open []*model.Request) map[string]string {
 	if j.Parallel {
-		return nil, nil
+		return nil
 	}
 
-	open, err := rc.DB.OpenRequests(ctx)
 	busy := map[string]string{}
 	for _, q := range open {
 		isOwn := q.Project == project && q.Job == j.Name
@@ -81,7 +80,17 @@ func (rc *Service) busyHosts(ctx context.Context, project string, j *jobs.Job) (
 			busy[host] = subject
 		}
 	}
-	return busy, err
+	return busy
+}
+
+// runningRollout returns converge.Facts.Rollout.
+func runningRollout(project, job string, open []*model.Request) int64 {
+	for _, q := range open {
+		if q.Project == project && q.Job == job && q.Delegated && changesSoon(q) {
+			return q.ID
+		}
+	}
+	return 0
 }
 
 // updateVisible stores which hosts the tasks of a job that follows its inventory see, and returns
@@ -90,10 +99,11 @@ func (rc *Service) updateVisible(ctx context.Context, e *evidence, f converge.Fa
 	m := e.memory
 	var visible *model.VisibleHosts
 	if slices.Contains(e.job.Converge.Follow, model.FollowInventory) {
-		if s.parsed == nil { // the stored hosts are the best that is known
-			return nil, nil
+		if s.parsed == nil {
+			return nil, rc.outdateVisible(ctx, m, f, s)
 		}
 		visible = new(rc.visibleHosts(e, f, s.parsed))
+		visible.Sources = s.sources
 		hidden = visible.Waiting
 	}
 
@@ -107,11 +117,27 @@ func (rc *Service) updateVisible(ctx context.Context, e *evidence, f converge.Fa
 	return hidden, err
 }
 
+// outdateVisible keeps the stored hosts of a job whose survey has failed, but lets the runs of users
+// see the hosts that arrive from now on.
+func (rc *Service) outdateVisible(ctx context.Context, m *jobMemory, f converge.Facts, s survey) error {
+	if s.wait == "" {
+		return nil
+	}
+
+	visible, err := rc.DB.VisibleHosts(ctx, f.Project, f.Job)
+	if visible == nil || visible.Sources == "" {
+		return err
+	}
+	visible.Sources = ""
+	m.visible = nil
+	return rc.DB.Update(ctx, func(tx *store.Tx) error { return tx.SetVisibleHosts(ctx, f.Project, f.Job, visible) })
+}
+
 func sameHosts(a, b *model.VisibleHosts) bool {
 	if a == nil || b == nil {
 		return a == b
 	}
-	return slices.Equal(a.Ready, b.Ready) && slices.Equal(a.Waiting, b.Waiting)
+	return a.Sources == b.Sources && slices.Equal(a.Ready, b.Ready) && slices.Equal(a.Waiting, b.Waiting)
 }
 
 // visibleHosts divides the inventory of a job, and asks for the listings that would show more.

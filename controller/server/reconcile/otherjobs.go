@@ -41,9 +41,6 @@ type assessedState struct {
 
 // assessOtherJobs assesses the jobs without converge that have run.
 func (rc *Service) assessOtherJobs(ctx context.Context) error {
-	if rc.Now().Sub(rc.otherJobsAssessed).Abs() < otherJobsInterval {
-		return nil
-	}
 	rc.otherJobsAssessed = rc.Now()
 
 	// The requests come first, so that the index has the runs of those that have ended.
@@ -131,7 +128,7 @@ func (rc *Service) assessJob(ctx context.Context, project string, j *jobs.Job, i
 	defer m.forgetSnapshots()
 
 	f := converge.Facts{}
-	if f.Enrolled, err = rc.enrolledHosts(ctx, project, j); err != nil {
+	if f.Enrolled, err = rc.enrolledHosts(ctx, project, j, rc.enrolledInPass); err != nil {
 		return err
 	}
 	if rc.Connected != nil {

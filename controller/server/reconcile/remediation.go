@@ -43,6 +43,7 @@ type Service struct {
 	// Only Pass uses these.
 	memories          map[string]*jobMemory // by PROJECT/JOB
 	otherJobsAssessed time.Time
+	enrolled          *[]model.EnrolledHost // nil until this pass has read them
 
 	offline atomic.Pointer[[]string] // the hosts that convergence waits for
 }
@@ -65,11 +66,16 @@ func (rc *Service) Remediates(f *runindex.Finding) bool {
 
 // Pass advances the convergence and the remediation of all jobs, and requests comparisons. It is for core.Env.Loop.
 func (rc *Service) Pass(ctx context.Context) (time.Duration, error) {
-	const minRest = 100 * time.Millisecond
+	const minRest, restPerRow = 100 * time.Millisecond, 300 * time.Microsecond
 	started := time.Now()
 	wait := core.PollInterval
-	due, convergeErr := rc.convergeAll(ctx)
-	convergeErr = errors.Join(convergeErr, rc.assessOtherJobs(ctx))
+	rc.enrolled = nil
+	due, rows, convergeErr := rc.convergeAll(ctx)
+	if since := rc.Now().Sub(rc.otherJobsAssessed).Abs(); since < otherJobsInterval {
+		wait = otherJobsInterval - since
+	} else {
+		convergeErr = errors.Join(convergeErr, rc.assessOtherJobs(ctx))
+	}
 	if !due.IsZero() {
 		wait = min(wait, due.Sub(rc.Now()))
 	}
@@ -93,7 +99,9 @@ func (rc *Service) Pass(ctx context.Context) (time.Duration, error) {
 	}
 	err = errors.Join(err, convergeErr, rc.dropWithdrawn(ctx), rc.compare(ctx))
 
-	rest := max(minRest, min(core.PollInterval, 4*time.Since(started))) // a large fleet must not keep a core busy
+	// Each pass reads all hosts, so a large fleet has fewer passes, each with more changes.
+	rest := max(minRest, 4*time.Since(started), time.Duration(rows)*restPerRow)
+	rest = min(rest, core.PollInterval)
 	select {
 	case <-time.After(rest):
 	case <-ctx.Done():

@@ -51,6 +51,7 @@ type survey struct {
 	variables []string          // whose digests it has
 	content   model.Content     // that it was listed from
 	static    bool              // only the content and enrollments can change it
+	sources   string            // as in model.VisibleHosts
 	valid     time.Time         // as in converge.Listing
 }
 
@@ -277,6 +278,7 @@ func (s *survey) reuse(last survey) bool {
 
 	s.inventory = last.inventory
 	s.static = true
+	s.sources = last.sources
 	s.valid = s.started
 	return true
 }
@@ -284,6 +286,7 @@ func (s *survey) reuse(last survey) bool {
 func (s *survey) take(listed requests.Listed) {
 	s.inventory = listed.Inventory
 	s.static = listed.Static
+	s.sources = listed.Sources
 	s.valid = s.started
 }
 

@@ -16,9 +16,10 @@ import (
 
 // Listed is what --list-hosts says about a spec without hosts of its own.
 type Listed struct {
-	Hosts  []string // that the plays select
-	Serial bool     // a play has serial
-	Static bool     // only the project's files and enrollments can change the inventory
+	Hosts   []string // that the plays select
+	Serial  bool     // a play has serial
+	Static  bool     // only the project's files and enrollments can change the inventory
+	Sources string   // as in model.VisibleHosts
 	// Inventory has the digests of the variables that were asked for. It may be nil.
 	Inventory *record.Listing
 }
@@ -53,6 +54,9 @@ func (rs *Service) ListInventory(ctx context.Context, s model.RunSpec, variables
 		}
 	}
 
+	if spec.FollowsInventory() {
+		l.Sources = rs.Executor.InventoryDigest(p, spec.Definition)
+	}
 	sources := spec.Definition.Inventories
 	l.Static = len(sources) > 0 && rs.Projects.StaticInventory(p, model.Without(sources, []string{jobs.Enrolled}))
 	l.Hosts, err = executor.ParseHosts(bufio.NewScanner(strings.NewReader(text)))
