@@ -70,6 +70,7 @@ func rollbackMain(ctx context.Context, p *cli.Process, args []string) error {
 		for _, l := range planned.Leftovers {
 			j.printStatus("May stay in place: %s", record.Cell(l.Kind+" "+l.Name))
 		}
+		j.printStatus("Revert the change in git too, or the next commit to the job's files brings it back.")
 		return r, nil
 	}
 	return j.follow(ctx, c, request, j.showRequest)

@@ -48,7 +48,8 @@ func (d *decider) doubtAbout(c model.Convergence, applied revision.Applied) (_ D
 // doubtObstacle says why a run must not resolve a doubt, or returns "".
 func (d *decider) doubtObstacle(doubt Doubt, applied revision.Applied) string {
 	unfollowed := slices.ContainsFunc(doubt.Needs, func(input string) bool { return !slices.Contains(d.Follow, input) })
-	hasRelease := d.History.Released != nil && applied.Of(d.History.Released.ID)
+	released := d.History.Released
+	hasOtherRevision := released != nil && released.Status == revision.Released && !applied.Of(released.ID)
 
 	switch {
 	case doubt.Wait != "":
@@ -57,8 +58,8 @@ func (d *decider) doubtObstacle(doubt Doubt, applied revision.Applied) string {
 		return "Run the job to apply the change."
 	case d.Rollout != 0: // a host that changes after the plan would leave its wave
 		return fmt.Sprintf("Rollout %d is in progress.", d.Rollout)
-	case !hasRelease:
-		return "The host has a newer revision than the released one. Run the job to release one for all hosts."
+	case hasOtherRevision: // without a usable release, obstacle has the reason
+		return "The host has another revision than the released one. Run the job to release one for all hosts."
 	}
 	return ""
 }

@@ -6,6 +6,7 @@ import (
 	"crypto/sha256"
 	"errors"
 	"fmt"
+	"log/slog"
 	"reflect"
 	"strings"
 	"sync"
@@ -98,7 +99,13 @@ func TestRetriesDoNotWrite(t *testing.T) {
 	for i := range maxUpdates {
 		s.join(1, outbound.Hello{System: fmt.Sprint(i)})
 	}
-	s.Log = nil // a failed update is logged
+	var log strings.Builder
+	s.Log = slog.New(slog.NewTextHandler(&log, nil))
+	defer func() {
+		if strings.Count(log.String(), "\n") != strings.Count(log.String(), "needs a new enrollment link") {
+			t.Errorf("expected no failed update in the log, got %s", &log)
+		}
+	}()
 	err := s.DB.Update(t.Context(), func(*store.Tx) error {
 		s.wantName(2, "wrong", "web-2", "used up, expired")
 		s.wantName(2, token, "db", "does not allow")

@@ -16,6 +16,7 @@ const maxFullRuns = 200
 func Derive(events []Event) History {
 	h := History{Hosts: map[string]Applied{}, FullRuns: map[string][]string{}}
 	byID := map[string]*Revision{}
+	wasReleased := map[*Revision]bool{}
 	events = slices.Clone(events)
 	for i := range events {
 		e := &events[i]
@@ -31,9 +32,13 @@ func Derive(events []Event) History {
 		}
 		// Undoing a later run of the released revision, as one for a new secret, returns to its release.
 		undone := e.Verdict == Rejected && !e.Gate && !e.RolledBack
-		if undone && r.Status == Released {
+		if undone && r.Status == Released && !e.Decisive {
 			e.Verdict = ""
 		}
+		if undone && e.Verdict == Rejected && wasReleased[r] {
+			e.Decisive = true
+		}
+		wasReleased[r] = wasReleased[r] || e.Verdict == Released
 		h.apply(*e, r)
 	}
 

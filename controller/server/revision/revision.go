@@ -88,6 +88,9 @@ type Event struct {
 	Empty   bool   `json:"empty,omitempty"` // it had no hosts, or its plan no changes, so no gate has judged it
 	// Hostless is as in History.ReleasedEmpty.
 	Hostless bool `json:"hostless,omitempty"`
+	// Decisive says that an undo has rejected a revision that had been released before. The events
+	// between the two may be gone.
+	Decisive bool `json:"decisive,omitempty"`
 	// RolledBack is as in Revision. Such an event is in addition to that of the rollback's own revision.
 	RolledBack bool `json:"rolled_back,omitempty"`
 
