@@ -20,12 +20,8 @@ import (
 // A server may have hundreds of jobs without converge. Each is assessed only when something has
 // changed that could affect the result, and keeps little in memory in between.
 
-const (
-	// otherJobsInterval is the least time between two passes over such jobs.
-	otherJobsInterval = 2 * time.Second
-	// reassessAfter is the longest time between two assessments of one.
-	reassessAfter = 10 * time.Minute
-)
+// reassessAfter is the longest time between two assessments of such a job.
+const reassessAfter = 10 * time.Minute
 
 // assessedState is what the assessment of a job depends on.
 type assessedState struct {
@@ -41,8 +37,6 @@ type assessedState struct {
 
 // assessOtherJobs assesses the jobs without converge that have run.
 func (rc *Service) assessOtherJobs(ctx context.Context) error {
-	rc.otherJobsAssessed = rc.Now()
-
 	// The requests come first, so that the index has the runs of those that have ended.
 	open, openErr := rc.DB.OpenRequests(ctx)
 	indexed, indexErr := rc.DB.IndexedJobs(ctx, 0)

@@ -41,9 +41,8 @@ type Service struct {
 	SubmitCheck func(ctx context.Context, project, job string, hosts []string) (request int64, taken []string, err error)
 
 	// Only Pass uses these.
-	memories          map[string]*jobMemory // by PROJECT/JOB
-	otherJobsAssessed time.Time
-	enrolled          *[]model.EnrolledHost // nil until this pass has read them
+	memories map[string]*jobMemory // by PROJECT/JOB
+	enrolled *[]model.EnrolledHost // nil until this pass has read them
 
 	offline atomic.Pointer[[]string] // the hosts that convergence waits for
 }
@@ -71,11 +70,7 @@ func (rc *Service) Pass(ctx context.Context) (time.Duration, error) {
 	wait := core.PollInterval
 	rc.enrolled = nil
 	due, rows, convergeErr := rc.convergeAll(ctx)
-	if since := rc.Now().Sub(rc.otherJobsAssessed).Abs(); since < otherJobsInterval {
-		wait = otherJobsInterval - since
-	} else {
-		convergeErr = errors.Join(convergeErr, rc.assessOtherJobs(ctx))
-	}
+	convergeErr = errors.Join(convergeErr, rc.assessOtherJobs(ctx))
 	if !due.IsZero() {
 		wait = min(wait, due.Sub(rc.Now()))
 	}
