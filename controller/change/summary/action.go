@@ -97,8 +97,23 @@ func Noun(it wire.UndoItem) string {
 		return "link"
 	case repeats, kind == wire.ChangeUnit:
 		return "service"
+	case kind == wire.ChangePassword:
+		return passwordNoun(it.Change)
 	}
 	return string(kind)
+}
+
+// passwordNoun names the expiry date of an account, which is part of its password's state.
+func passwordNoun(c wire.Change) string {
+	oldPassword, oldExpiry, _ := strings.Cut(c.Before, ", account expires ")
+	password, expiry, _ := strings.Cut(c.After, ", account expires ")
+	switch {
+	case oldExpiry == expiry, c.Before == "", c.After == "":
+		return "password"
+	case oldPassword == "none" && password == "none":
+		return "expiry date of"
+	}
+	return "password and expiry date of"
 }
 
 // State is the result of a host in words. check is whether the undo is only a preview.

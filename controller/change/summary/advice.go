@@ -57,21 +57,33 @@ func anyItem(results []*record.Undone, matches func(wire.UndoItem) bool) bool {
 	return slices.ContainsFunc(results, func(u *record.Undone) bool { return slices.ContainsFunc(u.Items, matches) })
 }
 
-// RollbackAdvice returns the advice for a run with upgrades or unknown commands, or else "".
+// RollbackAdvice returns the advice for a run that upgraded or removed packages or had unknown
+// commands, or else "".
 func RollbackAdvice(results []*record.Undone) string {
-	upgradeStays := func(it wire.UndoItem) bool {
+	packageStays := func(it wire.UndoItem) bool {
 		return it.Change.Kind == wire.ChangePackage && it.Change.Before != "" && sectionOf(it) == Remains
 	}
-	const advice = " A rollback may be the better tool: run the earlier revision of the playbook, or for a server's job, volant rollback."
-	switch upgrades, commands := anyItem(results, upgradeStays), anyItem(results, record.Unknown); {
-	case upgrades && commands:
-		return "Upgrades and the effects of commands stay." + advice
-	case upgrades:
-		return "Upgrades stay." + advice
-	case commands:
-		return "The effects of commands stay." + advice
+	isRemoval := func(it wire.UndoItem) bool {
+		return it.Change.After == "" || it.Change.After == "configuration files only"
 	}
-	return ""
+
+	var staying []string
+	if anyItem(results, func(it wire.UndoItem) bool { return packageStays(it) && !isRemoval(it) }) {
+		staying = append(staying, "upgrades")
+	}
+	if anyItem(results, func(it wire.UndoItem) bool { return packageStays(it) && isRemoval(it) }) {
+		staying = append(staying, "package removals")
+	}
+	if anyItem(results, record.Unknown) {
+		staying = append(staying, "the effects of commands")
+	}
+	if len(staying) == 0 {
+		return ""
+	}
+
+	const advice = " A rollback may be the better tool: run the earlier revision of the playbook, or for a server's job, volant rollback."
+	subjects := strings.Replace(strings.Join(staying, " and "), " and ", ", ", max(len(staying)-2, 0))
+	return strings.ToUpper(subjects[:1]) + subjects[1:] + " stay." + advice
 }
 
 // ReverseCommand returns the command that reverses the undo with this ID and these results, or ""
