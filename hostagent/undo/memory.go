@@ -4,6 +4,7 @@ import (
 	"context"
 	"path/filepath"
 	"slices"
+	"strconv"
 	"strings"
 
 	"volant/hostagent/undo/decide"
@@ -22,16 +23,17 @@ func isRedis(program string) bool {
 	return slices.Contains([]string{"keydb", "redis", "valkey"}, family)
 }
 
-// persistence is what a configuration of Redis says about writing its data.
-type persistence struct {
+// redisSettings is what a configuration of Redis says about holding and writing its data.
+type redisSettings struct {
 	noSnapshots, appendOnly bool
+	maxMemory               uint64   // in bytes; 0 is no limit
 	files                   []string // that were read
 }
 
-func (c *persistence) onlyInMemory() bool { return c.noSnapshots && !c.appendOnly }
+func (c *redisSettings) onlyInMemory() bool { return c.noSnapshots && !c.appendOnly }
 
 // add applies a file, and those that it includes.
-func (c *persistence) add(file string, read func(string) []byte) {
+func (c *redisSettings) add(file string, read func(string) []byte) {
 	if len(c.files) >= maxRedisFiles {
 		return
 	}
@@ -48,6 +50,8 @@ func (c *persistence) add(file string, read func(string) []byte) {
 			c.noSnapshots = argument == ""
 		case "appendonly":
 			c.appendOnly = strings.EqualFold(argument, "yes")
+		case "maxmemory":
+			c.maxMemory = redisSize(argument)
 		case "include":
 			included, _ := filepath.Glob(argument) // a malformed pattern includes nothing
 			for _, other := range included {
@@ -57,8 +61,42 @@ func (c *persistence) add(file string, read func(string) []byte) {
 	}
 }
 
-// persistenceOf reads the configuration of a running Redis. It is empty for other services.
-func persistenceOf(v *system.ServiceStatus, read func(string) []byte) (c persistence) {
+// redisSize returns the bytes of a size such as "64mb", or 0 if it is not one.
+func redisSize(text string) uint64 {
+	units := map[string]uint64{"": 1, "b": 1, "k": 1e3, "kb": 1 << 10, "m": 1e6, "mb": 1 << 20, "g": 1e9, "gb": 1 << 30}
+	text = strings.ToLower(text)
+	digits := strings.TrimRight(text, "bgkm")
+	number, _ := strconv.ParseUint(digits, 10, 64) // Redis would not start, which the check notices
+	return number * units[text[len(digits):]]
+}
+
+// lossOnReturn returns why Redis would lose data with its old settings, or "". memory is what it
+// holds now, or 0 if that is unknown.
+func lossOnReturn(old, now *redisSettings, memory uint64) string {
+	lowered := old.maxMemory > 0 && (now.maxMemory == 0 || old.maxMemory < now.maxMemory)
+	fits := memory > 0 && memory <= old.maxMemory
+	switch {
+	case now.onlyInMemory() && old.onlyInMemory(): // see restartedWithoutData
+	case now.onlyInMemory():
+		return "its service has its data only in memory since the run, so a restart would lose that data"
+	case lowered && !fits:
+		return "its service may hold more than the old maxmemory, so it would evict keys or refuse writes"
+	}
+	return ""
+}
+
+// memoryOf returns the memory of the largest process of a service, or 0 if none is visible.
+func (s *services) memoryOf(v *system.ServiceStatus) (memory uint64) {
+	for _, process := range s.plan.processes() {
+		if process.Unit == system.UnitFileName(v.Name) {
+			memory = max(memory, process.Memory)
+		}
+	}
+	return memory
+}
+
+// redisSettingsOf reads the configuration of a running Redis. It is empty for other services.
+func redisSettingsOf(v *system.ServiceStatus, read func(string) []byte) (c redisSettings) {
 	words := decide.Words([]byte(v.Unit.Settings))
 	if !v.Up() || !slices.ContainsFunc(words, isRedis) {
 		return c
@@ -71,8 +109,8 @@ func persistenceOf(v *system.ServiceStatus, read func(string) []byte) (c persist
 	return c
 }
 
-// keepDataInMemory keeps the files with which the run ended the persistence of a service. Its
-// restart would discard the present data, and load the data from before the run.
+// keepDataInMemory keeps the files with which the run ended the persistence of a service, or
+// raised a limit that the service has outgrown since. It would run well without that data.
 func (s *services) keepDataInMemory(ctx context.Context) {
 	p := s.plan
 	restored := func(file string) (int, bool) {
@@ -89,17 +127,19 @@ func (s *services) keepDataInMemory(ctx context.Context) {
 
 	for at := range s.list {
 		v := &s.list[at]
-		now := persistenceOf(v, readStart)
-		if p.host.Lockout || !now.onlyInMemory() || hasAction(s.planned(), v.Name, verbStop, verbRemove) {
+		now := redisSettingsOf(v, readStart)
+		if p.host.Lockout || len(now.files) == 0 || hasAction(s.planned(), v.Name, verbStop, verbRemove) {
 			continue
 		}
-		if old := persistenceOf(v, readOld); old.onlyInMemory() {
+		old := redisSettingsOf(v, readOld)
+		loss := lossOnReturn(&old, &now, s.memoryOf(v))
+		if loss == "" {
 			continue
 		}
 
 		for _, file := range now.files {
 			if i, ok := restored(file); ok {
-				keepForData(&p.host.Items[i], "", "its service has its data only in memory since the run, so a restart would lose that data")
+				keepForData(&p.host.Items[i], "", loss)
 			}
 		}
 		p.decide(ctx)
@@ -113,7 +153,7 @@ func (s *services) restartedWithoutData(actions []serviceAction) (names []string
 		if !hasAction(actions, v.Name, verbRestart) {
 			continue
 		}
-		if now := persistenceOf(v, readStart); now.onlyInMemory() {
+		if now := redisSettingsOf(v, readStart); now.onlyInMemory() {
 			names = append(names, v.Name)
 		}
 	}

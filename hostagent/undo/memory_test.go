@@ -20,8 +20,36 @@ func TestRedisWithoutSnapshotsOrLogHasItsDataOnlyInMemory(t *testing.T) {
 		"include " + h.path("server.conf"): false,
 	} {
 		h.put("server.conf", content)
-		if got := persistenceOf(v, readStart); got.onlyInMemory() != want {
+		if got := redisSettingsOf(v, readStart); got.onlyInMemory() != want {
 			t.Errorf("%q: expected %t, got %+v", content, want, got)
+		}
+	}
+}
+
+func TestRedisKeepsALimitThatItHasOutgrown(t *testing.T) {
+	settings := func(content string) *redisSettings {
+		c := &redisSettings{}
+		c.add("/redis.conf", func(string) []byte { return []byte(content) })
+		return c
+	}
+	for _, c := range []struct {
+		old, now string
+		memory   uint64
+		stays    bool
+	}{
+		{"maxmemory 3mb", "maxmemory 64mb", 3<<20 + 1, true},
+		{"maxmemory 3MB", "maxmemory 64mb", 3 << 20, false},
+		{"maxmemory 3m", "maxmemory 1g", 3 << 20, true},
+		{"maxmemory 3145728", "# no limit", 4 << 20, true},
+		{"maxmemory 3mb", "maxmemory 64mb", 0, true},
+		{"maxmemory 3mb", "maxmemory 3mb", 4 << 20, false},
+		{"maxmemory 3mb", "maxmemory 2mb", 4 << 20, false},
+		{"maxmemory 0", "maxmemory 64mb", 4 << 20, false},
+		{"save ''\nmaxmemory 3mb", "save ''", 4 << 20, false},
+		{"", "save ''", 1, true},
+	} {
+		if loss := lossOnReturn(settings(c.old), settings(c.now), c.memory); (loss != "") != c.stays {
+			t.Errorf("%+v: expected stays = %t, got %q", c, c.stays, loss)
 		}
 	}
 }

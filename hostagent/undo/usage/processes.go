@@ -31,6 +31,8 @@ type Process struct {
 	Args     []string
 	Dir      string   // the working directory
 	Writes   []string // the files that it has open for writing
+	// Memory is the size of its own data in bytes, in RAM and in swap.
+	Memory uint64
 }
 
 // Processes returns the other processes, without those of containers.
@@ -55,6 +57,7 @@ func readProcess(pid int, args []string) Process {
 	realID, _, _ := strings.Cut(ids, "\t")
 	uid, _ := strconv.ParseUint(realID, 10, 32)
 	p.UID = uint32(uid)
+	p.Memory = sizeIn(string(status), "RssAnon") + sizeIn(string(status), "VmSwap")
 
 	cgroups := Head(dir+"/cgroup", maxStatus)
 	p.Unit = unitOf(string(cgroups))
@@ -75,6 +78,14 @@ func readProcess(pid int, args []string) Process {
 		}
 	}
 	return p
+}
+
+// sizeIn returns the bytes of a field of /proc/PID/status, or 0 if the kernel lacks it.
+func sizeIn(status, field string) uint64 {
+	_, rest, _ := strings.Cut(status, "\n"+field+":")
+	number, _, _ := strings.Cut(rest, "kB")
+	kibibytes, _ := strconv.ParseUint(strings.TrimSpace(number), 10, 64)
+	return kibibytes << 10
 }
 
 // unitOf returns the innermost service in the text of /proc/PID/cgroup, other than a user's
