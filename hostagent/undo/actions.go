@@ -35,6 +35,9 @@ func (a serviceAction) loads() bool {
 	return a.Verb == verbStart || a.Verb == verbRestart || a.Verb == verbReload
 }
 
+// starts reports whether the service gets a new process.
+func (a serviceAction) starts() bool { return a.Verb == verbStart || a.Verb == verbRestart }
+
 func (a serviceAction) kind() wire.ChangeKind {
 	switch a.Verb {
 	case verbStart:

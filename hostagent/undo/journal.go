@@ -35,6 +35,8 @@ type journal struct {
 	Committed bool `cbor:"7,keyasint,omitempty"`
 	// Adopted are the resources that interrupted attempts have restored. See transaction.adopt.
 	Adopted []named `cbor:"8,keyasint,omitempty"`
+	// Reloaded are the services whose addresses have to be those from before the run.
+	Reloaded []health.Reloaded `cbor:"9,keyasint,omitempty"`
 }
 
 // isOpen reports whether a run is being undone, or is an undo that has not ended.

@@ -8,6 +8,7 @@ import (
 	"io"
 	"path/filepath"
 	"slices"
+	"strings"
 
 	"volant/hostagent/undo/files"
 	"volant/hostagent/undo/resource"
@@ -52,7 +53,7 @@ func (u *undoer) judge(ctx context.Context, e *entry) (now resource.State, err e
 	case left, withheld, u.changedByPackages(e, now), u.lockedSince(e, now):
 	case withheldEarlier, slices.ContainsFunc(earlier, now.Equal): // an undo was interrupted there
 		return now, errUnchanged
-	case u.restoredByLink(e, now):
+	case u.restoredByLink(e, now), sameLink(e, now, earlier[len(earlier)-1]):
 		return now, errUnchanged
 	case u.overwritesEdit(e, now):
 	case !e.settled:
@@ -69,6 +70,26 @@ func (u *undoer) judge(ctx context.Context, e *entry) (now resource.State, err e
 		return now, err
 	}
 	return now, nil
+}
+
+// sameLink reports whether two states of an entry are links of one owner that differ only in how
+// their target is written, as an absolute and a relative path do.
+func sameLink(e *entry, a, b resource.State) bool {
+	if e.Kind != wire.ChangeFile || files.Resolve(e.Name) != e.Name {
+		return false
+	}
+
+	absolute := func(s resource.State) string {
+		target := strings.TrimPrefix(strings.TrimSuffix(files.Target(s), "/"), "./")
+		switch {
+		case target != filepath.Clean(target): // it is empty, or ".." may follow another link
+			return ""
+		case filepath.IsAbs(target):
+			return target
+		}
+		return filepath.Join(filepath.Dir(e.Name), target)
+	}
+	return absolute(a) != "" && absolute(a) == absolute(b) && files.Owner(a) == files.Owner(b)
 }
 
 // overwritesEdit reports whether a lockout revert restores a file although it has changed since the

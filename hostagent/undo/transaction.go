@@ -127,6 +127,7 @@ func (t *transaction) begin(ctx context.Context, open bool) error {
 
 	if !open {
 		t.Expected = t.expected(ctx, down)
+		t.Reloaded = t.reloaded()
 	}
 	if err := errors.Join(context.Cause(ctx), t.write()); err != nil {
 		return err
@@ -163,6 +164,13 @@ func (t *transaction) apply(ctx context.Context) error {
 		if a.Added && ctx.Err() == nil {
 			t.reportAction(a, t.act(ctx, a))
 		}
+	}
+	if err := t.startDependents(ctx); err != nil {
+		return err
+	}
+	t.retryStarts(ctx)
+	if err := t.restartAfterReloads(ctx); err != nil {
+		return err
 	}
 	t.reportDiscarded(discarded)
 	if t.noteFailedRestarts() && !t.isWhole() {
@@ -210,6 +218,7 @@ func (t *transaction) commit(ctx context.Context) error {
 	if removes {
 		t.checkAfterRemoval(ctx)
 	}
+	t.reportDifferences(ctx)
 	if ctx.Err() != nil {
 		return context.Cause(ctx)
 	}

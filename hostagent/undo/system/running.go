@@ -3,7 +3,6 @@ package system
 import (
 	"bufio"
 	"fmt"
-	"maps"
 	"os"
 	"path"
 	"slices"
@@ -35,14 +34,18 @@ type Port struct {
 type Running struct {
 	Services []string // of systemd, with at least one process
 	Ports    []Port
+	// Listeners has the addresses of Ports. It is empty if they are unknown.
+	Listeners []Listener `cbor:",omitempty"`
 }
 
 // ReadRunning starts no program and examines no process, so that a run can afford it.
 func ReadRunning() *Running {
 	r := &Running{}
-	for _, port := range listeningSockets() {
-		r.Ports = withPort(r.Ports, port)
+	sockets := listeningSockets()
+	for _, l := range sockets {
+		r.Ports = withPort(r.Ports, l.Port)
 	}
+	r.Listeners, _ = distinct(sockets)
 	if !systemdRuns() {
 		return r
 	}
@@ -75,26 +78,26 @@ func withPort(ports []Port, port Port) []Port {
 	return append(ports, port)
 }
 
-// listeningSockets returns the ports by the targets that their descriptors have in /proc.
-func listeningSockets() map[string]Port {
+// listeningSockets returns the sockets by the targets that their descriptors have in /proc.
+func listeningSockets() map[string]Listener {
 	var low, high uint16
 	text, _ := os.ReadFile("/proc/sys/net/ipv4/ip_local_port_range")
 	_, _ = fmt.Sscan(string(text), &low, &high) // then no port is ephemeral
 
-	sockets := map[string]Port{}
+	sockets := map[string]Listener{}
 	for _, table := range []string{"tcp", "tcp6", "udp", "udp6"} {
-		readSockets(table, func(inode string, port Port) {
-			port.Ephemeral = port.Number >= low && port.Number <= high
-			client := port.UDP && port.Ephemeral
+		readSockets(table, func(inode string, l Listener) {
+			l.Port.Ephemeral = l.Port.Number >= low && l.Port.Number <= high
+			client := l.Port.UDP && l.Port.Ephemeral
 			if !client && len(sockets) < maxRunning {
-				sockets["socket:["+inode+"]"] = port
+				sockets["socket:["+inode+"]"] = l
 			}
 		})
 	}
 	return sockets
 }
 
-func readSockets(table string, visit func(inode string, port Port)) {
+func readSockets(table string, visit func(inode string, l Listener)) {
 	const listening, unconnected = "0A", "07"
 	f, err := os.Open("/proc/net/" + table)
 	if err != nil {
@@ -111,10 +114,10 @@ func readSockets(table string, visit func(inode string, port Port)) {
 			return
 		}
 
-		_, hex, _ := strings.Cut(fields[1], ":")
+		address, hex, _ := strings.Cut(fields[1], ":")
 		number, err := strconv.ParseUint(hex, 16, 16)
 		if err == nil && (!udp || fields[3] == unconnected) {
-			visit(fields[9], Port{Number: uint16(number), UDP: udp})
+			visit(fields[9], Listener{Address: parseAddress(address), Port: Port{Number: uint16(number), UDP: udp}})
 		}
 	}
 }
@@ -139,7 +142,10 @@ func AddPorts(services []ServiceStatus) (all []ServiceStatus, ports []Port) {
 			services[i].Ports = withPort(services[i].Ports, port)
 		}
 	}
-	return services, slices.Collect(maps.Values(sockets))
+	for _, l := range sockets {
+		ports = append(ports, l.Port)
+	}
+	return services, ports
 }
 
 // ownerOfProcess names the unit or daemon of a process. Other processes have no name.
@@ -165,7 +171,7 @@ func ownerOfProcess(dir string) ServiceStatus {
 	return ServiceStatus{Name: strings.ToValidUTF8(name, "?") + ProcessSuffix, Condition: ServiceUp, Unmanaged: true}
 }
 
-func portsOfProcess(dir string, sockets map[string]Port) (ports []Port) {
+func portsOfProcess(dir string, sockets map[string]Listener) (ports []Port) {
 	f, err := os.Open(dir + "/fd")
 	if err != nil {
 		return nil
@@ -175,8 +181,8 @@ func portsOfProcess(dir string, sockets map[string]Port) (ports []Port) {
 	names, _ := f.Readdirnames(maxDescriptors) // the process may have ended
 	for _, name := range names {
 		target, _ := os.Readlink(dir + "/fd/" + name)
-		if port, ok := sockets[target]; ok {
-			ports = append(ports, port)
+		if l, ok := sockets[target]; ok {
+			ports = append(ports, l.Port)
 		}
 	}
 	return ports

@@ -1,0 +1,212 @@
+package undo
+
+import (
+	"context"
+	"path/filepath"
+	"slices"
+	"strconv"
+	"time"
+
+	"volant/hostagent/undo/decide"
+	"volant/hostagent/undo/health"
+	"volant/hostagent/undo/system"
+	"volant/hostagent/undo/usage"
+	"volant/wire"
+)
+
+// compareEvery is the time between two comparisons of the addresses of a reloaded service.
+const compareEvery = 500 * time.Millisecond
+
+// reloaded returns the services that the undo only reloads, if their restored files name a port.
+// It has to precede the restoration, since it reads the run's content.
+func (t *transaction) reloaded() (list []health.Reloaded) {
+	s := t.services
+	if t.req.Lockout || s.beforeRun == nil || len(s.beforeRun.Listeners) == 0 {
+		return nil
+	}
+
+	for i := range s.list {
+		v := &s.list[i]
+		onlyReloaded := t.does(v.Name, verbReload) && !t.does(v.Name, verbStart, verbRestart, verbStop, verbRemove)
+		if !onlyReloaded || !s.ranBefore(v) {
+			continue
+		}
+		if r := s.namedPorts(v); len(r.Ports) > 0 {
+			list = append(list, r)
+		}
+	}
+	return list
+}
+
+// namedPorts finds the ports, of those that are or were open, in the restored files of a service.
+func (s *services) namedPorts(v *system.ServiceStatus) health.Reloaded {
+	r := health.Reloaded{Name: v.Name}
+	listeners, _ := system.ReadListeners()
+	listeners = append(listeners, s.beforeRun.Listeners...)
+	budget := maxMentionBytes
+	for _, i := range s.restoredSettings(v) {
+		if budget <= 0 {
+			break
+		}
+		name := s.plan.host.Items[i].Name
+		chain := s.plan.sim.chains[subject{wire.ChangeFile, name}]
+		old, _ := s.plan.oldContent(chain)
+		if len(chain) > 0 && chain[0].oldTarget() != "" {
+			old = readTarget(chain[0].oldTarget())
+		}
+		now := readTarget(name)
+		budget -= max(len(old)+len(now), minMentionCost)
+
+		oldWords, words := decide.Words(old), decide.Words(now)
+		for _, l := range listeners {
+			inOld, inRun := namesPort(oldWords, l.Port), namesPort(words, l.Port)
+			if (inOld || inRun) && !slices.Contains(r.Ports, l.Port.Number) {
+				r.Ports = append(r.Ports, l.Port.Number)
+			}
+			if inOld && !inRun && !slices.Contains(r.Regained, l.Port.Number) {
+				r.Regained = append(r.Regained, l.Port.Number)
+			}
+		}
+	}
+	return r
+}
+
+// restoredSettings is changedInputs, and for an init script also the restored files that it names.
+func (s *services) restoredSettings(v *system.ServiceStatus) []int {
+	items := s.changedInputs(v)
+	if !system.IsScript(v.Name) {
+		return items
+	}
+
+	for _, word := range decide.Words(readStart(v.Name)) {
+		if i, ok := s.plan.index[subject{wire.ChangeFile, word}]; ok && s.plan.decided.Items[i].Verb == decide.Restore {
+			items = append(items, i)
+		}
+	}
+	return items
+}
+
+// readTarget is readStart for a path that may be a link.
+func readTarget(path string) []byte {
+	target, _ := usage.Follow(path)
+	return readStart(target)
+}
+
+func namesPort(sortedWords []string, port system.Port) bool {
+	_, found := slices.BinarySearch(sortedWords, strconv.Itoa(int(port.Number)))
+	return found
+}
+
+// differences returns how a service listens differently than before the run, for no known reason.
+func (s *services) differences(r *health.Reloaded) []health.Difference {
+	now, known := system.ReadListeners()
+	if !known || s.beforeRun == nil {
+		return nil
+	}
+
+	listening, _ := system.AddPorts([]system.ServiceStatus{{Name: r.Name}})
+	daemon := health.Find(listening, filepath.Base(r.Name)+system.ProcessSuffix) // without systemd
+	list := r.Differences(s.beforeRun.Listeners, now, slices.Concat(listening[0].Ports, daemon.Ports))
+	if len(list) == 0 {
+		return nil
+	}
+
+	newer := s.newerWords(health.Find(s.list, r.Name))
+	return slices.DeleteFunc(list, func(d health.Difference) bool { return !d.Missing && namesPort(newer, d.Port) })
+}
+
+// newerWords returns the sorted words of a service's configuration that is newer than the run's
+// start and stays, such as another site on the same port.
+func (s *services) newerWords(v *system.ServiceStatus) (words []string) {
+	p := s.plan
+	budget := maxMentionBytes
+	for _, file := range p.surroundings().files {
+		i, ofRun := p.index[subject{wire.ChangeFile, file}]
+		restored := ofRun && p.decided.Items[i].Verb != decide.Keep
+		if budget <= 0 || restored || !decide.IsConfig(file) || !changeTime(file).After(s.began) || !s.reads(v, file) {
+			continue
+		}
+		content := readStart(file)
+		budget -= max(len(content), minMentionCost)
+		words = append(words, decide.Words(content)...)
+	}
+	slices.Sort(words)
+	return words
+}
+
+// lastingDifference gives a service time to follow its files. It returns what then still differs.
+func (t *transaction) lastingDifference(ctx context.Context, r *health.Reloaded) string {
+	startsOther := slices.ContainsFunc(t.Actions, func(a serviceAction) bool { return a.starts() && a.Name != r.Name })
+	began := time.Now()
+	for {
+		list := t.services.differences(r)
+		if len(list) == 0 {
+			return ""
+		}
+
+		limit := t.store.settle
+		allClosed := !slices.ContainsFunc(list, func(d health.Difference) bool { return !d.Closed })
+		if allClosed && startsOther && !t.does(r.Name, verbRestart) { // the other one may be slow to open them
+			limit = health.Patience
+		}
+		if time.Since(began) >= limit || !pause(ctx, compareEvery) {
+			return list[0].String()
+		}
+	}
+}
+
+// restartAfterReloads restarts the services whose reload has not brought their addresses back.
+func (t *transaction) restartAfterReloads(ctx context.Context) error {
+	failed := func(it wire.UndoItem) bool { return it.Status == wire.UndoFailed && ofService(it.Change.Kind) }
+	for i := range t.Reloaded {
+		r := &t.Reloaded[i]
+		if t.opt.Check || t.does(r.Name, verbRestart) || slices.ContainsFunc(t.items, failed) {
+			continue
+		}
+		difference := t.lastingDifference(ctx, r)
+		if difference == "" || ctx.Err() != nil || t.services.riskOfRestart(ctx, r.Name) != "" {
+			continue
+		}
+		if err := t.addRestart(ctx, r.Name, "its reload did not bring back the earlier addresses"); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// riskOfRestart returns why the undo does not restart a service in place of a reload, or "".
+func (s *services) riskOfRestart(ctx context.Context, name string) string {
+	v := health.Find(s.list, name)
+	upgraded := s.upgradedFiles(ctx)
+	if slices.ContainsFunc(s.inputsOf(v).Programs, func(program string) bool { return s.replaced(v, program, upgraded) }) {
+		return "a restart would start a program that has been replaced"
+	}
+	if settings := redisSettingsOf(v, readStart); settings.onlyInMemory() {
+		return "a restart would lose its data"
+	}
+	return s.restartObstacle(v)
+}
+
+// reportDifferences adds an item for each reloaded service that still differs from before the run.
+func (t *transaction) reportDifferences(ctx context.Context) {
+	for i := range t.Reloaded {
+		r := &t.Reloaded[i]
+		if t.opt.Check || failureOf(t.Failures, r.Name) != nil {
+			continue
+		}
+		reason := t.lastingDifference(ctx, r)
+		if reason == "" {
+			continue
+		}
+
+		if risk := t.services.riskOfRestart(ctx, r.Name); risk != "" && !t.does(r.Name, verbRestart) {
+			reason += "; " + risk
+		}
+		private := t.serviceEntry(wire.ChangeReload, r.Name).Private
+		if private {
+			reason = "they are not as before the run"
+		}
+		e := &entry{Kind: wire.ChangeExternal, Name: "addresses of the service " + r.Name, Reversal: wire.ReversalNone, Private: private}
+		t.report(e, outcome{err: notReversed(reason)})
+	}
+}

@@ -1,0 +1,63 @@
+package undo
+
+import (
+	"net"
+	"os"
+	"slices"
+	"strings"
+	"testing"
+
+	"volant/hostagent/undo/resource"
+	"volant/hostagent/undo/system"
+	"volant/wire"
+)
+
+func TestServiceThatLacksAnAddressAfterItsReloadIsRestartedAndReported(t *testing.T) {
+	h := newHost(t)
+	d := newDaemon(h)
+	d.set("daemon", strings.Replace(string(must(os.ReadFile(d.script))), "start)", "reload) ;;\nstart)", 1))
+	listener := must(new(net.ListenConfig).Listen(t.Context(), "tcp", "127.0.0.1:0"))
+	address := listener.Addr().String()
+	all, _ := system.ReadListeners()
+	if !slices.ContainsFunc(all, func(l system.Listener) bool { return l.String() == address }) {
+		t.Errorf("expected %s among %v", address, all)
+	}
+
+	h.put("conf", "listen "+address)
+	h.write("conf", "two")
+	h.task(resource.Named(wire.ChangeReload, d.script), func() { d.set("loaded", "two") })
+	h.check(listener.Close())
+
+	want := "conf restored, " + d.script + " restored, " + d.script + " restored, addresses of the service " + d.script + " not_reversed"
+	h.wantItems(attempt("run", "undo", h), want)
+	d.wantLoaded("listen " + address)
+}
+
+func TestServiceThatNeedsAnotherToRestartFirstGetsASecondTry(t *testing.T) {
+	h := newHost(t)
+	first, second := newDaemon(h), newDaemon(h)
+	portIsFree := "start) grep -q one " + strings.TrimSuffix(second.script, "daemon") + "loaded || exit 1;"
+	first.set("daemon", strings.Replace(string(must(os.ReadFile(first.script))), "start)", portIsFree, 1))
+	h.write("conf", "two")
+	first.restart("two")
+	second.restart("two")
+
+	h.wantItems(attempt("run", "undo", h), "conf restored, "+second.script+" restored, "+first.script+" restored")
+	first.wantLoaded("one")
+}
+
+func TestLinkThatLeadsToItsOldTargetAgainIsNoConflict(t *testing.T) {
+	for target, want := range map[string]string{"r1": "unchanged", "./r1/": "unchanged", "r3": "conflict", "r2/../r1": "conflict"} {
+		h := newHost(t)
+		point := func(to string) {
+			h.check(os.RemoveAll(h.path("current")))
+			h.check(os.Symlink(to, h.path("current")))
+		}
+		h.put("r1/index", "")
+		h.put("r2/index", "")
+		point(h.path("r1"))
+		h.task(resource.File(h.path("current")), func() { point(h.path("r2")) })
+		point(target)
+		h.undo("run", "current "+want)
+	}
+}
