@@ -45,7 +45,8 @@ func (c *redisSettings) add(file string, read func(string) []byte) {
 		if len(fields) < 2 {
 			continue
 		}
-		switch argument := strings.Trim(fields[1], `"'`); strings.ToLower(fields[0]) {
+		argument := strings.Trim(fields[1], `"'`)
+		switch strings.ToLower(fields[0]) {
 		case "save":
 			c.noSnapshots = argument == ""
 		case "appendonly":
