@@ -15,10 +15,10 @@ const typeDue = "due"
 const DueWithin = 30 * 24 * time.Hour
 
 // DueVariable is the environment variable with the path of a JSON file, in which a server gives a
-// run the result of LatestDue.
+// run the due handlers by host. It makes a run without a plan track them too.
 const DueVariable = "VOLANT_DUE_FILE"
 
-// Due is the state of the follow-up work on some hosts of an apply. It replaces their earlier lines.
+// Due is the state of the follow-up work on some hosts of a run. It replaces their earlier lines.
 type Due struct {
 	Hosts     []string   `json:"hosts,omitempty"`
 	FollowUps []FollowUp `json:"follow_ups,omitempty"`

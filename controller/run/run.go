@@ -51,7 +51,7 @@ type Request struct {
 	Changes       *change.Tracker // nil: changes are not recorded and cannot be undone
 	Plan          plan.Hook       // nil: the run neither makes nor applies a plan
 	Hold          *plan.Hold      // nil: the run applies no plan
-	Ledger        *plan.Ledger    // nil without Plan
+	Ledger        *plan.Ledger    // nil: due handlers are not tracked
 	Unsupported   string          // what to do about statements that cannot run: refuse, warn or "" as configured
 
 	// Compare is task.Shared.Compare.

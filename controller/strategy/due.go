@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"volant/actions"
+	"volant/controller/change/plan"
 	"volant/controller/events"
 	"volant/controller/lang/compile"
 	"volant/controller/lang/playbook"
@@ -16,7 +17,7 @@ import (
 	"volant/internal/py/value"
 )
 
-// This file keeps Options.Ledger, and runs the work that earlier applies left due.
+// This file keeps Options.Ledger, and runs the work that earlier runs left due.
 
 // ledgerStep is what the ledger knows of a step.
 type ledgerStep struct {
@@ -41,7 +42,13 @@ func (b *batch) ledgerStep(s *compile.Step) *ledgerStep {
 	}
 	t := s.Task
 	l := &ledgerStep{sets: slices.Clone(t.RegisteredNames())}
-	l.Task, l.Play, l.Registered = b.runner.opt.Plan.Project().Identify(b.play, t).ID, b.runner.playKey, len(l.sets) > 0
+	var project plan.Project // without a plan, IDs are compared only within the run
+	if !b.runner.opt.Ledger.Unplanned() {
+		project = b.runner.opt.Plan.Project()
+		l.Registered = len(l.sets) > 0
+	}
+	l.Task = project.Identify(b.play, t).ID
+	l.Play = b.runner.playKey
 	l.Handler = t.Handler
 	parts := []string{t.Title(t.RawName(), true)}
 	if t.RawName() == "" { // other arguments could be secrets
@@ -108,7 +115,12 @@ func (b *batch) track(j *running, o *task.Outcome) {
 	}
 	changed := task.IsChanged(o.Value)
 	if o.Status == events.Failed || o.Status == events.Unreachable {
-		ledger.Host(j.h.name).Failed(changed || o.Status == events.Unreachable)
+		lost := o.Status == events.Unreachable && !o.Offline
+		partly := changed || lost
+		ledger.Host(j.h.name).Failed(partly)
+		if partly {
+			unfinishedTasks{b}.track(j.h, j.step, append([]*task.Outcome{o}, o.Items...))
+		}
 		if o.Status == events.Unreachable || !o.IgnoreErrors {
 			j.h.handled = nil
 			return
@@ -236,6 +248,12 @@ func (r *Runner) settleLedger(code int, last bool) int {
 	if r.opt.Ledger == nil || !last && code == CodeOK {
 		return code
 	}
+	earlier := "apply"
+	remedy := " Run volant apply again with --continue, and with --limit for the hosts that did not finish."
+	if r.opt.Ledger.Unplanned() {
+		earlier = "run"
+		remedy = ""
+	}
 	var due, handlers []string
 	for _, name := range r.stats.Hosts() {
 		h := r.opt.Ledger.Host(name)
@@ -249,7 +267,7 @@ func (r *Runner) settleLedger(code int, last bool) int {
 		if len(lost) == 0 {
 			continue
 		}
-		err := fmt.Errorf("On %s, an earlier apply may have left these handlers due, but no play has loaded them: %s. Run them manually.", name, strings.Join(lost, ", ")) //nolint:staticcheck // shown to users
+		err := fmt.Errorf("On %s, an earlier %s may have left these handlers due, but no play has loaded them: %s. Run them manually.", name, earlier, strings.Join(lost, ", ")) //nolint:staticcheck // shown to users
 		if !fatal {
 			r.tasks.Report().Note("%s", err)
 			continue
@@ -260,7 +278,7 @@ func (r *Runner) settleLedger(code int, last bool) int {
 	}
 	if len(due) > 0 {
 		slices.Sort(handlers)
-		r.tasks.Report().Note("These handlers are still due on %s: %s. Run volant apply again with --continue, and with --limit for the hosts that did not finish.", strings.Join(due, ", "), strings.Join(slices.Compact(handlers), ", "))
+		r.tasks.Report().Note("These handlers are still due on %s: %s.%s", strings.Join(due, ", "), strings.Join(slices.Compact(handlers), ", "), remedy)
 	}
 	return code
 }

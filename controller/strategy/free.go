@@ -33,6 +33,7 @@ type freeRun struct {
 // keeps its fork until it has finished, and no host waits for a fork. If a step is throttled, the next
 // round begins at the host that had to wait; hosts that keep their forks are always considered first.
 func (b *batch) free(ctx context.Context) (int, error) {
+	defer unfinishedTasks{b}.trackInterrupted()
 	if b.values.MaxFailPercentage != nil {
 		b.runner.tasks.Report().Note("Using max_fail_percentage with the free strategy is not supported, as tasks are executed independently on each host")
 	}

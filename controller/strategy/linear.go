@@ -27,6 +27,7 @@ const roundsFrom = 100
 // linear runs the play task by task: no host begins a task before all have finished the
 // one before.
 func (b *batch) linear(ctx context.Context) (int, error) {
+	defer unfinishedTasks{b}.trackInterrupted()
 	code := CodeOK
 	var cur *compile.Step
 	for {

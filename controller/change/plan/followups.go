@@ -34,6 +34,24 @@ func NewPlanningLedger(earlier map[string]*record.Due) *Ledger {
 	return l
 }
 
+// NewUnplannedLedger returns the Ledger of a run without a plan. It has only handlers: which tasks
+// test a registered result is unknown, and those that have completed must not run again.
+func NewUnplannedLedger(earlier map[string]*record.Due) *Ledger {
+	l := NewLedger()
+	l.unplanned = true
+	for host, state := range earlier {
+		for _, f := range state.FollowUps {
+			f.Task = "" // the ID may be that of another task by now
+			f.Run = cmp.Or(f.Run, state.Run)
+			f.Registered = false
+			if len(f.Handlers) > 0 {
+				l.Host(host).inherit(f)
+			}
+		}
+	}
+	return l
+}
+
 // Save completes the plan that the run has made.
 func (l *Ledger) Save(p *Plan) {
 	p.FollowUps = FollowUps{

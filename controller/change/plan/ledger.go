@@ -18,7 +18,8 @@ type Ledger struct {
 
 	hosts      map[string]*HostLedger
 	planning   bool
-	progressed []string // the hosts that have completed work since the last Flush
+	unplanned  bool     // the run neither makes nor applies a plan
+	progressed []string // the hosts whose state has changed since the last Flush
 }
 
 // NewLedger returns an empty Ledger.
@@ -62,6 +63,9 @@ func (l *Ledger) Host(name string) *HostLedger {
 // Planning reports whether the run makes a new plan.
 func (l *Ledger) Planning() bool { return l.planning }
 
+// Unplanned reports whether the run neither makes nor applies a plan.
+func (l *Ledger) Unplanned() bool { return l.unplanned }
+
 // Hosts returns the sorted names of the hosts.
 func (l *Ledger) Hosts() []string { return slices.Sorted(maps.Keys(l.hosts)) }
 
@@ -87,7 +91,7 @@ func (l *Ledger) Record(final bool, hosts ...string) {
 	}
 }
 
-// Flush records the work that hosts have completed. l may be nil.
+// Flush records the hosts whose state has changed. l may be nil.
 func (l *Ledger) Flush() {
 	if l != nil && len(l.progressed) > 0 {
 		l.Record(false, union(l.progressed, nil)...)

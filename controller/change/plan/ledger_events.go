@@ -39,6 +39,9 @@ func (h *HostLedger) Changed(change record.FollowUp, by string) {
 	change.Handlers, change.Run = union(f.Handlers, change.Handlers), f.Run
 	f.FollowUp = change
 	h.reach(f, change.Task)
+	if h.ledger.unplanned { // with a plan, the record has had the change from the start
+		h.ledger.progressed = append(h.ledger.progressed, h.name)
+	}
 }
 
 // Replay is what an earlier run has left undone for a task.

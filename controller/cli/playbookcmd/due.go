@@ -8,22 +8,44 @@ import (
 	"slices"
 	"time"
 
+	"volant/controller/change/plan"
 	"volant/controller/record"
 	"volant/controller/run"
 )
 
+// readDue reads the file that record.DueVariable names.
+func readDue(path string) (due map[string]*record.Due, _ error) {
+	text, err := os.ReadFile(path)
+	if err == nil {
+		err = json.Unmarshal(text, &due)
+	}
+	if err != nil {
+		return nil, fmt.Errorf("reading the due handlers: %w", err)
+	}
+	return due, nil
+}
+
+// trackDue gives a run without a plan a ledger, if its server asks for that.
+func (p *runner) trackDue(r *run.Request) error {
+	path, ok := p.Getenv(record.DueVariable)
+	if !ok || r.Check || p.applying != nil {
+		return nil
+	}
+	_ = os.Unsetenv(record.DueVariable) // a task may start volant, which does not have the file
+	due, err := readDue(path)
+	if err != nil {
+		return err
+	}
+	r.Ledger = plan.NewUnplannedLedger(due)
+	r.Ledger.Write = p.recording.Line
+	return nil
+}
+
 // earlierApplies returns what earlier applies have left due on each host: those of the plan with
 // this digest, or for "" those of the same directory, playbooks and inventory.
-func (p *runner) earlierApplies(r *run.Request, digest string) (due map[string]*record.Due, _ error) {
+func (p *runner) earlierApplies(r *run.Request, digest string) (map[string]*record.Due, error) {
 	if path, ok := p.Getenv(record.DueVariable); ok {
-		text, err := os.ReadFile(path)
-		if err == nil {
-			err = json.Unmarshal(text, &due)
-		}
-		if err != nil {
-			return nil, fmt.Errorf("reading the due handlers: %w", err)
-		}
-		return due, nil
+		return readDue(path)
 	}
 	inventory := r.Inventory
 	if len(inventory) == 0 {

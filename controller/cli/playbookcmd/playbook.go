@@ -177,6 +177,9 @@ func (p *runner) playbooks(ctx context.Context, opt *playbookOptions, log *run.J
 	ctx = p.startProfile(ctx, opt.Profile)
 	r := opt.request()
 	r.Stdout, r.Stderr = p.Direct(), p.DirectError()
+	if err := p.trackDue(&r); err != nil {
+		return err
+	}
 	prepared, err := p.prepare(ctx, opt, r, log)
 	if err != nil {
 		return err

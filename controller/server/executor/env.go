@@ -127,39 +127,6 @@ func (e *Executor) scheduleName(q *model.Request) string {
 	return same[0].Name
 }
 
-// PassDue tells a run that makes or continues a plan what the job's earlier applies have left due.
-// The run may work as a user who cannot read their records, or on another server.
-func (e *Executor) PassDue(ctx context.Context, s model.RunSpec, cmd *exec.Cmd, files *osuser.Files) error {
-	digest := ""
-	if o := s.Options; o.Plan != nil && o.Parent != nil && o.Parent.Repeat {
-		digest = o.Plan.Digest
-	} else if !o.MakesPlan() {
-		return nil
-	}
-	runs, err := e.DB.Runs(ctx, model.RunQuery{Job: s.FullName(), Check: "no", Since: e.Now().Add(-record.DueWithin)})
-	if err != nil {
-		return err
-	}
-	for len(runs) > 0 && slices.Contains([]record.State{record.StateOK, record.StateChanged}, runs[len(runs)-1].State) {
-		runs = runs[:len(runs)-1] // nothing is due before the first failure
-	}
-	due := record.LatestDue(func(yield func(*record.Summary) bool) {
-		for _, run := range runs {
-			_, summary, readErr := e.History.Summary(ctx, run.ID)
-			if errors.Is(readErr, store.ErrUnavailable) {
-				err = readErr
-				return
-			}
-			if readErr == nil && run.Sender == "" && summary.Variant.Inventory == runspec.VariantOf(s.Options).Inventory && !yield(summary) {
-				return
-			}
-		}
-	}, digest)
-	text, encodeErr := json.Marshal(due)
-	cmd.Env = append(cmd.Env, record.DueVariable+"="+files.Add(string(text)))
-	return cmp.Or(err, encodeErr)
-}
-
 // PassPlanRecipient asks the run that plans a request for the diffs of private files, if its job has
 // plan_private_diffs.
 func (e *Executor) PassPlanRecipient(s model.RunSpec, cmd *exec.Cmd) error {

@@ -1,0 +1,90 @@
+package dispatch
+
+import (
+	"encoding/json"
+	"os/exec"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"volant/controller/record"
+	"volant/controller/server/model"
+	"volant/controller/server/osuser"
+	"volant/controller/server/requests"
+	"volant/internal/testkit/sample"
+	"volant/internal/testkit/storetest"
+)
+
+func TestAutomaticRunsInheritDueHandlers(t *testing.T) {
+	t.Parallel()
+	storetest.Simulate(t, func(t *testing.T) {
+		e, ana, now, _ := inGit(t, "converge: true")
+
+		// ends runs the job on web1. The record has no due line if handler is "-".
+		ends := func(automatic bool, outcome byte, handler string) *model.Request {
+			q := ask(ana, t, e, model.Options{})
+			*now = now.Add(time.Minute)
+			run := sample.Run{Begun: *now, Job: q.FullName(), Request: q.ID, Hosts: []string{"web1"}, Tasks: []sample.Task{
+				{Name: "Write", On: func(string) sample.Outcome { return sample.Outcome{Is: outcome} }},
+			}}
+			if handler != "-" {
+				run.Lines = []record.Line{&record.Due{Hosts: run.Hosts, FollowUps: []record.FollowUp{{Handlers: strings.Fields(handler)}}}}
+			}
+			if automatic {
+				q.Options.Converge = &model.ConvergenceRun{Release: 1}
+			}
+			spec, encodeErr := json.Marshal(q.RunSpec)
+			id, err := sample.Write(string(e.History.Records()), run)
+			must(t, encodeErr, err, e.History.Add(t.Context(), id))
+			storetest.Exec(t, e.DB, "UPDATE requests SET state = 'over', run = $1, begun = $2, spec = $3 WHERE id = $4", id, now.UnixMilli(), string(spec), q.ID)
+			return q
+		}
+		expect := func(when string, s model.RunSpec, want string) {
+			t.Helper()
+			files, due := &osuser.Files{}, map[string]*record.Due{}
+			must(t, e.Executor.PassDue(t.Context(), s, &exec.Cmd{}, files))
+			if len(files.Texts) != 1 {
+				t.Fatalf("%s: expected the run to track its handlers", when)
+			}
+			must(t, json.Unmarshal([]byte(files.Texts[0]), &due))
+			var got []string
+			for _, state := range due {
+				for _, f := range state.FollowUps {
+					got = append(got, f.Handlers...)
+				}
+			}
+			slices.Sort(got)
+			if strings.Join(got, " ") != want {
+				t.Errorf("%s: expected the due handlers %q, got %q", when, want, got)
+			}
+		}
+
+		release := ends(false, record.Failed, "reload")
+		retry, otherHost, planning := requests.ConvergenceSpec(release), requests.ConvergenceSpec(release), release.RunSpec
+		retry.Options.Hosts = []string{"web1"}
+		otherHost.Options.Hosts = []string{"web2"}
+		planning.Options.PlanFor = release.ID
+		expect("after a failed release", retry, "reload")
+		expect("on another host", otherHost, "")
+		expect("in a user's run", release.RunSpec, "")
+
+		ends(true, record.Failed, "restart")
+		expect("after a retry that has left another handler", retry, "restart")
+		expect("in a plan", planning, "restart")
+		ends(true, record.Unreachable, "-")
+		ends(false, record.Failed, "flush")
+		expect("after runs that inherited nothing", retry, "flush restart")
+
+		ends(false, record.OK, "")
+		expect("after a success", retry, "")
+		ends(false, record.Failed, "")
+		expect("after a success and a failure", retry, "")
+
+		ends(true, record.OK, "")
+		ends(true, record.Unreachable, "reload")
+		expect("after the host was lost", retry, "reload")
+		storetest.Exec(t, e.DB, "UPDATE host_jobs SET rebuilt = $1", now.Add(time.Second).UnixMilli())
+		expect("on a rebuilt machine", retry, "")
+	})
+}

@@ -1,0 +1,164 @@
+package runindex
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"maps"
+	"slices"
+	"time"
+
+	"volant/controller/record"
+	"volant/controller/server/model"
+	"volant/controller/server/revision"
+	"volant/controller/server/store"
+)
+
+// DueHandlers returns the handlers that failed runs of a job have left due on some hosts, or on all
+// for nil. It reads only the records of runs after which no other has succeeded on such a host.
+// The Run of a result is the latest run that has recorded the host's state.
+func (h *History) DueHandlers(ctx context.Context, project, job string, hosts []string, now time.Time) (map[string]*record.Due, error) {
+	ctx = model.Unrestricted(ctx) // all that is read belongs to the job
+	name := project + "/" + job
+	id, err := h.db.JobID(ctx, name)
+	if id == 0 {
+		return nil, err
+	}
+	runs, err := h.db.UnsuccessfulRuns(ctx, id, now.Add(-record.DueWithin))
+	if len(runs) == 0 || err != nil {
+		return nil, err
+	}
+
+	history, historyErr := h.Revisions(ctx, project, job)
+	reversals, reversalsErr := h.db.JobReversals(ctx, name)
+	former, formerErr := h.db.FormerHosts(ctx, name)
+	rebuilt, rebuiltErr := h.db.RebuiltHosts(ctx, name)
+	if err := errors.Join(historyErr, reversalsErr, formerErr, rebuiltErr); err != nil {
+		return nil, err
+	}
+	s := &dueSearch{
+		history: h, job: id, hosts: slices.Sorted(slices.Values(hosts)), applied: history.Hosts, rebuilt: rebuilt,
+		reader: newRevisionReader(h.db.Reader, nil, nil, reversals), settled: map[string]bool{},
+		succeeded: map[string]string{}, due: map[string]*record.Due{},
+	}
+	maps.Copy(s.settled, former)
+	for i := range runs {
+		if err := s.add(ctx, &runs[i]); err != nil {
+			return nil, err
+		}
+	}
+	return s.due, nil
+}
+
+// dueSearch collects due handlers from the unsuccessful runs of a job, the latest first.
+type dueSearch struct {
+	history *History
+	job     int64
+	hosts   []string // sorted; empty for all
+	applied map[string]revision.Applied
+	rebuilt map[string]time.Time
+	reader  *revisionReader
+
+	settled   map[string]bool   // the hosts for which earlier runs do not matter
+	succeeded map[string]string // by host: the last run that has succeeded on it, once looked up
+	due       map[string]*record.Due
+}
+
+// add adds what a run has left due.
+func (s *dueSearch) add(ctx context.Context, run *store.IndexedRun) error {
+	hosts, err := s.hostsOf(ctx, run)
+	if len(hosts) == 0 || err != nil {
+		return err
+	}
+	q, err := s.history.db.RequestOfRun(ctx, run.ID)
+	if err != nil {
+		return err
+	}
+	inherited := q != nil && (q.Options.Repeats() || q.Options.Plan != nil)
+	if q != nil {
+		tracked := inherited || q.Converges()
+		if !tracked || q.Options.Inventory != "" {
+			return nil
+		}
+	}
+
+	lines, err := s.read(ctx, run.ID)
+	for _, host := range hosts {
+		line := lines[host]
+		if line == nil { // the run ended before it came to the host
+			continue
+		}
+		s.settled[host] = inherited // then it has all that earlier runs left
+		if s.due[host] == nil {
+			s.due[host] = &record.Due{Run: run.ID}
+		}
+		for _, f := range line.FollowUps {
+			if len(f.Handlers) > 0 {
+				f.Run = cmp.Or(f.Run, run.ID)
+				f.Registered = false
+				s.due[host].FollowUps = append(s.due[host].FollowUps, f)
+			}
+		}
+	}
+	return err
+}
+
+// read returns the due lines of a run by host. A missing or damaged record is not an error.
+func (s *dueSearch) read(ctx context.Context, run string) (lines map[string]*record.Due, _ error) {
+	_, summary, err := s.history.Summary(ctx, run)
+	if errors.Is(err, store.ErrUnavailable) {
+		return nil, err
+	}
+	if err == nil {
+		lines, _ = summary.ReadDue() // it returns the lines before the damage
+	}
+	return lines, nil
+}
+
+// hostsOf returns the wanted hosts on which a run may have left something that is still due.
+func (s *dueSearch) hostsOf(ctx context.Context, run *store.IndexedRun) (hosts []string, _ error) {
+	names, err := s.reader.namesOf(ctx, run)
+	if err != nil {
+		return nil, err
+	}
+	for place, host := range names {
+		_, listed := slices.BinarySearch(s.hosts, host)
+		wanted := listed || len(s.hosts) == 0
+		if !wanted || s.settled[host] || run.Started.Before(s.rebuilt[host]) {
+			delete(names, place) // nor does it matter in earlier runs with this set of hosts
+			continue
+		}
+		if s.settled[host], err = s.succeededAfter(ctx, host, run.ID); err != nil {
+			return nil, err
+		}
+		if !s.settled[host] && !s.reader.undone(run.ID, host) {
+			hosts = append(hosts, host)
+		}
+	}
+	return hosts, nil
+}
+
+// succeededAfter reports whether a later run than the given one has succeeded on a host.
+func (s *dueSearch) succeededAfter(ctx context.Context, host, run string) (bool, error) {
+	last := s.applied[host]
+	if last.Run <= run {
+		return false, nil
+	}
+	if !last.Incomplete {
+		return true, nil
+	}
+
+	if _, known := s.succeeded[host]; !known {
+		found, err := s.history.db.LatestHostRun(ctx, s.job, host, false, func(r *store.HostRun) bool {
+			return r.Sender == "" && ranToItsEnd(&r.IndexedRun) && (r.Outcome == record.OK || r.Outcome == record.Changed)
+		})
+		if err != nil {
+			return false, err
+		}
+		s.succeeded[host] = ""
+		if found != nil {
+			s.succeeded[host] = found.ID
+		}
+	}
+	return s.succeeded[host] > run, nil
+}

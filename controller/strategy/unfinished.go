@@ -1,0 +1,38 @@
+package strategy
+
+import (
+	"volant/controller/lang/compile"
+	"volant/controller/lang/playbook"
+	"volant/controller/task"
+)
+
+// unfinishedTasks tells the ledger about tasks that may have made a part of their change. It is
+// for runs without a plan, since a plan lists their handlers beforehand.
+type unfinishedTasks struct{ *batch }
+
+// track makes the handlers of such a task due.
+func (b unfinishedTasks) track(h *host, s *compile.Step, outcomes []*task.Outcome) {
+	ledger := b.runner.opt.Ledger
+	if ledger == nil || !ledger.Unplanned() {
+		return
+	}
+	notify := playbook.TextList(s.Keywords.Value(playbook.Notify)) // a template matches no handler
+	for _, o := range outcomes {
+		notify = append(notify, o.Notify...)
+	}
+	change := b.ledgerStep(s).FollowUp
+	change.Handlers = b.handlerKeys(notify)
+	change.Uncertain = true
+	if len(change.Handlers) > 0 {
+		ledger.Host(h.name).Changed(change, "")
+	}
+}
+
+// trackInterrupted calls track for the tasks that are still running when a batch ends.
+func (b unfinishedTasks) trackInterrupted() {
+	for _, h := range b.hosts {
+		if s := h.cursor.Taken(); h.busy && s != nil {
+			b.track(h, s, nil)
+		}
+	}
+}
