@@ -111,7 +111,7 @@ func served(t *testing.T) string {
 		Pipelines: map[string]int{"succeeded": 1, "halted": 1}, JobPipelines: map[JobCount]int{{"infra/site", "succeeded", ""}: 1},
 		JobRemediations: map[JobCount]int{{"infra/site", "stopped", ""}: 1},
 		JobStages:       map[JobCount]int{{"infra/site", "succeeded", ""}: 2}, JobGates: map[JobCount]int{{"infra/site", "passed", "error rate"}: 2},
-		HeldByJob: map[string]int{"infra/site": 1}, Revisions: []Revision{{"infra", "site", "0a1b2c3d4e5f", "", "released", 2}},
+		HeldByJob: map[string]int{"infra/site": 1}, Revisions: []Revision{{"infra", "site", "0a1b2c3d4e5f", "", "released", 2, 0}},
 		Convergence: Convergence{Hosts: map[string]int{"pending": 4}, NewHostAge: time.Hour, Delay: time.Minute},
 		Runs:        map[string]int{"ok": 7}, Hosts: map[string]int{"failing": 2}, IndexDelay: 3 * time.Second, DatabaseBytes: 4096,
 		Expires: map[string]time.Time{"certificate": time.Unix(2000, 0)}, ScheduleDelay: 2 * time.Minute, Servers: map[string]int{"up": 1}, Findings: map[string]int{"drifted": 3, "silent": 1, "failing": 2}, Paused: true, Undelivered: 1,

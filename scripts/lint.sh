@@ -11,7 +11,8 @@ go_since=4848190 python_since=a5dd2967 style_since=76aefd67
 golangci=v2.15.0 ruff=0.17.8 mypy=2.5.0 actionlint=v1.7.12
 tools=$PWD/.cache/tools/$golangci-$ruff-$mypy-$actionlint
 
-# Most of golangci-lint is linters that are turned off, and optimizing them takes longer than running the others.
+# Most of golangci-lint is linters that are turned off, and optimizing them takes longer than
+# running the others.
 unoptimized='-N -l -dwarf=false'
 if [ ! -x "$tools/golangci-lint" ]; then
   echo "lint: installing golangci-lint $golangci in $tools"

@@ -108,8 +108,8 @@ func withLeaveCode(err error) error {
 	return err
 }
 
-// poweringOff reports whether the output of systemctl list-jobs shows that the host is shutting down
-// and will not start again by itself.
+// poweringOff reports whether the output of systemctl list-jobs shows that the host is shutting
+// down and will not start again by itself.
 func poweringOff(jobs string) bool {
 	starting := map[string]bool{}
 	for line := range strings.Lines(jobs) {

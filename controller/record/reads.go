@@ -12,11 +12,11 @@ const AddressVariable = "ansible_host"
 // Each set of hosts is written as Ranges of Hosts.Hosts. In check mode, a host is not a reader of
 // anything that one of its tasks has read without being evaluated, such as a skipped command.
 type Reads struct {
-	// Variables has the hosts whose tasks have looked up each name, whether or not it is defined, and
-	// whether as their own variable or through hostvars.
+	// Variables has the hosts whose tasks have looked up each name, whether or not it is defined,
+	// and whether as their own variable or through hostvars.
 	Variables map[string]string `json:"variables,omitempty"`
-	// Groups has the hosts whose tasks have read the members of each group. Testing whether the host
-	// itself is a member does not count.
+	// Groups has the hosts whose tasks have read the members of each group. Testing whether the
+	// host itself is a member does not count.
 	Groups map[string]string `json:"groups,omitempty"`
 	// Peers has, for each host, the other hosts whose tasks have read its variables.
 	Peers map[string]string `json:"peers,omitempty"`
@@ -26,8 +26,8 @@ type Reads struct {
 	// Skippable is nil unless the run had jobenv.SkippableTags.
 	Skippable *Skippable `json:"skippable,omitempty"`
 
-	// Values has what the inventory sources define for the names in Variables. It covers at least the
-	// hosts of the run and those in Peers.
+	// Values has what the inventory sources define for the names in Variables. It covers at least
+	// the hosts of the run and those in Peers.
 	Values Values `json:"values,omitempty"`
 	// Secrets repeats jobenv.SecretDigests.
 	Secrets map[string]string `json:"secrets,omitempty"`
@@ -44,9 +44,10 @@ type Skippable struct {
 	Environment []string `json:"environment,omitempty"`
 }
 
-// Values has digests of the variables that inventory sources define: by name and then by digest, the
-// hosts that have this value, as Ranges. Under [Everything], a digest covers all variables of a host.
-// The digests are made with a key of the controller, and do not depend on the project's directory.
+// Values has digests of the variables that inventory sources define: by name and then by digest,
+// the hosts that have this value, as Ranges. Under [Everything], a digest covers all variables of a
+// host. The digests are made with a key of the controller, and do not depend on the project's
+// directory.
 type Values map[string]map[string]string
 
 // Listing is the inventory as --list-hosts prints it under jobenv.ListVariables.

@@ -12,7 +12,8 @@ const (
 // UndoState is the result of undoing a run on one host.
 type UndoState string
 
-// Results of undoing a run on one host. Only the first is a success, and only the last is no failure.
+// Results of undoing a run on one host. Only the first is a success, and only the last is no
+// failure.
 const (
 	HostUndone       UndoState = "undone"
 	HostPartlyUndone UndoState = "partly_undone"
@@ -71,7 +72,8 @@ type (
 		Batch int `json:"batch,omitempty"`
 		// NotReached says that the undo stopped before the host. State is HostUndoFailed.
 		NotReached bool `json:"not_reached,omitempty"`
-		// Offline says that the host never answered, so the undo has not touched it. State is HostUndoFailed.
+		// Offline says that the host never answered, so the undo has not touched it. State is
+		// HostUndoFailed.
 		Offline bool `json:"offline,omitempty"`
 		// Commands has the command lines of the items that are programs.
 		Commands []UndoneCommand `json:"commands,omitempty"`

@@ -31,8 +31,8 @@ type Options struct {
 	task.Shared
 	Compile compile.Options
 	Resume  resume.Options
-	// Ledger tracks due handlers in a run that makes or applies a plan, or that a server may repeat.
-	// It is nil in other runs.
+	// Ledger tracks due handlers in a run that makes or applies a plan, or that a server may
+	// repeat. It is nil in other runs.
 	Ledger *plan.Ledger
 
 	// FewHosts is called before a play works on few hosts, which one processor does

@@ -47,7 +47,8 @@ func BuildRelease(t *testing.T, commit string) string {
 func buildCommit(t *testing.T, root, commit, bin string) {
 	t.Helper()
 	const ldflags = "-s -w -X volant/wire.Build=0.0.1 -X main.version=0.0.1"
-	// Compiling takes longer than the tests run these programs, so only the shared libraries are optimized.
+	// Compiling takes longer than the tests run these programs, so only the shared libraries are
+	// optimized.
 	const gcflags = "-gcflags=volant/...=-N -l -dwarf=false"
 	source, partial := t.TempDir(), bin+".partial"
 	archive := filepath.Join(source, "source.tar")

@@ -46,7 +46,8 @@ type Seeds struct {
 	Command string
 }
 
-// RunSeeds runs each history in a bubble of its own. history returns the situations that it has reached.
+// RunSeeds runs each history in a bubble of its own. history returns the situations that it has
+// reached.
 func RunSeeds(t *testing.T, seeds Seeds, history func(t *testing.T, seed uint64) map[string]bool) {
 	t.Helper()
 	var (

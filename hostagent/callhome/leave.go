@@ -22,7 +22,8 @@ var (
 )
 
 const (
-	// leaveRetry is the pause between attempts to leave, and between looks at whether the host is still away.
+	// leaveRetry is the pause between attempts to leave, and between looks at whether the host is
+	// still away.
 	leaveRetry = time.Second
 	// returnAttempts is how often a host that has left tries again soon if the server does not know
 	// it. Of several servers, those of 0.4.0 do not.

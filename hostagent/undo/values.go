@@ -112,7 +112,8 @@ func (p *plan) dropKnownNames() bool {
 	return true
 }
 
-// keepListeners keeps the services that the run added if a file that stays names one of their ports.
+// keepListeners keeps the services that the run added if a file that stays names one of their
+// ports.
 func (s *services) keepListeners(ctx context.Context) {
 	p := s.plan
 	isPort := func(word string) bool { return decide.IsEndpoint(decide.WithoutURL(word)) }
@@ -135,8 +136,8 @@ func (s *services) keepListeners(ctx context.Context) {
 	p.decide(ctx)
 }
 
-// servedByAnother reports whether another service had a port before the run. Those of the run's first
-// package may have started before its first change was recorded.
+// servedByAnother reports whether another service had a port before the run. Those of the run's
+// first package may have started before its first change was recorded.
 func (s *services) servedByAnother(v *system.ServiceStatus, port system.Port) bool {
 	before := s.beforeRun
 	return before != nil && slices.Contains(before.Ports, port) && !slices.ContainsFunc(before.Services, v.Is)

@@ -6,18 +6,19 @@ const (
 	SecretDigests = "VOLANT_SECRET_DIGESTS"
 
 	// ListVariables is the environment variable with the path of a file of variable names, one per
-	// line. --list-hosts then prints one more line: ListingMark and a record.Listing as JSON, with the
-	// values of these variables.
+	// line. --list-hosts then prints one more line: ListingMark and a record.Listing as JSON, with
+	// the values of these variables.
 	ListVariables = "VOLANT_LIST_VARIABLES"
 	// ListingMark starts that line.
 	ListingMark = "inventory: "
 
-	// RequiredGroups is the environment variable that names groups, one per line. The run fails before
-	// its first task if one of them has no visible host.
+	// RequiredGroups is the environment variable that names groups, one per line. The run fails
+	// before its first task if one of them has no visible host.
 	RequiredGroups = "VOLANT_REQUIRED_GROUPS"
 
-	// SkippableTags is the environment variable with the tags, one per line, that the job's convergence
-	// runs or repairs skip, but this run does not. Its record says what the tasks with them have read.
+	// SkippableTags is the environment variable with the tags, one per line, that the job's
+	// convergence runs or repairs skip, but this run does not. Its record says what the tasks with
+	// them have read.
 	SkippableTags = "VOLANT_SKIPPABLE_TAGS"
 
 	// VisibleHosts is the environment variable with the path of a file that says which hosts the

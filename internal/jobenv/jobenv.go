@@ -9,7 +9,8 @@ import (
 const (
 	// AnsibleVariables has a JSON object with Ansible variables that describe the request.
 	AnsibleVariables = "VOLANT_JOB_VARIABLES"
-	// TriggerVariable is the one among them that says what has started the run. Nothing overrides it.
+	// TriggerVariable is the one among them that says what has started the run. Nothing overrides
+	// it.
 	TriggerVariable = "volant_run_trigger"
 	// list has the Variables of the job as JSON.
 	list = "VOLANT_JOB_ENV"
@@ -67,8 +68,8 @@ const ConfinedLimit = "VOLANT_CONFINED_LIMIT"
 // run may be of another server, so the undo uses its own directory and options in place of the recorded ones.
 const UndoRecord = "VOLANT_UNDO_RECORD"
 
-// DepartedHosts is the environment variable with the path of a file that has a line for each host that
-// has left or was replaced since the run that volant undo reverses.
+// DepartedHosts is the environment variable with the path of a file that has a line for each host
+// that has left or was replaced since the run that volant undo reverses.
 const DepartedHosts = "VOLANT_DEPARTED_HOSTS"
 
 // PartOfPlan is the environment variable that is set for a wave or a slice. There, a host that cannot

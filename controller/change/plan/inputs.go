@@ -101,7 +101,7 @@ func (s *Sources) variables(vars *value.Dict) (plain, secret string) {
 	var lines [2][]string
 	for k, v := range vars.All() {
 		name := value.Str(k)
-		if credential.MatchString(name) || s.HostsComeAndGo && inventory.IsEnrollmentVariable(name) {
+		if credential.MatchString(name) || (s.HostsComeAndGo && inventory.IsEnrollmentVariable(name)) {
 			continue
 		}
 		line, kind := name+"="+events.Dump(v, -1, true)+"\n", 0

@@ -211,7 +211,8 @@ func show(expression string) string {
 	return fmt.Sprintf("{debug: {msg: %q}}", "={{ "+expression+" }}")
 }
 
-// groupedHosts are the inputs of the group_by in earlierPlays, which can make any group that the inventory lacks.
+// groupedHosts are the inputs of the group_by in earlierPlays, which can make any group that the
+// inventory lacks.
 const groupedHosts = "group:web peer:web1 peer:web2"
 
 // readingPlays has one play for each way to read an input. Its host has the name of the case.

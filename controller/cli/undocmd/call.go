@@ -112,8 +112,8 @@ func (c *undoCall) run(ctx context.Context, j *cli.Session) (failed bool, err er
 	return c.carryOut(ctx, j, how)
 }
 
-// noteDepartures tells the undo which hosts may count as departed. Hosts that another inventory than
-// the run's lacks do not: it may be the wrong one.
+// noteDepartures tells the undo which hosts may count as departed. Hosts that another inventory
+// than the run's lacks do not: it may be the wrong one.
 func (c *undoCall) noteDepartures(j *cli.Session, how *undo.Options) error {
 	if !c.onServer {
 		recorded := recordedOptions(j.App, c.plan.Summary).Inventory

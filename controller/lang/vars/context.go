@@ -194,7 +194,8 @@ func (c *Context) Lookup(name string) (v any, marked, ok bool) {
 	return v, marked, ok
 }
 
-// Own is Lookup without Fallback. It serves the settings of connections, and is not tracked as a read.
+// Own is Lookup without Fallback. It serves the settings of connections, and is not tracked as a
+// read.
 func (c *Context) Own(name string) (v any, marked, ok bool) {
 	for i := range c.overlay {
 		o := &c.overlay[i]

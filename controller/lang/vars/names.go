@@ -32,7 +32,7 @@ func (c *Context) Names() iter.Seq[string] {
 // SearchNames implements template.NameSearcher.
 func (c *Context) SearchNames(prefix string, match func(name string) bool) []string {
 	c.reader.Add(reads.Variable, reads.Everything)
-	found := c.names(prefix, match, func(name string) bool { return name == "hostvars" || name == "vars" && c.play != nil || c.has(name) })
+	found := c.names(prefix, match, func(name string) bool { return name == "hostvars" || (name == "vars" && c.play != nil) || c.has(name) })
 	for _, name := range c.FallbackNames {
 		if strings.HasPrefix(name, prefix) && match(name) && !slices.Contains(found, name) {
 			if _, _, ok := c.Lookup(name); ok {

@@ -16,8 +16,8 @@ import (
 
 var errNoKey = errors.New("cannot digest the inventory's variables, because the controller's key is not readable")
 
-// maxPeerText bounds the ranges of record.Reads.Peers, in bytes. Beyond it, hosts with peers count as
-// readers of all hosts.
+// maxPeerText bounds the ranges of record.Reads.Peers, in bytes. Beyond it, hosts with peers count
+// as readers of all hosts.
 const maxPeerText = 4 << 20
 
 // inputs makes the line record.Reads.

@@ -74,7 +74,8 @@ func (v *v2) listRevisions(ctx context.Context, in *RevisionQuery) ([]Revision, 
 	}), nil
 }
 
-// rollbackOf returns the rollback of a request, or nil. It lists only the leftovers that its plan does not change.
+// rollbackOf returns the rollback of a request, or nil. It lists only the leftovers that its plan
+// does not change.
 func (v *v2) rollbackOf(ctx context.Context, q *model.Request) *model.Rollback {
 	if q.Options.Rollback == nil {
 		return nil

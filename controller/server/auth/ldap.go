@@ -174,7 +174,8 @@ func (a *Access) RefreshLDAP(ctx context.Context, now time.Time) error {
 	return first
 }
 
-// hasAdministratorWithoutLDAP reports whether an administrator can log in while the directory is down.
+// hasAdministratorWithoutLDAP reports whether an administrator can log in while the directory is
+// down.
 func (a *Access) hasAdministratorWithoutLDAP(ctx context.Context) (bool, error) {
 	accounts, err := a.DB.Accounts(ctx)
 	return slices.ContainsFunc(accounts, func(account model.Account) bool {

@@ -59,7 +59,8 @@ func TestLosingTheLatestCommitsIsNoRestore(t *testing.T) {
 	}
 }
 
-// newDetector returns a detector whose database has the audit entries 1 and 2, of the times 1000 and 2000.
+// newDetector returns a detector whose database has the audit entries 1 and 2, of the times 1000
+// and 2000.
 func newDetector(t *testing.T) *Detector {
 	t.Helper()
 	dir := t.TempDir()

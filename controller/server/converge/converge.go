@@ -36,7 +36,8 @@ type State map[string]model.Convergence
 // Listing has the hosts that the plays of the released revision select.
 type Listing struct {
 	Started time.Time
-	// Valid is the latest time at which it is known to be right: Started, unless the inventory is static.
+	// Valid is the latest time at which it is known to be right: Started, unless the inventory is
+	// static.
 	Valid time.Time
 	Hosts map[string]bool
 	// Inventory has all hosts, also those that no play selects, or is nil. Changed says for each
@@ -161,7 +162,8 @@ func Decide(before State, f Facts) Decision {
 	return d.Decision
 }
 
-// advance updates a host that is in the job and has no open request, and reports whether it can be in a batch.
+// advance updates a host that is in the job and has no open request, and reports whether it can be
+// in a batch.
 func (d *decider) advance(c *model.Convergence) (due bool) {
 	applied, known := d.applied(*c)
 	var doubt Doubt

@@ -12,7 +12,8 @@ type Other struct {
 	State State
 	// Listing is the one from which State was decided, or nil.
 	Listing *Listing
-	// Released says that it has a released revision, and Unlisted that listing its hosts has failed.
+	// Released says that it has a released revision, and Unlisted that listing its hosts has
+	// failed.
 	Released, Unlisted bool
 	// After are the jobs that it comes after, as PROJECT/JOB.
 	After []string

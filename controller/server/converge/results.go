@@ -9,7 +9,8 @@ import (
 	"volant/controller/server/model"
 )
 
-// collectResults gives hosts the results of their closed requests, and stops the job after too many failures.
+// collectResults gives hosts the results of their closed requests, and stops the job after too many
+// failures.
 func (d *decider) collectResults() {
 	var failed []string // the hosts on which this release has just failed for the first time
 	for host, c := range d.State {

@@ -12,7 +12,8 @@ import (
 	"volant/internal/testkit/storetest"
 )
 
-// secondRelease is a job of a git project whose first rollout has succeeded, and whose second has a plan.
+// secondRelease is a job of a git project whose first rollout has succeeded, and whose second has a
+// plan.
 type secondRelease struct {
 	*rig
 	*scalingGroup

@@ -127,7 +127,8 @@ func (dq *Queue) collectPlan(ctx context.Context, q, check *model.Request) (err 
 			cause = ""
 			message = ""
 
-			// A release for later hosts or a rollback needs its approval even if no present host would change.
+			// A release for later hosts or a rollback needs its approval even if no present host
+			// would change.
 			needsApproval := q.State != model.RequestQueued && (q.ReleasesToLaterHosts() || q.Options.RollsBack())
 			if len(p.Report.Changed()) == 0 && !needsApproval {
 				event = queue.EmptyPlan

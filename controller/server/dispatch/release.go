@@ -35,7 +35,8 @@ func (dq *Queue) refuseHostless(ctx context.Context, q *model.Request, report *p
 	return model.Errorf("The plays match no host, so nothing was released. A job with plan or rollout needs a host for every revision but its first.")
 }
 
-// refuseRunOnce returns a model.UserError if the plan of a rollback has a task that it must not repeat.
+// refuseRunOnce returns a model.UserError if the plan of a rollback has a task that it must not
+// repeat.
 func refuseRunOnce(q *model.Request, report *plan.Report) error {
 	if !q.GuardsRunOnce() || len(report.RunOnceHosts) == 0 {
 		return nil
@@ -44,8 +45,9 @@ func refuseRunOnce(q *model.Request, report *plan.Report) error {
 		"Allow it with volant rollback --run-once, or list one of its tags in converge.skip_tags.", model.HostList(report.RunOnceHosts))
 }
 
-// closeUnchanged closes an admitted rollback, or request of a job with converge, whose plan has no changes.
-// Such a request has waited for its approval, because it releases a revision for later hosts.
+// closeUnchanged closes an admitted rollback, or request of a job with converge, whose plan has no
+// changes. Such a request has waited for its approval, because it releases a revision for later
+// hosts.
 func (dq *Queue) closeUnchanged(ctx context.Context, q *model.Request) (closed bool, _ error) {
 	releases := q.ReleasesToLaterHosts() || q.Options.RollsBack()
 	if !releases || q.Options.Plan == nil {

@@ -29,9 +29,9 @@ func (e *Executor) AddressesOf(ctx context.Context, p *projects.Project, d model
 	return withObserved(SingleValues(listed), SingleValues(observed)), err
 }
 
-// withObserved adds the addresses that the relay has seen to those of the inventory. A host does not
-// report such an address, but may share it with others behind NAT or a proxy. So it never competes
-// with an address of the inventory, and the matcher ignores one that several hosts have.
+// withObserved adds the addresses that the relay has seen to those of the inventory. A host does
+// not report such an address, but may share it with others behind NAT or a proxy. So it never
+// competes with an address of the inventory, and the matcher ignores one that several hosts have.
 func withObserved(addresses, observed map[string]string) map[string]string {
 	configured := map[netip.Addr]bool{}
 	for _, address := range addresses {

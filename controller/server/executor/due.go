@@ -92,8 +92,9 @@ func (e *Executor) dueForPlan(ctx context.Context, s model.RunSpec) (map[string]
 	return due, nil
 }
 
-// withHandlersOf returns the state of an apply with the handlers of a later run in place of its own.
-// Its registered results stay, because only a run with a plan repeats the tasks that test them.
+// withHandlersOf returns the state of an apply with the handlers of a later run in place of its
+// own. Its registered results stay, because only a run with a plan repeats the tasks that test
+// them.
 func withHandlersOf(apply, later *record.Due) *record.Due {
 	followUps := slices.Clone(apply.FollowUps)
 	for i := range followUps {

@@ -49,7 +49,8 @@ func (e *Executor) inputEnviron(ctx context.Context, s model.RunSpec, p *project
 		return env, err
 	}
 
-	// A host in neither list has arrived this moment, unless the run has another inventory than the listing.
+	// A host in neither list has arrived this moment, unless the run has another inventory than the
+	// listing.
 	lines := slices.Concat([]string{jobenv.ExceptHosts}, visible.Waiting)
 	sameInventory := visible.Sources != "" && visible.Sources == e.InventoryDigest(p, s.Definition)
 	if o.Converge != nil || sameInventory {
@@ -74,7 +75,8 @@ func (e *Executor) skippableTags(s model.RunSpec) []string {
 	return tags
 }
 
-// InventoryDigest identifies the inventory sources of a job and their files. It is "" if they cannot be read.
+// InventoryDigest identifies the inventory sources of a job and their files. It is "" if they
+// cannot be read.
 func (e *Executor) InventoryDigest(p *projects.Project, d *model.Definition) string {
 	files, err := e.Projects.FilesDigest(p, d.Inventories)
 	if err != nil || len(d.Inventories) == 0 {

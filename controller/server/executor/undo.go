@@ -57,7 +57,8 @@ func (e *Executor) LacksIdentity(s model.RunSpec) bool {
 }
 
 // PassUndoData gives a run its project's identity, and an undo the record of its run and the hosts
-// that have departed since. Without the identity, a run that does not depend on undo data keeps none.
+// that have departed since. Without the identity, a run that does not depend on undo data keeps
+// none.
 func (e *Executor) PassUndoData(ctx context.Context, s model.RunSpec, cmd *exec.Cmd, files *osuser.Files) error {
 	identity, err := e.Projects.UndoIdentity(s.Project)
 	switch {

@@ -73,7 +73,8 @@ func (c Change) Follow() string {
 	return model.FollowInventory
 }
 
-// Comparison has the changes since a run. A nil Comparison stands for a run whose inputs are unknown.
+// Comparison has the changes since a run. A nil Comparison stands for a run whose inputs are
+// unknown.
 type Comparison struct {
 	*Snapshot
 	now     State
@@ -188,7 +189,8 @@ func (c *Comparison) compareVariables() {
 	}
 }
 
-// addVariable adds the change of a host's variable to that host, and to the others that have read it.
+// addVariable adds the change of a host's variable to that host, and to the others that have read
+// it.
 func (c *Comparison) addVariable(name, host string) {
 	subject := "the inventory variable " + name
 	if name == record.Everything {

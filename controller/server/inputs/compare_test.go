@@ -56,8 +56,8 @@ func (w *world) listing() (l record.Listing, ranges func(hosts ...string) string
 	return l, ranges
 }
 
-// report returns a run on lb, a and b. The load balancer reads the ports of the web hosts, and those
-// read their port, a variable that no inventory defines and, with readsSecret, the secret.
+// report returns a run on lb, a and b. The load balancer reads the ports of the web hosts, and
+// those read their port, a variable that no inventory defines and, with readsSecret, the secret.
 func (w *world) report(check, readsSecret bool) *record.Report {
 	l, ranges := w.listing()
 	reads := &record.Reads{

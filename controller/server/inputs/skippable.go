@@ -7,8 +7,8 @@ import (
 	"volant/controller/record"
 )
 
-// Skippable is what the tasks that a job's skip_tags leave out have read, on any host. The zero value
-// is empty.
+// Skippable is what the tasks that a job's skip_tags leave out have read, on any host. The zero
+// value is empty.
 type Skippable struct {
 	variables, groups, environment nameSet
 }

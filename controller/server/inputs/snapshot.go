@@ -12,10 +12,12 @@ import (
 
 // stored is the JSON of a Snapshot. All ranges refer to Hosts.
 type stored struct {
-	// Hosts are those of the run, the members of the groups that they read, and their peers, sorted.
+	// Hosts are those of the run, the members of the groups that they read, and their peers,
+	// sorted.
 	Hosts  []string          `json:"hosts"`
 	Groups map[string]string `json:"groups,omitempty"`
-	// Reached are the hosts of the run that answered, and Failed those that failed or did not answer.
+	// Reached are the hosts of the run that answered, and Failed those that failed or did not
+	// answer.
 	Reached string `json:"reached,omitempty"`
 	Failed  string `json:"failed,omitempty"`
 	Check   bool   `json:"check,omitempty"`

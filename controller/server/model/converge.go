@@ -71,7 +71,8 @@ type Convergence struct {
 // FullName returns PROJECT/JOB.
 func (c Convergence) FullName() string { return c.Project + "/" + c.Job }
 
-// HasRelease reports whether the host has got the released revision, even if its inputs have changed since.
+// HasRelease reports whether the host has got the released revision, even if its inputs have
+// changed since.
 func (c Convergence) HasRelease() bool {
 	return c.State == ConvergenceDone || (c.Cause != "" && c.State != ConvergenceDeparted)
 }

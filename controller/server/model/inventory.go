@@ -8,7 +8,8 @@ type Inventory struct {
 	Error   string          // why the hosts are unknown
 	Listed  time.Time       // zero until there are Hosts or an Error
 	Pending bool            // it is being listed, or compared with the project
-	// Addresses has the addresses of all hosts of the inventory, for a job with alerts. It is shared.
+	// Addresses has the addresses of all hosts of the inventory, for a job with alerts. It is
+	// shared.
 	Addresses map[string]string
 }
 

@@ -15,9 +15,11 @@ type Pipeline struct {
 	Held         []string // the sorted hosts that its waves or slices have left out
 	// Pending are the sorted hosts that were offline, gone or changed by convergence before their wave or slice.
 	Pending []string `json:",omitempty"`
-	// Recheck are the sorted hosts of earlier waves that the next gates judge too, as after they left and came back.
+	// Recheck are the sorted hosts of earlier waves that the next gates judge too, as after they
+	// left and came back.
 	Recheck []string `json:",omitempty"`
-	// HaltedFor are the sorted departed hosts for which the rollout has halted. They do not halt it again.
+	// HaltedFor are the sorted departed hosts for which the rollout has halted. They do not halt it
+	// again.
 	HaltedFor []string `json:",omitempty"`
 
 	// These are fixed when it starts or is prepared.
@@ -49,7 +51,8 @@ type PipelineUndoRequest struct {
 	// The undo of a release looks for the runs that have spread it: before its first stage to undo
 	// them, and after its last to verify that none is left. Each is set until that is done.
 	FindRuns, Verify bool `json:",omitempty"`
-	// Departed and Remaining are the sorted hosts of those runs that are gone, and that still have the revision.
+	// Departed and Remaining are the sorted hosts of those runs that are gone, and that still have
+	// the revision.
 	Departed, Remaining []string `json:",omitempty"`
 	// The pipeline returns to these if the undo is not approved.
 	Before        PipelineState

@@ -22,8 +22,9 @@ func (k PipelineKind) Noun() string {
 // RollingBack reports whether a failed rollout is applying the earlier release.
 func (p *Pipeline) RollingBack() bool { return p.Undo != nil && p.Undo.Rollback }
 
-// RolledBack reports whether a rollout has given hosts an earlier release, or tried to. No hold keeps
-// its revision off those hosts. An undo counts only after its end, as it does for rejecting the revision.
+// RolledBack reports whether a rollout has given hosts an earlier release, or tried to. No hold
+// keeps its revision off those hosts. An undo counts only after its end, as it does for rejecting
+// the revision.
 func (p *Pipeline) RolledBack() bool {
 	undoing := p.Undo != nil && !p.Undo.Rollback
 	return !undoing && slices.ContainsFunc(p.Stages, func(s Stage) bool { return s.Kind == StageRollback })

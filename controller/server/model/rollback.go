@@ -62,8 +62,8 @@ func (o Options) IgnoresHold(h Hold) bool {
 	return o.Rollback != nil && slices.Contains(o.Rollback.Holds, h.ID)
 }
 
-// GuardsRunOnce reports whether a spec is of a rollback whose run_once tasks must not change anything.
-// They are often migrations, which would run backward or a second time.
+// GuardsRunOnce reports whether a spec is of a rollback whose run_once tasks must not change
+// anything. They are often migrations, which would run backward or a second time.
 func (s RunSpec) GuardsRunOnce() bool {
 	allowedByJob := s.Converges() && s.Definition.Converge.RunOnce
 	return s.Options.Rollback != nil && !s.Options.Rollback.RunOnce && !allowedByJob

@@ -15,7 +15,8 @@ type Rollout struct {
 	// MaxFailures is how many hosts may fail in all waves together.
 	MaxFailures Amount `json:"max_failures,omitzero"`
 	Gates       []Gate `json:"gates,omitempty"`
-	// Undo says that a failure undoes the waves so far. Without it and Rollback, it halts the rollout.
+	// Undo says that a failure undoes the waves so far. Without it and Rollback, it halts the
+	// rollout.
 	Undo bool `json:"undo,omitempty"`
 	// Rollback says that a failure applies the released revision to the hosts of the waves so far.
 	Rollback bool `json:"rollback,omitempty"`

@@ -25,7 +25,8 @@ func Stayed(p *model.Pipeline, s model.Stage) []string {
 	return model.Without(Reached(p, s), s.Departed)
 }
 
-// WithDepartures returns a pipeline as an event with these departures would see it. p is not modified.
+// WithDepartures returns a pipeline as an event with these departures would see it. p is not
+// modified.
 func WithDepartures(p *model.Pipeline, d Departures) *model.Pipeline {
 	m := &machine{Pipeline: *p}
 	m.Stages = slices.Clone(p.Stages)
@@ -55,7 +56,8 @@ func (m *machine) noteDepartures(d Departures) {
 	}
 }
 
-// failedTasks returns the sorted hosts on which a task has failed, and that no attempt has completed since.
+// failedTasks returns the sorted hosts on which a task has failed, and that no attempt has
+// completed since.
 func failedTasks(attempts []model.Attempt) []string {
 	for _, a := range slices.Backward(attempts) {
 		if !a.NotRun {
@@ -65,8 +67,8 @@ func failedTasks(attempts []model.Attempt) []string {
 	return nil
 }
 
-// haltForDepartures halts a rollout if at least two hosts have left, and more than half of those that
-// got its revision: the revision may be why they were replaced. It reports whether it has.
+// haltForDepartures halts a rollout if at least two hosts have left, and more than half of those
+// that got its revision: the revision may be why they were replaced. It reports whether it has.
 func (m *machine) haltForDepartures() bool {
 	var reached, departed, applied [][]string
 	for _, s := range m.Stages {
@@ -90,8 +92,8 @@ func (m *machine) haltForDepartures() bool {
 	return true
 }
 
-// haltForReturn reopens a wave whose lost hosts are back, if they exceed max_failures: its run did not
-// complete on them. It reports whether it has.
+// haltForReturn reopens a wave whose lost hosts are back, if they exceed max_failures: its run did
+// not complete on them. It reports whether it has.
 func (m *machine) haltForReturn() bool {
 	if Failures(&m.Pipeline) <= m.MaxFailures {
 		return false

@@ -78,7 +78,8 @@ type Ended struct {
 	Pending []string // sorted; as in model.Pipeline
 	Message string
 	Results model.Results // of a step
-	// UndoFailed says with HostsFailed that an undo failed on a host. Leftovers, conflicts and offline hosts do not count.
+	// UndoFailed says with HostsFailed that an undo failed on a host. Leftovers, conflicts and
+	// offline hosts do not count.
 	UndoFailed bool
 	TaskFailed []string // sorted; those of Failed on which a task or the undo has failed
 	Aborted    bool     // with Failed: the failed hosts have ended the play for the others
@@ -118,7 +119,8 @@ func (e Ended) apply(m *machine) bool {
 	return true
 }
 
-// keepFailures counts hosts on which a task failed in an earlier attempt as failed if this one did not have them.
+// keepFailures counts hosts on which a task failed in an earlier attempt as failed if this one did
+// not have them.
 func (e *Ended) keepFailures(earlier []string) {
 	absent := within(e.Pending, earlier)
 	if len(absent) == 0 {

@@ -9,9 +9,9 @@ import (
 	"volant/controller/server/model"
 )
 
-// Judged returns the sorted hosts whose evidence decides about a wave. Hosts whose failure was within
-// the budget are left out, unless the wave has no others. If no host of the last wave stayed, those
-// of the earlier waves take their place.
+// Judged returns the sorted hosts whose evidence decides about a wave. Hosts whose failure was
+// within the budget are left out, unless the wave has no others. If no host of the last wave
+// stayed, those of the earlier waves take their place.
 func Judged(p *model.Pipeline, wave int) []string {
 	hosts := Applied(p, p.Stages[wave])
 	if len(hosts) == 0 {
@@ -33,8 +33,9 @@ func Judged(p *model.Pipeline, wave int) []string {
 
 func isFailure(r model.GateResult) bool { return r.Verdict == model.GateFailed }
 
-// gateSuspects returns the sorted hosts on which the query of a gate has failed after a wave, or may
-// have. A result has only the worst values, so it clears the other hosts only if one is within bounds.
+// gateSuspects returns the sorted hosts on which the query of a gate has failed after a wave, or
+// may have. A result has only the worst values, so it clears the other hosts only if one is within
+// bounds.
 func gateSuspects(p *model.Pipeline, wave int) (hosts []string) {
 	for _, r := range p.Stages[wave].Gates {
 		if !isFailure(r) || r.Query == "" {

@@ -75,7 +75,8 @@ func (m *machine) finish() {
 	}
 }
 
-// exceptions mentions the failures that were within the budget, and the held, pending and departed hosts.
+// exceptions mentions the failures that were within the budget, and the held, pending and departed
+// hosts.
 func (m *machine) exceptions() (text string) {
 	if n := Failures(&m.Pipeline); n > 0 {
 		text = fmt.Sprintf("%s failed, and max_failures allows %d.", plural.Count(n, "host"), m.MaxFailures)

@@ -35,7 +35,8 @@ func rolledBack(p *model.Pipeline) (hosts []string) {
 	return hosts
 }
 
-// undoStages returns a stage for each attempt of a wave that ran and is not undone, the latest first.
+// undoStages returns a stage for each attempt of a wave that ran and is not undone, the latest
+// first.
 func undoStages(p *model.Pipeline) (stages []model.Stage) {
 	undone := map[int64]bool{}
 	leftOut := union(p.Pending, rolledBack(p))
@@ -68,7 +69,8 @@ func (m *machine) startUndo(u model.PipelineUndoRequest, team string) {
 	m.State, m.Cause, m.Message, m.Finished = model.PipelineUndoing, "", u.Message, time.Time{}
 }
 
-// stopUndo cancels the stages of an undo that follow a failed one, so that the failure does not spread.
+// stopUndo cancels the stages of an undo that follow a failed one, so that the failure does not
+// spread.
 func (m *machine) stopUndo(failed int) {
 	for i := failed + 1; i < len(m.Stages); i++ {
 		m.Stages[i].State, m.Stages[i].Message = model.StageCanceled, "Not reached, because "+m.Stages[failed].Name+" failed. Correct that and undo again."
@@ -109,7 +111,8 @@ type Surveyed struct {
 	Departed []string   // sorted
 }
 
-// maxLaterRuns bounds the convergence runs that one undo covers. Another undo continues with the rest.
+// maxLaterRuns bounds the convergence runs that one undo covers. Another undo continues with the
+// rest.
 const maxLaterRuns = 500
 
 func (e Surveyed) apply(m *machine) bool {
@@ -211,7 +214,8 @@ func (m *machine) finishUndo() {
 	}
 }
 
-// undoProblems says why an undo with some stages is incomplete, with a space before it, or returns "".
+// undoProblems says why an undo with some stages is incomplete, with a space before it, or returns
+// "".
 func undoProblems(u *model.PipelineUndoRequest, stages []model.Stage) (text string) {
 	left := slices.DeleteFunc(slices.Clone(stages), func(s model.Stage) bool { return s.State == model.StageSucceeded })
 	if len(left) > 0 {

@@ -114,7 +114,8 @@ type copier struct {
 	to   *os.Root
 }
 
-// replaceSource copies an inventory source. In a directory, it leaves the variable files as they are.
+// replaceSource copies an inventory source. In a directory, it leaves the variable files as they
+// are.
 func (c copier) replaceSource(source string) error {
 	target, _ := filepath.EvalSymlinks(filepath.Join(c.from, source)) // replace reports an error
 	existing, err := c.to.Stat(source)
@@ -142,7 +143,8 @@ func (c copier) replaceSource(source string) error {
 
 func (c copier) contains(path string) bool { return strings.HasPrefix(path, c.from+"/") }
 
-// replace copies a file or a directory, or removes it if it is missing. It follows links within the checkout.
+// replace copies a file or a directory, or removes it if it is missing. It follows links within the
+// checkout.
 func (c copier) replace(path string, depth int) error {
 	target, err := filepath.EvalSymlinks(filepath.Join(c.from, path))
 	if errors.Is(err, fs.ErrNotExist) {

@@ -26,7 +26,8 @@ func (w *workspace) combinedRoot(commit, job string, later model.LaterInventory)
 	return filepath.Join(w.directory(), commit+"-"+later.Commit+"-"+digest[:12])
 }
 
-// Combine makes the checkout that WithInventory returns, unless it exists. Both commits are subject to Restore.
+// Combine makes the checkout that WithInventory returns, unless it exists. Both commits are subject
+// to Restore.
 func (m *Manager) Combine(ctx context.Context, current *Project, commit, job string, later model.LaterInventory) error {
 	if err := cmp.Or(m.Restore(ctx, current, commit), m.Restore(ctx, current, later.Commit)); err != nil {
 		return err

@@ -51,7 +51,8 @@ func (rc *Service) assess(ctx context.Context, e *evidence, follow []string) (ma
 	return all, nil
 }
 
-// checkedRevisions returns the revision of the last run of each host that awaits a check after a restore, by run.
+// checkedRevisions returns the revision of the last run of each host that awaits a check after a
+// restore, by run.
 func (rc *Service) checkedRevisions(ctx context.Context, e *evidence) (map[string]string, error) {
 	var ids []string
 	for host, r := range e.results {

@@ -108,8 +108,9 @@ func delaysChecks(q *model.Request) bool {
 	return q.Options.Converge == nil && changesSoon(q)
 }
 
-// submitCheck requests a check of some of the hosts, and returns those. It has the released revision
-// where that is what they should have: a newer commit would hide whether the inputs matter.
+// submitCheck requests a check of some of the hosts, and returns those. It has the released
+// revision where that is what they should have: a newer commit would hide whether the inputs
+// matter.
 func (rc *Service) submitCheck(ctx context.Context, e *evidence, hosts []string) (taken []string, _ error) {
 	s := e.survey
 	taken = slices.DeleteFunc(slices.Clone(hosts), func(host string) bool { return !e.history.Hosts[host].Of(s.revision) })

@@ -103,7 +103,8 @@ func (rc *Service) converge(ctx context.Context, name string) (d converge.Decisi
 	return rc.decideConvergence(ctx, project, j)
 }
 
-// keepReproducible surveys the release of a job for which another server decides, so that this one can run it.
+// keepReproducible surveys the release of a job for which another server decides, so that this one
+// can run it.
 func (rc *Service) keepReproducible(ctx context.Context, project string, j *jobs.Job) error {
 	history, err := rc.History.Revisions(ctx, project, j.Name)
 	if history.Released != nil {

@@ -8,7 +8,8 @@ import (
 	"time"
 )
 
-// PruneEnvironments removes the environments that no applied revision, no kept release and no request needs.
+// PruneEnvironments removes the environments that no applied revision, no kept release and no
+// request needs.
 func (rc *Service) PruneEnvironments(ctx context.Context, now time.Time) error {
 	names, err := rc.DB.RequestedJobs(ctx)
 	if err != nil {

@@ -37,8 +37,8 @@ type evidence struct {
 
 // jobMemory is what this server remembers about a job between passes. It can be lost at any time.
 type jobMemory struct {
-	// variables and secrets are the sorted names that runs have read. The variables only grow, since
-	// each change repeats the survey.
+	// variables and secrets are the sorted names that runs have read. The variables only grow,
+	// since each change repeats the survey.
 	variables, secrets []string
 	snapshots          map[string]*inputs.Snapshot // by digest
 
@@ -195,7 +195,8 @@ func (e *evidence) snapshotOf(run string) *inputs.Snapshot {
 	return e.memory.snapshots[e.sets[run].Digest]
 }
 
-// changesSince compares the inputs of a run with the present ones, or returns nil if they are unknown.
+// changesSince compares the inputs of a run with the present ones, or returns nil if they are
+// unknown.
 func (e *evidence) changesSince(run string, withInventory bool) *inputs.Comparison {
 	snapshot := e.snapshotOf(run)
 	if snapshot == nil {
@@ -222,7 +223,8 @@ func (e *evidence) changesSince(run string, withInventory bool) *inputs.Comparis
 	return e.memory.comparisons[key]
 }
 
-// lastGroupReader returns the start of the latest run that has read the members of a group, or zero.
+// lastGroupReader returns the start of the latest run that has read the members of a group, or
+// zero.
 func (e *evidence) lastGroupReader() (started time.Time) {
 	for run, set := range e.sets {
 		if s := e.snapshotOf(run); s != nil && s.ReadsGroups() && set.Started.After(started) {

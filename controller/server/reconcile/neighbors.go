@@ -117,8 +117,8 @@ func (rc *Service) updateVisible(ctx context.Context, e *evidence, f converge.Fa
 	return hidden, err
 }
 
-// outdateVisible keeps the stored hosts of a job whose survey has failed, but lets the runs of users
-// see the hosts that arrive from now on.
+// outdateVisible keeps the stored hosts of a job whose survey has failed, but lets the runs of
+// users see the hosts that arrive from now on.
 func (rc *Service) outdateVisible(ctx context.Context, m *jobMemory, f converge.Facts, s survey) error {
 	if s.wait == "" {
 		return nil

@@ -86,7 +86,8 @@ func (rc *Service) assesses(ctx context.Context, project string) (bool, error) {
 	return rc.decides(ctx, project, true)
 }
 
-// assessJob assesses a job without converge unless nothing has changed. state has what the caller knows.
+// assessJob assesses a job without converge unless nothing has changed. state has what the caller
+// knows.
 func (rc *Service) assessJob(ctx context.Context, project string, j *jobs.Job, indexed store.IndexedJob, state assessedState) error {
 	m := rc.memoryOf(indexed.Name)
 	var s survey

@@ -30,7 +30,8 @@ type secretReadings struct {
 	running map[string]bool
 }
 
-// secretsOf returns the latest reading of some secrets for a job, and starts another one when that is due.
+// secretsOf returns the latest reading of some secrets for a job, and starts another one when that
+// is due.
 func (rc *Service) secretsOf(ctx context.Context, project string, j *jobs.Job, names []string) secretReading {
 	if !j.Converge.On && !j.Watch.On { // a command may issue new credentials each time, and nobody has asked for that
 		configured := rc.Settings.Current().Secrets

@@ -6,8 +6,8 @@ import (
 )
 
 // Convergence runs, repairs and checks of the released revision leave out the tasks with the job's
-// skip_tags. They neither apply a change to those tasks nor show what those read, so that comes from
-// the full runs of the host's revision.
+// skip_tags. They neither apply a change to those tasks nor show what those read, so that comes
+// from the full runs of the host's revision.
 
 const waitSkippable = "A task that skip_tags leaves out reads it. Run the job to apply the change."
 
@@ -19,7 +19,8 @@ func (e *evidence) fullRuns() map[string][]string {
 	return e.history.FullRuns
 }
 
-// skippableOf returns what the tasks with the job's skip_tags have read in the full runs of a revision.
+// skippableOf returns what the tasks with the job's skip_tags have read in the full runs of a
+// revision.
 func (e *evidence) skippableOf(id string) *inputs.Skippable {
 	if e.skippable[id] != nil {
 		return e.skippable[id]
@@ -36,8 +37,9 @@ func (e *evidence) skippableOf(id string) *inputs.Skippable {
 	return s
 }
 
-// changesSinceFullRun compares the last run on a host that had those tasks with the present. Without
-// one, it returns applied, which is the comparison of the run that gave the host its revision.
+// changesSinceFullRun compares the last run on a host that had those tasks with the present.
+// Without one, it returns applied, which is the comparison of the run that gave the host its
+// revision.
 func (e *evidence) changesSinceFullRun(host string, run revision.Applied, applied *inputs.Comparison) *inputs.Comparison {
 	if applied != nil && applied.RanSkippable(host) {
 		return applied

@@ -45,7 +45,8 @@ type survey struct {
 	listing  *converge.Listing
 	unlisted bool // wait says why the listing has failed
 
-	// inventory is that of the listing or, without one, of the project as it is. It is nil if unknown.
+	// inventory is that of the listing or, without one, of the project as it is. It is nil if
+	// unknown.
 	inventory *record.Listing
 	parsed    *inputs.Inventory // the same, if there is a listing
 	variables []string          // whose digests it has
@@ -71,7 +72,8 @@ type surveyOrder struct {
 	project   string
 	job       *jobs.Job
 	variables []string
-	// Without a release: the run whose prompt values the listing gets. It has read the inventory too.
+	// Without a release: the run whose prompt values the listing gets. It has read the inventory
+	// too.
 	lastRun        string
 	lastRunStarted time.Time
 }
@@ -106,8 +108,8 @@ func (rc *Service) relist(name string, after time.Time) {
 	}
 }
 
-// surveyOf returns the latest survey of a job, which is zero if there is none yet, and starts another
-// one when that is due.
+// surveyOf returns the latest survey of a job, which is zero if there is none yet, and starts
+// another one when that is due.
 func (rc *Service) surveyOf(ctx context.Context, o surveyOrder) survey {
 	name := o.project + "/" + o.job.Name
 	s := &rc.surveys
@@ -270,7 +272,8 @@ func (rc *Service) surveyProject(ctx context.Context, o surveyOrder, last survey
 	return err
 }
 
-// reuse takes the inventory of the last survey if that cannot have changed, and reports whether it has.
+// reuse takes the inventory of the last survey if that cannot have changed, and reports whether it
+// has.
 func (s *survey) reuse(last survey) bool {
 	if !last.static || last.subject != s.subject || last.content != s.content {
 		return false
@@ -311,7 +314,8 @@ func (s *survey) newListing(selected []string, last *converge.Listing) *converge
 	return l
 }
 
-// currentInventory returns the inventory of a survey, or nil. Only converging jobs keep this larger form.
+// currentInventory returns the inventory of a survey, or nil. Only converging jobs keep this larger
+// form.
 func (s *survey) currentInventory() *inputs.Inventory {
 	switch {
 	case s.listing != nil:

@@ -194,7 +194,8 @@ func digest(token string) string {
 	return hex.EncodeToString(sum[:])
 }
 
-// Remove removes an enrolled host, or one that has left, for the user of ctx, and ends its connection.
+// Remove removes an enrolled host, or one that has left, for the user of ctx, and ends its
+// connection.
 func (r *Relay) Remove(ctx context.Context, audit *auth.Access, name string) error {
 	key, err := r.Hosts.Remove(ctx, name)
 	if err != nil || key == nil {

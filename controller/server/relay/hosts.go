@@ -193,8 +193,8 @@ func hostName(s string) string {
 	return s[:min(len(s), maxText)]
 }
 
-// claimedName is hostName for a host that connects from an address. Gates and alerts match names before
-// addresses, so a host must not have another's address as its name.
+// claimedName is hostName for a host that connects from an address. Gates and alerts match names
+// before addresses, so a host must not have another's address as its name.
 func claimedName(claimed, from string) string {
 	name := hostName(claimed)
 	if net.ParseIP(name) != nil && name != from {

@@ -43,8 +43,8 @@ func (h *Hosts) findJob(ctx context.Context, name string) (project string, job *
 	return project, job, nil
 }
 
-// checkJobs returns the full names of jobs in their order, if the caller may let them converge on hosts
-// that are assigned to a project.
+// checkJobs returns the full names of jobs in their order, if the caller may let them converge on
+// hosts that are assigned to a project.
 func (h *Hosts) checkJobs(ctx context.Context, names []string, assigned string) (full []string, _ error) {
 	if len(names) > maxJobs {
 		return nil, invalid("A host can have at most %d jobs.", maxJobs)

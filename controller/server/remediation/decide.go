@@ -213,7 +213,8 @@ func (f Facts) suspension(host string, since time.Time) string {
 	return cmp.Or(f.Findings[host].Claim(since), f.Findings[host].Wait, f.Suspended)
 }
 
-// Claim says who has acknowledged or silenced the drift that has lasted since a time, or returns "".
+// Claim says who has acknowledged or silenced the drift that has lasted since a time, or returns
+// "".
 func (f Finding) Claim(since time.Time) string {
 	for _, m := range f.Marks {
 		if !m.Until.IsZero() {

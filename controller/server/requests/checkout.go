@@ -7,7 +7,8 @@ import (
 	"volant/controller/server/projects"
 )
 
-// restoredProject returns the project at the commit of a pinned request, which it checks out if necessary.
+// restoredProject returns the project at the commit of a pinned request, which it checks out if
+// necessary.
 func restoredProject(ctx context.Context, m *projects.Manager, q *model.Request, current *projects.Project) (*projects.Project, error) {
 	if err := restore(ctx, m, q, current); err != nil {
 		return nil, err
@@ -23,7 +24,8 @@ func restore(ctx context.Context, m *projects.Manager, q *model.Request, current
 	return m.Restore(ctx, current, BaseCommit(q))
 }
 
-// projectAt returns the project that defines the job of a request, if this server has checked it out.
+// projectAt returns the project that defines the job of a request, if this server has checked it
+// out.
 func projectAt(m *projects.Manager, q *model.Request, current *projects.Project) (*projects.Project, error) {
 	if later := q.Options.LaterInventory; later != nil {
 		return m.WithInventory(current, q.Content.Commit, q.Job, *later)

@@ -12,8 +12,8 @@ import (
 	"volant/controller/server/runspec"
 )
 
-// InventoryHosts returns all hosts that the inventory of a queued request has now, whatever its limit.
-// static reports that only enrollments can change them.
+// InventoryHosts returns all hosts that the inventory of a queued request has now, whatever its
+// limit. static reports that only enrollments can change them.
 func (rs *Service) InventoryHosts(ctx context.Context, q *model.Request) (hosts []string, static bool, _ error) {
 	spec, p, err := rs.Admit(ctx, q)
 	if err != nil {

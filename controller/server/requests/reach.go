@@ -67,7 +67,7 @@ func (re Reaches) reachOf(q *model.Request) *reach {
 		return &reach{hosts: slices.Sorted(slices.Values(q.Options.Hosts))}
 	}
 	r := re.reaches.Get(q)
-	if cmp.Or(q.Started, re.Now()).Sub(r.listed) >= reachAge || q.State == model.RequestRunning && r.content != q.Content && !r.partial {
+	if cmp.Or(q.Started, re.Now()).Sub(r.listed) >= reachAge || (q.State == model.RequestRunning && r.content != q.Content && !r.partial) {
 		return nil
 	}
 	return &r

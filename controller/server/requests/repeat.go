@@ -93,8 +93,8 @@ func RepetitionOf(was *model.Request, run string, by model.RequesterKind, reason
 	}
 }
 
-// Reproduce returns the project as a request had it, or says why its run cannot be repeated. p and j are current.
-// what names the run in that text.
+// Reproduce returns the project as a request had it, or says why its run cannot be repeated. p and
+// j are current. what names the run in that text.
 func (rs *Service) Reproduce(ctx context.Context, was *model.Request, p *projects.Project, j *jobs.Job, what string) (_ *projects.Project, why string) {
 	switch {
 	case was.Options.Variant():

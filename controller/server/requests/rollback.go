@@ -23,7 +23,8 @@ type Rollbacks struct{ *Service }
 func (rs *Service) Rollbacks() Rollbacks { return Rollbacks{rs} }
 
 // A rollback is a request with Options.Rollback. It has the content and the variables of an earlier
-// release and, by Options.LaterInventory, the hosts and the rules of the commit at which it was requested.
+// release and, by Options.LaterInventory, the hosts and the rules of the commit at which it was
+// requested.
 
 // RollbackOptions are the choices of a user who requests a rollback.
 type RollbackOptions struct {
@@ -76,7 +77,8 @@ func (rb Rollbacks) RollBack(ctx context.Context, project, job, to string, o Rol
 	return stored, nil
 }
 
-// RollbackSpec returns the spec of a rollback for NewRequest, or says why the user of ctx cannot request it.
+// RollbackSpec returns the spec of a rollback for NewRequest, or says why the user of ctx cannot
+// request it.
 func (rb Rollbacks) RollbackSpec(ctx context.Context, project, job, to string) (s model.RunSpec, _ error) {
 	user := auth.From(ctx)
 	if user == nil {
@@ -214,7 +216,8 @@ func (rb Rollbacks) inventoryNames(ctx context.Context, p *projects.Project, j *
 	return names, err
 }
 
-// holdsOfOtherRevisions returns the holds of a job that an undo or a failed gate of another revision has caused.
+// holdsOfOtherRevisions returns the holds of a job that an undo or a failed gate of another
+// revision has caused.
 func (rb Rollbacks) holdsOfOtherRevisions(ctx context.Context, project, job, target string) (ids []int64, _ error) {
 	holds, err := rb.DB.Holds(ctx, project, job)
 	if err != nil {
@@ -247,7 +250,8 @@ func (rb Rollbacks) holdsOfOtherRevisions(ctx context.Context, project, job, tar
 	return ids, nil
 }
 
-// beginRollback is the part of the transition that starts a rollback, or closes it for lack of changes.
+// beginRollback is the part of the transition that starts a rollback, or closes it for lack of
+// changes.
 func beginRollback(ctx context.Context, tx *store.Tx, q *model.Request) error {
 	ctx = auth.With(ctx, &model.User{Name: q.Requester.Name})
 	holds, err := tx.Holds(ctx, q.Project, q.Job)
@@ -268,7 +272,8 @@ func beginRollback(ctx context.Context, tx *store.Tx, q *model.Request) error {
 	return auth.Audit(ctx, tx, "rollback started", q.FullName(), fmt.Sprintf("request %d: %s", q.ID, q.Options.Rollback.Direction()))
 }
 
-// ConfirmRollback returns a refusal if the revisions of a job have changed since its rollback was requested.
+// ConfirmRollback returns a refusal if the revisions of a job have changed since its rollback was
+// requested.
 func (rb Rollbacks) ConfirmRollback(ctx context.Context, q *model.Request) error {
 	history, err := rb.History.Revisions(model.Unrestricted(ctx), q.Project, q.Job)
 	if err != nil {

@@ -30,7 +30,8 @@ func Derive(events []Event) History {
 		if r.Status == Rejected && e.Empty { // no gate has judged it again, so it stays rejected
 			e.Verdict = ""
 		}
-		// Undoing a later run of the released revision, as one for a new secret, returns to its release.
+		// Undoing a later run of the released revision, as one for a new secret, returns to its
+		// release.
 		undone := e.Verdict == Rejected && !e.Gate && !e.RolledBack
 		if undone && r.Status == Released && !e.Decisive {
 			e.Verdict = ""
@@ -80,8 +81,9 @@ func (h *History) apply(e Event, r *Revision) {
 	}
 }
 
-// keep sets Releases, FullRuns and Events. Besides the latest release of each revision in Releases, it
-// keeps the last KeptReleases of all releases, because an undo makes the one before it the latest.
+// keep sets Releases, FullRuns and Events. Besides the latest release of each revision in Releases,
+// it keeps the last KeptReleases of all releases, because an undo makes the one before it the
+// latest.
 func (h *History) keep(events []Event, byID map[string]*Revision) {
 	releases := 0
 	kept := map[*Revision]bool{}     // for Releases

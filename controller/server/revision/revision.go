@@ -91,7 +91,8 @@ type Event struct {
 	// Decisive says that an undo has rejected a revision that had been released before. The events
 	// between the two may be gone.
 	Decisive bool `json:"decisive,omitempty"`
-	// RolledBack is as in Revision. Such an event is in addition to that of the rollback's own revision.
+	// RolledBack is as in Revision. Such an event is in addition to that of the rollback's own
+	// revision.
 	RolledBack bool `json:"rolled_back,omitempty"`
 
 	Run     string `json:"run,omitempty"`
@@ -123,7 +124,8 @@ func (j Journal) Legacy() Journal {
 	return j
 }
 
-// Rejections returns the events by which a request that has started rejects other revisions than its own.
+// Rejections returns the events by which a request that has started rejects other revisions than
+// its own.
 func Rejections(q *model.Request) (events []Event) {
 	if !q.Options.RollsBack() {
 		return nil
@@ -146,7 +148,8 @@ type Applied struct {
 	Incomplete bool
 	Started    time.Time
 	Repeats    bool // the server has repeated the revision of an earlier request
-	// PartOf is set if the run had the launch option tags or skip_tags, and is its revision without them.
+	// PartOf is set if the run had the launch option tags or skip_tags, and is its revision without
+	// them.
 	PartOf string
 }
 

@@ -44,8 +44,8 @@ func (ro *Service) presenceOf(ctx context.Context, q *model.Request, p *model.Pi
 	return pr, err
 }
 
-// neverListed returns the hosts that cannot leave the inventory of a rollout: the implicit localhost,
-// and those that its playbook adds.
+// neverListed returns the hosts that cannot leave the inventory of a rollout: the implicit
+// localhost, and those that its playbook adds.
 func (ro *Service) neverListed(ctx context.Context, q *model.Request, p *model.Pipeline) []string {
 	hosts := []string{"localhost", "127.0.0.1"}
 	if q.Options.Plan == nil {

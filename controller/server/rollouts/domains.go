@@ -23,7 +23,8 @@ func (ro *Service) domains(ctx context.Context, spec model.RunSpec, p *projects.
 	return waves.Domains(d.Rollout.By, listed, hosts)
 }
 
-// addresses returns the addresses of the hosts in the inventory of a rollout, or nil if listing them fails.
+// addresses returns the addresses of the hosts in the inventory of a rollout, or nil if listing
+// them fails.
 func (ro *Service) addresses(ctx context.Context, q *model.Request) map[string]string {
 	var listed map[string]string
 	spec, p, err := ro.Requests.Admit(ctx, probeOf(q))

@@ -163,7 +163,8 @@ func (ro *Service) advance(ctx context.Context, q *model.Request, p *model.Pipel
 	})
 }
 
-// ifAble is inBackground for work that needs the project of a pipeline, which another server may have to do.
+// ifAble is inBackground for work that needs the project of a pipeline, which another server may
+// have to do.
 func (ro *Service) ifAble(ctx context.Context, q *model.Request, p *model.Pipeline, work func(context.Context, *model.Request) (*model.Pipeline, error)) error {
 	able, err := ro.ableToDrive(ctx, q)
 	if able {

@@ -123,8 +123,8 @@ func lacksOnlyHosts(e pipeline.Evaluated) bool {
 	return lacks
 }
 
-// judge evaluates all gates for a wave. Lost hosts are left out of the queries: they may turn out to
-// have departed, and the failure of a query would stay.
+// judge evaluates all gates for a wave. Lost hosts are left out of the queries: they may turn out
+// to have departed, and the failure of a query would stay.
 func (ro *Service) judge(ctx context.Context, q *model.Request, p *model.Pipeline, wave int, departed pipeline.Departures) pipeline.Evaluated {
 	p = pipeline.WithDepartures(p, departed)
 	s := p.Stages[wave]

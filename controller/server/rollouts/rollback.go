@@ -24,8 +24,8 @@ func latestRelease(history revision.History, before int64) *revision.Release {
 	return nil
 }
 
-// prepareRollback notes the release that the hosts have before a rollout. With on_failure: rollback, it
-// fails if that cannot be applied again.
+// prepareRollback notes the release that the hosts have before a rollout. With on_failure:
+// rollback, it fails if that cannot be applied again.
 func (ro *Service) prepareRollback(ctx context.Context, q *model.Request, prepared *pipeline.Prepared) error {
 	history, err := ro.History.Revisions(model.Unrestricted(ctx), q.Project, q.Job)
 	release := latestRelease(history, math.MaxInt64) // a request that waited may start after a later one
@@ -34,7 +34,8 @@ func (ro *Service) prepareRollback(ctx context.Context, q *model.Request, prepar
 	}
 	prepared.Previous = release.Request
 
-	// A failure rejects the rollout's own revision, and a rollback must not return to what it replaces.
+	// A failure rejects the rollout's own revision, and a rollback must not return to what it
+	// replaces.
 	hasTarget := release.Revision.ID != revision.ID(q.RunSpec) && q.Options.Rollback == nil
 	if !q.Definition.Rollout.Rollback || !hasTarget {
 		return nil
@@ -69,8 +70,8 @@ func (ro *Service) rollbackRequest(ctx context.Context, q *model.Request, p *mod
 	return child, nil
 }
 
-// addUnreached counts the hosts that the run of a rollback did not have as failed: they were offline,
-// held or in none of its plays, and still have the revision.
+// addUnreached counts the hosts that the run of a rollback did not have as failed: they were
+// offline, held or in none of its plays, and still have the revision.
 func addUnreached(ended *pipeline.Ended, r *record.Report, s model.Stage) {
 	reached := slices.Clone(ended.Failed)
 	for _, h := range r.Recaps() {

@@ -116,8 +116,9 @@ func (ro *Service) requireUndoData(ctx context.Context, q *model.Request, change
 	return nil
 }
 
-// hostsToUndo returns the hosts that a stage undoes, of those that the run of a request has changed.
-// These include the hosts that tasks were delegated to, unless hosts of a convergence run stay as they are.
+// hostsToUndo returns the hosts that a stage undoes, of those that the run of a request has
+// changed. These include the hosts that tasks were delegated to, unless hosts of a convergence run
+// stay as they are.
 func hostsToUndo(s model.Stage, run *model.Request, changed []string) []string {
 	own := slices.Sorted(slices.Values(s.Hosts))
 	leftOut := model.Without(run.Options.Hosts, own)
@@ -127,8 +128,8 @@ func hostsToUndo(s model.Stage, run *model.Request, changed []string) []string {
 	return model.Without(changed, sortedSet(slices.Concat(leftOut, s.Departed)))
 }
 
-// undoRequest returns the request that undoes an attempt of a wave or a convergence run, or nil if that
-// changed no host that is present.
+// undoRequest returns the request that undoes an attempt of a wave or a convergence run, or nil if
+// that changed no host that is present.
 func (ro *Service) undoRequest(ctx context.Context, q *model.Request, p *model.Pipeline, i int) (*model.Request, error) {
 	wave, err := ro.DB.Request(ctx, p.Stages[i].Undoes)
 	if err != nil {

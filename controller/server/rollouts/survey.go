@@ -66,8 +66,9 @@ func (ro *Service) laterRuns(ctx context.Context, q *model.Request) (later []*mo
 	return later, nil
 }
 
-// spreads reports whether the run of r has applied the revision of a rollout outside its waves. Repairs
-// do not count: undoing one would put the drift back, and make the undo of the run before it conflict.
+// spreads reports whether the run of r has applied the revision of a rollout outside its waves.
+// Repairs do not count: undoing one would put the drift back, and make the undo of the run before
+// it conflict.
 func spreads(r, rollout *model.Request) bool {
 	o := r.Options
 	ownStage := o.Parent != nil && o.Parent.Pipeline == rollout.ID
@@ -91,7 +92,8 @@ func (ro *Service) stopConvergence(ctx context.Context, q *model.Request) error 
 	return err
 }
 
-// releaseForNewHosts returns the request of the release before a rollout, or 0 if none can be reproduced.
+// releaseForNewHosts returns the request of the release before a rollout, or 0 if none can be
+// reproduced.
 func (ro *Service) releaseForNewHosts(ctx context.Context, q *model.Request, p *model.Pipeline, history revision.History) (int64, error) {
 	release := latestRelease(history, max(q.ID, p.Previous+1))
 	if release == nil {
@@ -128,7 +130,8 @@ func newSurveyor(q *model.Request, p *model.Pipeline, pr *presence, history revi
 	return s
 }
 
-// hostsOf returns the sorted hosts of a run that still have what it wrote, and notes those that have departed.
+// hostsOf returns the sorted hosts of a run that still have what it wrote, and notes those that
+// have departed.
 func (s *surveyor) hostsOf(r *model.Request, hosts []string) (present []string) {
 	for _, host := range model.Without(hosts, s.undone[r.ID]) {
 		switch {

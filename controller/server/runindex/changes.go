@@ -184,7 +184,10 @@ func groupItems(r *record.Report, lines func(*record.Undone) []summary.Line) []*
 // StateOf returns the state of a run. One with a host that was reverted or not fully undone has not succeeded.
 func StateOf(r *record.Report) record.State {
 	if (r.State == record.StateOK || r.State == record.StateChanged) && slices.ContainsFunc(ReversalsOf(r), func(v model.Reversal) bool {
-		return v.Lockout && v.Target == r.ID || !v.Lockout && v.State != string(record.HostUndone) && v.State != string(record.HostDeparted)
+		if v.Lockout {
+			return v.Target == r.ID
+		}
+		return v.State != string(record.HostUndone) && v.State != string(record.HostDeparted)
 	}) {
 		return record.StateSomeFailed
 	}

@@ -60,7 +60,8 @@ type comparison struct {
 	ranges  map[string]ranges // of was.inputs, parsed on demand
 
 	changed *inputs.Comparison // the secrets, groups and variables that the baseline has read; may be nil
-	// beforeRestore says that the host may have had runs since the baseline that the database has lost.
+	// beforeRestore says that the host may have had runs since the baseline that the database has
+	// lost.
 	beforeRestore bool
 }
 

@@ -21,7 +21,8 @@ type HostLine struct {
 	System string           `json:"system,omitempty"`
 	Kernel string           `json:"kernel,omitempty"`
 	Groups []string         `json:"groups"`
-	// Departed is set if the host has left all its jobs. Its state is unknown, and Fleet does not count it.
+	// Departed is set if the host has left all its jobs. Its state is unknown, and Fleet does not
+	// count it.
 	Departed bool `json:"departed,omitempty"`
 }
 

@@ -38,7 +38,8 @@ func (x *indexer) saveInputs(ctx context.Context) error {
 	return x.tx.SaveRunInputSet(ctx, x.run, inputs.Encode(r))
 }
 
-// changesSince returns the inputs that differ between an earlier run and this one, or nil if those are unknown.
+// changesSince returns the inputs that differ between an earlier run and this one, or nil if those
+// are unknown.
 func (x *indexer) changesSince(ctx context.Context, run string) (*inputs.Comparison, error) {
 	if x.report.Reads == nil || x.report.Hosts == nil {
 		return nil, nil
@@ -71,7 +72,8 @@ func readSnapshot(ctx context.Context, db store.Reader, digest string) (*inputs.
 	return inputs.Decode(text)
 }
 
-// keepReplacedInputs is how long inputs stay after later runs have replaced them, for an undo of those.
+// keepReplacedInputs is how long inputs stay after later runs have replaced them, for an undo of
+// those.
 const keepReplacedInputs = 30 * 24 * time.Hour
 
 // ForgetInputs deletes the old inputs that no host has.

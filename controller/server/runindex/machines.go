@@ -7,8 +7,8 @@ import (
 	"time"
 )
 
-// A host whose machine ID changes was rebuilt. No earlier run says anything about it, in any job that
-// knew the old machine: it has no revision and no baseline.
+// A host whose machine ID changes was rebuilt. No earlier run says anything about it, in any job
+// that knew the old machine: it has no revision and no baseline.
 
 // noteRebuilt records the hosts on which the run has found another machine than the job's last run.
 func (x *indexer) noteRebuilt(ctx context.Context) error {

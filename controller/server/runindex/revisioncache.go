@@ -15,7 +15,8 @@ import (
 type appliedRequest struct {
 	*model.Request
 	revision string
-	// run and hosts are set for a finished repair or convergence run. From then on, nothing changes.
+	// run and hosts are set for a finished repair or convergence run. From then on, nothing
+	// changes.
 	run   *store.IndexedRun
 	hosts map[int]string // by place
 }

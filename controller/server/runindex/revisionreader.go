@@ -19,11 +19,13 @@ type revisionReader struct {
 	sets     map[int64]map[int]string     // names of hosts, by set and place
 	reversed map[string]map[string]string // results of undos, by run and host
 	undos    map[string][]string          // the runs of those undos, by the run that they reverse
-	// settled has the hosts that a later event has, and settledSets the sets that have only such hosts.
+	// settled has the hosts that a later event has, and settledSets the sets that have only such
+	// hosts.
 	settled     map[string]bool
 	settledSets map[int64]bool
 	hasStages   map[int64]bool // by pipeline
-	// repeats has the runs that repeated the revision of an earlier run before that was undone, with the earlier runs.
+	// repeats has the runs that repeated the revision of an earlier run before that was undone,
+	// with the earlier runs.
 	repeats map[string][]string
 }
 
@@ -71,7 +73,8 @@ func (r *revisionReader) undone(run, host string) bool {
 		slices.ContainsFunc(r.repeats[run], func(earlier string) bool { return r.reversed[earlier][host] == string(record.HostUndone) })
 }
 
-// events returns the events of requests and the stored ones that they do not replace, the earliest first.
+// events returns the events of requests and the stored ones that they do not replace, the earliest
+// first.
 func (r *revisionReader) events(ctx context.Context, requests []*appliedRequest, stored []revision.Event) ([]revision.Event, error) {
 	type key struct {
 		request  int64
@@ -131,7 +134,8 @@ func (r *revisionReader) events(ctx context.Context, requests []*appliedRequest,
 	return events, nil
 }
 
-// rejectIfUndone updates the stored event of a release whose request is no longer among the recent ones.
+// rejectIfUndone updates the stored event of a release whose request is no longer among the recent
+// ones.
 func (r *revisionReader) rejectIfUndone(ctx context.Context, e *revision.Event) error {
 	if len(r.reversed) == 0 {
 		return nil
@@ -323,7 +327,8 @@ func (r *revisionReader) undoneAsAWhole(ctx context.Context, run *store.IndexedR
 	return false, nil
 }
 
-// addHosts adds the hosts on which a run is the latest one. A plan counts for those that need no change.
+// addHosts adds the hosts on which a run is the latest one. A plan counts for those that need no
+// change.
 func (r *revisionReader) addHosts(ctx context.Context, e *revision.Event, run *store.IndexedRun, isPlan bool) error {
 	if r.settledSets[run.HostSet] {
 		return nil

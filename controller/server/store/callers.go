@@ -49,7 +49,8 @@ func (r Reader) EnrolledHostNamed(ctx context.Context, name string) (*model.Enro
 	return selectOne(ctx, r, scanEnrolledHost, selectEnrolledHosts+" WHERE name = $1", name)
 }
 
-// EnrolledHostsVersion returns a number that changes when a host enrolls, or gets other jobs, groups or variables.
+// EnrolledHostsVersion returns a number that changes when a host enrolls, or gets other jobs,
+// groups or variables.
 func (r Reader) EnrolledHostsVersion(ctx context.Context) (int64, error) {
 	return selectValue[int64](ctx, r, "SELECT "+nextVersion)
 }

@@ -9,7 +9,8 @@ import (
 )
 
 // A cause says what has changed since the last run of a job on a host. It may replace the status In
-// sync. It is stored with the ID of that run, so the next run ends it, whichever release indexes that.
+// sync. It is stored with the ID of that run, so the next run ends it, whichever release indexes
+// that.
 const (
 	currentCause   = "CASE WHEN h.cause_run = h.run THEN h.cause ELSE '' END"
 	statusIsCaused = "(h.cause_run = h.run AND h.cause_state = h.state)"
@@ -50,8 +51,8 @@ func (r Reader) HostResults(ctx context.Context, job int64) (map[string]HostResu
 		hostJobsWithInventories+" JOIN hosts o ON o.id = h.host WHERE h.job = $1 AND "+currentResult, job)
 }
 
-// SetCause gives the results of a job on some hosts a cause, or none for "", and a status. caused is
-// as in HostResult.
+// SetCause gives the results of a job on some hosts a cause, or none for "", and a status. caused
+// is as in HostResult.
 func (tx *Tx) SetCause(ctx context.Context, job int64, hosts []int64, cause string, status model.HostStatus, caused bool, at time.Time) error {
 	causeState := ""
 	if caused {

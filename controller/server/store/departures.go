@@ -102,8 +102,8 @@ func scanExpiredHost(r *sql.Rows, h *model.EnrolledHost) error {
 	return r.Scan(&h.Name, jsonColumn{&h.Groups}, &h.Project, jsonColumn{&h.Jobs}, millis{&h.Ephemeral}, &h.Link, jsonColumn{&h.Variables})
 }
 
-// ExpiredHostOf returns the name, groups, project, jobs, link, variables and Ephemeral that an agent had
-// when it expired, or nil if it did not enroll with a link or the name is in use again.
+// ExpiredHostOf returns the name, groups, project, jobs, link, variables and Ephemeral that an
+// agent had when it expired, or nil if it did not enroll with a link or the name is in use again.
 func (r Reader) ExpiredHostOf(ctx context.Context, agent ed25519.PublicKey, link int64) (*model.EnrolledHost, error) {
 	return selectOne(ctx, r, scanExpiredHost, selectExpiredHosts+"agent = $1 AND enrolment = $2 AND "+nameIsFree, agentKey(agent), link)
 }
@@ -116,8 +116,8 @@ func (r Reader) LastHostNamed(ctx context.Context, name string) (*model.Enrolled
 	return selectOne(ctx, r, scanExpiredHost, selectExpiredHosts+"name = $1", name)
 }
 
-// DepartedHosts returns the IDs of the hosts that have expired or left, and have not enrolled again.
-// A name other than "" limits it to that host.
+// DepartedHosts returns the IDs of the hosts that have expired or left, and have not enrolled
+// again. A name other than "" limits it to that host.
 func (r Reader) DepartedHosts(ctx context.Context, name string) (map[int64]bool, error) {
 	var f filter
 	f.add("d.agent <> ''")

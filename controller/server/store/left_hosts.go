@@ -10,9 +10,9 @@ import (
 	"volant/controller/server/model"
 )
 
-// A host of volant.enrolled that leaves moves from callers to departures, as if it had expired. A host
-// that a run has installed stays in callers, where its name is only what it has claimed. It gets a
-// row of left_hosts without a name, and one for each name under which runs have reached it.
+// A host of volant.enrolled that leaves moves from callers to departures, as if it had expired. A
+// host that a run has installed stays in callers, where its name is only what it has claimed. It
+// gets a row of left_hosts without a name, and one for each name under which runs have reached it.
 
 // LeftHosts forgets departures that are older than leftFor, and all but the latest mostLeft.
 const (
@@ -47,12 +47,14 @@ func (r Reader) LeftHosts(ctx context.Context) (map[string]time.Time, error) {
 // unrevokedLinks selects the IDs of the links that nobody has ended. They may have expired.
 const unrevokedLinks = "(SELECT id FROM enrolments WHERE (hosts > 0 OR used_up) AND NOT " + orphanedEnrollment + ")"
 
-// returnableHosts has the rows d of departures whose hosts have left, and may return with their keys.
+// returnableHosts has the rows d of departures whose hosts have left, and may return with their
+// keys.
 const returnableHosts = ` FROM left_hosts l JOIN departures d ON d.agent = l.agent AND d.name = l.name
 	WHERE (NOT l.revocable OR d.enrolment IN ` + unrevokedLinks + `)
 	AND NOT EXISTS (SELECT 1 FROM removed_callers r WHERE r.agent = l.agent AND r.at >= l.at) AND ` + nameIsFree
 
-// AddLeftHost stores that a host has announced its departure. The host then has at most keep to return.
+// AddLeftHost stores that a host has announced its departure. The host then has at most keep to
+// return.
 func (tx *Tx) AddLeftHost(ctx context.Context, h model.EnrolledHost, now time.Time, keep time.Duration) error {
 	if err := tx.execute(ctx, "DELETE FROM left_hosts WHERE agent = $1 OR at < $2", agentKey(h.Agent), now.Add(-keep).UnixMilli()); err != nil {
 		return err
@@ -78,7 +80,8 @@ func (r Reader) LeftAt(ctx context.Context, agent ed25519.PublicKey) (time.Time,
 	return time.UnixMilli(at), err
 }
 
-// ReturningHost returns the host of an agent as ExpiredHostOf does, if it has left and may return. Otherwise it returns nil.
+// ReturningHost returns the host of an agent as ExpiredHostOf does, if it has left and may return.
+// Otherwise it returns nil.
 func (r Reader) ReturningHost(ctx context.Context, agent ed25519.PublicKey) (*model.EnrolledHost, error) {
 	return selectOne(ctx, r, scanExpiredHost, "SELECT "+expiredHostColumns+returnableHosts+" AND l.agent = $1", agentKey(agent))
 }
@@ -100,7 +103,8 @@ type LeftAgent struct {
 	Left     time.Time
 }
 
-// LeftAgents returns the departures of the agents that runs have installed, as far as LeftHosts has them.
+// LeftAgents returns the departures of the agents that runs have installed, as far as LeftHosts has
+// them.
 func (r Reader) LeftAgents(ctx context.Context) ([]LeftAgent, error) {
 	scan := func(r *sql.Rows, a *LeftAgent) (err error) {
 		var key string

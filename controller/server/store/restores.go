@@ -20,7 +20,8 @@ func (r Reader) RestoreOf(ctx context.Context, project, job string) (model.Resto
 	return *restore, err
 }
 
-// UnconfirmedReleases returns the jobs whose release awaits confirmation after a restore, as PROJECT/JOB.
+// UnconfirmedReleases returns the jobs whose release awaits confirmation after a restore, as
+// PROJECT/JOB.
 func (r Reader) UnconfirmedReleases(ctx context.Context) ([]string, error) {
 	return selectAll(ctx, r, scanValue[string], "SELECT project || '/' || job FROM unconfirmed_releases ORDER BY 1")
 }

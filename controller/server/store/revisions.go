@@ -28,7 +28,8 @@ func (tx *Tx) SaveRevisionJournal(ctx context.Context, project, job string, j re
 		ON CONFLICT (project, job) DO UPDATE SET body = excluded.body, journal = excluded.journal`, project, job, string(body), string(journal))
 }
 
-// ReleasedCommits returns the commits of the releases in the stored journals of a project's jobs. They may repeat.
+// ReleasedCommits returns the commits of the releases in the stored journals of a project's jobs.
+// They may repeat.
 func (r Reader) ReleasedCommits(ctx context.Context, project string) (commits []string, _ error) {
 	journals, err := selectAll(ctx, r, scanJSON[revision.Journal], "SELECT coalesce(nullif(journal, ''), body) FROM revisions WHERE project = $1", project)
 	for _, j := range journals {
@@ -46,8 +47,8 @@ func (r Reader) RequestedJobs(ctx context.Context) ([]string, error) {
 	return selectAll(ctx, r, scanValue[string], "SELECT project || '/' || job FROM requests GROUP BY project, job")
 }
 
-// AppliedRequestIDs returns the latest requests of a job from an ID on that have started and are not
-// known to be checks, the newest first.
+// AppliedRequestIDs returns the latest requests of a job from an ID on that have started and are
+// not known to be checks, the newest first.
 func (r Reader) AppliedRequestIDs(ctx context.Context, project, job string, from int64, limit int) ([]int64, error) {
 	const query = `SELECT id FROM requests WHERE project = $1 AND job = $2 AND id >= $3 AND begun > 0
 		AND NOT EXISTS (SELECT 1 FROM runs r WHERE r.id = requests.run AND r.checked AND r.request = requests.id)`
@@ -76,7 +77,8 @@ func (r Reader) RequestOfRun(ctx context.Context, run string) (*model.Request, e
 	return r.oneRequest(ctx, "id = (SELECT r.request FROM runs r WHERE r.id = $1) AND run IN ('', $1)", run)
 }
 
-// HostsDepartedBetween returns the hosts that last left, expired or were replaced between two times.
+// HostsDepartedBetween returns the hosts that last left, expired or were replaced between two
+// times.
 func (r Reader) HostsDepartedBetween(ctx context.Context, from, to time.Time) (map[string]bool, error) {
 	return selectMap[string, bool](ctx, r, "SELECT name, TRUE FROM departures WHERE until >= $1 AND until <= $2", from.UnixMilli(), to.UnixMilli())
 }

@@ -11,8 +11,9 @@ import (
 // storedSpec is the column spec of requests.
 type storedSpec struct {
 	model.RunSpec
-	// HostVariables makes servers of 0.4.0 leave the request to others, because their volant.enrolled
-	// lacks the variables of hosts. It is not part of the spec, so no digest depends on it.
+	// HostVariables makes servers of 0.4.0 leave the request to others, because their
+	// volant.enrolled lacks the variables of hosts. It is not part of the spec, so no digest
+	// depends on it.
 	HostVariables bool `json:"host_variables,omitempty"`
 }
 

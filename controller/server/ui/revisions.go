@@ -39,7 +39,8 @@ func (v revisionView) Label() string {
 // Rejected reports whether the revision failed a gate, was undone or was rolled back.
 func (v revisionView) Rejected() bool { return v.Status == revision.Rejected }
 
-// jobRevisions returns the revisions of a job that are current, run on a host, or are kept releases.
+// jobRevisions returns the revisions of a job that are current, run on a host, or are kept
+// releases.
 func (p *jobPages) jobRevisions(ctx context.Context, project, job string) (views []revisionView, _ error) {
 	history, err := p.History.Revisions(ctx, project, job)
 	if len(history.Revisions) == 0 {

@@ -38,7 +38,8 @@ func (b *bucket) take(now time.Time, period time.Duration, n int) {
 	b.full = b.full.Add(time.Duration(n) * period)
 }
 
-// HostLimit limits how often a job checks one host without a user's request. The zero value is ready.
+// HostLimit limits how often a job checks one host without a user's request. The zero value is
+// ready.
 type HostLimit struct {
 	checks    bucket
 	lastCheck time.Time

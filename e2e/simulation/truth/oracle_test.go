@@ -10,7 +10,8 @@ import (
 	"volant/controller/server/runindex"
 )
 
-// facts follow from the actions of a history, and from what its user is told about her own requests.
+// facts follow from the actions of a history, and from what its user is told about her own
+// requests.
 type facts struct {
 	head        map[string]version // by job, like the other maps
 	attempts    map[string][]*attempt
@@ -228,8 +229,8 @@ func (w *world) context(job, host string) (text string) {
 	return text
 }
 
-// requireProgress ends the test if a host that nothing holds back lacks the release or, with follow, is
-// not in sync. Without it, a server that never says In sync would pass.
+// requireProgress ends the test if a host that nothing holds back lacks the release or, with
+// follow, is not in sync. Without it, a server that never says In sync would pass.
 func (w *world) requireProgress() {
 	w.t.Helper()
 	w.eachClaim([]string{base, web, lb}, func(job, host string, claims []string) {

@@ -281,7 +281,8 @@ func (h history) confirming() bool {
 	return len(waiting) > 0
 }
 
-// clearObstacles does what a user does to get all hosts in sync, and reports whether that was needed.
+// clearObstacles does what a user does to get all hosts in sync, and reports whether that was
+// needed.
 func (h history) clearObstacles() (needed bool) {
 	for _, host := range h.inventory.members("all") {
 		if h.machines[host] == nil { // a restore has brought back its enrollment

@@ -10,8 +10,8 @@ import (
 
 var followAll = map[string]bool{base: true, web: true, lb: true}
 
-// scripts are histories in which a release has shown a false In sync, or was stuck. Each starts with
-// lb1, web1 and web2, which have the first release, and ends with the checks of every history.
+// scripts are histories in which a release has shown a false In sync, or was stuck. Each starts
+// with lb1, web1 and web2, which have the first release, and ends with the checks of every history.
 var scripts = []struct {
 	name  string
 	rules rules
@@ -134,7 +134,8 @@ func (w *world) add(host, group string) {
 	}
 }
 
-// end checks the truth soon after the last action, and again once the slowest retry has had its turn.
+// end checks the truth soon after the last action, and again once the slowest retry has had its
+// turn.
 func (w *world) end() {
 	w.t.Helper()
 	w.settle()

@@ -200,8 +200,8 @@ func (w *workingCopy) canWrite(dir string) bool {
 	return st.Uid == w.owner.Uid && st.Mode&0o200 != 0
 }
 
-// CheckoutLostName reports whether a file of a working copy had a name on more lines in an old state
-// than it has now. If git cannot tell, restoring that state reports the error.
+// CheckoutLostName reports whether a file of a working copy had a name on more lines in an old
+// state than it has now. If git cannot tell, restoring that state reports the error.
 func CheckoutLostName(ctx context.Context, dir string, old resource.State, name string) bool {
 	head, err := decode[checkoutState](old.Data)
 	if err != nil {

@@ -36,7 +36,8 @@ type Config struct {
 	Settings *settings.Settings
 	// Secret returns a secret that the settings name: secrets.Store.Own.
 	Secret func(ctx context.Context, name string) (string, error)
-	// Addresses is optional. It has the addresses of the inventory's hosts, which a label may have instead of the name.
+	// Addresses is optional. It has the addresses of the inventory's hosts, which a label may have
+	// instead of the name.
 	Addresses map[string]string
 }
 

@@ -59,7 +59,8 @@ func (e *evaluation) silent(ctx context.Context, label, matcher string, finished
 	return silent, err
 }
 
-// sampled returns a query for the values of a label for which one of some metrics has a sample within a time.
+// sampled returns a query for the values of a label for which one of some metrics has a sample
+// within a time.
 func sampled(label, matcher string, names []string, within time.Duration) string {
 	var terms []string
 	for _, name := range names {

@@ -76,7 +76,8 @@ type staleRules struct {
 	unverified map[prom.LabelValue]string // none of its inputs is known to have a recent sample
 }
 
-// staleRules examines the recording rules that the query reads. matcher selects the hosts of the wave.
+// staleRules examines the recording rules that the query reads. matcher selects the hosts of the
+// wave.
 func (e *evaluation) staleRules(ctx context.Context, label, matcher string, finished time.Time) (staleRules, error) {
 	stale := staleRules{stopped: map[prom.LabelValue]string{}, unverified: map[prom.LabelValue]string{}}
 	names, reach := operands(e.gate.Query)
@@ -114,7 +115,8 @@ func (e *evaluation) staleRules(ctx context.Context, label, matcher string, fini
 	return stale, nil
 }
 
-// problem describes a stale rule of a host, or returns "". A target's series "up" vouches for the inputs.
+// problem describes a stale rule of a host, or returns "". A target's series "up" vouches for the
+// inputs.
 func (s staleRules) problem(host prom.LabelValue, hasTarget bool) string {
 	if rule := s.stopped[host]; rule != "" {
 		return "has no recent sample of the recording rule " + rule
