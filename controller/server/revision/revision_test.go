@@ -160,8 +160,11 @@ func TestLegacyJournalKeepsTheRejectionsOfARollback(t *testing.T) {
 	requests := map[int64]bool{}
 	for _, e := range j.Legacy().Events {
 		requests[e.Request] = true
+		if e.Gate != e.RolledBack {
+			t.Errorf("expected exactly the rejections to count as failed gates, which stop the schedules of 0.4.0, got %+v", e)
+		}
 	}
-	if len(requests) != len(j.Events) || j.Events[1].Request != 3 {
+	if len(requests) != len(j.Events) || j.Events[1].Request != 3 || j.Events[1].Gate {
 		t.Errorf("expected a copy with a number for each event, got %v", requests)
 	}
 }
