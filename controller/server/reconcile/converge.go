@@ -131,7 +131,7 @@ func (rc *Service) decideConvergence(ctx context.Context, project string, j *job
 	if err != nil {
 		return d, err
 	}
-	if f.AtOnce, err = rc.sharesWithOlderServer(ctx, project, j); err != nil {
+	if err := rc.addOlderServer(ctx, &f); err != nil {
 		return d, err
 	}
 
@@ -231,13 +231,39 @@ func (rc *Service) requestsOf(before converge.State, f converge.Facts, s survey)
 	return d, added, nil
 }
 
-// sharesWithOlderServer reports whether a server of 0.4.0 decides about a job too. It cannot read
-// a job with follow or after.
-func (rc *Service) sharesWithOlderServer(ctx context.Context, project string, j *jobs.Job) (bool, error) {
-	if len(j.Converge.Follow) > 0 || len(j.After) > 0 {
-		return false, nil
+// olderServerWait says why a job does not converge while a server of 0.4.0 has outdated jobs.
+const olderServerWait = "A server of 0.4.0 or older cannot read volant.yml, and would undo this server's decisions. Upgrade or stop it."
+
+// addOlderServer adds to the facts that a server of 0.4.0 decides about the job too.
+func (rc *Service) addOlderServer(ctx context.Context, f *converge.Facts) error {
+	beside, err := rc.besideOlderServer(ctx, f.Project)
+	if !beside {
+		return err
 	}
-	return rc.besideOlderServer(ctx, project)
+
+	isDirectory := rc.Settings.Current().Projects[f.Project].Git == ""
+	shareWithOlderServer(f, rc.Projects.Get(f.Project).Jobs, isDirectory)
+	return err
+}
+
+// shareWithOlderServer adapts the facts to a server of 0.4.0, given all jobs of the project. One job
+// with newer keys keeps that server from reading the file. In a git project, it then knows that it is
+// behind and decides nothing. In a directory, it continues with the jobs that it has read last, and
+// deletes the rows of all others.
+func shareWithOlderServer(f *converge.Facts, all []*jobs.Job, isDirectory bool) {
+	switch {
+	case !slices.ContainsFunc(all, hasNewerKeys):
+		f.AtOnce = true
+	case isDirectory:
+		f.AtOnce = true
+		f.Wait = cmp.Or(f.Wait, olderServerWait)
+	}
+}
+
+// hasNewerKeys reports whether a job has keys or values that 0.4.0 refuses.
+func hasNewerKeys(j *jobs.Job) bool {
+	rollsBack := j.Rollout != nil && j.Rollout.OnFailure == "rollback"
+	return len(j.Converge.Follow) > 0 || len(j.After) > 0 || rollsBack
 }
 
 // besideOlderServer reports whether a server that knows nothing of inputs is up, and has a project.
