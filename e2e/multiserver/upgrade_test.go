@@ -19,7 +19,7 @@ import (
 	"volant/internal/testkit/testwait"
 )
 
-var older = flag.String("servers.older", "", "the released volant that TestUpgrade uses; default: it builds commits a5dd2967 and f896a2db")
+var older = flag.String("servers.older", "", "the released volant that TestUpgrade uses; default: it builds each release that has a server")
 
 // TestUpgrade checks this build against the released program on the same data.
 func TestUpgrade(t *testing.T) {
@@ -34,10 +34,11 @@ func TestUpgrade(t *testing.T) {
 }
 
 func upgradeFrom(t *testing.T, released string) {
-	for name, test := range map[string]struct {
+	type scenario struct {
 		site func(*testing.T, int, string) *Site
 		run  func(*upgrade)
-	}{
+	}
+	scenarios := map[string]scenario{
 		"and back on SQLite":     {newSQLiteSite, (*upgrade).andBack},
 		"and back on PostgreSQL": {NewSite, (*upgrade).andBack},
 		"from a backup":          {newSQLiteSite, (*upgrade).fromBackup},
@@ -46,7 +47,14 @@ func upgradeFrom(t *testing.T, released string) {
 		"rolling/pushes":         {NewSite, (*upgrade).sharePushes},
 		"rolling/schedules":      {NewSite, (*upgrade).shareSchedules},
 		"rolling/metrics token":  {NewSite, (*upgrade).refuseMetricsToken},
-	} {
+	}
+	if converges(released) {
+		scenarios["rolling/convergence"] = scenario{NewSite, (*upgrade).shareConvergence}
+		scenarios["rolling/rollback"] = scenario{NewSite, (*upgrade).shareRollback}
+		scenarios["rolling/follow in git"] = scenario{NewSite, (*upgrade).followInGit}
+		scenarios["rolling/follow in a directory"] = scenario{NewSite, (*upgrade).followInDirectory}
+	}
+	for name, test := range scenarios {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			u := newUpgrade(test.site(t, 1, upgradeJobs), released)
@@ -82,7 +90,9 @@ func newUpgrade(s *Site, released string) *upgrade {
 	u.git("init", "--quiet", "--initial-branch", "main")
 	u.commit()
 	s.write(s.work, "hook", "secret")
-	s.settings = fmt.Sprintf("  shop: {git: %q, branch: main, webhook: hook}\ngroups: {leads: [ben]}\nsecrets: {hook: {file: %s/hook, projects: [shop]}}\n", u.repository, s.work)
+	s.write(s.work, "token", "first")
+	s.settings = fmt.Sprintf("  shop: {git: %q, branch: main, webhook: hook}\ngroups: {leads: [ben]}\n", u.repository)
+	s.settings += fmt.Sprintf("secrets: {hook: {file: %s/hook, projects: [shop]}, token: {file: %[1]s/token, projects: [infra, shop]}}\n", s.work)
 	u.first = u.join(released)
 	invitation := u.first.post(s.client, "/access/invitations", url.Values{"name": {"ben"}, "role": {"operator"}})
 	u.ben = u.first.login("ben", harness.ServerInvitation(invitation))
