@@ -65,7 +65,8 @@ func TestOfflineHostsGetTheReleasedRevision(t *testing.T) {
 	var enrolling sync.WaitGroup
 	for _, host := range hosts {
 		enrolling.Go(func() {
-			if out, code := l.Exec(host, "apt-get update -qq && apt-get install -qq --no-install-recommends curl && "+enroll); code != 0 {
+			command := "apt-get update -qq && apt-get install -qq --no-install-recommends curl && " + enroll
+			if out, code := l.Run(patience, "volant-lab", "exec", "--dir", l.Dir, host, command); code != 0 {
 				t.Errorf("expected %s to enroll, got %d:\n%s", host, code, out)
 			}
 		})

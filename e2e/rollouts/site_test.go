@@ -62,6 +62,16 @@ type site struct {
 func newSite(l *harness.Lab, files, labels map[string]string, fetch func(host string) string) *site {
 	t := l.T
 	t.Helper()
+	s := &site{t: t, git: gittest.New(t), fetch: fetch, prometheus: newPrometheus(t, labels, fetch)}
+	files["hosts"] = read(t, l.Inventory())
+	s.commit(files)
+	s.serve(l, fmt.Sprintf("prometheus: {url: 'http://%s'}\n", s.prometheus.Address))
+	return s
+}
+
+// newPrometheus prepares a Prometheus that probes each host with fetch.
+func newPrometheus(t *testing.T, labels map[string]string, fetch func(host string) string) *promtest.Server {
+	t.Helper()
 	prober := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		const requests = 4
 		failed := 0.0
@@ -78,11 +88,7 @@ func newSite(l *harness.Lab, files, labels map[string]string, fetch func(host st
 	for _, host := range hosts {
 		scrapes += fmt.Sprintf("      - {targets: [%q], labels: {__param_host: %s, instance: '%s:8080'}}\n", prober.Listener.Addr(), host, cmp.Or(labels[host], host))
 	}
-	s := &site{t: t, git: gittest.New(t), fetch: fetch, prometheus: promtest.New(t, scrapes, "")}
-	files["hosts"] = read(t, l.Inventory())
-	s.commit(files)
-	s.serve(l, fmt.Sprintf("prometheus: {url: 'http://%s'}\n", s.prometheus.Address))
-	return s
+	return promtest.New(t, scrapes, "")
 }
 
 // serve starts the server with more settings, and logs in.

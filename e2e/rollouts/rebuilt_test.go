@@ -1,0 +1,38 @@
+package rollouts
+
+import (
+	"testing"
+
+	"volant/e2e/harness"
+	"volant/internal/testkit/gittest"
+)
+
+// TestWatchNoticesARebuiltSSHHost starts no run after the rebuild.
+func TestWatchNoticesARebuiltSSHHost(t *testing.T) {
+	l := harness.ParallelHost(t)
+	s := &site{t: t, git: gittest.New(t)}
+	s.commit(map[string]string{
+		"volant.yml": `defaults: {playbook: site.yml, inventory: hosts}
+jobs:
+  watched: {watch: true, vars: {file: watched}}
+  converging: {converge: true, vars: {file: converging}}
+`,
+		"site.yml": "- {hosts: all, gather_facts: false, tasks: [{copy: {content: managed, dest: '/home/deploy/{{ file }}'}}]}\n",
+		"hosts":    read(t, l.Inventory()),
+	})
+	s.serve(l, "")
+	s.shows("/api/v2/projects", s.git.Git("rev-parse", "HEAD"))
+	s.run("watched")
+	s.run("converging")
+	s.shows("/jobs/infra/watched", "1 host watched")
+	s.shows("/api/v2/hosts/h1", `{"name":"h1","status":"in_sync"`)
+
+	rebuild(l, "h1")
+	s.awaitText("/api/v2/hosts/h1", `{"job":"infra/watched","status":"new"`)
+	l.Eventually("h1", "cat /home/deploy/converging", "managed")
+	s.awaitText("/api/v2/hosts/h1", `{"job":"infra/converging","status":"in_sync"`)
+	s.awaitText("/api/v2/hosts/h1", `{"name":"h1","status":"new"`)
+	if files := l.MustExec("h1", "ls /home/deploy"); files != "converging" {
+		t.Errorf("expected only the converging job to change the host, got the files %q", files)
+	}
+}
