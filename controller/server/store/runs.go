@@ -126,7 +126,7 @@ var enrolledPath = lazyregexp.New(`(^| )/\S+/enrolled\.yml`)
 
 // FinishedRunsBefore returns earlier runs with hosts of a job and inventory, the latest first:
 // either check runs in which a host was in sync, or runs that applied the job. It fills in
-// only what a comparison of content needs.
+// only the start, and what a comparison of content needs.
 func (r Reader) FinishedRunsBefore(ctx context.Context, id string, job int64, inventory string, check bool, limit int) ([]IndexedRun, error) {
 	mode := "NOT checked"
 	if check {
@@ -141,8 +141,8 @@ func (r Reader) FinishedRunsBefore(ctx context.Context, id string, job int64, in
 	return selectAll(ctx, r, func(rows *sql.Rows, run *IndexedRun) error {
 		run.Check = check
 		return rows.Scan(&run.ID, &run.State, &run.HostSet, &run.Outcomes, &run.Directory, &run.Commit, &run.Dirty,
-			&run.Controller, &run.Variables, &run.Files, &run.HostVariables, &run.Inputs)
-	}, `SELECT id, state, host_set, states, directory, commit_id, dirty, controller, variables, files, host_variables, inputs FROM runs
+			&run.Controller, &run.Variables, &run.Files, &run.HostVariables, &run.Inputs, unixMillis{&run.Started})
+	}, `SELECT id, state, host_set, states, directory, commit_id, dirty, controller, variables, files, host_variables, inputs, begun FROM runs
 		WHERE job = $1 AND id < $2 AND `+same+` AND `+mode+` AND ended > 0 AND host_set > 0 ORDER BY id DESC LIMIT $4`, job, id, inventory, limit)
 }
 
