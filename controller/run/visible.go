@@ -85,7 +85,7 @@ func requireGroups(p *Project) error {
 			continue
 		}
 		if g := p.Inventory.Group(name); g == nil || !slices.ContainsFunc(g.AllHosts(), visible) {
-			return fmt.Errorf("the group %s has become empty, which is not followed; run the job to apply that", name)
+			return fmt.Errorf("the group %s has no host that has converged; only a run that a user requests applies that", name)
 		}
 	}
 	return nil

@@ -2,12 +2,10 @@ package server
 
 import (
 	"context"
-	"slices"
 	"sync"
 	"time"
 
 	"volant/controller/server/model"
-	"volant/controller/server/revision"
 	"volant/metrics"
 )
 
@@ -48,25 +46,15 @@ func (s *Server) revisionMetrics(ctx context.Context) (visible []metrics.Revisio
 
 // countRevisions returns the revisions of a job that hosts run.
 func (s *Server) countRevisions(ctx context.Context, project, job string) (counts []metrics.Revision, _ error) {
-	history, err := s.history.Revisions(ctx, project, job)
+	history, err := s.history.PresentRevisions(ctx, project, job)
 	if err != nil {
 		return nil, err
-	}
-	departed := map[string]bool{}
-	if slices.ContainsFunc(history.Revisions, func(r *revision.Revision) bool { return r.Status == revision.Rejected && len(r.Hosts) > 0 }) {
-		rows, err := s.db.Convergences(ctx, project, job, "")
-		if err != nil {
-			return nil, err
-		}
-		for _, c := range rows {
-			departed[c.Host] = c.State == model.ConvergenceDeparted
-		}
 	}
 
 	for _, r := range history.Revisions {
 		count := metrics.Revision{Project: project, Job: job, ID: r.ID, Commit: r.Content.Commit, Status: string(r.Status), Hosts: len(r.Hosts)}
 		for _, host := range r.Hosts {
-			if history.RunsRejected(host) && !departed[host] {
+			if history.RunsRejected(host) {
 				count.Rejected++
 			}
 		}

@@ -115,8 +115,9 @@ func (u *upgrade) expectRuns(host, triggers string) {
 	}
 }
 
-// expectFewWrites watches the rows of convergence for longer than either server rests. A trigger counts
-// the writes, because a row that is deleted and inserted again starts with its first version.
+// expectFewWrites watches the rows of convergence for longer than either server rests. A trigger
+// counts the writes, because a row that is deleted and inserted again starts with its first
+// version.
 func (u *upgrade) expectFewWrites(when string) {
 	u.t.Helper()
 	_, err := u.db.Exec(`DROP TABLE IF EXISTS test_writes;
@@ -184,13 +185,15 @@ func (u *upgrade) shareConvergence() {
 	u.runOnAll()
 	u.awaitContent("v2 second", "a", "b", "c")
 
-	// That run has recorded no inputs. The check that shows them waits until all servers record them.
+	// That run has recorded no inputs. The check that shows them waits until all servers record
+	// them.
 	u.first.Server.Stop(syscall.SIGTERM)
 	current.awaitText("/api/v2/hosts/a", `{"name":"a","status":"in_sync"`)
 	u.expectRuns("a", "user user user")
 }
 
-// shareRollback rolls back a revision that a schedule applies, and leaves the released server alone with that.
+// shareRollback rolls back a revision that a schedule applies, and leaves the released server alone
+// with that.
 func (u *upgrade) shareRollback() {
 	current := u.pair()[1]
 	u.addWebFiles(u.repository)

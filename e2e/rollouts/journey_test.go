@@ -137,7 +137,8 @@ func (f *fleet) rollBack() {
 	f.expect(webState{hosts: hosts[1:], release: "v2", token: "first"})
 }
 
-// rotateSecret also shows that follow applies the revision of the rollback, and not the newest commit.
+// rotateSecret also shows that follow applies the revision of the rollback, and not the newest
+// commit.
 func (f *fleet) rotateSecret() {
 	powerOff(f.lab, "h3")
 	f.awaitText("/api/v2/enrolled-hosts/h3", `"connected":false`)

@@ -134,7 +134,8 @@ func TestRemediationDoesNotRestoreARejectedRevision(t *testing.T) {
 	s.shows("/api/v2/jobs/infra/site/revisions", `"hosts":["h1","h2","h3"]`)
 }
 
-// TestBackupKeepsAHaltedRollout restores a backup into an empty directory. That cancels the rollout, which can still be undone.
+// TestBackupKeepsAHaltedRollout restores a backup into an empty directory. That cancels the
+// rollout, which can still be undone.
 func TestBackupKeepsAHaltedRollout(t *testing.T) {
 	harness.SystemTier(t)
 	t.Parallel()

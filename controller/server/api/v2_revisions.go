@@ -54,7 +54,7 @@ func (v *v2) listRevisions(ctx context.Context, in *RevisionQuery) ([]Revision, 
 	if _, err := v.job(ctx, in.JobInput); err != nil {
 		return nil, err
 	}
-	history, err := v.History.Revisions(ctx, in.Project, in.Job)
+	history, err := v.History.PresentRevisions(ctx, in.Project, in.Job)
 	if err != nil {
 		return nil, err
 	}

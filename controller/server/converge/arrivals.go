@@ -13,6 +13,12 @@ func (d *decider) addArrivals() {
 		d.addEnrolled(host, e)
 	}
 
+	for _, host := range d.Removed {
+		if _, known := d.State[host]; !known {
+			d.State[host] = model.Convergence{Project: d.Project, Job: d.Job, Host: host, State: model.ConvergenceDeparted, Finished: d.Now}
+		}
+	}
+
 	if d.Listing == nil {
 		return
 	}

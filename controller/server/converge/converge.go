@@ -76,6 +76,9 @@ type Facts struct {
 	Results   map[int64]Result // of the requests of running hosts
 	// Left has the hosts that have announced their departure.
 	Left map[string]time.Time
+	// Removed has the hosts that have left the inventory after a run, but before any listing had
+	// them.
+	Removed []string
 
 	Doubts map[string]Doubt
 	// Follow has the inputs that both the job and its release follow.

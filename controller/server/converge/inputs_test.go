@@ -114,6 +114,14 @@ func TestHostThatAnnouncedItsDepartureLeavesADynamicInventoryAndConvergesIfItRet
 	j.expect(0, "ip-1")
 }
 
+func TestHostThatNoListingHasHadDeparts(t *testing.T) {
+	j := newJob(t)
+	j.run(revision.Event{Revision: "a", Verdict: revision.Released, Applied: []string{"ip-1"}})
+	j.Removed = []string{"ip-1"}
+	j.expect(time.Minute)
+	j.expectState("ip-1", model.ConvergenceDeparted, "")
+}
+
 func TestReleaseWithoutHostsGoesToOneHostFirst(t *testing.T) {
 	start := func() *job {
 		j := newJob(t)

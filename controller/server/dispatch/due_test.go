@@ -67,7 +67,7 @@ func TestAutomaticRunsInheritDueHandlers(t *testing.T) {
 		planning.Options.PlanFor = release.ID
 		expect("after a failed release", retry, "reload")
 		expect("on another host", otherHost, "")
-		expect("in a user's run", release.RunSpec, "")
+		expect("in a user's run", release.RunSpec, "reload")
 
 		ends(true, record.Failed, "restart")
 		expect("after a retry that has left another handler", retry, "restart")

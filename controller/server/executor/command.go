@@ -82,7 +82,13 @@ func (e *Executor) Command(ctx context.Context, s model.RunSpec, p *projects.Pro
 		}
 	}
 	if s.Converges() && !s.Options.Limited() && s.Options.Plan == nil {
-		env = append(env, jobenv.MayHaveNoHosts+"=true")
+		hasHosts, err := e.hasConvergedHosts(ctx, s)
+		if err != nil {
+			return nil, nil, err
+		}
+		if !hasHosts || s.Options.Check || s.Options.ListVariables != nil { // a plan has its own refusal
+			env = append(env, jobenv.MayHaveNoHosts+"=true")
+		}
 	}
 	if s.Options.Converge != nil && !s.Options.Check {
 		mode := jobenv.ConvergeGuard

@@ -26,7 +26,7 @@ func (e *Executor) PassDue(ctx context.Context, s model.RunSpec, cmd *exec.Cmd, 
 		due, err = e.dueForPlan(ctx, s)
 	case o.Plan != nil || !o.RunsJob():
 		return nil
-	case o.Repeats():
+	case o.Repeats(), s.Converges() && !o.Variant():
 		due, err = e.History.DueHandlers(ctx, s.Project, s.Job, o.Hosts, e.Now())
 	case s.Converges(): // it inherits nothing, but records what it leaves due for convergence
 	default:

@@ -49,6 +49,11 @@ func (e *Executor) inputEnviron(ctx context.Context, s model.RunSpec, p *project
 		return env, err
 	}
 
+	// A schedule or a push must not write the empty list that follow has refused.
+	if s.Requester.Kind.IsTrigger() && o.RunsJob() && o.Converge == nil && len(visible.Unready) > 0 {
+		env = append(env, jobenv.RequiredGroups+"="+strings.Join(visible.Unready, "\n"))
+	}
+
 	// A host in neither list has arrived this moment, unless the run has another inventory than the
 	// listing.
 	lines := slices.Concat([]string{jobenv.ExceptHosts}, visible.Waiting)
@@ -112,4 +117,13 @@ func (e *Executor) secretDigests(ctx context.Context, s model.RunSpec) (map[stri
 		digests[key] = digest
 	}
 	return digests, nil
+}
+
+// hasConvergedHosts reports whether a job has hosts with its release. A revision whose plays then
+// match no host has a mistake, and must not be released: all those hosts would depart.
+func (e *Executor) hasConvergedHosts(ctx context.Context, s model.RunSpec) (bool, error) {
+	rows, err := e.DB.Convergences(model.Unrestricted(ctx), s.Project, s.Job, "")
+	return slices.ContainsFunc(rows, func(c model.Convergence) bool {
+		return c.HasRelease() && model.HasManagedHost([]string{c.Host})
+	}), err
 }

@@ -73,6 +73,9 @@ func (c Change) Follow() string {
 	return model.FollowInventory
 }
 
+// MayRedirect reports whether the change can make a task read other groups than before.
+func (c Change) MayRedirect() bool { return c.input.kind == ownVariable || c.input.kind == ownGroups }
+
 // Comparison has the changes since a run. A nil Comparison stands for a run whose inputs are
 // unknown.
 type Comparison struct {

@@ -150,6 +150,12 @@ func TestEmptiedGroupIsNamed(t *testing.T) {
 	}
 }
 
+func TestGroupIsUnreadyIfAllItsHostsAreHidden(t *testing.T) {
+	if got := newWorld().state().Inventory.GroupsWithin([]string{"a", "db"}); !slices.Equal(got, []string{"db"}) {
+		t.Errorf("expected only the group db, got %v", got)
+	}
+}
+
 func TestCheckClearsOnlyTheChangesThatItHasRead(t *testing.T) {
 	w := newWorld()
 	applied := w.run(t, false, true)

@@ -72,6 +72,18 @@ func (inv *Inventory) Has(host string) bool {
 // Groups returns the sorted groups of a host, without all. The caller must not modify them.
 func (inv *Inventory) Groups(host string) []string { return inv.groups[host] }
 
+// GroupsWithin returns the sorted groups that have members, all of them among some sorted hosts.
+func (inv *Inventory) GroupsWithin(hosts []string) (groups []string) {
+	isOther := func(host string) bool { return !contains(hosts, host) }
+	for group, members := range inv.members {
+		if len(members) > 0 && !slices.ContainsFunc(members, isOther) {
+			groups = append(groups, group)
+		}
+	}
+	slices.Sort(groups)
+	return groups
+}
+
 func (inv *Inventory) inGroup(group, host string) bool { return contains(inv.members[group], host) }
 
 func contains(sorted []string, name string) bool {

@@ -225,6 +225,12 @@ func (s *Snapshot) Secrets() (names []string) {
 // ReadsGroups reports whether the run has read the members of a group.
 func (s *Snapshot) ReadsGroups() bool { return len(s.groups) > 0 }
 
+// ReadsGroup reports whether the run has read the members of a group by its name.
+func (s *Snapshot) ReadsGroup(group string) bool { return len(s.groups[group]) > 0 }
+
+// Had reports whether a host of the run was in its inventory.
+func (s *Snapshot) Had(host string) bool { return s.inventory.Has(host) }
+
 // InSync reports whether the run is a check that has found nothing to change on a host.
 func (s *Snapshot) InSync(host string) bool { return contains(s.inSync, host) }
 

@@ -19,6 +19,8 @@ type VisibleHosts struct {
 	Ready []string `json:"ready"`
 	// Waiting are the sorted others, which have yet to converge or have left.
 	Waiting []string `json:"waiting,omitempty"`
+	// Unready are the sorted groups that the job has read, and whose hosts are all in Waiting.
+	Unready []string `json:"unready,omitempty"`
 	// Sources is a digest of the inventory's files, or "" if the hosts can no longer be listed.
 	Sources string `json:"sources,omitempty"`
 }

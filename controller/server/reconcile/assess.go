@@ -201,6 +201,12 @@ func (e *evidence) assessInputs(host string, follow []string) (a assessment) {
 		a.doubt.Groups = applied.GroupsOf(host)
 	}
 
+	// A variable may switch a load balancer to a group that it would find empty.
+	mayReadOtherGroup := len(a.doubt.Groups) > 0 && slices.ContainsFunc(changes, inputs.Change.MayRedirect)
+	if mayReadOtherGroup && len(e.unready) > 0 {
+		a.doubt.Wait = cmp.Or(a.doubt.Wait, fmt.Sprintf("No host of the group %s has converged yet, and the host may need that group now.", e.unready[0]))
+	}
+
 	// A host that is known to differ needs no further check.
 	mayBeInSync := r.Found() == model.HostInSync && !lastIsCurrent
 	willRun := followed && a.doubt.Wait == ""

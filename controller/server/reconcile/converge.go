@@ -207,6 +207,7 @@ func (rc *Service) addSurvey(ctx context.Context, e *evidence, f *converge.Facts
 	}
 
 	e.setPresent(s, rc.secretsOf(ctx, e.project, e.job, e.memory.secrets), hidden, f.Enrolled)
+	f.Removed = e.removedHosts()
 	f.Doubts, _, err = rc.actOn(ctx, e, *f)
 	return s, err
 }
@@ -246,10 +247,10 @@ func (rc *Service) addOlderServer(ctx context.Context, f *converge.Facts) error 
 	return err
 }
 
-// shareWithOlderServer adapts the facts to a server of 0.4.0, given all jobs of the project. One job
-// with newer keys keeps that server from reading the file. In a git project, it then knows that it is
-// behind and decides nothing. In a directory, it continues with the jobs that it has read last, and
-// deletes the rows of all others.
+// shareWithOlderServer adapts the facts to a server of 0.4.0, given all jobs of the project. One
+// job with newer keys keeps that server from reading the file. In a git project, it then knows that
+// it is behind and decides nothing. In a directory, it continues with the jobs that it has read
+// last, and deletes the rows of all others.
 func shareWithOlderServer(f *converge.Facts, all []*jobs.Job, isDirectory bool) {
 	switch {
 	case !slices.ContainsFunc(all, hasNewerKeys):

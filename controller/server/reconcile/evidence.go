@@ -33,6 +33,7 @@ type evidence struct {
 	survey  survey
 	secrets secretReading
 	now     inputs.State
+	unready []string // the groups whose hosts are all hidden
 }
 
 // jobMemory is what this server remembers about a job between passes. It can be lost at any time.
@@ -182,6 +183,10 @@ func (e *evidence) setPresent(s survey, secrets secretReading, hidden []string, 
 		return ok
 	}
 
+	if e.now.Inventory != nil && len(hidden) > 0 {
+		e.unready = e.now.Inventory.GroupsWithin(hidden)
+	}
+
 	m := e.memory
 	sameInventory := m.compared.Inventory == e.now.Inventory && slices.Equal(m.compared.Hidden, hidden)
 	if m.comparisons == nil || !sameInventory || !maps.Equal(m.compared.Secrets, secrets.digests) {
@@ -232,6 +237,34 @@ func (e *evidence) lastGroupReader() (started time.Time) {
 		}
 	}
 	return started
+}
+
+// readsGroup reports whether a run whose inputs a host has got has read a group.
+func (e *evidence) readsGroup(group string) bool {
+	for _, s := range e.memory.snapshots {
+		if s.ReadsGroup(group) {
+			return true
+		}
+	}
+	return false
+}
+
+// removedHosts returns converge.Facts.Removed.
+func (e *evidence) removedHosts() (hosts []string) {
+	if e.survey.parsed == nil {
+		return nil
+	}
+
+	for host, r := range e.results {
+		if _, known := e.rows[host]; known || e.survey.parsed.Has(host) {
+			continue
+		}
+		s := e.snapshotOf(r.Run) // hosts that tasks add were never in the inventory
+		if s != nil && s.Had(host) && e.survey.valid.After(r.Started) {
+			hosts = append(hosts, host)
+		}
+	}
+	return hosts
 }
 
 // lister returns converge.Visibility.Listed.

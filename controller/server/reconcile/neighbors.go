@@ -104,6 +104,7 @@ func (rc *Service) updateVisible(ctx context.Context, e *evidence, f converge.Fa
 		}
 		visible = new(rc.visibleHosts(e, f, s.parsed))
 		visible.Sources = s.sources
+		visible.Unready = slices.DeleteFunc(s.parsed.GroupsWithin(visible.Waiting), func(group string) bool { return !e.readsGroup(group) })
 		hidden = visible.Waiting
 	}
 
@@ -129,6 +130,7 @@ func (rc *Service) outdateVisible(ctx context.Context, m *jobMemory, f converge.
 		return err
 	}
 	visible.Sources = ""
+	visible.Unready = nil
 	m.visible = nil
 	return rc.DB.Update(ctx, func(tx *store.Tx) error { return tx.SetVisibleHosts(ctx, f.Project, f.Job, visible) })
 }
@@ -137,7 +139,8 @@ func sameHosts(a, b *model.VisibleHosts) bool {
 	if a == nil || b == nil {
 		return a == b
 	}
-	return a.Sources == b.Sources && slices.Equal(a.Ready, b.Ready) && slices.Equal(a.Waiting, b.Waiting)
+	sameLists := slices.Equal(a.Ready, b.Ready) && slices.Equal(a.Waiting, b.Waiting) && slices.Equal(a.Unready, b.Unready)
+	return sameLists && a.Sources == b.Sources
 }
 
 // visibleHosts divides the inventory of a job, and asks for the listings that would show more.

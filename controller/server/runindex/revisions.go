@@ -100,3 +100,23 @@ func sameEvent(a, b revision.Event) bool {
 	sameHosts := slices.Equal(a.Applied, b.Applied) && slices.Equal(a.Incomplete, b.Incomplete)
 	return a.Request == b.Request && a.Verdict == b.Verdict && a.Rollout == b.Rollout && a.Open == b.Open && sameHosts
 }
+
+// PresentRevisions is Revisions for display: no revision lists a host that has departed.
+func (h *History) PresentRevisions(ctx context.Context, project, job string) (revision.History, error) {
+	history, err := h.Revisions(ctx, project, job)
+	if err != nil || len(history.Hosts) == 0 {
+		return history, err
+	}
+
+	rows, err := h.db.Convergences(ctx, project, job, "")
+	departed := map[string]bool{}
+	for _, c := range rows {
+		departed[c.Host] = c.State == model.ConvergenceDeparted
+	}
+	hasDeparted := func(host string) bool { return departed[host] }
+	for _, r := range history.Revisions {
+		r.Hosts = slices.DeleteFunc(r.Hosts, hasDeparted)
+		r.Incomplete = slices.DeleteFunc(r.Incomplete, hasDeparted)
+	}
+	return history, err
+}

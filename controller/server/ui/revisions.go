@@ -42,7 +42,7 @@ func (v revisionView) Rejected() bool { return v.Status == revision.Rejected }
 // jobRevisions returns the revisions of a job that are current, run on a host, or are kept
 // releases.
 func (p *jobPages) jobRevisions(ctx context.Context, project, job string) (views []revisionView, _ error) {
-	history, err := p.History.Revisions(ctx, project, job)
+	history, err := p.History.PresentRevisions(ctx, project, job)
 	if len(history.Revisions) == 0 {
 		return nil, err
 	}
