@@ -184,6 +184,9 @@ func (d *decider) advance(c *model.Convergence) (due bool) {
 	if doubt.Cause != "" {
 		why = cmp.Or(d.doubtObstacle(doubt, applied), why)
 	}
+	if claim := d.Doubts[c.Host]; c.Unverified && claim.Claimed {
+		why = cmp.Or(why, claim.Wait)
+	}
 	if why == "" && c.Failures < MaxAttempts {
 		why = d.awaitedJob(*c)
 	}

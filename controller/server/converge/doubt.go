@@ -20,6 +20,9 @@ type Doubt struct {
 	Needs []string
 	// Wait says why no run may start whatever the job follows, or is "".
 	Wait string
+	// Claimed says that Wait protects an acknowledged fix. That also holds for a host that has
+	// returned.
+	Claimed bool
 	// Unchecked says that nothing is known about the host until a run or a check has visited it.
 	Unchecked bool
 	// Untried says that the inputs have changed again since a run failed on the host.

@@ -111,6 +111,10 @@ func TestHostThatAnnouncedItsDepartureLeavesADynamicInventoryAndConvergesIfItRet
 	j.expect(10 * time.Second)
 	j.expectState("ip-1", model.ConvergenceDeparted, "")
 	j.Left = nil
+	j.Doubts = map[string]Doubt{"ip-1": {Cause: "It has returned.", Wait: "The drift is acknowledged.", Claimed: true}}
+	j.expect(time.Minute)
+	j.expectState("ip-1", model.ConvergencePending, "acknowledged")
+	j.Doubts = nil
 	j.expect(0, "ip-1")
 }
 

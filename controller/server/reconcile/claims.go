@@ -11,6 +11,13 @@ import (
 // protectClaimedDrift keeps convergence from resolving the doubts about hosts whose drift someone
 // has acknowledged or silenced. The run would overwrite an emergency fix.
 func (rc *Service) protectClaimedDrift(ctx context.Context, e *evidence, doubts map[string]converge.Doubt) error {
+	for host, row := range e.rows {
+		_, doubted := doubts[host]
+		if row.Unverified && !doubted && e.results[host].Status == model.HostDrifted {
+			doubts[host] = converge.Doubt{Cause: causeReturned + "."}
+		}
+	}
+
 	anyDrifted := false
 	for host := range doubts {
 		anyDrifted = anyDrifted || e.results[host].Status == model.HostDrifted
@@ -29,6 +36,7 @@ func waitForClaims(doubts map[string]converge.Doubt, findings map[string]remedia
 		finding := findings[host]
 		if claim := finding.Claim(finding.Since); claim != "" && finding.Status == model.HostDrifted {
 			doubt.Wait = claim + " A run would overwrite it, so run the job when that is intended."
+			doubt.Claimed = true
 			doubts[host] = doubt
 		}
 	}
