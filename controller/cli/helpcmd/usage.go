@@ -16,9 +16,7 @@ func Usage(w io.Writer, commands map[string]*cli.Command) {
 	fmt.Fprint(w, `usage: volant COMMAND [OPTION...] [ARGUMENT...]
 
 Runs Ansible playbooks through resident agents. For example:
-  volant playbook -i inventory site.yml       run a playbook
-  volant adhoc all -i inventory -m ping       run one module on every host
-  volant check .                              check a project for compatibility
+  volant playbook -i inventory site.yml
 
 Commands:
 `)
