@@ -122,7 +122,7 @@ func (c *undoCall) noteDepartures(j *cli.Session, how *undo.Options) error {
 	}
 
 	how.OwnInventory = true
-	file, _ := j.Process.Getenv(jobenv.DepartedHosts)
+	file, _ := j.Getenv(jobenv.DepartedHosts)
 	if file == "" {
 		return nil
 	}

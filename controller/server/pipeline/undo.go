@@ -185,7 +185,7 @@ func (m *machine) finishUndo() {
 	m.closeUndo()
 	stages := m.Stages[u.First:]
 
-	var notes string
+	var notes strings.Builder
 	departed := [][]string{u.Departed}
 	for _, s := range stages {
 		departed = append(departed, s.Departed)
@@ -194,21 +194,21 @@ func (m *machine) finishUndo() {
 			continue
 		}
 		if !u.Rollback {
-			notes += " Hosts that were new have no earlier state to return to."
+			notes.WriteString(" Hosts that were new have no earlier state to return to.")
 		}
-		notes += fmt.Sprintf(" The release of request %d was applied to %s.", s.Release, model.HostList(hosts))
+		fmt.Fprintf(&notes, " The release of request %d was applied to %s.", s.Release, model.HostList(hosts))
 	}
-	notes += departedSentence(union(departed...))
+	notes.WriteString(departedSentence(union(departed...)))
 
 	switch problems := undoProblems(u, stages); {
 	case u.Rollback && problems != "":
-		m.end(model.PipelineFailed, model.CausePipelineFailed, u.Message+problems+notes)
+		m.end(model.PipelineFailed, model.CausePipelineFailed, u.Message+problems+notes.String())
 	case u.Rollback:
-		m.end(model.PipelineRolledBack, model.CausePipelineFailed, u.Message+notes)
+		m.end(model.PipelineRolledBack, model.CausePipelineFailed, u.Message+notes.String())
 	case problems != "":
-		m.end(model.PipelinePartlyUndone, model.CausePipelineFailed, u.Message+problems+notes)
-	case notes != "":
-		m.end(model.PipelineUndone, model.CauseUndone, u.Message+notes+" All changes on other hosts were undone.")
+		m.end(model.PipelinePartlyUndone, model.CausePipelineFailed, u.Message+problems+notes.String())
+	case notes.Len() > 0:
+		m.end(model.PipelineUndone, model.CauseUndone, u.Message+notes.String()+" All changes on other hosts were undone.")
 	default:
 		m.end(model.PipelineUndone, model.CauseUndone, u.Message+" All changes were undone.")
 	}
