@@ -5,6 +5,7 @@ import (
 	"slices"
 	"time"
 
+	"volant/controller/change/plan"
 	"volant/controller/server/executor"
 	"volant/controller/server/model"
 	"volant/controller/server/pipeline"
@@ -22,8 +23,28 @@ type presence struct {
 	dynamic   bool            // the listing may lag behind the machines
 }
 
-// presenceOf lists the inventory of a rollout, and reads the departures that the database knows of.
+// presenceSource returns a presence that can be asked about the given hosts of a rollout.
+type presenceSource func(ctx context.Context, q *model.Request, among []string) (*presence, error)
+
+// presenceOf is presenceAmong the hosts of all waves.
 func (ro *Service) presenceOf(ctx context.Context, q *model.Request, p *model.Pipeline) (*presence, error) {
+	var hosts []string
+	for _, s := range p.Stages {
+		if s.Kind == model.StageWave {
+			hosts = append(hosts, s.Hosts...)
+		}
+	}
+	return ro.presenceAmong(ctx, q, hosts)
+}
+
+// announcedPresence reads the departures that the database knows of.
+func (ro *Service) announcedPresence(ctx context.Context, q *model.Request, _ []string) (*presence, error) {
+	departures, err := ro.Executor.Departures(ctx, q.RunSpec)
+	return &presence{Departures: departures, requested: q.Requested}, err
+}
+
+// presenceAmong lists the inventory of a rollout, and reads the departures that the database knows of.
+func (ro *Service) presenceAmong(ctx context.Context, q *model.Request, among []string) (*presence, error) {
 	probe := probeOf(q) // an undo by another user outlasts the rights of the requester and the approver
 	probe.Requester = model.Trigger(model.ByConverge)
 	probe.Options.Parent.Automatic = true
@@ -36,7 +57,7 @@ func (ro *Service) presenceOf(ctx context.Context, q *model.Request, p *model.Pi
 	} else {
 		pr.dynamic = !static
 		pr.listed = map[string]bool{}
-		for _, host := range slices.Concat(hosts, ro.neverListed(ctx, q, p)) {
+		for _, host := range slices.Concat(hosts, ro.neverListed(ctx, q, among)) {
 			pr.listed[host] = true
 		}
 	}
@@ -46,22 +67,38 @@ func (ro *Service) presenceOf(ctx context.Context, q *model.Request, p *model.Pi
 
 // neverListed returns the hosts that cannot leave the inventory of a rollout: the implicit
 // localhost, and those that its playbook adds.
-func (ro *Service) neverListed(ctx context.Context, q *model.Request, p *model.Pipeline) []string {
+func (ro *Service) neverListed(ctx context.Context, q *model.Request, among []string) []string {
 	hosts := []string{"localhost", "127.0.0.1"}
 	if q.Options.Plan == nil {
 		return hosts
 	}
-	_, plan, err := ro.History.Summary(ctx, q.Options.Plan.Run)
-	if err != nil || plan.Hosts == nil {
+	_, run, err := ro.History.Summary(ctx, q.Options.Plan.Run)
+	if err != nil || run.Hosts == nil {
 		return hosts
 	}
-	planned := slices.Sorted(slices.Values(plan.Hosts.Hosts))
-	for _, s := range p.Stages {
-		if s.Kind == model.StageWave {
-			hosts = append(hosts, model.Without(s.Hosts, planned)...)
+	planned := slices.Sorted(slices.Values(run.Hosts.Hosts))
+	return append(hosts, model.Without(among, planned)...)
+}
+
+// departedDuringPlan returns the sorted hosts that the plan of a rollout has lost, and that have
+// departed. If the plan has reached no host, it is no basis for a release, and none is returned.
+func departedDuringPlan(ctx context.Context, q *model.Request, report *plan.Report, presenceOf presenceSource) ([]string, error) {
+	var lost []string
+	for _, f := range report.Failures {
+		if f.Unreachable {
+			lost = append(lost, f.Hosts...)
 		}
 	}
-	return hosts
+	lost = sortedSet(lost)
+	if len(lost) == 0 || !model.HasManagedHost(model.Without(report.Hosts, lost)) {
+		return nil, nil
+	}
+
+	pr, err := presenceOf(ctx, q, lost)
+	if err != nil {
+		return nil, err
+	}
+	return slices.DeleteFunc(lost, func(host string) bool { return !pr.gone(host) }), nil
 }
 
 // gone reports whether no machine has the name of a host now.

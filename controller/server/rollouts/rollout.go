@@ -22,11 +22,19 @@ func (ro *Service) prepareRollout(ctx context.Context, q *model.Request) (prepar
 	if err != nil {
 		return prepared, err
 	}
-	return ro.Divide(ctx, q, func(hosts []string) (map[string]string, error) { return ro.domains(ctx, spec, project, hosts) })
+	domainsOf := func(hosts []string) (map[string]string, error) { return ro.domains(ctx, spec, project, hosts) }
+	return ro.divide(ctx, q, domainsOf, ro.presenceAmong)
 }
 
-// Divide is prepareRollout with a source of the failure domains of the changing hosts.
-func (ro *Service) Divide(ctx context.Context, q *model.Request, domainsOf func(hosts []string) (map[string]string, error)) (prepared pipeline.Prepared, _ error) {
+// domainSource returns the failure domains of the changing hosts.
+type domainSource func(hosts []string) (map[string]string, error)
+
+// Divide is prepareRollout without listing the inventory, so it knows only announced departures.
+func (ro *Service) Divide(ctx context.Context, q *model.Request, domainsOf domainSource) (pipeline.Prepared, error) {
+	return ro.divide(ctx, q, domainsOf, ro.announcedPresence)
+}
+
+func (ro *Service) divide(ctx context.Context, q *model.Request, domainsOf domainSource, presenceOf presenceSource) (prepared pipeline.Prepared, _ error) {
 	report, err := ro.Requests.PlanOf(ctx, q)
 	if err != nil {
 		return prepared, err
@@ -36,10 +44,15 @@ func (ro *Service) Divide(ctx context.Context, q *model.Request, domainsOf func(
 		return prepared, err
 	}
 
+	departed, err := departedDuringPlan(ctx, q, report, presenceOf)
+	if err != nil {
+		return prepared, err
+	}
+
 	var unplanned []string
 	var firstError string
 	for _, f := range report.Failures {
-		hosts := model.Without(f.Hosts, held)
+		hosts := model.Without(model.Without(f.Hosts, held), departed)
 		unplanned = append(unplanned, hosts...)
 		if firstError == "" && len(hosts) > 0 {
 			firstError = taskError(f.Task.Name, hosts[0], f.Message)
@@ -50,7 +63,7 @@ func (ro *Service) Divide(ctx context.Context, q *model.Request, domainsOf func(
 
 	r := *q.Definition.Rollout
 	changed := report.Changed()
-	for _, host := range slices.Concat(unplanned, held) {
+	for _, host := range slices.Concat(unplanned, held, departed) {
 		delete(changed, host)
 	}
 
@@ -70,6 +83,9 @@ func (ro *Service) Divide(ctx context.Context, q *model.Request, domainsOf func(
 	hosts := slices.Sorted(maps.Keys(changed))
 	releasesUngated := q.Converges() && !model.HasManagedHost(hosts)
 	if releasesUngated && model.HasManagedHost(slices.Collect(maps.Keys(report.Changed()))) {
+		if len(departed) > 0 {
+			return prepared, model.Errorf("All hosts that would change are held or have left, so nothing was released.")
+		}
 		return prepared, model.Errorf("The job is held on all hosts that would change, so nothing was released.")
 	}
 

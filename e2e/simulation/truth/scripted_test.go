@@ -1,6 +1,7 @@
 package truth
 
 import (
+	"slices"
 	"testing"
 	"testing/synctest"
 
@@ -45,6 +46,22 @@ var scripts = []struct {
 		w.finishRequests()
 		w.expectRollout(model.PipelineRolledBack)
 		w.expectHeld(web, "web1", "web2")
+	}},
+	{"departure during the plan", rules{enrolled: true, onFailure: "halt"}, func(w *world) {
+		w.push(web, good)
+		w.awaitPlan()
+		w.leave("web2")
+		w.finishRequests()
+		w.expectRollout(model.PipelineSucceeded)
+		w.expectHeld(web, "web1")
+	}},
+	{"loss of a host during the plan", rules{enrolled: true, onFailure: "halt"}, func(w *world) {
+		w.push(web, good)
+		w.awaitPlan()
+		w.setOnline("web2", false)
+		w.finishRequests()
+		w.expectRollout(model.PipelineFailed)
+		w.setOnline("web2", true)
 	}},
 	{"rotation while a host is offline", rules{enrolled: true, onFailure: "halt"}, func(w *world) {
 		w.setOnline("web2", false)
@@ -143,6 +160,13 @@ func (w *world) end() {
 	w.skip()
 	w.requireTruth(jobs...)
 	w.requireProgress()
+}
+
+// awaitPlan waits until a plan has started.
+func (w *world) awaitPlan() {
+	w.await("a plan to start", func() bool {
+		return slices.ContainsFunc(w.alive(), func(p *process) bool { return p.name() == "plan" })
+	})
 }
 
 func (w *world) expect(ok bool, what string) {
