@@ -27,6 +27,7 @@ func isRedis(program string) bool {
 type redisSettings struct {
 	noSnapshots, appendOnly bool
 	maxMemory               uint64   // in bytes; 0 is no limit
+	primary                 string   // host and port, if it is a replica
 	files                   []string // that were read
 }
 
@@ -53,6 +54,8 @@ func (c *redisSettings) add(file string, read func(string) []byte) {
 			c.appendOnly = strings.EqualFold(argument, "yes")
 		case "maxmemory":
 			c.maxMemory = redisSize(argument)
+		case "replicaof", "slaveof":
+			c.primary = redisPrimary(fields[1:])
 		case "include":
 			included, _ := filepath.Glob(argument) // a malformed pattern includes nothing
 			for _, other := range included {
@@ -60,6 +63,16 @@ func (c *redisSettings) add(file string, read func(string) []byte) {
 			}
 		}
 	}
+}
+
+// redisPrimary returns the host and port that the arguments of replicaof name, or "" for none.
+func redisPrimary(arguments []string) string {
+	unquote := strings.NewReplacer(`"`, "", "'", "")
+	primary := strings.ToLower(unquote.Replace(strings.Join(arguments, " ")))
+	if primary == "no one" {
+		return ""
+	}
+	return primary
 }
 
 // redisSize returns the bytes of a size such as "64mb", or 0 if it is not one.
@@ -77,9 +90,13 @@ func lossOnReturn(old, now *redisSettings, memory uint64) string {
 	lowered := old.maxMemory > 0 && (now.maxMemory == 0 || old.maxMemory < now.maxMemory)
 	fits := memory > 0 && memory <= old.maxMemory
 	switch {
+	case old.primary != "" && old.primary != now.primary:
+		return "its service would become a replica of its old primary, whose data would replace its own"
 	case now.onlyInMemory() && old.onlyInMemory(): // see restartedWithoutData
 	case now.onlyInMemory():
 		return "its service has its data only in memory since the run, so a restart would lose that data"
+	case old.appendOnly && !now.appendOnly:
+		return "its service would load its old append-only file, and lose what was written since the run"
 	case lowered && !fits:
 		return "its service may hold more than the old maxmemory, so it would evict keys or refuse writes"
 	}
@@ -110,8 +127,8 @@ func redisSettingsOf(v *system.ServiceStatus, read func(string) []byte) (c redis
 	return c
 }
 
-// keepDataInMemory keeps the files with which the run ended the persistence of a service, or
-// raised a limit that the service has outgrown since. It would run well without that data.
+// keepDataInMemory keeps the files with which the run ended the persistence or replication of a
+// service, or raised a limit that it has outgrown since. It would run well without that data.
 func (s *services) keepDataInMemory(ctx context.Context) {
 	p := s.plan
 	restored := func(file string) (int, bool) {

@@ -53,3 +53,29 @@ func TestRedisKeepsALimitThatItHasOutgrown(t *testing.T) {
 		}
 	}
 }
+
+func TestRedisKeepsSettingsWhoseReturnWouldReplaceItsData(t *testing.T) {
+	for _, c := range []struct {
+		old, now string
+		stays    bool
+	}{
+		{"replicaof db1 6379", "# replicaof db1 6379", true},
+		{"SLAVEOF db1 6379", "replicaof no one", true},
+		{"replicaof db1 6379", "replicaof db2 6379", true},
+		{"replicaof db1 6379", "replicaof db1 6380", true},
+		{"save ''\nreplicaof db1 6379", "save ''", true},
+		{"slaveof 'db1' 6379", "replicaof db1  6379", false},
+		{"replicaof db1 6379\nreplicaof NO ONE", "", false},
+		{"", "replicaof db1 6379", false},
+		{"appendonly yes", "appendonly no", true},
+		{"appendonly yes", "", true},
+		{"appendonly yes", "appendonly yes", false},
+	} {
+		var old, now redisSettings
+		old.add("/redis.conf", func(string) []byte { return []byte(c.old) })
+		now.add("/redis.conf", func(string) []byte { return []byte(c.now) })
+		if loss := lossOnReturn(&old, &now, 1); (loss != "") != c.stays {
+			t.Errorf("%+v: expected stays = %t, got %q", c, c.stays, loss)
+		}
+	}
+}
