@@ -159,9 +159,10 @@ func (t *transaction) apply(ctx context.Context) error {
 		return nil
 	}
 
+	t.stopActivated(ctx)
 	t.finish(ctx, p)
 	for _, a := range t.Actions {
-		if a.Added && ctx.Err() == nil {
+		if a.Added && a.Verb != verbStop && ctx.Err() == nil {
 			t.reportAction(a, t.act(ctx, a))
 		}
 	}

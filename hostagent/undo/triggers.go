@@ -1,12 +1,14 @@
 package undo
 
 import (
+	"context"
 	"os"
 	"path/filepath"
 	"slices"
 	"strings"
 
 	"volant/hostagent/undo/decide"
+	"volant/hostagent/undo/health"
 	"volant/hostagent/undo/system"
 	"volant/wire"
 )
@@ -65,4 +67,50 @@ func (s *services) reopen(v *system.ServiceStatus) []serviceAction {
 		return []serviceAction{{Name: v.Name, Verb: verbReport, Added: true, Reason: "it may not listen until it is restarted"}}
 	}
 	return []serviceAction{{Name: v.Name, Verb: verbRestart, Added: true, Reason: "it stopped listening when it lost its unit file"}}
+}
+
+// stopWithOthers returns the action for a service that is meant to end with a stopped unit. systemd
+// does not stop a service with its trigger, so the undo does if the service loses its unit file.
+func (s *services) stopWithOthers(v *system.ServiceStatus, stopped func(string) bool) serviceAction {
+	a := serviceAction{Name: v.Name, Verb: verbStop}
+	stoppedTrigger := func(name string) bool { return system.IsTrigger(name) && stopped(name) }
+	activated := v.Condition != system.ServiceFailed && slices.ContainsFunc(v.Unit.Follows, stoppedTrigger)
+	if activated && !stopped(v.Name) && s.losesUnit(v) {
+		a.Added = true
+		a.Reason = "its unit file is removed, and the unit that activated it is stopped"
+	}
+	return a
+}
+
+// stopActivated carries out the actions of stopWithOthers, while systemd still knows how to stop
+// the services. It records nothing: a trigger that comes back starts its service again.
+func (t *transaction) stopActivated(ctx context.Context) {
+	for _, a := range t.Actions {
+		if !a.Added || a.Verb != verbStop || ctx.Err() != nil {
+			continue
+		}
+
+		var err error
+		if !t.opt.Check {
+			err = stopUnlessGone(ctx, a.Name)
+		}
+		item := t.report(t.serviceEntry(wire.ChangeUnit, a.Name), outcome{err: err})
+		if err == nil {
+			item.Reason = a.Reason
+		}
+	}
+}
+
+// stopUnlessGone stops a unit. systemd refuses that for one that has ended and has no file.
+func stopUnlessGone(ctx context.Context, name string) error {
+	stopErr := system.Stop(ctx, name)
+	if stopErr == nil {
+		return nil
+	}
+
+	now, err := health.Read(ctx, []string{name})
+	if err == nil && health.Find(now, name).Condition == system.ServiceAbsent {
+		return nil
+	}
+	return stopErr
 }

@@ -43,3 +43,30 @@ func TestTriggerRanBeforeIfItEndedSinceTheRunBegan(t *testing.T) {
 		}
 	}
 }
+
+func TestActivatedServiceThatLosesItsUnitFileIsStopped(t *testing.T) {
+	const file = "/etc/systemd/system/activated-proxy.service"
+	for _, c := range []struct {
+		follows string
+		verb    decide.Verb // for the unit file
+		stops   bool
+	}{
+		{"proxy.socket", decide.Restore, true},
+		{"proxy.timer", decide.Restore, true},
+		{"proxy.path", decide.Restore, true},
+		{"proxy.socket", decide.Keep, false},
+		{"whole", decide.Restore, false}, // systemd stops the parts of a unit
+	} {
+		p := &plan{index: map[subject]int{{wire.ChangeFile, file}: 0}}
+		p.decided.Items = []decide.Action{{Verb: c.verb}}
+		p.host.Items = []decide.Item{{Key: decide.Key{Kind: wire.ChangeFile, Name: file}, New: true}}
+		v := &system.ServiceStatus{Name: "activated-proxy", Condition: system.ServiceUp}
+		v.Unit = system.Unit{File: file, Follows: []string{c.follows}}
+
+		s := &services{plan: p}
+		a := s.stopWithOthers(v, func(name string) bool { return name == c.follows })
+		if a.Verb != verbStop || a.Added != c.stops {
+			t.Errorf("%+v: expected a stop by the undo to be %t, got %+v", c, c.stops, a)
+		}
+	}
+}
