@@ -84,6 +84,7 @@ func (p *plan) item(ctx context.Context, chain []*entry) decide.Item {
 	switch {
 	case first.Kind == wire.ChangeFile:
 		it.Content, it.OldContent = contentOf(last.After), contentOf(first.Before)
+		it.FirstContent = contentOf(first.After)
 		p.addFileFacts(&it)
 		it.Cache = p.caches[it.Name]
 		it.New = it.New || it.Dir && !isDir(first.Before) && !first.Unknown

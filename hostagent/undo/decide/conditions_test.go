@@ -127,3 +127,27 @@ func TestCycledServiceGoesDownOnlyIfItsFilesAreRestored(t *testing.T) {
 		}
 	}
 }
+
+func TestRenamedAndEditedFileStaysIfItsOldNameIsNotRestored(t *testing.T) {
+	for _, c := range []struct {
+		original string
+		time     int64 // when the new name appeared
+		want     Verb
+	}{
+		{"/etc/a absent blocked", 1, Keep},
+		{"/etc/a absent", 1, Restore},
+		{"/etc/a blocked", 1, Restore},
+		{"/etc/a absent blocked", 2, Restore},
+	} {
+		original := item(c.original)
+		original.OldContent = Content{Size: 9, Digest: "old"}
+		renamed := item("/etc/b new")
+		renamed.FirstContent = original.OldContent
+		renamed.Content = Content{Size: 14, Digest: "edited"}
+		renamed.Time = c.time
+
+		if got := Decide(&Host{Items: []Item{original, renamed}}).Items[1]; got.Verb != c.want {
+			t.Errorf("%+v: expected the verb %d, got %+v", c, c.want, got)
+		}
+	}
+}

@@ -14,18 +14,19 @@ type decision struct {
 	plan  Plan
 	queue []int // items that stay, and whose needs are not kept yet
 
-	byKey     map[Key]int
-	children  map[string][]int // files by directory
-	bySize    map[int64][]int  // new files by the size of their Content
-	lost      map[string]int   // see Item.Lost
-	byPackage map[string][]int // items by each of their Packages
-	byValue   map[string][]int // files by each of their NewValues and NewNames
-	providers map[string][]int // files by each of their Provides
-	packageOf map[string]int   // new packages by each of their Files
-	services  map[string]*service
-	trees     map[string]bool  // directories whose entries are kept
-	firewalls map[string]bool  // whose files are kept
-	held      map[*Service]int // services whose changes all stay, with the item that causes it
+	byKey        map[Key]int
+	children     map[string][]int  // files by directory
+	bySize       map[int64][]int   // new files by the size of their Content
+	editedCopies map[Content][]int // new files that changed again, by their first content
+	lost         map[string]int    // see Item.Lost
+	byPackage    map[string][]int  // items by each of their Packages
+	byValue      map[string][]int  // files by each of their NewValues and NewNames
+	providers    map[string][]int  // files by each of their Provides
+	packageOf    map[string]int    // new packages by each of their Files
+	services     map[string]*service
+	trees        map[string]bool  // directories whose entries are kept
+	firewalls    map[string]bool  // whose files are kept
+	held         map[*Service]int // services whose changes all stay, with the item that causes it
 }
 
 // Decide returns what to do with each item and restart of a host.
@@ -62,7 +63,7 @@ func newDecision(h *Host) *decision {
 	d := &decision{
 		Host: h, plan: Plan{Items: make([]Action, len(h.Items)), Restarts: make([]Action, len(h.Restarts))},
 		byKey: map[Key]int{}, children: map[string][]int{}, bySize: map[int64][]int{}, lost: map[string]int{}, byPackage: map[string][]int{},
-		byValue: map[string][]int{}, providers: map[string][]int{},
+		byValue: map[string][]int{}, providers: map[string][]int{}, editedCopies: map[Content][]int{},
 		packageOf: map[string]int{}, trees: map[string]bool{}, firewalls: map[string]bool{}, held: map[*Service]int{},
 	}
 
@@ -83,6 +84,9 @@ func newDecision(h *Host) *decision {
 		}
 		if it.New && it.Content.Size > 0 {
 			d.bySize[it.Content.Size] = append(d.bySize[it.Content.Size], i)
+		}
+		if it.New && it.FirstContent.Digest != "" && it.FirstContent != it.Content {
+			d.editedCopies[it.FirstContent] = append(d.editedCopies[it.FirstContent], i)
 		}
 		for _, name := range it.Packages {
 			d.byPackage[name] = append(d.byPackage[name], i)

@@ -96,6 +96,8 @@ type Item struct {
 	Requires []Key
 	// Content and OldContent are those of a file after and before the run.
 	Content, OldContent Content
+	// FirstContent is that of a file after its first change.
+	FirstContent Content
 
 	// Packages are those whose installation created or changed the item.
 	Packages []string

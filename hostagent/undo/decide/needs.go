@@ -112,6 +112,14 @@ func (d *decision) keepCopies(i int) {
 		return
 	}
 
+	for _, other := range d.editedCopies[it.OldContent] {
+		renamed := it.Absent && d.Items[other].Time == it.Time
+		mayCauseLockout := d.Lockout && d.Items[other].Access
+		if renamed && !mayCauseLockout {
+			d.keepFor(other, i, "it is the new name of %s, which is not restored")
+		}
+	}
+
 	// The old content of a conflict is still in the store, so unrelated files need not stay for it.
 	unsaved := it.Obstacle != nil && it.Obstacle.Status != wire.UndoConflict
 	for _, other := range d.bySize[it.OldContent.Size] {
