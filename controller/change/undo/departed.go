@@ -1,6 +1,8 @@
 package undo
 
 import (
+	"errors"
+	"fmt"
 	"slices"
 
 	"volant/controller/inventory"
@@ -36,4 +38,13 @@ func (u *undoing) departure(host string) *record.Undone {
 		reason = "the host has left the inventory"
 	}
 	return &record.Undone{Run: u.plan.ID, Host: host, State: record.HostDeparted, Reason: reason}
+}
+
+// absence returns the error of a host that the inventory lacks. unread are the sources that could
+// not be read, any of which may have the host.
+func absence(unread []string) error {
+	if len(unread) > 0 {
+		return fmt.Errorf("the inventory source %s is missing or cannot be read; pass one that has the host with -i", unread[0])
+	}
+	return errors.New("the host has left the inventory; pass an inventory that has it with -i")
 }

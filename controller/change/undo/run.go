@@ -168,7 +168,7 @@ func (u *undoing) action(ctx context.Context, r *actions.Run) (actions.Result, e
 	var err error
 	absent := u.added[plan.name] && plan.listed && len(h.logins) > 0
 	if absent {
-		err = errors.New("the host has left the inventory; pass an inventory that has it with -i")
+		err = absence(u.project.Inventory.Unread)
 	} else if leftAlone, err = u.undoIfAllowed(ctx, r, h); err != nil && ctx.Err() != nil {
 		err = fmt.Errorf("the undo was interrupted; `volant undo %s` continues it", u.plan.ID) // "last" would undo this undo
 	}
