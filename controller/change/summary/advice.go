@@ -86,6 +86,16 @@ func RollbackAdvice(results []*record.Undone) string {
 	return strings.ToUpper(subjects[:1]) + subjects[1:] + " stay." + advice
 }
 
+// DependencyWarning returns the warning for a preview in which exact hosts would change while a
+// part of the run stays on others, or else "".
+func DependencyWarning(results []*record.Undone) string {
+	changes := func(u *record.Undone) bool { return u.Exact() && Acts(u) }
+	if !slices.ContainsFunc(results, changes) || !slices.ContainsFunc(results, (*record.Undone).Mixed) {
+		return ""
+	}
+	return "Each host is examined alone. What stays on the mixed hosts may depend on the run's changes to the exact ones."
+}
+
 // ReverseCommand returns the command that reverses the undo with this ID and these results, or ""
 // if it changed nothing. The caller adds the options that reach the hosts.
 func ReverseCommand(id string, results []*record.Undone) string {

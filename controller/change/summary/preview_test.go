@@ -92,3 +92,21 @@ Add -v to list every file.
 		t.Errorf("the notes differ (-want +got):\n%s", diff)
 	}
 }
+
+func TestPreviewWarnsThatMixedHostsMayDependOnExactOnes(t *testing.T) {
+	exact := &record.Undone{State: record.HostUndone, Items: []wire.UndoItem{{Status: wire.UndoRestored}}}
+	unchanged := &record.Undone{State: record.HostUndone}
+	mixed := &record.Undone{State: record.HostConflict}
+	for name, c := range map[string]struct {
+		results []*record.Undone
+		warns   bool
+	}{
+		"exact and mixed":     {[]*record.Undone{exact, mixed}, true},
+		"only exact":          {[]*record.Undone{exact, unchanged}, false},
+		"unchanged and mixed": {[]*record.Undone{unchanged, mixed}, false},
+	} {
+		if got := DependencyWarning(c.results); (got != "") != c.warns {
+			t.Errorf("%s: expected a warning to be %t, got %q", name, c.warns, got)
+		}
+	}
+}

@@ -95,11 +95,11 @@ func consent(id string, preview []*record.Undone, confirm func(question string) 
 
 	start := "Undo run " + id
 	if others > 0 {
-		hosts := countHosts(others)
+		question := start + " on " + countHosts(others)
 		if slices.ContainsFunc(preview, (*record.Undone).Mixed) {
-			hosts += ", without the mixed ones"
+			question = "The mixed hosts may depend on what is undone. " + question + ", without the mixed ones"
 		}
-		if yes, err := confirm(start + " on " + hosts + "?"); err != nil || !yes {
+		if yes, err := confirm(question + "?"); err != nil || !yes {
 			return nil, cmp.Or[error](err, errDeclined)
 		}
 		start = "Also undo it"

@@ -84,3 +84,21 @@ func TestNoQuestionAboutHostsOnWhichNothingWouldChange(t *testing.T) {
 		}
 	}
 }
+
+func TestQuestionAboutExactHostsWarnsOfMixedOnes(t *testing.T) {
+	exact := &record.Undone{State: record.HostUndone, Items: []wire.UndoItem{{Status: wire.UndoRestored}}}
+	mixed := &record.Undone{State: record.HostConflict}
+	for want, preview := range map[string][]*record.Undone{
+		"Undo run ID on 1 host?": {exact},
+		"The mixed hosts may depend on what is undone. Undo run ID on 1 host, without the mixed ones?": {exact, mixed},
+	} {
+		got := ""
+		_, err := consent("ID", preview, func(question string) (bool, error) {
+			got = question
+			return true, nil
+		})
+		if got != want || err != nil {
+			t.Errorf("expected %q, got %q (%v)", want, got, err)
+		}
+	}
+}

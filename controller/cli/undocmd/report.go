@@ -109,6 +109,9 @@ func printPreview(j *cli.Session, results []*record.Undone, style summary.Style)
 			j.Display.Print("\n"+advice, "")
 		}
 	}
+	if warning := summary.DependencyWarning(results); warning != "" {
+		j.Display.Print("\n"+warning, "")
+	}
 	return counts
 }
 
