@@ -340,7 +340,10 @@ func (s *story) restore() {
 
 	environment := lock.EnvironmentDir(filepath.Join(s.data, "projects", "shop", "environments"), s.lock)
 	testwait.Within(s.t, patience, "the environment of the lock to be built again", func() bool { return lock.Installed(environment) })
-	s.awaitProject()
+	s.until(func() string {
+		projects := s.send(s.ana, "/api/v2/projects", "").Body
+		return lacks("the projects", projects, `"job":"motd","kind":"restore"`, `"job":"site","kind":"restore"`)
+	})
 	s.run(s.volant("serve", "secret", "list", "--dir", s.data), "deploy: shop", "license: shop")
 	harness.ServerLogin(s.t, &http.Client{}, s.server.URL+"/login", "ben") // with the password
 	for _, job := range []string{"motd", "site"} {
@@ -348,4 +351,5 @@ func (s *story) restore() {
 			s.t.Fatalf("expected the release of %s to await confirmation, got %d: %s", job, r.Status, r.Body)
 		}
 	}
+	s.awaitProject()
 }
