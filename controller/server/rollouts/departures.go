@@ -43,7 +43,7 @@ func (ro *Service) announcedPresence(ctx context.Context, q *model.Request, _ []
 	return &presence{Departures: departures, requested: q.Requested}, err
 }
 
-// presenceAmong lists the inventory of a rollout, and reads the departures that the database knows of.
+// presenceAmong is announcedPresence with a listing of the inventory.
 func (ro *Service) presenceAmong(ctx context.Context, q *model.Request, among []string) (*presence, error) {
 	probe := probeOf(q) // an undo by another user outlasts the rights of the requester and the approver
 	probe.Requester = model.Trigger(model.ByConverge)
