@@ -352,4 +352,5 @@ func (s *story) restore() {
 		}
 	}
 	s.awaitProject()
+	s.status("motd", "unknown", "h2") // its last run is older than the restore, and nothing checks this job
 }
