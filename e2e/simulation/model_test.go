@@ -36,7 +36,8 @@ type host struct {
 	unclear bool               // that run has failed or was undone, so a difference may count as drift or as pending
 	drifted bool               // in the last check
 
-	replaced bool // the server may show what the machine before it had
+	failedRun *process // the last one that failed on it
+	replaced  bool     // the server may show what the machine before it had
 }
 
 // revision returns the version of the last run that reached the host and was not undone there, or 0.
@@ -214,6 +215,10 @@ func (w *world) finished(p *process, failing string) {
 		case p.check:
 			hadFailed, applied := slices.Equal(h.status, failed), h.revision(name)
 			w.checked(h, p)
+			lastRunFailed := len(h.reached) > 0 && h.reached[len(h.reached)-1] == h.failedRun
+			if w.rules.converge && lastRunFailed { // convergence may still wait for a complete run
+				h.status = append(h.status, model.HostPending)
+			}
 			restored := h.files == files{true, p.version} && !w.failedGate(p.version)
 			switch {
 			case restored || !w.failedGate(applied):
@@ -228,6 +233,7 @@ func (w *world) finished(p *process, failing string) {
 			w.saw("check after a failed gate", slices.Contains(w.held(true), name))
 		case name == failing:
 			h.reached, h.status, h.unclear = append(h.reached, p), failed, true
+			h.failedRun = p
 		default:
 			h.reached, h.status = append(h.reached, p), []model.HostStatus{model.HostInSync}
 			h.known, h.unclear, h.drifted = true, false, false
