@@ -222,6 +222,8 @@ func (w *world) finished(p *process, failing string) {
 			restored := h.files == files{true, p.version} && !w.failedGate(p.version)
 			switch {
 			case restored || !w.failedGate(applied):
+			case hadFailed && lastRunFailed: // a task has failed since the gate, and a check supersedes that
+				h.status = []model.HostStatus{model.HostFailed, model.HostPending}
 			case hadFailed:
 				h.status = failed
 				w.saw("failure after its hold", !slices.Contains(w.held(true), name))
