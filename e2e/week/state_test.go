@@ -30,7 +30,7 @@ type state struct {
 
 // hostStatus returns the worst status of each host among its jobs.
 func (s state) hostStatus() map[string]string {
-	order, worst := []string{"in_sync", "pending_changes", "drifted"}, map[string]string{}
+	order, worst := []string{"in_sync", "unknown", "pending_changes", "drifted"}, map[string]string{}
 	for key, status := range s.Status {
 		if _, host, _ := strings.Cut(key, " on "); slices.Index(order, status) > slices.Index(order, worst[host]) {
 			worst[host] = status
@@ -183,6 +183,7 @@ func (w *team) wrongFleet() string {
 // hostStatuses has the name of each status in the metrics and on the pages.
 var hostStatuses = map[string]struct{ metric, label string }{
 	"in_sync": {"ok", "In sync"}, "drifted": {"drifted", "Drifted"}, "pending_changes": {"intended", "Pending changes"},
+	"unknown": {"unknown", "Unknown"},
 }
 
 func (w *team) wrongMetrics() string {
