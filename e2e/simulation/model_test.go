@@ -219,6 +219,9 @@ func (w *world) finished(p *process, failing string) {
 			if w.rules.converge && lastRunFailed { // convergence may still wait for a complete run
 				h.status = append(h.status, model.HostPending)
 			}
+			if len(w.rejected[applied]) > 0 && slices.Contains(h.status, model.HostInSync) { // the result outlasts the rejection
+				h.status = append(h.status, model.HostPending)
+			}
 			restored := h.files == files{true, p.version} && !w.failedGate(p.version)
 			switch {
 			case restored || !w.failedGate(applied):
