@@ -1,6 +1,7 @@
 package browser
 
 import (
+	"crypto/ed25519"
 	_ "embed"
 	"errors"
 	"flag"
@@ -82,6 +83,7 @@ func TestEveryPage(t *testing.T) {
 	check("/runs/undo-preview")
 
 	s.addHolds(fleet.Failed)
+	s.addEnrolledHost()
 	pages, reached := s.crawl(2, "/runs/"+fleet.Failed, "/runs/"+s.addUndo(fleet.Failed, false), "/runs/"+fleet.DriftCheck, s.addPlan(), "/", "/hosts/web1", "/hosts/db1", "/search?q=nginx", s.addRollout(fleet), invitation)
 	for _, path := range append(pages, "/no-such-page") {
 		if only.MatchString(path) {
@@ -157,22 +159,44 @@ func (s *Site) addUndo(run string, check bool) string {
 func (s *Site) addHolds(run string) {
 	s.t.Helper()
 	ctx := s.t.Context()
-	db, err := store.Open(ctx, filepath.Join(filepath.Dir(s.Records), "volant.db"))
-	if err != nil {
-		s.t.Fatal(err)
-	}
-	err = db.Update(ctx, func(tx *store.Tx) error {
+	s.updateDatabase(func(tx *store.Tx) error {
 		undo := model.Hold{Project: "infra", Job: "harden", Hosts: []string{"web1", "web2"}, Run: run, Request: 1, User: "ana", Since: time.Now()}
 		lockout := model.Hold{Project: "infra", Job: "harden", Hosts: []string{"db1"}, Run: run, Since: time.Now()}
 		return errors.Join(tx.AddHold(ctx, &undo, nil), tx.AddHold(ctx, &lockout, nil))
 	})
-	if err = errors.Join(err, db.Close()); err != nil {
-		s.t.Fatal(err)
-	}
 	s.Open("/")
 	s.says("ana started to undo")
 	s.Open("/hosts/db1")
 	s.says("caused a lockout")
+}
+
+// addEnrolledHost stores an enrolled host that is disconnected, so that its pages exist.
+func (s *Site) addEnrolledHost() {
+	s.t.Helper()
+	agent, _, err := ed25519.GenerateKey(nil)
+	if err != nil {
+		s.t.Fatal(err)
+	}
+	host := model.EnrolledHost{
+		Name: "laptop1", Agent: agent, Groups: []string{"laptops"}, Variables: model.HostVariables{"zone": "a"},
+		Address: "192.0.2.7", System: "linux/amd64", Release: "0.5.0", Seen: time.Now(), Enrolled: time.Now(),
+	}
+	s.updateDatabase(func(tx *store.Tx) error { return tx.AddEnrolledHost(s.t.Context(), host) })
+	s.Open("/access/callers")
+	s.says("laptop1")
+}
+
+// updateDatabase changes the database of the running server.
+func (s *Site) updateDatabase(change func(*store.Tx) error) {
+	s.t.Helper()
+	db, err := store.Open(s.t.Context(), filepath.Join(filepath.Dir(s.Records), "volant.db"))
+	if err != nil {
+		s.t.Fatal(err)
+	}
+	err = db.Update(s.t.Context(), change)
+	if err = errors.Join(err, db.Close()); err != nil {
+		s.t.Fatal(err)
+	}
 }
 
 // checkPage checks the open page in both sizes and color schemes, as loaded and with everything unfolded.
