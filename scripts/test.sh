@@ -142,7 +142,7 @@ selected() {
 default() {
   scripts/tree.sh >$results/tree || return
   if [ -n "${FULL-}" ]; then
-    go_test default ./hostagent/modules ./e2e/{jobruns,extensions,diff} ./... || return
+    go_test default ./hostagent/modules ./e2e/{jobruns,extensions,diff} ./hostagent/undo ./e2e/{link,ssh} ./... || return
   else
     selected || return
   fi
@@ -158,7 +158,8 @@ suite() {
   newest) CORE=latest scripts/conformance.sh "" --fast ;;
   # The longest first, so that the packages that wait for timers run beside those that use the processors.
   hosts)
-    VOLANT_SYSTEMD_LAB=1 tier hosts system -parallel 4 ./e2e/{undo,undo/truth,week,image} ./hostagent/modules ./bootstrap ./e2e/agent ./hostagent/watch
+    VOLANT_SYSTEMD_LAB=1 tier hosts system -parallel 4 ./e2e/{undo,undo/truth,week,browser,undo/property,image} ./hostagent/modules \
+      ./e2e/{multiserver,rollouts,lock} ./bootstrap ./e2e/agent ./hostagent/watch
     ;;
   postgres)
     # shellcheck disable=SC2046 # a list of words
