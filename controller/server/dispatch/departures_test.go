@@ -9,6 +9,7 @@ import (
 	"testing"
 	"time"
 
+	"volant/controller/change/plan"
 	"volant/controller/record"
 	"volant/controller/server/model"
 	"volant/controller/server/pipeline/promgate"
@@ -119,6 +120,28 @@ func TestDynamicInventoryMayLagBehindALostHost(t *testing.T) {
 		g.down = []string{"web1", "web2"}
 		r.wait(10 * time.Minute)
 		r.is(id, model.PipelineSucceeded, "have left: web1, web2.")
+	})
+}
+
+func TestDynamicInventoryMayLagBehindAHostThatThePlanHasLost(t *testing.T) {
+	t.Parallel()
+	storetest.Simulate(t, func(t *testing.T) {
+		r, _, id := rollingOut(t, "rollout: {waves: [100%]}")
+		g := r.scalingGroup()
+		list := r.Rollouts.Inventory
+		r.Rollouts.Inventory = func(ctx context.Context, q *model.Request) ([]string, bool, error) {
+			hosts, _, err := list(ctx, q)
+			g.removed = []string{"web1"}
+			return hosts, false, err
+		}
+
+		p := &plan.Plan{Salt: []byte{1}, Options: plan.Options{Playbooks: []string{"site.yml"}}}
+		p.Report.Hosts = []string{"web1", "web2"}
+		p.Report.Entries = []plan.Entry{{Class: plan.ClassChange, Task: plan.Task{ID: "1"}, Hosts: []string{"web2"}}}
+		p.Report.Failures = []plan.Failure{{Task: plan.Task{Name: "Write"}, Hosts: []string{"web1"}, Unreachable: true}}
+		r.ends("web1:lost web2", &record.Plan{Data: p.Encode()})
+		r.wave("web2")
+		r.is(id, model.PipelineSucceeded, "")
 	})
 }
 

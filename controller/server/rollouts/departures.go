@@ -98,6 +98,16 @@ func departedDuringPlan(ctx context.Context, q *model.Request, report *plan.Repo
 	if err != nil {
 		return nil, err
 	}
+
+	unexplained := slices.ContainsFunc(lost, func(host string) bool { return !pr.gone(host) })
+	if unexplained && pr.dynamic {
+		if !wait.Sleep(ctx, departureGrace) {
+			return nil, ctx.Err()
+		}
+		if pr, err = presenceOf(ctx, q, lost); err != nil {
+			return nil, err
+		}
+	}
 	return slices.DeleteFunc(lost, func(host string) bool { return !pr.gone(host) }), nil
 }
 
