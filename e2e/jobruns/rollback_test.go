@@ -86,6 +86,9 @@ func TestRollbackAfterAForcePush(t *testing.T) {
 		}
 	}
 
+	if strings.Contains(f.says("/runs", "Version 1"), "uncommitted changes") {
+		t.Error("expected the later inventory of a rollback not to count as an uncommitted change")
+	}
 	f.says("/jobs/infra/site", "Rolled back by")
 	volant("revisions infra/site", 0, good+"  released", bad+"  rejected", "Version 2")
 	f.says("/metrics", "volant_server_rejected_revision_hosts 0")

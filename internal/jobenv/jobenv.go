@@ -98,6 +98,10 @@ const PlanRecipient = "VOLANT_PLAN_RECIPIENT"
 // Rollout is the environment variable with wire.UndoScope.Rollout. It is set for the waves of a rollout with on_failure: undo.
 const Rollout = "VOLANT_ROLLOUT"
 
+// CombinedCheckout is the environment variable that is set if the server has put the inventory of
+// another commit into the checkout, as for a rollback. That is no uncommitted change.
+const CombinedCheckout = "VOLANT_COMBINED_CHECKOUT"
+
 // Server is the environment variable with the URL of the server, for printed commands.
 const Server = "VOLANT_JOB_SERVER"
 

@@ -159,7 +159,8 @@ func (c *Recording) Open(j *run.Project) {
 		return
 	}
 	ref, _ := j.Getenv(record.RefVariable)
-	c.source(j.Dir, ref)
+	_, combined := j.Getenv(jobenv.CombinedCheckout)
+	c.source(j.Dir, ref, combined)
 }
 
 // make makes the record's file, unless a server has.

@@ -13,8 +13,8 @@ import (
 )
 
 // source notes the commit of the project, where it is in a git repository. ref names it if no
-// branch is checked out.
-func (c *Recording) source(dir, ref string) {
+// branch is checked out. combined is as in jobenv.CombinedCheckout.
+func (c *Recording) source(dir, ref string, combined bool) {
 	root := dir
 	for ; ; root = filepath.Dir(root) {
 		if _, err := os.Stat(filepath.Join(root, ".git")); err == nil {
@@ -49,6 +49,7 @@ func (c *Recording) source(dir, ref string) {
 			return
 		}
 		s := parseStatus(out, ref)
+		s.Dirty = s.Dirty && !combined
 		c.r.Line(new(s))
 		c.dirty.Store(s.Dirty)
 		if forge.IsHash(s.Commit) {

@@ -72,6 +72,9 @@ func (e *Executor) Command(ctx context.Context, s model.RunSpec, p *projects.Pro
 	}
 	env = append(env, jobenv.PublicVariables+"="+strings.Join(runspec.PublicVariables(&d), "\n"))
 	env = append(env, jobenv.Server+"="+e.Address)
+	if s.Options.LaterInventory != nil {
+		env = append(env, jobenv.CombinedCheckout+"=true")
+	}
 	if len(s.Options.Held) > 0 {
 		env = append(env, jobenv.HeldHosts+"=After an undo, a lockout or a failed gate, the job is held on these hosts, so this run leaves them out: "+record.Cell(model.HostList(s.Options.Held)))
 	}
