@@ -140,9 +140,9 @@ func TestOnlyAChangeOfTheJobOrAUserEndsARollback(t *testing.T) {
 			t.Errorf("expected a rerun to be refused, got %v", err)
 		}
 
-		for _, file := range []string{"", "README", "inventory/hosts"} {
+		for _, file := range []string{"", "README", "inventory/hosts", "ansible.cfg"} {
 			if file != "" {
-				r.push("", file, "web1\nweb2\nweb3\n")
+				r.push("", file, "# changed")
 			}
 			if why := r.schedule(); !strings.Contains(why, "rolled it back") {
 				t.Fatalf("after a change of %q: expected the schedule to be refused, got %q", file, why)
