@@ -189,7 +189,8 @@ func (m *jobMemory) forgetSnapshots() {
 // since confirms it.
 func (rc *Service) restoreOf(ctx context.Context, project, job string, history revision.History) (model.Restore, error) {
 	restore, err := rc.DB.RestoreOf(ctx, project, job)
-	if err != nil || !restore.AwaitsConfirmation() || history.ReleasedAt.Before(restore.At) {
+	releasedSince := !history.ReleasedAt.Before(restore.At) && !history.ReleaseUnfinished
+	if err != nil || !restore.AwaitsConfirmation() || !releasedSince {
 		return restore, err
 	}
 

@@ -99,10 +99,11 @@ func (h History) obstacle(f Facts, a Applied, applied, newest *Revision) string 
 	const remedy = " Run the job on this host to make remediation possible."
 	releasedSinceGate := h.Released != nil && h.Released.Request >= f.Unchanged
 	repairsWave := f.Trigger == Drift && a.Rollout != 0
+	leftByRollback := h.ReleaseUnfinished && (applied.rejected() || (a.Incomplete && !a.Repeats))
 
 	switch {
 	case f.Hold != nil:
-		return "The job is held on this host after an undo, a lockout or a failed gate."
+		return "The job is held on this host after an undo, a lockout or a failed gate. Release the hold on the job's page, or commit a correction."
 	case f.Unchanged != 0 && !releasedSinceGate:
 		return fmt.Sprintf("The revision was rejected: rollout %d failed a gate, and the job's files have not changed since. Only a user can request it again.", f.Unchanged)
 	case f.Trigger == Automatic && !newest.failedGate() && !newest.rolledBack(): // an undo holds its hosts instead
@@ -115,8 +116,12 @@ func (h History) obstacle(f Facts, a Applied, applied, newest *Revision) string 
 		return "The revision was rejected: " + newest.cause() + " Only a user can request it again."
 	case f.Trigger == Converge && h.Released == nil:
 		return "The job has no released revision yet. Run it on all its hosts, even if it has none."
+	case h.Released.rolledBack():
+		return "The released revision was rejected: " + h.Released.cause() + " If that request has ended, roll back or run the job to release another one."
 	case h.Released.rejected():
 		return "The released revision was rejected: " + h.Released.cause() + " Run the job to release another one."
+	case f.Trigger == Converge && leftByRollback: // convergence has neither waves nor gates
+		return fmt.Sprintf("The rollback of request %d is incomplete or was undone. Resume or repeat it, or run the job.", h.Released.Request)
 	}
 	return ""
 }

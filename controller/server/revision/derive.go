@@ -36,6 +36,18 @@ func Derive(events []Event) History {
 		if undone && r.Status == Released && !e.Decisive {
 			e.Verdict = ""
 		}
+		// What the rollback has replaced stays rejected, so the job would have no release.
+		if undone && e.Verdict == Rejected && e.Rollback {
+			e.Verdict = Released
+			e.Unfinished = true
+		}
+		alreadyReleased := r.Status == Released && !e.Decisive
+		if e.Unfinished && (alreadyReleased || r.Status == Rejected) {
+			e.Verdict = ""
+		}
+		if e.Unfinished && e.Verdict == Released {
+			e.Decisive = true
+		}
 		if undone && e.Verdict == Rejected && wasReleased[r] {
 			e.Decisive = true
 		}
@@ -65,6 +77,7 @@ func (h *History) apply(e Event, r *Revision) {
 		h.Released = r
 		h.ReleasedAt = e.Started
 		h.ReleasedEmpty = e.Hostless
+		h.ReleaseUnfinished = e.Unfinished
 	}
 	if e.Verdict != "" {
 		r.Status = e.Verdict
@@ -88,6 +101,7 @@ func (h *History) keep(events []Event, byID map[string]*Revision) {
 	releases := 0
 	kept := map[*Revision]bool{}     // for Releases
 	repeated := map[*Revision]bool{} // on some host, by a later event
+	var restored []*Revision         // by a later rollback, since their last other release
 	for _, e := range slices.Backward(events) {
 		r := byID[e.Revision]
 		sinceRelease := !kept[r]
@@ -101,6 +115,8 @@ func (h *History) keep(events []Event, byID map[string]*Revision) {
 			keptRelease = true
 			h.Releases = append(h.Releases, Release{Revision: r, Request: e.Request, Started: e.Started})
 		}
+		isRestoredRelease := e.Verdict == Released && !e.Rollback && slices.Contains(restored, r)
+		keptRelease = keptRelease || isRestoredRelease
 		if r.Request != e.Request && !keptRelease {
 			e.Verdict = ""
 		}
@@ -109,16 +125,27 @@ func (h *History) keep(events []Event, byID map[string]*Revision) {
 		hasHosts := len(e.Applied)+len(e.Incomplete) > 0
 		repeated[r] = repeated[r] || (e.Repeats && hasHosts)
 		mayMatter := hasHosts || keptRelease || repeated[r]
-		isFullRun := sinceRelease && mayMatter && h.addFullRun(e, r)
+		isFullRun := sinceRelease && mayMatter && !slices.Contains(restored, r) && h.addFullRun(e, r)
+		for _, later := range restored {
+			isFullRun = h.addFullRun(e, later) || isFullRun
+		}
 		givesStatus := e.Request == r.Request && r.listed()
-		if hasHosts || givesStatus || keptRelease || isFullRun {
-			h.Events = append(h.Events, e)
+		if !hasHosts && !givesStatus && !keptRelease && !isFullRun {
+			continue
+		}
+		h.Events = append(h.Events, e)
+
+		switch {
+		case isRestoredRelease:
+			restored = slices.DeleteFunc(restored, func(other *Revision) bool { return other == r })
+		case e.Rollback && sinceRelease && !slices.Contains(restored, r):
+			restored = append(restored, r)
 		}
 	}
 	slices.Reverse(h.Events)
 }
 
-// addFullRun adds the run of an event about r to FullRuns, and reports whether it belongs there.
+// addFullRun adds the run of an event to the FullRuns of r, and reports whether it belongs there.
 func (h *History) addFullRun(e Event, r *Revision) bool {
 	inUse := len(r.Hosts) > 0 || r == h.Released
 	hasRoom := len(h.FullRuns[r.ID]) < maxFullRuns || e.Verdict == Released

@@ -88,12 +88,16 @@ type Event struct {
 	Empty   bool   `json:"empty,omitempty"` // it had no hosts, or its plan no changes, so no gate has judged it
 	// Hostless is as in History.ReleasedEmpty.
 	Hostless bool `json:"hostless,omitempty"`
-	// Decisive says that an undo has rejected a revision that had been released before. The events
-	// between the two may be gone.
+	// Decisive says that an undo has rejected a revision that had been released before, or that an
+	// unfinished rollback has released it again. The events between the two may be gone.
 	Decisive bool `json:"decisive,omitempty"`
 	// RolledBack is as in Revision. Such an event is in addition to that of the rollback's own
 	// revision.
 	RolledBack bool `json:"rolled_back,omitempty"`
+	// Rollback says that the request is a rollback to the revision, or a stage of one.
+	Rollback bool `json:"rollback,omitempty"`
+	// Unfinished is as in History.ReleaseUnfinished.
+	Unfinished bool `json:"unfinished,omitempty"`
 
 	Run     string `json:"run,omitempty"`
 	Repeats bool   `json:"repeats,omitempty"` // as in Applied
@@ -174,13 +178,17 @@ type History struct {
 	ReleasedAt time.Time
 	// ReleasedEmpty says that this release had no managed host, so no host has tested it.
 	ReleasedEmpty bool
+	// ReleaseUnfinished says that this release is by a rollback that has failed or halted, or was
+	// canceled or undone. New hosts get it, but nothing continues the rollback on the others.
+	ReleaseUnfinished bool
 	// Releases has the last KeptReleases revisions that were released, the latest first, whether or
 	// not a host runs them. The first is Released. A release that was undone does not count.
 	Releases []Release
 	Hosts    map[string]Applied
 	// FullRuns has, for the released revision and those that hosts run, the runs since its latest
 	// release that do not just repeat it, the latest first. It may lack those that other such runs
-	// have replaced on all hosts.
+	// have replaced on all hosts. A rollback leaves out tasks, so the runs of all revisions that
+	// came before it follow, back to the earlier release of its own.
 	FullRuns map[string][]string
 	// Events are those from which Derive returns the same History.
 	Events []Event

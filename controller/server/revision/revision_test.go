@@ -22,6 +22,8 @@ func TestStoredEventsGiveTheSameHistory(t *testing.T) {
 		for i := range 1 + r.IntN(60) {
 			e := Event{Request: int64(i + 1), Revision: fmt.Sprint(r.Uint64N(3 + seed%20)), Verdict: []Status{"", Released, Rejected}[r.IntN(3)]}
 			e.Gate, e.Empty = e.Verdict == Rejected && r.IntN(2) == 0, e.Verdict == Released && r.IntN(3) == 0
+			e.Rollback = seed%2 == 0 && r.IntN(4) == 0
+			e.Unfinished = e.Rollback && e.Verdict == Released && r.IntN(2) == 0
 			e.Applied = []string{"a", "b", "c"}[r.IntN(2) : 1+r.IntN(3)]
 			events = append(events, e)
 		}
@@ -140,8 +142,32 @@ func TestWavesOutlastTheRunsThatRepeatThem(t *testing.T) {
 	}
 }
 
+func TestFullRunsOutlastARollback(t *testing.T) {
+	both := []string{"a", "b"}
+	var h History
+	for _, e := range []Event{
+		{Request: 1, Revision: "first", Run: "first", Verdict: Released, Applied: both},
+		{Request: 2, Revision: "good", Run: "good", Verdict: Released, Applied: both},
+		{Request: 3, Revision: "bad", Run: "bad", Verdict: Released, Applied: both},
+		{Request: 4, Revision: "bad", Verdict: Rejected, RolledBack: true},
+		{Request: 5, Revision: "good", Run: "wave", Rollback: true, Applied: both},
+		{Request: 6, Revision: "good", Run: "rollback", Rollback: true, Verdict: Released, Applied: both},
+		{Request: 7, Revision: "good", Run: "follow", Repeats: true, Applied: both},
+	} {
+		h = Derive(append(h.Events, e))
+	}
+	if diff := cmp.Diff([]string{"rollback", "wave", "bad", "good"}, h.FullRuns["good"]); diff != "" {
+		t.Errorf("expected the runs back to the release that was restored:\n%s", diff)
+	}
+
+	h = Derive(append(h.Events, Event{Request: 8, Revision: "good", Run: "full", Verdict: Released, Applied: both}))
+	if diff := cmp.Diff([]string{"full"}, h.FullRuns["good"]); diff != "" {
+		t.Errorf("expected only the next release:\n%s", diff)
+	}
+}
+
 func TestStoredJournalsOpenWhole(t *testing.T) {
-	for _, name := range []string{"journal-1.json", "journal-2.json"} {
+	for _, name := range []string{"journal-1.json", "journal-2.json", "journal-3.json"} {
 		stored, err := os.ReadFile("testdata/" + name)
 		var j Journal
 		if err := errors.Join(err, json.Unmarshal(stored, &j)); err != nil {

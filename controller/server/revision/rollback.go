@@ -11,10 +11,11 @@ import (
 const maxReplaced = 20
 
 // Targets returns the releases that a job can be rolled back to, the default first. The released
-// revision is one of them while a later attempt to replace it has left hosts behind.
+// revision is one of them while a later attempt to replace it has left hosts behind, or the
+// rollback to it is unfinished.
 func (h History) Targets() (targets []Release) {
 	for _, r := range h.Releases {
-		if !r.Revision.rejected() && (r.Revision != h.Released || h.overtaken(r)) {
+		if !r.Revision.rejected() && (r.Revision != h.Released || h.ReleaseUnfinished || h.overtaken(r)) {
 			targets = append(targets, r)
 		}
 	}

@@ -119,6 +119,9 @@ func (r *revisionReader) events(ctx context.Context, requests []*appliedRequest,
 		for _, rejection := range revision.Rejections(q.Request) {
 			byKey[keyOf(rejection)] = rejection
 		}
+		if byKey[keyOf(e)], err = r.releaseIfUnfinished(ctx, q, byKey[keyOf(e)]); err != nil {
+			return nil, err
+		}
 	}
 
 	events := slices.SortedFunc(maps.Values(byKey), func(a, b revision.Event) int {
@@ -132,6 +135,25 @@ func (r *revisionReader) events(ctx context.Context, requests []*appliedRequest,
 		}
 	}
 	return events, nil
+}
+
+// releaseIfUnfinished makes the event of a rollback that has stopped without success release its
+// revision. The rollback has rejected the released one, so new hosts would get nothing.
+func (r *revisionReader) releaseIfUnfinished(ctx context.Context, q *appliedRequest, e revision.Event) (revision.Event, error) {
+	inProgress := q.State.Open() && q.Pipeline == ""
+	if !q.Options.RollsBack() || e.Verdict != "" || inProgress {
+		return e, nil
+	}
+	if q.State.Open() {
+		state, err := r.db.PipelineState(ctx, q.ID)
+		if state != model.PipelineHalted {
+			return e, err
+		}
+	}
+
+	e.Verdict = revision.Released
+	e.Unfinished = true
+	return e, nil
 }
 
 // rejectIfUndone updates the stored event of a release whose request is no longer among the recent
@@ -165,6 +187,7 @@ func (r *revisionReader) event(ctx context.Context, q *appliedRequest) (revision
 	o := q.Options
 	e := revision.Event{Request: q.ID, Requested: q.Requested, Started: q.Started, Revision: q.revision, Content: q.Content, Repeats: o.Repeats()}
 	e.PartOf = revision.PartOf(q.RunSpec)
+	e.Rollback = o.Rollback != nil
 	isStage := o.Parent != nil && (o.Parent.Kind == model.StageWave || o.Parent.Kind == model.StageSlice)
 	whole := !o.Partial() && !e.Repeats && !isStage
 	finished := q.State == model.RequestFinished && q.Error == ""

@@ -98,7 +98,8 @@ func firstOf(requests []*model.Request) int64 {
 
 func sameEvent(a, b revision.Event) bool {
 	sameHosts := slices.Equal(a.Applied, b.Applied) && slices.Equal(a.Incomplete, b.Incomplete)
-	return a.Request == b.Request && a.Verdict == b.Verdict && a.Rollout == b.Rollout && a.Open == b.Open && sameHosts
+	sameVerdict := a.Verdict == b.Verdict && a.Unfinished == b.Unfinished
+	return a.Request == b.Request && sameVerdict && a.Rollout == b.Rollout && a.Open == b.Open && sameHosts
 }
 
 // PresentRevisions is Revisions for display: no revision lists a host that has departed.
