@@ -200,6 +200,7 @@ func (u *upgrade) shareRollback() {
 	u.setWebHosts("a", "b")
 	u.releaseWeb(u.first, "v1", "converge: true")
 	u.releaseWeb(u.first, "v2", "converge: true, schedules: [{every: 1m}]")
+	current.awaitText("/servers", "A server of 0.4.0 or older is up")
 	u.expectLeftToCurrent(current, "infra/site", func() int64 {
 		var request struct{ ID int64 }
 		u.must(current.call("/api/v2/jobs/shop/web/rollback", "{}", &request))

@@ -35,6 +35,11 @@ func pipelineMain(ctx context.Context, p *cli.Process, args []string) error {
 		return r.listPipelines(ctx, &opt.itemOptions)
 	}
 
+	if opt.Action == "undo" {
+		if err := r.warnOfUndo(ctx, opt.ID); err != nil {
+			return err
+		}
+	}
 	if opt.Action == "undo" && !opt.Exact && !opt.Yes && cli.AsksBeforeUndo(p) {
 		mixedToo, err := r.Prompt.Confirm(ctx, mixedQuestion)
 		if err != nil {
@@ -49,6 +54,18 @@ func pipelineMain(ctx context.Context, p *cli.Process, args []string) error {
 		}
 	}
 	return r.showPipeline(ctx, opt.ID)
+}
+
+// warnOfUndo prints what the undo of a pipeline would do besides reversing its waves.
+func (r *remote) warnOfUndo(ctx context.Context, id int64) error {
+	var p client.Pipeline
+	if _, err := r.get(ctx, "pipelines", id, &p); err != nil {
+		return err
+	}
+	for _, warning := range p.UndoWarnings {
+		r.Display.Note("%s", record.Printable(warning))
+	}
+	return nil
 }
 
 func (r *remote) listPipelines(ctx context.Context, opt *itemOptions) error {

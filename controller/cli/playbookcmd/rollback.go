@@ -70,7 +70,12 @@ func rollbackMain(ctx context.Context, p *cli.Process, args []string) error {
 		for _, l := range planned.Leftovers {
 			j.printStatus("May stay in place: %s", record.Cell(l.Kind+" "+l.Name))
 		}
-		j.printStatus("Revert the change in git too, or the next commit to the job's files brings it back.")
+		if !planned.KeepsCommit() {
+			j.printStatus("Revert the change in git too, or the next commit to the files that it touched brings it back.")
+		}
+		for _, warning := range r.Warnings {
+			j.printStatus("%s", record.Printable(warning))
+		}
 		return r, nil
 	}
 	return j.follow(ctx, c, request, j.showRequest)

@@ -135,6 +135,9 @@ func requestUndo(ctx context.Context, j *cli.Session, opt *undoOptions, runs rem
 	if err != nil {
 		return result, err
 	}
+	for _, warning := range r.Warnings {
+		j.Display.Note("%s", record.Printable(warning))
+	}
 	defer context.AfterFunc(ctx, func() {
 		if err := c.Cancel(own, r.ID); err != nil {
 			j.Display.Note("Cannot cancel the undo: %s", err)

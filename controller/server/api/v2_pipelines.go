@@ -47,6 +47,8 @@ type PipelineDetail struct {
 	Stages     List[PipelineStage]        `json:"stages"`
 
 	NotUndoable List[plan.Irreversible] `json:"not_undoable,omitempty" doc:"While a rollout awaits approval: the tasks of its plan that an undo would not reverse"`
+
+	UndoWarnings List[string] `json:"undo_warnings,omitempty" doc:"If undo is among the actions: what it would do besides reversing the waves"`
 }
 
 // PipelineStage is a wave, a slice, a step, an approval, an undo or a rollback.
@@ -147,6 +149,11 @@ func (v *v2) getPipeline(ctx context.Context, in *struct {
 			return nil, err
 		}
 		out.NotUndoable = v.Services.Reviews.Irreversible(ctx, q)
+	}
+	if slices.Contains(out.Actions, model.PipelineUndo) {
+		if out.UndoWarnings, err = v.Services.Rollouts.UndoWarnings(ctx, p); err != nil {
+			return nil, err
+		}
 	}
 	for i, s := range p.Stages {
 		gates := each(s.Gates, func(g model.GateResult) model.GateResult {

@@ -45,6 +45,8 @@ type Request struct {
 	PlanFor     int64  `json:"plan_for_id,omitempty" doc:"The request whose plan this one makes"`
 	PlanNotice  string `json:"plan_notice,omitempty" doc:"How an upgrade of the server affects its plan. Omitted from lists"`
 
+	Warnings List[string] `json:"warnings,omitempty" doc:"What the requester of an open rollback, or of the undo of one, must know. Omitted from lists"`
+
 	Rollback       *model.Rollback       `json:"rollback,omitempty" doc:"The request, or the one that it is a part of, rolls the job back"`
 	LaterInventory *model.LaterInventory `json:"later_inventory,omitempty" doc:"In a rollback, and in the runs that repeat it"`
 
@@ -125,6 +127,9 @@ func (v *v2) requestOf(ctx context.Context, q *model.Request) (out Request, err 
 	out = v.listedRequest(ctx, q)
 	out.Rollback = v.rollbackOf(ctx, q)
 	out.PlanNotice = v.Services.Requests.PlanNotice(ctx, q)
+	if out.Warnings, err = v.Services.Requests.Rollbacks().Warnings(ctx, q); err != nil {
+		return out, err
+	}
 	if out.WaitingFor, err = v.Services.Requests.Waits(ctx, q); err != nil || q.State != model.RequestAwaitingApproval {
 		return out, err
 	}

@@ -70,6 +70,8 @@ type Request struct {
 	Error string `json:"error"`
 	Waits string `json:"waits"` // why it has not started
 
+	Warnings []string `json:"-"` // set by RollBack and Undo
+
 	Pipeline string `json:"pipeline"` // its status, once a pipeline has started
 	Spec     struct {
 		Options struct {

@@ -29,6 +29,8 @@ type Pipeline struct {
 	Progress  Progress            `json:"progress"`
 	Actions   []string            `json:"actions"`
 	Stages    []Stage             `json:"stages"`
+
+	UndoWarnings []string `json:"undo_warnings"`
 }
 
 // Progress counts each host of the waves or slices once.

@@ -26,9 +26,10 @@ func (c *Client) RollBack(ctx context.Context, project, job string, r *Rollback)
 	var created struct {
 		ID       int64          `json:"id"`
 		Rollback model.Rollback `json:"rollback"`
+		Warnings []string       `json:"warnings"`
 	}
 	if err := c.callPath(ctx, http.MethodPost, v2+JobPath(project, job)+"/rollback", r, &created); err != nil {
 		return nil, nil, err
 	}
-	return &Request{ID: created.ID}, &created.Rollback, nil
+	return &Request{ID: created.ID, Warnings: created.Warnings}, &created.Rollback, nil
 }

@@ -48,12 +48,13 @@ func (c *Client) ChangingRunsSince(ctx context.Context, since time.Time) (ids []
 // Undo requests the undo of a run.
 func (c *Client) Undo(ctx context.Context, run string, u *Undo) (*Request, error) {
 	var created struct {
-		ID int64 `json:"id"`
+		ID       int64    `json:"id"`
+		Warnings []string `json:"warnings"`
 	}
 	if err := c.callPath(ctx, http.MethodPost, "/api/v2/runs/"+url.PathEscape(run)+"/undo", u, &created); err != nil {
 		return nil, explainNoExact(err)
 	}
-	return &Request{ID: created.ID}, nil
+	return &Request{ID: created.ID, Warnings: created.Warnings}, nil
 }
 
 // explainNoExact replaces the error of a server that does not know the field exact.

@@ -2,11 +2,13 @@ package dispatch
 
 import (
 	"context"
+	"slices"
 	"strings"
 	"testing"
 	"time"
 
 	"volant/controller/server/model"
+	"volant/controller/server/pipeline"
 	"volant/controller/server/requests"
 	"volant/controller/server/store"
 	"volant/internal/testkit/storetest"
@@ -126,6 +128,12 @@ func (s *secondRelease) convergence(hosts string, isNew, started bool) *model.Re
 	s.t.Helper()
 	spec := requests.ConvergenceSpec(s.stateOf(s.t, s.second))
 	spec.Options.Hosts, spec.Options.Converge.New = strings.Fields(hosts), isNew
+	return s.submit(spec, started)
+}
+
+// submit stores the request of a spec. With started, it is running.
+func (s *secondRelease) submit(spec model.RunSpec, started bool) *model.Request {
+	s.t.Helper()
 	q, err := s.Requests.NewRequest(spec, nil)
 	must(s.t, err, s.DB.Update(s.ana, func(tx *store.Tx) error { return tx.AddRequest(s.ana, q) }))
 	if started {
@@ -136,6 +144,29 @@ func (s *secondRelease) convergence(hosts string, isNew, started bool) *model.Re
 		must(s.t, s.Queue.launch(s.ana, run, nil))
 	}
 	return q
+}
+
+func TestUndoOfAReleaseWarnsOfFollowedInputsBeforehand(t *testing.T) {
+	t.Parallel()
+	storetest.Simulate(t, func(t *testing.T) {
+		const keys = "converge: {follow: [secrets]}, rollout: {waves: [1, 100%]}"
+		s := newSecondRelease(t, keys, keys, nil)
+		s.wave("web1")
+		s.wave("web2 web3 web4")
+		s.record(s.convergence("web5", true, true), []string{"web5"}, nil)
+		p := s.is(s.second, model.PipelineSucceeded, "")
+		if warnings, err := s.Rollouts.UndoWarnings(s.ana, p); err != nil || len(warnings) > 0 {
+			t.Errorf("expected no warning after an arrival, got %q, %v", warnings, err)
+		}
+
+		spec := requests.ConvergenceSpec(s.stateOf(t, s.second))
+		spec.Options.Hosts = []string{"web1"}
+		spec.Options.Converge.Inputs = true
+		s.record(s.submit(spec, true), spec.Options.Hosts, nil)
+		if warnings, err := s.Rollouts.UndoWarnings(s.ana, p); err != nil || !slices.Equal(warnings, []string{pipeline.UndoesInputs}) {
+			t.Errorf("expected the warning about followed inputs, got %q, %v", warnings, err)
+		}
+	})
 }
 
 func TestUndoOfAReleaseCoversConvergedHosts(t *testing.T) {

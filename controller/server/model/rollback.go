@@ -1,6 +1,7 @@
 package model
 
 import (
+	"fmt"
 	"slices"
 	"strings"
 )
@@ -40,15 +41,31 @@ type LaterInventory struct {
 // ShortCommit abbreviates a commit as pages and messages do.
 func ShortCommit(commit string) string { return commit[:min(len(commit), 12)] }
 
+// OtherCommits returns the commits that the rollback replaces, without its own.
+func (r *Rollback) OtherCommits() (commits []string) {
+	for _, replaced := range r.Replaces {
+		if commit := replaced.Content.Commit; commit != "" && commit != r.Commit && !slices.Contains(commits, commit) {
+			commits = append(commits, commit)
+		}
+	}
+	return commits
+}
+
+// KeepsCommit reports whether the rollback replaces only revisions of its own commit, such as those
+// with other prompt values.
+func (r *Rollback) KeepsCommit() bool { return len(r.Replaces) > 0 && len(r.OtherCommits()) == 0 }
+
 // Direction says from which commits to which one the rollback goes.
 func (r *Rollback) Direction() string {
 	var from []string
-	for _, replaced := range r.Replaces {
-		if name := ShortCommit(replaced.Content.Commit); name != "" && !slices.Contains(from, name) {
-			from = append(from, name)
-		}
+	for _, commit := range r.OtherCommits() {
+		from = append(from, ShortCommit(commit))
 	}
-	if len(from) == 0 {
+
+	switch {
+	case r.KeepsCommit():
+		return fmt.Sprintf("to the values of request %d, at the same commit %s", r.Release, ShortCommit(r.Commit))
+	case len(from) == 0:
 		return "to " + ShortCommit(r.Commit)
 	}
 	return "from " + strings.Join(from, ", ") + " to " + ShortCommit(r.Commit)
@@ -56,6 +73,15 @@ func (r *Rollback) Direction() string {
 
 // RollsBack reports whether a request is a rollback itself, and not its plan or one of its stages.
 func (o Options) RollsBack() bool { return o.Rollback != nil && o.Parent == nil && o.RunsJob() }
+
+// UndoWarning says what an undo of a rollback leaves as it is. It is "" for other requests.
+func (o Options) UndoWarning() string {
+	if o.Rollback == nil {
+		return ""
+	}
+	return "Undoing a rollback does not release the revision that it replaced: that stays rejected, and new hosts get " +
+		ShortCommit(o.Rollback.Commit) + ". To release the replaced revision again, run the job."
+}
 
 // IgnoresHold reports whether a request is a part of a rollback that ends a hold.
 func (o Options) IgnoresHold(h Hold) bool {

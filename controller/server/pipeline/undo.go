@@ -111,6 +111,10 @@ type Surveyed struct {
 	Departed []string   // sorted
 }
 
+// UndoesInputs is the warning about an undo that covers a LaterRun with Inputs.
+const UndoesInputs = "The undo also puts back the earlier values of secrets or inventory changes that were followed since the rollout. " +
+	"The hosts keep those while the job is held on them. Release the holds to have the present values applied."
+
 // maxLaterRuns bounds the convergence runs that one undo covers. Another undo continues with the
 // rest.
 const maxLaterRuns = 500
@@ -145,7 +149,7 @@ func (e Surveyed) apply(m *machine) bool {
 	}
 	m.Stages = slices.Insert(m.Stages, first, stages...)
 	if slices.ContainsFunc(e.Runs, func(run LaterRun) bool { return run.Inputs }) {
-		u.Message += " Secrets or inventory changes that were followed since the rollout are undone too. To apply today's, roll back or run the job."
+		u.Message += " " + UndoesInputs
 	}
 
 	switch {

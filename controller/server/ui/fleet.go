@@ -32,6 +32,7 @@ type fleetPage struct {
 	may         *model.Permissions
 	Failures    []model.Failure
 	Restore     restoreNotice
+	OlderServer string // see requests.Rollbacks.OlderServerWarning
 	Holds       []holdView
 	Automatic   remediations
 	Convergence convergence
@@ -129,6 +130,9 @@ func (p *fleetPages) fleet(w http.ResponseWriter, r *http.Request) error {
 	}
 	if err == nil {
 		page.Restore, page.Failures, err = p.restoreNotice(ctx, page.Failures, "/")
+	}
+	if err == nil {
+		page.OlderServer, err = p.Services.Requests.Rollbacks().OlderServerWarning(ctx)
 	}
 	if err != nil {
 		return err

@@ -33,6 +33,8 @@ type pipelinePage struct {
 	NotUndoable *irreversibleView // while it awaits approval
 	PlanNotice  string
 	ReleaseNote string
+
+	UndoWarnings []string // while the reader confirms an undo
 }
 
 // pipelineButton is an action. Without Effect, it is taken at once.
@@ -92,6 +94,11 @@ func (p *jobPages) pipeline(w http.ResponseWriter, r *http.Request) error {
 	page.addActions(p.Services.Rollouts.Actions(ctx, page.Pipeline))
 	if page.Confirm != nil {
 		live = "" // the form is about the state that the reader sees
+	}
+	if page.Confirm != nil && page.Confirm.Action == model.PipelineUndo {
+		if page.UndoWarnings, err = p.Services.Rollouts.UndoWarnings(ctx, page.Pipeline); err != nil {
+			return err
+		}
 	}
 	if report, err := p.Services.Requests.PlanOf(ctx, q); err == nil { // its own page shows an error
 		page.Plan = report.Summary().String()

@@ -20,6 +20,7 @@ type rollbackPage struct {
 	Reason       string
 	Refusal      string
 	Paused       *model.Pause
+	OlderServer  string // see requests.Rollbacks.OlderServerWarning
 
 	Open, Admin, Plans bool
 }
@@ -57,6 +58,9 @@ func (p *jobPages) rollbackPageOf(r *http.Request, to string) (*rollbackPage, er
 		}
 	}
 
+	if page.OlderServer, err = p.Services.Requests.Rollbacks().OlderServerWarning(ctx); err != nil {
+		return nil, err
+	}
 	page.Spec = &s
 	page.Rules = runspec.RulesOf(j)
 	page.Plans = j.Plan || j.Rollout != nil
