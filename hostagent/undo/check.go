@@ -110,7 +110,11 @@ func (t *transaction) watch(ctx context.Context, expected []health.Expected, bef
 	if t.req.Lockout {
 		c.Patience = lockoutPatience
 	}
+	return failuresOf(ctx, &c)
+}
 
+// failuresOf runs a check. One that cannot be completed is a failure too.
+func failuresOf(ctx context.Context, c *health.Check) []health.Failure {
 	failures, err := c.Run(ctx)
 	if err != nil {
 		return []health.Failure{{Name: "systemd", Reason: "it did not report its services (" + err.Error() + ")", Worked: true}}

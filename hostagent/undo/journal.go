@@ -37,6 +37,9 @@ type journal struct {
 	Adopted []named `cbor:"8,keyasint,omitempty"`
 	// Reloaded are the services whose addresses have to be those from before the run.
 	Reloaded []health.Reloaded `cbor:"9,keyasint,omitempty"`
+	// Unresolved outlasts the undo. Ended says that the journal is kept only for that.
+	Unresolved unresolved `cbor:"10,keyasint,omitempty"`
+	Ended      bool       `cbor:"11,keyasint,omitempty"`
 }
 
 // isOpen reports whether a run is being undone, or is an undo that has not ended.
@@ -48,7 +51,7 @@ func (d *directory) isOpen(log string) bool {
 // pinOpen keeps a run in the store until its marker is removed, or for openFor.
 func (d *directory) pinOpen(log string) error { return d.markWith(log+openSuffix, "") }
 
-// load reads the journal, and reports whether there is a usable one.
+// load reads the journal, and reports whether it is that of an undo that can be continued.
 func (t *transaction) load() bool {
 	f, err := t.dir.open(t.log+journalSuffix, unix.O_RDONLY)
 	if err != nil {
@@ -57,22 +60,31 @@ func (t *transaction) load() bool {
 	defer f.Close() //nolint:errcheck // only read
 
 	st, err := f.Stat()
-	if err != nil || time.Since(st.ModTime()) >= openFor {
+	if err != nil {
 		return false
 	}
 
 	var plain head
 	only, ok := (&scanner{file: f, size: min(st.Size(), maxJournalBytes)}).frameAt(0)
-	return ok && t.h.cbor.Unmarshal(only.plain, &plain) == nil && t.h.decode(f, plain.Key, only, &t.journal)
+	if !ok || t.h.cbor.Unmarshal(only.plain, &plain) != nil || !t.h.decode(f, plain.Key, only, &t.journal) {
+		return false
+	}
+	if t.Ended || time.Since(st.ModTime()) >= openFor {
+		t.journal = journal{Unresolved: t.Unresolved}
+		return false
+	}
+	return true
 }
 
 // write replaces the journal, and waits for the disk. A lockout revert goes on without it.
-func (t *transaction) write() error {
+func (t *transaction) write() error { return t.writeJournal(&t.journal) }
+
+func (t *transaction) writeJournal(j *journal) error {
 	if t.opt.Check || t.key == nil {
 		return nil
 	}
 
-	content := appendFrame(nil, &head{Kind: frameJournal, Key: t.key.id}, t.key, encode(&t.journal))
+	content := appendFrame(nil, &head{Kind: frameJournal, Key: t.key.id}, t.key, encode(j))
 	err := t.dir.replace(t.log+journalSuffix, content)
 	if err != nil && !t.req.Lockout {
 		return fmt.Errorf("writing the journal of the undo: %w", err)
@@ -132,7 +144,11 @@ func (t *transaction) close() {
 	}
 
 	// What cannot be removed expires.
-	_ = t.dir.remove(t.log + journalSuffix)
+	if t.Unresolved.empty() {
+		_ = t.dir.remove(t.log + journalSuffix)
+	} else {
+		_ = t.writeJournal(&journal{Unresolved: t.Unresolved, Ended: true}) // the open one has the same services
+	}
 	_ = t.dir.remove(t.log + openSuffix)
 	for _, log := range t.Logs {
 		_ = t.dir.remove(log + openSuffix)

@@ -8,8 +8,12 @@ import (
 	"testing"
 
 	"filippo.io/age"
+	"github.com/fxamacker/cbor/v2"
+	"github.com/google/go-cmp/cmp"
 
+	"volant/hostagent/undo/health"
 	"volant/hostagent/undo/require"
+	"volant/hostagent/undo/system"
 	"volant/wire"
 )
 
@@ -51,5 +55,22 @@ func TestInterruptedUndoOfFirstFormatOpens(t *testing.T) {
 	jq := require.KeyOf(require.Present, wire.ChangePackage, "jq")
 	if len(runs) != 1 || runs[0].Run != "later" || !slices.Contains(runs[0].Keys, jq) {
 		t.Errorf("expected the later run to require jq, got %+v", runs)
+	}
+}
+
+func TestEndedJournalOfFirstFormatOpens(t *testing.T) {
+	var j journal
+	if err := cbor.Unmarshal(must(os.ReadFile("testdata/ended-1.cbor")), &j); err != nil {
+		t.Fatal(err)
+	}
+
+	want := journal{Ended: true, Unresolved: unresolved{
+		Down:      []health.Expected{{ServiceStatus: system.ServiceStatus{Name: "db"}, Worked: true}},
+		Actions:   []serviceAction{{Name: "proxy", Verb: verbStop, Added: true}},
+		Differing: []health.Reloaded{{Name: "nginx", Ports: []uint16{80}}},
+		Time:      1,
+	}}
+	if diff := cmp.Diff(want, j); diff != "" {
+		t.Errorf("the journal differs (-want +got):\n%s", diff)
 	}
 }

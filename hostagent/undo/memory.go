@@ -10,11 +10,17 @@ import (
 	"volant/hostagent/undo/decide"
 	"volant/hostagent/undo/system"
 	"volant/hostagent/undo/usage"
+	"volant/internal/lazyregexp"
 	"volant/wire"
 )
 
 // maxRedisFiles bounds the files that are read of one configuration.
 const maxRedisFiles = 100
+
+const systemUnitDir = "/etc/systemd/system"
+
+// unitSetting matches the line of a command or a variable. Its groups are the name and the value.
+var unitSetting = lazyregexp.New(`^(ExecStart|Environment|[A-Z_]+)\s*=(.*)`)
 
 // isRedis reports whether a program is Redis or one of its forks. Unlike other databases, they
 // have their data in memory, and write it to disk when they stop, or never.
@@ -29,6 +35,7 @@ type redisSettings struct {
 	maxMemory               uint64   // in bytes; 0 is no limit
 	primary                 string   // host and port, if it is a replica
 	files                   []string // that were read
+	returning               []string // files that are absent now, and that a pattern can include
 }
 
 func (c *redisSettings) onlyInMemory() bool { return c.noSnapshots && !c.appendOnly }
@@ -42,27 +49,68 @@ func (c *redisSettings) add(file string, read func(string) []byte) {
 	c.files = append(c.files, file)
 
 	for line := range strings.Lines(string(read(file))) {
-		fields := strings.Fields(line)
-		if len(fields) < 2 {
-			continue
+		c.set(strings.Fields(line), read)
+	}
+}
+
+// set applies an option and its arguments.
+func (c *redisSettings) set(fields []string, read func(string) []byte) {
+	if len(fields) < 2 {
+		return
+	}
+
+	argument := strings.Trim(fields[1], `"'`)
+	switch strings.ToLower(fields[0]) {
+	case "save":
+		c.noSnapshots = argument == ""
+	case "appendonly":
+		c.appendOnly = strings.EqualFold(argument, "yes")
+	case "maxmemory":
+		c.maxMemory = redisSize(argument)
+	case "replicaof", "slaveof":
+		c.primary = redisPrimary(fields[1:])
+	case "include":
+		for _, other := range c.matching(argument) {
+			c.add(other, read)
 		}
-		argument := strings.Trim(fields[1], `"'`)
-		switch strings.ToLower(fields[0]) {
-		case "save":
-			c.noSnapshots = argument == ""
-		case "appendonly":
-			c.appendOnly = strings.EqualFold(argument, "yes")
-		case "maxmemory":
-			c.maxMemory = redisSize(argument)
-		case "replicaof", "slaveof":
-			c.primary = redisPrimary(fields[1:])
-		case "include":
-			included, _ := filepath.Glob(argument) // a malformed pattern includes nothing
-			for _, other := range included {
-				c.add(other, read)
+	}
+}
+
+// matching returns the present and the returning files that match a pattern, in order.
+func (c *redisSettings) matching(pattern string) []string {
+	found, _ := filepath.Glob(pattern) // a malformed pattern matches nothing
+	for _, file := range c.returning {
+		if matches, _ := filepath.Match(pattern, file); matches {
+			found = append(found, file)
+		}
+	}
+	slices.Sort(found)
+	return found
+}
+
+// readUnit returns the command line of a service, followed by the values of its variables.
+func (c *redisSettings) readUnit(v *system.ServiceStatus, read func(string) []byte) (texts []string) {
+	var command string
+	sources := append([]string{v.Unit.File}, c.matching(filepath.Join(systemUnitDir, system.UnitFileName(v.Name)+".d", "*.conf"))...)
+	for _, word := range decide.Words([]byte(v.Unit.Settings)) { // other drop-ins, and files of variables
+		if filepath.IsAbs(word) && decide.IsConfig(word) && !slices.Contains(sources, word) {
+			sources = append(sources, word)
+		}
+	}
+
+	for _, file := range sources {
+		c.files = append(c.files, file)
+		for line := range strings.Lines(strings.ReplaceAll(string(read(file)), "\\\n", " ")) {
+			switch match := unitSetting.FindStringSubmatch(strings.TrimSpace(line)); {
+			case match == nil:
+			case match[1] == "ExecStart":
+				command = match[2]
+			default:
+				texts = append(texts, match[2])
 			}
 		}
 	}
+	return append([]string{command}, texts...)
 }
 
 // redisPrimary returns the host and port that the arguments of replicaof name, or "" for none.
@@ -113,15 +161,32 @@ func (s *services) memoryOf(v *system.ServiceStatus) (memory uint64) {
 	return memory
 }
 
-// redisSettingsOf reads the configuration of a running Redis. It is empty for other services.
-func redisSettingsOf(v *system.ServiceStatus, read func(string) []byte) (c redisSettings) {
+// redisSettingsOf reads the configuration files and the command line of a running Redis. It is
+// empty for other services.
+func redisSettingsOf(v *system.ServiceStatus, read func(string) []byte, returning ...string) (c redisSettings) {
 	words := decide.Words([]byte(v.Unit.Settings))
 	if !v.Up() || !slices.ContainsFunc(words, isRedis) {
 		return c
 	}
+
+	c.returning = returning
+	texts := c.readUnit(v, read)
+	isFile := func(word string) bool {
+		return filepath.IsAbs(word) && filepath.Ext(word) == ".conf"
+	}
+	hasContent := func(word string) bool { return isFile(word) && len(read(word)) > 0 }
+	if named := decide.Words([]byte(texts[0])); slices.ContainsFunc(named, hasContent) {
+		words = named // the run may have changed it
+	}
 	for _, word := range words {
-		if filepath.IsAbs(word) && filepath.Ext(word) == ".conf" {
+		if isFile(word) {
 			c.add(word, read)
+		}
+	}
+
+	for _, text := range texts {
+		for _, option := range strings.Split(text, "--")[1:] {
+			c.set(strings.Fields(option), read)
 		}
 	}
 	return c
@@ -149,19 +214,29 @@ func (s *services) keepDataInMemory(ctx context.Context) {
 		if p.host.Lockout || len(now.files) == 0 || hasAction(s.planned(), v.Name, verbStop, verbRemove) {
 			continue
 		}
-		old := redisSettingsOf(v, readOld)
+		old := redisSettingsOf(v, readOld, p.absentFiles()...)
 		loss := lossOnReturn(&old, &now, s.memoryOf(v))
 		if loss == "" {
 			continue
 		}
 
-		for _, file := range now.files {
+		for _, file := range slices.Concat(now.files, old.files) {
 			if i, ok := restored(file); ok {
 				keepForData(&p.host.Items[i], "", loss)
 			}
 		}
 		p.decide(ctx)
 	}
+}
+
+// absentFiles returns the files of the run that do not exist now.
+func (p *plan) absentFiles() (names []string) {
+	for _, it := range p.host.Items {
+		if it.Kind == wire.ChangeFile && it.Absent {
+			names = append(names, it.Name)
+		}
+	}
+	return names
 }
 
 // restartedWithoutData returns the services that lose their data when they are restarted.

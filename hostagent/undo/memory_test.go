@@ -1,6 +1,7 @@
 package undo
 
 import (
+	"slices"
 	"testing"
 
 	"volant/hostagent/undo/system"
@@ -76,6 +77,45 @@ func TestRedisKeepsSettingsWhoseReturnWouldReplaceItsData(t *testing.T) {
 		now.add("/redis.conf", func(string) []byte { return []byte(c.now) })
 		if loss := lossOnReturn(&old, &now, 1); (loss != "") != c.stays {
 			t.Errorf("%+v: expected stays = %t, got %q", c, c.stays, loss)
+		}
+	}
+}
+
+func TestRedisSettingsComeFromItsUnitAndFromRemovedFiles(t *testing.T) {
+	h := newHost(t)
+	const dropIn = systemUnitDir + "/volant-test-redis.service.d/replica.conf"
+	conf, other, included := h.path("server.conf"), h.path("other.conf"), h.path("conf.d/replica.conf")
+	unit, variables := h.path("redis.service"), h.path("etc/default/redis")
+	start := "ExecStart=/usr/bin/redis-server " + conf
+	v := &system.ServiceStatus{Name: "volant-test-redis", Condition: system.ServiceUp}
+	v.Unit = system.Unit{File: unit, Settings: "argv[]=/usr/bin/redis-server " + conf + "\n" + variables}
+	h.put("server.conf", "include "+h.path("conf.d/*.conf"))
+	h.put("other.conf", "appendonly yes")
+	h.put("redis.service", start)
+
+	for _, c := range []struct {
+		file, old string
+		stays     bool
+	}{
+		{unit, start + " \\\n  --replicaof db1 6379 --port 7000", true},
+		{unit, start + " --port 7000", false},
+		{unit, "#" + start + " --appendonly yes\n" + start, false},
+		{unit, start + "\nEnvironment=\"OPTIONS=--appendonly yes\"", true},
+		{unit, "ExecStart=/usr/bin/redis-server " + other, true},
+		{variables, `OPTIONS="--replicaof db1 6379"`, true},
+		{dropIn, "ExecStart=\n" + start + " --replicaof db1 6379", true},
+		{included, "replicaof db1 6379", true},
+	} {
+		readOld := func(file string) []byte {
+			if file == c.file {
+				return []byte(c.old)
+			}
+			return readStart(file)
+		}
+		old, now := redisSettingsOf(v, readOld, dropIn, included), redisSettingsOf(v, readStart)
+		stays := lossOnReturn(&old, &now, 1) != "" && slices.Contains(old.files, c.file)
+		if stays != c.stays {
+			t.Errorf("%+v: expected stays = %t, got the old settings %+v", c, c.stays, old)
 		}
 	}
 }

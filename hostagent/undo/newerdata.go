@@ -78,6 +78,7 @@ func keepForData(it *decide.Item, data, why string) {
 
 // addEnabledData keeps a file in which the run changed how a service stores the data that it is
 // writing. The option has the name of a database, as appendonly has in Redis, or is for encryption.
+// Or it loads a plugin, on which a task with unknown effects may have made that data depend.
 func (p dataSurvey) addEnabledData(it *decide.Item, chain []*entry) {
 	if it.Obstacle != nil || !decide.IsConfig(it.Name) {
 		return
@@ -86,10 +87,11 @@ func (p dataSurvey) addEnabledData(it *decide.Item, chain []*entry) {
 	old, _ := p.oldContent(chain)
 	options := decide.ChangedOptions(old, readStart(it.Name))
 	encrypts := slices.ContainsFunc(options, decide.IsEncryptionOption)
+	mayUsePlugin := p.sim.req.UnknownEffects && !p.host.Lockout && slices.ContainsFunc(options, decide.IsPluginOption)
 	affected := func(file string) bool {
 		stem, _, _ := strings.Cut(filepath.Base(file), ".")
 		chosen := usage.IsDatabase(file) && slices.Contains(options, stem)
-		return chosen || (encrypts && mayHaveData(file) && !usage.IsRuntime(file))
+		return chosen || ((encrypts || mayUsePlugin) && mayHaveData(file) && !usage.IsRuntime(file))
 	}
 	for _, process := range p.processes() {
 		at := slices.IndexFunc(process.Writes, affected)

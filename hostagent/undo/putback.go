@@ -119,7 +119,7 @@ func (t *transaction) abort(ctx context.Context) {
 	defer cancel()
 
 	t.puttingBack = true
-	worked := slices.DeleteFunc(t.Expected, func(s health.Expected) bool {
+	worked := slices.DeleteFunc(slices.Clone(t.Expected), func(s health.Expected) bool {
 		return !s.Worked || (isAccessService(s.Name) && t.does(s.Name, verbStop))
 	})
 	down := t.restartAsBefore(ctx, worked)
@@ -157,6 +157,11 @@ func (t *transaction) abort(ctx context.Context) {
 		}
 	}
 
+	// The services of an earlier undo have not been examined.
+	for _, s := range t.Unresolved.Down {
+		down = append(down, health.Failure{Name: s.Name})
+	}
+	t.noteDown(down)
 	t.reply.Aborted = true
 	t.close()
 }

@@ -187,11 +187,29 @@ func (s *services) riskOfRestart(ctx context.Context, name string) string {
 	return s.restartObstacle(v)
 }
 
-// reportDifferences adds an item for each reloaded service that still differs from before the run.
+// compared returns the services whose addresses this undo or an earlier one should bring back.
+func (t *transaction) compared() (list []health.Reloaded) {
+	if !t.opt.Check {
+		list = slices.Clone(t.Reloaded)
+	}
+	for _, r := range t.Unresolved.Differing {
+		listed := slices.ContainsFunc(list, func(other health.Reloaded) bool { return other.Name == r.Name })
+		if !listed && !t.settles(r.Name) {
+			list = append(list, r)
+		}
+	}
+	return list
+}
+
+// reportDifferences adds an item for each reloaded service that still differs from before the run,
+// and notes it as unresolved.
 func (t *transaction) reportDifferences(ctx context.Context) {
-	for i := range t.Reloaded {
-		r := &t.Reloaded[i]
-		if t.opt.Check || failureOf(t.Failures, r.Name) != nil {
+	compared := t.compared()
+	t.Unresolved.Differing = nil
+	for i := range compared {
+		r := &compared[i]
+		if failureOf(t.Failures, r.Name) != nil { // it cannot be compared until it works
+			t.Unresolved.Differing = append(t.Unresolved.Differing, *r)
 			continue
 		}
 		reason := t.lastingDifference(ctx, r)
@@ -199,6 +217,7 @@ func (t *transaction) reportDifferences(ctx context.Context) {
 			continue
 		}
 
+		t.Unresolved.Differing = append(t.Unresolved.Differing, *r)
 		if risk := t.services.riskOfRestart(ctx, r.Name); risk != "" && !t.does(r.Name, verbRestart) {
 			reason += "; " + risk
 		}

@@ -192,7 +192,7 @@ func (s *services) planned() (list []serviceAction) {
 		case slices.ContainsFunc(removed, contains):
 			add(v.Name, verbRemove)
 		case slices.ContainsFunc(v.Unit.Follows, stopped) && (system.IsTrigger(v.Name) || !s.ranBefore(v)):
-			list = append(list, s.stopWithOthers(v, stopped))
+			list = append(list, s.stopWithOthers(v, stopped)...)
 		}
 	}
 	return list

@@ -117,6 +117,7 @@ func (t *transaction) begin(ctx context.Context, open bool) error {
 			t.Actions = append(t.Actions, a)
 		}
 	}
+	t.Actions = append(t.Actions, t.Unresolved.outstanding(t.services.list, t.Actions)...)
 	for s := range removalsOf(t.plan).deferred() {
 		t.Deferred = append(t.Deferred, named{s.kind, s.name})
 	}
@@ -219,7 +220,9 @@ func (t *transaction) commit(ctx context.Context) error {
 	if removes {
 		t.checkAfterRemoval(ctx)
 	}
+	t.checkUnresolved(ctx)
 	t.reportDifferences(ctx)
+	t.noteOutstanding(ctx)
 	if ctx.Err() != nil {
 		return context.Cause(ctx)
 	}
@@ -227,6 +230,7 @@ func (t *transaction) commit(ctx context.Context) error {
 	for _, f := range t.Failures {
 		t.reportFailure(f.Name, t.describeFailure(f))
 	}
+	t.noteDown(t.Failures)
 	t.close()
 	return nil
 }
@@ -237,6 +241,9 @@ func (t *transaction) describeFailure(f health.Failure) string {
 	}
 	if t.services.repaired(health.Find(t.services.list, f.Name)) {
 		return "it is down again, as it was before the undo that this one reverses"
+	}
+	if t.leftDown(f.Name) {
+		return "it still does not work, as after the earlier undo: " + f.Reason
 	}
 	if f.Reason == health.NotRunning {
 		return "it ran before the run and is still down"

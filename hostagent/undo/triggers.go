@@ -69,17 +69,25 @@ func (s *services) reopen(v *system.ServiceStatus) []serviceAction {
 	return []serviceAction{{Name: v.Name, Verb: verbRestart, Added: true, Reason: "it stopped listening when it lost its unit file"}}
 }
 
-// stopWithOthers returns the action for a service that is meant to end with a stopped unit. systemd
-// does not stop a service with its trigger, so the undo does if the service loses its unit file.
-func (s *services) stopWithOthers(v *system.ServiceStatus, stopped func(string) bool) serviceAction {
-	a := serviceAction{Name: v.Name, Verb: verbStop}
+// stopWithOthers returns the actions for a service that is meant to end with a stopped unit.
+// systemd does not stop a service with its trigger, so the undo does if the service loses its unit
+// file. Otherwise it may be in use for other reasons, and is reported.
+func (s *services) stopWithOthers(v *system.ServiceStatus, stopped func(string) bool) []serviceAction {
+	stop := serviceAction{Name: v.Name, Verb: verbStop}
 	stoppedTrigger := func(name string) bool { return system.IsTrigger(name) && stopped(name) }
+	stoppedWhole := func(name string) bool { return !system.IsTrigger(name) && stopped(name) }
 	activated := v.Condition != system.ServiceFailed && slices.ContainsFunc(v.Unit.Follows, stoppedTrigger)
-	if activated && !stopped(v.Name) && s.losesUnit(v) {
-		a.Added = true
-		a.Reason = "its unit file is removed, and the unit that activated it is stopped"
+	stoppedBySystemd := slices.ContainsFunc(v.Unit.Needs, stopped) || slices.ContainsFunc(v.Unit.Follows, stoppedWhole)
+	switch {
+	case !activated, stopped(v.Name):
+	case s.losesUnit(v):
+		stop.Added = true
+		stop.Reason = "its unit file is removed, and the unit that activated it is stopped"
+	case v.Unit.Resident && !stoppedBySystemd:
+		const reason = "it keeps running, although the unit that activated it is stopped; stop it if nothing needs it"
+		return []serviceAction{{Name: v.Name, Verb: verbReport, Added: true, Reason: reason}, stop}
 	}
-	return a
+	return []serviceAction{stop}
 }
 
 // stopActivated carries out the actions of stopWithOthers, while systemd still knows how to stop

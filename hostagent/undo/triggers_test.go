@@ -64,9 +64,29 @@ func TestActivatedServiceThatLosesItsUnitFileIsStopped(t *testing.T) {
 		v.Unit = system.Unit{File: file, Follows: []string{c.follows}}
 
 		s := &services{plan: p}
-		a := s.stopWithOthers(v, func(name string) bool { return name == c.follows })
+		a := s.stopWithOthers(v, func(name string) bool { return name == c.follows })[0]
 		if a.Verb != verbStop || a.Added != c.stops {
 			t.Errorf("%+v: expected a stop by the undo to be %t, got %+v", c, c.stops, a)
+		}
+	}
+}
+
+func TestActivatedServiceThatKeepsRunningIsReported(t *testing.T) {
+	const socket = "proxy.socket"
+	for name, c := range map[string]struct {
+		unit     system.Unit
+		reported bool
+	}{
+		"keeps running":       {system.Unit{Resident: true, Follows: []string{socket}}, true},
+		"requires its socket": {system.Unit{Resident: true, Follows: []string{socket}, Needs: []string{socket}}, false},
+		"part of another":     {system.Unit{Resident: true, Follows: []string{socket, "whole"}}, false},
+		"ends by itself":      {system.Unit{Follows: []string{socket}}, false},
+	} {
+		s := &services{plan: &plan{}}
+		v := &system.ServiceStatus{Name: "proxy", Condition: system.ServiceUp, Unit: c.unit}
+		got := s.stopWithOthers(v, func(name string) bool { return name != v.Name })
+		if hasAction(got, v.Name, verbReport) != c.reported {
+			t.Errorf("%s: expected a report to be %t, got %+v", name, c.reported, got)
 		}
 	}
 }

@@ -26,6 +26,13 @@ func IsEncryptionOption(name string) bool {
 	return !ofOtherThings && (contains("encrypt") || contains("key_management"))
 }
 
+// IsPluginOption reports whether the name of an option says that it loads code into a database.
+func IsPluginOption(name string) bool {
+	name = strings.ToLower(name)
+	contains := func(part string) bool { return strings.Contains(name, part) }
+	return contains("load") && slices.ContainsFunc([]string{"plugin", "librar", "loadmodule"}, contains)
+}
+
 // RemovesLine reports whether the old content of a file has a line that the present one lacks.
 func RemovesLine(old, now []byte) bool { return len(ChangedOptions(now, old)) > 0 }
 
