@@ -66,7 +66,7 @@ func TestHostThatBecomesMixedIsLeftAlone(t *testing.T) {
 	s.says("/api/v2/queue", `"items":[]`)
 
 	// A host that is left alone keeps the hold of an earlier undo.
-	at, _ = s.post("ana", undo, url.Values{"what": {"undo"}, "from": {first}})
+	at, _ = s.post("ana", undo, url.Values{"what": {"undo"}, "from": {first}, "mixed": {"no"}})
 	s.until(at, "Left alone: 1 host")
 	s.says("/api/v2/queue", `"items":[]`)
 	s.says("/api/v2/holds", `"hosts":["h1"]`, `"hosts":["h2"]`)

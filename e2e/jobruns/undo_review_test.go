@@ -62,7 +62,10 @@ func TestRolloutUndoIsReviewed(t *testing.T) {
 
 	s.commit("diff: true", map[string]string{}) // an undo follows the job's current rules
 	s.says(pipeline+"?action=undo", `name="mixed" value="yes">`)
-	s.post("ana", pipeline+"/confirm-undo", nil)
+	if _, body := s.post("ana", pipeline+"/confirm-undo", nil); !strings.Contains(body, "Choose whether") {
+		t.Errorf("expected an undo without a choice about mixed hosts to be refused:\n%s", body)
+	}
+	s.post("ana", pipeline+"/confirm-undo", url.Values{"mixed": {"no"}})
 	s.says("/api/v2"+pipeline, `"status":"partly_undone"`, "Mixed hosts were left alone: h1, h2.")
 	s.expectFiles("after an undo without mixed hosts", "bad bad")
 	act("ana", pipeline+"/undo")

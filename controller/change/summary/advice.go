@@ -86,7 +86,7 @@ func RollbackAdvice(results []*record.Undone) string {
 	return strings.ToUpper(subjects[:1]) + subjects[1:] + " stay." + advice
 }
 
-// DependencyWarning returns the warning for a preview in which exact hosts would change while a
+// DependencyWarning returns the warning for an undo or preview in which exact hosts change while a
 // part of the run stays on others, or else "".
 func DependencyWarning(results []*record.Undone) string {
 	changes := func(u *record.Undone) bool { return u.Exact() && Acts(u) }

@@ -2,6 +2,7 @@ package clientcmd
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"strings"
 
@@ -11,8 +12,22 @@ import (
 	"volant/controller/server/model"
 )
 
-const mixedQuestion = `The hosts on which the whole run can be reversed will be undone. Press Ctrl-C to stop.
-Also undo mixed hosts, on which a change stays or a command had unknown effects?`
+const (
+	mixedQuestion = "Undo all hosts, even mixed ones, on which a change stays or a command had unknown effects?"
+	exactQuestion = "Undo only the exact hosts, although mixed ones may need the run's changes on those?"
+)
+
+// askAboutMixed reports whether the user wants to leave mixed hosts alone. Both choices can leave a
+// state that never existed, so declining both is an error.
+func askAboutMixed(confirm func(question string) (bool, error)) (exact bool, err error) {
+	if all, err := confirm(mixedQuestion); err != nil || all {
+		return false, err
+	}
+	if exact, err = confirm(exactQuestion); err == nil && !exact {
+		return false, errors.New("both questions were declined")
+	}
+	return exact, err
+}
 
 func pipelineMain(ctx context.Context, p *cli.Process, args []string) error {
 	var opt struct {
@@ -41,11 +56,10 @@ func pipelineMain(ctx context.Context, p *cli.Process, args []string) error {
 		}
 	}
 	if opt.Action == "undo" && !opt.Exact && !opt.Yes && cli.AsksBeforeUndo(p) {
-		mixedToo, err := r.Prompt.Confirm(ctx, mixedQuestion)
+		opt.Exact, err = askAboutMixed(func(question string) (bool, error) { return r.Prompt.Confirm(ctx, question) })
 		if err != nil {
 			return fmt.Errorf("the undo was not requested: %w", err)
 		}
-		opt.Exact = !mixedToo
 	}
 
 	if opt.Action != "show" {

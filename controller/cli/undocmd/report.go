@@ -77,6 +77,9 @@ func printReport(j *cli.Session, results []*record.Undone, check bool) {
 	} else {
 		counts = printHosts(j, results, style)
 	}
+	if warning := summary.DependencyWarning(results); warning != "" {
+		d.Print("\n"+warning, "")
+	}
 
 	text := "\nHosts: " + strings.Join(counts, ", ") + "." + leftovers(results, check)
 	if check {
@@ -108,9 +111,6 @@ func printPreview(j *cli.Session, results []*record.Undone, style summary.Style)
 		if advice := summary.RollbackAdvice(members); advice != "" {
 			j.Display.Print("\n"+advice, "")
 		}
-	}
-	if warning := summary.DependencyWarning(results); warning != "" {
-		j.Display.Print("\n"+warning, "")
 	}
 	return counts
 }

@@ -206,7 +206,11 @@ func (page *pipelinePage) Progress() string {
 
 func (p *jobPages) actOnPipeline(w http.ResponseWriter, r *http.Request) error {
 	id, action := requestID(r), model.PipelineAction(r.PathValue("action"))
+	mixed := r.PostForm.Get("mixed")
 	if action == "confirm-undo" { // 0.4.0 lacks this address, and would ignore the choice about mixed hosts
+		if mixed != "yes" && mixed != withoutMixed {
+			return errNoChoice
+		}
 		action = model.PipelineUndo
 	}
 	stage, err := strconv.Atoi(cmp.Or(r.PostForm.Get("stage"), "0"))
@@ -216,7 +220,7 @@ func (p *jobPages) actOnPipeline(w http.ResponseWriter, r *http.Request) error {
 	case err != nil:
 		err = model.UserError("The stage is not a number.")
 	case action == model.PipelineUndo:
-		err = p.Services.Rollouts.Undo(r.Context(), id, r.PostForm.Get("reason"), stage, r.PostForm.Get("mixed") == "")
+		err = p.Services.Rollouts.Undo(r.Context(), id, r.PostForm.Get("reason"), stage, mixed != "yes")
 	default:
 		err = p.Services.Rollouts.ActAt(r.Context(), id, action, r.PostForm.Get("reason"), stage)
 	}

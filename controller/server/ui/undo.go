@@ -132,24 +132,32 @@ func (page *undoPage) read(form url.Values) error {
 	return nil
 }
 
+// withoutMixed is the choice of a form to leave mixed hosts alone.
+const withoutMixed = "no"
+
+// errNoChoice refuses a form without a choice about mixed hosts. There is no default, because
+// either choice can leave a state that never existed.
+var errNoChoice = model.UserError("Choose whether to undo the mixed hosts too.")
+
 // readConsent limits the undo to the exact hosts, and to the mixed ones that the form has shown if
-// their box is checked. Its value is their number, since the preview may still have been running.
-func (page *undoPage) readConsent(box string) error {
+// the user chose them. That choice is their number, since the preview may still have been running.
+func (page *undoPage) readConsent(choice string) error {
 	u := new(*page.Options.Undo)
 	u.Exact = !page.Options.Check
 	u.AllowMixed = nil
 	page.Options.Undo = u
 
 	mixed := page.Preview.Mixed
-	allMixed := len(mixed) > 0 && len(page.Preview.Exact)+len(page.Preview.NotExamined) == 0
 	switch {
 	case page.Options.Check:
-	case box == strconv.Itoa(len(mixed)):
+	case choice == strconv.Itoa(len(mixed)):
 		u.AllowMixed = mixed
-	case box != "":
+	case choice != "" && choice != withoutMixed:
 		return model.UserError("The preview has found other mixed hosts. Review them and submit the form again.")
-	case allMixed:
+	case page.Preview.AllMixed():
 		return model.UserError("No host is exact. To undo the mixed hosts, check their box. If they have changed, preview again.")
+	case choice == "" && len(mixed) > 0:
+		return errNoChoice
 	}
 	return nil
 }

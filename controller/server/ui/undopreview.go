@@ -25,6 +25,12 @@ type undoPreview struct {
 	Groups    []*mixedGroup
 	Ungrouped []string // the mixed hosts beyond those of Groups
 	Advice    string
+	Warning   string // see summary.DependencyWarning
+}
+
+// AllMixed reports whether an undo without the mixed hosts would have no host.
+func (p *undoPreview) AllMixed() bool {
+	return len(p.Mixed) > 0 && len(p.Exact)+len(p.NotExamined) == 0
 }
 
 // mixedGroup has the mixed hosts on which the same things stay and restart.
@@ -36,7 +42,7 @@ type mixedGroup struct {
 }
 
 func undoPreviewOf(results []*record.Undone) *undoPreview {
-	p := &undoPreview{Advice: summary.RollbackAdvice(results)}
+	p := &undoPreview{Advice: summary.RollbackAdvice(results), Warning: summary.DependencyWarning(results)}
 	groups := map[string]*mixedGroup{}
 	byName := func(a, b *record.Undone) int { return strings.Compare(a.Host, b.Host) }
 	for _, u := range slices.SortedFunc(slices.Values(results), byName) {
