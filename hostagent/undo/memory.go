@@ -211,7 +211,7 @@ func (s *services) keepDataInMemory(ctx context.Context) {
 	for at := range s.list {
 		v := &s.list[at]
 		now := redisSettingsOf(v, readStart)
-		if p.host.Lockout || len(now.files) == 0 || hasAction(s.planned(), v.Name, verbStop, verbRemove) {
+		if len(now.files) == 0 || hasAction(s.planned(), v.Name, verbStop, verbRemove) {
 			continue
 		}
 		old := redisSettingsOf(v, readOld, p.absentFiles()...)
@@ -221,7 +221,9 @@ func (s *services) keepDataInMemory(ctx context.Context) {
 		}
 
 		for _, file := range slices.Concat(now.files, old.files) {
-			if i, ok := restored(file); ok {
+			i, ok := restored(file)
+			mayCauseLockout := ok && p.host.Lockout && p.host.Items[i].Access
+			if ok && !mayCauseLockout {
 				keepForData(&p.host.Items[i], "", loss)
 			}
 		}

@@ -4,6 +4,7 @@ import (
 	"slices"
 	"testing"
 
+	"volant/hostagent/undo/decide"
 	"volant/hostagent/undo/system"
 )
 
@@ -116,6 +117,29 @@ func TestRedisSettingsComeFromItsUnitAndFromRemovedFiles(t *testing.T) {
 		stays := lossOnReturn(&old, &now, 1) != "" && slices.Contains(old.files, c.file)
 		if stays != c.stays {
 			t.Errorf("%+v: expected stays = %t, got the old settings %+v", c, c.stays, old)
+		}
+	}
+}
+
+func TestPromotedRedisKeepsItsSettingsInAnUndoAndInALockoutRevert(t *testing.T) {
+	h := newHost(t)
+	h.put("server.conf", "replicaof db1 6379")
+	h.write("server.conf", "")
+	req := h.request("run")
+	d := must(h.store.openDir(false))
+	defer d.close()
+	log := must(readHistory(d, logName("run", "web")))
+	defer log.close()
+	h.check(log.decrypt(req.Keys))
+
+	redis := system.ServiceStatus{Name: "volant-test-redis", Condition: system.ServiceUp}
+	redis.Unit.Settings = "argv[]=/usr/bin/redis-server " + h.path("server.conf")
+	for _, req.Lockout = range []bool{false, true} {
+		p := newPlan(t.Context(), newUndoer(h.store, log, &req, Options{Check: true}), d, logName("run", "web"))
+		before := p.decided.Items[0].Verb
+		(&services{plan: p, list: []system.ServiceStatus{redis}}).keepDataInMemory(t.Context())
+		if got := p.decided.Items[0]; before != decide.Restore || got.Verb != decide.Keep {
+			t.Errorf("lockout = %t: expected the file to stay for the data of Redis, got %+v", req.Lockout, got)
 		}
 	}
 }

@@ -87,7 +87,7 @@ func (p dataSurvey) addEnabledData(it *decide.Item, chain []*entry) {
 	old, _ := p.oldContent(chain)
 	options := decide.ChangedOptions(old, readStart(it.Name))
 	encrypts := slices.ContainsFunc(options, decide.IsEncryptionOption)
-	mayUsePlugin := p.sim.req.UnknownEffects && !p.host.Lockout && slices.ContainsFunc(options, decide.IsPluginOption)
+	mayUsePlugin := p.sim.req.UnknownEffects && slices.ContainsFunc(options, decide.IsPluginOption)
 	affected := func(file string) bool {
 		stem, _, _ := strings.Cut(filepath.Base(file), ".")
 		chosen := usage.IsDatabase(file) && slices.Contains(options, stem)

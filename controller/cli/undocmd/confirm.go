@@ -71,8 +71,8 @@ func ask(ctx context.Context, j *cli.Session, opt *undoOptions, id string, previ
 }
 
 // consent asks about an undo with the mixed hosts of a preview, and then about one without them. It
-// returns the mixed hosts that the user accepts. The error is errDeclined if the user wants no undo.
-// It asks nothing about hosts on which nothing would change.
+// returns the mixed hosts that the user accepts. The error is errDeclined if the user wants no
+// undo. It asks nothing about hosts on which nothing would change.
 func consent(id string, preview []*record.Undone, confirm func(question string) (bool, error)) (accepted []string, err error) {
 	present := slices.DeleteFunc(slices.Clone(preview), (*record.Undone).Departed)
 	offered := slices.DeleteFunc(slices.Clone(present), func(u *record.Undone) bool { return u.State == record.HostLeftAlone })
