@@ -43,10 +43,10 @@ func TestMixedHostsNeedConsent(t *testing.T) {
 		t.Errorf("expected no %q in a preview and its record:\n%s", found, out)
 	}
 
-	const exactQuestion, mixedQuestion = "combination that never existed? [y/N] ", "state that never existed? [y/N] "
-	typed(l, "exec volant undo "+run, 1, mixedQuestion, "\n", exactQuestion, "\n")
+	const exactQuestion, mixedQuestion = "without the mixed ones? [y/N] ", "never existed? [y/N] "
+	typed(l, "exec volant undo "+run, 1, exactQuestion, "\n")
 	wantPorts("2", "2")
-	out = typed(l, "exec volant undo "+run, 2, mixedQuestion, "\n", exactQuestion, "y\n")
+	out = typed(l, "exec volant undo "+run, 2, exactQuestion, "y\n", mixedQuestion, "\n")
 	l.Want(out, 0, 0, "may depend on", "Hosts: 1 undone, 1 left alone.", "To reverse this undo: volant undo ")
 	wantPorts("1", "2")
 	if list := wantVolant(l, "runs", 0, "  partly undone", "would be partly undone"); strings.Contains(list, "failed") {

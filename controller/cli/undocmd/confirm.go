@@ -70,9 +70,9 @@ func ask(ctx context.Context, j *cli.Session, opt *undoOptions, id string, previ
 	return nil
 }
 
-// consent asks about an undo with the mixed hosts of a preview, and then about one without them. It
-// returns the mixed hosts that the user accepts. The error is errDeclined if the user wants no
-// undo. It asks nothing about hosts on which nothing would change.
+// consent asks about the mixed hosts of a preview apart from the others, and returns those that the
+// user accepts. The error is errDeclined if the user wants no undo. It asks nothing about hosts on
+// which nothing would change.
 func consent(id string, preview []*record.Undone, confirm func(question string) (bool, error)) (accepted []string, err error) {
 	present := slices.DeleteFunc(slices.Clone(preview), (*record.Undone).Departed)
 	offered := slices.DeleteFunc(slices.Clone(present), func(u *record.Undone) bool { return u.State == record.HostLeftAlone })
@@ -89,39 +89,35 @@ func consent(id string, preview []*record.Undone, confirm func(question string) 
 		return nil, errNothingToDo
 	}
 
-	// A host that was not examined may be exact at its turn, so it counts among the others.
+	// A host that was not examined may be exact at its turn, so the first question includes it.
 	mixed := summary.MixedHosts(changing)
 	others := len(slices.DeleteFunc(offered, func(u *record.Undone) bool { return u.Mixed() || (u.Exact() && !summary.Acts(u)) }))
 
-	if len(mixed) > 0 {
-		hosts := fmt.Sprintf("%s (%s)", plural.Count(len(mixed), "mixed host"), someHosts(mixed))
-		if others > 0 {
-			hosts += " and " + plural.Count(others, "other host")
+	start := "Undo run " + id
+	if others > 0 {
+		question := start + " on " + countHosts(others)
+		if slices.ContainsFunc(preview, (*record.Undone).Mixed) {
+			question = "The mixed hosts may depend on what is undone. " + question + ", without the mixed ones"
 		}
-		switch yes, err := confirm(fmt.Sprintf("Undo run %s on %s, leaving a state that never existed?", id, hosts)); {
-		case err != nil:
-			return nil, err
-		case yes:
-			return mixed, nil
-		case others == 0:
-			return nil, errDeclined
+		if yes, err := confirm(question + "?"); err != nil || !yes {
+			return nil, cmp.Or[error](err, errDeclined)
 		}
+		start = "Also undo it"
+	}
+	if len(mixed) == 0 {
+		return nil, nil
 	}
 
-	if yes, err := confirm(questionAboutOthers(id, others, summary.MixedHosts(present))); err != nil || !yes {
-		return nil, cmp.Or[error](err, errDeclined)
+	yes, err := confirm(fmt.Sprintf("%s on %s (%s), leaving a state that never existed?", start, plural.Count(len(mixed), "mixed host"), someHosts(mixed)))
+	switch {
+	case err != nil:
+		return nil, err
+	case yes:
+		return mixed, nil
+	case others == 0:
+		return nil, errDeclined
 	}
 	return nil, nil
-}
-
-// questionAboutOthers asks for the undo of the hosts that are not mixed. If the run stays on mixed
-// ones, the hosts together end in a state that never existed.
-func questionAboutOthers(id string, others int, mixed []string) string {
-	if len(mixed) == 0 {
-		return fmt.Sprintf("Undo run %s on %s?", id, countHosts(others))
-	}
-	return fmt.Sprintf("The run stays on %s, which may need its changes on the other hosts. Undo run %s only on %s, leaving a combination that never existed?",
-		someHosts(mixed), id, plural.Count(others, "other host"))
 }
 
 // reusableAnswer matches the questions of SSH logins that are not about a one-time code.

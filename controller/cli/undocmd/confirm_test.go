@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"slices"
 	"strings"
 	"testing"
 
@@ -73,7 +72,7 @@ func TestNoQuestionAboutHostsOnWhichNothingWouldChange(t *testing.T) {
 		"only conflicts":   {[]*record.Undone{stuck, undone}, 0, "", errNothingPossible},
 		"exact and stuck":  {[]*record.Undone{exact, stuck}, 1, "", nil},
 		"undone and mixed": {[]*record.Undone{undone, mixed, stuck}, 1, "mixed", nil},
-		"absent and mixed": {[]*record.Undone{absent, mixed}, 1, "mixed", nil},
+		"absent and mixed": {[]*record.Undone{absent, mixed}, 2, "mixed", nil},
 	} {
 		questions := 0
 		accepted, err := consent("ID", c.preview, func(string) (bool, error) {
@@ -86,36 +85,20 @@ func TestNoQuestionAboutHostsOnWhichNothingWouldChange(t *testing.T) {
 	}
 }
 
-func TestUndoWithoutTheMixedHostsNeedsItsOwnConsent(t *testing.T) {
-	restored := []wire.UndoItem{{Status: wire.UndoRestored}}
-	exact := &record.Undone{Host: "db", State: record.HostUndone, Items: restored}
-	mixed := &record.Undone{Host: "app", State: record.HostConflict, Items: restored}
-	stuck := &record.Undone{Host: "app", State: record.HostConflict}
-	const (
-		all  = "Undo run ID on 1 mixed host (app) and 1 other host, leaving a state that never existed?"
-		part = "The run stays on app, which may need its changes on the other hosts. " +
-			"Undo run ID only on 1 other host, leaving a combination that never existed?"
-	)
-
-	for name, c := range map[string]struct {
-		preview       []*record.Undone
-		questions     []string
-		yes, accepted string
-		err           error
-	}{
-		"only exact":         {[]*record.Undone{exact}, []string{"Undo run ID on 1 host?"}, "Undo run ID on 1 host?", "", nil},
-		"all hosts":          {[]*record.Undone{exact, mixed}, []string{all}, all, "app", nil},
-		"without the mixed":  {[]*record.Undone{exact, mixed}, []string{all, part}, part, "", nil},
-		"defaults":           {[]*record.Undone{exact, mixed}, []string{all, part}, "", "", errDeclined},
-		"default with stuck": {[]*record.Undone{exact, stuck}, []string{part}, "", "", errDeclined},
+func TestQuestionAboutExactHostsWarnsOfMixedOnes(t *testing.T) {
+	exact := &record.Undone{State: record.HostUndone, Items: []wire.UndoItem{{Status: wire.UndoRestored}}}
+	mixed := &record.Undone{State: record.HostConflict}
+	for want, preview := range map[string][]*record.Undone{
+		"Undo run ID on 1 host?": {exact},
+		"The mixed hosts may depend on what is undone. Undo run ID on 1 host, without the mixed ones?": {exact, mixed},
 	} {
-		var questions []string
-		accepted, err := consent("ID", c.preview, func(question string) (bool, error) {
-			questions = append(questions, question)
-			return question == c.yes, nil
+		got := ""
+		_, err := consent("ID", preview, func(question string) (bool, error) {
+			got = question
+			return true, nil
 		})
-		if !slices.Equal(questions, c.questions) || strings.Join(accepted, " ") != c.accepted || !errors.Is(err, c.err) {
-			t.Errorf("%s: expected %q, %q and %v, got %q, %q and %v", name, c.questions, c.accepted, c.err, questions, accepted, err)
+		if got != want || err != nil {
+			t.Errorf("expected %q, got %q (%v)", want, got, err)
 		}
 	}
 }
