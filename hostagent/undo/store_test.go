@@ -198,7 +198,7 @@ func TestFailedWriteIsReported(t *testing.T) {
 
 func TestOldestRunsMakeRoom(t *testing.T) {
 	h := newHost(t)
-	h.scope.MaxBytes = 450 << 10
+	h.scope.MaxBytes = 520 << 10 // four files, and room for the ports that each log lists
 	big := strings.Repeat("x", 100<<10)
 	running := openStore(h.store.path)
 	defer running.Close()
