@@ -11,6 +11,7 @@ import (
 
 	"volant/controller/server/model"
 	"volant/e2e/harness"
+	"volant/internal/testkit/gittest"
 )
 
 // service serves the version that its configuration had when it started. It ends when another
@@ -136,4 +137,45 @@ func TestGatesWaitForDueHandlers(t *testing.T) {
 		t.Errorf("expected the handler that was not repeated, got %q", p.Message)
 	}
 	s.expectServed(p, "error", "v3")
+}
+
+func TestPlainJobKeepsADueHandler(t *testing.T) {
+	harness.SystemTier(t)
+	t.Parallel()
+	l := harness.NewLab(t, "process", "1")
+	broken := l.File("hosts/broken", "")
+	root := filepath.Dir(broken)
+	const playbook = `- hosts: all
+  gather_facts: false
+  tasks:
+    - {name: Configure, template: {src: app.j2, dest: ROOT/conf}, notify: Reload}
+  handlers:
+    - {name: Reload, shell: test ! -e ROOT/broken && cp ROOT/conf ROOT/loaded}
+`
+	s := &site{t: t, git: gittest.New(t)}
+	s.commit(map[string]string{
+		"volant.yml": "jobs:\n  site: {playbook: site.yml, inventory: hosts}\n",
+		"hosts":      read(t, l.Inventory()),
+		"site.yml":   strings.ReplaceAll(playbook, "ROOT", root),
+	})
+	s.serve(l, "")
+	s.rollOut("v1")
+	s.shows("/api/v2/hosts/h1", `"task":"Reload"`)
+	if err := os.Remove(broken); err != nil {
+		t.Fatal(err)
+	}
+
+	launch := func(check, reason string) {
+		t.Helper()
+		if err := s.user.Call(s.url+"/api/v2/jobs/infra/site/launch", `{"check": `+check+`, "reason": "`+reason+`"}`, nil); err != nil {
+			t.Fatal(err)
+		}
+	}
+	launch("true", "Look")
+	s.shows("/api/v2/hosts/h1", "These handlers are due until the job runs again: Reload")
+	launch("false", "Again")
+	s.shows("/api/v2/hosts/h1", `"status":"in_sync"`)
+	if got := read(t, filepath.Join(root, "loaded")); got != "v1" {
+		t.Errorf("expected the next run to run the due handler, got %q", got)
+	}
 }

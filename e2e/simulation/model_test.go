@@ -35,6 +35,7 @@ type host struct {
 	known   bool               // a run has applied the job, or found the host in sync
 	unclear bool               // that run has failed or was undone, so a difference may count as drift or as pending
 	drifted bool               // in the last check
+	clean   bool               // the last run was a check without differences, and no gate held the host
 
 	failedRun *process // the last one that failed on it
 	replaced  bool     // the server may show what the machine before it had
@@ -115,6 +116,7 @@ func (e *expected) failedGate(version int) bool {
 
 func (e *expected) releaseVersion(p *process) {
 	e.releases = append(e.releases, p)
+	e.reassessing = e.reassessing || len(e.rejected) > 0
 	delete(e.rejected, p.version)
 }
 
@@ -209,24 +211,16 @@ func (w *world) finished(p *process, failing string) {
 	w.reassessing = w.reassessing || len(w.rejected) > 0
 	for _, name := range p.hosts {
 		h := w.hosts[name]
+		h.clean = p.check && h.files == files{true, p.version} && !slices.Contains(w.held(true), name)
 		switch {
 		case p.command == "undo":
 			h.status, h.unclear = nil, true
 		case p.check:
 			hadFailed, applied := slices.Equal(h.status, failed), h.revision(name)
 			w.checked(h, p)
-			lastRunFailed := len(h.reached) > 0 && h.reached[len(h.reached)-1] == h.failedRun
-			if w.rules.converge && lastRunFailed { // convergence may still wait for a complete run
-				h.status = append(h.status, model.HostPending)
-			}
-			if len(w.rejected[applied]) > 0 && slices.Contains(h.status, model.HostInSync) { // the result outlasts the rejection
-				h.status = append(h.status, model.HostPending)
-			}
 			restored := h.files == files{true, p.version} && !w.failedGate(p.version)
 			switch {
 			case restored || !w.failedGate(applied):
-			case hadFailed && lastRunFailed: // a task has failed since the gate, and a check supersedes that
-				h.status = []model.HostStatus{model.HostFailed, model.HostPending}
 			case hadFailed:
 				h.status = failed
 				w.saw("failure after its hold", !slices.Contains(w.held(true), name))
@@ -264,6 +258,14 @@ func (w *world) finished(p *process, failing string) {
 	case isWhole(p.request) && failing == "":
 		w.releaseVersion(p)
 	}
+}
+
+// failedUnreleased reports whether the job converges, and its last run on a host has failed there
+// with another version than the released one.
+func (w *world) failedUnreleased(name string) bool {
+	h := w.hosts[name]
+	lastFailed := h.failedRun != nil && h.failedRun == h.reached[len(h.reached)-1] && !h.failedRun.undone[name]
+	return w.rules.converge && lastFailed && w.released() != 0 && h.failedRun.version != w.released()
 }
 
 func isWhole(q *model.Request) bool { return q.Options.Hosts == nil && q.Options.Parent == nil }

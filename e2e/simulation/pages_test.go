@@ -19,6 +19,12 @@ func (w *world) compare() {
 	Must(w.t, err)
 	for _, name := range hostNames {
 		want := w.hosts[name].status
+		if want != nil && w.hosts[name].clean && !w.failedGate(w.hosts[name].revision(name)) {
+			want = []model.HostStatus{model.HostInSync}
+			if w.failedUnreleased(name) {
+				want = failed
+			}
+		}
 		if len(w.rejected[w.hosts[name].revision(name)]) > 0 && slices.Contains(want, model.HostInSync) {
 			want = w.statusOnRejected(name)
 		}

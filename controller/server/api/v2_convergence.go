@@ -52,7 +52,7 @@ func (v *v2) convergence() {
 			Status model.ConvergenceState `query:"status" enum:"pending,running,converged,failed,departed,stopped"`
 		},
 		) ([]Convergence, error) {
-			list, err := v.Services.DB.Convergences(ctx, in.Project, "", in.Host)
+			list, err := v.History.Convergences(ctx, in.Project, "", in.Host)
 			list = slices.DeleteFunc(list, func(c model.Convergence) bool {
 				return !in.has(c.FullName()) || in.Status != "" && c.State != in.Status
 			})

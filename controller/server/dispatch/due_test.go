@@ -16,13 +16,17 @@ import (
 	"volant/internal/testkit/storetest"
 )
 
-func TestAutomaticRunsInheritDueHandlers(t *testing.T) {
+func TestRunsInheritDueHandlers(t *testing.T) {
 	t.Parallel()
 	storetest.Simulate(t, func(t *testing.T) {
 		e, ana, now, _ := inGit(t, "converge: true")
 
+		byUser := model.Options{}
+		withTags := model.Options{Tags: []string{"app"}}
+		automatic := model.Options{Converge: &model.ConvergenceRun{Release: 1}}
+
 		// ends runs the job on web1. The record has no due line if handler is "-".
-		ends := func(automatic bool, outcome byte, handler string) *model.Request {
+		ends := func(o model.Options, outcome byte, handler string) *model.Request {
 			q := ask(ana, t, e, model.Options{})
 			*now = now.Add(time.Minute)
 			run := sample.Run{Begun: *now, Job: q.FullName(), Request: q.ID, Hosts: []string{"web1"}, Tasks: []sample.Task{
@@ -31,9 +35,8 @@ func TestAutomaticRunsInheritDueHandlers(t *testing.T) {
 			if handler != "-" {
 				run.Lines = []record.Line{&record.Due{Hosts: run.Hosts, FollowUps: []record.FollowUp{{Handlers: strings.Fields(handler)}}}}
 			}
-			if automatic {
-				q.Options.Converge = &model.ConvergenceRun{Release: 1}
-			}
+			q.Options.Converge = o.Converge
+			q.Options.Tags = o.Tags
 			spec, encodeErr := json.Marshal(q.RunSpec)
 			id, err := sample.Write(string(e.History.Records()), run)
 			must(t, encodeErr, err, e.History.Add(t.Context(), id))
@@ -60,7 +63,7 @@ func TestAutomaticRunsInheritDueHandlers(t *testing.T) {
 			}
 		}
 
-		release := ends(false, record.Failed, "reload")
+		release := ends(byUser, record.Failed, "reload")
 		retry, otherHost, planning := requests.ConvergenceSpec(release), requests.ConvergenceSpec(release), release.RunSpec
 		retry.Options.Hosts = []string{"web1"}
 		otherHost.Options.Hosts = []string{"web2"}
@@ -69,20 +72,31 @@ func TestAutomaticRunsInheritDueHandlers(t *testing.T) {
 		expect("on another host", otherHost, "")
 		expect("in a user's run", release.RunSpec, "reload")
 
-		ends(true, record.Failed, "restart")
+		ends(automatic, record.Failed, "restart")
 		expect("after a retry that has left another handler", retry, "restart")
 		expect("in a plan", planning, "restart")
-		ends(true, record.Unreachable, "-")
-		ends(false, record.Failed, "flush")
+		ends(automatic, record.Unreachable, "-")
+		ends(withTags, record.Failed, "flush")
 		expect("after runs that inherited nothing", retry, "flush restart")
+		ends(withTags, record.OK, "")
+		expect("after a success that inherited nothing", retry, "flush restart")
+		ends(byUser, record.Failed, "flush restart")
+		expect("after a user's run that inherited them", retry, "flush restart")
 
-		ends(false, record.OK, "")
+		plain := release.RunSpec
+		plain.Definition = &model.Definition{}
+		plain.Options.Hosts = []string{"web*"}
+		expect("in a job without converge", plain, "flush restart")
+		plain.Options.Tags = withTags.Tags
+		expect("in a run with tags", plain, "")
+
+		ends(byUser, record.OK, "")
 		expect("after a success", retry, "")
-		ends(false, record.Failed, "")
+		ends(byUser, record.Failed, "")
 		expect("after a success and a failure", retry, "")
 
-		ends(true, record.OK, "")
-		ends(true, record.Unreachable, "reload")
+		ends(automatic, record.OK, "")
+		ends(automatic, record.Unreachable, "reload")
 		expect("after the host was lost", retry, "reload")
 		storetest.Exec(t, e.DB, "UPDATE host_jobs SET rebuilt = $1", now.Add(time.Second).UnixMilli())
 		expect("on a rebuilt machine", retry, "")

@@ -344,3 +344,49 @@ func TestUndoOfAStoredReleaseMakesTheOneBeforeItReleased(t *testing.T) {
 		e.expectStatus(t, model.HostPending)
 	})
 }
+
+func TestReleaseEndsTheStatusOfARejectedRevision(t *testing.T) {
+	storetest.Simulate(t, func(t *testing.T) {
+		failed, halted := failedGate(t)
+		must(t, failed.Rollouts.Act(as(t, "carla"), halted, model.PipelineCancel, ""))
+		failed.verdict = model.GatePassed
+		failed.releaseAgain(model.HostFailed)
+
+		r, ana, id := rollingOut(t, "rollout: {waves: [1, 100%], "+gated+"}")
+		r.plan(nil)
+		wave := r.wave("web1")
+		must(t, r.Rollouts.Act(ana, id, model.PipelineUndo, ""))
+		r.undo(wave, record.HostConflict)
+		r.expectRevisions("after the undo", "rejected [web1]")
+		r.releaseAgain(model.HostPending)
+	})
+}
+
+// releaseAgain releases the rejected revision of web1 with a rollout that has no change there. web1
+// has the status before until then, and is in sync afterward.
+func (r *rig) releaseAgain(before model.HostStatus) {
+	t := r.t
+	t.Helper()
+	storetest.Exec(t, r.DB, "DELETE FROM holds")
+
+	r.wait(time.Minute)
+	id := ask(as(t, "carla"), t, r.Services, model.Options{}).ID
+	rest := &plan.Plan{Salt: []byte{1}, Options: plan.Options{Playbooks: []string{"site.yml"}}, Report: plan.Report{
+		Hosts: []string{"web1", "web2"}, Entries: []plan.Entry{{Class: plan.ClassChange, Task: plan.Task{ID: "1"}, Hosts: []string{"web2"}}},
+	}}
+	run, err := sample.Write(string(r.History.Records()), sample.Run{
+		Begun: *r.now, Job: "infra/site", Request: r.running().ID, Check: true, Hosts: rest.Report.Hosts,
+		Tasks: []sample.Task{{Name: "Write"}}, Lines: []record.Line{&record.Plan{Data: rest.Encode()}},
+	})
+	must(t, err, r.History.Add(t.Context(), run))
+	_, err = r.Reconciler.Pass(t.Context())
+	must(t, err)
+	r.expectStatus(t, before)
+
+	r.wave("web2")
+	r.wait(10 * time.Minute)
+	r.is(id, model.PipelineSucceeded, "")
+	_, err = r.Reconciler.Pass(t.Context())
+	must(t, err)
+	r.expectStatus(t, model.HostInSync)
+}

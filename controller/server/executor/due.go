@@ -26,11 +26,11 @@ func (e *Executor) PassDue(ctx context.Context, s model.RunSpec, cmd *exec.Cmd, 
 		due, err = e.dueForPlan(ctx, s)
 	case o.Plan != nil || !o.RunsJob():
 		return nil
-	case o.Repeats(), s.Converges() && !o.Variant():
+	case o.Repeats():
 		due, err = e.History.DueHandlers(ctx, s.Project, s.Job, o.Hosts, e.Now())
-	case s.Converges(): // it inherits nothing, but records what it leaves due for convergence
-	default:
-		return nil
+	case o.RunsDueHandlers(): // its limit may have patterns
+		due, err = e.History.DueHandlers(ctx, s.Project, s.Job, nil, e.Now())
+	default: // it inherits nothing, but records what it leaves due
 	}
 	text, encodeErr := json.Marshal(due)
 	cmd.Env = append(cmd.Env, record.DueVariable+"="+files.Add(string(text)))
@@ -65,8 +65,8 @@ func (e *Executor) dueAfterApplies(ctx context.Context, s model.RunSpec, digest 
 // that the last apply left due, or have left others.
 func (e *Executor) dueForPlan(ctx context.Context, s model.RunSpec) (map[string]*record.Due, error) {
 	due, err := e.dueAfterApplies(ctx, s, "")
-	onlyPreview := s.Options.PlanFor == 0 // the run that may follow it inherits nothing
-	if err != nil || onlyPreview || s.Options.Inventory != "" {
+	previewsVariant := s.Options.PlanFor == 0 && s.Options.Variant() // that run inherits nothing
+	if err != nil || previewsVariant || s.Options.Inventory != "" {
 		return due, err
 	}
 	history, historyErr := e.History.Revisions(model.Unrestricted(ctx), s.Project, s.Job)
@@ -77,7 +77,7 @@ func (e *Executor) dueForPlan(ctx context.Context, s model.RunSpec) (map[string]
 
 	for host, state := range due {
 		last := history.Hosts[host]
-		if last.Repeats && !last.Incomplete && last.Run > state.Run {
+		if later[host] == nil && !last.Incomplete && last.Run > state.Run {
 			due[host] = withHandlersOf(state, &record.Due{})
 		}
 	}

@@ -9,6 +9,15 @@ func (s RunSpec) NeedsPlan() bool {
 // RunsJob reports whether the options run a job's playbooks to change hosts.
 func (o Options) RunsJob() bool { return !o.Check && o.Undo == nil && o.Command == nil }
 
+// RunsDueHandlers reports whether the run completes the handlers that failed runs of its job have
+// left due on its hosts.
+func (o Options) RunsDueHandlers() bool {
+	if !o.RunsJob() || o.Inventory != "" {
+		return false
+	}
+	return o.Plan != nil || o.Repeats() || !o.Variant()
+}
+
 // MakesPlan reports whether the run is volant plan.
 func (o Options) MakesPlan() bool { return o.PlanFor != 0 || o.PlanOnly }
 

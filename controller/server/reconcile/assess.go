@@ -18,13 +18,15 @@ import (
 
 // The causes other than changed inputs.
 const (
-	causeRebuilt    = "The host was rebuilt"
 	causeRestored   = "The server was restored from a backup, so the host may have another revision"
 	causeAgentLost  = "The resident agent is missing or was reinstalled, so the host may be another machine"
 	causeReturned   = "The host was out of the inventory, so it may be another machine"
 	causeIncomplete = "A run of another revision has failed on the host"
-	causeRejected   = "The host has a rejected revision"
 )
+
+var otherCauses = []string{
+	causeRestored, causeAgentLost, causeReturned, causeIncomplete, runindex.CauseRebuilt, runindex.CauseOtherMachine, runindex.CauseRejected,
+}
 
 // assessment is what has happened to a host since its last run. The zero value means nothing.
 type assessment struct {
@@ -88,7 +90,7 @@ func (e *evidence) assessHost(host string, follow []string, checked map[string]s
 
 	switch {
 	case r.Started.Before(r.Rebuilt): // it has no revision, which is enough for convergence
-		return assessment{cause: runindex.Cause{Text: causeRebuilt, Status: model.HostNew}}
+		return assessment{cause: runindex.Cause{Text: runindex.CauseRebuilt, Status: model.HostNew}}
 	case r.Started.Before(e.restore.At):
 		a := unknown(causeRestored)
 		a.check = true
@@ -98,22 +100,49 @@ func (e *evidence) assessHost(host string, follow []string, checked map[string]s
 		return a
 	case r.Started.Before(e.agentLost[host]): // package watch requests the check
 		return unknown(causeAgentLost)
+	case e.mayBeOtherMachine(host):
+		a := unknown(runindex.CauseOtherMachine)
+		a.check = true
+		return a
 	case e.differsAfterRestore(host, checked):
 		return assessment{
 			cause: runindex.Cause{Text: causeRestored, Status: model.HostPending},
 			doubt: converge.Doubt{Cause: causeRestored + "."},
 			check: r.Status == model.HostUnreachable,
 		}
+	case e.staysFailedByGate(host):
+		return assessment{cause: runindex.Cause{Text: r.Cause, Status: model.HostFailed}}
 	case e.history.RunsRejected(host):
-		return assessment{cause: runindex.Cause{Text: causeRejected, Status: model.HostPending}}
+		return assessment{cause: runindex.Cause{Text: runindex.CauseRejected, Status: model.HostPending}}
 	case e.hasReturned(host):
 		a := unknown(causeReturned)
 		a.check = true
 		return a
 	case e.hasPartOfAnotherRevision(host):
-		return assessment{doubt: converge.Doubt{Cause: causeIncomplete + ".", Wait: "Run the job, or roll it back."}}
+		a := assessment{doubt: converge.Doubt{Cause: causeIncomplete + ".", Wait: "Run the job, or roll it back."}}
+		if r.Found() == model.HostInSync { // no check shows that the rest of the run is not needed
+			a.cause = runindex.Cause{Text: causeIncomplete, Status: model.HostFailed}
+		}
+		return a
 	}
 	return e.assessInputs(host, follow)
+}
+
+// mayBeOtherMachine reports whether another job has found a sign of a rebuild, and no run of this
+// one has reached the host since.
+func (e *evidence) mayBeOtherMachine(host string) bool {
+	r := e.results[host]
+	missedSince := r.Status == model.HostUnreachable && e.rows[host].Cause == runindex.CauseOtherMachine+"."
+	return r.Cause == runindex.CauseOtherMachine || missedSince
+}
+
+// staysFailedByGate reports whether the index has given a host the status Failed only because its
+// revision has failed a gate, and that still holds.
+func (e *evidence) staysFailedByGate(host string) bool {
+	r := e.results[host]
+	applied := e.history.ByID(e.history.Hosts[host].Revision)
+	failedGate := applied != nil && applied.Status == revision.Rejected && applied.Gate
+	return failedGate && r.Caused && r.Status == model.HostFailed
 }
 
 // hasReturned reports whether a host was out of a dynamic inventory since its last run, but too
@@ -134,7 +163,7 @@ func (e *evidence) hasPartOfAnotherRevision(host string) bool {
 	}
 
 	hasEnded := r.Run >= applied.Run
-	return hasEnded && r.Found() != model.HostInSync
+	return hasEnded && (r.Found() != model.HostInSync || e.failedIn[applied.Run][host])
 }
 
 // differsAfterRestore reports whether a host of a converging job was visited after a restore, but
@@ -232,7 +261,8 @@ func (e *evidence) keepCause(host string, recorded bool) assessment {
 		cause = cmp.Or(cause, strings.TrimSuffix(e.rows[host].Cause, "."))
 	}
 
-	isOfInputs := !slices.Contains([]string{"", causeRebuilt, causeRestored, causeAgentLost, causeReturned, causeIncomplete, causeRejected}, cause)
+	isOfGate := r.Caused && r.Status == model.HostFailed
+	isOfInputs := cause != "" && !isOfGate && !slices.Contains(otherCauses, cause)
 	presentKnown := e.now.Inventory != nil && e.secrets.complete()
 	if !isOfInputs || (recorded && presentKnown) {
 		return assessment{}

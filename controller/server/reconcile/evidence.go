@@ -27,6 +27,7 @@ type evidence struct {
 	sets      map[string]store.RunInputSet // by run
 	restore   model.Restore
 	agentLost map[string]time.Time
+	failedIn  map[string]map[string]bool   // by run and host; see readFailures
 	skippable map[string]*inputs.Skippable // by revision; see skippableOf
 
 	// These are set by setPresent.
@@ -90,6 +91,10 @@ func (rc *Service) readEvidence(ctx context.Context, project string, j *jobs.Job
 	}
 	maps.DeleteFunc(e.results, func(host string, _ store.HostResult) bool { return rows[host].State == model.ConvergenceDeparted })
 
+	if err := rc.readFailures(ctx, e); err != nil {
+		return nil, err
+	}
+
 	runs := map[string]bool{}
 	for host, r := range e.results {
 		runs[r.Run] = true
@@ -105,6 +110,27 @@ func (rc *Service) readEvidence(ctx context.Context, project string, j *jobs.Job
 		return nil, err
 	}
 	return e, rc.loadSnapshots(ctx, e)
+}
+
+// readFailures reads the failures of the runs that left a host of a converging job incomplete
+// before a check found it in sync.
+func (rc *Service) readFailures(ctx context.Context, e *evidence) (err error) {
+	if !e.job.Converge.On {
+		return nil
+	}
+
+	e.failedIn = map[string]map[string]bool{}
+	for host, r := range e.results {
+		applied := e.history.Hosts[host]
+		checkedSince := r.Run > applied.Run && r.Found() == model.HostInSync
+		if _, known := e.failedIn[applied.Run]; known || !applied.Incomplete || !checkedSince {
+			continue
+		}
+		if e.failedIn[applied.Run], err = rc.History.FailedHosts(ctx, applied.Run); err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 func (rc *Service) lostAgents(ctx context.Context, project string, j *jobs.Job) (map[string]time.Time, error) {

@@ -67,6 +67,9 @@ func (h History) Decide(f Facts) Decision {
 	case f.Hold != nil && f.Hold.ByGate():
 		d.Status = model.HostFailed
 		d.Rollout = f.Hold.Request
+	case applied.failedGate() && d.Applied.Incomplete && f.Before == model.HostFailed: // also in a new rollout of it
+		d.Status = model.HostFailed
+		d.Rollout = applied.Request
 	case !h.RunsRejected(f.Host):
 	case applied.failedGate() && (f.Before == model.HostFailed || f.Found == model.HostInSync):
 		d.Status = model.HostFailed

@@ -66,7 +66,11 @@ func (h *History) add(ctx context.Context, id string) error {
 	if err != nil {
 		return fmt.Errorf("%w: %w", ErrRecord, err)
 	}
-	if err := h.write(ctx, func(tx *store.Tx) error { return h.index(ctx, tx, h.records, r) }); err != nil {
+	due, err := h.dueAfter(ctx, r)
+	if err != nil {
+		return err
+	}
+	if err := h.write(ctx, func(tx *store.Tx) error { return h.index(ctx, tx, h.records, r, due) }); err != nil {
 		return err
 	}
 	if h.projects.Facts != nil {
@@ -87,13 +91,15 @@ type indexer struct {
 	revisions *revisionCache
 	report    *record.Report
 	run       *store.IndexedRun
-	recaps    []*record.HostRecap // sorted by host, like the run's host set
-	hosts     map[string]int64    // ids by name
+	recaps    []*record.HostRecap    // sorted by host, like the run's host set
+	hosts     map[string]int64       // ids by name
+	due       map[string]*record.Due // see dueAfter
 
-	before  map[int64]store.HostJob   // the job's results before this run
-	results map[string]*store.HostJob // of this run; nil if it changes no status
-	pending map[hostFinding]bool      // pending changes on hosts that were applied before
-	present *inputs.State             // the inputs of this run, made on demand
+	before   map[int64]store.HostJob   // the job's results before this run
+	results  map[string]*store.HostJob // of this run; nil if it changes no status
+	pending  map[hostFinding]bool      // pending changes on hosts that were applied before
+	present  *inputs.State             // the inputs of this run, made on demand
+	rejected map[Cause][]int64         // the hosts that would be in sync, but for their rejected revision
 }
 
 type hostFinding struct {
@@ -101,8 +107,8 @@ type hostFinding struct {
 	finding *record.Finding
 }
 
-func (h *History) index(ctx context.Context, tx *store.Tx, dir record.Dir, r *record.Report) error {
-	x := &indexer{tx: tx, revisions: &h.revisions, report: r, recaps: slices.Clone(r.Recaps()), hosts: map[string]int64{}}
+func (h *History) index(ctx context.Context, tx *store.Tx, dir record.Dir, r *record.Report, due map[string]*record.Due) error {
+	x := &indexer{tx: tx, revisions: &h.revisions, report: r, due: due, recaps: slices.Clone(r.Recaps()), hosts: map[string]int64{}}
 	slices.SortFunc(x.recaps, func(a, b *record.HostRecap) int { return strings.Compare(a.Host, b.Host) })
 	x.recaps = slices.CompactFunc(x.recaps, func(a, b *record.HostRecap) bool { return a.Host == b.Host })
 	x.run = indexedRun(r, x.recaps)
@@ -110,8 +116,8 @@ func (h *History) index(ctx context.Context, tx *store.Tx, dir record.Dir, r *re
 		return err
 	}
 	for _, step := range []func(context.Context) error{
-		x.saveInventory, x.saveHostSet, x.saveJob, x.saveRun, x.saveInputs, x.noteRebuilt, x.evaluate, x.saveFindings, x.keepPending, x.keepGateFailures,
-		x.saveStatuses, x.saveMachines, x.saveReversals, x.revealDrift,
+		x.saveInventory, x.saveHostSet, x.saveJob, x.saveRun, x.saveInputs, x.noteRebuilt, x.evaluate, x.saveFindings, x.failDueHosts, x.keepPending,
+		x.keepGateFailures, x.saveStatuses, x.saveRejected, x.saveMachines, x.saveReversals, x.revealDrift,
 	} {
 		if err := step(ctx); err != nil {
 			return err

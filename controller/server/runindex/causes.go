@@ -9,6 +9,13 @@ import (
 	"volant/controller/server/store"
 )
 
+// The texts of the causes that the index sets itself. Package reconcile keeps or ends them.
+const (
+	CauseRebuilt      = "The host was rebuilt"
+	CauseOtherMachine = "Another job has found that the host may be another machine"
+	CauseRejected     = "The host runs a rejected revision"
+)
+
 // Cause is something that has happened since the last run of a job on a host, such as a changed
 // secret. It is shown as a finding until the next run there.
 type Cause struct {
@@ -53,41 +60,48 @@ func (h *History) SetCauses(ctx context.Context, job int64, results map[string]s
 			return err
 		}
 
-		updates := map[causeUpdate][]int64{}
-		byRun := map[string]transitions{}
+		unchanged := map[string]store.HostResult{}
 		for _, host := range hosts {
-			r := current[host]
-			if r.Run != results[host].Run || r.Status != results[host].Status {
-				continue
-			}
-
-			u, _ := updateOf(r, causes[host])
-			updates[u] = append(updates[u], r.Host)
-			if u.status == r.Status {
-				continue
-			}
-			if byRun[r.Run] == nil {
-				byRun[r.Run] = transitions{}
-			}
-			byRun[r.Run].add(r.Host, r.Status, u.status)
-		}
-
-		for u, ids := range updates {
-			if err := tx.SetCause(ctx, job, ids, u.text, u.status, u.caused, now); err != nil {
-				return err
+			r, was := current[host], results[host]
+			if r.Run == was.Run && r.Status == was.Status && r.Cause == was.Cause {
+				unchanged[host] = r
 			}
 		}
-		for run, changes := range byRun {
-			at := &store.IndexedRun{Run: model.Run{ID: run, Started: now, Finished: now}, JobID: job}
-			if err := tx.AddStatusChanges(ctx, changes.rows(at, nil)); err != nil {
-				return err
-			}
-		}
-		return nil
+		return saveCauses(ctx, tx, job, unchanged, causes, now)
 	})
 }
 
+// saveCauses gives current results of a job their causes.
+func saveCauses(ctx context.Context, tx *store.Tx, job int64, results map[string]store.HostResult, causes map[string]Cause, now time.Time) error {
+	updates := map[causeUpdate][]int64{}
+	byRun := map[string]transitions{}
+	for host, r := range results {
+		u, _ := updateOf(r, causes[host])
+		updates[u] = append(updates[u], r.Host)
+		if u.status == r.Status {
+			continue
+		}
+		if byRun[r.Run] == nil {
+			byRun[r.Run] = transitions{}
+		}
+		byRun[r.Run].add(r.Host, r.Status, u.status)
+	}
+
+	for u, ids := range updates {
+		if err := tx.SetCause(ctx, job, ids, u.text, u.status, u.caused, now); err != nil {
+			return err
+		}
+	}
+	for run, changes := range byRun {
+		at := &store.IndexedRun{Run: model.Run{ID: run, Started: now, Finished: now}, JobID: job}
+		if err := tx.AddStatusChanges(ctx, changes.rows(at, nil)); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
 // showsCause reports whether a cause explains a status, so that it is listed among the findings.
-func showsCause(status model.HostStatus) bool {
-	return status == model.HostPending || status == model.HostNew || status == model.HostUnknown
+func showsCause(r *store.HostJob) bool {
+	return r.Caused || r.Status == model.HostPending || r.Status == model.HostNew || r.Status == model.HostUnknown
 }

@@ -136,7 +136,7 @@ func (h *History) findHost(ctx context.Context, name string) (*store.Host, []mod
 	if err != nil || name == "" {
 		return host, nil, err
 	}
-	rows, err := h.db.Convergences(ctx, "", "", name)
+	rows, err := h.Convergences(ctx, "", "", name)
 	if err != nil {
 		return nil, nil, err
 	}

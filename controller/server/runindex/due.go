@@ -39,7 +39,7 @@ func (h *History) DueHandlers(ctx context.Context, project, job string, hosts []
 	s := &dueSearch{
 		history: h, job: id, hosts: slices.Sorted(slices.Values(hosts)), applied: history.Hosts, rebuilt: rebuilt,
 		reader: newRevisionReader(h.db.Reader, nil, nil, reversals), settled: map[string]bool{},
-		succeeded: map[string]string{}, due: map[string]*record.Due{},
+		succeeded: map[string]string{}, inheriting: map[int64]bool{}, due: map[string]*record.Due{},
 	}
 	maps.Copy(s.settled, former)
 	for i := range runs {
@@ -62,6 +62,8 @@ type dueSearch struct {
 	settled   map[string]bool   // the hosts for which earlier runs do not matter
 	succeeded map[string]string // by host: the last run that has succeeded on it, once looked up
 	due       map[string]*record.Due
+
+	inheriting map[int64]bool // see inherits
 }
 
 // add adds what a run has left due.
@@ -74,13 +76,10 @@ func (s *dueSearch) add(ctx context.Context, run *store.IndexedRun) error {
 	if err != nil {
 		return err
 	}
-	inherited := q != nil && (q.Options.Repeats() || q.Options.Plan != nil)
-	if q != nil {
-		tracked := inherited || q.Converges()
-		if !tracked || q.Options.Inventory != "" {
-			return nil
-		}
+	if q != nil && q.Options.Inventory != "" {
+		return nil
 	}
+	inherited := q == nil || q.Options.RunsDueHandlers()
 
 	lines, err := s.read(ctx, run.ID)
 	for _, host := range hosts {
@@ -103,16 +102,22 @@ func (s *dueSearch) add(ctx context.Context, run *store.IndexedRun) error {
 	return err
 }
 
-// read returns the due lines of a run by host. A missing or damaged record is not an error.
+// read returns the due lines of a run that has ended, by host. A missing or damaged record is not
+// an error.
 func (s *dueSearch) read(ctx context.Context, run string) (lines map[string]*record.Due, _ error) {
 	_, summary, err := s.history.Summary(ctx, run)
 	if errors.Is(err, store.ErrUnavailable) {
 		return nil, err
 	}
-	if err == nil {
+	if err == nil && summary.State != record.StateRunning && mayHaveDueLines(summary) {
 		lines, _ = summary.ReadDue() // it returns the lines before the damage
 	}
 	return lines, nil
+}
+
+// mayHaveDueLines reports whether a record is worth reading. In 0.4.0, only applies had such lines.
+func mayHaveDueLines(s *record.Summary) bool {
+	return s.PlanDigest != "" || !PredatesInputs(s.Release)
 }
 
 // hostsOf returns the wanted hosts on which a run may have left something that is still due.
@@ -138,21 +143,29 @@ func (s *dueSearch) hostsOf(ctx context.Context, run *store.IndexedRun) (hosts [
 	return hosts, nil
 }
 
-// succeededAfter reports whether a later run than the given one has succeeded on a host.
+// succeededAfter reports whether a later run than the given one has succeeded on a host, and has
+// run the handlers that were due.
 func (s *dueSearch) succeededAfter(ctx context.Context, host, run string) (bool, error) {
 	last := s.applied[host]
 	if last.Run <= run {
 		return false, nil
 	}
 	if !last.Incomplete {
-		return true, nil
+		if inherits, err := s.inherits(ctx, last.Request); inherits || err != nil {
+			return inherits, err
+		}
 	}
 
 	if _, known := s.succeeded[host]; !known {
-		found, err := s.history.db.LatestHostRun(ctx, s.job, host, false, func(r *store.HostRun) bool {
-			return r.Sender == "" && ranToItsEnd(&r.IndexedRun) && (r.Outcome == record.OK || r.Outcome == record.Changed)
+		var requestErr error
+		found, err := s.history.db.LatestHostRun(ctx, s.job, host, false, func(r *store.HostRun) (matches bool) {
+			completed := r.Outcome == record.OK || r.Outcome == record.Changed
+			if r.Sender == "" && ranToItsEnd(&r.IndexedRun) && completed {
+				matches, requestErr = s.inherits(ctx, r.Request)
+			}
+			return matches || requestErr != nil
 		})
-		if err != nil {
+		if err := errors.Join(err, requestErr); err != nil {
 			return false, err
 		}
 		s.succeeded[host] = ""
@@ -161,4 +174,19 @@ func (s *dueSearch) succeededAfter(ctx context.Context, host, run string) (bool,
 		}
 	}
 	return s.succeeded[host] > run, nil
+}
+
+// inherits reports whether the run of a request was given the handlers that were due. One whose
+// request is gone counts as an ordinary run.
+func (s *dueSearch) inherits(ctx context.Context, request int64) (bool, error) {
+	if inherits, known := s.inheriting[request]; known {
+		return inherits, nil
+	}
+
+	q, err := s.history.db.Request(ctx, request)
+	if err != nil {
+		return false, err
+	}
+	s.inheriting[request] = q == nil || q.Options.RunsDueHandlers()
+	return s.inheriting[request], nil
 }

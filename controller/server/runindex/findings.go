@@ -114,7 +114,7 @@ func collect(results []store.HostJob, rows []store.Finding, hosts map[int64]stri
 	slices.SortFunc(open, func(a, b named) int { return CompareNames(a.host, b.host) })
 	c := &collector{hosts: hosts, jobs: jobs, byKey: map[findingKey]*Finding{}, list: []*Finding{}}
 	for _, r := range open {
-		if r.Cause != "" && showsCause(r.Status) {
+		if r.Cause != "" && showsCause(r.HostJob) {
 			c.add(r.HostJob, r.Status, &findingRow{Finding: store.Finding{Task: r.Cause}}, true)
 		}
 		if r.Caused { // its run has found nothing

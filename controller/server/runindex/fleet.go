@@ -164,7 +164,7 @@ func (h *History) loadFleet(ctx context.Context, group string) (*Fleet, error) {
 	if err != nil {
 		return nil, err
 	}
-	convergences, err := h.db.Convergences(ctx, "", "", "")
+	convergences, err := h.Convergences(ctx, "", "", "")
 	if err != nil {
 		return nil, err
 	}

@@ -14,9 +14,6 @@ import (
 	"volant/controller/server/store"
 )
 
-// RejectedFinding explains the status of a host that would be in sync, but for its revision.
-const RejectedFinding = "The host runs a rejected revision"
-
 func gateFinding(rollout int64) string { return fmt.Sprintf("Rollout %d failed a gate", rollout) }
 
 // keepGateFailures gives the hosts of a run the status that revision.History.Decide derives from
@@ -33,13 +30,11 @@ func (x *indexer) keepGateFailures(ctx context.Context) error {
 	}
 	held := model.HoldsByHost(slices.DeleteFunc(holds, func(h model.Hold) bool { return !h.ByGate() || x.run.ID < h.Run }))
 
-	type verdict struct {
-		status model.HostStatus
-		text   string
-	}
-	hostsBy := map[verdict][]string{}
+	x.rejected = map[Cause][]int64{}
+	failedBy := map[int64][]string{} // by rollout
 	for _, r := range x.recaps {
-		f := revision.Facts{Host: r.Host, Found: model.HostInSync, Before: x.before[x.hosts[r.Host]].Status, Hold: held[r.Host]}
+		id := x.hosts[r.Host]
+		f := revision.Facts{Host: r.Host, Found: model.HostInSync, Before: x.before[id].Status, Hold: held[r.Host]}
 		if result := x.results[r.Host]; result != nil {
 			f.Found = result.Status
 		} else if !x.report.Variant.IsZero() {
@@ -47,29 +42,39 @@ func (x *indexer) keepGateFailures(ctx context.Context) error {
 		}
 
 		d := history.Decide(f)
-		v := verdict{d.Status, gateFinding(d.Rollout)}
-		if d.Rollout == 0 {
-			v.text = RejectedFinding
+		cause := Cause{Text: CauseRejected, Status: d.Status}
+		if d.Rollout != 0 {
+			cause.Text = gateFinding(d.Rollout)
 		}
-		if d.Rollout != 0 || d.Status != f.Found {
-			hostsBy[v] = append(hostsBy[v], r.Host)
+
+		onlyByRevision := f.Found == model.HostInSync && f.Hold == nil
+		switch {
+		case d.Rollout != 0 && !onlyByRevision:
+			failedBy[d.Rollout] = append(failedBy[d.Rollout], r.Host)
+		case d.Status != f.Found:
+			x.results[r.Host] = &store.HostJob{Job: x.run.JobID, Host: id, Status: d.Status, Started: x.run.Started, Run: x.run.ID}
+			x.rejected[cause] = append(x.rejected[cause], id)
 		}
 	}
 
-	for v, hosts := range hostsBy {
-		var members []int
-		for _, host := range hosts {
-			members = append(members, int(x.hosts[host]))
-		}
-		row := &store.Finding{Task: v.text, State: record.StateFailed, Members: record.Ranges(members)}
-		if v.status.Differs() {
-			row.State = record.StateChanged
-		}
-		if err := x.tx.AddFinding(ctx, x.run, row, len(members)); err != nil {
+	for rollout, hosts := range failedBy {
+		if err := x.replaceResults(ctx, hosts, model.HostFailed, gateFinding(rollout)); err != nil {
 			return err
 		}
-		for _, host := range hosts {
-			x.results[host] = &store.HostJob{Job: x.run.JobID, Host: x.hosts[host], Status: v.status, Started: x.run.Started, Run: x.run.ID, Finding: row.ID}
+	}
+	return nil
+}
+
+// saveRejected stores a rejected revision as the cause of a status, and not as a result of the run,
+// so that it ends when the revision is released. The results must exist.
+func (x *indexer) saveRejected(ctx context.Context) error {
+	for cause, hosts := range x.rejected {
+		hosts = slices.DeleteFunc(hosts, func(host int64) bool { return x.before[host].Run > x.run.ID })
+		if len(hosts) == 0 {
+			continue
+		}
+		if err := x.tx.SetCause(ctx, x.run.JobID, hosts, cause.Text, cause.Status, true, x.run.Started); err != nil {
+			return err
 		}
 	}
 	return nil

@@ -2,9 +2,13 @@ package runindex
 
 import (
 	"context"
+	"errors"
 	"maps"
 	"slices"
 	"time"
+
+	"volant/controller/server/model"
+	"volant/controller/server/store"
 )
 
 // A host whose machine ID changes was rebuilt. No earlier run says anything about it, in any job
@@ -12,9 +16,13 @@ import (
 
 // noteRebuilt records the hosts on which the run has found another machine than the job's last run.
 func (x *indexer) noteRebuilt(ctx context.Context) error {
-	return x.eachMachine(ctx, func(host int64, old, machine string) error {
+	others := otherJobs{}
+	err := x.eachMachine(ctx, func(host int64, old, machine string) error {
 		if old == "" {
 			return nil
+		}
+		if err := others.add(x.tx.OtherJobsOnMachine(ctx, x.run.JobID, host, x.run.Started)); err != nil {
+			return err
 		}
 
 		// Revisions date a run by its request, and that of this run must count.
@@ -28,13 +36,79 @@ func (x *indexer) noteRebuilt(ctx context.Context) error {
 		}
 		return x.tx.ReplaceMachine(ctx, host, old, machine, at)
 	})
+	if err != nil {
+		return err
+	}
+	return others.setCause(ctx, x.tx, Cause{Text: CauseRebuilt, Status: model.HostNew}, finishedAt(x.run))
 }
 
-// saveMachines records the machines that the job has not known. Their results must exist.
+// saveMachines records the machines that the job has not known. Their results must exist. Other
+// jobs with its inventory may know another machine. That proves no rebuild, since a playbook can
+// choose the address of a host.
 func (x *indexer) saveMachines(ctx context.Context) error {
-	return x.eachMachine(ctx, func(host int64, _, machine string) error {
-		return x.tx.SetMachine(ctx, x.run.JobID, host, machine)
+	project, _ := x.serverJob()
+	others := otherJobs{}
+	err := x.eachMachine(ctx, func(host int64, _, machine string) error {
+		if err := x.tx.SetMachine(ctx, x.run.JobID, host, machine); err != nil {
+			return err
+		}
+		return others.add(x.tx.JobsOnOtherMachine(ctx, project, x.run.JobID, host, x.run.Started))
 	})
+	if err != nil {
+		return err
+	}
+	return others.setCause(ctx, x.tx, otherMachine, finishedAt(x.run))
+}
+
+// NoteLostAgents tells the other jobs on some machines that the watch of PROJECT/JOB has found
+// their resident agents missing or reinstalled. lost has the time by host.
+func NoteLostAgents(ctx context.Context, tx *store.Tx, job string, lost map[string]time.Time, now time.Time) error {
+	id, idErr := tx.JobID(ctx, job)
+	results, err := tx.HostResults(ctx, id)
+	if err := errors.Join(idErr, err); err != nil {
+		return err
+	}
+
+	others := otherJobs{}
+	for host, at := range lost {
+		if err := others.add(tx.OtherJobsOnMachine(ctx, id, results[host].Host, at)); err != nil {
+			return err
+		}
+	}
+	return others.setCause(ctx, tx, otherMachine, now)
+}
+
+var otherMachine = Cause{Text: CauseOtherMachine, Status: model.HostUnknown}
+
+// otherJobs has, by job, the hosts about which another job has learned something.
+type otherJobs map[int64][]string
+
+// add takes the result of a query: the name of one host by job.
+func (o otherJobs) add(hostByJob map[int64]string, err error) error {
+	for job, host := range hostByJob {
+		o[job] = append(o[job], host)
+	}
+	return err
+}
+
+// setCause gives all the hosts a cause.
+func (o otherJobs) setCause(ctx context.Context, tx *store.Tx, cause Cause, now time.Time) error {
+	for job, hosts := range o {
+		results, err := tx.HostResults(ctx, job)
+		if err != nil {
+			return err
+		}
+
+		causes := map[string]Cause{}
+		for _, host := range hosts {
+			causes[host] = cause
+		}
+		maps.DeleteFunc(results, func(host string, _ store.HostResult) bool { return causes[host] != cause })
+		if err := saveCauses(ctx, tx, job, results, causes, now); err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 // eachMachine calls do for each host of the run whose machine differs from the stored one.

@@ -8,6 +8,7 @@ import (
 	"strings"
 	"time"
 
+	"volant/controller/record"
 	"volant/controller/server/model"
 	"volant/controller/server/revision"
 	"volant/controller/server/store"
@@ -120,4 +121,21 @@ func (h *History) PresentRevisions(ctx context.Context, project, job string) (re
 		r.Incomplete = slices.DeleteFunc(r.Incomplete, hasDeparted)
 	}
 	return history, err
+}
+
+// FailedHosts returns the hosts on which a task of a run has failed.
+func (h *History) FailedHosts(ctx context.Context, id string) (map[string]bool, error) {
+	run, err := h.db.RunOutcomes(ctx, id)
+	if run == nil {
+		return nil, err
+	}
+
+	names, err := h.db.HostSetNames(ctx, run.HostSet)
+	failed := map[string]bool{}
+	for place, outcome := range run.Outcomes.All {
+		if outcome == record.Failed {
+			failed[names[place]] = true
+		}
+	}
+	return failed, err
 }

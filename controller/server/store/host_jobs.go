@@ -108,3 +108,20 @@ func (tx *Tx) AdvanceHostsInSync(ctx context.Context, r *IndexedRun) error {
 	return tx.execute(ctx, `UPDATE host_jobs SET at = $1, run = $2, inventory = $3 WHERE job = $4 AND run < $2 AND state = 'ok'
 		AND host IN (SELECT host FROM set_hosts WHERE host_set = $5)`, r.Started.UnixMilli(), r.ID, r.Inventory, r.JobID, r.HostSet)
 }
+
+// JobHost names a host of PROJECT/JOB.
+type JobHost struct{ Job, Host string }
+
+// DriftedAndFailed returns the results that have one of these two statuses. host filters unless it
+// is empty.
+func (r Reader) DriftedAndFailed(ctx context.Context, host string) (map[JobHost]model.HostStatus, error) {
+	var f filter
+	f.add("h.state <> 'ok' AND h.state IN (?, ?)", string(model.HostDrifted), string(model.HostFailed))
+	f.add(currentResult)
+	f.addIf("o.name = ?", host)
+	scan := func(rows *sql.Rows, key *JobHost, status *model.HostStatus) error {
+		return rows.Scan(&key.Job, &key.Host, status)
+	}
+	return selectKeyed(ctx, r, scan, "SELECT j.name, o.name, h.state"+hostJobsWithInventories+
+		" JOIN jobs j ON j.id = h.job JOIN hosts o ON o.id = h.host"+f.where(), f.args...)
+}

@@ -3,6 +3,7 @@ package store
 import (
 	"context"
 	"time"
+	"unicode/utf8"
 )
 
 // RebuiltHosts returns the hosts of PROJECT/JOB whose machine ID has changed, each with the start
@@ -27,4 +28,25 @@ func (tx *Tx) SetMachine(ctx context.Context, job, host int64, machine string) e
 // job may have the same name for another host.
 func (tx *Tx) ReplaceMachine(ctx context.Context, host int64, old, machine string, at time.Time) error {
 	return tx.execute(ctx, "UPDATE host_jobs SET machine = $1, rebuilt = $2 WHERE host = $3 AND machine = $4", machine, at.UnixMilli(), host, old)
+}
+
+// otherJobsOnHost selects the results of other jobs than $1 on the host $2 that are older than $3.
+const otherJobsOnHost = `SELECT other.job, o.name FROM host_jobs own
+	JOIN host_jobs other ON other.host = own.host AND other.job <> own.job
+	JOIN hosts o ON o.id = own.host JOIN jobs j ON j.id = other.job
+	WHERE own.job = $1 AND own.host = $2 AND other.at < $3 AND own.machine <> '' AND other.machine <> ''`
+
+// OtherJobsOnMachine returns the name of a host for each other job that knows the same machine as a
+// job does, and has not run there since a time.
+func (r Reader) OtherJobsOnMachine(ctx context.Context, job, host int64, since time.Time) (map[int64]string, error) {
+	return selectMap[int64, string](ctx, r, otherJobsOnHost+" AND other.machine = own.machine", job, host, since.UnixMilli())
+}
+
+// JobsOnOtherMachine is OtherJobsOnMachine for the jobs that know another machine, although they
+// have the same project and inventory.
+func (r Reader) JobsOnOtherMachine(ctx context.Context, project string, job, host int64, since time.Time) (map[int64]string, error) {
+	prefix := project + "/"
+	return selectMap[int64, string](ctx, r, otherJobsOnHost+`
+		AND other.machine <> own.machine AND other.inventory = own.inventory AND substr(j.name, 1, $4) = $5`,
+		job, host, since.UnixMilli(), utf8.RuneCountInString(prefix), prefix)
 }

@@ -139,6 +139,9 @@ func (p *views) convergence(ctx context.Context, rows []model.Convergence, back 
 			key.Request, key.Run = c.Request, c.Run
 			lacking.add(key, c.Host, time.Time{})
 		case model.ConvergencePending:
+			if c.Differs { // its finding is listed, unless that is silenced
+				continue
+			}
 			key := line("waits", "Pending")
 			key.Why = cmp.Or(c.Why, strings.TrimSpace(c.Cause+" A run is about to start."))
 			if c.Misses > 0 { // otherwise the run is that of an earlier revision

@@ -176,7 +176,7 @@ func (p *jobPages) showJob(w http.ResponseWriter, r *http.Request, status int, p
 	}
 	if err == nil && page.Job.Converge.On {
 		var rows []model.Convergence
-		rows, err = p.Services.DB.Convergences(r.Context(), project, name, "")
+		rows, err = p.History.Convergences(r.Context(), project, name, "")
 		page.Convergence = p.convergence(r.Context(), rows, address)
 	}
 	if err == nil {

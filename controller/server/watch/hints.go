@@ -138,7 +138,7 @@ func (s *Service) pass(ctx context.Context, now time.Time) error {
 		return err
 	}
 	s.stored = now
-	return errors.Join(err, s.storeStatuses(ctx, now))
+	return errors.Join(err, s.shareLostAgents(ctx, now), s.storeStatuses(ctx, now))
 }
 
 // assign adds the jobs that are this server's now, and stops the listeners of others.

@@ -32,6 +32,8 @@ type host struct {
 	// registered is set once the host has had a set, and agentLost while it has none again.
 	registered bool
 	agentLost  time.Time
+	// unsharedLoss is the last agentLost until the other jobs on the host have been told.
+	unsharedLoss time.Time
 
 	HostLimit
 	stored *model.WatchStatus
@@ -67,6 +69,7 @@ func (h *host) noteAgent(now time.Time) {
 	if lacksSet && h.registered {
 		h.registered = false
 		h.agentLost = now.UTC().Truncate(time.Millisecond)
+		h.unsharedLoss = h.agentLost
 		h.tries = 0
 	}
 }

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"volant/controller/server/model"
+	"volant/controller/server/runindex"
 	"volant/controller/server/store"
 	"volant/wire"
 )
@@ -102,5 +103,30 @@ func (s *Service) storeStatuses(ctx context.Context, now time.Time) error {
 		c.job.hosts[c.host].stored = c.status
 	}
 	s.Changes.Add()
+	return nil
+}
+
+// shareLostAgents tells the other jobs on a host that its agent was found missing or reinstalled.
+func (s *Service) shareLostAgents(ctx context.Context, now time.Time) error {
+	for _, j := range s.jobs {
+		lost := map[string]time.Time{}
+		for name, h := range j.hosts {
+			if !h.unsharedLoss.IsZero() && len(lost) < storeBatch {
+				lost[name] = h.unsharedLoss
+			}
+		}
+		if len(lost) == 0 {
+			continue
+		}
+
+		err := s.DB.Update(ctx, func(tx *store.Tx) error { return runindex.NoteLostAgents(ctx, tx, j.String(), lost, now) })
+		if err != nil {
+			return err
+		}
+		for name := range lost {
+			j.hosts[name].unsharedLoss = time.Time{}
+		}
+		s.Changes.Add()
+	}
 	return nil
 }

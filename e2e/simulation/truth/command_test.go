@@ -26,9 +26,10 @@ type command struct {
 	job       string
 	version   version
 	password  string
-	plan      *plan.Plan // that it applies
-	inventory inventory  // at its start
-	hosts     []string   // that its play and its limit select
+	plan      *plan.Plan             // that it applies
+	due       map[string]*record.Due // from earlier runs
+	inventory inventory              // at its start
+	hosts     []string               // that its play and its limit select
 }
 
 func (c *command) name() string           { return c.args[0] }
@@ -109,6 +110,11 @@ func parseCommand(cmd *exec.Cmd, passed []string, all inventory) (c *command, er
 			return nil, err
 		}
 		c.password = variables[secret].Text
+	}
+	if path := c.env[record.DueVariable]; path != "" {
+		if err := json.Unmarshal([]byte(c.file(path)), &c.due); err != nil {
+			return nil, err
+		}
 	}
 	c.version, err = readVersion(c.dir, c.job)
 	return c, err

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"volant/controller/server/model"
+	"volant/controller/server/runindex"
 	"volant/controller/server/store"
 )
 
@@ -24,16 +25,19 @@ type machine struct {
 	// lastWord has the jobs whose last run on it was a check that has missed it or has found that
 	// another version would change it. That status stays until the next run.
 	lastWord map[string]bool
+
+	reloadFails bool
+	unloaded    map[string]bool // the jobs whose service has not loaded its files
 }
 
-// disguised reports whether nothing has told a job that the machine was rebuilt.
-func (m *machine) disguised(job string) bool { return m.rebuilt && !m.seenBy[job] }
+// disguised reports whether no job has had a sign that the machine was rebuilt.
+func (m *machine) disguised() bool { return m.rebuilt && len(m.seenBy) == 0 }
 
 func (w *world) newMachine() *machine {
 	return &machine{
 		id: digest(w.next()), online: true,
 		files: map[string]files{}, before: map[*process]files{}, had: map[string]bool{}, seenBy: map[string]bool{},
-		lastWord: map[string]bool{},
+		lastWord: map[string]bool{}, unloaded: map[string]bool{},
 	}
 }
 
@@ -184,9 +188,18 @@ func (w *world) rebuild(host string) {
 	}
 }
 
+// empty removes all files of a host, which keeps its machine ID.
+func (w *world) empty(host string) {
+	w.note("%s is emptied", host)
+	w.change(func() { clear(w.machines[host].files) })
+}
+
 // reportLostAgent does the work of the watch service.
 func (w *world) reportLostAgent(host string) {
 	w.update(func(ctx context.Context, tx *store.Tx) error {
+		if err := runindex.NoteLostAgents(ctx, tx, project+"/"+base, map[string]time.Time{host: w.now()}, w.now()); err != nil {
+			return err
+		}
 		return tx.PutWatchStatus(ctx, &model.WatchStatus{
 			Project: project, Job: base, Host: host, Problem: "no resident agent", Updated: w.now(), AgentLost: w.now(),
 		})

@@ -138,6 +138,9 @@ func (w *world) mismatch(job, host string) string {
 			return fmt.Sprintf("its %s is %.200q instead of %.200q", name, text, wanted[name])
 		}
 	}
+	if w.machines[host].unloaded[job] {
+		return "its service has not loaded the files"
+	}
 	return ""
 }
 
@@ -193,7 +196,7 @@ func (w *world) eachClaim(jobs []string, visit func(job, host string, claims []s
 		claims := w.claims(host, fleet)
 		for _, job := range jobs {
 			selected := pattern(job) == "all" || pattern(job) == w.inventory[host].group
-			if m := w.machines[host]; selected && m != nil && !m.disguised(job) {
+			if m := w.machines[host]; selected && m != nil && !m.disguised() {
 				visit(job, host, claims[job])
 			}
 		}
@@ -311,7 +314,8 @@ const listedWithin = 30 * time.Second
 
 // checkWrite checks a change that a process is about to make.
 func (w *world) checkWrite(p *process, host string, m *machine) {
-	if p.job == web && p.converges() && !m.had[base] && !m.disguised(base) {
+	baseKnowsMachine := !m.rebuilt || m.seenBy[base]
+	if p.job == web && p.converges() && !m.had[base] && baseKnowsMachine {
 		w.t.Errorf("expected base to run before web on %s, got request %d", host, p.request)
 	}
 	if !w.rules.follow[lb] {

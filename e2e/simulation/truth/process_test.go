@@ -296,6 +296,7 @@ func (p *process) differences(host string, m *machine) []string {
 // apply runs a playbook, and returns the lines that its record gets besides the outcomes.
 func (w *world) apply(p *process) []record.Line {
 	var readers []string
+	var lines []record.Line
 	machines := map[string]string{}
 	for _, host := range p.hosts {
 		p.outcomes[host] = map[string]byte{}
@@ -331,6 +332,9 @@ func (w *world) apply(p *process) []record.Line {
 			m.before[p] = m.files[p.job]
 			w.write(m, p.job, p.wanted[host])
 		}
+		if !p.checks() {
+			lines = append(lines, p.reload(host, m, len(differences) > 0)...)
+		}
 	}
 
 	reads, err := p.reads(readers, machines)
@@ -338,7 +342,26 @@ func (w *world) apply(p *process) []record.Line {
 	if p.name() == "plan" {
 		return []record.Line{reads, &record.Plan{Data: p.makePlan().Encode()}}
 	}
-	return []record.Line{reads}
+	return append(lines, reads)
+}
+
+// reload runs the handler that every task notifies, and returns the lines about it.
+func (p *process) reload(host string, m *machine, notified bool) []record.Line {
+	line := &record.Due{Hosts: []string{host}}
+	inherited := p.due[host] != nil && p.due[host].HasHandlers()
+	if notified || inherited {
+		m.unloaded[p.job] = m.reloadFails
+	}
+	if (notified || inherited) && m.reloadFails {
+		p.outcomes[host][tasks[p.job][len(tasks[p.job])-1]] = record.Failed
+		p.complete = false
+		line.FollowUps = []record.FollowUp{{Handlers: []string{"reload"}}}
+	}
+
+	if p.env[record.DueVariable] == "" {
+		return nil
+	}
+	return []record.Line{line}
 }
 
 func (p *process) makePlan() *plan.Plan {

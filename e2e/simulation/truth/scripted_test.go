@@ -83,6 +83,31 @@ var scripts = []struct {
 		w.rotate()
 	}},
 	{"rebuilt host that is watched", rules{dynamic: true, watch: true}, func(w *world) { w.rebuild("web2") }},
+	{"rebuilt host that another job finds", rules{dynamic: true}, func(w *world) {
+		w.rebuild("web2")
+		w.check(base)
+		w.settle()
+		w.requireTruth(jobs...)
+	}},
+	{"emptied host with the same machine ID", rules{dynamic: true, follow: followAll}, func(w *world) {
+		w.empty("web2")
+		w.check(web)
+		w.settle()
+		w.requireTruth(web)
+		w.expect(w.machines["lb1"].files[lb].backendHosts()["web2"], "drift not to remove a host from the load balancer")
+		w.expect(len(w.machines["web2"].files) == 0, "drift to start no run in a job without remediate")
+		w.releaseAll()
+	}},
+	{"lost agent with the same machine ID", rules{dynamic: true, watch: true}, func(w *world) {
+		w.empty("web2")
+		w.reportLostAgent("web2")
+		w.settle()
+		w.requireTruth(jobs...)
+		w.expect(w.status(web, "web2") == model.HostDrifted, "a check in the job without watch")
+		w.releaseAll()
+	}},
+	{"failed handler in a plain job", rules{dynamic: true}, func(w *world) { failHandler(w, tools) }},
+	{"failed handler in a converging job", rules{dynamic: true}, func(w *world) { failHandler(w, web) }},
 	{"restore after a release", rules{enrolled: true, onFailure: "halt"}, func(w *world) {
 		w.backUp()
 		w.rotate()
@@ -112,6 +137,37 @@ var scripts = []struct {
 		w.finishRequests()
 		w.expectRollout(model.PipelineSucceeded)
 	}},
+}
+
+// failHandler lets the handler of a job fail once, in a run that applies a new secret.
+func failHandler(w *world, job string) {
+	w.rotate()
+	w.machines["web2"].reloadFails = true
+	w.run(job)
+	w.finishRequests()
+	w.machines["web2"].reloadFails = false
+
+	w.check(job)
+	w.settle()
+	w.requireTruth(job)
+	w.expect(w.status(job, "web2") == model.HostFailed, "a check to leave a host with a due handler Failed")
+
+	w.run(job)
+	w.finishRequests()
+	w.expectHeld(job, "web1", "web2")
+	w.expect(w.status(job, "web2") == model.HostInSync, "the next run to bring the host in sync")
+}
+
+// status returns the status that the page of a host shows for a job.
+func (w *world) status(job, host string) model.HostStatus {
+	page, err := w.index.Host(w.t.Context(), host)
+	w.must(err)
+	for _, j := range page.Jobs {
+		if j.Job == project+"/"+job {
+			return j.State
+		}
+	}
+	return ""
 }
 
 func changeInventory(w *world) {

@@ -1,0 +1,49 @@
+package runindex
+
+import (
+	"context"
+	"slices"
+	"time"
+
+	"volant/controller/server/model"
+	"volant/controller/server/store"
+)
+
+// The stored state converged says that convergence has nothing to do on a host. Users are told more
+// by that word: that the host holds the release. So a host that is known to differ is shown as
+// pending. Its stored state stays, because no run follows from that, and because load balancers,
+// later jobs and join --wait depend only on its having got the release.
+
+// whyNotConverged has the statuses that contradict the state converged.
+var whyNotConverged = map[model.HostStatus]string{
+	model.HostDrifted: "A check has found drift on the host. Remediate it, or run the job.",
+	model.HostFailed:  "The last run did not complete on the host. Run the job.",
+}
+
+// Convergences returns the states of convergence as users see them, by project, job and host. Empty
+// arguments do not filter.
+func (h *History) Convergences(ctx context.Context, project, job, host string) ([]model.Convergence, error) {
+	rows, err := h.db.Convergences(ctx, project, job, host)
+	isConverged := func(c model.Convergence) bool { return c.State == model.ConvergenceDone }
+	if err != nil || !slices.ContainsFunc(rows, isConverged) {
+		return rows, err
+	}
+
+	statuses, err := h.db.DriftedAndFailed(ctx, host)
+	if err != nil {
+		return nil, err
+	}
+	for i := range rows {
+		c := &rows[i]
+		why := whyNotConverged[statuses[store.JobHost{Job: c.FullName(), Host: c.Host}]]
+		if why == "" || !isConverged(*c) {
+			continue
+		}
+		c.State = model.ConvergencePending
+		c.Why = why
+		c.Differs = true
+		c.New = false
+		c.Finished = time.Time{}
+	}
+	return rows, nil
+}
