@@ -2,9 +2,11 @@ package runindex_test
 
 import (
 	"errors"
+	"strings"
 	"testing"
 	"time"
 
+	"volant/controller/record"
 	"volant/controller/server/model"
 	"volant/controller/server/store"
 	"volant/internal/testkit/sample"
@@ -38,4 +40,31 @@ func TestOnlyRunsSinceARebuildAreBaselines(t *testing.T) {
 	f.run(site(hosts, nil))
 	f.run(check)
 	f.states("after a run on the new machine", model.States{Hosts: 1, Drifted: 1})
+}
+
+func TestOtherJobsLearnOfAnotherMachine(t *testing.T) {
+	f := newFixture(t)
+	runOn := func(job, machine string) {
+		run := site([]string{"web1"}, nil)
+		run.Job = job
+		run.Lines = []record.Line{&record.Reads{Machines: map[string]string{"web1": strings.Repeat(machine, 16)}}}
+		f.run(run)
+	}
+
+	runOn("infra/base", "a")
+	runOn("infra/web", "a")
+	runOn("other/web", "b")
+	f.states("after a run of another project", model.States{Hosts: 1, InSync: 1})
+
+	runOn("infra/tools", "c")
+	f.states("after the first run of a job on another machine", model.States{Hosts: 1, Unknown: 1})
+
+	runOn("infra/base", "c")
+	f.states("after a run that proves the rebuild", model.States{Hosts: 1, New: 1})
+
+	runOn("infra/web", "c")
+	f.states("after all jobs have run", model.States{Hosts: 1, InSync: 1})
+	if statuses, err := f.db.DriftedAndFailed(t.Context(), "web1"); len(statuses) > 0 || err != nil {
+		t.Errorf("expected no drift and no failure, got %v, %v", statuses, err)
+	}
 }
