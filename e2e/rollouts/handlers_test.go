@@ -172,7 +172,7 @@ func TestPlainJobKeepsADueHandler(t *testing.T) {
 		}
 	}
 	launch("true", "Look")
-	s.shows("/api/v2/hosts/h1", "These handlers are due until the job runs again: Reload")
+	s.shows("/api/v2/hosts/h1", "These handlers are due until a user runs the job: Reload")
 	launch("false", "Again")
 	s.shows("/api/v2/hosts/h1", `"status":"in_sync"`)
 	if got := read(t, filepath.Join(root, "loaded")); got != "v1" {

@@ -28,7 +28,7 @@ func (e *Executor) PassDue(ctx context.Context, s model.RunSpec, cmd *exec.Cmd, 
 		return nil
 	case o.Repeats():
 		due, err = e.History.DueHandlers(ctx, s.Project, s.Job, o.Hosts, e.Now())
-	case o.RunsDueHandlers(): // its limit may have patterns
+	case s.RunsDueHandlers(): // its limit may have patterns
 		due, err = e.History.DueHandlers(ctx, s.Project, s.Job, nil, e.Now())
 	default: // it inherits nothing, but records what it leaves due
 	}

@@ -10,12 +10,18 @@ func (s RunSpec) NeedsPlan() bool {
 func (o Options) RunsJob() bool { return !o.Check && o.Undo == nil && o.Command == nil }
 
 // RunsDueHandlers reports whether the run completes the handlers that failed runs of its job have
-// left due on its hosts.
-func (o Options) RunsDueHandlers() bool {
-	if !o.RunsJob() || o.Inventory != "" {
+// left due on its hosts. ansible-core would not, so a schedule, a push or an alert does that only
+// in a job with a plan or with converge.
+func (s RunSpec) RunsDueHandlers() bool {
+	switch o := s.Options; {
+	case !o.RunsJob(), o.Inventory != "":
+		return false
+	case o.Plan != nil, o.Repeats():
+		return true
+	case o.Variant():
 		return false
 	}
-	return o.Plan != nil || o.Repeats() || !o.Variant()
+	return s.Converges() || !s.Requester.Kind.IsTrigger()
 }
 
 // MakesPlan reports whether the run is volant plan.

@@ -79,7 +79,7 @@ func (s *dueSearch) add(ctx context.Context, run *store.IndexedRun) error {
 	if q != nil && q.Options.Inventory != "" {
 		return nil
 	}
-	inherited := q == nil || q.Options.RunsDueHandlers()
+	inherited := q == nil || q.RunsDueHandlers()
 
 	lines, err := s.read(ctx, run.ID)
 	for _, host := range hosts {
@@ -187,6 +187,6 @@ func (s *dueSearch) inherits(ctx context.Context, request int64) (bool, error) {
 	if err != nil {
 		return false, err
 	}
-	s.inheriting[request] = q == nil || q.Options.RunsDueHandlers()
+	s.inheriting[request] = q == nil || q.RunsDueHandlers()
 	return s.inheriting[request], nil
 }

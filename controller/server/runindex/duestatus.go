@@ -23,25 +23,41 @@ func (h *History) dueAfter(ctx context.Context, r *record.Report) (map[string]*r
 		return nil, nil
 	}
 
-	if r.Check {
-		var unchanged []string
-		for _, host := range r.Recaps() {
-			if host.State() == record.StateOK {
-				unchanged = append(unchanged, host.Host)
-			}
-		}
-		if len(unchanged) == 0 {
-			return nil, nil
-		}
-		return h.DueHandlers(ctx, project, job, unchanged, r.Begun)
+	due, err := h.stillDue(ctx, r, project, job)
+	if err != nil || r.Check || StateOf(r).Succeeded() {
+		return due, err
 	}
 
-	if StateOf(r).Succeeded() {
+	own, _ := r.ReadDue() // it returns the lines before any damage
+	maps.DeleteFunc(own, func(_ string, state *record.Due) bool { return !state.HasHandlers() })
+	if len(due) == 0 {
+		return own, nil
+	}
+	maps.Copy(due, own)
+	return due, nil
+}
+
+// stillDue returns the handlers that earlier runs have left due and that a run was not given, on
+// the hosts that it would bring in sync.
+func (h *History) stillDue(ctx context.Context, r *record.Report, project, job string) (map[string]*record.Due, error) {
+	if !r.Check {
+		q, err := h.db.Request(model.Unrestricted(ctx), r.Request)
+		if err != nil || q == nil || q.RunsDueHandlers() {
+			return nil, err
+		}
+	}
+
+	var hosts []string
+	for _, host := range r.Recaps() {
+		repaired := !r.Check && host.State() == record.StateChanged
+		if host.State() == record.StateOK || repaired {
+			hosts = append(hosts, host.Host)
+		}
+	}
+	if len(hosts) == 0 {
 		return nil, nil
 	}
-	due, _ := r.ReadDue() // it returns the lines before any damage
-	maps.DeleteFunc(due, func(_ string, state *record.Due) bool { return !state.HasHandlers() })
-	return due, nil
+	return h.DueHandlers(ctx, project, job, hosts, r.Begun)
 }
 
 // failDueHosts gives the status Failed to the hosts with due handlers that would be in sync.
@@ -90,7 +106,7 @@ func dueFinding(state *record.Due) string {
 		return ""
 	}
 	slices.Sort(handlers)
-	return clipped("These handlers are due until the job runs again: "+strings.Join(slices.Compact(handlers), ", "), maxTitle)
+	return clipped("These handlers are due until a user runs the job: "+strings.Join(slices.Compact(handlers), ", "), maxTitle)
 }
 
 // replaceResults gives hosts of the run another status, with a finding that explains it.
