@@ -31,7 +31,7 @@ func TestRollbackAfterAForcePush(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	hosts := string(lab) + "\n[web]\nh1\n"
+	hosts := string(lab) + "\n[web]\nh1 tier=gold\n"
 	jobs := func(keys string) string {
 		return fmt.Sprintf("jobs: {site: {playbook: play.yml, vars: {root: %q}, %s}}\n", root, keys)
 	}
@@ -72,8 +72,16 @@ func TestRollbackAfterAForcePush(t *testing.T) {
 	sync(bad)
 	volant("playbook infra/site", 0)
 	f.says("/jobs/infra/site", "Version 1", "/rollback?to=")
+	sync(commit("Move h1", map[string]string{"inventory/host_vars/h1.yml": "ansible_host: '{{ address }}'\naddress: localhost\n"}))
+	volant("rollback infra/site", 1, "for h1, it would have another ansible_host")
+	g.Git("rm", "-q", "inventory/host_vars/h1.yml")
+	sync(commit("Move tier", map[string]string{
+		"inventory/hosts": strings.Replace(hosts, "tier=gold", "", 1), "inventory/group_vars/all.yml": "version: 1\ntier: gold\n",
+	}))
+	volant("rollback infra/site", 1, `The variable "tier" has been moved`)
 	sync(commit("Add b", map[string]string{
 		"volant.yml": jobs("plan: true"), "inventory/hosts": hosts + "b ansible_connection=local\n", "inventory/host_vars/b.yml": "zone: east\n",
+		"inventory/group_vars/all.yml": "version: 1\n",
 	}))
 
 	volant("rollback infra/site", 1, "Rollback from "+bad+" to "+good, "--run-once")

@@ -7,7 +7,7 @@ const (
 
 	// ListVariables is the environment variable with the path of a file of variable names, one per
 	// line. --list-hosts then prints one more line: ListingMark and a record.Listing as JSON, with
-	// the values of these variables.
+	// the values of these variables. The name record.EffectiveVariables asks for all.
 	ListVariables = "VOLANT_LIST_VARIABLES"
 	// ListingMark starts that line.
 	ListingMark = "inventory: "

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"io/fs"
 	"os"
+	"slices"
 	"strings"
 	"time"
 
@@ -16,6 +17,7 @@ import (
 	"volant/controller/events"
 	"volant/controller/lang/compile"
 	"volant/controller/lang/playbook"
+	"volant/controller/record"
 	"volant/controller/record/recording"
 	"volant/controller/run"
 	"volant/controller/server/client"
@@ -217,16 +219,16 @@ func (p *runner) listPlayHosts(ctx context.Context, prepared *run.Prepared, opt 
 	if err != nil {
 		return err
 	}
-	return p.listVariables()
+	return p.listVariables(ctx, prepared, opt)
 }
 
 // listVariables prints the line that jobenv.ListVariables asks for.
-func (p *runner) listVariables() error {
+func (p *runner) listVariables(ctx context.Context, prepared *run.Prepared, opt *playbookOptions) error {
 	names, wanted, err := run.ListedNames(p.Surroundings, jobenv.ListVariables)
 	if !wanted || err != nil {
 		return err
 	}
-	listing, err := recording.Listing(p.Project, names)
+	listing, err := p.listingOf(ctx, prepared, opt, names)
 	if err != nil {
 		return err
 	}
@@ -237,6 +239,22 @@ func (p *runner) listVariables() error {
 	// The display would mask the text of a secret wherever it occurs, also in digests and ranges.
 	_, err = fmt.Fprintf(p.Direct(), "%s%s\n", jobenv.ListingMark, text)
 	return err
+}
+
+func (p *runner) listingOf(ctx context.Context, prepared *run.Prepared, opt *playbookOptions, names []string) (*record.Listing, error) {
+	if !slices.Contains(names, record.EffectiveVariables) {
+		return recording.Listing(p.Project, names)
+	}
+
+	books, err := p.listed(prepared.Loader, opt.Playbook)
+	if err != nil {
+		return nil, err
+	}
+	var plays []*playbook.Play
+	for _, book := range books {
+		plays = append(plays, book.Plays...)
+	}
+	return recording.EffectiveListing(ctx, p.Project, prepared, plays)
 }
 
 // listReachable is --list-hosts with jobenv.Probe. Each play connects to its hosts in its own way.

@@ -7,6 +7,7 @@ import (
 	"volant/controller/cli"
 	"volant/controller/record"
 	"volant/controller/server/client"
+	"volant/controller/server/model"
 	"volant/internal/manual"
 )
 
@@ -67,6 +68,10 @@ func rollbackMain(ctx context.Context, p *cli.Process, args []string) error {
 			return nil, err
 		}
 		j.printStatus("Rollback %s: %s/requests/%d", record.Cell(planned.Direction()), c.URL, r.ID)
+		if hosts := planned.Unselected; len(hosts) > 0 {
+			j.printStatus("The earlier plays do not select %s, so the rejected revision stays there. Clean it up, and release the hold on the job's page.",
+				record.Cell(model.HostList(hosts)))
+		}
 		for _, l := range planned.Leftovers {
 			j.printStatus("May stay in place: %s", record.Cell(l.Kind+" "+l.Name))
 		}

@@ -35,8 +35,8 @@ type sourceGroups struct {
 	digests map[string]string
 }
 
-// newSourceVariables notes the variables of the project's inventory, before any task has run.
-func newSourceVariables(key []byte, j *run.Project) *sourceVariables {
+// withoutProjectDirs returns what removes the project's directories from a text.
+func withoutProjectDirs(j *run.Project) *strings.Replacer {
 	where := j.PlanProject()
 	var dirs []string
 	for _, dir := range []string{where.Dir, where.RealDir, where.Checkout} {
@@ -44,7 +44,12 @@ func newSourceVariables(key []byte, j *run.Project) *sourceVariables {
 			dirs = append(dirs, dir, "")
 		}
 	}
-	s := &sourceVariables{key: key, merge: j.Config.String("DEFAULT_HASH_BEHAVIOUR") == "merge", dirs: strings.NewReplacer(dirs...)}
+	return strings.NewReplacer(dirs...)
+}
+
+// newSourceVariables notes the variables of the project's inventory, before any task has run.
+func newSourceVariables(key []byte, j *run.Project) *sourceVariables {
+	s := &sourceVariables{key: key, merge: j.Config.String("DEFAULT_HASH_BEHAVIOUR") == "merge", dirs: withoutProjectDirs(j)}
 	precedence := j.Config.Strings("VARIABLE_PRECEDENCE")
 	allWins := slices.Index(precedence, "all_inventory") > slices.Index(precedence, "groups_inventory")
 	all := j.Inventory.Group("all")

@@ -117,7 +117,8 @@ func (d *decider) departs(c model.Convergence) bool {
 	e, enrolled := d.Enrolled[c.Host]
 	enrollmentEnded := c.Enrolled && !enrolled
 	missingSinceArrival := d.unlisted(c.Host) && !d.Listing.Started.Before(c.Arrived)
-	leftInventory := missingSinceArrival && !d.admits(e)
+	keepsRejected := d.Held[c.Host] != nil && d.Held[c.Host].ByRollback()
+	leftInventory := missingSinceArrival && !d.admits(e) && !keepsRejected
 	_, announced := d.Left[c.Host]
 	if !enrollmentEnded && !leftInventory && !announced {
 		return false

@@ -95,6 +95,7 @@ func TestPlanOfARollbackIsNotOfAWithdrawnCommit(t *testing.T) {
 		push("converge: true, tags: new")
 		e.runs(t, model.Options{}, "cP")
 
+		e.Executor.System = effectiveListings{e.Executor.System}
 		q, err := e.Requests.Rollbacks().RollBack(ana, "infra", "site", "", requests.RollbackOptions{}, "")
 		must(t, err)
 		plan := *q

@@ -4,7 +4,8 @@
 // An undo adds a hold when it is claimed, a lockout when its request is closed, and a rollout when
 // a gate fails. Packages dispatch and rollouts store the hold in the transaction of that change. A
 // hold ends when a user releases it or when its files change. That of a gate also ends when the
-// gate passes or is skipped. A rollback ends those of the revisions that it replaces.
+// gate passes or is skipped. A rollback ends those of the revisions that it replaces, and
+// adds one on the hosts that keep them.
 package holds
 
 import (

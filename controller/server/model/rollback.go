@@ -15,6 +15,9 @@ type Rollback struct {
 	Holds    []int64            `json:"holds,omitempty" doc:"The holds that end when the rollback starts"`
 	RunOnce  bool               `json:"run_once,omitempty" doc:"Tasks with run_once may change something"`
 
+	// Unselected are sorted.
+	Unselected []string `json:"unselected_hosts,omitempty" doc:"The hosts that keep a replaced revision, because the earlier plays do not select them"`
+
 	Leftovers []Leftover `json:"leftovers,omitempty" doc:"Some of what the replaced revisions created. The rollback may leave it in place"`
 }
 
@@ -83,9 +86,10 @@ func (o Options) UndoWarning() string {
 		ShortCommit(o.Rollback.Commit) + ". To release the replaced revision again, run the job."
 }
 
-// IgnoresHold reports whether a request is a part of a rollback that ends a hold.
+// IgnoresHold reports whether a request is a part of a rollback that ends a hold. It replaces that
+// of an earlier rollback by its own.
 func (o Options) IgnoresHold(h Hold) bool {
-	return o.Rollback != nil && slices.Contains(o.Rollback.Holds, h.ID)
+	return o.Rollback != nil && (h.ByRollback() || slices.Contains(o.Rollback.Holds, h.ID))
 }
 
 // GuardsRunOnce reports whether a spec is of a rollback whose run_once tasks must not change

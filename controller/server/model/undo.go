@@ -54,7 +54,7 @@ type Hold struct {
 	Hosts        []string // sorted, never empty
 	Run          string   // that was undone, or the first wave of the rollout
 	Request      int64    // of the undo or the rollout; 0 for none
-	User         string   // "" after a lockout, or HeldByGate
+	User         string   // "" after a lockout, HeldByGate or HeldByRollback
 	Since        time.Time
 	// Digest covers the job's definition and the files that it reads, as they were at Since.
 	Digest string
@@ -67,6 +67,12 @@ const HeldByGate = "a failed gate"
 
 // ByGate reports whether a failed gate has caused the hold.
 func (h Hold) ByGate() bool { return h.User == HeldByGate }
+
+// HeldByRollback is the User of a hold on Rollback.Unselected. It is not a valid name of a user.
+const HeldByRollback = "a rollback"
+
+// ByRollback reports whether a rollback has left the hosts of the hold on a rejected revision.
+func (h Hold) ByRollback() bool { return h.User == HeldByRollback }
 
 // FullName returns PROJECT/JOB.
 func (h Hold) FullName() string { return h.Project + "/" + h.Job }

@@ -44,6 +44,20 @@ func (rs *Service) ListInventory(ctx context.Context, s model.RunSpec, variables
 		return l, err
 	}
 
+	if l, err = parseListed(text); err != nil {
+		return l, err
+	}
+
+	if spec.FollowsInventory() {
+		l.Sources = rs.Executor.InventoryDigest(p, spec.Definition)
+	}
+	sources := spec.Definition.Inventories
+	l.Static = len(sources) > 0 && rs.Projects.StaticInventory(p, model.Without(sources, []string{jobs.Enrolled}))
+	return l, nil
+}
+
+// parseListed returns the fields of Listed that the output of a listing has.
+func parseListed(text string) (l Listed, err error) {
 	for line := range strings.SplitSeq(text, "\n") {
 		l.Serial = l.Serial || line == jobenv.SerialMark
 		if inventory, ok := strings.CutPrefix(line, jobenv.ListingMark); ok {
@@ -54,11 +68,6 @@ func (rs *Service) ListInventory(ctx context.Context, s model.RunSpec, variables
 		}
 	}
 
-	if spec.FollowsInventory() {
-		l.Sources = rs.Executor.InventoryDigest(p, spec.Definition)
-	}
-	sources := spec.Definition.Inventories
-	l.Static = len(sources) > 0 && rs.Projects.StaticInventory(p, model.Without(sources, []string{jobs.Enrolled}))
 	l.Hosts, err = executor.ParseHosts(bufio.NewScanner(strings.NewReader(text)))
 	return l, err
 }

@@ -131,6 +131,9 @@ func (rb Rollbacks) RollbackSpec(ctx context.Context, project, job, to string) (
 	if r.Holds, err = rb.holdsOfOtherRevisions(ctx, project, job, r.Revision); err != nil {
 		return s, err
 	}
+	if err := rb.verifyCombination(ctx, s, was, p, j); err != nil {
+		return s, err
+	}
 	return s, rb.examineReplacedRuns(ctx, r, was, history)
 }
 
@@ -224,7 +227,7 @@ func (rb Rollbacks) holdsOfOtherRevisions(ctx context.Context, project, job, tar
 		return nil, err
 	}
 	for _, h := range holds {
-		if h.User == "" { // after a lockout
+		if h.User == "" || h.ByRollback() { // "" is after a lockout
 			continue
 		}
 		q, err := rb.DB.Request(ctx, h.Request) // an undo has the variables of its run
@@ -269,7 +272,25 @@ func beginRollback(ctx context.Context, tx *store.Tx, q *model.Request) error {
 			return err
 		}
 	}
+	if err := holdUnselected(ctx, tx, q); err != nil {
+		return err
+	}
 	return auth.Audit(ctx, tx, "rollback started", q.FullName(), fmt.Sprintf("request %d: %s", q.ID, q.Options.Rollback.Direction()))
+}
+
+// holdUnselected holds the job on the hosts that a rollback leaves on a rejected revision. The hold
+// has no digest, since no commit removes that revision from them.
+func holdUnselected(ctx context.Context, tx *store.Tx, q *model.Request) error {
+	hosts := q.Options.Rollback.Unselected
+	if len(hosts) == 0 {
+		return nil
+	}
+
+	h := &model.Hold{Project: q.Project, Job: q.Job, Hosts: hosts, Request: q.ID, User: model.HeldByRollback, Since: q.Started, Provisional: true}
+	if err := tx.AddHold(ctx, h, nil); err != nil {
+		return err
+	}
+	return auth.Audit(ctx, tx, "job held", q.FullName(), fmt.Sprintf("not selected by rollback %d: on %s", q.ID, model.HostList(hosts)))
 }
 
 // ConfirmRollback returns a refusal if the revisions of a job have changed since its rollback was

@@ -105,6 +105,8 @@ func (h History) obstacle(f Facts, a Applied, applied, newest *Revision) string 
 	leftByRollback := h.ReleaseUnfinished && (applied.rejected() || (a.Incomplete && !a.Repeats))
 
 	switch {
+	case f.Hold != nil && f.Hold.ByRollback():
+		return fmt.Sprintf("Rollback %d did not select the host, so it still has the rejected revision.", f.Hold.Request)
 	case f.Hold != nil:
 		return "The job is held on this host after an undo, a lockout or a failed gate. Release the hold on the job's page, or commit a correction."
 	case f.Unchanged != 0 && !releasedSinceGate:

@@ -41,11 +41,16 @@ func (ro *Service) prepareRollback(ctx context.Context, q *model.Request, prepar
 		return nil
 	}
 	_, err = ro.Requests.RollbackRelease(ctx, q.Project, q.Job, release.Request)
+	prepared.RollbackOnFailure = err == nil
+	return cannotReturn(release.Request, err)
+}
+
+// cannotReturn makes the refusal of a rollback to a release the refusal of a rollout.
+func cannotReturn(release int64, err error) error {
 	if why := model.Refusal(err); why != "" {
 		return model.Errorf("The rollout has on_failure: rollback, but could not return to the release of request %d. %s Nothing was changed. "+
-			"Release one revision with on_failure: halt or undo.", release.Request, why)
+			"Release one revision with on_failure: halt or undo.", release, why)
 	}
-	prepared.RollbackOnFailure = true
 	return err
 }
 

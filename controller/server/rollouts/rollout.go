@@ -23,7 +23,11 @@ func (ro *Service) prepareRollout(ctx context.Context, q *model.Request) (prepar
 		return prepared, err
 	}
 	domainsOf := func(hosts []string) (map[string]string, error) { return ro.domains(ctx, spec, project, hosts) }
-	return ro.divide(ctx, q, domainsOf, ro.presenceAmong)
+	prepared, err = ro.divide(ctx, q, domainsOf, ro.presenceAmong)
+	if err != nil || !prepared.RollbackOnFailure {
+		return prepared, err
+	}
+	return prepared, cannotReturn(prepared.Previous, ro.Requests.Rollbacks().VerifyConnections(ctx, q, spec, project, prepared.Previous))
 }
 
 // domainSource returns the failure domains of the changing hosts.

@@ -49,19 +49,18 @@ func (h *History) StoreJobRevisions(ctx context.Context, project, job string) er
 	return h.db.Update(ctx, func(tx *store.Tx) error { return tx.SaveRevisionJournal(ctx, project, job, *changed) })
 }
 
-// read continues the stored journal of a job with its recent requests. changed is nil if there is
-// nothing new to store.
-func (c *revisionCache) read(ctx context.Context, db store.Reader, project, job string) (_ revision.History, changed *revision.Journal, _ error) {
+// readWithout continues the stored journal of a job with its recent requests, and leaves out its
+// former hosts. changed is nil if there is nothing new to store.
+func (c *revisionCache) readWithout(ctx context.Context, db store.Reader, project, job string, former map[string]bool) (_ revision.History, changed *revision.Journal, _ error) {
 	name := project + "/" + job
 	stored, storedErr := db.RevisionJournal(ctx, project, job)
 	open, openErr := db.OpenRequestsOfJob(ctx, project, job) // first, because they may start meanwhile
 	requests, requestsErr := c.appliedRequests(ctx, db, project, job, stored.Final)
 	reversals, reversalsErr := db.JobReversals(ctx, name)
-	former, formerErr := db.FormerHosts(ctx, name)
 	rebuilt, rebuiltErr := db.RebuiltHosts(ctx, name)
 	r := newRevisionReader(db, requests, stored.Events, reversals)
 	events, err := r.events(ctx, requests, stored.Events)
-	if err := errors.Join(storedErr, openErr, requestsErr, reversalsErr, formerErr, rebuiltErr, err); err != nil {
+	if err := errors.Join(storedErr, openErr, requestsErr, reversalsErr, rebuiltErr, err); err != nil {
 		return revision.History{}, nil, err
 	}
 	c.keep(name, requests)
@@ -111,6 +110,9 @@ func (h *History) PresentRevisions(ctx context.Context, project, job string) (re
 	}
 
 	rows, err := h.db.Convergences(ctx, project, job, "")
+	if err == nil {
+		rows, err = h.withLeftHosts(ctx, rows, project, job, "")
+	}
 	departed := map[string]bool{}
 	for _, c := range rows {
 		departed[c.Host] = c.State == model.ConvergenceDeparted

@@ -115,6 +115,9 @@ func addRollbackRows(o model.Options, add func(label string, values ...string)) 
 	if r := o.Rollback; r != nil {
 		add("Rollback", r.Direction())
 		add("Repeats request", fmt.Sprint(r.Release))
+		if len(r.Unselected) > 0 {
+			add("Hosts that keep the rejected revision", model.HostList(r.Unselected))
+		}
 		if r.RunOnce {
 			add("Tasks with run_once", "may change something")
 		}
