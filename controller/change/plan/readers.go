@@ -2,9 +2,21 @@ package plan
 
 import "volant/internal/lazyregexp"
 
-// validator matches the commands that only wait or test a configuration. A plan does not run them,
-// because their result depends on the changes before them.
-var validator = lazyregexp.New(`^((/usr)?/s?bin/)?(sleep [\d.]+|(nginx|sshd) -[tT]|(apache2?ctl|httpd) (-t|configtest)|(visudo -cf?|haproxy -c -f|named-checkconf)( /[\w./-]+)?)$`)
+const (
+	configTest = `(nginx|sshd) -[tT]( -q| -[cf] /[\w./-]+)*|(apache2?ctl|httpd) (-t|configtest)|php-fpm[\d.]* -t|postfix check|` +
+		`(visudo -cf?|haproxy -c -f|nft -c -f|(named|unbound)-checkconf|promtool check (config|rules))( /[\w./-]+)?`
+	// clientOptions say how to reach a server.
+	clientOptions = `( -[hu] ?[\w.-]+| -[pP] ?\d+| --(host|port|user|socket|defaults-file)=[\w./-]+| --silent| -q)*`
+	healthQuery   = `(mysqladmin|mariadb-admin)` + clientOptions + ` (ping|status|version)` + clientOptions +
+		`|(redis|valkey)-cli` + clientOptions + ` (?i:ping|info|dbsize)|pg_isready` + clientOptions
+)
+
+// A plan does not run these commands, because their result depends on the changes before them.
+var (
+	// checker matches the commands that only test a configuration or ask whether a server is up.
+	checker = lazyregexp.New(`^((/usr)?/s?bin/)?(` + configTest + `|` + healthQuery + `)$`)
+	waiter  = lazyregexp.New(`^((/usr)?/s?bin/)?sleep [\d.]+$`)
+)
 
 // Silenced reports whether the task has changed_when: false.
 func (it *Item) Silenced() bool { return it.silenced() }
@@ -19,6 +31,9 @@ func (it *Item) CommandLine() string {
 
 // LeavesNothingToUndo reports whether an item that has run only read from its host.
 func (it *Item) LeavesNothingToUndo() bool {
-	validates := it.silenced() && validator.MatchString(it.CommandLine())
-	return validates || it.knownReader() || it.readsOnly(&Trial{})
+	line := it.CommandLine()
+	isUsualProgram := it.short() != "script" && !it.Environment.Has("PATH")
+	checks := checker.MatchString(line) && (isUsualProgram || it.silenced())
+	waits := waiter.MatchString(line) && it.silenced()
+	return checks || waits || it.knownReader() || it.readsOnly(&Trial{})
 }
