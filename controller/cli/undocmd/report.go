@@ -80,6 +80,9 @@ func printReport(j *cli.Session, results []*record.Undone, check bool) {
 	if warning := summary.DependencyWarning(results); warning != "" {
 		d.Print("\n"+warning, "")
 	}
+	for _, notice := range summary.Notices(results, check) {
+		d.Print("\n"+notice, "")
+	}
 
 	text := "\nHosts: " + strings.Join(counts, ", ") + "." + leftovers(results, check)
 	if check {

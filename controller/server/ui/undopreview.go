@@ -26,6 +26,7 @@ type undoPreview struct {
 	Ungrouped []string // the mixed hosts beyond those of Groups
 	Advice    string
 	Warning   string // see summary.DependencyWarning
+	Notices   []string
 }
 
 // AllMixed reports whether an undo without the mixed hosts would have no host.
@@ -43,6 +44,7 @@ type mixedGroup struct {
 
 func undoPreviewOf(results []*record.Undone) *undoPreview {
 	p := &undoPreview{Advice: summary.RollbackAdvice(results), Warning: summary.DependencyWarning(results)}
+	p.Notices = summary.Notices(results, true)
 	groups := map[string]*mixedGroup{}
 	byName := func(a, b *record.Undone) int { return strings.Compare(a.Host, b.Host) }
 	for _, u := range slices.SortedFunc(slices.Values(results), byName) {

@@ -1,0 +1,30 @@
+package summary
+
+import (
+	"slices"
+	"testing"
+
+	"volant/controller/record"
+	"volant/wire"
+)
+
+func TestNoticesFollowRestartsOfPreviewsAndConflicts(t *testing.T) {
+	restart := wire.UndoItem{Change: wire.Change{Kind: wire.ChangeRestart}, Status: wire.UndoRestored, Action: wire.UndoRestarted}
+	reload := wire.UndoItem{Change: wire.Change{Kind: wire.ChangeReload}, Status: wire.UndoRestored, Action: wire.UndoReloaded}
+	conflict := wire.UndoItem{Change: wire.Change{Kind: wire.ChangeFile}, Status: wire.UndoConflict}
+	for _, c := range []struct {
+		item    wire.UndoItem
+		preview bool
+		want    []string
+	}{
+		{restart, true, []string{restartNotice}},
+		{restart, false, nil},
+		{reload, true, nil},
+		{conflict, true, []string{conflictSteps}},
+		{conflict, false, []string{conflictSteps}},
+	} {
+		if got := Notices([]*record.Undone{{Items: []wire.UndoItem{c.item}}}, c.preview); !slices.Equal(got, c.want) {
+			t.Errorf("%+v: got %q", c, got)
+		}
+	}
+}
