@@ -19,6 +19,9 @@ func TestUndoKeepsWhatFitsTheData(t *testing.T) {
 		{"a replaced service", undoReplacedService},
 		{"a password that a command changed too", undoDatabasePassword},
 		{"users who have left", undoOffboarding},
+		{"backends that have changed since", undoChangedBackend},
+		{"a new user who has a process", undoBusyUser},
+		{"a file that its old owner has written", undoOwnerOfWrittenFile},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			own := *l

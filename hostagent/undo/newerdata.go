@@ -150,8 +150,10 @@ func (p dataSurvey) addOwnedData(ctx context.Context) {
 		}
 
 		written := func(_ string, st *unix.Stat_t) bool { return st.Uid == owner && st.Mtim.Nano() > it.Time }
-		if p.findData(ctx, it.Name, written) != "" {
-			keepForData(it, it.Name, "its new owner has written files in it")
+		if found := p.findData(ctx, it.Name, written); found == it.Name {
+			keepForData(it, it.Name, "it has too many files to rule out that its new owner needs it")
+		} else if found != "" {
+			keepForData(it, it.Name, found+" was written since the run, and stays with the new owner")
 		}
 	}
 }

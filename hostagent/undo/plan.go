@@ -69,6 +69,7 @@ func newPlan(ctx context.Context, u *undoer, d *directory, log string) *plan {
 
 	p.adoptCaches(ctx)
 	p.readPackages(ctx)
+	dataSurvey{p}.acceptGroupWrites(ctx)
 	p.simulate(ctx)
 	p.addItems(ctx)
 	p.addOtherStores()

@@ -48,13 +48,7 @@ func (s *services) namedPorts(v *system.ServiceStatus) health.Reloaded {
 		if budget <= 0 {
 			break
 		}
-		name := s.plan.host.Items[i].Name
-		chain := s.plan.sim.chains[subject{wire.ChangeFile, name}]
-		old, _ := s.plan.oldContent(chain)
-		if len(chain) > 0 && chain[0].oldTarget() != "" {
-			old = readTarget(chain[0].oldTarget())
-		}
-		now := readTarget(name)
+		old, now := s.versions(i)
 		budget -= max(len(old)+len(now), minMentionCost)
 
 		oldWords, words := decide.Words(old), decide.Words(now)
@@ -63,7 +57,7 @@ func (s *services) namedPorts(v *system.ServiceStatus) health.Reloaded {
 			if (inOld || inRun) && !slices.Contains(r.Ports, l.Port.Number) {
 				r.Ports = append(r.Ports, l.Port.Number)
 			}
-			if inOld && !inRun && !slices.Contains(r.Regained, l.Port.Number) {
+			if inOld && !inRun && decide.MayListenOn(old, l.Port.Number) && !slices.Contains(r.Regained, l.Port.Number) {
 				r.Regained = append(r.Regained, l.Port.Number)
 			}
 		}
@@ -183,6 +177,9 @@ func (s *services) riskOfRestart(ctx context.Context, name string) string {
 	}
 	if settings := redisSettingsOf(v, readStart); settings.onlyInMemory() {
 		return "a restart would lose its data"
+	}
+	if edited := s.pendingEdits(ctx, v, true); len(edited) > 0 {
+		return "a restart would also load the later edit of " + edited[0]
 	}
 	return s.restartObstacle(v)
 }

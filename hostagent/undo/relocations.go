@@ -42,6 +42,7 @@ func (p dataSurvey) addRelocations(ctx context.Context) {
 		case rewrites(chain) && (!it.New || decide.IsConfig(it.Name)):
 			p.addConfiguredData(ctx, it, chain)
 			p.addEnabledData(it, chain)
+			p.addUsedPlugins(ctx, it, chain)
 		}
 	}
 }
@@ -157,6 +158,12 @@ func (p dataSurvey) addConfiguredData(ctx context.Context, it *decide.Item, chai
 		_, kept := slices.BinarySearch(after, path)
 		return kept || usage.IsShared(path) || decide.IsConfig(path) || isLog(path) || usage.IsRuntime(path)
 	})
+	shown := func(path string) string {
+		if p.sim.hidesDiff(chain[0]) {
+			return "a path"
+		}
+		return path
+	}
 
 	for _, path := range after {
 		if _, known := slices.BinarySearch(before, path); known {
@@ -167,21 +174,28 @@ func (p dataSurvey) addConfiguredData(ctx context.Context, it *decide.Item, chai
 			continue
 		}
 
-		if slices.ContainsFunc(dropped, func(old string) bool { return p.removedSince(old, it.Time) }) {
-			keepForData(it, target, "its old content names a place that no longer exists")
+		from := predecessors(target, dropped)
+		if at := slices.IndexFunc(from, func(old string) bool { return p.removedSince(old, it.Time) }); at >= 0 {
+			keepForData(it, target, "its old content names "+shown(from[at])+", which does not exist now")
 			return
 		}
 
-		r := relocation{to: target, from: dropped, since: p.effectiveSince(it.Time), release: usage.IsRelease(target)}
-		if !p.losesData(ctx, it.Name, r) {
-			continue
+		r := relocation{to: target, from: from, since: p.effectiveSince(it.Time), release: usage.IsRelease(target)}
+		if p.losesData(ctx, it.Name, r) && (len(from) == 0 || !p.isEmptySnapshot(ctx, target)) {
+			keepForData(it, target, "it names "+shown(path)+", which may have data that the earlier location lacks")
+			return
 		}
-		if p.sim.hidesDiff(chain[0]) {
-			path = "a place"
-		}
-		keepForData(it, target, "it names "+path+", which may have data that the earlier location lacks")
-		return
 	}
+}
+
+// predecessors returns the dropped paths whose place a new one may have taken. A database takes
+// that of one of its own type, if there is any. The other types may never have existed.
+func predecessors(path string, dropped []string) []string {
+	sameType := func(old string) bool { return filepath.Ext(old) == filepath.Ext(path) }
+	if !usage.IsDatabase(path) || !slices.ContainsFunc(dropped, sameType) {
+		return dropped
+	}
+	return slices.DeleteFunc(slices.Clone(dropped), func(old string) bool { return usage.IsDatabase(old) && !sameType(old) })
 }
 
 // namedPaths returns the sorted absolute paths in the content of a file. The name of a database

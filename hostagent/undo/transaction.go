@@ -99,8 +99,12 @@ func (t *transaction) makePlan(ctx context.Context) error {
 	}
 	t.services.keepDataInMemory(ctx)
 	t.services.keepUntested(ctx, t.Actions)
+	t.services.keepLivePasswords(ctx)
+	t.services.keepForPendingEdits(ctx)
+	t.services.keepConnections(ctx)
 	t.services.keepListeners(ctx)
 	t.services.keepReplaced(ctx)
+	t.services.keepBusyUsers(ctx, t.Actions)
 	return context.Cause(ctx)
 }
 
@@ -154,6 +158,7 @@ func (t *transaction) apply(ctx context.Context) error {
 
 	waits := t.waits()
 	discarded := t.services.restartedWithoutData(t.Actions)
+	effects := t.sideEffects(ctx)
 	t.stopPackagedServices(ctx)
 	t.restore(ctx, p, func(e *entry) bool { return !waits(e) })
 	if t.req.Op == wire.UndoRestore && !t.req.Finish {
@@ -175,6 +180,9 @@ func (t *transaction) apply(ctx context.Context) error {
 		return err
 	}
 	t.reportDiscarded(discarded)
+	for _, e := range effects {
+		t.report(e, outcome{err: notReversed(e.Note)})
+	}
 	if t.noteFailedRestarts() && !t.isWhole() {
 		return t.write()
 	}

@@ -211,7 +211,10 @@ func (c *userChange) prepare(ctx context.Context) (resource.State, error) {
 	}
 	if to == nil {
 		idle.BeforeUndo(ctx, []string{"userdel", c.Name})
-		if pid := processOf(from[fieldID], false); pid != 0 && !c.left.SharedID {
+		if c.left.SharedID {
+			return c.From, nil
+		}
+		if pid := afterLogout(ctx, func() int { return processOf(from[fieldID], false) }); pid != 0 {
 			return c.From, conflict("process %d runs as this user", pid)
 		}
 		return c.From, nil
@@ -248,6 +251,11 @@ func HomeThatChangesOwner(from, to resource.State) string {
 
 // processOf returns a process of this host that has the real user ID, or 0. With terminal, it must have one.
 func processOf(uid string, terminal bool) int {
+	return findProcess(uid, func(pid int) bool { return !terminal || hasTerminal("/proc/"+strconv.Itoa(pid)) })
+}
+
+// findProcess returns a process of this host that has the real user ID and matches, or 0.
+func findProcess(uid string, matches func(pid int) bool) int {
 	for pid := range proc.PIDs("/proc") {
 		dir := "/proc/" + strconv.Itoa(pid)
 		status, _ := os.ReadFile(dir + "/status")
@@ -255,7 +263,7 @@ func processOf(uid string, terminal bool) int {
 		if !strings.Contains(text, "\nUid:\t"+uid+"\t") || strings.Contains(text, "\nState:\tZ") || !proc.Shares(pid, "/etc") {
 			continue
 		}
-		if !terminal || hasTerminal(dir) {
+		if matches(pid) {
 			return pid
 		}
 	}
