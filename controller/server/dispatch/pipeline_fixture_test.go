@@ -26,7 +26,7 @@ func newRig(t *testing.T, e *Services, now *time.Time) *rig {
 	r := &rig{Services: e, t: t, now: now, verdict: model.GatePassed}
 	e.Executor.System = effectiveListings{e.Executor.System}
 	e.Rollouts.Evaluate = func(_ context.Context, _ promgate.Config, _ string, g model.Gate, _ []string, _, _ time.Time) model.GateResult {
-		return model.GateResult{Gate: g, Verdict: r.verdict}
+		return model.GateResult{Gate: g, Time: *r.now, Verdict: r.verdict}
 	}
 	return r
 }

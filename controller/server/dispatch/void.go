@@ -36,6 +36,10 @@ func (dq *Queue) watchForVoid(ctx context.Context, q *model.Request) {
 // closeIfVoid is the task that closes a request that nobody can approve any more. It takes two
 // comparisons in a row, because a directory may have a temporary file.
 func (dq *Queue) closeIfVoid(ctx context.Context, q *model.Request) error {
+	if err := dq.Reconciler.CancelIfOlderThanRejection(ctx, q); err != nil {
+		return err
+	}
+
 	servers, err := dq.DB.Servers(ctx)
 	if err != nil {
 		return err

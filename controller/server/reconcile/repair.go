@@ -189,7 +189,7 @@ func (rc *Service) verification(repair *model.Request, j *jobs.Job, hosts []stri
 	return q
 }
 
-// ConfirmStart repeats the decision for an automatic request that is about to start, since it may have
+// ConfirmStart repeats the decision for a request that is about to start, since it may have
 // waited. If the request must not start, it is canceled, and the result is store.ErrRequestChanged.
 func (rc *Service) ConfirmStart(ctx context.Context, q *model.Request) error {
 	_, j, err := rc.CurrentJob(q)
@@ -210,9 +210,17 @@ func (rc *Service) ConfirmStart(ctx context.Context, q *model.Request) error {
 	case q.Options.RollsBack():
 		err = rc.Requests.Rollbacks().ConfirmRollback(ctx, q)
 	default:
-		err = rc.RefuseRejected(ctx, q)
+		if err = rc.RefuseRejected(ctx, q); err == nil {
+			err = rc.refuseOlderThanRejection(ctx, q)
+		}
 	}
 
+	return rc.cancelIfRefused(ctx, q, err)
+}
+
+// cancelIfRefused cancels a pending request if err has a refusal, and then returns
+// store.ErrRequestChanged. Otherwise it returns err.
+func (rc *Service) cancelIfRefused(ctx context.Context, q *model.Request, err error) error {
 	why := model.Refusal(err)
 	if why == "" || core.Transient(err) {
 		return err

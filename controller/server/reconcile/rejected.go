@@ -1,0 +1,146 @@
+package reconcile
+
+import (
+	"context"
+	"slices"
+	"time"
+
+	"volant/controller/server/core"
+	"volant/controller/server/model"
+	"volant/controller/server/revision"
+)
+
+// A user may request a rejected revision again. A request from before the rejection is no such
+// decision, however late it is approved or started.
+
+const requestAgain = "That was after this run was requested. Request it again if the hosts should still get it."
+
+// CancelIfOlderThanRejection is that part of ConfirmStart for a request that awaits approval.
+func (rc *Service) CancelIfOlderThanRejection(ctx context.Context, q *model.Request) error {
+	return rc.cancelIfRefused(ctx, q, rc.refuseOlderThanRejection(ctx, q))
+}
+
+// refuseOlderThanRejection returns a refusal if a pending request would apply a revision that has
+// been rejected since it was made, or a change that has been rolled back since.
+func (rc *Service) refuseOlderThanRejection(ctx context.Context, q *model.Request) error {
+	o := q.Options
+	isStage := o.Parent != nil && o.Parent.Kind != model.StageStep // its pipeline has started
+	if !o.RunsJob() || o.Repeats() || o.Rollback != nil || isStage {
+		return nil
+	}
+
+	history, err := rc.History.Revisions(ctx, q.Project, q.Job)
+	if err != nil {
+		return err
+	}
+	if history.Revisions, err = rc.rejectedAfter(ctx, history, q); len(history.Revisions) == 0 || err != nil {
+		return err
+	}
+
+	spec, p, err := rc.Requests.Admit(ctx, q) // it may follow a newer commit
+	if model.Refusal(err) != "" && !core.Transient(err) {
+		return nil // the start fails for the same reason
+	}
+	if err != nil {
+		return err
+	}
+
+	for _, r := range history.Revisions {
+		if r.ID == revision.ID(spec) || r.ID == revision.PartOf(spec) {
+			return model.Errorf("The revision was rejected: %s %s", r.Cause(), requestAgain)
+		}
+	}
+	err = rc.Requests.Rollbacks().RefuseReplaced(ctx, spec, p, history)
+	if model.Refusal(err) != "" && !core.Transient(err) {
+		return model.Errorf("The revision has a change that was rolled back. %s", requestAgain)
+	}
+	return err
+}
+
+// rejectedAfter returns those of the latest rejected revisions that were rejected after someone
+// asked for a request.
+func (rc *Service) rejectedAfter(ctx context.Context, history revision.History, q *model.Request) (later []*revision.Revision, _ error) {
+	const maxExamined = 50
+	rejected := slices.DeleteFunc(slices.Clone(history.Revisions), func(r *revision.Revision) bool { return r.Status != revision.Rejected })
+	if len(rejected) == 0 {
+		return nil, nil
+	}
+
+	asked, err := rc.askedAt(ctx, q)
+	if err != nil {
+		return nil, err
+	}
+	for _, r := range rejected[:min(len(rejected), maxExamined)] {
+		at, err := rc.rejectedAt(ctx, r)
+		if err != nil {
+			return nil, err
+		}
+		if at.After(asked) {
+			later = append(later, r)
+		}
+	}
+	return later, nil
+}
+
+// askedAt returns when a request was made. For a step, that is when its pipeline was requested or
+// resumed.
+func (rc *Service) askedAt(ctx context.Context, q *model.Request) (time.Time, error) {
+	if q.Options.Parent == nil {
+		return q.Requested, nil
+	}
+
+	p, err := rc.DB.Pipeline(ctx, q.Options.Parent.Pipeline)
+	if p == nil {
+		return q.Requested, err
+	}
+	if p.LastAction.Action == model.PipelineResume {
+		return p.LastAction.Time, nil
+	}
+	parent, err := rc.DB.Request(ctx, p.ID)
+	if parent == nil {
+		return q.Requested, err
+	}
+	return rc.askedAt(ctx, parent)
+}
+
+// rejectedAt returns when a revision was rejected, or zero if the records of that are gone.
+func (rc *Service) rejectedAt(ctx context.Context, r *revision.Revision) (time.Time, error) {
+	by, err := rc.DB.Request(ctx, r.Request)
+	if by == nil {
+		return time.Time{}, err
+	}
+	if by.Options.RollsBack() && revision.ID(by.RunSpec) != r.ID {
+		return by.Started, nil
+	}
+	if by.Pipeline == "" {
+		return rc.undoneAt(ctx, by.Run)
+	}
+
+	p, err := rc.DB.Pipeline(ctx, by.ID)
+	if p == nil {
+		return time.Time{}, err
+	}
+	return revision.RejectedAt(p), nil
+}
+
+// undoneAt returns when the latest undo of a run started, or zero.
+func (rc *Service) undoneAt(ctx context.Context, run string) (at time.Time, _ error) {
+	reversals, err := rc.DB.ReversalsOf(ctx, run)
+	if err != nil {
+		return at, err
+	}
+
+	var ids []string
+	for _, v := range reversals {
+		if !v.Check {
+			ids = append(ids, v.Run)
+		}
+	}
+	undos, err := rc.DB.RunsByID(ctx, ids)
+	for _, undo := range undos {
+		if undo.Started.After(at) {
+			at = undo.Started
+		}
+	}
+	return at, err
+}

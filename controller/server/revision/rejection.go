@@ -1,0 +1,26 @@
+package revision
+
+import (
+	"time"
+
+	"volant/controller/server/model"
+)
+
+// RejectedAt returns when a rollout rejected its revision: when a gate failed or, without one, when
+// its latest undo or rollback started. It is zero if there was neither.
+func RejectedAt(p *model.Pipeline) (at time.Time) {
+	for _, s := range p.Stages {
+		for _, g := range s.Gates {
+			if g.Verdict == model.GateFailed && s.State != model.StageSucceeded {
+				return g.Time
+			}
+		}
+		if s.OfUndo && s.Started.After(at) {
+			at = s.Started
+		}
+	}
+	return at
+}
+
+// Cause says why a rejected revision is rejected, as the end of a sentence.
+func (r *Revision) Cause() string { return r.cause() }
