@@ -27,7 +27,7 @@ type Revision struct {
 
 // RollbackInput is the input of roll-back-job.
 type RollbackInput struct {
-	To      string `json:"to,omitempty" maxLength:"64" doc:"The ID or the commit of a released revision. Default: the latest release before what the hosts run"`
+	To      string `json:"to,omitempty" minLength:"1" maxLength:"64" doc:"The ID or the commit of a released revision. Default: the latest release before what the hosts run"`
 	RunOnce bool   `json:"run_once,omitempty" doc:"Allow tasks with run_once to change something"`
 	Reason  string `json:"reason,omitempty" doc:"For approvers and the audit log"`
 	Force   bool   `json:"force,omitempty" doc:"Ignore maintenance windows and a pause; for administrators, with a reason"`
