@@ -2,8 +2,11 @@ package jobenv
 
 const (
 	// SecretDigests is the environment variable with a JSON object of digests of the job's secrets.
-	// A run only copies it to its record.
+	// A run copies it to its record.
 	SecretDigests = "VOLANT_SECRET_DIGESTS"
+	// SecretInVariable starts the key of a secret that is an extra variable. The names of the
+	// variable and the secret follow, each after a space.
+	SecretInVariable = "variable"
 
 	// ListVariables is the environment variable with the path of a file of variable names, one per
 	// line. --list-hosts then prints one more line: ListingMark and a record.Listing as JSON, with

@@ -49,7 +49,12 @@ type Sources struct {
 	HostsComeAndGo bool
 	// RollsBack makes the plan have RunOnceHosts.
 	RollsBack bool
+	// Secrets has the names of the secrets that a server passes in Extra, by variable.
+	Secrets map[string]string
 }
+
+// SecretPrefix starts the difference that Stale returns for one of Sources.Secrets.
+const SecretPrefix = "the secret "
 
 // Each extra variable may be a secret, whose digest is slow. More than namedVariables share one.
 const (
@@ -202,6 +207,8 @@ func (p *Plan) Stale(k *Key, s *Sources) (differences []string) {
 			add("the extra variables changed")
 		case !ok:
 			add("extra variable %s is missing; pass it again with -e", name)
+		case s.Secrets[name] != "":
+			add(SecretPrefix+"%s changed", s.Secrets[name])
 		default:
 			add("extra variable %s changed", name)
 		}

@@ -93,9 +93,8 @@ func (p *runner) prepareHeld(ctx context.Context, u *union.Union, r *run.Request
 	if err != nil {
 		return nil, err
 	}
-	switch differences := saved.Stale(key, prepared.PlanSources()); {
-	case len(differences) > 0:
-		err = stale(differences...)
+	switch err = p.staleInputs(key, prepared.PlanSources()); {
+	case err != nil:
 	case p.applying.limited:
 		err = p.selectPlanned(r.Hold)
 	case r.Limit != "":
@@ -186,10 +185,15 @@ func (p *runner) alreadyApplied(hold *plan.Hold) (differences []string) {
 
 // stale returns the error of a plan that is not applied.
 func stale(differences ...string) error {
+	return staleWith("Resolve this, or make a new plan.", differences)
+}
+
+// staleWith is stale with another last line.
+func staleWith(advice string, differences []string) error {
 	lines := []string{"The plan is stale, so nothing was changed:"}
 	for _, d := range differences {
 		lines = append(lines, "  - "+record.Cell(d))
 	}
-	lines = append(lines, "Resolve this, or make a new plan.")
+	lines = append(lines, advice)
 	return &cli.Exit{Code: codeStale, Err: &usererr.Error{Msg: strings.Join(lines, "\n"), AsIs: true}}
 }

@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"volant/controller/record"
+	"volant/internal/jobenv"
 )
 
 // stored is the JSON of a Snapshot. All ranges refer to Hosts.
@@ -48,7 +49,7 @@ type secretUse struct {
 }
 
 const (
-	variableKind    = "variable"
+	variableKind    = jobenv.SecretInVariable
 	environmentKind = "env"
 )
 
