@@ -7,21 +7,40 @@ import (
 	"slices"
 
 	"volant/controller/server/model"
+	"volant/controller/server/revision"
 	"volant/controller/server/runindex"
 	"volant/controller/server/store"
 	"volant/internal/panics"
 )
 
 // examined is the commit that a project had when a check was last compared with it.
-type examined struct{ project, commit string }
+type examined struct {
+	project, commit string
+	planFor         int64 // the request that it has planned, if that was still open
+}
 
 // dropWithdrawn ends the pending changes that a check has found for a commit, once the project is
-// back at the commit that the hosts have, as after a force push.
+// back at the commit that the hosts have, as after a force push, or the change was rejected.
 func (rc *Service) dropWithdrawn(ctx context.Context) error {
 	checks, failures := rc.DB.DifferingChecks(ctx)
+	if len(checks) == 0 {
+		rc.examined = nil
+		return failures
+	}
+	requests, err := rc.DB.OpenRequests(ctx)
+	if err != nil {
+		return err
+	}
+	open := map[int64]bool{}
+	for _, q := range requests {
+		open[q.ID] = true
+	}
+
 	done := map[int64]examined{}
 	for _, id := range checks {
-		if last, ok := rc.examined[id]; ok && last.commit == rc.Projects.Commit(last.project) {
+		last, known := rc.examined[id]
+		plannedRunEnded := last.planFor != 0 && !open[last.planFor]
+		if known && last.commit == rc.Projects.Commit(last.project) && !plannedRunEnded {
 			done[id] = last
 			continue
 		}
@@ -35,10 +54,16 @@ func (rc *Service) dropWithdrawn(ctx context.Context) error {
 			if behind, err := rc.Projects.Behind(ctx, check.Project); behind || err != nil {
 				return err
 			}
+			result := examined{project: check.Project, commit: commit}
+			if open[check.Options.PlanFor] {
+				result.planFor = check.Options.PlanFor
+			} else if err := rc.revertIfRejected(ctx, check); err != nil {
+				return err
+			}
 			if err := rc.dropIfWithdrawn(ctx, check, commit); err != nil {
 				return err
 			}
-			done[id] = examined{check.Project, commit}
+			done[id] = result
 			return nil
 		}))
 	}
@@ -46,9 +71,47 @@ func (rc *Service) dropWithdrawn(ctx context.Context) error {
 	return failures
 }
 
-// dropIfWithdrawn makes the status Unknown on the hosts that have the project's present commit,
-// and pending changes from a check of another one. If the server checks the job by itself, it
-// checks them again.
+// revertIfRejected ends the pending changes from the plan of a rollout that was rejected, on the
+// hosts that still have the release. The rollout must have ended, since a gate may pass after all.
+func (rc *Service) revertIfRejected(ctx context.Context, check *model.Request) error {
+	if check.Options.PlanFor == 0 || check.Options.Rollback != nil {
+		return nil
+	}
+	history, err := rc.History.Revisions(ctx, check.Project, check.Job)
+	planned := history.ByID(revision.ID(check.RunSpec))
+	if planned == nil || planned.Status != revision.Rejected {
+		return err
+	}
+
+	hosts, err := rc.History.PendingHosts(ctx, check.Run)
+	hosts = slices.DeleteFunc(hosts, func(host string) bool { return !hasRelease(history, host) })
+	if len(hosts) == 0 || err != nil {
+		return err
+	}
+
+	defer rc.Changed()
+	return rc.DB.Update(ctx, func(tx *store.Tx) error { return runindex.RevertPlan(ctx, tx, check.Run, hosts, rc.Now()) })
+}
+
+// hasRelease reports whether a host has all of the released revision.
+func hasRelease(history revision.History, host string) bool {
+	return history.Released != nil && history.Hosts[host].Revision == history.Released.ID && !history.Lacks(host)
+}
+
+// mayShowRejected reports whether the differences that a check has found may be those of a rejected
+// revision. Any commit since the latest rejection may still have its change, but that is only worth
+// assuming if a new check follows.
+func mayShowRejected(history revision.History, check *model.Request, rechecks bool) bool {
+	id := revision.ID(check.RunSpec)
+	return slices.ContainsFunc(history.Revisions, func(r *revision.Revision) bool {
+		noReleaseSince := history.Released != nil && r.Request >= history.Released.Request
+		return r.Status == revision.Rejected && (r.ID == id || (noReleaseSince && rechecks))
+	})
+}
+
+// dropIfWithdrawn makes the status Unknown on hosts with pending changes from a check of another
+// commit than the project's present one. They must have the present commit, or the release if the
+// check may show a rejected change. If the server checks the job by itself, it checks them again.
 func (rc *Service) dropIfWithdrawn(ctx context.Context, check *model.Request, commit string) error {
 	ofOtherCommit := commit != "" && check.Content.Commit != "" && check.Content.Commit != commit
 	o := check.Options
@@ -62,9 +125,12 @@ func (rc *Service) dropIfWithdrawn(ctx context.Context, check *model.Request, co
 	if err = cmp.Or(err, hostsErr); err != nil {
 		return err
 	}
+	rejected := mayShowRejected(history, check, rc.checksByItself(check))
 	hosts = slices.DeleteFunc(hosts, func(host string) bool {
 		applied := history.ByID(history.Hosts[host].Revision)
-		return applied == nil || applied.Content.Commit != commit
+		hasCommit := applied != nil && applied.Content.Commit == commit
+		outdated := hasCommit || (rejected && hasRelease(history, host))
+		return !outdated
 	})
 	if len(hosts) == 0 {
 		return nil
@@ -81,17 +147,22 @@ func (rc *Service) dropIfWithdrawn(ctx context.Context, check *model.Request, co
 	})
 }
 
+// checksByItself reports whether the server starts checks of a request's job.
+func (rc *Service) checksByItself(q *model.Request) bool {
+	_, j, err := rc.CurrentJob(q)
+	return err == nil && (j.Converge.On || j.DetectsDrift())
+}
+
 // recheckOf returns the request for a new check on some hosts, or nil if the job gets none.
 func (rc *Service) recheckOf(check *model.Request, hosts []string) *model.Request {
-	_, j, err := rc.CurrentJob(check)
-	if err != nil || (!j.Converge.On && !j.DetectsDrift()) {
+	if !rc.checksByItself(check) {
 		return nil
 	}
 
 	q, err := rc.Requests.NewRequest(model.RunSpec{
 		Project: check.Project, Job: check.Job, Requester: model.Trigger(model.ByWatch),
 		Options: model.Options{Check: true, Hosts: hosts},
-		Reason:  "The commit with the pending changes is no longer on the project's branch.",
+		Reason:  "The commit with the pending changes is no longer on the project's branch, or no longer its latest.",
 	}, nil)
 	if err != nil { // a prompt may need a value; the hosts stay Unknown until the next run
 		rc.Log.Warn("Requesting a check after a withdrawn commit failed", "project", check.Project, "job", check.Job, "error", err)
