@@ -32,6 +32,7 @@ type ConvergeOptions struct {
 	MaxFailures int      `json:"max_failures"`
 	RunOnce     bool     `json:"run_once"`
 	Follow      []string `json:"follow,omitempty" doc:"The inputs whose changes are applied without a request"`
+	AllowEmpty  []string `json:"allow_empty,omitempty" doc:"The groups that are followed even when they become empty"`
 	After       []string `json:"after,omitempty" doc:"The job key after: the jobs that converge first on each host"`
 }
 

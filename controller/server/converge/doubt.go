@@ -23,6 +23,8 @@ type Doubt struct {
 	// Claimed says that Wait protects an acknowledged fix. That also holds for a host that has
 	// returned.
 	Claimed bool
+	// Blocked says that the job follows one of the changes, but no run starts until a user acts.
+	Blocked bool
 	// Unchecked says that nothing is known about the host until a run or a check has visited it.
 	Unchecked bool
 	// Untried says that the inputs have changed again since a run failed on the host.

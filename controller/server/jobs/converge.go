@@ -7,7 +7,11 @@ import (
 
 	"volant/controller/server/model"
 	"volant/controller/server/yamlfile"
+	"volant/internal/lazyregexp"
 )
+
+// groupName matches the name of a group, and no pattern.
+var groupName = lazyregexp.New(`^[\pL\pN_.-]{1,200}$`)
 
 // Converge is the value of the key converge. That of a job replaces that of the defaults.
 type Converge struct {
@@ -16,6 +20,7 @@ type Converge struct {
 	MaxFailures int      `yaml:"max_failures" doc:"Stop when more than this number of hosts have failed since one succeeded; default: 5"`
 	RunOnce     bool     `yaml:"run_once" doc:"Allow tasks with run_once to change something in each convergence run"`
 	Follow      []string `yaml:"follow" doc:"Apply changes of these inputs without a request: inventory, secrets"`
+	AllowEmpty  []string `yaml:"allow_empty" doc:"Groups that are followed even when they become empty, such as one of drained hosts"`
 }
 
 // ReadYAML implements yamlfile.Reader.
@@ -44,6 +49,23 @@ func (c *Converge) ReadYAML(f *yamlfile.File, n *yaml.Node, name string) {
 		}
 	}
 	c.Follow = slices.Compact(slices.Sorted(slices.Values(c.Follow)))
+	c.readAllowEmpty(f, n, name)
+}
+
+func (c *Converge) readAllowEmpty(f *yamlfile.File, n *yaml.Node, name string) {
+	const maxGroups = 100
+	if len(c.AllowEmpty) > 0 && !slices.Contains(c.Follow, model.FollowInventory) {
+		f.Wrong(n.Line, n.Column, "%s: allow_empty requires follow: [inventory].", name)
+	}
+	if len(c.AllowEmpty) > maxGroups {
+		f.Wrong(n.Line, n.Column, "%s: allow_empty can have at most %d groups.", name, maxGroups)
+	}
+	for _, group := range c.AllowEmpty {
+		if group == "all" || !groupName.MatchString(group) {
+			f.Wrong(n.Line, n.Column, "%s: allow_empty takes names of groups other than all, but not %.100q.", name, group)
+		}
+	}
+	c.AllowEmpty = slices.Compact(slices.Sorted(slices.Values(c.AllowEmpty)))
 }
 
 // Model returns the part that belongs to the job's definition, or nil if the job does not converge.
@@ -51,5 +73,5 @@ func (c Converge) Model() *model.Converge {
 	if !c.On {
 		return nil
 	}
-	return &model.Converge{RunOnce: c.RunOnce, Follow: c.Follow}
+	return &model.Converge{RunOnce: c.RunOnce, Follow: c.Follow, AllowEmpty: c.AllowEmpty}
 }

@@ -4,8 +4,9 @@ import "time"
 
 // Converge says that hosts get the released revision of a job without a request. It is part of a Definition.
 type Converge struct {
-	RunOnce bool     `json:"run_once,omitempty" doc:"Tasks with run_once may change something in each convergence run"`
-	Follow  []string `json:"follow,omitempty" doc:"The inputs whose changes are applied without a request: inventory, secrets"`
+	RunOnce    bool     `json:"run_once,omitempty" doc:"Tasks with run_once may change something in each convergence run"`
+	Follow     []string `json:"follow,omitempty" doc:"The inputs whose changes are applied without a request: inventory, secrets"`
+	AllowEmpty []string `json:"allow_empty,omitempty" doc:"The groups that are followed even when they become empty"`
 }
 
 // ConvergenceRun makes a request apply the released revision to hosts that lack it.

@@ -15,17 +15,18 @@ const (
 	FailureInventory     FailureKind = "inventory"     // the last run had no hosts, or lacked a part of its inventory
 	FailurePush          FailureKind = "push"          // the run for the last push was rejected
 	FailureConvergence   FailureKind = "convergence"   // the hosts of the released revision cannot be listed
+	FailureFollow        FailureKind = "follow"        // changes that the job follows wait for a user
 	FailureRestore       FailureKind = "restore"       // the release awaits confirmation after a restore; it is derived, not stored
 )
 
 // FailureKinds lists all kinds.
-var FailureKinds = []FailureKind{FailureFetch, FailureCommit, FailureRequirements, FailureConfiguration, FailureLFS, FailureInventory, FailurePush, FailureConvergence, FailureRestore}
+var FailureKinds = []FailureKind{FailureFetch, FailureCommit, FailureRequirements, FailureConfiguration, FailureLFS, FailureInventory, FailurePush, FailureConvergence, FailureFollow, FailureRestore}
 
 // Failure is a current problem that keeps a project or a job from running as configured.
 type Failure struct {
 	Project string      `json:"project"`
 	Job     string      `json:"job,omitempty" doc:"Absent if all jobs of the project are affected"`
-	Kind    FailureKind `json:"kind" enum:"fetch,commit,requirements,configuration,lfs,inventory,push,convergence,restore"`
+	Kind    FailureKind `json:"kind" enum:"fetch,commit,requirements,configuration,lfs,inventory,push,convergence,follow,restore"`
 	Message string      `json:"message"`
 	Commit  string      `json:"commit,omitempty" doc:"The commit that has the problem"`
 	Since   time.Time   `json:"since"`
@@ -46,6 +47,6 @@ func (k FailureKind) Summary() string {
 	return map[FailureKind]string{
 		FailureFetch: "fetch failed", FailureCommit: "broken commit", FailureRequirements: "installing requirements failed",
 		FailureConfiguration: "configuration error", FailureLFS: "Git LFS files are missing", FailureInventory: "inventory error", FailurePush: "push rejected",
-		FailureConvergence: "new hosts cannot be found", FailureRestore: "release not confirmed",
+		FailureConvergence: "new hosts cannot be found", FailureFollow: "changes are not followed", FailureRestore: "release not confirmed",
 	}[k]
 }

@@ -25,6 +25,9 @@ func (s RunSpec) ApprovalScope() string {
 	if follow := s.Definition.Converge.Follow; len(follow) > 0 {
 		text += " Changes to the job's " + strings.Join(follow, " and ") + " are also applied without a plan or another approval."
 	}
+	if groups := s.Definition.Converge.AllowEmpty; len(groups) > 0 {
+		text += " These groups may become empty: " + strings.Join(groups, ", ") + "."
+	}
 	return text
 }
 

@@ -34,6 +34,9 @@ type assessment struct {
 	// doubt has a Cause if the host's revision is not enough for it to count as converged.
 	doubt converge.Doubt
 	check bool // a check would tell more
+	// afterUndo says that the check is to show whether an undo has left the host as the release
+	// would write it.
+	afterUndo bool
 }
 
 // assess returns the assessment of each host that has one. follow is as in converge.Facts.
@@ -207,7 +210,9 @@ func (e *evidence) assessInputs(host string, follow []string) (a assessment) {
 		a = e.keepCause(host, (applied != nil && !mayHavePart) || check != nil)
 		neverRecorded := applied == nil && last == nil && r.Found() == model.HostInSync
 		changedBack := visitedSince && last != nil && !lastIsCurrent && r.Found() == model.HostPending
-		a.check = neverRecorded || changedBack
+		undone := visitedSince && last == nil && applied != nil && r.Found() == model.HostPending // an undo has no inputs
+		a.afterUndo = undone && e.job.Converge.On && run.Of(e.survey.revision)
+		a.check = neverRecorded || changedBack || a.afterUndo
 		return a
 	}
 
@@ -222,12 +227,14 @@ func (e *evidence) assessInputs(host string, follow []string) (a assessment) {
 		if len(e.job.Converge.SkipTags) > 0 && skippable.Reads(change) {
 			a.doubt.Wait = waitSkippable
 		}
-		if change.Emptied != "" && slices.Contains(follow, model.FollowInventory) {
-			a.doubt.Wait = fmt.Sprintf("The group %s has become empty, which is not followed. Run the job to apply that.", change.Emptied)
+		if change.Emptied != "" && !e.allowsEmpty(change.Emptied) && slices.Contains(follow, model.FollowInventory) {
+			a.doubt.Wait = fmt.Sprintf(waitEmptied, change.Emptied)
 		}
 	}
+	expectsRun := slices.ContainsFunc(a.doubt.Needs, func(input string) bool { return slices.Contains(follow, input) })
+	a.doubt.Blocked = expectsRun && (!followed || a.doubt.Wait != "")
 	if applied != nil && followed {
-		a.doubt.Groups = applied.GroupsOf(host)
+		a.doubt.Groups = slices.DeleteFunc(applied.GroupsOf(host), e.allowsEmpty)
 	}
 
 	// A variable may switch a load balancer to a group that it would find empty.

@@ -93,6 +93,9 @@ func (e *evidence) canCheck(host string, a assessment, f converge.Facts) bool {
 	if !e.job.Converge.On {
 		return true
 	}
+	if a.afterUndo && f.Held[host] != nil { // the undo explains its status while the hold lasts
+		return false
+	}
 
 	row := e.rows[host]
 	surveyed := e.history.Released == nil || !e.survey.ended.IsZero()

@@ -95,7 +95,7 @@ func (rc *Service) converge(ctx context.Context, name string) (d converge.Decisi
 		if err != nil || !decides {
 			return d, err
 		}
-		return d, errors.Join(rc.reportListing(ctx, project, job, survey{}), rc.storeConvergence(ctx, before, d, nil))
+		return d, errors.Join(rc.reportListing(ctx, project, job, survey{}), rc.setBlocked(ctx, project, job, ""), rc.storeConvergence(ctx, before, d, nil))
 	}
 	if !decides {
 		return d, rc.keepReproducible(ctx, project, j)
@@ -156,7 +156,7 @@ func (rc *Service) decideConvergence(ctx context.Context, project string, j *job
 	}
 	m.stored = f.Now
 	m.decided = new(otherOf(project, j, d.State, f.History.Released != nil, s))
-	return d, nil
+	return d, rc.reportBlocked(ctx, e, f, d.State)
 }
 
 // addSurvey adds to the facts what follows from the job's inventory, its secrets and other jobs.

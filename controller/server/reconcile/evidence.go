@@ -210,7 +210,7 @@ func (e *evidence) setPresent(s survey, secrets secretReading, hidden []string, 
 	}
 
 	if e.now.Inventory != nil && len(hidden) > 0 {
-		e.unready = e.now.Inventory.GroupsWithin(hidden)
+		e.unready = slices.DeleteFunc(e.now.Inventory.GroupsWithin(hidden), e.allowsEmpty)
 	}
 
 	m := e.memory

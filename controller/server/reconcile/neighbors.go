@@ -104,7 +104,9 @@ func (rc *Service) updateVisible(ctx context.Context, e *evidence, f converge.Fa
 		}
 		visible = new(rc.visibleHosts(e, f, s.parsed))
 		visible.Sources = s.sources
-		visible.Unready = slices.DeleteFunc(s.parsed.GroupsWithin(visible.Waiting), func(group string) bool { return !e.readsGroup(group) })
+		visible.Unready = slices.DeleteFunc(s.parsed.GroupsWithin(visible.Waiting), func(group string) bool {
+			return !e.readsGroup(group) || s.allowsEmpty(e.job, group)
+		})
 		hidden = visible.Waiting
 	}
 

@@ -39,11 +39,12 @@ type survey struct {
 	subject
 	started, ended time.Time
 	// wait says why the revision cannot be applied. If it is "", spec repeats the revision on no hosts yet.
-	wait     string
-	spec     model.RunSpec
-	follow   []string // of the release
-	listing  *converge.Listing
-	unlisted bool // wait says why the listing has failed
+	wait       string
+	spec       model.RunSpec
+	follow     []string // of the release
+	allowEmpty []string // likewise
+	listing    *converge.Listing
+	unlisted   bool // wait says why the listing has failed
 
 	// inventory is that of the listing or, without one, of the project as it is. It is nil if
 	// unknown.
@@ -216,6 +217,7 @@ func (rc *Service) survey(ctx context.Context, o surveyOrder, last survey, next 
 	next.content = was.Content
 	if was.Definition.Converge != nil {
 		next.follow = was.Definition.Converge.Follow
+		next.allowEmpty = was.Definition.Converge.AllowEmpty
 	}
 	if last.listing != nil && next.reuse(last) {
 		next.spec = last.spec

@@ -13,8 +13,8 @@ import (
 
 // ConvergingJobs returns the jobs that have a stored state or failure of convergence, as PROJECT/JOB.
 func (r Reader) ConvergingJobs(ctx context.Context) ([]string, error) {
-	return selectAll(ctx, r, scanValue[string], "SELECT DISTINCT project || '/' || job FROM convergences UNION SELECT project || '/' || job FROM failures WHERE kind = $1 ORDER BY 1",
-		string(model.FailureConvergence))
+	return selectAll(ctx, r, scanValue[string], "SELECT DISTINCT project || '/' || job FROM convergences UNION SELECT project || '/' || job FROM failures WHERE kind IN ($1, $2) ORDER BY 1",
+		string(model.FailureConvergence), string(model.FailureFollow))
 }
 
 // Convergences returns stored states by project, job and host. Empty arguments do not filter.

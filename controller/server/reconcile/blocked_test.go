@@ -1,0 +1,96 @@
+package reconcile
+
+import (
+	"slices"
+	"strings"
+	"testing"
+
+	"volant/controller/record"
+	"volant/controller/server/converge"
+	"volant/controller/server/inputs"
+	"volant/controller/server/jobs"
+	"volant/controller/server/model"
+	"volant/controller/server/revision"
+	"volant/controller/server/store"
+)
+
+// balancerEvidence returns the evidence about the host lb, which has read the groups web, with a and
+// b, and drain, with b. groups are the present ones, as ranges of a, b and lb.
+func balancerEvidence(t *testing.T, groups map[string]string, ofRelease, ofJob []string) *evidence {
+	t.Helper()
+	hosts := []string{"a", "b", "lb"}
+	summary := &record.Summary{
+		Run: &record.Run{}, Hosts: &record.Hosts{Hosts: hosts, Groups: map[string]string{"web": "0-1", "drain": "1"}}, State: record.StateOK,
+		End: &record.End{Hosts: []*record.HostRecap{{Host: "lb", OK: 1}}},
+	}
+	reads := &record.Reads{Groups: map[string]string{"web": "2", "drain": "2"}}
+	snapshot, err := inputs.Decode(inputs.Encode(&record.Report{Summary: summary, Reads: reads}))
+	if err != nil {
+		t.Fatal(err)
+	}
+
+	e := &evidence{
+		job:     &jobs.Job{Converge: jobs.Converge{On: true, AllowEmpty: ofJob}},
+		sets:    map[string]store.RunInputSet{"1": {Digest: "1"}},
+		memory:  &jobMemory{snapshots: map[string]*inputs.Snapshot{"1": snapshot}},
+		results: map[string]store.HostResult{"lb": {Run: "1", Status: model.HostInSync}},
+		history: revision.Derive([]revision.Event{{Request: 1, Revision: "r", Run: "1", Verdict: revision.Released, Applied: []string{"lb"}}}),
+	}
+	s := survey{inventory: &record.Listing{Hosts: hosts, Groups: groups}, allowEmpty: ofRelease}
+	e.setPresent(s, secretReading{}, nil, nil)
+	return e
+}
+
+func TestOnlyAnAllowedGroupIsFollowedWhenItBecomesEmpty(t *testing.T) {
+	drain := []string{"drain"}
+	undrained := map[string]string{"web": "0-1"}
+	for name, c := range map[string]struct {
+		groups           map[string]string
+		ofRelease, ofJob []string
+		refused          string
+	}{
+		"allowed":                   {undrained, drain, drain, ""},
+		"not allowed":               {undrained, nil, nil, "drain"},
+		"allowed by a later commit": {undrained, nil, drain, "drain"},
+		"no longer allowed":         {undrained, drain, nil, "drain"},
+		"the backends":              {map[string]string{"drain": "1"}, drain, drain, "web"},
+	} {
+		doubt := balancerEvidence(t, c.groups, c.ofRelease, c.ofJob).assessInputs("lb", []string{model.FollowInventory}).doubt
+		if c.refused != "" {
+			if !doubt.Blocked || !strings.Contains(doubt.Wait, "group "+c.refused+" has become empty") {
+				t.Errorf("%s: expected the group %s to block the host, got %+v", name, c.refused, doubt)
+			}
+		} else if doubt.Cause == "" || doubt.Blocked || doubt.Wait != "" || !slices.Equal(doubt.Groups, []string{"web"}) {
+			t.Errorf("%s: expected a run that requires only the group web, got %+v", name, doubt)
+		}
+	}
+}
+
+func TestBlockedHostsAreDescribed(t *testing.T) {
+	doubt := balancerEvidence(t, nil, nil, nil).assessInputs("lb", []string{model.FollowSecrets}).doubt
+	if doubt.Cause == "" || doubt.Blocked {
+		t.Errorf("expected a change that the job does not follow to block nothing, got %+v", doubt)
+	}
+
+	waits := model.Convergence{State: model.ConvergencePending, Cause: "It changed.", Why: "It changed. Run the job."}
+	state := converge.State{"a": waits, "b": waits, "c": {State: model.ConvergencePending, Why: "It lacks the release."}}
+	got := describeBlocked(map[string]converge.Doubt{"a": {}, "b": {Blocked: true}, "c": {Blocked: true}}, state)
+	if want := "No change is followed on b until a user acts. b: It changed. Run the job."; got != want {
+		t.Errorf("expected %q, got %q", want, got)
+	}
+}
+
+func TestHostWithTheReleaseIsCheckedAfterAnUndoOnceItIsNotHeld(t *testing.T) {
+	e := evidenceAfter(t, []secretsRun{{db: "1", app: "1"}}, map[string]string{"db": "1", "app": "1"})
+	e.survey.revision = "r"
+	e.survey.ended = e.survey.ended.AddDate(1, 0, 0)
+	e.results["a"] = store.HostResult{Run: "2", Status: model.HostPending}
+
+	a := e.assessInputs("a", nil)
+	if !a.check || !e.canCheck("a", a, converge.Facts{}) {
+		t.Errorf("expected a check, got %+v", a)
+	}
+	if e.canCheck("a", a, converge.Facts{Held: map[string]*model.Hold{"a": {}}}) {
+		t.Error("expected no check of a held host")
+	}
+}
