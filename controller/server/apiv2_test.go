@@ -160,6 +160,9 @@ func TestAPIRefusesInputThatCouldMeanAll(t *testing.T) {
 			}
 		}
 	}
+	if text := s.token.call(422, "POST /jobs/infra/site/rollback", `{"to": ""}`).text; !strings.Contains(text, "body.to") {
+		t.Errorf("expected an error about the empty revision, got %s", text)
+	}
 	s.token.call(422, "POST /jobs/infra/site/launch?check=true", "{}")
 	s.token.call(400, "POST /jobs/infra/site/launch", "")
 	s.token.call(422, "DELETE /pause", `{"reason": "x"}`)

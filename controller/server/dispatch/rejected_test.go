@@ -12,8 +12,6 @@ import (
 
 const olderThanRejection = "after this run was requested. Request it again"
 
-var bothHosts = []string{"web1", "web2"}
-
 func TestRequestFromBeforeARollbackIsCanceled(t *testing.T) {
 	storetest.Simulate(t, func(t *testing.T) {
 		r := newReleases(t)
