@@ -130,7 +130,7 @@ func TestPlanOfARejectedRolloutLeavesUntouchedHostsInSync(t *testing.T) {
 				t.Errorf("%s: expected %s to be %s, got %s", when, name, want, host.State)
 			}
 		}
-		// The plans of the rig have no digests by which the index would see a change of the project.
+		// The rig's plans have no digests that would show a change of the project.
 		storetest.Exec(t, s.DB, "UPDATE host_jobs SET state = $1 WHERE state = $2", string(model.HostPending), string(model.HostDrifted))
 		storetest.Exec(t, s.DB, "UPDATE status_changes SET state = $1 WHERE state = $2", string(model.HostPending), string(model.HostDrifted))
 

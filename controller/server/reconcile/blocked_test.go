@@ -14,8 +14,8 @@ import (
 	"volant/controller/server/store"
 )
 
-// balancerEvidence returns the evidence about the host lb, which has read the groups web, with a and
-// b, and drain, with b. groups are the present ones, as ranges of a, b and lb.
+// balancerEvidence returns the evidence about the host lb, which has read the groups web, with a
+// and b, and drain, with b. groups are the present ones, as ranges of a, b and lb.
 func balancerEvidence(t *testing.T, groups map[string]string, ofRelease, ofJob []string) *evidence {
 	t.Helper()
 	hosts := []string{"a", "b", "lb"}

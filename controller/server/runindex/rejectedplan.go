@@ -11,8 +11,8 @@ import (
 )
 
 // RevertPlan makes those of some hosts In sync again that were so until a plan found pending
-// changes, and nothing else, on them. It is for a plan whose revision was rejected before it reached
-// them: they are as they were.
+// changes, and nothing else, on them. It is for a plan whose revision was rejected before it
+// reached them: they are as they were.
 func RevertPlan(ctx context.Context, tx *store.Tx, plan string, hosts []string, now time.Time) error {
 	run, err := tx.RunOwner(ctx, plan)
 	if run == nil {
