@@ -8,6 +8,7 @@ import (
 
 	"volant/controller/server/converge"
 	"volant/controller/server/model"
+	"volant/controller/server/revision"
 	"volant/controller/server/store"
 	"volant/controller/server/watch"
 )
@@ -133,4 +134,21 @@ func (rc *Service) submitCheck(ctx context.Context, e *evidence, hosts []string)
 
 	defer rc.Changed()
 	return taken, rc.DB.Update(ctx, func(tx *store.Tx) error { return tx.AddRequest(ctx, q) })
+}
+
+// confirmCheck returns a refusal if a host has got another revision while a check of submitCheck
+// was queued. The check would show the way back as pending changes.
+func (rc *Service) confirmCheck(ctx context.Context, q *model.Request) error {
+	history, err := rc.History.Revisions(ctx, q.Project, q.Job)
+	if err != nil {
+		return err
+	}
+
+	id := revision.ID(q.RunSpec)
+	for _, host := range q.Options.Hosts {
+		if applied, known := history.Hosts[host]; known && !applied.Of(id) {
+			return model.Errorf("%s: Another run has come first.", host)
+		}
+	}
+	return nil
 }

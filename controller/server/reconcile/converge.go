@@ -559,7 +559,7 @@ func (rc *Service) confirmConvergence(ctx context.Context, q *model.Request, j *
 		return model.Errorf("Convergence was turned off.")
 	}
 	if q.Options.Check {
-		return nil
+		return rc.confirmCheck(ctx, q)
 	}
 
 	state, f, err := rc.convergenceFacts(ctx, q.Project, j, rc.DB.EnrolledHosts)
