@@ -296,7 +296,8 @@ func (s *story) badRollout() {
 	s.want.Requests[id], s.want.Pipelines[id] = "site by ana, approved by ben: undone", "undone"
 	s.want.Revisions["Save memory"] = "rejected"
 	s.want.Held = append(s.want.Held, "site on h1")
-	s.status("site", "pending_changes", "h1", "h2", "h3")
+	s.status("site", "pending_changes", "h1")
+	s.status("site", "in_sync", "h2", "h3") // the rollout has not reached them
 }
 
 // revert ends the hold, and releases a revision that changes no host.

@@ -8,6 +8,7 @@ import (
 	"volant/controller/server/core"
 	"volant/controller/server/model"
 	"volant/controller/server/revision"
+	"volant/controller/server/store"
 )
 
 // A user may request a rejected revision again. A request from before the rejection is no such
@@ -33,7 +34,7 @@ func (rc *Service) refuseOlderThanRejection(ctx context.Context, q *model.Reques
 	if err != nil {
 		return err
 	}
-	if history.Revisions, err = rc.rejectedAfter(ctx, history, q); len(history.Revisions) == 0 || err != nil {
+	if history.Revisions, err = rejectedAfter(ctx, rc.DB.Reader, history, q); len(history.Revisions) == 0 || err != nil {
 		return err
 	}
 
@@ -59,19 +60,19 @@ func (rc *Service) refuseOlderThanRejection(ctx context.Context, q *model.Reques
 
 // rejectedAfter returns those of the latest rejected revisions that were rejected after someone
 // asked for a request.
-func (rc *Service) rejectedAfter(ctx context.Context, history revision.History, q *model.Request) (later []*revision.Revision, _ error) {
+func rejectedAfter(ctx context.Context, db store.Reader, history revision.History, q *model.Request) (later []*revision.Revision, _ error) {
 	const maxExamined = 50
 	rejected := slices.DeleteFunc(slices.Clone(history.Revisions), func(r *revision.Revision) bool { return r.Status != revision.Rejected })
 	if len(rejected) == 0 {
 		return nil, nil
 	}
 
-	asked, err := rc.askedAt(ctx, q)
+	asked, err := askedAt(ctx, db, q)
 	if err != nil {
 		return nil, err
 	}
 	for _, r := range rejected[:min(len(rejected), maxExamined)] {
-		at, err := rc.rejectedAt(ctx, r)
+		at, err := rejectedAt(ctx, db, r)
 		if err != nil {
 			return nil, err
 		}
@@ -84,28 +85,28 @@ func (rc *Service) rejectedAfter(ctx context.Context, history revision.History, 
 
 // askedAt returns when a request was made. For a step, that is when its pipeline was requested or
 // resumed.
-func (rc *Service) askedAt(ctx context.Context, q *model.Request) (time.Time, error) {
+func askedAt(ctx context.Context, db store.Reader, q *model.Request) (time.Time, error) {
 	if q.Options.Parent == nil {
 		return q.Requested, nil
 	}
 
-	p, err := rc.DB.Pipeline(ctx, q.Options.Parent.Pipeline)
+	p, err := db.Pipeline(ctx, q.Options.Parent.Pipeline)
 	if p == nil {
 		return q.Requested, err
 	}
 	if p.LastAction.Action == model.PipelineResume {
 		return p.LastAction.Time, nil
 	}
-	parent, err := rc.DB.Request(ctx, p.ID)
+	parent, err := db.Request(ctx, p.ID)
 	if parent == nil {
 		return q.Requested, err
 	}
-	return rc.askedAt(ctx, parent)
+	return askedAt(ctx, db, parent)
 }
 
 // rejectedAt returns when a revision was rejected, or zero if the records of that are gone.
-func (rc *Service) rejectedAt(ctx context.Context, r *revision.Revision) (time.Time, error) {
-	by, err := rc.DB.Request(ctx, r.Request)
+func rejectedAt(ctx context.Context, db store.Reader, r *revision.Revision) (time.Time, error) {
+	by, err := db.Request(ctx, r.Request)
 	if by == nil {
 		return time.Time{}, err
 	}
@@ -113,10 +114,10 @@ func (rc *Service) rejectedAt(ctx context.Context, r *revision.Revision) (time.T
 		return by.Started, nil
 	}
 	if by.Pipeline == "" {
-		return rc.undoneAt(ctx, by.Run)
+		return undoneAt(ctx, db, by.Run)
 	}
 
-	p, err := rc.DB.Pipeline(ctx, by.ID)
+	p, err := db.Pipeline(ctx, by.ID)
 	if p == nil {
 		return time.Time{}, err
 	}
@@ -124,8 +125,8 @@ func (rc *Service) rejectedAt(ctx context.Context, r *revision.Revision) (time.T
 }
 
 // undoneAt returns when the latest undo of a run started, or zero.
-func (rc *Service) undoneAt(ctx context.Context, run string) (at time.Time, _ error) {
-	reversals, err := rc.DB.ReversalsOf(ctx, run)
+func undoneAt(ctx context.Context, db store.Reader, run string) (at time.Time, _ error) {
+	reversals, err := db.ReversalsOf(ctx, run)
 	if err != nil {
 		return at, err
 	}
@@ -136,7 +137,7 @@ func (rc *Service) undoneAt(ctx context.Context, run string) (at time.Time, _ er
 			ids = append(ids, v.Run)
 		}
 	}
-	undos, err := rc.DB.RunsByID(ctx, ids)
+	undos, err := db.RunsByID(ctx, ids)
 	for _, undo := range undos {
 		if undo.Started.After(at) {
 			at = undo.Started

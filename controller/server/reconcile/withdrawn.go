@@ -19,6 +19,9 @@ type examined struct {
 	planFor         int64 // the request that it has planned, if that was still open
 }
 
+// outdatedChecks ends the pending changes from checks that no longer apply.
+type outdatedChecks struct{ *Service }
+
 // dropWithdrawn ends the pending changes that a check has found for a commit, once the project is
 // back at the commit that the hosts have, as after a force push, or the change was rejected.
 func (rc *Service) dropWithdrawn(ctx context.Context) error {
@@ -36,6 +39,7 @@ func (rc *Service) dropWithdrawn(ctx context.Context) error {
 		open[q.ID] = true
 	}
 
+	outdated := outdatedChecks{rc}
 	done := map[int64]examined{}
 	for _, id := range checks {
 		last, known := rc.examined[id]
@@ -57,10 +61,10 @@ func (rc *Service) dropWithdrawn(ctx context.Context) error {
 			result := examined{project: check.Project, commit: commit}
 			if open[check.Options.PlanFor] {
 				result.planFor = check.Options.PlanFor
-			} else if err := rc.revertIfRejected(ctx, check); err != nil {
+			} else if err := outdated.revertIfRejected(ctx, check); err != nil {
 				return err
 			}
-			if err := rc.dropIfWithdrawn(ctx, check, commit); err != nil {
+			if err := outdated.dropIfWithdrawn(ctx, check, commit); err != nil {
 				return err
 			}
 			done[id] = result
@@ -73,7 +77,7 @@ func (rc *Service) dropWithdrawn(ctx context.Context) error {
 
 // revertIfRejected ends the pending changes from the plan of a rollout that was rejected, on the
 // hosts that still have the release. The rollout must have ended, since a gate may pass after all.
-func (rc *Service) revertIfRejected(ctx context.Context, check *model.Request) error {
+func (rc outdatedChecks) revertIfRejected(ctx context.Context, check *model.Request) error {
 	if check.Options.PlanFor == 0 || check.Options.Rollback != nil {
 		return nil
 	}
@@ -112,7 +116,7 @@ func mayShowRejected(history revision.History, check *model.Request, rechecks bo
 // dropIfWithdrawn makes the status Unknown on hosts with pending changes from a check of another
 // commit than the project's present one. They must have the present commit, or the release if the
 // check may show a rejected change. If the server checks the job by itself, it checks them again.
-func (rc *Service) dropIfWithdrawn(ctx context.Context, check *model.Request, commit string) error {
+func (rc outdatedChecks) dropIfWithdrawn(ctx context.Context, check *model.Request, commit string) error {
 	ofOtherCommit := commit != "" && check.Content.Commit != "" && check.Content.Commit != commit
 	o := check.Options
 	choseCommit := o.Ref != "" || o.Repeats() || o.Rollback != nil
@@ -148,13 +152,13 @@ func (rc *Service) dropIfWithdrawn(ctx context.Context, check *model.Request, co
 }
 
 // checksByItself reports whether the server starts checks of a request's job.
-func (rc *Service) checksByItself(q *model.Request) bool {
+func (rc outdatedChecks) checksByItself(q *model.Request) bool {
 	_, j, err := rc.CurrentJob(q)
 	return err == nil && (j.Converge.On || j.DetectsDrift())
 }
 
 // recheckOf returns the request for a new check on some hosts, or nil if the job gets none.
-func (rc *Service) recheckOf(check *model.Request, hosts []string) *model.Request {
+func (rc outdatedChecks) recheckOf(check *model.Request, hosts []string) *model.Request {
 	if !rc.checksByItself(check) {
 		return nil
 	}
