@@ -63,7 +63,10 @@ func TestWeekOfATeam(t *testing.T) {
 	s.step("a host enrolls and converges", s.enroll)
 	s.step("a good rollout", func() { s.goodRollout("Double the workers", 8) })
 	s.step("a bad rollout is undone", s.badRollout)
-	s.step("a hand edit is repaired without the bad commit", func() { s.editAndRepair("h2") })
+	s.step("a hand edit is repaired without the bad commit", func() {
+		s.editAndRepair("h2")
+		s.status("site", "pending_changes", "h2") // its check has the bad commit, which is still the latest
+	})
 	s.step("the bad commit is reverted", s.revert)
 	s.step("a backup is restored on an empty machine", s.restore)
 	s.step("the restored server repairs the enrolled host and undoes a run of 0.3.0", func() {
