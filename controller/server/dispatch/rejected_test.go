@@ -104,6 +104,7 @@ func TestPendingChangesOfARejectedRevisionEndWithTheNextCommit(t *testing.T) {
 		e.runs(t, model.Options{}, "cc")
 		push("tags: new")
 		e.runs(t, model.Options{}, "Pc")
+		e.Executor.System = effectiveListings{e.Executor.System}
 		rollback, err := e.Requests.Rollbacks().RollBack(ana, "infra", "site", "", requests.RollbackOptions{}, "")
 		must(t, err)
 		e.ends(t, rollback, "cc", "1")
