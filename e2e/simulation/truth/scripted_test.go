@@ -155,6 +155,7 @@ func failHandler(w *world, job string) {
 	w.run(job)
 	w.finishRequests()
 	w.expectHeld(job, "web1", "web2")
+	w.settle()
 	w.expect(w.status(job, "web2") == model.HostInSync, "the next run to bring the host in sync")
 }
 
