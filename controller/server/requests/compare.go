@@ -150,7 +150,7 @@ func (rb Rollbacks) verifyCombination(ctx context.Context, s model.RunSpec, rele
 // one has left behind.
 func (rb Rollbacks) replacedHosts(ctx context.Context, s model.RunSpec) (map[string]bool, error) {
 	history, historyErr := rb.History.RevisionsWithFormerHosts(ctx, s.Project, s.Job)
-	left, err := rb.DB.HostsLeftByRollbacks(ctx, s.Project, s.Job)
+	left, err := rb.DB.UnselectedHosts(ctx, s.Project, s.Job)
 	hosts := map[string]bool{}
 	for _, l := range left {
 		hosts[l.Host] = true

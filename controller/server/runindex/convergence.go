@@ -140,7 +140,7 @@ func (h *History) findHost(ctx context.Context, name string) (*store.Host, []mod
 	if err != nil {
 		return nil, nil, err
 	}
-	if rows, err = h.withLeftHosts(ctx, rows, "", "", name); err != nil {
+	if rows, err = h.withUnselected(ctx, rows, "", "", name); err != nil {
 		return nil, nil, err
 	}
 	if host == nil && len(rows) > 0 {

@@ -168,7 +168,7 @@ func (h *History) loadFleet(ctx context.Context, group string) (*Fleet, error) {
 	if err != nil {
 		return nil, err
 	}
-	if convergences, err = h.withLeftHosts(ctx, convergences, "", "", ""); err != nil {
+	if convergences, err = h.withUnselected(ctx, convergences, "", "", ""); err != nil {
 		return nil, err
 	}
 	f := summarize(s, newOverlay(convergences, hosts, s.jobs, group == ""), inSync, hosts, withoutJobs, memberships)

@@ -111,7 +111,7 @@ func (h *History) PresentRevisions(ctx context.Context, project, job string) (re
 
 	rows, err := h.db.Convergences(ctx, project, job, "")
 	if err == nil {
-		rows, err = h.withLeftHosts(ctx, rows, project, job, "")
+		rows, err = h.withUnselected(ctx, rows, project, job, "")
 	}
 	departed := map[string]bool{}
 	for _, c := range rows {

@@ -28,7 +28,7 @@ func (h *History) RevisionsWithFormerHosts(ctx context.Context, project, job str
 // read is readWithout for the hosts that have left the job.
 func (c *revisionCache) read(ctx context.Context, db store.Reader, project, job string) (_ revision.History, changed *revision.Journal, _ error) {
 	former, formerErr := db.FormerHosts(ctx, project+"/"+job)
-	left, err := db.HostsLeftByRollbacks(ctx, project, job)
+	left, err := db.UnselectedHosts(ctx, project, job)
 	if err := cmp.Or(formerErr, err); err != nil {
 		return revision.History{}, nil, err
 	}
@@ -39,10 +39,10 @@ func (c *revisionCache) read(ctx context.Context, db store.Reader, project, job 
 	return c.readWithout(ctx, db, project, job, former)
 }
 
-// withLeftHosts makes each host that a rollback has left behind pending in the rows of convergence,
+// withUnselected makes each host that a rollback has left behind pending in the rows of convergence,
 // whether or not its job converges. Empty arguments do not filter.
-func (h *History) withLeftHosts(ctx context.Context, rows []model.Convergence, project, job, host string) ([]model.Convergence, error) {
-	left, err := h.db.HostsLeftByRollbacks(ctx, "", "")
+func (h *History) withUnselected(ctx context.Context, rows []model.Convergence, project, job, host string) ([]model.Convergence, error) {
+	left, err := h.db.UnselectedHosts(ctx, "", "")
 	if err != nil || len(left) == 0 {
 		return rows, err
 	}

@@ -5,15 +5,15 @@ import (
 	"time"
 )
 
-// LeftHost is a host that keeps a rejected revision of a job, because a rollback did not select it.
-type LeftHost struct {
+// UnselectedHost keeps a rejected revision of a job, because a rollback did not select it.
+type UnselectedHost struct {
 	Project, Job, Host string
 	Rollback           int64
 }
 
-// HostsLeftByRollbacks returns the hosts of the holds that rollbacks have added to a job or, if
+// UnselectedHosts returns the hosts of the holds that rollbacks have added to a job or, if
 // project is "", to all jobs. It leaves out those that have departed since.
-func (r Reader) HostsLeftByRollbacks(ctx context.Context, project, job string) (left []LeftHost, _ error) {
+func (r Reader) UnselectedHosts(ctx context.Context, project, job string) (left []UnselectedHost, _ error) {
 	holds, err := r.Holds(ctx, project, job)
 	if err != nil {
 		return nil, err
@@ -29,7 +29,7 @@ func (r Reader) HostsLeftByRollbacks(ctx context.Context, project, job string) (
 		}
 		for _, host := range h.Hosts {
 			if !departed[host] {
-				left = append(left, LeftHost{Project: h.Project, Job: h.Job, Host: host, Rollback: h.Request})
+				left = append(left, UnselectedHost{Project: h.Project, Job: h.Job, Host: host, Rollback: h.Request})
 			}
 		}
 	}
