@@ -143,7 +143,7 @@ func TestUndoHoldsTheJob(t *testing.T) {
 	s.says("/runs/"+pushed+"/text", "this run leaves them out: h1")
 	const schedule = "schedules: [{cron: '@every 2s', zone: UTC, limit: h1}]"
 	s.commit(schedule, map[string]string{})
-	s.says("/jobs/infra/site", "Skipped: after an undo, a lockout or a failed gate, the job is held on all hosts of this run (h1).", "A run leaves out held hosts")
+	s.says("/jobs/infra/site", "Skipped: after an undo, a rollback, a lockout or a failed gate, the job is held on all hosts of this run (h1).", "A run leaves out held hosts")
 	s.expectFiles("while the job is held", "old bad")
 
 	s.commit(schedule, map[string]string{"motd.j2": "good\n"})

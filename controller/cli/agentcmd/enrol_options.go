@@ -1,6 +1,7 @@
 package agentcmd
 
 import (
+	"slices"
 	"strings"
 	"time"
 
@@ -40,6 +41,12 @@ func refuseEmptyLinkOptions(o *agentOptions, args []string) error {
 
 // checkEnrolOptions refuses enroll, admit and configure without an option that they need.
 func checkEnrolOptions(o *agentOptions) error {
+	for _, group := range o.RemoveGroup {
+		if slices.Contains(o.Group, group) {
+			return cli.UsageError("--group and --remove-group both name %q", group)
+		}
+	}
+
 	switch {
 	case o.Action == "admit" && (o.Pattern == "" || len(o.Job) == 0):
 		return cli.UsageError("volant agent admit requires the names of enrolled hosts and --job")

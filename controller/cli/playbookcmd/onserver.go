@@ -32,7 +32,34 @@ func (p *runner) onServer(ctx context.Context, address string, launch func(*clie
 	if err != nil {
 		return err
 	}
-	return p.follow(ctx, c, func(ctx context.Context) (*client.Request, error) { return c.Launch(ctx, l) }, show)
+	return p.follow(ctx, c, func(own context.Context) (*client.Request, error) { return p.requestRun(ctx, own, c, l) }, show)
+}
+
+// requestRun requests a run and prints its warnings. A person who has typed the command must first
+// confirm them. Ctrl-C ends ctx, and with it the question, but not own.
+func (p *runner) requestRun(ctx, own context.Context, c *client.Client, l *client.Launch) (*client.Request, error) {
+	if p.Prompt == nil || !cli.TypedByPerson(p.Process) {
+		r, err := c.Launch(own, l)
+		for _, warning := range r.Warnings {
+			p.printStatus("Warning: %s", record.Printable(warning))
+		}
+		return r, err
+	}
+
+	r, err := c.LaunchUnlessWarned(own, l)
+	var warning client.WarningError
+	if !errors.As(err, &warning) {
+		return r, err
+	}
+	p.printStatus("Warning: %s", warning)
+	confirmed, err := p.Prompt.Confirm(ctx, "Request the run anyway?")
+	if err != nil {
+		return nil, err
+	}
+	if !confirmed {
+		return nil, &usererr.Error{Msg: "The run was not requested."}
+	}
+	return c.Launch(own, l)
 }
 
 // follow makes a request and shows it.

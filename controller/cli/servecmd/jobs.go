@@ -67,6 +67,9 @@ func jobWarnings(ctx context.Context, p cli.Process, f *jobs.File) string {
 				fmt.Fprintf(&b, "%s:%d:%d: warning: job %s: %s\n", f.Path, s.Line, s.Column, j.Name, text)
 			}
 		}
+		if slices.Contains([]string{"true", "yes", "on"}, strings.ToLower(j.Push)) {
+			fmt.Fprintf(&b, "%s:%d:1: warning: job %s: push takes the name of a branch or tag, such as main, so only pushes to %q run the job\n", f.Path, j.Line, j.Name, j.Push)
+		}
 		if _, set := j.Vars[jobenv.TriggerVariable]; set {
 			fmt.Fprintf(&b, "%s: warning: job %s: the variable %s is ignored, because the server sets it\n", f.Path, j.Name, jobenv.TriggerVariable)
 		}

@@ -69,7 +69,11 @@ func undoOnServer(ctx context.Context, p *cli.Process, opt *undoOptions) error {
 	if _, result.later, err = runs.later(ctx, opt.Run, result.hosts); err != nil && ctx.Err() == nil {
 		j.Display.Note("Cannot list the later runs: %s", err)
 	}
-	return cmp.Or(show(j, opt, result), ended)
+	err = show(j, opt, result)
+	if slices.ContainsFunc(result.hosts, func(h *record.Undone) bool { return h.State == record.HostConflict }) {
+		say(j, opt, "For a job in git, volant rollback runs an earlier release, whatever later runs have changed.")
+	}
+	return cmp.Or(err, ended)
 }
 
 // requestConfirmed is requestUndo for the hosts that the user confirms.

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"maps"
 	"net/http"
+	"strings"
 	"time"
 
 	"github.com/danielgtaylor/huma/v2"
@@ -37,6 +38,8 @@ type request struct {
 	Digest   string             `json:"digest" doc:"Identifies the specification; an approval must include it"`
 
 	Pipeline PipelineStatus `json:"pipeline,omitempty" doc:"The status of its rollout, steps or slices. It then has a run, the last one, only after it has succeeded"`
+
+	Warnings []string `json:"warnings,omitempty" doc:"What the requester must know, such as that the run applies a rejected change again. Only for a new request"`
 }
 
 // requestOf translates the result of a call to a service.
@@ -70,6 +73,28 @@ func (a *API) requestOf(ctx context.Context, q *model.Request, err error) (reque
 		out.Spec.Options.Answers[name] = out.Answers[name]
 	}
 	return out, nil
+}
+
+// newRequestOf is requestOf with the warnings.
+func (a *API) newRequestOf(ctx context.Context, q *model.Request, err error) (request, error) {
+	out, err := a.requestOf(ctx, q, err)
+	if err == nil {
+		out.Warnings, err = a.Services.Requests.Rollbacks().Warnings(ctx, q)
+	}
+	return out, err
+}
+
+// refuseWarnings returns an error with the warnings that a request would have, if there are any.
+func (a *API) refuseWarnings(ctx context.Context, project, job string, o model.Options, reason string) error {
+	draft, err := a.Services.Requests.Draft(ctx, project, job, o, reason)
+	if err != nil {
+		return err
+	}
+	warnings, err := a.Services.Requests.Rollbacks().Warnings(ctx, draft)
+	if len(warnings) == 0 {
+		return err
+	}
+	return huma.Error412PreconditionFailed(strings.Join(warnings, " "))
 }
 
 // requestOfRun returns the request that a record names, or nil. The record may be from another
@@ -115,6 +140,8 @@ type runInput struct {
 	SkipTags  []string `json:"skip_tags,omitempty" doc:"Launch option: tags to skip in addition to the job's"`
 	Verbosity int      `json:"verbosity,omitempty" doc:"Launch option: the number of -v options, up to 4"`
 	Inventory string   `json:"inventory,omitempty" doc:"Launch option: one of the inventories that the job lists"`
+
+	RefuseWarnings bool `json:"refuse_warnings,omitempty" doc:"If the request would have warnings, return them with the status 412 and request nothing"`
 }
 
 type againInput struct {
@@ -152,15 +179,21 @@ func (a *API) requests() {
 	}
 	respond(a, post("run-job", "/jobs/{project}/{job}/runs", "Run a job", http.StatusAccepted), func(ctx context.Context, in *JobBody[runInput]) (request, error) {
 		b := in.Body
-		q, err := a.Services.Requests.Submit(ctx, in.Project, in.Job, model.Options{
+		o := model.Options{
 			Limit: b.Limit, Hosts: b.Hosts, Check: b.Check || b.Plan, PlanOnly: b.Plan, Answers: b.Answers, Force: b.Anyway, Command: b.Command,
 			Ref: b.Ref, Tags: b.Tags, SkipTags: b.SkipTags, Verbosity: b.Verbosity, Inventory: b.Inventory,
-		}, b.Reason)
-		return a.requestOf(ctx, q, err)
+		}
+		if b.RefuseWarnings {
+			if err := a.refuseWarnings(ctx, in.Project, in.Job, o, b.Reason); err != nil {
+				return request{}, err
+			}
+		}
+		q, err := a.Services.Requests.Submit(ctx, in.Project, in.Job, o, b.Reason)
+		return a.newRequestOf(ctx, q, err)
 	})
 	respond(a, post("run-again", "/runs/{run}/again", "Rerun a job on all or some hosts of an earlier run", http.StatusAccepted), func(ctx context.Context, in *RunBody[againInput]) (request, error) {
 		q, err := a.rerun(ctx, in.Run, in.Body, nil)
-		return a.requestOf(ctx, q, err)
+		return a.newRequestOf(ctx, q, err)
 	})
 	respond(a, operation("get-request", "/requests/{request}", "Get a request and its status"),
 		func(ctx context.Context, in *RequestInput) (request, error) {

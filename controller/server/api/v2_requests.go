@@ -45,7 +45,7 @@ type Request struct {
 	PlanFor     int64  `json:"plan_for_id,omitempty" doc:"The request whose plan this one makes"`
 	PlanNotice  string `json:"plan_notice,omitempty" doc:"How an upgrade of the server affects its plan. Omitted from lists"`
 
-	Warnings List[string] `json:"warnings,omitempty" doc:"What the requester of an open rollback, or of the undo of one, must know. Omitted from lists"`
+	Warnings List[string] `json:"warnings,omitempty" doc:"What the requester of an open request must know, such as that it applies a rejected change again. Omitted from lists"`
 
 	Rollback       *model.Rollback       `json:"rollback,omitempty" doc:"The request, or the one that it is a part of, rolls the job back"`
 	LaterInventory *model.LaterInventory `json:"later_inventory,omitempty" doc:"In a rollback, and in the runs that repeat it"`

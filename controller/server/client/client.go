@@ -14,6 +14,7 @@ import (
 	"io"
 	"net/http"
 	"net/url"
+	"strings"
 	"time"
 
 	"volant/controller/record"
@@ -47,6 +48,8 @@ type Launch struct {
 	SkipTags  []string `json:"skip_tags,omitempty"`
 	Verbosity int      `json:"verbosity,omitempty"`
 	Inventory string   `json:"inventory,omitempty"`
+
+	RefuseWarnings bool `json:"refuse_warnings,omitempty"` // see LaunchUnlessWarned
 }
 
 // Command is an ad hoc command.
@@ -70,7 +73,7 @@ type Request struct {
 	Error string `json:"error"`
 	Waits string `json:"waits"` // why it has not started
 
-	Warnings []string `json:"-"` // set by RollBack and Undo
+	Warnings []string `json:"warnings"` // of a new request
 
 	Pipeline string `json:"pipeline"` // its status, once a pipeline has started
 	Spec     struct {
@@ -90,6 +93,23 @@ func (r *Request) Ended() bool {
 func (c *Client) Launch(ctx context.Context, l *Launch) (*Request, error) {
 	r := &Request{}
 	return r, c.call(ctx, http.MethodPost, "/jobs/"+url.PathEscape(l.Project)+"/"+url.PathEscape(l.Job)+"/runs", l, r)
+}
+
+// WarningError has the warnings because of which the server has requested nothing.
+type WarningError string
+
+func (e WarningError) Error() string { return string(e) }
+
+// LaunchUnlessWarned is Launch, but returns a WarningError in place of a request with warnings.
+// Servers of 0.4.0 and older have no warnings.
+func (c *Client) LaunchUnlessWarned(ctx context.Context, l *Launch) (*Request, error) {
+	guarded := *l
+	guarded.RefuseWarnings = true
+	r, err := c.Launch(ctx, &guarded)
+	if err != nil && strings.Contains(err.Error(), "body.refuse_warnings: unexpected property") {
+		return c.Launch(ctx, l)
+	}
+	return r, err
 }
 
 // Request returns the current state of a request.
@@ -240,6 +260,9 @@ func (c *Client) send(ctx context.Context, method, path string, body any) (*http
 	}
 	_ = json.NewDecoder(io.LimitReader(resp.Body, maxResponse)).Decode(&problem) // without it, the status is reported
 	why := problem.Detail
+	if resp.StatusCode == http.StatusPreconditionFailed && why != "" && strings.HasSuffix(path, "/runs") {
+		return nil, WarningError(record.Printable(why))
+	}
 	for _, e := range problem.Errors {
 		why += "; " + e.Location + ": " + e.Message
 	}

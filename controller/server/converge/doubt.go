@@ -13,6 +13,9 @@ import (
 // many arrivals cause few runs.
 const FollowRest = 12 * time.Second
 
+// RunToApply is the advice for a change that no run applies by itself.
+const RunToApply = "Run the job to apply the change."
+
 // Doubt is a reason why a host that has got a revision may differ from what that would write now.
 type Doubt struct {
 	Cause string // a sentence
@@ -60,7 +63,7 @@ func (d *decider) doubtObstacle(doubt Doubt, applied revision.Applied) string {
 	case doubt.Wait != "":
 		return doubt.Wait
 	case unfollowed:
-		return "Run the job to apply the change."
+		return RunToApply
 	case d.Rollout != 0: // a host that changes after the plan would leave its wave
 		return fmt.Sprintf("Rollout %d is in progress.", d.Rollout)
 	case hasOtherRevision: // without a usable release, obstacle has the reason

@@ -223,6 +223,8 @@ func TestHostIsVisibleOnceItHasConvergedAndWhileItServes(t *testing.T) {
 	withRow := func(c model.Convergence) Other { return Other{Released: true, State: State{"h": c}} }
 	running := model.Convergence{State: model.ConvergenceRunning, New: true}
 	rebuilt := model.Convergence{State: model.ConvergencePending, New: true, Replaced: true}
+	rejected := withRow(model.Convergence{State: model.ConvergencePending})
+	rejected.Rejected = map[string]bool{"h": true}
 
 	for name, c := range map[string]struct {
 		job          Other
@@ -235,6 +237,8 @@ func TestHostIsVisibleOnceItHasConvergedAndWhileItServes(t *testing.T) {
 		"lacks a later release":             {job: withRow(model.Convergence{State: model.ConvergencePending}), want: true},
 		"serves, and is new to another job": {job: withRow(running), listed: true, want: true},
 		"served, but was rebuilt":           {job: withRow(rebuilt), listed: true},
+		"on a rejected revision":            {job: rejected},
+		"serves a rejected revision":        {job: rejected, listed: true, want: true},
 		"has left":                          {listed: true, left: true},
 		"not yet listed by a job":           {job: Other{Released: true, Listing: &Listing{Valid: now.Add(-time.Second)}}},
 		"not selected by a later listing":   {job: Other{Released: true, Listing: &Listing{Valid: now}}, want: true},

@@ -15,6 +15,8 @@ type Other struct {
 	// Released says that it has a released revision, and Unlisted that listing its hosts has
 	// failed.
 	Released, Unlisted bool
+	// Rejected has the hosts that are on a rejected revision.
+	Rejected map[string]bool
 	// After are the jobs that it comes after, as PROJECT/JOB.
 	After []string
 }

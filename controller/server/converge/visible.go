@@ -24,7 +24,8 @@ func SameHost(inventory, other Inventory, host string) bool {
 }
 
 // Visibility is what decides which hosts the tasks of a job that follows its inventory see. A load
-// balancer must not list a host before that has converged, nor drop one that serves.
+// balancer must not list a host before that has converged or while it is on a rejected revision,
+// nor drop one that serves.
 type Visibility struct {
 	// Listing is that of the job, with an Inventory.
 	Listing *Listing
@@ -51,7 +52,7 @@ func (v Visibility) Hosts() (hosts model.VisibleHosts, relist []string) {
 			row, known := job.State[host]
 			switch {
 			case known && row.State != model.ConvergenceDeparted:
-				waits = waits || awaitsFirstRun(row)
+				waits = waits || awaitsFirstRun(row) || job.Rejected[host]
 				replaced = replaced || (awaitsFirstRun(row) && row.Replaced)
 			case job.Unlisted: // it may select any host like those that it has
 				waits = waits || kinds[name][v.kindOf(host)]

@@ -15,6 +15,7 @@ import (
 	"volant/controller/server/requests"
 	"volant/controller/server/review"
 	"volant/controller/server/rollouts"
+	"volant/controller/server/runindex"
 	"volant/controller/server/watch"
 )
 
@@ -46,6 +47,7 @@ func NewServices(env *core.Env) (s *Services, err error) {
 	s.Rollouts.Inventory = s.Requests.InventoryHosts
 	s.Reviews = &review.Service{Env: env, Requests: s.Requests, Rollouts: s.Rollouts}
 	s.Reconciler = reconcile.New(s.Requests)
+	env.History.Advise.Store(new(runindex.Adviser(s.Reconciler.Advise)))
 	s.Watch = &watch.JobService{Env: env, Executor: s.Executor, Requests: s.Requests}
 	s.Reconciler.SubmitCheck = s.Watch.SubmitCheck
 	s.Queue = &Queue{Env: env, Executor: s.Executor, Requests: s.Requests, Holds: s.Holds, Rollouts: s.Rollouts, Reconciler: s.Reconciler, tasks: tasks{}}

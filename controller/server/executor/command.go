@@ -76,7 +76,7 @@ func (e *Executor) Command(ctx context.Context, s model.RunSpec, p *projects.Pro
 		env = append(env, jobenv.CombinedCheckout+"=true")
 	}
 	if len(s.Options.Held) > 0 {
-		env = append(env, jobenv.HeldHosts+"=After an undo, a lockout or a failed gate, the job is held on these hosts, so this run leaves them out: "+record.Cell(model.HostList(s.Options.Held)))
+		env = append(env, jobenv.HeldHosts+"=After an undo, a rollback, a lockout or a failed gate, the job is held on these hosts, so this run leaves them out: "+record.Cell(model.HostList(s.Options.Held)))
 	}
 	if in := s.Options.Parent; in != nil && s.Options.Plan != nil && (in.Kind == model.StageWave || in.Kind == model.StageSlice) {
 		env = append(env, jobenv.PartOfPlan+"=true")

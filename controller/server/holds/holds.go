@@ -220,7 +220,7 @@ func (hs *Service) SkipIfHeld(ctx context.Context, q *model.Request, held []stri
 	if len(hosts) == 0 || len(held) == 0 || len(model.Without(hosts, held)) > 0 {
 		return false, nil
 	}
-	err := hs.Requests.Apply(ctx, q, queue.Cancel, requests.Because(model.CauseHeld, "Skipped: after an undo, a lockout or a failed gate, the job is held on all hosts of this run ("+model.HostList(hosts)+")."))
+	err := hs.Requests.Apply(ctx, q, queue.Cancel, requests.Because(model.CauseHeld, "Skipped: after an undo, a rollback, a lockout or a failed gate, the job is held on all hosts of this run ("+model.HostList(hosts)+")."))
 	if err == nil {
 		hs.Access.Log(ctx, "run not started", q.FullName(), "requested by "+q.Initiator()+": "+q.Error)
 	}

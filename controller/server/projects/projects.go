@@ -41,6 +41,8 @@ type Project struct {
 // unchanged. The files that it names may come and go.
 const rereadAfter = 5 * time.Second
 
+const firstFetch = "The first fetch has not finished."
+
 // List returns all projects, sorted by name.
 func (m *Manager) List() (out []*Project) {
 	for _, name := range slices.Sorted(maps.Keys(m.Settings.Current().Projects)) {
@@ -62,12 +64,31 @@ func (s *state) get() *Project {
 	case s.Git == "":
 		s.current = &Project{Name: s.name}
 	default:
-		s.current = &Project{Name: s.name, Errors: []string{"The first fetch has not finished."}}
+		s.current = &Project{Name: s.name, Errors: []string{firstFetch}}
 		if commit := s.linkedCommit(); commit != "" {
 			s.current = s.readCommit(commit)
 		}
 	}
 	return s.current
+}
+
+// NeverValid reports whether a project is known never to have had a valid volant.yml. That is
+// unknown until its first fetch has ended.
+func (m *Manager) NeverValid(ctx context.Context, name string) (bool, error) {
+	s := m.state(name)
+	p := s.get()
+	if p.text != nil || p.Commit != "" || slices.Contains(p.Errors, firstFetch) {
+		return false, nil
+	}
+
+	text, textErr := m.DB.ProjectFile(ctx, s.source)
+	commit, commitErr := m.DB.ProjectCommit(ctx, s.source)
+	requested, err := m.DB.RequestedJobs(ctx) // it may have had another path or repository
+	if err := errors.Join(textErr, commitErr, err); err != nil {
+		return false, err
+	}
+	hadJobs := slices.ContainsFunc(requested, func(job string) bool { return strings.HasPrefix(job, name+"/") })
+	return len(text) == 0 && commit == "" && !hadJobs, nil
 }
 
 // Path returns the directory for the next run of a project, or "" if there is none yet.

@@ -236,3 +236,21 @@ func TestServersShareFailures(t *testing.T) {
 	must(t, a.Sync(t.Context(), "infra"))
 	expect(t, a, fixed, "")
 }
+
+func TestOnlyAProjectWithoutAnEarlierValidFileWasNeverValid(t *testing.T) {
+	dir := t.TempDir()
+	write := func(name, text string) { must(t, os.WriteFile(filepath.Join(dir, name), []byte(text), 0o600)) }
+	write("site.yml", "- hosts: all\n")
+	write("volant.yml", "jobs: [")
+	m := newManager(t, infra(t, settings.Project{Path: dir}, ""))
+	if never, err := m.NeverValid(t.Context(), "infra"); !never || err != nil {
+		t.Errorf("expected a project that was never valid, got %t, %v", never, err)
+	}
+
+	write("volant.yml", siteJob)
+	expect(t, m, "", "")
+	write("volant.yml", "jobs: [")
+	if never, err := New(m.Config).NeverValid(t.Context(), "infra"); never || err != nil {
+		t.Errorf("expected the earlier file to count after a restart, got %t, %v", never, err)
+	}
+}

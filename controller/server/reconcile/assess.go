@@ -278,7 +278,7 @@ func (e *evidence) keepCause(host string, recorded bool) assessment {
 	a := assessment{cause: runindex.Cause{Text: cause, Status: model.HostPending}, doubt: converge.Doubt{Cause: cause + "."}}
 	a.doubt.Wait = "The present inputs are not known yet."
 	if !recorded {
-		a.doubt.Wait = "Run the job to apply the change."
+		a.doubt.Wait = converge.RunToApply
 	}
 	return a
 }

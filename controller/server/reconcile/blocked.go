@@ -30,7 +30,11 @@ func (rc *Service) reportBlocked(ctx context.Context, e *evidence, f converge.Fa
 	if undecided && len(e.job.Converge.Follow) > 0 {
 		return nil
 	}
-	return rc.setBlocked(ctx, e.project, e.job.Name, describeBlocked(f.Doubts, state))
+	message, err := rc.Advise(ctx, e.project+"/"+e.job.Name, describeBlocked(f.Doubts, state))
+	if err != nil {
+		return err
+	}
+	return rc.setBlocked(ctx, e.project, e.job.Name, message)
 }
 
 // describeBlocked returns the message of that failure, or "".

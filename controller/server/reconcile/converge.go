@@ -146,7 +146,7 @@ func (rc *Service) decideConvergence(ctx context.Context, project string, j *job
 	// The older server reverts what it does not understand, and each write wakes the other.
 	m := e.memory
 	if f.AtOnce && len(added) == 0 && f.Now.Sub(m.stored).Abs() < surveyInterval {
-		m.decided = new(otherOf(project, j, d.State, f.History.Released != nil, s))
+		m.decided = new(otherOf(project, j, d.State, f.History, s))
 		return d, nil
 	}
 
@@ -155,7 +155,7 @@ func (rc *Service) decideConvergence(ctx context.Context, project string, j *job
 		return d, err
 	}
 	m.stored = f.Now
-	m.decided = new(otherOf(project, j, d.State, f.History.Released != nil, s))
+	m.decided = new(otherOf(project, j, d.State, f.History, s))
 	return d, rc.reportBlocked(ctx, e, f, d.State)
 }
 
@@ -190,7 +190,7 @@ func (rc *Service) addSurvey(ctx context.Context, e *evidence, f *converge.Facts
 	// The approval of the release covers its own list. A later commit can only shorten that.
 	f.Follow = slices.DeleteFunc(slices.Clone(s.follow), func(input string) bool { return !slices.Contains(e.job.Converge.Follow, input) })
 
-	own := otherOf(e.project, e.job, e.rows, f.History.Released != nil, s)
+	own := otherOf(e.project, e.job, e.rows, f.History, s)
 	if f.Others, err = rc.othersOf(ctx, *f, own); err != nil {
 		return s, err
 	}
@@ -213,7 +213,7 @@ func (rc *Service) addSurvey(ctx context.Context, e *evidence, f *converge.Facts
 }
 
 // unconfirmedRelease says why nothing is applied by itself after a restore.
-const unconfirmedRelease = "The server was restored from a backup. Confirm the job's release, or run the job."
+const unconfirmedRelease = "Confirm the job's release after the restore, or run the job."
 
 // requestsOf returns the decision with a request for each of its batches.
 func (rc *Service) requestsOf(before converge.State, f converge.Facts, s survey) (converge.Decision, []*model.Request, error) {

@@ -2,6 +2,7 @@ package reconcile
 
 import (
 	"context"
+	"errors"
 	"slices"
 	"strings"
 
@@ -9,12 +10,18 @@ import (
 	"volant/controller/server/inputs"
 	"volant/controller/server/jobs"
 	"volant/controller/server/model"
+	"volant/controller/server/revision"
 	"volant/controller/server/store"
 )
 
 // otherOf returns what the decisions of other jobs need to know about a converging job.
-func otherOf(project string, j *jobs.Job, state converge.State, released bool, s survey) converge.Other {
-	o := converge.Other{State: state, Listing: s.listing, Released: released, Unlisted: s.wait != ""}
+func otherOf(project string, j *jobs.Job, state converge.State, history revision.History, s survey) converge.Other {
+	o := converge.Other{State: state, Listing: s.listing, Released: history.Released != nil, Unlisted: s.wait != "", Rejected: map[string]bool{}}
+	for host := range history.Hosts {
+		if history.RunsRejected(host) {
+			o.Rejected[host] = true
+		}
+	}
 	for _, earlier := range j.After {
 		o.After = append(o.After, project+"/"+earlier.Value)
 	}
@@ -47,11 +54,14 @@ func (rc *Service) othersOf(ctx context.Context, f converge.Facts, own converge.
 			others[name] = *decided
 			continue
 		}
-		state, err := rc.convergence(ctx, project, j.Name)
-		if err != nil {
+		state, stateErr := rc.convergence(ctx, project, j.Name)
+		history, err := rc.History.Revisions(ctx, project, j.Name)
+		if err := errors.Join(stateErr, err); err != nil {
 			return nil, err
 		}
-		others[name] = otherOf(project, j, state, true, survey{}) // in doubt, it has a release and hosts wait for it
+		other := otherOf(project, j, state, history, survey{})
+		other.Released = true // in doubt, hosts wait for it
+		others[name] = other
 	}
 	return others, nil
 }

@@ -8,6 +8,7 @@ import (
 	"maps"
 	"slices"
 	"strings"
+	"sync"
 	"sync/atomic"
 	"time"
 
@@ -35,6 +36,8 @@ type Service struct {
 	examined map[int64]examined // by check; only Pass uses it
 	surveys  surveys
 	secrets  secretReadings
+	// rejections has a knownRejection by PROJECT/JOB.
+	rejections sync.Map
 	// CheckLimit limits the checks after changed inputs, together with those of package watch.
 	CheckLimit watch.FleetLimit
 	// SubmitCheck is that of watch.Jobs.
@@ -202,9 +205,16 @@ func (rc *Service) remediationFacts(ctx context.Context, project string, j *jobs
 	}
 
 	held := model.HoldsByHost(holds)
+	advice := map[string]string{}
 	for host, finding := range f.Findings {
 		d := history.Decide(revision.Facts{Host: host, Trigger: revision.Drift, Found: finding.Status, Hold: held[host]})
-		finding.Wait = cmp.Or(d.Why, finding.Wait)
+		why := cmp.Or(d.Why, finding.Wait)
+		if _, known := advice[why]; !known {
+			if advice[why], err = rc.Advise(ctx, name, why); err != nil {
+				return f, err
+			}
+		}
+		finding.Wait = advice[why]
 		finding.Applied = d.Applied.Run
 		f.Findings[host] = finding
 	}

@@ -87,7 +87,8 @@ func (rc *Service) repairOf(ctx context.Context, project, job, host string, drif
 	}
 
 	refuse := func(why string) (model.RunSpec, error) {
-		return s, model.Errorf("%s. Run the job on this host to make remediation possible.", why)
+		advice, err := rc.Advise(ctx, project+"/"+job, why+". Run the job on this host to make remediation possible.")
+		return s, cmp.Or[error](err, model.UserError(advice))
 	}
 
 	// A check that found the host in sync can stand in for a run, but not in a job with a rollout,
@@ -267,15 +268,16 @@ func (rc *Service) RejectedBy(ctx context.Context, name string) (int64, error) {
 	}
 
 	content, _, _ := rc.Projects.Content(p) // without it, the job cannot run
-	for _, r := range history.Revisions {   // other prompt values may have been released since
-		if r.Content == content && r.Status == revision.Released {
-			break
-		}
-		if r.Content == content && r.Status == revision.Rejected {
-			return r.Request, nil
-		}
+	if r := rejectedWith(history, content); r != nil {
+		return r.Request, nil
 	}
-	return 0, nil
+
+	// A later commit may still have a change that was rolled back.
+	r, err := rc.presentRejection(model.Unrestricted(ctx), project, job, history)
+	if r == nil || !r.RolledBack {
+		return 0, err
+	}
+	return r.Request, nil
 }
 
 // Rejections returns RejectedBy for one page or list. It reads each job once, and gives 0 after an error.

@@ -78,8 +78,11 @@ func (rc *Service) dropWithdrawn(ctx context.Context) error {
 // revertIfRejected ends the pending changes from the plan of a rollout that was rejected, on the
 // hosts that still have the release. The rollout must have ended, since a gate may pass after all.
 func (rc outdatedChecks) revertIfRejected(ctx context.Context, check *model.Request) error {
-	if check.Options.PlanFor == 0 || check.Options.Rollback != nil {
+	if check.Options.PlanFor == 0 {
 		return nil
+	}
+	if check.Options.Rollback != nil {
+		return rc.revertIfNotStarted(ctx, check)
 	}
 	history, err := rc.History.Revisions(ctx, check.Project, check.Job)
 	planned := history.ByID(revision.ID(check.RunSpec))
@@ -95,6 +98,38 @@ func (rc outdatedChecks) revertIfRejected(ctx context.Context, check *model.Requ
 
 	defer rc.Changed()
 	return rc.DB.Update(ctx, func(tx *store.Tx) error { return runindex.RevertPlan(ctx, tx, check.Run, hosts, rc.Now()) })
+}
+
+// revertIfNotStarted ends the pending changes from the plan of a rollback that has ended without
+// starting. Hosts that were not In sync before it become Unknown, and are checked again if the
+// server checks the job by itself.
+func (rc outdatedChecks) revertIfNotStarted(ctx context.Context, plan *model.Request) error {
+	rollback, err := rc.DB.Request(ctx, plan.Options.PlanFor)
+	if rollback == nil || !rollback.Started.IsZero() {
+		return err
+	}
+	hosts, hostsErr := rc.History.PendingHosts(ctx, plan.Run)
+	history, err := rc.History.Revisions(ctx, plan.Project, plan.Job)
+	if err = cmp.Or(err, hostsErr); err != nil || len(hosts) == 0 {
+		return err
+	}
+	if history.Released != nil && history.Released.ID == revision.ID(plan.RunSpec) {
+		return nil // the hosts do differ from the release
+	}
+
+	defer rc.Changed()
+	recheck := rc.recheckOf(plan, hosts, "The rollback with the pending changes has ended without starting.")
+	released := slices.DeleteFunc(slices.Clone(hosts), func(host string) bool { return !hasRelease(history, host) })
+	return rc.DB.Update(ctx, func(tx *store.Tx) error {
+		if err := runindex.RevertPlan(ctx, tx, plan.Run, released, rc.Now()); err != nil {
+			return err
+		}
+		dropped, err := runindex.DropPending(ctx, tx, plan.Run, hosts, rc.Now())
+		if err != nil || !dropped || recheck == nil {
+			return err
+		}
+		return tx.AddRequest(ctx, recheck)
+	})
 }
 
 // hasRelease reports whether a host has all of the released revision.
@@ -141,7 +176,7 @@ func (rc outdatedChecks) dropIfWithdrawn(ctx context.Context, check *model.Reque
 	}
 
 	defer rc.Changed()
-	recheck := rc.recheckOf(check, hosts)
+	recheck := rc.recheckOf(check, hosts, "The commit with the pending changes is no longer on the project's branch, or no longer its latest.")
 	return rc.DB.Update(ctx, func(tx *store.Tx) error {
 		dropped, err := runindex.DropPending(ctx, tx, check.Run, hosts, rc.Now())
 		if err != nil || !dropped || recheck == nil { // another server may have been first
@@ -158,7 +193,7 @@ func (rc outdatedChecks) checksByItself(q *model.Request) bool {
 }
 
 // recheckOf returns the request for a new check on some hosts, or nil if the job gets none.
-func (rc outdatedChecks) recheckOf(check *model.Request, hosts []string) *model.Request {
+func (rc outdatedChecks) recheckOf(check *model.Request, hosts []string, reason string) *model.Request {
 	if !rc.checksByItself(check) {
 		return nil
 	}
@@ -166,7 +201,7 @@ func (rc outdatedChecks) recheckOf(check *model.Request, hosts []string) *model.
 	q, err := rc.Requests.NewRequest(model.RunSpec{
 		Project: check.Project, Job: check.Job, Requester: model.Trigger(model.ByWatch),
 		Options: model.Options{Check: true, Hosts: hosts},
-		Reason:  "The commit with the pending changes is no longer on the project's branch, or no longer its latest.",
+		Reason:  reason,
 	}, nil)
 	if err != nil { // a prompt may need a value; the hosts stay Unknown until the next run
 		rc.Log.Warn("Requesting a check after a withdrawn commit failed", "project", check.Project, "job", check.Job, "error", err)

@@ -68,7 +68,10 @@ func checkGroups(groups []string) error {
 		return invalid("a host can join at most %d groups", mostGroups)
 	}
 	for _, g := range groups {
-		if !groupForm.MatchString(g) || g == "all" || g == "ungrouped" {
+		if g == "all" || g == "ungrouped" {
+			return invalid("invalid group name %q: the inventory decides which hosts are in all and ungrouped", g)
+		}
+		if !groupForm.MatchString(g) {
 			return invalid("invalid group name %.120q: use letters, digits and _, and do not start with a digit", g)
 		}
 	}

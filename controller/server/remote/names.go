@@ -85,6 +85,9 @@ func (rm *Service) ReservedNames(ctx context.Context, project string) (map[strin
 func (rm *Service) readNames(ctx context.Context, project string, last, next *projectNames) error {
 	current := rm.Projects.Get(project)
 	if len(current.Jobs) == 0 && len(current.Errors) > 0 {
+		if never, err := rm.Projects.NeverValid(ctx, project); never || err != nil {
+			return err // without jobs, it has no inventories
+		}
 		return fmt.Errorf("it is not ready: %s", current.Errors[0])
 	}
 	versions := []*projects.Project{current}

@@ -30,16 +30,45 @@ type jobParts struct {
 // RefuseReplaced returns a refusal if a spec still has a change that was rolled back. p is the
 // project at its commit.
 func (rb Rollbacks) RefuseReplaced(ctx context.Context, s model.RunSpec, p *projects.Project, history revision.History) error {
+	r, change, err := rb.uncorrected(ctx, s, p, history, func(r *revision.Revision) bool { return r.RolledBack })
+	if r == nil {
+		return err
+	}
+	return model.Errorf("The revision was rejected: request %d rolled it back, and no commit has corrected it since%s. Only a user can request it again.",
+		r.Request, change.describe())
+}
+
+// RejectedChange returns the rejected revision that a spec is, or whose change it still has, or
+// nil. p is the project at its commit, or nil if that is not checked out.
+func (rb Rollbacks) RejectedChange(ctx context.Context, s model.RunSpec, p *projects.Project, history revision.History) (*revision.Revision, error) {
+	for _, id := range []string{revision.ID(s), revision.PartOf(s)} {
+		if r := history.ByID(id); r != nil && isRejected(r) {
+			return r, nil
+		}
+	}
+	if p == nil || s.Definition == nil {
+		return nil, nil
+	}
+	r, _, err := rb.uncorrected(ctx, s, p, history, isRejected)
+	return r, err
+}
+
+func isRejected(r *revision.Revision) bool { return r.Status == revision.Rejected }
+
+// uncorrected returns the latest of the selected revisions whose change a spec still has, or nil.
+func (rb Rollbacks) uncorrected(
+	ctx context.Context, s model.RunSpec, p *projects.Project, history revision.History, selected func(*revision.Revision) bool,
+) (*revision.Revision, jobParts, error) {
 	examined := 0
 	for _, r := range history.Revisions {
-		if !r.RolledBack || examined == revision.KeptReleases {
+		if !selected(r) || examined == revision.KeptReleases {
 			continue
 		}
 		examined++
 
 		change, err := rb.rolledBackParts(ctx, s, r)
 		if err != nil {
-			return err
+			return nil, change, err
 		}
 		if !rb.sharesParts(ctx, s, p, r, change) {
 			continue
@@ -48,10 +77,9 @@ func (rb Rollbacks) RefuseReplaced(ctx context.Context, s model.RunSpec, p *proj
 		if released != nil && released.Status == revision.Released && rb.sharesParts(ctx, s, p, released, change) {
 			continue // a user has released the change since
 		}
-		return model.Errorf("The revision was rejected: request %d rolled it back, and no commit has corrected it since%s. Only a user can request it again.",
-			r.Request, change.describe())
+		return r, change, nil
 	}
-	return nil
+	return nil, jobParts{}, nil
 }
 
 // describe names the files for the end of a sentence, if they are few.

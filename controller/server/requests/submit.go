@@ -51,6 +51,22 @@ func (rs *Service) SubmitOnce(ctx context.Context, project, job string, o model.
 }
 
 func (rs *Service) submit(ctx context.Context, project, job string, o model.Options, reason string, add func(*store.Tx, *model.Request) (*model.Request, error)) (*model.Request, error) {
+	q, err := rs.Draft(ctx, project, job, o, reason)
+	if err != nil {
+		return nil, err
+	}
+	var stored *model.Request
+	if err := rs.DB.Update(ctx, func(tx *store.Tx) (err error) { stored, err = add(tx, q); return err }); err != nil {
+		return nil, fmt.Errorf("requesting a run: %w", err)
+	}
+	if stored == q {
+		rs.Announce(ctx, q)
+	}
+	return stored, nil
+}
+
+// Draft returns the request that Submit would store.
+func (rs *Service) Draft(ctx context.Context, project, job string, o model.Options, reason string) (*model.Request, error) {
 	user := auth.From(ctx)
 	if user == nil {
 		return nil, model.Errorf("This requires a user.")
@@ -79,14 +95,7 @@ func (rs *Service) submit(ctx context.Context, project, job string, o model.Opti
 	if err != nil {
 		return nil, err
 	}
-	var stored *model.Request
-	if err := rs.DB.Update(ctx, func(tx *store.Tx) (err error) { stored, err = add(tx, q); return err }); err != nil {
-		return nil, fmt.Errorf("requesting a run: %w", err)
-	}
-	if stored == q {
-		rs.Announce(ctx, q)
-	}
-	return stored, nil
+	return q, nil
 }
 
 // NewRequest builds the spec of a run from what its requester chose, and admits it. user is nil

@@ -2,16 +2,18 @@ package requests
 
 import (
 	"context"
+	"fmt"
 	"slices"
 
 	"volant/controller/server/model"
+	"volant/controller/server/revision"
 	"volant/controller/server/runindex"
 )
 
 const olderServerWarning = "A server of 0.4.0 or older is up and starts runs. After a rollback, its schedules, pushes and alerts " +
 	"apply the replaced change again with any later commit. After a restore, it does not wait for releases to be confirmed. Drain or upgrade it."
 
-// Warnings returns what the requester of an open rollback, or of the undo of one, must know.
+// Warnings returns what the requester of an open request must know.
 func (rb Rollbacks) Warnings(ctx context.Context, q *model.Request) (warnings []string, err error) {
 	var text string
 	switch {
@@ -23,11 +25,52 @@ func (rb Rollbacks) Warnings(ctx context.Context, q *model.Request) (warnings []
 		if undone, err = rb.DB.RequestOfRun(ctx, q.Options.Undo.Run); undone != nil {
 			text = undone.Options.UndoWarning()
 		}
+	default:
+		text, err = rb.rejectionWarning(ctx, q)
 	}
 	if text == "" {
 		return nil, err
 	}
 	return []string{text}, err
+}
+
+// rejectionWarning returns a warning if a user's request would apply a rejected change, or "".
+func (rb Rollbacks) rejectionWarning(ctx context.Context, q *model.Request) (string, error) {
+	o := q.Options
+	if q.Requester.Kind != model.ByUser || !o.RunsJob() || o.Repeats() || o.Rollback != nil || o.Parent != nil {
+		return "", nil
+	}
+	history, err := rb.History.Revisions(ctx, q.Project, q.Job)
+	if !slices.ContainsFunc(history.Revisions, isRejected) {
+		return "", err
+	}
+
+	p, err := rb.RequestedProject(q, rb.Projects.Get(q.Project))
+	if err != nil { // its ref may not be checked out yet
+		p = nil
+	}
+	r, err := rb.RejectedChange(ctx, q.RunSpec, p, history)
+	if r == nil {
+		return "", err
+	}
+	return "This run applies a rejected change again: " + r.Cause() + " " + SafeStep(q.FullName(), history), nil
+}
+
+// CorrectFirst is the advice for a job with a rejected change if a rollback does not help.
+const CorrectFirst = "Correct the project first."
+
+// SafeStep says how to run PROJECT/JOB without the rejected change that its project still has.
+func SafeStep(job string, history revision.History) string {
+	released := history.Released
+	switch {
+	case released == nil || released.Content.Commit == "":
+		return CorrectFirst
+	case !isRejected(released):
+		return fmt.Sprintf("Correct the commit first, or run the released revision: volant rollback %s --to %s", job, released.ID)
+	case len(history.Targets()) > 0:
+		return "Correct the commit first, or go back to an earlier release: volant rollback " + job
+	}
+	return CorrectFirst
 }
 
 // OlderServerWarning returns a warning while a server that knows neither rollbacks nor restores may

@@ -20,9 +20,37 @@ var whyNotConverged = map[model.HostStatus]string{
 	model.HostFailed:  "The last run did not complete on the host. Run the job.",
 }
 
+// Adviser completes the advice in a reason about PROJECT/JOB.
+type Adviser func(ctx context.Context, job, reason string) (string, error)
+
 // Convergences returns the states of convergence as users see them, by project, job and host. Empty
 // arguments do not filter.
 func (h *History) Convergences(ctx context.Context, project, job, host string) ([]model.Convergence, error) {
+	rows, err := h.contradictedConvergences(ctx, project, job, host)
+	advise := h.Advise.Load()
+	if err != nil || advise == nil {
+		return rows, err
+	}
+
+	advice := map[[2]string]string{}
+	for i := range rows {
+		c := &rows[i]
+		if c.Why == "" {
+			continue
+		}
+		key := [2]string{c.FullName(), c.Why}
+		if _, known := advice[key]; !known {
+			if advice[key], err = (*advise)(ctx, c.FullName(), c.Why); err != nil {
+				return nil, err
+			}
+		}
+		c.Why = advice[key]
+	}
+	return rows, nil
+}
+
+// contradictedConvergences returns the stored rows, with the hosts that differ as pending.
+func (h *History) contradictedConvergences(ctx context.Context, project, job, host string) ([]model.Convergence, error) {
 	rows, err := h.db.Convergences(ctx, project, job, host)
 	isConverged := func(c model.Convergence) bool { return c.State == model.ConvergenceDone }
 	if err != nil || !slices.ContainsFunc(rows, isConverged) {

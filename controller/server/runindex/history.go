@@ -12,6 +12,7 @@ package runindex
 
 import (
 	"context"
+	"sync/atomic"
 
 	lru "github.com/hashicorp/golang-lru/v2"
 
@@ -26,6 +27,8 @@ type History struct {
 	Index store.Reader
 	// Changes counts changes of the index.
 	Changes Counter
+	// Advise is reconcile.Service.Advise, once the server has that.
+	Advise atomic.Pointer[Adviser]
 
 	db        *store.DB
 	records   record.Dir

@@ -25,7 +25,7 @@ func (h *History) ReleaseNote(ctx context.Context, q *model.Request) string {
 	case r != nil && r.Status == revision.Rejected:
 		return "The revision of this run is rejected, because it failed a gate, was undone or was rolled back. Hosts do not converge to it."
 	case history.ReleaseUnfinished && r == history.Released && r.Request == q.ID:
-		return "This rollback is incomplete or was undone. New hosts get its revision. The others keep what they have until you roll back again or run the job."
+		return "This rollback is incomplete or was undone. New hosts get its revision. The others keep what they have until you roll back again, or correct the commit and run the job."
 	case e.Verdict != revision.Released:
 		return not + "it was incomplete, reached no host, or failed on more hosts than max_failures allows."
 	case r != history.Released:

@@ -1,0 +1,101 @@
+package reconcile
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"volant/controller/server/converge"
+	"volant/controller/server/model"
+	"volant/controller/server/requests"
+	"volant/controller/server/revision"
+)
+
+// Many reasons advise running the job. A run applies the project's present revision, so that advice
+// is harmful while this revision has a rejected change.
+
+// rejectionAge bounds the age of a knownRejection, since the files that a job reads may change.
+const rejectionAge = time.Minute
+
+// knownRejection is a result of presentRejection, which compares checkouts.
+type knownRejection struct {
+	basis    string // the content and the statuses of the revisions
+	at       time.Time
+	rejected *revision.Revision
+}
+
+// Advise returns a reason about PROJECT/JOB. If it advises running the job, and that would apply a
+// rejected change, it also names the safe step.
+func (rc *Service) Advise(ctx context.Context, name, reason string) (string, error) {
+	if !strings.Contains(strings.ToLower(reason), "run the job") {
+		return reason, nil
+	}
+
+	ctx = model.Unrestricted(ctx) // the caller may see the reason, and so the job
+	project, job, _ := strings.Cut(name, "/")
+	history, err := rc.History.Revisions(ctx, project, job)
+	if err != nil {
+		return reason, err
+	}
+	rejected, err := rc.presentRejection(ctx, project, job, history)
+	if rejected == nil {
+		return reason, err
+	}
+
+	step := requests.SafeStep(name, history)
+	if strings.Contains(reason, waitSkippable) { // a rollback leaves out those tasks too
+		step = requests.CorrectFirst
+	}
+	reason = strings.TrimSuffix(strings.TrimSuffix(reason, converge.RunToApply), " Run the job.")
+	warning := " Running the job now would apply a rejected change again: " + rejected.Cause() + " " + step
+	return strings.TrimSpace(strings.TrimSpace(reason) + warning), nil
+}
+
+// presentRejection returns the rejected revision whose change a run of a job with the default
+// values would apply, or nil.
+func (rc *Service) presentRejection(ctx context.Context, project, job string, history revision.History) (*revision.Revision, error) {
+	if !slices.ContainsFunc(history.Revisions, func(r *revision.Revision) bool { return r.Status == revision.Rejected }) {
+		return nil, nil
+	}
+	p := rc.Projects.Get(project)
+	j, _ := p.Job(job) // a missing job cannot run
+	if j == nil {
+		return nil, nil
+	}
+	content, _, _ := rc.Projects.Content(p) // nor can one without content
+
+	basis := fmt.Append(nil, content)
+	for _, r := range history.Revisions {
+		basis = fmt.Append(basis, r.ID, r.Status, r.Request)
+	}
+	cached, _ := rc.rejections.Load(project + "/" + job)
+	if known, ok := cached.(knownRejection); ok && known.basis == string(basis) && rc.Now().Sub(known.at).Abs() < rejectionAge {
+		return known.rejected, nil
+	}
+
+	spec, specErr := rc.Requests.BuildSpec(model.RunSpec{Project: project, Job: job}, p, j, content)
+	rejected := rejectedWith(history, content)
+	if rejected == nil && specErr == nil { // otherwise a prompt needs a value
+		var err error
+		if rejected, err = rc.Requests.Rollbacks().RejectedChange(ctx, spec, p, history); err != nil {
+			return nil, err
+		}
+	}
+	rc.rejections.Store(project+"/"+job, knownRejection{basis: string(basis), at: rc.Now(), rejected: rejected})
+	return rejected, nil
+}
+
+// rejectedWith returns the rejected revision that has some content, or nil.
+func rejectedWith(history revision.History, content model.Content) *revision.Revision {
+	for _, r := range history.Revisions { // other prompt values may have been released since
+		if r.Content == content && r.Status == revision.Released {
+			break
+		}
+		if r.Content == content && r.Status == revision.Rejected {
+			return r
+		}
+	}
+	return nil
+}
