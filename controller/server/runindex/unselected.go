@@ -39,8 +39,8 @@ func (c *revisionCache) read(ctx context.Context, db store.Reader, project, job 
 	return c.readWithout(ctx, db, project, job, former)
 }
 
-// withUnselected makes each host that a rollback has left behind pending in the rows of convergence,
-// whether or not its job converges. Empty arguments do not filter.
+// withUnselected makes each host that a rollback has left behind pending in the rows of
+// convergence, whether or not its job converges. Empty arguments do not filter.
 func (h *History) withUnselected(ctx context.Context, rows []model.Convergence, project, job, host string) ([]model.Convergence, error) {
 	left, err := h.db.UnselectedHosts(ctx, "", "")
 	if err != nil || len(left) == 0 {
