@@ -39,7 +39,7 @@ func (rc *Service) Advise(ctx context.Context, name, reason string) (string, err
 	if err != nil {
 		return reason, err
 	}
-	rejected, err := rc.presentRejection(ctx, project, job, history)
+	rejected, err := presentRejection(ctx, rc, project, job, history)
 	if rejected == nil {
 		return reason, err
 	}
@@ -55,7 +55,7 @@ func (rc *Service) Advise(ctx context.Context, name, reason string) (string, err
 
 // presentRejection returns the rejected revision whose change a run of a job with the default
 // values would apply, or nil.
-func (rc *Service) presentRejection(ctx context.Context, project, job string, history revision.History) (*revision.Revision, error) {
+func presentRejection(ctx context.Context, rc *Service, project, job string, history revision.History) (*revision.Revision, error) {
 	if !slices.ContainsFunc(history.Revisions, func(r *revision.Revision) bool { return r.Status == revision.Rejected }) {
 		return nil, nil
 	}

@@ -273,7 +273,7 @@ func (rc *Service) RejectedBy(ctx context.Context, name string) (int64, error) {
 	}
 
 	// A later commit may still have a change that was rolled back.
-	r, err := rc.presentRejection(model.Unrestricted(ctx), project, job, history)
+	r, err := presentRejection(model.Unrestricted(ctx), rc, project, job, history)
 	if r == nil || !r.RolledBack {
 		return 0, err
 	}

@@ -29,12 +29,12 @@ type Service struct {
 
 // Submit requests a run for the user of ctx.
 func (rs *Service) Submit(ctx context.Context, project, job string, o model.Options, reason string) (*model.Request, error) {
-	return rs.submit(ctx, project, job, o, reason, func(tx *store.Tx, q *model.Request) (*model.Request, error) { return q, tx.AddRequest(ctx, q) })
+	return submit(ctx, rs, project, job, o, reason, func(tx *store.Tx, q *model.Request) (*model.Request, error) { return q, tx.AddRequest(ctx, q) })
 }
 
 // SubmitOnce is Submit for a form. A double click returns the first request.
 func (rs *Service) SubmitOnce(ctx context.Context, project, job string, o model.Options, reason string) (*model.Request, error) {
-	return rs.submit(ctx, project, job, o, reason, func(tx *store.Tx, q *model.Request) (*model.Request, error) {
+	return submit(ctx, rs, project, job, o, reason, func(tx *store.Tx, q *model.Request) (*model.Request, error) {
 		recent, err := tx.RecentRequests(ctx, project, job, q.Requested.Add(-core.DoubleClickWithin))
 		if err != nil {
 			return nil, err
@@ -50,7 +50,7 @@ func (rs *Service) SubmitOnce(ctx context.Context, project, job string, o model.
 	})
 }
 
-func (rs *Service) submit(ctx context.Context, project, job string, o model.Options, reason string, add func(*store.Tx, *model.Request) (*model.Request, error)) (*model.Request, error) {
+func submit(ctx context.Context, rs *Service, project, job string, o model.Options, reason string, add func(*store.Tx, *model.Request) (*model.Request, error)) (*model.Request, error) {
 	q, err := rs.Draft(ctx, project, job, o, reason)
 	if err != nil {
 		return nil, err
