@@ -94,6 +94,19 @@ func TestEditIsPendingUntilTheServiceStartsAgain(t *testing.T) {
 	want(true)
 }
 
+func TestRestartLoadsThePendingEditsOfDependents(t *testing.T) {
+	h := newHost(t)
+	s := servicesOf(nil)
+	s.list = []system.ServiceStatus{serving("db"), serving("shop"), serving("mail")}
+	s.list[1].Unit = system.Unit{Resident: true, Started: time.Now(), Needs: []string{"db"}, Settings: h.path("shop.conf")}
+	h.putLater("shop.conf", "x")
+	for i, want := range []string{h.path("shop.conf"), h.path("shop.conf"), ""} {
+		if got := s.editLoadedByRestart(t.Context(), &s.list[i]); got != want {
+			t.Errorf("%s: expected the edit %q, got %q", s.list[i].Name, want, got)
+		}
+	}
+}
+
 func TestRedisIsEmptyOnlyByACompleteReply(t *testing.T) {
 	for reply, want := range map[string]bool{
 		"$12\r\n# Keyspace\r\n\r\n+OK\r\n":                         true,

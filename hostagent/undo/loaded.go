@@ -16,6 +16,9 @@ import (
 	"volant/wire"
 )
 
+// stillRuns begins the reason of a verbReport.
+const stillRuns = "it still runs with the run's files: "
+
 // disruptive are the services whose restart ends sessions or other services.
 var disruptive = []string{"dbus", "systemd-logind", "display-manager", "docker", "containerd"}
 
@@ -123,7 +126,7 @@ func (s *services) refresh(v *system.ServiceStatus, reloaded bool) []serviceActi
 	switch {
 	case started && obstacle != "":
 		a.Verb = verbReport
-		a.Reason = "it still runs with the run's files: " + obstacle
+		a.Reason = stillRuns + obstacle
 	case started:
 		a.Verb = verbRestart
 		a.Reason = "it was started with the run's files"

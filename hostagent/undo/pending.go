@@ -50,32 +50,68 @@ func isEnvironment(v *system.ServiceStatus, file string) bool {
 	return strings.Contains(v.Unit.Settings, file+" (ignore_errors")
 }
 
-// keepForPendingEdits keeps the files of a service whose restart would give it variables that it
-// has never had. Other edits only make the host mixed, since it may have loaded them by itself.
+// keepForPendingEdits keeps the files of a service whose restart would load edits of somebody else.
+// If those keep it from starting, no put-back helps. A reload only makes the host mixed, since a
+// service outlives one that fails.
 func (s *services) keepForPendingEdits(ctx context.Context) {
-	p := s.plan
-	if p.host.Lockout {
-		return
-	}
-
-	for _, a := range s.planned() {
+	actions, _ := s.actions(ctx)
+	for _, a := range actions {
 		if a.Verb != verbRestart {
 			continue
 		}
 		v := health.Find(s.list, a.Name)
-		edited := s.pendingEdits(ctx, v, true)
-		at := slices.IndexFunc(edited, func(file string) bool { return isEnvironment(v, file) })
-		if at >= 0 {
-			s.keepInputs(ctx, v, "a restart of its service would load the later edit of "+edited[at])
+		file := s.editLoadedByRestart(ctx, v)
+		mayCauseLockout := file != "" && s.plan.host.Lockout && !s.servers()[v.Name]
+		if file == "" || mayCauseLockout {
+			continue
+		}
+
+		s.keepInputs(ctx, v, "a restart of its service would load the later edit of "+file)
+		if left, _ := s.actions(ctx); hasAction(left, v.Name, verbRestart) {
+			s.withholdRestart(ctx, v, "a restart would load the later edit of "+file)
 		}
 	}
+}
+
+// editLoadedByRestart returns a pending edit of a service, or of one that systemd restarts with it.
+// It returns "" if there is none.
+func (s *services) editLoadedByRestart(ctx context.Context, v *system.ServiceStatus) string {
+	restarted := []*system.ServiceStatus{v}
+	for at := 0; at < len(restarted); at++ {
+		next := restarted[at]
+		if edited := s.pendingEdits(ctx, next, true); len(edited) > 0 {
+			return edited[0]
+		}
+
+		for i := range s.list {
+			other := &s.list[i]
+			if other.Up() && slices.ContainsFunc(other.Unit.StopsWith(), next.Is) && !slices.Contains(restarted, other) {
+				restarted = append(restarted, other)
+			}
+		}
+	}
+	return ""
+}
+
+// withholdRestart has the undo report a service instead of restarting it. That is for files that
+// cannot be kept, such as those of access or of another store.
+func (s *services) withholdRestart(ctx context.Context, v *system.ServiceStatus, reason string) {
+	for i := range s.plan.host.Restarts {
+		if r := &s.plan.host.Restarts[i]; r.Kind != wire.ChangeReload && v.Is(r.Name) {
+			r.Due = false
+			r.Idle = reason
+		}
+	}
+	s.withheld = append(s.withheld, serviceAction{Name: v.Name, Verb: verbReport, Added: true, Reason: stillRuns + reason})
+	s.plan.decide(ctx)
 }
 
 // keepInputs makes conflicts of the files of a service, so that it is not restarted.
 func (s *services) keepInputs(ctx context.Context, v *system.ServiceStatus, reason string) {
 	for _, i := range s.restoredInputs(v) {
 		it := &s.plan.host.Items[i]
-		if it.Origin == decide.ThisStore && !resource.DecidesAccess(it.Kind, it.Name) {
+		ofAccess := resource.DecidesAccess(it.Kind, it.Name) || (s.plan.host.Lockout && it.Access)
+		if it.Origin == decide.ThisStore && !ofAccess {
 			keepForData(it, "", reason)
 		}
 	}

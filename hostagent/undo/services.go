@@ -23,6 +23,7 @@ type services struct {
 	began, ended time.Time // the run's first and last change
 	later        func() map[subject]laterChange
 	inputs       map[string]*health.Inputs
+	withheld     []serviceAction // see withholdRestart
 }
 
 // readServices reads the services that this store checks. The result is usable after an error.
@@ -110,10 +111,10 @@ func (s *services) repaired(v *system.ServiceStatus) bool {
 
 // actions returns what the undo does to services, and those that are down but ran before the run.
 func (s *services) actions(ctx context.Context) (list []serviceAction, down []system.ServiceStatus) {
-	list = s.planned()
+	list = append(s.planned(), s.withheld...)
 	for i := range s.list {
 		v := &s.list[i]
-		if v.Temporary || hasAction(list, v.Name, verbStop, verbRemove, verbStart, verbRestart) {
+		if v.Temporary || hasAction(list, v.Name, verbStop, verbRemove, verbStart, verbRestart, verbReport) {
 			continue
 		}
 

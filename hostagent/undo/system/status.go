@@ -61,6 +61,15 @@ type Unit struct {
 	Follows []string
 	// Needs are the units without which systemd stops it.
 	Needs []string
+	// Conflicts are the units whose start stops it.
+	Conflicts []string
+	// Supervised says that it is transient, but that systemd starts it again when it crashes.
+	Supervised bool
+}
+
+// StopsWith returns the units whose stop or restart systemd passes on to this one.
+func (u *Unit) StopsWith() []string {
+	return append(slices.DeleteFunc(slices.Clone(u.Follows), IsTrigger), u.Needs...)
 }
 
 // Up reports whether the service runs.
@@ -94,7 +103,8 @@ func IsScript(name string) bool { return control(name, "show")[0] != "systemctl"
 var settingProperties = []string{"ExecStart", "ExecStartPre", "Environment", "EnvironmentFiles", "WorkingDirectory", "DropInPaths"}
 
 const statusProperties = "Id,Names,LoadState,ActiveState,SubState,Type,RemainAfterExit,Transient,TriggeredBy,BusName,StopWhenUnneeded," +
-	"InvocationID,NRestarts,ActiveEnterTimestampMonotonic,ActiveExitTimestampMonotonic,CanReload,UnitFileState,FragmentPath,PartOf,Requires,BindsTo,User"
+	"InvocationID,NRestarts,ActiveEnterTimestampMonotonic,ActiveExitTimestampMonotonic,CanReload,UnitFileState,FragmentPath,PartOf,Requires,BindsTo,User," +
+	"Conflicts,ConflictedBy,Restart"
 
 // temporaryUnits are the prefixes of the units of sessions, and of the agent's own.
 var temporaryUnits = []string{"user@", "user-runtime-dir@", "getty@", "serial-getty@", "console-getty", "container-getty@", "volant-agent", "volant-lockout"}
@@ -181,6 +191,9 @@ func statusOf(p map[string]string, scope string) ServiceStatus {
 		},
 	}
 
+	restarts := p["Restart"] != "" && p["Restart"] != "no"
+	s.Unit.Supervised = p["Transient"] == "yes" && restarts && !job && !session && trigger == ""
+	s.Unit.Conflicts = names(p["Conflicts"] + " " + p["ConflictedBy"])
 	s.Unit.Restarts, _ = strconv.Atoi(p["NRestarts"]) // older versions do not count
 	for _, key := range settingProperties {
 		s.Unit.Settings += p[key] + "\n"
