@@ -34,6 +34,7 @@ func (s *services) keepConnections(ctx context.Context) {
 	survey.listening, survey.open = system.AddPorts(slices.Clone(s.list))
 	survey.keepForLostBackends(ctx)
 	survey.keepForNewClients(ctx)
+	survey.keepUsedAddresses(ctx)
 }
 
 // localNames returns the name and the addresses of this host, as far as they can be read.

@@ -57,14 +57,15 @@ func usesInStatement(statement string, local []string) (uses []PortUse) {
 	}
 	option := statement[:max(strings.IndexAny(statement, " \t=:"), 0)]
 	for _, match := range hostAndPort.FindAllStringSubmatch(statement, maxAddresses) {
-		if match[3] == "" && isLocal(strings.Trim(match[1], "[]"), local) {
+		if match[3] == "" && IsLocal(strings.Trim(match[1], "[]"), local) {
 			add(option, match[2], true)
 		}
 	}
 	return uses
 }
 
-func isLocal(host string, local []string) bool {
+// IsLocal reports whether a name or address is of this host. See PortUses for local.
+func IsLocal(host string, local []string) bool {
 	address, err := netip.ParseAddr(host)
 	return (err == nil && address.IsLoopback()) || host == "localhost" || slices.Contains(local, host)
 }

@@ -172,6 +172,16 @@ func ownerOfProcess(dir string) ServiceStatus {
 }
 
 func portsOfProcess(dir string, sockets map[string]Listener) (ports []Port) {
+	for _, target := range descriptorTargets(dir) {
+		if l, ok := sockets[target]; ok {
+			ports = append(ports, l.Port)
+		}
+	}
+	return ports
+}
+
+// descriptorTargets returns what the first descriptors of a process lead to.
+func descriptorTargets(dir string) (targets []string) {
 	f, err := os.Open(dir + "/fd")
 	if err != nil {
 		return nil
@@ -181,9 +191,7 @@ func portsOfProcess(dir string, sockets map[string]Listener) (ports []Port) {
 	names, _ := f.Readdirnames(maxDescriptors) // the process may have ended
 	for _, name := range names {
 		target, _ := os.Readlink(dir + "/fd/" + name)
-		if l, ok := sockets[target]; ok {
-			ports = append(ports, l.Port)
-		}
+		targets = append(targets, target)
 	}
-	return ports
+	return targets
 }

@@ -1,0 +1,102 @@
+package system
+
+import (
+	"bufio"
+	"net/netip"
+	"os"
+	"slices"
+	"strconv"
+	"strings"
+
+	"volant/hostagent/proc"
+)
+
+// Connection is an established TCP connection to a listener of this host.
+type Connection struct {
+	Server, Client netip.AddrPort
+	// Local says that the client is on this host. Unit is then its service, if that is known.
+	Local bool
+	Unit  string
+}
+
+// ReadConnections returns the connections to the addresses and ports that wanted accepts.
+func ReadConnections(wanted func(netip.AddrPort) bool) (list []Connection) {
+	clients := map[Connection]string{} // their descriptors' targets in /proc
+	for _, table := range []string{"tcp", "tcp6"} {
+		readEstablished(table, func(inode string, near, far netip.AddrPort) {
+			if wanted(near) && len(list) < maxRunning {
+				list = append(list, Connection{Server: near, Client: far})
+			}
+			if wanted(far) {
+				clients[Connection{Server: far, Client: near}] = "socket:[" + inode + "]"
+			}
+		})
+	}
+
+	local := map[string]*Connection{}
+	for i, c := range list {
+		if target, ok := clients[c]; ok {
+			list[i].Local = true
+			local[target] = &list[i]
+		}
+	}
+	if len(local) > 0 {
+		addUnits(local)
+	}
+	return list
+}
+
+// addUnits names the services that have the clients' sockets.
+func addUnits(bySocket map[string]*Connection) {
+	for pid := range proc.PIDs("/proc") {
+		dir := "/proc/" + strconv.Itoa(pid)
+		owner := ownerOfProcess(dir)
+		if owner.Name == "" || owner.Unmanaged {
+			continue
+		}
+		for _, target := range descriptorTargets(dir) {
+			if c := bySocket[target]; c != nil {
+				c.Unit = owner.Name
+			}
+		}
+	}
+}
+
+func readEstablished(table string, visit func(inode string, near, far netip.AddrPort)) {
+	const established = "01"
+	f, err := os.Open("/proc/net/" + table)
+	if err != nil {
+		return
+	}
+	defer f.Close() //nolint:errcheck // only read
+
+	rows := bufio.NewScanner(f)
+	for range maxSocketLines {
+		if !rows.Scan() {
+			return
+		}
+		if fields := strings.Fields(rows.Text()); len(fields) >= 10 && fields[3] == established {
+			visit(fields[9], parseEndpoint(fields[1]), parseEndpoint(fields[2]))
+		}
+	}
+}
+
+// parseEndpoint converts an address and port of /proc/net. Other text gives an invalid result.
+func parseEndpoint(text string) netip.AddrPort {
+	host, port, _ := strings.Cut(text, ":")
+	address, _ := netip.ParseAddr(parseAddress(host))
+	number, _ := strconv.ParseUint(port, 16, 16)
+	return netip.AddrPortFrom(address.Unmap(), uint16(number))
+}
+
+// Accepts reports whether one of the listeners takes TCP connections to an address of this host.
+func Accepts(listeners []Listener, to netip.AddrPort) bool {
+	return slices.ContainsFunc(listeners, func(l Listener) bool {
+		if l.Port.UDP || l.Port.Number != to.Port() {
+			return false
+		}
+		address, _ := netip.ParseAddr(l.Address) // then it matches nothing
+		anyAddress := address.IsUnspecified() && (address.Is6() || to.Addr().Is4())
+		return anyAddress || address.Unmap() == to.Addr()
+	})
+}
