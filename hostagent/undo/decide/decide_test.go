@@ -63,6 +63,9 @@ func TestWhatStaysKeepsWhatItNeeds(t *testing.T) {
 			{Key: Key{wire.ChangeFile, "/etc/c d"}, New: true},
 			item("/etc/e new"), item("/etc/web/more/f.conf new"),
 		}}, "/etc/a.pem /etc/web/parts/b.conf /etc/c d"},
+		"the password of a user who cannot return": {Host{Credentials: true, Items: []Item{
+			item("user ann absent blocked"), item("password ann absent"), item("user bob absent"), item("password bob absent"),
+		}}, "ann"},
 		"a package that configuration names": {Host{Items: []Item{
 			item("/etc/web.conf edited", says("plugin cache")), item("package cache new"),
 			item("/srv/notes edited", says("jq")), item("package jq new"),

@@ -22,6 +22,7 @@ func (d *decision) keepNeeds() {
 		it := &d.Items[i]
 		d.keepCopies(i)
 		if it.Absent {
+			d.keepPasswordOfLostUser(i)
 			continue
 		}
 
@@ -63,6 +64,15 @@ func (d *decision) keepNeeds() {
 		}
 		d.keepTogether(i)
 		d.keepSameValues(i)
+	}
+}
+
+// keepPasswordOfLostUser keeps the password of a removed user who cannot be created again.
+func (d *decision) keepPasswordOfLostUser(i int) {
+	it := &d.Items[i]
+	lost := it.Kind == wire.ChangeUser && !it.New && it.Obstacle != nil
+	if password, ok := d.find(wire.ChangePassword, it.Name); ok && lost {
+		d.keepFor(password, i, "%s does not come back")
 	}
 }
 
