@@ -52,6 +52,8 @@ func (t *transaction) expected(ctx context.Context, down []system.ServiceStatus)
 		switch {
 		case s.Unmanaged && !t.concernsDaemon(&s):
 		case system.IsTrigger(s.Name) && !isSocket(&s) && !t.services.ranBefore(&s): // it may end with the run's files
+		case s.Unit.Supervised && (t.services.ranBefore(&s) || s.Unit.Started.After(t.services.ended)): // not the run's own
+			add(s, true)
 		case s.Temporary && (len(s.Ports) == 0 || !t.does(s.Name, verbRestart, verbReload)):
 		case t.services.repaired(&s): // a put-back would withhold what that undo saved
 			add(s, false)
@@ -103,6 +105,7 @@ func (t *transaction) remaining() []health.Expected {
 // watch returns the expected services that do not work.
 func (t *transaction) watch(ctx context.Context, expected []health.Expected, beforeRun *system.Running) []health.Failure {
 	c := health.Check{Expected: expected, BeforeRun: beforeRun, Settle: t.store.settle, Patience: health.Patience, Read: health.Reader(expected)}
+	c.StoppedByUser = func(s *health.Expected) bool { return t.stoppedByUser(ctx, s) }
 	affected := slices.ContainsFunc(expected, func(s health.Expected) bool { return s.Affected })
 	if !affected && len(t.Actions) == 0 && !t.req.Handlers && !t.Committed {
 		c.Settle /= 3
@@ -111,6 +114,22 @@ func (t *transaction) watch(ctx context.Context, expected []health.Expected, bef
 		c.Patience = lockoutPatience
 	}
 	return failuresOf(ctx, &c)
+}
+
+// stoppedByUser reports whether somebody else has stopped a service that worked and that the undo
+// leaves alone. Handlers and the scripts of packages may stop any service.
+func (t *transaction) stoppedByUser(ctx context.Context, s *health.Expected) bool {
+	if !s.Worked || s.Affected || s.Unmanaged || t.req.Handlers || t.Committed || len(t.h.steps) == 0 {
+		return false
+	}
+
+	stops := health.Stops{
+		Since:   time.Unix(0, t.h.steps[len(t.h.steps)-1].time),
+		Touched: func(name string) bool { return t.does(name, verbStart, verbRestart, verbStop, verbRemove) },
+		Read:    health.Read,
+		LastJob: system.LastJob,
+	}
+	return stops.ByUser(ctx, s.Name)
 }
 
 // failuresOf runs a check. One that cannot be completed is a failure too.

@@ -193,9 +193,11 @@ func (t *transaction) restartAsBefore(ctx context.Context, worked []health.Expec
 	now, _, _ := health.Reader(worked)(ctx) // then all are started
 	for _, s := range worked {
 		condition := health.Find(now, s.Name).Condition
-		idle := s.OnDemand && condition == system.ServiceStopped
+		ended := condition == system.ServiceStopped || condition == system.ServiceAbsent
+		idle := (s.OnDemand && condition == system.ServiceStopped) || (s.MayEnd() && ended)
 		switch {
 		case s.Unmanaged, idle, t.does(s.Name, verbRestart, verbReload):
+		case condition != system.ServiceUp && t.stoppedByUser(ctx, &s):
 		case failureOf(t.Failures, s.Name) != nil:
 			others = append(others, serviceAction{Name: s.Name, Verb: verbRestart})
 		case condition != system.ServiceUp:

@@ -31,6 +31,12 @@ type Expected struct {
 	Started bool
 }
 
+// MayEnd reports whether a service is a temporary one that counts only if it fails or crashes.
+func (e *Expected) MayEnd() bool {
+	reloadedServer := e.Affected && len(e.Ports) > 0
+	return e.Temporary && !e.Started && !reloadedServer
+}
+
 // NotRunning is the Failure.Reason of a service that was stopped, or exited with 0.
 const NotRunning = "it was not running"
 
@@ -49,12 +55,16 @@ type Check struct {
 	Settle, Patience time.Duration
 	// Read returns the present status of the expected services, and all ports of the host.
 	Read func(context.Context) ([]system.ServiceStatus, []system.Port, error)
+	// StoppedByUser reports whether somebody else has stopped a service, which then does not count.
+	// It may be nil.
+	StoppedByUser func(*Expected) bool
 }
 
 // progress is what a check has seen of one service so far.
 type progress struct {
 	invocation string
 	crashed    time.Time // when it last ended or was started again
+	dismissed  bool      // see Check.StoppedByUser
 }
 
 // Run watches the services, and returns those that do not work. It returns as soon as one that
@@ -105,9 +115,11 @@ func (c *Check) examine(services []system.ServiceStatus, ports []system.Port, se
 		want := &c.Expected[i]
 		reason, grace := c.problem(want, Find(services, want.Name), ports, &seen[i])
 		switch {
-		case reason == "":
+		case reason == "", seen[i].dismissed:
 		case elapsed < min(grace, c.Patience):
 			waiting = true
+		case c.StoppedByUser != nil && c.StoppedByUser(want):
+			seen[i].dismissed = true
 		default:
 			failures = append(failures, Failure{Name: want.Name, Reason: reason, Worked: want.Worked})
 		}
@@ -118,6 +130,7 @@ func (c *Check) examine(services []system.ServiceStatus, ports []system.Port, se
 // problem returns what is wrong with a service, and until when it may still recover.
 func (c *Check) problem(want *Expected, now *system.ServiceStatus, ports []system.Port, seen *progress) (reason string, grace time.Duration) {
 	mayIdle := want.OnDemand && !want.Started
+	ended := now.Condition == system.ServiceStopped || now.Condition == system.ServiceAbsent
 	restarted := seen.invocation != "" && seen.invocation != now.Unit.Invocation && now.Unit.Restarts > 0
 	if restarted || now.Condition == system.ServiceCrashed {
 		seen.crashed = time.Now()
@@ -129,9 +142,9 @@ func (c *Check) problem(want *Expected, now *system.ServiceStatus, ports []syste
 		return c.closedPort(want, now, ports), c.Patience
 	case now.Condition == system.ServiceFailed:
 		return "it failed", 0
-	case now.Condition == system.ServiceStopped && mayIdle:
+	case now.Condition == system.ServiceStopped && mayIdle, ended && want.MayEnd():
 		return "", 0
-	case now.Condition == system.ServiceStopped, now.Condition == system.ServiceAbsent:
+	case ended:
 		return NotRunning, 0
 	case time.Since(seen.crashed) < Settle:
 		return "it kept crashing", crashesFor

@@ -54,6 +54,7 @@ func TestCheck(t *testing.T) {
 		return &system.Running{Services: []string{"app"}, Ports: listening(ports...).Ports}
 	}
 	onDemand := Expected{ServiceStatus: status{Name: "app", OnDemand: true}}
+	transient := Expected{ServiceStatus: status{Name: "app", Temporary: true}}
 	const closed = "it no longer listened on port 80"
 
 	for name, c := range map[string]struct {
@@ -62,23 +63,25 @@ func TestCheck(t *testing.T) {
 		after     timeline
 		want      string
 	}{
-		"fails late":               {restarted(), nil, until(5, listening(), in(system.ServiceFailed)), "it failed"},
-		"exits with 0":             {restarted(), nil, until(2, listening(), in(system.ServiceStopped)), "it was not running"},
-		"crashes in a loop":        {restarted(), nil, crashing(1000), "it kept crashing"},
-		"crashes once":             {restarted(), nil, crashing(1), ""},
-		"starts slowly":            {restarted(), nil, until(60, in(system.ServiceChanging), listening()), ""},
-		"never starts":             {restarted(), nil, always(in(system.ServiceChanging)), "it did not finish starting"},
-		"listens late":             {restarted(80), ran(80), until(60, listening(), listening(80)), ""},
-		"fails before it listens":  {restarted(81), ran(80), until(40, listening(), in(system.ServiceFailed)), "it failed"},
-		"never listens":            {restarted(80), nil, always(listening()), closed},
-		"loses an old port":        {restarted(80, 443), ran(80, 443), always(listening(443)), closed},
-		"loses the run's port":     {restarted(80, 443), ran(80), always(listening(80)), ""},
-		"had no port before":       {restarted(80), ran(), always(listening()), ""},
-		"returns to its old port":  {restarted(81), nil, always(listening(80)), ""},
-		"has an ephemeral port":    {restarted(40000), ran(40000), always(listening(40001)), ""},
-		"unrelated, loses a port":  {Expected{ServiceStatus: listening(80)}, nil, always(listening()), closed},
-		"on demand, becomes idle":  {onDemand, nil, always(in(system.ServiceStopped)), ""},
-		"on demand, then it fails": {onDemand, nil, always(in(system.ServiceFailed)), "it failed"},
+		"fails late":                {restarted(), nil, until(5, listening(), in(system.ServiceFailed)), "it failed"},
+		"exits with 0":              {restarted(), nil, until(2, listening(), in(system.ServiceStopped)), "it was not running"},
+		"crashes in a loop":         {restarted(), nil, crashing(1000), "it kept crashing"},
+		"crashes once":              {restarted(), nil, crashing(1), ""},
+		"starts slowly":             {restarted(), nil, until(60, in(system.ServiceChanging), listening()), ""},
+		"never starts":              {restarted(), nil, always(in(system.ServiceChanging)), "it did not finish starting"},
+		"listens late":              {restarted(80), ran(80), until(60, listening(), listening(80)), ""},
+		"fails before it listens":   {restarted(81), ran(80), until(40, listening(), in(system.ServiceFailed)), "it failed"},
+		"never listens":             {restarted(80), nil, always(listening()), closed},
+		"loses an old port":         {restarted(80, 443), ran(80, 443), always(listening(443)), closed},
+		"loses the run's port":      {restarted(80, 443), ran(80), always(listening(80)), ""},
+		"had no port before":        {restarted(80), ran(), always(listening()), ""},
+		"returns to its old port":   {restarted(81), nil, always(listening(80)), ""},
+		"has an ephemeral port":     {restarted(40000), ran(40000), always(listening(40001)), ""},
+		"unrelated, loses a port":   {Expected{ServiceStatus: listening(80)}, nil, always(listening()), closed},
+		"transient, ends":           {transient, nil, always(in(system.ServiceAbsent)), ""},
+		"transient, keeps crashing": {transient, nil, always(in(system.ServiceCrashed)), "it kept crashing"},
+		"on demand, becomes idle":   {onDemand, nil, always(in(system.ServiceStopped)), ""},
+		"on demand, then it fails":  {onDemand, nil, always(in(system.ServiceFailed)), "it failed"},
 	} {
 		synctest.Test(t, func(t *testing.T) {
 			began := time.Now()

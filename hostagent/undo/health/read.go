@@ -61,7 +61,7 @@ func Working(ctx context.Context, services []system.ServiceStatus) []system.Serv
 }
 
 func crashesAgain(ctx context.Context, s *system.ServiceStatus) bool {
-	if s.Unit.Restarts == 0 || s.Temporary {
+	if s.Unit.Restarts == 0 || (s.Temporary && !s.Unit.Supervised) {
 		return false
 	}
 

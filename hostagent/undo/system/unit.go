@@ -183,6 +183,9 @@ func start(ctx context.Context, name, verb string) error {
 	if err != nil {
 		return err
 	}
+	if state != running && !IsScript(name) && hasProperty(ctx, name, "Transient=yes") {
+		return startTransient(ctx, name)
+	}
 	if reset := control(name, "reset-failed"); reset[0] == "systemctl" {
 		_ = act(ctx, reset...) // lifts the limit on starts; it fails for a unit that is not loaded
 	} else if verb == "restart" { // not every script can restart
