@@ -15,6 +15,8 @@ const maxOthers = 1000
 type Other struct {
 	*record.Summary
 	Changed []string // sorted
+	// OnlyRestarted says that it did no more on those hosts than restart and reload services.
+	OnlyRestarted bool
 }
 
 // InEffect returns such runs with an ID above after, the latest first. It skips records that cannot be read.
@@ -38,10 +40,11 @@ func InEffect(dir record.Dir, after string) iter.Seq[Other] {
 					undone[runOnHost{run, host}] = undone[runOnHost{run, host}] || !undone[runOnHost{id, host}]
 				}
 			}
-			run := Other{Summary: s}
+			run := Other{Summary: s, OnlyRestarted: true}
 			for _, h := range list.Hosts {
 				if hasChanges(h.Steps) && !undone[runOnHost{id, h.Name}] {
 					run.Changed = append(run.Changed, h.Name)
+					run.OnlyRestarted = run.OnlyRestarted && onlyRestarts(h.Steps)
 				}
 			}
 			if len(run.Changed) == 0 {

@@ -57,6 +57,14 @@ func hasChanges(steps []change.Step) bool {
 	})
 }
 
+// onlyRestarts reports whether steps did nothing but restart and reload services.
+func onlyRestarts(steps []change.Step) bool {
+	other := func(c wire.Change) bool { return c.Kind != wire.ChangeReload && c.Kind != wire.ChangeRestart }
+	return !slices.ContainsFunc(steps, func(s change.Step) bool {
+		return len(s.Changes) == 0 || s.Omitted > 0 || s.NotUndoable != "" || slices.ContainsFunc(s.Changes, other)
+	})
+}
+
 // Find loads the run with an ID, a unique prefix or the path of a record. "last" is the latest
 // run other than check runs and undos that were incomplete or changed nothing: repeating such an
 // undo must continue it, and not apply the changes again. With wire.RevertSuffix, a name
@@ -172,6 +180,16 @@ func (p *Plan) Changed() bool {
 		}
 	}
 	return false
+}
+
+// OnlyRestarted reports whether the run did no more than restart and reload services.
+func (p *Plan) OnlyRestarted() bool {
+	for _, h := range p.hosts {
+		if h.changed() && (h.unsure || !onlyRestarts(h.steps)) {
+			return false
+		}
+	}
+	return true
 }
 
 // Keys reads the identities that decrypt the run's undo data. It never creates one, and a missing

@@ -58,7 +58,11 @@ func choiceNotes(j *cli.Session, opt *undoOptions, plan *undo.Plan) (notes []str
 	if isUndo {
 		notes = append(notes, fmt.Sprintf("The last run is itself an undo. Undoing it applies the changes of run %s again.", plan.Pattern))
 	}
-	if plan.Changed() && !isUndo && !elsewhere {
+	nothingInPlace := plan.OnlyRestarted()
+	if nothingInPlace && plan.Changed() && !isUndo {
+		notes = append(notes, "The last run only restarted or reloaded services.")
+	}
+	if !nothingInPlace && !isUndo && !elsewhere {
 		return notes
 	}
 	meant := meantRun(records(j), plan.ID, here)
@@ -66,7 +70,7 @@ func choiceNotes(j *cli.Session, opt *undoOptions, plan *undo.Plan) (notes []str
 	case meant == nil:
 	case sameDirectory(meant.Dir, here):
 		notes = append(notes, fmt.Sprintf("You may mean the latest run in this directory whose changes are in place (%s): volant undo %s", describe(meant), meant.ID))
-	case !plan.Changed() || isUndo:
+	case nothingInPlace || isUndo:
 		notes = append(notes, fmt.Sprintf("You may mean the latest run whose changes are in place (%s in %s): volant undo %s", describe(meant), meant.Dir, meant.ID))
 	}
 	return notes
@@ -76,7 +80,7 @@ func choiceNotes(j *cli.Session, opt *undoOptions, plan *undo.Plan) (notes []str
 func meantRun(dir record.Dir, id, here string) (meant *record.Summary) {
 	for run := range undo.InEffect(dir, "") {
 		switch {
-		case run.Command == undo.Command || run.ID == id:
+		case run.Command == undo.Command || run.ID == id || run.OnlyRestarted:
 		case sameDirectory(run.Dir, here):
 			return run.Summary
 		case meant == nil:
