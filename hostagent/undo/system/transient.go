@@ -5,7 +5,7 @@ import (
 	"time"
 )
 
-// startLimitInterval is how long systemd refuses, by default, to start a unit that crashed too often.
+// startLimitInterval is how long systemd by default refuses to start a unit that keeps crashing.
 const startLimitInterval = 10 * time.Second
 
 // startTransient starts a transient unit. It waits for the limit on starts to pass, because
