@@ -32,13 +32,17 @@ printf '#!/bin/sh\nsystemctl start cache\n' >/tmp/p/DEBIAN/postinst
 chmod +x /tmp/p/DEBIAN/postinst
 dpkg-deb -b /tmp/p /tmp/cache.deb`
 
+// asPackaged gives the program an old time, as a package does. An undo restarts no service onto a
+// program that somebody has edited.
+const asPackaged = "\ntouch -d 2020-01-01 /usr/local/bin/shop"
+
 // killUndoOnce has the next start of shop kill the process that holds the lock of root's store.
 const killUndoOnce = `touch /run/kill
-sed -i '2i rm /run/kill && kill -9 $(find /proc/[0-9]*/fd -lname /var/lib/volant-agent/undo/lock | cut -d/ -f3)' /usr/local/bin/shop`
+sed -i '2i rm /run/kill && kill -9 $(find /proc/[0-9]*/fd -lname /var/lib/volant-agent/undo/lock | cut -d/ -f3)' /usr/local/bin/shop` + asPackaged
 
 const (
-	upgradeShop   = "sed -i 's/^grep -q ^format /grep -q ^format2 /' /usr/local/bin/shop"
-	downgradeShop = "sed -i s/format2/format/ /usr/local/bin/shop"
+	upgradeShop   = "sed -i 's/^grep -q ^format /grep -q ^format2 /' /usr/local/bin/shop" + asPackaged
+	downgradeShop = "sed -i s/format2/format/ /usr/local/bin/shop" + asPackaged
 	configureShop = `copy: {dest: /etc/shop.conf, content: "format2\n"}`
 	restartShop   = "service: {name: shop, state: restarted}"
 )
