@@ -123,7 +123,10 @@ func TestLog(t *testing.T) {
 	s.holds("the rescued task alone", `document.querySelectorAll(".log-task").length === 1 && fold("Try")`)
 	s.Open(run + "/log")
 	s.do(chromedp.SendKeys("#log-tools input[name=host]", "web\r"))
-	s.holds("the group web alone", `fold("Ping").textContent.includes("2 ok") && !document.getElementById("log").textContent.includes("db1")`)
+	const runWarning = "These handlers are still due on db1: app : Restart."
+	s.says(runWarning)
+	s.holds("the group web alone", `fold("Ping").textContent.includes("2 ok") &&
+		!document.getElementById("log").textContent.replace("`+runWarning+`", "").includes("db1")`)
 	if file := s.download(); !strings.HasPrefix(file, "attachment") || !strings.Contains(file, "PLAY RECAP") || strings.Contains(file, "marmalade") {
 		t.Errorf("expected the whole log as a file, without the secret:\n%s", file)
 	}
