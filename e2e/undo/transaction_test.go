@@ -89,6 +89,20 @@ func TestUndoThatBreaksAServiceIsPutBack(t *testing.T) {
 	wantShop(l, "format2")
 }
 
+// The files of sshd are never put back, so it still has to load them after a failed undo.
+func TestRestartOfSSHDStaysDueAfterAPutBack(t *testing.T) {
+	l := harness.ParallelHost(t)
+	const draft = "/etc/ssh/sshd_config.d/99-draft.conf"
+	run := applyAsRoot(l, `copy: {dest: /etc/ssh/sshd_config.d/10-tries.conf, content: "MaxAuthTries 4\n"}`, "service: {name: ssh, state: restarted}")
+	l.MustExec("h1", "echo 'Unknown yes' >"+draft)
+
+	for range 2 {
+		wantVolant(l, "undo "+run, 2, "failed: h1", "sshd -t failed")
+	}
+	l.MustExec("h1", "rm "+draft)
+	wantVolant(l, "undo "+run, 0, "restarted     service ssh", "Hosts: 1 undone.")
+}
+
 func TestUndoneMeansThatServicesRunWithTheOldFiles(t *testing.T) {
 	l := harness.ParallelHost(t)
 	onSystemdHost(l, shopService)

@@ -272,7 +272,7 @@ func (t *transaction) reportState(ctx context.Context) {
 			}
 		}
 	}
-	p.due.record(nil)
+	p.due.record(p.dueForAccess())
 }
 
 func (t *transaction) reportAfterPutBack(p *plan, e *entry, undone bool) {

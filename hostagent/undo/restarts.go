@@ -96,6 +96,17 @@ func (p *plan) dueRestarts() (list []subject) {
 	return list
 }
 
+// dueForAccess returns the restarts that remain due after a put-back. That leaves the restored files
+// of sshd, the network and the firewalls in place, so their services still have to load them.
+func (p *plan) dueForAccess() (list []subject) {
+	for _, r := range p.restarts {
+		if r.interrupted && (r.firewall != nil || isAccessService(r.Name)) {
+			list = append(list, r.subject())
+		}
+	}
+	return list
+}
+
 // stopFirewalls loads the restored rules of the firewalls that a step installed, while their programs are still there.
 func (u *undoer) stopFirewalls(ctx context.Context, p *plan, s *step) {
 	for i, r := range p.restarts {
