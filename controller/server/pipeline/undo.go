@@ -183,6 +183,9 @@ func (m *machine) startRollback() {
 	m.State, m.Message = model.PipelineUndoing, m.Undo.Message
 }
 
+// healthUnknown ends the message of a rollout that was rolled back.
+const healthUnknown = " A rollback removes nothing that the earlier playbook does not manage, and no gate was evaluated after it. Check that the hosts work."
+
 // finishUndo ends a pipeline whose undo or rollback has no stage left, or was canceled.
 func (m *machine) finishUndo() {
 	u := m.Undo
@@ -201,6 +204,9 @@ func (m *machine) finishUndo() {
 			notes.WriteString(" Hosts that were new have no earlier state to return to.")
 		}
 		fmt.Fprintf(&notes, " The release of request %d was applied to %s.", s.Release, model.HostList(hosts))
+		if s.Message != "" {
+			notes.WriteString(" " + s.Message)
+		}
 	}
 	notes.WriteString(departedSentence(union(departed...)))
 
@@ -208,7 +214,7 @@ func (m *machine) finishUndo() {
 	case u.Rollback && problems != "":
 		m.end(model.PipelineFailed, model.CausePipelineFailed, u.Message+problems+notes.String())
 	case u.Rollback:
-		m.end(model.PipelineRolledBack, model.CausePipelineFailed, u.Message+notes.String())
+		m.end(model.PipelineRolledBack, model.CausePipelineFailed, u.Message+notes.String()+healthUnknown)
 	case problems != "":
 		m.end(model.PipelinePartlyUndone, model.CausePipelineFailed, u.Message+problems+notes.String())
 	case notes.Len() > 0:

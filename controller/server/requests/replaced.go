@@ -20,8 +20,8 @@ const (
 	maxLeftovers        = 50
 )
 
-// leftoverKinds are the changes that create something if it did not exist before.
-var leftoverKinds = []wire.ChangeKind{wire.ChangeFile, wire.ChangePackage, wire.ChangeUser, wire.ChangeGroup, wire.ChangeMount, wire.ChangeCheckout}
+// LeftoverKinds are the changes that create something if it did not exist before.
+var LeftoverKinds = []wire.ChangeKind{wire.ChangeFile, wire.ChangePackage, wire.ChangeUser, wire.ChangeGroup, wire.ChangeMount, wire.ChangeCheckout}
 
 // examineReplacedRuns completes a rollback with what the first runs of the replaced revisions tell.
 // What they created on a host that had the earlier release is not a part of that.
@@ -54,7 +54,7 @@ func (rb Rollbacks) examineReplacedRuns(ctx context.Context, r *model.Rollback, 
 		keeps := func(host string) bool { return hadRelease[host] && history.Hosts[host].Revision != r.Revision }
 		for _, g := range changes.Groups {
 			l := model.Leftover{Kind: string(g.Kind), Name: g.Name}
-			created := slices.Contains(leftoverKinds, g.Kind) && g.Name != "" && g.Before == "" && g.After != ""
+			created := slices.Contains(LeftoverKinds, g.Kind) && g.Name != "" && g.Before == "" && g.After != ""
 			if created && slices.ContainsFunc(g.Hosts, keeps) && len(r.Leftovers) < maxLeftovers && !slices.Contains(r.Leftovers, l) {
 				r.Leftovers = append(r.Leftovers, l)
 			}
@@ -63,13 +63,17 @@ func (rb Rollbacks) examineReplacedRuns(ctx context.Context, r *model.Rollback, 
 	return nil
 }
 
+// firstRunOf returns the run of a request's plan, or else its own.
+func firstRunOf(q *model.Request) string {
+	if q.Options.Plan != nil {
+		return q.Options.Plan.Run
+	}
+	return q.Run
+}
+
 // hostsOf returns the hosts of a request's plan or run, as far as the index has them.
 func (rb Rollbacks) hostsOf(ctx context.Context, q *model.Request) (map[string]bool, error) {
-	id := q.Run
-	if q.Options.Plan != nil {
-		id = q.Options.Plan.Run
-	}
-	run, err := rb.DB.RunOutcomes(ctx, id)
+	run, err := rb.DB.RunOutcomes(ctx, firstRunOf(q))
 	if run == nil {
 		return nil, err
 	}
