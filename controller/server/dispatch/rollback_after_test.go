@@ -121,6 +121,12 @@ func TestUndoneRollbackLeavesTheReplacedRevisionRejected(t *testing.T) {
 		r.undo(run, record.HostUndone)
 		r.expectRevisions("after the undo", "released [], rejected [web1 web2]")
 		r.expectConvergence("after the undo", good, "new")
+
+		r.expectHeld(t, "after the undo", bothHosts...)
+		r.wait(time.Minute)
+		r.rollBack("")
+		r.record(r.running(), bothHosts, nil)
+		r.expectHeld(t, "after another rollback")
 	})
 }
 

@@ -203,9 +203,20 @@ func (w *workspace) sourcesOf(pair commitPair) ([]string, error) {
 	return sources, err
 }
 
-// sources returns the inventory sources of a job that are in the repository, relative to its root.
-func (w *workspace) sources(p *Project, j *jobs.Job) (sources []string) {
-	var paths []string
+// HasStaticInventory is StaticInventory for the sources of a job, or else those of ansible.cfg.
+func (m *Manager) HasStaticInventory(p *Project, j *jobs.Job) bool {
+	var sources []string
+	for _, path := range m.state(p.Name).inventoryPaths(p, j) {
+		if rel, err := filepath.Rel(p.Path, path); err == nil {
+			path = rel
+		}
+		sources = append(sources, path)
+	}
+	return len(sources) > 0 && m.StaticInventory(p, sources)
+}
+
+// inventoryPaths returns the inventory sources of a job, or else those of ansible.cfg.
+func (w *workspace) inventoryPaths(p *Project, j *jobs.Job) (paths []string) {
 	for _, source := range j.Inventory {
 		paths = append(paths, source.Value)
 	}
@@ -214,8 +225,12 @@ func (w *workspace) sources(p *Project, j *jobs.Job) (sources []string) {
 			paths = c.Strings("DEFAULT_HOST_LIST")
 		}
 	}
+	return paths
+}
 
-	for _, path := range paths {
+// sources returns the inventory sources of a job that are in the repository, relative to its root.
+func (w *workspace) sources(p *Project, j *jobs.Job) (sources []string) {
+	for _, path := range w.inventoryPaths(p, j) {
 		if path == jobs.Enrolled || strings.Contains(path, ",") {
 			continue
 		}

@@ -4,7 +4,6 @@ import (
 	"context"
 	"fmt"
 	"slices"
-	"strings"
 
 	"volant/controller/server/auth"
 	"volant/controller/server/core"
@@ -30,6 +29,20 @@ func (rs *Service) Rollbacks() Rollbacks { return Rollbacks{rs} }
 type RollbackOptions struct {
 	Force   bool // as in model.Options
 	RunOnce bool // as in model.Rollback
+	// Shown is the EffectDigest of the rollback that the user has confirmed, or "" for any.
+	Shown string
+}
+
+// EffectDigest identifies what the confirmation of a rollback shows: what it applies, what it
+// rejects, and what it leaves as it is.
+func EffectDigest(s model.RunSpec) string {
+	r := s.Options.Rollback
+	var replaced []string
+	for _, other := range r.Replaces {
+		replaced = append(replaced, other.ID)
+	}
+	slices.Sort(replaced)
+	return store.Digest(r.Revision, store.Digest(replaced...), store.Digest(r.Unselected...), store.Digest(s.Options.LaterInventory.Variables...))
 }
 
 // RollBack requests a rollback for the user of ctx. to is as in revision.History.Target. A double
@@ -38,6 +51,9 @@ func (rb Rollbacks) RollBack(ctx context.Context, project, job, to string, o Rol
 	s, err := rb.RollbackSpec(ctx, project, job, to)
 	if err != nil {
 		return nil, err
+	}
+	if o.Shown != "" && o.Shown != EffectDigest(s) {
+		return nil, model.Conflict("The job's revisions or hosts have changed since the form was shown, so nothing was requested. Review the rollback, and confirm it again.")
 	}
 	if s.Reason, err = runspec.CleanReason(reason); err != nil {
 		return nil, err
@@ -180,47 +196,8 @@ func (rb Rollbacks) reproducibleRelease(ctx context.Context, p *projects.Project
 	return nil, model.Conflict(why + ". Revert the commits and run the job.")
 }
 
-// variablesOfNewHosts returns the hosts and groups that have variable files now, and that the
-// inventory of a release lacks. A file that was added for any other is a part of a later revision.
-func (rb Rollbacks) variablesOfNewHosts(ctx context.Context, p *projects.Project, j *jobs.Job, was *model.Request) ([]string, error) {
-	added, err := rb.Projects.AddedVariables(p, was.Content.Commit, j.Name)
-	if len(added) == 0 || err != nil {
-		return nil, err
-	}
-	earlier, err := rb.Projects.At(p, was.Content.Commit)
-	if err != nil {
-		return nil, err
-	}
-	earlierJob, err := earlier.Job(j.Name)
-	if err != nil {
-		return nil, err
-	}
-
-	before, err := rb.inventoryNames(ctx, earlier.WithBranches(was.Content.Branches), earlierJob)
-	if err != nil {
-		return nil, err
-	}
-	now, err := rb.inventoryNames(ctx, p, j)
-	return slices.DeleteFunc(added, func(name string) bool { return before[name] || !now[name] }), err
-}
-
-// inventoryNames returns the hosts and groups in the inventory of a job.
-func (rb Rollbacks) inventoryNames(ctx context.Context, p *projects.Project, j *jobs.Job) (map[string]bool, error) {
-	graph, err := rb.Executor.ListOutput(ctx, p, *runspec.AccessOf(j), runspec.PlaybookDir(j), "inventory", "--graph")
-	if why := model.Refusal(err); why != "" {
-		return nil, model.Conflict(fmt.Sprintf("Variable files were added, and the hosts of the commit %.12s are unknown. %s", p.Commit, why))
-	}
-	names := map[string]bool{}
-	for line := range strings.Lines(graph) {
-		if _, name, ok := strings.Cut(strings.TrimSuffix(line, "\n"), "|--"); ok {
-			names[strings.TrimSuffix(strings.TrimPrefix(name, "@"), ":")] = true
-		}
-	}
-	return names, err
-}
-
 // holdsOfOtherRevisions returns the holds of a job that an undo or a failed gate of another
-// revision has caused.
+// revision has caused. The undo of any rollback counts, since it has brought another revision back.
 func (rb Rollbacks) holdsOfOtherRevisions(ctx context.Context, project, job, target string) (ids []int64, _ error) {
 	holds, err := rb.DB.Holds(ctx, project, job)
 	if err != nil {
@@ -246,7 +223,7 @@ func (rb Rollbacks) holdsOfOtherRevisions(ctx context.Context, project, job, tar
 				q = undone
 			}
 		}
-		if revision.ID(q.RunSpec) != target {
+		if revision.ID(q.RunSpec) != target || q.Options.Rollback != nil {
 			ids = append(ids, h.ID)
 		}
 	}

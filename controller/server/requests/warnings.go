@@ -2,6 +2,7 @@ package requests
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 
@@ -19,7 +20,7 @@ func (rb Rollbacks) Warnings(ctx context.Context, q *model.Request) (warnings []
 	switch {
 	case !q.State.Open():
 	case q.Options.RollsBack():
-		text, err = rb.OlderServerWarning(ctx)
+		return rb.RollbackWarnings(ctx, q.RunSpec)
 	case q.Options.Undo != nil:
 		var undone *model.Request
 		if undone, err = rb.DB.RequestOfRun(ctx, q.Options.Undo.Run); undone != nil {
@@ -32,6 +33,48 @@ func (rb Rollbacks) Warnings(ctx context.Context, q *model.Request) (warnings []
 		return nil, err
 	}
 	return []string{text}, err
+}
+
+// RollbackWarnings returns the warnings for the spec of a rollback.
+func (rb Rollbacks) RollbackWarnings(ctx context.Context, s model.RunSpec) (warnings []string, _ error) {
+	older, olderErr := rb.OlderServerWarning(ctx)
+	if older != "" {
+		warnings = append(warnings, older)
+	}
+	others, err := rb.jobsOnReplacedCommits(ctx, s)
+	if len(others) > 0 {
+		warnings = append(warnings, "Other jobs have released a commit that this rollback rejects, and keep it: "+model.HostList(others)+
+			". If they share the change, as with a port or an address, roll them back too.")
+	}
+	if later := s.Options.LaterInventory; later != nil && len(later.Variables) > 0 {
+		warnings = append(warnings, "These hosts and groups are newer than that release, so their variable files are not rolled back: "+
+			model.HostList(later.Variables)+".")
+	}
+	return warnings, errors.Join(olderErr, err)
+}
+
+// jobsOnReplacedCommits returns the other jobs of the project whose release has a commit that a
+// rollback rejects, as far as the user of ctx may view them.
+func (rb Rollbacks) jobsOnReplacedCommits(ctx context.Context, s model.RunSpec) (names []string, _ error) {
+	commits := s.Options.Rollback.OtherCommits()
+	p := rb.Projects.Get(s.Project)
+	if p == nil || len(commits) == 0 {
+		return nil, nil
+	}
+
+	for _, j := range p.Jobs {
+		if j.Name == s.Job {
+			continue
+		}
+		history, err := rb.History.Revisions(ctx, s.Project, j.Name)
+		if err != nil {
+			return nil, err
+		}
+		if r := history.Released; r != nil && !isRejected(r) && slices.Contains(commits, r.Content.Commit) {
+			names = append(names, s.Project+"/"+j.Name)
+		}
+	}
+	return names, nil
 }
 
 // rejectionWarning returns a warning if a user's request would apply a rejected change, or "".

@@ -83,6 +83,7 @@ type requestPage struct {
 	NotUndoable          *irreversibleView
 	PlanNotice           string
 	Leftovers            []model.Leftover
+	RollbackWarnings     []string
 	Waits, Outdated      string
 	Closed               bool // its windows
 	MayDecide, MayCancel bool
@@ -108,6 +109,11 @@ func (p *jobPages) request(w http.ResponseWriter, r *http.Request) error {
 		MayDecide: p.Services.Requests.MayDecide(ctx, q), MayCancel: q.State.Pending() && p.Services.Requests.MayCancel(ctx, q), PlanNotice: p.Services.Requests.PlanNotice(ctx, q),
 	}
 	page.Leftovers = p.Services.Requests.Rollbacks().Leftovers(ctx, q)
+	if q.Options.RollsBack() {
+		if page.RollbackWarnings, err = p.Services.Requests.Rollbacks().Warnings(ctx, q); err != nil {
+			return err
+		}
+	}
 	if page.Waits, err = p.Services.Requests.Waits(ctx, q); err == nil {
 		page.Review, err = p.Services.Reviews.Review(ctx, q)
 	}

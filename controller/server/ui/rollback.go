@@ -20,7 +20,8 @@ type rollbackPage struct {
 	Reason       string
 	Refusal      string
 	Paused       *model.Pause
-	OlderServer  string // see requests.Rollbacks.OlderServerWarning
+	Warnings     []string
+	Shown        string // see requests.EffectDigest
 
 	Open, Admin, Plans bool
 }
@@ -58,10 +59,11 @@ func (p *jobPages) rollbackPageOf(r *http.Request, to string) (*rollbackPage, er
 		}
 	}
 
-	if page.OlderServer, err = p.Services.Requests.Rollbacks().OlderServerWarning(ctx); err != nil {
+	if page.Warnings, err = p.Services.Requests.Rollbacks().RollbackWarnings(ctx, s); err != nil {
 		return nil, err
 	}
 	page.Spec = &s
+	page.Shown = requests.EffectDigest(s)
 	page.Rules = runspec.RulesOf(j)
 	page.Plans = j.Plan || j.Rollout != nil
 	page.Open = page.Rules.InWindow(p.Services.Now())
@@ -87,11 +89,11 @@ func (p *jobPages) rollBack(w http.ResponseWriter, r *http.Request) error {
 	if err := p.Services.Requests.RequireOnJob(r.Context(), model.RightRun, project, job); err != nil {
 		return err
 	}
-	if form.Get("to") == "" { // a partial form starts nothing
+	if form.Get("to") == "" || form.Get("shown") == "" { // a partial form starts nothing
 		return &statusError{http.StatusBadRequest, model.UserError("The form is incomplete. Reload the page and submit it again.")}
 	}
 
-	o := requests.RollbackOptions{Force: form.Get("anyway") != "", RunOnce: form.Get("run_once") != ""}
+	o := requests.RollbackOptions{Force: form.Get("anyway") != "", RunOnce: form.Get("run_once") != "", Shown: form.Get("shown")}
 	q, refusal := p.Services.Requests.Rollbacks().RollBack(r.Context(), project, job, form.Get("to"), o, form.Get("reason"))
 	if refusal == nil {
 		return redirect(w, r, fmt.Sprintf("/requests/%d", q.ID))
