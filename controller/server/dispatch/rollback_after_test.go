@@ -9,6 +9,7 @@ import (
 	"volant/controller/record"
 	"volant/controller/server/model"
 	"volant/controller/server/revision"
+	"volant/controller/server/store"
 	"volant/internal/testkit/storetest"
 )
 
@@ -148,5 +149,36 @@ func TestHaltedRollbackReleasesUnlessItFailedAGate(t *testing.T) {
 		r.wait(10 * time.Minute)
 		r.is(id, model.PipelineHalted, "")
 		r.expectConvergence("after a failed gate", good, "")
+	})
+}
+
+func TestRenamingAJobDoesNotEndItsRollback(t *testing.T) {
+	storetest.Simulate(t, func(t *testing.T) {
+		r := newReleases(t)
+		r.push("", "play.yml", "- hosts: all # good", "other.yml", "- hosts: all", "inventory/hosts", "web1\nweb2\n")
+		r.run()
+		r.push("", "play.yml", "- hosts: all # bad")
+		r.run()
+		r.rollBack("")
+		r.record(r.running(), bothHosts, nil)
+
+		const renamed = "jobs:\n  web: {playbook: play.yml, inventory: inventory}\n  other: {playbook: other.yml, inventory: inventory}\n"
+		schedule := func(job string) string {
+			r.git.Commit(renamed + "# " + job)
+			must(t, r.Projects.Sync(r.ana, "infra"))
+			why, err := r.Queue.SubmitScheduled(t.Context(), model.ScheduledRun{Project: "infra", Job: job}, func(*store.Tx, int64) error { return nil })
+			must(t, err)
+			return why
+		}
+		if why := schedule("web"); !strings.Contains(why, "in the removed job site") {
+			t.Errorf("expected the renamed job to be refused, got %q", why)
+		}
+		if why := schedule("other"); why != "" {
+			t.Errorf("expected a job with another playbook to run, got %q", why)
+		}
+		r.push("", "play.yml", "- hosts: all # corrected")
+		if why := schedule("web"); why != "" {
+			t.Errorf("expected the renamed job to run after a correction, got %q", why)
+		}
 	})
 }

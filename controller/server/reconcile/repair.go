@@ -298,7 +298,10 @@ func (rc *Service) RefuseRejected(ctx context.Context, q *model.Request) error {
 	}
 
 	history, err := rc.History.Revisions(ctx, q.Project, q.Job)
-	if !slices.ContainsFunc(history.Revisions, func(r *revision.Revision) bool { return r.Status == revision.Rejected }) {
+	if err == nil && history.Released == nil {
+		err = rc.Requests.Rollbacks().RefuseRenamed(ctx, q)
+	}
+	if err != nil || !slices.ContainsFunc(history.Revisions, func(r *revision.Revision) bool { return r.Status == revision.Rejected }) {
 		return err
 	}
 

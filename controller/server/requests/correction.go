@@ -30,7 +30,7 @@ type jobParts struct {
 // RefuseReplaced returns a refusal if a spec still has a change that was rolled back. p is the
 // project at its commit.
 func (rb Rollbacks) RefuseReplaced(ctx context.Context, s model.RunSpec, p *projects.Project, history revision.History) error {
-	r, change, err := rb.uncorrected(ctx, s, p, history, func(r *revision.Revision) bool { return r.RolledBack })
+	r, change, err := rb.uncorrected(ctx, s, p, history, isRolledBack)
 	if r == nil {
 		return err
 	}
