@@ -272,7 +272,7 @@ func (t *transaction) reportState(ctx context.Context) {
 			}
 		}
 	}
-	p.due.record(p.dueForAccess())
+	p.due.record(dueForAccess(p.restarts))
 }
 
 func (t *transaction) reportAfterPutBack(p *plan, e *entry, undone bool) {

@@ -96,10 +96,10 @@ func (p *plan) dueRestarts() (list []subject) {
 	return list
 }
 
-// dueForAccess returns the restarts that remain due after a put-back. That leaves the restored files
-// of sshd, the network and the firewalls in place, so their services still have to load them.
-func (p *plan) dueForAccess() (list []subject) {
-	for _, r := range p.restarts {
+// dueForAccess returns the restarts that remain due after a put-back. That leaves the restored
+// files of sshd, the network and the firewalls in place, so their services still have to load them.
+func dueForAccess(restarts []restart) (list []subject) {
+	for _, r := range restarts {
 		if r.interrupted && (r.firewall != nil || isAccessService(r.Name)) {
 			list = append(list, r.subject())
 		}
