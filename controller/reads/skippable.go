@@ -27,9 +27,11 @@ func (t *Tracker) addSkippable(s *Set, task Task) {
 
 // Skippable returns what the tasks with Options.SkippableTags have read on any host. Call it after
 // the tasks have ended.
-func (t *Tracker) Skippable() (read []Input) {
+func (t *Tracker) Skippable() []Input { return t.inputsOf(t.skippable) }
+
+func (t *Tracker) inputsOf(s *Set) (read []Input) {
 	inputs := t.known()
-	for id := range t.skippable.read.names.all() {
+	for id := range s.read.names.all() {
 		read = append(read, inputs[id])
 	}
 	return read

@@ -15,6 +15,8 @@ type Task struct {
 	FactsFor []string
 	// Unevaluated says that check mode has not shown what the task would do.
 	Unevaluated bool
+	// Handler says that it only runs if it is notified.
+	Handler bool
 }
 
 // Begin returns an empty set for a task of a host. The caller passes it to End.
@@ -27,6 +29,10 @@ func (t *Tracker) Begin(host string) *Set {
 
 // End adds the reads of a task to those of its host.
 func (t *Tracker) End(s *Set, task Task) {
+	if task.Handler {
+		t.handlers.inherit(s)
+	}
+
 	unevaluated := t.opt.Check && task.Unevaluated
 	tracksSkippable := len(t.opt.SkippableTags) > 0
 	skippable := tracksSkippable && t.isSkippable(task)
@@ -54,6 +60,9 @@ func (t *Tracker) End(s *Set, task Task) {
 		}
 	}
 }
+
+// Handlers returns what handlers have read on any host. Call it after the tasks have ended.
+func (t *Tracker) Handlers() []Input { return t.inputsOf(t.handlers) }
 
 // addOrigins adds to the reads of a task those of its includes, and of the tasks that have set the
 // variables that it has read.

@@ -32,6 +32,10 @@ const Everything = "*"
 // since those groups decide which group_vars that host has.
 const GroupNames = "group_names"
 
+// OrderPrefix and the name of a group form the name of a Variable that stands for the order of its
+// members. Its value for a member is the position in the group.
+const OrderPrefix = "order of "
+
 // groupNamesID follows the IDs of Everything, which are the kinds.
 const groupNamesID = int(kinds)
 
@@ -81,6 +85,8 @@ type Tracker struct {
 
 	skippable         *Set     // of the tasks with Options.SkippableTags
 	storedBySkippable sync.Map // their Task.Stores
+
+	handlers *Set // of the tasks with Task.Handler
 }
 
 // New returns a Tracker.
@@ -95,6 +101,7 @@ func New(opt Options) *Tracker {
 	t.id(Variable, GroupNames)
 	t.common, t.regrouped = t.newSet(""), t.newSet("")
 	t.skippable = t.newSet("")
+	t.handlers = t.newSet("")
 	return t
 }
 

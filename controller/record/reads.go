@@ -25,6 +25,8 @@ type Reads struct {
 
 	// Skippable is nil unless the run had jobenv.SkippableTags.
 	Skippable *Skippable `json:"skippable,omitempty"`
+	// Handlers is nil unless a handler has read something.
+	Handlers *Skippable `json:"handlers,omitempty"`
 
 	// Values has what the inventory sources define for the names in Variables. It covers at least
 	// the hosts of the run and those in Peers.
@@ -37,7 +39,8 @@ type Reads struct {
 	Machines map[string]string `json:"machines,omitempty"`
 }
 
-// Skippable has the sorted names of what the tasks with jobenv.SkippableTags have read on any host.
+// Skippable has the sorted names of what some tasks have read on any host: those with
+// jobenv.SkippableTags, or handlers.
 type Skippable struct {
 	Variables   []string `json:"variables,omitempty"`
 	Groups      []string `json:"groups,omitempty"`

@@ -29,9 +29,13 @@ func (s *Skippable) names() []string {
 	return slices.Concat(s.Variables, s.Groups, s.Environment)
 }
 
+func (r *Reads) skippableNames() []string {
+	return slices.Concat(r.Skippable.names(), r.Handlers.names())
+}
+
 // Size is about how many bytes the line has.
 func (r *Reads) Size() (size int) {
-	for _, name := range r.Skippable.names() {
+	for _, name := range r.skippableNames() {
 		size += entrySize + len(name)
 	}
 	for name := range r.Values {
@@ -59,7 +63,7 @@ func (r *Reads) check() error {
 			return tooLong
 		}
 	}
-	if slices.ContainsFunc(r.Skippable.names(), func(name string) bool { return len(name) > maxHostName }) {
+	if slices.ContainsFunc(r.skippableNames(), func(name string) bool { return len(name) > maxHostName }) {
 		return tooLong
 	}
 	for _, digests := range []map[string]string{r.Secrets, r.Machines} {

@@ -18,7 +18,7 @@ func reportReads(x *HostTask, o *Outcome) {
 		return
 	}
 	action := actions.Short(x.Task.Resolved)
-	task := reads.Task{Stores: declaredVariables(x, action)}
+	task := reads.Task{Stores: declaredVariables(x, action), Handler: x.Task.Handler}
 	for _, include := range x.Task.Includes() {
 		task.Includes = append(task.Includes, include.Pos)
 	}

@@ -40,3 +40,18 @@ func TestRunRecordsWhatSkippableTasksRead(t *testing.T) {
 		t.Errorf("expected the group web and the environment variable TOKEN, got %+v", got)
 	}
 }
+
+func TestRunRecordsWhatHandlersRead(t *testing.T) {
+	p := newServerProject(t, map[string]string{
+		"hosts": "a ansible_connection=local password=1 other=2\n",
+		"site.yml": `
+- hosts: a
+  tasks: [{debug: {msg: "{{ other }}"}, changed_when: true, notify: h}]
+  handlers: [{name: h, debug: {msg: "{{ password }}"}}]
+`,
+	})
+	got := p.run("playbook", "-i", "hosts", "site.yml").Handlers
+	if got == nil || !slices.Contains(got.Variables, "password") || slices.Contains(got.Variables, "other") {
+		t.Errorf("expected password but not other, got %+v", got)
+	}
+}

@@ -19,6 +19,8 @@ type compiler struct {
 	scope *scope
 	soft  int    // directly inside if: unknown filters fail only when reached
 	block string // name of the block being compiled
+
+	byPosition map[expr]bool // see notePosition
 }
 
 func (p *compiler) fail(at int, msg string) error {

@@ -227,7 +227,7 @@ func (p *compiler) method(x *attrExpr, args *compiledArgs) (eval, error) {
 		return nil, err
 	}
 	if x.name == "get" && p.isGroups(x.x) && len(args.pos) > 0 {
-		recv, args.pos[0] = p.groups(), groupKey(x, args.pos[0])
+		recv, args.pos[0] = p.groups(), p.groupKey(x, args.pos[0])
 	}
 	name := x.name
 	called := name + "()"
@@ -271,6 +271,9 @@ func (p *compiler) filterPlugin(at int, name string) (*Plugin, error) {
 // filter compiles a filter; text, if not nil, gives what the innermost filter
 // of a filter block is applied to.
 func (p *compiler) filter(x *filterExpr, text eval) (eval, error) {
+	if takesByPosition(x.name) {
+		p.notePosition(x.x)
+	}
 	pl, err := p.filterPlugin(x.at(), x.name)
 	if err != nil {
 		return nil, err

@@ -504,6 +504,7 @@ func (p *compiler) attr(x *attrExpr) (eval, error) {
 }
 
 func (p *compiler) item(x *itemExpr) (eval, error) {
+	p.notePosition(x.x)
 	e, err := p.expr(x.x)
 	if err != nil {
 		return nil, err
@@ -516,7 +517,7 @@ func (p *compiler) item(x *itemExpr) (eval, error) {
 		return nil, err
 	}
 	if p.groupAccess(x) != nil {
-		e, key = p.groups(), groupKey(x, key)
+		e, key = p.groups(), p.groupKey(x, key)
 	}
 	literal := isLiteral(x.x)
 	return func(c *Context, f *frame) (any, error) {

@@ -1,6 +1,13 @@
 package jinja
 
-import "volant/internal/py/value"
+import (
+	"strings"
+
+	"volant/internal/py/value"
+)
+
+// builtinPrefix starts the full names of the filters of ansible-core.
+const builtinPrefix = "ansible.builtin."
 
 // AllGroups is the name that a GroupWatcher gets if any group may have been read.
 const AllGroups = "*"
@@ -12,6 +19,8 @@ type GroupWatcher interface {
 	ResolveGroups() (v any, ok bool, err error)
 	// ReadGroup is called when the members of a group are read.
 	ReadGroup(name string)
+	// ReadOrder is also called when members are taken by their position.
+	ReadOrder(name string)
 	// IsOwnHost reports whether name is that of the host for which the template is rendered.
 	// Testing whether this host is in a group does not read the group's members.
 	IsOwnHost(name string) bool
@@ -80,6 +89,30 @@ func (p *compiler) testedGroup(x expr) expr {
 	return nil
 }
 
+// notePosition notes that items of x are taken by their position. That depends on the order of a
+// group if x is its members, also after filters other than sort. Call it before x is compiled.
+func (p *compiler) notePosition(x expr) {
+	if f, ok := x.(*filterExpr); ok {
+		if strings.TrimPrefix(f.name, builtinPrefix) != "sort" {
+			p.notePosition(f.x)
+		}
+		return
+	}
+
+	if access := p.groupAccess(x); access != nil {
+		if p.byPosition == nil {
+			p.byPosition = map[expr]bool{}
+		}
+		p.byPosition[access] = true
+	}
+}
+
+// takesByPosition reports whether a filter selects an item by its position.
+func takesByPosition(filter string) bool {
+	name := strings.TrimPrefix(filter, builtinPrefix)
+	return name == "first" || name == "last"
+}
+
 // groups compiles the variable `groups` for a use that reports the entries that it reads.
 func (p *compiler) groups() eval {
 	id := p.t.nameID("groups.") // apart from the variable, so that a later use as a whole is resolved
@@ -97,29 +130,34 @@ func (p *compiler) groups() eval {
 // groupsFor compiles the left side of `groups.name`.
 func (p *compiler) groupsFor(access *attrExpr) eval {
 	groups := p.groups()
+	byPosition := p.byPosition[access]
 	return func(c *Context, f *frame) (any, error) {
-		readGroup(c, access, access.name)
+		readGroup(c, access, access.name, byPosition)
 		return groups(c, f)
 	}
 }
 
 // groupKey wraps the key of `groups[key]` or `groups.get(key)`.
-func groupKey(access expr, key eval) eval {
+func (p *compiler) groupKey(access expr, key eval) eval {
+	byPosition := p.byPosition[access]
 	return func(c *Context, f *frame) (any, error) {
 		k, err := key(c, f)
 		if name, ok := value.Text(k); ok {
 			if _, isMethod := dictMethods[name]; isMethod { // what a missing item falls back to
 				name = AllGroups
 			}
-			readGroup(c, access, name)
+			readGroup(c, access, name, byPosition)
 		}
 		return k, err
 	}
 }
 
-func readGroup(c *Context, access expr, name string) {
+func readGroup(c *Context, access expr, name string, byPosition bool) {
 	if w := c.r.Groups; w != nil && c.run.onlyTested != access {
 		w.ReadGroup(name)
+		if byPosition {
+			w.ReadOrder(name)
+		}
 	}
 }
 

@@ -9,6 +9,8 @@ import (
 type Inputs interface {
 	// ReadGroup is called when the members of a group are read, or of reads.Everything.
 	ReadGroup(name string)
+	// ReadOrder is also called when members are taken by their position.
+	ReadOrder(name string)
 	// ReadEnvironment is called when an environment variable is read, or reads.Everything.
 	ReadEnvironment(name string)
 	// Reader is the host for which the scope renders.
@@ -32,6 +34,13 @@ func (s inputWatcher) ResolveGroups() (any, bool, error) {
 func (s inputWatcher) ReadGroup(name string) {
 	if s.opt.Inputs != nil {
 		s.opt.Inputs.ReadGroup(name)
+	}
+}
+
+// ReadOrder implements jinja.GroupWatcher.
+func (s inputWatcher) ReadOrder(name string) {
+	if s.opt.Inputs != nil {
+		s.opt.Inputs.ReadOrder(name)
 	}
 }
 

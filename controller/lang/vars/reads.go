@@ -91,6 +91,9 @@ func (h hosts) ReadGroup(name string) {
 	}
 }
 
+// ReadOrder implements template.Inputs.
+func (h hosts) ReadOrder(name string) { h.c.reader.Add(reads.Variable, reads.OrderPrefix+name) }
+
 // readPattern reports what the hosts of a pattern depend on.
 func (h hosts) readPattern(pattern string) {
 	if h.c.reader == nil {

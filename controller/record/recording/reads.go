@@ -64,6 +64,9 @@ func (in *inputs) line() *record.Reads {
 		return nil
 	}
 	l := &record.Reads{Secrets: in.secrets, Machines: map[string]string{}, Skippable: in.skippable()}
+	if read := in.tracker.Handlers(); len(read) > 0 {
+		l.Handlers = in.namesOf(read)
+	}
 	readers := map[reads.Kind]rangesByName{reads.Variable: {}, reads.Group: {}, reads.Environment: {}, reads.Peer: {}}
 	peers := peerReaders{byPlace: make([]ranges, len(in.hosts))}
 	covered := make([]bool, len(in.hosts))
@@ -82,7 +85,8 @@ func (in *inputs) line() *record.Reads {
 			if _, known := recorded[input]; !known {
 				recorded[input] = in.recordedName(input)
 			}
-			redundant := readsAll && input.Kind == reads.Variable && !besideEverything[input.Name]
+			isListed := besideEverything[input.Name] || strings.HasPrefix(input.Name, reads.OrderPrefix)
+			redundant := readsAll && input.Kind == reads.Variable && !isListed
 			if name := recorded[input]; name != "" && !redundant {
 				readers[input.Kind].add(name, result.Place)
 			}
@@ -115,9 +119,13 @@ func (in *inputs) skippable() *record.Skippable {
 	if len(in.tags) == 0 {
 		return nil
 	}
+	return in.namesOf(in.tracker.Skippable())
+}
 
+// namesOf returns the recorded names of some inputs.
+func (in *inputs) namesOf(read []reads.Input) *record.Skippable {
 	names := map[reads.Kind][]string{}
-	for _, input := range in.tracker.Skippable() {
+	for _, input := range read {
 		if name := in.recordedName(input); name != "" {
 			names[input.Kind] = append(names[input.Kind], name)
 		}

@@ -3,6 +3,7 @@ package recording
 import (
 	"maps"
 	"slices"
+	"strconv"
 	"strings"
 
 	"volant/controller/events"
@@ -20,6 +21,8 @@ type sourceVariables struct {
 	merge bool              // hash_behaviour
 	dirs  *strings.Replacer // removes the project's directories
 	hosts []sourceHost
+	// members has the places in hosts by group, in the order of the group.
+	members map[string][]int
 }
 
 type sourceHost struct {
@@ -54,7 +57,9 @@ func newSourceVariables(key []byte, j *run.Project) *sourceVariables {
 	allWins := slices.Index(precedence, "all_inventory") > slices.Index(precedence, "groups_inventory")
 	all := j.Inventory.Group("all")
 	shared := map[string]*sourceGroups{}
-	for _, h := range j.Inventory.Hosts() {
+	places := map[*inventory.Host]int{}
+	for place, h := range j.Inventory.Hosts() {
+		places[h] = place
 		var names []string
 		var layers []*value.Dict
 		for _, g := range h.SortedGroups() {
@@ -74,6 +79,15 @@ func newSourceVariables(key []byte, j *run.Project) *sourceVariables {
 			shared[text] = &sourceGroups{names: text, layers: layers}
 		}
 		s.hosts = append(s.hosts, sourceHost{own: h.Vars, groups: shared[text]})
+	}
+
+	s.members = map[string][]int{}
+	for _, g := range j.Inventory.Groups() {
+		for _, h := range g.AllHosts() {
+			if place, listed := places[h]; listed {
+				s.members[g.Name] = append(s.members[g.Name], place)
+			}
+		}
 	}
 	return s
 }
@@ -103,7 +117,21 @@ func (s *sourceVariables) values(names []string, covers func(place int) bool) re
 	for name, byDigest := range hosts {
 		out[name] = byDigest.texts()
 	}
+	for _, name := range names {
+		if group, isOrder := strings.CutPrefix(name, reads.OrderPrefix); isOrder {
+			out[name] = s.positions(group)
+		}
+	}
 	return out
+}
+
+// positions returns the values of the variable for the order of a group.
+func (s *sourceVariables) positions(group string) map[string]string {
+	byPosition := map[string]string{}
+	for position, place := range s.members[group] {
+		byPosition[strconv.Itoa(position)] = record.Ranges([]int{place})
+	}
+	return byPosition
 }
 
 // digests returns the digests of at least the wanted variables of a host.

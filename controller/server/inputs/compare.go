@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 
+	"volant/controller/reads"
 	"volant/controller/record"
 	"volant/controller/server/model"
 	"volant/internal/plural"
@@ -23,15 +24,15 @@ type State struct {
 
 // StateOf returns the inputs of a run as the state at that time.
 func StateOf(r *record.Report) State {
-	reads := readsOf(r)
-	listing := record.Listing{Hosts: r.Hosts.Hosts, Groups: r.Groups, Values: reads.Values}
+	read := readsOf(r)
+	listing := record.Listing{Hosts: r.Hosts.Hosts, Groups: r.Groups, Values: read.Values}
 	state := State{
-		Inventory: NewInventory(listing, slices.Collect(maps.Keys(reads.Variables))),
-		Hidden:    slices.Sorted(slices.Values(namesOf(reads.Hidden, listing.Hosts))),
+		Inventory: NewInventory(listing, slices.Collect(maps.Keys(read.Variables))),
+		Hidden:    slices.Sorted(slices.Values(namesOf(read.Hidden, listing.Hosts))),
 		Secrets:   map[string]string{},
 		Enrolled:  func(string) bool { return true }, // another address does not explain what a task finds
 	}
-	for key, digest := range reads.Secrets {
+	for key, digest := range read.Secrets {
 		state.Secrets[parseSecretKey(key).secret] = digest
 	}
 	return state
@@ -44,6 +45,7 @@ const (
 	secretInput inputKind = iota
 	ownGroups
 	groupMembers
+	groupOrder // its name is that of the variable with reads.OrderPrefix
 	ownVariable
 	peerVariable
 )
@@ -63,6 +65,23 @@ type Change struct {
 	Cause string
 	// Emptied is the group that has lost all its members, or "".
 	Emptied string
+	// Unread says that a handler has read the input in an earlier run, and nothing has since.
+	Unread bool
+}
+
+// ownChange returns the change of a secret or of a host's own variable.
+func ownChange(in input) Change {
+	if in.kind == secretInput {
+		return Change{input: in, Cause: "the secret " + in.use.secret + " changed"}
+	}
+	return Change{input: in, Cause: variableSubject(in.name) + " changed"}
+}
+
+func variableSubject(name string) string {
+	if name == record.Everything {
+		return "the inventory variables"
+	}
+	return "the inventory variable " + name
 }
 
 // Follow returns the value of the option follow that covers the change.
@@ -88,6 +107,7 @@ type Comparison struct {
 func (s *Snapshot) Compare(now State) *Comparison {
 	c := &Comparison{Snapshot: s, now: now, changes: map[string][]Change{}}
 	c.compareSecrets()
+	c.compareUnread()
 	if now.Inventory != nil {
 		c.compareOwnGroups()
 		c.compareMembers()
@@ -121,7 +141,7 @@ func (c *Comparison) compareSecrets() {
 			continue
 		}
 
-		change := Change{input: input{kind: secretInput, use: use}, Cause: "the secret " + use.secret + " changed"}
+		change := ownChange(input{kind: secretInput, use: use})
 		for _, host := range c.readersOfSecret(use) {
 			c.add(host, change)
 		}
@@ -182,6 +202,10 @@ func (c *Comparison) compareVariables() {
 		if !read || len(was)+len(now) == 0 {
 			continue
 		}
+		if strings.HasPrefix(name, reads.OrderPrefix) {
+			c.compareOrder(name)
+			continue
+		}
 
 		for _, host := range c.inventory.Hosts() {
 			// A departure shows as a change of the groups.
@@ -195,21 +219,16 @@ func (c *Comparison) compareVariables() {
 // addVariable adds the change of a host's variable to that host, and to the others that have read
 // it.
 func (c *Comparison) addVariable(name, host string) {
-	subject := "the inventory variable " + name
-	if name == record.Everything {
-		subject = "the inventory variables"
-	}
-
 	// Another address may belong to another machine.
 	movedHost := name == record.AddressVariable && contains(c.reached, host) && !c.now.Enrolled(host)
 	if movedHost || contains(c.variables[name], host) {
-		c.add(host, Change{input: input{kind: ownVariable, name: name}, Cause: subject + " changed"})
+		c.add(host, ownChange(input{kind: ownVariable, name: name}))
 	}
 
 	if contains(c.hidden, host) {
 		return
 	}
-	change := Change{input: input{kind: peerVariable, name: name, peer: host}, Cause: subject + " of " + host + " changed"}
+	change := Change{input: input{kind: peerVariable, name: name, peer: host}, Cause: variableSubject(name) + " of " + host + " changed"}
 	for _, reader := range readersOf(c.peers, host) {
 		if reader != host && contains(c.variables[name], reader) {
 			c.add(reader, change)
@@ -234,11 +253,16 @@ func (s *Snapshot) read(host string, in input) bool {
 	switch in.kind {
 	case secretInput:
 		_, had := s.secrets[in.use]
-		return had && contains(s.readersOfSecret(in.use), host)
+		if in.use.inEnv {
+			return had && hasRead(s.environment, in.use.variable, host)
+		}
+		return had && hasRead(s.variables, in.use.variable, host)
 	case ownGroups:
 		return contains(s.reached, host)
 	case groupMembers:
 		return hasRead(s.groups, in.name, host)
+	case groupOrder:
+		return contains(s.variables[in.name], host)
 	case ownVariable:
 		connected := in.name == record.AddressVariable && contains(s.reached, host)
 		return connected || hasRead(s.variables, in.name, host)

@@ -31,12 +31,15 @@ func (s *nameSet) overlaps(name string) bool {
 
 // Add adds what such tasks have read in a run, which may be nil.
 func (s *Skippable) Add(run *Snapshot) {
-	if run == nil || run.skippable == nil {
-		return
+	if run != nil && run.skippable != nil {
+		s.addNames(run.skippable)
 	}
-	s.variables.add(run.skippable.Variables)
-	s.groups.add(run.skippable.Groups)
-	s.environment.add(run.skippable.Environment)
+}
+
+func (s *Skippable) addNames(read *record.Skippable) {
+	s.variables.add(read.Variables)
+	s.groups.add(read.Groups)
+	s.environment.add(read.Environment)
 }
 
 // Reads reports whether such a task has read the input that has changed.
@@ -51,6 +54,8 @@ func (s *Skippable) Reads(c Change) bool {
 		return s.variables.overlaps(reads.GroupNames)
 	case groupMembers:
 		return s.groups.overlaps(in.name)
+	case groupOrder:
+		return s.variables[in.name]
 	case ownVariable, peerVariable:
 		return s.variables.overlaps(in.name)
 	}

@@ -25,6 +25,9 @@ type stored struct {
 	// InSync are the hosts on which a check has found nothing to change.
 	InSync string       `json:"in_sync,omitempty"`
 	Reads  record.Reads `json:"reads"`
+	// These have the values that handlers have read in earlier runs, and this run has not.
+	UnreadSecrets   record.Values `json:"unread_secrets,omitempty"`
+	UnreadVariables record.Values `json:"unread_variables,omitempty"`
 }
 
 // Snapshot is the inputs of one run. It is never modified.
@@ -32,9 +35,12 @@ type Snapshot struct {
 	// Check says that the run was in check mode.
 	Check bool
 
-	inventory *Inventory
-	secrets   map[secretUse]string // digests
-	skippable *record.Skippable    // nil unless the run had those tasks
+	inventory    *Inventory
+	secrets      map[secretUse]string   // digests
+	skippable    *record.Skippable      // nil unless the run had those tasks
+	handlers     *record.Skippable      // nil unless one has read something
+	unread       map[string][]heldValue // by host; see EncodeRepetition
+	unreadInputs map[input]bool         // of any host
 
 	// These are sorted lists of hosts, in the maps by what they have read.
 	reached, failed, inSync, hidden       []string
@@ -61,6 +67,13 @@ func EnvironmentKey(variable, secret string) string {
 	return environmentKind + " " + variable + " " + secret
 }
 
+func (u secretUse) key() string {
+	if u.inEnv {
+		return EnvironmentKey(u.variable, u.secret)
+	}
+	return VariableKey(u.variable, u.secret)
+}
+
 func parseSecretKey(key string) secretUse {
 	kind, rest, _ := strings.Cut(key, " ")
 	variable, secret, _ := strings.Cut(rest, " ")
@@ -69,10 +82,17 @@ func parseSecretKey(key string) secretUse {
 
 // Encode returns the stored form of the inputs of a finished run, which must have a line Hosts. It
 // has only the hosts that matter, so the run of a few hosts stays small in a large fleet.
-func Encode(r *record.Report) string {
+func Encode(r *record.Report) string { return newStored(r).encode() }
+
+func (s *stored) encode() string {
+	text, _ := json.Marshal(s) // it has only strings
+	return string(text)
+}
+
+func newStored(r *record.Report) *stored {
 	reads := readsOf(r)
 	all := r.Hosts.Hosts
-	s := stored{Hosts: relevantHosts(r, reads), Check: r.Check}
+	s := &stored{Hosts: relevantHosts(r, reads), Check: r.Check}
 	place := make(map[string]int, len(s.Hosts))
 	for i, host := range s.Hosts {
 		place[host] = i
@@ -99,7 +119,7 @@ func Encode(r *record.Report) string {
 	s.Reads = record.Reads{
 		Variables: convertAll(reads.Variables), Groups: convertAll(reads.Groups), Peers: convertAll(reads.Peers),
 		Environment: convertAll(reads.Environment), Values: record.Values{}, Secrets: reads.Secrets, Hidden: convert(reads.Hidden),
-		Skippable: reads.Skippable,
+		Skippable: reads.Skippable, Handlers: reads.Handlers,
 	}
 	for name, digests := range reads.Values {
 		s.Reads.Values[name] = convertAll(digests)
@@ -121,9 +141,7 @@ func Encode(r *record.Report) string {
 	s.Reached = rangesOf(reached, place)
 	s.Failed = rangesOf(failed, place)
 	s.InSync = rangesOf(inSync, place)
-
-	text, _ := json.Marshal(s) // it has only strings
-	return string(text)
+	return s
 }
 
 func readsOf(r *record.Report) *record.Reads {
@@ -157,6 +175,9 @@ func relevantHosts(r *record.Report, reads *record.Reads) []string {
 			wanted[host] = true
 		}
 	}
+	for _, host := range orderedHosts(reads.Values, all) {
+		wanted[host] = true
+	}
 
 	hosts := slices.DeleteFunc(slices.Clone(all), func(host string) bool { return !wanted[host] })
 	slices.Sort(hosts)
@@ -180,7 +201,10 @@ func Decode(text string) (*Snapshot, error) {
 	if err := json.Unmarshal([]byte(text), &s); err != nil {
 		return nil, fmt.Errorf("reading the inputs of a run: %w", err)
 	}
+	return s.snapshot(), nil
+}
 
+func (s *stored) snapshot() *Snapshot {
 	parsed := map[string][]string{} // equal sets share their memory
 	hosts := func(ranges string) []string {
 		if _, done := parsed[ranges]; !done {
@@ -202,21 +226,35 @@ func Decode(text string) (*Snapshot, error) {
 		inventory: NewInventory(listing, slices.Collect(maps.Keys(s.Reads.Variables))), secrets: map[secretUse]string{},
 		reached: hosts(s.Reached), failed: hosts(s.Failed), inSync: hosts(s.InSync), hidden: hosts(s.Reads.Hidden),
 		variables: readers(s.Reads.Variables), groups: readers(s.Reads.Groups), peers: readers(s.Reads.Peers),
-		environment: readers(s.Reads.Environment), skippable: s.Reads.Skippable,
+		environment: readers(s.Reads.Environment), skippable: s.Reads.Skippable, handlers: s.Reads.Handlers, unread: s.unreadByHost(),
+	}
+	out.unreadInputs = map[input]bool{}
+	for _, held := range out.unread {
+		for _, v := range held {
+			out.unreadInputs[v.input] = true
+		}
 	}
 	for key, digest := range s.Reads.Secrets {
 		out.secrets[parseSecretKey(key)] = digest
 	}
-	return out, nil
+	return out
 }
 
-// Variables returns the names that the run has read.
-func (s *Snapshot) Variables() []string { return slices.Collect(maps.Keys(s.variables)) }
+// Variables returns the names that the run has read or taken over.
+func (s *Snapshot) Variables() []string {
+	names := slices.Collect(maps.Keys(s.variables))
+	for in := range s.unreadInputs {
+		if in.kind == ownVariable {
+			names = append(names, in.name)
+		}
+	}
+	return names
+}
 
-// Secrets returns the names of the secrets that the run has read.
+// Secrets returns the names of the secrets that the run has read or taken over.
 func (s *Snapshot) Secrets() (names []string) {
 	for use := range s.secrets {
-		if len(s.readersOfSecret(use)) > 0 {
+		if len(s.readersOfSecret(use)) > 0 || s.unreadInputs[input{kind: secretInput, use: use}] {
 			names = append(names, use.secret)
 		}
 	}

@@ -203,8 +203,13 @@ func (e *evidence) assessInputs(host string, follow []string) (a assessment) {
 	skippable := e.skippableOf(run.Revision)
 	changes = skippable.AppendOutstanding(changes, host, e.changesSinceFullRun(host, run, applied), check)
 	lastIsCurrent := visitedSince && last != nil && len(last.Changes(host)) == 0
+	changes, unread := inputs.SplitUnread(changes)
 
-	if len(changes) == 0 {
+	// Some inventories have another order in each listing, so a check shows whether it matters.
+	checksHosts := e.job.Converge.On || e.job.Watch.On
+	checksOrder := checksHosts && inputs.OnlyReorders(changes) && r.Found() == model.HostInSync && !lastIsCurrent
+
+	if len(changes) == 0 || checksOrder {
 		// A run with tags may have read an input without applying it everywhere.
 		mayHavePart := run.PartOf != "" && r.Found() != model.HostInSync
 		a = e.keepCause(host, (applied != nil && !mayHavePart) || check != nil)
@@ -212,12 +217,16 @@ func (e *evidence) assessInputs(host string, follow []string) (a assessment) {
 		changedBack := visitedSince && last != nil && !lastIsCurrent && r.Found() == model.HostPending
 		undone := visitedSince && last == nil && applied != nil && r.Found() == model.HostPending // an undo has no inputs
 		a.afterUndo = undone && e.job.Converge.On && run.Of(e.survey.revision)
-		a.check = neverRecorded || changedBack || a.afterUndo
+		a.check = neverRecorded || changedBack || a.afterUndo || checksOrder
+		if len(unread) > 0 && !run.Incomplete { // a failed run is repeated first
+			a.cause, a.doubt = awaitHandler(unread, follow)
+		}
 		return a
 	}
 
+	sinceApplied, _ := inputs.SplitUnread(applied.Changes(host))
 	a.cause = runindex.Cause{Text: inputs.Describe(changes), Status: model.HostPending}
-	a.doubt = converge.Doubt{Cause: a.cause.Text + ".", Untried: run.Incomplete && len(applied.Changes(host)) > 0}
+	a.doubt = converge.Doubt{Cause: a.cause.Text + ".", Untried: run.Incomplete && len(sinceApplied) > 0}
 	followed := e.history.Released != nil && run.Of(e.history.Released.ID)
 	for _, change := range changes {
 		followed = followed && slices.Contains(follow, change.Follow())
@@ -248,6 +257,16 @@ func (e *evidence) assessInputs(host string, follow []string) (a assessment) {
 	willRun := followed && a.doubt.Wait == ""
 	a.check = !willRun && (mayBeInSync || r.Status == model.HostUnreachable)
 	return a
+}
+
+const waitHandler = "Only a handler reads it, and no task has notified that handler. " +
+	"Release a revision that applies the change, or apply it by hand and run the job."
+
+// awaitHandler returns the cause and the doubt for changes that another run would not read either.
+func awaitHandler(unread []inputs.Change, follow []string) (runindex.Cause, converge.Doubt) {
+	cause := runindex.Cause{Text: inputs.Describe(unread), Status: model.HostPending}
+	isFollowed := func(c inputs.Change) bool { return slices.Contains(follow, c.Follow()) }
+	return cause, converge.Doubt{Cause: cause.Text + ".", Wait: waitHandler, Blocked: slices.ContainsFunc(unread, isFollowed)}
 }
 
 // sharesInventory reports whether the surveyed inventory is the one that a run would read again. A

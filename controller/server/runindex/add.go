@@ -116,7 +116,7 @@ func (h *History) index(ctx context.Context, tx *store.Tx, dir record.Dir, r *re
 		return err
 	}
 	for _, step := range []func(context.Context) error{
-		x.saveInventory, x.saveHostSet, x.saveJob, x.saveRun, x.saveInputs, x.noteRebuilt, x.evaluate, x.saveFindings, x.failDueHosts, x.keepPending,
+		x.saveInventory, x.saveHostSet, x.saveJob, x.saveRun, x.noteRebuilt, x.evaluate, x.saveInputs, x.saveFindings, x.failDueHosts, x.keepPending,
 		x.keepGateFailures, x.saveStatuses, x.saveRejected, x.saveMachines, x.saveReversals, x.revealDrift,
 	} {
 		if err := step(ctx); err != nil {

@@ -162,12 +162,20 @@ const baselineBatch = 200
 // baselines returns the baseline of each host that has one, by the host's id. With successful,
 // it leaves out runs that failed on other hosts.
 func (x *indexer) baselines(ctx context.Context, hosts []string, successful bool) (map[int64]*store.IndexedRun, error) {
+	checks, err := x.tx.FinishedRunsBefore(ctx, x.run.ID, x.run.JobID, x.run.Inventory, true, baselineBatch)
+	if err != nil {
+		return nil, err
+	}
+	return x.lastRunsAmong(ctx, hosts, checks, successful)
+}
+
+// lastRunsAmong is baselines among the real runs and some checks.
+func (x *indexer) lastRunsAmong(ctx context.Context, hosts []string, runs []store.IndexedRun, successful bool) (_ map[int64]*store.IndexedRun, err error) {
 	missing := map[int64]bool{}
 	for _, host := range hosts {
 		missing[x.hosts[host]] = true
 	}
 	found, sets := map[int64]*store.IndexedRun{}, map[int64][]int64{}
-	runs, err := x.tx.FinishedRunsBefore(ctx, x.run.ID, x.run.JobID, x.run.Inventory, true, baselineBatch)
 	for before := x.run.ID; err == nil && len(missing) > 0; runs = nil {
 		var applied []store.IndexedRun
 		if applied, err = x.tx.FinishedRunsBefore(ctx, before, x.run.JobID, x.run.Inventory, false, baselineBatch); err != nil {

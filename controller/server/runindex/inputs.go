@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"volant/controller/server/inputs"
+	"volant/controller/server/revision"
 	"volant/controller/server/store"
 	"volant/wire"
 )
@@ -35,7 +36,74 @@ func (x *indexer) saveInputs(ctx context.Context) error {
 	if !x.hasInputs() || unreported {
 		return nil
 	}
+
+	earlier, err := x.repeatedInputs(ctx)
+	if err != nil {
+		return err
+	}
+	if len(earlier) > 0 {
+		return x.tx.SaveRunInputSet(ctx, x.run, inputs.EncodeRepetition(r, earlier))
+	}
 	return x.tx.SaveRunInputSet(ctx, x.run, inputs.Encode(r))
+}
+
+// repeatedInputs returns the inputs of the last real run of each host on which this run repeats the
+// revision of that run.
+func (x *indexer) repeatedInputs(ctx context.Context) (map[string]*inputs.Snapshot, error) {
+	if x.run.Check {
+		return nil, nil
+	}
+	q, err := x.tx.Request(ctx, x.run.Request)
+	if q == nil || !q.Options.Repeats() {
+		return nil, err
+	}
+
+	var hosts []string
+	for _, recap := range x.recaps {
+		hosts = append(hosts, recap.Host)
+	}
+	lastRuns, err := x.lastRunsAmong(ctx, hosts, nil, false)
+	if err != nil {
+		return nil, err
+	}
+	rebuilt, err := x.tx.RebuiltHosts(ctx, x.run.Job)
+	if err != nil {
+		return nil, err
+	}
+
+	byRun := map[string]*inputs.Snapshot{}
+	byHost := map[string]*inputs.Snapshot{}
+	for _, host := range hosts {
+		last := lastRuns[x.hosts[host]]
+		if last == nil || last.Started.Before(rebuilt[host]) {
+			continue
+		}
+		if _, known := byRun[last.ID]; !known {
+			if byRun[last.ID], err = x.inputsOfRevision(ctx, last, revision.ID(q.RunSpec)); err != nil {
+				return nil, err
+			}
+		}
+		byHost[host] = byRun[last.ID]
+	}
+	return byHost, nil
+}
+
+// inputsOfRevision returns the inputs of a run, or nil if it had another revision.
+func (x *indexer) inputsOfRevision(ctx context.Context, run *store.IndexedRun, id string) (*inputs.Snapshot, error) {
+	q, err := x.tx.RequestOfRun(ctx, run.ID)
+	if q == nil || revision.ID(q.RunSpec) != id {
+		return nil, err
+	}
+	return x.inputsOf(ctx, run.ID)
+}
+
+// inputsOf returns the inputs of a run, or nil if they are unknown.
+func (x *indexer) inputsOf(ctx context.Context, run string) (*inputs.Snapshot, error) {
+	sets, err := x.tx.RunInputSets(ctx, []string{run})
+	if len(sets) == 0 {
+		return nil, err
+	}
+	return readSnapshot(ctx, x.tx.Reader, sets[run].Digest)
 }
 
 // changesSince returns the inputs that differ between an earlier run and this one, or nil if those
@@ -45,11 +113,7 @@ func (x *indexer) changesSince(ctx context.Context, run string) (*inputs.Compari
 		return nil, nil
 	}
 
-	sets, err := x.tx.RunInputSets(ctx, []string{run})
-	if len(sets) == 0 {
-		return nil, err
-	}
-	was, err := readSnapshot(ctx, x.tx.Reader, sets[run].Digest)
+	was, err := x.inputsOf(ctx, run)
 	if was == nil {
 		return nil, err
 	}

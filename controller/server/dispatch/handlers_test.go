@@ -1,0 +1,53 @@
+package dispatch
+
+import (
+	"testing"
+
+	"volant/controller/record"
+	"volant/controller/server/inputs"
+	"volant/controller/server/model"
+	"volant/controller/server/requests"
+	"volant/controller/server/store"
+	"volant/internal/testkit/storetest"
+)
+
+func TestOnlyConvergenceTakesOverWhatHandlersHaveRead(t *testing.T) {
+	storetest.Simulate(t, func(t *testing.T) {
+		r, ctx := newReleases(t), t.Context()
+		r.push("converge: {skip_tags: [migrate]}", "play.yml", "- hosts: all", "inventory/hosts", "web1\n")
+		hosts := []string{"web1"}
+		key := inputs.VariableKey("password", "db")
+		rotated := &record.Reads{Secrets: map[string]string{key: "two"}}
+		unreadAfter := func(run string) int {
+			sets, err := r.DB.RunInputSets(ctx, []string{run})
+			must(t, err)
+			s, err := r.History.Snapshot(ctx, sets[run].Digest)
+			must(t, err)
+			return len(s.Compare(inputs.State{}).Changes("web1"))
+		}
+
+		first := ask(r.ana, t, r.Services, model.Options{})
+		r.record(r.running(), hosts, nil, &record.Reads{
+			Secrets: map[string]string{key: "one"}, Variables: map[string]string{"password": "0"},
+			Handlers: &record.Skippable{Variables: []string{"password"}},
+		})
+		release, err := r.Requests.ReleaseRequest(ctx, "infra", "site", first.ID)
+		must(t, err)
+
+		for range 2 {
+			spec := requests.ConvergenceSpec(release)
+			spec.Options.Hosts = hosts
+			q, err := r.Requests.NewRequest(spec, nil)
+			must(t, err)
+			must(t, r.DB.Update(ctx, func(tx *store.Tx) error { return tx.AddRequest(ctx, q) }))
+			if got := unreadAfter(r.record(q, hosts, nil, rotated)); got != 1 {
+				t.Errorf("expected one change after a convergence run, got %d", got)
+			}
+		}
+
+		ask(r.ana, t, r.Services, model.Options{})
+		if got := unreadAfter(r.record(r.running(), hosts, nil, rotated)); got != 0 {
+			t.Errorf("expected no change after a run of the job, got %d", got)
+		}
+	})
+}

@@ -1,0 +1,143 @@
+package reconcile
+
+import (
+	"testing"
+
+	"volant/controller/reads"
+	"volant/controller/record"
+	"volant/controller/server/inputs"
+	"volant/controller/server/jobs"
+	"volant/controller/server/model"
+	"volant/controller/server/revision"
+	"volant/controller/server/store"
+)
+
+// visit is a run or a check of the host a, in an inventory with the hosts a, d1 and d2.
+type visit struct {
+	reads          record.Reads
+	check, repeats bool
+	found          model.HostStatus // default: in sync
+}
+
+var visitedHosts = []string{"a", "d1", "d2"}
+
+// evidenceOfVisits returns the evidence of a converging job, without the present inputs.
+func evidenceOfVisits(t *testing.T, visits []visit) *evidence {
+	t.Helper()
+	e := &evidence{
+		job: &jobs.Job{Converge: jobs.Converge{On: true}}, sets: map[string]store.RunInputSet{},
+		memory: &jobMemory{snapshots: map[string]*inputs.Snapshot{}}, results: map[string]store.HostResult{},
+	}
+	for i, v := range visits {
+		earlier := map[string]*inputs.Snapshot{}
+		if v.repeats {
+			earlier["a"] = e.snapshotOf(e.history.Hosts["a"].Run)
+		}
+		summary := &record.Summary{
+			Run: &record.Run{}, Hosts: &record.Hosts{Hosts: visitedHosts, Check: v.check}, State: record.StateOK,
+			End: &record.End{Hosts: []*record.HostRecap{{Host: "a", OK: 1}}},
+		}
+		var result store.HostResult
+		result.Run = string(rune('1' + i))
+		result.Status = model.HostInSync
+		if v.found != "" {
+			result.Status = v.found
+			summary.End.Hosts[0].Changed = 1
+		}
+		s, err := inputs.Decode(inputs.EncodeRepetition(&record.Report{Summary: summary, Reads: &v.reads}, earlier))
+		if err != nil {
+			t.Fatal(err)
+		}
+		e.sets[result.Run] = store.RunInputSet{Digest: result.Run}
+		e.memory.snapshots[result.Run] = s
+		e.results["a"] = result
+		if v.check {
+			continue
+		}
+
+		event := revision.Event{Request: int64(i + 1), Revision: "r", Run: result.Run, Repeats: v.repeats, Applied: []string{"a"}}
+		if !v.repeats {
+			event.Verdict = revision.Released
+		}
+		e.history = revision.Derive(append(e.history.Events, event))
+	}
+	return e
+}
+
+func TestSecretOfAHandlerStaysPendingUntilARunReadsIt(t *testing.T) {
+	const changed = "The secret db changed"
+	unread := func(digest string) record.Reads {
+		return record.Reads{Secrets: map[string]string{inputs.VariableKey("db", "db"): digest}}
+	}
+	byTask := func(digest string) record.Reads {
+		r := unread(digest)
+		r.Variables = map[string]string{"db": "0"}
+		return r
+	}
+	byHandler := func(digest string) record.Reads {
+		r := byTask(digest)
+		r.Handlers = &record.Skippable{Variables: []string{"db"}}
+		return r
+	}
+	release := visit{reads: byHandler("1")}
+	followed := visit{reads: unread("2"), repeats: true}
+	notified := visit{reads: byHandler("2"), repeats: true}
+
+	for name, c := range map[string]struct {
+		visits           []visit
+		now, cause, wait string
+	}{
+		"before a run":             {[]visit{release}, "2", changed, ""},
+		"a run without it":         {[]visit{release, followed}, "2", changed, waitHandler},
+		"two such runs":            {[]visit{release, followed, followed}, "2", changed, waitHandler},
+		"a check without it":       {[]visit{release, followed, {reads: unread("2"), check: true}}, "2", changed, waitHandler},
+		"the earlier value":        {[]visit{release, followed}, "1", "", ""},
+		"the handler runs":         {[]visit{release, followed, notified}, "2", "", ""},
+		"a later run without it":   {[]visit{release, notified, followed}, "2", "", ""},
+		"the next rotation":        {[]visit{release, notified, followed}, "3", changed, waitHandler},
+		"a release":                {[]visit{release, followed, {reads: unread("2")}}, "2", "", ""},
+		"a condition skips a task": {[]visit{{reads: byTask("1")}, followed}, "2", "", ""},
+	} {
+		e := evidenceOfVisits(t, c.visits)
+		e.setPresent(survey{}, secretReading{digests: map[string]string{"db": c.now}}, nil, nil)
+		a := e.assessInputs("a", []string{model.FollowSecrets})
+		if a.cause.Text != c.cause || a.doubt.Wait != c.wait || a.check {
+			t.Errorf("%s: expected the cause %q, the reason %q and no check, got %+v", name, c.cause, c.wait, a)
+		}
+	}
+}
+
+func TestAnotherOrderIsCheckedBeforeItCounts(t *testing.T) {
+	const order, reordered = reads.OrderPrefix + "db", "Group db has another order"
+	same := record.Values{order: {"0": "1", "1": "2"}}
+	swapped := record.Values{order: {"0": "2", "1": "1"}}
+	reading := func(values record.Values) record.Reads {
+		return record.Reads{Variables: map[string]string{order: "0"}, Values: values}
+	}
+	release := visit{reads: reading(same)}
+	differs := visit{reads: reading(swapped), check: true, found: model.HostPending}
+
+	for name, c := range map[string]struct {
+		visits []visit
+		now    record.Values
+		cause  string
+		check  bool
+	}{
+		"the same order":         {[]visit{release}, same, "", false},
+		"other positions only":   {[]visit{release}, record.Values{order: {"9": "1", "10": "2"}}, "", false},
+		"not read by position":   {[]visit{{}}, swapped, "", false},
+		"another order":          {[]visit{release}, swapped, "", true},
+		"it makes no difference": {[]visit{release, {reads: reading(swapped), check: true}}, swapped, "", false},
+		"it makes a difference":  {[]visit{release, differs}, swapped, reordered, false},
+		"a command reads it":     {[]visit{release, {check: true}}, swapped, reordered, false},
+		"it was followed":        {[]visit{release, differs, {reads: reading(swapped), repeats: true}}, swapped, "", false},
+	} {
+		e := evidenceOfVisits(t, c.visits)
+		listing := &record.Listing{Hosts: visitedHosts, Values: c.now}
+		e.setPresent(survey{inventory: listing, variables: []string{order}}, secretReading{}, nil, nil)
+		a := e.assessInputs("a", []string{model.FollowInventory})
+		if a.cause.Text != c.cause || a.check != c.check || a.doubt.Wait != "" {
+			t.Errorf("%s: expected the cause %q and a check: %t, got %+v", name, c.cause, c.check, a)
+		}
+	}
+}
