@@ -54,6 +54,7 @@ func readLater(ctx context.Context, d *directory, own, run string, since int64, 
 				h.Author = &author{Run: h.Author.PutsBack}
 				h.Undo = false
 			}
+			runs[h.Author.Run].noteChanges(&h)
 			if h.Author.Run == run || h.Time <= since {
 				return
 			}
@@ -83,6 +84,7 @@ func (p *plan) addLaterRuns(ctx context.Context, d *directory, log string) {
 	}
 	p.runs = runSummaries{}
 	changes := readLater(ctx, d, log, p.sim.req.Run, p.sim.h.steps[0].time, p.runs)
+	p.keepRewritten()
 	maps.DeleteFunc(changes, func(s subject, c laterChange) bool {
 		return c.undo || s.kind == wire.ChangeFile && (mounts.Current().Holds(s.name) || !stands(s.name, c.stamp))
 	})

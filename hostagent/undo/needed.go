@@ -19,6 +19,9 @@ type runSummary struct {
 	first, last int64  // the times of its steps
 	undoes      string // of its last step: see author.Undoes
 	standing    bool   // one of its files is still as it left it
+
+	reverses string            // like undoes, but also after a put-back
+	changed  map[subject]int64 // when it last changed each resource
 }
 
 // runSummaries are the run that is being undone and the later ones that changed something.
@@ -27,9 +30,10 @@ type runSummaries map[string]*runSummary
 func (all runSummaries) add(h *head) {
 	run := all[h.Author.Run]
 	if run == nil {
-		run = &runSummary{playbook: h.Author.Playbook, first: h.Time}
+		run = &runSummary{playbook: h.Author.Playbook, first: h.Time, changed: map[subject]int64{}}
 		all[h.Author.Run] = run
 	}
+	run.reverses = cmp.Or(h.Author.Undoes, run.reverses)
 	if h.Time >= run.last {
 		run.last = h.Time
 		run.undoes = h.Author.Undoes
