@@ -124,6 +124,9 @@ func (p *plan) addLaterNeeds(ctx context.Context, d *directory, log string) {
 		}
 	}
 	p.addProgramUsers(ctx, d, log)
+	if logs := d.stat([]string{log + logSuffix}, logSuffix); len(logs) > 0 {
+		p.addUnitAccounts(systemUnitDir, logs[0].modified)
+	}
 }
 
 // brokenByUndo returns the requirements that hold now, and would not after restoring an item.

@@ -105,6 +105,7 @@ func (t *transaction) makePlan(ctx context.Context) error {
 	t.services.keepListeners(ctx)
 	t.services.keepReplaced(ctx)
 	t.services.keepBusyUsers(ctx, t.Actions)
+	t.services.keepBusyGroups(ctx, t.Actions)
 	return context.Cause(ctx)
 }
 

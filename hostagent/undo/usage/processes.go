@@ -21,6 +21,8 @@ const maxStatus = 16 << 10
 // Process is a process of this host, as far as the current user may see it.
 type Process struct {
 	UID uint32
+	// Groups are its group IDs, including the supplementary ones.
+	Groups []uint32
 	// Unit is its systemd service, such as "nginx.service", or "".
 	Unit string
 	// Session says that it belongs to a user's login session.
@@ -57,6 +59,7 @@ func readProcess(pid int, args []string) Process {
 	realID, _, _ := strings.Cut(ids, "\t")
 	uid, _ := strconv.ParseUint(realID, 10, 32)
 	p.UID = uint32(uid)
+	p.Groups = append(idsIn(string(status), "Gid"), idsIn(string(status), "Groups")...)
 	p.Memory = sizeIn(string(status), "RssAnon") + sizeIn(string(status), "VmSwap")
 
 	cgroups := Head(dir+"/cgroup", maxStatus)
@@ -78,6 +81,18 @@ func readProcess(pid int, args []string) Process {
 		}
 	}
 	return p
+}
+
+// idsIn returns the numbers in a field of /proc/PID/status.
+func idsIn(status, field string) (ids []uint32) {
+	_, rest, _ := strings.Cut(status, "\n"+field+":")
+	line, _, _ := strings.Cut(rest, "\n")
+	for word := range strings.FieldsSeq(line) {
+		if id, err := strconv.ParseUint(word, 10, 32); err == nil {
+			ids = append(ids, uint32(id))
+		}
+	}
+	return ids
 }
 
 // sizeIn returns the bytes of a field of /proc/PID/status, or 0 if the kernel lacks it.
