@@ -49,6 +49,7 @@ func (p *plan) addEvidence(ctx context.Context) {
 	data := dataSurvey{p}
 	data.addHiddenFiles(ctx)
 	data.addRelocations(ctx)
+	data.addMissingLogDirs()
 	data.addOwnedData(ctx)
 	data.addUnsavedData()
 
