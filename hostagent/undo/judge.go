@@ -55,7 +55,7 @@ func (u *undoer) judge(ctx context.Context, e *entry) (now resource.State, err e
 		return now, errUnchanged
 	case u.restoredByLink(e, now), sameLink(e, now, earlier[len(earlier)-1]):
 		return now, errUnchanged
-	case u.overwritesEdit(e, now):
+	case u.overwritesEdit(e, now), isRegular(now) && slices.Contains(u.savedAtStop, e):
 	case !e.settled:
 		return now, errUnknown
 	case e.Kind == wire.ChangeFile && now.Summary == e.After.Summary && files.Resolve(e.Name) != e.Name:

@@ -34,6 +34,7 @@ type redisSettings struct {
 	noSnapshots, appendOnly bool
 	maxMemory               uint64   // in bytes; 0 is no limit
 	primary                 string   // host and port, if it is a replica
+	snapshot                string   // the name of that file, unless it is the default
 	files                   []string // that were read
 	returning               []string // files that are absent now, and that a pattern can include
 }
@@ -65,6 +66,8 @@ func (c *redisSettings) set(fields []string, read func(string) []byte) {
 		c.noSnapshots = argument == ""
 	case "appendonly":
 		c.appendOnly = strings.EqualFold(argument, "yes")
+	case "dbfilename":
+		c.snapshot = argument
 	case "maxmemory":
 		c.maxMemory = redisSize(argument)
 	case "replicaof", "slaveof":

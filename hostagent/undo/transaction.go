@@ -100,6 +100,8 @@ func (t *transaction) makePlan(ctx context.Context) error {
 	t.services.keepDataInMemory(ctx)
 	t.services.keepUntested(ctx, t.Actions)
 	t.services.keepLivePasswords(ctx)
+	t.services.keepUnsavedKeys(ctx)
+	t.savedAtStop = t.services.judgeSnapshots(ctx)
 	t.services.keepForPendingEdits(ctx)
 	t.services.keepConnections(ctx)
 	t.services.keepListeners(ctx)
