@@ -84,7 +84,7 @@ func (p *plan) addLaterRuns(ctx context.Context, d *directory, log string) {
 	}
 	p.runs = runSummaries{}
 	changes := readLater(ctx, d, log, p.sim.req.Run, p.sim.h.steps[0].time, p.runs)
-	p.keepRewritten()
+	keepRewritten(p)
 	maps.DeleteFunc(changes, func(s subject, c laterChange) bool {
 		return c.undo || s.kind == wire.ChangeFile && (mounts.Current().Holds(s.name) || !stands(s.name, c.stamp))
 	})

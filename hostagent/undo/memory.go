@@ -217,7 +217,7 @@ func (s *services) keepDataInMemory(ctx context.Context) {
 		if len(now.files) == 0 || hasAction(s.planned(), v.Name, verbStop, verbRemove) {
 			continue
 		}
-		old := redisSettingsOf(v, readOld, p.absentFiles()...)
+		old := redisSettingsOf(v, readOld, absentFiles(p)...)
 		loss := lossOnReturn(&old, &now, s.memoryOf(v))
 		if loss == "" {
 			continue
@@ -235,7 +235,7 @@ func (s *services) keepDataInMemory(ctx context.Context) {
 }
 
 // absentFiles returns the files of the run that do not exist now.
-func (p *plan) absentFiles() (names []string) {
+func absentFiles(p *plan) (names []string) {
 	for _, it := range p.host.Items {
 		if it.Kind == wire.ChangeFile && it.Absent {
 			names = append(names, it.Name)

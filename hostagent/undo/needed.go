@@ -125,7 +125,7 @@ func (p *plan) addLaterNeeds(ctx context.Context, d *directory, log string) {
 	}
 	p.addProgramUsers(ctx, d, log)
 	if logs := d.stat([]string{log + logSuffix}, logSuffix); len(logs) > 0 {
-		p.addUnitAccounts(systemUnitDir, logs[0].modified)
+		addUnitAccounts(p, systemUnitDir, logs[0].modified)
 	}
 }
 

@@ -26,8 +26,8 @@ type undoer struct {
 	// enlist precedes each use of a recorder, see transaction.enlist.
 	enlist      func(*Recorder) error
 	puttingBack bool
-	// savedAtStop are the entries of files that a service writes again, with the same data, when the
-	// undo stops it. See judgeSnapshots.
+	// savedAtStop are the entries of files that a service writes again, with the same data, when
+	// the undo stops it. See judgeSnapshots.
 	savedAtStop []*entry
 
 	recorder  *Recorder // of the step that is being undone

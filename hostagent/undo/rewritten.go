@@ -67,7 +67,7 @@ func (all runSummaries) rewriters(own string) map[subject]string {
 
 // keepRewritten keeps what a later run has changed since an earlier undo restored it. Its state may
 // equal the one that this run left, yet it is the later run's.
-func (p *plan) keepRewritten() {
+func keepRewritten(p *plan) {
 	for s, run := range p.runs.rewriters(p.sim.req.Run) {
 		i, ok := p.index[s]
 		if !ok || p.host.Lockout {

@@ -38,7 +38,7 @@ func removesOwnAccount(it *decide.Item) bool {
 
 // addUnitAccounts keeps the new accounts that are named by a unit or drop-in in dir that is newer
 // than the run. The run's own units keep theirs by their mentions, if they stay.
-func (p *plan) addUnitAccounts(dir string, ended time.Time) {
+func addUnitAccounts(p *plan, dir string, ended time.Time) {
 	if !slices.ContainsFunc(p.host.Items, func(it decide.Item) bool { return removesOwnAccount(&it) }) {
 		return
 	}
@@ -72,7 +72,7 @@ func (s *services) keepBusyGroups(ctx context.Context, begun []serviceAction) {
 		}
 
 		for _, process := range p.processes() {
-			if !p.isGivenGroup(&process, it.Name) {
+			if !isGivenGroup(p, &process, it.Name) {
 				continue
 			}
 			service := strings.TrimSuffix(process.Unit, ".service")
@@ -87,7 +87,7 @@ func (s *services) keepBusyGroups(ctx context.Context, begun []serviceAction) {
 }
 
 // isGivenGroup reports whether a process of a service has a group from its own settings.
-func (p *plan) isGivenGroup(process *usage.Process, group string) bool {
+func isGivenGroup(p *plan, process *usage.Process, group string) bool {
 	service := strings.TrimSuffix(process.Unit, ".service")
 	hasGroup := slices.ContainsFunc(process.Groups, func(gid uint32) bool { return p.accounts.GroupNames[gid] == group })
 	if !hasGroup || service == "" || strings.HasPrefix(service, "volant") || isAccessService(service) {

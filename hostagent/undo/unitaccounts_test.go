@@ -24,7 +24,7 @@ func TestNewGroupStaysForANewerUnit(t *testing.T) {
 		p := &plan{sim: &undoer{}, index: map[subject]int{{wire.ChangeGroup, "web"}: 0}}
 		p.host.Items = []decide.Item{{Key: decide.Key{Kind: wire.ChangeGroup, Name: "web"}, New: true}}
 
-		p.addUnitAccounts(h.root, time.Now().Add(-c.runAge))
+		addUnitAccounts(p, h.root, time.Now().Add(-c.runAge))
 		if got := p.host.Items[0].Obstacle; (got != nil) != c.stays {
 			t.Errorf("%+v: expected the group to stay: %v, got %+v", c, c.stays, got)
 		}
