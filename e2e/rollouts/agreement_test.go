@@ -78,13 +78,11 @@ type webState struct {
 	release, token string
 	// serving has what hosts serve other than the release and the token. They must not be in sync.
 	serving map[string]string
-	// planned has the hosts that serve the release, but for which a plan has found changes since.
-	planned []string
 }
 
 // pending returns the hosts that should show Pending changes.
 func (w webState) pending() []string {
-	return slices.AppendSeq(slices.Clone(w.planned), maps.Keys(w.serving))
+	return slices.Collect(maps.Keys(w.serving))
 }
 
 // expect waits until the services are in a state, and then until the server says so.

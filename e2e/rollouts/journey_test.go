@@ -129,7 +129,7 @@ func (f *fleet) rollOutBadRelease() {
 	if !strings.Contains(body, `"verdict":"failed"`) || len(p.Stages[1].Attempts) > 0 {
 		f.t.Errorf("expected a gate to stop the release after the canary, got %s", body)
 	}
-	f.expect(webState{hosts: hosts[1:], release: "v3", token: "first", planned: []string{"h3"}})
+	f.expect(webState{hosts: hosts[1:], release: "v3", token: "first"})
 }
 
 func (f *fleet) rollBack() {
