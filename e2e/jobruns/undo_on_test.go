@@ -55,7 +55,7 @@ func TestHostThatBecomesMixedIsLeftAlone(t *testing.T) {
 	s.says("/api/v2/queue", `"items":[]`)
 	s.expectFiles("after the undo", "old edited")
 	s.says("/api/v2/holds", `"hosts":["h1"]`)
-	s.says("/api/v2/hosts/h2", `"status":"in_sync"`)
+	s.says("/api/v2/hosts/h2", `"status":"pending_changes"`, "The host runs a rejected revision")
 	s.says("/api/v2/runs/"+first, `"status":"failed"`, `"undo_result":"partly_undone"`)
 	s.says("/runs", "Partly undone", "1 mixed")
 
