@@ -166,8 +166,7 @@ func (c *statusCmd) Run(ctx context.Context) error {
 				s.State, s.PID = "up", l.Server.PID
 			}
 		} else if pid, err := l.hostInit(h); err == nil {
-			out, _ := l.inside(ctx, h, "systemctl", "is-system-running").Output()
-			s.State, s.PID = strings.TrimSpace(string(out)), pid
+			s.State, s.PID = l.systemState(ctx, h), pid
 			if s.State == "" {
 				s.State = "starting"
 			}
@@ -280,4 +279,19 @@ func (c *rebootCmd) Run(ctx context.Context) error {
 		time.Sleep(50 * time.Millisecond)
 	}
 	return ctx.Err()
+}
+
+// stateTimeout bounds the question to a host's systemd. A shutdown sends SIGSTOP to all processes
+// of the host. nsenter then stops itself too, and the host cannot end until nsenter is killed.
+const stateTimeout = 20 * time.Second
+
+// systemState returns the state that the systemd of a host reports, or "" if it does not answer.
+func (l *lab) systemState(ctx context.Context, h *host) string {
+	ctx, cancel := context.WithTimeout(ctx, stateTimeout)
+	defer cancel()
+
+	cmd := l.inside(ctx, h, "systemctl", "is-system-running")
+	cmd.WaitDelay = time.Second
+	out, _ := cmd.Output() // it fails in every state but running
+	return strings.TrimSpace(string(out))
 }

@@ -189,8 +189,7 @@ func (l *lab) waitHost(ctx context.Context, h *host) error {
 		}
 		answered = answered || sshAnswers(h) // each connection starts processes on the host
 		if answered {
-			out, _ := l.inside(ctx, h, "systemctl", "is-system-running").Output()
-			state = strings.TrimSpace(string(out))
+			state = l.systemState(ctx, h)
 			if state == "running" {
 				return nil
 			}
