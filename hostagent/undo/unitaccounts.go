@@ -23,7 +23,7 @@ func accountsOfUnit(unit []byte) (accounts []subject) {
 	for line := range strings.Lines(strings.ReplaceAll(string(unit), "\\\n", " ")) {
 		setting, names, _ := strings.Cut(line, "=")
 		if kind, ok := accountSettings[strings.TrimSpace(setting)]; ok {
-			for _, name := range strings.Fields(names) {
+			for name := range strings.FieldsSeq(names) {
 				accounts = append(accounts, subject{kind, strings.Trim(name, `"'`)})
 			}
 		}
