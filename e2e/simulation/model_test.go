@@ -39,6 +39,9 @@ type host struct {
 
 	failedRun *process // the last one that failed on it
 	replaced  bool     // the server may show what the machine before it had
+
+	plan       *process           // its last run, if that was a plan
+	beforePlan []model.HostStatus // its status until then
 }
 
 // revision returns the version of the last run that reached the host and was not undone there, or 0.
@@ -211,6 +214,10 @@ func (w *world) finished(p *process, failing string) {
 	w.reassessing = w.reassessing || len(w.rejected) > 0
 	for _, name := range p.hosts {
 		h := w.hosts[name]
+		h.plan, h.beforePlan = nil, h.status
+		if p.command == "plan" {
+			h.plan = p
+		}
 		h.clean = p.check && h.files == files{true, p.version} && !slices.Contains(w.held(true), name)
 		switch {
 		case p.command == "undo":
@@ -266,6 +273,29 @@ func (w *world) failedUnreleased(name string) bool {
 	h := w.hosts[name]
 	lastFailed := h.failedRun != nil && h.failedRun == h.reached[len(h.reached)-1] && !h.failedRun.undone[name]
 	return w.rules.converge && lastFailed && w.released() != 0 && h.failedRun.version != w.released()
+}
+
+// afterRejectedPlan returns the statuses of a host. One that has the release, and was in sync until
+// the plan of a rejected rollout, is so again when that rollout has ended.
+func (w *world) afterRejectedPlan(name string) []model.HostStatus {
+	h := w.hosts[name]
+	if h.plan == nil || !slices.Contains(h.status, model.HostPending) || len(w.rejected[h.plan.version]) == 0 {
+		return h.status
+	}
+
+	rollout := h.plan.request.Options.PlanFor
+	mayHaveBeenInSync := h.beforePlan == nil || slices.Contains(h.beforePlan, model.HostInSync)
+	if !mayHaveBeenInSync || h.revision(name) != w.released() || w.request(rollout).State.Open() {
+		return h.status
+	}
+
+	_, rejectedByIt := w.rejected[h.plan.version][rollout]
+	if rejectedByIt && len(h.beforePlan) == 1 && len(h.status) == 1 {
+		return []model.HostStatus{model.HostInSync}
+	}
+
+	// The earlier status is unknown, or another request has rejected the version, perhaps later.
+	return append(slices.Clone(h.status), model.HostInSync)
 }
 
 func isWhole(q *model.Request) bool { return q.Options.Hosts == nil && q.Options.Parent == nil }

@@ -18,7 +18,7 @@ func (w *world) compare() {
 	fleet, _, err := w.index.Hosts(w.t.Context(), runindex.HostQuery{Limit: len(hostNames)})
 	Must(w.t, err)
 	for _, name := range hostNames {
-		want := w.hosts[name].status
+		want := w.afterRejectedPlan(name)
 		if want != nil && w.hosts[name].clean && !w.failedGate(w.hosts[name].revision(name)) {
 			want = []model.HostStatus{model.HostInSync}
 			if w.failedUnreleased(name) {
